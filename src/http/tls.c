@@ -83,10 +83,17 @@ static const char *reason(int code)
 	return NULL;
 }
 
+/* Has it failed, or does it wait for nothing that can come? It is in none of the states `wanted` (BR_SSL_...) and has nothing to send: so it is
+ * left by a handshake message in the wrong place. */
+static bool engine_is_stuck(const struct tls *t, unsigned wanted)
+{
+	return !(br_ssl_engine_current_state(&t->eng) & (wanted | BR_SSL_SENDREC));
+}
+
 static int engine_failed(struct tls *t, struct err *e)
 {
 	int code = br_ssl_engine_last_error(&t->eng);
-	const char *text = reason(code);
+	const char *text = reason(code ? code : BR_ERR_UNEXPECTED);
 
 	if (t->check && t->check->err.code)
 		return err_set(e, EPROTO, "TLS: %s", t->check->err.msg);
@@ -211,7 +218,7 @@ static ssize_t tls_write(struct conn *c, const void *p, size_t n, struct err *e)
 			done += room;
 			continue;
 		}
-		if (br_ssl_engine_current_state(&t->eng) == BR_SSL_CLOSED)
+		if (engine_is_stuck(t, BR_SSL_SENDAPP))
 			return engine_failed(t, e);
 		if (push(t, MSG_MORE, &why)) {
 			if (why.code == EAGAIN && done)
@@ -339,7 +346,7 @@ static ssize_t tls_read(struct conn *c, void *p, size_t n, struct err *e)
 		}
 		if (t->in_eof)
 			return 0;
-		if (br_ssl_engine_current_state(&t->eng) == BR_SSL_CLOSED) {
+		if (engine_is_stuck(t, BR_SSL_RECVREC)) {
 			push_once(t, 0, &ignored);
 			return engine_failed(t, e);
 		}
@@ -446,12 +453,12 @@ static struct tls *tls_new(int fd)
 	return t;
 }
 
-/* TLS 1.2 with six ECDHE AEAD suites, SHA-2 and nothing else. */
+/* TLS 1.2 with six ECDHE AEAD suites, SHA-2 and nothing else. No ALPN: without it all speak HTTP/1.1, and with it BearSSL 0.6 reads its
+ * 65,535th name when a client resumes a session and knows none of ours. */
 static void set_profile(struct tls *t)
 {
 	br_ssl_engine_context *eng = &t->eng;
 	bool aes = br_aes_x86ni_ctr_get_vtable() || br_aes_pwr8_ctr_get_vtable();
-	static const char *const alpn[] = { "http/1.1" };
 	unsigned char seed[48];
 
 	br_ssl_engine_set_versions(eng, BR_TLS12, BR_TLS12);
@@ -466,7 +473,6 @@ static void set_profile(struct tls *t)
 	br_ssl_engine_set_prf_sha384(eng, &br_tls12_sha384_prf);
 	br_ssl_engine_set_default_aes_gcm(eng);
 	br_ssl_engine_set_default_chapol(eng);
-	br_ssl_engine_set_protocol_names(eng, (const char **)alpn, 1);
 	br_ssl_engine_set_buffers_bidi(eng, t->ibuf, IBUF, t->obuf, OBUF);
 	/* getrandom(2) instead of BearSSL's own seeder, which would open /dev/urandom in a process that may open nothing. */
 	rand_bytes(seed, sizeof seed);
@@ -490,7 +496,7 @@ static int handshake(struct tls *t, int timeout_ms, struct err *e)
 		}
 		if (push(t, 0, e))
 			return -1;
-		if (br_ssl_engine_current_state(&t->eng) == BR_SSL_CLOSED)
+		if (engine_is_stuck(t, BR_SSL_RECVREC))
 			return engine_failed(t, e);
 		if (t->eng.application_data & 1)
 			return 0;

@@ -10,6 +10,15 @@
 #include <stdlib.h>
 #include <time.h>
 
+/* NULL when it has none that BearSSL knows. All of it in one push: the decoder of 0.6 goes on behind a check that failed when it is given
+ * more, and then copies a key of any length into its 520 bytes. */
+static const br_x509_pkey *decode(br_x509_decoder_context *d, struct str der)
+{
+	br_x509_decoder_init(d, NULL, NULL);
+	br_x509_decoder_push(d, der.p, der.n);
+	return br_x509_decoder_get_pkey(d);
+}
+
 /* --- server: capture -------------------------------------------------------------------------------- */
 
 static void capture_start_chain(const br_x509_class **ctx, const char *name)
@@ -39,7 +48,6 @@ static void capture_start_cert(const br_x509_class **ctx, uint32_t length)
 	if (!c->der)
 		abort();
 	c->want = length;
-	br_x509_decoder_init(&c->decoder, NULL, NULL);
 }
 
 static void capture_append(const br_x509_class **ctx, const unsigned char *p, size_t n)
@@ -50,7 +58,6 @@ static void capture_append(const br_x509_class **ctx, const unsigned char *p, si
 		return;
 	memcpy(c->der + c->n, p, n);
 	c->n += n;
-	br_x509_decoder_push(&c->decoder, p, n);
 }
 
 static void capture_end_cert(const br_x509_class **ctx)
@@ -66,7 +73,7 @@ static unsigned capture_end_chain(const br_x509_class **ctx)
 		return BR_ERR_X509_EMPTY_CHAIN;
 	if (c->too_long)
 		return BR_ERR_X509_LIMIT_EXCEEDED;
-	c->valid = c->der && c->n == c->want && br_x509_decoder_get_pkey(&c->decoder) != NULL;
+	c->valid = c->der && c->n == c->want && decode(&c->decoder, str_make(c->der, c->n));
 	return c->valid ? 0 : BR_ERR_X509_UNSUPPORTED;
 }
 
@@ -188,7 +195,6 @@ static void check_start_chain(const br_x509_class **ctx, const char *name)
 	(void)name;
 	c->ncerts = c->total = 0;
 	c->too_long = false;
-	br_x509_decoder_init(&c->decoder, NULL, NULL);
 	if (c->trust->ca_pem.n)                       /* names are ours to check: BearSSL knows no addresses */
 		c->minimal.vtable->start_chain(&c->minimal.vtable, NULL);
 }
@@ -218,8 +224,6 @@ static void check_append(const br_x509_class **ctx, const unsigned char *p, size
 	memcpy(c->at, p, n);
 	c->at += n;
 	c->left -= n;
-	if (c->ncerts == 1)
-		br_x509_decoder_push(&c->decoder, p, n);
 	if (c->trust->ca_pem.n)
 		c->minimal.vtable->append(&c->minimal.vtable, p, n);
 }
@@ -241,7 +245,7 @@ static unsigned check_end_chain(const br_x509_class **ctx)
 		return BR_ERR_X509_LIMIT_EXCEEDED;
 	if (c->ncerts == 0)
 		return BR_ERR_X509_EMPTY_CHAIN;
-	if (!br_x509_decoder_get_pkey(&c->decoder))
+	if (!decode(&c->decoder, c->certs[0]))
 		return BR_ERR_X509_UNSUPPORTED;
 	if (c->trust->ca_pem.n) {
 		rc = c->minimal.vtable->end_chain(&c->minimal.vtable);

@@ -64,6 +64,42 @@ test_h23_certificates_that_are_nobodys() {
 	alive
 }
 
+# A decoder that goes on after its error copies the key, whatever its length, into 520 bytes.
+test_h23_a_key_longer_than_any() {
+	local pid
+	pid=$(role_pid api)
+	python3 - "$DOCKER_ADDR" <<'END'
+import contextlib, socket, ssl, sys
+out = ssl.MemoryBIO()
+with contextlib.suppress(ssl.SSLWantReadError):
+    ssl._create_unverified_context().wrap_bio(ssl.MemoryBIO(), out).do_handshake()
+sized = lambda n, b: len(b).to_bytes(n, "big") + b
+der = lambda tag, *parts: bytes([tag, 0x82]) + sized(2, b"".join(parts))
+date, p256 = der(0x17, b"270101000000Z"), bytes.fromhex("301306072a8648ce3d020106082a8648ce3d030107")
+cert = der(0x30, der(0x30, der(2, b"\1"), der(0x30), der(0x30), der(0x30, date, date), der(0x30), der(0x30, p256, der(3, b"\0" + b"A" * 15000))))
+s = socket.create_connection(sys.argv[1].split(":"))
+s.sendall(out.read())
+assert s.recv(65536)[0] == 22
+s.sendall(b"\x16\3\3" + sized(2, b"\x0b" + sized(3, sized(3, sized(3, cert)))))
+s.shutdown(socket.SHUT_WR)
+with contextlib.suppress(ConnectionError):
+    while s.recv(65536):
+        pass
+END
+	alive
+	is "$(role_pid api)" "$pid" "api"
+}
+
+test_h24_a_resumed_session_with_an_unknown_protocol() {
+	local pid
+	pid=$(role_pid api)
+	tls() { openssl s_client -connect "$DOCKER_ADDR" -tls1_2 "$@" </dev/null 2>&1 || true; }
+	has "$(tls -sess_out "$TMP/session")" "New, TLSv1.2"
+	has "$(tls -sess_in "$TMP/session" -alpn h2)" "Reused, TLSv1.2*No ALPN negotiated"
+	alive
+	is "$(role_pid api)" "$pid" "api"
+}
+
 # limit test_h25_records_in_pieces_and_cut_short 60
 test_h25_records_in_pieces_and_cut_short() {
 	python3 - "$DOCKER_ADDR" <<'END'

@@ -304,14 +304,15 @@ TEST(h25_records_in_pieces)
 	talk(c, s);
 }
 
-/* A record of the client's without content. */
-static size_t empty_record(struct tls *t, unsigned char *to)
+/* A record of the client's with a few bytes. */
+static size_t sealed(struct tls *t, int type, struct str content, unsigned char *to)
 {
 	unsigned char box[64], *record;
-	size_t from = 5, end = sizeof box, n = 0;
+	size_t from = 5, end = sizeof box, n = content.n;
 
 	t->eng.out.vtable->max_plaintext(&t->eng.out.vtable, &from, &end);
-	record = t->eng.out.vtable->encrypt(&t->eng.out.vtable, 23, t->eng.version_out, box + from, &n);
+	memcpy(box + from, content.p, n);
+	record = t->eng.out.vtable->encrypt(&t->eng.out.vtable, type, t->eng.version_out, box + from, &n);
 	memcpy(to, record, n);
 	return n;
 }
@@ -337,7 +338,7 @@ TEST(empty_records_hold_nobody_up)
 	pthread_join(t, NULL);
 	REQUIRE(c && a.conn);
 	while (n + 64 < sizeof many)
-		n += empty_record((struct tls *)c, many + n);
+		n += sealed((struct tls *)c, 23, STR(""), many + n);
 	CHECK_INT(send(fds[1], many, n, 0), n);
 	CHECK_OK(conn_write_all(c, "x", 1, &e), e);
 	conn_nonblock(a.conn, true);
@@ -347,6 +348,20 @@ TEST(empty_records_hold_nobody_up)
 	while ((got = a.conn->ops->read(a.conn, &x, 1, &e)) < 0 && e.code == EAGAIN && reads < 100)
 		reads++;
 	CHECK(got == 1 && x == 'x');
+}
+
+TEST(h24_bytes_after_a_second_hello_do_not_hold_the_reader)
+{
+	unsigned char record[64];
+	struct tls_trust trust;
+	struct conn *s, *c;
+	char x;
+
+	world_certificates();
+	trust = by_ca();
+	c = meet(&trust, "localhost", NULL, &s);
+	REQUIRE(c && send(c->fd, record, sealed((struct tls *)c, 22, STR("\1\0\0\0more"), record), 0) > 0);
+	CHECK_ERR(s->ops->read(s, &x, 1, &e), e, "unexpected");
 }
 
 /* `n` bytes and the end: refused at once, never waited for. */
