@@ -2,6 +2,7 @@
 #include "base/arena.h"
 
 #include "base/fmt.h"
+#include "base/poison.h"
 
 #include <stdatomic.h>
 #include <unistd.h>
@@ -49,6 +50,7 @@ static struct arena_block *block_new(size_t size)
 
 static void block_free(struct arena_block *b)
 {
+	poison(b->data, b->size);
 	for (int i = 0; b->size == BLOCK_MIN && i < keeping; i++)
 		if (!atomic_load_explicit(&kept[i], memory_order_relaxed) && !(b = atomic_exchange(&kept[i], b)))
 			return;
@@ -77,6 +79,7 @@ void arena_reset(struct arena *a, size_t keep)
 	a->head = last->next;
 	arena_release(a);
 	last->next = NULL;
+	poison(last->data, last->size);
 	*a = (struct arena){ .head = last, .at = last->data, .end = last->data + last->size, .total = last->size };
 }
 
@@ -90,6 +93,7 @@ static void grow(struct arena *a, size_t n)
 	if (size < n)
 		size = n;
 	b = block_new(size);
+	poison(b->data, size);
 	b->next = a->head;
 	a->head = b;
 	a->at = b->data;
@@ -106,15 +110,15 @@ void arena_reserve(struct arena *a, size_t n)
 /* Not cleared. */
 static void *take(struct arena *a, size_t n)
 {
+	size_t whole = (n + REDZONE + ALIGN - 1) & ~(size_t)(ALIGN - 1);
 	void *p;
 
-	if (n > SIZE_MAX - ALIGN - sizeof(struct arena_block))
+	if (n > PTRDIFF_MAX)
 		die_of_memory();
-	n = (n + ALIGN - 1) & ~(size_t)(ALIGN - 1);
-	if ((size_t)(a->end - a->at) < n)
-		grow(a, n);
+	arena_reserve(a, whole);
 	p = a->at;
-	a->at += n;
+	a->at += whole;
+	unpoison(p, n);
 	return p;
 }
 
@@ -151,7 +155,7 @@ struct str arena_str(struct arena *a, struct str s)
 /* Written where it will stay when there is room, so that the common case formats once. */
 struct str arena_vprintf(struct arena *a, const char *fmt, va_list ap)
 {
-	size_t room = (size_t)(a->end - a->at);
+	size_t room = REDZONE ? 0 : (size_t)(a->end - a->at) & ~(size_t)(ALIGN - 1);
 	va_list again;
 	char *p = a->at;
 	int n;
@@ -161,7 +165,7 @@ struct str arena_vprintf(struct arena *a, const char *fmt, va_list ap)
 	if (n < 0)
 		die_of_memory();
 	if ((size_t)n < room) {
-		a->at += ((size_t)n + ALIGN) & ~(size_t)(ALIGN - 1);
+		take(a, (size_t)n + 1);
 	} else {
 		p = arena_alloc(a, (size_t)n + 1);
 		fmt_print(p, (size_t)n + 1, fmt, again);

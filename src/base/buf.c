@@ -30,6 +30,7 @@ void *buf_grow(struct buf *b, size_t n)
 			die_of_memory();
 		b->p = p;
 		b->cap = cap;
+		poison(p + need, cap - need);
 	}
 	return b->p + b->n;
 }

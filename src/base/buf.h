@@ -3,6 +3,7 @@
 #ifndef BASE_BUF_H
 #define BASE_BUF_H
 
+#include "base/poison.h"
 #include "base/str.h"
 
 #include <stdarg.h>
@@ -30,7 +31,10 @@ void *buf_grow(struct buf *b, size_t n);              /* what buf_reserve does w
 /* Room for n more bytes, or NULL on overflow; then b->n += used. */
 static inline void *buf_reserve(struct buf *b, size_t n)
 {
-	return !b->overflow && b->p && b->cap - b->n >= n ? b->p + b->n : buf_grow(b, n);
+	if (b->overflow || !b->p || b->cap - b->n < n)
+		return buf_grow(b, n);
+	unpoison(b->p + b->n, n);
+	return b->p + b->n;
 }
 
 static inline void buf_char(struct buf *b, char c)

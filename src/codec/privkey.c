@@ -19,6 +19,7 @@ void secret_wipe(void *p, size_t n)
 
 void buf_wipe(struct buf *b)
 {
+	unpoison(b->p, b->cap);
 	secret_wipe(b->p, b->cap);
 	buf_release(b);
 }

@@ -15,6 +15,7 @@
 #define UNIT_TEST_H
 
 #include "base/err.h"
+#include "base/poison.h"
 #include "base/str.h"
 
 #include <stdbool.h>
@@ -70,12 +71,9 @@ static inline struct str test_str_same(struct str s) { return s; }
 #define SKIP_UNLESS_ROOT() (geteuid() == 0 ? (void)0 : test_skip("needs root"))
 
 /* Their library has much memory, and makes system calls that our filters forbid. */
-#if defined(__has_feature)
-#if __has_feature(address_sanitizer)
+#ifdef SANITIZED
 #define SKIP_UNDER_SANITIZERS() SKIP("sanitizers mix neither with system call filters nor with limits of memory")
-#endif
-#endif
-#ifndef SKIP_UNDER_SANITIZERS
+#else
 #define SKIP_UNDER_SANITIZERS() (void)0
 #endif
 

@@ -158,8 +158,33 @@ TEST(a_reserved_block_holds_all_of_it)
 	arena_reserve(&a, 300 << 10);
 	total = a.total;
 	for (int i = 0; i < 300; i++)
-		memset(arena_alloc(&a, 1024), 1, 1024);
+		memset(arena_alloc(&a, 1024 - REDZONE), 1, 1024 - REDZONE);
 	CHECK_INT(a.total, total);
 	arena_reserve(&a, 0);
 	CHECK_INT(a.total, total);
 }
+
+TEST(printf_stays_within_a_reserved_block_of_an_odd_size)
+{
+	auto_arena a = ARENA_INIT;
+
+	arena_reserve(&a, 5001);
+	arena_printf(&a, "%05000d", 0);
+	CHECK(a.at <= a.end);
+}
+
+#ifdef SANITIZED
+TEST(the_sanitizer_knows_where_each_piece_ends)
+{
+	auto_arena a = ARENA_INIT;
+	char *p = NULL;
+
+	for (size_t n = 1; n < 100; n++) {
+		p = n % 3 ? arena_alloc(&a, n) : (char *)arena_printf(&a, "%0*d", (int)n - 1, 0).p;
+		arena_alloc(&a, 1);
+		CHECK(__asan_region_is_poisoned(p, n + 1) == p + n);
+	}
+	arena_reset(&a, 1 << 20);
+	CHECK(__asan_address_is_poisoned(p));
+}
+#endif

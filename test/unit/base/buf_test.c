@@ -58,3 +58,16 @@ TEST(reserve_gives_room)
 	CHECK_INT(b.n, 100002);
 	CHECK_STR(str_head(buf_as_str(&b), 3), "abz");
 }
+
+#ifdef SANITIZED
+TEST(the_sanitizer_knows_what_was_reserved)
+{
+	auto_buf b = BUF_INIT(1 << 20);
+
+	for (size_t n = 1; n < 100; n++) {
+		buf_reserve(&b, n);
+		b.n += n;
+		CHECK(__asan_region_is_poisoned(b.p, b.n + 1) == b.p + b.n);
+	}
+}
+#endif
