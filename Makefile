@@ -195,8 +195,8 @@ build/harness/%: build/obj/test/cluster/%.o build/libtriton.a | $(VENDOR)
 
 # The same sources with clang, the host's libc and sanitizers, in build/asan: for `make asan` and the fuzzers.
 ASAN_CC := clang
-# NULL + 0 is what str_drop(STR_NONE, 0) does, and what C2y says is fine: hence no pointer-overflow.
-SANITIZE := -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize=pointer-overflow -fno-sanitize-recover=undefined
+# NULL + 0 is what str_drop(STR_NONE, 0) does, and qsort(NULL, 0) what sorts an empty list; C2y says that both are fine (N3322).
+SANITIZE := -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize=pointer-overflow,nonnull-attribute -fno-sanitize-recover=undefined
 ASAN     = -O1 $(FLAGS) -fno-omit-frame-pointer -isystem $A/vendor/include $(SANITIZE) -Wall -Wextra -Wno-sometimes-uninitialized
 ASAN_LIBS := $(LIBS:build/%=$A/%)
 ASAN_VENDOR := $(VENDOR:build/%=$A/%)
@@ -204,9 +204,10 @@ A_OBJ   := $(SRC:%.c=$A/obj/%.o)
 A_UNITS := $(UNIT:%.c=$A/obj/%.o)
 A_LINK   = $(ASAN_CC) $(SANITIZE) $(1) -o $@ $(2) -Wl,--start-group $(ASAN_LIBS) -Wl,--end-group -lpthread
 
+# To tell the fuzzer of each comparison in a multiplication or a decompression would take most of its time.
 $(ASAN_VENDOR): | $(VENDOR)
 	+@$(MAKE) --no-print-directory -f vendor/build.mk DIR=$A/vendor CC=$(ASAN_CC) \
-		CFLAGS="-O1 -fno-omit-frame-pointer -fsanitize=address,fuzzer-no-link"
+		CFLAGS="-O1 -fno-omit-frame-pointer -fsanitize=address,fuzzer-no-link -fno-sanitize-coverage=trace-cmp"
 	@rm -f $A/vendor/.made-*
 	@touch $@
 
@@ -223,12 +224,17 @@ $A/unit: $(A_UNITS) $A/libtriton.a
 	$(call say,link,$@)
 	$Q$(call A_LINK,,$^)
 
+# A fuzzer's __wrap_NAME takes the place of NAME.
 $A/fuzz/%: $A/obj/test/fuzz/%.o $A/libtriton.a
 	@mkdir -p $(@D)
 	$(call say,link,$@)
-	$Q$(call A_LINK,-fsanitize=fuzzer,$^)
+	$Q$(call A_LINK,-fsanitize=fuzzer $$(nm $(filter %.o,$^) | sed -n 's/.* T __wrap_/-Xlinker --wrap=/p'),$(filter %.o,$^) $A/libtriton.a)
 
--include $(A_OBJ:.o=.d) $(A_UNITS:.o=.d) $(FUZZ:%=$A/obj/test/fuzz/%.d)
+$(addprefix $A/fuzz/,api command): $A/obj/test/fuzz/parts/datacenter.o
+$(addprefix $A/fuzz/,api api_body command dockerfile manifest pull seccomp unpack): $A/obj/test/fuzz/parts/text.o
+$(addprefix $A/fuzz/,api command pull relay): $A/obj/test/fuzz/parts/script.o
+
+-include $(A_OBJ:.o=.d) $(A_UNITS:.o=.d) $(FUZZ:%=$A/obj/test/fuzz/%.d) $(wildcard $A/obj/test/fuzz/parts/*.d)
 .PRECIOUS: $A/obj/%.o
 
 asan: $A/unit ## the unit tests under address and undefined-behaviour sanitizers

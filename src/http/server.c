@@ -167,8 +167,7 @@ static int refuse(struct req *r, int status, struct err *e, const char *text)
 	return reply_error(r, status, e);
 }
 
-/* From a parsed head to an answer. */
-static void answer(struct req *r, struct err *e)
+void request_answer(struct req *r, struct err *e)
 {
 	int missing = 404;
 
@@ -223,7 +222,7 @@ static enum visit serve_request(struct server *s, struct client *c)
 		if (c->refused) {                     /* whoever it is; the acceptor's line in the log is enough */
 			refuse(&r, 503, &e, "too many connections to this node, or from your address; try again later");
 		} else {
-			answer(&r, &e);
+			request_answer(&r, &e);
 			log_request(&r, c->peer, &e);
 		}
 		if (r.streaming)                      /* begun and not ended: the client must see that it was cut */

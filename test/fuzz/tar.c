@@ -36,10 +36,29 @@ static void check_again(const struct tar_entry *t)
 	tar_reader_free(r);
 }
 
+/* With right checksums where one ends as tar(1) ends it: else next to no change of a header gets further than that. */
+static char *mended(struct arena *a, struct str text)
+{
+	char *all = arena_cstr(a, text);
+
+	for (char *h = all; h + TAR_BLOCK <= all + text.n; h += TAR_BLOCK) {
+		unsigned sum = 0;
+
+		if (h[154] != 0 || h[155] != ' ')
+			continue;
+		memset(h + 148, ' ', 8);
+		for (int i = 0; i < TAR_BLOCK; i++)
+			sum += (unsigned char)h[i];
+		snprintf(h + 148, 7, "%06o", sum);
+	}
+	return all;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
-	struct source_slice s = { (const char *)p, n, 0 };
-	struct tar_reader *r = tar_reader_new(source_of_slice(&s), NULL);
+	auto_arena a = ARENA_INIT;
+	struct source_slice s = { mended(&a, str_make(p, n)), n, 0 };
+	struct tar_reader *r = tar_reader_new(source_of_slice(&s), &(struct tar_limits){ .max_size = 1 << 28 });
 	struct tar_entry t;
 	struct err e;
 
