@@ -1,9 +1,12 @@
-/* Any requests of a tenant, one a line (parts/datacenter.h), and between them what happens to her nodes ("!lost"). She gets no power over a
- * machine, learns and changes nothing of her neighbour's, is answered in JSON that parses; and when she is removed, all is as before she came.
- * FUZZ_SHOW=1 prints each request's status. */
+/* Any requests of a tenant, one a line (parts/datacenter.h), and between them what happens to her nodes ("!lost") and names that her
+ * containers look up ("?web"). She gets no power over a machine, learns and changes nothing of her neighbour's, is answered in JSON that parses;
+ * and when she is removed, all is as before she came. FUZZ_SHOW=1 prints each request's status. */
 #include "fuzz/parts/datacenter.h"
 
 #include "codec/json.h"
+#include "os/caps.h"
+#include "role/dns_names.h"
+#include "role/node.h"
 
 #define NODE2 STR("node2")
 
@@ -39,6 +42,20 @@ static void check_answer(struct str answer)
 		HOLDS(!json_check(body, &e) || strstr(e.msg, "NUL") || strstr(e.msg, "deep"), "%s: %.*s", e.msg, STR_ARG(answer)); /* these are only our limits */
 }
 
+/* What root would start. */
+static void check_spec(const struct container *c)
+{
+	struct runtime_spec s;
+
+	spec_make(&dc.a, c, &s);
+	HOLDS(s.uid_first >= UID_BASE && !(s.caps & ~CAPS_DEFAULT) && s.seccomp && strs_has(&s.masked_paths, STR("/proc/kcore")) &&
+	      !s.privileged && !s.devices.n && !s.device_rules.n && s.oom_score_adj >= 0 && !s.cpu_rt_runtime_us, "she has an operator's powers");
+	HOLDS(s.log_max_file > 0 && s.log_max_size > 0 && s.log_max_size <= LOG_TOTAL_MAX / s.log_max_file, "her log has %lld files of %lld bytes",
+	      (long long)s.log_max_file, (long long)s.log_max_size);
+	for (size_t i = 0; i < s.mounts.n; i++)
+		HOLDS(s.mounts.v[i].kind != MOUNT_BIND, "she mounts %.*s", STR_ARG(s.mounts.v[i].source));
+}
+
 static void check_container(const struct container *c)
 {
 	const struct host_config *h = &c->host;
@@ -47,14 +64,14 @@ static void check_container(const struct container *c)
 	struct packages all = packages_default(&dc.a);
 	const struct package *p = package_for(&all, 0, r->package, NULL);
 
-	HOLDS(!h->privileged && !h->devices.n && !h->device_cgroup_rules.n && h->oom_score_adj >= 0 && !c->seccomp.alone, "she has an operator's powers");
+	check_spec(c);
 	for (size_t i = 0; i < sizeof modes / sizeof *modes; i++)
 		HOLDS(!str_is(modes[i], "host") && !(str_starts(modes[i], STR("container:")) && str_ends(modes[i], dc_bobs.container)),
 		      "she has the namespace %.*s", STR_ARG(modes[i]));
 	for (size_t i = 0; i < c->mounts.n; i++) {
 		const struct mount_point *m = &c->mounts.v[i];
 
-		HOLDS(!str_is(m->type, "bind") && str_find(m->name, '/') < 0 && !str_eq(m->image_id, dc_bobs.image), "she mounts %.*s", STR_ARG(m->source));
+		HOLDS(str_find(m->name, '/') < 0 && !str_eq(m->image_id, dc_bobs.image), "she mounts %.*s", STR_ARG(m->source));
 	}
 	HOLDS(!container_endpoint(c, dc_bobs.network) && !str_eq(c->image_id, dc_bobs.image), "she uses bob's network or image");
 #define WITHIN(what, least, most) HOLDS((what) >= (least) && (what) <= (most), #what " is %lld in %.*s", (long long)(what), STR_ARG(p->name))
@@ -98,6 +115,26 @@ static void happens(struct str what)
 			dc_exit(&all.v[i], 1);
 		else if (lost || str_is(what, "drain"))
 			DC_COMMAND(NODE2, "", CMD_CONTAINER_MOVE, container_move, { all.v[i].id, STR("alice"), NODE2, lost });
+}
+
+static void look_up(struct str name)
+{
+	static const uint16_t types[] = { DNS_A, DNS_PTR, DNS_SRV };
+	struct dns_names names = { .view = dc_view(), .zone = STR("dc1.local") };
+	struct containers all = dc_containers("alice");
+	struct ip asker;
+
+	for (size_t i = 0; i < 3 * all.n; i++) {
+		const struct endpoints_settings *on = &all.v[i / 3].endpoints;
+		struct dns_query q = { .type = types[i % 3], .klass = 1, .name = str_head(name, DNS_NAME_MAX) };
+		struct dns_records found = { 0 };
+
+		if (!on->n || !ip_parse(on->v[0].ip, &asker))
+			continue;
+		HOLDS(dns_names_lookup(&names, &dc.a, on->v[0].network_id, STR("alice"), asker, &q, &found) != RESOLVER_FAILED, "the name server fails");
+		dns_answer(&dc.a, &q, &found, DNS_UDP_MAX);
+	}
+	dns_names_release(&names);
 }
 
 static void remove_her(void)
@@ -144,6 +181,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	for (int i = 0; i < DC_LINES_MAX && rest.n && str_next(&rest, '\n', &line); i++) {
 		if (str_starts(line, STR("!")))
 			happens(str_drop(line, 1));
+		else if (str_starts(line, STR("?")))
+			look_up(dc_expand(str_drop(line, 1)));
 		else
 			check_answer(dc_request("alice", dc_expand(line)));
 		dc_work();

@@ -24,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 
 	dns_resolv_conf(msg, up, 3);
 	dns_truncated(msg);
+	dns_failed(msg);
 	if (rc < 0)
 		return 0;
 	dns_answer_error(&a, &q, rc ? (enum dns_rcode)rc : DNS_NXDOMAIN);
@@ -31,6 +32,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		return 0;
 	check(dns_answer(&a, &q, &r, q.udp_max), &q, q.udp_max);
 	check(dns_answer(&a, &q, &r, 300), &q, 300);
+	dns_name_is_ours(q.name, STR("dc1.triton.local"));
 	dns_reverse(q.name, &up[0]);
 	dns_service_name(q.name, STR("dc1.triton.local"), &s, &t);
 	s = dns_forward(&a, msg, 4711);

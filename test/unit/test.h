@@ -50,7 +50,7 @@ static inline struct str test_str_same(struct str s) { return s; }
 
 #define TEST_LIMIT(ident, seconds) \
 	static void test_##ident(void); \
-	static struct test test_entry_##ident = { __FILE__, #ident, test_##ident, seconds, NULL }; \
+	static struct test test_entry_##ident = { __FILE__, #ident, test_##ident, (seconds) * SLOWER, NULL }; \
 	__attribute__((constructor)) static void test_register_##ident(void) { test_register(&test_entry_##ident); } \
 	static void test_##ident(void)
 #define TEST(ident) TEST_LIMIT(ident, 20)
@@ -72,8 +72,10 @@ static inline struct str test_str_same(struct str s) { return s; }
 
 /* Their library has much memory, and makes system calls that our filters forbid. */
 #ifdef SANITIZED
+#define SLOWER 5
 #define SKIP_UNDER_SANITIZERS() SKIP("sanitizers mix neither with system call filters nor with limits of memory")
 #else
+#define SLOWER 1
 #define SKIP_UNDER_SANITIZERS() (void)0
 #endif
 

@@ -3,6 +3,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/version.h"
+#include "cloud/cloud.h"
+#include "codec/pubkey.h"
 #include "codec/rec.h"
 #include "fuzz/parts/script.h"
 #include "http/private.h"
@@ -15,6 +17,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+
+#pragma clang diagnostic ignored "-Wunused-parameter"
 
 #define NODE1 STR("node1")
 
@@ -29,7 +33,6 @@ static int waits;                                     /* of the request under wa
 
 static uint64_t number(void *ctx)
 {
-	(void)ctx;
 	dc.random = dc.random * 6364136223846793005u + 1442695040888963407u; /* Knuth's MMIX */
 	return dc.random ^ dc.random >> 32;
 }
@@ -41,7 +44,6 @@ static int written(void *ctx, struct str key, struct str val, struct err *e)
 	struct str *id = *key.p == 'c' ? &dc.container : *key.p == 'x' ? &dc.exec : *key.p == 'N' ? &dc.network : *key.p == 'i' ? &dc.image : NULL;
 	auto_arena a = ARENA_INIT;
 
-	(void)ctx;
 	HOLDS(kind, "%.*s is no key of model/keys.h", STR_ARG(key));
 	if (id && val.p)
 		*id = arena_str(&dc.a, str_drop(key, (size_t)str_rfind(key, '/') + 1));
@@ -91,6 +93,11 @@ static struct pairs records(struct arena *a, struct str prefix, bool events)
 			pairs_add(a, &all, arena_str(a, key), arena_str(a, val));
 	view_scan_end(&s);
 	return all;
+}
+
+struct view *dc_view(void)
+{
+	return api.view;
 }
 
 struct pairs dc_state(struct arena *a)
@@ -215,8 +222,8 @@ static void check_whose(const struct ipc_call *c)
 int __wrap_ipc_call(struct ipc_client *to, struct arena *a, struct ipc_call *c, struct err *e)
 {
 	struct command_done *done = c->out;
+	const struct exec_call *x = c->in;
 
-	(void)to, (void)a;
 	check_whose(c);
 	switch (c->op) {
 	case OP_COMMAND:
@@ -227,6 +234,9 @@ int __wrap_ipc_call(struct ipc_client *to, struct arena *a, struct ipc_call *c, 
 	case OP_NODE_INFO:
 		((struct node_info *)c->out)->quotas = true;
 		return 0;
+	case OP_EXEC_START:
+		DC_COMMAND(NODE1, asking.login.p, CMD_EXEC_REPORT, exec, { .id = x->id, .account = x->account, .container = x->container, .started = true, .running = true });
+		break;
 	case OP_PULL:
 	case OP_COMMIT:
 		return image_made(c->in, c->fds[0], e);
@@ -238,6 +248,13 @@ int __wrap_ipc_call(struct ipc_client *to, struct arena *a, struct ipc_call *c, 
 	return 0;
 }
 
+/* Each node's role is at hand. */
+int __wrap_api_on(struct req *r, struct str node, int op, const struct field *f, const void *in, const struct field *of, void *out,
+                  const int *fds, size_t nfds, int *got, size_t *ngot, int timeout_ms, struct err *e)
+{
+	return api_node(r, op, f, in, of, out, fds, nfds, got, ngot, timeout_ms, e);
+}
+
 /* --- time: nobody waits, and a client leaves when nothing happens --- */
 
 int64_t __wrap_clock_wall_ns(void)
@@ -247,26 +264,22 @@ int64_t __wrap_clock_wall_ns(void)
 
 void __wrap_clock_sleep_ms(int ms)
 {
-	(void)ms;
 	waits++;
 }
 
 bool __wrap_reply_client_gone(struct req *r)
 {
-	(void)r;
 	return waits > 1;
 }
 
 int __wrap_api_wait(struct req *r, int64_t seen, struct err *e)
 {
-	(void)r;
 	dc_work();
 	return dc.revision > seen ? 0 : err_set(e, EPIPE, "the client has gone");
 }
 
 int64_t __wrap_view_newest(struct view *v)
 {
-	(void)v;
 	return dc.revision;
 }
 
@@ -274,13 +287,11 @@ int64_t __wrap_view_newest(struct view *v)
 
 void __wrap_pump_add(struct pump *p, struct conn *c, int fd, struct str ahead, enum pump_mode mode)
 {
-	(void)p, (void)c, (void)ahead, (void)mode;
 	close(fd);
 }
 
 void __wrap_websocket_bridge(struct conn *c, struct str ahead, int fd, bool framed)
 {
-	(void)c, (void)ahead, (void)framed;
 	close(fd);
 }
 
@@ -288,6 +299,21 @@ static int authorize(struct req *r, struct err *e)
 {
 	r->principal = &asking;
 	return r->endpoint && r->endpoint->flags & ADMIN && !asking.local ? err_set(e, ENOENT, "page not found") : 0;
+}
+
+static int fresh(void *ctx, struct arena *a, struct err *e)
+{
+	return 0;
+}
+
+bool __wrap_pubkey_verify(const struct pubkey *k, enum hash_alg hash, struct str message, struct str signature)
+{
+	return true;
+}
+
+bool __wrap_replay_first(struct replay *r, struct str signature, struct str method, struct str target, int64_t now, int64_t until)
+{
+	return true;
 }
 
 static struct str request_text(struct str line)
@@ -303,6 +329,8 @@ static struct str request_text(struct str line)
 		buf_printf(&b, "Content-Length: %zu\r\n", dc.body.n);
 	while (headers.n && str_next(&headers, '\t', &header))
 		buf_printf(&b, "%.*s\r\n", STR_ARG(header));
+	for (size_t i = 0; i < b.n; i++)
+		b.p[i] = b.p[i] == '~' ? ' ' : b.p[i];
 	buf_puts(&b, "\r\n");
 	buf_str(&b, dc.body);
 	return arena_str(&dc.a, buf_as_str(&b));
@@ -310,8 +338,11 @@ static struct str request_text(struct str line)
 
 struct str dc_request(const char *login, struct str line)
 {
-	static struct listener door = { .name = "docker", .endpoints = docker_endpoints, .authorize = authorize, .versions = true, .ctx = &api };
-	struct script *c = script_new(request_text(line));
+	const struct cloud cloud = { .view = api.view, .datacenter = api.datacenter, .docker_endpoint = STR("dc:2376"), .fresh = fresh };
+	bool to_cloud = str_starts(line, STR("cloud "));
+	struct listener door = to_cloud ? cloud_listener(&cloud, -1, NULL) :
+		(struct listener){ .name = "docker", .endpoints = docker_endpoints, .authorize = authorize, .versions = true, .ctx = &api };
+	struct script *c = script_new(request_text(str_drop(line, to_cloud ? 6 : 0)));
 	struct req r = { .conn = &c->conn, .listener = &door, .in = BUF_INIT(2 * HTTP_HEAD_MAX), .keep = true };
 	bool root = !strcmp(login, OPERATOR_ACCOUNT);
 	struct err e = { 0 };
@@ -368,7 +399,7 @@ static void open_state(void)
 	struct err e = { 0 };
 
 	HOLDS(mkdtemp(dir) && !db_boot_id(boot, &e) && !db_open(&db, dir, boot, &e) && !db_ready(&db, &e), "%s: %s", dir, e.msg);
-	api = (struct api){ .view = view_open(dir, 0, &e), .node_id = NODE1, .datacenter = STR("dc1"), .data_dir = STR("/data") };
+	api = (struct api){ .view = view_open(dir, 0, &e), .node_id = NODE1, .datacenter = STR("dc1"), .data_dir = STR("/data"), .peer_endpoint = STR("dc:1") };
 	MUST(path_remove_tree(above, strrchr(dir, '/') + 1, &e), e);
 }
 
@@ -396,10 +427,12 @@ static void populate(void)
 	must_do("bob", "POST /commit?container=bobs&repo=bobs");
 	dc_work();
 	n.id = n.name = STR("node2");
+	n.memory /= 2;
 	MUST(dc_command(n.id, "", CMD_NODE_REGISTER, node_fields, &n, &e), e);
 	dc_bobs_state = dc_state(&dc.a);
 	dc_bobs = dc;
 	add_tenant("alice");
+	must_do(OPERATOR_ACCOUNT, "POST /triton/v1/accounts/alice/keys {\"key\":\"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIE03duQQgvgjG6XwxScW1siiQX24xnArNjR4fmwML1rh k\"}");
 }
 
 static void restore(const struct pairs *all)

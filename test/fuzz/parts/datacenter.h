@@ -24,13 +24,15 @@ void dc_begin(void);
 /* `line` with the ids for $c, $x, $n and $i (container, exec, network, image), and bob's for the same in capitals. */
 struct str dc_expand(struct str line);
 
-/* "METHOD TARGET[\tHEADER]...[ BODY]" as that account; returns the whole answer. The body of a build is its Dockerfile, with ';' between lines. */
+/* "METHOD TARGET[\tHEADER]...[ BODY]" as that account, with '~' for a blank in a header; returns the whole answer. The body of a build is its
+ * Dockerfile, with ';' between lines. After "cloud " it goes to CloudAPI, where every signature by alice's key "k" holds. */
 struct str dc_request(const char *login, struct str line);
 
 /* As that node, with all rights. */
 int dc_command(struct str node, const char *login, int cmd, const struct field *f, const void *in, struct err *e);
 #define DC_COMMAND(node, login, cmd, type, ...) dc_command(node, login, cmd, type##_fields, &(struct type)__VA_ARGS__, &(struct err){ 0 })
 
+struct view *dc_view(void);
 void dc_work(void);                                   /* of the nodes, unless they are slow */
 void dc_exit(const struct container *c, int code);
 

@@ -99,11 +99,12 @@ static struct str many(const char *before, const char *what, const char *end, in
 /* Each of these took a minute, with a transaction of the state open. */
 TEST(a_create_takes_no_longer_than_its_text)
 {
+	const int words = REDZONE ? 35000 : 70000;    /* as many as a container may have */
 	struct container_create in = { 0 };
 	struct container c;
 
-	c = plan(arena_printf(&arena, "%.*s]", STR_ARG(many("\"Env\":[", "", "=\"", 70000))));
-	CHECK_INT(c.config.env.n, 70000);
+	c = plan(arena_printf(&arena, "%.*s]", STR_ARG(many("\"Env\":[", "", "=\"", words))));
+	CHECK_INT(c.config.env.n, words);
 	image.config.labels = c.config.labels = (struct pairs){ arena_new_n(&arena, struct pair, 50000), 50000 };
 	for (size_t i = 0; i < 50000; i++)
 		image.config.labels.v[i].key = arena_printf(&arena, "image%zu", i);
