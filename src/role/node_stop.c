@@ -83,7 +83,7 @@ void stop_begin(struct local *l, int64_t grace_s)
 	if (l->rec.status == STATUS_PAUSED)
 		runtime_pause(&l->n->rt, l->id, false, &ignored);
 	deliver(l, sig);
-	if (grace_s >= 0)
+	if (grace_s >= 0 && grace_s <= INT32_MAX)     /* 68 years are for ever, too */
 		loop_after(&l->n->loop, &l->stop_timer, grace_s * 1000);
 	else
 		loop_cancel(&l->n->loop, &l->stop_timer);

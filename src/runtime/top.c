@@ -20,6 +20,7 @@ struct process {
 	unsigned long long utime, stime, start;       /* clock ticks; start since boot */
 	unsigned  uid, gid;
 	char      state;
+	bool      outside;                            /* in no pid namespace below ours */
 	struct str comm, args;
 };
 
@@ -101,6 +102,8 @@ static bool process_read(struct arena *a, long long pid, struct process *p)
 			sscanf(at, "\nUid: %u", &p->uid);
 		if ((at = strstr(text, "\nGid:")))
 			sscanf(at, "\nGid: %u", &p->gid);
+		if ((at = strstr(text, "\nNSpid:\t")))
+			p->outside = at[8 + strspn(at + 8, "0123456789")] == '\n';
 		p->uid = id_inside(pid, "uid_map", p->uid);
 		p->gid = id_inside(pid, "gid_map", p->gid);
 	}
@@ -344,7 +347,7 @@ int runtime_top(struct arena *a, struct runtime *rt, struct str id, struct str p
 	for (size_t i = 0; i < npids && out->n < ROWS_MAX; i++) {
 		struct process p;
 
-		if (!process_read(a, pids[i], &p) || str_is(p.comm, "triton-agent") || str_is(p.comm, "triton-archive"))
+		if (!process_read(a, pids[i], &p) || (p.outside && (str_is(p.comm, "triton-agent") || str_is(p.comm, "triton-archive"))))
 			continue;                     /* ours: they make exec fast, and copy files into it */
 		for (size_t k = 0; k < ncols; k++)
 			strs_add(a, &out->rows[out->n].cells, chosen[k].fn(a, &p, &m));

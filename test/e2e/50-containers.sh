@@ -451,6 +451,19 @@ test_a_second_stop_has_its_own_signal() {
 	docker rm deaf >/dev/null
 }
 
+test_the_longest_grace_period_is_not_the_shortest() {
+	docker run -d --name slow busybox sh -c 'trap "sleep 0.3; exit 4" TERM; echo ready; while :; do sleep 0.1; done' >/dev/null
+	ready slow
+	docker stop -t 9223372036854775807 slow >/dev/null
+	is "$(inspect slow '{{.State.ExitCode}}')" 4
+}
+
+test_no_name_hides_a_process_from_top() {
+	docker run -d --name hider busybox sh -c 'printf triton-agent >/proc/self/comm; echo ready; sleep 100 & wait' >/dev/null
+	ready hider
+	is "$(docker top hider -o pid,comm | awk '$2 == "triton-agent" { print $1 }')" "$(inspect hider '{{.State.Pid}}')"
+}
+
 test_a_forced_removal_does_not_wait_for_a_patient_stop() {
 	docker run -d --name deaf busybox sh -c 'trap "echo ready" TERM; echo up; while :; do sleep 0.1; done' >/dev/null
 	wait_for 20 eval 'docker logs deaf | grep -q up'
