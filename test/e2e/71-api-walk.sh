@@ -38,3 +38,12 @@ test_every_option_of_every_endpoint() {
 	python3 test/e2e/walk.py "$RUN/docker.sock" "$TMP/table" options
 	is "$(role_pid api)" "$api_pid" "the api process"
 }
+
+# REPLAY=build/fuzz/api E2E_SLOW=20: all that was found on this machine.
+# limit test_inputs_of_the_fuzzer_on_a_real_node 120
+test_inputs_of_the_fuzzer_on_a_real_node() {
+	local roles
+	roles=$(cat "$RUN/roles")
+	python3 test/e2e/replay.py "$DOCKER_ADDR" "${REPLAY:-test/fuzz/corpus/api}"/*
+	is "$(cat "$RUN/roles")" "$roles" "the roles' processes"
+}

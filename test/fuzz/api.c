@@ -173,11 +173,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
 	struct str rest = str_make(p, n), line;
 	int64_t revision;
-	int fd;
+	int were_open;
 
 	dc_begin();
 	revision = dc.revision;
-	fd = lowest_free_fd();
+	were_open = open_fds();
 	for (int i = 0; i < DC_LINES_MAX && rest.n && str_next(&rest, '\n', &line); i++) {
 		if (str_starts(line, STR("!")))
 			happens(str_drop(line, 1));
@@ -187,7 +187,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 			check_answer(dc_request("alice", dc_expand(line)));
 		dc_work();
 	}
-	HOLDS(lowest_free_fd() == fd, "a descriptor is left open");
+	HOLDS(open_fds() == were_open, "a descriptor is left open");
 	if (dc.revision > revision) {
 		remove_her();
 		check_as_before();

@@ -1,20 +1,12 @@
 /* Any bytes, with descriptors, as a message on a channel between roles: refused or received, never a leak. */
+#include "fuzz/parts/fuzz.h"
+
 #include "ipc/msg.h"
 
 #include <fcntl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
-
-static int lowest_free(void)
-{
-	int fd = dup(2);
-
-	close(fd);
-	return fd;
-}
 
 /* The first byte says how many descriptors come along and whether the last is a sealed memfd of that many bytes. */
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
@@ -23,7 +15,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	auto_arena a = ARENA_INIT;
 	struct ipc_msg m;
 	struct err e;
-	int ends[2], fds[32], memfd = -1, before = lowest_free();
+	int ends[2], fds[32], memfd = -1, before = open_fds();
 	size_t nfds = n ? p[0] % 20 : 0, i;
 	struct iovec io = { (void *)(p + 1), n ? n - 1 : 0 };
 	struct msghdr msg = { .msg_iov = &io, .msg_iovlen = 1 };
@@ -58,7 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	close(ends[1]);
 	if (memfd >= 0)
 		close(memfd);
-	if (lowest_free() != before)
+	if (open_fds() != before)
 		abort();
 	return 0;
 }

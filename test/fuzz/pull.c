@@ -199,7 +199,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	struct str kind, first, rest, *words[] = { &kind, &call->ref, &call->platform, &call->username, &call->identity_token };
 	char dir[] = "/dev/shm/triton-fuzz-XXXXXX";
 	struct err e = { 0 };
-	int fd;
+	int were_open;
 
 	str_cut(str_make(p, n), '\n', &first, &rest);
 	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
@@ -211,10 +211,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		archive_write(input);
 	HOLDS(mkdtemp(dir), "no directory");
 	job.blobs = blobs = open(dir, O_RDONLY | O_CLOEXEC);
-	fd = lowest_free_fd();
+	were_open = open_fds();
 	if (pull_run(&job, &e) && getenv("FUZZ_SHOW"))
 		fprintf(stderr, "- %s\n", e.msg);
-	HOLDS(lowest_free_fd() <= fd, "a descriptor is left open");
+	HOLDS(open_fds() + (job.input < 0) == were_open, "a descriptor is left open");
 	input = job.input;                            /* a fetch closes it */
 	check_progress(progress);
 	MUST(path_remove_tree(above, strrchr(dir, '/') + 1, &e), e);

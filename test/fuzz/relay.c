@@ -19,7 +19,7 @@ static int on_message(void *ctx, struct relay *r, int type, struct str body, str
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
 	auto_fd ready = open("/dev/null", O_RDWR | O_CLOEXEC), readable = file_of(STR("out")), writable = file_of(STR(""));
-	int fd = lowest_free_fd();
+	int were_open = open_fds();
 	struct script *s = script_new(str_drop(str_make(p, n), n / 3));
 	struct relay *r = relay_new(&s->conn, str_make(p, n / 3), -1, on_message, NULL, NULL);
 	struct err e;
@@ -31,6 +31,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	relay_run(r, &e);
 	relay_free(r);
 	HOLDS(lseek(readable, 0, SEEK_END) == 3 && lseek(writable, 0, SEEK_END) <= (off_t)n, "it wrote what it must not");
-	HOLDS(lowest_free_fd() == fd, "a descriptor is left open");
+	HOLDS(open_fds() == were_open, "a descriptor is left open");
 	return 0;
 }

@@ -116,7 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	struct str how, text, before, after;
 	struct err e = { 0 };
 	bool forbidden;
-	int fd;
+	int were_open;
 
 	if (machine < 0)
 		jail_make();
@@ -128,7 +128,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	for (size_t i = 0; i < sizeof beside / sizeof *beside; i++)
 		utimensat(AT_FDCWD, beside[i], (struct timespec[]){ { 4711, 0 }, { 4711, 0 } }, 0);
 	before = look_beside(&a);
-	fd = lowest_free_fd();
+	were_open = open_fds();
 	if (str_is(how, "layer") || str_is(how, "context"))
 		unpack_stream(archive, root, &(struct unpack_job){ .plain = 1, .as_is = *how.p == 'c' }, &(struct unpack_result){ 0 }, &e);
 	else
@@ -141,7 +141,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		fprintf(stderr, "- %s\n", e.msg);
 	HOLDS(str_eq(before, after), "beside the directory\n%shas become\n%s", before.p, after.p);
 	HOLDS(!forbidden, "a device, an owner or an attribute that no container may have");
-	HOLDS(lowest_free_fd() == fd, "a descriptor is left open");
+	HOLDS(open_fds() == were_open, "a descriptor is left open");
 	MUST(path_remove_tree(jail, "dest", &e), e);
 	return 0;
 }

@@ -1,7 +1,23 @@
 /* Any bytes as a certificate, then as a client's: what was read must be within its input's copy and consistent. */
+#include "fuzz/parts/fuzz.h"
+
 #include "codec/clientcert.h"
 
-int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
+#include <bearssl.h>
+
+/* A client proves that it has the key which BearSSL finds; whose it is says the key which we find. */
+static void check_same_key(const struct x509 *x)
+{
+	br_x509_decoder_context d;
+	const br_x509_pkey *k;
+
+	br_x509_decoder_init(&d, NULL, NULL);
+	br_x509_decoder_push(&d, x->der.p, x->der.n);
+	k = br_x509_decoder_get_pkey(&d);
+	HOLDS(!k || (k->key_type == BR_KEYTYPE_EC ? str_eq(x->key.q, str_make(k->key.ec.q, k->key.ec.qlen)) :
+	             str_eq(x->key.n, str_make(k->key.rsa.n, k->key.rsa.nlen)) && str_eq(x->key.e, str_make(k->key.rsa.e, k->key.rsa.elen))),
+	      "one certificate, two keys");
+}
 
 static struct str find(void *ctx, struct arena *a, struct str login, struct str md5)
 {
@@ -23,7 +39,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		return 0;
 	if (!str_eq(x.der, str_make(p, n)) || x.tbs.n >= x.der.n || str_has_nul(x.subject_cn))
 		abort();
-	x509_signed_by(&x, &x.key);
+	check_same_key(&x);
 	clientcert_account(&a, x.der, x.not_before, find, &x.key, &c, &e);
 	return 0;
 }

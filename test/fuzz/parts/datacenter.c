@@ -10,6 +10,7 @@
 #include "http/private.h"
 #include "image/manifest.h"
 #include "os/path.h"
+#include "runtime/top.h"
 #include "store/commands.h"
 #include "store/db.h"
 #include "store/lmdb.h"
@@ -237,6 +238,9 @@ int __wrap_ipc_call(struct ipc_client *to, struct arena *a, struct ipc_call *c, 
 	case OP_EXEC_START:
 		DC_COMMAND(NODE1, asking.login.p, CMD_EXEC_REPORT, exec, { .id = x->id, .account = x->account, .container = x->container, .started = true, .running = true });
 		break;
+	case OP_TOP:
+		((struct text_reply *)c->out)->text = STR("{}");
+		return runtime_top(a, &(struct runtime){ 0 }, STR(""), ((const struct top_call *)c->in)->ps_args, &(struct top_table){ 0 }, e);
 	case OP_PULL:
 	case OP_COMMIT:
 		return image_made(c->in, c->fds[0], e);
@@ -245,6 +249,14 @@ int __wrap_ipc_call(struct ipc_client *to, struct arena *a, struct ipc_call *c, 
 	}
 	if (c->out_fds_max)
 		c->out_fds[c->out_nfds++] = c->op == OP_BUILD_FILE ? dockerfile() : file_of(c->op == OP_ATTACH ? STR("") : STR("7"));
+	return 0;
+}
+
+int __wrap_cgroup_pids(struct arena *a, struct cgroups *g, const char *name, pid_t **pids, size_t *n, struct err *e)
+{
+	*n = 1;
+	*pids = arena_new(a, pid_t);
+	**pids = getpid();
 	return 0;
 }
 

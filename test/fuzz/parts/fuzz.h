@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "os/fd.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -34,12 +35,14 @@ static inline struct str file_text(struct arena *a, int fd)
 	return str_make(p, n);
 }
 
-/* Grows when descriptors leak, at the latest after a few. */
-static inline int lowest_free_fd(void)
+/* Among the first 24, which is where a leak begins. */
+static inline int open_fds(void)
 {
-	auto_fd fd = dup(2);
+	int n = 0;
 
-	return fd;
+	for (int fd = 3; fd < 24; fd++)
+		n += fcntl(fd, F_GETFD) >= 0;
+	return n;
 }
 
 #endif

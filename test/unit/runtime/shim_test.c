@@ -125,6 +125,7 @@ TEST(shim_lets_the_mounts_go_whoever_waits_for_what)
 	struct box b;
 	int fd, lock, busy = -1;
 
+	SKIP_UNDER_SANITIZERS();                      /* their threads begin with calls that the shim may not make */
 	box_open(&b);
 	box_sh(&b, "exec cat /dev/zero");
 	fd = attached(&b, (struct attach_opts){ .stdout_ = true });
