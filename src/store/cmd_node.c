@@ -286,6 +286,12 @@ COMMAND(cmd_node_report)
 	return container_save(c, &ct, e);
 }
 
+/* What a node tells of itself is multiplied and added; some file systems tell of 8 EiB. */
+static int64_t at_most(int64_t told, uint64_t most)
+{
+	return (uint64_t)told < most ? told : (int64_t)most;
+}
+
 COMMAND(cmd_node_register)
 {
 	struct node *n = in, old = { 0 };
@@ -303,6 +309,9 @@ COMMAND(cmd_node_register)
 		return err_set(e, EPERM, "node %.*s was removed from this data center", STR_ARG(n->id));
 	n->joined.ns = rc ? old.joined.ns : c->now_ns;
 	n->seen.ns = c->now_ns;
+	n->cpus = at_most(n->cpus, 65536);
+	n->memory = at_most(n->memory, 1ull << 52);
+	n->disk = at_most(n->disk, 1ull << 52);
 	n->availability = old.availability;           /* who it is and what operators said of it stays */
 	n->labels = old.labels;
 	n->state = old.state;

@@ -133,12 +133,6 @@ static int recount(struct command_env *c, struct node_room *n, struct err *e)
 	return 0;
 }
 
-/* What a node tells of itself is multiplied and added; some file systems tell of 8 EiB. */
-static int64_t at_most(int64_t told, uint64_t most)
-{
-	return (uint64_t)told < most ? told : (int64_t)most;
-}
-
 int place_node_changed(struct command_env *c, const struct node *node, struct err *e)
 {
 	struct node_room before = { 0 }, n;
@@ -148,7 +142,7 @@ int place_node_changed(struct command_env *c, const struct node *node, struct er
 		return -1;
 	n = before;
 	n.node = node->id;
-	n.has = (struct amounts){ at_most(node->memory, 1ull << 53), at_most(node->cpus, 65536) * 1000000000, at_most(node->disk, 1ull << 53) };
+	n.has = (struct amounts){ node->memory, node->cpus * 1000000000, node->disk };
 	n.drained = str_is(node->availability, "drain");
 	n.lost = str_is(node->state, "lost");
 	if (!had && recount(c, &n, e))
