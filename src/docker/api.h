@@ -116,6 +116,9 @@ int record_wait(struct req *r, const struct container *before, record_done *done
 /* Something happened to it that Docker tells of and that changes nothing. Blocks; that it could not be told is no error of the request. */
 void container_happened(struct req *r, struct str id, const char *action, const struct pairs *attributes);
 
+/* What is discarded with a warning, as by Docker: ports where the network is the machine's, and what the kernel of that node has not. Blocks. */
+void container_warnings(struct req *r, struct str node, const struct host_config *h, struct strs *warnings);
+
 int64_t node_cpus(struct req *r, struct view_txn *t); /* of the node that was asked; 1 where that is not known yet */
 
 /* Pause or unpause, and wait until it is. `commit`: for a commit on its node. EBUSY as CMD_CONTAINER_PAUSE. */

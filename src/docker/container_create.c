@@ -101,8 +101,7 @@ static int not_the_image(struct err *e)
 	return -1;
 }
 
-/* What Docker discards with a warning: ports where the network is the machine's, and some where control groups are of version 2. */
-static void discarded(struct req *r, const struct host_config *h, struct strs *warnings)
+void container_warnings(struct req *r, struct str node, const struct host_config *h, struct strs *warnings)
 {
 	int64_t n;
 	bool swappiness = str_to_i64(h->memory_swappiness.json, &n) && n >= 0, oom = str_is(h->oom_kill_disable.json, "true");
@@ -111,8 +110,12 @@ static void discarded(struct req *r, const struct host_config *h, struct strs *w
 
 	if (str_is(h->network_mode, "host") && h->port_bindings.json.n > 2) /* {} */
 		strs_add(&r->arena, warnings, STR("Published ports are discarded when using host network mode"));
-	if ((!swappiness && !oom) || api_node(r, OP_NODE_INFO, NULL, NULL, node_info_fields, &ni, NULL, 0, NULL, NULL, 2000, &ignored) ||
-	    !str_is(ni.cgroup_version, "2"))
+	if ((!swappiness && !oom && h->memory_reservation <= 0) ||
+	    api_on(r, node, OP_NODE_INFO, NULL, NULL, node_info_fields, &ni, NULL, 0, NULL, NULL, 2000, &ignored))
+		return;
+	if (h->memory_reservation > 0 && ni.no_soft_limit)
+		strs_add(&r->arena, warnings, STR("--memory-reservation has no effect: the node's kernel has it only with control groups of version 2"));
+	if (!str_is(ni.cgroup_version, "2"))
 		return;
 	if (swappiness)
 		strs_add(&r->arena, warnings, STR("Your kernel does not support memory swappiness capabilities or the cgroup is not mounted. "
@@ -186,6 +189,6 @@ int container_create(struct req *r, struct err *e)
 	if (api_command(r, CMD_CONTAINER_CREATE, container_create_fields, &in, container_fields, &out, e))
 		return not_the_image(e);
 	done.id = out.id;
-	discarded(r, &q.host, &done.warnings);
+	container_warnings(r, out.node, &q.host, &done.warnings);
 	return reply(r, 201, created_fields, &done, e);
 }

@@ -364,7 +364,7 @@ int container_update(struct req *r, struct err *e)
 {
 	struct container c = { 0 };
 	struct container_update in = { 0 };
-
+	struct warnings out = { 0 };
 	auto_view t = { 0 };
 	int64_t cpus;
 
@@ -379,7 +379,8 @@ int container_update(struct req *r, struct err *e)
 		return -1;
 	if (api_on(r, c.node, OP_LIMITS, by_id_fields, &(struct by_id){ c.id }, NULL, NULL, NULL, 0, NULL, NULL, UPDATE_TIMEOUT_MS, e))
 		return err_wrap(e, "Cannot update container %.*s now, but from its next start", STR_ARG(c.id));
-	return reply(r, 200, warnings_fields, &(struct warnings){ 0 }, e);
+	container_warnings(r, c.node, &(struct host_config){ .memory_reservation = in.host.memory_reservation }, &out.warnings);
+	return reply(r, 200, warnings_fields, &out, e);
 }
 
 struct pruned { struct strs ids; int64_t reclaimed; };

@@ -230,6 +230,7 @@ const struct field node_info_fields[] = {
 	FIELD(8, node_info, disk,           "disk",           0),
 	FIELD(9, node_info, disk_free,      "disk_free",      0),
 	FIELD(10, node_info, quotas,        "quotas",         0),
+	FIELD(11, node_info, no_soft_limit, "no_soft_limit",  0),
 	FIELD_END
 };
 

@@ -15,6 +15,7 @@
 
 struct cgroups {                                      /* what this machine has; one per process, found once */
 	int  version;                                 /* 1 or 2 */
+	bool no_soft_limit;                           /* memory_reservation has no effect */
 	char instance[32];
 	int  parent[CGROUP_KINDS];                    /* directory "triton-<instance>" of each hierarchy or -1 (v2: [0]) */
 };

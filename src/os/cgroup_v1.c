@@ -27,6 +27,15 @@ const struct cgroup_device cgroup_standard_devices[] = {
 };
 const size_t cgroup_nstandard_devices = sizeof cgroup_standard_devices / sizeof *cgroup_standard_devices;
 
+/* Linux 7.3 still has the file, and forgets what is written to it. 4 EiB limit nobody. */
+static bool keeps_soft_limit(int dir)
+{
+	static const char file[] = "memory.soft_limit_in_bytes", probe[] = "4611686018427387904\n";
+	char kept[32];
+
+	return path_put(dir, file, probe, NULL) == 0 && cgroup_get(dir, file, kept, sizeof kept) && strcmp(kept, probe) == 0;
+}
+
 /* A new cpuset has no CPU and no memory node until somebody writes them, and takes no process before. */
 void cgroup_v1_setup(struct cgroups *g)
 {
@@ -36,6 +45,7 @@ void cgroup_v1_setup(struct cgroups *g)
 
 	if (g->parent[CGROUP_MEMORY] >= 0)
 		path_put(g->parent[CGROUP_MEMORY], "memory.use_hierarchy", "1", NULL);
+	g->no_soft_limit = !keeps_soft_limit(g->parent[CGROUP_MEMORY]);
 	if (dir < 0)
 		return;
 	for (int i = 0; i < 2; i++) {
@@ -94,7 +104,7 @@ static int limit_memory(struct cgroups *g, const char *name, const struct cgroup
 			err_set(e, EBUSY, "more than %lld bytes are in use", (long long)l->memory);
 		return -1;
 	}
-	if (l->memory_reservation > 0 && put(g, CGROUP_MEMORY, name, "memory.soft_limit_in_bytes", e, "%lld",
+	if (l->memory_reservation > 0 && !g->no_soft_limit && put(g, CGROUP_MEMORY, name, "memory.soft_limit_in_bytes", e, "%lld",
 	    (long long)l->memory_reservation))
 		return -1;
 	if (l->swappiness >= 0 && put(g, CGROUP_MEMORY, name, "memory.swappiness", e, "%lld", (long long)l->swappiness))

@@ -11,12 +11,28 @@ cg() { # NAME V1-CONTROLLER V1-FILE V2-FILE: the value in the container's contro
 
 up() { docker run -d "$@" >/dev/null; }                   # ARGS...
 
+keeps_soft_limits() ( # with control groups of version 1 Linux 7.3 does not
+	[ $V = 1 ] || exit 0
+	probe=$(mktemp -d /sys/fs/cgroup/memory/probe.XXXXXX)
+	trap 'rmdir "$probe"' EXIT
+	echo 1048576 >"$probe/memory.soft_limit_in_bytes" && grep -qx 1048576 "$probe/memory.soft_limit_in_bytes"
+)
+
+reserved() { # NAME BYTES: it has them, or $TMP/said says why not
+	if keeps_soft_limits; then
+		is "$(cg "$1" memory memory.soft_limit_in_bytes memory.low)" "$2"
+		has_not "$(cat "$TMP/said")" "no effect"
+	else
+		has "$(cat "$TMP/said")" "--memory-reservation has no effect"
+	fi
+}
+
 block_device() { lsblk -nrpo NAME,TYPE,MOUNTPOINT | awk '$2 == "disk" && $1 !~ /zram|loop/ { print $1; exit }'; }
 
 test_memory_options() {
-	up --name mem -m 256m --memory-swap 300m --memory-reservation 64m busybox sleep 100
+	up --name mem -m 256m --memory-swap 300m --memory-reservation 64m busybox sleep 100 2>"$TMP/said"
 	is "$(cg mem memory memory.limit_in_bytes memory.max)" $((256 << 20))
-	is "$(cg mem memory memory.soft_limit_in_bytes memory.low)" $((64 << 20))
+	reserved mem $((64 << 20))
 	if [ $V = 1 ]; then
 		is "$(cg mem memory memory.memsw.limit_in_bytes)" $((300 << 20))
 		up --name mem1 --memory-swappiness 7 --oom-kill-disable busybox sleep 100
@@ -111,10 +127,10 @@ test_block_io_options() {
 test_update_of_every_option() {
 	up --name upd -m 512m busybox sleep 100
 	docker update -m 256m --memory-swap 512m --memory-reservation 32m --cpu-shares 256 --cpu-period 20000 --cpu-quota 4000 \
-		--cpuset-cpus 0 --cpuset-mems 0 --pids-limit 40 --blkio-weight 100 --restart on-failure:3 upd >/dev/null
+		--cpuset-cpus 0 --cpuset-mems 0 --pids-limit 40 --blkio-weight 100 --restart on-failure:3 upd &>"$TMP/said"
 	is "$(cg upd memory memory.limit_in_bytes memory.max)" $((256 << 20))
 	[ $V = 2 ] || is "$(cg upd memory memory.memsw.limit_in_bytes)" $((512 << 20))
-	is "$(cg upd memory memory.soft_limit_in_bytes memory.low)" $((32 << 20))
+	reserved upd $((32 << 20))
 	[ $V = 2 ] || is "$(cg upd cpu cpu.cfs_period_us) $(cg upd cpu cpu.cfs_quota_us) $(cg upd cpu cpu.shares)" "20000 4000 32"
 	[ $V = 1 ] || is "$(cg upd x x cpu.max)" "4000 20000"
 	is "$(cg upd cpuset cpuset.cpus cpuset.cpus)" 0
