@@ -77,6 +77,7 @@ enum runtime_net { NET_OWN, NET_HOST, NET_JOIN };     /* OWN also for "none" (th
 struct runtime_spec {
 	struct str  id;                               /* 64 hex digits */
 	int64_t     gen;                              /* start_gen: comes back in events and the exit record */
+	int64_t     last_started_ns;                  /* of the run before this one, wall clock; 0: none */
 	struct strs layers;                           /* hex diff ids, lowest first: fs/layers/<hex> */
 	int64_t     uid_first;                        /* host uid of container id 0; 0: no user namespace (privileged) */
 	struct strs args, env;                        /* args[0] is looked up in PATH of env */

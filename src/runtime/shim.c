@@ -239,12 +239,20 @@ static void *let_go(void *shim)
 	return NULL;
 }
 
+/* Runs are told apart by when they began, so this one begins after the last also where the clock stands still. */
+static int64_t start_time(int64_t last_ns)
+{
+	int64_t now = clock_wall_ns();
+
+	return now <= last_ns && last_ns - now < 1000000 ? last_ns + 1 : now;
+}
+
 void shim_run(const struct shim_start *st)
 {
 	struct shim shim, *s = &shim;                 /* the stack has room where .bss would take another page */
 	sigset_t chld;
 	struct runtime_event ev = { .kind = EVENT_STARTED, .id = st->spec->id, .gen = st->spec->gen, .pid = st->pid,
-		.time = { clock_wall_ns() } };
+		.time = { start_time(st->spec->last_started_ns) } };
 	char net_dev[48];
 
 	*s = (struct shim){ .rt = st->rt, .spec = st->spec, .agent = st->agent, .pidfd = st->pidfd, .view = st->view, .log = { .fd = -1 },

@@ -121,6 +121,7 @@ events_end() { # NAME: all have seen the same in the same order, and no moment t
 # What a node does with a wrong clock: SECONDS PERMILLE. $v has the clock, $o and $p have not.
 clock_is_wrong_once() {
 	local name=clk$((k += 1))
+	[ "$2" != 0 ] || clock_set $v "$1" 0                   # all of its runs begin at one time
 	docker_at $o run -d --name "$name" --restart always -e "constraint:node==n$v" bb:1 sh -c 'sleep 0.2; exit 3' >/dev/null
 	clock_set $v "$1" "$2"
 	[ $who = leader ] || kill -9 "$(role_pid $v peer)"     # links are made again, and certificates judged again
