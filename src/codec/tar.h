@@ -63,4 +63,14 @@ int tar_write_end(struct tar_writer *w, struct err *e); /* two zero blocks; EINV
 int tar_write_file(struct tar_writer *w, const char *name, uint32_t mode, struct str data, struct err *e); /* header and data */
 int tar_writer_to_fd(void *fd, const void *p, size_t n, struct err *e); /* a tar_write_fn; ctx is an int * */
 
+/* Follows what that writer wrote, in pieces of any size, to tell a whole archive from one whose writer died: the end of a pipe looks the same, and
+ * readers take an archive that stops between two entries. Zero is the beginning. */
+struct tar_follower {
+	uint64_t      skip;                           /* bytes before the next header */
+	size_t        have;                           /* of that header */
+	unsigned char size[12];
+	bool          whole;
+};
+void tar_follow(struct tar_follower *f, const void *p, size_t n);
+
 #endif

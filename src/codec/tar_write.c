@@ -27,6 +27,14 @@ static bool put_octal(char *p, size_t n, int64_t v)
 	return fits;
 }
 
+/* GNU's base 256. */
+static void put_binary(char *p, size_t n, uint64_t v)
+{
+	for (; --n; v >>= 8)
+		p[n] = (char)v;
+	p[0] = (char)0x80;
+}
+
 /* "LENGTH KEY=VALUE\n", where LENGTH counts itself. */
 static void add_record(struct buf *b, const char *prefix, struct str key, struct str val)
 {
@@ -116,8 +124,10 @@ int tar_write_header(struct tar_writer *w, const struct tar_entry *t, struct err
 		add_number(&x, "uid", t->uid);
 	if (!put_octal(h + 116, 8, t->gid))
 		add_number(&x, "gid", t->gid);
-	if (!put_octal(h + 124, 12, size))
+	if (!put_octal(h + 124, 12, size)) {
 		add_number(&x, "size", size);
+		put_binary(h + 124, 12, (uint64_t)size); /* for tar_follow(), which reads no records */
+	}
 	if (!put_octal(h + 136, 12, sec) || frac) {
 		char text[48];
 
@@ -185,4 +195,33 @@ int tar_writer_to_fd(void *ctx, const void *p, size_t n, struct err *e)
 		n -= k;
 	}
 	return 0;
+}
+
+static uint64_t size_of(const unsigned char field[12])
+{
+	uint64_t v = 0;
+
+	for (int i = 0; i < 11; i++)
+		v = field[0] & 0x80 ? v << 8 | field[i + 1] : v << 3 | (field[i] & 7);
+	return v;
+}
+
+void tar_follow(struct tar_follower *f, const void *bytes, size_t n)
+{
+	const unsigned char *p = bytes;
+
+	while (!f->whole && f->skip < n) {
+		p += f->skip;
+		n -= f->skip + 1;
+		f->skip = 0;
+		if (f->have >= 124 && f->have < 136)
+			f->size[f->have - 124] = *p;
+		p++;
+		if (++f->have < TAR_BLOCK)
+			continue;
+		f->have = 0;
+		f->whole = f->size[0] == 0;           /* a block of zeros: headers have a digit there */
+		f->skip = (size_of(f->size) + TAR_BLOCK - 1) & -(uint64_t)TAR_BLOCK;
+	}
+	f->skip -= n;
 }

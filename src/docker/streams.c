@@ -192,7 +192,7 @@ int container_export(struct req *r, struct err *e)
 	if (container_of(r, &c, e))
 		return -1;
 	fd = one_fd(r, &c, OP_EXPORT, by_id_fields, &(struct by_id){ c.id }, NULL, NULL, e);
-	if (fd < 0 || reply_pump(r, api_of(r)->pump, "application/x-tar", fd, e))
+	if (fd < 0 || reply_pump(r, api_of(r)->pump, TYPE_TAR, fd, e))
 		return -1;
 	container_happened(r, c.id, "export", NULL);
 	return 0;

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "codec/tar.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -37,6 +38,7 @@ struct stream {
 	struct conn   *conn;
 	int            fd;
 	enum pump_mode mode;
+	struct tar_follower tar;
 	struct flow    up, down;                      /* client -> fd, fd -> client */
 	unsigned       conn_events, fd_events;        /* what epoll watches; 0: not in it */
 	int64_t        close_ms;                      /* lingering until; 0: not */
@@ -222,9 +224,11 @@ static int move_down(struct stream *s)
 			log_debug("pump: read", L("errno", errno));
 		if (n <= 0) {
 			s->down.eof = true;
-			out = s->mode == PUMP_OUT_CHUNKED ? STR("0\r\n\r\n") : STR_NONE;
+			out = s->mode == PUMP_OUT_CHUNKED || s->tar.whole ? STR("0\r\n\r\n") : STR_NONE;
 		} else {
-			out = s->mode == PUMP_OUT_CHUNKED ? chunk_around(p, (size_t)n) :
+			if (s->mode == PUMP_OUT_TAR)
+				tar_follow(&s->tar, p->scratch + FRAME, (size_t)n);
+			out = s->mode >= PUMP_OUT_CHUNKED ? chunk_around(p, (size_t)n) :
 			      str_make(p->scratch + FRAME, (size_t)n);
 			moved += (size_t)n;
 			s->moved_ms = 1;

@@ -13,6 +13,7 @@ enum pump_mode {
 	PUMP_BOTH,                                    /* raw, both ways; the client's half-close becomes shutdown(fd, SHUT_WR) */
 	PUMP_OUT,                                     /* fd -> client only, raw */
 	PUMP_OUT_CHUNKED,                             /* fd -> client as chunks, last chunk at the end of fd */
+	PUMP_OUT_TAR,                                 /* the same of an archive of ours; no last chunk unless it is whole, so that the client fails */
 };
 
 /* Takes both. `ahead` (copied) are bytes of the client that were read already. When fd ends and all was written the

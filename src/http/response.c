@@ -334,7 +334,7 @@ int reply_pump(struct req *r, struct pump *p, const char *type, int fd, struct e
 		close(fd);
 		return 0;
 	}
-	pump_add(p, r->conn, fd, buf_as_str(&r->in), r->stream_chunked ? PUMP_OUT_CHUNKED : PUMP_OUT);
+	pump_add(p, r->conn, fd, buf_as_str(&r->in), !r->stream_chunked ? PUMP_OUT : strcmp(type, TYPE_TAR) ? PUMP_OUT_CHUNKED : PUMP_OUT_TAR);
 	r->taken = true;
 	return 0;
 }

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "codec/sha256.h"
+#include "codec/tar.h"
 #include "image/change.h"
 #include "image/reference.h"
 #include "os/path.h"
@@ -68,9 +69,22 @@ static int unpack_and_keep(struct pull *p, struct source from, char *buf, ssize_
 	return 0;
 }
 
-int pull_layer(struct pull *p, enum inflate_kind kind, bool skip_empty, struct layer_reply *out, struct err *e)
+struct followed { struct source from; struct tar_follower tar; };
+
+static ssize_t followed_read(void *ctx, void *p, size_t n, struct err *e)
 {
-	struct inflate *z = inflate_new(kind, source_of_fd(&p->input), &(struct inflate_limits){ .max_out = LOAD_MAX_BYTES });
+	struct followed *f = ctx;
+	ssize_t got = source_read(f->from, p, n, e);
+
+	if (got > 0)
+		tar_follow(&f->tar, p, (size_t)got);
+	return got || f->tar.whole ? got : err_set(e, EIO, "not all files could be read; the log of the node says why");
+}
+
+int pull_layer(struct pull *p, enum inflate_kind kind, bool ours, struct layer_reply *out, struct err *e)
+{
+	struct followed f = { .from = source_of_fd(&p->input) };
+	struct inflate *z = inflate_new(kind, ours ? (struct source){ followed_read, &f } : f.from, &(struct inflate_limits){ .max_out = LOAD_MAX_BYTES });
 	char *buf = malloc(COPY);
 	ssize_t have;
 	int rc = -1;
@@ -79,7 +93,7 @@ int pull_layer(struct pull *p, enum inflate_kind kind, bool skip_empty, struct l
 		abort();
 	have = read_first(source_of_inflate(z), buf, COPY, e);
 	if (have >= 0)
-		rc = skip_empty && have <= EMPTY_TAR ? 0 : unpack_and_keep(p, source_of_inflate(z), buf, have, kind == INFLATE_NONE, out, e);
+		rc = ours && have <= EMPTY_TAR ? 0 : unpack_and_keep(p, source_of_inflate(z), buf, have, kind == INFLATE_NONE, out, e);
 	free(buf);
 	inflate_free(z);
 	return rc;

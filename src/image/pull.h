@@ -64,9 +64,9 @@ struct layer_stream {
 int layer_stream_begin(struct layer_stream *s, struct pull *p, bool plain, struct err *e); /* plain: it comes uncompressed */
 int layer_stream_end(struct layer_stream *s, struct layer_reply *out, struct err *e); /* blocks; closes `to` */
 
-/* The input, decompressed if it is of `kind`, becomes a layer while it comes, and is kept as blobs/<hex>. With `skip_empty` an archive of no
- * entries is none: out->have stays false. Blocks. */
-int pull_layer(struct pull *p, enum inflate_kind kind, bool skip_empty, struct layer_reply *out, struct err *e);
+/* The input, decompressed if it is of `kind`, becomes a layer while it comes, and is kept as blobs/<hex>. `ours`: a child of the node writes it, so it must be
+ * whole, and one of no entries is no layer: out->have stays false. Blocks. */
+int pull_layer(struct pull *p, enum inflate_kind kind, bool ours, struct layer_reply *out, struct err *e);
 int pull_ask_layer(struct pull *p, struct arena *a, struct str diff_id, struct layer_reply *out, struct err *e);
 int pull_unpack(struct pull *p, struct arena *a, const char *file, struct str diff_id, struct str blob, struct layer_reply *out,
                 struct err *e);

@@ -62,6 +62,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	struct tar_entry t;
 	struct err e;
 
+	tar_follow(&(struct tar_follower){ 0 }, p, n);
 	while (tar_next(r, &t, &e) > 0) {
 		char name[TAR_NAME_MAX + 1];
 		struct str piece;

@@ -397,3 +397,42 @@ TEST(parts_of_sparse_files_are_checked)
 	}
 	CHECK_ERR(extended(STR("22 GNU.sparse.major=1\n"), &got, &a, &e), e, "parts is malformed"); /* "0123456789" is no line */
 }
+
+TEST(a_follower_knows_a_whole_archive_from_each_beginning_of_it)
+{
+	static const char nothing[2048];
+	struct tar_entry t[] = { { .name = repeat('n', 600), .size = sizeof nothing }, { .name = STR("empty") }, { .name = STR("b"), .size = 1 } };
+	auto_buf b = archive_of(t, 3, nothing);
+	struct tar_follower bytewise = { 0 };
+
+	for (size_t n = 1; n <= b.n; n++) {
+		struct tar_follower at_once = { 0 };
+
+		tar_follow(&at_once, b.p, n);
+		tar_follow(&bytewise, b.p + n - 1, 1);
+		REQUIRE(at_once.whole == (n >= b.n - TAR_BLOCK) && bytewise.whole == at_once.whole);
+	}
+}
+
+static int to_follower(void *f, const void *p, size_t n, struct err *e)
+{
+	(void)e;
+	tar_follow(f, p, n);
+	return 0;
+}
+
+TEST(a_follower_keeps_up_with_a_file_too_large_for_ustar)
+{
+	static const char megabyte[1 << 20];
+	struct tar_follower f = { 0 };
+	struct tar_writer w;
+	struct err e;
+
+	tar_writer_init(&w, to_follower, &f);
+	CHECK_OK(tar_write_header(&w, &(struct tar_entry){ .name = STR("large"), .size = 9000ll << 20 }, &e), e);
+	for (int i = 0; i < 9000; i++)
+		tar_write_data(&w, megabyte, sizeof megabyte, &e);
+	CHECK(!f.whole);
+	CHECK_OK(tar_write_end(&w, &e), e);
+	CHECK(f.whole);
+}
