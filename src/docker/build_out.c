@@ -1,6 +1,8 @@
 #include "docker/build.h"
 
 #include "codec/json.h"
+#include "docker/progress.h"
+#include "image/progress.h"
 #include "image/reference.h"
 
 #include <errno.h>
@@ -104,7 +106,7 @@ static int pass_progress(struct build *b, int fd, struct err *e)
 		if (build_wait(b, fd, e) || (n = read(fd, room, 4096)) < 0)
 			return errno == EINTR ? 0 : -1;
 		if (n == 0)
-			return 0;
+			return buf.n && *buf.p == PROGRESS_END ? 0 : err_set(e, EIO, PROGRESS_BROKE_OFF);
 		buf.n += (size_t)n;
 		while ((end = str_find(buf_as_str(&buf), '\n')) >= 0) {
 			struct str line = str_head(buf_as_str(&buf), (size_t)end + 1);

@@ -6,6 +6,7 @@
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "codec/rec.h"
+#include "docker/progress.h"
 #include "image/manifest.h"
 #include "image/reference.h"
 
@@ -163,29 +164,15 @@ static int pull(struct req *r, struct str from, struct err *e)
 	return registry_stream(r, OP_PULL, &in, e);
 }
 
-/* Progress that waits now goes to the client. 0: more may come, 1: it ended, -1. */
-static int progress_pass(struct req *r, int fd, bool *said, struct err *e)
-{
-	char line[4096];
-	ssize_t n;
-
-	while ((n = read(fd, line, sizeof(line))) > 0) {
-		*said = true;
-		if (reply_write(r, line, (size_t)n, e))
-			return -1;
-	}
-	return n == 0 ? 1 : errno == EAGAIN ? 0 : err_sys(e, "read progress");
-}
-
 /* The request's body into `to`, progress from `from` to the client meanwhile: neither may wait for the other. */
-static int body_pass(struct req *r, int to, int from, bool *said, struct err *e)
+static int body_pass(struct req *r, int to, struct progress_passer *from, struct err *e)
 {
 	char *chunk = arena_alloc(&r->arena, 64 << 10);
 	ssize_t got;
 
 	while ((got = req_body_read(r, chunk, 64 << 10, e)) > 0) {
 		for (ssize_t done = 0; done < got;) {
-			struct pollfd p[2] = { { .fd = to, .events = POLLOUT }, { .fd = from, .events = POLLIN } };
+			struct pollfd p[2] = { { .fd = to, .events = POLLOUT }, { .fd = from->fd, .events = POLLIN } };
 			ssize_t n = write(to, chunk + done, (size_t)(got - done));
 			int ended;
 
@@ -198,21 +185,18 @@ static int body_pass(struct req *r, int to, int from, bool *said, struct err *e)
 			if (errno != EAGAIN)
 				return err_sys(e, "pass on the archive");
 			poll(p, 2, -1);
-			if (p[1].revents && (ended = progress_pass(r, from, said, e)) != 0)
+			if (p[1].revents && (ended = progress_pass(from, e)) != 0)
 				return ended < 0 ? -1 : 0;
 		}
 	}
 	return (int)got;
 }
 
-#define ENDED "the node role ended before it answered; it is not known whether this was done"
-
 /* load and import: the body streams to the node, progress streams back. */
 static int upload(struct req *r, int op, const struct pull_call *in, struct err *e)
 {
-	static const char last[] = "{\"errorDetail\":{\"message\":\"" ENDED "\"},\"error\":\"" ENDED "\"}\n";
 	int body[2], progress[2], fds[2], rc;
-	bool said = false;
+	struct progress_passer p = { .r = r, .patient = true };
 
 	if (pipe2(body, O_CLOEXEC))
 		return err_sys(e, "pipe");
@@ -221,33 +205,26 @@ static int upload(struct req *r, int op, const struct pull_call *in, struct err 
 		close(body[1]);
 		return err_sys(e, "pipe");
 	}
+	p.fd = progress[0];
 	fds[0] = body[0];
 	fds[1] = progress[1];
 	rc = api_node(r, op, pull_call_fields, in, NULL, NULL, fds, 2, NULL, NULL, NODE_TIMEOUT_MS, e);
 	close(body[0]);
 	close(progress[1]);
 	fcntl(body[1], F_SETFL, O_NONBLOCK);
-	fcntl(progress[0], F_SETFL, O_NONBLOCK);
 	if (rc == 0)
 		rc = req_continue(r, e) || reply_begin(r, 200, "application/json", e) ? -1 : 0;
 	if (rc == 0)
-		rc = body_pass(r, body[1], progress[0], &said, e);
+		rc = body_pass(r, body[1], &p, e);
 	if (rc) {
 		close(progress[0]);                   /* first: by this the node knows that the archive did not just end */
 		close(body[1]);
 		return -1;
 	}
 	close(body[1]);
-	while (rc == 0) {
-		struct pollfd p = { .fd = progress[0], .events = POLLIN };
-
-		poll(&p, 1, -1);
-		rc = progress_pass(r, progress[0], &said, e);
-	}
+	rc = progress_finish(&p, e);
 	close(progress[0]);
-	if (rc == 1 && !said)                         /* what is done, or failed, has a last word */
-		rc = reply_write(r, last, sizeof(last) - 1, e) ? -1 : 1;
-	return rc == 1 ? reply_end(r, e) : -1;
+	return rc;
 }
 
 static int import(struct req *r, struct err *e)
@@ -342,5 +319,5 @@ int image_save(struct req *r, struct err *e)
 			return -1;
 	if (api_node(r, OP_SAVE, save_call_fields, &in, NULL, NULL, NULL, 0, &fd, &n, NODE_TIMEOUT_MS, e))
 		return -1;
-	return n == 1 ? reply_pump(r, api_of(r)->pump, "application/x-tar", fd, e) : err_set(e, EIO, "the node answered without a stream");
+	return n == 1 ? reply_pump(r, api_of(r)->pump, TYPE_TAR, fd, e) : err_set(e, EIO, "the node answered without a stream");
 }

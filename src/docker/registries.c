@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "docker/bodies.h"
 #include "docker/filters.h"
+#include "docker/progress.h"
 #include "image/lookup.h"
 #include "image/reference.h"
 
@@ -135,15 +136,16 @@ static const struct field failure_fields[] = { FIELD(1, failure, error, "error",
 
 /* As with Docker, what goes wrong before there is any progress is the answer's status. Programs know by it that there is no such
  * image. Afterwards the answer has begun. */
-static int progress_begin(struct req *r, int fd, struct err *e)
+static int progress_begin(struct progress_passer *from, struct err *e)
 {
+	struct req *r = from->r;
 	auto_buf b = BUF_INIT(64 << 10);
 	struct failure said = { 0 };
 	struct str rest, line;
 	ssize_t n = 1;
 
 	while (n > 0 && str_find(buf_as_str(&b), '\n') < 0) {
-		struct pollfd p = { .fd = fd, .events = POLLIN };
+		struct pollfd p = { .fd = from->fd, .events = POLLIN };
 		char *room;
 
 		if (poll(&p, 1, 1000) == 0) {
@@ -152,7 +154,7 @@ static int progress_begin(struct req *r, int fd, struct err *e)
 			continue;
 		}
 		room = buf_reserve(&b, 4096);
-		n = room ? read(fd, room, 4096) : -1;
+		n = room ? read(from->fd, room, 4096) : -1;
 		b.n += n > 0 ? (size_t)n : 0;
 	}
 	rest = buf_as_str(&b);
@@ -162,24 +164,23 @@ static int progress_begin(struct req *r, int fd, struct err *e)
 		err_set(e, EIO, "%.*s", STR_ARG(str_head(said.error, 400)));
 		return failed(e);
 	}
-	r->keep = false;                              /* what follows is the pump's */
-	return reply_begin(r, 200, "application/json", e) || reply_write(r, b.p, b.n, e) ? -1 : 0;
+	return reply_begin(r, 200, "application/json", e) || progress_write(from, buf_as_str(&b), e) ? -1 : 0;
 }
 
 /* An operation of the node whose progress goes to the client as it comes. */
 int registry_stream(struct req *r, int op, const struct pull_call *in, struct err *e)
 {
+	struct progress_passer p = { .r = r };
 	int pipe_fd[2], rc;
 
 	if (pipe2(pipe_fd, O_CLOEXEC))
 		return err_sys(e, "pipe");
 	rc = api_node(r, op, pull_call_fields, in, NULL, NULL, &pipe_fd[1], 1, NULL, NULL, NODE_TIMEOUT_MS, e);
 	close(pipe_fd[1]);
-	if (rc || (op == OP_PULL && progress_begin(r, pipe_fd[0], e))) {
-		close(pipe_fd[0]);
-		return -1;
-	}
-	return reply_pump(r, api_of(r)->pump, "application/json", pipe_fd[0], e);
+	p.fd = pipe_fd[0];
+	rc = rc || (op == OP_PULL ? progress_begin(&p, e) : reply_begin(r, 200, "application/json", e)) || progress_finish(&p, e);
+	close(p.fd);
+	return rc ? -1 : 0;
 }
 
 /* All that the reference stands for, with or without a tag. */

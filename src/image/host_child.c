@@ -1,8 +1,7 @@
 /* Children of the node for slow work on images: one fork each, a result through a pipe, told by pidfd. */
 #include "image/host_private.h"
 
-#include "base/buf.h"
-#include "codec/json.h"
+#include "image/progress.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -290,17 +289,12 @@ void child_tell(struct image_op *op, const struct err *failed)
 	pid_t pid = start(c, &to, &e);
 
 	if (pid == 0) {
-		auto_buf b = BUF_INIT(16 << 10);
 		const int keep[] = { to, op->progress };
 
 		fd_close_others(keep, 2);
 		alarm(10);
-		buf_puts(&b, "{\"errorDetail\":{\"message\":");
-		json_quote(&b, str_of(failed->msg));
-		buf_puts(&b, "},\"error\":");
-		json_quote(&b, str_of(failed->msg));
-		buf_puts(&b, "}\r\n");
-		finish(to, &r, fd_write_all(op->progress, b.p, b.n));
+		progress_error(&(struct progress){ op->progress, PTHREAD_MUTEX_INITIALIZER }, failed->msg);
+		finish(to, &r, 0);
 	}
 	if (pid < 0)
 		child_free(c);

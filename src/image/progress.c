@@ -111,6 +111,12 @@ bool progress_is_over(const struct progress *p)
 	return p->fd >= 0 && poll(&fd, 1, 0) == 1 && (fd.revents & POLLERR);
 }
 
+void progress_end(struct progress *p)
+{
+	if (p->fd >= 0)
+		fd_write_all(p->fd, &(char){ PROGRESS_END }, 1);
+}
+
 void progress_error(struct progress *p, const char *message)
 {
 	auto_buf b = BUF_INIT(LINE);
@@ -120,4 +126,5 @@ void progress_error(struct progress *p, const char *message)
 	buf_char(&b, '}');
 	member(&b, "error", str_of(message));
 	send_line(p, &b);
+	progress_end(p);
 }

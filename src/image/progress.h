@@ -17,7 +17,11 @@ void progress_amount(struct progress *p, struct str id, const char *status, int6
 void progress_line(struct progress *p, struct str status);                      /* {"status":..} */
 void progress_stream(struct progress *p, struct str text);                      /* {"stream":"text\n"} */
 void progress_pushed(struct progress *p, struct str tag, struct str digest, int64_t size); /* what the end of a push tells programs */
-void progress_error(struct progress *p, const char *message);
+
+/* After the last line comes this byte, which no line has: without it the work broke off, and clients take every end for a success. Not for them. */
+#define PROGRESS_END '\t'
+void progress_end(struct progress *p);
+void progress_error(struct progress *p, const char *message); /* and the end */
 bool progress_is_over(const struct progress *p);      /* nobody listens any more */
 
 struct str digest_short(struct str digest);           /* the first 12 hex digits */

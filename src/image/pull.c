@@ -405,5 +405,6 @@ int pull_run(struct pull *p, struct err *e)
 		progress_line(&p->progress, last.status.v[i]);
 	for (i = 0; i < last.stream.n; i++)
 		progress_stream(&p->progress, last.stream.v[i]);
+	progress_end(&p->progress);
 	return 0;
 }

@@ -186,7 +186,8 @@ static void check_progress(int fd)
 	struct str all = file_text(&arena, fd), line;
 	struct err e;
 
-	while (all.n && str_next(&all, '\n', &line))
+	HOLDS(str_find(all, PROGRESS_END) == (ptrdiff_t)all.n - 1, "the progress has not one end");
+	while (all.n > 1 && str_next(&all, '\n', &line))
 		HOLDS(!json_check(line, &e) || strstr(e.msg, "NUL"), "%s: %.*s", e.msg, STR_ARG(line));
 }
 

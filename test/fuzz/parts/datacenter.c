@@ -9,6 +9,7 @@
 #include "fuzz/parts/script.h"
 #include "http/private.h"
 #include "image/manifest.h"
+#include "image/progress.h"
 #include "os/path.h"
 #include "runtime/top.h"
 #include "store/commands.h"
@@ -192,7 +193,7 @@ static int image_made(const struct pull_call *call, int progress, struct err *e)
 	strs_add(&dc.a, &put.image.layers, put.image.id);
 	put.image.history.v = arena_more(&dc.a, put.image.history.v, put.image.history.n, sizeof *put.image.history.v);
 	put.image.history.v[put.image.history.n++] = (struct image_history){ .created_by = call->created_by };
-	dprintf(progress, "{\"status\":\"%.*s\"}\n", STR_ARG(put.image.id));
+	dprintf(progress, "{\"status\":\"%.*s\"}\n%c", STR_ARG(put.image.id), PROGRESS_END);
 	return dc_command(NODE1, asking.login.p, CMD_IMAGE_PUT, image_put_fields, &put, e);
 }
 
