@@ -266,8 +266,8 @@ int shim_health_tend(struct shim *s)
 		else
 			probe(s);
 	}
-	if (health.probe && health.late)
-		return (int)untold;                   /* its end comes by a signal */
+	if (health.probe && (health.late || health.probe->exited))
+		return (int)untold;                   /* its end comes by a signal, or with that of its output */
 	left = (health.probe ? health.deadline_ms : health.next_ms) - clock_mono_ms();
 	left = untold >= 0 && untold < left ? untold : left;
 	return left < 0 ? 0 : left > 1000000 ? 1000000 : (int)left;

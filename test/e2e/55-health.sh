@@ -160,15 +160,24 @@ test_a_killed_shim_takes_its_container_along() {
 
 test_a_paused_container_stands_still() {
 	local pid before
-	ticks() { sed 's/.*) //' "/proc/$pid/stat" | awk '{ print $12 + $13 }'; }
 	docker run -d --name busy busybox sh -c 'while :; do :; done' >/dev/null
 	pid=$(inspect busy '{{.State.Pid}}')
 	docker pause busy >/dev/null
-	before=$(ticks)
+	before=$(ticks_of "$pid")
 	sleep 1
-	is "$(ticks)" "$before" "processor time of a paused container"
+	is "$(ticks_of "$pid")" "$before" "processor time of a paused container"
 	docker unpause busy >/dev/null
-	goes_on() { [ "$(ticks)" -gt "$before" ]; }
+	goes_on() { [ "$(ticks_of "$pid")" -gt "$before" ]; }
 	wait_for 10 goes_on
 	docker rm -f busy >/dev/null
+}
+
+# The probe has ended, its time is over, and what it left behind holds its output.
+test_a_probe_that_leaves_a_process_keeps_no_shim_busy() {
+	local shim
+	docker run -d --name leaves --health-cmd 'sleep 9 &' --health-interval 100ms --health-timeout $((500 * ${E2E_SLOW:-1}))ms busybox sleep 100 >/dev/null
+	shim=$(shim_of leaves)
+	wait_for 20 eval '[ "$(inspect leaves "{{len .State.Health.Log}}")" != 0 ]'
+	[ "$(ticks_of "$shim")" -lt $((30 * ${E2E_SLOW:-1})) ] || fail "the shim has had $(ticks_of "$shim") ticks"
+	docker rm -f leaves >/dev/null
 }

@@ -83,6 +83,7 @@ raw() { python3 test/e2e/raw.py "$RUN/docker.sock" "$1" "${@:2}"; }
 
 inspect() { docker inspect -f "$2" "$1"; }                # NAME FORMAT
 parent_of() { awk '/^PPid:/ { print $2 }' "/proc/$1/status"; } # PID
+ticks_of() { sed 's/.*) //' "/proc/$1/stat" | awk '{ print $12 + $13 }'; } # PID: its processor time
 shim_of() { parent_of "$(inspect "$1" '{{.State.Pid}}')"; } # NAME
 run() { docker run --rm busybox "$@"; }                   # in a container that goes again
 
