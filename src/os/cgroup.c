@@ -243,6 +243,35 @@ int cgroup_charge(struct cgroups *g, const char *name, struct err *e)
 	return attach(g, CGROUP_PIDS, name, 0, e) || attach(g, CGROUP_MEMORY, name, 0, e) ? -1 : 0;
 }
 
+static int join(struct cgroups *g, const char *name, const struct cgroup_limits *l, struct err *e)
+{
+	char path[300];
+
+	/* A thread that moves itself holds up no forks, and so waits for nothing. */
+	snprintf(path, sizeof path, "%s/%s", name, g->version == 1 ? "tasks" : "cgroup.procs");
+	if (cgroup_create(g, name, l, e))
+		return -1;
+	for (int k = 0; k < kinds(g); k++)
+		if (g->parent[k] >= 0 && path_put(g->parent[k], path, "0", e))
+			return err_wrap(e, "enter the control group");
+	return 0;
+}
+
+int cgroup_join(const struct cgroups *g, const char *name, const struct cgroup_limits *l, struct err *e)
+{
+	struct cgroups some = *g;
+	auto_fd pids = -1;
+
+	for (int k = 0; k < kinds(g); k++)
+		if (k != CGROUP_MEMORY && k != CGROUP_CPU && k != CGROUP_PIDS)
+			some.parent[k] = -1;
+	for (int tries = 1; join(&some, name, l, e); tries++)
+		if (tries == 8 || (e->code != ENOENT && e->code != ENODEV)) /* else it was removed just now */
+			return -1;
+	pids = cgroup_kind_dir(g, g->version == 1 ? CGROUP_PIDS : 0, name); /* the kernel refuses forks only */
+	return cgroup_get_u64(pids, "pids.current") > (uint64_t)l->pids ? err_set(e, EAGAIN, "the control group %s is full", name) : 0;
+}
+
 int cgroup_rename(struct cgroups *g, const char *from, const char *to, struct err *e)
 {
 	for (int k = 0; k < kinds(g); k++)

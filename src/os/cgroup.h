@@ -79,6 +79,9 @@ int cgroup_rename(struct cgroups *g, const char *from, const char *to, struct er
 int cgroup_attach(struct cgroups *g, const char *name, pid_t pid, struct err *e); /* pid 0: the caller */
 /* What the caller takes of memory from now on counts as the group's. With version 2 it is one of its processes then, and stands still with them. */
 int cgroup_charge(struct cgroups *g, const char *name, struct err *e);
+/* The caller, which has one thread, enters a group that limits processor, memory and processes only; it is made if it is not there, and anybody may remove it
+ * while it is empty. With version 2 this waits for RCU as above. EAGAIN: the caller is one too many in it, and should end. */
+int cgroup_join(const struct cgroups *g, const char *name, const struct cgroup_limits *l, struct err *e);
 int cgroup_dir(struct cgroups *g, const char *name, struct err *e); /* v2: for CLONE_INTO_CGROUP; v1: -1 with ENOTSUP */
 /* Waits 50 ms at most. ETIMEDOUT: a process is where it cannot be frozen just now, and all go on; try again later. */
 int cgroup_freeze(struct cgroups *g, const char *name, bool on, struct err *e);

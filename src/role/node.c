@@ -7,6 +7,7 @@
 #include "ipc/spawn.h"
 #include "os/fd.h"
 #include "os/machine.h"
+#include "runtime/errand.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -259,6 +260,18 @@ static void nets_look(struct loop_timer *t)
 	loop_after(&n->loop, t, count > NETS_AT_ONCE ? SWEEP_MS * NETS_AT_ONCE / count : SWEEP_MS);
 }
 
+static _Noreturn void sweep_child(struct runtime *rt)
+{
+	int keep[1 + CGROUP_KINDS] = { rt->data };
+	struct err ignored;
+
+	memcpy(keep + 1, rt->cgroups.parent, sizeof(rt->cgroups.parent));
+	fd_close_others(keep, 1 + CGROUP_KINDS);      /* clients' streams must not wait for it */
+	errands_sweep(&rt->cgroups, false);
+	runtime_empty_trash(rt, &ignored);
+	_exit(0);
+}
+
 static void sweep(struct loop_timer *t)
 {
 	struct node_role *n = NODE_OF(t, sweep);
@@ -276,11 +289,8 @@ static void sweep(struct loop_timer *t)
 	}
 	view_end(&now);
 	images_sweep(n);
-	if (fork() == 0) {                            /* deleting takes its time */
-		fd_close_others(&n->rt.data, 1);      /* clients' streams must not wait for it */
-		runtime_empty_trash(&n->rt, &e);
-		_exit(0);
-	}
+	if (fork() == 0)                              /* deleting takes its time */
+		sweep_child(&n->rt);
 	loop_after(&n->loop, &n->sweep, SWEEP_MS);
 }
 

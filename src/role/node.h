@@ -65,7 +65,7 @@ struct node_role {
 	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, remotes_dirty,
 			far_taken;            /* a port that is published elsewhere is a program's here: look again now and then */
 	char            remotes_told[1024];           /* networks whose remotes could not be set, and why, as it was logged last */
-	uid_t           sender_uid;                   /* of what sends logs: as pulls */
+	uid_t           sender_uid;                   /* of what sends logs or lists processes: as pulls */
 	struct rlimit   files;                        /* that serve was started with: a container's as well, if --ulimit does not say otherwise */
 };
 

@@ -10,6 +10,7 @@
 #include "os/path.h"
 #include "os/proc.h"
 #include "runtime/build.h"
+#include "runtime/errand.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -148,19 +149,16 @@ static int may_open(struct node_role *n, struct str account, struct err *e)
 	return image_host_has_room(n->images, e);
 }
 
-static _Noreturn void unpack_context(int tar, int root, int out)
+static _Noreturn void unpack_context(struct runtime *rt, struct str account, int tar, int root, int out)
 {
 	const struct unpack_job job = { .max_size = CONTEXT_MAX, .as_is = true };
 	const int keep[] = { tar, root, out };
 	struct unpack_result result;
 	struct err e = { 0 };
+	int rc = errand_begin(&rt->cgroups, account, "triton-context", keep, 3, &e);
 
-	proc_reset_signals();
-	proc_oom_score(getpid(), PROC_OOM_FIRST, NULL);
-	proc_set_name("triton-context");
 	signal(SIGPIPE, SIG_IGN);
-	fd_close_others(keep, 3);
-	if (unpack_sandboxed(tar, root, &job, &result, &e) == 0)
+	if (rc == 0 && unpack_sandboxed(tar, root, &job, &result, &e) == 0)
 		e.code = 0;
 	fd_write_all(out, &e, sizeof(e));
 	_exit(0);
@@ -186,7 +184,7 @@ int op_build_open(struct ipc_req *r, void *in, struct err *e)
 		return err_sys(e, "pipe");
 	pid = proc_clone(0, -1, &pidfd, e);
 	if (pid == 0)
-		unpack_context(tar, root, fds[1]);
+		unpack_context(&n->rt, account, tar, root, fds[1]);
 	close(fds[1]);
 	if (pid < 0) {
 		close(fds[0]);
@@ -254,7 +252,7 @@ static int layers_of(struct ipc_req *r, struct str account, struct str id, struc
 
 static int files_of(struct ipc_req *r, const struct build_copy *q, struct build_files *f, struct err *e)
 {
-	*f = (struct build_files){ .scratch = q->id, .from_image = q->from_image, .sources = q->sources, .dest = q->dest, .texts = q->texts,
+	*f = (struct build_files){ .account = q->account, .scratch = q->id, .from_image = q->from_image, .sources = q->sources, .dest = q->dest, .texts = q->texts,
 		.chown = q->chown, .chmod = q->chmod, .keep_owner = q->keep_owner, .unpack = q->unpack, .uid_first = UNPACK_ID_FIRST };
 	return layers_of(r, q->account, q->from, &f->from_layers, e) || layers_of(r, q->account, q->commit.base.id, &f->layers, e) ? -1 : 0;
 }

@@ -11,6 +11,7 @@
 #include "os/fd.h"
 #include "os/proc.h"
 #include "runtime/archive.h"
+#include "runtime/errand.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -398,9 +399,7 @@ int op_save(struct ipc_req *r, void *in, struct err *e)
 	if (pid == 0) {
 		const int keep[] = { fds[1], n->rt.data };
 
-		proc_reset_signals();
-		fd_close_others(keep, 2);
-		if (images_save(n->rt.data, v, count, fds[1], e))
+		if (errand_begin(&n->rt.cgroups, call->account, "triton-save", keep, 2, e) || images_save(n->rt.data, v, count, fds[1], e))
 			log_failed("an archive of images ended early", e, L("account", call->account));
 		_exit(0);
 	}

@@ -13,6 +13,7 @@
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
+#include "runtime/errand.h"
 #include "runtime/log_details.h"
 #include "runtime/logs.h"
 
@@ -200,17 +201,16 @@ static _Noreturn void sender_run(struct sender *s)
 	_exit(0);
 }
 
-static _Noreturn void sender_main(struct sender *s, uid_t uid)
+static _Noreturn void sender_main(struct node_role *n, struct sender *s)
 {
 	static const char *const calls[] = { "@base", "@net", "open", "openat", "newfstatat", "stat", "prctl", NULL };
-	const struct sandbox box = { .uid = uid, .gid = uid, .syscalls = calls };
+	const struct sandbox box = { .uid = n->sender_uid, .gid = n->sender_uid, .syscalls = calls };
 	const int keep[] = { s->in, s->sent, s->init };
 	struct err e;
 
-	proc_reset_signals();
-	proc_set_name("triton-logsend");
-	fd_close_others(keep, 3);
-	if (sandbox_enter(&box, &e) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0) /* after the change of user, which forgets it */
+	if (errand_begin(&n->rt.cgroups, s->container->account, "triton-logsend", keep, 3, &e) || sandbox_enter(&box, &e))
+		log_failed("a container's log is not sent", &e, L("id", s->container->id));
+	else if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() == n->rt.owner) /* after the change of user, which forgets it */
 		sender_run(s);
 	_exit(1);
 }
@@ -257,10 +257,8 @@ static int start(struct node_role *n, struct local *l, struct sender *s, int64_t
 		return err_sys(e, "socketpair");
 	mine = fds[1];
 	pid = fork();
-	if (pid == 0) {
-		prctl(PR_SET_PDEATHSIG, SIGKILL);
-		logs_serve(&n->rt, l->id, &q, conn, fds[0]);
-	}
+	if (pid == 0)
+		logs_serve(&n->rt, l->account, l->id, &q, conn, fds[0]);
 	close(fds[0]);
 	if (pid < 0)
 		return err_sys(e, "fork");
@@ -268,7 +266,7 @@ static int start(struct node_role *n, struct local *l, struct sender *s, int64_t
 	s->init = init = proc_pidfd(life_init(l), &ignored);
 	pid = fork();
 	if (pid == 0)
-		sender_main(s, n->sender_uid);
+		sender_main(n, s);
 	return pid < 0 ? err_sys(e, "fork") : 0;
 }
 

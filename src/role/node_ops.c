@@ -5,9 +5,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/json.h"
+#include "ipc/sandbox.h"
 #include "os/fd.h"
-#include "os/proc.h"
 #include "runtime/archive.h"
+#include "runtime/errand.h"
 #include "runtime/logs.h"
 #include "runtime/top.h"
 
@@ -20,6 +21,7 @@
 #include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
+#include <time.h>
 #include <unistd.h>
 
 static struct node_role *node_of(struct ipc_req *r)
@@ -164,7 +166,7 @@ static int op_logs(struct ipc_req *r, void *in, struct err *e)
 		return err_sys(e, "socketpair");
 	pid = fork();
 	if (pid == 0)
-		logs_serve(&n->rt, q->id, &lq, conn, fds[0]);
+		logs_serve(&n->rt, q->account, q->id, &lq, conn, fds[0]);
 	close(fds[0]);
 	if (pid < 0) {
 		close(fds[1]);
@@ -187,13 +189,13 @@ struct top_wait {
 	struct top_said  *said;
 };
 
-static int top_make(struct runtime *rt, const struct top_call *q, struct top_said *out, struct err *e)
+static int top_make(int proc, const pid_t *pids, size_t n, const struct top_call *q, struct top_said *out, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_buf b = BUF_INIT(TOP_MAX);
 	struct top_table table = { 0 };
 
-	if (runtime_top(&a, rt, q->id, q->ps_args, &table, e))
+	if (runtime_top(&a, proc, pids, n, q->ps_args, &table, e))
 		return -1;
 	buf_puts(&b, "{\"Titles\":[");
 	for (size_t i = 0; i < table.titles.n; i++) {
@@ -217,16 +219,23 @@ static int top_make(struct runtime *rt, const struct top_call *q, struct top_sai
 	return 0;
 }
 
-static _Noreturn void top_child(struct runtime *rt, const struct top_call *q, struct top_said *out, int done)
+static _Noreturn void top_child(struct node_role *n, const struct top_call *q, struct top_said *out, int done)
 {
-	int keep[CGROUP_KINDS + 1] = { done };
+	static const char *const calls[] = { "@base", "openat", NULL };
+	struct runtime *rt = &n->rt;
+	struct arena a = ARENA_INIT;
+	const struct sandbox box = { .uid = n->sender_uid, .gid = n->sender_uid, .root = arena_printf(&a, "/proc/self/fd/%d", rt->held.proc).p,
+		.limits = &(struct sandbox_limit){ RLIMIT_CORE, 0 }, .nlimits = 1, .syscalls = calls };
+	struct err e;
+	size_t count;
+	pid_t *pids;
 
-	memcpy(keep + 1, rt->cgroups.parent, sizeof(rt->cgroups.parent));
-	fd_close_others(keep, CGROUP_KINDS + 1);      /* clients' streams must not wait for it */
-	proc_reset_signals();
-	proc_set_name("triton-top");
+	tzset();                                      /* while the zone's file is in sight */
 	alarm(TOP_S);
-	top_make(rt, q, out, &out->why);
+	if (cgroup_pids(&a, &rt->cgroups, arena_cstr(&a, q->id), &pids, &count, &e) ||
+	    errand_begin(&rt->cgroups, q->account, "triton-top", (int[]){ done, rt->held.proc }, 2, &e) || sandbox_enter(&box, &e) ||
+	    top_make(rt->held.proc, pids, count, q, out, &e))
+		out->why = e;
 	_exit(0);
 }
 
@@ -234,14 +243,17 @@ static void top_done(struct loop_watch *w, uint32_t events)
 {
 	struct top_wait *p = (struct top_wait *)w;
 	struct top_said *s = p->said;
+	struct str text = str_head(str_make(s->text, sizeof(s->text)), s->n);
+	struct err why = s->why;
 
 	(void)events;
-	if (!s->n && !s->why.code)
-		err_set(&s->why, ETIMEDOUT, "the container's processes do not let themselves be listed");
-	if (s->why.code)
-		ipc_token_fail(p->token, &s->why);
+	why.msg[sizeof(why.msg) - 1] = 0;
+	if (!text.n && !why.code)
+		err_set(&why, ETIMEDOUT, "the container's processes do not let themselves be listed");
+	if (why.code)
+		ipc_token_fail(p->token, &why);
 	else
-		ipc_token_reply(p->token, text_reply_fields, &(struct text_reply){ str_make(s->text, s->n) }, NULL, 0);
+		ipc_token_reply(p->token, text_reply_fields, &(struct text_reply){ text }, NULL, 0);
 	loop_remove(p->loop, w);
 	close(w->fd);
 	munmap(s, sizeof(*s));
@@ -266,7 +278,7 @@ static int op_top(struct ipc_req *r, void *in, struct err *e)
 	}
 	pid = fork();
 	if (pid == 0)
-		top_child(&node_of(r)->rt, in, said, fds[1]);
+		top_child(node_of(r), in, said, fds[1]);
 	close(fds[1]);
 	if (pid < 0) {
 		err_sys(e, "fork");

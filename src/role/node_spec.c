@@ -350,7 +350,8 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 	bool own_ids = !c->host.privileged && !str_is(c->host.userns_mode, "host");
 
 	*s = (struct runtime_spec){
-		.id = c->id, .gen = c->start_gen, .last_started_ns = c->started.ns, .uid_first = own_ids ? UID_BASE + c->uid_slot * UID_RANGE : 0,
+		.id = c->id, .account = c->account, .gen = c->start_gen, .last_started_ns = c->started.ns,
+		.uid_first = own_ids ? UID_BASE + c->uid_slot * UID_RANGE : 0,
 		.env = spec_env(a, c), .cwd = c->config.working_dir, .user = c->config.user, .groups = c->host.group_add,
 		.hostname = hostname_of(a, c), .domainname = c->config.domainname, .tty = c->config.tty, .stdin_open = c->config.open_stdin,
 		.stdin_once = c->config.stdin_once, .shm_size = c->host.shm_size, .read_only = c->host.readonly_rootfs,

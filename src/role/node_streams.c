@@ -105,7 +105,7 @@ static int attach_logs(struct ipc_req *r, const struct stream_call *q, const str
 		return not_running(q->id, e);
 	pid = fork();
 	if (pid == 0)
-		logs_serve(&n->rt, q->id, &lq, conn, stream);
+		logs_serve(&n->rt, q->account, q->id, &lq, conn, stream);
 	return pid < 0 ? err_sys(e, "fork") : 0;
 }
 

@@ -16,6 +16,7 @@
 #include "role/listen.h"
 #include "role/servelog.h"
 #include "role/options.h"
+#include "runtime/errand.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -631,6 +632,7 @@ static void groups_remove(struct serve *s)
 		log_failed("the instance's control group cannot be removed", &e);
 		return;
 	}
+	errands_sweep(&g, true);
 	for (int i = 0; cgroups_remove(&g, &e); i++) {
 		if (i == GROUPS_TRIES) {
 			log_failed("the instance's control group stays", &e);

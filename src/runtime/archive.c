@@ -1,11 +1,15 @@
 #include "runtime/archive.h"
 
+#include "base/log.h"
+#include "ipc/sandbox.h"
+#include "os/caps.h"
 #include "os/fd.h"
 #include "os/mount.h"
 #include "os/ns.h"
 #include "os/path.h"
 #include "os/proc.h"
 #include "runtime/archive_parts.h"
+#include "runtime/errand.h"
 #include "runtime/parts.h"
 
 #include <errno.h>
@@ -15,13 +19,9 @@
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
-
-#define MEMORY_MAX (512 << 20)                        /* of who reads or writes a container's files: all names of a directory are in it */
 
 /* os.FileMode of Go, which Docker's clients read. */
 uint32_t archive_go_mode(uint32_t m)
@@ -75,11 +75,18 @@ static void say(int sock, struct answer *a, const struct err *e)
 
 /* Memory is charged to the group of who fills it, and a tmpfs may hold half of the machine's: so who writes is in the container's
  * group, and the first to go when there is no more. */
-static int join_group(const struct job *j, struct err *e)
+static int join_groups(const struct job *j, int sock, struct err *e)
 {
+	struct cgroups *g = &j->rt->cgroups;
+	int keep[3 + CGROUP_KINDS] = { sock, j->data, j->pidfd }, rc;
 	auto_arena a = ARENA_INIT;
 
-	return cgroup_charge(&j->rt->cgroups, arena_cstr(&a, j->s->id), e) || proc_oom_score(getpid(), PROC_OOM_FIRST, e) ? -1 : 0;
+	memcpy(keep + 3, g->parent, sizeof(g->parent));
+	rc = errand_begin(g, j->s->account, "triton-archive", keep, 3 + CGROUP_KINDS, e);
+	if (rc == 0 && j->op == OP_PUT && j->init && !j->paused)
+		rc = cgroup_charge(g, arena_cstr(&a, j->s->id), e);
+	cgroups_close(g);
+	return rc;
 }
 
 /* The user namespace alone, with the two directories that a layer is made of: the image's layers and the container's own. */
@@ -180,14 +187,10 @@ static _Noreturn void child(const struct job *j, int sock)
 	struct archive_info info;
 	auto_arena arena = ARENA_INIT;
 	const char *path = arena_cstr(&arena, j->path);
-	int keep[4] = { sock, j->data, j->pidfd }, layers = -1, own = -1, rc;
+	int layers = -1, own = -1, rc;
 	struct err e = { 0 };
 
-	proc_reset_signals();
-	proc_set_name("triton-archive");
-	rc = j->op == OP_PUT && j->init && !j->paused ? join_group(j, &e) : 0;
-	fd_close_others(keep, 3);
-	setrlimit(RLIMIT_DATA, &(struct rlimit){ MEMORY_MAX, MEMORY_MAX });
+	rc = join_groups(j, sock, &e);
 	if (rc == 0)
 		rc = j->op >= OP_DIFF ? enter_own(j, sock, &layers, &own, &e) : enter(j, sock, &e);
 	if (rc == 0 && (j->op == OP_STAT || j->op == OP_GET)) {
@@ -199,10 +202,14 @@ static _Noreturn void child(const struct job *j, int sock)
 	if (rc == 0 && j->op == OP_PUT)
 		rc = put(j, path, &e);
 	say(sock, &a, rc ? &e : NULL);
+	if (rc && j->op != OP_DIFF)
+		_exit(1);
 	if (rc == 0 && (j->op == OP_GET || j->op == OP_ALL))
 		rc = tree_write(path, j->op == OP_ALL, j->data, &e);
 	if (rc == 0 && j->op >= OP_DIFF)
 		rc = (j->op == OP_DIFF ? changes_layer : j->op == OP_LIST ? changes_list : changes_size)(j->s, layers, own, j->data, &e);
+	if (rc)
+		log_failed("a container's files could not all be read", &e, L("id", j->s->id));
 	close(j->data);                                   /* an exit lets go of the overlay first, which waits for all that is dirty on the disk */
 	_exit(rc ? 1 : 0);
 }
@@ -297,28 +304,21 @@ static int begin(struct job *j, int *sock, pid_t *pid, struct err *e)
 	fd_close(&theirs);
 	if (!j->init && hand_mounts(j, *pid, mine, e)) {
 		kill(*pid, SIGKILL);
-		waitpid(*pid, NULL, 0);
 		return -1;
 	}
 	*sock = fd_take(&mine);
 	return 0;
 }
 
-static int answer_read(int sock, struct answer *a, struct err *e)
-{
-	ssize_t n = recv(sock, a, sizeof(*a), 0);
-
-	if (n != (ssize_t)sizeof(*a))
-		return err_set(e, EIO, "the process that reads the container's files ended without a word");
-	return a->code ? err_set(e, a->code, "%.*s", ERR_MSG_MAX - 1, a->text) : 0;
-}
-
 int archive_result(struct arena *arena, int report, struct archive_info *info, struct err *e)
 {
 	struct answer a;
 
-	if (answer_read(report, &a, e))
-		return -1;
+	if (recv(report, &a, sizeof(a), 0) != (ssize_t)sizeof(a))
+		return err_set(e, EIO, "the process that reads the container's files ended without a word");
+	a.text[sizeof(a.text) - 1] = a.name[sizeof(a.name) - 1] = a.link[sizeof(a.link) - 1] = 0;
+	if (a.code)
+		return err_set(e, a.code, "%s", a.text);
 	*info = (struct archive_info){ .name = arena_str(arena, str_of(a.name)), .link_target = arena_str(arena, str_of(a.link)), .size = a.size,
 		.mode = a.mode, .mtime.ns = a.mtime_ns };
 	return 0;
@@ -370,10 +370,9 @@ int archive_export(struct runtime *rt, const struct runtime_spec *s, pid_t init,
 int archive_diff(struct runtime *rt, const struct runtime_spec *s, pid_t init, int out, pid_t *pid, struct err *e)
 {
 	auto_fd sock = -1;
-	struct answer a;
 
 	(void)init;
-	return stream(rt, s, OP_DIFF, 0, out, &sock, pid, e) || answer_read(sock, &a, e) ? -1 : 0;
+	return stream(rt, s, OP_DIFF, 0, out, &sock, pid, e);
 }
 
 int archive_changes(struct runtime *rt, const struct runtime_spec *s, pid_t init, int out, int *report, pid_t *pid, struct err *e)
@@ -388,6 +387,16 @@ int archive_size(struct runtime *rt, const struct runtime_spec *s, pid_t init, i
 	return stream(rt, s, OP_SIZE, 0, out, report, pid, e);
 }
 
+static int count_volume(struct runtime *rt, struct str account, int data, int out, struct err *e)
+{
+	static const char *const calls[] = { "@base", "openat", "newfstatat", "getdents64", NULL };
+	char root[32];
+
+	snprintf(root, sizeof root, "/proc/self/fd/%d", data);
+	return errand_begin(&rt->cgroups, account, "triton-size", (int[]){ data, out }, 2, e) ||
+		sandbox_enter(&(struct sandbox){ .caps = CAP_BIT(DAC_READ_SEARCH), .root = root, .syscalls = calls }, e) || changes_tree_size(data, out, e);
+}
+
 int archive_volume_size(struct runtime *rt, struct str account, struct str name, int out, pid_t *pid, struct err *e)
 {
 	auto_fd data = runtime_volume_open(rt, account, name, e);
@@ -398,7 +407,7 @@ int archive_volume_size(struct runtime *rt, struct str account, struct str name,
 	if (*pid == 0) {
 		if (data < 0)                         /* nothing has mounted it yet */
 			dprintf(out, "0");
-		else if (changes_tree_size(data, out, e))
+		else if (count_volume(rt, account, data, out, e))
 			_exit(1);
 		_exit(0);
 	}

@@ -29,7 +29,8 @@ int archive_result(struct arena *a, int report, struct archive_info *info, struc
 /* The whole root without the mounts below it. To begin may take long: for the root of a stopped container an overlay is mounted. */
 int archive_export(struct runtime *rt, const struct runtime_spec *s, pid_t init, int out, int *report, pid_t *pid, struct err *e);
 
-/* What the container changed, as a layer in the image format (commit, build): the overlay's own part, with whiteouts. Running or not. */
+/* What the container changed, as a layer in the image format (commit, build): the overlay's own part, with whiteouts. Running or not.
+ * When it fails the archive is not whole (tar_follow()), and the log says why. */
 int archive_diff(struct runtime *rt, const struct runtime_spec *s, pid_t init, int out, pid_t *pid, struct err *e);
 
 /* What differs from the image as GET changes shows it: a JSON array, "null" when nothing does; and the bytes of it, a decimal number. */

@@ -1,5 +1,6 @@
 #include "runtime/build.h"
 
+#include "base/log.h"
 #include "base/rand.h"
 #include "codec/sha256.h"
 #include "os/fd.h"
@@ -8,6 +9,7 @@
 #include "os/path.h"
 #include "os/proc.h"
 #include "runtime/archive_parts.h"
+#include "runtime/errand.h"
 #include "runtime/parts.h"
 
 #include <dirent.h>
@@ -18,7 +20,6 @@
 #include <stdio.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 
 #define ROOTS "fs/build"
 
@@ -153,7 +154,7 @@ static bool nothing(const struct tree_diff *d, struct str path, const struct sta
 	return false;
 }
 
-static _Noreturn void child(const struct build_files *f, int sock, int out)
+static _Noreturn void child(struct runtime *rt, const struct build_files *f, int sock, int out)
 {
 	static struct answer a;
 	struct tree_diff diff = { .hidden = nothing };
@@ -162,10 +163,7 @@ static _Noreturn void child(const struct build_files *f, int sock, int out)
 	struct err e = { 0 };
 	int rc;
 
-	proc_reset_signals();
-	proc_set_name("triton-build");
-	fd_close_others(keep, 2);
-	rc = enter(f, sock, out >= 0, &r, &e);
+	rc = errand_begin(&rt->cgroups, f->account, "triton-build", keep, 2, &e) || enter(f, sock, out >= 0, &r, &e);
 	if (rc == 0)
 		rc = out >= 0 ? build_put(f, r.from, r.to, &e) : build_digest(f, r.from, a.hash, &e);
 	if (rc) {
@@ -173,8 +171,8 @@ static _Noreturn void child(const struct build_files *f, int sock, int out)
 		snprintf(a.text, sizeof(a.text), "%s", e.msg);
 	}
 	send(sock, &a, sizeof(a), MSG_NOSIGNAL);
-	if (rc == 0 && out >= 0)
-		rc = tree_write_diff(r.upper, &diff, out, &e);
+	if (rc == 0 && out >= 0 && tree_write_diff(r.upper, &diff, out, &e))
+		log_failed("a build's files could not all be read", &e, L("account", f->account));
 	_exit(rc ? 1 : 0);
 }
 
@@ -216,11 +214,10 @@ static int begin(struct runtime *rt, const struct build_files *f, int out, int *
 	if (pid < 0)
 		return -1;
 	if (pid == 0)
-		child(f, theirs, out);
+		child(rt, f, theirs, out);
 	fd_close(&theirs);
 	if (hand_mounts(rt, f, pid, mine, out >= 0, e)) {
 		kill(pid, SIGKILL);
-		waitpid(pid, NULL, 0);
 		return -1;
 	}
 	*report = fd_take(&mine);

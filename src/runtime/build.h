@@ -8,6 +8,7 @@
 #include "runtime/runtime.h"
 
 struct build_files {
+	struct str  account;
 	struct str  scratch;                          /* id of the scratch root */
 	bool        from_image;                       /* the files are an image's of these layers, not the scratch root's */
 	struct strs from_layers, layers;              /* hex diff ids, lowest first; of the image that the files go into */

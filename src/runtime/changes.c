@@ -156,7 +156,8 @@ static int walk(struct walk *w, int dir, struct str path, int depth, struct err 
 		return err_set(e, ELOOP, "directories are more than %d deep", DEPTH_MAX);
 	qsort(names.v, names.n, sizeof(*names.v), by_name);
 	for (size_t i = 0; rc == 0 && i < names.n; i++) {
-		struct str name = names.v[i], full = path.n ? arena_printf(&a, "%.*s/%.*s", STR_ARG(path), STR_ARG(name)) : name;
+		auto_arena one = ARENA_INIT;
+		struct str name = names.v[i], full = path.n ? arena_printf(&one, "%.*s/%.*s", STR_ARG(path), STR_ARG(name)) : name;
 		struct stat st;
 
 		if (fstatat(dir, name.p, &st, AT_SYMLINK_NOFOLLOW) || (w->d.hidden && w->d.hidden(&w->d, full, &st, dir)))

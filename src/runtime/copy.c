@@ -112,6 +112,7 @@ static struct str dir_of(struct arena *a, const struct copying *c)
 static bool linked(const struct copying *c, const struct stat *st, int to, const char *to_name)
 {
 	struct links *l = c->links;
+	auto_arena steps = ARENA_INIT;
 	struct place *first;
 	auto_fd dir = -1;
 	char key[48];
@@ -126,7 +127,7 @@ static bool linked(const struct copying *c, const struct stat *st, int to, const
 		return dir >= 0 && linkat(dir, first->name, to, to_name, 0) == 0;
 	}
 	first = arena_new(&l->arena, struct place);
-	*first = (struct place){ arena_cstr(&l->arena, dir_of(&l->arena, c)), arena_cstr(&l->arena, str_of(to_name)) };
+	*first = (struct place){ arena_cstr(&l->arena, dir_of(&steps, c)), arena_cstr(&l->arena, str_of(to_name)) };
 	map_put(&l->first, str_make(key, (size_t)n), first);
 	return false;
 }

@@ -5,7 +5,7 @@
 #include "ipc/sandbox.h"
 #include "os/fd.h"
 #include "os/path.h"
-#include "os/proc.h"
+#include "runtime/errand.h"
 #include "runtime/jsonlog.h"
 #include "runtime/shim_call.h"
 
@@ -151,14 +151,14 @@ static size_t stamp(int64_t ns, char out[48])
 	return n + (size_t)snprintf(out + n, 48 - n, ".%09dZ ", (int)(ns % 1000000000));
 }
 
-static int line_out(struct copy *c, size_t n, struct err *e)
+static int line_out(struct copy *c, char *line, size_t n, struct err *e)
 {
 	const struct logs_query *q = c->q;
 	struct logs_line l;
 	char time[48];
 	size_t time_n = 0, details_n = q->details ? q->details_text.n + 1 : 0, total; /* a space, as Docker, where there are none */
 
-	if (!logs_parse(c->line, n, &l) || (l.is_stderr ? !q->stderr_ : !q->stdout_) || (q->since_ns && l.time_ns < q->since_ns))
+	if (!logs_parse(line, n, &l) || (l.is_stderr ? !q->stderr_ : !q->stdout_) || (q->since_ns && l.time_ns < q->since_ns))
 		return 0;
 	if (q->until_ns && l.time_ns > q->until_ns) {
 		c->over = true;
@@ -187,7 +187,7 @@ static int line_out(struct copy *c, size_t n, struct err *e)
 /* All whole lines from where `fd` stands. */
 static int file_out(struct copy *c, int fd, struct err *e)
 {
-	ssize_t got;
+	ssize_t got = 0;
 
 	while (!c->over && (got = read(fd, c->line + c->have, LINE_BYTES - c->have)) > 0) {
 		size_t n = c->have + (size_t)got, at = 0;
@@ -195,13 +195,9 @@ static int file_out(struct copy *c, int fd, struct err *e)
 
 		while (!c->over && (lf = memchr(c->line + at, '\n', n - at))) {
 			size_t len = (size_t)(lf - (c->line + at));
-			struct copy one = *c;
 
-			one.line = c->line + at;
-			if (line_out(&one, len, e))
+			if (line_out(c, c->line + at, len, e))
 				return -1;
-			c->pending = one.pending;
-			c->over = one.over;
 			at += len + 1;
 		}
 		memmove(c->line, c->line + at, n - at);
@@ -209,7 +205,7 @@ static int file_out(struct copy *c, int fd, struct err *e)
 		if (c->have == LINE_BYTES)
 			c->have = 0;                  /* no line of ours is that long */
 	}
-	return 0;
+	return got < 0 ? err_sys(e, "read the log") : 0;
 }
 
 /* --- which part --------------------------------------------------------------------------------------- */
@@ -352,14 +348,11 @@ static int newest(struct copy *c, int *fd, struct err *e)
 	return 0;
 }
 
-/* The log grows, or another file takes its name. */
-static int news_of(int dir)
+int logs_news(const char *dir)
 {
 	int fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
-	char path[32];
 
-	snprintf(path, sizeof path, "/proc/self/fd/%d", dir);
-	if (fd >= 0 && inotify_add_watch(fd, path, IN_MODIFY | IN_CREATE | IN_MOVED_TO) < 0)
+	if (fd >= 0 && inotify_add_watch(fd, dir, IN_MODIFY | IN_CREATE | IN_MOVED_TO) < 0)
 		fd_close(&fd);
 	return fd;
 }
@@ -396,7 +389,7 @@ static int follow(struct copy *c, int *fd, int conn, struct err *e)
 	return 0;
 }
 
-static int copy(int dir, const struct logs_query *q, int conn, int out, int news, struct err *e)
+int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, struct err *e)
 {
 	static int fds[FILES_MAX];
 	struct copy c = { .q = q, .dir = dir, .out = out, .news = news, .pending = BUF_INIT(OUT_BYTES + LINE_BYTES), .line = malloc(LINE_BYTES) };
@@ -423,22 +416,35 @@ static int copy(int dir, const struct logs_query *q, int conn, int out, int news
 	return rc;
 }
 
-void logs_serve(struct runtime *rt, struct str id, const struct logs_query *q, int conn, int out)
+/* Docker's clients fail with the text of a frame of stream 3. */
+static void tell_failure(const struct logs_query *q, int out, const struct err *e)
 {
-	static const char *const calls[] = { "@base", "openat2", "fstat", "newfstatat", "lseek", "pread64", "fcntl", "recvmsg", NULL };
-	const struct sandbox box = { .syscalls = calls };
+	auto_buf b = BUF_INIT(2 * ERR_MSG_MAX);
+
+	if (!q->tty) {
+		buf_be32(&b, 3 << 24);
+		buf_be32(&b, (uint32_t)strlen(e->msg) + 1);
+	}
+	buf_printf(&b, "%s\n", e->msg);
+	fd_write_all(out, b.p, b.n);
+}
+
+void logs_serve(struct runtime *rt, struct str account, struct str id, const struct logs_query *q, int conn, int out)
+{
+	static const char *const calls[] = { "@base", "openat2", "newfstatat", NULL };
 	auto_arena a = ARENA_INIT;
 	struct err e = { 0 };
-	int keep[4] = { out, conn }, news;
-	int dir = path_open(rt->data, arena_printf(&a, "containers/%.*s", STR_ARG(id)).p, O_PATH | O_DIRECTORY, 0, &e);
+	int dir = path_open(rt->data, arena_printf(&a, "containers/%.*s", STR_ARG(id)).p, O_PATH | O_DIRECTORY, 0, &e), news;
+	/* Still the owner of the files, which rotation makes anew, but of no others, and without a single capability. */
+	const struct sandbox box = { .root = arena_printf(&a, "/proc/self/fd/%d", dir).p, .syscalls = calls };
 
-	proc_reset_signals();
-	proc_set_name("triton-logs");
-	keep[2] = dir;
-	keep[3] = news = q->follow ? news_of(dir) : -1;
-	fd_close_others(keep, 4);
-	/* Still the owner of the files, which rotation makes anew, but without a single capability. */
-	if (dir >= 0 && sandbox_enter(&box, &e) == 0 && copy(dir, q, conn, out, news, &e) == 0 && q->then)
+	if (dir < 0 && e.code == ENOENT)              /* it has never run */
+		_exit(0);
+	news = q->follow ? logs_news(box.root) : -1;
+	if (dir < 0 || errand_begin(&rt->cgroups, account, "triton-logs", (int[]){ out, conn, dir, news }, 4, &e) || sandbox_enter(&box, &e) ||
+	    logs_copy(dir, q, conn, out, news, &e))
+		tell_failure(q, out, &e);
+	else if (q->then)
 		shim_send(conn, &(struct shim_call){ .op = SHIM_ATTACH, .attach = *q->then }, out, &e); /* it ended meanwhile: so does the stream */
 	_exit(0);
 }

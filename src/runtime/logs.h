@@ -1,5 +1,5 @@
 /* Reading a container's json-file log and writing what Docker's `logs` answers. Log text comes from outside: callers run this in a
- * forked child (logs_serve) that has opened the files and then given up every right. */
+ * forked child (logs_serve) that has their directory as its root, and no capability. */
 #ifndef RUNTIME_LOGS_H
 #define RUNTIME_LOGS_H
 
@@ -15,7 +15,10 @@ struct logs_query {
 
 /* Forked child of node: writes to `out` until the end (follow: until the container is not running any more; `conn` is
  * a watching shim connection or -1; with `then` one that does not watch) and exits the process. Drops its rights first. */
-_Noreturn void logs_serve(struct runtime *rt, struct str id, const struct logs_query *q, int conn, int out);
+_Noreturn void logs_serve(struct runtime *rt, struct str account, struct str id, const struct logs_query *q, int conn, int out);
+/* Its work, on the files in `dir`. `news` (-1: it looks again and again) is of logs_news(), which tells when the log grows or another file takes its name. */
+int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, struct err *e);
+int logs_news(const char *dir);
 
 /* One line of the file, {"log":"...","stream":"stdout","time":"..."}. `text` is decoded in place into `line`. */
 struct logs_line { struct str text; bool is_stderr; int64_t time_ns; };

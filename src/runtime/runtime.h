@@ -76,6 +76,7 @@ enum runtime_net { NET_OWN, NET_HOST, NET_JOIN };     /* OWN also for "none" (th
 /* Everything a start needs. Plain data in the caller's arena; runtime_spec_fields carries it over a socket. */
 struct runtime_spec {
 	struct str  id;                               /* 64 hex digits */
+	struct str  account;
 	int64_t     gen;                              /* start_gen: comes back in events and the exit record */
 	int64_t     last_started_ns;                  /* of the run before this one, wall clock; 0: none */
 	struct strs layers;                           /* hex diff ids, lowest first: fs/layers/<hex> */

@@ -16,6 +16,7 @@
 #define ROWS_MAX    10000
 
 struct process {
+	int       proc;                               /* the directory that it is in */
 	long long pid, ppid, pgrp, session, tty, priority, nice, threads, vsize, rss_pages;
 	unsigned long long utime, stime, start;       /* clock ticks; start since boot */
 	unsigned  uid, gid;
@@ -43,13 +44,13 @@ static struct str cleaned(struct arena *a, const char *p, size_t n)
 	return str_make(to, n);
 }
 
-static ssize_t proc_read(long long pid, const char *name, char *buf, size_t n)
+static ssize_t proc_read(const struct process *p, const char *name, char *buf, size_t n)
 {
 	char path[64];
 	ssize_t got;
 
-	snprintf(path, sizeof(path), "/proc/%lld/%s", pid, name);
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	snprintf(path, sizeof(path), "%lld/%s", p->pid, name);
+	int fd = openat(p->proc, path, O_RDONLY | O_CLOEXEC);
 
 	if (fd < 0)
 		return -1;
@@ -63,7 +64,7 @@ static ssize_t proc_read(long long pid, const char *name, char *buf, size_t n)
 static bool stat_read(struct arena *a, struct process *p)
 {
 	char text[1024], *open_paren, *close_paren;
-	ssize_t n = proc_read(p->pid, "stat", text, sizeof(text));
+	ssize_t n = proc_read(p, "stat", text, sizeof(text));
 
 	if (n <= 0 || !(open_paren = strchr(text, '(')) || !(close_paren = strrchr(text, ')')))
 		return false;
@@ -74,13 +75,13 @@ static bool stat_read(struct arena *a, struct process *p)
 }
 
 /* user_namespaces(7): lines of "INSIDE OUTSIDE COUNT"; as the process itself sees its number. */
-static unsigned id_inside(long long pid, const char *map, unsigned id)
+static unsigned id_inside(const struct process *p, const char *map, unsigned id)
 {
 	char text[512];
 	unsigned inside, outside, count;
 	int used;
 
-	if (proc_read(pid, map, text, sizeof(text)) <= 0)
+	if (proc_read(p, map, text, sizeof(text)) <= 0)
 		return id;
 	for (char *at = text; sscanf(at, "%u %u %u%n", &inside, &outside, &count, &used) == 3; at += used)
 		if (id >= outside && id - outside < count)
@@ -88,26 +89,25 @@ static unsigned id_inside(long long pid, const char *map, unsigned id)
 	return id;
 }
 
-static bool process_read(struct arena *a, long long pid, struct process *p)
+static bool process_read(struct arena *a, struct process *p)
 {
 	char text[CMDLINE_MAX];
 	ssize_t n;
 	char *at;
 
-	*p = (struct process){ .pid = pid };
 	if (!stat_read(a, p))
 		return false;
-	if (proc_read(pid, "status", text, sizeof(text)) > 0) {
+	if (proc_read(p, "status", text, sizeof(text)) > 0) {
 		if ((at = strstr(text, "\nUid:")))
 			sscanf(at, "\nUid: %u", &p->uid);
 		if ((at = strstr(text, "\nGid:")))
 			sscanf(at, "\nGid: %u", &p->gid);
 		if ((at = strstr(text, "\nNSpid:\t")))
 			p->outside = at[8 + strspn(at + 8, "0123456789")] == '\n';
-		p->uid = id_inside(pid, "uid_map", p->uid);
-		p->gid = id_inside(pid, "gid_map", p->gid);
+		p->uid = id_inside(p, "uid_map", p->uid);
+		p->gid = id_inside(p, "gid_map", p->gid);
 	}
-	n = proc_read(pid, "cmdline", text, sizeof(text));
+	n = proc_read(p, "cmdline", text, sizeof(text));
 	p->args = n > 0 ? cleaned(a, text, (size_t)n) : arena_printf(a, "[%.*s]", STR_ARG(p->comm));
 	return true;
 }
@@ -329,25 +329,22 @@ static struct machine machine_read(void)
 	return m;
 }
 
-int runtime_top(struct arena *a, struct runtime *rt, struct str id, struct str ps_args, struct top_table *out, struct err *e)
+int runtime_top(struct arena *a, int proc, const pid_t *pids, size_t npids, struct str ps_args, struct top_table *out, struct err *e)
 {
 	struct column chosen[COLUMNS_MAX];
 	struct machine m = machine_read();
-	size_t ncols, npids;
-	pid_t *pids;
-	char name[65];
+	size_t ncols;
 
 	*out = (struct top_table){ 0 };
-	snprintf(name, sizeof(name), "%.*s", STR_ARG(str_head(id, 64)));
-	if (choose(ps_args, chosen, &ncols, e) || cgroup_pids(a, &rt->cgroups, name, &pids, &npids, e))
+	if (choose(ps_args, chosen, &ncols, e))
 		return -1;
 	for (size_t i = 0; i < ncols; i++)
 		strs_add(a, &out->titles, str_of(chosen[i].title));
 	out->rows = arena_new_n(a, struct top_row, npids < ROWS_MAX ? npids : ROWS_MAX);
 	for (size_t i = 0; i < npids && out->n < ROWS_MAX; i++) {
-		struct process p;
+		struct process p = { .proc = proc, .pid = pids[i] };
 
-		if (!process_read(a, pids[i], &p) || (p.outside && (str_is(p.comm, "triton-agent") || str_is(p.comm, "triton-archive"))))
+		if (!process_read(a, &p) || (p.outside && (str_is(p.comm, "triton-agent") || str_is(p.comm, "triton-archive"))))
 			continue;                     /* ours: they make exec fast, and copy files into it */
 		for (size_t k = 0; k < ncols; k++)
 			strs_add(a, &out->rows[out->n].cells, chosen[k].fn(a, &p, &m));

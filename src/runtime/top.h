@@ -8,7 +8,7 @@
 struct top_row { struct strs cells; };
 struct top_table { struct strs titles; struct top_row *rows; size_t n; };
 
-/* ps_args: "" or "-ef", "aux", "-o pid,comm,args" and the usual combinations; else EINVAL. */
-int runtime_top(struct arena *a, struct runtime *rt, struct str id, struct str ps_args, struct top_table *out, struct err *e);
+/* proc: /proc, open; it needs no rights there. ps_args: "" or "-ef", "aux", "-o pid,comm,args" and the usual combinations; else EINVAL. */
+int runtime_top(struct arena *a, int proc, const pid_t *pids, size_t npids, struct str ps_args, struct top_table *out, struct err *e);
 
 #endif

@@ -200,3 +200,41 @@ test_peer_has_nothing_but_sockets_and_the_view() {
 	holds_only "$pid" peer "${COMMON[@]}" "${VIEW[@]}"
 	reads_only "$pid" "$(readlink -f "$DATA")/state/db/data.mdb"
 }
+
+# It stays the owner of the log's files, who is root.
+test_who_reads_a_log_reaches_nothing_else() {
+	local id pid
+	id=$(docker run -d busybox sleep 100)
+	docker logs -f "$id" &
+	reading() { pid=$(pgrep -n -P "$(role_pid node)" -x triton-logs) && [ "$(status_of "$pid" Seccomp)" = 2 ]; }
+	wait_for 10 reading
+	is_there "$pid" "$DATA/containers/$id" logs
+	is "$(status_of "$pid" CapBnd)" 0000000000000000 "CapBnd of logs"
+	holds_only "$pid" logs "${COMMON[@]}" anon_inode:inotify "DATA/containers/$id" "DATA/containers/$id/log"
+	docker rm -f "$id" >/dev/null
+	wait
+}
+
+# Each takes a moment only: it is held at its end.
+test_who_lists_processes_or_counts_a_volume_is_confined() {
+	local pid
+	held() { pid=$(pgrep -n -P "$(role_pid node)" -x "$1") && [ "$(status_of "$pid" Seccomp)" = 2 ]; }
+	docker run -d --name watched -v counted:/v busybox sleep 100 >/dev/null
+	strace -f -e trace=exit_group -e inject=exit_group:delay_enter=$((20 * ${E2E_SLOW:-1}))s -p "$(role_pid node)" 2>"$TMP/strace" &
+	tracer=$!
+	trap 'kill -9 $tracer 2>/dev/null || true; rm -rf "$TMP"' EXIT
+	wait_for 10 grep -q attached "$TMP/strace"
+	docker top watched >/dev/null &
+	api GET '/system/df?type=volume' >/dev/null &
+	wait_for 10 held triton-top
+	has_no_rights "$pid" top
+	is "$(ls "/proc/$pid/root/" | grep -v '^[0-9]' | xargs)" "self thread-self" "root of top"
+	wait_for 10 held triton-size
+	has "$(readlink "/proc/$pid/root")" /volumes/me/counted
+	is "$(status_of "$pid" CapBnd)" 0000000000000004 "CapBnd of size"
+	holds_only "$pid" size "${COMMON[@]}" 'DATA/fs/volumes/me/counted*'
+	kill -9 $tracer
+	wait
+	docker rm -f watched >/dev/null
+	docker volume rm counted >/dev/null
+}

@@ -34,3 +34,16 @@ test_one_container_does_not_take_all_queues_and_signals() {
 	leaves_some queues 100
 	leaves_some signals 10000000
 }
+
+# 20,000 of them were a GB in who counted.
+test_long_names_take_none_of_the_nodes_memory() {
+	take_image
+	docker run -d --name own -w /tmp take /take names 20000 >/dev/null
+	docker run -d --name mounts -v names:/v -w /v take /take names 20000 >/dev/null
+	ready own
+	ready mounts
+	is "$(api GET '/containers/own/json?size=1' | jq .SizeRw)" 5 "bytes of the container"
+	is "$(api GET '/system/df?type=volume' | jq '.Volumes[] | select(.Name == "names").UsageData.Size')" 5 "bytes of the volume"
+	docker rm -f own mounts >/dev/null
+	docker volume rm names >/dev/null
+}

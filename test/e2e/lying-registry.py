@@ -59,6 +59,8 @@ class Handler(BaseHTTPRequestHandler):
                 pass
 
     def do_GET(self):
+        if behaviour == "stalls" and "/blobs/" in self.path and not self.path.endswith(digest(config)):
+            return self.rfile.read()
         if behaviour == "unauthorized":
             return self.answer(b"{}", "application/json", 401, WWW_Authenticate='Basic realm="no"')
         if behaviour == "redirects" and "/blobs/" in self.path:

@@ -1,7 +1,7 @@
 /* Takes up from inside a container what the kernel counts for the whole machine, and holds it. Built static by 58-counts.sh; not part of the
  * product.
  *
- *   take aio|inotify|terminals|queues|signals N      says "ready" and how many it got */
+ *   take aio|inotify|terminals|queues|signals|names N      says "ready" and how many it got */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <mqueue.h>
@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -27,8 +28,20 @@ static int queues(int i)
 	return (int)mq_open(name, O_RDWR | O_CREAT, 0600, NULL);
 }
 
+/* Below the working directory, each with a path of 50 KB: next to nothing on the disk. */
+static int names(int i)
+{
+	char name[251];
+
+	snprintf(name, sizeof name, "%0250d", i);
+	for (int depth = 0; i == 0 && depth < 200; depth++)
+		if (mkdir(name, 0755) || chdir(name))
+			return -1;
+	return i ? link("first", name) : (int)write(creat("first", 0644), "12345", 5);
+}
+
 static const struct { const char *name; int (*one)(int i); } kinds[] = {
-	{ "aio", aio }, { "inotify", inotify }, { "terminals", terminals }, { "queues", queues }, { "signals", signals },
+	{ "aio", aio }, { "inotify", inotify }, { "terminals", terminals }, { "queues", queues }, { "signals", signals }, { "names", names },
 };
 
 int main(int argc, char **argv)

@@ -197,6 +197,13 @@ static int image_made(const struct pull_call *call, int progress, struct err *e)
 	return dc_command(NODE1, asking.login.p, CMD_IMAGE_PUT, image_put_fields, &put, e);
 }
 
+static int top(struct arena *a, const struct top_call *q, struct err *e)
+{
+	auto_fd proc = open("/proc", O_PATH | O_CLOEXEC);
+
+	return runtime_top(a, proc, &(pid_t){ getpid() }, 1, q->ps_args, &(struct top_table){ 0 }, e);
+}
+
 static int dockerfile(void)
 {
 	char *text = arena_cstr(&dc.a, dc.body);
@@ -241,7 +248,7 @@ int __wrap_ipc_call(struct ipc_client *to, struct arena *a, struct ipc_call *c, 
 		break;
 	case OP_TOP:
 		((struct text_reply *)c->out)->text = STR("{}");
-		return runtime_top(a, &(struct runtime){ 0 }, STR(""), ((const struct top_call *)c->in)->ps_args, &(struct top_table){ 0 }, e);
+		return top(a, c->in, e);
 	case OP_PULL:
 	case OP_COMMIT:
 		return image_made(c->in, c->fds[0], e);
@@ -250,14 +257,6 @@ int __wrap_ipc_call(struct ipc_client *to, struct arena *a, struct ipc_call *c, 
 	}
 	if (c->out_fds_max)
 		c->out_fds[c->out_nfds++] = c->op == OP_BUILD_FILE ? dockerfile() : file_of(c->op == OP_ATTACH ? STR("") : STR("7"));
-	return 0;
-}
-
-int __wrap_cgroup_pids(struct arena *a, struct cgroups *g, const char *name, pid_t **pids, size_t *n, struct err *e)
-{
-	*n = 1;
-	*pids = arena_new(a, pid_t);
-	**pids = getpid();
 	return 0;
 }
 

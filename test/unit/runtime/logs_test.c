@@ -49,6 +49,12 @@ static void write_lines(struct box *b, int n)
 	}
 }
 
+static _Noreturn void copy_and_exit(struct box *b, const struct logs_query *q, int conn, int out)
+{
+	fd_close_others((int[]){ b->dir, conn, out }, 3);
+	_exit(-logs_copy(b->dir, q, conn, out, logs_news(arena_printf(&b->a, "/proc/self/fd/%d", b->dir).p), &(struct err){ 0 }));
+}
+
 static pid_t serve(struct box *b, bool follow, int *out)
 {
 	int p[2];
@@ -57,7 +63,7 @@ static pid_t serve(struct box *b, bool follow, int *out)
 	REQUIRE(pipe2(p, O_CLOEXEC) == 0);
 	pid = fork();
 	if (pid == 0)
-		logs_serve(&b->rt, b->id, &(struct logs_query){ .follow = follow, .stdout_ = true, .tty = true, .tail = -1 }, -1, p[1]);
+		copy_and_exit(b, &(struct logs_query){ .follow = follow, .stdout_ = true, .tty = true, .tail = -1 }, -1, p[1]);
 	close(p[1]);
 	*out = p[0];
 	return pid;
@@ -114,7 +120,7 @@ TEST(lines_for_others_do_not_wake_a_follower_each)
 	REQUIRE(pipe2(out, O_CLOEXEC) == 0 && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, conn) == 0);
 	pid = fork();
 	if (pid == 0)
-		logs_serve(&b.rt, b.id, &(struct logs_query){ .follow = true, .stderr_ = true, .tail = -1 }, conn[1], out[1]);
+		copy_and_exit(&b, &(struct logs_query){ .follow = true, .stderr_ = true, .tail = -1 }, conn[1], out[1]);
 	began = clock_mono_ms();
 	for (int i = 0; i < 1000; i++) {
 		write_lines(&b, 1);

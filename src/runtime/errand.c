@@ -1,0 +1,57 @@
+#include "runtime/errand.h"
+
+#include "os/path.h"
+#include "os/proc.h"
+
+#include <errno.h>
+#include <sys/sysinfo.h>
+
+#define GROUP      "errands-"
+#define MEMORY_MIN (512 << 20)
+
+static struct cgroup_limits limits(void)
+{
+	struct sysinfo machine;
+	int64_t part;
+
+	sysinfo(&machine);
+	part = (int64_t)machine.totalram * machine.mem_unit / 16;
+	return (struct cgroup_limits){ .memory = part > MEMORY_MIN ? part : MEMORY_MIN, .swappiness = -1, .pids = ERRANDS_MAX, .all_devices = true };
+}
+
+int errand_begin(const struct cgroups *g, struct str account, const char *name, const int *keep, size_t n, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct str group = arena_printf(&a, GROUP "%.*s", STR_ARG(account));
+	struct cgroup_limits l = limits();
+	int *both = arena_new_n(&a, int, n + CGROUP_KINDS), rc;
+
+	proc_reset_signals();
+	proc_set_name(name);
+	memcpy(both, keep, n * sizeof *keep);
+	memcpy(both + n, g->parent, sizeof g->parent);
+	fd_close_others(both, n + CGROUP_KINDS);      /* before it can be held up: others wait for the end of some of them */
+	proc_oom_score(getpid(), PROC_OOM_FIRST, NULL);
+	rc = path_is_name(group) ? cgroup_join(g, group.p, &l, e) : err_set(e, EINVAL, "no such account");
+	fd_close_others(keep, n);
+	if (rc && e->code == EAGAIN)
+		return err_set(e, EAGAIN, "account %.*s reads %d logs and archives on this node already; end some of them", STR_ARG(account), ERRANDS_MAX);
+	return rc;
+}
+
+void errands_sweep(struct cgroups *g, bool end)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+
+	cgroup_list(&a, g, &names, NULL);
+	for (size_t i = 0; i < names.n; i++) {
+		const char *name = arena_cstr(&a, names.v[i]);
+
+		if (!str_starts(names.v[i], STR(GROUP)))
+			continue;
+		if (end)
+			cgroup_kill(g, name, NULL);
+		cgroup_remove(g, name, end ? 1000 : 0, NULL);
+	}
+}

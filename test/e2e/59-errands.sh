@@ -1,0 +1,77 @@
+# What a node does for a client beside its containers (runtime/errand.h): at whose cost, and what the client hears when it breaks off.
+
+errand() { pid=$(pgrep -n -P "$(role_pid node)" -x "$1"); }   # NAME: sets `pid`
+
+too_deep() { docker run --name deep busybox sh -c "mkdir -p /data/$(printf 'd/%.0s' {1..300}); ${1:-}"; } # [COMMAND]
+
+# Between two entries an archive looks whole. A directory takes three blocks, with a whole second as its time one.
+test_a_commit_that_cannot_read_all_fails() {
+	local dirs
+	for dirs in "/data/d /data/d/d" /data/d /nothing; do
+		too_deep "touch -c -t 202001010000 $dirs"
+		refused "not all files could be read" docker commit deep half
+		refused "No such image" docker image inspect half
+		docker rm deep >/dev/null
+	done
+}
+
+test_a_copy_that_cannot_read_all_fails() {
+	too_deep
+	refused "unexpected EOF" docker cp deep:/data "$TMP/"
+	refused "unexpected EOF" docker export -o "$TMP/deep.tar" deep
+	has "$(cat "$LOG")" "256 deep"
+	docker rm deep >/dev/null
+}
+
+# Zeros are what a whole archive ends with, too.
+test_an_archive_whose_maker_is_killed_is_no_success() {
+	local pid
+	killed() { # NAME COMMAND...
+		"${@:2}" | { head -c 1000000; errand "$1"; kill -9 "$pid"; cat; } >/dev/null
+	}
+	docker run --name large busybox truncate -s 60M /zeros
+	refused "unexpected EOF" killed triton-archive docker export large
+	refused "unexpected EOF" killed triton-archive docker cp large:/zeros -
+	docker commit large large >/dev/null
+	refused "unexpected EOF" killed triton-save docker save large
+	docker rm large >/dev/null
+	docker rmi large >/dev/null
+}
+
+# The registry says nothing more when the first line of progress is out.
+test_a_push_or_pull_that_ends_with_the_node_role_is_no_success() {
+	interrupted() { "$@" | { grep -qE 'refers to|Pulling from'; kill -9 "$(role_pid node)"; cat; }; }
+	python3 test/e2e/lying-registry.py 28994 stalls >/dev/null 2>&1 &
+	server=$!
+	trap 'kill $server; rm -rf "$TMP"' EXIT
+	wait_for 10 curl -s -o /dev/null -m 2 http://127.0.0.1:28994/v2/
+	docker tag busybox 127.0.0.1:28994/x/y
+	for what in push pull; do
+		refused "it is not known whether this was done" interrupted docker $what 127.0.0.1:28994/x/y:latest
+		wait_for 20 run true
+	done
+	docker rmi 127.0.0.1:28994/x/y >/dev/null
+}
+
+# It is of the account `me`, whose errands have so much together, and goes before any container when the machine has no memory left.
+is_errand() { # NAME
+	local pid group=triton-$NAME/errands-me kind most
+	wait_for 20 eval "errand $1 && grep -qE ':(pids)?:/$group\$' /proc/\$pid/cgroup"
+	for kind in cpu memory; do
+		grep -qE ":(|$kind|$kind,.*):/$group\$" "/proc/$pid/cgroup" || fail "$kind of $1: $(cat "/proc/$pid/cgroup")"
+	done
+	most=$(cat "/sys/fs/cgroup/$group/memory.max" 2>/dev/null || cat "/sys/fs/cgroup/memory/$group/memory.limit_in_bytes")
+	[ "$most" -le "$(awk '/^MemTotal/ { printf "%.0f", $2 * 64 + 2 ^ 29 }' /proc/meminfo)" ] || fail "errands may have $most bytes"
+	is "$(cat "/proc/$pid/oom_score_adj")" 1000 "oom_score_adj of $1"
+}
+
+test_errands_are_at_their_accounts_cost() {
+	while_unread() { "${@:2}" | { is_errand "$1"; cat >/dev/null; }; }   # NAME COMMAND...
+	docker run --name large busybox sh -c 'truncate -s 30M /zeros; yes $(seq 999) | head -c 30000000' >/dev/null
+	docker commit large large >/dev/null
+	while_unread triton-logs docker logs large
+	while_unread triton-archive docker export large
+	while_unread triton-save docker save large
+	docker rm large >/dev/null
+	docker rmi large >/dev/null
+}
