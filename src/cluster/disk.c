@@ -1,6 +1,6 @@
+#include "base/dir.h"
 #include "cluster/disk.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -135,7 +135,7 @@ static int dir_list(struct disk *d, disk_list_fn fn, void *ctx, struct err *e)
 {
 	int fd = openat(self(d)->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *dir = fd < 0 ? NULL : fdopendir(fd);
-	struct dirent *n;
+	int rc = 0;
 
 	if (!dir) {
 		err_sys(e, "list");
@@ -143,11 +143,11 @@ static int dir_list(struct disk *d, disk_list_fn fn, void *ctx, struct err *e)
 			close(fd);
 		return -1;
 	}
-	while ((n = readdir(dir)))
-		if (n->d_name[0] != '.' && fn(ctx, n->d_name))
+	for (const char *name; (name = dir_next(dir, &rc, e));)
+		if (name[0] != '.' && fn(ctx, name))
 			break;
 	closedir(dir);
-	return 0;
+	return rc;
 }
 
 static const struct disk_ops dir_ops = {

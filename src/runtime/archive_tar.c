@@ -1,13 +1,13 @@
 /* Files below the container's root to a tar stream and back. Runs inside the container's namespaces; see archive_parts.h. */
 #include "runtime/archive_parts.h"
 
+#include "base/dir.h"
 #include "base/map.h"
 #include "codec/inflate.h"
 #include "codec/tar.h"
 #include "os/fd.h"
 #include "os/path.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -203,12 +203,10 @@ static int directory_out(struct output *o, int fd, struct str name, int depth, s
 		rc = err_set(e, ELOOP, "directories are more than %d deep", DEPTH_MAX);
 	if (rc == 0 && o->diff && tree_is_opaque(fd))
 		rc = mark_out(o, name, ".wh..wh..opq", "", e);
-	for (struct dirent *ent; rc == 0 && (ent = readdir(d));) {
+	for (const char *file; (file = dir_next(d, &rc, e));) {
 		auto_arena a = ARENA_INIT;
 
-		if (strcmp(ent->d_name, ".") == 0 || strcmp(ent->d_name, "..") == 0)
-			continue;
-		rc = entry_out(o, fd, ent->d_name, arena_printf(&a, "%.*s/%s", STR_ARG(name), ent->d_name), depth + 1, e);
+		rc = entry_out(o, fd, file, arena_printf(&a, "%.*s/%s", STR_ARG(name), file), depth + 1, e);
 	}
 	closedir(d);
 	return rc;

@@ -2,6 +2,7 @@
  * path is resolved within its root by the kernel (path_root_*) and everything else goes by descriptor. */
 #include "runtime/build.h"
 
+#include "base/dir.h"
 #include "base/pattern.h"
 #include "codec/inflate.h"
 #include "codec/sha256.h"
@@ -11,7 +12,6 @@
 #include "runtime/archive_parts.h"
 #include "runtime/parts.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -33,17 +33,17 @@ static int names_of(struct arena *a, int dir, struct strs *out, struct err *e)
 {
 	int list = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *d = list < 0 ? NULL : fdopendir(list);
+	int rc = 0;
 
 	if (!d) {
 		fd_close(&list);
 		return err_sys(e, "read a directory");
 	}
-	for (struct dirent *ent; (ent = readdir(d));)
-		if (strcmp(ent->d_name, ".") && strcmp(ent->d_name, ".."))
-			strs_add(a, out, arena_str(a, str_of(ent->d_name)));
+	for (const char *name; (name = dir_next(d, &rc, e));)
+		strs_add(a, out, arena_str(a, str_of(name)));
 	closedir(d);
 	qsort(out->v, out->n, sizeof(*out->v), by_name);
-	return 0;
+	return rc;
 }
 
 /* --- which files -------------------------------------------------------------------------------------- */

@@ -2,12 +2,12 @@
  * nothing else (archive.c). Names are the container's: every step is by descriptor and follows no link. */
 #include "runtime/archive_parts.h"
 
+#include "base/dir.h"
 #include "base/map.h"
 #include "codec/json.h"
 #include "os/fd.h"
 #include "os/path.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -49,7 +49,7 @@ static bool is_made_by_start(struct str path, const struct stat *st)
 static bool is_mount_point(const struct tree_diff *d, struct str path, const struct stat *st, int dir)
 {
 	auto_fd etc = -1;
-	bool others = false;
+	int others = 0;
 	DIR *list;
 
 	if (is_made_by_start(path, st))
@@ -58,12 +58,11 @@ static bool is_mount_point(const struct tree_diff *d, struct str path, const str
 		return false;
 	etc = openat(dir, "etc", O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	list = etc < 0 ? NULL : fdopendir(dup(etc));
-	for (struct dirent *ent; list && !others && (ent = readdir(list));) {
+	for (const char *name; list && (name = dir_next(list, &others, NULL));) {
 		auto_arena a = ARENA_INIT;
 		struct stat in;
 
-		others = strcmp(ent->d_name, ".") && strcmp(ent->d_name, "..") &&
-			(fstatat(etc, ent->d_name, &in, AT_SYMLINK_NOFOLLOW) || !is_made_by_start(arena_printf(&a, "etc/%s", ent->d_name), &in));
+		others = fstatat(etc, name, &in, AT_SYMLINK_NOFOLLOW) || !is_made_by_start(arena_printf(&a, "etc/%s", name), &in);
 	}
 	if (list)
 		closedir(list);
@@ -148,9 +147,8 @@ static int walk(struct walk *w, int dir, struct str path, int depth, struct err 
 
 	if (!d)
 		return err_sys(e, "read a directory");
-	for (struct dirent *ent; (ent = readdir(d));)
-		if (strcmp(ent->d_name, ".") && strcmp(ent->d_name, ".."))
-			strs_add(&a, &names, arena_str(&a, str_of(ent->d_name)));
+	for (const char *name; (name = dir_next(d, &rc, e));)
+		strs_add(&a, &names, arena_str(&a, str_of(name)));
 	closedir(d);
 	if (depth > DEPTH_MAX)
 		return err_set(e, ELOOP, "directories are more than %d deep", DEPTH_MAX);

@@ -1,10 +1,10 @@
 /* Copying files inside a container: a fresh volume takes the image's content (copy-up), COPY of a build. */
 #include "runtime/parts.h"
 
+#include "base/dir.h"
 #include "base/map.h"
 #include "os/path.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -68,10 +68,8 @@ static int copy_below(const struct copying *c, int from, int to, struct err *e)
 		fd_close(&list);
 		return err_sys(e, "read a directory");
 	}
-	for (struct dirent *ent; rc == 0 && (ent = readdir(d));) {
-		if (strcmp(ent->d_name, ".") && strcmp(ent->d_name, ".."))
-			rc = copy_one(c, from, ent->d_name, to, ent->d_name, e);
-	}
+	for (const char *name; (name = dir_next(d, &rc, e));)
+		rc = copy_one(c, from, name, to, name, e);
 	closedir(d);
 	return rc;
 }
@@ -181,7 +179,7 @@ static int copy_one(const struct copying *c, int from, const char *name, int to,
 	bool there;
 
 	if (fstatat(from, name, &st, AT_SYMLINK_NOFOLLOW))
-		return 0;                             /* gone meanwhile */
+		return errno == ENOENT ? 0 : err_sys(e, "look at a file to copy"); /* gone meanwhile */
 	owner_of(c, &st);
 	if (S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)) {
 		src = openat(from, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
@@ -250,14 +248,14 @@ bool copy_is_empty(int dir)
 {
 	int list = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *d = list < 0 ? NULL : fdopendir(list);
-	bool empty = true;
+	int rc = 0;
 
 	if (!d) {
 		fd_close(&list);
 		return false;
 	}
-	for (struct dirent *ent; empty && (ent = readdir(d));)
-		empty = strcmp(ent->d_name, ".") == 0 || strcmp(ent->d_name, "..") == 0 || strcmp(ent->d_name, "lost+found") == 0;
+	for (const char *name; (name = dir_next(d, &rc, NULL));)
+		rc = strcmp(name, "lost+found");
 	closedir(d);
-	return empty;
+	return rc == 0;
 }

@@ -75,3 +75,16 @@ test_errands_are_at_their_accounts_cost() {
 	docker rm large >/dev/null
 	docker rmi large >/dev/null
 }
+
+# readdir(3) says the same at a directory's end and when the disk fails.
+test_a_directory_that_cannot_be_read_is_not_empty() {
+	docker run --name files busybox touch /precious
+	strace -f -e trace=getdents64 -e inject=getdents64:error=EIO -p "$(role_pid node)" 2>"$TMP/strace" &
+	tracer=$!
+	trap 'kill -9 $tracer 2>/dev/null || true; rm -rf "$TMP"' EXIT
+	wait_for 10 grep -q attached "$TMP/strace"
+	refused "unexpected EOF" docker export -o "$TMP/files.tar" files
+	refused "could not be counted" docker inspect -s files
+	kill -9 $tracer
+	docker rm files >/dev/null
+}
