@@ -16,6 +16,8 @@
 
 #define ATTACH_PENDING (256 << 10)
 #define ATTACH_MAX     (3 << 20)                      /* what waits for a client at most: the above, and all that pipes hold at the end */
+#define ATTACH_USUAL   (2 * ATTACH_PENDING)           /* the same with pipes of the usual size, and nobody left behind who fills them */
+#define ATTACH_HOARDS  8                              /* clients for which more than that may wait; a further one is cut off */
 #define STDIN_CHUNK    (16 << 10)
 #define DRAIN_MS       2000                           /* output of background processes that an exec left behind */
 #define DRAIN_READS    64                             /* at once of a task that exited: more than a pipe or terminal holds */
@@ -50,6 +52,7 @@ struct attach {
 	struct source io;
 	bool          want_stdin, want_stdout, want_stderr, in_done;
 	bool          gone;                           /* it takes no output any more; what it sent before goes on */
+	bool          hoards;                         /* it is one of ATTACH_HOARDS */
 	struct buf    out;                            /* not yet written to the client */
 	struct buf    in;                             /* from the client, not yet written to the task */
 	uint8_t       keys[DETACH_KEYS_MAX];          /* detach sequence */
@@ -76,6 +79,7 @@ struct shim {
 	struct task     main;
 	struct list     execs, conns;
 	struct list     orphans;                      /* attaches whose task has ended: only bytes to flush */
+	int             hoards;
 	struct agent    agent;
 	int             pidfd;
 	struct procview    *view;

@@ -46,6 +46,7 @@ static void attach_free(struct shim *s, struct attach *a)
 	shutdown(a->io.fd, SHUT_RDWR);                /* a child of the node may have it still, for as long as another start takes */
 	source_close(s, &a->io);
 	list_remove(&a->link);
+	s->hoards -= a->hoards;
 	buf_release(&a->out);
 	buf_release(&a->in);
 	free(a);
@@ -105,6 +106,16 @@ static bool attach_flush(struct attach *a)
 	return true;
 }
 
+/* The memory is the node's, not the container's. */
+static bool may_hold(struct shim *s, struct attach *a, size_t more)
+{
+	if (a->hoards || a->out.n + more <= ATTACH_USUAL)
+		return true;
+	a->hoards = s->hoards < ATTACH_HOARDS;
+	s->hoards += a->hoards;
+	return a->hoards;
+}
+
 static void attach_output(struct shim *s, struct attach *a, int stream, const char *p, size_t n)
 {
 	unsigned char head[8] = { (unsigned char)(stream + 1), 0, 0, 0, (unsigned char)(n >> 24), (unsigned char)(n >> 16),
@@ -116,6 +127,10 @@ static void attach_output(struct shim *s, struct attach *a, int stream, const ch
 
 	if (a->gone)
 		return;
+	if (!may_hold(s, a, n)) {
+		attach_gone(s, a);
+		return;
+	}
 	if (a->out.n == 0) {
 		w = sendmsg(a->io.fd, &m, MSG_NOSIGNAL | MSG_DONTWAIT);
 		if (w < 0 && errno != EAGAIN && errno != EINTR) {

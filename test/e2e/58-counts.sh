@@ -47,3 +47,18 @@ test_long_names_take_none_of_the_nodes_memory() {
 	docker rm -f own mounts >/dev/null
 	docker volume rm names >/dev/null
 }
+
+# What an exec leaves behind is read for a moment whatever its client takes: that was 3 MiB for each.
+test_clients_that_do_not_read_take_little_of_the_nodes_memory() {
+	local most
+	docker run -d --name unread busybox sleep 100 >/dev/null
+	mkfifo "$TMP/full"
+	exec 3<>"$TMP/full"
+	for _ in {1..24}; do docker exec unread sh -c 'echo >>/began; cat /dev/zero &' >"$TMP/full" 3>&- & done
+	wait_for 30 docker exec unread sh -c '[ $(wc -l </began) = 24 ] && ! ps | grep -q "dev/zer[o]"'
+	most=$(awk '/^VmHWM/ { print $2 }' "/proc/$(shim_of unread)/status")
+	exec 3>&-
+	wait
+	[ "$most" -lt 45000 ] || fail "the shim had $most KiB"
+	docker rm -f unread >/dev/null
+}
