@@ -203,9 +203,9 @@ static int read_output(struct shim *s, struct task *t, struct source *src)
 		return 0;
 	if (n <= 0) {                                 /* a terminal says EIO when its last user is gone */
 		if (t->tty && !t->exited) {
-			/* The workload may close its terminal and open it again, which its next output tells: until then the kernel
-			 * would say "hung up" without end. */
-			source_set(s, src, EPOLLIN | EPOLLET);
+			/* The workload may close its terminal and open it again, which its next output or read tells: until then the
+			 * kernel would say "hung up" without end. */
+			source_set(s, src, EPOLLIN | EPOLLET | (src->events & EPOLLOUT));
 			return 0;
 		}
 		source_close(s, src);
