@@ -31,7 +31,7 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 
 int api_ask(struct api *api, struct arena *a, struct str node, struct ipc_call *c, struct err *e)
 {
-	struct remote_call there = { .node = node, .op = c->op, .timeout_ms = c->timeout_ms };
+	struct remote_call there = { .node = node, .op = c->op, .timeout_ms = c->timeout_ms, .witness = c->out_fds_max == 2 };
 
 	if (!node.n || str_eq(node, api->node_id))
 		return ipc_call(api->node, a, c, e);

@@ -67,7 +67,7 @@ int api_node(struct req *r, int op, const struct field *f, const void *in, const
 /* The same of another node's role, where a container is (its record says): STR_NONE or this node's id is this one. EAGAIN:
  * that node cannot be reached now. */
 int api_on(struct req *r, struct str node, int op, const struct field *f, const void *in, const struct field *of, void *out,
-	   const int *fds, size_t nfds, int *got, size_t *ngot, int timeout_ms, struct err *e);
+	   const int *fds, size_t nfds, int *got, size_t *ngot, int timeout_ms, struct err *e); /* room for two: see remote_call.witness */
 
 /* OP_SIZE, OP_VOLUME_SIZE: the number that comes by the descriptor. EIO when none comes. Blocks. */
 int api_count(struct req *r, struct str node, int op, const struct field *f, const void *in, int64_t *bytes, struct err *e);

@@ -84,7 +84,7 @@ int archive_read(struct req *r, struct err *e)
 	if (n != 1)
 		return err_set(e, EIO, "the node answered without a stream");
 	stat_header(r, &st);
-	if (reply_pump(r, api_of(r)->pump, TYPE_TAR, fd, e))
+	if (reply_pump(r, api_of(r)->pump, TYPE_TAR, fd, -1, e))
 		return -1;
 	happened(r, &in, "archive-path");
 	return 0;

@@ -24,18 +24,31 @@ static const char *stream_type(struct req *r, bool tty)
 	return tty || api_before(r, 42) ? raw_stream : multiplexed;
 }
 
-static int one_fd(struct req *r, const struct container *c, int op, const struct field *f, const void *in, const struct field *of, void *out, struct err *e)
+/* The descriptor that the node answers with, or -1. `witness` may be NULL; else it is for pump_add(). */
+static int stream_of(struct req *r, struct str node, int op, const struct field *f, const void *in, int *witness, struct err *e)
 {
-	int fd = -1;
-	size_t n = 1;
+	int fds[2];
+	size_t n = witness ? 2 : 1;
 
-	if (api_on(r, c->node, op, f, in, of, out, NULL, 0, &fd, &n, NODE_TIMEOUT_MS, e))
+	if (api_on(r, node, op, f, in, NULL, NULL, NULL, 0, fds, &n, NODE_TIMEOUT_MS, e))
 		return -1;
-	return n == 1 ? fd : err_set(e, EIO, "the node answered without a stream");
+	if (witness)
+		*witness = n == 2 ? fds[1] : -1;
+	return n ? fds[0] : err_set(e, EIO, "the node answered without a stream");
+}
+
+/* A raw stream has no last word, and clients take its end for that of the process. */
+static int hijack(struct req *r, bool tty, int fd, int witness, struct err *e)
+{
+	conn_reset_on_close(r->conn, true);
+	if (reply_hijack(r, api_of(r)->pump, stream_type(r, tty), fd, witness, e) == 0)
+		return 0;
+	conn_reset_on_close(r->conn, false);
+	return -1;
 }
 
 /* The container's stream, as the query wants it; `all`: whatever it says of stdin, stdout and stderr. A descriptor, or -1. */
-static int attach(struct req *r, struct container *c, bool all, struct err *e)
+static int attach(struct req *r, struct container *c, bool all, int *witness, struct err *e)
 {
 	uint8_t keys[DETACH_KEYS_MAX];
 	struct stream_call in;
@@ -50,7 +63,7 @@ static int attach(struct req *r, struct container *c, bool all, struct err *e)
 		.logs = req_query_bool(r, "logs"), .detach_keys = req_query(r, "detachKeys") };
 	if (!in.stream && !in.logs)
 		return err_set(e, EINVAL, "attach needs stream=1 or logs=1");
-	return one_fd(r, c, OP_ATTACH, stream_call_fields, &in, NULL, NULL, e);
+	return stream_of(r, c->node, OP_ATTACH, stream_call_fields, &in, witness, e);
 }
 
 /* For browsers: messages instead of a raw stream, and no frames of Docker's in them. */
@@ -63,7 +76,7 @@ int container_attach_ws(struct req *r, struct err *e)
 
 	if (websocket_check(&r->arena, &r->head, &accept, e))
 		return -1;
-	fd = attach(r, &c, api_before(r, 42), e);    /* which knew no choice of streams here */
+	fd = attach(r, &c, api_before(r, 42), NULL, e); /* which knew no choice of streams here */
 	if (fd < 0)
 		return -1;
 	conn = reply_websocket(r, accept, &ahead, e);
@@ -77,11 +90,9 @@ int container_attach_ws(struct req *r, struct err *e)
 int container_attach(struct req *r, struct err *e)
 {
 	struct container c = { 0 };
-	int fd = attach(r, &c, false, e);
+	int witness = -1, fd = attach(r, &c, false, &witness, e);
 
-	if (fd < 0)
-		return -1;
-	if (reply_hijack(r, api_of(r)->pump, stream_type(r, c.config.tty), fd, e))
+	if (fd < 0 || hijack(r, c.config.tty, fd, witness, e))
 		return -1;
 	container_happened(r, c.id, "attach", NULL);
 	return 0;
@@ -106,7 +117,7 @@ int container_logs(struct req *r, struct err *e)
 		.stderr_ = req_query_bool(r, "stderr"), .timestamps = req_query_bool(r, "timestamps"), .details = req_query_bool(r, "details"),
 		.tail = -1 };
 	struct str tail = req_query(r, "tail");
-	int fd;
+	int fd, witness;
 
 	if (container_of(r, &c, e) || query_time(r, "since", &in.since_ns, e) || query_time(r, "until", &in.until_ns, e))
 		return -1;
@@ -122,10 +133,10 @@ int container_logs(struct req *r, struct err *e)
 	in.follow = in.follow && (container_is_running(&c) || c.status == STATUS_RESTARTING);
 	if (in.details)
 		log_details(&r->arena, &c, &in.labels);
-	fd = one_fd(r, &c, OP_LOGS, logs_call_fields, &in, NULL, NULL, e);
+	fd = stream_of(r, c.node, OP_LOGS, logs_call_fields, &in, &witness, e);
 	if (fd < 0)
 		return -1;
-	return reply_pump(r, api_of(r)->pump, stream_type(r, c.config.tty), fd, e);
+	return reply_pump(r, api_of(r)->pump, stream_type(r, c.config.tty), fd, witness, e);
 }
 
 static int resize(struct req *r, const struct container *c, struct str exec, struct err *e)
@@ -180,8 +191,8 @@ int container_changes(struct req *r, struct err *e)
 
 	if (container_of(r, &c, e))
 		return -1;
-	fd = one_fd(r, &c, OP_CHANGES, by_id_fields, &(struct by_id){ c.id }, NULL, NULL, e);
-	return fd < 0 ? -1 : reply_pump(r, api_of(r)->pump, "application/json", fd, e);
+	fd = stream_of(r, c.node, OP_CHANGES, by_id_fields, &(struct by_id){ c.id }, NULL, e);
+	return fd < 0 ? -1 : reply_pump(r, api_of(r)->pump, "application/json", fd, -1, e);
 }
 
 int container_export(struct req *r, struct err *e)
@@ -191,8 +202,8 @@ int container_export(struct req *r, struct err *e)
 
 	if (container_of(r, &c, e))
 		return -1;
-	fd = one_fd(r, &c, OP_EXPORT, by_id_fields, &(struct by_id){ c.id }, NULL, NULL, e);
-	if (fd < 0 || reply_pump(r, api_of(r)->pump, TYPE_TAR, fd, e))
+	fd = stream_of(r, c.node, OP_EXPORT, by_id_fields, &(struct by_id){ c.id }, NULL, e);
+	if (fd < 0 || reply_pump(r, api_of(r)->pump, TYPE_TAR, fd, -1, e))
 		return -1;
 	container_happened(r, c.id, "export", NULL);
 	return 0;
@@ -395,8 +406,8 @@ int exec_start(struct req *r, struct err *e)
 	struct exec x = { 0 };
 	struct exec_config body = { 0 };
 	struct exec_call in;
-	int fd = -1;
-	size_t n = 1;
+	struct str node;
+	int fd, witness;
 
 	if (req_json(r, exec_config_fields, &body, e) || exec_of(r, &x, e))
 		return -1;
@@ -411,16 +422,11 @@ int exec_start(struct req *r, struct err *e)
 		in.config.attach_stderr = false;      /* there is nothing to tell it by; Docker drops it, too */
 	if (!exec_console(&r->arena, body.console_size, &in.rows, &in.cols))
 		exec_console(&r->arena, x.config.console_size, &in.rows, &in.cols);
-	if (api_on(r, exec_node(r, &x), OP_EXEC_START, exec_call_fields, &in, NULL, NULL, NULL, 0, &fd, &n, NODE_TIMEOUT_MS, e))
-		return -1;
-	if (body.detach) {
-		if (n == 1)
-			close(fd);
-		return reply_empty(r, 200, e);
-	}
-	if (n != 1)
-		return err_set(e, EIO, "the node answered without a stream");
-	return reply_hijack(r, api_of(r)->pump, stream_type(r, body.tty), fd, e);
+	node = exec_node(r, &x);
+	if (body.detach)
+		return api_on(r, node, OP_EXEC_START, exec_call_fields, &in, NULL, NULL, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, e) ? -1 : reply_empty(r, 200, e);
+	fd = stream_of(r, node, OP_EXEC_START, exec_call_fields, &in, &witness, e);
+	return fd < 0 ? -1 : hijack(r, body.tty, fd, witness, e);
 }
 
 struct exec_json {

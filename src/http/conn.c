@@ -135,6 +135,11 @@ void conn_free(struct conn *c)
 		on_free(arg);
 }
 
+void conn_reset_on_close(struct conn *c, bool on)
+{
+	setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &(struct linger){ .l_onoff = on }, sizeof(struct linger));
+}
+
 int conn_nonblock(struct conn *c, bool on)
 {
 	c->nonblock = on;

@@ -38,6 +38,8 @@ struct conn {
 
 struct conn *conn_plain(int fd);                      /* takes the descriptor; never NULL */
 void conn_free(struct conn *c);                       /* closes; NULL is fine */
+/* While it is on, closing is an error to the other side, also by the death of this process (socket(7), SO_LINGER). Unix sockets have no such thing. */
+void conn_reset_on_close(struct conn *c, bool on);
 int  conn_nonblock(struct conn *c, bool on);
 int  conn_write_all(struct conn *c, const void *p, size_t n, struct err *e); /* with flush */
 int  conn_writev_all(struct conn *c, const struct iovec *v, int n, struct err *e); /* with flush; one syscall on plain sockets */

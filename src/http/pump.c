@@ -1,6 +1,7 @@
 /* The pump; see pump.h. Level-triggered epoll; each stream has two descriptors and holds a buffer only while the side it
  * writes to is slower than the side it reads from. Everything but the inbox belongs to the pump's thread. */
 #include "http/pump.h"
+#include "base/fd.h"
 #include "http/private.h"
 
 #include "base/clock.h"
@@ -36,7 +37,7 @@ struct stream {
 	struct list    again;                         /* in pump.again or nowhere */
 	struct pump   *pump;
 	struct conn   *conn;
-	int            fd;
+	int            fd, witness;
 	enum pump_mode mode;
 	struct tar_follower tar;
 	struct flow    up, down;                      /* client -> fd, fd -> client */
@@ -197,6 +198,7 @@ static int finish_down(struct stream *s)
 	if (s->down.done)
 		return 0;
 	s->down.done = true;
+	conn_reset_on_close(s->conn, false);
 	if (s->conn->ops->end(s->conn, &e) && e.code != EAGAIN)
 		return -1;
 	if (s->mode != PUMP_BOTH || s->up.done || (poll(&p, 1, 0) == 1 && (p.revents & (POLLHUP | POLLERR))))
@@ -222,6 +224,8 @@ static int move_down(struct stream *s)
 			break;
 		if (n < 0 && errno != EIO && errno != ECONNRESET)
 			log_debug("pump: read", L("errno", errno));
+		if (n <= 0 && s->witness >= 0 && eventfd_read(s->witness, &(eventfd_t){ 0 }))
+			return -1;
 		if (n <= 0) {
 			s->down.eof = true;
 			out = s->mode == PUMP_OUT_CHUNKED || s->tar.whole ? STR("0\r\n\r\n") : STR_NONE;
@@ -261,6 +265,7 @@ static void kill_stream(struct stream *s)
 	if (s->fd_events)
 		epoll_ctl(p->epoll, EPOLL_CTL_DEL, s->fd, NULL);
 	close(s->fd);
+	fd_close(&s->witness);
 	conn_free(s->conn);
 	buf_release(&s->up.pending);
 	buf_release(&s->down.pending);
@@ -453,14 +458,14 @@ undo:
 	return NULL;
 }
 
-void pump_add(struct pump *p, struct conn *c, int fd, struct str ahead, enum pump_mode mode)
+void pump_add(struct pump *p, struct conn *c, int fd, int witness, struct str ahead, enum pump_mode mode)
 {
 	struct stream *s = calloc(1, sizeof *s);
 	uint64_t one = 1;
 
 	if (!s)
 		abort();
-	*s = (struct stream){ .pump = p, .conn = c, .fd = fd, .mode = mode };
+	*s = (struct stream){ .pump = p, .conn = c, .fd = fd, .witness = witness, .mode = mode };
 	s->up.pending.max = s->down.pending.max = STEP + 2 * FRAME + ahead.n;
 	list_init(&s->again);
 	conn_nonblock(c, true);

@@ -16,9 +16,10 @@ enum pump_mode {
 	PUMP_OUT_TAR,                                 /* the same of an archive of ours; no last chunk unless it is whole, so that the client fails */
 };
 
-/* Takes both. `ahead` (copied) are bytes of the client that were read already. When fd ends and all was written the
- * connection is closed (after close_notify); a client that goes away closes fd. Errors: none, it logs. */
-void pump_add(struct pump *p, struct conn *c, int fd, struct str ahead, enum pump_mode mode);
+/* Takes all three. `ahead` (copied) are bytes of the client that were read already. When fd ends and all was written the
+ * connection is closed (after close_notify); a client that goes away closes fd. Errors: none, it logs.
+ * `witness` (-1: none) is of relay_witness(): when fd ends without its word, the connection is just closed. An orderly end turns conn_reset_on_close() off. */
+void pump_add(struct pump *p, struct conn *c, int fd, int witness, struct str ahead, enum pump_mode mode);
 size_t pump_streams(struct pump *p);                  /* open now */
 
 #endif

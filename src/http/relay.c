@@ -2,11 +2,13 @@
 #include "http/relay.h"
 
 #include "base/buf.h"
+#include "base/fd.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -27,7 +29,7 @@ struct side {
 
 struct relay {
 	struct conn *conn;
-	int          wake;
+	int          wake, witness;
 	relay_fn    *on_message;
 	void       (*on_wake)(void *ctx, struct relay *r);
 	void        *ctx;
@@ -46,6 +48,7 @@ struct relay *relay_new(struct conn *c, struct str ahead, int wake, relay_fn *on
 		abort();
 	r->conn = c;
 	r->wake = wake;
+	r->witness = -1;
 	r->on_message = on_message;
 	r->on_wake = on_wake;
 	r->ctx = ctx;
@@ -69,6 +72,7 @@ void relay_free(struct relay *r)
 {
 	for (int i = 0; i < r->n; i++)
 		side_close(&r->sides[i]);
+	fd_close(&r->witness);
 	buf_release(&r->in);
 	buf_release(&r->out);
 	conn_free(r->conn);
@@ -104,6 +108,12 @@ int relay_add(struct relay *r, int fd, char kind, struct err *e)
 	fcntl(fd, F_SETFL, fcntl(fd, F_GETFL) | O_NONBLOCK);
 	r->n++;
 	return 0;
+}
+
+int relay_witness(struct relay *r, struct err *e)
+{
+	r->witness = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	return r->witness < 0 ? err_sys(e, "make an eventfd") : r->witness;
 }
 
 static void frame(struct relay *r, int type, int index, const void *p, size_t n)
@@ -205,6 +215,8 @@ static int on_frame(struct relay *r, int type, int index, struct str body, struc
 	s = &r->sides[index];
 	if (s->fd < 0)
 		return 0;                             /* crossed with our own close */
+	if (type != RELAY_DATA && r->witness >= 0)
+		eventfd_write(r->witness, 1);
 	if (type == RELAY_CLOSE) {
 		side_close(s);
 		return 0;

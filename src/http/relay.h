@@ -30,6 +30,10 @@ int relay_add(struct relay *r, int fd, char kind, struct err *e);
 char relay_kind(int fd);                              /* of a descriptor at hand: by its access mode; a socket is 'b' */
 char relay_mirror(char kind);                         /* what the other side calls it */
 
+/* A descriptor ends, too, when the connection breaks or this process dies. This eventfd(2), which stays the relay's, can be read before one ends that the other
+ * side has ended. -1 with `e`. */
+int relay_witness(struct relay *r, struct err *e);
+
 void relay_send(struct relay *r, int type, struct str body);
 void relay_finish(struct relay *r);                   /* no more messages and descriptors: it ends when all of them have ended */
 

@@ -303,13 +303,13 @@ static int hijack(struct req *r, const char *type, struct err *e)
 	return conn_write_all(r->conn, b.p, b.n, e);
 }
 
-int reply_hijack(struct req *r, struct pump *p, const char *type, int fd, struct err *e)
+int reply_hijack(struct req *r, struct pump *p, const char *type, int fd, int witness, struct err *e)
 {
-	auto_fd owned = fd;
+	auto_fd owned = fd, told = witness;
 
 	if (hijack(r, type, e))
 		return -1;
-	pump_add(p, r->conn, fd_take(&owned), buf_as_str(&r->in), PUMP_BOTH);
+	pump_add(p, r->conn, fd_take(&owned), fd_take(&told), buf_as_str(&r->in), PUMP_BOTH);
 	r->taken = true;
 	return 0;
 }
@@ -323,18 +323,17 @@ struct conn *reply_take(struct req *r, const char *type, struct str *ahead, stru
 	return r->conn;
 }
 
-int reply_pump(struct req *r, struct pump *p, const char *type, int fd, struct err *e)
+int reply_pump(struct req *r, struct pump *p, const char *type, int fd, int witness, struct err *e)
 {
+	auto_fd owned = fd, told = witness;
+
 	r->keep = false;
-	if (!r->streaming && reply_begin(r, 200, type, e)) {
-		close(fd);
+	if (reply_begin(r, 200, type, e))
 		return -1;
-	}
-	if (is_head(r)) {
-		close(fd);
+	if (is_head(r))
 		return 0;
-	}
-	pump_add(p, r->conn, fd, buf_as_str(&r->in), !r->stream_chunked ? PUMP_OUT : strcmp(type, TYPE_TAR) ? PUMP_OUT_CHUNKED : PUMP_OUT_TAR);
+	pump_add(p, r->conn, fd_take(&owned), fd_take(&told), buf_as_str(&r->in),
+		 !r->stream_chunked ? PUMP_OUT : strcmp(type, TYPE_TAR) ? PUMP_OUT_CHUNKED : PUMP_OUT_TAR);
 	r->taken = true;
 	return 0;
 }

@@ -122,17 +122,17 @@ int reply_end(struct req *r, struct err *e);
 bool reply_client_gone(struct req *r);                /* without blocking */
 
 /* Hijack: 101 UPGRADED if the client asked, else 200, with this content type; then the connection and what was read ahead
- * go to the pump, which copies both ways until `fd` ends; `fd` is taken. For attach and exec. */
-int reply_hijack(struct req *r, struct pump *p, const char *type, int fd, struct err *e);
+ * go to the pump, which copies both ways until `fd` ends; `fd` and `witness` (pump_add()) are taken. For attach and exec. */
+int reply_hijack(struct req *r, struct pump *p, const char *type, int fd, int witness, struct err *e);
 /* The same head; then the connection is the handler's, who frees it. `ahead` (lives as long as the request) was read from it. */
 struct conn *reply_take(struct req *r, const char *type, struct str *ahead, struct err *e);
 
 /* 101 to a WebSocket handshake that websocket_check() answered with `accept`; then as reply_take. */
 struct conn *reply_websocket(struct req *r, struct str accept, struct str *ahead, struct err *e);
 
-/* Head 200 chunked, unless the answer has begun, then the bytes of `fd` until it ends, by the pump; the client's leaving closes fd. An answer of
+/* Head 200 chunked, then the bytes of `fd` until it ends, by the pump; the client's leaving closes fd. An answer of
  * TYPE_TAR breaks off visibly when the archive is not whole. */
 #define TYPE_TAR "application/x-tar"
-int reply_pump(struct req *r, struct pump *p, const char *type, int fd, struct err *e);
+int reply_pump(struct req *r, struct pump *p, const char *type, int fd, int witness, struct err *e);
 
 #endif

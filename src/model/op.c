@@ -253,6 +253,7 @@ const struct field remote_call_fields[] = {
 	FIELD(2, remote_call, op,         "op",         0),
 	FIELD(3, remote_call, body,       "body",       0),
 	FIELD(4, remote_call, timeout_ms, "timeout_ms", 0),
+	FIELD(5, remote_call, witness,    "witness",    0),
 	FIELD_END
 };
 

@@ -29,7 +29,7 @@
 #define CONNECTIONS_MAX  4096
 #define VIEW_TIMEOUT_MS  30000
 #define DRAIN_MS         1000
-#define CLOCK_APART_NS   (30ll * 1000000000)          /* certificates, leases and logs want one time */
+#define CLOCK_APART_S    30                           /* certificates, leases and logs want one time */
 #define DEAD_MS          10000                        /* bytes unacknowledged for so long: the link is broken */
 #define THREAD_STACK     (192 << 10)                  /* a TLS handshake needs the most */
 #define KNOCK_MS         1000
@@ -227,13 +227,13 @@ static int authorize(struct req *r, struct err *e)
 static int join_check(struct arena *a, const struct join_request *q, struct node_join *in, struct str *point, struct err *e)
 {
 	struct pubkey k = { .kind = PUBKEY_ECDSA, .curve = CURVE_P256 };
-	int64_t apart = q->now.ns - clock_wall_ns();
+	int64_t apart = llabs(q->now.ns / 1000 - clock_wall_ns() / 1000) / 1000000;
 
 	if (q->protocol != PEER_PROTOCOL)
 		return err_set(e, EINVAL, "this node speaks protocol %d, the other one %lld: use versions of triton that are closer together",
 		               PEER_PROTOCOL, (long long)q->protocol);
-	if (apart > CLOCK_APART_NS || apart < -CLOCK_APART_NS)
-		return err_set(e, EINVAL, "the clocks are %lld seconds apart; set both by NTP and try again", (long long)(apart < 0 ? -apart : apart) / 1000000000);
+	if (apart > CLOCK_APART_S)
+		return err_set(e, EINVAL, "the clocks are %lld seconds apart; set both by NTP and try again", (long long)apart);
 	if (!hex_decode(a, q->point, point) || point->n != SEAL_POINT)
 		return err_set(e, EINVAL, "the key of the machine is malformed");
 	k.q = *point;
@@ -308,7 +308,7 @@ static int link_take(struct req *r, struct err *e)
 	link_options(r->conn->fd);
 	if (ipc_call(p->state, &r->arena, &c, e))
 		return -1;
-	return reply_hijack(r, p->pump, "application/octet-stream", fd_take(&ours), e);
+	return reply_hijack(r, p->pump, "application/octet-stream", fd_take(&ours), -1, e);
 }
 
 /* How others call this node in the log. The one that made the data center finds it in its record. */
@@ -413,7 +413,7 @@ static int link_connect(struct opening *o, struct arena *a, int *fd, struct err 
 		conn_free(conn);
 		return err_sys(e, "make a socket pair");
 	}
-	pump_add(o->peer->pump, conn, pair[0], ahead, PUMP_BOTH);
+	pump_add(o->peer->pump, conn, pair[0], -1, ahead, PUMP_BOTH);
 	*fd = pair[1];
 	return 0;
 }

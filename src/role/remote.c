@@ -90,6 +90,7 @@ static int on_answer(void *ctx, struct relay *r, int type, struct str body, stru
 	struct call_message m = { 0 };
 	int fds[IPC_FDS_MAX];
 	struct err why;
+	bool witness;
 
 	if (k->answered)
 		return err_set(e, EBADMSG, "a second answer");
@@ -104,10 +105,12 @@ static int on_answer(void *ctx, struct relay *r, int type, struct str body, stru
 		close_all(fds, IPC_FDS_MAX);
 		return -1;
 	}
-	k->answered = true;
-	ipc_client_reply(k->client, k->op, k->id, NULL, NULL, &m.body, fds, m.kinds.n, &why);
-	close_all(fds, IPC_FDS_MAX);
-	return 0;
+	witness = k->call.witness && m.kinds.n == 1;
+	k->answered = !witness || (fds[1] = relay_witness(r, e)) >= 0;
+	if (k->answered)
+		ipc_client_reply(k->client, k->op, k->id, NULL, NULL, &m.body, fds, m.kinds.n + witness, &why);
+	close_all(fds, m.kinds.n);
+	return k->answered ? 0 : -1;
 }
 
 static int ask(struct asking *k, const struct member *to, struct err *e)

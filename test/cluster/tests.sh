@@ -33,6 +33,23 @@ test_a_token_is_good_once_and_for_one_data_center() {
 	has "$("$TRITON" serve --join x:1 2>&1 || true)" "go together"
 }
 
+test_a_stream_that_breaks_between_nodes_is_no_success() {
+	interrupted() { # NODE ARGUMENT...: when the first of it has come, that node's peer role dies
+		local status=0
+		until_ok 20 as dora exec far true
+		(set -o pipefail; as dora "${@:2}" | { head -c 1; kill -9 "$(role_pid "$1" peer)"; cat; }) >/dev/null 2>&1 || status=$?
+		is $status 1 "status of docker ${*:2}"
+	}
+	accounts_begin
+	account dora
+	as dora run -d --name far -e constraint:node==n3 bb:1 sh -c 'truncate -s 200M /zeros; echo half; exec sleep 1000'
+	interrupted 3 exec far sh -c 'echo half; sleep 100'
+	interrupted 1 logs -f far
+	interrupted 3 export far
+	until_ok 20 as dora rm -f far
+	as dora network rm net
+}
+
 test_every_node_does_everything_with_every_container() {
 	for i in 1 2 3; do docker_at $i run -d --name "c$i" bb:1 sh -c "echo from c$i; exec sleep 1000"; done
 	for i in 1 2 3; do

@@ -88,3 +88,11 @@ test_a_directory_that_cannot_be_read_is_not_empty() {
 	kill -9 $tracer
 	docker rm files >/dev/null
 }
+
+# The client would ask for the exit code, and take none for 0.
+test_an_exec_whose_stream_ends_with_the_api_role_is_no_success() {
+	interrupted() { "$@" | { read -r; kill -9 "$(role_pid api)"; cat; }; }
+	docker run -d --name dumps busybox sleep 100 >/dev/null
+	refused "connection reset" interrupted docker exec dumps sh -c 'echo half; sleep 100'
+	wait_for 20 docker rm -f dumps
+}

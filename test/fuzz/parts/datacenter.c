@@ -297,7 +297,7 @@ int64_t __wrap_view_newest(struct view *v)
 
 /* --- requests --- */
 
-void __wrap_pump_add(struct pump *p, struct conn *c, int fd, struct str ahead, enum pump_mode mode)
+void __wrap_pump_add(struct pump *p, struct conn *c, int fd, int witness, struct str ahead, enum pump_mode mode)
 {
 	close(fd);
 }

@@ -44,12 +44,12 @@ static int pair(void)
 
 static int attach(struct req *r, struct err *e)
 {
-	return reply_hijack(r, world.pump, "application/vnd.docker.raw-stream", pair(), e);
+	return reply_hijack(r, world.pump, "application/vnd.docker.raw-stream", pair(), -1, e);
 }
 
 static int logs(struct req *r, struct err *e)
 {
-	return reply_pump(r, world.pump, "text/plain", pair(), e);
+	return reply_pump(r, world.pump, "text/plain", pair(), -1, e);
 }
 
 static int ping(struct req *r, struct err *e)
