@@ -67,9 +67,13 @@ is_errand() { # NAME
 
 test_errands_are_at_their_accounts_cost() {
 	while_unread() { "${@:2}" | { is_errand "$1"; cat >/dev/null; }; }   # NAME COMMAND...
-	docker run --name large busybox sh -c 'truncate -s 30M /zeros; yes $(seq 999) | head -c 30000000' >/dev/null
+	docker run --name large busybox truncate -s 30M /zeros
 	docker commit large large >/dev/null
-	while_unread triton-logs docker logs large
+	docker run -d --name quiet busybox sleep 1000 >/dev/null
+	docker logs -f quiet &
+	is_errand triton-logs
+	docker rm -f quiet >/dev/null
+	wait
 	while_unread triton-archive docker export large
 	while_unread triton-save docker save large
 	docker rm large >/dev/null

@@ -192,3 +192,16 @@ TEST(whether_a_process_is_in_a_group)
 	CHECK(!cgroup_has(&g, "none", 12));
 	cgroups_close(&g);
 }
+
+TEST(who_joins_hears_when_he_is_one_too_many)
+{
+	struct cgroups g = tree(2, (const char *[]){ "cgroup.procs", "pids.max", "pids.current", NULL });
+	const struct cgroup_limits three = { .pids = 3, .all_devices = true };
+
+	CHECK_OK(path_put(g.parent[0], "c/pids.current", "3", &err), err);
+	CHECK_OK(cgroup_join(&g, "c", &three, &err), err);
+	CHECK_STR(written(&g, "cgroup.procs"), "0");
+	CHECK_OK(path_put(g.parent[0], "c/pids.current", "4", &err), err);
+	CHECK_INT(cgroup_join(&g, "c", &three, &err), -1);
+	CHECK_INT(err.code, EAGAIN);
+}
