@@ -1,6 +1,7 @@
 #include "store/view.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "codec/rec.h"
 #include "store/db.h"
 #include "store/lmdb.h"
@@ -9,6 +10,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -188,6 +190,10 @@ bool view_next(struct view_scan *s, struct str *key, struct str *val)
 		int rc = mdb_cursor_get(s->cursor, &k, &v, s->begun ? MDB_NEXT : s->from.n ? MDB_SET_RANGE : MDB_FIRST);
 
 		s->begun = true;
+		if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_BAD_TXN) { /* as LMDB does itself for most damage */
+			log_error("the database is damaged; stop triton, remove state/db and start it again", L("error", mdb_strerror(rc)));
+			abort();
+		}
 		if (rc || !str_starts(lmdb_str(k), s->prefix)) {
 			s->done = true;
 			break;

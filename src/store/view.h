@@ -48,7 +48,7 @@ int view_get_raw(struct view_txn *t, struct arena *a, struct str key, struct str
  *     if (view_scan(&t, &s, prefix, e)) return -1;
  *     while (view_next(&s, &key, &val)) ...
  *     view_scan_end(&s);
- * `key` and `val` point into the map: good until view_end; copy what must live longer. */
+ * `key` and `val` point into the map: good until view_end; copy what must live longer. A damaged page ends the process, never just the scan. */
 struct view_scan {
 	void      *cursor;
 	struct str prefix, from;                      /* borrowed until the first view_next */

@@ -244,3 +244,31 @@ TEST_LIMIT(a_writer_may_be_killed_at_any_moment, 60)
 	view_close(v);
 	arena_release(&a);
 }
+
+/* A node removes the files of what a list does not have, and a backup is a list. */
+TEST(a_damaged_page_is_not_the_end_of_a_list)
+{
+	char path[128], boot[64];
+	struct db db;
+	int fd, status;
+
+	REQUIRE_OK(db_boot_id(boot, &e), e);
+	REQUIRE_OK(db_open(&db, test_dir(), boot, &e), e);
+	put(&db, 5, "k", "v");
+	REQUIRE_OK(db_ready(&db, &e), e);
+	db_close(&db);
+	if (fork() == 0) {
+		struct view *v = view_open(test_dir(), 1000, &e);
+		struct view_txn t;
+
+		REQUIRE(v && view_begin(v, &t, &e) == 0 && view_count(&t, STR("k")) == 1);
+		snprintf(path, sizeof path, "%s/db/data.mdb", test_dir());
+		fd = open(path, O_WRONLY);
+		for (int page = 2; page < 16; page++)
+			REQUIRE(pwrite(fd, "", 1, page * getpagesize() + 10) == 1); /* its kind */
+		close(2);
+		_exit((int)view_count(&t, STR("k")));
+	}
+	wait(&status);
+	CHECK_INT(WTERMSIG(status), SIGABRT);
+}
