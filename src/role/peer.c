@@ -49,7 +49,7 @@ static bool met_find(struct peer *p, struct arena *a, struct str id, int64_t ser
 
 		found = id.n ? str_eq(m->id, id) : m->server == server;
 		if (found)
-			*out = (struct member){ arena_str(a, m->id), arena_str(a, m->address), m->server, false };
+			*out = (struct member){ arena_str(a, m->id), arena_str(a, m->address), m->server, false, STR_NONE };
 	}
 	pthread_mutex_unlock(&p->lock);
 	return found;
@@ -69,7 +69,7 @@ static void met_add(struct peer *p, const struct member *m)
 	if (i < 8) {
 		memcpy(p->met_text[i][0], m->id.p, m->id.n);
 		memcpy(p->met_text[i][1], m->address.p, m->address.n);
-		p->met[i] = (struct member){ str_make(p->met_text[i][0], m->id.n), str_make(p->met_text[i][1], m->address.n), m->server, false };
+		p->met[i] = (struct member){ str_make(p->met_text[i][0], m->id.n), str_make(p->met_text[i][1], m->address.n), m->server, false, STR_NONE };
 		if (i == p->met_n)
 			p->met_n++;
 	}
@@ -124,7 +124,7 @@ int members_list(struct peer *p, struct arena *a, struct member **v, size_t *n, 
 	*v = arena_new_n(a, struct member, all.n);
 	*n = all.n;
 	for (size_t i = 0; i < all.n; i++)
-		(*v)[i] = (struct member){ all.v[i].id, address_of(p, a, &all.v[i]), all.v[i].server, false };
+		(*v)[i] = (struct member){ all.v[i].id, address_of(p, a, &all.v[i]), all.v[i].server, false, all.v[i].key };
 	return 0;
 }
 
@@ -136,7 +136,7 @@ static int member_among(struct peer *p, struct view_txn *t, struct arena *a, str
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
 		if (id.n ? str_eq(all.v[i].id, id) : all.v[i].server == server) {
-			*out = (struct member){ all.v[i].id, address_of(p, a, &all.v[i]), all.v[i].server, str_is(prefix, "D/") };
+			*out = (struct member){ all.v[i].id, address_of(p, a, &all.v[i]), all.v[i].server, str_is(prefix, "D/"), all.v[i].key };
 			return out->address.n ? 1 : err_set(e, EHOSTUNREACH, "node %.*s has not said where it is reached", STR_ARG(all.v[i].name));
 		}
 	return 0;
@@ -193,7 +193,7 @@ static int member_of(struct req *r, struct member *out, struct err *e)
 	if (found < 0)
 		return -1;
 	if (found == 0 && !p->current) {
-		*out = (struct member){ cert.subject_cn, req_header(r, "Triton-Address"), 0, false };
+		*out = (struct member){ cert.subject_cn, req_header(r, "Triton-Address"), 0, false, STR_NONE };
 		if (!str_to_i64(req_header(r, "Triton-Server"), &out->server))
 			return err_set(e, EINVAL, "the node does not say who it is");
 		met_add(p, out);
@@ -202,7 +202,7 @@ static int member_of(struct req *r, struct member *out, struct err *e)
 	if (found == 0 || !str_eq(n.key, hash_sha256_hex(a, cert.spki)))
 		return err_set(e, EACCES, "node %.*s is not a member of this data center (any more)", STR_ARG(cert.subject_cn));
 	moved_add(p, &n, req_header(r, "Triton-Address"));
-	*out = (struct member){ n.id, n.address, n.server, leaving };
+	*out = (struct member){ n.id, n.address, n.server, leaving, n.key };
 	return 0;
 }
 
@@ -324,6 +324,14 @@ static int64_t own_server(struct peer *p, struct arena *a)
 	return n.server;
 }
 
+/* Whoever has ever been a node can make a certificate with another's name. */
+static bool is_member(struct arena *a, const struct conn *c, const struct member *m)
+{
+	struct x509 cert;
+
+	return !m->key.n || (x509_parse(a, c->cert, &cert, &(struct err){ 0 }) == 0 && str_eq(m->key, hash_sha256_hex(a, cert.spki)));
+}
+
 struct conn *peer_dial(struct peer *p, struct arena *a, const struct member *m, const char *path, struct str *ahead, struct err *e)
 {
 	struct http_client c = { .host = m->id, .tls = true, .trust = { .ca_pem = p->ca_pem }, .identity = p->tls,
@@ -346,6 +354,11 @@ struct conn *peer_dial(struct peer *p, struct arena *a, const struct member *m, 
 			err_set(e, EACCES, "node %.*s at %.*s refuses us (status %d)", STR_ARG(m->id), STR_ARG(m->address), head.status);
 	}
 	http_client_release(&c);
+	if (conn && !is_member(a, conn, m)) {
+		conn_free(conn);
+		err_set(e, EACCES, "who answers at %.*s has not the key of node %.*s", STR_ARG(m->address), STR_ARG(m->id));
+		return NULL;
+	}
 	if (conn)
 		link_options(conn->fd);
 	return conn;
@@ -393,7 +406,7 @@ static int opening_find(struct opening *o, struct arena *a, struct member *m, st
 		return 0;
 	if (o->peer->current || !o->to.address.n)
 		return -1;
-	*m = (struct member){ o->to.node, o->to.address, o->to.server, false };
+	*m = (struct member){ o->to.node, o->to.address, o->to.server, false, STR_NONE };
 	return 0;
 }
 

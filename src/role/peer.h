@@ -18,6 +18,7 @@ struct member {                                       /* a node as we know it, o
 	struct str id, address;
 	int64_t    server;
 	bool       leaving;                           /* it was removed: only its links count, until the log does without it */
+	struct str key;                               /* as in its record; "": we have none */
 };
 
 /* A node that is somewhere else than its record says. */

@@ -33,6 +33,25 @@ test_a_token_is_good_once_and_for_one_data_center() {
 	has "$("$TRITON" serve --join x:1 2>&1 || true)" "go together"
 }
 
+# A node that was removed still has the authority's key. It answers where another one should, under that one's name.
+test_nothing_is_told_to_an_impostor() {
+	id=$(cat "$C/3/data/node")
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$C/impostor.key" -out "$C/impostor.crt" -subj "/OU=node/CN=$id" \
+		-CA "$C/2/data/ca/cert.pem" -CAkey "$C/2/data/ca/key.pem" -addext "subjectAltName=DNS:$id" -addext basicConstraints=CA:FALSE 2>/dev/null
+	node_stop 3
+	told=$(on 3 timeout 30 python3 - "$C/impostor" <<-'END'
+		import socket, ssl, sys
+		tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+		tls.load_cert_chain(sys.argv[1] + ".crt", sys.argv[1] + ".key")
+		node = tls.wrap_socket(socket.create_server(("10.77.0.3", 2377)).accept()[0], server_side=True)
+		asked = node.recv(4096).split()[1].decode()
+		node.send(b"HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n")
+		print(asked, len(node.recv(4096)))
+	END
+	)
+	is "$told" "/link 0" "what was asked, and how many bytes came then"
+}
+
 test_a_stream_that_breaks_between_nodes_is_no_success() {
 	interrupted() { # NODE ARGUMENT...: when the first of it has come, that node's peer role dies
 		local status=0
