@@ -1,5 +1,6 @@
-#include "base/dir.h"
 #include "cluster/disk.h"
+
+#include "base/dir.h"
 
 #include <errno.h>
 #include <fcntl.h>

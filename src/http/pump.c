@@ -1,10 +1,10 @@
 /* The pump; see pump.h. Level-triggered epoll; each stream has two descriptors and holds a buffer only while the side it
  * writes to is slower than the side it reads from. Everything but the inbox belongs to the pump's thread. */
 #include "http/pump.h"
-#include "base/fd.h"
 #include "http/private.h"
 
 #include "base/clock.h"
+#include "base/fd.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "codec/tar.h"
