@@ -51,7 +51,8 @@ static void neighbours(struct nft *n, const char *chain, const char *from)
 /* --- the node --- */
 
 /* From outside, a loopback address is never a published port: the redirection would come before the kernel's own check
- * for such "martian" packets, and a neighbour on the wire could reach what was published for this host only. */
+ * for such "martian" packets, and a neighbour on the wire could reach what was published for this host only. Nor is an address that is not this
+ * machine's: accounts name them, and every node hears of one before the container's own has refused it. */
 static void node_dnat(struct nft *n, struct cidr loopback)
 {
 	nft_chain(n, "prerouting", NFT_NAT, NFT_PREROUTING, DSTNAT, NFT_ACCEPT);
@@ -59,6 +60,7 @@ static void node_dnat(struct nft *n, struct cidr loopback)
 	nft_daddr(n, NFT_IS, loopback);
 	nft_verdict(n, NFT_ACCEPT);
 	nft_rule(n, "prerouting");
+	nft_daddr_local(n);
 	nft_dnat_map(n, RULES_PORTS_IP, true);
 	nft_rule(n, "prerouting");
 	nft_daddr_local(n);
@@ -66,6 +68,7 @@ static void node_dnat(struct nft *n, struct cidr loopback)
 
 	nft_chain(n, "output", NFT_NAT, NFT_OUTPUT, DSTNAT, NFT_ACCEPT);
 	nft_rule(n, "output");
+	nft_daddr_local(n);
 	nft_dnat_map(n, RULES_PORTS_IP, true);
 	nft_rule(n, "output");
 	nft_daddr_local(n);

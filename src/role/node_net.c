@@ -386,7 +386,7 @@ static bool port_is_free(struct node_role *n, const struct overlay_port *p)
 	struct ip on = p->host_ip.family ? p->host_ip : (struct ip){ .family = p->ip.family };
 	struct err e = { 0 };
 
-	if (overlay_port_probe(p->proto, on, p->host_port, &e) == 0 || e.code != EADDRINUSE)
+	if (overlay_port_probe(p->proto, on, p->host_port, &e) == 0 || e.code == EADDRNOTAVAIL) /* then it waits for that address */
 		return true;
 	n->far_taken = true;
 	return false;

@@ -136,6 +136,23 @@ test_published_ports_answer_on_every_node() {
 	for i in 1 2 3; do until_ok 10 sh -c "! nsenter --net=/run/netns/$NS-1 curl -s --max-time 1 http://10.77.0.$i:8080/x" || fail "node $i still answers"; done
 }
 
+# Its own node refuses an address that it does not have, but the others hear of the port before that. Here it is a server on node 3.
+test_a_published_address_that_is_anothers_stays_his() {
+	mkdir -p "$C/www" && echo real >"$C/www/x"
+	nsenter --net="/run/netns/$NS-3" timeout 60 busybox httpd -f -p 10.77.0.3:8090 -h "$C/www" >/dev/null 2>&1 &
+	server=$!
+	until_is 10 real on 2 curl -s --max-time 2 http://10.77.0.3:8090/x
+	docker_at 1 create --name thief -e constraint:node==n1 -p 10.77.0.3:8090:80 bb:1 sleep 1000 >/dev/null
+	kill -STOP "$(role_pid 1 node)"
+	docker_at 2 start thief >/dev/null 2>&1 &
+	heard() { docker_at 2 rm -f "$(docker_at 2 create -e constraint:node==n2 bb:1 true)" && on 2 nft list ruleset | grep 8090; }
+	until_ok 10 heard
+	kill -CONT "$(role_pid 1 node)"
+	is "$(on 2 curl -s --max-time 2 http://10.77.0.3:8090/x)" real
+	docker_at 1 rm -f thief >/dev/null
+	kill $server
+}
+
 test_C01_the_leader_is_killed() {
 	acked= best=100000
 	for round in 1 2 3; do
