@@ -128,12 +128,24 @@ static int close_directory(int root, const char *path, unsigned attrs, struct er
 	return top < 0 ? -1 : mount_set(top, attrs, false, -1, e);
 }
 
+/* Masks are put on by these names later. A link could lead elsewhere by then, by way of a volume, and leave all of it open (CVE-2023-28642). */
+static int plain_directory(int root, const char *name, struct err *e)
+{
+	auto_fd dir = path_mkdirs(root, name, 0755, e);
+
+	if (dir < 0 && (e->code == ELOOP || e->code == ENOTDIR))
+		return err_set(e, EINVAL, "/%s must be a directory in the image, or not be there", name);
+	return dir < 0 ? -1 : 0;
+}
+
 static int make_proc_sys(const struct runtime_spec *s, int root, struct err *e)
 {
 	static const char *const v1[] = { "memory", "cpu", "cpuacct", "cpuset", "devices", "freezer", "blkio", "pids" };
 	unsigned safe = MOUNT_NOSUID | MOUNT_NODEV | MOUNT_NOEXEC, ro = s->privileged ? 0 : MOUNT_RO;
 	struct err ignored;
 
+	if (plain_directory(root, "proc", e) || plain_directory(root, "sys", e))
+		return -1;
 	if (s->pid_host && s->uid_first ? bind_host(root, "proc", safe, e) : mount_at(root, "proc", "proc", NULL, 0, safe, e))
 		return -1;
 	if (mount_at(root, "sys", "sysfs", NULL, 0, safe | ro, e)) /* not the owner of the network namespace (net=host) */

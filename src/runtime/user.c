@@ -82,6 +82,8 @@ static bool find_group(struct str group, struct str name, uint32_t *gid)
 {
 	struct str line, f[4];
 
+	if (all_digits(name))
+		return to_id(name, gid);
 	while (str_next(&group, '\n', &line))
 		if (split(line, f, 4) >= 3 && str_eq(f[0], name) && to_id(f[2], gid))
 			return true;
@@ -112,15 +114,15 @@ int user_resolve(struct str passwd, struct str group, struct str spec, const str
 	has_group = str_cut(spec, ':', &who, &grp) && grp.n > 0;
 	if (who.n == 0)
 		who = STR("0");
-	/* A name of digits only is a name first, as in getpwnam; then a number. */
-	if (!find_passwd(passwd, who, false, u) && !(all_digits(who) && find_passwd(passwd, who, true, u))) {
+	/* Digits are a number, whatever an image calls so (CVE-2016-3697). */
+	if (!find_passwd(passwd, who, all_digits(who), u)) {
 		if (!all_digits(who))
 			return err_set(e, EINVAL, "unable to find user %.*s: no matching entries in passwd file", STR_ARG(str_head(who, 64)));
 		if (!to_id(who, &u->uid))
 			return err_set(e, EINVAL, "uids and gids must be in range 0-%d", ID_MAX);
 	}
 	if (has_group) {
-		if (!find_group(group, grp, &u->gid) && !to_id(grp, &u->gid))
+		if (!find_group(group, grp, &u->gid))
 			return err_set(e, EINVAL, "unable to find group %.*s: no matching entries in group file", STR_ARG(str_head(grp, 64)));
 	}
 	if (!has_group && u->name[0])
@@ -128,7 +130,7 @@ int user_resolve(struct str passwd, struct str group, struct str spec, const str
 	for (size_t i = 0; i < extra->n; i++) {
 		uint32_t gid;
 
-		if (!find_group(group, extra->v[i], &gid) && !to_id(extra->v[i], &gid))
+		if (!find_group(group, extra->v[i], &gid))
 			return err_set(e, EINVAL, "unable to find group %.*s: no matching entries in group file",
 				STR_ARG(str_head(extra->v[i], 64)));
 		add_group(u, gid);

@@ -346,6 +346,32 @@ test_links_where_the_runtime_mounts() {
 	docker rmi links >/dev/null
 }
 
+# CVE-2023-28642: /proc is a link by way of a directory that a volume covers afterwards. Then what is to be masked is not there, and the real one lies open.
+test_a_link_for_proc_or_sys_unmasks_nothing() {
+	local dir
+	for dir in proc sys; do
+		mkdir -p "$TMP/$dir"/{real,v}
+		ln -s /v/way "$TMP/$dir/$dir"
+		ln -s /real "$TMP/$dir/v/way"
+		tar -C "$E2E/busybox" --exclude ./$dir --numeric-owner --owner=0 --group=0 -cf "$TMP/links.tar" .
+		tar -C "$TMP/$dir" --owner=0 --group=0 -rf "$TMP/links.tar" .
+		docker import -c 'ENV PATH=/bin' "$TMP/links.tar" links >/dev/null
+		docker run --rm -v cover:/v busybox sh -c 'mkdir -p /v/way; ln -sf /real/self /v/way/'
+		refused "/$dir must be a directory" docker run --rm -v cover:/v links sh -c 'head -n 2 /real/interrupts || ls /real/firmware'
+		docker rmi links >/dev/null
+	done
+	docker volume rm cover >/dev/null
+}
+
+# CVE-2016-3697: an image calls root "1000".
+test_a_number_is_no_users_name() {
+	docker run --name names busybox sh -c 'echo 1000:x:0:0::/:/bin/sh >/etc/passwd; printf "1000:x:0:\n2000:x:0:\n" >/etc/group'
+	docker commit names names >/dev/null
+	is "$(docker run --rm -u 1000:1000 --group-add 2000 names sh -c 'id -u; id -G' | xargs)" "1000 1000 2000"
+	docker rm names >/dev/null
+	docker rmi names >/dev/null
+}
+
 # CVE-2025-31133 by a volume on /dev: its "null" would be put over what is to be hidden.
 test_a_volume_on_dev_unmasks_nothing() {
 	docker run --rm -v devices:/v busybox ln -s /proc/interrupts /v/null

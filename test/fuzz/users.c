@@ -11,6 +11,7 @@ static void users(struct str text)
 	struct str spec = STR_NONE, group = STR_NONE;
 	struct strs none = { 0 }, extra = { &group, 1 };
 	static struct user u;
+	uint64_t number;
 	struct err e;
 
 	str_next(&text, '\n', &spec);
@@ -19,6 +20,8 @@ static void users(struct str text)
 	if (user_resolve(text, text, spec, &extra, &u, &e))
 		return;
 	if (u.uid > INT32_MAX || u.gid > INT32_MAX || u.ngroups > USER_GROUPS_MAX || u.ngroups == 0)
+		abort();
+	if (str_to_u64(spec, &number) && u.uid != number)
 		abort();
 	for (size_t i = 0; i < u.ngroups; i++)
 		if (u.groups[i] > INT32_MAX)
