@@ -222,7 +222,7 @@ static void stdio(const struct start_io *io)
 static _Noreturn void reap(pid_t child)
 {
 	sigset_t all;
-	int status, sig, code = 0;
+	int status, sig;
 
 	prctl(PR_SET_DUMPABLE, 1);
 	proc_set_name("docker-init");
@@ -230,21 +230,14 @@ static _Noreturn void reap(pid_t child)
 	sigfillset(&all);
 	sigprocmask(SIG_BLOCK, &all, NULL);
 	for (;;) {
-		siginfo_t info;
 		pid_t pid;
 
-		sig = sigwaitinfo(&all, &info);
-		if (sig < 0)
-			continue;
-		if (sig != SIGCHLD) {
+		while ((pid = waitpid(-1, &status, WNOHANG)) > 0) /* first: it may have ended before signals were kept for us */
+			if (pid == child)
+				_exit(proc_exit_code(status));
+		sig = sigwaitinfo(&all, NULL);
+		if (sig > 0 && sig != SIGCHLD)
 			kill(child, sig);
-			continue;
-		}
-		while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
-			if (pid == child) {
-				code = proc_exit_code(status);
-				_exit(code);
-			}
 	}
 }
 

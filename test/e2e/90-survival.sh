@@ -392,6 +392,13 @@ helper_kill() { # INIT
 }
 
 # As many arguments as a program may have.
+test_init_sees_an_end_that_comes_at_once() {
+	need_strace
+	harm=delay_exit=300000 kill_at clone3 1+ $(descent "$(role_pid node)")
+	trap 'kill -9 $tracer; rm -rf "$TMP"' EXIT
+	exits 3 timeout -s KILL $((5 * PATIENCE)) docker run --rm --init busybox sh -c 'exit 3'
+}
+
 test_exec_with_many_arguments() {
 	docker run -d --name kx busybox sleep 1000 >/dev/null
 	is "$(docker exec kx sh -c 'echo $#' x $(seq 50000))" 50000
