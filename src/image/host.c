@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #define ROOM_MOST (4ull << 30)                        /* bytes of the disk that are not for images: a twentieth, and no more than this */
+#define INODES_MOST (1 << 20)
 
 /* ---- the end of an operation ---- */
 
@@ -334,6 +335,10 @@ int image_host_has_room(const struct image_host *h, struct err *e)
 
 	if (fstatvfs(h->config.data, &disk))
 		return err_sys(e, "look at the disk");
+	least = disk.f_files / 20 < INODES_MOST ? disk.f_files / 20 : INODES_MOST;
+	if (disk.f_ffree < least)
+		return err_set(e, ENOSPC, "No space left on device: images leave the last %llu inodes of a node's disk to what runs there; remove some (docker image prune)",
+		               (unsigned long long)least);
 	least = (uint64_t)disk.f_blocks * disk.f_frsize / 20;
 	if (least > ROOM_MOST)
 		least = ROOM_MOST;

@@ -352,7 +352,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 	list_init(&n->reports);
 	list_init(&n->limits);
 	list_init(&n->fetches);
-	list_init(&n->openings);
+	list_init(&n->workers);
 	snprintf(state_dir, sizeof(state_dir), "%s/state", argv[1]);
 	if (access("/dev/fuse", R_OK | W_OK))
 		log_warn("there is no /dev/fuse: containers see the memory and CPUs of the machine", L("error", strerror(errno)));

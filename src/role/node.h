@@ -39,7 +39,7 @@ struct node_role {
 	unsigned char   far_seen[32];                 /* digest of the ports in use that far_ports was made of */
 	struct arena    changed_arena;
 	struct strs     changed;                      /* accounts whose containers came, went or moved; in changed_arena */
-	struct list     openings;                     /* build contexts that are being received */
+	struct list     workers;                      /* children at the files of builds */
 	struct list     fetches;                      /* images on their way from other nodes */
 	struct list     reports;                      /* struct report not yet acknowledged by the state role */
 	struct list     limits;                       /* updates of containers that run (node_ops.c) */
@@ -260,7 +260,7 @@ int  images_commit(struct node_role *n, const struct pull_call *call, int layer,
 void images_sweep(struct node_role *n);               /* layers that nobody uses any more go */
 void images_watch_room(struct node_role *n);          /* something that fills the disk has begun */
 void images_room(struct loop_timer *t);               /* n->room_timer */
-void build_room(struct node_role *n);                 /* contexts on their way end when the disk is nearly full */
+void build_room(struct node_role *n);                 /* contexts and copies on their way end when the disk is nearly full */
 
 /* node_fetch.c: images that this node has not come from one that has them */
 int op_image_here(struct ipc_req *r, void *in, struct err *e);

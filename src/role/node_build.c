@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #define CONTEXT_MAX  (16ll << 30)
-#define OPENINGS_MAX 128                              /* of one account */
+#define WORKERS_MAX  128                              /* of one account */
 
 /* A root that is there until its descriptor hangs up: the guard of a client that builds, or the process that makes a layer. */
 struct build_root {
@@ -29,6 +29,64 @@ struct build_root {
 	struct str        id;
 	struct loop_watch watch;
 };
+
+/* A child that unpacks a context, copies files or reads them. No quota counts what it writes, and a few bytes may ask for any amount. */
+struct worker {
+	struct list link;
+	struct str  build, account;
+	int         pidfd;
+	struct err  why;                              /* we ended it */
+};
+
+static void worker_add(struct node_role *n, struct worker *w, struct arena *a, struct str build, struct str account, int pidfd)
+{
+	*w = (struct worker){ .build = arena_str(a, build), .account = arena_str(a, account), .pidfd = pidfd };
+	list_add_tail(&n->workers, &w->link);
+	images_watch_room(n);
+}
+
+/* -1: we had ended it. */
+static int worker_done(struct worker *w, struct err *e)
+{
+	list_remove(&w->link);
+	close(w->pidfd);
+	return w->why.code ? err_set(e, w->why.code, "%s", w->why.msg) : 0;
+}
+
+/* Those of one build; "": all. */
+static void workers_end(struct node_role *n, struct str build, const struct err *why)
+{
+	struct list *pos, *tmp;
+
+	list_each(pos, tmp, &n->workers) {
+		struct worker *w = list_entry(pos, struct worker, link);
+
+		if (build.n && !str_eq(w->build, build))
+			continue;
+		w->why = *why;
+		proc_pidfd_signal(w->pidfd, SIGKILL, NULL);
+	}
+}
+
+void build_room(struct node_role *n)
+{
+	struct err e;
+
+	if (!list_empty(&n->workers) && image_host_has_room(n->images, &e))
+		workers_end(n, STR_NONE, &e);
+}
+
+static int may_work(struct node_role *n, struct str account, struct err *e)
+{
+	struct list *pos, *tmp;
+	int count = 0;
+
+	list_each(pos, tmp, &n->workers)
+		count += str_eq(list_entry(pos, struct worker, link)->account, account);
+	if (count >= WORKERS_MAX)
+		return err_set(e, EAGAIN, "account %.*s sends or copies the files of %d builds on this node already; wait for some of them", STR_ARG(account), count);
+	return image_host_has_room(n->images, e);
+}
 
 static void removed(void *ctx, const struct err *e, struct str payload)
 {
@@ -66,6 +124,7 @@ static void root_over(struct loop_watch *w, uint32_t events)
 	loop_remove(&b->n->loop, w);
 	close(w->fd);
 	end_containers(b->n, b->id);
+	workers_end(b->n, b->id, &(struct err){ .code = ECANCELED, .msg = "the build is over" });
 	if (build_root_remove(&b->n->rt, b->id, &e))
 		log_failed("files of a build could not be removed", &e);
 	arena_release(&b->arena);
@@ -88,12 +147,9 @@ static int root_guard(struct node_role *n, struct str id, int guard, struct err 
 /* --- the context -------------------------------------------------------------------------------------- */
 
 struct opening {
-	struct list       link;
 	struct node_role *n;
 	struct arena      arena;
-	struct str        id, account;
-	int               pidfd;                      /* of the unpacker */
-	struct err        why;                        /* we ended it */
+	struct worker     worker;
 	struct ipc_token *token;
 	struct loop_watch watch;                      /* what the unpacker says comes here */
 };
@@ -106,47 +162,15 @@ static void opened(struct loop_watch *w, uint32_t events)
 	(void)events;
 	if (fd_read_full(w->fd, &e, sizeof(e)) != (ssize_t)sizeof(e))
 		err_set(&e, EIO, "the process that unpacks the context ended without a word");
-	if (o->why.code)
-		e = o->why;
 	e.msg[sizeof(e.msg) - 1] = 0;
-	if (e.code)
+	if (worker_done(&o->worker, &e) || e.code)
 		ipc_token_fail(o->token, &e);
 	else
-		ipc_token_reply(o->token, by_id_fields, &(struct by_id){ o->id }, NULL, 0);
+		ipc_token_reply(o->token, by_id_fields, &(struct by_id){ o->worker.build }, NULL, 0);
 	loop_remove(&o->n->loop, w);
-	list_remove(&o->link);
 	close(w->fd);
-	close(o->pidfd);
 	arena_release(&o->arena);
 	free(o);
-}
-
-void build_room(struct node_role *n)
-{
-	struct list *pos, *tmp;
-	struct err e, ignored;
-
-	if (list_empty(&n->openings) || image_host_has_room(n->images, &e) == 0)
-		return;
-	list_each(pos, tmp, &n->openings) {
-		struct opening *o = list_entry(pos, struct opening, link);
-
-		o->why = e;
-		proc_pidfd_signal(o->pidfd, SIGKILL, &ignored);
-	}
-}
-
-/* A context is no image yet, but as large, and comes as slowly as its sender likes. */
-static int may_open(struct node_role *n, struct str account, struct err *e)
-{
-	struct list *pos, *tmp;
-	int count = 0;
-
-	list_each(pos, tmp, &n->openings)
-		count += str_eq(list_entry(pos, struct opening, link)->account, account);
-	if (count >= OPENINGS_MAX)
-		return err_set(e, EAGAIN, "account %.*s sends %d build contexts to this node already; wait for some of them", STR_ARG(account), count);
-	return image_host_has_room(n->images, e);
 }
 
 static _Noreturn void unpack_context(struct runtime *rt, struct str account, int tar, int root, int out)
@@ -175,7 +199,7 @@ int op_build_open(struct ipc_req *r, void *in, struct err *e)
 
 	if (tar < 0 || guard < 0)
 		return err_set(e, EBADMSG, "a build without its descriptors");
-	if (may_open(n, account, e) || build_root_new(&n->rt, r->arena, &id, e) || root_guard(n, id, fd_take(&guard), e))
+	if (may_work(n, account, e) || build_root_new(&n->rt, r->arena, &id, e) || root_guard(n, id, fd_take(&guard), e))
 		return -1;
 	root = build_root_open(&n->rt, id, e);
 	if (root < 0)
@@ -194,16 +218,10 @@ int op_build_open(struct ipc_req *r, void *in, struct err *e)
 	if (!o)
 		abort();
 	o->n = n;
-	o->id = arena_str(&o->arena, id);
-	o->account = arena_str(&o->arena, account);
-	o->pidfd = pidfd;
+	worker_add(n, &o->worker, &o->arena, id, account, pidfd);
 	o->token = ipc_defer(r);
 	o->watch = (struct loop_watch){ .fd = fds[0], .ready = opened };
-	if (loop_add(&n->loop, &o->watch, EPOLLIN, e))
-		return -1;
-	list_add_tail(&n->openings, &o->link);
-	images_watch_room(n);
-	return 0;
+	return loop_add(&n->loop, &o->watch, EPOLLIN, e);
 }
 
 /* Small files for the api role, which parses them: the Dockerfile, .dockerignore. */
@@ -260,6 +278,7 @@ static int files_of(struct ipc_req *r, const struct build_copy *q, struct build_
 struct copying {
 	struct node_role *n;
 	struct arena      arena;                      /* own, call */
+	struct worker     worker;
 	struct str        own;
 	struct pull_call  call;
 	struct ipc_token *token;
@@ -285,6 +304,7 @@ static void copied(struct loop_watch *w, uint32_t events)
 
 	(void)events;
 	loop_remove(&c->n->loop, w);
+	rc |= worker_done(&c->worker, &e);
 	if (rc == 0 && c->layer >= 0)
 		rc = images_commit(c->n, &c->call, c->layer, c->progress, &e);
 	if (rc)
@@ -303,13 +323,11 @@ static int begin(struct ipc_req *r, const struct build_copy *q, bool copy, struc
 	struct node_role *n = r->ctx;
 	struct copying *c;
 	struct build_files f;
-	int fds[2] = { -1, -1 }, report, rc;
+	int fds[2] = { -1, -1 }, report, pidfd, rc;
 
-	if (files_of(r, q, &f, e) || (copy && build_root_new(&n->rt, r->arena, &f.own, e)))
+	if (may_work(n, q->account, e) || files_of(r, q, &f, e) || (copy && build_root_new(&n->rt, r->arena, &f.own, e)))
 		return -1;
-	if (copy && fd_pipe_wide(fds, e))
-		return -1;
-	rc = copy ? build_copy(&n->rt, &f, fds[1], &report, e) : build_hash(&n->rt, &f, &report, e);
+	rc = copy ? fd_pipe_wide(fds, e) || build_copy(&n->rt, &f, fds[1], &report, &pidfd, e) : build_hash(&n->rt, &f, &report, &pidfd, e);
 	fd_close(&fds[1]);
 	if (rc) {
 		struct err ignored;
@@ -324,6 +342,7 @@ static int begin(struct ipc_req *r, const struct build_copy *q, bool copy, struc
 		abort();
 	*c = (struct copying){ .n = n, .layer = fds[0], .progress = copy ? ipc_msg_take(r->msg, 0) : -1, .token = ipc_defer(r),
 		.watch = { .fd = report, .ready = copied } };
+	worker_add(n, &c->worker, &c->arena, q->id, q->account, pidfd);
 	c->own = arena_str(&c->arena, f.own);
 	rec_copy(&c->arena, pull_call_fields, &c->call, &q->commit);
 	return loop_add(&n->loop, &c->watch, EPOLLIN, e);

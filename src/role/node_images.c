@@ -192,7 +192,7 @@ void images_room(struct loop_timer *t)
 
 	image_host_room(n->images);
 	build_room(n);
-	if (image_host_busy(n->images) || !list_empty(&n->openings))
+	if (image_host_busy(n->images) || !list_empty(&n->workers))
 		loop_after(&n->loop, t, ROOM_MS);
 }
 

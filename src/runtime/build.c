@@ -198,9 +198,9 @@ static int hand_mounts(struct runtime *rt, const struct build_files *f, pid_t pi
 	return rc;
 }
 
-static int begin(struct runtime *rt, const struct build_files *f, int out, int *report, struct err *e)
+static int begin(struct runtime *rt, const struct build_files *f, int out, int *report, int *pidfd, struct err *e)
 {
-	auto_fd mine = -1, theirs = -1;
+	auto_fd mine = -1, theirs = -1, process = -1;
 	int pair[2];
 	pid_t pid;
 
@@ -210,7 +210,7 @@ static int begin(struct runtime *rt, const struct build_files *f, int out, int *
 		return err_sys(e, "socketpair");
 	mine = pair[0];
 	theirs = pair[1];
-	pid = proc_clone(CLONE_NEWNS | CLONE_NEWUSER | CLONE_NEWNET | CLONE_NEWIPC, -1, NULL, e);
+	pid = proc_clone(CLONE_NEWNS | CLONE_NEWUSER | CLONE_NEWNET | CLONE_NEWIPC, -1, &process, e);
 	if (pid < 0)
 		return -1;
 	if (pid == 0)
@@ -221,17 +221,18 @@ static int begin(struct runtime *rt, const struct build_files *f, int out, int *
 		return -1;
 	}
 	*report = fd_take(&mine);
+	*pidfd = fd_take(&process);
 	return 0;
 }
 
-int build_hash(struct runtime *rt, const struct build_files *f, int *report, struct err *e)
+int build_hash(struct runtime *rt, const struct build_files *f, int *report, int *pidfd, struct err *e)
 {
-	return begin(rt, f, -1, report, e);
+	return begin(rt, f, -1, report, pidfd, e);
 }
 
-int build_copy(struct runtime *rt, const struct build_files *f, int out, int *report, struct err *e)
+int build_copy(struct runtime *rt, const struct build_files *f, int out, int *report, int *pidfd, struct err *e)
 {
-	return begin(rt, f, out, report, e);
+	return begin(rt, f, out, report, pidfd, e);
 }
 
 int build_result(struct arena *a, int report, struct str *hash, struct err *e)

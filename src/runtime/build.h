@@ -30,8 +30,8 @@ int build_roots_clear(struct runtime *rt, struct arena *a, struct strs *ids, str
 
 /* Both fork; how it went comes on `report` for build_result(), after which the child goes on until `report` ends: it writes the layer to
  * `out`. Errors of the result are Docker's sentences without "COPY failed: ". */
-int build_hash(struct runtime *rt, const struct build_files *f, int *report, struct err *e);
-int build_copy(struct runtime *rt, const struct build_files *f, int out, int *report, struct err *e);
+int build_hash(struct runtime *rt, const struct build_files *f, int *report, int *pidfd, struct err *e);
+int build_copy(struct runtime *rt, const struct build_files *f, int out, int *report, int *pidfd, struct err *e);
 int build_result(struct arena *a, int report, struct str *hash, struct err *e); /* reads; hash: of build_hash */
 
 /* In the child, by descriptors of the two roots. build_put.c */

@@ -103,6 +103,30 @@ test_images_leave_room_for_containers() {
 	small import "$E2E/busybox.tar" more >/dev/null
 }
 
+test_images_leave_inodes_for_containers() {
+	small_start -N 3000
+	mkdir "$disk/filler"
+	(cd "$disk/filler" && seq $(($(stat -f -c %d .) - 100)) | xargs touch)
+	tar -C "$E2E/busybox" -cf "$TMP/little.tar" etc
+	refused "images leave the last" small import "$TMP/little.tar" more
+	small_works >/dev/null
+}
+
+# Holes cost nothing in a layer, and all in a copy. This disk would be full before anybody looks, so the copy is held up.
+test_a_copy_of_a_build_leaves_room_for_containers() {
+	local build
+	small_start
+	mkdir "$TMP/context"
+	printf 'FROM busybox\nCOPY Dockerfile /\n' >"$TMP/context/Dockerfile"
+	strace -f -e trace=sendfile -e inject=sendfile:signal=STOP -p "$(small_role node)" 2>"$TMP/strace" &
+	wait_for 10 grep -q attached "$TMP/strace"
+	DOCKER_BUILDKIT=0 small build "$TMP/context" >"$TMP/said" 2>&1 & build=$!
+	wait_for 10 grep -q sendfile "$TMP/strace"
+	fallocate -l $(($(stat -f -c '%a * %S' "$disk") - (12 << 20))) "$disk/filler"
+	wait $build && fail "a copy goes on though the disk is nearly full"
+	has "$(cat "$TMP/said")" "images leave the last"
+}
+
 test_no_descriptors_d07() {
 	local role pid highest limit
 	small_start
