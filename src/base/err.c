@@ -54,3 +54,8 @@ int err_wrap(struct err *e, const char *fmt, ...)
 	snprintf(e->msg + n, sizeof e->msg - n, ": %s", old);
 	return -1;
 }
+
+bool err_is_shortage(const struct err *e)
+{
+	return e->code == EMFILE || e->code == ENFILE || e->code == ENOMEM || e->code == ENOBUFS;
+}

@@ -4,6 +4,7 @@
 #define BASE_ERR_H
 
 #include <stdarg.h>
+#include <stdbool.h>
 
 #define ERR_MSG_MAX 512
 
@@ -21,5 +22,7 @@ int err_wrap(struct err *e, const char *fmt, ...) __attribute__((format(printf, 
 #define err_set_null(...)  (err_set(__VA_ARGS__), NULL)
 #define err_sys_null(...)  (err_sys(__VA_ARGS__), NULL)
 #define err_wrap_null(...) (err_wrap(__VA_ARGS__), NULL)
+
+bool err_is_shortage(const struct err *e);            /* of descriptors or memory: it says nothing of what was asked for, and may pass */
 
 #endif

@@ -6,7 +6,6 @@
 #include "os/path.h"
 #include "os/proc.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
@@ -415,17 +414,12 @@ int image_host_count(struct image_host *h, struct str account)
 
 static int remove_leftovers(int staging, struct err *e)
 {
-	DIR *d = fdopendir(dup(staging));
-	struct dirent *ent;
-	int rc = 0;
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+	int rc = path_list(&a, staging, ".", &names, e);
 
-	if (!d)
-		return err_sys(e, "read staging");
-	rewinddir(d);
-	while (rc == 0 && (ent = readdir(d)))
-		if (strcmp(ent->d_name, ".") && strcmp(ent->d_name, ".."))
-			rc = path_remove_tree(staging, ent->d_name, e);
-	closedir(d);
+	for (size_t i = 0; rc == 0 && i < names.n; i++)
+		rc = path_remove_tree(staging, names.v[i].p, e);
 	return rc;
 }
 

@@ -31,8 +31,11 @@ int loop_add(struct loop *l, struct loop_watch *w, uint32_t events, struct err *
 {
 	struct epoll_event ev = { .events = events, .data.ptr = w };
 
-	if (epoll_ctl(l->epoll, EPOLL_CTL_ADD, w->fd, &ev))
+	if (epoll_ctl(l->epoll, EPOLL_CTL_ADD, w->fd, &ev)) {
+		if (errno == ENOMEM || errno == ENOSPC)
+			abort();                      /* out of memory; the supervisor starts us again */
 		return err_sys(e, "watch descriptor %d", w->fd);
+	}
 	w->added = true;
 	return 0;
 }

@@ -1,12 +1,13 @@
 #include "os/path.h"
 #include "base/buf.h"
+#include "base/dir.h"
 #include "base/rand.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -170,6 +171,45 @@ int path_root_mkfile(int root, const char *path, mode_t mode, struct err *e)
 	return target;
 }
 
+bool path_is_absent(int code)
+{
+	return code == ENOENT || code == ENOTDIR || code == ELOOP || code == ENAMETOOLONG;
+}
+
+static int by_name(const void *x, const void *y)
+{
+	return str_cmp(*(const struct str *)x, *(const struct str *)y);
+}
+
+int path_list(struct arena *a, int dir, const char *path, struct strs *out, struct err *e)
+{
+	auto_fd fd = path_open(dir, path, O_RDONLY | O_DIRECTORY, 0, e);
+	DIR *d = fd < 0 ? NULL : fdopendir(fd);
+	int rc = 0;
+
+	*out = (struct strs){ 0 };
+	if (!d)
+		return fd < 0 ? -1 : err_sys(e, "list %s", show(path).text);
+	fd_take(&fd);
+	for (const char *name; (name = dir_next(d, &rc, e));)
+		strs_add(a, out, arena_str(a, str_of(name)));
+	closedir(d);
+	if (rc)
+		out->n = 0;
+	if (out->n)
+		qsort(out->v, out->n, sizeof *out->v, by_name);
+	return rc;
+}
+
+/* Under a name that nothing has there. */
+static int move_up(int dir, const char *name, int top, struct err *e)
+{
+	char up[32];
+
+	snprintf(up, sizeof up, ".deep-%016llx", (unsigned long long)rand_u64());
+	return renameat(dir, name, top, up) && errno != ENOENT ? err_sys(e, "move %s", show(name).text) : 0;
+}
+
 /* Removes what is in `dir` (consumed). A full path of descriptors would grow with hostile depth, so deep children are
  * first renamed up into `top`, which keeps the recursion at most LIMIT levels. */
 static int remove_below(int dir, int top, int depth, unsigned *moved, dev_t dev, struct err *e)
@@ -202,11 +242,8 @@ static int remove_below(int dir, int top, int depth, unsigned *moved, dev_t dev,
 		if (unlinkat(dirfd(d), name, AT_REMOVEDIR) == 0)
 			continue;
 		if (depth >= LIMIT) {
-			char up[32];
-
-			do
-				snprintf(up, sizeof up, ".deep-%u", (*moved)++);
-			while (renameat(dirfd(d), name, top, up) && (errno == EEXIST || errno == ENOTEMPTY));
+			rc = move_up(dirfd(d), name, top, e);
+			++*moved;
 			continue;
 		}
 		child = openat(dirfd(d), name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);

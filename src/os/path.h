@@ -23,6 +23,12 @@ int path_root_mkdirs(int root, const char *path, mode_t mode, struct err *e);
 /* The same, then an empty file as the last part unless something is there (a mount target). Returns O_PATH. */
 int path_root_mkfile(int root, const char *path, mode_t mode, struct err *e);
 
+/* Did a lookup fail since nothing is there? Who asks whether something exists must not take a failing disk, or the lack of a descriptor, for a no. */
+bool path_is_absent(int code);
+
+/* The names in a directory but "." and "..", sorted, each with a NUL behind it. Empty after an error. */
+int path_list(struct arena *a, int dir, const char *path, struct strs *out, struct err *e);
+
 /* Remove dir/name and everything below it, without following links or crossing mounts. Absent is success.
  * Deep trees need no more than a few descriptors. */
 int path_remove_tree(int dir, const char *name, struct err *e);

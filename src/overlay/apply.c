@@ -4,7 +4,6 @@
 #include "os/path.h"
 #include "overlay/state.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -83,26 +82,25 @@ static int find_addresses(struct overlay *o, struct net *n, struct err *e)
 
 static int find_networks(struct overlay *o, struct err *e)
 {
-	DIR *d = fdopendir(dup(o->dir));
-	struct dirent *ent;
-	int failed = 0;
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+	int failed = path_list(&a, o->dir, ".", &names, e);
 
-	if (!d)
-		return err_sys(e, "list %s/netns", o->run_dir);
-	rewinddir(d);
-	while (!failed && (ent = readdir(d))) {
-		struct err why = { 0 };
+	for (size_t i = 0; !failed && i < names.n; i++) {
+		const char *name = names.v[i].p;
+		struct err why;
 		int fd;
 
-		if (ent->d_name[0] == '.' || strcmp(ent->d_name, FORWARD_MARK) == 0 || strcmp(ent->d_name, FORWARD6_MARK) == 0)
+		if (name[0] == '.' || strcmp(name, FORWARD_MARK) == 0 || strcmp(name, FORWARD6_MARK) == 0)
 			continue;
-		fd = netns_open(o->dir, ent->d_name, &why);
-		if (fd < 0)                               /* left from a crash between making the file and mounting */
-			failed = netns_drop(o->dir, ent->d_name, e);
+		fd = netns_open(o->dir, name, &why);
+		if (fd >= 0)
+			failed = find_addresses(o, net_add(o, name, fd), e);
+		else if (why.code == EINVAL)              /* left from a crash between making the file and mounting */
+			failed = netns_drop(o->dir, name, e);
 		else
-			failed = find_addresses(o, net_add(o, ent->d_name, fd), e);
+			failed = err_set(e, why.code, "%s", why.msg);
 	}
-	closedir(d);
 	return failed;
 }
 

@@ -91,6 +91,8 @@ static void registered(void *ctx, const struct err *e, struct str payload)
 	if (n->usage.again)
 		usage_now(n);
 	recover(n);
+	if (!n->settled)
+		return;
 	pool_open(n);
 	loop_after(&n->loop, &n->scan, 0);
 	if (!n->ready && !n->stopping)                /* then it means that all containers have ended */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #define ASK_MS 25000                                  /* the shim gives an exec 5 s to begin, and several may wait for one another */
+#define AGAIN_MS 200
 
 struct ask {
 	struct list       link;
@@ -16,6 +17,7 @@ struct ask {
 	struct loop_watch watch;                      /* fd -1: it could not even be asked, `why` */
 	struct loop_timer limit;
 	struct err        why;
+	int64_t           signal, run_ns;             /* of SHIM_SIGNAL, and for which run; else 0 */
 	ask_done_fn      *done;
 	void             *ctx;
 };
@@ -60,29 +62,44 @@ static void answered(struct loop_watch *w, uint32_t events)
 	take(ASK_OF(w, watch));
 }
 
+/* No client hears that a signal was not sent, so it waits until it can be. */
+static bool is_put_off(const struct ask *k)
+{
+	return k->watch.fd < 0 && k->signal && err_is_shortage(&k->why) && k->l->phase == RUNNING && k->l->started_ns == k->run_ns;
+}
+
+static void transmit(struct ask *k, const struct shim_call *c, int fd)
+{
+	struct node_role *n = k->l->n;
+
+	k->watch = (struct loop_watch){ .fd = shim_connect(&n->rt, k->l->id, &k->why), .ready = answered };
+	if (k->watch.fd >= 0 && (shim_send(k->watch.fd, c, fd, &k->why) || loop_add(&n->loop, &k->watch, EPOLLIN, &k->why)))
+		fd_close(&k->watch.fd);
+	loop_after(&n->loop, &k->limit, k->watch.fd >= 0 ? ASK_MS : is_put_off(k) ? AGAIN_MS : 0);
+}
+
 static void over(struct loop_timer *t)
 {
 	struct ask *k = ASK_OF(t, limit);
 
 	if (k->watch.fd >= 0)
 		err_set(&k->why, ETIMEDOUT, "the container's shim does not answer");
-	finish(k, &(struct shim_reply){ 0 }, &k->why);
+	if (is_put_off(k))
+		transmit(k, &(struct shim_call){ .op = SHIM_SIGNAL, .signal = k->signal }, -1);
+	else
+		finish(k, &(struct shim_reply){ 0 }, &k->why);
 }
 
 void shim_ask(struct local *l, const struct shim_call *c, int fd, ask_done_fn *done, void *ctx)
 {
 	struct ask *k = calloc(1, sizeof *k);
-	struct loop *loop = &l->n->loop;
 
 	if (!k)
 		abort();
-	*k = (struct ask){ .l = l, .limit.fire = over, .done = done, .ctx = ctx };
+	*k = (struct ask){ .l = l, .limit.fire = over, .signal = c->signal, .run_ns = l->started_ns, .done = done, .ctx = ctx };
 	list_init(&k->link);
 	list_add_tail(&l->asks, &k->link);
-	k->watch = (struct loop_watch){ .fd = shim_connect(&l->n->rt, l->id, &k->why), .ready = answered };
-	if (k->watch.fd >= 0 && (shim_send(k->watch.fd, c, fd, &k->why) || loop_add(loop, &k->watch, EPOLLIN, &k->why)))
-		fd_close(&k->watch.fd);
-	loop_after(loop, &k->limit, k->watch.fd < 0 ? 0 : ASK_MS);
+	transmit(k, c, fd);
 }
 
 void shim_asks_take(struct local *l)

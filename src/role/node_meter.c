@@ -12,7 +12,6 @@
 #include "os/quota.h"
 #include "store/db.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -45,7 +44,12 @@ int meter_last_read(struct arena *a, int dir, struct meter_last *out, struct err
 	struct str text;
 
 	*out = (struct meter_last){ 0 };
-	return path_read(a, dir, "last", LAST_MAX, &text, e) || rec_decode(a, text, meter_last_fields, out, e) ? -1 : 0;
+	if (path_read(a, dir, "last", LAST_MAX, &text, e))
+		return e->code == ENOENT ? 0 : -1;
+	if (rec_decode(a, text, meter_last_fields, out, e) == 0)
+		return 1;
+	*out = (struct meter_last){ 0 };
+	return 0;
 }
 
 int meter_last_write(int dir, const struct meter_last *l, struct err *e)
@@ -255,15 +259,9 @@ static int compress(struct tick *t, const char *name, struct err *e)
 static int tidy(struct tick *t, struct err *e)
 {
 	struct str before = usage_hour(t->a, t->meter.now_ns - t->n->usage.days * DAY_NS);
-	struct strs names = { 0 };
-	int rc = 0, copy = openat(t->dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *d = copy < 0 ? NULL : fdopendir(copy);
+	struct strs names;
+	int rc = path_list(t->a, t->dir, ".", &names, e);
 
-	if (!d)
-		return err_sys(e, "list usage");
-	for (struct dirent *f; (f = readdir(d));)
-		strs_add(t->a, &names, arena_str(t->a, str_of(f->d_name)));
-	closedir(d);
 	for (size_t i = 0; i < names.n; i++) {
 		struct str name = names.v[i];
 		int64_t journal;
@@ -303,12 +301,9 @@ static int tick(struct tick *t, bool now, struct meter_said *out, struct err *e)
 	struct buf lines = BUF_INIT(LINES_MAX);
 	int64_t wall = clock_wall_ns(), boot_ms = clock_boot_ms(), seq;
 	bool can, tell;
-	struct err none;
 
-	if (db_boot_id(boot, e) || counted(t, &seq, &can, e))
+	if (db_boot_id(boot, e) || counted(t, &seq, &can, e) || meter_last_read(t->a, t->dir, &t->last, e) < 0)
 		return -1;
-	if (meter_last_read(t->a, t->dir, &t->last, &none))
-		t->last = (struct meter_last){ 0 };
 	boot_id = str_of(boot);
 	meter_begin(&t->meter, t->a, &t->last, wall, boot_ms, boot_id);
 	if (journals_read(t, e) || containers_read(t, e))

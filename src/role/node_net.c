@@ -219,6 +219,8 @@ int net_change(struct node_role *n, struct view_txn *t, const struct container *
 	auto_fd netns = ns_open((pid_t)c->pid, "net", e);
 
 	*failed = STR_NONE;
+	if (!runtime_has(&n->rt, c->id, (pid_t)c->pid)) /* its number may be anybody's by now */
+		return err_set(e, ESRCH, "the container has just ended");
 	if (netns < 0 || net_prepare(n, t, c, e))
 		return -1;
 	for (size_t i = 0; i < c->leaving.n; i++)

@@ -59,19 +59,32 @@ static int known(struct arena *a, struct view_txn *t, struct str id, struct str 
 }
 
 /* One whose socket is all that is left of it: the record tells the rest. */
-static void shim_found(struct node_role *n, struct view_txn *t, struct str id)
+static int shim_found(struct node_role *n, struct view_txn *t, struct str id, struct err *e)
 {
 	const struct local *l = map_get(&n->locals, id);
 	auto_arena a = ARENA_INIT;
 	struct str account = STR_NONE;
-	struct err e;
 	auto_fd conn = -1;
 
-	if ((l && l->watch_fd >= 0) || known(&a, t, id, &account, &e) != 1)
-		return;                               /* it was found before; or the sweep takes it away */
-	conn = shim_connect(&n->rt, id, &e);
-	if (conn >= 0 && shim_send(conn, &(struct shim_call){ .op = SHIM_WATCH }, -1, &e) == 0)
-		life_resume(n, t, id, account, fd_take(&conn));
+	if ((l && l->watch_fd >= 0) || known(&a, t, id, &account, e) != 1)
+		return 0;                             /* it was found before; or the sweep takes it away */
+	conn = shim_connect(&n->rt, id, e);
+	if (conn < 0 || shim_send(conn, &(struct shim_call){ .op = SHIM_WATCH }, -1, e))
+		return err_is_shortage(e) ? -1 : 0;
+	life_resume(n, t, id, account, fd_take(&conn));
+	return 0;
+}
+
+/* All or none: a container whose shim is not found is killed. */
+static int shims_find(struct node_role *n, struct view_txn *t, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs ids;
+	int rc = shim_list(&a, &n->rt, &ids, e);
+
+	for (size_t i = 0; rc == 0 && i < ids.n; i++)
+		rc = shim_found(n, t, ids.v[i], e);
+	return rc;
 }
 
 /* Volumes that were removed while nobody here listened: another of the same name would begin with what was in them. Events tell of them for a
@@ -179,19 +192,16 @@ void recover(struct node_role *n)
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
 	struct own all = { 0 };
-	struct strs shims, builds;
+	struct strs builds;
 	struct err e;
 
 	if (n->settled || (n->recovered && !n->registered))
 		return;
-	if (view_begin(n->view, &t, &e) || own_read(n, &t, &a, &all, &e)) {
-		log_failed("the state cannot be read", &e);
+	if (view_begin(n->view, &t, &e) || own_read(n, &t, &a, &all, &e) || shims_find(n, &t, &e)) {
+		log_failed("what runs on this node cannot be found out", &e);
 		loop_stop(&n->loop);                  /* serve starts this role again, and it looks again */
 		return;
 	}
-	if (shim_list(&a, &n->rt, &shims, &e) == 0)
-		for (size_t i = 0; i < shims.n; i++)
-			shim_found(n, &t, shims.v[i]);
 	n->recovered = true;
 	if (!n->registered)
 		return;

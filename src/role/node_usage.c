@@ -9,7 +9,6 @@
 #include "os/path.h"
 #include "store/db.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -22,54 +21,51 @@
 static void fire(struct loop_timer *t);
 static void said(struct loop_watch *w, uint32_t events);
 
-/* The first journal that nobody can have read. Files first: one that was read and removed meanwhile stands in `last`. */
-static int64_t journal_first(int dir)
-{
-	auto_arena a = ARENA_INIT;
-	struct meter_last last;
-	struct err ignored;
-	int64_t most = 0, number;
-	int copy = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *d = copy < 0 ? NULL : fdopendir(copy);
-
-	for (struct dirent *f; d && (f = readdir(d));)
-		if (str_starts(str_of(f->d_name), STR("ended-")) && str_to_i64(str_of(f->d_name + 6), &number) && number > most)
-			most = number;
-	if (d)
-		closedir(d);
-	meter_last_read(&a, dir, &last, &ignored);
-	return (last.consumed > most ? last.consumed : most) + 1;
-}
-
-/* Without a `last` records begin now: what ran before is not charged. One that cannot be read is put aside. */
+/* Without a `last` records begin now: what ran before is not charged. */
 static int last_begin(int dir, struct err *e)
 {
-	auto_arena a = ARENA_INIT;
-	struct meter_last last;
 	char boot[64];
 
-	if (meter_last_read(&a, dir, &last, e) == 0)
-		return 0;
-	if (e->code != ENOENT)
-		log_failed("what was written of usage cannot be read; records begin anew", e);
 	if (db_boot_id(boot, e))
 		return -1;
-	last = (struct meter_last){ .boot = str_of(boot), .to.ns = clock_wall_ns(), .boot_ms = clock_boot_ms() };
-	return meter_last_write(dir, &last, e);
+	return meter_last_write(dir, &(struct meter_last){ .boot = str_of(boot), .to.ns = clock_wall_ns(), .boot_ms = clock_boot_ms() }, e);
+}
+
+/* The first journal that nobody can have read. Files first: one that was read and removed meanwhile stands in `last`. */
+static int64_t journal_first(int dir, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct meter_last last;
+	struct strs names;
+	int64_t most, number;
+
+	if (path_list(&a, dir, ".", &names, e))
+		return -1;
+	if (meter_last_read(&a, dir, &last, e) != 1) {
+		if (err_is_shortage(e))
+			return -1;
+		if (e->code != ENOENT)
+			log_failed("what was written of usage cannot be read; records begin anew", e);
+		if (last_begin(dir, e))
+			log_failed("usage cannot be written down", e);
+	}
+	most = last.consumed;
+	for (size_t i = 0; i < names.n; i++)
+		if (str_starts(names.v[i], STR("ended-")) && str_to_i64(str_drop(names.v[i], 6), &number) && number > most)
+			most = number;
+	return most + 1;
 }
 
 int usage_open(struct node_role *n, struct err *e)
 {
-	struct err full;
-
 	if (mkdirat(n->rt.data, "usage", 0700) && errno != EEXIST)
 		return err_sys(e, "make usage");
 	n->usage.dir = path_open(n->rt.data, "usage", O_RDONLY | O_DIRECTORY, 0, e);
 	if (n->usage.dir < 0)
 		return -1;
-	n->usage.journal = journal_first(n->usage.dir);
-	if (last_begin(n->usage.dir, &full))
-		log_failed("usage cannot be written down", &full);
+	n->usage.journal = journal_first(n->usage.dir, e);
+	if (n->usage.journal < 0)
+		return -1;
 	n->usage.file = n->usage.said.fd = -1;
 	n->usage.unsaved = BUF_INIT(UNSAVED_MAX);
 	n->usage.said.ready = said;

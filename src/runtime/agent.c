@@ -237,9 +237,14 @@ static _Noreturn void agent_main(int sock, const struct runtime_spec *s, const s
 		} else if (call->kind == 'X' && stand_in) {
 			stand_in_exec(sock, call, str_make(buf + sizeof *call, (size_t)n - sizeof *call), fds, nfds);
 		} else if (call->kind == 'X') {
-			if (!pid_entered && nfds > 1 && ns_enter(fds[1], CLONE_NEWPID, NULL) == 0)
-				pid_entered = true;   /* from now on our children are born in the container's */
-			spawn_exec(sock, call, str_make(buf + sizeof *call, (size_t)n - sizeof *call), fds, nfds);
+			struct err e;
+
+			/* From then on our children are born in the container's. */
+			pid_entered = pid_entered || ns_enter(nfds > 1 ? fds[1] : -1, CLONE_NEWPID, &e) == 0;
+			if (pid_entered)
+				spawn_exec(sock, call, str_make(buf + sizeof *call, (size_t)n - sizeof *call), fds, nfds);
+			else
+				reply(sock, -1, &e);
 		}
 		while (nfds)
 			close(fds[--nfds]);

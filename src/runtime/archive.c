@@ -389,7 +389,7 @@ int archive_size(struct runtime *rt, const struct runtime_spec *s, pid_t init, i
 
 static int count_volume(struct runtime *rt, struct str account, int data, int out, struct err *e)
 {
-	static const char *const calls[] = { "@base", "openat", "newfstatat", "getdents64", NULL };
+	static const char *const calls[] = { "@base", "openat", "openat2", "newfstatat", "getdents64", NULL };
 	char root[32];
 
 	snprintf(root, sizeof root, "/proc/self/fd/%d", data);

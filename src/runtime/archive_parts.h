@@ -19,7 +19,7 @@ struct tree_diff {
 	int  layers;                                  /* for hidden(): the image's layers */
 	const struct runtime_spec *s;
 };
-bool tree_is_opaque(int fd);                          /* overlayfs' marks: nothing of this directory's lower ones shows; gone */
+int tree_is_opaque(int fd, struct err *e);            /* overlayfs' marks: nothing of this directory's lower ones shows (1, 0, -1); gone */
 static inline bool tree_is_whiteout(const struct stat *st)
 {
 	return S_ISCHR(st->st_mode) && st->st_rdev == 0;

@@ -7,6 +7,7 @@
 #include "codec/tar.h"
 #include "os/fd.h"
 #include "os/path.h"
+#include "os/xattr.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,7 +22,6 @@
 #define DEPTH_MAX 256
 #define ID_MAX    65535                               /* the container's range */
 #define ID_NOBODY 65534
-#define XATTR_MAX (64 << 10)                          /* the kernel's limit of one value */
 #define DIRS_MAX  65536                               /* whose times are remembered; they take up to 256 MB of names */
 
 /* The last part of a path as Go's path.Base has it: "." for "/x/." and "/" for the root. */
@@ -153,26 +153,15 @@ static bool travels(struct str xattr)
 	return str_is(xattr, "security.capability") || (str_starts(xattr, STR("user.")) && !str_starts(xattr, STR("user.overlay.")));
 }
 
-static void xattrs_of(struct arena *a, int fd, struct pairs *out)
+static int xattrs_of(struct arena *a, int fd, struct pairs *out, struct err *e)
 {
-	char names[4096];
-	ssize_t n = flistxattr(fd, names, sizeof(names));
+	struct pairs all = { 0 };
+	int rc = xattr_read_all(a, fd, &all, e);
 
-	for (const char *p = names; n > 0 && p < names + n; p += strlen(p) + 1) {
-		struct str name = str_of(p);
-		ssize_t size;
-		char *val;
-
-		if (!travels(name))
-			continue;
-		size = fgetxattr(fd, p, NULL, 0);
-		if (size < 0 || size > XATTR_MAX)
-			continue;
-		val = arena_alloc(a, (size_t)size + 1);
-		size = fgetxattr(fd, p, val, (size_t)size);
-		if (size >= 0)
-			pairs_set(a, out, arena_str(a, name), str_make(val, (size_t)size));
-	}
+	for (size_t i = 0; i < all.n; i++)
+		if (travels(all.v[i].key))
+			pairs_add(a, out, all.v[i].key, all.v[i].val);
+	return rc;
 }
 
 static int entry_out(struct output *o, int dir, const char *file, struct str name, int depth, struct err *e);
@@ -185,11 +174,13 @@ static int mark_out(struct output *o, struct str dir, const char *prefix, const 
 	return tar_write_file(&o->tar, arena_printf(&a, "%.*s/%s%s", STR_ARG(dir), prefix, file).p, 0600, STR_NONE, e);
 }
 
-bool tree_is_opaque(int fd)
+int tree_is_opaque(int fd, struct err *e)
 {
 	char mark = 0;
 
-	return fgetxattr(fd, "user.overlay.opaque", &mark, 1) == 1 && mark == 'y';
+	if (fgetxattr(fd, "user.overlay.opaque", &mark, 1) < 0 && errno != ENODATA && errno != EOPNOTSUPP)
+		return err_sys(e, "look at a directory");
+	return mark == 'y';
 }
 
 static int directory_out(struct output *o, int fd, struct str name, int depth, struct err *e)
@@ -201,7 +192,7 @@ static int directory_out(struct output *o, int fd, struct str name, int depth, s
 		return err_sys(e, "read a directory");
 	if (depth > DEPTH_MAX)
 		rc = err_set(e, ELOOP, "directories are more than %d deep", DEPTH_MAX);
-	if (rc == 0 && o->diff && tree_is_opaque(fd))
+	if (rc == 0 && o->diff && (rc = tree_is_opaque(fd, e)) > 0)
 		rc = mark_out(o, name, ".wh..wh..opq", "", e);
 	for (const char *file; (file = dir_next(d, &rc, e));) {
 		auto_arena a = ARENA_INIT;
@@ -252,8 +243,8 @@ static int entry_out(struct output *o, int dir, const char *file, struct str nam
 			return errno == ENOENT ? 0 : err_sys(e, "open %s", file);
 	}
 	t.size = t.type == TAR_FILE ? st.st_size : 0;
-	if (fd >= 0)
-		xattrs_of(&a, fd, &t.xattrs);
+	if (fd >= 0 && xattrs_of(&a, fd, &t.xattrs, e))
+		return err_wrap(e, "%s", file);
 	t.name = arena_printf(&a, "%.*s%s", STR_ARG(t.name), t.type == TAR_DIR && !str_ends(name, STR("/")) ? "/" : "");
 	if (!((o->diff || o->one_fs) && depth == 0) && tar_write_header(&o->tar, &t, e)) /* neither speaks of the root itself */
 		return -1;
@@ -391,18 +382,17 @@ static int make_room(struct input *in, const struct tar_entry *t, int dir, const
 	return path_remove_tree(dir, name, e);
 }
 
-/* Some cannot be set here: then without, as Docker. */
-static void xattrs_in(const struct tar_entry *t, int dir, const char *name)
+static int xattrs_in(const struct tar_entry *t, int dir, const char *name, struct err *e)
 {
-	auto_fd fd = t->xattrs.n ? openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC) : -1;
+	auto_fd fd = -1;
 
-	for (size_t i = 0; fd >= 0 && i < t->xattrs.n; i++) {
-		auto_arena a = ARENA_INIT;
-		const struct pair *x = &t->xattrs.v[i];
-
-		if (travels(x->key))
-			fsetxattr(fd, arena_cstr(&a, x->key), x->val.p, x->val.n, 0);
-	}
+	if (!t->xattrs.n || (t->type != TAR_FILE && t->type != TAR_DIR))
+		return 0;
+	fd = path_open(dir, name, O_RDONLY | O_NONBLOCK, 0, e);
+	for (size_t i = 0; fd >= 0 && i < t->xattrs.n; i++)
+		if (travels(t->xattrs.v[i].key) && xattr_write(fd, &t->xattrs.v[i], e))
+			return err_wrap(e, "%s", name);
+	return fd < 0 ? -1 : 0;
 }
 
 static void remember_dir(struct input *in, struct str name, struct timespec mtime)
@@ -449,7 +439,8 @@ static int entry_in(struct input *in, const struct tar_entry *t, struct err *e)
 		return err_sys(e, "set the owner of %s", last);
 	if (t->type != TAR_SYMLINK && fchmodat(dir, last, t->mode & 07777, 0))
 		return err_sys(e, "set the mode of %s", last);
-	xattrs_in(t, dir, last);                      /* after the owner: chown(2) takes capabilities away */
+	if (xattrs_in(t, dir, last, e))               /* after the owner: chown(2) takes capabilities away */
+		return -1;
 	utimensat(dir, last, times, AT_SYMLINK_NOFOLLOW);
 	if (t->type == TAR_DIR)
 		remember_dir(in, name, times[1]);

@@ -12,7 +12,6 @@
 #include "runtime/errand.h"
 #include "runtime/parts.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -57,20 +56,12 @@ int build_root_remove(struct runtime *rt, struct str id, struct err *e)
 int build_roots_clear(struct runtime *rt, struct arena *a, struct strs *ids, struct err *e)
 {
 	auto_fd all = path_mkdirs(rt->data, ROOTS, 0711, e);
-	auto_fd list = all < 0 ? -1 : path_open(rt->data, ROOTS, O_RDONLY | O_DIRECTORY, 0, e);
-	DIR *d = list < 0 ? NULL : fdopendir(dup(list));
-	int rc = 0;
+	int rc;
 
 	*ids = (struct strs){ 0 };
-	if (!d)
-		return -1;
-	for (struct dirent *ent; rc == 0 && (ent = readdir(d));) {
-		if (ent->d_name[0] == '.')
-			continue;
-		strs_add(a, ids, arena_str(a, str_of(ent->d_name)));
-		rc = build_root_remove(rt, str_of(ent->d_name), e);
-	}
-	closedir(d);
+	rc = all < 0 ? -1 : runtime_names(a, all, ".", "", ids, e);
+	for (size_t i = 0; rc == 0 && i < ids->n; i++)
+		rc = build_root_remove(rt, ids->v[i], e);
 	return rc;
 }
 

@@ -2,7 +2,6 @@
  * path is resolved within its root by the kernel (path_root_*) and everything else goes by descriptor. */
 #include "runtime/build.h"
 
-#include "base/dir.h"
 #include "base/pattern.h"
 #include "codec/inflate.h"
 #include "codec/sha256.h"
@@ -23,29 +22,6 @@
 #define PATH_BYTES  4096                              /* the kernel opens none that is longer */
 #define DEPTH_MAX   200
 
-static int by_name(const void *x, const void *y)
-{
-	return str_cmp(*(const struct str *)x, *(const struct str *)y);
-}
-
-/* The names in a directory, sorted. */
-static int names_of(struct arena *a, int dir, struct strs *out, struct err *e)
-{
-	int list = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	DIR *d = list < 0 ? NULL : fdopendir(list);
-	int rc = 0;
-
-	if (!d) {
-		fd_close(&list);
-		return err_sys(e, "read a directory");
-	}
-	for (const char *name; (name = dir_next(d, &rc, e));)
-		strs_add(a, out, arena_str(a, str_of(name)));
-	closedir(d);
-	qsort(out->v, out->n, sizeof(*out->v), by_name);
-	return rc;
-}
-
 /* --- which files -------------------------------------------------------------------------------------- */
 
 struct find {
@@ -55,7 +31,7 @@ struct find {
 	size_t        names;                          /* looked at so far */
 };
 
-/* What of `pattern` exists below `path`. A directory that cannot be read has nothing in it. */
+/* What of `pattern` exists below `path`. */
 static int expand(struct find *f, struct str path, struct str pattern, struct err *e)
 {
 	struct str part;
@@ -67,18 +43,19 @@ static int expand(struct find *f, struct str path, struct str pattern, struct er
 		return 0;
 	do {
 		if (!str_next(&pattern, '/', &part)) {
-			dir = path_root_open(f->root, path.n ? path.p : ".", O_PATH, 0, NULL);
-			if (dir >= 0)
-				strs_add(f->a, &f->found, path.n ? arena_str(f->a, path) : STR("."));
+			dir = path_root_open(f->root, path.n ? path.p : ".", O_PATH, 0, e);
+			if (dir < 0)
+				return path_is_absent(e->code) ? 0 : -1;
+			strs_add(f->a, &f->found, path.n ? arena_str(f->a, path) : STR("."));
 			return f->found.n > SOURCES_MAX ? err_set(e, E2BIG, "more than %d source files", SOURCES_MAX) : 0;
 		}
 	} while (!part.n || str_is(part, "."));
 	if (!pattern_is_one(part))
 		return expand(f, path.n ? arena_printf(&a, "%.*s/%.*s", STR_ARG(path), STR_ARG(part)) : arena_str(&a, part), pattern, e);
-	dir = path_root_open(f->root, path.n ? path.p : ".", O_RDONLY | O_DIRECTORY, 0, NULL);
+	dir = path_root_open(f->root, path.n ? path.p : ".", O_RDONLY | O_DIRECTORY, 0, e);
 	if (dir < 0)
-		return 0;
-	if (names_of(&a, dir, &names, e))
+		return path_is_absent(e->code) ? 0 : -1;
+	if (path_list(&a, dir, ".", &names, e))
 		return -1;
 	f->names += names.n;
 	if (f->names > NAMES_MAX)
@@ -175,7 +152,7 @@ static int add_below(struct digest *d, int dir, struct str path, int depth, stru
 
 	if (depth > DEPTH_MAX)
 		return err_set(e, ELOOP, "copy: more than %d directories deep", DEPTH_MAX);
-	if (names_of(&a, dir, &names, e))
+	if (path_list(&a, dir, ".", &names, e))
 		return -1;
 	for (size_t i = 0; i < names.n; i++)
 		if (add_entry(d, dir, names.v[i].p, arena_printf(&a, "%.*s/%.*s", STR_ARG(path), STR_ARG(names.v[i])), depth, e))
@@ -273,8 +250,10 @@ static int place_of(const struct put *p, struct str base, struct arena *a, const
 	struct stat st;
 
 	if (!into) {
-		auto_fd there = path_root_open(p->root, arena_cstr(a, dest), O_PATH, 0, NULL);
+		auto_fd there = path_root_open(p->root, arena_cstr(a, dest), O_PATH, 0, e);
 
+		if (there < 0 && !path_is_absent(e->code))
+			return -1;
 		into = there >= 0 && fstat(there, &st) == 0 && S_ISDIR(st.st_mode);
 	}
 	if (!into) {
@@ -294,14 +273,15 @@ static int is_archive(int fd, struct err *e)
 	struct tar_limits limits = { 0 };
 	struct tar_reader *r;
 	struct tar_entry t;
-	struct err ignored;
 	int found;
 
 	r = tar_reader_new(source_of_inflate(z), &limits);
-	found = tar_next(r, &t, &ignored) == 1;
+	found = tar_next(r, &t, e);
 	tar_reader_free(r);
 	inflate_free(z);
-	return lseek(fd, 0, SEEK_SET) < 0 ? err_sys(e, "read an archive") : found;
+	if (found < 0 && e->code == EIO)
+		return -1;
+	return lseek(fd, 0, SEEK_SET) < 0 ? err_sys(e, "read an archive") : found == 1;
 }
 
 static int take_apart(const struct put *p, int fd, struct err *e)

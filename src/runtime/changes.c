@@ -79,12 +79,12 @@ int changes_layer(const struct runtime_spec *s, int layers, int own, int out, st
 
 /* --- does the image have it? -------------------------------------------------------------------------- */
 
-enum found { FOUND_NOT, FOUND, FOUND_GONE };          /* GONE: this layer says that there is none, whatever is below */
+enum found { FOUND_FAILED = -1, FOUND_NOT, FOUND, FOUND_GONE }; /* GONE: this layer says that there is none, whatever is below */
 
-static enum found layer_has(int layer, struct str path)
+static enum found layer_has(int layer, struct str path, struct err *e)
 {
 	auto_fd dir = fcntl(layer, F_DUPFD_CLOEXEC, 3);
-	bool opaque = false;
+	int opaque = 0;
 	struct str part;
 
 	while (str_next(&path, '/', &part)) {
@@ -94,30 +94,31 @@ static enum found layer_has(int layer, struct str path)
 		int next;
 
 		if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW))
-			return opaque ? FOUND_GONE : FOUND_NOT;
+			return errno != ENOENT ? err_sys(e, "look into a layer") : opaque ? FOUND_GONE : FOUND_NOT;
 		if (tree_is_whiteout(&st) || (path.n && !S_ISDIR(st.st_mode)))
 			return FOUND_GONE;
 		if (!path.n)
 			return FOUND;
-		next = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-		opaque |= next >= 0 && tree_is_opaque(next);
+		next = path_open(dir, name, O_RDONLY | O_DIRECTORY, 0, e);
 		fd_close(&dir);
 		dir = next;
+		if (dir < 0 || (!opaque && (opaque = tree_is_opaque(dir, e)) < 0))
+			return FOUND_FAILED;
 	}
 	return FOUND_NOT;
 }
 
-static bool image_has(const struct tree_diff *d, struct str path)
+static enum found image_has(const struct tree_diff *d, struct str path, struct err *e)
 {
 	for (size_t i = d->s->layers.n; i > 0; i--) {
 		auto_arena a = ARENA_INIT;
-		auto_fd layer = path_open(d->layers, arena_cstr(&a, d->s->layers.v[i - 1]), O_PATH | O_DIRECTORY, 0, NULL);
-		enum found f = layer < 0 ? FOUND_NOT : layer_has(layer, path);
+		auto_fd layer = path_open(d->layers, arena_cstr(&a, d->s->layers.v[i - 1]), O_PATH | O_DIRECTORY, 0, e);
+		enum found f = layer < 0 ? FOUND_FAILED : layer_has(layer, path, e);
 
 		if (f != FOUND_NOT)
-			return f == FOUND;
+			return f;
 	}
-	return false;
+	return FOUND_NOT;
 }
 
 /* --- the walk ----------------------------------------------------------------------------------------- */
@@ -133,38 +134,35 @@ struct walk {
 	struct map   links;                           /* inodes with several names that were counted */
 };
 
-static int by_name(const void *x, const void *y)
+static int unless_gone(struct err *e)
 {
-	return str_cmp(*(const struct str *)x, *(const struct str *)y);
+	return path_is_absent(errno) ? 0 : err_sys(e, "look at a file");
 }
 
 static int walk(struct walk *w, int dir, struct str path, int depth, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct strs names = { 0 };
-	DIR *d = fdopendir(dup(dir));
-	int rc = 0;
+	struct strs names;
+	int rc = path_list(&a, dir, ".", &names, e);
 
-	if (!d)
-		return err_sys(e, "read a directory");
-	for (const char *name; (name = dir_next(d, &rc, e));)
-		strs_add(&a, &names, arena_str(&a, str_of(name)));
-	closedir(d);
 	if (depth > DEPTH_MAX)
 		return err_set(e, ELOOP, "directories are more than %d deep", DEPTH_MAX);
-	qsort(names.v, names.n, sizeof(*names.v), by_name);
 	for (size_t i = 0; rc == 0 && i < names.n; i++) {
 		auto_arena one = ARENA_INIT;
 		struct str name = names.v[i], full = path.n ? arena_printf(&one, "%.*s/%.*s", STR_ARG(path), STR_ARG(name)) : name;
 		struct stat st;
 
-		if (fstatat(dir, name.p, &st, AT_SYMLINK_NOFOLLOW) || (w->d.hidden && w->d.hidden(&w->d, full, &st, dir)))
-			continue;                     /* gone meanwhile, or ours */
+		if (fstatat(dir, name.p, &st, AT_SYMLINK_NOFOLLOW)) {
+			rc = unless_gone(e);
+			continue;
+		}
+		if (w->d.hidden && w->d.hidden(&w->d, full, &st, dir))
+			continue;
 		rc = w->each(w, full, &st, e);
 		if (rc == 0 && S_ISDIR(st.st_mode)) {
 			auto_fd sub = openat(dir, name.p, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 
-			rc = sub < 0 ? 0 : walk(w, sub, full, depth + 1, e);
+			rc = sub < 0 ? unless_gone(e) : walk(w, sub, full, depth + 1, e);
 		}
 	}
 	return rc;
@@ -193,8 +191,11 @@ static int flush(struct walk *w, struct err *e)
 static int list_one(struct walk *w, struct str path, const struct stat *st, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	int kind = tree_is_whiteout(st) ? 2 : image_has(&w->d, path) ? 0 : 1;
+	enum found below = image_has(&w->d, path, e);
+	int kind = tree_is_whiteout(st) ? 2 : below == FOUND ? 0 : 1;
 
+	if (below == FOUND_FAILED)
+		return -1;
 	buf_puts(&w->b, w->any ? ",{\"Path\":" : "[{\"Path\":");
 	json_quote(&w->b, arena_printf(&a, "/%.*s", STR_ARG(path)));
 	buf_printf(&w->b, ",\"Kind\":%d}", kind);

@@ -4,6 +4,7 @@
 #include "base/dir.h"
 #include "base/map.h"
 #include "os/path.h"
+#include "os/xattr.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,17 +15,15 @@
 #define DEPTH_MAX 200                                 /* two descriptors a level */
 #define FILLING   "user.triton.filling"               /* a volume has it until all its first files are there */
 
-static void copy_xattrs(int from, int to)
+static int copy_xattrs(int from, int to, struct err *e)
 {
-	char names[8192], value[8192];
-	ssize_t n = flistxattr(from, names, sizeof names);
+	auto_arena a = ARENA_INIT;
+	struct pairs all = { 0 };
+	int rc = xattr_read_all(&a, from, &all, e);
 
-	for (char *p = names; n > 0 && p < names + n; p += strlen(p) + 1) {
-		ssize_t v = fgetxattr(from, p, value, sizeof value);
-
-		if (v >= 0)
-			fsetxattr(to, p, value, (size_t)v, 0); /* some kinds cannot be set here: then without */
-	}
+	for (size_t i = 0; rc == 0 && i < all.n; i++)
+		rc = xattr_write(to, &all.v[i], e);
+	return rc;
 }
 
 static int copy_data(int from, int to)
@@ -149,7 +148,7 @@ static int copy_open(const struct copying *c, int src, struct stat st, int to, c
 			return err_set(e, ELOOP, "copy: more than %d directories deep", DEPTH_MAX);
 		if (!there && mkdirat(to, to_name, 0700))
 			return err_sys(e, "copy a directory");
-		dst = openat(to, to_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+		dst = path_open(to, to_name, O_RDONLY | O_DIRECTORY, 0, e);
 		if (dst < 0 || copy_below(&below, src, dst, e))
 			return -1;
 	} else {
@@ -159,9 +158,8 @@ static int copy_open(const struct copying *c, int src, struct stat st, int to, c
 	}
 	if (fchown(dst, st.st_uid, st.st_gid) || fchmod(dst, st.st_mode & 07777))
 		return err_sys(e, "copy a file's owner");
-	copy_xattrs(src, dst);                        /* after the owner: chown(2) takes capabilities away */
 	futimens(dst, times);
-	return 0;
+	return copy_xattrs(src, dst, e);              /* after the owner: chown(2) takes capabilities away */
 }
 
 static void owner_of(const struct copying *c, struct stat *st)
@@ -231,20 +229,24 @@ int copy_fill(int from, int volume, struct err *e)
 	if (fstat(from, &st) == 0 && (fchown(to, st.st_uid, st.st_gid) || fchmod(to, st.st_mode & 07777)))
 		return err_sys(e, "copy a directory's owner");
 	/* Names reach the disk long before what is in the files: after a loss of power they would be empty, and the volume filled for good. */
-	if (!copy_is_empty(from) && syncfs(to))
+	if (copy_is_empty(from, NULL) != 1 && syncfs(to))
 		return err_sys(e, "write a volume's files to the disk");
 	fremovexattr(to, FILLING);
 	return 0;
 }
 
-bool copy_is_due(int volume)
+int copy_is_due(int volume, struct err *e)
 {
-	auto_fd dir = openat(volume, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	auto_fd dir = path_open(volume, ".", O_RDONLY | O_DIRECTORY, 0, e);
 
-	return dir >= 0 && (fgetxattr(dir, FILLING, NULL, 0) >= 0 || copy_is_empty(dir));
+	if (dir < 0)
+		return -1;
+	if (fgetxattr(dir, FILLING, NULL, 0) >= 0)
+		return 1;
+	return errno == ENODATA || errno == EOPNOTSUPP ? copy_is_empty(dir, e) : err_sys(e, "look at a volume");
 }
 
-bool copy_is_empty(int dir)
+int copy_is_empty(int dir, struct err *e)
 {
 	int list = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *d = list < 0 ? NULL : fdopendir(list);
@@ -252,10 +254,10 @@ bool copy_is_empty(int dir)
 
 	if (!d) {
 		fd_close(&list);
-		return false;
+		return err_sys(e, "read a directory");
 	}
-	for (const char *name; (name = dir_next(d, &rc, NULL));)
-		rc = strcmp(name, "lost+found");
+	for (const char *name; (name = dir_next(d, &rc, e));)
+		rc = strcmp(name, "lost+found") != 0;
 	closedir(d);
-	return rc == 0;
+	return rc < 0 ? -1 : !rc;
 }

@@ -5,7 +5,6 @@
 #include "os/quota.h"
 #include "runtime/shim_call.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -177,18 +176,16 @@ int runtime_remove(struct runtime *rt, struct str id, struct err *e)
 
 int runtime_names(struct arena *a, int dir, const char *path, const char *end, struct strs *ids, struct err *e)
 {
-	auto_fd fd = path_open(dir, path, O_RDONLY | O_DIRECTORY, 0, e);
-	DIR *d = fd < 0 ? NULL : fdopendir(dup(fd));
+	struct strs names;
 
-	if (!d)
-		return fd < 0 ? -1 : err_sys(e, "list %s", path);
-	for (struct dirent *ent; (ent = readdir(d));) {
-		struct str name = str_of(ent->d_name), id = str_head(name, 64);
+	if (path_list(a, dir, path, &names, e))
+		return -1;
+	for (size_t i = 0; i < names.n; i++) {
+		struct str id = str_head(names.v[i], 64);
 
-		if (str_is_hex(id, 64) && str_is(str_drop(name, id.n), end))
+		if (str_is_hex(id, 64) && str_is(str_drop(names.v[i], id.n), end))
 			strs_add(a, ids, arena_str(a, id));
 	}
-	closedir(d);
 	return 0;
 }
 
@@ -211,23 +208,24 @@ static uint32_t project_of(struct runtime *rt, int dir, const char *name)
 static int empty(struct runtime *rt, const char *path, bool all, struct err *e)
 {
 	auto_fd dir = openat(rt->data, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
-	DIR *d = dir < 0 ? NULL : fdopendir(dup(dir));
-	int rc = 0;
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+	int rc;
 
-	if (!d)
+	if (dir < 0)
 		return errno == ENOENT ? 0 : err_sys(e, "list %s", path);
-	for (struct dirent *ent; (ent = readdir(d));) {
+	rc = path_list(&a, dir, ".", &names, e);
+	for (size_t i = 0; i < names.n; i++) {
 		uint32_t project;
 
-		if (all ? strcmp(ent->d_name, ".") == 0 || strcmp(ent->d_name, "..") == 0 : !str_starts(str_of(ent->d_name), STR(PATH_ASIDE)))
+		if (!all && !str_starts(names.v[i], STR(PATH_ASIDE)))
 			continue;
-		project = project_of(rt, dir, ent->d_name);
-		if (path_remove_tree(dir, ent->d_name, e))
+		project = project_of(rt, dir, names.v[i].p);
+		if (path_remove_tree(dir, names.v[i].p, e))
 			rc = -1;
 		else
 			quota_forget(dir, project);
 	}
-	closedir(d);
 	return rc;
 }
 
@@ -297,17 +295,14 @@ int runtime_volume_remove(struct runtime *rt, struct str account, struct str nam
 int runtime_volume_list(struct arena *a, struct runtime *rt, struct str account, struct strs *out, struct err *e)
 {
 	struct str path = account.n ? arena_printf(a, "fs/volumes/%.*s", STR_ARG(account)) : STR("fs/volumes");
-	auto_fd fd = path_open(rt->data, path.p, O_RDONLY | O_DIRECTORY, 0, e);
-	DIR *d = fd < 0 ? NULL : fdopendir(dup(fd));
+	struct strs names;
+	int rc = path_list(a, rt->data, path.p, &names, e);
 
 	*out = (struct strs){ 0 };
-	if (!d)
-		return fd < 0 ? -1 : err_sys(e, "list %s", path.p);
-	for (struct dirent *ent; (ent = readdir(d));)
-		if (ent->d_name[0] != '.')            /* no account's and no volume's name begins so */
-			strs_add(a, out, arena_str(a, str_of(ent->d_name)));
-	closedir(d);
-	return 0;
+	for (size_t i = 0; i < names.n; i++)
+		if (names.v[i].p[0] != '.')           /* no account's and no volume's name begins so */
+			strs_add(a, out, names.v[i]);
+	return rc;
 }
 
 bool runtime_has(struct runtime *rt, struct str id, pid_t pid)

@@ -230,8 +230,8 @@ static int seek_tail(int fd, int64_t *lines, struct err *e)
 		size_t n = end < (off_t)sizeof(block) ? (size_t)end : sizeof(block);
 		ssize_t got = pread(fd, block, n, end - (off_t)n);
 
-		if (got != (ssize_t)n)
-			return err_set(e, EIO, "the log changed while it was read; try again");
+		if (got != (ssize_t)n)                /* it was cut just now: all of it */
+			return got < 0 ? err_sys(e, "read the log") : 0;
 		for (size_t i = n; i-- > 0;) {
 			if (block[i] != '\n' || (last && end - (off_t)n + (off_t)i == st.st_size - 1))
 				continue;             /* the last byte ends the last line, it begins none */
@@ -253,33 +253,35 @@ static bool same_file(int a, int b)
 	return fstat(a, &x) == 0 && fstat(b, &y) == 0 && x.st_ino == y.st_ino;
 }
 
-/* Descriptors of the files to show, newest first, each standing where to begin. */
-static size_t files_open(struct copy *c, int *fds, struct err *e)
+/* Descriptors of the files to show, newest first, each standing where to begin. *n are open, also after an error. */
+static int files_open(struct copy *c, int *fds, size_t *n, struct err *e)
 {
 	int64_t lines = c->q->tail;
-	size_t n = 0;
+	struct err why;
 	char name[16];
 
 	for (int i = 0; i < FILES_MAX; i++) {
-		int fd = path_open(c->dir, file_name(i, name), O_RDONLY, 0, NULL);
+		int fd = path_open(c->dir, file_name(i, name), O_RDONLY, 0, &why);
 
+		if (fd < 0 && why.code != ENOENT)
+			return err_set(e, why.code, "%s", why.msg);
 		if (fd < 0 && i > 0)
 			break;
-		if (fd < 0 || (n && same_file(fd, fds[n - 1]))) { /* they are renamed just now */
+		if (fd < 0 || (*n && same_file(fd, fds[*n - 1]))) { /* they are renamed just now */
 			fd_close(&fd);
 			continue;
 		}
-		fds[n++] = fd;
+		fds[(*n)++] = fd;
 		if (c->q->tail < 0)
 			continue;
 		if (lines <= 0)
 			lseek(fd, 0, SEEK_END);
 		else if (seek_tail(fd, &lines, e))
-			lseek(fd, 0, SEEK_SET);
+			return -1;
 		if (lines <= 0)
 			break;
 	}
-	return n;
+	return 0;
 }
 
 /* --- following ---------------------------------------------------------------------------------------- */
@@ -393,15 +395,15 @@ int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, 
 {
 	static int fds[FILES_MAX];
 	struct copy c = { .q = q, .dir = dir, .out = out, .news = news, .pending = BUF_INIT(OUT_BYTES + LINE_BYTES), .line = malloc(LINE_BYTES) };
-	size_t n;
-	int rc = 0;
+	size_t n = 0;
+	int rc;
 
 	if (!c.line)
 		abort();
 	e->code = 0;
-	n = files_open(&c, fds, e);
-	for (size_t i = n; rc == 0 && i-- > 0;) {
-		rc = file_out(&c, fds[i], e);
+	rc = files_open(&c, fds, &n, e);
+	for (size_t i = n; i-- > 0;) {
+		rc = rc ? rc : file_out(&c, fds[i], e);
 		if (i > 0)
 			close(fds[i]);
 	}

@@ -89,7 +89,7 @@ int rootfs_finish(const struct runtime_spec *s, struct err *e);               /*
 /* copy.c: fills a volume with everything below `from`, with owners, modes, times, xattrs. It is due where nothing is yet, or where
  * whoever filled it ended before all was there. */
 int copy_fill(int from, int volume, struct err *e);
-bool copy_is_due(int volume);
+int  copy_is_due(int volume, struct err *e);          /* 1, 0, -1 */
 struct copy_how {
 	bool     keep_owner;
 	uint32_t uid, gid;                            /* of everything, unless keep_owner */
@@ -98,7 +98,7 @@ struct copy_how {
 /* Into what is there already: files are replaced, directories merged. A file that is open; what is below a directory. */
 int copy_file(int from, int to, const char *to_name, const struct copy_how *how, struct err *e);
 int copy_into(int from, int to, const struct copy_how *how, struct err *e);
-bool copy_is_empty(int dir);                          /* no entry but "lost+found" */
+int  copy_is_empty(int dir, struct err *e);           /* no entry but "lost+found": 1, 0, -1 */
 
 /* The spec's cgroup part. EINVAL when it names a device that this machine does not have. */
 int runtime_limits(const struct runtime_spec *s, struct arena *a, struct cgroup_limits *l, struct err *e);
@@ -128,7 +128,7 @@ struct shim_start {
 	const struct runtime_attach *attaches;
 	size_t nattaches;
 };
-_Noreturn void shim_run(const struct shim_start *s);
+int shim_run(const struct shim_start *s, struct err *e); /* returns only when it cannot begin */
 /* Names in a directory that are a container id and then `end`: the ids are added. */
 int runtime_names(struct arena *a, int dir, const char *path, const char *end, struct strs *ids, struct err *e);
 int shim_listen(struct runtime *rt, struct str id, struct err *e);

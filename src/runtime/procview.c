@@ -72,7 +72,7 @@ static struct str read_cpuinfo(struct arena *a, int fd)
 	struct str text;
 	ssize_t r;
 
-	while ((r = pread(fd, chunk, sizeof chunk, (off_t)b.n)) > 0)
+	while (buf_ok(&b) && (r = pread(fd, chunk, sizeof chunk, (off_t)b.n)) > 0)
 		buf_add(&b, chunk, (size_t)r);
 	text = arena_str(a, buf_as_str(&b));
 	buf_release(&b);
@@ -278,10 +278,10 @@ int procview_attach(int mount, struct err *e)
 	if (mount_attach(mount, AT_FDCWD, anywhere, e))
 		return -1;
 	for (size_t i = 0; i < VIEW_FILES; i++) {
-		auto_fd target = path_root_open(root, procview_paths[i], O_PATH, 0, NULL);
+		auto_fd target = path_root_open(root, procview_paths[i], O_PATH, 0, e);
 		auto_fd file = target < 0 ? -1 : mount_clone(mount, procview_names[i], false, e);
 
-		if (target < 0)
+		if (target < 0 && path_is_absent(e->code))
 			continue;                     /* this kernel has no such file */
 		if (file < 0 || mount_attach(file, target, "", e))
 			return err_wrap(e, "view of /%s", procview_paths[i]);

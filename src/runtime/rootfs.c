@@ -138,34 +138,38 @@ static int plain_directory(int root, const char *name, struct err *e)
 	return dir < 0 ? -1 : 0;
 }
 
+/* The container's own control group, as its root: what a JVM or a Go program reads its limits from. `controller`: of version 1, or NULL. A kernel that does not
+ * want this is no reason not to start. */
+static int own_group(int root, const char *path, const char *controller, unsigned attrs, struct err *e)
+{
+	if (mount_at(root, path, controller ? "cgroup" : "cgroup2", &(struct mount_option){ controller, NULL }, controller != NULL, attrs, e) == 0)
+		return 0;
+	return e->code == EPERM || e->code == EBUSY || e->code == EINVAL || e->code == ENOENT || e->code == ENODEV ? 0 : -1;
+}
+
 static int make_proc_sys(const struct runtime_spec *s, int root, struct err *e)
 {
 	static const char *const v1[] = { "memory", "cpu", "cpuacct", "cpuset", "devices", "freezer", "blkio", "pids" };
 	unsigned safe = MOUNT_NOSUID | MOUNT_NODEV | MOUNT_NOEXEC, ro = s->privileged ? 0 : MOUNT_RO;
-	struct err ignored;
 
 	if (plain_directory(root, "proc", e) || plain_directory(root, "sys", e))
 		return -1;
 	if (s->pid_host && s->uid_first ? bind_host(root, "proc", safe, e) : mount_at(root, "proc", "proc", NULL, 0, safe, e))
 		return -1;
 	if (mount_at(root, "sys", "sysfs", NULL, 0, safe | ro, e)) /* not the owner of the network namespace (net=host) */
-		return bind_host(root, "sys", ro, e);
+		return e->code == EPERM ? bind_host(root, "sys", ro, e) : -1;
 	if (s->cgroup_host && s->uid_first)
 		return bind_host(root, "sys/fs/cgroup", ro, e);
-	/* The container's own control group, as its root: what a JVM or a Go program reads its limits from. A kernel that does
-	 * not want this is no reason not to start. */
-	if (mount_at(root, "sys/fs/cgroup", "cgroup2", NULL, 0, safe | ro, &ignored) == 0 &&
-	    faccessat(AT_FDCWD, "/sys/fs/cgroup/cgroup.controllers", F_OK, 0) == 0)
-		return 0;
 	if (faccessat(AT_FDCWD, "/sys/fs/cgroup/memory", F_OK, 0))
-		return 0;
-	if (mount_at(root, "sys/fs/cgroup", "tmpfs", (struct mount_option[]){ { "mode", "755" } }, 1, safe, &ignored))
-		return 0;
+		return own_group(root, "sys/fs/cgroup", NULL, safe | ro, e);
+	if (mount_at(root, "sys/fs/cgroup", "tmpfs", (struct mount_option[]){ { "mode", "755" } }, 1, safe, e))
+		return -1;
 	for (size_t i = 0; i < sizeof v1 / sizeof *v1; i++) {
 		char path[40];
 
 		snprintf(path, sizeof path, "sys/fs/cgroup/%s", v1[i]);
-		mount_at(root, path, "cgroup", (struct mount_option[]){ { v1[i], NULL } }, 1, safe | ro, &ignored);
+		if (own_group(root, path, v1[i], safe | ro, e))
+			return -1;
 	}
 	return close_directory(root, "sys/fs/cgroup", safe | ro, e);
 }
@@ -339,6 +343,16 @@ static bool is_untouched(const struct stat *volume)
 	return volume->st_uid == 0 && volume->st_gid == 0 && (volume->st_mode & 07777) == 0755;
 }
 
+/* Of an empty directory a new volume takes the owner and mode: images make one for a user who is not root. */
+static int fill(int from, int volume, const struct stat *st, struct err *e)
+{
+	int due = copy_is_due(volume, e), nothing = due > 0 && !is_untouched(st) ? copy_is_empty(from, e) : 0;
+
+	if (due < 0 || nothing < 0)
+		return -1;
+	return due && !nothing ? copy_fill(from, volume, e) : 0;
+}
+
 /* `fd`: of what is not made here; `base`: fs/layers and the container's own files, as in rootfs_enter(). */
 static int add_mount(const struct runtime_mount *m, int root, int fd, const int *base, struct err *e)
 {
@@ -366,8 +380,7 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 			       "Check if the specified host path exists and is the expected type");
 	if (target < 0)
 		return -1;
-	/* Of an empty directory it takes the owner and mode: images make one for a user who is not root. */
-	if (m->kind == MOUNT_VOLUME && !m->no_copy && (!copy_is_empty(target) || is_untouched(&st)) && copy_is_due(fd) && copy_fill(target, fd, e))
+	if (m->kind == MOUNT_VOLUME && !m->no_copy && fill(target, fd, &st, e))
 		return err_wrap(e, "copy the image's files into the volume");
 	if (mount_set(fd, m->read_only ? MOUNT_RO : 0, !m->top_read_only, -1, e))
 		return -1;
@@ -553,12 +566,14 @@ static int null_device(int root, struct err *e)
 /* A file is hidden by /dev/null, a directory by an empty, read-only tmpfs. Absent is fine. */
 static int mask(int root, const char *path, struct err *e)
 {
-	auto_fd target = path_root_open(root, path, O_PATH, 0, NULL);
+	auto_fd target = path_root_open(root, path, O_PATH, 0, e);
 	auto_fd m = -1, null = -1;
 	struct stat st;
 
-	if (target < 0 || fstat(target, &st))
-		return 0;
+	if (target < 0)
+		return path_is_absent(e->code) ? 0 : -1;
+	if (fstat(target, &st))
+		return err_sys(e, "look at %s", path);
 	if (S_ISDIR(st.st_mode)) {
 		m = mount_new("tmpfs", (struct mount_option[]){ { "size", "0" }, { "nr_inodes", "2" } }, 2, MOUNT_RO, e);
 		return m < 0 || mount_attach(m, target, "", e) ? err_wrap(e, "mask %s", path) : 0;
@@ -577,9 +592,9 @@ static int mask_throttles(int root, struct err *e)
 		auto_fd dir = -1;
 
 		snprintf(path, sizeof path, "sys/devices/system/cpu/cpu%d", cpu);
-		dir = path_root_open(root, path, O_PATH, 0, NULL);
+		dir = path_root_open(root, path, O_PATH, 0, e);
 		if (dir < 0)
-			return 0;
+			return path_is_absent(e->code) ? 0 : -1;
 		snprintf(path, sizeof path, "sys/devices/system/cpu/cpu%d/thermal_throttle", cpu);
 		if (mask(root, path, e))
 			return -1;
@@ -588,11 +603,11 @@ static int mask_throttles(int root, struct err *e)
 
 static int protect(int root, const char *path, struct err *e)
 {
-	auto_fd target = path_root_open(root, path, O_PATH, 0, NULL);
+	auto_fd target = path_root_open(root, path, O_PATH, 0, e);
 	auto_fd m = -1;
 
 	if (target < 0)
-		return 0;
+		return path_is_absent(e->code) ? 0 : -1;
 	m = mount_clone(target, "", true, e);
 	if (m < 0 || mount_set(m, MOUNT_RO, true, -1, e) || mount_attach(m, target, "", e))
 		return err_wrap(e, "make %s read only", path);

@@ -27,7 +27,8 @@ void source_set(struct shim *s, struct source *src, uint32_t events)
 
 	if (src->fd < 0 || src->events == events)
 		return;
-	epoll_ctl(s->epoll, !events ? EPOLL_CTL_DEL : src->events ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, src->fd, &ev);
+	while (epoll_ctl(s->epoll, !events ? EPOLL_CTL_DEL : src->events ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, src->fd, &ev) && (errno == ENOMEM || errno == ENOSPC))
+		clock_sleep_ms(100);                  /* nobody would start a shim again */
 	src->events = events;
 }
 
@@ -247,10 +248,27 @@ static int64_t start_time(int64_t last_ns)
 	return now <= last_ns && last_ns - now < 1000000 ? last_ns + 1 : now;
 }
 
-void shim_run(const struct shim_start *st)
+/* Without these it would hear nothing, or keep nothing of it. */
+static int shim_open(struct shim *s, struct err *e)
+{
+	sigset_t chld;
+
+	sigemptyset(&chld);
+	sigaddset(&chld, SIGCHLD);
+	sigprocmask(SIG_BLOCK, &chld, NULL);
+	s->signals = (struct source){ .fd = signalfd(-1, &chld, SFD_CLOEXEC | SFD_NONBLOCK), .ready = signal_ready };
+	s->epoll = epoll_create1(EPOLL_CLOEXEC);
+	if (s->signals.fd < 0 || s->epoll < 0)
+		return err_sys(e, "watch the container");
+	s->dir = path_open(s->rt->held.containers, s->id, O_PATH | O_DIRECTORY, 0, e);
+	if (s->dir < 0)
+		return -1;
+	return str_is(s->spec->log_driver, "none") ? 0 : jsonlog_open(&s->log, s->dir, s->spec->log_max_size, (int)s->spec->log_max_file, e);
+}
+
+int shim_run(const struct shim_start *st, struct err *e)
 {
 	struct shim shim, *s = &shim;                 /* the stack has room where .bss would take another page */
-	sigset_t chld;
 	struct runtime_event ev = { .kind = EVENT_STARTED, .id = st->spec->id, .gen = st->spec->gen, .pid = st->pid,
 		.time = { start_time(st->spec->last_started_ns) } };
 	char net_dev[48];
@@ -264,16 +282,8 @@ void shim_run(const struct shim_start *st)
 	s->used.started = ev.used.started = ev.time;
 	snprintf(net_dev, sizeof net_dev, "%d/net/dev", (int)st->pid);
 	s->net_dev = st->spec->net == NET_OWN ? openat(st->rt->held.proc, net_dev, O_RDONLY | O_CLOEXEC) : -1;
-	s->epoll = epoll_create1(EPOLL_CLOEXEC);
-	s->dir = path_open(st->rt->held.containers, s->id, O_PATH | O_DIRECTORY, 0, NULL);
-	if (!str_is(st->spec->log_driver, "none"))
-		jsonlog_open(&s->log, s->dir, st->spec->log_max_size, (int)st->spec->log_max_file, NULL);
-
-	sigemptyset(&chld);
-	sigaddset(&chld, SIGCHLD);
-	sigprocmask(SIG_BLOCK, &chld, NULL);
-	s->signals = (struct source){ .fd = signalfd(-1, &chld, SFD_CLOEXEC | SFD_NONBLOCK), .ready = signal_ready };
-
+	if (shim_open(s, e))
+		return -1;
 	s->main = (struct task){ .is_main = true, .tty = st->spec->tty, .stdin_once = st->spec->stdin_once, .pid = st->pid,
 		.fate = { .fd = -1 }, .in = { .fd = st->io.in }, .out = { .fd = st->spec->tty ? st->io.master : st->io.out }, .err = { .fd = st->io.err } };
 	list_init(&s->main.attaches);

@@ -164,11 +164,11 @@ static int clone_shm(int64_t pid, struct err *e)
 static int lock_volume(struct birth *b, struct str account, struct str name, struct err *e)
 {
 	auto_fd files = runtime_volume_open(b->rt, account, name, e);
-	bool empty = files >= 0 && copy_is_due(files);
+	int empty = files < 0 ? -1 : copy_is_due(files, e);
 
-	if (files >= 0 && b->volumes < 0)
+	if (empty >= 0 && b->volumes < 0)
 		b->volumes = path_open(b->rt->data, arena_printf(b->arena, "fs/volumes/%.*s", STR_ARG(account)).p, O_RDONLY | O_DIRECTORY, 0, e);
-	if (files < 0 || b->volumes < 0)
+	if (empty < 0 || b->volumes < 0)
 		return -1;
 	if (b->fills)
 		return 0;
@@ -389,8 +389,32 @@ ONCE static void undo(struct birth *b)
 	cgroup_remove(&b->rt->cgroups, b->id, 2000, NULL);
 	if (b->place)
 		cgroup_remove(&b->rt->cgroups, b->place->group, 2000, NULL);
-	snprintf(path, sizeof path, "shim/%s.sock", b->id);
-	unlinkat(b->rt->run, path, 0);
+	snprintf(path, sizeof path, "%s.sock", b->id);
+	unlinkat(b->rt->held.shims, path, 0);
+}
+
+ONCE static _Noreturn void give_up(struct birth *b, const struct runtime_attach *attaches, size_t n, int report, const struct err *e)
+{
+	struct runtime_event ev = { .kind = EVENT_FAILED, .id = b->s->id, .gen = b->s->gen, .exit_code = b->exit_code,
+		.time = { clock_wall_ns() }, .error_code = e->code, .error = str_of(e->msg) };
+
+	for (size_t i = 0; i < n; i++)
+		close(attaches[i].fd);
+	fuse_close(&b->view.fuse);                    /* who waits for an answer would not end */
+	undo(b);
+	event_send(report, &ev);
+	fd_close(&b->mounts);                         /* before the lock: an exit lets go of that first */
+	_exit(0);
+}
+
+/* A machine without FUSE, or one that keeps it from us: no view (the node role says so). */
+ONCE static int make_view(struct birth *b, struct err *e)
+{
+	if (!b->s->cpu_view)
+		return 0;
+	b->view_mount = procview_open(&b->view, b->rt, b->s, e);
+	b->s->cpu_view = b->view_mount >= 0;
+	return b->view_mount < 0 && err_is_shortage(e) ? -1 : 0;
 }
 
 void runtime_start(struct runtime *rt, const struct runtime_spec *s, const struct runtime_attach *attaches, size_t n, int report)
@@ -437,21 +461,8 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != rt->owner || chdir("/"))
 		_exit(1);
 	snprintf(b.id, sizeof b.id, "%.*s", STR_ARG(str_head(s->id, 64)));
-	if (own.cpu_view) {                          /* a machine without FUSE: no view (the node role says so) */
-		b.view_mount = procview_open(&b.view, rt, s, NULL);
-		own.cpu_view = b.view_mount >= 0;
-	}
-	if (prepare(&b, &e) || bring_up(&b, &e)) {
-		struct runtime_event ev = { .kind = EVENT_FAILED, .id = s->id, .gen = s->gen, .exit_code = b.exit_code,
-			.time = { clock_wall_ns() }, .error_code = e.code, .error = str_of(e.msg) };
-
-		for (size_t i = 0; i < n; i++)
-			close(attaches[i].fd);
-		undo(&b);
-		event_send(report, &ev);
-		fd_close(&b.mounts);                  /* before the lock: an exit lets go of that first */
-		_exit(0);
-	}
+	if (make_view(&b, &e) || prepare(&b, &e) || bring_up(&b, &e))
+		give_up(&b, attaches, n, report, &e);
 	close(b.sync);
 	close(b.inside.in);
 	close(b.inside.out);
@@ -472,5 +483,6 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	held_only(rt);
 	shim_run(&(struct shim_start){ .rt = rt, .spec = &own, .view = &b.view, .listener = b.listener, .pid = b.pid,
 		.pidfd = b.pidfd, .report = report, .listen = b.listen, .lock = b.lock, .mounts = b.mounts,
-		.agent = b.agent, .io = b.io, .attaches = attaches, .nattaches = n });
+		.agent = b.agent, .io = b.io, .attaches = attaches, .nattaches = n }, &e);
+	give_up(&b, attaches, n, report, &e);
 }

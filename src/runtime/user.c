@@ -145,19 +145,22 @@ int user_find(int root, struct str spec, const struct strs *extra, struct user *
 	struct str text[2] = { STR_NONE, STR_NONE };
 
 	for (int i = 0; i < 2; i++) {
-		auto_fd fd = path_root_open(root, names[i], O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, NULL);
+		auto_fd fd = path_root_open(root, names[i], O_RDONLY | O_NONBLOCK | O_NOCTTY, 0, e);
 		struct stat st;
 		char *p;
 		ssize_t n;
 
+		if (fd < 0 && !path_is_absent(e->code) && e->code != EACCES)
+			return -1;
 		if (fd < 0 || fstat(fd, &st) || !S_ISREG(st.st_mode))
 			continue;                     /* an image without the file: numbers still work */
 		if (st.st_size > FILE_MAX)
 			return err_set(e, EFBIG, "%s of the image is longer than %d bytes", names[i], FILE_MAX);
 		p = arena_alloc(&a, (size_t)st.st_size + 1);
 		n = fd_read_full(fd, p, (size_t)st.st_size);
-		if (n > 0)
-			text[i] = str_make(p, (size_t)n);
+		if (n < 0)
+			return err_sys(e, "read %s", names[i]);
+		text[i] = str_make(p, (size_t)n);
 	}
 	return user_resolve(text[0], text[1], spec, extra, u, e);
 }

@@ -229,8 +229,9 @@ static void charge(struct meter *m, struct meter_item *i, const struct run_figur
 	usage_part_add(row, &add);
 	if (run->known) {
 		charge_nets(m, i, e, run, row);
-		e->cpu_ns = run->cpu_ns;
-		e->nets = run->nets;
+		/* A counter that could not be read is 0: taken for one that has begun anew, all of it would be charged once more. */
+		e->cpu_ns = run->cpu_ns ? run->cpu_ns : e->cpu_ns;
+		e->nets = run->nets.n ? run->nets : e->nets;
 	}
 	e->charged.ns = m->now_ns;
 	e->ended = ended;

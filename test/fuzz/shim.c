@@ -269,6 +269,7 @@ int __wrap_epoll_wait(int epoll, struct epoll_event *ev, int n, int timeout_ms)
 
 int64_t __wrap_clock_mono_ms(void) { return w.now_ms; }
 int __wrap_shim_confine(const struct runtime_spec *s, int dir, struct err *e) { return 0; }
+int __wrap_path_open(int dir, const char *path, int flags, mode_t mode, struct err *e) { return open("/dev/null", O_PATH); }
 int __wrap_setpriority(int which, id_t who, int nice) { return 0; }
 void __wrap_proc_trim_stack(void) { }
 void __wrap_shim_view_start(struct shim *s, int listener) { w.shim = s; }
@@ -306,7 +307,8 @@ static void run(uint8_t kind, int null)
 	socketpair(AF_UNIX, SOCK_SEQPACKET, 0, pair);
 	w.node = pair[0];
 	shim_run(&(struct shim_start){ .rt = &rt, .spec = &spec, .pid = PID_FIRST, .pidfd = -1, .report = pair[1], .listen = -1, .lock = -1, .mounts = -1,
-		.agent = { .pid = 1, .sock = dup(null) }, .io = container_make(spec.tty), .view = &view, .listener = -1 });
+		.agent = { .pid = 1, .sock = dup(null) }, .io = container_make(spec.tty), .view = &view, .listener = -1 }, NULL);
+	abort();
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)

@@ -1,0 +1,166 @@
+# One system call of the node fails (fault.c), each in its turn. Then what was asked for fails with a sentence, or is just what it is without the fault: never less
+# confined, never a part of it, never without an end. A bystander notices nothing (reliability.md 3.7, D07).
+#
+# Usually only calls that once broke this are walked. FAULTS is a regular expression of others: FAULTS=. E2E_LIMIT=1000 walks all.
+
+. test/e2e/90-survival.sh
+
+bystander_is_well() {
+	[ "$(timeout 10 docker exec bystander sh -c 'nslookup -type=a bystander >/dev/null && cat /proc/1/comm')" = httpd ] &&
+		curl -sf -m 2 -o /dev/null http://127.0.0.1:28777/hostname
+}
+
+# The test has these three: `act` under the fault, `look` at what came of it, `tidy` whatever did. What the first two print must be as without a fault.
+look() { :; }
+tidy() { docker rm -fv subject; }
+followed() { descent "$(role_pid node)"; }
+
+under_fault() { # PATTERN: sets `status`; 1: no call was left
+	local tracer
+	"$TMP/fault" "$TMP/met" "$1" $(followed) >"$TMP/ready" &
+	tracer=$!
+	read -r <"$TMP/ready"
+	status=0
+	act >"$TMP/said" 2>"$TMP/why" || status=$?
+	kill $tracer 2>/dev/null || true
+	wait $tracer
+}
+
+docker() { command timeout -s KILL $((7 * PATIENCE)) docker "$@"; }
+
+faults() { # PATTERN
+	local status broke=
+	[ "$(uname -m)" = x86_64 ] || skip "fault.c knows the registers of x86-64 only"
+	cp "$ROOT/build/fault" "$TMP/" 2>/dev/null || musl-gcc -static -O1 -o "$TMP/fault" test/e2e/fault.c # an emulated machine has no compiler (test/vm/run)
+	mkfifo "$TMP/ready"
+	docker run -d --name bystander -p 28777:80 busybox httpd -f -h /etc >/dev/null
+	{ act; look; } >"$TMP/usual"
+	tidy >/dev/null 2>&1
+	while under_fault "${FAULTS:-$1}"; do
+		if [ $status = 0 ]; then
+			look >>"$TMP/said" 2>&1 || true
+			diff "$TMP/usual" "$TMP/said" >"$TMP/diff" || broke+="$(tail -1 "$TMP/met"): $(sed -n 2,4p "$TMP/diff" | xargs | cut -c -150)"$'\n'
+		elif [ $status = 137 ] || [ ! -s "$TMP/why" ]; then
+			broke+="$(tail -1 "$TMP/met"): status $status $(head -c 100 "$TMP/why")"$'\n'
+		fi
+		until_ok 5 tidy || fail "$broke$(tail -1 "$TMP/met"): $(tidy 2>&1)"
+		until_ok 3 bystander_is_well || fail "$broke$(tail -1 "$TMP/met"): the bystander is not well"
+	done
+	tidy >/dev/null 2>&1
+	echo "${FUNCNAME[1]} $(wc -l <"$TMP/met")" >>"$ROOT/build/faults"
+	[ -z "$broke" ] || fail "$broke"
+	[ "${FAULTS:-}" ] || [ -s "$TMP/met" ] || fail "no call is $1 any more"
+}
+
+CONFINEMENT='id; echo $HOME; grep -E "^(Cap|Seccomp:|NoNewPrivs)" /proc/self/status; wc -l </proc/self/uid_map; grep -c ^NSpid /proc/self/status
+	cut -d" " -f2-4 /proc/mounts | cut -d, -f1 | uniq | sort; ls /sys/class/net; head -1 /proc/meminfo; nproc; ulimit -n
+	cd /proc/sys/net/ipv4; cat ping_group_range ip_unprivileged_port_start; ip route | wc -l; ls /home'
+
+# limit test_start 120
+test_start() {
+	act() { docker run --name subject -u 1000 -m 128m -v /etc busybox sh -c "$CONFINEMENT"; }
+	look() { docker logs subject | grep -c -m 1 ^CapEff; }
+	faults 'init (openat2 (/proc/(keys|sys)|proc/meminfo|/etc/passwd)|fsopen sysfs) #1|shim (epoll_create1|signalfd4|openat2 log)'
+}
+
+test_exec() {
+	as boss docker run -d --name subject --uts host -u 1000 busybox sleep 1000 >/dev/null
+	act() { DOCKER_CERT_PATH=$HOME/.triton/docker/boss docker exec subject sh -c "$CONFINEMENT"; }
+	tidy() { :; }
+	faults 'exec openat2 /etc/passwd|shim epoll_ctl'
+}
+
+# A little of all that a layer can hold.
+sample() {
+	python3 - "$TMP/sample.tar" <<-'END'
+		import io, sys, tarfile
+		with tarfile.open(sys.argv[1], "w", format=tarfile.PAX_FORMAT) as tar:
+		    for name, kind, link in ("s", tarfile.DIRTYPE, ""), ("s/file", tarfile.REGTYPE, ""), ("s/soft", tarfile.SYMTYPE, "file"):
+		        entry = tarfile.TarInfo(name)
+		        entry.type, entry.linkname, entry.uid, entry.mode = kind, link, 7, 0o755
+		        if entry.isfile():
+		            entry.size, entry.pax_headers = 4, {"SCHILY.xattr.user.kept": "yes"}
+		        tar.addfile(entry, io.BytesIO(b"text"))
+	END
+	docker run --name source busybox sh -c 'rm -r /usr /bin/vi; mkdir /usr'
+	docker cp - source:/ <"$TMP/sample.tar"
+}
+
+files() { # a tar stream, without times
+	python3 -c 'import sys, tarfile
+for e in sorted(tarfile.open(fileobj=sys.stdin.buffer, mode="r|"), key=lambda e: e.name):
+    print(e.name, e.type, e.size, e.mode, e.uid, e.linkname, e.pax_headers.get("SCHILY.xattr.user.kept"))'
+}
+
+makes_an_image() {
+	look() { docker create --name subject made sh >/dev/null; docker export subject | files; }
+	tidy() { docker rm -f subject && docker rmi -f made && docker image prune -f; }
+}
+
+# limit test_commit 120
+test_commit() {
+	sample
+	makes_an_image
+	act() { docker commit source made >/dev/null; }
+	faults 'archive f(get|list)xattr .*/(usr|file) #1'
+}
+
+# limit test_build 120
+test_build() {
+	sample
+	docker commit source source >/dev/null
+	mkdir "$TMP/context"
+	cp "$TMP/sample.tar" "$TMP/context"
+	printf 'FROM busybox\nCOPY --from=source /s/* /t/\nADD sample.tar /\n' >"$TMP/context/Dockerfile"
+	makes_an_image
+	act() { DOCKER_BUILDKIT=0 docker build -q --no-cache -t made "$TMP/context" >/dev/null; }
+	faults 'build (openat2 s/soft|read .*sample.tar|fsetxattr .*file) #1'
+	docker rmi source >/dev/null
+}
+
+test_cp() {
+	sample
+	docker create --name subject busybox >/dev/null
+	act() { docker cp - subject:/ <"$TMP/sample.tar" && docker diff source && docker cp subject:/s - >"$TMP/out.tar"; }
+	look() { files <"$TMP/out.tar"; }
+	tidy() { docker rm -f subject && docker create --name subject busybox; }
+	faults 'archive (fsetxattr .*file|openat s) #1'
+}
+
+test_logs_top_and_stats() {
+	docker run -d --name subject --log-opt max-size=1k --log-opt max-file=3 busybox sh -c 'seq 30; echo ready; exec sleep 1000' >/dev/null
+	ready subject
+	act() { docker logs subject && docker logs --tail 20 subject && docker top subject -o pid,comm; }
+	tidy() { :; }
+	faults 'logs (openat2?|p?read(64)?) .*log.N #1'
+}
+
+test_stop_and_remove() {
+	tidy() {
+		docker rm -f subject && docker run -d --name subject busybox sh -c 'trap "exit 7" TERM; echo ready; sleep 1000 & wait' && ready subject
+	}
+	tidy >/dev/null 2>&1
+	act() { docker pause subject && docker unpause subject && docker kill -s TERM subject && docker wait subject && docker rm subject; }
+	faults 'node connect - #1'
+}
+
+# limit test_a_new_node_role 120
+test_a_new_node_role() {
+	followed() { serve_pid; }
+	act() { kill -KILL "$(role_pid node)"; until_ok 5 docker top bystander; }
+	look() { inspect bystander '{{.State.Pid}}'; }
+	tidy() { :; }
+	faults 'node (connect -|openat2 shim|openat N|getdents64 .*shim) #1'
+}
+
+# It used what it did before it fell asleep, however often that is looked at.
+test_usage() {
+	. test/e2e/93-usage.sh
+	id=$(docker run -d busybox sh -c 'ping -c 1 -s 60000 192.0.2.2; echo ready; exec sleep 10000')
+	ready "$id"
+	followed() { role_pid node; }
+	act() { records; }
+	look() { records; usage_sum "$id" .cpu_ns; echo $(($(usage_sum "$id" '.network[0].sent') / 50000)); }
+	tidy() { :; }
+	faults 'meter (openat2 last|openat cpu(acct.usage|.stat)) #[12]'
+}
