@@ -445,6 +445,11 @@ void nft_ct_established(struct nft *n)
 	conntrack(n, NFT_CT_STATE, CT_ESTABLISHED);
 }
 
+void nft_ct_new(struct nft *n)
+{
+	conntrack(n, NFT_CT_STATE, NF_CT_STATE_BIT(IP_CT_NEW));
+}
+
 void nft_ct_dnat(struct nft *n)
 {
 	conntrack(n, NFT_CT_STATUS, IPS_DST_NAT);

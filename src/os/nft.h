@@ -78,6 +78,7 @@ void nft_dport(struct nft *n, uint16_t port);                    /* after nft_l4
 void nft_icmp_type(struct nft *n, uint8_t type);                 /* in a bridge's table: ICMPv6 */
 void nft_daddr_local(struct nft *n);                             /* an address of this namespace */
 void nft_ct_established(struct nft *n);                          /* established or related */
+void nft_ct_new(struct nft *n);
 void nft_ct_dnat(struct nft *n);                                 /* the connection was redirected by a published port */
 void nft_ether_type(struct nft *n, uint16_t type);
 void nft_arp_ethernet_ipv4(struct nft *n);                       /* well-formed: hardware 1/6 bytes, protocol 0x0800/4 bytes */

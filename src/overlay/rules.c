@@ -236,6 +236,7 @@ static void network_forward(struct nft *n, const struct overlay_network *net)
 	nft_rule(n, "forward");
 	nft_iif(n, NFT_IS, OVERLAY_BRIDGE);
 	nft_oif(n, NFT_IS, OVERLAY_UPLINK);
+	nft_ct_new(n);                                    /* NAT leaves all others alone: they would keep a sender that the account chose */
 	nft_verdict(n, NFT_ACCEPT);
 	nft_rule(n, "forward");
 	nft_iif(n, NFT_IS, OVERLAY_UPLINK);
