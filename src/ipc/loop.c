@@ -163,6 +163,7 @@ int loop_step(struct loop *l, int timeout_ms, struct err *e)
 
 	if (n < 0 && errno != EINTR)
 		return err_sys(e, "epoll");
+	l->round++;
 	l->batch = batch;
 	l->nbatch = n < 0 ? 0 : n;
 	for (l->batch_at = 0; l->batch_at < l->nbatch && !l->stop;) {

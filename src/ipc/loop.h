@@ -29,6 +29,7 @@ struct loop {
 	size_t              ntimers, cap;
 	struct epoll_event *batch;                    /* being dispatched */
 	int                 nbatch, batch_at;
+	uint64_t            round;                    /* one more with each wait */
 	bool                stop;
 };
 

@@ -1,3 +1,5 @@
+#include "base/clock.h"
+#include "base/map.h"
 #include "overlay/resolver.h"
 #include "base/buf.h"
 #include "base/fd.h"
@@ -20,13 +22,22 @@
 #define CONN_IDLE_MS      10000
 #define CONN_QUERIES      16                          /* unanswered on one connection; then it is not read */
 #define UDP_BURST         64                          /* datagrams in a row before others have their turn */
+#define TCP_STEP          128                         /* bytes of one read: a few queries */
+#define TURN_MS           5                           /* of one account in a round of the loop: what a query costs is for its records to say */
+
+struct account {
+	char     name[64];
+	unsigned networks, in_flight, conns;
+	uint64_t round;                               /* the last that it was served in */
+	int64_t  until_ms;                            /* and the end of that turn */
+};
 
 struct network {
 	struct resolver  *r;
 	struct list       link, conns;
-	char              id[128], account[64];
+	char              id[128];
+	struct account   *account;
 	struct loop_watch udp, tcp;
-	unsigned          in_flight, nconns;
 };
 
 /* A client's TCP connection: messages with a length of two bytes before each (RFC 1035 section 4.2.2). */
@@ -64,6 +75,7 @@ struct resolver {
 	struct resolver_config c;
 	char         zone[256];
 	struct list  networks, asks;
+	struct map   accounts;
 	struct ip    up[RESOLVER_UPSTREAMS];
 	size_t       nup;
 	struct resolver_stats stats;
@@ -111,7 +123,7 @@ static void ask_free(struct ask *k)
 	buf_release(&k->in);
 	list_remove(&k->link);
 	if (k->net)
-		k->net->in_flight--;
+		k->net->account->in_flight--;
 	k->r->stats.in_flight--;
 	arena_release(&k->arena);
 	free(k);
@@ -289,30 +301,12 @@ static void ask_try(struct ask *k)
 	ask_done(k, STR_NONE);
 }
 
-/* What the networks of n's account have under way. */
-static void account_load(const struct network *n, unsigned *in_flight, unsigned *conns)
-{
-	struct list *i, *next;
-
-	*in_flight = *conns = 0;
-	list_each (i, next, &n->r->networks) {
-		const struct network *one = list_entry(i, struct network, link);
-
-		if (strcmp(one->account, n->account) == 0) {
-			*in_flight += one->in_flight;
-			*conns += one->nconns;
-		}
-	}
-}
-
 static void ask_new(struct network *n, struct conn *c, const struct sockaddr_in *from, struct str msg)
 {
 	struct resolver *r = n->r;
-	unsigned in_flight, conns;
 	struct ask *k;
 
-	account_load(n, &in_flight, &conns);
-	if (r->stats.in_flight >= IN_FLIGHT_MAX || in_flight >= IN_FLIGHT_ACCOUNT) {
+	if (r->stats.in_flight >= IN_FLIGHT_MAX || n->account->in_flight >= IN_FLIGHT_ACCOUNT) {
 		r->stats.dropped++;
 		return;
 	}
@@ -328,7 +322,7 @@ static void ask_new(struct network *n, struct conn *c, const struct sockaddr_in 
 	if (from)
 		k->from = *from;
 	list_add_tail(&r->asks, &k->link);
-	n->in_flight++;
+	n->account->in_flight++;
 	r->stats.in_flight++;
 	r->stats.forwarded++;
 	if (c)
@@ -337,6 +331,19 @@ static void ask_new(struct network *n, struct conn *c, const struct sockaddr_in 
 }
 
 /* --- queries ------------------------------------------------------------------------------------------ */
+
+/* No: what is unread stays so, and wakes us in the next round. */
+static bool has_turn(const struct network *n)
+{
+	struct account *who = n->account;
+	int64_t now = clock_mono_ms();
+
+	if (who->round != n->r->c.loop->round) {
+		who->round = n->r->c.loop->round;
+		who->until_ms = now + TURN_MS;
+	}
+	return now < who->until_ms;
+}
 
 static struct ip asker(const struct conn *c, const struct sockaddr_in *from)
 {
@@ -363,7 +370,7 @@ static struct str query(struct network *n, struct conn *c, const struct sockaddr
 	}
 	if (bad)
 		return dns_answer_error(a, &q, (enum dns_rcode)bad);
-	switch (r->c.lookup(r->c.ctx, a, str_of(n->id), str_of(n->account), asker(c, from), &q, &found)) {
+	switch (r->c.lookup(r->c.ctx, a, str_of(n->id), str_of(n->account->name), asker(c, from), &q, &found)) {
 	case RESOLVER_FOUND:
 		r->stats.answered++;
 		return dns_answer(a, &q, &found, c ? DNS_MESSAGE_MAX : q.udp_max);
@@ -393,7 +400,7 @@ static void udp_ready(struct loop_watch *w, uint32_t events)
 	int i;
 
 	(void)events;
-	for (i = 0; i < UDP_BURST; i++) {
+	for (i = 0; i < UDP_BURST && has_turn(n); i++) {
 		auto_arena a = ARENA_INIT;
 
 		len = sizeof from;
@@ -422,7 +429,7 @@ static void conn_close(struct conn *c)
 
 	loop_remove(r->c.loop, &c->watch);
 	loop_cancel(r->c.loop, &c->idle);
-	c->net->nconns--;
+	c->net->account->conns--;
 	r->stats.connections--;
 	c->net = NULL;
 	fd_close(&c->watch.fd);
@@ -504,9 +511,9 @@ static void conn_ready(struct loop_watch *w, uint32_t events)
 		conn_close(c);
 		return;
 	}
-	if (events & (EPOLLIN | EPOLLHUP)) {
-		p = buf_reserve(&c->in, 4096);
-		n = p ? recv(w->fd, p, 4096, MSG_DONTWAIT) : 0;
+	if (events & (EPOLLIN | EPOLLHUP) && has_turn(c->net)) {
+		p = buf_reserve(&c->in, TCP_STEP);
+		n = p ? recv(w->fd, p, TCP_STEP, MSG_DONTWAIT) : 0;
 		if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
 			conn_close(c);
 			return;
@@ -525,7 +532,6 @@ static void conn_idle(struct loop_timer *t)
 static void tcp_ready(struct loop_watch *w, uint32_t events)
 {
 	struct network *n = OF(struct network, w, tcp);
-	unsigned in_flight, conns;
 	struct err ignored;
 	struct conn *c;
 	int fd;
@@ -534,8 +540,7 @@ static void tcp_ready(struct loop_watch *w, uint32_t events)
 	fd = accept4(w->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (fd < 0)
 		return;
-	account_load(n, &in_flight, &conns);
-	if (conns >= CONNS_ACCOUNT || n->r->stats.connections >= CONNS_MAX) {
+	if (n->account->conns >= CONNS_ACCOUNT || n->r->stats.connections >= CONNS_MAX) {
 		n->r->stats.dropped++;
 		close(fd);
 		return;
@@ -548,7 +553,7 @@ static void tcp_ready(struct loop_watch *w, uint32_t events)
 	c->out = BUF_INIT(2 * (DNS_MESSAGE_MAX + 2) * CONN_QUERIES);
 	c->events = EPOLLIN;
 	list_add_tail(&n->conns, &c->link);
-	n->nconns++;
+	n->account->conns++;
 	n->r->stats.connections++;
 	if (loop_add(n->r->c.loop, &c->watch, c->events, &ignored))
 		conn_close(c);
@@ -579,8 +584,10 @@ static void network_free(struct network *n)
 	list_each (i, next, &n->r->asks) {
 		struct ask *k = list_entry(i, struct ask, link);
 
-		if (k->net == n)
-			k->net = NULL;
+		if (k->net != n)
+			continue;
+		k->net = NULL;
+		n->account->in_flight--;
 	}
 	list_each (i, next, &n->conns)
 		conn_close(list_entry(i, struct conn, link));
@@ -590,6 +597,8 @@ static void network_free(struct network *n)
 	fd_close(&n->tcp.fd);
 	list_remove(&n->link);
 	n->r->stats.networks--;
+	if (--n->account->networks == 0)
+		free(map_del(&n->r->accounts, str_of(n->account->name)));
 	free(n);
 }
 
@@ -605,17 +614,25 @@ static struct network *network_find(struct resolver *r, struct str id)
 
 static int may_add(struct resolver *r, struct str network, struct str account, struct err *e)
 {
-	struct network *n;
-	struct list *i, *next;
-	size_t has = 0;
+	const struct account *who = map_get(&r->accounts, account);
 
-	if (!network.n || network.n >= sizeof n->id || account.n >= sizeof n->account)
+	if (!network.n || network.n >= sizeof((struct network *)0)->id || account.n >= sizeof who->name || str_has_nul(account))
 		return err_set(e, EINVAL, "no name for a network");
-	list_each (i, next, &r->networks)
-		has += str_is(account, list_entry(i, struct network, link)->account);
-	if (has >= NETWORKS_ACCOUNT)
-		return err_set(e, EDQUOT, "account %.*s has %zu networks on this node: names are not resolved on more of them", STR_ARG(account), has);
+	if (who && who->networks >= NETWORKS_ACCOUNT)
+		return err_set(e, EDQUOT, "account %s has %u networks on this node: names are not resolved on more of them", who->name, who->networks);
 	return 0;
+}
+
+static struct account *account_of(struct resolver *r, struct str name)
+{
+	struct account *who = map_get(&r->accounts, name);
+
+	if (who)
+		return who;
+	who = make(sizeof *who);
+	memcpy(who->name, name.p ? name.p : "", name.n);
+	map_put(&r->accounts, name, who);
+	return who;
 }
 
 int resolver_add(struct resolver *r, struct str network, struct str account, int udp, int tcp, struct err *e)
@@ -631,7 +648,8 @@ int resolver_add(struct resolver *r, struct str network, struct str account, int
 	n = make(sizeof *n);
 	n->r = r;
 	memcpy(n->id, network.p, network.n);
-	memcpy(n->account, account.p ? account.p : "", account.n);
+	n->account = account_of(r, account);
+	n->account->networks++;
 	n->udp = (struct loop_watch){ .fd = udp, .ready = udp_ready };
 	n->tcp = (struct loop_watch){ .fd = tcp, .ready = tcp_ready };
 	list_init(&n->conns);
@@ -674,5 +692,6 @@ void resolver_free(struct resolver *r)
 		network_free(list_entry(i, struct network, link));
 	while (!list_empty(&r->asks))
 		ask_free(list_entry(r->asks.next, struct ask, link));
+	map_release(&r->accounts);
 	free(r);
 }

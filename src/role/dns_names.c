@@ -428,13 +428,21 @@ static int by_link(struct ask *k, const struct container *asker, struct str name
 	return 0;
 }
 
+static const struct field network_named_fields[] = {  /* of network_fields */
+	FIELD(2,  network, name,     "name",     0),
+	FIELD(5,  network, subnet,   "subnet",   0),
+	FIELD(8,  network, internal, "internal", 0),
+	FIELD(18, network, subnet6,  "subnet6",  0),
+	FIELD_END
+};
+
 /* On k->network. */
 static int answer_on(struct ask *k, const struct container *asker, const struct dns_query *q, enum resolver_answer *what, struct err *e)
 {
 	struct network net = { 0 };
 	struct cidr subnet;
 	struct ip ip;
-	int got = view_get(k->t, k->a, key_make(k->a, "N", k->account, k->network, STR_NONE), network_fields, &net, e);
+	int got = view_get(k->t, k->a, key_make(k->a, "N", k->account, k->network, STR_NONE), network_named_fields, &net, e);
 
 	if (got <= 0)
 		return got;
