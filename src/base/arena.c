@@ -1,6 +1,7 @@
 /* Arenas; see arena.h. */
 #include "base/arena.h"
 
+#include "base/budget.h"
 #include "base/fmt.h"
 #include "base/poison.h"
 
@@ -45,11 +46,13 @@ static struct arena_block *block_new(size_t size)
 	if (!b)
 		die_of_memory();
 	b->size = size;
+	budget_block(0, size);
 	return b;
 }
 
 static void block_free(struct arena_block *b)
 {
+	budget_block(b->size, 0);
 	poison(b->data, b->size);
 	for (int i = 0; b->size == BLOCK_MIN && i < keeping; i++)
 		if (!atomic_load_explicit(&kept[i], memory_order_relaxed) && !(b = atomic_exchange(&kept[i], b)))

@@ -2,10 +2,12 @@
 #include "base/buf.h"
 
 #include "base/arena.h"
+#include "base/budget.h"
 #include "base/fmt.h"
 
 void buf_release(struct buf *b)
 {
+	budget_block(b->cap, 0);
 	free(b->p);
 	*b = BUF_INIT(b->max);
 }
@@ -28,6 +30,7 @@ void *buf_grow(struct buf *b, size_t n)
 		p = realloc(b->p, cap);
 		if (!p)
 			die_of_memory();
+		budget_block(b->cap, cap);
 		b->p = p;
 		b->cap = cap;
 		poison(p + need, cap - need);

@@ -1,5 +1,6 @@
 #include "docker/api.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "image/reference.h"
@@ -83,6 +84,8 @@ int container_find(struct req *r, struct view_txn *t, struct str ref, struct con
 	struct err bad;
 	int found;
 
+	if (budget_check(e))
+		return -1;
 	if (name.n == 0 || name.n > 255 || str_find(name, '/') >= 0)
 		return no_container(ref, e);
 	if (name.n == 64 && is_hex(name) && (found = container_get(r, t, name, c, e)) != 0)
@@ -181,6 +184,8 @@ int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *
 	struct image_tag tag = { 0 };
 	int found;
 
+	if (budget_check(e))
+		return -1;
 	if (ref.n > 1024)
 		return err_set(e, EINVAL, "invalid reference format");
 	if (hex.n <= 64 && is_hex(hex) && (hex.n == 64 || ref.n != hex.n)) /* a full id, or "sha256:" and a part */

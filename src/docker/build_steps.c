@@ -1,4 +1,5 @@
 /* Instructions: FROM, ARG, RUN, and those that change the configuration only. */
+#include "base/budget.h"
 #include "docker/build.h"
 #include "docker/create.h"
 
@@ -471,6 +472,8 @@ static int step_config(struct build *b, const struct instruction *i, struct err 
 
 int build_step(struct build *b, const struct instruction *i, struct build_exit *x, struct err *e)
 {
+	if (budget_check(e))
+		return -1;
 	if (str_is(i->word, "ARG"))
 		return step_arg(b, i, e);
 	if (str_is(i->word, "RUN"))

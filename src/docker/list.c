@@ -1,4 +1,5 @@
 /* GET /containers/json: which containers a list has, in which order. */
+#include "base/budget.h"
 #include "docker/api.h"
 #include "docker/ports.h"
 
@@ -262,7 +263,7 @@ static int rows_of(struct req *r, struct view_txn *t, bool copy, struct rows *ou
 	if (view_scan(t, &s, prefix, e))
 		return -1;
 	while (rc == 0 && out->n < room && view_next(&s, &key, &val)) {
-		rc = rec_decode_one(&r->arena, val, container_age_fields, &c, e);
+		rc = budget_check(e) ? -1 : rec_decode_one(&r->arena, val, container_age_fields, &c, e);
 		if (copy) {
 			key = arena_str(&r->arena, key);
 			val = arena_str(&r->arena, val);
@@ -302,7 +303,7 @@ static int list_render(struct req *r, struct view_txn *t, const struct listing *
 		struct container c = { 0 };
 
 		arena_reset(&row, ROW_BYTES);
-		if (rec_decode(&row, rows.v[i].record, container_listed_fields, &c, e))
+		if (budget_check(e) || rec_decode(&row, rows.v[i].record, container_listed_fields, &c, e))
 			return -1;
 		env.node = node_seen(r, t, &nodes, c.node);
 		if (env.node)

@@ -3,6 +3,7 @@
  * A connection is in one of three places: parked (in epoll, no thread, on `parked`), waiting for a thread (on `ready`), or
  * served by one. Only the acceptor takes connections out of `parked`; threads put them back. After an answer a thread
  * stays with its connection for LINGER_MS, since the next request of a busy client comes at once. */
+#include "base/budget.h"
 #include "http/private.h"
 #include "http/seats.h"
 #include "http/tls.h"
@@ -118,6 +119,7 @@ bool server_is_stopping(const struct server *s)
 
 int req_owner(struct req *r, struct str owner, struct err *e)
 {
+	budget_begin(owner);
 	return r->conn->on_free_arg ? seat_own(r->conn->on_free_arg, owner, e) : 0;
 }
 
@@ -238,6 +240,7 @@ static enum visit serve_request(struct server *s, struct client *c)
 		buf_release(&c->out);
 	c->arena = r.arena;
 	arena_reset(&c->arena, KEEP_BYTES);
+	budget_end();
 	return then;
 }
 

@@ -1,5 +1,6 @@
 #include "store/view.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
@@ -242,7 +243,7 @@ int view_list(struct view_txn *t, struct arena *a, struct str prefix, const stru
 	if (view_scan(t, &s, prefix, e))
 		return -1;
 	for (; i < n && view_next(&s, &key, &val); i++)
-		if (rec_decode(a, arena_str(a, val), f, (char *)out->v + i * size, e)) {
+		if (budget_check(e) || rec_decode(a, arena_str(a, val), f, (char *)out->v + i * size, e)) {
 			view_scan_end(&s);
 			return err_wrap(e, "%.*s", STR_ARG(key));
 		}

@@ -60,6 +60,27 @@ test_n02_packets_with_a_neighbours_source_address() {
 	is "$(saw victim)" 0
 }
 
+in_network_of() { nsenter -t "$(inspect "$1" '{{.State.Pid}}')" -n "${@:2}"; } # NAME COMMAND...
+
+# An account chooses its subnet, and NAT leaves alone what belongs to no connection: here a reset in a stranger's name. A datagram follows, which must arrive.
+test_n02_a_subnet_of_ones_choice_forges_no_sender() {
+	docker network create --subnet 203.0.113.0/24 stranger >/dev/null
+	docker run -d --name mallory --network stranger busybox sleep 1000 >/dev/null
+	outside python3 -uc 'import socket
+s = socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM, socket.htons(0x800))
+print("ready")
+while b"END" not in (packet := s.recv(2000)):
+    if b"ATTACK" in packet:
+        print("from", socket.inet_ntoa(packet[12:16]))' >"$TMP/seen" &
+	wait_for 10 grep -q ready "$TMP/seen"
+	in_network_of mallory python3 -c 'import socket, struct
+reset = struct.pack("!HHIIBBHHH", 443, 5555, 1, 0, 5 << 4, 4, 0, 0, 0)
+socket.socket(socket.AF_INET, socket.SOCK_RAW, socket.IPPROTO_TCP).sendto(reset + b"ATTACK", ("192.0.2.2", 0))
+socket.socket(socket.AF_INET, socket.SOCK_DGRAM).sendto(b"END", ("192.0.2.2", 9))'
+	wait $!
+	is "$(cat "$TMP/seen")" ready
+}
+
 test_n03_stealing_a_neighbours_mac_in_the_bridge() {
 	frames_need
 	watches mallory watch
@@ -172,6 +193,45 @@ test_large_records_do_not_hold_up_names() {
 	sleep 0.3
 	docker exec honest timeout $((2 * ${E2E_SLOW:-1})) nslookup honest >/dev/null || fail "names wait for another's records" # the answer, not docker exec
 	docker rm -f $(seq -f fat%g 25) asks honest >/dev/null
+}
+
+labelled() { python3 -c 'import json, sys; print(json.dumps({"Labels": {"%x" % i: "x" * 200 for i in range(1000)}, **json.loads(sys.argv[1])}))' "$1"; } # JSON
+
+# Each question is looked up on all networks of who asks, and he may ask on all of them at once.
+# limit test_costly_questions_do_not_hold_up_names 90
+test_costly_questions_do_not_hold_up_names() {
+	local i honest flood took
+	for i in $(seq 18 31); do labelled "{\"Name\":\"costly$i\"}" | api POST /networks/create -fd @- >/dev/null; done
+	docker run -d --name asks $(seq -f '--network costly%g' 18 31) busybox sleep 1000 >/dev/null
+	honest=$(as other docker run -d --name honest busybox sleep 1000)
+	ASK='import socket, sys, time
+s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+def ask(name, net): s.sendto(b"id\1\0\0\1" + bytes(6) + name + b"\0\0\1\0\1", ("172.%d.0.1" % net, 53))'
+	in_network_of asks python3 -uc "$ASK"'
+while True:
+    for i in range(64 * 14):
+        ask(b"\6nosuch", 18 + i % 14)
+    print("ready")
+    time.sleep(0.05)' >"$TMP/flood" 2>&1 &
+	flood=$!
+	wait_for 10 grep -q ready "$TMP/flood"
+	took=$(nsenter -t "$(as other docker inspect -f '{{.State.Pid}}' "$honest")" -n python3 -c "$ASK"'
+def work(): return int(open("/proc/%s/schedstat" % sys.argv[1]).read().split()[0]) // 1000000
+before = work()
+for i in range(5):
+    ask(b"\6honest", 17)
+    s.recv(512)
+print((work() - before) // 5)' "$(role_pid dns)")
+	kill $(pgrep -P $flood) $flood 2>/dev/null || true
+	[ "$took" -lt $((50 * ${E2E_SLOW:-1})) ] || fail "an answer waited for $took ms of work for another account"
+}
+
+# Each name of a few bytes makes a copy of a large record.
+test_one_account_leaves_memory_to_others() {
+	labelled '{"Image":"busybox"}' | api POST '/containers/create?name=fat' -fd @- >/dev/null
+	jq -n '{Image: "busybox", HostConfig: {VolumesFrom: [range(6000) | "fat"]}}' >"$TMP/many"
+	api_refused 503 "MiB of this node's memory" POST /containers/create -d @"$TMP/many"
+	docker run --rm --volumes-from fat busybox true
 }
 
 test_one_account_leaves_ports_to_others() {

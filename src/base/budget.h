@@ -1,0 +1,20 @@
+/* Memory that the threads of a process hold on somebody's behalf. A request of a few bytes can ask for a copy of all that its account has, and the account can make a
+ * thousand at once. Arenas and buffers tell of their large blocks; nothing is refused there. Who is about to take more in a loop asks budget_check(). A thread
+ * without an owner has no limit, and pays no lock. */
+#ifndef BASE_BUDGET_H
+#define BASE_BUDGET_H
+
+#include "base/err.h"
+#include "base/str.h"
+
+#define BUDGET_BYTES (INT64_C(1) << 30)               /* of one owner */
+#define BUDGET_BLOCK (256 << 10)                      /* smaller ones are not counted */
+
+void budget_begin(struct str owner);                  /* of what this thread takes from now on */
+void budget_end(void);                                /* all of it counts as given back */
+void budget_block(size_t before, size_t now);         /* a block changed its size; 0: there is none */
+
+/* EAGAIN: the owner has too much, and this thread a part in it. Then it stays so until budget_end(). */
+int budget_check(struct err *e);
+
+#endif
