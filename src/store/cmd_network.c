@@ -11,6 +11,7 @@
 #define VNI_COUNT (VNI_LAST - VNI_FIRST + 1)
 #define VNI_STEP  4096                                /* looked at with one walk over all networks */
 #define AUX_MAX   1000                                /* auxiliary addresses of one network */
+#define NETWORKS_ACCOUNT 1000                         /* each takes a namespace and an uplink of the nodes', and no package counts that */
 #define SHOWN(s)  STR_ARG(str_head(s, 64))
 
 struct list {
@@ -279,6 +280,8 @@ COMMAND(cmd_network_create)
 
 	if (network_list(c, c->account, &v, &n, e) || check_name(net->name, v, n, e))
 		return -1;
+	if (n >= NETWORKS_ACCOUNT && !c->operator_)
+		return err_set(e, EPERM, "account %.*s has %zu networks, which is all that it may; remove some (docker network prune)", STR_ARG(c->account), n);
 	if (!net->driver.n)
 		net->driver = STR("bridge");
 	if (!str_is(net->driver, "bridge") && !str_is(net->driver, "overlay"))

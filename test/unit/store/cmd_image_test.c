@@ -191,6 +191,20 @@ TEST(volumes)
 	fixture_close(&f);
 }
 
+TEST(one_account_leaves_networks_to_others)
+{
+	auto_arena a = ARENA_INIT;
+	int made = 0;
+
+	fixture_open(&f);
+	while (made < 1100 && RUN(&f, CMD_NETWORK_CREATE, network, { .name = arena_printf(&a, "n%d", made),
+				  .subnet = arena_printf(&a, "10.%d.%d.0/24", made / 256, made % 256) }) == 0)
+		made++;
+	CHECK_INT(made, 999);                         /* and "bridge" */
+	CHECK(strstr(f.e.msg, "has 1000 networks"));
+	fixture_close(&f);
+}
+
 TEST(networks)
 {
 	struct network n = { 0 }, m = { 0 };
