@@ -69,7 +69,8 @@ static bool is_own(const struct sockaddr *sa)
 	bool own = false;
 
 	as_v6(sa, wanted);
-	getifaddrs(&all);
+	if (getifaddrs(&all))
+		return true;                          /* it may be */
 	for (i = all; i && !own; i = i->ifa_next) {
 		if (!i->ifa_addr || (i->ifa_addr->sa_family != AF_INET && i->ifa_addr->sa_family != AF_INET6))
 			continue;

@@ -194,10 +194,9 @@ static void loopback_up(void)
 		ioctl(s, SIOCSIFFLAGS, &r);
 }
 
-static void net_defaults(void)
+static int net_default(const char *path, const char *value, struct err *e)
 {
-	path_put(AT_FDCWD, "/proc/sys/net/ipv4/ip_unprivileged_port_start", "0", NULL);
-	path_put(AT_FDCWD, "/proc/sys/net/ipv4/ping_group_range", "0 65535", NULL);
+	return path_put(AT_FDCWD, path, value, e) && err_is_shortage(e) ? -1 : 0;
 }
 
 int become_root_inside(struct err *e)
@@ -277,8 +276,9 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 		birth_fail(io->sync, &e, 127);
 	while (nfds)
 		close(fds[--nfds]);
-	if (s->net == NET_OWN)
-		net_defaults();
+	if (s->net == NET_OWN && (net_default("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0", &e) ||
+	    net_default("/proc/sys/net/ipv4/ping_group_range", "0 65535", &e)))
+		birth_fail(io->sync, &e, 128);
 	if (s->tty) {
 		master = rootfs_terminal(s, &slave, &e);
 		if (master < 0)

@@ -128,7 +128,7 @@ static bool made_to_fail(pid_t pid)
 	r.orig_rax = SYS_getpid;                      /* harmless, and every filter lets it pass */
 	if (ptrace(PTRACE_SETREGS, pid, 0, &r) || ptrace(PTRACE_SYSCALL, pid, 0, 0) || waitpid(pid, NULL, __WALL) < 0)
 		return false;
-	r.rax = -c->error;
+	r.rax = c->about == ON_DISK && strncmp(path, "/proc/", 6) == 0 ? -ENOMEM : -c->error;
 	return ptrace(PTRACE_SETREGS, pid, 0, &r) == 0;
 }
 
