@@ -264,7 +264,7 @@ static int start_pull(struct image_op *op, int input, int root, struct err *e)
 	auto_fd bundle = open_bundle(&h->config), certs = openat(h->config.data, "certs.d", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	struct spawn_fd fds[7];
 	char uid[16];
-	const char *args[] = { uid, NULL };
+	const char *args[] = { uid, h->config.groups ? h->config.groups->instance : NULL, arena_cstr(&op->arena, op->call.account), NULL };
 	struct spawn s = { .role = "pull", .args = args, .fds = fds, .log_fd = 2, .death_signal = SIGKILL };
 	int pair[2], rc;
 

@@ -18,6 +18,7 @@
 
 #include "model/command.h"
 #include "model/op.h"
+#include "os/cgroup.h"
 
 #include <sys/types.h>
 
@@ -26,6 +27,7 @@ struct image_op;
 
 struct image_host_config {
 	int   data;                                   /* the data directory; borrowed, must stay open */
+	const struct cgroups *groups;                 /* the same; pulls and unpackers are errands of their account (os/errand.h). NULL: they are not */
 	uid_t pull_uid;                               /* uid and gid of pull processes */
 	const char *ca_bundle;                        /* PEM file of the system's CAs; NULL: the usual places are tried */
 	int   jobs;                                   /* unpackers at once; 0: one per CPU, at most 4. Each account may have one in any case */

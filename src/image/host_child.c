@@ -2,6 +2,7 @@
 #include "image/host_private.h"
 
 #include "image/progress.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -162,8 +163,12 @@ static void start_unpack(struct child *c)
 	pid = start(c, &to, &e);
 	if (pid == 0) {
 		const int keep[] = { to, c->blob, c->op->layers, c->op->blobs, c->host->config.data };
+		const struct cgroups *groups = c->host->config.groups;
 
-		fd_close_others(keep, 5);
+		if (!groups)
+			fd_close_others(keep, 5);
+		else if (errand_begin(groups, c->op->call.account, "triton-image", keep, 5, &r.err))
+			finish(to, &r, -1);
 		finish(to, &r, unpack_and_place(c->op, c, &r));
 	}
 	fd_close(&c->blob);

@@ -111,6 +111,16 @@ void cgroups_close(struct cgroups *g)
 		fd_close(&g->parent[i]);
 }
 
+void cgroups_close_others(const struct cgroups *g, const int *keep, size_t n)
+{
+	auto_arena a = ARENA_INIT;
+	int *both = arena_new_n(&a, int, n + CGROUP_KINDS);
+
+	memcpy(both, keep, n * sizeof *keep);
+	memcpy(both + n, g->parent, sizeof g->parent);
+	fd_close_others(both, n + CGROUP_KINDS);
+}
+
 int cgroups_remove(struct cgroups *g, struct err *e)
 {
 	char path[64], name[48];

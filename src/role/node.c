@@ -5,9 +5,9 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "ipc/spawn.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
-#include "runtime/errand.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -264,11 +264,9 @@ static void nets_look(struct loop_timer *t)
 
 static _Noreturn void sweep_child(struct runtime *rt)
 {
-	int keep[1 + CGROUP_KINDS] = { rt->data };
 	struct err ignored;
 
-	memcpy(keep + 1, rt->cgroups.parent, sizeof(rt->cgroups.parent));
-	fd_close_others(keep, 1 + CGROUP_KINDS);      /* clients' streams must not wait for it */
+	cgroups_close_others(&rt->cgroups, &rt->data, 1); /* clients' streams must not wait for it */
 	errands_sweep(&rt->cgroups, false);
 	runtime_empty_trash(rt, &ignored);
 	_exit(0);
@@ -371,6 +369,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 	if (!n->overlay)
 		return -1;
 	ic.data = n->rt.data;
+	ic.groups = &n->rt.cgroups;
 	ic.pull_uid = n->sender_uid = (uid_t)strtoul(argv[7], NULL, 10);
 	n->images = image_host_new(&ic, e);
 	if (!n->images)

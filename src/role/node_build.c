@@ -6,11 +6,11 @@
 #include "codec/rec.h"
 #include "codec/sha256.h"
 #include "image/unpack.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
 #include "runtime/build.h"
-#include "runtime/errand.h"
 
 #include <errno.h>
 #include <fcntl.h>

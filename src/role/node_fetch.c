@@ -100,7 +100,7 @@ static void sent(void *ctx, struct arena *a, struct ipc_msg *m, const struct err
 		close(job.input);
 }
 
-/* One under way brings the layers for all; one that failed did for its account: others may have the image packed otherwise, on other nodes. */
+/* Each account has its own: it is at the cost of that one, and others may have the image packed otherwise, on other nodes. */
 static struct fetch *fetch_find(struct node_role *n, struct str account, struct str image)
 {
 	struct list *pos, *tmp;
@@ -110,7 +110,7 @@ static struct fetch *fetch_find(struct node_role *n, struct str account, struct 
 
 		if (!f->active && clock_mono_ms() - f->ended_ms > FAILED_MS)
 			fetch_free(f);
-		else if (str_eq(f->image, image) && (f->active || str_eq(f->account, account)))
+		else if (str_eq(f->image, image) && str_eq(f->account, account))
 			return f;
 	}
 	return NULL;

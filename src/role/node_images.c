@@ -8,10 +8,10 @@
 #include "image/pullproto.h"
 #include "image/reference.h"
 #include "image/save.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/proc.h"
 #include "runtime/archive.h"
-#include "runtime/errand.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -443,12 +443,10 @@ static void step(struct local *l, struct view_txn *t)
 
 static _Noreturn void limits_child(struct node_role *n, const struct runtime_spec *s, int say)
 {
-	int keep[CGROUP_KINDS + 1] = { say };
 	struct err e = { 0 };
 
 	proc_reset_signals();
-	memcpy(keep + 1, n->rt.cgroups.parent, sizeof(n->rt.cgroups.parent));
-	fd_close_others(keep, CGROUP_KINDS + 1);      /* clients' streams must not wait for it */
+	cgroups_close_others(&n->rt.cgroups, &say, 1); /* clients' streams must not wait for it */
 	if (runtime_update(&n->rt, s, &e) == 0)
 		e.code = 0;                           /* something may have gone at the second try */
 	else if (!e.code)

@@ -10,10 +10,10 @@
 #include "image/address.h"
 #include "ipc/sandbox.h"
 #include "model/logdest.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
-#include "runtime/errand.h"
 #include "runtime/log_details.h"
 #include "runtime/logs.h"
 
@@ -196,7 +196,10 @@ static _Noreturn void sender_run(struct sender *s)
 
 		if (n > sizeof text || fd_read_full(s->in, text, n) != (ssize_t)n)
 			break;
-		take(s, &b, head[0] == 2, str_make(text, n));
+		if (head[0] == 3)                     /* the reader's last word */
+			log_error("a container's log is not sent", L("id", s->container->id), L("err", str_trim(str_make(text, n))));
+		else
+			take(s, &b, head[0] == 2, str_make(text, n));
 	}
 	_exit(0);
 }

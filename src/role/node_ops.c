@@ -6,9 +6,9 @@
 #include "base/log.h"
 #include "codec/json.h"
 #include "ipc/sandbox.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "runtime/archive.h"
-#include "runtime/errand.h"
 #include "runtime/logs.h"
 #include "runtime/top.h"
 

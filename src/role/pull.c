@@ -3,8 +3,8 @@
 #include "base/log.h"
 #include "image/pull.h"
 #include "ipc/spawn.h"
+#include "os/errand.h"
 #include "os/fd.h"
-#include "os/proc.h"
 #include "role/confine.h"
 
 #include <errno.h>
@@ -13,11 +13,20 @@
 
 #define CA_MAX (4 << 20)
 
+/* Here and not before the exec, which the node waits for. */
+static int join(const char *instance, const char *account, struct err *e)
+{
+	struct cgroups groups;
+	int rc = cgroups_open(&groups, instance, e) ? -1 : errand_join(&groups, str_of(account), e);
+
+	cgroups_close(&groups);
+	return rc;
+}
+
 static int enter(const char *uid_text, struct err *e)
 {
 	uint64_t uid;
 
-	proc_oom_score(getpid(), PROC_OOM_FIRST, NULL);
 	if (!str_to_u64(str_of(uid_text), &uid) || uid > UINT32_MAX - 1)
 		return err_set(e, EINVAL, "a pull process needs a user id");
 	if (fchdir(spawn_fd("root", 0)) || chroot("."))
@@ -58,7 +67,8 @@ int role_pull(int argc, char **argv)
 		fputs("triton-pull is started by the node\n", stderr);
 		return 2;
 	}
-	if (read_bundle(&p, &e) || enter(argv[1], &e) || ask_start(node, &p, &e)) {
+	if ((argc > 3 && join(argv[2], argv[3], &e)) || read_bundle(&p, &e) || enter(argv[1], &e) || ask_start(node, &p, &e)) {
+		progress_error(&p.progress, e.msg);
 		log_failed("a pull process could not start", &e);
 		return 1;
 	}

@@ -9,6 +9,7 @@
 #include "ipc/spawn.h"
 #include "model/op.h"
 #include "os/cgroup.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "role/datadir.h"
@@ -16,7 +17,6 @@
 #include "role/listen.h"
 #include "role/servelog.h"
 #include "role/options.h"
-#include "runtime/errand.h"
 
 #include <errno.h>
 #include <fcntl.h>

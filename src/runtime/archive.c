@@ -3,13 +3,13 @@
 #include "base/log.h"
 #include "ipc/sandbox.h"
 #include "os/caps.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/mount.h"
 #include "os/ns.h"
 #include "os/path.h"
 #include "os/proc.h"
 #include "runtime/archive_parts.h"
-#include "runtime/errand.h"
 #include "runtime/parts.h"
 
 #include <errno.h>
@@ -78,11 +78,13 @@ static void say(int sock, struct answer *a, const struct err *e)
 static int join_groups(const struct job *j, int sock, struct err *e)
 {
 	struct cgroups *g = &j->rt->cgroups;
-	int keep[3 + CGROUP_KINDS] = { sock, j->data, j->pidfd }, rc;
 	auto_arena a = ARENA_INIT;
+	int rc;
 
-	memcpy(keep + 3, g->parent, sizeof(g->parent));
-	rc = errand_begin(g, j->s->account, "triton-archive", keep, 3 + CGROUP_KINDS, e);
+	proc_reset_signals();
+	proc_set_name("triton-archive");
+	cgroups_close_others(g, (int[]){ sock, j->data, j->pidfd }, 3);
+	rc = errand_join(g, j->s->account, e);
 	if (rc == 0 && j->op == OP_PUT && j->init && !j->paused)
 		rc = cgroup_charge(g, arena_cstr(&a, j->s->id), e);
 	cgroups_close(g);

@@ -3,13 +3,13 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "codec/sha256.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/mount.h"
 #include "os/ns.h"
 #include "os/path.h"
 #include "os/proc.h"
 #include "runtime/archive_parts.h"
-#include "runtime/errand.h"
 #include "runtime/parts.h"
 
 #include <errno.h>

@@ -3,9 +3,9 @@
 #include "base/buf.h"
 #include "base/clock.h"
 #include "ipc/sandbox.h"
+#include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"
-#include "runtime/errand.h"
 #include "runtime/jsonlog.h"
 #include "runtime/shim_call.h"
 

@@ -1,4 +1,4 @@
-# What a node does for a client beside its containers (runtime/errand.h): at whose cost, and what the client hears when it breaks off.
+# What a node does for a client beside its containers (os/errand.h): at whose cost, and what the client hears when it breaks off.
 
 errand() { pid=$(pgrep -n -P "$(role_pid node)" -x "$1"); }   # NAME: sets `pid`
 
@@ -76,8 +76,29 @@ test_errands_are_at_their_accounts_cost() {
 	wait
 	while_unread triton-archive docker export large
 	while_unread triton-save docker save large
+	{ head -c 1500000 "$E2E/busybox.tar"; is_errand triton-pull >&2; is_errand triton-image >&2; tail -c +1500001 "$E2E/busybox.tar"; } | docker import - slow
+	docker rmi slow >/dev/null
 	docker rm large >/dev/null
 	docker rmi large >/dev/null
+}
+
+# The limit is set anew by each errand that begins, so it is made small under one that is at work.
+test_errands_without_memory_end_and_nothing_else() {
+	local group=/sys/fs/cgroup/memory/triton-$NAME/errands-me/memory.limit_in_bytes node
+	[ -e /sys/fs/cgroup/memory ] || group=/sys/fs/cgroup/triton-$NAME/errands-me/memory.max
+	[ "$(wc -l </proc/swaps)" = 1 ] || skip "this machine has swap"
+	node=$(role_pid node)
+	docker create --name takes busybox >/dev/null
+	deep_names() { # the same directory again and again: its name is kept each time
+		python3 -c 'import sys, tarfile
+entry = tarfile.TarInfo("/".join(["d" * 250] * 15))
+entry.type = tarfile.DIRTYPE
+sys.stdout.buffer.write(entry.tobuf() * int(sys.argv[1]))' "$1"
+	}
+	squeezed() { { deep_names 300; is_errand triton-archive >&2; echo 12M >"$group"; deep_names 10000; } | docker cp - takes:/; }
+	refused "ended without a word" squeezed
+	docker export takes >/dev/null
+	is "$(role_pid node)" "$node"
 }
 
 # readdir(3) says the same at a directory's end and when the disk fails.

@@ -1,4 +1,4 @@
-#include "runtime/errand.h"
+#include "os/errand.h"
 
 #include "os/path.h"
 #include "os/proc.h"
@@ -19,23 +19,31 @@ static struct cgroup_limits limits(void)
 	return (struct cgroup_limits){ .memory = part > MEMORY_MIN ? part : MEMORY_MIN, .swappiness = -1, .pids = ERRANDS_MAX, .all_devices = true };
 }
 
-int errand_begin(const struct cgroups *g, struct str account, const char *name, const int *keep, size_t n, struct err *e)
+int errand_join(const struct cgroups *g, struct str account, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct str group = arena_printf(&a, GROUP "%.*s", STR_ARG(account));
 	struct cgroup_limits l = limits();
-	int *both = arena_new_n(&a, int, n + CGROUP_KINDS), rc;
+
+	proc_oom_score(getpid(), PROC_OOM_FIRST, NULL);
+	if (!path_is_name(group))
+		return err_set(e, EINVAL, "no such account");
+	if (cgroup_join(g, group.p, &l, e) == 0)
+		return 0;
+	if (e->code == EAGAIN)
+		err_set(e, EAGAIN, "account %.*s reads %d logs, archives and images on this node already; end some of them", STR_ARG(account), ERRANDS_MAX);
+	return -1;
+}
+
+int errand_begin(const struct cgroups *g, struct str account, const char *name, const int *keep, size_t n, struct err *e)
+{
+	int rc;
 
 	proc_reset_signals();
 	proc_set_name(name);
-	memcpy(both, keep, n * sizeof *keep);
-	memcpy(both + n, g->parent, sizeof g->parent);
-	fd_close_others(both, n + CGROUP_KINDS);      /* before it can be held up: others wait for the end of some of them */
-	proc_oom_score(getpid(), PROC_OOM_FIRST, NULL);
-	rc = path_is_name(group) ? cgroup_join(g, group.p, &l, e) : err_set(e, EINVAL, "no such account");
+	cgroups_close_others(g, keep, n);             /* before it can be held up: others wait for the end of some of them */
+	rc = errand_join(g, account, e);
 	fd_close_others(keep, n);
-	if (rc && e->code == EAGAIN)
-		return err_set(e, EAGAIN, "account %.*s reads %d logs and archives on this node already; end some of them", STR_ARG(account), ERRANDS_MAX);
 	return rc;
 }
 
