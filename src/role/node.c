@@ -242,6 +242,8 @@ static void scan(struct loop_timer *t)
 	struct err e;
 
 	life_scan(n);
+	if (n->dns_dirty)
+		life_networks_to_dns(n);
 	if (!n->stopping || !all_stopped(n))
 		return;
 	life_shims_end(n);
@@ -282,7 +284,7 @@ static void sweep(struct loop_timer *t)
 		recover_sweep(n, &now);
 		copies_sweep(n, &now);
 		net_sweep(n, &now);                   /* those of an account that was removed */
-		if (n->far_taken || overlay_remotes_lost(n->overlay)) {
+		if (n->dns_dirty || n->far_taken || overlay_remotes_lost(n->overlay)) {
 			n->remotes_dirty = true;
 			loop_after(&n->loop, &n->scan, 0);
 		}

@@ -62,7 +62,7 @@ struct node_role {
 	int             seen_file;                    /* that, for the node role after this one; -1: none */
 	int64_t         images_next_ms;               /* not before that layers are removed while images come and go */
 	int64_t         untold_ms;                    /* stopping: the ends of containers are told until then; 0: some run */
-	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, remotes_dirty,
+	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, dns_dirty, remotes_dirty,
 			far_taken;            /* a port that is published elsewhere is a program's here: look again now and then */
 	char            remotes_told[1024];           /* networks whose remotes could not be set, and why, as it was logged last */
 	uid_t           sender_uid;                   /* of what sends logs or lists processes: as pulls */

@@ -24,6 +24,7 @@ static void network_to_dns(struct node_role *n, struct str id, struct str accoun
 		return;
 	if (overlay_dns_sockets(n->overlay, id, &fds[0], &fds[1], &e)) {
 		log_failed("no name service in a network", &e, L("network", id));
+		n->dns_dirty = n->dns_dirty || err_is_shortage(&e);
 		return;
 	}
 	ipc_chan_event(n->dns, OP_DNS_SOCKET, dns_socket_fields, &(struct dns_socket){ id, account }, fds, 2);
@@ -31,7 +32,7 @@ static void network_to_dns(struct node_role *n, struct str id, struct str accoun
 	close(fds[1]);
 }
 
-/* All networks that are here, to a dns role that is new. */
+/* All networks that are here, to a dns role that is new, or has missed one. */
 void life_networks_to_dns(struct node_role *n)
 {
 	auto_arena a = ARENA_INIT;
@@ -39,6 +40,7 @@ void life_networks_to_dns(struct node_role *n)
 	struct { struct network *v; size_t n; } all = { 0 };
 	struct err e;
 
+	n->dns_dirty = false;
 	if (!n->overlay || view_begin(n->view, &t, &e) || view_list(&t, &a, STR("N/"), network_fields, sizeof(*all.v), &all, &e))
 		return;
 	for (size_t i = 0; i < all.n; i++)

@@ -5,6 +5,12 @@
 
 . test/e2e/90-survival.sh
 
+# Where it does not hold (security.md, "Failing system calls").
+EXCUSED='shim write .*/log |'                                          # a line that the disk does not take is lost
+EXCUSED+='shim (open /proc/self/fd/N|seccomp -|clone -) |'             # a shim that cannot confine itself kills its container, and says so in its log
+EXCUSED+='shim (openat|read) (/N/)?(memory|cpu)[.]|top (openat|read) |node (openat|read) .*cgroup.procs|' # a figure or a process is missing for one look
+EXCUSED+='node epoll_ctl '                                             # the role starts again, and a client that had attached before a start gets no output
+
 bystander_is_well() {
 	[ "$(timeout 10 docker exec bystander sh -c 'nslookup -type=a bystander >/dev/null && cat /proc/1/comm')" = httpd ] &&
 		curl -sf -m 2 -o /dev/null http://127.0.0.1:28777/hostname
@@ -29,7 +35,7 @@ under_fault() { # PATTERN: sets `status`; 1: no call was left
 docker() { command timeout -s KILL $((7 * PATIENCE)) docker "$@"; }
 
 faults() { # PATTERN
-	local status broke=
+	local status call broke=
 	[ "$(uname -m)" = x86_64 ] || skip "fault.c knows the registers of x86-64 only"
 	cp "$ROOT/build/fault" "$TMP/" 2>/dev/null || musl-gcc -static -O1 -o "$TMP/fault" test/e2e/fault.c # an emulated machine has no compiler (test/vm/run)
 	mkfifo "$TMP/ready"
@@ -37,14 +43,17 @@ faults() { # PATTERN
 	{ act; look; } >"$TMP/usual"
 	tidy >/dev/null 2>&1
 	while under_fault "${FAULTS:-$1}"; do
-		if [ $status = 0 ]; then
+		call=$(tail -1 "$TMP/met")
+		if [[ $call =~ $EXCUSED ]]; then
+			:
+		elif [ $status = 0 ]; then
 			look >>"$TMP/said" 2>&1 || true
-			diff "$TMP/usual" "$TMP/said" >"$TMP/diff" || broke+="$(tail -1 "$TMP/met"): $(sed -n 2,4p "$TMP/diff" | xargs | cut -c -150)"$'\n'
+			diff "$TMP/usual" "$TMP/said" >"$TMP/diff" || broke+="$call: $(sed -n 2,4p "$TMP/diff" | xargs | cut -c -150)"$'\n'
 		elif [ $status = 137 ] || [ ! -s "$TMP/why" ]; then
-			broke+="$(tail -1 "$TMP/met"): status $status $(head -c 100 "$TMP/why")"$'\n'
+			broke+="$call: status $status $(head -c 100 "$TMP/why")"$'\n'
 		fi
-		until_ok 5 tidy || fail "$broke$(tail -1 "$TMP/met"): $(tidy 2>&1)"
-		until_ok 3 bystander_is_well || fail "$broke$(tail -1 "$TMP/met"): the bystander is not well"
+		until_ok 5 tidy || fail "$broke$call: $(tidy 2>&1)"
+		until_ok 3 bystander_is_well || fail "$broke$call: the bystander is not well"
 	done
 	tidy >/dev/null 2>&1
 	echo "${FUNCNAME[1]} $(wc -l <"$TMP/met")" >>"$ROOT/build/faults"
@@ -118,6 +127,33 @@ test_build() {
 	docker rmi source >/dev/null
 }
 
+# limit test_save_and_load 120
+test_save_and_load() {
+	sample
+	docker import "$TMP/sample.tar" source >/dev/null
+	makes_an_image
+	act() { docker tag source made && docker save -o "$TMP/saved.tar" made && docker rmi made >/dev/null && docker load -i "$TMP/saved.tar"; }
+	faults 'save read .* #1'
+	docker rmi source >/dev/null
+}
+
+# A network that is new on the node: its rules, its names, a port, and a container that joins it while it runs.
+# limit test_network 120
+test_network() {
+	followed() { role_pid node; }
+	act() {
+		docker network create --subnet 10.67.0.0/24 fresh >"$TMP/id" && docker network connect fresh subject &&
+			docker run -d --name serves --network fresh -p 28778:80 busybox httpd -f -h /etc >/dev/null
+	}
+	look() {
+		until_ok 2 curl -sf -m 1 http://127.0.0.1:28778/passwd && docker exec serves ping -c 1 -W 2 subject | grep -c ttl
+		nsenter --net="$RUN/netns/$(cat "$TMP/id")" nft -s -t list ruleset
+	}
+	tidy() { docker rm -f subject serves && docker network rm -f fresh && docker run -d --name subject busybox sleep 1000; }
+	tidy >/dev/null 2>&1
+	faults 'node socket - #[56]$'
+}
+
 test_cp() {
 	sample
 	docker create --name subject busybox >/dev/null
@@ -127,7 +163,7 @@ test_cp() {
 	faults 'archive (fsetxattr .*file|openat s) #1'
 }
 
-test_logs_top_and_stats() {
+test_logs_and_top() {
 	docker run -d --name subject --log-opt max-size=1k --log-opt max-file=3 busybox sh -c 'seq 30; echo ready; exec sleep 1000' >/dev/null
 	ready subject
 	act() { docker logs subject && docker logs --tail 20 subject && docker top subject -o pid,comm; }
