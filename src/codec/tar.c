@@ -629,3 +629,25 @@ int tar_next(struct tar_reader *r, struct tar_entry *entry, struct err *e)
 	r->ended = rc <= 0;
 	return rc;
 }
+
+void tar_follow(struct tar_follower *f, const void *bytes, size_t n)
+{
+	const unsigned char *p = bytes;
+	int64_t size = 0;
+
+	while (!f->whole && f->skip < n) {
+		p += f->skip;
+		n -= f->skip + 1;
+		f->skip = 0;
+		if (f->have >= 124 && f->have < 136)
+			f->size[f->have - 124] = *p;
+		p++;
+		if (++f->have < TAR_BLOCK)
+			continue;
+		f->have = 0;
+		f->whole = f->size[0] == 0;           /* a block of zeros: headers have a digit there */
+		number((const char *)f->size, sizeof f->size, "size", &size, NULL);
+		f->skip = ((uint64_t)size + TAR_BLOCK - 1) & -(uint64_t)TAR_BLOCK;
+	}
+	f->skip -= n;
+}

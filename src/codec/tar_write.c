@@ -196,32 +196,3 @@ int tar_writer_to_fd(void *ctx, const void *p, size_t n, struct err *e)
 	}
 	return 0;
 }
-
-static uint64_t size_of(const unsigned char field[12])
-{
-	uint64_t v = 0;
-
-	for (int i = 0; i < 11; i++)
-		v = field[0] & 0x80 ? v << 8 | field[i + 1] : v << 3 | (field[i] & 7);
-	return v;
-}
-
-void tar_follow(struct tar_follower *f, const void *bytes, size_t n)
-{
-	const unsigned char *p = bytes;
-
-	while (!f->whole && f->skip < n) {
-		p += f->skip;
-		n -= f->skip + 1;
-		f->skip = 0;
-		if (f->have >= 124 && f->have < 136)
-			f->size[f->have - 124] = *p;
-		p++;
-		if (++f->have < TAR_BLOCK)
-			continue;
-		f->have = 0;
-		f->whole = f->size[0] == 0;           /* a block of zeros: headers have a digit there */
-		f->skip = (size_of(f->size) + TAR_BLOCK - 1) & -(uint64_t)TAR_BLOCK;
-	}
-	f->skip -= n;
-}

@@ -31,10 +31,12 @@ int loop_add(struct loop *l, struct loop_watch *w, uint32_t events, struct err *
 {
 	struct epoll_event ev = { .events = events, .data.ptr = w };
 
-	if (epoll_ctl(l->epoll, EPOLL_CTL_ADD, w->fd, &ev)) {
-		if (errno == ENOMEM || errno == ENOSPC)
-			abort();                      /* out of memory; the supervisor starts us again */
-		return err_sys(e, "watch descriptor %d", w->fd);
+	for (int tries = 1; epoll_ctl(l->epoll, EPOLL_CTL_ADD, w->fd, &ev); tries++) {
+		if (errno != ENOMEM && errno != ENOSPC)
+			return err_sys(e, "watch descriptor %d", w->fd);
+		if (tries == 10)                      /* few callers could take back what they have begun */
+			die_of_memory();
+		clock_sleep_ms(100);
 	}
 	w->added = true;
 	return 0;

@@ -9,7 +9,7 @@
 EXCUSED='shim write .*/log |'                                          # a line that the disk does not take is lost
 EXCUSED+='shim (open /proc/self/fd/N|seccomp -|clone -) |'             # a shim that cannot confine itself kills its container, and says so in its log
 EXCUSED+='shim (openat|read) (/N/)?(memory|cpu)[.]|top (openat|read) |node (openat|read) .*cgroup.procs|' # a figure or a process is missing for one look
-EXCUSED+='node epoll_ctl '                                             # the role starts again, and a client that had attached before a start gets no output
+EXCUSED+='archive (dup -|[a-z0-9]+ (.*/)?(etc|hosts|hostname|resolv.conf|mtab)) ' # in doubt /etc counts as changed
 
 bystander_is_well() {
 	[ "$(timeout 10 docker exec bystander sh -c 'nslookup -type=a bystander >/dev/null && cat /proc/1/comm')" = httpd ] &&

@@ -6,13 +6,15 @@
 #include "runtime/jsonlog.h"
 #include "runtime/logs.h"
 
+#include <errno.h>
+
 static int file;
 
 int __wrap_path_open(int dir, const char *path, int flags, mode_t mode, struct err *e)
 {
-	(void)dir, (void)mode, (void)e;
+	(void)dir, (void)mode;
 	lseek(file, 0, flags & O_APPEND ? SEEK_END : SEEK_SET);
-	return strcmp(path, "log") ? -1 : dup(file);
+	return strcmp(path, "log") ? err_set(e, ENOENT, "no such file") : dup(file);
 }
 
 static struct str shown(struct arena *a, struct logs_query q)

@@ -340,6 +340,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	}
 	for (int fd = 0; fd < FDS_MAX; fd++)
 		left += !theirs[fd] && close(fd) == 0;
-	HOLDS(left == 4, "%d descriptors are open, not just the node's, /dev/null, epoll and signals", left);
+	HOLDS(left == 5, "%d descriptors are open, not just the node's, /dev/null, the directory, epoll and signals", left);
 	return 0;
 }
