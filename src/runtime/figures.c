@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define NETS_MAX   16
-#define TEXT_MAX   8192
+#define NETS_MAX   80                                 /* 64 networks, and the tunnels that some kernels give every namespace */
+#define TEXT_MAX   (16 << 10)
 
 /* Lines "  eth0: 1 2 3 ...", as the kernel writes them: eight figures of what came, eight of what went. */
 void net_dev_parse(struct arena *a, struct str text, struct net_stats_list *out)

@@ -53,7 +53,7 @@ static void main_ended(struct shim *s)
 	struct runtime_event ev, health;
 	struct cgroup_stats st;
 	struct list *p, *tmp;
-	auto_buf b = BUF_INIT(4096);
+	auto_buf b = BUF_INIT(SHIM_ANSWER_MAX);
 
 	jsonlog_close(&s->log);
 	if (cgroup_read(&s->rt->cgroups, s->id, &st, NULL) == 0) {

@@ -19,3 +19,15 @@ TEST(counters_of_interfaces_are_read_without_lo)
 	net_dev_parse(&a, STR_NONE, &l);
 	CHECK_INT((int64_t)l.n, 0);
 }
+
+TEST(all_networks_that_a_container_can_be_on_are_counted)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs lines = { 0 };
+	struct net_stats_list l;
+
+	for (int i = 0; i < 64; i++)
+		strs_add(&a, &lines, arena_printf(&a, "eth%d: 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16", i));
+	net_dev_parse(&a, strs_join(&a, &lines, '\n'), &l);
+	CHECK_INT(l.n, 64);
+}
