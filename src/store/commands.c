@@ -91,11 +91,24 @@ static bool is_limited(struct command_env *c)
 	return txn_get(c->t, c->a, key_make(c->a, "a", c->account, STR_NONE, STR_NONE), account_fields, &a, &ignored) == 1 && !a.operator_;
 }
 
+/* `written`: bytes of the command that has just run; `held`: its account's before. A record has to keep room for what nodes report of it. */
+static int may_make(struct command_env *c, size_t written, int64_t held, struct err *e)
+{
+	int64_t now = txn_held(c->t, c->account);
+
+	if (written > TXN_VALUE_MAX / 4 * 3)
+		return err_set(e, E2BIG, "%zu bytes of labels, options and names are too much for one record", written);
+	if (now <= ACCOUNT_HELD_MAX || now <= held || !is_limited(c))
+		return 0;
+	return err_set(e, EPERM, "account %.*s has %lld MiB of containers, images, volumes and networks in the state already: remove what is not needed",
+		       STR_ARG(c->account), ACCOUNT_HELD_MAX >> 20);
+}
+
 int command_run(struct command_env *c, int cmd, struct str payload, struct str *result, struct err *e)
 {
 	const struct command_def *d = command_find(cmd);
 	struct txn_mark mark = txn_mark(c->t);
-	int64_t events = *c->event_n, held, now;
+	int64_t events = *c->event_n, held;
 	void *in;
 
 	*result = STR_NONE;
@@ -109,13 +122,8 @@ int command_run(struct command_env *c, int cmd, struct str payload, struct str *
 	if (makes(cmd) && !c->operator_ && account_there(c, e))
 		return -1;                            /* removed while this was on its way: nobody could remove what it made */
 	held = txn_held(c->t, c->account);
-	if (d->fn(c, in, result, e) == 0 && !c->t->broken && buf_ok(&c->t->set)) {
-		now = txn_held(c->t, c->account);
-		if (now <= ACCOUNT_HELD_MAX || now <= held || !makes(cmd) || !is_limited(c))
-			return 0;
-		err_set(e, EPERM, "account %.*s has %lld MiB of containers, images, volumes and networks in the state already: remove what is not needed",
-			STR_ARG(c->account), ACCOUNT_HELD_MAX >> 20);
-	}
+	if (d->fn(c, in, result, e) == 0 && !c->t->broken && buf_ok(&c->t->set) && (!makes(cmd) || may_make(c, c->t->set.n - mark.set, held, e) == 0))
+		return 0;
 	if (buf_ok(&c->t->set) && c->t->broken)
 		return err_set(e, EIO, "the state could not be written");
 	if (!buf_ok(&c->t->set))
