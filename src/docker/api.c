@@ -2,18 +2,57 @@
 
 #include "base/budget.h"
 #include "base/clock.h"
+#include "base/map.h"
 #include "codec/rec.h"
 #include "image/reference.h"
 #include "os/fd.h"
 
 #include <errno.h>
+#include <semaphore.h>
+#include <time.h>
 
 #define COMMAND_TIMEOUT_MS 30000
+#define COMMANDS_AT_ONCE   64                         /* of one account */
 #define FETCH_TIMEOUT_MS   600000
 
 int api_view(struct req *r, struct view_txn *t, struct err *e)
 {
 	return view_begin(api_of(r)->view, t, e);
+}
+
+/* They stay: accounts are made by operators. */
+static sem_t *places_of(struct str login)
+{
+	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
+	static struct arena arena;
+	static struct map all;
+	sem_t *places;
+
+	pthread_mutex_lock(&lock);
+	places = map_get(&all, login);
+	if (!places) {
+		places = arena_new(&arena, sem_t);
+		sem_init(places, 0, COMMANDS_AT_ONCE);
+		map_put(&all, login, places);
+	}
+	pthread_mutex_unlock(&lock);
+	return places;
+}
+
+/* The state runs commands in the order that they come: what one account has too many waits here, where others get past it. */
+static int command_send(struct req *r, struct ipc_call *c, struct err *e)
+{
+	const struct timespec until = { .tv_sec = time(NULL) + COMMAND_TIMEOUT_MS / 1000 };
+	sem_t *places = who(r)->operator_ ? NULL : places_of(who(r)->login);
+	int rc;
+
+	while (places && sem_timedwait(places, &until))
+		if (errno != EINTR)
+			return err_set(e, EAGAIN, "too many changes of account %.*s are waiting; try again", STR_ARG(who(r)->login));
+	rc = ipc_call(api_of(r)->state, &r->arena, c, e);
+	if (places)
+		sem_post(places);
+	return rc;
 }
 
 int api_command(struct req *r, int cmd, const struct field *f, const void *in, const struct field *of, void *out, struct err *e)
@@ -24,7 +63,7 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 	struct ipc_call c = { .op = OP_COMMAND, .in_fields = command_call_fields, .in = &call, .out_fields = command_done_fields,
 			      .out = &done, .timeout_ms = COMMAND_TIMEOUT_MS };
 
-	if (ipc_call(api_of(r)->state, &r->arena, &c, e))
+	if (command_send(r, &c, e))
 		return -1;
 	view_notify(api_of(r)->view, done.revision);  /* the state role answers when it has applied it here: the view has it */
 	return of && rec_decode(&r->arena, done.payload, of, out, e) ? -1 : 0;
