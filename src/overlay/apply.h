@@ -52,7 +52,8 @@ struct overlay_endpoint {
 int overlay_attach(struct overlay *o, const struct overlay_endpoint *ep, int netns, struct err *e);
 /* Only lo, for network mode none. */
 int overlay_loopback(int netns, struct err *e);
-/* Of a running container. Is there such a link with this MAC? 1, 0, -1. */
+/* Of a running container. Is there such a link with this MAC? 0 no, -1, or: */
+enum { ATTACHED_UP = 1, ATTACHED_DOWN };
 int overlay_attached(const char *ifname, struct mac mac, int netns, struct err *e);
 /* `docker network disconnect`: deletes that one link (this waits 20 ms). Absent is success. */
 int overlay_detach(const char *ifname, int netns, struct err *e);

@@ -138,7 +138,9 @@ int overlay_attached(const char *ifname, struct mac mac, int netns, struct err *
 	if (netlink_open(&nl, netns, e))
 		return -1;
 	found = link_find(&nl, ifname, &l, e);
-	return found < 0 ? -1 : found && mac_eq(l.mac, mac);
+	if (found <= 0)
+		return found;
+	return !mac_eq(l.mac, mac) ? 0 : l.up ? ATTACHED_UP : ATTACHED_DOWN;
 }
 
 int overlay_default_route(const char *ifname, struct ip gateway, int netns, struct err *e)

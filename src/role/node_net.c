@@ -117,13 +117,12 @@ static int ensure(struct node_role *n, struct view_txn *t, struct str account, s
 	if (view_get_raw(t, &a, key_make(&a, "Z", id, n->id, STR_NONE), &own, e) == 1)
 		self_addresses(own, &o.self, &o.self6);
 	*self = o.self.family != 0;
-	if (overlay_network_ensure(n->overlay, &o, e))
-		return -1;
-	if (!had) {
+	rc = overlay_network_ensure(n->overlay, &o, e);
+	if (!had && overlay_network_ensured(n->overlay, id)) { /* also when only its ports failed: nobody comes here again */
 		network_to_dns(n, net.id, net.account);
 		n->remotes_dirty = true;
 	}
-	return 0;
+	return rc;
 }
 
 int net_prepare(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e)
@@ -177,17 +176,6 @@ int net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, st
 
 /* --- connect and disconnect of a running container ------------------------------------------------------ */
 
-static int join(struct node_role *n, const struct container *c, const struct endpoint_settings *from, int netns, struct err *e)
-{
-	struct overlay_endpoint ep;
-	char ifname[16];
-	int there;
-
-	if (plan_endpoint(c, from, ifname, &ep, e) || (there = overlay_attached(ifname, ep.mac, netns, e)) < 0)
-		return -1;
-	return there ? 0 : overlay_attach(n->overlay, &ep, netns, e);
-}
-
 static int leave(const struct endpoint_settings *from, int netns, struct err *e)
 {
 	char ifname[16];
@@ -199,6 +187,23 @@ static int leave(const struct endpoint_settings *from, int netns, struct err *e)
 		return 0;
 	there = overlay_attached(ifname, mac, netns, e);
 	return there > 0 ? overlay_detach(ifname, netns, e) : there;
+}
+
+/* A link that is there and down is half made, by a node role that died. */
+static int join(struct node_role *n, const struct container *c, const struct endpoint_settings *from, int netns, struct err *e)
+{
+	struct overlay_endpoint ep;
+	struct err ignored;
+	char ifname[16];
+	int there;
+
+	if (plan_endpoint(c, from, ifname, &ep, e) || (there = overlay_attached(ifname, ep.mac, netns, e)) < 0 ||
+	    (there == ATTACHED_DOWN && overlay_detach(ifname, netns, e)))
+		return -1;
+	if (there == ATTACHED_UP || overlay_attach(n->overlay, &ep, netns, e) == 0)
+		return 0;
+	leave(from, netns, &ignored);                 /* its address is going to be another's */
+	return -1;
 }
 
 static int default_route(const struct container *c, int netns, struct err *e)
