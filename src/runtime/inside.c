@@ -18,6 +18,7 @@
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 
 #define PATH_DEFAULT "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -223,7 +224,8 @@ static _Noreturn void reap(pid_t child)
 	sigset_t all;
 	int status, sig;
 
-	prctl(PR_SET_DUMPABLE, 1);
+	if (setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 }) == 0) /* a core would be written inside */
+		prctl(PR_SET_DUMPABLE, 1);
 	proc_set_name("docker-init");
 	fd_close_others(NULL, 0);
 	sigfillset(&all);

@@ -48,6 +48,7 @@ int rights_become(const struct rights *r, uint32_t uid, uint32_t gid, struct err
 	if (syscall(SYS_setresgid, gid, gid, gid) || syscall(SYS_setresuid, uid, uid, uid))
 		return errno != EINVAL ? err_sys(e, "become user %u:%u", uid, gid) :
 			err_set(e, EINVAL, "user %u:%u: a container has the ids 0 to 65535, all of them with --userns=host only", uid, gid);
+	prctl(PR_SET_DUMPABLE, 0);                    /* new ids have made it what fs.suid_dumpable says */
 	if (permitted(&have, e))
 		return -1;
 	/* Only those of the set that this process still has: a machine may lack some (CAP_SYS_RESOURCE, for example). */

@@ -21,6 +21,7 @@
 
 #define LAST_RUN_MS 30000                             /* for the shim of the run before */
 #define MOUNTS_MS   100                               /* for its mounts alone */
+#define HELD_UP_S   20                                /* for an init that the tenant can hold up */
 
 struct birth {
 	struct runtime *rt;
@@ -265,14 +266,17 @@ static int joined_check(const struct birth *b, struct err *e)
 	return 0;
 }
 
-/* What init says next. 1 a message, 0 it executed (the socket closed), -1. Its root file system may ask for our view meanwhile. */
-static int next(struct birth *b, struct birth_msg *m, int *fds, size_t *nfds, struct err *e)
+/* What init says next. 1 a message, 0 it executed (the socket closed), -1. Its root file system may ask for our view meanwhile.
+ * `exposed`: to the tenant's seccomp profile, or to SIGSTOP from a container whose processes it shares. Else only the kernel keeps it waiting. */
+static int next(struct birth *b, bool exposed, struct birth_msg *m, int *fds, size_t *nfds, struct err *e)
 {
 	size_t room = *nfds;
-	int n;
+	int n = procview_wait(&b->view, b->sync, exposed ? HELD_UP_S * 1000 : -1);
 
-	if (procview_wait(&b->view, b->sync, -1) < 0)
+	if (n < 0)
 		return err_sys(e, "wait for the container's first process");
+	if (n == 0)
+		return err_set(e, ETIMEDOUT, "the container's program did not start within %d s: was it stopped, or does its seccomp profile deny execve?", HELD_UP_S);
 	n = birth_recv(b->sync, m, fds, nfds, e);
 	if (n == 1 && m->kind == BIRTH_LISTENER) {
 		if (*nfds == 1 && b->listener < 0)
@@ -281,7 +285,7 @@ static int next(struct birth *b, struct birth_msg *m, int *fds, size_t *nfds, st
 			while (*nfds)
 				close(fds[--*nfds]);
 		*nfds = room;
-		return next(b, m, fds, nfds, e);
+		return next(b, exposed, m, fds, nfds, e);
 	}
 	if (n == 1 && m->kind == BIRTH_FAILED) {
 		b->exit_code = m->exit_code;
@@ -329,7 +333,7 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 	if (send_mounts(b, e))
 		return -1;
 	unwired = attach_network(b, &network);
-	n = next(b, &m, &master, &nfds, e);
+	n = next(b, b->s->pid_pid, &m, &master, &nfds, e);
 	if (n == 0)
 		return err_set(e, EPIPE, "the container's first process died while it was set up");
 	if (n > 0 && unwired) {                       /* not because it had ended: it says itself why */
@@ -348,7 +352,7 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 	m = (struct birth_msg){ .kind = BIRTH_GO };
 	nfds = 1;
 	/* The socket also closes when init is killed before its execve; killed just after it looks the same: the shim reports it. */
-	return birth_send(b->sync, &m, NULL, 0, e) || next(b, &m, &master, &nfds, e) < 0 ? -1 : 0;
+	return birth_send(b->sync, &m, NULL, 0, e) || next(b, true, &m, &master, &nfds, e) < 0 ? -1 : 0;
 }
 
 ONCE static int prepare(struct birth *b, struct err *e)

@@ -422,3 +422,29 @@ test_a_lease_on_its_own_hosts_file_holds_up_nobody() {
 	docker rm -f holder >/dev/null
 	docker network rm held >/dev/null
 }
+
+# Our own last steps run under the client's profile, which can say of any call that it succeeded.
+profile_that_feigns() { # CALL...
+	jq -n '{defaultAction: "SCMP_ACT_ALLOW", syscalls: [{names: $ARGS.positional, action: "SCMP_ACT_ERRNO", errnoRet: 0}]}' --args "$@" >"$TMP/profile"
+	echo "--security-opt=seccomp=$TMP/profile"
+}
+
+test_a_profile_keeps_no_capability() {
+	for user in root user; do
+		is "$(docker run --rm -u $user "$(profile_that_feigns capset)" busybox grep ^Cap /proc/self/status)" \
+			"$(docker run --rm -u $user busybox grep ^Cap /proc/self/status)"
+	done
+}
+
+# What is starting is neither charged nor can it be removed, and `triton serve` waits for it when it stops.
+# limit test_no_start_lasts_for_ever 60
+test_no_start_lasts_for_ever() {
+	exits 125 docker run --name spins "$(profile_that_feigns execve sendmsg exit_group exit)" --cpus 0.1 busybox true
+	has "$out" "did not start within"
+	docker rm spins >/dev/null
+}
+
+# It is a copy of the node role, and a container whose processes it shares may raise its soft limit and send it SIGQUIT.
+test_docker_init_leaves_no_core() {
+	is "$(docker run --rm --init busybox sh -c 'until grep -q docker-init /proc/1/comm; do :; done; grep core /proc/1/limits' | xargs)" "Max core file size 0 0 bytes"
+}
