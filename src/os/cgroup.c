@@ -322,7 +322,7 @@ static int freeze_within(struct cgroups *g, const char *name, bool on, int limit
 		done = v1 ? strncmp(text, on ? "FROZEN" : "THAWED", 6) == 0 : cgroup_find_u64(text, "frozen") == (on ? 1 : 0);
 		if (done)
 			return 0;
-		if (clock_mono_ms() > until)
+		if (clock_mono_ms() >= until)
 			return err_set(e, ETIMEDOUT, on ? "not all processes freeze" : "not all processes go on");
 		clock_sleep_ms(1);
 	}
@@ -330,13 +330,7 @@ static int freeze_within(struct cgroups *g, const char *name, bool on, int limit
 
 int cgroup_freeze(struct cgroups *g, const char *name, bool on, struct err *e)
 {
-	struct err ignored;
-
-	if (freeze_within(g, name, on, 50, e) == 0)
-		return 0;
-	if (on)
-		freeze_within(g, name, false, 0, &ignored);
-	return -1;
+	return freeze_within(g, name, on, 0, e);
 }
 
 bool cgroup_is_frozen(struct cgroups *g, const char *name)

@@ -84,7 +84,7 @@ int cgroup_charge(struct cgroups *g, const char *name, struct err *e);
  * while it is empty. With version 2 this waits for RCU as above. EAGAIN: the caller is one too many in it, and should end. */
 int cgroup_join(const struct cgroups *g, const char *name, const struct cgroup_limits *l, struct err *e);
 int cgroup_dir(struct cgroups *g, const char *name, struct err *e); /* v2: for CLONE_INTO_CGROUP; v1: -1 with ENOTSUP */
-/* Waits 50 ms at most. ETIMEDOUT: a process is where it cannot be frozen just now, and all go on; try again later. */
+/* Does not wait. ETIMEDOUT: not all are frozen yet, for each has to run first; ask again, or thaw them. */
 int cgroup_freeze(struct cgroups *g, const char *name, bool on, struct err *e);
 bool cgroup_is_frozen(struct cgroups *g, const char *name); /* or on its way */
 int cgroup_read(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e);

@@ -107,7 +107,7 @@ struct local {
 	struct list    attaches;                      /* clients that came before the start */
 	struct loop_timer stop_timer, start_timer;    /* SIGKILL after the grace period; next automatic start */
 	struct loop_timer pause_timer;                /* set: it could not be frozen just now */
-	int64_t        pause_wait_ms;                 /* between the last two tries */
+	int64_t        freezing_ms;                   /* since when some of its processes are frozen, monotonic; or 0 */
 	int            in_flight;                     /* reports: until they are recorded the record is old */
 	int64_t        stop_grace_s;                  /* that it was told to stop within */
 	int            stop_signal;                   /* by this signal */
@@ -159,6 +159,7 @@ void life_shims_end(struct node_role *n);             /* of containers whose end
  * returned, with code 0 when it went well. -1: there is nothing to do, or with `e`. */
 int  life_limits(struct node_role *n, struct view_txn *t, struct str id, struct err *e);
 void life_syncs(struct local *l);
+int  record_read(struct local *l, struct view_txn *t); /* 1 found: l->rec is fresh */
 pid_t life_init(struct local *l);                     /* its first process; 0: it does not run, or has just ended */
 /* Its shim has lost the helper that makes execs: give it another. -1: it could not be begun, `done` is not called. */
 int  life_help(struct local *l, ask_done_fn *done, void *ctx, struct err *e);

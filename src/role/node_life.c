@@ -86,9 +86,9 @@ static void local_free(struct local *l)
 	free(l);
 }
 
-/* 1 found: l->rec is fresh. Each change anywhere asks for all that wait for an automatic start, are being started or are to end, which may be
+/* Each change anywhere asks for all that wait for an automatic start, are being started or are to end, which may be
  * thousands: theirs is decoded only when it has changed. */
-static int record_read(struct local *l, struct view_txn *t)
+int record_read(struct local *l, struct view_txn *t)
 {
 	struct container c = { 0 };
 	auto_arena a = ARENA_INIT;
@@ -576,6 +576,8 @@ void life_resume(struct node_role *n, struct view_txn *t, struct str id, struct 
 	l->gen = l->rec.gen;
 	l->pid = l->rec.pid;
 	l->unheard = true;
+	if (!l->rec.want_paused)                      /* the role before may have begun a pause that nobody wants any more */
+		runtime_pause(&n->rt, id, false, NULL);
 	life_watch(l, conn);
 }
 

@@ -2,6 +2,7 @@
  * listen keeps no container alive. */
 #include "role/node.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "sched/watch.h"
 
@@ -10,8 +11,9 @@
 
 #define STOP_ALL_S     50                             /* `serve --stop-containers` waits no longer than a minute for all */
 #define KILL_AGAIN_MS  5000
-#define PAUSE_AGAIN_MS 200                            /* doubling: each try takes 50 ms of the node's one thread */
-#define PAUSE_AGAIN_MAX_MS 1600
+#define FREEZING_MS    4000                           /* then all go on for a moment: one may be waiting for another that is frozen */
+#define THAWED_MS      200
+#define THAW_AGAIN_MS  1000
 
 static void signalled(struct local *l, void *ctx, const struct shim_reply *r, const struct err *e)
 {
@@ -42,13 +44,20 @@ static void killed(struct local *l, void *ctx, const struct shim_reply *r, const
 		kill_group(l);
 }
 
-/* Again until it has ended, and from the second time on without its shim, which may not listen. */
-void stop_kill(struct local *l)
+/* A frozen one does not even die. */
+static void thaw(struct local *l)
 {
 	struct err ignored;
 
-	if (l->rec.status == STATUS_PAUSED)           /* a frozen one does not even die */
+	if (l->rec.status == STATUS_PAUSED || l->freezing_ms)
 		runtime_pause(&l->n->rt, l->id, false, &ignored);
+	l->freezing_ms = 0;
+}
+
+/* Again until it has ended, and from the second time on without its shim, which may not listen. */
+void stop_kill(struct local *l)
+{
+	thaw(l);
 	if (l->kill_sent)
 		kill_group(l);
 	else
@@ -80,8 +89,7 @@ void stop_begin(struct local *l, int64_t grace_s)
 	l->stop_sent = true;                          /* again, for somebody who is more or less patient, or has another signal */
 	l->stop_grace_s = grace_s;
 	l->stop_signal = sig;
-	if (l->rec.status == STATUS_PAUSED)
-		runtime_pause(&l->n->rt, l->id, false, &ignored);
+	thaw(l);
 	deliver(l, sig);
 	if (grace_s >= 0 && grace_s <= INT32_MAX)     /* 68 years are for ever, too */
 		loop_after(&l->n->loop, &l->stop_timer, grace_s * 1000);
@@ -122,9 +130,31 @@ void kill_wanted(struct local *l)
 
 void pause_again(struct loop_timer *t)
 {
-	struct node_role *n = list_entry(t, struct local, pause_timer)->n;
+	struct local *l = list_entry(t, struct local, pause_timer);
+	auto_view now = { 0 };
+	struct err e;
 
-	loop_after(&n->loop, &n->scan, 0);
+	if (view_begin(l->n->view, &now, &e) || record_read(l, &now) != 1 || !l->rec.want_paused)
+		thaw(l);                              /* given up: its record asks for nothing, so no scan comes to it */
+	loop_after(&l->n->loop, &l->n->scan, 0);
+}
+
+/* Looks again after a quarter of what it has taken so far. */
+static void pause_later(struct local *l, const struct err *e)
+{
+	int64_t now = clock_mono_ms(), wait;
+
+	if (!l->freezing_ms)
+		l->freezing_ms = now;
+	wait = (now - l->freezing_ms) / 4 + 1;
+	if (now - l->freezing_ms > FREEZING_MS) {
+		if (!l->pause_failed)
+			log_failed("a container cannot be paused yet", e, L("id", l->id));
+		l->pause_failed = true;
+		thaw(l);
+		wait = THAWED_MS;
+	}
+	loop_after(&l->n->loop, &l->pause_timer, wait);
 }
 
 void pause_wanted(struct local *l)
@@ -132,21 +162,19 @@ void pause_wanted(struct local *l)
 	struct node_report r = { .id = l->id, .account = l->account, .paused = l->rec.want_paused, .unpaused = !l->rec.want_paused };
 	struct err e;
 
-	if (l->rec.want_paused && l->pause_timer.slot) /* whatever else there is to look at */
+	if (l->pause_timer.slot)                      /* whatever else there is to look at */
 		return;
 	if (runtime_pause(&l->n->rt, l->id, l->rec.want_paused, &e) == 0) {
 		l->pause_failed = false;
-		l->pause_wait_ms = 0;
-		loop_cancel(&l->n->loop, &l->pause_timer);
+		l->freezing_ms = 0;
 		l->rec.status = l->rec.want_paused ? STATUS_PAUSED : STATUS_RUNNING; /* who stops all of them goes by it */
 		report_send(l->n, l, &r);
-		return;
+	} else if (l->rec.want_paused) {
+		pause_later(l, &e);
+	} else {
+		log_failed("a paused container cannot go on yet", &e, L("id", l->id));
+		loop_after(&l->n->loop, &l->pause_timer, THAW_AGAIN_MS);
 	}
-	if (!l->pause_failed)
-		log_failed(l->rec.want_paused ? "a container cannot be paused yet" : "a paused container cannot go on yet", &e, L("id", l->id));
-	l->pause_failed = true;
-	l->pause_wait_ms = !l->pause_wait_ms ? PAUSE_AGAIN_MS : l->pause_wait_ms < PAUSE_AGAIN_MAX_MS ? 2 * l->pause_wait_ms : PAUSE_AGAIN_MAX_MS;
-	loop_after(&l->n->loop, &l->pause_timer, l->pause_wait_ms);
 }
 
 /* The leader may start these elsewhere soon. What comes of it is reported when somebody listens again. */

@@ -374,6 +374,35 @@ test_d03_pause_waits_for_what_cannot_be_frozen() {
 	docker rm -f kx >/dev/null
 }
 
+# A process has to run to be frozen, and these may for 10 ms of each second. The node does not wait for them.
+test_pause_of_what_seldom_runs() {
+	docker run -d --name kx busybox sh -c 'for i in 1 2 3 4 5 6; do yes >/dev/null & done; echo ready; wait' >/dev/null
+	ready kx
+	docker update --cpu-period 1000000 --cpu-quota 10000 kx >/dev/null
+	for _ in 1 2; do
+		timeout 3 docker pause kx >/dev/null
+		docker unpause kx >/dev/null
+	done
+}
+
+test_a_pause_that_is_given_up_leaves_nothing_frozen() {
+	local shim with
+	[ -e /dev/fuse ] || skip "there is no /dev/fuse"
+	docker run -d --name kx busybox sh -c 'echo ready; while :; do cat /proc/meminfo >/dev/null; done' >/dev/null
+	ready kx
+	shim=$(shim_of kx)
+	trap 'kill -CONT '"$shim"' 2>/dev/null || true; rm -rf "$TMP"' EXIT
+	for with in CONT KILL; do
+		kill -STOP "$shim"
+		timeout 1 docker pause kx >/dev/null || true
+		kill -STOP "$(role_pid node)"
+		timeout 1 docker unpause kx >/dev/null || true
+		kill -$with "$(role_pid node)"
+		kill -CONT "$shim"
+		until_ok 10 docker exec kx true
+	done
+}
+
 # What an exec is inside: its rights, namespaces, groups, limits, environment.
 exec_is() { # NAME
 	docker exec "$1" sh -c 'grep -E "^(Uid|Gid|Groups|NoNewPrivs|Seccomp|Cap)" /proc/self/status
