@@ -13,6 +13,7 @@ enum op {
 	OP_STOP         = 6,   /* serve -> node, event: stop all containers, then answer OP_READY */
 	OP_JOINED       = 7,   /* state -> serve: joined_key: a token was used; the authority's key may be sealed for this one */
 	OP_CA_SEAL      = 8,   /* peer -> serve: ca_seal with the machine's point -> ca_seal with what was sealed */
+	OP_PARTNERS     = 9,   /* serve -> state, node: (empty) -> channel with the bits of all roles that it has one to */
 
 	/* state and peer: one link for each direction, frames of a length (4 bytes, little-endian) and a message */
 	OP_LINK         = 70,  /* peer -> state, event: link (fd: messages of that server come here) */

@@ -44,8 +44,9 @@ static void closed(struct ipc_chan *c, void *ctx, const struct err *why)
 		n->peer = NULL;
 	if (c == n->dns)
 		n->dns = NULL;
-	/* Who lives on but did not read what we said has no channel to us any more: serve makes one only when a role starts. */
-	if (c == n->serve || (why->code != ECONNRESET && why->code != EPIPE))
+	if (why->code != ECONNRESET && why->code != EPIPE)
+		log_failed("a channel broke", why);
+	if (c == n->serve)
 		loop_stop(&n->loop);
 }
 
@@ -202,9 +203,20 @@ static int on_stop(struct ipc_req *r, void *in, struct err *e)
 	return 0;
 }
 
+static int on_partners(struct ipc_req *r, void *in, struct err *e)
+{
+	struct node_role *n = r->ctx;
+	struct channel has = { (n->state ? ROLE_STATE : 0) | (n->api ? ROLE_API : 0) | (n->peer ? ROLE_PEER : 0) | (n->dns ? ROLE_DNS : 0) };
+
+	(void)in;
+	(void)e;
+	return ipc_reply(r, channel_fields, &has, NULL, 0);
+}
+
 static const struct ipc_op serve_ops[] = {
-	{ OP_CHANNEL, ROLE_SERVE, channel_fields, sizeof(struct channel), on_channel },
-	{ OP_STOP,    ROLE_SERVE, NULL,           0,                      on_stop },
+	{ OP_PARTNERS, ROLE_SERVE, NULL,           0,                      on_partners },
+	{ OP_CHANNEL,  ROLE_SERVE, channel_fields, sizeof(struct channel), on_channel },
+	{ OP_STOP,     ROLE_SERVE, NULL,           0,                      on_stop },
 	{ 0 }
 };
 

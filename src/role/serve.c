@@ -4,6 +4,7 @@
 #include "base/ip.h"
 #include "base/log.h"
 #include "base/version.h"
+#include "codec/rec.h"
 #include "codec/seal.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
@@ -53,6 +54,7 @@ static const int arrows[][2] = { { R_API, R_STATE }, { R_NODE, R_STATE }, { R_DN
 
 #define GROUPS_TRIES     60                           /* 50 ms each */
 
+#define ARROWS_MS        2000
 #define ADDRESS_MS       5000
 #define CERTIFY_AGAIN_MS 600000                       /* after it failed */
 
@@ -72,7 +74,8 @@ struct child {
 	struct loop_timer again;
 	int64_t           started_ms, pause_ms;
 	int               restarts;
-	bool              ready, was_ready;
+	unsigned          given;                      /* roles that it got a channel to since it was `asked` for its partners */
+	bool              ready, was_ready, asked;
 };
 
 struct serve {
@@ -82,7 +85,7 @@ struct serve {
 	struct datadir       data;
 	struct servelog       log;
 	struct loop_watch    signals, log_watch;
-	struct loop_timer    stop_timer, address_timer;
+	struct loop_timer    stop_timer, address_timer, arrows_timer;
 	char                 address[264];            /* that other nodes reach this one by, as the roles know it */
 	int64_t              certify_ms;              /* not before are certificates made anew */
 	bool                 uncertified;             /* they could not be made, perhaps for this machine's address */
@@ -175,29 +178,62 @@ static void control_closed(struct ipc_chan *c, void *ctx, const struct err *why)
 
 	(void)c;
 	(void)why;
-	child->control = NULL;                        /* its pidfd tells the rest */
+	child->control = NULL;
+	if (!child->serve->stopping)                  /* mostly it has ended, and its pidfd tells the rest; else it would get no channel again */
+		kill(child->pid, SIGTERM);
 }
 
 static const struct ipc_chan_fns control_fns = { control_closed, NULL };
 
-/* A fresh pair for every arrow of `which` whose other end is alive. */
-static void connect_role(struct serve *s, int which)
+/* A fresh pair for every arrow between `c` and those of `partners` that are alive. Without one it starts again. */
+static void connect_role(struct child *c, unsigned partners)
 {
 	for (size_t i = 0; i < ARROWS; i++) {
-		int a = arrows[i][0], b = arrows[i][1], fds[2];
+		struct child *ends[] = { &c->serve->children[arrows[i][0]], &c->serve->children[arrows[i][1]] }, *other = ends[ends[0] == c];
 		struct err e;
+		int fds[2];
 
-		if ((a != which && b != which) || !s->children[a].control || !s->children[b].control)
+		if ((ends[0] != c && ends[1] != c) || !other->control || !(partners & roles[other->which].role))
 			continue;
 		if (ipc_pair(fds, &e)) {
 			log_failed("roles cannot be connected", &e);
-			continue;
+			kill(c->pid, SIGTERM);
+			return;
 		}
-		ipc_chan_event(s->children[a].control, OP_CHANNEL, channel_fields, &(struct channel){ roles[b].role }, &fds[0], 1);
-		ipc_chan_event(s->children[b].control, OP_CHANNEL, channel_fields, &(struct channel){ roles[a].role }, &fds[1], 1);
-		close(fds[0]);
-		close(fds[1]);
+		for (int k = 0; k < 2; k++) {
+			struct channel to = { roles[ends[!k]->which].role };
+
+			ipc_chan_event(ends[k]->control, OP_CHANNEL, channel_fields, &to, &fds[k], 1);
+			ends[k]->given |= to.role;
+			close(fds[k]);
+		}
 	}
+}
+
+static void partners_told(void *ctx, struct arena *a, struct ipc_msg *m, const struct err *e)
+{
+	struct child *c = ctx;
+	struct channel has = { 0 };
+	struct err ignored;
+
+	c->asked = false;
+	if (!e && !c->serve->stopping && rec_decode(a, m->body, channel_fields, &has, &ignored) == 0)
+		connect_role(c, ~(has.role | c->given));
+}
+
+/* A channel can break while both ends live: one did not read for too long, or had no descriptor or memory for a message. */
+static void arrows_look(struct loop_timer *t)
+{
+	struct serve *s = SERVE_OF(t, arrows_timer);
+
+	for (struct child *c = &s->children[R_STATE]; c <= &s->children[R_NODE]; c++) {
+		if (!c->control || c->asked)
+			continue;
+		c->asked = true;
+		c->given = 0;
+		ipc_chan_request(c->control, OP_PARTNERS, NULL, NULL, NULL, 0, -1, partners_told, c);
+	}
+	loop_after(&s->loop, t, ARROWS_MS);
 }
 
 static char *number(struct arena *a, int64_t n)
@@ -310,6 +346,15 @@ static int launch_role(struct child *c, int control, struct err *e)
 	return loop_add(&s->loop, &c->ended, EPOLLIN, e);
 }
 
+/* Waits for it. */
+static void role_reap(struct child *c, siginfo_t *info)
+{
+	waitid(P_PID, (id_t)c->pid, info, WEXITED);
+	loop_remove(&c->serve->loop, &c->ended);
+	close(c->ended.fd);
+	c->pid = 0;
+}
+
 static void role_start(struct child *c)
 {
 	int fds[2];
@@ -326,10 +371,14 @@ static void role_start(struct child *c)
 	}
 	if (!c->control) {
 		log_failed("role did not start", &e, L("partner", roles[c->which].name));
+		if (c->pid) {                         /* there must not be two */
+			kill(c->pid, SIGKILL);
+			role_reap(c, &(siginfo_t){ 0 });
+		}
 		loop_after(&c->serve->loop, &c->again, RESTART_MAX_MS);
 		return;
 	}
-	connect_role(c->serve, c->which);
+	connect_role(c, ~0U);
 	roles_file(c->serve);
 }
 
@@ -350,12 +399,9 @@ static void role_ended(struct loop_watch *w, uint32_t events)
 	int64_t ran = clock_mono_ms() - c->started_ms;
 
 	(void)events;
-	waitid(P_PID, (id_t)c->pid, &info, WEXITED);
-	loop_remove(&s->loop, &c->ended);
-	close(c->ended.fd);
 	ipc_chan_free(c->control);
 	c->control = NULL;
-	c->pid = 0;
+	role_reap(c, &info);
 	if (s->stopping) {
 		if (was_awaited(s, c->which))
 			loop_after(&s->loop, &s->stop_timer, 0);
@@ -613,6 +659,8 @@ static int serve_start(struct serve *s, struct err *e)
 	log_info("starting", L("version", triton_version), L("data_dir", s->data.path), L("node", s->data.node_id));
 	s->stop_timer.fire = stop_next;
 	s->address_timer.fire = address_look;
+	s->arrows_timer.fire = arrows_look;
+	loop_after(&s->loop, &s->arrows_timer, ARROWS_MS);
 	snprintf(s->address, sizeof(s->address), "%.*s", STR_ARG(serve_address(&s->o, &s->arena, s->o.peer)));
 	loop_after(&s->loop, &s->address_timer, ADDRESS_MS);
 	for (int i = 0; i < R_COUNT; i++) {

@@ -75,15 +75,25 @@ static void fatal(struct state *s, const struct err *e)
 	loop_stop(&s->loop);
 }
 
+static unsigned partners(const struct state *s)
+{
+	unsigned all = 0;
+
+	for (int i = 0; i < CHANNELS_MAX; i++)
+		all |= s->channels[i] ? ipc_chan_role(s->channels[i]) : 0;
+	return all;
+}
+
 static void closed(struct ipc_chan *c, void *ctx, const struct err *why)
 {
 	struct state *s = ctx;
 
-	log_debug("channel closed", L("partner", role_name(ipc_chan_role(c))), L("why", (const char *)why->msg));
+	if (why->code != ECONNRESET && why->code != EPIPE)
+		log_failed("a channel broke", why);
 	for (int i = 0; i < CHANNELS_MAX; i++)
 		if (s->channels[i] == c)
 			s->channels[i] = NULL;
-	if (ipc_chan_role(c) == ROLE_PEER)
+	if (ipc_chan_role(c) == ROLE_PEER && !(partners(s) & ROLE_PEER)) /* a new one may have come first */
 		links_peer(s->links, NULL);
 	if (ipc_chan_role(c) == ROLE_SERVE)
 		loop_stop(&s->loop);                  /* nobody is left to serve for */
@@ -127,6 +137,13 @@ static int on_channel(struct ipc_req *r, void *in, struct err *e)
 		return err_set(e, EBADMSG, "a channel to role %u", role);
 	}
 	return channel_add(r->ctx, fd, role, e);
+}
+
+static int on_partners(struct ipc_req *r, void *in, struct err *e)
+{
+	(void)in;
+	(void)e;
+	return ipc_reply(r, channel_fields, &(struct channel){ partners(r->ctx) }, NULL, 0);
 }
 
 /* --- commands --- */
@@ -320,6 +337,7 @@ static const struct ipc_op ops[] = {
 	{ OP_STATE_STATUS, COMMANDERS | ROLE_DNS,  NULL,                0,                           on_status },
 	{ OP_LINK,         ROLE_PEER,              link_fields,         sizeof(struct link),         on_link },
 	{ OP_CHANNEL,      ROLE_SERVE,             channel_fields,      sizeof(struct channel),      on_channel },
+	{ OP_PARTNERS,     ROLE_SERVE,             NULL,                0,                           on_partners },
 	{ 0 }
 };
 

@@ -926,3 +926,40 @@ test_serve_that_stops_containers_gives_them_their_own_time() {
 	is "$(inspect kx '{{.State.ExitCode}}')" 137
 	docker rm kx >/dev/null
 }
+
+all_roles_work() { timeout 5 docker run --rm --name asks busybox nslookup -type=a asks; }
+
+# Both live on, as when one did not read for long and the other gave it up.
+test_roles_whose_channel_broke_get_another() {
+	local role pid
+	for role in state node; do
+		pid=$(role_pid $role)
+		python3 - "$pid" "$(serve_pid)" $(ss -Hxp | awk "/pid=$(serve_pid),/ {print \$8}") <<-'END' || skip "root may not take another's descriptors here"
+			import ctypes, os, socket, struct, sys
+			role, serve, *to_serve = map(int, sys.argv[1:])
+			for number in os.listdir(f"/proc/{role}/fd"):
+			    fd = ctypes.CDLL(None).syscall(438, os.pidfd_open(role), int(number), 0) # pidfd_getfd
+			    if fd < 0 or not os.readlink(f"/proc/self/fd/{fd}").startswith("socket:") or os.fstat(fd).st_ino in to_serve:
+			        continue
+			    end = socket.socket(fileno=fd)
+			    if struct.unpack("i", end.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 4))[0] == serve:
+			        end.shutdown(socket.SHUT_RDWR)
+			        broken = True
+			assert broken
+		END
+		until_ok 15 all_roles_work
+		is "$(role_pid $role)" "$pid" "the $role role"
+	done
+}
+
+test_a_role_without_a_descriptor_for_a_new_channel() {
+	local pid files
+	pid=$(role_pid api)
+	files=$(awk '/open files/ {print $4}' "/proc/$pid/limits")
+	allow() { setpriv --reuid "$(ps -o uid= "$pid" | xargs)" --regid "$(ps -o gid= "$pid" | xargs)" --clear-groups prlimit --pid "$pid" --nofile="$1:"; }
+	allow 3
+	kill -KILL "$(role_pid node)"
+	sleep 1
+	allow "$files" 2>/dev/null || true
+	until_ok 15 all_roles_work
+}

@@ -189,6 +189,15 @@ test_a_new_node_role() {
 	faults 'node (connect -|openat2 shim|openat N|getdents64 .*shim) #1'
 }
 
+# limit test_the_other_roles_anew 120
+test_the_other_roles_anew() {
+	followed() { serve_pid; }
+	act() { kill -KILL $(for role in state api peer scheduler dns; do role_pid $role; done); until_ok 10 all_roles_work; }
+	tidy() { docker rm -f asks && until_ok 5 all_are_there; }
+	all_are_there() { ! grep '^[a-z]* 0 ' "$RUN/roles"; }
+	faults 'triton (socketpair - #2|epoll_ctl - #1)$'
+}
+
 # It used what it did before it fell asleep, however often that is looked at.
 test_usage() {
 	. test/e2e/93-usage.sh
