@@ -18,6 +18,7 @@
 #include "role/listen.h"
 #include "role/servelog.h"
 #include "role/options.h"
+#include "store/view.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -54,7 +55,7 @@ static const int arrows[][2] = { { R_API, R_STATE }, { R_NODE, R_STATE }, { R_DN
 
 #define GROUPS_TRIES     60                           /* 50 ms each */
 
-#define ARROWS_MS        2000
+#define LOOK_MS          2000
 #define ADDRESS_MS       5000
 #define CERTIFY_AGAIN_MS 600000                       /* after it failed */
 
@@ -74,6 +75,7 @@ struct child {
 	struct loop_timer again;
 	int64_t           started_ms, pause_ms;
 	int               restarts;
+	uint64_t          database;                   /* inode of the one that it reads; 0: not known yet */
 	unsigned          given;                      /* roles that it got a channel to since it was `asked` for its partners */
 	bool              ready, was_ready, asked;
 };
@@ -85,7 +87,7 @@ struct serve {
 	struct datadir       data;
 	struct servelog       log;
 	struct loop_watch    signals, log_watch;
-	struct loop_timer    stop_timer, address_timer, arrows_timer;
+	struct loop_timer    stop_timer, address_timer, roles_timer;
 	char                 address[264];            /* that other nodes reach this one by, as the roles know it */
 	int64_t              certify_ms;              /* not before are certificates made anew */
 	bool                 uncertified;             /* they could not be made, perhaps for this machine's address */
@@ -114,6 +116,21 @@ static void roles_file(struct serve *s)
 	path_write(s->run, "roles", buf_as_str(&b), 0644, false, &ignored);
 }
 
+/* The state role makes the database anew when it has a doubt. Who has the old one open would see no change again. */
+static void database_look(struct serve *s)
+{
+	auto_arena a = ARENA_INIT;
+	uint64_t now = view_inode(arena_printf(&a, "%.*s/state", STR_ARG(s->data.path)).p);
+
+	for (struct child *c = s->children; now && !s->stopping && c < s->children + R_COUNT; c++) {
+		if (c->pid && c->which != R_STATE && c->database && c->database != now) {
+			log_warn("the database was made anew: a role that reads it starts again", L("partner", roles[c->which].name));
+			kill(c->pid, SIGKILL);
+		}
+		c->database = now;
+	}
+}
+
 static void announce(struct serve *s);
 
 static int on_ready(struct ipc_req *r, void *in, struct err *e)
@@ -123,6 +140,7 @@ static int on_ready(struct ipc_req *r, void *in, struct err *e)
 	(void)in;
 	(void)e;
 	c->ready = c->was_ready = true;
+	database_look(c->serve);
 	if (c->serve->stopping && c->which == R_NODE && c->serve->stop_step == 0)
 		loop_after(&c->serve->loop, &c->serve->stop_timer, 0); /* all containers have stopped */
 	announce(c->serve);
@@ -222,9 +240,9 @@ static void partners_told(void *ctx, struct arena *a, struct ipc_msg *m, const s
 }
 
 /* A channel can break while both ends live: one did not read for too long, or had no descriptor or memory for a message. */
-static void arrows_look(struct loop_timer *t)
+static void roles_look(struct loop_timer *t)
 {
-	struct serve *s = SERVE_OF(t, arrows_timer);
+	struct serve *s = SERVE_OF(t, roles_timer);
 
 	for (struct child *c = &s->children[R_STATE]; c <= &s->children[R_NODE]; c++) {
 		if (!c->control || c->asked)
@@ -233,7 +251,8 @@ static void arrows_look(struct loop_timer *t)
 		c->given = 0;
 		ipc_chan_request(c->control, OP_PARTNERS, NULL, NULL, NULL, 0, -1, partners_told, c);
 	}
-	loop_after(&s->loop, t, ARROWS_MS);
+	database_look(s);
+	loop_after(&s->loop, t, LOOK_MS);
 }
 
 static char *number(struct arena *a, int64_t n)
@@ -362,6 +381,8 @@ static void role_start(struct child *c)
 
 	c->started_ms = clock_mono_ms();
 	c->ready = false;
+	c->database = 0;
+	database_look(c->serve);
 	if (ipc_pair(fds, &e) == 0) {
 		if (launch_role(c, fds[1], &e) == 0)
 			c->control = ipc_chan_new(&c->serve->loop, fds[0], roles[c->which].role, control_ops, &control_fns, c, &e);
@@ -659,8 +680,8 @@ static int serve_start(struct serve *s, struct err *e)
 	log_info("starting", L("version", triton_version), L("data_dir", s->data.path), L("node", s->data.node_id));
 	s->stop_timer.fire = stop_next;
 	s->address_timer.fire = address_look;
-	s->arrows_timer.fire = arrows_look;
-	loop_after(&s->loop, &s->arrows_timer, ARROWS_MS);
+	s->roles_timer.fire = roles_look;
+	loop_after(&s->loop, &s->roles_timer, LOOK_MS);
 	snprintf(s->address, sizeof(s->address), "%.*s", STR_ARG(serve_address(&s->o, &s->arena, s->o.peer)));
 	loop_after(&s->loop, &s->address_timer, ADDRESS_MS);
 	for (int i = 0; i < R_COUNT; i++) {

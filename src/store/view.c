@@ -12,6 +12,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -27,7 +28,7 @@ struct view {
 static bool is_ready(const char *path, const char *boot_id)
 {
 	char b[64];
-	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	ssize_t n = fd < 0 ? -1 : read(fd, b, sizeof b - 1);
 
 	if (fd >= 0)
@@ -50,6 +51,16 @@ static int wait_ready(const char *state_dir, int timeout_ms, struct err *e)
 		clock_sleep_ms(10);
 	}
 	return 0;
+}
+
+uint64_t view_inode(const char *state_dir)
+{
+	char path[4096];
+	struct stat st;
+	struct err ignored;
+
+	snprintf(path, sizeof path, "%s/db/data.mdb", state_dir);
+	return wait_ready(state_dir, 0, &ignored) || stat(path, &st) ? 0 : st.st_ino;
 }
 
 static int env_open(struct view *v, const char *state_dir, struct err *e)

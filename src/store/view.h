@@ -29,6 +29,7 @@ struct view_txn {
  * Needs read access to db/data.mdb and write access to db/lock.mdb. NULL on error: ETIMEDOUT, EIO. */
 struct view *view_open(const char *state_dir, int timeout_ms, struct err *e);
 void view_close(struct view *v);
+uint64_t view_inode(const char *state_dir);           /* of the file that view_open() would open now; 0: it would wait */
 
 int  view_begin(struct view *v, struct view_txn *t, struct err *e);
 void view_end(struct view_txn *t);                    /* safe to call twice */

@@ -963,3 +963,13 @@ test_a_role_without_a_descriptor_for_a_new_channel() {
 	allow "$files" 2>/dev/null || true
 	until_ok 15 all_roles_work
 }
+
+# The state role makes its database anew from the log when it has a doubt. The others have the old file open.
+test_roles_follow_a_database_that_is_made_anew() {
+	rm "$DATA/state/db/ready"
+	kill -KILL "$(role_pid state)"
+	has_none_deleted() { ! grep -q 'data.mdb (deleted)' $(pgrep -P "$(serve_pid)" | sed 's|.*|/proc/&/maps|'); }
+	until_ok 10 test -e "$DATA/state/db/ready"
+	until_ok 10 has_none_deleted
+	until_ok 10 all_roles_work
+}

@@ -1,7 +1,7 @@
 # One system call of the node fails (fault.c), each in its turn. Then what was asked for fails with a sentence, or is just what it is without the fault: never less
 # confined, never a part of it, never without an end. A bystander notices nothing (reliability.md 3.7, D07).
 #
-# Usually only calls that once broke this are walked. FAULTS is a regular expression of others: FAULTS=. E2E_LIMIT=1000 walks all.
+# Usually only calls that once broke this are walked. FAULTS is a regular expression of others: FAULTS=. E2E_LIMIT=2000 walks all.
 
 . test/e2e/90-survival.sh
 
@@ -137,6 +137,20 @@ test_save_and_load() {
 	docker rmi source >/dev/null
 }
 
+# limit test_push_and_pull 120
+test_push_and_pull() {
+	need_registry
+	. test/e2e/61-push.sh
+	login
+	sample
+	makes_an_image
+	act() {
+		local name=$REGISTRY/faults/$RANDOM$RANDOM
+		docker import "$TMP/sample.tar" $name && docker push $name && docker rmi $name && docker pull $name && docker tag $name made && docker rmi $name
+	} >/dev/null
+	faults 'pu(sh|ll) connect - #1'
+}
+
 # A network that is new on the node: its rules, its names, a port, and a container that joins it while it runs.
 # limit test_network 120
 test_network() {
@@ -180,10 +194,12 @@ test_stop_and_remove() {
 	faults 'node connect - #1'
 }
 
+roles_of_serve() { pgrep -P "$(serve_pid)" "triton-($1)"; } # not by its file of roles, which a fault leaves old
+
 # limit test_a_new_node_role 120
 test_a_new_node_role() {
 	followed() { serve_pid; }
-	act() { kill -KILL "$(role_pid node)"; until_ok 5 docker top bystander; }
+	act() { kill -KILL $(roles_of_serve node); until_ok 5 docker top bystander; }
 	look() { inspect bystander '{{.State.Pid}}'; }
 	tidy() { :; }
 	faults 'node (connect -|openat2 shim|openat N|getdents64 .*shim) #1'
@@ -192,9 +208,8 @@ test_a_new_node_role() {
 # limit test_the_other_roles_anew 120
 test_the_other_roles_anew() {
 	followed() { serve_pid; }
-	act() { kill -KILL $(for role in state api peer scheduler dns; do role_pid $role; done); until_ok 10 all_roles_work; }
-	tidy() { docker rm -f asks && until_ok 5 all_are_there; }
-	all_are_there() { ! grep '^[a-z]* 0 ' "$RUN/roles"; }
+	act() { kill -KILL $(roles_of_serve 'state|api|peer|sched|dns'); until_ok 10 all_roles_work; }
+	tidy() { docker rm -f asks && [ "$(roles_of_serve . | wc -l)" = 6 ]; }
 	faults 'triton (socketpair - #2|epoll_ctl - #1)$'
 }
 
