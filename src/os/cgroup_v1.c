@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
+#define SOCKETS_LIMIT "memory.kmem.tcp.limit_in_bytes"
 #define PARENT_RT_US 900000                           /* of a second, for all containers together; the kernel's own total is 950000 */
 
 const char *const cgroup_v1_names[CGROUP_V1_KINDS] = {
@@ -45,6 +46,8 @@ void cgroup_v1_setup(struct cgroups *g)
 
 	if (g->parent[CGROUP_MEMORY] >= 0)
 		path_put(g->parent[CGROUP_MEMORY], "memory.use_hierarchy", "1", NULL);
+	/* With the first such limit and after the last the kernel patches its own code: not with each container. */
+	path_put(g->parent[CGROUP_MEMORY], SOCKETS_LIMIT, "-1", NULL);
 	g->no_soft_limit = !keeps_soft_limit(g->parent[CGROUP_MEMORY]);
 	if (dir < 0)
 		return;
@@ -104,6 +107,9 @@ static int limit_memory(struct cgroups *g, const char *name, const struct cgroup
 			err_set(e, EBUSY, "more than %lld bytes are in use", (long long)l->memory);
 		return -1;
 	}
+	/* Queues of TCP and UDP have a count of their own, and none without a limit. */
+	if (l->memory > 0 && put(g, CGROUP_MEMORY, name, SOCKETS_LIMIT, e, "%lld", (long long)l->memory) && e->code != ENOENT && e->code != EBUSY)
+		return -1;
 	if (l->memory_reservation > 0 && !g->no_soft_limit && put(g, CGROUP_MEMORY, name, "memory.soft_limit_in_bytes", e, "%lld",
 	    (long long)l->memory_reservation))
 		return -1;

@@ -1,4 +1,5 @@
-/* Answering system calls of others (seccomp_unotify(2)): those that would tell a container about the machine.
+/* Answering system calls of others (seccomp_unotify(2)): those that would tell a container about the machine, and those that take
+ * memory of the kernel which no control group counts.
  *
  * The filter is one of its own, below whatever else is installed: for calls that it lets pass the kernel remembers so and does
  * not run it. A task can have one listener among all its filters: who wants one of his own inside gets EBUSY. */
@@ -12,22 +13,39 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* sysinfo(2) and sched_getaffinity(2) about themselves, of this process and those it becomes and makes, wait from now on for
- * who has the returned descriptor (close-on-exec). Needs CAP_SYS_ADMIN in the user namespace, or no_new_privs. */
+enum seccomp_call_kind {
+	CALL_SYSINFO,
+	CALL_AFFINITY,                                /* sched_getaffinity(2) about the caller */
+	CALL_SOCKET,                                  /* socket(2), socketpair(2): all but unix sockets, IP's streams, and UDP */
+	CALL_RING,                                    /* setsockopt(2): PACKET_RX_RING, PACKET_TX_RING */
+};
+
+/* These calls, of this process and those it becomes and makes, wait from now on for who has the returned descriptor
+ * (close-on-exec). Needs CAP_SYS_ADMIN in the user namespace, or no_new_privs. */
 int seccomp_listen(struct err *e);
 
 struct seccomp_call {
 	uint64_t id;
 	pid_t    tid;                                 /* as the listener sees it */
-	bool     is_sysinfo;                          /* or sched_getaffinity */
-	uint64_t room, address;                       /* of the answer */
+	enum seccomp_call_kind kind;
+	uint64_t room, address;                       /* in the caller's memory: of the answer; RING: of the option's value */
+	int      family, type, protocol;              /* SOCKET; the type without flags */
+	int      fd, option;                          /* RING */
 };
 
 /* When the listener is readable. 1 a call, 0 none any more, -1 nobody is left who could call. */
 int seccomp_call_next(int listener, struct seccomp_call *c);
 
-/* `n` bytes to the caller, which then gets `result` (EFAULT when they cannot be written). n 0: only the result, -errno. `proc`: a
- * directory with the processes of this pid namespace. With bytes it waits for the caller's memory, which may be a file of anybody: not in a process that others wait for. */
+/* The kernel does it after all, when the caller runs next. For what was judged by its arguments alone: memory may have changed by then. */
+void seccomp_call_continue(int listener, const struct seccomp_call *c);
+
+/* `proc`, below: a directory with the processes of this pid namespace. Bytes wait for the caller's memory, which may be a file of
+ * anybody: not in a process that others wait for. */
+
+/* `n` bytes to the caller, which then gets `result` (EFAULT when they cannot be written). n 0: only the result, -errno. */
 void seccomp_call_answer(int proc, int listener, const struct seccomp_call *c, const void *p, size_t n, int64_t result);
+
+bool seccomp_call_read(int proc, int listener, const struct seccomp_call *c, void *p, size_t n); /* the first `n` at c->address */
+int  seccomp_call_fd(int proc, int listener, const struct seccomp_call *c); /* a duplicate of c->fd, or -1 */
 
 #endif

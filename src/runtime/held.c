@@ -81,7 +81,7 @@ void held_only(struct runtime *rt)
 static const struct sandbox_limit shim_limits[] = { { RLIMIT_CORE, 0 } };
 static const char *const shim_calls[] = { "@base", "accept", "accept4", "openat", "openat2", "open", "newfstatat", "statx", "getdents64",
 	"readlinkat", "unlinkat", "renameat", "fchmod", "fchown", "fsync", "fdatasync", "fork", "clone", "wait4", "waitid", "set_tid_address",
-	"set_robust_list", "get_robust_list", "pidfd_send_signal", "rt_sigtimedwait", NULL };
+	"set_robust_list", "get_robust_list", "pidfd_send_signal", "pidfd_open", "pidfd_getfd", "rt_sigtimedwait", NULL };
 
 /* A call that is not here fails: a container does not end because of a mistake of ours. To own: pipes for the container. To
  * override: the memory of its processes, where answers go (procview.h). */

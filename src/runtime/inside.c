@@ -128,7 +128,7 @@ static int run(struct arena *a, const struct program *p, char **env, struct err 
 	return 127;
 }
 
-/* The shim answers from now on what would tell of the machine. EBUSY: somebody outside answers for us all already. */
+/* The shim answers from now on what would tell of the machine, or take its memory. EBUSY: somebody outside answers for us all already. */
 static int share_calls(int sync, struct err *e)
 {
 	struct birth_msg m = { .kind = BIRTH_LISTENER };
@@ -272,7 +272,7 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 		err_sys(&e, "set the host name");
 		birth_fail(io->sync, &e, 128);
 	}
-	if (s->cpu_view && nfds > 2)
+	if (m.code && nfds > 2)
 		view = fds[--nfds];
 	if (rootfs_enter(s, fds, nfds, &e))
 		birth_fail(io->sync, &e, 127);

@@ -26,8 +26,8 @@ struct birth_msg {
 };
 
 /* BIRTH_MOUNTS: layers, own directory, /etc files (hosts, resolv.conf, hostname: only those whose text is not empty), then the file
- * system of the devices if the spec has any, /dev/shm if it joins IPC, one for each volume and bind in spec order, and with
- * cpu_view last the mount of procview_open(). */
+ * system of the devices if the spec has any, /dev/shm if it joins IPC, one for each volume and bind in spec order, and where
+ * `code` is not 0 last the mount of procview_open(). */
 int birth_send(int sock, const struct birth_msg *m, const int *fds, size_t nfds, struct err *e);
 int birth_recv(int sock, struct birth_msg *m, int *fds, size_t *nfds, struct err *e); /* 1, 0 end (the exec happened), -1 */
 _Noreturn void birth_fail(int sock, const struct err *e, int exit_code);

@@ -1,9 +1,10 @@
 #include "runtime/procview.h"
 #include "base/clock.h"
+#include "os/caps.h"
 #include "os/fd.h"
 #include "os/mount.h"
 #include "os/path.h"
-#include "os/seccomp_notify.h"
+#include "runtime/held.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -110,6 +111,7 @@ int procview_open(struct procview *v, struct runtime *rt, const struct runtime_s
 {
 	*v = (struct procview){ .rt = rt, .boot_ns = boot_ns(), .wall_s = clock_wall_ns() / 1000000000, .lock = PTHREAD_MUTEX_INITIALIZER, .numbers.swap = s->swap,
 		.fuse = { .fd = -1, .names = procview_names, .n = VIEW_FILES, .owner = (uid_t)s->uid_first, .render = render, .ctx = v } };
+	v->sockets_limited = spec_is_closed(s) && !(s->caps & CAP_BIT(NET_ADMIN)); /* the others are operators' */
 	snprintf(v->id, sizeof v->id, "%.*s", STR_ARG(s->id));
 	return fuse_open(&v->fuse, e);
 }
@@ -207,13 +209,64 @@ static void write_answer(struct procview *v, int listener, const struct seccomp_
 {
 	struct sysinfo info;
 
-	if (!c->is_sysinfo) {
+	if (c->kind == CALL_RING) {
+		seccomp_call_answer(v->rt->held.proc, listener, c, NULL, 0, -sockets_ring(v->rt->held.proc, listener, c));
+		return;
+	}
+	if (c->kind == CALL_AFFINITY) {
 		answer_affinity(v, listener, c);
 		return;
 	}
 	procview_sysinfo(&v->numbers, &v->memory, &info);
 	/* The kernel's struct ends where the C library's begins to reserve. */
 	seccomp_call_answer(v->rt->held.proc, listener, c, &info, offsetof(struct sysinfo, mem_unit) + sizeof(info.mem_unit), 0);
+}
+
+/* With the lock. Those that are closed are not heard of: they are counted anew when there seem to be too many. */
+static int socket_refusal(struct procview *v, const struct seccomp_call *c)
+{
+	int code = sockets_grant(&v->sockets, c);
+	uint64_t memory;
+
+	if (code != ENOBUFS)
+		return code;
+	refresh(v);
+	memory = v->numbers.cg.memory_limit <= INT64_MAX ? v->numbers.cg.memory_limit : 0; /* it could not be read: the least */
+	count(v, sockets_count(&v->sockets, v->rt->held.proc, c->tid, (int64_t)memory));
+	return sockets_grant(&v->sockets, c);
+}
+
+static void answer_here(struct procview *v, int listener, const struct seccomp_call *c)
+{
+	int code;
+
+	pthread_mutex_lock(&v->lock);
+	count(v, 1);
+	code = v->sockets_limited ? socket_refusal(v, c) : 0;
+	pthread_mutex_unlock(&v->lock);
+	if (code)
+		seccomp_call_answer(v->rt->held.proc, listener, c, NULL, 0, -code);
+	else
+		seccomp_call_continue(listener, c);
+}
+
+static void answer_by_child(struct procview *v, pid_t *writer, int listener, const struct seccomp_call *c)
+{
+	pthread_mutex_lock(&v->lock);
+	count(v, PROCVIEW_FORK);
+	refresh(v);
+	*writer = fork();                             /* with the numbers as they are now */
+	if (*writer == 0) {
+		/* The caller's memory may hold it up: not the container's lock and mounts, nor, when the shim has gone, /dev/fuse. */
+		fd_close_others((int[]){ listener, v->rt->held.proc }, 2);
+		write_answer(v, listener, c);
+		_exit(0);
+	}
+	pthread_mutex_unlock(&v->lock);
+	if (*writer < 0) {
+		*writer = 0;
+		seccomp_call_answer(v->rt->held.proc, listener, c, NULL, 0, -EAGAIN);
+	}
 }
 
 void procview_answer(struct procview *v, int listener)
@@ -225,21 +278,10 @@ void procview_answer(struct procview *v, int listener)
 		i++;
 	if (i == PROCVIEW_WRITERS || seccomp_call_next(listener, &c) != 1)
 		return;
-	pthread_mutex_lock(&v->lock);
-	count(v, PROCVIEW_FORK);
-	refresh(v);
-	v->writers[i] = fork();                       /* with the numbers as they are now */
-	if (v->writers[i] == 0) {
-		/* The caller's memory may hold it up: not the container's lock and mounts, nor, when the shim has gone, /dev/fuse. */
-		fd_close_others((int[]){ listener, v->rt->held.proc }, 2);
-		write_answer(v, listener, &c);
-		_exit(0);
-	}
-	pthread_mutex_unlock(&v->lock);
-	if (v->writers[i] < 0) {
-		v->writers[i] = 0;
-		seccomp_call_answer(v->rt->held.proc, listener, &c, NULL, 0, -EAGAIN);
-	}
+	if (c.kind == CALL_SOCKET || (c.kind == CALL_RING && !v->sockets_limited))
+		answer_here(v, listener, &c);
+	else
+		answer_by_child(v, &v->writers[i], listener, &c);
 }
 
 void procview_reaped(struct procview *v, pid_t pid)

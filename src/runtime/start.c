@@ -219,7 +219,8 @@ static int send_mounts(struct birth *b, struct err *e)
 	for (size_t i = 0; i < b->s->mounts.n; i++)
 		if (add_mount(b, &b->s->mounts.v[i], userns, fds, &n, e))
 			goto out;
-	if (b->view_mount >= 0)
+	m.code = b->view_mount >= 0;
+	if (m.code)
 		fds[n++] = fd_take(&b->view_mount);
 	rc = birth_send(b->sync, &m, fds, n, e);
 out:
@@ -411,13 +412,12 @@ ONCE static _Noreturn void give_up(struct birth *b, const struct runtime_attach 
 	_exit(0);
 }
 
-/* A machine without FUSE, or one that keeps it from us: no view (the node role says so). */
+/* A machine without FUSE, or one that keeps it from us: no files of the view (the node role says so). */
 ONCE static int make_view(struct birth *b, struct err *e)
 {
 	if (!b->s->cpu_view)
 		return 0;
 	b->view_mount = procview_open(&b->view, b->rt, b->s, e);
-	b->s->cpu_view = b->view_mount >= 0;
 	return b->view_mount < 0 && err_is_shortage(e) ? -1 : 0;
 }
 

@@ -62,3 +62,53 @@ test_clients_that_do_not_read_take_little_of_the_nodes_memory() {
 	[ "$most" -lt 45000 ] || fail "the shim had $most KiB"
 	docker rm -f unread >/dev/null
 }
+
+# --- memory of the kernel that no control group counts: with each of these a container of 128 MiB had a GiB in a second ---
+
+took() { # KIND N [OPTION...]: how many of them a container of 128 MiB got; it holds them until the next one comes
+	docker rm -f greedy >/dev/null 2>&1
+	docker run -d --name greedy -m 128m "${@:3}" take /take "$1" "$2" >/dev/null
+	ready greedy
+	docker logs greedy | tail -n 1
+}
+
+queue_most() { # bytes that one socket may hold here
+	python3 -c 'import socket as S; s = S.socket(); s.setsockopt(S.SOL_SOCKET, S.SO_RCVBUF, 1 << 30); print(s.getsockopt(S.SOL_SOCKET, S.SO_RCVBUF))'
+}
+
+test_b28_sockets_hold_no_more_than_the_memory_limit() {
+	local kind got most=$(((128 << 20) / $(queue_most)))
+	[ $most -ge 18 ] || most=18                     # what everybody may have
+	take_image
+	for kind in netlink raw hidden pings packets; do
+		got=$(took $kind $((most * 2)))
+		[ "$got" -ge 8 ] && [ "$got" -le $most ] || fail "$kind: $got sockets, wanted 8 to $most"
+	done
+	is "$(docker exec greedy sh -c '/take packets 1 & sleep 0.5; kill $!' | tail -n 1)" 0 "sockets of an exec besides"
+	is "$(took closed $((most * 3)))" $((most * 3)) "sockets one after the other"
+	is "$(took rings 8)" 4 "MiB of the largest ring"
+	is "$(took family 1)" 0 "XDP sockets"
+	is "$(took between 1)" 0 "netlink sockets between processes"
+	docker rm -f greedy >/dev/null
+}
+
+test_b28_queues_of_tcp_and_udp_are_counted() {
+	local kind before n=$(((256 << 20) / $(queue_most)))
+	queued() { awk '/^(TCP|UDP):/ { pages += $NF } END { print int(pages / 256) }' /proc/net/sockstat; } # MiB, of the whole machine
+	take_image
+	for kind in udp tcp; do
+		before=$(queued)
+		took $kind $n --ulimit nofile=4000 >/dev/null
+		[ $(($(queued) - before)) -le 192 ] || fail "$kind: $(($(queued) - before)) MiB"
+		docker rm -f greedy >/dev/null
+	done
+}
+
+test_who_administers_a_network_has_all_its_sockets() {
+	take_image
+	export DOCKER_CERT_PATH=$HOME/.triton/docker/boss
+	docker import "$TMP/take.tar" take >/dev/null
+	is "$(took rings 8 --cap-add NET_ADMIN)" 8 "MiB of the largest ring"
+	is "$(took between 1 --network host)" 1
+	docker rm -f greedy >/dev/null
+}
