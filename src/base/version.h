@@ -13,6 +13,7 @@ enum {
 	RECORDS_IMAGE_MOUNTS = 3,                     /* mounts of type image: older builds would mount memory */
 	RECORDS_IPV6  = 4,                            /* networks and endpoints with IPv6, ports published on it */
 	RECORDS_USAGE = 5,                            /* totals of usage: Y/, y/, U/ (model/keys.h) */
+	RECORDS_LIMITS = 6,                           /* what older leaders would not heed: limits of accounts, a container's `former` resources */
 };
 extern const int triton_records;
 

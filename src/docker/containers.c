@@ -364,6 +364,7 @@ int container_update(struct req *r, struct err *e)
 {
 	struct container c = { 0 };
 	struct container_update in = { 0 };
+	struct container_updated done = { 0 };
 	struct warnings out = { 0 };
 	auto_view t = { 0 };
 	int64_t cpus;
@@ -375,10 +376,13 @@ int container_update(struct req *r, struct err *e)
 	if (update_check(&in.host, who(r)->operator_, cpus, e))
 		return -1;
 	in.id = c.id;
-	if (api_command(r, CMD_CONTAINER_UPDATE, container_update_fields, &in, NULL, NULL, e))
+	if (api_command(r, CMD_CONTAINER_UPDATE, container_update_fields, &in, container_updated_fields, &done, e))
 		return -1;
-	if (api_on(r, c.node, OP_LIMITS, by_id_fields, &(struct by_id){ c.id }, NULL, NULL, NULL, 0, NULL, NULL, UPDATE_TIMEOUT_MS, e))
+	done.id = c.id;                               /* a leader of an older build says nothing */
+	if (api_on(r, c.node, OP_LIMITS, container_updated_fields, &done, NULL, NULL, NULL, 0, NULL, NULL, UPDATE_TIMEOUT_MS, e))
 		return err_wrap(e, "Cannot update container %.*s now, but from its next start", STR_ARG(c.id));
+	if (done.has_former && api_command(r, CMD_CONTAINER_UPDATED, container_updated_fields, &done, NULL, NULL, e))
+		return -1;
 	container_warnings(r, c.node, &(struct host_config){ .memory_reservation = in.host.memory_reservation }, &out.warnings);
 	return reply(r, 200, warnings_fields, &out, e);
 }

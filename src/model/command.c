@@ -11,7 +11,7 @@ const char *command_name(int cmd)
 		[CMD_CONTAINER_RENAME] = "container.rename", [CMD_CONTAINER_PAUSE] = "container.pause",
 		[CMD_CONTAINER_UNPAUSE] = "container.unpause", [CMD_CONTAINER_UPDATE] = "container.update",
 		[CMD_CONTAINER_MOVE] = "container.move", [CMD_CONTAINER_EVENT] = "container.event",
-		[CMD_CONTAINER_PROBE] = "container.probe",
+		[CMD_CONTAINER_PROBE] = "container.probe", [CMD_CONTAINER_UPDATED] = "container.updated",
 		[CMD_EXEC_CREATE] = "exec.create", [CMD_EXEC_REPORT] = "exec.report",
 		[CMD_NODE_REPORT] = "node.report", [CMD_NODE_REGISTER] = "node.register",
 		[CMD_NODE_JOIN] = "node.join", [CMD_TOKEN_CREATE] = "token.create", [CMD_NODE_UPDATE] = "node.update",
@@ -78,6 +78,13 @@ const struct field container_rename_fields[] = {
 const struct field container_update_fields[] = {
 	FIELD(1, container_update, id, "id", 0),
 	FIELD_OBJ(2, container_update, host, "host", 0, host_config_fields),
+	FIELD_END
+};
+
+const struct field container_updated_fields[] = {
+	FIELD(1, container_updated, id,         "id",         0),
+	FIELD(2, container_updated, revision,   "revision",   0),
+	FIELD(3, container_updated, has_former, "has_former", 0),
 	FIELD_END
 };
 

@@ -34,7 +34,8 @@ enum command {
 	CMD_CONTAINER_RENAME  = 16, /* container_rename. Event rename {oldName} */
 	CMD_CONTAINER_PAUSE   = 17, /* container_pause: want_paused=true. EBUSY when not running or paused already */
 	CMD_CONTAINER_UNPAUSE = 18, /* by_id */
-	CMD_CONTAINER_UPDATE  = 19, /* container_update: resources and restart policy */
+	CMD_CONTAINER_UPDATE  = 19, /* container_update: resources and restart policy -> container_updated */
+	CMD_CONTAINER_UPDATED = 25, /* container_updated: its node has set the limits of that update. `former` go, unless there was another; they go with the exit, too */
 
 	CMD_CONTAINER_MOVE    = 22, /* container_move, from the scheduler. Away from a lost or drained node, if it is still there: EALREADY when not; EPERM when it
 	                             * cannot move (container_moves()); ENOSPC no node has room. From a lost node at once: event die {137}, a new start elsewhere. From a drained one
@@ -135,6 +136,8 @@ struct network_leave { struct str id, network; };
 extern const struct field network_leave_fields[];
 struct container_update { struct str id; struct host_config host; };
 extern const struct field container_update_fields[];
+struct container_updated { struct str id; int64_t revision; bool has_former; };
+extern const struct field container_updated_fields[];
 
 struct node_report {
 	struct str id, account;

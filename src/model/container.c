@@ -296,6 +296,8 @@ const struct field container_fields[] = {
 	FIELD(69, container, net_error,       "net_error",       0),
 	FIELD(70, container, commit_pause,    "commit_pause",    0),
 	FIELD(71, container, kill_signals,    "kill_signals",    0),
+	FIELD_OBJ(72, container, former,      "former",          0, resources_fields),
+	FIELD(73, container, updated,         "updated",         0),
 	FIELD_KEEP_UNKNOWN(container, unknown),
 	FIELD_END
 };
@@ -456,6 +458,11 @@ int64_t container_backoff(const struct container *c, int64_t ran_ms)
 	if (c->backoff_ms == 0 || ran_ms >= BACKOFF_RESET_MS)
 		return BACKOFF_FIRST_MS;
 	return c->backoff_ms * 2 > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms * 2;
+}
+
+const struct resources *container_holds(const struct container *c)
+{
+	return c->former.memory ? &c->former : &c->resources;
 }
 
 bool container_is_running(const struct container *c)

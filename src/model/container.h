@@ -199,6 +199,8 @@ struct container {
 	struct str  path;                             /* what runs: first word, then args */
 	struct strs args;
 	struct resources           resources;
+	struct resources           former;            /* with more memory: an update from them may not have reached its processes. Else 0 */
+	int64_t     updated;                          /* revision of the last update */
 	struct endpoints_settings  endpoints;         /* empty with network none and host */
 	struct endpoints_settings  leaving;           /* disconnected; the node has not said yet that the link is gone, so the
 	                                                 address has no other holder */
@@ -242,6 +244,7 @@ struct container {
 	struct str  unknown;
 };
 extern const struct field container_fields[];
+const struct resources *container_holds(const struct container *c); /* what is booked and billed: `former` while there are any */
 
 /* Parts of the same record, for who reads many: what lists show and filter by; only when it was made. */
 extern const struct field container_listed_fields[], container_age_fields[], container_place_fields[]; /* place: account and node */

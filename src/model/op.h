@@ -48,7 +48,7 @@ enum op {
 	OP_VOLUME_SIZE  = 66,  /* volume_call -> (fd: a number, the bytes of its files) */
 	OP_EXPORT       = 35,  /* by_id -> (fd: tar) */
 	OP_NODE_INFO    = 36,  /* (empty) -> node_info */
-	OP_LIMITS       = 38,  /* by_id: the record's limits hold now for the running container */
+	OP_LIMITS       = 38,  /* container_updated: the limits of the record at that revision or later hold now for the running container */
 	OP_HEALTH       = 46,  /* by_id -> health: the last results of its health check */
 	OP_IMAGE_HERE   = 64,  /* image_call: answered when the layers are on this node; where they are not they come from one that has them */
 	OP_BUILD_FETCH  = 65,  /* pull_call, ref: a URL, message: the file's name (fds: pipe for an archive with it, progress) */

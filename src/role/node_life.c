@@ -463,8 +463,10 @@ int life_limits(struct node_role *n, struct view_txn *t, struct str id, struct e
 	int pair[2];
 	pid_t pid;
 
-	if (!l || l->phase != RUNNING || record_read(l, t) != 1)
+	if (!l || l->phase != RUNNING)
 		return -1;                            /* its next start takes what the record says */
+	if (record_read(l, t) != 1)
+		return err_set(e, EIO, "its record cannot be read");
 	spec_limits(&a, &l->rec, &s);
 	if (runtime_disk_grow(&n->rt, id, s.disk, e)) /* a smaller one comes with its next start: it may be in use, and no write would succeed */
 		return -1;

@@ -50,14 +50,18 @@ static int account_of(struct ipc_req *r, struct view_txn *t, struct str id, stru
 
 /* --- docker update ------------------------------------------------------------------------------------ */
 
+#define LIMITS_AGAIN_MS 50
+
 /* The record says it, the control group is made to. It may take as long as a disk does, and goes one after the other for each container, so
  * that the last word is the record's. */
 struct limits {
 	struct list       link;
 	struct loop_watch watch;                      /* the child's word; fd -1: not begun */
+	struct loop_timer again;                      /* while it waits for that revision, or the end of a start */
 	struct node_role *n;
 	struct arena      arena;
 	struct str        id;
+	int64_t           revision;
 	struct ipc_token *token;
 };
 
@@ -67,6 +71,7 @@ static void limits_end(struct limits *p, const struct err *e)
 		ipc_token_fail(p->token, e);
 	else
 		ipc_token_reply(p->token, NULL, NULL, NULL, 0);
+	loop_cancel(&p->n->loop, &p->again);
 	list_remove(&p->link);
 	arena_release(&p->arena);
 	free(p);
@@ -74,11 +79,19 @@ static void limits_end(struct limits *p, const struct err *e)
 
 static void limits_begin(struct limits *p)
 {
+	const struct local *l = map_get(&p->n->locals, p->id);
 	auto_view t = { 0 };
 	struct err e = { 0 };
 
-	if (view_begin(p->n->view, &t, &e) == 0)
-		p->watch.fd = life_limits(p->n, &t, p->id, &e);
+	if (view_begin(p->n->view, &t, &e)) {
+		limits_end(p, &e);
+		return;
+	}
+	if (view_revision(&t) < p->revision || !p->n->recovered || (l && l->phase == STARTING)) { /* it would run with the record of before */
+		loop_after(&p->n->loop, &p->again, LIMITS_AGAIN_MS);
+		return;
+	}
+	p->watch.fd = life_limits(p->n, &t, p->id, &e);
 	if (p->watch.fd >= 0 && loop_add(&p->n->loop, &p->watch, EPOLLIN, &e) == 0)
 		return;
 	fd_close(&p->watch.fd);
@@ -100,6 +113,11 @@ static void limits_next(struct node_role *n)
 	}
 }
 
+static void limits_again(struct loop_timer *t)
+{
+	limits_next(list_entry(t, struct limits, again)->n);
+}
+
 static void limits_said(struct loop_watch *w, uint32_t events)
 {
 	struct limits *p = list_entry(w, struct limits, watch);
@@ -117,14 +135,17 @@ static void limits_said(struct loop_watch *w, uint32_t events)
 
 static int op_limits(struct ipc_req *r, void *in, struct err *e)
 {
+	const struct container_updated *q = in;
 	struct limits *p = calloc(1, sizeof(*p));
 
 	(void)e;
 	if (!p)
 		abort();
 	p->n = node_of(r);
-	p->id = arena_str(&p->arena, ((struct by_id *)in)->id);
+	p->id = arena_str(&p->arena, q->id);
+	p->revision = q->revision;
 	p->watch = (struct loop_watch){ .fd = -1, .ready = limits_said };
+	p->again.fire = limits_again;
 	p->token = ipc_defer(r);
 	list_add_tail(&p->n->limits, &p->link);
 	limits_next(p->n);
@@ -571,7 +592,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_EXEC_START,   CLIENTS, exec_call_fields,    sizeof(struct exec_call),    op_exec_start },
 	{ OP_EXEC_SYNC,    CLIENTS, by_id_fields,        sizeof(struct by_id),        op_exec_sync },
 	{ OP_RESIZE,       CLIENTS, resize_call_fields,  sizeof(struct resize_call),  op_resize },
-	{ OP_LIMITS,       CLIENTS, by_id_fields,        sizeof(struct by_id),        op_limits },
+	{ OP_LIMITS,       CLIENTS, container_updated_fields, sizeof(struct container_updated), op_limits },
 	{ OP_LOGS,         CLIENTS, logs_call_fields,    sizeof(struct logs_call),    op_logs },
 	{ OP_TOP,          CLIENTS, top_call_fields,     sizeof(struct top_call),     op_top },
 	{ OP_HEALTH,       CLIENTS, by_id_fields,        sizeof(struct by_id),        op_health },

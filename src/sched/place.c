@@ -11,7 +11,7 @@
 
 struct place_need place_need_of(const struct container *c)
 {
-	const struct resources *r = &c->resources;
+	const struct resources *r = container_holds(c);
 
 	return (struct place_need){ .size = { .memory = r->memory, .nano_cpus = r->cpu_shares * NANO / 1024, .disk = r->disk },
 		.elastic = c->host.memory == 0 };

@@ -26,6 +26,7 @@ COMMAND(cmd_container_rename);
 COMMAND(cmd_container_pause);
 COMMAND(cmd_container_unpause);
 COMMAND(cmd_container_update);
+COMMAND(cmd_container_updated);
 COMMAND(cmd_container_event);
 COMMAND(cmd_container_probe);
 COMMAND(cmd_exec_create);
@@ -135,6 +136,8 @@ int place_choose(struct command_env *c, struct container *ct, struct err *e);
 int place_book(struct command_env *c, const struct container *ct, int sign, struct err *e);
 /* The same container with other resources: ENOSPC when it grows and its node has too little left. */
 int place_resize(struct command_env *c, const struct container *before, const struct container *after, struct err *e);
+/* Nothing of it runs with `former` resources any more: their room is given back. The caller saves the record. */
+int place_former_gone(struct command_env *c, struct container *ct, struct err *e);
 int node_event(struct command_env *c, const struct node *n, const char *action, struct err *e);
 /* The node's record says something new: size, availability, state. Makes its books when there are none. */
 int place_node_changed(struct command_env *c, const struct node *n, struct err *e);
@@ -174,6 +177,7 @@ struct str ip_text(struct arena *a, uint32_t ip);
 
 /* Somebody came, went or has another build: what every node knows now may be written from now on. Never less than before. */
 int records_raise(struct command_env *c, struct err *e);
+bool records_known(struct command_env *c, int64_t records); /* to every node's build */
 /* EPERM when a build that knows `records` cannot read what this data center writes. */
 int records_check(struct command_env *c, int64_t records, struct err *e);
 

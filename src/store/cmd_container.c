@@ -279,6 +279,7 @@ static void reset_fields(struct command_env *c, struct container *ct)
 	ct->restart_count = ct->exits = ct->backoff_ms = ct->net_gen = ct->net_done = 0;
 	ct->leaving.n = 0;
 	ct->net_error = STR_NONE;
+	ct->former = (struct resources){ 0 };
 }
 
 COMMAND(cmd_container_create)

@@ -1,5 +1,6 @@
 /* What is wanted of a container after it was created: start, stop, kill, remove... These write wishes; the node makes
  * them so and reports (cmd_node.c). */
+#include "codec/rec.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -298,13 +299,24 @@ static bool has_sizes(const struct host_config *h)
 	       h->pids_limit || h->blkio_weight || h->cpuset_cpus.n || h->cpuset_mems.n;
 }
 
+/* The kernel takes no limit below what is used, and the node may never hear of it. Until it has said so, what may be running has what it had. */
+static int resize(struct command_env *c, const struct container *before, struct container *ct, struct err *e)
+{
+	const struct resources *had = container_holds(before);
+	bool may_run = container_is_running(ct) || !container_settled(ct);
+
+	if (container_resources(c, ct, &ct->resources, e))
+		return -1;
+	ct->former = may_run && had->memory > ct->resources.memory && records_known(c, RECORDS_LIMITS) ? *had : (struct resources){ 0 };
+	return place_resize(c, before, ct, e);
+}
+
 COMMAND(cmd_container_update)
 {
 	struct container_update *q = in;
 	struct host_config *w = &q->host, *h;
 	struct container ct = { 0 }, before;
 
-	(void)result;
 	if (container_load(c, q->id, &ct, e) || not_removed(&ct, e))
 		return -1;
 	before = ct;
@@ -338,9 +350,22 @@ COMMAND(cmd_container_update)
 	if (w->memory)                                /* replaces the package, however that was chosen */
 		ct.config.labels = labels_without_package(c->a, &ct.config.labels);
 	/* Its package may be gone, or another of that name: what is not asked for stays. */
-	if (has_sizes(w) && (container_resources(c, &ct, &ct.resources, e) || place_resize(c, &before, &ct, e)))
+	if (has_sizes(w) && resize(c, &before, &ct, e))
 		return -1;
 	if (w->memory)
 		container_show_package(c, &ct);
+	ct.updated = c->revision;
+	*result = rec_encode_arena(c->a, container_updated_fields, &(struct container_updated){ ct.id, ct.updated, ct.former.memory > 0 });
 	return save_event(c, &ct, "update", e);
+}
+
+COMMAND(cmd_container_updated)
+{
+	struct container_updated *q = in;
+	struct container ct = { 0 };
+
+	(void)result;
+	if (container_load(c, q->id, &ct, e))
+		return -1;
+	return ct.updated == q->revision && (place_former_gone(c, &ct, e) || container_save(c, &ct, e)) ? -1 : 0;
 }

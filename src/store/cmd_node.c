@@ -122,7 +122,7 @@ int container_died(struct command_env *c, struct container *ct, int64_t exit_cod
 	signals_delivered(ct, ct->kill_gen);          /* there is nobody left to signal */
 	if (ct->health.n)
 		ct->health = STR("unhealthy");        /* as Docker: nobody looks any more */
-	return exit_events(c, ct, e);
+	return place_former_gone(c, ct, e) || exit_events(c, ct, e) ? -1 : 0;
 }
 
 /* Stopped for it, it goes on elsewhere; when there is no room any more, where it was. */

@@ -109,12 +109,9 @@ COMMAND(cmd_usage_put)
 	struct str seen_key = key_make(c->a, "U", c->node, STR_NONE, STR_NONE);
 	size_t most = LEAST_OLD + 2 * q->rows.n;
 	struct usage_seen seen = { 0 };
-	struct cluster all = { 0 };
 
 	(void)result;
-	if (cluster_load(c, &all, e))
-		return -1;
-	if (all.records < RECORDS_USAGE)
+	if (!records_known(c, RECORDS_USAGE))
 		return err_set(e, EPERM, "totals of usage wait until every node has a build of triton that knows them");
 	if (!txn_has(c->t, key_make(c->a, "d", c->node, STR_NONE, STR_NONE)))
 		return err_set(e, EPERM, "node %.*s is not of this data center", STR_ARG(c->node));

@@ -25,6 +25,7 @@ static const struct command_def commands[] = {
 	CMD(CMD_CONTAINER_PAUSE,   container_pause,  cmd_container_pause),
 	CMD(CMD_CONTAINER_UNPAUSE, by_id,            cmd_container_unpause),
 	CMD(CMD_CONTAINER_UPDATE,  container_update, cmd_container_update),
+	CMD(CMD_CONTAINER_UPDATED, container_updated, cmd_container_updated),
 	CMD(CMD_CONTAINER_EVENT,   container_event,  cmd_container_event),
 	NODE_CMD(CMD_CONTAINER_PROBE, container_probe, cmd_container_probe),
 	CMD(CMD_EXEC_CREATE,       exec,             cmd_exec_create),

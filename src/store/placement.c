@@ -90,6 +90,14 @@ int place_resize(struct command_env *c, const struct container *before, const st
 	return room_save(c, &was, &n, e);
 }
 
+int place_former_gone(struct command_env *c, struct container *ct, struct err *e)
+{
+	struct container before = *ct;
+
+	ct->former = (struct resources){ 0 };
+	return before.former.memory ? place_resize(c, &before, ct, e) : 0;
+}
+
 struct on_node { struct command_env *c; struct str node; struct containers *out; };
 
 static int on_node_one(void *ctx, struct str key, struct str val)

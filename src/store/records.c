@@ -35,6 +35,14 @@ int records_raise(struct command_env *c, struct err *e)
 	return cluster_save(c, &all, e);
 }
 
+bool records_known(struct command_env *c, int64_t records)
+{
+	struct cluster all = { 0 };
+	struct err ignored;
+
+	return cluster_load(c, &all, &ignored) == 0 && all.records >= records;
+}
+
 int records_check(struct command_env *c, int64_t records, struct err *e)
 {
 	struct cluster all = { 0 };

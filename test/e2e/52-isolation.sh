@@ -158,6 +158,41 @@ test_update_below_what_is_used_is_an_error() {
 	docker rm -f full >/dev/null
 }
 
+promised() { "$TRITON" node list --json --run-dir "$RUN" | jq '.[0].room.kept.memory / 1048576'; } # MiB
+
+# It had kept the larger package, paid for the smaller one, and the difference was promised to others.
+test_memory_that_a_container_keeps_stays_booked_and_billed() {
+	local id
+	. test/e2e/93-usage.sh
+	up --name full -m 256m --memory-swap 256m --tmpfs /t busybox sh -c 'head -c 180000000 /dev/zero >/t/f; touch /ready; sleep 100'
+	id=$(inspect full '{{.Id}}')
+	billed() { records; usage_lines "$id" | tail -n 1 | jq -r '"\(.package) \(.memory.limit / 1048576)"'; }
+	wait_for 20 docker exec full test -e /ready
+	refused "bytes are in use" docker update -m 128m --memory-swap 128m full
+	is "$(promised) $(billed)" "256 t4-standard-256M 256"
+	docker exec full rm /t/f
+	docker update -m 128m --memory-swap 128m full >/dev/null
+	is "$(promised) $(billed)" "128 t4-standard-128M 128"
+	docker rm -f full >/dev/null
+	is "$(promised)" 0
+}
+
+test_an_update_reaches_a_container_that_is_just_starting() {
+	docker create --name late -m 256m -v held:/v busybox sleep 100 >/dev/null
+	docker run --rm -v held:/v busybox true
+	exec 3<"$DATA/fs/volumes/me"
+	flock 3                                         # as if another start filled a volume
+	docker start late >/dev/null 3<&- &
+	wait_for 20 grep -q -- "-> FLOCK .*:$(stat -c %i "$DATA/fs/volumes/me") " /proc/locks
+	docker update -m 128m --memory-swap 128m late >/dev/null 3<&- &
+	wait_for 20 eval '[ "$(inspect late {{.HostConfig.Memory}})" = $((128 << 20)) ]'
+	exec 3<&-
+	wait
+	is "$(cg late memory memory.limit_in_bytes memory.max) $(promised)" "$((128 << 20)) 128"
+	docker rm -f late >/dev/null
+	docker volume rm held >/dev/null
+}
+
 test_files_copied_into_memory_are_charged_to_the_container() {
 	up --name box -m 128m --memory-swap 128m --tmpfs /t busybox sleep 1000
 	head -c 300000000 /dev/zero >"$TMP/big"

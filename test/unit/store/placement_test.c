@@ -20,7 +20,7 @@ static void add_node(int i, int64_t gib)
 {
 	f.node = node_id(i);
 	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = node_id(i), .name = arena_printf(&f.a, "n%d", i), .cpus = gib, .memory = gib * GIB,
-	           .disk = gib * 100 * GIB }), f.e);
+	           .disk = gib * 100 * GIB, .records = triton_records }), f.e);
 	f.node = STR_NONE;
 }
 
@@ -167,6 +167,46 @@ TEST(update_changes_the_books)
 	CHECK_INT(room_of(c.node).kept.memory, 4 * GIB);
 	CHECK_INT(room_of(c.node).elastic.memory, 0);
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_UPDATE, container_update, { .id = d.id, .host.memory = 512 << 20 }), f.e);
+	check_books(1);
+	fixture_close(&f);
+}
+
+static struct container_updated updated(struct str id, int64_t memory)
+{
+	struct container_updated done = { 0 };
+
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_UPDATE, container_update_fields, &(struct container_update){ .id = id, .host.memory = memory },
+	           container_updated_fields, &done), f.e);
+	return done;
+}
+
+static int64_t kept_once_set(const struct container_updated *done)
+{
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_UPDATED, container_updated_fields, done, NULL, NULL), f.e);
+	check_books(1);
+	return room_of(node_id(1)).kept.memory;
+}
+
+TEST(memory_of_what_runs_is_given_back_when_its_node_has_taken_it)
+{
+	struct container_updated first, second;
+	struct container c;
+
+	open_nodes(1, 4);
+	c = created(4 * GIB, NULL, NULL);
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { c.id }), f.e);
+	first = updated(c.id, GIB);                   /* while it starts */
+	CHECK(first.has_former);
+	CHECK_ERR(create(wish(GIB, NULL, NULL), &(struct container){ 0 }), f.e, "too little memory");
+	fixture_started(&f, c.id);
+	second = updated(c.id, 2 * GIB);
+	CHECK_INT(kept_once_set(&first), 4 * GIB);    /* not the last word */
+	CHECK_INT(kept_once_set(&second), 2 * GIB);
+	updated(c.id, GIB);
+	fixture_exited(&f, c.id, 0);
+	CHECK_INT(room_of(c.node).kept.memory, GIB);
+	CHECK(!updated(c.id, GIB / 2).has_former);
+	gone(c.id);
 	check_books(1);
 	fixture_close(&f);
 }
