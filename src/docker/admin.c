@@ -1,12 +1,14 @@
 /* The administrator's doors below /triton/v1/, on the local socket only: accounts, keys, status, the state as text. The user
  * commands `triton account`, `key`, `status` and `state dump` speak to these. */
 #include "docker/api.h"
+#include "docker/ports.h"
 
 #include "base/clock.h"
 #include "codec/json.h"
 #include "codec/pubkey.h"
 #include "codec/rec.h"
 #include "model/admin.h"
+#include "sched/limits.h"
 
 #include <errno.h>
 
@@ -41,6 +43,26 @@ static int key_of(struct req *r, struct str login, struct str text, struct accou
 	return 0;
 }
 
+/* Not 0: whoever writes that means "nothing", and the state means "no limit". */
+static int limit_read(struct str s, const char *what, bool is_size, int64_t *out, struct err *e)
+{
+	struct err bad;
+
+	if (str_is(s, "none"))
+		*out = 0;
+	else if (s.n && ((is_size ? size_parse(s, out, &bad) != 0 : !str_to_i64(s, out)) || *out < (is_size ? 1 << 20 : 1)))
+		return err_set(e, EINVAL, "%s: '%.*s' is neither %s nor 'none'", what, STR_ARG(str_head(s, 40)),
+		               is_size ? "a size such as 512m, 64g or 2t" : "a number above 0");
+	return 0;
+}
+
+/* What is not said stays as it is in `out`. */
+static int limits_read(const struct limits_request *q, struct limits *out, struct err *e)
+{
+	return limit_read(q->containers, "containers", false, &out->containers, e) || limit_read(q->memory, "memory", true, &out->memory, e) ||
+	       limit_read(q->disk, "disk", true, &out->disk, e) ? -1 : 0;
+}
+
 int admin_account_add(struct req *r, struct err *e)
 {
 	struct account_request q = { 0 };
@@ -52,7 +74,7 @@ int admin_account_add(struct req *r, struct err *e)
 	    (q.key.n && key_of(r, q.login, q.key, &key, e)))
 		return -1;
 	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
-	if (api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
+	if (limits_read(&q.limits, &in.account.limits, e) || api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
 		return -1;
 	if (q.key.n && api_command(r, CMD_KEY_ADD, account_key_fields, &key, NULL, NULL, e)) {
 		struct err ignored;                   /* nothing half made: the account goes again */
@@ -75,6 +97,24 @@ static int account_of(struct req *r, struct view_txn *t, struct account *out, st
 	return found < 0 ? -1 : 0;
 }
 
+static int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out, struct err *e)
+{
+	auto_holdings h = { 0 };
+	struct view_scan s;
+	struct str key, val;
+	int rc = 0;
+
+	for (const char *kind = HOLDINGS_KINDS; *kind && rc == 0; kind++) {
+		if (view_scan(t, &s, key_prefix(&r->arena, (char[]){ *kind, 0 }, login, STR_NONE), e))
+			return -1;
+		while (rc == 0 && view_next(&s, &key, &val))
+			rc = holdings_add(&h, *kind, val, e);
+		view_scan_end(&s);
+	}
+	*out = h.sum;
+	return rc;
+}
+
 int admin_account_show(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
@@ -83,6 +123,7 @@ int admin_account_show(struct req *r, struct err *e)
 	struct containers all = { 0 };
 
 	if (api_view(r, &t, e) || account_of(r, &t, &d.account, e) || keys_read(r, &t, d.account.login, &d.keys, e) ||
+	    holdings_read(r, &t, d.account.login, &d.held, e) ||
 	    view_list(&t, a, key_prefix(a, "c", d.account.login, STR_NONE), container_brief_fields, sizeof(*all.v), &all, e))
 		return -1;
 	d.containers = (int64_t)all.n;
@@ -119,6 +160,22 @@ int admin_account_disable(struct req *r, struct err *e)
 int admin_account_enable(struct req *r, struct err *e)
 {
 	return account_command(r, CMD_ACCOUNT_ENABLE, e);
+}
+
+int admin_account_limit(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct limits_request q = { 0 };
+	struct account_limit in = { .limits = { -1, -1, -1 } };
+	struct account was = { 0 }, now = { 0 };
+
+	if (req_json(r, limits_request_fields, &q, e) || limits_read(&q, &in.limits, e) || api_view(r, &t, e) || account_of(r, &t, &was, e))
+		return -1;
+	view_end(&t);
+	in.login = was.login;
+	if (api_command(r, CMD_ACCOUNT_LIMIT, account_limit_fields, &in, account_fields, &now, e))
+		return -1;
+	return reply(r, 200, account_fields, &now, e);
 }
 
 int admin_keys(struct req *r, struct err *e)

@@ -129,6 +129,7 @@ const struct endpoint docker_endpoints[] = {
 	{ DELETE, "/triton/v1/accounts/{login}",           admin_account_rm,      ADMIN, "" },
 	{ POST,   "/triton/v1/accounts/{login}/disable",   admin_account_disable, ADMIN, "" },
 	{ POST,   "/triton/v1/accounts/{login}/enable",    admin_account_enable,  ADMIN, "" },
+	{ POST,   "/triton/v1/accounts/{login}/limits",    admin_account_limit,   ADMIN, "" },
 	{ GET,    "/triton/v1/accounts/{login}/keys",      admin_keys,            ADMIN, "" },
 	{ POST,   "/triton/v1/accounts/{login}/keys",      admin_key_add,         ADMIN, "" },
 	{ DELETE, "/triton/v1/accounts/{login}/keys/{fingerprint...}", admin_key_rm, ADMIN, "" },

@@ -5,12 +5,20 @@
 #include <errno.h>
 #include <stdio.h>
 
+const struct field limits_fields[] = {
+	FIELD(1, limits, containers, "containers", 0),
+	FIELD(2, limits, memory,     "memory",     0),
+	FIELD(3, limits, disk,       "disk",       0),
+	FIELD_END
+};
+
 const struct field account_fields[] = {
 	FIELD(1, account, login,     "login",    FIELD_REQUIRED),
 	FIELD(2, account, operator_, "operator", 0),
 	FIELD(3, account, disabled,  "disabled", 0),
 	FIELD(4, account, created,   "created",  0),
 	FIELD(5, account, id,        "id",       0),
+	FIELD_OBJ(6, account, limits, "limits",  0, limits_fields),
 	FIELD_KEEP_UNKNOWN(account, unknown),
 	FIELD_END
 };

@@ -7,12 +7,16 @@
 
 #define OPERATOR_ACCOUNT "operator"                   /* who root is on the local socket; made at bootstrap */
 
+struct limits { int64_t containers, memory, disk; };  /* memory, disk: bytes */
+extern const struct field limits_fields[];
+
 struct account {
 	struct str login;
 	bool       operator_;                         /* may use host-level powers (design.md section 5) */
 	bool       disabled;                          /* keys are refused, containers keep running */
 	struct field_time created;
 	struct str id;                                /* a UUID, what the original calls account id */
+	struct limits limits;                         /* in the whole data center (sched/limits.h); 0: none */
 	struct str unknown;
 };
 extern const struct field account_fields[];

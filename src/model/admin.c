@@ -1,9 +1,16 @@
 #include "model/admin.h"
 
+const struct field limits_request_fields[] = {
+	FIELD(1, limits_request, containers, "containers", FIELD_OMIT_EMPTY),
+	FIELD(2, limits_request, memory,     "memory",     FIELD_OMIT_EMPTY),
+	FIELD(3, limits_request, disk,       "disk",       FIELD_OMIT_EMPTY),
+	FIELD_END
+};
 const struct field account_request_fields[] = {
 	FIELD(1, account_request, login,     "login",    FIELD_REQUIRED),
 	FIELD(2, account_request, operator_, "operator", 0),
 	FIELD(3, account_request, key,       "key",      FIELD_OMIT_EMPTY),
+	FIELD_OBJ(4, account_request, limits, "limits",  0, limits_request_fields),
 	FIELD_END
 };
 const struct field key_request_fields[] = { FIELD(1, key_request, key, "key", FIELD_REQUIRED), FIELD_END };
@@ -14,6 +21,7 @@ const struct field account_detail_fields[] = {
 	FIELD(4, account_detail, running,    "running",    0),
 	FIELD(5, account_detail, images,     "images",     0),
 	FIELD(6, account_detail, volumes,    "volumes",    0),
+	FIELD_OBJ(7, account_detail, held,   "held",       0, limits_fields),
 	FIELD_END
 };
 

@@ -11,11 +11,13 @@
 struct accounts { struct account *v; size_t n; };
 struct account_keys { struct account_key *v; size_t n; };
 
-struct account_request { struct str login, key; bool operator_; }; /* key: as in an OpenSSH .pub file */
+struct limits_request { struct str containers, memory, disk; }; /* as a person writes them: "50", "64g", "none"; "": as it is */
+extern const struct field limits_request_fields[];
+struct account_request { struct str login, key; bool operator_; struct limits_request limits; }; /* key: as in an OpenSSH .pub file */
 extern const struct field account_request_fields[];
 struct key_request { struct str key; };
 extern const struct field key_request_fields[];
-struct account_detail { struct account account; struct account_keys keys; int64_t containers, running, images, volumes; };
+struct account_detail { struct account account; struct account_keys keys; int64_t containers, running, images, volumes; struct limits held; };
 extern const struct field account_detail_fields[];
 
 struct package_request { struct str name, memory, swap, cpus, disk, pids, io_weight; }; /* as a person writes them: "4g", "1.5" */

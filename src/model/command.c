@@ -4,7 +4,7 @@ const char *command_name(int cmd)
 {
 	static const char *const names[CMD_MAX] = {
 		[CMD_ACCOUNT_PUT] = "account.put", [CMD_ACCOUNT_RM] = "account.rm", [CMD_ACCOUNT_DISABLE] = "account.disable",
-		[CMD_ACCOUNT_ENABLE] = "account.enable", [CMD_KEY_ADD] = "key.add", [CMD_KEY_RM] = "key.rm",
+		[CMD_ACCOUNT_ENABLE] = "account.enable", [CMD_ACCOUNT_LIMIT] = "account.limit", [CMD_KEY_ADD] = "key.add", [CMD_KEY_RM] = "key.rm",
 		[CMD_CONTAINER_CREATE] = "container.create", [CMD_CONTAINER_START] = "container.start",
 		[CMD_CONTAINER_STOP] = "container.stop", [CMD_CONTAINER_RESTART] = "container.restart",
 		[CMD_CONTAINER_KILL] = "container.kill", [CMD_CONTAINER_REMOVE] = "container.remove",
@@ -33,6 +33,12 @@ const struct field by_id_fields[] = { FIELD(1, by_id, id, "id", 0), FIELD_END };
 
 const struct field account_put_fields[] = {
 	FIELD_OBJ(1, account_put, account, "account", 0, account_fields),
+	FIELD_END
+};
+
+const struct field account_limit_fields[] = {
+	FIELD(1, account_limit, login, "login", 0),
+	FIELD_OBJ(2, account_limit, limits, "limits", 0, limits_fields),
 	FIELD_END
 };
 

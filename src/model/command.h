@@ -16,6 +16,7 @@ enum command {
 	CMD_ACCOUNT_RM        = 2,  /* by_name. EBUSY while it has containers; removes keys, images, tags, networks, volumes. Never "operator" */
 	CMD_ACCOUNT_DISABLE   = 3,  /* by_name */
 	CMD_ACCOUNT_ENABLE    = 4,  /* by_name */
+	CMD_ACCOUNT_LIMIT     = 7,  /* account_limit -> account. Operators. EPERM while a node's build would not heed limits */
 	CMD_KEY_ADD           = 5,  /* account_key. EEXIST "key <fp> is on account X already" when this or another account has it */
 	CMD_KEY_RM            = 6,  /* account_key with account and fingerprint (md5 or SHA256: form) */
 
@@ -109,6 +110,8 @@ extern const struct field by_id_fields[];
 
 struct account_put { struct account account; };
 extern const struct field account_put_fields[];
+struct account_limit { struct str login; struct limits limits; }; /* below 0: as it is */
+extern const struct field account_limit_fields[];
 
 struct container_create {
 	struct container c;                           /* config and host merged and checked; image_id, layers, path, args, ports (container_port, wish), mounts (wish) */

@@ -298,6 +298,7 @@ const struct field container_fields[] = {
 	FIELD(71, container, kill_signals,    "kill_signals",    0),
 	FIELD_OBJ(72, container, former,      "former",          0, resources_fields),
 	FIELD(73, container, updated,         "updated",         0),
+	FIELD(74, container, disk_most,       "disk_most",       0),
 	FIELD_KEEP_UNKNOWN(container, unknown),
 	FIELD_END
 };
@@ -377,6 +378,13 @@ const struct field container_brief_fields[] = {
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
 	FIELD_LIST(15, container, mounts,    "mounts",    0, mount_held_fields, struct mount_point),
 	FIELD(40, container, status,         "status",    0),
+	FIELD_END
+};
+
+const struct field container_size_fields[] = {
+	FIELD_OBJ(12, container, resources, "resources", 0, resources_fields),
+	FIELD_OBJ(72, container, former,    "former",    0, resources_fields),
+	FIELD(74, container, disk_most,     "disk_most", 0),
 	FIELD_END
 };
 

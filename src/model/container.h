@@ -200,6 +200,7 @@ struct container {
 	struct strs args;
 	struct resources           resources;
 	struct resources           former;            /* with more memory: an update from them may not have reached its processes. Else 0 */
+	int64_t     disk_most;                        /* bytes: the largest disk that it had before an update; its files may still take that */
 	int64_t     updated;                          /* revision of the last update */
 	struct endpoints_settings  endpoints;         /* empty with network none and host */
 	struct endpoints_settings  leaving;           /* disconnected; the node has not said yet that the link is gone, so the
@@ -249,6 +250,7 @@ const struct resources *container_holds(const struct container *c); /* what is b
 /* Parts of the same record, for who reads many: what lists show and filter by; only when it was made. */
 extern const struct field container_listed_fields[], container_age_fields[], container_place_fields[]; /* place: account and node */
 extern const struct field container_brief_fields[];   /* what is asked of all containers at once: not what may be large */
+extern const struct field container_size_fields[];    /* what counts against its account's limits */
 extern const struct field container_held_fields[];    /* the image, volumes, networks and ports that it needs, and whether it runs */
 
 #define UID_BASE  1000000

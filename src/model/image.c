@@ -37,6 +37,19 @@ const struct field image_fields[] = {
 	FIELD_END
 };
 
+static const struct field history_size_fields[] = {
+	FIELD(5, image_history, empty_layer, "empty_layer", 0),
+	FIELD(6, image_history, size,        "size",        0),
+	FIELD_END
+};
+
+const struct field image_size_fields[] = {
+	FIELD(11, image, layers,       "layers",  0),
+	FIELD(13, image, size,         "size",    0),
+	FIELD_LIST(14, image, history, "history", 0, history_size_fields, struct image_history),
+	FIELD_END
+};
+
 const struct field image_step_fields[] = {
 	FIELD(1,  image_step, id,     "id",     0),
 	FIELD(16, image_step, parent, "parent", 0),
@@ -70,9 +83,24 @@ const struct field volume_fields[] = {
 	FIELD(8, volume, anonymous, "anonymous",  FIELD_NO_JSON),
 	FIELD(9, volume, size,      "size",       FIELD_NO_JSON),
 	FIELD(10, volume, mode,     "mode",       FIELD_NO_JSON),
+	FIELD(11, volume, disk,     "disk",       FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(volume, unknown),
 	FIELD_END
 };
+
+const struct field volume_size_fields[] = {
+	FIELD(6, volume, options, "DriverOpts", 0),
+	FIELD(9, volume, size,    "size",       0),
+	FIELD(11, volume, disk,   "disk",       0),
+	FIELD_END
+};
+
+int64_t volume_quota(const struct volume *v)
+{
+	const struct str *type = pairs_get(&v->options, STR("type"));
+
+	return type && type->n ? 0 : v->size ? v->size : v->disk;
+}
 
 const struct field network_fields[] = {
 	FIELD(1,  network, id,       "Id",       0),

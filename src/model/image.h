@@ -33,6 +33,7 @@ struct image {
 	struct str  unknown;
 };
 extern const struct field image_fields[];
+extern const struct field image_size_fields[];        /* of the same record: size, layers, and the sizes in its history */
 
 /* Part of the same record: what a build looks for in its cache. */
 struct image_step { struct str id, parent, step; struct field_time put; };
@@ -56,9 +57,12 @@ struct volume {
 	struct field_time created;
 	bool         anonymous;
 	int64_t      size, mode;                      /* what `options` say: bytes at most, of a tmpfs also the mode of its root; 0: not said */
+	int64_t      disk;                            /* bytes: the largest disk of a container that had it, which is its quota without `size` */
 	struct str   unknown;
 };
 extern const struct field volume_fields[];
+extern const struct field volume_size_fields[];       /* of the same record: for volume_quota() */
+int64_t volume_quota(const struct volume *v);         /* bytes that it may take of its node's disk; 0 for memory and paths of the machine */
 int volume_name_check(struct str name, struct err *e);  /* EINVAL in Docker's words */
 
 struct network {

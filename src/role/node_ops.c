@@ -54,7 +54,7 @@ static int account_of(struct ipc_req *r, struct view_txn *t, struct str id, stru
 
 /* The record says it, the control group is made to. It may take as long as a disk does, and goes one after the other for each container, so
  * that the last word is the record's. */
-struct limits {
+struct update {
 	struct list       link;
 	struct loop_watch watch;                      /* the child's word; fd -1: not begun */
 	struct loop_timer again;                      /* while it waits for that revision, or the end of a start */
@@ -65,7 +65,7 @@ struct limits {
 	struct ipc_token *token;
 };
 
-static void limits_end(struct limits *p, const struct err *e)
+static void limits_end(struct update *p, const struct err *e)
 {
 	if (e->code)
 		ipc_token_fail(p->token, e);
@@ -77,7 +77,7 @@ static void limits_end(struct limits *p, const struct err *e)
 	free(p);
 }
 
-static void limits_begin(struct limits *p)
+static void limits_begin(struct update *p)
 {
 	const struct local *l = map_get(&p->n->locals, p->id);
 	auto_view t = { 0 };
@@ -104,9 +104,9 @@ static void limits_next(struct node_role *n)
 	struct list *pos, *tmp, *before;
 
 	list_each(pos, tmp, &n->limits) {
-		struct limits *p = list_entry(pos, struct limits, link);
+		struct update *p = list_entry(pos, struct update, link);
 
-		for (before = n->limits.next; before != pos && !str_eq(list_entry(before, struct limits, link)->id, p->id);)
+		for (before = n->limits.next; before != pos && !str_eq(list_entry(before, struct update, link)->id, p->id);)
 			before = before->next;
 		if (before == pos && p->watch.fd < 0)
 			limits_begin(p);
@@ -115,12 +115,12 @@ static void limits_next(struct node_role *n)
 
 static void limits_again(struct loop_timer *t)
 {
-	limits_next(list_entry(t, struct limits, again)->n);
+	limits_next(list_entry(t, struct update, again)->n);
 }
 
 static void limits_said(struct loop_watch *w, uint32_t events)
 {
-	struct limits *p = list_entry(w, struct limits, watch);
+	struct update *p = list_entry(w, struct update, watch);
 	struct node_role *n = p->n;
 	struct err e;
 
@@ -136,7 +136,7 @@ static void limits_said(struct loop_watch *w, uint32_t events)
 static int op_limits(struct ipc_req *r, void *in, struct err *e)
 {
 	const struct container_updated *q = in;
-	struct limits *p = calloc(1, sizeof(*p));
+	struct update *p = calloc(1, sizeof(*p));
 
 	(void)e;
 	if (!p)

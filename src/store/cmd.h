@@ -14,6 +14,7 @@ COMMAND(cmd_account_put);
 COMMAND(cmd_account_rm);
 COMMAND(cmd_account_disable);
 COMMAND(cmd_account_enable);
+COMMAND(cmd_account_limit);
 COMMAND(cmd_key_add);
 COMMAND(cmd_key_rm);
 COMMAND(cmd_container_create);
@@ -97,10 +98,9 @@ int network_events(struct command_env *c, const struct container *ct, const stru
                    struct err *e);
 
 int operators_only(struct command_env *c, struct err *e); /* EPERM for others */
-/* ENOENT when the caller's account was removed while the request was under way: what it makes would be the next one's of that name. */
-int account_there(struct command_env *c, struct err *e);
+int account_load(struct command_env *c, struct str login, struct account *a, struct err *e); /* ENOENT "No such account: X" */
 
-/* Make the volume unless it is there. One that was on no node yet is on v->node from now on. */
+/* Make the volume unless it is there. One that was on no node yet is on v->node from now on; its `disk` grows to that of `v`. */
 int volume_ensure(struct command_env *c, struct volume *v, struct err *e);
 /* Event mount or unmount of each volume of a container that starts or ended. */
 int volumes_event(struct command_env *c, const struct container *ct, const char *action, struct err *e);

@@ -1,12 +1,13 @@
 /* Accounts and their SSH keys. */
 #include "codec/rec.h"
+#include "sched/limits.h"
 #include "store/cmd.h"
 
 #include <errno.h>
 
 #define KEYS_MAX 100                                  /* of one account */
 
-static int account_load(struct command_env *c, struct str login, struct account *a, struct err *e)
+int account_load(struct command_env *c, struct str login, struct account *a, struct err *e)
 {
 	int rc = txn_get(c->t, c->a, key_make(c->a, "a", login, STR_NONE, STR_NONE), account_fields, a, e);
 
@@ -15,23 +16,23 @@ static int account_load(struct command_env *c, struct str login, struct account 
 	return rc < 0 ? -1 : 0;
 }
 
-int account_there(struct command_env *c, struct err *e)
-{
-	struct account a = { 0 };
-
-	return account_load(c, c->account, &a, e);
-}
-
 static int account_save(struct command_env *c, const struct account *a, struct err *e)
 {
 	return txn_put(c->t, key_make(c->a, "a", a->login, STR_NONE, STR_NONE), account_fields, a, e);
+}
+
+static int limits_heeded(struct command_env *c, const struct limits *l, struct err *e)
+{
+	if (limits_any(l) && !records_known(c, RECORDS_LIMITS))
+		return err_set(e, EPERM, "limits of accounts wait until every node has a build of triton that knows them");
+	return 0;
 }
 
 COMMAND(cmd_account_put)
 {
 	struct account *a = &((struct account_put *)in)->account;
 
-	if (operators_only(c, e) || account_login_check(a->login, e))
+	if (operators_only(c, e) || account_login_check(a->login, e) || limits_heeded(c, &a->limits, e))
 		return -1;
 	if (txn_has(c->t, key_make(c->a, "a", a->login, STR_NONE, STR_NONE)))
 		return err_set(e, EEXIST, "account %.*s exists", STR_ARG(a->login));
@@ -136,6 +137,23 @@ COMMAND(cmd_account_enable)
 {
 	(void)result;
 	return set_disabled(c, ((struct by_name *)in)->name, false, e);
+}
+
+COMMAND(cmd_account_limit)
+{
+	const struct account_limit *q = in;
+	struct account a = { 0 };
+
+	if (operators_only(c, e) || account_load(c, q->login, &a, e))
+		return -1;
+	if (q->limits.containers >= 0)
+		a.limits.containers = q->limits.containers;
+	if (q->limits.memory >= 0)
+		a.limits.memory = q->limits.memory;
+	if (q->limits.disk >= 0)
+		a.limits.disk = q->limits.disk;
+	*result = rec_encode_arena(c->a, account_fields, &a);
+	return limits_heeded(c, &a.limits, e) || account_save(c, &a, e) ? -1 : 0;
 }
 
 /* --- keys --- */

@@ -239,7 +239,7 @@ static int decide_volumes(struct command_env *c, struct container *ct, struct er
 	for (size_t i = 0; i < ct->mounts.n; i++) {
 		struct mount_point *m = &ct->mounts.v[i];
 		struct volume v = { .account = ct->account, .node = ct->node, .labels = m->labels, .options = m->options,
-			.size = m->tmpfs_size, .mode = m->tmpfs_mode };
+			.size = m->tmpfs_size, .mode = m->tmpfs_mode, .disk = ct->resources.disk };
 
 		if (!str_is(m->type, "volume"))
 			continue;
@@ -280,6 +280,7 @@ static void reset_fields(struct command_env *c, struct container *ct)
 	ct->leaving.n = 0;
 	ct->net_error = STR_NONE;
 	ct->former = (struct resources){ 0 };
+	ct->disk_most = 0;
 }
 
 COMMAND(cmd_container_create)

@@ -308,6 +308,12 @@ static int resize(struct command_env *c, const struct container *before, struct 
 	if (container_resources(c, ct, &ct->resources, e))
 		return -1;
 	ct->former = may_run && had->memory > ct->resources.memory && records_known(c, RECORDS_LIMITS) ? *had : (struct resources){ 0 };
+	if (ct->disk_most < before->resources.disk)
+		ct->disk_most = before->resources.disk;
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (str_is(ct->mounts.v[i].type, "volume") &&
+		    volume_ensure(c, &(struct volume){ .account = ct->account, .name = ct->mounts.v[i].name, .node = ct->node, .disk = ct->resources.disk }, e))
+			return -1;
 	return place_resize(c, before, ct, e);
 }
 

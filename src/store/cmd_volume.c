@@ -56,12 +56,12 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	if (rc < 0)
 		return -1;
 	if (rc) {
-		if (!old.node.n && v->node.n) {       /* made by `volume create`: its first container decides where it is */
+		if (!old.node.n)                      /* made by `volume create`: its first container decides where it is */
 			old.node = v->node;
-			rc = txn_put(c->t, key, volume_fields, &old, e);
-		}
+		if (old.disk < v->disk)
+			old.disk = v->disk;
 		*v = old;
-		return rc < 0 ? -1 : 0;
+		return txn_put(c->t, key, volume_fields, v, e);
 	}
 	if (type_allowed(c, v, e))
 		return -1;
@@ -92,6 +92,7 @@ COMMAND(cmd_volume_create)
 		               STR_ARG(str_head(v->driver, 64)));
 	v->account = c->account;
 	v->node = STR_NONE;
+	v->disk = 0;
 	v->anonymous = v->name.n == 0;
 	if (v->anonymous)
 		v->name = alloc_id(c);

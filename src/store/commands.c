@@ -1,6 +1,7 @@
 #include "store/commands.h"
 
 #include "codec/rec.h"
+#include "sched/limits.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -13,6 +14,7 @@ static const struct command_def commands[] = {
 	CMD(CMD_ACCOUNT_RM,        by_name,          cmd_account_rm),
 	CMD(CMD_ACCOUNT_DISABLE,   by_name,          cmd_account_disable),
 	CMD(CMD_ACCOUNT_ENABLE,    by_name,          cmd_account_enable),
+	CMD(CMD_ACCOUNT_LIMIT,     account_limit,    cmd_account_limit),
 	CMD(CMD_KEY_ADD,           account_key,      cmd_key_add),
 	CMD(CMD_KEY_RM,            account_key,      cmd_key_rm),
 	CMD(CMD_CONTAINER_CREATE,  container_create, cmd_container_create),
@@ -83,23 +85,50 @@ static bool makes(int cmd)
 	}
 }
 
-/* By the account's record: a node puts down images for everybody, with an operator's rights. */
-static bool is_limited(struct command_env *c)
+/* Of these, what can take more of what an operator limits. */
+static bool takes(int cmd)
 {
-	struct account a = { 0 };
-	struct err ignored;
+	return cmd == CMD_CONTAINER_CREATE || cmd == CMD_CONTAINER_UPDATE || cmd == CMD_VOLUME_CREATE || cmd == CMD_IMAGE_PUT;
+}
 
-	return txn_get(c->t, c->a, key_make(c->a, "a", c->account, STR_NONE, STR_NONE), account_fields, &a, &ignored) == 1 && !a.operator_;
+struct count { struct holdings *h; struct err *e; };
+
+static int count_one(void *ctx, struct str key, struct str val)
+{
+	struct count *k = ctx;
+
+	return holdings_add(k->h, key.p[0], val, k->e);
+}
+
+/* Reads all records of the account, so only where there is a limit. */
+static int holdings_of(struct command_env *c, struct limits *out, struct err *e)
+{
+	auto_holdings h = { 0 };
+
+	for (const char *kind = HOLDINGS_KINDS; *kind; kind++)
+		if (txn_scan(c->t, key_prefix(c->a, (char[]){ *kind, 0 }, c->account, STR_NONE), STR_NONE, count_one, &(struct count){ &h, e }, e))
+			return -1;
+	*out = h.sum;
+	return 0;
+}
+
+static int run_within_limits(struct command_env *c, const struct account *a, const struct command_def *d, void *in, struct str *result, struct err *e)
+{
+	struct limits before, after;
+
+	if (!takes(d->cmd) || !limits_any(&a->limits))
+		return d->fn(c, in, result, e);
+	return holdings_of(c, &before, e) || d->fn(c, in, result, e) || holdings_of(c, &after, e) || limits_check(a, &before, &after, e) ? -1 : 0;
 }
 
 /* `written`: bytes of the command that has just run; `held`: its account's before. A record has to keep room for what nodes report of it. */
-static int may_make(struct command_env *c, size_t written, int64_t held, struct err *e)
+static int may_make(struct command_env *c, const struct account *a, size_t written, int64_t held, struct err *e)
 {
 	int64_t now = txn_held(c->t, c->account);
 
 	if (written > TXN_VALUE_MAX / 4 * 3)
 		return err_set(e, E2BIG, "%zu bytes of labels, options and names are too much for one record", written);
-	if (now <= ACCOUNT_HELD_MAX || now <= held || !is_limited(c))
+	if (now <= ACCOUNT_HELD_MAX || now <= held || a->operator_)
 		return 0;
 	return err_set(e, EPERM, "account %.*s has %lld MiB of containers, images, volumes and networks in the state already: remove what is not needed",
 		       STR_ARG(c->account), ACCOUNT_HELD_MAX >> 20);
@@ -110,6 +139,7 @@ int command_run(struct command_env *c, int cmd, struct str payload, struct str *
 	const struct command_def *d = command_find(cmd);
 	struct txn_mark mark = txn_mark(c->t);
 	int64_t events = *c->event_n, held;
+	struct account a = { 0 };                     /* its record decides: a node puts down images for everybody, with an operator's rights */
 	void *in;
 
 	*result = STR_NONE;
@@ -120,10 +150,11 @@ int command_run(struct command_env *c, int cmd, struct str payload, struct str *
 	in = arena_alloc(c->a, d->in_size);
 	if (rec_decode(c->a, payload, d->in, in, e))
 		return err_wrap(e, "%s", command_name(cmd));
-	if (makes(cmd) && !c->operator_ && account_there(c, e))
+	if (makes(cmd) && account_load(c, c->account, &a, e))
 		return -1;                            /* removed while this was on its way: nobody could remove what it made */
 	held = txn_held(c->t, c->account);
-	if (d->fn(c, in, result, e) == 0 && !c->t->broken && buf_ok(&c->t->set) && (!makes(cmd) || may_make(c, c->t->set.n - mark.set, held, e) == 0))
+	if (run_within_limits(c, &a, d, in, result, e) == 0 && !c->t->broken && buf_ok(&c->t->set) &&
+	    (!makes(cmd) || may_make(c, &a, c->t->set.n - mark.set, held, e) == 0))
 		return 0;
 	if (buf_ok(&c->t->set) && c->t->broken)
 		return err_set(e, EIO, "the state could not be written");

@@ -12,18 +12,23 @@
 #define KEY_FILE_MAX (64 << 10)
 
 const char account_usage[] =
-	"usage: triton account add LOGIN [--key FILE] [--operator]\n"
+	"usage: triton account add LOGIN [--key FILE] [--operator] [--containers N] [--memory SIZE] [--disk SIZE]\n"
 	"       triton account list\n"
 	"       triton account show LOGIN\n"
+	"       triton account limit LOGIN [--containers N] [--memory SIZE] [--disk SIZE]\n"
 	"       triton account disable LOGIN     its keys are refused; containers run on\n"
 	"       triton account enable LOGIN\n"
 	"       triton account rm LOGIN          with its volumes, images and networks; not while it has containers\n"
 	"\n"
-	"An account is a login name with SSH public keys. It sees only what it owns.\n";
+	"An account is a login name with SSH public keys. It sees only what it owns.\n"
+	"Without limits it can take all room of the data center. Sizes are written as 512m, 96g or 2t; `none` lifts a limit.\n";
 
 const struct option account_options[] = {
 	OPTION_VALUE(admin, key, "key", 0, "FILE", "add: its first SSH public key (a .pub file; - reads it from stdin)"),
 	OPTION_SWITCH(admin, operator_, "operator", 0, "add: may use host-level powers (--privileged, host mounts); cannot be changed later"),
+	OPTION_VALUE(admin, limits.containers, "containers", 0, "N", "add, limit: containers, stopped ones included"),
+	OPTION_VALUE(admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
+	OPTION_VALUE(admin, limits.disk, "disk", 0, "SIZE", "add, limit: its images, and what its containers and volumes may hold"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -44,10 +49,15 @@ static struct str when(struct admin *c, int64_t ns)
 	return arena_str(&c->arena, str_of(text));
 }
 
+static struct limits_request limits_given(const struct admin *c)
+{
+	return (struct limits_request){ str_of(c->limits.containers), str_of(c->limits.memory), str_of(c->limits.disk) };
+}
+
 static int account_add(struct admin *c, char **word, struct err *e)
 {
 	auto_buf body = BUF_INIT(256 << 10);
-	struct account_request q = { .login = str_of(word[0]), .operator_ = c->operator_ };
+	struct account_request q = { .login = str_of(word[0]), .operator_ = c->operator_, .limits = limits_given(c) };
 	struct str answer;
 
 	if (c->key && admin_file(c, c->key, KEY_FILE_MAX, &q.key, e))
@@ -87,6 +97,16 @@ static int account_list(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
+static struct str count_text(struct arena *a, int64_t n)
+{
+	return arena_printf(a, "%lld", (long long)n);
+}
+
+static struct str limit_text(struct admin *c, int64_t limit, struct str (*text)(struct arena *a, int64_t n))
+{
+	return limit ? arena_printf(&c->arena, "limit %s", text(&c->arena, limit).p) : STR("no limit");
+}
+
 static int account_show(struct admin *c, char **word, struct err *e)
 {
 	struct str answer;
@@ -99,9 +119,13 @@ static int account_show(struct admin *c, char **word, struct err *e)
 		return admin_puts(answer), 0;
 	if (json_decode(&c->arena, answer, account_detail_fields, &d, e))
 		return -1;
-	printf("Account     %.*s (%s)\nId          %.*s\nCreated     %.*s\nContainers  %lld, %lld of them running\nImages      %lld\nVolumes     %lld\n",
-	       STR_ARG(d.account.login), state_of(&d.account), STR_ARG(d.account.id), STR_ARG(when(c, d.account.created.ns)),
-	       (long long)d.containers, (long long)d.running, (long long)d.images, (long long)d.volumes);
+	printf("Account     %.*s (%s)\nId          %.*s\nCreated     %.*s\n",
+	       STR_ARG(d.account.login), state_of(&d.account), STR_ARG(d.account.id), STR_ARG(when(c, d.account.created.ns)));
+	printf("Containers  %lld, %lld of them running; %s\n", (long long)d.containers, (long long)d.running,
+	       limit_text(c, d.account.limits.containers, count_text).p);
+	printf("Memory      %s; %s\n", table_size(&c->arena, d.held.memory).p, limit_text(c, d.account.limits.memory, table_size).p);
+	printf("Disk        %s; %s\n", table_size(&c->arena, d.held.disk).p, limit_text(c, d.account.limits.disk, table_size).p);
+	printf("Images      %lld\nVolumes     %lld\n", (long long)d.images, (long long)d.volumes);
 	for (size_t i = 0; i < d.keys.n; i++) {
 		table_cellf(&t, "  %.*s", STR_ARG(d.keys.v[i].fingerprint));
 		table_cell(&t, d.keys.v[i].name);
@@ -112,6 +136,20 @@ static int account_show(struct admin *c, char **word, struct err *e)
 	else
 		printf("Keys        none; triton key add %s FILE\n", word[0]);
 	return 0;
+}
+
+static int account_limit(struct admin *c, char **word, struct err *e)
+{
+	auto_buf body = BUF_INIT(256 << 10);
+	struct limits_request q = limits_given(c);
+	struct str answer;
+
+	if (!q.containers.n && !q.memory.n && !q.disk.n)
+		return err_set(e, EINVAL, "say --containers, --memory or --disk; `triton account show %s` shows the limits that it has", word[0]);
+	json_encode(&body, limits_request_fields, &q);
+	if (admin_call(c, "POST", admin_path(c, "/triton/v1/accounts/", word[0], "/limits"), buf_as_str(&body), &answer, e))
+		return -1;
+	return account_show(c, word, e);
 }
 
 static int account_change(struct admin *c, const char *method, const char *login, const char *suffix, const char *done, struct err *e)
@@ -143,9 +181,10 @@ static int account_rm(struct admin *c, char **word, struct err *e)
 int tool_account(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "add",     1, account_add,     ADMIN_TAKES_KEY | ADMIN_TAKES_OPERATOR },
+		{ "add",     1, account_add,     ADMIN_TAKES_KEY | ADMIN_TAKES_OPERATOR | ADMIN_TAKES_LIMITS },
 		{ "list",    0, account_list,    0 },
 		{ "show",    1, account_show,    0 },
+		{ "limit",   1, account_limit,   ADMIN_TAKES_LIMITS },
 		{ "disable", 1, account_disable, 0 },
 		{ "enable",  1, account_enable,  0 },
 		{ "rm",      1, account_rm,      0 },

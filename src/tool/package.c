@@ -62,15 +62,10 @@ static int package_list(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
-static struct str given(const char *s)
-{
-	return s ? str_of(s) : STR_NONE;
-}
-
 static int package_add(struct admin *c, char **word, struct err *e)
 {
-	struct package_request q = { str_of(word[0]), str_of(word[1]), given(c->size.swap), given(c->size.cpus), given(c->size.disk),
-		given(c->size.pids), given(c->size.io_weight) };
+	struct package_request q = { str_of(word[0]), str_of(word[1]), str_of(c->size.swap), str_of(c->size.cpus), str_of(c->size.disk),
+		str_of(c->size.pids), str_of(c->size.io_weight) };
 	auto_buf body = BUF_INIT(64 << 10);
 	struct str answer;
 

@@ -159,3 +159,64 @@ test_an_update_to_another_package_is_one_of_the_disk_too() {
 	is "$(docker exec grows df -k / | awk 'END { print $2 }')" $((3 << 20))
 	docker rm -f grows >/dev/null
 }
+
+# --- limits of an account ---
+
+account() { "$TRITON" account "$@" --run-dir "$RUN" 2>&1; }
+holds() { account show small --json | jq ".held.$1"; }
+
+small_account() { # FLAG...: docker is that account's from now on
+	account_create small ed25519 "$@" >/dev/null
+	setup_account small >/dev/null 2>&1
+	export DOCKER_CERT_PATH=$HOME/.triton/docker/small
+	trap 'docker ps -aq | xargs -r docker rm -f >/dev/null; account rm small >/dev/null; rm -rf "$TMP" "$E2E"/keys/small* "$DOCKER_CERT_PATH"' EXIT
+	docker import -c 'CMD ["sh"]' "$E2E/busybox.tar" busybox >/dev/null
+}
+
+# Stopped containers cost nothing, and a few of them had all memory of the data center.
+test_an_account_has_no_more_containers_and_memory_than_its_limits() {
+	small_account --containers 2 --memory 512m
+	refused "would have 1024 MiB of memory, stopped containers included, and its limit is 512 MiB" docker create busybox
+	docker create --name one -m 256m busybox >/dev/null
+	docker create --name two -m 128m busybox >/dev/null
+	refused "has 2 containers, stopped ones included, and its limit is 2" docker run --rm -m 128m busybox true
+	refused "would have 640 MiB" docker update -m 512m --memory-swap 1g one
+	is "$(inspect one '{{.HostConfig.Memory}}')" $((256 << 20))
+	as me docker run --rm busybox true
+	out=$(account limit small --containers none --memory 128m)
+	has "$out" "Containers  2, 0 of them running; no limit"
+	has "$out" "Memory      384M; limit 128M"
+	docker start one >/dev/null                     # what it has it keeps, and may make smaller
+	docker update -m 128m --memory-swap 256m one >/dev/null
+	docker rm -f one two >/dev/null
+	docker run --rm -m 128m busybox true
+	refused "memory: '0' is neither a size" account limit small --memory 0
+	refused "containers: 'many' is neither a number" account limit small --containers many
+	refused "say --containers, --memory or --disk" account limit small
+	refused "show takes no limits" account show small --disk 1g
+	refused "no account nobody" account limit nobody --disk 1g
+	is "$(curl_as small -o /dev/null -w '%{http_code}' -d '{"memory":"none"}' "https://$DOCKER_ADDR/triton/v1/accounts/small/limits")" 404
+	is "$(account show small --json | jq .account.limits.memory)" $((128 << 20))
+}
+
+test_an_account_has_no_more_disk_than_its_limit() {
+	local image
+	small_account --disk 10g
+	image=$(holds disk)
+	refused "its limit is 10240 MiB" docker volume create -o size=1t large
+	refused "its limit is 10240 MiB" docker create -m 128m -v /a -v /b -v /c busybox # each volume has the package's 3 GiB
+	is "$(docker volume ls -q)" ""
+	docker run --name one -m 128m -v data:/data busybox touch /file
+	is "$(holds disk)" $(((6 << 30) + image))
+	refused "its limit is 10240 MiB" docker update -m 256m --memory-swap 1g one      # the volume would grow with it
+	docker commit one two >/dev/null
+	is "$(holds disk)" $(((6 << 30) + image)) "bytes with a second image of the same layer"
+	docker rm one >/dev/null
+	docker volume rm data >/dev/null
+	account limit small --disk 20m >/dev/null
+	head -c 30m /dev/urandom >"$TMP/file"
+	tar -C "$TMP" -cf "$TMP/large.tar" file
+	refused "its limit is 20 MiB" docker import "$TMP/large.tar" large
+	wait_for 30 eval '[ -z "$(find_data -name file -size +20M)" ]'
+	is "$(holds disk)" "$image"
+}

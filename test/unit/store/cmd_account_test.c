@@ -206,3 +206,27 @@ TEST(unknown_and_malformed_commands)
 			CHECK(command_find(i));       /* every number has its function */
 	fixture_close(&f);
 }
+
+TEST(limits_are_an_operators_and_wait_for_every_node)
+{
+	struct account alice = { 0 };
+	struct container c = { 0 };
+
+	fixture_open(&f);
+	CHECK_ERR(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 0, 0, 0 } }), f.e, "only an operator");
+	f.operator_ = true;
+	CHECK_ERR(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 1, -1, -1 } }), f.e, "until every node");
+	CHECK_ERR(RUN(&f, CMD_ACCOUNT_PUT, account_put, { { .login = STR("bob"), .limits.disk = 1 } }), f.e, "until every node");
+	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = STR("node1"), .name = STR("n1"), .records = RECORDS_LIMITS }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 1, 5, -1 } }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { -1, 0, 100ll << 30 } }), f.e);
+	REQUIRE(fixture_get(&f, STR("a/alice"), account_fields, &alice));
+	CHECK(alice.limits.containers == 1 && alice.limits.memory == 0 && alice.limits.disk == 100ll << 30);
+	/* A node puts images down with an operator's rights. */
+	CHECK_ERR(RUN(&f, CMD_IMAGE_PUT, image_put, { .image = { .id = STR("sha256:1"), .size = 101ll << 30, .layers = { &STR("l"), 1 } } }), f.e, "of disk");
+	f.operator_ = false;
+	REQUIRE_OK(fixture_create(&f, "one", &c), f.e);
+	CHECK_ERR(fixture_create(&f, "two", &c), f.e, "its limit is 1");
+	CHECK_INT(fixture_count(&f, "c/alice/"), 1);
+	fixture_close(&f);
+}

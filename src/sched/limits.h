@@ -1,0 +1,30 @@
+/* What an account holds in the whole data center, against the limits that an operator gave it. Added up from its records whenever it is asked,
+ * so there are no books that could go wrong. Pure: the caller reads the state.
+ *
+ * A container counts from create until it is removed, as in the books of its node. Of disk, what may be written counts, not what was: a quota
+ * cannot be taken back from files that are there. */
+#ifndef SCHED_LIMITS_H
+#define SCHED_LIMITS_H
+
+#include "base/map.h"
+#include "model/account.h"
+
+#define HOLDINGS_KINDS "cvi"                          /* of keys (model/keys.h): containers, volumes, images */
+
+struct holdings {                                     /* all 0 at first */
+	struct limits sum;                            /* stops at INT64_MAX */
+	struct map    layers;                         /* that were counted */
+};
+void holdings_release(struct holdings *h);
+#define auto_holdings __attribute__((cleanup(holdings_release))) struct holdings
+
+/* One record of a kind above. EBADMSG. */
+int holdings_add(struct holdings *h, char kind, struct str record, struct err *e);
+
+bool limits_any(const struct limits *l);
+
+/* EPERM when a change from `before` to `after` takes more of something, and more than the limit. Who is above one that was lowered keeps
+ * what he has. */
+int limits_check(const struct account *a, const struct limits *before, const struct limits *after, struct err *e);
+
+#endif

@@ -1,0 +1,58 @@
+#include "sched/limits.h"
+
+#include "codec/rec.h"
+#include "model/image.h"
+#include "unit/test.h"
+
+#include <errno.h>
+
+static struct arena a;
+static struct holdings h;
+static struct err e;
+
+#define ADD(kind, type, ...) REQUIRE_OK(holdings_add(&h, kind, rec_encode_arena(&a, type##_fields, &(struct type){ __VA_ARGS__ }), &e), e)
+
+TEST(a_container_counts_with_what_it_may_still_have)
+{
+	ADD('c', container, .resources = { .memory = 1, .disk = 10 });
+	ADD('c', container, .resources = { .memory = 2, .disk = 20 }, .former.memory = 4, .disk_most = 40);
+	CHECK(h.sum.containers == 2 && h.sum.memory == 5 && h.sum.disk == 50);
+	CHECK_INT(holdings_add(&h, 'c', STR("\xff"), &e), -1);
+}
+
+TEST(volumes_count_with_their_quota_and_do_not_overflow)
+{
+	struct pair tmpfs = { STR("type"), STR("tmpfs") };
+
+	ADD('v', volume, .size = 1, .disk = 100);
+	ADD('v', volume, .disk = 20);
+	ADD('v', volume, .size = 300, .options = { &tmpfs, 1 });
+	CHECK_INT(h.sum.disk, 21);
+	ADD('v', volume, .size = INT64_MAX);
+	ADD('v', volume, .size = INT64_MAX);
+	CHECK_INT(h.sum.disk, INT64_MAX);
+}
+
+TEST(layers_count_once_where_their_sizes_are_known)
+{
+	struct str ab[] = { STR("a"), STR("b") }, cb[] = { STR("c"), STR("b") };
+	struct image_history history[] = { { .size = 100 }, { .empty_layer = true }, { .size = 20 } };
+
+	ADD('i', image, .layers = { ab, 1 }, .history = { history, 2 }, .size = 100);
+	ADD('i', image, .layers = { ab, 2 }, .history = { history, 3 }, .size = 120);
+	CHECK_INT(h.sum.disk, 120);
+	ADD('i', image, .layers = { cb, 2 }, .size = 5020); /* nothing hides below a layer that was counted */
+	CHECK_INT(h.sum.disk, 5140);
+}
+
+TEST(only_what_grows_beyond_a_limit_is_refused)
+{
+	struct account who = { .login = STR("a-login-of-the-greatest-length-1"), .limits = { .containers = 2, .disk = 1 << 20 } };
+
+	CHECK_OK(limits_check(&who, &(struct limits){ 1, 0, 0 }, &(struct limits){ 2, INT64_MAX, 1 << 20 }, &e), e);
+	CHECK_OK(limits_check(&who, &(struct limits){ 5, 0, 0 }, &(struct limits){ 5, 1, 1 }, &e), e);
+	CHECK_ERR(limits_check(&who, &(struct limits){ 2, 0, 0 }, &(struct limits){ 3, 0, 0 }, &e), e, "has 2 containers");
+	CHECK_INT(e.code, EPERM);
+	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, (1 << 20) + 1 }, &e), e, "would have 2 MiB of disk");
+	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, INT64_MAX }, &e), e, "ask the operator for more");
+}
