@@ -6,6 +6,7 @@
 #include "os/caps.h"
 
 #include <errno.h>
+#include <stdio.h>
 
 /* Namespaces: each mode has values of its own ("" is the default); "host" is for operators. */
 static int modes_check(const struct host_config *h, bool op, struct err *e)
@@ -200,15 +201,35 @@ static bool sysctl_namespaced(struct str name, const struct host_config *h)
 	return str_starts(name, STR("fs.mqueue.")) ? own_ipc : str_starts(name, STR("net.")) && own_net;
 }
 
-static int sysctls_check(const struct host_config *h, struct err *e)
+/* Many of a network's own say how much it may take of memory that no control group counts: fragments, queues for neighbours, connections that
+ * have ended. Each kernel has new ones, so those that only change how it behaves are named. */
+static bool sysctl_harmless(struct str name)
+{
+	static const char *const harmless[] = { "net.core.somaxconn", "net.unix.max_dgram_qlen", "net.ipv4.tcp_*", "net.mptcp.*", "net.ipv4.ip_*",
+		"net.ipv4.icmp_*", "net.ipv4.ping_group_range", "net.ipv4.conf.*", "net.ipv6.conf.*", "net.ipv6.icmp.*", "net.ipv6.bindv6only",
+		"net.ipv6.ip_nonlocal_bind", NULL };
+
+	if (str_is(name, "net.ipv4.tcp_max_tw_buckets") || str_ends(name, STR(".max_addresses")))
+		return false;
+	for (size_t i = 0; harmless[i]; i++)
+		if (str_glob(str_of(harmless[i]), name))
+			return true;
+	return !str_starts(name, STR("net."));
+}
+
+static int sysctls_check(const struct host_config *h, bool op, struct err *e)
 {
 	for (size_t i = 0; i < h->sysctls.n; i++) {
 		struct str key = h->sysctls.v[i].key;
+		char option[96];
 
 		if (!sysctl_namespaced(key, h) || str_find(key, '/') >= 0 || str_find_str(key, STR("..")) >= 0 || str_has_nul(key) ||
 		    str_has_nul(h->sysctls.v[i].val))
 			return err_set(e, EINVAL, "sysctl '%.*s' is not allowed: it is not in a namespace of the container's own",
 				       STR_ARG(str_head(key, 80)));
+		snprintf(option, sizeof option, "--sysctl %.*s", STR_ARG(str_head(key, 80)));
+		if (!sysctl_harmless(key) && only_operator(op, option, e))
+			return -1;
 	}
 	return 0;
 }
@@ -242,6 +263,6 @@ int rights_check(const struct create_request *q, bool op, struct err *e)
 
 	if (str_is(h->uts_mode, "host") && (q->config.hostname.n || q->config.domainname.n))
 		return err_set(e, EINVAL, "conflicting options: hostname and the UTS mode");
-	return modes_check(h, op, e) || security_check(q, op, e) || devices_check(h, op, e) || sysctls_check(h, e) ||
+	return modes_check(h, op, e) || security_check(q, op, e) || devices_check(h, op, e) || sysctls_check(h, op, e) ||
 	       ulimits_check(h, op, e) ? -1 : 0;
 }

@@ -146,6 +146,8 @@ test_ulimits_and_sysctls() {
 	[ "$(awk '/^Max open files/ { print $4 }' "/proc/$(role_pid node)/limits")" -gt 1024 ] || fail "the node keeps to 1,024 files"
 	is "$(docker run --rm --ulimit nofile=100:200 busybox sh -c 'ulimit -Sn; ulimit -Hn' | xargs)" "100 200"
 	is "$(docker run --rm --sysctl net.ipv4.ip_local_port_range='2000 3000' busybox cat /proc/sys/net/ipv4/ip_local_port_range | xargs)" "2000 3000"
+	refused "operator" docker run --rm --sysctl net.ipv4.ipfrag_high_thresh=100000000000 busybox true # nobody's memory, as much as it likes
+	is "$(as boss docker run --rm --sysctl net.ipv4.ipfrag_time=7 busybox cat /proc/sys/net/ipv4/ipfrag_time)" 7
 	refused "sysctl" docker run --rm --sysctl vm.swappiness=1 busybox true
 	refused "sysctl" docker run --rm --sysctl kernel.hostname=x busybox true
 }

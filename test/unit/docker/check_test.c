@@ -32,6 +32,9 @@ TEST(powers_over_the_machine_are_for_operators)
 		{ "\"BlkioDeviceReadBps\":[{\"Path\":\"/dev/sda\",\"Rate\":5}]", "--device-read-bps" },
 		{ "\"BlkioDeviceWriteIOps\":[{\"Path\":\"/dev/sda\",\"Rate\":5}]", "--device-write-iops" },
 		{ "\"Ulimits\":[{\"Name\":\"rtprio\",\"Soft\":1,\"Hard\":1}]", "--ulimit rtprio" },
+		{ "\"Sysctls\":{\"net.ipv4.ipfrag_high_thresh\":\"1\"}", "--sysctl net.ipv4.ipfrag_high_thresh" },
+		{ "\"Sysctls\":{\"net.ipv4.tcp_max_tw_buckets\":\"1\"}", "--sysctl net.ipv4.tcp_max_tw_buckets" },
+		{ "\"Sysctls\":{\"net.ipv4.neigh.eth0.unres_qlen_bytes\":\"1\"}", "--sysctl" }, { "\"Sysctls\":{\"net.core.rps_default_mask\":\"1\"}", "--sysctl" },
 	};
 
 	for (size_t i = 0; i < sizeof powers / sizeof *powers; i++) {
@@ -51,6 +54,7 @@ TEST(what_everybody_may)
 		"\"BlkioWeightDevice\":[{\"Path\":\"/dev/sda\",\"Weight\":10}],\"BlkioDeviceReadBps\":[]", "\"Ulimits\":[{\"Name\":\"rtprio\",\"Soft\":0,\"Hard\":0}]",
 		"\"SecurityOpt\":[\"no-new-privileges\",\"label=disable\",\"apparmor=unconfined\"]", "\"DeviceRequests\":[]",
 		"\"CgroupParent\":\"/docker/buildx\"",
+		"\"Sysctls\":{\"net.ipv4.tcp_keepalive_time\":\"9\",\"net.ipv6.conf.all.disable_ipv6\":\"1\",\"net.ipv4.ip_forward\":\"1\"}",
 		"\"ReadonlyPaths\":[\"/proc/bus\",\"/proc/fs\",\"/proc/irq\",\"/proc/sys\",\"/proc/sysrq-trigger\"]",
 	};
 
