@@ -98,7 +98,8 @@ test_b28_queues_of_tcp_and_udp_are_counted() {
 	take_image
 	for kind in udp tcp; do
 		before=$(queued)
-		took $kind $n --ulimit nofile=4000 >/dev/null
+		docker run -d --name greedy -m 128m --ulimit nofile=4000 take /take $kind $n >/dev/null
+		wait_for 20 eval 'says_ready greedy || [ "$(inspect greedy {{.State.OOMKilled}})" = true ]' # with version 2 they are its memory
 		[ $(($(queued) - before)) -le 192 ] || fail "$kind: $(($(queued) - before)) MiB"
 		docker rm -f greedy >/dev/null
 	done
