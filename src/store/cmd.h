@@ -98,7 +98,8 @@ int network_events(struct command_env *c, const struct container *ct, const stru
                    struct err *e);
 
 int operators_only(struct command_env *c, struct err *e); /* EPERM for others */
-int account_load(struct command_env *c, struct str login, struct account *a, struct err *e); /* ENOENT "No such account: X" */
+/* ENOENT when the caller's account was removed while the request was under way: what it makes would be the next one's of that name. */
+int account_there(struct command_env *c, struct err *e);
 
 /* Make the volume unless it is there. One that was on no node yet is on v->node from now on; its `disk` grows to that of `v`. */
 int volume_ensure(struct command_env *c, struct volume *v, struct err *e);

@@ -7,13 +7,20 @@
 
 #define KEYS_MAX 100                                  /* of one account */
 
-int account_load(struct command_env *c, struct str login, struct account *a, struct err *e)
+static int account_load(struct command_env *c, struct str login, struct account *a, struct err *e)
 {
 	int rc = txn_get(c->t, c->a, key_make(c->a, "a", login, STR_NONE, STR_NONE), account_fields, a, e);
 
 	if (rc == 0)
 		return err_set(e, ENOENT, "No such account: %.*s", STR_ARG(str_head(login, 64)));
 	return rc < 0 ? -1 : 0;
+}
+
+int account_there(struct command_env *c, struct err *e)
+{
+	struct account a = { 0 };
+
+	return account_load(c, c->account, &a, e);
 }
 
 static int account_save(struct command_env *c, const struct account *a, struct err *e)

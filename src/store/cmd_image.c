@@ -104,7 +104,7 @@ COMMAND(cmd_image_put)
 		return note_push(c, q, e);
 	im->account = c->account;
 	im->put.ns = c->now_ns;
-	if (txn_put(c->t, image_key(c, im->id), image_fields, im, e))
+	if (account_there(c, e) || txn_put(c->t, image_key(c, im->id), image_fields, im, e))
 		return -1;
 	for (size_t i = 0; i < q->refs.n; i++)
 		if (put_tag(c, q->refs.v[i], im->id, e))

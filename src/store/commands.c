@@ -128,7 +128,7 @@ static int may_make(struct command_env *c, const struct account *a, size_t writt
 
 	if (written > TXN_VALUE_MAX / 4 * 3)
 		return err_set(e, E2BIG, "%zu bytes of labels, options and names are too much for one record", written);
-	if (now <= ACCOUNT_HELD_MAX || now <= held || a->operator_)
+	if (now <= ACCOUNT_HELD_MAX || now <= held || !a->login.n || a->operator_)
 		return 0;
 	return err_set(e, EPERM, "account %.*s has %lld MiB of containers, images, volumes and networks in the state already: remove what is not needed",
 		       STR_ARG(c->account), ACCOUNT_HELD_MAX >> 20);
@@ -150,8 +150,10 @@ int command_run(struct command_env *c, int cmd, struct str payload, struct str *
 	in = arena_alloc(c->a, d->in_size);
 	if (rec_decode(c->a, payload, d->in, in, e))
 		return err_wrap(e, "%s", command_name(cmd));
-	if (makes(cmd) && account_load(c, c->account, &a, e))
-		return -1;                            /* removed while this was on its way: nobody could remove what it made */
+	if (makes(cmd) && txn_get(c->t, c->a, key_make(c->a, "a", c->account, STR_NONE, STR_NONE), account_fields, &a, e) < 0)
+		return -1;
+	if (makes(cmd) && !c->operator_ && !a.login.n)
+		return account_there(c, e);           /* removed while this was on its way: nobody could remove what it made */
 	held = txn_held(c->t, c->account);
 	if (run_within_limits(c, &a, d, in, result, e) == 0 && !c->t->broken && buf_ok(&c->t->set) &&
 	    (!makes(cmd) || may_make(c, &a, c->t->set.n - mark.set, held, e) == 0))
