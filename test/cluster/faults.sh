@@ -596,7 +596,8 @@ test_a_node_alone_stops_with_its_containers_in_bounded_time() {
 	pid=$(serve_pid "$v")
 	kill -USR1 "$pid"
 	until_ok 30 sh -c "! [ -e /proc/$pid ]" || fail "it does not stop"
-	! grep -qs "/triton-cl$$-$v/" /proc/[0-9]*/cgroup || fail "something of it runs on"
+	left=$(grep -ls "/triton-cl$$-$v/" /proc/[0-9]*/cgroup | cut -d / -f 3 | xargs -r ps -o pid=,stat=,etime=,args= -p) || true
+	[ -z "$left" ] || fail "something of it runs on: $left"
 	link_up "$v"
 	serve_start "$v"
 	until_is 20 "exited 7" docker_at "$v" inspect -f '{{.State.Status}} {{.State.ExitCode}}' $mine

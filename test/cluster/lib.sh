@@ -99,6 +99,7 @@ serve_start() { # I FLAG...: waits until it serves
 	local i=$1 name=${NAME-n$1}                   # NAME= : it has no --name
 	shift
 	mkdir -p "$C/$i"
+	[ ! -e "$C/$i/data/lock" ] || flock -w 10 "$C/$i/data/lock" true # one that was killed just now may not have ended yet
 	: >"$C/$i/serve.out"
 	on "$i" setsid "$TRITON" serve --data-dir "$C/$i/data" --run-dir "$RUN/$i" --peer "10.77.0.$i:2377" --instance "cl$$-$i" \
 		--uid-base $((UID_BASE + i * 16)) ${name:+--name "$name"} "$@" >"$C/$i/serve.out" 2>>"$C/$i/serve.err" </dev/null &
