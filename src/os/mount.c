@@ -173,11 +173,11 @@ int mount_overlay(int target, const int *lowers, size_t n, int upper, int work, 
 	return rc ? -1 : 0;
 }
 
-int mount_bind_file(const char *from, int target, unsigned attrs, struct err *e)
+int mount_bind_file(const char *from, int target, struct err *e)
 {
 	auto_fd m = mount_clone(AT_FDCWD, from, false, e);
 
-	if (m < 0 || mount_set(m, attrs, false, -1, e) || mount_attach(m, target, "", e))
+	if (m < 0 || mount_attach(m, target, "", e))
 		return err_wrap(e, "bind %s", from);
 	return 0;
 }

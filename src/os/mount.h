@@ -44,7 +44,7 @@ void mount_take_away(const char *path);               /* the uppermost mount the
  * pages first. Changes the current directory to "/". */
 int mount_overlay(int target, const int *lowers, size_t n, int upper, int work, bool once, struct err *e);
 
-int mount_bind_file(const char *from, int target, unsigned attrs, struct err *e); /* absolute path of ours onto a descriptor */
+int mount_bind_file(const char *from, int target, struct err *e); /* absolute path of ours onto a descriptor */
 int mount_make_private(const char *path, struct err *e); /* the whole tree: nothing propagates in or out */
 
 /* The mount at `new_root` (also the current directory afterwards) becomes "/", everything else of this mount

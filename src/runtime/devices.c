@@ -1,6 +1,6 @@
-/* Devices of the machine for one container: what --device names, directories expanded, as nodes on a file system of their own.
- * Binding the machine's nodes would not do: they belong to ids that a user namespace does not have, so the container's
- * root could not open them. The paths are an operator's and the machine's own; nothing here is the container's. */
+/* The device nodes of one container, which only the machine's root can make: its /dev, and what --device names, directories expanded.
+ * Binding the machine's nodes would not do: they belong to ids that a user namespace does not have, and locks and watches on a
+ * node are shared by all who have it. The paths are an operator's and the machine's own; nothing here is the container's. */
 #include "runtime/parts.h"
 #include "os/fd.h"
 #include "os/mount.h"
@@ -93,6 +93,31 @@ int devices_expand(struct arena *a, const struct runtime_devices *in, struct run
 	return 0;
 }
 
+/* `st`: mode, numbers, and owner and group as they are to be seen inside. -1 with errno. */
+static int node_make(int dir, const char *name, const struct stat *st, uint32_t uid_first)
+{
+	mode_t old = umask(0);
+	int rc = mknodat(dir, name, st->st_mode, st->st_rdev);
+
+	umask(old);
+	return rc ? -1 : fchownat(dir, name, uid_first + st->st_uid, uid_first + st->st_gid, AT_SYMLINK_NOFOLLOW);
+}
+
+int devices_standard(uint32_t uid_first, struct err *e)
+{
+	static const struct { const char *name; unsigned major, minor; } nodes[] = {
+		{ "null", 1, 3 }, { "zero", 1, 5 }, { "full", 1, 7 }, { "random", 1, 8 }, { "urandom", 1, 9 }, { "tty", 5, 0 },
+	};
+	auto_fd m = mount_new("tmpfs", (struct mount_option[]){ { "mode", "755" }, { "size", "65536k" } }, 2, MOUNT_NOSUID, e);
+
+	if (m < 0)
+		return -1;
+	for (size_t i = 0; i < sizeof nodes / sizeof *nodes; i++)
+		if (node_make(m, nodes[i].name, &(struct stat){ .st_mode = S_IFCHR | 0666, .st_rdev = makedev(nodes[i].major, nodes[i].minor) }, uid_first))
+			return err_sys(e, "make /dev/%s", nodes[i].name);
+	return fchownat(m, "", uid_first, uid_first, AT_EMPTY_PATH) ? err_sys(e, "make /dev") : fd_take(&m);
+}
+
 int devices_mount(const struct runtime_devices *devices, uint32_t uid_first, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -101,16 +126,11 @@ int devices_mount(const struct runtime_devices *devices, uint32_t uid_first, str
 	if (m < 0)
 		return -1;
 	for (size_t i = 0; i < devices->n; i++) {
-		mode_t old = umask(0);
 		char name[24];
 		struct stat st;
-		int rc;
 
 		snprintf(name, sizeof name, "%zu", i);
-		rc = stat(arena_cstr(&a, devices->v[i].host_path), &st) || !is_device(st.st_mode) || mknodat(m, name, st.st_mode, st.st_rdev);
-		umask(old);
-		/* The numbers of owner and group are the machine's, as seen inside. */
-		if (rc || fchownat(m, name, uid_first + st.st_uid, uid_first + st.st_gid, AT_SYMLINK_NOFOLLOW))
+		if (stat(arena_cstr(&a, devices->v[i].host_path), &st) || !is_device(st.st_mode) || node_make(m, name, &st, uid_first))
 			return err_sys(e, "device %.*s", STR_ARG(str_head(devices->v[i].host_path, 100)));
 	}
 	return fd_take(&m);

@@ -47,10 +47,9 @@ int held_open(struct runtime *rt, struct err *e)
 		if (k->groups[i] < 0)
 			return -1;
 	}
-	k->null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	k->cpuinfo = open("/proc/cpuinfo", O_RDONLY | O_CLOEXEC);
-	if (k->null < 0 || k->cpuinfo < 0)
-		return err_sys(e, "open /dev/null and /proc/cpuinfo");
+	if (k->cpuinfo < 0)
+		return err_sys(e, "open /proc/cpuinfo");
 	k->disks = clone_of(AT_FDCWD, "/sys/dev/block", MOUNT_RO | QUIET, NULL); /* -1: disks have no names */
 	return 0;
 }

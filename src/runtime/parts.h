@@ -25,8 +25,8 @@ struct birth_msg {
 	char text[ERR_MSG_MAX];
 };
 
-/* BIRTH_MOUNTS: layers, own directory, /etc files (hosts, resolv.conf, hostname: only those whose text is not empty), then the file
- * system of the devices if the spec has any, /dev/shm if it joins IPC, one for each volume and bind in spec order, and where
+/* BIRTH_MOUNTS: layers, own directory, /etc files (hosts, resolv.conf, hostname: only those whose text is not empty), unless it is
+ * privileged /dev and, if the spec has any, the file system of its devices, then /dev/shm if it joins IPC, one for each volume and bind in spec order, and where
  * `code` is not 0 last the mount of procview_open(). */
 int birth_send(int sock, const struct birth_msg *m, const int *fds, size_t nfds, struct err *e);
 int birth_recv(int sock, struct birth_msg *m, int *fds, size_t *nfds, struct err *e); /* 1, 0 end (the exec happened), -1 */
@@ -109,7 +109,9 @@ static inline bool mount_has_source(const struct runtime_mount *m) { return m->k
 int mapped_clone(int dir, const char *path, int userns, struct err *e);
 int mount_source(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e);
 
-/* devices.c. Expand: each entry is one device node afterwards. Mount: a detached file system with a node for each, named "0", "1".. */
+/* devices.c. Standard: a detached /dev with the nodes that every container has. Expand: each entry is one device node afterwards. Mount: a detached
+ * file system with a node for each, named "0", "1".. */
+int devices_standard(uint32_t uid_first, struct err *e);
 int devices_expand(struct arena *a, const struct runtime_devices *in, struct runtime_devices *out, struct err *e);
 int devices_mount(const struct runtime_devices *devices, uint32_t uid_first, struct err *e);
 
@@ -120,6 +122,7 @@ struct shim_start {
 	const struct runtime_spec *spec;
 	pid_t pid;
 	int   pidfd, report, listen;
+	int   null;                                   /* the container's /dev/null, for what execs do not read or write */
 	int   lock, mounts;                               /* fs/containers/<id>/lock, a file of which nothing leads on; its mount namespace */
 	struct agent agent;
 	struct shim_io io;

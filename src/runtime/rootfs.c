@@ -174,13 +174,12 @@ static int make_proc_sys(const struct runtime_spec *s, int root, struct err *e)
 	return close_directory(root, "sys/fs/cgroup", safe | ro, e);
 }
 
-static int bind_device(int dev, const char *name, const char *host, struct err *e)
+/* One that was made outside. */
+static int attach_at(int root, const char *path, int mount, struct err *e)
 {
-	auto_fd target = path_root_mkfile(dev, name, 0666, e);
+	auto_fd target = path_root_mkdirs(root, path, 0755, e);
 
-	if (target < 0 || mount_bind_file(host, target, 0, e))
-		return err_wrap(e, "device %s", name);
-	return 0;
+	return target < 0 || mount_attach(mount, target, "", e) ? err_wrap(e, "mount /%s", path) : 0;
 }
 
 /* `nodes`: the mount of runtime/devices.c. A privileged container has the machine's own /dev. */
@@ -202,44 +201,25 @@ static int add_devices(const struct runtime_spec *s, int root, int nodes, struct
 	return 0;
 }
 
-static int make_dev(const struct runtime_spec *s, int root, struct err *e)
+/* `dev`: the mount of devices_standard(). A privileged container has none, but the machine's devices: the kernel's one devtmpfs. */
+static int make_dev(const struct runtime_spec *s, int root, int dev, struct err *e)
 {
-	static const char *const nodes[] = { "null", "zero", "full", "random", "urandom", "tty" };
 	static const char *const links[][2] = {
 		{ "/proc/self/fd", "fd" }, { "/proc/self/fd/0", "stdin" }, { "/proc/self/fd/1", "stdout" },
 		{ "/proc/self/fd/2", "stderr" }, { "pts/ptmx", "ptmx" }, { "/proc/kcore", "core" },
 	};
 	unsigned safe = MOUNT_NOSUID | MOUNT_NODEV | MOUNT_NOEXEC;
 	auto_arena a = ARENA_INIT;
-	auto_fd dev = -1;
 	struct str size = arena_printf(&a, "%lld", (long long)(s->shm_size > 0 ? s->shm_size : 64 << 20));
-	struct mount_option tmpfs[] = { { "mode", "755" }, { "size", "65536k" } };
 	struct mount_option pts[] = { { "newinstance", NULL }, { "ptmxmode", "0666" }, { "mode", "0620" }, { "gid", "5" },
 		{ "max", "1024" } };                  /* all containers together have a million (os/machine.h) */
 	struct mount_option shm[] = { { "mode", "1777" }, { "size", size.p } };
 
-	/* A privileged container has the machine's devices: the kernel's one devtmpfs. */
-	if (s->privileged ? mount_at(root, "dev", "devtmpfs", NULL, 0, MOUNT_NOSUID, e) :
-	    mount_at(root, "dev", "tmpfs", tmpfs, 2, MOUNT_NOSUID, e))
+	if (s->privileged ? mount_at(root, "dev", "devtmpfs", NULL, 0, MOUNT_NOSUID, e) : attach_at(root, "dev", dev, e))
 		return -1;
-	dev = path_root_open(root, "dev", O_PATH | O_DIRECTORY, 0, e);
-	if (dev < 0)
-		return -1;
-	if (!s->privileged) {
-		mode_t old = umask(0);
-
-		for (size_t i = 0; i < sizeof nodes / sizeof *nodes; i++) {
-			char host[24];
-
-			snprintf(host, sizeof host, "/dev/%s", nodes[i]);
-			if (bind_device(dev, nodes[i], host, e))
-				return -1;
-		}
-		umask(old);
-		for (size_t i = 0; i < sizeof links / sizeof *links; i++)
-			if (symlinkat(links[i][0], dev, links[i][1]))
-				return err_sys(e, "link /dev/%s", links[i][1]);
-	}
+	for (size_t i = 0; !s->privileged && i < sizeof links / sizeof *links; i++)
+		if (symlinkat(links[i][0], dev, links[i][1]))
+			return err_sys(e, "link /dev/%s", links[i][1]);
 	if (mount_at(root, "dev/pts", "devpts", pts, 5, MOUNT_NOSUID | MOUNT_NOEXEC, e))
 		return -1;
 	if (s->ipc_host && s->uid_first) {            /* not every machine has queues mounted */
@@ -263,13 +243,6 @@ static int take_fd(const int **fds, size_t *nfds, const char *what, struct err *
 		return err_set(e, EINVAL, "%s has no descriptor", what);
 	--*nfds;
 	return *(*fds)++;
-}
-
-static int add_shm(int root, int shm, struct err *e)
-{
-	auto_fd target = path_root_mkdirs(root, "dev/shm", 0755, e);
-
-	return target < 0 || mount_attach(shm, target, "", e) ? err_wrap(e, "mount /dev/shm") : 0;
 }
 
 /* One word of a tmpfs' options: an attribute of the mount, or "key=value" for the file system itself. */
@@ -481,7 +454,7 @@ int rootfs_enter(const struct runtime_spec *s, const int *fds, size_t nfds, stru
 	auto_fd root = -1, cwd = -1;
 	const int *base = fds, *etc;
 	const char *paths[3];
-	int fd;
+	int fd = -1;
 
 	if (nfds < 2)
 		return err_set(e, EINVAL, "the root file system has no descriptors");
@@ -496,11 +469,13 @@ int rootfs_enter(const struct runtime_spec *s, const int *fds, size_t nfds, stru
 	for (size_t n = etc_files(s, paths); n; n--)  /* they come in when all of /etc is there */
 		if (take_fd(&fds, &nfds, "a file of /etc", e) < 0)
 			return -1;
-	if (make_proc_sys(s, root, e) || make_dev(s, root, e) || make_etc(s, root, e))
+	if (!s->privileged && (fd = take_fd(&fds, &nfds, "/dev", e)) < 0)
+		return -1;
+	if (make_proc_sys(s, root, e) || make_dev(s, root, fd, e) || make_etc(s, root, e))
 		return -1;
 	if (s->devices.n && !s->privileged && ((fd = take_fd(&fds, &nfds, "--device", e)) < 0 || add_devices(s, root, fd, e)))
 		return -1;
-	if (s->ipc_pid && ((fd = take_fd(&fds, &nfds, "/dev/shm", e)) < 0 || add_shm(root, fd, e)))
+	if (s->ipc_pid && ((fd = take_fd(&fds, &nfds, "/dev/shm", e)) < 0 || attach_at(root, "dev/shm", fd, e)))
 		return -1;
 	if (add_mounts(s, root, base, etc, fds, nfds, e))
 		return -1;
@@ -542,7 +517,7 @@ int rootfs_terminal(const struct runtime_spec *s, int *slave, struct err *e)
 		auto_fd root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 
 		target = path_root_mkfile(root, "dev/console", 0600, e);
-		if (target < 0 || mount_bind_file(name, target, 0, e))
+		if (target < 0 || mount_bind_file(name, target, e))
 			return err_wrap(e, "console");
 	}
 	if (s->rows > 0 && s->cols > 0)
@@ -633,5 +608,6 @@ int rootfs_finish(const struct runtime_spec *s, struct err *e)
 	for (size_t i = 0; i < s->masked_paths.n; i++)
 		if (mask(root, arena_cstr(&a, s->masked_paths.v[i]), e))
 			return -1;
-	return s->masked_paths.n ? mask_throttles(root, e) : 0;
+	/* Besides Docker's. While /proc/locks is read no lock of the machine changes, for as long as the reader's own make the list. */
+	return s->masked_paths.n && (mask(root, "proc/locks", e) || mask_throttles(root, e)) ? -1 : 0;
 }

@@ -24,7 +24,7 @@ struct runtime_spec;
 
 /* What shims reach of the machine (held.h): mounts that nothing leads out of, and open files. -1: none. Nothing but descriptors
  * in here: held_list() takes it for an array of them. */
-struct held { int containers, shims, proc, disks, null, cpuinfo, groups[CGROUP_KINDS]; };
+struct held { int containers, shims, proc, disks, cpuinfo, groups[CGROUP_KINDS]; };
 
 struct runtime {
 	const char *data_path, *run_path;             /* absolute */

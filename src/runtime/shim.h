@@ -87,6 +87,7 @@ struct shim {
 	bool            view_paused;
 	struct jsonlog  log;
 	bool            exit_sent, acked, dismissed, oom;
+	int             null;                         /* as in shim_start */
 	int             lock, mounts;                 /* as in shim_start; -1: let go */
 	pthread_t       last;                         /* lets them go, if `leaving` */
 	bool            leaving;

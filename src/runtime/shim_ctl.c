@@ -132,7 +132,7 @@ static int exec_pipe(const struct shim *s, int *ours, int *theirs, bool wanted, 
 {
 	if (wanted)
 		return make_pipe(ours, theirs, we_write, (uint32_t)s->spec->uid_first, e);
-	*theirs = fcntl(s->rt->held.null, F_DUPFD_CLOEXEC, 3);
+	*theirs = fcntl(s->null, F_DUPFD_CLOEXEC, 3);
 	return *theirs < 0 ? err_sys(e, "open /dev/null") : 0;
 }
 

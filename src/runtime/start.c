@@ -40,7 +40,8 @@ struct birth {
 	int   volumes;                                /* a lock on the account's volumes until the root is ready; -1: none */
 	bool  fills;                                  /* it keeps others out */
 	int   joined[3];                              /* first processes of those whose namespaces it shares; -1: none */
-	int   lock, mounts;                           /* for shim_start */
+	int   dev;                                    /* its /dev until init has it; -1: the machine's */
+	int   null, lock, mounts;                     /* for shim_start */
 };
 
 static int check_spec(const struct runtime_spec *s, struct err *e)
@@ -76,6 +77,21 @@ int make_pipe(int *ours, int *theirs, bool we_write, uint32_t owner, struct err 
 	return 0;
 }
 
+static int null_open(const struct birth *b, int flags, struct err *e)
+{
+	int fd = openat(b->dev, b->dev < 0 ? "/dev/null" : "null", flags | O_CLOEXEC);
+
+	return fd < 0 ? err_sys(e, "open /dev/null") : fd;
+}
+
+static int make_dev(struct birth *b, struct err *e)
+{
+	if (!b->s->privileged && (b->dev = devices_standard((uint32_t)b->s->uid_first, e)) < 0)
+		return -1;
+	b->null = null_open(b, O_RDWR, e);
+	return b->null < 0 ? -1 : 0;
+}
+
 static int make_io(struct birth *b, struct err *e)
 {
 	uint32_t owner = (uint32_t)b->s->uid_first;
@@ -91,8 +107,8 @@ static int make_io(struct birth *b, struct err *e)
 		return -1;
 	if (b->s->stdin_open)
 		return make_pipe(&b->io.in, &b->inside.in, true, owner, e);
-	b->inside.in = open("/dev/null", O_RDONLY | O_CLOEXEC);
-	return b->inside.in < 0 ? err_sys(e, "open /dev/null") : 0;
+	b->inside.in = null_open(b, O_RDONLY, e);
+	return b->inside.in < 0 ? -1 : 0;
 }
 
 /* One more for the inside, from a function that says -1 when it has failed. */
@@ -212,6 +228,7 @@ static int send_mounts(struct birth *b, struct err *e)
 	    add_file(b, "hosts", b->s->etc_hosts, userns, fds, &n, e) ||
 	    add_file(b, "resolv.conf", b->s->etc_resolv, userns, fds, &n, e) ||
 	    add_file(b, "hostname", b->s->etc_hostname, userns, fds, &n, e) ||
+	    (!b->s->privileged && add_fd(fd_take(&b->dev), fds, &n)) ||
 	    (b->s->devices.n && !b->s->privileged &&
 	     add_fd(devices_mount(&b->s->devices, (uint32_t)b->s->uid_first, e), fds, &n)) ||
 	    (b->s->ipc_pid && add_fd(clone_shm(b->s->ipc_pid, e), fds, &n)))
@@ -374,7 +391,7 @@ ONCE static int prepare(struct birth *b, struct err *e)
 	    (b->place && cgroup_rename(&b->rt->cgroups, b->place->group, b->id, e)) || cgroup_create(&b->rt->cgroups, b->id, &l, e))
 		return -1;
 	b->listen = shim_listen(b->rt, b->s->id, e);
-	if (b->listen < 0 || make_io(b, e))
+	if (b->listen < 0 || make_dev(b, e) || make_io(b, e))
 		return -1;
 	return b->place ? 0 : agent_start(&b->agent, b->rt, b->id, b->s, &b->inside, e);
 }
@@ -437,8 +454,8 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	struct runtime_spec own = *s;
 	struct birth b = { .rt = rt, .s = &own, .arena = a, .sync = -1, .inside = { -1, -1, -1, -1 }, .io = { -1, -1, -1, -1 },
 		.pidfd = -1, .listen = -1, .exit_code = 128, .agent = { .sock = -1 }, .place = place, .view.fuse.fd = -1, .view_mount = -1, .listener = -1, .volumes = -1,
-		.joined = { -1, -1, -1 }, .lock = -1, .mounts = -1 };
-	int *keep = arena_new_n(a, int, n + CGROUP_KINDS + HELD_FDS + 21);
+		.joined = { -1, -1, -1 }, .dev = -1, .null = -1, .lock = -1, .mounts = -1 };
+	int *keep = arena_new_n(a, int, n + CGROUP_KINDS + HELD_FDS + 22);
 	struct err e = { 0 };
 	size_t k = 0, lasting;
 
@@ -481,12 +498,13 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	keep[k++] = b.io.master;
 	keep[k++] = b.view.fuse.fd;
 	keep[k++] = b.listener;
+	keep[k++] = b.null;
 	keep[k++] = b.lock;
 	keep[k++] = b.mounts;
 	fd_close_others(keep, k);
 	held_only(rt);
 	shim_run(&(struct shim_start){ .rt = rt, .spec = &own, .view = &b.view, .listener = b.listener, .pid = b.pid,
-		.pidfd = b.pidfd, .report = report, .listen = b.listen, .lock = b.lock, .mounts = b.mounts,
+		.pidfd = b.pidfd, .report = report, .listen = b.listen, .null = b.null, .lock = b.lock, .mounts = b.mounts,
 		.agent = b.agent, .io = b.io, .attaches = attaches, .nattaches = n }, &e);
 	give_up(&b, attaches, n, report, &e);
 }

@@ -157,9 +157,34 @@ test_b10_b11_what_proc_tells_is_masked() {
 	done
 }
 
+# While it is read nobody on the machine gets a lock: 180 ms at a time when the reader has half a million.
+test_b10_the_list_of_locks_is_masked() {
+	probe_image
+	docker run -d --name holder probe probe lease /.dockerenv >/dev/null
+	ready holder
+	is "$(docker exec holder cat /proc/locks)" ""
+	docker rm -f holder >/dev/null
+}
+
 test_b12_dev_has_the_usual_names() {
 	is "$(run ls /dev | sort | xargs)" "core fd full mqueue null ptmx pts random shm stderr stdin stdout tty urandom zero"
 	is "$(run find /dev -type b | wc -l)" 0
+}
+
+# Locks and watches are on a file, not on its device. With 30,000 locks on a shared /dev/null each close(2) of it took 2 ms, for everybody.
+test_b12_no_file_of_dev_is_anybody_elses() {
+	local ids='cd /dev; stat -L -c %d:%i null zero full random urandom tty /proc/self/fd/0 /proc/kcore /proc/1/fd/0 2>/dev/null; true' # 0: of an exec
+	docker run -d --name own busybox sleep 100 >/dev/null
+	as other docker run -d --name own busybox sleep 100 >/dev/null
+	docker exec own sh -c "$ids" | sort -u >"$TMP/mine"
+	is "$(wc -l <"$TMP/mine")" 6 "files"
+	is "$({ as other docker exec own sh -c "$ids"; stat -c %d:%i /dev/*; } | grep -cxFf "$TMP/mine" || true)" 0 "that others have too"
+	is "$(docker exec own sh -c 'cd /dev; stat -c "%a %u %t,%T" . null zero full random urandom tty' | xargs)" \
+		"755 0 0,0 666 0 1,3 666 0 1,5 666 0 1,7 666 0 1,8 666 0 1,9 666 0 5,0"
+	is "$(docker exec -u 1000 own sh -c 'readlink /proc/self/fd/0; head -c 3 /dev/urandom | wc -c; echo >/dev/null' | xargs)" "/dev/null 3"
+	refused "not permitted" docker exec own mknod /dev/mem c 1 1
+	docker rm -f own >/dev/null
+	as other docker rm -f own >/dev/null
 }
 
 test_b13_a_block_device_is_not_readable() {

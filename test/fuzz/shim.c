@@ -298,7 +298,7 @@ static struct shim_io container_make(bool tty)
 
 static void run(uint8_t kind, int null)
 {
-	struct runtime rt = { .cgroups = { .version = 2, .parent = { -1 } }, .held = { .containers = -1, .shims = -1, .proc = -1, .null = null } };
+	struct runtime rt = { .cgroups = { .version = 2, .parent = { -1 } }, .held = { .containers = -1, .shims = -1, .proc = -1 } };
 	struct runtime_spec spec = { .id = STR("c"), .tty = kind & 1, .stdin_once = kind & 2, .log_driver = STR("none"),
 		.health_args = { &(struct str){ "probe", 5 }, kind >> 2 & 1 }, .health = { .interval = 500000000, .timeout = 500000000 } };
 	struct procview view = { .fuse.fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER };
@@ -307,7 +307,7 @@ static void run(uint8_t kind, int null)
 	socketpair(AF_UNIX, SOCK_SEQPACKET, 0, pair);
 	w.node = pair[0];
 	shim_run(&(struct shim_start){ .rt = &rt, .spec = &spec, .pid = PID_FIRST, .pidfd = -1, .report = pair[1], .listen = -1, .lock = -1, .mounts = -1,
-		.agent = { .pid = 1, .sock = dup(null) }, .io = container_make(spec.tty), .view = &view, .listener = -1 }, NULL);
+		.null = null, .agent = { .pid = 1, .sock = dup(null) }, .io = container_make(spec.tty), .view = &view, .listener = -1 }, NULL);
 	abort();
 }
 
