@@ -6,50 +6,78 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define FILES "/proc/sys/fs/"
-#define ARP   "/proc/sys/net/ipv4/neigh/default/"
-#define NDP   "/proc/sys/net/ipv6/neigh/default/"
+#define FILES "fs/"
+#define ARP   "net/ipv4/neigh/default/"
+#define NDP   "net/ipv6/neigh/default/"
 #define FLOWS "/proc/sys/net/netfilter/nf_conntrack_"
+
+#define NUMBERS_MAX 3                                 /* in one file */
+#define TEXT_MAX    (NUMBERS_MAX * 24)
 
 static const struct { const char *path; int64_t least; } counts[] = {
 	{ FILES "aio-max-nr", 1 << 30 },                      /* events of all io_setup(2) */
 	{ FILES "file-max", INT64_MAX },
 	{ FILES "inotify/max_user_instances", INT32_MAX },    /* of root, whose are all user namespaces that we make */
 	{ FILES "inotify/max_user_watches", INT32_MAX },
-	{ "/proc/sys/kernel/pid_max", 4194304 },              /* as systemd has it */
-	{ "/proc/sys/kernel/threads-max", 4194304 },
-	{ "/proc/sys/kernel/pty/max", 1 << 20 },
+	{ "kernel/pid_max", 4194304 },                        /* as systemd has it */
+	{ "kernel/threads-max", 4194304 },
+	{ "kernel/pty/max", 1 << 20 },
+	{ "net/ipv4/tcp_max_orphans", 1 << 26 },              /* beyond it what anybody closes is reset, with what it had yet to send */
 	/* Addresses that somebody asked for a moment ago, in all network namespaces. They are in no control group: 128 MB. */
 	{ ARP "gc_thresh3", 1 << 18 }, { ARP "gc_thresh2", 1 << 17 }, { ARP "gc_thresh1", 1 << 16 },
 	{ NDP "gc_thresh3", 1 << 18 }, { NDP "gc_thresh2", 1 << 17 }, { NDP "gc_thresh1", 1 << 16 },
 };
 
-static int64_t number_in(int fd)                      /* -1: there is none */
+/* The first `n` of a file's; false: it has not so many. */
+static bool numbers_in(int fd, int64_t *v, int n)
 {
-	char text[32] = "";
+	char text[TEXT_MAX] = "", *at = text, *end;
 
-	return fd < 0 || pread(fd, text, sizeof text - 1, 0) <= 0 ? -1 : strtoll(text, NULL, 10);
+	if (fd < 0 || pread(fd, text, sizeof text - 1, 0) <= 0)
+		return false;
+	for (int i = 0; i < n; i++, at = end) {
+		v[i] = strtoll(at, &end, 10);
+		if (end == at)
+			return false;
+	}
+	return true;
 }
 
-void machine_raise_counts(void)
+static void raise_to(int sys, const char *path, const int64_t *least, int n)
 {
-	for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
-		auto_fd fd = open(counts[i].path, O_RDWR | O_CLOEXEC);
-		int64_t now = number_in(fd);
-		char text[32];
-		int n = snprintf(text, sizeof text, "%lld", (long long)counts[i].least);
+	auto_fd fd = openat(sys, path, O_RDWR | O_CLOEXEC);
+	int64_t now[NUMBERS_MAX];
+	char text[TEXT_MAX];
+	bool low = false;
+	size_t at = 0;
 
-		if (now < 0 || now >= counts[i].least)
-			continue;
-		if (pwrite(fd, text, (size_t)n, 0) < 0)
-			continue;                     /* not ours to change: it stays */
+	if (!numbers_in(fd, now, n))
+		return;
+	for (int i = 0; i < n; i++) {
+		low |= now[i] < least[i];
+		at += (size_t)snprintf(text + at, sizeof text - at, "%lld%c", (long long)(now[i] < least[i] ? least[i] : now[i]), i + 1 < n ? ' ' : '\n');
 	}
+	if (low && pwrite(fd, text, at, 0) < 0)
+		return;                               /* not ours to change: it stays */
+}
+
+void machine_raise_counts(const char *proc_sys)
+{
+	auto_fd sys = open(proc_sys, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	int64_t eighth = sysconf(_SC_PHYS_PAGES) / 8;
+	/* Pages in the queues of all sockets (tcp(7), udp(7)). By default a tenth of memory, and beyond it everybody's hold one packet at a time. */
+	const int64_t queues[NUMBERS_MAX] = { 4 * eighth, 5 * eighth, 6 * eighth };
+
+	for (size_t i = 0; i < sizeof counts / sizeof *counts; i++)
+		raise_to(sys, counts[i].path, &counts[i].least, 1);
+	raise_to(sys, "net/ipv4/tcp_mem", queues, NUMBERS_MAX);
+	raise_to(sys, "net/ipv4/udp_mem", queues, NUMBERS_MAX);
 }
 
 bool machine_flows_crowded(void)
 {
 	auto_fd max = open(FLOWS "max", O_RDONLY | O_CLOEXEC), count = open(FLOWS "count", O_RDONLY | O_CLOEXEC);
-	int64_t most = number_in(max);
+	int64_t most, now;
 
-	return most > 0 && number_in(count) >= most / 4 * 3;
+	return numbers_in(max, &most, 1) && most > 0 && numbers_in(count, &now, 1) && now >= most / 4 * 3;
 }

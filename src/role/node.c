@@ -350,7 +350,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 	char state_dir[4096];
 
 	files_raise(n);
-	machine_raise_counts();
+	machine_raise_counts("/proc/sys");
 	n->data_path = argv[1];
 	n->run_path = argv[2];
 	n->id = str_of(argv[3]);
