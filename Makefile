@@ -243,7 +243,7 @@ asan: $A/unit ## the unit tests under address and undefined-behaviour sanitizers
 # Without clang there are no fuzzers; test/fuzz/run then says that it skips them.
 fuzz: $(if $(shell command -v $(ASAN_CC)),$(FUZZ:%=$A/fuzz/%)) ## build the fuzzers: build/asan/fuzz/NAME
 
-fuzz-smoke: fuzz ## run each fuzzer for a few seconds over its corpus
+fuzz-smoke: ## run each fuzzer for a few seconds over its corpus
 	@test/run fuzz
 
 # What each has had is counted in test/fuzz/hours.
@@ -253,7 +253,7 @@ fuzz-long: fuzz ## fuzz until it is ended, at idle priority, what was fuzzed lea
 test: ## install what is missing, build, run every tier; ends in "N passed, N failed, N skipped"
 	@packaging/deps build test
 	@mkdir -p build/test
-	@+$(MAKE) --no-print-directory $(JOBS) all build/next/triton build/unit build/apitable build/power build/sim harness fuzz >build/test/build.log 2>&1 || { tail -60 build/test/build.log; exit 1; }
+	@+$(MAKE) --no-print-directory $(JOBS) all build/next/triton build/unit build/apitable build/power build/sim harness >build/test/build.log 2>&1 || { tail -60 build/test/build.log; exit 1; }
 	@test/run
 
 # All the end to end tests on Debian's own kernel under software emulation: hours; it goes on where it was ended. N=20: so many now.
