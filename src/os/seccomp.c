@@ -24,6 +24,8 @@
 #error "system call numbers of this architecture are not in os/syscalls.h"
 #endif
 
+#define NOT_COMPILED 524                              /* the kernel's own ENOTSUPP, which no C library has words for */
+
 /* ---- names and numbers ---- */
 
 #define ALWAYS  UINT64_MAX
@@ -383,11 +385,19 @@ int seccomp_names_program(struct arena *a, const char *const *names, uint32_t ot
 	return seccomp_compile(a, l.v, l.n, otherwise, -1, out, e);
 }
 
+int seccomp_refused(const struct sock_fprog *p, struct err *e)
+{
+	if (errno != NOT_COMPILED)
+		return err_sys(e, "install a system call filter of %u instructions", p->len);
+	return err_set(e, ENOMEM, "this node's kernel has no room for another system call filter (net.core.bpf_jit_limit): "
+		       "the operator has to stop the container that has taken it");
+}
+
 int seccomp_install(const struct sock_fprog *p, unsigned flags, struct err *e)
 {
 	long tid = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, flags, p);
 
 	if (tid > 0)
 		return err_set(e, EBUSY, "thread %ld has a system call filter of its own", tid);
-	return tid < 0 ? err_sys(e, "install a system call filter of %u instructions", p->len) : 0;
+	return tid < 0 ? seccomp_refused(p, e) : 0;
 }

@@ -48,7 +48,7 @@ int seccomp_listen(struct err *e)
 	if (seccomp_compile(&a, rules, sizeof rules / sizeof *rules, PASS, -1, &p, e))
 		return -1;
 	fd = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &p);
-	return fd < 0 ? err_sys(e, "listen for system calls") : (int)fd;
+	return fd < 0 ? seccomp_refused(&p, e) : (int)fd;
 }
 
 static struct seccomp_call call_of(int nr, const __u64 arg[6])

@@ -2,6 +2,7 @@
 #include "os/seccomp.h"
 
 #include "os/caps.h"
+#include "os/seccomp_notify.h"
 #include "unit/test.h"
 
 #include <errno.h>
@@ -300,4 +301,14 @@ TEST(a_list_of_names)
 	REQUIRE_OK(seccomp_names_program(&arena, names, SECCOMP_ERRNO(EPERM), &prog, &err), err);
 	CHECK_INT(status_of(forbidden), 0);
 	CHECK_ERR(seccomp_names_program(&arena, bad, KILL, &prog, &err), err, "no system call opne");
+}
+
+/* The kernel's answer is played by a filter: the room is the whole machine's. */
+TEST(no_room_for_compiled_filters_is_said)
+{
+	REQUIRE_OK(seccomp_compile(&arena, &(struct seccomp_rule){ .nr = SYS_seccomp, .action = SECCOMP_ERRNO(524) }, 1, ALLOW, -1, &prog, &err), err);
+	REQUIRE(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) == 0);
+	REQUIRE_OK(seccomp_install(&prog, 0, &err), err);
+	CHECK_ERR(seccomp_install(&prog, 0, &err), err, "net.core.bpf_jit_limit");
+	CHECK_ERR(seccomp_listen(&err), err, "net.core.bpf_jit_limit");
 }
