@@ -323,6 +323,18 @@ test_a_node_that_is_behind_finds_what_was_just_made() {
 	wait
 }
 
+test_a_node_that_is_behind_sets_the_limits_of_the_update() {
+	l=$(leader)
+	v=$((l % 3 + 1)) o=$(((l + 1) % 3 + 1))
+	docker_at "$o" run -d --name shrinks -m 1g -e "constraint:node==n$v" bb:1 sleep 100
+	pid=$(role_pid "$v" state)
+	kill -STOP "$pid"
+	(sleep 3; kill -CONT "$pid") &                # longer than its peer role waits for it
+	docker_at "$o" update -m 128m --memory-swap 128m shrinks
+	is "$(docker_at "$o" exec shrinks sh -c 'cd /sys/fs/cgroup; cat memory.max 2>/dev/null || cat memory/memory.limit_in_bytes')" $((128 << 20))
+	wait
+}
+
 leaves() { # NODE: stopped, and removed for good
 	id=$(cat "$C/$1/data/node" 2>/dev/null || echo none)
 	kill -USR1 "$(serve_pid "$1")"

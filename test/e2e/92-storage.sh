@@ -21,8 +21,8 @@ small_start() { # MKFS-FLAG...
 
 small_mount() { mount -t $fs -o "loop,$mount_flags" "$TMP/disk.img" "$disk" 2>/dev/null || skip "a loop device with $fs ($mount_flags) cannot be mounted here"; }
 
-small_serve() {
-	"$TRITON" serve --data-dir "$disk/data" --run-dir "$run" --docker "" --cloudapi "" --peer "" --instance "$NAME-s" --uid-base 64500 \
+small_serve() { # [COMMAND...] that executes it
+	"$@" "$TRITON" serve --data-dir "$disk/data" --run-dir "$run" --docker "" --cloudapi "" --peer "" --instance "$NAME-s" --uid-base 64500 \
 		>"$TMP/out" 2>"$TMP/err" </dev/null &
 	serve=$!
 	until_ok 15 small ps || fail "serve is not ready: $(tail -n 5 "$TMP/err" "$TMP/out")"
@@ -444,4 +444,13 @@ test_an_end_on_a_full_disk_c09() {
 	ended() { [ "$(small inspect -f '{{.State.Status}} {{.State.ExitCode}}' ends)" = "exited 3" ]; }
 	wait_for 10 ended
 	small rm ends >/dev/null
+}
+
+test_a_machine_without_fuse_says_so_and_runs_containers() {
+	small_start
+	small_stop
+	small_serve unshare -m sh -c 'mount -t tmpfs none /dev && mknod -m 666 /dev/null c 1 3 && exec "$@"' -
+	has "$(cat "$run/log/triton.log")" "there is no /dev/fuse"
+	is "$(small run --rm -m 128m busybox grep MemTotal /proc/meminfo)" "$(grep MemTotal /proc/meminfo)" "the file"
+	has "$(small run --rm -m 128m busybox free)" "Mem: * 131072"       # from sysinfo(2)
 }
