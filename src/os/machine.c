@@ -1,10 +1,13 @@
 #include "os/machine.h"
 #include "base/fd.h"
+#include "os/proc.h"
 
 #include <fcntl.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
 
 #define FILES "fs/"
 #define ARP   "net/ipv4/neigh/default/"
@@ -13,6 +16,7 @@
 
 #define NUMBERS_MAX 3                                 /* in one file */
 #define TEXT_MAX    (NUMBERS_MAX * 24)
+#define EARLY_FDS   128
 
 static const struct { const char *path; int64_t least; } counts[] = {
 	{ FILES "aio-max-nr", 1 << 30 },                      /* events of all io_setup(2) */
@@ -80,4 +84,27 @@ bool machine_flows_crowded(void)
 	int64_t most, now;
 
 	return numbers_in(max, &most, 1) && most > 0 && numbers_in(count, &now, 1) && now >= most / 4 * 3;
+}
+
+/* One for the description: a process's own would go with any such descriptor that it closes (fcntl(2)). */
+bool machine_anon_lock(int fd)
+{
+	return fcntl(fd, F_OFD_SETLK, &(struct flock){ .l_type = F_WRLCK }) == 0 && flock(fd, LOCK_EX | LOCK_NB) == 0;
+}
+
+int machine_anon_lock_of(pid_t pid)
+{
+	auto_fd pidfd = proc_pidfd(pid, NULL);
+
+	for (int i = 0; pidfd >= 0 && i < EARLY_FDS; i++) {
+		char path[48], is[32] = "";
+		auto_fd fd = -1;
+
+		snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)pid, i);
+		if (readlink(path, is, sizeof is - 1) > 0 && strcmp(is, "anon_inode:[eventfd]") == 0)
+			fd = proc_pidfd_getfd(pidfd, i);
+		if (fd >= 0 && machine_anon_lock(fd))
+			return fd_take(&fd);
+	}
+	return -1;
 }

@@ -1,8 +1,9 @@
-/* What the kernel counts for the whole machine, whoever takes it. */
+/* What the kernel counts or has once for the whole machine, whoever takes it. */
 #ifndef OS_MACHINE_H
 #define OS_MACHINE_H
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 /* Raise the ends of those counts that one container could take up for all others, by default with a single call. What a container takes of them
  * costs memory that its control group counts, so that is its limit. Never lowers one; what this machine does not have or let change stays: those of
@@ -11,5 +12,11 @@ void machine_raise_counts(const char *proc_sys);
 
 /* Are three quarters of its table of connections taken? That one ends where it does: who is asked for it is the operator (nf_conntrack_max). */
 bool machine_flows_crowded(void);
+
+/* All eventfd, epoll, timerfd, signalfd and inotify descriptors of a machine have one inode, and each close(2) of one walks the locks on that. No
+ * program has a use for them, but anybody may make millions. Not while `fd`, an eventfd, has locked it in both ways, which lasts until its last
+ * duplicate is closed. False: another has, or somebody was quicker. */
+bool machine_anon_lock(int fd);
+int  machine_anon_lock_of(pid_t pid);                 /* a duplicate of the early descriptor by which that process has it, or -1 */
 
 #endif

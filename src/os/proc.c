@@ -38,6 +38,11 @@ int proc_pidfd(pid_t pid, struct err *e)
 	return fd;
 }
 
+int proc_pidfd_getfd(int pidfd, int fd)
+{
+	return (int)syscall(SYS_pidfd_getfd, pidfd, fd, 0);
+}
+
 int proc_pidfd_signal(int pidfd, int sig, struct err *e)
 {
 	if (syscall(SYS_pidfd_send_signal, pidfd, sig, NULL, 0))

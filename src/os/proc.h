@@ -14,6 +14,7 @@
 pid_t proc_clone(uint64_t flags, int cgroup, int *pidfd, struct err *e);
 
 int proc_pidfd(pid_t pid, struct err *e);             /* pidfd_open(2) */
+int proc_pidfd_getfd(int pidfd, int fd);              /* pidfd_getfd(2); -1 with errno */
 int proc_pidfd_signal(int pidfd, int sig, struct err *e);
 
 /* Exit status as a shell and Docker tell it: code, or 128 + signal. */

@@ -111,7 +111,7 @@ int seccomp_call_fd(int proc, int listener, const struct seccomp_call *c)
 	if (status < 0 || read(status, text, sizeof text - 1) <= 0 || !(line = strstr(text, "\nTgid:")))
 		return -1;
 	pidfd = if_waiting(listener, c, proc_pidfd((pid_t)strtol(line + 6, NULL, 10), NULL));
-	return pidfd < 0 ? -1 : (int)syscall(SYS_pidfd_getfd, pidfd, c->fd, 0);
+	return pidfd < 0 ? -1 : proc_pidfd_getfd(pidfd, c->fd);
 }
 
 static void respond(int listener, struct seccomp_notif_resp r)

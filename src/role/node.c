@@ -302,6 +302,7 @@ static void sweep(struct loop_timer *t)
 		}
 	}
 	view_end(&now);
+	machine_anon_lock(n->rt.held.anon);           /* another instance may have had it */
 	images_sweep(n);
 	if (fork() == 0)                              /* deleting takes its time */
 		sweep_child(&n->rt);

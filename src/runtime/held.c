@@ -2,6 +2,7 @@
 
 #include "ipc/sandbox.h"
 #include "os/caps.h"
+#include "os/machine.h"
 #include "os/mount.h"
 #include "os/ns.h"
 #include "os/path.h"
@@ -11,8 +12,10 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 
 #define QUIET (MOUNT_NOSUID | MOUNT_NODEV | MOUNT_NOEXEC)
 
@@ -29,6 +32,28 @@ static int processes(struct err *e)
 	static const struct mount_option opts[] = { { "subset", "pid" } };
 
 	return mount_new("proc", opts, 1, QUIET, e);
+}
+
+/* Shims of an earlier node role may have the lock. Theirs is shared then, for a container could be the first to see it go. */
+static int anon_lock(struct runtime *rt, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fd own = eventfd(0, EFD_CLOEXEC);
+	struct strs ids = { 0 };
+
+	if (own < 0)
+		return err_sys(e, "make an eventfd");
+	if (!machine_anon_lock(own))
+		shim_list(&a, rt, &ids, NULL);
+	for (size_t i = 0; i < ids.n; i++) {
+		auto_fd conn = shim_connect(rt, ids.v[i], NULL);
+		struct ucred shim;
+		int theirs = conn < 0 || getsockopt(conn, SOL_SOCKET, SO_PEERCRED, &shim, &(socklen_t){ sizeof shim }) ? -1 : machine_anon_lock_of(shim.pid);
+
+		if (theirs >= 0)
+			return theirs;
+	}
+	return fd_take(&own);                         /* locked, or the node's sweep tries again */
 }
 
 int held_open(struct runtime *rt, struct err *e)
@@ -51,7 +76,8 @@ int held_open(struct runtime *rt, struct err *e)
 	if (k->cpuinfo < 0)
 		return err_sys(e, "open /proc/cpuinfo");
 	k->disks = clone_of(AT_FDCWD, "/sys/dev/block", MOUNT_RO | QUIET, NULL); /* -1: disks have no names */
-	return 0;
+	k->anon = anon_lock(rt, e);
+	return k->anon < 0 ? -1 : 0;
 }
 
 size_t held_list(const struct runtime *rt, int fds[HELD_FDS])

@@ -23,8 +23,8 @@
 struct runtime_spec;
 
 /* What shims reach of the machine (held.h): mounts that nothing leads out of, and open files. -1: none. Nothing but descriptors
- * in here: held_list() takes it for an array of them. */
-struct held { int containers, shims, proc, disks, cpuinfo, groups[CGROUP_KINDS]; };
+ * in here: held_list() takes it for an array of them. `anon` is only kept: machine_anon_lock() has to last as long as containers do. */
+struct held { int containers, shims, proc, disks, cpuinfo, anon, groups[CGROUP_KINDS]; };
 
 struct runtime {
 	const char *data_path, *run_path;             /* absolute */

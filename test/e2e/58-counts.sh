@@ -113,3 +113,19 @@ test_who_administers_a_network_has_all_its_sockets() {
 	is "$(took between 1 --network host)" 1
 	docker rm -f greedy >/dev/null
 }
+
+# With 30,000 of them each close(2) of such a descriptor took 2 to 10 ms for everybody, and a docker run half a second.
+test_no_container_locks_the_inode_that_all_share() {
+	local node shim
+	take_image
+	is "$(took ranges 1) $(took flocks 1)" "0 0" "locks"
+	# Nor when the node role that took it has gone, and after that the last container of its time.
+	node=$(role_pid node) shim=$(shim_of greedy)
+	kill -9 "$node"
+	wait_for 10 eval '[ "$(role_pid node)" != "$node" ] && run true'
+	sleep 2                                         # its first sweep would take a free one, too
+	docker rm -f greedy >/dev/null
+	wait_for 10 not_alive "$shim"
+	is "$(took ranges 1)" 0 "locks afterwards"
+	docker rm -f greedy >/dev/null
+}

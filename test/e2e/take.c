@@ -12,6 +12,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/eventfd.h>
+#include <sys/file.h>
 #include <sys/inotify.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -43,6 +45,10 @@ static int names(int i)
 			return -1;
 	return i ? link("first", name) : (int)write(creat("first", 0644), "12345", 5);
 }
+
+/* On the one inode of all eventfd, epoll, timerfd and signalfd descriptors of the machine. */
+static int ranges(int i) { return fcntl(eventfd(0, 0), F_SETLK, &(struct flock){ .l_type = F_RDLCK, .l_start = 2 * i, .l_len = 1 }); }
+static int flocks(int i) { (void)i; return flock(eventfd(0, 0), LOCK_SH | LOCK_NB); }
 
 /* --- the kernel's memory: each is a socket that holds as much as it can --- */
 
@@ -131,7 +137,7 @@ static int between(int i) { (void)i; return socket(AF_NETLINK, SOCK_RAW, NETLINK
 static const struct { const char *name; int (*one)(int i); } kinds[] = {
 	{ "aio", aio }, { "inotify", inotify }, { "terminals", terminals }, { "queues", queues }, { "signals", signals }, { "names", names },
 	{ "rings", rings }, { "netlink", netlink }, { "raw", raw }, { "udp", udp }, { "pings", pings }, { "packets", packets }, { "tcp", tcp },
-	{ "hidden", hidden }, { "closed", closed }, { "family", family }, { "between", between },
+	{ "hidden", hidden }, { "closed", closed }, { "family", family }, { "between", between }, { "ranges", ranges }, { "flocks", flocks },
 };
 
 int main(int argc, char **argv)
