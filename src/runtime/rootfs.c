@@ -284,24 +284,37 @@ static int add_tmpfs(const struct runtime_mount *m, int target, struct err *e)
 	return fs < 0 ? -1 : mount_attach(fs, target, "", e);
 }
 
+static int empty_open(struct err *e)
+{
+	return mount_new("tmpfs", (struct mount_option[]){ { "size", "0" }, { "nr_inodes", "2" } }, 2, MOUNT_RO, e);
+}
+
+/* Also of one layer, below which overlayfs wants a second then. The layer's own files are other accounts', too: a lease on one would keep those
+ * from opening it. */
+static int image_overlay(int place, const int *lower, size_t n, struct err *e)
+{
+	auto_fd empty = -1;
+
+	if (n > 1)
+		return mount_overlay(place, lower, n, -1, -1, false, e);
+	empty = empty_open(e);
+	return empty < 0 || stow(empty, e) ? -1 : mount_overlay(place, (int[]){ lower[0], empty }, 2, -1, -1, false, e);
+}
+
 /* --mount type=image: what its layers make together, or the path in it, as a detached mount. It is put together on top of the container's
  * own upper directory, which the root's overlay has in hand and nobody looks up any more; that goes with the old root. */
 static int image_open(const struct runtime_mount *m, int layers, int own, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	int lower[LAYERS_MAX], n = lowers_open(layers, &m->layers, lower, e), rc = 0;
+	int lower[LAYERS_MAX], n = lowers_open(layers, &m->layers, lower, e);
 	auto_fd place = -1, top = -1, sub = -1;
 
 	if (n < 0)
 		return -1;
-	if (n > 1) {                                  /* of one there is nothing to put together */
-		place = path_open(own, "upper", O_PATH | O_DIRECTORY, 0, e);
-		rc = place < 0 ? -1 : mount_overlay(place, lower, (size_t)n, -1, -1, false, e);
-		top = rc ? -1 : path_open(own, "upper", O_PATH | O_DIRECTORY, 0, e);
-	} else {
-		top = fd_take(&lower[0]);
-	}
-	lowers_close(lower, n > 1 ? (size_t)n : 0);
+	place = path_open(own, "upper", O_PATH | O_DIRECTORY, 0, e);
+	if (place >= 0 && image_overlay(place, lower, (size_t)n, e) == 0)
+		top = path_open(own, "upper", O_PATH | O_DIRECTORY, 0, e);
+	lowers_close(lower, (size_t)n);
 	if (top < 0)
 		return -1;
 	if (!m->subpath.n)
@@ -550,7 +563,7 @@ static int mask(int root, const char *path, struct err *e)
 	if (fstat(target, &st))
 		return err_sys(e, "look at %s", path);
 	if (S_ISDIR(st.st_mode)) {
-		m = mount_new("tmpfs", (struct mount_option[]){ { "size", "0" }, { "nr_inodes", "2" } }, 2, MOUNT_RO, e);
+		m = empty_open(e);
 		return m < 0 || mount_attach(m, target, "", e) ? err_wrap(e, "mask %s", path) : 0;
 	}
 	null = null_device(root, e);

@@ -434,6 +434,17 @@ test_what_enters_cannot_be_looked_into() {
 	docker rm -f watch >/dev/null
 }
 
+# Accounts that have the same layer have the same files of it, and who opens one that has a write lease waits for 45 s.
+test_a_lease_in_a_mounted_image_holds_up_nobody() {
+	probe_image me other
+	docker run -d --name holder --mount type=image,src=probe,dst=/image busybox /image/bin/probe lease /image/etc/passwd >/dev/null
+	docker run -d --name root probe probe lease /etc/group >/dev/null
+	ready holder
+	ready root
+	as other timeout 15 docker run --rm probe cat /etc/passwd /etc/group >/dev/null || fail "the other account's container cannot have its files"
+	docker rm -f holder root >/dev/null
+}
+
 # A lease makes who opens the file to write wait for 45 s: docker network connect writes the container's hosts anew.
 test_a_lease_on_its_own_hosts_file_holds_up_nobody() {
 	probe_image

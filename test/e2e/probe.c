@@ -379,7 +379,7 @@ static int lease_hold(const char *path)
 	int fd = open(path, O_RDONLY);
 
 	signal(SIGIO, SIG_IGN);
-	if (fd < 0 || fcntl(fd, F_SETLEASE, F_RDLCK))
+	if (fd < 0 || (fcntl(fd, F_SETLEASE, F_WRLCK) && fcntl(fd, F_SETLEASE, F_RDLCK)))
 		return printf("no lease: %s\n", strerror(errno)), 99;
 	puts("ready");
 	for (;;)
