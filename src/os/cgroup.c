@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 /* Where a hierarchy is mounted: mountinfo lines are "id parent dev root POINT options - TYPE source SUPER" (proc(5)).
@@ -355,6 +356,25 @@ bool cgroup_memory_lines(struct cgroups *g, const char *name, char *text, size_t
 	return dir >= 0 && cgroup_get(dir, "memory.stat", text, cap);
 }
 
+/* Who can open a file can put a million locks on it, and each close(2) of anybody walks them. */
+int cgroup_hide(struct cgroups *g, const char *name, struct err *e)
+{
+	static const struct { int version, kind; const char *file; } files[] = {
+		{ 1, CGROUP_PIDS, "cgroup.procs" }, { 1, CGROUP_FREEZER, "freezer.state" },
+		{ 2, 0, "cgroup.procs" }, { 2, 0, "cgroup.freeze" }, { 2, 0, "cgroup.events" },
+	};
+	char path[300];
+
+	for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+		if (files[i].version != g->version || g->parent[files[i].kind] < 0)
+			continue;
+		snprintf(path, sizeof path, "%s/%s", name, files[i].file);
+		if (fchmodat(g->parent[files[i].kind], path, 0600, 0))
+			return err_sys(e, "hide %s of the control group", files[i].file);
+	}
+	return 0;
+}
+
 static int procs_dir(struct cgroups *g, const char *name)
 {
 	if (g->version == 2)
@@ -366,8 +386,9 @@ static int procs_dir(struct cgroups *g, const char *name)
 static void pids_below(struct arena *a, int dir, int depth, pid_t **pids, size_t *n)
 {
 	auto_fd fd = openat(dir, "cgroup.procs", O_RDONLY | O_CLOEXEC);
-	auto_fd list = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	auto_fd list = -1;
 	char chunk[4096];
+	struct stat st;
 	long v = 0;
 	ssize_t r;
 	DIR *d;
@@ -382,7 +403,10 @@ static void pids_below(struct arena *a, int dir, int depth, pid_t **pids, size_t
 			(*pids)[(*n)++] = (pid_t)v;
 			v = 0;
 		}
-	if (depth == 0 || list < 0 || !(d = fdopendir(list)))
+	if (depth == 0 || (fstat(dir, &st) == 0 && st.st_nlink == 2)) /* none below; not opened, for the reason above */
+		return;
+	list = openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (list < 0 || !(d = fdopendir(list)))
 		return;
 	list = -1;
 	for (struct dirent *ent; (ent = readdir(d));)

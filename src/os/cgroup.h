@@ -76,6 +76,7 @@ int cgroups_remove(struct cgroups *g, struct err *e); /* the parent, when no con
 
 int cgroup_create(struct cgroups *g, const char *name, const struct cgroup_limits *l, struct err *e);
 int cgroup_update(struct cgroups *g, const char *name, const struct cgroup_limits *l, struct err *e);
+int cgroup_hide(struct cgroups *g, const char *name, struct err *e); /* what lists, freezes and kills its processes is for the machine's root alone */
 int cgroup_rename(struct cgroups *g, const char *from, const char *to, struct err *e); /* v1 only; EEXIST */
 int cgroup_attach(struct cgroups *g, const char *name, pid_t pid, struct err *e); /* pid 0: the caller */
 /* What the caller takes of memory from now on counts as the group's. With version 2 it is one of its processes then, and stands still with them. */

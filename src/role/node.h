@@ -33,6 +33,7 @@ struct node_role {
 	struct overlay *overlay;
 	struct image_host *images;
 	struct map      locals;                       /* container id -> struct local */
+	struct map      stats_due;                    /* account -> clock_mono_ns up to which it has had its share of the loop for stats */
 	struct arena    far_arena;
 	struct overlay_port *far_ports;               /* published by containers of other nodes; in far_arena */
 	size_t          far_n;

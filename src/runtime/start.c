@@ -388,7 +388,8 @@ ONCE static int prepare(struct birth *b, struct err *e)
 		return -1;
 	/* It may be left over from a shim that died, with a workload that nobody hears: there is one at a time. And what it counted is not ours. */
 	if (cgroup_kill(&b->rt->cgroups, b->id, e) || cgroup_remove(&b->rt->cgroups, b->id, 2000, e) ||
-	    (b->place && cgroup_rename(&b->rt->cgroups, b->place->group, b->id, e)) || cgroup_create(&b->rt->cgroups, b->id, &l, e))
+	    (b->place && cgroup_rename(&b->rt->cgroups, b->place->group, b->id, e)) || cgroup_create(&b->rt->cgroups, b->id, &l, e) ||
+	    (b->s->uid_first && cgroup_hide(&b->rt->cgroups, b->id, e)))
 		return -1;
 	b->listen = shim_listen(b->rt, b->s->id, e);
 	if (b->listen < 0 || make_dev(b, e) || make_io(b, e))

@@ -129,3 +129,26 @@ test_no_container_locks_the_inode_that_all_share() {
 	is "$(took ranges 1)" 0 "locks afterwards"
 	docker rm -f greedy >/dev/null
 }
+
+# A container has the same files of its control group as the node. With locks on them and a hundred `docker stats` another's docker run took 17 s.
+test_locks_on_its_control_group_do_not_hold_up_the_node() {
+	local node before at used spent file
+	take_image
+	is "$(took figures 20000)" 20000 "locks"
+	node=$(role_pid node)
+	before=$(ticks_of "$node") at=${EPOCHREALTIME/./}
+	(
+		curl() { command timeout 4 curl "$@"; }
+		api GET "/containers/greedy/stats?stream=0&one-shot=1&n=[1-100000]" -N -Z --parallel-max 8 >"$TMP/stats" 2>/dev/null || true
+	)
+	used=$(($(ticks_of "$node") - before)) spent=$(((${EPOCHREALTIME/./} - at) / 10000))
+	[ $used -le $((spent / 2)) ] || fail "the node role took $used of $spent hundredths of a second"
+	has "$(cat "$TMP/stats")" '"memory_stats"'
+	is "$(api GET '/containers/greedy/stats?stream=0&one-shot=1' | jq .memory_stats.limit)" $((128 << 20)) "its turn comes again"
+	# What starts, stops and execs need it cannot open.
+	for file in $(docker exec greedy sh -c 'cd /sys/fs/cgroup; ls cgroup.procs cgroup.freeze cgroup.events pids/cgroup.procs freezer/freezer.state 2>/dev/null; true'); do
+		refused "Permission denied" docker exec greedy cat "/sys/fs/cgroup/$file"
+	done
+	[ "$file" ] || fail "it has no control group"
+	docker rm -f greedy >/dev/null
+}

@@ -50,6 +50,15 @@ static int names(int i)
 static int ranges(int i) { return fcntl(eventfd(0, 0), F_SETLK, &(struct flock){ .l_type = F_RDLCK, .l_start = 2 * i, .l_len = 1 }); }
 static int flocks(int i) { (void)i; return flock(eventfd(0, 0), LOCK_SH | LOCK_NB); }
 
+static int figures(int i)                             /* on a file that the node reads */
+{
+	static int fd;
+
+	if (i == 0 && (fd = open("/sys/fs/cgroup/memory.stat", O_RDONLY)) < 0)
+		fd = open("/sys/fs/cgroup/memory/memory.stat", O_RDONLY);
+	return fcntl(fd, F_SETLK, &(struct flock){ .l_type = F_RDLCK, .l_start = 2 * (1000000 - i), .l_len = 1 });
+}
+
 /* --- the kernel's memory: each is a socket that holds as much as it can --- */
 
 static char junk[60000];
@@ -138,6 +147,7 @@ static const struct { const char *name; int (*one)(int i); } kinds[] = {
 	{ "aio", aio }, { "inotify", inotify }, { "terminals", terminals }, { "queues", queues }, { "signals", signals }, { "names", names },
 	{ "rings", rings }, { "netlink", netlink }, { "raw", raw }, { "udp", udp }, { "pings", pings }, { "packets", packets }, { "tcp", tcp },
 	{ "hidden", hidden }, { "closed", closed }, { "family", family }, { "between", between }, { "ranges", ranges }, { "flocks", flocks },
+	{ "figures", figures },
 };
 
 int main(int argc, char **argv)
