@@ -274,24 +274,16 @@ static void stats_json(struct buf *b, const struct container *c, const struct st
 	buf_puts(b, "}}\n");
 }
 
-#define STATS_AGAIN_MS 500                            /* when the node says that the account has had its share */
-
 /* A stream may go on for months, so what one look takes goes with the next. */
 struct stats_look { struct arena a; struct stats_reply s; int64_t at; };
 
 static int stats_read(struct req *r, const struct container *c, struct stats_look *l, struct err *e)
 {
-	for (int waited = 0;; waited += STATS_AGAIN_MS) {
-		struct ipc_call call = { .op = OP_STATS, .in_fields = by_id_fields, .in = &(struct by_id){ c->id }, .out_fields = stats_reply_fields,
-			.out = &l->s, .timeout_ms = NODE_TIMEOUT_MS };
+	struct ipc_call call = { .op = OP_STATS, .in_fields = by_id_fields, .in = &(struct by_id){ c->id }, .out_fields = stats_reply_fields,
+		.out = &l->s, .timeout_ms = NODE_TIMEOUT_MS };
 
-		l->at = clock_wall_ns();
-		if (api_ask(api_of(r), &l->a, c->node, &call, e) == 0)
-			return 0;
-		if (e->code != EAGAIN || waited >= NODE_TIMEOUT_MS || reply_client_gone(r))
-			return -1;
-		clock_sleep_ms(STATS_AGAIN_MS);
-	}
+	l->at = clock_wall_ns();
+	return api_ask(api_of(r), &l->a, c->node, &call, e);
 }
 
 static int stats_stream(struct req *r, const struct container *c, bool stream, struct stats_look *before, struct stats_look *now, struct err *e)

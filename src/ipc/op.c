@@ -2,9 +2,11 @@
  * its own handlers run: it is marked then, and freed when the last of them has returned. */
 #include "ipc/op.h"
 
+#include "base/clock.h"
 #include "base/fd.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "codec/rec.h"
 
 #include <assert.h>
@@ -26,6 +28,8 @@ struct ipc_chan {
 	struct list        tokens, asked;             /* deferred answers; our own requests under way */
 	struct list        out;                       /* struct held: not sent yet */
 	size_t             out_bytes;
+	ipc_whose_fn      *whose;                     /* NULL: first come, first served */
+	struct map         turns;                     /* owner -> struct turn */
 	int                depth;                     /* handlers of this channel on the stack */
 	bool               broken, closed;            /* broken: to be closed soon, `why` says why */
 	struct err         why;
@@ -53,6 +57,14 @@ struct held {
 	struct ipc_msg msg;
 };
 
+struct turn {
+	struct ipc_chan  *chan;
+	struct loop_timer timer;                      /* set while some wait */
+	struct list       waiting;                    /* struct held */
+	size_t            n, bytes;                   /* of those */
+	int64_t           due_ms;                     /* monotonic: he has had his share up to then */
+};
+
 static void *alloc_or_die(size_t n)
 {
 	void *p = calloc(1, n);
@@ -60,6 +72,23 @@ static void *alloc_or_die(size_t n)
 	if (!p)
 		abort();
 	return p;
+}
+
+static size_t held_bytes(const struct ipc_msg *m)
+{
+	return sizeof(struct held) + m->body.n;
+}
+
+/* A copy, with the same numbers of descriptors. */
+static struct held *held_new(const struct ipc_msg *m)
+{
+	struct held *h = alloc_or_die(held_bytes(m)); /* with the body behind it: most are a few bytes */
+
+	h->msg = *m;
+	bytes_copy((char *)(h + 1), m->body.p, m->body.n);
+	h->msg.body = str_make((char *)(h + 1), m->body.n);
+	list_init(&h->link);
+	return h;
 }
 
 static void held_free(struct held *h)
@@ -115,14 +144,33 @@ static void chan_close(struct ipc_chan *c)
 	c->depth--;
 }
 
+static void turns_free(struct ipc_chan *c)
+{
+	struct list *pos, *tmp;
+	struct str owner;
+	void *val;
+
+	for (size_t at = 0; map_next(&c->turns, &at, &owner, &val);) {
+		struct turn *t = val;
+
+		loop_cancel(c->loop, &t->timer);
+		list_each(pos, tmp, &t->waiting)
+			held_free(list_entry(pos, struct held, link));
+		free(t);
+	}
+	map_release(&c->turns);
+}
+
 static void chan_settle(struct ipc_chan *c)
 {
 	if (c->depth)
 		return;
 	if (c->broken)
 		chan_close(c);
-	if (c->closed)
-		free(c);
+	if (!c->closed)
+		return;
+	turns_free(c);
+	free(c);
 }
 
 void ipc_chan_free(struct ipc_chan *c)
@@ -151,11 +199,6 @@ static void watch_out(struct ipc_chan *c)
 	loop_change(c->loop, &c->watch, EPOLLIN | (list_empty(&c->out) ? 0 : EPOLLOUT));
 }
 
-static size_t held_bytes(const struct ipc_msg *m)
-{
-	return sizeof(struct held) + m->body.n;
-}
-
 static int enqueue(struct ipc_chan *c, const struct ipc_msg *m, struct err *e)
 {
 	struct held *h;
@@ -165,11 +208,7 @@ static int enqueue(struct ipc_chan *c, const struct ipc_msg *m, struct err *e)
 		return err_set(e, EMSGSIZE, "a message of %zu bytes is too large", m->body.n);
 	if (c->out_bytes + held_bytes(m) > QUEUE_BYTES_MAX)
 		return err_set(e, ENOBUFS, "the %s role does not read its messages", role_name(c->role));
-	h = alloc_or_die(held_bytes(m));              /* with the body behind it: most are a few bytes */
-	h->msg = *m;
-	bytes_copy((char *)(h + 1), m->body.p, m->body.n);
-	h->msg.body = str_make((char *)(h + 1), m->body.n);
-	list_init(&h->link);
+	h = held_new(m);
 	for (i = 0; i < m->nfds; i++) {
 		h->msg.fds[i] = fcntl(m->fds[i], F_DUPFD_CLOEXEC, 0);
 		if (h->msg.fds[i] >= 0)
@@ -388,25 +427,108 @@ static const struct ipc_op *find_op(const struct ipc_chan *c, uint16_t number)
 	return NULL;
 }
 
-static void serve_op(struct ipc_chan *c, const struct ipc_op *op, struct arena *a, struct ipc_msg *m)
+static void handle(struct ipc_req *r, const struct ipc_op *op, void *in)
+{
+	struct ipc_chan *c = r->chan;
+	struct ipc_msg *m = r->msg;
+	struct err e = { 0 };
+
+	if (op->handler(r, in, &e) == 0) {
+		if (!r->answered)
+			ipc_reply(r, NULL, NULL, NULL, 0);
+	} else if (m->kind == IPC_REQUEST && !r->answered) {
+		answer_failed(c, m->op, m->id, &e);
+	} else if (!c->closed && c->fns.on_error) {
+		c->fns.on_error(c, c->ctx, m->op, &e);
+	}
+}
+
+static void serve_op(struct ipc_chan *c, const struct ipc_op *op, struct arena *a, struct ipc_msg *m, struct turn *waited);
+
+static int64_t turn_wait_ms(const struct turn *t)
+{
+	int64_t left = t->due_ms - IPC_AHEAD_MS - clock_mono_ms();
+
+	return left > 0 ? left : 0;
+}
+
+static void turn_comes(struct loop_timer *timer)
+{
+	struct turn *t = list_entry(timer, struct turn, timer);
+	struct held *h = list_entry(t->waiting.next, struct held, link);
+	struct ipc_chan *c = t->chan;
+	auto_arena a = ARENA_INIT;
+
+	c->depth++;
+	if (!c->broken)
+		serve_op(c, find_op(c, h->msg.op), &a, &h->msg, t);
+	c->depth--;
+	t->bytes -= held_bytes(&h->msg);
+	held_free(h);
+	if (--t->n)
+		loop_after(c->loop, &t->timer, turn_wait_ms(t));
+	chan_settle(c);
+}
+
+static struct turn *turn_of(struct ipc_chan *c, struct str owner)
+{
+	struct turn *t = map_get(&c->turns, owner);
+
+	if (t || !owner.n)
+		return t;
+	t = alloc_or_die(sizeof *t);
+	*t = (struct turn){ .chan = c, .timer.fire = turn_comes };
+	list_init(&t->waiting);
+	map_put(&c->turns, owner, t);
+	return t;
+}
+
+static void turn_queue(struct turn *t, struct ipc_msg *m)
+{
+	struct err e;
+
+	if (t->n == IPC_WAITING_MAX || t->bytes + held_bytes(m) > QUEUE_BYTES_MAX) {
+		err_set(&e, EAGAIN, "too many requests of this account wait for the node; try again later");
+		answer_failed(t->chan, m->op, m->id, &e);
+		return;
+	}
+	list_add_tail(&t->waiting, &held_new(m)->link);
+	m->nfds = 0;                                  /* they are the copy's */
+	t->bytes += held_bytes(m);
+	if (t->n++ == 0)
+		loop_after(t->chan->loop, &t->timer, turn_wait_ms(t));
+}
+
+/* By the time that it worked: on a busy machine the smallest may take long. */
+static void turn_take(struct turn *t, struct ipc_req *r, const struct ipc_op *op, void *in)
+{
+	int64_t began = clock_mono_ms(), worked = clock_cpu_ms();
+
+	handle(r, op, in);
+	t->due_ms = (t->due_ms > began ? t->due_ms : began) + 2 * (clock_cpu_ms() - worked);
+}
+
+/* `waited`: the turn that it has waited for, or NULL. */
+static void serve_op(struct ipc_chan *c, const struct ipc_op *op, struct arena *a, struct ipc_msg *m, struct turn *waited)
 {
 	struct ipc_req r = { c, c->ctx, c->role, a, m, false };
 	void *in = op->fields ? arena_alloc(a, op->size) : NULL;
-	struct err e = { 0 }, why;
+	struct turn *t = waited;
+	struct err e, why;
 
 	if (op->fields && rec_decode(a, m->body, op->fields, in, &e)) {
 		err_set(&why, EBADMSG, "the %s role sent operation %u: %s", role_name(c->role), m->op, e.msg);
 		chan_break(c, &why);
 		return;
 	}
-	if (op->handler(&r, in, &e) == 0) {
-		if (!r.answered)
-			ipc_reply(&r, NULL, NULL, NULL, 0);
-	} else if (m->kind == IPC_REQUEST && !r.answered) {
-		answer_failed(c, m->op, m->id, &e);
-	} else if (!c->closed && c->fns.on_error) {
-		c->fns.on_error(c, c->ctx, m->op, &e);
-	}
+	if (!t && c->whose && m->kind == IPC_REQUEST)
+		t = turn_of(c, c->whose(&r, op, in));
+	if (!t)
+		handle(&r, op, in);
+	else if (waited || (t->n == 0 && turn_wait_ms(t) == 0))
+		turn_take(t, &r, op, in);
+	else
+		turn_queue(t, m);
 }
 
 static void dispatch(struct ipc_chan *c, struct arena *a, struct ipc_msg *m)
@@ -425,7 +547,7 @@ static void dispatch(struct ipc_chan *c, struct arena *a, struct ipc_msg *m)
 		return;
 	}
 	if (op) {
-		serve_op(c, op, a, m);
+		serve_op(c, op, a, m, NULL);
 		return;
 	}
 	if (m->kind == IPC_REQUEST && c->role == ROLE_PEER) { /* it passes on what nodes of newer builds ask */
@@ -502,6 +624,11 @@ struct ipc_chan *ipc_chan_new(struct loop *l, int fd, unsigned role, const struc
 		return NULL;
 	}
 	return c;
+}
+
+void ipc_chan_share(struct ipc_chan *c, ipc_whose_fn *whose)
+{
+	c->whose = whose;
 }
 
 unsigned ipc_chan_role(const struct ipc_chan *c)

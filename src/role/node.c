@@ -182,6 +182,8 @@ static int on_channel(struct ipc_req *r, void *in, struct err *e)
 	*place = ipc_chan_new(&n->loop, fd, role, ops, &fns, n, e);
 	if (!*place)
 		return -1;
+	if (ops == node_api_ops)
+		ipc_chan_share(*place, node_call_owner);
 	if (role == ROLE_STATE) {
 		report_again(n);
 		if (!n->registered)

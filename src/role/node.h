@@ -33,7 +33,6 @@ struct node_role {
 	struct overlay *overlay;
 	struct image_host *images;
 	struct map      locals;                       /* container id -> struct local */
-	struct map      stats_due;                    /* account -> clock_mono_ns up to which it has had its share of the loop for stats */
 	struct arena    far_arena;
 	struct overlay_port *far_ports;               /* published by containers of other nodes; in far_arena */
 	size_t          far_n;
@@ -243,6 +242,7 @@ int  pool_take(struct node_role *n);                  /* the socket of one, the 
 
 /* node_ops.c, node_streams.c, node_images.c, node_build.c */
 extern const struct ipc_op node_api_ops[];
+ipc_whose_fn node_call_owner;                         /* how long one of those takes is often for its account to say */
 /* The record of a container of this account on this node. ENOENT. */
 int node_record_of(struct ipc_req *r, struct view_txn *t, struct str account, struct str id, struct container *c, struct err *e);
 /* The spec of an account's container and the pid of its init, 0 when it does not run; its directories are there. ENOENT. */

@@ -48,6 +48,21 @@ static int account_of(struct ipc_req *r, struct view_txn *t, struct str id, stru
 	return found < 0 ? -1 : found ? 0 : err_set(e, ENOENT, "No such container: %.*s", STR_ARG(id));
 }
 
+/* A call names its account, or a container. */
+struct str node_call_owner(struct ipc_req *r, const struct ipc_op *op, const void *in)
+{
+	struct str account = STR_NONE;
+	auto_view t = { 0 };
+	struct err ignored;
+
+	for (const struct field *f = op->fields; f && f->kind != F_END; f++)
+		if (f->kind == F_STR && strcmp(f->json, "account") == 0)
+			return *(const struct str *)((const char *)in + f->off);
+	if (op->fields == by_id_fields && view_begin(node_of(r)->view, &t, &ignored) == 0)
+		account_of(r, &t, ((const struct by_id *)in)->id, &account, &ignored);
+	return account;
+}
+
 /* --- docker update ------------------------------------------------------------------------------------ */
 
 #define LIMITS_AGAIN_MS 50
@@ -314,9 +329,6 @@ static int op_top(struct ipc_req *r, void *in, struct err *e)
 	return loop_add(p->loop, &p->watch, EPOLLIN, e);
 }
 
-#define STATS_SHARE    4                              /* one account has such a part of the loop's time for them, */
-#define STATS_AHEAD_NS 1000000000                     /* and that of so long at once: a thousand containers */
-
 /* All CPUs' time since boot, in ns: the first line of /proc/stat without what other virtual machines took, as dockerd counts. */
 static uint64_t system_cpu(void)
 {
@@ -368,40 +380,27 @@ static void disk_stats(struct arena *a, const struct cgroup_stats *s, struct dis
 	}
 }
 
-static int stats_of(struct arena *a, struct local *l, struct stats_reply *out, struct err *e)
+static int op_stats(struct ipc_req *r, void *in, struct err *e)
 {
+	struct node_role *n = node_of(r);
+	struct str id = ((struct by_id *)in)->id;
+	struct local *l = map_get(&n->locals, id);
 	struct cgroup_stats s = { 0 };
+	struct stats_reply out = { 0 };
 
-	if (runtime_read_stats(&l->n->rt, l->id, &s, e))
+	if (!l || l->phase != RUNNING)
+		return ipc_reply(r, stats_reply_fields, &out, NULL, 0);
+	if (runtime_read_stats(&n->rt, id, &s, e))
 		return -1;
-	*out = (struct stats_reply){ .running = true, .cpu_total = s.cpu_total, .cpu_user = s.cpu_user, .cpu_kernel = s.cpu_kernel,
+	out = (struct stats_reply){ .running = true, .cpu_total = s.cpu_total, .cpu_user = s.cpu_user, .cpu_kernel = s.cpu_kernel,
 		.system_cpu = system_cpu(), .online_cpus = (uint64_t)sysconf(_SC_NPROCESSORS_ONLN), .throttled_periods = s.throttled_periods,
 		.periods = s.periods, .throttled_time = s.throttled_time, .memory = s.memory, .memory_max = s.memory_max,
 		.memory_limit = machine_limit(s.memory_limit), .inactive_file = s.inactive_file, .pids = s.pids, .pids_limit = s.pids_limit,
 		.failcnt = s.failcnt };
-	memory_parts(a, &l->n->rt.cgroups, arena_cstr(a, l->id), &out->memory_parts);
-	disk_stats(a, &s, &out->disks);
-	runtime_net_stats(a, life_init(l), &out->nets);
-	return 0;
-}
-
-/* The container has the same files, and says how long it takes to close one: the kernel walks its locks on it. EAGAIN: the account has had its share. */
-static int op_stats(struct ipc_req *r, void *in, struct err *e)
-{
-	struct node_role *n = node_of(r);
-	struct local *l = map_get(&n->locals, ((struct by_id *)in)->id);
-	struct stats_reply out = { 0 };
-	int64_t began = clock_mono_ns(), due;
-	int rc;
-
-	if (!l || l->phase != RUNNING)
-		return ipc_reply(r, stats_reply_fields, &out, NULL, 0);
-	due = (intptr_t)map_get(&n->stats_due, l->account);
-	if (due > began + STATS_AHEAD_NS)
-		return err_set(e, EAGAIN, "account %.*s asks this node for too many stats", STR_ARG(l->account));
-	rc = stats_of(r->arena, l, &out, e);
-	map_put(&n->stats_due, l->account, (void *)(intptr_t)((due > began ? due : began) + (clock_mono_ns() - began) * STATS_SHARE));
-	return rc ? -1 : ipc_reply(r, stats_reply_fields, &out, NULL, 0);
+	memory_parts(r->arena, &n->rt.cgroups, arena_cstr(r->arena, id), &out.memory_parts);
+	disk_stats(r->arena, &s, &out.disks);
+	runtime_net_stats(r->arena, life_init(l), &out.nets);
+	return ipc_reply(r, stats_reply_fields, &out, NULL, 0);
 }
 
 static int op_info(struct ipc_req *r, void *in, struct err *e)

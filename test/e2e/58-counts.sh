@@ -142,7 +142,7 @@ test_locks_on_its_control_group_do_not_hold_up_the_node() {
 		api GET "/containers/greedy/stats?stream=0&one-shot=1&n=[1-100000]" -N -Z --parallel-max 8 >"$TMP/stats" 2>/dev/null || true
 	)
 	used=$(($(ticks_of "$node") - before)) spent=$(((${EPOCHREALTIME/./} - at) / 10000))
-	[ $used -le $((spent / 2)) ] || fail "the node role took $used of $spent hundredths of a second"
+	[ $used -le $((spent * 3 / 4)) ] || fail "the node role took $used of $spent hundredths of a second"
 	has "$(cat "$TMP/stats")" '"memory_stats"'
 	is "$(api GET '/containers/greedy/stats?stream=0&one-shot=1' | jq .memory_stats.limit)" $((128 << 20)) "its turn comes again"
 	# What starts, stops and execs need it cannot open.

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
+#include "codec/rec.h"
 #include "ipc/call.h"
 #include "unit/test.h"
 
@@ -600,4 +601,101 @@ TEST(signals_become_readable)
 	REQUIRE_OK(fd, err);
 	raise(SIGUSR1);
 	CHECK(read(fd, &(char[128]){ 0 }, 128) == 128);
+}
+
+/* ---- a channel that owners share; the test's own thread runs the loop ---- */
+
+static int work(struct ipc_req *r, void *in, struct err *e)
+{
+	int64_t until = clock_cpu_ms() + ((struct word *)in)->n;
+
+	while (clock_cpu_ms() < until)
+		;
+	return r->msg->nfds && write(r->msg->fds[0], "x", 1) != 1 ? err_sys(e, "write") : 0;
+}
+
+static struct str whose(struct ipc_req *r, const struct ipc_op *op, const void *in)
+{
+	(void)r;
+	(void)op;
+	return ((const struct word *)in)->text;
+}
+
+static int shared(struct ipc_chan **c)
+{
+	static const struct ipc_op works[] = { { OP_ECHO, ROLE_API, word_fields, sizeof(struct word), work }, { 0 } };
+	int ends[2];
+
+	REQUIRE_OK(loop_init(&loop, &err), err);
+	REQUIRE_OK(ipc_pair(ends, &err), err);
+	*c = ipc_chan_new(&loop, ends[0], ROLE_API, works, &fns, NULL, &err);
+	REQUIRE(*c);
+	ipc_chan_share(*c, whose);
+	return ends[1];
+}
+
+static void order(int fd, uint64_t id, const char *owner, int ms, int with)
+{
+	struct ipc_msg m = { .kind = IPC_REQUEST, .op = OP_ECHO, .id = id, .fds = { with }, .nfds = with >= 0,
+		.body = rec_encode_arena(&arena, word_fields, &(struct word){ str_of(owner), ms }) };
+
+	REQUIRE_OK(ipc_send(fd, &m, 0, &err), err);
+}
+
+static struct ipc_msg next_answer(int fd)
+{
+	struct ipc_msg m;
+
+	while (ipc_recv(fd, &arena, &m, 0, &err) != 1)
+		loop_step(&loop, 10, &err);
+	return m;
+}
+
+TEST(who_has_had_his_share_waits_and_others_go_ahead)
+{
+	static const uint64_t want[] = { 1, 4, 5, 2, 3 };
+	struct ipc_chan *c;
+	int fd = shared(&c), p[2];
+	char got[2];
+
+	REQUIRE(pipe(p) == 0);
+	order(fd, 1, "greedy", 300, -1);
+	order(fd, 2, "greedy", 0, p[1]);
+	order(fd, 3, "greedy", 0, -1);
+	order(fd, 4, "modest", 0, -1);
+	order(fd, 5, "", 0, -1);
+	close(p[1]);
+	for (size_t i = 0; i < 5; i++) {
+		struct ipc_msg m = next_answer(fd);
+
+		CHECK_INT(m.id, want[i]);
+		CHECK_INT(m.kind, IPC_REPLY);
+	}
+	CHECK_INT(read(p[0], got, 2), 1);             /* its descriptor has waited with it, */
+	CHECK_INT(read(p[0], got, 2), 0);             /* and is closed */
+}
+
+TEST(not_too_many_wait_and_they_go_with_the_channel)
+{
+	struct ipc_chan *c;
+	int fd = shared(&c), p[2];
+	const char *greedy = arena_printf(&arena, "%032000d", 0).p; /* 8 MiB are 260 of his */
+	struct ipc_msg m;
+	char got;
+
+	REQUIRE(pipe(p) == 0);
+	order(fd, 1, greedy, 1000, -1);
+	next_answer(fd);
+	order(fd, 2, greedy, 0, p[1]);
+	close(p[1]);
+	for (uint64_t id = 3; id < 280; id++) {
+		order(fd, id, greedy, 0, -1);
+		loop_step(&loop, 0, &err);
+	}
+	m = next_answer(fd);
+	CHECK(m.id > 250);
+	CHECK_INT(m.kind, IPC_ERROR);
+	ipc_chan_free(c);
+	CHECK_INT(read(p[0], &got, 1), 0);
+	CHECK_INT(loop.ntimers, 0);
 }
