@@ -107,6 +107,8 @@ static bool fraction(struct str *s, int64_t *ns)
 	return seen > 0;
 }
 
+#define YEAR_2262 INT64_C(9214646400)                 /* seconds; of later times the date could not be read again */
+
 static bool parse_seconds(struct str s, int64_t *wall_ns)
 {
 	struct str whole, rest;
@@ -115,7 +117,7 @@ static bool parse_seconds(struct str s, int64_t *wall_ns)
 
 	if (str_cut(s, '.', &whole, &rest) && (!fraction(&rest, &ns) || rest.n))
 		return false;
-	if (!str_to_i64(whole, &sec) || sec > INT64_MAX / SECOND - 1 || sec < -(INT64_MAX / SECOND - 1))
+	if (!str_to_i64(whole, &sec) || sec >= YEAR_2262 || sec < -(INT64_MAX / SECOND - 1))
 		return false;
 	*wall_ns = sec * SECOND + (minus ? -ns : ns);
 	return true;
@@ -169,7 +171,7 @@ bool clock_parse(struct str s, int64_t *wall_ns)
 	if (!wall_of(tm, &whole_ns))
 		return false;
 	*wall_ns = whole_ns - offset * SECOND + ns;
-	return true;
+	return *wall_ns < YEAR_2262 * SECOND;
 }
 
 bool clock_parse_span(struct str s, int64_t *ns)

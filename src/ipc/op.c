@@ -499,13 +499,15 @@ static void turn_queue(struct turn *t, struct ipc_msg *m)
 		loop_after(t->chan->loop, &t->timer, turn_wait_ms(t));
 }
 
-/* By the time that it worked: on a busy machine the smallest may take long. */
+/* He rests for as long as it worked, from its end on: on a busy machine the smallest may take long. */
 static void turn_take(struct turn *t, struct ipc_req *r, const struct ipc_op *op, void *in)
 {
-	int64_t began = clock_mono_ms(), worked = clock_cpu_ms();
+	int64_t worked = clock_cpu_ms(), now;
 
 	handle(r, op, in);
-	t->due_ms = (t->due_ms > began ? t->due_ms : began) + 2 * (clock_cpu_ms() - worked);
+	worked = clock_cpu_ms() - worked;
+	now = clock_mono_ms();
+	t->due_ms = (t->due_ms + worked > now ? t->due_ms + worked : now) + worked;
 }
 
 /* `waited`: the turn that it has waited for, or NULL. */

@@ -422,7 +422,8 @@ test_a_mount_on_etc_hides_neither_names_nor_the_name_server() {
 
 test_programs_see_that_they_are_in_a_container_and_what_is_mounted() {
 	docker run --name signs busybox sh -c 'test -f /.dockerenv && cat /etc/mtab' >"$TMP/mounts"
-	has "$(cat "$TMP/mounts")" "overlay / overlay*proc /proc proc*tmpfs /dev tmpfs"
+	has "$(cat "$TMP/mounts")" "overlay / overlay*proc /proc proc"
+	has "$(cat "$TMP/mounts")" "tmpfs /dev tmpfs"                # newer kernels list mounts as they were made, and this one comes from outside
 	is "$(docker diff signs)" "" "what start made, as a change of the container"
 	docker rm signs >/dev/null
 }
