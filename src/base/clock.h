@@ -19,7 +19,7 @@ void    clock_sleep_ms(int ms);
  * Go's RFC3339Nano does). ns = 0 is Go's zero time, "0001-01-01T00:00:00Z". Returns the slice in `out`. */
 struct str clock_rfc3339(int64_t wall_ns, char out[RFC3339_MAX]);
 
-/* Parse RFC 3339 with optional fraction and zone, or Docker's "seconds[.nanoseconds]". False if neither. */
+/* Parse RFC 3339 with optional fraction and zone, or Docker's "seconds[.nanoseconds]". False if neither, or from the year 2262 on. */
 bool clock_parse(struct str s, int64_t *wall_ns);
 
 /* A span as Go writes it, in the units that people use: "1h30m", "90s", "1.5s". */

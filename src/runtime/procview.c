@@ -22,11 +22,11 @@
 #define THREAD_STACK (96 << 10)                      /* only what it uses exists */
 #define MASK_MAX    1024                              /* bytes: 8,192 CPUs */
 
-static int64_t ns_of(clockid_t clock)
+static int64_t boot_ns(void)
 {
 	struct timespec t;
 
-	clock_gettime(clock, &t);
+	clock_gettime(CLOCK_BOOTTIME, &t);
 	return t.tv_sec * 1000000000ll + t.tv_nsec;
 }
 
@@ -48,12 +48,12 @@ static void name_disks(struct procview_numbers *n, int links)
 static void refresh(struct procview *v)
 {
 	struct procview_numbers *n = &v->numbers;
-	int64_t now = ns_of(CLOCK_BOOTTIME), spent;
+	int64_t now = boot_ns(), worked_ms;
 	struct sysinfo machine;
 
 	if (v->read_ns && now - v->read_ns < FRESH_NS)
 		return;
-	spent = ns_of(CLOCK_THREAD_CPUTIME_ID);
+	worked_ms = clock_cpu_ms();
 	sysinfo(&machine);
 	n->machine_memory = (uint64_t)machine.totalram * machine.mem_unit;
 	n->machine_swap = (uint64_t)machine.totalswap * machine.mem_unit;
@@ -65,7 +65,7 @@ static void refresh(struct procview *v)
 	n->cg.pids -= n->cg.pids > 0;                 /* the agent does not count */
 	name_disks(n, v->rt->held.disks);
 	procview_advance(&v->memory, n);
-	v->read_ns = now + (ns_of(CLOCK_THREAD_CPUTIME_ID) - spent) * READ_SHARE; /* the container's locks on those files can make it take long */
+	v->read_ns = now + (clock_cpu_ms() - worked_ms) * READ_SHARE * 1000000; /* the container's locks on those files can make it take long */
 }
 
 static struct str read_cpuinfo(struct arena *a, int fd)
@@ -111,7 +111,7 @@ static void render(void *ctx, size_t file, struct buf *out)
 
 int procview_open(struct procview *v, struct runtime *rt, const struct runtime_spec *s, struct err *e)
 {
-	*v = (struct procview){ .rt = rt, .boot_ns = ns_of(CLOCK_BOOTTIME), .wall_s = clock_wall_ns() / 1000000000, .lock = PTHREAD_MUTEX_INITIALIZER, .numbers.swap = s->swap,
+	*v = (struct procview){ .rt = rt, .boot_ns = boot_ns(), .wall_s = clock_wall_ns() / 1000000000, .lock = PTHREAD_MUTEX_INITIALIZER, .numbers.swap = s->swap,
 		.fuse = { .fd = -1, .names = procview_names, .n = VIEW_FILES, .owner = (uid_t)s->uid_first, .render = render, .ctx = v } };
 	v->sockets_limited = spec_is_closed(s) && !(s->caps & CAP_BIT(NET_ADMIN)); /* the others are operators' */
 	snprintf(v->id, sizeof v->id, "%.*s", STR_ARG(s->id));

@@ -84,7 +84,7 @@ static int null_open(const struct birth *b, int flags, struct err *e)
 	return fd < 0 ? err_sys(e, "open /dev/null") : fd;
 }
 
-static int make_dev(struct birth *b, struct err *e)
+static int make_devices(struct birth *b, struct err *e)
 {
 	if (!b->s->privileged && (b->dev = devices_standard((uint32_t)b->s->uid_first, e)) < 0)
 		return -1;
@@ -392,7 +392,7 @@ ONCE static int prepare(struct birth *b, struct err *e)
 	    (b->s->uid_first && cgroup_hide(&b->rt->cgroups, b->id, e)))
 		return -1;
 	b->listen = shim_listen(b->rt, b->s->id, e);
-	if (b->listen < 0 || make_dev(b, e) || make_io(b, e))
+	if (b->listen < 0 || make_devices(b, e) || make_io(b, e))
 		return -1;
 	return b->place ? 0 : agent_start(&b->agent, b->rt, b->id, b->s, &b->inside, e);
 }

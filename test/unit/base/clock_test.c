@@ -146,3 +146,14 @@ TEST(sleeping_takes_time)
 	CHECK(clock_mono_ms() - from >= 20);
 	CHECK(clock_wall_ns() > 1700000000 * S);
 }
+
+TEST(no_time_is_read_whose_date_could_not_be_read_again)
+{
+	char text[RFC3339_MAX];
+	int64_t ns, again;
+
+	REQUIRE(clock_parse(STR("9214646399.999999999"), &ns));
+	CHECK(clock_parse(clock_rfc3339(ns, text), &again) && again == ns);
+	CHECK(!clock_parse(STR("9214646400"), &ns));
+	CHECK(!clock_parse(STR("2261-12-31T23:59:59-10:00"), &ns));
+}
