@@ -5,12 +5,16 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <unistd.h>
+
+/* As many as the machine allows (net.core.somaxconn, listen(2)). On a unix socket the docker CLI does not wait for room in the queue: it fails. */
+#define BACKLOG INT_MAX
 
 int listen_tcp(const char *flag, const char *text, struct err *e)
 {
@@ -31,7 +35,7 @@ int listen_tcp(const char *flag, const char *text, struct err *e)
 		rc = err_sys(e, "socket");
 	else if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)), bind(fd, found->ai_addr, found->ai_addrlen))
 		rc = err_sys(e, "%s %s: cannot listen there; choose another address", flag, text);
-	else if (listen(fd, 1024))
+	else if (listen(fd, BACKLOG))
 		rc = err_sys(e, "listen on %s", text);
 	freeaddrinfo(found);
 	return rc ? -1 : fd_take(&fd);
@@ -48,7 +52,7 @@ int listen_unix(int run, struct err *e)
 	snprintf(sa.sun_path, sizeof(sa.sun_path), "/proc/self/fd/%d/docker.sock", run);
 	unlinkat(run, "docker.sock", 0);
 	old = umask(0177);
-	rc = fd < 0 || bind(fd, (struct sockaddr *)&sa, sizeof(sa)) || listen(fd, 1024);
+	rc = fd < 0 || bind(fd, (struct sockaddr *)&sa, sizeof(sa)) || listen(fd, BACKLOG);
 	umask(old);
 	return rc ? err_sys(e, "listen on docker.sock in the run directory") : fd_take(&fd);
 }

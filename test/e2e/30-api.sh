@@ -155,8 +155,8 @@ test_volumes() {
 	refused "no such volume" docker volume inspect vol1
 }
 
-# More at once than a process may have files as systems come (1,024).
+# More at once than a process may have files as systems come (1,024), and faster than they are accepted.
 test_many_connections_at_once() {
-	is "$(python3 test/e2e/many.py "$RUN/docker.sock" 1500 500)" "1500 500 1000"
+	is "$(python3 test/e2e/many.py "$RUN/docker.sock" "$(role_pid api)" 1500 500)" "1500 500 1000"
 	docker version >/dev/null
 }

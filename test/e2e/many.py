@@ -1,10 +1,18 @@
-"""Many clients at once. Usage: many.py SOCKET CONNECTIONS STREAMS: opens so many connections, asks each for /_ping, holds them all, makes /events
-streams of some, and asks the others once more. Prints how many answered: "PINGS STREAMS PINGS", and why others did not."""
-import asyncio, resource, sys
+"""Many clients at once. Usage: many.py SOCKET PID CONNECTIONS STREAMS: opens so many connections while the server, PID, stands still; asks each for
+/_ping, holds them all, makes /events streams of some, and asks the others once more. Prints how many answered: "PINGS STREAMS PINGS", and why others
+did not."""
+import asyncio, os, resource, signal, socket, sys
 
-path, connections, streams = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
+path, (server, connections, streams) = sys.argv[1], map(int, sys.argv[2:])
 most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
 resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # a shell gives 1,024
+
+
+def connect():
+    """As the docker CLI does: a full queue is an error (EAGAIN), nothing waits for room."""
+    s = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM | socket.SOCK_NONBLOCK)
+    s.connect(path)
+    return s
 
 
 async def ask(connection, what):
@@ -24,9 +32,12 @@ async def all_of(some, what, why):
 
 
 async def main():
-    held, why = [], set()
-    for _ in range(connections):
-        held.append(await asyncio.open_unix_connection(path))
+    os.kill(server, signal.SIGSTOP)
+    try:
+        waiting = [connect() for _ in range(connections)]
+    finally:
+        os.kill(server, signal.SIGCONT)
+    held, why = [await asyncio.open_unix_connection(sock=s) for s in waiting], set()
     counts = [await all_of(held, b"/_ping", why), await all_of(held[:streams], b"/events", why), await all_of(held[streams:], b"/_ping", why)]
     print(*counts, *sorted(why)[:3])
     for _, writer in held:
