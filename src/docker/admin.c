@@ -111,7 +111,7 @@ static int holdings_read(struct req *r, struct view_txn *t, struct str login, st
 			rc = holdings_add(&h, *kind, val, e);
 		view_scan_end(&s);
 	}
-	*out = h.sum;
+	*out = holdings_sum(&h);
 	return rc;
 }
 

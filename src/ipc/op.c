@@ -7,6 +7,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/map.h"
+#include "base/share.h"
 #include "codec/rec.h"
 
 #include <assert.h>
@@ -62,7 +63,7 @@ struct turn {
 	struct loop_timer timer;                      /* set while some wait */
 	struct list       waiting;                    /* struct held */
 	size_t            n, bytes;                   /* of those */
-	int64_t           due_ms;                     /* monotonic: he has had his share up to then */
+	struct share      share;
 };
 
 static void *alloc_or_die(size_t n)
@@ -447,7 +448,7 @@ static void serve_op(struct ipc_chan *c, const struct ipc_op *op, struct arena *
 
 static int64_t turn_wait_ms(const struct turn *t)
 {
-	int64_t left = t->due_ms - IPC_AHEAD_MS - clock_mono_ms();
+	int64_t left = share_next_ms(&t->share) - clock_mono_ms();
 
 	return left > 0 ? left : 0;
 }
@@ -499,15 +500,12 @@ static void turn_queue(struct turn *t, struct ipc_msg *m)
 		loop_after(t->chan->loop, &t->timer, turn_wait_ms(t));
 }
 
-/* He rests for as long as it worked, from its end on: on a busy machine the smallest may take long. */
 static void turn_take(struct turn *t, struct ipc_req *r, const struct ipc_op *op, void *in)
 {
-	int64_t worked = clock_cpu_ms(), now;
+	int64_t worked = clock_cpu_ms();
 
 	handle(r, op, in);
-	worked = clock_cpu_ms() - worked;
-	now = clock_mono_ms();
-	t->due_ms = (t->due_ms + worked > now ? t->due_ms + worked : now) + worked;
+	share_take(&t->share, clock_cpu_ms() - worked, clock_mono_ms());
 }
 
 /* `waited`: the turn that it has waited for, or NULL. */

@@ -55,10 +55,9 @@ struct ipc_chan *ipc_chan_new(struct loop *l, int fd, unsigned role, const struc
 void     ipc_chan_free(struct ipc_chan *c);           /* closes; no on_close. Safe inside its handlers. NULL is fine */
 unsigned ipc_chan_role(const struct ipc_chan *c);
 
-/* Requests of many owners come by this channel, and none is to keep the others waiting: the handlers of one get half of the loop's time, after
- * IPC_AHEAD_MS at once. Further requests of his wait, in their order; beyond IPC_WAITING_MAX of them, or 8 MiB, they fail with EAGAIN. `whose`
+/* Requests of many owners come by this channel, and none is to keep the others waiting: the handlers of one get his share of the loop's time
+ * (base/share.h). Further requests of his wait, in their order; beyond IPC_WAITING_MAX of them, or 8 MiB, they fail with EAGAIN. `whose`
  * sees each before its handler does; "": nobody's, which never waits. */
-#define IPC_AHEAD_MS    20
 #define IPC_WAITING_MAX 4096
 typedef struct str ipc_whose_fn(struct ipc_req *r, const struct ipc_op *op, const void *in);
 void ipc_chan_share(struct ipc_chan *c, ipc_whose_fn *whose);

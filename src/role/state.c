@@ -419,6 +419,12 @@ static int64_t mono_ms(void *ctx)
 	return clock_mono_ms();
 }
 
+static int64_t cpu_ms(void *ctx)
+{
+	(void)ctx;
+	return clock_cpu_ms();
+}
+
 static int64_t wall_ns(void *ctx)
 {
 	(void)ctx;
@@ -486,7 +492,7 @@ static int make_dirs(const char *dir, unsigned uid, struct err *e)
 
 static int open_state(struct state *s, const char *dir, unsigned uid, uint64_t server, struct err *e)
 {
-	const struct replica_hooks hooks = { .ctx = s, .mono_ms = mono_ms, .wall_ns = wall_ns, .random = random_number,
+	const struct replica_hooks hooks = { .ctx = s, .mono_ms = mono_ms, .cpu_ms = cpu_ms, .wall_ns = wall_ns, .random = random_number,
 		.reply = reply, .revision = revision, .trouble = trouble,
 		.fresh = fresh, .send = send_message };
 	struct replica_config cfg = { .disk = &s->disk.disk, .node = s->node, .join = server != 0, .server = server };

@@ -10,36 +10,52 @@ void holdings_release(struct holdings *h)
 	map_release(&h->layers);
 }
 
-static void add(int64_t *sum, int64_t more)           /* a volume's size is the client's to say */
+/* Below, `sign` is 1 for a record that comes and -1 for one that goes. */
+
+static void add(__int128 *sum, int sign, int64_t amount)
 {
-	if (more > 0 && __builtin_add_overflow(*sum, more, sum))
-		*sum = INT64_MAX;
+	if (amount > 0)
+		*sum += sign * amount;
 }
 
-static int container_add(struct holdings *h, struct arena *a, struct str record, struct err *e)
+static int container_count(struct holdings *h, int sign, struct arena *a, struct str record, struct err *e)
 {
 	struct container c = { 0 };
 
 	if (rec_decode(a, record, container_size_fields, &c, e))
 		return -1;
-	h->sum.containers++;
-	add(&h->sum.memory, container_holds(&c)->memory);
-	add(&h->sum.disk, c.disk_most > c.resources.disk ? c.disk_most : c.resources.disk);
+	h->containers += sign;
+	add(&h->memory, sign, container_holds(&c)->memory);
+	add(&h->disk, sign, c.disk_most > c.resources.disk ? c.disk_most : c.resources.disk);
 	return 0;
 }
 
-static int volume_add(struct holdings *h, struct arena *a, struct str record, struct err *e)
+static int volume_count(struct holdings *h, int sign, struct arena *a, struct str record, struct err *e)
 {
 	struct volume v = { 0 };
 
 	if (rec_decode(a, record, volume_size_fields, &v, e))
 		return -1;
-	add(&h->sum.disk, volume_quota(&v));
+	add(&h->disk, sign, volume_quota(&v));
 	return 0;
 }
 
+/* Its size is a part of its name here, so that what is taken away with its last image is what came with the first. */
+static void layer_count(struct holdings *h, int sign, struct arena *a, struct str id, int64_t size)
+{
+	struct str name = arena_printf(a, "%lld %.*s", (long long)size, STR_ARG(id));
+	intptr_t before = (intptr_t)map_get(&h->layers, name), after = before + sign;
+
+	if (after)
+		map_put(&h->layers, name, (void *)after);
+	else
+		map_del(&h->layers, name);
+	if (!before || !after)
+		add(&h->disk, sign, size);
+}
+
 /* The history has the size of each layer, so that those of several images count once. One that does not tell of all counts whole. */
-static int image_add(struct holdings *h, struct arena *a, struct str record, struct err *e)
+static int image_count(struct holdings *h, int sign, struct arena *a, struct str record, struct err *e)
 {
 	struct image im = { 0 };
 	size_t told = 0, k = 0;
@@ -49,20 +65,40 @@ static int image_add(struct holdings *h, struct arena *a, struct str record, str
 	for (size_t i = 0; i < im.history.n; i++)
 		told += !im.history.v[i].empty_layer;
 	if (told != im.layers.n) {
-		add(&h->sum.disk, im.size);
+		add(&h->disk, sign, im.size);
 		return 0;
 	}
 	for (size_t i = 0; i < im.history.n; i++)
-		if (!im.history.v[i].empty_layer && !map_put(&h->layers, im.layers.v[k++], h))
-			add(&h->sum.disk, im.history.v[i].size);
+		if (!im.history.v[i].empty_layer)
+			layer_count(h, sign, a, im.layers.v[k++], im.history.v[i].size);
 	return 0;
+}
+
+static int count(struct holdings *h, int sign, char kind, struct str record, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+
+	return (kind == 'c' ? container_count : kind == 'v' ? volume_count : image_count)(h, sign, &a, record, e);
 }
 
 int holdings_add(struct holdings *h, char kind, struct str record, struct err *e)
 {
-	auto_arena a = ARENA_INIT;
+	return count(h, 1, kind, record, e);
+}
 
-	return (kind == 'c' ? container_add : kind == 'v' ? volume_add : image_add)(h, &a, record, e);
+int holdings_remove(struct holdings *h, char kind, struct str record, struct err *e)
+{
+	return count(h, -1, kind, record, e);
+}
+
+static int64_t capped(__int128 sum)
+{
+	return sum > INT64_MAX ? INT64_MAX : (int64_t)sum;
+}
+
+struct limits holdings_sum(const struct holdings *h)
+{
+	return (struct limits){ h->containers, capped(h->memory), capped(h->disk) };
 }
 
 bool limits_any(const struct limits *l)

@@ -1,5 +1,5 @@
-/* What an account holds in the whole data center, against the limits that an operator gave it. Added up from its records whenever it is asked,
- * so there are no books that could go wrong. Pure: the caller reads the state.
+/* What an account holds in the whole data center, against the limits that an operator gave it. Added up from its records, in any order.
+ * Pure: the caller reads the state.
  *
  * A container counts from create until it is removed, as in the books of its node. Of disk, what may be written counts, not what was: a quota
  * cannot be taken back from files that are there. */
@@ -9,17 +9,20 @@
 #include "base/map.h"
 #include "model/account.h"
 
-#define HOLDINGS_KINDS "cvi"                          /* of keys (model/keys.h): containers, volumes, images */
+#define HOLDINGS_KINDS "civ"                          /* of keys (model/keys.h), in their order: containers, images, volumes */
 
 struct holdings {                                     /* all 0 at first */
-	struct limits sum;                            /* stops at INT64_MAX */
-	struct map    layers;                         /* that were counted */
+	int64_t    containers;
+	__int128   memory, disk;                      /* bytes; a volume's size is the client's to say */
+	struct map layers;                            /* how often images have each */
 };
 void holdings_release(struct holdings *h);
 #define auto_holdings __attribute__((cleanup(holdings_release))) struct holdings
 
-/* One record of a kind above. EBADMSG. */
+/* One record of a kind above; only one that was added is removed. EBADMSG. */
 int holdings_add(struct holdings *h, char kind, struct str record, struct err *e);
+int holdings_remove(struct holdings *h, char kind, struct str record, struct err *e);
+struct limits holdings_sum(const struct holdings *h); /* stops at INT64_MAX */
 
 bool limits_any(const struct limits *l);
 

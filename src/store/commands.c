@@ -2,6 +2,7 @@
 
 #include "codec/rec.h"
 #include "sched/limits.h"
+#include "store/books.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -91,34 +92,14 @@ static bool takes(int cmd)
 	return cmd == CMD_CONTAINER_CREATE || cmd == CMD_CONTAINER_UPDATE || cmd == CMD_VOLUME_CREATE || cmd == CMD_IMAGE_PUT;
 }
 
-struct count { struct holdings *h; struct err *e; };
-
-static int count_one(void *ctx, struct str key, struct str val)
-{
-	struct count *k = ctx;
-
-	return holdings_add(k->h, key.p[0], val, k->e);
-}
-
-/* Reads all records of the account, so only where there is a limit. */
-static int holdings_of(struct command_env *c, struct limits *out, struct err *e)
-{
-	auto_holdings h = { 0 };
-
-	for (const char *kind = HOLDINGS_KINDS; *kind; kind++)
-		if (txn_scan(c->t, key_prefix(c->a, (char[]){ *kind, 0 }, c->account, STR_NONE), STR_NONE, count_one, &(struct count){ &h, e }, e))
-			return -1;
-	*out = h.sum;
-	return 0;
-}
-
 static int run_within_limits(struct command_env *c, const struct account *a, const struct command_def *d, void *in, struct str *result, struct err *e)
 {
 	struct limits before, after;
 
 	if (!takes(d->cmd) || !limits_any(&a->limits))
 		return d->fn(c, in, result, e);
-	return holdings_of(c, &before, e) || d->fn(c, in, result, e) || holdings_of(c, &after, e) || limits_check(a, &before, &after, e) ? -1 : 0;
+	return books_read(c->t, c->account, &before, e) || d->fn(c, in, result, e) || books_read(c->t, c->account, &after, e) ||
+	       limits_check(a, &before, &after, e) ? -1 : 0;
 }
 
 /* `written`: bytes of the command that has just run; `held`: its account's before. A record has to keep room for what nodes report of it. */

@@ -3,6 +3,7 @@
 #include "base/arena.h"
 #include "cluster/crc32c.h"
 #include "os/fd.h"
+#include "store/books.h"
 #include "store/lmdb.h"
 
 #include <errno.h>
@@ -231,6 +232,7 @@ void db_close(struct db *db)
 		mdb_env_close(db->env);
 	if (db->dir >= 0)
 		close(db->dir);
+	books_forget(db);
 	db->env = NULL;
 	db->dir = -1;
 }

@@ -8,7 +8,7 @@
 #define STORE_DB_H
 
 #include "base/err.h"
-#include "base/str.h"
+#include "base/map.h"
 
 #include <stdint.h>
 
@@ -24,6 +24,7 @@ struct db {
 	uint64_t known;                               /* applied once, even if the database had to be thrown away */
 	bool     damaged;                             /* it was: what the clean mark says is not what was there */
 	char     boot_id[64];
+	struct map books;                             /* by account (store/books.h) */
 };
 
 /* Open or create. `boot_id` names this boot of the machine (os: /proc/sys/kernel/random/boot_id); a database of another

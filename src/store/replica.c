@@ -82,7 +82,7 @@ void replica_command(struct replica *r, const struct replica_call *c)
 
 size_t replica_queued(const struct replica *r)
 {
-	return r->queue.n + r->batch.n + r->away.n + r->landed.n + r->limbo.n;
+	return r->queue.n + r->resting.n + r->batch.n + r->away.n + r->landed.n + r->limbo.n;
 }
 
 struct pending *pending_take(struct queue *q, int64_t number)
@@ -275,6 +275,7 @@ struct replica *replica_open(const struct replica_config *cfg, const struct repl
 		.apply = apply, .office = office };
 	r->db.dir = -1;
 	queue_init(&r->queue);
+	queue_init(&r->resting);
 	queue_init(&r->batch);
 	queue_init(&r->limbo);
 	net_init(r);
@@ -295,6 +296,8 @@ int replica_close(struct replica *r, bool clean, struct err *e)
 	fate_office_lost(r);
 	replica_answer_all(r, &r->limbo, &stop);
 	err_set(&stop, EAGAIN, "this node is stopping");
+	shares_wake(r, true);
+	shares_release(r);
 	while ((p = queue_take(&r->queue))) {
 		p->refused = true;
 		replica_answer(r, p, &stop);
@@ -314,6 +317,11 @@ int replica_close(struct replica *r, bool clean, struct err *e)
 
 /* --- batches --- */
 
+static int64_t cpu_now(struct replica *r)
+{
+	return r->hooks.cpu_ms ? r->hooks.cpu_ms(r->hooks.ctx) : 0;
+}
+
 static void run_one(struct replica *r, struct pending *p, int64_t now, int64_t *event_n)
 {
 	struct command_env env = { .t = &r->txn, .a = &r->work, .account = p->call.account, .operator_ = p->call.operator_,
@@ -322,9 +330,10 @@ static void run_one(struct replica *r, struct pending *p, int64_t now, int64_t *
 		.now_ns = now, .event_n = event_n, .random = r->hooks.random, .random_ctx = r->hooks.ctx };
 
 	struct txn_mark mark = txn_mark(&r->txn);
-	int64_t events = *event_n;
+	int64_t events = *event_n, began = cpu_now(r);
 
 	p->failed = command_run(&env, p->call.cmd, p->call.payload, &p->result, &p->err) != 0;
+	shares_take(r, p, cpu_now(r) - began);
 	p->result = arena_str(&p->a, p->result);
 	arena_reset(&r->work, WORK_KEEP);
 	if (p->failed || !p->from || txn_set(&r->txn).n == mark.set || replica_records(r, &r->txn) < RECORDS_DONE)
@@ -384,9 +393,13 @@ static bool fill(struct replica *r)
 	       (!r->batch.n || mono_now(r) < until)) {
 		struct pending *p = queue_take(&r->queue);
 
-		if (too_late(r, p) || too_soon(r, p))
+		if (too_late(r, p) || too_soon(r, p) || shares_rest(r, p))
 			continue;
 		run_one(r, p, now, &event_n);
+		if (p->failed && p->err.code == EINPROGRESS) {
+			shares_later(r, p);
+			continue;
+		}
 		takes |= p->call.silent_ms != 0;
 		queue_add(&r->batch, p);
 	}
@@ -479,6 +492,7 @@ int replica_run(struct replica *r, struct err *e)
 {
 	struct err soft;
 
+	shares_wake(r, !engine_is_leader(r->engine));
 	if (engine_sync(r->engine, e) || engine_begin_term(r->engine, e) || run_queue(r, e) || net_run(r, e) || run_queue(r, e))
 		return -1;
 	if (r->batch_index == 0 && snapshot_maybe(r, &soft)) {
@@ -514,9 +528,10 @@ int replica_tick(struct replica *r, struct err *e)
 
 int64_t replica_deadline(struct replica *r)
 {
-	int64_t at = engine_deadline(r->engine), net = net_deadline(r);
+	int64_t at = engine_deadline(r->engine), net = net_deadline(r), turn = shares_deadline(r);
 
-	return net < at ? net : at;
+	at = net < at ? net : at;
+	return turn < at ? turn : at;
 }
 
 struct replica_status replica_status(struct replica *r)

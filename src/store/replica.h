@@ -3,7 +3,7 @@
  *
  * A command is queued by replica_command and answered by hooks->reply, once, after the entry that carries its writes is
  * committed. replica_run takes everything queued as one batch: one write transaction, one entry, one fdatasync; what
- * comes while it is in flight is the next batch. */
+ * comes while it is in flight is the next batch. The commands of an account that has had its share of the leader's time (base/share.h) let others pass. */
 #ifndef STORE_REPLICA_H
 #define STORE_REPLICA_H
 
@@ -19,6 +19,7 @@ struct replica;
 struct replica_hooks {
 	void *ctx;
 	int64_t  (*mono_ms)(void *ctx);
+	int64_t  (*cpu_ms)(void *ctx);                /* of this thread: what accounts have shares of. NULL: none waits for another */
 	int64_t  (*wall_ns)(void *ctx);
 	uint64_t (*random)(void *ctx);
 	/* `e` NULL: done, with the command's result (borrowed) at `revision`. */

@@ -33,6 +33,13 @@ struct queue {
 	size_t          n;
 };
 
+struct shares {                                       /* of accounts in the leader's time */
+	struct map   of;                              /* struct share, in `a`; only who was worked for lately */
+	struct arena a;
+	int64_t      due_ms;                          /* the last of them */
+	int64_t      wake_ms;                         /* when the first command that rests may go on */
+};
+
 struct fresh_wait {
 	struct fresh_wait *next;
 	uint64_t ticket, from;                        /* from: another server asks */
@@ -90,6 +97,8 @@ struct replica {
 	struct engine        *engine;
 	struct db             db;
 	struct queue          queue;
+	struct queue          resting;                /* taken from it, and to be its first again */
+	struct shares         shares;
 	struct queue          batch;                  /* in flight */
 	struct queue          away;                   /* forwarded to the leader */
 	struct queue          landed;                 /* done there, not applied here yet */
@@ -125,6 +134,15 @@ void    net_answer(struct replica *r, struct pending *p, const struct err *e); /
 int     net_run(struct replica *r, struct err *e);    /* after each round of input */
 int64_t net_deadline(struct replica *r);              /* mono_ms; when net_run is due */
 int64_t net_now(struct replica *r);
+
+/* --- replica_share.c --- */
+
+bool    shares_rest(struct replica *r, struct pending *p);  /* true: it is not its account's turn, and it rests */
+void    shares_later(struct replica *r, struct pending *p); /* it rests until the next round of input at least */
+void    shares_take(struct replica *r, const struct pending *p, int64_t worked_ms);
+void    shares_wake(struct replica *r, bool all);           /* back to the queue, if the turn of one has come */
+int64_t shares_deadline(const struct replica *r);
+void    shares_release(struct replica *r);
 
 /* --- replica_fate.c --- */
 

@@ -1,5 +1,6 @@
 #include "store/snapshot.h"
 
+#include "store/books.h"
 #include "store/lmdb.h"
 #include "store/txn.h"
 
@@ -95,6 +96,7 @@ int snapshot_load(struct db *db, struct disk *d, const struct snap_meta *meta, s
 	if (txn_begin(&t, db, e))
 		return -1;
 	l.txn = t.mdb;
+	books_forget(db);
 	rc = mdb_drop(t.mdb, db->dbi, 0);
 	if (rc) {
 		txn_abort(&t);

@@ -2,6 +2,7 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
+#include "store/books.h"
 #include "store/db.h"
 #include "store/lmdb.h"
 
@@ -133,6 +134,8 @@ void txn_abort(struct txn *t)
 {
 	if (t->mdb)
 		mdb_txn_abort(t->mdb);
+	if (t->mdb && (t->undo || t->broken))
+		books_forget(t->db);
 	release(t);
 }
 
@@ -161,6 +164,8 @@ int txn_commit(struct txn *t, uint64_t index, uint64_t term, struct err *e)
 	if (rc == 0) {
 		t->db->applied = index;
 		t->db->term = term;
+	} else {
+		books_forget(t->db);
 	}
 	release(t);
 	return rc ? lmdb_err(e, rc, "commit") : 0;
@@ -363,6 +368,7 @@ static int change(struct txn *t, struct str key, struct str val, struct err *e)
 		t->broken = true;
 		return lmdb_err(e, rc, "write");
 	}
+	books_change(t->db, key, u->val, val);
 	return record(t, val.p ? OP_PUT : OP_DEL, key, val, e) || (more && hold(t, key, more, e)) ? -1 : 0;
 }
 
@@ -406,12 +412,21 @@ struct txn_mark txn_mark(const struct txn *t)
 	return (struct txn_mark){ t->set.n, t->undo };
 }
 
+static int undo_one(struct txn *t, const struct txn_undo *u)
+{
+	struct str now;
+
+	if (books_cover(t->db, u->key))
+		books_change(t->db, u->key, txn_get_raw(t, u->key, &now, NULL) == 1 ? now : STR_NONE, u->val);
+	return store(t, u->key, u->val);
+}
+
 int txn_undo(struct txn *t, struct txn_mark m, struct err *e)
 {
 	int rc = 0;
 
 	for (; rc == 0 && t->undo != m.undo; t->undo = t->undo->next)
-		rc = store(t, t->undo->key, t->undo->val);
+		rc = undo_one(t, t->undo);
 	t->set.n = m.set;
 	if (rc) {
 		t->broken = true;
@@ -432,5 +447,6 @@ static int apply_op(void *ctx, struct str key, struct str val, struct err *e)
 
 int txn_apply(struct txn *t, struct str set, struct err *e)
 {
+	books_forget(t->db);
 	return txn_set_walk(set, NULL, NULL, e) || txn_set_walk(set, apply_op, t, e) ? -1 : 0;
 }

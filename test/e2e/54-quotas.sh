@@ -220,3 +220,11 @@ test_an_account_has_no_more_disk_than_its_limit() {
 	wait_for 30 eval '[ -z "$(find_data -name file -size +20M)" ]'
 	is "$(holds disk)" "$image"
 }
+
+# In the order of their coming the neighbour would wait for 32 of them each time. A measure of time would be one of the machine.
+test_changes_that_are_much_work_let_those_of_a_neighbour_pass() {
+	small_account --disk 100g
+	docker create busybox >/dev/null
+	out=$(python3 test/e2e/turns.py "$DOCKER_ADDR" "$HOME/.triton/docker" small other)
+	[ "$out" -lt 800 ] || fail "the leader did $out of them for 100 of the neighbour's"
+}

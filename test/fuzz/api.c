@@ -189,6 +189,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	}
 	HOLDS(open_fds() == were_open, "a descriptor is left open");
 	if (dc.revision > revision) {
+		dc_check_books("alice");
 		remove_her();
 		check_as_before();
 	}

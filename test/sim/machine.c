@@ -26,6 +26,14 @@ static int64_t mono_ms(void *ctx)
 	return clock_mono(ctx);
 }
 
+/* Now and then a command was much work, and those of its account rest. */
+static int64_t cpu_ms(void *ctx)
+{
+	struct machine *n = ctx;
+
+	return ++n->cpu_looks / 64 * 50;
+}
+
 static int64_t wall_ns(void *ctx)
 {
 	struct machine *n = ctx;
@@ -104,7 +112,7 @@ void node_init(struct world *w, int i)
 
 int node_start(struct machine *n)
 {
-	const struct replica_hooks hooks = { .ctx = n, .mono_ms = mono_ms, .wall_ns = wall_ns, .random = number, .reply = reply,
+	const struct replica_hooks hooks = { .ctx = n, .mono_ms = mono_ms, .cpu_ms = cpu_ms, .wall_ns = wall_ns, .random = number, .reply = reply,
 		.revision = revision, .trouble = trouble, .fresh = fresh, .send = send_message };
 	struct replica_config cfg = { .state_dir = n->dir, .boot_id = n->boot, .disk = &n->disk.disk, .node = str_of(n->id),
 		.join = n->joined, .server = n->joined ? n->server : 0, .snapshot_bytes = n->w->snapshot_bytes, .trailing = n->w->trailing };

@@ -50,6 +50,7 @@ struct machine {
 	struct simdisk  disk;
 	struct replica *r;
 	int64_t         up_at, busy_until, due, work_at; /* due: of the tick */
+	int64_t         cpu_looks;
 	int64_t         clock, slow_until, asleep_until;
 	int             rate;                         /* thousandths of a second that its clock shows after a second */
 	struct lease    lease;

@@ -12,6 +12,7 @@
 #include "image/progress.h"
 #include "os/path.h"
 #include "runtime/top.h"
+#include "store/books.h"
 #include "store/commands.h"
 #include "store/db.h"
 #include "store/lmdb.h"
@@ -57,11 +58,15 @@ static int run(struct str node, bool from_node, const struct command_call *call,
 	auto_arena a = ARENA_INIT;
 	int64_t events = 0;
 	struct txn t;
+	int rc;
 	struct command_env env = { .t = &t, .a = &a, .account = call->account, .operator_ = call->operator_, .from_node = from_node, .node = node,
 		.revision = dc.revision + 1, .now_ns = clock_wall_ns(), .event_n = &events, .random = number };
 
 	MUST(txn_begin(&t, &db, e), *e);
-	if (command_run(&env, (int)call->cmd, call->payload, result, e)) {
+	do
+		rc = command_run(&env, (int)call->cmd, call->payload, result, e);
+	while (rc && e->code == EINPROGRESS);
+	if (rc) {
 		HOLDS(!t.broken && !txn_set(&t).n, "%s spoils its batch: %s", command_name((int)call->cmd), e->msg);
 		txn_abort(&t);
 		return -1;
@@ -78,6 +83,28 @@ int dc_command(struct str node, const char *login, int cmd, const struct field *
 	struct str result;
 
 	return run(node, true, &call, &result, e);
+}
+
+static struct limits books_of(const char *login)
+{
+	struct limits all;
+	struct txn t;
+	struct err e;
+
+	MUST(txn_begin(&t, &db, &e), e);
+	while (books_read(&t, str_of(login), &all, &e))
+		HOLDS(e.code == EINPROGRESS, "%s", e.msg);
+	txn_abort(&t);
+	return all;
+}
+
+void dc_check_books(const char *login)
+{
+	struct limits kept = books_of(login), counted;
+
+	books_forget(&db);
+	counted = books_of(login);
+	HOLDS(memcmp(&kept, &counted, sizeof kept) == 0, "the books of %s are not what its records say", login);
 }
 
 static struct pairs records(struct arena *a, struct str prefix, bool events)
@@ -453,6 +480,7 @@ static void restore(const struct pairs *all)
 	struct err e;
 
 	MUST(txn_begin(&t, &db, &e), e);
+	books_forget(&db);
 	mdb_drop(t.mdb, db.dbi, 0);
 	for (size_t i = 0; i < all->n; i++) {
 		MDB_val key = lmdb_val(all->v[i].key), val = lmdb_val(all->v[i].val);

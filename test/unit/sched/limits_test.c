@@ -11,12 +11,13 @@ static struct holdings h;
 static struct err e;
 
 #define ADD(kind, type, ...) REQUIRE_OK(holdings_add(&h, kind, rec_encode_arena(&a, type##_fields, &(struct type){ __VA_ARGS__ }), &e), e)
+#define REMOVE(kind, type, ...) REQUIRE_OK(holdings_remove(&h, kind, rec_encode_arena(&a, type##_fields, &(struct type){ __VA_ARGS__ }), &e), e)
 
 TEST(a_container_counts_with_what_it_may_still_have)
 {
 	ADD('c', container, .resources = { .memory = 1, .disk = 10 });
 	ADD('c', container, .resources = { .memory = 2, .disk = 20 }, .former.memory = 4, .disk_most = 40);
-	CHECK(h.sum.containers == 2 && h.sum.memory == 5 && h.sum.disk == 50);
+	CHECK(holdings_sum(&h).containers == 2 && holdings_sum(&h).memory == 5 && holdings_sum(&h).disk == 50);
 	CHECK_INT(holdings_add(&h, 'c', STR("\xff"), &e), -1);
 }
 
@@ -27,10 +28,13 @@ TEST(volumes_count_with_their_quota_and_do_not_overflow)
 	ADD('v', volume, .size = 1, .disk = 100);
 	ADD('v', volume, .disk = 20);
 	ADD('v', volume, .size = 300, .options = { &tmpfs, 1 });
-	CHECK_INT(h.sum.disk, 21);
+	CHECK_INT(holdings_sum(&h).disk, 21);
 	ADD('v', volume, .size = INT64_MAX);
 	ADD('v', volume, .size = INT64_MAX);
-	CHECK_INT(h.sum.disk, INT64_MAX);
+	CHECK_INT(holdings_sum(&h).disk, INT64_MAX);
+	REMOVE('v', volume, .size = INT64_MAX);
+	REMOVE('v', volume, .size = INT64_MAX);
+	CHECK_INT(holdings_sum(&h).disk, 21);
 }
 
 TEST(layers_count_once_where_their_sizes_are_known)
@@ -40,9 +44,14 @@ TEST(layers_count_once_where_their_sizes_are_known)
 
 	ADD('i', image, .layers = { ab, 1 }, .history = { history, 2 }, .size = 100);
 	ADD('i', image, .layers = { ab, 2 }, .history = { history, 3 }, .size = 120);
-	CHECK_INT(h.sum.disk, 120);
+	CHECK_INT(holdings_sum(&h).disk, 120);
 	ADD('i', image, .layers = { cb, 2 }, .size = 5020); /* nothing hides below a layer that was counted */
-	CHECK_INT(h.sum.disk, 5140);
+	CHECK_INT(holdings_sum(&h).disk, 5140);
+	REMOVE('i', image, .layers = { ab, 1 }, .history = { history, 2 }, .size = 100);
+	CHECK_INT(holdings_sum(&h).disk, 5140);
+	REMOVE('i', image, .layers = { ab, 2 }, .history = { history, 3 }, .size = 120);
+	CHECK_INT(holdings_sum(&h).disk, 5020);
+	CHECK_INT(h.layers.n, 0);
 }
 
 TEST(only_what_grows_beyond_a_limit_is_refused)

@@ -2,9 +2,11 @@
  * the simulated disk, LMDB in the test's directory (thrown away by a new boot id, as after a power failure). */
 #include "store/replica.h"
 
+#include "base/version.h"
 #include "cluster/wire.h"
 #include "codec/rec.h"
 #include "model/keys.h"
+#include "store/books.h"
 #include "store/message.h"
 #include "store/view.h"
 #include "unit/cluster/simdisk.h"
@@ -28,6 +30,7 @@ struct world {
 	struct err      last;
 	int64_t         revision, newest;             /* of the last reply; told by the hook */
 	bool            acked[VOLUMES_MAX];           /* volume n was answered with success */
+	int64_t         cpu_ms, command_ms;           /* each command takes so long */
 	struct str      result;
 	struct arena    a;
 };
@@ -35,6 +38,7 @@ struct world {
 static struct err e;
 
 static int64_t mono(void *ctx) { (void)ctx; static int64_t t; return ++t / 8; } /* a batch has 50 ms */
+static int64_t cpu(void *ctx) { struct world *w = ctx; return w->cpu_ms += w->command_ms; }
 static int64_t wall(void *ctx) { (void)ctx; static int64_t t = 1700000000000000000; return t += 1000000; }
 static uint64_t number(void *ctx) { return sim_random(&((struct world *)ctx)->disk); }
 
@@ -66,7 +70,7 @@ static void fresh(void *ctx, uint64_t ticket, const struct err *err)
 
 static int open_replica(struct world *w, bool new_boot)
 {
-	struct replica_hooks hooks = { .ctx = w, .mono_ms = mono, .wall_ns = wall, .random = number, .reply = reply,
+	struct replica_hooks hooks = { .ctx = w, .mono_ms = mono, .cpu_ms = cpu, .wall_ns = wall, .random = number, .reply = reply,
 		.revision = told, .fresh = fresh };
 
 	if (new_boot)
@@ -140,6 +144,85 @@ TEST(a_batch_is_one_entry_and_failures_leave_nothing)
 	REQUIRE_OK(replica_run(w->r, &e), e);
 	CHECK_INT(replica_status(w->r).last_index, before + 1);
 	CHECK_INT(w->failures, 1);
+	REQUIRE_OK(replica_close(w->r, true, &e), e);
+	sim_release(&w->disk);
+}
+
+static void volume_of(struct world *w, const char *account, uint64_t n, size_t label)
+{
+	struct pair pad = { STR("pad"), str_make(memset(arena_alloc(&w->a, label + 1), 'x', label), label) };
+	struct volume v = { .name = arena_printf(&w->a, "vol-%llu", (unsigned long long)n), .labels = { &pad, 1 }, .size = 1 << 20 };
+
+	replica_command(w->r, &(struct replica_call){ .ticket = n, .cmd = CMD_VOLUME_CREATE, .account = str_of(account),
+	                .payload = rec_encode_arena(&w->a, volume_fields, &v) });
+}
+
+static struct world *with_accounts(void)
+{
+	struct world *w = calloc(1, sizeof *w);
+
+	sim_init(&w->disk, 1);
+	REQUIRE_OK(open_replica(w, true), e);
+	init(w);
+	command(w, VOLUMES_MAX, CMD_NODE_REGISTER, node_fields, &(struct node){ .id = STR("node1"), .name = STR("n1"), .records = RECORDS_LIMITS });
+	command(w, VOLUMES_MAX, CMD_ACCOUNT_PUT, account_put_fields, &(struct account_put){ .account.login = STR("alice") });
+	command(w, VOLUMES_MAX, CMD_ACCOUNT_PUT, account_put_fields, &(struct account_put){ .account.login = STR("bob") });
+	REQUIRE_OK(replica_run(w->r, &e), e);
+	CHECK_INT(w->failures, 0);
+	return w;
+}
+
+static void run_when_due(struct world *w)
+{
+	int64_t at = replica_deadline(w->r);
+
+	while (mono(w) < at)
+		;
+	REQUIRE_OK(replica_run(w->r, &e), e);
+}
+
+TEST(an_account_that_had_its_share_lets_others_pass_and_keeps_its_order)
+{
+	struct world *w = with_accounts();
+
+	w->command_ms = 90;
+	for (uint64_t i = 0; i < 3; i++)
+		volume_of(w, "alice", i, 0);
+	volume_of(w, "bob", 10, 0);
+	volume(w, 11);                                /* nodes have no share */
+	volume(w, 12);
+	REQUIRE_OK(replica_run(w->r, &e), e);
+	CHECK(w->acked[0] && !w->acked[1] && w->acked[10] && w->acked[11] && w->acked[12]);
+	CHECK_INT(replica_queued(w->r), 2);
+	volume_of(w, "alice", 3, 0);
+	CHECK(replica_deadline(w->r) <= mono(w) + 2 * 90); /* this clock stood still while it worked */
+	while (!w->acked[1])
+		run_when_due(w);
+	CHECK(!w->acked[2] && !w->acked[3]);
+	REQUIRE_OK(replica_close(w->r, true, &e), e);
+	CHECK_INT(w->failures, 2);                    /* who rests is answered, too */
+	sim_release(&w->disk);
+}
+
+/* A new leader has no books, and must be heard while it makes them. */
+TEST(what_an_account_holds_is_counted_in_steps_between_other_work)
+{
+	struct world *w = with_accounts();
+	int rounds = 0;
+
+	for (uint64_t i = 0; i < 8; i++)
+		volume_of(w, "alice", i, BOOKS_STEP / 2);
+	command(w, VOLUMES_MAX, CMD_ACCOUNT_LIMIT, account_limit_fields, &(struct account_limit){ STR("alice"), { .disk = 9 << 20 } });
+	volume_of(w, "alice", 8, 0);
+	volume_of(w, "bob", 10, 0);
+	REQUIRE_OK(replica_run(w->r, &e), e);
+	CHECK(w->acked[7] && !w->acked[8] && w->acked[10]);
+	for (; replica_queued(w->r) && rounds < 10; rounds++)
+		run_when_due(w);
+	CHECK(w->acked[8] && rounds == 3 && w->failures == 0);
+	volume_of(w, "alice", 9, 0);
+	REQUIRE_OK(replica_run(w->r, &e), e);
+	CHECK(strstr(w->last.msg, "would have 10 MiB"));
 	REQUIRE_OK(replica_close(w->r, true, &e), e);
 	sim_release(&w->disk);
 }
