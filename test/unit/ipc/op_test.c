@@ -675,6 +675,23 @@ TEST(who_has_had_his_share_waits_and_others_go_ahead)
 	CHECK_INT(read(p[0], got, 2), 0);             /* and is closed */
 }
 
+TEST(small_ones_that_wait_are_counted)
+{
+	struct ipc_chan *c;
+	int fd = shared(&c);
+	struct ipc_msg m;
+
+	order(fd, 1, "greedy", 1000, -1);
+	next_answer(fd);
+	for (uint64_t id = 2; id <= IPC_WAITING_MAX + 2; id++) {
+		order(fd, id, "greedy", 0, -1);
+		loop_step(&loop, 0, &err);
+	}
+	m = next_answer(fd);
+	CHECK_INT(m.id, IPC_WAITING_MAX + 2);
+	CHECK_INT(m.kind, IPC_ERROR);
+}
+
 TEST(not_too_many_wait_and_they_go_with_the_channel)
 {
 	struct ipc_chan *c;
