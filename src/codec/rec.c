@@ -514,7 +514,7 @@ static void copy_list(struct arena *a, const struct field *f, struct field_list 
 	size_t i;
 
 	*to = (struct field_list){ from->n ? dst : NULL, from->n };
-	for (i = 0; i < from->n; i++, src += f->size, dst += f->size) {
+	for (i = 0; i < to->n; i++, src += f->size, dst += f->size) {
 		if (f->kind == F_MAP)
 			*(struct str *)dst = arena_str(a, *(const struct str *)src);
 		rec_copy(a, f->sub, dst, src);
@@ -564,7 +564,7 @@ static void copy_field(struct arena *a, const struct field *f, void *to, const v
 		copy_list(a, f, to, from);
 		break;
 	default:
-		memcpy(to, from, f->size);
+		memmove(to, from, f->size);
 	}
 }
 

@@ -16,7 +16,8 @@ int  rec_decode(struct arena *a, struct str rec, const struct field *f, void *ou
 int  rec_decode_one(struct arena *a, struct str rec, const struct field *f, void *out, struct err *e);
 struct str rec_encode_arena(struct arena *a, const struct field *f, const void *in);
 
-/* The same struct (every member in the table; the rest of `to` is left alone) with everything it points to living in `a`. */
+/* The same struct (every member in the table; the rest of `to` is left alone) with everything it points to living in `a`.
+ * `to` may be `from`. */
 void rec_copy(struct arena *a, const struct field *f, void *to, const void *from);
 
 #endif

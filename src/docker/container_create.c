@@ -29,9 +29,8 @@ static int volumes_from(struct req *r, struct view_txn *t, const struct host_con
 				return err_set(e, EINVAL, "invalid mode: %.*s", STR_ARG(str_head(mode, 20)));
 			read_only = read_only || str_is(word, "ro");
 		}
-		if (container_find(r, t, ref, &from, e))
+		if (container_find(r, t, ref, &from, e) || mounts_from(&from, read_only, m, e))
 			return -1;
-		mounts_from(&from, read_only, m);
 	}
 	return 0;
 }

@@ -375,10 +375,8 @@ int mounts_plan(struct arena *a, const struct container_config *config, const st
 	return 0;
 }
 
-void mounts_from(const struct container *from, bool read_only, struct mount_points *out)
+int mounts_from(const struct container *from, bool read_only, struct mount_points *out, struct err *e)
 {
-	struct err ignored;
-
 	for (size_t i = 0; i < from->mounts.n; i++) {
 		struct mount_point m = from->mounts.v[i], *there = mount_at(out, m.destination);
 
@@ -388,7 +386,8 @@ void mounts_from(const struct container *from, bool read_only, struct mount_poin
 		m.anonymous = false;                  /* the volume belongs to the other one */
 		if (there)
 			*there = m;
-		else
-			mount_add(out, m, &ignored);
+		else if (mount_add(out, m, e))
+			return -1;
 	}
+	return 0;
 }

@@ -26,7 +26,7 @@ int mounts_tmpfs(struct arena *a, struct str dest, struct str options, struct mo
 
 /* The mounts of another container (--volumes-from X[:ro]), where the destination is not taken yet, or only by an anonymous volume: that is what
  * the image's VOLUME would be without them. */
-void mounts_from(const struct container *from, bool read_only, struct mount_points *out);
+int mounts_from(const struct container *from, bool read_only, struct mount_points *out, struct err *e); /* EINVAL: too many */
 
 /* "64m", "1g", "512k", "1024": bytes. */
 int size_parse(struct str s, int64_t *bytes, struct err *e);

@@ -58,8 +58,15 @@ const struct field image_step_fields[] = {
 	FIELD_END
 };
 
-const struct field image_layers_fields[] = {
-	FIELD(11, image_layers, layers, "layers", 0),
+const struct field image_files_fields[] = {
+	FIELD(1,  image, id,           "id",           0),
+	FIELD(4,  image, architecture, "architecture", 0),
+	FIELD(5,  image, variant,      "variant",      0),
+	FIELD(6,  image, os,           "os",           0),
+	FIELD(11, image, layers,       "layers",       0),
+	FIELD(12, image, blobs,        "blobs",        0),
+	FIELD(15, image, manifest,     "manifest",     0),
+	FIELD(19, image, packed,       "packed",       0),
 	FIELD_END
 };
 
@@ -128,6 +135,13 @@ const struct field network_fields[] = {
 	FIELD(23, network, gateway_chosen, "gateway_chosen", 0),
 	FIELD(24, network, gateway6_chosen, "gateway6_chosen", 0),
 	FIELD_KEEP_UNKNOWN(network, unknown),
+	FIELD_END
+};
+
+const struct field network_brief_fields[] = {
+	FIELD(1, network, id,      "Id",      0),
+	FIELD(3, network, account, "account", 0),
+	FIELD(7, network, vni,     "vni",     0),
 	FIELD_END
 };
 

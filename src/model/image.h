@@ -34,14 +34,11 @@ struct image {
 };
 extern const struct field image_fields[];
 extern const struct field image_size_fields[];        /* of the same record: size, layers, and the sizes in its history */
+extern const struct field image_files_fields[];       /* of the same record: its platform and what a node has of it; not config and history, which may be huge */
 
 /* Part of the same record: what a build looks for in its cache. */
 struct image_step { struct str id, parent, step; struct field_time put; };
 extern const struct field image_step_fields[];
-
-/* Of the same record: who has an image has these. */
-struct image_layers { struct strs layers; };
-extern const struct field image_layers_fields[];
 
 /* A reference of an account to an image: "busybox:latest" or "busybox@sha256:...", familiar form. */
 struct image_tag {
@@ -85,6 +82,7 @@ struct network {
 	struct str   unknown;
 };
 extern const struct field network_fields[];
+extern const struct field network_brief_fields[];     /* of the same record: id, account and vni */
 
 /* Options of networks that mean something here. */
 #define NETWORK_ICC "com.docker.network.bridge.enable_icc"    /* "false": containers do not reach each other */

@@ -23,7 +23,7 @@ int fd_pipe_wide(int fds[2], struct err *e);          /* a pipe for bulk data: h
 /* Close all descriptors but 0, 1, 2 and those in `keep` (any order). */
 void fd_close_others(const int *keep, size_t n);
 
-#define FD_PASS_MAX 64
+#define FD_PASS_MAX 144                               /* the 128 mounts that a container may have, and its own; the kernel takes 253 (unix(7)) */
 
 /* One message with up to FD_PASS_MAX descriptors. `fds` stay open here. MSG_NOSIGNAL. -1 with `e`. */
 int fd_send(int sock, const void *msg, size_t n, const int *fds, size_t nfds, struct err *e);

@@ -8,14 +8,11 @@
 
 #define SOON_MS 1000                                  /* after an image came; several often come together */
 
-struct made { struct str id, account, parent, made_on; struct strs layers, blobs; struct str manifest; };
+struct made { struct str id, account, parent, made_on; };
 
 static const struct field made_fields[] = {           /* of image_fields */
 	FIELD(1,  made, id,       "id",       0),
 	FIELD(2,  made, account,  "account",  0),
-	FIELD(11, made, layers,   "layers",   0),
-	FIELD(12, made, blobs,    "blobs",    0),
-	FIELD(15, made, manifest, "manifest", 0),
 	FIELD(16, made, parent,   "parent",   0),
 	FIELD(20, made, made_on,  "made_on",  0),
 	FIELD_END
@@ -33,11 +30,39 @@ static void marked(struct arena *a, const struct mades *all, const struct image_
 		map_put(named, arena_printf(a, "%.*s/%.*s", STR_ARG(tags[i].account), STR_ARG(tags[i].image_id)), all->v);
 }
 
-static bool is_here(struct node_role *n, const struct made *m)
-{
-	struct image img = { .id = m->id, .layers = m->layers, .blobs = m->blobs, .manifest = m->manifest };
+struct looked { struct map layers, blobs; };          /* for, in this sweep: a thousand images may have the same thousand */
 
-	return image_layers_have(n->rt.data, &img.layers) && image_blobs_have(n->rt.data, &img);
+static void keep_new(struct map *looked, struct strs *digests)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < digests->n; i++)
+		if (!map_get(looked, digests->v[i])) {
+			map_put(looked, digests->v[i], looked);
+			digests->v[kept++] = digests->v[i];
+		}
+	digests->n = kept;
+}
+
+static void looked_forget(struct looked *l)
+{
+	map_release(&l->layers);
+	map_release(&l->blobs);
+}
+
+static bool is_missing(struct node_role *n, struct view_txn *t, const struct made *m, struct looked *l)
+{
+	auto_arena a = ARENA_INIT;
+	struct image img = { 0 };
+
+	if (view_get(t, &a, key_make(&a, "i", m->account, m->id, STR_NONE), image_files_fields, &img, NULL) != 1)
+		return false;
+	keep_new(&l->layers, &img.layers);
+	keep_new(&l->blobs, &img.blobs);
+	if (image_layers_have(n->rt.data, &img.layers) && image_blobs_have(n->rt.data, &img))
+		return false;
+	looked_forget(l);                             /* not all that was looked for is here */
+	return true;
 }
 
 void copies_sweep(struct node_role *n, struct view_txn *t)
@@ -47,6 +72,7 @@ void copies_sweep(struct node_role *n, struct view_txn *t)
 	struct { struct image_tag *v; size_t n; } tags = { 0 };
 	struct mades all = { 0 };
 	struct map parents = { 0 }, named = { 0 };
+	struct looked looked = { 0 };
 	struct err e;
 	size_t first;
 
@@ -65,11 +91,12 @@ void copies_sweep(struct node_role *n, struct view_txn *t)
 		struct str key = arena_printf(&a, "%.*s/%.*s", STR_ARG(m->account), STR_ARG(m->id));
 
 		if (!m->made_on.n || !copies_keeps(nodes.v, nodes.n, m->id, m->made_on, n->id) ||
-		    (map_get(&parents, key) && !map_get(&named, key)) || is_here(n, m))
+		    (map_get(&parents, key) && !map_get(&named, key)) || !is_missing(n, t, m, &looked))
 			continue;
 		if (fetch_copy(n, m->account, m->id))
 			break;                        /* the next one when this one has come */
 	}
+	looked_forget(&looked);
 	map_release(&parents);
 	map_release(&named);
 }

@@ -110,40 +110,61 @@ static void job_done(void *ctx, struct image_op *op, const struct image_result *
 	put_next(j);
 }
 
-static void use(struct arena *a, struct map *seen, struct strs *list, struct str s)
+struct digests {                                      /* each once */
+	struct arena *a;
+	struct strs   all;
+	struct map    seen;
+};
+
+static void digests_release(struct digests *d)
 {
-	if (s.n && !map_get(seen, s)) {
-		map_put(seen, s, list);
-		strs_add(a, list, s);
-	}
+	map_release(&d->seen);
+}
+#define auto_digests __attribute__((cleanup(digests_release))) struct digests
+
+static void use(struct digests *d, const struct str *v, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		if (v[i].n && !map_get(&d->seen, v[i])) {
+			map_put(&d->seen, v[i], d);
+			strs_add(d->a, &d->all, arena_str(d->a, v[i]));
+		}
 }
 
-/* Diff ids that the account has proved to own before, and the id that the reference stands for now. Of each image only that is read: an
- * account may have a quarter of a gigabyte of them, and this thread is everybody's. */
-static int owned(struct node_role *n, struct arena *a, const struct pull_call *call, struct strs *layers, struct str *known, struct err *e)
+/* Of the images below `prefix`; `blobs` may be NULL. One at a time: an account may have a quarter of a gigabyte of them. */
+static int images_use(struct view_txn *t, struct str prefix, struct digests *layers, struct digests *blobs, struct err *e)
 {
-	auto_view t = { 0 };
-	struct image_tag tag = { 0 };
-	struct map seen = { 0 };
 	struct view_scan s;
 	struct str key, val;
 	int rc = 0;
 
-	if (view_begin(n->view, &t, e) || view_scan(&t, &s, key_prefix(a, "i", call->account, STR_NONE), e))
+	if (view_scan(t, &s, prefix, e))
 		return -1;
 	while (rc == 0 && view_next(&s, &key, &val)) {
 		auto_arena one = ARENA_INIT;
-		struct image_layers i = { 0 };
+		struct image i = { 0 };
 
-		rc = rec_decode(&one, val, image_layers_fields, &i, e);
-		for (size_t k = 0; rc == 0 && k < i.layers.n; k++)
-			if (!map_get(&seen, i.layers.v[k]))
-				use(a, &seen, layers, arena_str(a, i.layers.v[k]));
+		rc = rec_decode(&one, val, image_files_fields, &i, e) ? err_wrap(e, "%.*s", STR_ARG(key)) : 0;
+		use(layers, i.layers.v, i.layers.n);
+		if (blobs) {
+			use(blobs, (struct str[]){ i.id, i.manifest }, 2);
+			use(blobs, i.blobs.v, i.blobs.n);
+		}
 	}
 	view_scan_end(&s);
-	map_release(&seen);
-	if (rc)
+	return rc;
+}
+
+/* Diff ids that the account has proved to own before, and the id that the reference stands for now. */
+static int owned(struct node_role *n, struct arena *a, const struct pull_call *call, struct strs *layers, struct str *known, struct err *e)
+{
+	auto_view t = { 0 };
+	auto_digests its = { .a = a };
+	struct image_tag tag = { 0 };
+
+	if (view_begin(n->view, &t, e) || images_use(&t, key_prefix(a, "i", call->account, STR_NONE), &its, NULL, e))
 		return -1;
+	*layers = its.all;
 	if (call->ref.n && view_get(&t, a, key_make(a, "t", call->account, call->ref, STR_NONE), image_tag_fields, &tag, e) == 1)
 		*known = tag.image_id;
 	return 0;
@@ -309,7 +330,7 @@ static int pushes_of(struct node_role *n, struct arena *a, const struct pull_cal
 	struct reference want, ref;
 
 	if (reference_parse(a, call->ref, &want, e) || view_begin(n->view, &t, e) ||
-	    view_list(&t, a, key_prefix(a, "i", call->account, STR_NONE), image_fields, sizeof(*images.v), &images, e) ||
+	    view_list(&t, a, key_prefix(a, "i", call->account, STR_NONE), image_files_fields, sizeof(*images.v), &images, e) ||
 	    view_list(&t, a, key_prefix(a, "t", call->account, STR_NONE), image_tag_fields, sizeof(*tags.v), &tags, e))
 		return -1;
 	for (size_t i = 0; i < images.n; i++)
@@ -369,7 +390,7 @@ static int saves_of(struct node_role *n, struct arena *a, const struct save_call
 		while (k < *count && !str_eq(out[k].image->id, id))
 			k++;
 		if (k == *count) {
-			if (view_get(&t, a, key_make(a, "i", call->account, id, STR_NONE), image_fields, img, e) != 1)
+			if (view_get(&t, a, key_make(a, "i", call->account, id, STR_NONE), image_files_fields, img, e) != 1)
 				return err_set(e, ENOENT, "No such image: %.*s", STR_ARG(str_head(ref, 100)));
 			out[(*count)++].image = img;
 		}
@@ -414,10 +435,9 @@ void images_sweep(struct node_role *n)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
-	struct images images = { 0 };
 	struct { struct layered *v; size_t n; } containers = { 0 };
-	struct strs layers = { 0 }, blobs = { 0 };
-	struct map layers_seen = { 0 }, blobs_seen = { 0 }; /* apart: an uncompressed layer's blob has its diff id's digest */
+	auto_digests layers = { .a = &a };
+	auto_digests blobs = { .a = &a };             /* apart: an uncompressed layer's blob has its diff id's digest */
 	bool busy = image_host_busy(n->images);
 	struct err e;
 
@@ -425,36 +445,24 @@ void images_sweep(struct node_role *n)
 	 * is under way could take for ever: one slow client is enough, or many. */
 	if (!n->registered || !n->images_dirty || (busy && clock_mono_ms() < n->images_next_ms) || view_begin(n->view, &t, &e))
 		return;
-	if (view_list(&t, &a, STR("i/"), image_fields, sizeof(*images.v), &images, &e) ||
+	if (images_use(&t, STR("i/"), &layers, &blobs, &e) ||
 	    view_list(&t, &a, STR("c/"), layered_fields, sizeof(*containers.v), &containers, &e)) {
 		log_failed("images cannot be read", &e);
 		return;
 	}
 	view_end(&t);
-	for (size_t i = 0; i < images.n; i++) {
-		use(&a, &blobs_seen, &blobs, images.v[i].id);
-		use(&a, &blobs_seen, &blobs, images.v[i].manifest);
-		for (size_t k = 0; k < images.v[i].layers.n; k++)
-			use(&a, &layers_seen, &layers, images.v[i].layers.v[k]);
-		for (size_t k = 0; k < images.v[i].blobs.n; k++)
-			use(&a, &blobs_seen, &blobs, images.v[i].blobs.v[k]);
-	}
 	for (size_t i = 0; i < containers.n; i++) {
 		const struct layered *c = &containers.v[i];
 
-		for (size_t k = 0; k < c->layers.n; k++)
-			use(&a, &layers_seen, &layers, c->layers.v[k]);
+		use(&layers, c->layers.v, c->layers.n);
 		for (size_t m = 0; m < c->mounts.n; m++)
-			for (size_t k = 0; k < c->mounts.v[m].layers.n; k++)
-				use(&a, &layers_seen, &layers, c->mounts.v[m].layers.v[k]);
+			use(&layers, c->mounts.v[m].layers.v, c->mounts.v[m].layers.n);
 	}
-	map_release(&layers_seen);
-	map_release(&blobs_seen);
-	image_host_uses(n->images, &a, &layers, &blobs);
+	image_host_uses(n->images, &a, &layers.all, &blobs.all);
 	n->images_dirty = busy;                       /* what only these keep is looked at again */
 	n->images_next_ms = clock_mono_ms() + SWEEP_BUSY_MS;
 	/* Not in a child: a pull that began meanwhile would build on layers that are being removed. Their files go in one, see sweep(). */
-	if (image_layers_gc(n->rt.data, &layers, &blobs, busy, &e) < 0) {
+	if (image_layers_gc(n->rt.data, &layers.all, &blobs.all, busy, &e) < 0) {
 		log_failed("unused layers could not be removed", &e);
 		n->images_dirty = true;
 	}

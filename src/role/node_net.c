@@ -41,7 +41,7 @@ void life_networks_to_dns(struct node_role *n)
 	struct err e;
 
 	n->dns_dirty = false;
-	if (!n->overlay || view_begin(n->view, &t, &e) || view_list(&t, &a, STR("N/"), network_fields, sizeof(*all.v), &all, &e))
+	if (!n->overlay || view_begin(n->view, &t, &e) || view_list(&t, &a, STR("N/"), network_brief_fields, sizeof(*all.v), &all, &e))
 		return;
 	for (size_t i = 0; i < all.n; i++)
 		if (overlay_network_has(n->overlay, all.v[i].id))
@@ -60,7 +60,7 @@ void net_flows(struct loop_timer *t)
 
 	loop_after(&n->loop, t, FLOWS_MS);
 	if (!n->overlay || !machine_flows_crowded() || view_begin(n->view, &v, &e) ||
-	    view_list(&v, &a, STR("N/"), network_fields, sizeof(*all.v), &all, &e))
+	    view_list(&v, &a, STR("N/"), network_brief_fields, sizeof(*all.v), &all, &e))
 		return;
 	for (size_t i = 0; i < all.n; i++)
 		if (overlay_network_has(n->overlay, all.v[i].id))
@@ -262,7 +262,7 @@ void net_sweep(struct node_role *n, struct view_txn *t)
 	struct strs here = overlay_network_list(n->overlay, &a);
 	struct err e;
 
-	if (!here.n || view_list(t, &a, STR("N/"), network_fields, sizeof(*all.v), &all, &e) || !all.n)
+	if (!here.n || view_list(t, &a, STR("N/"), network_brief_fields, sizeof(*all.v), &all, &e) || !all.n)
 		return;                               /* every account has one: without any, this is no state to go by */
 	for (size_t i = 0; i < here.n; i++) {
 		bool known = false;
@@ -434,7 +434,6 @@ static int far_container(struct node_role *n, struct view_txn *t, const struct c
 /* Who publishes is found by the ports in use. */
 static void far_ports(struct node_role *n, struct view_txn *t)
 {
-	auto_arena a = ARENA_INIT;
 	struct map seen = { 0 };
 	struct view_scan s;
 	struct str key, id, account;
@@ -448,9 +447,9 @@ static void far_ports(struct node_role *n, struct view_txn *t)
 	if (view_scan(t, &s, STR("P/"), &e))
 		return;
 	while (view_next(&s, &key, &id)) {
+		auto_arena a = ARENA_INIT;
 		struct container c = { 0 };
 
-		id = arena_str(&a, id);
 		if (map_get(&seen, id))
 			continue;
 		map_put(&seen, id, n);
@@ -519,7 +518,7 @@ static void networks_tell(struct node_role *n, struct view_txn *t, struct arena 
 	struct places places = { 0 };
 	struct err e;
 
-	if (view_list(t, a, prefix, network_fields, sizeof(*all.v), &all, &e))
+	if (view_list(t, a, prefix, network_brief_fields, sizeof(*all.v), &all, &e))
 		n->remotes_dirty = true;
 	for (size_t i = 0; i < all.n; i++) {
 		auto_arena work = ARENA_INIT;

@@ -101,8 +101,9 @@ static void volumes_sweep(struct node_role *n, struct view_txn *t)
 		if (runtime_volume_list(&a, &n->rt, accounts.v[i], &names, &e))
 			log_failed("the volumes' files cannot be listed", &e);
 		for (size_t k = 0; k < names.n; k++) {
+			auto_arena one = ARENA_INIT;
 			struct volume v = { 0 };
-			int found = view_get(t, &a, key_make(&a, "v", accounts.v[i], names.v[k], STR_NONE), volume_fields, &v, &e);
+			int found = view_get(t, &one, key_make(&one, "v", accounts.v[i], names.v[k], STR_NONE), volume_fields, &v, &e);
 
 			if (found < 0 || (found && str_eq(v.node, n->id)))
 				continue;

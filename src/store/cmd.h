@@ -73,8 +73,11 @@ void container_show_package(struct command_env *c, struct container *ct); /* as 
 
 #define ENDPOINTS_MAX 64                              /* networks of one container */
 
-/* Id, name, subnets, and whether it is the default one. */
-int network_list(struct command_env *c, struct str account, struct network **v, size_t *n, struct err *e);
+/* Labels, options and the like of a volume or a network, of which one command may read a few hundred. EINVAL, naming `what`. */
+#define ATTRIBUTES_MAX   1000
+#define ATTRIBUTES_BYTES (64 << 10)
+int attributes_check(const char *what, const struct pairs *l, struct err *e);
+
 /* By name, id, or a prefix of the id. ENOENT "network X not found". */
 int network_find(struct command_env *c, struct str account, struct str name, struct network *out, struct err *e);
 int network_drop(struct command_env *c, const struct network *n, struct err *e); /* with all addresses there; nobody uses it any more */

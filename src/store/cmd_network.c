@@ -10,7 +10,6 @@
 #define VNI_LAST  16777215                            /* 24 bits (RFC 7348) */
 #define VNI_COUNT (VNI_LAST - VNI_FIRST + 1)
 #define VNI_STEP  4096                                /* looked at with one walk over all networks */
-#define AUX_MAX   1000                                /* auxiliary addresses of one network */
 #define NETWORKS_ACCOUNT 1000                         /* each takes a namespace and an uplink of the nodes', and no package counts that */
 #define SHOWN(s)  STR_ARG(str_head(s, 64))
 
@@ -23,10 +22,8 @@ struct list {
 };
 
 static const struct field listed_fields[] = {
-	FIELD(1,  network, id,      "id",      0),
 	FIELD(2,  network, name,    "name",    0),
 	FIELD(5,  network, subnet,  "subnet",  0),
-	FIELD(9,  network, builtin, "builtin", 0),
 	FIELD(18, network, subnet6, "subnet6", 0),
 	FIELD_END
 };
@@ -45,7 +42,7 @@ static int list_one(void *ctx, struct str key, struct str val)
 	return l->failed;
 }
 
-int network_list(struct command_env *c, struct str account, struct network **v, size_t *n, struct err *e)
+static int network_list(struct command_env *c, struct str account, struct network **v, size_t *n, struct err *e)
 {
 	struct list l = { .c = c, .e = e };
 
@@ -56,32 +53,40 @@ int network_list(struct command_env *c, struct str account, struct network **v, 
 	return 0;
 }
 
+struct search {
+	struct command_env *c;
+	struct str          wish, key;
+	size_t              prefix, hits;             /* prefix: of keys, before the id */
+};
+
+/* The name is at the beginning of a record, and no more is read: a create looks for each of its networks. */
+static int search_one(void *ctx, struct str key, struct str val)
+{
+	static const struct field only[] = { FIELD(2, network, name, "name", 0), FIELD_END };
+	struct search *s = ctx;
+	struct str id = str_drop(key, s->prefix);
+	struct network n = { 0 };
+	bool exact = str_eq(id, s->wish) || (rec_decode_one(s->c->a, val, only, &n, NULL) == 0 && str_eq(n.name, s->wish));
+
+	if (!exact && !str_starts(id, s->wish))
+		return 0;
+	s->key = arena_str(s->c->a, key);
+	s->hits = exact ? 1 : s->hits + 1;
+	return exact;
+}
+
 int network_find(struct command_env *c, struct str account, struct str name, struct network *out, struct err *e)
 {
-	const struct network *found = NULL;
-	struct network *v;
-	size_t n, hits = 0;
+	struct str prefix = key_prefix(c->a, "N", account, STR_NONE);
+	struct search s = { .c = c, .wish = name.n && !str_is(name, "default") ? name : STR("bridge"), .prefix = prefix.n };
 
-	if (network_list(c, account, &v, &n, e))
+	if (txn_scan(c->t, prefix, STR_NONE, search_one, &s, e) < 0)
 		return -1;
-	for (size_t i = 0; i < n; i++) {
-		bool is_default = v[i].builtin && (name.n == 0 || str_is(name, "default") || str_is(name, "bridge"));
-
-		if (is_default || str_eq(v[i].name, name) || str_eq(v[i].id, name)) {
-			found = &v[i];
-			hits = 1;
-			break;
-		}
-		if (name.n && str_starts(v[i].id, name)) {
-			found = &v[i];
-			hits++;
-		}
-	}
-	if (hits > 1)
-		return err_set(e, EINVAL, "network %.*s is ambiguous (%zu matches found on ID prefix)", STR_ARG(name), hits);
-	if (!found)
+	if (s.hits > 1)
+		return err_set(e, EINVAL, "network %.*s is ambiguous (%zu matches found on ID prefix)", STR_ARG(name), s.hits);
+	if (!s.hits)
 		return err_set(e, ENOENT, "network %.*s not found", STR_ARG(str_head(name, 128)));
-	return txn_get(c->t, c->a, key_make(c->a, "N", account, found->id, STR_NONE), network_fields, out, e) == 1 ? 0 : -1;
+	return txn_get(c->t, c->a, s.key, network_fields, out, e) == 1 ? 0 : -1;
 }
 
 struct used_vnis { int64_t from; bool used[VNI_STEP]; };
@@ -291,8 +296,9 @@ COMMAND(cmd_network_create)
 	net->gateway_chosen = net->subnet_given && !net->gateway.n;
 	if (!net->subnet_given && (net->gateway.n || net->ip_range.n || net->aux.n))
 		return err_set(e, EINVAL, "invalid network config:\na gateway, ip-range or auxiliary address needs a subnet");
-	if (net->aux.n > AUX_MAX || net->aux6.n > AUX_MAX)
-		return err_set(e, EINVAL, "invalid network config:\n%zu auxiliary addresses are too many, at most %d", net->aux.n + net->aux6.n, AUX_MAX);
+	if (attributes_check("auxiliary addresses", &net->aux, e) || attributes_check("auxiliary addresses", &net->aux6, e) ||
+	    attributes_check("labels of a network", &net->labels, e) || attributes_check("options of a network", &net->options, e))
+		return -1;
 	if ((net->subnet_given ? check_subnet(c, net, v, n, e) : choose_subnet(c, net, v, n, e)) || choose_gateway(c, net, e))
 		return -1;
 	if (net->ipv6 && network_plan6(c, net, v, n, e))

@@ -63,7 +63,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 		*v = old;
 		return txn_put(c->t, key, volume_fields, v, e);
 	}
-	if (type_allowed(c, v, e))
+	if (type_allowed(c, v, e) || attributes_check("labels of a volume", &v->labels, e) || attributes_check("options of a volume", &v->options, e))
 		return -1;
 	v->created.ns = c->now_ns;
 	if (!v->driver.n)

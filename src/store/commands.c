@@ -74,6 +74,17 @@ int operators_only(struct command_env *c, struct err *e)
 	return c->operator_ ? 0 : err_set(e, EPERM, "only an operator may do this");
 }
 
+int attributes_check(const char *what, const struct pairs *l, struct err *e)
+{
+	size_t bytes = 0;
+
+	if (l->n > ATTRIBUTES_MAX)
+		return err_set(e, EINVAL, "%zu %s are too many, at most %d", l->n, what, ATTRIBUTES_MAX);
+	for (size_t i = 0; i < l->n; i++)
+		bytes += l->v[i].key.n + l->v[i].val.n;
+	return bytes <= ATTRIBUTES_BYTES ? 0 : err_set(e, EINVAL, "%zu bytes of %s are too many, at most %d", bytes, what, ATTRIBUTES_BYTES);
+}
+
 /* What makes more of what an account can have only so much of. A start, a stop and a removal write into a record as well: they must go on. */
 static bool makes(int cmd)
 {

@@ -16,6 +16,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#define SMALL_RECORD 4096                             /* bytes */
+
 struct view {
 	MDB_env        *env;
 	MDB_dbi         dbi;
@@ -167,14 +169,34 @@ int view_get_raw(struct view_txn *t, struct arena *a, struct str key, struct str
 	return rc;
 }
 
+static bool takes_all(const struct field *f)
+{
+	while (f->kind != F_END && f->kind != F_UNKNOWN)
+		f++;
+	return f->kind == F_UNKNOWN;
+}
+
+/* `val` is LMDB's. Most records are small, and copied whole at once; of a large one no more is kept than was asked for. */
+static int decode(struct arena *a, struct str val, const struct field *f, void *out, struct err *e)
+{
+	auto_arena scratch = ARENA_INIT;
+	int rc;
+
+	if (val.n <= SMALL_RECORD || takes_all(f))
+		return rec_decode(a, arena_str(a, val), f, out, e);
+	rc = rec_decode(&scratch, val, f, out, e);
+	rec_copy(a, f, out, out);
+	return rc;
+}
+
 int view_get(struct view_txn *t, struct arena *a, struct str key, const struct field *f, void *out, struct err *e)
 {
 	struct str val;
-	int rc = view_get_raw(t, a, key, &val, e);
+	int rc = get(t, key, &val, e);
 
 	if (rc <= 0)
 		return rc;
-	return rec_decode(a, val, f, out, e) ? err_wrap(e, "%.*s", STR_ARG(key)) : 1;
+	return decode(a, val, f, out, e) ? err_wrap(e, "%.*s", STR_ARG(key)) : 1;
 }
 
 int view_scan_from(struct view_txn *t, struct view_scan *s, struct str prefix, struct str from, struct err *e)
@@ -254,7 +276,7 @@ int view_list(struct view_txn *t, struct arena *a, struct str prefix, const stru
 	if (view_scan(t, &s, prefix, e))
 		return -1;
 	for (; i < n && view_next(&s, &key, &val); i++)
-		if (budget_check(e) || rec_decode(a, arena_str(a, val), f, (char *)out->v + i * size, e)) {
+		if (budget_check(e) || decode(a, val, f, (char *)out->v + i * size, e)) {
 			view_scan_end(&s);
 			return err_wrap(e, "%.*s", STR_ARG(key));
 		}

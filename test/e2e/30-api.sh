@@ -155,6 +155,17 @@ test_volumes() {
 	refused "no such volume" docker volume inspect vol1
 }
 
+# Create took 128, and a start 55.
+test_as_many_mounts_as_create_takes_are_mounted() {
+	docker run --name all $(printf -- '-v many:/m%d ' $(seq 128)) busybox sh -c 'echo here >/m1/file; cat /m128/file' >"$TMP/out"
+	is "$(cat "$TMP/out")" here
+	is "$(docker cp all:/m128/file - | tar -xO)" here
+	refused "more than 128 mounts" docker create $(printf -- '-v many:/m%d ' $(seq 129)) busybox
+	refused "more than 128 mounts" docker create -v many:/one --volumes-from all busybox
+	docker rm all >/dev/null
+	docker volume rm many >/dev/null
+}
+
 # More at once than a process may have files as systems come (1,024), and faster than they are accepted.
 test_many_connections_at_once() {
 	is "$(python3 test/e2e/many.py "$RUN/docker.sock" "$(role_pid api)" 1500 500)" "1500 500 1000"

@@ -224,7 +224,41 @@ test_an_account_has_no_more_disk_than_its_limit() {
 # In the order of their coming the neighbour would wait for 32 of them each time. A measure of time would be one of the machine.
 test_changes_that_are_much_work_let_those_of_a_neighbour_pass() {
 	small_account --disk 100g
+	python3 test/e2e/images.py long 100 long | docker load >/dev/null
 	docker create busybox >/dev/null
 	out=$(python3 test/e2e/turns.py "$DOCKER_ADDR" "$HOME/.triton/docker" small other)
 	[ "$out" -lt 800 ] || fail "the leader did $out of them for 100 of the neighbour's"
+}
+
+# Five bytes of a history are eighty when it is read. Root read all images of the data center so, on every node.
+test_the_node_does_not_read_what_it_does_not_need_of_an_image() {
+	local old node stray=$DATA/blobs/sha256/$(printf '%064d' 1)
+	most() { awk '/^VmHWM:/ { print $2 }' "/proc/$node/status"; } # KiB
+	small_account
+	python3 test/e2e/images.py long 100 127.0.0.1:1/long | docker load >/dev/null
+	touch -d '1 day ago' "$stray"
+	old=$(role_pid node)
+	kill -9 "$old"                                  # a new one looks at all images soon
+	wait_for 30 eval '[ "$(role_pid node)" != "$old" ] && [ ! -e "$stray" ]'
+	node=$(role_pid node)
+	[ "$(most)" -lt 24000 ] || fail "$(most) KiB after a sweep"
+	docker save 127.0.0.1:1/long >/dev/null
+	[ "$(most)" -lt 24000 ] || fail "$(most) KiB after a save"
+	refused "127.0.0.1" docker push -a 127.0.0.1:1/long
+	[ "$(most)" -lt 24000 ] || fail "$(most) KiB after a push"
+}
+
+# One volume with 60,000 labels, mounted a hundred times, kept the leader for 2.6 s: the others would have elected another, and sent him the same.
+test_what_a_create_reads_many_times_is_small() {
+	labels() { jq -nc --argjson n "$1" --argjson size "$2" '{ Name: "large", Labels: ([range($n) | { (tostring): ("x" * $size) }] | add) }'; }
+	for kind in volume network; do
+		labels 1001 1 >"$TMP/many"
+		labels 2 40000 >"$TMP/long"
+		api_refused 400 "1001 labels of a $kind are too many, at most 1000" POST /${kind}s/create -d @"$TMP/many"
+		api_refused 400 "80002 bytes of labels of a $kind are too many" POST /${kind}s/create -d @"$TMP/long"
+		labels 1000 60 | api POST /${kind}s/create -d @- >/dev/null
+		is "$(docker $kind inspect -f '{{len .Labels}}' large)" 1000
+		docker $kind rm large >/dev/null
+	done
+	refused "1001 labels of a volume" docker create --mount "src=large,dst=/v$(printf ',volume-label=%d=' $(seq 1001))" busybox
 }

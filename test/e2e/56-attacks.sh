@@ -195,13 +195,13 @@ test_large_records_do_not_hold_up_names() {
 	docker rm -f $(seq -f fat%g 25) asks honest >/dev/null
 }
 
-labelled() { python3 -c 'import json, sys; print(json.dumps({"Labels": {"%x" % i: "x" * 200 for i in range(1000)}, **json.loads(sys.argv[1])}))' "$1"; } # JSON
+labelled() { python3 -c 'import json, sys; print(json.dumps({"Labels": {"%x" % i: "x" * int(sys.argv[2]) for i in range(1000)}, **json.loads(sys.argv[1])}))' "$@"; } # JSON BYTES
 
 # Each question is looked up on all networks of who asks, and he may ask on all of them at once.
 # limit test_costly_questions_do_not_hold_up_names 90
 test_costly_questions_do_not_hold_up_names() {
 	local i honest flood took
-	for i in $(seq 18 31); do labelled "{\"Name\":\"costly$i\"}" | api POST /networks/create -fd @- >/dev/null; done
+	for i in $(seq 18 31); do labelled "{\"Name\":\"costly$i\"}" 60 | api POST /networks/create -fd @- >/dev/null; done
 	docker run -d --name asks $(seq -f '--network costly%g' 18 31) busybox sleep 1000 >/dev/null
 	honest=$(as other docker run -d --name honest busybox sleep 1000)
 	ASK='import socket, sys, time
@@ -228,7 +228,7 @@ print((work() - before) // 5)' "$(role_pid dns)")
 
 # Each name of a few bytes makes a copy of a large record.
 test_one_account_leaves_memory_to_others() {
-	labelled '{"Image":"busybox"}' | api POST '/containers/create?name=fat' -fd @- >/dev/null
+	labelled '{"Image":"busybox"}' 200 | api POST '/containers/create?name=fat' -fd @- >/dev/null
 	jq -n '{Image: "busybox", HostConfig: {VolumesFrom: [range(6000) | "fat"]}}' >"$TMP/many"
 	api_refused 503 "MiB of this node's memory" POST /containers/create -d @"$TMP/many"
 	docker run --rm --volumes-from fat busybox true

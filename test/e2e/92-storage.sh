@@ -434,7 +434,7 @@ test_an_end_on_a_full_disk_c09() {
 	pid=$(small inspect -f '{{.State.Pid}}' ends)
 	dd if=/dev/zero of="$disk/filler" bs=64k 2>/dev/null || true
 	dd if=/dev/zero of="$disk/filler2" bs=1k 2>/dev/null || true
-	for size in 100000 10000 1000 1; do
+	for size in 60000 10000 1000 1; do
 		while printf '{"Labels":{"x":"%s"}}' "$(head -c $size /dev/zero | tr '\0' x)" |
 			curl -sf -m 10 --unix-socket "$run/docker.sock" -X POST -H 'Content-Type: application/json' -d @- http://d/volumes/create >/dev/null; do :; done
 	done

@@ -217,8 +217,9 @@ int change_send(struct life *l, struct history *h, struct change c, struct err *
 	struct cluster_init init = { .cluster.name = STR("dc1") };
 	auto_arena a = ARENA_INIT;
 	struct by_name by = { name_of(&a, c.id) };
-	struct pair label = { STR("text"), label_of(&a, c.id, c.bytes) };
-	struct volume vol = { .name = by.name, .labels = { &label, 1 } };
+	struct str text = label_of(&a, c.id, c.bytes); /* in two halves: either may have 64 KiB */
+	struct pair label = { STR("text"), str_head(text, text.n / 2) }, option = { STR("rest"), str_drop(text, text.n / 2) };
+	struct volume vol = { .name = by.name, .labels = { &label, 1 }, .options = { &option, 1 } };
 	int rc;
 
 	history_add(h, c);
@@ -251,7 +252,7 @@ struct found {
 static void read_volume(struct found *f, unsigned ids, const struct volume *v)
 {
 	unsigned id;
-	struct str text = v->labels.n == 1 ? v->labels.v[0].val : STR_NONE;
+	struct str text = v->labels.n == 1 ? v->labels.v[0].val : STR_NONE, rest = v->options.n == 1 ? v->options.v[0].val : STR_NONE;
 	char name[32];
 
 	snprintf(name, sizeof name, "%.*s", STR_ARG(v->name));
@@ -259,12 +260,12 @@ static void read_volume(struct found *f, unsigned ids, const struct volume *v)
 		f->wrong++;
 		return;
 	}
-	for (size_t i = 0; i < text.n; i++)
-		if (text.p[i] != label_char(id, i)) {
+	for (size_t i = 0; i < text.n + rest.n; i++)
+		if ((i < text.n ? text.p[i] : rest.p[i - text.n]) != label_char(id, i)) {
 			f->wrong++;
 			return;
 		}
-	f->bytes[id] = (unsigned)text.n;
+	f->bytes[id] = (unsigned)(text.n + rest.n);
 	f->n++;
 }
 

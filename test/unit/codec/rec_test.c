@@ -180,8 +180,12 @@ TEST(a_copy_owns_what_it_points_to)
 	REQUIRE_OK(rec_decode(&arena, str_make(scratch, rec.n), tree_fields, &mid, &err), err);
 	rec_copy(&arena, tree_fields, &out, &mid);
 	memset(scratch, 'X', rec.n);
-	free(scratch);
 	check_full(&out);
+	memcpy(scratch, rec.p, rec.n);
+	rec_copy(&arena, tree_fields, &mid, &mid);
+	memset(scratch, 'X', rec.n);
+	free(scratch);
+	check_full(&mid);
 }
 
 TEST(random_bytes_do_no_harm)

@@ -160,7 +160,7 @@ TEST(volumes_from_come_before_those_of_the_image)
 	pairs_set(&arena, &c.volumes, STR("/data"), STR_NONE);
 	strs_add(&arena, &h.binds, STR("mine:/logs"));
 	REQUIRE_OK(mounts_plan(&arena, &c, &h, &out, &err), err);
-	mounts_from(&from, true, &out);
+	CHECK_INT(mounts_from(&from, true, &out, NULL), 0);
 	CHECK_INT(out.n, 3);
 	CHECK_STR(out.v[0].name, "mine");
 	CHECK_STR(out.v[1].name, "data");

@@ -153,7 +153,7 @@ TEST(keys)
 /* The state is everybody's: one account cannot fill it. */
 TEST(what_an_account_may_hold)
 {
-	static char text[1 << 20];
+	static char text[1 << 15];
 	struct pair label = { STR("l"), str_make(text, sizeof text) };
 	struct txn t;
 	char had[16];
@@ -162,8 +162,8 @@ TEST(what_an_account_may_hold)
 	f.from_node = false;
 	REQUIRE_OK(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("v1"), .labels = { &label, 1 } }), f.e);
 	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
-	CHECK(txn_held(&t, STR("alice")) > 1 << 20 && txn_held(&t, STR("alice")) < (1 << 20) + 4096);
-	snprintf(had, sizeof had, "%lld", (long long)txn_held(&t, STR("alice")) + (254 << 20)); /* as if there were 254 more */
+	CHECK(txn_held(&t, STR("alice")) > 1 << 15 && txn_held(&t, STR("alice")) < (1 << 15) + 4096);
+	snprintf(had, sizeof had, "%lld", ACCOUNT_HELD_MAX - 1000); /* as if there were thousands more */
 	REQUIRE_OK(txn_put_raw(&t, STR("b/alice"), str_of(had), &f.e), f.e);
 	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
 	CHECK_ERR(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("v2"), .labels = { &label, 1 } }), f.e, "account alice has 256 MiB");

@@ -751,9 +751,9 @@ TEST(events_do_not_carry_any_number_of_labels)
  * decide how much memory that takes. */
 TEST(looking_at_all_objects_takes_little_memory)
 {
-	enum { N = 12 };
+	enum { N = 24 };
 	struct endpoint_settings later[65] = { 0 };
-	struct pair label = { STR("long"), { calloc(1, 700 << 10), 700 << 10 } };
+	struct pair label = { STR("long"), { calloc(1, 60 << 10), 60 << 10 } };
 	struct strs args = { calloc(100000, sizeof(struct str)), 100000 };
 	struct container c;
 

@@ -208,10 +208,10 @@ TEST(one_account_leaves_networks_to_others)
 TEST(a_record_leaves_room_for_what_nodes_report)
 {
 	auto_arena a = ARENA_INIT;
-	struct pair label = { STR("fat"), str_make(arena_alloc(&a, TXN_VALUE_MAX), TXN_VALUE_MAX - 1000) };
+	struct str fat = str_make(arena_alloc(&a, TXN_VALUE_MAX), TXN_VALUE_MAX - 1000);
 
 	fixture_open(&f);
-	CHECK_ERR(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("fat"), .labels = { &label, 1 } }), f.e, "too much for one record");
+	CHECK_ERR(RUN(&f, CMD_IMAGE_PUT, image_put, { .image = { .id = STR("sha256:1"), .comment = fat } }), f.e, "too much for one record");
 	fixture_close(&f);
 }
 

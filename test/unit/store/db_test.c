@@ -152,6 +152,38 @@ TEST(views_see_commits_and_keep_their_moment)
 	db_close(&db);
 }
 
+TEST(of_a_large_record_a_view_keeps_what_was_asked_for)
+{
+	static const struct field large_fields[] = { FIELD(3, kv, a, "other", 0), FIELD(2, kv, n, "n", 0), FIELD_END };
+	static char large[1 << 20];
+	auto_arena a = ARENA_INIT;
+	struct kv all = { 0 }, part = { 0 };
+	struct view_txn r = { 0 };
+	struct kvs list;
+	struct view *v;
+	char boot[64];
+	struct txn t;
+	struct db db;
+
+	memset(large, 'x', sizeof large);
+	REQUIRE_OK(db_boot_id(boot, &e), e);
+	REQUIRE_OK(db_open(&db, test_dir(), boot, &e), e);
+	REQUIRE_OK(txn_begin(&t, &db, &e), e);
+	REQUIRE_OK(txn_put(&t, STR("o/1"), large_fields, &(struct kv){ str_make(large, sizeof large), 7 }, &e), e);
+	REQUIRE_OK(txn_commit(&t, 1, 1, &e), e);
+	REQUIRE_OK(db_ready(&db, &e), e);
+	db_close(&db);
+	REQUIRE((v = view_open(test_dir(), 1000, &e)));
+	REQUIRE_OK(view_begin(v, &r, &e), e);
+	REQUIRE_OK(view_list(&r, &a, STR("o/"), kv_fields, sizeof *list.v, &list, &e), e);
+	CHECK(view_get(&r, &a, STR("o/1"), kv_fields, &part, &e) == 1 && part.n == 7 && list.n == 1 && list.v[0].n == 7);
+	CHECK(a.total < sizeof large / 16);
+	CHECK_INT(view_get(&r, &a, STR("o/1"), large_fields, &all, &e), 1);
+	view_end(&r);
+	view_close(v);
+	CHECK(str_eq(all.a, str_make(large, sizeof large)));
+}
+
 static void *teller(void *arg)
 {
 	usleep(30000);

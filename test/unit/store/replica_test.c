@@ -210,19 +210,19 @@ TEST(what_an_account_holds_is_counted_in_steps_between_other_work)
 	struct world *w = with_accounts();
 	int rounds = 0;
 
-	for (uint64_t i = 0; i < 8; i++)
-		volume_of(w, "alice", i, BOOKS_STEP / 2);
-	command(w, VOLUMES_MAX, CMD_ACCOUNT_LIMIT, account_limit_fields, &(struct account_limit){ STR("alice"), { .disk = 9 << 20 } });
-	volume_of(w, "alice", 8, 0);
-	volume_of(w, "bob", 10, 0);
+	for (uint64_t i = 0; i < 128; i++)
+		volume_of(w, "alice", i, BOOKS_STEP / 32);
+	command(w, VOLUMES_MAX, CMD_ACCOUNT_LIMIT, account_limit_fields, &(struct account_limit){ STR("alice"), { .disk = 129 << 20 } });
+	volume_of(w, "alice", 128, 0);
+	volume_of(w, "bob", 200, 0);
 	REQUIRE_OK(replica_run(w->r, &e), e);
-	CHECK(w->acked[7] && !w->acked[8] && w->acked[10]);
+	CHECK(w->acked[127] && !w->acked[128] && w->acked[200]);
 	for (; replica_queued(w->r) && rounds < 10; rounds++)
 		run_when_due(w);
-	CHECK(w->acked[8] && rounds == 3 && w->failures == 0);
-	volume_of(w, "alice", 9, 0);
+	CHECK(w->acked[128] && rounds == 3 && w->failures == 0);
+	volume_of(w, "alice", 129, 0);
 	REQUIRE_OK(replica_run(w->r, &e), e);
-	CHECK(strstr(w->last.msg, "would have 10 MiB"));
+	CHECK(strstr(w->last.msg, "would have 130 MiB"));
 	REQUIRE_OK(replica_close(w->r, true, &e), e);
 	sim_release(&w->disk);
 }
@@ -369,11 +369,11 @@ TEST_LIMIT(acknowledged_commands_survive_power_failures, 120)
 TEST(a_full_disk_refuses_new_work_and_keeps_old)
 {
 	struct world *w = calloc(1, sizeof *w);
-	char *big = malloc(200000);
-	struct pair label = { STR("big"), { big, 200000 } };
+	char *big = malloc(60000);
+	struct pair label = { STR("big"), { big, 60000 } };
 	uint64_t n = 0;
 
-	memset(big, 'x', 200000);
+	memset(big, 'x', 60000);
 	sim_init(&w->disk, 3);
 	w->disk.space = 18 << 20;                     /* two segments */
 	REQUIRE_OK(open_replica(w, true), e);
