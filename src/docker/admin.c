@@ -138,12 +138,16 @@ static int account_command(struct req *r, int cmd, struct err *e)
 {
 	auto_view t = { 0 };
 	struct account account = { 0 };
+	struct account_removed out;
 
 	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
 		return -1;
 	view_end(&t);
-	if (api_command(r, cmd, by_name_fields, &(struct by_name){ account.login }, NULL, NULL, e))
-		return -1;
+	do {
+		out.more = false;
+		if (api_command(r, cmd, by_name_fields, &(struct by_name){ account.login }, cmd == CMD_ACCOUNT_RM ? account_removed_fields : NULL, &out, e))
+			return -1;
+	} while (out.more);
 	return reply_empty(r, 204, e);
 }
 

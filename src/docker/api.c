@@ -66,7 +66,7 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 	if (command_send(r, &c, e))
 		return -1;
 	view_notify(api_of(r)->view, done.revision);  /* the state role answers when it has applied it here: the view has it */
-	return of && rec_decode(&r->arena, done.payload, of, out, e) ? -1 : 0;
+	return of && done.payload.n && rec_decode(&r->arena, done.payload, of, out, e) ? -1 : 0;
 }
 
 int api_ask(struct api *api, struct arena *a, struct str node, struct ipc_call *c, struct err *e)

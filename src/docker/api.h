@@ -87,6 +87,8 @@ int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *
 int platform_one(struct req *r, struct str *text, struct err *e); /* of the query, at most one; "os/arch[/variant]" */
 /* Before an operation of this node on the image's layers: they are here when it returns 0. Blocks while they come from another node. */
 int image_here(struct req *r, struct str id, struct err *e);
+/* CMD_IMAGE_REMOVE or CMD_IMAGE_PRUNE, as often as it takes; what went is added to `out`. Blocks. */
+int images_remove(struct req *r, int cmd, const struct field *f, const void *in, struct image_removed *out, struct err *e);
 /* The references of an image of the caller. */
 struct reference;
 struct image_tags { struct image_tag *v; size_t n; };

@@ -10,20 +10,48 @@
 
 static const char *const list_filters[] = { "before", "dangling", "label", "label!", "reference", "since", "until", NULL };
 
+#define PRUNE_AT_ONCE 8192                            /* ids in one message */
+
 struct image_lists {                                  /* one account's world, read in one transaction */
 	struct { struct image *v; size_t n; } images;
-	struct image_tags tags;
+	struct image_tags tags;                       /* in the order of their images' ids */
 	struct containers containers;
 };
+
+static int by_image(const void *x, const void *y)
+{
+	const struct image_tag *a = x, *b = y;
+	int order = str_cmp(a->image_id, b->image_id);
+
+	return order ? order : str_cmp(a->ref, b->ref);
+}
 
 static int lists_read(struct req *r, struct view_txn *t, struct image_lists *l, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct str login = who(r)->login;
 
-	return view_list(t, a, key_prefix(a, "i", login, STR_NONE), image_fields, sizeof(*l->images.v), &l->images, e) ||
-	       view_list(t, a, key_prefix(a, "t", login, STR_NONE), image_tag_fields, sizeof(*l->tags.v), &l->tags, e) ||
-	       view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_brief_fields, sizeof(*l->containers.v), &l->containers, e) ? -1 : 0;
+	if (view_list(t, a, key_prefix(a, "i", login, STR_NONE), image_fields, sizeof(*l->images.v), &l->images, e) ||
+	    view_list(t, a, key_prefix(a, "t", login, STR_NONE), image_tag_fields, sizeof(*l->tags.v), &l->tags, e) ||
+	    view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_brief_fields, sizeof(*l->containers.v), &l->containers, e))
+		return -1;
+	qsort(l->tags.v, l->tags.n, sizeof *l->tags.v, by_image);
+	return 0;
+}
+
+static size_t first_tag_of(const struct image_tags *tags, struct str id)
+{
+	size_t low = 0, high = tags->n;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (str_cmp(tags->v[middle].image_id, id) < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
 }
 
 static struct image_view image_view_of(struct req *r, const struct image_lists *l, const struct image *i)
@@ -32,9 +60,8 @@ static struct image_view image_view_of(struct req *r, const struct image_lists *
 
 	for (size_t k = 0; k < l->containers.n; k++)
 		v.containers += container_uses_image(&l->containers.v[k], i->id);
-	for (size_t k = 0; k < l->tags.n; k++)
-		if (str_eq(l->tags.v[k].image_id, i->id))
-			strs_add(&r->arena, str_find(l->tags.v[k].ref, '@') >= 0 ? &v.digests : &v.tags, l->tags.v[k].ref);
+	for (size_t k = first_tag_of(&l->tags, i->id); k < l->tags.n && str_eq(l->tags.v[k].image_id, i->id); k++)
+		strs_add(&r->arena, str_find(l->tags.v[k].ref, '@') >= 0 ? &v.digests : &v.tags, l->tags.v[k].ref);
 	return v;
 }
 
@@ -288,6 +315,18 @@ static int64_t reclaimed(struct arena *a, const struct image_lists *all, const s
 	return n;
 }
 
+static int prune_all(struct req *r, struct image_prune in, struct image_removed *out, struct err *e)
+{
+	for (size_t left = in.image_ids.n;; in.image_ids.v += in.image_ids.n) {
+		in.image_ids.n = left < PRUNE_AT_ONCE ? left : PRUNE_AT_ONCE;
+		left -= in.image_ids.n;
+		if (images_remove(r, CMD_IMAGE_PRUNE, image_prune_fields, &in, out, e))
+			return -1;
+		if (!left)
+			return 0;
+	}
+}
+
 int image_prune(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
@@ -308,7 +347,7 @@ int image_prune(struct req *r, struct err *e)
 		if (v.containers == 0 && (in.all || v.tags.n == 0) && listed(&l, &v))
 			in.image_ids.v[in.image_ids.n++] = v.image->id;
 	}
-	if (api_command(r, CMD_IMAGE_PRUNE, image_prune_fields, &in, image_removed_fields, &out, e))
+	if (prune_all(r, in, &out, e))
 		return -1;
 	out.reclaimed = reclaimed(&r->arena, &all, &out);
 	return reply(r, 200, image_removed_fields, &out, e);

@@ -120,6 +120,23 @@ static int reply_items(struct req *r, const struct image_delete_items *items, st
 	return reply_json(r, 200, &b, e);
 }
 
+int images_remove(struct req *r, int cmd, const struct field *f, const void *in, struct image_removed *out, struct err *e)
+{
+	struct image_delete_items *all = &out->items;
+	struct image_removed step;
+
+	do {
+		step = (struct image_removed){ 0 };
+		if (api_command(r, cmd, f, in, image_removed_fields, &step, e))
+			return -1;
+		for (size_t i = 0; i < step.items.n; i++) {
+			all->v = arena_more(&r->arena, all->v, all->n, sizeof *all->v);
+			all->v[all->n++] = step.items.v[i];
+		}
+	} while (step.more);
+	return 0;
+}
+
 int image_delete(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
@@ -143,7 +160,7 @@ int image_delete(struct req *r, struct err *e)
 			in.ref = familiar;
 	}
 	view_end(&t);
-	if (api_command(r, CMD_IMAGE_REMOVE, image_remove_fields, &in, image_removed_fields, &out, e))
+	if (images_remove(r, CMD_IMAGE_REMOVE, image_remove_fields, &in, &out, e))
 		return -1;
 	return reply_items(r, &out.items, e);
 }

@@ -181,6 +181,12 @@ const struct field image_delete_item_fields[] = {
 const struct field image_removed_fields[] = {
 	FIELD_LIST(1, image_removed, items, "ImagesDeleted", FIELD_NULL_EMPTY, image_delete_item_fields, struct image_delete_item),
 	FIELD(2, image_removed, reclaimed, "SpaceReclaimed", 0),
+	FIELD(3, image_removed, more, "more", FIELD_NO_JSON),
+	FIELD_END
+};
+
+const struct field account_removed_fields[] = {
+	FIELD(1, account_removed, more, "more", 0),
 	FIELD_END
 };
 

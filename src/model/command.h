@@ -13,7 +13,7 @@
 /* Numbers are for ever: they cross nodes of different versions. */
 enum command {
 	CMD_ACCOUNT_PUT       = 1,  /* account_put -> account. Also creates its network "bridge" (172.17.0.0/16, a new vni). EEXIST "account X exists" */
-	CMD_ACCOUNT_RM        = 2,  /* by_name. EBUSY while it has containers; removes keys, images, tags, networks, volumes. Never "operator" */
+	CMD_ACCOUNT_RM        = 2,  /* by_name -> account_removed. EBUSY while it has containers; removes keys, images, tags, networks, volumes. Never "operator" */
 	CMD_ACCOUNT_DISABLE   = 3,  /* by_name */
 	CMD_ACCOUNT_ENABLE    = 4,  /* by_name */
 	CMD_ACCOUNT_LIMIT     = 7,  /* account_limit -> account. Operators. EPERM while a node's build would not heed limits */
@@ -167,8 +167,14 @@ extern const struct field image_prune_fields[];
 struct image_delete_item { struct str untagged, deleted; };
 struct image_delete_items { struct image_delete_item *v; size_t n; };
 extern const struct field image_delete_item_fields[];
-struct image_removed { struct image_delete_items items; int64_t reclaimed; }; /* bytes: the API counts, it knows the layers */
+struct image_removed {
+	struct image_delete_items items;
+	int64_t reclaimed;                            /* bytes: the API counts, it knows the layers */
+	bool    more;                                 /* it was too much for one command: send it again */
+};
 extern const struct field image_removed_fields[];
+struct account_removed { bool more; };                /* the same; it is disabled meanwhile. Older leaders answer nothing */
+extern const struct field account_removed_fields[];
 
 struct node_join { struct str token; struct node node; bool named; }; /* the secret; id, name, key, address of the one that joins; --name was given */
 extern const struct field node_join_fields[];

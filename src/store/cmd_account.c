@@ -5,7 +5,8 @@
 
 #include <errno.h>
 
-#define KEYS_MAX 100                                  /* of one account */
+#define DROP_STEP 500                                 /* records of an account that one command removes */
+#define KEYS_MAX  100                                 /* of one account */
 
 static int account_load(struct command_env *c, struct str login, struct account *a, struct err *e)
 {
@@ -67,57 +68,41 @@ static int drop_keys(struct command_env *c, struct str login, struct err *e)
 }
 
 /* The nodes hear of the end of volumes, networks and images by their events, and remove what they have of them: the next account of this
- * name must not find it. */
-static int drop_things(struct command_env *c, struct str login, struct err *e)
+ * name must not find it. `name`: what follows the account in `key`. */
+static int drop_thing(struct command_env *c, struct str key, struct str name, struct err *e)
 {
-	struct str volumes = key_prefix(c->a, "v", login, STR_NONE), images = key_prefix(c->a, "i", login, STR_NONE);
-	struct strs keys;
+	struct network n = { 0 };
 
-	c->account = login;
-	if (txn_keys(c->t, c->a, volumes, SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++)
-		if (volume_drop(c, login, str_drop(keys.v[i], volumes.n), e))
-			return -1;
-	if (txn_keys(c->t, c->a, key_prefix(c->a, "N", login, STR_NONE), SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct network n = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], network_fields, &n, e) < 0 || network_drop(c, &n, e))
-			return -1;
+	switch (key.p[0]) {
+	case 'v':
+		return volume_drop(c, c->account, name, e);
+	case 'N':
+		return txn_get(c->t, c->a, key, network_fields, &n, e) < 0 ? -1 : network_drop(c, &n, e);
+	case 'i':
+		return event_add(c, "image", "delete", name, STR_NONE, NULL, e) ? -1 : txn_del(c->t, key, e);
+	default:
+		return txn_del(c->t, key, e);
 	}
-	if (txn_keys(c->t, c->a, images, SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++)
-		if (event_add(c, "image", "delete", str_drop(keys.v[i], images.n), STR_NONE, NULL, e) || txn_del(c->t, keys.v[i], e))
-			return -1;
-	return 0;
 }
 
-COMMAND(cmd_account_rm)
+/* 0: all are gone; 1: there may be more. */
+static int drop_things(struct command_env *c, struct str login, struct err *e)
 {
-	static const char *const others[] = { "t", "n", "x" };
-	struct str login = ((struct by_name *)in)->name;
-	struct account a = { 0 };
-	struct strs keys;
+	size_t left = DROP_STEP;
 
-	(void)result;
-	if (operators_only(c, e))
-		return -1;
-	if (str_is(login, OPERATOR_ACCOUNT))
-		return err_set(e, EPERM, "the account \"%s\" cannot be removed", OPERATOR_ACCOUNT);
-	if (account_load(c, login, &a, e) || txn_keys(c->t, c->a, key_prefix(c->a, "c", login, STR_NONE), 1, &keys, e))
-		return -1;
-	if (keys.n)
-		return err_set(e, EBUSY, "account %.*s still has containers", STR_ARG(login));
-	if (drop_things(c, login, e))
-		return -1;
-	for (size_t k = 0; k < sizeof(others) / sizeof(others[0]); k++)
-		if (txn_del_all(c->t, key_prefix(c->a, others[k], login, STR_NONE), e))
+	c->account = login;
+	for (const char *kind = "xntivN"; *kind && left; kind++) {
+		struct str prefix = key_prefix(c->a, (char[]){ *kind, 0 }, login, STR_NONE);
+		struct strs keys;
+
+		if (txn_keys(c->t, c->a, prefix, left, &keys, e))
 			return -1;
-	return drop_keys(c, login, e) || txn_del(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE), e) ||
-	       txn_del(c->t, key_make(c->a, "b", login, STR_NONE, STR_NONE), e) ? -1 : 0; /* an older leader may have removed without counting */
+		for (size_t i = 0; i < keys.n; i++)
+			if (drop_thing(c, keys.v[i], str_drop(keys.v[i], prefix.n), e))
+				return -1;
+		left -= keys.n;
+	}
+	return left == 0;
 }
 
 static int set_disabled(struct command_env *c, struct str login, bool disabled, struct err *e)
@@ -132,6 +117,31 @@ static int set_disabled(struct command_env *c, struct str login, bool disabled, 
 		return -1;
 	a.disabled = disabled;
 	return account_save(c, &a, e);
+}
+
+COMMAND(cmd_account_rm)
+{
+	struct str login = ((struct by_name *)in)->name;
+	struct account a = { 0 };
+	struct strs keys;
+	int more;
+
+	if (operators_only(c, e))
+		return -1;
+	if (str_is(login, OPERATOR_ACCOUNT))
+		return err_set(e, EPERM, "the account \"%s\" cannot be removed", OPERATOR_ACCOUNT);
+	if (account_load(c, login, &a, e) || txn_keys(c->t, c->a, key_prefix(c->a, "c", login, STR_NONE), 1, &keys, e))
+		return -1;
+	if (keys.n)
+		return err_set(e, EBUSY, "account %.*s still has containers", STR_ARG(login));
+	more = drop_things(c, login, e);
+	if (more < 0)
+		return -1;
+	*result = rec_encode_arena(c->a, account_removed_fields, &(struct account_removed){ more });
+	if (more)
+		return set_disabled(c, login, true, e);
+	return drop_keys(c, login, e) || txn_del(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE), e) ||
+	       txn_del(c->t, key_make(c->a, "b", login, STR_NONE, STR_NONE), e) ? -1 : 0; /* an older leader may have removed without counting */
 }
 
 COMMAND(cmd_account_disable)

@@ -7,6 +7,8 @@
 
 #define REFS_MAX 256                                  /* of one image put at once */
 #define REF_LEN  450                                  /* the key must fit */
+#define REMOVE_STEP (512 << 10)                       /* what one command removes, so that its answer fits a message: bytes of names, */
+#define ITEM_BYTES  128                               /* and so many for each */
 #define SHOWN(s) STR_ARG(str_head(s, 300))
 
 static struct str image_key(struct command_env *c, struct str id)
@@ -163,6 +165,8 @@ struct family {
 	struct command_env *c;
 	struct map          images;                   /* id -> struct kept */
 	struct containers   containers;
+	struct image_removed out;
+	size_t              bytes;                    /* what that weighs */
 };
 
 static struct kept *kept_of(struct family *f, struct str id)
@@ -241,43 +245,42 @@ static int family_load(struct family *f, struct err *e)
 	return 0;
 }
 
-static void add_item(struct command_env *c, struct image_removed *out, struct str untagged, struct str deleted)
+static bool is_full(const struct family *f)
 {
-	struct image_delete_items *l = &out->items;
+	return f->bytes >= REMOVE_STEP;
+}
+
+static void add_item(struct family *f, struct str untagged, struct str deleted)
+{
+	struct image_delete_items *l = &f->out.items;
 	struct image_delete_item *v;
 
 	if ((l->n & (l->n - 1)) == 0) {               /* full: there is room for a power of two */
-		v = arena_new_n(c->a, struct image_delete_item, l->n ? l->n * 2 : 1);
+		v = arena_new_n(f->c->a, struct image_delete_item, l->n ? l->n * 2 : 1);
 		if (l->n)
 			memcpy(v, l->v, l->n * sizeof *v);
 		l->v = v;
 	}
 	l->v[l->n++] = (struct image_delete_item){ untagged, deleted };
+	f->bytes += ITEM_BYTES + untagged.n + deleted.n;
 }
 
-static int untag(struct command_env *c, struct str ref, struct str image_id, struct image_removed *out, struct err *e)
+static int untag(struct family *f, struct str ref, struct str image_id, struct err *e)
 {
-	add_item(c, out, ref, STR_NONE);
-	return txn_del(c->t, tag_key(c, ref), e) || image_event(c, "untag", image_id, image_id, e) ? -1 : 0;
+	add_item(f, ref, STR_NONE);
+	return txn_del(f->c->t, tag_key(f->c, ref), e) || image_event(f->c, "untag", image_id, image_id, e) ? -1 : 0;
 }
 
-static int untag_all(struct command_env *c, const struct kept *k, struct str image_id, struct image_removed *out, struct err *e)
-{
-	for (const struct ref *r = k->refs; r; r = r->next)
-		if (untag(c, r->name, image_id, out, e))
-			return -1;
-	return 0;
-}
-
-/* With `parents` what it was made from goes as well, as long as nothing else keeps that: no name, no container, no other image. */
-static int delete_image(struct family *f, struct str id, bool parents, struct image_removed *out, struct err *e)
+/* With `parents` what it was made from goes as well, as long as nothing else keeps that: no name, no container, no other image. Of
+ * thousands the oldest are left to a prune. */
+static int delete_image(struct family *f, struct str id, bool parents, struct err *e)
 {
 	struct command_env *c = f->c;
 	struct kept *k = kept_of(f, id);
 
 	for (;;) {
 		k->there = false;
-		add_item(c, out, STR_NONE, id);
+		add_item(f, STR_NONE, id);
 		if (txn_del(c->t, image_key(c, id), e) || image_event(c, "delete", id, id, e))
 			return -1;
 		id = k->parent;
@@ -285,9 +288,18 @@ static int delete_image(struct family *f, struct str id, bool parents, struct im
 			return 0;
 		k = kept_of(f, id);
 		k->children--;
-		if (!parents || !k->there || k->refs || k->user || k->children)
+		if (!parents || !k->there || k->refs || k->user || k->children || is_full(f))
 			return 0;
 	}
+}
+
+static int delete_with_tags(struct family *f, struct str id, bool parents, struct err *e)
+{
+	for (const struct ref *r = kept_of(f, id)->refs; r && !is_full(f); r = r->next)
+		if (untag(f, r->name, id, e))
+			return -1;
+	f->out.more = is_full(f);
+	return f->out.more ? 0 : delete_image(f, id, parents, e);
 }
 
 static bool in_several_repositories(const struct kept *k)
@@ -300,7 +312,7 @@ static bool in_several_repositories(const struct kept *k)
 }
 
 /* By reference: the tag goes; with the last one the image, too. Digest references of a repository go with its last tag. */
-static int remove_ref(struct family *f, struct image_remove *q, struct image_removed *out, struct err *e)
+static int remove_ref(struct family *f, struct image_remove *q, struct err *e)
 {
 	const struct kept *k = kept_of(f, q->image_id);
 	struct str repo = repository(q->ref);
@@ -318,18 +330,18 @@ static int remove_ref(struct family *f, struct image_remove *q, struct image_rem
 		return err_set(e, EBUSY, "conflict: unable to remove repository reference \"%.*s\" (must force) - container %.12s is "
 		               "using its referenced image %.12s", SHOWN(q->given.n ? q->given : q->ref), k->user->id.p,
 		               str_drop(q->image_id, 7).p);
-	if (untag(f->c, q->ref, q->image_id, out, e))
+	if (untag(f, q->ref, q->image_id, e))
 		return -1;
-	for (const struct ref *r = k->refs; tags_left == 0 && r; r = r->next)
+	for (const struct ref *r = k->refs; tags_left == 0 && r && !is_full(f); r = r->next)
 		if (!str_eq(r->name, q->ref) && by_digest(r->name) && str_eq(repository(r->name), repo) &&
-		    untag(f->c, r->name, q->image_id, out, e))
+		    untag(f, r->name, q->image_id, e))
 			return -1;
-	if (others || k->user || k->children)
+	if (others || k->user || k->children || is_full(f))
 		return 0;
-	return delete_image(f, q->image_id, !q->no_prune, out, e);
+	return delete_image(f, q->image_id, !q->no_prune, e);
 }
 
-static int remove_id(struct family *f, struct image_remove *q, struct image_removed *out, struct err *e)
+static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 {
 	const struct kept *k = kept_of(f, q->image_id);
 	const char *id = str_drop(q->image_id, 7).p;  /* after "sha256:" */
@@ -345,13 +357,12 @@ static int remove_id(struct family *f, struct image_remove *q, struct image_remo
 	if (in_several_repositories(k) && !q->force)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (must be forced) - image is referenced in multiple "
 		               "repositories", id);
-	return untag_all(f->c, k, q->image_id, out, e) || delete_image(f, q->image_id, !q->no_prune, out, e) ? -1 : 0;
+	return delete_with_tags(f, q->image_id, !q->no_prune, e);
 }
 
 COMMAND(cmd_image_remove)
 {
 	struct image_remove *q = in;
-	struct image_removed out = { 0 };
 	struct family f = { .c = c };
 	struct image_tag t = { 0 };
 	int rc;
@@ -360,11 +371,11 @@ COMMAND(cmd_image_remove)
 	    (q->ref.n && (txn_get(c->t, c->a, tag_key(c, q->ref), image_tag_fields, &t, e) != 1 ||
 	                  !str_eq(t.image_id, q->image_id))))
 		return err_set(e, ENOENT, "No such image: %.*s", SHOWN(q->given));
-	rc = family_load(&f, e) || (q->ref.n ? remove_ref : remove_id)(&f, q, &out, e) ? -1 : 0;
+	rc = family_load(&f, e) || (q->ref.n ? remove_ref : remove_id)(&f, q, e) ? -1 : 0;
 	map_release(&f.images);
 	if (rc)
 		return -1;
-	*result = rec_encode_arena(c->a, image_removed_fields, &out);
+	*result = rec_encode_arena(c->a, image_removed_fields, &f.out);
 	return 0;
 }
 
@@ -377,15 +388,15 @@ static bool prunable(const struct kept *k, bool all)
 	return k->there && !k->children && !k->user && !r;
 }
 
-static int prune(struct family *f, const struct image_prune *q, struct image_removed *out, struct err *e)
+static int prune(struct family *f, const struct image_prune *q, struct err *e)
 {
 	if (family_load(f, e))
 		return -1;
-	for (size_t i = 0; i < q->image_ids.n; i++) {
+	for (size_t i = 0; i < q->image_ids.n && !f->out.more; i++) {
 		struct str id = q->image_ids.v[i];
 		const struct kept *k = kept_of(f, id);
 
-		if (prunable(k, q->all) && (untag_all(f->c, k, id, out, e) || delete_image(f, id, true, out, e)))
+		if (prunable(k, q->all) && delete_with_tags(f, id, true, e))
 			return -1;
 	}
 	return 0;
@@ -393,17 +404,16 @@ static int prune(struct family *f, const struct image_prune *q, struct image_rem
 
 COMMAND(cmd_image_prune)
 {
-	struct image_removed out = { 0 };
 	struct family f = { .c = c };
 	struct pairs at = { 0 };
-	int rc = prune(&f, in, &out, e);
+	int rc = prune(&f, in, e);
 
 	map_release(&f.images);
 	if (rc)
 		return -1;
-	pairs_set(c->a, &at, STR("reclaimed"), arena_printf(c->a, "%lld", (long long)out.reclaimed));
-	if (event_add(c, "image", "prune", STR(""), STR_NONE, &at, e))
+	pairs_set(c->a, &at, STR("reclaimed"), arena_printf(c->a, "%lld", (long long)f.out.reclaimed));
+	if (!f.out.more && event_add(c, "image", "prune", STR(""), STR_NONE, &at, e))
 		return -1;
-	*result = rec_encode_arena(c->a, image_removed_fields, &out);
+	*result = rec_encode_arena(c->a, image_removed_fields, &f.out);
 	return 0;
 }

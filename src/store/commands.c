@@ -122,7 +122,7 @@ static int may_make(struct command_env *c, const struct account *a, size_t writt
 		return err_set(e, E2BIG, "%zu bytes of labels, options and names are too much for one record", written);
 	if (now <= ACCOUNT_HELD_MAX || now <= held || !a->login.n || a->operator_)
 		return 0;
-	return err_set(e, EPERM, "account %.*s has %lld MiB of containers, images, volumes and networks in the state already: remove what is not needed",
+	return err_set(e, EPERM, "account %.*s has %lld MiB of containers, images, tags, volumes and networks in the state already, or some 100,000 of them: remove what is not needed",
 		       STR_ARG(c->account), ACCOUNT_HELD_MAX >> 20);
 }
 

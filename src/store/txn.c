@@ -301,6 +301,13 @@ int64_t txn_held(struct txn *t, struct str account)
 	return txn_get_raw(t, held_key(&t->a, account), &val, NULL) == 1 && str_to_i64(val, &bytes) ? bytes : 0;
 }
 
+static int64_t weight(struct str key, struct str val)
+{
+	size_t bytes = key.n + val.n;
+
+	return !val.p ? 0 : bytes < TXN_WEIGHT_MIN && key.p[0] != 'e' ? TXN_WEIGHT_MIN : (int64_t)bytes;
+}
+
 static int hold(struct txn *t, struct str key, int64_t more, struct err *e)
 {
 	struct str account = STR(""), rest;
@@ -342,7 +349,7 @@ static int put_new(struct txn *t, struct str key, struct str val, struct str *ol
 static int change(struct txn *t, struct str key, struct str val, struct err *e)
 {
 	struct txn_undo *u;
-	int64_t more = (int64_t)val.n;
+	int64_t more;
 	struct str old;
 	int had, rc;
 
@@ -362,7 +369,7 @@ static int change(struct txn *t, struct str key, struct str val, struct err *e)
 	u->val = had ? arena_str(&t->a, old) : STR_NONE;
 	u->next = t->undo;
 	t->undo = u;
-	more += (val.p ? (int64_t)key.n : 0) - (had ? (int64_t)(key.n + old.n) : 0);
+	more = weight(key, val) - weight(key, u->val);
 	rc = had ? store(t, key, val) : 0;
 	if (rc) {
 		t->broken = true;

@@ -41,7 +41,9 @@ int txn_get(struct txn *t, struct arena *a, struct str key, const struct field *
 int txn_get_raw(struct txn *t, struct str key, struct str *val, struct err *e);
 bool txn_has(struct txn *t, struct str key);
 
-/* Bytes of the records that clients of this account made; "": of all events. */
+/* Bytes of the records that clients of this account made; "": of all events. Who reads all of an account's takes time for each, so none counts for
+ * less than a container's does. */
+#define TXN_WEIGHT_MIN 2560
 int64_t txn_held(struct txn *t, struct str account);
 
 /* Errors: EINVAL key or value too long, ENOSPC map full, E2BIG write set too long, EIO. */

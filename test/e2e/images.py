@@ -1,7 +1,7 @@
 """Images for the tests.
 
 images.py save DIR NAME > tar                                    what `docker save` writes, of DIR/*.tar as layers
-images.py long COUNT NAME > tar                                  the same of NAME:0 and so on, with the longest history
+images.py many NAME COUNT STEPS TAGS > tar                       the same of NAME:0-0 and so on, with a history of STEPS
 images.py push URL CA USER:PASSWORD LAYER.tar KIND NAME:TAG      KIND: docker, oci, oci-zstd, list; prints the digest
 images.py layer-of URL CA USER:PASSWORD NAME:TAG                 digest of the first layer"""
 import base64
@@ -38,15 +38,15 @@ def add(tar, name, data):
     tar.addfile(info, io.BytesIO(data))
 
 
-def long(count, name):
+def many(name, count, steps, tags):
     layer = bytes(1024)
     with tarfile.open(fileobj=sys.stdout.buffer, mode="w|") as tar:
         add(tar, "layer.tar", layer)
         for n in range(count):
-            doc = {**json.loads(config([layer])), "author": str(n), "history": [{"empty_layer": True}] * 3999 + [{}]}
+            doc = {**json.loads(config([layer])), "author": str(n), "history": [{"empty_layer": True}] * (steps - 1) + [{}]}
             add(tar, "%d.json" % n, json.dumps(doc).encode())
-        add(tar, "manifest.json", json.dumps([{"Config": "%d.json" % n, "RepoTags": ["%s:%d" % (name, n)], "Layers": ["layer.tar"]}
-                                              for n in range(count)]).encode())
+        add(tar, "manifest.json", json.dumps([{"Config": "%d.json" % n, "RepoTags": ["%s:%d-%d" % (name, n, k) for k in range(tags)],
+                                               "Layers": ["layer.tar"]} for n in range(count)]).encode())
 
 
 def save(folder, name):
@@ -124,8 +124,8 @@ def push(url, ca, login, layer_file, kind, ref):
 
 if sys.argv[1] == "save":
     save(*sys.argv[2:4])
-elif sys.argv[1] == "long":
-    long(int(sys.argv[2]), sys.argv[3])
+elif sys.argv[1] == "many":
+    many(sys.argv[2], *map(int, sys.argv[3:6]))
 elif sys.argv[1] == "push":
     push(*sys.argv[2:8])
 elif sys.argv[1] == "layer-of":

@@ -150,7 +150,9 @@ static void remove_her(void)
 	}
 	dc.slow = false;
 	dc_work();
-	MUST(dc_command(NODE2, "", CMD_ACCOUNT_RM, by_name_fields, &(struct by_name){ STR("alice") }, &e), e);
+	while (dc_command(NODE2, "", CMD_ACCOUNT_RM, by_name_fields, &(struct by_name){ STR("alice") }, &e) == 0)
+		;                                     /* a step each time */
+	HOLDS(e.code == ENOENT, "%s", e.msg);
 	happens(STR("up"));
 	happens(STR("active"));
 }

@@ -162,7 +162,7 @@ TEST(what_an_account_may_hold)
 	f.from_node = false;
 	REQUIRE_OK(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("v1"), .labels = { &label, 1 } }), f.e);
 	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
-	CHECK(txn_held(&t, STR("alice")) > 1 << 15 && txn_held(&t, STR("alice")) < (1 << 15) + 4096);
+	CHECK(txn_held(&t, STR("alice")) > (1 << 15) + TXN_WEIGHT_MIN && txn_held(&t, STR("alice")) < (1 << 15) + 4 * TXN_WEIGHT_MIN);
 	snprintf(had, sizeof had, "%lld", ACCOUNT_HELD_MAX - 1000); /* as if there were thousands more */
 	REQUIRE_OK(txn_put_raw(&t, STR("b/alice"), str_of(had), &f.e), f.e);
 	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);

@@ -205,6 +205,27 @@ TEST(one_account_leaves_networks_to_others)
 	fixture_close(&f);
 }
 
+TEST(an_image_with_thousands_of_tags_goes_in_steps)
+{
+	struct image_remove q = { .image_id = STR("sha256:0123456789abcdef"), .force = true };
+	struct image_removed out = { .more = true };
+	struct strs refs = { 0 };
+	size_t items = 0, steps = 0;
+
+	fixture_open(&f);
+	for (int i = 0; i < 5000; i++)
+		strs_add(&f.a, &refs, arena_printf(&f.a, "many:%d", i));
+	for (size_t i = 0; i < refs.n; i += 250)
+		REQUIRE_OK(RUN(&f, CMD_IMAGE_PUT, image_put, { .image.id = q.image_id, .refs = { refs.v + i, 250 } }), f.e);
+	for (; out.more; steps++, items += out.items.n) {
+		out = (struct image_removed){ 0 };
+		REQUIRE_OK(fixture_run(&f, CMD_IMAGE_REMOVE, image_remove_fields, &q, image_removed_fields, &out), f.e);
+	}
+	CHECK(steps == 2 && items == 5001 && str_eq(out.items.v[out.items.n - 1].deleted, q.image_id));
+	CHECK_INT(fixture_count(&f, "t/alice/many"), 0);
+	fixture_close(&f);
+}
+
 TEST(a_record_leaves_room_for_what_nodes_report)
 {
 	auto_arena a = ARENA_INIT;
