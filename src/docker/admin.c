@@ -138,16 +138,14 @@ static int account_command(struct req *r, int cmd, struct err *e)
 {
 	auto_view t = { 0 };
 	struct account account = { 0 };
-	struct account_removed out;
+	struct by_name in;
 
 	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
 		return -1;
 	view_end(&t);
-	do {
-		out.more = false;
-		if (api_command(r, cmd, by_name_fields, &(struct by_name){ account.login }, cmd == CMD_ACCOUNT_RM ? account_removed_fields : NULL, &out, e))
-			return -1;
-	} while (out.more);
+	in.name = account.login;
+	if (cmd == CMD_ACCOUNT_RM ? api_removal(r, cmd, by_name_fields, &in, e) : api_command(r, cmd, by_name_fields, &in, NULL, NULL, e))
+		return -1;
 	return reply_empty(r, 204, e);
 }
 

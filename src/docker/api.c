@@ -69,6 +69,18 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 	return of && done.payload.n && rec_decode(&r->arena, done.payload, of, out, e) ? -1 : 0;
 }
 
+int api_removal(struct req *r, int cmd, const struct field *f, const void *in, struct err *e)
+{
+	struct removal out;
+
+	do {
+		out.more = false;
+		if (api_command(r, cmd, f, in, removal_fields, &out, e))
+			return -1;
+	} while (out.more);
+	return 0;
+}
+
 int api_ask(struct api *api, struct arena *a, struct str node, struct ipc_call *c, struct err *e)
 {
 	struct remote_call there = { .node = node, .op = c->op, .timeout_ms = c->timeout_ms, .witness = c->out_fds_max == 2 };

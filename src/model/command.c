@@ -185,8 +185,8 @@ const struct field image_removed_fields[] = {
 	FIELD_END
 };
 
-const struct field account_removed_fields[] = {
-	FIELD(1, account_removed, more, "more", 0),
+const struct field removal_fields[] = {
+	FIELD(1, removal, more, "more", 0),
 	FIELD_END
 };
 

@@ -13,7 +13,7 @@
 /* Numbers are for ever: they cross nodes of different versions. */
 enum command {
 	CMD_ACCOUNT_PUT       = 1,  /* account_put -> account. Also creates its network "bridge" (172.17.0.0/16, a new vni). EEXIST "account X exists" */
-	CMD_ACCOUNT_RM        = 2,  /* by_name -> account_removed. EBUSY while it has containers; removes keys, images, tags, networks, volumes. Never "operator" */
+	CMD_ACCOUNT_RM        = 2,  /* by_name -> removal. EBUSY while it has containers; removes keys, images, tags, networks, volumes. Never "operator" */
 	CMD_ACCOUNT_DISABLE   = 3,  /* by_name */
 	CMD_ACCOUNT_ENABLE    = 4,  /* by_name */
 	CMD_ACCOUNT_LIMIT     = 7,  /* account_limit -> account. Operators. EPERM while a node's build would not heed limits */
@@ -67,7 +67,7 @@ enum command {
 	                             * EPERM "this token was used already" / "... expired" / "there is no such token"; the same node (id and key) may ask again */
 	CMD_TOKEN_CREATE      = 33, /* join_token: hash and expires given. Operators */
 	CMD_NODE_UPDATE       = 34, /* node_update: availability, labels. Operators. ENOENT "No such node: X" */
-	CMD_NODE_REMOVE       = 35, /* node_update with only the id. EBUSY while it has containers and is not lost, unless force. It stays linked until it is out of the log */
+	CMD_NODE_REMOVE       = 35, /* node_update with only the id -> removal. EBUSY while it has containers and is not lost, unless force. It stays linked until it is out of the log */
 	CMD_NODE_STATE        = 36, /* node_update: state, from the scheduler: "lost" or "up" */
 	CMD_NODE_FORGET       = 37, /* by_id, from the leader's own replica: a removed node takes no part in the log any more, so its links may go */
 
@@ -173,8 +173,8 @@ struct image_removed {
 	bool    more;                                 /* it was too much for one command: send it again */
 };
 extern const struct field image_removed_fields[];
-struct account_removed { bool more; };                /* the same; it is disabled meanwhile. Older leaders answer nothing */
-extern const struct field account_removed_fields[];
+struct removal { bool more; };                        /* the same of an account, which is disabled meanwhile, or a node. Older leaders answer nothing */
+extern const struct field removal_fields[];
 
 struct node_join { struct str token; struct node node; bool named; }; /* the secret; id, name, key, address of the one that joins; --name was given */
 extern const struct field node_join_fields[];

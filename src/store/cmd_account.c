@@ -137,7 +137,7 @@ COMMAND(cmd_account_rm)
 	more = drop_things(c, login, e);
 	if (more < 0)
 		return -1;
-	*result = rec_encode_arena(c->a, account_removed_fields, &(struct account_removed){ more });
+	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more });
 	if (more)
 		return set_disabled(c, login, true, e);
 	return drop_keys(c, login, e) || txn_del(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE), e) ||

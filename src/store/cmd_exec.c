@@ -4,7 +4,8 @@
 
 #include <errno.h>
 
-#define EXECS_KEPT 1000                               /* of an account, that have ended or were never started */
+#define EXECS_KEPT  1000                              /* of an account, that have ended or were never started */
+#define ENDED_BYTES (1 << 20)                         /* of those that end with their container: they are written again, in one change */
 
 static struct str exec_key(struct command_env *c, struct str account, struct str id)
 {
@@ -162,14 +163,18 @@ static int of_container(void *ctx, struct str key, struct str val)
 
 /* Of a container that went by itself (--rm) somebody may be about to ask for the exit code of one that ended with it: what was started
  * stays as what has ended does, until newer ones take its place. */
-static int drop_or_end(struct command_env *c, const struct container *ct, struct str key, struct err *e)
+static int drop_or_end(struct command_env *c, const struct container *ct, struct str key, size_t *room, struct err *e)
 {
 	struct exec x = { 0 };
+	struct str val;
 
-	if (!ct->host.auto_remove || txn_get(c->t, c->a, key, exec_fields, &x, e) != 1 || !x.started)
+	if (!ct->host.auto_remove || txn_get_raw(c->t, key, &val, e) != 1 || rec_decode(c->a, val, look_fields, &x, e) || !x.started)
 		return txn_del(c->t, key, e);
 	if (x.exited)
 		return 0;
+	if (val.n > *room || txn_get(c->t, c->a, key, exec_fields, &x, e) != 1)
+		return txn_del(c->t, key, e);
+	*room -= val.n;
 	x.running = false;
 	x.exited = true;
 	x.exit_code = 137;
@@ -179,11 +184,12 @@ static int drop_or_end(struct command_env *c, const struct container *ct, struct
 int execs_drop(struct command_env *c, const struct container *ct, struct err *e)
 {
 	struct of_container o = { .c = c, .id = ct->id };
+	size_t room = ENDED_BYTES;
 
 	if (txn_scan(c->t, key_prefix(c->a, "x", ct->account, STR_NONE), STR_NONE, of_container, &o, e) < 0)
 		return -1;
 	for (size_t i = 0; i < o.keys.n; i++)
-		if (drop_or_end(c, ct, o.keys.v[i], e))
+		if (drop_or_end(c, ct, o.keys.v[i], &room, e))
 			return -1;
 	return 0;
 }

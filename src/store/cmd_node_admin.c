@@ -9,6 +9,7 @@
 #define LABELS_MAX  64
 #define LABEL_BYTES 255
 #define START_SOON_NS 1000000000ll                    /* clocks of two nodes may differ by so much */
+#define FORGET_BYTES  (256 << 10)                     /* of writes: then the rest of a node's containers and volumes is for the next command */
 
 static int node_load(struct command_env *c, struct str id, struct node *n, struct err *e)
 {
@@ -107,23 +108,33 @@ struct volumes { struct command_env *c; struct str node; struct pairs found; }; 
 
 static int volume_one(void *ctx, struct str key, struct str val)
 {
+	static const struct field only[] = { FIELD(3, volume, node, "node", 0), FIELD_END };
 	struct volumes *v = ctx;
 	struct volume one = { 0 };
 	struct arena *a = v->c->a;
+	struct str account, name;
 
-	(void)val;
-	key = arena_str(a, key);
-	if (txn_get(v->c->t, a, key, volume_fields, &one, NULL) == 1 && str_eq(one.node, v->node))
-		pairs_add(a, &v->found, key, one.account);
+	if (rec_decode_one(a, val, only, &one, NULL) == 0 && str_eq(one.node, v->node) && str_cut(arena_str(a, str_drop(key, 2)), '/', &account, &name))
+		pairs_add(a, &v->found, account, name);
 	return 0;
 }
 
-static int forget_volumes(const struct volumes *v, struct err *e)
+/* 0: all are gone; 1: there are more. */
+static int forget_some(struct command_env *c, struct containers *all, const struct pairs *volumes, struct err *e)
 {
-	for (size_t i = 0; i < v->found.n; i++) {
-		struct str account = v->found.v[i].val;
+	size_t until = txn_set(c->t).n + FORGET_BYTES;
 
-		if (volume_drop(v->c, account, str_drop(v->found.v[i].key, 3 + account.n), e))
+	for (size_t i = 0; i < all->n; i++) {
+		if (txn_set(c->t).n >= until)
+			return 1;
+		c->account = all->v[i].account;
+		if (container_forget(c, &all->v[i], e))
+			return -1;
+	}
+	for (size_t i = 0; i < volumes->n; i++) {
+		if (txn_set(c->t).n >= until)
+			return 1;
+		if (volume_drop(c, volumes->v[i].key, volumes->v[i].val, e))
 			return -1;
 	}
 	return 0;
@@ -138,8 +149,8 @@ COMMAND(cmd_node_remove)
 	struct containers all;
 	struct volumes v = { .c = c, .node = q->id };
 	struct node n = { 0 };
+	int more;
 
-	(void)result;
 	if (operators_only(c, e) || node_load(c, q->id, &n, e) || containers_on(c, n.id, &all, e) ||
 	    txn_scan(c->t, STR("v/"), STR_NONE, volume_one, &v, e) < 0)
 		return -1;
@@ -148,14 +159,13 @@ COMMAND(cmd_node_remove)
 	if ((all.n || v.found.n) && !str_is(n.state, "lost") && !q->force)
 		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it and copy what is needed first, or remove it and them with --force",
 		               STR_ARG(n.name), all.n, v.found.n);
-	for (size_t i = 0; i < all.n; i++) {
-		c->account = all.v[i].account;
-		if (container_forget(c, &all.v[i], e))
-			return -1;
-	}
+	more = forget_some(c, &all, &v.found, e);
+	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more > 0 });
+	if (more)
+		return more < 0 ? -1 : 0;
 	if (n.server && txn_put(c->t, key_make(c->a, "D", n.id, STR_NONE, STR_NONE), node_fields, &n, e))
 		return -1;
-	return forget_volumes(&v, e) || txn_del_all(c->t, key_prefix(c->a, "w", n.id, STR_NONE), e) ||
+	return txn_del_all(c->t, key_prefix(c->a, "w", n.id, STR_NONE), e) ||
 	       network_forget_node(c, n.id, e) || place_node_removed(c, n.id, e) ||
 	       txn_del(c->t, key_make(c->a, "U", n.id, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "d", n.id, STR_NONE, STR_NONE), e) || node_event(c, &n, "remove", e) ? -1 : 0;

@@ -695,6 +695,29 @@ TEST(execs)
 	fixture_close(&f);
 }
 
+/* They were all written again by the report of its removal, which was then too much for one change, for ever. */
+TEST(large_execs_do_not_keep_a_container_with_rm)
+{
+	static char word[300 << 10];
+	struct str cmd[] = { STR("sleep"), str_make(word, sizeof word) };
+	struct container c;
+
+	fixture_open(&f);
+	REQUIRE_OK(create(&(struct container){ .host.auto_remove = true }, "web", &c), f.e);
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { c.id }), f.e);
+	fixture_started(&f, c.id);
+	for (int i = 0; i < 30; i++) {
+		struct exec x = { 0 };
+
+		REQUIRE_OK(fixture_run(&f, CMD_EXEC_CREATE, exec_fields, &(struct exec){ .container = c.id, .config.cmd = { cmd, 2 } }, exec_fields, &x), f.e);
+		REQUIRE_OK(RUN(&f, CMD_EXEC_REPORT, exec, { .id = x.id, .account = STR("alice"), .started = true, .running = true, .pid = 9 }), f.e);
+	}
+	REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report, { .id = c.id, .exited = true, .removed = true, .gen = 1, .exit_code = 137 }), f.e);
+	CHECK_INT(fixture_count(&f, "c/"), 0);
+	CHECK_INT(fixture_count(&f, "x/"), 3);
+	fixture_close(&f);
+}
+
 /* Events go to every voter's log and stay for days: one of a container with many labels must cost the leader neither time nor room. */
 /* Whoever waits for an exec's end asks for its exit code when it may be gone with its container. */
 TEST(execs_of_a_container_with_rm_can_be_asked_for)

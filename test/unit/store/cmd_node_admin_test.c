@@ -336,6 +336,42 @@ TEST(nodes_are_removed)
 	fixture_close(&f);
 }
 
+/* Their events alone are more than one change may be. */
+TEST(a_node_with_very_much_goes_in_steps)
+{
+	struct mount_point m[128] = { 0 };
+	struct container_create q = { .c = { .config.image = STR("busybox"), .host.memory = 128 << 20, .mounts = { m, 128 } } };
+	struct removal out = { .more = true };
+	char name[128][200];
+
+	open_nodes(2);
+	q.c.image_id = f.image_id;
+	drain("node1", "drain");
+	for (int i = 0; i < 130; i++) {
+		struct container c = { 0 };
+
+		for (int k = 0; k < 128; k++) {
+			snprintf(name[k], sizeof name[k], "v%d-%0190d", i, k);
+			m[k] = (struct mount_point){ .type = STR("volume"), .name = str_of(name[k]), .destination = STR("/data") };
+		}
+		REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q, container_fields, &c), f.e);
+		if (i >= 128)
+			continue;
+		REQUIRE_OK(RUN(&f, CMD_CONTAINER_REMOVE, container_remove, { .id = c.id }), f.e);
+		f.node = STR("node2");
+		REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report, { .id = c.id, .removed = true }), f.e);
+		f.node = STR_NONE;
+	}
+	f.operator_ = true;
+	while (out.more) {
+		CHECK(fixture_has(&f, STR("d/node2")));
+		out.more = false;
+		REQUIRE_OK(fixture_run(&f, CMD_NODE_REMOVE, node_update_fields, &(struct node_update){ .id = STR("node2"), .force = true }, removal_fields, &out), f.e);
+	}
+	CHECK(!fixture_has(&f, STR("d/node2")) && fixture_count(&f, "c/") == 0 && fixture_count(&f, "v/") == 0);
+	fixture_close(&f);
+}
+
 /* Its volumes have their files there, and nowhere else. */
 TEST(a_node_with_volumes_is_removed_by_force_only)
 {
