@@ -8,6 +8,8 @@
 #include "role/dns_names.h"
 #include "role/node.h"
 
+#include <errno.h>
+
 #define NODE2 STR("node2")
 
 /* Not seen by the fuzzer, who would learn the secret from what is compared. */
