@@ -243,7 +243,7 @@ asan: $A/unit ## the unit tests under address and undefined-behaviour sanitizers
 # Without clang there are no fuzzers; test/fuzz/run then says that it skips them.
 fuzz: $(if $(shell command -v $(ASAN_CC)),$(FUZZ:%=$A/fuzz/%)) ## build the fuzzers: build/asan/fuzz/NAME
 
-fuzz-smoke: ## run each fuzzer for a few seconds over its corpus
+fuzz-smoke: ## run each fuzzer over its corpus, and for a second at least
 	@test/run fuzz
 
 # What each has had is counted in test/fuzz/hours.
