@@ -81,11 +81,14 @@ test_a_paused_container_is_not_probed() {
 test_stats_have_the_right_numbers() {
 	docker run -d --name st -m 128m --cpus 0.5 busybox sh -c 'head -c 20000000 /dev/zero >/dev/shm/x; while :; do :; done' >/dev/null
 	wait_for 20 sh -c '[ "$(docker stats --no-stream --format "{{.MemUsage}}" st | cut -d. -f1)" -ge 19 ]'
-	local json
+	local json ns
 	json=$(api GET '/containers/st/stats?stream=0')
 	is "$(jq -r '.memory_stats.limit, .pids_stats.current, .name' <<<"$json" | xargs)" "134217728 1 /st"
-	is "$(jq '(.cpu_stats.cpu_usage.total_usage - .precpu_stats.cpu_usage.total_usage) as $c | (.cpu_stats.system_cpu_usage - .precpu_stats.system_cpu_usage) as $s
-		| ($c / $s * .cpu_stats.online_cpus) | . > 0.01 and . < 0.65' <<<"$json")" true "CPU share of $(jq -c '[.cpu_stats, .precpu_stats]' <<<"$json")"
+	# Each against the clock: as in Docker the machine's time leaves out what a hypervisor took, so the two do not keep their ratio.
+	ns=$(($(date -d "$(jq -r .read <<<"$json")" +%s%N) - $(date -d "$(jq -r .preread <<<"$json")" +%s%N)))
+	is "$(jq --argjson ns $ns '((.cpu_stats.cpu_usage.total_usage - .precpu_stats.cpu_usage.total_usage) / $ns | . > 0.01 and . < 0.65) and
+		((.cpu_stats.system_cpu_usage - .precpu_stats.system_cpu_usage) / .cpu_stats.online_cpus / $ns | . > 0.2 and . < 1.5)' <<<"$json")" true \
+		"CPU in $ns ns of $(jq -c '[.cpu_stats, .precpu_stats]' <<<"$json")"
 	is "$(jq '.memory_stats.stats | has("pgfault") and has("active_file") and has("unevictable")' <<<"$json")" true "figures of memory"
 	is "$(jq '.memory_stats.usage - (.memory_stats.stats | .total_inactive_file // .inactive_file) > 19000000' <<<"$json")" true "memory"
 	is "$(jq '.networks.eth0 | has("rx_bytes") and has("tx_dropped")' <<<"$json")" true "networks"
