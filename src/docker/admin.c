@@ -138,13 +138,11 @@ static int account_command(struct req *r, int cmd, struct err *e)
 {
 	auto_view t = { 0 };
 	struct account account = { 0 };
-	struct by_name in;
 
 	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
 		return -1;
 	view_end(&t);
-	in.name = account.login;
-	if (cmd == CMD_ACCOUNT_RM ? api_removal(r, cmd, by_name_fields, &in, e) : api_command(r, cmd, by_name_fields, &in, NULL, NULL, e))
+	if (api_command_steps(r, cmd, by_name_fields, &(struct by_name){ account.login }, e))
 		return -1;
 	return reply_empty(r, 204, e);
 }

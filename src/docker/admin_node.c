@@ -139,7 +139,7 @@ int admin_node_remove(struct req *r, struct err *e)
 	if (api_view(r, &t, e) || node_of(r, &t, &n, e))
 		return -1;
 	view_end(&t);
-	if (api_removal(r, CMD_NODE_REMOVE, node_update_fields, &(struct node_update){ .id = n.id, .force = req_query_bool(r, "force") }, e) ||
+	if (api_command_steps(r, CMD_NODE_REMOVE, node_update_fields, &(struct node_update){ .id = n.id, .force = req_query_bool(r, "force") }, e) ||
 	    leave_wait(r, n.id, &out.votes, e))
 		return -1;
 	return reply(r, 200, node_removed_fields, &out, e);

@@ -69,7 +69,7 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 	return of && done.payload.n && rec_decode(&r->arena, done.payload, of, out, e) ? -1 : 0;
 }
 
-int api_removal(struct req *r, int cmd, const struct field *f, const void *in, struct err *e)
+int api_command_steps(struct req *r, int cmd, const struct field *f, const void *in, struct err *e)
 {
 	struct removal out;
 

@@ -56,7 +56,8 @@ int api_view(struct req *r, struct view_txn *t, struct err *e);
 /* Run a command as the caller and wait until this node's view has it, so that a client reads its own writes. `out` (may be
  * NULL) takes the command's result. Errors: the command's; EAGAIN while the state role restarts. */
 int api_command(struct req *r, int cmd, const struct field *f, const void *in, const struct field *of, void *out, struct err *e);
-int api_removal(struct req *r, int cmd, const struct field *f, const void *in, struct err *e); /* one that answers a struct removal, until all is gone */
+/* The same for one that answers nothing or a struct removal: again, as long as that says that there is more. */
+int api_command_steps(struct req *r, int cmd, const struct field *f, const void *in, struct err *e);
 
 /* Ask the node role. `fds` (up to `nfds`) are handed over (copies); descriptors that come back go to `got` (room in
  * *ngot, count after). timeout_ms -1 waits for ever. */

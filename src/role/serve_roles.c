@@ -262,10 +262,6 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.peer)));
 		cert = open_in(s, "tls/cert.pem");
 		key = open_in(s, "tls/key.pem");
-		ca = open_in(s, "ca/cert.pem");
-		hand_over(&l, "cert", cert);
-		hand_over(&l, "key", key);
-		hand_over(&l, "ca", ca);
 		hand_over(&l, "docker", s->docker);
 		hand_over(&l, "cloudapi", s->cloudapi);
 		hand_over(&l, "unix", s->unix_socket);
@@ -278,10 +274,6 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.peer)));
 		cert = open_in(s, "peer/cert.pem");
 		key = open_in(s, "peer/key.pem");
-		ca = open_in(s, "ca/cert.pem");
-		hand_over(&l, "cert", cert);
-		hand_over(&l, "key", key);
-		hand_over(&l, "ca", ca);
 		hand_over(&l, "peer", s->peer);
 		break;
 	case R_SCHEDULER:
@@ -294,6 +286,11 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, arena_cstr(&a, arena_printf(&a, "%s.%s", s->o.datacenter, s->o.suffix)));
 		break;
 	}
+	if (cert >= 0)
+		ca = open_in(s, "ca/cert.pem");
+	hand_over(&l, "cert", cert);
+	hand_over(&l, "key", key);
+	hand_over(&l, "ca", ca);
 	if (spawn(&(struct spawn){ .role = roles[c->which].name, .args = l.args, .fds = l.fds, .nfds = l.nfds, .log_fd = s->log.write_fd,
 				   .death_signal = SIGTERM }, &out, e))
 		return -1;
