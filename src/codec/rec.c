@@ -505,6 +505,29 @@ int rec_decode_one(struct arena *a, struct str rec, const struct field *f, void 
 	return decode(&r, rec, f, out);
 }
 
+static size_t count_fields(struct str s, const struct field *table, int depth)
+{
+	const struct field *f, *from = table;
+	struct str body, key;
+	size_t n = 0;
+	uint32_t tag;
+
+	for (; s.n && get_tag(&s, &tag) && get_bytes(&s, &body); n++) {
+		f = find_field(table, from, tag);
+		if (!f)
+			continue;
+		from = f;
+		if (depth < REC_DEPTH_MAX && (f->kind == F_OBJ || f->kind == F_LIST || (f->kind == F_MAP && get_bytes(&body, &key))))
+			n += count_fields(body, f->sub, depth + 1);
+	}
+	return n;
+}
+
+size_t rec_count(struct str rec, const struct field *f)
+{
+	return rec.n ? count_fields(str_drop(rec, 1), f, 0) : 0;
+}
+
 /* ---- copying ---- */
 
 static void copy_list(struct arena *a, const struct field *f, struct field_list *to, const struct field_list *from)

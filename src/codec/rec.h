@@ -14,6 +14,8 @@ void rec_encode(struct buf *b, const struct field *f, const void *in);
 int  rec_decode(struct arena *a, struct str rec, const struct field *f, void *out, struct err *e);
 /* The same for a table of one number or string: what stands behind it in the record is not looked at. */
 int  rec_decode_one(struct arena *a, struct str rec, const struct field *f, void *out, struct err *e);
+/* Its fields at every depth, each element of a list for itself: what reading it takes time for. Of a damaged one, those before the damage. */
+size_t rec_count(struct str rec, const struct field *f);
 struct str rec_encode_arena(struct arena *a, const struct field *f, const void *in);
 
 /* The same struct (every member in the table; the rest of `to` is left alone) with everything it points to living in `a`.

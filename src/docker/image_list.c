@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/pattern.h"
+#include "docker/users.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -15,8 +16,15 @@ static const char *const list_filters[] = { "before", "dangling", "label", "labe
 struct image_lists {                                  /* one account's world, read in one transaction */
 	struct { struct image *v; size_t n; } images;
 	struct image_tags tags;                       /* in the order of their images' ids */
-	struct containers containers;
+	struct users users;
 };
+
+static void lists_release(struct image_lists *l)
+{
+	users_release(&l->users);
+}
+
+#define auto_lists __attribute__((cleanup(lists_release))) struct image_lists
 
 static int by_image(const void *x, const void *y)
 {
@@ -30,11 +38,13 @@ static int lists_read(struct req *r, struct view_txn *t, struct image_lists *l, 
 {
 	struct arena *a = &r->arena;
 	struct str login = who(r)->login;
+	struct containers containers = { 0 };
 
 	if (view_list(t, a, key_prefix(a, "i", login, STR_NONE), image_fields, sizeof(*l->images.v), &l->images, e) ||
 	    view_list(t, a, key_prefix(a, "t", login, STR_NONE), image_tag_fields, sizeof(*l->tags.v), &l->tags, e) ||
-	    view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_brief_fields, sizeof(*l->containers.v), &l->containers, e))
+	    view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_brief_fields, sizeof(*containers.v), &containers, e))
 		return -1;
+	users_count(&l->users, &containers);
 	qsort(l->tags.v, l->tags.n, sizeof *l->tags.v, by_image);
 	return 0;
 }
@@ -56,10 +66,8 @@ static size_t first_tag_of(const struct image_tags *tags, struct str id)
 
 static struct image_view image_view_of(struct req *r, const struct image_lists *l, const struct image *i)
 {
-	struct image_view v = { .image = i, .shared_size = -1 };
+	struct image_view v = { .image = i, .shared_size = -1, .containers = users_of_image(&l->users, i->id) };
 
-	for (size_t k = 0; k < l->containers.n; k++)
-		v.containers += container_uses_image(&l->containers.v[k], i->id);
 	for (size_t k = first_tag_of(&l->tags, i->id); k < l->tags.n && str_eq(l->tags.v[k].image_id, i->id); k++)
 		strs_add(&r->arena, str_find(l->tags.v[k].ref, '@') >= 0 ? &v.digests : &v.tags, l->tags.v[k].ref);
 	return v;
@@ -266,7 +274,7 @@ int image_list(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	auto_buf b = BUF_INIT(256 << 20);
 	struct image_listing l = { 0 };
-	struct image_lists all = { 0 };
+	auto_lists all = { 0 };
 	struct image_view *v;
 	size_t n;
 
@@ -285,7 +293,7 @@ int image_list(struct req *r, struct err *e)
 int images_usage(struct req *r, struct view_txn *t, struct buf *b, int64_t *bytes, struct err *e)
 {
 	struct image_listing l = { 0 };
-	struct image_lists all = { 0 };
+	auto_lists all = { 0 };
 	struct image_view *v;
 	size_t n;
 
@@ -333,7 +341,7 @@ int image_prune(struct req *r, struct err *e)
 	struct image_prune in = { 0 };
 	struct image_removed out = { 0 };
 	struct image_listing l = { 0 };
-	struct image_lists all = { 0 };
+	auto_lists all = { 0 };
 
 	if (api_view(r, &t, e) || listing_of(r, &t, &l, e) || lists_read(r, &t, &all, e))
 		return -1;

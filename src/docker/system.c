@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "codec/json.h"
 #include "codec/rec.h"
+#include "docker/users.h"
 
 #include <errno.h>
 #include <sys/utsname.h>
@@ -474,19 +475,6 @@ static void usage_containers(struct req *r, const struct disk_usage *u, struct b
 	buf_char(b, ']');
 }
 
-static int64_t volume_users(const struct disk_usage *u, struct str name)
-{
-	int64_t users = 0;
-
-	for (size_t i = 0; i < u->containers.n; i++)
-		for (size_t k = 0; k < u->containers.v[i].mounts.n; k++)
-			if (str_is(u->containers.v[i].mounts.v[k].type, "volume") && str_eq(u->containers.v[i].mounts.v[k].name, name)) {
-				users++;
-				break;
-			}
-	return users;
-}
-
 /* -1: not known, as Docker says of volumes whose files are elsewhere: memory, a host path, a node that is lost. */
 int64_t volume_bytes(struct req *r, const struct volume *v)
 {
@@ -504,12 +492,14 @@ int64_t volume_bytes(struct req *r, const struct volume *v)
 static void usage_volumes(struct req *r, const struct disk_usage *u, struct buf *b)
 {
 	struct render_env env = render_env_of(r);
+	auto_users users = { 0 };
 
+	users_count(&users, &u->containers);
 	buf_char(b, '[');
 	for (size_t i = 0; i < u->volumes.n; i++) {
 		buf_puts(b, i ? "," : "");
 		env.usage.json = arena_printf(&r->arena, "{\"Size\":%lld,\"RefCount\":%lld}", (long long)volume_bytes(r, &u->volumes.v[i]),
-					      (long long)volume_users(u, u->volumes.v[i].name));
+					      (long long)users_of_volume(&users, u->volumes.v[i].name));
 		render_volume(&env, b, &u->volumes.v[i]);
 	}
 	buf_char(b, ']');

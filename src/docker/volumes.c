@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "docker/ports.h"
+#include "docker/users.h"
 
 #include <errno.h>
 
@@ -15,18 +16,14 @@ static int volumes_read(struct req *r, struct view_txn *t, struct volumes *all, 
 	return view_list(t, &r->arena, key_prefix(&r->arena, "v", who(r)->login, STR_NONE), volume_fields, sizeof(*all->v), all, e);
 }
 
-static int containers_read(struct req *r, struct view_txn *t, struct containers *all, struct err *e)
+static int users_read(struct req *r, struct view_txn *t, struct users *users, struct err *e)
 {
-	return view_list(t, &r->arena, key_prefix(&r->arena, "c", who(r)->login, STR_NONE), container_brief_fields, sizeof(*all->v), all, e);
-}
+	struct containers all = { 0 };
 
-static bool in_use(const struct containers *all, struct str name)
-{
-	for (size_t i = 0; i < all->n; i++)
-		for (size_t k = 0; k < all->v[i].mounts.n; k++)
-			if (str_eq(all->v[i].mounts.v[k].name, name))
-				return true;
-	return false;
+	if (view_list(t, &r->arena, key_prefix(&r->arena, "c", who(r)->login, STR_NONE), container_brief_fields, sizeof(*all.v), &all, e))
+		return -1;
+	users_count(users, &all);
+	return 0;
 }
 
 static const char *const volume_filters[] = { "dangling", "driver", "label", "label!", "name", NULL };
@@ -39,13 +36,13 @@ int volume_list(struct req *r, struct err *e)
 	struct filters f;
 	struct patterns names;
 	struct volumes all = { 0 };
-	struct containers users = { 0 };
+	auto_users users = { 0 };
 	bool given, dangling;
 	size_t n = 0;
 
 	if (filters_parse(&r->arena, req_query(r, "filters"), volume_filters, &f, e) || filters_patterns(&r->arena, &f, "name", &names, e) ||
 	    filters_bool(&f, "dangling", &given, &dangling, e) ||
-	    api_view(r, &t, e) || volumes_read(r, &t, &all, e) || containers_read(r, &t, &users, e))
+	    api_view(r, &t, e) || volumes_read(r, &t, &all, e) || (given && users_read(r, &t, &users, e)))
 		return -1;
 	view_end(&t);
 	buf_puts(&b, "{\"Volumes\":[");
@@ -53,7 +50,7 @@ int volume_list(struct req *r, struct err *e)
 		const struct volume *v = &all.v[i];
 
 		if (!patterns_match(&names, v->name) || !filters_match(&f, "driver", v->driver) || !filters_match_labels(&f, &v->labels) ||
-		    (given && dangling == in_use(&users, v->name)))
+		    (given && dangling == (users_of_volume(&users, v->name) > 0)))
 			continue;
 		if (n++)
 			buf_char(&b, ',');
@@ -159,12 +156,12 @@ int volume_prune(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct filters f;
 	struct volumes all = { 0 };
-	struct containers users = { 0 };
+	auto_users users = { 0 };
 	struct volumes_pruned out = { 0 };
 	bool given, named;
 
 	if (filters_parse(&r->arena, req_query(r, "filters"), allowed, &f, e) || filters_bool(&f, "all", &given, &named, e) ||
-	    api_view(r, &t, e) || volumes_read(r, &t, &all, e) || containers_read(r, &t, &users, e))
+	    api_view(r, &t, e) || volumes_read(r, &t, &all, e) || users_read(r, &t, &users, e))
 		return -1;
 	view_end(&t);
 	if (api_before(r, 42))                        /* prune took named ones as well */
@@ -174,7 +171,7 @@ int volume_prune(struct req *r, struct err *e)
 		struct err ignored;
 		int64_t bytes;
 
-		if ((!named && !v->anonymous) || in_use(&users, v->name) || !filters_match_labels(&f, &v->labels))
+		if ((!named && !v->anonymous) || users_of_volume(&users, v->name) || !filters_match_labels(&f, &v->labels))
 			continue;
 		bytes = volume_bytes(r, v);
 		if (api_command(r, CMD_VOLUME_REMOVE, by_name_fields, &(struct by_name){ v->name }, NULL, NULL, &ignored))

@@ -338,6 +338,15 @@ const struct field container_listed_fields[] = {
 	FIELD_END
 };
 
+const struct field container_affinity_fields[] = {
+	FIELD(1,  container, id,             "id",        0),
+	FIELD(2,  container, name,           "name",      0),
+	FIELD(4,  container, node,           "node",      0),
+	FIELD_OBJ(6, container, config,      "config",    0, config_listed_fields),
+	FIELD(8,  container, image_id,       "image_id",  0),
+	FIELD_END
+};
+
 static const struct field endpoint_held_fields[] = { FIELD(2, endpoint_settings, network_id, "network_id", 0), FIELD_END };
 
 static const struct field mount_held_fields[] = {
@@ -485,15 +494,6 @@ int64_t container_stop_timeout(const struct container *c)
 	int64_t n;
 
 	return str_to_i64(c->config.stop_timeout_json.json, &n) ? n : STOP_TIMEOUT_DEFAULT_S;
-}
-
-bool container_uses_image(const struct container *c, struct str image_id)
-{
-	bool uses = str_eq(c->image_id, image_id);
-
-	for (size_t i = 0; i < c->mounts.n; i++)
-		uses = uses || str_eq(c->mounts.v[i].image_id, image_id);
-	return uses;
 }
 
 bool container_moves(const struct container *c)

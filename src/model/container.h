@@ -251,6 +251,7 @@ const struct resources *container_holds(const struct container *c); /* what is b
 extern const struct field container_listed_fields[], container_age_fields[], container_place_fields[]; /* place: account and node */
 extern const struct field container_brief_fields[];   /* what is asked of all containers at once: not what may be large */
 extern const struct field container_size_fields[];    /* what counts against its account's limits */
+extern const struct field container_affinity_fields[]; /* what an affinity may speak of, and its node */
 extern const struct field container_held_fields[];    /* the image, volumes, networks and ports that it needs, and whether it runs */
 
 #define UID_BASE  1000000
@@ -274,7 +275,6 @@ bool container_settled(const struct container *c);
 
 bool container_is_running(const struct container *c); /* running, paused */
 int64_t container_stop_timeout(const struct container *c); /* seconds, when nobody says; -1 for ever */
-bool container_uses_image(const struct container *c, struct str image_id); /* its own, or one that is mounted */
 
 /* May it be started on another node, with a fresh writable layer? It is to run, its restart policy is always or
  * unless-stopped, and nothing of the machine is in it: no volume, host path or device, no namespace of another container. */

@@ -19,7 +19,7 @@
  *  t/<account>/<reference>          struct image_tag
  *  v/<account>/<name>               struct volume
  *  N/<account>/<network id>         struct network
- *  b/<account>                      bytes that c, x, i, t, v and N have of the account (decimal), each TXN_WEIGHT_MIN at least: what clients make has an end
+ *  b/<account>                      bytes that c, x, i, t, v and N have of the account (decimal), weighed as store/txn.h says: what clients make has an end
  *  b/                               bytes of all events
  *  A/<network id>/<ip>              container id (raw bytes): address in use
  *  q/<network id>/<ip>              when it was given back (decimal ns): for a minute others are given first

@@ -97,7 +97,7 @@ int rules_spent(const struct rules *l, const char *label, struct err *e)
 {
 	if (!l->n || *l->v[0].work >= 0)
 		return 0;
-	return err_set(e, EINVAL, "label %s: its patterns take too long; use shorter ones, or exact values", label);
+	return err_set(e, EINVAL, "label %s: its rules take too long; use fewer, shorter patterns, or exact values", label);
 }
 
 static int take_kind(struct arena *a, struct container_config *c, struct str prefix, const char *label, struct err *e)
@@ -134,11 +134,18 @@ int rules_take(struct arena *a, struct container_config *c, struct err *e)
 
 /* --- matching --- */
 
+#define LOOK_WORK 4                                   /* at one container; what is compared besides is added, in the same units (RULES_WORK) */
+
+static bool affords(const struct rule *r, size_t work)
+{
+	return !r->work || (*r->work >= 0 && (*r->work -= (int64_t)work) >= 0);
+}
+
 static bool value_is(const struct rule *r, struct str s)
 {
 	if (!r->regex && !r->glob)
 		return str_eq(r->value, s);
-	if (r->work && (*r->work < 0 || (*r->work -= (int64_t)(r->value.n * s.n)) < 0))
+	if (!affords(r, r->value.n * s.n))
 		return false;
 	return r->regex ? regex_search(r->regex, s) : str_glob(r->value, s);
 }
@@ -176,10 +183,12 @@ bool rule_names(const struct rule *r, const struct container *c)
 {
 	const struct str *label;
 
+	if (!affords(r, LOOK_WORK))
+		return false;
 	if (str_is(r->key, "container"))
 		return value_is(r, c->name) || value_is(r, c->id) || (!r->glob && !r->regex && r->value.n >= 12 && str_starts(c->id, r->value));
 	if (str_is(r->key, "image"))
-		return image_is(r, c);
-	label = pairs_get(&c->config.labels, r->key);
+		return affords(r, c->config.image.n / 4) && image_is(r, c);
+	label = affords(r, c->config.labels.n * (1 + r->key.n / 16)) ? pairs_get(&c->config.labels, r->key) : NULL;
 	return label && value_is(r, *label);
 }

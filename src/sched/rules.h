@@ -16,14 +16,14 @@
 #define LABEL_CONSTRAINTS "com.docker.swarm.constraints"
 #define LABEL_AFFINITIES  "com.docker.swarm.affinities"
 #define RULES_MAX         32                          /* of each kind */
-#define RULES_WORK        (16 << 20)                  /* bytes of pattern times bytes of text: all patterns of a list, some 0.2 s */
+#define RULES_WORK        (16 << 20)                  /* bytes of pattern times bytes of text, and as much for what else takes as long: of a list, some 0.2 s */
 
 struct rule {
 	struct str    text, key, value;
 	bool          not_, soft;
 	bool          glob;
 	struct regex *regex;                          /* NULL: exact or glob */
-	int64_t      *work;                           /* what patterns may do yet, shared by a list's; NULL: as much as they like */
+	int64_t      *work;                           /* what it may do yet, shared by a list's; NULL: as much as they like */
 };
 struct rules { struct rule *v; size_t n; };
 
@@ -36,7 +36,7 @@ int rules_of(struct arena *a, const struct pairs *labels, const char *label, str
 /* Move `constraint:` and `affinity:` entries from the environment to the labels, and check all of them. */
 int rules_take(struct arena *a, struct container_config *c, struct err *e);
 
-/* After matching: EINVAL when that took more than RULES_WORK. They are a tenant's and the leader waits for them; patterns are not looked at any
+/* After matching: EINVAL when that took more than RULES_WORK. They are a tenant's and the leader waits for them; they are not looked at any
  * more then, and what was found does not count. */
 int rules_spent(const struct rules *l, const char *label, struct err *e);
 

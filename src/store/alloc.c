@@ -172,23 +172,31 @@ static int pick_port(struct command_env *c, struct published_port *p, struct str
 	return err_set(e, EBUSY, "all ports are allocated");
 }
 
+struct published { struct str but; size_t n; };
+
+static int add_published(void *ctx, const struct container *ct, struct err *e)
+{
+	struct published *p = ctx;
+
+	(void)e;
+	if (!str_eq(ct->id, p->but) && (ct->want == WANT_RUNNING || container_is_running(ct)))
+		p->n += ct->ports.n;
+	return 0;
+}
+
 /* A published port is taken on every node, from everybody. */
 static int ports_left(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct containers all = { 0 };
+	struct published all = { .but = ct->id, .n = ct->ports.n };
 	struct account a = { 0 };
-	size_t n = ct->ports.n;
 
-	if (n <= PORTS_FEW)
+	if (all.n <= PORTS_FEW)
 		return 0;
 	if (txn_get(c->t, c->a, key_make(c->a, "a", ct->account, STR_NONE, STR_NONE), account_fields, &a, e) != 1 || a.operator_)
 		return 0;
-	if (container_list(c, ct->account, &all, e))
+	if (containers_each(c, ct->account, add_published, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++)
-		if (!str_eq(all.v[i].id, ct->id) && (all.v[i].want == WANT_RUNNING || container_is_running(&all.v[i])))
-			n += all.v[i].ports.n;
-	return n <= PORTS_ACCOUNT ? 0 : err_set(e, EBUSY, "account %.*s would publish %zu ports, at most %d", STR_ARG(ct->account), n, PORTS_ACCOUNT);
+	return all.n <= PORTS_ACCOUNT ? 0 : err_set(e, EBUSY, "account %.*s would publish %zu ports, at most %d", STR_ARG(ct->account), all.n, PORTS_ACCOUNT);
 }
 
 int alloc_ports(struct command_env *c, struct container *ct, struct err *e)

@@ -110,9 +110,11 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e);
 int volumes_event(struct command_env *c, const struct container *ct, const char *action, struct err *e);
 int volume_drop(struct command_env *c, struct str account, struct str name, struct err *e);
 
-/* All containers of an account, for the rare commands that must look at each: what container_held_fields has of them. */
+/* For the rare commands that must look at each container of an account: what container_held_fields has of it, which lives until `fn` returns.
+ * That must not write; when it returns -1 with `e`, so does this. */
+typedef int (*container_fn)(void *ctx, const struct container *ct, struct err *e);
+int containers_each(struct command_env *c, struct str account, container_fn fn, void *ctx, struct err *e);
 struct containers { struct container *v; size_t n; };
-int container_list(struct command_env *c, struct str account, struct containers *out, struct err *e);
 /* Those of all accounts on a node. Looks at every container of the data center. */
 int containers_on(struct command_env *c, struct str node, struct containers *out, struct err *e);
 int kill_event(struct command_env *c, const struct container *ct, int signal, struct err *e);

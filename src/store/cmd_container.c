@@ -27,35 +27,32 @@ int container_save(struct command_env *c, const struct container *ct, struct err
 	return container_settled(ct) ? txn_del(c->t, work, e) : txn_put_raw(c->t, work, ct->account, e);
 }
 
-struct list {
-	struct command_env *c;
-	struct containers  *out;
-	struct err         *e;
-	bool                failed;
+struct visit {
+	container_fn fn;
+	void        *ctx;
+	struct arena a;                               /* of one container after the other */
+	struct err  *e;
+	bool         failed;
 };
 
-static int list_one(void *ctx, struct str key, struct str val)
+static int visit_one(void *ctx, struct str key, struct str val)
 {
-	struct list *l = ctx;
+	struct visit *v = ctx;
 	struct container ct = { 0 };
-	auto_arena a = ARENA_INIT;
 
 	(void)key;
-	l->out->v = arena_more(l->c->a, l->out->v, l->out->n, sizeof *l->out->v);
-	l->failed = rec_decode(&a, val, container_held_fields, &ct, l->e) != 0;
-	if (!l->failed)
-		rec_copy(l->c->a, container_held_fields, &l->out->v[l->out->n++], &ct);
-	return l->failed;
+	v->failed = rec_decode(&v->a, val, container_held_fields, &ct, v->e) || v->fn(v->ctx, &ct, v->e);
+	arena_reset(&v->a, TXN_VALUE_MAX);
+	return v->failed;
 }
 
-int container_list(struct command_env *c, struct str account, struct containers *out, struct err *e)
+int containers_each(struct command_env *c, struct str account, container_fn fn, void *ctx, struct err *e)
 {
-	struct list l = { .c = c, .out = out, .e = e };
+	struct visit v = { .fn = fn, .ctx = ctx, .e = e };
+	int rc = txn_scan(c->t, key_prefix(c->a, "c", account, STR_NONE), STR_NONE, visit_one, &v, e);
 
-	*out = (struct containers){ 0 };
-	if (txn_scan(c->t, key_prefix(c->a, "c", account, STR_NONE), STR_NONE, list_one, &l, e) < 0)
-		return -1;
-	return l.failed ? -1 : 0;
+	arena_release(&v.a);
+	return rc < 0 || v.failed ? -1 : 0;
 }
 
 /* --- sizes --- */

@@ -156,15 +156,14 @@ struct kept {                                         /* an image, and what keep
 	struct ref       *refs, **last;
 	struct str        parent;
 	size_t            children;
-	const struct container *user;                 /* a running one rather than another */
-	bool              there;
+	char              user[13];                   /* the short id of a container that has it, a running one rather than another; or "" */
+	bool              user_runs, there;
 };
 
 /* All images of the account, read once: a command may remove thousands of them. */
 struct family {
 	struct command_env *c;
 	struct map          images;                   /* id -> struct kept */
-	struct containers   containers;
 	struct image_removed out;
 	size_t              bytes;                    /* what that weighs */
 };
@@ -222,8 +221,20 @@ static void used_by(struct family *f, struct str id, const struct container *ct)
 {
 	struct kept *k = kept_of(f, id);
 
-	if (!k->user || container_is_running(ct))
-		k->user = ct;
+	if (k->user[0] && (k->user_runs || !container_is_running(ct)))
+		return;
+	memcpy(k->user, ct->id.p, str_head(ct->id, sizeof k->user - 1).n);
+	k->user_runs = container_is_running(ct);
+}
+
+static int container_one(void *ctx, const struct container *ct, struct err *e)
+{
+	(void)e;
+	used_by(ctx, ct->image_id, ct);
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (ct->mounts.v[i].image_id.n)
+			used_by(ctx, ct->mounts.v[i].image_id, ct);
+	return 0;
 }
 
 static int family_load(struct family *f, struct err *e)
@@ -231,18 +242,9 @@ static int family_load(struct family *f, struct err *e)
 	struct command_env *c = f->c;
 
 	if (txn_scan(c->t, key_prefix(c->a, "t", c->account, STR_NONE), STR_NONE, ref_one, f, e) < 0 ||
-	    txn_scan(c->t, key_prefix(c->a, "i", c->account, STR_NONE), STR_NONE, image_one, f, e) < 0 ||
-	    container_list(c, c->account, &f->containers, e))
+	    txn_scan(c->t, key_prefix(c->a, "i", c->account, STR_NONE), STR_NONE, image_one, f, e) < 0)
 		return -1;
-	for (size_t i = 0; i < f->containers.n; i++) {
-		const struct container *ct = &f->containers.v[i];
-
-		used_by(f, ct->image_id, ct);
-		for (size_t k = 0; k < ct->mounts.n; k++)
-			if (ct->mounts.v[k].image_id.n)
-				used_by(f, ct->mounts.v[k].image_id, ct);
-	}
-	return 0;
+	return containers_each(c, c->account, container_one, f, e);
 }
 
 static bool is_full(const struct family *f)
@@ -288,7 +290,7 @@ static int delete_image(struct family *f, struct str id, bool parents, struct er
 			return 0;
 		k = kept_of(f, id);
 		k->children--;
-		if (!parents || !k->there || k->refs || k->user || k->children || is_full(f))
+		if (!parents || !k->there || k->refs || k->user[0] || k->children || is_full(f))
 			return 0;
 	}
 }
@@ -326,9 +328,9 @@ static int remove_ref(struct family *f, struct image_remove *q, struct err *e)
 		others++;
 		tags_left += str_eq(repository(r->name), repo);
 	}
-	if (others == 0 && k->user && !q->force)
+	if (others == 0 && k->user[0] && !q->force)
 		return err_set(e, EBUSY, "conflict: unable to remove repository reference \"%.*s\" (must force) - container %.12s is "
-		               "using its referenced image %.12s", SHOWN(q->given.n ? q->given : q->ref), k->user->id.p,
+		               "using its referenced image %.12s", SHOWN(q->given.n ? q->given : q->ref), k->user,
 		               str_drop(q->image_id, 7).p);
 	if (untag(f, q->ref, q->image_id, e))
 		return -1;
@@ -336,7 +338,7 @@ static int remove_ref(struct family *f, struct image_remove *q, struct err *e)
 		if (!str_eq(r->name, q->ref) && by_digest(r->name) && str_eq(repository(r->name), repo) &&
 		    untag(f, r->name, q->image_id, e))
 			return -1;
-	if (others || k->user || k->children || is_full(f))
+	if (others || k->user[0] || k->children || is_full(f))
 		return 0;
 	return delete_image(f, q->image_id, !q->no_prune, e);
 }
@@ -348,12 +350,12 @@ static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 
 	if (k->children)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - image has dependent child images", id);
-	if (k->user && container_is_running(k->user))
+	if (k->user_runs)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - image is being used by running "
-		               "container %.12s", id, k->user->id.p);
-	if (k->user && !q->force)
+		               "container %.12s", id, k->user);
+	if (k->user[0] && !q->force)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (must be forced) - image is being used by stopped "
-		               "container %.12s", id, k->user->id.p);
+		               "container %.12s", id, k->user);
 	if (in_several_repositories(k) && !q->force)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (must be forced) - image is referenced in multiple "
 		               "repositories", id);
@@ -385,7 +387,7 @@ static bool prunable(const struct kept *k, bool all)
 
 	while (r && (all || by_digest(r->name)))
 		r = r->next;
-	return k->there && !k->children && !k->user && !r;
+	return k->there && !k->children && !k->user[0] && !r;
 }
 
 static int prune(struct family *f, const struct image_prune *q, struct err *e)

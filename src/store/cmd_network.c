@@ -313,23 +313,15 @@ COMMAND(cmd_network_create)
 }
 
 /* Docker's rule: containers that do not run do not hold a network. */
-static int check_unused(struct command_env *c, const struct network *n, struct err *e)
+static int does_not_hold(void *ctx, const struct container *ct, struct err *e)
 {
-	struct containers all;
+	const struct network *n = ctx;
+	bool used = (container_is_running(ct) || ct->want == WANT_RUNNING) && container_endpoint(ct, n->id);
 
-	if (container_list(c, c->account, &all, e))
-		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		const struct container *ct = &all.v[i];
-		bool used = (container_is_running(ct) || ct->want == WANT_RUNNING) && container_endpoint(ct, n->id);
-
-		for (size_t k = 0; k < ct->leaving.n; k++)
-			used |= str_eq(ct->leaving.v[k].network_id, n->id);
-		if (used)
-			return err_set(e, EPERM, "error while removing network: network %.*s has active endpoints (name:\"%.*s\" id:\"%.12s\")",
-			               STR_ARG(n->name), STR_ARG(ct->name), ct->id.p);
-	}
-	return 0;
+	for (size_t i = 0; i < ct->leaving.n; i++)
+		used |= str_eq(ct->leaving.v[i].network_id, n->id);
+	return !used ? 0 : err_set(e, EPERM, "error while removing network: network %.*s has active endpoints (name:\"%.*s\" id:\"%.12s\")",
+	                           STR_ARG(n->name), STR_ARG(ct->name), ct->id.p);
 }
 
 int network_drop(struct command_env *c, const struct network *n, struct err *e)
@@ -354,7 +346,7 @@ COMMAND(cmd_network_remove)
 		return -1;
 	if (n.builtin)
 		return err_set(e, EPERM, "%.*s is a pre-defined network and cannot be removed", STR_ARG(n.name));
-	return check_unused(c, &n, e) || network_drop(c, &n, e) ? -1 : 0;
+	return containers_each(c, c->account, does_not_hold, &n, e) || network_drop(c, &n, e) ? -1 : 0;
 }
 
 static struct str holder_of(struct command_env *c, struct str node)

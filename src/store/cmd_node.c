@@ -1,5 +1,6 @@
 /* What nodes report: the observed half of a container's record. Idempotent: a report may come twice, late, or for a
  * container that is gone. Facts of one report are taken in the order of struct node_report. */
+#include "base/map.h"
 #include "codec/rec.h"
 #include "store/cmd.h"
 
@@ -186,30 +187,34 @@ static int paused(struct command_env *c, struct container *ct, bool on, struct e
 
 /* --- the end of a container --- */
 
+struct own_volumes { struct str id; struct map names; };
+
+static int spare_shared(void *ctx, const struct container *ct, struct err *e)    /* --volumes-from */
+{
+	struct own_volumes *own = ctx;
+
+	(void)e;
+	for (size_t i = 0; i < ct->mounts.n && !str_eq(ct->id, own->id); i++)
+		map_del(&own->names, ct->mounts.v[i].name);
+	return 0;
+}
+
 static int drop_volumes(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct containers all;
-	bool any = false;
+	struct own_volumes own = { .id = ct->id };
+	int rc;
 
 	if (!ct->remove_volumes && !ct->host.auto_remove)
 		return 0;
 	for (size_t i = 0; i < ct->mounts.n; i++)
-		any |= ct->mounts.v[i].anonymous;
-	if (!any)
-		return 0;
-	if (container_list(c, ct->account, &all, e))
-		return -1;
-	for (size_t i = 0; i < ct->mounts.n; i++) {
-		const struct mount_point *m = &ct->mounts.v[i];
-		bool shared = false;                  /* --volumes-from */
-
-		for (size_t k = 0; k < all.n; k++)
-			for (size_t j = 0; !str_eq(all.v[k].id, ct->id) && j < all.v[k].mounts.n; j++)
-				shared |= str_eq(all.v[k].mounts.v[j].name, m->name);
-		if (m->anonymous && !shared && volume_drop(c, ct->account, m->name, e))
-			return -1;
-	}
-	return 0;
+		if (ct->mounts.v[i].anonymous)
+			map_put(&own.names, ct->mounts.v[i].name, &own);
+	rc = own.names.n ? containers_each(c, ct->account, spare_shared, &own, e) : 0;
+	for (size_t i = 0; rc == 0 && i < ct->mounts.n; i++)
+		if (map_del(&own.names, ct->mounts.v[i].name))
+			rc = volume_drop(c, ct->account, ct->mounts.v[i].name, e);
+	map_release(&own.names);
+	return rc;
 }
 
 int container_forget(struct command_env *c, struct container *ct, struct err *e)

@@ -102,19 +102,22 @@ COMMAND(cmd_volume_create)
 	return 0;
 }
 
+static int does_not_mount(void *ctx, const struct container *ct, struct err *e)
+{
+	const struct str *name = ctx;
+
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (str_is(ct->mounts.v[i].type, "volume") && str_eq(ct->mounts.v[i].name, *name))
+			return err_set(e, EBUSY, "remove %.*s: volume is in use - [%.*s]", STR_ARG(*name), STR_ARG(ct->id));
+	return 0;
+}
+
 COMMAND(cmd_volume_remove)
 {
 	struct str name = ((struct by_name *)in)->name;
-	struct containers all;
 
 	(void)result;
 	if (!txn_has(c->t, key_make(c->a, "v", c->account, name, STR_NONE)))
 		return err_set(e, ENOENT, "get %.*s: no such volume", STR_ARG(str_head(name, 255)));
-	if (container_list(c, c->account, &all, e))
-		return -1;
-	for (size_t i = 0; i < all.n; i++)
-		for (size_t k = 0; k < all.v[i].mounts.n; k++)
-			if (str_is(all.v[i].mounts.v[k].type, "volume") && str_eq(all.v[i].mounts.v[k].name, name))
-				return err_set(e, EBUSY, "remove %.*s: volume is in use - [%.*s]", STR_ARG(name), STR_ARG(all.v[i].id));
-	return volume_drop(c, c->account, name, e);
+	return containers_each(c, c->account, does_not_mount, &name, e) || volume_drop(c, c->account, name, e) ? -1 : 0;
 }

@@ -34,7 +34,7 @@ struct command_def {
 };
 const struct command_def *command_find(int cmd);      /* NULL when unknown */
 
-#define ACCOUNT_HELD_MAX (256ll << 20)                /* bytes of records in the state: some 100,000 of them; operators have no limit */
+#define ACCOUNT_HELD_MAX (256ll << 20)                /* bytes of records in the state: 100,000 small ones (txn_held()); operators have no limit */
 
 /* Decode, run, undo on failure. -1 with `e` leaves the transaction as it was (unless t->broken). EINPROGRESS: run it again (store/books.h). */
 int command_run(struct command_env *c, int cmd, struct str payload, struct str *result, struct err *e);

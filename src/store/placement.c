@@ -2,6 +2,7 @@
  * containers an account has on each node (S/). What is best is decided in sched/; this walks the keys so that one request looks
  * at the nodes of its account and a few more, not at the whole data center. Constraints, soft rules and refusals may look
  * at all nodes. */
+#include "base/map.h"
 #include "codec/rec.h"
 #include "model/room.h"
 #include "sched/place.h"
@@ -189,6 +190,7 @@ int place_node_removed(struct command_env *c, struct str node, struct err *e)
 /* --- what a container asks of its node --- */
 
 struct affinity { const struct rule *rule; struct strs nodes; };  /* where containers are that it speaks of */
+_Static_assert(RULES_MAX <= 32, "a bit for each");
 struct sibling { struct str node; int64_t n; };
 
 struct search {
@@ -199,6 +201,7 @@ struct search {
 	struct rules        constraints;
 	struct affinity    *affinities;
 	size_t              naffinities;
+	struct map          named;                    /* while they are gathered: node -> a bit for each of them that has it */
 	struct sibling     *siblings;                 /* sorted by node */
 	size_t              nsiblings;
 	struct place_choice choice;
@@ -251,16 +254,21 @@ static int affinity_one(void *ctx, struct str key, struct str val)
 	struct search *s = ctx;
 	struct container ct = { 0 };
 	auto_arena a = ARENA_INIT;
+	uint32_t *named;
 
 	(void)key;
-	s->failed = rec_decode(&a, val, container_listed_fields, &ct, s->e) != 0;
-	for (size_t i = 0; !s->failed && !str_eq(ct.id, s->id) && i < s->naffinities; i++) {
-		struct affinity *f = &s->affinities[i];
-
-		if (rule_names(f->rule, &ct) && !strs_has(&f->nodes, ct.node))
-			strs_add(s->c->a, &f->nodes, arena_str(s->c->a, ct.node));
-	}
-	return s->failed;
+	s->failed = rec_decode(&a, val, container_affinity_fields, &ct, s->e) != 0;
+	if (s->failed || str_eq(ct.id, s->id))
+		return s->failed;
+	named = map_get(&s->named, ct.node);
+	if (!named)
+		map_put(&s->named, ct.node, named = arena_new(s->c->a, uint32_t));
+	for (size_t i = 0; i < s->naffinities; i++)
+		if (!(*named >> i & 1) && rule_names(s->affinities[i].rule, &ct)) {
+			*named |= 1u << i;
+			strs_add(s->c->a, &s->affinities[i].nodes, arena_str(s->c->a, ct.node));
+		}
+	return 0;
 }
 
 static int affinities(struct search *s, const struct container *ct, struct err *e)
@@ -277,9 +285,10 @@ static int affinities(struct search *s, const struct container *ct, struct err *
 		s->affinities[i].rule = &rules.v[i];
 		s->choice.liking_counts |= rules.v[i].soft;
 	}
-	if (txn_scan(s->c->t, key_prefix(s->c->a, "c", ct->account, STR_NONE), STR_NONE, affinity_one, s, e) < 0 || s->failed)
-		return -1;
-	return rules_spent(&rules, LABEL_AFFINITIES, e);
+	if (txn_scan(s->c->t, key_prefix(s->c->a, "c", ct->account, STR_NONE), STR_NONE, affinity_one, s, e) < 0)
+		s->failed = true;
+	map_release(&s->named);
+	return s->failed ? -1 : rules_spent(&rules, LABEL_AFFINITIES, e);
 }
 
 static int sibling_one(void *ctx, struct str key, struct str val)

@@ -2,6 +2,7 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/image.h"
 #include "store/books.h"
 #include "store/db.h"
 #include "store/lmdb.h"
@@ -286,7 +287,19 @@ int txn_del_all(struct txn *t, struct str prefix, struct err *e)
 
 /* --- what an account holds --- */
 
-#define COUNTED "citvNx"                              /* kinds of keys, "c/<account>/..", that clients make as many of as they like */
+/* Of the kinds of keys, "c/<account>/..", that clients make as many of as they like; NULL for others. */
+static const struct field *counted_fields(struct str key)
+{
+	switch (key.n > 2 && key.p[1] == '/' ? key.p[0] : 0) {
+	case 'c': return container_fields;
+	case 'i': return image_fields;
+	case 't': return image_tag_fields;
+	case 'v': return volume_fields;
+	case 'N': return network_fields;
+	case 'x': return exec_fields;
+	default:  return NULL;
+	}
+}
 
 static struct str held_key(struct arena *a, struct str account)
 {
@@ -303,9 +316,15 @@ int64_t txn_held(struct txn *t, struct str account)
 
 static int64_t weight(struct str key, struct str val)
 {
-	size_t bytes = key.n + val.n;
+	const struct field *table = counted_fields(key);
+	size_t bytes = key.n + val.n, least;
 
-	return !val.p ? 0 : bytes < TXN_WEIGHT_MIN && key.p[0] != 'e' ? TXN_WEIGHT_MIN : (int64_t)bytes;
+	if (!val.p || !table)
+		return val.p ? (int64_t)bytes : 0;
+	least = rec_count(val, table) * TXN_WEIGHT_FIELD;
+	if (least < TXN_WEIGHT_MIN)
+		least = TXN_WEIGHT_MIN;
+	return (int64_t)(bytes > least ? bytes : least);
 }
 
 static int hold(struct txn *t, struct str key, int64_t more, struct err *e)
@@ -313,7 +332,7 @@ static int hold(struct txn *t, struct str key, int64_t more, struct err *e)
 	struct str account = STR(""), rest;
 	int64_t bytes;
 
-	if (!str_starts(key, STR("e/")) && (!strchr(COUNTED, key.p[0]) || key.n < 3 || !str_cut(str_drop(key, 2), '/', &account, &rest)))
+	if (!str_starts(key, STR("e/")) && (!counted_fields(key) || !str_cut(str_drop(key, 2), '/', &account, &rest)))
 		return 0;
 	bytes = txn_held(t, account) + more;
 	return bytes > 0 ? txn_put_raw(t, held_key(&t->a, account), arena_printf(&t->a, "%lld", (long long)bytes), e) :

@@ -41,9 +41,10 @@ int txn_get(struct txn *t, struct arena *a, struct str key, const struct field *
 int txn_get_raw(struct txn *t, struct str key, struct str *val, struct err *e);
 bool txn_has(struct txn *t, struct str key);
 
-/* Bytes of the records that clients of this account made; "": of all events. Who reads all of an account's takes time for each, so none counts for
- * less than a container's does. */
-#define TXN_WEIGHT_MIN 2560
+/* Bytes of the records that clients of this account made; "": of all events. Who reads all of an account's takes time for each record and each
+ * field in it, however short: they count for so many bytes at least. test/bench/fullest.c times the worst. */
+#define TXN_WEIGHT_MIN   2560
+#define TXN_WEIGHT_FIELD 64
 int64_t txn_held(struct txn *t, struct str account);
 
 /* Errors: EINVAL key or value too long, ENOSPC map full, E2BIG write set too long, EIO. */

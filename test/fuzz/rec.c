@@ -11,6 +11,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	struct str one, two, three;
 	struct err e = { 0 };
 
+	if (rec_count(str_make(p, n), container_fields) > n / 2)
+		abort();
 	if (rec_decode(&a, str_make(p, n), container_fields, &in, &e))
 		return 0;
 	one = rec_encode_arena(&a, container_fields, &in);

@@ -98,6 +98,17 @@ TEST(every_kind_goes_round)
 	CHECK(str_eq(rec, again));
 }
 
+TEST(fields_are_counted_at_every_depth)
+{
+	struct tree in = full();
+	struct str rec = rec_encode_arena(&arena, tree_fields, &in);
+
+	CHECK_INT(rec_count(rec, old_fields), 18);    /* it looks into none of them */
+	CHECK_INT(rec_count(rec, tree_fields), 18 + 6);
+	CHECK_INT(rec_count(str_head(rec, rec.n - 1), tree_fields), 18 + 6 - 1);
+	CHECK_INT(rec_count(STR(""), tree_fields), 0);
+}
+
 TEST(zero_values_take_no_room)
 {
 	struct tree in = { 0 };

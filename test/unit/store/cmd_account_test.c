@@ -177,6 +177,39 @@ TEST(what_an_account_may_hold)
 	fixture_close(&f);
 }
 
+static int64_t held_by_alice(void)
+{
+	struct txn t;
+	int64_t held;
+
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	held = txn_held(&t, STR("alice"));
+	txn_abort(&t);
+	return held;
+}
+
+/* With 256 MiB of ports, 10 bytes each, an rmi held the leader for 7 s. */
+TEST(short_fields_count_for_the_time_that_they_take)
+{
+	static struct image_history steps[4000];
+	static struct published_port ports[1000];
+	struct container_create q = { .c.ports = { ports, 1000 } };
+	int64_t before;
+
+	fixture_open(&f);
+	before = held_by_alice();
+	REQUIRE_OK(RUN(&f, CMD_IMAGE_PUT, image_put, { .image = { .id = STR("sha256:0123456789abcdef"), .history = { steps, 4000 } } }), f.e);
+	CHECK(held_by_alice() - before >= 4000 * TXN_WEIGHT_FIELD);
+	REQUIRE_OK(RUN(&f, CMD_IMAGE_REMOVE, image_remove, { .image_id = STR("sha256:0123456789abcdef") }), f.e);
+	CHECK_INT(held_by_alice(), before);
+	for (int i = 0; i < 1000; i++)
+		ports[i] = (struct published_port){ .container_port = i + 1, .proto = STR("tcp") };
+	q.c.image_id = f.image_id;
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q, NULL, NULL), f.e);
+	CHECK(held_by_alice() - before >= 3 * 1000 * TXN_WEIGHT_FIELD);
+	fixture_close(&f);
+}
+
 TEST(who_has_all_he_may_goes_on_and_can_remove)
 {
 	struct container c;

@@ -325,10 +325,28 @@ TEST(affinities_take_no_time)
 		buf_puts(&rules, "b/\"");
 	}
 	buf_add(&rules, "]", 2);
-	CHECK_ERR(create(wish(0, LABEL_AFFINITIES, rules.p), &out), f.e, "its patterns take too long");
+	CHECK_ERR(create(wish(0, LABEL_AFFINITIES, rules.p), &out), f.e, "its rules take too long");
 	created(0, LABEL_AFFINITIES, "[\"big!=/^b+$/\",\"big==a*a\"]");
 	buf_release(&big);
 	buf_release(&rules);
+	fixture_close(&f);
+}
+
+TEST(looking_through_labels_for_a_rule_has_an_end)
+{
+	struct container many = { 0 }, near = { 0 }, out;
+
+	open_nodes(1, 32);
+	many.config.labels = (struct pairs){ arena_new_n(&f.a, struct pair, 50000), 50000 };
+	for (size_t i = 0; i < many.config.labels.n; i++)
+		many.config.labels.v[i].key = arena_printf(&f.a, "%zx", i);
+	for (int i = 0; i < 12; i++)
+		REQUIRE_OK(create(many, &out), f.e);
+	for (int i = 0; i < RULES_MAX; i++)
+		strs_add(&f.a, &near.config.env, STR("affinity:none!=some"));
+	REQUIRE_OK(rules_take(&f.a, &near.config, &f.e), f.e);
+	CHECK_ERR(create(near, &out), f.e, "its rules take too long");
+	created(0, LABEL_AFFINITIES, "[\"none!=some\"]");
 	fixture_close(&f);
 }
 
