@@ -139,6 +139,19 @@ void *map_del(struct map *m, struct str key)
 	return old;
 }
 
+size_t map_count(const struct map *m, struct str key)
+{
+	return (uintptr_t)map_get(m, key);
+}
+
+void map_count_set(struct map *m, struct str key, size_t n)
+{
+	if (n)
+		map_put(m, key, (void *)(uintptr_t)n);
+	else
+		map_del(m, key);
+}
+
 bool map_next(const struct map *m, size_t *at, struct str *key, void **val)
 {
 	for (; *at < m->cap; (*at)++) {

@@ -5,6 +5,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#define PACKAGE_CPUS_MIN 10000000                     /* billionths */
+
 const struct field limits_fields[] = {
 	FIELD(1, limits, containers, "containers", 0),
 	FIELD(2, limits, memory,     "memory",     0),
@@ -100,6 +102,7 @@ void package_complete(struct arena *a, struct package *p)
 {
 	struct packages table = packages_default(a);
 	const struct package *near = &table.v[0];
+	int64_t cpus;
 
 	if (p->memory <= 0 || p->memory > PACKAGE_MEMORY_MAX)
 		return;                               /* package_check() refuses it */
@@ -107,7 +110,8 @@ void package_complete(struct arena *a, struct package *p)
 		if (table.v[i].memory <= p->memory)
 			near = &table.v[i];
 	p->swap = p->swap ? p->swap : 4 * p->memory;
-	p->nano_cpus = p->nano_cpus ? p->nano_cpus : p->memory / MIB * 1000000000 / 2048;
+	cpus = p->memory / MIB * 1000000000 / 2048;
+	p->nano_cpus = p->nano_cpus ? p->nano_cpus : cpus > PACKAGE_CPUS_MIN ? cpus : PACKAGE_CPUS_MIN;
 	p->disk = p->disk ? p->disk : 25 * p->memory;
 	p->pids = p->pids ? p->pids : near->pids;
 	p->io_weight = p->io_weight ? p->io_weight : near->io_weight;
@@ -128,7 +132,7 @@ int package_check(const struct package *p, struct err *e)
 		return err_set(e, EINVAL, "a package's memory is 6m to 64t");
 	if (p->swap < 0 || p->swap > 4 * PACKAGE_MEMORY_MAX || p->disk < MIB || p->disk > 2048 * 1024 * GIB)
 		return err_set(e, EINVAL, "a package's swap is 256t at most, its disk 1m to 2048t");
-	if (p->nano_cpus < 10000000 || p->nano_cpus > 4096ll * 1000000000)
+	if (p->nano_cpus < PACKAGE_CPUS_MIN || p->nano_cpus > 4096ll * 1000000000)
 		return err_set(e, EINVAL, "a package's CPUs are 0.01 to 4096");
 	if (p->pids < 16 || p->pids > 4194304 || p->io_weight < 10 || p->io_weight > 1000)
 		return err_set(e, EINVAL, "a package has 16 to 4194304 processes and an I/O weight of 10 to 1000");

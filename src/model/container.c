@@ -347,6 +347,14 @@ const struct field container_affinity_fields[] = {
 	FIELD_END
 };
 
+const struct field container_published_fields[] = {
+	FIELD(3,  container, account,        "account",   0),
+	FIELD(4,  container, node,           "node",      0),
+	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
+	FIELD_LIST(14, container, ports,     "ports",     0, published_port_fields, struct published_port),
+	FIELD_END
+};
+
 static const struct field endpoint_held_fields[] = { FIELD(2, endpoint_settings, network_id, "network_id", 0), FIELD_END };
 
 static const struct field mount_held_fields[] = {

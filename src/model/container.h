@@ -252,6 +252,7 @@ extern const struct field container_listed_fields[], container_age_fields[], con
 extern const struct field container_brief_fields[];   /* what is asked of all containers at once: not what may be large */
 extern const struct field container_size_fields[];    /* what counts against its account's limits */
 extern const struct field container_affinity_fields[]; /* what an affinity may speak of, and its node */
+extern const struct field container_published_fields[]; /* what other nodes need to pass on its ports */
 extern const struct field container_held_fields[];    /* the image, volumes, networks and ports that it needs, and whether it runs */
 
 #define UID_BASE  1000000

@@ -9,6 +9,7 @@
 #include "model/op.h"
 #include "model/room.h"
 #include "role/confine.h"
+#include "sched/moves.h"
 #include "sched/watch.h"
 #include "store/view.h"
 
@@ -21,7 +22,6 @@
 #define LOOK_MS         1000
 #define ASK_TIMEOUT_MS  5000
 #define PASS_MS         5000                          /* between looks at all containers for those that must move */
-#define MOVES_MAX       128                           /* on their way at once */
 
 struct nodes { struct node *v; size_t n; };
 
@@ -33,7 +33,7 @@ struct scheduler {
 	struct loop_timer look;
 	int64_t           next_pass;                  /* mono_ms */
 	size_t            leaving;                    /* nodes that were being left at the last look */
-	size_t            in_flight;                  /* commands */
+	struct moves      moves;
 	bool              asking;
 };
 
@@ -41,14 +41,15 @@ struct scheduler {
 
 /* --- commands ------------------------------------------------------------------------------------------- */
 
-struct order { struct scheduler *s; struct arena a; struct str what; };
+struct order { struct scheduler *s; struct arena a; struct str what, account; int cmd; };
 
 static void ordered(void *ctx, struct arena *a, struct ipc_msg *m, const struct err *e)
 {
 	struct order *o = ctx;
 
 	(void)a;
-	o->s->in_flight--;
+	if (o->cmd == CMD_CONTAINER_MOVE)
+		moves_answered(&o->s->moves, o->account);
 	/* EALREADY: another way led there first. EPERM: its owner has changed what can move. */
 	if (!m && e->code == ENOSPC)
 		log_warn("a container cannot leave its node", L("id", o->what), L("why", (const char *)e->msg));
@@ -58,18 +59,20 @@ static void ordered(void *ctx, struct arena *a, struct ipc_msg *m, const struct 
 	free(o);
 }
 
-/* silent_ms: it holds only as long as this node has led, and heard nothing of n, for so long; 0: whatever happens meanwhile. */
-static void order(struct scheduler *s, const struct node *n, int64_t silent_ms, int cmd, struct str what, const struct field *f, const void *in)
+/* silent_ms: it holds only as long as this node has led, and heard nothing of n, for so long; 0: whatever happens meanwhile.
+ * `account`: whose share of the leader's time it takes. */
+static void order(struct scheduler *s, const struct node *n, int64_t silent_ms, struct str account, int cmd, struct str what, const struct field *f, const void *in)
 {
 	struct order *o = calloc(1, sizeof(*o));
-	struct command_call call = { .cmd = (uint32_t)cmd, .account = STR(OPERATOR_ACCOUNT), .operator_ = true, .silent = n->server, .silent_ms = silent_ms };
+	struct command_call call = { .cmd = (uint32_t)cmd, .account = account, .operator_ = true, .silent = n->server, .silent_ms = silent_ms };
 
 	if (!o)
 		abort();
 	o->s = s;
+	o->cmd = cmd;
 	o->what = arena_str(&o->a, what);
+	o->account = arena_str(&o->a, account);
 	call.payload = rec_encode_arena(&o->a, f, in);
-	s->in_flight++;
 	ipc_chan_request(s->state, OP_COMMAND, command_call_fields, &call, NULL, 0, -1, ordered, o);
 }
 
@@ -84,8 +87,10 @@ static const struct node *node_in(const struct nodes *all, struct str id)
 }
 
 /* One pass over all containers: it is rare, and only while a node is to be left. */
-static void move_all(struct scheduler *s, struct view_txn *t, const struct nodes *nodes)
+static void move_all(struct scheduler *s, struct view_txn *t, struct arena *a, const struct nodes *nodes)
 {
+	struct move *all = NULL;
+	size_t count = 0;
 	struct view_scan scan;
 	struct str key, val;
 	struct err e;
@@ -94,20 +99,26 @@ static void move_all(struct scheduler *s, struct view_txn *t, const struct nodes
 		log_failed("the state cannot be read", &e);
 		return;
 	}
-	while (s->in_flight < MOVES_MAX && view_next(&scan, &key, &val)) {
-		auto_arena a = ARENA_INIT;
+	while (view_next(&scan, &key, &val)) {
+		auto_arena one = ARENA_INIT;
 		struct container c = { 0 };
 		const struct node *n;
-		bool lost;
 
-		if (rec_decode(&a, val, container_place_fields, &c, &e) || !(n = node_in(nodes, c.node)) ||
-		    rec_decode(&a, val, container_fields, &c, &e) || c.move || !container_moves(&c))
+		if (rec_decode(&one, val, container_place_fields, &c, &e) || !(n = node_in(nodes, c.node)) ||
+		    rec_decode(&one, val, container_fields, &c, &e) || c.move || !container_moves(&c))
 			continue;
-		lost = str_is(n->state, "lost");
-		order(s, n, lost ? WATCH_MOVE_MS : 0, CMD_CONTAINER_MOVE, c.id, container_move_fields,
-		      &(struct container_move){ c.id, c.account, c.node, lost });
+		all = arena_more(a, all, count, sizeof *all);
+		all[count++] = (struct move){ .id = arena_str(a, c.id), .account = arena_str(a, c.account), .from = n };
 	}
 	view_scan_end(&scan);
+	count = moves_choose(&s->moves, all, count);
+	for (size_t i = 0; i < count; i++) {
+		const struct move *m = &all[i];
+		bool lost = str_is(m->from->state, "lost");
+
+		order(s, m->from, lost ? WATCH_MOVE_MS : 0, m->account, CMD_CONTAINER_MOVE, m->id, container_move_fields,
+		      &(struct container_move){ m->id, m->account, m->from->id, lost });
+	}
 }
 
 static bool has_containers(struct view_txn *t, struct arena *a, struct str node)
@@ -150,14 +161,14 @@ static void judge(struct scheduler *s, struct arena *a, const struct peers *p)
 		v = watch_node(n, silent_for(n, p->peers.v[k].silent_ms), p->leading_ms);
 		if (v.state) {
 			log_info("a node's state changes", L("node", n->name), L("id", n->id), L("state", v.state), L("silent_ms", p->peers.v[k].silent_ms));
-			order(s, n, strcmp(v.state, "lost") == 0 ? WATCH_LOST_MS : 0, CMD_NODE_STATE, n->id, node_update_fields,
+			order(s, n, strcmp(v.state, "lost") == 0 ? WATCH_LOST_MS : 0, STR(OPERATOR_ACCOUNT), CMD_NODE_STATE, n->id, node_update_fields,
 			      &(struct node_update){ .id = n->id, .state = str_of(v.state) });
 		}
 		if (v.leave && has_containers(&t, a, n->id))
 			leaving.v[leaving.n++] = *n;
 	}
-	if (leaving.n && (leaving.n > s->leaving || now >= s->next_pass) && s->in_flight == 0) {
-		move_all(s, &t, &leaving);
+	if (leaving.n && (leaving.n > s->leaving || now >= s->next_pass)) {
+		move_all(s, &t, a, &leaving);
 		s->next_pass = clock_mono_ms() + PASS_MS;
 	}
 	s->leaving = leaving.n;
@@ -311,6 +322,7 @@ int role_scheduler(int argc, char **argv)
 		log_failed("scheduler role failed", &e);
 	ipc_chan_free(s.serve);
 	ipc_chan_free(s.state);
+	moves_release(&s.moves);
 	view_close(s.view);
 	loop_release(&s.loop);
 	return failed;

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map.h"
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "ipc/op.h"
@@ -23,7 +24,7 @@
 
 #define CHANNELS_MAX 16
 #define HAND_OVER_MS 1500
-#define QUEUE_MAX    4096                             /* commands waiting; more are refused */
+#define QUEUE_MAX    4096                             /* commands of this node's roles that wait, for one account; more are refused */
 #define COMMANDERS   (ROLE_API | ROLE_NODE | ROLE_SCHEDULER | ROLE_PEER | ROLE_SERVE)
 #define LISTENERS    (ROLE_API | ROLE_NODE | ROLE_SCHEDULER | ROLE_DNS | ROLE_PEER)
 
@@ -37,6 +38,7 @@ struct state {
 	struct disk_dir    disk;
 	struct str         node;
 	struct links      *links;
+	struct map         waiting;                   /* account -> how many of its commands */
 	int64_t            told;                      /* newest revision that was broadcast */
 	int64_t            revision;
 	bool               told_alone, told_current;
@@ -153,7 +155,8 @@ struct ticket {
 	struct state     *state;
 	struct ipc_token *token;
 	int               cmd;
-	struct arena      a;                          /* of what follows, for a join */
+	struct arena      a;                          /* of what follows */
+	struct str        account;
 	struct command_done done;
 };
 
@@ -161,9 +164,10 @@ static int on_command(struct ipc_req *r, void *in, struct err *e)
 {
 	struct command_call *c = in;
 	struct state *s = r->ctx;
+	size_t waiting = map_count(&s->waiting, c->account);
 	struct ticket *t;
 
-	if (replica_queued(s->replica) >= QUEUE_MAX)
+	if (waiting >= QUEUE_MAX)
 		return err_set(e, EAGAIN, "too many changes are waiting; try again");
 	if (r->role == ROLE_PEER && c->cmd != CMD_NODE_JOIN)
 		return err_set(e, EPERM, "the peer role may let machines join, nothing else");
@@ -172,7 +176,9 @@ static int on_command(struct ipc_req *r, void *in, struct err *e)
 		abort();
 	t->state = s;
 	t->cmd = (int)c->cmd;
+	t->account = arena_str(&t->a, c->account);
 	t->token = ipc_defer(r);
+	map_count_set(&s->waiting, c->account, waiting + 1);
 	replica_command(s->replica, &(struct replica_call){ .ticket = (uint64_t)(uintptr_t)t, .cmd = (int)c->cmd,
 	                .account = c->account, .payload = c->payload, .operator_ = c->operator_,
 	                .from_node = (r->role & (ROLE_NODE | ROLE_SERVE | ROLE_PEER | ROLE_SCHEDULER)) != 0,
@@ -212,6 +218,7 @@ static void reply(void *ctx, uint64_t ticket, const struct err *e, struct str re
 	struct ticket *t = (struct ticket *)(uintptr_t)ticket;
 
 	(void)ctx;
+	map_count_set(&t->state->waiting, t->account, map_count(&t->state->waiting, t->account) - 1);
 	t->done = (struct command_done){ .revision = revision, .payload = result };
 	if (!e && t->cmd == CMD_NODE_JOIN && t->state->channels[0]) {
 		t->done.payload = arena_str(&t->a, result);
@@ -584,6 +591,7 @@ int role_state(int argc, char **argv)
 	for (int i = 0; i < CHANNELS_MAX; i++)
 		ipc_chan_free(s.channels[i]);
 	links_free(s.links);
+	map_release(&s.waiting);
 	disk_dir_close(&s.disk);
 	return s.status;
 }

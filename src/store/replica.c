@@ -80,11 +80,6 @@ void replica_command(struct replica *r, const struct replica_call *c)
 	queue_add(&r->queue, pending_new(r, c));
 }
 
-size_t replica_queued(const struct replica *r)
-{
-	return r->queue.n + r->resting.n + r->batch.n + r->away.n + r->landed.n + r->limbo.n;
-}
-
 struct pending *pending_take(struct queue *q, int64_t number)
 {
 	struct queue all = *q;

@@ -59,8 +59,7 @@ struct replica_call {
 	uint64_t   silent;                            /* with silent_ms: run by this replica or not at all (EAGAIN), and only if it has led */
 	int64_t    silent_ms;                         /* and heard nothing of that server for so long. What that one is told from then on it hears after it */
 };
-void   replica_command(struct replica *r, const struct replica_call *c);
-size_t replica_queued(const struct replica *r);
+void replica_command(struct replica *r, const struct replica_call *c);
 
 /* Linearizable reads: hooks->fresh is called with `ticket`, perhaps at once, when this replica has applied what the leader had
  * committed when this was called, the leader having made sure that it still is one. EAGAIN there: no leader, no majority. */

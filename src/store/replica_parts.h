@@ -38,6 +38,7 @@ struct shares {                                       /* of accounts in the lead
 	struct arena a;
 	int64_t      due_ms;                          /* the last of them */
 	int64_t      wake_ms;                         /* when the first command that rests may go on */
+	int64_t      round_ms;                        /* when they were last looked at. Whose turn comes later waits, or he would pass his own that rest */
 };
 
 struct fresh_wait {

@@ -2,11 +2,15 @@
 #include "store/replica_parts.h"
 
 #include "base/share.h"
+#include "model/account.h"
 
-/* Whose time it takes. What nodes report keeps its order, and is nobody's; an image that a node puts down was asked for. */
+/* Whose time it takes. What nodes say of an account's containers and images is that account's; but for events, which are no work, and of which
+ * any number could pile up. What they say in the operator's name is nobody's. */
 static struct str owner(const struct pending *p)
 {
-	return !p->call.from_node || p->call.cmd == CMD_IMAGE_PUT ? p->call.account : STR("");
+	bool nobodys = p->call.from_node && (p->call.cmd == CMD_CONTAINER_EVENT || str_is(p->call.account, OPERATOR_ACCOUNT));
+
+	return nobodys ? STR("") : p->call.account;
 }
 
 static void rest(struct replica *r, struct pending *p, int64_t until_ms)
@@ -20,7 +24,7 @@ bool shares_rest(struct replica *r, struct pending *p)
 {
 	const struct share *s = map_get(&r->shares.of, owner(p));
 
-	if (!s || share_next_ms(s) <= net_now(r))
+	if (!s || share_next_ms(s) <= r->shares.round_ms)
 		return false;
 	rest(r, p, share_next_ms(s));
 	return true;
@@ -40,7 +44,7 @@ void shares_take(struct replica *r, const struct pending *p, int64_t worked_ms)
 	if (!worked_ms || !owner(p).n)
 		return;
 	now = net_now(r);
-	if (now - worked_ms >= all->due_ms)
+	if (now - worked_ms >= all->due_ms && !r->resting.n)
 		shares_release(r);
 	s = map_get(&all->of, owner(p));
 	if (!s) {
@@ -56,7 +60,8 @@ void shares_wake(struct replica *r, bool all)
 {
 	struct pending *p;
 
-	if (!r->resting.n || (!all && r->shares.wake_ms > net_now(r)))
+	r->shares.round_ms = net_now(r);
+	if (!r->resting.n || (!all && r->shares.wake_ms > r->shares.round_ms))
 		return;
 	while ((p = queue_take(&r->queue)))
 		queue_add(&r->resting, p);

@@ -423,6 +423,22 @@ test_C20_a_lost_nodes_containers_run_elsewhere_and_never_twice() {
 	is "$(docker_at "$n" ps -a --filter name=moves -q | wc -l)" 1
 }
 
+# The scheduler asked for the first 128 that are to move, in the order of their accounts, and for the same again when they could not.
+test_containers_that_cannot_leave_a_node_keep_nobody_on_it() {
+	"$TRITON" package add tiny 8m --run-dir "$RUN/1" >/dev/null
+	trap '"$TRITON" node activate n3 --run-dir "$RUN/1"; "$TRITON" package remove tiny --run-dir "$RUN/1"; as abe rm -f $(as abe ps -aq) >/dev/null' EXIT
+	accounts_begin
+	account abe
+	abe() { on 1 curl -sSf --cacert "$A/ca.pem" --cert "$A/abe/cert.pem" --key "$A/abe/key.pem" -H 'Content-Type: application/json' "$@"; }
+	abe -d '{"Image":"bb:1","Cmd":["sleep","1000"],"Env":["constraint:node==n3"],"HostConfig":{"Memory":8388608,"NetworkMode":"none","RestartPolicy":{"Name":"always"}}}' \
+		'https://127.0.0.1:2376/containers/create?name=stuck[1-140]' >/dev/null
+	abe -X POST 'https://127.0.0.1:2376/containers/stuck[1-140]/start'
+	docker_at 1 run -d --name moves --restart always --stop-timeout 0 -e constraint:node==~n3 bb:1 sleep 1000 >/dev/null
+	is "$(holder moves)" 3
+	"$TRITON" node drain n3 --run-dir "$RUN/1" >/dev/null
+	until_ok 30 eval '[ "$(holder moves)" != 3 ]'
+}
+
 # The others go on beside it: they do not know the new node, and it does not know them any more.
 test_a_backup_becomes_a_data_center_of_its_own() {
 	docker_at 1 network create --subnet 10.99.0.0/24 kept >/dev/null

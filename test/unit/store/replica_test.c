@@ -131,7 +131,7 @@ TEST(a_batch_is_one_entry_and_failures_leave_nothing)
 	command(w, VOLUMES_MAX, CMD_VOLUME_CREATE, volume_fields, &(struct volume){ .name = STR("/bad/") });
 	for (uint64_t i = 50; i < 60; i++)
 		volume(w, i);
-	CHECK_INT(replica_queued(w->r), 61);
+	CHECK_INT(w->replies, 1);
 	REQUIRE_OK(replica_run(w->r, &e), e);
 	CHECK_INT(w->replies, 62);
 	CHECK_INT(w->failures, 1);
@@ -189,11 +189,11 @@ TEST(an_account_that_had_its_share_lets_others_pass_and_keeps_its_order)
 	for (uint64_t i = 0; i < 3; i++)
 		volume_of(w, "alice", i, 0);
 	volume_of(w, "bob", 10, 0);
-	volume(w, 11);                                /* nodes have no share */
+	volume(w, 11);                                /* what nodes say of themselves has no share */
 	volume(w, 12);
 	REQUIRE_OK(replica_run(w->r, &e), e);
 	CHECK(w->acked[0] && !w->acked[1] && w->acked[10] && w->acked[11] && w->acked[12]);
-	CHECK_INT(replica_queued(w->r), 2);
+	CHECK(!w->acked[2] && w->failures == 0);
 	volume_of(w, "alice", 3, 0);
 	CHECK(replica_deadline(w->r) <= mono(w) + 2 * 90); /* this clock stood still while it worked */
 	while (!w->acked[1])
@@ -201,6 +201,35 @@ TEST(an_account_that_had_its_share_lets_others_pass_and_keeps_its_order)
 	CHECK(!w->acked[2] && !w->acked[3]);
 	REQUIRE_OK(replica_close(w->r, true, &e), e);
 	CHECK_INT(w->failures, 2);                    /* who rests is answered, too */
+	sim_release(&w->disk);
+}
+
+static void reported(struct world *w, const char *account, uint64_t n)
+{
+	struct volume v = { .name = arena_printf(&w->a, "vol-%llu", (unsigned long long)n) };
+
+	replica_command(w->r, &(struct replica_call){ .ticket = n, .cmd = CMD_VOLUME_CREATE, .account = str_of(account), .operator_ = true,
+	                .from_node = true, .payload = rec_encode_arena(&w->a, volume_fields, &v) });
+}
+
+/* Containers that restart or go make work without a command of their owner's. An exit must not be recorded before its start. */
+TEST(what_nodes_say_for_an_account_has_its_share_and_keeps_its_order)
+{
+	struct world *w = with_accounts();
+
+	w->command_ms = 30;
+	reported(w, "alice", 0);
+	reported(w, "alice", 1);
+	for (uint64_t i = 100; i < 300; i++)          /* meanwhile her turn comes */
+		volume(w, i);
+	reported(w, "alice", 2);
+	REQUIRE_OK(replica_run(w->r, &e), e);
+	CHECK(w->acked[0] && !w->acked[1] && w->acked[299]);
+	while (!w->acked[1]) {
+		CHECK(!w->acked[2]);
+		run_when_due(w);
+	}
+	REQUIRE_OK(replica_close(w->r, true, &e), e);
 	sim_release(&w->disk);
 }
 
@@ -217,7 +246,7 @@ TEST(what_an_account_holds_is_counted_in_steps_between_other_work)
 	volume_of(w, "bob", 200, 0);
 	REQUIRE_OK(replica_run(w->r, &e), e);
 	CHECK(w->acked[127] && !w->acked[128] && w->acked[200]);
-	for (; replica_queued(w->r) && rounds < 10; rounds++)
+	for (; !w->acked[128] && rounds < 10; rounds++)
 		run_when_due(w);
 	CHECK(w->acked[128] && rounds == 3 && w->failures == 0);
 	volume_of(w, "alice", 129, 0);
