@@ -14,6 +14,7 @@ enum {
 	RECORDS_IPV6  = 4,                            /* networks and endpoints with IPv6, ports published on it */
 	RECORDS_USAGE = 5,                            /* totals of usage: Y/, y/, U/ (model/keys.h) */
 	RECORDS_LIMITS = 6,                           /* what older leaders would not heed: limits of accounts, a container's `former` resources */
+	RECORDS_WORK_REVISION = 7,                    /* keys w/ say when their container changed (model/keys.h) */
 };
 extern const int triton_records;
 

@@ -99,7 +99,7 @@ struct local {
 	struct arena   arena;                         /* id, account; for as long as it lives */
 	struct arena   rec_arena;                     /* rec */
 	struct container rec;                         /* as last read */
-	struct str     waits;                         /* what it was read from, while it waits for something; in rec_arena */
+	int64_t        rec_revision;                  /* of the change that made it so, as its key w/ says; 0: not known */
 	struct str     id, account;
 	enum phase     phase;
 	int            watch_fd;                      /* events of its shim; -1: none */

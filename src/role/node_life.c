@@ -86,26 +86,19 @@ static void local_free(struct local *l)
 	free(l);
 }
 
-/* Each change anywhere asks for all that wait for an automatic start, are being started or are to end, which may be
- * thousands: theirs is decoded only when it has changed. */
 int record_read(struct local *l, struct view_txn *t)
 {
 	struct container c = { 0 };
 	auto_arena a = ARENA_INIT;
-	struct str raw;
 	struct err e;
-	int found = view_get_raw(t, &a, key_make(&a, "c", l->account, l->id, STR_NONE), &raw, &e);
+	int found = view_get(t, &a, key_make(&a, "c", l->account, l->id, STR_NONE), container_fields, &c, &e);
 
-	if (found == 1 && l->waits.n && str_eq(raw, l->waits))
-		return 1;
-	if (found == 1 && rec_decode(&a, raw, container_fields, &c, &e))
-		found = -1;
+	l->rec_revision = 0;
 	if (found < 0)
 		log_failed("a container's record cannot be read", &e, L("id", l->id));
 	if (found == 1) {
 		arena_release(&l->rec_arena);
 		rec_copy(&l->rec_arena, container_fields, &l->rec, &c);
-		l->waits = c.status == STATUS_RESTARTING || c.want != WANT_RUNNING || l->phase == STARTING ? arena_str(&l->rec_arena, raw) : STR_NONE;
 	}
 	return found;
 }
@@ -516,6 +509,36 @@ void life_events(struct node_role *n, struct view_txn *t)
 	seen_write(n);
 }
 
+/* Each change anywhere asks for all that wait for an automatic start, are being started or are to end. They may be thousands, and of
+ * megabytes each: theirs is read only when it has changed. */
+static void look_at(struct node_role *n, struct view_txn *t, struct str id, struct str work)
+{
+	struct str account, changed;
+	int64_t revision = 0;
+	struct local *l;
+	int found;
+
+	if (!str_cut(work, '/', &account, &changed) || !str_to_i64(changed, &revision))
+		account = work;
+	l = local_get(n, id, account);
+	if (l->in_flight)                             /* the record does not know yet what we know */
+		return;
+	found = revision && revision == l->rec_revision ? 1 : record_read(l, t);
+	l->rec_revision = found == 1 ? revision : 0;
+	if (found == 1 && str_eq(l->rec.node, n->id))
+		step(l, t);
+	else if (found >= 0)                          /* it was moved, or removed while this node was lost */
+		left_behind(l);
+}
+
+/* Of one that has no key w/: the node that its record names; "" when it has none. Here, when that cannot be read. */
+static struct str node_of(struct arena *a, const struct local *l, struct view_txn *t)
+{
+	struct container c = { 0 };
+
+	return view_get(t, a, key_make(a, "c", l->account, l->id, STR_NONE), container_place_fields, &c, NULL) < 0 ? l->n->id : c.node;
+}
+
 void life_scan(struct node_role *n)
 {
 	auto_arena a = ARENA_INIT;
@@ -523,7 +546,7 @@ void life_scan(struct node_role *n)
 	struct view_scan s;
 	struct str key, val;
 	struct err e;
-	struct pairs work = { 0 };                    /* container and its account */
+	struct pairs work = { 0 };                    /* container, and what its key says */
 	void *each;
 
 	if (!n->registered || view_begin(n->view, &t, &e))
@@ -534,18 +557,8 @@ void life_scan(struct node_role *n)
 	while (view_next(&s, &key, &val))
 		pairs_add(&a, &work, arena_str(&a, str_drop(key, key.n - 64)), arena_str(&a, val));
 	view_scan_end(&s);
-	for (size_t i = 0; i < work.n; i++) {
-		struct local *l = local_get(n, work.v[i].key, work.v[i].val);
-		int found;
-
-		if (l->in_flight)                     /* the record does not know yet what we know */
-			continue;
-		found = record_read(l, &t);
-		if (found == 1 && str_eq(l->rec.node, n->id))
-			step(l, &t);
-		else if (found >= 0)                  /* it was moved, or removed while this node was lost */
-			left_behind(l);
-	}
+	for (size_t i = 0; i < work.n; i++)
+		look_at(n, &t, work.v[i].key, work.v[i].val);
 	net_remotes(n, &t);
 	/* Containers at rest, and those whose exit is recorded and needs nothing more. */
 	for (size_t at = 0; map_next(&n->locals, &at, &key, &each);) {
@@ -553,9 +566,9 @@ void life_scan(struct node_role *n)
 
 		if (l->in_flight || !at_rest(l))
 			continue;
-		if (l->phase == IDLE && !list_empty(&l->attaches) && (record_read(l, &t) == 0 || !str_eq(l->rec.node, n->id)))
+		if (l->phase == IDLE && !list_empty(&l->attaches) && !str_eq(node_of(&a, l, &t), n->id))
 			start_attaches_close(l);      /* it starts no more, not here */
-		if (l->phase == IDLE && l->leaving && record_read(l, &t) == 0)
+		if (l->phase == IDLE && l->leaving && !node_of(&a, l, &t).n)
 			wipe(l);                      /* or else the sweep */
 		if (l->phase == IDLE && list_empty(&l->attaches) && list_empty(&l->syncs) && list_empty(&l->asks) && !l->execs_in_flight && !l->start_timer.slot)
 			local_free(l);

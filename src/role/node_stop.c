@@ -168,6 +168,7 @@ void pause_wanted(struct local *l)
 		l->pause_failed = false;
 		l->freezing_ms = 0;
 		l->rec.status = l->rec.want_paused ? STATUS_PAUSED : STATUS_RUNNING; /* who stops all of them goes by it */
+		l->rec_revision = 0;
 		report_send(l->n, l, &r);
 	} else if (l->rec.want_paused) {
 		pause_later(l, &e);

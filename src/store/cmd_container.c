@@ -20,11 +20,18 @@ int container_load(struct command_env *c, struct str id, struct container *ct, s
 
 int container_save(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct str work = key_make(c->a, "w", ct->node, ct->id, STR_NONE);
+	struct str work = key_make(c->a, "w", ct->node, ct->id, STR_NONE), val = ct->account;
+	size_t written = txn_set(c->t).n;
 
 	if (txn_put(c->t, key_make(c->a, "c", ct->account, ct->id, STR_NONE), container_fields, ct, e))
 		return -1;
-	return container_settled(ct) ? txn_del(c->t, work, e) : txn_put_raw(c->t, work, ct->account, e);
+	if (container_settled(ct))
+		return txn_del(c->t, work, e);
+	if (txn_set(c->t).n == written && txn_has(c->t, work))
+		return 0;
+	if (records_known(c, RECORDS_WORK_REVISION))
+		val = arena_printf(c->a, "%.*s/%lld", STR_ARG(ct->account), (long long)c->revision);
+	return txn_put_raw(c->t, work, val, e);
 }
 
 struct visit {

@@ -277,3 +277,27 @@ test_an_account_has_some_100000_things_and_they_can_be_removed() {
 	is "$(for kind in a b i t N; do "$TRITON" state dump $kind/small --run-dir "$RUN"; done)" ""
 	trap 'rm -rf "$TMP" "$E2E"/keys/small* "$DOCKER_CERT_PATH"' EXIT
 }
+
+# The node role looks at each container that waits for something whenever anything has changed.
+test_large_containers_that_wait_are_no_work_for_a_neighbours_changes() {
+	local node before after i
+	work_for_changes() { # ms of the node role
+		local was
+		was=$(cut -d' ' -f1 "/proc/$node/schedstat")
+		api POST '/volumes/create?[1-60]' -fd '{}' >/dev/null
+		echo $((($(cut -d' ' -f1 "/proc/$node/schedstat") - was) / 1000000))
+	}
+	node=$(role_pid node)
+	python3 -c 'import json; print(json.dumps({"Image": "busybox", "Cmd": ["sleep", "1000"], "Env": ["V%d=" % i + "x" * 100000 for i in range(5)], "Labels": {"l": "x" * 250000}}))' >"$TMP/large"
+	api POST '/containers/create?name=large[1-16]' -fd @"$TMP/large" >/dev/null
+	api POST '/containers/large[1-16]/start' -f
+	before=$(work_for_changes)
+	for i in $(seq 16); do api POST "/containers/large$i/stop?t=1000" >/dev/null 2>&1 & done
+	wait_for 20 eval '[ "$("$TRITON" state dump w/ --run-dir "$RUN" | grep -c ^w/)" = 16 ]'
+	work_for_changes >/dev/null
+	after=$(work_for_changes)
+	docker rm -f $(seq -f large%g 16) >/dev/null
+	wait
+	docker volume prune -f >/dev/null
+	[ "$after" -lt $((2 * before + 50 * ${E2E_SLOW:-1})) ] || fail "60 changes took the node role $after ms, and $before before"
+}
