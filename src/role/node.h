@@ -47,6 +47,8 @@ struct node_role {
 	const char     *data_path, *run_path;
 	int pool[NODE_POOL];                          /* orders to the zygotes at hand; 0: none */
 	struct loop_timer pool_timer, copies_timer;
+	char             copied_for[80];              /* the account whose image was the last to be copied here */
+	bool             fetch_failed;                /* the last one did */
 	struct { int64_t until_ms; int fd; struct loop_timer timer; } lease; /* clock_boot_ms; its file */
 	struct {                                      /* node_usage.c */
 		struct loop_timer timer;

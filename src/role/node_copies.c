@@ -6,6 +6,8 @@
 #include "base/rand.h"
 #include "sched/copies.h"
 
+#include <stdio.h>
+
 #define SOON_MS 1000                                  /* after an image came; several often come together */
 
 struct made { struct str id, account, parent, made_on; };
@@ -31,6 +33,15 @@ static void marked(struct arena *a, const struct mades *all, const struct image_
 }
 
 struct looked { struct map layers, blobs; };          /* for, in this sweep: a thousand images may have the same thousand */
+
+struct sweep {
+	struct node_role *n;
+	struct view_txn  *t;
+	struct arena     *a;
+	struct { struct node *v; size_t n; } nodes;
+	struct map        parents, named;             /* "account/id" of images that others were built on; that have a name */
+	struct looked     looked;
+};
 
 static void keep_new(struct map *looked, struct strs *digests)
 {
@@ -65,40 +76,64 @@ static bool is_missing(struct node_role *n, struct view_txn *t, const struct mad
 	return true;
 }
 
+/* Of one account's images. True: one is on its way, and the next is looked for when it has come. */
+static bool take_one(struct sweep *s, const struct made *v, size_t count)
+{
+	size_t first = rand_u64() % count;            /* one that nobody has any more must not hold up the others */
+
+	for (size_t i = 0; i < count; i++) {
+		const struct made *m = &v[(first + i) % count];
+		struct str key = arena_printf(s->a, "%.*s/%.*s", STR_ARG(m->account), STR_ARG(m->id));
+
+		if (m->made_on.n && copies_keeps(s->nodes.v, s->nodes.n, m->id, m->made_on, s->n->id) &&
+		    (!map_get(&s->parents, key) || map_get(&s->named, key)) && is_missing(s->n, s->t, m, &s->looked) && fetch_copy(s->n, m->account, m->id))
+			return true;
+	}
+	return false;
+}
+
+/* Accounts take turns: the thousands of one must not leave another's on one disk for hours. `all` is in their order. */
+static void take_next(struct sweep *s, const struct mades *all)
+{
+	char *last = s->n->copied_for;
+	size_t at = 0, count;
+
+	for (size_t i = 0; i < all->n; i++)
+		if (str_is(all->v[i].account, last))
+			at = (i + 1) % all->n;
+	for (size_t seen = 0; seen < all->n; seen += count, at = (at + count) % all->n) {
+		const struct made *v = &all->v[at];
+
+		for (count = 1; at + count < all->n && str_eq(v[count].account, v->account);)
+			count++;
+		if (take_one(s, v, count)) {
+			snprintf(last, sizeof s->n->copied_for, "%.*s", STR_ARG(v->account));
+			return;
+		}
+	}
+}
+
 void copies_sweep(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
-	struct { struct node *v; size_t n; } nodes = { 0 };
+	struct sweep s = { .n = n, .t = t, .a = &a };
 	struct { struct image_tag *v; size_t n; } tags = { 0 };
 	struct mades all = { 0 };
-	struct map parents = { 0 }, named = { 0 };
-	struct looked looked = { 0 };
 	struct err e;
-	size_t first;
 
 	if (n->alone || !n->peer)
 		return;
-	if (view_list(t, &a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, &e) ||
+	if (view_list(t, &a, STR("d/"), node_fields, sizeof(*s.nodes.v), &s.nodes, &e) ||
 	    view_list(t, &a, STR("i/"), made_fields, sizeof(*all.v), &all, &e) ||
 	    view_list(t, &a, STR("t/"), image_tag_fields, sizeof(*tags.v), &tags, &e)) {
 		log_failed("images cannot be read", &e);
 		return;
 	}
-	marked(&a, &all, tags.v, tags.n, &parents, &named);
-	first = all.n ? rand_u64() % all.n : 0;       /* one that nobody has any more must not hold up the others */
-	for (size_t i = 0; i < all.n; i++) {
-		const struct made *m = &all.v[(first + i) % all.n];
-		struct str key = arena_printf(&a, "%.*s/%.*s", STR_ARG(m->account), STR_ARG(m->id));
-
-		if (!m->made_on.n || !copies_keeps(nodes.v, nodes.n, m->id, m->made_on, n->id) ||
-		    (map_get(&parents, key) && !map_get(&named, key)) || !is_missing(n, t, m, &looked))
-			continue;
-		if (fetch_copy(n, m->account, m->id))
-			break;                        /* the next one when this one has come */
-	}
-	looked_forget(&looked);
-	map_release(&parents);
-	map_release(&named);
+	marked(&a, &all, tags.v, tags.n, &s.parents, &s.named);
+	take_next(&s, &all);
+	looked_forget(&s.looked);
+	map_release(&s.parents);
+	map_release(&s.named);
 }
 
 void copies_later(struct loop_timer *timer)

@@ -56,10 +56,11 @@ static void ended(struct fetch *f, const struct err *e)
 		free(w);
 	}
 	loop_after(&f->n->loop, &f->n->scan, 0);
-	if (e)
-		return;
-	copies_soon(f->n);
-	fetch_free(f);
+	if (!e || !f->n->fetch_failed)                /* after two failures, at the next sweep */
+		copies_soon(f->n);
+	f->n->fetch_failed = e;
+	if (!e)
+		fetch_free(f);
 }
 
 /* Its record is replicated already: the layers are all that is wanted, if it is the right image. */

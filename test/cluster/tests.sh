@@ -121,6 +121,16 @@ test_what_was_made_here_is_kept_on_two_nodes() {
 	until_is 45 0 holders
 }
 
+# A node takes one a second.
+test_many_images_of_one_account_do_not_hold_up_the_copy_of_anothers() {
+	trap '"$TRITON" account rm cid --run-dir "$RUN/1"; docker_at 1 rmi -f precious' EXIT
+	accounts_begin
+	account cid
+	python3 "$ROOT/test/e2e/images.py" many small 600 1 1 | as cid load >/dev/null
+	id=$(tar -C "$A" -c ca.pem | docker_at 1 import - precious)
+	until_ok 15 eval '[ "$(ls "$C"/[123]/data/blobs/sha256/"${id#sha256:}" 2>/dev/null | wc -l)" = 2 ]'
+}
+
 test_containers_are_spread() {
 	for k in 1 2 3 4 5 6; do docker_at 1 run -d --name "s$k" bb:1 sleep 1000 >/dev/null; done
 	is "$(docker_at 1 inspect -f '{{.Config.Hostname}}' s1 | wc -l)" 1
