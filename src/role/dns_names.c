@@ -216,26 +216,11 @@ static const struct field happened_fields[] = {       /* of event_fields */
 	FIELD_END
 };
 
-/* Are all events after `revision` still there? They have limits of time and size as well, which other accounts may reach. */
-static bool has_events_since(struct ask *k, int64_t revision)
-{
-	struct str key, val;
-	struct view_scan s;
-	struct err ignored;
-	bool has;
-
-	if (view_scan(k->t, &s, STR("e/"), &ignored))
-		return false;
-	has = view_next(&s, &key, &val) && str_cmp(key, arena_printf(k->a, "e/%020lld/", (long long)revision + 1)) < 0;
-	view_scan_end(&s);
-	return has;
-}
-
 /* Is the index as one that were made now? Events tell of all that changes names: of other accounts, of probes and of what is not a
  * container there are many more. */
 static bool is_current(struct ask *k, const struct index *x, int64_t now)
 {
-	bool same = x->revision <= now && now - x->revision <= EVENTS_BACK && has_events_since(k, x->revision);
+	bool same = x->revision <= now && now - x->revision <= EVENTS_BACK && view_has_events_since(k->t, x->revision);
 	struct str key, val;
 	struct view_scan s;
 	struct err ignored;

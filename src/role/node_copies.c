@@ -148,5 +148,6 @@ void copies_later(struct loop_timer *timer)
 
 void copies_soon(struct node_role *n)
 {
-	loop_after(&n->loop, &n->copies_timer, SOON_MS);
+	if (!n->copies_timer.slot)                    /* or who makes a tag every second would put it off for all */
+		loop_after(&n->loop, &n->copies_timer, SOON_MS);
 }

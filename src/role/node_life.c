@@ -485,6 +485,8 @@ void life_events(struct node_role *n, struct view_txn *t)
 
 	if (!n->registered || now <= n->seen || view_scan_from(t, &s, STR("e/"), arena_printf(&a, "e/%020lld/", (long long)n->seen + 1), &e))
 		return;
+	if (!view_has_events_since(t, n->seen))       /* what they told of volumes and networks that are gone, the sweep finds */
+		n->remotes_dirty = n->images_dirty = true;
 	while (view_next(&s, &key, &val)) {
 		struct event ev = { 0 };
 

@@ -50,7 +50,8 @@ static void answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct
 
 	p->sent = false;
 	if (!m && is_put_off(p, e)) {
-		loop_after(&n->loop, &n->report_timer, AGAIN_MS);
+		if (!n->report_timer.slot)            /* or one refusal after the other would put off all */
+			loop_after(&n->loop, &n->report_timer, AGAIN_MS);
 		return;
 	}
 	if (m)

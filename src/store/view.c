@@ -285,6 +285,20 @@ int view_list(struct view_txn *t, struct arena *a, struct str prefix, const stru
 	return 0;
 }
 
+bool view_has_events_since(struct view_txn *t, int64_t revision)
+{
+	auto_arena a = ARENA_INIT;
+	struct view_scan s;
+	struct str key, val;
+	bool has;
+
+	if (view_scan(t, &s, STR("e/"), NULL))
+		return false;
+	has = view_next(&s, &key, &val) && str_cmp(key, arena_printf(&a, "e/%020lld/", (long long)revision + 1)) < 0;
+	view_scan_end(&s);
+	return has;
+}
+
 void view_notify(struct view *v, int64_t revision)
 {
 	pthread_mutex_lock(&v->lock);

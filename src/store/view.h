@@ -66,6 +66,9 @@ int view_list(struct view_txn *t, struct arena *a, struct str prefix, const stru
               void *list, struct err *e);
 size_t view_count(struct view_txn *t, struct str prefix);
 
+/* Events are trimmed, oldest first, whoever made them (store/event.h). True: all that came after `revision` are there, since an older one is. */
+bool view_has_events_since(struct view_txn *t, int64_t revision);
+
 /* Waiting for changes. The thread that receives OP_REVISION calls view_notify; any thread waits until the newest
  * revision told is at least `revision`, at most `timeout_ms` (-1: for ever). Returns that newest revision, 0 on timeout. */
 void    view_notify(struct view *v, int64_t revision);

@@ -123,10 +123,11 @@ test_what_was_made_here_is_kept_on_two_nodes() {
 
 # A node takes one a second.
 test_many_images_of_one_account_do_not_hold_up_the_copy_of_anothers() {
-	trap '"$TRITON" account rm cid --run-dir "$RUN/1"; docker_at 1 rmi -f precious' EXIT
+	trap 'touch "$C/tags.stop"; wait; "$TRITON" account rm cid --run-dir "$RUN/1"; docker_at 1 rmi -f precious' EXIT
 	accounts_begin
 	account cid
 	python3 "$ROOT/test/e2e/images.py" many small 600 1 1 | as cid load >/dev/null
+	until [ -e "$C/tags.stop" ]; do as cid tag bb:1 again; sleep 0.2; done &
 	id=$(tar -C "$A" -c ca.pem | docker_at 1 import - precious)
 	until_ok 15 eval '[ "$(ls "$C"/[123]/data/blobs/sha256/"${id#sha256:}" 2>/dev/null | wc -l)" = 2 ]'
 }
@@ -135,6 +136,19 @@ test_containers_are_spread() {
 	for k in 1 2 3 4 5 6; do docker_at 1 run -d --name "s$k" bb:1 sleep 1000 >/dev/null; done
 	is "$(docker_at 1 inspect -f '{{.Config.Hostname}}' s1 | wc -l)" 1
 	is "$("$TRITON" state dump --run-dir "$RUN/1" | sed -n 's/^    node  *"\([0-9a-f]*\)"$/\1/p' | sort | uniq -c | awk '{ print $1 }' | sort -u | wc -l)" 1 "as many on each"
+}
+
+# Events tell a node whose networks to look at. Only 64 MiB of them are kept, whoever makes them.
+test_a_node_that_has_missed_events_looks_at_all_networks() {
+	docker_at 1 run -d --name loud -e constraint:node==n1 -l "pad=$(printf %016000d 0)" bb:1 sleep 1000 >/dev/null
+	pid=$(role_pid 3 node)
+	kill -STOP "$pid"
+	docker_at 1 run -d --name web -e constraint:node==n1 -p 8080:80 bb:1 sh -c 'echo hi >/tmp/x; exec httpd -f -p 80 -h /tmp' >/dev/null
+	curl -sSf -Z --no-progress-meter --unix-socket "$RUN/$(leader)/docker.sock" -H 'Content-Type: application/json' -d '{"Cmd":["true"]}' \
+		'http://d/containers/loud/exec?[1-4300]' >/dev/null
+	is "$(docker_at 3 events --since 0 --until "$(date +%s.%N)" -f container=web | wc -l)" 0
+	kill -CONT "$pid"
+	until_is 10 hi on 3 curl -s -m 1 http://10.77.0.3:8080/x
 }
 
 test_published_ports_answer_on_every_node() {
