@@ -448,7 +448,7 @@ test_attach_to_a_container_that_never_starts() {
 		    s.close()
 	END
 	wait_for 10 eval '[ "$(open)" -lt $((all + 10)) ]'
-	curl_as me -i -N -X POST -H 'Connection: Upgrade' -H 'Upgrade: tcp' "https://$DOCKER_ADDR/containers/never/attach?stream=1&stdout=1" >"$TMP/answer" &
+	curl_as me -D "$TMP/answer" -X POST -H 'Connection: Upgrade' -H 'Upgrade: tcp' "https://$DOCKER_ADDR/containers/never/attach?stream=1&stdout=1" &
 	wait_for 10 grep -q ' 101 ' "$TMP/answer"
 	docker rm never >/dev/null
 	timeout 10 tail --pid=$! -f /dev/null
