@@ -237,17 +237,9 @@ test_one_account_leaves_memory_to_others() {
 # The state takes changes in the order that they come, and each may cost it a look at all that its account has.
 test_one_account_does_not_fill_the_queue_of_changes() {
 	local before
-	threads() { [ "$(ls "/proc/$(role_pid api)/task" | wc -l)" -gt "$1" ]; }
 	trap 'kill -CONT "$(role_pid state)"; rm -rf "$TMP"' EXIT
 	docker volume prune -f >/dev/null
-	kill -STOP "$(role_pid state)"
-	api POST '/volumes/create?n=[1-150]' -d '{}' -Z --parallel-immediate --parallel-max 150 >/dev/null 2>&1 &
-	wait_for 10 threads 150
-	sleep "${E2E_SLOW:-1}"
-	as other docker volume create patient >/dev/null &
-	sleep "${E2E_SLOW:-1}"
-	kill -CONT "$(role_pid state)"
-	wait
+	python3 test/e2e/waiting.py "$DOCKER_ADDR" "$HOME/.triton/docker" me other "$(role_pid state)" "$(role_pid api)"
 	is "$(docker volume ls -qf dangling=true | grep -cx '.\{64\}')" 150 "volumes that were made"
 	before=$(as other docker events --since 1h --until "$(date +%s.%N)" -f volume=patient --format '{{.TimeNano}}' | tail -1)
 	is "$(docker events --since "${before::-9}.${before: -9}" --until "$(date +%s.%N)" -f type=volume | awk 'END { print (NR > 0) }')" 1 "changes that came after the neighbour's"
