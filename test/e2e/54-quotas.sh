@@ -271,7 +271,7 @@ test_an_account_has_some_100000_things_and_they_can_be_removed() {
 	tags "$(printf 'first%0200d' 0)" 24 >/dev/null
 	is "$(docker image prune -af | grep -c '^untagged: first')" 6000
 	is "$(docker images -q)" ""
-	has "$(tags second 420 || true)" "or some 100,000 of them"
+	has "$(tags second 420 || true)" "in the state already (each counts as 2.5 KiB at least"
 	has "$("$TRITON" state dump t/small/second:0-0 --run-dir "$RUN")" second
 	account rm small >/dev/null
 	is "$(for kind in a b i t N; do "$TRITON" state dump $kind/small --run-dir "$RUN"; done)" ""
