@@ -602,3 +602,16 @@ test_a_node_alone_stops_with_its_containers_in_bounded_time() {
 	serve_start "$v"
 	until_is 20 "exited 7" docker_at "$v" inspect -f '{{.State.Status}} {{.State.ExitCode}}' $mine
 }
+
+# Events tell a node whose networks to look at. Only 64 MiB of them are kept, whoever makes them. The last test: these stay in the state.
+test_a_node_that_has_missed_events_looks_at_all_networks() {
+	docker_at 1 run -d --name loud -e constraint:node==n1 -l "pad=$(printf %016000d 0)" bb:1 sleep 1000 >/dev/null
+	pid=$(role_pid 3 node)
+	kill -STOP "$pid"
+	docker_at 1 run -d --name web -e constraint:node==n1 -p 8080:80 bb:1 sh -c 'echo hi >/tmp/x; exec httpd -f -p 80 -h /tmp' >/dev/null
+	curl -sSf -Z --no-progress-meter --unix-socket "$RUN/$(leader)/docker.sock" -H 'Content-Type: application/json' -d '{"Cmd":["true"]}' \
+		'http://d/containers/loud/exec?[1-4300]' >/dev/null
+	is "$(docker_at 3 events --since 0 --until "$(date +%s.%N)" -f container=web | wc -l)" 0
+	kill -CONT "$pid"
+	until_is 10 hi on 3 curl -s -m 1 http://10.77.0.3:8080/x
+}
