@@ -56,7 +56,8 @@ test_a_container_has_a_record_with_all_that_it_used() {
 }
 
 test_one_that_ends_between_two_records_is_in_one() {
-	local id
+	local id minute runs
+	minute=$(($(date +%s) / 60))
 	records
 	docker run --name short busybox sh -c 'i=0; while [ $i -lt 30000 ]; do i=$((i+1)); done; exit 3' || true
 	id=$(inspect short '{{.Id}}')
@@ -64,11 +65,12 @@ test_one_that_ends_between_two_records_is_in_one() {
 	docker wait short >/dev/null
 	docker rm short >/dev/null
 	records
-	is "$(usage_sum "$id" .runs)" 2 runs
+	runs=$(usage_sum "$id" .runs)                     # one in which a minute ends is in two records
+	[ "$runs" -ge 2 ] && [ "$runs" -le $((2 + $(date +%s) / 60 - minute)) ] || fail "$runs runs"
 	is "$(usage_lines "$id" | tail -1 | jq -r .status)" removed
 	is "$(usage_sum "$id" .cpu_ns | awk '{ print ($1 > 1000000) }')" 1 "processor time"
 	records
-	is "$(usage_sum "$id" .runs)" 2 "runs, after more records"
+	is "$(usage_sum "$id" .runs)" "$runs" "runs, after more records"
 }
 
 test_one_that_only_was_there_has_a_record_too() {
