@@ -191,15 +191,16 @@ void dc_work(void)
 	struct pairs pending;
 
 	for (int round = 0; !dc.slow && (pending = records(&dc.a, STR("w/"), false)).n; round++) {
-		struct str node, id;
+		struct str node, id, account, changed;
 		struct container c = { 0 };
 		auto_view t = { 0 };
 		struct err e;
 
 		HOLDS(round < 10 * DC_LINES_MAX, "%.*s is never done", STR_ARG(pending.v[0].key));
 		str_cut(str_drop(pending.v[0].key, 2), '/', &node, &id);
+		str_cut(pending.v[0].val, '/', &account, &changed);
 		MUST(view_begin(api.view, &t, &e), e);
-		MUST(view_get(&t, &dc.a, key_make(&dc.a, "c", pending.v[0].val, id, STR_NONE), container_fields, &c, &e), e);
+		MUST(view_get(&t, &dc.a, key_make(&dc.a, "c", account, id, STR_NONE), container_fields, &c, &e), e);
 		if (str_eq(c.node, node))
 			work_on(&c);
 		else
