@@ -609,9 +609,13 @@ test_a_node_that_has_missed_events_looks_at_all_networks() {
 	pid=$(role_pid 3 node)
 	kill -STOP "$pid"
 	docker_at 1 run -d --name web -e constraint:node==n1 -p 8080:80 bb:1 sh -c 'echo hi >/tmp/x; exec httpd -f -p 80 -h /tmp' >/dev/null
-	curl -sSf -Z --no-progress-meter --unix-socket "$RUN/$(leader)/docker.sock" -H 'Content-Type: application/json' -d '{"Cmd":["true"]}' \
-		'http://d/containers/loud/exec?[1-4300]' >/dev/null
-	is "$(docker_at 3 events --since 0 --until "$(date +%s.%N)" -f container=web | wc -l)" 0
+	noise() { # COUNT [FLAG]: so many events more; prints how many of web's are left. A change removes a few hundred at most
+		curl -sSf $2 --no-progress-meter --unix-socket "$RUN/1/docker.sock" -H 'Content-Type: application/json' -d '{"Cmd":["true"]}' \
+			"http://d/containers/loud/exec?[1-$1]" >/dev/null
+		docker_at 3 events --since 0 --until "$(date +%s.%N)" -f container=web | wc -l
+	}
+	noise 4200 -Z >/dev/null
+	until_is 20 0 noise 100 ''
 	kill -CONT "$pid"
 	until_is 10 hi on 3 curl -s -m 1 http://10.77.0.3:8080/x
 }
