@@ -111,13 +111,13 @@ static struct meter_item *item_of(struct meter *m, const struct usage_facts *f)
 static struct usage_part *row_of(struct meter *m, struct str hour, struct str account, struct str package)
 {
 	struct str key = arena_printf(m->a, "%.*s/%.*s/%.*s", STR_ARG(hour), STR_ARG(account), STR_ARG(package));
-	size_t at = (size_t)(uintptr_t)map_get(&m->rows, key);
+	size_t at = map_count(&m->rows, key);
 
 	if (!at) {
 		m->open.v = arena_more(m->a, m->open.v, m->open.n, sizeof(*m->open.v));
 		m->open.v[m->open.n] = (struct usage_row){ .hour = hour, .account = account, .part.package = package };
 		at = ++m->open.n;
-		map_put(&m->rows, key, (void *)(uintptr_t)at);
+		map_count_set(&m->rows, key, at);
 	}
 	return &m->open.v[at - 1].part;
 }

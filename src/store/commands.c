@@ -123,7 +123,7 @@ static int may_make(struct command_env *c, const struct account *a, size_t writt
 	if (now <= ACCOUNT_HELD_MAX || now <= held || !a->login.n || a->operator_)
 		return 0;
 	return err_set(e, EPERM, "account %.*s has %lld MiB of containers, images, tags, volumes and networks in the state already (each counts as 2.5 KiB at least, "
-		       "each label, port or step of a history as 64 bytes): remove what is not needed",
+		       "each label, port or step of a history as 64 bytes or more): remove what is not needed",
 		       STR_ARG(c->account), ACCOUNT_HELD_MAX >> 20);
 }
 

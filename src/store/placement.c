@@ -254,18 +254,16 @@ static int affinity_one(void *ctx, struct str key, struct str val)
 	struct search *s = ctx;
 	struct container ct = { 0 };
 	auto_arena a = ARENA_INIT;
-	uint32_t *named;
+	size_t named;
 
 	(void)key;
 	s->failed = rec_decode(&a, val, container_affinity_fields, &ct, s->e) != 0;
 	if (s->failed || str_eq(ct.id, s->id))
 		return s->failed;
-	named = map_get(&s->named, ct.node);
-	if (!named)
-		map_put(&s->named, ct.node, named = arena_new(s->c->a, uint32_t));
+	named = map_count(&s->named, ct.node);
 	for (size_t i = 0; i < s->naffinities; i++)
-		if (!(*named >> i & 1) && rule_names(s->affinities[i].rule, &ct)) {
-			*named |= 1u << i;
+		if (!(named >> i & 1) && rule_names(s->affinities[i].rule, &ct)) {
+			map_count_set(&s->named, ct.node, named |= 1u << i);
 			strs_add(s->c->a, &s->affinities[i].nodes, arena_str(s->c->a, ct.node));
 		}
 	return 0;

@@ -2,7 +2,7 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
-#include "model/image.h"
+#include "model/keys.h"
 #include "store/books.h"
 #include "store/db.h"
 #include "store/lmdb.h"
@@ -287,18 +287,10 @@ int txn_del_all(struct txn *t, struct str prefix, struct err *e)
 
 /* --- what an account holds --- */
 
-/* Of the kinds of keys, "c/<account>/..", that clients make as many of as they like; NULL for others. */
-static const struct field *counted_fields(struct str key)
+/* Kinds of keys, "c/<account>/..", that clients make as many of as they like. */
+static bool is_counted(struct str key)
 {
-	switch (key.n > 2 && key.p[1] == '/' ? key.p[0] : 0) {
-	case 'c': return container_fields;
-	case 'i': return image_fields;
-	case 't': return image_tag_fields;
-	case 'v': return volume_fields;
-	case 'N': return network_fields;
-	case 'x': return exec_fields;
-	default:  return NULL;
-	}
+	return key.n > 2 && key.p[0] && strchr("citvNx", key.p[0]) && key.p[1] == '/';
 }
 
 static struct str held_key(struct arena *a, struct str account)
@@ -316,12 +308,11 @@ int64_t txn_held(struct txn *t, struct str account)
 
 static int64_t weight(struct str key, struct str val)
 {
-	const struct field *table = counted_fields(key);
 	size_t bytes = key.n + val.n, least;
 
-	if (!val.p || !table)
+	if (!val.p || !is_counted(key))
 		return val.p ? (int64_t)bytes : 0;
-	least = rec_count(val, table) * TXN_WEIGHT_FIELD;
+	least = rec_count(val, key_kind_of(key)->fields) * TXN_WEIGHT_FIELD;
 	if (least < TXN_WEIGHT_MIN)
 		least = TXN_WEIGHT_MIN;
 	return (int64_t)(bytes > least ? bytes : least);
@@ -332,7 +323,7 @@ static int hold(struct txn *t, struct str key, int64_t more, struct err *e)
 	struct str account = STR(""), rest;
 	int64_t bytes;
 
-	if (!str_starts(key, STR("e/")) && (!counted_fields(key) || !str_cut(str_drop(key, 2), '/', &account, &rest)))
+	if (!str_starts(key, STR("e/")) && (!is_counted(key) || !str_cut(str_drop(key, 2), '/', &account, &rest)))
 		return 0;
 	bytes = txn_held(t, account) + more;
 	return bytes > 0 ? txn_put_raw(t, held_key(&t->a, account), arena_printf(&t->a, "%lld", (long long)bytes), e) :
