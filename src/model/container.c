@@ -242,6 +242,7 @@ const struct field mount_point_fields[] = {
 	FIELD(18, mount_point, options,     "options",     FIELD_NO_JSON),
 	FIELD(19, mount_point, image_id,    "image_id",    FIELD_NO_JSON),
 	FIELD(20, mount_point, layers,      "layers",      FIELD_NO_JSON),
+	FIELD(21, mount_point, created_ns,  "created_ns",  FIELD_NO_JSON),
 	FIELD_END
 };
 

@@ -176,6 +176,7 @@ struct mount_point {
 	bool       create_source;                     /* a host path that is not there becomes a directory */
 	struct str  image_id;                         /* of an image, whose reference is the source: its id and layers at create */
 	struct strs layers;
+	int64_t     created_ns;                       /* of the volume; 0 in records of older builds */
 };
 struct mount_points { struct mount_point *v; size_t n; };
 extern const struct field mount_point_fields[];

@@ -291,6 +291,19 @@ int path_remove_tree(int dir, const char *name, struct err *e)
 	return err_set(e, ENOTEMPTY, "remove %s: it keeps growing", show(name).text);
 }
 
+int path_handle(struct arena *a, int fd, struct str *out, struct err *e)
+{
+	struct file_handle *h = arena_alloc(a, sizeof *h + MAX_HANDLE_SZ);
+	int mount_id;
+
+	*out = STR_NONE;
+	h->handle_bytes = MAX_HANDLE_SZ;
+	if (name_to_handle_at(fd, "", h, &mount_id, AT_EMPTY_PATH))
+		return errno == EOPNOTSUPP || errno == ENOSYS ? 0 : err_sys(e, "name_to_handle_at");
+	*out = str_make((const char *)h->f_handle, h->handle_bytes);
+	return 0;
+}
+
 int path_put_aside(int dir, const char *path, struct err *e)
 {
 	const char *slash = strrchr(path, '/');

@@ -26,6 +26,9 @@ int path_root_mkfile(int root, const char *path, mode_t mode, struct err *e);
 /* Did a lookup fail since nothing is there? Who asks whether something exists must not take a failing disk, or the lack of a descriptor, for a no. */
 bool path_is_absent(int code);
 
+/* What tells this file from every other that its file system has or had (name_to_handle_at(2)). Empty on one that cannot say. */
+int path_handle(struct arena *a, int fd, struct str *out, struct err *e);
+
 /* The names in a directory but "." and "..", sorted, each with a NUL behind it. Empty after an error. */
 int path_list(struct arena *a, int dir, const char *path, struct strs *out, struct err *e);
 

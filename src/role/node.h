@@ -61,10 +61,10 @@ struct node_role {
 		bool    failed, telling, again;       /* said so; a roll-up is on its way to the state; a record was asked for meanwhile */
 	} usage;
 	int64_t         seen;                         /* revision up to which events were looked at */
-	int             seen_file;                    /* that, for the node role after this one; -1: none */
 	int64_t         images_next_ms;               /* not before that layers are removed while images come and go */
 	int64_t         untold_ms;                    /* stopping: the ends of containers are told until then; 0: some run */
 	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, dns_dirty, remotes_dirty,
+			volumes_dirty,        /* one may have gone unheard, and another have its name */
 			far_taken;            /* a port that is published elsewhere is a program's here: look again now and then */
 	char            remotes_told[1024];           /* networks whose remotes could not be set, and why, as it was logged last */
 	uid_t           sender_uid;                   /* of what sends logs or lists processes: as pulls */
@@ -180,13 +180,12 @@ void stop_moving(struct node_role *n);                /* the lease is over: what
 /* node_recover.c */
 void recover(struct node_role *n);                    /* at start: shims and records of before */
 void recover_sweep(struct node_role *n, struct view_txn *t); /* files of containers and volumes that the state does not have here go */
+void volumes_sweep(struct node_role *n, struct view_txn *t); /* those of volumes only */
 
 /* node_lease.c */
 void lease_open(struct node_role *n);                 /* before the loop runs */
 void lease_renew(struct node_role *n, int64_t asked_ms); /* the leader has answered what was sent at this time (clock_boot_ms) */
 bool lease_over(const struct node_role *n);
-
-void seen_write(struct node_role *n);                 /* node_recover.c: n->seen, for the node role after this one */
 
 /* node_logs.c: the log of a container that runs goes to its syslog, gelf or fluentd, if it has one. */
 void logs_forward(struct local *l);

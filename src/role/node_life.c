@@ -483,17 +483,21 @@ void life_events(struct node_role *n, struct view_txn *t)
 	struct err e;
 	int64_t now = view_revision(t);
 
-	if (!n->registered || now <= n->seen || view_scan_from(t, &s, STR("e/"), arena_printf(&a, "e/%020lld/", (long long)n->seen + 1), &e))
+	if (!n->settled || now <= n->seen || view_scan_from(t, &s, STR("e/"), arena_printf(&a, "e/%020lld/", (long long)n->seen + 1), &e))
 		return;
-	if (!view_has_events_since(t, n->seen))       /* what they told of volumes and networks that are gone, the sweep finds */
-		n->remotes_dirty = n->images_dirty = true;
+	if (!view_has_events_since(t, n->seen)) {     /* what they told of networks that are gone, the next sweep finds */
+		n->remotes_dirty = n->images_dirty = n->volumes_dirty = true;
+		volumes_sweep(n, t);
+	}
 	while (view_next(&s, &key, &val)) {
 		struct event ev = { 0 };
 
 		if (rec_decode(&a, val, event_fields, &ev, &e))
 			continue;
-		if (str_is(ev.type, "volume") && str_is(ev.action, "destroy") && runtime_volume_remove(&n->rt, ev.account, ev.id, &e))
+		if (str_is(ev.type, "volume") && str_is(ev.action, "destroy") && runtime_volume_remove(&n->rt, ev.account, ev.id, &e)) {
 			log_failed("a volume's files could not be removed", &e, L("volume", ev.id));
+			n->volumes_dirty = true;
+		}
 		if (str_is(ev.type, "network") && str_is(ev.action, "destroy"))
 			net_gone(n, ev.id);
 		if (str_is(ev.type, "node") || !ev.account.n) /* without one: a node is on a network from now on */
@@ -508,7 +512,6 @@ void life_events(struct node_role *n, struct view_txn *t)
 	}
 	view_scan_end(&s);
 	n->seen = now;
-	seen_write(n);
 }
 
 /* Each change anywhere asks for all that wait for an automatic start, are being started or are to end. They may be thousands, and of

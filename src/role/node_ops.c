@@ -443,7 +443,8 @@ int node_files_of(struct ipc_req *r, struct str account, struct str id, struct r
 	for (size_t i = 0; i < c.mounts.n; i++) {
 		const struct mount_point *m = &c.mounts.v[i];
 
-		if (str_is(m->type, "volume") && runtime_volume_create(&n->rt, c.account, m->name, m->tmpfs_size ? m->tmpfs_size : s->disk, e))
+		if (str_is(m->type, "volume") &&
+		    runtime_volume_create(&n->rt, c.account, m->name, m->created_ns, m->tmpfs_size ? m->tmpfs_size : s->disk, e))
 			return -1;
 	}
 	*init = l ? life_init(l) : 0;

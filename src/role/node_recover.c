@@ -5,52 +5,8 @@
 #include "codec/rec.h"
 #include "os/fd.h"
 #include "runtime/build.h"
-#include "store/db.h"
 
-#include <fcntl.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <unistd.h>
-
-/* How far events were looked at lies in the run directory, so that the next node role hears of a volume that is removed, and made again, while
- * there is none. Only in this boot: after a loss of power the file may be older than what was done, and to do it again would take the files of
- * the new volume. So it goes where it cannot be written, too. */
-#define SEEN_DIGITS 20
-
-void seen_write(struct node_role *n)
-{
-	char text[SEEN_DIGITS + 2];
-
-	if (n->seen_file < 0)
-		return;
-	snprintf(text, sizeof(text), "%0*lld", SEEN_DIGITS, (long long)n->seen);
-	if (pwrite(n->seen_file, text, SEEN_DIGITS, 0) == SEEN_DIGITS)
-		return;
-	unlinkat(n->rt.run, "seen", 0);
-	fd_close(&n->seen_file);
-}
-
-static int64_t seen_read(struct node_role *n, int64_t newest)
-{
-	char boot[64] = "", text[SEEN_DIGITS + sizeof(boot)] = "";
-	struct err ignored;
-	int64_t seen;
-
-	n->seen_file = openat(n->rt.run, "seen", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (n->seen_file < 0)
-		return newest;
-	if (db_boot_id(boot, &ignored) == 0 && pread(n->seen_file, text, sizeof(text) - 1, 0) > SEEN_DIGITS &&
-	    str_is(str_of(text + SEEN_DIGITS), boot)) {
-		text[SEEN_DIGITS] = 0;
-		seen = strtoll(text, NULL, 10);
-		return seen > 0 && seen < newest ? seen : newest;
-	}
-	if (!boot[0] || ftruncate(n->seen_file, 0) || pwrite(n->seen_file, boot, strlen(boot), SEEN_DIGITS) != (ssize_t)strlen(boot)) {
-		unlinkat(n->rt.run, "seen", 0);
-		fd_close(&n->seen_file);
-	}
-	return newest;
-}
 
 /* 1: the state has a container of this id, `account` is its owner. */
 static int known(struct arena *a, struct view_txn *t, struct str id, struct str *account, struct err *e)
@@ -87,30 +43,44 @@ static int shims_find(struct node_role *n, struct view_txn *t, struct err *e)
 	return rc;
 }
 
-/* Volumes that were removed while nobody here listened: another of the same name would begin with what was in them. Events tell of them for a
- * while only, so it goes by what is here. A volume's record says where it is before its first container starts. */
-static void volumes_sweep(struct node_role *n, struct view_txn *t)
+/* A volume's record says where it is before its first container starts. */
+static int volume_sweep(struct node_role *n, struct view_txn *t, struct str account, struct str name, bool marks, struct err *e)
 {
+	auto_arena a = ARENA_INIT;
+	struct volume v = { 0 };
+	int found = view_get(t, &a, key_make(&a, "v", account, name, STR_NONE), volume_fields, &v, e);
+	int gone = found < 0 ? -1 : !found || !str_eq(v.node, n->id);
+
+	if (!gone && marks)
+		gone = runtime_volume_is_stale(&n->rt, account, name, v.created.ns, e);
+	if (gone <= 0)
+		return gone;
+	log_warn("files of a volume that is not here any more are removed", L("account", account), L("volume", name));
+	return runtime_volume_remove(&n->rt, account, name, e);
+}
+
+static void volumes_failed(struct node_role *n, const struct err *e)
+{
+	log_failed("the volumes' files cannot be swept", e);
+	n->volumes_dirty = true;
+}
+
+void volumes_sweep(struct node_role *n, struct view_txn *t)
+{
+	bool marks = n->volumes_dirty;
 	auto_arena a = ARENA_INIT;
 	struct strs accounts, names;
 	struct err e;
 
+	n->volumes_dirty = false;
 	if (runtime_volume_list(&a, &n->rt, STR_NONE, &accounts, &e))
-		log_failed("the volumes' files cannot be listed", &e);
+		volumes_failed(n, &e);
 	for (size_t i = 0; i < accounts.n; i++) {
 		if (runtime_volume_list(&a, &n->rt, accounts.v[i], &names, &e))
-			log_failed("the volumes' files cannot be listed", &e);
-		for (size_t k = 0; k < names.n; k++) {
-			auto_arena one = ARENA_INIT;
-			struct volume v = { 0 };
-			int found = view_get(t, &one, key_make(&one, "v", accounts.v[i], names.v[k], STR_NONE), volume_fields, &v, &e);
-
-			if (found < 0 || (found && str_eq(v.node, n->id)))
-				continue;
-			log_warn("files of a volume that is not here any more are removed", L("account", accounts.v[i]), L("volume", names.v[k]));
-			if (runtime_volume_remove(&n->rt, accounts.v[i], names.v[k], &e))
-				log_failed("they could not be removed", &e, L("volume", names.v[k]));
-		}
+			volumes_failed(n, &e);
+		for (size_t k = 0; k < names.n; k++)
+			if (volume_sweep(n, t, accounts.v[i], names.v[k], marks, &e))
+				volumes_failed(n, &e);
 	}
 }
 
@@ -207,10 +177,8 @@ void recover(struct node_role *n)
 	if (!n->registered)
 		return;
 	n->settled = true;
-	n->seen = seen_read(n, view_revision(&t));
-	life_events(n, &t);
-	seen_write(n);                                /* also where there was nothing to look at */
-	n->images_dirty = true;
+	n->seen = view_revision(&t);
+	n->remotes_dirty = n->images_dirty = n->volumes_dirty = true;
 	if (build_roots_clear(&n->rt, &a, &builds, &e))
 		log_failed("files of builds could not be removed", &e);
 	for (size_t i = 0; i < all.n; i++)

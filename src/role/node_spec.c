@@ -135,6 +135,7 @@ static void mounts(struct arena *a, const struct container *c, struct runtime_sp
 			volume_mount(m, o);
 		} else if (str_is(m->type, "volume")) {
 			o->tmpfs_size = m->tmpfs_size;
+			o->created_ns = m->created_ns;
 			o->kind = MOUNT_VOLUME;
 			o->source = arena_printf(a, "%.*s/%.*s", STR_ARG(c->account), STR_ARG(m->name));
 			o->subpath = m->subpath;

@@ -1,6 +1,7 @@
 /* The data directory's container side: opening, creating, removing; the exit record. */
 #include "runtime/held.h"
 #include "codec/rec.h"
+#include "codec/sha256.h"
 #include "os/path.h"
 #include "os/quota.h"
 #include "runtime/shim_call.h"
@@ -9,6 +10,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 static int mkdir_private(const char *path, struct err *e)
@@ -258,15 +260,58 @@ static int volume_path(char out[640], struct str account, struct str name, struc
 	return 0;
 }
 
-int runtime_volume_create(struct runtime *rt, struct str account, struct str name, int64_t disk, struct err *e)
+/* A mark holds for the directory that it was made for, where it was: not for one that somebody has copied or moved by hand. It fits into the inode. */
+#define MARK "trusted.triton.volume"
+
+struct mark { int64_t created_ns; unsigned char place[8]; };
+
+static int volume_is_stale(struct runtime *rt, const char *path, int64_t created_ns, struct err *e)
+{
+	auto_fd dir = path_open(rt->data, path, O_RDONLY | O_DIRECTORY, 0, e);
+	struct mark ours = { .created_ns = created_ns }, found;
+	auto_arena a = ARENA_INIT;
+	unsigned char digest[32];
+	struct sha256 place;
+	struct str handle;
+	ssize_t n;
+
+	if (dir < 0 || path_handle(&a, dir, &handle, e))
+		return e->code == ENOENT ? 0 : -1;
+	sha256_init(&place);
+	sha256_add(&place, path, strlen(path) + 1);
+	sha256_add(&place, handle.p, handle.n);
+	sha256_end(&place, digest);
+	memcpy(ours.place, digest, sizeof ours.place);
+	n = fgetxattr(dir, MARK, &found, sizeof found);
+	if (n < 0 && errno != ENODATA && errno != EOPNOTSUPP && errno != ERANGE)
+		return err_sys(e, "read the mark of %s", path);
+	if (n == sizeof found && memcmp(found.place, ours.place, sizeof ours.place) == 0)
+		return found.created_ns < created_ns; /* a later one's stay: the state is that of a backup */
+	if (created_ns)
+		fsetxattr(dir, MARK, &ours, sizeof ours, 0); /* a full disk must not keep who would make room from starting */
+	return 0;
+}
+
+int runtime_volume_is_stale(struct runtime *rt, struct str account, struct str name, int64_t created_ns, struct err *e)
+{
+	char path[640];
+
+	return volume_path(path, account, name, e) ? -1 : volume_is_stale(rt, path, created_ns, e);
+}
+
+int runtime_volume_create(struct runtime *rt, struct str account, struct str name, int64_t created_ns, int64_t disk, struct err *e)
 {
 	char path[640];
 	auto_fd d = -1;
+	int stale;
 
 	if (volume_path(path, account, name, e))
 		return -1;
 	d = path_mkdirs(rt->data, path, 0700, e);
-	if (d < 0 || limit_disk(rt, path, disk, true, e))
+	stale = d < 0 ? -1 : volume_is_stale(rt, path, created_ns, e);
+	if (stale > 0)
+		return err_set(e, EAGAIN, "the node has not removed the files of an earlier volume of this name yet: try again in a minute; its log says why");
+	if (stale < 0 || limit_disk(rt, path, disk, true, e))
 		return -1;
 	if (mkdirat(d, "_data", 0755))                /* one that is there has the mode that its containers gave it */
 		return errno == EEXIST ? 0 : err_sys(e, "make volume");

@@ -61,6 +61,7 @@ struct runtime_mount {
 	uint32_t    propagation;                      /* bind: enum runtime_propagation */
 	bool        not_recursive;                    /* bind: without what is mounted below */
 	bool        create_source;                    /* bind: a directory, if nothing is there */
+	int64_t     created_ns;                       /* volume: see runtime_volume_create() */
 };
 struct runtime_mounts { struct runtime_mount *v; size_t n; };
 
@@ -232,8 +233,11 @@ int runtime_disk_grow(struct runtime *rt, struct str id, int64_t disk, struct er
 /* Kill what is left, remove cgroup, files (put aside, deleted by runtime_empty_trash). Absent is success. */
 int runtime_remove(struct runtime *rt, struct str id, struct err *e);
 int runtime_empty_trash(struct runtime *rt, struct err *e);            /* in a forked child: takes its time */
-/* `disk`: as above; a volume that is there keeps the larger limit, so it holds what the largest container that had it may. */
-int runtime_volume_create(struct runtime *rt, struct str account, struct str name, int64_t disk, struct err *e);
+/* `disk`: as above; a volume that is there keeps the larger limit, so it holds what the largest container that had it may. The directory is marked with
+ * `created_ns`, when the volume was made (0: not known). EAGAIN: its mark is that of an earlier volume. */
+int runtime_volume_create(struct runtime *rt, struct str account, struct str name, int64_t created_ns, int64_t disk, struct err *e);
+/* 1: the files of this name are those of an earlier volume. 0: there are none, or they are this one's, as are those without a mark from now on. */
+int runtime_volume_is_stale(struct runtime *rt, struct str account, struct str name, int64_t created_ns, struct err *e);
 int runtime_volume_open(struct runtime *rt, struct str account, struct str name, struct err *e); /* its files; ENOENT: none were made yet */
 int runtime_volume_remove(struct runtime *rt, struct str account, struct str name, struct err *e);
 int runtime_volume_list(struct arena *a, struct runtime *rt, struct str account, struct strs *out, struct err *e); /* names; account "": the accounts */

@@ -261,6 +261,7 @@ static int decide_volumes(struct command_env *c, struct container *ct, struct er
 		m->options = v.options;
 		m->tmpfs_size = v.size;
 		m->tmpfs_mode = v.mode;
+		m->created_ns = v.created.ns;
 	}
 	return 0;
 }

@@ -65,7 +65,8 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	}
 	if (type_allowed(c, v, e) || attributes_check("labels of a volume", &v->labels, e) || attributes_check("options of a volume", &v->options, e))
 		return -1;
-	v->created.ns = c->now_ns;
+	if (event_time(c, &v->created.ns, e))         /* by this a node tells its files from those of an earlier one of the name */
+		return -1;
 	if (!v->driver.n)
 		v->driver = STR("local");
 	return txn_put(c->t, key, volume_fields, v, e) || volume_event(c, v, "create", e) ? -1 : 0;

@@ -26,7 +26,7 @@ static int newest_one(void *ctx, struct str key, struct str val)
 
 /* Each has a time of its own, later than that of the one before: a client goes on after the one it saw last. The clock may be another
  * leader's, or have been set back. One that lies further ahead than events are kept came of a wrong clock: all after it would have its time. */
-static int moment_next(struct command_env *c, int64_t *ns, struct err *e)
+int event_time(struct command_env *c, int64_t *ns, struct err *e)
 {
 	struct newest n = { .a = c->a };
 
@@ -38,7 +38,7 @@ static int moment_next(struct command_env *c, int64_t *ns, struct err *e)
 
 int event_put(struct command_env *c, struct event *ev, struct err *e)
 {
-	if (moment_next(c, &ev->time.ns, e))
+	if (event_time(c, &ev->time.ns, e))
 		return -1;
 	if (!ev->account.p)
 		ev->account = c->account;

@@ -15,6 +15,9 @@
 /* "e/00000000000000000042/000007". */
 struct str event_key(struct arena *a, int64_t revision, int64_t n);
 
+/* The time of the next event: now, but later than that of the one before, whatever the clocks have done. */
+int event_time(struct command_env *c, int64_t *ns, struct err *e);
+
 /* Write one event; time (later than that of any before it), account and number are filled in. */
 int event_put(struct command_env *c, struct event *ev, struct err *e);
 

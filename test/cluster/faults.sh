@@ -603,11 +603,14 @@ test_a_node_alone_stops_with_its_containers_in_bounded_time() {
 	until_is 20 "exited 7" docker_at "$v" inspect -f '{{.State.Status}} {{.State.ExitCode}}' $mine
 }
 
-# Events tell a node whose networks to look at. Only 64 MiB of them are kept, whoever makes them. The last test: these stay in the state.
-test_a_node_that_has_missed_events_looks_at_all_networks() {
+# Events tell a node whose networks to look at, and which volumes are gone. Only 64 MiB of them are kept, whoever makes them. The last test: these stay in the state.
+test_a_node_that_has_missed_events_looks_at_all_networks_and_volumes() {
 	docker_at 1 run -d --name loud -e constraint:node==n1 -l "pad=$(printf %016000d 0)" bb:1 sleep 1000 >/dev/null
+	docker_at 1 run --rm -e constraint:node==n3 -v again:/d bb:1 sh -c ': >/d/old'
 	pid=$(role_pid 3 node)
 	kill -STOP "$pid"
+	docker_at 1 volume rm again >/dev/null
+	docker_at 1 create --name anew -e constraint:node==n3 -v again:/d bb:1 sh -c 'echo /d/*' >/dev/null
 	docker_at 1 run -d --name web -e constraint:node==n1 -p 8080:80 bb:1 sh -c 'echo hi >/tmp/x; exec httpd -f -p 80 -h /tmp' >/dev/null
 	noise() { # COUNT [FLAG]: so many events more; prints how many of web's are left. A change removes a few hundred at most
 		curl -sSf $2 --no-progress-meter --unix-socket "$RUN/1/docker.sock" -H 'Content-Type: application/json' -d '{"Cmd":["true"]}' \
@@ -618,4 +621,5 @@ test_a_node_that_has_missed_events_looks_at_all_networks() {
 	until_is 20 0 noise 100 ''
 	kill -CONT "$pid"
 	until_is 10 hi on 3 curl -s -m 1 http://10.77.0.3:8080/x
+	is "$(docker_at 1 start -a anew 2>&1)" "/d/*" "what a new volume has"
 }

@@ -803,6 +803,39 @@ test_a_volume_that_was_made_anew_while_the_node_role_was_away() {
 	docker volume rm gonevol >/dev/null
 }
 
+# Who has put files there by hand wants them, whichever volume they were made for.
+test_a_volume_that_was_moved_by_hand_keeps_its_files() {
+	local v=$DATA/fs/volumes/me
+	docker run --rm -v handa:/d -v handb:/e busybox touch /d/a /e/b
+	cp -a "$v/handb" "$TMP/handb"
+	docker volume rm handb >/dev/null
+	docker create --name kx -v handb:/e -v handc:/d busybox ls /d/a /e/b >/dev/null
+	wait_for 10 [ ! -e "$v/handb" ]
+	cp -a "$TMP/handb" "$v/handb"
+	mv "$v/handa" "$v/handc"
+	kill -KILL "$(role_pid node)"
+	wait_for 20 docker start kx
+	is "$(docker wait kx)" 0 "$(docker logs kx 2>&1)"
+	docker rm kx >/dev/null
+	docker volume rm handa handb handc >/dev/null
+}
+
+# limit test_a_volume_does_not_begin_with_files_that_could_not_be_removed 90
+test_a_volume_does_not_begin_with_files_that_could_not_be_removed() {
+	local old=$DATA/fs/volumes/me/stuck
+	docker run --rm -v stuck:/d busybox touch /d/old
+	mount --bind "$old" "$old"                            # a mount point cannot be renamed
+	docker volume rm stuck >/dev/null
+	docker create --name kx -v stuck:/d busybox ls /d >/dev/null
+	docker start kx >"$TMP/said" 2>&1 || true
+	umount "$old"
+	has "$(cat "$TMP/said")" "an earlier volume of this name"
+	wait_for 40 docker start kx
+	is "$(docker wait kx) $(docker logs kx)" "0 "
+	docker rm kx >/dev/null
+	docker volume rm stuck >/dev/null
+}
+
 # --- waits and streams -------------------------------------------------------------------------------------
 
 # The api role looks late, when the next run has begun: the code is that of the one that ended.
