@@ -67,8 +67,9 @@ static void one(void *ctx, struct nlmsghdr *h)
 	if (!proto)
 		return;
 	f.udp = proto == UDP;
-	tuple(tb[CTA_TUPLE_REPLY], &f.answerer, &ignored_ip, &ignored, &ignored);
+	tuple(tb[CTA_TUPLE_REPLY], &f.answerer, &ignored_ip, &f.answerer_port, &ignored);
 	f.redirected = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_DST_NAT;
+	f.masqueraded = ntohl(netlink_u32(tb[CTA_STATUS])) & IPS_SRC_NAT;
 	if (!s->match(s->ctx, &f))
 		return;
 	nla_put(request(&s->del, IPCTNL_MSG_CT_DELETE, f.src.family == 6 ? NFPROTO_IPV6 : NFPROTO_IPV4, 0, "forget a flow"), CTA_TUPLE_ORIG | NLA_F_NESTED,

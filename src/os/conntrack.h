@@ -10,11 +10,12 @@ struct conntrack_flow {
 	struct ip src, dst;                           /* as the first packet had them */
 	uint16_t  sport, dport;
 	struct ip answerer;                           /* who sends the answers: where it was redirected to */
-	bool      redirected, udp;
+	uint16_t  answerer_port;
+	bool      redirected, masqueraded, udp;
 };
 
 /* Delete the flows of `netns` that `match` picks. Returns how many. A kernel without this interface has nothing to forget: 0. Takes time with
- * the number of all flows in the namespace. */
+ * the number of all flows of the machine, and 10 ms without any. */
 int conntrack_forget(int netns, bool (*match)(void *ctx, const struct conntrack_flow *f), void *ctx, struct err *e);
 
 #endif

@@ -29,6 +29,7 @@ struct netlink {
 	struct buf out;                               /* those before it */
 	struct netlink_request *req;                  /* what all of them are, for sentences */
 	size_t     nreq, room, acked;                 /* acked: number of the one that was asked to be, from 1 */
+	bool       spoiled;                           /* answers were given up: a dump may be under way */
 };
 
 #define NETLINK_INIT ((struct netlink){ 0 })

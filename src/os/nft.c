@@ -57,6 +57,16 @@ void nft_add_port(struct nft_tuple *t, uint16_t port)
 	tuple_add(t, b, 2);
 }
 
+static struct str tuple_bytes(const struct nft_tuple *t)
+{
+	return str_make(t->b, t->n);
+}
+
+bool nft_tuple_eq(const struct nft_tuple *a, const struct nft_tuple *b)
+{
+	return a && b && str_eq(tuple_bytes(a), tuple_bytes(b));
+}
+
 /* --- transactions --- */
 
 int nft_open(struct nft *n, int netns, struct err *e)
@@ -68,6 +78,17 @@ int nft_open(struct nft *n, int netns, struct err *e)
 void nft_close(struct nft *n)
 {
 	netlink_close(&n->nl);
+}
+
+int nft_again(struct nft *n, int netns, struct err *e)
+{
+	if (n->nl.sock && !n->nl.spoiled && !n->nl.nreq && !n->generation)
+		return 0;
+	nft_close(n);
+	if (nft_open(n, netns, e) == 0)
+		return 0;
+	nft_close(n);
+	return -1;
 }
 
 static void be32(struct nft *n, int type, uint32_t v)
@@ -238,6 +259,60 @@ void nft_elem_del(struct nft *n, const char *set, const struct nft_tuple *key)
 void nft_set_flush(struct nft *n, const char *set)
 {
 	elem(n, NFT_MSG_DELSETELEM, 0, set, NULL, NULL);  /* no list: all of them */
+}
+
+void nft_elems_add(struct nft_elems *s, const struct nft_tuple *key, const struct nft_tuple *data)
+{
+	static struct nft_tuple none;
+	struct nft_tuple *copy = data ? arena_new(&s->a, struct nft_tuple) : &none;
+
+	if (data)
+		*copy = *data;
+	map_put(&s->by_key, tuple_bytes(key), copy);
+}
+
+const struct nft_tuple *nft_elems_get(const struct nft_elems *s, const struct nft_tuple *key)
+{
+	return map_get(&s->by_key, tuple_bytes(key));
+}
+
+void nft_elems_release(struct nft_elems *s)
+{
+	map_release(&s->by_key);
+	arena_release(&s->a);
+	*s = (struct nft_elems){ 0 };
+}
+
+/* The next of `s` that `other` has not, or with other data. */
+static bool next_other(const struct nft_elems *s, const struct nft_elems *other, size_t *at, struct nft_pair *out)
+{
+	struct str key;
+	void *data;
+
+	while (map_next(&s->by_key, at, &key, &data))
+		if (!nft_tuple_eq(data, map_get(&other->by_key, key))) {
+			*out = (struct nft_pair){ .data = *(struct nft_tuple *)data };
+			tuple_add(&out->key, key.p, key.n);
+			return true;
+		}
+	return false;
+}
+
+void nft_set_become(struct nft *n, const char *set, struct nft_elems *has, bool known, struct nft_elems *want)
+{
+	struct nft_pair p;
+
+	if (!known) {
+		nft_set_flush(n, set);
+		nft_elems_release(has);
+	}
+	for (size_t at = 0; next_other(has, want, &at, &p);)
+		nft_elem_del(n, set, &p.key);
+	for (size_t at = 0; next_other(want, has, &at, &p);)
+		nft_elem(n, set, &p.key, p.data.n ? &p.data : NULL);
+	nft_elems_release(has);
+	*has = *want;
+	*want = (struct nft_elems){ 0 };
 }
 
 /* --- rules --- */

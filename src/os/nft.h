@@ -14,6 +14,7 @@
 #ifndef OS_NFT_H
 #define OS_NFT_H
 
+#include "base/map.h"
 #include "os/netlink.h"
 
 enum nft_family { NFT_IPV4 = 2, NFT_BRIDGE = 7, NFT_IPV6 = 10 };
@@ -30,6 +31,7 @@ void nft_add_mac(struct nft_tuple *t, struct mac m);
 void nft_add_ip(struct nft_tuple *t, struct ip a);               /* of its family */
 void nft_add_proto(struct nft_tuple *t, uint8_t proto);
 void nft_add_port(struct nft_tuple *t, uint16_t port);
+bool nft_tuple_eq(const struct nft_tuple *a, const struct nft_tuple *b); /* NULL equals nothing */
 
 struct nft {
 	struct netlink nl;
@@ -44,7 +46,10 @@ struct nft {
 #define auto_nft __attribute__((cleanup(nft_close))) struct nft
 
 int  nft_open(struct nft *n, int netns, struct err *e);          /* netns -1: the caller's */
+/* Waits for RCU, 5 to 20 ms, when anybody has just deleted something in the namespace; before Linux 6.14, in any. So who has other things to do keeps
+ * his socket, and begins each use with nft_again(), which opens it if need be. */
 void nft_close(struct nft *n);
+int  nft_again(struct nft *n, int netns, struct err *e);
 int  nft_commit(struct nft *n, struct err *e);
 
 /* The next transaction fails with ERESTART if anybody changes the namespace's rules between now and then: for read, change,
@@ -63,6 +68,14 @@ void nft_set(struct nft *n, const char *name, const enum nft_key *key, const enu
 void nft_elem(struct nft *n, const char *set, const struct nft_tuple *key, const struct nft_tuple *data); /* data NULL: a set */
 void nft_elem_del(struct nft *n, const char *set, const struct nft_tuple *key);
 void nft_set_flush(struct nft *n, const char *set);
+
+/* A set's elements as its only writer knows them, so that a change costs the kernel what differs and no more. All zeros: none. */
+struct nft_elems { struct map by_key; struct arena a; };
+void nft_elems_add(struct nft_elems *s, const struct nft_tuple *key, const struct nft_tuple *data); /* data NULL: a set */
+const struct nft_tuple *nft_elems_get(const struct nft_elems *s, const struct nft_tuple *key);      /* NULL: not there */
+void nft_elems_release(struct nft_elems *s);
+/* Queue what makes `want` of `has`, which it then replaces. Not `known`: the set may hold anything, as after a transaction that failed. */
+void nft_set_become(struct nft *n, const char *set, struct nft_elems *has, bool known, struct nft_elems *want);
 
 /* --- a rule: matches from left to right, then what happens. Addresses and ICMP are of the table's family ---- */
 

@@ -133,7 +133,7 @@ static int send_queue(struct netlink *nl, struct err *e)
 /* --- answers: libnl takes datagrams apart and calls back ---------------------------------------------- */
 
 struct answers {
-	const struct netlink *nl;
+	struct netlink *nl;
 	netlink_fn *fn;                               /* NULL: only acknowledgements are expected */
 	void       *ctx;
 	bool        done;
@@ -221,6 +221,7 @@ static int receive(struct answers *a, struct err *e)
 		n = nl_recvmsgs_default(s);
 		if (n == -NLE_AGAIN && a->done)
 			return a->result;
+		a->nl->spoiled |= n < 0;
 		if (n == -NLE_AGAIN && poll(&in, 1, ANSWER_MS) == 0)
 			return err_set(e, ETIMEDOUT, "%s: the kernel did not answer", a->nl->req[0].what);
 		if (n == -NLE_DUMP_INTR)
@@ -237,9 +238,10 @@ static int transact(struct netlink *nl, netlink_fn *fn, void *ctx, struct err *e
 
 	flush(nl);
 	result = send_queue(nl, e) ? -1 : receive(&a, e);
-	nl->out.n = 0;
-	nl->out.overflow = false;
-	nl->nreq = nl->acked = 0;
+	buf_release(&nl->out);                        /* a socket may be kept for long */
+	free(nl->req);
+	nl->req = NULL;
+	nl->nreq = nl->room = nl->acked = 0;
 	return result;
 }
 

@@ -43,10 +43,20 @@ static struct net *net_add(struct overlay *o, const char *id, int netns)
 	return n;
 }
 
+static void net_release(struct net *n)
+{
+	nft_close(&n->nft);
+	fd_close(&n->netns);
+	published_release(&n->published);
+	nft_elems_release(&n->remote[0]);
+	nft_elems_release(&n->remote[1]);
+	map_release(&n->entries);
+	free(n->nodes);
+}
+
 static void net_forget(struct overlay *o, struct net *n)
 {
-	fd_close(&n->netns);
-	free(n->nodes);
+	net_release(n);
 	*n = o->net[--o->nnet];
 	n->want.id = str_of(n->id);
 }
@@ -156,16 +166,16 @@ int node_table(struct overlay *o, enum nft_family f, struct err *e)
 		.pool = f == NFT_IPV6 ? plan_uplinks6(o->pool) : o->pool,
 		.vxlan_port = f == NFT_IPV4 && o->vtep.family ? o->vxlan_port : 0 };
 	auto_arena a = ARENA_INIT;
-	auto_nft n = NFT_INIT;
+	struct nft *n = &o->nft;
 
-	if (forwarding_closed(o, &a, f == NFT_IPV6 ? FORWARD6_MARK : FORWARD_MARK, &r.closed, e) || nft_open(&n, o->netns, e))
+	if (forwarding_closed(o, &a, f == NFT_IPV6 ? FORWARD6_MARK : FORWARD_MARK, &r.closed, e) || nft_again(n, o->netns, e))
 		return -1;
-	nft_table_use(&n, f, o->table);                   /* only this process changes it: no nft_watch */
-	if (kept_list(&n, &a, k, 3, e))
+	nft_table_use(n, f, o->table);                    /* only this process changes it: no nft_watch */
+	if (kept_list(n, &a, k, 3, e))
 		return -1;
-	rules_node(&n, &r);
-	kept_put(&n, k, 3);
-	return nft_commit(&n, e);
+	rules_node(n, &r);
+	kept_put(n, k, 3);
+	return nft_commit(n, e);
 }
 
 static int configure(struct overlay *o, const struct overlay_config *c, struct err *e)
@@ -236,10 +246,11 @@ void overlay_close(struct overlay *o)
 
 	if (!o)
 		return;
-	for (i = 0; i < o->nnet; i++) {
-		fd_close(&o->net[i].netns);
-		free(o->net[i].nodes);
-	}
+	for (i = 0; i < o->nnet; i++)
+		net_release(&o->net[i]);
+	nft_close(&o->nft);
+	published_release(&o->published);
+	nft_elems_release(&o->peers);
 	fd_close(&o->dir);
 	fd_close(&o->netns);
 	arena_release(&o->ports_arena);
@@ -283,7 +294,7 @@ static struct net *make(struct overlay *o, struct str id, struct err *e)
 	if (fd < 0 || netns_keep(fd, o->dir, name, e))
 		return NULL;
 	n = net_add(o, name, fd_take(&fd));
-	n->udp_seen = DIGEST_START;                       /* nothing has flown here */
+	n->published.seen = n->published.udp_seen = DIGEST_START; /* nothing is published here, and nothing has flown */
 	return n;
 }
 

@@ -65,6 +65,12 @@ int overlay_default_route(const char *ifname, struct ip gateway, int netns, stru
  * (plan_ports). */
 int overlay_ports_set(struct overlay *o, const struct overlay_port *v, size_t n, struct err *e);
 
+/* A UDP flow goes where its first packet went for as long as its client keeps sending. So when the number of changes to UDP ports has grown beyond
+ * `since`, the flows that the ports of now would lead elsewhere are to be forgotten; all others stay. That takes 10 ms to a second: for a forked
+ * child, which needs no descriptor of its parent's. */
+int64_t overlay_udp_changes(const struct overlay *o);
+int     overlay_udp_forget(const struct overlay *o, int64_t since, struct err *e);
+
 /* The whole list of a network's containers on other nodes. Needs config.vtep and a vni. Nothing happens when it is the one of the last time. */
 int overlay_remotes_set(struct overlay *o, struct str network, const struct overlay_remote *v, size_t n, struct err *e);
 /* Has a network lost what it was told? Then it wants to be told again. */

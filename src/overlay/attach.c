@@ -11,7 +11,7 @@
 
 #define CARRIER_MS 100
 
-static int network_open(const struct overlay *o, struct str id, struct err *e)
+int net_open(const struct overlay *o, struct str id, struct err *e)
 {
 	char path[512];
 	int dir, fd;
@@ -108,7 +108,7 @@ static int container_side(const struct overlay_endpoint *ep, int netns, struct e
 
 int overlay_attach(struct overlay *o, const struct overlay_endpoint *ep, int netns, struct err *e)
 {
-	auto_fd network = network_open(o, ep->network, e);
+	auto_fd network = net_open(o, ep->network, e);
 	auto_netlink nl = NETLINK_INIT;
 	int port;
 

@@ -1,6 +1,5 @@
 /* Lists that are given whole each time: published ports, containers on other nodes; and the broom. */
 #include "base/map.h"
-#include "os/conntrack.h"
 #include "os/netns.h"
 #include "overlay/state.h"
 
@@ -30,101 +29,119 @@ static uint64_t digest_port(uint64_t h, const struct plan_port *p)
 	return digest(h, &p->uplink_port, sizeof p->uplink_port);
 }
 
-/* UDP flows that were redirected before the change, or came to a port before it was published, are looked at anew with their
- * next packet. Only when UDP ports changed: the kernel goes through the flows of all namespaces, hundreds of thousands on a busy machine. */
-static bool was_published(void *ctx, const struct conntrack_flow *f)
+void published_release(struct published *p)
 {
-	(void)ctx;
-	return f->udp && f->redirected;
-}
-
-struct published { const struct overlay *o; uint8_t udp[65536 / 8]; }; /* a bit for each port: there may be many flows, and many ports */
-
-static bool is_published(void *ctx, const struct conntrack_flow *f)
-{
-	const struct published *p = ctx;
-
-	if (!f->udp)
-		return false;
-	if (f->redirected)
-		return cidr_has(p->o->pool, f->answerer) || cidr_has(plan_uplinks6(p->o->pool), f->answerer);
-	return p->udp[f->dport / 8] >> f->dport % 8 & 1;
-}
-
-static int net_ports(struct net *n, const struct plan_ports *l, struct err *e)
-{
-	uint64_t h = DIGEST_START, udp = DIGEST_START;
-	auto_nft t = NFT_INIT;
-	size_t i, f;
-
-	for (i = 0; i < l->n; i++)
-		if (str_eq(l->v[i].p.network, n->want.id)) {
-			h = digest_port(h, &l->v[i]);
-			udp = l->v[i].p.proto == IPPROTO_UDP ? digest_port(udp, &l->v[i]) : udp;
-		}
-	if (h == n->ports_seen)
-		return 0;
-	if (nft_open(&t, n->netns, e))
-		return -1;
-	for (f = 0; f < (n->v6 ? 2 : 1); f++) {
-		nft_table_use(&t, families[f].nft, OVERLAY_NET_TABLE);
-		nft_set_flush(&t, RULES_NET_PORTS);
-		for (i = 0; i < l->n; i++)
-			if (str_eq(l->v[i].p.network, n->want.id) && l->v[i].p.ip.family == families[f].ip)
-				rules_net_port(&t, &l->v[i]);
+	for (size_t f = 0; f < 2; f++) {
+		nft_elems_release(&p->any[f]);
+		nft_elems_release(&p->on_ip[f]);
 	}
-	if (nft_commit(&t, e) || (udp != n->udp_seen && conntrack_forget(n->netns, was_published, NULL, e) < 0))
+}
+
+static void udp_now(struct overlay *o, struct published *p, uint64_t udp)
+{
+	if (udp != p->udp_seen)
+		p->udp_change = ++o->udp_changes;
+	p->udp_seen = udp;
+}
+
+bool net_is_remote(const struct net *n, struct ip ip)
+{
+	struct nft_tuple key = rules_address(ip);
+
+	return nft_elems_get(&n->remote[ip.family == 6], &key);
+}
+
+/* `l`: its own. */
+static int net_table_ports(struct net *n, const struct plan_ports *l, bool known, struct err *e)
+{
+	if (nft_again(&n->nft, n->netns, e))
+		return -1;
+	for (size_t f = 0; f < (n->v6 ? 2 : 1); f++) {
+		struct nft_elems want = { 0 };
+
+		for (const struct plan_port *p = l->v; p < l->v + l->n; p++) {
+			struct nft_tuple key = rules_port(p->p.proto, (struct ip){ 0 }, p->uplink_port), to = rules_target(p->p.ip, p->p.port);
+
+			if (p->p.ip.family == families[f].ip)
+				nft_elems_add(&want, &key, &to);
+		}
+		nft_table_use(&n->nft, families[f].nft, OVERLAY_NET_TABLE);
+		nft_set_become(&n->nft, RULES_NET_PORTS, &n->published.any[f], known, &want);
+	}
+	return nft_commit(&n->nft, e);
+}
+
+static int net_ports(struct overlay *o, struct net *n, const struct plan_ports *all, struct err *e)
+{
+	uint64_t h = DIGEST_START, udp = DIGEST_START, before = n->published.seen;
+	struct plan_ports l = plan_ports_of(all, n->want.id);
+
+	for (const struct plan_port *p = l.v; p < l.v + l.n; p++) {
+		h = digest_port(h, p);
+		if (p->p.proto == IPPROTO_UDP)
+			udp = digest(digest_port(udp, p), &(bool){ net_is_remote(n, p->p.ip) }, sizeof(bool));
+	}
+	n->published.seen = 0;
+	if (h != before && net_table_ports(n, &l, before, e))
 		return err_wrap(e, "published ports of network %.12s", n->id);
-	n->ports_seen = h;
-	n->udp_seen = udp;
+	n->published.seen = h;
+	udp_now(o, &n->published, udp);
 	return 0;
 }
 
-/* NULL: its network is not here yet, or has no way in. */
-static const struct net *goes_to(struct overlay *o, const struct plan_port *p)
+/* Those of a network that is here and has a way in. */
+static struct plan_ports ports_into(const struct net *n, const struct plan_ports *all)
 {
-	const struct net *n = net_get(o, p->p.network);
-
-	return n && n->present && !n->want.internal && (n->v6 || p->p.ip.family == 4) ? n : NULL;
+	return n->present && !n->want.internal ? plan_ports_of(all, n->want.id) : (struct plan_ports){ all->v, 0, 0 };
 }
 
-static int node_ports(struct overlay *o, const struct plan_ports *l, struct err *e)
+static int node_table_ports(struct overlay *o, const struct plan_ports *all, bool known, struct err *e)
 {
-	struct published p = { .o = o };
-	uint64_t h = DIGEST_START, udp = DIGEST_START;
-	auto_nft t = NFT_INIT;
-	size_t i, f;
-
-	for (i = 0; i < l->n; i++) {
-		const struct net *n = goes_to(o, &l->v[i]);
-
-		if (n)
-			h = digest(digest_port(h, &l->v[i]), &n->slot, sizeof n->slot);
-		if (n && l->v[i].p.proto == IPPROTO_UDP)
-			udp = digest(digest_port(udp, &l->v[i]), &n->slot, sizeof n->slot);
-	}
-	if (h == o->ports_seen)
-		return 0;
-	if (nft_open(&t, o->netns, e))
+	if (nft_again(&o->nft, o->netns, e))
 		return -1;
-	for (f = 0; f < (o->v6 ? 2 : 1); f++) {
-		nft_table_use(&t, families[f].nft, o->table);
-		nft_set_flush(&t, RULES_PORTS_ANY);
-		nft_set_flush(&t, RULES_PORTS_IP);
-		for (i = 0; i < l->n; i++) {
-			const struct net *n = goes_to(o, &l->v[i]);
+	for (size_t f = 0; f < (o->v6 ? 2 : 1); f++) {
+		struct nft_elems any = { 0 }, on_ip = { 0 };
 
-			if (n && l->v[i].p.ip.family == families[f].ip)
-				rules_node_port(&t, &l->v[i], n->uplink_net);
+		for (size_t i = 0; i < o->nnet; i++) {
+			const struct net *n = &o->net[i];
+			struct ip uplink = f ? plan_uplink6(n->uplink_net) : n->uplink_net;
+			struct plan_ports l = ports_into(n, all);
+
+			for (const struct plan_port *p = l.v; p < l.v + l.n && (!f || n->v6); p++) {
+				struct nft_tuple key = rules_port(p->p.proto, p->p.host_ip, p->p.host_port), to = rules_target(uplink, p->uplink_port);
+
+				if (p->p.ip.family == families[f].ip)
+					nft_elems_add(p->p.host_ip.family ? &on_ip : &any, &key, &to);
+			}
+		}
+		nft_table_use(&o->nft, families[f].nft, o->table);
+		nft_set_become(&o->nft, RULES_PORTS_ANY, &o->published.any[f], known, &any);
+		nft_set_become(&o->nft, RULES_PORTS_IP, &o->published.on_ip[f], known, &on_ip);
+	}
+	return nft_commit(&o->nft, e);
+}
+
+static int node_ports(struct overlay *o, const struct plan_ports *all, struct err *e)
+{
+	uint64_t h = DIGEST_START, udp = DIGEST_START, before = o->published.seen;
+
+	for (size_t i = 0; i < o->nnet; i++) {
+		const struct net *n = &o->net[i];
+		struct plan_ports l = ports_into(n, all);
+
+		for (const struct plan_port *p = l.v; p < l.v + l.n; p++) {
+			if (p->p.ip.family == 6 && !n->v6)
+				continue;
+			h = digest(digest_port(h, p), &n->slot, sizeof n->slot);
+			if (p->p.proto == IPPROTO_UDP)
+				udp = digest(digest_port(udp, p), &n->slot, sizeof n->slot);
 		}
 	}
-	for (i = 0; i < l->n; i++)
-		if (l->v[i].p.proto == IPPROTO_UDP)
-			p.udp[l->v[i].p.host_port / 8] |= (uint8_t)(1 << l->v[i].p.host_port % 8);
-	if (nft_commit(&t, e) || (udp != o->udp_seen && conntrack_forget(o->netns, is_published, &p, e) < 0))
+	o->published.seen = 0;
+	if (h != before && node_table_ports(o, all, before, e))
 		return err_wrap(e, "published ports");
-	o->ports_seen = h;
-	o->udp_seen = udp;
+	o->published.seen = h;
+	udp_now(o, &o->published, udp);
 	return 0;
 }
 
@@ -141,7 +158,7 @@ int ports_apply(struct overlay *o, struct err *e)
 		return -1;
 	o->left_out = l.left_out;
 	for (i = 0; i < o->nnet; i++)
-		if (o->net[i].present && net_ports(&o->net[i], &l, e))
+		if (o->net[i].present && net_ports(o, &o->net[i], &l, e))
 			return -1;
 	return node_ports(o, &l, e);
 }
@@ -163,97 +180,148 @@ int overlay_ports_set(struct overlay *o, const struct overlay_port *v, size_t n,
 
 /* --- containers on other nodes ------------------------------------------------------------------------ */
 
-static const struct overlay_remote *find(const struct map *m, const void *key, size_t n)
-{
-	return map_get(m, str_make(key, n));
-}
+#define BYTES_OF(x) str_make(&(x), sizeof(x))
 
-/* Take away what is there and not wanted; then set all that is wanted, which replaces. Of two with one MAC the later is known: the other goes
- * and comes back. */
-static int remote_entries(struct net *net, const struct overlay_remote *v, size_t n, struct err *e)
+struct wanted { struct map entries, macs, ips; };     /* struct overlay_remote by all of it, and by a part. Of two with one part the later */
+
+/* Entries that the kernel has and nobody wants. Of two with one MAC the later is known: the other goes and comes back. */
+static int entries_sweep(struct netlink *nl, const struct net *net, const struct wanted *w, struct err *e)
 {
-	auto_netlink nl = NETLINK_INIT;
 	auto_arena a = ARENA_INIT;
-	struct map macs = { 0 }, ips = { 0 };
 	struct neigh_infos neigh;
 	struct fdb_infos fdb;
-	size_t i;
 
-	if (netlink_open(&nl, net->netns, e) || fdb_list(&nl, &a, &fdb, e) || neigh_list(&nl, &a, &neigh, e))
+	if (fdb_list(nl, &a, &fdb, e) || neigh_list(nl, &a, &neigh, e))
 		return -1;
-	for (i = 0; i < n; i++) {
-		map_put(&macs, str_make(&v[i].mac, sizeof v[i].mac), (void *)&v[i]);
-		map_put(&ips, str_make(&v[i].ip, sizeof v[i].ip), (void *)&v[i]);
-	}
-	for (i = 0; i < fdb.n; i++) {
+	for (size_t i = 0; i < fdb.n; i++) {
 		const struct fdb_info *f = &fdb.v[i];
-		const struct overlay_remote *r = find(&macs, &f->mac, sizeof f->mac);
+		const struct overlay_remote *r = map_get(&w->macs, BYTES_OF(f->mac));
 
 		if (f->index != OVERLAY_VXLAN_INDEX || (r && (!f->node.family || ip_eq(r->node, f->node))) ||
 		    mac_eq(f->mac, mac_of_ip(net->uplink_net)))  /* the device's own */
 			continue;
 		if (f->node.family)
-			fdb_del_remote(&nl, f->index, f->mac, f->node);
+			fdb_del_remote(nl, f->index, f->mac, f->node);
 		else
-			fdb_del_port(&nl, f->index, f->mac);
-		netlink_tolerate(&nl, ENOENT);
+			fdb_del_port(nl, f->index, f->mac);
+		netlink_tolerate(nl, ENOENT);
 	}
-	for (i = 0; i < neigh.n; i++)
-		if (neigh.v[i].index == OVERLAY_BRIDGE_INDEX && neigh.v[i].permanent && !find(&ips, &neigh.v[i].ip, sizeof neigh.v[i].ip)) {
-			neigh_del(&nl, OVERLAY_BRIDGE_INDEX, neigh.v[i].ip);
-			netlink_tolerate(&nl, ENOENT);
+	for (size_t i = 0; i < neigh.n; i++)
+		if (neigh.v[i].index == OVERLAY_BRIDGE_INDEX && neigh.v[i].permanent && !map_get(&w->ips, BYTES_OF(neigh.v[i].ip))) {
+			neigh_del(nl, OVERLAY_BRIDGE_INDEX, neigh.v[i].ip);
+			netlink_tolerate(nl, ENOENT);
 		}
-	map_release(&macs);
-	map_release(&ips);
-	for (i = 0; i < n; i++) {
-		fdb_set_port(&nl, OVERLAY_VXLAN_INDEX, v[i].mac);
-		fdb_set_remote(&nl, OVERLAY_VXLAN_INDEX, v[i].mac, v[i].node);
-		neigh_set(&nl, OVERLAY_BRIDGE_INDEX, v[i].ip, v[i].mac);
+	return 0;
+}
+
+/* Those of the last time that are not wanted any more. What another has in common with one becomes that other's. */
+static void entries_drop(struct netlink *nl, const struct net *net, const struct wanted *w)
+{
+	struct str key;
+	void *ignored;
+
+	for (size_t at = 0; map_next(&net->entries, &at, &key, &ignored);) {
+		const struct overlay_remote *r = (const void *)key.p, *same_mac, *same_ip;
+
+		if (map_get(&w->entries, key))
+			continue;
+		same_mac = map_get(&w->macs, BYTES_OF(r->mac));
+		same_ip = map_get(&w->ips, BYTES_OF(r->ip));
+		if (same_mac) {
+			fdb_set_remote(nl, OVERLAY_VXLAN_INDEX, r->mac, same_mac->node);
+		} else {
+			fdb_del_remote(nl, OVERLAY_VXLAN_INDEX, r->mac, r->node);
+			netlink_tolerate(nl, ENOENT);
+			fdb_del_port(nl, OVERLAY_VXLAN_INDEX, r->mac);
+			netlink_tolerate(nl, ENOENT);
+		}
+		if (same_ip) {
+			neigh_set(nl, OVERLAY_BRIDGE_INDEX, r->ip, same_ip->mac);
+		} else {
+			neigh_del(nl, OVERLAY_BRIDGE_INDEX, r->ip);
+			netlink_tolerate(nl, ENOENT);
+		}
 	}
+}
+
+static int entries_change(struct net *net, const struct overlay_remote *v, size_t n, const struct wanted *w, struct err *e)
+{
+	auto_netlink nl = NETLINK_INIT;
+
+	if (netlink_open(&nl, net->netns, e) || (!net->entries.n && entries_sweep(&nl, net, w, e)))
+		return -1;
+	entries_drop(&nl, net, w);
+	for (size_t i = 0; i < n; i++)
+		if (!map_get(&net->entries, BYTES_OF(v[i]))) {
+			fdb_set_port(&nl, OVERLAY_VXLAN_INDEX, v[i].mac);
+			fdb_set_remote(&nl, OVERLAY_VXLAN_INDEX, v[i].mac, v[i].node);
+			neigh_set(&nl, OVERLAY_BRIDGE_INDEX, v[i].ip, v[i].mac);
+		}
 	return netlink_commit(&nl, e);
 }
 
-static int remote_addresses(struct net *net, const struct overlay_remote *v, size_t n, struct err *e)
+static int remote_entries(struct net *net, const struct overlay_remote *v, size_t n, bool known, struct err *e)
 {
-	auto_nft t = NFT_INIT;
-	size_t i, f;
+	struct wanted w = { 0 };
+	int rc;
 
-	if (nft_open(&t, net->netns, e))
-		return -1;
-	for (f = 0; f < (net->v6 ? 2 : 1); f++) {
-		nft_table_use(&t, families[f].nft, OVERLAY_NET_TABLE);
-		nft_set_flush(&t, RULES_REMOTE);
-		for (i = 0; i < n; i++) {
-			struct nft_tuple key = { 0 };
-
-			if (v[i].ip.family != families[f].ip)
-				continue;
-			nft_add_ip(&key, v[i].ip);
-			nft_elem(&t, RULES_REMOTE, &key, NULL);
-		}
+	for (size_t i = 0; i < n; i++) {
+		map_put(&w.entries, BYTES_OF(v[i]), net);
+		map_put(&w.macs, BYTES_OF(v[i].mac), (void *)&v[i]);
+		map_put(&w.ips, BYTES_OF(v[i].ip), (void *)&v[i]);
 	}
-	return nft_commit(&t, e);
+	if (!known)
+		map_release(&net->entries);
+	rc = entries_change(net, v, n, &w, e);
+	map_release(&net->entries);
+	net->entries = w.entries;
+	map_release(&w.macs);
+	map_release(&w.ips);
+	return rc;
+}
+
+static int remote_addresses(struct net *net, const struct overlay_remote *v, size_t n, bool known, struct err *e)
+{
+	if (nft_again(&net->nft, net->netns, e))
+		return -1;
+	for (size_t f = 0; f < (net->v6 ? 2 : 1); f++) {
+		struct nft_elems want = { 0 };
+
+		for (size_t i = 0; i < n; i++) {
+			struct nft_tuple key = rules_address(v[i].ip);
+
+			if (v[i].ip.family == families[f].ip)
+				nft_elems_add(&want, &key, NULL);
+		}
+		nft_table_use(&net->nft, families[f].nft, OVERLAY_NET_TABLE);
+		nft_set_become(&net->nft, RULES_REMOTE, &net->remote[f], known, &want);
+	}
+	return nft_commit(&net->nft, e);
 }
 
 /* Who may send VXLAN packets: the nodes of all networks together. */
-static int peers_put(const struct overlay *o, bool complete, struct err *e)
+static int peers_put(struct overlay *o, bool complete, struct err *e)
 {
-	auto_nft t = NFT_INIT;
+	struct nft_elems all = { 0 };
 	size_t i, j;
 
-	if (nft_open(&t, o->netns, e))
+	if (nft_again(&o->nft, o->netns, e))
 		return -1;
-	nft_table_use(&t, NFT_IPV4, o->table);
-	if (complete)
-		nft_set_flush(&t, RULES_PEERS);
+	nft_table_use(&o->nft, NFT_IPV4, o->table);
 	for (i = 0; i < o->nnet; i++)
 		for (j = 0; j < o->net[i].nnodes; j++) {
-			struct nft_tuple key = { 0 };
+			struct nft_tuple key = rules_address(o->net[i].nodes[j]);
 
-			nft_add_ip(&key, o->net[i].nodes[j]);
-			nft_elem(&t, RULES_PEERS, &key, NULL);
+			nft_elems_add(&all, &key, NULL);
 		}
-	return nft_commit(&t, e);
+	if (!complete)
+		nft_elems_release(&o->peers);             /* what is not known to be there is not taken away */
+	nft_set_become(&o->nft, RULES_PEERS, &o->peers, o->peers_known || !complete, &all);
+	o->peers_known = false;
+	if (nft_commit(&o->nft, e))
+		return -1;
+	o->peers_known = complete;
+	return 0;
 }
 
 static bool has_ip(const struct ip *v, size_t n, struct ip ip)
@@ -315,6 +383,7 @@ int overlay_remotes_set(struct overlay *o, struct str network, const struct over
 {
 	struct net *net = net_get(o, network);
 	uint64_t h = digest_remotes(v, n);
+	bool known;
 
 	if (!net || !net->ensured)
 		return err_set(e, ENOENT, "network %.*s is not on this node", STR_ARG(str_head(network, 12)));
@@ -322,11 +391,12 @@ int overlay_remotes_set(struct overlay *o, struct str network, const struct over
 		return n ? err_set(e, EINVAL, "network %s does not reach other nodes", net->id) : 0;
 	if (h == net->remotes_seen)
 		return 0;
+	known = net->remotes_seen;
 	net->remotes_seen = 0;
-	if (remote_addresses(net, v, n, e) || peers(o, net, v, n, e) || remote_entries(net, v, n, e))
+	if (remote_addresses(net, v, n, known, e) || peers(o, net, v, n, e) || remote_entries(net, v, n, known, e))
 		return err_wrap(e, "other nodes of network %.12s", net->id);
 	net->remotes_seen = h;
-	return 0;
+	return net->published.udp_seen == DIGEST_START ? 0 : ports_apply(o, e); /* flows to a container that has moved */
 }
 
 bool overlay_remotes_lost(const struct overlay *o)
@@ -355,33 +425,31 @@ static int sweep_senders(struct net *n, const char *set, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct nft_pairs have;
 	struct link_infos l;
-	auto_nft t = NFT_INIT;
 	size_t i;
 
-	if (nft_open(&t, n->netns, e) || netlink_open(&nl, n->netns, e))
+	if (nft_again(&n->nft, n->netns, e) || netlink_open(&nl, n->netns, e))
 		return -1;
-	nft_table_use(&t, NFT_BRIDGE, OVERLAY_NET_TABLE);
+	nft_table_use(&n->nft, NFT_BRIDGE, OVERLAY_NET_TABLE);
 	/* In this order: a container that is being attached has its link before its element. */
-	if (nft_list(&t, &a, set, &have, e) || link_list(&nl, &a, &l, e))
+	if (nft_list(&n->nft, &a, set, &have, e) || link_list(&nl, &a, &l, e))
 		return -1;
 	for (i = 0; i < have.n; i++)
 		if (!has_link(&l, have.v[i].key.b))
-			nft_elem_del(&t, set, &have.v[i].key);
-	return nft_commit(&t, e);
+			nft_elem_del(&n->nft, set, &have.v[i].key);
+	return nft_commit(&n->nft, e);
 }
 
 static int tables_repair(struct net *n, struct err *e)
 {
-	auto_nft t = NFT_INIT;
 	int all = 1;
 
-	if (nft_open(&t, n->netns, e))
+	if (nft_again(&n->nft, n->netns, e))
 		return -1;
 	for (size_t i = 0; all > 0 && i < (n->v6 ? 3 : 2); i++)
-		all = nft_table_exists(&t, (enum nft_family[]){ NFT_BRIDGE, NFT_IPV4, NFT_IPV6 }[i], OVERLAY_NET_TABLE, e);
+		all = nft_table_exists(&n->nft, (enum nft_family[]){ NFT_BRIDGE, NFT_IPV4, NFT_IPV6 }[i], OVERLAY_NET_TABLE, e);
 	if (all)
 		return all < 0 ? -1 : 0;
-	n->ports_seen = n->udp_seen = n->remotes_seen = 0;
+	n->published.seen = n->published.udp_seen = n->remotes_seen = 0;
 	return net_tables(n, e);
 }
 
@@ -393,28 +461,28 @@ int overlay_sync(struct overlay *o, struct err *e)
 
 int overlay_sync_some(struct overlay *o, size_t most, struct err *e)
 {
-	auto_nft t = NFT_INIT;
 	bool lost;
 	size_t i;
 
-	if (nft_open(&t, o->netns, e) || netns_sysctl("ipv4/ip_forward", "1", false, e) ||
+	if (nft_again(&o->nft, o->netns, e) || netns_sysctl("ipv4/ip_forward", "1", false, e) ||
 	    (o->v6 && netns_sysctl("ipv6/conf/all/forwarding", "1", false, e)))
 		return -1;
 	for (i = 0; i < (o->v6 ? 2 : 1); i++) {
-		int found = nft_table_exists(&t, families[i].nft, o->table, e);
+		int found = nft_table_exists(&o->nft, families[i].nft, o->table, e);
 
 		if (found < 0 || (!found && (node_table(o, families[i].nft, e) || peers_put(o, false, e))))
 			return -1;
 		if (!found)
-			o->ports_seen = o->udp_seen = 0;
+			o->published.seen = o->published.udp_seen = 0;
 	}
-	lost = !o->ports_seen;
+	lost = !o->published.seen;
 	for (i = 0; i < most && o->next < o->nnet; i++) {
 		struct net *n = &o->net[o->next++];
 
+		map_release(&n->entries);                 /* the next change looks at what is there */
 		if (n->ensured && tables_repair(n, e))
 			return err_wrap(e, "network %.12s", n->id);
-		lost = lost || !n->ports_seen;
+		lost = lost || !n->published.seen;
 		if (n->ensured && net_build(o, n, e))
 			return err_wrap(e, "network %.12s", n->id);
 		if (n->ensured && (sweep_senders(n, RULES_SENDERS, e) || (n->v6 && sweep_senders(n, RULES_SENDERS6, e))))

@@ -189,25 +189,25 @@ static int replace_tables(struct net *n, struct err *e)
 	struct kept bridge[] = { { .set = RULES_SENDERS }, { .set = RULES_SENDERS6 } };
 	size_t count = n->v6 ? 2 : 1, i;
 	auto_arena a = ARENA_INIT;
-	auto_nft t = NFT_INIT;
+	struct nft *t = &n->nft;
 
-	if (nft_open(&t, n->netns, e) || nft_watch(&t, e))
+	if (nft_again(t, n->netns, e) || nft_watch(t, e))
 		return -1;
 	for (i = 0; i < count; i++) {
-		nft_table_use(&t, families[i].nft, OVERLAY_NET_TABLE);
-		if (kept_list(&t, &a, ip[i], 2, e))
+		nft_table_use(t, families[i].nft, OVERLAY_NET_TABLE);
+		if (kept_list(t, &a, ip[i], 2, e))
 			return -1;
 	}
-	nft_table_use(&t, NFT_BRIDGE, OVERLAY_NET_TABLE);
-	if (kept_list(&t, &a, bridge, count, e))
+	nft_table_use(t, NFT_BRIDGE, OVERLAY_NET_TABLE);
+	if (kept_list(t, &a, bridge, count, e))
 		return -1;
 	for (i = 0; i < count; i++) {
-		rules_network(&t, families[i].nft, &n->want);
-		kept_put(&t, ip[i], 2);
+		rules_network(t, families[i].nft, &n->want);
+		kept_put(t, ip[i], 2);
 	}
-	rules_network_bridge(&t, n->v6);
-	kept_put(&t, bridge, count);
-	return nft_commit(&t, e);
+	rules_network_bridge(t, n->v6);
+	kept_put(t, bridge, count);
+	return nft_commit(t, e);
 }
 
 int net_tables(struct net *n, struct err *e)

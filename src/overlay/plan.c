@@ -210,3 +210,20 @@ int plan_ports(struct arena *a, const struct overlay_port *v, size_t n, struct p
 	*out = l;
 	return 0;
 }
+
+struct plan_ports plan_ports_of(const struct plan_ports *all, struct str network)
+{
+	size_t from = 0, n = 0;
+
+	for (size_t to = all->n; from < to;) {
+		size_t half = from + (to - from) / 2;
+
+		if (str_cmp(all->v[half].p.network, network) < 0)
+			from = half + 1;
+		else
+			to = half;
+	}
+	while (from + n < all->n && str_eq(all->v[from + n].p.network, network))
+		n++;
+	return (struct plan_ports){ all->v + from, n, 0 };
+}

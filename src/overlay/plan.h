@@ -75,5 +75,6 @@ struct plan_ports { struct plan_port *v; size_t n, left_out; };
  * working. Nor does one (proto, address, port) that is claimed twice, as for a moment when it goes from one container to another: the first in
  * the list has it. EINVAL for port 0 or another protocol. */
 int plan_ports(struct arena *a, const struct overlay_port *v, size_t n, struct plan_ports *out, struct err *e);
+struct plan_ports plan_ports_of(const struct plan_ports *all, struct str network); /* a part of that list */
 
 #endif

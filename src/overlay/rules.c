@@ -360,33 +360,31 @@ void rules_network_bridge(struct nft *n, bool v6)
 
 /* --- elements --- */
 
-static void port_target(struct nft_tuple *t, struct ip ip, uint16_t port)
+struct nft_tuple rules_port(uint8_t proto, struct ip on, uint16_t port)
 {
-	*t = (struct nft_tuple){ 0 };
-	nft_add_ip(t, ip);
-	nft_add_port(t, port);
+	struct nft_tuple key = { 0 };
+
+	nft_add_proto(&key, proto);
+	if (on.family)
+		nft_add_ip(&key, on);
+	nft_add_port(&key, port);
+	return key;
 }
 
-void rules_node_port(struct nft *n, const struct plan_port *p, struct ip uplink)
+struct nft_tuple rules_target(struct ip ip, uint16_t port)
 {
-	struct nft_tuple key = { 0 }, data;
+	struct nft_tuple data = rules_address(ip);
 
-	nft_add_proto(&key, p->p.proto);
-	if (p->p.host_ip.family)
-		nft_add_ip(&key, p->p.host_ip);
-	nft_add_port(&key, p->p.host_port);
-	port_target(&data, p->p.ip.family == 6 ? plan_uplink6(uplink) : uplink, p->uplink_port);
-	nft_elem(n, p->p.host_ip.family ? RULES_PORTS_IP : RULES_PORTS_ANY, &key, &data);
+	nft_add_port(&data, port);
+	return data;
 }
 
-void rules_net_port(struct nft *n, const struct plan_port *p)
+struct nft_tuple rules_address(struct ip ip)
 {
-	struct nft_tuple key = { 0 }, data;
+	struct nft_tuple key = { 0 };
 
-	nft_add_proto(&key, p->p.proto);
-	nft_add_port(&key, p->uplink_port);
-	port_target(&data, p->p.ip, p->p.port);
-	nft_elem(n, RULES_NET_PORTS, &key, &data);
+	nft_add_ip(&key, ip);
+	return key;
 }
 
 void rules_sender(struct nft_tuple *key, const char *link, struct mac mac, struct ip ip)

@@ -34,9 +34,10 @@ void rules_node(struct nft *n, const struct rules_node *r);
 void rules_network(struct nft *n, enum nft_family f, const struct overlay_network *net);
 void rules_network_bridge(struct nft *n, bool v6);
 
-/* Into the table in use, which is of the port's family. */
-void rules_node_port(struct nft *n, const struct plan_port *p, struct ip uplink); /* `uplink`: the IPv4 address */
-void rules_net_port(struct nft *n, const struct plan_port *p);
+/* Elements. */
+struct nft_tuple rules_port(uint8_t proto, struct ip on, uint16_t port); /* key of the maps of ports; `on` has a family in RULES_PORTS_IP only */
+struct nft_tuple rules_target(struct ip ip, uint16_t port);              /* their data */
+struct nft_tuple rules_address(struct ip ip);                            /* of RULES_REMOTE and RULES_PEERS */
 void rules_sender(struct nft_tuple *key, const char *link, struct mac mac, struct ip ip);
 
 #endif

@@ -10,17 +10,27 @@
 #define FORWARD_MARK  "forwarding-was-off"            /* files in <run dir>/netns, lists of interfaces: see rules_node.closed */
 #define FORWARD6_MARK "forwarding6-was-off"
 
+/* The published ports of one namespace. */
+struct published {
+	struct nft_elems any[2], on_ip[2];            /* in its tables, by families[]; a network has none on an address */
+	uint64_t seen, udp_seen;                      /* digests of them, and of the UDP ones alone; 0: not known */
+	int64_t  udp_change;                          /* overlay_udp_changes() when those changed last */
+};
+
 struct net {
 	char        id[128];
 	int         netns;                            /* descriptor */
+	struct nft  nft;                              /* in there: see nft_again() */
 	int64_t     slot;                             /* of its uplink; -1: none found */
 	struct ip   uplink_node, uplink_net;
 	bool        ensured;                          /* `want` is what this process brought about */
 	bool        present;                          /* has its links: ensured, or found so after a restart */
 	bool        v6;                               /* it has IPv6; its uplink's addresses follow from the IPv4 ones (plan_uplink6) */
 	struct overlay_network want;                  /* want.id points to id */
-	uint64_t    ports_seen, udp_seen;             /* digests of the published ports in its table, and of the UDP ones alone; 0: not known */
+	struct published published;
 	uint64_t    remotes_seen;                     /* digest of what it was told of other nodes; 0: not known, or lost */
+	struct nft_elems remote[2];                   /* the addresses of that in its tables */
+	struct map  entries;                          /* struct overlay_remote, as bytes, that its links have entries for; empty: not known */
 	struct ip  *nodes;                            /* that have containers of it, each once; owned */
 	size_t      nnodes;
 	bool        nodes_known;                      /* overlay_remotes_set was called in this process */
@@ -36,13 +46,17 @@ struct overlay {
 	bool        v6;                               /* a network here has, or had, IPv6: there is a table for it */
 	int         dir;                              /* <run dir>/netns */
 	int         netns;                            /* the node's */
+	struct nft  nft;                              /* in there */
 	struct net *net;
 	size_t      nnet, next;                       /* next: that overlay_sync_some() looks at */
 	struct overlay_port *ports;                   /* last list given, to repair with; ids point to port_ids */
 	size_t      nports, left_out;                 /* of these: plan_ports */
 	bool        ports_given;                      /* in this process; until then those of before stay */
 	struct arena ports_arena;
-	uint64_t    ports_seen, udp_seen;
+	struct published published;
+	int64_t     udp_changes;
+	struct nft_elems peers;                       /* RULES_PEERS */
+	bool        peers_known;                      /* it holds those and no others */
 };
 
 #define DIGEST_START 14695981039346656037u            /* of no ports at all */
@@ -50,7 +64,10 @@ struct overlay {
 /* What is done once for IPv4 and, where there is IPv6, once more. */
 static const struct { enum nft_family nft; uint8_t ip; } families[] = { { NFT_IPV4, 4 }, { NFT_IPV6, 6 } };
 
+int net_open(const struct overlay *o, struct str id, struct err *e); /* its namespace, by its path: for a child */
 struct net *net_get(struct overlay *o, struct str id);        /* NULL when not here */
+
+bool net_is_remote(const struct net *n, struct ip ip);        /* that of a container on another node */
 
 /* Forwarding is off here, and will not be: remember between which interfaces. */
 int forwarding_mark(struct overlay *o, const char *mark, struct err *e);
@@ -62,6 +79,8 @@ int net_build6(struct overlay *o, struct net *n, struct err *e);
 
 /* Make what is missing of a network whose namespace exists: links, addresses, sysctls, tables. */
 int net_build(struct overlay *o, struct net *n, struct err *e);
+
+void published_release(struct published *p);
 
 /* Put the published ports where they belong now; nothing happens when they are there. */
 int ports_apply(struct overlay *o, struct err *e);

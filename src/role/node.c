@@ -256,6 +256,7 @@ static void scan(struct loop_timer *t)
 	struct err e;
 
 	life_scan(n);
+	net_udp(n);
 	if (n->dns_dirty)
 		life_networks_to_dns(n);
 	if (!n->stopping || !all_stopped(n))
@@ -275,6 +276,7 @@ static void nets_look(struct loop_timer *t)
 
 	if (!n->stopping && (count = overlay_sync_some(n->overlay, NETS_AT_ONCE, &e)) < 0) /* then they go, and must not be made again */
 		log_failed("networks could not be checked", &e);
+	net_udp(n);
 	loop_after(&n->loop, t, count > NETS_AT_ONCE ? SWEEP_MS * NETS_AT_ONCE / count : SWEEP_MS);
 }
 
@@ -298,7 +300,7 @@ static void sweep(struct loop_timer *t)
 		recover_sweep(n, &now);
 		copies_sweep(n, &now);
 		net_sweep(n, &now);                   /* those of an account that was removed */
-		if (n->dns_dirty || n->far_taken || overlay_remotes_lost(n->overlay)) {
+		if (n->dns_dirty || n->far_again || overlay_remotes_lost(n->overlay)) {
 			n->remotes_dirty = true;
 			loop_after(&n->loop, &n->scan, 0);
 		}
@@ -317,6 +319,16 @@ static void images_ready(struct loop_watch *w, uint32_t events)
 	image_host_run(NODE_OF(w, images_watch)->images);
 }
 
+/* What the others have done arrives by their sockets. */
+static void reap(struct node_role *n)
+{
+	int status;
+
+	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
+		if (pid == n->udp.child)
+			net_udp_ended(n, status == 0);
+}
+
 static void on_signal(struct loop_watch *w, uint32_t events)
 {
 	struct signalfd_siginfo info;
@@ -324,8 +336,7 @@ static void on_signal(struct loop_watch *w, uint32_t events)
 	(void)events;
 	while (read(w->fd, &info, sizeof(info)) == sizeof(info)) {
 		if (info.ssi_signo == SIGCHLD)
-			while (waitpid(-1, NULL, WNOHANG) > 0) /* operation children; what they did arrives by their sockets */
-				;
+			reap(NODE_OF(w, signals));
 		else if (info.ssi_signo == SIGUSR1)
 			usage_now(NODE_OF(w, signals));
 		else
@@ -402,6 +413,8 @@ static int node_run(struct node_role *n, struct err *e)
 	n->sweep.fire = sweep;
 	n->nets_timer.fire = nets_look;
 	n->flows_timer.fire = net_flows;
+	n->news_timer.fire = net_rested;
+	n->udp.rest.fire = net_udp_rested;
 	n->report_timer.fire = report_later;
 	n->room_timer.fire = images_room;
 	n->copies_timer.fire = copies_later;

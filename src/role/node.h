@@ -9,6 +9,7 @@
 
 #include "base/list.h"
 #include "base/map.h"
+#include "base/share.h"
 #include "image/host.h"
 #include "ipc/op.h"
 #include "model/keys.h"
@@ -25,7 +26,7 @@
 struct node_role {
 	struct loop     loop;
 	struct loop_watch signals, images_watch;
-	struct loop_timer scan, sweep, nets_timer, report_timer, room_timer, flows_timer;
+	struct loop_timer scan, sweep, nets_timer, report_timer, room_timer, flows_timer, news_timer;
 	int64_t         introduced_ms;                /* clock_boot_ms: when it told the state who it is */
 	struct ipc_chan *serve, *state, *api, *peer, *dns;
 	struct view    *view;
@@ -37,8 +38,9 @@ struct node_role {
 	struct overlay_port *far_ports;               /* published by containers of other nodes; in far_arena */
 	size_t          far_n;
 	unsigned char   far_seen[32];                 /* digest of the ports in use that far_ports was made of */
-	struct arena    changed_arena;
-	struct strs     changed;                      /* accounts whose containers came, went or moved; in changed_arena */
+	struct map      far_changed;                  /* containers and accounts whose ports, if they have any, are to be looked at */
+	struct share    far_share;
+	struct map      news;                         /* account -> struct news (node_net.c): its containers came, went or moved */
 	struct list     workers;                      /* children at the files of builds */
 	struct list     fetches;                      /* images on their way from other nodes */
 	struct list     reports;                      /* struct report not yet acknowledged by the state role */
@@ -48,7 +50,9 @@ struct node_role {
 	int pool[NODE_POOL];                          /* orders to the zygotes at hand; 0: none */
 	struct loop_timer pool_timer, copies_timer;
 	char             copied_for[80];              /* the account whose image was the last to be copied here */
+	int64_t          copies_cpu_ms;               /* that the last look for one took */
 	bool             fetch_failed;                /* the last one did */
+	struct { pid_t child; int64_t doing, done, began_ms; struct loop_timer rest; } udp; /* net_udp(); of overlay_udp_changes() */
 	struct { int64_t until_ms; int fd; struct loop_timer timer; } lease; /* clock_boot_ms; its file */
 	struct {                                      /* node_usage.c */
 		struct loop_timer timer;
@@ -65,7 +69,7 @@ struct node_role {
 	int64_t         untold_ms;                    /* stopping: the ends of containers are told until then; 0: some run */
 	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, dns_dirty, remotes_dirty,
 			volumes_dirty,        /* one may have gone unheard, and another have its name */
-			far_taken;            /* a port that is published elsewhere is a program's here: look again now and then */
+			far_again;            /* a port that is published elsewhere does not answer here, being a program's: look again now and then */
 	char            remotes_told[1024];           /* networks whose remotes could not be set, and why, as it was logged last */
 	uid_t           sender_uid;                   /* of what sends logs or lists processes: as pulls */
 	struct rlimit   files;                        /* that serve was started with: a container's as well, if --ulimit does not say otherwise */
@@ -226,15 +230,18 @@ int  net_prepare(struct node_role *n, struct view_txn *t, const struct container
 int  net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e); /* ctx: struct net_call */
 int  net_change(struct node_role *n, struct view_txn *t, const struct container *c, struct str *failed, struct err *e);
 void net_sweep(struct node_role *n, struct view_txn *t);          /* networks that the state does not have any more */
-void net_gone(struct node_role *n, struct str id);                /* one of them, if it is here */
 struct net_call { struct overlay *overlay; const struct container *c; };
 void life_ports(struct node_role *n);                 /* published ports of all running containers, if they changed */
 void life_networks_to_dns(struct node_role *n);
 void net_flows(struct loop_timer *t);                 /* n->flows_timer */
-/* Tell this node's networks which of their containers are on other nodes, where that may have changed: those of the accounts that
- * net_changed() named, all of them with remotes_dirty. */
+void net_udp(struct node_role *n);                    /* a child forgets the flows that published ports have left behind, if there may be any */
+void net_udp_ended(struct node_role *n, bool well);   /* that child has */
+void net_udp_rested(struct loop_timer *t);            /* n->udp.rest */
+/* Tell this node's networks which of their containers are on other nodes, where that may have changed: those that events spoke of, all of them with
+ * remotes_dirty. */
 void net_remotes(struct node_role *n, struct view_txn *t);
-void net_changed(struct node_role *n, struct str account);
+void net_event(struct node_role *n, const struct event *ev);
+void net_rested(struct loop_timer *t);                /* n->news_timer */
 bool address_ip(struct str address, struct ip *ip);   /* of "HOST:PORT"; false: the host is no address */
 
 /* node_pool.c: zygotes for the next starts. */

@@ -2,6 +2,7 @@
  * have one and does not takes it from a node that has it, one after the other. */
 #include "role/node.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
 #include "sched/copies.h"
@@ -9,6 +10,7 @@
 #include <stdio.h>
 
 #define SOON_MS 1000                                  /* after an image came; several often come together */
+#define REST    10                                    /* and so many times as long as a look takes, which reads the images of all accounts */
 
 struct made { struct str id, account, parent, made_on; };
 
@@ -119,6 +121,7 @@ void copies_sweep(struct node_role *n, struct view_txn *t)
 	struct sweep s = { .n = n, .t = t, .a = &a };
 	struct { struct image_tag *v; size_t n; } tags = { 0 };
 	struct mades all = { 0 };
+	int64_t began = clock_cpu_ms();
 	struct err e;
 
 	if (n->alone || !n->peer)
@@ -134,6 +137,7 @@ void copies_sweep(struct node_role *n, struct view_txn *t)
 	looked_forget(&s.looked);
 	map_release(&s.parents);
 	map_release(&s.named);
+	n->copies_cpu_ms = clock_cpu_ms() - began;
 }
 
 void copies_later(struct loop_timer *timer)
@@ -149,5 +153,5 @@ void copies_later(struct loop_timer *timer)
 void copies_soon(struct node_role *n)
 {
 	if (!n->copies_timer.slot)                    /* or who makes a tag every second would put it off for all */
-		loop_after(&n->loop, &n->copies_timer, SOON_MS);
+		loop_after(&n->loop, &n->copies_timer, SOON_MS + REST * n->copies_cpu_ms);
 }

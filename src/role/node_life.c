@@ -498,13 +498,7 @@ void life_events(struct node_role *n, struct view_txn *t)
 			log_failed("a volume's files could not be removed", &e, L("volume", ev.id));
 			n->volumes_dirty = true;
 		}
-		if (str_is(ev.type, "network") && str_is(ev.action, "destroy"))
-			net_gone(n, ev.id);
-		if (str_is(ev.type, "node") || !ev.account.n) /* without one: a node is on a network from now on */
-			n->remotes_dirty = true;
-		if (str_is(ev.type, "network") || (str_is(ev.type, "container") && (str_is(ev.action, "create") || str_is(ev.action, "start") ||
-		    str_is(ev.action, "destroy"))))
-			net_changed(n, ev.account);
+		net_event(n, &ev);
 		if (str_is(ev.type, "image") && (str_is(ev.action, "delete") || str_is(ev.action, "untag")))
 			n->images_dirty = true;
 		if (str_is(ev.type, "image"))

@@ -1,6 +1,7 @@
 /* Networks of this node's containers: made when a container needs them, wired in the operation child. */
 #include "role/node.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "codec/sha256.h"
 #include "os/fd.h"
@@ -14,6 +15,69 @@
 #include <unistd.h>
 
 #define FLOWS_MS 1000
+#define NEWS_COST 2                                   /* in a share, of each ms of work: so a quarter of the time at most */
+#define UDP_REST 4                                    /* times as long as the last child took: an account may change its ports all the time */
+
+static void net_gone(struct node_role *n, struct str id)
+{
+	struct err e;
+
+	if (!overlay_network_has(n->overlay, id))
+		return;
+	if (n->dns)
+		ipc_chan_event(n->dns, OP_DNS_CLOSE, by_id_fields, &(struct by_id){ id }, NULL, 0);
+	if (overlay_network_remove(n->overlay, id, &e))
+		log_failed("a network could not be removed from this node", &e, L("network", id));
+}
+
+/* --- what is to be looked at ---------------------------------------------------------------------------- */
+
+struct news { struct share share; bool due; };        /* of an account */
+
+/* `publisher`: a container, or an account for all of its. */
+static void ports_changed(struct node_role *n, struct str publisher)
+{
+	if (!n->alone)
+		map_put(&n->far_changed, publisher, n);
+}
+
+static void remotes_changed(struct node_role *n, struct str account)
+{
+	struct news *news = map_get(&n->news, account);
+
+	if (n->alone) {                               /* nobody tells anything then */
+		n->remotes_dirty = true;
+		return;
+	}
+	if (!news && !(news = calloc(1, sizeof *news)))
+		abort();
+	news->due = true;
+	map_put(&n->news, account, news);
+}
+
+void net_event(struct node_role *n, const struct event *ev)
+{
+	struct str account = ev->account.n ? ev->account : ev->from; /* without: a node is on a network from now on; older builds do not say whose */
+	const struct str *container = pairs_get(&ev->attributes, STR("container"));
+
+	if (str_is(ev->type, "node") || !account.n) {
+		n->remotes_dirty = true;
+	} else if (str_is(ev->type, "network")) {
+		if (str_is(ev->action, "destroy"))
+			net_gone(n, ev->id);
+		remotes_changed(n, account);
+		ports_changed(n, container ? *container : account);
+	} else if (str_is(ev->type, "container")) {
+		bool placed = str_is(ev->action, "create") || str_is(ev->action, "start") || str_is(ev->action, "destroy");
+
+		if (placed)
+			remotes_changed(n, account);
+		if (placed || str_is(ev->action, "die"))
+			ports_changed(n, ev->id);
+	}
+}
+
+/* --- networks that are here ----------------------------------------------------------------------------- */
 
 static void network_to_dns(struct node_role *n, struct str id, struct str account)
 {
@@ -73,6 +137,39 @@ void net_flows(struct loop_timer *t)
 	}
 }
 
+void net_udp(struct node_role *n)
+{
+	struct err e = { 0 };
+
+	if (n->udp.child > 0 || n->udp.rest.slot || n->udp.done == overlay_udp_changes(n->overlay))
+		return;
+	n->udp.doing = overlay_udp_changes(n->overlay);
+	n->udp.began_ms = clock_mono_ms();
+	n->udp.child = fork();
+	if (n->udp.child < 0)
+		loop_after(&n->loop, &n->udp.rest, FLOWS_MS);
+	if (n->udp.child)
+		return;
+	fd_close_others(NULL, 0);                     /* clients' streams must not wait for it */
+	if (overlay_udp_forget(n->overlay, n->udp.done, &e) == 0)
+		_exit(0);
+	log_failed("UDP clients may still go where a published port led before", &e);
+	_exit(1);
+}
+
+void net_udp_ended(struct node_role *n, bool well)
+{
+	n->udp.child = 0;
+	if (well)
+		n->udp.done = n->udp.doing;
+	loop_after(&n->loop, &n->udp.rest, well ? UDP_REST * (clock_mono_ms() - n->udp.began_ms) : 5 * FLOWS_MS);
+}
+
+void net_udp_rested(struct loop_timer *t)
+{
+	net_udp(NODE_OF(t, udp.rest));
+}
+
 static void options(const struct network *net, struct overlay_network *o)
 {
 	const struct str *icc = pairs_get(&net->options, STR(NETWORK_ICC)), *mtu = pairs_get(&net->options, STR(NETWORK_MTU));
@@ -120,7 +217,7 @@ static int ensure(struct node_role *n, struct view_txn *t, struct str account, s
 	rc = overlay_network_ensure(n->overlay, &o, e);
 	if (!had && overlay_network_ensured(n->overlay, id)) { /* also when only its ports failed: nobody comes here again */
 		network_to_dns(n, net.id, net.account);
-		n->remotes_dirty = true;
+		remotes_changed(n, net.account);
 	}
 	return rc;
 }
@@ -241,19 +338,7 @@ int net_change(struct node_role *n, struct view_txn *t, const struct container *
 	return default_route(c, netns, e);
 }
 
-/* --- networks that are no more -------------------------------------------------------------------------- */
-
-void net_gone(struct node_role *n, struct str id)
-{
-	struct err e;
-
-	if (!overlay_network_has(n->overlay, id))
-		return;
-	if (n->dns)
-		ipc_chan_event(n->dns, OP_DNS_CLOSE, by_id_fields, &(struct by_id){ id }, NULL, 0);
-	if (overlay_network_remove(n->overlay, id, &e))
-		log_failed("a network could not be removed from this node", &e, L("network", id));
-}
+/* --- networks that went unheard ------------------------------------------------------------------------- */
 
 void net_sweep(struct node_role *n, struct view_txn *t)
 {
@@ -383,26 +468,46 @@ static void self_done(void *ctx, const struct err *e, struct str payload)
 	struct node_role *n = ctx;
 
 	(void)payload;
-	if (e)
-		log_failed("this node got no address in a network", e);
-	n->remotes_dirty = !e;                        /* its address comes with the next revision */
-	loop_after(&n->loop, &n->scan, 0);
+	if (!e)
+		return;                               /* its address comes with an event */
+	log_failed("this node got no address in a network", e);
+	n->far_again = true;
+}
+
+struct claim { struct ip on, to; uint16_t proto, port; }; /* without a gap: its bytes are a key */
+
+static struct claim claim_of(const struct overlay_port *p)
+{
+	return (struct claim){ p->host_ip.family ? p->host_ip : (struct ip){ .family = p->ip.family }, p->ip, p->proto, p->host_port };
 }
 
 /* What a program of this machine listens on is its own: nobody takes it by publishing that port on another node, where it is free. */
-static bool port_is_free(struct node_role *n, const struct overlay_port *p)
+static bool port_is_free(struct node_role *n, const struct claim *c)
 {
-	struct ip on = p->host_ip.family ? p->host_ip : (struct ip){ .family = p->ip.family };
 	struct err e = { 0 };
 
-	if (overlay_port_probe(p->proto, on, p->host_port, &e) == 0 || e.code == EADDRNOTAVAIL) /* then it waits for that address */
+	if (overlay_port_probe((uint8_t)c->proto, c->on, c->port, &e) == 0 || e.code == EADDRNOTAVAIL) /* then it waits for that address */
 		return true;
-	n->far_taken = true;
+	n->far_again = true;
+	return false;
+}
+
+/* A connection that comes before its network knows where the container is would hang: new ports wait for their account's turn. */
+static bool port_may_open(struct node_role *n, const struct map *had, struct str account, const struct overlay_port *p)
+{
+	const struct news *news = map_get(&n->news, account);
+	struct claim c = claim_of(p);
+
+	if (map_get(had, str_make(&c, sizeof c)))
+		return true;
+	if (n->remotes_dirty || !news || !news->due || share_next_ms(&news->share) <= clock_mono_ms())
+		return port_is_free(n, &c);
+	ports_changed(n, account);
 	return false;
 }
 
 /* A container elsewhere publishes ports: this node answers on them, too, from an address of its own in that network. */
-static int far_container(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e)
+static int far_container(struct node_role *n, struct view_txn *t, const struct map *had, const struct container *c, struct err *e)
 {
 	const struct endpoint_settings *gw[] = { container_gateway(c), container_gateway6(c) };
 	bool found, self;
@@ -422,7 +527,7 @@ static int far_container(struct node_role *n, struct view_txn *t, const struct c
 		size_t count = ports_add(c, of_one, i);
 
 		for (size_t k = 0; k < count; k++)
-			if (port_is_free(n, &of_one[k])) {
+			if (port_may_open(n, had, c->account, &of_one[k])) {
 				of_one[k].network = arena_str(&n->far_arena, of_one[k].network);
 				n->far_ports = arena_more(&n->far_arena, n->far_ports, n->far_n, sizeof *n->far_ports);
 				n->far_ports[n->far_n++] = of_one[k];
@@ -431,21 +536,26 @@ static int far_container(struct node_role *n, struct view_txn *t, const struct c
 	return 0;
 }
 
-/* Who publishes is found by the ports in use. */
+/* Who publishes is found by the ports in use. There may be thousands: whether those of before are still free is asked only when everything is looked at. */
 static void far_ports(struct node_role *n, struct view_txn *t)
 {
-	struct map seen = { 0 };
+	struct map seen = { 0 }, had = { 0 };
 	struct view_scan s;
 	struct str key, id, account;
 	struct err e;
 
+	if (view_scan(t, &s, STR("P/"), &e))
+		return;
+	for (size_t i = 0; !n->remotes_dirty && i < n->far_n; i++) {
+		struct claim c = claim_of(&n->far_ports[i]);
+
+		map_put(&had, str_make(&c, sizeof c), n);
+	}
 	arena_release(&n->far_arena);
 	n->far_ports = NULL;
 	n->far_n = 0;
-	n->far_taken = false;
+	n->far_again = false;
 	n->ports_dirty = true;
-	if (view_scan(t, &s, STR("P/"), &e))
-		return;
 	while (view_next(&s, &key, &id)) {
 		auto_arena a = ARENA_INIT;
 		struct container c = { 0 };
@@ -457,20 +567,22 @@ static void far_ports(struct node_role *n, struct view_txn *t)
 		if (view_get_raw(t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, &e) != 1 ||
 		    view_get(t, &a, key_make(&a, "c", account, id, STR_NONE), container_published_fields, &c, &e) != 1 || str_eq(c.node, n->id))
 			continue;
-		if (far_container(n, t, &c, &e))
+		if (far_container(n, t, &had, &c, &e))
 			log_failed("a port that is published elsewhere does not answer here", &e, L("id", id));
 	}
 	view_scan_end(&s);
 	map_release(&seen);
+	map_release(&had);
 }
 
-/* Have published ports come or gone, or does an account that changed have any? The others' are where they were. */
+/* Have published ports come or gone, or has one changed that has some? The others' are where they were. */
 static bool ports_concerned(struct node_role *n, struct view_txn *t)
 {
 	unsigned char now[32];
 	auto_arena a = ARENA_INIT;
 	struct view_scan s;
 	struct str key, id, account;
+	struct map seen = { 0 };
 	struct sha256 all;
 	struct err e;
 	bool concerned;
@@ -481,10 +593,12 @@ static bool ports_concerned(struct node_role *n, struct view_txn *t)
 	for (concerned = false; view_next(&s, &key, &id);) {
 		sha256_add(&all, key.p, key.n);
 		sha256_add(&all, id.p, id.n);
-		concerned = concerned || (view_get_raw(t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, &e) == 1 &&
-					  strs_has(&n->changed, account));
+		if (!concerned && !map_put(&seen, id, n))
+			concerned = map_get(&n->far_changed, id) ||
+				    (view_get_raw(t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, &e) == 1 && map_get(&n->far_changed, account));
 	}
 	view_scan_end(&s);
+	map_release(&seen);
 	sha256_end(&all, now);
 	concerned = concerned || memcmp(now, n->far_seen, sizeof now);
 	memcpy(n->far_seen, now, sizeof now);
@@ -499,14 +613,6 @@ static void remotes_failed(struct node_role *n, struct arena *a, struct str *now
 	*now = arena_printf(a, "%.*s%.*s", STR_ARG(*now), STR_ARG(line));
 	if (str_find_str(str_of(n->remotes_told), line) < 0)
 		log_failed("containers on other nodes cannot be reached", e, L("network", network));
-}
-
-void net_changed(struct node_role *n, struct str account)
-{
-	if (n->alone)                                 /* nobody tells anything then */
-		n->remotes_dirty = true;
-	else if (!n->remotes_dirty && !strs_has(&n->changed, account))
-		strs_add(&n->changed_arena, &n->changed, arena_str(&n->changed_arena, account));
 }
 
 /* Those below `prefix` that are here. */
@@ -539,29 +645,86 @@ static void networks_tell(struct node_role *n, struct view_txn *t, struct arena 
 	}
 }
 
-void net_remotes(struct node_role *n, struct view_txn *t)
+/* False: not yet, and the scan comes again in time. */
+static bool turn_has_come(struct node_role *n, const struct share *s, int64_t *wake_ms)
 {
+	int64_t wait = share_next_ms(s) - clock_mono_ms();
+
+	if (wait > 0 && wait < *wake_ms)
+		loop_after(&n->loop, &n->news_timer, *wake_ms = wait);
+	return wait <= 0;
+}
+
+static void turn_over(struct share *s, int64_t cpu_ms)
+{
+	share_take(s, NEWS_COST * cpu_ms, clock_mono_ms());
+}
+
+void net_rested(struct loop_timer *t)
+{
+	struct node_role *n = NODE_OF(t, news_timer);
+
+	loop_after(&n->loop, &n->scan, 0);
+}
+
+/* The networks that may have changed are told. Returns the processor time of that, in ms. */
+static int64_t accounts_tell(struct node_role *n, struct view_txn *t, int64_t *wake_ms)
+{
+	int64_t began = clock_cpu_ms();
 	bool every = n->remotes_dirty;
-	struct str now = STR_NONE;
+	struct str now = STR_NONE, account;
 	auto_arena a = ARENA_INIT;
 	struct nodes nodes = { 0 };
 	struct err e;
+	void *each;
 
-	if ((!every && !n->changed.n) || n->alone || !n->overlay || view_list(t, &a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, &e))
-		return;
+	if (view_list(t, &a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, &e))
+		return 0;
 	n->remotes_dirty = false;
-	if (every || ports_concerned(n, t))
-		far_ports(n, t);
-	every = every || n->remotes_dirty;            /* networks that it made are told below */
-	n->remotes_dirty = false;
-	if (every)
+	if (every) {
 		networks_tell(n, t, &a, STR("N/"), &nodes, &now);
-	for (size_t i = 0; !every && i < n->changed.n; i++)
-		networks_tell(n, t, &a, key_prefix(&a, "N", n->changed.v[i], STR_NONE), &nodes, &now);
-	if (every)
 		snprintf(n->remotes_told, sizeof n->remotes_told, "%.*s", STR_ARG(now));
-	arena_release(&n->changed_arena);
-	n->changed = (struct strs){ 0 };
+	}
+	for (size_t at = 0; map_next(&n->news, &at, &account, &each);) {
+		struct news *news = each;
+
+		news->due = news->due && !every;
+		if (news->due && turn_has_come(n, &news->share, wake_ms)) {
+			int64_t before = clock_cpu_ms();
+
+			networks_tell(n, t, &a, key_prefix(&a, "N", account, STR_NONE), &nodes, &now);
+			turn_over(&news->share, clock_cpu_ms() - before);
+			news->due = false;
+		}
+		if (!news->due && news->share.due_ms <= clock_mono_ms())
+			free(map_del(&n->news, account));
+	}
+	return clock_cpu_ms() - began;
+}
+
+/* An account may have thousands of containers and change one all the time: each has its share, and so have the ports of all. */
+void net_remotes(struct node_role *n, struct view_txn *t)
+{
+	int64_t wake_ms = INT64_MAX, began, others;
+	bool ports, concerned;
+
+	if ((!n->remotes_dirty && !n->news.n && !n->far_changed.n) || n->alone || !n->overlay)
+		return;
+	began = clock_cpu_ms();
+	ports = n->remotes_dirty || (n->far_changed.n && turn_has_come(n, &n->far_share, &wake_ms));
+	if (ports) {
+		concerned = ports_concerned(n, t);
+		map_release(&n->far_changed);
+		if (concerned || n->remotes_dirty)
+			far_ports(n, t);              /* first: it makes networks */
+	}
+	others = accounts_tell(n, t, &wake_ms);
+	if (!ports)
+		return;
+	life_ports(n);
+	turn_over(&n->far_share, clock_cpu_ms() - began - others);
+	if (n->far_changed.n && wake_ms > SHARE_AHEAD_MS) /* some wait for a turn, which may have come meanwhile */
+		loop_after(&n->loop, &n->news_timer, SHARE_AHEAD_MS);
 }
 
 bool address_ip(struct str address, struct ip *ip)

@@ -370,8 +370,8 @@ COMMAND(cmd_network_self)
 	if (alloc_address(c, &n, holder_of(c, c->node), &ep, e) ||
 	    txn_put_raw(c->t, key, ep.ip6.n ? arena_printf(c->a, "%.*s %.*s", STR_ARG(ep.ip), STR_ARG(ep.ip6)) : ep.ip, e))
 		return -1;
-	c->account = STR_NONE;                        /* an event for the nodes: no account sees it */
-	return event_add(c, "network", "self", n.id, STR_NONE, NULL, e);
+	c->account = STR_NONE;                        /* an event for the nodes: no account sees it, and `from` says whose the network is */
+	return event_add(c, "network", "self", n.id, n.account, NULL, e);
 }
 
 int network_forget_node(struct command_env *c, struct str node, struct err *e)

@@ -143,6 +143,17 @@ test_N09_addresses_of_200_containers() {
 	until_is 20 0 sh -c "'$TRITON' state dump A/$n9 --json --run-dir '$RUN/1' | wc -l"
 }
 
+test_the_port_of_a_stopped_container_is_closed_on_all_nodes() {
+	on_node 1 web -p 8080:80 bb:1 sh -c 'echo hi >/tmp/x; exec httpd -f -p 80 -h /tmp'
+	until_is 10 hi on 3 curl -s -m 1 http://10.77.0.3:8080/x
+	docker_at 1 kill web >/dev/null
+	taken() { on 3 nft list table ip "triton-cl$$-3" | grep -c 'tcp \. 8080'; }
+	until_is 3 0 taken
+	docker_at 1 start web >/dev/null
+	until_is 10 hi on 3 curl -s -m 1 http://10.77.0.3:8080/x
+	is "$(taken)" 1
+}
+
 # A service's containers on every node, as its other containers are told: by UDP and by TCP, and no more within two seconds of a stop.
 test_names_of_services_over_all_nodes() {
 	docker_at 1 network create svc >/dev/null

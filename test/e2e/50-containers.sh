@@ -333,6 +333,32 @@ test_published_udp() {
 	docker rm -f udp >/dev/null
 }
 
+# The machine's table of connections keeps sending its packets where the first one went.
+test_a_udp_client_finds_who_has_its_port_now() {
+	need_debian
+	nsenter --net="/run/netns/$OUT" timeout 60 python3 - >"$TMP/heard" <<-END &
+		import socket
+		s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+		s.settimeout(0.05)
+		heard = None
+		while heard != "second":
+		    s.sendto(b"who", ("192.0.2.1", 18083))
+		    try:
+		        heard = s.recv(100).decode()
+		    except OSError:
+		        heard = "nobody"
+		    print(heard, flush=True)
+	END
+	wait_for 10 grep -q nobody "$TMP/heard"
+	for who in first second; do
+		docker run -d --name $who -p 18083:53/udp debian perl -MIO::Socket::INET -e \
+			'$s = IO::Socket::INET->new(Proto => "udp", LocalPort => 53); $s->recv($x, 100) && $s->send($ARGV[0]) while 1' $who >/dev/null
+		wait_for 10 grep -q $who "$TMP/heard"
+		docker kill $who >/dev/null                       # it keeps its address
+	done
+	docker rm first second >/dev/null
+}
+
 test_what_is_not_published_is_closed_to_the_outside() {
 	docker run -d --name closed busybox sh -c 'mkdir /www; httpd -f -h /www' >/dev/null
 	local ip status=0

@@ -212,6 +212,15 @@ TEST(published_ports_answer_from_everywhere)
 	CHECK_INT(reach(a, NODE, 8080, -1, NULL), ECONNREFUSED);
 }
 
+/* As the node role does it. */
+static void publish(const struct overlay_port *v, size_t n)
+{
+	int64_t before = overlay_udp_changes(o);
+
+	REQUIRE_OK(overlay_ports_set(o, v, n, &e), e);
+	REQUIRE_OK(overlay_udp_forget(o, before, &e), e);
+}
+
 TEST(udp_ports_are_published_too)
 {
 	struct sockaddr_in to, from;
@@ -230,7 +239,7 @@ TEST(udp_ports_are_published_too)
 	setsockopt(s, SOL_SOCKET, SO_RCVTIMEO, &t, sizeof t);
 	p = port("one", "", 5353, "172.17.0.2", 53);
 	p.proto = IPPROTO_UDP;
-	REQUIRE_OK(overlay_ports_set(o, &p, 1, &e), e);
+	publish(&p, 1);
 	c = netns_socket(outside, AF_INET, SOCK_DGRAM, 0, &e);
 	setsockopt(c, SOL_SOCKET, SO_RCVTIMEO, &t, sizeof t);
 	to = sa(NODE, 5353);
@@ -249,7 +258,7 @@ TEST(udp_ports_are_published_too)
 		REQUIRE(bind(sb, (struct sockaddr *)&to, sizeof to) == 0);
 		setsockopt(sb, SOL_SOCKET, SO_RCVTIMEO, &t, sizeof t);
 		p.ip = ip("172.17.0.3");
-		REQUIRE_OK(overlay_ports_set(o, &p, 1, &e), e);
+		publish(&p, 1);
 		to = sa(NODE, 5353);
 		CHECK_INT(sendto(c, "again", 5, 0, (struct sockaddr *)&to, sizeof to), 5);
 		CHECK_INT(recv(sb, buf, sizeof buf, 0), 5);
@@ -260,7 +269,7 @@ TEST(udp_ports_are_published_too)
 	CHECK_INT(sendto(c, "early", 5, 0, (struct sockaddr *)&to, sizeof to), 5);
 	p = port("one", "", 5454, "172.17.0.2", 53);
 	p.proto = IPPROTO_UDP;
-	REQUIRE_OK(overlay_ports_set(o, &p, 1, &e), e);
+	publish(&p, 1);
 	(void)!sendto(c, "", 0, 0, (struct sockaddr *)&to, sizeof to); /* takes the ICMP error of before */
 	CHECK_INT(sendto(c, "later", 5, 0, (struct sockaddr *)&to, sizeof to), 5);
 	while ((len = (socklen_t)recv(s, buf, sizeof buf, 0)) == 0)
@@ -276,15 +285,66 @@ TEST(udp_ports_are_published_too)
 		REQUIRE(bind(sx, (struct sockaddr *)&to, sizeof to) == 0);
 		setsockopt(sx, SOL_SOCKET, SO_RCVTIMEO, &t, sizeof t);
 		p.network = STR("two");
-		REQUIRE_OK(overlay_ports_set(o, &p, 1, &e), e);
+		publish(&p, 1);
 		to = sa(NODE, 5454);
 		CHECK_INT(sendto(c, "moved", 5, 0, (struct sockaddr *)&to, sizeof to), 5);
 		CHECK_INT(recv(sx, buf, sizeof buf, 0), 5);
 	}
 	p = port("one", "", 5353, "172.17.0.2", 53);
 	p.proto = IPPROTO_UDP;
-	REQUIRE_OK(overlay_ports_set(o, &p, 1, &e), e);
+	publish(&p, 1);
 	CHECK_INT(reach(outside, NODE, 5353, -1, NULL), ECONNREFUSED);
+}
+
+static struct overlay_port udp_port(const char *net, uint16_t host_port, const char *to)
+{
+	struct overlay_port p = port(net, "", host_port, to, 53);
+
+	p.proto = IPPROTO_UDP;
+	return p;
+}
+
+static int udp_socket(int ns, uint16_t port)
+{
+	struct sockaddr_in on = sa("0.0.0.0", port);
+	int s = netns_socket(ns, AF_INET, SOCK_DGRAM, 0, &e);
+
+	REQUIRE(bind(s, (struct sockaddr *)&on, sizeof on) == 0);
+	setsockopt(s, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){ 0, 300000 }, sizeof(struct timeval));
+	return s;
+}
+
+/* A question, and `meanwhile` before its answer. */
+static bool is_answered(int client, const char *address, uint16_t port, int server, const struct overlay_port *meanwhile, size_t n)
+{
+	struct sockaddr_in to = sa(address, port), from;
+	socklen_t len = sizeof from;
+	char buf[8];
+
+	REQUIRE(connect(client, (struct sockaddr *)&to, sizeof to) == 0 && send(client, "ask", 3, 0) == 3);
+	REQUIRE(recvfrom(server, buf, sizeof buf, 0, (struct sockaddr *)&from, &len) == 3);
+	publish(meanwhile, n);
+	sendto(server, "tell", 4, 0, (struct sockaddr *)&from, len);
+	return recv(client, buf, sizeof buf, 0) == 4;
+}
+
+TEST(who_publishes_udp_ports_costs_no_neighbour_an_answer)
+{
+	struct overlay_port p[2];
+	int a, server;
+
+	setup();
+	ensure("one", "172.17.0.0/16");
+	ensure("two", "172.17.0.0/16");
+	a = container("one", "172.17.0.2/16");
+	server = udp_socket(a, 53);
+	p[0] = udp_port("one", 5353, "172.17.0.2");
+	p[1] = udp_port("two", 53, "172.17.0.2");
+	publish(p, 1);
+	CHECK(is_answered(udp_socket(a, 0), OUTSIDE, 53, udp_socket(outside, 53), p, 2)); /* of a name server out there */
+	CHECK(is_answered(udp_socket(node, 0), "127.0.0.1", 5353, server, p, 1));
+	p[1] = udp_port("one", 5454, "172.17.0.3");
+	CHECK(is_answered(udp_socket(outside, 0), NODE, 5353, server, p, 2));
 }
 
 TEST(a_port_in_use_is_noticed)
@@ -499,6 +559,115 @@ TEST(networks_span_nodes)
 	REQUIRE_OK(overlay_remotes_set(first, STR("one"), from_1, 2, &e), e);
 	CHECK(!overlay_remotes_lost(first));
 	CHECK_INT(reach(a, "172.17.0.3", 80, sb, NULL), 0);
+}
+
+/* --- only what differs is sent: the kernel has the same as if it had been told everything ------------------ */
+
+static int by_text(const void *a, const void *b)
+{
+	return str_cmp(*(const struct str *)a, *(const struct str *)b);
+}
+
+static void set_lines(struct arena *a, int netns, const char *table, const char *set, struct strs *lines)
+{
+	auto_nft t = NFT_INIT;
+	struct nft_pairs l;
+
+	REQUIRE_OK(nft_open(&t, netns, &e), e);
+	nft_table_use(&t, NFT_IPV4, table);
+	REQUIRE_OK(nft_list(&t, a, set, &l, &e), e);
+	for (size_t i = 0; i < l.n; i++)
+		strs_add(a, lines, str_make(&l.v[i], sizeof l.v[i]));
+}
+
+/* Everything that ports and remotes leave in the kernel, sorted. */
+static struct strs kernel_has(struct arena *a, int net)
+{
+	auto_netlink nl = NETLINK_INIT;
+	struct strs lines = { 0 };
+	struct neigh_infos neigh;
+	struct fdb_infos fdb;
+	char m[MAC_TEXT_MAX];
+
+	set_lines(a, node, "triton", RULES_PORTS_ANY, &lines);
+	set_lines(a, node, "triton", RULES_PORTS_IP, &lines);
+	set_lines(a, node, "triton", RULES_PEERS, &lines);
+	set_lines(a, net, OVERLAY_NET_TABLE, RULES_NET_PORTS, &lines);
+	set_lines(a, net, OVERLAY_NET_TABLE, RULES_REMOTE, &lines);
+	REQUIRE(netlink_open(&nl, net, &e) == 0 && fdb_list(&nl, a, &fdb, &e) == 0 && neigh_list(&nl, a, &neigh, &e) == 0);
+	for (size_t i = 0; i < fdb.n; i++)
+		if (fdb.v[i].index == OVERLAY_VXLAN_INDEX)
+			strs_add(a, &lines, arena_printf(a, "%.*s at %x", STR_ARG(mac_format(fdb.v[i].mac, m)), ip_v4(fdb.v[i].node)));
+	for (size_t i = 0; i < neigh.n; i++)
+		if (neigh.v[i].permanent)
+			strs_add(a, &lines, arena_printf(a, "%x is %.*s", ip_v4(neigh.v[i].ip), STR_ARG(mac_format(neigh.v[i].mac, m))));
+	qsort(lines.v, lines.n, sizeof *lines.v, by_text);
+	return lines;
+}
+
+struct told { struct overlay_port ports[8]; struct overlay_remote remotes[8]; size_t nports, nremotes; };
+
+/* Few values, so that they meet. A MAC is on one node, and may have two addresses. */
+static void told_draw(struct told *t, unsigned *seed)
+{
+	unsigned places = (unsigned)rand_r(seed);
+
+	t->nports = t->nremotes = 0;
+	for (uint32_t k = 0; k < 8; k++) {
+		uint32_t mac = (uint32_t)rand_r(seed) % 3 ? k : k ^ 1;
+
+		if (rand_r(seed) % 4)
+			t->remotes[t->nremotes++] = (struct overlay_remote){ ip_of_v4(0xac110010 + k), mac_of_ip(ip_of_v4(0xac110010 + mac)),
+				ip_of_v4(0xc0000210 + (places >> 2 * mac & 3)) };
+		if (rand_r(seed) % 4)
+			t->ports[t->nports++] = port("one", k & 1 ? NODE : "", (uint16_t)(8000 + k / 2), "172.17.0.2", (uint16_t)(80 + rand_r(seed) % 2));
+	}
+}
+
+static void tell(const struct told *t)
+{
+	REQUIRE_OK(overlay_remotes_set(o, STR("one"), t->remotes, t->nremotes, &e), e);
+	REQUIRE_OK(overlay_ports_set(o, t->ports, t->nports, &e), e);
+}
+
+static void spanning_open(void)
+{
+	struct overlay_network n = network("one", "172.17.0.0/16");
+
+	overlay_close(o);
+	REQUIRE((o = open_at("/1", ip(NODE))));
+	n.vni = 77;
+	if (overlay_network_ensure(o, &n, &e) && e.code == EOPNOTSUPP)
+		SKIP("the kernel has no VXLAN");
+	REQUIRE_OK(overlay_network_ensure(o, &n, &e), e);
+}
+
+TEST(changes_add_up_to_the_whole)
+{
+	auto_arena a = ARENA_INIT;
+	unsigned seed = 1;
+	struct told t;
+	int net;
+
+	setup();
+	spanning_open();
+	net = open(arena_printf(&a, "%s/1/netns/one", test_dir()).p, O_RDONLY);
+	for (int round = 0; round < 6; round++) {
+		struct strs by_steps, at_once;
+
+		for (int step = 0; step < 10; step++) {
+			told_draw(&t, &seed);
+			tell(&t);
+		}
+		by_steps = kernel_has(&a, net);
+		spanning_open();                          /* which knows nothing of what is there */
+		tell(&t);
+		at_once = kernel_has(&a, net);
+		REQUIRE(by_steps.n > 3 * t.nremotes + t.nports / 2);
+		CHECK_INT(by_steps.n, at_once.n);
+		for (size_t i = 0; i < by_steps.n && i < at_once.n; i++)
+			CHECK(str_eq(by_steps.v[i], at_once.v[i]));
+	}
 }
 
 /* --- life --- */
