@@ -413,7 +413,7 @@ static int node_run(struct node_role *n, struct err *e)
 	n->sweep.fire = sweep;
 	n->nets_timer.fire = nets_look;
 	n->flows_timer.fire = net_flows;
-	n->news_timer.fire = net_rested;
+	n->turn_timer.fire = net_turn;
 	n->udp.rest.fire = net_udp_rested;
 	n->report_timer.fire = report_later;
 	n->room_timer.fire = images_room;

@@ -26,7 +26,7 @@
 struct node_role {
 	struct loop     loop;
 	struct loop_watch signals, images_watch;
-	struct loop_timer scan, sweep, nets_timer, report_timer, room_timer, flows_timer, news_timer;
+	struct loop_timer scan, sweep, nets_timer, report_timer, room_timer, flows_timer, turn_timer;
 	int64_t         introduced_ms;                /* clock_boot_ms: when it told the state who it is */
 	struct ipc_chan *serve, *state, *api, *peer, *dns;
 	struct view    *view;
@@ -40,7 +40,8 @@ struct node_role {
 	unsigned char   far_seen[32];                 /* digest of the ports in use that far_ports was made of */
 	struct map      far_changed;                  /* containers and accounts whose ports, if they have any, are to be looked at */
 	struct share    far_share;
-	struct map      news;                         /* account -> struct news (node_net.c): its containers came, went or moved */
+	struct map      turns;                        /* account -> struct turns (node_net.c) */
+	int64_t         turn_ms;                      /* when turn_timer is due, monotonic */
 	struct list     workers;                      /* children at the files of builds */
 	struct list     fetches;                      /* images on their way from other nodes */
 	struct list     reports;                      /* struct report not yet acknowledged by the state role */
@@ -113,6 +114,7 @@ struct local {
 	struct list    attaches;                      /* clients that came before the start */
 	struct loop_timer stop_timer, start_timer;    /* SIGKILL after the grace period; next automatic start */
 	struct loop_timer pause_timer;                /* set: it could not be frozen just now */
+	struct loop_timer connect_timer;              /* set: its networks could not be changed just now */
 	int64_t        freezing_ms;                   /* since when some of its processes are frozen, monotonic; or 0 */
 	int            in_flight;                     /* reports: until they are recorded the record is old */
 	int64_t        stop_grace_s;                  /* that it was told to stop within */
@@ -121,13 +123,13 @@ struct local {
 	enum local_shim shim;
 	bool           stop_sent, kill_sent, overdue, pause_failed;
 	bool           leaving;                       /* its end was reported together with its removal */
-	bool           etc_held;                      /* something in it holds up who writes its hosts and resolv.conf */
 	bool           unheard;                       /* a shim of before has not said yet which run it is: `gen` is the record's */
 	int64_t        gen, pid;                      /* of the run: start_gen, init's pid on this machine */
 	int64_t        started_ns;                    /* of the run, as its shim says; 0 not known */
 	int64_t        net_gen;                       /* of the record that it was started with */
 	struct list    syncs;                         /* exec_inspect waits for exec reports */
 	struct list    asks;                          /* its shim has not answered yet (node_ask.c) */
+	struct connecting *connecting;                /* a child changes its networks (node_connect.c); or NULL */
 	int            execs_in_flight;
 	int64_t        again_ns, again_ms;            /* next_start of the record, and when that is by the monotonic clock */
 };
@@ -223,12 +225,19 @@ struct strs spec_env(struct arena *a, const struct container *c);
 
 /* node_etc.c */
 void etc_make(struct arena *a, const struct container *c, struct runtime_spec *s); /* s->hostname is set */
-int  etc_change(struct local *l, struct err *e);                                   /* the running container's networks changed */
+int  etc_change(struct node_role *n, const struct container *c, struct err *e);    /* in a child: its networks have changed, and it runs */
+
+/* node_connect.c */
+void connect_wanted(struct local *l, struct view_txn *t); /* docker network connect and disconnect, of one that runs */
+void connect_again(struct loop_timer *t);                 /* l->connect_timer */
 
 /* node_net.c */
+bool net_later(struct node_role *n, struct view_txn *t, const struct container *c); /* not all its networks are made yet: the scan comes again */
 int  net_prepare(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e);
 int  net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e); /* ctx: struct net_call */
-int  net_change(struct node_role *n, struct view_txn *t, const struct container *c, struct str *failed, struct err *e);
+/* In a child, after net_prepare(): the links of a running container become what its record says. `failed`: the number of the endpoint that could not be
+ * joined; of none of them, if it was something else. */
+int  net_change(struct node_role *n, const struct container *c, int netns, size_t *failed, struct err *e);
 void net_sweep(struct node_role *n, struct view_txn *t);          /* networks that the state does not have any more */
 struct net_call { struct overlay *overlay; const struct container *c; };
 void life_ports(struct node_role *n);                 /* published ports of all running containers, if they changed */
@@ -241,7 +250,7 @@ void net_udp_rested(struct loop_timer *t);            /* n->udp.rest */
  * remotes_dirty. */
 void net_remotes(struct node_role *n, struct view_txn *t);
 void net_event(struct node_role *n, const struct event *ev);
-void net_rested(struct loop_timer *t);                /* n->news_timer */
+void net_turn(struct loop_timer *t);                  /* n->turn_timer */
 bool address_ip(struct str address, struct ip *ip);   /* of "HOST:PORT"; false: the host is no address */
 
 /* node_pool.c: zygotes for the next starts. */

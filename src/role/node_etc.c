@@ -5,11 +5,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-#define CHANGE_MS 200                                 /* that a change may take when nobody is in its way */
 
 /* Where names are resolved: by the network with the way out, or by the only one that there is. */
 static struct str name_server(const struct container *c)
@@ -160,46 +157,14 @@ static struct container before(struct arena *a, const struct container *c)
 	return old;
 }
 
-static _Noreturn void change_child(struct node_role *n, const struct container *c, int said)
+int etc_change(struct node_role *n, const struct container *c, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct container was = before(&a, c);
 	struct runtime_spec old = { .hostname = c->config.hostname }, now = { .hostname = c->config.hostname };
-	const int keep[] = { n->rt.data, said };
-	struct err e = { 0 };
 
-	fd_close_others(keep, 2);                     /* clients' streams must not wait for it */
 	etc_make(&a, &was, &old);
 	etc_make(&a, c, &now);
-	if (runtime_file_change(&n->rt, c->id, "hosts", old.etc_hosts, now.etc_hosts, &e) ||
-	    runtime_file_change(&n->rt, c->id, "resolv.conf", old.etc_resolv, now.etc_resolv, &e))
-		fd_write_all(said, &e, sizeof e);
-	_exit(0);
-}
-
-/* The files are the container's, too: it may hold up for long who opens them (a lease, fcntl(2)) or writes to them (a write of its own that
- * waits for memory or a disk). So a child does it, which is waited for a moment, and not again once that was too short. */
-int etc_change(struct local *l, struct err *e)
-{
-	struct pollfd p = { .events = POLLIN };
-	auto_fd heard = -1;
-	int fds[2];
-	pid_t pid;
-
-	if (pipe2(fds, O_CLOEXEC))
-		return err_sys(e, "make a pipe");
-	p.fd = heard = fds[0];
-	pid = fork();
-	if (pid == 0)
-		change_child(l->n, &l->rec, fds[1]);
-	close(fds[1]);
-	if (pid < 0)
-		return err_sys(e, "fork");
-	if (l->etc_held)
-		return 0;
-	if (poll(&p, 1, CHANGE_MS) == 0) {
-		l->etc_held = true;
-		return err_set(e, ETIMEDOUT, "something in it holds them; they are changed when it lets go");
-	}
-	return read(heard, e, sizeof *e) == (ssize_t)sizeof *e ? -1 : 0;
+	return runtime_file_change(&n->rt, c->id, "hosts", old.etc_hosts, now.etc_hosts, e) ||
+	       runtime_file_change(&n->rt, c->id, "resolv.conf", old.etc_resolv, now.etc_resolv, e) ? -1 : 0;
 }

@@ -15,8 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define NETWORKS_AGAIN_MS 1000
-#define WIPE_AGAIN_MS     5000
+#define WIPE_AGAIN_MS 5000
 
 #define LOCAL_OF(p, member) ((struct local *)((char *)(p) - offsetof(struct local, member)))
 
@@ -39,6 +38,7 @@ struct local *local_get(struct node_role *n, struct str id, struct str account)
 	l->stop_timer.fire = stop_over;
 	l->start_timer.fire = start_now;
 	l->pause_timer.fire = pause_again;
+	l->connect_timer.fire = connect_again;
 	list_init(&l->attaches);
 	list_init(&l->syncs);
 	list_init(&l->asks);
@@ -77,6 +77,7 @@ static void local_free(struct local *l)
 	loop_cancel(&l->n->loop, &l->stop_timer);
 	loop_cancel(&l->n->loop, &l->start_timer);
 	loop_cancel(&l->n->loop, &l->pause_timer);
+	loop_cancel(&l->n->loop, &l->connect_timer);
 	start_attaches_close(l);
 	l->execs_in_flight = 0;
 	life_syncs(l);
@@ -117,27 +118,6 @@ void life_watch(struct local *l, int fd)
 static void start_now(struct loop_timer *t)
 {
 	loop_after(&LOCAL_OF(t, start_timer)->n->loop, &LOCAL_OF(t, start_timer)->n->scan, 0);
-}
-
-/* --- networks ----------------------------------------------------------------------------------------- */
-
-static void networks_wanted(struct local *l, struct view_txn *t)
-{
-	struct node_report r = { .id = l->id, .account = l->account, .networked = true, .gen = l->gen, .net_gen = l->rec.net_gen };
-	struct err e = { 0 };
-
-	if (net_change(l->n, t, &l->rec, &r.failed_endpoint, &e)) {
-		log_failed("networks of a container could not be changed", &e, L("id", l->id));
-		r.error = str_of(e.msg);
-		if (!r.failed_endpoint.n) {           /* what leaves may be there still: no word of success */
-			loop_after(&l->n->loop, &l->n->scan, NETWORKS_AGAIN_MS);
-			return;
-		}
-	}
-	if (etc_change(l, &e))
-		log_failed("a container's hosts and resolv.conf could not be changed", &e, L("id", l->id));
-	l->n->ports_dirty = l->n->ports_dirty || l->rec.ports.n;
-	report_send(l->n, l, &r);
 }
 
 /* --- the end ------------------------------------------------------------------------------------------ */
@@ -369,10 +349,10 @@ static void removal(struct local *l)
 	report_send(l->n, l, &r);
 }
 
-/* A container whose exit is recorded is idle as soon as its shim has gone. False: not yet. */
+/* A container whose exit is recorded is idle as soon as its shim has gone, and who was at its links. False: not yet. */
 static bool at_rest(struct local *l)
 {
-	if (l->phase == ENDING && shim_finished(l))
+	if (l->phase == ENDING && !l->connecting && shim_finished(l))
 		l->phase = IDLE;
 	return l->phase != ENDING;
 }
@@ -418,8 +398,8 @@ static void step(struct local *l, struct view_txn *t)
 		if (c->status == STATUS_PAUSED && !c->want_paused)
 			pause_wanted(l);                    /* first: its shim may be waiting for something that is frozen */
 		if (c->net_gen > c->net_done && container_is_running(c))
-			networks_wanted(l, t);
-		else if (c->kill_gen > c->kill_done)
+			connect_wanted(l, t);
+		if (c->kill_gen > c->kill_done)
 			kill_wanted(l);
 		else if (c->status != STATUS_PAUSED && c->want_paused)
 			pause_wanted(l);

@@ -6,7 +6,6 @@
 #include "codec/sha256.h"
 #include "os/fd.h"
 #include "os/machine.h"
-#include "os/ns.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -15,7 +14,7 @@
 #include <unistd.h>
 
 #define FLOWS_MS 1000
-#define NEWS_COST 2                                   /* in a share, of each ms of work: so a quarter of the time at most */
+#define NEWS_COST 2                                   /* in a share, of each ms for what other nodes have: so a quarter of the time at most */
 #define UDP_REST 4                                    /* times as long as the last child took: an account may change its ports all the time */
 
 static void net_gone(struct node_role *n, struct str id)
@@ -32,7 +31,40 @@ static void net_gone(struct node_role *n, struct str id)
 
 /* --- what is to be looked at ---------------------------------------------------------------------------- */
 
-struct news { struct share share; bool due; };        /* of an account */
+/* An account may have thousands of containers and a thousand networks, and change them all the time: it has a share of this process for each. */
+struct turns {
+	struct share making, telling;                 /* of networks; of where its containers are */
+	bool         untold;
+};
+
+static struct turns *turns_of(struct node_role *n, struct str account)
+{
+	struct turns *turns = map_get(&n->turns, account);
+
+	if (!turns && !(turns = calloc(1, sizeof *turns)))
+		abort();
+	map_put(&n->turns, account, turns);
+	return turns;
+}
+
+/* False: not yet, and the scan comes again in time. */
+static bool turn_has_come(struct node_role *n, const struct share *s)
+{
+	int64_t at = share_next_ms(s), wait = at - clock_mono_ms();
+
+	if (wait > 0 && (!n->turn_timer.slot || at < n->turn_ms)) {
+		n->turn_ms = at;
+		loop_after(&n->loop, &n->turn_timer, wait);
+	}
+	return wait <= 0;
+}
+
+void net_turn(struct loop_timer *t)
+{
+	struct node_role *n = NODE_OF(t, turn_timer);
+
+	loop_after(&n->loop, &n->scan, 0);
+}
 
 /* `publisher`: a container, or an account for all of its. */
 static void ports_changed(struct node_role *n, struct str publisher)
@@ -43,16 +75,10 @@ static void ports_changed(struct node_role *n, struct str publisher)
 
 static void remotes_changed(struct node_role *n, struct str account)
 {
-	struct news *news = map_get(&n->news, account);
-
-	if (n->alone) {                               /* nobody tells anything then */
+	if (n->alone)                                 /* nobody tells anything then */
 		n->remotes_dirty = true;
-		return;
-	}
-	if (!news && !(news = calloc(1, sizeof *news)))
-		abort();
-	news->due = true;
-	map_put(&n->news, account, news);
+	else
+		turns_of(n, account)->untold = true;
 }
 
 void net_event(struct node_role *n, const struct event *ev)
@@ -222,6 +248,33 @@ static int ensure(struct node_role *n, struct view_txn *t, struct str account, s
 	return rc;
 }
 
+/* Some 4 ms each. What goes wrong is found out by who needs the network. False: not yet. */
+static bool made_in_turn(struct node_role *n, struct view_txn *t, struct str account, struct str id)
+{
+	struct share *share;
+	struct err ignored;
+	bool found, self;
+	int64_t began;
+
+	if (overlay_network_has(n->overlay, id))
+		return true;
+	share = &turns_of(n, account)->making;
+	if (!turn_has_come(n, share))
+		return false;
+	began = clock_cpu_ms();
+	ensure(n, t, account, id, &found, &self, &ignored);
+	share_take(share, clock_cpu_ms() - began, clock_mono_ms());
+	return true;
+}
+
+bool net_later(struct node_role *n, struct view_txn *t, const struct container *c)
+{
+	for (size_t i = 0; i < c->endpoints.n; i++)
+		if (!made_in_turn(n, t, c->account, c->endpoints.v[i].network_id))
+			return true;
+	return false;
+}
+
 int net_prepare(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e)
 {
 	bool found, self;
@@ -286,7 +339,7 @@ static int leave(const struct endpoint_settings *from, int netns, struct err *e)
 	return there > 0 ? overlay_detach(ifname, netns, e) : there;
 }
 
-/* A link that is there and down is half made, by a node role that died. */
+/* A link that is there and down is half made, by a child that died. */
 static int join(struct node_role *n, const struct container *c, const struct endpoint_settings *from, int netns, struct err *e)
 {
 	struct overlay_endpoint ep;
@@ -316,23 +369,15 @@ static int default_route(const struct container *c, int netns, struct err *e)
 	return 0;
 }
 
-/* Brings the links of a running container to what its record says. In the node's own process: a link that goes costs 20 ms,
- * one that comes 1 ms. `failed`: the endpoint that could not be joined. */
-int net_change(struct node_role *n, struct view_txn *t, const struct container *c, struct str *failed, struct err *e)
+int net_change(struct node_role *n, const struct container *c, int netns, size_t *failed, struct err *e)
 {
-	auto_fd netns = ns_open((pid_t)c->pid, "net", e);
-
-	*failed = STR_NONE;
-	if (!runtime_has(&n->rt, c->id, (pid_t)c->pid)) /* its number may be anybody's by now */
-		return err_set(e, ESRCH, "the container has just ended");
-	if (netns < 0 || net_prepare(n, t, c, e))
-		return -1;
+	*failed = c->endpoints.n;
 	for (size_t i = 0; i < c->leaving.n; i++)
 		if (leave(&c->leaving.v[i], netns, e))
 			return err_wrap(e, "network %.*s", STR_ARG(c->leaving.v[i].network));
 	for (size_t i = 0; i < c->endpoints.n; i++)
 		if (!c->endpoints.v[i].joined && join(n, c, &c->endpoints.v[i], netns, e)) {
-			*failed = c->endpoints.v[i].endpoint_id;
+			*failed = i;
 			return err_wrap(e, "network %.*s", STR_ARG(c->endpoints.v[i].network));
 		}
 	return default_route(c, netns, e);
@@ -495,12 +540,12 @@ static bool port_is_free(struct node_role *n, const struct claim *c)
 /* A connection that comes before its network knows where the container is would hang: new ports wait for their account's turn. */
 static bool port_may_open(struct node_role *n, const struct map *had, struct str account, const struct overlay_port *p)
 {
-	const struct news *news = map_get(&n->news, account);
+	const struct turns *turns = map_get(&n->turns, account);
 	struct claim c = claim_of(p);
 
 	if (map_get(had, str_make(&c, sizeof c)))
 		return true;
-	if (n->remotes_dirty || !news || !news->due || share_next_ms(&news->share) <= clock_mono_ms())
+	if (n->remotes_dirty || !turns || !turns->untold || turn_has_come(n, &turns->telling))
 		return port_is_free(n, &c);
 	ports_changed(n, account);
 	return false;
@@ -515,6 +560,10 @@ static int far_container(struct node_role *n, struct view_txn *t, const struct m
 	for (int i = 0; i < 2; i++) {
 		if (!gw[i] || (i && gw[1] == gw[0]))
 			continue;
+		if (!made_in_turn(n, t, c->account, gw[i]->network_id)) {
+			ports_changed(n, c->account);
+			return 0;
+		}
 		if (ensure(n, t, c->account, gw[i]->network_id, &found, &self, e) || !found)
 			return e->code ? -1 : 0;
 		if (!self) {
@@ -645,30 +694,8 @@ static void networks_tell(struct node_role *n, struct view_txn *t, struct arena 
 	}
 }
 
-/* False: not yet, and the scan comes again in time. */
-static bool turn_has_come(struct node_role *n, const struct share *s, int64_t *wake_ms)
-{
-	int64_t wait = share_next_ms(s) - clock_mono_ms();
-
-	if (wait > 0 && wait < *wake_ms)
-		loop_after(&n->loop, &n->news_timer, *wake_ms = wait);
-	return wait <= 0;
-}
-
-static void turn_over(struct share *s, int64_t cpu_ms)
-{
-	share_take(s, NEWS_COST * cpu_ms, clock_mono_ms());
-}
-
-void net_rested(struct loop_timer *t)
-{
-	struct node_role *n = NODE_OF(t, news_timer);
-
-	loop_after(&n->loop, &n->scan, 0);
-}
-
 /* The networks that may have changed are told. Returns the processor time of that, in ms. */
-static int64_t accounts_tell(struct node_role *n, struct view_txn *t, int64_t *wake_ms)
+static int64_t accounts_tell(struct node_role *n, struct view_txn *t)
 {
 	int64_t began = clock_cpu_ms();
 	bool every = n->remotes_dirty;
@@ -685,46 +712,44 @@ static int64_t accounts_tell(struct node_role *n, struct view_txn *t, int64_t *w
 		networks_tell(n, t, &a, STR("N/"), &nodes, &now);
 		snprintf(n->remotes_told, sizeof n->remotes_told, "%.*s", STR_ARG(now));
 	}
-	for (size_t at = 0; map_next(&n->news, &at, &account, &each);) {
-		struct news *news = each;
+	for (size_t at = 0; map_next(&n->turns, &at, &account, &each);) {
+		struct turns *turns = each;
 
-		news->due = news->due && !every;
-		if (news->due && turn_has_come(n, &news->share, wake_ms)) {
+		turns->untold = turns->untold && !every;
+		if (turns->untold && turn_has_come(n, &turns->telling)) {
 			int64_t before = clock_cpu_ms();
 
 			networks_tell(n, t, &a, key_prefix(&a, "N", account, STR_NONE), &nodes, &now);
-			turn_over(&news->share, clock_cpu_ms() - before);
-			news->due = false;
+			share_take(&turns->telling, NEWS_COST * (clock_cpu_ms() - before), clock_mono_ms());
+			turns->untold = false;
 		}
-		if (!news->due && news->share.due_ms <= clock_mono_ms())
-			free(map_del(&n->news, account));
+		if (!turns->untold && turns->telling.due_ms <= clock_mono_ms() && turns->making.due_ms <= clock_mono_ms())
+			free(map_del(&n->turns, account));
 	}
 	return clock_cpu_ms() - began;
 }
 
-/* An account may have thousands of containers and change one all the time: each has its share, and so have the ports of all. */
+/* The ports of all accounts are one list, and have one share. */
 void net_remotes(struct node_role *n, struct view_txn *t)
 {
-	int64_t wake_ms = INT64_MAX, began, others;
+	int64_t began, others;
 	bool ports, concerned;
 
-	if ((!n->remotes_dirty && !n->news.n && !n->far_changed.n) || n->alone || !n->overlay)
+	if ((!n->remotes_dirty && !n->turns.n && !n->far_changed.n) || n->alone || !n->overlay)
 		return;
 	began = clock_cpu_ms();
-	ports = n->remotes_dirty || (n->far_changed.n && turn_has_come(n, &n->far_share, &wake_ms));
+	ports = n->remotes_dirty || (n->far_changed.n && turn_has_come(n, &n->far_share));
 	if (ports) {
 		concerned = ports_concerned(n, t);
 		map_release(&n->far_changed);
 		if (concerned || n->remotes_dirty)
 			far_ports(n, t);              /* first: it makes networks */
 	}
-	others = accounts_tell(n, t, &wake_ms);
+	others = accounts_tell(n, t);
 	if (!ports)
 		return;
 	life_ports(n);
-	turn_over(&n->far_share, clock_cpu_ms() - began - others);
-	if (n->far_changed.n && wake_ms > SHARE_AHEAD_MS) /* some wait for a turn, which may have come meanwhile */
-		loop_after(&n->loop, &n->news_timer, SHARE_AHEAD_MS);
+	share_take(&n->far_share, NEWS_COST * (clock_cpu_ms() - began - others), clock_mono_ms());
 }
 
 bool address_ip(struct str address, struct ip *ip)

@@ -131,8 +131,8 @@ void start_begin(struct local *l, struct view_txn *t)
 
 	int have = fetch_images(l->n, &l->rec, &e);
 
-	if (have > 0 || spec_join_later(l->n, t, &l->rec))
-		return;                               /* we are called again when the image has come, or the other one runs */
+	if (have > 0 || spec_join_later(l->n, t, &l->rec) || (have == 0 && net_later(l->n, t, &l->rec)))
+		return;                               /* we are called again when the image has come, the other one runs, or it is its account's turn */
 	if (have < 0 && l->rec.restart_count && container_moves(&l->rec)) {
 		loop_after(&l->n->loop, &l->start_timer, IMAGE_AGAIN_MS); /* nobody asked for this start, so nobody would ask again */
 		return;

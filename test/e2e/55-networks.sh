@@ -172,6 +172,36 @@ test_connect_and_disconnect_a_running_container() {
 }
 
 # As docker-compose does between create and start.
+# The child that makes the link is slow. A link that it made for a run that is over would take the next run's place in the bridge.
+# limit test_a_container_restarts_while_it_is_connected 60
+test_a_container_restarts_while_it_is_connected() {
+	local tracer asked child
+	docker network create late >/dev/null
+	web peer --hostname peer --network late
+	docker run -d --name it busybox sleep 1000 >/dev/null
+	docker run --rm --network late busybox true           # the node has nothing more to make
+	strace -f -e trace=prctl -e inject=prctl:delay_exit=2s:when=1 -o "$TMP/trace" -p "$(role_pid node)" 2>"$TMP/strace" &
+	tracer=$!
+	wait_for 10 grep -q attached "$TMP/strace"
+	docker network connect late it & asked=$!
+	wait_for 10 grep -q PDEATHSIG "$TMP/trace"
+	child=$(awk '/PDEATHSIG/ { print $1; exit }' "$TMP/trace")
+	kill -STOP "$child"
+	kill -INT $tracer
+	wait $tracer || true
+	docker run --rm --network late busybox true           # nobody else waits for it
+	docker kill it >/dev/null
+	docker start it >/dev/null &
+	sleep 1
+	kill -CONT "$child"
+	wait $! $asked || true
+	wait_for 10 not_alive "$child"
+	is "$(links_of it)" "eth0 eth1 "
+	has "$(reaches it "$(ip_on peer late)")" peer
+	docker rm -f it peer >/dev/null
+	docker network rm late >/dev/null
+}
+
 test_connect_and_disconnect_before_start() {
 	docker network create --label com.docker.compose.project=p --label com.docker.compose.network=default p_default >/dev/null
 	docker create --name c1 busybox sleep 1000 >/dev/null
