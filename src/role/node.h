@@ -71,7 +71,6 @@ struct node_role {
 	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, dns_dirty, remotes_dirty,
 			volumes_dirty,        /* one may have gone unheard, and another have its name */
 			far_again;            /* a port that is published elsewhere does not answer here, being a program's: look again now and then */
-	char            remotes_told[1024];           /* networks whose remotes could not be set, and why, as it was logged last */
 	uid_t           sender_uid;                   /* of what sends logs or lists processes: as pulls */
 	struct rlimit   files;                        /* that serve was started with: a container's as well, if --ulimit does not say otherwise */
 };

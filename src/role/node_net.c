@@ -34,7 +34,7 @@ static void net_gone(struct node_role *n, struct str id)
 /* An account may have thousands of containers and a thousand networks, and change them all the time: it has a share of this process for each. */
 struct turns {
 	struct share making, telling;                 /* of networks; of where its containers are */
-	bool         untold;
+	bool         untold, failed;
 };
 
 static struct turns *turns_of(struct node_role *n, struct str account)
@@ -122,39 +122,48 @@ static void network_to_dns(struct node_role *n, struct str id, struct str accoun
 	close(fds[1]);
 }
 
+/* The networks that are here, and their accounts. */
+static int owners_here(struct node_role *n, struct view_txn *t, struct arena *a, struct pairs *out)
+{
+	struct { struct network *v; size_t n; } all = { 0 };
+	struct err ignored;
+
+	*out = (struct pairs){ 0 };
+	if (view_list(t, a, STR("N/"), network_brief_fields, sizeof(*all.v), &all, &ignored))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (overlay_network_has(n->overlay, all.v[i].id))
+			pairs_add(a, out, all.v[i].id, all.v[i].account);
+	return 0;
+}
+
 /* All networks that are here, to a dns role that is new, or has missed one. */
 void life_networks_to_dns(struct node_role *n)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
-	struct { struct network *v; size_t n; } all = { 0 };
+	struct pairs owners;
 	struct err e;
 
 	n->dns_dirty = false;
-	if (!n->overlay || view_begin(n->view, &t, &e) || view_list(&t, &a, STR("N/"), network_brief_fields, sizeof(*all.v), &all, &e))
+	if (!n->overlay || view_begin(n->view, &t, &e) || owners_here(n, &t, &a, &owners))
 		return;
-	for (size_t i = 0; i < all.n; i++)
-		if (overlay_network_has(n->overlay, all.v[i].id))
-			network_to_dns(n, all.v[i].id, all.v[i].account);
+	for (size_t i = 0; i < owners.n; i++)
+		network_to_dns(n, owners.v[i].key, owners.v[i].val);
 }
 
 /* A container can fill the table of connections in a minute, and then nobody reaches this machine or leaves it. */
 void net_flows(struct loop_timer *t)
 {
 	struct node_role *n = NODE_OF(t, flows_timer);
-	struct { struct network *v; size_t n; } all = { 0 };
-	struct pairs owners = { 0 };
 	auto_arena a = ARENA_INIT;
 	auto_view v = { 0 };
+	struct pairs owners;
 	struct err e;
 
 	loop_after(&n->loop, t, FLOWS_MS);
-	if (!n->overlay || !machine_flows_crowded() || view_begin(n->view, &v, &e) ||
-	    view_list(&v, &a, STR("N/"), network_brief_fields, sizeof(*all.v), &all, &e))
+	if (!n->overlay || !machine_flows_crowded() || view_begin(n->view, &v, &e) || owners_here(n, &v, &a, &owners))
 		return;
-	for (size_t i = 0; i < all.n; i++)
-		if (overlay_network_has(n->overlay, all.v[i].id))
-			pairs_add(&a, &owners, all.v[i].id, all.v[i].account);
 	log_warn("the table of connections is nearly full: an account that fills it loses its own");
 	loop_after(&n->loop, t, 5 * FLOWS_MS);
 	if (fork() == 0) {
@@ -537,22 +546,25 @@ static bool port_is_free(struct node_role *n, const struct claim *c)
 	return false;
 }
 
+/* The ports that were passed on before. There may be thousands: whether they are still free is asked only when `anew`. */
+struct had { struct map claims; bool anew; };
+
 /* A connection that comes before its network knows where the container is would hang: new ports wait for their account's turn. */
-static bool port_may_open(struct node_role *n, const struct map *had, struct str account, const struct overlay_port *p)
+static bool port_may_open(struct node_role *n, const struct had *had, struct str account, const struct overlay_port *p)
 {
 	const struct turns *turns = map_get(&n->turns, account);
 	struct claim c = claim_of(p);
 
-	if (map_get(had, str_make(&c, sizeof c)))
-		return true;
-	if (n->remotes_dirty || !turns || !turns->untold || turn_has_come(n, &turns->telling))
+	if (map_get(&had->claims, str_make(&c, sizeof c)))
+		return !had->anew || port_is_free(n, &c);
+	if (!turns || !turns->untold || turn_has_come(n, &turns->telling))
 		return port_is_free(n, &c);
 	ports_changed(n, account);
 	return false;
 }
 
 /* A container elsewhere publishes ports: this node answers on them, too, from an address of its own in that network. */
-static int far_container(struct node_role *n, struct view_txn *t, const struct map *had, const struct container *c, struct err *e)
+static int far_container(struct node_role *n, struct view_txn *t, const struct had *had, const struct container *c, struct err *e)
 {
 	const struct endpoint_settings *gw[] = { container_gateway(c), container_gateway6(c) };
 	bool found, self;
@@ -585,20 +597,21 @@ static int far_container(struct node_role *n, struct view_txn *t, const struct m
 	return 0;
 }
 
-/* Who publishes is found by the ports in use. There may be thousands: whether those of before are still free is asked only when everything is looked at. */
-static void far_ports(struct node_role *n, struct view_txn *t)
+/* Who publishes is found by the ports in use. */
+static void far_ports(struct node_role *n, struct view_txn *t, bool anew)
 {
-	struct map seen = { 0 }, had = { 0 };
+	struct had had = { .anew = anew };
+	struct map seen = { 0 };
 	struct view_scan s;
 	struct str key, id, account;
 	struct err e;
 
 	if (view_scan(t, &s, STR("P/"), &e))
 		return;
-	for (size_t i = 0; !n->remotes_dirty && i < n->far_n; i++) {
+	for (size_t i = 0; i < n->far_n; i++) {
 		struct claim c = claim_of(&n->far_ports[i]);
 
-		map_put(&had, str_make(&c, sizeof c), n);
+		map_put(&had.claims, str_make(&c, sizeof c), n);
 	}
 	arena_release(&n->far_arena);
 	n->far_ports = NULL;
@@ -621,7 +634,7 @@ static void far_ports(struct node_role *n, struct view_txn *t)
 	}
 	view_scan_end(&s);
 	map_release(&seen);
-	map_release(&had);
+	map_release(&had.claims);
 }
 
 /* Have published ports come or gone, or has one changed that has some? The others' are where they were. */
@@ -654,100 +667,96 @@ static bool ports_concerned(struct node_role *n, struct view_txn *t)
 	return concerned;
 }
 
-/* It is tried again with each look at the state, and told once. */
-static void remotes_failed(struct node_role *n, struct arena *a, struct str *now, struct str network, const struct err *e)
-{
-	struct str line = arena_printf(a, "%.*s: %s\n", STR_ARG(network), e->msg);
-
-	*now = arena_printf(a, "%.*s%.*s", STR_ARG(*now), STR_ARG(line));
-	if (str_find_str(str_of(n->remotes_told), line) < 0)
-		log_failed("containers on other nodes cannot be reached", e, L("network", network));
-}
-
-/* Those below `prefix` that are here. */
-static void networks_tell(struct node_role *n, struct view_txn *t, struct arena *a, struct str prefix, const struct nodes *nodes, struct str *now)
+/* The account's networks that are here. One that fails keeps no other from being told. */
+static int networks_tell(struct node_role *n, struct view_txn *t, struct str account, const struct nodes *nodes, struct err *e)
 {
 	struct { struct network *v; size_t n; } all = { 0 };
-	struct str of = STR_NONE;
-	auto_arena held = ARENA_INIT;
 	struct places places = { 0 };
-	struct err e;
+	auto_arena a = ARENA_INIT;
+	bool read = false;
+	int rc = 0;
 
-	if (view_list(t, a, prefix, network_brief_fields, sizeof(*all.v), &all, &e))
-		n->remotes_dirty = true;
+	if (view_list(t, &a, key_prefix(&a, "N", account, STR_NONE), network_brief_fields, sizeof(*all.v), &all, e))
+		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		auto_arena work = ARENA_INIT;
-		int rc = 0;
 
 		if (!all.v[i].vni || !overlay_network_ensured(n->overlay, all.v[i].id))
 			continue;
-		if (!str_eq(of, all.v[i].account)) {  /* read once for all its networks, which stand together */
-			arena_release(&held);
-			places = (struct places){ 0 };
-			rc = view_list(t, &held, key_prefix(&work, "c", all.v[i].account, STR_NONE), placed_fields, sizeof(*places.v), &places, &e);
-			of = rc ? STR_NONE : all.v[i].account;
-		}
-		if (rc || remotes_of(n, t, &work, &all.v[i], &places, nodes, &e)) {
-			remotes_failed(n, a, now, all.v[i].id, &e);
-			n->remotes_dirty = true;
-		}
+		if (!read && view_list(t, &a, key_prefix(&a, "c", account, STR_NONE), placed_fields, sizeof(*places.v), &places, e))
+			return -1;
+		read = true;
+		rc |= remotes_of(n, t, &work, &all.v[i], &places, nodes, e);
 	}
+	return rc;
 }
 
-/* The networks that may have changed are told. Returns the processor time of that, in ms. */
+/* What fails is tried again with each look at the state, and logged once. */
+static void account_tell(struct node_role *n, struct view_txn *t, struct str account, struct turns *turns, const struct nodes *nodes)
+{
+	int64_t began = clock_cpu_ms();
+	struct err e;
+
+	turns->untold = networks_tell(n, t, account, nodes, &e);
+	if (turns->untold && !turns->failed)
+		log_failed("containers on other nodes cannot be reached", &e, L("account", account));
+	turns->failed = turns->untold;
+	share_take(&turns->telling, NEWS_COST * (clock_cpu_ms() - began), clock_mono_ms());
+}
+
+/* Those whose turn it is. Returns the processor time of that, in ms. */
 static int64_t accounts_tell(struct node_role *n, struct view_txn *t)
 {
 	int64_t began = clock_cpu_ms();
-	bool every = n->remotes_dirty;
-	struct str now = STR_NONE, account;
 	auto_arena a = ARENA_INIT;
 	struct nodes nodes = { 0 };
+	struct str account;
 	struct err e;
 	void *each;
 
-	if (view_list(t, &a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, &e))
-		return 0;
-	n->remotes_dirty = false;
-	if (every) {
-		networks_tell(n, t, &a, STR("N/"), &nodes, &now);
-		snprintf(n->remotes_told, sizeof n->remotes_told, "%.*s", STR_ARG(now));
-	}
 	for (size_t at = 0; map_next(&n->turns, &at, &account, &each);) {
 		struct turns *turns = each;
 
-		turns->untold = turns->untold && !every;
-		if (turns->untold && turn_has_come(n, &turns->telling)) {
-			int64_t before = clock_cpu_ms();
-
-			networks_tell(n, t, &a, key_prefix(&a, "N", account, STR_NONE), &nodes, &now);
-			share_take(&turns->telling, NEWS_COST * (clock_cpu_ms() - before), clock_mono_ms());
-			turns->untold = false;
-		}
+		if (turns->untold && turn_has_come(n, &turns->telling) &&
+		    (nodes.n || view_list(t, &a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, &e) == 0))
+			account_tell(n, t, account, turns, &nodes);
 		if (!turns->untold && turns->telling.due_ms <= clock_mono_ms() && turns->making.due_ms <= clock_mono_ms())
 			free(map_del(&n->turns, account));
 	}
 	return clock_cpu_ms() - began;
 }
 
+static int all_changed(struct node_role *n, struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct pairs owners;
+
+	if (owners_here(n, t, &a, &owners))
+		return -1;
+	for (size_t i = 0; i < owners.n; i++)
+		remotes_changed(n, owners.v[i].val);
+	return 0;
+}
+
 /* The ports of all accounts are one list, and have one share. */
 void net_remotes(struct node_role *n, struct view_txn *t)
 {
+	bool every = n->remotes_dirty, concerned;
 	int64_t began, others;
-	bool ports, concerned;
 
-	if ((!n->remotes_dirty && !n->turns.n && !n->far_changed.n) || n->alone || !n->overlay)
+	if ((!every && !n->turns.n && !n->far_changed.n) || n->alone || !n->overlay || (every && all_changed(n, t)))
 		return;
-	began = clock_cpu_ms();
-	ports = n->remotes_dirty || (n->far_changed.n && turn_has_come(n, &n->far_share));
-	if (ports) {
-		concerned = ports_concerned(n, t);
-		map_release(&n->far_changed);
-		if (concerned || n->remotes_dirty)
-			far_ports(n, t);              /* first: it makes networks */
+	n->remotes_dirty = false;
+	if (!every && (!n->far_changed.n || !turn_has_come(n, &n->far_share))) {
+		accounts_tell(n, t);
+		return;
 	}
+	began = clock_cpu_ms();
+	concerned = ports_concerned(n, t);
+	map_release(&n->far_changed);
+	if (concerned || every)
+		far_ports(n, t, every);               /* first: it makes networks */
 	others = accounts_tell(n, t);
-	if (!ports)
-		return;
 	life_ports(n);
 	share_take(&n->far_share, NEWS_COST * (clock_cpu_ms() - began - others), clock_mono_ms());
 }
