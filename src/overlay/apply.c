@@ -173,6 +173,7 @@ int node_table(struct overlay *o, enum nft_family f, struct err *e)
 	nft_table_use(n, f, o->table);                    /* only this process changes it: no nft_watch */
 	if (kept_list(n, &a, k, 3, e))
 		return -1;
+	o->published.seen = 0;                            /* they may be those of an earlier process */
 	rules_node(n, &r);
 	kept_put(n, k, 3);
 	return nft_commit(n, e);
@@ -307,7 +308,9 @@ int overlay_network_ensure(struct overlay *o, const struct overlay_network *want
 	n = net_get(o, want->id);
 	if (n && n->ensured && same(&n->want, want))
 		return 0;
-	if (!n && !(n = make(o, want->id, e)))
+	if (n)
+		n->published.seen = 0;                    /* its tables are replaced */
+	else if (!(n = make(o, want->id, e)))
 		return err_wrap(e, "network %.12s", want->id.p);
 	n->want = *want;
 	n->want.id = str_of(n->id);

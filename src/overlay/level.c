@@ -473,7 +473,7 @@ int overlay_sync_some(struct overlay *o, size_t most, struct err *e)
 		if (found < 0 || (!found && (node_table(o, families[i].nft, e) || peers_put(o, false, e))))
 			return -1;
 		if (!found)
-			o->published.seen = o->published.udp_seen = 0;
+			o->published.udp_seen = 0;
 	}
 	lost = !o->published.seen;
 	for (i = 0; i < most && o->next < o->nnet; i++) {

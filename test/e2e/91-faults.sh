@@ -165,7 +165,7 @@ test_network() {
 	}
 	tidy() { docker rm -f subject serves && docker network rm -f fresh && docker run -d --name subject busybox sleep 1000; }
 	tidy >/dev/null 2>&1
-	faults 'node (socket - #[456]|setns - #21)$'
+	faults 'node (socket|setns) -'
 }
 
 test_cp() {
