@@ -17,6 +17,7 @@
 
 int api_view(struct req *r, struct view_txn *t, struct err *e)
 {
+	budget_work();
 	return view_begin(api_of(r)->view, t, e);
 }
 
@@ -46,6 +47,7 @@ static int command_send(struct req *r, struct ipc_call *c, struct err *e)
 	sem_t *places = who(r)->operator_ ? NULL : places_of(who(r)->login);
 	int rc;
 
+	budget_rest();
 	while (places && sem_timedwait(places, &until))
 		if (errno != EINTR)
 			return err_set(e, EAGAIN, "too many changes of account %.*s are waiting; try again", STR_ARG(who(r)->login));
@@ -336,6 +338,7 @@ int event_since(struct view_txn *t, struct arena *a, int64_t revision, struct st
 
 int api_wait(struct req *r, int64_t seen, struct err *e)
 {
+	budget_rest();
 	view_wait(api_of(r)->view, seen + 1, 1000);
 	/* Also where there is always something new. In its first second one that has only ended its own side may hear the answer. */
 	return clock_mono_ns() - r->start_ns >= 1000000000 && reply_client_gone(r) ? err_set(e, EPIPE, "the client has gone") : 0;

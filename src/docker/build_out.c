@@ -1,5 +1,6 @@
 #include "docker/build.h"
 
+#include "base/budget.h"
 #include "codec/json.h"
 #include "docker/progress.h"
 #include "image/progress.h"
@@ -77,6 +78,7 @@ int build_failed(struct build *b, const struct err *why, int64_t exit_code, stru
 
 int build_wait(struct build *b, int fd, struct err *e)
 {
+	budget_rest();
 	for (;;) {
 		struct pollfd p = { .fd = fd, .events = POLLIN };
 		int ready = poll(&p, 1, 500);

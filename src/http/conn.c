@@ -1,6 +1,8 @@
 /* Plain connections, and what holds for all; see conn.h. */
 #include "http/private.h"
 
+#include "base/budget.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -14,6 +16,7 @@ int conn_poll(struct conn *c, short events, struct err *e)
 	struct pollfd p = { .fd = c->fd, .events = events };
 	int n;
 
+	budget_rest();
 	do
 		n = poll(&p, 1, c->timeout_ms);
 	while (n < 0 && errno == EINTR);
@@ -150,6 +153,7 @@ int conn_write_all(struct conn *c, const void *p, size_t n, struct err *e)
 {
 	const char *at = p;
 
+	budget_rest();                                /* a stream may go on for long without ever waiting */
 	while (n) {
 		ssize_t sent = c->ops->write(c, at, n, e);
 
@@ -163,6 +167,7 @@ int conn_write_all(struct conn *c, const void *p, size_t n, struct err *e)
 
 int conn_writev_all(struct conn *c, const struct iovec *v, int n, struct err *e)
 {
+	budget_rest();
 	if (c->ops == &plain_ops) {                   /* one system call in the common case */
 		struct msghdr m = { .msg_iov = (struct iovec *)v, .msg_iovlen = (size_t)n };
 		ssize_t sent = sendmsg(c->fd, &m, MSG_NOSIGNAL);

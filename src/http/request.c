@@ -1,6 +1,7 @@
 /* Reading requests: head, routing, queries, bodies (server.h). */
 #include "http/private.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "codec/hex.h"
 #include "codec/json.h"
@@ -346,6 +347,7 @@ static ssize_t chunked_read(struct req *r, char *p, size_t n, struct err *e)
 
 ssize_t req_body_read(struct req *r, void *p, size_t n, struct err *e)
 {
+	budget_rest();
 	if (r->body_done || n == 0)
 		return 0;
 	if (req_continue(r, e))
@@ -401,6 +403,7 @@ int req_body(struct req *r, size_t max, struct str *out, struct err *e)
 		*out = b.n ? arena_str(&r->arena, buf_as_str(&b)) : STR_NONE;
 	r->body_until_ms = 0;
 	buf_release(&b);
+	budget_work();                                /* it is parsed next */
 	return got < 0 ? -1 : 0;
 }
 

@@ -96,7 +96,8 @@ int req_body(struct req *r, size_t max, struct str *out, struct err *e);
 /* An empty body decodes as {}; any other must be declared application/json (EINVAL). */
 int req_json(struct req *r, const struct field *f, void *out, struct err *e);
 /* For `authorize`: the connection counts as this account's until it is closed. EAGAIN when that has half of all that there may be, from however
- * many addresses. So does the memory of this request (base/budget.h). */
+ * many addresses. So do the memory and the work of this request (base/budget.h): req_body() takes its turn, and whatever reads or writes the
+ * connection ends it. */
 int  req_owner(struct req *r, struct str owner, struct err *e);
 
 /* Stream of the body: n bytes, 0 at the end, -1. Sends 100 Continue when asked for. */

@@ -2,6 +2,7 @@
  * client's list; the reader thread fills it under the lock. */
 #include "ipc/call.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/list.h"
@@ -425,6 +426,7 @@ int ipc_call(struct ipc_client *c, struct arena *a, struct ipc_call *call, struc
 
 	if (call_request(a, call, 0, &m, e))
 		return -1;
+	budget_rest();
 	list_init(&w.link);
 	ch = enlist(c, &w, deadline);
 	if (ch) {

@@ -234,6 +234,17 @@ test_one_account_leaves_memory_to_others() {
 	docker run --rm --volumes-from fat busybox true
 }
 
+# The kernel shares processors out by threads, and each connection has one.
+test_one_account_does_not_take_all_processors() {
+	local wanting answered most=$(($(nproc) / 2 + 10))    # and those that read a request or send an answer just then
+	jq -n '{Image: "busybox", HostConfig: {Memory: 134217728}, Labels: ([range(900) | {key: "l\(.)", value: "x"}] | from_entries)}' >"$TMP/labelled"
+	for i in $(seq 30); do api POST "/containers/create?name=listed$i" -fd @"$TMP/labelled" >/dev/null; done
+	read -r wanting answered < <(python3 test/e2e/crowd.py "$DOCKER_ADDR" "$DOCKER_CERT_PATH" "$(role_pid api)" $((4 * most)))
+	docker rm $(seq -f listed%g 30) >/dev/null
+	is "$answered" $((4 * most)) "connections that were served"
+	[ "$wanting" -ge 1 ] && [ "$wanting" -le $most ] || fail "$wanting threads of the api role want a processor"
+}
+
 # The state takes changes in the order that they come, and each may cost it a look at all that its account has.
 test_one_account_does_not_fill_the_queue_of_changes() {
 	local before

@@ -1,9 +1,12 @@
 #include "base/budget.h"
 
 #include "base/buf.h"
+#include "base/clock.h"
 #include "unit/test.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 
 /* Not NULL: a block is too much for this owner. */
 static void *refused(void *owner)
@@ -43,4 +46,70 @@ TEST(the_threads_of_one_owner_share_it)
 	budget_end();
 	CHECK_INT(budget_check(NULL), 0);
 	CHECK(!is_refused("greedy"));
+}
+
+static atomic_int at_work, most_at_work, done;
+static atomic_bool go_on;
+
+static void *works(void *owner)
+{
+	int now;
+
+	budget_begin(str_of(owner));
+	budget_work();
+	budget_work();
+	now = ++at_work;
+	for (int most = most_at_work; most < now && !atomic_compare_exchange_weak(&most_at_work, &most, now);)
+		;
+	while (!go_on)
+		clock_sleep_ms(1);
+	clock_sleep_ms(1);
+	at_work--;
+	done++;
+	budget_end();
+	return NULL;
+}
+
+static pthread_t *workers_begin(int n)
+{
+	pthread_t *all = calloc((size_t)n, sizeof *all);
+
+	for (int i = 0; i < n; i++)
+		REQUIRE(pthread_create(&all[i], NULL, works, "ann") == 0);
+	while (at_work < budget_workers())
+		clock_sleep_ms(1);
+	return all;
+}
+
+static void workers_end(pthread_t *all, int n)
+{
+	go_on = true;
+	for (int i = 0; i < n; i++)
+		pthread_join(all[i], NULL);
+	free(all);
+	CHECK_INT(done, n);
+}
+
+TEST(few_of_one_owner_work_at_a_time_and_others_do_not_wait)
+{
+	int n = budget_workers() + 30;
+	pthread_t *all = workers_begin(n);
+
+	budget_begin(STR("ben"));
+	budget_work();
+	budget_end();
+	workers_end(all, n);
+	CHECK_INT(most_at_work, budget_workers());
+}
+
+TEST(who_never_rests_holds_up_the_others_for_a_while_only)
+{
+	int n = budget_workers() + 5;
+	pthread_t *all = workers_begin(n);
+
+	while (at_work == budget_workers())
+		clock_sleep_ms(1);
+	clock_sleep_ms(50);
+	CHECK_INT(at_work, budget_workers() + 1);
+	workers_end(all, n);
 }
