@@ -324,6 +324,8 @@ static void shim_event(struct loop_watch *w, uint32_t events)
 	}
 	if (l->watch_fd >= 0 && (got == 0 || e.code != EAGAIN))
 		shim_lost(l);
+	if (l->n->stopping)                           /* it may have been the last, and no leader there to answer a report */
+		loop_after(&l->n->loop, &l->n->scan, 0);
 }
 
 /* --- one step ----------------------------------------------------------------------------------------- */

@@ -603,6 +603,18 @@ test_a_node_alone_stops_with_its_containers_in_bounded_time() {
 	until_is 20 "exited 7" docker_at "$v" inspect -f '{{.State.Status}} {{.State.ExitCode}}' $mine
 }
 
+# The whole rack is shut down: when its container has ended, nobody is there any more to be told.
+test_the_last_node_that_stops_waits_for_nobody() {
+	docker_at 1 run -d --name slow -e constraint:node==n2 bb:1 sh -c 'trap "sleep 2; exit 7" TERM; echo ready; while :; do sleep 0.1; done' >/dev/null
+	until_is 10 ready docker_at 1 logs slow
+	pids=$(for i in 1 2 3; do serve_pid $i; echo; done | xargs)
+	kill -USR1 $pids
+	for pid in $pids; do until_ok 10 sh -c "! [ -e /proc/$pid ]" || fail "it does not stop"; done
+	for i in 1 2 3; do serve_start $i & done
+	wait
+	until_is 20 "exited 7" docker_at 1 inspect -f '{{.State.Status}} {{.State.ExitCode}}' slow
+}
+
 # Events tell a node whose networks to look at, and which volumes are gone. Only 64 MiB of them are kept, whoever makes them. The last test: these stay in the state.
 test_a_node_that_has_missed_events_looks_at_all_networks_and_volumes() {
 	docker_at 1 run -d --name loud -e constraint:node==n1 -l "pad=$(printf %016000d 0)" bb:1 sleep 1000 >/dev/null
