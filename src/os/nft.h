@@ -46,7 +46,7 @@ struct nft {
 #define auto_nft __attribute__((cleanup(nft_close))) struct nft
 
 int  nft_open(struct nft *n, int netns, struct err *e);          /* netns -1: the caller's */
-/* Waits for RCU, 5 to 20 ms, when anybody has just deleted something in the namespace; before Linux 6.14, in any. So who has other things to do keeps
+/* Waits for RCU, 5 to 20 ms, when anybody has just deleted something in the namespace; on older kernels, in any. So who has other things to do keeps
  * his socket, and begins each use with nft_again(), which opens it if need be. */
 void nft_close(struct nft *n);
 int  nft_again(struct nft *n, int netns, struct err *e);

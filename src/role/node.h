@@ -40,7 +40,7 @@ struct node_role {
 	unsigned char   far_seen[32];                 /* digest of the ports in use that far_ports was made of */
 	struct map      far_changed;                  /* containers and accounts whose ports, if they have any, are to be looked at */
 	struct share    far_share;
-	struct map      turns;                        /* account -> struct turns (node_net.c) */
+	struct map      turns;                        /* account -> struct turns (node_remotes.c) */
 	int64_t         turn_ms;                      /* when turn_timer is due, monotonic */
 	struct list     workers;                      /* children at the files of builds */
 	struct list     fetches;                      /* images on their way from other nodes */
@@ -231,7 +231,10 @@ void connect_wanted(struct local *l, struct view_txn *t); /* docker network conn
 void connect_again(struct loop_timer *t);                 /* l->connect_timer */
 
 /* node_net.c */
-bool net_later(struct node_role *n, struct view_txn *t, const struct container *c); /* not all its networks are made yet: the scan comes again */
+int  net_ensure(struct node_role *n, struct view_txn *t, struct str account, struct str id, bool *found, bool *self, struct err *e); /* one network */
+int  net_owners(struct node_role *n, struct view_txn *t, struct arena *a, struct pairs *out); /* the networks that are here, and their accounts */
+void net_gone(struct node_role *n, struct str id);                /* it was removed; nothing, if it is not here */
+size_t net_ports_of(const struct container *c, struct overlay_port *o, size_t i); /* of its port `i`: two at most */
 int  net_prepare(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e);
 int  net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e); /* ctx: struct net_call */
 /* In a child, after net_prepare(): the links of a running container become what its record says. `failed`: the number of the endpoint that could not be
@@ -245,6 +248,10 @@ void net_flows(struct loop_timer *t);                 /* n->flows_timer */
 void net_udp(struct node_role *n);                    /* a child forgets the flows that published ports have left behind, if there may be any */
 void net_udp_ended(struct node_role *n, bool well);   /* that child has */
 void net_udp_rested(struct loop_timer *t);            /* n->udp.rest */
+
+/* node_remotes.c */
+bool net_later(struct node_role *n, struct view_txn *t, const struct container *c); /* not all its networks are made yet: the scan comes again */
+void net_changed(struct node_role *n, struct str account); /* its networks are to be told */
 /* Tell this node's networks which of their containers are on other nodes, where that may have changed: those that events spoke of, all of them with
  * remotes_dirty. */
 void net_remotes(struct node_role *n, struct view_txn *t);

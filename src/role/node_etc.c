@@ -3,7 +3,6 @@
 
 #include "os/fd.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
