@@ -1,9 +1,14 @@
 #include "image/address.h"
 
+#include "base/ip.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
 #include <netdb.h>
+
+static struct arena nodes_arena;
+static struct strs nodes;
 
 static enum address_class class_v4(uint32_t ip)       /* host byte order; ranges of RFC 6890 */
 {
@@ -50,16 +55,40 @@ enum address_class address_class_of(const struct sockaddr *sa)
 }
 
 /* As IPv6 has it: an IPv4 address is ::ffff:a.b.c.d. */
+static const unsigned char mapped[12] = { [10] = 0xff, 0xff };
+
 static void as_v6(const struct sockaddr *sa, unsigned char out[16])
 {
-	static const unsigned char mapped[12] = { [10] = 0xff, 0xff };
-
 	if (sa->sa_family == AF_INET6) {
 		memcpy(out, &((const struct sockaddr_in6 *)sa)->sin6_addr, 16);
 		return;
 	}
 	memcpy(out, mapped, 12);
 	memcpy(out + 12, &((const struct sockaddr_in *)sa)->sin_addr, 4);
+}
+
+void address_nodes_set(struct strs all)
+{
+	arena_release(&nodes_arena);
+	nodes = (struct strs){ 0 };
+	for (size_t i = 0; i < all.n; i++)
+		strs_add(&nodes_arena, &nodes, arena_str(&nodes_arena, all.v[i]));
+}
+
+struct strs address_nodes(void)
+{
+	return nodes;
+}
+
+static bool is_node(const unsigned char wanted[16])
+{
+	struct ip ip;
+
+	for (size_t i = 0; i < nodes.n; i++)
+		if (ip_parse(nodes.v[i], &ip) &&
+		    (ip.family == 6 ? memcmp(wanted, ip.b, 16) == 0 : memcmp(wanted, mapped, 12) == 0 && memcmp(wanted + 12, ip.b, 4) == 0))
+			return true;
+	return false;
 }
 
 static bool is_own(const struct sockaddr *sa)
@@ -69,6 +98,8 @@ static bool is_own(const struct sockaddr *sa)
 	bool own = false;
 
 	as_v6(sa, wanted);
+	if (is_node(wanted))
+		return true;
 	if (getifaddrs(&all))
 		return true;                          /* it may be */
 	for (i = all; i && !own; i = i->ifa_next) {

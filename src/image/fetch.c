@@ -20,7 +20,7 @@
 /* One request. The answer's head; its body is read from `c`. */
 static int ask(struct pull *p, struct http_client *c, struct str text, struct http_head *h, struct err *e)
 {
-	/* Never this machine itself: what listens there takes us for one of its own. */
+	/* Never a node: what listens there takes us for one of its own. */
 	enum address_class most = p->start.is_private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC, class;
 	struct str address;
 	struct url u;

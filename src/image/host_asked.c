@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "codec/rec.h"
+#include "image/address.h"
 #include "image/manifest.h"
 #include "os/fd.h"
 #include "os/path.h"
@@ -114,7 +115,8 @@ void waiters_drop(struct image_op *op)
 static int on_start(struct ipc_req *r, void *in, struct err *e)
 {
 	struct image_op *op = r->ctx;
-	struct pull_start s = { .kind = op->kind, .call = op->call, .known_id = op->known_id, .is_private_ok = op->is_private_ok };
+	struct pull_start s = { .kind = op->kind, .call = op->call, .known_id = op->known_id, .is_private_ok = op->is_private_ok,
+		.nodes = address_nodes() };
 
 	(void)in, (void)e;
 	return ipc_reply(r, pull_start_fields, &s, NULL, 0);

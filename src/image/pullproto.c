@@ -5,6 +5,7 @@ const struct field pull_start_fields[] = {
 	FIELD_OBJ(2, pull_start, call,      "call",          FIELD_SECRET, pull_call_fields),
 	FIELD(3, pull_start, known_id,      "known_id",      0),
 	FIELD(4, pull_start, is_private_ok, "is_private_ok", 0),
+	FIELD(5, pull_start, nodes,         "nodes",         0),
 	FIELD_END
 };
 

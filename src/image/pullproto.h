@@ -21,6 +21,7 @@ struct pull_start {
 	struct pull_call call;
 	struct str known_id;
 	bool    is_private_ok;
+	struct strs nodes;                            /* address_nodes() */
 };
 extern const struct field pull_start_fields[];
 

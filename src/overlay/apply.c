@@ -51,7 +51,6 @@ static void net_release(struct net *n)
 	nft_elems_release(&n->remote[0]);
 	nft_elems_release(&n->remote[1]);
 	map_release(&n->entries);
-	free(n->nodes);
 }
 
 static void net_forget(struct overlay *o, struct net *n)
@@ -255,6 +254,7 @@ void overlay_close(struct overlay *o)
 	fd_close(&o->dir);
 	fd_close(&o->netns);
 	arena_release(&o->ports_arena);
+	free(o->nodes);
 	free(o->net);
 	free(o->deny);
 	free(o);
@@ -326,15 +326,12 @@ int overlay_network_ensure(struct overlay *o, const struct overlay_network *want
 int overlay_network_remove(struct overlay *o, struct str id, struct err *e)
 {
 	struct net *n = net_get(o, id);
-	bool had_peers = n && n->nnodes;
 
 	if (!n)
 		return 0;
 	if (netns_drop(o->dir, n->id, e))
 		return -1;
 	net_forget(o, n);                                 /* the last reference: links go with it, by and by */
-	if (had_peers)
-		peers_apply(o, NULL);                     /* else with the next change of another one */
 	return ports_apply(o, e);
 }
 

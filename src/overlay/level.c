@@ -299,74 +299,6 @@ static int remote_addresses(struct net *net, const struct overlay_remote *v, siz
 	return nft_commit(&net->nft, e);
 }
 
-/* Who may send VXLAN packets: the nodes of all networks together. */
-static int peers_put(struct overlay *o, bool complete, struct err *e)
-{
-	struct nft_elems all = { 0 };
-	size_t i, j;
-
-	if (nft_again(&o->nft, o->netns, e))
-		return -1;
-	nft_table_use(&o->nft, NFT_IPV4, o->table);
-	for (i = 0; i < o->nnet; i++)
-		for (j = 0; j < o->net[i].nnodes; j++) {
-			struct nft_tuple key = rules_address(o->net[i].nodes[j]);
-
-			nft_elems_add(&all, &key, NULL);
-		}
-	if (!complete)
-		nft_elems_release(&o->peers);             /* what is not known to be there is not taken away */
-	nft_set_become(&o->nft, RULES_PEERS, &o->peers, o->peers_known || !complete, &all);
-	o->peers_known = false;
-	if (nft_commit(&o->nft, e))
-		return -1;
-	o->peers_known = complete;
-	return 0;
-}
-
-static bool has_ip(const struct ip *v, size_t n, struct ip ip)
-{
-	for (size_t i = 0; i < n; i++)
-		if (ip_eq(v[i], ip))
-			return true;
-	return false;
-}
-
-/* Until each network was told its list, none is taken away. */
-int peers_apply(struct overlay *o, struct err *e)
-{
-	bool complete = true;
-
-	for (size_t i = 0; i < o->nnet; i++)
-		complete &= o->net[i].nodes_known || !o->net[i].want.vni;
-	return peers_put(o, complete, e);
-}
-
-/* Most changes are of containers on nodes that have some already. */
-static int peers(struct overlay *o, struct net *changed, const struct overlay_remote *v, size_t n, struct err *e)
-{
-	struct ip *nodes = calloc(n + 1, sizeof *nodes);
-	bool same = changed->nodes_known;
-	size_t count = 0, i;
-
-	if (!nodes)
-		abort();
-	for (i = 0; i < n; i++)
-		if (!has_ip(nodes, count, v[i].node)) {
-			same = same && has_ip(changed->nodes, changed->nnodes, v[i].node);
-			nodes[count++] = v[i].node;
-		}
-	same = same && count == changed->nnodes;
-	free(changed->nodes);
-	changed->nodes = nodes;
-	changed->nnodes = count;
-	changed->nodes_known = true;
-	if (same || peers_apply(o, e) == 0)
-		return 0;
-	changed->nodes_known = false;                     /* so that it is tried again */
-	return -1;
-}
-
 static uint64_t digest_remotes(const struct overlay_remote *v, size_t n)
 {
 	uint64_t h = DIGEST_START;
@@ -393,7 +325,7 @@ int overlay_remotes_set(struct overlay *o, struct str network, const struct over
 		return 0;
 	known = net->remotes_seen;
 	net->remotes_seen = 0;
-	if (remote_addresses(net, v, n, known, e) || peers(o, net, v, n, e) || remote_entries(net, v, n, known, e))
+	if (remote_addresses(net, v, n, known, e) || remote_entries(net, v, n, known, e))
 		return err_wrap(e, "other nodes of network %.12s", net->id);
 	net->remotes_seen = h;
 	return net->published.udp_seen == DIGEST_START ? 0 : ports_apply(o, e); /* flows to a container that has moved */
@@ -405,6 +337,42 @@ bool overlay_remotes_lost(const struct overlay *o)
 		if (o->net[i].ensured && o->net[i].want.vni && !o->net[i].remotes_seen)
 			return true;
 	return false;
+}
+
+/* --- the other nodes ---------------------------------------------------------------------------------- */
+
+static int peers_put(struct overlay *o, struct err *e)
+{
+	struct nft_elems all = { 0 };
+	bool known = o->peers_known;
+
+	o->peers_known = false;
+	if (nft_again(&o->nft, o->netns, e))
+		return -1;
+	for (size_t i = 0; i < o->nnodes; i++) {
+		struct nft_tuple key = rules_address(o->nodes[i]);
+
+		if (o->nodes[i].family == 4)
+			nft_elems_add(&all, &key, NULL);
+	}
+	nft_table_use(&o->nft, NFT_IPV4, o->table);
+	nft_set_become(&o->nft, RULES_PEERS, &o->peers, known, &all);
+	if (nft_commit(&o->nft, e))
+		return err_wrap(e, "the addresses of the other nodes");
+	o->peers_known = true;
+	return 0;
+}
+
+int overlay_nodes_set(struct overlay *o, const struct ip *v, size_t n, struct err *e)
+{
+	if (o->peers_known && n == o->nnodes && (!n || memcmp(v, o->nodes, n * sizeof *v) == 0))
+		return 0;
+	o->nodes = reallocarray(o->nodes, n + 1, sizeof *v);
+	if (!o->nodes)
+		abort();
+	for (o->nnodes = 0; o->nnodes < n; o->nnodes++)
+		o->nodes[o->nnodes] = v[o->nnodes];
+	return peers_put(o, e);
 }
 
 /* --- the broom ---------------------------------------------------------------------------------------- */
@@ -470,11 +438,15 @@ int overlay_sync_some(struct overlay *o, size_t most, struct err *e)
 	for (i = 0; i < (o->v6 ? 2 : 1); i++) {
 		int found = nft_table_exists(&o->nft, families[i].nft, o->table, e);
 
-		if (found < 0 || (!found && (node_table(o, families[i].nft, e) || peers_put(o, false, e))))
+		if (found < 0 || (!found && node_table(o, families[i].nft, e)))
 			return -1;
-		if (!found)
+		if (!found) {
 			o->published.udp_seen = 0;
+			o->peers_known = false;
+		}
 	}
+	if (o->nodes && !o->peers_known && peers_put(o, e))
+		return -1;
 	lost = !o->published.seen;
 	for (i = 0; i < most && o->next < o->nnet; i++) {
 		struct net *n = &o->net[o->next++];

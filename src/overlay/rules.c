@@ -52,8 +52,9 @@ static void neighbours(struct nft *n, const char *chain, const char *from)
 
 /* From outside, a loopback address is never a published port: the redirection would come before the kernel's own check
  * for such "martian" packets, and a neighbour on the wire could reach what was published for this host only. Nor is an address that is not this
- * machine's: accounts name them, and every node hears of one before the container's own has refused it. */
-static void node_dnat(struct nft *n, struct cidr loopback)
+ * machine's: accounts name them, and every node hears of one before the container's own has refused it. But containers do not get to other nodes, so
+ * what they want of a port there is answered here. */
+static void node_dnat(struct nft *n, const struct rules_node *r, struct cidr loopback)
 {
 	nft_chain(n, "prerouting", NFT_NAT, NFT_PREROUTING, DSTNAT, NFT_ACCEPT);
 	nft_rule(n, "prerouting");
@@ -65,6 +66,12 @@ static void node_dnat(struct nft *n, struct cidr loopback)
 	nft_rule(n, "prerouting");
 	nft_daddr_local(n);
 	nft_dnat_map(n, RULES_PORTS_ANY, false);
+	for (int by_ip = 1; by_ip >= 0 && r->family == NFT_IPV4; by_ip--) {
+		nft_rule(n, "prerouting");
+		nft_iif(n, NFT_IS, r->uplinks);
+		nft_daddr_in(n, NFT_IS, RULES_PEERS);
+		nft_dnat_map(n, by_ip ? RULES_PORTS_IP : RULES_PORTS_ANY, by_ip);
+	}
 
 	nft_chain(n, "output", NFT_NAT, NFT_OUTPUT, DSTNAT, NFT_ACCEPT);
 	nft_rule(n, "output");
@@ -90,22 +97,21 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_masquerade(n);
 }
 
-/* Say no at once rather than let clients wait. */
-static void refuse(struct nft *n, const char *chain, const char *from, struct cidr to)
+/* Say no at once rather than let clients wait. `among`: a set of addresses, or NULL. */
+static void refuse(struct nft *n, const char *chain, const char *from, struct cidr to, const char *among)
 {
-	nft_rule(n, chain);
-	nft_iif(n, NFT_IS, from);
-	if (to.bits)
-		nft_daddr(n, NFT_IS, to);
-	nft_l4proto(n, IPPROTO_TCP);
-	nft_counter(n);
-	nft_reject_tcp(n);
-	nft_rule(n, chain);
-	nft_iif(n, NFT_IS, from);
-	if (to.bits)
-		nft_daddr(n, NFT_IS, to);
-	nft_counter(n);
-	nft_reject(n);
+	for (int tcp = 1; tcp >= 0; tcp--) {
+		nft_rule(n, chain);
+		nft_iif(n, NFT_IS, from);
+		if (to.bits)
+			nft_daddr(n, NFT_IS, to);
+		if (among)
+			nft_daddr_in(n, NFT_IS, among);
+		if (tcp)
+			nft_l4proto(n, IPPROTO_TCP);
+		nft_counter(n);
+		(tcp ? nft_reject_tcp : nft_reject)(n);
+	}
 }
 
 static void node_forward(struct nft *n, const struct rules_node *r)
@@ -134,7 +140,9 @@ static void node_forward(struct nft *n, const struct rules_node *r)
 	nft_verdict(n, NFT_DROP);
 	for (i = 0; i < r->ndeny; i++)
 		if (r->deny[i].ip.family == side_of(r->family)->family)
-			refuse(n, "forward", r->uplinks, r->deny[i]);
+			refuse(n, "forward", r->uplinks, r->deny[i], NULL);
+	if (r->family == NFT_IPV4)                        /* they would take it for this node */
+		refuse(n, "forward", r->uplinks, anywhere, RULES_PEERS);
 	if (r->closed.n) {
 		nft_rule(n, "forward");
 		nft_between(n, RULES_CLOSED);
@@ -152,7 +160,7 @@ static void node_input(struct nft *n, const struct rules_node *r)
 	nft_verdict(n, NFT_ACCEPT);
 	if (r->family == NFT_IPV6)
 		neighbours(n, "input", r->uplinks);
-	refuse(n, "input", r->uplinks, anywhere);
+	refuse(n, "input", r->uplinks, anywhere, NULL);
 	if (r->vxlan_port) {
 		nft_rule(n, "input");
 		nft_l4proto(n, IPPROTO_UDP);
@@ -180,7 +188,7 @@ void rules_node(struct nft *n, const struct rules_node *r)
 		nft_add_ifname(&key, r->closed.v[i].p);
 		nft_elem(n, RULES_CLOSED, &key, NULL);
 	}
-	node_dnat(n, s->loopback);
+	node_dnat(n, r, s->loopback);
 	node_snat(n, r, s->loopback);
 	node_forward(n, r);
 	node_input(n, r);

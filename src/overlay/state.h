@@ -31,9 +31,6 @@ struct net {
 	uint64_t    remotes_seen;                     /* digest of what it was told of other nodes; 0: not known, or lost */
 	struct nft_elems remote[2];                   /* the addresses of that in its tables */
 	struct map  entries;                          /* struct overlay_remote, as bytes, that its links have entries for; empty: not known */
-	struct ip  *nodes;                            /* that have containers of it, each once; owned */
-	size_t      nnodes;
-	bool        nodes_known;                      /* overlay_remotes_set was called in this process */
 };
 
 struct overlay {
@@ -55,7 +52,9 @@ struct overlay {
 	struct arena ports_arena;
 	struct published published;
 	int64_t     udp_changes;
-	struct nft_elems peers;                       /* RULES_PEERS */
+	struct ip  *nodes;                            /* last list given; owned. NULL: none in this process, those of before stay */
+	size_t      nnodes;
+	struct nft_elems peers;                       /* of that, in RULES_PEERS */
 	bool        peers_known;                      /* it holds those and no others */
 };
 
@@ -84,9 +83,6 @@ void published_release(struct published *p);
 
 /* Put the published ports where they belong now; nothing happens when they are there. */
 int ports_apply(struct overlay *o, struct err *e);
-
-/* Who may send VXLAN packets to this node: all nodes that have containers of a network that is here. */
-int peers_apply(struct overlay *o, struct err *e);
 
 /* Replace tables but keep the elements of their sets, also those that somebody else adds at this moment. */
 int node_table(struct overlay *o, enum nft_family f, struct err *e);

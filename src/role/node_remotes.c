@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/sha256.h"
+#include "image/address.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -382,6 +383,26 @@ static void account_tell(struct node_role *n, struct view_txn *t, struct str acc
 	share_take(&turns->telling, NEWS_COST * (clock_cpu_ms() - began), clock_mono_ms());
 }
 
+/* The firewall, and what goes out for accounts, hear of them whenever they are read: none has a container here before it may send. */
+static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a, struct nodes *nodes)
+{
+	struct strs texts = { 0 };
+	char text[IP_TEXT_MAX];
+	struct ip *others;
+	struct err e;
+
+	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes->v), nodes, &e))
+		return false;
+	others = arena_new_n(a, struct ip, nodes->n + 1);
+	for (size_t i = 0; i < nodes->n; i++)
+		if (!str_eq(nodes->v[i].id, n->id) && address_ip(nodes->v[i].address, &others[texts.n]))
+			strs_add(a, &texts, arena_str(a, ip_format(others[texts.n], text)));
+	address_nodes_set(texts);
+	if (overlay_nodes_set(n->overlay, others, texts.n, &e))
+		log_failed("the firewall does not know the other nodes", &e);
+	return true;
+}
+
 /* Those whose turn it is. Returns the processor time of that, in ms. */
 static int64_t accounts_tell(struct node_role *n, struct view_txn *t)
 {
@@ -389,14 +410,12 @@ static int64_t accounts_tell(struct node_role *n, struct view_txn *t)
 	auto_arena a = ARENA_INIT;
 	struct nodes nodes = { 0 };
 	struct str account;
-	struct err e;
 	void *each;
 
 	for (size_t at = 0; map_next(&n->turns, &at, &account, &each);) {
 		struct turns *turns = each;
 
-		if (turns->untold && turn_has_come(n, &turns->telling) &&
-		    (nodes.n || view_list(t, &a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, &e) == 0))
+		if (turns->untold && turn_has_come(n, &turns->telling) && (nodes.n || nodes_read(n, t, &a, &nodes)))
 			account_tell(n, t, account, turns, &nodes);
 		if (!turns->untold && turns->telling.due_ms <= clock_mono_ms() && turns->making.due_ms <= clock_mono_ms())
 			free(map_del(&n->turns, account));
@@ -420,8 +439,11 @@ static int all_changed(struct node_role *n, struct view_txn *t)
 void net_remotes(struct node_role *n, struct view_txn *t)
 {
 	bool every = n->remotes_dirty, concerned;
+	auto_arena a = ARENA_INIT;
 	int64_t began, others;
 
+	if (every && n->overlay)                      /* also when it is alone: it may not always have been */
+		nodes_read(n, t, &a, &(struct nodes){ 0 });
 	if ((!every && !n->turns.n && !n->far_changed.n) || n->alone || !n->overlay || (every && all_changed(n, t)))
 		return;
 	n->remotes_dirty = false;

@@ -1,6 +1,7 @@
 #include "role/pull.h"
 
 #include "base/log.h"
+#include "image/address.h"
 #include "image/pull.h"
 #include "ipc/spawn.h"
 #include "os/errand.h"
@@ -50,7 +51,10 @@ static int ask_start(int node, struct pull *p, struct err *e)
 {
 	struct ipc_call c = { .op = PULL_START, .out_fields = pull_start_fields, .out = &p->start, .timeout_ms = 10000 };
 
-	return ipc_call_sync(node, p->arena, &c, NULL, NULL, e);
+	if (ipc_call_sync(node, p->arena, &c, NULL, NULL, e))
+		return -1;
+	address_nodes_set(p->start.nodes);
+	return 0;
 }
 
 int role_pull(int argc, char **argv)

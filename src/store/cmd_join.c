@@ -182,7 +182,7 @@ COMMAND(cmd_node_join)
 		return -1;
 	*n = (struct node){ .id = n->id, .name = n->name, .address = n->address, .key = n->key, .version = n->version, .records = n->records,
 		.server = server_id(c), .joined.ns = c->now_ns, .seen.ns = c->now_ns };
-	if (txn_put(c->t, key, node_fields, n, e))
+	if (txn_put(c->t, key, node_fields, n, e) || node_event(c, n, "create", e))
 		return -1;
 	return joined(c, n, result, e);
 }

@@ -342,8 +342,10 @@ TEST(ipv6_spans_nodes)
 	}
 	back = netns_enter(outside, &e);
 	REQUIRE_OK(overlay_remotes_set(second, STR("one"), from_2, 4, &e), e);
+	REQUIRE_OK(overlay_nodes_set(second, &from_2[0].node, 1, &e), e);
 	netns_leave(back);
 	REQUIRE_OK(overlay_remotes_set(first, STR("one"), from_1, 4, &e), e);
+	REQUIRE_OK(overlay_nodes_set(first, &from_1[0].node, 1, &e), e);
 	CHECK_INT(reach(a, "fd00:1::3", 80, sb, seen), 0);
 	CHECK_STR(seen, "fd00:1::2");
 	CHECK_INT(reach(b, "fd00:1::2", 80, sa_, seen), 0);

@@ -494,7 +494,7 @@ TEST(networks_span_nodes)
 	struct overlay *first, *second;
 	char seen[IP_TEXT_MAX] = "";
 	struct overlay_port p;
-	int a, b, sb, sa_, back;
+	int a, b, sb, sa_, service, back;
 	auto_nft t = NFT_INIT;
 
 	setup();
@@ -523,8 +523,14 @@ TEST(networks_span_nodes)
 	from_2[0] = (struct overlay_remote){ ip("172.17.0.2"), mac_of_ip(ip("172.17.0.2")), ip(NODE) };
 	from_2[1] = (struct overlay_remote){ ip("172.17.0.251"), mac_of_ip(ip("172.17.0.251")), ip(NODE) };
 	REQUIRE_OK(overlay_remotes_set(first, STR("one"), from_1, 2, &e), e);
-	CHECK(reach(a, "172.17.0.3", 80, sb, NULL) != 0); /* the second node does not know the first yet */
 	REQUIRE_OK(overlay_remotes_set(second, STR("one"), from_2, 2, &e), e);
+	service = serve(outside, "0.0.0.0", 2377);
+	CHECK_INT(reach(a, OUTSIDE, 2377, service, NULL), 0); /* a machine like any other */
+	REQUIRE_OK(overlay_nodes_set(first, &from_1[0].node, 1, &e), e);
+	CHECK_INT(reach(a, OUTSIDE, 2377, service, NULL), ECONNREFUSED);
+	CHECK_INT(reach(node, OUTSIDE, 2377, service, NULL), 0);
+	CHECK(reach(a, "172.17.0.3", 80, sb, NULL) != 0); /* the second node does not know the first yet */
+	REQUIRE_OK(overlay_nodes_set(second, &from_2[0].node, 1, &e), e);
 	CHECK_INT(reach(a, "172.17.0.3", 80, sb, seen), 0);
 	CHECK_STR(seen, "172.17.0.2");
 	CHECK_INT(reach(b, "172.17.0.2", 80, sa_, seen), 0);
@@ -537,12 +543,14 @@ TEST(networks_span_nodes)
 	CHECK_STR(seen, "172.17.0.251");
 	CHECK_INT(reach(node, "127.0.0.1", 8080, sb, seen), 0);
 	CHECK_INT(reach(a, NODE, 8080, sb, seen), 0);
+	CHECK_INT(reach(a, OUTSIDE, 8080, sb, seen), 0);  /* which the second itself does not pass on */
 
 	REQUIRE_OK(nft_open(&t, node, &e), e);            /* `nft flush ruleset` on the first node: the second may still send */
 	nft_table_delete(&t, NFT_IPV4, "triton");
 	REQUIRE_OK(nft_commit(&t, &e), e);
 	REQUIRE_OK(overlay_sync(first, &e), e);
 	CHECK_INT(reach(a, "172.17.0.3", 80, sb, NULL), 0);
+	CHECK_INT(reach(a, OUTSIDE, 2377, service, NULL), ECONNREFUSED);
 
 	REQUIRE_OK(overlay_remotes_set(first, STR("one"), NULL, 0, &e), e); /* b is gone */
 	CHECK(reach(a, "172.17.0.3", 80, sb, NULL) != 0);
@@ -559,6 +567,10 @@ TEST(networks_span_nodes)
 	REQUIRE_OK(overlay_remotes_set(first, STR("one"), from_1, 2, &e), e);
 	CHECK(!overlay_remotes_lost(first));
 	CHECK_INT(reach(a, "172.17.0.3", 80, sb, NULL), 0);
+
+	REQUIRE_OK(overlay_nodes_set(first, NULL, 0, &e), e); /* the second is removed */
+	CHECK_INT(reach(a, OUTSIDE, 2377, service, NULL), 0);
+	CHECK(reach(a, "172.17.0.3", 80, sb, NULL) != 0);
 }
 
 /* --- only what differs is sent: the kernel has the same as if it had been told everything ------------------ */
@@ -626,6 +638,11 @@ static void told_draw(struct told *t, unsigned *seed)
 
 static void tell(const struct told *t)
 {
+	struct ip nodes[8];
+
+	for (size_t i = 0; i < t->nremotes; i++)
+		nodes[i] = t->remotes[i].node;
+	REQUIRE_OK(overlay_nodes_set(o, nodes, t->nremotes, &e), e);
 	REQUIRE_OK(overlay_remotes_set(o, STR("one"), t->remotes, t->nremotes, &e), e);
 	REQUIRE_OK(overlay_ports_set(o, t->ports, t->nports, &e), e);
 }
