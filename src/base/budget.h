@@ -3,7 +3,8 @@
  * without an owner has no limit, and pays no lock.
  *
  * The same for processors. The kernel shares them out by threads, so a thousand of one owner would leave next to nothing to anybody else's, or to the other
- * roles. Who is about to compute says so, and only a few of one owner do at a time; the others wait in the order that they came. */
+ * roles. Who is about to compute says so, and only a few of one owner do at a time; the others wait in the order that they came. Strangers, who have not shown
+ * yet who they are, are all one owner in this, and their addresses take turns. */
 #ifndef BASE_BUDGET_H
 #define BASE_BUDGET_H
 
@@ -14,6 +15,7 @@
 #define BUDGET_BLOCK (256 << 10)                      /* smaller ones are not counted */
 
 void budget_begin(struct str owner);                  /* of what this thread takes from now on */
+void budget_begin_stranger(struct str address);       /* the same, without a limit of memory */
 void budget_end(void);                                /* all of it counts as given back */
 void budget_block(size_t before, size_t now);         /* a block changed its size; 0: there is none */
 
@@ -25,5 +27,6 @@ int budget_check(struct err *e);
 int  budget_workers(void);                            /* of one owner at a time: half of the processors, two at least */
 void budget_work(void);                               /* blocks until this thread is one of them */
 void budget_rest(void);                               /* it is none any more: before it waits for anything. Both may be said twice */
+void budget_turn(void);                               /* both: those that wait go first */
 
 #endif

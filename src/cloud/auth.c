@@ -2,6 +2,7 @@
  * accounts and keys exist; the reason goes to the log. */
 #include "cloud/cloud.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/httpsig.h"
@@ -169,11 +170,15 @@ int cloud_authorize(struct req *r, struct err *e)
 		return -1;
 	}
 	r->principal = account;
-	if (authorization.p)
-		return cloud_of(r)->fresh(cloud_of(r)->ctx, &r->arena, e) || verify(r, authorization, account, e) ? -1 : 0;
-	if (r->endpoint && r->endpoint->flags & CLOUD_PUBLIC)
-		return 0;
-	return err_set(e, EACCES, "You must make authenticated requests to use CloudAPI");
+	if (!authorization.p)
+		return r->endpoint && r->endpoint->flags & CLOUD_PUBLIC ? 0 : err_set(e, EACCES, "You must make authenticated requests to use CloudAPI");
+	if (cloud_of(r)->fresh(cloud_of(r)->ctx, &r->arena, e))
+		return -1;
+	budget_work();
+	if (verify(r, authorization, account, e) || req_owner(r, account->operator_ ? STR_NONE : account->login, e))
+		return -1;
+	budget_work();                                /* now as the account */
+	return 0;
 }
 
 int cloud_owns(struct req *r, struct err *e)

@@ -83,9 +83,11 @@ int api_command_steps(struct req *r, int cmd, const struct field *f, const void 
 	return 0;
 }
 
-int api_ask(struct api *api, struct arena *a, struct str node, struct ipc_call *c, struct err *e)
+int api_ask(struct req *r, struct arena *a, struct str node, struct ipc_call *c, struct err *e)
 {
-	struct remote_call there = { .node = node, .op = c->op, .timeout_ms = c->timeout_ms, .witness = c->out_fds_max == 2 };
+	struct api *api = api_of(r);
+	struct remote_call there = { .node = node, .op = c->op, .timeout_ms = c->timeout_ms, .witness = c->out_fds_max == 2,
+		.owner = who(r)->operator_ ? STR_NONE : who(r)->login };
 
 	if (!node.n || str_eq(node, api->node_id))
 		return ipc_call(api->node, a, c, e);
@@ -102,7 +104,7 @@ int api_on(struct req *r, struct str node, int op, const struct field *f, const 
 {
 	struct ipc_call c = { .op = (uint16_t)op, .in_fields = f, .in = in, .fds = fds, .nfds = nfds, .out_fields = of, .out = out,
 			      .out_fds = got, .out_fds_max = ngot ? *ngot : 0, .timeout_ms = timeout_ms };
-	int rc = api_ask(api_of(r), &r->arena, node, &c, e);
+	int rc = api_ask(r, &r->arena, node, &c, e);
 
 	if (ngot)
 		*ngot = c.out_nfds;

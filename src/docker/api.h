@@ -77,7 +77,7 @@ int api_count(struct req *r, struct str node, int op, const struct field *f, con
 int64_t volume_bytes(struct req *r, const struct volume *v); /* -1: not known */
 
 /* The same for a thread beside the request's, with an arena of its own. `c` is used up. */
-int api_ask(struct api *api, struct arena *a, struct str node, struct ipc_call *c, struct err *e);
+int api_ask(struct req *r, struct arena *a, struct str node, struct ipc_call *c, struct err *e);
 
 /* The caller's container by name, id or unique prefix of an id. ENOENT "No such container: x"; EINVAL when ambiguous. */
 int container_find(struct req *r, struct view_txn *t, struct str ref, struct container *c, struct err *e);

@@ -105,7 +105,7 @@ static void *put_wait(void *arg)
 	struct put_call *p = arg;
 	struct ipc_call c = { .op = OP_ARCHIVE_PUT, .in_fields = archive_call_fields, .in = p->in, .fds = &p->fd, .nfds = 1, .timeout_ms = -1 };
 
-	p->rc = api_ask(api_of(p->r), &p->a, p->node, &c, &p->err);
+	p->rc = api_ask(p->r, &p->a, p->node, &c, &p->err);
 	close(p->fd);                                 /* a node that refused leaves the writer with EPIPE */
 	return NULL;
 }

@@ -283,7 +283,7 @@ static int stats_read(struct req *r, const struct container *c, struct stats_loo
 		.out = &l->s, .timeout_ms = NODE_TIMEOUT_MS };
 
 	l->at = clock_wall_ns();
-	return api_ask(api_of(r), &l->a, c->node, &call, e);
+	return api_ask(r, &l->a, c->node, &call, e);
 }
 
 static int stats_stream(struct req *r, const struct container *c, bool stream, struct stats_look *before, struct stats_look *now, struct err *e)

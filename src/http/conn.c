@@ -126,16 +126,11 @@ struct conn *conn_plain(int fd)
 
 void conn_free(struct conn *c)
 {
-	void (*on_free)(void *arg);
-	void *arg;
-
 	if (!c)
 		return;
-	on_free = c->on_free;
-	arg = c->on_free_arg;
+	if (c->on_free)
+		c->on_free(c->on_free_arg);
 	c->ops->free(c);
-	if (on_free)
-		on_free(arg);
 }
 
 void conn_reset_on_close(struct conn *c, bool on)
@@ -149,54 +144,52 @@ int conn_nonblock(struct conn *c, bool on)
 	return 0;
 }
 
-int conn_write_all(struct conn *c, const void *p, size_t n, struct err *e)
+static int write_whole(struct conn *c, const char *p, size_t n, struct err *e)
 {
-	const char *at = p;
-
-	budget_rest();                                /* a stream may go on for long without ever waiting */
 	while (n) {
-		ssize_t sent = c->ops->write(c, at, n, e);
+		ssize_t sent = c->ops->write(c, p, n, e);
 
 		if (sent < 0)
 			return -1;
-		at += sent;
+		p += sent;
 		n -= (size_t)sent;
 	}
-	return c->ops->flush(c, e);
+	return 0;
 }
 
-int conn_writev_all(struct conn *c, const struct iovec *v, int n, struct err *e)
+/* Full records were sealed and sent as work. The last goes at rest: who is woken by it may take this processor. */
+static int write_end(struct conn *c, int rc, struct err *e)
 {
 	budget_rest();
+	return rc ? -1 : c->ops->flush(c, e);
+}
+
+int conn_write_all(struct conn *c, const void *p, size_t n, struct err *e)
+{
+	return write_end(c, write_whole(c, p, n, e), e);
+}
+
+static int writev_whole(struct conn *c, const struct iovec *v, int n, struct err *e)
+{
+	size_t done = 0;
+
 	if (c->ops == &plain_ops) {                   /* one system call in the common case */
 		struct msghdr m = { .msg_iov = (struct iovec *)v, .msg_iovlen = (size_t)n };
 		ssize_t sent = sendmsg(c->fd, &m, MSG_NOSIGNAL);
 
 		if (sent < 0 && errno != EAGAIN && errno != EINTR)
 			return err_sys(e, "write");
-		for (size_t done = sent > 0 ? (size_t)sent : 0; n; v++, n--) {
-			if (done >= v->iov_len) {
-				done -= v->iov_len;
-				continue;
-			}
-			if (conn_write_all(c, (const char *)v->iov_base + done, v->iov_len - done, e))
-				return -1;
-			done = 0;
-		}
-		return 0;
+		done = sent > 0 ? (size_t)sent : 0;
 	}
-	for (int i = 0; i < n; i++) {
-		const char *at = v[i].iov_base;
-		size_t left = v[i].iov_len;
-
-		while (left) {
-			ssize_t sent = c->ops->write(c, at, left, e);
-
-			if (sent < 0)
-				return -1;
-			at += sent;
-			left -= (size_t)sent;
-		}
+	for (; n; v++, n--) {
+		if (done < v->iov_len && write_whole(c, (const char *)v->iov_base + done, v->iov_len - done, e))
+			return -1;
+		done = done > v->iov_len ? done - v->iov_len : 0;
 	}
-	return c->ops->flush(c, e);
+	return 0;
+}
+
+int conn_writev_all(struct conn *c, const struct iovec *v, int n, struct err *e)
+{
+	return write_end(c, writev_whole(c, v, n, e), e);
 }

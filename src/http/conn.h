@@ -1,5 +1,6 @@
 /* A byte connection: plain socket or TLS behind one vtable. Blocking with a timeout per call; one thread at a time
- * (the pump uses the non-blocking side). Owns its descriptor. Errors: ETIMEDOUT, EPIPE, ECONNRESET, EPROTO (TLS). */
+ * (the pump uses the non-blocking side). Owns its descriptor. Of the thread's owner (base/budget.h): a read of TLS may return at work, waiting
+ * and the two functions that write all end with a rest. Errors: ETIMEDOUT, EPIPE, ECONNRESET, EPROTO (TLS). */
 #ifndef HTTP_CONN_H
 #define HTTP_CONN_H
 
@@ -32,7 +33,7 @@ struct conn {
 	char       peer[64];                          /* "192.0.2.7:51234", or "unix" */
 	struct str cert;                              /* DER of the client's certificate, owned by the connection; empty: none */
 	unsigned   uid;                               /* unix sockets: SO_PEERCRED; else -1 */
-	void     (*on_free)(void *arg);               /* called once by conn_free, whoever owns the connection then; may be NULL */
+	void     (*on_free)(void *arg);               /* called once by conn_free before it closes, whoever owns the connection then; may be NULL */
 	void      *on_free_arg;
 };
 

@@ -20,6 +20,7 @@
 
 #define STEP       (64 << 10)                         /* bytes of one read */
 #define TURN       (512 << 10)                        /* bytes of one direction before others have their turn */
+#define TURN_LEAST (16 << 10)                         /* when many are ready they share that, down to one TLS record each */
 #define READ_COST  (1 << 10)                          /* what a read counts for besides its bytes: a client may send one at a time */
 #define FRAME      16                                 /* room for a chunk's size line before, CR LF after the payload */
 #define LINGER_MS  3000                               /* after our end: for the client's, so that no reset overtakes data */
@@ -54,6 +55,7 @@ struct pump {
 	struct list     streams, again, dead;
 	atomic_size_t   open;
 	int             epoll, wake;
+	size_t          turn;                         /* bytes, in this round */
 	char           *scratch;                      /* FRAME + STEP + FRAME */
 };
 
@@ -139,7 +141,7 @@ static int move_up(struct stream *s)
 	size_t moved = 0;
 	ssize_t n;
 
-	while (moved < TURN && !s->up.eof) {
+	while (moved < s->pump->turn && !s->up.eof) {
 		if (!s->up.done && write_pending(s, &s->up, write_fd))
 			close_up(s);
 		if (s->up.pending.n)
@@ -214,12 +216,12 @@ static int move_down(struct stream *s)
 	struct str out;
 	ssize_t n;
 
-	while (moved < TURN) {
+	while (moved < p->turn) {
 		if (write_pending(s, &s->down, write_conn))
 			return -1;
 		if (s->down.pending.n || s->down.eof)
 			break;
-		n = read(s->fd, p->scratch + FRAME, STEP);
+		n = read(s->fd, p->scratch + FRAME, p->turn < STEP ? p->turn : STEP);
 		if (n < 0 && (errno == EAGAIN || errno == EINTR))
 			break;
 		if (n < 0 && errno != EIO && errno != ECONNRESET)
@@ -392,6 +394,7 @@ static void *pump_run(void *arg)
 		n = epoll_wait(p->epoll, ev, 128, !list_empty(&p->again) ? 0 : list_empty(&p->streams) ? -1 : 1000);
 		if (n < 0 && errno != EINTR)
 			abort();
+		p->turn = n < 2 ? TURN : n < TURN / TURN_LEAST ? TURN / (size_t)n : TURN_LEAST;
 		for (i = 0; i < n; i++)
 			if (ev[i].data.ptr)
 				on_event(&ev[i]);

@@ -1,6 +1,7 @@
 /* A relay is one poll loop; see relay.h. */
 #include "http/relay.h"
 
+#include "base/budget.h"
 #include "base/buf.h"
 #include "base/fd.h"
 
@@ -343,6 +344,7 @@ static int end(struct relay *r, struct err *e)
 	char bytes[STEP / 4];
 	struct err ignored;
 
+	budget_rest();
 	conn_nonblock(r->conn, false);
 	r->conn->timeout_ms = QUIET_MS;
 	if (r->conn->ops->end(r->conn, e))
@@ -369,8 +371,10 @@ int relay_run(struct relay *r, struct err *e)
 		watch(r, p);
 		n = r->n;
 		timeout = p[0].events & POLLIN && r->conn->ops->pending(r->conn) ? 0 : -1;
+		budget_rest();
 		if (poll(p, (nfds_t)(2 + n), timeout) < 0 && errno != EINTR)
 			return err_sys(e, "poll");
+		budget_work();
 		serve_sides(r, p, n);
 		if (r->wake >= 0 && p[1].revents)
 			r->on_wake(r->ctx, r);

@@ -37,7 +37,7 @@ int relay_witness(struct relay *r, struct err *e);
 void relay_send(struct relay *r, int type, struct str body);
 void relay_finish(struct relay *r);                   /* no more messages and descriptors: it ends when all of them have ended */
 
-/* Blocks until the end. -1: the connection broke, or nonsense came. */
+/* Blocks until the end. -1: the connection broke, or nonsense came. It works in the turns of this thread's owner (base/budget.h). */
 int relay_run(struct relay *r, struct err *e);
 
 #endif

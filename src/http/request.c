@@ -302,6 +302,7 @@ static ssize_t body_bytes(struct req *r, void *p, size_t n, struct err *e)
 		left = r->body_until_ms - clock_mono_ms();
 	r->conn->timeout_ms = left > 0 ? (int)left : 0;
 	got = r->conn->ops->read(r->conn, p, n, e);
+	budget_rest();
 	if (got == 0)
 		return err_set(e, EBADMSG, "the connection ended inside the request's body");
 	if (got < 0) {

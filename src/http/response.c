@@ -2,6 +2,7 @@
 #include "http/private.h"
 #include "http/pump.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/fmt.h"
@@ -240,6 +241,7 @@ bool reply_client_gone(struct req *r)
 
 		conn_nonblock(r->conn, true);
 		n = r->conn->ops->read(r->conn, &c, 1, &ignored);
+		budget_rest();
 		conn_nonblock(r->conn, false);
 		if (n == 1)
 			buf_char(&r->in, c);

@@ -1,24 +1,32 @@
 #include "http/seats.h"
 
+#include "base/budget.h"
+
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 
 #define REFUSALS_MAX   64                             /* connections beyond the limits that are told so, at a time; others are just closed */
 #define REFUSALS_ADDR  16                             /* of one address */
+#define STRANGERS_FEW  64                             /* so many are never cut off: all begin as strangers */
 
 struct count { int n, refusals; };
 
 struct seat {
 	struct seats *s;
-	char address[48], owner[48];                  /* owner "": of nobody yet */
-	bool refusal;
+	struct list link;                             /* in strangers or nowhere */
+	int  fd;
+	char address[48], owner[48];                  /* owner "": of no account */
+	bool refusal, stranger, cut;
 };
 
 void seats_init(struct seats *s, int max, int max_per_address)
 {
 	*s = (struct seats){ .max = max, .max_per_address = max_per_address };
 	pthread_mutex_init(&s->lock, NULL);
+	list_init(&s->strangers);
 }
 
 bool seats_full(struct seats *s)
@@ -29,6 +37,16 @@ bool seats_full(struct seats *s)
 	full = s->taken >= s->max;
 	pthread_mutex_unlock(&s->lock);
 	return full;
+}
+
+bool seats_clearing(struct seats *s)
+{
+	bool clearing;
+
+	pthread_mutex_lock(&s->lock);
+	clearing = s->taken >= s->max && s->cut;
+	pthread_mutex_unlock(&s->lock);
+	return clearing;
 }
 
 /* Under the lock, as all that follow. */
@@ -74,7 +92,29 @@ static bool has_room(struct seats *s, const char *address, bool refusal)
 	return s->taken < s->max && (!c || c->n < s->max_per_address);
 }
 
-struct seat *seat_take(struct seats *s, const char *address, bool refusal)
+static void unlist(struct seat *seat)
+{
+	seat->s->strangers_n -= !list_empty(&seat->link);
+	list_remove(&seat->link);
+}
+
+/* The thread of one who is cut off finds the end of the connection, and nothing before it to work on (tcp(7), MSG_TRUNC). */
+static void stranger_add(struct seats *s, struct seat *seat)
+{
+	struct seat *oldest;
+
+	list_add_tail(&s->strangers, &seat->link);
+	if (++s->strangers_n <= STRANGERS_FEW || s->strangers_n <= s->max - s->taken + s->cut)
+		return;
+	oldest = list_entry(s->strangers.next, struct seat, link);
+	unlist(oldest);
+	oldest->cut = true;
+	s->cut++;
+	shutdown(oldest->fd, SHUT_RDWR);
+	recv(oldest->fd, NULL, INT_MAX, MSG_TRUNC | MSG_DONTWAIT);
+}
+
+struct seat *seat_take(struct seats *s, int fd, const char *address, bool refusal)
 {
 	struct seat *seat = NULL;
 
@@ -83,10 +123,12 @@ struct seat *seat_take(struct seats *s, const char *address, bool refusal)
 		seat = calloc(1, sizeof *seat);
 		if (!seat)
 			abort();
-		seat->s = s;
-		seat->refusal = refusal;
+		*seat = (struct seat){ .s = s, .fd = fd, .refusal = refusal, .stranger = address[0] };
+		list_init(&seat->link);
 		snprintf(seat->address, sizeof seat->address, "%s", address);
 		add(seat, 1);
+		if (seat->stranger && !refusal)
+			stranger_add(s, seat);
 	}
 	pthread_mutex_unlock(&s->lock);
 	return seat;
@@ -98,17 +140,28 @@ int seat_own(struct seat *seat, struct str owner, struct err *e)
 	struct count *c;
 	bool full;
 
-	if (seat->owner[0] || !owner.n || owner.n >= sizeof seat->owner)
+	if (!seat->stranger)
 		return 0;
 	pthread_mutex_lock(&s->lock);
 	c = map_get(&s->owners, owner);
 	full = c && c->n >= s->max / 2;
 	if (!full) {
+		seat->stranger = false;
+		unlist(seat);
 		snprintf(seat->owner, sizeof seat->owner, "%.*s", STR_ARG(owner));
-		count_of(&s->owners, seat->owner)->n++;
+		if (seat->owner[0])
+			count_of(&s->owners, seat->owner)->n++;
 	}
 	pthread_mutex_unlock(&s->lock);
 	return full ? err_set(e, EAGAIN, "account %.*s has half of all connections that this node can have; close some of them", STR_ARG(owner)) : 0;
+}
+
+void seat_budget(const struct seat *seat)
+{
+	if (seat->stranger)
+		budget_begin_stranger(str_of(seat->address));
+	else
+		budget_begin(str_of(seat->owner));
 }
 
 void seat_leave(void *p)
@@ -121,6 +174,8 @@ void seat_leave(void *p)
 		return;
 	s = seat->s;
 	pthread_mutex_lock(&s->lock);
+	unlist(seat);
+	s->cut -= seat->cut;
 	add(seat, -1);
 	if (seat->owner[0]) {
 		c = count_of(&s->owners, seat->owner);

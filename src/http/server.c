@@ -119,8 +119,12 @@ bool server_is_stopping(const struct server *s)
 
 int req_owner(struct req *r, struct str owner, struct err *e)
 {
+	if (r->conn->on_free_arg && seat_own(r->conn->on_free_arg, owner, e)) {
+		r->keep = false;                      /* it would be nobody's */
+		return -1;
+	}
 	budget_begin(owner);
-	return r->conn->on_free_arg ? seat_own(r->conn->on_free_arg, owner, e) : 0;
+	return 0;
 }
 
 /* --- clients ---------------------------------------------------------------------------------------- */
@@ -134,11 +138,11 @@ static void release_memory(struct client *c)
 
 static void client_free(struct client *c)
 {
+	seat_leave(c->seat);
 	if (c->conn)
 		conn_free(c->conn);
 	else if (c->fd >= 0)
 		close(c->fd);
-	seat_leave(c->seat);
 	release_memory(c);
 	free(c);
 }
@@ -213,11 +217,13 @@ static enum visit serve_request(struct server *s, struct client *c)
 	r.in.max = HTTP_HEAD_MAX + (128 << 10);
 	c->conn->timeout_ms = LINGER_MS;
 	request_id(&r, c->random, c->requests++);
+	seat_budget(c->conn->on_free_arg);
 	got = request_read(&r, &e);
 	if (got <= 0) {
 		then = got < 0 && e.code == ETIMEDOUT && !r.status ? PARK : CLOSE;
 	} else {
 		r.start_ns = clock_mono_ns();
+		budget_work();
 		request_body_begin(&r);
 		if (r.head.close || c->refused)
 			r.keep = false;
@@ -266,13 +272,16 @@ static bool open_connection(struct client *c)
 
 	if (c->door->l.tls && speaks_plain(c))
 		return false;
+	seat_budget(c->seat);
 	c->conn = c->door->l.tls ? tls_accept(c->fd, c->door->l.tls, FIRST_MS, &e) : conn_plain(c->fd);
-	c->fd = -1;
+	budget_end();
 	if (!c->conn) {
+		shutdown(c->fd, SHUT_WR);
 		log_debug("TLS handshake failed", L("listener", c->door->l.name), L("peer", (const char *)c->peer),
 			  L("err", (const char *)e.msg));
 		return false;
 	}
+	c->fd = -1;
 	memcpy(c->conn->peer, c->peer, sizeof c->conn->peer);
 	c->conn->uid = c->uid;
 	c->conn->on_free = seat_leave;
@@ -493,16 +502,16 @@ static void tell_refusal(struct server *s, const struct client *c)
  * costs what a connection below the limit costs, a TLS handshake among it, so there is a small number of places for it. */
 static bool take_place(struct server *s, struct client *c, const char *address)
 {
-	c->seat = seat_take(&s->seats, address, false);
+	c->seat = seat_take(&s->seats, c->fd, address, false);
 	if (!c->seat && seats_full(&s->seats)) {
 		sweep(s, false, true);
-		c->seat = seat_take(&s->seats, address, false);
+		c->seat = seat_take(&s->seats, c->fd, address, false);
 	}
 	if (c->seat)
 		return true;
 	tell_refusal(s, c);
 	c->refused = true;
-	c->seat = seat_take(&s->seats, address, true);
+	c->seat = seat_take(&s->seats, c->fd, address, true);
 	return c->seat;
 }
 
@@ -513,8 +522,13 @@ static bool accept_one(struct server *s, struct door *d)
 	socklen_t n = sizeof from;
 	struct client *c;
 	char address[48];
-	int fd = accept4(d->l.fd, (struct sockaddr *)&from, &n, SOCK_CLOEXEC | SOCK_NONBLOCK);
+	int fd;
 
+	if (seats_clearing(&s->seats)) {              /* they come faster than they can be sent away: the kernel's queue keeps them in order */
+		clock_sleep_ms(1);
+		return false;
+	}
+	fd = accept4(d->l.fd, (struct sockaddr *)&from, &n, SOCK_CLOEXEC | SOCK_NONBLOCK);
 	if (fd < 0) {
 		if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM) {
 			sweep(s, false, true);        /* new work waits, running requests go on */

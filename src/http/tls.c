@@ -11,7 +11,9 @@
 #include "http/private.h"
 #include "http/tls_private.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
+#include "base/fd.h"
 #include "base/rand.h"
 
 #include <errno.h>
@@ -303,7 +305,7 @@ static int feed(struct tls *t)
 	return FED;
 }
 
-/* One recv into the input buffer. 1, 0 at the end of the connection, -1. */
+/* One recv into the input buffer, and a turn to work on it. 1, 0 at the end of the connection, -1. */
 static int receive(struct tls *t, struct err *e)
 {
 	ssize_t n;
@@ -311,6 +313,7 @@ static int receive(struct tls *t, struct err *e)
 	if (conn_wait_first(&t->c, e))
 		return -1;
 	for (;;) {
+		budget_turn();
 		n = recv(t->c.fd, t->ibuf + t->raw_to, IBUF - t->raw_to, 0);
 		if (n >= 0)
 			break;
@@ -328,6 +331,16 @@ static int receive(struct tls *t, struct err *e)
 	return n > 0;
 }
 
+/* The first call sets the time. A record may come byte by byte, each of them within the timeout. */
+static bool is_late(int64_t *until, int timeout_ms)
+{
+	int64_t now = clock_mono_ms();
+
+	if (!*until)
+		*until = now + timeout_ms;
+	return now > *until;
+}
+
 static ssize_t tls_read(struct conn *c, void *p, size_t n, struct err *e)
 {
 	struct tls *t = (struct tls *)c;
@@ -335,6 +348,7 @@ static ssize_t tls_read(struct conn *c, void *p, size_t n, struct err *e)
 	unsigned char *from;
 	size_t have;
 	int got, tries = 0;
+	int64_t until = 0;
 
 	for (;;) {
 		from = br_ssl_engine_recvapp_buf(&t->eng, &have);
@@ -358,6 +372,8 @@ static ssize_t tls_read(struct conn *c, void *p, size_t n, struct err *e)
 			/* Records may be empty, and come without end: others wait for this thread. */
 			if (c->nonblock && tries++ == TRIES)
 				return would_block(e);
+			if (!c->nonblock && c->timeout_ms >= 0 && is_late(&until, c->timeout_ms))
+				return err_set(e, ETIMEDOUT, "no bytes from the other side within %d s", c->timeout_ms / 1000);
 			got = receive(t, e);
 			if (got < 0)
 				return -1;
@@ -415,7 +431,7 @@ static void tls_free(struct conn *c)
 	struct tls *t = (struct tls *)c;
 
 	end_handshake(t);
-	close(c->fd);
+	fd_close(&c->fd);
 	free((void *)c->cert.p);
 	secret_wipe(&t->server, sizeof t->server > sizeof t->client ? sizeof t->server : sizeof t->client);
 	munmap(t, MAP_BYTES);
@@ -546,13 +562,9 @@ struct conn *tls_accept(int fd, const struct tls_identity *id, int timeout_ms, s
 	br_ssl_engine_set_x509(&t->eng, &t->capture->vtable);
 	br_ssl_server_set_trust_anchor_names(s, &any_authority, 1);
 	br_ssl_server_set_cache(s, &id->sessions->vtable);
-	if (!br_ssl_server_reset(s)) {
-		engine_failed(t, e);
+	if (br_ssl_server_reset(s) ? handshake(t, timeout_ms, e) : engine_failed(t, e)) {
+		t->c.fd = -1;
 		conn_free(&t->c);
-		return NULL;
-	}
-	if (handshake(t, timeout_ms, e)) {
-		give_up(t);
 		return NULL;
 	}
 	end_handshake(t);                             /* whose certificate it is was said by the sessions' save and load */

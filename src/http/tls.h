@@ -12,7 +12,7 @@ struct tls_identity;                                  /* certificate chain and k
 struct tls_identity *tls_identity_new(struct str cert_pem, struct str key_pem, struct err *e);
 void tls_identity_free(struct tls_identity *i);
 
-/* Server side: takes fd; handshake; conn->cert is the client's certificate, if it showed one and proved its key. */
+/* Server side: takes fd unless it fails, when an alert may be on its way there; handshake; conn->cert is the client's certificate, if it showed one and proved its key. */
 struct conn *tls_accept(int fd, const struct tls_identity *id, int timeout_ms, struct err *e);
 
 struct tls_trust {                                    /* one of these holds */

@@ -3,6 +3,7 @@
 #include "http/private.h"
 #include "http/websocket.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
 
@@ -36,6 +37,7 @@ static int send_frame(struct bridge *b, enum websocket_op op, const void *p, siz
 	size_t len = websocket_head(head, op, n);
 	int rc;
 
+	budget_work();
 	conn_nonblock(b->c, false);
 	rc = conn_writev_all(b->c, (struct iovec[]){ { head, len }, { (void *)p, n } }, 2, e);
 	conn_nonblock(b->c, true);
@@ -144,6 +146,7 @@ static int read_client(struct bridge *b, struct err *e)
 		ssize_t n = b->c->ops->read(b->c, b->up, sizeof b->up, e);
 		int rc;
 
+		budget_rest();
 		if (n < 0)
 			return e->code == EAGAIN ? 0 : -1;
 		if (n == 0)

@@ -254,6 +254,7 @@ const struct field remote_call_fields[] = {
 	FIELD(3, remote_call, body,       "body",       0),
 	FIELD(4, remote_call, timeout_ms, "timeout_ms", 0),
 	FIELD(5, remote_call, witness,    "witness",    0),
+	FIELD(6, remote_call, owner,      "owner",      0),
 	FIELD_END
 };
 

@@ -87,8 +87,8 @@ struct ca_seal { struct str point; };                 /* raw bytes */
 extern const struct field ca_seal_fields[];
 struct link { int64_t server; struct str node, address; }; /* id in the raft configuration; node id and where it is, as the log says */
 extern const struct field link_fields[];
-/* body: record of the operation. witness: after the answer's only descriptor comes its relay_witness(). */
-struct remote_call { struct str node; int64_t op; struct str body; int64_t timeout_ms; bool witness; };
+/* body: record of the operation. witness: after the answer's only descriptor comes its relay_witness(). owner: whose work the relays are (base/budget.h). */
+struct remote_call { struct str node; int64_t op; struct str body; int64_t timeout_ms; bool witness; struct str owner; };
 extern const struct field remote_call_fields[];
 
 struct stream_call { struct str id, account; bool stdin_, stdout_, stderr_, stream, logs; struct str detach_keys; bool refused; }; /* refused: the start that

@@ -178,10 +178,7 @@ static int authorize_docker(struct req *r, struct err *e)
 		return err_set(e, EACCES, "no client certificate; run `triton setup -k KEY` and use what it prints");
 	if (fresh(api_of(r), &r->arena, e) || by_certificate(r, p, e) || version_check(r, e))
 		return -1;
-	if (p->operator_ || req_owner(r, p->login, e) == 0)
-		return 0;
-	r->keep = false;                              /* it would be nobody's */
-	return -1;
+	return req_owner(r, p->operator_ ? STR_NONE : p->login, e);
 }
 
 static int authorize_local(struct req *r, struct err *e)

@@ -219,7 +219,7 @@ static int authorize(struct req *r, struct err *e)
 	}
 	if (m->leaving && !(r->endpoint && r->endpoint->flags & LEAVING_TOO))
 		return err_set(e, EACCES, "node %.*s was removed from this data center", STR_ARG(m->id));
-	return 0;
+	return req_owner(r, STR_NONE, e);
 }
 
 /* --- joining ------------------------------------------------------------------------------------------- */
@@ -350,6 +350,8 @@ struct conn *peer_dial(struct peer *p, struct arena *a, const struct member *m, 
 	                 (long long)own_server(p, a), STR_ARG(p->address)), STR_NONE, &head, e) == 0) {
 		if (head.status == 101)
 			conn = http_client_take(&c, a, ahead);
+		else if (head.status == 503)
+			err_set(e, EAGAIN, "node %.*s at %.*s has too many connections; try again", STR_ARG(m->id), STR_ARG(m->address));
 		else
 			err_set(e, EACCES, "node %.*s at %.*s refuses us (status %d)", STR_ARG(m->id), STR_ARG(m->address), head.status);
 	}

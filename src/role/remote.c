@@ -2,6 +2,7 @@
  * peer roles carry the request, the answer and the bytes of every descriptor that goes with them (http/relay.h). */
 #include "role/peer.h"
 
+#include "base/budget.h"
 #include "base/fd.h"
 #include "base/log.h"
 #include "codec/rec.h"
@@ -18,14 +19,15 @@ enum { CALL = RELAY_MESSAGE, ANSWER, FAIL };
 #define CATCH_UP_MS 2000
 
 /* `kinds`: one character for each descriptor, as relay_kind() names them on the side that has them. `seen`: the revision that the
- * request was made at; the other node may be some milliseconds behind, and not know the container yet. */
-struct call_message { int64_t op, timeout_ms; struct str body, kinds; int64_t seen; };
+ * request was made at; the other node may be some milliseconds behind, and not know the container yet. `owner`: remote_call's. */
+struct call_message { int64_t op, timeout_ms; struct str body, kinds; int64_t seen; struct str owner; };
 static const struct field call_message_fields[] = {
 	FIELD(1, call_message, op,         "op",         0),
 	FIELD(2, call_message, timeout_ms, "timeout_ms", 0),
 	FIELD(3, call_message, body,       "body",       0),
 	FIELD(4, call_message, kinds,      "kinds",      0),
 	FIELD(5, call_message, seen,       "seen",       0),
+	FIELD(6, call_message, owner,      "owner",      0),
 	FIELD_END
 };
 
@@ -115,7 +117,7 @@ static int on_answer(void *ctx, struct relay *r, int type, struct str body, stru
 
 static int ask(struct asking *k, const struct member *to, struct err *e)
 {
-	struct call_message m = { k->call.op, k->call.timeout_ms, k->call.body, STR_NONE, seen_here(k->peer) };
+	struct call_message m = { k->call.op, k->call.timeout_ms, k->call.body, STR_NONE, seen_here(k->peer), k->call.owner };
 	char kinds[IPC_FDS_MAX];
 	struct str ahead = STR_NONE;
 	struct conn *conn = peer_dial(k->peer, &k->a, to, "/call", &ahead, e);
@@ -131,8 +133,10 @@ static int ask(struct asking *k, const struct member *to, struct err *e)
 	relay_send(r, CALL, rec_encode_arena(&k->a, call_message_fields, &m));
 	for (size_t i = 0; i < k->nfds && rc == 0; i++)
 		rc = relay_add(r, fd_take(&k->fds[i]), kinds[i], e);
+	budget_begin(k->call.owner);
 	if (rc == 0)
 		rc = relay_run(r, e);
+	budget_end();
 	relay_free(r);
 	if (rc == 0 && k->failed) {
 		*e = k->why;
@@ -205,6 +209,7 @@ void peer_remote(struct peer *p, struct ipc_msg *m)
 	if (rec_decode(&k->a, m->body, remote_call_fields, &k->call, &e) == 0) {
 		k->call.node = arena_str(&k->a, k->call.node);
 		k->call.body = arena_str(&k->a, k->call.body);
+		k->call.owner = arena_str(&k->a, k->call.owner);
 		for (; k->nfds < m->nfds; k->nfds++)
 			k->fds[k->nfds] = ipc_msg_take(m, k->nfds);
 	}
@@ -281,6 +286,7 @@ static int on_call(void *ctx, struct relay *r, int type, struct str body, struct
 		return -1;
 	if (d->in.op < 0 || d->in.op > UINT16_MAX || d->in.timeout_ms < -1 || d->in.timeout_ms > INT32_MAX)
 		return err_set(e, EBADMSG, "an operation out of range");
+	budget_begin(d->in.owner);                    /* until the request ends */
 	d->in.body = arena_str(&d->a, d->in.body);
 	d->nfds = d->in.kinds.n < IPC_FDS_MAX ? d->in.kinds.n : IPC_FDS_MAX;
 	if (stand_ins(r, d->in.kinds, d->fds, e))

@@ -57,6 +57,50 @@ dropped() { # NODE CHAIN: packets for the overlay's port that its rules have dro
 	on "$1" nft list chain ip "triton-cl$$-$1" "$2" | sed -n 's/.*udp dport 4789.* counter packets \([0-9]*\) bytes.* drop$/\1/p'
 }
 
+# Behind NAT a container would come with its node's address, which firewalls let in.
+test_N06_other_nodes_show_a_container_their_published_ports_and_no_more() {
+	on_node 1 probe bb:1 sleep 1000
+	on_node 3 web -p 8080:80 -p 10.77.0.3:8081:80 bb:1 sh -c 'echo hi >/tmp/x; exec httpd -f -p 80 -h /tmp'
+	for at in 1:8080 2:8080 3:8080 3:8081; do until_is 10 hi in_net probe curl -s --max-time 2 "http://10.77.0.$at/x"; done
+	for at in {2,3}:{2376,2377,8443}; do
+		on 1 curl -sk --max-time 5 "https://10.77.0.$at" >/dev/null || fail "nothing listens at 10.77.0.$at"
+		is "$(in_net probe curl -sk --max-time 5 -o /dev/null -w '%{exitcode}' "https://10.77.0.$at")" 7 "no connection to 10.77.0.$at"
+	done
+}
+
+# What a node fetches for an account comes with its address, too.
+test_N06_builds_and_pulls_do_not_get_to_other_nodes() {
+	add() { printf 'FROM bb:1\nADD http://%s:8090/x /\nRUN cat /x\n' "$1" | DOCKER_BUILDKIT=0 docker_at 1 build --no-cache --force-rm - 2>&1 || true; }
+	mkdir -p "$C/www" && echo secret >"$C/www/x"
+	place_create 4
+	servers=
+	for i in 1 2 3 4; do
+		nsenter --net="/run/netns/$NS-$i" timeout 60 busybox httpd -f -p 8090 -h "$C/www" >/dev/null 2>&1 & servers="$servers $!"
+		until_is 10 secret on 1 curl -s --max-time 2 "http://10.77.0.$i:8090/x"
+	done
+	has "$(add 10.77.0.4)" secret                         # a machine outside
+	for i in 1 2 3; do has "$(add 10.77.0.$i)" "not allowed"; done
+	for i in 1 2 3; do node_stop $i; serve_start $i --public-registries-only; done
+	until_ok 30 write_at 1 back
+	has "$(add 10.77.0.4)" "not allowed"
+	has "$(docker_at 1 pull 10.77.0.4:8090/x 2>&1 || true)" "not allowed"
+	kill $servers
+	place_remove 4
+	for i in 1 2 3; do node_stop $i; serve_start $i; done
+	until_ok 30 docker_at 1 image prune -f
+}
+
+test_H19_a_stranger_does_not_keep_nodes_from_each_other() {
+	place_create 4
+	nsenter --net="/run/netns/$NS-4" timeout 60 python3 "$ROOT/test/e2e/flood.py" 10.77.0.3:2377 10.77.0.4 4200 silence >"$C/flood" & flood=$!
+	until_ok 30 grep -q flooding "$C/flood"
+	said=$(docker_at 1 run --rm -e constraint:node==n3 bb:1 echo served 2>&1)
+	kill $flood
+	wait $flood || true
+	place_remove 4
+	is "$said" served
+}
+
 # What is refused is whole: from a node's own address it arrives, before and after.
 test_N08_forged_overlay_packets_are_dropped_and_counted() {
 	docker_at 1 network create n8 >/dev/null

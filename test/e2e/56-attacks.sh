@@ -245,6 +245,19 @@ test_one_account_does_not_take_all_processors() {
 	[ "$wanting" -ge 1 ] && [ "$wanting" -le $most ] || fail "$wanting threads of the api role want a processor"
 }
 
+# Neither needs an account, nor costs the client much.
+test_strangers_do_not_take_all_processors() {
+	local kind flood wanting most=$(($(nproc) / 2 + 10))
+	for kind in hellos pings; do
+		env timeout $((60 * ${E2E_SLOW:-1})) python3 test/e2e/flood.py "$DOCKER_ADDR" 127.0.0.2 $((8 * most)) $kind >"$TMP/$kind" & flood=$!
+		wait_for 30 grep -q flooding "$TMP/$kind"
+		wanting=$(for _ in $(seq 9); do sleep 0.02; cat "/proc/$(role_pid api)"/task/*/stat 2>/dev/null | grep -c ') R ' || true; done | sort -n | sed -n 5p)
+		docker run --rm busybox true
+		kill $flood
+		[ "$wanting" -le $most ] || fail "$kind: $wanting threads of the api role want a processor"
+	done
+}
+
 # The state takes changes in the order that they come, and each may cost it a look at all that its account has.
 test_one_account_does_not_fill_the_queue_of_changes() {
 	local before

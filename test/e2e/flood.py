@@ -4,6 +4,7 @@ Usage: flood.py HOST:PORT FROM-ADDRESS CONNECTIONS KIND
   silence                   begins handshakes, and says no more
   pings                     asks /_ping without a certificate, many ahead
   CERTIFICATES METHOD PATH  reads the answer to that, and asks again when it ends"""
+import contextlib
 import os
 import resource
 import select
@@ -42,24 +43,21 @@ def begin():
 
 def ask(s):
     if kind == "pings":
-        s.sendall(b"GET /_ping HTTP/1.1\r\nHost: d\r\n\r\n" * 3000)
+        s.sendall(b"GET /_ping HTTP/1.1\r\nHost: d\r\n\r\n" * 3000 + b"GET /_ping HTTP/1.0\r\n\r\n")
     elif request:
         s.sendall(f"{request[0]} {request[1]} HTTP/1.1\r\nHost: d\r\nConnection: close\r\n\r\n".encode())
 
 
 hello, crowd, readable, room = client_hello(), {}, select.epoll(), bytearray(1 << 20)
 for s in [begin() for _ in range(int(count))]:
-    ask(s)
+    with contextlib.suppress(OSError):  # closed meanwhile: it begins again below
+        ask(s)
 print("flooding", flush=True)
 while True:
     for fd, _ in readable.poll():
-        try:
+        with contextlib.suppress(OSError):
             if kind != "hellos" and os.readv(fd, [room]):
                 continue
-        except OSError:
-            pass
         crowd.pop(fd).close()
-        try:
+        with contextlib.suppress(OSError):
             ask(begin())
-        except OSError:
-            pass

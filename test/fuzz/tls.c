@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <unistd.h>
 
 #pragma clang diagnostic ignored "-Wunused-parameter"
 
@@ -197,8 +198,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	rest = str_make(p + 2, n - 2);
 	switch (p[0] & 3) {
 	case SERVER:
-		for (int i = 0; i < 2 && rest.n; i++)
-			echo(tls_accept(ready_fd(), id, -1, &e), p[0] & NONBLOCK);
+		for (int i = 0; i < 2 && rest.n; i++) {
+			int fd = ready_fd();
+
+			c = tls_accept(fd, id, -1, &e);
+			if (!c)
+				close(fd);
+			echo(c, p[0] & NONBLOCK);
+		}
 		return 0;
 	case CLIENT:
 		trust.insecure = true;

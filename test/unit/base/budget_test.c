@@ -113,3 +113,53 @@ TEST(who_never_rests_holds_up_the_others_for_a_while_only)
 	CHECK_INT(at_work, budget_workers() + 1);
 	workers_end(all, n);
 }
+
+static char order[16];
+static atomic_int about_to;
+
+static void *stranger(void *address)
+{
+	budget_begin_stranger(str_of(address));
+	about_to++;
+	budget_turn();
+	order[done++] = *(char *)address;
+	budget_end();
+	return NULL;
+}
+
+static void *holds_a_place(void *arg)
+{
+	budget_begin_stranger(STR("h"));
+	budget_work();
+	at_work++;
+	while (!go_on)
+		clock_sleep_ms(1);
+	budget_end();
+	return arg;
+}
+
+/* All places but one are held, so they work one after the other. */
+TEST(the_addresses_of_strangers_take_turns)
+{
+	static char from[][2] = { "a", "a", "a", "b", "b", "c" };
+	pthread_t all[6], holder;
+
+	for (int i = 1; i < budget_workers(); i++)
+		REQUIRE(pthread_create(&holder, NULL, holds_a_place, NULL) == 0 && pthread_detach(holder) == 0);
+	while (at_work < budget_workers() - 1)
+		clock_sleep_ms(1);
+	budget_begin_stranger(STR("me"));
+	budget_work();
+	for (int i = 0; i < 6; i++) {
+		REQUIRE(pthread_create(&all[i], NULL, stranger, from[i]) == 0);
+		while (about_to <= i)
+			clock_sleep_ms(1);
+		clock_sleep_ms(50);
+	}
+	CHECK_INT(done, 0);
+	budget_end();
+	for (int i = 0; i < 6; i++)
+		pthread_join(all[i], NULL);
+	go_on = true;
+	CHECK_STR(str_of(order), "abcaba");
+}

@@ -1,12 +1,16 @@
 /* Two relays over a socket pair, each on a thread: bytes, half closes, losses and messages arrive. */
 #include "http/relay.h"
 
+#include "base/budget.h"
+#include "base/clock.h"
 #include "unit/test.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -226,4 +230,43 @@ TEST(output_arrives_though_input_was_left)
 	CHECK_INT(got, w.n);
 	close(near);
 	finish(x);
+}
+
+static atomic_int at_work, too_many;
+
+static int takes_a_while(void *ctx, struct relay *r, int type, struct str body, struct err *e)
+{
+	(void)ctx, (void)type, (void)body, (void)e;
+	too_many += ++at_work > budget_workers();
+	clock_sleep_ms(20);
+	at_work--;
+	relay_finish(r);
+	return 0;
+}
+
+static void *run_for_ann(void *arg)
+{
+	budget_begin(STR("ann"));
+	run(arg);
+	budget_end();
+	return NULL;
+}
+
+TEST(few_of_one_owner_work_at_a_time)
+{
+	static const char message[8] = { RELAY_MESSAGE };
+	int n = budget_workers() + 8, wire[2];
+	struct end *x = calloc((size_t)n, sizeof *x);
+
+	for (int i = 0; i < n; i++) {
+		REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, wire) == 0 && write(wire[1], message, 8) == 8 && shutdown(wire[1], SHUT_WR) == 0);
+		x[i].r = relay_new(conn_plain(wire[0]), STR_NONE, -1, takes_a_while, NULL, NULL);
+		REQUIRE(pthread_create(&x[i].thread, NULL, run_for_ann, &x[i]) == 0);
+	}
+	for (int i = 0; i < n; i++) {
+		pthread_join(x[i].thread, NULL);
+		CHECK_INT(x[i].rc, 0);
+	}
+	CHECK_INT(too_many, 0);
+	free(x);
 }

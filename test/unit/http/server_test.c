@@ -579,6 +579,31 @@ TEST(h20_limits_of_connections)
 	CHECK(i < 100);
 }
 
+TEST(h19_strangers_who_sit_still_lock_nobody_out)
+{
+	struct http_client early, late;
+	struct str body;
+	struct conn *same;
+	int fd[300];
+
+	world_start(endpoints, true, 200, 200);
+	early = world_client(true);
+	CHECK_INT(ask(&early, "GET", "/owned", "", "", &body), 204);
+	same = early.conn;
+	for (int i = 0; i < 300; i++) {
+		fd[i] = world_connect(world.tls_port);
+		world_send(fd[i], "\x16");            /* a handshake has begun: it has a thread, and is not idle */
+		clock_sleep_ms(1);
+	}
+	late = world_client(true);
+	CHECK_INT(ask(&late, "GET", "/owned", "", "", &body), 204);
+	CHECK_INT(poll(&(struct pollfd){ .fd = fd[0], .events = POLLIN }, 1, 0), 1);
+	CHECK_INT(poll(&(struct pollfd){ .fd = fd[299], .events = POLLIN }, 1, 0), 0);
+	CHECK_INT(poll(&(struct pollfd){ .fd = same->fd, .events = POLLIN }, 1, 0), 0);
+	http_client_release(&early);
+	http_client_release(&late);
+}
+
 /* 0: closed without a word. */
 static int ping_again(void)
 {

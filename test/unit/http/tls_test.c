@@ -28,6 +28,8 @@ static void *accept_one(void *arg)
 	struct accept *a = arg;
 
 	a->conn = tls_accept(a->fd, world.server_id, 5000, &a->err);
+	if (!a->conn)
+		close(a->fd);
 	return NULL;
 }
 
@@ -348,6 +350,41 @@ TEST(empty_records_hold_nobody_up)
 	while ((got = a.conn->ops->read(a.conn, &x, 1, &e)) < 0 && e.code == EAGAIN && reads < 100)
 		reads++;
 	CHECK(got == 1 && x == 'x');
+}
+
+static void *trickle(void *client)
+{
+	unsigned char record[256];
+	struct conn *c = client;
+	size_t n = sealed((struct tls *)c, 23, STR("slowly, slowly"), record);
+
+	for (size_t i = 0; i < n && send(c->fd, record + i, 1, 0) == 1; i++)
+		clock_sleep_ms(20);
+	return NULL;
+}
+
+TEST(h19_a_record_that_trickles_in_has_no_more_time)
+{
+	struct tls_trust trust;
+	struct accept a = { 0 };
+	struct conn *c;
+	pthread_t t;
+	int fds[2];
+	char x;
+
+	world_certificates();
+	trust = by_ca();
+	REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, fds) == 0);
+	a.fd = fds[0];
+	REQUIRE(!pthread_create(&t, NULL, accept_one, &a));
+	c = tls_connect(fds[1], "localhost", &trust, NULL, 5000, &e);
+	pthread_join(t, NULL);
+	REQUIRE(c && a.conn && !pthread_create(&t, NULL, trickle, c));
+	a.conn->timeout_ms = 200;
+	CHECK_INT(a.conn->ops->read(a.conn, &x, 1, &e), -1);
+	CHECK_INT(e.code, ETIMEDOUT);
+	pthread_join(t, NULL);
+	CHECK(a.conn->ops->read(a.conn, &x, 1, &e) == 1 && x == 's');
 }
 
 TEST(h24_bytes_after_a_second_hello_do_not_hold_the_reader)
