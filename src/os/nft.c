@@ -10,6 +10,7 @@
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_conntrack_common.h>
 #include <linux/netfilter/nf_nat.h>
+#include <linux/netfilter/nf_nat.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 #include <linux/rtnetlink.h>
@@ -623,6 +624,25 @@ void nft_reject_tcp(struct nft *n)
 	expr_end(n);
 }
 
+static void immediate(struct nft *n, uint32_t to, const void *p, size_t size)
+{
+	expr(n, "immediate");
+	be32(n, NFTA_IMMEDIATE_DREG, to);
+	value(n, NFTA_IMMEDIATE_DATA, p, size);
+	expr_end(n);
+}
+
+void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last)
+{
+	immediate(n, SLOT(0), (uint8_t[]){ first >> 8, first & 255 }, 2);
+	immediate(n, SLOT(1), (uint8_t[]){ last >> 8, last & 255 }, 2);
+	expr(n, "masq");
+	be32(n, NFTA_MASQ_FLAGS, NF_NAT_RANGE_PROTO_SPECIFIED);
+	be32(n, NFTA_MASQ_REG_PROTO_MIN, SLOT(0));
+	be32(n, NFTA_MASQ_REG_PROTO_MAX, SLOT(1));
+	expr_end(n);
+}
+
 void nft_masquerade(struct nft *n)
 {
 	expr(n, "masq");
@@ -648,10 +668,7 @@ static void nat(struct nft *n, uint32_t type, uint32_t addr, uint32_t port)
 
 void nft_snat(struct nft *n, struct ip to)
 {
-	expr(n, "immediate");
-	be32(n, NFTA_IMMEDIATE_DREG, SLOT(0));
-	value(n, NFTA_IMMEDIATE_DATA, to.b, to.family == 6 ? 16 : 4);
-	expr_end(n);
+	immediate(n, SLOT(0), to.b, to.family == 6 ? 16 : 4);
 	nat(n, NFT_NAT_SNAT, SLOT(0), 0);
 }
 

@@ -112,6 +112,7 @@ void nft_verdict(struct nft *n, enum nft_end v);
 void nft_reject(struct nft *n);                                  /* ICMP port unreachable: the kernel sends few of them */
 void nft_reject_tcp(struct nft *n);                              /* a reset; after nft_l4proto(TCP) */
 void nft_masquerade(struct nft *n);
+void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last); /* to one of these; after nft_l4proto */
 void nft_snat(struct nft *n, struct ip to);
 void nft_counter(struct nft *n);
 /* Redirect by a map to (IP, port) with the key (PROTO, PORT) or, with `by_ip`, (PROTO, IP, PORT). Not in the map: go on. */

@@ -6,6 +6,7 @@
 #define ETHER_ARP  0x0806
 #define ETHER_IPV6 0x86dd
 #define ICMP_PING  8
+#define DNS_PORT   53
 
 /* ICMPv6 (RFC 4443, RFC 4861) */
 enum { ICMP6_PING = 128, ROUTER_ADVERT = 134, NEIGHBOUR_SOLICIT = 135, NEIGHBOUR_ADVERT = 136, REDIRECT = 137 };
@@ -18,6 +19,7 @@ static const enum nft_key sender[] = { NFT_KEY_IFNAME, NFT_KEY_MAC, NFT_KEY_IP, 
 static const enum nft_key sender6[] = { NFT_KEY_IFNAME, NFT_KEY_MAC, NFT_KEY_IP6, NFT_KEY_END };
 static const enum nft_key interface[] = { NFT_KEY_IFNAME, NFT_KEY_END };
 static const struct cidr anywhere;
+static const uint8_t dns_protos[] = { IPPROTO_UDP, IPPROTO_TCP };
 
 /* What differs between the two tables that are otherwise alike. */
 struct side {
@@ -84,7 +86,8 @@ static void node_dnat(struct nft *n, const struct rules_node *r, struct cidr loo
 
 /* Out to the world: the node's address instead of the uplink's. Into a network: clients keep their address, but for those that a
  * network could not answer (127.0.0.1) or would take for itself (its own uplink, when a container asks for a port that its own
- * network publishes). */
+ * network publishes). Of the node's ports towards a name server containers get the lower half only: one could take all in a second, and then
+ * the dns role could ask for nobody. */
 static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loopback)
 {
 	nft_chain(n, "postrouting", NFT_NAT, NFT_POSTROUTING, SRCNAT, NFT_ACCEPT);
@@ -92,6 +95,13 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_oif(n, NFT_IS, r->uplinks);
 	nft_saddr(n, NFT_IS, loopback);
 	nft_masquerade(n);
+	for (size_t i = 0; i < sizeof dns_protos; i++) {
+		nft_rule(n, "postrouting");
+		nft_saddr(n, NFT_IS, r->pool);
+		nft_l4proto(n, dns_protos[i]);
+		nft_dport(n, DNS_PORT);
+		nft_masquerade_ports(n, 1024, 32767);
+	}
 	nft_rule(n, "postrouting");
 	nft_saddr(n, NFT_IS, r->pool);
 	nft_masquerade(n);
@@ -198,7 +208,6 @@ void rules_node(struct nft *n, const struct rules_node *r)
 
 static void network_input(struct nft *n, const struct side *s, const struct overlay_network *net)
 {
-	static const uint8_t protos[] = { IPPROTO_UDP, IPPROTO_TCP };
 	size_t i;
 
 	nft_chain(n, "input", NFT_FILTER, NFT_INPUT, FILTER, NFT_DROP);
@@ -209,12 +218,12 @@ static void network_input(struct nft *n, const struct side *s, const struct over
 		neighbours(n, "input", OVERLAY_BRIDGE);
 		neighbours(n, "input", OVERLAY_UPLINK);
 	}
-	for (i = 0; i < 2 && s->family == 4; i++) {       /* the dns role listens there */
+	for (i = 0; i < sizeof dns_protos && s->family == 4; i++) { /* the dns role listens there */
 		nft_rule(n, "input");
 		nft_iif(n, NFT_IS, OVERLAY_BRIDGE);
 		nft_daddr(n, NFT_IS, (struct cidr){ net->gateway, 32 });
-		nft_l4proto(n, protos[i]);
-		nft_dport(n, 53);
+		nft_l4proto(n, dns_protos[i]);
+		nft_dport(n, DNS_PORT);
 		nft_verdict(n, NFT_ACCEPT);
 	}
 	nft_rule(n, "input");

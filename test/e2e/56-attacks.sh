@@ -281,6 +281,26 @@ test_one_account_leaves_ports_to_others() {
 	docker rm -f many0 many1 many2 many3 many4 >/dev/null
 }
 
+# All go out with the node's address, which has 65,535 ports towards one server. The dns role asks from those that the kernel gives it, 32768 and above.
+test_containers_leave_ports_towards_name_servers_to_the_node() {
+	local server
+	nsenter --net="/run/netns/$OUT" python3 -c 'import socket
+s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+s.bind(("192.0.2.2", 53))
+print("ready", flush=True)
+while True: print(s.recvfrom(9)[1][1], flush=True)' >"$TMP/ports" & server=$!
+	wait_for 10 grep -q ready "$TMP/ports"
+	docker run -d --name asks busybox sleep 1000 >/dev/null
+	nsenter --net="/proc/$(inspect asks '{{.State.Pid}}')/ns/net" python3 -c 'import socket
+for port in range(1535, 65536, 1000):
+    s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
+    s.bind(("", port))
+    s.sendto(b"?", ("192.0.2.2", 53))'
+	wait_for 10 eval '[ "$(wc -l <"$TMP/ports")" = 66 ]'
+	kill $server
+	[ "$(sort -n "$TMP/ports" | tail -1)" -lt 32768 ] || fail "it had port $(sort -n "$TMP/ports" | tail -1)"
+}
+
 # The table is the whole machine's, and an established connection stays in it for days.
 # limit test_who_fills_the_table_of_connections_loses_his 60
 test_who_fills_the_table_of_connections_loses_his() {
