@@ -59,7 +59,7 @@ static int on_revision(struct ipc_req *r, void *in, struct err *e)
 	(void)e;
 	n->alone = ((struct revision *)in)->alone;
 	view_notify(n->view, ((struct revision *)in)->n);
-	loop_after(&n->loop, &n->scan, 0);
+	scan_within(n, 0);
 	if (n->joined && !n->registered && !n->introduced_ms) /* once: the lease counts from when that was sent which is answered */
 		begin(n);                             /* one that joined has waited for its first state */
 	return 0;
@@ -95,7 +95,7 @@ static void registered(void *ctx, const struct err *e, struct str payload)
 	if (!n->settled)
 		return;
 	pool_open(n);
-	loop_after(&n->loop, &n->scan, 0);
+	scan_within(n, 0);
 	if (!n->ready && !n->stopping)                /* then it means that all containers have ended */
 		ipc_chan_event(n->serve, OP_READY, NULL, NULL, NULL, 0);
 	n->ready = true;
@@ -201,7 +201,7 @@ static int on_stop(struct ipc_req *r, void *in, struct err *e)
 	(void)in;
 	(void)e;
 	stop_all(n);
-	loop_after(&n->loop, &n->scan, 0);
+	scan_within(n, 0);
 	return 0;
 }
 
@@ -246,8 +246,14 @@ static bool all_stopped(struct node_role *n)
 		n->untold_ms = now + UNTOLD_MS;
 	if (now >= n->untold_ms)
 		return true;
-	loop_after(&n->loop, &n->scan, n->untold_ms - now);
+	scan_within(n, n->untold_ms - now);
 	return false;
+}
+
+void scan_within(struct node_role *n, int64_t ms)
+{
+	if (!n->scan.slot || clock_mono_ms() + ms < n->scan.at_ms)
+		loop_after(&n->loop, &n->scan, ms);
 }
 
 static void scan(struct loop_timer *t)
@@ -302,7 +308,7 @@ static void sweep(struct loop_timer *t)
 		net_sweep(n, &now);                   /* those of an account that was removed */
 		if (n->dns_dirty || n->far_again || overlay_remotes_lost(n->overlay)) {
 			n->remotes_dirty = true;
-			loop_after(&n->loop, &n->scan, 0);
+			scan_within(n, 0);
 		}
 	}
 	view_end(&now);
@@ -413,7 +419,6 @@ static int node_run(struct node_role *n, struct err *e)
 	n->sweep.fire = sweep;
 	n->nets_timer.fire = nets_look;
 	n->flows_timer.fire = net_flows;
-	n->turn_timer.fire = net_turn;
 	n->udp.rest.fire = net_udp_rested;
 	n->report_timer.fire = report_later;
 	n->room_timer.fire = images_room;

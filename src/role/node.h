@@ -26,7 +26,7 @@
 struct node_role {
 	struct loop     loop;
 	struct loop_watch signals, images_watch;
-	struct loop_timer scan, sweep, nets_timer, report_timer, room_timer, flows_timer, turn_timer;
+	struct loop_timer scan, sweep, nets_timer, report_timer, room_timer, flows_timer;
 	int64_t         introduced_ms;                /* clock_boot_ms: when it told the state who it is */
 	struct ipc_chan *serve, *state, *api, *peer, *dns;
 	struct view    *view;
@@ -41,7 +41,6 @@ struct node_role {
 	struct map      far_changed;                  /* containers and accounts whose ports, if they have any, are to be looked at */
 	struct share    far_share;
 	struct map      turns;                        /* account -> struct turns (node_remotes.c) */
-	int64_t         turn_ms;                      /* when turn_timer is due, monotonic */
 	struct list     workers;                      /* children at the files of builds */
 	struct list     fetches;                      /* images on their way from other nodes */
 	struct list     reports;                      /* struct report not yet acknowledged by the state role */
@@ -144,6 +143,9 @@ typedef void ask_done_fn(struct local *l, void *ctx, const struct shim_reply *r,
 void shim_ask(struct local *l, const struct shim_call *c, int fd, ask_done_fn *done, void *ctx);
 bool shim_gone(const struct err *e);                       /* what `done` was told: there is no shim any more, so no container either */
 void shim_asks_take(struct local *l);                      /* what is answered already */
+
+/* node.c */
+void scan_within(struct node_role *n, int64_t ms);    /* a look at all that is to be done; one that is due sooner will do */
 
 /* node_start.c */
 void start_begin(struct local *l, struct view_txn *t); /* or wait for its image: then the scan comes again */
@@ -256,7 +258,6 @@ void net_changed(struct node_role *n, struct str account); /* its networks are t
  * remotes_dirty. */
 void net_remotes(struct node_role *n, struct view_txn *t);
 void net_event(struct node_role *n, const struct event *ev);
-void net_turn(struct loop_timer *t);                  /* n->turn_timer */
 bool address_ip(struct str address, struct ip *ip);   /* of "HOST:PORT"; false: the host is no address */
 
 /* node_pool.c: zygotes for the next starts. */

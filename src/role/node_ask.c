@@ -41,7 +41,7 @@ static void finish(struct ask *k, const struct shim_reply *r, const struct err *
 	if (k->done)
 		k->done(l, k->ctx, r, e);
 	free(k);
-	loop_after(loop, &l->n->scan, 0);             /* what has waited for it, and l itself if it was only kept for this */
+	scan_within(l->n, 0);                         /* what has waited for it, and l itself if it was only kept for this */
 }
 
 static void take(struct ask *k)

@@ -62,9 +62,7 @@ static void not_changed(struct local *l, const struct err *e)
 
 void connect_again(struct loop_timer *t)
 {
-	struct node_role *n = list_entry(t, struct local, connect_timer)->n;
-
-	loop_after(&n->loop, &n->scan, 0);
+	scan_within(list_entry(t, struct local, connect_timer)->n, 0);
 }
 
 static void connect_end(struct connecting *p)
@@ -78,7 +76,7 @@ static void connect_end(struct connecting *p)
 	close(p->watch.fd);
 	l->connecting = NULL;
 	if (l->phase != RUNNING) {
-		loop_after(&l->n->loop, &l->n->scan, 0);
+		scan_within(l->n, 0);
 	} else if (p->links.e.code && !r.failed_endpoint.n) { /* what leaves may be there still: no word of success */
 		not_changed(l, &p->links.e);
 	} else {

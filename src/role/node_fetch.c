@@ -55,7 +55,7 @@ static void ended(struct fetch *f, const struct err *e)
 		list_remove(&w->link);
 		free(w);
 	}
-	loop_after(&f->n->loop, &f->n->scan, 0);
+	scan_within(f->n, 0);
 	if (!e || !f->n->fetch_failed)                /* after two failures, at the next sweep */
 		copies_soon(f->n);
 	f->n->fetch_failed = e;

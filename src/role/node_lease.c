@@ -39,7 +39,7 @@ void lease_renew(struct node_role *n, int64_t asked_ms)
 	n->lease.until_ms = asked_ms + LEASE_MS;
 	remember(n);
 	if (was_over && !lease_over(n))
-		loop_after(&n->loop, &n->scan, 0);    /* what waited may start */
+		scan_within(n, 0);                    /* what waited may start */
 }
 
 struct question { struct node_role *n; int64_t asked_ms; };

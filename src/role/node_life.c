@@ -117,7 +117,7 @@ void life_watch(struct local *l, int fd)
 
 static void start_now(struct loop_timer *t)
 {
-	loop_after(&LOCAL_OF(t, start_timer)->n->loop, &LOCAL_OF(t, start_timer)->n->scan, 0);
+	scan_within(LOCAL_OF(t, start_timer)->n, 0);
 }
 
 /* --- the end ------------------------------------------------------------------------------------------ */
@@ -325,7 +325,7 @@ static void shim_event(struct loop_watch *w, uint32_t events)
 	if (l->watch_fd >= 0 && (got == 0 || e.code != EAGAIN))
 		shim_lost(l);
 	if (l->n->stopping)                           /* it may have been the last, and no leader there to answer a report */
-		loop_after(&l->n->loop, &l->n->scan, 0);
+		scan_within(l->n, 0);
 }
 
 /* --- one step ----------------------------------------------------------------------------------------- */
@@ -344,7 +344,7 @@ static void removal(struct local *l)
 	if (l->phase == STARTING || !shim_finished(l))
 		return;
 	if (wipe(l)) {
-		loop_after(&l->n->loop, &l->n->scan, WIPE_AGAIN_MS);
+		scan_within(l->n, WIPE_AGAIN_MS);
 		return;
 	}
 	usage_removed(l);

@@ -33,20 +33,11 @@ static struct turns *turns_of(struct node_role *n, struct str account)
 /* False: not yet, and the scan comes again in time. */
 static bool turn_has_come(struct node_role *n, const struct share *s)
 {
-	int64_t at = share_next_ms(s), wait = at - clock_mono_ms();
+	int64_t wait = share_next_ms(s) - clock_mono_ms();
 
-	if (wait > 0 && (!n->turn_timer.slot || at < n->turn_ms)) {
-		n->turn_ms = at;
-		loop_after(&n->loop, &n->turn_timer, wait);
-	}
+	if (wait > 0)
+		scan_within(n, wait);
 	return wait <= 0;
-}
-
-void net_turn(struct loop_timer *t)
-{
-	struct node_role *n = NODE_OF(t, turn_timer);
-
-	loop_after(&n->loop, &n->scan, 0);
 }
 
 /* `publisher`: a container, or an account for all of its. */

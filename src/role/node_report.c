@@ -68,7 +68,7 @@ static void answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct
 	if (l)
 		life_syncs(l);
 	next_of(n, id);
-	loop_after(&n->loop, &n->scan, 0);
+	scan_within(n, 0);
 }
 
 /* Something of the same container was told before this, and is not recorded yet. Where a leader elsewhere records it, it may fail

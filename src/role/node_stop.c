@@ -136,7 +136,7 @@ void pause_again(struct loop_timer *t)
 
 	if (view_begin(l->n->view, &now, &e) || record_read(l, &now) != 1 || !l->rec.want_paused)
 		thaw(l);                              /* given up: its record asks for nothing, so no scan comes to it */
-	loop_after(&l->n->loop, &l->n->scan, 0);
+	scan_within(l->n, 0);
 }
 
 /* Looks again after a quarter of what it has taken so far. */

@@ -60,7 +60,7 @@ static void waiting_gone(struct loop_watch *w, uint32_t events)
 	if (recv(w->fd, &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0)
 		return;
 	start_attach_close(p);
-	loop_after(&n->loop, &n->scan, 0);            /* the local may have been there for nothing else */
+	scan_within(n, 0);                            /* the local may have been there for nothing else */
 }
 
 static bool may_wait(const struct local *l)
