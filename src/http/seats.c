@@ -156,6 +156,11 @@ int seat_own(struct seat *seat, struct str owner, struct err *e)
 	return full ? err_set(e, EAGAIN, "account %.*s has half of all connections that this node can have; close some of them", STR_ARG(owner)) : 0;
 }
 
+bool seat_is_strangers(const struct seat *seat)
+{
+	return seat->stranger;
+}
+
 void seat_budget(const struct seat *seat)
 {
 	if (seat->stranger)

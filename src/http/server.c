@@ -66,6 +66,7 @@ struct server {
 	int             epoll, wake;
 	int             turned_away;                  /* since told_ms, when the log had it; both are the acceptor's */
 	int64_t         told_ms;
+	_Atomic int64_t stranger_s;                   /* when the log had a stranger's failed request, monotonic */
 	int             threads, spare, queued;
 	int             drain_ms;
 	atomic_bool     stopping;
@@ -149,6 +150,14 @@ static void client_free(struct client *c)
 
 /* --- one request ------------------------------------------------------------------------------------ */
 
+/* One a second: whoever reaches the port could push all else out of the log. */
+static bool is_one_too_many(struct server *s, const struct req *r)
+{
+	int64_t now = clock_mono_ms() / 1000;
+
+	return r->status >= 400 && !r->taken && seat_is_strangers(r->conn->on_free_arg) && atomic_exchange(&s->stranger_s, now) == now;
+}
+
 /* Not r->conn: the pump may have taken and freed it by now. */
 static void log_request(struct req *r, const char *peer, const struct err *e)
 {
@@ -231,7 +240,8 @@ static enum visit serve_request(struct server *s, struct client *c)
 			refuse(&r, 503, &e, "too many connections to this node, or from your address; try again later");
 		} else {
 			request_answer(&r, &e);
-			log_request(&r, c->peer, &e);
+			if (!is_one_too_many(s, &r))
+				log_request(&r, c->peer, &e);
 		}
 		if (r.streaming)                      /* begun and not ended: the client must see that it was cut */
 			r.keep = false;

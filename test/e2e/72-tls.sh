@@ -46,6 +46,14 @@ END
 	is "$(role_pid api)" "$pid" "api"
 }
 
+test_strangers_do_not_fill_the_log() {
+	local began=$SECONDS lines
+	is "$(curl -sS --cacert "$DOCKER_CERT_PATH/ca.pem" -X POST -w '%{http_code}\n' -o /dev/null "https://$DOCKER_ADDR/stranger/[1-300]" | grep -c 401)" 300
+	wait_for 5 grep -q /stranger/ "$RUN/log/triton.log"
+	lines=$(grep -c /stranger/ "$RUN/log/triton.log")
+	[ "$lines" -le $((SECONDS - began + 2)) ] || fail "$lines lines in $((SECONDS - began)) s"
+}
+
 test_h23_certificates_that_are_nobodys() {
 	local ca="-CA $TMP/ca.pem -CAkey $TMP/ca.key -CAcreateserial" name
 	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout "$TMP/ca.key" -out "$TMP/ca.pem" -subj /CN=other -days 2 2>/dev/null
