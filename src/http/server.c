@@ -534,7 +534,8 @@ static bool accept_one(struct server *s, struct door *d)
 	char address[48];
 	int fd;
 
-	if (seats_clearing(&s->seats)) {              /* they come faster than they can be sent away: the kernel's queue keeps them in order */
+	/* They come faster than they can be sent away: the kernel's queue keeps them in order. */
+	if (!d->unix_socket && seats_clearing(&s->seats)) {
 		clock_sleep_ms(1);
 		return false;
 	}

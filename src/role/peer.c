@@ -1,11 +1,13 @@
 #include "role/peer.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/ip.h"
 #include "base/log.h"
 #include "codec/hex.h"
 #include "codec/pubkey.h"
+#include "codec/json.h"
 #include "codec/rec.h"
 #include "codec/seal.h"
 #include "codec/x509.h"
@@ -25,6 +27,7 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #define CONNECTIONS_MAX  4096
 #define VIEW_TIMEOUT_MS  30000
@@ -34,6 +37,8 @@
 #define THREAD_STACK     (192 << 10)                  /* a TLS handshake needs the most */
 #define KNOCK_MS         1000
 #define MOVED_MAX        (sizeof(((struct peer *)0)->moved) / sizeof(struct moved))
+#define JOIN_BYTES       8192                         /* of a request to join, which anybody may send */
+#define JOINS_AT_ONCE    8                            /* whose tokens the leader is asked about, in the operator's queue */
 #define JOIN_PUBLIC      1                            /* endpoint flag: answers without a node's certificate */
 #define LEAVING_TOO      2                            /* endpoint flag: also to a node that was removed and is still in the log */
 
@@ -251,8 +256,14 @@ static int join_command(struct peer *p, struct arena *a, struct node_join *in, s
 	struct command_done done = { 0 };
 	struct ipc_call c = { .op = OP_COMMAND, .in_fields = command_call_fields, .in = &call, .out_fields = command_done_fields,
 		.out = &done, .timeout_ms = 20000 };
+	int rc;
 
-	return ipc_call(p->state, a, &c, e) || rec_decode(a, done.payload, node_joined_fields, out, e) ? -1 : 0;
+	budget_rest();
+	if (sem_timedwait(&p->joins, &(struct timespec){ .tv_sec = time(NULL) + 3 }))
+		return err_set(e, EAGAIN, "too many machines ask to join; try again");
+	rc = ipc_call(p->state, a, &c, e);
+	sem_post(&p->joins);
+	return rc ? -1 : rec_decode(a, done.payload, node_joined_fields, out, e);
 }
 
 static int join_take(struct req *r, struct err *e)
@@ -265,9 +276,10 @@ static int join_take(struct req *r, struct err *e)
 	struct ca_seal point = { 0 }, sealed = { 0 };
 	struct ipc_call c = { .op = OP_CA_SEAL, .in_fields = ca_seal_fields, .in = &point, .out_fields = ca_seal_fields, .out = &sealed,
 		.timeout_ms = 5000 };
+	struct str body;
 
-	if (req_json(r, join_request_fields, &q, e) || join_check(a, &q, &in, &point.point, e) || join_command(p, a, &in, &out, e) ||
-	    ipc_call(p->serve, a, &c, e))
+	if (req_body(r, JOIN_BYTES, &body, e) || json_decode(a, body, join_request_fields, &q, e) || join_check(a, &q, &in, &point.point, e) ||
+	    join_command(p, a, &in, &out, e) || ipc_call(p->serve, a, &c, e))
 		return -1;
 	log_info("a machine joined", L("node", out.node.id), L("name", out.node.name), L("address", out.node.address));
 	return reply(r, 200, join_answer_fields, &(struct join_answer){ .ca_pem = p->ca_pem, .sealed = hex_encode(a, sealed.point),
@@ -552,6 +564,7 @@ static int start(struct peer *p, char **argv, struct server **server, struct err
 
 	*p = (struct peer){ .node_id = str_of(argv[2]), .server = strtoll(argv[4], NULL, 10), .address = str_of(argv[5]),
 		.ca_pem = front_file(&a, "ca"), .lock = PTHREAD_MUTEX_INITIALIZER };
+	sem_init(&p->joins, 0, JOINS_AT_ONCE);
 	p->tls = tls_identity_new(front_file(&a, "cert"), key, e);
 	secret_wipe((char *)key.p, key.n);
 	if (!p->tls)

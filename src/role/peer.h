@@ -12,6 +12,7 @@
 #include "store/view.h"
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 
 struct member {                                       /* a node as we know it, or as it showed itself */
@@ -31,6 +32,7 @@ struct peer {
 	struct tls_identity *tls;
 	struct str           ca_pem, node_id, address;
 	int64_t              server;                  /* given when this node joined; 0: it made its data center */
+	sem_t                joins;
 	pthread_mutex_t      lock;
 	struct member        met[8];                  /* who came while our state was behind and did not know them; text below */
 	char                 met_text[8][2][128];

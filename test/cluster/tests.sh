@@ -14,6 +14,20 @@ test_three_join_and_vote() {
 	is "$(for i in 1 2 3; do status_at $i | jq -r '.nodes | length'; done | tr '\n' ' ')" "3 3 3 "
 }
 
+# Anybody may ask, and only the leader knows whether the token is good.
+test_who_has_no_token_takes_little_of_a_node() {
+	asks() { on 1 curl -sk --no-progress-meter --max-time 30 -o /dev/null -w '%{http_code}\n' -H 'Content-Type: application/json' "$@"; }
+	head -c 100000 /dev/zero | tr '\0' ' ' >"$C/long"
+	is "$(asks -d @"$C/long" https://10.77.0.1:2377/join)" 413
+	jq -nc --arg now "$(date -u +%FT%TZ)" '{protocol: 1, token: "x", id: ("1" * 32), name: "x", address: "", point: ("04" * 65), $now}' >"$C/asks"
+	kill -STOP "$(role_pid 1 state)"
+	asks -Z --parallel-immediate -d @"$C/asks" 'https://10.77.0.1:2377/join?[1-40]' >"$C/answers" & asking=$!
+	sleep 5
+	kill -CONT "$(role_pid 1 state)"
+	wait $asking
+	[ "$(grep -c 503 "$C/answers")" -ge 32 ] || fail "the state was asked for more than eight: $(sort "$C/answers" | uniq -c | xargs)"
+}
+
 test_a_token_is_good_once_and_for_one_data_center() {
 	t=$(token 1)
 	has "$(joining --join 10.77.0.1:2377 --token "${t%?}")" "the token is not whole"
