@@ -1,6 +1,6 @@
 /* A byte connection: plain socket or TLS behind one vtable. Blocking with a timeout per call; one thread at a time
- * (the pump uses the non-blocking side). Owns its descriptor. Of the thread's owner (base/budget.h): a read of TLS may return at work, waiting
- * and the two functions that write all end with a rest. Errors: ETIMEDOUT, EPIPE, ECONNRESET, EPROTO (TLS). */
+ * (the pump uses the non-blocking side). Owns its descriptor. Errors: ETIMEDOUT, EPIPE, ECONNRESET, EPROTO (TLS).
+ * A read of TLS takes a turn of the thread's owner (base/budget.h), and may return with it; waiting ends that, and so do conn_write_all and conn_writev_all. */
 #ifndef HTTP_CONN_H
 #define HTTP_CONN_H
 

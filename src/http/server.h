@@ -96,7 +96,7 @@ int req_body(struct req *r, size_t max, struct str *out, struct err *e);
 /* An empty body decodes as {}; any other must be declared application/json (EINVAL). */
 int req_json(struct req *r, const struct field *f, void *out, struct err *e);
 /* For `authorize`: the connection counts as this account's until it is closed. EAGAIN when that has half of all that there may be, from however
- * many addresses. So do the memory and the work of this request (base/budget.h): req_body() takes its turn, and whatever reads or writes the
+ * many addresses. So do the memory and the work of this request (base/budget.h): req_body() returns with a turn, and whatever else reads or writes the
  * connection ends it. STR_NONE: somebody without such limits, an operator or a node. Until this is said it is a stranger's (http/seats.h). */
 int  req_owner(struct req *r, struct str owner, struct err *e);
 
