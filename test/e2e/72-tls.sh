@@ -48,9 +48,9 @@ END
 
 test_strangers_do_not_fill_the_log() {
 	local began=$SECONDS lines
-	is "$(curl -sS --cacert "$DOCKER_CERT_PATH/ca.pem" -X POST -w '%{http_code}\n' -o /dev/null "https://$DOCKER_ADDR/stranger/[1-300]" | grep -c 401)" 300
-	wait_for 5 grep -q /stranger/ "$RUN/log/triton.log"
-	lines=$(grep -c /stranger/ "$RUN/log/triton.log")
+	is "$(curl -sS --cacert "$DOCKER_CERT_PATH/ca.pem" -X POST -w '%{http_code}\n' -o /dev/null "https://$DOCKER_ADDR/keyless/[1-300]" | grep -c 401)" 300
+	wait_for 5 grep -q /keyless/ "$RUN/log/triton.log"
+	lines=$(grep -c /keyless/ "$RUN/log/triton.log")
 	[ "$lines" -le $((SECONDS - began + 2)) ] || fail "$lines lines in $((SECONDS - began)) s"
 }
 
