@@ -319,17 +319,14 @@ static size_t sealed(struct tls *t, int type, struct str content, unsigned char 
 	return n;
 }
 
-TEST(empty_records_hold_nobody_up)
+/* The client's end, with nothing between the two. */
+static struct conn *connect_directly(struct conn **server)
 {
-	static unsigned char many[160 << 10];
 	struct tls_trust trust;
 	struct accept a = { 0 };
 	struct conn *c;
 	pthread_t t;
-	size_t n = 0;
-	int fds[2], waiting = 0, reads = 0;
-	ssize_t got;
-	char x;
+	int fds[2];
 
 	world_certificates();
 	trust = by_ca();
@@ -339,15 +336,28 @@ TEST(empty_records_hold_nobody_up)
 	c = tls_connect(fds[1], "localhost", &trust, NULL, 5000, &e);
 	pthread_join(t, NULL);
 	REQUIRE(c && a.conn);
+	*server = a.conn;
+	return c;
+}
+
+TEST(empty_records_hold_nobody_up)
+{
+	static unsigned char many[160 << 10];
+	struct conn *s, *c = connect_directly(&s);
+	size_t n = 0;
+	int waiting = 0, reads = 0;
+	ssize_t got;
+	char x;
+
 	while (n + 64 < sizeof many)
 		n += sealed((struct tls *)c, 23, STR(""), many + n);
-	CHECK_INT(send(fds[1], many, n, 0), n);
+	CHECK_INT(send(c->fd, many, n, 0), n);
 	CHECK_OK(conn_write_all(c, "x", 1, &e), e);
-	conn_nonblock(a.conn, true);
-	CHECK_INT(a.conn->ops->read(a.conn, &x, 1, &e), -1);
+	conn_nonblock(s, true);
+	CHECK_INT(s->ops->read(s, &x, 1, &e), -1);
 	CHECK_INT(e.code, EAGAIN);
-	CHECK(ioctl(fds[0], FIONREAD, &waiting) == 0 && waiting > 0);
-	while ((got = a.conn->ops->read(a.conn, &x, 1, &e)) < 0 && e.code == EAGAIN && reads < 100)
+	CHECK(ioctl(s->fd, FIONREAD, &waiting) == 0 && waiting > 0);
+	while ((got = s->ops->read(s, &x, 1, &e)) < 0 && e.code == EAGAIN && reads < 100)
 		reads++;
 	CHECK(got == 1 && x == 'x');
 }
@@ -365,26 +375,16 @@ static void *trickle(void *client)
 
 TEST(h19_a_record_that_trickles_in_has_no_more_time)
 {
-	struct tls_trust trust;
-	struct accept a = { 0 };
-	struct conn *c;
+	struct conn *s, *c = connect_directly(&s);
 	pthread_t t;
-	int fds[2];
 	char x;
 
-	world_certificates();
-	trust = by_ca();
-	REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, fds) == 0);
-	a.fd = fds[0];
-	REQUIRE(!pthread_create(&t, NULL, accept_one, &a));
-	c = tls_connect(fds[1], "localhost", &trust, NULL, 5000, &e);
-	pthread_join(t, NULL);
-	REQUIRE(c && a.conn && !pthread_create(&t, NULL, trickle, c));
-	a.conn->timeout_ms = 200;
-	CHECK_INT(a.conn->ops->read(a.conn, &x, 1, &e), -1);
+	REQUIRE(!pthread_create(&t, NULL, trickle, c));
+	s->timeout_ms = 200;
+	CHECK_INT(s->ops->read(s, &x, 1, &e), -1);
 	CHECK_INT(e.code, ETIMEDOUT);
 	pthread_join(t, NULL);
-	CHECK(a.conn->ops->read(a.conn, &x, 1, &e) == 1 && x == 's');
+	CHECK(s->ops->read(s, &x, 1, &e) == 1 && x == 's');
 }
 
 TEST(h24_bytes_after_a_second_hello_do_not_hold_the_reader)
