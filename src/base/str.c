@@ -210,6 +210,14 @@ const struct str *pairs_get(const struct pairs *p, struct str key)
 	return NULL;
 }
 
+bool strs_eq(const struct strs *a, const struct strs *b)
+{
+	for (size_t i = 0; i < a->n && a->n == b->n; i++)
+		if (!str_eq(a->v[i], b->v[i]))
+			return false;
+	return a->n == b->n;
+}
+
 bool strs_has(const struct strs *l, struct str s)
 {
 	size_t i;

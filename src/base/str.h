@@ -127,5 +127,6 @@ bool str_glob(struct str glob, struct str name);
 
 const struct str *pairs_get(const struct pairs *p, struct str key); /* NULL when absent */
 bool strs_has(const struct strs *l, struct str s);
+bool strs_eq(const struct strs *a, const struct strs *b); /* also in their order */
 
 #endif

@@ -1,7 +1,5 @@
 #include "image/address.h"
 
-#include "base/ip.h"
-
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
@@ -52,6 +50,11 @@ enum address_class address_class_of(const struct sockaddr *sa)
 	if (sa->sa_family == AF_INET6)
 		return class_v6(((const struct sockaddr_in6 *)sa)->sin6_addr.s6_addr);
 	return ADDRESS_FORBIDDEN;
+}
+
+enum address_class address_class_of_ip(struct ip ip)
+{
+	return ip.family == 6 ? class_v6(ip.b) : class_v4(ip_v4(ip));
 }
 
 /* As IPv6 has it: an IPv4 address is ::ffff:a.b.c.d. */

@@ -4,12 +4,14 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "base/ip.h"
 
 #include <netinet/in.h>
 
 enum address_class { ADDRESS_PUBLIC, ADDRESS_PRIVATE, ADDRESS_LOOPBACK, ADDRESS_FORBIDDEN }; /* forbidden: link-local, multicast, ... */
 
 enum address_class address_class_of(const struct sockaddr *sa);
+enum address_class address_class_of_ip(struct ip ip);
 
 /* Of the other nodes, as text; copied. They are the process's, like this machine's own, and set before it has threads. */
 void        address_nodes_set(struct strs all);

@@ -61,7 +61,7 @@ enum command {
 	 *   REMOVED: the record and its keys (name, address, ports, slot, execs, C/, w/) go; anonymous volumes when remove_volumes or auto_remove; events (die before if not yet) destroy
 	 * Several facts may come in one report, in this order: exited, removed. The w/ key goes when container_settled(). */
 	CMD_NODE_REPORT       = 30,
-	CMD_NODE_REGISTER     = 31, /* node: at each start of the node role; seen=now */
+	CMD_NODE_REGISTER     = 31, /* node: at each start of the node role, and when the machine's addresses change; seen=now */
 
 	CMD_NODE_JOIN         = 32, /* node_join, from the peer role of any node -> node_joined: uses up a token, makes the node's record with a new server id.
 	                             * EPERM "this token was used already" / "... expired" / "there is no such token"; the same node (id and key) may ask again */

@@ -166,6 +166,7 @@ const struct field node_fields[] = {
 	FIELD(18, node, labels,  "labels",  0),
 	FIELD(19, node, records, "records", 0),
 	FIELD(20, node, hostname, "hostname", 0),
+	FIELD(21, node, other_ips, "other_ips", 0),
 	FIELD_KEEP_UNKNOWN(node, unknown),
 	FIELD_END
 };

@@ -100,10 +100,12 @@ struct node {
 	struct pairs labels;
 	int64_t    records;                           /* what its build knows (base/version.h); 0: 1 */
 	struct str hostname;                          /* as the machine calls itself; builds before the field say it in `name` */
+	struct strs other_ips;                        /* that the machine has besides `address`: containers are kept from them, too */
 	struct str unknown;
 };
 extern const struct field node_fields[];
 
+#define NODE_OTHER_IPS_MAX 64
 #define NODE_NAME_MAX 64
 /* EINVAL with a sentence: letters, digits, '.', '_' and '-', the first a letter or digit; not 32 hex digits, which are an id. */
 int node_name_check(struct str name, struct err *e);

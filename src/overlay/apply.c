@@ -160,7 +160,7 @@ static int forwarding(struct overlay *o, struct err *e)
 
 int node_table(struct overlay *o, enum nft_family f, struct err *e)
 {
-	struct kept k[] = { { .set = RULES_PORTS_ANY }, { .set = RULES_PORTS_IP }, { .set = RULES_PEERS } };
+	struct kept k[] = { { .set = RULES_PORTS_ANY }, { .set = RULES_PORTS_IP }, { .set = RULES_NODES }, { .set = RULES_PEERS } };
 	struct rules_node r = { .table = o->table, .uplinks = o->uplinks, .family = f, .deny = o->deny, .ndeny = o->ndeny,
 		.pool = f == NFT_IPV6 ? plan_uplinks6(o->pool) : o->pool,
 		.vxlan_port = f == NFT_IPV4 && o->vtep.family ? o->vxlan_port : 0 };
@@ -170,11 +170,11 @@ int node_table(struct overlay *o, enum nft_family f, struct err *e)
 	if (forwarding_closed(o, &a, f == NFT_IPV6 ? FORWARD6_MARK : FORWARD_MARK, &r.closed, e) || nft_again(n, o->netns, e))
 		return -1;
 	nft_table_use(n, f, o->table);                    /* only this process changes it: no nft_watch */
-	if (kept_list(n, &a, k, 3, e))
+	if (kept_list(n, &a, k, 4, e))
 		return -1;
 	o->published.seen = 0;                            /* they may be those of an earlier process */
 	rules_node(n, &r);
-	kept_put(n, k, 3);
+	kept_put(n, k, 4);
 	return nft_commit(n, e);
 }
 
@@ -250,6 +250,8 @@ void overlay_close(struct overlay *o)
 		net_release(&o->net[i]);
 	nft_close(&o->nft);
 	published_release(&o->published);
+	nft_elems_release(&o->node_ips[0]);
+	nft_elems_release(&o->node_ips[1]);
 	nft_elems_release(&o->peers);
 	fd_close(&o->dir);
 	fd_close(&o->netns);

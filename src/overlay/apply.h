@@ -71,9 +71,14 @@ int overlay_ports_set(struct overlay *o, const struct overlay_port *v, size_t n,
 int64_t overlay_udp_changes(const struct overlay *o);
 int     overlay_udp_forget(const struct overlay *o, int64_t since, struct err *e);
 
-/* The addresses of all other nodes. They alone may send VXLAN, and containers find there what they find at this node's: published ports, and nothing else.
+struct overlay_node_ip {
+	struct ip ip;
+	bool      peer;                               /* the one that its node has for its peers: these alone may send VXLAN */
+};
+
+/* All addresses of all other nodes. Containers find there what they find at this node's: published ports, and nothing else.
  * Nothing happens when it is the list of the last time; what fails, overlay_sync tries again. */
-int overlay_nodes_set(struct overlay *o, const struct ip *v, size_t n, struct err *e);
+int overlay_nodes_set(struct overlay *o, const struct overlay_node_ip *v, size_t n, struct err *e);
 
 /* The whole list of a network's containers on other nodes. Needs config.vtep and a vni. Nothing happens when it is the one of the last time. */
 int overlay_remotes_set(struct overlay *o, struct str network, const struct overlay_remote *v, size_t n, struct err *e);

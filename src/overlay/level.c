@@ -341,38 +341,48 @@ bool overlay_remotes_lost(const struct overlay *o)
 
 /* --- the other nodes ---------------------------------------------------------------------------------- */
 
-static int peers_put(struct overlay *o, struct err *e)
+static void nodes_become(struct overlay *o, uint8_t family, bool only_peers, struct nft_elems *has, bool known)
 {
-	struct nft_elems all = { 0 };
-	bool known = o->peers_known;
+	struct nft_elems want = { 0 };
 
-	o->peers_known = false;
+	for (size_t i = 0; i < o->nnodes; i++) {
+		struct nft_tuple key = rules_address(o->nodes[i].ip);
+
+		if (o->nodes[i].ip.family == family && (o->nodes[i].peer || !only_peers))
+			nft_elems_add(&want, &key, NULL);
+	}
+	nft_table_use(&o->nft, families[family == 6].nft, o->table);
+	nft_set_become(&o->nft, only_peers ? RULES_PEERS : RULES_NODES, has, known, &want);
+}
+
+int nodes_apply(struct overlay *o, struct err *e)
+{
+	bool known = o->nodes_known;
+
+	if (!o->nodes)
+		return 0;
+	o->nodes_known = false;
 	if (nft_again(&o->nft, o->netns, e))
 		return -1;
-	for (size_t i = 0; i < o->nnodes; i++) {
-		struct nft_tuple key = rules_address(o->nodes[i]);
-
-		if (o->nodes[i].family == 4)
-			nft_elems_add(&all, &key, NULL);
-	}
-	nft_table_use(&o->nft, NFT_IPV4, o->table);
-	nft_set_become(&o->nft, RULES_PEERS, &o->peers, known, &all);
+	nodes_become(o, 4, true, &o->peers, known);
+	for (size_t f = 0; f < (o->v6 ? 2 : 1); f++)
+		nodes_become(o, families[f].ip, false, &o->node_ips[f], known);
 	if (nft_commit(&o->nft, e))
 		return err_wrap(e, "the addresses of the other nodes");
-	o->peers_known = true;
+	o->nodes_known = true;
 	return 0;
 }
 
-int overlay_nodes_set(struct overlay *o, const struct ip *v, size_t n, struct err *e)
+int overlay_nodes_set(struct overlay *o, const struct overlay_node_ip *v, size_t n, struct err *e)
 {
-	if (o->peers_known && n == o->nnodes && (!n || memcmp(v, o->nodes, n * sizeof *v) == 0))
+	if (o->nodes_known && n == o->nnodes && (!n || memcmp(v, o->nodes, n * sizeof *v) == 0))
 		return 0;
 	o->nodes = reallocarray(o->nodes, n + 1, sizeof *v);
 	if (!o->nodes)
 		abort();
 	for (o->nnodes = 0; o->nnodes < n; o->nnodes++)
 		o->nodes[o->nnodes] = v[o->nnodes];
-	return peers_put(o, e);
+	return nodes_apply(o, e);
 }
 
 /* --- the broom ---------------------------------------------------------------------------------------- */
@@ -442,10 +452,10 @@ int overlay_sync_some(struct overlay *o, size_t most, struct err *e)
 			return -1;
 		if (!found) {
 			o->published.udp_seen = 0;
-			o->peers_known = false;
+			o->nodes_known = false;
 		}
 	}
-	if (o->nodes && !o->peers_known && peers_put(o, e))
+	if (!o->nodes_known && nodes_apply(o, e))
 		return -1;
 	lost = !o->published.seen;
 	for (i = 0; i < most && o->next < o->nnet; i++) {

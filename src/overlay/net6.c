@@ -63,7 +63,8 @@ int node_begin6(struct overlay *o, struct err *e)
 	if (forwarding6(o, e) || node_table(o, NFT_IPV6, e) || netns_sysctl("ipv6/conf/all/forwarding", "1", false, e))
 		return err_wrap(e, "IPv6");
 	o->v6 = true;
-	return 0;
+	o->nodes_known = false;                       /* the new table has none of them */
+	return nodes_apply(o, e);
 }
 
 /* --- a network --- */

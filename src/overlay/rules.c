@@ -68,10 +68,10 @@ static void node_dnat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_rule(n, "prerouting");
 	nft_daddr_local(n);
 	nft_dnat_map(n, RULES_PORTS_ANY, false);
-	for (int by_ip = 1; by_ip >= 0 && r->family == NFT_IPV4; by_ip--) {
+	for (int by_ip = 1; by_ip >= 0; by_ip--) {
 		nft_rule(n, "prerouting");
 		nft_iif(n, NFT_IS, r->uplinks);
-		nft_daddr_in(n, NFT_IS, RULES_PEERS);
+		nft_daddr_in(n, NFT_IS, RULES_NODES);
 		nft_dnat_map(n, by_ip ? RULES_PORTS_IP : RULES_PORTS_ANY, by_ip);
 	}
 
@@ -151,8 +151,7 @@ static void node_forward(struct nft *n, const struct rules_node *r)
 	for (i = 0; i < r->ndeny; i++)
 		if (r->deny[i].ip.family == side_of(r->family)->family)
 			refuse(n, "forward", r->uplinks, r->deny[i], NULL);
-	if (r->family == NFT_IPV4)                        /* they would take it for this node */
-		refuse(n, "forward", r->uplinks, anywhere, RULES_PEERS);
+	refuse(n, "forward", r->uplinks, anywhere, RULES_NODES); /* they would take it for this node */
 	if (r->closed.n) {
 		nft_rule(n, "forward");
 		nft_between(n, RULES_CLOSED);
@@ -188,6 +187,7 @@ void rules_node(struct nft *n, const struct rules_node *r)
 	nft_table_replace(n, r->family, r->table);
 	nft_set(n, RULES_PORTS_ANY, port_key, s->target);
 	nft_set(n, RULES_PORTS_IP, s->port_ip, s->target);
+	nft_set(n, RULES_NODES, s->address, NULL);
 	if (r->family == NFT_IPV4)
 		nft_set(n, RULES_PEERS, s->address, NULL);
 	if (r->closed.n)

@@ -10,7 +10,8 @@
 #define RULES_PORTS_ANY "ports"                       /* proto . port            -> uplink address . port */
 #define RULES_PORTS_IP  "ports_ip"                    /* proto . address . port  -> the same */
 #define RULES_CLOSED    "closed"                      /* interfaces: see rules_node.closed */
-#define RULES_PEERS     "peers"                       /* addresses of other nodes; IPv4 only */
+#define RULES_NODES     "nodes"                       /* all addresses of other nodes */
+#define RULES_PEERS     "peers"                       /* those of them that may send VXLAN; IPv4 only */
 
 /* In a network's tables, all called OVERLAY_NET_TABLE (one for each family, one bridge). */
 #define OVERLAY_NET_TABLE "triton"

@@ -52,10 +52,10 @@ struct overlay {
 	struct arena ports_arena;
 	struct published published;
 	int64_t     udp_changes;
-	struct ip  *nodes;                            /* last list given; owned. NULL: none in this process, those of before stay */
+	struct overlay_node_ip *nodes;                /* last list given; owned. NULL: none in this process, those of before stay */
 	size_t      nnodes;
-	struct nft_elems peers;                       /* of that, in RULES_PEERS */
-	bool        peers_known;                      /* it holds those and no others */
+	struct nft_elems node_ips[2], peers;          /* of that, in RULES_NODES of each family and in RULES_PEERS */
+	bool        nodes_known;                      /* they hold those and no others */
 };
 
 #define DIGEST_START 14695981039346656037u            /* of no ports at all */
@@ -83,6 +83,7 @@ void published_release(struct published *p);
 
 /* Put the published ports where they belong now; nothing happens when they are there. */
 int ports_apply(struct overlay *o, struct err *e);
+int nodes_apply(struct overlay *o, struct err *e);
 
 /* Replace tables but keep the elements of their sets, also those that somebody else adds at this moment. */
 int node_table(struct overlay *o, enum nft_family f, struct err *e);

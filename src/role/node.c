@@ -4,10 +4,12 @@
 #include "base/log.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "image/address.h"
 #include "ipc/spawn.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
+#include "os/netlink.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -122,24 +124,76 @@ static struct str pretty_os(struct arena *a)
 	return end ? arena_str(a, str_make(at + 13, (size_t)(end - at - 13))) : STR("Linux");
 }
 
-/* Who we are. The first one also makes the data center; EEXIST is what every later start hears. */
-static void introduce(struct node_role *n)
+/* The machine's addresses that another could reach, but for the one for its peers; no more than its record holds. */
+static int other_ips(struct node_role *n, struct arena *a, struct strs *out, struct err *e)
+{
+	auto_netlink nl = NETLINK_INIT;
+	char text[IP_TEXT_MAX];
+	struct ip peer = { 0 };
+	struct addr_infos all;
+
+	if (netlink_open(&nl, -1, e) || addr_list(&nl, a, &all, e))
+		return -1;
+	address_ip(n->address, &peer);
+	for (size_t i = 0; i < all.n && out->n < NODE_OTHER_IPS_MAX; i++)
+		if (address_class_of_ip(all.v[i].cidr.ip) <= ADDRESS_PRIVATE && !ip_eq(all.v[i].cidr.ip, peer))
+			strs_add(a, out, arena_str(a, ip_format(all.v[i].cidr.ip, text)));
+	return 0;
+}
+
+/* Who we are. */
+static void describe(struct node_role *n, struct strs ips, command_done_fn *done)
 {
 	auto_arena a = ARENA_INIT;
 	struct utsname u;
 	struct sysinfo mem;
 	struct statvfs fs = { 0 };
-	struct cluster_init in = { .cluster = { .name = n->datacenter, .suffix = n->suffix } };
+	struct node in;
 
-	n->introduced_ms = clock_boot_ms();
+	if (ips.n == NODE_OTHER_IPS_MAX)
+		log_warn("this node tells no more of its addresses; close further ones to containers by a rule (docs/networks.md)", L("told", ips.n));
 	uname(&u);
 	sysinfo(&mem);
 	statvfs(n->data_path, &fs);
-	in.node = (struct node){ .id = n->id, .name = n->name, .hostname = str_of(u.nodename), .kernel = str_of(u.release), .os = pretty_os(&a),
-		.arch = str_of(u.machine), .version = str_of(triton_version), .address = n->address,
+	in = (struct node){ .id = n->id, .name = n->name, .hostname = str_of(u.nodename), .kernel = str_of(u.release), .os = pretty_os(&a),
+		.arch = str_of(u.machine), .version = str_of(triton_version), .address = n->address, .other_ips = ips,
 		.key = n->key, .records = triton_records, .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
-	node_command(n, STR(OPERATOR_ACCOUNT), CMD_NODE_REGISTER, node_fields, &in.node, registered, n);
+	node_command(n, STR(OPERATOR_ACCOUNT), CMD_NODE_REGISTER, node_fields, &in, done, n);
+}
+
+static void introduce(struct node_role *n)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs ips = { 0 };
+	struct err e;
+
+	n->introduced_ms = clock_boot_ms();
+	if (other_ips(n, &a, &ips, &e))               /* the sweep looks again */
+		log_failed("this machine's addresses are not known", &e);
+	describe(n, ips, registered);
+}
+
+static void ips_told(void *ctx, const struct err *e, struct str payload)
+{
+	(void)payload;
+	((struct node_role *)ctx)->ips_telling = false;
+	if (e)
+		log_failed("the other nodes do not know this one's addresses", e);
+}
+
+static void ips_look(struct node_role *n, struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct node told = { 0 };
+	struct strs ips = { 0 };
+	struct err e;
+
+	if (n->alone || n->ips_telling || view_get(t, &a, key_make(&a, "d", n->id, STR_NONE, STR_NONE), node_fields, &told, &e) != 1 ||
+	    other_ips(n, &a, &ips, &e) || strs_eq(&ips, &told.other_ips))
+		return;
+	n->ips_telling = true;
+	describe(n, ips, ips_told);
 }
 
 static void initialized(void *ctx, const struct err *e, struct str payload)
@@ -151,6 +205,7 @@ static void initialized(void *ctx, const struct err *e, struct str payload)
 		introduce(ctx);
 }
 
+/* The first node also makes the data center; EEXIST is what every later start hears. */
 static void begin(struct node_role *n)
 {
 	struct cluster_init in = { .cluster = { .name = n->datacenter, .suffix = n->suffix }, .node = { .id = n->id, .records = triton_records } };
@@ -305,6 +360,7 @@ static void sweep(struct loop_timer *t)
 	if (n->registered && view_begin(n->view, &now, &e) == 0) {
 		recover_sweep(n, &now);
 		copies_sweep(n, &now);
+		ips_look(n, &now);
 		net_sweep(n, &now);                   /* those of an account that was removed */
 		if (n->dns_dirty || n->far_again || overlay_remotes_lost(n->overlay)) {
 			n->remotes_dirty = true;

@@ -68,6 +68,7 @@ struct node_role {
 	int64_t         images_next_ms;               /* not before that layers are removed while images come and go */
 	int64_t         untold_ms;                    /* stopping: the ends of containers are told until then; 0: some run */
 	bool            registered, recovered, settled, ready, stopping, images_dirty, private_registries, ports_dirty, joined, alone, dns_dirty, remotes_dirty,
+			ips_telling,          /* that the machine has other addresses now is on its way to the state */
 			volumes_dirty,        /* one may have gone unheard, and another have its name */
 			far_again;            /* a port that is published elsewhere does not answer here, being a program's: look again now and then */
 	uid_t           sender_uid;                   /* of what sends logs or lists processes: as pulls */

@@ -374,22 +374,40 @@ static void account_tell(struct node_role *n, struct view_txn *t, struct str acc
 	share_take(&turns->telling, NEWS_COST * (clock_cpu_ms() - began), clock_mono_ms());
 }
 
+struct node_ips { struct overlay_node_ip *v; struct strs texts; }; /* as many of the one as of the other */
+
+static void node_ips_add(struct arena *a, struct node_ips *all, struct str text, bool peer)
+{
+	struct ip ip;
+
+	if (!ip_parse(text, &ip))
+		return;
+	all->v = arena_more(a, all->v, all->texts.n, sizeof *all->v);
+	all->v[all->texts.n] = (struct overlay_node_ip){ ip, peer };
+	strs_add(a, &all->texts, text);
+}
+
 /* The firewall, and what goes out for accounts, hear of them whenever they are read: none has a container here before it may send. */
 static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a, struct nodes *nodes)
 {
-	struct strs texts = { 0 };
-	char text[IP_TEXT_MAX];
-	struct ip *others;
+	struct node_ips all = { 0 };
 	struct err e;
 
 	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes->v), nodes, &e))
 		return false;
-	others = arena_new_n(a, struct ip, nodes->n + 1);
-	for (size_t i = 0; i < nodes->n; i++)
-		if (!str_eq(nodes->v[i].id, n->id) && address_ip(nodes->v[i].address, &others[texts.n]))
-			strs_add(a, &texts, arena_str(a, ip_format(others[texts.n], text)));
-	address_nodes_set(texts);
-	if (overlay_nodes_set(n->overlay, others, texts.n, &e))
+	for (size_t i = 0; i < nodes->n; i++) {
+		const struct node *other = &nodes->v[i];
+		struct str host, port;
+
+		if (str_eq(other->id, n->id))
+			continue;
+		if (host_port_cut(other->address, &host, &port))
+			node_ips_add(a, &all, host, true);
+		for (size_t k = 0; k < other->other_ips.n; k++)
+			node_ips_add(a, &all, other->other_ips.v[k], false);
+	}
+	address_nodes_set(all.texts);
+	if (overlay_nodes_set(n->overlay, all.v, all.texts.n, &e))
 		log_failed("the firewall does not know the other nodes", &e);
 	return true;
 }

@@ -301,6 +301,7 @@ COMMAND(cmd_node_register)
 {
 	struct node *n = in, old = { 0 };
 	struct str key = key_make(c->a, "d", n->id, STR_NONE, STR_NONE);
+	bool moved;
 	int rc;
 
 	if (!n->id.n || n->id.n > 64)
@@ -317,6 +318,7 @@ COMMAND(cmd_node_register)
 	n->cpus = at_most(n->cpus, 65536);
 	n->memory = at_most(n->memory, 1ull << 52);
 	n->disk = at_most(n->disk, 1ull << 52);
+	n->other_ips.n = (size_t)at_most((int64_t)n->other_ips.n, NODE_OTHER_IPS_MAX);
 	n->availability = old.availability;           /* who it is and what operators said of it stays */
 	n->labels = old.labels;
 	n->state = old.state;
@@ -324,8 +326,9 @@ COMMAND(cmd_node_register)
 	n->key = old.key.n ? old.key : n->key;
 	if (rc && (!n->address.n || (str_starts(n->address, STR("127.")) && !str_starts(old.address, STR("127.")))))
 		n->address = old.address;             /* it has none yet, after a boot: others look for it where it was */
+	moved = rc && (!str_eq(n->address, old.address) || !strs_eq(&n->other_ips, &old.other_ips));
 	if (records_check(c, n->records, e) || node_name_again(c, n, old.name, e) || txn_put(c->t, key, node_fields, n, e) || place_node_changed(c, n, e) ||
-	    records_raise(c, e) || (rc && !str_eq(n->address, old.address) && node_event(c, n, "update", e))) /* others send to it by that */
+	    records_raise(c, e) || (moved && node_event(c, n, "update", e))) /* by that the others hear of it */
 		return -1;
 	*result = rec_encode_arena(c->a, node_fields, n);
 	return 0;

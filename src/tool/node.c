@@ -97,6 +97,8 @@ static int node_show(struct admin *c, char **word, struct err *e)
 		printf("Host          %.*s\n", STR_ARG(table_clean(a, d.node.hostname)));
 	if (d.node.address.n)
 		printf("Address       %.*s\n", STR_ARG(d.node.address));
+	for (size_t i = 0; i < d.node.other_ips.n; i++)
+		printf("%-14s%.*s\n", i ? "" : "Other IPs", STR_ARG(table_clean(a, d.node.other_ips.v[i])));
 	printf("System        %.*s, Linux %.*s, %.*s; triton %.*s\n", STR_ARG(d.node.os), STR_ARG(d.node.kernel), STR_ARG(d.node.arch),
 	       STR_ARG(d.node.version));
 	printf("Joined        %.*s, started %.*s\n", STR_ARG(clock_rfc3339(d.node.joined.ns, joined)), STR_ARG(clock_rfc3339(d.node.seen.ns, seen)));

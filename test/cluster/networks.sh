@@ -68,9 +68,30 @@ test_N06_other_nodes_show_a_container_their_published_ports_and_no_more() {
 	done
 }
 
+# A server has several: one for the rack, one for the world, some of IPv6. Nodes look for new ones every 20 s.
+test_N06_other_nodes_are_closed_at_all_their_addresses() {
+	docker_at 1 network create --ipv6 both >/dev/null
+	on_node 1 probe --network both bb:1 sleep 1000
+	on_node 3 web --network both -p 8080:80 bb:1 sh -c 'echo hi >/tmp/x; exec httpd -f -p "[::]:80" -h /tmp'
+	mkdir -p "$C/www" && echo secret >"$C/www/x"
+	nsenter --net="/run/netns/$NS-3" timeout 100 busybox httpd -f -p '[::]:8090' -h "$C/www" >/dev/null 2>&1 & server=$!
+	further() { for i in 1 3; do on $i ip addr "$1" "10.78.0.$i/24" dev e0 && on $i ip addr "$1" "fd00:78::$i/64" dev e0 $2; done; }
+	further add nodad
+	for at in 10.78.0.3 '[fd00:78::3]'; do
+		until_is 10 secret on 1 curl -gs --max-time 2 "http://$at:8090/x"
+		until_is 30 7 in_net probe curl -gs --max-time 2 -o /dev/null -w '%{exitcode}' "http://$at:8090/x"
+		until_is 10 hi in_net probe curl -gs --max-time 2 "http://$at:8080/x"
+		has "$(build_add "$at")" "not allowed"
+	done
+	has "$("$TRITON" node show n3 --run-dir "$RUN/1")" "Other IPs     10.78.0.3"
+	kill $server
+	further del ''
+}
+
+build_add() { printf 'FROM bb:1\nADD http://%s:8090/x /\nRUN cat /x\n' "$1" | DOCKER_BUILDKIT=0 docker_at 1 build --no-cache --force-rm - 2>&1 || true; } # HOST
+
 # What a node fetches for an account comes with its address, too.
 test_N06_builds_and_pulls_do_not_get_to_other_nodes() {
-	add() { printf 'FROM bb:1\nADD http://%s:8090/x /\nRUN cat /x\n' "$1" | DOCKER_BUILDKIT=0 docker_at 1 build --no-cache --force-rm - 2>&1 || true; }
 	mkdir -p "$C/www" && echo secret >"$C/www/x"
 	place_create 4
 	servers=
@@ -78,11 +99,11 @@ test_N06_builds_and_pulls_do_not_get_to_other_nodes() {
 		nsenter --net="/run/netns/$NS-$i" timeout 60 busybox httpd -f -p 8090 -h "$C/www" >/dev/null 2>&1 & servers="$servers $!"
 		until_is 10 secret on 1 curl -s --max-time 2 "http://10.77.0.$i:8090/x"
 	done
-	has "$(add 10.77.0.4)" secret                         # a machine outside
-	for i in 1 2 3; do has "$(add 10.77.0.$i)" "not allowed"; done
+	has "$(build_add 10.77.0.4)" secret                   # a machine outside
+	for i in 1 2 3; do has "$(build_add 10.77.0.$i)" "not allowed"; done
 	for i in 1 2 3; do node_stop $i; serve_start $i --public-registries-only; done
 	until_ok 30 write_at 1 back
-	has "$(add 10.77.0.4)" "not allowed"
+	has "$(build_add 10.77.0.4)" "not allowed"
 	has "$(docker_at 1 pull 10.77.0.4:8090/x 2>&1 || true)" "not allowed"
 	kill $servers
 	place_remove 4

@@ -342,10 +342,10 @@ TEST(ipv6_spans_nodes)
 	}
 	back = netns_enter(outside, &e);
 	REQUIRE_OK(overlay_remotes_set(second, STR("one"), from_2, 4, &e), e);
-	REQUIRE_OK(overlay_nodes_set(second, &from_2[0].node, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(second, &(struct overlay_node_ip){ ip(NODE), true }, 1, &e), e);
 	netns_leave(back);
 	REQUIRE_OK(overlay_remotes_set(first, STR("one"), from_1, 4, &e), e);
-	REQUIRE_OK(overlay_nodes_set(first, &from_1[0].node, 1, &e), e);
+	REQUIRE_OK(overlay_nodes_set(first, &(struct overlay_node_ip){ ip(OUTSIDE), true }, 1, &e), e);
 	CHECK_INT(reach(a, "fd00:1::3", 80, sb, seen), 0);
 	CHECK_STR(seen, "fd00:1::2");
 	CHECK_INT(reach(b, "fd00:1::2", 80, sa_, seen), 0);
@@ -357,6 +357,34 @@ TEST(ipv6_spans_nodes)
 	CHECK_STR(seen, "fd00:1::fb");
 	CHECK_INT(reach(node, "::1", 8080, sb, NULL), 0);
 	overlay_close(second);
+}
+
+TEST(other_nodes_are_closed_over_ipv6_from_the_first_network_on)
+{
+	struct overlay_port p;
+	auto_nft t = NFT_INIT;
+	int a, sa_, service;
+
+	setup();
+	wires();
+	service = serve(outside, "::", 2377);
+	REQUIRE_OK(overlay_nodes_set(o, &(struct overlay_node_ip){ ip(OUTSIDE6), false }, 1, &e), e); /* there is no table for it yet */
+	ensure6("one");
+	a = container6("one", 2);
+	sa_ = serve(a, "::", 80);
+	CHECK_INT(reach(a, OUTSIDE6, 2377, service, NULL), ECONNREFUSED);
+	p = port("one", "", 8080, "fd00:1::2", 80);
+	REQUIRE_OK(overlay_ports_set(o, &p, 1, &e), e);
+	CHECK_INT(reach(a, OUTSIDE6, 8080, sa_, NULL), 0);
+
+	REQUIRE_OK(nft_open(&t, node, &e), e);
+	nft_table_delete(&t, NFT_IPV6, "triton");
+	REQUIRE_OK(nft_commit(&t, &e), e);
+	REQUIRE_OK(overlay_sync(o, &e), e);
+	CHECK_INT(reach(a, OUTSIDE6, 2377, service, NULL), ECONNREFUSED);
+
+	REQUIRE_OK(overlay_nodes_set(o, NULL, 0, &e), e);
+	CHECK_INT(reach(a, OUTSIDE6, 2377, service, NULL), 0);
 }
 
 /* --- life --- */

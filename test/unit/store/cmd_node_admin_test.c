@@ -437,6 +437,24 @@ static int comes(const char *machine, const char *called, bool named, struct str
 	return 0;
 }
 
+TEST(the_others_hear_of_a_nodes_other_addresses_when_they_change)
+{
+	struct node in = { .id = STR("node1"), .memory = GIB }, out = { 0 };
+
+	open_nodes(1);
+	f.node = in.id;
+	for (int i = 0; i < 1000; i++)
+		strs_add(&f.a, &in.other_ips, arena_printf(&f.a, "fd00::%d", i));
+	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &in, node_fields, &out), f.e);
+	CHECK_INT(out.other_ips.n, NODE_OTHER_IPS_MAX);
+	CHECK(fixture_event(&f, "update"));
+	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &in, NULL, NULL), f.e);
+	CHECK(!fixture_event(&f, "update"));
+	in.other_ips.v[3] = STR("192.0.2.1");
+	REQUIRE_OK(fixture_run(&f, CMD_NODE_REGISTER, node_fields, &in, NULL, NULL), f.e);
+	CHECK(fixture_event(&f, "update"));
+}
+
 /* What it says when it starts; `given` is --name. Returns what it is called then. */
 static struct str starts(struct str id, const char *given, const char *host)
 {
