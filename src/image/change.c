@@ -442,7 +442,8 @@ bool config_changes(const struct instruction *i)
 
 int config_apply(struct arena *a, struct config_change *c, const struct instruction *i, struct str *line, struct err *e)
 {
-	struct apply p = { .a = a, .c = c, .config = c->config, .i = i, .words = { c->escape, &c->config->env, c->args }, .rest = i->rest };
+	struct apply p = { .a = a, .c = c, .config = c->config, .i = i, .rest = i->rest,
+		.words = { .escape = c->escape, .env = &c->config->env, .args = c->args } };
 	ptrdiff_t k = find(i);
 
 	if (k < 0)
