@@ -14,11 +14,20 @@
 #define COMMAND_TIMEOUT_MS 30000
 #define COMMANDS_AT_ONCE   64                         /* of one account */
 #define FETCH_TIMEOUT_MS   600000
+#define FRESH_TIMEOUT_MS   5000
 
 int api_view(struct req *r, struct view_txn *t, struct err *e)
 {
 	budget_work();
 	return view_begin(api_of(r)->view, t, e);
+}
+
+int api_fresh(void *ctx, struct arena *a, struct err *e)
+{
+	struct api *api = ctx;
+	struct ipc_call c = { .op = OP_FRESH, .timeout_ms = FRESH_TIMEOUT_MS };
+
+	return api->alone ? 0 : ipc_call(api->state, a, &c, e);
 }
 
 /* They stay: accounts are made by operators. */

@@ -53,6 +53,9 @@ static inline const struct principal *who(struct req *r)
  * no page of the state that a change has replaced is used again. Errors: EIO. */
 int api_view(struct req *r, struct view_txn *t, struct err *e);
 
+/* Blocks until everything that was acknowledged anywhere before now can be read here. `ctx`: the struct api. EAGAIN: there is no leader. */
+int api_fresh(void *ctx, struct arena *a, struct err *e);
+
 /* Run a command as the caller and wait until this node's view has it, so that a client reads its own writes. `out` (may be
  * NULL) takes the command's result. Errors: the command's; EAGAIN while the state role restarts. */
 int api_command(struct req *r, int cmd, const struct field *f, const void *in, const struct field *of, void *out, struct err *e);

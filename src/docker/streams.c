@@ -375,22 +375,39 @@ static struct str exec_node(struct req *r, const struct exec *x)
 	return c.node;
 }
 
-/* As exec_of. Its stream may have begun or ended just now, and this be on the way to the record: the node answers when all that it has
- * heard of execs is recorded. One that starts again has to hear of them first. */
-static int exec_now(struct req *r, struct exec *x, struct err *e)
+/* Blocks until what the exec's node has heard of it can be read here. A node role that starts again has to hear of it first. */
+static int exec_sync(struct req *r, const struct exec *x, struct err *e)
 {
 	int64_t until = clock_mono_ms() + SYNC_MS;
+	struct str node = exec_node(r, x);
+
+	while (api_on(r, node, OP_EXEC_SYNC, by_id_fields, &(struct by_id){ x->container }, NULL, NULL, NULL, 0, NULL, NULL, SYNC_MS, e)) {
+		if (e->code != EAGAIN || clock_mono_ms() >= until)
+			return -1;
+		clock_sleep_ms(20);
+	}
+	return str_eq(node, api_of(r)->node_id) ? 0 : api_fresh(api_of(r), &r->arena, e); /* it is recorded there: this node may be behind */
+}
+
+/* As exec_of, though its stream may have begun or ended just now. EAGAIN rather than a record that may be old: a client that has seen
+ * the stream end takes an exec without an exit code for one that ended with 0. */
+static int exec_now(struct req *r, struct exec *x, struct err *e)
+{
 	struct err why;
+	int unsure;
 
 	if (exec_of(r, x, e))
 		return -1;
 	if (x->exited)
 		return 0;
-	while (api_on(r, exec_node(r, x), OP_EXEC_SYNC, by_id_fields, &(struct by_id){ x->container }, NULL, NULL, NULL, 0, NULL, NULL, SYNC_MS, &why) &&
-	       why.code == EAGAIN && clock_mono_ms() < until)
-		clock_sleep_ms(20);
+	unsure = exec_sync(r, x, &why);
 	*x = (struct exec){ 0 };
-	return exec_of(r, x, e);
+	if (exec_of(r, x, e))
+		return -1;
+	if (unsure && !x->exited)
+		return err_set(e, EAGAIN, "whether exec %.*s has ended, and how, is not known now (%s); see triton node list and ask again",
+			       STR_ARG(x->id), why.msg);
+	return 0;
 }
 
 static bool exec_console(struct arena *a, struct raw json, int64_t *rows, int64_t *cols)

@@ -156,15 +156,6 @@ static int version_check(struct req *r, struct err *e)
 	return 0;
 }
 
-/* Everything that was acknowledged anywhere before this request came can be read here from now on. */
-static int fresh(void *ctx, struct arena *a, struct err *e)
-{
-	struct api *api = ctx;
-	struct ipc_call c = { .op = OP_FRESH, .timeout_ms = 5000 };
-
-	return api->alone ? 0 : ipc_call(api->state, a, &c, e);
-}
-
 static int authorize_docker(struct req *r, struct err *e)
 {
 	struct principal *p = arena_new(&r->arena, struct principal);
@@ -176,7 +167,7 @@ static int authorize_docker(struct req *r, struct err *e)
 		return version_check(r, e);
 	if (r->conn->cert.n == 0)
 		return err_set(e, EACCES, "no client certificate; run `triton setup -k KEY` and use what it prints");
-	if (fresh(api_of(r), &r->arena, e) || by_certificate(r, p, e) || version_check(r, e))
+	if (api_fresh(api_of(r), &r->arena, e) || by_certificate(r, p, e) || version_check(r, e))
 		return -1;
 	return req_owner(r, p->operator_ ? STR_NONE : p->login, e);
 }
@@ -190,7 +181,7 @@ static int authorize_local(struct req *r, struct err *e)
 	if (r->conn->uid != 0)
 		return err_set(e, EPERM, "the local socket is for root; in a container that is --userns=host");
 	/* Root looks at what is here also when the others cannot be reached. */
-	if (!(r->endpoint && r->endpoint->flags & PUBLIC) && fresh(api_of(r), &r->arena, e))
+	if (!(r->endpoint && r->endpoint->flags & PUBLIC) && api_fresh(api_of(r), &r->arena, e))
 		reply_header(r, "Triton-Stale", str_head(str_of(e->msg), 200));
 	return version_check(r, e);
 }
@@ -248,7 +239,7 @@ static int listeners(struct server *s, struct api *api, const struct tls_identit
 	static struct replay replay = REPLAY_INIT;
 	struct listener cloudapi;
 
-	cloud = (struct cloud){ api->view, api->datacenter, api->ca_pem, api->docker_endpoint, &replay, fresh, api };
+	cloud = (struct cloud){ api->view, api->datacenter, api->ca_pem, api->docker_endpoint, &replay, api_fresh, api };
 	cloudapi = cloud_listener(&cloud, spawn_fd("cloudapi", 0), tls);
 	if (docker.fd >= 0 && server_listen(s, &docker, e))
 		return -1;

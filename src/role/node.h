@@ -136,6 +136,7 @@ struct local {
 struct sync_wait {
 	struct list       link;
 	struct ipc_token *token;
+	int               ahead;                      /* in local.syncs: exec reports that were on their way when it came, and still are */
 };
 
 /* node_ask.c. `done` (may be NULL) is called once, from the loop, never from within shim_ask(): `e` NULL when the shim did it; *r is what it said in
@@ -168,7 +169,7 @@ void life_shims_end(struct node_role *n);             /* of containers whose end
 /* The record's, if it runs. A child sets them, since memory that is to go has to be taken back first; a struct err comes by the descriptor that is
  * returned, with code 0 when it went well. -1: there is nothing to do, or with `e`. */
 int  life_limits(struct node_role *n, struct view_txn *t, struct str id, struct err *e);
-void life_syncs(struct local *l);
+void life_exec_recorded(struct local *l);             /* the oldest of execs_in_flight */
 int  record_read(struct local *l, struct view_txn *t); /* 1 found: l->rec is fresh */
 pid_t life_init(struct local *l);                     /* its first process; 0: it does not run, or has just ended */
 /* Its shim has lost the helper that makes execs: give it another. -1: it could not be begun, `done` is not called. */

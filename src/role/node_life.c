@@ -46,15 +46,16 @@ struct local *local_get(struct node_role *n, struct str id, struct str account)
 	return l;
 }
 
-void life_syncs(struct local *l)
+void life_exec_recorded(struct local *l)
 {
 	struct list *pos, *tmp;
 
-	if (l->execs_in_flight)
-		return;
+	l->execs_in_flight--;
 	list_each(pos, tmp, &l->syncs) {
 		struct sync_wait *w = list_entry(pos, struct sync_wait, link);
 
+		if (--w->ahead > 0)
+			continue;
 		list_remove(&w->link);
 		ipc_token_reply(w->token, NULL, NULL, NULL, 0);
 		free(w);
@@ -79,8 +80,6 @@ static void local_free(struct local *l)
 	loop_cancel(&l->n->loop, &l->pause_timer);
 	loop_cancel(&l->n->loop, &l->connect_timer);
 	start_attaches_close(l);
-	l->execs_in_flight = 0;
-	life_syncs(l);
 	map_del(&l->n->locals, l->id);
 	arena_release(&l->rec_arena);
 	arena_release(&l->arena);

@@ -59,14 +59,12 @@ static void answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct
 	else
 		log_failed("the state refused a report", e, L("command", command_name((int)p->call.cmd)), L("id", p->local));
 	if (l && p->exec)
-		l->execs_in_flight--;
+		life_exec_recorded(l);
 	else if (l)
 		l->in_flight--;
 	if (p->done)
 		p->done(p->ctx, m ? NULL : e, done.payload);
 	report_free(p);
-	if (l)
-		life_syncs(l);
 	next_of(n, id);
 	scan_within(n, 0);
 }

@@ -367,6 +367,7 @@ int op_exec_sync(struct ipc_req *r, void *in, struct err *e)
 	if (!w)
 		abort();
 	w->token = ipc_defer(r);
+	w->ahead = l->execs_in_flight;
 	list_init(&w->link);
 	list_add_tail(&l->syncs, &w->link);
 	return 0;

@@ -58,6 +58,40 @@ test_C04_the_leader_is_killed_at_calls_of_a_commit() {
 	all_have $acked
 }
 
+# A client asks for the exit code as soon as the stream has ended, and takes none for 0.
+test_an_exec_has_its_exit_code_at_a_node_that_is_behind() {
+	l=$(leader)
+	set -- $(others "$l")
+	on_node "$2" far bb:1 sleep 1000
+	link set "$l" "$1" delay=50 && link set "$2" "$l" delay=100
+	for k in 1 2 3; do is "$(docker_at "$1" exec far sh -c 'sleep 0.5; exit 7'; echo $?)" 7; done
+	is "$(docker_at "$2" run --rm -e "constraint:node==n$1" bb:1 sh -c 'echo said; exit 7'; echo $?)" "said
+7" "on the node that is behind"
+}
+
+# They come faster than their node can tell of them.
+test_an_exec_is_inspected_without_waiting_for_later_ones() {
+	l=$(leader)
+	v=$((l % 3 + 1))
+	api() { curl -s --max-time 20 --unix-socket "$RUN/$l/docker.sock" "http://d$1" "${@:2}"; } # PATH OPTION...
+	on_node $v busy bb:1 sleep 1000
+	id=$(api /containers/busy/exec --json '{"Cmd":["sleep","1000"]}' | cut -d '"' -f 4)
+	api "/exec/$id/start" --json '{"Detach":true}'
+	link set $v "$l" delay=100
+	trap 'touch "$C/execs.stop"; link clear; wait; rm "$C/execs.stop"' EXIT
+	for k in 1 2 3; do until [ -e "$C/execs.stop" ]; do docker_at "$l" exec -d busy true; done & done
+	sleep 0.5
+	has "$(api "/exec/$id/json")" '"Running":true'
+}
+
+test_an_exec_whose_end_cannot_be_recorded_is_no_success() {
+	on_node 1 near bb:1 sleep 1000
+	: >"$C/said"
+	{ until_ok 10 grep -q runs "$C/said" && link_down 1; echo; } | docker_at 1 exec -i near sh -c 'echo runs; read x; exit 7' >"$C/said" 2>&1 &&
+		fail "docker exec ends with 0"
+	has "$(cat "$C/said")" "is not known now"
+}
+
 hears_nobody() { # TRY
 	local l try=$1 begin took code
 	l=$(leader)

@@ -12,6 +12,7 @@ test_one_network_over_all_nodes() {
 
 # The same subnet and, container by container, the same addresses; the second account has one more.
 test_N07_two_accounts_with_one_subnet_do_not_meet() {
+	trap 'for who in ann ben; do as $who rm -f s1 s2 s3 s4 b1 b2 && as $who network rm same net; done >/dev/null' EXIT
 	accounts_begin
 	for who in ann ben; do
 		account $who
@@ -45,9 +46,6 @@ test_N07_two_accounts_with_one_subnet_do_not_meet() {
 	until_ok 10 says ben                                          # the first that his hears, if not ann's
 	wait
 	is "$(cat "$C/heard.ann" "$C/heard.ben" | xargs)" "ready ann ready ben" "who hears a broadcast of ann's"
-	as ann rm -f s1 s2 s3 b1 b2 >/dev/null
-	as ben rm -f s1 s2 s3 s4 b1 b2 >/dev/null
-	for who in ann ben; do as $who network rm same net >/dev/null; done
 }
 
 on_node() { docker_at 1 run -d --name "$2" -e "constraint:node==n$1" "${@:3}" >/dev/null; } # NODE NAME ARGUMENT...
