@@ -122,6 +122,7 @@ struct local {
 	enum local_shim shim;
 	bool           stop_sent, kill_sent, overdue, pause_failed;
 	bool           leaving;                       /* its end was reported together with its removal */
+	bool           forwarded;                     /* logs_forward() was called for this run */
 	bool           unheard;                       /* a shim of before has not said yet which run it is: `gen` is the record's */
 	int64_t        gen, pid;                      /* of the run: start_gen, init's pid on this machine */
 	int64_t        started_ns;                    /* of the run, as its shim says; 0 not known */

@@ -161,6 +161,9 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 	loop_cancel(&l->n->loop, &l->stop_timer);
 	l->n->ports_dirty = l->n->ports_dirty || l->rec.ports.n;
 	log_debug("container ended", L("id", l->id), L("exit_code", ev->exit_code));
+	if (!l->forwarded)                            /* the sender has gone with the node role before this one */
+		logs_forward(l);
+	l->forwarded = false;
 	/* It ended before this node role heard a word of it. If the one before had not told its start, this tells both: else it would be run again. */
 	if (l->unheard && ev->used.started.ns) {
 		r.running = true;

@@ -259,12 +259,10 @@ static int start(struct node_role *n, struct local *l, struct sender *s, int64_t
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds))
 		return err_sys(e, "socketpair");
 	mine = fds[1];
-	pid = fork();
-	if (pid == 0)
-		logs_serve(&n->rt, l->account, l->id, &q, conn, fds[0]);
+	pid = logs_serve(&n->rt, l->account, l->id, &q, conn, fds[0], e);
 	close(fds[0]);
-	if (pid < 0)
-		return err_sys(e, "fork");
+	if (pid <= 0)
+		return pid;
 	s->in = mine;
 	s->init = init = proc_pidfd(life_init(l), &ignored);
 	pid = fork();
@@ -281,6 +279,7 @@ void logs_forward(struct local *l)
 	int64_t last_ns;
 	struct err e;
 
+	l->forwarded = true;
 	if (log_dest_parse(&l->rec.host.log_config, &s.dest, &e) || s.dest.driver < LOG_SYSLOG)
 		return;
 	s.who = speaker(&a, l);

@@ -200,17 +200,12 @@ static int op_logs(struct ipc_req *r, void *in, struct err *e)
 	lq.follow = conn >= 0;
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds))
 		return err_sys(e, "socketpair");
-	pid = fork();
-	if (pid == 0)
-		logs_serve(&n->rt, q->account, q->id, &lq, conn, fds[0]);
+	pid = logs_serve(&n->rt, q->account, q->id, &lq, conn, fds[0], e);
 	close(fds[0]);
-	if (pid < 0) {
-		close(fds[1]);
-		return err_sys(e, "fork");
-	}
-	ipc_reply(r, NULL, NULL, &fds[1], 1);
+	if (pid >= 0)
+		ipc_reply(r, NULL, NULL, &fds[1], 1);
 	close(fds[1]);
-	return 0;
+	return pid < 0 ? -1 : 0;
 }
 
 #define TOP_MAX (900 << 10)

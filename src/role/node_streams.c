@@ -99,14 +99,10 @@ static int attach_logs(struct ipc_req *r, const struct stream_call *q, const str
 	bool runs = q->stream && l && l->phase == RUNNING;
 	struct logs_query lq = { .stdout_ = q->stdout_, .stderr_ = q->stderr_, .tty = c->config.tty, .tail = -1, .then = runs ? o : NULL };
 	auto_fd conn = -1;
-	pid_t pid;
 
 	if (runs && (conn = shim_connect(&n->rt, q->id, e)) < 0)
 		return not_running(q->id, e);
-	pid = fork();
-	if (pid == 0)
-		logs_serve(&n->rt, q->account, q->id, &lq, conn, stream);
-	return pid < 0 ? err_sys(e, "fork") : 0;
+	return logs_serve(&n->rt, q->account, q->id, &lq, conn, stream, e) < 0 ? -1 : 0;
 }
 
 static void attach_done(struct local *l, void *ctx, const struct shim_reply *r, const struct err *e)

@@ -199,6 +199,27 @@ int runtime_list(struct arena *a, struct runtime *rt, struct strs *ids, struct e
 	return runtime_names(a, rt->run, "shim", ".sock", ids, e);
 }
 
+int runtime_logs_hold(struct runtime *rt, struct str id, struct err *e)
+{
+	auto_fd dir = -1;
+	char path[128];
+
+	if (check_id(id, e))
+		return -1;
+	snprintf(path, sizeof path, "containers/%.*s", STR_ARG(id));
+	dir = path_open(rt->data, path, O_RDONLY | O_DIRECTORY, 0, e);
+	if (dir < 0)
+		return -1;
+	return flock(dir, LOCK_SH | LOCK_NB) ? err_sys(e, "lock %s", path) : fd_take(&dir);
+}
+
+static bool is_held(int dir, const char *name)        /* by runtime_logs_hold() */
+{
+	auto_fd fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+
+	return fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK;
+}
+
 static uint32_t project_of(struct runtime *rt, int dir, const char *name)
 {
 	auto_fd fd = rt->quotas ? openat(dir, name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW) : -1;
@@ -221,6 +242,8 @@ static int empty(struct runtime *rt, const char *path, bool all, struct err *e)
 		uint32_t project;
 
 		if (!all && !str_starts(names.v[i], STR(PATH_ASIDE)))
+			continue;
+		if (strcmp(path, "containers") == 0 && is_held(dir, names.v[i].p))
 			continue;
 		project = project_of(rt, dir, names.v[i].p);
 		if (path_remove_tree(dir, names.v[i].p, e))

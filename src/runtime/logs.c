@@ -431,22 +431,32 @@ static void tell_failure(const struct logs_query *q, int out, const struct err *
 	fd_write_all(out, b.p, b.n);
 }
 
-void logs_serve(struct runtime *rt, struct str account, struct str id, const struct logs_query *q, int conn, int out)
+static _Noreturn void reader_main(struct runtime *rt, struct str account, int dir, const struct logs_query *q, int conn, int out)
 {
 	static const char *const calls[] = { "@base", "openat2", "newfstatat", NULL };
 	auto_arena a = ARENA_INIT;
 	struct err e = { 0 };
-	int dir = path_open(rt->data, arena_printf(&a, "containers/%.*s", STR_ARG(id)).p, O_PATH | O_DIRECTORY, 0, &e), news;
 	/* Still the owner of the files, which rotation makes anew, but of no others, and without a single capability. */
 	const struct sandbox box = { .root = arena_printf(&a, "/proc/self/fd/%d", dir).p, .syscalls = calls };
+	int news = q->follow ? logs_news(box.root) : -1;
 
-	if (dir < 0 && e.code == ENOENT)              /* it has never run */
-		_exit(0);
-	news = q->follow ? logs_news(box.root) : -1;
-	if (dir < 0 || errand_begin(&rt->cgroups, account, "triton-logs", (int[]){ out, conn, dir, news }, 4, &e) || sandbox_enter(&box, &e) ||
+	if (errand_begin(&rt->cgroups, account, "triton-logs", (int[]){ out, conn, dir, news }, 4, &e) || sandbox_enter(&box, &e) ||
 	    logs_copy(dir, q, conn, out, news, &e))
 		tell_failure(q, out, &e);
 	else if (q->then)
 		shim_send(conn, &(struct shim_call){ .op = SHIM_ATTACH, .attach = *q->then }, out, &e); /* it ended meanwhile: so does the stream */
 	_exit(0);
+}
+
+pid_t logs_serve(struct runtime *rt, struct str account, struct str id, const struct logs_query *q, int conn, int out, struct err *e)
+{
+	auto_fd dir = runtime_logs_hold(rt, id, e);   /* not in the child: the container may be removed before that runs */
+	pid_t pid;
+
+	if (dir < 0)
+		return e->code == ENOENT ? 0 : -1;
+	pid = fork();
+	if (pid == 0)
+		reader_main(rt, account, dir, q, conn, out);
+	return pid < 0 ? err_sys(e, "fork") : pid;
 }

@@ -1,4 +1,4 @@
-/* Reading a container's json-file log and writing what Docker's `logs` answers. Log text comes from outside: callers run this in a
+/* Reading a container's json-file log and writing what Docker's `logs` answers. Log text comes from outside: it is read in a
  * forked child (logs_serve) that has their directory as its root, and no capability. */
 #ifndef RUNTIME_LOGS_H
 #define RUNTIME_LOGS_H
@@ -13,9 +13,10 @@ struct logs_query {
 	const struct attach_opts *then;               /* attach `out` to the container after it; NULL does not */
 };
 
-/* Forked child of node: writes to `out` until the end (follow: until the container is not running any more; `conn` is
- * a watching shim connection or -1; with `then` one that does not watch) and exits the process. Drops its rights first. */
-_Noreturn void logs_serve(struct runtime *rt, struct str account, struct str id, const struct logs_query *q, int conn, int out);
+/* Forks a child that drops its rights and writes to `out` until the end (follow: until the container is not running any more; `conn` is
+ * a watching shim connection or -1; with `then` one that does not watch), also when the container is removed meanwhile. Both descriptors
+ * stay the caller's. Returns the child; 0 when the container has never run and there is nothing to write; -1. */
+pid_t logs_serve(struct runtime *rt, struct str account, struct str id, const struct logs_query *q, int conn, int out, struct err *e);
 /* Its work, on the files in `dir`. `news` (-1: it looks again and again) is of logs_news(), which tells when the log grows or another file takes its name. */
 int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, struct err *e);
 int logs_news(const char *dir);

@@ -232,6 +232,8 @@ int runtime_create(struct runtime *rt, struct str id, int64_t disk, struct err *
 int runtime_disk_grow(struct runtime *rt, struct str id, int64_t disk, struct err *e); /* of one that runs: never less than before */
 /* Kill what is left, remove cgroup, files (put aside, deleted by runtime_empty_trash). Absent is success. */
 int runtime_remove(struct runtime *rt, struct str id, struct err *e);
+/* containers/<id>, which is not deleted before this descriptor and all its copies are closed. ENOENT: it has never run here. */
+int runtime_logs_hold(struct runtime *rt, struct str id, struct err *e);
 int runtime_empty_trash(struct runtime *rt, struct err *e);            /* in a forked child: takes its time */
 /* `disk`: as above; a volume that is there keeps the larger limit, so it holds what the largest container that had it may. The directory is marked with
  * `created_ns`, when the volume was made (0: not known). EAGAIN: its mark is that of an earlier volume. */

@@ -67,6 +67,36 @@ test_details_and_compression() {
 	refused "only supported on UDP" docker create --log-driver gelf --log-opt gelf-address=tcp://192.0.2.2:1 --log-opt gelf-compression-type=gzip busybox
 }
 
+# Each child of the node role is held up at the first file that it opens, as on a busy machine.
+test_a_container_that_is_gone_at_once_has_its_log_sent() {
+	local tracer
+	command -v strace >/dev/null || skip "there is no strace"
+	listen udp 12203
+	strace -f -e trace=openat2 -e inject=openat2:delay_enter=1s:when=1 -o /dev/null -p "$(role_pid node)" 2>"$TMP/strace" &
+	tracer=$!
+	wait_for 10 grep -q attached "$TMP/strace"
+	docker run --rm --log-driver gelf --log-opt gelf-address=udp://192.0.2.2:12203 busybox echo brief >/dev/null
+	kill -KILL $tracer
+	wait $tracer 2>/dev/null || true
+	wait_for 10 came 12203 brief
+	deaf
+}
+
+test_a_container_that_ends_while_the_node_role_is_away_has_its_log_sent() {
+	local pid node
+	listen tcp 24226
+	docker run -d --rm --name last --log-driver fluentd --log-opt fluentd-address=192.0.2.2:24226 busybox \
+		sh -c 'trap "echo farewell; exit" TERM; echo hello; while :; do sleep 0.1; done' >/dev/null
+	wait_for 10 came 24226 hello
+	pid=$(inspect last '{{.State.Pid}}') node=$(role_pid node)
+	kill -STOP "$node" $(pgrep -P "$node" -x triton-logsend)
+	kill -TERM "$pid"
+	wait_for 10 not_alive "$pid"
+	kill -KILL "$node"
+	wait_for 20 came 24226 farewell
+	deaf
+}
+
 # Over TCP nothing is lost while the other side is away for a moment, nor when the node role dies; nothing comes twice.
 # limit test_fluentd 120
 test_fluentd() {

@@ -190,3 +190,31 @@ TEST(shim_gives_a_probe_its_time_again_after_a_pause)
 	CHECK_STR(ev.health.status, "healthy");
 	box_close(&b);
 }
+
+static size_t logs_left(struct box *b)
+{
+	struct strs names = { 0 };
+	struct err e = { 0 };
+
+	CHECK_OK(runtime_empty_trash(&b->rt, &e), e);
+	CHECK_OK(path_list(&b->a, b->rt.data, "containers", &names, &e), e);
+	return names.n;
+}
+
+TEST(shim_log_of_a_removed_container_stays_for_its_reader)
+{
+	struct err e = { 0 };
+	struct box b;
+	int dir;
+
+	box_open(&b);
+	box_sh(&b, "echo said");
+	CHECK_INT(box_run(&b), 0);
+	dir = runtime_logs_hold(&b.rt, b.spec.id, &e);
+	CHECK_OK(runtime_remove(&b.rt, b.spec.id, &e), e);
+	CHECK_INT(logs_left(&b), 1);
+	CHECK_INT(faccessat(dir, "log", F_OK, 0), 0);
+	close(dir);
+	CHECK_INT(logs_left(&b), 0);
+	box_close(&b);
+}
