@@ -33,7 +33,7 @@ FUZZ  := $(sort $(basename $(notdir $(wildcard test/fuzz/*.c))))
 OBJ   := $(SRC:%.c=build/obj/%.o)
 A     := build/asan
 UNITS := $(UNIT:%.c=build/obj/%.o)
-SIM   := $(sort $(wildcard src/cluster/*.c src/store/*.c test/sim/*.c)) test/unit/cluster/simdisk.c
+SIM   := $(sort $(wildcard src/cluster/*.c src/replica/*.c src/store/*.c test/sim/*.c)) test/unit/cluster/simdisk.c
 # One stamp for all libraries, named by the content of what makes them: copying build/ between trees stays valid.
 VENDOR := build/vendor/.made-$(shell cd vendor && cat packages.txt SHA256SUMS fetch build.mk raft-edits *.c *.h \
 	include/*.h | sha256sum | cut -c 1-16)

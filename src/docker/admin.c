@@ -1,9 +1,9 @@
 /* The administrator's doors below /triton/v1/, on the local socket only: accounts, keys, status, the state as text. The user
  * commands `triton account`, `key`, `status` and `state dump` speak to these. */
 #include "docker/api.h"
-#include "docker/ports.h"
 
 #include "base/clock.h"
+#include "base/size.h"
 #include "codec/json.h"
 #include "codec/pubkey.h"
 #include "codec/rec.h"

@@ -1,8 +1,8 @@
 /* The administrator's doors for packages: GET and POST /triton/v1/packages, DELETE /triton/v1/packages/{name}. `triton package` speaks to
  * these. */
 #include "docker/api.h"
-#include "docker/ports.h"
 
+#include "base/size.h"
 #include "codec/json.h"
 #include "model/admin.h"
 

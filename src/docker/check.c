@@ -5,6 +5,7 @@
 #include "base/ip.h"
 #include "docker/ports.h"
 
+#include "base/size.h"
 #include "model/logdest.h"
 #include "runtime/log_details.h"
 

@@ -3,6 +3,7 @@
 #include "docker/create.h"
 #include "docker/ports.h"
 
+#include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "sched/regex.h"
+#include "base/regex.h"
 
 struct filter {
 	struct str  name;
@@ -26,7 +26,7 @@ const struct strs *filters_get(const struct filters *f, const char *name); /* NU
 bool filters_match(const struct filters *f, const char *name, struct str value);      /* exact; true when absent */
 
 /* The values of a filter for names: each is a name, or a regular expression that is found anywhere in it. Errors: EINVAL when one is not
- * understood (sched/regex.h). */
+ * understood (base/regex.h). */
 struct patterns {
 	const struct strs *texts;                     /* NULL: absent, everything matches */
 	struct regex **v;

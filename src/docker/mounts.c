@@ -2,6 +2,7 @@
 #include "docker/ports.h"
 #include "docker/bodies.h"
 
+#include "base/size.h"
 #include "codec/json.h"
 #include "docker/create.h"
 #include "image/change.h"

@@ -28,7 +28,4 @@ int mounts_tmpfs(struct arena *a, struct str dest, struct str options, struct mo
  * the image's VOLUME would be without them. */
 int mounts_from(const struct container *from, bool read_only, struct mount_points *out, struct err *e); /* EINVAL: too many */
 
-/* "64m", "1g", "512k", "1024": bytes. */
-int size_parse(struct str s, int64_t *bytes, struct err *e);
-
 #endif

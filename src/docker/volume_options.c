@@ -1,4 +1,5 @@
 /* Options of volumes: what Docker's driver "local" takes. */
+#include "base/size.h"
 #include "docker/ports.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
  * (the uplink) to the node's namespace. Outside of those namespaces everything of ours is one nf_tables table and the
  * uplinks' ends. Two networks may have the same subnet.
  *
- * Used by role/node.c (single-threaded, root, in the node's network namespace). overlay_attach may be called in a forked
+ * Used by node/node.c (single-threaded, root, in the node's network namespace). overlay_attach may be called in a forked
  * child: it uses nothing but paths and the arguments. Everything is level-triggered and found again after a restart
  * by looking. Calls take microseconds to a few milliseconds; none waits for anything but the kernel. */
 #ifndef OVERLAY_APPLY_H

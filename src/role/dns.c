@@ -7,7 +7,7 @@
 #include "model/op.h"
 #include "os/fd.h"
 #include "role/confine.h"
-#include "role/dns_names.h"
+#include "dns/names.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -14,10 +14,10 @@
 #include "http/client.h"
 #include "ipc/spawn.h"
 #include "model/account.h"
+#include "model/join.h"
 #include "model/keys.h"
 #include "role/confine.h"
 #include "role/front.h"
-#include "role/join.h"
 
 #include <errno.h>
 #include <netinet/in.h>

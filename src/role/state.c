@@ -11,7 +11,7 @@
 #include "os/fd.h"
 #include "role/confine.h"
 #include "role/state_links.h"
-#include "store/replica.h"
+#include "replica/replica.h"
 
 #include <dirent.h>
 #include <errno.h>

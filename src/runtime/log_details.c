@@ -1,7 +1,7 @@
 #include "runtime/log_details.h"
 
 #include "model/logdest.h"
-#include "sched/regex.h"
+#include "base/regex.h"
 
 #include <stdlib.h>
 

@@ -1,4 +1,4 @@
-/* Running containers: what role/node.c calls. The order of a start:
+/* Running containers: what node/node.c calls. The order of a start:
  *
  *     node: fork -> operation child: runtime_start(rt, spec, attaches, report)      (does not return)
  *           the child prepares cgroup, namespaces and root file system, clones init, reports and becomes the shim;
@@ -8,7 +8,7 @@
  *           an exit that nobody saw is in the exit record (runtime_exit_read()).
  *
  * Root never reads a byte of an image here: /etc/passwd, tar streams and paths are looked at by processes inside the
- * container's user namespace. What lies where in the data directory: role/datadir.h. */
+ * container's user namespace. What lies where in the data directory: serve/datadir.h. */
 #ifndef RUNTIME_RUNTIME_H
 #define RUNTIME_RUNTIME_H
 

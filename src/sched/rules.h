@@ -11,7 +11,7 @@
 #define SCHED_RULES_H
 
 #include "model/image.h"
-#include "sched/regex.h"
+#include "base/regex.h"
 
 #define LABEL_CONSTRAINTS "com.docker.swarm.constraints"
 #define LABEL_AFFINITIES  "com.docker.swarm.affinities"

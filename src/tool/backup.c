@@ -140,7 +140,7 @@ static int make_dir(int dir, const char *name, struct err *e)
 	return fd < 0 || fsync(dir) ? err_sys(e, "create %s", name) : fd;
 }
 
-/* The certificate comes last: with it the directory belongs to the data center (role/datadir.h). */
+/* The certificate comes last: with it the directory belongs to the data center (serve/datadir.h). */
 static int authority(int dir, const struct backup_head *h, struct err *e)
 {
 	auto_fd ca = make_dir(dir, "ca", e);

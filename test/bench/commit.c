@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "codec/rec.h"
-#include "store/replica.h"
+#include "replica/replica.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,8 +5,8 @@
 
 #include "codec/json.h"
 #include "os/caps.h"
-#include "role/dns_names.h"
-#include "role/node.h"
+#include "dns/names.h"
+#include "node/node.h"
 
 #include <errno.h>
 

@@ -1,5 +1,5 @@
 /* Any bytes as a query, and as a resolver's reply: what is answered parses as an answer to that question. */
-#include "overlay/dns.h"
+#include "dns/dns.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,6 @@
 /* What other nodes' replicas send: the envelope and the consensus engine's messages in it. */
 #include "cluster/wire.h"
-#include "store/message.h"
+#include "replica/message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,4 +1,5 @@
 /* Any bytes as a port, a size and a volume's name, and as the PortBindings, Mounts and Binds of a container. */
+#include "base/size.h"
 #include "docker/ports.h"
 #include "model/image.h"
 

@@ -2,7 +2,7 @@
  * descriptor and no memory is left. All sockets are pairs within this process. */
 #include "fuzz/parts/fuzz.h"
 
-#include "overlay/resolver.h"
+#include "dns/resolver.h"
 
 #include <netinet/in.h>
 #include <sys/socket.h>

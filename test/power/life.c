@@ -7,7 +7,7 @@
 #include "model/keys.h"
 #include "model/op.h"
 #include "role/state.h"
-#include "store/replica.h"
+#include "replica/replica.h"
 #include "store/view.h"
 
 #include <errno.h>

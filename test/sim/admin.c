@@ -5,7 +5,7 @@
 #include "codec/pubkey.h"
 #include "codec/rec.h"
 #include "model/command.h"
-#include "store/replica_parts.h"
+#include "replica/parts.h"
 
 #include <stdio.h>
 #include <stdlib.h>

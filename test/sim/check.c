@@ -3,7 +3,7 @@
 
 #include "cluster/engine_parts.h"
 #include "store/lmdb.h"
-#include "store/replica_parts.h"
+#include "replica/parts.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* What goes wrong: kills, power, disks, partitions, loss, pauses, the office handed over, machines that come and go. */
 #include "sim/world.h"
 
-#include "store/replica_parts.h"
+#include "replica/parts.h"
 
 static void heal(struct world *w)
 {

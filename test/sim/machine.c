@@ -4,7 +4,7 @@
 #include "cluster/engine_parts.h"
 #include "codec/rec.h"
 #include "store/lmdb.h"
-#include "store/replica_parts.h"
+#include "replica/parts.h"
 
 #include <errno.h>
 #include <stdio.h>

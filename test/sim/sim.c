@@ -4,7 +4,7 @@
 
 #include "base/version.h"
 #include "cluster/engine_parts.h"
-#include "store/replica_parts.h"
+#include "replica/parts.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* A whole data center in one process: the shipped replicas (store/replica.c with log, engine and LMDB) over virtual time, a
+/* A whole data center in one process: the shipped replicas (replica/replica.c with log, engine and LMDB) over virtual time, a
  * disk that loses and tears what was not synced, and a network that loses, delays and cuts. A seed decides everything.
  *
  *   world.c    time, the network, the loop      machine.c  replicas that start, stop, crash
@@ -9,7 +9,7 @@
 #ifndef SIM_WORLD_H
 #define SIM_WORLD_H
 
-#include "store/replica.h"
+#include "replica/replica.h"
 #include "unit/cluster/simdisk.h"
 
 #define NODES_MAX   16                                /* machines over a whole run */

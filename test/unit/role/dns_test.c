@@ -6,7 +6,7 @@
 #include "ipc/op.h"
 #include "ipc/spawn.h"
 #include "model/op.h"
-#include "overlay/dns.h"
+#include "dns/dns.h"
 #include "unit/store/fixture.h"
 
 #include <arpa/inet.h>

@@ -1,0 +1,26 @@
+/* The messages of POST /join, between a new machine and the peer role of a node. */
+#ifndef MODEL_JOIN_H
+#define MODEL_JOIN_H
+
+#include "model/command.h"
+
+#define PEER_PROTOCOL 1                               /* what nodes say to each other; both must know it */
+
+struct join_request {                                 /* JSON, body of POST /join */
+	int64_t    protocol;
+	struct str token;                             /* the secret only */
+	struct str id, name, address, version, point; /* point: the public key, 130 hex digits */
+	bool       named;                             /* the name was given, not taken from the host */
+	struct field_time now;                        /* this machine's wall clock */
+	int64_t    records;                           /* what its build knows (base/version.h) */
+};
+extern const struct field join_request_fields[];
+
+struct join_answer {                                  /* JSON */
+	struct str ca_pem, sealed;                    /* sealed: hex */
+	int64_t    server;
+	struct str datacenter, suffix, name;          /* name: what it is called now */
+};
+extern const struct field join_answer_fields[];
+
+#endif

@@ -1,0 +1,60 @@
+/* What the files of `triton serve` share. Private to role/. One thread. */
+#ifndef ROLE_SERVE_PARTS_H
+#define ROLE_SERVE_PARTS_H
+
+#include "ipc/op.h"
+#include "serve/datadir.h"
+#include "serve/options.h"
+#include "serve/servelog.h"
+
+enum { R_STATE, R_NODE, R_API, R_PEER, R_SCHEDULER, R_DNS, R_COUNT };
+
+#define STATE_UID_OFFSET 2                            /* from --uid-base */
+#define JOINED_MAX       16
+
+struct serve;
+
+struct joined { struct str key; int64_t at_ms; char text[65]; };
+
+struct child {
+	struct serve     *serve;
+	int               which;
+	pid_t             pid;                        /* 0: not running */
+	struct loop_watch ended;                      /* its pidfd */
+	struct ipc_chan  *control;
+	struct loop_timer again;
+	int64_t           started_ms, pause_ms;
+	int               restarts;
+	uint64_t          database;                   /* inode of the one that it reads; 0: not known yet */
+	unsigned          given;                      /* roles that it got a channel to since it was `asked` for its partners */
+	bool              ready, was_ready, asked;
+};
+
+struct serve {
+	struct loop          loop;
+	struct arena         arena;
+	struct serve_options o;
+	struct datadir       data;
+	struct servelog       log;
+	struct loop_watch    signals, log_watch;
+	struct loop_timer    stop_timer, address_timer, roles_timer;
+	char                 address[264];            /* that other nodes reach this one by, as the roles know it */
+	int64_t              certify_ms;              /* not before are certificates made anew */
+	bool                 uncertified;             /* they could not be made, perhaps for this machine's address */
+	struct child         children[R_COUNT];
+	int                  run, docker, cloudapi, peer, unix_socket;
+	struct joined        joined[JOINED_MAX];      /* machines that may be given the authority's key; a ring */
+	size_t               joined_n;
+	bool                 stopping, announced;
+	int                  stop_step;
+};
+
+#define SERVE_OF(p, member) ((struct serve *)((char *)(p) - offsetof(struct serve, member)))
+
+void serve_announce(struct serve *s);                 /* says where it serves: once, when the roles that clients need were ready */
+
+/* serve/roles.c */
+void serve_roles_start(struct serve *s);              /* and again whenever one ends */
+void serve_roles_stop(struct serve *s);               /* one after the other; then the loop ends */
+
+#endif

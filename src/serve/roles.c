@@ -1,0 +1,427 @@
+/* The roles as children of serve: started, connected with each other, started again, stopped in order. */
+#include "serve/parts.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "codec/rec.h"
+#include "codec/seal.h"
+#include "ipc/spawn.h"
+#include "model/op.h"
+#include "os/fd.h"
+#include "os/path.h"
+#include "store/view.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+static const struct { unsigned role; const char *name; int uid_offset; } roles[R_COUNT] = {
+	[R_STATE] = { ROLE_STATE, "state", STATE_UID_OFFSET },
+	[R_NODE]  = { ROLE_NODE,  "node",  -1 },      /* root */
+	[R_API]   = { ROLE_API,   "api",   0 },
+	[R_PEER]  = { ROLE_PEER,  "peer",  1 },
+	[R_SCHEDULER] = { ROLE_SCHEDULER, "scheduler", 3 },
+	[R_DNS]   = { ROLE_DNS,   "dns",   5 },
+};
+
+/* Who speaks with whom; an arrow that is not here does not exist (design.md section 2). */
+static const int arrows[][2] = { { R_API, R_STATE }, { R_NODE, R_STATE }, { R_DNS, R_STATE }, { R_API, R_NODE }, { R_DNS, R_NODE },
+	{ R_SCHEDULER, R_STATE }, { R_PEER, R_STATE }, { R_PEER, R_NODE }, { R_API, R_PEER } };
+#define ARROWS (sizeof(arrows) / sizeof(arrows[0]))
+
+#define RESTART_FIRST_MS 20
+#define RESTART_MAX_MS   800                          /* "back within a second" */
+#define RESTART_CALM_MS  10000                        /* ran this long: the next pause is short again */
+#define STOP_ROLE_MS     5000                         /* until SIGKILL */
+#define STOP_ALL_MS      60000                        /* --stop-containers */
+#define LOOK_MS          2000
+#define JOINED_MS        60000                        /* that long after the token was used */
+
+#define CHILD_OF(p, member) ((struct child *)((char *)(p) - offsetof(struct child, member)))
+
+/* --- roles -------------------------------------------------------------------------------------------- */
+
+static void roles_file(struct serve *s)
+{
+	auto_buf b = BUF_INIT(4096);
+	struct err ignored;
+
+	buf_printf(&b, "serve %d %lld 0\n", (int)getpid(), (long long)(clock_wall_ns() / 1000000000));
+	for (int i = 0; i < R_COUNT; i++)
+		buf_printf(&b, "%s %d %lld %d\n", roles[i].name, (int)s->children[i].pid,
+			   (long long)((clock_wall_ns() / 1000000 - (clock_mono_ms() - s->children[i].started_ms)) / 1000), s->children[i].restarts);
+	path_write(s->run, "roles", buf_as_str(&b), 0644, false, &ignored);
+}
+
+/* The state role makes the database anew when it has a doubt. Who has the old one open would see no change again. */
+static void database_look(struct serve *s)
+{
+	auto_arena a = ARENA_INIT;
+	uint64_t now = view_inode(arena_printf(&a, "%.*s/state", STR_ARG(s->data.path)).p);
+
+	for (struct child *c = s->children; now && !s->stopping && c < s->children + R_COUNT; c++) {
+		if (c->pid && c->which != R_STATE && c->database && c->database != now) {
+			log_warn("the database was made anew: a role that reads it starts again", L("partner", roles[c->which].name));
+			kill(c->pid, SIGKILL);
+		}
+		c->database = now;
+	}
+}
+
+static int on_ready(struct ipc_req *r, void *in, struct err *e)
+{
+	struct child *c = r->ctx;
+
+	(void)in;
+	(void)e;
+	c->ready = c->was_ready = true;
+	database_look(c->serve);
+	if (c->serve->stopping && c->which == R_NODE && c->serve->stop_step == 0)
+		loop_after(&c->serve->loop, &c->serve->stop_timer, 0); /* all containers have stopped */
+	serve_announce(c->serve);
+	return 0;
+}
+
+/* The state role says that a token was used, by the owner of which key; only such a key is sealed for. */
+static int on_joined(struct ipc_req *r, void *in, struct err *e)
+{
+	struct serve *s = ((struct child *)r->ctx)->serve;
+	struct joined *j = &s->joined[s->joined_n++ % JOINED_MAX];
+	struct str key = ((struct joined_key *)in)->key;
+
+	if (key.n >= sizeof(j->text))
+		return err_set(e, EBADMSG, "a hash of %zu digits", key.n);
+	memcpy(j->text, key.p, key.n);
+	j->key = str_make(j->text, key.n);
+	j->at_ms = clock_mono_ms();
+	return 0;
+}
+
+static bool may_have(struct serve *s, struct str key)
+{
+	for (size_t i = 0; i < JOINED_MAX; i++)
+		if (s->joined[i].key.n && str_eq(s->joined[i].key, key) && clock_mono_ms() - s->joined[i].at_ms < JOINED_MS)
+			return true;
+	return false;
+}
+
+static int on_ca_seal(struct ipc_req *r, void *in, struct err *e)
+{
+	struct serve *s = ((struct child *)r->ctx)->serve;
+	struct pubkey k = { .kind = PUBKEY_ECDSA, .curve = CURVE_P256, .q = ((struct ca_seal *)in)->point };
+	struct ca_seal out = { 0 };
+
+	if (k.q.n != SEAL_POINT || !may_have(s, hash_sha256_hex(r->arena, pubkey_spki(r->arena, &k))))
+		return err_set(e, EPERM, "no machine with this key has joined just now");
+	if (datadir_seal_authority(r->arena, &s->data, k.q, &out.point, e))
+		return -1;
+	return ipc_reply(r, ca_seal_fields, &out, NULL, 0);
+}
+
+static const struct ipc_op control_ops[] = {
+	{ OP_READY, ROLE_API | ROLE_STATE | ROLE_NODE | ROLE_DNS | ROLE_PEER | ROLE_SCHEDULER, NULL, 0, on_ready },
+	{ OP_JOINED,  ROLE_STATE, joined_key_fields, sizeof(struct joined_key), on_joined },
+	{ OP_CA_SEAL, ROLE_PEER,  ca_seal_fields,    sizeof(struct ca_seal),    on_ca_seal },
+	{ 0 }
+};
+
+static void control_closed(struct ipc_chan *c, void *ctx, const struct err *why)
+{
+	struct child *child = ctx;
+
+	(void)c;
+	(void)why;
+	child->control = NULL;
+	if (!child->serve->stopping)                  /* mostly it has ended, and its pidfd tells the rest; else it would get no channel again */
+		kill(child->pid, SIGTERM);
+}
+
+static const struct ipc_chan_fns control_fns = { control_closed, NULL };
+
+/* A fresh pair for every arrow between `c` and those of `partners` that are alive. Without one it starts again. */
+static void connect_role(struct child *c, unsigned partners)
+{
+	for (size_t i = 0; i < ARROWS; i++) {
+		struct child *ends[] = { &c->serve->children[arrows[i][0]], &c->serve->children[arrows[i][1]] }, *other = ends[ends[0] == c];
+		struct err e;
+		int fds[2];
+
+		if ((ends[0] != c && ends[1] != c) || !other->control || !(partners & roles[other->which].role))
+			continue;
+		if (ipc_pair(fds, &e)) {
+			log_failed("roles cannot be connected", &e);
+			kill(c->pid, SIGTERM);
+			return;
+		}
+		for (int k = 0; k < 2; k++) {
+			struct channel to = { roles[ends[!k]->which].role };
+
+			ipc_chan_event(ends[k]->control, OP_CHANNEL, channel_fields, &to, &fds[k], 1);
+			ends[k]->given |= to.role;
+			close(fds[k]);
+		}
+	}
+}
+
+static void partners_told(void *ctx, struct arena *a, struct ipc_msg *m, const struct err *e)
+{
+	struct child *c = ctx;
+	struct channel has = { 0 };
+	struct err ignored;
+
+	c->asked = false;
+	if (!e && !c->serve->stopping && rec_decode(a, m->body, channel_fields, &has, &ignored) == 0)
+		connect_role(c, ~(has.role | c->given));
+}
+
+/* A channel can break while both ends live: one did not read for too long, or had no descriptor or memory for a message. */
+static void roles_look(struct loop_timer *t)
+{
+	struct serve *s = SERVE_OF(t, roles_timer);
+
+	for (struct child *c = &s->children[R_STATE]; c <= &s->children[R_NODE]; c++) {
+		if (!c->control || c->asked)
+			continue;
+		c->asked = true;
+		c->given = 0;
+		ipc_chan_request(c->control, OP_PARTNERS, NULL, NULL, NULL, 0, -1, partners_told, c);
+	}
+	database_look(s);
+	loop_after(&s->loop, t, LOOK_MS);
+}
+
+static char *number(struct arena *a, int64_t n)
+{
+	return arena_cstr(a, arena_printf(a, "%lld", (long long)n));
+}
+
+struct launch {
+	const char *args[16];
+	struct spawn_fd fds[12];
+	size_t nargs, nfds;
+};
+
+static void arg(struct launch *l, const char *text)
+{
+	l->args[l->nargs++] = text;
+}
+
+static void hand_over(struct launch *l, const char *name, int fd)
+{
+	if (fd >= 0)
+		l->fds[l->nfds++] = (struct spawn_fd){ name, fd };
+}
+
+static int open_in(struct serve *s, const char *path)
+{
+	return openat(s->data.fd, path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+}
+
+static int launch_role(struct child *c, int control, struct err *e)
+{
+	struct serve *s = c->serve;
+	auto_arena a = ARENA_INIT;
+	struct launch l = { 0 };
+	struct spawned out;
+	auto_fd cert = -1, key = -1, ca = -1;
+	char *state_dir = arena_cstr(&a, arena_printf(&a, "%.*s/state", STR_ARG(s->data.path)));
+	char *data_dir = arena_cstr(&a, s->data.path), *node_id = arena_cstr(&a, s->data.node_id);
+	char *uid = number(&a, roles[c->which].uid_offset < 0 ? 0 : s->o.uid_base + roles[c->which].uid_offset);
+
+	hand_over(&l, "serve", control);
+	switch (c->which) {
+	case R_STATE:
+		arg(&l, state_dir);
+		arg(&l, node_id);
+		arg(&l, uid);
+		arg(&l, number(&a, s->data.server));
+		break;
+	case R_NODE:
+		arg(&l, data_dir);
+		arg(&l, s->o.run_dir);
+		arg(&l, node_id);
+		arg(&l, s->o.instance);
+		arg(&l, s->o.datacenter);
+		arg(&l, s->o.suffix);
+		arg(&l, number(&a, s->o.uid_base + UID_PULL));
+		arg(&l, s->o.private_registries ? "1" : "0");
+		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.peer)));
+		arg(&l, arena_cstr(&a, s->data.node_key_hash));
+		arg(&l, s->data.joined.n ? "1" : "0");
+		arg(&l, number(&a, s->o.usage_days));
+		arg(&l, s->o.name ? s->o.name : "");
+		break;
+	case R_API:
+		arg(&l, data_dir);
+		arg(&l, node_id);
+		arg(&l, s->o.datacenter);
+		arg(&l, uid);
+		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.docker)));
+		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.peer)));
+		cert = open_in(s, "tls/cert.pem");
+		key = open_in(s, "tls/key.pem");
+		hand_over(&l, "docker", s->docker);
+		hand_over(&l, "cloudapi", s->cloudapi);
+		hand_over(&l, "unix", s->unix_socket);
+		break;
+	case R_PEER:
+		arg(&l, state_dir);
+		arg(&l, node_id);
+		arg(&l, uid);
+		arg(&l, number(&a, s->data.server));
+		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.peer)));
+		cert = open_in(s, "peer/cert.pem");
+		key = open_in(s, "peer/key.pem");
+		hand_over(&l, "peer", s->peer);
+		break;
+	case R_SCHEDULER:
+		arg(&l, state_dir);
+		arg(&l, uid);
+		break;
+	case R_DNS:
+		arg(&l, state_dir);
+		arg(&l, uid);
+		arg(&l, arena_cstr(&a, arena_printf(&a, "%s.%s", s->o.datacenter, s->o.suffix)));
+		break;
+	}
+	if (cert >= 0)
+		ca = open_in(s, "ca/cert.pem");
+	hand_over(&l, "cert", cert);
+	hand_over(&l, "key", key);
+	hand_over(&l, "ca", ca);
+	if (spawn(&(struct spawn){ .role = roles[c->which].name, .args = l.args, .fds = l.fds, .nfds = l.nfds, .log_fd = s->log.write_fd,
+				   .death_signal = SIGTERM }, &out, e))
+		return -1;
+	c->pid = out.pid;
+	c->ended.fd = out.pidfd;
+	return loop_add(&s->loop, &c->ended, EPOLLIN, e);
+}
+
+/* Waits for it. */
+static void role_reap(struct child *c, siginfo_t *info)
+{
+	waitid(P_PID, (id_t)c->pid, info, WEXITED);
+	loop_remove(&c->serve->loop, &c->ended);
+	close(c->ended.fd);
+	c->pid = 0;
+}
+
+static void role_start(struct child *c)
+{
+	int fds[2];
+	struct err e;
+
+	c->started_ms = clock_mono_ms();
+	c->ready = false;
+	c->database = 0;
+	database_look(c->serve);
+	if (ipc_pair(fds, &e) == 0) {
+		if (launch_role(c, fds[1], &e) == 0)
+			c->control = ipc_chan_new(&c->serve->loop, fds[0], roles[c->which].role, control_ops, &control_fns, c, &e);
+		else
+			close(fds[0]);
+		close(fds[1]);
+	}
+	if (!c->control) {
+		log_failed("role did not start", &e, L("partner", roles[c->which].name));
+		if (c->pid) {                         /* there must not be two */
+			kill(c->pid, SIGKILL);
+			role_reap(c, &(siginfo_t){ 0 });
+		}
+		loop_after(&c->serve->loop, &c->again, RESTART_MAX_MS);
+		return;
+	}
+	connect_role(c, ~0U);
+	roles_file(c->serve);
+}
+
+/* In this order: no new requests, no new work, nothing more to write. State leaves its clean mark; its links go after it. */
+static const int stop_order[] = { R_API, R_SCHEDULER, R_DNS, R_NODE, R_STATE, R_PEER };
+
+/* That role has ended while all stop. Is it the one that is waited for? Before the first step that is the node role, which stops the containers. */
+static bool was_awaited(const struct serve *s, int which)
+{
+	return which == (s->stop_step ? stop_order[s->stop_step - 1] : R_NODE);
+}
+
+static void role_ended(struct loop_watch *w, uint32_t events)
+{
+	struct child *c = CHILD_OF(w, ended);
+	struct serve *s = c->serve;
+	siginfo_t info = { 0 };
+	int64_t ran = clock_mono_ms() - c->started_ms;
+
+	(void)events;
+	ipc_chan_free(c->control);
+	c->control = NULL;
+	role_reap(c, &info);
+	if (s->stopping) {
+		if (was_awaited(s, c->which))
+			loop_after(&s->loop, &s->stop_timer, 0);
+		return;
+	}
+	c->restarts++;
+	c->pause_ms = ran > RESTART_CALM_MS || !c->pause_ms ? RESTART_FIRST_MS : c->pause_ms * 2 > RESTART_MAX_MS ? RESTART_MAX_MS : c->pause_ms * 2;
+	log_warn("role ended and starts again", L("partner", roles[c->which].name), L("status", info.si_status),
+		 L("how", info.si_code == CLD_EXITED ? "exit" : "signal"), L("ran_ms", ran), L("pause_ms", c->pause_ms));
+	roles_file(s);
+	loop_after(&s->loop, &c->again, c->pause_ms);
+}
+
+static void role_again(struct loop_timer *t)
+{
+	role_start(CHILD_OF(t, again));
+}
+
+void serve_roles_start(struct serve *s)
+{
+	s->roles_timer.fire = roles_look;
+	loop_after(&s->loop, &s->roles_timer, LOOK_MS);
+	for (int i = 0; i < R_COUNT; i++) {
+		s->children[i] = (struct child){ .serve = s, .which = i, .ended.ready = role_ended, .again.fire = role_again };
+		role_start(&s->children[i]);
+	}
+}
+
+/* --- stopping ----------------------------------------------------------------------------------------- */
+
+static void stop_next(struct loop_timer *t)
+{
+	struct serve *s = SERVE_OF(t, stop_timer);
+
+	if (s->stop_step == 0)
+		s->stop_step = 1;
+	while (s->stop_step <= (int)(sizeof(stop_order) / sizeof(stop_order[0]))) {
+		struct child *c = &s->children[stop_order[s->stop_step - 1]];
+
+		loop_cancel(&s->loop, &c->again);
+		if (!c->pid) {
+			s->stop_step++;
+			continue;
+		}
+		if (!c->ready && c->pause_ms < 0) {   /* asked before, and the time is over */
+			log_warn("role does not stop and is killed", L("partner", roles[c->which].name));
+			kill(c->pid, SIGKILL);
+		} else {
+			kill(c->pid, SIGTERM);
+		}
+		c->ready = false;
+		c->pause_ms = -1;
+		loop_after(&s->loop, &s->stop_timer, STOP_ROLE_MS);
+		return;
+	}
+	loop_stop(&s->loop);
+}
+
+void serve_roles_stop(struct serve *s)
+{
+	struct ipc_chan *node = s->o.stop_containers ? s->children[R_NODE].control : NULL;
+
+	s->stopping = true;
+	s->stop_timer.fire = stop_next;
+	if (node)
+		ipc_chan_event(node, OP_STOP, NULL, NULL, NULL, 0);
+	loop_after(&s->loop, &s->stop_timer, node ? STOP_ALL_MS : 0);
+}

@@ -1,0 +1,275 @@
+#include "serve/serve.h"
+
+#include "base/clock.h"
+#include "base/ip.h"
+#include "base/log.h"
+#include "base/version.h"
+#include "os/cgroup.h"
+#include "os/errand.h"
+#include "os/path.h"
+#include "serve/join.h"
+#include "serve/listen.h"
+#include "serve/parts.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/signalfd.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define GROUPS_TRIES     60                           /* 50 ms each */
+#define ADDRESS_MS       5000
+#define CERTIFY_AGAIN_MS 600000                       /* after it failed */
+
+/* --- another address ---------------------------------------------------------------------------------- */
+
+static bool address_is_here(struct serve *s, struct arena *a)
+{
+	struct strs hosts = serve_hosts(&s->o, a);
+	struct str host, port;
+
+	return host_port_cut(str_of(s->address), &host, &port) && !str_starts(host, STR("127.")) && strs_has(&hosts, host);
+}
+
+/* The old ones are good for long yet, so a full disk is no reason for haste. */
+static int certify(struct serve *s)
+{
+	struct err e;
+
+	s->uncertified = datadir_certificates(&s->arena, &s->data, str_of(s->o.datacenter), serve_hosts(&s->o, &s->arena), &e) != 0;
+	if (!s->uncertified)
+		return 0;
+	log_failed("no new certificate", &e);
+	s->certify_ms = clock_mono_ms() + CERTIFY_AGAIN_MS;
+	return -1;
+}
+
+/* Those who tell the address and show its certificate; containers run on. */
+static void users_again(struct serve *s)
+{
+	static const int users[] = { R_NODE, R_PEER, R_API };
+
+	for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++)
+		if (s->children[users[i]].pid)
+			kill(s->children[users[i]].pid, SIGTERM);
+}
+
+/* It may come late after a boot, or change. So may the time: what was certified before it was set is out of date. And a serve that runs for years
+ * must not outlive its certificates: all nodes were often started on one day. */
+static void address_look(struct loop_timer *t)
+{
+	struct serve *s = SERVE_OF(t, address_timer);
+	auto_arena a = ARENA_INIT;
+	struct str now = serve_address(&s->o, &a, s->o.peer);
+
+	loop_after(&s->loop, &s->address_timer, ADDRESS_MS);
+	if (s->stopping)
+		return;
+	if (clock_mono_ms() >= s->certify_ms && (s->uncertified || !datadir_certified(&a, &s->data))) {
+		log_info("certificates are made anew: half of their time is over, or the clock was set");
+		if (certify(s) == 0)
+			users_again(s);
+		return;
+	}
+	if (!now.n || str_is(now, s->address) || str_starts(now, STR("127.")) || address_is_here(s, &a))
+		return;
+	log_info("this machine has another address", L("address", now), L("before", str_of(s->address)));
+	snprintf(s->address, sizeof(s->address), "%.*s", STR_ARG(now));
+	certify(s);
+	users_again(s);
+}
+
+/* --- starting ----------------------------------------------------------------------------------------- */
+
+void serve_announce(struct serve *s)
+{
+	struct str docker, cloud;
+
+	if (s->announced || !s->children[R_STATE].was_ready || !s->children[R_NODE].was_ready || !s->children[R_API].was_ready)
+		return;
+	s->announced = true;
+	docker = serve_address(&s->o, &s->arena, s->o.docker);
+	cloud = serve_address(&s->o, &s->arena, s->o.cloudapi);
+	printf("triton %s serves data center %s\n", triton_version, s->o.datacenter);
+	if (docker.n)
+		printf("  Docker API  tcp://%.*s (TLS)\n", STR_ARG(docker));
+	if (cloud.n)
+		printf("  CloudAPI    https://%.*s#%.*s\n", STR_ARG(cloud), STR_ARG(s->data.ca_fingerprint));
+	printf("  local       unix://%s/docker.sock (root: DOCKER_HOST=unix://%s/docker.sock docker ps)\n", s->o.run_dir, s->o.run_dir);
+	if (s->data.fresh && !s->data.joined.n && cloud.n)
+		printf("Next, here, where FILE is a copy of your laptop's ~/.ssh/id_ed25519.pub:\n"
+		       "  triton account add me --key FILE%s%s\n"
+		       "Then, on your laptop, with a copy of this program:\n"
+		       "  triton setup -k ~/.ssh/id_ed25519 'https://%.*s#%.*s'\n",
+		       strcmp(s->o.run_dir, "/run/triton") ? " --run-dir " : "", strcmp(s->o.run_dir, "/run/triton") ? s->o.run_dir : "",
+		       STR_ARG(cloud), STR_ARG(s->data.ca_fingerprint));
+	fflush(stdout);
+	log_info("ready", L("docker", docker), L("cloudapi", cloud), L("node", s->data.node_id));
+}
+
+static void log_ready(struct loop_watch *w, uint32_t events)
+{
+	(void)events;
+	servelog_copy(&SERVE_OF(w, log_watch)->log);
+}
+
+/* With --join, the first start asks a node of the data center. Later ones find in the directory what it said. */
+static int join_first(struct serve *s, struct err *e)
+{
+	struct datadir *d = &s->data;
+	char name[65] = "";
+
+	if (s->o.join && d->fresh) {
+		gethostname(name, sizeof(name) - 1);
+		if (join(&s->arena, &s->o, d, str_of(name), serve_address(&s->o, &s->arena, s->o.peer), e))
+			return -1;
+	} else if (s->o.join && !d->joined.n) {
+		return err_set(e, EEXIST, "%s belongs to a node already, of a data center of its own (a first start without --join makes one); to join another remove "
+			       "it, or choose another --data-dir",
+			       s->o.data_dir);
+	}
+	if (d->datacenter.n) {
+		s->o.datacenter = arena_cstr(&s->arena, d->datacenter);
+		s->o.suffix = arena_cstr(&s->arena, d->suffix);
+	}
+	return 0;
+}
+
+/* Other nodes dial addresses only, and VXLAN knows nothing else: a name after --peer is what it means now. */
+static int peer_by_address(struct serve *s, struct err *e)
+{
+	char host[256];
+	int64_t port;
+
+	if (!*s->o.peer || *s->o.peer == ':')         /* off, or all addresses of this machine */
+		return 0;
+	if (host_port_resolve("--peer", s->o.peer, host, &port, e))
+		return -1;
+	s->o.peer = arena_printf(&s->arena, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host, (long long)port).p;
+	return 0;
+}
+
+/* Before anything is founded or joined: a start that fails for a port that is taken leaves a fresh directory, and a token good. */
+static int listen_all(struct serve *s, struct err *e)
+{
+	if (peer_by_address(s, e))
+		return -1;
+	s->docker = listen_tcp("--docker", s->o.docker, e);
+	s->cloudapi = s->docker == -1 ? -1 : listen_tcp("--cloudapi", s->o.cloudapi, e);
+	s->peer = s->cloudapi == -1 ? -1 : listen_tcp("--peer", s->o.peer, e);
+	return s->docker == -1 || s->cloudapi == -1 || s->peer == -1 ? -1 : 0;
+}
+
+static int directories(struct serve *s, struct err *e)
+{
+	char pid[32];
+	int log_dir;
+	struct datadir_owner owner = { .state_uid = (unsigned)s->o.uid_base + STATE_UID_OFFSET, .state_uid_offset = STATE_UID_OFFSET };
+
+	s->run = datadir_make(s->o.run_dir, 0755, e);
+	if (s->run < 0)
+		return -1;
+	if (mkdirat(s->run, "log", 0750) && errno != EEXIST)
+		return err_sys(e, "create %s/log", s->o.run_dir);
+	log_dir = openat(s->run, "log", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (datadir_open(&s->arena, s->o.data_dir, owner, &s->data, e) || listen_all(s, e) || join_first(s, e) ||
+	    datadir_certificates(&s->arena, &s->data, str_of(s->o.datacenter), serve_hosts(&s->o, &s->arena), e) || servelog_open(&s->log, log_dir, e))
+		return -1;
+	snprintf(pid, sizeof(pid), "%d\n", (int)getpid());
+	return path_write(s->run, "serve.pid", str_of(pid), 0644, false, e);
+}
+
+static void on_signal(struct loop_watch *w, uint32_t events)
+{
+	struct serve *s = SERVE_OF(w, signals);
+	struct signalfd_siginfo info;
+
+	(void)events;
+	if (read(w->fd, &info, sizeof(info)) != sizeof(info) || s->stopping)
+		return;
+	if (info.ssi_signo == SIGUSR1)                /* what --stop-containers makes of SIGTERM, for this once */
+		s->o.stop_containers = true;
+	log_info("stopping", L("signal", (int64_t)info.ssi_signo), L("containers", s->o.stop_containers ? "stopped" : "run on"));
+	serve_roles_stop(s);
+}
+
+/* A blocked signal reaches a signalfd though it is ignored. What was ignored when we came stays so: nohup, a script's `&`. */
+static int signals_open(struct err *e)
+{
+	static const int all[] = { SIGTERM, SIGINT, SIGHUP, SIGUSR1 };
+	int wanted[sizeof(all) / sizeof(all[0]) + 1], n = 0;
+
+	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++) {
+		struct sigaction now;
+
+		if (sigaction(all[i], NULL, &now) || now.sa_handler != SIG_IGN)
+			wanted[n++] = all[i];
+	}
+	wanted[n] = 0;
+	return loop_signals(wanted, e);
+}
+
+static int serve_start(struct serve *s, struct err *e)
+{
+	if (geteuid() != 0)
+		return err_set(e, EPERM, "triton serve needs root: it makes namespaces and mounts for containers");
+	if (directories(s, e) || (s->unix_socket = listen_unix(s->run, e)) < 0)
+		return -1;
+	s->signals = (struct loop_watch){ .fd = signals_open(e), .ready = on_signal };
+	s->log_watch = (struct loop_watch){ .fd = s->log.read_fd, .ready = log_ready };
+	if (s->signals.fd < 0 || loop_add(&s->loop, &s->signals, EPOLLIN, e) || loop_add(&s->loop, &s->log_watch, EPOLLIN, e))
+		return -1;
+	log_open("serve", s->log.write_fd, LOG_INFO);
+	log_info("starting", L("version", triton_version), L("data_dir", s->data.path), L("node", s->data.node_id));
+	s->address_timer.fire = address_look;
+	snprintf(s->address, sizeof(s->address), "%.*s", STR_ARG(serve_address(&s->o, &s->arena, s->o.peer)));
+	loop_after(&s->loop, &s->address_timer, ADDRESS_MS);
+	serve_roles_start(s);
+	return 0;
+}
+
+/* Zygotes, which ended with the node role, take their own groups away first. */
+static void groups_remove(struct serve *s)
+{
+	struct cgroups g;
+	struct err e;
+
+	if (cgroups_open(&g, s->o.instance, &e)) {
+		log_failed("the instance's control group cannot be removed", &e);
+		return;
+	}
+	errands_sweep(&g, true);
+	for (int i = 0; cgroups_remove(&g, &e); i++) {
+		if (i == GROUPS_TRIES) {
+			log_failed("the instance's control group stays", &e);
+			break;
+		}
+		nanosleep(&(struct timespec){ .tv_nsec = 50000000 }, NULL);
+	}
+	cgroups_close(&g);
+}
+
+int role_serve(int argc, char **argv)
+{
+	static struct serve s = { .run = -1, .docker = -1, .cloudapi = -1, .peer = -1, .unix_socket = -1 };
+	struct err e = { 0 };
+
+	signal(SIGPIPE, SIG_IGN);
+	umask(022);
+	if (serve_options_parse(argc, argv, &s.o, &e) || loop_init(&s.loop, &e) || serve_start(&s, &e)) {
+		fprintf(stderr, "triton serve: %s\n", e.msg);
+		return e.code == EINVAL ? 2 : 1;
+	}
+	if (loop_run(&s.loop, &e))
+		log_failed("serve failed", &e);
+	if (s.o.stop_containers)
+		groups_remove(&s);
+	unlinkat(s.run, "serve.pid", 0);
+	unlinkat(s.run, "docker.sock", 0);
+	unlinkat(s.run, "roles", 0);
+	servelog_flush(&s.log);
+	return 0;
+}
