@@ -4,7 +4,7 @@
 #ifndef CLOUD_CLOUD_H
 #define CLOUD_CLOUD_H
 
-#include "cloud/replay.h"
+#include "api/replay.h"
 #include "http/server.h"
 #include "model/account.h"
 #include "store/view.h"

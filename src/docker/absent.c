@@ -1,5 +1,5 @@
 /* Polite answers for what is not here: swarm mode and plugins as an engine without them gives. */
-#include "docker/api.h"
+#include "docker/docker.h"
 
 #include <errno.h>
 

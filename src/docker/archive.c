@@ -1,5 +1,5 @@
 /* docker cp: stat, read and write files of a container (running or not) as tar streams. */
-#include "docker/api.h"
+#include "docker/docker.h"
 
 #include "codec/base64.h"
 #include "codec/json.h"

@@ -1,68 +1,12 @@
 /* `docker commit`: the changes of a container and a configuration become an image. */
-#include "docker/api.h"
-#include "docker/create.h"
+#include "docker/docker.h"
+#include "api/create.h"
 
 #include "codec/json.h"
 #include "image/change.h"
 #include "image/reference.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <unistd.h>
-
-#define PROGRESS_MAX    (2 << 20)
-
-struct progress_line { struct str status, error; };
-static const struct field progress_line_fields[] = {
-	FIELD(1, progress_line, status, "status", 0),
-	FIELD(2, progress_line, error,  "error",  0),
-	FIELD_END
-};
-
-/* All of a job's progress; the last status is what came of it. */
-int image_job_result(struct req *r, int fd, struct str *status, struct err *e)
-{
-	auto_buf b = BUF_INIT(PROGRESS_MAX);
-	struct str rest, line;
-	char chunk[4096];
-	ssize_t n;
-
-	while ((n = read(fd, chunk, sizeof(chunk))) > 0)
-		buf_add(&b, chunk, (size_t)n);
-	*status = STR_NONE;
-	rest = arena_str(&r->arena, buf_as_str(&b));
-	while (str_next(&rest, '\n', &line)) {
-		struct progress_line p = { 0 };
-
-		if (str_trim(line).n < 2)
-			continue;
-		if (json_decode(&r->arena, line, progress_line_fields, &p, e))
-			return -1;
-		if (p.error.n)                        /* what the pull process says reaches us as text only */
-			return err_set(e, str_starts(p.error, STR("unauthorized")) ? EACCES : EIO, "%.*s", STR_ARG(str_head(p.error, 400)));
-		*status = p.status;
-	}
-	return status->n ? 0 : err_set(e, EIO, "the node ended the operation without a word");
-}
-
-int image_job(struct req *r, int op, const struct pull_call *call, struct str *status, struct err *e)
-{
-	return image_job_with(r, STR_NONE, op, pull_call_fields, call, status, e);
-}
-
-int image_job_with(struct req *r, struct str node, int op, const struct field *f, const void *in, struct str *status, struct err *e)
-{
-	int fds[2], rc;
-
-	if (pipe2(fds, O_CLOEXEC))
-		return err_sys(e, "pipe");
-	rc = api_on(r, node, op, f, in, NULL, NULL, &fds[1], 1, NULL, NULL, -1, e);
-	close(fds[1]);
-	if (rc == 0)
-		rc = image_job_result(r, fds[0], status, e);
-	close(fds[0]);
-	return rc;
-}
 
 /* The container's configuration, what the body says instead, then the changes. */
 static int config_of(struct req *r, const struct container *c, struct container_config *out, struct err *e)

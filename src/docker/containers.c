@@ -1,14 +1,11 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
-#include "docker/api.h"
-#include "docker/create.h"
+#include "docker/docker.h"
 
 #include "base/clock.h"
 #include "codec/json.h"
 #include "codec/rec.h"
 
 #include <errno.h>
-
-#define UPDATE_TIMEOUT_MS 30000
 
 /* --- inspect ------------------------------------------------------------------------------------------ */
 
@@ -96,89 +93,6 @@ int container_inspect(struct req *r, struct err *e)
 
 /* --- changes ------------------------------------------------------------------------------------------ */
 
-/* Does it wait for a node that is lost? */
-static bool is_lost(struct view_txn *t, struct arena *a, const struct container *c, struct node *n)
-{
-	struct err ignored;
-
-	return !container_moves(c) && view_get(t, a, key_make(a, "d", c->node, STR_NONE, STR_NONE), node_fields, n, &ignored) == 1 && node_is_lost(n);
-}
-
-/* What became of a start: the record says, or, when --rm has taken it away already, the events. */
-static int start_wait(struct req *r, struct str id, int64_t gen, int64_t since, struct err *e)
-{
-	for (;;) {
-		auto_view t = { 0 };
-		auto_arena a = ARENA_INIT;
-		struct container c = { 0 };
-		struct event ev = { 0 };
-		struct node n = { 0 };
-		int64_t seen;
-		int found;
-
-		if (api_view(r, &t, e))
-			return -1;
-		seen = view_revision(&t);
-		found = view_get(&t, &a, key_make(&a, "c", who(r)->login, id, STR_NONE), container_fields, &c, e);
-		if (found < 0)
-			return -1;
-		if (found && c.gen >= gen) {
-			if (c.error.n)                /* ENOENT: of the program. 404 would say that there is no such container */
-				return err_set(e, c.error_code == ENOENT ? EINVAL : c.error_code ? (int)c.error_code : EIO, "%.*s", STR_ARG(c.error));
-			return 0;
-		}
-		if (found && c.want == WANT_STOPPED && !container_is_running(&c))
-			return err_set(e, ESRCH, "container %.*s was stopped before it had started", STR_ARG(str_head(id, 12)));
-		if (found && is_lost(&t, &a, &c, &n))
-			return err_set(e, EAGAIN, "node %.*s was lost before container %.*s had started there; it starts when the node is back, "
-			               "unless it is removed by force", STR_ARG(n.name), STR_ARG(str_head(id, 12)));
-		if (!found) {
-			const struct str *error;
-
-			if (event_since(&t, &a, since, id, "start", &ev, e) == 1)
-				return 0;
-			if (event_since(&t, &a, since, id, "destroy", &ev, e) == 1 && (error = pairs_get(&ev.attributes, STR("error"))))
-				return err_set(e, EIO, "%.*s", STR_ARG(*error));
-			return err_set(e, ENOENT, "container %.*s was removed while it started", STR_ARG(str_head(id, 12)));
-		}
-		view_end(&t);
-		if (api_wait(r, seen, e))
-			return -1;
-	}
-}
-
-int record_wait(struct req *r, const struct container *before, record_done *done, struct err *e)
-{
-	for (;;) {
-		auto_view t = { 0 };
-		auto_arena a = ARENA_INIT;
-		struct container c = { 0 };
-		struct node n = { 0 };
-		int64_t seen;
-		int found;
-
-		if (api_view(r, &t, e))
-			return -1;
-		seen = view_revision(&t);
-		found = view_get(&t, &a, key_make(&a, "c", before->account, before->id, STR_NONE), container_fields, &c, e);
-		if (found <= 0)
-			return found;
-		if (done && done(before, &c))
-			return 0;
-		if (is_lost(&t, &a, &c, &n))
-			return err_set(e, EAGAIN, "node %.*s was lost before this was done with container %.*s: the change was made, and takes effect when the node is back",
-			               STR_ARG(n.name), STR_ARG(str_head(c.id, 12)));
-		view_end(&t);
-		if (api_wait(r, seen, e))
-			return -1;
-	}
-}
-
-static bool is_down(const struct container *before, const struct container *now)
-{
-	return now->exits > before->exits || (!container_is_running(now) && now->status != STATUS_RESTARTING);
-}
-
 static int stop_request(struct req *r, const struct container *c, struct container_stop *in, struct err *e)
 {
 	in->id = c->id;
@@ -194,8 +108,7 @@ int container_stop(struct req *r, struct err *e)
 	struct container c = { 0 };
 	struct container_stop in = { 0 };
 
-	if (container_of(r, &c, e) || stop_request(r, &c, &in, e) ||
-	    api_command(r, CMD_CONTAINER_STOP, container_stop_fields, &in, NULL, NULL, e) || record_wait(r, &c, is_down, e))
+	if (container_of(r, &c, e) || stop_request(r, &c, &in, e) || api_container_stop(r, &c, &in, e))
 		return -1;
 	return reply_empty(r, 204, e);
 }
@@ -204,18 +117,10 @@ int container_restart(struct req *r, struct err *e)
 {
 	struct container c = { 0 };
 	struct container_stop in = { 0 };
-	int64_t since = view_newest(api_of(r)->view);
 
-	if (container_of(r, &c, e) || stop_request(r, &c, &in, e) ||
-	    api_command(r, CMD_CONTAINER_RESTART, container_stop_fields, &in, NULL, NULL, e) ||
-	    start_wait(r, in.id, c.start_gen + 1, since, e))
+	if (container_of(r, &c, e) || stop_request(r, &c, &in, e) || api_container_restart(r, &c, &in, e))
 		return -1;
 	return reply_empty(r, 204, e);
-}
-
-static bool is_killed(const struct container *before, const struct container *now)
-{
-	return is_down(before, now) || now->kill_done > before->kill_done;
 }
 
 int container_kill(struct req *r, struct err *e)
@@ -229,68 +134,18 @@ int container_kill(struct req *r, struct err *e)
 	in.id = c.id;
 	if (name.n && (in.signal = signal_parse(name, e)) < 0)
 		return -1;
-	if (api_command(r, CMD_CONTAINER_KILL, container_kill_fields, &in, NULL, NULL, e) ||
-	    record_wait(r, &c, in.signal == 9 ? is_down : is_killed, e))
+	if (api_container_kill(r, &c, &in, e))
 		return -1;
 	return reply_empty(r, 204, e);
-}
-
-static int remove_and_wait(struct req *r, const struct container *c, bool force, bool volumes, struct err *e)
-{
-	struct container_remove in = { .id = c->id, .force = force, .volumes = volumes };
-
-	return api_command(r, CMD_CONTAINER_REMOVE, container_remove_fields, &in, NULL, NULL, e) || record_wait(r, c, NULL, e) ? -1 : 0;
-}
-
-int container_run(struct req *r, const struct container *c, struct err *e)
-{
-	int64_t since = view_newest(api_of(r)->view);
-
-	return api_command(r, CMD_CONTAINER_START, by_id_fields, &(struct by_id){ c->id }, NULL, NULL, e) ||
-	       start_wait(r, c->id, c->start_gen + 1, since, e) ? -1 : 0;
-}
-
-/* What becomes of start `gen`. Docker's daemon answers 400 or 500 here and the CLI goes by the sentence. */
-static int start_outcome(struct req *r, struct str id, int64_t gen, int64_t since, struct err *e)
-{
-	if (start_wait(r, id, gen, since, e) == 0)
-		return 0;
-	if (e->code != ENOENT && e->code != EINVAL && e->code != EAGAIN && e->code != EPIPE && e->code != ESRCH)
-		e->code = EIO;
-	return -1;
 }
 
 int container_start(struct req *r, struct err *e)
 {
 	struct container c = { 0 };
-	struct by_id in;
-	struct err ignored;
-	int64_t since = view_newest(api_of(r)->view);
 
 	if (req_query(r, "checkpoint").n)
 		return err_set(e, EINVAL, "checkpoint is only supported in experimental mode");
-	if (container_of(r, &c, e))
-		return -1;
-	in.id = c.id;
-	if (api_command(r, CMD_CONTAINER_START, by_id_fields, &in, NULL, NULL, e)) { /* 304: runs already; 409: paused, being removed */
-		/* its port or address is taken, its network gone... */
-		bool refused = e->code == EBUSY || e->code == ENOENT || e->code == EINVAL || e->code == EADDRINUSE;
-		struct err runs = *e;
-
-		if (e->code == EALREADY) {            /* another client's start may not be over yet: 304 says that it runs */
-			if (container_of(r, &c, &ignored) == 0 && start_outcome(r, c.id, c.start_gen, since, e))
-				return -1;
-			*e = runs;
-			return -1;
-		}
-		if (refused && !container_is_running(&c)) /* who attached for it would be at the next one as well */
-			api_on(r, c.node, OP_ATTACH, stream_call_fields, &(struct stream_call){ .id = c.id, .account = c.account, .refused = true },
-			       NULL, NULL, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, &ignored);
-		if (refused && c.host.auto_remove && !container_is_running(&c))            /* `run --rm` waits for its end */
-			remove_and_wait(r, &c, false, true, &ignored);
-		return -1;
-	}
-	return start_outcome(r, in.id, c.start_gen + 1, since, e) ? -1 : reply_empty(r, 204, e);
+	return container_of(r, &c, e) || api_container_start(r, &c, e) ? -1 : reply_empty(r, 204, e);
 }
 
 int container_remove(struct req *r, struct err *e)
@@ -307,40 +162,10 @@ int container_remove(struct req *r, struct err *e)
 int container_rename(struct req *r, struct err *e)
 {
 	struct container c = { 0 };
-	struct container_rename in = { .name = req_query(r, "name") };
 
-	if (container_of(r, &c, e))
-		return -1;
-	if (str_starts(in.name, STR("/")))
-		in.name = str_drop(in.name, 1);
-	if (in.name.n == 0)
-		return err_set(e, EINVAL, "Neither old nor new names may be empty");
-	if (str_eq(in.name, c.name))
-		return err_set(e, EINVAL, "Renaming a container with the same name as its current name");
-	in.id = c.id;
-	if (container_name_check(in.name, e) || api_command(r, CMD_CONTAINER_RENAME, container_rename_fields, &in, NULL, NULL, e))
+	if (container_of(r, &c, e) || api_container_rename(r, &c, req_query(r, "name"), e))
 		return -1;
 	return reply_empty(r, 204, e);
-}
-
-static bool is_paused(const struct container *before, const struct container *now)
-{
-	(void)before;
-	return now->status != STATUS_RUNNING;
-}
-
-static bool is_unpaused(const struct container *before, const struct container *now)
-{
-	(void)before;
-	return now->status != STATUS_PAUSED;
-}
-
-int container_freeze(struct req *r, const struct container *c, bool on, bool commit, struct err *e)
-{
-	struct container_pause in = { c->id, commit };
-
-	return api_command(r, on ? CMD_CONTAINER_PAUSE : CMD_CONTAINER_UNPAUSE, container_pause_fields, &in, NULL, NULL, e) ||
-	       record_wait(r, c, on ? is_paused : is_unpaused, e) ? -1 : 0;
 }
 
 int container_pause(struct req *r, struct err *e)
@@ -363,27 +188,11 @@ static const struct field warnings_fields[] = { FIELD(1, warnings, warnings, "Wa
 int container_update(struct req *r, struct err *e)
 {
 	struct container c = { 0 };
-	struct container_update in = { 0 };
-	struct container_updated done = { 0 };
+	struct host_config host = { 0 };
 	struct warnings out = { 0 };
-	auto_view t = { 0 };
-	int64_t cpus;
 
-	if (container_of(r, &c, e) || req_json(r, host_config_fields, &in.host, e) || api_view(r, &t, e))
+	if (container_of(r, &c, e) || req_json(r, host_config_fields, &host, e) || api_container_update(r, &c, &host, &out.warnings, e))
 		return -1;
-	cpus = node_cpus(r, &t);
-	view_end(&t);
-	if (update_check(&in.host, who(r)->operator_, cpus, e))
-		return -1;
-	in.id = c.id;
-	if (api_command(r, CMD_CONTAINER_UPDATE, container_update_fields, &in, container_updated_fields, &done, e))
-		return -1;
-	done.id = c.id;                               /* a leader of an older build says nothing */
-	if (api_on(r, c.node, OP_LIMITS, container_updated_fields, &done, NULL, NULL, NULL, 0, NULL, NULL, UPDATE_TIMEOUT_MS, e))
-		return err_wrap(e, "Cannot update container %.*s now, but from its next start", STR_ARG(c.id));
-	if (done.has_former && api_command(r, CMD_CONTAINER_UPDATED, container_updated_fields, &done, NULL, NULL, e))
-		return -1;
-	container_warnings(r, c.node, &(struct host_config){ .memory_reservation = in.host.memory_reservation }, &out.warnings);
 	return reply(r, 200, warnings_fields, &out, e);
 }
 

@@ -1,6 +1,7 @@
 /* The doors of the Docker API, one line each, with the options of the query that the handler sees.
  * `make api-table` writes this into docs/api.md. */
-#include "docker/api.h"
+#include "admin/admin.h"
+#include "docker/docker.h"
 
 const struct endpoint docker_endpoints[] = {
 	{ GET,    "/_ping",   sys_ping,    PUBLIC, "" },

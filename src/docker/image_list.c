@@ -1,10 +1,10 @@
 /* What is chosen of an account's images: lists, prune, and what they take for `docker system df`. */
-#include "docker/api.h"
+#include "docker/docker.h"
 
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/pattern.h"
-#include "docker/users.h"
+#include "api/users.h"
 
 #include <errno.h>
 #include <stdlib.h>

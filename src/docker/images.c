@@ -1,5 +1,5 @@
 /* Images: details, references, and what the node does for them (pull, load, import, save). */
-#include "docker/api.h"
+#include "docker/docker.h"
 #include "docker/bodies.h"
 
 #include "base/clock.h"
@@ -118,23 +118,6 @@ static int reply_items(struct req *r, const struct image_delete_items *items, st
 
 	json_encode_list(&b, image_delete_item_fields, sizeof(*items->v), items);
 	return reply_json(r, 200, &b, e);
-}
-
-int images_remove(struct req *r, int cmd, const struct field *f, const void *in, struct image_removed *out, struct err *e)
-{
-	struct image_delete_items *all = &out->items;
-	struct image_removed step;
-
-	do {
-		step = (struct image_removed){ 0 };
-		if (api_command(r, cmd, f, in, image_removed_fields, &step, e))
-			return -1;
-		for (size_t i = 0; i < step.items.n; i++) {
-			all->v = arena_more(&r->arena, all->v, all->n, sizeof *all->v);
-			all->v[all->n++] = step.items.v[i];
-		}
-	} while (step.more);
-	return 0;
 }
 
 int image_delete(struct req *r, struct err *e)

@@ -1,7 +1,7 @@
 /* GET /containers/json: which containers a list has, in which order. */
 #include "base/budget.h"
-#include "docker/api.h"
-#include "docker/ports.h"
+#include "docker/docker.h"
+#include "api/ports.h"
 
 #include "base/map.h"
 #include "codec/rec.h"

@@ -1,24 +1,16 @@
 /* Networks of an account. */
-#include "docker/api.h"
+#include "docker/docker.h"
 #include "docker/bodies.h"
 
 #include "base/clock.h"
-#include "base/version.h"
 #include "codec/json.h"
-#include "docker/create.h"
-#include "docker/network_request.h"
+#include "api/create.h"
+#include "api/network_request.h"
 
 #include <errno.h>
 #include <string.h>
 
 #define SHOWN(s) STR_ARG(str_head(s, 64))
-
-struct networks { struct network *v; size_t n; };
-
-static int containers_read(struct req *r, struct view_txn *t, struct containers *all, struct err *e)
-{
-	return view_list(t, &r->arena, key_prefix(&r->arena, "c", who(r)->login, STR_NONE), container_brief_fields, sizeof(*all->v), all, e);
-}
 
 static void pseudo_networks(struct req *r, struct networks *all)
 {
@@ -42,25 +34,6 @@ static int networks_read(struct req *r, struct view_txn *t, struct networks *all
 		return -1;
 	pseudo_networks(r, all);
 	return 0;
-}
-
-/* A full name or id wins over the beginning of an id. */
-static const struct network *network_pick(const struct networks *all, struct str ref, struct err *e)
-{
-	const struct network *found = NULL;
-	int prefixes = 0;
-
-	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].name, ref) || str_eq(all->v[i].id, ref))
-			return &all->v[i];
-	for (size_t i = 0; ref.n && i < all->n; i++)
-		if (str_starts(all->v[i].id, ref)) {
-			found = &all->v[i];
-			prefixes++;
-		}
-	if (prefixes > 1)
-		return err_set_null(e, EINVAL, "network %.*s is ambiguous (%d matches found on ID prefix)", SHOWN(ref), prefixes);
-	return found ? found : err_set_null(e, ENOENT, "network %.*s not found", SHOWN(ref));
 }
 
 /* --- lists -------------------------------------------------------------------------------------------- */
@@ -163,14 +136,9 @@ static const struct field network_created_fields[] = {
 int network_create(struct req *r, struct err *e)
 {
 	struct network_request q = { 0 };
-	struct network in, out = { 0 };
+	struct network out = { 0 };
 
-	if (req_json(r, network_request_fields, &q, e) || network_request_check(&q, e))
-		return -1;
-	in = network_request_plan(&q);
-	if (in.ipv6 && records_need(r, RECORDS_IPV6, "--ipv6", e))
-		return -1;
-	if (api_command(r, CMD_NETWORK_CREATE, network_fields, &in, network_fields, &out, e))
+	if (req_json(r, network_request_fields, &q, e) || api_network_create(r, &q, &out, e))
 		return -1;
 	return reply(r, 201, network_created_fields, &(struct network_created){ .id = out.id }, e);
 }
@@ -218,30 +186,6 @@ int network_prune(struct req *r, struct err *e)
 
 /* --- connect, disconnect ------------------------------------------------------------------------------ */
 
-/* The node has done it; or the container stopped meanwhile, and there is nothing to be done. */
-static bool is_changed(const struct container *before, const struct container *now)
-{
-	return !container_is_running(now) || now->net_done > before->net_gen;
-}
-
-static int named_container(struct req *r, struct str ref, struct container *c, struct err *e)
-{
-	auto_view t = { 0 };
-
-	return api_view(r, &t, e) || container_find(r, &t, ref, c, e) ? -1 : 0;
-}
-
-static int change_wait(struct req *r, const struct container *before, struct err *e)
-{
-	struct container now = { 0 };
-
-	if (record_wait(r, before, is_changed, e))
-		return -1;
-	if (named_container(r, before->id, &now, e))
-		return e->code == ENOENT ? 0 : -1;    /* removed meanwhile */
-	return now.net_error.n ? err_set(e, EIO, "%.*s", STR_ARG(now.net_error)) : 0;
-}
-
 struct connect_request { struct str container; struct endpoint_config ep; };
 const struct field connect_request_fields[] = {
 	FIELD(1, connect_request, container, "Container", 0),
@@ -256,12 +200,7 @@ int network_connect(struct req *r, struct err *e)
 	struct container c = { 0 };
 
 	if (req_json(r, connect_request_fields, &q, e) || endpoint_wish(&q.ep, &in.ep, e) || named_container(r, q.container, &c, e) ||
-	    links_check(r, &in.ep.links, e))
-		return -1;
-	in.id = c.id;
-	if (in.ep.want_ip6.n && records_need(r, RECORDS_IPV6, "--ip6", e))
-		return -1;
-	if (api_command(r, CMD_NETWORK_CONNECT, network_join_fields, &in, NULL, NULL, e) || change_wait(r, &c, e))
+	    api_network_connect(r, &c, &in, e))
 		return -1;
 	return reply_empty(r, 200, e);
 }
@@ -279,30 +218,7 @@ int network_disconnect(struct req *r, struct err *e)
 	struct network_leave in = { .network = req_var(r, "id") };
 	struct container c = { 0 };
 
-	if (req_json(r, disconnect_request_fields, &q, e) || named_container(r, q.container, &c, e))
-		return -1;
-	in.id = c.id;
-	if (api_command(r, CMD_NETWORK_DISCONNECT, network_leave_fields, &in, NULL, NULL, e) || change_wait(r, &c, e))
+	if (req_json(r, disconnect_request_fields, &q, e) || named_container(r, q.container, &c, e) || api_network_disconnect(r, &c, &in, e))
 		return -1;
 	return reply_empty(r, 200, e);
-}
-
-/* --- links -------------------------------------------------------------------------------------------- */
-
-int links_check(struct req *r, const struct strs *links, struct err *e)
-{
-	auto_view t = { 0 };
-
-	for (size_t i = 0; i < links->n; i++) {
-		struct container c = { 0 };
-		struct str target, alias;
-		struct err why;
-
-		link_cut(links->v[i], &target, &alias);
-		if (!t.mdb && api_view(r, &t, e))
-			return -1;
-		if (container_find(r, &t, target, &c, &why))
-			return err_set(e, EINVAL, "could not get container for %.*s: %s", SHOWN(target), why.msg);
-	}
-	return 0;
 }

@@ -2,7 +2,7 @@
 #ifndef DOCKER_PROGRESS_H
 #define DOCKER_PROGRESS_H
 
-#include "docker/api.h"
+#include "docker/docker.h"
 
 #define PROGRESS_BROKE_OFF "the node role ended before it answered; it is not known whether this was done"
 

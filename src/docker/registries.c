@@ -1,6 +1,6 @@
 /* What registries are asked for in an account's name: login, push, search, what a name
  * stands for, and how a request brings its credentials. */
-#include "docker/api.h"
+#include "docker/docker.h"
 
 #include "codec/base64.h"
 #include "codec/json.h"

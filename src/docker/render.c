@@ -4,7 +4,8 @@
 #include "base/ip.h"
 #include "base/map.h"
 #include "codec/json.h"
-#include "docker/create.h"
+#include "api/create.h"
+#include "docker/docker.h"
 
 #define SECOND 1000000000ll
 
@@ -33,11 +34,6 @@ struct str render_duration(struct arena *a, int64_t ns)
 	if (hours < 24 * 365 * 2)
 		return arena_printf(a, "%lld months", (long long)(hours / 24 / 30));
 	return arena_printf(a, "%lld years", (long long)(hours / 24 / 365));
-}
-
-bool node_is_lost(const struct node *n)
-{
-	return n && str_is(n->state, "lost");
 }
 
 struct str render_status(struct arena *a, const struct container *c, bool lost, int64_t now_ns)
@@ -532,4 +528,9 @@ void render_container(struct render_env *env, struct buf *b, const struct contai
 	j.size_rw = env->size.rw;
 	j.size_root = env->size.root;
 	json_encode(b, inspect_fields, &j);
+}
+
+struct render_env render_env_of(struct req *r)
+{
+	return (struct render_env){ .a = &r->arena, .now_ns = clock_wall_ns(), .data_dir = api_of(r)->data_dir };
 }

@@ -3,6 +3,7 @@
 #ifndef DOCKER_RENDER_H
 #define DOCKER_RENDER_H
 
+#include "api/api.h"
 #include "model/account.h"
 #include "model/health.h"
 #include "model/image.h"
@@ -25,16 +26,10 @@ struct str render_duration(struct arena *a, int64_t ns);
 /* "Up 3 seconds", "Exited (0) 2 minutes ago", "Created": the STATUS column; "Up 3 minutes (node lost)" when nobody knows. */
 struct str render_status(struct arena *a, const struct container *c, bool lost, int64_t now_ns);
 int64_t render_status_until(const struct container *c, int64_t now_ns); /* when these words change, or earlier */
-bool node_is_lost(const struct node *n);              /* n may be NULL */
 
 void render_container_item(struct render_env *env, struct buf *b, const struct container *c);
 void render_container(struct render_env *env, struct buf *b, const struct container *c);
 
-struct image_view {                                   /* an image with its references */
-	const struct image *image;
-	struct strs tags, digests;                    /* "busybox:latest", "busybox@sha256:..." */
-	int64_t     containers, shared_size;          /* shared_size: bytes of its layers that other images have too; -1: not counted */
-};
 void render_image_item(struct render_env *env, struct buf *b, const struct image_view *v);
 void render_image(struct render_env *env, struct buf *b, const struct image_view *v);
 void render_history(struct render_env *env, struct buf *b, const struct image_view *v);
@@ -44,7 +39,6 @@ void render_history(struct render_env *env, struct buf *b, const struct image_vi
 #define NETWORK_ID_NONE "6e6f6e6500000000000000000000000000000000000000000000000000000000"
 
 /* `containers`: those attached to the network, for inspect; NULL in lists. */
-struct containers { struct container *v; size_t n; };
 void render_network(struct render_env *env, struct buf *b, const struct network *n, const struct containers *on_it);
 void render_volume(struct render_env *env, struct buf *b, const struct volume *v);
 

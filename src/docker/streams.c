@@ -1,6 +1,6 @@
 /* Streams of containers: attach, exec, logs, resize; and what is read from a running one: top, stats. The node role gives a
  * descriptor, the pump copies. */
-#include "docker/api.h"
+#include "docker/docker.h"
 
 #include "base/clock.h"
 #include "base/fd.h"

@@ -1,11 +1,11 @@
 /* The daemon itself: ping, version, info, events, disk usage. */
-#include "docker/api.h"
+#include "docker/docker.h"
 
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/json.h"
 #include "codec/rec.h"
-#include "docker/users.h"
+#include "api/users.h"
 
 #include <errno.h>
 #include <sys/utsname.h>
@@ -473,20 +473,6 @@ static void usage_containers(struct req *r, const struct disk_usage *u, struct b
 		render_container_item(&env, b, &u->containers.v[i]);
 	}
 	buf_char(b, ']');
-}
-
-/* -1: not known, as Docker says of volumes whose files are elsewhere: memory, a host path, a node that is lost. */
-int64_t volume_bytes(struct req *r, const struct volume *v)
-{
-	struct volume_call q = { who(r)->login, v->name };
-	struct err ignored;
-	int64_t bytes;
-
-	if (v->node.n == 0)
-		return 0;                             /* nothing has mounted it yet */
-	if (pairs_get(&v->options, STR("type")) || api_count(r, v->node, OP_VOLUME_SIZE, volume_call_fields, &q, &bytes, &ignored))
-		return -1;
-	return bytes;
 }
 
 static void usage_volumes(struct req *r, const struct disk_usage *u, struct buf *b)

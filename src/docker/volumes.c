@@ -1,30 +1,12 @@
 /* Volumes of an account. */
-#include "docker/api.h"
+#include "docker/docker.h"
 #include "docker/bodies.h"
 
 #include "base/clock.h"
 #include "codec/json.h"
-#include "docker/ports.h"
-#include "docker/users.h"
+#include "api/users.h"
 
 #include <errno.h>
-
-struct volumes { struct volume *v; size_t n; };
-
-static int volumes_read(struct req *r, struct view_txn *t, struct volumes *all, struct err *e)
-{
-	return view_list(t, &r->arena, key_prefix(&r->arena, "v", who(r)->login, STR_NONE), volume_fields, sizeof(*all->v), all, e);
-}
-
-static int users_read(struct req *r, struct view_txn *t, struct users *users, struct err *e)
-{
-	struct containers all = { 0 };
-
-	if (view_list(t, &r->arena, key_prefix(&r->arena, "c", who(r)->login, STR_NONE), container_brief_fields, sizeof(*all.v), &all, e))
-		return -1;
-	users_count(users, &all);
-	return 0;
-}
 
 static const char *const volume_filters[] = { "dangling", "driver", "label", "label!", "name", NULL };
 
@@ -86,36 +68,10 @@ int volume_create(struct req *r, struct err *e)
 			       STR_ARG(str_head(q.driver, 40)), STR_ARG(str_head(q.driver, 40)));
 	in = (struct volume){ .name = q.name, .account = who(r)->login, .driver = STR("local"), .labels = q.labels, .options = q.options,
 		.anonymous = q.name.n == 0 };
-	if (volume_options_check(&r->arena, &q.options, &in.size, &in.mode, e))
-		return -1;
-	if (volume_is_host_path(&q.options) && !who(r)->operator_)
-		return err_set(e, EPERM, "a volume that is a path of the machine reaches into the machine itself and is for operator accounts only");
-	if (q.name.n && volume_name_check(q.name, e))
-		return -1;
-	if (api_command(r, CMD_VOLUME_CREATE, volume_fields, &in, volume_fields, &out, e))
+	if (api_volume_create(r, &in, &out, e))
 		return -1;
 	render_volume(&env, &b, &out);
 	return reply_json(r, 201, &b, e);
-}
-
-static int no_volume(struct str name, struct err *e)
-{
-	return err_set(e, ENOENT, "get %.*s: no such volume", STR_ARG(str_head(name, 128)));
-}
-
-static int volume_of(struct req *r, struct volume *v, struct err *e)
-{
-	auto_view t = { 0 };
-	struct str name = req_var(r, "name");
-	struct err bad;
-	int found;
-
-	if (volume_name_check(name, &bad))
-		return no_volume(name, e);
-	if (api_view(r, &t, e))
-		return -1;
-	found = view_get(&t, &r->arena, key_make(&r->arena, "v", who(r)->login, name, STR_NONE), volume_fields, v, e);
-	return found == 0 ? no_volume(name, e) : found < 0 ? -1 : 0;
 }
 
 int volume_inspect(struct req *r, struct err *e)
@@ -124,7 +80,7 @@ int volume_inspect(struct req *r, struct err *e)
 	struct render_env env = render_env_of(r);
 	struct volume v = { 0 };
 
-	if (volume_of(r, &v, e))
+	if (api_volume_find(r, req_var(r, "name"), &v, e))
 		return -1;
 	render_volume(&env, &b, &v);
 	return reply_json(r, 200, &b, e);
@@ -134,7 +90,7 @@ int volume_remove(struct req *r, struct err *e)
 {
 	struct volume v = { 0 };
 
-	if (volume_of(r, &v, e)) {
+	if (api_volume_find(r, req_var(r, "name"), &v, e)) {
 		if (e->code != ENOENT || !req_query_bool(r, "force"))
 			return -1;
 	} else if (api_command(r, CMD_VOLUME_REMOVE, by_name_fields, &(struct by_name){ v.name }, NULL, NULL, e)) {

@@ -1,8 +1,8 @@
 /* Any bytes as the body of a request: what the tables take can be checked, planned and written, and reads back the same. */
 #include "codec/json.h"
 #include "codec/rec.h"
-#include "docker/create.h"
-#include "docker/network_request.h"
+#include "api/create.h"
+#include "api/network_request.h"
 #include "model/image.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);

@@ -1,6 +1,6 @@
 /* POST /build. */
 #include "docker/builder/build.h"
-#include "docker/create.h"
+#include "api/create.h"
 
 #include "codec/json.h"
 #include "docker/filters.h"

@@ -4,7 +4,7 @@
 #ifndef DOCKER_BUILD_H
 #define DOCKER_BUILD_H
 
-#include "docker/api.h"
+#include "docker/docker.h"
 #include "image/change.h"
 #include "image/dockerfile.h"
 #include "image/shellwords.h"

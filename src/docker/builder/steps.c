@@ -1,7 +1,7 @@
 /* Instructions: FROM, ARG, RUN, and those that change the configuration only. */
 #include "base/budget.h"
 #include "docker/builder/build.h"
-#include "docker/create.h"
+#include "api/create.h"
 
 #include "image/manifest.h"
 #include "sched/rules.h"

@@ -4,7 +4,7 @@
 #ifndef FUZZ_PARTS_DATACENTER_H
 #define FUZZ_PARTS_DATACENTER_H
 
-#include "docker/api.h"
+#include "docker/docker.h"
 #include "fuzz/parts/fuzz.h"
 
 #define DC_LINES_MAX 40                               /* of an input */

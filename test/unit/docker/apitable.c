@@ -1,9 +1,9 @@
 #include "unit/docker/apitable.h"
 
 #include "codec/json.h"
-#include "docker/api.h"
+#include "docker/docker.h"
 #include "docker/bodies.h"
-#include "docker/network_request.h"
+#include "api/network_request.h"
 
 #include <stdio.h>
 

@@ -1,7 +1,7 @@
 /* docs/api.md cannot lie: its table is what the tables say, and every option that a handler reads is in a table. */
 #include "unit/docker/apitable.h"
 
-#include "docker/api.h"
+#include "docker/docker.h"
 #include "unit/test.h"
 
 #include <dirent.h>

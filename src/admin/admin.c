@@ -1,0 +1,334 @@
+/* The administrator's doors below /triton/v1/, on the local socket only: accounts, keys, status, the state as text. The user
+ * commands `triton account`, `key`, `status` and `state dump` speak to these. */
+#include "admin/admin.h"
+
+#include "base/clock.h"
+#include "base/size.h"
+#include "codec/json.h"
+#include "codec/pubkey.h"
+#include "codec/rec.h"
+#include "model/admin.h"
+#include "sched/limits.h"
+
+#include <errno.h>
+
+int admin_accounts(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	auto_buf b = BUF_INIT(64 << 20);
+	struct accounts all = { 0 };
+
+	if (api_view(r, &t, e) || view_list(&t, &r->arena, STR("a/"), account_fields, sizeof(*all.v), &all, e))
+		return -1;
+	json_encode_list(&b, account_fields, sizeof(*all.v), &all);
+	return reply_json(r, 200, &b, e);
+}
+
+static int keys_read(struct req *r, struct view_txn *t, struct str login, struct account_keys *keys, struct err *e)
+{
+	return view_list(t, &r->arena, key_prefix(&r->arena, "k", login, STR_NONE), account_key_fields, sizeof(*keys->v), keys, e);
+}
+
+/* An OpenSSH line to what the state keeps. */
+static int key_of(struct req *r, struct str login, struct str text, struct account_key *k, struct err *e)
+{
+	struct pubkey pub;
+	struct str comment = STR_NONE;
+
+	if (pubkey_parse_line(&r->arena, str_trim(text), &pub, &comment, e))
+		return err_wrap(e, "public key");
+	*k = (struct account_key){ .account = login, .fingerprint = pubkey_md5(&r->arena, &pub), .sha256 = pubkey_sha256(&r->arena, &pub),
+		.line = pubkey_line(&r->arena, &pub), .created.ns = clock_wall_ns() };
+	k->name = comment.n ? comment : k->fingerprint;
+	return 0;
+}
+
+/* Not 0: whoever writes that means "nothing", and the state means "no limit". */
+static int limit_read(struct str s, const char *what, bool is_size, int64_t *out, struct err *e)
+{
+	struct err bad;
+
+	if (str_is(s, "none"))
+		*out = 0;
+	else if (s.n && ((is_size ? size_parse(s, out, &bad) != 0 : !str_to_i64(s, out)) || *out < (is_size ? 1 << 20 : 1)))
+		return err_set(e, EINVAL, "%s: '%.*s' is neither %s nor 'none'", what, STR_ARG(str_head(s, 40)),
+		               is_size ? "a size such as 512m, 64g or 2t" : "a number above 0");
+	return 0;
+}
+
+/* What is not said stays as it is in `out`. */
+static int limits_read(const struct limits_request *q, struct limits *out, struct err *e)
+{
+	return limit_read(q->containers, "containers", false, &out->containers, e) || limit_read(q->memory, "memory", true, &out->memory, e) ||
+	       limit_read(q->disk, "disk", true, &out->disk, e) ? -1 : 0;
+}
+
+int admin_account_add(struct req *r, struct err *e)
+{
+	struct account_request q = { 0 };
+	struct account_put in = { 0 };
+	struct account out = { 0 };
+	struct account_key key;
+
+	if (req_json(r, account_request_fields, &q, e) || account_login_check(q.login, e) ||
+	    (q.key.n && key_of(r, q.login, q.key, &key, e)))
+		return -1;
+	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
+	if (limits_read(&q.limits, &in.account.limits, e) || api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
+		return -1;
+	if (q.key.n && api_command(r, CMD_KEY_ADD, account_key_fields, &key, NULL, NULL, e)) {
+		struct err ignored;                   /* nothing half made: the account goes again */
+
+		api_command(r, CMD_ACCOUNT_RM, by_name_fields, &(struct by_name){ q.login }, NULL, NULL, &ignored);
+		return -1;
+	}
+	return reply(r, 201, account_fields, &out, e);
+}
+
+static int account_of(struct req *r, struct view_txn *t, struct account *out, struct err *e)
+{
+	struct str login = req_var(r, "login");
+	struct err bad;
+	int found = account_login_check(login, &bad) ? 0
+		    : view_get(t, &r->arena, key_make(&r->arena, "a", login, STR_NONE, STR_NONE), account_fields, out, e);
+
+	if (found == 0)
+		return err_set(e, ENOENT, "no account %.*s; `triton account list` shows all", STR_ARG(str_head(login, 64)));
+	return found < 0 ? -1 : 0;
+}
+
+static int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out, struct err *e)
+{
+	auto_holdings h = { 0 };
+	struct view_scan s;
+	struct str key, val;
+	int rc = 0;
+
+	for (const char *kind = HOLDINGS_KINDS; *kind && rc == 0; kind++) {
+		if (view_scan(t, &s, key_prefix(&r->arena, (char[]){ *kind, 0 }, login, STR_NONE), e))
+			return -1;
+		while (rc == 0 && view_next(&s, &key, &val))
+			rc = holdings_add(&h, *kind, val, e);
+		view_scan_end(&s);
+	}
+	*out = holdings_sum(&h);
+	return rc;
+}
+
+int admin_account_show(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct arena *a = &r->arena;
+	struct account_detail d = { 0 };
+	struct containers all = { 0 };
+
+	if (api_view(r, &t, e) || account_of(r, &t, &d.account, e) || keys_read(r, &t, d.account.login, &d.keys, e) ||
+	    holdings_read(r, &t, d.account.login, &d.held, e) ||
+	    view_list(&t, a, key_prefix(a, "c", d.account.login, STR_NONE), container_brief_fields, sizeof(*all.v), &all, e))
+		return -1;
+	d.containers = (int64_t)all.n;
+	for (size_t i = 0; i < all.n; i++)
+		d.running += container_is_running(&all.v[i]);
+	d.images = (int64_t)view_count(&t, key_prefix(a, "i", d.account.login, STR_NONE));
+	d.volumes = (int64_t)view_count(&t, key_prefix(a, "v", d.account.login, STR_NONE));
+	return reply(r, 200, account_detail_fields, &d, e);
+}
+
+static int account_command(struct req *r, int cmd, struct err *e)
+{
+	auto_view t = { 0 };
+	struct account account = { 0 };
+
+	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
+		return -1;
+	view_end(&t);
+	if (api_command_steps(r, cmd, by_name_fields, &(struct by_name){ account.login }, e))
+		return -1;
+	return reply_empty(r, 204, e);
+}
+
+int admin_account_rm(struct req *r, struct err *e)
+{
+	return account_command(r, CMD_ACCOUNT_RM, e);
+}
+
+int admin_account_disable(struct req *r, struct err *e)
+{
+	return account_command(r, CMD_ACCOUNT_DISABLE, e);
+}
+
+int admin_account_enable(struct req *r, struct err *e)
+{
+	return account_command(r, CMD_ACCOUNT_ENABLE, e);
+}
+
+int admin_account_limit(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct limits_request q = { 0 };
+	struct account_limit in = { .limits = { -1, -1, -1 } };
+	struct account was = { 0 }, now = { 0 };
+
+	if (req_json(r, limits_request_fields, &q, e) || limits_read(&q, &in.limits, e) || api_view(r, &t, e) || account_of(r, &t, &was, e))
+		return -1;
+	view_end(&t);
+	in.login = was.login;
+	if (api_command(r, CMD_ACCOUNT_LIMIT, account_limit_fields, &in, account_fields, &now, e))
+		return -1;
+	return reply(r, 200, account_fields, &now, e);
+}
+
+int admin_keys(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	auto_buf b = BUF_INIT(16 << 20);
+	struct account account = { 0 };
+	struct account_keys keys = { 0 };
+
+	if (api_view(r, &t, e) || account_of(r, &t, &account, e) || keys_read(r, &t, account.login, &keys, e))
+		return -1;
+	json_encode_list(&b, account_key_fields, sizeof(*keys.v), &keys);
+	return reply_json(r, 200, &b, e);
+}
+
+int admin_key_add(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct account account = { 0 };
+	struct key_request q = { 0 };
+	struct account_key key;
+
+	if (req_json(r, key_request_fields, &q, e) || api_view(r, &t, e) || account_of(r, &t, &account, e) ||
+	    key_of(r, account.login, q.key, &key, e))
+		return -1;
+	view_end(&t);
+	if (api_command(r, CMD_KEY_ADD, account_key_fields, &key, NULL, NULL, e))
+		return -1;
+	return reply(r, 201, account_key_fields, &key, e);
+}
+
+int admin_key_rm(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct account account = { 0 };
+	struct account_key in = { .fingerprint = req_var(r, "fingerprint") };
+
+	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
+		return -1;
+	view_end(&t);
+	in.account = account.login;
+	if (str_starts(in.fingerprint, STR("MD5:")))
+		in.fingerprint = str_drop(in.fingerprint, 4);
+	if (api_command(r, CMD_KEY_RM, account_key_fields, &in, NULL, NULL, e))
+		return -1;
+	return reply_empty(r, 204, e);
+}
+
+/* --- status ------------------------------------------------------------------------------------------- */
+
+static int nodes_read(struct req *r, struct view_txn *t, struct status *s, struct err *e)
+{
+	struct { struct node *v; size_t n; } nodes = { 0 };
+	struct containers all = { 0 };
+
+	if (view_list(t, &r->arena, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e) ||
+	    view_list(t, &r->arena, STR("c/"), container_brief_fields, sizeof(*all.v), &all, e))
+		return -1;
+	s->nodes = (struct node_statuses){ arena_new_n(&r->arena, struct node_status, nodes.n), nodes.n };
+	for (size_t i = 0; i < nodes.n; i++) {
+		const struct node *n = &nodes.v[i];
+		struct node_status *o = &s->nodes.v[i];
+
+		*o = (struct node_status){ .id = n->id, .name = n->name, .kernel = n->kernel, .os = n->os, .arch = n->arch, .cpus = n->cpus,
+			.memory = n->memory, .disk = n->disk, .server = n->server, .state = n->state.n ? n->state : STR("up"),
+			.availability = n->availability.n ? n->availability : STR("active") };
+		for (size_t k = 0; k < all.n; k++) {
+			const struct container *c = &all.v[k];
+
+			if (!str_eq(c->node, n->id))
+				continue;
+			o->containers++;
+			if (!container_is_running(c))
+				continue;
+			o->running++;
+			o->memory_given += c->resources.memory;
+			if (c->resources.cpu_period_us)
+				o->cpu_given_nano += c->resources.cpu_shares * 1000000000 / 1024;
+		}
+	}
+	return 0;
+}
+
+int admin_status(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct api *api = api_of(r);
+	struct status s = { .datacenter = api->datacenter, .docker = api->docker_endpoint, .uptime_s = (clock_mono_ns() - api->start_ns) / 1000000000 };
+	struct node_info ni = { 0 };
+	struct cluster all = { 0 };
+	struct ipc_call c = { .op = OP_STATE_STATUS, .out_fields = state_status_fields, .out = &s.state, .timeout_ms = 2000 };
+	struct err problem = { 0 };
+
+	if (api_view(r, &t, e) || nodes_read(r, &t, &s, e))
+		return -1;
+	s.accounts = (int64_t)view_count(&t, STR("a/"));
+	if (view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &all, e) < 0)
+		return -1;
+	s.records = all.records;
+	view_end(&t);
+	if (ipc_call(api->state, &r->arena, &c, &problem) ||
+	    api_node(r, OP_NODE_INFO, NULL, NULL, node_info_fields, &ni, NULL, 0, NULL, NULL, 2000, &problem))
+		s.problem = str_of(problem.msg);
+	for (size_t i = 0; i < s.nodes.n; i++)
+		if (str_eq(s.nodes.v[i].id, api->node_id)) {
+			s.nodes.v[i].memory_free = ni.memory_free;
+			s.nodes.v[i].disk_free = ni.disk_free;
+			s.nodes.v[i].cgroup = ni.cgroup_version;
+			s.nodes.v[i].quotas = ni.quotas;
+		}
+	return reply(r, 200, status_fields, &s, e);
+}
+
+/* --- state dump: every record through its field table -------------------------------------------------- */
+
+static void dump_record(struct buf *b, struct str key, struct str val)
+{
+	const struct key_kind *kind = key_kind_of(key);
+	auto_arena a = ARENA_INIT;
+	struct err bad = { 0 };
+
+	buf_puts(b, "{\"key\":");
+	json_quote(b, key);
+	if (kind)
+		buf_printf(b, ",\"kind\":\"%s\"", kind->name);
+	buf_puts(b, ",\"value\":");
+	if (kind && kind->fields) {
+		void *record = arena_alloc(&a, kind->size);
+
+		if (rec_decode(&a, val, kind->fields, record, &bad) == 0)
+			json_encode(b, kind->fields, record);
+		else
+			json_quote(b, str_of(bad.msg));
+	} else {
+		json_quote(b, val);
+	}
+	buf_puts(b, "}\n");
+}
+
+int admin_dump(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	auto_buf b = BUF_INIT(1 << 30);
+	struct view_scan s;
+	struct str key, val;
+
+	if (api_view(r, &t, e) || view_scan(&t, &s, req_query(r, "prefix"), e))
+		return -1;
+	while (view_next(&s, &key, &val))
+		dump_record(&b, key, val);
+	view_scan_end(&s);
+	view_end(&t);
+	if (!buf_ok(&b))                              /* half of it would look like all */
+		return err_set(e, E2BIG, "the state is longer than %zu bytes as text; ask for a part of it by a prefix", b.max);
+	return reply_text(r, 200, "application/x-ndjson", buf_as_str(&b), e);
+}

@@ -1,0 +1,130 @@
+/* Nodes as containers' answers show them, and the administrator's doors for nodes: GET /triton/v1/nodes, GET, POST and DELETE of /triton/v1/nodes/{node}, which is an id,
+ * a prefix of one, or a name. `triton node` speaks to these. */
+#include "admin/admin.h"
+
+#include "base/clock.h"
+#include "codec/json.h"
+#include "model/admin.h"
+
+#include <errno.h>
+
+#define LEAVE_MS 10000
+
+struct nodes { struct node *v; size_t n; };
+
+static int details(struct req *r, struct view_txn *t, struct node *n, struct node_detail *d, struct err *e)
+{
+	d->node = *n;
+	return view_get(t, &r->arena, key_make(&r->arena, "R", n->id, STR_NONE, STR_NONE), node_room_fields, &d->room, e) < 0 ? -1 : 0;
+}
+
+int admin_nodes(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	auto_buf b = BUF_INIT(64 << 20);
+	struct nodes all = { 0 };
+	struct node_details out = { 0 };
+
+	if (api_view(r, &t, e) || view_list(&t, &r->arena, STR("d/"), node_fields, sizeof(*all.v), &all, e))
+		return -1;
+	out.v = arena_new_n(&r->arena, struct node_detail, all.n);
+	for (; out.n < all.n; out.n++)
+		if (details(r, &t, &all.v[out.n], &out.v[out.n], e))
+			return -1;
+	json_encode_list(&b, node_detail_fields, sizeof(*out.v), &out);
+	return reply_json(r, 200, &b, e);
+}
+
+static int node_of(struct req *r, struct view_txn *t, struct node *out, struct err *e)
+{
+	struct str ref = req_var(r, "node");
+	struct nodes all = { 0 };
+	size_t hits = 0;
+
+	if (view_list(t, &r->arena, STR("d/"), node_fields, sizeof(*all.v), &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		if (str_eq(all.v[i].id, ref) || str_eq(all.v[i].name, ref)) {
+			*out = all.v[i];
+			return 0;
+		}
+		if (ref.n >= 4 && str_starts(all.v[i].id, ref)) {
+			*out = all.v[i];
+			hits++;
+		}
+	}
+	if (hits == 1)
+		return 0;
+	if (hits)
+		return err_set(e, EINVAL, "%zu nodes have ids that begin with %.*s; use more of it", hits, STR_ARG(str_head(ref, 64)));
+	return err_set(e, ENOENT, "no node %.*s; `triton node list` shows all", STR_ARG(str_head(ref, 64)));
+}
+
+int admin_node_show(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct node n = { 0 };
+	struct node_detail d = { 0 };
+
+	if (api_view(r, &t, e) || node_of(r, &t, &n, e) || details(r, &t, &n, &d, e))
+		return -1;
+	return reply(r, 200, node_detail_fields, &d, e);
+}
+
+int admin_node_update(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct node n = { 0 };
+	struct node_request q = { 0 };
+	struct node_update in = { 0 };
+
+	if (req_json(r, node_request_fields, &q, e) || api_view(r, &t, e) || node_of(r, &t, &n, e))
+		return -1;
+	view_end(&t);
+	in = (struct node_update){ .id = n.id, .availability = q.availability, .labels = q.labels, .labels_rm = q.labels_rm };
+	if (api_command(r, CMD_NODE_UPDATE, node_update_fields, &in, NULL, NULL, e))
+		return -1;
+	return reply_empty(r, 204, e);
+}
+
+/* The next machine may be taken away when this has answered, so it does not before the leader has taken this one out of the log (its
+ * record in D/ is gone then) and given its vote to another. At most LEAVE_MS: the others may lack a majority without it. */
+static int leave_wait(struct req *r, struct str id, bool *votes, struct err *e)
+{
+	int64_t until = clock_mono_ms() + LEAVE_MS;
+
+	for (;;) {
+		auto_view t = { 0 };
+		struct node n = { 0 };
+		int64_t seen;
+		int found;
+
+		if (api_view(r, &t, e))
+			return -1;
+		seen = view_revision(&t);
+		found = view_get(&t, &r->arena, key_make(&r->arena, "D", id, STR_NONE, STR_NONE), node_fields, &n, e);
+		if (found < 0)
+			return -1;
+		*votes = found;
+		if (!found || clock_mono_ms() >= until)
+			return 0;
+		view_end(&t);
+		if (api_wait(r, seen, e))
+			return -1;
+	}
+}
+
+int admin_node_remove(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct node n = { 0 };
+	struct node_removed out = { 0 };
+
+	if (api_view(r, &t, e) || node_of(r, &t, &n, e))
+		return -1;
+	view_end(&t);
+	if (api_command_steps(r, CMD_NODE_REMOVE, node_update_fields, &(struct node_update){ .id = n.id, .force = req_query_bool(r, "force") }, e) ||
+	    leave_wait(r, n.id, &out.votes, e))
+		return -1;
+	return reply(r, 200, node_removed_fields, &out, e);
+}

@@ -1,0 +1,97 @@
+/* Operations on an account's networks. */
+#include "api/api.h"
+
+#include "api/create.h"
+#include "api/network_request.h"
+#include "base/version.h"
+
+#include <errno.h>
+
+#define SHOWN(s) STR_ARG(str_head(s, 64))
+
+int containers_read(struct req *r, struct view_txn *t, struct containers *all, struct err *e)
+{
+	return view_list(t, &r->arena, key_prefix(&r->arena, "c", who(r)->login, STR_NONE), container_brief_fields, sizeof(*all->v), all, e);
+}
+
+/* A full name or id wins over the beginning of an id. */
+const struct network *network_pick(const struct networks *all, struct str ref, struct err *e)
+{
+	const struct network *found = NULL;
+	int prefixes = 0;
+
+	for (size_t i = 0; i < all->n; i++)
+		if (str_eq(all->v[i].name, ref) || str_eq(all->v[i].id, ref))
+			return &all->v[i];
+	for (size_t i = 0; ref.n && i < all->n; i++)
+		if (str_starts(all->v[i].id, ref)) {
+			found = &all->v[i];
+			prefixes++;
+		}
+	if (prefixes > 1)
+		return err_set_null(e, EINVAL, "network %.*s is ambiguous (%d matches found on ID prefix)", SHOWN(ref), prefixes);
+	return found ? found : err_set_null(e, ENOENT, "network %.*s not found", SHOWN(ref));
+}
+
+/* The node has done it; or the container stopped meanwhile, and there is nothing to be done. */
+static bool is_changed(const struct container *before, const struct container *now)
+{
+	return !container_is_running(now) || now->net_done > before->net_gen;
+}
+
+static int change_wait(struct req *r, const struct container *before, struct err *e)
+{
+	struct container now = { 0 };
+
+	if (record_wait(r, before, is_changed, e))
+		return -1;
+	if (named_container(r, before->id, &now, e))
+		return e->code == ENOENT ? 0 : -1;    /* removed meanwhile */
+	return now.net_error.n ? err_set(e, EIO, "%.*s", STR_ARG(now.net_error)) : 0;
+}
+
+int links_check(struct req *r, const struct strs *links, struct err *e)
+{
+	auto_view t = { 0 };
+
+	for (size_t i = 0; i < links->n; i++) {
+		struct container c = { 0 };
+		struct str target, alias;
+		struct err why;
+
+		link_cut(links->v[i], &target, &alias);
+		if (!t.mdb && api_view(r, &t, e))
+			return -1;
+		if (container_find(r, &t, target, &c, &why))
+			return err_set(e, EINVAL, "could not get container for %.*s: %s", SHOWN(target), why.msg);
+	}
+	return 0;
+}
+
+int api_network_create(struct req *r, struct network_request *q, struct network *out, struct err *e)
+{
+	struct network in;
+
+	if (network_request_check(q, e))
+		return -1;
+	in = network_request_plan(q);
+	if (in.ipv6 && records_need(r, RECORDS_IPV6, "--ipv6", e))
+		return -1;
+	return api_command(r, CMD_NETWORK_CREATE, network_fields, &in, network_fields, out, e);
+}
+
+int api_network_connect(struct req *r, const struct container *c, struct network_join *in, struct err *e)
+{
+	if (links_check(r, &in->ep.links, e))
+		return -1;
+	in->id = c->id;
+	if (in->ep.want_ip6.n && records_need(r, RECORDS_IPV6, "--ip6", e))
+		return -1;
+	return api_command(r, CMD_NETWORK_CONNECT, network_join_fields, in, NULL, NULL, e) || change_wait(r, c, e) ? -1 : 0;
+}
+
+int api_network_disconnect(struct req *r, const struct container *c, struct network_leave *in, struct err *e)
+{
+	in->id = c->id;
+	return api_command(r, CMD_NETWORK_DISCONNECT, network_leave_fields, in, NULL, NULL, e) || change_wait(r, c, e) ? -1 : 0;
+}
