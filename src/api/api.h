@@ -4,6 +4,7 @@
 #define DOCKER_API_H
 
 #include "api/answers.h"
+#include "api/replay.h"
 #include "http/pump.h"
 #include "http/server.h"
 #include "ipc/call.h"
@@ -20,6 +21,7 @@ struct api {
 	struct str         data_dir, node_id, datacenter, ca_pem, docker_endpoint, peer_endpoint;
 	int64_t            start_ns;
 	struct answers     lists;                     /* of containers */
+	struct replay     *replay;                    /* HTTP signatures that were seen */
 	atomic_bool        alone;                     /* one node: what it has applied is the truth */
 };
 
@@ -31,6 +33,7 @@ enum endpoint_flag {                                  /* of struct endpoint */
 struct principal {
 	struct str login;
 	bool       operator_, local;                  /* local: root on the unix socket */
+	const struct account *account;                /* CloudAPI: the account that signed the request */
 };
 
 struct containers { struct container *v; size_t n; };

@@ -159,6 +159,8 @@ bool cloud_version_fits(struct str ranges)
 
 int cloud_authorize(struct req *r, struct err *e)
 {
+	static const struct account anonymous;
+	struct principal *p = arena_new(&r->arena, struct principal);
 	struct account *account = arena_new(&r->arena, struct account);
 	struct str authorization = req_header(r, "Authorization"), version = req_header(r, "Accept-Version");
 
@@ -169,14 +171,16 @@ int cloud_authorize(struct req *r, struct err *e)
 		reply_error(r, 449, e);
 		return -1;
 	}
-	r->principal = account;
+	p->account = &anonymous;
+	r->principal = p;
 	if (!authorization.p)
 		return r->endpoint && r->endpoint->flags & CLOUD_PUBLIC ? 0 : err_set(e, EACCES, "You must make authenticated requests to use CloudAPI");
-	if (cloud_of(r)->fresh(cloud_of(r)->ctx, &r->arena, e))
+	if (api_fresh(cloud_of(r), &r->arena, e))
 		return -1;
 	budget_work();
 	if (verify(r, authorization, account, e) || req_owner(r, account->operator_ ? STR_NONE : account->login, e))
 		return -1;
+	*p = (struct principal){ .login = account->login, .operator_ = account->operator_, .account = account };
 	budget_work();                                /* now as the account */
 	return 0;
 }

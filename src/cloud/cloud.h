@@ -4,41 +4,32 @@
 #ifndef CLOUD_CLOUD_H
 #define CLOUD_CLOUD_H
 
-#include "api/replay.h"
+#include "api/api.h"
 #include "http/server.h"
 #include "model/account.h"
 #include "store/view.h"
 
 #define CLOUD_VERSION "9.0.0"
 
-struct cloud {                                        /* the listener's ctx; shared by all threads, read only */
-	struct view *view;
-	struct str   datacenter, ca_pem;
-	struct str   docker_endpoint;                 /* "host:port"; clients get the port on the host they called */
-	struct replay *replay;
-	int (*fresh)(void *ctx, struct arena *a, struct err *e); /* the view has all that was acknowledged anywhere before; EAGAIN */
-	void *ctx;
-};
-
 extern const struct endpoint cloud_endpoints[];
 extern const struct field account_view_fields[], key_view_fields[], package_view_fields[], services_fields[]; /* what they answer */
 
 /* The listener of CloudAPI on descriptor `fd`. `c` must live as long as the server. */
-struct listener cloud_listener(const struct cloud *c, int fd, const struct tls_identity *tls);
+struct listener cloud_listener(struct api *c, int fd, const struct tls_identity *tls);
 
 /* --- within cloud/ ------------------------------------------------------------------------------------ */
 
 enum cloud_flag { CLOUD_PUBLIC = 1 };                 /* answers without a signature; one that is there is checked all the same */
 
-static inline const struct cloud *cloud_of(struct req *r)
+static inline struct api *cloud_of(struct req *r)
 {
 	return r->listener->ctx;
 }
 
-/* The account that signed: r->principal. */
+/* The account that signed; an empty one on a public endpoint without a signature. */
 static inline const struct account *cloud_caller(struct req *r)
 {
-	return r->principal;
+	return who(r)->account;
 }
 
 int  cloud_authorize(struct req *r, struct err *e);

@@ -51,7 +51,7 @@ void cloud_error_body(struct req *r, int status, const struct err *e, struct buf
 	buf_puts(b, "}\n");
 }
 
-struct listener cloud_listener(const struct cloud *c, int fd, const struct tls_identity *tls)
+struct listener cloud_listener(struct api *c, int fd, const struct tls_identity *tls)
 {
 	return (struct listener){
 		.name = "cloudapi", .fd = fd, .tls = tls, .endpoints = cloud_endpoints, .authorize = cloud_authorize, .headers = headers,

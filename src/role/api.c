@@ -72,12 +72,11 @@ static int listeners(struct server *s, struct api *api, const struct tls_identit
 	const struct listener local = { .name = "local", .fd = spawn_fd("unix", 0), .endpoints = docker_endpoints,
 		.authorize = authorize_local, .headers = docker_headers, .versions = true, .ctx = api };
 
-	static struct cloud cloud;
 	static struct replay replay = REPLAY_INIT;
 	struct listener cloudapi;
 
-	cloud = (struct cloud){ api->view, api->datacenter, api->ca_pem, api->docker_endpoint, &replay, api_fresh, api };
-	cloudapi = cloud_listener(&cloud, spawn_fd("cloudapi", 0), tls);
+	api->replay = &replay;
+	cloudapi = cloud_listener(api, spawn_fd("cloudapi", 0), tls);
 	if (docker.fd >= 0 && server_listen(s, &docker, e))
 		return -1;
 	if (cloudapi.fd >= 0 && server_listen(s, &cloudapi, e))

@@ -341,11 +341,6 @@ static int authorize(struct req *r, struct err *e)
 	return r->endpoint && r->endpoint->flags & ADMIN && !asking.local ? err_set(e, ENOENT, "page not found") : 0;
 }
 
-static int fresh(void *ctx, struct arena *a, struct err *e)
-{
-	return 0;
-}
-
 bool __wrap_pubkey_verify(const struct pubkey *k, enum hash_alg hash, struct str message, struct str signature)
 {
 	return true;
@@ -378,9 +373,8 @@ static struct str request_text(struct str line)
 
 struct str dc_request(const char *login, struct str line)
 {
-	const struct cloud cloud = { .view = api.view, .datacenter = api.datacenter, .docker_endpoint = STR("dc:2376"), .fresh = fresh };
 	bool to_cloud = str_starts(line, STR("cloud "));
-	struct listener door = to_cloud ? cloud_listener(&cloud, -1, NULL) :
+	struct listener door = to_cloud ? cloud_listener(&api, -1, NULL) :
 		(struct listener){ .name = "docker", .endpoints = docker_endpoints, .authorize = authorize, .versions = true, .ctx = &api };
 	struct script *c = script_new(request_text(str_drop(line, to_cloud ? 6 : 0)));
 	struct req r = { .conn = &c->conn, .listener = &door, .in = BUF_INIT(2 * HTTP_HEAD_MAX), .keep = true };
@@ -388,7 +382,7 @@ struct str dc_request(const char *login, struct str line)
 	struct err e = { 0 };
 	struct str answer;
 
-	asking = (struct principal){ str_of(login), root, root };
+	asking = (struct principal){ str_of(login), root, root, NULL };
 	waits = 0;
 	request_id(&r, (unsigned char[12]){ 0 }, 0);
 	if (request_read(&r, &e) == 1) {
@@ -439,7 +433,8 @@ static void open_state(void)
 	struct err e = { 0 };
 
 	HOLDS(mkdtemp(dir) && !db_boot_id(boot, &e) && !db_open(&db, dir, boot, &e) && !db_ready(&db, &e), "%s: %s", dir, e.msg);
-	api = (struct api){ .view = view_open(dir, 0, &e), .node_id = NODE1, .datacenter = STR("dc1"), .data_dir = STR("/data"), .peer_endpoint = STR("dc:1") };
+	api = (struct api){ .view = view_open(dir, 0, &e), .node_id = NODE1, .datacenter = STR("dc1"), .data_dir = STR("/data"), .peer_endpoint = STR("dc:1"),
+		.docker_endpoint = STR("dc:2376") };
 	MUST(path_remove_tree(above, strrchr(dir, '/') + 1, &e), e);
 }
 

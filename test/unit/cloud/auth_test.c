@@ -44,7 +44,7 @@ TEST(a_path_is_the_callers_own)
 	struct account me = { .login = STR("me") };
 
 	for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
-		struct req r = { .principal = &me };
+		struct req r = { .principal = &(struct principal){ .account = &me } };
 		struct err e = { 0 };
 
 		r.vars = (struct pairs){ &(struct pair){ STR("account"), str_of(paths[i].login) }, 1 };
