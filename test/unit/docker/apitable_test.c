@@ -4,7 +4,7 @@
 #include "docker/docker.h"
 #include "unit/test.h"
 
-#include <dirent.h>
+#include <glob.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -84,40 +84,32 @@ static void names_check(const char *file, struct str text)
 	}
 }
 
+static glob_t handler_files(void)
+{
+	static const char *const patterns[] = { "src/docker/*.c", "src/docker/builder/*.c", "src/admin/*.c", "src/api/*.c" };
+	glob_t files;
+
+	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+		REQUIRE(glob(patterns[i], i ? GLOB_APPEND : 0, NULL, &files) == 0);
+	return files;
+}
+
 TEST(every_option_that_is_read_is_named)
 {
-	DIR *d = opendir("src/docker");
-	struct dirent *entry;
+	glob_t files = handler_files();
 
-	REQUIRE(d);
-	while ((entry = readdir(d))) {
-		char path[300];
-
-		if (!str_ends(str_of(entry->d_name), STR(".c")))
-			continue;
-		snprintf(path, sizeof(path), "src/docker/%s", entry->d_name);
-		names_check(entry->d_name, file_read(path));
-	}
-	closedir(d);
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		names_check(files.gl_pathv[i], file_read(files.gl_pathv[i]));
 }
 
 /* The other way round: what is named is read somewhere. */
 TEST(every_option_that_is_named_is_read)
 {
 	struct buf all = BUF_INIT(4 << 20);
-	DIR *d = opendir("src/docker");
-	struct dirent *entry;
+	glob_t files = handler_files();
 
-	REQUIRE(d);
-	while ((entry = readdir(d))) {
-		char path[300];
-
-		if (!str_ends(str_of(entry->d_name), STR(".c")))
-			continue;
-		snprintf(path, sizeof(path), "src/docker/%s", entry->d_name);
-		buf_str(&all, file_read(path));
-	}
-	closedir(d);
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		buf_str(&all, file_read(files.gl_pathv[i]));
 	for (const struct endpoint *p = docker_endpoints; p->method; p++) {
 		struct str rest = str_of(p->options), one;
 
