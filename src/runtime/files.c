@@ -100,13 +100,14 @@ int runtime_create(struct runtime *rt, struct str id, int64_t disk, struct err *
 	snprintf(path, sizeof path, "containers/%.*s", STR_ARG(id));
 	if (mkdirat(rt->data, path, 0700) && errno != EEXIST)
 		return err_sys(e, "make %s", path);
-	/* Its start and the node, for a copy or its size, may come at once: of two projects `upper` would get one and `work` the other. */
-	one = path_open(rt->data, path, O_RDONLY | O_DIRECTORY, 0, e);
-	if (one < 0 || flock(one, LOCK_EX))
-		return one < 0 ? -1 : err_sys(e, "lock %s", path);
 	snprintf(path, sizeof path, "fs/containers/%.*s", STR_ARG(id));
 	if (mkdirat(rt->data, path, 0700) && errno != EEXIST)
 		return err_sys(e, "make %s", path);
+	/* Its start and the node, for a copy or its size, may come at once: of two projects `upper` would get one and `work` the other.
+	 * The lock is not on containers/ID, which log readers hold for as long as they follow. */
+	one = path_open(rt->data, path, O_RDONLY | O_DIRECTORY, 0, e);
+	if (one < 0 || flock(one, LOCK_EX))
+		return one < 0 ? -1 : err_sys(e, "lock %s", path);
 	if (limit_disk(rt, path, disk, false, e))
 		return -1;
 	for (size_t i = 0; i < 3; i++) {
