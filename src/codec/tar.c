@@ -265,6 +265,12 @@ static int take_name(struct str val, struct str *out, struct err *e)
 	return 0;
 }
 
+/* Times outside the years 1678 to 2262 do not fit. They are read as 0, as dockerd reads them. */
+static bool fits_in_ns(int64_t sec)
+{
+	return sec < INT64_MAX / 1000000000 && sec > INT64_MIN / 1000000000;
+}
+
 /* "1234567890.123456789", perhaps negative. */
 static bool parse_seconds(struct str s, int64_t *ns)
 {
@@ -274,14 +280,14 @@ static bool parse_seconds(struct str s, int64_t *ns)
 	size_t i;
 
 	str_cut(s, '.', &whole, &part);
-	if (!str_to_i64(whole, &sec) || sec > INT64_MAX / 1000000000 - 1 || sec < INT64_MIN / 1000000000 + 1)
+	if (!str_to_i64(whole, &sec))
 		return false;
 	for (i = 0; i < 9; i++) {
 		if (i < part.n && (part.p[i] < '0' || part.p[i] > '9'))
 			return false;
 		frac = frac * 10 + (i < part.n ? part.p[i] - '0' : 0);
 	}
-	*ns = sec * 1000000000 + (negative ? -frac : frac);
+	*ns = fits_in_ns(sec) ? sec * 1000000000 + (negative ? -frac : frac) : 0;
 	return true;
 }
 
@@ -532,8 +538,8 @@ static int fill_entry(struct tar_reader *r, const struct header *h, struct exten
 	t->mode = mode & 07777;
 	t->dev_major = major;
 	t->dev_minor = minor;
-	if (mtime > INT64_MAX / 1000000000 - 1 || mtime < INT64_MIN / 1000000000 + 1)
-		return err_set(e, EBADMSG, "tar: mtime is out of range");
+	if (!fits_in_ns(mtime))
+		mtime = 0;
 	t->mtime_ns = x->has_mtime ? x->mtime_ns : mtime * 1000000000;
 	if (x->has_uid)
 		t->uid = x->uid;

@@ -57,13 +57,16 @@ static bool one_of(struct str s, const char *const *list)
 	return false;
 }
 
+#define NONDISTRIBUTABLE "application/vnd.oci.image.layer.nondistributable.v1.tar"
+
 static const char *const manifest_types[] = { MEDIA_DOCKER_MANIFEST, MEDIA_OCI_MANIFEST, NULL };
 static const char *const index_types[] = { MEDIA_DOCKER_LIST, MEDIA_OCI_INDEX, NULL };
 static const char *const config_types[] = { MEDIA_DOCKER_CONFIG, MEDIA_OCI_CONFIG,
 	"application/octet-stream", NULL };
 static const char *const layer_types[] = { MEDIA_DOCKER_LAYER, "application/vnd.docker.image.rootfs.diff.tar",
 	"application/vnd.docker.image.rootfs.diff.tar.zstd", MEDIA_OCI_LAYER, MEDIA_OCI_LAYER "+gzip", MEDIA_OCI_LAYER "+zstd",
-	NULL };
+	"application/vnd.docker.image.rootfs.foreign.diff.tar", "application/vnd.docker.image.rootfs.foreign.diff.tar.gzip",
+	NONDISTRIBUTABLE, NONDISTRIBUTABLE "+gzip", NONDISTRIBUTABLE "+zstd", NULL };
 static const char *const vague_types[] = { "", "application/json", "text/plain", "application/octet-stream", NULL };
 
 static int check_descriptor(const struct descriptor *d, const char *what, int64_t max, struct err *e)

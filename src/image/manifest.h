@@ -39,7 +39,7 @@ struct manifest {
 };
 
 /* `content_type` (what the registry said, "" unknown) must agree with the document's own mediaType and with its members: a document
- * with both layers and manifests is refused (CVE-2021-41190). Schema 1, foreign layers, unknown layer types: ENOTSUP. Malformed: EBADMSG. */
+ * with both layers and manifests is refused (CVE-2021-41190). Schema 1, unknown layer types: ENOTSUP. Malformed: EBADMSG. */
 int manifest_parse(struct arena *a, struct str text, struct str content_type, struct manifest *out, struct err *e);
 
 struct platform platform_host(void);                  /* linux/<this machine> */

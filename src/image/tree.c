@@ -11,6 +11,7 @@
 #define IDS           65536
 #define NOBODY        65534
 #define DIRS_MAX      (64 << 20)                      /* bytes kept for directory times */
+#define DEVICES_MAX   (4 << 20)                       /* bytes kept for the paths of skipped devices */
 #define WHITEOUT      ".wh."
 #define OPAQUE        ".wh..wh..opq"
 #define CAP_XATTR     "security.capability"
@@ -40,10 +41,12 @@ static void forget_parent(struct tree *t)
 void tree_release(struct tree *t)
 {
 	forget_parent(t);
+	map_release(&t->devices);
 	arena_release(&t->arena);
 }
 
-bool tree_clean_name(struct str name, char *out)
+/* With `allow_dotdot`, ".." removes the part before it, and stays at the root. */
+static bool clean_name(struct str name, bool allow_dotdot, char *out)
 {
 	struct str part;
 	size_t n = 0;
@@ -51,8 +54,13 @@ bool tree_clean_name(struct str name, char *out)
 	while (str_next(&name, '/', &part)) {
 		if (!part.n || str_is(part, "."))
 			continue;
-		if (str_is(part, ".."))
-			return false;
+		if (str_is(part, "..")) {
+			if (!allow_dotdot)
+				return false;
+			while (n && out[--n] != '/')
+				;
+			continue;
+		}
 		if (n)
 			out[n++] = '/';
 		memcpy(out + n, part.p, part.n);
@@ -60,6 +68,11 @@ bool tree_clean_name(struct str name, char *out)
 	}
 	out[n] = 0;
 	return true;
+}
+
+bool tree_clean_name(struct str name, char *out)
+{
+	return clean_name(name, false, out);
 }
 
 /* Directories that no entry is there for. One path can make two thousand, and no other limit counts them. */
@@ -71,7 +84,7 @@ static int make_parents(struct tree *t, struct err *e)
 		t->made_dirs++;
 	if (t->made_dirs > t->max_dirs)
 		return err_set(e, EFBIG, "more than %lld directories are only in paths", (long long)t->max_dirs);
-	fd = path_mkdirs(t->root, t->parent_buf, 0755, e);
+	fd = path_root_mkdirs(t->root, t->parent_buf, 0755, e);
 	return fd < 0 ? -1 : close(fd);
 }
 
@@ -88,11 +101,11 @@ static int open_parent(struct tree *t, const char *path, const char **name, stru
 	forget_parent(t);
 	memcpy(t->parent_buf, path, n);
 	t->parent_buf[n] = 0;
-	fd = path_open(t->root, n ? t->parent_buf : ".", O_RDONLY | O_DIRECTORY, 0, e);
+	fd = (t->as_is ? path_open : path_root_open)(t->root, n ? t->parent_buf : ".", O_RDONLY | O_DIRECTORY, 0, e);
 	if (fd < 0 && n && e->code == ENOENT && make_parents(t, e) == 0)
-		fd = path_open(t->root, t->parent_buf, O_RDONLY | O_DIRECTORY, 0, e);
+		fd = path_root_open(t->root, t->parent_buf, O_RDONLY | O_DIRECTORY, 0, e);
 	if (fd < 0)
-		return e->code == ELOOP ? err_set(e, EACCES, "its directory is a symbolic link") : -1;
+		return t->as_is && e->code == ELOOP ? err_set(e, EACCES, "its directory is a symbolic link") : -1;
 	t->parent = fd;
 	t->parent_path = str_make(t->parent_buf, n);
 	return fd;
@@ -278,23 +291,34 @@ static int put_symlink(int dir, const char *name, const struct tar_entry *entry,
 	return utimensat(dir, name, ts, AT_SYMLINK_NOFOLLOW) ? err_sys(e, "set the time") : 0;
 }
 
-static int put_link(struct tree *t, int dir, const char *name, const struct tar_entry *entry, struct err *e)
+/* No container could open a device. Its path is remembered, so that hard links to it are skipped too. */
+static int skip_device(struct tree *t, const char *path, struct err *e)
+{
+	t->device_bytes += strlen(path);
+	if (t->device_bytes > DEVICES_MAX)
+		return err_set(e, EFBIG, "the layer has too many devices");
+	map_put(&t->devices, str_of(path), t);
+	return 0;
+}
+
+static int put_link(struct tree *t, int dir, const char *name, const char *path, const struct tar_entry *entry, struct err *e)
 {
 	char target[TAR_NAME_MAX + 1], *slash;
 	auto_fd from = -1;
 	struct stat st, old;
-	bool ignored;
+	bool ignored, is_device;
 
-	if (!tree_clean_name(entry->link, target) || !*target)
+	if (!clean_name(entry->link, !t->as_is, target) || !*target)
 		return err_set(e, EACCES, "hard link to something outside of the layer");
+	is_device = map_get(&t->devices, str_of(target));
 	slash = strrchr(target, '/');
 	if (slash)
 		*slash = 0;
-	from = path_open(t->root, slash ? target : ".", O_PATH | O_DIRECTORY, 0, e);
+	from = path_root_open(t->root, slash ? target : ".", O_PATH | O_DIRECTORY, 0, e);
 	if (from < 0)
-		return e->code == ELOOP ? err_set(e, EACCES, "hard link through a symbolic link") : err_wrap(e, "hard link");
+		return err_wrap(e, "hard link");
 	if (fstatat(from, slash ? slash + 1 : target, &st, AT_SYMLINK_NOFOLLOW))
-		return err_sys(e, "hard link");
+		return is_device ? skip_device(t, path, e) : err_sys(e, "hard link");
 	if (S_ISDIR(st.st_mode))
 		return err_set(e, EPERM, "hard link to a directory");
 	if (fstatat(dir, name, &old, AT_SYMLINK_NOFOLLOW) == 0 && old.st_ino == st.st_ino)
@@ -325,7 +349,7 @@ static int put_entry(struct tree *t, struct tar_reader *r, const struct tar_entr
 	const char *name = ".";
 	int dir = t->root;
 
-	if (!tree_clean_name(entry->name, path))
+	if (!clean_name(entry->name, !t->as_is, path))
 		return err_set(e, EACCES, "leaves the layer");
 	if (!*path)
 		return entry->type == TAR_DIR ? put_dir(t, dir, name, path, entry, e) :
@@ -341,10 +365,10 @@ static int put_entry(struct tree *t, struct tar_reader *r, const struct tar_entr
 	case TAR_FILE:    return put_file(t, dir, name, r, entry, e);
 	case TAR_DIR:     return put_dir(t, dir, name, path, entry, e);
 	case TAR_SYMLINK: return put_symlink(dir, name, entry, e);
-	case TAR_LINK:    return put_link(t, dir, name, entry, e);
+	case TAR_LINK:    return put_link(t, dir, name, path, entry, e);
 	case TAR_FIFO:    return put_fifo(dir, name, entry, e);
 	case TAR_CHAR: case TAR_BLOCKDEV:
-		break;                                /* no container could open it */
+		return skip_device(t, path, e);
 	}
 	return 0;
 }
@@ -377,7 +401,7 @@ int tree_finish(struct tree *t, struct err *e)
 	forget_parent(t);
 	for (d = t->dirs; d; d = d->next) {
 		struct timespec ts[2] = { time_of(d->mtime_ns), time_of(d->mtime_ns) };
-		auto_fd fd = path_open(t->root, *d->path ? d->path : ".", O_RDONLY | O_DIRECTORY, 0, e);
+		auto_fd fd = path_root_open(t->root, d->path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0, e);
 
 		if (fd < 0)
 			continue;                     /* a later entry replaced it */

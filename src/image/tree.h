@@ -3,6 +3,7 @@
 #ifndef IMAGE_TREE_H
 #define IMAGE_TREE_H
 
+#include "base/map.h"
 #include "codec/tar.h"
 #include "os/fd.h"
 
@@ -19,6 +20,8 @@ struct tree {
 	struct str parent_path;                       /* its path, in parent_buf */
 	char    parent_buf[TAR_NAME_MAX + 1];
 	struct tree_dir *dirs;                        /* whose times are set at the end */
+	struct map devices;                           /* paths of the devices that were skipped */
+	size_t  device_bytes;
 	struct arena arena;
 };
 

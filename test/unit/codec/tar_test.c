@@ -179,7 +179,7 @@ TEST(bad_headers_are_errors_I12)
 	CHECK_ERR(with_header(124, "\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", 12, NULL, &e), e, "over the limit");
 	CHECK_ERR(with_header(124, "\x80\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff", 12, NULL, &e), e, "out of range");
 	CHECK_ERR(with_header(156, "?", 1, NULL, &e), e, "unknown type");
-	CHECK_ERR(with_header(136, "\x80\x00\x00\x00\x7f\xff\xff\xff\xff\xff\xff\xff", 12, NULL, &e), e, "mtime");
+	CHECK_INT(with_header(136, "\x80\x00\x00\x00\x7f\xff\xff\xff\xff\xff\xff\xff", 12, NULL, &e), 1);
 	CHECK_INT(with_header(156, "\0", 1, NULL, &e), 1);
 }
 
@@ -265,7 +265,11 @@ TEST(extended_headers_are_checked)
 	CHECK_ERR(extended(STR("10 size=-1\n"), &got, &a, &e), e, "malformed");
 	CHECK_ERR(extended(STR("11 size=-1\n"), &got, &a, &e), e, "bad size");
 	CHECK_ERR(extended(STR("20 mtime=99999999999\n"), &got, &a, &e), e, "malformed");
-	CHECK_ERR(extended(STR("22 mtime=999999999999\n"), &got, &a, &e), e, "bad mtime");
+	CHECK_INT(extended(STR("22 mtime=999999999999\n"), &got, &a, &e), 1);
+	CHECK_INT(got.mtime_ns, 0);
+	CHECK_INT(extended(STR("22 mtime=-62135596800\n"), &got, &a, &e), 1); /* Go's zero time */
+	CHECK_INT(got.mtime_ns, 0);
+	CHECK_ERR(extended(STR("22 mtime=99999999999x\n"), &got, &a, &e), e, "bad mtime");
 }
 
 TEST(names_of_64_KiB_are_refused_I09)

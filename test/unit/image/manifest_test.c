@@ -47,7 +47,7 @@ TEST(malformed_or_confused_manifests_I16_I17)
 		{ "{\"schemaVersion\":2,\"config\":{\"mediaType\":\"" MEDIA_DOCKER_CONFIG "\",\"size\":99999999,\"digest\":\"" A "\"}}", "", "size" },
 		{ "{\"schemaVersion\":2,\"config\":{\"mediaType\":\"application/vnd.cncf.helm.config.v1+json\",\"size\":2,\"digest\":\"" A "\"}}", "", "not a container image" },
 		{ "{\"schemaVersion\":2," CONFIG ",\"layers\":{}}", "", "" },
-		{ "{\"schemaVersion\":2," CONFIG ",\"layers\":[{\"mediaType\":\"application/vnd.docker.image.rootfs.foreign.diff.tar.gzip\",\"size\":1,\"digest\":\"" A "\"}]}", "", "not supported" },
+		{ "{\"schemaVersion\":2," CONFIG ",\"layers\":[{\"mediaType\":\"application/vnd.oci.image.layer.v1.tar+gzip+encrypted\",\"size\":1,\"digest\":\"" A "\"}]}", "", "not supported" },
 		{ "{\"schemaVersion\":2," CONFIG ",\"layers\":[{\"mediaType\":\"" MEDIA_DOCKER_LAYER "\",\"size\":1,\"digest\":\"sha256:..\"}]}", "", "digest" },
 	};
 	size_t i;

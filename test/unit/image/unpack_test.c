@@ -276,15 +276,18 @@ TEST(later_entries_replace_earlier_ones)
 
 /* ---- hostile layers: reliability.md section 3.3 ---- */
 
+/* The entries are accepted, and leave a file at `path` inside the layer. */
+#define LANDS_AT(path, ...) CHECK(S_ISREG(stat_at(accepted(ENTRIES(__VA_ARGS__)), path).st_mode))
+
 TEST(traversal_and_absolute_names_I01)
 {
 	int root;
 
 	SKIP_UNLESS_ROOT();
-	REFUSED("leaves the layer", F("../outside"));
-	REFUSED("leaves the layer", F("a/../../outside"));
-	REFUSED("leaves the layer", F(".."));
-	REFUSED("leaves the layer", D("a/.."));
+	LANDS_AT("outside", F("../outside"));
+	LANDS_AT("outside", F("a/../../outside"));
+	LANDS_AT("a/c", D("a/.."), F("a/b/../c"));
+	REFUSED("without a name", F(".."));
 	root = accepted(ENTRIES(F("/tmp/triton-escaped"), F("//etc//./x")));
 	CHECK(S_ISREG(stat_at(root, "tmp/triton-escaped").st_mode));
 	CHECK(S_ISREG(stat_at(root, "etc/x").st_mode));
@@ -293,19 +296,21 @@ TEST(traversal_and_absolute_names_I01)
 TEST(files_below_links_I02)
 {
 	SKIP_UNLESS_ROOT();
-	REFUSED("symbolic link", S("l", ".."), F("l/outside"));
-	REFUSED("symbolic link", S("l", "/tmp"), F("l/triton-escaped"));
-	REFUSED("symbolic link", S("a/l", "../.."), F("a/l/x/y"));
-	REFUSED("symbolic link", S("self", "."), F("self/x"));
-	REFUSED("symbolic link", S("l", "/"), D("l/"), D("k/"), S("m", "k"), F("m/x"));
+	LANDS_AT("usr/lib/x/y", D("usr/lib/"), S("lib", "usr/lib"), F("lib/x/y"));
+	LANDS_AT("h", F("usr/lib/x"), S("lib", "/usr/lib"), H("h", "lib/x"));
+	LANDS_AT("outside", S("l", ".."), F("l/outside"));
+	LANDS_AT("tmp/triton-escaped", D("tmp/"), S("l", "/tmp"), F("l/triton-escaped"));
+	LANDS_AT("x/y", S("a/l", "../.."), F("a/l/x/y"));
+	LANDS_AT("x", S("self", "."), F("self/x"));
+	REFUSED("open loop", S("loop", "loop"), F("loop/x"));
 }
 
 TEST(hard_links_out_or_through_links_I03)
 {
 	SKIP_UNLESS_ROOT();
-	REFUSED("outside of the layer", H("h", "../outside"));
+	REFUSED("hard link: No such", H("h", "../outside"));
 	REFUSED("hard link", H("h", "/etc/passwd"));
-	REFUSED("through a symbolic link", S("l", ".."), H("h", "l/outside"));
+	REFUSED("hard link: No such", S("l", ".."), H("h", "l/outside"));
 	REFUSED("hard link", H("h", "missing"));
 	REFUSED("hard link to a directory", D("d/"), H("h", "d"));
 	REFUSED("outside of the layer", H("h", ""));
@@ -314,8 +319,8 @@ TEST(hard_links_out_or_through_links_I03)
 TEST(folder_replaced_by_a_link_I04)
 {
 	SKIP_UNLESS_ROOT();
-	REFUSED("symbolic link", D("d/"), F("d/a"), S("d", ".."), F("d/outside"));
-	REFUSED("symbolic link", F("d/e/a"), S("d", "/tmp"), F("d/triton-escaped"));
+	LANDS_AT("outside", D("d/"), F("d/a"), S("d", ".."), F("d/outside"));
+	LANDS_AT("tmp/triton-escaped", D("tmp/"), F("d/e/a"), S("d", "/tmp"), F("d/triton-escaped"));
 }
 
 TEST(file_replaces_link_not_target_I05)
@@ -337,12 +342,13 @@ TEST(devices_are_left_out_I06)
 		{ .name = STR("sda"), .type = TAR_BLOCKDEV, .dev_major = 8, .mode = 0666 },
 		{ .name = STR("mem"), .type = TAR_CHAR, .dev_major = 1, .dev_minor = 1, .mode = 0666 },
 		{ .name = STR("zero"), .type = TAR_CHAR, .mode = 0666 },
-		F("file"),
+		F("file"), H("disk", "./sda"), H("again", "disk"),
 	};
 	int root;
 
 	SKIP_UNLESS_ROOT();
-	root = accepted(t, 4);
+	root = accepted(t, 6);
+	CHECK(faccessat(root, "disk", F_OK, AT_SYMLINK_NOFOLLOW) != 0);
 	CHECK(faccessat(root, "sda", F_OK, AT_SYMLINK_NOFOLLOW) != 0);
 	CHECK(faccessat(root, "mem", F_OK, AT_SYMLINK_NOFOLLOW) != 0);
 	CHECK(faccessat(root, "zero", F_OK, AT_SYMLINK_NOFOLLOW) != 0);
@@ -355,8 +361,8 @@ TEST(odd_whiteouts_I08)
 	REFUSED("whiteout of nothing", F(".wh."));
 	REFUSED("whiteout of nothing", F(".wh..."));
 	REFUSED("whiteout of nothing", F("a/.wh.."));
-	REFUSED("leaves the layer", F(".wh../../outside"));
-	REFUSED("symbolic link", S("l", ".."), F("l/.wh.outside"));
+	LANDS_AT("outside", F(".wh../../outside"));
+	CHECK(S_ISCHR(stat_at(accepted(ENTRIES(S("l", ".."), F("l/.wh.outside"))), "outside").st_mode));
 	close(accepted(ENTRIES(F(".wh..wh.aufs"), D(".wh..wh.orph/"))));
 }
 
@@ -399,7 +405,7 @@ TEST(odd_ids_times_and_names_I10_I11)
 	CHECK_INT(stat_at(root, ".").st_mode & 07777, 0);
 	CHECK_INT(stat_at(root, "late").st_mtime, 8589934592ll);
 	CHECK(S_ISREG(stat_at(root, "new\nline").st_mode));
-	REFUSED("a\\x0a\\x1b/..: leaves", F("a"), F("a\n\x1b/.."));
+	REFUSED("a\\x0a\\x1b/..: an entry without", F("a"), F("a\n\x1b/.."));
 }
 
 TEST(overlay_attributes_are_dropped)
