@@ -2,10 +2,10 @@
  * commands `triton account`, `key`, `status` and `state dump` speak to these. */
 #include "admin/admin.h"
 
+#include "admin/keys.h"
 #include "base/clock.h"
 #include "base/size.h"
 #include "codec/json.h"
-#include "codec/pubkey.h"
 #include "codec/rec.h"
 #include "model/admin.h"
 #include "sched/limits.h"
@@ -27,20 +27,6 @@ int admin_accounts(struct req *r, struct err *e)
 static int keys_read(struct req *r, struct view_txn *t, struct str login, struct account_keys *keys, struct err *e)
 {
 	return view_list(t, &r->arena, key_prefix(&r->arena, "k", login, STR_NONE), account_key_fields, sizeof(*keys->v), keys, e);
-}
-
-/* An OpenSSH line to what the state keeps. */
-static int key_of(struct req *r, struct str login, struct str text, struct account_key *k, struct err *e)
-{
-	struct pubkey pub;
-	struct str comment = STR_NONE;
-
-	if (pubkey_parse_line(&r->arena, str_trim(text), &pub, &comment, e))
-		return err_wrap(e, "public key");
-	*k = (struct account_key){ .account = login, .fingerprint = pubkey_md5(&r->arena, &pub), .sha256 = pubkey_sha256(&r->arena, &pub),
-		.line = pubkey_line(&r->arena, &pub), .created.ns = clock_wall_ns() };
-	k->name = comment.n ? comment : k->fingerprint;
-	return 0;
 }
 
 /* Not 0: whoever writes that means "nothing", and the state means "no limit". */
@@ -68,21 +54,21 @@ int admin_account_add(struct req *r, struct err *e)
 	struct account_request q = { 0 };
 	struct account_put in = { 0 };
 	struct account out = { 0 };
-	struct account_key key;
+	struct keys_added keys = { 0 };
 
 	if (req_json(r, account_request_fields, &q, e) || account_login_check(q.login, e) ||
-	    (q.key.n && key_of(r, q.login, q.key, &key, e)))
+	    (q.key.n && admin_keys_parse(r, q.login, q.key, &keys, e)))
 		return -1;
 	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
 	if (limits_read(&q.limits, &in.account.limits, e) || api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
 		return -1;
-	if (q.key.n && api_command(r, CMD_KEY_ADD, account_key_fields, &key, NULL, NULL, e)) {
+	if (q.key.n && admin_keys_add(r, &keys, e)) {
 		struct err ignored;                   /* nothing half made: the account goes again */
 
 		api_command(r, CMD_ACCOUNT_RM, by_name_fields, &(struct by_name){ q.login }, NULL, NULL, &ignored);
 		return -1;
 	}
-	return reply(r, 201, account_fields, &out, e);
+	return admin_keys_reply(r, account_fields, &out, &keys, e);
 }
 
 static int account_of(struct req *r, struct view_txn *t, struct account *out, struct err *e)
@@ -196,15 +182,15 @@ int admin_key_add(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct account account = { 0 };
 	struct key_request q = { 0 };
-	struct account_key key;
+	struct keys_added keys = { 0 };
 
 	if (req_json(r, key_request_fields, &q, e) || api_view(r, &t, e) || account_of(r, &t, &account, e) ||
-	    key_of(r, account.login, q.key, &key, e))
+	    admin_keys_parse(r, account.login, q.key, &keys, e))
 		return -1;
 	view_end(&t);
-	if (api_command(r, CMD_KEY_ADD, account_key_fields, &key, NULL, NULL, e))
+	if (admin_keys_add(r, &keys, e))
 		return -1;
-	return reply(r, 201, account_key_fields, &key, e);
+	return admin_keys_reply(r, account_key_fields, &keys.keys.v[0], &keys, e);
 }
 
 int admin_key_rm(struct req *r, struct err *e)

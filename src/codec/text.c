@@ -100,10 +100,13 @@ int text_transcode(struct arena *a, struct str file, struct str *out, struct err
 
 int text_decode(struct arena *a, struct str file, struct str *out, struct err *e)
 {
+	const char *end = str_drop(file, file.n).p;
+	struct str utf8;
 	char *start, *to;
 
-	if (text_transcode(a, file, &file, e))
+	if (text_transcode(a, file, &utf8, e))
 		return -1;
+	file = utf8;
 	if (str_has_nul(file))
 		return err_set(e, EINVAL, "the file is binary; save it as plain text");
 	start = to = arena_alloc(a, file.n * 3 + 1);
@@ -124,6 +127,8 @@ int text_decode(struct arena *a, struct str file, struct str *out, struct err *e
 			file = str_drop(file, n ? n : 1);
 		}
 	}
+	if (file.p != end) /* the copy made from UTF-16, which may be a private key */
+		explicit_bzero((char *)utf8.p, utf8.n);
 	*out = str_make(start, (size_t)(to - start));
 	return 0;
 }

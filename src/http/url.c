@@ -63,12 +63,13 @@ int url_parse(struct arena *a, struct str text, struct url *out, struct err *e)
 	size_t i;
 
 	*out = (struct url){ 0 };
+	text = str_trim(text);
 	if (text.n > HTTP_TARGET_MAX || !all_printable(text))
 		return err_set(e, EINVAL, "the URL is too long or has characters that must be escaped");
-	if (str_starts(text, STR("https://"))) {
+	if (str_eq_nocase(str_head(text, 8), STR("https://"))) {
 		out->scheme = STR("https");
 		out->port = 443;
-	} else if (str_starts(text, STR("http://"))) {
+	} else if (str_eq_nocase(str_head(text, 7), STR("http://"))) {
 		out->scheme = STR("http");
 		out->port = 80;
 	} else {

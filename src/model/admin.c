@@ -14,6 +14,11 @@ const struct field account_request_fields[] = {
 	FIELD_END
 };
 const struct field key_request_fields[] = { FIELD(1, key_request, key, "key", FIELD_REQUIRED), FIELD_END };
+const struct field keys_added_fields[] = {
+	FIELD_LIST(1, keys_added, keys, "keys", 0, account_key_fields, struct account_key),
+	FIELD(2, keys_added, warnings, "warnings", 0),
+	FIELD_END
+};
 const struct field account_detail_fields[] = {
 	FIELD_OBJ(1, account_detail, account, "account", 0, account_fields),
 	FIELD_LIST(2, account_detail, keys, "keys", 0, account_key_fields, struct account_key),

@@ -17,6 +17,8 @@ struct account_request { struct str login, key; bool operator_; struct limits_re
 extern const struct field account_request_fields[];
 struct key_request { struct str key; };
 extern const struct field key_request_fields[];
+struct keys_added { struct account_keys keys; struct strs warnings; }; /* further members of the responses to both */
+extern const struct field keys_added_fields[];
 struct account_detail { struct account account; struct account_keys keys; int64_t containers, running, images, volumes; struct limits held; };
 extern const struct field account_detail_fields[];
 

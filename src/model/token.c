@@ -1,5 +1,7 @@
 #include "model/token.h"
 
+#include "codec/text.h"
+
 #include <errno.h>
 
 #define PREFIX "triton-"
@@ -13,13 +15,13 @@ struct str token_text(struct arena *a, const struct token *t)
 
 int token_parse(struct arena *a, struct str text, struct token *out, struct err *e)
 {
-	struct str rest = str_trim(text), authority;
+	struct str rest = text_unwrap(a, text), authority;
 
 	if (!str_starts(rest, STR(PREFIX)))
 		return err_set(e, EINVAL, "this is no token: one begins with " PREFIX "; `triton token` prints it");
 	rest = str_drop(rest, sizeof(PREFIX) - 1);
 	if (rest.n != 64 + 1 + TOKEN_SECRET_DIGITS || rest.p[64] != '-')
-		return err_set(e, EINVAL, "the token is not whole: it has %zu characters and should have %zu", text.n,
+		return err_set(e, EINVAL, "the token is not whole: it has %zu characters and should have %zu", sizeof(PREFIX) - 1 + rest.n,
 		               sizeof(PREFIX) - 1 + 64 + 1 + TOKEN_SECRET_DIGITS);
 	authority = str_make(rest.p, 64);
 	out->secret = str_drop(rest, 65);

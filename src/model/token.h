@@ -14,7 +14,7 @@ struct token {
 };
 
 struct str token_text(struct arena *a, const struct token *t);
-/* Slices of `text`, but for the authority, which is in `a`. EINVAL with a sentence that does not show the secret. */
+/* The token may be quoted or wrapped; the result lives in `a`. EINVAL with a sentence that does not show the secret. */
 int token_parse(struct arena *a, struct str text, struct token *out, struct err *e);
 
 #endif

@@ -1,6 +1,7 @@
 #include "serve/options.h"
 
 #include "base/ip.h"
+#include "codec/text.h"
 #include "model/image.h"
 
 #include <arpa/inet.h>
@@ -48,6 +49,26 @@ static int name_check(const char *flag, const char *s, struct err *e)
 	return 0;
 }
 
+/* --join as people type it (quoted, with a scheme or a slash, without the port) becomes HOST:PORT. */
+static int join_address(struct serve_options *o, struct err *e)
+{
+	static struct arena a;                        /* options live as long as the process */
+	struct str s = text_value(str_of(o->join)), path, host, digits;
+	ptrdiff_t scheme = str_find_str(s, STR("://"));
+	struct ip ip;
+	int64_t port;
+
+	str_cut(str_drop(s, scheme < 0 ? 0 : (size_t)scheme + 3), '/', &s, &path);
+	if (ip_parse(s, &ip) && ip.family == 6)
+		s = arena_printf(&a, "[%.*s]", STR_ARG(s));
+	if (str_find(s, ':') < 0 || str_ends(s, STR("]")))
+		s = arena_printf(&a, "%.*s:2377", STR_ARG(s));
+	if (path.n || !host_port_cut(s, &host, &digits) || !host.n || !str_to_i64(digits, &port) || port < 1 || port > 65535)
+		return err_set(e, EINVAL, "--join: %s is not HOST:PORT; give a node's --peer address, as `triton token` prints it", o->join);
+	o->join = arena_cstr(&a, s);
+	return 0;
+}
+
 int serve_options_parse(int argc, char **argv, struct serve_options *o, struct err *e)
 {
 	const char *uid = NULL, *usage_days = NULL;
@@ -91,6 +112,8 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		return err_set(e, EINVAL, "--join and --token go together; `triton token` on a node of the data center prints both");
 	if (o->join && !*o->peer)
 		return err_set(e, EINVAL, "--join needs --peer: the other nodes must reach this one");
+	if (o->join && join_address(o, e))
+		return -1;
 	if (o->name && node_name_check(str_of(o->name), e))
 		return err_wrap(e, "--name");
 	return name_check("--datacenter", o->datacenter, e) || name_check("--instance", o->instance, e) ? -1 : 0;

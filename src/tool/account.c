@@ -1,6 +1,7 @@
 /* `triton account`: the tenants of the data center. */
 #include "tool/admin.h"
 #include "tool/commands.h"
+#include "tool/key.h"
 #include "tool/table.h"
 
 #include "codec/json.h"
@@ -8,8 +9,6 @@
 
 #include <errno.h>
 #include <time.h>
-
-#define KEY_FILE_MAX (64 << 10)
 
 const char account_usage[] =
 	"usage: triton account add LOGIN [--key FILE] [--operator] [--containers N] [--memory SIZE] [--disk SIZE]\n"
@@ -24,7 +23,7 @@ const char account_usage[] =
 	"Without limits it can take all room of the data center. Sizes are written as 512m, 96g or 2t; `none` lifts a limit.\n";
 
 const struct option account_options[] = {
-	OPTION_VALUE(admin, key, "key", 0, "FILE", "add: its first SSH public key (a .pub file; - reads it from stdin)"),
+	OPTION_VALUE(admin, key, "key", 0, "FILE", "add: its SSH public keys (a .pub or authorized_keys file; - reads it from stdin)"),
 	OPTION_SWITCH(admin, operator_, "operator", 0, "add: may use host-level powers (--privileged, host mounts); cannot be changed later"),
 	OPTION_VALUE(admin, limits.containers, "containers", 0, "N", "add, limit: containers, stopped ones included"),
 	OPTION_VALUE(admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
@@ -58,15 +57,18 @@ static int account_add(struct admin *c, char **word, struct err *e)
 {
 	auto_buf body = BUF_INIT(256 << 10);
 	struct account_request q = { .login = str_of(word[0]), .operator_ = c->operator_, .limits = limits_given(c) };
+	struct account_keys added;
 	struct str answer;
 
-	if (c->key && admin_file(c, c->key, KEY_FILE_MAX, &q.key, e))
+	if (c->key && key_file_read(c, c->key, &q.key, e))
 		return -1;
 	json_encode(&body, account_request_fields, &q);
-	if (admin_call(c, "POST", STR("/triton/v1/accounts"), buf_as_str(&body), &answer, e))
+	if (admin_call(c, "POST", STR("/triton/v1/accounts"), buf_as_str(&body), &answer, e) || key_response_read(c, answer, &added, e))
 		return -1;
 	if (c->json)
 		admin_puts(answer);
+	else if (added.n > 1)
+		printf("Account %s is there, with the %zu keys of %s.\n", word[0], added.n, c->key);
 	else if (c->key)
 		printf("Account %s is there, with the key of %s.\n", word[0], c->key);
 	else

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "codec/pem.h"
 #include "codec/sha256.h"
+#include "codec/text.h"
 #include "codec/x509.h"
 
 #include <errno.h>
@@ -49,7 +50,7 @@ int cloudapi_init(struct cloudapi *c, const char *text, struct err *e)
 	bool v6;
 
 	*c = (struct cloudapi){ 0 };
-	if (url_parse(&c->arena, complete(&c->arena, str_of(text)), &url, e))
+	if (url_parse(&c->arena, complete(&c->arena, text_unwrap(&c->arena, str_of(text))), &url, e))
 		return -1;
 	if (!str_is(url.scheme, "https"))
 		return err_set(e, EINVAL, "%s: CloudAPI speaks https only", text);

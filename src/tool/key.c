@@ -1,18 +1,22 @@
 /* `triton key`: the SSH public keys of accounts. */
 #include "tool/admin.h"
 #include "tool/commands.h"
+#include "tool/key.h"
 #include "tool/table.h"
 
 #include "codec/json.h"
+#include "codec/keyfile.h"
+#include "codec/text.h"
 #include "model/admin.h"
 
-#define KEY_FILE_MAX (64 << 10)
+#include <errno.h>
 
 const char key_usage[] =
-	"usage: triton key add LOGIN FILE         FILE is a .pub file; - reads it from stdin\n"
+	"usage: triton key add LOGIN FILE         adds every key of FILE; - reads it from stdin\n"
 	"       triton key list LOGIN\n"
 	"       triton key rm LOGIN FINGERPRINT   as `key list` shows it, MD5 or SHA256\n"
 	"\n"
+	"FILE is a .pub or authorized_keys file, or has public keys in RFC 4716 or PEM form.\n"
 	"A key that is removed stops working at once, for open connections as well.\n";
 
 const struct option key_options[] = { ADMIN_OPTIONS, OPTION_END };
@@ -24,23 +28,44 @@ static int keys_get(struct admin *c, const char *login, struct str *answer, stru
 	return json_decode_list(&c->arena, *answer, account_key_fields, sizeof(*keys->v), keys, e);
 }
 
+int key_file_read(struct admin *c, const char *path, struct str *text, struct err *e)
+{
+	if (admin_file(c, path, KEYFILE_MAX, text, e))
+		return -1;
+	if (text_decode(&c->arena, *text, text, e) || keyfile_check_public(*text, e))
+		return err_wrap(e, "%s", path);
+	return text->n ? 0 : err_set(e, EINVAL, "%s is empty", path);
+}
+
+int key_response_read(struct admin *c, struct str response, struct account_keys *added, struct err *e)
+{
+	struct keys_added k = { 0 };
+
+	if (json_decode(&c->arena, response, keys_added_fields, &k, e))
+		return -1;
+	for (size_t i = 0; i < k.warnings.n; i++)
+		fprintf(stderr, "triton: warning: %.*s\n", STR_ARG(k.warnings.v[i]));
+	*added = k.keys;
+	return 0;
+}
+
 static int key_add(struct admin *c, char **word, struct err *e)
 {
 	auto_buf body = BUF_INIT(256 << 10);
 	struct key_request q = { 0 };
-	struct account_key added = { 0 };
+	struct account_keys added;
 	struct str answer;
 
-	if (admin_file(c, word[1], KEY_FILE_MAX, &q.key, e))
+	if (key_file_read(c, word[1], &q.key, e))
 		return -1;
 	json_encode(&body, key_request_fields, &q);
-	if (admin_call(c, "POST", admin_path(c, "/triton/v1/accounts/", word[0], "/keys"), buf_as_str(&body), &answer, e))
+	if (admin_call(c, "POST", admin_path(c, "/triton/v1/accounts/", word[0], "/keys"), buf_as_str(&body), &answer, e) ||
+	    key_response_read(c, answer, &added, e))
 		return -1;
 	if (c->json)
 		return admin_puts(answer), 0;
-	if (json_decode(&c->arena, answer, account_key_fields, &added, e))
-		return -1;
-	printf("Account %s has the key %.*s now.\n", word[0], STR_ARG(added.fingerprint));
+	for (size_t i = 0; i < added.n; i++)
+		printf("Account %s has the key %.*s now.\n", word[0], STR_ARG(added.v[i].fingerprint));
 	return 0;
 }
 

@@ -1,5 +1,7 @@
 #include "tool/setup_key.h"
 
+#include "codec/keyfile.h"
+#include "codec/text.h"
 #include "os/fd.h"
 #include "tool/tty.h"
 
@@ -27,8 +29,10 @@ static int read_file(struct arena *a, const char *path, struct str *out, struct 
 	n = fd_read_full(fd, p, (size_t)st.st_size);
 	if (n < 0)
 		return err_sys(e, "cannot read %s", path);
-	*out = str_make(p, (size_t)n);
-	return 0;
+	int rc = text_decode(a, str_make(p, (size_t)n), out, e);
+
+	secret_wipe(p, (size_t)n);
+	return rc ? err_wrap(e, "%s is not a private key", path) : 0;
 }
 
 /* --- private key files -------------------------------------------------------------------------------- */
@@ -103,14 +107,16 @@ static int from_agent(struct arena *a, const struct pubkey *key, const char *tex
 static int from_public(struct arena *a, const char *path, struct str line, struct setup_key *k, struct err *e)
 {
 	struct str name = str_of(path), file;
-	struct pubkey key;
+	struct keyfile keys;
 	struct err why = { 0 };
 
-	if (pubkey_parse_line(a, line, &key, NULL, e))
+	if (keyfile_parse(a, line, &keys, e))
 		return err_wrap(e, "%s", path);
-	if (from_agent(a, &key, path, k, e) == 0)
-		return 0;
-	agent_close(&k->agent);
+	for (size_t i = 0; i < keys.n; i++) {
+		if (from_agent(a, &keys.v[i].key, path, k, e) == 0)
+			return 0;
+		agent_close(&k->agent);
+	}
 	if (!str_ends(name, STR(".pub")))
 		return -1;
 	name.n -= 4;
@@ -119,7 +125,7 @@ static int from_public(struct arena *a, const char *path, struct str line, struc
 		return -1;                            /* e: what the agent said */
 	if (from_file(a, path, file, k, e))
 		return -1;
-	return pubkey_eq(&key, k->by.pub) ? 0 : err_set(e, EINVAL, "%s.pub does not belong to %s", path, path);
+	return keyfile_has(&keys, k->by.pub) ? 0 : err_set(e, EINVAL, "%s.pub does not belong to %s", path, path);
 }
 
 /* --- choosing ----------------------------------------------------------------------------------------- */
@@ -140,7 +146,8 @@ static const char *usual_file(struct arena *a)
 
 static bool is_public(struct str file)
 {
-	return str_starts(file, STR("ssh-")) || str_starts(file, STR("ecdsa-")) || str_starts(file, STR("sk-"));
+	return keyfile_check_public(file, NULL) == 0 &&
+	       (str_find_str(file, STR("ssh-")) >= 0 || str_find_str(file, STR("ecdsa-")) >= 0 || str_find_str(file, STR("PUBLIC KEY")) >= 0);
 }
 
 int setup_key_open(struct arena *a, const char *text, struct setup_key *k, struct err *e)

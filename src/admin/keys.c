@@ -1,0 +1,84 @@
+/* Adds the keys of a public key file to an account: all of them or none. */
+#include "admin/keys.h"
+
+#include "base/clock.h"
+#include "codec/json.h"
+#include "codec/keyfile.h"
+
+#include <errno.h>
+
+int admin_keys_parse(struct req *r, struct str login, struct str text, struct keys_added *out,
+                     struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct keyfile file;
+
+	if (keyfile_parse(a, text, &file, e))
+		return err_wrap(e, "public key");
+	out->keys = (struct account_keys){ arena_new_n(a, struct account_key, file.n), file.n };
+	for (size_t i = 0; i < file.n; i++) {
+		const struct keyfile_key *k = &file.v[i];
+		struct str md5 = pubkey_md5(a, &k->key);
+
+		out->keys.v[i] = (struct account_key){
+			.account = login,
+			.name = k->comment.n ? k->comment : md5,
+			.fingerprint = md5,
+			.sha256 = pubkey_sha256(a, &k->key),
+			.line = pubkey_line(a, &k->key),
+			.created.ns = clock_wall_ns(),
+		};
+		if (k->has_options)
+			strs_add(a, &out->warnings,
+			         arena_printf(a,
+			                      "line %d: authorized_keys options are not honoured; "
+			                      "the key has full access to the account",
+			                      k->line));
+	}
+	return 0;
+}
+
+static bool account_has(struct req *r, const struct account_key *k)
+{
+	auto_view t = { 0 };
+	struct str key = key_make(&r->arena, "k", k->account, k->fingerprint, STR_NONE), record;
+	struct err ignored;
+
+	return api_view(r, &t, &ignored) == 0 &&
+	       view_get_raw(&t, &r->arena, key, &record, &ignored) == 1;
+}
+
+int admin_keys_add(struct req *r, struct keys_added *k, struct err *e)
+{
+	struct account_key *v = k->keys.v;
+	struct err why = { 0 }, ignored;
+	size_t added = 0;
+
+	for (size_t i = 0; i < k->keys.n; i++) {
+		if (api_command(r, CMD_KEY_ADD, account_key_fields, &v[i], NULL, NULL, &why) == 0) {
+			v[added++] = v[i];
+		} else if (why.code == EEXIST && account_has(r, &v[i])) {
+			strs_add(&r->arena, &k->warnings, arena_str(&r->arena, str_of(why.msg)));
+		} else {
+			while (added)
+				api_command(r, CMD_KEY_RM, account_key_fields, &v[--added], NULL,
+				            NULL, &ignored);
+			break;
+		}
+	}
+	k->keys.n = added;
+	return added ? 0 : err_set(e, why.code, "%s", why.msg);
+}
+
+int admin_keys_reply(struct req *r, const struct field *f, const void *object,
+                     const struct keys_added *k, struct err *e)
+{
+	auto_buf b = BUF_INIT(1 << 20);
+	size_t seam;
+
+	json_encode(&b, f, object);
+	seam = --b.n; /* "}{" becomes "," */
+	json_encode(&b, keys_added_fields, k);
+	b.p[seam] = ',';
+	return reply_json(r, 201, &b, e);
+}

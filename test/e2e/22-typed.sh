@@ -1,0 +1,55 @@
+# Keys, sizes and URLs as people save and type them.
+
+admin() { "$TRITON" "$@" --run-dir "$RUN"; }
+keygen() { ssh-keygen -q -N '' -C '' -f "$TMP/$1" -t "${@:2}"; } # NAME TYPE [FLAG...]
+keys_of() { admin key list "$1" --json | jq -r '.[].sha256' | sort; }
+fingerprints() { cat "$@" | ssh-keygen -l -f - | cut -d' ' -f2 | sort; }
+
+test_all_keys_of_a_mixed_file_are_added() {
+	keygen a ed25519 && keygen b ecdsa && keygen c ecdsa && keygen d rsa -b 2048
+	{
+		echo "# the team"
+		echo "from=\"192.0.2.1\",no-pty $(cat "$TMP/a.pub")"
+		ssh-keygen -e -f "$TMP/b.pub"
+		ssh-keygen -e -m PKCS8 -f "$TMP/c.pub"
+		ssh-keygen -e -m PEM -f "$TMP/d.pub"
+	} | sed 's/$/\r/' | iconv -t UTF-16 >"$TMP/keys"
+	exits 0 admin account add team --key "$TMP/keys"
+	has "$out" "line 2: authorized_keys options are not honoured*the 4 keys"
+	is "$(keys_of team)" "$(fingerprints "$TMP"/?.pub)"
+	admin account rm team >/dev/null
+}
+
+test_a_file_of_keys_is_added_whole_or_not_at_all() {
+	keygen a ed25519 && keygen b ed25519 && keygen c ed25519
+	admin account add whole --key "$TMP/a.pub" >/dev/null
+	cat "$TMP/b.pub" "$E2E/keys/me.pub" >"$TMP/taken"
+	refused "on account me already" admin key add whole "$TMP/taken"
+	refused "this is a private key" admin key add whole "$TMP/b"
+	is "$(keys_of whole)" "$(fingerprints "$TMP/a.pub")"
+	cat "$TMP"/?.pub | LC_ALL=C sed 's/$/ j\xfcrgen/' >"$TMP/latin1"
+	is "$(admin key add whole "$TMP/latin1" --json | jq -c '[.name, (.keys, .warnings | length)]')" \
+		'["jürgen",2,1]'
+	is "$(keys_of whole)" "$(fingerprints "$TMP"/?.pub)"
+	admin account rm whole >/dev/null
+}
+
+test_setup_takes_a_key_and_a_url_from_windows() {
+	local key url
+	url=$(cloud_url)
+	sed 's/$/\r/' "$E2E/keys/me" | iconv -t UTF-16 >"$TMP/utf16"
+	{ printf '\xef\xbb\xbf' && cat "$E2E/keys/me"; } >"$TMP/bom"
+	ssh-keygen -e -f "$E2E/keys/me.pub" >"$TMP/bom.pub"
+	for key in utf16 bom bom.pub; do
+		rm -rf "$TMP/.triton"
+		HOME=$TMP exits 0 "$TRITON" setup -k "$TMP/$key" " HTTPS${url#https} "$'\r'
+		DOCKER_CERT_PATH=$TMP/.triton/docker/me docker image inspect busybox >/dev/null
+	done
+}
+
+test_sizes_with_fractions_and_long_units() {
+	admin account add sized --memory 1.5g --disk '2 GB' >/dev/null
+	has "$(admin account show sized --json | jq -c .account.limits)" "1610612736*2147483648"
+	has "$(admin account limit sized --memory 1GiB --json | jq -c .account.limits)" 1073741824
+	admin account rm sized >/dev/null
+}
