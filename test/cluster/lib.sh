@@ -10,23 +10,25 @@ serve_pid() { cat "$RUN/$1/serve.pid" 2>/dev/null; }
 alive() { [ "$1" ] && [ -e "/proc/$1" ] && ! grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
 
 fail() { echo "$*"; exit 1; }
+skip() { echo "SKIP: $*"; exit 77; } # REASON
 is() { [ "$1" = "$2" ] || fail "it is \"$1\", not \"$2\"${3:+ ($3)}"; }
 has() { case $1 in *"$2"*) ;; *) fail "no \"$2\" in: $1" ;; esac; }
 # Limits of waiting are no figures: on a machine that stands still now and then they are PATIENCE times as long as they say.
 PATIENCE=${PATIENCE:-3}
+poll_pause() { if [ "$1" -lt 10 ]; then sleep 0.05; else sleep 0.25; fi; } # POLLS: so far
 until_ok() { # SECONDS COMMAND...
-	local until=$(($(date +%s) + $1 * PATIENCE))
+	local until=$((EPOCHSECONDS + $1 * PATIENCE)) polls=0
 	shift
 	until "$@" >/dev/null 2>&1; do
-		[ "$(date +%s)" -lt $until ] || { echo "not in time: $*"; return 1; }
-		sleep 0.05
+		[ $EPOCHSECONDS -lt $until ] || { echo "not in time: $*"; return 1; }
+		poll_pause $((polls++))
 	done
 }
 until_is() { # SECONDS WANTED COMMAND...
-	local until=$(($(date +%s) + $1 * PATIENCE)) got
+	local until=$((EPOCHSECONDS + $1 * PATIENCE)) polls=0 got
 	while got=$("${@:3}" 2>/dev/null); [ "$got" != "$2" ]; do
-		[ "$(date +%s)" -lt $until ] || fail "after $(($1 * PATIENCE)) s it is still \"$got\", not \"$2\": ${*:3}"
-		sleep 0.05
+		[ $EPOCHSECONDS -lt $until ] || fail "after $(($1 * PATIENCE)) s it is still \"$got\", not \"$2\": ${*:3}"
+		poll_pause $((polls++))
 	done
 }
 # What the machine may spoil by standing still is tried again: of three tries one must show it.
@@ -42,7 +44,7 @@ best_of_three() { # COMMAND...: gets the number of the try as well. Never in a c
 	done
 	fail "not in three tries: $*"
 }
-now_ms() { echo $(($(date +%s%N) / 1000000)); }
+now_ms() { echo $((${EPOCHREALTIME/[.,]/} / 1000)); }
 
 write_at() { # NODE NAME: one acknowledged change; fails when it was not acknowledged
 	curl -sf --max-time "${3:-20}" --unix-socket "$RUN/$1/docker.sock" -X POST -H 'Content-Type: application/json' \
@@ -51,7 +53,8 @@ write_at() { # NODE NAME: one acknowledged change; fails when it was not acknowl
 volumes_at() { docker_at "$1" volume ls -q | sort; }
 leader_now() { # who says that it leads, in the newest term; nothing: nobody
 	local i
-	for i in $(seq $NODES); do status_at "$i" | jq -r "select(.state.leader) | \"\(.state.term) $i\""; done | sort -n | tail -1 | cut -d' ' -f2
+	for i in $(seq $NODES); do status_at "$i" || true; echo "$i"; done | # one jq for all: it is slow to start
+		jq -r 'objects | select(.state.leader) | "\(.state.term) \(input)"' | sort -n | tail -1 | cut -d' ' -f2
 }
 leader() { # waits for one
 	local l k
@@ -76,7 +79,7 @@ steady_write() { # NODE NAME
 link() { "$ROOT/build/harness/link" "$C/link.sock" "$@"; }
 link_start() { # SEED
 	"$ROOT/build/harness/link" serve "$C/link.sock" "$1" >"$C/link.out" 2>&1 </dev/null &
-	LINK_PID=$!
+	echo $! >"$C/link.pid"
 	until_ok 5 link show
 }
 place_create() { # I
@@ -115,7 +118,7 @@ cluster_create() {
 	for i in $(seq $NODES); do place_create "$i" || return 1; done
 	serve_start 1 || return 1
 	for i in $(seq 2 $NODES); do join "$i" || return 1; done
-	until_ok 30 sh -c "[ \"\$('$TRITON' status --json --run-dir '$RUN/1' | jq -r .state.voters)\" = $((NODES < 5 ? 3 : 5)) ]" || return 1
+	until_ok 30 sh -c "[ \"\$('$TRITON' status --json --run-dir '$RUN/1' | jq -r .state.voters)\" = $((NODES < 3 ? 1 : NODES < 5 ? 3 : 5)) ]" || return 1
 	busybox_image
 }
 
@@ -124,7 +127,7 @@ busybox_image() { # an image of busybox only, made on node 2
 	mkdir -p "$dir"/{bin,tmp,etc}
 	cp "$(command -v busybox)" "$dir/bin/busybox"
 	for applet in sh echo sleep cat ip ping hostname wget httpd nslookup dd true; do ln -sf busybox "$dir/bin/$applet"; done
-	tar -C "$dir" --numeric-owner --owner=0 --group=0 -c . | docker_at 2 import - bb:1 >/dev/null
+	tar -C "$dir" --numeric-owner --owner=0 --group=0 -c . | docker_at $((NODES > 1 ? 2 : 1)) import - bb:1 >/dev/null
 }
 
 # --- a node with a clock of its own: it runs build/triton-clock, see clock.c ---------------------------
@@ -203,7 +206,7 @@ cluster_heal() {
 # What is there all the same, after a node that did not stop.
 cluster_sweep() {
 	local p
-	for p in /proc/[0-9]*; do case $(readlink "$p/exe" 2>/dev/null) in "$TRITON"*) kill -KILL "${p#/proc/}" 2>/dev/null ;; esac; done
+	for p in $(find /proc/[0-9]*/exe -maxdepth 0 -lname "$C/triton*" 2>/dev/null | cut -d/ -f3); do kill -KILL "$p" 2>/dev/null; done
 	for p in $(grep -ls "/triton-cl$$-" /proc/[0-9]*/cgroup | cut -d/ -f3); do kill -KILL "$p" 2>/dev/null; done
 	sleep 0.2
 	grep -e "$C/" -e "$RUN/" /proc/self/mountinfo | cut -d' ' -f5 | tac | xargs -r -n1 umount -l
@@ -219,7 +222,7 @@ cluster_destroy() {
 		alive "$pid" && kill -USR1 "$pid"     # stops its containers, too
 	done
 	for i in "$RUN"/*/; do until_ok 30 sh -c "! [ -e /proc/$(serve_pid "$(basename "$i")" || echo none) ]"; done
-	[ "${LINK_PID:-}" ] && kill "$LINK_PID"
+	[ ! -e "$C/link.pid" ] || { kill "$(cat "$C/link.pid")"; rm "$C/link.pid"; }
 	cluster_sweep
 	for i in $(ip netns list | sed -n "s/^\($NS-[^ ]*\).*/\1/p"); do ip netns del "$i"; done
 }

@@ -21,16 +21,20 @@ C=$(mktemp -d "$ROOT/build/cluster/XXXXXX")
 RUN=$(mktemp -d /tmp/triton-cl.XXXXXX)
 chmod 711 "$C" "$RUN"
 NS=triton-cl-$$
-UID_BASE=$((300000 + $$ % 50000 * 8))
+UID_BASE=$((400000 + $$ % 3000 * 160))
 TRITON=$C/triton
 cp "$BINARY" "$TRITON"
+. test/runner.sh
 . test/cluster/lib.sh
+use_system_python "$C/bin"
 
 cleanup() {
-	trap - EXIT INT TERM
+	trap - EXIT
+	trap '' INT TERM
 	[ "${CLUSTER_KEEP:-}" ] && { echo "# kept: $C $RUN, network namespaces $NS-*"; return; }
 	cluster_destroy
 	rm -rf "$C" "$RUN"
+	timing_end
 }
 trap cleanup EXIT
 trap 'exit 1' INT TERM

@@ -4,7 +4,7 @@ DOCKER_ADDR=127.0.0.1:23760
 CLOUD_ADDR=127.0.0.1:28443
 REGISTRY=127.0.0.1:25443
 # Instances that run at the same time do not share users. Exported: the tests' own shells must start serve with the same ones.
-export UID_BASE=${UID_BASE:-$((100000 + $$ % 100000 * 8))}
+export UID_BASE=${UID_BASE:-$((100000 + $$ % 32768 * 8))}
 TRITON=$E2E/triton
 DATA=$E2E/data
 LOG=$RUN/log/triton.log
@@ -16,11 +16,11 @@ root_docker() { inside env -u DOCKER_TLS_VERIFY -u DOCKER_CERT_PATH DOCKER_HOST=
 # Limits of waiting are no figures: on a machine that stands still now and then they are PATIENCE times as long as they say.
 PATIENCE=$((${E2E_SLOW:-1} > 3 ? ${E2E_SLOW:-1} : 3))
 until_ok() { # SECONDS COMMAND...: again and again until it succeeds
-	local until=$(($(date +%s) + $1 * PATIENCE))
+	local until=$((EPOCHSECONDS + $1 * PATIENCE)) polls=0
 	shift
 	until "$@" >/dev/null 2>&1; do
-		[ "$(date +%s)" -lt $until ] || return 1
-		sleep 0.05
+		[ $EPOCHSECONDS -lt $until ] || return 1
+		if [ $((polls++)) -lt 10 ]; then sleep 0.05; else sleep 0.2; fi
 	done
 }
 
@@ -44,7 +44,7 @@ no_such_names() {
 	local server
 	for server in $(awk '$1 == "nameserver" && $2 ~ /^[0-9.]+$/ && $2 !~ /^127[.]/ { print $2 }' /etc/resolv.conf); do
 		outside ip addr add "$server/32" dev lo
-		outside python3 -c '
+		outside python3 -Sc '
 import socket, sys
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 s.bind((sys.argv[1], 53))
@@ -95,7 +95,7 @@ log_tail() { # what was logged since the mark, without what is only information
 # --- accounts -------------------------------------------------------------------------------------------
 
 account_create() { # LOGIN TYPE [FLAG...]
-	ssh-keygen -q -t "$2" -N '' -C "$1@e2e" -f "$E2E/keys/$1" &&
+	ssh-keygen -q -t "$2" $([ "$2" != rsa ] || echo -b 2048) -N '' -C "$1@e2e" -f "$E2E/keys/$1" &&
 	"$TRITON" account add "$1" --key "$E2E/keys/$1.pub" --run-dir "$RUN" "${@:3}"
 }
 
@@ -129,7 +129,7 @@ busybox_tar() { # to stdout: a root file system with busybox only
 	if [ ! -e "$dir/bin/busybox" ]; then
 		mkdir -p "$dir"/{bin,dev,etc,home,proc,root,sys,tmp,usr/bin,var}
 		cp "$(command -v busybox)" "$dir/bin/busybox"
-		"$dir/bin/busybox" --list | grep -vx busybox | python3 -c 'import os, sys; [os.symlink("busybox", sys.argv[1] + "/" + applet.strip()) for applet in sys.stdin]' "$dir/bin"
+		"$dir/bin/busybox" --list | grep -vx busybox | python3 -Sc 'import os, sys; [os.symlink("busybox", sys.argv[1] + "/" + applet.strip()) for applet in sys.stdin]' "$dir/bin"
 		printf 'root:x:0:0:root:/root:/bin/sh\nuser:x:1000:1000::/home:/bin/sh\nnobody:x:65534:65534::/:/bin/false\n' >"$dir/etc/passwd"
 		printf 'root:x:0:\nuser:x:1000:\nwheel:x:10:user\nextra:x:2000:user\nnogroup:x:65534:\n' >"$dir/etc/group"
 		chmod 1777 "$dir/tmp"
@@ -138,14 +138,18 @@ busybox_tar() { # to stdout: a root file system with busybox only
 }
 
 debian_tar() { # makes build/cache/debian-rootfs.tar once; 1 when the mirror cannot be reached
+	mkdir -p "$ROOT/build/cache"
+	(flock 9 && debian_bootstrap) 9>"$ROOT/build/debian.lock"
+}
+
+debian_bootstrap() {
 	local tar=$ROOT/build/cache/debian-rootfs.tar dir mirror
 	[ -s "$tar" ] && return 0
 	command -v debootstrap >/dev/null || return 1
 	mirror=$(mirrors | head -1)
 	[ "$mirror" ] && timeout 5 curl -sfI "${mirror%/}/dists/bookworm/Release" >/dev/null || return 1
 	dir=$(mktemp -d "$ROOT/build/e2e/debian.XXXXXX")
-	mkdir -p "$ROOT/build/cache"
-	timeout 400 debootstrap --variant=minbase bookworm "$dir" "$mirror" >"$E2E/debootstrap.log" 2>&1 &&
+	timeout 900 debootstrap --variant=minbase bookworm "$dir" "$mirror" >"$E2E/debootstrap.log" 2>&1 &&
 	rm -rf "$dir"/var/cache/apt/* "$dir"/var/lib/apt/lists/* "$dir"/usr/share/{doc,man,locale}/* &&
 	tar -C "$dir" --numeric-owner --one-file-system -cf "$tar.new" . && mv "$tar.new" "$tar"
 	rm -rf "$dir"
@@ -179,7 +183,9 @@ END
 
 # --- together -------------------------------------------------------------------------------------------
 
-instance_create() {
+mentioned() { [ $# = 1 ] || grep -qiE "$1|^\s*[.] " "${@:2}"; } # WORD [FILE...]: also true if they read other files
+
+instance_create() { # [FILE...]: the registry and Debian only if these test files may use them
 	mkdir -p "$E2E"/{home,keys,docker}
 	cp "$BINARY" "$TRITON" &&                         # an inode of its own: its processes can be told from others'
 	networks_create && serve_start &&
@@ -192,8 +198,8 @@ instance_create() {
 		as $login docker import -c 'CMD ["sh"]' -c 'ENV PATH=/bin:/usr/bin' "$E2E/busybox.tar" busybox >>"$E2E/import.out" 2>&1 || touch "$E2E/import.failed"
 	done
 	mkdir -p "$DATA/certs.d"
-	registry_start || echo "no registry" >"$E2E/registry.missing"
-	debian_tar || echo "the Debian mirror cannot be reached" >"$E2E/debian.missing"
+	! mentioned registry "$@" || registry_start || echo "no registry" >"$E2E/registry.missing"
+	! mentioned debian "$@" || debian_tar || echo "the Debian mirror cannot be reached" >"$E2E/debian.missing"
 }
 
 as() { # LOGIN COMMAND...
@@ -207,7 +213,11 @@ local_api() { # METHOD PATH: on the root-only socket, as the operator account
 	curl -s -m $((20 * ${E2E_SLOW:-1})) --unix-socket "$RUN/docker.sock" -X "$1" "http://localhost$2"
 }
 
-owned() { "$TRITON" state dump --run-dir "$RUN" | awk '/^[cN]\// { print $1 }'; } # keys of containers and networks
+owned() { # keys of containers and networks
+	{ "$TRITON" state dump c/ --run-dir "$RUN"; "$TRITON" state dump N/ --run-dir "$RUN"; } | awk '/^[cN]\// { print $1 }'
+}
+
+ids_in() { grep -oE '"Id":"[0-9a-f]{64}"' | cut -d'"' -f4; } # of the list on stdin; jq is slow to start
 
 account_api() { # LOGIN METHOD PATH
 	local certs=$E2E/home/.triton/docker/$1
@@ -218,12 +228,12 @@ containers_purge() { # of all accounts; a test that cleans up after itself leave
 	local login id
 	[ "$(owned 2>/dev/null)" != "$(cat "$E2E/owned" 2>/dev/null || echo unknown)" ] || return 0
 	for login in me other boss; do
-		for id in $(account_api $login GET '/containers/json?all=1' | jq -r '.[].Id' 2>/dev/null); do
+		for id in $(account_api $login GET '/containers/json?all=1' | ids_in); do
 			account_api $login DELETE "/containers/$id?force=1&v=1" >/dev/null
 		done
 		account_api $login POST /networks/prune >/dev/null
 	done
-	for id in $(local_api GET '/containers/json?all=1' | jq -r '.[].Id' 2>/dev/null); do
+	for id in $(local_api GET '/containers/json?all=1' | ids_in); do
 		local_api DELETE "/containers/$id?force=1&v=1" >/dev/null
 	done
 }
@@ -234,7 +244,6 @@ everything_remove() {
 		as $login docker volume prune -af
 		as $login docker image prune -af
 	done >/dev/null 2>&1
-	sleep 1.5                                         # what is swept in the background
 }
 
 # Few processes for both: an emulated machine needs a tenth of a second for each.

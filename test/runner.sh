@@ -1,0 +1,61 @@
+# Shared by the runners of test/e2e and test/cluster: selecting tests, the job queue, timing.
+
+mkdir -p build/test
+
+# A short-lived Go program such as docker spends much of its time collecting garbage.
+export GOGC=${GOGC:-800}
+
+# Version managers put a wrapper before python3 that takes eight times as long to start.
+use_system_python() { # DIRECTORY: is added to PATH
+	[ -x /usr/bin/python3 ] && mkdir "$1" && ln -s /usr/bin/python3 "$1/" && PATH=$1:$PATH
+}
+
+wanted() { # NAME [PART...]: true without parts
+	local part
+	[ $# = 1 ] && return 0
+	for part in "${@:2}"; do [[ $1 == *"$part"* ]] && return 0; done
+	return 1
+}
+
+tests_in() { # FILE [K/N]: names without "test_"; of every N tests the K-th
+	local shard=${2:-1/1}
+	sed -n 's/^test_\([a-zA-Z0-9_]*\)().*/\1/p' "$1" | sed -n "${shard%/*}~${shard#*/}p"
+}
+
+# Prints "FILE K/N" for each shard: first the files in test/slow-files, in its order.
+shards_of() { # FILE...
+	printf '%s\n' "$@" | awk '
+		NR == FNR { files[NR] = $0; left[$0]; next }
+		$1 in left { for (k = 1; k <= $2; k++) print $1, k "/" $2; delete left[$1] }
+		END { for (i = 1; i in files; i++) if (files[i] in left) print files[i], "1/1" }
+	' - test/slow-files
+}
+
+run_queue() { # JOBS: runs the commands on stdin, one a line, so many at a time
+	xargs -r -L 1 -P "$1" test/job
+}
+
+# --- timing: build/test/TIER.times has "SECONDS CPU-SECONDS NAME" for each test ---
+#
+# The CPU time includes servers and containers. It is known only on machines with both cgroup
+# versions: triton uses version 1 there, so all its processes stay in our version 2 group.
+
+timing_begin() { # TIER
+	TIMES=$PWD/build/test/$1.times
+	CPU_GROUP=/sys/fs/cgroup/unified$(sed -n 's/^0:://p' /proc/self/cgroup)/test-timing-$$
+	{ mkdir "$CPU_GROUP" && echo $$ >"$CPU_GROUP/cgroup.procs"; } 2>/dev/null || CPU_GROUP=
+	LAST_WALL_US=${EPOCHREALTIME/[.,]/} LAST_CPU_US=0
+}
+
+timing_record() { # NAME: what has passed since the last record
+	local wall=${EPOCHREALTIME/[.,]/} cpu=0
+	[ -z "$CPU_GROUP" ] || read -r _ cpu <"$CPU_GROUP/cpu.stat"
+	printf '%.1f %.1f %s\n' $((wall - LAST_WALL_US))e-6 $((cpu - LAST_CPU_US))e-6 "$1" >>"$TIMES"
+	LAST_WALL_US=$wall LAST_CPU_US=$cpu
+}
+
+timing_end() {
+	[ -n "${CPU_GROUP:-}" ] || return 0
+	echo $$ >"${CPU_GROUP%/*}/cgroup.procs"
+	rmdir "$CPU_GROUP" 2>/dev/null || true
+}
