@@ -142,7 +142,7 @@ void mount_take_away(const char *path)
 	umount2(path, DETACH);
 }
 
-int mount_overlay(int target, const int *lowers, size_t n, int upper, int work, bool once, struct err *e)
+static int overlay(int target, const int *lowers, size_t n, int upper, int work, bool once, struct err *e)
 {
 	char opts[4096], path[40];
 	size_t at = 0;
@@ -171,6 +171,38 @@ int mount_overlay(int target, const int *lowers, size_t n, int upper, int work, 
 	if (chdir("/") && !rc)
 		return err_sys(e, "leave /proc/self/fd");
 	return rc ? -1 : 0;
+}
+
+int mount_empty(struct err *e)
+{
+	return mount_new("tmpfs", (struct mount_option[]){ { "size", "0" }, { "nr_inodes", "2" } }, 2, MOUNT_RO, e);
+}
+
+int mount_overlay(int target, const int *lowers, size_t n, int upper, int work, bool once, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct stat *seen = arena_new_n(&a, struct stat, n + 1);
+	int *distinct = arena_new_n(&a, int, n + 1);
+	auto_fd empty = -1;
+	size_t count = 0;
+
+	/* overlayfs refuses a directory twice. The uppermost occurrence hides all that a lower one would add. */
+	for (size_t i = 0; i < n; i++) {
+		size_t k = 0;
+
+		if (fstat(lowers[i], &seen[count]))
+			return err_sys(e, "look at a layer");
+		while (seen[k].st_ino != seen[count].st_ino || seen[k].st_dev != seen[count].st_dev)
+			k++;
+		if (k == count)
+			distinct[count++] = lowers[i];
+	}
+	if (count == 1 && upper < 0) {                /* it wants two layers at least */
+		distinct[count++] = empty = mount_empty(e);
+		if (empty < 0 || mount_attach(empty, AT_FDCWD, "/", e))
+			return -1;
+	}
+	return overlay(target, distinct, count, upper, work, once, e);
 }
 
 int mount_bind_file(const char *from, int target, struct err *e)

@@ -22,6 +22,7 @@ struct mount_option {                                 /* val NULL: a flag */
 
 /* A new file system, not attached. */
 int mount_new(const char *fstype, const struct mount_option *opts, size_t n, unsigned attrs, struct err *e);
+int mount_empty(struct err *e);                       /* the same: an empty, read-only directory */
 
 /* A clone of what `path` (below dir; "" is dir itself) shows, not attached. Private: what is mounted there later, on either
  * side, is not seen on the other. `as`: whose mounts come in (slave), or go both ways (shared), if the original has peers. */
@@ -38,7 +39,7 @@ int mount_attach(int mount, int target_dir, const char *path, struct err *e); /*
 int mount_detach(int mount, struct err *e);           /* takes an attached mount away; needs /proc */
 void mount_take_away(const char *path);               /* the uppermost mount there, with those below it, if there is one */
 
-/* Overlay, in the caller's namespaces, attached on `target` (an O_PATH directory). Lower layers from top to bottom;
+/* Overlay, in the caller's namespaces, attached on `target` (an O_PATH directory). Lower layers from top to bottom, which may repeat;
  * option `userxattr`, so that it works inside a user namespace. The layers must be attached mounts. `upper` and `work` -1:
  * read only. `once`: nobody mounts `work` again, and a crash may take what was written; so to let go of it does not write the whole disk's dirty
  * pages first. Changes the current directory to "/". */

@@ -11,6 +11,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#define LINKS_MAX 40                                  /* in one path, as in the kernel */
+#define IN_ROOT   (RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS)
+
 static int openat2(int dir, const char *path, int flags, mode_t mode, uint64_t resolve)
 {
 	struct open_how how = {
@@ -82,9 +85,21 @@ int path_root_open(int root, const char *path, int flags, mode_t mode, struct er
 	return fd;
 }
 
+/* `path` with its last name, a symbolic link in `dir`, replaced by the link's target, and `rest` appended. NULL: it is no link. */
+static const char *expand_link(struct arena *a, int dir, const char *path, const char *rest)
+{
+	const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+	char target[4096];
+	ssize_t n = readlinkat(dir, name, target, sizeof target);
+
+	if (n <= 0)
+		return NULL;
+	return arena_printf(a, "%.*s%.*s%s", target[0] == '/' ? 0 : (int)(name - path), path, (int)n, target, rest).p;
+}
+
 /* First the longest part that is there, mostly all of it; then name by name. The kernel resolves the whole prefix each time, so that links in the
- * middle lead where they would lead inside. */
-static int mkdirs(int root, const char *path, mode_t mode, uint64_t resolve, struct err *e)
+ * middle lead where they would lead inside. `links`: how many dangling ones may have their target made. */
+static int mkdirs(int root, const char *path, mode_t mode, uint64_t resolve, int links, struct err *e)
 {
 	auto_fd at = -1;
 	char prefix[4096];
@@ -121,6 +136,13 @@ static int mkdirs(int root, const char *path, mode_t mode, uint64_t resolve, str
 		if (mkdirat(at, prefix + start, mode) && errno != EEXIST)
 			return err_sys(e, "make directory %s", show(path).text);
 		next = openat2(root, prefix, O_PATH | O_DIRECTORY, 0, resolve);
+		if (next < 0 && errno == ENOENT && links > 0) {
+			auto_arena a = ARENA_INIT;
+			const char *expanded = expand_link(&a, at, prefix, path + i);
+
+			if (expanded)
+				return mkdirs(root, expanded, mode, resolve, links - 1, e);
+		}
 		if (next < 0)
 			return err_sys(e, "make directory %s", show(path).text);
 		fd_close(&at);
@@ -131,44 +153,42 @@ static int mkdirs(int root, const char *path, mode_t mode, uint64_t resolve, str
 
 int path_mkdirs(int dir, const char *path, mode_t mode, struct err *e)
 {
-	return mkdirs(dir, path, mode, RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS | RESOLVE_BENEATH, e);
+	return mkdirs(dir, path, mode, RESOLVE_NO_SYMLINKS | RESOLVE_NO_MAGICLINKS | RESOLVE_BENEATH, 0, e);
 }
 
 int path_root_mkdirs(int root, const char *path, mode_t mode, struct err *e)
 {
-	return mkdirs(root, path, mode, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS, e);
+	return mkdirs(root, path, mode, IN_ROOT, LINKS_MAX, e);
+}
+
+int path_root_mkdirs_strict(int root, const char *path, mode_t mode, struct err *e)
+{
+	return mkdirs(root, path, mode, IN_ROOT, 0, e);
 }
 
 int path_root_mkfile(int root, const char *path, mode_t mode, struct err *e)
 {
-	auto_fd dir = -1, fd = -1;
-	char parent[4096];
-	const char *slash = strrchr(path, '/');
-	int target;
+	auto_arena a = ARENA_INIT;
+	auto_fd fd = openat2(root, path, O_PATH, 0, IN_ROOT);
+	const char *last = path;
 
-	fd = openat2(root, path, O_PATH, 0, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS);
 	if (fd >= 0)
 		return fd_take(&fd);
 	if (errno != ENOENT)
 		return err_sys(e, "open %s", show(path).text);
-	if (slash && slash > path) {
-		size_t n = (size_t)(slash - path);
+	/* O_CREAT follows dangling links, but makes no directory on the way. */
+	for (int links = 0; last && links <= LINKS_MAX; links++) {
+		const char *slash = strrchr(last, '/');
+		auto_fd dir = path_root_mkdirs(root, arena_cstr(&a, str_make(last, slash ? (size_t)(slash - last) : 0)), 0755, e);
 
-		if (n >= sizeof parent)
-			return err_set(e, ENAMETOOLONG, "make a file: the path is longer than %zu", sizeof parent - 1);
-		memcpy(parent, path, n);
-		parent[n] = 0;
-		dir = path_root_mkdirs(root, parent, 0755, e);
 		if (dir < 0)
 			return -1;
+		last = expand_link(&a, dir, last, "");
 	}
-	fd = openat2(root, path, O_CREAT | O_WRONLY | O_NONBLOCK | O_NOCTTY, mode, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS);
+	fd = openat2(root, path, O_CREAT | O_WRONLY | O_NONBLOCK | O_NOCTTY, mode, IN_ROOT);
 	if (fd < 0)
 		return err_sys(e, "make %s", show(path).text);
-	target = openat2(root, path, O_PATH, 0, RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS);
-	if (target < 0)
-		return err_sys(e, "open %s", show(path).text);
-	return target;
+	return path_root_open(root, path, O_PATH, 0, e);
 }
 
 bool path_is_absent(int code)

@@ -18,10 +18,12 @@ int path_mkdirs(int dir, const char *path, mode_t mode, struct err *e); /* mkdir
 
 int path_root_open(int root, const char *path, int flags, mode_t mode, struct err *e);
 /* mkdir -p inside a root. New directories belong to the caller's fsuid. Returns O_PATH|O_DIRECTORY. ENOTDIR if a part
- * exists and is not a directory. */
+ * exists and is not a directory. The target of a dangling link is made, inside the root. */
 int path_root_mkdirs(int root, const char *path, mode_t mode, struct err *e);
 /* The same, then an empty file as the last part unless something is there (a mount target). Returns O_PATH. */
 int path_root_mkfile(int root, const char *path, mode_t mode, struct err *e);
+/* As path_root_mkdirs(), but a dangling link is ENOENT: for a `root` that is not the one the links were written for. */
+int path_root_mkdirs_strict(int root, const char *path, mode_t mode, struct err *e);
 
 /* Did a lookup fail since nothing is there? Who asks whether something exists must not take a failing disk, or the lack of a descriptor, for a no. */
 bool path_is_absent(int code);

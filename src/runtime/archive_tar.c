@@ -421,7 +421,7 @@ static int entry_in(struct input *in, const struct tar_entry *t, struct err *e)
 		return 0;                             /* the directory itself; devices cannot be made here */
 	if (times[1].tv_nsec < 0)
 		times[1] = (struct timespec){ 0 };
-	dir = path_root_mkdirs(in->dest, cut > 0 ? arena_cstr(&a, str_head(name, (size_t)cut)) : ".", 0755, e);
+	dir = path_root_mkdirs_strict(in->dest, cut > 0 ? arena_cstr(&a, str_head(name, (size_t)cut)) : ".", 0755, e);
 	if (dir < 0 || make_room(in, t, dir, last, &there, e))
 		return -1;
 	if (t->type == TAR_FILE && file_in(in, dir, last, e))

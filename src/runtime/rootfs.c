@@ -284,25 +284,9 @@ static int add_tmpfs(const struct runtime_mount *m, int target, struct err *e)
 	return fs < 0 ? -1 : mount_attach(fs, target, "", e);
 }
 
-static int empty_open(struct err *e)
-{
-	return mount_new("tmpfs", (struct mount_option[]){ { "size", "0" }, { "nr_inodes", "2" } }, 2, MOUNT_RO, e);
-}
-
-/* Also of one layer, below which overlayfs wants a second then. The layer's own files are other accounts', too: a lease on one would keep those
- * from opening it. */
-static int image_overlay(int place, const int *lower, size_t n, struct err *e)
-{
-	auto_fd empty = -1;
-
-	if (n > 1)
-		return mount_overlay(place, lower, n, -1, -1, false, e);
-	empty = empty_open(e);
-	return empty < 0 || stow(empty, e) ? -1 : mount_overlay(place, (int[]){ lower[0], empty }, 2, -1, -1, false, e);
-}
-
 /* --mount type=image: what its layers make together, or the path in it, as a detached mount. It is put together on top of the container's
- * own upper directory, which the root's overlay has in hand and nobody looks up any more; that goes with the old root. */
+ * own upper directory, which the root's overlay has in hand and nobody looks up any more; that goes with the old root. An overlay also of one layer:
+ * its files are other accounts', too, and a lease on one would keep those from opening it. */
 static int image_open(const struct runtime_mount *m, int layers, int own, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -312,7 +296,7 @@ static int image_open(const struct runtime_mount *m, int layers, int own, struct
 	if (n < 0)
 		return -1;
 	place = path_open(own, "upper", O_PATH | O_DIRECTORY, 0, e);
-	if (place >= 0 && image_overlay(place, lower, (size_t)n, e) == 0)
+	if (place >= 0 && mount_overlay(place, lower, (size_t)n, -1, -1, false, e) == 0)
 		top = path_open(own, "upper", O_PATH | O_DIRECTORY, 0, e);
 	lowers_close(lower, (size_t)n);
 	if (top < 0)
@@ -411,8 +395,14 @@ static int make_etc(const struct runtime_spec *s, int root, struct err *e)
 	if (symlinkat("/proc/mounts", etc, "mtab") && errno != EEXIST)
 		return err_sys(e, "link /etc/mtab");
 	for (size_t i = 0; i < n; i++) {
-		auto_fd target = path_root_mkfile(root, paths[i], 0644, e);
+		const char *name = paths[i] + strlen("etc/");
+		auto_fd target = -1;
+		struct stat st;
 
+		/* A link, such as systemd-resolved's into /run, gives way to a plain file: a mount could hide its target. */
+		if (fstatat(etc, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISLNK(st.st_mode) && unlinkat(etc, name, 0))
+			return err_sys(e, "replace the link /%s", paths[i]);
+		target = path_root_mkfile(root, paths[i], 0644, e);
 		if (target < 0)
 			return -1;
 	}
@@ -563,7 +553,7 @@ static int mask(int root, const char *path, struct err *e)
 	if (fstat(target, &st))
 		return err_sys(e, "look at %s", path);
 	if (S_ISDIR(st.st_mode)) {
-		m = empty_open(e);
+		m = mount_empty(e);
 		return m < 0 || mount_attach(m, target, "", e) ? err_wrap(e, "mask %s", path) : 0;
 	}
 	null = null_device(root, e);
