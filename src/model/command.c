@@ -115,6 +115,18 @@ const struct field container_probe_fields[] = {
 	FIELD_END
 };
 
+const struct field link_remove_fields[] = {
+	FIELD(1, link_remove, id,    "id",    0),
+	FIELD(2, link_remove, alias, "alias", 0),
+	FIELD_END
+};
+
+const struct field start_refused_fields[] = {
+	FIELD(1, start_refused, id,    "id",    0),
+	FIELD(2, start_refused, error, "error", 0),
+	FIELD_END
+};
+
 const struct field network_leave_fields[] = {
 	FIELD(1, network_leave, id,      "id",      0),
 	FIELD(2, network_leave, network, "network", 0),
@@ -146,6 +158,7 @@ const struct field node_report_fields[] = {
 	FIELD(32, node_report, failed_endpoint, "failed_endpoint", 0),
 	FIELD(33, node_report, overdue,      "overdue",      0),
 	FIELD(34, node_report, unseen,       "unseen",       0),
+	FIELD(38, node_report, busy_port,    "busy_port",    0),
 	FIELD_END
 };
 

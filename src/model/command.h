@@ -91,6 +91,8 @@ enum command {
 
 	CMD_NETWORK_SELF      = 64, /* by_id, from node, with the network's account: an address of that node's own in the network, for published
 	                             * ports whose container is elsewhere. Nothing when it has one */
+	CMD_LINK_REMOVE       = 65, /* link_remove: `docker rm --link`. Of a running container: net_gen+1 */
+	CMD_START_REFUSED     = 66, /* start_refused: records why CMD_CONTAINER_START failed, which itself changes nothing then */
 
 	CMD_CLUSTER_INIT      = 70, /* cluster_init: once, by serve's first start: cluster, packages, operator account */
 	CMD_PACKAGE_ADD       = 71, /* package -> package, what is 0 filled in. Operators. EEXIST "package X exists" */
@@ -137,6 +139,10 @@ struct container_probe { struct str id, account; int64_t exit_code; };
 extern const struct field container_probe_fields[];
 struct network_leave { struct str id, network; };
 extern const struct field network_leave_fields[];
+struct link_remove { struct str id, alias; };
+extern const struct field link_remove_fields[];
+struct start_refused { struct str id, error; };
+extern const struct field start_refused_fields[];
 struct container_update { struct str id; struct host_config host; };
 extern const struct field container_update_fields[];
 struct container_updated { struct str id; int64_t revision; bool has_former; };
@@ -155,6 +161,7 @@ struct node_report {
 	bool       networked;
 	int64_t    net_gen;
 	struct str failed_endpoint;                   /* id; `error` says why */
+	int64_t    busy_port;                         /* before start `gen`: a program on the node has this random host port */
 };
 extern const struct field node_report_fields[];
 

@@ -206,6 +206,7 @@ const struct field endpoint_settings_fields[] = {
 	FIELD(18, endpoint_settings, gateway6,    "gateway6",    0),
 	FIELD(19, endpoint_settings, prefix6_len, "prefix6_len", 0),
 	FIELD(20, endpoint_settings, want_ip6,    "want_ip6",    0),
+	FIELD(21, endpoint_settings, link_local,  "link_local",  0),
 	FIELD_END
 };
 
@@ -295,6 +296,9 @@ const struct field container_fields[] = {
 	FIELD(54, container, health,          "health",          0),
 	FIELD(68, container, net_done,        "net_done",        0),
 	FIELD(69, container, net_error,       "net_error",       0),
+	FIELD(85, container, link_ids,        "link_ids",        0),
+	FIELD(86, container, link_hosts,      "link_hosts",      0),
+	FIELD(87, container, link_env,        "link_env",        0),
 	FIELD(70, container, commit_pause,    "commit_pause",    0),
 	FIELD(71, container, kill_signals,    "kill_signals",    0),
 	FIELD_OBJ(72, container, former,      "former",          0, resources_fields),

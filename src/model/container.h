@@ -141,6 +141,7 @@ struct endpoint_settings {                            /* one network the contain
 	int64_t     prefix6_len;
 	struct str  want_ip, want_ip6, want_mac;      /* asked for by the client, or "" */
 	struct pairs driver_opts;
+	struct strs link_local;                       /* --link-local-ip: extra addresses that the client manages */
 	int64_t     slot;                             /* it is eth<slot> in the container */
 	int64_t     gw_priority;                      /* the highest has the default route */
 	bool        internal;                         /* as the network: no default route goes here */
@@ -206,6 +207,8 @@ struct container {
 	struct endpoints_settings  endpoints;         /* empty with network none and host */
 	struct endpoints_settings  leaving;           /* disconnected; the node has not said yet that the link is gone, so the
 	                                                 address has no other holder */
+	struct pairs link_ids;                        /* legacy links (model/link.h): alias -> id of the target */
+	struct pairs link_hosts, link_env;            /* as of the last start: alias -> line of /etc/hosts, alias -> NAME=VALUE */
 	struct published_ports     ports;
 	struct mount_points        mounts;
 	struct seccomp_profile     seccomp;           /* of --security-opt seccomp=FILE */

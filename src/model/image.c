@@ -134,6 +134,7 @@ const struct field network_fields[] = {
 	FIELD(22, network, subnet6_given, "subnet6_given", 0),
 	FIELD(23, network, gateway_chosen, "gateway_chosen", 0),
 	FIELD(24, network, gateway6_chosen, "gateway6_chosen", 0),
+	FIELD(25, network, ipam_options, "ipam_options", 0),
 	FIELD_KEEP_UNKNOWN(network, unknown),
 	FIELD_END
 };
@@ -167,6 +168,7 @@ const struct field node_fields[] = {
 	FIELD(19, node, records, "records", 0),
 	FIELD(20, node, hostname, "hostname", 0),
 	FIELD(21, node, other_ips, "other_ips", 0),
+	FIELD(25, node, mtu,     "mtu",     0),
 	FIELD_KEEP_UNKNOWN(node, unknown),
 	FIELD_END
 };

@@ -78,6 +78,7 @@ struct network {
 	struct pairs aux6;
 	bool         subnet6_given;
 	bool         gateway_chosen, gateway6_chosen; /* here, in a subnet of the client's: not shown, as in Docker */
+	struct raw   ipam_options;                    /* as sent, for inspect; empty in records of older builds */
 	struct field_time created;
 	struct str   unknown;
 };
@@ -101,6 +102,7 @@ struct node {
 	int64_t    records;                           /* what its build knows (base/version.h); 0: 1 */
 	struct str hostname;                          /* as the machine calls itself; builds before the field say it in `name` */
 	struct strs other_ips;                        /* that the machine has besides `address`: containers are kept from them, too */
+	int64_t    mtu;                               /* the largest that its containers can have; 0: an older build, which has 1450 */
 	struct str unknown;
 };
 extern const struct field node_fields[];

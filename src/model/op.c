@@ -234,6 +234,13 @@ const struct field node_info_fields[] = {
 	FIELD_END
 };
 
+const struct field dns_upstream_fields[] = {
+	FIELD(1, dns_upstream, container, "container", 0),
+	FIELD(2, dns_upstream, ipv6,      "ipv6",      0),
+	FIELD(3, dns_upstream, tcp,       "tcp",       0),
+	FIELD_END
+};
+
 const struct field dns_socket_fields[] = {
 	FIELD(1, dns_socket, network, "network", 0),
 	FIELD(2, dns_socket, account, "account", 0),

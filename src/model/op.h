@@ -61,6 +61,7 @@ enum op {
 	/* node -> dns */
 	OP_DNS_SOCKET   = 50,  /* dns_socket (fds: udp, tcp listener), event */
 	OP_DNS_CLOSE    = 51,  /* by_id of the network, event */
+	OP_DNS_UPSTREAM = 52,  /* dns -> node: dns_upstream -> (fd: a socket in that container's network namespace). EAGAIN: it is starting */
 };
 
 /* silent_ms: from the scheduler. Run here or not at all, and only if this node has led, and heard nothing of `silent`, for so long. */
@@ -168,5 +169,7 @@ struct node_info { struct str kernel, os, arch, cgroup_version; int64_t cpus, me
 extern const struct field node_info_fields[];
 struct dns_socket { struct str network, account; };
 extern const struct field dns_socket_fields[];
+struct dns_upstream { struct str container; bool ipv6, tcp; };
+extern const struct field dns_upstream_fields[];
 
 #endif

@@ -127,6 +127,7 @@ struct local {
 	int64_t        gen, pid;                      /* of the run: start_gen, init's pid on this machine */
 	int64_t        started_ns;                    /* of the run, as its shim says; 0 not known */
 	int64_t        net_gen;                       /* of the record that it was started with */
+	int64_t        busy_port, busy_ports;         /* before a start: the last random host port reported as in use, and how many were */
 	struct list    syncs;                         /* exec_inspect waits for exec reports */
 	struct list    asks;                          /* its shim has not answered yet (node/ask.c) */
 	struct connecting *connecting;                /* a child changes its networks (node/connect.c); or NULL */
