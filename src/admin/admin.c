@@ -1,5 +1,5 @@
-/* The administrator's doors below /triton/v1/, on the local socket only: accounts, keys, status, the state as text. The user
- * commands `triton account`, `key`, `status` and `state dump` speak to these. */
+/* The administrator's doors below /triton/v1/, on the local socket only: accounts, keys, the state as text. The user
+ * commands `triton account`, `key` and `state dump` speak to these. */
 #include "admin/admin.h"
 
 #include "admin/keys.h"
@@ -208,71 +208,6 @@ int admin_key_rm(struct req *r, struct err *e)
 	if (api_command(r, CMD_KEY_RM, account_key_fields, &in, NULL, NULL, e))
 		return -1;
 	return reply_empty(r, 204, e);
-}
-
-/* --- status ------------------------------------------------------------------------------------------- */
-
-static int nodes_read(struct req *r, struct view_txn *t, struct status *s, struct err *e)
-{
-	struct { struct node *v; size_t n; } nodes = { 0 };
-	struct containers all = { 0 };
-
-	if (view_list(t, &r->arena, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e) ||
-	    view_list(t, &r->arena, STR("c/"), container_brief_fields, sizeof(*all.v), &all, e))
-		return -1;
-	s->nodes = (struct node_statuses){ arena_new_n(&r->arena, struct node_status, nodes.n), nodes.n };
-	for (size_t i = 0; i < nodes.n; i++) {
-		const struct node *n = &nodes.v[i];
-		struct node_status *o = &s->nodes.v[i];
-
-		*o = (struct node_status){ .id = n->id, .name = n->name, .kernel = n->kernel, .os = n->os, .arch = n->arch, .cpus = n->cpus,
-			.memory = n->memory, .disk = n->disk, .server = n->server, .state = n->state.n ? n->state : STR("up"),
-			.availability = n->availability.n ? n->availability : STR("active") };
-		for (size_t k = 0; k < all.n; k++) {
-			const struct container *c = &all.v[k];
-
-			if (!str_eq(c->node, n->id))
-				continue;
-			o->containers++;
-			if (!container_is_running(c))
-				continue;
-			o->running++;
-			o->memory_given += c->resources.memory;
-			if (c->resources.cpu_period_us)
-				o->cpu_given_nano += c->resources.cpu_shares * 1000000000 / 1024;
-		}
-	}
-	return 0;
-}
-
-int admin_status(struct req *r, struct err *e)
-{
-	auto_view t = { 0 };
-	struct api *api = api_of(r);
-	struct status s = { .datacenter = api->datacenter, .docker = api->docker_endpoint, .uptime_s = (clock_mono_ns() - api->start_ns) / 1000000000 };
-	struct node_info ni = { 0 };
-	struct cluster all = { 0 };
-	struct ipc_call c = { .op = OP_STATE_STATUS, .out_fields = state_status_fields, .out = &s.state, .timeout_ms = 2000 };
-	struct err problem = { 0 };
-
-	if (api_view(r, &t, e) || nodes_read(r, &t, &s, e))
-		return -1;
-	s.accounts = (int64_t)view_count(&t, STR("a/"));
-	if (view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &all, e) < 0)
-		return -1;
-	s.records = all.records;
-	view_end(&t);
-	if (ipc_call(api->state, &r->arena, &c, &problem) ||
-	    api_node(r, OP_NODE_INFO, NULL, NULL, node_info_fields, &ni, NULL, 0, NULL, NULL, 2000, &problem))
-		s.problem = str_of(problem.msg);
-	for (size_t i = 0; i < s.nodes.n; i++)
-		if (str_eq(s.nodes.v[i].id, api->node_id)) {
-			s.nodes.v[i].memory_free = ni.memory_free;
-			s.nodes.v[i].disk_free = ni.disk_free;
-			s.nodes.v[i].cgroup = ni.cgroup_version;
-			s.nodes.v[i].quotas = ni.quotas;
-		}
-	return reply(r, 200, status_fields, &s, e);
 }
 
 /* --- state dump: every record through its field table -------------------------------------------------- */

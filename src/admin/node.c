@@ -7,6 +7,7 @@
 #include "model/admin.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #define LEAVE_MS 10000
 
@@ -18,6 +19,11 @@ static int details(struct req *r, struct view_txn *t, struct node *n, struct nod
 	return view_get(t, &r->arena, key_make(&r->arena, "R", n->id, STR_NONE, STR_NONE), node_room_fields, &d->room, e) < 0 ? -1 : 0;
 }
 
+static int compare_names(const void *a, const void *b)
+{
+	return node_name_compare(((const struct node *)a)->name, ((const struct node *)b)->name);
+}
+
 int admin_nodes(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
@@ -27,6 +33,8 @@ int admin_nodes(struct req *r, struct err *e)
 
 	if (api_view(r, &t, e) || view_list(&t, &r->arena, STR("d/"), node_fields, sizeof(*all.v), &all, e))
 		return -1;
+	if (all.n)
+		qsort(all.v, all.n, sizeof(*all.v), compare_names);
 	out.v = arena_new_n(&r->arena, struct node_detail, all.n);
 	for (; out.n < all.n; out.n++)
 		if (details(r, &t, &all.v[out.n], &out.v[out.n], e))

@@ -33,6 +33,7 @@ enum endpoint_flag {                                  /* of struct endpoint */
 struct principal {
 	struct str login;
 	bool       operator_, local;                  /* local: root on the unix socket */
+	bool       stale;                             /* local only: no quorum confirmed what this request reads */
 	const struct account *account;                /* CloudAPI: the account that signed the request */
 };
 

@@ -158,7 +158,8 @@ int authorize_local(struct req *r, struct err *e)
 	if (r->conn->uid != 0)
 		return err_set(e, EPERM, "the local socket is for root; in a container that is --userns=host");
 	/* Root looks at what is here also when the others cannot be reached. */
-	if (!(r->endpoint && r->endpoint->flags & PUBLIC) && api_fresh(api_of(r), &r->arena, e))
+	p->stale = !(r->endpoint && r->endpoint->flags & PUBLIC) && api_fresh(api_of(r), &r->arena, e);
+	if (p->stale)
 		reply_header(r, "Triton-Stale", str_head(str_of(e->msg), 200));
 	return version_check(r, e);
 }

@@ -1,5 +1,7 @@
 #include "model/admin.h"
 
+#include <stdio.h>
+
 const struct field limits_request_fields[] = {
 	FIELD(1, limits_request, containers, "containers", FIELD_OMIT_EMPTY),
 	FIELD(2, limits_request, memory,     "memory",     FIELD_OMIT_EMPTY),
@@ -81,9 +83,12 @@ static const struct field node_status_fields[] = {
 	FIELD(17, node_status, state,          "state",          0),
 	FIELD(18, node_status, availability,   "availability",   0),
 	FIELD(19, node_status, server,         "server",         0),
+	FIELD(20, node_status, stale,          "stale",          0),
+	FIELD(21, node_status, problem,        "problem",        FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 const struct field status_fields[] = {
+	FIELD(20, status, quorum,    "quorum",     0),
 	FIELD(1, status, datacenter, "datacenter", 0),
 	FIELD(2, status, docker,     "docker",     0),
 	FIELD_OBJ(3, status, state,  "state",      0, state_status_fields),
@@ -94,3 +99,12 @@ const struct field status_fields[] = {
 	FIELD(7, status, problem,    "problem",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
+
+int node_name_compare(struct str a, struct str b)
+{
+	char x[NODE_NAME_MAX + 1], y[NODE_NAME_MAX + 1];
+
+	snprintf(x, sizeof x, "%.*s", STR_ARG(a));
+	snprintf(y, sizeof y, "%.*s", STR_ARG(b));
+	return strverscmp(x, y);
+}

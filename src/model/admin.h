@@ -40,6 +40,8 @@ struct node_status {                                  /* sizes in bytes; given: 
 	struct str id, name, kernel, os, arch, cgroup, state, availability;
 	int64_t cpus, memory, memory_free, disk, disk_free, containers, running, memory_given, cpu_given_nano, server;
 	bool quotas;
+	bool stale;                                   /* it did not report just now: what is free is unknown */
+	struct str problem;                           /* why it did not */
 };
 struct node_statuses { struct node_status *v; size_t n; };
 struct status {
@@ -48,7 +50,10 @@ struct status {
 	struct node_statuses nodes;
 	int64_t accounts, uptime_s, records;
 	struct str problem;
+	bool quorum;                                  /* false: all that comes from the replicated state may be stale */
 };
 extern const struct field status_fields[];
+
+int node_name_compare(struct str a, struct str b);    /* natural order: n2 before n10 */
 
 #endif

@@ -8,6 +8,7 @@
 #include "ipc/sandbox.h"
 #include "os/errand.h"
 #include "os/fd.h"
+#include "os/machine.h"
 #include "runtime/archive.h"
 #include "runtime/logs.h"
 #include "runtime/top.h"
@@ -413,7 +414,7 @@ static int op_info(struct ipc_req *r, void *in, struct err *e)
 	fstatvfs(n->rt.data, &fs);
 	out = (struct node_info){ .kernel = str_of(u.release), .arch = str_of(u.machine), .cgroup_version = n->rt.cgroups.version == 2 ? STR("2") : STR("1"),
 		.cpus = sysconf(_SC_NPROCESSORS_ONLN), .memory = (int64_t)mem.totalram * mem.mem_unit,
-		.memory_free = (int64_t)(mem.freeram + mem.bufferram) * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize,
+		.memory_free = machine_memory_available(), .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize,
 		.disk_free = (int64_t)fs.f_bavail * (int64_t)fs.f_frsize, .quotas = n->rt.quotas, .no_soft_limit = n->rt.cgroups.no_soft_limit };
 	return ipc_reply(r, node_info_fields, &out, NULL, 0);
 }

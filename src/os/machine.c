@@ -108,3 +108,13 @@ int machine_anon_lock_of(pid_t pid)
 	}
 	return -1;
 }
+
+int64_t machine_memory_available(void)
+{
+	static const char name[] = "\nMemAvailable:";
+	auto_fd fd = open("/proc/meminfo", O_RDONLY | O_CLOEXEC);
+	char text[256] = "";
+	const char *at = fd >= 0 && read(fd, text, sizeof text - 1) > 0 ? strstr(text, name) : NULL;
+
+	return at ? strtoll(at + sizeof name - 1, NULL, 10) * 1024 : 0;
+}

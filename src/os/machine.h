@@ -3,7 +3,11 @@
 #define OS_MACHINE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
+
+/* Bytes that can be allocated without swapping, reclaimable caches included (MemAvailable). 0: unknown. */
+int64_t machine_memory_available(void);
 
 /* Raise the ends of those counts that one container could take up for all others, by default with a single call. What a container takes of them
  * costs memory that its control group counts, so that is its limit. Never lowers one; what this machine does not have or let change stays: those of

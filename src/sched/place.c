@@ -150,7 +150,9 @@ int place_refused(const struct place_tally *t, const struct place_need *need, st
 		if (t->n[i])
 			at += (size_t)snprintf(text + at, sizeof(text) - at, "%s%lld %s", at ? ", " : "", (long long)t->n[i], words[i][t->n[i] > 1]);
 	if (!all)
-		return err_set(e, ENOSPC, "no node has room for this container: there is no node");
+		return err_set(e, ENOSPC, "no node can take this container: there is no node");
+	if (!t->n[PLACE_MEMORY] && !t->n[PLACE_CPU] && !t->n[PLACE_DISK_FULL])
+		return err_set(e, ENOSPC, "no node can take this container: of %lld %s %s", (long long)all, all > 1 ? "nodes" : "node", text);
 	return err_set(e, ENOSPC, "no node has room for this container (%lld MiB): of %lld %s %s", (long long)(need->size.memory >> 20),
 	               (long long)all, all > 1 ? "nodes" : "node", text);
 }

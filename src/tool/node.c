@@ -64,7 +64,7 @@ static int node_list(struct admin *c, char **word, struct err *e)
 
 		table_cell(&t, n->name);
 		table_cell(&t, str_head(n->id, 12));
-		table_cell(&t, state_of(n));
+		table_cellf(&t, "%.*s%s", STR_ARG(state_of(n)), c->old ? " (stale)" : "");
 		table_cell(&t, availability_of(n));
 		table_cellf(&t, "%lld", (long long)r->containers);
 		table_cellf(&t, "%lld", (long long)n->cpus);

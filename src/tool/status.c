@@ -15,7 +15,8 @@
 const char status_usage[] =
 	"usage: triton status\n"
 	"\n"
-	"The data center, its nodes with what is used and free, the state, and the processes of this instance.\n";
+	"The data center, its nodes with what is used and free, the state, and the processes of this instance.\n"
+	"Exits with 1 if this node has no quorum or one of its roles does not respond.\n";
 
 const struct option status_options[] = { ADMIN_OPTIONS, OPTION_END };
 
@@ -91,10 +92,10 @@ static void roles_print(struct admin *c, const struct role_lines *roles)
 	table_print(&t, stdout);
 }
 
-static struct str used(struct arena *a, int64_t all, int64_t free)
+static struct str used(struct arena *a, const struct node_status *n, int64_t all, int64_t free)
 {
-	if (!free)
-		return table_size(a, all);
+	if (n->stale || !n->cgroup.n)                 /* an older serve asks no other node */
+		return arena_printf(a, "? of %.*s", STR_ARG(table_size(a, all)));
 	return arena_printf(a, "%.*s of %.*s", STR_ARG(table_size(a, all - free)), STR_ARG(table_size(a, all)));
 }
 
@@ -108,26 +109,38 @@ static void nodes_print(struct admin *c, const struct status *s)
 
 		table_cell(&t, n->name.n ? n->name : str_head(n->id, 12));
 		table_cellf(&t, "%.*s%s%s", STR_ARG(n->state), str_is(n->availability, "drain") ? ", drained" : "",
-			    n->server && n->server == s->state.leader_server ? ", leads" : "");
+			    s->quorum && n->server && n->server == s->state.leader_server ? ", leads" : "");
 		table_cellf(&t, "%lld", (long long)n->cpus);
 		table_cellf(&t, "%.2f", (double)n->cpu_given_nano / 1e9);
-		table_cell(&t, used(a, n->memory, n->memory_free));
+		table_cell(&t, used(a, n, n->memory, n->memory_free));
 		table_cell(&t, table_size(a, n->memory_given));
-		table_cell(&t, used(a, n->disk, n->disk_free));
-		table_cellf(&t, "%lld, %lld running", (long long)n->containers, (long long)n->running);
+		table_cell(&t, used(a, n, n->disk, n->disk_free));
+		table_cellf(&t, "%lld, %lld running%s", (long long)n->containers, (long long)n->running, n->stale || !s->quorum ? " (stale)" : "");
 		table_cellf(&t, "%.*s %.*s%s%.*s%s", STR_ARG(n->kernel), STR_ARG(n->arch), n->cgroup.n ? ", cgroup " : "", STR_ARG(n->cgroup),
 			    !n->cgroup.n ? "" : n->quotas ? ", disk quotas" : ", no disk quotas");
 	}
 	table_print(&t, stdout);
+	for (size_t i = 0; i < s->nodes.n; i++)
+		if (s->nodes.v[i].problem.n)
+			printf("Node %.*s: %.*s\n", STR_ARG(table_clean(a, s->nodes.v[i].name)), STR_ARG(table_clean(a, s->nodes.v[i].problem)));
 }
 
 static void status_print(struct admin *c, const struct status *s)
 {
+	if (!s->quorum)
+		printf("NO QUORUM: this node has no contact with a majority of the voters, so it accepts no changes.\n"
+		       "Bring the other nodes back. If they are gone for good, see `triton help recover`.\n\n");
 	printf("Data center  %.*s, up %.*s\n", STR_ARG(s->datacenter), STR_ARG(table_span(&c->arena, s->uptime_s)));
 	printf("Docker API   tcp://%.*s\n", STR_ARG(s->docker));
 	printf("Accounts     %lld\n", (long long)s->accounts);
-	printf("State        revision %lld, term %lld, %lld of %zu nodes vote, log %.*s\n", (long long)s->state.revision, (long long)s->state.term,
-	       (long long)s->state.voters, s->nodes.n, STR_ARG(table_size(&c->arena, s->state.log_bytes)));
+	printf("State        revision %lld%s, term %lld, ", (long long)s->state.revision, s->quorum ? "" : " (stale)", (long long)s->state.term);
+	if (s->quorum)
+		printf("%lld of %zu nodes vote", (long long)s->state.voters, s->nodes.n);
+	else if (s->state.voters)
+		printf("a quorum needs %lld of %lld voters", (long long)s->state.voters / 2 + 1, (long long)s->state.voters);
+	else
+		printf("no voter is known");
+	printf(", log %.*s\n", STR_ARG(table_size(&c->arena, s->state.log_bytes)));
 	if (s->problem.n)
 		printf("Problem      %.*s\n", STR_ARG(s->problem));
 	putchar('\n');
@@ -159,16 +172,19 @@ static int status_show(struct admin *c, struct err *e)
 
 	if (rc && !have_roles)
 		return err_set(e, ESRCH, "%s", no_roles.msg);
+	s.quorum = !c->old;                           /* an older serve says it in a header only */
+	if (rc == 0)
+		rc = json_decode(&c->arena, answer, status_fields, &s, e);
 	if (c->json) {
 		json_print(answer, &roles);
-		return rc;
+	} else {
+		if (rc == 0)
+			status_print(c, &s);
+		roles_print(c, &roles);
 	}
-	if (rc == 0 && json_decode(&c->arena, answer, status_fields, &s, e) == 0)
-		status_print(c, &s);
-	else
-		rc = -1;
-	roles_print(c, &roles);
-	return rc;
+	if (rc == 0 && !s.quorum)
+		return err_set(e, EAGAIN, "no quorum");
+	return rc == 0 && s.problem.n ? err_set(e, EIO, "%.*s", STR_ARG(s.problem)) : rc;
 }
 
 int tool_status(int argc, char **argv)

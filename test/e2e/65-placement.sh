@@ -69,7 +69,7 @@ test_a_drained_node_takes_nothing_new() {
 	docker run -d --name stays --restart always busybox sleep 1000 >/dev/null
 	node drain "$me" >/dev/null
 	has "$(node list)" "$me * drain"
-	refused "no node has room for this container (1024 MiB): of 1 node 1 is drained" docker run --rm busybox true
+	refused "no node can take this container: of 1 node 1 is drained" docker run --rm busybox true
 	is "$(api_status POST /containers/create -H 'Content-Type: application/json' -d '{"Image":"busybox","Cmd":["true"]}')" 503
 	node activate "$me" >/dev/null
 	is "$(run echo back)" back

@@ -142,5 +142,5 @@ TEST(a_refusal_counts_the_reasons)
 	CHECK_INT(e.code, ENOSPC);
 	t = (struct place_tally){ 0 };
 	place_refused(&t, &w, &e);
-	CHECK_STR(e.msg, "no node has room for this container: there is no node");
+	CHECK_STR(e.msg, "no node can take this container: there is no node");
 }

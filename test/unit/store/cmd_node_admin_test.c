@@ -90,7 +90,7 @@ TEST(drained_nodes_take_nothing_new)
 		CHECK_STR(c.node, "node2");
 	}
 	drain("node2", "drain");
-	CHECK_ERR(fixture_create(&f, "", &c), f.e, "no node has room for this container (1024 MiB): of 2 nodes 2 are drained");
+	CHECK_ERR(fixture_create(&f, "", &c), f.e, "no node can take this container: of 2 nodes 2 are drained");
 	CHECK_INT(fixture_count(&f, "F/"), 0);
 	drain("node1", "active");
 	REQUIRE_OK(fixture_create(&f, "", &c), f.e);

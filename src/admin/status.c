@@ -1,0 +1,177 @@
+/* GET /triton/v1/status: the replicated state's view of the data center, checked against what each
+ * node reports now. With ?local=1 no other node is asked, so a dead one causes no delay. */
+#include "admin/admin.h"
+
+#include "base/clock.h"
+#include "model/admin.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+#define PROBE_MS      2000
+#define PROBE_THREADS 128
+
+static int compare_names(const void *a, const void *b)
+{
+	return node_name_compare(((const struct node_status *)a)->name,
+	                         ((const struct node_status *)b)->name);
+}
+
+static void count_containers(struct node_status *node, const struct containers *all)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		const struct container *c = &all->v[i];
+
+		if (!str_eq(c->node, node->id))
+			continue;
+		node->containers++;
+		if (!container_is_running(c))
+			continue;
+		node->running++;
+		node->memory_given += c->resources.memory;
+		if (c->resources.cpu_period_us)
+			node->cpu_given_nano += c->resources.cpu_shares * 1000000000 / 1024;
+	}
+}
+
+static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct {
+		struct node *v;
+		size_t n;
+	} nodes = { 0 };
+	struct containers all = { 0 };
+
+	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e) ||
+	    view_list(t, a, STR("c/"), container_brief_fields, sizeof(*all.v), &all, e))
+		return -1;
+	s->nodes = (struct node_statuses){ arena_new_n(a, struct node_status, nodes.n), nodes.n };
+	for (size_t i = 0; i < nodes.n; i++) {
+		const struct node *n = &nodes.v[i];
+
+		s->nodes.v[i] = (struct node_status){
+			.id = n->id,
+			.name = n->name,
+			.kernel = n->kernel,
+			.os = n->os,
+			.arch = n->arch,
+			.cpus = n->cpus,
+			.memory = n->memory,
+			.disk = n->disk,
+			.server = n->server,
+			.state = n->state.n ? n->state : STR("up"),
+			.availability = n->availability.n ? n->availability : STR("active"),
+			.stale = true,
+		};
+		count_containers(&s->nodes.v[i], &all);
+	}
+	if (nodes.n)
+		qsort(s->nodes.v, nodes.n, sizeof(*s->nodes.v), compare_names);
+	return 0;
+}
+
+struct probe {
+	struct req *r;
+	struct node_status *node;
+	struct arena arena; /* the request's is not thread safe */
+	struct node_info info;
+	struct err err;
+	pthread_t thread;
+	bool threaded, answered;
+};
+
+static void *probe_run(void *arg)
+{
+	struct probe *p = arg;
+	struct ipc_call call = { .op = OP_NODE_INFO,
+		                 .out_fields = node_info_fields,
+		                 .out = &p->info,
+		                 .timeout_ms = PROBE_MS };
+
+	p->answered = api_ask(p->r, &p->arena, p->node->id, &call, &p->err) == 0;
+	return NULL;
+}
+
+static void probe_finish(struct probe *p)
+{
+	struct node_status *node = p->node;
+
+	if (p->threaded)
+		pthread_join(p->thread, NULL);
+	else
+		probe_run(p);
+	if (p->answered) {
+		node->stale = false;
+		node->memory = p->info.memory;
+		node->memory_free = p->info.memory_free;
+		node->disk = p->info.disk;
+		node->disk_free = p->info.disk_free;
+		node->cgroup = arena_str(&p->r->arena, p->info.cgroup_version);
+		node->quotas = p->info.quotas;
+	} else {
+		node->problem = p->err.code == ETIMEDOUT
+		                        ? STR("it does not respond")
+		                        : arena_str(&p->r->arena, str_of(p->err.msg));
+		if (str_is(node->state, "up"))
+			node->state = STR("unreachable");
+	}
+	arena_release(&p->arena);
+}
+
+/* In parallel: each node that is down takes the whole timeout. */
+static void probe_nodes(struct req *r, struct node_statuses *nodes)
+{
+	struct probe *probes = arena_new_n(&r->arena, struct probe, nodes->n);
+	bool local = req_query_bool(r, "local");
+	size_t started = 0, finished = 0;
+
+	for (size_t i = 0; i < nodes->n; i++) {
+		struct probe *p = &probes[started];
+		bool self = str_eq(nodes->v[i].id, api_of(r)->node_id);
+
+		if (!self && (local || !nodes->v[i].server)) /* no server id: a node of a backup */
+			continue;
+		if (started++ - finished == PROBE_THREADS)
+			probe_finish(&probes[finished++]);
+		*p = (struct probe){ .r = r, .node = &nodes->v[i] };
+		p->threaded = !self && pthread_create(&p->thread, NULL, probe_run, p) == 0;
+	}
+	while (finished < started)
+		probe_finish(&probes[finished++]);
+}
+
+int admin_status(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct api *api = api_of(r);
+	struct status s = {
+		.datacenter = api->datacenter,
+		.docker = api->docker_endpoint,
+		.uptime_s = (clock_mono_ns() - api->start_ns) / 1000000000,
+		.quorum = !who(r)->stale,
+	};
+	struct cluster cluster = { 0 };
+	struct ipc_call call = { .op = OP_STATE_STATUS,
+		                 .out_fields = state_status_fields,
+		                 .out = &s.state,
+		                 .timeout_ms = PROBE_MS };
+	struct err problem = { 0 };
+
+	if (api_view(r, &t, e) || read_nodes(r, &t, &s, e) ||
+	    view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &cluster, e) < 0)
+		return -1;
+	s.accounts = (int64_t)view_count(&t, STR("a/"));
+	s.records = cluster.records;
+	view_end(&t);
+	probe_nodes(r, &s.nodes);
+	if (ipc_call(api->state, &r->arena, &call, &problem))
+		s.problem = str_of(problem.msg);
+	else if (!s.quorum)
+		s.problem = STR("this node has no contact with a majority of the voters");
+	for (size_t i = 0; i < s.nodes.n && !s.problem.n; i++)
+		if (str_eq(s.nodes.v[i].id, api->node_id))
+			s.problem = s.nodes.v[i].problem;
+	return reply(r, 200, status_fields, &s, e);
+}
