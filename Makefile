@@ -11,7 +11,7 @@ MAKEFLAGS += --no-builtin-rules
 ARCH     := $(shell uname -m)
 CC       := musl-gcc
 VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.1.0)
-REVISION := $(shell git rev-parse --short=12 HEAD 2>/dev/null)
+REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
 RECORDS  ?= 8
 PREFIX   ?= /usr/local
@@ -133,8 +133,11 @@ build/notices.txt: vendor/notices vendor/NOTICES.md vendor/raft-edits | $(VENDOR
 
 build/obj/src/tool/licenses.o $A/obj/src/tool/licenses.o: build/notices.txt
 
+pins: ## say which third-party sources have a newer version in Debian
+	@vendor/fetch --outdated
+
 dist-cache: $(VENDOR) ## build/cache.tar: the source packages, to build without a network
-	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude=cache/npm --exclude=cache/debian-rootfs.tar cache
+	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude=cache/npm --exclude=cache/clients --exclude=cache/debian-rootfs.tar cache
 
 # --- tests ------------------------------------------------------------------------------------------
 
@@ -290,6 +293,15 @@ install: build/triton ## copy the program and its systemd unit to DESTDIR/PREFIX
 	install -D -m 0755 build/triton $(DESTDIR)$(PREFIX)/bin/triton
 	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system
 	sed 's,@PREFIX@,$(PREFIX),' packaging/triton.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/triton.service
+
+.PHONY: pins deb cli-docs
+deb: ## install what is missing, build, write build/triton_VERSION_ARCH.deb
+	@packaging/deps build
+	@+$(MAKE) --no-print-directory $(JOBS) all
+	@packaging/deb $(VERSION) build
+
+cli-docs: build/triton ## write docs/cli.md from the help texts
+	@packaging/reference markdown >docs/cli.md
 
 up: ## install what is missing, build, start a data center of one node here
 	@packaging/up
