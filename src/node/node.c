@@ -391,6 +391,13 @@ static void reap(struct node_role *n)
 			net_udp_ended(n, status == 0);
 }
 
+/* SIGUSR1: write usage records and free unused disk space without waiting for the timers. */
+static void periodic_work_now(struct node_role *n)
+{
+	usage_now(n);
+	loop_after(&n->loop, &n->sweep, 0);
+}
+
 static void on_signal(struct loop_watch *w, uint32_t events)
 {
 	struct signalfd_siginfo info;
@@ -400,7 +407,7 @@ static void on_signal(struct loop_watch *w, uint32_t events)
 		if (info.ssi_signo == SIGCHLD)
 			reap(NODE_OF(w, signals));
 		else if (info.ssi_signo == SIGUSR1)
-			usage_now(NODE_OF(w, signals));
+			periodic_work_now(NODE_OF(w, signals));
 		else
 			loop_stop(&NODE_OF(w, signals)->loop);
 	}
