@@ -6,6 +6,7 @@ on() { nsenter --net="/run/netns/$NS-$1" -- "${@:2}"; }                 # NODE C
 docker_at() { DOCKER_HOST=unix://$RUN/$1/docker.sock timeout -k 5 60 docker "${@:2}"; } # NODE ARGUMENT... (a client that passes SIGTERM on waits for what comes of it)
 status_at() { curl -sf --max-time 10 --unix-socket "$RUN/$1/docker.sock" "http://d/triton/v1/status?local=1"; } # waits for no other node
 role_pid() { awk -v r="$2" '$1 == r { print $2 }' "$RUN/$1/roles"; }    # NODE ROLE
+sweep_now() { kill -USR1 $(awk '$1 == "node" && $2 { print $2 }' "$RUN"/[123]/roles) 2>/dev/null || true; } # housekeeping, otherwise every 20 s
 serve_pid() { cat "$RUN/$1/serve.pid" 2>/dev/null; }
 alive() { [ "$1" ] && [ -e "/proc/$1" ] && ! grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
 

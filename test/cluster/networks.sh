@@ -75,6 +75,7 @@ test_N06_other_nodes_are_closed_at_all_their_addresses() {
 	nsenter --net="/run/netns/$NS-3" timeout 100 busybox httpd -f -p '[::]:8090' -h "$C/www" >/dev/null 2>&1 & server=$!
 	further() { for i in 1 3; do on $i ip addr "$1" "10.78.0.$i/24" dev e0 && on $i ip addr "$1" "fd00:78::$i/64" dev e0 $2; done; }
 	further add nodad
+	sweep_now
 	for at in 10.78.0.3 '[fd00:78::3]'; do
 		until_is 10 secret on 1 curl -gs --max-time 2 "http://$at:8090/x"
 		until_is 30 7 in_net probe curl -gs --max-time 2 -o /dev/null -w '%{exitcode}' "http://$at:8090/x"

@@ -132,6 +132,7 @@ test_what_was_made_here_is_kept_on_two_nodes() {
 	until_is 40 3 holders
 	serve_start $gone
 	until_ok 20 docker_at $gone rmi kept:1
+	sweep_now
 	until_is 45 0 holders
 }
 

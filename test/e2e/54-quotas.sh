@@ -217,6 +217,7 @@ test_an_account_has_no_more_disk_than_its_limit() {
 	head -c 30m /dev/urandom >"$TMP/file"
 	tar -C "$TMP" -cf "$TMP/large.tar" file
 	refused "its limit is 20 MiB" docker import "$TMP/large.tar" large
+	sweep_now
 	wait_for 30 eval '[ -z "$(find_data -name file -size +20M)" ]'
 	is "$(holds disk)" "$image"
 }

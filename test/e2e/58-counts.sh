@@ -132,9 +132,10 @@ test_no_container_locks_the_inode_that_all_share() {
 
 # A container has the same files of its control group as the node. With locks on them and a hundred `docker stats` another's docker run took 17 s.
 test_locks_on_its_control_group_do_not_hold_up_the_node() {
-	local node before at used spent file
+	local node before at used spent file locks
+	locks=$(size_for_run 10000 20000)
 	take_image
-	is "$(took figures 20000)" 20000 "locks"
+	is "$(took figures "$locks")" "$locks" "locks"
 	node=$(role_pid node)
 	before=$(ticks_of "$node") at=${EPOCHREALTIME/./}
 	(

@@ -1,7 +1,7 @@
 # Hostile archives through every door that takes one: import, load, and PUT archive (docker cp). I and A as in the
 # reliability list. What counts: nothing of the machine changes, no 5xx that names host paths, nothing half made.
 
-hostile() { python3 test/e2e/tars.py "$1"; }
+hostile() { python3 test/e2e/tars.py "$@"; }
 
 clean() { # nothing came out, nothing stayed
 	[ ! -e /e2e-escaped ] && [ ! -e "$E2E/e2e-escaped" ] && [ ! -e "$DATA/e2e-escaped" ] || fail "a file came out"
@@ -74,9 +74,10 @@ test_i08_whiteouts() {
 
 # limit test_i13_bombs_are_stopped 300
 test_i13_bombs_are_stopped() {
-	local before more file
-	hostile bomb | gzip -1 >"$TMP/bomb.tar.gz"                    # 2 GB of zeros in one file, less on a slow machine
-	truncate -s 2G "$TMP/hole"
+	local before more file megabytes
+	megabytes=$(size_for_run 300 2048)
+	hostile bomb "$megabytes" | gzip -1 >"$TMP/bomb.tar.gz"       # zeros in one file
+	truncate -s "${megabytes}M" "$TMP/hole"
 	tar -C "$TMP" -S -cf "$TMP/sparse.tar" hole                   # the same in 10 KB
 	before=$(disk_used "$DATA")
 	for file in bomb.tar.gz sparse.tar; do
@@ -90,7 +91,7 @@ test_i13_bombs_are_stopped() {
 
 test_i18_a_sparse_file_stays_sparse_in_an_image() {
 	local before more
-	docker run --name holes busybox truncate -s 500M /f
+	docker run --name holes busybox truncate -s "$(size_for_run 150M 500M)" /f
 	before=$(disk_used "$DATA")
 	docker commit holes holes:1 >/dev/null
 	more=$(($(disk_used "$DATA") - before))
@@ -110,14 +111,15 @@ test_i16_bad_manifests_of_docker_load() {
 	done
 }
 
-# limit test_i18_100000_entries 120
-test_i18_100000_entries() {
+# limit test_i18_many_entries 120
+test_i18_many_entries() {
 	local layer
-	hostile many >"$TMP/t.tar"
+	hostile many "$(size_for_run 10000 100000)" >"$TMP/t.tar"
 	timeout 90 docker import "$TMP/t.tar" hostile:many >/dev/null
 	layer=$(docker image inspect -f '{{index .RootFS.Layers 0}}' hostile:many)
 	docker rmi hostile:many >/dev/null
 	gone() { [ ! -e "$DATA/fs/layers/${layer#sha256:}" ] && [ -z "$(find "$DATA/fs/layers" -maxdepth 1 -name '.gone-*')" ]; }
+	sweep_now
 	wait_for 40 gone                                  # it is swept every 20 s
 }
 

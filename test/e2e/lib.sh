@@ -17,6 +17,8 @@ trap 'rm -rf "$TMP"' EXIT
 fail() { echo "$*"; exit 1; }
 skip() { echo "SKIP: $*"; exit 77; }
 
+size_for_run() { if [ "${TEST_LONG:-}" ]; then echo "$2"; else echo "$1"; fi; } # FOR-MAKE-TEST FOR-MAKE-TEST-LONG
+
 is() { # GOT WANTED [WHAT]
 	[ "$1" = "$2" ] || fail "${3:-value}: got $(printf %q "$1"), wanted $(printf %q "$2")"
 }

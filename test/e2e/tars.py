@@ -132,13 +132,13 @@ elif kind == "gzip-crc":
     z[-6] ^= 1
     raw(z)
 elif kind == "bomb":
-    megabytes = 2048 // int(os.environ.get("E2E_SLOW", "1"))
+    megabytes = int(sys.argv[2])
     sys.stdout.buffer.write(info("bomb", size=megabytes << 20).tobuf(tarfile.GNU_FORMAT))
     for _ in range(megabytes):
         sys.stdout.buffer.write(bytes(1 << 20))
     raw(bytes(1024))
 elif kind == "many":
-    build(*[info("d%d/f%d" % (n // 1000, n)) for n in range(100000)], format=tarfile.USTAR_FORMAT)
+    build(*[info("d%d/f%d" % (n // 1000, n)) for n in range(int(sys.argv[2]))], format=tarfile.USTAR_FORMAT)
 elif kind == "mount-symlinks":
     build(info("b", DIR, mode=0o755),
           (info("b/busybox", mode=0o755), open("/bin/busybox" if os.path.exists("/bin/busybox") else "/usr/bin/busybox", "rb").read()),
