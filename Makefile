@@ -31,7 +31,7 @@ UNIT  := $(sort $(shell find test/unit -name '*.c'))
 POWER := $(sort $(wildcard test/power/*.c))
 FUZZ  := $(sort $(basename $(notdir $(wildcard test/fuzz/*.c))))
 OBJ   := $(SRC:%.c=build/obj/%.o)
-A     := build/asan
+A     := build/asan$(if $(QUICK),-quick)
 UNITS := $(UNIT:%.c=build/obj/%.o)
 SIM   := $(sort $(wildcard src/cluster/*.c src/replica/*.c src/store/*.c test/sim/*.c)) test/unit/cluster/simdisk.c
 # One stamp for all libraries, named by the content of what makes them: copying build/ between trees stays valid.
@@ -61,7 +61,7 @@ LINK    = $(CC) -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,re
 # --- the program ------------------------------------------------------------------------------------
 
 .PHONY: help all deps test api-table test-vm check layers asan fuzz fuzz-smoke bench leaks install up down clean dist-cache
-.PHONY: FORCE harness soak fuzz-long
+.PHONY: FORCE harness soak fuzz-long test-long test-programs
 .SUFFIXES:
 
 help: ## this list
@@ -102,6 +102,9 @@ build/obj/%.o: %.c Makefile | $(VENDOR)
 	@mkdir -p $(@D)
 	$(call say,cc,$<)
 	$Q$(CC) $(CFLAGS) $(WARN) $(if $(filter test/%,$<),-Itest) -c -o $@ $<
+
+# Optimizing the unit tests takes longer than it saves. These two warnings need the optimizer.
+$(UNITS): private CFLAGS += -O0 -Wno-maybe-uninitialized -Wno-format-truncation
 
 -include $(OBJ:.o=.d) $(UNITS:.o=.d) $(patsubst test/%.c,build/obj/test/%.d,$(wildcard test/cluster/*.c)) $(POWER:%.c=build/obj/%.d)
 
@@ -207,8 +210,19 @@ A_OBJ   := $(SRC:%.c=$A/obj/%.o)
 A_UNITS := $(UNIT:%.c=$A/obj/%.o)
 A_LINK   = $(ASAN_CC) $(SANITIZE) $(1) -o $@ $(2) -Wl,--start-group $(ASAN_LIBS) -Wl,--end-group -lpthread
 
+# QUICK=1, for `make test`: build/asan-quick takes a third of the time to build. It is not optimized and too poorly instrumented for
+# fuzzing. On x86-64, where the types of musl and glibc agree, it is linked with the program's own, uninstrumented libraries.
+ifdef QUICK
+ASAN += -O0 -g1 -fno-sanitize-coverage=trace-cmp,indirect-calls,stack-depth -isystem build/vendor/include
+A_LINK += $(if $(shell command -v ld.gold),-fuse-ld=gold)
+ifeq ($(ARCH),x86_64)
+ASAN_LIBS := $(LIBS)
+ASAN_VENDOR := $(VENDOR)
+endif
+endif
+
 # To tell the fuzzer of each comparison in a multiplication or a decompression would take most of its time.
-$(ASAN_VENDOR): | $(VENDOR)
+$(VENDOR:build/%=$A/%): | $(VENDOR)
 	+@$(MAKE) --no-print-directory -f vendor/build.mk DIR=$A/vendor CC=$(ASAN_CC) \
 		CFLAGS="-O1 -fno-omit-frame-pointer -fsanitize=address,fuzzer-no-link -fno-sanitize-coverage=trace-cmp"
 	@rm -f $A/vendor/.made-*
@@ -240,24 +254,30 @@ $(addprefix $A/fuzz/,api command pull relay): $A/obj/test/fuzz/parts/script.o
 -include $(A_OBJ:.o=.d) $(A_UNITS:.o=.d) $(FUZZ:%=$A/obj/test/fuzz/%.d) $(wildcard $A/obj/test/fuzz/parts/*.d)
 .PRECIOUS: $A/obj/%.o
 
-asan: $A/unit ## the unit tests under address and undefined-behaviour sanitizers
-	@UNIT=$A/unit ASAN_OPTIONS=detect_leaks=0 UBSAN_OPTIONS=print_stacktrace=1 test/run unit
+asan: ## the unit tests under address and undefined-behaviour sanitizers
+	@TEST_LONG=1 test/run asan
 
 # Without clang there are no fuzzers; test/fuzz/run then says that it skips them.
 fuzz: $(if $(shell command -v $(ASAN_CC)),$(FUZZ:%=$A/fuzz/%)) ## build the fuzzers: build/asan/fuzz/NAME
 
 fuzz-smoke: ## run each fuzzer over its corpus, and for a second at least
-	@test/run fuzz
+	@FUZZ_SECONDS=1 test/run fuzz
 
 # What each has had is counted in test/fuzz/hours.
 fuzz-long: fuzz ## fuzz until it is ended, at idle priority, what was fuzzed least first
 	@test/fuzz/long
 
-test: ## install what is missing, build, run every tier; ends in "N passed, N failed, N skipped"
+# What the tiers e2e and cluster need. test/run builds the other tiers' programs while those two run.
+test-programs:
 	@packaging/deps build test
 	@mkdir -p build/test
-	@+$(MAKE) --no-print-directory $(JOBS) all build/next/triton build/unit build/apitable build/power build/sim harness >build/test/build.log 2>&1 || { tail -60 build/test/build.log; exit 1; }
+	@+$(MAKE) --no-print-directory $(JOBS) all build/next/triton build/apitable harness >build/test/build.log 2>&1 || { tail -60 build/test/build.log; exit 1; }
+
+test: test-programs ## install what is missing, build, run every tier; ends in "N passed, N failed, N skipped"
 	@test/run
+
+test-long: test-programs ## the same with exhaustive walks, more seeds, fuzzing, a long soak and test/long/*: hours
+	@TEST_LONG=1 test/run
 
 # All the end to end tests on Debian's own kernel under software emulation: hours; it goes on where it was ended. N=20: so many now.
 test-vm: build/triton build/unit build/apitable build/next/triton ## run every end to end test in an emulated machine (cgroup v2, project quotas): N=n

@@ -1,5 +1,6 @@
 /* Runs the unit tests; see unit/test.h. `build/unit [-v] [part of a name...]`. All of them run two at a time: many wait for time to pass. */
 #include "unit/test.h"
+#include "base/clock.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -12,6 +13,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -201,8 +203,30 @@ static int wait_for(pid_t pid, const struct test *t)
 	return status;
 }
 
+static double children_cpu_s(void)
+{
+	struct rusage u;
+
+	getrusage(RUSAGE_CHILDREN, &u);
+	return u.ru_utime.tv_sec + u.ru_stime.tv_sec + (u.ru_utime.tv_usec + u.ru_stime.tv_usec) / 1e6;
+}
+
+/* Appends "SECONDS CPU-SECONDS NAME" to the file that UNIT_TIMES names. */
+static void record_time(const char *name, double wall_s, double cpu_s)
+{
+	const char *path = getenv("UNIT_TIMES");
+	FILE *f = path ? fopen(path, "a") : NULL;
+
+	if (!f)
+		return;
+	fprintf(f, "%.2f %.2f %s\n", wall_s, cpu_s, name);
+	fclose(f);
+}
+
 static int run(const struct test *t, const char *name, bool verbose)
 {
+	int64_t began_ms = clock_mono_ms();
+	double cpu_before_s = children_cpu_s();
 	struct err e = { 0 };
 	int status;
 	pid_t pid;
@@ -229,6 +253,7 @@ static int run(const struct test *t, const char *name, bool verbose)
 	status = wait_for(pid, t);
 	if (shared->dir[0] && path_remove_tree(AT_FDCWD, shared->dir, &e))
 		printf("# %s\n", e.msg);
+	record_time(name, (clock_mono_ms() - began_ms) / 1e3, children_cpu_s() - cpu_before_s);
 	if (status == 0) {
 		if (verbose)
 			printf("# %s\n", name);
