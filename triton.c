@@ -11,6 +11,7 @@
 #include "role/scheduler.h"
 #include "serve/serve.h"
 #include "role/state.h"
+#include "role/watchdog.h"
 #include "tool/applet.h"
 #include "tool/commands.h"
 
@@ -38,6 +39,7 @@ static const struct applet applets[] = {
 	{ "key",     tool_key,     "the SSH public keys of accounts", key_usage, key_options, false },
 	{ "token",   tool_token,   "a token with which another machine can join", token_usage, token_options, false },
 	{ "node",    node,         "the machines of the data center: list, drain, label, remove", node_usage, node_options, false },
+	{ "datacenter", tool_datacenter, "settings of the whole data center", datacenter_usage, datacenter_options, false },
 	{ "package", tool_package, "the sizes that containers can have", package_usage, package_options, false },
 	{ "usage",   tool_usage,   "what accounts used, to look at or to bill from", usage_usage, usage_options, false },
 	{ "backup",  tool_backup,  "the state of the data center as a file", backup_usage, backup_options, false },
@@ -50,6 +52,7 @@ static const struct applet applets[] = {
 	{ "peer",    role_peer,    "a role: links to the other nodes", NULL, NULL, true },
 	{ "join",    role_join,    "asks to join a data center (started by serve)", NULL, NULL, true },
 	{ "scheduler", role_scheduler, "a role: lost and drained nodes", NULL, NULL, true },
+	{ "watchdog", role_watchdog, "guards containers while the node has no lease (started by the node)", NULL, NULL, true },
 	{ "dns",     role_dns,     "a role: names of containers", NULL, NULL, true },
 	{ 0 }
 };

@@ -12,5 +12,6 @@ int admin_accounts(struct req *r, struct err *e), admin_account_add(struct req *
 	admin_node_remove(struct req *r, struct err *e), admin_key_rm(struct req *r, struct err *e), admin_usage(struct req *r, struct err *e), admin_status(struct req *r, struct err *e), admin_dump(struct req *r, struct err *e),
 	admin_token_add(struct req *r, struct err *e), admin_packages(struct req *r, struct err *e), admin_package_add(struct req *r, struct err *e),
 	admin_package_remove(struct req *r, struct err *e);
+int admin_datacenter_show(struct req *r, struct err *e), admin_datacenter_set(struct req *r, struct err *e);
 
 #endif

@@ -4,6 +4,8 @@
 
 #include "base/clock.h"
 #include "model/admin.h"
+#include "model/failover.h"
+#include "store/image_census.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -153,6 +155,7 @@ int admin_status(struct req *r, struct err *e)
 		.quorum = !who(r)->stale,
 	};
 	struct cluster cluster = { 0 };
+	struct image_census census;
 	struct ipc_call call = { .op = OP_STATE_STATUS,
 		                 .out_fields = state_status_fields,
 		                 .out = &s.state,
@@ -160,10 +163,13 @@ int admin_status(struct req *r, struct err *e)
 	struct err problem = { 0 };
 
 	if (api_view(r, &t, e) || read_nodes(r, &t, &s, e) ||
+	    image_census_take(&t, &r->arena, &census, e) ||
 	    view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &cluster, e) < 0)
 		return -1;
 	s.accounts = (int64_t)view_count(&t, STR("a/"));
 	s.records = cluster.records;
+	s.on_partition = on_partition_default(&cluster);
+	s.images_short_of_copies = image_census_short(&census);
 	view_end(&t);
 	probe_nodes(r, &s.nodes);
 	if (ipc_call(api->state, &r->arena, &call, &problem))

@@ -139,6 +139,8 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/nodes/{node}",               admin_node_show,       ADMIN, "" },
 	{ POST,   "/triton/v1/nodes/{node}",               admin_node_update,     ADMIN, "" },
 	{ DELETE, "/triton/v1/nodes/{node}",               admin_node_remove,     ADMIN, "force" },
+	{ GET,    "/triton/v1/datacenter",                 admin_datacenter_show, ADMIN, "" },
+	{ POST,   "/triton/v1/datacenter",                 admin_datacenter_set,  ADMIN, "" },
 	{ GET,    "/triton/v1/packages",                   admin_packages,        ADMIN, "" },
 	{ POST,   "/triton/v1/packages",                   admin_package_add,     ADMIN, "" },
 	{ DELETE, "/triton/v1/packages/{name}",            admin_package_remove,  ADMIN, "" },

@@ -96,6 +96,8 @@ const struct field status_fields[] = {
 	FIELD(5, status, accounts,   "accounts",   0),
 	FIELD(6, status, uptime_s,   "uptime_s",   0),
 	FIELD(8, status, records,    "records",    0),
+	FIELD(30, status, on_partition, "on_partition", 0),
+	FIELD(31, status, images_short_of_copies, "images_short_of_copies", 0),
 	FIELD(7, status, problem,    "problem",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };

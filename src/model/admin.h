@@ -49,6 +49,8 @@ struct status {
 	struct state_status state;
 	struct node_statuses nodes;
 	int64_t accounts, uptime_s, records;
+	struct str on_partition;
+	int64_t images_short_of_copies;
 	struct str problem;
 	bool quorum;                                  /* false: all that comes from the replicated state may be stale */
 };

@@ -22,6 +22,7 @@ const char *command_name(int cmd)
 		[CMD_NETWORK_REMOVE] = "network.remove", [CMD_NETWORK_CONNECT] = "network.connect",
 		[CMD_NETWORK_DISCONNECT] = "network.disconnect", [CMD_CLUSTER_INIT] = "cluster.init",
 		[CMD_NETWORK_SELF] = "network.self", [CMD_USAGE_PUT] = "usage.put",
+		[CMD_IMAGE_HOLDINGS] = "image.holdings", [CMD_DATACENTER_SET] = "datacenter.set",
 		[CMD_PACKAGE_ADD] = "package.add", [CMD_PACKAGE_REMOVE] = "package.remove",
 	};
 
@@ -221,6 +222,7 @@ const struct field container_move_fields[] = {
 	FIELD(2, container_move, account, "account", 0),
 	FIELD(3, container_move, node,    "node",    0),
 	FIELD(4, container_move, lost,    "lost",    0),
+	FIELD(5, container_move, leased,  "leased",  0),
 	FIELD_END
 };
 

@@ -78,6 +78,7 @@ enum command {
 	CMD_IMAGE_PRUNE       = 43, /* image_prune -> image_removed */
 	CMD_IMAGE_PARENT      = 44, /* image_step: a build found an image that came from elsewhere to be what `step` makes of `parent`. One that has a parent
 	                             * keeps it. No event. Leaders of older builds do not know it */
+	CMD_IMAGE_HOLDINGS    = 48, /* image_holdings, from a node: its keys H/ */
 
 	CMD_VOLUME_CREATE     = 50, /* volume -> volume (the old one when it exists). Event create */
 	CMD_VOLUME_REMOVE     = 51, /* by_name. EBUSY "remove X: volume is in use - [id]". Event destroy */
@@ -95,6 +96,7 @@ enum command {
 	CMD_START_REFUSED     = 66, /* start_refused: records why CMD_CONTAINER_START failed, which itself changes nothing then */
 
 	CMD_CLUSTER_INIT      = 70, /* cluster_init: once, by serve's first start: cluster, packages, operator account */
+	CMD_DATACENTER_SET    = 75, /* datacenter_settings. Operators. EPERM while a node runs an older release */
 	CMD_PACKAGE_ADD       = 71, /* package -> package, what is 0 filled in. Operators. EEXIST "package X exists" */
 	CMD_PACKAGE_REMOVE    = 72, /* by_name. Operators. Containers keep what they have; EPERM the default one */
 
@@ -190,7 +192,7 @@ extern const struct field node_joined_fields[];
 struct node_update { struct str id, availability, state; struct pairs labels; struct strs labels_rm; bool force; };
 extern const struct field node_update_fields[];
 
-struct container_move { struct str id, account, node; bool lost; }; /* node: where it is to leave; lost: its lease is over */
+struct container_move { struct str id, account, node; bool lost, leased; }; /* node: where it is to leave; lost: it is silent; leased: its lease may not be over */
 extern const struct field container_move_fields[];
 
 struct cluster_init { struct cluster cluster; struct node node; };

@@ -237,6 +237,7 @@ const struct field cluster_fields[] = {
 	FIELD(6, cluster, next_uid_slot, "next_uid_slot", 0),
 	FIELD(7, cluster, next_port,     "next_port",     0),
 	FIELD(8, cluster, records,       "records",       0),
+	FIELD(12, cluster, on_partition, "on_partition",  0),
 	FIELD_KEEP_UNKNOWN(cluster, unknown),
 	FIELD_END
 };

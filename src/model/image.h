@@ -135,6 +135,7 @@ struct cluster {                                      /* key "m/cluster": the da
 	struct field_time created;
 	int64_t    next_vni, next_uid_slot, next_port;
 	int64_t    records;                           /* what every node's build knows, so what may be written; 0: 1 */
+	struct str on_partition;                      /* "keep", "stop"; "": it has always been stop (model/failover.h) */
 	struct str unknown;
 };
 extern const struct field cluster_fields[];

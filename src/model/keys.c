@@ -1,6 +1,7 @@
 #include "model/keys.h"
 
 #include "model/account.h"
+#include "model/failover.h"
 #include "model/health.h"
 #include "model/image.h"
 #include "model/room.h"
@@ -18,11 +19,13 @@ const struct key_kind key_kinds[] = {
 	{ "h/", "health",          health_fields,      sizeof(struct health) },
 	{ "x/", "exec",            exec_fields,        sizeof(struct exec) },
 	{ "i/", "image",           image_fields,       sizeof(struct image) },
+	{ "H/", "image-copy",      NULL, 0 },
 	{ "t/", "tag",             image_tag_fields,   sizeof(struct image_tag) },
 	{ "v/", "volume",          volume_fields,      sizeof(struct volume) },
 	{ "N/", "network",         network_fields,     sizeof(struct network) },
 	{ "A/", "address",         NULL, 0 },
 	{ "q/", "address-rest",    NULL, 0 },
+	{ "O/", "stale-instance",  stale_instance_fields, sizeof(struct stale_instance) },
 	{ "M/", "mac",             NULL, 0 },
 	{ "P/", "port",            NULL, 0 },
 	{ "u/", "uid-range",       NULL, 0 },

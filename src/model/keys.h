@@ -16,6 +16,7 @@
  *  h/<account>/<id>                 struct health: results of a container's health check when its status changed last
  *  x/<account>/<exec id>            struct exec
  *  i/<account>/<image id>           struct image
+ *  H/<node>/<account>/<image id>    (empty) that node holds a copy of the image
  *  t/<account>/<reference>          struct image_tag
  *  v/<account>/<name>               struct volume
  *  N/<account>/<network id>         struct network
@@ -23,6 +24,7 @@
  *  b/                               bytes of all events
  *  A/<network id>/<ip>              container id (raw bytes): address in use
  *  q/<network id>/<ip>              when it was given back (decimal ns): for a minute others are given first
+ *  O/<node>/<container id>          struct stale_instance: addresses that stay allocated while it may still run on that lost node
  *  M/<network id>/<mac>             container id (raw bytes): MAC in use
  *  P/<proto>/<port>/<host ip>       container id (raw bytes): published port in use ("0.0.0.0" for every address, "::" for
  *                                  every IPv6 one)

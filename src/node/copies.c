@@ -1,38 +1,18 @@
-/* Images that were made here, on some node of ours, are in no registry: they are kept on two nodes (sched/copies.h). A node that should
- * have one and does not takes it from a node that has it, one after the other. */
+/* Every image is kept on two nodes (sched/copies.h), so that failover needs no registry. Each node records which images it holds. One that should
+ * have a copy and does not takes it from a node that has it, one after the other. */
 #include "node/node.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
+#include "model/failover.h"
 #include "sched/copies.h"
+#include "store/image_census.h"
 
 #include <stdio.h>
 
 #define SOON_MS 1000                                  /* after an image came; several often come together */
 #define REST    10                                    /* and so many times as long as a look takes, which reads the images of all accounts */
-
-struct made { struct str id, account, parent, made_on; };
-
-static const struct field made_fields[] = {           /* of image_fields */
-	FIELD(1,  made, id,       "id",       0),
-	FIELD(2,  made, account,  "account",  0),
-	FIELD(16, made, parent,   "parent",   0),
-	FIELD(20, made, made_on,  "made_on",  0),
-	FIELD_END
-};
-
-struct mades { struct made *v; size_t n; };
-
-/* A step of a build that another one goes on from is no image of its own, unless it has a name. */
-static void marked(struct arena *a, const struct mades *all, const struct image_tag *tags, size_t ntags, struct map *parents, struct map *named)
-{
-	for (size_t i = 0; i < all->n; i++)
-		if (all->v[i].parent.n)
-			map_put(parents, arena_printf(a, "%.*s/%.*s", STR_ARG(all->v[i].account), STR_ARG(all->v[i].parent)), all->v);
-	for (size_t i = 0; i < ntags; i++)
-		map_put(named, arena_printf(a, "%.*s/%.*s", STR_ARG(tags[i].account), STR_ARG(tags[i].image_id)), all->v);
-}
 
 struct looked { struct map layers, blobs; };          /* for, in this sweep: a thousand images may have the same thousand */
 
@@ -40,8 +20,7 @@ struct sweep {
 	struct node_role *n;
 	struct view_txn  *t;
 	struct arena     *a;
-	struct { struct node *v; size_t n; } nodes;
-	struct map        parents, named;             /* "account/id" of images that others were built on; that have a name */
+	struct image_census census;
 	struct looked     looked;
 };
 
@@ -63,11 +42,13 @@ static void looked_forget(struct looked *l)
 	map_release(&l->blobs);
 }
 
-static bool is_missing(struct node_role *n, struct view_txn *t, const struct made *m, struct looked *l)
+static bool is_missing(struct node_role *n, struct view_txn *t, const struct census_image *m, struct looked *l)
 {
 	auto_arena a = ARENA_INIT;
-	struct image img = { 0 };
+	struct image img = { .id = m->id };
 
+	if (!image_blobs_have(n->rt.data, &img))      /* not even its config */
+		return true;
 	if (view_get(t, &a, key_make(&a, "i", m->account, m->id, STR_NONE), image_files_fields, &img, NULL) != 1)
 		return false;
 	keep_new(&l->layers, &img.layers);
@@ -79,34 +60,33 @@ static bool is_missing(struct node_role *n, struct view_txn *t, const struct mad
 }
 
 /* Of one account's images. True: one is on its way, and the next is looked for when it has come. */
-static bool take_one(struct sweep *s, const struct made *v, size_t count)
+static bool take_one(struct sweep *s, const struct census_image *v, size_t count)
 {
 	size_t first = rand_u64() % count;            /* one that nobody has any more must not hold up the others */
 
 	for (size_t i = 0; i < count; i++) {
-		const struct made *m = &v[(first + i) % count];
-		struct str key = arena_printf(s->a, "%.*s/%.*s", STR_ARG(m->account), STR_ARG(m->id));
+		const struct census_image *m = &v[(first + i) % count];
 
-		if (m->made_on.n && copies_keeps(s->nodes.v, s->nodes.n, m->id, m->made_on, s->n->id) &&
-		    (!map_get(&s->parents, key) || map_get(&s->named, key)) && is_missing(s->n, s->t, m, &s->looked) && fetch_copy(s->n, m->account, m->id))
+		if (m->wanted && m->copies < COPIES && copies_keeps(s->census.nodes.v, s->census.nodes.n, m->id, m->copies ? m->holder : m->made_on, s->n->id) &&
+		    is_missing(s->n, s->t, m, &s->looked) && fetch_copy(s->n, m->account, m->id))
 			return true;
 	}
 	return false;
 }
 
 /* Accounts take turns: the thousands of one must not leave another's on one disk for hours. `all` is in their order. */
-static void take_next(struct sweep *s, const struct mades *all)
+static void take_next(struct sweep *s, const struct census_image *all, size_t n)
 {
 	char *last = s->n->copied_for;
 	size_t at = 0, count;
 
-	for (size_t i = 0; i < all->n; i++)
-		if (str_is(all->v[i].account, last))
-			at = (i + 1) % all->n;
-	for (size_t seen = 0; seen < all->n; seen += count, at = (at + count) % all->n) {
-		const struct made *v = &all->v[at];
+	for (size_t i = 0; i < n; i++)
+		if (str_is(all[i].account, last))
+			at = (i + 1) % n;
+	for (size_t seen = 0; seen < n; seen += count, at = (at + count) % n) {
+		const struct census_image *v = &all[at];
 
-		for (count = 1; at + count < all->n && str_eq(v[count].account, v->account);)
+		for (count = 1; at + count < n && str_eq(v[count].account, v->account);)
 			count++;
 		if (take_one(s, v, count)) {
 			snprintf(last, sizeof s->n->copied_for, "%.*s", STR_ARG(v->account));
@@ -115,28 +95,63 @@ static void take_next(struct sweep *s, const struct mades *all)
 	}
 }
 
+static void holdings_recorded(void *ctx, const struct err *e, struct str payload)
+{
+	struct node_role *n = ctx;
+
+	(void)payload;
+	n->holdings_in_flight = false;
+	if (!e)
+		copies_soon(n);                       /* there may be more */
+}
+
+/* Makes this node's keys H/ agree with its disk. */
+static void record_holdings(struct sweep *s)
+{
+	struct str prefix = key_prefix(s->a, "H", s->n->id, STR_NONE), name, val;
+	struct image_holdings change = { 0 };
+	struct map recorded = { 0 };
+	struct view_scan scan;
+	struct err e;
+	void *each;
+
+	if (view_scan(s->t, &scan, prefix, &e))
+		return;
+	while (view_next(&scan, &name, &val))
+		map_put(&recorded, str_drop(name, prefix.n), s);
+	view_scan_end(&scan);
+	for (size_t i = 0; i < s->census.images.n; i++) {
+		const struct census_image *m = &s->census.images.v[i];
+
+		name = arena_printf(s->a, "%.*s/%.*s", STR_ARG(m->account), STR_ARG(m->id));
+		if (!is_missing(s->n, s->t, m, &s->looked) && !map_del(&recorded, name) && change.added.n < IMAGE_HOLDINGS_MAX)
+			strs_add(s->a, &change.added, name);
+	}
+	for (size_t at = 0; change.removed.n < IMAGE_HOLDINGS_MAX && map_next(&recorded, &at, &name, &each);)
+		strs_add(s->a, &change.removed, name);
+	s->n->holdings_in_flight = change.added.n || change.removed.n;
+	if (s->n->holdings_in_flight)
+		node_command(s->n, STR(OPERATOR_ACCOUNT), CMD_IMAGE_HOLDINGS, image_holdings_fields, &change, holdings_recorded, s->n);
+	map_release(&recorded);
+}
+
 void copies_sweep(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct sweep s = { .n = n, .t = t, .a = &a };
-	struct { struct image_tag *v; size_t n; } tags = { 0 };
-	struct mades all = { 0 };
 	int64_t began = clock_cpu_ms();
 	struct err e;
 
 	if (n->alone || !n->peer)
 		return;
-	if (view_list(t, &a, STR("d/"), node_fields, sizeof(*s.nodes.v), &s.nodes, &e) ||
-	    view_list(t, &a, STR("i/"), made_fields, sizeof(*all.v), &all, &e) ||
-	    view_list(t, &a, STR("t/"), image_tag_fields, sizeof(*tags.v), &tags, &e)) {
+	if (image_census_take(t, &a, &s.census, &e)) {
 		log_failed("images cannot be read", &e);
 		return;
 	}
-	marked(&a, &all, tags.v, tags.n, &s.parents, &s.named);
-	take_next(&s, &all);
+	if (s.census.tracked && !n->holdings_in_flight)
+		record_holdings(&s);
+	take_next(&s, s.census.images.v, s.census.images.n);
 	looked_forget(&s.looked);
-	map_release(&s.parents);
-	map_release(&s.named);
 	n->copies_cpu_ms = clock_cpu_ms() - began;
 }
 

@@ -41,8 +41,10 @@ static void ended(struct fetch *f, const struct err *e)
 		log_info("image fetched from another node", L("image", f->image));
 	f->active = false;
 	f->ended_ms = clock_mono_ms();
-	if (e)                                        /* the container's owner reads it: nothing of other nodes */
-		err_set(&f->err, e->code, "no node that has the image can be reached now");
+	if (e && e->code == ENOSPC)
+		err_set(&f->err, e->code, "the node has no disk space for image %.19s", arena_cstr(&f->arena, f->image));
+	else if (e)                                   /* the container's owner reads it: nothing of other nodes */
+		err_set(&f->err, e->code, "no node that has the image can be reached now; bring one back, or pull or load %.19s again", arena_cstr(&f->arena, f->image));
 	else
 		f->err = (struct err){ 0 };
 	list_each(pos, tmp, &f->waits) {
@@ -127,7 +129,7 @@ static int fetch(struct node_role *n, struct str account, struct str image, bool
 	*out = f;
 	if (f && f->active)
 		return 1;
-	if (f) {
+	if (f && !here) {
 		*e = f->err;
 		return -1;
 	}

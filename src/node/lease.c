@@ -1,12 +1,13 @@
 /* The lease: until when this node may run containers that others may start elsewhere (sched/watch.h). Each answer of the
  * leader to "do you still lead?" is good for LEASE_MS from when the question was sent. When it is over the node stops
- * what can move. Its end lies in a file of the run directory, by the clock that goes on while a machine sleeps, so that a node role that
- * is started again while the leader cannot be reached keeps it, too. */
+ * what is fenced (model/failover.h). Its end lies in a file of the run directory, by the clock that goes on while a machine sleeps, so that a node role that
+ * is started again while the leader cannot be reached keeps it, too, and the watchdog knows it. */
 #include "node/node.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "os/fd.h"
+#include "runtime/watchlist.h"
 #include "sched/watch.h"
 
 #include <fcntl.h>
@@ -65,6 +66,17 @@ static void ask(struct node_role *n)
 	ipc_chan_request(n->state, OP_FRESH, NULL, NULL, NULL, 0, ASK_TIMEOUT_MS, answered, q);
 }
 
+/* Also brings back a watchdog that was killed. */
+static void check_watchdog(struct node_role *n)
+{
+	auto_view t = { 0 };
+	struct err e;
+
+	n->watchdog.dirty = true;
+	if (view_begin(n->view, &t, &e) == 0)
+		watchdog_sync(n, &t);
+}
+
 static void look(struct loop_timer *t)
 {
 	struct node_role *n = NODE_OF(t, lease.timer);
@@ -72,6 +84,7 @@ static void look(struct loop_timer *t)
 
 	if (n->state)
 		ask(n);
+	check_watchdog(n);
 	if (lease_over(n) && !n->stopping)
 		stop_moving(n);
 	loop_after(&n->loop, &n->lease.timer, left > 0 && left < LEASE_ASK_MS ? left : left <= 0 ? LEASE_ASK_MS / 3 : LEASE_ASK_MS);
@@ -80,15 +93,9 @@ static void look(struct loop_timer *t)
 /* A file of another boot, or damaged, gives no lease: then nothing of before runs, or must not. */
 void lease_open(struct node_role *n)
 {
-	char text[24] = "";
-	int64_t until;
-
+	n->watchdog.pidfd = -1;
 	n->lease.timer.fire = look;
-	n->lease.fd = openat(n->rt.run, "lease", O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
-	if (n->lease.fd >= 0 && pread(n->lease.fd, text, 20, 0) == 20) {
-		until = strtoll(text, NULL, 10);
-		if (until <= clock_boot_ms() + LEASE_MS)
-			n->lease.until_ms = until;
-	}
+	n->lease.fd = openat(n->rt.run, LEASE_FILE, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+	n->lease.until_ms = lease_file_read(n->rt.run);
 	loop_after(&n->loop, &n->lease.timer, LEASE_ASK_MS / 3);
 }

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "ipc/msg.h"
+#include "model/failover.h"
 #include "os/fd.h"
 #include "os/proc.h"
 
@@ -97,6 +98,7 @@ int record_read(struct local *l, struct view_txn *t)
 	if (found < 0)
 		log_failed("a container's record cannot be read", &e, L("id", l->id));
 	if (found == 1) {
+		l->n->watchdog.dirty |= l->phase != IDLE && container_moves(&l->rec) != container_moves(&c);
 		arena_release(&l->rec_arena);
 		rec_copy(&l->rec_arena, container_fields, &l->rec, &c);
 	}
@@ -233,6 +235,7 @@ static void take_event(struct local *l, const struct runtime_event *ev)
 		l->gen = ev->gen;
 		l->pid = ev->pid;
 		l->started_ns = ev->used.started.ns;
+		l->n->watchdog.dirty |= container_moves(&l->rec);
 		r.running = true;
 		r.net_gen = l->net_gen;
 		logs_forward(l);
@@ -409,7 +412,7 @@ static void step(struct local *l, struct view_txn *t)
 			pause_wanted(l);
 		return;
 	}
-	if (c->want != WANT_RUNNING || l->n->stopping || (lease_over(l->n) && container_moves(c)))
+	if (c->want != WANT_RUNNING || l->n->stopping || (lease_over(l->n) && container_is_fenced(c, &l->n->policy)))
 		return;
 	wait = restart_wait(l, c);
 	if (wait > 0)
@@ -458,6 +461,23 @@ int life_limits(struct node_role *n, struct view_txn *t, struct str id, struct e
 	return pair[0];
 }
 
+/* Some changes to a running container bring no pending work: its restart policy, and the error that it was given while this node was lost. */
+static void refresh(struct local *l, struct view_txn *t)
+{
+	if (l && l->phase == RUNNING && record_read(l, t) == 1 && l->rec.error.n && container_is_running(&l->rec) && !l->unheard)
+		report_send(l->n, l, &(struct node_report){ .id = l->id, .account = l->account, .running = true, .gen = l->gen, .pid = l->pid,
+			.started.ns = l->started_ns, .net_gen = l->net_gen });
+}
+
+static void refresh_all(struct node_role *n, struct view_txn *t)
+{
+	struct str id;
+	void *each;
+
+	for (size_t at = 0; !n->alone && map_next(&n->locals, &at, &id, &each);)
+		refresh(each, t);
+}
+
 /* Volumes that were deleted: their files go before anything can be made under the same name again. */
 void life_events(struct node_role *n, struct view_txn *t)
 {
@@ -472,6 +492,7 @@ void life_events(struct node_role *n, struct view_txn *t)
 	if (!view_has_events_since(t, n->seen)) {     /* what they told of networks that are gone, the next sweep finds */
 		n->remotes_dirty = n->images_dirty = n->volumes_dirty = true;
 		volumes_sweep(n, t);
+		refresh_all(n, t);
 	}
 	while (view_next(&s, &key, &val)) {
 		struct event ev = { 0 };
@@ -485,8 +506,12 @@ void life_events(struct node_role *n, struct view_txn *t)
 		net_event(n, &ev);
 		if (str_is(ev.type, "image") && (str_is(ev.action, "delete") || str_is(ev.action, "untag")))
 			n->images_dirty = true;
-		if (str_is(ev.type, "image"))
+		if (str_is(ev.type, "image") || str_is(ev.type, "node"))
 			copies_soon(n);
+		if (str_is(ev.type, "container") && str_is(ev.action, "update"))
+			refresh(map_get(&n->locals, ev.id), t);
+		if (str_is(ev.type, "node") && str_is(ev.action, "up") && str_eq(ev.id, n->id))
+			refresh_all(n, t);
 	}
 	view_scan_end(&s);
 	n->seen = now;
@@ -535,6 +560,7 @@ void life_scan(struct node_role *n)
 	if (!n->registered || view_begin(n->view, &t, &e))
 		return;
 	life_events(n, &t);
+	watchdog_sync(n, &t);
 	if (view_scan(&t, &s, key_prefix(&a, "w", n->id, STR_NONE), &e))
 		return;
 	while (view_next(&s, &key, &val))

@@ -51,9 +51,12 @@ struct node_role {
 	struct loop_timer pool_timer, copies_timer;
 	char             copied_for[80];              /* the account whose image was the last to be copied here */
 	int64_t          copies_cpu_ms;               /* that the last look for one took */
+	bool             holdings_in_flight;          /* a CMD_IMAGE_HOLDINGS */
 	bool             fetch_failed;                /* the last one did */
 	struct { pid_t child; int64_t doing, done, began_ms; struct loop_timer rest; } udp; /* net_udp(); of overlay_udp_changes() */
 	struct { int64_t until_ms; int fd; struct loop_timer timer; } lease; /* clock_boot_ms; its file */
+	struct { int pidfd; bool dirty; } watchdog;   /* dirty: its list may be out of date */
+	struct cluster  policy;                       /* only `records` and `on_partition`, as of the last watchdog_sync() */
 	struct {                                      /* node/usage.c */
 		struct loop_timer timer;
 		struct loop_watch said;               /* the child that writes records; fd -1: none */
@@ -198,6 +201,10 @@ void lease_open(struct node_role *n);                 /* before the loop runs */
 void lease_renew(struct node_role *n, int64_t asked_ms); /* the leader has answered what was sent at this time (clock_boot_ms) */
 bool lease_over(const struct node_role *n);
 
+/* node/watchdog.c */
+int  watchdog_update(struct node_role *n, struct view_txn *t, struct err *e); /* writes its list, and starts it if need be */
+void watchdog_sync(struct node_role *n, struct view_txn *t);                  /* reads n->policy; updates it if anything has changed */
+
 /* node/logs.c: the log of a container that runs goes to its syslog, gelf or fluentd, if it has one. */
 void logs_forward(struct local *l);
 
@@ -298,7 +305,7 @@ int op_image_here(struct ipc_req *r, void *in, struct err *e);
 int fetch_images(struct node_role *n, const struct container *c, struct err *e);
 bool fetch_copy(struct node_role *n, struct str account, struct str image); /* it is on its way; false: it could not be had just now */
 
-/* node/copies.c: what was made here is kept on two nodes */
+/* node/copies.c: every image is kept on two nodes */
 void copies_sweep(struct node_role *n, struct view_txn *t);
 void copies_soon(struct node_role *n);
 void copies_later(struct loop_timer *t);              /* n->copies_timer */

@@ -2,7 +2,10 @@
  * as an event (node/life.c). */
 #include "node/node.h"
 
+#include "base/clock.h"
 #include "base/log.h"
+#include "base/version.h"
+#include "model/failover.h"
 #include "os/fd.h"
 
 #include <errno.h>
@@ -45,7 +48,7 @@ void start_attaches_late(struct local *l)
 void start_failed(struct local *l, int code, int exit_code, struct str sentence)
 {
 	struct node_report r = { .id = l->id, .account = l->account, .start_failed = true, .gen = l->gen, .exit_code = exit_code,
-		.error_code = code ? code : EIO, .error = sentence };
+		.error_code = code ? code : EIO, .error = sentence, .finished.ns = clock_wall_ns() };
 
 	l->phase = IDLE;
 	start_attaches_close(l);
@@ -97,6 +100,8 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	struct node_role *n = l->n;
 	const struct container *c = &l->rec;
 
+	if (!n->alone && container_moves(c) && watchdog_update(n, t, e)) /* first: this role may die at any moment */
+		return err_wrap(e, "the node's watchdog");
 	spec_make(a, c, s);
 	files_as_ours(n, a, &s->ulimits);
 	if (spec_join(n, t, a, c, s, e) || net_prepare(n, t, c, e))   /* its directories are made by the child: the disk may take long */
@@ -117,6 +122,11 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	return 0;
 }
 
+static bool leader_retries(const struct local *l)
+{
+	return l->n->policy.records >= RECORDS_FAILOVER && container_is_rescheduled(&l->rec);
+}
+
 void start_begin(struct local *l, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
@@ -133,7 +143,7 @@ void start_begin(struct local *l, struct view_txn *t)
 
 	if (have > 0 || spec_join_later(l->n, t, &l->rec) || (have == 0 && net_later(l->n, t, &l->rec)))
 		return;                               /* we are called again when the image has come, the other one runs, or it is its account's turn */
-	if (have < 0 && l->rec.restart_count && container_moves(&l->rec)) {
+	if (have < 0 && l->rec.restart_count && container_moves(&l->rec) && !leader_retries(l)) {
 		loop_after(&l->n->loop, &l->start_timer, IMAGE_AGAIN_MS); /* nobody asked for this start, so nobody would ask again */
 		return;
 	}

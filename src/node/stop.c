@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "model/failover.h"
 #include "sched/watch.h"
 
 #include <errno.h>
@@ -189,7 +190,7 @@ void stop_moving(struct node_role *n)
 	while (map_next(&n->locals, &at, &key, &val)) {
 		struct local *l = val;
 
-		if (l->phase != RUNNING || l->stop_sent || !container_moves(&l->rec))
+		if (l->phase != RUNNING || l->stop_sent || !container_is_fenced(&l->rec, &n->policy))
 			continue;
 		log_warn("the leader does not answer: a container that may start elsewhere is stopped", L("id", l->id));
 		stop_begin(l, LEASE_GRACE_S);

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "http/relay.h"
+#include "model/keys.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -146,17 +147,40 @@ static int ask(struct asking *k, const struct member *to, struct err *e)
 	return rc;
 }
 
+enum source { SOURCE_HOLDER, SOURCE_OTHER, SOURCE_LOST, SOURCES }; /* in the order of asking: a dead node costs seconds */
+
+static enum source source_kind(struct asking *k, struct str node)
+{
+	auto_view t = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct save_call call = { 0 };
+	struct node n = { 0 };
+	struct str ignored;
+	struct err e;
+
+	if (view_begin(k->peer->view, &t, &e) || view_get(&t, &a, key_make(&a, "d", node, STR_NONE, STR_NONE), node_fields, &n, &e) != 1 || str_is(n.state, "lost"))
+		return SOURCE_LOST;
+	if (rec_decode(&a, k->call.body, save_call_fields, &call, &e) || !call.refs.n)
+		return SOURCE_OTHER;
+	return view_get_raw(&t, &a, key_make(&a, "H", node, call.account, call.refs.v[0]), &ignored, &e) == 1 ? SOURCE_HOLDER : SOURCE_OTHER;
+}
+
 static int ask_any(struct asking *k, struct err *e)
 {
 	struct member *v;
+	enum source *kinds;
 	size_t n;
 	int rc = err_set(e, ENODATA, "no other node has it");
 
 	if (members_list(k->peer, &k->a, &v, &n, e))
 		return -1;
-	for (size_t i = 0; i < n && rc && !k->answered; i++)
-		if (v[i].address.n && !str_eq(v[i].id, k->peer->node_id))
-			rc = ask(k, &v[i], e);
+	kinds = arena_new_n(&k->a, enum source, n);
+	for (size_t i = 0; i < n; i++)
+		kinds[i] = source_kind(k, v[i].id);
+	for (enum source kind = 0; kind < SOURCES; kind++)
+		for (size_t i = 0; i < n && rc && !k->answered; i++)
+			if (kinds[i] == kind && v[i].address.n && !str_eq(v[i].id, k->peer->node_id))
+				rc = ask(k, &v[i], e);
 	return rc;
 }
 

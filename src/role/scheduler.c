@@ -5,10 +5,12 @@
 #include "codec/rec.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
+#include "model/failover.h"
 #include "model/keys.h"
 #include "model/op.h"
 #include "model/room.h"
 #include "role/confine.h"
+#include "sched/liveness.h"
 #include "sched/moves.h"
 #include "sched/watch.h"
 #include "store/view.h"
@@ -16,23 +18,28 @@
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #define VIEW_TIMEOUT_MS 30000
 #define LOOK_MS         1000
 #define ASK_TIMEOUT_MS  5000
 #define PASS_MS         5000                          /* between looks at all containers for those that must move */
+#define HEARTBEATS_MAX  4096                          /* read in one go */
 
 struct nodes { struct node *v; size_t n; };
+struct departure { const struct node *node; struct watch_verdict verdict; };
+struct departures { struct departure *v; size_t n; };
 
 struct scheduler {
 	struct loop       loop;
 	struct view      *view;
 	struct ipc_chan  *serve, *state;
-	struct loop_watch signals;
+	struct loop_watch signals, heartbeats;
+	struct liveness   liveness;
 	struct loop_timer look;
 	int64_t           next_pass;                  /* mono_ms */
-	size_t            leaving;                    /* nodes that were being left at the last look */
+	size_t            leaving;                    /* verdicts `leave` and `replace` at the last look */
 	struct moves      moves;
 	bool              asking;
 };
@@ -76,48 +83,96 @@ static void order(struct scheduler *s, const struct node *n, int64_t silent_ms, 
 	ipc_chan_request(s->state, OP_COMMAND, command_call_fields, &call, NULL, 0, -1, ordered, o);
 }
 
+/* --- heartbeats of containers (role/watchdog.h) ---------------------------------------------------------- */
+
+/* Anybody can send one. Only containers that the state has on that node are remembered. */
+static void heartbeat_take(struct scheduler *s, struct view_txn *t, struct str datagram)
+{
+	auto_arena a = ARENA_INIT;
+	struct heartbeat beat = { 0 };
+	struct err e;
+
+	if (rec_decode(&a, datagram, heartbeat_fields, &beat, &e) || beat.ids.n > HEARTBEAT_IDS)
+		return;
+	for (size_t i = 0; i < beat.ids.n; i++) {
+		struct str id = beat.ids.v[i], account;
+		struct container c = { 0 };
+
+		if (id.n == 64 && view_get_raw(t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, &e) == 1 &&
+		    view_get(t, &a, key_make(&a, "c", account, id, STR_NONE), container_place_fields, &c, &e) == 1 && str_eq(c.node, beat.node))
+			liveness_heard(&s->liveness, id, clock_mono_ms());
+	}
+}
+
+static void heartbeats_read(struct loop_watch *w, uint32_t events)
+{
+	struct scheduler *s = SCHED_OF(w, heartbeats);
+	char datagram[HEARTBEAT_BYTES];
+	ssize_t n;
+
+	(void)events;
+	for (int i = 0; i < HEARTBEATS_MAX && (n = recv(w->fd, datagram, sizeof datagram, 0)) >= 0; i++) {
+		auto_view t = { 0 };
+		struct err e;
+
+		if (view_begin(s->view, &t, &e) == 0)
+			heartbeat_take(s, &t, str_make(datagram, (size_t)n));
+	}
+}
+
 /* --- moving --------------------------------------------------------------------------------------------- */
 
-static const struct node *node_in(const struct nodes *all, struct str id)
+static const struct departure *departure_of(const struct departures *all, struct str id)
 {
 	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].id, id))
+		if (str_eq(all->v[i].node->id, id))
 			return &all->v[i];
 	return NULL;
 }
 
 /* One pass over all containers: it is rare, and only while a node is to be left. */
-static void move_all(struct scheduler *s, struct view_txn *t, struct arena *a, const struct nodes *nodes)
+static void move_all(struct scheduler *s, struct view_txn *t, struct arena *a, const struct departures *nodes)
 {
+	int64_t now = clock_mono_ms();
+	struct cluster dc = { 0 };
 	struct move *all = NULL;
 	size_t count = 0;
 	struct view_scan scan;
 	struct str key, val;
 	struct err e;
 
-	if (view_scan(t, &scan, STR("c/"), &e)) {
+	if (view_get(t, a, STR("m/cluster"), cluster_fields, &dc, &e) < 0 || view_scan(t, &scan, STR("c/"), &e)) {
 		log_failed("the state cannot be read", &e);
 		return;
 	}
 	while (view_next(&scan, &key, &val)) {
 		auto_arena one = ARENA_INIT;
 		struct container c = { 0 };
-		const struct node *n;
+		const struct departure *d;
+		int64_t silent_ms = 0;
 
-		if (rec_decode(&one, val, container_place_fields, &c, &e) || !(n = node_in(nodes, c.node)) ||
-		    rec_decode(&one, val, container_fields, &c, &e) || c.move || !container_moves(&c))
+		if (rec_decode(&one, val, container_place_fields, &c, &e) || !(d = departure_of(nodes, c.node)) ||
+		    rec_decode(&one, val, container_fields, &c, &e) || !container_moves(&c))
 			continue;
+		if (d->verdict.replace) {
+			bool fenced = container_is_fenced(&c, &dc);
+
+			if ((fenced && !d->verdict.leave) || liveness_may_run(&s->liveness, c.id, now))
+				continue;
+			silent_ms = fenced ? WATCH_MOVE_MS : WATCH_REPLACE_MS;
+		} else if (c.move) {
+			continue;
+		}
 		all = arena_more(a, all, count, sizeof *all);
-		all[count++] = (struct move){ .id = arena_str(a, c.id), .account = arena_str(a, c.account), .from = n };
+		all[count++] = (struct move){ .id = arena_str(a, c.id), .account = arena_str(a, c.account), .from = d->node, .silent_ms = silent_ms };
 	}
 	view_scan_end(&scan);
 	count = moves_choose(&s->moves, all, count);
 	for (size_t i = 0; i < count; i++) {
 		const struct move *m = &all[i];
-		bool lost = str_is(m->from->state, "lost");
 
-		order(s, m->from, lost ? WATCH_MOVE_MS : 0, m->account, CMD_CONTAINER_MOVE, m->id, container_move_fields,
-		      &(struct container_move){ m->id, m->account, m->from->id, lost });
+		order(s, m->from, m->silent_ms, m->account, CMD_CONTAINER_MOVE, m->id, container_move_fields,
+		      &(struct container_move){ m->id, m->account, m->from->id, m->silent_ms > 0, m->silent_ms == WATCH_REPLACE_MS });
 	}
 }
 
@@ -140,7 +195,9 @@ static int64_t silent_for(const struct node *n, int64_t silent_ms)
 static void judge(struct scheduler *s, struct arena *a, const struct peers *p)
 {
 	int64_t now = clock_mono_ms();
-	struct nodes all = { 0 }, leaving = { 0 };
+	struct nodes all = { 0 };
+	struct departures leaving = { 0 };
+	size_t verdicts = 0;
 	auto_view t = { 0 };
 	struct err e;
 
@@ -148,7 +205,7 @@ static void judge(struct scheduler *s, struct arena *a, const struct peers *p)
 		log_failed("the state cannot be read", &e);
 		return;
 	}
-	leaving.v = arena_new_n(a, struct node, all.n);
+	leaving.v = arena_new_n(a, struct departure, all.n);
 	for (size_t i = 0; i < all.n; i++) {
 		const struct node *n = &all.v[i];
 		struct watch_verdict v;
@@ -164,14 +221,16 @@ static void judge(struct scheduler *s, struct arena *a, const struct peers *p)
 			order(s, n, strcmp(v.state, "lost") == 0 ? WATCH_LOST_MS : 0, STR(OPERATOR_ACCOUNT), CMD_NODE_STATE, n->id, node_update_fields,
 			      &(struct node_update){ .id = n->id, .state = str_of(v.state) });
 		}
-		if (v.leave && has_containers(&t, a, n->id))
-			leaving.v[leaving.n++] = *n;
+		if ((v.leave || v.replace) && has_containers(&t, a, n->id)) {
+			leaving.v[leaving.n++] = (struct departure){ n, v };
+			verdicts += v.leave + v.replace;
+		}
 	}
-	if (leaving.n && (leaving.n > s->leaving || now >= s->next_pass)) {
+	if (leaving.n && (verdicts > s->leaving || now >= s->next_pass)) {
 		move_all(s, &t, a, &leaving);
 		s->next_pass = clock_mono_ms() + PASS_MS;
 	}
-	s->leaving = leaving.n;
+	s->leaving = verdicts;
 }
 
 /* --- asking --------------------------------------------------------------------------------------------- */
@@ -184,6 +243,9 @@ static void answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct
 
 	(void)e;
 	s->asking = false;
+	heartbeats_read(&s->heartbeats, 0);           /* this process may have stood still */
+	if (liveness_expire(&s->liveness, clock_mono_ms()))
+		s->next_pass = 0;
 	if (m && rec_decode(a, m->body, peers_fields, &p, &bad) == 0 && p.leader && s->state)
 		judge(s, a, &p);
 }
@@ -293,6 +355,10 @@ static int start(struct scheduler *s, char **argv, struct err *e)
 	s->signals = (struct loop_watch){ .fd = loop_signals(signals, e), .ready = on_signal };
 	if (s->signals.fd < 0 || loop_add(&s->loop, &s->signals, EPOLLIN, e) || (uid && confine(&confine_scheduler, uid, "", e)))
 		return -1;
+	s->liveness.since_ms = clock_mono_ms();
+	s->heartbeats = (struct loop_watch){ .fd = spawn_fd("heartbeats", 0), .ready = heartbeats_read };
+	if (s->heartbeats.fd >= 0 && loop_add(&s->loop, &s->heartbeats, EPOLLIN, e))
+		return -1;
 	s->serve = ipc_chan_new(&s->loop, serve, ROLE_SERVE, serve_ops, &fns, s, e);
 	if (!s->serve)
 		return -1;
@@ -323,6 +389,7 @@ int role_scheduler(int argc, char **argv)
 	ipc_chan_free(s.serve);
 	ipc_chan_free(s.state);
 	moves_release(&s.moves);
+	liveness_release(&s.liveness);
 	view_close(s.view);
 	loop_release(&s.loop);
 	return failed;

@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-static bool counts(const struct node *n)
+bool copies_counts(const struct node *n)
 {
 	return !str_is(n->state, "lost") && !str_is(n->availability, "drain");
 }
@@ -28,7 +28,7 @@ bool copies_keeps(const struct node *nodes, size_t n, struct str image, struct s
 	rank_of(image, node, own);
 	/* Each image is asked for by each node: of a thousand nodes some ten are looked at before two come first. */
 	for (size_t i = 0; i < n && (made_here || before < COPIES); i++) {
-		if (!counts(&nodes[i]))
+		if (!copies_counts(&nodes[i]))
 			continue;
 		if (str_eq(nodes[i].id, node)) {
 			here = true;

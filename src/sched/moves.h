@@ -13,6 +13,7 @@ struct move {
 	struct str         id, account;
 	const struct node *from;
 	size_t             asked;                     /* for moves_choose() */
+	int64_t            silent_ms;                 /* how long `from` must have been silent; 0: it is drained */
 };
 
 struct moves {                                        /* zeroed at first */

@@ -1,6 +1,7 @@
 #include "sched/watch.h"
 
 _Static_assert((LEASE_MS + LEASE_GRACE_S * 1000) * 11 / 9 < WATCH_MOVE_MS, "a container would run twice, by clocks of 90 % and 110 %");
+_Static_assert((HEARTBEAT_AFTER_MS + 4 * HEARTBEAT_MS) * 11 / 9 < WATCH_REPLACE_MS, "a few lost heartbeats would make a second instance");
 
 struct watch_verdict watch_node(const struct node *n, int64_t silent_ms, int64_t leading_ms)
 {
@@ -13,5 +14,6 @@ struct watch_verdict watch_node(const struct node *n, int64_t silent_ms, int64_t
 	if (lost && silent_ms < WATCH_LOST_MS)
 		v.state = "up";
 	v.leave = lost ? sure_ms >= WATCH_MOVE_MS : str_is(n->availability, "drain") && silent_ms < WATCH_LOST_MS;
+	v.replace = lost && sure_ms >= WATCH_REPLACE_MS;
 	return v;
 }

@@ -1,5 +1,6 @@
 #include "serve/listen.h"
 
+#include "model/failover.h"
 #include "os/fd.h"
 #include "serve/options.h"
 
@@ -39,6 +40,20 @@ int listen_tcp(const char *flag, const char *text, struct err *e)
 		rc = err_sys(e, "listen on %s", text);
 	freeaddrinfo(found);
 	return rc ? -1 : fd_take(&fd);
+}
+
+int listen_heartbeats(int peer, const char *text, struct err *e)
+{
+	struct sockaddr_storage at;
+	socklen_t size = sizeof at;
+	auto_fd fd = getsockname(peer, (struct sockaddr *)&at, &size) ? -1 : socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	/* The scheduler of a serve that was killed just now may still have it. Only root can share it. */
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &(int){ 1 }, sizeof(int)) || bind(fd, (struct sockaddr *)&at, size))
+		return err_sys(e, "--peer %s: cannot listen there for UDP; choose another address", text);
+	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){ HEARTBEAT_BUFFER }, sizeof(int));
+	shutdown(fd, SHUT_WR);                        /* says ENOTCONN, but takes effect */
+	return fd_take(&fd);
 }
 
 int listen_unix(int run, struct err *e)

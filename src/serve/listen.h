@@ -9,4 +9,7 @@ int listen_tcp(const char *flag, const char *text, struct err *e);
 
 int listen_unix(int run, struct err *e);              /* docker.sock in that directory, root's alone */
 
+/* A UDP socket that can only receive, at the address of the TCP socket `peer`, which is `text`. */
+int listen_heartbeats(int peer, const char *text, struct err *e);
+
 #endif

@@ -43,6 +43,7 @@ struct serve {
 	bool                 uncertified;             /* they could not be made, perhaps for this machine's address */
 	struct child         children[R_COUNT];
 	int                  run, docker, cloudapi, peer, unix_socket;
+	int                  heartbeats;              /* UDP, at the address of `peer` */
 	struct joined        joined[JOINED_MAX];      /* machines that may be given the authority's key; a ring */
 	size_t               joined_n;
 	bool                 stopping, announced;

@@ -277,6 +277,7 @@ static int launch_role(struct child *c, int control, struct err *e)
 		hand_over(&l, "peer", s->peer);
 		break;
 	case R_SCHEDULER:
+		hand_over(&l, "heartbeats", s->heartbeats);
 		arg(&l, state_dir);
 		arg(&l, uid);
 		break;

@@ -160,7 +160,8 @@ static int listen_all(struct serve *s, struct err *e)
 	s->docker = listen_tcp("--docker", s->o.docker, e);
 	s->cloudapi = s->docker == -1 ? -1 : listen_tcp("--cloudapi", s->o.cloudapi, e);
 	s->peer = s->cloudapi == -1 ? -1 : listen_tcp("--peer", s->o.peer, e);
-	return s->docker == -1 || s->cloudapi == -1 || s->peer == -1 ? -1 : 0;
+	s->heartbeats = s->peer < 0 ? s->peer : listen_heartbeats(s->peer, s->o.peer, e);
+	return s->heartbeats == -1 ? -1 : 0;
 }
 
 static int directories(struct serve *s, struct err *e)

@@ -39,6 +39,8 @@ COMMAND(cmd_cluster_init)
 		cl->id = alloc_uuid(c);
 	cl->created.ns = c->now_ns;
 	cl->records = n->records;
+	if (cl->records >= RECORDS_FAILOVER)
+		cl->on_partition = STR("keep");
 	cl->next_vni = cl->next_uid_slot = cl->next_port = 0;
 	if (!n->id.n)
 		n->id = c->node;

@@ -1,6 +1,7 @@
 /* Containers: loading, saving, and `create`: everything that is decided about one before it runs. */
 #include "codec/rec.h"
 #include "store/cmd.h"
+#include "store/failover.h"
 
 #include <errno.h>
 
@@ -293,6 +294,8 @@ COMMAND(cmd_container_create)
 	struct container_create *q = in;
 	struct container *ct = &q->c;
 
+	if (failover_check_label(c, ct, e))
+		return -1;
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);
 	if (decide_name(c, q->name, ct, e) || check_image(c, ct, e) || container_resources(c, ct, &ct->resources, e) ||

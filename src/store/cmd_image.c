@@ -93,6 +93,16 @@ static int note_push(struct command_env *c, const struct image_put *q, struct er
 	return q->refs.n ? image_event(c, "push", q->refs.v[0], repository(q->refs.v[0]), e) : 0;
 }
 
+/* At once, or two other nodes would fetch it. A single node does not track its copies (node/copies.c). */
+static int note_first_copy(struct command_env *c, struct str id, struct err *e)
+{
+	struct strs nodes = { 0 };
+
+	if (txn_keys(c->t, c->a, STR("d/"), 2, &nodes, e))
+		return -1;
+	return nodes.n > 1 && records_known(c, RECORDS_FAILOVER) ? txn_put_raw(c->t, key_make(c->a, "H", c->node, c->account, id), STR(""), e) : 0;
+}
+
 COMMAND(cmd_image_put)
 {
 	struct image_put *q = in;
@@ -107,6 +117,8 @@ COMMAND(cmd_image_put)
 	im->account = c->account;
 	im->put.ns = c->now_ns;
 	if (account_there(c, e) || txn_put(c->t, image_key(c, im->id), image_fields, im, e))
+		return -1;
+	if (note_first_copy(c, im->id, e))
 		return -1;
 	for (size_t i = 0; i < q->refs.n; i++)
 		if (put_tag(c, q->refs.v[i], im->id, e))

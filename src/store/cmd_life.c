@@ -1,7 +1,7 @@
 /* What is wanted of a container after it was created: start, stop, kill, remove... These write wishes; the node makes
  * them so and reports (cmd_node.c). */
 #include "codec/rec.h"
-#include "store/cmd.h"
+#include "store/failover.h"
 
 #include <errno.h>
 
@@ -220,6 +220,8 @@ COMMAND(cmd_container_unpause)
 /* Its node is not there to do it. The pending-work key stays, for a node that comes back with what it had. */
 static int remove_now(struct command_env *c, struct container *ct, struct err *e)
 {
+	if ((is_up(ct) || ct->gen != ct->start_gen) && stale_addresses_retain(c, ct, e))
+		return -1;
 	return container_forget(c, ct, e) || txn_put_raw(c->t, key_make(c->a, "w", ct->node, ct->id, STR_NONE), ct->account, e) ? -1 : 0;
 }
 

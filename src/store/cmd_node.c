@@ -2,9 +2,12 @@
  * container that is gone. Facts of one report are taken in the order of struct node_report. */
 #include "base/map.h"
 #include "codec/rec.h"
-#include "store/cmd.h"
+#include "store/failover.h"
 
 #include <errno.h>
+
+#define RETRY_FIRST_MS 1000                           /* between the starts of a rescheduled container that fail */
+#define RETRY_MAX_MS   16000
 
 static struct str health_key(struct command_env *c, const struct container *ct)
 {
@@ -42,13 +45,16 @@ static int running(struct command_env *c, struct container *ct, const struct nod
 	if (r->gen == ct->gen && !container_is_running(ct) && r->started.ns && r->started.ns == ct->started.ns)
 		return 0;                             /* told again: that run has ended meanwhile */
 	ct->pid = r->pid;
+	ct->error = STR_NONE;
+	ct->error_code = 0;
 	if (again)
 		return 0;
+	if (r->gen == ct->start_gen && stale_addresses_release(c, ct->node, ct->id, e)) /* it came back before this node had cleaned up */
+		return -1;
 	ct->status = STATUS_RUNNING;
 	ct->gen = r->gen;
 	ct->started = r->started;
-	ct->error = STR_NONE;
-	ct->error_code = ct->exit_code = 0;
+	ct->exit_code = 0;
 	ct->oom_killed = false;
 	ct->next_start.ns = 0;
 	if (r->net_gen == ct->net_gen) {              /* it was started with all of them */
@@ -63,6 +69,8 @@ static int running(struct command_env *c, struct container *ct, const struct nod
 
 static int start_failed(struct command_env *c, struct container *ct, const struct node_report *r, struct err *e)
 {
+	bool retry = container_is_rescheduled(ct);    /* no client asked for this start, so none would ask again */
+
 	if (r->gen < ct->gen || container_is_running(ct))
 		return 0;
 	ct->gen = r->gen;
@@ -76,6 +84,12 @@ static int start_failed(struct command_env *c, struct container *ct, const struc
 		ct->status = STATUS_EXITED;
 	if (ct->start_gen != r->gen)                  /* a newer start waits */
 		return 0;
+	if (retry) {
+		ct->backoff_ms = ct->backoff_ms < RETRY_FIRST_MS ? RETRY_FIRST_MS : ct->backoff_ms < RETRY_MAX_MS / 2 ? ct->backoff_ms * 2 : RETRY_MAX_MS;
+		ct->next_start.ns = (r->finished.ns ? r->finished.ns : c->now_ns) + ct->backoff_ms * 1000000;
+		ct->status = STATUS_RESTARTING;
+		return 0;
+	}
 	if (ct->want != WANT_REMOVED)
 		ct->want = ct->host.auto_remove ? WANT_REMOVED : WANT_STOPPED;
 	return free_ports(c, ct, e);
@@ -245,7 +259,7 @@ int container_forget(struct command_env *c, struct container *ct, struct err *e)
  * any more. */
 static int left_behind(struct command_env *c, const struct node_report *r, struct err *e)
 {
-	return r->removed ? txn_del(c->t, key_make(c->a, "w", c->node, r->id, STR_NONE), e) : 0;
+	return r->removed && (stale_addresses_release(c, c->node, r->id, e) || txn_del(c->t, key_make(c->a, "w", c->node, r->id, STR_NONE), e)) ? -1 : 0;
 }
 
 /* The account in the report is a hint; the key "C/" knows. */
@@ -287,7 +301,7 @@ COMMAND(cmd_node_report)
 		return -1;
 	/* A removal needs its wish: --rm has it from the exit, a forced one from the command. */
 	if (r->removed && ct.want == WANT_REMOVED)
-		return container_forget(c, &ct, e);
+		return stale_addresses_release(c, ct.node, ct.id, e) || container_forget(c, &ct, e) ? -1 : 0;
 	return container_save(c, &ct, e);
 }
 

@@ -1,7 +1,7 @@
 /* What operators and the scheduler decide about nodes: availability, labels, lost and back again, removal; and moving
  * containers away from a node. */
 #include "codec/rec.h"
-#include "store/cmd.h"
+#include "store/failover.h"
 
 #include <errno.h>
 
@@ -160,6 +160,8 @@ COMMAND(cmd_node_remove)
 		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it and copy what is needed first, or remove it and them with --force",
 		               STR_ARG(n.name), all.n, v.found.n);
 	more = forget_some(c, &all, &v.found, e);
+	if (!more)
+		more = failover_forget_node(c, n.id, e);
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more > 0 });
 	if (more)
 		return more < 0 ? -1 : 0;
@@ -196,6 +198,8 @@ int container_relocate(struct command_env *c, struct container *ct, struct err *
 		ct->start_gen++;
 	ct->restart_count++;
 	ct->next_start.ns = 0;
+	ct->error = STR_NONE;
+	ct->error_code = ct->backoff_ms = 0;
 	ct->status = ct->status == STATUS_CREATED ? STATUS_CREATED : STATUS_EXITED;
 	return event_container(c, ct, "move", &at, e);
 }
@@ -258,9 +262,11 @@ COMMAND(cmd_container_move)
 		return err_set(e, EPERM, "container %.*s cannot move to another node", STR_ARG(ct.id));
 	if (is_alone(c, &ct, e))
 		return -1;
-	if (!lost && start_is_due(c, &ct))
+	if (lost)
+		return failover_replace(c, &ct, !q->leased, e);
+	if (start_is_due(c, &ct))
 		return err_set(e, EAGAIN, "container %.*s is being started", STR_ARG(ct.id));
-	if (!lost && container_is_running(&ct)) {
+	if (container_is_running(&ct)) {
 		elsewhere = ct;
 		if (ct.move)
 			return err_set(e, EALREADY, "container %.*s is being moved", STR_ARG(ct.id));
@@ -271,8 +277,6 @@ COMMAND(cmd_container_move)
 		ct.stop_timeout_s = container_stop_timeout(&ct);
 		return container_save(c, &ct, e);
 	}
-	if (container_is_running(&ct) && container_died(c, &ct, 137, c->now_ns, e))
-		return -1;
 	ct.move = false;
 	return container_relocate(c, &ct, e) || container_save(c, &ct, e) ? -1 : 0;
 }

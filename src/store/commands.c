@@ -4,6 +4,7 @@
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/cmd.h"
+#include "store/failover.h"
 
 #include <errno.h>
 
@@ -47,6 +48,7 @@ static const struct command_def commands[] = {
 	CMD(CMD_IMAGE_REMOVE,      image_remove,     cmd_image_remove),
 	CMD(CMD_IMAGE_PRUNE,       image_prune,      cmd_image_prune),
 	CMD(CMD_IMAGE_PARENT,      image_step,       cmd_image_parent),
+	NODE_CMD(CMD_IMAGE_HOLDINGS, image_holdings, cmd_image_holdings),
 	CMD(CMD_VOLUME_CREATE,     volume,           cmd_volume_create),
 	CMD(CMD_VOLUME_REMOVE,     by_name,          cmd_volume_remove),
 	CMD(CMD_NETWORK_CREATE,    network,          cmd_network_create),
@@ -54,6 +56,7 @@ static const struct command_def commands[] = {
 	CMD(CMD_NETWORK_CONNECT,   network_join,     cmd_network_connect),
 	CMD(CMD_NETWORK_DISCONNECT, network_leave,   cmd_network_disconnect),
 	NODE_CMD(CMD_NETWORK_SELF, by_id,            cmd_network_self),
+	CMD(CMD_DATACENTER_SET,    datacenter_settings, cmd_datacenter_set),
 	CMD(CMD_PACKAGE_ADD,       package,          cmd_package_add),
 	CMD(CMD_PACKAGE_REMOVE,    by_name,          cmd_package_remove),
 	NODE_CMD(CMD_USAGE_PUT,    usage_put,        cmd_usage_put),

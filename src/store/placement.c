@@ -198,6 +198,7 @@ struct search {
 	struct str          id;                       /* the container */
 	struct place_need   need;
 	struct str          pin;                      /* the only node that can be; "" any */
+	const struct container *replaced;             /* it comes from a lost node; else NULL */
 	struct rules        constraints;
 	struct affinity    *affinities;
 	size_t              naffinities;
@@ -351,6 +352,12 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 	return rules ? rules : fits;
 }
 
+/* Failover is faster where the image is. That counts for less than any soft rule, and is no reason to overcommit a node. */
+static bool starts_sooner(struct search *s, const struct node_room *n)
+{
+	return s->replaced && place_in_full(n, &s->need) && txn_has(s->c->t, key_make(s->c->a, "H", n->node, s->replaced->account, s->replaced->image_id));
+}
+
 static int offer(struct search *s, struct str id)
 {
 	int64_t siblings = siblings_on(s, id), liking = 0;
@@ -364,7 +371,7 @@ static int offer(struct search *s, struct str id)
 		return 1;
 	}
 	if (why(s, &n, &liking) == PLACE_OK)
-		place_offer(&s->choice, id, place_in_full(&n, &s->need), siblings, liking);
+		place_offer(&s->choice, id, place_in_full(&n, &s->need), siblings, 2 * liking + starts_sooner(s, &n));
 	return s->failed || place_done(&s->choice, s->in_full);
 }
 
@@ -432,6 +439,10 @@ int place_choose(struct command_env *c, struct container *ct, struct err *e)
 		return -1;
 	for (size_t i = 0; i < s.constraints.n; i++)
 		s.choice.liking_counts |= s.constraints.v[i].soft;
+	if (ct->node.n && place_lost(c, ct->node)) {
+		s.replaced = ct;
+		s.choice.liking_counts = true;
+	}
 	if (walk(&s, e) || rules_spent(&s.constraints, LABEL_CONSTRAINTS, e))
 		return -1;
 	if (!s.choice.found) {

@@ -18,7 +18,7 @@ void help_list(const struct applet *table, FILE *to)
 	fputs("triton makes Linux machines into one Docker host.\n\n", to);
 	for (const struct applet *a = table; a->name; a++)
 		if (!a->hidden)
-			fprintf(to, "  triton %-9s %s\n", a->name, a->summary);
+			fprintf(to, "  triton %-10s %s\n", a->name, a->summary);
 	fputs("\n`triton help COMMAND` says more. The Docker side is used with the docker command: see `triton help setup`.\n", to);
 }
 

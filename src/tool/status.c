@@ -141,6 +141,11 @@ static void status_print(struct admin *c, const struct status *s)
 	else
 		printf("no voter is known");
 	printf(", log %.*s\n", STR_ARG(table_size(&c->arena, s->state.log_bytes)));
+	if (s->on_partition.n)
+		printf("Failover     on-partition %.*s: a node without a leader %s\n", STR_ARG(s->on_partition),
+		       str_is(s->on_partition, "keep") ? "keeps its containers running" : "stops its reschedulable containers (`triton help datacenter`)");
+	if (s->images_short_of_copies)
+		printf("Images       %lld short of copies (on fewer than two active nodes)\n", (long long)s->images_short_of_copies);
 	if (s->problem.n)
 		printf("Problem      %.*s\n", STR_ARG(s->problem));
 	putchar('\n');

@@ -243,7 +243,7 @@ test_C08_clocks_of_another_speed_let_nothing_run_twice() {
 	leads $fast
 	clock_set $fast 0 1100 1100
 	clock_set $slow 0 900 900
-	for k in 1 2 3 4 5 6; do docker_at 3 run -d --name "sp$k" --restart always bb:1 sleep "4711080$k" >/dev/null; done
+	for k in 1 2 3 4 5 6; do docker_at 3 run -d --name "sp$k" --restart always -l com.triton.on-partition=stop bb:1 sleep "4711080$k" >/dev/null; done
 	for k in 1 2 3 4 5 6; do [ "$(holder "sp$k")" != $slow ] || lost=$k; done
 	for i in 1 2 3; do until_ok 20 write_at $i "speed-$i"; done
 	best_of_three elects_nobody

@@ -430,7 +430,7 @@ holder() { grep -lx "$(node_of 1 "$1")" "$C"/*/data/node | sed 's|.*/\([0-9]*\)/
 copies() { pgrep -fc '^sleep 47110815$' || true; }
 
 test_C20_a_lost_nodes_containers_run_elsewhere_and_never_twice() {
-	docker_at 1 run -d --name moves --restart always bb:1 sleep 47110815 >/dev/null
+	docker_at 1 run -d --name moves --restart always -l com.triton.on-partition=stop bb:1 sleep 47110815 >/dev/null
 	docker_at 1 run -d --name stays bb:1 sleep 1000 >/dev/null
 	n=$(holder moves)
 	o=$((n % 3 + 1))

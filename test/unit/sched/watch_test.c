@@ -43,5 +43,7 @@ TEST(a_new_leader_waits_before_it_judges)
 	CHECK(!watch_node(&lost, INT64_MAX, 0).state);  /* what the last one found out holds */
 	CHECK(!watch_node(&lost, INT64_MAX, 22499).leave);
 	CHECK(watch_node(&lost, INT64_MAX, 22500).leave);
+	CHECK(!watch_node(&lost, INT64_MAX, 8999).replace && !watch_node(&lost, 8999, INT64_MAX).replace);
+	CHECK(watch_node(&lost, 9000, 9000).replace && !watch_node(&up, 9000, 9000).replace);
 	CHECK_STR(watch_node(&lost, 100, 0).state, "up");
 }

@@ -1,0 +1,58 @@
+#include "model/failover.h"
+
+#include "base/version.h"
+
+#include <errno.h>
+
+const struct field datacenter_settings_fields[] = {
+	FIELD(1, datacenter_settings, on_partition, "on_partition", 0),
+	FIELD_END,
+};
+
+const struct field stale_instance_fields[] = {
+	FIELD_LIST(1, stale_instance, endpoints, "endpoints", 0, endpoint_settings_fields,
+	           struct endpoint_settings),
+	FIELD_END,
+};
+
+const struct field image_holdings_fields[] = {
+	FIELD(1, image_holdings, added, "added", 0),
+	FIELD(2, image_holdings, removed, "removed", 0),
+	FIELD_END,
+};
+
+const struct field heartbeat_fields[] = {
+	FIELD(1, heartbeat, node, "node", 0),
+	FIELD(2, heartbeat, ids, "ids", 0),
+	FIELD_END,
+};
+
+int on_partition_check(const char *what, struct str value, struct err *e)
+{
+	if (str_is(value, "keep") || str_is(value, "stop"))
+		return 0;
+	return err_set(e, EINVAL, "invalid value \"%.*s\" for %s; use keep or stop",
+	               STR_ARG(str_head(value, 40)), what);
+}
+
+struct str on_partition_default(const struct cluster *dc)
+{
+	return str_is(dc->on_partition, "keep") ? STR("keep") : STR("stop");
+}
+
+bool container_is_fenced(const struct container *c, const struct cluster *dc)
+{
+	const struct str *label = pairs_get(&c->config.labels, STR(LABEL_ON_PARTITION));
+
+	if (!container_moves(c))
+		return false;
+	/* A leader of an older release assumes that every container is. */
+	return dc->records < RECORDS_FAILOVER || !str_is(label ? *label : dc->on_partition, "keep");
+}
+
+/* A client's start resets restart_count, and a successful one clears the error. */
+bool container_is_rescheduled(const struct container *c)
+{
+	return c->restart_count && container_moves(c) && !container_is_running(c) &&
+	       (c->gen < c->start_gen || c->error.n);
+}

@@ -1,0 +1,51 @@
+/* What becomes of a container whose node loses contact with the leader: the partition policy, and
+ * the records and messages of failover. The timeouts are in sched/watch.h. Plain data. */
+#ifndef MODEL_FAILOVER_H
+#define MODEL_FAILOVER_H
+
+#include "model/image.h"
+
+#define LABEL_ON_PARTITION "com.triton.on-partition"
+
+/* EINVAL unless `value` is "keep" or "stop". `what` names the label or setting. */
+int on_partition_check(const char *what, struct str value, struct err *e);
+
+/* The policy of containers without the label: "keep" or "stop". */
+struct str on_partition_default(const struct cluster *dc);
+
+/* Whether its node must stop it when the lease expires, so that it runs at most once. */
+bool container_is_fenced(const struct container *c, const struct cluster *dc);
+
+/* Whether it was rescheduled and has not run on its new node yet. */
+bool container_is_rescheduled(const struct container *c);
+
+struct datacenter_settings {
+	struct str on_partition;
+};
+extern const struct field datacenter_settings_fields[];
+
+/* Key O/<node>/<container>: addresses that an instance on a lost node may still be using. */
+struct stale_instance {
+	struct endpoints_settings endpoints;
+};
+extern const struct field stale_instance_fields[];
+
+/* Changes to the set of images that a node holds, each as "<account>/<image id>". */
+#define IMAGE_HOLDINGS_MAX 512 /* per list */
+struct image_holdings {
+	struct strs added, removed;
+};
+extern const struct field image_holdings_fields[];
+
+/* A UDP datagram from a node's watchdog to the peer port of the others: these containers run.
+ * A full container id is the only credential; all it can do is delay that container's failover. */
+#define HEARTBEAT_IDS    16
+#define HEARTBEAT_BYTES  1200      /* fits the smallest IPv6 MTU */
+#define HEARTBEAT_BUFFER (4 << 20) /* of a socket: one burst for all containers of a node */
+struct heartbeat {
+	struct str node;
+	struct strs ids;
+};
+extern const struct field heartbeat_fields[];
+
+#endif

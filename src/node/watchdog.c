@@ -1,0 +1,112 @@
+/* The node role's side of the watchdog (role/watchdog.h): keeps its list current and the process
+ * running. A data center of one node needs neither. */
+#include "node/node.h"
+
+#include "base/log.h"
+#include "codec/rec.h"
+#include "ipc/spawn.h"
+#include "model/failover.h"
+#include "os/path.h"
+#include "runtime/watchlist.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <unistd.h>
+
+static struct watched watched_of(const struct local *l)
+{
+	struct str name = l->rec.config.stop_signal;
+	int stop_signal = name.n ? signal_parse(name, NULL) : SIGTERM;
+
+	return (struct watched){
+		.id = l->id,
+		.pid = l->phase == RUNNING && !l->unheard ? l->pid : 0,
+		.stop_signal = stop_signal > 0 ? stop_signal : SIGTERM,
+		.fenced = container_is_fenced(&l->rec, &l->n->policy),
+	};
+}
+
+static int list_peers(struct node_role *n, struct view_txn *t, struct arena *a, struct strs *out,
+                      struct err *e)
+{
+	struct {
+		struct node *v;
+		size_t n;
+	} nodes = { 0 };
+
+	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e))
+		return -1;
+	for (size_t i = 0; i < nodes.n; i++)
+		if (!str_eq(nodes.v[i].id, n->id))
+			strs_add(a, out, nodes.v[i].address);
+	return 0;
+}
+
+static int ensure_process(struct node_role *n, struct arena *a, struct err *e)
+{
+	const char *pid = arena_printf(a, "%d", (int)getpid()).p;
+	const char *args[] = { n->run_path, n->rt.cgroups.instance, pid, NULL };
+	struct pollfd exited = { .fd = n->watchdog.pidfd, .events = POLLIN };
+	struct spawned child;
+
+	if (exited.fd >= 0 && poll(&exited, 1, 0) == 0)
+		return 0;
+	if (spawn(&(struct spawn){ .role = "watchdog", .args = args, .log_fd = -1 }, &child, e))
+		return -1;
+	if (exited.fd >= 0)
+		close(exited.fd);
+	n->watchdog.pidfd = child.pidfd;
+	return 0;
+}
+
+int watchdog_update(struct node_role *n, struct view_txn *t, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct watchlist list = { .node = n->id };
+	struct str id, bytes, old;
+	struct err ignored;
+	void *each;
+
+	/* Until this node has registered, its view may lack containers that the old list has. */
+	if (!n->settled && faccessat(n->rt.run, WATCHLIST_FILE, F_OK, 0) == 0)
+		return ensure_process(n, &a, e);
+	list.containers.v = arena_new_n(&a, struct watched, n->locals.n);
+	for (size_t at = 0; !n->alone && map_next(&n->locals, &at, &id, &each);) {
+		const struct local *l = each;
+
+		if ((l->phase == STARTING || l->phase == RUNNING) && container_moves(&l->rec))
+			list.containers.v[list.containers.n++] = watched_of(l);
+	}
+	if (!list.containers.n) {
+		unlinkat(n->rt.run, WATCHLIST_FILE, 0);
+		return 0;
+	}
+	if (list_peers(n, t, &a, &list.peers, e))
+		return -1;
+	bytes = rec_encode_arena(&a, watchlist_fields, &list);
+	if ((path_read(&a, n->rt.run, WATCHLIST_FILE, bytes.n, &old, &ignored) ||
+	     !str_eq(old, bytes)) &&
+	    path_write(n->rt.run, WATCHLIST_FILE, bytes, 0600, false, e))
+		return -1;
+	return ensure_process(n, &a, e);
+}
+
+void watchdog_sync(struct node_role *n, struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct cluster dc = { 0 };
+	struct err e;
+
+	if (view_get(t, &a, STR("m/cluster"), cluster_fields, &dc, &e) == 1) {
+		dc = (struct cluster){ .records = dc.records,
+			               .on_partition = on_partition_default(&dc) };
+		if (dc.records != n->policy.records ||
+		    !str_eq(dc.on_partition, n->policy.on_partition))
+			n->watchdog.dirty = true;
+		n->policy = dc;
+	}
+	if (n->watchdog.dirty && watchdog_update(n, t, &e))
+		log_failed("the watchdog cannot be updated", &e);
+	n->watchdog.dirty = false;
+}

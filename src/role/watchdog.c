@@ -1,0 +1,203 @@
+#include "role/watchdog.h"
+
+#include "base/clock.h"
+#include "base/ip.h"
+#include "base/log.h"
+#include "codec/rec.h"
+#include "model/failover.h"
+#include "os/cgroup.h"
+#include "os/fd.h"
+#include "os/path.h"
+#include "os/proc.h"
+#include "runtime/watchlist.h"
+#include "sched/watch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define PID_FILE      "watchdog.pid"
+#define WATCHLIST_MAX (64 << 20)
+#define GRACE_MS      (LEASE_GRACE_S * INT64_C(1000))
+
+struct watchdog {
+	int run;
+	struct cgroups cgroups;
+	pid_t node_role;
+	char pid[16];
+	int64_t lease_ms;     /* the latest expiry seen */
+	int64_t signalled_ms; /* the expiry at which stop signals were last sent */
+};
+
+static bool is_running(struct watchdog *w, struct arena *a, const struct watched *c)
+{
+	const char *group = arena_cstr(a, c->id);
+	struct err ignored;
+	pid_t *pids;
+	size_t n = 0;
+
+	if (c->pid)
+		return cgroup_has(&w->cgroups, group, (pid_t)c->pid);
+	return cgroup_pids(a, &w->cgroups, group, &pids, &n, &ignored) == 0 && n > 0;
+}
+
+/* The pidfd is opened before the check, so a reused pid is never signalled. */
+static void send_stop_signal(struct watchdog *w, struct arena *a, const struct watched *c)
+{
+	struct err ignored;
+	auto_fd init = proc_pidfd((pid_t)c->pid, &ignored);
+
+	if (init >= 0 && is_running(w, a, c))
+		proc_pidfd_signal(init, (int)c->stop_signal, &ignored);
+}
+
+/* A node role that is alive sends the stop signals itself. */
+static void fence(struct watchdog *w, struct arena *a, const struct watchlist *list, bool orphaned)
+{
+	int64_t overdue_ms = clock_boot_ms() - w->lease_ms;
+	struct err ignored;
+
+	if (overdue_ms < 0)
+		return;
+	for (size_t i = 0; i < list->containers.n; i++) {
+		const struct watched *c = &list->containers.v[i];
+
+		if (c->fenced && overdue_ms >= GRACE_MS)
+			cgroup_kill(&w->cgroups, arena_cstr(a, c->id), &ignored);
+		else if (c->fenced && orphaned && w->signalled_ms != w->lease_ms)
+			send_stop_signal(w, a, c);
+	}
+	w->signalled_ms = w->lease_ms;
+}
+
+/* A socket per peer: datagrams that wait for the ARP reply of a dead one fill its send buffer. */
+static int peer_socket(struct arena *a, struct str address)
+{
+	struct addrinfo hints = {
+		.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+		.ai_socktype = SOCK_DGRAM,
+	};
+	struct addrinfo *to;
+	struct str host, port;
+	int fd;
+
+	if (!host_port_cut(address, &host, &port) ||
+	    getaddrinfo(arena_cstr(a, host), arena_cstr(a, port), &hints, &to))
+		return -1;
+	fd = socket(to->ai_family, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen))
+		fd_close(&fd);
+	freeaddrinfo(to);
+	return fd;
+}
+
+/* To all nodes, since any of them may be the leader by now. */
+static void send_heartbeats(struct arena *a, const struct watchlist *list, const struct strs *ids)
+{
+	struct strs datagrams = { 0 };
+
+	for (size_t at = 0; at < ids->n; at += HEARTBEAT_IDS) {
+		struct heartbeat beat = { list->node, { ids->v + at, ids->n - at } };
+
+		if (beat.ids.n > HEARTBEAT_IDS)
+			beat.ids.n = HEARTBEAT_IDS;
+		strs_add(a, &datagrams, rec_encode_arena(a, heartbeat_fields, &beat));
+	}
+	for (size_t i = 0; datagrams.n && i < list->peers.n; i++) {
+		auto_fd fd = peer_socket(a, list->peers.v[i]);
+
+		setsockopt(fd, SOL_SOCKET, SO_SNDBUFFORCE, &(int){ HEARTBEAT_BUFFER }, sizeof(int));
+		for (size_t k = 0; fd >= 0 && k < datagrams.n; k++)
+			send(fd, datagrams.v[k].p, datagrams.v[k].n, 0);
+	}
+}
+
+/* Each node role starts its own watchdog, which takes over by writing the pid file. */
+static bool is_replaced(const struct watchdog *w, struct arena *a)
+{
+	struct str pid;
+	struct err e;
+
+	if (path_read(a, w->run, PID_FILE, sizeof w->pid, &pid, &e))
+		return e.code == ENOENT;
+	return !str_is(pid, w->pid);
+}
+
+/* Returns false when this process is no longer needed. */
+static bool watch(struct watchdog *w)
+{
+	auto_arena a = ARENA_INIT;
+	bool orphaned = getppid() != w->node_role, any_running = false, late;
+	int64_t lease_ms = lease_file_read(w->run);
+	struct watchlist list = { 0 };
+	struct strs kept = { 0 };
+	struct str bytes;
+	struct err e;
+
+	if (is_replaced(w, &a))
+		return false;
+	if (lease_ms > w->lease_ms)
+		w->lease_ms = lease_ms;
+	late = clock_boot_ms() >= w->lease_ms - LEASE_MS + HEARTBEAT_AFTER_MS;
+	if (!late && !orphaned)
+		return true;
+	if (path_read(&a, w->run, WATCHLIST_FILE, WATCHLIST_MAX, &bytes, &e) ||
+	    rec_decode(&a, bytes, watchlist_fields, &list, &e))
+		return e.code != ENOENT || !orphaned;
+	fence(w, &a, &list, orphaned);
+	for (size_t i = 0; i < list.containers.n; i++) {
+		const struct watched *c = &list.containers.v[i];
+
+		if (!is_running(w, &a, c))
+			continue;
+		any_running = true;
+		if (!c->fenced)
+			strs_add(&a, &kept, c->id);
+	}
+	if (late)
+		send_heartbeats(&a, &list, &kept);
+	return any_running || !orphaned;
+}
+
+/* Wakes at whole intervals from the lease's expiry, and so exactly at both deadlines. */
+static int sleep_ms(const struct watchdog *w)
+{
+	int rest = (int)((w->lease_ms - clock_boot_ms()) % HEARTBEAT_MS);
+
+	_Static_assert(GRACE_MS % HEARTBEAT_MS == 0, "SIGKILL would come late");
+	return rest > 0 ? rest : rest + HEARTBEAT_MS;
+}
+
+static int start(struct watchdog *w, int argc, char **argv, struct err *e)
+{
+	if (argc != 4)
+		return err_set(e, EINVAL, "the watchdog is started by triton serve");
+	w->node_role = (pid_t)strtol(argv[3], NULL, 10);
+	w->run = open(argv[1], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (w->run < 0)
+		return err_sys(e, "open %s", argv[1]);
+	if (cgroups_open(&w->cgroups, argv[2], e))
+		return -1;
+	snprintf(w->pid, sizeof w->pid, "%d\n", (int)getpid());
+	return path_write(w->run, PID_FILE, str_of(w->pid), 0644, false, e);
+}
+
+int role_watchdog(int argc, char **argv)
+{
+	struct watchdog w = { 0 };
+	struct err e;
+
+	log_open("watchdog", 2, LOG_INFO);
+	if (start(&w, argc, argv, &e)) {
+		log_failed("the watchdog cannot start", &e);
+		return 1;
+	}
+	proc_set_name("triton-watchdog");
+	while (watch(&w))
+		clock_sleep_ms(sleep_ms(&w));
+	return 0;
+}

@@ -1,0 +1,31 @@
+/* The files in the run directory through which the node role instructs the watchdog. A watchdog of
+ * an earlier release may read them. */
+#ifndef RUNTIME_WATCHLIST_H
+#define RUNTIME_WATCHLIST_H
+
+#include "codec/field.h"
+
+#define LEASE_FILE     "lease"     /* its expiry by clock_boot_ms(), as 20 digits */
+#define WATCHLIST_FILE "watchlist" /* struct watchlist */
+
+struct watched {
+	struct str id;
+	int64_t pid; /* of its init; 0 while it starts */
+	int64_t stop_signal;
+	bool fenced; /* see container_is_fenced() */
+};
+
+struct watchlist {
+	struct str node;
+	struct strs peers; /* "HOST:PORT" of the other nodes */
+	struct {
+		struct watched *v;
+		size_t n;
+	} containers;
+};
+extern const struct field watchlist_fields[];
+
+/* The expiry in LEASE_FILE; 0 if the file is missing, damaged or from another boot. */
+int64_t lease_file_read(int run_dir);
+
+#endif

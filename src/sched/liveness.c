@@ -1,0 +1,31 @@
+#include "sched/liveness.h"
+
+#include "sched/watch.h"
+
+void liveness_heard(struct liveness *l, struct str id, int64_t now_ms)
+{
+	map_count_set(&l->until, id, (size_t)(now_ms + HEARTBEAT_TIMEOUT_MS));
+}
+
+bool liveness_may_run(const struct liveness *l, struct str id, int64_t now_ms)
+{
+	return now_ms < l->since_ms + HEARTBEAT_TIMEOUT_MS ||
+	       now_ms < (int64_t)map_count(&l->until, id);
+}
+
+bool liveness_expire(struct liveness *l, int64_t now_ms)
+{
+	size_t before = l->until.n;
+	struct str id;
+	void *ignored;
+
+	for (size_t at = 0; map_next(&l->until, &at, &id, &ignored);)
+		if (!liveness_may_run(l, id, now_ms))
+			map_del(&l->until, id);
+	return l->until.n < before;
+}
+
+void liveness_release(struct liveness *l)
+{
+	map_release(&l->until);
+}

@@ -1,0 +1,189 @@
+#include "store/failover.h"
+
+#include <errno.h>
+
+#define FORGET_KEYS 256 /* of each kind, per command */
+
+static int require_upgrade(struct command_env *c, const char *what, struct err *e)
+{
+	if (records_known(c, RECORDS_FAILOVER))
+		return 0;
+	return err_set(e, EPERM,
+	               "%s needs this release of triton on every node; finish the upgrade", what);
+}
+
+COMMAND(cmd_datacenter_set)
+{
+	const struct datacenter_settings *q = in;
+	struct cluster dc = { 0 };
+
+	(void)result;
+	if (operators_only(c, e) || on_partition_check("on-partition", q->on_partition, e) ||
+	    cluster_load(c, &dc, e))
+		return -1;
+	if (str_eq(q->on_partition, on_partition_default(&dc)))
+		return 0;
+	dc.on_partition = q->on_partition;
+	return require_upgrade(c, "on-partition keep", e) || cluster_save(c, &dc, e) ? -1 : 0;
+}
+
+int failover_check_label(struct command_env *c, const struct container *ct, struct err *e)
+{
+	const struct str *label = pairs_get(&ct->config.labels, STR(LABEL_ON_PARTITION));
+
+	if (label && str_is(*label, "keep"))
+		return require_upgrade(c, "label " LABEL_ON_PARTITION "=keep", e);
+	return label ? on_partition_check("label " LABEL_ON_PARTITION, *label, e) : 0;
+}
+
+COMMAND(cmd_image_holdings)
+{
+	const struct image_holdings *q = in;
+
+	(void)result;
+	if (!txn_has(c->t, key_make(c->a, "d", c->node, STR_NONE, STR_NONE)))
+		return err_set(e, ENOENT, "No such node: %.*s", STR_ARG(c->node));
+	for (size_t i = 0; i < q->added.n; i++)
+		if (txn_put_raw(c->t, key_make(c->a, "H", c->node, q->added.v[i], STR_NONE),
+		                STR(""), e))
+			return -1;
+	for (size_t i = 0; i < q->removed.n; i++)
+		if (txn_del(c->t, key_make(c->a, "H", c->node, q->removed.v[i], STR_NONE), e))
+			return -1;
+	return 0;
+}
+
+/* --- addresses of stale instances --- */
+
+static bool is_static(const struct endpoint_settings *ep)
+{
+	return ep->want_ip.n || ep->want_ip6.n || ep->want_mac.n;
+}
+
+static void take_addresses(struct endpoints_settings *from, struct endpoints_settings *to)
+{
+	for (size_t i = 0; i < from->n; i++) {
+		struct endpoint_settings *ep = &from->v[i];
+
+		if (!ep->ip.n || is_static(ep))
+			continue;
+		to->v[to->n++] = (struct endpoint_settings){
+			.network_id = ep->network_id,
+			.ip = ep->ip,
+			.ip6 = ep->ip6,
+			.mac = ep->mac,
+		};
+		ep->ip = ep->ip6 = ep->mac = STR_NONE;
+	}
+}
+
+int stale_addresses_retain(struct command_env *c, struct container *ct, struct err *e)
+{
+	struct str key = key_make(c->a, "O", ct->node, ct->id, STR_NONE);
+	struct stale_instance earlier = { 0 }, all = { 0 };
+
+	if (!records_known(c, RECORDS_FAILOVER))
+		return 0;
+	if (txn_get(c->t, c->a, key, stale_instance_fields, &earlier, e) < 0)
+		return -1;
+	all.endpoints.v = arena_new_n(c->a, struct endpoint_settings,
+	                              earlier.endpoints.n + ct->endpoints.n + ct->leaving.n);
+	take_addresses(&earlier.endpoints, &all.endpoints);
+	take_addresses(&ct->endpoints, &all.endpoints);
+	take_addresses(&ct->leaving, &all.endpoints);
+	return all.endpoints.n ? txn_put(c->t, key, stale_instance_fields, &all, e) : 0;
+}
+
+int stale_addresses_release(struct command_env *c, struct str node, struct str id, struct err *e)
+{
+	struct str key = key_make(c->a, "O", node, id, STR_NONE);
+	struct stale_instance stale = { 0 };
+	int found = txn_get(c->t, c->a, key, stale_instance_fields, &stale, e);
+
+	if (found <= 0)
+		return found;
+	for (size_t i = 0; i < stale.endpoints.n; i++)
+		if (free_address(c, &stale.endpoints.v[i], id, e))
+			return -1;
+	return txn_del(c->t, key, e);
+}
+
+int failover_forget_node(struct command_env *c, struct str node, struct err *e)
+{
+	struct str prefix = key_prefix(c->a, "O", node, STR_NONE);
+	struct strs stale = { 0 }, images = { 0 };
+	size_t until = txn_set(c->t).n + (256 << 10);
+
+	if (txn_keys(c->t, c->a, prefix, FORGET_KEYS, &stale, e) ||
+	    txn_keys(c->t, c->a, key_prefix(c->a, "H", node, STR_NONE), FORGET_KEYS, &images, e))
+		return -1;
+	for (size_t i = 0; i < stale.n; i++) {
+		if (txn_set(c->t).n >= until)
+			return 1;
+		if (stale_addresses_release(c, node, str_drop(stale.v[i], prefix.n), e))
+			return -1;
+	}
+	for (size_t i = 0; i < images.n; i++)
+		if (txn_del(c->t, images.v[i], e))
+			return -1;
+	return stale.n == FORGET_KEYS || images.n == FORGET_KEYS;
+}
+
+/* --- replacing a container --- */
+
+/* A label never changes, but the lost node may have missed a change of the default. */
+static bool may_still_run(const struct container *ct, const struct cluster *dc)
+{
+	return !container_is_fenced(ct, dc) ||
+	       (dc->on_partition.n && !pairs_get(&ct->config.labels, STR(LABEL_ON_PARTITION)));
+}
+
+static int replace(struct command_env *c, struct str id, const struct cluster *dc, struct err *e)
+{
+	struct container ct = { 0 };
+	bool renumber;
+
+	if (container_load(c, id, &ct, e))
+		return -1;
+	for (size_t i = 0; i < ct.endpoints.n; i++)
+		if (is_static(&ct.endpoints.v[i]) && !container_is_fenced(&ct, dc))
+			return err_set(
+				e, EBUSY,
+				"its static address may still be in use there; create it with "
+				"the label " LABEL_ON_PARTITION "=stop to allow failover");
+	renumber = may_still_run(&ct, dc);
+	if ((renumber && stale_addresses_retain(c, &ct, e)) ||
+	    (container_is_running(&ct) && container_died(c, &ct, 137, c->now_ns, e)) ||
+	    (renumber && endpoints_ready(c, &ct, e)))
+		return -1;
+	ct.move = false;
+	return container_relocate(c, &ct, e) || container_save(c, &ct, e) ? -1 : 0;
+}
+
+int failover_replace(struct command_env *c, const struct container *ct, bool lease_over,
+                     struct err *e)
+{
+	struct txn_mark mark = txn_mark(c->t);
+	int64_t events = *c->event_n;
+	struct container stuck = *ct;
+	struct cluster dc = { 0 };
+	struct err why;
+
+	if (cluster_load(c, &dc, e))
+		return -1;
+	if (!lease_over && container_is_fenced(ct, &dc))
+		return err_set(e, EAGAIN,
+		               "container %.*s must wait until its node's lease has expired",
+		               STR_ARG(ct->id));
+	if (replace(c, ct->id, &dc, &why) == 0)
+		return 0;
+	if (why.code != ENOSPC && why.code != EBUSY && why.code != EINVAL && why.code != ENOENT)
+		return err_set(e, why.code, "%s", why.msg);
+	stuck.error =
+		arena_printf(c->a, "its node is lost and it cannot be rescheduled: %s", why.msg);
+	stuck.error_code = EAGAIN;
+	if (str_eq(stuck.error, ct->error))
+		return err_set(e, ENOSPC, "%s", why.msg);
+	*c->event_n = events;
+	return txn_undo(c->t, mark, e) || container_save(c, &stuck, e) ? -1 : 0;
+}

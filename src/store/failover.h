@@ -1,0 +1,29 @@
+/* The part of failover that runs in commands. Private to store/. */
+#ifndef STORE_FAILOVER_H
+#define STORE_FAILOVER_H
+
+#include "model/failover.h"
+#include "store/cmd.h"
+
+COMMAND(cmd_datacenter_set);
+COMMAND(cmd_image_holdings);
+
+/* Checks the on-partition label of a new container. */
+int failover_check_label(struct command_env *c, const struct container *ct, struct err *e);
+
+/* Reschedules a container of a lost node and saves it. `lease_over`: the node's lease has surely
+ * expired; EAGAIN if the container has to wait for that. When it has nowhere to go, the first call
+ * succeeds and only records the cause as its error; later calls fail with that cause. */
+int failover_replace(struct command_env *c, const struct container *ct, bool lease_over,
+                     struct err *e);
+
+/* Takes from `ct` the automatic addresses that its instance on ct->node may still be using. They
+ * stay allocated until stale_addresses_release(), when that instance is known to be gone. */
+int stale_addresses_retain(struct command_env *c, struct container *ct, struct err *e);
+int stale_addresses_release(struct command_env *c, struct str node, struct str id, struct err *e);
+
+/* Drops the stale addresses and image holdings of a node that is being removed. Returns 1 when
+ * more are left for another command. */
+int failover_forget_node(struct command_env *c, struct str node, struct err *e);
+
+#endif

@@ -1,0 +1,151 @@
+#include "store/image_census.h"
+
+#include "base/map.h"
+#include "base/version.h"
+#include "codec/rec.h"
+#include "model/keys.h"
+#include "sched/copies.h"
+
+/* A subset of image_fields. */
+static const struct field census_image_fields[] = {
+	FIELD(1, census_image, id, "id", 0),
+	FIELD(2, census_image, account, "account", 0),
+	FIELD(16, census_image, parent, "parent", 0),
+	FIELD(20, census_image, made_on, "made_on", 0),
+	FIELD_END,
+};
+
+static struct str name_of(struct arena *a, struct str account, struct str id)
+{
+	return arena_printf(a, "%.*s/%.*s", STR_ARG(account), STR_ARG(id));
+}
+
+static void set_wanted(const struct map *index, struct str name, bool wanted)
+{
+	struct census_image *image = map_get(index, name);
+
+	if (image)
+		image->wanted = wanted;
+}
+
+static int want_tagged(struct view_txn *t, const struct map *index, struct err *e)
+{
+	struct view_scan scan;
+	struct str key, val;
+
+	if (view_scan(t, &scan, STR("t/"), e))
+		return -1;
+	while (view_next(&scan, &key, &val)) {
+		auto_arena a = ARENA_INIT;
+		struct image_tag tag = { 0 };
+
+		if (rec_decode(&a, val, image_tag_fields, &tag, NULL) == 0)
+			set_wanted(index, name_of(&a, tag.account, tag.image_id), true);
+	}
+	view_scan_end(&scan);
+	return 0;
+}
+
+static int want_used(struct view_txn *t, const struct map *index, struct str account, struct err *e)
+{
+	auto_arena keys = ARENA_INIT;
+	struct view_scan scan;
+	struct str key, val;
+
+	if (view_scan(t, &scan, key_prefix(&keys, "c", account, STR_NONE), e))
+		return -1;
+	while (view_next(&scan, &key, &val)) {
+		auto_arena a = ARENA_INIT;
+		struct container c = { 0 };
+
+		if (rec_decode(&a, val, container_held_fields, &c, NULL))
+			continue;
+		set_wanted(index, name_of(&a, account, c.image_id), true);
+		for (size_t i = 0; i < c.mounts.n; i++)
+			if (c.mounts.v[i].image_id.n)
+				set_wanted(index, name_of(&a, account, c.mounts.v[i].image_id),
+				           true);
+	}
+	view_scan_end(&scan);
+	return 0;
+}
+
+/* The parent of another image needs copies of its own only if it has a tag or a container. */
+static int find_wanted(struct view_txn *t, struct arena *a, const struct image_census *c,
+                       const struct map *index, struct err *e)
+{
+	const struct census_image *images = c->images.v;
+	struct str searched = STR_NONE;
+
+	for (size_t i = 0; i < c->images.n; i++)
+		if (images[i].parent.n)
+			set_wanted(index, name_of(a, images[i].account, images[i].parent), false);
+	if (want_tagged(t, index, e))
+		return -1;
+	for (size_t i = 0; i < c->images.n; i++) {
+		if (images[i].wanted || str_eq(images[i].account, searched))
+			continue;
+		searched = images[i].account;
+		if (want_used(t, index, searched, e))
+			return -1;
+	}
+	return 0;
+}
+
+static int count_copies(struct view_txn *t, struct arena *a, struct str node,
+                        const struct map *index, struct err *e)
+{
+	struct str prefix = key_prefix(a, "H", node, STR_NONE), key, val;
+	struct view_scan scan;
+
+	if (view_scan(t, &scan, prefix, e))
+		return -1;
+	while (view_next(&scan, &key, &val)) {
+		struct census_image *image = map_get(index, str_drop(key, prefix.n));
+
+		if (image) {
+			image->copies++;
+			image->holder = node;
+		}
+	}
+	view_scan_end(&scan);
+	return 0;
+}
+
+int image_census_take(struct view_txn *t, struct arena *a, struct image_census *out, struct err *e)
+{
+	struct map index = { 0 }; /* "<account>/<image id>" -> struct census_image */
+	struct cluster dc = { 0 };
+	int rc;
+
+	*out = (struct image_census){ 0 };
+	if (view_get(t, a, STR("m/cluster"), cluster_fields, &dc, e) < 0 ||
+	    view_list(t, a, STR("d/"), node_fields, sizeof(*out->nodes.v), &out->nodes, e) ||
+	    view_list(t, a, STR("i/"), census_image_fields, sizeof(*out->images.v), &out->images,
+	              e))
+		return -1;
+	out->tracked = dc.records >= RECORDS_FAILOVER;
+	for (size_t i = 0; i < out->images.n; i++) {
+		struct census_image *image = &out->images.v[i];
+
+		image->wanted = true;
+		map_put(&index, name_of(a, image->account, image->id), image);
+	}
+	rc = find_wanted(t, a, out, &index, e);
+	for (size_t i = 0; rc == 0 && i < out->nodes.n; i++)
+		if (copies_counts(&out->nodes.v[i]))
+			rc = count_copies(t, a, out->nodes.v[i].id, &index, e);
+	map_release(&index);
+	return rc;
+}
+
+int64_t image_census_short(const struct image_census *c)
+{
+	int64_t count = 0;
+
+	if (!c->tracked || c->nodes.n < COPIES)
+		return 0;
+	for (size_t i = 0; i < c->images.n; i++)
+		count += c->images.v[i].wanted && c->images.v[i].copies < COPIES;
+	return count;
+}

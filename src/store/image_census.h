@@ -1,0 +1,33 @@
+/* Which images have how many copies, from the keys H/ that nodes maintain. Reads every image
+ * record of the data center once. */
+#ifndef STORE_IMAGE_CENSUS_H
+#define STORE_IMAGE_CENSUS_H
+
+#include "model/image.h"
+#include "store/view.h"
+
+struct census_image {
+	struct str id, account, parent, made_on;
+	bool wanted;       /* false for an intermediate build step that nothing uses */
+	size_t copies;     /* on nodes that are neither lost nor drained */
+	struct str holder; /* one of those nodes */
+};
+
+struct image_census {
+	struct {
+		struct node *v;
+		size_t n;
+	} nodes;
+	struct {
+		struct census_image *v; /* by account */
+		size_t n;
+	} images;
+	bool tracked; /* false until every node is upgraded: `copies` is 0 for all */
+};
+
+int image_census_take(struct view_txn *t, struct arena *a, struct image_census *out, struct err *e);
+
+/* How many images have fewer than COPIES copies; 0 in a data center of one node. */
+int64_t image_census_short(const struct image_census *c);
+
+#endif
