@@ -1,5 +1,6 @@
 #include "image/tree.h"
 
+#include "os/ns.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -8,7 +9,6 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#define IDS           65536
 #define NOBODY        65534
 #define DIRS_MAX      (64 << 20)                      /* bytes kept for directory times */
 #define DEVICES_MAX   (4 << 20)                       /* bytes kept for the paths of skipped devices */
@@ -373,10 +373,10 @@ static int put_entry(struct tree *t, struct tar_reader *r, const struct tar_entr
 	return 0;
 }
 
-/* Containers have 65,536 ids. What belongs to others, such as the one who built the image on a company's machine, is nobody's. */
+/* What belongs to an id that no container has is nobody's. */
 static int64_t known_id(int64_t id)
 {
-	return id < 0 || id >= IDS ? NOBODY : id;
+	return id < 0 || id > NS_ID_MAX ? NOBODY : id;
 }
 
 int tree_entry(struct tree *t, struct tar_reader *r, const struct tar_entry *entry, struct err *e)

@@ -40,7 +40,7 @@ struct unpack_result {
 int unpack_stream(int blob, int root, const struct unpack_job *job, struct unpack_result *out, struct err *e);
 
 /* The same in children without rights: own user, mount, pid, net and ipc namespace, root directory = the layer, seccomp, few capabilities; `root`
- * is seen through an idmapped mount so that ids 0..65535 land on disk as they are. Two processes: one inflates (none with `plain`), one writes. The
+ * is seen through an idmapped mount so that ids land on disk as they are. Two processes: one inflates (none with `plain`), one writes. The
  * caller is root and blocks until the end: call it in a child. `root` must be a directory owned by 0. */
 int unpack_sandboxed(int blob, int root, const struct unpack_job *job, struct unpack_result *out, struct err *e);
 

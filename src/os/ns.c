@@ -1,4 +1,5 @@
 #include "os/ns.h"
+#include "base/rand.h"
 #include "os/fd.h"
 
 #include <errno.h>
@@ -12,28 +13,43 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static int write_map(pid_t pid, const char *file, uint32_t first, uint32_t count, struct err *e)
+void ns_map_plan(uint32_t first, uint32_t count, uint64_t random, struct ns_extent map[3])
 {
-	char path[64], text[64];
+	/* The ring has `count` ids to spare. Earlier builds gave out private ranges on it: those must be the gap. */
+	uint32_t high = NS_RING_SIZE - count;
+	uint32_t gap = first >= NS_RING_FIRST ? first - NS_RING_FIRST : (uint32_t)(random % high);
+
+	map[0] = (struct ns_extent){ 0, first, count };
+	map[1] = (struct ns_extent){ count, NS_RING_FIRST + gap + count, high - gap };
+	map[2] = (struct ns_extent){ NS_RING_SIZE - gap, NS_RING_FIRST, gap };
+}
+
+static int write_map(pid_t pid, const char *file, const struct ns_extent map[3], struct err *e)
+{
+	char path[64], text[128] = "";
 	auto_fd fd = -1;
-	int n;
+	size_t n = 0;
 
 	snprintf(path, sizeof path, "/proc/%d/%s", (int)pid, file);
-	n = snprintf(text, sizeof text, "0 %u %u\n", first, count);
+	for (int i = 0; i < 3 && map[i].count; i++)
+		n += (size_t)snprintf(text + n, sizeof text - n, "%u %u %u\n", map[i].inside, map[i].outside, map[i].count);
 	fd = open(path, O_WRONLY | O_CLOEXEC);
-	if (fd < 0 || write(fd, text, (size_t)n) != n)
+	/* EPERM: we are in a user namespace ourselves, which lacks the ring. Then the private range must do. */
+	if (fd < 0 || (write(fd, text, n) < 0 && (errno != EPERM || write(fd, text, strcspn(text, "\n")) < 0)))
 		return err_sys(e, "write %s", path);
 	return 0;
 }
 
 int ns_map_ids(pid_t pid, uint32_t first, uint32_t count, struct err *e)
 {
-	if (write_map(pid, "uid_map", first, count, e) || write_map(pid, "gid_map", first, count, e))
-		return -1;
-	return 0;
+	struct ns_extent map[3];
+
+	ns_map_plan(first, count, rand_u64(), map);
+	return write_map(pid, "uid_map", map, e) || write_map(pid, "gid_map", map, e) ? -1 : 0;
 }
 
-int ns_first_id(pid_t pid, uint32_t *first, struct err *e)
+/* The host ids at which the first two extents begin. Returns how many there are. */
+static int read_map(pid_t pid, uint32_t *first, uint32_t *second, struct err *e)
 {
 	char path[64], text[128];
 	auto_fd fd = -1;
@@ -45,7 +61,22 @@ int ns_first_id(pid_t pid, uint32_t *first, struct err *e)
 	if (n <= 0)
 		return err_sys(e, "read %s", path);
 	text[n] = 0;
-	return sscanf(text, "%*u %u", first) == 1 ? 0 : err_set(e, EINVAL, "%s has no ids", path);
+	n = sscanf(text, "%*u %u %*u %*u %u", first, second);
+	return n > 0 ? (int)n : err_set(e, EINVAL, "%s has no ids", path);
+}
+
+int ns_first_id(pid_t pid, uint32_t *first, struct err *e)
+{
+	uint32_t second;
+
+	return read_map(pid, first, &second, e) < 0 ? -1 : 0;
+}
+
+bool ns_has_high_ids(pid_t pid)
+{
+	uint32_t first, second;
+
+	return read_map(pid, &first, &second, NULL) == 2;
 }
 
 int ns_open(pid_t pid, const char *name, struct err *e)

@@ -4,11 +4,21 @@
 
 #include "base/err.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-/* Write the maps of the user namespace of `pid`: ids 0..count-1 inside are first.. outside. The caller has CAP_SETUID and
- * CAP_SETGID in the parent namespace. Once per namespace. */
+#define NS_ID_MAX     2147483647                      /* the highest id inside, as in Docker */
+#define NS_RING_FIRST 2147435072u                     /* host ids: where the private ranges end */
+#define NS_RING_SIZE  2147483648u
+
+/* Ids 0..count-1 inside are the private host ids first... The host has too few ids to give each namespace its own up to NS_ID_MAX, so the high
+ * ones lie on a ring that all share, each from a random place on it: the same id in two namespaces is two users to the kernel. */
+struct ns_extent { uint32_t inside, outside, count; };
+void ns_map_plan(uint32_t first, uint32_t count, uint64_t random, struct ns_extent map[3]); /* an extent may be empty */
+bool ns_has_high_ids(pid_t pid);                      /* false also when it cannot be told */
+
+/* Write such maps for the user namespace of `pid`. The caller has CAP_SETUID and CAP_SETGID in the parent namespace. Once per namespace. */
 int ns_map_ids(pid_t pid, uint32_t first, uint32_t count, struct err *e);
 
 /* What is id 0 in the user namespace of `pid`, seen from the caller's. */

@@ -6,6 +6,7 @@
 #include "codec/inflate.h"
 #include "codec/tar.h"
 #include "os/fd.h"
+#include "os/ns.h"
 #include "os/path.h"
 #include "os/xattr.h"
 
@@ -20,7 +21,6 @@
 
 #define CHUNK     (256 << 10)
 #define DEPTH_MAX 256
-#define ID_MAX    65535                               /* the container's range */
 #define ID_NOBODY 65534
 #define DIRS_MAX  65536                               /* whose times are remembered; they take up to 256 MB of names */
 
@@ -311,8 +311,16 @@ struct input {
 
 static void owner_of(const struct input *in, const struct tar_entry *t, uid_t *uid, gid_t *gid)
 {
-	*uid = in->how->how.copy_uid_gid ? in->how->uid : t->uid > ID_MAX || t->uid < 0 ? ID_NOBODY : (uid_t)t->uid;
-	*gid = in->how->how.copy_uid_gid ? in->how->gid : t->gid > ID_MAX || t->gid < 0 ? ID_NOBODY : (gid_t)t->gid;
+	*uid = in->how->how.copy_uid_gid ? in->how->uid : t->uid > NS_ID_MAX || t->uid < 0 ? ID_NOBODY : (uid_t)t->uid;
+	*gid = in->how->how.copy_uid_gid ? in->how->gid : t->gid > NS_ID_MAX || t->gid < 0 ? ID_NOBODY : (gid_t)t->gid;
+}
+
+/* EINVAL: an earlier build started the container, with 16-bit ids. */
+static int set_owner(int dir, const char *name, uid_t uid, gid_t gid)
+{
+	if (fchownat(dir, name, uid, gid, AT_SYMLINK_NOFOLLOW) == 0)
+		return 0;
+	return errno != EINVAL ? -1 : fchownat(dir, name, uid > UINT16_MAX ? ID_NOBODY : uid, gid > UINT16_MAX ? ID_NOBODY : gid, AT_SYMLINK_NOFOLLOW);
 }
 
 /* Clean name below the destination: no empty parts, no "." and "..". */
@@ -435,7 +443,7 @@ static int entry_in(struct input *in, const struct tar_entry *t, struct err *e)
 	if (t->type == TAR_LINK)
 		return link_in(in, &a, t, dir, last, e);
 	owner_of(in, t, &uid, &gid);
-	if (fchownat(dir, last, uid, gid, AT_SYMLINK_NOFOLLOW))
+	if (set_owner(dir, last, uid, gid))
 		return err_sys(e, "set the owner of %s", last);
 	if (t->type != TAR_SYMLINK && fchmodat(dir, last, t->mode & 07777, 0))
 		return err_sys(e, "set the mode of %s", last);

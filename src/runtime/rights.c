@@ -47,7 +47,7 @@ int rights_become(const struct rights *r, uint32_t uid, uint32_t gid, struct err
 		return err_sys(e, "keep capabilities");
 	if (syscall(SYS_setresgid, gid, gid, gid) || syscall(SYS_setresuid, uid, uid, uid))
 		return errno != EINVAL ? err_sys(e, "become user %u:%u", uid, gid) :
-			err_set(e, EINVAL, "user %u:%u: a container has the ids 0 to 65535, all of them with --userns=host only", uid, gid);
+			err_set(e, EINVAL, "user %u:%u: " IDS_LIMITED, uid, gid);
 	prctl(PR_SET_DUMPABLE, 0);                    /* new ids have made it what fs.suid_dumpable says */
 	if (permitted(&have, e))
 		return -1;

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define IDS_LIMITED "this user namespace has only the ids 0 to 65535: restart the containers that share it"
+
 struct rights {
 	uint64_t caps;                                /* what root keeps; others have them in the bounding set only */
 	bool     seccomp, no_new_privs;               /* seccomp: the built-in filter */

@@ -1,12 +1,12 @@
 /* Which user a process runs as: Docker's "user[:group]" against the image's own /etc/passwd and /etc/group. The files are
  * hostile; this runs inside the container's user namespace. */
 #include "runtime/parts.h"
+#include "os/ns.h"
 #include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
 
-#define ID_MAX 0x7fffffff
 #define FILE_MAX (4 << 20)
 
 /* Fields of "a:b:c:..." into v[]; the count found. */
@@ -23,7 +23,7 @@ static bool to_id(struct str s, uint32_t *id)
 {
 	uint64_t v;
 
-	if (!str_to_u64(s, &v) || v > ID_MAX)
+	if (!str_to_u64(s, &v) || v > NS_ID_MAX)
 		return false;
 	*id = (uint32_t)v;
 	return true;
@@ -104,6 +104,18 @@ static void add_memberships(struct str group, struct user *u)
 	}
 }
 
+static int out_of_range(struct str id, struct err *e)
+{
+	return err_set(e, EINVAL, "id %.*s: uids and gids must be in range 0-%d", STR_ARG(str_head(id, 64)), NS_ID_MAX);
+}
+
+static int no_group(struct str name, struct err *e)
+{
+	if (all_digits(name))
+		return out_of_range(name, e);
+	return err_set(e, EINVAL, "unable to find group %.*s: no matching entries in group file", STR_ARG(str_head(name, 64)));
+}
+
 int user_resolve(struct str passwd, struct str group, struct str spec, const struct strs *extra, struct user *u, struct err *e)
 {
 	struct str who, grp;
@@ -119,20 +131,17 @@ int user_resolve(struct str passwd, struct str group, struct str spec, const str
 		if (!all_digits(who))
 			return err_set(e, EINVAL, "unable to find user %.*s: no matching entries in passwd file", STR_ARG(str_head(who, 64)));
 		if (!to_id(who, &u->uid))
-			return err_set(e, EINVAL, "uids and gids must be in range 0-%d", ID_MAX);
+			return out_of_range(who, e);
 	}
-	if (has_group) {
-		if (!find_group(group, grp, &u->gid))
-			return err_set(e, EINVAL, "unable to find group %.*s: no matching entries in group file", STR_ARG(str_head(grp, 64)));
-	}
+	if (has_group && !find_group(group, grp, &u->gid))
+		return no_group(grp, e);
 	if (!has_group && u->name[0])
 		add_memberships(group, u);
 	for (size_t i = 0; i < extra->n; i++) {
 		uint32_t gid;
 
 		if (!find_group(group, extra->v[i], &gid))
-			return err_set(e, EINVAL, "unable to find group %.*s: no matching entries in group file",
-				STR_ARG(str_head(extra->v[i], 64)));
+			return no_group(extra->v[i], e);
 		add_group(u, gid);
 	}
 	return 0;

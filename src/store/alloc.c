@@ -1,11 +1,12 @@
 /* Decisions that must be unique: ids, names, uid ranges, ports. Each leaves a key behind, so a second
  * holder is impossible. */
 #include "store/cmd.h"
+#include "os/ns.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-#define SLOTS_MAX        65000                        /* host uids stay below 2^32 */
+#define SLOTS_MAX        (int)((NS_RING_FIRST - UID_BASE) / UID_RANGE) /* 32,752 */
 #define EPHEMERAL_FIRST  32768
 #define EPHEMERAL_LAST   60999
 #define PORTS_FEW        16                           /* of a container; with no more it is not asked what its account has */

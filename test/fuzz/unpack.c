@@ -106,7 +106,7 @@ static int is_forbidden(const char *path, const struct stat *st, int type, struc
 	for (char *name = names; n > 0 && name < names + n; name += strlen(name) + 1)
 		if (!strncmp(name, "trusted.", 8) || (!strncmp(name, "user.overlay.", 13) && strcmp(name, "user.overlay.opaque")))
 			return 1;
-	return type != FTW_NS && (S_ISBLK(st->st_mode) || st->st_rdev || st->st_uid >= UNPACK_ID_COUNT);
+	return type != FTW_NS && (S_ISBLK(st->st_mode) || st->st_rdev || st->st_uid > INT32_MAX);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)

@@ -401,7 +401,7 @@ TEST(odd_ids_times_and_names_I10_I11)
 	root = accepted(ENTRIES({ .name = STR("."), .type = TAR_DIR, .mode = 0 }, { .name = STR("late"), .mtime_ns = 8589934592ll * 1000000000 },
 		{ .name = STR("far"), .uid = 2147483653, .gid = 65536 }, F("new\nline"), F("\x1b[31m")));
 	CHECK_INT(stat_at(root, "far").st_uid, 65534);
-	CHECK_INT(stat_at(root, "far").st_gid, 65534);
+	CHECK_INT(stat_at(root, "far").st_gid, 65536);
 	CHECK_INT(stat_at(root, ".").st_mode & 07777, 0);
 	CHECK_INT(stat_at(root, "late").st_mtime, 8589934592ll);
 	CHECK(S_ISREG(stat_at(root, "new\nline").st_mode));
