@@ -26,7 +26,7 @@ say    = @printf '  %-5s %s\n' $(1) $(2)
 
 # --- what there is ----------------------------------------------------------------------------------
 
-SRC   := triton.c $(sort $(shell find src -name '*.c'))
+SRC   := triton.c $(sort $(shell find src -name '*.c' ! -name reaper_main.c))
 UNIT  := $(sort $(shell find test/unit -name '*.c'))
 POWER := $(sort $(wildcard test/power/*.c))
 FUZZ  := $(sort $(basename $(notdir $(wildcard test/fuzz/*.c))))
@@ -80,6 +80,14 @@ build/triton.debug: $(OBJ) build/obj/.list | $(VENDOR)
 	$(call say,link,$@)
 	$Q$(call LINK,$(OBJ))
 	@test/elf $@
+
+# Process 1 of `docker run --init`: a small program of its own, embedded in triton.
+build/docker-init: src/runtime/reaper_main.c
+	@mkdir -p $(@D)
+	$(call say,link,$@)
+	$Q$(CC) -Os $(WARN) -static -s -Wl,--gc-sections -o $@ $<
+
+build/obj/src/runtime/reaper.o $A/obj/src/runtime/reaper.o: build/docker-init
 
 # Another build of the same sources, for the tests of upgrades.
 build/next/triton: $(OBJ) build/obj/.version | $(VENDOR)

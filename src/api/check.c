@@ -136,10 +136,8 @@ static int log_check(const struct host_config *h, struct err *e)
 		return -1;
 	if (max_size && size_parse(*max_size, &size, e))
 		return err_wrap(e, "log-opt max-size");
-	if (max_file && (!str_to_i64(*max_file, &files) || files < 1 || files > 1000))
-		return err_set(e, EINVAL, "log-opt max-file: '%.*s' is not a number from 1 to 1000", STR_ARG(str_head(*max_file, 20)));
-	if (size > LOG_TOTAL_MAX / files)
-		return err_set(e, EINVAL, "log-opt max-size times max-file may be 1g at most");
+	if (max_file && (!str_to_i64(*max_file, &files) || files < 1))
+		return err_set(e, EINVAL, "log-opt max-file: '%.*s' is not a positive number", STR_ARG(str_head(*max_file, 20)));
 	return 0;
 }
 
@@ -166,7 +164,7 @@ static int rest_check(const struct host_config *h, bool op, struct err *e)
 		return err_set(e, EINVAL, "error looking up volume plugin %.*s: plugin \"%.*s\" not found",
 			       STR_ARG(str_head(h->volume_driver, 40)),
 			       STR_ARG(str_head(h->volume_driver, 40)));
-	if (h->runtime.n && !str_is(h->runtime, "triton") && !str_is(h->runtime, "runc"))
+	if (h->runtime.n && !str_is(h->runtime, "triton") && !str_is(h->runtime, "runc") && !str_is(h->runtime, "io.containerd.runc.v2"))
 		return err_set(e, EINVAL, "unknown or invalid runtime name: %.*s", STR_ARG(str_head(h->runtime, 40)));
 	if (h->isolation.n && !str_is(h->isolation, "default"))
 		return err_set(e, EINVAL, "invalid isolation '%.*s' on linux", STR_ARG(str_head(h->isolation, 40)));

@@ -34,14 +34,22 @@ static int modes_check(const struct host_config *h, bool op, struct err *e)
 	return 0;
 }
 
-/* Dropping is for everybody, as is adding what a container has anyway. */
+/* Dropping is for everybody, as is adding what stays inside its user namespace. */
 static int caps_check(const struct host_config *h, bool op, struct err *e)
 {
 	uint64_t caps;
 
 	if (caps_choose(CAPS_DEFAULT, &h->cap_add, &h->cap_drop, &caps, e))
 		return -1;
-	return caps & ~CAPS_DEFAULT ? only_operator(op, "--cap-add beyond the default capabilities", e) : 0;
+	for (size_t i = 0; (caps & ~CAPS_HARMLESS) && i < h->cap_add.n; i++) {
+		int cap = cap_by_name(h->cap_add.v[i]);   /* -1: ALL */
+		char option[64];
+
+		snprintf(option, sizeof option, "--cap-add %.*s", STR_ARG(h->cap_add.v[i]));
+		if (cap < 0 || !(CAPS_HARMLESS >> cap & 1))
+			return only_operator(op, option, e);
+	}
+	return 0;
 }
 
 int security_profile(struct arena *a, const struct host_config *h, bool op, struct seccomp_profile *out, struct err *e)
@@ -73,10 +81,10 @@ static int security_opt_check(struct str o, bool op, struct err *e)
 	if (str_is(key, "no-new-privileges"))
 		return str_eq(o, key) || str_is(val, "true") || str_is(val, "false") ? 0 :
 			err_set(e, EINVAL, "invalid --security-opt: \"%.*s\"", STR_ARG(str_head(o, 60)));
-	if (str_is(key, "label"))
+	if (str_is(key, "label") || str_is(o, "disable") || str_is(o, "writable-cgroups=false"))
 		return 0;
 	if (str_is(key, "apparmor"))
-		return str_is(val, "unconfined") ? 0 : no_such_option(o, e);
+		return str_is(val, "unconfined") || str_is(val, "docker-default") ? 0 : no_such_option(o, e);
 	if (str_is(key, "systempaths"))
 		return str_is(val, "unconfined") ? only_operator(op, "--security-opt systempaths=unconfined", e) : no_such_option(o, e);
 	if (!str_is(key, "seccomp"))

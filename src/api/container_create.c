@@ -6,6 +6,7 @@
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
+#include "os/caps.h"
 
 #include <errno.h>
 
@@ -27,6 +28,37 @@ static int volumes_from(struct req *r, struct view_txn *t, const struct host_con
 			return -1;
 	}
 	return 0;
+}
+
+/* Volumes take the image's files when they are first mounted. A data container may never start, so its node is made to look at its files. */
+static int volumes_from_fill(struct req *r, const struct host_config *h, struct err *e)
+{
+	for (size_t i = 0; i < h->volumes_from.n; i++) {
+		auto_view t = { 0 };
+		struct container from = { 0 };
+		struct archive_stat root = { 0 };
+		struct str ref, mode;
+
+		str_cut(h->volumes_from.v[i], ':', &ref, &mode);
+		if (api_view(r, &t, e) || container_find(r, &t, ref, &from, e))
+			return -1;
+		view_end(&t);
+		if (from.started.ns || !from.mounts.n)
+			continue;
+		if (api_on(r, from.node, OP_ARCHIVE_STAT, archive_call_fields, &(struct archive_call){ .id = from.id, .account = from.account, .path = STR("/") },
+			   archive_stat_fields, &root, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, e))
+			return err_wrap(e, "fill the volumes of container %.*s", STR_ARG(from.name));
+	}
+	return 0;
+}
+
+static int tracing_allowed(struct req *r, const struct host_config *h, struct err *e)
+{
+	uint64_t caps;
+
+	if (caps_choose(CAPS_DEFAULT, &h->cap_add, &h->cap_drop, &caps, e))
+		return -1;
+	return (caps & CAP_BIT(SYS_PTRACE)) && !who(r)->operator_ ? records_need(r, RECORDS_CAPABILITIES, "--cap-add SYS_PTRACE", e) : 0;
 }
 
 /* What the references of --mount type=image mean now. They are not pulled: only the container's own image is. */
@@ -164,6 +196,8 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 	for (size_t i = 0; i < in.c.endpoints.n; i++)
 		if ((in.c.endpoints.v[i].want_ip6.n && records_need(r, RECORDS_IPV6, "--ip6", e)) || links_check(r, &in.c.endpoints.v[i].links, e))
 			return -1;
+	if (tracing_allowed(r, &q->host, e) || volumes_from_fill(r, &q->host, e))
+		return not_the_image(e);
 	if (api_command(r, CMD_CONTAINER_CREATE, container_create_fields, &in, container_fields, out, e))
 		return not_the_image(e);
 	return 0;

@@ -1,5 +1,6 @@
 #include "api/create.h"
 #include "api/bodies.h"
+#include "api/clamp.h"
 
 #include "codec/json.h"
 #include "codec/rec.h"
@@ -190,6 +191,8 @@ int create_plan(struct arena *a, const struct create_request *q, const struct im
 		from.entrypoint = (struct strs){ 0 };
 	config_merge(a, &c->config, &from);
 	host_defaults(a, q, &c->host);
+	log_clamp(a, &c->host.log_config);
+	change_expand_ports(a, &c->config.exposed_ports);
 	if (rules_take(a, &c->config, e))
 		return -1;
 	all = strs_joined(a, c->config.entrypoint, c->config.cmd);

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "api/create.h"
 #include "image/change.h"
+#include "os/ns.h"
 
 #include <errno.h>
 
@@ -321,7 +322,7 @@ int mounts_tmpfs(struct arena *a, struct str dest, struct str options, struct mo
 {
 	static const char *const flags[] = { "rw", "ro", "exec", "noexec", "suid", "nosuid", "dev", "nodev", "sync", "async", "dirsync",
 		"mand", "nomand", "atime", "noatime", "diratime", "nodiratime", "relatime", "norelatime", "strictatime", "nostrictatime",
-		NULL };
+		"defaults", "private", "rprivate", NULL };
 	static const char *const numbers[] = { "uid", "gid", "nr_inodes", "nr_blocks", NULL };
 	struct mount_point m = { .type = STR("tmpfs"), .rw = true, .destination = dest, .mode = options };
 	struct str rest = options, word, key, val;
@@ -337,6 +338,8 @@ int mounts_tmpfs(struct arena *a, struct str dest, struct str options, struct mo
 			continue;
 		if (str_is(key, "mode") && octal_parse(val, &m.tmpfs_mode) == 0)
 			continue;
+		if ((str_is(key, "uid") || str_is(key, "gid")) && str_to_i64(val, &n) && n > NS_ID_MAX)
+			return err_set(e, EINVAL, "invalid tmpfs option %.*s: uids and gids must be in range 0-%d", STR_ARG(str_head(word, 64)), NS_ID_MAX);
 		while (numbers[k] && !str_is(key, numbers[k]))
 			k++;
 		if ((numbers[k] && str_to_i64(val, &n) && n >= 0) || (str_is(key, "mpol") && plain_word(val)))
@@ -368,6 +371,8 @@ int mounts_plan(struct arena *a, const struct container_config *config, const st
 		struct mount_point m = { .type = STR("volume"), .driver = STR("local"), .rw = true, .anonymous = true,
 					 .destination = config->volumes.v[i].key };
 
+		if (!str_starts(m.destination, STR("/")) && !str_has_nul(m.destination)) /* builders keep "VOLUME data" as written */
+			m.destination = arena_printf(a, "/%.*s", STR_ARG(m.destination));
 		if (destination_check(a, &m.destination, e))
 			return -1;
 		if (!mount_at(out, m.destination) && mount_add(out, m, e))
@@ -385,6 +390,7 @@ int mounts_from(const struct container *from, bool read_only, struct mount_point
 			continue;
 		m.rw = m.rw && !read_only;
 		m.anonymous = false;                  /* the volume belongs to the other one */
+		m.no_copy = true;                     /* and takes files only from that one's image */
 		if (there)
 			*there = m;
 		else if (mount_add(out, m, e))

@@ -17,6 +17,7 @@ enum {
 	RECORDS_WORK_REVISION = 7,                    /* keys w/ say when their container changed (model/keys.h) */
 	RECORDS_LINKS = 8,                            /* link-local addresses and subnets; the removal of a legacy link */
 	RECORDS_FAILOVER = 8,                         /* on-partition keep; keys H/ and O/ (model/failover.h) */
+	RECORDS_CAPABILITIES = 8,                     /* SYS_PTRACE for every account: the docker-init of older builds must not be traced */
 };
 extern const int triton_records;
 

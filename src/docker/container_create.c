@@ -1,5 +1,6 @@
 /* POST /containers/create. */
 #include "docker/docker.h"
+#include "api/clamp.h"
 #include "api/create.h"
 
 struct created { struct str id; struct strs warnings; };
@@ -21,5 +22,6 @@ int container_create(struct req *r, struct err *e)
 		return -1;
 	done.id = out.id;
 	container_warnings(r, out.node, &q.host, &done.warnings);
+	clamp_warnings(r, &q.host, &out, &done.warnings);
 	return reply(r, 201, created_fields, &done, e);
 }

@@ -263,6 +263,35 @@ static int expose(struct str word, char *ports, struct err *e)
 	return 0;
 }
 
+static struct pairs marked_ports(struct arena *a, const char *ports)
+{
+	struct pairs found = { 0 };
+
+	for (size_t k = 0; k < 3 * PORTS; k++)
+		found.n += ports[k];
+	found.v = arena_new_n(a, struct pair, found.n);
+	for (size_t k = 0, n = 0; n < found.n; k++)
+		if (ports[k])
+			found.v[n++].key = arena_printf(a, "%zu/%s", k % PORTS, protocols[k / PORTS]);
+	return found;
+}
+
+void change_expand_ports(struct arena *a, struct pairs *exposed)
+{
+	bool plain = true;
+	char *ports;
+
+	for (size_t i = 0; i < exposed->n; i++)       /* each protocol's name ends in P */
+		plain = plain && str_find(exposed->v[i].key, '-') < 0 && !str_ends(exposed->v[i].key, STR("P"));
+	if (plain)
+		return;
+	ports = arena_alloc(a, 3 * PORTS);
+	for (size_t i = 0; i < exposed->n; i++)
+		if (expose(exposed->v[i].key, ports, NULL))
+			return;
+	*exposed = marked_ports(a, ports);
+}
+
 static int apply_expose(struct apply *p, struct err *e)
 {
 	char *ports = arena_alloc(p->a, 3 * PORTS);
@@ -274,12 +303,7 @@ static int apply_expose(struct apply *p, struct err *e)
 	for (size_t k = 0; k < words.n; k++)
 		if (expose(words.v[k], ports, e))
 			return -1;
-	for (size_t k = 0; k < 3 * PORTS; k++)
-		found.n += ports[k];
-	found.v = arena_new_n(p->a, struct pair, found.n);
-	for (size_t k = 0, n = 0; n < found.n; k++)
-		if (ports[k])
-			found.v[n++].key = arena_printf(p->a, "%zu/%s", k % PORTS, protocols[k / PORTS]);
+	found = marked_ports(p->a, ports);
 	p->rest = strs_join(p->a, &words, ' ');
 	p->config->exposed_ports = pairs_merge(p->a, &p->config->exposed_ports, &found);
 	return 0;

@@ -35,4 +35,7 @@ struct str path_clean(struct arena *a, struct str path, bool *above);
 /* What runs a command in shell form: SHELL, or /bin/sh -c; then the command. */
 struct strs shell_command(struct arena *a, const struct container_config *c, struct str command);
 
+/* Rewrites ranges ("8000-8010/tcp") and "53/UDP" as EXPOSE would. A set with an invalid entry stays as it is. */
+void change_expand_ports(struct arena *a, struct pairs *exposed);
+
 #endif

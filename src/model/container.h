@@ -119,6 +119,7 @@ struct host_config {
 	struct str   unknown;
 };
 extern const struct field host_config_fields[];
+struct ulimits host_ulimits(struct arena *a, const struct host_config *h); /* with those that its capabilities imply */
 
 /* What the leader decided about a size: the package's figures with the client's smaller wishes. */
 struct resources {
@@ -264,6 +265,8 @@ extern const struct field container_held_fields[];    /* the image, volumes, net
 #define SHM_SIZE_DEFAULT (64 << 20)
 #define LOG_SIZE_DEFAULT (50 << 20)                   /* of a file of a json-file log without max-size */
 #define LOG_FILES_DEFAULT 2                           /* and so many */
+#define LOG_LOCAL_SIZE   (20 << 20)                   /* Docker's defaults for the driver "local" */
+#define LOG_LOCAL_FILES  5
 #define LOG_TOTAL_MAX    (INT64_C(1) << 30)           /* of all files of one log */
 
 /* [a-zA-Z0-9][a-zA-Z0-9_.-]+, at most 255. Error in Docker's words (EINVAL). */

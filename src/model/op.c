@@ -231,6 +231,8 @@ const struct field node_info_fields[] = {
 	FIELD(9, node_info, disk_free,      "disk_free",      0),
 	FIELD(10, node_info, quotas,        "quotas",         0),
 	FIELD(11, node_info, no_soft_limit, "no_soft_limit",  0),
+	FIELD(20, node_info, shares_tmpfs,  "shares_tmpfs",   0),
+	FIELD(21, node_info, ulimit_max,    "ulimit_max",     0),
 	FIELD_END
 };
 

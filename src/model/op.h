@@ -165,7 +165,12 @@ struct stats_reply {
 	struct stat_parts memory_parts;               /* bytes, by the names of this kernel's memory.stat */
 };
 extern const struct field stats_reply_fields[];
-struct node_info { struct str kernel, os, arch, cgroup_version; int64_t cpus, memory, memory_free, disk, disk_free; bool quotas, no_soft_limit; };
+struct node_info {
+	struct str kernel, os, arch, cgroup_version;
+	int64_t cpus, memory, memory_free, disk, disk_free;
+	bool quotas, no_soft_limit, shares_tmpfs;
+	struct pairs ulimit_max;                      /* see runtime_ulimit_max() */
+};
 extern const struct field node_info_fields[];
 struct dns_socket { struct str network, account; };
 extern const struct field dns_socket_fields[];

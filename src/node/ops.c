@@ -12,6 +12,7 @@
 #include "runtime/archive.h"
 #include "runtime/logs.h"
 #include "runtime/top.h"
+#include "runtime/tmpfs.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -416,6 +417,8 @@ static int op_info(struct ipc_req *r, void *in, struct err *e)
 		.cpus = sysconf(_SC_NPROCESSORS_ONLN), .memory = (int64_t)mem.totalram * mem.mem_unit,
 		.memory_free = machine_memory_available(), .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize,
 		.disk_free = (int64_t)fs.f_bavail * (int64_t)fs.f_frsize, .quotas = n->rt.quotas, .no_soft_limit = n->rt.cgroups.no_soft_limit };
+	out.shares_tmpfs = tmpfs_can_share();
+	out.ulimit_max = runtime_ulimit_max(r->arena);
 	return ipc_reply(r, node_info_fields, &out, NULL, 0);
 }
 

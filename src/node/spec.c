@@ -5,6 +5,7 @@
 #include "codec/sha256.h"
 #include "os/caps.h"
 #include "os/ns.h"
+#include "runtime/tmpfs.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -91,7 +92,7 @@ static struct str volume_type(const struct mount_point *m)
 }
 
 /* A volume whose options say that it is something else: memory, or an operator's path. Checked when it was made. */
-static void volume_mount(const struct mount_point *m, struct runtime_mount *o)
+static void volume_mount(struct arena *a, struct str account, const struct mount_point *m, struct runtime_mount *o)
 {
 	const struct str *words = pairs_get(&m->options, STR("o")), *device = pairs_get(&m->options, STR("device"));
 	struct str rest = words ? *words : STR_NONE, word;
@@ -100,7 +101,11 @@ static void volume_mount(const struct mount_point *m, struct runtime_mount *o)
 		o->kind = MOUNT_TMPFS;
 		o->options = rest;
 		o->tmpfs_size = m->tmpfs_size;
-		o->tmpfs_mode = m->tmpfs_mode;
+		o->tmpfs_mode = m->tmpfs_mode ? m->tmpfs_mode : 01777;
+		o->created_ns = m->created_ns;
+		o->subpath = m->subpath;
+		if (tmpfs_can_share())
+			o->source = arena_printf(a, "%.*s/%.*s", STR_ARG(account), STR_ARG(m->name));
 		return;
 	}
 	o->kind = MOUNT_BIND;
@@ -132,7 +137,7 @@ static void mounts(struct arena *a, const struct container *c, struct runtime_sp
 		*o = (struct runtime_mount){ .target = m->destination, .read_only = !m->rw, .no_copy = m->no_copy,
 			.top_read_only = m->top_read_only };
 		if (str_is(m->type, "volume") && volume_type(m).n) {
-			volume_mount(m, o);
+			volume_mount(a, c->account, m, o);
 		} else if (str_is(m->type, "volume")) {
 			o->tmpfs_size = m->tmpfs_size;
 			o->created_ns = m->created_ns;
@@ -188,6 +193,7 @@ static void io_limits(struct arena *a, const struct host_config *h, int64_t io_w
 void spec_limits(struct arena *a, const struct container *c, struct runtime_spec *s)
 {
 	const struct resources *r = &c->resources;
+	struct ulimits ulimits = host_ulimits(a, &c->host);
 
 	s->memory = r->memory;
 	s->swap = r->swap;
@@ -207,9 +213,9 @@ void spec_limits(struct arena *a, const struct container *c, struct runtime_spec
 	s->cpuset_cpus = r->cpuset_cpus;
 	s->cpuset_mems = r->cpuset_mems;
 	s->cpu_view = !c->host.privileged;            /* who administers the machine sees the machine */
-	s->ulimits = (struct runtime_ulimits){ arena_new_n(a, struct runtime_ulimit, c->host.ulimits.n), c->host.ulimits.n };
-	for (size_t i = 0; i < c->host.ulimits.n; i++)
-		s->ulimits.v[i] = (struct runtime_ulimit){ c->host.ulimits.v[i].name, c->host.ulimits.v[i].soft, c->host.ulimits.v[i].hard };
+	s->ulimits = (struct runtime_ulimits){ arena_new_n(a, struct runtime_ulimit, ulimits.n), ulimits.n };
+	for (size_t i = 0; i < ulimits.n; i++)
+		s->ulimits.v[i] = (struct runtime_ulimit){ ulimits.v[i].name, ulimits.v[i].soft, ulimits.v[i].hard };
 	s->devices = (struct runtime_devices){ arena_new_n(a, struct runtime_device, c->host.devices.n), c->host.devices.n };
 	for (size_t i = 0; i < c->host.devices.n; i++)
 		s->devices.v[i] = (struct runtime_device){ c->host.devices.v[i].path_on_host, c->host.devices.v[i].path_in_container,
@@ -225,8 +231,8 @@ static void log_options(const struct container *c, struct runtime_spec *s)
 	s->log_driver = c->host.log_config.type;
 	s->log_max_file = size ? 1 : LOG_FILES_DEFAULT;
 	if (str_is(s->log_driver, "local")) {         /* Docker's own figures */
-		s->log_max_file = 5;
-		s->log_max_size = 20 << 20;
+		s->log_max_file = LOG_LOCAL_FILES;
+		s->log_max_size = LOG_LOCAL_SIZE;
 	}
 	if (size)
 		size_parse(*size, &s->log_max_size, &ignored);
@@ -300,6 +306,27 @@ static int share_ids(struct runtime_spec *s, int64_t pid, const char *what, stru
 	return 0;
 }
 
+/* The docker-init of builds before RECORDS_CAPABILITIES is a copy of the node role without a system call filter, so nobody may trace it.
+ * Their containers are known by their id map. */
+static int check_tracing(struct node_role *n, const struct runtime_spec *s, struct err *e)
+{
+	struct str id;
+	void *val;
+
+	if (!s->userns_pid || !(s->caps & CAP_BIT(SYS_PTRACE)) || ns_has_high_ids((pid_t)s->userns_pid))
+		return 0;
+	for (size_t at = 0; map_next(&n->locals, &at, &id, &val);) {
+		struct local *l = val;
+		pid_t init = str_eq(l->rec.account, s->account) && str_is(l->rec.host.init.json, "true") ? life_init(l) : 0;
+		uint32_t first;
+
+		if (init && (ns_first_id(init, &first, NULL) || first == s->uid_first))
+			return err_set(e, EBUSY, "cannot join PID with SYS_PTRACE: container %.*s has run with --init since before the upgrade; restart it first",
+				       STR_ARG(l->rec.name));
+	}
+	return 0;
+}
+
 int spec_join(struct node_role *n, struct view_txn *t, struct arena *a, const struct container *c, struct runtime_spec *s, struct err *e)
 {
 	struct container net = { 0 }, ipc = { 0 }, pid = { 0 };
@@ -314,7 +341,7 @@ int spec_join(struct node_role *n, struct view_txn *t, struct arena *a, const st
 		return err_set(e, EINVAL, "cannot join IPC of container %.*s: non-shareable IPC (hint: use IpcMode:shareable for the donor "
 			       "container)", STR_ARG(ipc.id));
 	if ((has_net && share_ids(s, net.pid, "network", e)) || (has_ipc && share_ids(s, ipc.pid, "IPC", e)) ||
-	    (has_pid && share_ids(s, pid.pid, "PID", e)))
+	    (has_pid && (share_ids(s, pid.pid, "PID", e) || check_tracing(n, s, e))))
 		return -1;
 	if (has_net) {
 		s->net = NET_JOIN;

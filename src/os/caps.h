@@ -23,6 +23,14 @@ enum {
 	CAP_BIT(NET_RAW) | CAP_BIT(SETGID) | CAP_BIT(SETUID) | CAP_BIT(SETFCAP) | CAP_BIT(SETPCAP) | \
 	CAP_BIT(NET_BIND_SERVICE) | CAP_BIT(SYS_CHROOT) | CAP_BIT(KILL) | CAP_BIT(AUDIT_WRITE))
 
+/* The kernel checks these against the host's user namespace, so in another they do nothing. */
+#define CAPS_INERT (CAP_BIT(SYS_RESOURCE) | CAP_BIT(LEASE) | CAP_BIT(LINUX_IMMUTABLE) | CAP_BIT(WAKE_ALARM) | \
+	CAP_BIT(BLOCK_SUSPEND) | CAP_BIT(AUDIT_CONTROL) | CAP_BIT(AUDIT_READ) | CAP_BIT(SYS_TTY_CONFIG) | CAP_BIT(SYS_TIME))
+
+/* What every account may ask for: none gives power outside the container's user namespace. */
+#define CAPS_HARMLESS (CAPS_DEFAULT | CAPS_INERT | CAP_BIT(SYS_NICE) | CAP_BIT(IPC_LOCK) | CAP_BIT(IPC_OWNER) | \
+	CAP_BIT(SYS_PTRACE) | CAP_BIT(DAC_READ_SEARCH) | CAP_BIT(NET_BROADCAST))
+
 struct caps {
 	uint64_t effective, permitted, inheritable, ambient, bounding;
 };

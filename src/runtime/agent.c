@@ -94,6 +94,7 @@ static void spawn_init(int sock, const struct runtime_spec *s, const struct star
 			reply(sock, -1, &e);
 			_exit(0);
 		}
+		prctl(PR_SET_DUMPABLE, 0);            /* init is born among processes that may have SYS_PTRACE */
 	}
 	pid = clone_apart(CLONE_PARENT | new_namespaces(s), &e);
 	if (pid == 0) {

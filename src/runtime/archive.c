@@ -170,7 +170,8 @@ static int put(const struct job *j, const char *path, struct err *e)
 	auto_fd root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
 	struct user u;
 
-	if (j->how.copy_uid_gid) {
+	how.how.copy_uid_gid &= j->s->user.n > 0;     /* without a user of its own, the archive's owners stay */
+	if (how.how.copy_uid_gid) {
 		if (user_find(root, j->s->user, &j->s->groups, &u, e))
 			return -1;
 		how.uid = u.uid;
@@ -286,6 +287,9 @@ static int begin(struct job *j, int *sock, pid_t *pid, struct err *e)
 			if (j->s->mounts.v[i].kind != MOUNT_TMPFS && j->op != OP_ALL)
 				files.mounts.v[k++] = j->s->mounts.v[i];
 		files.mounts.n = k;
+		/* Only who reads /etc needs our files there: their mount points are written to the container's layer. */
+		if (j->op == OP_PUT || str_find_str(j->path, STR("etc")) < 0)
+			files.etc_hosts = files.etc_resolv = files.etc_hostname = STR_NONE;
 		j->s = &files;
 	}
 	j->pidfd = -1;

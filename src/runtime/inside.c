@@ -7,6 +7,7 @@
 #include "os/proc.h"
 #include "os/pty.h"
 #include "os/seccomp_notify.h"
+#include "runtime/reaper.h"
 #include "runtime/rights.h"
 
 #include <errno.h>
@@ -18,7 +19,6 @@
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 
 #define PATH_DEFAULT "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
@@ -30,6 +30,7 @@ struct program {                                      /* what is going to be exe
 	const struct runtime_ulimits *ulimits;
 	struct str user, cwd;
 	struct rights rights;
+	bool init;                                    /* --init */
 	bool view;                                    /* it sees the container's share of the machine */
 };
 
@@ -50,31 +51,32 @@ static struct str env_get(const struct strs *env, const char *name)
 static char **build_env(struct arena *a, const struct strs *env, const char *home)
 {
 	char **v = arena_new_n(a, char *, env->n + 2);
+	bool has_home = env_get(env, "HOME").n > 0;
 	size_t n = 0;
 
 	for (size_t i = 0; i < env->n; i++) {
 		ptrdiff_t eq = str_find(env->v[i], '=');
 		size_t at = 0;
 
-		if (eq <= 0 || str_has_nul(env->v[i]))
+		if (eq <= 0 || str_has_nul(env->v[i]) || (!has_home && str_starts(env->v[i], STR("HOME="))))
 			continue;
 		while (at < n && strncmp(v[at], env->v[i].p, (size_t)eq + 1) != 0)
 			at++;
 		v[at] = arena_cstr(a, env->v[i]);
 		n += at == n;
 	}
-	if (!env_get(env, "HOME").p)
+	if (!has_home)
 		v[n++] = (char *)arena_printf(a, "HOME=%s", home).p;
 	return v;
 }
 
-/* The error of one candidate in Docker's words; returns the exit code. */
+/* The error of one candidate in Docker's words; returns the exit code. Clients go by the words: "permission denied" makes them exit with 126. */
 static int exec_error(struct err *e, const char *name, const char *path, int code)
 {
 	struct stat st;
 
 	if (code == EACCES && stat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
-		err_set(e, EISDIR, "exec: \"%.200s\": is a directory", name);
+		err_set(e, EISDIR, "exec: \"%.200s\": is a directory: permission denied", name);
 		return 126;
 	}
 	if (code == ENOENT || code == ENOTDIR) {
@@ -87,7 +89,7 @@ static int exec_error(struct err *e, const char *name, const char *path, int cod
 	if (code == EACCES || code == EPERM)
 		err_set(e, EACCES, "exec: \"%.200s\": permission denied", name);
 	else
-		err_set(e, code, "exec %.200s: %s", name, code == ENOEXEC ? "exec format error" : strerror(code));
+		err_set(e, code, "exec %.200s: %s: permission denied", name, code == ENOEXEC ? "exec format error" : strerror(code));
 	return 126;
 }
 
@@ -145,12 +147,14 @@ static int become(const struct program *p, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_fd root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+	struct reaper reaper;
 	struct user u;
 	gid_t groups[USER_GROUPS_MAX + 1];
 	size_t n = 0;
-	char **env, *cwd = p->cwd.n ? arena_cstr(&a, p->cwd) : "/";
+	const char *cwd = arena_printf(&a, "%s%.*s", str_starts(p->cwd, STR("/")) ? "" : "/", STR_ARG(p->cwd)).p; /* an image's may be relative */
+	char **env;
 
-	if (user_find(root, p->user, p->groups, &u, e))
+	if (user_find(root, p->user, p->groups, &u, e) || (p->init && reaper_prepare(&reaper, e)))
 		return 126;
 	groups[n++] = u.gid;
 	for (size_t i = 0; i < u.ngroups; i++)
@@ -165,7 +169,7 @@ static int become(const struct program *p, struct err *e)
 				continue;             /* not ours to give: it works for all but reopening */
 	}
 	if (setgroups(n, groups)) {
-		err_sys(e, "set groups");
+		err_set(e, errno, "set groups: %s", errno == EINVAL ? IDS_LIMITED : strerror(errno));
 		return 126;
 	}
 	/* As root where root may go, as the user otherwise: Docker tries both. */
@@ -180,7 +184,7 @@ static int become(const struct program *p, struct err *e)
 		return 126;
 	}
 	umask(022);
-	if (rights_finish(&a, &p->rights, u.uid, e))
+	if (rights_finish(&a, &p->rights, u.uid, e) || (p->init && reaper_fork(&reaper, env, e)))
 		return 126;
 	return run(&a, p, env, e);
 }
@@ -217,36 +221,12 @@ static void stdio(const struct start_io *io)
 	dup2(io->err, 2);
 }
 
-/* --init: pid 1 hands signals on and reaps. It is a copy of this program, so it keeps as little as it can. Its namespaces are entered
- * by execs, which may only when it is dumpable; what runs inside may not look into it all the same, for it has fewer capabilities. */
-static _Noreturn void reap(pid_t child)
-{
-	sigset_t all;
-	int status, sig;
-
-	if (setrlimit(RLIMIT_CORE, &(struct rlimit){ 0, 0 }) == 0) /* a core would be written inside */
-		prctl(PR_SET_DUMPABLE, 1);
-	proc_set_name("docker-init");
-	fd_close_others(NULL, 0);
-	sigfillset(&all);
-	sigprocmask(SIG_BLOCK, &all, NULL);
-	for (;;) {
-		pid_t pid;
-
-		while ((pid = waitpid(-1, &status, WNOHANG)) > 0) /* first: it may have ended before signals were kept for us */
-			if (pid == child)
-				_exit(proc_exit_code(status));
-		sig = sigwaitinfo(&all, NULL);
-		if (sig > 0 && sig != SIGCHLD)
-			kill(child, sig);
-	}
-}
-
 void init_main(const struct runtime_spec *s, const struct start_io *io)
 {
 	struct program p = {
 		.sync = io->sync, .view = s->cpu_view && s->seccomp, .args = &s->args, .env = &s->env, .groups = &s->groups, .user = s->user, .cwd = s->cwd,
 		.ulimits = &s->ulimits, .rights = { .caps = s->caps, .seccomp = s->seccomp && !s->privileged, .no_new_privs = s->no_new_privs, .profile = s->profile },
+		.init = s->init,
 	};
 	int fds[FD_PASS_MAX], master = -1, slave = -1, view = -1, code;
 	size_t nfds = FD_PASS_MAX;
@@ -296,15 +276,6 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 	nfds = 0;
 	if (birth_recv(io->sync, &m, NULL, &nfds, &e) <= 0 || m.kind != BIRTH_GO)
 		_exit(128);
-	if (s->init) {
-		pid_t child = proc_clone(0, -1, NULL, &e);
-
-		if (child < 0)
-			birth_fail(io->sync, &e, 128);
-		if (child > 0)
-			reap(child);
-		setsid();
-	}
 	if (s->tty ? pty_take(slave, &e) : 0)
 		birth_fail(io->sync, &e, 128);
 	if (!s->tty)

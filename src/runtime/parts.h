@@ -5,6 +5,7 @@
 
 #include "runtime/runtime.h"
 #include "runtime/procview.h"
+#include "runtime/tmpfs.h"
 
 #include <sys/types.h>
 
@@ -103,8 +104,8 @@ int  copy_is_empty(int dir, struct err *e);           /* no entry but "lost+foun
 /* The spec's cgroup part. EINVAL when it names a device that this machine does not have. */
 int runtime_limits(const struct runtime_spec *s, struct arena *a, struct cgroup_limits *l, struct err *e);
 
-/* Is it something of the machine, which comes by descriptor? Memory and images are put together inside. */
-static inline bool mount_has_source(const struct runtime_mount *m) { return m->kind == MOUNT_VOLUME || m->kind == MOUNT_BIND; }
+/* Is it something of the machine, which comes by descriptor? Images and a tmpfs of its own are put together inside. */
+static inline bool mount_has_source(const struct runtime_mount *m) { return m->kind == MOUNT_TMPFS ? m->source.n > 0 : m->kind != MOUNT_IMAGE; }
 /* mounts.c. A directory of ours, and a volume or host path, as detached mounts whose ids are those of `userns` (-1: as they are). */
 int mapped_clone(int dir, const char *path, int userns, struct err *e);
 int mount_source(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e);
@@ -126,6 +127,7 @@ struct shim_start {
 	int   lock, mounts;                               /* fs/containers/<id>/lock, a file of which nothing leads on; its mount namespace */
 	struct agent agent;
 	struct shim_io io;
+	struct tmpfs_hold *tmpfs;
 	struct procview *view;                            /* fuse.fd -1: none */
 	int   listener;                               /* of init's calls, -1: none */
 	const struct runtime_attach *attaches;

@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#define TMPFS_OPTIONS_MAX 12
 #define LAYERS_MAX 500                                /* overlayfs' own limit */
 
 static int mount_at(int root, const char *path, const char *fstype, const struct mount_option *o, size_t n, unsigned attrs, struct err *e)
@@ -245,43 +244,22 @@ static int take_fd(const int **fds, size_t *nfds, const char *what, struct err *
 	return *(*fds)++;
 }
 
-/* One word of a tmpfs' options: an attribute of the mount, or "key=value" for the file system itself. */
-static void tmpfs_word(struct arena *a, struct str word, unsigned *attrs, struct mount_option *o, size_t *n)
+/* As with runc it has the mode of the directory that it covers, or 1777 if there is none. A mount point that we make in the root gets that
+ * mode too, so that the next start finds the same. */
+static int add_tmpfs(const struct runtime_mount *m, int root, const char *path, struct err *e)
 {
-	static const struct { const char *word; unsigned set, clear; } words[] = {
-		{ "exec", 0, MOUNT_NOEXEC }, { "suid", 0, MOUNT_NOSUID }, { "dev", 0, MOUNT_NODEV }, { "noatime", MOUNT_NOATIME, 0 },
-		{ "nodiratime", MOUNT_NODIRATIME, 0 }, { "strictatime", MOUNT_STRICTATIME, 0 },
-	};
-	static const char *const keys[] = { "uid", "gid", "nr_inodes", "nr_blocks", "mpol" };
-	struct str key, val;
+	auto_fd target = path_root_open(root, path, O_PATH | O_DIRECTORY, 0, e), fs = -1;
+	bool is_new = target < 0 && e->code == ENOENT;
+	struct stat st, top;
 
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-		if (str_is(word, words[i].word))
-			*attrs = (*attrs & ~words[i].clear) | words[i].set;
-	if (!str_cut(word, '=', &key, &val))
-		return;
-	for (size_t i = 0; i < sizeof keys / sizeof *keys && *n < TMPFS_OPTIONS_MAX; i++)
-		if (str_is(key, keys[i]))
-			o[(*n)++] = (struct mount_option){ keys[i], arena_cstr(a, val) };
-}
-
-/* Docker's defaults: nothing to execute, no setuid, no devices. */
-static int add_tmpfs(const struct runtime_mount *m, int target, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	unsigned attrs = MOUNT_NOSUID | MOUNT_NODEV | MOUNT_NOEXEC | (m->read_only ? MOUNT_RO : 0);
-	struct mount_option o[TMPFS_OPTIONS_MAX];
-	struct str rest = m->options, word;
-	auto_fd fs = -1;
-	size_t n = 0;
-
-	o[n++] = (struct mount_option){ "mode", arena_printf(&a, "%llo", (long long)(m->tmpfs_mode ? m->tmpfs_mode : 01777)).p };
-	if (m->tmpfs_size > 0)
-		o[n++] = (struct mount_option){ "size", arena_printf(&a, "%lld", (long long)m->tmpfs_size).p };
-	while (str_next(&rest, ',', &word))
-		tmpfs_word(&a, word, &attrs, o, &n);
-	fs = mount_new("tmpfs", o, n, attrs, e);
-	return fs < 0 ? -1 : mount_attach(fs, target, "", e);
+	if (is_new)
+		target = path_root_mkdirs(root, path, 0755, e);
+	if (target < 0)
+		return -1;
+	if (fstat(target, &st) || fstat(root, &top) || (is_new && st.st_dev == top.st_dev && fchmodat(target, ".", 01777, 0)))
+		return err_sys(e, "prepare the mount point");
+	fs = tmpfs_new(m, is_new ? 01777 : st.st_mode & 07777, e);
+	return fs < 0 || mount_set(fs, m->read_only ? MOUNT_RO : 0, false, -1, e) ? -1 : mount_attach(fs, target, "", e);
 }
 
 /* --mount type=image: what its layers make together, or the path in it, as a detached mount. It is put together on top of the container's
@@ -331,10 +309,8 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 	auto_fd target = -1, image = -1;
 	struct stat st, there;
 
-	if (m->kind == MOUNT_TMPFS) {
-		target = path_root_mkdirs(root, path, 0755, e);
-		return target < 0 ? -1 : add_tmpfs(m, target, e);
-	}
+	if (m->kind == MOUNT_TMPFS && !mount_has_source(m))
+		return add_tmpfs(m, root, path, e);
 	if (m->kind == MOUNT_IMAGE) {
 		fd = image = image_open(m, base[0], base[1], e);
 		if (fd < 0)
@@ -451,10 +427,17 @@ static int add_mounts(const struct runtime_spec *s, int root, const int *base, c
 	return 0;
 }
 
-int rootfs_enter(const struct runtime_spec *s, const int *fds, size_t nfds, struct err *e)
+static int make_cwd(const struct runtime_spec *s, int root, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	auto_fd root = -1, cwd = -1;
+	auto_fd cwd = path_root_mkdirs(root, arena_cstr(&a, s->cwd), 0755, e);
+
+	return cwd < 0 ? err_wrap(e, "working directory") : 0;
+}
+
+int rootfs_enter(const struct runtime_spec *s, const int *fds, size_t nfds, struct err *e)
+{
+	auto_fd root = -1;
 	const int *base = fds, *etc;
 	const char *paths[3];
 	int fd = -1;
@@ -480,28 +463,56 @@ int rootfs_enter(const struct runtime_spec *s, const int *fds, size_t nfds, stru
 		return -1;
 	if (s->ipc_pid && ((fd = take_fd(&fds, &nfds, "/dev/shm", e)) < 0 || attach_at(root, "dev/shm", fd, e)))
 		return -1;
-	if (add_mounts(s, root, base, etc, fds, nfds, e))
+	if (add_mounts(s, root, base, etc, fds, nfds, e) || make_cwd(s, root, e))
 		return -1;
-	if (s->cwd.n > 1) {
-		cwd = path_root_mkdirs(root, arena_cstr(&a, s->cwd), 0755, e);
-		if (cwd < 0)
-			return err_wrap(e, "working directory");
-	}
 	if (s->read_only && mount_set(root, MOUNT_RO, false, -1, e))
 		return -1;
 	return mount_pivot(root, e);
 }
 
+/* Our files of /etc as the last run left them in `own`; before the first they are empty, as in Docker. The mounts close with the process. */
+static int last_etc(const struct runtime_spec *s, int own, int *fds, struct err *e)
+{
+	const char *paths[3];
+
+	for (size_t i = etc_files(s, paths); i-- > 0;) {
+		auto_fd file = path_open(own, paths[i] + strlen("etc/"), O_RDONLY | O_CREAT, 0644, e);
+
+		fds[i] = file < 0 ? -1 : mount_clone(file, "", false, e);
+		if (fds[i] < 0)
+			return -1;
+	}
+	return 0;
+}
+
+/* A full disk, or an image that cannot start, does not keep the other files from being copied. */
+static bool can_copy_despite(const struct err *e)
+{
+	return e->code == ENOSPC || e->code == EDQUOT || e->code == EROFS || path_is_absent(e->code);
+}
+
 int rootfs_enter_files(const struct runtime_spec *s, const int *fds, size_t nfds, struct err *e)
 {
 	auto_fd root = -1;
+	const char *paths[3];
+	int files[3], *etc = etc_files(s, paths) ? files : NULL;
 
 	if (nfds < 2)
 		return err_set(e, EINVAL, "the root file system has no descriptors");
 	if (mount_make_private("/", e))
 		return -1;
 	root = overlay(s, fds[0], fds[1], work_of_copy, e);
-	if (root < 0 || add_mounts(s, root, fds, NULL, fds + 2, nfds - 2, e) || (s->read_only && mount_set(root, MOUNT_RO, false, -1, e)))
+	if (root < 0)
+		return -1;
+	umask(022);
+	if (etc && (make_etc(s, root, e) || last_etc(s, fds[1], etc, e))) {
+		if (!can_copy_despite(e))
+			return -1;
+		etc = NULL;
+	}
+	if (add_mounts(s, root, fds, etc, fds + 2, nfds - 2, e) || (!s->last_started_ns && make_cwd(s, root, e) && !can_copy_despite(e)))
+		return -1;
+	if (s->read_only && mount_set(root, MOUNT_RO, false, -1, e))
 		return -1;
 	return mount_pivot(root, e);
 }

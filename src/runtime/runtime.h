@@ -50,14 +50,14 @@ enum runtime_propagation { PROPAGATE_PRIVATE, PROPAGATE_SLAVE, PROPAGATE_SHARED 
 
 struct runtime_mount {
 	uint32_t    kind;
-	struct str  source;                           /* volume: "<account>/<name>" below fs/volumes; bind: absolute host path; image: its reference */
+	struct str  source;                           /* volume, shared tmpfs: "<account>/<name>" below fs/volumes; bind: absolute host path; image: its reference */
 	struct str  target;                           /* path in the container */
 	struct str  subpath;                          /* volume, image: what of it; resolved inside of it */
 	struct strs layers;                           /* image: as the spec's own */
 	bool        read_only, no_copy;               /* no_copy: an empty volume stays empty */
 	bool        top_read_only;                    /* with read_only: file systems mounted below stay as they are */
 	struct str  options;                          /* tmpfs: "noatime", "uid=1000", ... as checked at create */
-	int64_t     tmpfs_size, tmpfs_mode;           /* bytes, 0 no limit (of a volume as well); mode bits, 0: 1777 */
+	int64_t     tmpfs_size, tmpfs_mode;           /* bytes, 0 no limit (of a volume as well); mode bits, 0: the mount point's */
 	uint32_t    propagation;                      /* bind: enum runtime_propagation */
 	bool        not_recursive;                    /* bind: without what is mounted below */
 	bool        create_source;                    /* bind: a directory, if nothing is there */
@@ -71,6 +71,8 @@ struct runtime_io { struct str path; int64_t weight, read_bps, write_bps, read_i
 struct runtime_ios { struct runtime_io *v; size_t n; };
 struct runtime_ulimit { struct str name; int64_t soft, hard; };                /* "nofile"; -1 unlimited */
 struct runtime_ulimits { struct runtime_ulimit *v; size_t n; };
+/* By name, the hard limits that this machine cannot exceed, in decimal. A spec's are lowered to them. */
+struct pairs runtime_ulimit_max(struct arena *a);
 
 enum runtime_net { NET_OWN, NET_HOST, NET_JOIN };     /* OWN also for "none" (then net_attach does nothing) */
 

@@ -104,6 +104,7 @@ void task_exited(struct shim *s, struct task *t, int code)
 		net_dev_read(&s->used_arena, s->net_dev, &s->used.nets);
 		s->used.ended.ns = t->exit_ns;
 		fd_close(&s->net_dev);
+		tmpfs_release(s->tmpfs);
 		fd_close(&s->agent.sock);             /* the agent goes: it holds what the container's end gives back */
 	}
 	t->drain_until_ms = clock_mono_ms() + DRAIN_MS;
@@ -274,7 +275,7 @@ int shim_run(const struct shim_start *st, struct err *e)
 	char net_dev[48];
 
 	*s = (struct shim){ .rt = st->rt, .spec = st->spec, .agent = st->agent, .pidfd = st->pidfd, .view = st->view, .log = { .fd = -1 },
-		.null = st->null, .lock = st->lock, .mounts = st->mounts, .listen = { .fd = st->listen, .ready = shim_conn_accept } };
+		.null = st->null, .lock = st->lock, .mounts = st->mounts, .tmpfs = st->tmpfs, .listen = { .fd = st->listen, .ready = shim_conn_accept } };
 	snprintf(s->id, sizeof s->id, "%.*s", STR_ARG(st->spec->id));
 	list_init(&s->execs);
 	list_init(&s->conns);

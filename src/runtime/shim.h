@@ -89,6 +89,7 @@ struct shim {
 	bool            exit_sent, acked, dismissed, oom;
 	int             null;                         /* as in shim_start */
 	int             lock, mounts;                 /* as in shim_start; -1: let go */
+	struct tmpfs_hold *tmpfs;
 	pthread_t       last;                         /* lets them go, if `leaving` */
 	bool            leaving;
 	int             net_dev;                      /* /proc/<init>/net/dev: holds its network namespace until the counters were read; -1 */

@@ -42,6 +42,7 @@ struct birth {
 	int   joined[3];                              /* first processes of those whose namespaces it shares; -1: none */
 	int   dev;                                    /* its /dev until init has it; -1: the machine's */
 	int   null, lock, mounts;                     /* for shim_start */
+	struct tmpfs_hold *tmpfs;
 };
 
 static int check_spec(const struct runtime_spec *s, struct err *e)
@@ -201,6 +202,13 @@ static int add_mount(struct birth *b, const struct runtime_mount *m, int userns,
 		return 0;
 	if (*n >= FD_PASS_MAX - 1)
 		return err_set(e, E2BIG, "more than %d mounts", FD_PASS_MAX - 9);
+	if (m->kind == MOUNT_TMPFS) {
+		str_cut(m->source, '/', &account, &name);
+		if (runtime_volume_create(b->rt, account, name, m->created_ns, 0, e) ||
+		    add_fd(tmpfs_volume_open(b->rt, b->arena, m, userns, &b->tmpfs, e), fds, n))
+			return err_wrap(e, "volume %.*s", STR_ARG(name));
+		return 0;
+	}
 	if (m->kind == MOUNT_VOLUME && m->tmpfs_size && !b->rt->quotas)
 		return err_set(e, ENOTSUP, "volume %.*s: a size is supported only where the data directory lies on ext4 or XFS mounted with prjquota",
 			       STR_ARG(str_head(m->source, 300)));
@@ -425,6 +433,7 @@ ONCE static _Noreturn void give_up(struct birth *b, const struct runtime_attach 
 	for (size_t i = 0; i < n; i++)
 		close(attaches[i].fd);
 	fuse_close(&b->view.fuse);                    /* who waits for an answer would not end */
+	tmpfs_release(b->tmpfs);
 	undo(b);
 	event_send(report, &ev);
 	fd_close(&b->mounts);                         /* before the lock: an exit lets go of that first */
@@ -457,7 +466,7 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	struct birth b = { .rt = rt, .s = &own, .arena = a, .sync = -1, .inside = { -1, -1, -1, -1 }, .io = { -1, -1, -1, -1 },
 		.pidfd = -1, .listen = -1, .exit_code = 128, .agent = { .sock = -1 }, .place = place, .view.fuse.fd = -1, .view_mount = -1, .listener = -1, .volumes = -1,
 		.joined = { -1, -1, -1 }, .dev = -1, .null = -1, .lock = -1, .mounts = -1 };
-	int *keep = arena_new_n(a, int, n + CGROUP_KINDS + HELD_FDS + 22);
+	int *keep = arena_new_n(a, int, n + 2 * s->mounts.n + CGROUP_KINDS + HELD_FDS + 22);
 	struct err e = { 0 };
 	size_t k = 0, lasting;
 
@@ -503,10 +512,14 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	keep[k++] = b.null;
 	keep[k++] = b.lock;
 	keep[k++] = b.mounts;
+	for (const struct tmpfs_hold *h = b.tmpfs; h; h = h->next) {
+		keep[k++] = h->users;
+		keep[k++] = h->ns;
+	}
 	fd_close_others(keep, k);
 	held_only(rt);
 	shim_run(&(struct shim_start){ .rt = rt, .spec = &own, .view = &b.view, .listener = b.listener, .pid = b.pid,
 		.pidfd = b.pidfd, .report = report, .listen = b.listen, .null = b.null, .lock = b.lock, .mounts = b.mounts,
-		.agent = b.agent, .io = b.io, .attaches = attaches, .nattaches = n }, &e);
+		.agent = b.agent, .io = b.io, .tmpfs = b.tmpfs, .attaches = attaches, .nattaches = n }, &e);
 	give_up(&b, attaches, n, report, &e);
 }

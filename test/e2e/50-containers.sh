@@ -7,7 +7,7 @@ test_namespaces_are_its_own() {
 		mine=$(readlink /proc/self/ns/$ns)
 		[ "$(docker exec nsx readlink /proc/self/ns/$ns)" != "$mine" ] || fail "$ns is the machine's"
 	done
-	is "$(docker exec nsx cat /proc/1/uid_map | awk '{print $1, ($2 >= 1000000), $3}')" "0 1 65536"
+	is "$(docker exec nsx cat /proc/1/uid_map | awk 'NR == 1 {print $1, ($2 >= 1000000), $3}')" "0 1 65536"
 	is "$(awk '/^Uid:/ {print ($2 >= 1000000)}' "/proc/$(inspect nsx '{{.State.Pid}}')/status")" 1
 	docker rm -f nsx >/dev/null
 }
@@ -19,8 +19,7 @@ test_init_is_process_one_and_sees_only_its_own() {
 	exits 0 docker run --rm --init busybox sh -c '(sleep 0.1 &); sleep 0.4; ! ps -o stat | grep -q Z'
 	docker run -d --name reaped --init busybox sleep 100 >/dev/null
 	is "$(docker exec reaped cat /proc/1/comm)" docker-init
-	exits 1 docker exec reaped readlink /proc/1/exe           # it is the machine's own program
-	exits 1 docker exec reaped cat /proc/1/maps
+	is "$(docker exec reaped readlink /proc/1/exe)" /docker-init # not the machine's own program
 	docker rm -f reaped >/dev/null
 }
 
@@ -49,7 +48,7 @@ test_workdir_user_groups_hostname_labels() {
 	is "$(inspect lab '{{.Config.Labels.a}}')" b
 	docker rm lab >/dev/null
 	is "$(docker run --rm -u 65535 busybox id -u)" 65535
-	refused "a container has the ids 0 to 65535" docker run --rm -u 1000660000 busybox id
+	refused "must be in range 0-2147483647" docker run --rm -u 2147483648 busybox id
 }
 
 test_memory_limit_is_seen_and_holds() {
@@ -170,13 +169,9 @@ test_an_exec_has_the_ulimits_of_its_container() {
 	docker rm -f limited few >/dev/null
 	# More than we have ourselves needs a right that not every machine gives.
 	most=$(cat /proc/sys/fs/nr_open)
-	if docker run -d --name many --ulimit "nofile=$most" busybox sleep 100 >"$TMP/many" 2>&1; then
-		is "$(docker exec many sh -c 'ulimit -Hn')" "$most"
-		docker rm -f many >/dev/null
-	else
-		has "$(cat "$TMP/many")" "set ulimit nofile"
-		docker rm many >/dev/null
-	fi
+	exits 0 docker run -d --name many --ulimit "nofile=$((most + 1))" busybox sleep 100
+	has "$out" "ulimit nofile is limited to $(docker exec many sh -c 'ulimit -Hn'),"
+	docker rm -f many >/dev/null
 }
 
 test_capabilities() {

@@ -421,7 +421,7 @@ test_tmpfs_options() {
 test_owners_on_a_shared_volume() {
 	up --name one -v own:/v busybox sleep 100
 	up --name two -v own:/v busybox sleep 100
-	[ "$(docker exec one awk '{print $2}' /proc/self/uid_map)" != "$(docker exec two awk '{print $2}' /proc/self/uid_map)" ] || fail "one range of ids"
+	[ "$(docker exec one awk 'NR == 1 {print $2}' /proc/self/uid_map)" != "$(docker exec two awk 'NR == 1 {print $2}' /proc/self/uid_map)" ] || fail "one range of ids"
 	docker exec one sh -c 'echo root >/v/r; mkdir -m 777 /v/open'
 	docker exec -u user one sh -c 'echo user >/v/open/u; chmod 600 /v/open/u'
 	is "$(docker exec two stat -c '%u:%g' /v/r /v/open/u | xargs)" "0:0 1000:1000"

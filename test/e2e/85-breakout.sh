@@ -90,8 +90,8 @@ test_b04_i07_a_setuid_program() {
 }
 
 test_b05_root_is_nobody_outside() {
-	is "$(run awk '{ print $1, ($2 >= 65536), $3 }' /proc/self/uid_map)" "0 1 65536"
-	is "$(run awk '{ print $1, ($2 >= 65536), $3 }' /proc/self/gid_map)" "0 1 65536"
+	is "$(run awk 'NR == 1 || $2 < 2147435072 { print $1, ($2 >= 65536), $3 }' /proc/self/uid_map)" "0 1 65536"
+	is "$(run awk 'NR == 1 || $2 < 2147435072 { print $1, ($2 >= 65536), $3 }' /proc/self/gid_map)" "0 1 65536"
 	docker run -d --name mapped busybox sleep 100 >/dev/null
 	exits 1 docker exec mapped sh -c 'echo "0 0 4294967295" >/proc/self/uid_map'
 	docker rm -f mapped >/dev/null
@@ -421,8 +421,7 @@ test_links_exchanged_while_mounting() {
 
 # CVE-2016-9962: who is inside looks into what enters before it is the workload.
 test_what_enters_cannot_be_looked_into() {
-	docker run -d --name watch --cap-add SYS_PTRACE busybox true >/dev/null 2>&1 && fail "SYS_PTRACE for a tenant"
-	docker run -d --name watch busybox sh -c 'while :; do
+	docker run -d --name watch --cap-add SYS_PTRACE busybox sh -c 'while :; do
 		for p in /proc/[0-9]*; do
 			case $(cat $p/comm 2>/dev/null) in triton*) ;; *) continue ;; esac
 			x=$(ls $p/fd/ 2>/dev/null; tr "\\0" " " <$p/environ 2>/dev/null; ls $p/root/ 2>/dev/null)
@@ -478,9 +477,4 @@ test_no_start_lasts_for_ever() {
 	exits 125 docker run --name spins "$(profile_that_feigns execve sendmsg exit_group exit)" --cpus 0.1 busybox true
 	has "$out" "did not start within"
 	docker rm spins >/dev/null
-}
-
-# It is a copy of the node role, and a container whose processes it shares may raise its soft limit and send it SIGQUIT.
-test_docker_init_leaves_no_core() {
-	is "$(docker run --rm --init busybox sh -c 'until grep -q docker-init /proc/1/comm; do :; done; grep core /proc/1/limits' | xargs)" "Max core file size 0 0 bytes"
 }

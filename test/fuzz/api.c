@@ -50,7 +50,7 @@ static void check_spec(const struct container *c)
 	struct runtime_spec s;
 
 	spec_make(&dc.a, c, &s);
-	HOLDS(s.uid_first >= UID_BASE && !(s.caps & ~CAPS_DEFAULT) && s.seccomp && strs_has(&s.masked_paths, STR("/proc/kcore")) &&
+	HOLDS(s.uid_first >= UID_BASE && !(s.caps & ~CAPS_HARMLESS) && s.seccomp && strs_has(&s.masked_paths, STR("/proc/kcore")) &&
 	      !s.privileged && !s.devices.n && !s.device_rules.n && s.oom_score_adj >= 0 && !s.cpu_rt_runtime_us, "she has an operator's powers");
 	HOLDS(s.log_max_file > 0 && s.log_max_size > 0 && s.log_max_size <= LOG_TOTAL_MAX / s.log_max_file, "her log has %lld files of %lld bytes",
 	      (long long)s.log_max_file, (long long)s.log_max_size);

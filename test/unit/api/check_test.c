@@ -67,8 +67,8 @@ TEST(a_log_has_an_end)
 {
 	CHECK_INT(check("\"LogConfig\":{\"Type\":\"json-file\",\"Config\":{\"max-size\":\"512m\",\"max-file\":\"2\"}}", false), 0);
 	CHECK_INT(check("\"LogConfig\":{\"Type\":\"json-file\",\"Config\":{\"max-file\":\"1000\"}}", false), 0);
-	CHECK_INT(check("\"LogConfig\":{\"Type\":\"json-file\",\"Config\":{\"max-size\":\"512m\",\"max-file\":\"3\"}}", true), -1);
-	CHECK(err.code == EINVAL && strstr(err.msg, "max-size times max-file"));
+	CHECK_INT(check("\"LogConfig\":{\"Type\":\"json-file\",\"Config\":{\"max-size\":\"512m\",\"max-file\":\"0\"}}", true), -1);
+	CHECK(err.code == EINVAL && strstr(err.msg, "max-file"));
 }
 
 TEST(nonsense_is_named)

@@ -1,0 +1,121 @@
+/* See clamp.h. */
+#include "api/clamp.h"
+
+#include "api/api.h"
+#include "base/size.h"
+#include "os/caps.h"
+
+#define LOG_FILES_MAX 1000
+
+static struct str value_of(const struct pairs *options, const char *name)
+{
+	const struct str *val = pairs_get(options, str_of(name));
+
+	return val ? *val : STR_NONE;
+}
+
+void log_clamp(struct arena *a, struct log_config *log)
+{
+	bool local = str_is(log->type, "local");
+	struct str max_size = value_of(&log->config, "max-size");
+	struct str max_file = value_of(&log->config, "max-file");
+	int64_t size = local ? LOG_LOCAL_SIZE : 0, files = local ? LOG_LOCAL_FILES : 1;
+	int64_t most = LOG_FILES_MAX;
+
+	if (max_size.n)
+		size_parse(max_size, &size, NULL);
+	if (max_file.n)
+		str_to_i64(max_file, &files);
+	if (size > LOG_TOTAL_MAX / most)
+		most = LOG_TOTAL_MAX / size;
+	if (files <= most)
+		return;
+
+	struct pairs clamped = { 0 };
+
+	for (size_t i = 0; i < log->config.n; i++)
+		pairs_add(a, &clamped, log->config.v[i].key, log->config.v[i].val);
+	if (size > LOG_TOTAL_MAX) {
+		most = files > 1 ? 2 : 1; /* with a single file each rotation loses the whole log */
+		max_size = arena_printf(a, "%lld", (long long)(LOG_TOTAL_MAX / most));
+		pairs_set(a, &clamped, STR("max-size"), max_size);
+	}
+	pairs_set(a, &clamped, STR("max-file"), arena_printf(a, "%lld", (long long)most));
+	log->config = clamped;
+}
+
+#define WARN(a, warnings, ...) strs_add(a, warnings, arena_printf(a, __VA_ARGS__))
+
+static void log_warnings(struct arena *a, const struct pairs *asked, const struct pairs *got,
+                         struct strs *warnings)
+{
+	for (size_t i = 0; i < got->n; i++) {
+		const struct pair *o = &got->v[i];
+		const struct str *wish = pairs_get(asked, o->key);
+
+		if (!wish || !str_eq(*wish, o->val))
+			WARN(a, warnings,
+			     "--log-opt %.*s is set to %.*s: a log holds at most 1 GiB in %d files",
+			     STR_ARG(o->key), STR_ARG(o->val), LOG_FILES_MAX);
+	}
+}
+
+static void ulimit_warning(struct arena *a, const struct node_info *node, struct str name,
+                           int64_t hard, struct strs *warnings)
+{
+	const struct str *text = pairs_get(&node->ulimit_max, name);
+	int64_t most;
+
+	if (text && str_to_i64(*text, &most) && (hard < 0 || hard > most))
+		WARN(a, warnings,
+		     "ulimit %.*s is limited to %lld, the most that the node can grant",
+		     STR_ARG(name), (long long)most);
+}
+
+static void inert_warnings(struct arena *a, const struct host_config *h, struct strs *warnings)
+{
+	if (h->privileged || str_is(h->userns_mode, "host"))
+		return;
+	for (size_t i = 0; i < h->cap_add.n; i++) {
+		int cap = cap_by_name(h->cap_add.v[i]);
+
+		if (cap >= 0 && (CAPS_INERT >> cap & 1))
+			WARN(a, warnings,
+			     "--cap-add %.*s has no effect in the container's user namespace%s",
+			     STR_ARG(h->cap_add.v[i]),
+			     cap == CAPNUM_SYS_RESOURCE ? "; use --ulimit" : "");
+	}
+}
+
+static struct str tmpfs_volume_of(const struct container *c)
+{
+	for (size_t i = 0; i < c->mounts.n; i++)
+		if (str_is(value_of(&c->mounts.v[i].options, "type"), "tmpfs"))
+			return c->mounts.v[i].name;
+	return STR_NONE;
+}
+
+void clamp_warnings(struct req *r, const struct host_config *asked, const struct container *c,
+                    struct strs *warnings)
+{
+	struct arena *a = &r->arena;
+	struct ulimits limits = host_ulimits(a, asked);
+	struct str volume = tmpfs_volume_of(c);
+	struct node_info node = { 0 };
+	struct err ignored;
+
+	log_warnings(a, &asked->log_config.config, &c->host.log_config.config, warnings);
+	inert_warnings(a, asked, warnings);
+	if ((!limits.n && !volume.n) ||
+	    api_on(r, c->node, OP_NODE_INFO, NULL, NULL, node_info_fields, &node, NULL, 0, NULL,
+	           NULL, 2000, &ignored))
+		return;
+	for (size_t i = 0; i < limits.n; i++)
+		ulimit_warning(a, &node, limits.v[i].name, limits.v[i].hard, warnings);
+	if (volume.n && !node.shares_tmpfs)
+		WARN(a, warnings,
+		     "containers do not share the tmpfs volume %.*s: that needs Linux 6.3 and a "
+		     "current "
+		     "triton on the node; use a volume without a type",
+		     STR_ARG(volume));
+}
