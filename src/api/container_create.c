@@ -1,6 +1,7 @@
 /* Creating a container: the request is merged with its image and with the volumes, networks and containers that it names, and checked. */
 #include "api/api.h"
 
+#include "api/container_files.h"
 #include "api/create.h"
 #include "api/ports.h"
 #include "base/size.h"
@@ -26,28 +27,6 @@ static int volumes_from(struct req *r, struct view_txn *t, const struct host_con
 		}
 		if (container_find(r, t, ref, &from, e) || mounts_from(&from, read_only, m, e))
 			return -1;
-	}
-	return 0;
-}
-
-/* Volumes take the image's files when they are first mounted. A data container may never start, so its node is made to look at its files. */
-static int volumes_from_fill(struct req *r, const struct host_config *h, struct err *e)
-{
-	for (size_t i = 0; i < h->volumes_from.n; i++) {
-		auto_view t = { 0 };
-		struct container from = { 0 };
-		struct archive_stat root = { 0 };
-		struct str ref, mode;
-
-		str_cut(h->volumes_from.v[i], ':', &ref, &mode);
-		if (api_view(r, &t, e) || container_find(r, &t, ref, &from, e))
-			return -1;
-		view_end(&t);
-		if (from.started.ns || !from.mounts.n)
-			continue;
-		if (api_on(r, from.node, OP_ARCHIVE_STAT, archive_call_fields, &(struct archive_call){ .id = from.id, .account = from.account, .path = STR("/") },
-			   archive_stat_fields, &root, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, e))
-			return err_wrap(e, "fill the volumes of container %.*s", STR_ARG(from.name));
 	}
 	return 0;
 }

@@ -1,6 +1,7 @@
 /* docker cp: stat, read and write files of a container (running or not) as tar streams. */
 #include "docker/docker.h"
 
+#include "api/container_files.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "os/fd.h"
@@ -27,7 +28,7 @@ static int call_of(struct req *r, struct archive_call *in, struct str *node, str
 		return err_set(e, EINVAL, "bad parameter: path cannot be empty");
 	if (in->path.n > 4095 || str_has_nul(in->path))
 		return err_set(e, EINVAL, "bad parameter: path is too long");
-	return 0;
+	return container_fetch_images(r, &c, e);
 }
 
 /* The node's sentences do not know what the container is called; Docker's do. */

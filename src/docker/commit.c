@@ -1,5 +1,6 @@
 /* `docker commit`: the changes of a container and a configuration become an image. */
 #include "docker/docker.h"
+#include "api/container_files.h"
 #include "api/create.h"
 
 #include "codec/json.h"
@@ -67,7 +68,7 @@ int image_commit(struct req *r, struct err *e)
 	call.created_by = strs_join(&r->arena, &c.config.cmd, ' ');
 	call.base.config = (struct container_config){ 0 };
 	call.base.author = req_query(r, "author");
-	if (config_of(r, &c, &call.base.config, e))
+	if (config_of(r, &c, &call.base.config, e) || container_fetch_images(r, &c, e))
 		return -1;
 	pause = c.status == STATUS_RUNNING && c.want == WANT_RUNNING && (!req_query(r, "pause").n || req_query_bool(r, "pause"));
 	if (pause && container_freeze(r, &c, true, true, e)) { /* its files stand still meanwhile, as with Docker */

@@ -1,6 +1,7 @@
 /* Streams of containers: attach, exec, logs, resize; and what is read from a running one: top, stats. The node role gives a
  * descriptor, the pump copies. */
 #include "docker/docker.h"
+#include "api/container_files.h"
 
 #include "base/clock.h"
 #include "base/fd.h"
@@ -201,6 +202,8 @@ int container_export(struct req *r, struct err *e)
 	int fd;
 
 	if (container_of(r, &c, e))
+		return -1;
+	if (container_fetch_images(r, &c, e))
 		return -1;
 	fd = stream_of(r, c.node, OP_EXPORT, by_id_fields, &(struct by_id){ c.id }, NULL, e);
 	if (fd < 0 || reply_pump(r, api_of(r)->pump, TYPE_TAR, fd, -1, e))
