@@ -44,6 +44,28 @@ static bool is_bool(struct str s)
 	return str_is(s, "true") || str_is(s, "false");
 }
 
+/* Does the option say what holds without it? Compose files write booleans in any case. */
+static bool restates_default(const struct network_request *q, const struct pair *option)
+{
+	const char *const defaults[][2] = {
+		{ "com.docker.network.enable_ipv4", "true" },
+		{ "com.docker.network.enable_ipv6", str_is(q->ipv6.json, "true") ? "true" : "false" },
+		{ "com.docker.network.bridge.enable_ip_masquerade", "true" },
+		{ "com.docker.network.bridge.default_bridge", "false" },
+		{ "com.docker.network.bridge.inhibit_ipv4", "false" },
+		{ "com.docker.network.bridge.host_binding_ipv4", "0.0.0.0" },
+		{ "com.docker.network.bridge.gateway_mode_ipv4", "nat" },
+		{ "com.docker.network.bridge.gateway_mode_ipv6", "nat" },
+		{ "com.docker.network.bridge.trusted_host_interfaces", "" },
+	};
+	struct str val = str_is(option->val, "1") ? STR("true") : str_is(option->val, "0") ? STR("false") : option->val;
+
+	for (size_t i = 0; i < sizeof defaults / sizeof *defaults; i++)
+		if (str_is(option->key, defaults[i][0]))
+			return str_eq_nocase(val, str_of(defaults[i][1]));
+	return false;
+}
+
 /* Honoured, or true of every network here anyway; the rest is refused. */
 static int option_check(struct str key, struct str val, struct err *e)
 {
@@ -54,10 +76,7 @@ static int option_check(struct str key, struct str val, struct err *e)
 	if (str_is(key, NETWORK_MTU))
 		return str_to_i64(val, &mtu) && mtu >= 576 && mtu <= 65535 ? 0 :
 		       err_set(e, EINVAL, "invalid value for %s: %.*s: it must be 576 or more", NETWORK_MTU, SHOWN(val));
-	if (str_is(key, "com.docker.network.bridge.name") || str_is(key, "com.docker.network.container_iface_prefix") ||
-	    (str_is(key, "com.docker.network.bridge.enable_ip_masquerade") && str_is(val, "true")) ||
-	    (str_is(key, "com.docker.network.bridge.default_bridge") && str_is(val, "false")) ||
-	    (str_is(key, "com.docker.network.bridge.host_binding_ipv4") && str_is(val, "0.0.0.0")))
+	if (str_is(key, "com.docker.network.bridge.name") || str_is(key, "com.docker.network.container_iface_prefix"))
 		return 0;
 	return err_set(e, ENOTSUP, "the network option %.*s=%.*s is not supported", SHOWN(key), SHOWN(val));
 }
@@ -102,7 +121,8 @@ int network_request_check(const struct network_request *q, struct err *e)
 	if (v4 > 1 || v6 > 1)
 		return err_set(e, EINVAL, "bridge driver doesn't support multiple subnets");
 	for (size_t i = 0; i < q->options.n; i++)
-		if (option_check(q->options.v[i].key, q->options.v[i].val, e) || mtu_check(q, &q->options.v[i], e))
+		if (!restates_default(q, &q->options.v[i]) &&
+		    (option_check(q->options.v[i].key, q->options.v[i].val, e) || mtu_check(q, &q->options.v[i], e)))
 			return -1;
 	return 0;
 }

@@ -179,6 +179,14 @@ test_harmless_options_are_granted_or_clamped() {
 		docker create --cap-add SYS_NICE --cap-add SYS_ADMIN busybox true
 }
 
+test_network_options_may_restate_defaults() {
+	local o=com.docker.network
+	docker network create -o $o.enable_ipv6=False -o $o.bridge.gateway_mode_ipv4=nat \
+		-o $o.bridge.enable_ip_masquerade=1 plain
+	docker network rm plain
+	refused "is not supported" docker network create -o $o.bridge.gateway_mode_ipv4=routed routed
+}
+
 test_a_command_that_cannot_run_is_126_with_every_client() {
 	local client command
 	for client in $(type -ap docker | xargs realpath | sort -u); do
