@@ -3,6 +3,7 @@
 
 #include "codec/der.h"
 #include "codec/pem.h"
+#include "codec/rsa_pss.h"
 
 #include <errno.h>
 
@@ -57,12 +58,49 @@ static const struct { struct str oid; enum pubkey_kind kind; enum hash_alg hash;
 	{ STR("\x2b\x65\x70"),                         PUBKEY_ED25519, HASH_SHA512, false },
 };
 
+#define OID_PSS  STR("\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0a")
+#define OID_MGF1 STR("\x2a\x86\x48\x86\xf7\x0d\x01\x01\x08")
+#define OID_SHA2 "\x60\x86\x48\x01\x65\x03\x04\x02"
+
+static enum hash_alg read_hash(struct der *d)
+{
+	struct der alg = der_enter(d, DER_SEQ);
+	struct str oid = STR_NONE;
+
+	der_get(&alg, DER_OID, &oid);
+	return str_is(oid, OID_SHA2 "\x01") ? HASH_SHA256 : str_is(oid, OID_SHA2 "\x02") ? HASH_SHA384
+	       : str_is(oid, OID_SHA2 "\x03") ? HASH_SHA512 : HASH_NONE;
+}
+
+/* RFC 4055 section 3.1, with one SHA-2 hash for message and mask. */
+static bool read_pss(struct der alg, struct x509 *out)
+{
+	struct der params = der_enter(&alg, DER_SEQ), hash = der_enter(&params, DER_CONTEXT_CONS(0));
+	struct der mask = der_enter(&params, DER_CONTEXT_CONS(1)), mgf = der_enter(&mask, DER_SEQ);
+	struct str oid;
+
+	out->sig_kind = PUBKEY_RSA;
+	out->sig_pss = true;
+	out->sig_hash = read_hash(&hash);
+	out->sig_salt = 20;
+	if (der_peek(&params) == DER_CONTEXT_CONS(2)) {
+		struct der salt = der_enter(&params, DER_CONTEXT_CONS(2));
+
+		if (!der_get_small(&salt, &out->sig_salt) || out->sig_salt < 0)
+			return false;
+	}
+	return out->sig_hash != HASH_NONE && der_get(&mgf, DER_OID, &oid) && str_eq(oid, OID_MGF1) && read_hash(&mgf) == out->sig_hash &&
+	       der_done(&params) && der_done(&alg);
+}
+
 static int read_algorithm(struct str whole, struct x509 *out, struct err *e)
 {
 	struct der all = der_of(whole), alg = der_enter(&all, DER_SEQ);
 	struct str oid = STR_NONE, null;
 
 	der_get(&alg, DER_OID, &oid);
+	if (str_eq(oid, OID_PSS) && read_pss(alg, out))
+		return 0;
 	for (size_t i = 0; i < sizeof(algorithms) / sizeof(algorithms[0]); i++) {
 		if (!str_eq(oid, algorithms[i].oid))
 			continue;
@@ -84,23 +122,24 @@ static bool read_eku(struct arena *a, struct der v, struct x509 *out)
 
 	(void)a;
 	out->has_eku = true;
-	while (der_get(&list, DER_OID, &oid))
+	while (der_get(&list, DER_OID, &oid)) {
+		out->any_eku |= str_eq(oid, STR("\x55\x1d\x25\x00"));
 		out->eku |= str_eq(oid, STR("\x2b\x06\x01\x05\x05\x07\x03\x01")) ? EKU_SERVER
 			    : str_eq(oid, STR("\x2b\x06\x01\x05\x05\x07\x03\x02")) ? EKU_CLIENT
 			    : str_eq(oid, STR("\x2b\x06\x01\x04\x01\x82\xae\x16\x01\x04\x01")) ? EKU_DOCKER : EKU_OTHER;
+	}
 	return list.rest.n == 0 && out->eku && der_done(&v);
 }
 
 static bool read_basic(struct arena *a, struct der v, struct x509 *out)
 {
 	struct der seq = der_enter(&v, DER_SEQ);
-	int64_t path;
 
 	(void)a;
 	if (der_peek(&seq) == DER_BOOL)
 		der_get_bool(&seq, &out->ca);
 	if (der_peek(&seq) == DER_INT)
-		der_get_small(&seq, &path);
+		out->has_path_max = der_get_small(&seq, &out->path_max);
 	return der_done(&seq) && der_done(&v);
 }
 
@@ -124,6 +163,22 @@ static bool read_san(struct arena *a, struct der v, struct x509 *out)
 	return der_done(&list) && der_done(&v);
 }
 
+/* Only keyCertSign matters: of a leaf, TLS itself shows that the key signs. */
+static bool read_key_usage(struct arena *a, struct der v, struct x509 *out)
+{
+	struct str bits;
+
+	(void)a;
+	out->no_cert_sign = !der_get(&v, DER_BITS, &bits) || bits.n < 2 || !(bits.p[1] & 0x04);
+	return true;
+}
+
+static bool read_name_constraints(struct arena *a, struct der v, struct x509 *out)
+{
+	(void)a;
+	return der_get_whole(&v, DER_SEQ, &out->name_constraints) && der_done(&v);
+}
+
 static bool read_nothing(struct arena *a, struct der v, struct x509 *out)
 {
 	(void)a;
@@ -136,11 +191,13 @@ static const struct { struct str oid; bool (*read)(struct arena *a, struct der v
 	{ STR("\x55\x1d\x25"), read_eku },
 	{ STR("\x55\x1d\x13"), read_basic },
 	{ STR("\x55\x1d\x11"), read_san },
-	{ STR("\x55\x1d\x0f"), read_nothing },        /* key usage: TLS itself shows that the key signs */
+	{ STR("\x55\x1d\x0f"), read_key_usage },
+	{ STR("\x55\x1d\x1e"), read_name_constraints },
+	{ STR("\x55\x1d\x20"), read_nothing },        /* certificate policies: any will do */
 };
 #define KNOWN (sizeof(known) / sizeof(known[0]))
 
-static int read_extension(struct arena *a, struct der *list, unsigned *seen, struct x509 *out, struct err *e)
+static int read_extension(struct arena *a, struct der *list, unsigned *seen, bool is_anchor, struct x509 *out, struct err *e)
 {
 	struct der ext = der_enter(list, DER_SEQ);
 	struct str oid = STR_NONE, value = STR_NONE;
@@ -160,10 +217,10 @@ static int read_extension(struct arena *a, struct der *list, unsigned *seen, str
 		*seen |= 1u << i;
 		return 0;
 	}
-	return critical ? err_set(e, EINVAL, "the certificate has a critical extension that is not supported") : 0;
+	return critical && !is_anchor ? err_set(e, EINVAL, "the certificate has a critical extension that is not supported") : 0;
 }
 
-static int read_extensions(struct arena *a, struct der *tbs, struct x509 *out, struct err *e)
+static int read_extensions(struct arena *a, struct der *tbs, bool is_anchor, struct x509 *out, struct err *e)
 {
 	struct der outer = der_enter(tbs, DER_CONTEXT_CONS(3)), list = der_enter(&outer, DER_SEQ);
 	unsigned seen = 0;
@@ -171,14 +228,14 @@ static int read_extensions(struct arena *a, struct der *tbs, struct x509 *out, s
 	if (out->version != 3 || list.rest.n == 0)
 		return malformed(e);
 	while (!list.bad && list.rest.n > 0)
-		if (read_extension(a, &list, &seen, out, e))
+		if (read_extension(a, &list, &seen, is_anchor, out, e))
 			return -1;
 	return der_done(&list) && der_done(&outer) ? 0 : malformed(e);
 }
 
 /* --- the whole -------------------------------------------------------------------------------------- */
 
-static int read_tbs(struct arena *a, struct str alg, struct x509 *out, struct err *e)
+static int read_tbs(struct arena *a, struct str alg, bool is_anchor, struct x509 *out, struct err *e)
 {
 	struct der all = der_of(out->tbs), tbs = der_enter(&all, DER_SEQ), part;
 	struct str inner = STR_NONE, skip;
@@ -209,12 +266,12 @@ static int read_tbs(struct arena *a, struct str alg, struct x509 *out, struct er
 	for (int id = 1; id <= 2; id++)               /* unique identifiers: obsolete, allowed from version 2 */
 		if (der_peek(&tbs) == DER_CONTEXT(id) && (out->version == 1 || !der_get(&tbs, DER_CONTEXT(id), &skip)))
 			return malformed(e);
-	if (der_peek(&tbs) == DER_CONTEXT_CONS(3) && read_extensions(a, &tbs, out, e))
+	if (der_peek(&tbs) == DER_CONTEXT_CONS(3) && read_extensions(a, &tbs, is_anchor, out, e))
 		return -1;
 	return der_done(&tbs) && der_done(&all) ? 0 : malformed(e);
 }
 
-int x509_parse(struct arena *a, struct str bytes, struct x509 *out, struct err *e)
+static int parse(struct arena *a, struct str bytes, bool is_anchor, struct x509 *out, struct err *e)
 {
 	struct str alg = STR_NONE;
 
@@ -229,11 +286,28 @@ int x509_parse(struct arena *a, struct str bytes, struct x509 *out, struct err *
 	der_get_bits(&cert, &out->sig);
 	if (!der_done(&cert) || !der_done(&all))
 		return malformed(e);
-	return read_algorithm(alg, out, e) || read_tbs(a, alg, out, e) ? -1 : 0;
+	return (!is_anchor && read_algorithm(alg, out, e)) || read_tbs(a, alg, is_anchor, out, e) ? -1 : 0;
+}
+
+int x509_parse(struct arena *a, struct str der, struct x509 *out, struct err *e)
+{
+	return parse(a, der, false, out, e);
+}
+
+int x509_parse_anchor(struct arena *a, struct str der, struct x509 *out, struct err *e)
+{
+	return parse(a, der, true, out, e);
+}
+
+bool x509_allows_servers(const struct x509 *c)
+{
+	return !c->has_eku || c->any_eku || (c->eku & EKU_SERVER);
 }
 
 bool x509_signed_by(const struct x509 *c, const struct pubkey *issuer)
 {
+	if (c->sig_pss)
+		return issuer->kind == PUBKEY_RSA && rsa_pss_verify(issuer, c->sig_hash, (size_t)c->sig_salt, c->tbs, c->sig);
 	return c->sig_kind == issuer->kind && pubkey_verify(issuer, c->sig_hash, c->tbs, c->sig);
 }
 

@@ -1,5 +1,5 @@
-/* X.509 certificates (RFC 5280): making our own and reading strictly what clients present. Path building is not
- * here: a certificate is signed by one known key or it is nothing to us. Nothing blocks. Returned data
+/* X.509 certificates (RFC 5280): making our own and reading strictly what clients present. Path building is in
+ * x509_path.h. Nothing blocks. Returned data
  * lives in the arena; slices of a parsed certificate borrow from its DER. Times are seconds since 1970. */
 #ifndef CODEC_X509_H
 #define CODEC_X509_H
@@ -28,13 +28,22 @@ struct x509 {
 	enum hash_alg sig_hash;
 	enum pubkey_kind sig_kind;
 	struct str sig;
-	bool       has_eku, ca;
+	bool       sig_pss;                           /* RSASSA-PSS, with a salt of sig_salt bytes */
+	int64_t    sig_salt;
+	bool       has_eku, any_eku, ca;
+	bool       no_cert_sign;                      /* it has a key usage without keyCertSign */
+	bool       has_path_max;
+	int64_t    path_max;                          /* intermediates that may follow it */
+	struct str name_constraints;                  /* the extension's value, unparsed; "" none */
 	unsigned   eku;                               /* enum x509_eku */
 	struct strs dns, ip;                          /* subjectAltName; ip as 4 or 16 raw bytes */
 };
 
 /* Errors: EINVAL with a sentence. Unknown critical extensions are refused, trailing bytes too. */
 int  x509_parse(struct arena *a, struct str der, struct x509 *out, struct err *e);
+/* The same for a trust anchor, whose own signature (SHA-1 in old roots) and unknown extensions do not matter. */
+int  x509_parse_anchor(struct arena *a, struct str der, struct x509 *out, struct err *e);
+bool x509_allows_servers(const struct x509 *c);       /* by its extended key usage */
 bool x509_signed_by(const struct x509 *c, const struct pubkey *issuer);
 bool x509_in_time(const struct x509 *c, int64_t now); /* not_before <= now <= not_after */
 struct str x509_fingerprint(struct arena *a, struct str der);   /* "sha256:<64 hex digits>" of a DER certificate */

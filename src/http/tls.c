@@ -23,7 +23,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define PAGE      4096
+#define PAGE      4096                                /* the smallest there is: only the layout goes by it */
 #define IBUF      (16384 + 325)                       /* the largest record and its overhead (bearssl: BR_SSL_BUFSIZE_INPUT) */
 #define OBUF      (16384 + 85)
 #define IBUF_AT   ((sizeof(struct tls) + 15) & ~(size_t)15)
@@ -61,15 +61,10 @@ static const char *reason(int code)
 		{ BR_ERR_BAD_LENGTH, "a record is too long" }, { BR_ERR_TOO_LARGE, "a record is too long" },
 		{ BR_ERR_UNEXPECTED, "an unexpected message" }, { BR_ERR_NO_CLIENT_AUTH, "no client certificate" },
 		{ BR_ERR_BAD_SIGNATURE, "a signature does not fit the certificate's key" },
-		{ BR_ERR_X509_EXPIRED, "its certificate has expired or is not valid yet" },
 		{ BR_ERR_X509_NOT_TRUSTED, "its certificate is not signed by a known authority" },
-		{ BR_ERR_X509_CRITICAL_EXTENSION, "its certificate has a critical extension that is not understood" },
 		{ BR_ERR_X509_LIMIT_EXCEEDED, "its certificates are too long" },
-		{ BR_ERR_X509_NOT_CA, "its certificate is signed by one that is no authority" },
-		{ BR_ERR_X509_WEAK_PUBLIC_KEY, "its certificate's key is too short" },
 		{ BR_ERR_X509_UNSUPPORTED, "its certificate's key is neither RSA nor ECDSA" },
 		{ BR_ERR_X509_EMPTY_CHAIN, "it sent no certificate" },
-		{ BR_ERR_X509_BAD_SIGNATURE, "a signature in its certificates is wrong" },
 		{ BR_ERR_RECV_FATAL_ALERT + 40, "the other side refused the handshake (alert 40)" },
 		{ BR_ERR_RECV_FATAL_ALERT + 42, "the other side refused our certificate (alert 42)" },
 		{ BR_ERR_RECV_FATAL_ALERT + 46, "the other side refused our certificate (alert 46)" },
@@ -399,6 +394,17 @@ static bool tls_pending(const struct conn *c)
 
 /* --- life -------------------------------------------------------------------------------------------- */
 
+/* Only pages that lie wholly between the two offsets: madvise(2) would round the end up, and arm64 has pages of up to 64 KiB. */
+static void discard_pages(struct tls *t, size_t from, size_t to)
+{
+	size_t page = (size_t)sysconf(_SC_PAGESIZE);
+
+	from = (from + page - 1) / page * page;
+	to = to / page * page;
+	if (from < to)
+		madvise((char *)t + from, to - from, MADV_DONTNEED);
+}
+
 /* Give back the pages behind the first ones of each buffer, when nothing is in them. */
 static void tls_idle(struct conn *c)
 {
@@ -408,8 +414,8 @@ static void tls_idle(struct conn *c)
 
 	if (!t->big || at != t->ibuf || t->raw_from < t->raw_to || tls_wants_write(c))
 		return;
-	madvise((char *)t + keep, OBUF_AT - keep, MADV_DONTNEED);
-	madvise((char *)t + OBUF_AT + PAGE, MAP_BYTES - OBUF_AT - PAGE, MADV_DONTNEED);
+	discard_pages(t, keep, OBUF_AT);
+	discard_pages(t, OBUF_AT + PAGE, MAP_BYTES);
 	t->big = false;
 }
 

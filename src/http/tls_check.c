@@ -2,7 +2,6 @@
 #include "http/tls_private.h"
 
 #include "base/clock.h"
-#include "codec/pem.h"
 #include "codec/x509.h"
 
 #include <arpa/inet.h>
@@ -142,7 +141,7 @@ static bool host_fits(const struct x509 *cert, const char *host)
 
 static int check_leaf(struct tls_check *c, const struct x509 *leaf)
 {
-	if (leaf->has_eku && !(leaf->eku & EKU_SERVER))
+	if (!x509_allows_servers(leaf))
 		return err_set(&c->err, EPROTO, "its certificate is not meant for servers");
 	if (c->host && !host_fits(leaf, c->host))
 		return err_set(&c->err, EPROTO, "its certificate is for other names than %s", c->host);
@@ -177,12 +176,13 @@ static int check_pin(struct tls_check *c)
 	return 0;
 }
 
-/* After BearSSL found the path to an authority: what it does not look at. */
-static int check_purpose(struct tls_check *c)
+static int check_path(struct tls_check *c)
 {
 	struct err why = { 0 };
 	struct x509 leaf;
 
+	if (x509_path_verify((struct strs){ c->certs, c->ncerts }, c->anchors, str_of(c->host), time(NULL), &c->err))
+		return -1;
 	if (x509_parse(&c->arena, c->certs[0], &leaf, &why))
 		return err_set(&c->err, EPROTO, "its certificate: %s", why.msg);
 	return check_leaf(c, &leaf);
@@ -195,8 +195,6 @@ static void check_start_chain(const br_x509_class **ctx, const char *name)
 	(void)name;
 	c->ncerts = c->total = 0;
 	c->too_long = false;
-	if (c->trust->ca_pem.n)                       /* names are ours to check: BearSSL knows no addresses */
-		c->minimal.vtable->start_chain(&c->minimal.vtable, NULL);
 }
 
 static void check_start_cert(const br_x509_class **ctx, uint32_t length)
@@ -211,8 +209,6 @@ static void check_start_cert(const br_x509_class **ctx, uint32_t length)
 	c->left = length;
 	c->total += length;
 	c->certs[c->ncerts++] = str_make(c->at, length);
-	if (c->trust->ca_pem.n)
-		c->minimal.vtable->start_cert(&c->minimal.vtable, length);
 }
 
 static void check_append(const br_x509_class **ctx, const unsigned char *p, size_t n)
@@ -224,22 +220,16 @@ static void check_append(const br_x509_class **ctx, const unsigned char *p, size
 	memcpy(c->at, p, n);
 	c->at += n;
 	c->left -= n;
-	if (c->trust->ca_pem.n)
-		c->minimal.vtable->append(&c->minimal.vtable, p, n);
 }
 
 static void check_end_cert(const br_x509_class **ctx)
 {
-	struct tls_check *c = (struct tls_check *)ctx;
-
-	if (c->trust->ca_pem.n && !c->too_long)
-		c->minimal.vtable->end_cert(&c->minimal.vtable);
+	(void)ctx;
 }
 
 static unsigned check_end_chain(const br_x509_class **ctx)
 {
 	struct tls_check *c = (struct tls_check *)ctx;
-	unsigned rc;
 
 	if (c->too_long)
 		return BR_ERR_X509_LIMIT_EXCEEDED;
@@ -247,12 +237,8 @@ static unsigned check_end_chain(const br_x509_class **ctx)
 		return BR_ERR_X509_EMPTY_CHAIN;
 	if (!decode(&c->decoder, c->certs[0]))
 		return BR_ERR_X509_UNSUPPORTED;
-	if (c->trust->ca_pem.n) {
-		rc = c->minimal.vtable->end_chain(&c->minimal.vtable);
-		if (rc)
-			return rc;
-		return check_purpose(c) ? BR_ERR_X509_NOT_TRUSTED : 0;
-	}
+	if (c->trust->ca_pem.n)
+		return check_path(c) ? BR_ERR_X509_NOT_TRUSTED : 0;
 	if (c->trust->pin.n)
 		return check_pin(c) ? BR_ERR_X509_NOT_TRUSTED : 0;
 	return c->trust->insecure ? 0 : BR_ERR_X509_NOT_TRUSTED;
@@ -262,8 +248,6 @@ static const br_x509_pkey *check_get_pkey(const br_x509_class *const *ctx, unsig
 {
 	struct tls_check *c = (struct tls_check *)ctx;
 
-	if (c->trust->ca_pem.n)
-		return c->minimal.vtable->get_pkey(&c->minimal.vtable, usages);
 	if (usages)
 		*usages = BR_KEYTYPE_SIGN | BR_KEYTYPE_KEYX;
 	return br_x509_decoder_get_pkey(&c->decoder);
@@ -273,76 +257,10 @@ static const br_x509_class check_class = {
 	sizeof(struct tls_check), check_start_chain, check_start_cert, check_append, check_end_cert, check_end_chain, check_get_pkey,
 };
 
-/* --- authorities ------------------------------------------------------------------------------------- */
-
-static void add_dn(void *ctx, const void *p, size_t n)
-{
-	buf_add(ctx, p, n);
-}
-
-static void copy_key(struct arena *a, const br_x509_pkey *from, br_x509_pkey *to)
-{
-	*to = *from;
-	if (from->key_type == BR_KEYTYPE_RSA) {
-		to->key.rsa.n = (unsigned char *)arena_str(a, str_make(from->key.rsa.n, from->key.rsa.nlen)).p;
-		to->key.rsa.e = (unsigned char *)arena_str(a, str_make(from->key.rsa.e, from->key.rsa.elen)).p;
-	} else {
-		to->key.ec.q = (unsigned char *)arena_str(a, str_make(from->key.ec.q, from->key.ec.qlen)).p;
-	}
-}
-
-/* Certificates of a bundle that BearSSL cannot use are left out, as everybody does. */
-static int read_anchors(struct tls_check *c, br_x509_trust_anchor **out, size_t *n, struct err *e)
-{
-	struct str rest = c->trust->ca_pem, at;
-	br_x509_decoder_context d;
-	auto_buf dn = BUF_INIT(64 << 10);
-	size_t room = 0;
-	struct pem block;
-	ptrdiff_t next;
-	int rc;
-
-	for (at = rest; (next = str_find_str(at, STR("-----BEGIN"))) >= 0; at = str_drop(at, (size_t)next + 10))
-		room++;
-	*out = arena_new_n(&c->arena, br_x509_trust_anchor, room);
-	*n = 0;
-	while ((rc = pem_next(&c->arena, &rest, &block, e)) == 1 && *n < room) {
-		br_x509_trust_anchor *t = &(*out)[*n];
-
-		buf_release(&dn);
-		br_x509_decoder_init(&d, add_dn, &dn);
-		br_x509_decoder_push(&d, block.bytes.p, block.bytes.n);
-		if (!str_is(block.label, "CERTIFICATE") || !br_x509_decoder_get_pkey(&d) || !buf_ok(&dn))
-			continue;
-		t->dn.data = (unsigned char *)arena_str(&c->arena, buf_as_str(&dn)).p;
-		t->dn.len = dn.n;
-		t->flags = br_x509_decoder_isCA(&d) ? BR_X509_TA_CA : 0;
-		copy_key(&c->arena, br_x509_decoder_get_pkey(&d), &t->pkey);
-		++*n;
-	}
-	if (rc < 0)
-		return -1;
-	return *n ? 0 : err_set(e, EINVAL, "no certificate of an authority");
-}
-
 int tls_check_init(struct tls_check *c, const struct tls_trust *trust, const char *host, struct err *e)
 {
-	br_x509_trust_anchor *anchors;
-	size_t n;
-
 	*c = (struct tls_check){ .vtable = &check_class, .trust = trust, .host = host };
-	if (!trust->ca_pem.n)
-		return 0;
-	if (read_anchors(c, &anchors, &n, e))
-		return -1;
-	br_x509_minimal_init(&c->minimal, &br_sha256_vtable, anchors, n);
-	br_x509_minimal_set_rsa(&c->minimal, br_rsa_pkcs1_vrfy_get_default());
-	br_x509_minimal_set_ecdsa(&c->minimal, br_ec_get_default(), br_ecdsa_vrfy_asn1_get_default());
-	br_x509_minimal_set_hash(&c->minimal, br_sha256_ID, &br_sha256_vtable);
-	br_x509_minimal_set_hash(&c->minimal, br_sha384_ID, &br_sha384_vtable);
-	br_x509_minimal_set_hash(&c->minimal, br_sha512_ID, &br_sha512_vtable);
-	br_x509_minimal_set_minrsa(&c->minimal, 2048 / 8);
-	return 0;
+	return trust->ca_pem.n ? x509_anchors_parse(&c->arena, trust->ca_pem, &c->anchors, e) : 0;
 }
 
 void tls_check_release(struct tls_check *c)

@@ -3,6 +3,7 @@
 #define HTTP_TLS_PRIVATE_H
 
 #include "codec/privkey.h"
+#include "codec/x509_path.h"
 #include "http/tls.h"
 
 #include <bearssl.h>
@@ -30,8 +31,8 @@ struct tls_check {
 	const struct tls_trust *trust;
 	const char    *host;                          /* NULL: any */
 	struct arena   arena;
-	br_x509_minimal_context minimal;              /* trust->ca_pem */
-	br_x509_decoder_context decoder;              /* otherwise */
+	struct x509_list anchors;                     /* trust->ca_pem */
+	br_x509_decoder_context decoder;              /* holds the server's key */
 	struct str     certs[TLS_CHAIN_CERTS];
 	size_t         ncerts, total;
 	char          *at;                            /* where the rest of the last one goes */

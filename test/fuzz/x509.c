@@ -2,6 +2,7 @@
 #include "fuzz/parts/fuzz.h"
 
 #include "codec/clientcert.h"
+#include "codec/x509_path.h"
 
 #include <bearssl.h>
 
@@ -40,6 +41,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	if (!str_eq(x.der, str_make(p, n)) || x.tbs.n >= x.der.n || str_has_nul(x.subject_cn))
 		abort();
 	check_same_key(&x);
+	x509_path_verify((struct strs){ &x.der, 1 }, (struct x509_list){ &x, 1 }, STR("a.test"), x.not_before, &e);
 	clientcert_account(&a, x.der, x.not_before, find, &x.key, &c, &e);
 	return 0;
 }
