@@ -1,15 +1,14 @@
 /* The blocking client; see client.h. */
 #include "http/client.h"
+#include "http/dial.h"
 #include "http/private.h"
+#include "http/resolve.h"
 
 #include "base/clock.h"
 #include "base/fd.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <netdb.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -30,26 +29,6 @@ static int stall_ms(const struct http_client *c)
 	return c->stall_ms ? c->stall_ms : 60000;
 }
 
-static int connect_wait(int fd, const struct sockaddr *to, socklen_t n, int timeout_ms)
-{
-	struct pollfd p = { .fd = fd, .events = POLLOUT };
-	int failed = 0;
-	socklen_t len = sizeof failed;
-
-	if (connect(fd, to, n) == 0)
-		return 0;
-	if (errno != EINPROGRESS)
-		return -1;
-	if (poll(&p, 1, timeout_ms) != 1) {
-		errno = ETIMEDOUT;
-		return -1;
-	}
-	if (getsockopt(fd, SOL_SOCKET, SO_ERROR, &failed, &len) == 0 && failed == 0)
-		return 0;
-	errno = failed;
-	return -1;
-}
-
 static int connect_unix(struct http_client *c, struct err *e)
 {
 	struct sockaddr_un to = { .sun_family = AF_UNIX };
@@ -63,48 +42,52 @@ static int connect_unix(struct http_client *c, struct err *e)
 	return fd_take(&fd);
 }
 
-static int connect_name(struct http_client *c, const char *name, struct err *e)
+static int connect_tcp(struct http_client *c, struct str host, struct str numeric, int port, struct err *e)
 {
-	struct addrinfo want = { .ai_socktype = SOCK_STREAM }, *list = NULL, *at;
-	char port[8];
-	int on = 1, rc, fd, failed = EHOSTUNREACH;
-	bool v6 = strchr(name, ':') != NULL;
+	struct strs addresses = { 0 };
+	struct str one;
 
-	if (c->address.n)
-		want.ai_flags = AI_NUMERICHOST;
-	snprintf(port, sizeof port, "%d", c->port);
-	rc = getaddrinfo(name, port, &want, &list);
-	if (rc)
-		return err_set(e, rc == EAI_AGAIN ? ETIMEDOUT : EHOSTUNREACH, "%s: %s", name, gai_strerror(rc));
-	for (at = list; at; at = at->ai_next) {
-		fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-		if (fd >= 0 && connect_wait(fd, at->ai_addr, at->ai_addrlen, connect_ms(c)) == 0) {
-			setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-			freeaddrinfo(list);
-			return fd;
-		}
-		failed = errno;
-		if (fd >= 0)
-			close(fd);
-	}
-	freeaddrinfo(list);
-	errno = failed;
-	return err_sys(e, "connect to %s%s%s:%s", v6 ? "[" : "", name, v6 ? "]" : "", port);
+	while (numeric.n && str_next(&numeric, ' ', &one))
+		strs_add(&c->head_arena, &addresses, one);
+	if (!addresses.n && resolve_host(&c->head_arena, host, &addresses, e))
+		return -1;
+	return dial(addresses, port, connect_ms(c), e);
 }
 
-static int connect_tcp(struct http_client *c, struct err *e)
-{
-	struct str rest = c->address.n ? c->address : c->host, one;
-	int fd = -1;
+static int read_answer(struct http_client *c, const char *method, struct http_head *out, struct err *e);
 
-	while (fd < 0 && str_next(&rest, ' ', &one))
-		fd = connect_name(c, arena_cstr(&c->head_arena, one), e);
+/* RFC 9110 section 9.3.6. Takes the socket to the proxy, and returns it when it leads to the host. */
+static int open_tunnel(struct http_client *c, int fd, struct err *e)
+{
+	struct str to = url_authority(&c->head_arena, c->host, c->port, 0);
+	struct str request = arena_printf(&c->head_arena, "CONNECT %.*s HTTP/1.1\r\nHost: %.*s\r\nUser-Agent: triton\r\n%.*s\r\n",
+					  STR_ARG(to), STR_ARG(to), STR_ARG(c->proxy.authorization));
+	struct http_client proxy = { .conn = conn_plain(fd), .in.max = c->in.max, .stall_ms = c->stall_ms, .proxy = c->proxy };
+	struct http_head h;
+
+	proxy.conn->timeout_ms = connect_ms(c);
+	if (conn_write_all(proxy.conn, request.p, request.n, e) || read_answer(&proxy, "CONNECT", &h, e))
+		fd = -1;
+	else if (h.status / 100 != 2)
+		fd = err_set(e, h.status >= 500 ? EHOSTUNREACH : EACCES, "it answered CONNECT with status %d", h.status);
+	else
+		fd = fd_take(&proxy.conn->fd);
+	http_client_release(&proxy);
 	return fd;
+}
+
+static int connect_proxy(struct http_client *c, struct err *e)
+{
+	int fd = connect_tcp(c, c->proxy.host, STR_NONE, c->proxy.port, e);
+
+	if (fd >= 0 && c->tls)
+		fd = open_tunnel(c, fd, e);
+	return fd < 0 ? err_wrap(e, "proxy %.*s:%d", STR_ARG(c->proxy.host), c->proxy.port) : fd;
 }
 
 static int connect_now(struct http_client *c, struct err *e)
 {
-	int fd = c->unix_path.n ? connect_unix(c, e) : connect_tcp(c, e);
+	int fd = c->unix_path.n ? connect_unix(c, e) : c->proxy.host.n ? connect_proxy(c, e) : connect_tcp(c, c->host, c->address, c->port, e);
 
 	if (fd < 0)
 		return -1;
@@ -172,12 +155,20 @@ static int prepare(struct http_client *c, struct err *e)
 
 static struct str head_of(struct http_client *c, const char *method, struct str target, struct str headers, struct str framing)
 {
-	bool v6 = str_find(c->host, ':') >= 0, standard = c->unix_path.n || c->port == (c->tls ? 443 : 80);
-	struct str host = !c->host.n ? STR("localhost") : v6 ? arena_printf(&c->head_arena, "[%.*s]", STR_ARG(c->host)) : c->host;
-	struct str port = standard ? STR_NONE : arena_printf(&c->head_arena, ":%d", c->port);
+	struct arena *a = &c->head_arena;
+	struct str host = url_authority(a, c->host.n ? c->host : STR("localhost"), c->port, c->unix_path.n ? c->port : c->tls ? 443 : 80);
 
-	return arena_printf(&c->head_arena, "%s %.*s HTTP/1.1\r\nHost: %.*s%.*s\r\n%.*s%.*s\r\n", method, STR_ARG(target),
-			    STR_ARG(host), STR_ARG(port), STR_ARG(headers), STR_ARG(framing));
+	if (c->proxy.host.n && !c->tls) {             /* the absolute form: RFC 9112 section 3.2.2 */
+		target = arena_printf(a, "http://%.*s%.*s", STR_ARG(host), STR_ARG(target));
+		headers = arena_printf(a, "%.*s%.*s", STR_ARG(c->proxy.authorization), STR_ARG(headers));
+	}
+	return arena_printf(a, "%s %.*s HTTP/1.1\r\nHost: %.*s\r\n%.*s%.*s\r\n", method, STR_ARG(target), STR_ARG(host), STR_ARG(headers),
+			    STR_ARG(framing));
+}
+
+bool http_is_redirect(const struct http_head *h)
+{
+	return ((h->status >= 301 && h->status <= 303) || h->status == 307 || h->status == 308) && http_header(h, "Location").n;
 }
 
 /* One read into c->in, which keeps its room. 0: the end. */
@@ -234,6 +225,8 @@ static int read_answer(struct http_client *c, const char *method, struct http_he
 		if (read_head(c, out, e))
 			return -1;
 	} while (out->status >= 100 && out->status < 200 && out->status != 101);
+	if (out->status == 407 && c->proxy.host.n)
+		return err_set(e, EACCES, "proxy authentication failed; check USER:PASSWORD@ in the proxy's URL");
 	c->chunked = (struct http_chunked){ 0 };
 	c->left = out->length > 0 ? (uint64_t)out->length : 0;
 	c->until_close = !out->chunked && out->length < 0;

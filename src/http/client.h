@@ -4,6 +4,7 @@
 #define HTTP_CLIENT_H
 
 #include "http/parse.h"
+#include "http/proxy.h"
 #include "http/tls.h"
 
 struct url {
@@ -11,6 +12,12 @@ struct url {
 	int        port;
 };
 int url_parse(struct arena *a, struct str text, struct url *out, struct err *e); /* http, https; user info is refused */
+/* Moves *u to an absolute or relative reference such as a Location (RFC 3986 section 5.2), which is copied. */
+int  url_resolve(struct arena *a, struct url *u, struct str reference, struct err *e);
+bool url_same_origin(const struct url *x, const struct url *y);
+struct str url_authority(struct arena *a, struct str host, int port, int default_port); /* "host", "[::1]:5000" */
+
+bool http_is_redirect(const struct http_head *h);     /* with a Location to follow */
 
 struct http_client {
 	struct str  unix_path;                        /* set: a unix socket */
@@ -18,6 +25,7 @@ struct http_client {
 	struct str  address;                          /* set: connect to this numeric address, or the first of several that answers; `host` stays the name for TLS and Host */
 	int         port;
 	bool        tls;
+	struct http_proxy proxy;                      /* set: it connects to `host` for us, and `address` is not used */
 	struct tls_trust trust;
 	const struct tls_identity *identity;
 	int         connect_ms, stall_ms;             /* 0: 10 s, 60 s; -1: for ever. The whole head of an answer comes within stall_ms */

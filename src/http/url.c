@@ -57,6 +57,13 @@ static bool split_authority(struct str authority, struct str *host, int *port)
 	return true;
 }
 
+static int check_text(struct str text, struct err *e)
+{
+	if (text.n > HTTP_TARGET_MAX || !all_printable(text))
+		return err_set(e, EINVAL, "the URL is too long or has characters that must be escaped");
+	return 0;
+}
+
 int url_parse(struct arena *a, struct str text, struct url *out, struct err *e)
 {
 	struct str rest, authority, before;
@@ -64,8 +71,8 @@ int url_parse(struct arena *a, struct str text, struct url *out, struct err *e)
 
 	*out = (struct url){ 0 };
 	text = str_trim(text);
-	if (text.n > HTTP_TARGET_MAX || !all_printable(text))
-		return err_set(e, EINVAL, "the URL is too long or has characters that must be escaped");
+	if (check_text(text, e))
+		return -1;
 	if (str_eq_nocase(str_head(text, 8), STR("https://"))) {
 		out->scheme = STR("https");
 		out->port = 443;
@@ -88,4 +95,63 @@ int url_parse(struct arena *a, struct str text, struct url *out, struct err *e)
 	if (!str_starts(out->path, STR("/")))
 		out->path = arena_printf(a, "/%.*s", STR_ARG(out->path));
 	return 0;
+}
+
+/* RFC 3986 section 5.2.4, for a target that starts with "/". The query stays as it is. */
+static struct str remove_dot_segments(struct arena *a, struct str target)
+{
+	struct str path, query, rest, segment;
+	char *out = arena_alloc(a, target.n + 1);
+	size_t n = 0;
+
+	str_cut(target, '?', &path, &query);
+	rest = str_drop(path, 1);
+	while (str_next(&rest, '/', &segment)) {
+		bool is_dots = str_is(segment, ".") || str_is(segment, "..");
+
+		if (str_is(segment, ".."))
+			while (n && out[--n] != '/')
+				;
+		if (!is_dots || !rest.p)
+			out[n++] = '/';
+		if (!is_dots) {
+			memcpy(out + n, segment.p, segment.n);
+			n += segment.n;
+		}
+	}
+	memcpy(out + n, target.p + path.n, target.n - path.n);
+	return str_make(out, n + target.n - path.n);
+}
+
+int url_resolve(struct arena *a, struct url *u, struct str reference, struct err *e)
+{
+	struct str base, query;
+
+	if (check_text(reference, e))
+		return -1;
+	reference = arena_str(a, reference);
+	if (reference.p[strcspn(reference.p, ":/?#")] == ':')
+		return url_parse(a, reference, u, e);
+	if (str_starts(reference, STR("//")))
+		return url_parse(a, arena_printf(a, "%.*s:%s", STR_ARG(u->scheme), reference.p), u, e);
+	str_cut(reference, '#', &reference, &u->fragment);
+	if (!reference.n)
+		return 0;
+	str_cut(u->path, '?', &base, &query);
+	if (reference.p[0] != '?')
+		base.n = reference.p[0] == '/' ? 0 : (size_t)(str_rfind(base, '/') + 1);
+	u->path = remove_dot_segments(a, arena_printf(a, "%.*s%.*s", STR_ARG(base), STR_ARG(reference)));
+	return 0;
+}
+
+bool url_same_origin(const struct url *x, const struct url *y)
+{
+	return str_eq(x->scheme, y->scheme) && str_eq_nocase(x->host, y->host) && x->port == y->port;
+}
+
+struct str url_authority(struct arena *a, struct str host, int port, int default_port)
+{
+	if (str_find(host, ':') >= 0)
+		host = arena_printf(a, "[%.*s]", STR_ARG(host));
+	return port == default_port ? host : arena_printf(a, "%.*s:%d", STR_ARG(host), port);
 }

@@ -1,0 +1,141 @@
+#include "http/resolve.h"
+
+#include "base/ip.h"
+#include "codec/source.h"
+#include "http/conn.h"
+#include "http/dial.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <resolv.h>
+#include <stdio.h>
+
+#define TIMEOUT_MS     5000
+#define FLAG_TRUNCATED 0x0200
+
+static size_t be16(const void *bytes)
+{
+	const unsigned char *p = bytes;
+
+	return (size_t)p[0] << 8 | p[1];
+}
+
+/* What follows the name at the start of `s`; empty if the name is malformed. */
+static struct str skip_name(struct str s)
+{
+	int n = dn_skipname((const unsigned char *)s.p, (const unsigned char *)s.p + s.n);
+
+	return str_drop(s, n < 0 ? s.n : (size_t)n);
+}
+
+void resolve_parse_response(struct arena *a, struct str message, struct strs *addresses)
+{
+	size_t limit = addresses->n + RESOLVE_ADDRESSES_MAX;
+	struct str rest;
+
+	if (message.n < NS_HFIXEDSZ || be16(message.p + 4) != 1)
+		return;
+	rest = str_drop(skip_name(str_drop(message, NS_HFIXEDSZ)), NS_QFIXEDSZ);
+	for (size_t left = be16(message.p + 6); left && addresses->n < limit; left--) {
+		size_t type, size;
+
+		rest = skip_name(rest);
+		if (rest.n < NS_RRFIXEDSZ || be16(rest.p + 8) > rest.n - NS_RRFIXEDSZ)
+			return;
+		type = be16(rest.p);
+		size = be16(rest.p + 8);
+		if ((type == ns_t_a && size == 4) || (type == ns_t_aaaa && size == 16)) {
+			struct ip ip = { .family = size == 4 ? 4 : 6 };
+
+			memcpy(ip.b, rest.p + NS_RRFIXEDSZ, size);
+			strs_add(a, addresses, ip_format(ip, arena_alloc(a, IP_TEXT_MAX)));
+		}
+		rest = str_drop(rest, NS_RRFIXEDSZ + size);
+	}
+}
+
+static struct strs name_servers(struct arena *a)
+{
+	FILE *f = fopen(_PATH_RESCONF, "re");
+	struct strs servers = { 0 };
+	char line[256], address[64];
+
+	while (f && servers.n < MAXNS && fgets(line, sizeof line, f))
+		if (sscanf(line, "nameserver %63s", address) == 1)
+			strs_add(a, &servers, arena_str(a, str_of(address)));
+	if (f)
+		fclose(f);
+	if (!servers.n)
+		strs_add(a, &servers, STR("127.0.0.1"));
+	return servers;
+}
+
+static ssize_t read_conn(void *ctx, void *p, size_t n, struct err *e)
+{
+	struct conn *c = ctx;
+
+	return c->ops->read(c, p, n, e);
+}
+
+/* The response, or nothing. */
+static struct str exchange(struct arena *a, struct conn *c, unsigned char *query, size_t size)
+{
+	unsigned char length[2] = { (unsigned char)(size >> 8), (unsigned char)size };
+	struct iovec parts[] = { { length, 2 }, { query, size } };
+	struct source from = { read_conn, c };
+	struct err ignored;
+	char *response;
+	ssize_t n;
+
+	c->timeout_ms = TIMEOUT_MS;
+	if (conn_writev_all(c, parts, 2, &ignored) ||
+	    source_read_full(from, length, 2, &ignored) != 2)
+		return STR_NONE;
+	response = arena_alloc(a, be16(length));
+	n = source_read_full(from, response, be16(length), &ignored);
+	return n >= 2 && be16(response) == be16(query) ? str_make(response, (size_t)n) : STR_NONE;
+}
+
+/* getaddrinfo does not say that an answer was truncated, so UDP is asked once more: a firewall
+ * that drops TCP must not delay the error for every mistyped name. */
+static void retry_over_tcp(struct arena *a, const char *name, int type, struct strs *addresses)
+{
+	unsigned char query[NS_PACKETSZ], answer[NS_PACKETSZ];
+	int size = res_mkquery(ns_o_query, name, ns_c_in, type, NULL, 0, NULL, query, sizeof query);
+	struct conn *c;
+	int fd;
+
+	if (size < 0 || res_send(query, size, answer, sizeof answer) < NS_HFIXEDSZ ||
+	    !(be16(answer + 2) & FLAG_TRUNCATED))
+		return;
+	fd = dial(name_servers(a), NS_DEFAULTPORT, TIMEOUT_MS, NULL);
+	if (fd < 0)
+		return;
+	c = conn_plain(fd);
+	resolve_parse_response(a, exchange(a, c, query, (size_t)size), addresses);
+	conn_free(c);
+}
+
+int resolve_host(struct arena *a, struct str host, struct strs *addresses, struct err *e)
+{
+	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *list = NULL;
+	char *name = arena_cstr(a, host), text[NI_MAXHOST];
+	int rc = getaddrinfo(name, NULL, &hints, &list);
+	size_t before = addresses->n;
+
+	if (rc && rc != EAI_NONAME)
+		return err_set(e, rc == EAI_AGAIN ? ETIMEDOUT : EHOSTUNREACH, "lookup %s: %s", name,
+		               gai_strerror(rc));
+	for (struct addrinfo *at = list; at; at = at->ai_next)
+		if (!getnameinfo(at->ai_addr, at->ai_addrlen, text, sizeof text, NULL, 0,
+		                 NI_NUMERICHOST))
+			strs_add(a, addresses, arena_str(a, str_of(text)));
+	if (list) {
+		freeaddrinfo(list);
+	} else if (host.n) {
+		retry_over_tcp(a, name, ns_t_a, addresses);
+		retry_over_tcp(a, name, ns_t_aaaa, addresses);
+	}
+	return addresses->n > before ? 0
+	                             : err_set(e, EHOSTUNREACH, "lookup %s: no such host", name);
+}

@@ -1,0 +1,17 @@
+/* Host names to addresses: getaddrinfo(3), plus the retry over TCP after a truncated answer
+ * (RFC 7766) that musl lacks before 1.2.4. */
+#ifndef HTTP_RESOLVE_H
+#define HTTP_RESOLVE_H
+
+#include "base/arena.h"
+#include "base/err.h"
+
+#define RESOLVE_ADDRESSES_MAX 48 /* taken from one DNS response */
+
+/* Appends numeric addresses, the preferred one first. Blocks. Errors: EHOSTUNREACH, ETIMEDOUT. */
+int resolve_host(struct arena *a, struct str host, struct strs *addresses, struct err *e);
+
+/* Appends the A and AAAA records of a DNS response, up to the first malformed record. Pure. */
+void resolve_parse_response(struct arena *a, struct str message, struct strs *addresses);
+
+#endif
