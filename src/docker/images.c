@@ -234,7 +234,7 @@ static int import(struct req *r, struct err *e)
 	struct reference ref;
 
 	if (!str_is(req_query(r, "fromSrc"), "-"))
-		return err_set(e, ENOTSUP, "import from a URL is not supported: send the archive (docker import -)");
+		in.url = req_query(r, "fromSrc");
 	in.changes = req_query_all(r, "changes");
 	if (repo.n) {
 		if (tag.n)
@@ -255,7 +255,7 @@ int image_create(struct req *r, struct err *e)
 		return pull(r, from, e);
 	if (req_query(r, "fromSrc").n)
 		return import(r, e);
-	return err_set(e, EINVAL, "images/create needs fromImage (pull) or fromSrc=- (import)");
+	return err_set(e, EINVAL, "images/create needs fromImage (pull) or fromSrc (import)");
 }
 
 int image_load(struct req *r, struct err *e)

@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "codec/json.h"
 #include "codec/rec.h"
+#include "docker/registry_info.h"
 #include "api/users.h"
 
 #include <errno.h>
@@ -103,7 +104,7 @@ struct info {
 	bool        memory_limit, swap_limit, cfs_period, cfs_quota, shares, cpuset, pids, ipv4_forward, oom_disable, debug, experimental, live_restore,
 		    bridge4, bridge6;
 	struct strs labels;
-	struct str  system_time, proxy;
+	struct str  system_time, http_proxy, https_proxy, no_proxy;
 };
 static const struct field info_fields[] = {
 	FIELD(1,  info, id,           "ID",                 0),
@@ -143,9 +144,9 @@ static const struct field info_fields[] = {
 	FIELD(35, info, memory,       "MemTotal",           0),
 	FIELD(36, info, generic,      "GenericResources",   0),
 	FIELD(37, info, root,         "DockerRootDir",      0),
-	FIELD(38, info, proxy,        "HttpProxy",          0),
-	FIELD(39, info, proxy,        "HttpsProxy",         0),
-	FIELD(40, info, proxy,        "NoProxy",            0),
+	FIELD(38, info, http_proxy,   "HttpProxy",          0),
+	FIELD(39, info, https_proxy,  "HttpsProxy",         0),
+	FIELD(40, info, no_proxy,     "NoProxy",            0),
 	FIELD(41, info, name,         "Name",               0),
 	FIELD(42, info, labels,       "Labels",             0),
 	FIELD(43, info, experimental, "ExperimentalBuild",  0),
@@ -242,7 +243,6 @@ int sys_info(struct req *r, struct err *e)
 		.cfs_period = true, .cfs_quota = true, .shares = true, .cpuset = true, .pids = true, .ipv4_forward = true, .live_restore = true,
 		.bridge4 = true,
 		.plugins.json = STR("{\"Volume\":[\"local\"],\"Network\":[\"bridge\",\"host\",\"null\"],\"Authorization\":null,\"Log\":[\"json-file\",\"local\",\"none\",\"syslog\",\"gelf\",\"fluentd\"]}"),
-		.registry.json = STR("{\"InsecureRegistryCIDRs\":[\"127.0.0.0/8\"],\"IndexConfigs\":{},\"Mirrors\":null}"),
 		.runtimes.json = STR("{\"triton\":{\"path\":\"triton\"}}"), .containerd.json = STR("{\"ID\":\"\"}"), .runc.json = STR("{\"ID\":\"\"}"),
 		.init_commit.json = STR("{\"ID\":\"\"}"), .security.json = STR("[\"name=seccomp,profile=builtin\",\"name=userns\",\"name=cgroupns\"]"),
 		.swarm.json = STR("{\"NodeID\":\"\",\"NodeAddr\":\"\",\"LocalNodeState\":\"inactive\",\"ControlAvailable\":false,\"Error\":\"\",\"RemoteManagers\":null}"),
@@ -260,6 +260,10 @@ int sys_info(struct req *r, struct err *e)
 		(long long)i.nodes.all, (long long)i.nodes.lost, (long long)i.nodes.drained, STR_ARG(i.nodes.lines));
 	if (!ni.quotas)
 		i.warnings.json = STR("[\"WARNING: No disk quotas: the data directory does not lie on ext4 or XFS mounted with prjquota\"]");
+	i.registry.json = registry_info_json(&r->arena, &ni.egress);
+	i.http_proxy = ni.egress.http_proxy;
+	i.https_proxy = ni.egress.https_proxy;
+	i.no_proxy = ni.egress.no_proxy;
 	i.system_time = arena_str(&r->arena, clock_rfc3339(clock_wall_ns(), now));
 	return reply(r, 200, info_fields, &i, e);
 }

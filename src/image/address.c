@@ -1,9 +1,10 @@
 #include "image/address.h"
 
+#include "http/resolve.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <ifaddrs.h>
-#include <netdb.h>
 
 static struct arena nodes_arena;
 static struct strs nodes;
@@ -94,13 +95,18 @@ static bool is_node(const unsigned char wanted[16])
 	return false;
 }
 
-static bool is_own(const struct sockaddr *sa)
+static bool is_own(struct ip ip)
 {
 	unsigned char wanted[16], one[16];
 	struct ifaddrs *all = NULL, *i;
 	bool own = false;
 
-	as_v6(sa, wanted);
+	if (ip.family == 6) {
+		memcpy(wanted, ip.b, 16);
+	} else {
+		memcpy(wanted, mapped, 12);
+		memcpy(wanted + 12, ip.b, 4);
+	}
 	if (is_node(wanted))
 		return true;
 	if (getifaddrs(&all))
@@ -118,23 +124,21 @@ static bool is_own(const struct sockaddr *sa)
 int address_find(struct arena *a, struct str host, enum address_class most, bool own, struct str *address, enum address_class *found,
                  struct err *e)
 {
-	struct addrinfo want = { .ai_socktype = SOCK_STREAM }, *list = NULL, *at;
-	char *name = arena_cstr(a, host), text[INET6_ADDRSTRLEN + 20];
-	int rc = getaddrinfo(name, NULL, &want, &list);
-	struct str all = STR_NONE;
+	struct strs all = { 0 }, allowed = { 0 };
 
-	if (rc)
-		return err_set(e, EHOSTUNREACH, "lookup %s: %s", name, rc == EAI_NONAME ? "no such host" : gai_strerror(rc));
-	for (at = list; at; at = at->ai_next) {
-		enum address_class class = address_class_of(at->ai_addr);
+	if (resolve_host(a, host, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		struct ip ip = { 0 };
+		enum address_class class = ip_parse(all.v[i], &ip) ? address_class_of_ip(ip) : ADDRESS_FORBIDDEN;
 
-		if (class > most || (!own && is_own(at->ai_addr)) ||
-		    getnameinfo(at->ai_addr, at->ai_addrlen, text, sizeof text, NULL, 0, NI_NUMERICHOST))
+		if (class > most || (!own && is_own(ip)))
 			continue;
-		*found = all.n && *found < class ? *found : class;
-		all = arena_printf(a, "%.*s%s%s", STR_ARG(all), all.n ? " " : "", text);
+		*found = allowed.n && *found < class ? *found : class;
+		strs_add(a, &allowed, all.v[i]);
 	}
-	freeaddrinfo(list);
-	*address = all;
-	return all.n ? 0 : err_set(e, EACCES, "%s is at an address where registries are not allowed", name);
+	if (!allowed.n)
+		return err_set(e, EACCES, "%.*s is at an address where registries are not allowed", STR_ARG(host));
+	*address = strs_join(a, &allowed, ' ');
+	return 0;
 }

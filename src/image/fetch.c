@@ -1,6 +1,6 @@
-/* ADD of a URL: the file is fetched by a pull process, like everything else that comes from the network, and handed on as an archive with
- * this one file. */
-#include "image/address.h"
+/* ADD and import of a URL: the file is fetched by a pull process, like everything else that comes from the network. ADD gets it as an archive
+ * with this one file. */
+#include "image/egress.h"
 #include "image/pull.h"
 
 #include "base/clock.h"
@@ -18,37 +18,25 @@
 #define CHUNK     (64 << 10)
 
 /* One request. The answer's head; its body is read from `c`. */
-static int ask(struct pull *p, struct http_client *c, struct str text, struct http_head *h, struct err *e)
+static int ask(struct pull *p, struct http_client *c, const struct url *url, struct http_head *h, struct err *e)
 {
 	/* Never a node: what listens there takes us for one of its own. */
-	enum address_class most = p->start.is_private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC, class;
-	struct str address;
-	struct url u;
+	enum address_class most = p->start.is_private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC;
+	struct egress_route route = { .url = *url };
 
-	if (url_parse(p->arena, text, &u, e) || address_find(p->arena, u.host, most, false, &address, &class, e))
-		return -1;
+	if (egress_route(p->arena, &p->start.egress, most, false, &route, e))
+		return e->code == EACCES ? err_set(e, EACCES, "downloads from the address of %.*s are not allowed", STR_ARG(url->host)) : -1;
 	http_client_release(c);
-	*c = (struct http_client){ .host = u.host, .address = address, .port = u.port, .tls = str_is(u.scheme, "https"),
-		.trust.ca_pem = p->ca_pem };
-	return http_request(c, "GET", u.path, STR("User-Agent: triton\r\n"), STR_NONE, h, e);
-}
-
-/* A Location, which may be relative to the host it came from. */
-static struct str location(struct pull *p, const struct http_client *c, const struct http_head *h)
-{
-	struct str to = http_header(h, "Location");
-	bool v6 = str_find(c->host, ':') >= 0;
-
-	if (!str_starts(to, STR("/")))
-		return arena_str(p->arena, to);
-	return arena_printf(p->arena, "%s://%s%.*s%s:%d%.*s", c->tls ? "https" : "http", v6 ? "[" : "", STR_ARG(c->host), v6 ? "]" : "", c->port,
-			    STR_ARG(to));
+	*c = egress_client(&route);
+	c->trust.ca_pem = p->ca_pem;
+	return http_request(c, "GET", url->path, egress_user_agent(p->arena), STR_NONE, h, e);
 }
 
 /* Its length is known only in the end, and an archive says it first. */
-static int spool(struct pull *p, struct http_client *c, int fd, int64_t *size, struct err *e)
+static int spool(struct pull *p, struct http_client *c, int fd, int64_t announced, int64_t *size, struct err *e)
 {
 	static char chunk[CHUNK];
+	int64_t told_ms = clock_mono_ms();
 	ssize_t n;
 
 	for (*size = 0; (n = http_body_read(c, chunk, sizeof chunk, e)) > 0; *size += n) {
@@ -58,6 +46,10 @@ static int spool(struct pull *p, struct http_client *c, int fd, int64_t *size, s
 			return err_set(e, EFBIG, "the file is larger than %lld bytes", FETCH_MAX);
 		if (fd_write_all(fd, chunk, (size_t)n))
 			return err_sys(e, "keep the file");
+		if (p->start.kind == IMAGE_IMPORT && clock_mono_ms() - told_ms >= 100) {
+			told_ms = clock_mono_ms();
+			progress_amount(&p->progress, STR_NONE, "Importing", *size + n, announced > 0 ? announced : 0);
+		}
 	}
 	return (int)n;
 }
@@ -70,7 +62,7 @@ static int hand_on(struct pull *p, int fd, int64_t size, int64_t mtime_ns, struc
 	ssize_t n;
 
 	tar_writer_init(&w, tar_writer_to_fd, &p->input);
-	if (lseek(fd, 0, SEEK_SET) || tar_write_header(&w, &t, e))
+	if (tar_write_header(&w, &t, e))
 		return err_wrap(e, "pass on the file");
 	while ((n = read(fd, chunk, sizeof chunk)) > 0)
 		if (tar_write_data(&w, chunk, (size_t)n, e))
@@ -78,41 +70,50 @@ static int hand_on(struct pull *p, int fd, int64_t size, int64_t mtime_ns, struc
 	return n < 0 ? err_sys(e, "read the file") : tar_write_end(&w, e);
 }
 
-static int fetch(struct pull *p, struct http_client *c, int fd, struct err *e)
+static int fetch(struct pull *p, struct http_client *c, struct str text, struct http_head *h, struct err *e)
 {
-	struct str url = p->start.call.ref;
-	struct http_head h;
-	int64_t size, mtime_ns = 0;
+	struct url url;
 
-	for (int hops = 0; ; hops++) {
-		if (ask(p, c, url, &h, e))
-			return -1;
-		if (h.status != 301 && h.status != 302 && h.status != 303 && h.status != 307 && h.status != 308)
-			break;
-		if (hops == REDIRECTS)
-			return err_set(e, ELOOP, "it redirects more than %d times", REDIRECTS);
-		url = location(p, c, &h);
-	}
-	if (h.status != 200)
-		return err_set(e, ENOENT, "failed to GET %.*s with status %d", STR_ARG(str_head(url, 200)), h.status);
-	if (!clock_parse_http_date(http_header(&h, "Last-Modified"), &mtime_ns))
-		mtime_ns = 0;
-	if (spool(p, c, fd, &size, e))
+	if (url_parse(p->arena, text, &url, e))
 		return -1;
-	progress_line(&p->progress, STR("downloaded")); /* the builder waits for it, and for its client's end */
-	return hand_on(p, fd, size, mtime_ns, e);
+	for (int hops = 0; hops <= REDIRECTS; hops++) {
+		if (ask(p, c, &url, h, e))
+			return -1;
+		if (h->status == 200)
+			return 0;
+		if (!http_is_redirect(h))
+			return err_set(e, ENOENT, "failed to GET %.*s with status %d", STR_ARG(str_head(text, 200)), h->status);
+		if (url_resolve(p->arena, &url, http_header(h, "Location"), e))
+			return -1;
+	}
+	return err_set(e, ELOOP, "it redirects more than %d times", REDIRECTS);
+}
+
+int pull_download(struct pull *p, struct str url, int64_t *size, int64_t *mtime_ns, struct err *e)
+{
+	struct http_client c = { 0 };
+	struct http_head h = { 0 };
+	auto_fd fd = path_open(p->blobs, "fetch", O_RDWR | O_CREAT | O_EXCL, 0600, e);
+	bool failed = fd < 0 || fetch(p, &c, url, &h, e) || spool(p, &c, fd, h.length, size, e);
+
+	if (failed || !clock_parse_http_date(http_header(&h, "Last-Modified"), mtime_ns))
+		*mtime_ns = 0;
+	http_client_release(&c);
+	if (failed)
+		return -1;
+	return lseek(fd, 0, SEEK_SET) ? err_sys(e, "read the file") : fd_take(&fd);
 }
 
 int pull_fetch(struct pull *p, struct last_lines *last, struct err *e)
 {
-	struct http_client c = { 0 };
-	auto_fd fd = path_open(p->blobs, "fetch", O_RDWR | O_CREAT | O_EXCL, 0600, e);
-	int rc;
+	int64_t size = 0, mtime_ns;
+	auto_fd fd = pull_download(p, p->start.call.ref, &size, &mtime_ns, e);
+	int rc = -1;
 
-	if (fd < 0)
-		return -1;
-	rc = fetch(p, &c, fd, e);
-	http_client_release(&c);
+	if (fd >= 0) {
+		progress_line(&p->progress, STR("downloaded")); /* the builder waits for it, and for its client's end */
+		rc = hand_on(p, fd, size, mtime_ns, e);
+	}
 	close(p->input);                              /* that was all: who reads it goes on */
 	p->input = -1;
 	if (rc)

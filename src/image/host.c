@@ -325,6 +325,18 @@ static void lend(struct image_op *op, const struct push_items *items)
 	map_release(&seen);
 }
 
+static void lend_known(struct image_op *op, const struct image_job *job)
+{
+	for (size_t i = 0; i < job->known_manifests.n; i++) {
+		const struct pair *known = &job->known_manifests.v[i];
+
+		pairs_add(&op->arena, &op->known_manifests, arena_str(&op->arena, known->key), arena_str(&op->arena, known->val));
+		map_put(&op->lent, known->val, op);
+	}
+	for (size_t i = 0; i < job->known_configs.n; i++)
+		map_put(&op->lent, job->known_configs.v[i], op);
+}
+
 /* Nobody's quota counts layers, which many may share. So that no account's images take what the containers of all others write to, the last of
  * the disk is not for them. */
 int image_host_has_room(const struct image_host *h, struct err *e)
@@ -390,6 +402,7 @@ struct image_op *image_host_start(struct image_host *h, const struct image_job *
 	op->progress = job->progress < 0 ? -1 : fcntl(job->progress, F_DUPFD_CLOEXEC, 3);
 	for (i = 0; job->owned && i < job->owned->n; i++)
 		map_put(&op->owned, job->owned->v[i], op);
+	lend_known(op, job);
 	if (job->push)
 		lend(op, job->push);
 	list_add_tail(&h->ops, &op->link);
@@ -459,6 +472,11 @@ failed:
 int image_host_fd(const struct image_host *h)
 {
 	return h->loop.epoll;
+}
+
+const struct egress *image_host_egress(const struct image_host *h)
+{
+	return &h->config.egress;
 }
 
 void image_host_run(struct image_host *h)

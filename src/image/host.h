@@ -30,6 +30,7 @@ struct image_host_config {
 	const struct cgroups *groups;                 /* the same; pulls and unpackers are errands of their account (os/errand.h). NULL: they are not */
 	uid_t pull_uid;                               /* uid and gid of pull processes */
 	const char *ca_bundle;                        /* PEM file of the system's CAs; NULL: the usual places are tried */
+	struct egress egress;                         /* borrowed */
 	int   jobs;                                   /* unpackers at once; 0: one per CPU, at most 4. Each account may have one in any case */
 	int64_t max_image;                            /* bytes of one layer unpacked; 0: 64 GiB */
 };
@@ -60,6 +61,8 @@ struct image_job {
 	const struct strs *owned;                     /* diff ids of the account's images on this node; copied */
 	const struct push_items *push;                /* push: what to; copied */
 	struct str known_id;                          /* pull: the image id that call->ref has now in this account, or "" */
+	struct pairs known_manifests;                 /* pull: the account's digests of that repository -> the manifest taken from each; copied */
+	struct strs  known_configs;                   /* pull: the ids of these images. Neither is fetched again; copied */
 	bool   is_private_ok;                         /* registries at private and loopback addresses are allowed */
 	/* Once, from image_host_run(). The result lives until image_op_answer(). */
 	void (*done)(void *ctx, struct image_op *op, const struct image_result *result);
@@ -69,6 +72,7 @@ struct image_job {
 struct image_host *image_host_new(const struct image_host_config *config, struct err *e);
 void image_host_free(struct image_host *h);           /* ends all operations */
 int  image_host_fd(const struct image_host *h);       /* an epoll descriptor: poll it for reading */
+const struct egress *image_host_egress(const struct image_host *h);
 void image_host_run(struct image_host *h);
 
 /* ENOSPC: the disk is nearly full, and this would bring more. */

@@ -28,9 +28,10 @@ struct image_op {
 	enum image_job_kind kind;
 	struct pull_call call;
 	struct str  known_id;
+	struct pairs known_manifests;
 	bool        is_private_ok;
 	struct push_items push;
-	struct map  lent;                             /* digests of the blobs that a push may read */
+	struct map  lent;                             /* digests of the blobs that a push or pull may read */
 	void      (*done)(void *ctx, struct image_op *op, const struct image_result *result);
 	void       *ctx;
 	int         progress;

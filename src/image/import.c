@@ -118,7 +118,7 @@ static int make_image(struct pull *p, const struct layer_reply *layer, struct im
 	img->created.ns = clock_wall_ns();
 	img->comment = call->message;
 	h->created = img->created;
-	h->comment = call->message.n ? call->message : STR("Imported from -");
+	h->comment = call->message.n ? call->message : arena_printf(p->arena, "Imported from %.*s", STR_ARG(call->url.n ? call->url : STR("-")));
 	img->history.v = h;
 	img->history.n = 1;
 	strs_add(p->arena, &img->layers, arena_str(p->arena, layer->diff_id));
@@ -128,6 +128,19 @@ static int make_image(struct pull *p, const struct layer_reply *layer, struct im
 			return -1;
 	image_spread_sizes(img, &layer->size);
 	return 0;
+}
+
+/* The file at the URL takes the place of the request's body. */
+static int download_input(struct pull *p, struct str url, struct err *e)
+{
+	int64_t size, mtime_ns;
+
+	if (str_find_str(url, STR("://")) < 0)
+		url = arena_printf(p->arena, "http://%.*s", STR_ARG(url));
+	progress_line(&p->progress, arena_printf(p->arena, "Downloading from %.*s", STR_ARG(str_head(url, 1000))));
+	fd_close(&p->input);
+	p->input = pull_download(p, url, &size, &mtime_ns, e);
+	return p->input < 0 ? -1 : 0;
 }
 
 int pull_import(struct pull *p, struct last_lines *last, struct err *e)
@@ -146,6 +159,8 @@ int pull_import(struct pull *p, struct last_lines *last, struct err *e)
 		reference_default_tag(&r);
 		strs_add(p->arena, &refs, reference_familiar(p->arena, &r));
 	}
+	if (p->start.call.url.n && download_input(p, p->start.call.url, e))
+		return -1;
 	if (pull_layer(p, INFLATE_RARE, false, &layer, e) || make_image(p, &layer, &img, e))
 		return -1;
 	/* The bytes end where the client leaves, too, and between two files that looks like the end of the archive. */

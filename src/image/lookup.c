@@ -50,14 +50,13 @@ static int search(struct pull *p, struct registry *r, struct search_answer *out,
 int pull_search(struct pull *p, struct last_lines *last, struct err *e)
 {
 	const struct pull_call *call = &p->start.call;
-	struct registry_config rc = { .ref.host = call->ref, .username = call->username, .password = call->password,
-		.is_private_ok = p->start.is_private_ok };
+	struct registry_config rc = { .ref.host = call->ref, .username = call->username, .password = call->password };
 	auto_buf b = BUF_INIT(SEARCH_MAX);
 	struct search_answer found = { 0 };
 	struct registry *r;
 	int failed;
 
-	if (pull_authorities(p, &rc.ref, &rc.ca_pem, e))
+	if (pull_configure(p, &rc, e))
 		return -1;
 	if (str_is(rc.ref.host, "docker.io"))
 		rc.ref.host = STR("index.docker.io"); /* where the hub's search is */
@@ -113,20 +112,19 @@ static int describe(struct pull *p, struct registry *r, struct str what, struct 
 	return buf_ok(b) ? 0 : err_set(e, EFBIG, "the index has too many entries");
 }
 
-int pull_describe(struct pull *p, struct last_lines *last, struct err *e)
+static int describe_at(struct pull *p, struct registry *r, const struct reference *ref, struct last_lines *last, struct err *e)
 {
 	auto_buf b = BUF_INIT(SEARCH_MAX);
-	struct reference ref;
-	struct registry *r = pull_registry(p, &ref, e);
-	int failed;
+	int failed = describe(p, r, ref->digest.n ? ref->digest : ref->tag, &b, e);
 
-	if (!r)
-		return -1;
-	failed = describe(p, r, ref.digest.n ? ref.digest : ref.tag, &b, e);
-	registry_free(r);
 	p->keep = (struct strs){ 0 };                 /* the configuration was only looked at */
 	if (failed)
 		return -1;
 	strs_add(p->arena, &last->status, arena_str(p->arena, buf_as_str(&b)));
 	return 0;
+}
+
+int pull_describe(struct pull *p, struct last_lines *last, struct err *e)
+{
+	return pull_read(p, describe_at, last, e);
 }

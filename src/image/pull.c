@@ -33,6 +33,38 @@ int pull_unpack(struct pull *p, struct arena *a, const char *file, struct str di
 	return fd < 0 ? -1 : ipc_call(p->node, a, &c, e);
 }
 
+int pull_open_blob(struct pull *p, struct str digest, struct err *e)
+{
+	struct layer_call call = { .blob = digest };
+	auto_arena a = ARENA_INIT;
+	int fd = -1;
+	struct ipc_call c = { .op = PULL_BLOB, .in_fields = layer_call_fields, .in = &call, .out_fds = &fd, .out_fds_max = 1, .timeout_ms = -1 };
+
+	if (!digest_is(digest))
+		return err_set(e, ENOENT, "a layer of the image is not kept on this node");
+	if (ipc_call(p->node, &a, &c, e))
+		return -1;
+	return c.out_nfds == 1 ? fd : err_set(e, EPROTO, "the node answers without a file");
+}
+
+/* A manifest or config that the account has on this node already, and that is intact. */
+static bool read_local(struct pull *p, struct str digest, struct str *bytes)
+{
+	struct err ignored;
+	auto_fd fd = p->start.known_manifests.n ? pull_open_blob(p, digest, &ignored) : -1;
+	off_t size = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
+	char actual[DIGEST_TEXT + 1], *data;
+
+	if (size < 0 || size > MANIFEST_MAX)
+		return false;
+	data = arena_alloc(p->arena, (size_t)size + 1);
+	if (pread(fd, data, (size_t)size, 0) != size)
+		return false;
+	*bytes = str_make(data, (size_t)size);
+	sha256_digest_of(*bytes, actual);
+	return str_is(digest, actual);
+}
+
 void pull_add(struct pull *p, const struct image *img, struct strs refs)
 {
 	struct image_put *v = arena_new_n(p->arena, struct image_put, p->puts.n + 1);
@@ -95,19 +127,6 @@ struct fetch {
 	size_t n;
 	pthread_mutex_t lock;
 };
-
-int pull_authorities(struct pull *p, const struct reference *ref, struct str *pem, struct err *e)
-{
-	struct str path = arena_printf(p->arena, "%.*s/ca.crt", STR_ARG(ref->host)), own;
-
-	*pem = p->ca_pem;
-	if (p->certs < 0)
-		return 0;
-	if (path_read(p->arena, p->certs, path.p, 1 << 20, &own, e))
-		return e->code == ENOENT ? 0 : err_wrap(e, "certs.d");
-	*pem = arena_printf(p->arena, "%.*s\n%.*s", STR_ARG(own), STR_ARG(p->ca_pem));
-	return 0;
-}
 
 struct told { struct pull *p; const struct layer *l; };
 
@@ -211,9 +230,12 @@ static int get_layers(struct pull *p, struct registry *r, const struct manifest 
 int pull_config(struct pull *p, struct registry *r, const struct descriptor *d, struct image *img, struct err *e)
 {
 	char *hex = arena_cstr(p->arena, digest_hex(d->digest));
-	auto_fd fd = path_open(p->blobs, hex, O_RDWR | O_CREAT | O_TRUNC, 0600, e);
+	auto_fd fd = -1;
 	struct str json;
 
+	if (read_local(p, d->digest, &json))
+		return image_config_parse(p->arena, json, img, e);
+	fd = path_open(p->blobs, hex, O_RDWR | O_CREAT | O_TRUNC, 0600, e);
 	if (fd < 0 || registry_blob(r, d, fd, NULL, NULL, e) || path_read(p->arena, p->blobs, hex, MANIFEST_MAX, &json, e))
 		return -1;
 	strs_add(p->arena, &p->keep, d->digest);
@@ -232,6 +254,31 @@ static int get_manifest(struct pull *p, struct registry *r, struct str what, str
 	return pull_keep_bytes(p, body, *digest, e);
 }
 
+static bool local_manifest(struct pull *p, struct str digest, struct manifest *m)
+{
+	struct err ignored;
+	struct str body;
+
+	return read_local(p, digest, &body) && manifest_parse(p->arena, body, STR_NONE, m, &ignored) == 0 && !m->is_index;
+}
+
+static struct str significant_variant(struct str architecture, struct str variant)
+{
+	return str_is(architecture, "arm64") && str_is(variant, "v8") ? STR_NONE : variant;
+}
+
+/* Indexes are not kept. What was taken from one is still the choice if its config is for exactly the wanted platform. */
+static bool is_for_platform(struct pull *p, const struct manifest *m, const struct platform *want)
+{
+	struct image img = { 0 };
+	struct err ignored;
+	struct str json;
+
+	return read_local(p, m->config.digest, &json) && image_config_parse(p->arena, json, &img, &ignored) == 0 && str_eq(img.os, want->os) &&
+	       str_eq(img.architecture, want->architecture) &&
+	       str_eq(significant_variant(img.architecture, img.variant), significant_variant(want->architecture, want->variant));
+}
+
 /* The manifest for our platform, directly or through an index. */
 static int find_manifest(struct pull *p, struct registry *r, struct str what, struct str *top, struct str *digest, struct manifest *m,
                          struct err *e)
@@ -239,7 +286,20 @@ static int find_manifest(struct pull *p, struct registry *r, struct str what, st
 	struct platform want;
 	const struct descriptor *d;
 
-	if (platform_parse(p->arena, p->start.call.platform, &want, e) || get_manifest(p, r, what, top, m, e))
+	if (platform_parse(p->arena, p->start.call.platform, &want, e))
+		return -1;
+	if (p->start.known_manifests.n) {
+		const struct str *known;
+
+		if (registry_manifest_digest(r, p->arena, what, top, e))
+			return -1;
+		known = pairs_get(&p->start.known_manifests, *top);
+		if (known && local_manifest(p, *known, m) && (str_eq(*known, *top) || is_for_platform(p, m, &want))) {
+			*digest = *known;
+			return 0;
+		}
+	}
+	if (get_manifest(p, r, what, top, m, e))
 		return -1;
 	*digest = *top;
 	if (!m->is_index)
@@ -248,21 +308,10 @@ static int find_manifest(struct pull *p, struct registry *r, struct str what, st
 	if (!d)
 		return err_set(e, ENOENT, "no matching manifest for %.*s in the manifest list entries",
 		               STR_ARG(platform_text(p->arena, &want)));
-	if (get_manifest(p, r, d->digest, digest, m, e))
+	*digest = d->digest;
+	if (!local_manifest(p, d->digest, m) && get_manifest(p, r, d->digest, digest, m, e))
 		return -1;
 	return m->is_index ? err_set(e, EBADMSG, "manifest: an index in an index") : 0;
-}
-
-struct registry *pull_registry(struct pull *p, struct reference *ref, struct err *e)
-{
-	const struct pull_call *call = &p->start.call;
-	struct registry_config rc = { .username = call->username, .password = call->password,
-		.identity_token = call->identity_token, .registry_token = call->registry_token, .is_private_ok = p->start.is_private_ok };
-
-	if (reference_parse(p->arena, call->ref, &rc.ref, e) || pull_authorities(p, &rc.ref, &rc.ca_pem, e))
-		return NULL;
-	*ref = rc.ref;
-	return registry_new(&rc);
 }
 
 /* One reference; its digest is *top. */
@@ -326,26 +375,24 @@ static int pull_all(struct pull *p, struct registry *r, const struct reference *
 	return 0;
 }
 
-int pull_image(struct pull *p, struct last_lines *last, struct err *e)
+static int pull_at(struct pull *p, struct registry *r, const struct reference *ref, struct last_lines *last, struct err *e)
 {
 	struct image img = { 0 };
-	struct reference ref;
-	struct registry *r = pull_registry(p, &ref, e);
 	struct str top;
-	int failed;
 
-	if (!r)
+	if (!ref->tag.n && !ref->digest.n)
+		return pull_all(p, r, ref, last, e);
+	if (pull_one(p, r, ref, &img, &top, e))
 		return -1;
-	failed = ref.tag.n || ref.digest.n ? pull_one(p, r, &ref, &img, &top, e) : pull_all(p, r, &ref, last, e);
-	registry_free(r);
-	if (failed)
-		return -1;
-	if (!ref.tag.n && !ref.digest.n)
-		return 0;
 	strs_add(p->arena, &last->status, arena_printf(p->arena, "Digest: %.*s", STR_ARG(top)));
 	strs_add(p->arena, &last->status, arena_printf(p->arena, "Status: %s for %.*s",
-		str_eq(img.id, p->start.known_id) ? "Image is up to date" : "Downloaded newer image", STR_ARG(reference_familiar(p->arena, &ref))));
+		str_eq(img.id, p->start.known_id) ? "Image is up to date" : "Downloaded newer image", STR_ARG(reference_familiar(p->arena, ref))));
 	return 0;
+}
+
+int pull_image(struct pull *p, struct last_lines *last, struct err *e)
+{
+	return pull_read(p, pull_at, last, e);
 }
 
 /* `docker login`: start.call.ref is the registry's host alone. */
@@ -353,11 +400,11 @@ int pull_login(struct pull *p, struct last_lines *last, struct err *e)
 {
 	const struct pull_call *call = &p->start.call;
 	struct registry_config rc = { .ref.host = call->ref, .username = call->username, .password = call->password,
-		.identity_token = call->identity_token, .is_private_ok = p->start.is_private_ok };
+		.identity_token = call->identity_token };
 	struct registry *r;
 	int rc_login;
 
-	if (pull_authorities(p, &rc.ref, &rc.ca_pem, e))
+	if (pull_configure(p, &rc, e))
 		return -1;
 	r = registry_new(&rc);
 	rc_login = registry_login(r, e);

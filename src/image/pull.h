@@ -16,6 +16,7 @@
 #define LOAD_MAX_ENTRIES 20000
 #define LOAD_MAX_BYTES   (1ll << 40)
 
+struct registry_config;
 struct registry;                                      /* image/registry.h */
 
 struct pull {
@@ -24,7 +25,7 @@ struct pull {
 	struct pull_start start;
 	int  blobs;                                   /* directory to write files into */
 	int  input;                                   /* load, import; fetch writes to it */
-	int  certs;                                   /* directory of extra authorities: <host>/ca.crt; -1 */
+	int  certs;                                   /* the directory certs.d; -1 */
 	struct str ca_pem;                            /* the system's authorities */
 	struct arena *arena;
 	struct pull_puts puts;                        /* what came of it */
@@ -47,9 +48,14 @@ int pull_fetch(struct pull *p, struct last_lines *last, struct err *e); /* call.
 int pull_login(struct pull *p, struct last_lines *last, struct err *e);
 
 /* Shared pieces. */
-struct registry *pull_registry(struct pull *p, struct reference *ref, struct err *e); /* of call.ref, which *ref is with its tag; NULL */
+/* Runs `fn` for call.ref at each of its mirrors and then at its registry, until it succeeds. */
+typedef int pull_read_fn(struct pull *p, struct registry *r, const struct reference *ref, struct last_lines *last, struct err *e);
+int pull_read(struct pull *p, pull_read_fn *fn, struct last_lines *last, struct err *e);
 int pull_config(struct pull *p, struct registry *r, const struct descriptor *d, struct image *img, struct err *e); /* read and keep it */
-int pull_authorities(struct pull *p, const struct reference *ref, struct str *pem, struct err *e); /* whom a registry's TLS is trusted by */
+int pull_configure(struct pull *p, struct registry_config *c, struct err *e); /* adds the node's settings and certificates for c->ref */
+int pull_open_blob(struct pull *p, struct str digest, struct err *e);         /* one that the node lends to this operation; returns a descriptor */
+/* Returns a descriptor at the start of the downloaded file. *mtime_ns is its Last-Modified, or 0. */
+int pull_download(struct pull *p, struct str url, int64_t *size, int64_t *mtime_ns, struct err *e);
 /* A layer that the node unpacks while it is written to `to`. EPIPE there: the unpacker has enough, and layer_stream_end tells why. */
 struct layer_stream {
 	int    to;

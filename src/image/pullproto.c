@@ -6,6 +6,8 @@ const struct field pull_start_fields[] = {
 	FIELD(3, pull_start, known_id,      "known_id",      0),
 	FIELD(4, pull_start, is_private_ok, "is_private_ok", 0),
 	FIELD(5, pull_start, nodes,         "nodes",         0),
+	FIELD_OBJ(6, pull_start, egress,    "egress",        0, egress_fields),
+	FIELD(7, pull_start, known_manifests, "known_manifests", 0),
 	FIELD_END
 };
 

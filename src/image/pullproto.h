@@ -12,7 +12,7 @@ enum pull_op {                                        /* all: pull -> node, requ
 	PULL_UNPACK = 102,                            /* layer_call with blob (fd: the file, read only) -> layer_reply when in place */
 	PULL_FINISH = 103,                            /* pull_finish -> (empty) when everything is recorded; then tell the client */
 	PULL_PUSHED = 105,                            /* push_ask -> push_item: what to push */
-	PULL_BLOB   = 106,                            /* layer_call with blob -> (fd: the file, read only), of an image to push only */
+	PULL_BLOB   = 106,                            /* layer_call with blob -> (fd: the file, read only), of an image to push, or of known_manifests */
 	PULL_FAILED = 104,                            /* pull_failed -> (empty) when all is cleaned up: then tell the client */
 };
 
@@ -22,6 +22,8 @@ struct pull_start {
 	struct str known_id;
 	bool    is_private_ok;
 	struct strs nodes;                            /* address_nodes() */
+	struct egress egress;
+	struct pairs known_manifests;                 /* see image_job */
 };
 extern const struct field pull_start_fields[];
 

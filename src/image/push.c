@@ -33,20 +33,6 @@ struct push {
 	size_t n;
 };
 
-static int lent(struct pull *p, struct str digest, struct err *e)
-{
-	struct layer_call call = { .blob = digest };
-	auto_arena a = ARENA_INIT;
-	int fd = -1;
-	struct ipc_call c = { .op = PULL_BLOB, .in_fields = layer_call_fields, .in = &call, .out_fds = &fd, .out_fds_max = 1, .timeout_ms = -1 };
-
-	if (!digest_is(digest))
-		return err_set(e, ENOENT, "a layer of the image is not kept on this node");
-	if (ipc_call(p->node, &a, &c, e))
-		return -1;
-	return c.out_nfds == 1 ? fd : err_set(e, EPROTO, "the node answers without a file");
-}
-
 static int size_of(int fd, int64_t *size, struct err *e)
 {
 	struct stat st;
@@ -144,7 +130,7 @@ static int push_layer(struct push *s, struct registry *r, struct layer *l, struc
 {
 	struct pull *p = s->p;
 	struct str known = l->packed;
-	auto_fd fd = lent(p, l->blob, e), packed = -1;
+	auto_fd fd = pull_open_blob(p, l->blob, e), packed = -1;
 	struct told t = { .p = p, .l = l };
 	int rc;
 
@@ -219,7 +205,7 @@ static int push_layers(struct push *s, const struct push_item *item, struct err 
 
 static int push_config(struct push *s, struct str digest, int64_t *size, struct err *e)
 {
-	auto_fd fd = lent(s->p, digest, e);
+	auto_fd fd = pull_open_blob(s->p, digest, e);
 	int rc;
 
 	if (fd < 0)
@@ -234,7 +220,7 @@ static int push_config(struct push *s, struct str digest, int64_t *size, struct 
 static int kept_manifest(struct push *s, const struct image *img, struct str *type, struct str *body, struct err *e)
 {
 	struct pull *p = s->p;
-	auto_fd fd = img->manifest.n ? lent(p, img->manifest, e) : -1;
+	auto_fd fd = img->manifest.n ? pull_open_blob(p, img->manifest, e) : -1;
 	char *text, digest[DIGEST_TEXT + 1];
 	struct manifest m = { 0 };
 	ssize_t n;
@@ -327,12 +313,12 @@ static int push_item(struct pull *p, const struct push_item *item, struct err *e
 {
 	const struct pull_call *call = &p->start.call;
 	struct registry_config rc = { .username = call->username, .password = call->password, .is_push = true,
-		.identity_token = call->identity_token, .registry_token = call->registry_token, .is_private_ok = p->start.is_private_ok };
+		.identity_token = call->identity_token, .registry_token = call->registry_token };
 	struct push s = { .p = p };
 	int failed;
 	size_t i;
 
-	if (reference_parse(p->arena, item->tag, &rc.ref, e) || pull_authorities(p, &rc.ref, &rc.ca_pem, e) ||
+	if (reference_parse(p->arena, item->tag, &rc.ref, e) || pull_configure(p, &rc, e) ||
 	    image_check_platform(p->arena, call->platform, item->tag, &item->image, e))
 		return -1;
 	for (i = 0; i < item->sources.n; i++)

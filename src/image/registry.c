@@ -1,4 +1,4 @@
-/* Requests to a registry; see registry.h. */
+/* Manifests, tags and blobs of a registry; see registry.h. */
 #include "image/registry_private.h"
 
 #include "base/clock.h"
@@ -9,175 +9,7 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define REDIRECTS 5
 #define ACCEPT    "Accept: " MEDIA_OCI_INDEX ", " MEDIA_DOCKER_LIST ", " MEDIA_OCI_MANIFEST ", " MEDIA_DOCKER_MANIFEST "\r\n"
-
-static int stall_ms(const struct registry *r)
-{
-	return r->c.stall_ms ? r->c.stall_ms : 30000;
-}
-
-struct registry *registry_new(const struct registry_config *c)
-{
-	struct registry *r = calloc(1, sizeof *r);
-	struct str host = c->ref.host, name = host, port;
-
-	if (!r)
-		abort();
-	r->c = *c;
-	r->tls = true;
-	r->port = 443;
-	if (str_is(host, "docker.io"))
-		host = name = STR("registry-1.docker.io");
-	if (host.n && host.p[0] == '[') {             /* the reference's grammar was checked */
-		str_cut(str_drop(host, 1), ']', &name, &port);
-		port = str_drop(port, 1);
-	} else {
-		str_cut(host, ':', &name, &port);
-	}
-	if (port.n) {
-		int64_t n = 0;
-
-		str_to_i64(port, &n);
-		r->port = (int)n;
-	}
-	r->host = name;
-	return r;
-}
-
-struct registry *registry_clone(const struct registry *r)
-{
-	struct registry *n = registry_new(&r->c);
-
-	n->address = arena_str(&n->arena, r->address);
-	n->tls = r->tls;
-	n->class = r->class;
-	n->auth = r->auth;
-	n->token = arena_str(&n->arena, r->token);
-	return n;
-}
-
-void registry_free(struct registry *r)
-{
-	if (!r)
-		return;
-	http_client_release(&r->api);
-	http_client_release(&r->other);
-	arena_release(&r->arena);
-	arena_release(&r->other_arena);
-	free(r);
-}
-
-static void set_up(struct registry *r, struct http_client *c, struct str host, struct str address, int port, bool tls)
-{
-	http_client_release(c);
-	memset(c, 0, sizeof *c);
-	c->host = host;
-	c->address = address;
-	c->port = port;
-	c->tls = tls;
-	c->trust.ca_pem = r->c.ca_pem;
-	c->connect_ms = r->c.connect_ms;
-	c->stall_ms = stall_ms(r);
-}
-
-/* Where is it, and does it speak TLS? Asked once. */
-static int find_registry(struct registry *r, struct err *e)
-{
-	struct http_head h;
-	struct err plain;
-
-	if (r->api.host.n)
-		return 0;
-	if (!r->address.n && address_find(&r->arena, r->host, r->c.is_private_ok ? ADDRESS_LOOPBACK : ADDRESS_PUBLIC, r->c.is_private_ok,
-	                                  &r->address, &r->class, e))
-		return -1;
-	set_up(r, &r->api, r->host, r->address, r->port, r->tls);
-	if (!r->tls || r->class != ADDRESS_LOOPBACK || http_request(&r->api, "GET", STR("/v2/"), STR(REGISTRY_AGENT), STR_NONE, &h, e) == 0)
-		return 0;
-	if (e->code == ECONNREFUSED)
-		return -1;
-	set_up(r, &r->api, r->host, r->address, r->port, false);
-	if (http_request(&r->api, "GET", STR("/v2/"), STR(REGISTRY_AGENT), STR_NONE, &h, &plain) == 0 && h.status != 400) {
-		r->tls = false;
-		return 0;
-	}
-	r->api.host = STR_NONE;                       /* it does speak TLS: that error is the one to tell */
-	return -1;
-}
-
-int registry_other(struct registry *r, struct str text, struct str *target, struct err *e)
-{
-	enum address_class class;
-	struct str address;
-	struct url u;
-
-	arena_release(&r->other_arena);
-	if (url_parse(&r->other_arena, text, &u, e))
-		return -1;
-	/* One of another machine may have a part on this one. */
-	if (address_find(&r->other_arena, u.host, r->class, r->c.is_private_ok, &address, &class, e))
-		return -1;
-	if (str_is(u.scheme, "http") && class != ADDRESS_LOOPBACK)
-		return err_set(e, EACCES, "%.*s does not use TLS", STR_ARG(u.host));
-	set_up(r, &r->other, arena_str(&r->other_arena, u.host), address, u.port, str_is(u.scheme, "https"));
-	*target = arena_str(&r->other_arena, u.path);
-	return 0;
-}
-
-/* A Location, which may be relative to the host it came from. */
-static int follow(struct registry *r, const struct http_client *from, struct str location, struct str *target, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-
-	if (!location.n)
-		return err_set(e, EPROTO, "the registry redirects to nowhere");
-	if (location.p[0] == '/')
-		location = arena_printf(&a, "%s://%s%.*s%s:%d%.*s", from->tls ? "https" : "http", str_find(from->host, ':') < 0 ? "" : "[",
-		                        STR_ARG(from->host), str_find(from->host, ':') < 0 ? "" : "]", from->port, STR_ARG(location));
-	return registry_other(r, arena_str(&a, location), target, e);
-}
-
-int registry_ask(struct registry *r, const char *method, struct str path, struct str headers, struct str body,
-                 struct http_client **from, struct http_head *h, struct err *e)
-{
-	auto_buf lines = BUF_INIT(64 << 10);
-	struct str target;
-	int tried;
-
-	for (tried = 0;; tried++) {
-		buf_release(&lines);
-		buf_puts(&lines, REGISTRY_AGENT);
-		buf_str(&lines, headers);
-		auth_header(r, &lines);
-		*from = &r->api;
-		if (find_registry(r, e))
-			return err_wrap(e, "registry %.*s", STR_ARG(r->c.ref.host));
-		if (http_request(&r->api, method, path, buf_as_str(&lines), body, h, e))
-			return -1;
-		if (h->status != 401)
-			break;
-		if (tried == 2)
-			return registry_denied(r, STR_NONE, e);
-		if (auth_answer(r, h, e))
-			return -1;
-	}
-	if (strcmp(method, "GET") && strcmp(method, "HEAD"))
-		return 0;                             /* what changes something is not carried along */
-	for (tried = 0; h->status == 301 || h->status == 302 || h->status == 303 || h->status == 307 || h->status == 308; tried++) {
-		if (tried == REDIRECTS)
-			return err_set(e, ELOOP, "the registry redirects more than %d times", REDIRECTS);
-		if (follow(r, *from, http_header(h, "Location"), &target, e))
-			return err_wrap(e, "redirect");
-		buf_release(&lines);
-		buf_puts(&lines, REGISTRY_AGENT);
-		buf_str(&lines, headers);
-		*from = &r->other;
-		if (http_request(&r->other, method, target, buf_as_str(&lines), STR_NONE, h, e))
-			return -1;
-	}
-	return 0;
-}
 
 struct registry_error { struct str code, message; };
 static const struct field error_fields[] = {
@@ -269,6 +101,22 @@ int registry_manifest(struct registry *r, struct arena *a, struct str what, stru
 	return 0;
 }
 
+int registry_manifest_digest(struct registry *r, struct arena *a, struct str what, struct str *digest, struct err *e)
+{
+	struct str path = arena_printf(a, "/v2/%.*s/manifests/%.*s", STR_ARG(r->c.ref.path), STR_ARG(what));
+	struct http_client *from;
+	struct http_head h;
+
+	*digest = STR_NONE;
+	if (registry_ask(r, "HEAD", path, STR(ACCEPT), STR_NONE, &from, &h, e))
+		return registry_is_passing(e) ? 0 : -1;
+	if (h.status == 429)
+		return registry_bad(r, from, &h, NULL, e);
+	if (h.status == 200)
+		*digest = digest_is(what) ? what : arena_str(a, http_header(&h, "Docker-Content-Digest"));
+	return 0;
+}
+
 #define TAG_PAGES_MAX 100                             /* registries put 50 to 1,000 on one */
 
 struct tag_list { struct strs tags; };
@@ -278,17 +126,19 @@ static const struct field tag_list_fields[] = {
 };
 
 /* Where the next page is (RFC 8288): "" this was the last one. */
-static int next_page(struct arena *a, const struct http_head *h, struct str *path, struct err *e)
+static int next_page(const struct registry *r, struct arena *a, const struct http_head *h, struct str *path, struct err *e)
 {
 	struct str link = http_header(h, "Link");
 	ptrdiff_t end = str_find(link, '>');
+	struct url next = r->answered_by;
 
 	*path = STR_NONE;
 	if (!link.n)
 		return 0;
-	if (link.p[0] != '<' || end < 0 || !str_starts(str_drop(link, 1), STR("/v2/")))
+	if (link.p[0] != '<' || end < 0 || url_resolve(a, &next, str_head(str_drop(link, 1), (size_t)end - 1), e) ||
+	    !(url_same_origin(&next, &r->route.url) || url_same_origin(&next, &r->answered_by)))
 		return err_set(e, EPROTO, "the registry's list of tags goes on somewhere else");
-	*path = arena_str(a, str_head(str_drop(link, 1), (size_t)end - 1));
+	*path = arena_str(a, str_drop(next.path, str_starts(next.path, r->route.url.path) ? r->route.url.path.n : 0));
 	return 0;
 }
 
@@ -305,7 +155,7 @@ int registry_tags(struct registry *r, struct arena *a, struct strs *tags, struct
 			return -1;
 		if (h.status != 200)
 			return registry_bad(r, from, &h, "list of tags", e);
-		if (next_page(a, &h, &path, e) || http_body(from, a, MANIFEST_MAX, &body, e) || json_decode(a, body, tag_list_fields, &list, e))
+		if (next_page(r, a, &h, &path, e) || http_body(from, a, MANIFEST_MAX, &body, e) || json_decode(a, body, tag_list_fields, &list, e))
 			return err_wrap(e, "list of tags");
 		for (size_t i = 0; i < list.tags.n; i++)
 			strs_add(a, tags, list.tags.v[i]);
@@ -414,6 +264,8 @@ static int blob_once(struct download *d, struct err *e)
 	if (h.length >= 0 && h.length > d->d->size - d->done)
 		return err_set(e, EBADMSG, "the registry announces more than the %lld bytes of layer %.19s", (long long)d->d->size,
 		               d->d->digest.p);
+	d->window_ms = clock_mono_ms();               /* waiting for the head is no trickle */
+	d->window_bytes = 0;
 	if (read_blob(d, from, e))
 		return -1;
 	return d->done < d->d->size ? err_set(e, EAGAIN, "the registry sent %lld of %lld bytes of layer %.19s", (long long)d->done,
@@ -423,7 +275,7 @@ static int blob_once(struct download *d, struct err *e)
 int registry_blob(struct registry *r, const struct descriptor *desc, int fd, void (*tell)(void *ctx, int64_t done), void *ctx,
                   struct err *e)
 {
-	struct download d = { .r = r, .d = desc, .fd = fd, .tell = tell, .ctx = ctx, .window_ms = clock_mono_ms() };
+	struct download d = { .r = r, .d = desc, .fd = fd, .tell = tell, .ctx = ctx };
 	char digest[DIGEST_TEXT + 1];
 	int64_t best = 0;
 	int attempt = 0, left = REGISTRY_TRIES * 10;
@@ -438,8 +290,6 @@ int registry_blob(struct registry *r, const struct descriptor *desc, int fd, voi
 		if (attempt == REGISTRY_TRIES)
 			return -1;
 		registry_pause(r, attempt);
-		d.window_ms = clock_mono_ms();
-		d.window_bytes = 0;
 	}
 	sha256_digest(&d.sum, digest);
 	if (!str_eq(desc->digest, str_of(digest)))

@@ -1,12 +1,11 @@
 /* The client side of the registry protocol (OCI distribution-spec 1.1, Docker's token authentication): manifests and blobs of one
- * repository. Blocks; one thread per struct registry (registry_clone() for more). TLS always, except that a registry at a loopback
- * address may speak plain HTTP. Credentials go to the registry and to the token server it names, never along a redirect. A
+ * repository. Blocks; one thread per struct registry (registry_clone() for more). Verified TLS, except for loopback and insecure
+ * registries. Credentials go to the registry and to the token server it names, never to another origin. A
  * redirect or a token server may not lead to an address closer to us than the registry's own. Errors are sentences for the user. */
 #ifndef IMAGE_REGISTRY_H
 #define IMAGE_REGISTRY_H
 
-#include "http/client.h"
-#include "image/address.h"
+#include "image/egress.h"
 #include "image/manifest.h"
 #include "image/reference.h"
 
@@ -14,10 +13,13 @@ struct registry_config {
 	struct reference ref;
 	struct str  username, password, identity_token, registry_token;
 	struct str  ca_pem;                           /* trusted authorities */
+	struct str  cert_pem, key_pem;                /* our client certificate; "" none */
+	struct egress egress;
+	struct str  mirror;                           /* set: this URL is asked instead of ref.host */
 	bool        is_push;                          /* ask for the right to push as well, and to pull from `sources` */
 	struct strs sources;                          /* paths of repositories whose blobs may be mounted */
 	bool        is_private_ok;                    /* the registry itself may be at a private or loopback address */
-	int         connect_ms, stall_ms;             /* 0: 10 s, 30 s without a byte */
+	int         connect_ms, stall_ms;             /* 0: 10 s, 30 s without a byte. An answer may take ten times stall_ms to begin */
 	int         slow_ms;                          /* over so long at least slow_bytes must come; 0: 60 s */
 	int64_t     slow_bytes;                       /* 0: 4096 */
 	int         retry_ms;                         /* pause before trying again; 0: 0.5 s, doubled each time */
@@ -26,12 +28,15 @@ struct registry_config {
 struct registry;
 
 struct registry *registry_new(const struct registry_config *c); /* c is copied, what it points to borrowed */
-struct registry *registry_clone(const struct registry *r);      /* the same place and what is known of its authentication */
+struct registry *registry_clone(const struct registry *r);      /* the same place and what is known of its authentication; r must outlive it */
 void registry_free(struct registry *r);
 
 /* `what`: a tag or digest. The digest of the bytes is checked when `what` is one. Results in the arena. */
 int registry_manifest(struct registry *r, struct arena *a, struct str what, struct str *body, struct str *content_type,
                       struct err *e);
+
+/* The digest that `what` stands for, by a HEAD request, which Docker Hub does not count as a pull. "" when the registry does not say. */
+int registry_manifest_digest(struct registry *r, struct arena *a, struct str what, struct str *digest, struct err *e);
 
 /* The names of all tags of the repository, at most REGISTRY_TAGS_MAX. */
 int registry_tags(struct registry *r, struct arena *a, struct strs *tags, struct err *e);

@@ -1,4 +1,4 @@
-/* Inside the registry client: registry.c (requests, manifests, blobs), registry_push.c (uploads),
+/* Inside the registry client: registry_transport.c (requests), registry.c (manifests, blobs), registry_push.c (uploads),
  * registry_auth.c (who we are). */
 #ifndef IMAGE_REGISTRY_PRIVATE_H
 #define IMAGE_REGISTRY_PRIVATE_H
@@ -6,26 +6,47 @@
 #include "image/registry.h"
 
 #define REGISTRY_TRIES 5
-#define REGISTRY_AGENT "User-Agent: triton\r\n"
+#define REGISTRY_REDIRECTS 5
 
-enum { AUTH_NONE, AUTH_BASIC, AUTH_BEARER };
+/* Our authentication at one origin. Its strings are in the registry's arena. */
+struct registry_auth_state {
+	bool       is_anonymous;                      /* another origin than the registry's: it gets none of the user's credentials */
+	struct str header;                            /* the Authorization line; "" before the first challenge */
+	struct str challenge;                         /* the parameters that the token was fetched with */
+	int64_t    renew_ms;                          /* when to fetch the next token, by clock_boot_ms; 0: never */
+};
 
 struct registry {
 	struct registry_config c;
 	struct arena arena;
-	struct str host, address;                     /* where the API is; empty address: not connected yet */
-	int        port;
-	bool       tls;
-	enum address_class class;
-	int        auth;                              /* what the registry asked for last */
-	struct str token;                             /* bearer token, in `arena` */
+	struct egress_route route;                    /* to the API; url.path is what comes before "/v2/" */
+	bool       is_located;                        /* `route` is final */
+	struct tls_identity *identity;
+	struct registry_auth_state auth;
 	struct http_client api, other;                /* the registry itself; redirect targets and token servers */
-	struct arena other_arena;
-	struct str session;                           /* where the next upload may go, in `arena`; "" none is open */
+	struct url other_origin;                      /* of `other`, in other_arena */
+	struct url answered_by;                       /* where the last registry_ask ended, in request_arena */
+	struct arena other_arena, request_arena;
+	struct url session;                           /* where the next upload may go, in `arena`; without a host: none is open */
 };
 
-/* A request to the API, with authentication. *from is where the body comes from: for GET and HEAD after redirects, which carry
- * no credentials. */
+struct registry_request {
+	const char *method;
+	struct url url;
+	struct str headers, authorization;            /* whole lines */
+	struct str body;
+	const struct http_upload *upload;             /* instead of `body` */
+	int        answer_ms;
+};
+
+/* The connection for a URL that the registry named, within the rules; valid until the next call. NULL with `e`. */
+struct http_client *registry_client(struct registry *r, const struct url *url, struct err *e);
+/* Exactly one request. */
+int registry_send(struct http_client *to, const struct registry_request *q, struct http_head *h, struct err *e);
+/* True after sleeping as a 429 asks. False for other answers, for the last attempt (from 0), and for a wait of over a minute. */
+bool registry_wait_out_limit(const struct registry *r, const struct http_head *h, int attempt);
+
+/* A request to the API, with authentication, redirects and retries after 429. *from is where the body comes from. */
 int registry_ask(struct registry *r, const char *method, struct str path, struct str headers, struct str body,
                  struct http_client **from, struct http_head *h, struct err *e);
 /* The sentence for an answer that is none of the good ones; `what` (may be NULL) was not found then. EAGAIN: worth another try. */
@@ -35,12 +56,9 @@ int registry_denied(const struct registry *r, struct str said, struct err *e);
 bool registry_is_passing(const struct err *e);        /* another try may do better */
 void registry_pause(const struct registry *r, int attempt);
 
-/* Header lines for requests to the registry itself. */
-void auth_header(struct registry *r, struct buf *b);
+/* Before a request: replaces a token that is about to expire. Not every registry answers an old one with 401. */
+int auth_renew(struct registry *r, struct registry_auth_state *auth, struct err *e);
 /* After a 401: learn from WWW-Authenticate, get a token. EACCES when there is nothing more to try. */
-int auth_answer(struct registry *r, const struct http_head *h, struct err *e);
-
-/* Point r->other at a URL that a registry named, within the rules. `target` is what to ask for there. */
-int registry_other(struct registry *r, struct str url, struct str *target, struct err *e);
+int auth_answer(struct registry *r, struct registry_auth_state *auth, const struct http_head *h, struct err *e);
 
 #endif

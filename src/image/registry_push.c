@@ -29,6 +29,7 @@ static int open_session(struct registry *r, struct str query, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct str path = arena_printf(&a, "/v2/%.*s/blobs/uploads/%.*s", STR_ARG(r->c.ref.path), STR_ARG(query)), location;
+	struct url place;
 	struct http_client *from;
 	struct http_head h;
 
@@ -41,7 +42,11 @@ static int open_session(struct registry *r, struct str query, struct err *e)
 	location = http_header(&h, "Location");
 	if (!location.n)
 		return err_set(e, EPROTO, "the registry does not say where an upload goes");
-	r->session = arena_str(&r->arena, location);
+	place = r->route.url;
+	place.path = arena_str(&r->arena, r->answered_by.path);
+	if (url_resolve(&r->arena, &place, location, e))
+		return err_wrap(e, "upload");
+	r->session = place;
 	return 0;
 }
 
@@ -56,60 +61,34 @@ int registry_mount(struct registry *r, struct str digest, struct str source, str
 	return open_session(r, buf_as_str(&query), e);
 }
 
-static bool is_own(const struct registry *r, const struct url *u)
-{
-	return str_eq_nocase(u->host, r->api.host) && u->port == r->api.port && str_is(u->scheme, "https") == r->api.tls;
-}
-
-/* Which connection the session's place is reached by, and what to ask for there. */
-static int find_place(struct registry *r, struct arena *a, struct str digest, struct http_client **to, struct str *target, struct err *e)
-{
-	struct str place = r->session;
-	struct url u;
-
-	*to = &r->api;
-	if (place.p[0] == '/') {
-		*target = place;
-	} else {
-		if (url_parse(a, place, &u, e))
-			return err_wrap(e, "upload");
-		*target = u.path;
-		if (!is_own(r, &u)) {
-			*to = &r->other;
-			if (registry_other(r, place, target, e))
-				return err_wrap(e, "upload");
-		}
-	}
-	*target = arena_printf(a, "%.*s%cdigest=%.*s", STR_ARG(*target), str_find(*target, '?') < 0 ? '?' : '&', STR_ARG(digest));
-	return 0;
-}
-
 #define COMMIT_MS (15 * 60 * 1000)                    /* with all of a blob registries check it and move it to its place before they answer: gigabytes */
 
-static int upload_once(struct registry *r, struct str digest, const struct http_upload *body, struct err *e)
+static int upload_once(struct registry *r, struct str digest, const struct http_upload *body, int attempt, struct err *e)
 {
+	struct registry_request q = { .method = "PUT", .headers = STR("Content-Type: application/octet-stream\r\n"), .upload = body,
+		.answer_ms = COMMIT_MS };
 	auto_arena a = ARENA_INIT;
-	auto_buf lines = BUF_INIT(64 << 10);
 	struct http_client *to;
 	struct http_head h;
-	struct str target;
-	int rc;
 
-	if ((!r->session.n && open_session(r, STR_NONE, e) < 0) || find_place(r, &a, digest, &to, &target, e))
+	if ((!r->session.host.n && open_session(r, STR_NONE, e) < 0) || auth_renew(r, &r->auth, e))
 		return -1;
-	r->session = STR_NONE;                        /* it serves once, however this ends */
+	q.url = r->session;
+	q.url.path = arena_printf(&a, "%.*s%cdigest=%.*s", STR_ARG(q.url.path), str_find(q.url.path, '?') < 0 ? '?' : '&', STR_ARG(digest));
+	r->session = (struct url){ 0 };               /* it serves once, however this ends */
+	to = registry_client(r, &q.url, e);
+	if (!to)
+		return err_wrap(e, "upload");
 	if (lseek(body->fd, 0, SEEK_SET) < 0)
 		return err_sys(e, "read a layer");
-	buf_puts(&lines, REGISTRY_AGENT "Content-Type: application/octet-stream\r\n");
 	if (to == &r->api)
-		auth_header(r, &lines);
-	to->answer_ms = COMMIT_MS;
-	rc = http_request_fd(to, "PUT", target, buf_as_str(&lines), body, &h, e);
-	to->answer_ms = 0;
-	if (rc)
+		q.authorization = r->auth.header;
+	if (registry_send(to, &q, &h, e))
 		return -1;
 	if (h.status == 401 && to == &r->api)         /* the token grew old on the way */
-		return auth_answer(r, &h, e) ? -1 : err_set(e, EAGAIN, "unauthorized: authentication required");
+		return auth_answer(r, &r->auth, &h, e) ? -1 : err_set(e, EAGAIN, "unauthorized: authentication required");
+	if (registry_wait_out_limit(r, &h, attempt))
+		return err_set(e, EAGAIN, "toomanyrequests");
 	return h.status == 201 ? 0 : registry_bad(r, to, &h, "the upload", e);
 }
 
@@ -119,7 +98,7 @@ int registry_upload(struct registry *r, struct str digest, int fd, int64_t size,
 	struct http_upload body = { fd, size, tell, ctx };
 	int attempt;
 
-	for (attempt = 0; upload_once(r, digest, &body, e); attempt++) {
+	for (attempt = 0; upload_once(r, digest, &body, attempt, e); attempt++) {
 		if (attempt + 1 == REGISTRY_TRIES || !registry_is_passing(e))
 			return -1;
 		registry_pause(r, attempt);

@@ -147,6 +147,7 @@ const struct field pull_call_fields[] = {
 	FIELD(14, pull_call, limit,          "limit",          0),
 	FIELD(15, pull_call, is_whole,       "is_whole",       0),
 	FIELD(16, pull_call, paused,         "paused",         0),
+	FIELD(17, pull_call, url,            "url",            FIELD_SECRET),
 	FIELD_END
 };
 
@@ -233,6 +234,7 @@ const struct field node_info_fields[] = {
 	FIELD(11, node_info, no_soft_limit, "no_soft_limit",  0),
 	FIELD(20, node_info, shares_tmpfs,  "shares_tmpfs",   0),
 	FIELD(21, node_info, ulimit_max,    "ulimit_max",     0),
+	FIELD_OBJ(22, node_info, egress,    "egress",         0, egress_fields),
 	FIELD_END
 };
 

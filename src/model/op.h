@@ -3,6 +3,7 @@
 #define MODEL_OP_H
 
 #include "model/command.h"
+#include "model/egress.h"
 
 enum op {
 	OP_COMMAND      = 1,   /* api, node, scheduler, peer -> state: command_call -> command_done */
@@ -123,6 +124,7 @@ struct pull_call {
 	struct str account, ref, platform;            /* normalised reference */
 	struct str username, password, identity_token, registry_token; /* secrets: never logged */
 	struct str message; struct strs changes;      /* import; message: commit as well */
+	struct str url;                               /* import: download the archive from there */
 	bool       quiet;                             /* load: only the end is told; commit: no event */
 	int64_t    limit;                             /* search: results at most */
 	struct str container, created_by;             /* commit: whose changes become a layer ("": none do); for the history */
@@ -170,6 +172,7 @@ struct node_info {
 	int64_t cpus, memory, memory_free, disk, disk_free;
 	bool quotas, no_soft_limit, shares_tmpfs;
 	struct pairs ulimit_max;                      /* see runtime_ulimit_max() */
+	struct egress egress;                         /* without passwords */
 };
 extern const struct field node_info_fields[];
 struct dns_socket { struct str network, account; };

@@ -170,6 +170,36 @@ static int owned(struct node_role *n, struct arena *a, const struct pull_call *c
 	return 0;
 }
 
+#define KNOWN_MAX 1000
+
+/* What the account has pulled from the repository before, by its references NAME@DIGEST. It only saves requests, so errors are ignored. */
+static void find_known(struct node_role *n, struct arena *a, struct image_job *job)
+{
+	struct str account = job->call->account, prefix, key, val;
+	auto_view t = { 0 };
+	struct reference ref;
+	struct view_scan s;
+	struct err e;
+
+	if (reference_parse(a, job->call->ref, &ref, &e))
+		return;
+	prefix = key_make(a, "t", account, arena_printf(a, "%.*s@", STR_ARG(reference_familiar_name(a, &ref))), STR_NONE);
+	if (view_begin(n->view, &t, &e) || view_scan(&t, &s, prefix, &e))
+		return;
+	for (int seen = 0; seen < KNOWN_MAX && view_next(&s, &key, &val); seen++) {
+		auto_arena one = ARENA_INIT;
+		struct image_tag tag = { 0 };
+		struct image i = { 0 };
+
+		if (rec_decode(&one, val, image_tag_fields, &tag, &e) ||
+		    view_get(&t, &one, key_make(&one, "i", account, tag.image_id, STR_NONE), image_files_fields, &i, &e) != 1)
+			continue;
+		pairs_add(a, &job->known_manifests, arena_str(a, str_drop(key, prefix.n)), arena_str(a, i.manifest));
+		strs_add(a, &job->known_configs, arena_str(a, i.id));
+	}
+	view_scan_end(&s);
+}
+
 void images_watch_room(struct node_role *n)
 {
 	if (!n->room_timer.slot)
@@ -186,6 +216,8 @@ static int start_job(struct node_role *n, struct image_job *job, struct err *e)
 		return err_set(e, EBADMSG, "an image operation without its descriptors");
 	if (image_job_brings(job->kind) && owned(n, &a, job->call, &layers, &job->known_id, e))
 		return -1;
+	if (job->kind == IMAGE_PULL)
+		find_known(n, &a, job);
 	j = calloc(1, sizeof(*j));
 	if (!j)
 		abort();

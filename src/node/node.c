@@ -4,7 +4,7 @@
 #include "base/log.h"
 #include "base/version.h"
 #include "codec/rec.h"
-#include "image/address.h"
+#include "image/egress.h"
 #include "ipc/spawn.h"
 #include "os/errand.h"
 #include "os/fd.h"
@@ -430,6 +430,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 	static const struct cidr closed[] = { { { .family = 4, .b = { 169, 254 } }, 16 } };
 	struct overlay_config oc = { .run_dir = argv[2], .instance = strcmp(argv[4], "main") ? argv[4] : "", .deny = closed, .ndeny = 1 };
 	struct image_host_config ic = { 0 };
+	static struct arena settings;                 /* lives as long as the process */
 	char state_dir[4096];
 
 	files_raise(n);
@@ -463,6 +464,8 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 	address_ip(n->address, &oc.vtep);
 	n->overlay = overlay_open(&oc, e);
 	if (!n->overlay)
+		return -1;
+	if (egress_from_fd(&settings, spawn_fd("egress", 0), &ic.egress, e))
 		return -1;
 	ic.data = n->rt.data;
 	ic.groups = &n->rt.cgroups;

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/json.h"
+#include "image/egress.h"
 #include "ipc/sandbox.h"
 #include "os/errand.h"
 #include "os/fd.h"
@@ -419,6 +420,7 @@ static int op_info(struct ipc_req *r, void *in, struct err *e)
 		.disk_free = (int64_t)fs.f_bavail * (int64_t)fs.f_frsize, .quotas = n->rt.quotas, .no_soft_limit = n->rt.cgroups.no_soft_limit };
 	out.shares_tmpfs = tmpfs_can_share();
 	out.ulimit_max = runtime_ulimit_max(r->arena);
+	out.egress = egress_redact(r->arena, image_host_egress(n->images));
 	return ipc_reply(r, node_info_fields, &out, NULL, 0);
 }
 

@@ -9,6 +9,7 @@
 #include "role/confine.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -57,12 +58,24 @@ static int ask_start(int node, struct pull *p, struct err *e)
 	return 0;
 }
 
+/* A registry may take minutes to answer. A cancelled pull must not wait for it: the account's next pull of that layer waits behind it. */
+static void *exit_with_client(void *unused)
+{
+	struct pollfd progress = { .fd = spawn_fd("progress", 0) };
+
+	(void)unused;
+	while (poll(&progress, 1, -1) != 1)
+		;
+	_exit(0);
+}
+
 int role_pull(int argc, char **argv)
 {
 	auto_arena a = ARENA_INIT;
 	struct pull p = { .arena = &a, .blobs = spawn_fd("blobs", 0), .input = spawn_fd("input", 0), .certs = spawn_fd("certs", 0),
 		.progress = { spawn_fd("progress", 0), PTHREAD_MUTEX_INITIALIZER } };
 	int node = spawn_fd("node", 0);
+	pthread_t watcher;
 	struct err e;
 
 	log_open("pull", 2, LOG_INFO);
@@ -82,5 +95,8 @@ int role_pull(int argc, char **argv)
 		return 1;
 	}
 	ipc_client_arm(p.node, node);
+	if ((p.start.kind == IMAGE_PULL || p.start.kind == IMAGE_PUSH || p.start.kind == IMAGE_DESCRIBE) &&
+	    pthread_create(&watcher, NULL, exit_with_client, NULL) == 0)
+		pthread_detach(watcher);
 	return pull_run(&p, &e) ? 1 : 0;
 }

@@ -2,6 +2,7 @@
 
 #include "base/ip.h"
 #include "codec/text.h"
+#include "image/egress.h"
 #include "model/image.h"
 
 #include <arpa/inet.h>
@@ -35,7 +36,13 @@ const char serve_usage[] =
 	"  --stop-containers     SIGTERM stops the containers, too (without it they run on)\n"
 	"  --usage-days N        keep the records of what containers used for N days (default 30)\n"
 	"  --public-registries-only\n"
-	"                        pull refuses registries at private and loopback addresses\n";
+	"                        pull refuses registries at private and loopback addresses\n"
+	"  --registry-mirror [REGISTRY=]URL\n"
+	"                        pull the images of Docker Hub, or of REGISTRY, from URL first (repeatable)\n"
+	"  --insecure-registry HOST[:PORT]|CIDR\n"
+	"                        allow plain HTTP and any certificate for these registries (repeatable)\n"
+	"\n"
+	"HTTPS_PROXY, HTTP_PROXY and NO_PROXY apply to registries, and to the URLs of ADD and import.\n";
 
 static int name_check(const char *flag, const char *s, struct err *e)
 {
@@ -69,13 +76,24 @@ static int join_address(struct serve_options *o, struct err *e)
 	return 0;
 }
 
+/* For flags that may be repeated. */
+static void move_to_list(const char **value, struct strs *list)
+{
+	static struct arena a;
+
+	if (*value)
+		strs_add(&a, list, text_value(str_of(*value)));
+	*value = NULL;
+}
+
 int serve_options_parse(int argc, char **argv, struct serve_options *o, struct err *e)
 {
-	const char *uid = NULL, *usage_days = NULL;
+	const char *uid = NULL, *usage_days = NULL, *mirror = NULL, *insecure = NULL;
 	const struct { const char *flag; const char **value; } values[] = {
 		{ "--data-dir", &o->data_dir }, { "--run-dir", &o->run_dir }, { "--docker", &o->docker }, { "--cloudapi", &o->cloudapi },
 		{ "--peer", &o->peer }, { "--datacenter", &o->datacenter }, { "--suffix", &o->suffix }, { "--hosts", &o->hosts },
 		{ "--instance", &o->instance }, { "--uid-base", &uid }, { "--usage-days", &usage_days },
+		{ "--registry-mirror", &mirror }, { "--insecure-registry", &insecure },
 		{ "--join", &o->join }, { "--token", &o->token }, { "--name", &o->name },
 	};
 
@@ -103,7 +121,11 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 			*values[k].value = argv[++i];
 		else
 			return err_set(e, EINVAL, "%s needs a value; triton help serve explains it", argv[i]);
+		move_to_list(&mirror, &o->egress.mirrors);
+		move_to_list(&insecure, &o->egress.insecure);
 	}
+	if (egress_init(&o->egress, e))
+		return -1;
 	if (uid && (!str_to_i64(str_of(uid), &o->uid_base) || o->uid_base < 1 || o->uid_base > 900000))
 		return err_set(e, EINVAL, "--uid-base %s: a number from 1 to 900000", uid);
 	if (usage_days && (!str_to_i64(str_of(usage_days), &o->usage_days) || o->usage_days < 1 || o->usage_days > 3650))

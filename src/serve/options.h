@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "model/egress.h"
 
 struct serve_options {
 	const char *data_dir, *run_dir;               /* "/var/lib/triton", "/run/triton" */
@@ -13,6 +14,7 @@ struct serve_options {
 	const char *join, *token;                     /* HOST:PORT of a node's --peer and what `triton token` printed; NULL: do not join */
 	const char *instance;                         /* distinguishes instances on one machine: cgroups, firewall table */
 	const char *hosts;                            /* further names and addresses of the server certificate, comma-separated */
+	struct egress egress;                         /* mirrors, insecure registries, proxies */
 	int64_t     uid_base;                         /* first of the roles' users: api, peer, state, scheduler, pull, dns */
 	int64_t     usage_days;                       /* that records of usage are kept */
 	bool        stop_containers;                  /* at SIGTERM */

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "codec/seal.h"
+#include "image/egress.h"
 #include "ipc/spawn.h"
 #include "model/op.h"
 #include "os/fd.h"
@@ -225,7 +226,7 @@ static int launch_role(struct child *c, int control, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct launch l = { 0 };
 	struct spawned out;
-	auto_fd cert = -1, key = -1, ca = -1;
+	auto_fd cert = -1, key = -1, ca = -1, egress = -1;
 	char *state_dir = arena_cstr(&a, arena_printf(&a, "%.*s/state", STR_ARG(s->data.path)));
 	char *data_dir = arena_cstr(&a, s->data.path), *node_id = arena_cstr(&a, s->data.node_id);
 	char *uid = number(&a, roles[c->which].uid_offset < 0 ? 0 : s->o.uid_base + roles[c->which].uid_offset);
@@ -239,6 +240,10 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, number(&a, s->data.server));
 		break;
 	case R_NODE:
+		egress = egress_to_fd(&s->o.egress, e);
+		if (egress < 0)
+			return -1;
+		hand_over(&l, "egress", egress);
 		arg(&l, data_dir);
 		arg(&l, s->o.run_dir);
 		arg(&l, node_id);

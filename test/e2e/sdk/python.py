@@ -179,7 +179,7 @@ for call in (lambda: low.import_image(io.BytesIO(tar_of("f", b"g")), repository=
              lambda: low.import_image_from_stream(iter([tar_of("f", b"g")]), repository="sdk/imp", tag="2"),
              lambda: low.import_image_from_file(tar_file(), repository="sdk/imp", tag="3")):
     same("sha256:" in call(), True, "import")
-refused(errors.APIError, lambda: low.import_image_from_url("http://192.0.2.2/x.tar", repository="sdk/imp"), "not supported")
+assert "status 404" in low.import_image_from_url("http://192.0.2.2/x.tar", repository="sdk/imp")
 refused(errors.APIError, lambda: low.import_image_from_image("127.0.0.1:9/x", tag="1"), "127.0.0.1:9")
 same(sorted(name for x in c.images.list(name="sdk/imp") for name in x.tags), ["sdk/imp:1", "sdk/imp:2", "sdk/imp:3"], "what was imported")
 for x in "123":

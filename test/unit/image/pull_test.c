@@ -9,8 +9,8 @@
 /* ---- a registry of one image, each connection in a process of its own ---- */
 
 enum lie {
-	HONEST, WRONG_LAYER, WRONG_MANIFEST, LONGER, SHORTER_ONCE, ALWAYS_CUT, STALL, TRICKLE, REDIRECT_LOOP, REDIRECT_AWAY, REDIRECT_METADATA,
-	LOGIN_LOOP, LIMITED, SCHEMA_1, CONFUSED, GONE, WANTS_BASIC, NOT_HTTP, NO_RANGES, NOT_FOR_US,
+	HONEST, WRONG_LAYER, WRONG_MANIFEST, LONGER, SHORTER_ONCE, ALWAYS_CUT, STALL, TRICKLE, REDIRECT_LOOP, REDIRECT_AWAY, REDIRECT_FORBIDDEN,
+	LOGIN_LOOP, LIMITED, SCHEMA_1, CONFUSED, GONE, WANTS_BASIC, NOT_HTTP, NO_RANGES, NOT_FOR_US, LATE,
 };
 
 struct fake {
@@ -68,6 +68,9 @@ static void answer_layer(struct fake *f, int fd, struct str request)
 		say(fd, "200 OK", "", str_head(body, 10), body.n);
 		sleep(30);
 		_exit(0);
+	case LATE:
+		usleep(700000);
+		break;
 	case TRICKLE:
 		say(fd, "200 OK", "", STR_NONE, body.n);
 		for (from = 0; write(fd, body.p + from, 1) == 1; from++)
@@ -86,8 +89,9 @@ static void answer_layer(struct fake *f, int fd, struct str request)
 		snprintf(url, sizeof url, "Location: http://127.0.0.2:%d/elsewhere/%s\r\n", f->port, f->image.layer_digest);
 		say_all(fd, "307 Temporary Redirect", url, STR(""));
 		return;
-	case REDIRECT_METADATA:
-		say_all(fd, "307 Temporary Redirect", "Location: http://169.254.169.254/latest\r\n", STR(""));
+	case REDIRECT_FORBIDDEN:
+		snprintf(url, sizeof url, "Location: http://0.0.0.0:%d/\r\n", f->port); /* in the class of link-local ones, but leads back here */
+		say_all(fd, "307 Temporary Redirect", url, STR(""));
 		return;
 	default:
 		break;
@@ -120,7 +124,7 @@ static void answer(struct fake *f, int fd, struct str request)
 		else
 			answer_layer(f, fd, request);
 	} else if (f->lie == LIMITED) {
-		say_all(fd, "429 Too Many Requests", "", STR("{\"errors\":[{\"code\":\"TOOMANYREQUESTS\",\"message\":\"slow down\"}]}"));
+		say_all(fd, "429 Too Many Requests", "Retry-After: 3600\r\n", STR("{\"errors\":[{\"code\":\"TOOMANYREQUESTS\",\"message\":\"slow down\"}]}"));
 	} else if (f->lie == GONE) {
 		say_all(fd, "404 Not Found", "", STR("{\"errors\":[{\"code\":\"MANIFEST_UNKNOWN\",\"message\":\"manifest unknown\"}]}"));
 	} else if (f->lie == SCHEMA_1) {
@@ -253,7 +257,7 @@ TEST_LIMIT(lying_registries_I17, 60)
 		{ WRONG_LAYER, "layer verification failed for digest sha256:" },
 		{ WRONG_MANIFEST, "manifest verification failed for digest sha256:" },
 		{ LONGER, "announces more than" },
-		{ REDIRECT_LOOP, "redirects more than 5 times" }, { REDIRECT_METADATA, "not allowed" },
+		{ REDIRECT_LOOP, "redirects more than 5 times" }, { REDIRECT_FORBIDDEN, "not allowed" },
 		{ LOGIN_LOOP, "pull access denied for" }, { LIMITED, "toomanyrequests" }, { SCHEMA_1, "schema version 1" },
 		{ CONFUSED, "content type" }, { GONE, "manifest for 127.0.0.1" }, { NOT_HTTP, "" },
 		{ NOT_FOR_US, "no matching manifest for linux/" }, { WANTS_BASIC, "no basic auth credentials" },
@@ -323,6 +327,7 @@ TEST(stalling_and_cutting_registries_end_in_a_sentence_I17)
 	struct err e = { 0 };
 
 	CHECK_OK(blob_from(HONEST, 0, 0, &e), e);
+	CHECK_OK(blob_from(LATE, 500, 0, &e), e);     /* the head may take longer than a stall */
 	CHECK_ERR(blob_from(ALWAYS_CUT, 0, 0, &e), e, "connection ended");
 	CHECK_ERR(blob_from(STALL, 200, 0, &e), e, "no bytes");
 	CHECK_ERR(blob_from(TRICKLE, 0, 300, &e), e, "sends too slowly");

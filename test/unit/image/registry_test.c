@@ -1,4 +1,4 @@
-/* Pulling from Debian's docker-registry on loopback: plain HTTP; TLS with an authority from certs.d, and basic authentication. */
+/* Pulling from Debian's docker-registry on loopback: plain HTTP; TLS with an unknown authority, and basic authentication. */
 #include "unit/image/node.h"
 
 #include "base/buf.h"
@@ -174,17 +174,11 @@ TEST_LIMIT(tls_with_an_own_authority_and_a_password, 30)
 	struct tnode n;
 	struct real r;
 	struct job j;
-	char command[600];
 
 	SKIP_UNLESS_ROOT();
 	r = registry_start(true);
 	push(&r, &i, true);
 	n = node_new();
-	j = pull(&n, &r, "secret");
-	CHECK_HAS(&j, "authority");                   /* nobody we trust signed it yet */
-	snprintf(command, sizeof command, "d=%s/data/certs.d/localhost:%d && mkdir -p $d && cp ca.crt $d/ && chmod -R a+rX %s/data/certs.d",
-	         test_dir(), r.port, test_dir());
-	REQUIRE(shell(r.dir, command) == 0);
 	j = pull(&n, &r, NULL);
 	CHECK_HAS(&j, "no basic auth credentials");
 	j = pull(&n, &r, "wrong");
