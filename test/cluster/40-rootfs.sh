@@ -4,16 +4,17 @@
 test_volumes_and_high_ids_across_nodes() {
 	accounts_begin
 	account rita
-	as rita run --name made -e constraint:node==n2 bb:1 \
+	as rita run --name made bb:1 \
 		sh -c 'mkdir /data; touch /data/f; chown 1000680000:200513 /data/f'
 	as rita commit made data:1
-	for which in '==n3' '!=n3'; do # one of them has no copy of the image yet
-		as rita create --name new -e "constraint:node$which" -e constraint:node!=n2 data:1 true
+	for node in n1 n2 n3; do # one of them has no copy of the image yet
+		as rita create --name new -e constraint:node==$node data:1 true
 		has "$(as rita cp new:/data/f - | tar --numeric-owner -tv)" 1000680000/200513
 		as rita rm new
 	done
 	as rita create --name data -e constraint:node==n3 -v /data data:1 true
-	is "$(as rita run --rm --volumes-from data bb:1 stat -c %u:%g /data/f)" 1000680000:200513
+	is "$(as rita run --rm --volumes-from data bb:1 sh -c 'stat -c %u:%g /data/f')" \
+		1000680000:200513
 	as rita rm -v made data
 	as rita rmi data:1
 	as rita network rm net
