@@ -14,6 +14,7 @@ struct network_request {
 	bool         internal, attachable, ingress, config_only;
 	struct raw   ipv4, ipv6, config_from;
 	struct pairs options, labels;
+	struct strs  warnings;                        /* for the client, from api_network_create() */
 };
 extern const struct field network_request_fields[];
 

@@ -4,6 +4,7 @@
 #include "api/create.h"
 #include "api/network_request.h"
 #include "base/version.h"
+#include "overlay/plan.h"
 
 #include <errno.h>
 
@@ -68,11 +69,43 @@ int links_check(struct req *r, const struct strs *links, struct err *e)
 	return 0;
 }
 
+/* A network spans all nodes, so the smallest MTU among them is its limit. */
+static int mtu_check(struct req *r, struct network_request *q, struct err *e)
+{
+	const struct str *option = pairs_get(&q->options, STR(NETWORK_MTU));
+	struct { struct node *v; size_t n; } nodes = { 0 };
+	struct str narrowest = STR_NONE;
+	auto_view t = { 0 };
+	int64_t wish, limit;
+
+	if (!option || !str_to_i64(*option, &wish))
+		return 0;
+	if (api_view(r, &t, e) || view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
+		return -1;
+	limit = wish;
+	for (size_t i = 0; i < nodes.n; i++) {
+		int64_t mtu = nodes.v[i].mtu ? nodes.v[i].mtu : plan_mtu(ETHERNET_MTU);
+
+		if (mtu < limit) {
+			limit = mtu;
+			narrowest = nodes.v[i].name;
+		}
+	}
+	if (limit == wish)
+		return 0;
+	if (wish != ETHERNET_MTU)                     /* which only restates Docker's default */
+		return err_set(e, EINVAL, "%s=%lld is too large: containers on node %.*s can have an MTU of %lld at most; ask for less, or raise the "
+			       "MTU of its --peer link and restart triton there", NETWORK_MTU, (long long)wish, STR_ARG(narrowest), (long long)limit);
+	strs_add(&r->arena, &q->warnings, arena_printf(&r->arena, "The MTU is lowered to %lld on node %.*s to fit its --peer link.",
+						       (long long)limit, STR_ARG(narrowest)));
+	return 0;
+}
+
 int api_network_create(struct req *r, struct network_request *q, struct network *out, struct err *e)
 {
 	struct network in;
 
-	if (network_request_check(q, e))
+	if (network_request_check(q, e) || mtu_check(r, q, e))
 		return -1;
 	in = network_request_plan(q);
 	if (in.ipv6 && records_need(r, RECORDS_IPV6, "--ipv6", e))

@@ -35,12 +35,21 @@ bool dns_reverse(struct str name, struct ip *out);
 
 struct dns_server { struct str target; uint16_t port, priority, weight; };
 
+/* The servers that get the queries which we do not answer. */
+#define DNS_UPSTREAMS 3                               /* as many as a resolv.conf can name */
+struct dns_upstreams {
+	struct ip  v[DNS_UPSTREAMS];
+	size_t     n;
+	struct str container;                         /* they are its --dns, and are reached from inside it; "": the machine's */
+};
+
 /* What we know about a name. */
 struct dns_records {
 	struct ip *ips; size_t nips;                  /* answers A (and AAAA for IPv6 ones) */
 	struct strs names;                            /* answers PTR */
 	struct dns_server *servers; size_t nservers;  /* answers SRV */
 	uint32_t  ttl;                                /* seconds */
+	struct dns_upstreams forward;                 /* for an unknown name; none: the machine's */
 };
 
 /* A name that is ours: NOERROR with those records that fit the type, perhaps none. `max`: cut to that, TC set. Empty slice

@@ -7,6 +7,7 @@
 #include "model/container.h"
 #include "model/image.h"
 #include "model/keys.h"
+#include "overlay/plan.h"
 
 #include <stdlib.h>
 
@@ -158,6 +159,8 @@ static void index_container(struct index *x, struct arena *a, const struct conta
 
 		if (!ip_parse(i % 2 ? ep->ip6 : ep->ip, &ip))
 			continue;
+		if (!str_eq(c->name, lower(a, c->name)))  /* by_name() would not find it */
+			index_add(x, lower(a, c->name), ep->network_id, ip);
 		for (j = 0; j < ep->aliases.n; j++)
 			index_add(x, lower(a, ep->aliases.v[j]), ep->network_id, ip);
 		if (c->config.hostname.n && !str_starts(c->id, c->config.hostname))
@@ -375,6 +378,15 @@ static void rotate(struct dns_records *r)
 		r->ips[i] = copy[(first + i) % r->nips];
 }
 
+static const struct field asker_host_fields[] = { FIELD(15, host_config, dns, "Dns", 0), FIELD_END };
+static const struct field asker_fields[] = {          /* of container_fields */
+	FIELD(1, container, id, "id", 0),
+	FIELD_OBJ(7, container, host, "host", 0, asker_host_fields),
+	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
+	FIELD(85, container, link_ids, "link_ids", 0),
+	FIELD_END
+};
+
 /* The networks of the container that asks, the one whose name server it asked first. A stranger (the node itself) is on this one
  * only. */
 static struct strs networks_of(struct ask *k, struct ip asker, struct container *c)
@@ -387,7 +399,7 @@ static struct strs networks_of(struct ask *k, struct ip asker, struct container 
 
 	strs_add(k->a, &l, k->network);
 	if (view_get_raw(k->t, k->a, key_make(k->a, "A", k->network, ip_format(asker, text), STR_NONE), &id, &ignored) != 1 ||
-	    view_get(k->t, k->a, key_make(k->a, "c", k->account, id, STR_NONE), container_brief_fields, c, &ignored) != 1)
+	    view_get(k->t, k->a, key_make(k->a, "c", k->account, id, STR_NONE), asker_fields, c, &ignored) != 1)
 		return l;
 	for (i = 0; i < c->endpoints.n; i++)
 		if (!str_eq(c->endpoints.v[i].network_id, k->network))
@@ -442,13 +454,34 @@ static int answer_on(struct ask *k, const struct container *asker, const struct 
 	return by_link(k, asker, q->name, e) || (!k->out->nips && lookup(k, &net, q->name, e)) ? -1 : 0;
 }
 
+/* Compose files do list 127.0.0.11 under dns. A query that was forwarded there would come back for ever. */
+static bool is_this_server(const struct container *c, struct ip ip)
+{
+	struct ip gateway;
+
+	for (size_t i = 0; i < c->endpoints.n; i++)
+		if (ip_parse(c->endpoints.v[i].gateway, &gateway) && ip_eq(ip, gateway))
+			return true;
+	return ip_v4(ip) == OVERLAY_RESOLVER;
+}
+
+static struct dns_upstreams upstreams_of(const struct container *c)
+{
+	struct dns_upstreams up = { .container = c->id };
+
+	for (size_t i = 0; i < c->host.dns.n && i < 2 * DNS_UPSTREAMS && up.n < DNS_UPSTREAMS; i++)
+		up.n += ip_parse(c->host.dns.v[i], &up.v[up.n]) && !is_this_server(c, up.v[up.n]);
+	return up;
+}
+
 static int answer(struct ask *k, struct ip asker, const struct dns_query *q, enum resolver_answer *what, struct err *e)
 {
 	struct container c = { 0 };
 	struct strs on = networks_of(k, asker, &c);
 	size_t i;
 
-	*what = RESOLVER_CLOSED;
+	k->out->forward = upstreams_of(&c);
+	*what = k->out->forward.n ? RESOLVER_UNKNOWN : RESOLVER_CLOSED; /* its own servers may be on an internal network */
 	for (i = 0; i < on.n && !k->out->nips && !k->out->names.n; i++) {
 		k->network = on.v[i];
 		if (answer_on(k, &c, q, what, e))

@@ -14,6 +14,7 @@
 #define UPSTREAM_PORT     53
 #define TRY_MS            1500
 #define TRIES             3                           /* of resolvers, going round */
+#define SOCKET_AGAIN_MS   50                          /* a container may ask before its node has heard that it runs */
 #define IN_FLIGHT_MAX     1000
 #define IN_FLIGHT_ACCOUNT 200                         /* of all its networks: somebody may have many */
 #define CONNS_MAX         400
@@ -69,6 +70,9 @@ struct ask {
 	size_t            sent;
 	uint16_t          id;
 	unsigned          tries, at;
+	struct dns_upstreams up;
+	uint64_t          ticket;                     /* of the socket that it waits for; 0: none */
+	struct loop_timer socket_timer;
 };
 
 struct resolver {
@@ -76,8 +80,8 @@ struct resolver {
 	char         zone[256];
 	struct list  networks, asks;
 	struct map   accounts;
-	struct ip    up[RESOLVER_UPSTREAMS];
-	size_t       nup;
+	struct dns_upstreams up;
+	uint64_t     tickets;
 	struct resolver_stats stats;
 };
 
@@ -119,6 +123,7 @@ static void ask_free(struct ask *k)
 
 	loop_remove(k->r->c.loop, &k->watch);
 	loop_cancel(k->r->c.loop, &k->timer);
+	loop_cancel(k->r->c.loop, &k->socket_timer);
 	fd_close(&k->watch.fd);
 	buf_release(&k->in);
 	list_remove(&k->link);
@@ -157,7 +162,7 @@ static void ask_done(struct ask *k, struct str msg)
 /* Who fails or refuses does not have the last word while somebody was not asked yet: so it is with the resolvers of C libraries. */
 static void ask_answered(struct ask *k, struct str msg)
 {
-	if (dns_failed(msg) && k->tries < k->r->nup)
+	if (dns_failed(msg) && k->tries < k->up.n)
 		ask_try(k);
 	else
 		ask_done(k, msg);
@@ -264,14 +269,19 @@ static socklen_t upstream(const struct resolver *r, struct ip ip, struct sockadd
 	return sizeof *a;
 }
 
-static bool ask_start(struct ask *k, struct ip to)
+static struct ip ask_server(const struct ask *k)
+{
+	return k->up.v[(k->tries - 1) % k->up.n];
+}
+
+/* Takes `fd`. A fresh socket has a port that the kernel chose at random, and a new identifier: 32 bits for a forger to guess. */
+static bool ask_send(struct ask *k, int fd)
 {
 	struct sockaddr_storage sa;
-	socklen_t len = upstream(k->r, to, &sa);
+	socklen_t len = upstream(k->r, ask_server(k), &sa);
 	struct err ignored;
 
-	/* A fresh socket has a port that the kernel chose at random, and a new identifier: 32 bits for a forger to guess. */
-	k->watch.fd = socket(sa.ss_family, (k->conn ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	k->watch.fd = fd;
 	if (k->watch.fd < 0)
 		return false;
 	k->id = (uint16_t)rand_u64();
@@ -285,15 +295,54 @@ static bool ask_start(struct ask *k, struct ip to)
 	return loop_add(k->r->c.loop, &k->watch, k->conn ? EPOLLIN | EPOLLOUT : EPOLLIN, &ignored) == 0;
 }
 
+static void ask_for_socket(struct loop_timer *t)
+{
+	struct ask *k = OF(struct ask, t, socket_timer);
+
+	k->ticket = ++k->r->tickets;
+	k->r->c.request_socket(k->r->c.ctx, k->ticket, k->up.container, ask_server(k).family == 6, k->conn);
+}
+
+void resolver_socket(struct resolver *r, uint64_t ticket, int fd)
+{
+	struct list *i, *next;
+
+	list_each (i, next, &r->asks) {
+		struct ask *k = list_entry(i, struct ask, link);
+
+		if (k->ticket != ticket)
+			continue;
+		k->ticket = 0;
+		if (fd < 0)
+			loop_after(r->c.loop, &k->socket_timer, SOCKET_AGAIN_MS);
+		else if (!ask_send(k, fd))
+			ask_try(k);
+		return;
+	}
+	fd_close(&fd);                                    /* too late */
+}
+
+static bool ask_start(struct ask *k)
+{
+	int type = (k->conn ? SOCK_STREAM : SOCK_DGRAM) | SOCK_CLOEXEC | SOCK_NONBLOCK;
+
+	if (!k->up.container.n)
+		return ask_send(k, socket(ask_server(k).family == 6 ? AF_INET6 : AF_INET, type, 0));
+	loop_cancel(k->r->c.loop, &k->socket_timer);
+	ask_for_socket(&k->socket_timer);
+	return true;
+}
+
 /* The next resolver, or the end. */
 static void ask_try(struct ask *k)
 {
 	struct resolver *r = k->r;
 
-	while (r->nup && k->tries < TRIES) {
+	while (k->up.n && k->tries < TRIES) {
 		loop_remove(r->c.loop, &k->watch);
 		fd_close(&k->watch.fd);
-		if (ask_start(k, r->up[k->tries++ % r->nup])) {
+		k->tries++;
+		if (ask_start(k)) {
 			loop_after(r->c.loop, &k->timer, r->c.try_ms);
 			return;
 		}
@@ -301,7 +350,7 @@ static void ask_try(struct ask *k)
 	ask_done(k, STR_NONE);
 }
 
-static void ask_new(struct network *n, struct conn *c, const struct sockaddr_in *from, struct str msg)
+static void ask_new(struct network *n, struct conn *c, const struct sockaddr_in *from, struct str msg, const struct dns_upstreams *up)
 {
 	struct resolver *r = n->r;
 	struct ask *k;
@@ -316,6 +365,9 @@ static void ask_new(struct network *n, struct conn *c, const struct sockaddr_in 
 	k->conn = c;
 	k->watch = (struct loop_watch){ .fd = -1, .ready = ask_ready };
 	k->timer.fire = ask_late;
+	k->socket_timer.fire = ask_for_socket;
+	k->up = *up;
+	k->up.container = arena_str(&k->arena, up->container);
 	k->in = BUF_INIT(DNS_MESSAGE_MAX + 4096);
 	k->msg = arena_str(&k->arena, msg);
 	dns_parse(&k->arena, k->msg, &k->q);              /* again: its slices must live as long as this */
@@ -378,8 +430,9 @@ static struct str query(struct network *n, struct conn *c, const struct sockaddr
 		r->stats.failed++;
 		return dns_answer_error(a, &q, DNS_SERVFAIL);
 	case RESOLVER_UNKNOWN:
-		if (!dns_name_is_ours(q.name, str_of(r->zone))) {
-			ask_new(n, c, from, msg);
+		/* A container's own servers may know names without a dot. */
+		if (!dns_name_is_ours(q.name, str_of(r->zone)) || (found.forward.n && str_find(q.name, '.') < 0)) {
+			ask_new(n, c, from, msg, found.forward.n ? &found.forward : &r->up);
 			return STR_NONE;
 		}
 		break;
@@ -672,9 +725,9 @@ void resolver_remove(struct resolver *r, struct str network)
 
 void resolver_upstreams(struct resolver *r, const struct ip *v, size_t n)
 {
-	r->nup = n < RESOLVER_UPSTREAMS ? n : RESOLVER_UPSTREAMS;
-	if (r->nup)
-		memcpy(r->up, v, r->nup * sizeof *v);
+	r->up.n = n < RESOLVER_UPSTREAMS ? n : RESOLVER_UPSTREAMS;
+	if (r->up.n)
+		memcpy(r->up.v, v, r->up.n * sizeof *v);
 }
 
 struct resolver_stats resolver_stats(const struct resolver *r)

@@ -1,5 +1,5 @@
 /* A name server for containers: sockets on the gateways of many networks, one loop. Names that a lookup knows are answered at
- * once; others are forwarded to the machine's resolvers, over UDP what came over UDP and over TCP what came over TCP, with
+ * once; others are forwarded to the machine's resolvers or the container's own, over UDP what came over UDP and over TCP what came over TCP, with
  * a random identifier from a random port each. Never blocks. Bounded: queries in flight by account and together,
  * connections, sizes, times; what is too much is dropped, and the client asks again.
  *
@@ -25,6 +25,8 @@ struct resolver_config {
 	/* `asker`: the address that the query came from; ports are locked to theirs, so it says which container that is. */
 	enum resolver_answer (*lookup)(void *ctx, struct arena *a, struct str network, struct str account, struct ip asker,
 	                               const struct dns_query *q, struct dns_records *out);
+	/* Asks for a non-blocking socket in a container's network namespace. The answer comes later, by resolver_socket(). */
+	void       (*request_socket)(void *ctx, uint64_t ticket, struct str container, bool ipv6, bool tcp);
 	void        *ctx;
 	uint16_t     port;                            /* of the upstream resolvers; 0: 53 */
 	int          try_ms;                          /* for one of them; 0: 1500 */
@@ -38,7 +40,10 @@ void resolver_free(struct resolver *r);
 int  resolver_add(struct resolver *r, struct str network, struct str account, int udp, int tcp, struct err *e);
 void resolver_remove(struct resolver *r, struct str network);
 
-#define RESOLVER_UPSTREAMS 3
+/* Takes `fd`. -1: there is none just now; it is asked for again while the query has time. */
+void resolver_socket(struct resolver *r, uint64_t ticket, int fd);
+
+#define RESOLVER_UPSTREAMS DNS_UPSTREAMS
 void resolver_upstreams(struct resolver *r, const struct ip *v, size_t n); /* none: SERVFAIL for foreign names */
 
 struct resolver_stats {

@@ -140,7 +140,7 @@ int network_create(struct req *r, struct err *e)
 
 	if (req_json(r, network_request_fields, &q, e) || api_network_create(r, &q, &out, e))
 		return -1;
-	return reply(r, 201, network_created_fields, &(struct network_created){ .id = out.id }, e);
+	return reply(r, 201, network_created_fields, &(struct network_created){ out.id, strs_join(&r->arena, &q.warnings, ' ') }, e);
 }
 
 /* --- remove, prune ------------------------------------------------------------------------------------ */

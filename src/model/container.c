@@ -606,6 +606,26 @@ const struct endpoint_settings *container_gateway6(const struct container *c)
 	return gateway_of(c, true);
 }
 
+const struct endpoint_settings *container_resolver(const struct container *c)
+{
+	const struct endpoint_settings *gateway = container_gateway(c);
+
+	return gateway || !c->endpoints.n ? gateway : &c->endpoints.v[0];
+}
+
+const struct endpoint_settings *container_bridge(const struct container *c)
+{
+	for (size_t i = 0; i < c->endpoints.n; i++)
+		if (str_is(c->endpoints.v[i].network, "bridge"))
+			return &c->endpoints.v[i];
+	return NULL;
+}
+
+bool container_has_user_network(const struct container *c)
+{
+	return c->endpoints.n > (container_bridge(c) ? 1 : 0);
+}
+
 int published_addresses(const struct container *c, const struct published_port *p, struct str out[2])
 {
 	bool v6 = str_find(p->host_ip, ':') >= 0;

@@ -292,6 +292,10 @@ bool container_moves(const struct container *c);
  * highest gw_priority, then the first by network name, as in Docker. NULL when there is none. */
 const struct endpoint_settings *container_gateway(const struct container *c);
 const struct endpoint_settings *container_gateway6(const struct container *c); /* the same for IPv6, of the networks that have it */
+/* The endpoint whose gateway is its name server: container_gateway(), else the first. NULL: it has none. */
+const struct endpoint_settings *container_resolver(const struct container *c);
+const struct endpoint_settings *container_bridge(const struct container *c); /* on the default network; NULL: not on it */
+bool container_has_user_network(const struct container *c);                  /* any other */
 
 /* The addresses on which a port is published: "0.0.0.0" and "::" for every one of a family. Returns how many; 0 when the container has no
  * network for it. */

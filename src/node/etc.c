@@ -7,14 +7,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-/* Where names are resolved: by the network with the way out, or by the only one that there is. */
-static struct str name_server(const struct container *c)
-{
-	const struct endpoint_settings *gw = container_gateway(c);
-
-	return gw ? gw->gateway : c->endpoints.n ? c->endpoints.v[0].gateway : STR_NONE;
-}
-
 /* The machine's own; often a link. */
 static void machine_file(const char *path, struct buf *b)
 {
@@ -57,7 +49,7 @@ static void etc_hosts(struct arena *a, const struct container *c, struct runtime
 		if (!str_cut(c->host.extra_hosts.v[i], ':', &name, &ip))
 			str_cut(c->host.extra_hosts.v[i], '=', &name, &ip);
 		if (str_is(ip, "host-gateway"))
-			ip = c->endpoints.n ? name_server(c) : STR("127.0.0.1");
+			ip = c->endpoints.n ? container_resolver(c)->gateway : STR("127.0.0.1");
 		buf_printf(&b, "%.*s\t%.*s\n", STR_ARG(ip), STR_ARG(name));
 	}
 	if (l.n)
@@ -118,11 +110,12 @@ static void etc_resolv(struct arena *a, const struct container *c, struct runtim
 	} else if (c->endpoints.n) {
 		machine_search(c, &b);
 	}
-	for (size_t i = 0; i < c->host.dns.n; i++)
-		buf_printf(&b, "nameserver %.*s\n", STR_ARG(c->host.dns.v[i]));
-	if (c->host.dns.n == 0 && c->endpoints.n) {
-		buf_printf(&b, "nameserver %.*s\n", STR_ARG(name_server(c)));
-	} else if (c->host.dns.n == 0) {              /* for network host and none */
+	if (container_has_user_network(c) || (c->endpoints.n && !c->host.dns.n)) { /* the dns role forwards to --dns */
+		buf_printf(&b, "nameserver %.*s\n", STR_ARG(container_resolver(c)->gateway));
+	} else if (c->host.dns.n) {
+		for (size_t i = 0; i < c->host.dns.n; i++)
+			buf_printf(&b, "nameserver %.*s\n", STR_ARG(c->host.dns.v[i]));
+	} else {                                      /* for network host and none */
 		machine_file("/etc/resolv.conf", &b);
 	}
 	if (c->host.dns_options.n) {

@@ -206,6 +206,16 @@ static int plan_endpoint(const struct container *c, const struct endpoint_settin
 	return 0;
 }
 
+static int redirect_resolver(const struct container *c, int netns, struct err *e)
+{
+	struct overlay_endpoint ep;
+	char ifname[16];
+
+	if (plan_endpoint(c, container_resolver(c), ifname, &ep, e) || overlay_redirect_resolver(&ep, netns, e))
+		return err_wrap(e, "name server at 127.0.0.11");
+	return 0;
+}
+
 /* In the operation child, while init waits. */
 int net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e)
 {
@@ -225,7 +235,8 @@ int net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, st
 		if (overlay_attach(call->overlay, &ep, netns, e))
 			return err_wrap(e, "network %.*s", STR_ARG(c->endpoints.v[i].network));
 	}
-	return 0;
+	/* As in Docker, not on the default network: NAT turns on connection tracking in the container. */
+	return container_has_user_network(c) ? redirect_resolver(c, netns, e) : 0;
 }
 
 /* --- connect and disconnect of a running container ------------------------------------------------------ */
@@ -284,6 +295,9 @@ int net_change(struct node_role *n, const struct container *c, int netns, size_t
 			*failed = i;
 			return err_wrap(e, "network %.*s", STR_ARG(c->endpoints.v[i].network));
 		}
+	/* With NET_ADMIN the container may have changed its addresses or tables, which must not hold up the change for ever. */
+	if (container_has_user_network(c) && redirect_resolver(c, netns, e))
+		log_failed("127.0.0.11 does not answer in a container", e, L("id", c->id));
 	return default_route(c, netns, e);
 }
 

@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "image/egress.h"
 #include "ipc/spawn.h"
+#include "node/dns.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -71,7 +72,6 @@ static const struct ipc_op state_ops[] = {
 	{ OP_REVISION, ROLE_STATE, revision_fields, sizeof(struct revision), on_revision },
 	{ 0 }
 };
-static const struct ipc_op dns_ops[] = { { 0 } };
 
 static void registered(void *ctx, const struct err *e, struct str payload)
 {
@@ -157,7 +157,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	statvfs(n->data_path, &fs);
 	in = (struct node){ .id = n->id, .name = n->name, .hostname = str_of(u.nodename), .kernel = str_of(u.release), .os = pretty_os(&a),
 		.arch = str_of(u.machine), .version = str_of(triton_version), .address = n->address, .other_ips = ips,
-		.key = n->key, .records = triton_records, .cpus = cpu_count(),
+		.key = n->key, .mtu = overlay_mtu(n->overlay), .records = triton_records, .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	node_command(n, STR(OPERATOR_ACCOUNT), CMD_NODE_REGISTER, node_fields, &in, done, n);
 }
@@ -226,7 +226,7 @@ static int on_channel(struct ipc_req *r, void *in, struct err *e)
 	unsigned role = ((struct channel *)in)->role;
 	int fd = ipc_msg_take(r->msg, 0);
 	struct ipc_chan **place = role == ROLE_STATE ? &n->state : role == ROLE_API ? &n->api : role == ROLE_PEER ? &n->peer : role == ROLE_DNS ? &n->dns : NULL;
-	const struct ipc_op *ops = role == ROLE_STATE ? state_ops : role & (ROLE_API | ROLE_PEER) ? node_api_ops : dns_ops;
+	const struct ipc_op *ops = role == ROLE_STATE ? state_ops : role & (ROLE_API | ROLE_PEER) ? node_api_ops : node_dns_ops;
 
 	if (fd < 0 || !place) {
 		if (fd >= 0)
@@ -239,6 +239,8 @@ static int on_channel(struct ipc_req *r, void *in, struct err *e)
 		return -1;
 	if (ops == node_api_ops)
 		ipc_chan_share(*place, node_call_owner);
+	if (ops == node_dns_ops)
+		ipc_chan_share(*place, node_dns_owner);
 	if (role == ROLE_STATE) {
 		report_again(n);
 		if (!n->registered)

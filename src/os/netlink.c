@@ -250,6 +250,17 @@ void route_add_local(struct netlink *nl, int index, struct ip ip)
 	netlink_tolerate(nl, EEXIST);
 }
 
+void route_set_loopback_source(struct netlink *nl, struct ip to, struct ip source)
+{
+	struct rtmsg h = { .rtm_family = ip_family(to), .rtm_dst_len = (unsigned char)(8 * ip_size(to)), .rtm_table = RT_TABLE_LOCAL,
+		.rtm_protocol = RTPROT_STATIC, .rtm_scope = RT_SCOPE_HOST, .rtm_type = RTN_LOCAL };
+	struct nl_msg *m = netlink_request(nl, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &h, sizeof h, "add a loopback route");
+
+	put_ip(m, RTA_DST, to);
+	put_ip(m, RTA_PREFSRC, source);
+	nla_put_u32(m, RTA_OIF, 1);
+}
+
 static void neigh(struct netlink *nl, int type, int flags, int index, struct ip ip, const struct mac *mac)
 {
 	struct ndmsg h = { .ndm_family = ip_family(ip), .ndm_ifindex = index, .ndm_state = NUD_PERMANENT };

@@ -88,6 +88,8 @@ void route_add(struct netlink *nl, int index, struct cidr to, struct ip via);   
 void route_add_default(struct netlink *nl, int index, struct ip via);
 /* What comes in by this link for `ip` is for this host: for ::1, which is taken on no other link than lo otherwise. */
 void route_add_local(struct netlink *nl, int index, struct ip ip);
+/* Packets to the loopback address `to` get this source address. Replaces. */
+void route_set_loopback_source(struct netlink *nl, struct ip to, struct ip source);
 void neigh_set(struct netlink *nl, int index, struct ip ip, struct mac mac);    /* permanent; replaces */
 void neigh_del(struct netlink *nl, int index, struct ip ip);
 

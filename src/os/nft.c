@@ -179,6 +179,18 @@ void nft_table_replace(struct nft *n, enum nft_family f, const char *name)
 	table(n, NFT_MSG_NEWTABLE, NLM_F_CREATE);
 }
 
+int nft_table_renew(struct nft *n, enum nft_family f, const char *name, struct err *e)
+{
+	int found = nft_table_exists(n, f, name, e);
+
+	if (found < 0)
+		return -1;
+	if (found)
+		table(n, NFT_MSG_DELTABLE, 0);
+	table(n, NFT_MSG_NEWTABLE, NLM_F_CREATE);
+	return 0;
+}
+
 void nft_chain(struct nft *n, const char *name, enum nft_type t, enum nft_hook h, int priority, enum nft_end policy)
 {
 	struct nlattr *hook;
@@ -670,6 +682,12 @@ void nft_snat(struct nft *n, struct ip to)
 {
 	immediate(n, SLOT(0), to.b, to.family == 6 ? 16 : 4);
 	nat(n, NFT_NAT_SNAT, SLOT(0), 0);
+}
+
+void nft_dnat(struct nft *n, struct ip to)
+{
+	immediate(n, SLOT(0), to.b, to.family == 6 ? 16 : 4);
+	nat(n, NFT_NAT_DNAT, SLOT(0), 0);
 }
 
 void nft_dnat_map(struct nft *n, const char *map, bool by_ip)

@@ -59,6 +59,8 @@ int nft_watch(struct nft *n, struct err *e);
 /* What follows goes into this table. `use`: it exists; `replace`: emptied or made; `delete`: absent is success. */
 void nft_table_use(struct nft *n, enum nft_family f, const char *name);
 void nft_table_replace(struct nft *n, enum nft_family f, const char *name);
+/* As `replace`, but asks first, so that a new table deletes nothing and nft_close() need not wait. Nothing may be queued. */
+int  nft_table_renew(struct nft *n, enum nft_family f, const char *name, struct err *e);
 void nft_table_delete(struct nft *n, enum nft_family f, const char *name);
 
 void nft_chain(struct nft *n, const char *name, enum nft_type t, enum nft_hook h, int priority, enum nft_end policy);
@@ -114,6 +116,7 @@ void nft_reject_tcp(struct nft *n);                              /* a reset; aft
 void nft_masquerade(struct nft *n);
 void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last); /* to one of these; after nft_l4proto */
 void nft_snat(struct nft *n, struct ip to);
+void nft_dnat(struct nft *n, struct ip to);                      /* keeps the port */
 void nft_counter(struct nft *n);
 /* Redirect by a map to (IP, port) with the key (PROTO, PORT) or, with `by_ip`, (PROTO, IP, PORT). Not in the map: go on. */
 void nft_dnat_map(struct nft *n, const char *map, bool by_ip);

@@ -124,7 +124,7 @@ int forwarding_mark(struct overlay *o, const char *mark, struct err *e)
 	if (netlink_open(&nl, o->netns, e) || link_list(&nl, &a, &l, e))
 		return -1;
 	for (size_t i = 0; i < l.n; i++)
-		if (strncmp(l.v[i].name, "tr", 2) != 0)
+		if (!plan_is_uplink(l.v[i].name))
 			buf_printf(&names, "%s\n", l.v[i].name);
 	return path_write(o->dir, mark, buf_as_str(&names), 0600, false, e);
 }
@@ -178,6 +178,31 @@ int node_table(struct overlay *o, enum nft_family f, struct err *e)
 	return nft_commit(n, e);
 }
 
+/* By the link that has this address. An address on lo, or on no link yet, says nothing about the wire. */
+static int mtu_over(struct ip vtep, struct err *e)
+{
+	auto_netlink nl = NETLINK_INIT;
+	auto_arena a = ARENA_INIT;
+	struct addr_infos addrs;
+	struct link_infos links;
+	int index = 0;
+
+	if (netlink_open(&nl, -1, e) || addr_list(&nl, &a, &addrs, e) || link_list(&nl, &a, &links, e))
+		return -1;
+	for (size_t i = 0; i < addrs.n; i++)
+		if (ip_eq(addrs.v[i].cidr.ip, vtep))
+			index = addrs.v[i].index;
+	for (size_t i = 0; i < links.n; i++)
+		if (links.v[i].index == index && strcmp(links.v[i].name, "lo") != 0)
+			return plan_mtu(links.v[i].mtu);
+	return plan_mtu(ETHERNET_MTU);
+}
+
+int overlay_mtu(const struct overlay *o)
+{
+	return o->mtu;
+}
+
 static int configure(struct overlay *o, const struct overlay_config *c, struct err *e)
 {
 	const char *instance = c->instance ? c->instance : "";
@@ -195,7 +220,9 @@ static int configure(struct overlay *o, const struct overlay_config *c, struct e
 		return err_set(e, EINVAL, "the pool of uplink addresses is not an IPv4 prefix of at least four addresses");
 	o->vtep = c->vtep;
 	o->vxlan_port = c->vxlan_port ? c->vxlan_port : VXLAN_PORT;
-	o->mtu = c->mtu ? c->mtu : c->vtep.family ? 1450 : 1500;
+	o->mtu = c->mtu ? c->mtu : c->vtep.family ? mtu_over(c->vtep, e) : ETHERNET_MTU;
+	if (o->mtu < 0)
+		return -1;
 	o->ndeny = c->ndeny;
 	o->deny = calloc(c->ndeny + 1, sizeof *o->deny);
 	if (!o->deny)

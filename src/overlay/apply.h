@@ -19,7 +19,7 @@ struct overlay_config {
 	struct cidr uplinks;                          /* pool of link addresses; family 0: OVERLAY_UPLINKS */
 	struct ip   vtep;                             /* this node's address for VXLAN; family 0: networks stay on the node */
 	uint16_t    vxlan_port;                       /* 0: 4789 */
-	int         mtu;                              /* of containers; 0: 1500, or 1450 with a vtep */
+	int         mtu;                              /* of containers; 0: 1500, or with a vtep what its link leaves (plan_mtu) */
 	const struct cidr *deny;                      /* where containers may not go through NAT (management network); copied */
 	size_t      ndeny;
 };
@@ -28,6 +28,7 @@ struct overlay_config {
  * restart stay until then), sets net.ipv4.ip_forward. NULL with `e`. */
 struct overlay *overlay_open(const struct overlay_config *c, struct err *e);
 void overlay_close(struct overlay *o);                /* leaves everything running */
+int  overlay_mtu(const struct overlay *o);            /* of containers, unless their network has less */
 
 /* Make the network here, or correct it. Idempotent; about 2 ms when new, microseconds when known. */
 int overlay_network_ensure(struct overlay *o, const struct overlay_network *n, struct err *e);
@@ -50,6 +51,8 @@ struct overlay_endpoint {
 /* Wire a container's namespace: veth, address, route, lo up. Nothing to undo: when the container's namespace dies, the kernel
  * removes the pair. Safe in a forked child of the process that holds `o`. Under 1.5 ms. */
 int overlay_attach(struct overlay *o, const struct overlay_endpoint *ep, int netns, struct err *e);
+/* Queries to 127.0.0.11:53 go to the gateway of this attached endpoint. Replaces. */
+int overlay_redirect_resolver(const struct overlay_endpoint *ep, int netns, struct err *e);
 /* Only lo, for network mode none. */
 int overlay_loopback(int netns, struct err *e);
 /* Of a running container. Is there such a link with this MAC? 0 no, -1, or: */

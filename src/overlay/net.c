@@ -215,6 +215,7 @@ int net_tables(struct net *n, struct err *e)
 	struct err mine;
 	int i;
 
+	n->gateway_target = (struct ip){ 0 };         /* that table may be gone as well */
 	for (i = 0; i < 100; i++) {
 		mine = (struct err){ 0 };
 		if (replace_tables(n, &mine) == 0)
@@ -236,5 +237,5 @@ int net_build(struct overlay *o, struct net *n, struct err *e)
 	netns_leave(back);
 	if (failed)
 		return -1;
-	return links(o, n, e);
+	return links(o, n, e) || net_redirect_gateway(n, e) ? -1 : 0;
 }

@@ -7,6 +7,8 @@
 
 #define SPARE_FIRST 61000                             /* uplink ports for the rare second meaning of a number */
 #define SPARE_LAST  65535
+#define VXLAN_BYTES 50                                /* outer IPv4, UDP, VXLAN and inner Ethernet headers */
+#define LEAST_MTU   1280                              /* RFC 8200 section 5 */
 
 const char *plan_table(const char *instance, char out[OVERLAY_TABLE_MAX])
 {
@@ -47,6 +49,21 @@ bool plan_uplink_slot(const char *instance, const char *link, uint32_t *slot)
 		return false;
 	*slot = (uint32_t)n;
 	return true;
+}
+
+bool plan_is_uplink(const char *link)
+{
+	struct str prefix, slot;
+	uint64_t n;
+
+	return str_cut(str_of(link), '-', &prefix, &slot) && str_starts(prefix, STR("tr")) && str_is_hex(str_drop(prefix, 2), 4) &&
+	       str_to_u64(slot, &n);
+}
+
+/* Never too small for IPv6: over such a link the outer packets are fragmented. */
+int plan_mtu(int peer_link_mtu)
+{
+	return peer_link_mtu - VXLAN_BYTES < LEAST_MTU ? LEAST_MTU : peer_link_mtu - VXLAN_BYTES;
 }
 
 bool plan_uplink_addrs(struct cidr pool, uint32_t slot, struct ip *node, struct ip *net)

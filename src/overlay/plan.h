@@ -18,6 +18,8 @@
 #define OVERLAY_PORT_PREFIX  'v'                      /* container ports: "v" and their index in hex */
 
 #define OVERLAY_TABLE_MAX 32
+#define OVERLAY_RESOLVER  0x7f00000bu                 /* 127.0.0.11: where Docker has its name server in a container */
+#define ETHERNET_MTU      1500
 #define OVERLAY_UPLINKS   "198.19.0.0/16"             /* default pool: two addresses for each network on the node. Not of 100.64.0.0/10: Tailscale drops that */
 #define OVERLAY_UPLINKS_1 "100.127.0.0/16"            /* of older builds */
 #define OVERLAY_UPLINKS6  "fd74:7269:746f:6e00::"     /* with an uplink's IPv4 address at its end (plan_uplink6): private (RFC 4193) */
@@ -58,6 +60,8 @@ const char *plan_table(const char *instance, char out[OVERLAY_TABLE_MAX]);
 const char *plan_uplink_name(const char *instance, uint32_t slot, char out[16]);
 const char *plan_uplink_pattern(const char *instance, char out[16]);
 bool plan_uplink_slot(const char *instance, const char *link, uint32_t *slot); /* the reverse */
+bool plan_is_uplink(const char *link);                /* of any instance */
+int  plan_mtu(int peer_link_mtu);                     /* of containers whose packets cross that link in VXLAN */
 /* Addresses of uplink `slot`: a /31 (RFC 3021) of the pool; the node's end is the even one. False: pool exhausted. */
 bool plan_uplink_addrs(struct cidr pool, uint32_t slot, struct ip *node, struct ip *net);
 struct ip plan_uplink6(struct ip v4);                 /* the IPv6 address of that end of the uplink; a /127 (RFC 6164) */

@@ -234,6 +234,7 @@ static void network_input(struct nft *n, const struct side *s, const struct over
 	nft_iif(n, NFT_IS, OVERLAY_UPLINK);
 	nft_l4proto(n, IPPROTO_TCP);
 	nft_reject_tcp(n);
+	refuse(n, "input", OVERLAY_BRIDGE, s->family == 6 ? (struct cidr){ net->gateway6, 128 } : (struct cidr){ net->gateway, 32 }, NULL);
 }
 
 static void network_forward(struct nft *n, const struct overlay_network *net)

@@ -23,6 +23,7 @@ struct net {
 	struct nft  nft;                              /* in there: see nft_again() */
 	int64_t     slot;                             /* of its uplink; -1: none found */
 	struct ip   uplink_node, uplink_net;
+	struct ip   gateway_target;                   /* where net_redirect_gateway() has pointed it; family 0: not known */
 	bool        ensured;                          /* `want` is what this process brought about */
 	bool        present;                          /* has its links: ensured, or found so after a restart */
 	bool        v6;                               /* it has IPv6; its uplink's addresses follow from the IPv4 ones (plan_uplink6) */
@@ -78,6 +79,7 @@ int net_build6(struct overlay *o, struct net *n, struct err *e);
 
 /* Make what is missing of a network whose namespace exists: links, addresses, sysctls, tables. */
 int net_build(struct overlay *o, struct net *n, struct err *e);
+int net_redirect_gateway(struct net *n, struct err *e); /* its last step. redirect.c */
 
 void published_release(struct published *p);
 

@@ -28,6 +28,8 @@ static bool stale_in_network(void *ctx, const struct conntrack_flow *f)
 {
 	const struct net *n = ctx;
 
+	if (ip_eq(f->dst, n->want.gateway) || ip_eq(f->dst, n->want.gateway6)) /* host-gateway: the node's table decides */
+		return false;
 	return f->udp && f->redirected && (goes_astray(&n->published, f) || (!f->masqueraded && net_is_remote(n, f->answerer)));
 }
 

@@ -21,6 +21,7 @@
 #define CONF_MAX        (64 << 10)
 #define CONF_LOOK_MS    2000
 #define CONF_NONE_MS    30000
+#define SOCKET_MS       1000
 
 struct dns {
 	struct loop       loop;
@@ -128,6 +129,35 @@ static int on_close(struct ipc_req *r, void *in, struct err *e)
 	return 0;
 }
 
+struct socket_request { struct dns *d; uint64_t ticket; };
+
+static void socket_answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct err *e)
+{
+	struct socket_request *q = ctx;
+
+	(void)a;
+	(void)e;
+	resolver_socket(q->d->resolver, q->ticket, m ? ipc_msg_take(m, 0) : -1);
+	free(q);
+}
+
+static void request_socket(void *ctx, uint64_t ticket, struct str container, bool ipv6, bool tcp)
+{
+	struct dns *d = DNS_OF(ctx, names);
+	struct socket_request *q;
+
+	if (!d->node) {
+		resolver_socket(d->resolver, ticket, -1);
+		return;
+	}
+	q = malloc(sizeof *q);
+	if (!q)
+		abort();
+	*q = (struct socket_request){ d, ticket };
+	ipc_chan_request(d->node, OP_DNS_UPSTREAM, dns_upstream_fields, &(struct dns_upstream){ container, ipv6, tcp }, NULL, 0, SOCKET_MS,
+			 socket_answered, q);
+}
+
 static void closed(struct ipc_chan *c, void *ctx, const struct err *why)
 {
 	struct dns *d = ctx;
@@ -186,7 +216,8 @@ static void on_signal(struct loop_watch *w, uint32_t events)
 static int start(struct dns *d, char **argv, struct err *e)
 {
 	static const int signals[] = { SIGTERM, SIGINT, 0 };
-	struct resolver_config c = { .loop = &d->loop, .zone = str_of(argv[3]), .lookup = dns_names_lookup, .ctx = &d->names };
+	struct resolver_config c = { .loop = &d->loop, .zone = str_of(argv[3]), .lookup = dns_names_lookup, .ctx = &d->names,
+		.request_socket = request_socket };
 	unsigned uid = (unsigned)strtoul(argv[2], NULL, 10);
 	int serve = spawn_fd("serve", 0);
 
@@ -235,11 +266,11 @@ int role_dns(int argc, char **argv)
 	failed = loop_run(&d.loop, &e) != 0;
 	if (failed)
 		log_failed("dns role failed", &e);
-	resolver_free(d.resolver);
 	dns_names_release(&d.names);
 	ipc_chan_free(d.serve);
 	ipc_chan_free(d.state);
 	ipc_chan_free(d.node);
+	resolver_free(d.resolver);                    /* after the channel, whose open requests end in it */
 	view_close(d.names.view);
 	loop_release(&d.loop);
 	return failed;

@@ -306,3 +306,28 @@ test_a_node_gets_another_address() {
 	move 3 33
 	move 33 3
 }
+
+test_dns_option_and_host_gateway_across_nodes() {
+	trap 'kill $server; as gwen rm -f web asker >/dev/null; as gwen network rm net >/dev/null' EXIT
+	of() { as gwen inspect -f "{{$2}}" "$1"; }
+	accounts_begin
+	account gwen
+	as gwen run -d --name web -h web -e constraint:node==n2 --network net -p 8080:80 bb:1 httpd -f -h /etc >/dev/null
+	nsenter --net="/proc/$(of web .State.Pid)/ns/net" python3 "$ROOT/test/e2e/name-server.py" 0.0.0.0 >/dev/null & server=$!
+	web=$(of web .NetworkSettings.Networks.net.IPAddress)
+	as gwen run -d --name asker -e constraint:node==n3 --network net --dns "$web" --add-host host:host-gateway bb:1 sleep 1000 >/dev/null
+	until_is 10 web as gwen exec asker wget -qO- http://host:8080/hostname
+	until_ok 10 as gwen exec asker nslookup -type=a far.test.
+	has "$(as gwen exec asker nslookup -type=a web. 127.0.0.11)" "Address: $web"
+}
+
+test_the_mtu_follows_the_peer_link() {
+	wire() { node_stop 3; on 3 ip link set e0 mtu "$1"; serve_start 3; }
+	trap 'wire 1500' EXIT
+	wire 1420
+	until_is 20 1370 docker_at 1 run --rm -e constraint:node==n3 bb:1 cat /sys/class/net/eth0/mtu
+	has "$(docker_at 1 network create -o com.docker.network.driver.mtu=1400 wide 2>&1)" "node n3 can have an MTU of 1370 at most"
+	docker_at 1 network create -o com.docker.network.driver.mtu=1370 fits >/dev/null
+	has "$(curl -s --unix-socket "$RUN/1/docker.sock" --json '{"Name":"usual","Options":{"com.docker.network.driver.mtu":"1500"}}' \
+		http://d/networks/create)" "lowered to 1370"
+}

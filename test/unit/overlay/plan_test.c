@@ -169,3 +169,22 @@ TEST(bad_ports_are_refused)
 	CHECK_OK(plan_ports(&a, NULL, 0, &l, &e), e);
 	CHECK_INT(l.n, 0);
 }
+
+TEST(links_of_the_host_are_not_taken_for_uplinks)
+{
+	static const char *const hosts[] = { "trunk0", "transit0", "transit-1", "tr", "tr0-1", "tr1a2b", "tr1a2b-", "tr1a2b-x", "br1a2b-0" };
+	char name[16];
+
+	for (size_t i = 0; i < sizeof hosts / sizeof *hosts; i++)
+		CHECK(!plan_is_uplink(hosts[i]));
+	CHECK(plan_is_uplink(plan_uplink_name("", 0, name)));
+	CHECK(plan_is_uplink(plan_uplink_name("another", 32767, name)));
+}
+
+TEST(the_mtu_leaves_room_for_vxlan)
+{
+	CHECK_INT(plan_mtu(1500), 1450);
+	CHECK_INT(plan_mtu(1420), 1370);
+	CHECK_INT(plan_mtu(9000), 8950);
+	CHECK_INT(plan_mtu(1280), 1280);
+}

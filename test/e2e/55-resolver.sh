@@ -1,0 +1,79 @@
+# shellcheck shell=bash
+# Names and addresses that Docker promises inside a container: 127.0.0.11, --dns, host-gateway.
+
+idle() { docker run -d --name "$@" busybox sleep 1000 >/dev/null; } # NAME FLAG...
+address() { inspect "$1" "{{.NetworkSettings.Networks.$2.IPAddress}}"; } # CONTAINER NETWORK
+netns_of() { echo "/proc/$(inspect "$1" '{{.State.Pid}}')/ns/net"; }
+
+lookup() { # CONTAINER NAME [udp|tcp]: at 127.0.0.11
+	nsenter --net="$(netns_of "$1")" python3 test/cluster/ask-dns.py 127.0.0.11 "$2" \
+		"${3:-udp}" A | cut -d' ' -f2
+}
+
+name_server() { # NETNS ADDRESS: until the test ends
+	nsenter --net="$1" python3 test/e2e/name-server.py "$2" >"$TMP/server" &
+	server=$!
+	trap 'kill "$server"; rm -rf "$TMP"' EXIT
+	wait_for 20 grep -q ready "$TMP/server"
+}
+
+test_127_0_0_11_follows_the_networks_of_a_container() {
+	docker network create first >/dev/null
+	docker network create --internal second >/dev/null
+	idle MixedCase --network first --network second
+	idle asker
+	docker network connect first asker
+	is "$(lookup asker MixedCase)" "$(address MixedCase first)"
+	docker network disconnect bridge asker
+	is "$(lookup asker mixedcase tcp)" "$(address MixedCase first)"
+	docker network connect second asker
+	docker network disconnect first asker
+	is "$(lookup asker mixedcase)" "$(address MixedCase second)"
+	docker rm -f asker MixedCase >/dev/null
+	docker network rm first second >/dev/null
+}
+
+test_other_names_go_to_the_dns_option() {
+	local own
+	docker network create --internal lan >/dev/null
+	idle server --network lan --dns 127.0.0.1
+	name_server "$(netns_of server)" 0.0.0.0
+	set -- --network lan --dns 127.0.0.11 --dns 127.0.0.99 --dns "$(address server lan)"
+	idle asker "$@"
+	own=$(address asker lan)
+	has "$(docker exec asker ping -c 1 server)" "($(address server lan))"
+	is "$(lookup asker www.example.test)" "$own"
+	is "$(lookup asker intranet tcp)" "$own"
+	is "$(lookup server asker)" "$own" "beside a server on port 53"
+	is "$(lookup server www.example.test)" 127.0.0.1
+	has "$(docker run --rm "$@" busybox nslookup -type=a at-once.test.)" "Name:?at-once.test"
+	docker rm -f asker server >/dev/null
+	docker network rm lan >/dev/null
+}
+
+test_the_dns_option_reaches_no_service_of_the_node() {
+	docker network create lan >/dev/null
+	name_server "/run/netns/$NS" 0.0.0.0
+	is "$(python3 test/cluster/ask-dns.py 192.0.2.1 a.test udp A)" "60 192.0.2.1"
+	refused SERVFAIL docker run --rm --network lan --dns 127.0.0.1 --dns 192.0.2.1 busybox \
+		nslookup -type=a a.test.
+	docker network rm lan >/dev/null
+}
+
+test_host_gateway_has_published_ports_and_refuses_the_rest() {
+	fetch() { # NETWORK PORT
+		docker run --rm --network "$1" --add-host host.docker.internal:host-gateway \
+			busybox wget -qO- "http://host.docker.internal:$2/hostname"
+	}
+	docker network create --ipv6 --subnet fd00:71::/64 lan >/dev/null
+	docker network create --internal closed >/dev/null
+	docker run -d --name web -h web --network lan -p 18171:80 -p 127.0.0.1:18172:80 busybox \
+		httpd -f -h /etc >/dev/null
+	wait_for 20 curl -sf http://127.0.0.1:18172/hostname
+	is "$(fetch bridge 18171) $(fetch lan 18171)" "web web"
+	is "$(docker exec web wget -qO- 'http://[fd00:71::1]:18171/hostname')" web
+	refused "Connection refused" fetch lan 18172
+	refused "Connection refused" fetch closed 18171
+	docker rm -f web >/dev/null
+	docker network rm lan closed >/dev/null
+}
