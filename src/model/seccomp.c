@@ -36,6 +36,8 @@ const struct field seccomp_profile_fields[] = {
 	FIELD(3, seccomp_profile, otherwise, "otherwise", 0),
 	FIELD(4, seccomp_profile, flags,     "flags",     0),
 	FIELD_LIST(5, seccomp_profile, calls, "calls", 0, call_fields, struct profile_call),
+	FIELD(6, seccomp_profile, i386,      "i386",      0),
+	FIELD(7, seccomp_profile, arm,       "arm",       0),
 	FIELD_END
 };
 
@@ -225,7 +227,14 @@ static int flags_parse(const struct strs *names, uint32_t *out, struct err *e)
 	return 0;
 }
 
-/* Architectures are checked and otherwise without effect: only a machine's own calls ever pass (os/seccomp.h). */
+static bool lists_arch(const struct json_profile *j, const char *native, struct str compat)
+{
+	for (size_t i = 0; i < j->arch_map.n; i++)
+		if (str_is(j->arch_map.v[i].architecture, native) && strs_has(&j->arch_map.v[i].sub, compat))
+			return true;
+	return strs_has(&j->architectures, compat);
+}
+
 static int arches_check(const struct json_profile *j, struct err *e)
 {
 	if (j->architectures.n && j->arch_map.n)
@@ -247,6 +256,8 @@ int seccomp_profile_parse(struct arena *a, struct str json, struct seccomp_profi
 		return err_set(e, EINVAL, "%zu bytes are too many, at most %d", json.n, SECCOMP_JSON_MAX);
 	if (json_decode(a, json, json_profile_fields, &j, e) || arches_check(&j, e))
 		return -1;
+	out->i386 = lists_arch(&j, "SCMP_ARCH_X86_64", STR("SCMP_ARCH_X86"));
+	out->arm = lists_arch(&j, "SCMP_ARCH_AARCH64", STR("SCMP_ARCH_ARM"));
 	if (j.listener_path.n)
 		return err_set(e, ENOTSUP, "listenerPath is not supported: nobody listens");
 	if (action_parse(j.default_action, j.default_errno, &out->otherwise, e))

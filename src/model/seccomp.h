@@ -34,6 +34,7 @@ struct profile_calls { struct profile_call *v; size_t n; };
 struct seccomp_profile {
 	bool     given;
 	bool     alone;                               /* instead of the built-in profile; else both hold */
+	bool     i386, arm;                           /* it lists this 32-bit ABI; else a call of that ABI ends the process */
 	uint32_t otherwise;                           /* SECCOMP_RET_... */
 	uint32_t flags;                               /* SECCOMP_FILTER_FLAG_... */
 	struct profile_calls calls;

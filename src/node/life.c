@@ -1,6 +1,7 @@
 /* The life of containers on this node: what the records want is compared with what runs, and one step at a time is done
  * about it. Nothing is remembered that could not be found again. */
 #include "node/node.h"
+#include "node/cpusets.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -421,13 +422,13 @@ static void step(struct local *l, struct view_txn *t)
 		start_begin(l, t);
 }
 
-static _Noreturn void limits_child(struct node_role *n, const struct runtime_spec *s, int say)
+static _Noreturn void limits_child(struct node_role *n, const struct container *c, const struct runtime_spec *s, int say)
 {
 	struct err e = { 0 };
 
 	proc_reset_signals();
 	cgroups_close_others(&n->rt.cgroups, &say, 1); /* clients' streams must not wait for it */
-	if (runtime_update(&n->rt, s, &e) == 0)
+	if (cpusets_update(n, c, &e) == 0 && runtime_update(&n->rt, s, &e) == 0)
 		e.code = 0;                           /* something may have gone at the second try */
 	else if (!e.code)
 		e.code = EIO;
@@ -443,6 +444,7 @@ int life_limits(struct node_role *n, struct view_txn *t, struct str id, struct e
 	int pair[2];
 	pid_t pid;
 
+	cpusets_cancel();
 	if (!l || l->phase != RUNNING)
 		return -1;                            /* its next start takes what the record says */
 	if (record_read(l, t) != 1)
@@ -454,7 +456,7 @@ int life_limits(struct node_role *n, struct view_txn *t, struct str id, struct e
 		return err_sys(e, "socketpair");
 	pid = proc_clone(0, -1, NULL, e);
 	if (pid == 0)
-		limits_child(n, &s, pair[1]);
+		limits_child(n, &l->rec, &s, pair[1]);
 	close(pair[1]);
 	if (pid < 0)
 		fd_close(&pair[0]);

@@ -1,4 +1,5 @@
 #include "node/node.h"
+#include "node/cpusets.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -503,6 +504,7 @@ static int node_run(struct node_role *n, struct err *e)
 	loop_after(&n->loop, &n->sweep, 2000);
 	loop_after(&n->loop, &n->nets_timer, 2000);
 	loop_after(&n->loop, &n->flows_timer, 2000);
+	cpusets_open(n);
 	lease_open(n);
 	return loop_run(&n->loop, e);
 }

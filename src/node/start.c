@@ -1,6 +1,7 @@
 /* The start of a container: what it needs is looked for here, then a child, which becomes its shim, makes it. What becomes of that it tells
  * as an event (node/life.c). */
 #include "node/node.h"
+#include "node/cpusets.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -82,16 +83,18 @@ static _Noreturn void start_child(struct local *l, const struct runtime_spec *s,
 	runtime_start(&n->rt, s, attaches, k, report);
 }
 
+/* The soft limit is the hard one, as with Docker 28, up to a million: some programs loop over all possible descriptors. */
 static void files_as_ours(const struct node_role *n, struct arena *a, struct runtime_ulimits *u)
 {
 	struct runtime_ulimit *v = arena_new_n(a, struct runtime_ulimit, u->n + 1);
+	rlim_t soft = n->files.rlim_max < 1 << 20 ? n->files.rlim_max : 1 << 20;
 
 	for (size_t i = 0; i < u->n; i++) {
 		v[i] = u->v[i];
 		if (str_is(v[i].name, "nofile"))
 			return;
 	}
-	v[u->n] = (struct runtime_ulimit){ STR("nofile"), (int64_t)n->files.rlim_cur, (int64_t)n->files.rlim_max };
+	v[u->n] = (struct runtime_ulimit){ STR("nofile"), (int64_t)soft, (int64_t)n->files.rlim_max };
 	*u = (struct runtime_ulimits){ v, u->n + 1 };
 }
 
@@ -104,6 +107,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 		return err_wrap(e, "the node's watchdog");
 	spec_make(a, c, s);
 	files_as_ours(n, a, &s->ulimits);
+	cpusets_assign(n, a, c, s);
 	if (spec_join(n, t, a, c, s, e) || net_prepare(n, t, c, e))   /* its directories are made by the child: the disk may take long */
 		return -1;
 	for (size_t i = 0; i < c->ports.n; i++) {

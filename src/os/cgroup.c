@@ -1,6 +1,7 @@
 #include "os/cgroup.h"
 #include "os/cgroup_v.h"
 #include "base/clock.h"
+#include "os/cpuset.h"
 #include "os/path.h"
 
 #include <dirent.h>
@@ -177,18 +178,36 @@ uint64_t cgroup_find_u64(const char *text, const char *key)
 	return 0;
 }
 
-uint64_t cgroup_count_cpus(const char *list)
+cpu_set_t cgroup_cpus(const struct cgroups *g, const char *name)
 {
-	uint64_t n = 0;
+	auto_fd dir = cgroup_kind_dir(g, g->version == 1 ? CGROUP_CPUSET : 0, name);
+	char text[CPUSET_TEXT_MAX];
 
-	while (*list >= '0' && *list <= '9') {
-		char *end;
-		unsigned long first = strtoul(list, &end, 10), last = *end == '-' ? strtoul(end + 1, &end, 10) : first;
+	cgroup_get(dir, g->version == 1 ? "cpuset.effective_cpus" : "cpuset.cpus.effective", text, sizeof text);
+	return cpuset_parse(str_make(text, strcspn(text, "\n")));
+}
 
-		n += last >= first ? last - first + 1 : 0;
-		list = *end == ',' ? end + 1 : end;
-	}
-	return n;
+int cgroup_set_cpus(const struct cgroups *g, const char *name, const cpu_set_t *cpus, struct err *e)
+{
+	auto_fd dir = cgroup_kind_dir(g, g->version == 1 ? CGROUP_CPUSET : 0, name);
+	auto_buf text = BUF_INIT(CPUSET_TEXT_MAX);
+
+	if (dir < 0)
+		return err_sys(e, "open the control group %s", name);
+	cpuset_format(cpus, &text);
+	buf_char(&text, 0);
+	return path_put(dir, "cpuset.cpus", text.p, e);
+}
+
+uint64_t cgroup_cpu_ns(const struct cgroups *g, const char *name)
+{
+	auto_fd dir = cgroup_kind_dir(g, g->version == 1 ? CGROUP_CPUACCT : 0, name);
+	char text[1024];
+
+	if (g->version == 1)
+		return cgroup_get_u64(dir, "cpuacct.usage");
+	cgroup_get(dir, "cpu.stat", text, sizeof text);
+	return cgroup_find_u64(text, "usage_usec") * 1000;
 }
 
 struct cgroup_disk *cgroup_disk_of(struct cgroup_stats *s, unsigned major, unsigned minor)
@@ -345,7 +364,7 @@ bool cgroup_is_frozen(struct cgroups *g, const char *name)
 
 int cgroup_read(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e)
 {
-	*s = (struct cgroup_stats){ 0 };
+	*s = (struct cgroup_stats){ .cpus = cgroup_cpus(g, name) };
 	return g->version == 1 ? cgroup_v1_read(g, name, s, e) : cgroup_v2_read(g, name, s, e);
 }
 

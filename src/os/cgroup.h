@@ -7,6 +7,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 
+#include <sched.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -55,7 +56,7 @@ struct cgroup_stats {
 	uint64_t cpu_total, cpu_user, cpu_kernel;     /* ns */
 	uint64_t throttled_periods, periods, throttled_time;
 	uint64_t cpu_quota_us, cpu_period_us;         /* quota 0: none */
-	uint64_t cpus;                                /* that the group may run on; 0 not known */
+	cpu_set_t cpus;                               /* that the group may run on; empty: not known */
 	uint64_t memory, memory_max, memory_limit;    /* limit: UINT64_MAX none */
 	uint64_t anon, file, shmem, mapped, slab, dirty, writeback; /* parts of memory; v1 does not tell slab */
 	uint64_t active_anon, inactive_anon, active_file, inactive_file, unevictable;
@@ -89,6 +90,9 @@ int cgroup_dir(struct cgroups *g, const char *name, struct err *e); /* v2: for C
 int cgroup_freeze(struct cgroups *g, const char *name, bool on, struct err *e);
 bool cgroup_is_frozen(struct cgroups *g, const char *name); /* or on its way */
 int cgroup_read(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e);
+cpu_set_t cgroup_cpus(const struct cgroups *g, const char *name); /* effective; ".": the parent's. Empty without a cpuset controller */
+int cgroup_set_cpus(const struct cgroups *g, const char *name, const cpu_set_t *cpus, struct err *e);
+uint64_t cgroup_cpu_ns(const struct cgroups *g, const char *name); /* cpu_total alone; 0: not known */
 /* Every figure that the kernel has of its memory, as lines "NAME NUMBER" (memory.stat; the names differ by version). False: none. */
 bool cgroup_memory_lines(struct cgroups *g, const char *name, char *text, size_t cap);
 int cgroup_pids(struct arena *a, struct cgroups *g, const char *name, pid_t **pids, size_t *n, struct err *e); /* as seen by the caller */

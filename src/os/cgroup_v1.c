@@ -304,7 +304,6 @@ int cgroup_v1_read(struct cgroups *g, const char *name, struct cgroup_stats *s, 
 	auto_fd mem = cgroup_kind_dir(g, CGROUP_MEMORY, name);
 	auto_fd cpu = cgroup_kind_dir(g, CGROUP_CPU, name);
 	auto_fd acct = cgroup_kind_dir(g, CGROUP_CPUACCT, name);
-	auto_fd set = cgroup_kind_dir(g, CGROUP_CPUSET, name);
 	auto_fd pids = cgroup_kind_dir(g, CGROUP_PIDS, name);
 	auto_fd blk = cgroup_kind_dir(g, CGROUP_BLKIO, name);
 	uint64_t tick = 1000000000ULL / (uint64_t)sysconf(_SC_CLK_TCK);
@@ -325,10 +324,6 @@ int cgroup_v1_read(struct cgroups *g, const char *name, struct cgroup_stats *s, 
 	}
 	s->cpu_quota_us = cgroup_get_u64(cpu, "cpu.cfs_quota_us"); /* "-1" reads as 0 */
 	s->cpu_period_us = cgroup_get_u64(cpu, "cpu.cfs_period_us");
-	if (cgroup_get(set, "cpuset.effective_cpus", text, sizeof text) && text[0] > ' ')
-		s->cpus = cgroup_count_cpus(text);
-	else if (cgroup_get(set, "cpuset.cpus", text, sizeof text))
-		s->cpus = cgroup_count_cpus(text);
 	s->pids = cgroup_get_u64(pids, "pids.current");
 	s->pids_limit = cgroup_get_u64(pids, "pids.max");
 	if (cgroup_get(blk, "blkio.throttle.io_service_bytes_recursive", text, sizeof text))

@@ -211,8 +211,6 @@ static void read_cpu(int dir, struct cgroup_stats *s)
 		s->cpu_quota_us = quota;
 		s->cpu_period_us = period;
 	}
-	if (cgroup_get(dir, "cpuset.cpus.effective", text, sizeof text))
-		s->cpus = cgroup_count_cpus(text);
 }
 
 /* Lines "8:0 rbytes=1 wbytes=2 rios=3 wios=4 ..." */

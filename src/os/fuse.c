@@ -14,7 +14,10 @@
 #define REQUEST_MAX 8192                              /* FUSE_MIN_READ_BUFFER: nobody writes, so requests are small */
 #define NODE_FIRST  (FUSE_ROOT_ID + 1)                /* of file 0 */
 #define FOREVER     (1ull << 31)                      /* seconds that names and attributes stay valid */
-#define SIZE        4096                              /* that is shown, as sysfs does: sendfile(2) takes 0 for an empty file */
+#define SECOND_NS   1000000000
+#define VALID_NS    10000000                          /* of a text, for an open */
+#define GRACE_NS    90000000                          /* and so much longer for a read */
+#define COST_FACTOR 10                                /* both are longer by so many times the CPU time of rendering it */
 
 int fuse_open(struct fuse *f, struct err *e)
 {
@@ -36,7 +39,7 @@ int fuse_open(struct fuse *f, struct err *e)
 
 void fuse_close(struct fuse *f)
 {
-	for (size_t i = 0; i < FUSE_SNAPSHOTS; i++)
+	for (size_t i = 0; i < FUSE_FILES_MAX; i++)
 		buf_release(&f->snapshots[i].text);
 	fd_close(&f->fd);
 }
@@ -51,23 +54,24 @@ static void answer(struct fuse *f, uint64_t unique, int error, const void *p, si
 		return;
 }
 
-static struct fuse_attr attr_of(const struct fuse *f, uint64_t node)
-{
-	bool root = node == FUSE_ROOT_ID;
-
-	return (struct fuse_attr){ .ino = node, .mode = root ? S_IFDIR | 0555 : S_IFREG | 0444, .nlink = 1, .uid = f->owner,
-		.gid = f->owner, .size = root ? 0 : SIZE, .blksize = 4096, .atime = f->made, .mtime = f->made,
-		.ctime = f->made };
-}
-
 static bool is_file(const struct fuse *f, uint64_t node)
 {
 	return node >= NODE_FIRST && node < NODE_FIRST + f->n;
 }
 
+static struct fuse_attr attr_of(const struct fuse *f, uint64_t node)
+{
+	const struct fuse_snapshot *s = is_file(f, node) ? &f->snapshots[node - NODE_FIRST] : NULL;
+
+	return (struct fuse_attr){ .ino = node, .mode = s ? S_IFREG | 0444 : S_IFDIR | 0555, .nlink = 1, .uid = f->owner,
+		.gid = f->owner, .size = s ? s->text.n : 0, .blksize = 4096, .atime = f->made, .mtime = f->made,
+		.mtimensec = s ? s->version : 0, .ctime = f->made };
+}
+
+/* The attributes are not valid, so that the text is rendered at the first open and not at each container start. */
 static void lookup(struct fuse *f, const struct fuse_in_header *h, const char *name, size_t room)
 {
-	struct fuse_entry_out out = { .entry_valid = FOREVER, .attr_valid = FOREVER };
+	struct fuse_entry_out out = { .entry_valid = FOREVER };
 
 	for (size_t i = 0; h->nodeid == FUSE_ROOT_ID && i < f->n; i++)
 		if (strnlen(name, room) < room && strcmp(name, f->names[i]) == 0) {
@@ -79,75 +83,63 @@ static void lookup(struct fuse *f, const struct fuse_in_header *h, const char *n
 	answer(f, h->unique, ENOENT, NULL, 0);
 }
 
-static void forget(struct fuse *f, uint64_t handle)
+static void renew(struct fuse *f, size_t file)
 {
-	for (size_t i = 0; i < FUSE_SNAPSHOTS; i++)
-		if (f->snapshots[i].handle == handle) {
-			f->snapshots[i].handle = 0;
-			buf_release(&f->snapshots[i].text);
-		}
+	struct fuse_snapshot *s = &f->snapshots[file];
+	struct buf text = BUF_INIT(FUSE_TEXT_MAX);
+	int64_t worked_ms = clock_cpu_ms();
+
+	f->render(f->ctx, file, &text);
+	if (!str_eq(buf_as_str(&text), buf_as_str(&s->text)))
+		s->version = (s->version + 1) % SECOND_NS;
+	buf_release(&s->text);
+	s->text = text;
+	s->expires_ns = clock_mono_ns() + VALID_NS + (clock_cpu_ms() - worked_ms) * COST_FACTOR * 1000000;
 }
 
-/* The text that this handle reads from: a new one at the start of the file, the same one behind it. */
-static struct buf *snapshot(struct fuse *f, uint64_t handle, size_t file, bool fresh)
+/* Once the attributes have expired, the kernel asks before an open (default_permissions) and, with FUSE_GETATTR_FH, before a read.
+ * It drops its cached pages when mtime has changed (FUSE_AUTO_INVAL_DATA). */
+static void get_attr(struct fuse *f, const struct fuse_in_header *h, const struct fuse_getattr_in *in)
 {
-	struct fuse_snapshot *s = NULL;
+	struct fuse_attr_out out = { .attr_valid = FOREVER };
 
-	for (size_t i = 0; i < FUSE_SNAPSHOTS && (!s || s->handle != handle); i++)
-		if (f->snapshots[i].handle == handle || (!s && f->snapshots[i].handle == 0))
-			s = &f->snapshots[i];
-	if (s && s->handle == handle && !fresh)
-		return &s->text;
-	if (!s)
-		s = &f->snapshots[f->next++ % FUSE_SNAPSHOTS];
-	buf_release(&s->text);
-	s->handle = handle;
-	s->text = BUF_INIT(FUSE_TEXT_MAX);
-	f->render(f->ctx, file, &s->text);
-	return &s->text;
+	if (is_file(f, h->nodeid)) {
+		size_t file = (size_t)(h->nodeid - NODE_FIRST);
+		int64_t now = clock_mono_ns();
+
+		if (now >= f->snapshots[file].expires_ns + (in->getattr_flags & FUSE_GETATTR_FH ? GRACE_NS : 0))
+			renew(f, file);
+		out.attr_valid = 0;
+		out.attr_valid_nsec = now < f->snapshots[file].expires_ns ? VALID_NS : 0;
+	}
+	out.attr = attr_of(f, h->nodeid);
+	answer(f, h->unique, 0, &out, sizeof out);
 }
 
 static void read_file(struct fuse *f, const struct fuse_in_header *h, const struct fuse_read_in *in)
 {
-	struct buf *text;
+	const struct buf *text;
 	size_t n;
 
 	if (!is_file(f, h->nodeid)) {
 		answer(f, h->unique, EISDIR, NULL, 0);
 		return;
 	}
-	/* Not a read(2) but the page cache, for sendfile(2) or a mapping: many would share one text. They fall back to reading. */
-	if (!(in->read_flags & FUSE_READ_LOCKOWNER)) {
-		answer(f, h->unique, EINVAL, NULL, 0);
-		return;
-	}
-	text = snapshot(f, in->fh, (size_t)(h->nodeid - NODE_FIRST), in->offset == 0);
+	text = &f->snapshots[h->nodeid - NODE_FIRST].text;
 	n = in->offset >= text->n ? 0 : text->n - (size_t)in->offset;
 	answer(f, h->unique, 0, n ? text->p + in->offset : NULL, n > in->size ? in->size : n);
-}
-
-static void open_file(struct fuse *f, const struct fuse_in_header *h, const struct fuse_open_in *in)
-{
-	/* DIRECT_IO: each read comes here, and the size does not matter. */
-	struct fuse_open_out out = { .fh = ++f->opened, .open_flags = FOPEN_DIRECT_IO };
-
-	if (!is_file(f, h->nodeid) || (in->flags & O_ACCMODE) != O_RDONLY)
-		answer(f, h->unique, EACCES, NULL, 0);
-	else
-		answer(f, h->unique, 0, &out, sizeof out);
 }
 
 static void init(struct fuse *f, const struct fuse_in_header *h, const struct fuse_init_in *in)
 {
 	struct fuse_init_out out = { .major = FUSE_KERNEL_VERSION, .minor = 31, .max_readahead = in->max_readahead, .max_write = 4096,
-		.time_gran = 1, .max_background = 12, .congestion_threshold = 9 };
+		.flags = FUSE_AUTO_INVAL_DATA, .time_gran = 1, .max_background = 12, .congestion_threshold = 9 };
 
 	answer(f, h->unique, 0, &out, sizeof out);
 }
 
 static void handle(struct fuse *f, const struct fuse_in_header *h, const void *body, size_t n)
 {
-	struct fuse_attr_out attr = { .attr_valid = FOREVER, .attr = attr_of(f, h->nodeid) };
 	struct fuse_statfs_out statfs = { .st = { .bsize = 4096, .namelen = 255, .frsize = 4096 } };
 
 	switch (h->opcode) {
@@ -159,17 +151,10 @@ static void handle(struct fuse *f, const struct fuse_in_header *h, const void *b
 		lookup(f, h, body, n);
 		return;
 	case FUSE_GETATTR:
-		answer(f, h->unique, 0, &attr, sizeof attr);
-		return;
-	case FUSE_OPEN:
-		open_file(f, h, body);
+		get_attr(f, h, body);
 		return;
 	case FUSE_READ:
 		read_file(f, h, body);
-		return;
-	case FUSE_RELEASE:
-		forget(f, ((const struct fuse_release_in *)body)->fh);
-		answer(f, h->unique, 0, NULL, 0);
 		return;
 	case FUSE_STATFS:
 		answer(f, h->unique, 0, &statfs, sizeof statfs);
@@ -178,7 +163,7 @@ static void handle(struct fuse *f, const struct fuse_in_header *h, const void *b
 	case FUSE_BATCH_FORGET:
 	case FUSE_INTERRUPT:
 		return;                               /* no answer is expected */
-	default:
+	default:                                      /* FUSE_OPEN too: the kernel then stops sending it, and FUSE_RELEASE */
 		answer(f, h->unique, ENOSYS, NULL, 0);
 	}
 }

@@ -1,8 +1,11 @@
 /* A file system of a few read-only files whose text is made when somebody reads them (kernel documentation,
- * filesystems/fuse.rst, and <linux/fuse.h>). What a reader of one opened file sees in pieces is of one moment, as with
- * /proc: the text is made when it reads from the start. Nothing costs anything while nobody reads.
+ * filesystems/fuse.rst, and <linux/fuse.h>). Nothing costs anything while nobody reads.
  *
- * A mapping of such a file gets SIGBUS, but only after fuse_serve() said so: who serves must never touch the memory of a
+ * The kernel keeps the text in its page cache and opens and closes without asking, so most reads cause no request. An open
+ * renews a text that is 10 ms old, a read only one that is 100 ms old: so a reader sees one version from open to end of
+ * file, unless it is slower than that or another process renews the text meanwhile.
+ *
+ * A mapping of such a file waits for fuse_serve(): the thread that serves must never touch the memory of a
  * process that can open them. Nor use a pipe of one: sendfile(2) from such a file holds the pipe until the answer comes. */
 #ifndef OS_FUSE_H
 #define OS_FUSE_H
@@ -12,7 +15,7 @@
 
 #include <sys/types.h>
 
-#define FUSE_SNAPSHOTS 8                              /* readers in the middle of a file, at once */
+#define FUSE_FILES_MAX 8
 #define FUSE_TEXT_MAX  (1 << 20)
 
 struct fuse {
@@ -23,9 +26,11 @@ struct fuse {
 	void (*render)(void *ctx, size_t file, struct buf *out);
 	void  *ctx;
 	uint64_t made;                                /* unix time of fuse_open() */
-	uint64_t opened;                              /* handles given out */
-	struct fuse_snapshot { uint64_t handle; struct buf text; } snapshots[FUSE_SNAPSHOTS];
-	size_t next;                                  /* the snapshot that goes when there is no room */
+	struct fuse_snapshot {
+		struct buf text;
+		uint32_t   version;                   /* changes with the text; shown as the nanoseconds of mtime */
+		int64_t    expires_ns;                /* monotonic; 0: not rendered yet */
+	} snapshots[FUSE_FILES_MAX];
 };
 
 /* Open a connection for the names, owner and render that are set. Returns the detached mount, read only. The first who looks a

@@ -26,6 +26,7 @@ static const struct { const char *path; int64_t least; } counts[] = {
 	{ "kernel/pid_max", 4194304 },                        /* as systemd has it */
 	{ "kernel/threads-max", 4194304 },
 	{ "kernel/pty/max", 1 << 20 },
+	{ "vm/max_map_count", 1 << 20 },                      /* of one process; Elasticsearch does not start with the default */
 	{ "net/ipv4/tcp_max_orphans", 1 << 26 },              /* beyond it what anybody closes is reset, with what it had yet to send */
 	/* Addresses that somebody asked for a moment ago, in all network namespaces. They are in no control group: 128 MB. */
 	{ ARP "gc_thresh3", 1 << 18 }, { ARP "gc_thresh2", 1 << 17 }, { ARP "gc_thresh1", 1 << 16 },
@@ -76,6 +77,36 @@ void machine_raise_counts(const char *proc_sys)
 		raise_to(sys, counts[i].path, &counts[i].least, 1);
 	raise_to(sys, "net/ipv4/tcp_mem", queues, NUMBERS_MAX);
 	raise_to(sys, "net/ipv4/udp_mem", queues, NUMBERS_MAX);
+}
+
+double machine_cpu_load(struct cpu_ticks ticks[CPUS_MAX], double load[CPUS_MAX])
+{
+	FILE *f = fopen("/proc/stat", "re");
+	double highest = 0;
+	char line[256], *at;
+
+	memset(load, 0, CPUS_MAX * sizeof *load);
+	while (f && fgets(line, sizeof line, f) && strncmp(line, "cpu", 3) == 0) {
+		size_t cpu = strtoul(line + 3, &at, 10);
+		struct cpu_ticks now = { 0 };
+
+		if (line[3] == ' ' || cpu >= CPUS_MAX)
+			continue;
+		for (int i = 0; i < 7; i++) {         /* user nice system idle iowait irq softirq */
+			uint64_t n = strtoull(at, &at, 10);
+
+			now.all += n;
+			now.busy += i == 3 || i == 4 ? 0 : n;
+		}
+		if (now.all > ticks[cpu].all && now.busy > ticks[cpu].busy)
+			load[cpu] = (double)(now.busy - ticks[cpu].busy) / (double)(now.all - ticks[cpu].all);
+		if (load[cpu] > highest)
+			highest = load[cpu];
+		ticks[cpu] = now;
+	}
+	if (f)
+		fclose(f);
+	return highest;
 }
 
 bool machine_flows_crowded(void)

@@ -2,6 +2,8 @@
 #ifndef OS_MACHINE_H
 #define OS_MACHINE_H
 
+#include "os/cpuset.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -13,6 +15,10 @@ int64_t machine_memory_available(void);
  * costs memory that its control group counts, so that is its limit. Never lowers one; what this machine does not have or let change stays: those of
  * the network are seen in its first network namespace only. `proc_sys`: "/proc/sys". */
 void machine_raise_counts(const char *proc_sys);
+
+/* The load of each CPU, 0 to 1, since the last call with this `ticks` (zeroed at first: since boot). Returns the highest. */
+struct cpu_ticks { uint64_t busy, all; };
+double machine_cpu_load(struct cpu_ticks ticks[CPUS_MAX], double load[CPUS_MAX]);
 
 /* Are three quarters of its table of connections taken? That one ends where it does: who is asked for it is the operator (nf_conntrack_max). */
 bool machine_flows_crowded(void);

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/sched.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -50,6 +51,21 @@ int proc_pidfd_signal(int pidfd, int sig, struct err *e)
 	return 0;
 }
 
+int proc_thread(void *(*run)(void *), void *arg)
+{
+	pthread_attr_t small;
+	pthread_t thread;
+	int failed;
+
+	pthread_attr_init(&small);
+	pthread_attr_setstacksize(&small, 96 << 10);  /* only what it uses exists */
+	pthread_attr_setdetachstate(&small, PTHREAD_CREATE_DETACHED);
+	failed = pthread_create(&thread, &small, run, arg);
+	pthread_attr_destroy(&small);
+	errno = failed;
+	return failed ? -1 : 0;
+}
+
 int proc_exit_code(int status)
 {
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
@@ -76,11 +92,10 @@ void proc_set_name(const char *name)
 	}
 }
 
-#define PAGE ((uintptr_t)4096)
-
 void proc_trim(void *p, size_t n)
 {
-	uintptr_t from = ((uintptr_t)p + PAGE - 1) & ~(PAGE - 1), to = ((uintptr_t)p + n) & ~(PAGE - 1);
+	uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+	uintptr_t from = ((uintptr_t)p + page - 1) & ~(page - 1), to = ((uintptr_t)p + n) & ~(page - 1);
 
 	if (from < to)
 		madvise((void *)from, to - from, MADV_DONTNEED);

@@ -17,6 +17,8 @@ int proc_pidfd(pid_t pid, struct err *e);             /* pidfd_open(2) */
 int proc_pidfd_getfd(int pidfd, int fd);              /* pidfd_getfd(2); -1 with errno */
 int proc_pidfd_signal(int pidfd, int sig, struct err *e);
 
+int proc_thread(void *(*run)(void *), void *arg);     /* a detached thread with a small stack; -1 with errno */
+
 /* Exit status as a shell and Docker tell it: code, or 128 + signal. */
 int proc_exit_code(int wait_status);
 

@@ -15,11 +15,14 @@
 
 #if defined(__x86_64__)
 #define ARCH        AUDIT_ARCH_X86_64
-#define NUMBER(x, a) (x)
+#define ARCH_COMPAT AUDIT_ARCH_I386
+#define NUMBER(x64, x86, a64, a32) { x64, x86 }
 #define X32_BIT     0x40000000u
 #elif defined(__aarch64__)
 #define ARCH        AUDIT_ARCH_AARCH64
-#define NUMBER(x, a) (a)
+#define ARCH_COMPAT AUDIT_ARCH_ARM
+#define NUMBER(x64, x86, a64, a32) { a64, a32 }
+#define ARM_PRIVATE 0xf0000u                          /* cacheflush, set_tls and so on: every program needs them */
 #else
 #error "system call numbers of this architecture are not in os/syscalls.h"
 #endif
@@ -35,34 +38,39 @@
 
 static const struct call {
 	struct str name;
-	int        nr;
+	int        nr[ABI_COUNT];
 	uint64_t   who;                               /* capabilities, one of which suffices */
 } calls[] = {
-#define S(name, x, a, who) { { #name, sizeof #name - 1 }, NUMBER(x, a), who },
+#define S(name, x64, x86, a64, a32, who) { { #name, sizeof #name - 1 }, NUMBER(x64, x86, a64, a32), who },
 #include "os/syscalls.h"
 #undef S
 };
 
 #define NCALLS (sizeof calls / sizeof calls[0])
 
-int syscall_number(struct str name)
+int syscall_number_in(enum seccomp_abi abi, struct str name)
 {
 	size_t i;
 
 	for (i = 0; i < NCALLS; i++)
 		if (str_eq(name, calls[i].name))
-			return calls[i].nr;
+			return calls[i].nr[abi];
 	return SYSCALL_UNKNOWN;
 }
 
-static int last_number(void)
+int syscall_number(struct str name)
+{
+	return syscall_number_in(ABI_NATIVE, name);
+}
+
+static int last_number(enum seccomp_abi abi)
 {
 	int last = 0;
 	size_t i;
 
 	for (i = 0; i < NCALLS; i++)
-		if (calls[i].nr > last)
-			last = calls[i].nr;
+		if (calls[i].nr[abi] > last)
+			last = calls[i].nr[abi];
 	return last;
 }
 
@@ -79,6 +87,7 @@ struct code {
 	struct sock_filter *v;                        /* filled from its end */
 	size_t n, room;
 	bool   full;
+	bool   narrow;                                /* arguments have 32 bits; the kernel ignores the rest of the register */
 };
 
 /* Emission goes backwards, from the last instruction to the first: every jump leads forward, so its target and distance
@@ -134,7 +143,7 @@ static size_t condition(struct code *c, const struct seccomp_cond *d, size_t yes
 		if (op == SECCOMP_MASKED_EQ)
 			emit(c, BPF_ALU | BPF_AND | BPF_K, ml, 0, 0);
 		low = load(c, at + LOW);
-		if (op == SECCOMP_MASKED_EQ && !mh && !vh)
+		if (c->narrow || (op == SECCOMP_MASKED_EQ && !mh && !vh))
 			return low;
 		jump(c, BPF_JEQ, vh, low, no);
 		if (op == SECCOMP_MASKED_EQ)
@@ -143,6 +152,8 @@ static size_t condition(struct code *c, const struct seccomp_cond *d, size_t yes
 	}
 	jump(c, op == SECCOMP_GT ? BPF_JGT : BPF_JGE, vl, yes, no);
 	low = load(c, at + LOW);
+	if (c->narrow)
+		return low;
 	low = jump(c, BPF_JEQ, vh, low, no);
 	jump(c, BPF_JGT, vh, yes, low);
 	return load(c, at + HIGH);
@@ -234,20 +245,29 @@ static struct ranges make_ranges(struct arena *a, const struct seccomp_rule *rul
 	}
 	if (last >= 0)
 		add_range(&l, last + 1, SECCOMP_ERRNO(ENOSYS), NULL, 0);
-#ifdef X32_BIT
-	add_range(&l, X32_BIT, SECCOMP_RET_KILL_PROCESS, NULL, 0);
-#endif
 	return l;
 }
 
-/* Enough instructions for these ranges, or all that the kernel takes. */
-static size_t code_room(const struct ranges *l)
+/* Numbers far above the ordinary ones. */
+static void add_high_range(struct ranges *l, size_t nabis)
 {
-	size_t n = 8, i, k;
+#ifdef X32_BIT
+	add_range(&l[ABI_NATIVE], X32_BIT, nabis > ABI_COMPAT ? SECCOMP_ERRNO(ENOSYS) : SECCOMP_RET_KILL_PROCESS, NULL, 0);
+#else
+	if (nabis > ABI_COMPAT)
+		add_range(&l[ABI_COMPAT], ARM_PRIVATE, SECCOMP_RET_ALLOW, NULL, 0);
+#endif
+}
 
-	for (i = 0; i < l->n; i++)
-		for (n += 4, k = 0; k < l->v[i].nrules; k++)
-			n += 1 + 12 * l->v[i].rules[k]->nconds;
+/* Enough instructions for these ranges, or all that the kernel takes. */
+static size_t code_room(const struct ranges *l, size_t nabis)
+{
+	size_t n = 8 * nabis, i, k;
+
+	for (; nabis--; l++)
+		for (i = 0; i < l->n; i++)
+			for (n += 4, k = 0; k < l->v[i].nrules; k++)
+				n += 1 + 12 * l->v[i].rules[k]->nconds;
 	return n < BPF_MAXINSNS ? n : BPF_MAXINSNS;
 }
 
@@ -271,19 +291,30 @@ static int check_rules(const struct seccomp_rule *r, size_t n, int last, struct 
 int seccomp_compile(struct arena *a, const struct seccomp_rule *rules, size_t n, uint32_t otherwise, int last,
                     struct sock_fprog *out, struct err *e)
 {
-	struct code c = { 0 };
-	struct ranges l;
-	size_t body, wrong;
+	return seccomp_compile_abis(a, &(struct seccomp_policy){ rules, n, otherwise, last }, 1, out, e);
+}
 
-	if (check_rules(rules, n, last, e))
-		return -1;
-	l = make_ranges(a, rules, n, otherwise, last);
-	c.room = code_room(&l);
+int seccomp_compile_abis(struct arena *a, const struct seccomp_policy *p, size_t nabis, struct sock_fprog *out, struct err *e)
+{
+	struct code c = { 0 };
+	struct ranges l[ABI_COUNT] = { 0 };
+	size_t abi, body, next;
+
+	for (abi = 0; abi < nabis; abi++) {
+		if (check_rules(p[abi].rules, p[abi].n, p[abi].last, e))
+			return -1;
+		l[abi] = make_ranges(a, p[abi].rules, p[abi].n, p[abi].otherwise, p[abi].last);
+	}
+	add_high_range(l, nabis);
+	c.room = code_room(l, nabis);
 	c.v = arena_array(a, c.room, sizeof *c.v);
-	tree(&c, l.v, l.n);
-	body = load(&c, offsetof(struct seccomp_data, nr));
-	wrong = ret(&c, SECCOMP_RET_KILL_PROCESS);
-	jump(&c, BPF_JEQ, ARCH, body, wrong);
+	next = ret(&c, SECCOMP_RET_KILL_PROCESS);
+	for (abi = nabis; abi-- > 0;) {
+		c.narrow = abi == ABI_COMPAT;
+		tree(&c, l[abi].v, l[abi].n);
+		body = load(&c, offsetof(struct seccomp_data, nr));
+		next = jump(&c, BPF_JEQ, c.narrow ? ARCH_COMPAT : ARCH, body, next);
+	}
 	load(&c, offsetof(struct seccomp_data, arch));
 	if (c.full)
 		return err_set(e, E2BIG, "a system call filter of more than %d instructions", BPF_MAXINSNS);
@@ -333,34 +364,43 @@ static const struct seccomp_cond no_namespaces = { 0, SECCOMP_MASKED_EQ, 0, NAME
 static const struct seccomp_cond only_threads = { 0, SECCOMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD | NAMESPACES };
 
 /* Namespaces only with CAP_SYS_ADMIN; clone3 hides its flags behind a pointer, so programs are sent back to clone. */
-static void add_special(struct rules *l, uint64_t caps)
+static void add_special(struct rules *l, enum seccomp_abi abi, uint64_t caps)
 {
+	int nr_personality = syscall_number_in(abi, STR("personality")), nr_socket = syscall_number_in(abi, STR("socket"));
+	int nr_clone = syscall_number_in(abi, STR("clone")), nr_clone3 = syscall_number_in(abi, STR("clone3"));
 	size_t i;
 
 	for (i = 0; i < sizeof personalities / sizeof *personalities; i++)
-		add_if(l, SYS_personality, &personalities[i], SECCOMP_RET_ALLOW);
+		add_if(l, nr_personality, &personalities[i], SECCOMP_RET_ALLOW);
 	for (i = 0; i < sizeof no_families / sizeof *no_families; i++)
-		add_if(l, SYS_socket, &no_families[i], SECCOMP_ERRNO(EPERM));
-	add_rule(l, SYS_socket, SECCOMP_RET_ALLOW);
+		add_if(l, nr_socket, &no_families[i], SECCOMP_ERRNO(EPERM));
+	add_rule(l, nr_socket, SECCOMP_RET_ALLOW);
 	if (caps & CAP_BIT(SYS_ADMIN)) {
-		add_rule(l, SYS_clone, SECCOMP_RET_ALLOW);
-		add_rule(l, SYS_clone3, SECCOMP_RET_ALLOW);
+		add_rule(l, nr_clone, SECCOMP_RET_ALLOW);
+		add_rule(l, nr_clone3, SECCOMP_RET_ALLOW);
 	} else {
-		add_if(l, SYS_clone, &no_namespaces, SECCOMP_RET_ALLOW);
-		add_rule(l, SYS_clone3, SECCOMP_ERRNO(ENOSYS));
+		add_if(l, nr_clone, &no_namespaces, SECCOMP_RET_ALLOW);
+		add_rule(l, nr_clone3, SECCOMP_ERRNO(ENOSYS));
 	}
 }
 
-int seccomp_container_program(struct arena *a, uint64_t caps, struct sock_fprog *out, struct err *e)
+static struct seccomp_policy container_policy(struct arena *a, enum seccomp_abi abi, uint64_t caps)
 {
 	struct rules l = { arena_array(a, NCALLS + 16, sizeof *l.v), 0 };
 	size_t i;
 
 	for (i = 0; i < NCALLS; i++)
 		if (calls[i].who == ALWAYS || (calls[i].who != SPECIAL && calls[i].who & caps))
-			add_rule(&l, calls[i].nr, SECCOMP_RET_ALLOW);
-	add_special(&l, caps);
-	return seccomp_compile(a, l.v, l.n, SECCOMP_ERRNO(EPERM), last_number(), out, e);
+			add_rule(&l, calls[i].nr[abi], SECCOMP_RET_ALLOW);
+	add_special(&l, abi, caps);
+	return (struct seccomp_policy){ l.v, l.n, SECCOMP_ERRNO(EPERM), last_number(abi) };
+}
+
+int seccomp_container_program(struct arena *a, uint64_t caps, struct sock_fprog *out, struct err *e)
+{
+	struct seccomp_policy both[] = { container_policy(a, ABI_NATIVE, caps), container_policy(a, ABI_COMPAT, caps) };
+
+	return seccomp_compile_abis(a, both, ABI_COUNT, out, e);
 }
 
 int seccomp_names_program(struct arena *a, const char *const *names, uint32_t otherwise, struct sock_fprog *out, struct err *e)

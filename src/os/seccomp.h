@@ -1,6 +1,6 @@
 /* System call filters (seccomp(2)): allow-lists compiled to classic BPF as a binary search over the call's number, which is
- * what loading one costs (performance.md section 1.3). Only calls of this machine's own architecture pass; those
- * of another (32-bit, x32) end the process. Used for the roles and for containers. */
+ * what loading one costs (performance.md section 1.3). A filter has rules for the native ABI and may have rules for
+ * the 32-bit one (i386, arm); a call of an ABI without rules ends the process. Used for the roles and for containers. */
 #ifndef OS_SECCOMP_H
 #define OS_SECCOMP_H
 
@@ -13,9 +13,11 @@
 #define SECCOMP_CONDS_MAX 6
 #define SECCOMP_ERRNO(n)  (SECCOMP_RET_ERRNO | (n))
 
+enum seccomp_abi { ABI_NATIVE, ABI_COMPAT, ABI_COUNT };
+
 enum seccomp_op { SECCOMP_EQ, SECCOMP_NE, SECCOMP_LT, SECCOMP_LE, SECCOMP_GT, SECCOMP_GE, SECCOMP_MASKED_EQ };
 
-struct seccomp_cond {                                 /* on a whole 64-bit argument, unsigned */
+struct seccomp_cond {                                 /* on a whole argument, unsigned: 64 bits, or 32 with ABI_COMPAT */
 	uint8_t         arg;                          /* 0..5 */
 	enum seccomp_op op;
 	uint64_t        value;
@@ -35,7 +37,17 @@ struct seccomp_rule {
 int seccomp_compile(struct arena *a, const struct seccomp_rule *rules, size_t n, uint32_t otherwise, int last,
                     struct sock_fprog *out, struct err *e);
 
-/* What Docker 26's default profile allows to a container with these capabilities, without AF_ALG; anything else fails with EPERM. */
+/* The same with one policy for each of the first `nabis` ABIs. With both, x32 calls get ENOSYS, as on Debian's kernels. */
+struct seccomp_policy {
+	const struct seccomp_rule *rules;
+	size_t   n;
+	uint32_t otherwise;
+	int      last;
+};
+int seccomp_compile_abis(struct arena *a, const struct seccomp_policy *policies, size_t nabis, struct sock_fprog *out, struct err *e);
+
+/* What Docker 28's default profile allows to a container with these capabilities, without AF_ALG; anything else fails with EPERM.
+ * The arguments of socketcall(2) are in memory, so they are checked by runtime/socketcall.h. */
 int seccomp_container_program(struct arena *a, uint64_t caps, struct sock_fprog *out, struct err *e);
 
 /* An allow-list by names, NULL-terminated; names that this architecture does not have are skipped. "thread-clone" is clone for
@@ -50,5 +62,6 @@ int seccomp_refused(const struct sock_fprog *p, struct err *e); /* the errno of 
 #define SYSCALL_OTHER_ARCH -1
 #define SYSCALL_UNKNOWN    -2
 int         syscall_number(struct str name);          /* on this architecture, or one of the two above */
+int         syscall_number_in(enum seccomp_abi abi, struct str name);
 
 #endif

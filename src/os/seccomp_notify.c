@@ -1,10 +1,13 @@
 #include "os/seccomp_notify.h"
+#include "base/clock.h"
 #include "os/fd.h"
 #include "os/proc.h"
 #include "os/seccomp.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/audit.h>
+#include <linux/net.h>
 #include <netinet/in.h>
 #include <netpacket/packet.h>
 #include <stdio.h>
@@ -13,6 +16,7 @@
 #include <sys/socket.h>
 #include <sys/syscall.h>
 
+#define REUSE_MS  10                                  /* of an open /proc/TID/mem */
 #define TYPE_MASK 0xf                                 /* of a socket's type; the rest are flags */
 
 #define IS(arg, value) { arg, SECCOMP_MASKED_EQ, value, 0xffffffff } /* of an int the kernel sees the low half */
@@ -22,43 +26,97 @@
 #define PASS           SECCOMP_RET_ALLOW
 #define ASK            SECCOMP_RET_USER_NOTIF
 
-static const struct seccomp_rule rules[] = {
-	{ SYS_sysinfo,           ASK,  ALWAYS },
-	{ SYS_sched_getaffinity, ASK,  IF(IS(0, 0)) },
-	{ SYS_socket,            PASS, IF(IS(0, AF_UNIX)) },
-	{ SYS_socket,            PASS, IF(IS(0, AF_INET),  TYPE_IS(SOCK_STREAM)) },
-	{ SYS_socket,            PASS, IF(IS(0, AF_INET6), TYPE_IS(SOCK_STREAM)) },
-	{ SYS_socket,            PASS, IF(IS(0, AF_INET),  TYPE_IS(SOCK_DGRAM), IS(2, 0)) },
-	{ SYS_socket,            PASS, IF(IS(0, AF_INET6), TYPE_IS(SOCK_DGRAM), IS(2, 0)) },
-	{ SYS_socket,            PASS, IF(IS(0, AF_INET),  TYPE_IS(SOCK_DGRAM), IS(2, IPPROTO_UDP)) },
-	{ SYS_socket,            PASS, IF(IS(0, AF_INET6), TYPE_IS(SOCK_DGRAM), IS(2, IPPROTO_UDP)) },
-	{ SYS_socket,            ASK,  ALWAYS },
-	{ SYS_socketpair,        PASS, IF(IS(0, AF_UNIX)) },
-	{ SYS_socketpair,        ASK,  ALWAYS },
-	{ SYS_setsockopt,        ASK,  IF(IS(1, SOL_PACKET), IS(2, PACKET_RX_RING)) },
-	{ SYS_setsockopt,        ASK,  IF(IS(1, SOL_PACKET), IS(2, PACKET_TX_RING)) },
+#ifndef SECCOMP_IOCTL_NOTIF_SET_FLAGS
+#define SECCOMP_IOCTL_NOTIF_SET_FLAGS      SECCOMP_IOW(4, __u64)
+#define SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP 1UL
+#endif
+
+enum watched { SYSINFO, SOCKET, SOCKETPAIR, SETSOCKOPT, SOCKETCALL, WATCHED };
+
+static int number_of(enum seccomp_abi abi, enum watched call)
+{
+	static const char *const names[WATCHED] = { "sysinfo", "socket", "socketpair", "setsockopt", "socketcall" };
+	static int cache[ABI_COUNT][WATCHED];         /* one thread of a process comes here */
+
+	if (!cache[abi][call])
+		cache[abi][call] = syscall_number_in(abi, str_of(names[call]));
+	return cache[abi][call];
+}
+
+static const struct seccomp_rule rules[] = {          /* with an enum watched in place of the number */
+	{ SYSINFO,    ASK,  ALWAYS },
+	{ SOCKET,     PASS, IF(IS(0, AF_UNIX)) },
+	{ SOCKET,     PASS, IF(IS(0, AF_INET),  TYPE_IS(SOCK_STREAM)) },
+	{ SOCKET,     PASS, IF(IS(0, AF_INET6), TYPE_IS(SOCK_STREAM)) },
+	{ SOCKET,     PASS, IF(IS(0, AF_INET),  TYPE_IS(SOCK_DGRAM), IS(2, 0)) },
+	{ SOCKET,     PASS, IF(IS(0, AF_INET6), TYPE_IS(SOCK_DGRAM), IS(2, 0)) },
+	{ SOCKET,     PASS, IF(IS(0, AF_INET),  TYPE_IS(SOCK_DGRAM), IS(2, IPPROTO_UDP)) },
+	{ SOCKET,     PASS, IF(IS(0, AF_INET6), TYPE_IS(SOCK_DGRAM), IS(2, IPPROTO_UDP)) },
+	{ SOCKET,     ASK,  ALWAYS },
+	{ SOCKETPAIR, PASS, IF(IS(0, AF_UNIX)) },
+	{ SOCKETPAIR, ASK,  ALWAYS },
+	{ SETSOCKOPT, ASK,  IF(IS(1, SOL_PACKET), IS(2, PACKET_RX_RING)) },
+	{ SETSOCKOPT, ASK,  IF(IS(1, SOL_PACKET), IS(2, PACKET_TX_RING)) },
+	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SOCKET)) },
+	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SOCKETPAIR)) },
+	{ SOCKETCALL, ASK,  IF(IS(0, SYS_SETSOCKOPT)) },
 };
+
+#define NRULES (sizeof rules / sizeof *rules)
+
+static struct seccomp_policy policy_of(struct arena *a, enum seccomp_abi abi)
+{
+	struct seccomp_rule *v = arena_new_n(a, struct seccomp_rule, NRULES);
+	size_t n = 0;
+
+	for (size_t i = 0; i < NRULES; i++) {
+		v[n] = rules[i];
+		v[n].nr = number_of(abi, (enum watched)rules[i].nr);
+		n += v[n].nr >= 0;
+	}
+	return (struct seccomp_policy){ v, n, PASS, -1 };
+}
+
+/* What the filter decides for these arguments. */
+static uint32_t action_for(enum watched call, const __u64 arg[6])
+{
+	for (const struct seccomp_rule *r = rules; r < rules + NRULES; r++) {
+		bool holds = r->nr == (int)call;
+
+		for (size_t k = 0; holds && k < r->nconds; k++)
+			holds = (arg[r->conds[k].arg] & r->conds[k].mask) == r->conds[k].value;
+		if (holds)
+			return r->action;
+	}
+	return PASS;
+}
 
 int seccomp_listen(struct err *e)
 {
 	auto_arena a = ARENA_INIT;
+	struct seccomp_policy both[] = { policy_of(&a, ABI_NATIVE), policy_of(&a, ABI_COMPAT) };
 	struct sock_fprog p;
 	long fd;
 
-	if (seccomp_compile(&a, rules, sizeof rules / sizeof *rules, PASS, -1, &p, e))
+	if (seccomp_compile_abis(&a, both, ABI_COUNT, &p, e))
 		return -1;
 	fd = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER, SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV, &p);
 	return fd < 0 ? seccomp_refused(&p, e) : (int)fd;
 }
 
-static struct seccomp_call call_of(int nr, const __u64 arg[6])
+void seccomp_listener_sync(int listener)
 {
-	switch (nr) {
-	case SYS_sysinfo:
+	ioctl(listener, SECCOMP_IOCTL_NOTIF_SET_FLAGS, SECCOMP_USER_NOTIF_FD_SYNC_WAKE_UP);
+}
+
+static struct seccomp_call call_of(enum watched call, const __u64 arg[6])
+{
+	switch (call) {
+	case SYSINFO:
 		return (struct seccomp_call){ .kind = CALL_SYSINFO, .address = arg[0] };
-	case SYS_sched_getaffinity:
-		return (struct seccomp_call){ .kind = CALL_AFFINITY, .room = (uint32_t)arg[1], .address = arg[2] };
-	case SYS_setsockopt:
+	case SOCKETCALL:
+		return (struct seccomp_call){ .kind = CALL_MULTIPLEXED, .subcall = (int)arg[0], .address = arg[1] };
+	case SETSOCKOPT:
 		return (struct seccomp_call){ .kind = CALL_RING, .fd = (int)arg[0], .option = (int)arg[2], .address = arg[3], .room = (uint32_t)arg[4] };
 	default:
 		return (struct seccomp_call){ .kind = CALL_SOCKET, .family = (int)arg[0], .type = arg[1] & TYPE_MASK, .protocol = (int)arg[2] };
@@ -68,12 +126,21 @@ static struct seccomp_call call_of(int nr, const __u64 arg[6])
 int seccomp_call_next(int listener, struct seccomp_call *c)
 {
 	struct seccomp_notif n = { 0 };
+	enum watched call = 0;
+	enum seccomp_abi abi;
 
 	/* ENOENT: the caller was killed meanwhile. Never waits: the descriptor is readable only while somebody does. */
 	if (ioctl(listener, SECCOMP_IOCTL_NOTIF_RECV, &n))
 		return errno == ENOENT || errno == EINTR ? 0 : -1;
-	*c = call_of(n.data.nr, n.data.args);
+	abi = n.data.arch & __AUDIT_ARCH_64BIT ? ABI_NATIVE : ABI_COMPAT;
+	for (int i = 0; abi == ABI_COMPAT && i < 6; i++)
+		n.data.args[i] &= UINT32_MAX;
+	while (call < WATCHED - 1 && number_of(abi, call) != n.data.nr)
+		call++;
+	*c = call_of(call, n.data.args);
+	c->compat = abi == ABI_COMPAT;
 	c->id = n.id;
+	c->site = n.data.instruction_pointer;
 	c->tid = (pid_t)n.pid;
 	return 1;
 }
@@ -114,6 +181,33 @@ int seccomp_call_fd(int proc, int listener, const struct seccomp_call *c)
 	return pidfd < 0 ? -1 : proc_pidfd_getfd(pidfd, c->fd);
 }
 
+int seccomp_call_unpack(int proc, int listener, const struct seccomp_call *c, uint32_t args[SOCKETCALL_ARGS], struct seccomp_call *direct)
+{
+	enum watched call = c->subcall == SYS_SOCKET ? SOCKET : c->subcall == SYS_SOCKETPAIR ? SOCKETPAIR : SETSOCKOPT;
+	size_t n = call == SOCKET ? 3 : call == SOCKETPAIR ? 4 : 5;
+	__u64 wide[6] = { 0 };
+
+	if (!seccomp_call_read(proc, listener, c, args, n * sizeof *args))
+		return -1;
+	for (size_t i = 0; i < n; i++)
+		wide[i] = args[i];
+	*direct = call_of(call, wide);
+	direct->id = c->id;
+	direct->tid = c->tid;
+	direct->address = wide[3];                    /* of the pair, or of the option's value */
+	if (action_for(call, wide) == PASS)
+		direct->kind = CALL_HARMLESS;
+	return number_of(ABI_COMPAT, call);
+}
+
+int seccomp_call_add_fd(int listener, const struct seccomp_call *c, int fd, bool cloexec)
+{
+	struct seccomp_notif_addfd add = { .id = c->id, .srcfd = (uint32_t)fd, .newfd_flags = cloexec ? O_CLOEXEC : 0 };
+	int theirs = ioctl(listener, SECCOMP_IOCTL_NOTIF_ADDFD, &add);
+
+	return theirs < 0 ? -errno : theirs;
+}
+
 static void respond(int listener, struct seccomp_notif_resp r)
 {
 	if (ioctl(listener, SECCOMP_IOCTL_NOTIF_SEND, &r))
@@ -143,4 +237,20 @@ void seccomp_call_answer(int proc, int listener, const struct seccomp_call *c, c
 	else
 		r.val = result;
 	respond(listener, r);
+}
+
+/* The descriptor belongs to an address space, which a thread leaves by execve. A write to one that is gone fails; one that lives on
+ * (after vfork) is told from the new one by the addresses of the call. */
+void seccomp_call_fill(struct seccomp_memory *last, int proc, int listener, const struct seccomp_call *c, const void *p, size_t n)
+{
+	int64_t now = clock_mono_ms();
+	bool repeats = last->call.tid == c->tid && last->call.site == c->site && last->call.address == c->address;
+	bool written = repeats && now - last->opened_ms < REUSE_MS && pwrite(last->fd, p, n, (off_t)c->address) == (ssize_t)n;
+
+	if (!written) {
+		fd_close(&last->fd);
+		*last = (struct seccomp_memory){ callers_file(proc, listener, c, "mem", O_WRONLY), *c, now };
+		written = pwrite(last->fd, p, n, (off_t)c->address) == (ssize_t)n;
+	}
+	respond(listener, (struct seccomp_notif_resp){ .id = c->id, .error = written ? 0 : -EFAULT });
 }

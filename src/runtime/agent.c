@@ -5,8 +5,10 @@
 #include "os/ns.h"
 #include "os/path.h"
 #include "os/proc.h"
+#include "os/timens.h"
 #include "runtime/held.h"
 #include "runtime/shim_call.h"
+#include "runtime/socketcall.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,7 +20,7 @@
 #include <sys/socket.h>
 
 struct agent_call {
-	char   kind;                                  /* 'I' init: a blank agent's runtime_spec follows; 'X' exec: an exec_spec; 'E' enter */
+	char   kind;                                  /* 'I' init: a blank agent's runtime_spec follows; 'X' exec: an exec_spec; 'E' enter; 'S' socketcall.h */
 	char   title[80];
 };
 
@@ -77,12 +79,25 @@ static pid_t clone_apart(uint64_t flags, struct err *e)
 	return pid;
 }
 
+/* For init and all execs. Containers that share processes share a boot time, for no process may be older than that. On failure
+ * they keep the machine's, and /proc says so throughout. */
+static void choose_boot_time(const struct runtime_spec *s)
+{
+	struct err ignored;
+
+	if (s->pid_pid)
+		join(s->pid_pid, "time", &ignored);
+	else if (s->cpu_view && !s->pid_host)
+		timens_boot_now(&ignored);
+}
+
 static void spawn_init(int sock, const struct runtime_spec *s, const struct start_io *io)
 {
 	bool joins = s->net == NET_JOIN || s->ipc_pid || s->pid_pid || s->userns_pid;
 	struct err e = { 0 };
 	pid_t pid;
 
+	choose_boot_time(s);
 	if (joins) {
 		/* setns would change this process for good, so somebody else goes: also a child of our parent, which reaps it. */
 		pid = proc_clone(CLONE_PARENT, -1, NULL, &e);
@@ -159,6 +174,8 @@ static void stand_in_exec(int sock, const struct agent_call *call, struct str re
 	if (pid)
 		return;
 	signal(SIGCHLD, SIG_DFL);
+	if (nfds == 6)
+		timens_enter(fds[1]);                 /* fails where it was entered with the rest */
 	if (nfds == 6 && ns_enter(fds[1], CLONE_NEWPID, &e) == 0)
 		spawn_exec(sock, call, rec, fds, nfds);
 	else
@@ -199,7 +216,7 @@ static _Noreturn void agent_main(int sock, const struct runtime_spec *s, const s
 {
 	static _Alignas(4096) char buf[sizeof(struct agent_call) + SHIM_MSG_MAX]; /* .bss: only the pages that are used exist */
 	struct err outside = { 0 };                   /* why it could not enter the container */
-	bool pid_entered = false;
+	bool pid_entered = false, inside = false;
 
 	if (!stand_in)
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -229,10 +246,15 @@ static _Noreturn void agent_main(int sock, const struct runtime_spec *s, const s
 		} else if (call->kind == 'E') {
 			if (nfds != 1)
 				_exit(1);
+			if (stand_in)
+				timens_enter(fds[0]);         /* first: it belongs to the machine's user namespace */
 			/* It may be ending; else better no exec than one by root. */
-			pid_entered = agent_enter(fds[0], &outside) == 0 && (stand_in || ns_enter(fds[0], CLONE_NEWPID, &outside) == 0);
+			inside = agent_enter(fds[0], &outside) == 0;
+			pid_entered = inside && (stand_in || ns_enter(fds[0], CLONE_NEWPID, &outside) == 0);
 			if (!stand_in)
 				prctl(PR_SET_PDEATHSIG, SIGKILL); /* other rights, so it was forgotten */
+		} else if (call->kind == 'S' && inside && nfds == 1) {
+			socketcall_serve(fds[0]);
 		} else if (call->kind == 'X' && outside.code) {
 			reply(sock, -1, &outside);
 		} else if (call->kind == 'X' && stand_in) {
@@ -358,6 +380,11 @@ pid_t agent_spawn_init(struct agent *g, const struct runtime_spec *s, const stru
 void agent_settle(struct agent *g, int pidfd)
 {
 	fd_send(g->sock, &(struct agent_call){ .kind = 'E' }, sizeof(struct agent_call), &pidfd, 1, NULL);
+}
+
+int agent_socketcall(struct agent *g, int conn)
+{
+	return fd_send(g->sock, &(struct agent_call){ .kind = 'S' }, sizeof(struct agent_call), &conn, 1, NULL);
 }
 
 pid_t agent_spawn_exec(struct agent *g, const struct exec_spec *x, const struct start_io *io, int pidfd, int *fate, struct err *e)

@@ -1,19 +1,21 @@
 #include "runtime/procview_text.h"
+#include "os/cpuset.h"
 
 #include <math.h>
+#include <stdio.h>
 #include <string.h>
 
 #define TICK_NS   10000000ull                         /* USER_HZ is 100 */
 #define SECOND_NS 1000000000ll
 
 const char *const procview_names[VIEW_FILES] = {
-	"meminfo", "cpuinfo", "stat", "uptime", "loadavg", "swaps", "diskstats", "cpu_online", "cpu_present",
+	"meminfo", "cpuinfo", "stat", "loadavg", "swaps", "diskstats", "cpu_online", "cpu_present",
 };
 
 /* Not /sys/devices/system/cpu/possible: per-CPU data is sized by it and indexed by the number of the CPU a thread runs on
  * (librseq, TCMalloc, liburcu), which may be any of the machine's. */
 const char *const procview_paths[VIEW_FILES] = {
-	"proc/meminfo", "proc/cpuinfo", "proc/stat", "proc/uptime", "proc/loadavg", "proc/swaps", "proc/diskstats",
+	"proc/meminfo", "proc/cpuinfo", "proc/stat", "proc/loadavg", "proc/swaps", "proc/diskstats",
 	"sys/devices/system/cpu/online", "sys/devices/system/cpu/present",
 };
 
@@ -29,10 +31,8 @@ static uint64_t less(uint64_t a, uint64_t b)          /* a - b, at least 0 */
 
 uint64_t procview_cpus(const struct procview_numbers *n)
 {
-	uint64_t cpus = n->cg.cpus ? n->cg.cpus : n->machine_cpus;
+	uint64_t cpus = (uint64_t)CPU_COUNT(&n->cg.cpus);
 
-	if (n->cg.cpu_quota_us && n->cg.cpu_period_us)
-		cpus = least(cpus, (n->cg.cpu_quota_us + n->cg.cpu_period_us - 1) / n->cg.cpu_period_us);
 	return cpus ? cpus : 1;
 }
 
@@ -75,15 +75,16 @@ static uint64_t running(const struct procview_numbers *n, const struct procview_
 	return r < 1 ? 1 : n->cg.pids && r > n->cg.pids ? n->cg.pids : r; /* who reads this runs */
 }
 
-static void kb(struct buf *out, const char *name, uint64_t bytes)
+static void kb(struct buf *out, const char *name, int width, uint64_t bytes)
 {
-	buf_printf(out, "%s:%*s%8llu kB\n", name, 15 - (int)strlen(name), "", (unsigned long long)(bytes >> 10));
+	buf_printf(out, "%s:%*s%*llu kB\n", name, 15 - (int)strlen(name), "", width, (unsigned long long)(bytes >> 10));
 }
 
 static void meminfo(const struct procview_numbers *n, struct buf *out)
 {
 	const struct cgroup_stats *c = &n->cg;
 	uint64_t total = memory_total(n), unused = less(total, c->memory), swap = swap_total(n);
+	int digits = snprintf(NULL, 0, "%llu", (unsigned long long)((total + swap) >> 10)); /* so lines stay in place for who reads in pieces */
 	const struct { const char *name; uint64_t bytes; } lines[] = {
 		{ "MemTotal", total }, { "MemFree", unused }, { "MemAvailable", least(total, unused + c->active_file + c->inactive_file) },
 		{ "Buffers", 0 }, { "Cached", c->file }, { "SwapCached", 0 }, { "Active", c->active_anon + c->active_file },
@@ -96,13 +97,14 @@ static void meminfo(const struct procview_numbers *n, struct buf *out)
 	};
 
 	for (size_t i = 0; i < sizeof lines / sizeof *lines; i++)
-		kb(out, lines[i].name, lines[i].bytes);
+		kb(out, lines[i].name, digits > 8 ? digits : 8, lines[i].bytes);
 }
 
-/* As many blocks of the machine's file as there are CPUs, counted from 0. */
+/* The blocks of the machine's file that describe the container's CPUs. */
 static void cpuinfo(const struct procview_numbers *n, struct str text, struct buf *out)
 {
-	uint64_t cpus = procview_cpus(n), block = 0;
+	uint64_t cpus = procview_cpus(n);
+	bool shown = true;
 	struct str line;
 
 	while (str_next(&text, '\n', &line)) {
@@ -112,13 +114,13 @@ static void cpuinfo(const struct procview_numbers *n, struct str text, struct bu
 		str_cut(line, ':', &name, &value);
 		value = str_trim(value);
 		name = str_trim(name);
-		if (str_is(name, "processor") && block++ == cpus)
-			return;
+		if (str_is(name, "processor") && str_to_u64(value, &v))
+			shown = CPU_ISSET(v, &n->cg.cpus);
 		if (line.n == 0 && text.n == 0)
 			return;
-		if (str_is(name, "processor"))
-			buf_printf(out, "processor\t: %llu\n", (unsigned long long)(block - 1));
-		else if ((str_is(name, "siblings") || str_is(name, "cpu cores")) && str_to_u64(value, &v) && v > cpus)
+		if (!shown)
+			continue;
+		if ((str_is(name, "siblings") || str_is(name, "cpu cores")) && str_to_u64(value, &v) && v > cpus)
 			buf_printf(out, "%.*s\t: %llu\n", STR_ARG(name), (unsigned long long)cpus);
 		else
 			buf_printf(out, "%.*s\n", STR_ARG(line));
@@ -142,9 +144,11 @@ static void stat(const struct procview_numbers *n, const struct procview_memory 
 
 	buf_puts(out, "cpu ");
 	stat_cpu(out, n, m, 0, 1);
-	for (uint64_t i = 0; i < cpus; i++) {
-		buf_printf(out, "cpu%llu", (unsigned long long)i);
-		stat_cpu(out, n, m, i, cpus);
+	for (size_t cpu = 0, i = 0; cpu < CPUS_MAX; cpu++) {
+		if (!CPU_ISSET(cpu, &n->cg.cpus))
+			continue;
+		buf_printf(out, "cpu%zu", cpu);
+		stat_cpu(out, n, m, i++, cpus);
 	}
 	buf_printf(out, "intr 0\nctxt 0\nbtime %lld\nprocesses %llu\nprocs_running %llu\nprocs_blocked 0\nsoftirq 0 0 0 0 0 0 0 0 0 0 0\n",
 		(long long)n->started_wall_s, (unsigned long long)n->cg.pids, (unsigned long long)running(n, m));
@@ -173,15 +177,8 @@ static void diskstats(const struct procview_numbers *n, struct buf *out)
 	}
 }
 
-static void seconds(struct buf *out, uint64_t ns)
-{
-	buf_printf(out, "%llu.%02llu", (unsigned long long)(ns / SECOND_NS), (unsigned long long)(ns % SECOND_NS / TICK_NS));
-}
-
 void procview_render(enum procview_file file, const struct procview_numbers *n, const struct procview_memory *m, struct str text, struct buf *out)
 {
-	uint64_t cpus = procview_cpus(n);
-
 	switch (file) {
 	case VIEW_MEMINFO:
 		meminfo(n, out);
@@ -191,12 +188,6 @@ void procview_render(enum procview_file file, const struct procview_numbers *n, 
 		break;
 	case VIEW_STAT:
 		stat(n, m, out);
-		break;
-	case VIEW_UPTIME:
-		seconds(out, (uint64_t)n->uptime_ns);
-		buf_char(out, ' ');
-		seconds(out, m->idle_ns);
-		buf_char(out, '\n');
 		break;
 	case VIEW_LOADAVG:
 		buf_printf(out, "%.2f %.2f %.2f %llu/%llu %llu\n", m->load[0], m->load[1], m->load[2], (unsigned long long)running(n, m),
@@ -210,10 +201,8 @@ void procview_render(enum procview_file file, const struct procview_numbers *n, 
 		break;
 	case VIEW_CPU_ONLINE:
 	case VIEW_CPU_PRESENT:
-		if (cpus > 1)
-			buf_printf(out, "0-%llu\n", (unsigned long long)(cpus - 1));
-		else
-			buf_puts(out, "0\n");
+		cpuset_format(&n->cg.cpus, out);
+		buf_char(out, '\n');
 		break;
 	case VIEW_FILES:
 		break;
@@ -224,27 +213,18 @@ void procview_sysinfo(const struct procview_numbers *n, const struct procview_me
 {
 	uint64_t total = memory_total(n), swap = swap_total(n);
 
-	*out = (struct sysinfo){ .uptime = (unsigned long)(n->uptime_ns / SECOND_NS), .totalram = total, .freeram = less(total, n->cg.memory),
+	*out = (struct sysinfo){ .uptime = (unsigned long)((n->uptime_ns + SECOND_NS - 1) / SECOND_NS), .totalram = total, .freeram = less(total, n->cg.memory),
 		.sharedram = n->cg.shmem, .totalswap = swap, .freeswap = less(swap, n->cg.swap), .mem_unit = 1,
 		.procs = (unsigned short)least(n->cg.pids, 65535) };
 	for (int i = 0; i < 3; i++)
 		out->loads[i] = (unsigned long)(m->load[i] * (1 << SI_LOAD_SHIFT));
 }
 
-void procview_affinity(uint8_t *mask, size_t bytes, uint64_t want, uint32_t seed)
+struct sysinfo32 procview_sysinfo32(const struct sysinfo *in)
 {
-	uint64_t have = 0, at = 0, first;
+	int shift = (in->totalram | in->totalswap) >> 32 ? 12 : 0; /* the kernel too counts pages when bytes do not fit */
 
-	for (size_t i = 0; i < bytes; i++)
-		have += (uint64_t)__builtin_popcount(mask[i]);
-	if (have <= want)
-		return;
-	first = seed % have;
-	for (size_t i = 0; i < bytes * 8; i++)
-		if (mask[i / 8] & (1 << i % 8)) {
-			uint64_t place = (at++ + have - first) % have;
-
-			if (place >= want)
-				mask[i / 8] &= (uint8_t)~(1 << i % 8);
-		}
+	return (struct sysinfo32){ .uptime = in->uptime, .loads = { in->loads[0], in->loads[1], in->loads[2] },
+		.totalram = in->totalram >> shift, .freeram = in->freeram >> shift, .sharedram = in->sharedram >> shift,
+		.totalswap = in->totalswap >> shift, .freeswap = in->freeswap >> shift, .procs = in->procs, .mem_unit = 1u << shift };
 }

@@ -9,7 +9,7 @@
 #include <sys/sysinfo.h>
 
 enum procview_file {
-	VIEW_MEMINFO, VIEW_CPUINFO, VIEW_STAT, VIEW_UPTIME, VIEW_LOADAVG, VIEW_SWAPS, VIEW_DISKSTATS, VIEW_CPU_ONLINE, VIEW_CPU_PRESENT,
+	VIEW_MEMINFO, VIEW_CPUINFO, VIEW_STAT, VIEW_LOADAVG, VIEW_SWAPS, VIEW_DISKSTATS, VIEW_CPU_ONLINE, VIEW_CPU_PRESENT,
 	VIEW_FILES,
 };
 extern const char *const procview_names[VIEW_FILES];      /* in the served file system */
@@ -18,7 +18,7 @@ extern const char *const procview_paths[VIEW_FILES];      /* where the container
 struct procview_numbers {
 	struct cgroup_stats cg;
 	int64_t  swap;                                /* bytes that were asked for: where the kernel does not account swap */
-	uint64_t machine_memory, machine_swap, machine_cpus;
+	uint64_t machine_memory, machine_swap;
 	int64_t  uptime_ns, started_wall_s;
 	char     disk_names[CGROUP_DISKS][32];
 };
@@ -32,7 +32,7 @@ struct procview_memory {
 	uint64_t idle_ns;                             /* never shown less than before */
 };
 
-uint64_t procview_cpus(const struct procview_numbers *n);     /* whole CPUs that the limits allow, at least 1 */
+uint64_t procview_cpus(const struct procview_numbers *n);     /* in its cpuset, at least 1 */
 void procview_advance(struct procview_memory *m, const struct procview_numbers *n); /* before rendering */
 
 /* `cpuinfo` is the machine's file, for VIEW_CPUINFO. */
@@ -40,8 +40,11 @@ void procview_render(enum procview_file file, const struct procview_numbers *n, 
 
 void procview_sysinfo(const struct procview_numbers *n, const struct procview_memory *m, struct sysinfo *out);
 
-/* Keeps `want` of the CPUs in a mask of `bytes`; which ones depends on `seed`, so that programs which bind their threads to
- * what they see do not all choose the same CPUs. */
-void procview_affinity(uint8_t *mask, size_t bytes, uint64_t want, uint32_t seed);
+struct sysinfo32 {                                    /* as 32-bit programs have it */
+	uint32_t uptime, loads[3], totalram, freeram, sharedram, bufferram, totalswap, freeswap;
+	uint16_t procs, pad;
+	uint32_t totalhigh, freehigh, mem_unit;
+};
+struct sysinfo32 procview_sysinfo32(const struct sysinfo *in); /* of procview_sysinfo()'s result */
 
 #endif

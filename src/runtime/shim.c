@@ -121,7 +121,6 @@ static void reap(struct shim *s)
 	while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
 		struct list *p, *tmp;
 
-		procview_reaped(s->view, pid);
 		if (pid == s->main.pid) {
 			task_exited(s, &s->main, proc_exit_code(status));
 			continue;
@@ -163,7 +162,7 @@ static int tend(struct shim *s)
 {
 	struct list *p, *tmp;
 	bool pending = false;
-	int view_ms = shim_view_tend(s), health_ms = shim_health_tend(s);
+	int health_ms = shim_health_tend(s);
 
 	if (s->main.exited && !s->main.ended) {
 		task_drain(s, &s->main);
@@ -177,7 +176,7 @@ static int tend(struct shim *s)
 			task_drain(s, t);
 		}
 	}
-	return sooner(pending ? 50 : -1, sooner(view_ms, health_ms));
+	return sooner(pending ? 50 : -1, health_ms);
 }
 
 static bool finished(struct shim *s)
@@ -224,7 +223,7 @@ static void settle(struct shim *s)
 	/* How much it has to do is for the container to say, beyond the share of that: it must not come before the node's roles. */
 	setpriority(PRIO_PROCESS, 0, 10);
 	fd_close(&s->rt->held.containers);
-	if (shim_confine(s->spec, s->dir, &e) == 0 && procview_thread(s->view, &e) == 0)
+	if (shim_confine(s->spec, s->dir, &e) == 0 && procview_thread(s->view, s->main.pid, &e) == 0)
 		return;
 	jsonlog_write(&s->log, 1, e.msg, strlen(e.msg));
 	proc_pidfd_signal(s->pidfd, SIGKILL, NULL);

@@ -84,7 +84,7 @@ struct shim {
 	int             pidfd;
 	struct procview    *view;
 	struct list     listeners;
-	bool            view_paused;
+	struct source   responder;                    /* the socket to that thread; fd -1: not started */
 	struct jsonlog  log;
 	bool            exit_sent, acked, dismissed, oom;
 	int             null;                         /* as in shim_start */
@@ -111,7 +111,6 @@ void attach_finish(struct shim *s, struct attach *a); /* no more output: flush a
 /* shim_view.c */
 void shim_view_start(struct shim *s, int listener);   /* -1: none */
 void shim_view_listen(struct shim *s, int listener);  /* owns it */
-int  shim_view_tend(struct shim *s);                  /* milliseconds until it wants to be called again, or -1 */
 
 /* shim_health.c */
 void shim_health_start(struct shim *s);

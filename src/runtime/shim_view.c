@@ -1,41 +1,50 @@
-/* The view's calls in the shim's loop. A container that asks without pause is answered at the speed of procview.h's windows. */
+/* Seccomp listeners wait in the shim's loop until their first call, and then move to the responder thread (responder.h). */
 #include "runtime/shim.h"
 #include "os/fd.h"
 #include "os/seccomp_notify.h"
+#include "runtime/responder.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 
-static void watch(struct shim *s)
+/* Only this thread knows the current agent. Without one the call fails, and the node starts another for the next. */
+static void relay_to_agent(struct shim *s, struct source *src, uint32_t events)
 {
-	struct list *p, *tmp;
+	auto_fd conn = -1;
+	size_t nfds = 1;
+	char byte;
 
-	list_each(p, tmp, &s->listeners)
-		source_set(s, &list_entry(p, struct shim_listener, link)->io, s->view_paused ? 0 : EPOLLIN);
+	(void)events;
+	if (fd_recv(src->fd, &byte, 1, &conn, &nfds, NULL) <= 0 || nfds != 1 || s->main.exited)
+		return;
+	if (agent_socketcall(&s->agent, conn) && errno == EPIPE)
+		fd_close(&s->agent.sock);
+	if (s->agent.sock < 0)
+		shim_conn_broadcast(s, &(struct runtime_event){ .kind = EVENT_HELPER_GONE, .id = str_of(s->id), .gen = s->spec->gen });
 }
 
-int shim_view_tend(struct shim *s)
+static int move_to_responder(struct shim *s, int listener)
 {
-	int left = procview_pause_ms(s->view);
-
-	if (s->view_paused != (left > 0)) {
-		s->view_paused = left > 0;
-		watch(s);
-	}
-	return left > 0 ? left : -1;
+	if (s->responder.fd < 0)
+		s->responder.fd = responder_start(s->view, s->spec);
+	source_set(s, &s->responder, EPOLLIN);
+	return fd_send(s->responder.fd, "", 1, &listener, 1, NULL);
 }
 
 static void call_ready(struct shim *s, struct source *src, uint32_t events)
 {
-	if (events & EPOLLIN) {
-		procview_answer(s->view, src->fd);
-	} else if (events & (EPOLLHUP | EPOLLERR)) {  /* the last who could call has ended */
-		struct shim_listener *l = src->owner;
+	struct shim_listener *l = src->owner;
+	struct seccomp_call c;
 
-		source_close(s, src);
-		list_remove(&l->link);
-		free(l);
+	if ((events & EPOLLIN) && move_to_responder(s, src->fd)) {
+		if (seccomp_call_next(src->fd, &c) == 1)
+			seccomp_call_answer(-1, src->fd, &c, NULL, 0, -ENOMEM);
+		return;                               /* the next call tries again */
 	}
+	source_close(s, src);                         /* moved, or the last who could call has ended */
+	list_remove(&l->link);
+	free(l);
 }
 
 void shim_view_listen(struct shim *s, int listener)
@@ -54,6 +63,7 @@ void shim_view_listen(struct shim *s, int listener)
 void shim_view_start(struct shim *s, int listener)
 {
 	list_init(&s->listeners);
+	s->responder = (struct source){ .fd = -1, .ready = relay_to_agent };
 	if (listener >= 0)
 		shim_view_listen(s, listener);
 }

@@ -1,15 +1,17 @@
-/* How long a container waits for what it asks of the machine: build/bench/procview, run inside one. Prints the median and the longest
- * of 1,000 calls; the aim is 1 ms. A file of the kernel's own stands beside for comparison. */
+/* What it costs to ask about the machine; run inside a container and outside. Prints "NAME MICROSECONDS" for each call: the mean
+ * of a tight loop, and of several such loops the median. */
 #include "base/clock.h"
 
 #include <fcntl.h>
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-#define ROUNDS 1000
+#define ROUNDS 7
+#define CALLS  3000
 
 static int read_file(const char *path)
 {
@@ -20,7 +22,7 @@ static int read_file(const char *path)
 	while (fd >= 0 && (n = read(fd, text, sizeof text)) > 0)
 		sum += n;
 	close(fd);
-	return fd >= 0 && sum >= 0;
+	return fd >= 0 && sum > 0;
 }
 
 static int call_sysinfo(const char *unused)
@@ -39,6 +41,12 @@ static int call_affinity(const char *unused)
 	return sched_getaffinity(0, sizeof set, &set) == 0;
 }
 
+static int call_netlink(const char *unused)
+{
+	(void)unused;
+	return close(socket(AF_NETLINK, SOCK_RAW, 0)) == 0;
+}
+
 static int by_time(const void *a, const void *b)
 {
 	const int64_t *x = a, *y = b;
@@ -46,30 +54,34 @@ static int by_time(const void *a, const void *b)
 	return *x < *y ? -1 : *x > *y;
 }
 
-static void measure(const char *name, int (*f)(const char *))
+static void measure(const char *name, int (*f)(const char *), const char *path)
 {
-	static int64_t took[ROUNDS];
-	int failed = 0;
+	int64_t took[ROUNDS];
 
 	for (int i = 0; i < ROUNDS; i++) {
 		int64_t at = clock_mono_ns();
 
-		failed += !f(name);
+		for (int k = 0; k < CALLS; k++)
+			if (!f(path)) {
+				perror(name);
+				exit(1);
+			}
 		took[i] = clock_mono_ns() - at;
-		usleep(200);                          /* so that the throttle of a busy reader is not what is measured */
 	}
 	qsort(took, ROUNDS, sizeof *took, by_time);
-	printf("%-36s median %6.1f us  longest %7.1f us  failed %d\n", name, (double)took[ROUNDS / 2] / 1000, (double)took[ROUNDS - 1] / 1000, failed);
+	printf("%s %.2f\n", name, (double)took[ROUNDS / 2] / CALLS / 1000);
 }
 
 int main(void)
 {
-	static const char *const files[] = { "/proc/meminfo", "/proc/cpuinfo", "/proc/stat", "/proc/uptime", "/proc/loadavg",
-		"/proc/swaps", "/proc/diskstats", "/sys/devices/system/cpu/online", "/proc/version" };
-
-	for (size_t i = 0; i < sizeof files / sizeof *files; i++)
-		measure(files[i], read_file);
-	measure("sysinfo(2)", call_sysinfo);
-	measure("sched_getaffinity(2)", call_affinity);
+	measure("sched_getaffinity", call_affinity, NULL);
+	measure("sysinfo", call_sysinfo, NULL);
+	measure("netlink-socket", call_netlink, NULL);
+	measure("meminfo", read_file, "/proc/meminfo");
+	measure("cpuinfo", read_file, "/proc/cpuinfo");
+	measure("stat", read_file, "/proc/stat");
+	measure("uptime", read_file, "/proc/uptime");
+	measure("loadavg", read_file, "/proc/loadavg");
+	measure("cpu/online", read_file, "/sys/devices/system/cpu/online");
 	return 0;
 }

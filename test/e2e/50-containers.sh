@@ -67,7 +67,7 @@ test_memory_limit_is_seen_and_holds() {
 test_a_container_sees_its_share_of_the_machine() {
 	docker run -d --name share -m 128m --cpus 1 busybox sleep 100 >/dev/null
 	is "$(docker exec share free -k | awk 'NR > 1 {print $2}' | xargs)" "131072 524288" "memory and swap of an exec"
-	is "$(docker exec share sh -c 'nproc; cat /sys/devices/system/cpu/online; grep -c ^processor /proc/cpuinfo' | xargs)" "1 0 1"
+	is "$(docker exec share sh -c 'nproc; grep -cx "[0-9]*" /sys/devices/system/cpu/online; grep -c ^processor /proc/cpuinfo' | xargs)" "1 1 1"
 	has "$(docker exec share uptime)" "up 0 min"
 	is "$(docker exec share sh -c 'cut -d. -f1 /proc/uptime' | awk '{print ($1 < 30)}')" 1 "seconds up"
 	is "$(docker exec share top -bn1 | awk '/^Mem:/ {print $2 + $4}')" 131072 "memory in top"
@@ -86,7 +86,7 @@ test_a_container_sees_its_share_of_the_machine() {
 # sendfile(2) into a pipe holds the pipe while it waits for what it reads: the shim has to answer it without that pipe.
 test_what_is_seen_of_the_machine_can_be_sent_into_a_pipe() {
 	local init shim
-	docker run -d --name piped busybox sh -c 'trap go=1 USR1; cat /proc/uptime >/dev/null; exec 3</proc/meminfo; echo ready; until [ "$go" ]; do sleep 0.1; done
+	docker run -d --name piped busybox sh -c 'trap go=1 USR1; cat /proc/loadavg >/dev/null; exec 3</proc/meminfo; echo ready; until [ "$go" ]; do sleep 0.1; done
 		echo one; cat <&3; echo two; exec sleep 100' >/dev/null
 	init=$(inspect piped '{{.State.Pid}}')
 	shim=$(awk '/^PPid:/ { print $2 }' "/proc/$init/status")
@@ -141,7 +141,7 @@ test_read_only_tmpfs_shm() {
 }
 
 test_ulimits_and_sysctls() {
-	is "$(run sh -c 'ulimit -Sn; ulimit -Hn' | xargs)" "1024 $(ulimit -Hn)" "files of a container, as serve was started"
+	is "$(run sh -c 'ulimit -Sn; ulimit -Hn' | xargs)" "$(($(ulimit -Hn) < 1 << 20 ? $(ulimit -Hn) : 1 << 20)) $(ulimit -Hn)" "files of a container"
 	[ "$(awk '/^Max open files/ { print $4 }' "/proc/$(role_pid node)/limits")" -gt 1024 ] || fail "the node keeps to 1,024 files"
 	is "$(docker run --rm --ulimit nofile=100:200 busybox sh -c 'ulimit -Sn; ulimit -Hn' | xargs)" "100 200"
 	is "$(docker run --rm --sysctl net.ipv4.ip_local_port_range='2000 3000' busybox cat /proc/sys/net/ipv4/ip_local_port_range | xargs)" "2000 3000"

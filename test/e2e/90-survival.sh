@@ -406,7 +406,7 @@ test_a_pause_that_is_given_up_leaves_nothing_frozen() {
 # What an exec is inside: its rights, namespaces, groups, limits, environment.
 exec_is() { # NAME
 	docker exec "$1" sh -c 'grep -E "^(Uid|Gid|Groups|NoNewPrivs|Seccomp|Cap)" /proc/self/status
-		for ns in cgroup ipc mnt net pid user uts; do readlink /proc/self/ns/$ns; done
+		for ns in cgroup ipc mnt net pid time user uts; do readlink /proc/self/ns/$ns; done
 		cat /proc/self/cgroup /proc/self/oom_score_adj /proc/self/limits; umask; pwd; env | sort; ls /proc/self/fd | wc -l'
 }
 

@@ -35,3 +35,15 @@ TEST(queues_of_sockets_may_have_most_of_the_memory)
 	CHECK_STR(raised("udp_mem", "3\t4\t999999999999\n"), arena_printf(&arena, "%ld %ld 999999999999\n", 4 * eighth, 5 * eighth));
 	CHECK_STR(raised("udp_mem", "3\t4\n"), "3\t4\n");
 }
+
+TEST(a_process_may_have_as_many_mappings_as_elasticsearch_wants)
+{
+	auto_fd sys = open(test_dir(), O_PATH | O_DIRECTORY | O_CLOEXEC);
+	auto_fd vm = path_mkdirs(sys, "vm", 0755, &err);
+	struct str now;
+
+	REQUIRE_OK(path_write(vm, "max_map_count", STR("65530\n"), 0644, false, &err), err);
+	machine_raise_counts(test_dir());
+	REQUIRE_OK(path_read(&arena, vm, "max_map_count", 100, &now, &err), err);
+	CHECK_STR(now, "1048576\n");
+}

@@ -193,7 +193,8 @@ TEST(far_jumps_reach)
 TEST(the_profile_of_containers)
 {
 	const uint32_t eperm = SECCOMP_ERRNO(EPERM);
-	static const char *const yes[] = { "read", "openat", "execve", "mknodat", "setuid", "futex_waitv", "openat2", "ptrace", "landlock_add_rule" };
+	static const char *const yes[] = { "read", "openat", "execve", "mknodat", "setuid", "futex_waitv", "openat2", "ptrace", "landlock_add_rule",
+		"mseal", "statmount", "listmount", "getxattrat", "removexattrat" };
 	static const char *const no[] = { "keyctl", "add_key", "kexec_load", "io_uring_setup", "userfaultfd", "pivot_root", "swapon", "move_pages" };
 	static const struct { const char *name; int cap; } with[] = {
 		{ "mount", CAPNUM_SYS_ADMIN }, { "unshare", CAPNUM_SYS_ADMIN }, { "setns", CAPNUM_SYS_ADMIN }, { "bpf", CAPNUM_BPF },
@@ -229,8 +230,10 @@ TEST(the_profile_of_containers)
 	CHECK_INT(call(SYS_personality, 0x40000), eperm);
 	CHECK_INT(call(5000, 0), SECCOMP_ERRNO(ENOSYS));
 #ifdef __x86_64__
-	CHECK(call(0x40000000 | SYS_read, 0) == KILL);
-	CHECK(run(AUDIT_ARCH_I386, 3, 0, 0) == KILL);
+	CHECK_INT(call(0x40000000 | SYS_read, 0), SECCOMP_ERRNO(ENOSYS));
+	CHECK_INT(run(AUDIT_ARCH_I386, 192, 0, 0), ALLOW);                /* mmap2 */
+	CHECK_INT(run(AUDIT_ARCH_I386, 22, 0, 0), eperm);                 /* umount */
+	CHECK_INT(run(AUDIT_ARCH_I386, 136, UINT64_MAX << 32, 0), ALLOW); /* personality: the upper half is ignored */
 #endif
 	for (i = 0; i < sizeof with / sizeof *with; i++) {
 		REQUIRE_OK(seccomp_container_program(&arena, ~(UINT64_C(1) << with[i].cap) & CAPS_DEFAULT, &prog, &err), err);
@@ -241,6 +244,28 @@ TEST(the_profile_of_containers)
 	REQUIRE_OK(seccomp_container_program(&arena, CAP_BIT(SYS_ADMIN), &prog, &err), err);
 	CHECK_INT(call(SYS_clone, CLONE_NEWUSER), ALLOW);
 	CHECK_INT(call(SYS_clone3, 0), ALLOW);
+}
+
+TEST(both_abis_have_the_same_rules)
+{
+	static const char *const names[] = {
+#define S(name, ...) #name,
+#include "os/syscalls.h"
+#undef S
+	};
+	static const uint64_t args[] = { 0, AF_ALG, AF_VSOCK, CLONE_NEWUSER };
+	uint32_t compat_arch = ARCH == AUDIT_ARCH_X86_64 ? AUDIT_ARCH_I386 : AUDIT_ARCH_ARM;
+
+	for (int round = 0; round < 8; round++) {
+		REQUIRE_OK(seccomp_container_program(&arena, round ? test_rand() : CAPS_DEFAULT, &prog, &err), err);
+		for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+			int native = syscall_number(str_of(names[i])), compat = syscall_number_in(ABI_COMPAT, str_of(names[i]));
+
+			for (size_t k = 0; native >= 0 && compat >= 0 && k < sizeof args / sizeof *args; k++)
+				if (call(native, args[k]) != run(compat_arch, compat, args[k], 0))
+					test_failed(__FILE__, __LINE__, "%s differs", names[i]);
+		}
+	}
 }
 
 static int status_of(void (*child)(void))

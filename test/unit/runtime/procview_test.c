@@ -1,5 +1,6 @@
 /* What a container sees of its share: from files of control groups of both versions to the text of /proc. */
 #include "os/cgroup_v.h"
+#include "os/cpuset.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "runtime/procview_text.h"
@@ -55,7 +56,7 @@ static bool line_is(struct str all, const char *name, const char *want)
 
 static struct procview_numbers numbers(void)
 {
-	return (struct procview_numbers){ .machine_memory = 64ull << 30, .machine_swap = 1 << 30, .machine_cpus = 8, .uptime_ns = 100000000000ll,
+	return (struct procview_numbers){ .machine_memory = 64ull << 30, .machine_swap = 1 << 30, .cg.cpus = cpuset_parse(STR("0-7")), .uptime_ns = 100000000000ll,
 		.started_wall_s = 1700000000 };
 }
 
@@ -66,7 +67,7 @@ TEST(cgroup_version_1)
 		{ "memory.memsw.usage_in_bytes", "68157440\n" }, { "memory.memsw.limit_in_bytes", "671088640\n" },
 		{ "memory.stat", "cache 1\nrss 2\ntotal_cache 33554432\ntotal_rss 30000000\ntotal_shmem 4096\ntotal_inactive_file 16777216\n"
 			"total_active_file 8388608\ntotal_inactive_anon 1024\n" },
-		{ "cpu.cfs_quota_us", "150000\n" }, { "cpu.cfs_period_us", "100000\n" }, { "cpuset.effective_cpus", "0-3,6\n" },
+		{ "cpu.cfs_quota_us", "150000\n" }, { "cpu.cfs_period_us", "100000\n" }, { "cpuset.effective_cpus", "3,6\n" },
 		{ "cpuacct.usage", "5000000000\n" }, { "cpuacct.stat", "user 300\nsystem 200\n" },
 		{ "cpu.stat", "nr_periods 1\nnr_throttled 1\nthrottled_time 1000000000\n" }, { "pids.current", "7\n" },
 		{ "blkio.throttle.io_service_bytes_recursive", "8:0 Read 1024\n8:0 Write 2048\n8:0 Total 3072\n8:16 Read 512\nTotal 3584\n" },
@@ -79,7 +80,7 @@ TEST(cgroup_version_1)
 
 	tree(&g, files, sizeof files / sizeof *files);
 	REQUIRE_OK(cgroup_read(&g, "box", &n.cg, &err), err);
-	CHECK_INT(procview_cpus(&n), 2);              /* 1.5 CPUs are two */
+	CHECK_INT(procview_cpus(&n), 2);
 	procview_advance(&m, &n);
 	s = shown(VIEW_MEMINFO, &n, &m, "");
 	CHECK(str_starts(s, STR("MemTotal:         131072 kB\nMemFree:           65536 kB\n")));
@@ -89,10 +90,9 @@ TEST(cgroup_version_1)
 	LINE(s, "SwapFree", "523264 kB");
 	LINE(s, "Shmem", "4 kB");
 	s = shown(VIEW_STAT, &n, &m, "");
-	CHECK(str_starts(s, STR("cpu  300 0 200 19500 0 0 0 0 0 0\ncpu0 150 0 100 9750 0 0 0 0 0 0\ncpu1 150 0 100 9750 0 0 0 0 0 0\nintr 0\n")));
+	CHECK(str_starts(s, STR("cpu  300 0 200 19500 0 0 0 0 0 0\ncpu3 150 0 100 9750 0 0 0 0 0 0\ncpu6 150 0 100 9750 0 0 0 0 0 0\nintr 0\n")));
 	CHECK(str_find_str(s, STR("\nbtime 1700000000\n")) > 0);
-	CHECK_STR(shown(VIEW_UPTIME, &n, &m, ""), "100.00 195.00\n");
-	CHECK_STR(shown(VIEW_CPU_ONLINE, &n, &m, ""), "0-1\n");
+	CHECK_STR(shown(VIEW_CPU_ONLINE, &n, &m, ""), "3,6\n");
 	snprintf(n.disk_names[0], sizeof n.disk_names[0], "sda");
 	CHECK_STR(shown(VIEW_DISKSTATS, &n, &m, ""), "   8       0 sda 2 0 2 0 3 0 4 0 0 0 0 0 0 0 0 0 0\n");
 	CHECK_STR(shown(VIEW_SWAPS, &n, &m, ""), "Filename\t\t\t\tType\t\tSize\t\tUsed\t\tPriority\n"
@@ -107,7 +107,7 @@ TEST(cgroup_version_2)
 			"inactive_anon 1024\nactive_anon 0\ninactive_file 16777216\nactive_file 8388608\n" },
 		{ "memory.events", "low 0\nhigh 0\nmax 5\noom 1\noom_kill 2\noom_group_kill 0\n" }, { "cpu.max", "100000 100000\n" },
 		{ "cpu.stat", "usage_usec 5000000\nuser_usec 3000000\nsystem_usec 2000000\nnr_periods 9\nnr_throttled 2\nthrottled_usec 7\n" },
-		{ "cpuset.cpus.effective", "0-7\n" }, { "pids.current", "7\n" }, { "pids.max", "max\n" },
+		{ "cpuset.cpus.effective", "1\n" }, { "pids.current", "7\n" }, { "pids.max", "max\n" },
 		{ "io.stat", "8:0 rbytes=1024 wbytes=2048 rios=2 wios=3 dbytes=0 dios=0\n253:1 rbytes=512 wbytes=0 rios=1 wios=0 dbytes=0 dios=0\n" },
 	};
 	struct cgroups g = { .version = 2 };
@@ -128,9 +128,9 @@ TEST(cgroup_version_2)
 	LINE(s, "SwapTotal", "524288 kB");
 	LINE(s, "SwapFree", "523264 kB");
 	LINE(s, "Slab", "1024 kB");
-	CHECK_STR(shown(VIEW_CPU_PRESENT, &n, &m, ""), "0\n");
-	CHECK_STR(shown(VIEW_CPUINFO, &n, &m, "processor\t: 0\nsiblings\t: 8\ncpu cores\t: 4\nflags\t\t: fpu\n\nprocessor\t: 1\nsiblings\t: 8\n\n"),
-		"processor\t: 0\nsiblings\t: 1\ncpu cores\t: 1\nflags\t\t: fpu\n\n");
+	CHECK_STR(shown(VIEW_CPU_PRESENT, &n, &m, ""), "1\n");
+	CHECK_STR(shown(VIEW_CPUINFO, &n, &m, "processor\t: 0\n\nprocessor\t: 1\nsiblings\t: 8\ncpu cores\t: 4\nflags\t\t: fpu\n\nprocessor\t: 2\nsiblings\t: 8\n\n"),
+		"processor\t: 1\nsiblings\t: 1\ncpu cores\t: 1\nflags\t\t: fpu\n\n");
 	snprintf(n.disk_names[1], sizeof n.disk_names[1], "dm-1");
 	CHECK_STR(shown(VIEW_DISKSTATS, &n, &m, ""), " 253       1 dm-1 1 0 1 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n");
 }
@@ -158,7 +158,7 @@ TEST(load_follows_what_was_used_and_idle_never_falls)
 	struct sysinfo info;
 	uint64_t idle;
 
-	n.cg.cpus = 2;
+	n.cg.cpus = cpuset_parse(STR("0-1"));
 	n.uptime_ns = 0;
 	n.cg.pids = 3;
 	for (int i = 0; i < 600; i++) {               /* ten minutes of two busy tasks, one of them throttled half of the time */
@@ -185,16 +185,13 @@ TEST(load_follows_what_was_used_and_idle_never_falls)
 	CHECK(m.load[0] < 0.01 && m.load[1] < 0.01);
 }
 
-TEST(affinity_has_as_many_cpus_and_not_always_the_first)
+TEST(sysinfo_of_32_bit_programs_counts_pages_from_4_gib_on)
 {
-	uint8_t a[2] = { 0xff, 0x0f }, b[2] = { 0xff, 0x0f }, c[2] = { 0x81, 0 };
+	struct sysinfo32 small = procview_sysinfo32(&(struct sysinfo){ .totalram = 1 << 30 });
+	struct sysinfo32 large = procview_sysinfo32(&(struct sysinfo){ .totalram = 1 << 30, .totalswap = 4ul << 30 });
 
-	procview_affinity(a, 2, 3, 0);
-	CHECK(a[0] == 0x07 && a[1] == 0);
-	procview_affinity(b, 2, 3, 12 * 5 + 11);      /* the last, and on from the first */
-	CHECK(b[0] == 0x03 && b[1] == 0x08);
-	procview_affinity(c, 2, 2, 7);                /* taskset inside stays */
-	CHECK(c[0] == 0x81 && c[1] == 0);
+	CHECK(small.mem_unit == 1 && small.totalram == 1 << 30);
+	CHECK(large.mem_unit == 4096 && large.totalram == 1 << 18 && large.totalswap == 1 << 20);
 }
 
 /* In a real container: files, calls, and readers that read in pieces. */
@@ -209,12 +206,11 @@ TEST(inside_a_container)
 	b.spec.cpu_view = true;
 	b.spec.memory = 128 << 20;
 	b.spec.swap = 512 << 20;
-	b.spec.cpu_quota_us = 50000;
-	b.spec.cpu_period_us = 100000;
+	b.spec.cpuset_cpus = STR("0");
 	box_sh(&b, "free -k | awk '/Mem|Swap/ {print $2}'; head -n 1 /proc/meminfo; dd if=/proc/meminfo bs=7 2>/dev/null | wc -l; "
 		"grep -c processor /proc/cpuinfo; cat /sys/devices/system/cpu/online; grep -c '^cpu[0-9]' /proc/stat; "
 		"test $(cat /proc/meminfo | wc -c) -gt 600 && echo sent; "
-		"exec 3</proc/uptime; read a <&3; read x <&3; exec 3<&-; test -n \"$a\" -a -z \"$x\" && echo once; (echo x >/proc/meminfo) 2>/dev/null || echo no");
+		"exec 3</proc/loadavg; read a <&3; read x <&3; exec 3<&-; test -n \"$a\" -a -z \"$x\" && echo once; (echo x >/proc/meminfo) 2>/dev/null || echo no");
 	CHECK_INT(box_run(&b), 0);
 	CHECK_STR(box_output(&b, "stdout"), "131072\n524288\nMemTotal:         131072 kB\n27\n1\n0\n1\nsent\nonce\nno\n");
 	box_close(&b);

@@ -1,0 +1,17 @@
+#include "os/proc.h"
+
+#include "unit/test.h"
+
+#include <sys/mman.h>
+#include <unistd.h>
+
+TEST(a_trim_clears_whole_pages_only)
+{
+	size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	char *p = mmap(NULL, 3 * page, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+
+	REQUIRE(p != MAP_FAILED);
+	memset(p, 1, 3 * page);
+	proc_trim(p + 1, 3 * page - 2);
+	CHECK(p[page - 1] == 1 && p[page] == 0 && p[2 * page - 1] == 0 && p[2 * page] == 1);
+}
