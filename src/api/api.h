@@ -117,8 +117,10 @@ int image_refs(struct req *r, struct view_txn *t, struct str id, struct image_vi
  * such a node, and would take it for something else. */
 int records_need(struct req *r, int64_t records, const char *what, struct err *e);
 
-/* Are there such containers ("db:alias")? EINVAL "could not get container for db: ...". */
-int links_check(struct req *r, const struct strs *links, struct err *e);
+/* records_need() for what this endpoint asks for. */
+int endpoint_records_need(struct req *r, const struct endpoint_settings *ep, struct err *e);
+/* Until its node has applied the change to a container's networks or links. Blocks. */
+int network_change_wait(struct req *r, const struct container *before, struct err *e);
 
 /* Wait until `done` (may be NULL) says so about the record, or the record is gone. Blocks. EPIPE: the client has gone. */
 typedef bool record_done(const struct container *before, const struct container *now);

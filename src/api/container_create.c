@@ -3,6 +3,7 @@
 
 #include "api/container_files.h"
 #include "api/create.h"
+#include "api/links.h"
 #include "api/ports.h"
 #include "base/size.h"
 #include "base/version.h"
@@ -77,9 +78,7 @@ static int network_resolve(struct req *r, struct view_txn *t, struct container *
 	if (mode_resolve(r, t, &c->host.network_mode, e))
 		return -1;
 	if (!str_starts(c->host.network_mode, STR("container:")))
-		return 0;
-	if (c->config.hostname.n)
-		return err_set(e, EINVAL, "conflicting options: hostname and the network mode");
+		return links_bind(r, t, c, e);
 	if (container_find(r, t, str_drop(c->host.network_mode, 10), &other, e))
 		return -1;
 	c->config.hostname = other.config.hostname.n ? other.config.hostname : str_head(other.id, 12);
@@ -173,7 +172,7 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 		if (str_find(in.c.ports.v[i].host_ip, ':') >= 0 && records_need(r, RECORDS_IPV6, "a port on an IPv6 address", e))
 			return -1;
 	for (size_t i = 0; i < in.c.endpoints.n; i++)
-		if ((in.c.endpoints.v[i].want_ip6.n && records_need(r, RECORDS_IPV6, "--ip6", e)) || links_check(r, &in.c.endpoints.v[i].links, e))
+		if (endpoint_records_need(r, &in.c.endpoints.v[i], e))
 			return -1;
 	if (tracing_allowed(r, &q->host, e) || volumes_from_fill(r, &q->host, e))
 		return not_the_image(e);

@@ -2,6 +2,7 @@
 #include "api/api.h"
 
 #include "api/create.h"
+#include "api/links.h"
 #include "base/budget.h"
 
 #include <errno.h>
@@ -27,6 +28,8 @@ int container_find(struct req *r, struct view_txn *t, struct str ref, struct con
 
 	if (budget_check(e))
 		return -1;
+	if (str_find(name, '/') > 0)
+		return link_find_target(r, t, name, c, e);
 	if (name.n == 0 || name.n > 255 || str_find(name, '/') >= 0)
 		return no_container(ref, e);
 	if (name.n == 64 && is_hex(name) && (found = container_get(r, t, name, c, e)) != 0)
@@ -221,6 +224,8 @@ int api_container_start(struct req *r, struct container *c, struct err *e)
 			*e = runs;
 			return -1;
 		}
+		if (refused)
+			api_command(r, CMD_START_REFUSED, start_refused_fields, &(struct start_refused){ c->id, str_of(e->msg) }, NULL, NULL, &ignored);
 		if (refused && !container_is_running(c)) /* who attached for it would be at the next one as well */
 			api_on(r, c->node, OP_ATTACH, stream_call_fields, &(struct stream_call){ .id = c->id, .account = c->account, .refused = true },
 			       NULL, NULL, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, &ignored);

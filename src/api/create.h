@@ -4,6 +4,7 @@
 #define DOCKER_CREATE_H
 
 #include "model/command.h"
+#include "model/link.h"
 
 struct endpoint_ipam { struct str ipv4, ipv6; struct strs link_local; };
 struct endpoint_config {                              /* NetworkingConfig.EndpointsConfig */
@@ -44,8 +45,6 @@ int create_plan(struct arena *a, const struct create_request *q, const struct im
 int endpoint_wish(const struct endpoint_config *q, struct endpoint_settings *out, struct err *e);
 /* The networks of a container that is to be created, that of NetworkMode first. Part of create_plan. */
 int endpoints_plan(struct arena *a, const struct create_request *q, struct container *c, struct err *e);
-/* "db:alias", "db" (its own alias), or as inspect has it: "/db:/web/alias". */
-void link_cut(struct str link, struct str *target, struct str *alias);
 
 /* What the client did not say is as in the image (or, for commit, as in the container). */
 void config_merge(struct arena *a, struct container_config *c, const struct container_config *image);

@@ -7,6 +7,7 @@
 #define SHOWN(s)    STR_ARG(str_head(s, 64))
 #define ALIAS_MAX   253                               /* RFC 1035 */
 #define ALIASES_MAX 64
+#define LINK_LOCAL_MAX 8
 
 static const struct field ipam_fields[] = {
 	FIELD(1, endpoint_ipam, ipv4,       "IPv4Address",  0),
@@ -39,21 +40,40 @@ static int names_check(const struct strs *l, const char *what, struct err *e)
 	return 0;
 }
 
+static int link_local_check(const struct strs *l, struct err *e)
+{
+	struct ip ip;
+
+	if (l->n > LINK_LOCAL_MAX)
+		return err_set(e, EINVAL, "--link-local-ip: %zu are too many, at most %d", l->n, LINK_LOCAL_MAX);
+	for (size_t i = 0; i < l->n; i++)
+		if (!ip_parse(l->v[i], &ip) || !ip_is_link_local(ip))
+			return err_set(e, EINVAL, "invalid link-local IP address: %.*s: it must be in 169.254.0.0/16 or fe80::/64", SHOWN(l->v[i]));
+	return 0;
+}
+
+/* Docker acts on options in its own namespace only. Others it stores and shows. */
+static int driver_opts_check(const struct pairs *l, struct err *e)
+{
+	for (size_t i = 0; i < l->n; i++)
+		if (str_starts(l->v[i].key, STR("com.docker.network.")))
+			return err_set(e, ENOTSUP, "the driver option %.*s of a network endpoint is not supported", SHOWN(l->v[i].key));
+	return l->n <= ALIASES_MAX ? 0 : err_set(e, EINVAL, "--driver-opt: %zu are too many, at most %d", l->n, ALIASES_MAX);
+}
+
 int endpoint_wish(const struct endpoint_config *q, struct endpoint_settings *out, struct err *e)
 {
 	struct mac mac;
 	struct ip ip;
 
-	if (q->ipam.link_local.n)
-		return err_set(e, ENOTSUP, "--link-local-ip is not supported: the leader gives addresses");
+	if (link_local_check(&q->ipam.link_local, e) || driver_opts_check(&q->driver_opts, e))
+		return -1;
 	if (q->ipam.ipv6.n && (!ip_parse(q->ipam.ipv6, &ip) || ip.family != 6))
 		return err_set(e, EINVAL, "invalid IPv6 address: %.*s", SHOWN(q->ipam.ipv6));
 	if (q->ipam.ipv4.n && (!ip_parse(q->ipam.ipv4, &ip) || ip.family != 4))
 		return err_set(e, EINVAL, "invalid IPv4 address: %.*s", SHOWN(q->ipam.ipv4));
 	if (q->mac_address.n && !mac_parse(q->mac_address, &mac))
 		return err_set(e, EINVAL, "invalid MAC address: %.*s", SHOWN(q->mac_address));
-	if (q->driver_opts.n)
-		return err_set(e, ENOTSUP, "the driver option %.*s of a network endpoint is not supported", SHOWN(q->driver_opts.v[0].key));
 	if (names_check(&q->aliases, "network alias", e) || names_check(&q->links, "link", e))
 		return -1;
 	out->want_ip = q->ipam.ipv4;
@@ -61,19 +81,23 @@ int endpoint_wish(const struct endpoint_config *q, struct endpoint_settings *out
 	out->want_mac = q->mac_address;
 	out->aliases = q->aliases;
 	out->links = q->links;
+	out->link_local = q->ipam.link_local;
+	out->driver_opts = q->driver_opts;
 	out->gw_priority = q->gw_priority;
 	return 0;
 }
 
 static bool has_no_endpoint(struct str mode)
 {
-	return str_is(mode, "none") || str_is(mode, "host") || str_starts(mode, STR("container:"));
+	return str_is(mode, "none") || str_is(mode, "host") || str_is(mode, "container") || str_starts(mode, STR("container:"));
 }
 
 /* What only the container whose network it is can say. */
 static int others_network(const struct create_request *q, const struct container *c, struct err *e)
 {
-	const char *what = c->ports.n ? "port publishing and the container type network mode" : q->host.dns.n ? "dns and the network mode" :
+	const char *what = q->config.hostname.n ? "hostname and the network mode" :
+		q->host.links.n ? "container type network can't be used with links. This would result in undefined behavior" :
+		c->ports.n || q->host.publish_all_ports ? "port publishing and the container type network mode" : q->host.dns.n ? "dns and the network mode" :
 		q->host.extra_hosts.n ? "custom host-to-IP mapping and the network mode" :
 		q->config.exposed_ports.n ? "port exposing and the container type network mode" : NULL;
 
@@ -84,6 +108,8 @@ static int without(const struct create_request *q, struct container *c, struct e
 {
 	const struct str mode = c->host.network_mode;
 
+	if (str_is(mode, "container") || str_is(mode, "container:"))
+		return err_set(e, EINVAL, "invalid network mode: invalid container format container:<name|id>");
 	for (size_t i = 0; i < q->net.endpoints.n; i++) {
 		const struct endpoint_config *ep = &q->net.endpoints.v[i];
 
@@ -92,6 +118,11 @@ static int without(const struct create_request *q, struct container *c, struct e
 		if (ep->ipam.ipv4.n || ep->ipam.ipv6.n)
 			return err_set(e, EINVAL, "invalid config for network %.*s: invalid endpoint settings:\n"
 				       "user specified IP address is supported on user defined networks only", SHOWN(mode));
+		if (ep->aliases.n && has_no_endpoint(mode))
+			return err_set(e, EINVAL, "invalid config for network %.*s: invalid endpoint settings:\n"
+				       "network-scoped alias is supported only for containers in user defined networks", SHOWN(mode));
+		if (ep->ipam.link_local.n)
+			return err_set(e, EINVAL, "conflicting options: link-local addresses and the network mode");
 		if (ep->mac_address.n && !str_is(mode, "none"))
 			return err_set(e, EINVAL, "conflicting options: mac-address and the network mode");
 	}
@@ -101,7 +132,7 @@ static int without(const struct create_request *q, struct container *c, struct e
 		return -1;
 	if (c->config.mac_address.n && !str_is(mode, "none"))
 		return err_set(e, EINVAL, "conflicting options: mac-address and the network mode");
-	if (q->host.links.n && !str_is(mode, "none"))
+	if (q->host.links.n && str_is(mode, "host"))
 		return err_set(e, EINVAL, "conflicting options: host type networking can't be used with links. This would result in "
 			       "undefined behavior");
 	c->ports.n = 0;
@@ -147,19 +178,12 @@ int endpoints_plan(struct arena *a, const struct create_request *q, struct conta
 	if (names_check(&q->host.links, "link", e))
 		return -1;
 	for (size_t i = 0; i < q->host.links.n; i++) {
-		struct str target, alias;
+		struct str target, alias, link;
 
 		link_cut(q->host.links.v[i], &target, &alias);
-		strs_add(a, &l->v[0].links, arena_printf(a, "%.*s:%.*s", STR_ARG(target), STR_ARG(alias)));
+		link = arena_printf(a, "%.*s:%.*s", STR_ARG(target), STR_ARG(alias));
+		if (!strs_has(&l->v[0].links, link))  /* the CLI sends it in both places */
+			strs_add(a, &l->v[0].links, link);
 	}
 	return 0;
-}
-
-void link_cut(struct str link, struct str *target, struct str *alias)
-{
-	if (!str_cut(link, ':', target, alias))
-		*alias = *target;
-	*alias = str_drop(*alias, (size_t)(str_rfind(*alias, '/') + 1));
-	if (str_starts(*target, STR("/")))
-		*target = str_drop(*target, 1);
 }

@@ -2,10 +2,13 @@
 #include "api/network_request.h"
 
 #include "api/create.h"
+#include "codec/json.h"
 
 #include <errno.h>
 
 #define SHOWN(s) STR_ARG(str_head(s, 64))
+#define OPTION_IPV6      "com.docker.network.enable_ipv6" /* what compose files said before enable_ipv6 */
+#define IPAM_OPTIONS_MAX 4096                         /* bytes */
 
 static const struct field pool_fields[] = {
 	FIELD(1, pool, subnet,  "Subnet",             0),
@@ -44,12 +47,19 @@ static bool is_bool(struct str s)
 	return str_is(s, "true") || str_is(s, "false");
 }
 
+static bool wants_ipv6(const struct network_request *q)
+{
+	const struct str *option = pairs_get(&q->options, STR(OPTION_IPV6));
+
+	return str_is(q->ipv6.json, "true") || (option && (str_eq_nocase(*option, STR("true")) || str_is(*option, "1")));
+}
+
 /* Does the option say what holds without it? Compose files write booleans in any case. */
 static bool restates_default(const struct network_request *q, const struct pair *option)
 {
 	const char *const defaults[][2] = {
 		{ "com.docker.network.enable_ipv4", "true" },
-		{ "com.docker.network.enable_ipv6", str_is(q->ipv6.json, "true") ? "true" : "false" },
+		{ OPTION_IPV6, wants_ipv6(q) ? "true" : "false" },
 		{ "com.docker.network.bridge.enable_ip_masquerade", "true" },
 		{ "com.docker.network.bridge.default_bridge", "false" },
 		{ "com.docker.network.bridge.inhibit_ipv4", "false" },
@@ -64,6 +74,22 @@ static bool restates_default(const struct network_request *q, const struct pair 
 		if (str_is(option->key, defaults[i][0]))
 			return str_eq_nocase(val, str_of(defaults[i][1]));
 	return false;
+}
+
+/* They are for IPAM plugins. Docker's default driver stores and shows them, and so do we. */
+static int ipam_options_check(struct raw options, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct json_reader r = json_reader_of(&a, options.json);
+	struct str key, val;
+
+	if (!options.json.n || str_is(options.json, "null"))
+		return 0;
+	if (options.json.n > IPAM_OPTIONS_MAX)
+		return err_set(e, EINVAL, "IPAM options: %zu bytes are too many, at most %d", options.json.n, IPAM_OPTIONS_MAX);
+	for (json_enter_object(&r); json_next_member(&r, &key);)
+		json_read_str(&r, &val);
+	return json_finish(&r, e) ? err_wrap(e, "IPAM options") : 0;
 }
 
 /* Honoured, or true of every network here anyway; the rest is refused. */
@@ -86,7 +112,7 @@ static int mtu_check(const struct network_request *q, const struct pair *option,
 {
 	int64_t mtu;
 
-	if (str_is(q->ipv6.json, "true") && str_is(option->key, NETWORK_MTU) && str_to_i64(option->val, &mtu) && mtu < 1280)
+	if (wants_ipv6(q) && str_is(option->key, NETWORK_MTU) && str_to_i64(option->val, &mtu) && mtu < 1280)
 		return err_set(e, EINVAL, "invalid value for %s: %.*s: with --ipv6 it must be 1280 or more", NETWORK_MTU, SHOWN(option->val));
 	return 0;
 }
@@ -106,13 +132,11 @@ int network_request_check(const struct network_request *q, struct err *e)
 		return err_set(e, ENOTSUP, "--scope %.*s is not supported: every network reaches all nodes", SHOWN(q->scope));
 	if (q->ipam.driver.n && !str_is(q->ipam.driver, "default"))
 		return err_set(e, EINVAL, "could not find plugin %.*s in v1 plugin registry: plugin not found", SHOWN(q->ipam.driver));
-	if (q->ipam.options.n)
-		return err_set(e, ENOTSUP, "the IPAM option %.*s is not supported", SHOWN(q->ipam.options.v[0].key));
+	if (ipam_options_check(q->ipam.options, e))
+		return -1;
 	for (size_t i = 0; i < q->ipam.config.n; i++) {
 		const struct pool *p = &q->ipam.config.v[i];
 
-		if (str_find(p->subnet, ':') >= 0 && !str_is(q->ipv6.json, "true"))
-			return err_set(e, EINVAL, "invalid network config:\nthe IPv6 subnet %.*s needs --ipv6", SHOWN(p->subnet));
 		if (p->subnet.n == 0 && (p->gateway.n || p->range.n || p->aux.n))
 			return err_set(e, EINVAL, "invalid network config:\ninvalid IPAM config: a gateway, ip-range or auxiliary address needs a subnet");
 		v6 += str_find(p->subnet, ':') >= 0;
@@ -130,7 +154,8 @@ int network_request_check(const struct network_request *q, struct err *e)
 struct network network_request_plan(const struct network_request *q)
 {
 	struct network in = { .name = q->name, .driver = str_is(q->driver, "default") ? STR_NONE : q->driver, .internal = q->internal,
-		.attachable = q->attachable, .ipv6 = str_is(q->ipv6.json, "true"), .labels = q->labels, .options = q->options };
+		.attachable = q->attachable, .ipv6 = wants_ipv6(q), .labels = q->labels, .options = q->options,
+		.ipam_options.json = q->ipam.options.json.n ? q->ipam.options.json : STR("null") };
 
 	for (size_t i = 0; i < q->ipam.config.n; i++) {
 		const struct pool *p = &q->ipam.config.v[i];

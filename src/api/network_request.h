@@ -6,7 +6,7 @@
 
 struct pool { struct str subnet, range, gateway; struct pairs aux; };
 struct pools { struct pool *v; size_t n; };
-struct ipam { struct str driver; struct pairs options; struct pools config; };
+struct ipam { struct str driver; struct raw options; struct pools config; }; /* options: null and {} differ */
 
 struct network_request {
 	struct str   name, driver, scope;

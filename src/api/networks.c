@@ -40,7 +40,7 @@ static bool is_changed(const struct container *before, const struct container *n
 	return !container_is_running(now) || now->net_done > before->net_gen;
 }
 
-static int change_wait(struct req *r, const struct container *before, struct err *e)
+int network_change_wait(struct req *r, const struct container *before, struct err *e)
 {
 	struct container now = { 0 };
 
@@ -51,22 +51,11 @@ static int change_wait(struct req *r, const struct container *before, struct err
 	return now.net_error.n ? err_set(e, EIO, "%.*s", STR_ARG(now.net_error)) : 0;
 }
 
-int links_check(struct req *r, const struct strs *links, struct err *e)
+int endpoint_records_need(struct req *r, const struct endpoint_settings *ep, struct err *e)
 {
-	auto_view t = { 0 };
-
-	for (size_t i = 0; i < links->n; i++) {
-		struct container c = { 0 };
-		struct str target, alias;
-		struct err why;
-
-		link_cut(links->v[i], &target, &alias);
-		if (!t.mdb && api_view(r, &t, e))
-			return -1;
-		if (container_find(r, &t, target, &c, &why))
-			return err_set(e, EINVAL, "could not get container for %.*s: %s", SHOWN(target), why.msg);
-	}
-	return 0;
+	if (ep->want_ip6.n && records_need(r, RECORDS_IPV6, "--ip6", e))
+		return -1;
+	return ep->link_local.n ? records_need(r, RECORDS_LINKS, "--link-local-ip", e) : 0;
 }
 
 /* A network spans all nodes, so the smallest MTU among them is its limit. */
@@ -108,6 +97,8 @@ int api_network_create(struct req *r, struct network_request *q, struct network 
 	if (network_request_check(q, e) || mtu_check(r, q, e))
 		return -1;
 	in = network_request_plan(q);
+	if (in.subnet6.n && !in.ipv6)
+		strs_add(&r->arena, &q->warnings, STR("The IPv6 subnet is not used without --ipv6 (enable_ipv6)."));
 	if (in.ipv6 && records_need(r, RECORDS_IPV6, "--ipv6", e))
 		return -1;
 	return api_command(r, CMD_NETWORK_CREATE, network_fields, &in, network_fields, out, e);
@@ -115,16 +106,14 @@ int api_network_create(struct req *r, struct network_request *q, struct network 
 
 int api_network_connect(struct req *r, const struct container *c, struct network_join *in, struct err *e)
 {
-	if (links_check(r, &in->ep.links, e))
-		return -1;
 	in->id = c->id;
-	if (in->ep.want_ip6.n && records_need(r, RECORDS_IPV6, "--ip6", e))
+	if (endpoint_records_need(r, &in->ep, e))
 		return -1;
-	return api_command(r, CMD_NETWORK_CONNECT, network_join_fields, in, NULL, NULL, e) || change_wait(r, c, e) ? -1 : 0;
+	return api_command(r, CMD_NETWORK_CONNECT, network_join_fields, in, NULL, NULL, e) || network_change_wait(r, c, e) ? -1 : 0;
 }
 
 int api_network_disconnect(struct req *r, const struct container *c, struct network_leave *in, struct err *e)
 {
 	in->id = c->id;
-	return api_command(r, CMD_NETWORK_DISCONNECT, network_leave_fields, in, NULL, NULL, e) || change_wait(r, c, e) ? -1 : 0;
+	return api_command(r, CMD_NETWORK_DISCONNECT, network_leave_fields, in, NULL, NULL, e) || network_change_wait(r, c, e) ? -1 : 0;
 }

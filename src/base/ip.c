@@ -131,6 +131,13 @@ bool cidr_overlaps(struct cidr a, struct cidr b)
 	return a.bits < b.bits ? cidr_has(a, b.ip) : cidr_has(b, a.ip);
 }
 
+bool ip_is_link_local(struct ip a)
+{
+	static const uint8_t v4[2] = { 169, 254 }, v6[8] = { 0xfe, 0x80 };
+
+	return a.family == 6 ? memcmp(a.b, v6, sizeof v6) == 0 : memcmp(a.b, v4, sizeof v4) == 0;
+}
+
 bool cidr6_usable(struct cidr c)
 {
 	uint8_t first = c.ip.b[0], second = c.ip.b[1];

@@ -49,6 +49,7 @@ bool mac_eq(struct mac a, struct mac b);
 /* Docker's: 02:42 and the four bytes of the address. Unique in a network because the address is. */
 struct mac mac_of_ip(struct ip a);
 struct ip ip_link_local(struct mac m);                /* fe80:: and the MAC as EUI-64 (RFC 4291, appendix A) */
+bool ip_is_link_local(struct ip a);                   /* in 169.254.0.0/16 or fe80::/64 */
 
 /* "HOST:PORT" or "[HOST]:PORT" at its last colon; the host without brackets. False: there is no colon. */
 bool host_port_cut(struct str text, struct str *host, struct str *port);

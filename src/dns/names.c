@@ -7,6 +7,7 @@
 #include "model/container.h"
 #include "model/image.h"
 #include "model/keys.h"
+#include "model/link.h"
 #include "overlay/plan.h"
 
 #include <stdlib.h>
@@ -415,11 +416,14 @@ static int by_link(struct ask *k, const struct container *asker, struct str name
 	size_t i;
 
 	for (i = 0; ep && i < ep->links.n && !k->out->nips; i++) {
-		if (!str_cut(ep->links.v[i], ':', &target, &alias))
-			alias = target;
-		if (str_starts(target, STR("/")))
-			target = str_drop(target, 1);
-		if (str_eq(lower(k->a, alias), name) && (by_name(k, target, e) || (!k->out->nips && by_short_id(k, target, e))))
+		const struct str *bound;
+
+		link_cut(ep->links.v[i], &target, &alias);
+		if (!str_eq_nocase(alias, name))
+			continue;
+		bound = ep == container_bridge(asker) ? pairs_get(&asker->link_ids, alias) : NULL;
+		if ((bound && by_id(k, *bound, e)) || (!k->out->nips && by_name(k, target, e)) ||
+		    (!k->out->nips && by_any_name(k, lower(k->a, target), e)))
 			return -1;
 	}
 	return 0;

@@ -1,5 +1,6 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
 #include "docker/docker.h"
+#include "api/links.h"
 
 #include "base/clock.h"
 #include "codec/json.h"
@@ -82,6 +83,7 @@ int container_inspect(struct req *r, struct err *e)
 	view_scan_end(&s);
 	env.node = node_addressed(r, node_seen(r, &t, &nodes, c.node));
 	env.names_in_aliases = api_before(r, 45);
+	links_update_names(r, &t, &c);
 	if (c.health.n && health_of(r, &t, &c, &env.health, e))
 		return -1;
 	view_end(&t);                                 /* counting takes its time, and so may the client */
@@ -153,7 +155,7 @@ int container_remove(struct req *r, struct err *e)
 	struct container c = { 0 };
 
 	if (req_query_bool(r, "link"))
-		return err_set(e, ENOTSUP, "--link is not supported: containers of one network find each other by name");
+		return api_link_remove(r, req_var(r, "id"), e) ? -1 : reply_empty(r, 204, e);
 	if (container_of(r, &c, e) || remove_and_wait(r, &c, req_query_bool(r, "force"), req_query_bool(r, "v"), e))
 		return -1;
 	return reply_empty(r, 204, e);

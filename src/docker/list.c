@@ -1,6 +1,7 @@
 /* GET /containers/json: which containers a list has, in which order. */
 #include "base/budget.h"
 #include "docker/docker.h"
+#include "api/links.h"
 #include "api/ports.h"
 
 #include "base/map.h"
@@ -286,6 +287,9 @@ static int list_render(struct req *r, struct view_txn *t, const struct listing *
 
 	if (rows_of(r, t, size, &rows, e))
 		return -1;
+	for (size_t i = 0; i < rows.n; i++)
+		if (links_collect(&r->arena, rows.v[i].record, &env.link_names, e))
+			return -1;
 	for (size_t i = 0; size && i < rows.n; i++) {
 		struct container c = { 0 };
 

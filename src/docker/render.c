@@ -75,7 +75,7 @@ struct endpoint_json {
 	struct raw  ipam;
 	struct strs links, aliases, dns_names;
 	struct str  mac, network_id, endpoint_id, gateway, ip, gateway6, ip6;
-	struct raw  driver_opts;
+	struct pairs driver_opts;
 	int64_t     prefix_len, prefix6_len, gw_priority;
 };
 struct endpoint_jsons { struct endpoint_json *v; size_t n; };
@@ -84,7 +84,7 @@ static const struct field endpoint_json_fields[] = {
 	FIELD(2,  endpoint_json, links,       "Links",               FIELD_NULL_EMPTY),
 	FIELD(3,  endpoint_json, aliases,     "Aliases",             FIELD_NULL_EMPTY),
 	FIELD(4,  endpoint_json, mac,         "MacAddress",          0),
-	FIELD(5,  endpoint_json, driver_opts, "DriverOpts",          0),
+	FIELD(5,  endpoint_json, driver_opts, "DriverOpts",          FIELD_NULL_EMPTY),
 	FIELD(6,  endpoint_json, network_id,  "NetworkID",           0),
 	FIELD(7,  endpoint_json, endpoint_id, "EndpointID",          0),
 	FIELD(8,  endpoint_json, gateway,     "Gateway",             0),
@@ -104,6 +104,22 @@ static void add_once(struct arena *a, struct strs *l, struct str s)
 		strs_add(a, l, s);
 }
 
+static struct raw ipam_of(struct arena *a, const struct endpoint_settings *s)
+{
+	static const struct field asked[] = {
+		FIELD(1, endpoint_settings, want_ip,    "IPv4Address",  FIELD_OMIT_EMPTY),
+		FIELD(2, endpoint_settings, want_ip6,   "IPv6Address",  FIELD_OMIT_EMPTY),
+		FIELD(3, endpoint_settings, link_local, "LinkLocalIPs", FIELD_OMIT_EMPTY),
+		FIELD_END
+	};
+	auto_buf b = BUF_INIT(4096);
+
+	if (field_all_zero(asked, s))
+		return (struct raw){ 0 };
+	json_encode(&b, asked, s);
+	return (struct raw){ arena_str(a, buf_as_str(&b)) };
+}
+
 /* Addresses belong to the record from create on, but Docker shows them only while the container runs. */
 static struct endpoint_jsons networks_of(struct render_env *env, const struct container *c)
 {
@@ -115,11 +131,7 @@ static struct endpoint_jsons networks_of(struct render_env *env, const struct co
 		struct endpoint_json *j = &out.v[i];
 
 		*j = (struct endpoint_json){ .name = s->network, .links = s->links, .aliases = s->aliases, .network_id = s->network_id,
-			.mac = s->want_mac, .gw_priority = s->gw_priority };
-		if (s->want_ip.n || s->want_ip6.n)
-			j->ipam.json = arena_printf(env->a, "{%s%.*s%s%s%.*s%s}", s->want_ip.n ? "\"IPv4Address\":\"" : "", STR_ARG(s->want_ip),
-			                            s->want_ip.n ? "\"" : "", !s->want_ip6.n ? "" : s->want_ip.n ? ",\"IPv6Address\":\"" : "\"IPv6Address\":\"",
-			                            STR_ARG(s->want_ip6), s->want_ip6.n ? "\"" : "");
+			.mac = s->want_mac, .gw_priority = s->gw_priority, .ipam = ipam_of(env->a, s), .driver_opts = s->driver_opts };
 		if (up) {
 			j->endpoint_id = s->endpoint_id;
 			j->gateway = s->gateway;
@@ -330,6 +342,9 @@ void render_container_item(struct render_env *env, struct buf *b, const struct c
 	};
 
 	strs_add(env->a, &j.names, arena_printf(env->a, "/%.*s", STR_ARG(c->name)));
+	for (size_t i = 0; i < env->link_names.n; i++)
+		if (str_eq(env->link_names.v[i].key, c->id))
+			strs_add(env->a, &j.names, env->link_names.v[i].val);
 	json_encode(b, item_fields, &j);
 }
 

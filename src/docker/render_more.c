@@ -216,8 +216,8 @@ void render_network(struct render_env *env, struct buf *b, const struct network 
 		{ n->subnet6, n->ip_range6, n->gateway6_chosen ? STR_NONE : n->gateway6, n->aux6 } };
 	auto_buf ipam = BUF_INIT(1 << 20);
 
-	json_encode(&ipam, ipam_json_fields, &(struct ipam_json){ .driver = STR("default"), .options.json = n->builtin ? STR("null") : STR("{}"),
-		.config = { pools, (n->subnet.n != 0) + (n->gateway6.n != 0) } });
+	json_encode(&ipam, ipam_json_fields, &(struct ipam_json){ .driver = STR("default"), .options.json = n->ipam_options.json.n ? n->ipam_options.json : n->builtin ? STR("null") : STR("{}"),
+		.config = { pools, (n->subnet.n != 0) + (n->subnet6.n != 0) } });
 	j.ipv6 = n->gateway6.n != 0;
 	j.ipam.json = arena_str(env->a, buf_as_str(&ipam));
 	j.attachable = n->attachable;

@@ -20,6 +20,7 @@ const char *command_name(int cmd)
 		[CMD_IMAGE_PRUNE] = "image.prune", [CMD_IMAGE_PARENT] = "image.parent", [CMD_VOLUME_CREATE] = "volume.create",
 		[CMD_VOLUME_REMOVE] = "volume.remove", [CMD_NETWORK_CREATE] = "network.create",
 		[CMD_NETWORK_REMOVE] = "network.remove", [CMD_NETWORK_CONNECT] = "network.connect",
+		[CMD_LINK_REMOVE] = "link.remove", [CMD_START_REFUSED] = "container.start_refused",
 		[CMD_NETWORK_DISCONNECT] = "network.disconnect", [CMD_CLUSTER_INIT] = "cluster.init",
 		[CMD_NETWORK_SELF] = "network.self", [CMD_USAGE_PUT] = "usage.put",
 		[CMD_IMAGE_HOLDINGS] = "image.holdings", [CMD_DATACENTER_SET] = "datacenter.set",

@@ -590,7 +590,7 @@ static const struct endpoint_settings *gateway_of(const struct container *c, boo
 	for (size_t i = 0; i < c->endpoints.n; i++) {
 		const struct endpoint_settings *ep = &c->endpoints.v[i];
 
-		if (!ep->internal && (!v6 || ep->ip6.n) && (!best || better_gateway(ep, best)))
+		if (!ep->internal && (!v6 || (ep->ip6.n && !str_starts(ep->ip6, STR("fe80:")))) && (!best || better_gateway(ep, best)))
 			best = ep;
 	}
 	return best;

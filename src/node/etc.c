@@ -1,6 +1,7 @@
 /* Files that every container has of us: hosts, resolv.conf, hostname. */
 #include "node/node.h"
 
+#include "model/link.h"
 #include "os/fd.h"
 
 #include <fcntl.h>
@@ -52,6 +53,8 @@ static void etc_hosts(struct arena *a, const struct container *c, struct runtime
 			ip = c->endpoints.n ? container_resolver(c)->gateway : STR("127.0.0.1");
 		buf_printf(&b, "%.*s\t%.*s\n", STR_ARG(ip), STR_ARG(name));
 	}
+	for (size_t i = 0; i < c->link_hosts.n; i++)
+		buf_printf(&b, "%.*s\n", STR_ARG(c->link_hosts.v[i].val));
 	if (l.n)
 		memcpy(l.v, c->endpoints.v, l.n * sizeof *l.v);
 	qsort(l.v, l.n, sizeof *l.v, by_slot);
@@ -152,11 +155,12 @@ static struct container before(struct arena *a, const struct container *c)
 int etc_change(struct node_role *n, const struct container *c, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct container was = before(&a, c);
+	struct container was = before(&a, c), is = *c;
 	struct runtime_spec old = { .hostname = c->config.hostname }, now = { .hostname = c->config.hostname };
 
 	etc_make(&a, &was, &old);
-	etc_make(&a, c, &now);
+	is.link_hosts = links_remaining(&a, c, c->link_hosts);
+	etc_make(&a, &is, &now);
 	return runtime_file_change(&n->rt, c->id, "hosts", old.etc_hosts, now.etc_hosts, e) ||
 	       runtime_file_change(&n->rt, c->id, "resolv.conf", old.etc_resolv, now.etc_resolv, e) ? -1 : 0;
 }

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define FLOWS_MS 1000
+#define BUSY_PORTS_MAX 256                            /* random ports that one start passes over */
 #define UDP_REST 4                                    /* times as long as the last child took: an account may change its ports all the time */
 
 void net_gone(struct node_role *n, struct str id)
@@ -198,7 +199,7 @@ static int plan_endpoint(const struct container *c, const struct endpoint_settin
 	snprintf(ifname, 16, "eth%lld", (long long)from->slot);
 	*ep = (struct overlay_endpoint){ .network = from->network_id, .ifname = ifname, .default_route = from == container_gateway(c),
 		.default_route6 = from == container_gateway6(c), .ip6.bits = (uint8_t)from->prefix6_len,
-		.ip.bits = (uint8_t)from->prefix_len };
+		.ip.bits = (uint8_t)from->prefix_len, .link_local = from->link_local };
 	if (!ip_parse(from->ip, &ep->ip.ip) || !mac_parse(from->mac, &ep->mac) || !ip_parse(from->gateway, &ep->gateway))
 		return err_set(e, EINVAL, "container has no usable address on %.*s", STR_ARG(from->network));
 	if (from->ip6.n && (!ip_parse(from->ip6, &ep->ip6.ip) || !ip_parse(from->gateway6, &ep->gateway6)))
@@ -343,6 +344,35 @@ size_t net_ports_of(const struct container *c, struct overlay_port *o, size_t i)
 		n += ip_parse(v6 ? gw->ip6 : gw->ip, &o[n].ip);
 	}
 	return n;
+}
+
+static int64_t busy_random_port(const struct container *c)
+{
+	for (size_t i = 0; i < c->ports.n; i++) {
+		struct overlay_port o[2];
+		struct err e;
+
+		for (size_t k = c->ports.v[i].ephemeral ? net_ports_of(c, o, i) : 0; k-- > 0;) {
+			o[k].host_ip.family = o[k].ip.family;
+			if (overlay_port_probe(o[k].proto, o[k].host_ip, o[k].host_port, &e) && e.code == EADDRINUSE)
+				return o[k].host_port;
+		}
+	}
+	return 0;
+}
+
+/* The same port twice: the leader has no other, or is of an older build. The start goes on then, and fails with the reason. */
+bool net_ports_later(struct local *l)
+{
+	int64_t busy = busy_random_port(&l->rec);
+
+	if (!busy || busy == l->busy_port || ++l->busy_ports > BUSY_PORTS_MAX) {
+		l->busy_port = l->busy_ports = 0;
+		return false;
+	}
+	l->busy_port = busy;
+	report_send(l->n, l, &(struct node_report){ .id = l->id, .account = l->account, .gen = l->rec.start_gen, .busy_port = busy });
+	return true;
 }
 
 static bool on_air(const struct local *l)

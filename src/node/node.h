@@ -248,6 +248,7 @@ int  net_ensure(struct node_role *n, struct view_txn *t, struct str account, str
 int  net_owners(struct node_role *n, struct view_txn *t, struct arena *a, struct pairs *out); /* the networks that are here, and their accounts */
 void net_gone(struct node_role *n, struct str id);                /* it was removed; nothing, if it is not here */
 size_t net_ports_of(const struct container *c, struct overlay_port *o, size_t i); /* of its port `i`: two at most */
+bool net_ports_later(struct local *l);                /* before a start: a random port is in use here, and the leader is asked for another */
 int  net_prepare(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e);
 int  net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e); /* ctx: struct net_call */
 /* In a child, after net_prepare(): the links of a running container become what its record says. `failed`: the number of the endpoint that could not be

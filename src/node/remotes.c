@@ -132,6 +132,8 @@ static void remotes_add(struct arena *a, struct remotes *r, const struct endpoin
 		return;
 	r->v = arena_more(a, r->v, r->n, sizeof one);
 	r->v[r->n++] = one;
+	for (size_t i = 0; i < ep->link_local.n; i++)
+		remotes_add(a, r, &(struct endpoint_settings){ .ip = ep->link_local.v[i], .mac = ep->mac }, node);
 	if (ep->ip6.n) {                              /* the same place by its other address */
 		struct endpoint_settings v6 = { .ip = ep->ip6, .mac = ep->mac };
 

@@ -45,6 +45,8 @@ struct strs spec_env(struct arena *a, const struct container *c)
 		strs_add(a, &env, arena_printf(a, "HOSTNAME=%.*s", STR_ARG(hostname_of(a, c))));
 	if (c->config.tty && !env_has(&c->config.env, "TERM"))
 		strs_add(a, &env, STR("TERM=xterm"));
+	for (size_t i = 0; i < c->link_env.n; i++)
+		strs_add(a, &env, c->link_env.v[i].val);
 	for (size_t i = 0; i < c->config.env.n; i++)
 		strs_add(a, &env, c->config.env.v[i]);
 	return env;

@@ -151,6 +151,8 @@ void start_begin(struct local *l, struct view_txn *t)
 		loop_after(&l->n->loop, &l->start_timer, IMAGE_AGAIN_MS); /* nobody asked for this start, so nobody would ask again */
 		return;
 	}
+	if (have == 0 && net_ports_later(l))
+		return;
 	l->gen = l->rec.start_gen;
 	l->net_gen = l->rec.net_gen;
 	l->phase = STARTING;

@@ -44,6 +44,7 @@ struct overlay_endpoint {
 	struct ip   gateway;
 	struct cidr ip6;                              /* family 0: none */
 	struct ip   gateway6;
+	struct strs link_local;                       /* further addresses, as text; IPv6 ones only beside ip6 */
 	const char *ifname;                           /* "eth0" */
 	bool        default_route, default_route6;    /* the container's way out */
 };

@@ -36,6 +36,7 @@ static int network_side(struct overlay *o, const struct overlay_endpoint *ep, in
 	int index = (int)(0x100000 + rand_u64() % 0x7fe00000);
 	auto_nft n = NFT_INIT;
 	struct nft_tuple key;
+	struct ip extra;
 	char name[16];
 
 	snprintf(name, sizeof name, "%c%08x", OVERLAY_PORT_PREFIX, (unsigned)index);
@@ -54,6 +55,10 @@ static int network_side(struct overlay *o, const struct overlay_endpoint *ep, in
 	for (size_t i = 0; ep->ip6.ip.family && i < 2; i++) {
 		rules_sender(&key, name, ep->mac, i ? ip_link_local(ep->mac) : ep->ip6.ip);
 		nft_elem(&n, RULES_SENDERS6, &key, NULL);
+	}
+	for (size_t i = 0; i < ep->link_local.n && ip_parse(ep->link_local.v[i], &extra); i++) {
+		rules_sender(&key, name, ep->mac, extra);
+		nft_elem(&n, extra.family == 6 ? RULES_SENDERS6 : RULES_SENDERS, &key, NULL);
 	}
 	return nft_commit(&n, e);
 }
@@ -84,6 +89,7 @@ static void container_ipv6(struct netlink *nl, const struct overlay_endpoint *ep
 static int container_side(const struct overlay_endpoint *ep, int netns, struct err *e)
 {
 	auto_netlink nl = NETLINK_INIT;
+	struct ip extra;
 	int index;
 
 	if (netlink_open(&nl, netns, e))
@@ -101,6 +107,8 @@ static int container_side(const struct overlay_endpoint *ep, int netns, struct e
 		route_add_default(&nl, index, ep->gateway);
 	if (ep->ip6.ip.family)
 		container_ipv6(&nl, ep, index);
+	for (size_t i = 0; i < ep->link_local.n && ip_parse(ep->link_local.v[i], &extra); i++)
+		addr_add(&nl, index, (struct cidr){ extra, extra.family == 6 ? 64 : 16 });
 	if (netlink_commit(&nl, e) || link_wait(&nl, index, CARRIER_MS, e) < 0)
 		return -1;
 	return ep->ip6.ip.family && addr_wait(&nl, index, ep->ip6.ip, CARRIER_MS, e) < 0 ? -1 : 0;

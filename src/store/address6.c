@@ -58,12 +58,18 @@ static int check_address(struct command_env *c, struct str *address, struct cidr
 	return 0;
 }
 
+/* Docker takes fe80::/64 as well. Such a network has IPv6 between its containers only. */
+static bool usable(struct command_env *c, struct cidr subnet)
+{
+	return cidr6_usable(subnet) || (ip_is_link_local(subnet.ip) && subnet.bits >= 64 && subnet.bits <= 126 && records_known(c, RECORDS_LINKS));
+}
+
 static int check_subnet(struct command_env *c, struct network *net, const struct network *v, size_t n, struct cidr *subnet, struct err *e)
 {
 	char text[IP_TEXT_MAX + 4];
 	struct cidr range;
 
-	if (!cidr_parse(net->subnet6, subnet) || !cidr6_usable(*subnet))
+	if (!cidr_parse(net->subnet6, subnet) || !usable(c, *subnet))
 		return err_set(e, EINVAL, "invalid network config:\ninvalid subnet %.*s: it must be an IPv6 network of /16 to /126 such as "
 		               "fd00:1::/64", SHOWN(net->subnet6));
 	cidr_format(cidr_network(*subnet), text);
@@ -100,6 +106,10 @@ int network_plan6(struct command_env *c, struct network *net, const struct netwo
 	net->gateway6_chosen = net->subnet6_given && !net->gateway6.n;
 	if ((net->subnet6_given ? check_subnet : choose_subnet)(c, net, v, n, &subnet, e))
 		return -1;
+	if (!net->ipv6) {                             /* as in Docker the subnet is shown, and not used */
+		net->gateway6 = STR_NONE;
+		return 0;
+	}
 	if (!net->ip_range6.n || !cidr_parse(net->ip_range6, &range) || ip_eq(range.ip, subnet.ip))
 		range.ip = ip_plus(subnet.ip, 1);
 	for (uint32_t i = 0; !net->gateway6.n; i++) {
@@ -115,7 +125,7 @@ int network_plan6(struct command_env *c, struct network *net, const struct netwo
 
 static bool taken(struct command_env *c, const struct network *n, struct str ip)
 {
-	return str_eq(ip, n->gateway6) || is_aux(n, ip) || txn_has(c->t, key_make(c->a, "A", n->id, ip, STR_NONE));
+	return str_eq(ip, n->gateway6) || str_is(ip, "fe80::1") /* the bridge's */ || is_aux(n, ip) || txn_has(c->t, key_make(c->a, "A", n->id, ip, STR_NONE));
 }
 
 /* First the one that has the number of its IPv4 address: fd00::2 beside 172.18.0.2. */
@@ -159,6 +169,9 @@ int alloc_address6(struct command_env *c, const struct network *n, struct str id
 {
 	struct cidr subnet;
 
+	if (!n->gateway6.n && n->subnet6.n && ep->want_ip6.n)
+		return err_set(e, EINVAL, "network %.*s cannot give the address %.*s: create it with --ipv6 (enable_ipv6: true)", STR_ARG(n->name),
+		               SHOWN(ep->want_ip6));
 	if (!n->gateway6.n)
 		return ep->want_ip6.n ? wanted(c, n, (struct cidr){ 0 }, ep->want_ip6, &ep->ip6, e) : 0;
 	if (!cidr_parse(n->subnet6, &subnet))

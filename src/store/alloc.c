@@ -200,19 +200,27 @@ static int ports_left(struct command_env *c, const struct container *ct, struct 
 	return all.n <= PORTS_ACCOUNT ? 0 : err_set(e, EBUSY, "account %.*s would publish %zu ports, at most %d", STR_ARG(ct->account), all.n, PORTS_ACCOUNT);
 }
 
-int alloc_ports(struct command_env *c, struct container *ct, struct err *e)
+/* Named ports are taken first, then those of a range, then any: a free choice must not take what the same request needs. */
+enum port_choice { PORT_NAMED, PORT_OF_RANGE, PORT_ANY };
+
+static enum port_choice choice_of(const struct published_port *p)
 {
-	if (ports_left(c, ct, e))
-		return -1;
+	return p->first ? PORT_OF_RANGE : p->ephemeral || p->host_port == 0 ? PORT_ANY : PORT_NAMED;
+}
+
+static int take_ports(struct command_env *c, struct container *ct, enum port_choice choice, struct err *e)
+{
 	for (size_t i = 0; i < ct->ports.n; i++) {
 		struct published_port *p = &ct->ports.v[i];
 
+		if (choice_of(p) != choice)
+			continue;
 		if (str_find(p->host_ip, ':') >= 0 && container_gateway(ct) && !container_gateway6(ct))
 			return err_set(e, EBUSY, "-p [%.*s]:%lld cannot be published: container %.*s is on no network with IPv6 (docker network "
 			               "create --ipv6)", STR_ARG(p->host_ip), (long long)p->container_port, STR_ARG(ct->name));
-		if (p->ephemeral || p->host_port == 0) {
+		if (choice != PORT_NAMED) {
 			p->ephemeral = true;
-			if ((p->first ? pick_from : pick_port)(c, p, ct->id, e))
+			if ((p->first ? pick_from : pick_port)(c, p, str_is(p->host_ip, "::") ? ct->id : STR_NONE, e)) /* [::] may share with 0.0.0.0 */
 				return -1;
 		} else if (port_taken(c, p, ct->id)) {
 			return err_set(e, EBUSY, "driver failed programming external connectivity on endpoint %.*s: "
@@ -222,6 +230,28 @@ int alloc_ports(struct command_env *c, struct container *ct, struct err *e)
 		}
 		if (txn_put_raw(c->t, published_key(c->a, p), ct->id, e))
 			return -1;
+	}
+	return 0;
+}
+
+int alloc_ports(struct command_env *c, struct container *ct, struct err *e)
+{
+	return ports_left(c, ct, e) || take_ports(c, ct, PORT_NAMED, e) || take_ports(c, ct, PORT_OF_RANGE, e) ||
+	       take_ports(c, ct, PORT_ANY, e) ? -1 : 0;
+}
+
+int replace_port(struct command_env *c, struct container *ct, int64_t busy, struct err *e)
+{
+	for (size_t i = 0; i < ct->ports.n; i++) {
+		struct published_port *p = &ct->ports.v[i], next = *p;
+		struct err none_left;
+
+		next.first = busy + 1;
+		if (!p->ephemeral || p->host_port != busy || (p->first ? pick_from : pick_port)(c, &next, STR_NONE, &none_left))
+			continue;
+		if (txn_del(c->t, published_key(c->a, p), e) || txn_put_raw(c->t, published_key(c->a, &next), ct->id, e))
+			return -1;
+		p->host_port = next.host_port;
 	}
 	return 0;
 }

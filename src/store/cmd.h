@@ -19,6 +19,7 @@ COMMAND(cmd_key_add);
 COMMAND(cmd_key_rm);
 COMMAND(cmd_container_create);
 COMMAND(cmd_container_start);
+COMMAND(cmd_start_refused);
 COMMAND(cmd_container_stop);
 COMMAND(cmd_container_restart);
 COMMAND(cmd_container_kill);
@@ -172,6 +173,8 @@ int free_slot(struct command_env *c, const struct container *ct, struct err *e);
  * beyond what the command's undo gives back. */
 int alloc_ports(struct command_env *c, struct container *ct, struct err *e);
 int free_ports(struct command_env *c, struct container *ct, struct err *e);
+/* Random ports with this number, which a program on its node has, are chosen anew; they stay when there is no other. */
+int replace_port(struct command_env *c, struct container *ct, int64_t busy, struct err *e);
 bool has_ports(struct command_env *c, const struct container *ct); /* all that it publishes are its own now */
 /* Addresses, ports, slot. */
 int free_all(struct command_env *c, struct container *ct, struct err *e);

@@ -1,5 +1,7 @@
 /* Containers on networks: joining at create and by `network connect`, leaving, and what the node reports about it. */
-#include "store/cmd.h"
+#include "base/ip.h"
+#include "model/link.h"
+#include "store/cmd_link.h"
 
 #include <errno.h>
 
@@ -36,12 +38,29 @@ static int64_t free_link(const struct container *ct)
 	}
 }
 
+/* The client manages these addresses, so none may be one that the network gives out. */
+static int link_local_check(const struct network *n, const struct strs *addresses, struct err *e)
+{
+	for (size_t i = 0; i < addresses->n; i++) {
+		struct cidr subnet;
+		struct ip ip = { 0 };
+
+		ip_parse(addresses->v[i], &ip);
+		if (ip.family == 6 && !n->gateway6.n)
+			return err_set(e, EINVAL, "--link-local-ip %.*s needs a network with --ipv6", SHOWN(addresses->v[i]));
+		if (cidr_parse(ip.family == 6 ? n->subnet6 : n->subnet, &subnet) && cidr_has(subnet, ip))
+			return err_set(e, EINVAL, "--link-local-ip %.*s is in the subnet of network %.*s: ask for it with --ip or --ip6",
+			               SHOWN(addresses->v[i]), STR_ARG(n->name));
+	}
+	return 0;
+}
+
 int endpoint_join(struct command_env *c, struct container *ct, struct endpoint_settings *ep, struct err *e)
 {
 	struct network n = { 0 };
 	struct str wish = ep->network;
 
-	if (network_find(c, ct->account, wish, &n, e))
+	if (network_find(c, ct->account, wish, &n, e) || link_local_check(&n, &ep->link_local, e))
 		return -1;
 	for (size_t i = 0; i < ct->endpoints.n; i++)
 		if (str_eq(ct->endpoints.v[i].network_id, n.id))
@@ -243,6 +262,7 @@ int endpoints_report(struct command_env *c, struct container *ct, const struct n
 	if (r->net_gen < ct->net_gen)                 /* more was asked for meanwhile: the next report tells of all */
 		return 0;
 	ct->net_done = r->net_gen;
+	ct->link_hosts = links_remaining(c->a, ct, ct->link_hosts);
 	return endpoints_joined(c, ct, e);
 }
 
@@ -291,5 +311,5 @@ int endpoints_ready(struct command_env *c, struct container *ct, struct err *e)
 	}
 	if (!container_is_running(ct))
 		number_links(ct);
-	return 0;
+	return links_ready(c, ct, e);
 }

@@ -69,6 +69,22 @@ COMMAND(cmd_container_start)
 	return container_save(c, &ct, e);
 }
 
+COMMAND(cmd_start_refused)
+{
+	struct start_refused *q = in;
+	struct container ct = { 0 };
+
+	(void)result;
+	if (container_load(c, q->id, &ct, e))
+		return -1;
+	if (ct.want != WANT_STOPPED || is_up(&ct))    /* another start has succeeded meanwhile */
+		return 0;
+	ct.error = q->error;
+	if (!ct.exit_code)
+		ct.exit_code = 128;                   /* as Docker */
+	return container_save(c, &ct, e);
+}
+
 /* The signal by number, as in the kill event that dockerd sends for a stop. */
 static int stop_parameters(struct container *ct, const struct container_stop *q, int *signal, struct err *e)
 {

@@ -10,6 +10,7 @@
 #define VNI_LAST  16777215                            /* 24 bits (RFC 7348) */
 #define VNI_COUNT (VNI_LAST - VNI_FIRST + 1)
 #define VNI_STEP  4096                                /* looked at with one walk over all networks */
+#define NAME_BYTES 255
 #define NETWORKS_ACCOUNT 1000                         /* each takes a namespace and an uplink of the nodes', and no package counts that */
 #define SHOWN(s)  STR_ARG(str_head(s, 64))
 
@@ -256,13 +257,13 @@ static int check_name(struct str name, const struct network *v, size_t n, struct
 {
 	if (str_is(name, "bridge") || str_is(name, "host") || str_is(name, "none") || str_is(name, "default"))
 		return err_set(e, EPERM, "operation is not permitted on predefined %.*s network", STR_ARG(name));
-	if (name.n == 0 || name.n > 128)
-		return err_set(e, EINVAL, "invalid network name: it must have 1 to 128 characters");
+	if (str_is(name, "container") || str_starts(name, STR("container:")))
+		return err_set(e, EINVAL, "invalid network name: --network would take it for the network of a container");
+	if (str_trim(name).n == 0 || name.n > NAME_BYTES || !str_is_utf8(name))
+		return err_set(e, EINVAL, "invalid network name: it must be 1 to %d bytes of UTF-8, not all blank", NAME_BYTES);
 	for (size_t i = 0; i < name.n; i++)
-		if (!(name.p[i] >= 'a' && name.p[i] <= 'z') && !(name.p[i] >= 'A' && name.p[i] <= 'Z') &&
-		    !(name.p[i] >= '0' && name.p[i] <= '9') && (i == 0 || !strchr("_.-", name.p[i]) || !name.p[i]))
-			return err_set(e, EINVAL, "invalid network name \"%.*s\": only [a-zA-Z0-9][a-zA-Z0-9_.-]* are allowed",
-			               STR_ARG(name));
+		if ((unsigned char)name.p[i] < ' ' || name.p[i] == 127)
+			return err_set(e, EINVAL, "invalid network name: it contains a control character");
 	for (size_t i = 0; i < n; i++)
 		if (str_eq(v[i].name, name))
 			return err_set(e, EEXIST, "network with name %.*s already exists", STR_ARG(name));
@@ -301,7 +302,7 @@ COMMAND(cmd_network_create)
 		return -1;
 	if ((net->subnet_given ? check_subnet(c, net, v, n, e) : choose_subnet(c, net, v, n, e)) || choose_gateway(c, net, e))
 		return -1;
-	if (net->ipv6 && network_plan6(c, net, v, n, e))
+	if ((net->ipv6 || net->subnet6.n) && network_plan6(c, net, v, n, e))
 		return -1;
 	net->id = alloc_id(c);
 	net->account = c->account;

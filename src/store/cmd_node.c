@@ -289,6 +289,8 @@ COMMAND(cmd_node_report)
 		return -1;
 	if (r->start_failed && start_failed(c, &ct, r, e))
 		return -1;
+	if (r->busy_port && r->gen == ct.start_gen && !container_is_running(&ct) && replace_port(c, &ct, r->busy_port, e))
+		return -1;
 	if (r->networked && endpoints_report(c, &ct, r, e))
 		return -1;
 	if (r->health.status.n && health_changed(c, &ct, r, e))

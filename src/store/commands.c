@@ -4,6 +4,7 @@
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/cmd.h"
+#include "store/cmd_link.h"
 #include "store/failover.h"
 
 #include <errno.h>
@@ -55,6 +56,8 @@ static const struct command_def commands[] = {
 	CMD(CMD_NETWORK_REMOVE,    by_id,            cmd_network_remove),
 	CMD(CMD_NETWORK_CONNECT,   network_join,     cmd_network_connect),
 	CMD(CMD_NETWORK_DISCONNECT, network_leave,   cmd_network_disconnect),
+	CMD(CMD_LINK_REMOVE,       link_remove,      cmd_link_remove),
+	CMD(CMD_START_REFUSED,     start_refused,    cmd_start_refused),
 	NODE_CMD(CMD_NETWORK_SELF, by_id,            cmd_network_self),
 	CMD(CMD_DATACENTER_SET,    datacenter_settings, cmd_datacenter_set),
 	CMD(CMD_PACKAGE_ADD,       package,          cmd_package_add),

@@ -331,3 +331,10 @@ test_the_mtu_follows_the_peer_link() {
 	has "$(curl -s --unix-socket "$RUN/1/docker.sock" --json '{"Name":"usual","Options":{"com.docker.network.driver.mtu":"1500"}}' \
 		http://d/networks/create)" "lowered to 1370"
 }
+
+test_links_and_link_local_addresses_across_nodes() {
+	on_node 2 db -e A=1 --link-local-ip 169.254.8.8 bb:1 sleep 1000
+	on_node 3 app --link db:sql --link-local-ip 169.254.8.9 bb:1 sleep 1000
+	is "$(docker_at 1 exec app sh -c 'echo $SQL_ENV_A')" 1
+	for to in sql 169.254.8.8; do until_ok 10 docker_at 1 exec app ping -c 1 -W 1 $to; done
+}

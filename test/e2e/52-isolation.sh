@@ -512,7 +512,7 @@ test_the_rest_of_run() {
 	has_not "$(as boss docker exec --privileged priv awk '/^CapEff/ {print $2}' /proc/self/status)" 00000000a80425fb
 	refused "No such container" docker exec priv true
 	docker rm -f rest >/dev/null
-	refused "link-local" docker run --rm --link-local-ip 169.254.1.1 busybox true
+	refused "link-local" docker run --rm --link-local-ip 172.17.0.1 busybox true
 	refused "not allowed" as boss docker create --network host --sysctl net.ipv4.ip_forward=1 busybox
 	refused "not allowed" as boss docker create --ipc host --sysctl kernel.shmmax=1 busybox
 	is "$(docker run --rm --sysctl kernel.shm_rmid_forced=1 --sysctl fs.mqueue.msg_max=7 busybox cat /proc/sys/kernel/shm_rmid_forced /proc/sys/fs/mqueue/msg_max | xargs)" "1 7"

@@ -44,12 +44,11 @@ test_networks_that_cannot_be() {
 	api_refused 400 "invalid gateway 10.3.0.1" POST /v1.50/networks/create -d '{"Name":"x","IPAM":{"Config":[{"Subnet":"10.2.0.0/16","Gateway":"10.3.0.1"}]}}'
 	api_refused 400 "it is not in the subnet" POST /v1.50/networks/create -d '{"Name":"x","IPAM":{"Config":[{"Subnet":"10.2.0.0/16","IPRange":"10.3.0.0/24"}]}}'
 	api_refused 400 "auxiliary" POST /v1.50/networks/create -d '{"Name":"x","IPAM":{"Config":[{"Subnet":"10.2.0.0/16","AuxiliaryAddresses":{"a":"10.3.0.1"}}]}}'
-	api_refused 400 "invalid network name" POST /v1.50/networks/create -d '{"Name":"a/b"}'
+	api_refused 400 "invalid network name" POST /v1.50/networks/create -d '{"Name":"a\nb"}'
 	api_refused 400 "invalid network name" POST /v1.50/networks/create -d '{}'
 	refused "operation is not permitted on predefined bridge network" docker network create bridge
 	refused "plugin not found" docker network create -d macvlan x
-	refused "needs --ipv6" docker network create --subnet fd00::/64 x
-	refused "/16 to /126" docker network create --ipv6 --subnet fe80::/64 x
+	refused "/16 to /126" docker network create --ipv6 --subnet ff02::/64 x
 	refused "it should be fd00:5::/64" docker network create --ipv6 --subnet fd00:5::1/64 x
 	api_refused 400 "invalid gateway fd00:6::1" POST /v1.50/networks/create -d '{"Name":"x","EnableIPv6":true,"IPAM":{"Config":[{"Subnet":"fd00:5::/64","Gateway":"fd00:6::1"}]}}'
 	refused "multiple subnets" docker network create --ipv6 --subnet fd00:5::/64 --subnet fd00:6::/64 x

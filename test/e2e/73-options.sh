@@ -117,8 +117,8 @@ test_options_of_networks() {
 	refused "already exists in network optnet" docker network connect optnet joins
 	docker network disconnect --force optnet joins
 	refused "is not connected to network optnet" docker network disconnect optnet joins
-	refused "--link-local-ip is not supported" docker network connect --link-local-ip 169.254.3.3 optnet joins
-	refused "driver option a of a network endpoint is not supported" docker network connect --driver-opt a=b optnet joins
+	refused "invalid link-local IP address" docker network connect --link-local-ip 10.0.3.3 optnet joins
+	refused "driver option com.docker.network.a of a network endpoint is not supported" docker network connect --driver-opt com.docker.network.a=b optnet joins
 	refused "only when connecting to networks with user configured subnets" docker network connect --ip6 fd00::5 optnet joins
 	docker rm -f joins >/dev/null
 	is "$(docker network ls --no-trunc -q -f name=optnet)" "$(docker network inspect --verbose -f '{{.Id}}' optnet)"
@@ -126,7 +126,7 @@ test_options_of_networks() {
 	is "$(docker network ls -q -f name=^net)" ""
 	docker network rm optnet >/dev/null
 	docker network rm --force optnet
-	for option in "--config-only" "--config-from x" "--scope swarm" "--ipam-opt a=b" "--ipv4=false" "--ingress"; do
+	for option in "--config-only" "--config-from x" "--scope swarm" "--ipv4=false" "--ingress"; do
 		refused " supported" docker network create $option refused
 	done
 	refused "could not find plugin nosuch" docker network create --ipam-driver nosuch refused

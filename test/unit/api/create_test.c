@@ -82,7 +82,7 @@ TEST(links_come_as_inspect_tells_them_too)
 {
 	struct container c = plan(STR("\"HostConfig\":{\"Links\":[\"db:data\",\"/db:/data\",\"/db:/web/data\",\"db\"]}"));
 
-	CHECK_STR(strs_join(&arena, &c.endpoints.v[0].links, ' '), "db:data db:data db:data db:db");
+	CHECK_STR(strs_join(&arena, &c.endpoints.v[0].links, ' '), "db:data db:db");
 }
 
 /* `count` times "<what><i><end>", and `before` before all. */

@@ -54,7 +54,7 @@ TEST(a_subnet_is_chosen)
 TEST(a_subnet_is_checked)
 {
 	struct pair aux = { STR("router"), STR("fd00:1::1") }, outside = { STR("router"), STR("fd00:2::1") };
-	static const char *const bad[] = { "fd00:1::", "10.0.0.0/8", "fd00:1::/127", "fd00::/8", "fe80::/64", "ff02::/64", "::/64", "x/64" };
+	static const char *const bad[] = { "fd00:1::", "10.0.0.0/8", "fd00:1::/127", "fd00::/8", "fe80::/48", "ff02::/64", "::/64", "x/64" };
 	struct network n;
 
 	fixture_open(&f);
