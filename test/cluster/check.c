@@ -8,6 +8,8 @@
  *   exit ACCOUNT VALUE START CODE FINISHED              somebody was told that this start ended so
  *   code ACCOUNT VALUE CODE                             what the workload ends with
  *   copies VALUE N AT                                   so many processes of it were seen at one moment
+ *   service VALUE N ADDRESSES AT                        the same with on-partition keep, and how many addresses they had; AT in ms since 1970
+ *   partition BEGIN END                                 the wire was faulty; ms since 1970
  *   log ACCOUNT VALUE WANTED GOT                        lines after its exit was reported; GOT counts those that came in their order
  *   made ACCOUNT ID AT, gone ACCOUNT ID AT              acknowledged to a client
  *   watch ACCOUNT BEGIN END                             events of that time must have been seen
@@ -33,10 +35,11 @@
 #define LINES     11
 #define SHOWN     5                                   /* violations of one line that are told */
 #define GRACE_NS  2000000000ll                        /* line 10 */
+#define HEALED_MS 15000                               /* line 7: after a partition, until one instance is left */
 #define FOREVER   INT64_MAX
 
 static const char *const promises[LINES + 1] = { "", "names", "addresses", "acknowledged is durable", "unknown is said", "reads are fresh",
-	"exit codes", "running at most once", "logs", "events", "revocation", "isolation" };
+	"exit codes", "one instance", "logs", "events", "revocation", "isolation" };
 
 enum what { CREATE, RENAME, RM, READ, FINAL };
 enum result { OK, TAKEN, GONE, FAIL, UNKNOWN };
@@ -405,6 +408,28 @@ static void exits_check(struct history *h)
 	}
 }
 
+static bool is_partitioned(struct history *h, int64_t at_ms)
+{
+	for (int i = -1; (i = next_fact(h, i, "partition")) >= 0;)
+		if (at_ms >= time_of(&h->facts[i], 1) && at_ms <= time_of(&h->facts[i], 2) + HEALED_MS)
+			return true;
+	return false;
+}
+
+/* No fault of the control plane stops a service or makes a second one. A partition may, but at another address. */
+static void services_check(struct history *h)
+{
+	for (int i = -1; (i = next_fact(h, i, "service")) >= 0;) {
+		const struct fact *f = &h->facts[i];
+
+		h->checked[7]++;
+		if (time_of(f, 2) != 1 && !is_partitioned(h, time_of(f, 4)))
+			violation(h, 7, "%s had %s instances at %s, without a partition", f->word[1], f->word[2], f->word[4]);
+		if (time_of(f, 3) < time_of(f, 2))
+			violation(h, 2, "instances of %s shared an address at %s", f->word[1], f->word[4]);
+	}
+}
+
 static void copies_check(struct history *h)
 {
 	for (int i = -1; (i = next_fact(h, i, "copies")) >= 0;) {
@@ -557,6 +582,7 @@ static void history_check(struct history *h)
 	addresses_check(h);
 	exits_check(h);
 	copies_check(h);
+	services_check(h);
 	logs_check(h);
 	events_check(h);
 	revocation_check(h);

@@ -14,6 +14,9 @@
 
 /* --- containers that run --- */
 
+/* A service has on-partition keep and runs through all faults; every other container has on-partition stop. */
+static _Atomic enum { NO_SERVICE, SERVICE, SERVICE_REMOVED } services[VALUES_MAX];
+
 static struct answer inspect(struct client *c, int node, int v)
 {
 	return ask(c, node, "GET", text(c, "/containers/%s/json", values[v].id), STR_NONE);
@@ -21,8 +24,8 @@ static struct answer inspect(struct client *c, int node, int v)
 
 static bool life_create(struct client *c, int v, const char *cmd, const char *policy)
 {
-	struct str json = str_of(text(c, "{\"Image\":\"bb:1\",\"Cmd\":[%s],\"Labels\":{\"life\":\"1\"},\"StopSignal\":\"SIGKILL\","
-				      "\"HostConfig\":{\"NetworkMode\":\"net\",\"RestartPolicy\":{\"Name\":\"%s\"}}}", cmd, policy));
+	struct str json = str_of(text(c, "{\"Image\":\"bb:1\",\"Cmd\":[%s],\"Labels\":{\"life\":\"1\",\"com.triton.on-partition\":\"%s\"},\"StopSignal\":\"SIGKILL\","
+				      "\"HostConfig\":{\"NetworkMode\":\"net\",\"RestartPolicy\":{\"Name\":\"%s\"}}}", cmd, services[v] ? "keep" : "stop", policy));
 	int node = (int)roll(c, (uint64_t)n_nodes);
 	struct answer r = ask(c, node, "POST", text(c, "/containers/create?name=l%d-%d", c->account, v), json);
 
@@ -94,6 +97,11 @@ static void short_life(struct client *c)
 	life_remove(c, v);
 }
 
+static const char *sleeper(struct client *c, int v)
+{
+	return text(c, "\"sleep\",\"" SLEEP_MARK "%04d%06d\"", (int)(seed % 10000), v);
+}
+
 /* Held from the end of one look to the beginning of the next one that sees the same start. */
 static void long_life(struct client *c)
 {
@@ -101,7 +109,7 @@ static void long_life(struct client *c)
 	char was[64] = "", address[64] = "";
 	int64_t since = 0;
 
-	if (!life_create(c, v, text(c, "\"sleep\",\"" SLEEP_MARK "%04d%06d\"", (int)(seed % 10000), v), roll(c, 2) ? "always" : "no"))
+	if (!life_create(c, v, sleeper(c, v), roll(c, 2) ? "always" : "no"))
 		return life_remove(c, v);
 	for (int i = 0; i < 12 && !stopping; i++) {
 		struct answer r = inspect(c, (int)roll(c, (uint64_t)n_nodes), v);
@@ -123,7 +131,13 @@ static void long_life(struct client *c)
 void *liver(void *arg)
 {
 	struct client *c = arg;
+	int standing[3];
 
+	for (int i = 0; i < 3; i++) {
+		standing[i] = value_new(c->account);
+		services[standing[i]] = i ? SERVICE : NO_SERVICE;
+		life_create(c, standing[i], sleeper(c, standing[i]), "always");
+	}
 	while (!stopping) {
 		if (roll(c, 3))
 			short_life(c);
@@ -132,11 +146,33 @@ void *liver(void *arg)
 		arena_release(&c->arena);
 		pause_ms(100 + (int)roll(c, 400));
 	}
+	for (int i = 0; i < 3; i++) {
+		services[standing[i]] = SERVICE_REMOVED;
+		life_remove(c, standing[i]);
+	}
 	return NULL;
+}
+
+/* The same for two processes whose network namespaces have the same addresses. */
+static uint64_t addresses_hash(const char *pid)
+{
+	char path[300], routes[4096];
+	uint64_t hash = 0;
+	auto_fd fd = -1;
+	ssize_t n;
+
+	snprintf(path, sizeof path, "/proc/%s/net/fib_trie", pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	n = read(fd, routes, sizeof routes);
+	for (ssize_t i = 0; i < n; i++)
+		hash = hash * 131 + (uint8_t)routes[i];
+	return hash;
 }
 
 void *sampler(void *arg)
 {
+	static uint64_t address[VALUES_MAX];
+	static uint8_t addresses[VALUES_MAX];
 	static uint8_t count[VALUES_MAX], told[VALUES_MAX];
 	char mark[32];
 
@@ -158,13 +194,23 @@ void *sampler(void *arg)
 			if (fd < 0 || read(fd, line, sizeof line - 1) < 10 || strcmp(line, "sleep") != 0 || strncmp(line + 6, mark, 8) != 0)
 				continue;
 			v = (int)strtol(line + 14, NULL, 10);
-			if (v > 0 && v < VALUES_MAX && (++count[v] > 1 || !told[v])) {
+			if (v > 0 && v < VALUES_MAX && services[v]) {
+				uint64_t hash = addresses_hash(d->d_name);
+
+				addresses[v] = count[v]++ ? addresses[v] + (hash != address[v]) : 1;
+				address[v] = hash;
+			} else if (v > 0 && v < VALUES_MAX && (++count[v] > 1 || !told[v])) {
 				told[v] = 1;
 				fact("copies %d %d %lld", v, count[v], (long long)clock_mono_ns());
 			}
 		}
 		if (proc)
 			closedir(proc);
+		for (int v = 0; proc && v < VALUES_MAX; v++)
+			if (services[v] == SERVICE && count[v] != told[v]) { /* its first start, and from then on all but one instance */
+				told[v] = 1;
+				fact("service %d %d %d %lld", v, count[v], addresses[v], (long long)(clock_wall_ns() / 1000000));
+			}
 		pause_ms(200);
 	}
 	return NULL;

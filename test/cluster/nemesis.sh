@@ -21,6 +21,11 @@ fault_partition() { # one node alone
 	sleep "$(between 1 6)"
 	link_up "$v"
 }
+fault_a_long_partition() { # its services are replaced
+	link_down "$1"
+	sleep "$(between 10 13)"
+	link_up "$1"
+}
 fault_C06_deaf() { # it hears nobody, and is heard
 	link set '*' "$1" cut=1
 	sleep "$(between 2 6)"
@@ -61,6 +66,8 @@ fault_C14_a_bad_wire() {
 	link clear
 }
 
+WIRE_FAULTS=" $(declare -F | sed -n 's/^declare -f fault_//p' | xargs) "
+
 # --- processes ---
 
 fault_C01_state_is_killed() { kill -9 "$(state_pid "$1")"; sleep "$(between 0 1)"; }
@@ -86,6 +93,11 @@ fault_C15_restart() {
 	until_ok 20 sh -c "! [ -e /proc/$(serve_pid "$1" || echo none) ]"
 	serve_again "$1"
 }
+fault_a_long_stop() { # its services are not replaced
+	node_stop "$1"
+	sleep "$(between 10 13)"
+	serve_again "$1"
+}
 fault_C19_state_sleeps() {
 	local pid
 	pid=$(state_pid "$1")
@@ -107,14 +119,16 @@ fault_C09_a_full_disk() { inject "$1" "$(between 2 4)" fallocate,pwrite64:error=
 FAULTS=$(declare -F | sed -n 's/^declare -f fault_//p')
 
 nemesis() { # SECONDS
-	local until=$(($(now_ms) + $1 * 1000)) all fault v
+	local until=$(($(now_ms) + $1 * 1000)) all fault v begin
 	all=($FAULTS)
 	while [ "$(now_ms)" -lt $until ]; do
 		fault=${all[RANDOM % ${#all[@]}]}
 		v=$(victim)
 		told "$fault on node $v"
 		FAULTS_PLAYED=$((${FAULTS_PLAYED:-0} + 1))
+		begin=$(now_ms)
 		"fault_$fault" "$v" >>"$C/nemesis" 2>&1
+		[[ $WIRE_FAULTS != *" $fault "* ]] || echo "partition $begin $(now_ms)" >>"$C/partitions"
 		sleep "$(between 0.2 2)"
 	done
 }

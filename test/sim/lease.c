@@ -1,7 +1,8 @@
 /* Leases, as the node role and the scheduler have them (node/lease.c, role/scheduler.c): each machine runs something, as long as a
  * leader has answered it; who has been silent for long enough loses that to another. By each one's own clock, which may be too fast or
  * too slow. What was taken from machine i is written down as a volume "m<i>-<n>": the n-th thing that it ran is elsewhere from then on.
- * Nothing may ever run twice. */
+ * With on-partition stop nothing may ever run twice; the watchdog ends it with the lease also when the process is dead. With keep, which every third
+ * machine has, nothing is replaced before the watchdog has sent several heartbeats. */
 #include "sim/world.h"
 
 #include "codec/rec.h"
@@ -28,11 +29,14 @@ static int taken(struct machine *n, int i)
 	return node_count(n, prefix, false);
 }
 
+static bool keeps(const struct machine *k) { return k->i % 3 == 2; }
+
 static void check(struct machine *k)
 {
-	if (k->lease.seen < k->lease.taken && k->life != GONE && clock_mono(k) < k->lease.until + LEASE_GRACE_S * 1000)
-		fail(k->w, "n%d runs what was moved elsewhere, for %lld ms more by its clock", k->i,
-		     (long long)(k->lease.until + LEASE_GRACE_S * 1000 - clock_mono(k)));
+	int64_t safe = k->lease.until + (keeps(k) ? HEARTBEAT_AFTER_MS + 4 * HEARTBEAT_MS - LEASE_MS : LEASE_GRACE_S * 1000);
+
+	if (k->lease.seen < k->lease.taken && k->life != GONE && clock_mono(k) < safe)
+		fail(k->w, "what n%d runs was moved elsewhere %lld ms too soon by its clock", k->i, (long long)(safe - clock_mono(k)));
 }
 
 /* The first to apply it may start it. */
@@ -126,7 +130,7 @@ static void order(struct machine *n)
 	auto_arena a = ARENA_INIT;
 
 	trace(n->w, "n%d orders: n%d has been silent for %lld ms", n->i, k->i, (long long)o->ms);
-	if (o->ms == WATCH_MOVE_MS) {
+	if (o->ms >= WATCH_REPLACE_MS) {
 		n->w->moving = true;
 		if (roll(n->w, 2)) {                  /* the worst moment to be found again */
 			n->w->fault_at = n->w->fault_at == NEVER ? NEVER : n->w->now;
@@ -153,8 +157,8 @@ static void judge(struct machine *n, struct machine *k)
 	v = watch_node(&record, replica_heard(n->r, k->server), replica_status(n->r).leading_ms);
 	if (v.state)
 		*o = (struct order){ .ms = strcmp(v.state, "lost") == 0 ? WATCH_LOST_MS : 1, .node = k->i };
-	else if (v.leave && taken(n, k->i) == k->lease.seen)
-		*o = (struct order){ .ms = WATCH_MOVE_MS, .node = k->i };
+	else if ((keeps(k) ? v.replace : v.leave) && taken(n, k->i) == k->lease.seen)
+		*o = (struct order){ .ms = keeps(k) ? WATCH_REPLACE_MS : WATCH_MOVE_MS, .node = k->i };
 	o->at = n->w->now + (int64_t)roll(n->w, roll(n->w, 4) ? 10 : 6000);
 }
 
