@@ -4,6 +4,7 @@
 #include "api/create.h"
 #include "api/links.h"
 #include "base/budget.h"
+#include "model/failover.h"
 
 #include <errno.h>
 
@@ -74,12 +75,16 @@ void container_happened(struct req *r, struct str id, const char *action, const 
 	api_command(r, CMD_CONTAINER_EVENT, container_event_fields, &ev, NULL, NULL, &ignored);
 }
 
-/* Does it wait for a node that is lost? */
+/* Does it wait for a node that is lost? One that may keep running there, or has nowhere to go, may never be rescheduled. */
 static bool is_lost(struct view_txn *t, struct arena *a, const struct container *c, struct node *n)
 {
+	struct cluster dc = { 0 };
 	struct err ignored;
 
-	return !container_moves(c) && view_get(t, a, key_make(a, "d", c->node, STR_NONE, STR_NONE), node_fields, n, &ignored) == 1 && node_is_lost(n);
+	if (view_get(t, a, key_make(a, "d", c->node, STR_NONE, STR_NONE), node_fields, n, &ignored) != 1 || !node_is_lost(n))
+		return false;
+	view_get(t, a, STR("m/cluster"), cluster_fields, &dc, &ignored);
+	return !container_moves(c) || c->error.n || (container_is_running(c) && !container_is_fenced(c, &dc));
 }
 
 /* What became of a start: the record says, or, when --rm has taken it away already, the events. */

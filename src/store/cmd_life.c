@@ -340,6 +340,7 @@ COMMAND(cmd_container_update)
 	struct container_update *q = in;
 	struct host_config *w = &q->host, *h;
 	struct container ct = { 0 }, before;
+	struct cluster dc = { 0 };
 
 	if (container_load(c, q->id, &ct, e) || not_removed(&ct, e))
 		return -1;
@@ -371,6 +372,8 @@ COMMAND(cmd_container_update)
 	take_str(&h->cpuset_mems, w->cpuset_mems);
 	if (w->restart_policy.name.n)
 		h->restart_policy = w->restart_policy;
+	if (!container_moves(&before) && (cluster_load(c, &dc, e) || (container_is_fenced(&ct, &dc) && place_reachable(c, &ct, e))))
+		return -1;                            /* a lost node would not know that it has to stop it */
 	if (w->memory)                                /* replaces the package, however that was chosen */
 		ct.config.labels = labels_without_package(c->a, &ct.config.labels);
 	/* Its package may be gone, or another of that name: what is not asked for stays. */

@@ -113,7 +113,8 @@ test_a_dead_serve_makes_no_second_instance() {
 	kept=$(token_at 1 8005 10) fenced=$(token_at 1 8006 10)
 	awk '{ print $2 }' "$RUN/2/roles" | xargs kill -KILL || true
 
-	sleep 10 # by now only its heartbeats keep it from being replaced
+	has "$(until_ok 20 write_at 1 quorum; docker_at 1 restart s8007 2>&1)" lost
+	sleep 3 # by now only its heartbeats keep it from being replaced
 	kill -KILL "$(docker_at 1 inspect -f '{{.State.Pid}}' s8007)"
 	deadline=$((SECONDS + 90))
 	until is_replaced 1 8006 "$fenced"; do

@@ -103,6 +103,20 @@ TEST(a_lost_node_may_have_missed_the_change_to_stop)
 	fixture_close(&f);
 }
 
+TEST(a_container_on_a_lost_node_cannot_become_fenced)
+{
+	open_datacenter();
+	struct container_update q = { .id = service_on_lost_node("stop", "").id };
+
+	q.host.restart_policy.name = STR("no");
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_UPDATE, container_update_fields, &q, NULL, NULL),
+	           f.e);
+	q.host.restart_policy.name = STR("always");
+	CHECK_ERR(fixture_run(&f, CMD_CONTAINER_UPDATE, container_update_fields, &q, NULL, NULL),
+	          f.e, "which is lost");
+	fixture_close(&f);
+}
+
 TEST(keep_needs_an_operator_and_a_finished_upgrade)
 {
 	fixture_open(&f);
