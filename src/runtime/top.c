@@ -1,6 +1,7 @@
 #include "runtime/top.h"
 
 #include "base/clock.h"
+#include "runtime/ps_args.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -11,13 +12,13 @@
 #include <time.h>
 #include <unistd.h>
 
-#define COLUMNS_MAX 24
 #define CMDLINE_MAX 4096
 #define ROWS_MAX    10000
+#define INDENT_MAX  32                                /* levels of a process tree */
 
 struct process {
 	int       proc;                               /* the directory that it is in */
-	long long pid, ppid, pgrp, session, tty, priority, nice, threads, vsize, rss_pages;
+	long long pid, ppid, pgrp, session, tty, tpgid, priority, nice, threads, vsize, rss_pages;
 	unsigned long long utime, stime, start;       /* clock ticks; start since boot */
 	unsigned  uid, gid;
 	char      state;
@@ -69,9 +70,9 @@ static bool stat_read(struct arena *a, struct process *p)
 	if (n <= 0 || !(open_paren = strchr(text, '(')) || !(close_paren = strrchr(text, ')')))
 		return false;
 	p->comm = cleaned(a, open_paren + 1, (size_t)(close_paren - open_paren - 1));
-	return sscanf(close_paren + 1, " %c %lld %lld %lld %lld %*d %*u %*u %*u %*u %*u %llu %llu %*d %*d %lld %lld %lld %*d %llu %lld %lld",
-		      &p->state, &p->ppid, &p->pgrp, &p->session, &p->tty, &p->utime, &p->stime, &p->priority, &p->nice, &p->threads, &p->start,
-		      &p->vsize, &p->rss_pages) == 13;
+	return sscanf(close_paren + 1, " %c %lld %lld %lld %lld %lld %*u %*u %*u %*u %*u %llu %llu %*d %*d %lld %lld %lld %*d %llu %lld %lld",
+		      &p->state, &p->ppid, &p->pgrp, &p->session, &p->tty, &p->tpgid, &p->utime, &p->stime, &p->priority, &p->nice, &p->threads, &p->start,
+		      &p->vsize, &p->rss_pages) == 14;
 }
 
 /* user_namespaces(7): lines of "INSIDE OUTSIDE COUNT"; as the process itself sees its number. */
@@ -133,6 +134,10 @@ NUMBER_COLUMN(col_gid, p->gid)
 NUMBER_COLUMN(col_nice, p->nice)
 NUMBER_COLUMN(col_priority, p->priority)
 NUMBER_COLUMN(col_threads, p->threads)
+NUMBER_COLUMN(col_tpgid, p->tpgid)
+NUMBER_COLUMN(col_pages, p->vsize / m->page)
+NUMBER_COLUMN(col_ticks, (long long)(p->utime + p->stime))
+NUMBER_COLUMN(col_start_ticks, (long long)p->start)
 NUMBER_COLUMN(col_vsz, p->vsize / 1024)
 NUMBER_COLUMN(col_rss, p->rss_pages * m->page / 1024)
 
@@ -163,7 +168,13 @@ static struct str col_args(struct arena *a, const struct process *p, const struc
 static struct str col_state(struct arena *a, const struct process *p, const struct machine *m)
 {
 	(void)m;
-	return arena_printf(a, "%c%s", p->state, p->session == p->pid ? "s" : "");
+	return arena_printf(a, "%c%s%s%s%s", p->state, p->nice < 0 ? "<" : p->nice > 0 ? "N" : "", p->session == p->pid ? "s" : "",
+			    p->threads > 1 ? "l" : "", p->tpgid == p->pgrp ? "+" : "");
+}
+
+static struct str col_state_letter(struct arena *a, const struct process *p, const struct machine *m)
+{
+	return str_head(col_state(a, p, m), 1);
 }
 
 static struct str col_tty(struct arena *a, const struct process *p, const struct machine *m)
@@ -230,6 +241,24 @@ static struct str col_etime(struct arena *a, const struct process *p, const stru
 	return s >= 3600 ? arena_printf(a, "%02ld:%02ld:%02ld", s / 3600, s / 60 % 60, s % 60) : arena_printf(a, "%02ld:%02ld", s / 60, s % 60);
 }
 
+NUMBER_COLUMN(col_etimes, (long long)seconds_up(p, m))
+
+static struct str col_bsdtime(struct arena *a, const struct process *p, const struct machine *m)
+{
+	unsigned long long s = (p->utime + p->stime) / (unsigned long long)m->ticks;
+
+	return arena_printf(a, "%llu:%02llu", s / 60, s % 60);
+}
+
+static struct str col_lstart(struct arena *a, const struct process *p, const struct machine *m)
+{
+	time_t at = m->now - (time_t)seconds_up(p, m);
+	struct tm tm;
+	char text[32];
+
+	return arena_str(a, str_make(text, strftime(text, sizeof(text), "%a %b %e %T %Y", localtime_r(&at, &tm))));
+}
+
 struct column {
 	const char *name, *title;
 	column_fn  *fn;
@@ -241,77 +270,101 @@ static const struct column columns[] = {
 	{ "sid", "SID", col_sid }, { "uid", "UID", col_uid }, { "user", "USER", col_user }, { "euser", "EUSER", col_user }, { "gid", "GID", col_gid },
 	{ "group", "GROUP", col_group }, { "c", "C", col_c }, { "pcpu", "%CPU", col_pcpu }, { "%cpu", "%CPU", col_pcpu }, { "pmem", "%MEM", col_pmem },
 	{ "%mem", "%MEM", col_pmem }, { "vsz", "VSZ", col_vsz }, { "rss", "RSS", col_rss }, { "tty", "TT", col_tty }, { "tt", "TT", col_tty },
-	{ "stat", "STAT", col_state }, { "state", "S", col_state }, { "s", "S", col_state }, { "start", "STARTED", col_start },
+	{ "stat", "STAT", col_state }, { "state", "S", col_state_letter }, { "s", "S", col_state_letter }, { "start", "STARTED", col_start },
 	{ "stime", "STIME", col_start }, { "time", "TIME", col_time }, { "cputime", "TIME", col_time }, { "etime", "ELAPSED", col_etime },
 	{ "comm", "COMMAND", col_comm }, { "cmd", "CMD", col_args }, { "args", "COMMAND", col_args }, { "command", "COMMAND", col_args },
 	{ "ni", "NI", col_nice }, { "nice", "NI", col_nice }, { "pri", "PRI", col_priority }, { "nlwp", "NLWP", col_threads },
-	{ "thcount", "THCNT", col_threads },
+	{ "thcount", "THCNT", col_threads }, { "tpgid", "TPGID", col_tpgid }, { "sz", "SZ", col_pages }, { "tname", "TTY", col_tty },
+	{ "bsdtime", "TIME", col_bsdtime }, { "start_time", "START", col_start }, { "lstart", "STARTED", col_lstart },
+	{ "etimes", "ELAPSED", col_etimes }, { "ucmd", "CMD", col_comm }, { "ucomm", "COMMAND", col_comm }, { "uname", "USER", col_user },
+	{ "ruser", "RUSER", col_user }, { "ruid", "RUID", col_uid }, { "vsize", "VSZ", col_vsz }, { "rssize", "RSS", col_rss },
+	{ "rsz", "RSZ", col_rss }, { "sess", "SESS", col_sid }, { "priority", "PRI", col_priority },
 };
 
-static const struct { const char *args; struct column c[COLUMNS_MAX]; } layouts[] = {
-	{ "-ef", { { "", "UID", col_user }, { "", "PID", col_pid }, { "", "PPID", col_ppid }, { "", "C", col_c }, { "", "STIME", col_start },
-		   { "", "TTY", col_tty }, { "", "TIME", col_time }, { "", "CMD", col_args } } },
-	{ "aux", { { "", "USER", col_user }, { "", "PID", col_pid }, { "", "%CPU", col_pcpu }, { "", "%MEM", col_pmem }, { "", "VSZ", col_vsz },
-		   { "", "RSS", col_rss }, { "", "TTY", col_tty }, { "", "STAT", col_state }, { "", "START", col_start }, { "", "TIME", col_time },
-		   { "", "COMMAND", col_args } } },
-	{ "-e", { { "", "PID", col_pid }, { "", "TTY", col_tty }, { "", "TIME", col_time }, { "", "CMD", col_comm } } },
-	{ "-el", { { "", "S", col_state }, { "", "UID", col_uid }, { "", "PID", col_pid }, { "", "PPID", col_ppid }, { "", "C", col_c },
-		   { "", "PRI", col_priority }, { "", "NI", col_nice }, { "", "SZ", col_vsz }, { "", "TTY", col_tty }, { "", "TIME", col_time },
-		   { "", "CMD", col_comm } } },
-};
-
-static int add_columns(struct str list, struct column *out, size_t *n, struct err *e)
+static int column_find(struct str name)
 {
-	struct str one;
-
-	while (str_next(&list, ',', &one)) {
-		size_t k = 0, count = sizeof(columns) / sizeof(columns[0]);
-
-		one = str_trim(one);
-		while (k < count && !str_is(one, columns[k].name))
-			k++;
-		if (k == count)
-			return err_set(e, EINVAL, "ps: unknown column \"%.*s\"; known are pid, ppid, uid, user, pcpu, pmem, vsz, rss, tty, stat, start, "
-				       "time, etime, comm, args and a few more", STR_ARG(str_head(one, 32)));
-		if (*n == COLUMNS_MAX - 1)
-			return err_set(e, EINVAL, "ps: more than %d columns", COLUMNS_MAX - 1);
-		out[(*n)++] = columns[k];
-	}
-	return 0;
+	for (size_t i = 0; i < sizeof(columns) / sizeof(*columns); i++)
+		if (str_is(name, columns[i].name))
+			return (int)i;
+	return -1;
 }
 
-static int choose(struct str args, struct column *out, size_t *n, struct err *e)
+/* --- which processes, in which order ------------------------------------------------------------------ */
+
+struct entry {
+	struct process p;
+	struct sort_value { double number; struct str text; int sign; } keys[PS_SORT_MAX];
+	struct entry  *parent, *child, *sibling;
+};
+
+static bool is_selected(struct arena *a, const struct ps_args *args, const struct process *p, const struct machine *m)
 {
-	struct str rest = str_trim(args), word;
+	for (size_t i = 0; i < args->nselectors; i++)
+		if (str_eq(columns[args->selectors[i].column].fn(a, p, m), args->selectors[i].value))
+			return true;
+	return args->nselectors == 0;
+}
 
-	*n = 0;
-	if (rest.n == 0)
-		rest = STR("-ef");
-	for (size_t i = 0; i < sizeof(layouts) / sizeof(layouts[0]); i++) {
-		struct str want = str_of(layouts[i].args);
+/* Times are sorted by their value, not as they are printed. */
+static column_fn *sort_source(column_fn *shown)
+{
+	if (shown == col_start || shown == col_lstart)
+		return col_start_ticks;
+	if (shown == col_time || shown == col_bsdtime)
+		return col_ticks;
+	return shown == col_etime ? col_etimes : shown;
+}
 
-		if (!str_eq(rest, want) && !(want.p[0] == '-' && str_eq(rest, str_drop(want, 1))) &&
-		    !(str_is(want, "aux") && str_is(rest, "-aux")))
-			continue;
-		while (layouts[i].c[*n].title) {
-			out[*n] = layouts[i].c[*n];
-			(*n)++;
-		}
-		return 0;
+static void keys_fill(struct arena *a, const struct ps_args *args, struct entry *en, const struct machine *m)
+{
+	for (size_t i = 0; i < args->nsort; i++) {
+		column_fn *fn = sort_source(columns[args->sort[i].column].fn);
+		struct str text = fn(a, &en->p, m);
+		double value = fn == col_comm || fn == col_args ? 0 : strtod(text.p, NULL);
+
+		en->keys[i] = (struct sort_value){ value, text, args->sort[i].descending ? -1 : 1 };
 	}
-	while (str_next(&rest, ' ', &word)) {
-		if (word.n == 0 || str_is(word, "-e") || str_is(word, "-A") || str_is(word, "ax") || str_is(word, "-o") || str_is(word, "-eo") ||
-		    str_is(word, "o") || str_is(word, "axo") || str_is(word, "-Ao"))
-			continue;
-		if (str_starts(word, STR("-o")))
-			word = str_drop(word, 2);
-		if (word.n && word.p[0] == '-')
-			return err_set(e, EINVAL, "ps arguments \"%.*s\" are not supported; use -ef, aux, -el or -o COLUMNS",
-				       STR_ARG(str_head(args, 64)));
-		if (add_columns(word, out, n, e))
-			return -1;
+}
+
+static int by_keys(const void *x, const void *y)
+{
+	const struct entry *a = x, *b = y;
+
+	for (size_t i = 0; i < PS_SORT_MAX && a->keys[i].sign; i++) {
+		const struct sort_value *u = &a->keys[i], *v = &b->keys[i];
+		int order = u->number < v->number ? -1 : u->number > v->number ? 1 : str_cmp(u->text, v->text);
+
+		if (order)
+			return order * u->sign;
 	}
-	return *n ? 0 : err_set(e, EINVAL, "ps arguments \"%.*s\" choose no column", STR_ARG(str_head(args, 64)));
+	return (a->p.pid > b->p.pid) - (a->p.pid < b->p.pid);
+}
+
+/* Hangs each entry below its parent, or below `root` in a flat list and where the parent is not listed. Siblings keep their order. */
+static void entries_link(struct entry *v, size_t n, bool tree, struct entry *root)
+{
+	for (size_t i = n; i-- > 0;) {
+		struct entry *parent = root;
+
+		for (size_t k = 0; tree && k < n && parent == root; k++)
+			if (v[k].p.pid == v[i].p.ppid)
+				parent = &v[k];
+		v[i].parent = parent;
+		v[i].sibling = parent->child;
+		parent->child = &v[i];
+	}
+}
+
+/* Depth first. */
+static const struct entry *entry_next(const struct entry *en, int *depth)
+{
+	if (en->child) {
+		++*depth;
+		return en->child;
+	}
+	for (; en && !en->sibling; en = en->parent)
+		--*depth;
+	return en ? en->sibling : NULL;
 }
 
 /* --- the table ---------------------------------------------------------------------------------------- */
@@ -329,26 +382,48 @@ static struct machine machine_read(void)
 	return m;
 }
 
+static struct top_row row_of(struct arena *a, const struct ps_args *args, const struct process *p, int depth, const struct machine *m)
+{
+	struct top_row row = { 0 };
+
+	for (size_t i = 0; i < args->ncolumns; i++) {
+		column_fn *fn = columns[args->columns[i].column].fn;
+		struct str cell = fn(a, p, m);
+
+		if (depth && (fn == col_comm || fn == col_args))
+			cell = arena_printf(a, "%*s\\_ %.*s", 4 * (depth < INDENT_MAX ? depth : INDENT_MAX) - 3, "", STR_ARG(cell));
+		strs_add(a, &row.cells, cell);
+	}
+	return row;
+}
+
 int runtime_top(struct arena *a, int proc, const pid_t *pids, size_t npids, struct str ps_args, struct top_table *out, struct err *e)
 {
-	struct column chosen[COLUMNS_MAX];
+	struct entry *entries = arena_new_n(a, struct entry, npids < ROWS_MAX ? npids : ROWS_MAX), root = { 0 };
 	struct machine m = machine_read();
-	size_t ncols;
+	struct ps_args args;
+	size_t n = 0;
+	int depth = 0;
 
 	*out = (struct top_table){ 0 };
-	if (choose(ps_args, chosen, &ncols, e))
+	if (ps_args_parse(ps_args, column_find, &args, e))
 		return -1;
-	for (size_t i = 0; i < ncols; i++)
-		strs_add(a, &out->titles, str_of(chosen[i].title));
-	out->rows = arena_new_n(a, struct top_row, npids < ROWS_MAX ? npids : ROWS_MAX);
-	for (size_t i = 0; i < npids && out->n < ROWS_MAX; i++) {
+	for (size_t i = 0; i < args.ncolumns; i++)
+		strs_add(a, &out->titles, args.columns[i].title.n ? args.columns[i].title : str_of(columns[args.columns[i].column].title));
+	for (size_t i = 0; i < npids && n < ROWS_MAX; i++) {
 		struct process p = { .proc = proc, .pid = pids[i] };
 
 		if (!process_read(a, &p) || (p.outside && (str_is(p.comm, "triton-agent") || str_is(p.comm, "triton-archive"))))
 			continue;                     /* ours: they make exec fast, and copy files into it */
-		for (size_t k = 0; k < ncols; k++)
-			strs_add(a, &out->rows[out->n].cells, chosen[k].fn(a, &p, &m));
-		out->n++;
+		if (!is_selected(a, &args, &p, &m))
+			continue;
+		entries[n].p = p;
+		keys_fill(a, &args, &entries[n++], &m);
 	}
+	qsort(entries, n, sizeof(*entries), by_keys);
+	entries_link(entries, n, args.tree, &root);
+	out->rows = arena_new_n(a, struct top_row, n);
+	for (const struct entry *en = root.child; en; en = entry_next(en, &depth))
+		out->rows[out->n++] = row_of(a, &args, &en->p, depth, &m);
 	return 0;
 }

@@ -8,7 +8,7 @@
 struct top_row { struct strs cells; };
 struct top_table { struct strs titles; struct top_row *rows; size_t n; };
 
-/* proc: /proc, open; it needs no rights there. ps_args: "" or "-ef", "aux", "-o pid,comm,args" and the usual combinations; else EINVAL. */
+/* proc: /proc, open; it needs no rights there. ps_args: see ps_args.h. EINVAL. */
 int runtime_top(struct arena *a, int proc, const pid_t *pids, size_t npids, struct str ps_args, struct top_table *out, struct err *e);
 
 #endif

@@ -103,7 +103,7 @@ test_top_and_its_columns() {
 	has "$(docker top tp)" "sleep 1234"
 	has "$(docker top tp aux | head -1)" "%CPU"
 	is "$(docker top tp -o pid,comm | awk 'END {print NF, $2}')" "2 sleep"
-	refused "not supported" docker top tp --forest
+	refused "not supported" docker top tp --cumulative
 	docker rm -f tp >/dev/null
 	refused "No such container" docker top tp
 }
