@@ -8,6 +8,7 @@
 #include "sched/place.h"
 #include "sched/rules.h"
 #include "store/cmd.h"
+#include "store/project.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -430,6 +431,26 @@ static int walk(struct search *s, struct err *e)
 	return txn_scan_down(s->c->t, STR("F/"), from, offer_key, s, e) < 0 || s->failed ? -1 : 0;
 }
 
+/* A node with volumes of the same Compose project wins over spreading, but not over the container's own rules. */
+static int offer_project_nodes(struct search *s, const struct container *ct, struct err *e)
+{
+	struct strs nodes = { 0 };
+
+	if (!s->pin.n && project_volume_nodes(s->c, ct, &nodes, e))
+		return -1;
+	for (size_t i = 0; i < nodes.n; i++) {
+		struct node_room n = { 0 };
+		int64_t liking = 0;
+		int found = room_load(s->c, nodes.v[i], &n, e);
+
+		if (found < 0)
+			return -1;
+		if (found && why(s, &n, &liking) == PLACE_OK)
+			place_offer(&s->choice, nodes.v[i], true, 0, liking); /* ties go to the first offer */
+	}
+	return s->failed ? -1 : 0;
+}
+
 int place_choose(struct command_env *c, struct container *ct, struct err *e)
 {
 	struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .e = e };
@@ -443,7 +464,8 @@ int place_choose(struct command_env *c, struct container *ct, struct err *e)
 		s.replaced = ct;
 		s.choice.liking_counts = true;
 	}
-	if (walk(&s, e) || rules_spent(&s.constraints, LABEL_CONSTRAINTS, e))
+	if (offer_project_nodes(&s, ct, e) || (!place_done(&s.choice, true) && walk(&s, e)) ||
+	    rules_spent(&s.constraints, LABEL_CONSTRAINTS, e))
 		return -1;
 	if (!s.choice.found) {
 		if (txn_scan(c->t, STR("R/"), STR_NONE, tally_one, &s, e) < 0 || s.failed)

@@ -2,6 +2,7 @@
 #include "model/room.h"
 #include "sched/place.h"
 #include "sched/rules.h"
+#include "store/project.h"
 #include "unit/store/fixture.h"
 
 #include <errno.h>
@@ -305,6 +306,52 @@ TEST(affinities_choose)
 			CHECK_ERR(create(one, &out), f.e, "of 3 nodes 3 are ruled out by its affinities");
 	}
 	fixture_close(&f);
+}
+
+static struct container mounting(struct container c, const char *volume)
+{
+	struct container out;
+
+	c.mounts = (struct mount_points){ &(struct mount_point){ .type = STR("volume"), .name = str_of(volume), .destination = STR("/v") }, 1 };
+	REQUIRE_OK(create(c, &out), f.e);
+	return out;
+}
+
+TEST(volumes_of_a_compose_project_share_a_node)
+{
+	struct container service, db, apart;
+
+	open_nodes(3, 8);
+	service = wish(GIB, LABEL_COMPOSE_PROJECT, "shop");
+	REQUIRE_OK(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("db"), .labels = service.config.labels }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("uploads"), .labels = service.config.labels }), f.e);
+	db = mounting(wish(GIB, NULL, NULL), "db");
+	CHECK(str_eq(mounting(wish(GIB, NULL, NULL), "uploads").node, db.node));
+	CHECK(str_eq(mounting(service, "external").node, db.node));
+	CHECK(str_eq(mounting(service, "").node, db.node));
+	CHECK(!str_eq(created(GIB, LABEL_COMPOSE_PROJECT, "shop").node, db.node)); /* no volume */
+	apart = mounting(wish(GIB, LABEL_COMPOSE_PROJECT, "blog"), "");
+	CHECK(!str_eq(apart.node, db.node));
+	CHECK(str_eq(mounting(wish(GIB, LABEL_COMPOSE_PROJECT, "blog"), "").node, apart.node));
+	check_books(3);
+	fixture_close(&f);
+}
+
+TEST(rules_and_room_come_before_the_compose_project)
+{
+	static const char *const rules[] = { "[\"node!=n1\"]", "[\"node!=~n1\"]", "[]" };
+
+	for (size_t i = 0; i < 3; i++) {
+		struct container second;
+
+		open_nodes(1, 8);
+		mounting(wish(4 * GIB, LABEL_COMPOSE_PROJECT, "shop"), "first");
+		add_node(2, 8);
+		second = wish(i == 2 ? 5 * GIB : GIB, LABEL_CONSTRAINTS, rules[i]);
+		pairs_set(&f.a, &second.config.labels, STR(LABEL_COMPOSE_PROJECT), STR("shop"));
+		CHECK_STR(mounting(second, "second").node, "node2");
+		fixture_close(&f);
+	}
 }
 
 /* Patterns are a tenant's, so are the labels that they are held against, and everybody waits for the leader. */
