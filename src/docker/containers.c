@@ -10,16 +10,15 @@
 
 /* --- inspect ------------------------------------------------------------------------------------------ */
 
-int container_sizes(struct req *r, const struct container *c, struct render_env *env, struct err *e)
+int container_sizes(struct req *r, const struct container *c, int64_t rw, struct render_env *env, struct err *e)
 {
 	auto_view t = { 0 };
+	auto_arena a = ARENA_INIT;
 	struct image image = { 0 };
-	int64_t rw;
 
-	if (api_count(r, c->node, OP_SIZE, by_id_fields, &(struct by_id){ c->id }, &rw, e))
+	if (rw < 0 && api_count(r, c->node, OP_SIZE, by_id_fields, &(struct by_id){ c->id }, &rw, e))
 		return err_wrap(e, "container %.*s", STR_ARG(c->name));
-	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, key_make(&r->arena, "i", who(r)->login, c->image_id, STR_NONE), image_fields, &image, e) < 0)
+	if (api_view(r, &t, e) || view_get(&t, &a, key_make(&a, "i", who(r)->login, c->image_id, STR_NONE), image_fields, &image, e) < 0)
 		return -1;
 	env->size.rw.json = arena_printf(&r->arena, "%lld", (long long)rw);
 	env->size.root.json = arena_printf(&r->arena, "%lld", (long long)(rw + image.size));
@@ -87,7 +86,7 @@ int container_inspect(struct req *r, struct err *e)
 	if (c.health.n && health_of(r, &t, &c, &env.health, e))
 		return -1;
 	view_end(&t);                                 /* counting takes its time, and so may the client */
-	if (req_query_bool(r, "size") && container_sizes(r, &c, &env, e))
+	if (req_query_bool(r, "size") && container_sizes(r, &c, -1, &env, e))
 		return -1;
 	render_container(&env, b, &c);
 	return reply_json(r, 200, b, e);

@@ -30,8 +30,8 @@ int images_usage(struct req *r, struct view_txn *t, struct buf *b, int64_t *byte
 /* The request's body into a pipe, which stays open. A reader that has heard enough is no error: its answer says why. */
 int archive_body(struct req *r, int to, struct err *e);
 
-/* --size: what the container wrote, counted by the node now, and what its image has, to env->size. Blocks. */
-int container_sizes(struct req *r, const struct container *c, struct render_env *env, struct err *e);
+/* --size: what the container wrote (`rw`; -1: the node counts it now) and what its image has, to env->size. Blocks. */
+int container_sizes(struct req *r, const struct container *c, int64_t rw, struct render_env *env, struct err *e);
 
 /* The registry's credentials from X-Registry-Auth into `call`, if there are any. EINVAL. */
 int registry_auth_read(struct req *r, struct pull_call *call, struct err *e);

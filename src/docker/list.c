@@ -1,4 +1,5 @@
 /* GET /containers/json: which containers a list has, in which order. */
+#include "api/sizes.h"
 #include "base/budget.h"
 #include "docker/docker.h"
 #include "api/links.h"
@@ -276,6 +277,34 @@ static int rows_of(struct req *r, struct view_txn *t, bool copy, struct rows *ou
 	return rc;
 }
 
+/* The size of each row that will be listed. Counting takes time, so this reads what the list needs of the state and ends `t` first. */
+static const struct size_query *rows_measure(struct req *r, struct view_txn *t, const struct listing *l, int64_t limit, struct rows *rows,
+					     struct nodes_seen *nodes, struct err *e)
+{
+	struct size_query *sizes = arena_new_n(&r->arena, struct size_query, rows->n + 1);
+	auto_arena row = ARENA_INIT;
+	int64_t n = 0;
+
+	for (size_t i = 0; i < rows->n; i++) {
+		struct container c = { 0 };
+		const struct node *node;
+
+		arena_reset(&row, ROW_BYTES);
+		if (rec_decode(&row, rows->v[i].record, container_listed_fields, &c, e))
+			return NULL;
+		node = node_seen(r, t, nodes, c.node);
+		rows->v[i].image = arena_str(&r->arena, image_shown(r, t, &c));
+		sizes[i] = (struct size_query){ .name = rows->v[i].id, .bytes = -1 };
+		if (node)
+			pairs_set(&row, &c.config.labels, STR(NODE_LABEL), node->name);
+		if (node && listed(&row, l, &c) && (limit <= 0 || n++ < limit))
+			sizes[i].node = node->id;
+	}
+	view_end(t);
+	api_container_sizes(r, sizes, rows->n);
+	return sizes;
+}
+
 /* Lowers *until_ns to when a word of it changes by itself. */
 static int list_render(struct req *r, struct view_txn *t, const struct listing *l, int64_t limit, bool size, struct render_env env,
 		       struct buf *b, int64_t *until_ns, struct err *e)
@@ -283,6 +312,7 @@ static int list_render(struct req *r, struct view_txn *t, const struct listing *
 	struct nodes_seen nodes = { 0 };
 	struct rows rows = { 0 };
 	auto_arena row = ARENA_INIT;                  /* of one container: they may be large, all together more than there is memory */
+	const struct size_query *sizes = NULL;
 	int64_t n = 0, until;
 
 	if (rows_of(r, t, size, &rows, e))
@@ -290,17 +320,8 @@ static int list_render(struct req *r, struct view_txn *t, const struct listing *
 	for (size_t i = 0; i < rows.n; i++)
 		if (links_collect(&r->arena, rows.v[i].record, &env.link_names, e))
 			return -1;
-	for (size_t i = 0; size && i < rows.n; i++) {
-		struct container c = { 0 };
-
-		arena_reset(&row, ROW_BYTES);
-		if (rec_decode(&row, rows.v[i].record, container_listed_fields, &c, e))
-			return -1;
-		node_seen(r, t, &nodes, c.node);
-		rows.v[i].image = arena_str(&r->arena, image_shown(r, t, &c));
-	}
-	if (size)                                     /* counting takes its time: what it needs of the state is read */
-		view_end(t);
+	if (size && !(sizes = rows_measure(r, t, l, limit, &rows, &nodes, e)))
+		return -1;
 	buf_char(b, '[');
 	env.a = &row;
 	for (size_t i = 0; i < rows.n && (limit <= 0 || n < limit); i++) {
@@ -315,7 +336,7 @@ static int list_render(struct req *r, struct view_txn *t, const struct listing *
 		if (!listed(&row, l, &c))
 			continue;
 		c.config.image = size ? rows.v[i].image : image_shown(r, t, &c);
-		if (size && container_sizes(r, &c, &env, e)) {
+		if (size && container_sizes(r, &c, sizes[i].bytes, &env, e)) {
 			if (e->code != ENOENT)
 				return -1;
 			continue;                     /* removed meanwhile */

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "docker/registry_info.h"
+#include "api/sizes.h"
 #include "api/users.h"
 
 #include <errno.h>
@@ -465,15 +466,18 @@ static int usage_read(struct req *r, struct view_txn *t, struct disk_usage *u, s
 static void usage_containers(struct req *r, const struct disk_usage *u, struct buf *b)
 {
 	struct render_env env = render_env_of(r);
-	struct err why = { 0 };
-	size_t n = 0;
+	struct size_query *sizes = arena_new_n(&r->arena, struct size_query, u->containers.n);
+	struct err ignored;
 
+	for (size_t i = 0; i < u->containers.n; i++)
+		sizes[i] = (struct size_query){ u->containers.v[i].node, u->containers.v[i].id, -1 };
+	api_container_sizes(r, sizes, u->containers.n);
 	buf_char(b, '[');
 	for (size_t i = 0; i < u->containers.n; i++) {
 		env.size.rw = env.size.root = (struct raw){ 0 };
-		if (container_sizes(r, &u->containers.v[i], &env, &why) && why.code == ENOENT)
-			continue;                     /* removed meanwhile; of one whose node is lost the size is not known */
-		buf_puts(b, n++ ? "," : "");
+		if (sizes[i].bytes >= 0)              /* unknown while its node is lost */
+			container_sizes(r, &u->containers.v[i], sizes[i].bytes, &env, &ignored);
+		buf_puts(b, i ? "," : "");
 		render_container_item(&env, b, &u->containers.v[i]);
 	}
 	buf_char(b, ']');
@@ -482,13 +486,14 @@ static void usage_containers(struct req *r, const struct disk_usage *u, struct b
 static void usage_volumes(struct req *r, const struct disk_usage *u, struct buf *b)
 {
 	struct render_env env = render_env_of(r);
+	const struct size_query *sizes = api_volume_sizes(r, u->volumes.v, u->volumes.n);
 	auto_users users = { 0 };
 
 	users_count(&users, &u->containers);
 	buf_char(b, '[');
 	for (size_t i = 0; i < u->volumes.n; i++) {
 		buf_puts(b, i ? "," : "");
-		env.usage.json = arena_printf(&r->arena, "{\"Size\":%lld,\"RefCount\":%lld}", (long long)volume_bytes(r, &u->volumes.v[i]),
+		env.usage.json = arena_printf(&r->arena, "{\"Size\":%lld,\"RefCount\":%lld}", (long long)sizes[i].bytes,
 					      (long long)users_of_volume(&users, u->volumes.v[i].name));
 		render_volume(&env, b, &u->volumes.v[i]);
 	}

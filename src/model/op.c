@@ -269,6 +269,13 @@ const struct field remote_call_fields[] = {
 	FIELD_END
 };
 
+const struct field sizes_call_fields[] = {
+	FIELD(1, sizes_call, account, "account", 0),
+	FIELD(2, sizes_call, volumes, "volumes", 0),
+	FIELD(3, sizes_call, names,   "names",   0),
+	FIELD_END
+};
+
 const struct field volume_call_fields[] = {
 	FIELD(1, volume_call, account, "account", 0),
 	FIELD(2, volume_call, name,    "name",    0),

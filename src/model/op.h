@@ -47,6 +47,7 @@ enum op {
 	OP_CHANGES      = 34,  /* by_id -> (fd: JSON) */
 	OP_SIZE         = 42,  /* by_id -> (fd: a number, the bytes of the writable layer) */
 	OP_VOLUME_SIZE  = 66,  /* volume_call -> (fd: a number, the bytes of its files) */
+	OP_SIZES        = 67,  /* sizes_call -> (fd: a line for each name: its bytes, or -1) */
 	OP_EXPORT       = 35,  /* by_id -> (fd: tar) */
 	OP_NODE_INFO    = 36,  /* (empty) -> node_info */
 	OP_LIMITS       = 38,  /* container_updated: the limits of the record at that revision or later hold now for the running container */
@@ -152,6 +153,8 @@ struct image_call { struct str account, image; };     /* image: its id */
 extern const struct field image_call_fields[];
 struct volume_call { struct str account, name; };
 extern const struct field volume_call_fields[];
+struct sizes_call { struct str account; bool volumes; struct strs names; }; /* names: of volumes, or ids of containers */
+extern const struct field sizes_call_fields[];
 struct save_call { struct str account; struct strs refs; };
 extern const struct field save_call_fields[];
 struct disk_stats { uint64_t major, minor, read, write, read_ops, write_ops; };

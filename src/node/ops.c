@@ -12,6 +12,7 @@
 #include "os/machine.h"
 #include "runtime/archive.h"
 #include "runtime/logs.h"
+#include "runtime/sizes.h"
 #include "runtime/top.h"
 #include "runtime/tmpfs.h"
 
@@ -597,6 +598,31 @@ static int op_volume_size(struct ipc_req *r, void *in, struct err *e)
 	return child_reply(r, fds, archive_volume_size(&node_of(r)->rt, q->account, q->name, fds[1], &child, e));
 }
 
+/* Blanks the ids that are not of this account's containers. */
+static int keep_own(struct ipc_req *r, struct str account, struct strs *ids, struct err *e)
+{
+	auto_view t = { 0 };
+	struct str owner;
+	struct err gone;
+
+	if (view_begin(node_of(r)->view, &t, e))
+		return -1;
+	for (size_t i = 0; i < ids->n; i++)
+		if (account_of(r, &t, ids->v[i], &owner, &gone) || !str_eq(owner, account))
+			ids->v[i] = STR_NONE;
+	return 0;
+}
+
+static int op_sizes(struct ipc_req *r, void *in, struct err *e)
+{
+	struct sizes_call *q = in;
+	int fds[2];
+
+	if ((!q->volumes && keep_own(r, q->account, &q->names, e)) || fd_pipe_wide(fds, e))
+		return -1;
+	return child_reply(r, fds, sizes_count(&node_of(r)->rt, q, fds[1], e));
+}
+
 static int op_export(struct ipc_req *r, void *in, struct err *e)
 {
 	return own_part(r, ((struct by_id *)in)->id, archive_export, e);
@@ -631,6 +657,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_CHANGES,      CLIENTS, by_id_fields,        sizeof(struct by_id),        op_changes },
 	{ OP_SIZE,         CLIENTS, by_id_fields,        sizeof(struct by_id),        op_size },
 	{ OP_VOLUME_SIZE,  CLIENTS, volume_call_fields,  sizeof(struct volume_call),  op_volume_size },
+	{ OP_SIZES,        CLIENTS, sizes_call_fields,   sizeof(struct sizes_call),   op_sizes },
 	{ OP_PUSH,         CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_push },
 	{ OP_SEARCH,       CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_search },
 	{ OP_DESCRIBE,     CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_describe },

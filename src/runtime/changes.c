@@ -242,14 +242,21 @@ int changes_size(const struct runtime_spec *s, int layers, int own, int out, str
 	return dprintf(out, "%lld", (long long)w.size) < 0 ? err_sys(e, "tell the size") : 0;
 }
 
-int changes_tree_size(int dir, int out, struct err *e)
+int64_t changes_tree_bytes(int dir, struct err *e)
 {
 	struct walk w = { .each = size_one };
 	int rc = walk(&w, dir, STR_NONE, 0, e);
 
 	map_release(&w.links);
 	arena_release(&w.arena);
-	if (rc)
+	return rc ? -1 : w.size;
+}
+
+int changes_tree_size(int dir, int out, struct err *e)
+{
+	int64_t bytes = changes_tree_bytes(dir, e);
+
+	if (bytes < 0)
 		return -1;
-	return dprintf(out, "%lld", (long long)w.size) < 0 ? err_sys(e, "tell the size") : 0;
+	return dprintf(out, "%lld", (long long)bytes) < 0 ? err_sys(e, "tell the size") : 0;
 }

@@ -230,9 +230,9 @@ test_who_lists_processes_or_counts_a_volume_is_confined() {
 	has_no_rights "$pid" top
 	is "$(ls "/proc/$pid/root/" | grep -v '^[0-9]' | xargs)" "self thread-self" "root of top"
 	wait_for 10 held triton-size
-	has "$(readlink "/proc/$pid/root")" /volumes/me/counted
+	has "$(readlink "/proc/$pid/root")" /volumes/me
 	is "$(status_of "$pid" CapBnd)" 0000000000000004 "CapBnd of size"
-	holds_only "$pid" size "${COMMON[@]}" 'DATA/fs/volumes/me/counted*'
+	holds_only "$pid" size "${COMMON[@]}" DATA/fs/volumes/me
 	kill -9 $tracer
 	wait
 	docker rm -f watched >/dev/null
