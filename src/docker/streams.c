@@ -3,14 +3,17 @@
 #include "docker/docker.h"
 #include "api/container_files.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "codec/json.h"
 #include "http/websocket.h"
 #include "model/detach.h"
+#include "os/fd.h"
 #include "runtime/log_details.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -289,22 +292,37 @@ static int stats_read(struct req *r, const struct container *c, struct stats_loo
 	return api_ask(r, &l->a, c->node, &call, e);
 }
 
-static int stats_stream(struct req *r, const struct container *c, bool stream, struct stats_look *before, struct stats_look *now, struct err *e)
+/* The container as it is now: it may have been renamed, or rescheduled. False once it is removed. */
+static bool stats_subject(struct req *r, struct arena *a, struct str id, struct container *c)
 {
+	auto_view t = { 0 };
+	struct err ignored;
+	bool exists = api_view(r, &t, &ignored) == 0 &&
+		      view_get(&t, a, key_make(a, "c", who(r)->login, id, STR_NONE), container_brief_fields, c, &ignored) == 1;
+
+	budget_rest();
+	return exists;
+}
+
+static int stats_stream(struct req *r, struct container c, bool stream, struct stats_look *before, struct stats_look *now, struct err *e)
+{
+	const struct str id = c.id;
+
 	do {
 		auto_buf b = BUF_INIT(1 << 20);
 
-		if (stats_read(r, c, now, e))
+		if (stats_read(r, &c, now, e))
 			break;
-		stats_json(&b, c, &now->s, now->at, &before->s, before->at);
+		stats_json(&b, &c, &now->s, now->at, &before->s, before->at);
 		if (reply_write(r, b.p, b.n, e))
 			return -1;
 		arena_release(&before->a);
 		*before = *now;
 		*now = (struct stats_look){ 0 };
+		c = (struct container){ 0 };
 		if (stream)
 			clock_sleep_ms(1000);
-	} while (stream && !reply_client_gone(r));
+	} while (stream && !reply_client_gone(r) && stats_subject(r, &now->a, id, &c));
 	return reply_end(r, e);
 }
 
@@ -321,7 +339,7 @@ int container_stats(struct req *r, struct err *e)
 	if (rc == 0 && before.at && !stream)
 		clock_sleep_ms(1000);
 	if (rc == 0)
-		rc = stats_stream(r, &c, stream, &before, &now, e);
+		rc = stats_stream(r, c, stream, &before, &now, e);
 	arena_release(&before.a);
 	arena_release(&now.a);
 	return rc;
@@ -421,6 +439,31 @@ static bool exec_console(struct arena *a, struct raw json, int64_t *rows, int64_
 	       json_next_item(&j) && json_read_i64(&j, cols);
 }
 
+/* Compose and Tilt attach to an exec and then start it again. They expect success: Docker has sent its status before it finds out, and
+ * complains in the stream. */
+static int exec_started_again(struct req *r, struct str id, const struct exec_config *start, struct err *e)
+{
+	struct str complaint = arena_printf(&r->arena, "Error: Exec command %.*s has already run", STR_ARG(id));
+	auto_buf b = BUF_INIT(256);
+	auto_fd reader = -1, writer = -1;
+	int fds[2];
+
+	if (start->detach)
+		return err_set(e, EBUSY, "%.*s", STR_ARG(complaint));
+	if (!start->tty) {
+		buf_be32(&b, STDOUT_FILENO << 24);
+		buf_be32(&b, (uint32_t)complaint.n + 2);
+	}
+	buf_printf(&b, "%.*s\r\n", STR_ARG(complaint));
+	if (pipe2(fds, O_CLOEXEC))
+		return err_sys(e, "pipe");
+	reader = fds[0];
+	writer = fds[1];
+	if (fd_write_all(writer, b.p, b.n))
+		return err_sys(e, "write to a pipe");
+	return hijack(r, start->tty, fd_take(&reader), -1, e);
+}
+
 int exec_start(struct req *r, struct err *e)
 {
 	struct exec x = { 0 };
@@ -432,7 +475,7 @@ int exec_start(struct req *r, struct err *e)
 	if (req_json(r, exec_config_fields, &body, e) || exec_of(r, &x, e))
 		return -1;
 	if (x.started)
-		return err_set(e, EBUSY, "Error: Exec command %.*s has already run", STR_ARG(x.id));
+		return exec_started_again(r, x.id, &body, e);
 	in = (struct exec_call){ .id = x.id, .account = x.account, .container = x.container, .config = x.config };
 	in.config.detach = body.detach;
 	if (body.detach)
@@ -446,6 +489,8 @@ int exec_start(struct req *r, struct err *e)
 	if (body.detach)
 		return api_on(r, node, OP_EXEC_START, exec_call_fields, &in, NULL, NULL, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, e) ? -1 : reply_empty(r, 200, e);
 	fd = stream_of(r, node, OP_EXEC_START, exec_call_fields, &in, &witness, e);
+	if (fd < 0 && e->code == EEXIST)
+		return exec_started_again(r, x.id, &body, e);
 	return fd < 0 ? -1 : hijack(r, body.tty, fd, witness, e);
 }
 

@@ -3,6 +3,7 @@
 #include "node/node.h"
 
 #include "codec/rec.h"
+#include "image/change.h"
 #include "os/caps.h"
 #include "os/fd.h"
 #include "runtime/logs.h"
@@ -253,8 +254,7 @@ static void exec_send(struct local *l, struct exec_asked *k)
 		x.profile = l->rec.seccomp;
 	if (c->tty && !l->rec.config.tty)
 		strs_add(&a, &x.env, STR("TERM=xterm"));
-	for (size_t i = 0; i < c->env.n; i++)
-		strs_add(&a, &x.env, c->env.v[i]);
+	x.env = env_merge(&a, &x.env, &c->env);
 	shim_ask(l, &(struct shim_call){ .op = SHIM_EXEC, .exec = x }, k->mine, exec_done, k);
 }
 
@@ -322,6 +322,17 @@ static void exec_done(struct local *l, void *ctx, const struct shim_reply *r, co
 	exec_free(k);
 }
 
+/* The api role's copy of the record may be older than ours, and the shim forgets an exec once its end is recorded. */
+static int exec_check_unstarted(struct ipc_req *r, const struct exec_call *q, struct err *e)
+{
+	auto_view t = { 0 };
+	struct exec x = { 0 };
+
+	if (view_begin(node_of(r)->view, &t, e) || view_get(&t, r->arena, key_make(r->arena, "x", q->account, q->id, STR_NONE), exec_fields, &x, e) < 0)
+		return -1;
+	return x.started ? err_set(e, EEXIST, "Error: Exec command %.*s has already run", STR_ARG(q->id)) : 0;
+}
+
 int op_exec_start(struct ipc_req *r, void *in, struct err *e)
 {
 	const struct exec_call *q = in;
@@ -329,7 +340,7 @@ int op_exec_start(struct ipc_req *r, void *in, struct err *e)
 	int fds[2] = { -1, -1 };
 	struct exec_asked *k;
 
-	if (!l)
+	if (!l || exec_check_unstarted(r, q, e))
 		return -1;
 	if (cgroup_is_frozen(&l->n->rt.cgroups, arena_cstr(r->arena, l->id))) /* so is what makes execs, and its shim would wait for that */
 		return err_set(e, EBUSY, "Container %.*s is paused, unpause the container before exec", STR_ARG(l->id));
