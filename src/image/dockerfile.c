@@ -1,6 +1,7 @@
 #include "image/dockerfile.h"
 
 #include "codec/json.h"
+#include "codec/text.h"
 #include "image/shellwords.h"
 
 #include <errno.h>
@@ -36,6 +37,7 @@ struct parser {
 	struct arena *a;
 	struct str    rest;
 	int           line;                           /* number of the last line read */
+	char          line_end;                       /* LF, or CR in a file that has no LF */
 	struct dockerfile *out;
 	size_t        room;
 };
@@ -59,7 +61,7 @@ static struct str left(struct str s)
 
 static bool next_line(struct parser *p, struct str *line)
 {
-	if (!str_next(&p->rest, '\n', line))
+	if (!str_next(&p->rest, p->line_end, line))
 		return false;
 	p->line++;
 	if (str_ends(*line, STR("\r")))
@@ -150,7 +152,7 @@ static int words_check(char escape, const struct word *w, const struct instructi
 
 	while (!i->is_json && n < w->least && shellwords_cut(escape, &rest, &word))
 		n++;
-	if (n >= w->least)
+	if (n >= w->least || (i->is_json && str_is(i->word, "RUN")))
 		return 0;
 	return n == 0 ? err_set(e, EINVAL, "%s requires at least one argument", w->name) :
 			err_set(e, EINVAL, "%s requires at least two arguments, but only one was provided. Destination could not be determined", w->name);
@@ -333,15 +335,18 @@ static int add(struct parser *p, struct str text, int line, struct err *e)
 
 int dockerfile_parse(struct arena *a, struct str text, struct dockerfile *out, struct err *e)
 {
-	struct parser p = { .a = a, .rest = text, .out = out };
+	struct parser p = { .a = a, .out = out };
 	bool top = true;
 	struct str line;
 
 	*out = (struct dockerfile){ .escape = '\\' };
 	if (text.n > DOCKERFILE_MAX)
 		return err_set(e, EFBIG, "the Dockerfile is larger than %d bytes", DOCKERFILE_MAX);
-	if (str_starts(p.rest, STR("\xef\xbb\xbf")))
-		p.rest = str_drop(p.rest, 3);
+	if (text_transcode(a, text, &p.rest, e))
+		return err_wrap(e, "the Dockerfile");
+	if (p.rest.n > DOCKERFILE_MAX)
+		return err_set(e, EFBIG, "the Dockerfile is larger than %d bytes as UTF-8", DOCKERFILE_MAX);
+	p.line_end = str_find(p.rest, '\n') < 0 ? '\r' : '\n';
 	while (next_line(&p, &line)) {
 		struct str s = left(line);
 		int first = p.line;

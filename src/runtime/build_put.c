@@ -21,6 +21,7 @@
 #define NAMES_MAX   250000                            /* that patterns are held against: through links to "." a tree has no end */
 #define PATH_BYTES  4096                              /* the kernel opens none that is longer */
 #define DEPTH_MAX   200
+#define LINKS_MAX   40                                /* in one path, as the kernel's limit */
 
 /* --- which files -------------------------------------------------------------------------------------- */
 
@@ -213,8 +214,59 @@ int build_digest(const struct build_files *b, int from, char digest[80], struct 
 struct put {
 	const struct build_files *b;
 	int             root;
+	struct str      dest;                         /* b->dest without symbolic links */
 	struct copy_how how;
 };
+
+/* The target of the symbolic link at `path`; empty for any other file, and for none. */
+static int link_target(struct arena *a, int root, struct str path, struct str *target, struct err *e)
+{
+	auto_fd fd = path_root_open(root, path.p, O_PATH | O_NOFOLLOW, 0, e);
+	char text[PATH_BYTES];
+	ssize_t n;
+
+	*target = STR_NONE;
+	if (fd < 0)
+		return path_is_absent(e->code) ? 0 : -1;
+	n = readlinkat(fd, "", text, sizeof(text));
+	if (n < 0)
+		return errno == ENOENT || errno == EINVAL ? 0 : err_sys(e, "read the link %.*s", STR_ARG(str_head(path, 200)));
+	*target = arena_str(a, str_make(text, (size_t)n));
+	return 0;
+}
+
+/* As realpath -m: links are followed also where their target does not exist yet, which the kernel does not do. */
+static int resolve_dest(struct arena *a, struct put *p, struct err *e)
+{
+	struct str rest = p->b->dest, done = STR(""), part, target;
+	bool directory = str_ends(rest, STR("/"));
+	int links = 0;
+
+	while (str_next(&rest, '/', &part)) {
+		struct str next;
+
+		if (str_is(part, "..") && done.n)
+			done = str_head(done, (size_t)str_rfind(done, '/'));
+		if (!part.n || str_is(part, ".") || str_is(part, ".."))
+			continue;
+		next = arena_printf(a, "%.*s/%.*s", STR_ARG(done), STR_ARG(part));
+		if (next.n >= PATH_BYTES)
+			return err_set(e, ENAMETOOLONG, "the destination is longer than %d bytes", PATH_BYTES);
+		if (link_target(a, p->root, next, &target, e))
+			return -1;
+		if (!target.n) {
+			done = next;
+			continue;
+		}
+		if (++links > LINKS_MAX)
+			return err_set(e, ELOOP, "%.*s: too many levels of symbolic links", STR_ARG(str_head(p->b->dest, 200)));
+		if (target.p[0] == '/')
+			done = STR("");
+		rest = arena_printf(a, "%.*s/%.*s", STR_ARG(target), STR_ARG(rest));
+	}
+	p->dest = arena_printf(a, "%.*s%s", STR_ARG(done), directory || !done.n ? "/" : "");
+	return 0;
+}
 
 /* mkdir -p below the root, links followed as a container would; what is made belongs to who the files shall belong to. */
 static int make_dirs(const struct put *p, struct str path, struct err *e)
@@ -245,7 +297,7 @@ static int make_dirs(const struct put *p, struct str path, struct err *e)
 /* The directory that a file goes into, and its name there. */
 static int place_of(const struct put *p, struct str base, struct arena *a, const char **name, struct err *e)
 {
-	struct str dest = p->b->dest;
+	struct str dest = p->dest;
 	bool into = str_ends(dest, STR("/"));
 	struct stat st;
 
@@ -287,7 +339,7 @@ static int is_archive(int fd, struct err *e)
 static int take_apart(const struct put *p, int fd, struct err *e)
 {
 	struct tree_put how = { 0 };
-	auto_fd dest = make_dirs(p, p->b->dest, e);
+	auto_fd dest = make_dirs(p, p->dest, e);
 	struct inflate *z;
 	int rc;
 
@@ -310,7 +362,7 @@ static int put_source(const struct put *p, int from, struct str path, struct err
 	if (fd < 0)
 		return -1;
 	if (S_ISDIR(st.st_mode)) {
-		dir = make_dirs(p, p->b->dest, e);
+		dir = make_dirs(p, p->dest, e);
 		return dir < 0 ? -1 : copy_into(fd, dir, &p->how, e);
 	}
 	if (p->b->unpack && (archive = is_archive(fd, e)) < 0)
@@ -344,6 +396,8 @@ int build_put(const struct build_files *b, int from, int to, struct err *e)
 	struct user u;
 	uint64_t number;
 
+	if (resolve_dest(&a, &p, e))
+		return -1;
 	if (b->chown.n) {
 		if (user_find(to, b->chown, &(struct strs){ 0 }, &u, e))
 			return -1;
@@ -351,7 +405,7 @@ int build_put(const struct build_files *b, int from, int to, struct err *e)
 		p.how.gid = str_to_u64(b->chown, &number) ? u.uid : u.gid; /* a number alone is both, a name alone brings its group */
 	}
 	if (b->sources.n + b->texts.n == 0) {
-		auto_fd dir = make_dirs(&p, b->dest, e);
+		auto_fd dir = make_dirs(&p, p.dest, e);
 
 		return dir < 0 ? -1 : 0;
 	}

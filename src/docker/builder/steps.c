@@ -424,7 +424,9 @@ static int step_run(struct build *b, const struct instruction *i, struct build_e
 	struct pull_call call;
 	int cached;
 
-	if (!cmd.n || !cmd.v[0].n)
+	if (!cmd.n)
+		return config_commit(b, STR("RUN []"), e);
+	if (!cmd.v[0].n)
 		return err_set(e, EINVAL, "RUN needs a command");
 	if (shown.n)
 		line = arena_printf(b->a, "|%zu %.*s %.*s", shown.n, STR_ARG(strs_join(b->a, &shown, ' ')), STR_ARG(line));
