@@ -30,10 +30,9 @@ static const struct field system_paths_fields[] = {
 	FIELD_END
 };
 /* Where null and [] differ. */
-struct as_sent { struct system_paths host; struct raw entrypoint; };
+struct as_sent { struct system_paths host; };
 static const struct field as_sent_fields[] = {
 	FIELD_OBJ(1, as_sent, host,   "HostConfig", 0, system_paths_fields),
-	FIELD(2, as_sent, entrypoint, "Entrypoint", 0),
 	FIELD_END
 };
 
@@ -48,7 +47,6 @@ int create_decode(struct arena *a, struct str body, struct create_request *out, 
 		return -1;
 	out->masked_paths = sent.host.masked;
 	out->readonly_paths = sent.host.readonly;
-	out->no_entrypoint = str_starts(sent.entrypoint.json, STR("[")) && out->config.entrypoint.n == 0;
 	return 0;
 }
 
@@ -75,9 +73,13 @@ void config_merge(struct arena *a, struct container_config *c, const struct cont
 	if (c->entrypoint.n == 0) {
 		if (c->cmd.n == 0) {
 			c->cmd = image->cmd;
+			c->cmd_cleared = image->cmd_cleared;
 			c->args_escaped = image->args_escaped;
 		}
-		c->entrypoint = image->entrypoint;
+		if (!c->entrypoint_cleared) {         /* Compose sends [] for the image's command without its entrypoint */
+			c->entrypoint = image->entrypoint;
+			c->entrypoint_cleared = image->entrypoint_cleared;
+		}
 	}
 	c->entrypoint = words(c->entrypoint);
 	if (c->user.n == 0)
@@ -181,15 +183,12 @@ static int memory_check(const struct container *c, struct err *e)
 int create_plan(struct arena *a, const struct create_request *q, const struct image *image,
 		struct container_create *out, struct err *e)
 {
-	struct container_config from = image->config;
 	struct container *c = &out->c;
 	struct strs all;
 
 	c->config = q->config;
 	c->host = q->host;
-	if (q->no_entrypoint)
-		from.entrypoint = (struct strs){ 0 };
-	config_merge(a, &c->config, &from);
+	config_merge(a, &c->config, &image->config);
 	host_defaults(a, q, &c->host);
 	log_clamp(a, &c->host.log_config);
 	change_expand_ports(a, &c->config.exposed_ports);

@@ -24,7 +24,6 @@ struct create_request {
 	struct host_config       host;
 	struct networking_config net;
 	struct raw masked_paths, readonly_paths;      /* as sent: null and [] differ */
-	bool no_entrypoint;                           /* [], as Compose sends it: not the image's, but its command; null is the image's */
 };
 
 /* Body (JSON) to request. Errors: EINVAL. */

@@ -57,6 +57,8 @@ int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *
 	if (hex.n <= 64 && is_hex(hex) && (hex.n == 64 || ref.n != hex.n)) /* a full id, or "sha256:" and a part */
 		if ((found = image_by_id(r, t, hex, i, e)) != 0)
 			return found < 0 ? -1 : 0;
+	if (str_is_hex(hex, 64))                      /* never a name */
+		return no_image(arena_printf(&r->arena, "sha256:%.*s", STR_ARG(hex)), e);
 	if (!str_starts(ref, STR("sha256:"))) {
 		if (reference_parse(&r->arena, ref, &parsed, e))
 			return -1;
@@ -79,6 +81,14 @@ int image_here(struct req *r, struct str id, struct err *e)
 		return 0;
 	return api_node(r, OP_IMAGE_HERE, image_call_fields, &(struct image_call){ who(r)->login, id }, NULL, NULL, NULL, 0, NULL, NULL,
 	                FETCH_TIMEOUT_MS, e);
+}
+
+void image_happened(struct req *r, struct str id, const char *action)
+{
+	struct container_event ev = { .id = id, .action = str_of(action) };
+	struct err ignored;
+
+	api_command(r, CMD_IMAGE_EVENT, container_event_fields, &ev, NULL, NULL, &ignored);
 }
 
 int image_refs(struct req *r, struct view_txn *t, struct str id, struct image_view *v, struct err *e)

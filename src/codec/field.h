@@ -34,6 +34,7 @@ enum field_flag {
 	FIELD_SET        = 16,                        /* F_PAIRS written and read as {"k": {}} (Docker's sets) */
 	FIELD_SECRET     = 32,                        /* never printed by `state dump` or logs */
 	FIELD_STR_OR_LIST = 64,                       /* F_STRS that JSON may give as one string */
+	FIELD_EMPTY_MARK = 128,                       /* F_BOOL after a FIELD_NULL_EMPTY list: in JSON the empty list is [], not null */
 };
 
 struct field {

@@ -61,6 +61,12 @@ static int expect(struct decoder *d, enum json_type want, const struct path *at,
 	return json_peek(&d->r) == want ? 0 : refuse(d, at, what);
 }
 
+/* Go's decoder takes null for a value of any type, and leaves the value as it is. */
+static bool skip_null(struct decoder *d)
+{
+	return json_peek(&d->r) == JSON_NULL && json_skip(&d->r);
+}
+
 /* ---- lists that grow ---- */
 
 struct growing {
@@ -114,6 +120,10 @@ static void drop_duplicates(struct growing *g)
 
 static int decode_str(struct decoder *d, struct str *out, const struct path *at)
 {
+	if (skip_null(d)) {
+		*out = STR("");
+		return 0;
+	}
 	if (expect(d, JSON_STRING, at, "must be a string"))
 		return -1;
 	return json_read_str(&d->r, out) ? 0 : -1;
@@ -224,6 +234,10 @@ static int decode_list(struct decoder *d, const struct field *sub, size_t size, 
 	struct path at = { up, STR_NONE, 0 };
 	void *elem;
 
+	if (skip_null(d)) {
+		*out = l;
+		return 0;
+	}
 	if (expect(d, JSON_ARRAY, up, "must be an array"))
 		return -1;
 	json_enter_array(&d->r);
@@ -345,6 +359,8 @@ static int decode_object(struct decoder *d, const struct field *table, void *out
 	struct path at = { up, STR_NONE, 0 };
 	size_t i;
 
+	if (skip_null(d))
+		return check_required(d, table, seen, up);
 	if (expect(d, JSON_OBJECT, up, "must be an object"))
 		return -1;
 	json_enter_object(&d->r);
@@ -357,6 +373,8 @@ static int decode_object(struct decoder *d, const struct field *table, void *out
 		at.name = str_of(f->json);
 		if (decode_value(d, f, (char *)out + f->off, &at))
 			return -1;
+		if (f[1].flags & FIELD_EMPTY_MARK)
+			*(bool *)((char *)out + f[1].off) = field_is_zero(f, out);
 		i = f - table;
 		if (i < FIELDS_MAX)
 			seen[i / 64] |= UINT64_C(1) << (i % 64);

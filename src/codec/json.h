@@ -2,7 +2,7 @@
  *
  * Decoding is strict about syntax (no comments, no trailing commas, no trailing bytes, well-formed UTF-8, no lone
  * surrogates, no NUL inside strings), and as lenient as Docker about content: member names without regard
- * to ASCII case, the last duplicate wins, null is absence, unknown members are checked and skipped.
+ * to ASCII case, the last duplicate wins, null is absence (in a list: a zero value), unknown members are checked and skipped.
  * Numbers for integer fields must be integers in range. Depth at most JSON_DEPTH_MAX. Everything decoded
  * lives in `a`. Errors: EINVAL with a sentence naming the member. Nothing blocks. */
 #ifndef CODEC_JSON_H

@@ -272,6 +272,11 @@ static void put_name(struct buf *b, const struct field *f, bool first)
 	b->n += to - start;
 }
 
+static bool is_marked_empty(const struct field *list, const void *in)
+{
+	return list[1].flags & FIELD_EMPTY_MARK && !field_is_zero(&list[1], in);
+}
+
 void json_encode(struct buf *b, const struct field *f, const void *in)
 {
 	bool first = true, zero;
@@ -284,7 +289,7 @@ void json_encode(struct buf *b, const struct field *f, const void *in)
 		put_name(b, f, first);
 		first = false;
 		if (zero)
-			buf_puts(b, "null");
+			buf_puts(b, is_marked_empty(f, in) ? "[]" : "null");
 		else
 			put_value(b, f, (const char *)in + f->off);
 	}

@@ -16,16 +16,13 @@ static int config_of(struct req *r, const struct container *c, struct container_
 	struct container_config given = c->config;
 	struct str body;
 
-	if (req_body(r, REQ_JSON_MAX, &body, e) || (body.n && json_decode(&r->arena, body, container_config_fields, out, e)))
+	if (req_body(r, REQ_JSON_MAX, &body, e) || (str_trim(body).n && json_decode(&r->arena, body, container_config_fields, out, e)))
 		return -1;
 	given.labels = labels_without_package(&r->arena, &c->config.labels);
 	config_merge(&r->arena, out, &given);
 	out->hostname = out->domainname = STR_NONE;   /* the container's own */
 	out->attach_stdin = out->attach_stdout = out->attach_stderr = out->open_stdin = out->stdin_once = out->tty = false;
-	for (size_t i = 0; i < changes.n; i++)
-		if (image_config_changes(&r->arena, out, changes.v[i], e))
-			return -1;
-	return 0;
+	return image_config_changes(&r->arena, out, strs_join(&r->arena, &changes, '\n'), e);
 }
 
 static int target_of(struct req *r, struct str *ref, struct err *e)

@@ -11,16 +11,20 @@ static int filter_values(struct arena *a, struct json_reader *r, struct strs *ou
 	struct str value;
 	bool on;
 
-	if (json_peek(r) == JSON_OBJECT) {
+	if (json_peek(r) == JSON_NULL) {
+		json_skip(r);
+	} else if (json_peek(r) == JSON_OBJECT) {
 		for (json_enter_object(r); json_next_member(r, &value);) {
-			if (!json_read_bool(r, &on))
+			on = false;
+			if (json_peek(r) == JSON_NULL ? !json_skip(r) : !json_read_bool(r, &on))
 				break;
 			if (on)
 				strs_add(a, out, arena_str(a, value));
 		}
 	} else {
 		for (json_enter_array(r); json_next_item(r);) {
-			if (!json_read_str(r, &value))
+			value = STR("");
+			if (json_peek(r) == JSON_NULL ? !json_skip(r) : !json_read_str(r, &value))
 				break;
 			strs_add(a, out, value);
 		}

@@ -319,5 +319,8 @@ int image_save(struct req *r, struct err *e)
 			return -1;
 	if (api_node(r, OP_SAVE, save_call_fields, &in, NULL, NULL, NULL, 0, &fd, &n, NODE_TIMEOUT_MS, e))
 		return -1;
+	for (size_t i = 0; i < ids.n; i++)
+		if (!strs_has(&(struct strs){ ids.v, i }, ids.v[i]))
+			image_happened(r, ids.v[i], "save");
 	return n == 1 ? reply_pump(r, api_of(r)->pump, TYPE_TAR, fd, -1, e) : err_set(e, EIO, "the node answered without a stream");
 }

@@ -427,8 +427,8 @@ int sys_events(struct req *r, struct err *e)
 		return err_set(e, EINVAL, "since and until take a time or a span like 10m");
 	if (events_of_us(r, &q, e))
 		return -1;
-	/* Without since: from now on. */
-	at = arena_printf(&r->arena, "e/%020lld/~", since.n ? 0ll : (long long)revision);
+	/* Without since and until: from now on. */
+	at = arena_printf(&r->arena, "e/%020lld/~", since.n || q.until_ns ? 0ll : (long long)revision);
 	memcpy(at_bytes, at.p, at.n);
 	at.p = at_bytes;
 	if (reply_begin(r, 200, "application/json", e))

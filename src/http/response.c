@@ -278,9 +278,10 @@ static void hijack_head(struct req *r, struct buf *b, const char *type)
 {
 	struct str rest;
 	auto_buf usual = BUF_INIT(64 << 10);
+	bool upgrade = r->head.minor >= 1 && http_header_has(&r->head, "Upgrade", "tcp"); /* Docker asks for no Connection header */
 
-	head_begin(r, &usual, r->head.upgrade ? 101 : 200, type);
-	if (!r->head.upgrade) {
+	head_begin(r, &usual, upgrade ? 101 : 200, type);
+	if (!upgrade) {
 		buf_str(b, buf_as_str(&usual));
 		buf_puts(b, "\r\n");
 		return;

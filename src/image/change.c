@@ -55,24 +55,20 @@ struct strs env_merge(struct arena *a, const struct strs *l, const struct strs *
 	const struct strs *from[] = { l, more };
 	struct strs out = { arena_new_n(a, struct str, l->n + more->n), 0 };
 	struct map places = { 0 };
-	size_t n = 0;
 
 	for (size_t k = 0; k < 2; k++)
 		for (size_t i = 0; i < from[k]->n; i++) {
 			struct str entry = from[k]->v[i], key, val, *place;
-			bool has_value = str_cut(entry, '=', &key, &val);
 
-			place = has_value ? map_get(&places, key) : map_del(&places, key);
-			if (has_value && !place)
+			if (!entry.n)
+				continue;
+			str_cut(entry, '=', &key, &val);
+			place = map_get(&places, key);
+			if (!place)
 				map_put(&places, key, place = &out.v[out.n++]);
-			if (place)
-				*place = has_value ? entry : STR_NONE;
+			*place = entry;
 		}
 	map_release(&places);
-	for (size_t i = 0; i < out.n; i++)
-		if (out.v[i].n)
-			out.v[n++] = out.v[i];
-	out.n = n;
 	return out;
 }
 
@@ -187,6 +183,7 @@ static int apply_cmd(struct apply *p, struct err *e)
 {
 	(void)e;
 	p->config->cmd = command_of(p);
+	p->config->cmd_cleared = p->config->cmd.n == 0;
 	p->rest = list_text(p->a, &p->config->cmd, true);
 	p->c->cmd_set = true;
 	return 0;
@@ -196,9 +193,12 @@ static int apply_entrypoint(struct apply *p, struct err *e)
 {
 	(void)e;
 	p->config->entrypoint = command_of(p);
+	p->config->entrypoint_cleared = p->config->entrypoint.n == 0;
 	p->rest = list_text(p->a, &p->config->entrypoint, true);
-	if (!p->c->cmd_set)
+	if (!p->c->cmd_set) {
 		p->config->cmd = (struct strs){ 0 };
+		p->config->cmd_cleared = false;
+	}
 	return 0;
 }
 
@@ -479,9 +479,8 @@ int config_apply(struct arena *a, struct config_change *c, const struct instruct
 	return 0;
 }
 
-int image_config_change(struct arena *a, struct container_config *c, struct str line, struct err *e)
+static int change_line(struct arena *a, struct config_change *change, struct str line, struct err *e)
 {
-	struct config_change change = { .config = c, .escape = '\\' };
 	struct instruction i;
 
 	line = arena_str(a, str_trim(line));
@@ -489,15 +488,21 @@ int image_config_change(struct arena *a, struct container_config *c, struct str 
 		return err_set(e, EINVAL, "a change must be one line");
 	if (instruction_parse(a, line, '\\', 0, &i, e))
 		return -1;
-	return config_apply(a, &change, &i, NULL, e);
+	return config_apply(a, change, &i, NULL, e);
+}
+
+int image_config_change(struct arena *a, struct container_config *c, struct str line, struct err *e)
+{
+	return change_line(a, &(struct config_change){ .config = c, .escape = '\\' }, line, e);
 }
 
 int image_config_changes(struct arena *a, struct container_config *c, struct str lines, struct err *e)
 {
+	struct config_change change = { .config = c, .escape = '\\' }; /* shared: ENTRYPOINT keeps a CMD of an earlier line */
 	struct str line;
 
 	while (str_next(&lines, '\n', &line))
-		if (str_trim(line).n && image_config_change(a, c, line, e))
+		if (str_trim(line).n && change_line(a, &change, line, e))
 			return -1;
 	return 0;
 }

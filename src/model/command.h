@@ -76,6 +76,7 @@ enum command {
 	CMD_IMAGE_TAG         = 41, /* image_tag: a ref that exists moves. Event tag */
 	CMD_IMAGE_REMOVE      = 42, /* image_remove {ref or id as given, image_id resolved by the caller, ref or "" , force} -> image_removed lists. Docker's conflict sentences */
 	CMD_IMAGE_PRUNE       = 43, /* image_prune -> image_removed */
+	CMD_IMAGE_EVENT       = 46, /* container_event with an image's id: it was built ("create") or saved */
 	CMD_IMAGE_PARENT      = 44, /* image_step: a build found an image that came from elsewhere to be what `step` makes of `parent`. One that has a parent
 	                             * keeps it. No event. Leaders of older builds do not know it */
 	CMD_IMAGE_HOLDINGS    = 48, /* image_holdings, from a node: its keys H/ */

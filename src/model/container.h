@@ -34,6 +34,7 @@ struct container_config {
 	struct str   stop_signal;
 	struct raw   stop_timeout_json;               /* as sent: a number, null or absent */
 	struct strs  shell;
+	bool         cmd_cleared, entrypoint_cleared; /* given as [], which clients tell from null */
 	struct str   unknown;
 };
 extern const struct field container_config_fields[];

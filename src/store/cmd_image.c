@@ -9,6 +9,7 @@
 #define REF_LEN  450                                  /* the key must fit */
 #define REMOVE_STEP (512 << 10)                       /* what one command removes, so that its answer fits a message: bytes of names, */
 #define ITEM_BYTES  128                               /* and so many for each */
+#define LABEL_BUDGET (512 << 10)                      /* bytes of labels in the events of one removal; further events have none */
 #define SHOWN(s) STR_ARG(str_head(s, 300))
 
 static struct str image_key(struct command_env *c, struct str id)
@@ -38,10 +39,25 @@ static bool by_digest(struct str ref)
 	return str_find(ref, '@') >= 0;
 }
 
-static int image_event(struct command_env *c, const char *action, struct str id, struct str name, struct err *e)
+/* Of struct image, the labels alone. */
+static const struct field config_label_fields[] = { FIELD(22, container_config, labels, "Labels", 0), FIELD_END };
+static const struct field label_fields[] = { FIELD_OBJ(10, image, config, "config", 0, config_label_fields), FIELD_END };
+
+/* ENOENT: the account has no such image. */
+static int labels_load(struct command_env *c, struct str id, struct pairs *labels, struct err *e)
+{
+	struct image im = { 0 };
+	int found = txn_get(c->t, c->a, image_key(c, id), label_fields, &im, e);
+
+	*labels = im.config.labels;
+	return found < 0 ? -1 : found ? 0 : err_set(e, ENOENT, "No such image: %.*s", SHOWN(id));
+}
+
+static int image_event(struct command_env *c, const char *action, struct str id, struct str name, const struct pairs *labels, struct err *e)
 {
 	struct pairs at = { 0 };
 
+	event_labels(c->a, labels, &at);
 	pairs_set(c->a, &at, STR("name"), name);
 	return event_add(c, "image", action, id, STR_NONE, &at, e);
 }
@@ -69,7 +85,7 @@ static int commit_events(struct command_env *c, const struct image_put *q, struc
 	if (found < 0 || (found && event_container(c, &ct, "commit", &at, e)))
 		return -1;
 	for (size_t i = 0; i < q->refs.n; i++)
-		if (image_event(c, "tag", q->image.id, q->refs.v[i], e))
+		if (image_event(c, "tag", q->image.id, q->refs.v[i], &q->image.config.labels, e))
 			return -1;
 	return 0;
 }
@@ -90,7 +106,7 @@ static int note_push(struct command_env *c, const struct image_put *q, struct er
 	for (size_t i = 0; i < q->refs.n; i++)
 		if (by_digest(q->refs.v[i]) && put_tag(c, q->refs.v[i], im.id, e))
 			return -1;
-	return q->refs.n ? image_event(c, "push", q->refs.v[0], repository(q->refs.v[0]), e) : 0;
+	return q->refs.n ? image_event(c, "push", q->refs.v[0], repository(q->refs.v[0]), &im.config.labels, e) : 0;
 }
 
 /* At once, or two other nodes would fetch it. A single node does not track its copies (node/copies.c). */
@@ -125,21 +141,31 @@ COMMAND(cmd_image_put)
 			return -1;
 	if (str_is(q->action, "commit"))
 		return commit_events(c, q, e);
-	if (q->refs.n == 0)
-		return image_event(c, action, im->id, im->id, e);
-	return image_event(c, action, q->refs.v[0], repository(q->refs.v[0]), e);
+	if (q->refs.n == 0 || strcmp(action, "pull") != 0) /* a load and an import name the id */
+		return image_event(c, action, im->id, im->id, &im->config.labels, e);
+	return image_event(c, action, q->refs.v[0], repository(q->refs.v[0]), &im->config.labels, e);
+}
+
+COMMAND(cmd_image_event)
+{
+	struct container_event *ev = in;
+	struct pairs labels;
+
+	(void)result;
+	return labels_load(c, ev->id, &labels, e) || image_event(c, arena_cstr(c->a, ev->action), ev->id, ev->id, &labels, e) ? -1 : 0;
 }
 
 COMMAND(cmd_image_tag)
 {
 	struct image_tag *t = in;
+	struct pairs labels;
 
 	(void)result;
-	if (!txn_has(c->t, image_key(c, t->image_id)))
-		return err_set(e, ENOENT, "No such image: %.*s", SHOWN(t->image_id));
+	if (labels_load(c, t->image_id, &labels, e))
+		return -1;
 	if (by_digest(t->ref))
 		return err_set(e, EINVAL, "refusing to create a tag with a digest reference");
-	return put_tag(c, t->ref, t->image_id, e) || image_event(c, "tag", t->image_id, t->ref, e) ? -1 : 0;
+	return put_tag(c, t->ref, t->image_id, e) || image_event(c, "tag", t->image_id, t->ref, &labels, e) ? -1 : 0;
 }
 
 COMMAND(cmd_image_parent)
@@ -170,6 +196,7 @@ struct kept {                                         /* an image, and what keep
 	size_t            children;
 	char              user[13];                   /* the short id of a container that has it, a running one rather than another; or "" */
 	bool              user_runs, there;
+	struct pairs     *labels;                     /* NULL: not read yet */
 };
 
 /* All images of the account, read once: a command may remove thousands of them. */
@@ -178,6 +205,7 @@ struct family {
 	struct map          images;                   /* id -> struct kept */
 	struct image_removed out;
 	size_t              bytes;                    /* what that weighs */
+	size_t              label_bytes;              /* spent of LABEL_BUDGET */
 };
 
 static struct kept *kept_of(struct family *f, struct str id)
@@ -279,10 +307,26 @@ static void add_item(struct family *f, struct str untagged, struct str deleted)
 	f->bytes += ITEM_BYTES + untagged.n + deleted.n;
 }
 
+static int removal_event(struct family *f, const char *action, struct str id, struct err *e)
+{
+	struct kept *k = kept_of(f, id);
+
+	if (f->label_bytes >= LABEL_BUDGET)
+		return image_event(f->c, action, id, id, &(struct pairs){ 0 }, e);
+	if (!k->labels) {
+		k->labels = arena_new(f->c->a, struct pairs);
+		if (labels_load(f->c, id, k->labels, e))
+			return -1;
+	}
+	for (size_t i = 0; i < k->labels->n; i++)
+		f->label_bytes += sizeof(struct pair) + k->labels->v[i].key.n + k->labels->v[i].val.n;
+	return image_event(f->c, action, id, id, k->labels, e);
+}
+
 static int untag(struct family *f, struct str ref, struct str image_id, struct err *e)
 {
 	add_item(f, ref, STR_NONE);
-	return txn_del(f->c->t, tag_key(f->c, ref), e) || image_event(f->c, "untag", image_id, image_id, e) ? -1 : 0;
+	return txn_del(f->c->t, tag_key(f->c, ref), e) || removal_event(f, "untag", image_id, e) ? -1 : 0;
 }
 
 /* With `parents` what it was made from goes as well, as long as nothing else keeps that: no name, no container, no other image. Of
@@ -295,7 +339,7 @@ static int delete_image(struct family *f, struct str id, bool parents, struct er
 	for (;;) {
 		k->there = false;
 		add_item(f, STR_NONE, id);
-		if (txn_del(c->t, image_key(c, id), e) || image_event(c, "delete", id, id, e))
+		if (removal_event(f, "delete", id, e) || txn_del(c->t, image_key(c, id), e))
 			return -1;
 		id = k->parent;
 		if (!id.n)

@@ -48,6 +48,7 @@ static const struct command_def commands[] = {
 	CMD(CMD_IMAGE_TAG,         image_tag,        cmd_image_tag),
 	CMD(CMD_IMAGE_REMOVE,      image_remove,     cmd_image_remove),
 	CMD(CMD_IMAGE_PRUNE,       image_prune,      cmd_image_prune),
+	CMD(CMD_IMAGE_EVENT,       container_event,  cmd_image_event),
 	CMD(CMD_IMAGE_PARENT,      image_step,       cmd_image_parent),
 	NODE_CMD(CMD_IMAGE_HOLDINGS, image_holdings, cmd_image_holdings),
 	CMD(CMD_VOLUME_CREATE,     volume,           cmd_volume_create),

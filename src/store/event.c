@@ -55,21 +55,27 @@ int event_add(struct command_env *c, const char *type, const char *action, struc
 	return event_put(c, &ev, e);
 }
 
-int event_container(struct command_env *c, const struct container *ct, const char *action,
-                    const struct pairs *extra, struct err *e)
+void event_labels(struct arena *a, const struct pairs *labels, struct pairs *attributes)
 {
 	size_t room = EVENT_LABELS;
-	struct pairs at = { 0 };
 
-	for (size_t i = 0; i < ct->config.labels.n; i++) {
-		const struct pair *l = &ct->config.labels.v[i];
+	for (size_t i = 0; i < labels->n; i++) {
+		const struct pair *l = &labels->v[i];
 		size_t n = l->key.n + l->val.n + sizeof *l;
 
 		if (n > room)
 			continue;
 		room -= n;
-		pairs_set(c->a, &at, l->key, l->val);
+		pairs_set(a, attributes, l->key, l->val);
 	}
+}
+
+int event_container(struct command_env *c, const struct container *ct, const char *action,
+                    const struct pairs *extra, struct err *e)
+{
+	struct pairs at = { 0 };
+
+	event_labels(c->a, &ct->config.labels, &at);
 	for (size_t i = 0; extra && i < extra->n; i++)
 		pairs_set(c->a, &at, extra->v[i].key, extra->v[i].val);
 	pairs_set(c->a, &at, STR("image"), ct->config.image);

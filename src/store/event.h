@@ -25,6 +25,9 @@ int event_put(struct command_env *c, struct event *ev, struct err *e);
 int event_add(struct command_env *c, const char *type, const char *action, struct str id, struct str from,
               const struct pairs *attributes, struct err *e);
 
+/* Adds the labels that fit into EVENT_LABELS to an event's attributes. */
+void event_labels(struct arena *a, const struct pairs *labels, struct pairs *attributes);
+
 /* Container events carry image, name and the labels (dockerd's attributes), and `extra`. Each goes to all nodes and stays for days, and an exec
  * has three: of labels that are too many or too long, those that fit. */
 int event_container(struct command_env *c, const struct container *ct, const char *action,

@@ -3,6 +3,7 @@
 #include "api/create.h"
 
 #include "codec/json.h"
+#include "codec/text.h"
 #include "docker/filters.h"
 #include "image/manifest.h"
 #include "image/reference.h"
@@ -216,6 +217,8 @@ static int leave_out(struct build *b, struct err *e)
 
 	if (context_file(b, STR(".dockerignore"), IGNORE_MAX, &ignore, e) < 0)
 		return -1;
+	if (text_transcode(b->a, ignore, &ignore, e))
+		return err_wrap(e, ".dockerignore");
 	for (size_t i = 0; i < 2; i++) {
 		struct build_file in = { .account = who(b->r)->login, .id = b->scratch, .path = files[i], .remove = true };
 
@@ -406,6 +409,7 @@ static int finish(struct build *b, struct err *e)
 
 	if (!id.n)
 		return err_set(e, EINVAL, "No image was generated. Is your Dockerfile empty?");
+	image_happened(b->r, id, "create");
 	if (unused_args(b, e) || build_say(b, e, "Successfully built %.*s\n", STR_ARG(str_head(str_drop(id, 7), 12))) || tag_all(b, e))
 		return -1;
 	if (!b->quiet)

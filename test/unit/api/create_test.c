@@ -34,7 +34,7 @@ TEST(variables_of_the_client_replace_those_of_the_image)
 
 	image.config.env = (struct strs){ env, 5 };
 	c = plan(STR("\"Env\":[\"B\",\"C=5\",\"D=\",\"B=6\",\"E\"]"));
-	CHECK_STR(strs_join(&arena, &c.config.env, ' '), "A=4 C=5 D= B=6");
+	CHECK_STR(strs_join(&arena, &c.config.env, ' '), "A=4 B=6 C=5 none D= E");
 }
 
 TEST(labels_ports_and_volumes_are_those_of_both)

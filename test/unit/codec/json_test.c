@@ -126,11 +126,22 @@ TEST(strings_are_unpacked)
 	CHECK_INT(b.image.p[b.image.n], 0);
 }
 
+TEST(null_is_a_zero_value_anywhere)
+{
+	struct box b;
+
+	REQUIRE_OK(decode(&b, "{\"Image\":\"a\",\"Cmd\":[\"x\",null],\"List\":[null]}"), err);
+	REQUIRE(b.cmd.n == 2);
+	CHECK_STR(b.cmd.v[1], "");
+	CHECK_INT(b.list.n, 1);
+	CHECK_ERR(decode(&b, " null\n"), err, "Image is required");
+}
+
 TEST(content_errors_name_the_member)
 {
 	static const struct { const char *text, *part; } bad[] = {
 		{ "{\"Image\":1}", "Image must be a string" },
-		{ "{\"Image\":\"a\",\"Cmd\":[\"x\",null]}", "Cmd[1] must be a string" },
+		{ "{\"Image\":\"a\",\"Cmd\":[\"x\",1]}", "Cmd[1] must be a string" },
 		{ "{\"Image\":\"a\",\"Cmd\":{}}", "Cmd must be an array" },
 		{ "{\"Image\":\"a\",\"Small\":2147483648}", "Small must be an integer in range" },
 		{ "{\"Image\":\"a\",\"Big\":-1}", "Big must be an integer in range" },
@@ -138,7 +149,7 @@ TEST(content_errors_name_the_member)
 		{ "{\"Image\":\"a\",\"HostConfig\":{\"Memory\":1.5}}", "HostConfig.Memory must be an integer in range" },
 		{ "{\"Image\":\"a\",\"HostConfig\":{\"Cpus\":1e999}}", "HostConfig.Cpus is a number out of range" },
 		{ "{\"Image\":\"a\",\"List\":[{},{\"Proto\":7}]}", "List[1].Proto must be a string" },
-		{ "{\"Image\":\"a\",\"List\":[null]}", "List[0] must be an object" },
+		{ "{\"Image\":\"a\",\"List\":[1]}", "List[0] must be an object" },
 		{ "{\"Image\":\"a\",\"Map\":{\"x\":{\"Number\":\"\"}}}", "Map.x.Number must be a number" },
 		{ "{\"Image\":\"a\",\"ExposedPorts\":{\"x\":\"y\"}}", "ExposedPorts.x must be an empty object" },
 		{ "{\"Image\":\"a\",\"Tty\":\"yes\"}", "Tty must be true or false" },
