@@ -94,6 +94,8 @@ static int add_columns(struct parser *p, struct str list, struct err *e)
 	struct ps_column c;
 
 	while (str_next(&list, ',', &item)) {
+		if (!item.n)
+			continue;
 		str_cut(item, '=', &name, &c.title);
 		str_cut(name, ':', &name, &width);
 		c.column = column_of(p, name, e);
