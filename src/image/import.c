@@ -106,7 +106,6 @@ static int make_image(struct pull *p, const struct layer_reply *layer, struct im
 	const struct pull_call *call = &p->start.call;
 	struct image_history *h = arena_new(p->arena, struct image_history);
 	struct platform want;
-	size_t i;
 
 	if (platform_parse(p->arena, call->platform, &want, e))
 		return -1;
@@ -123,9 +122,8 @@ static int make_image(struct pull *p, const struct layer_reply *layer, struct im
 	img->history.n = 1;
 	strs_add(p->arena, &img->layers, arena_str(p->arena, layer->diff_id));
 	strs_add(p->arena, &img->blobs, arena_str(p->arena, layer->blob));
-	for (i = 0; i < call->changes.n; i++)
-		if (image_config_changes(p->arena, &img->config, call->changes.v[i], e))
-			return -1;
+	if (image_config_changes(p->arena, &img->config, strs_join(p->arena, &call->changes, '\n'), e))
+		return -1;
 	image_spread_sizes(img, &layer->size);
 	return 0;
 }
