@@ -222,7 +222,8 @@ A_LINK   = $(ASAN_CC) $(SANITIZE) $(1) -o $@ $(2) -Wl,--start-group $(ASAN_LIBS)
 # fuzzing. On x86-64, where the types of musl and glibc agree, it is linked with the program's own, uninstrumented libraries.
 ifdef QUICK
 ASAN += -O0 -g1 -fno-sanitize-coverage=trace-cmp,indirect-calls,stack-depth -isystem build/vendor/include
-A_LINK += $(if $(shell command -v ld.gold),-fuse-ld=gold)
+# gold links faster, but warns of each symbol of the sanitizer's.
+A_LINK += $(if $(shell command -v ld.gold),-fuse-ld=gold) 2>$@.log || { grep -v 'Cannot export local' $@.log; exit 1; }
 ifeq ($(ARCH),x86_64)
 ASAN_LIBS := $(LIBS)
 ASAN_VENDOR := $(VENDOR)

@@ -188,11 +188,7 @@ test_C08_clocks_that_are_wrong_harm_nobody() {
 	v=$(($(leader) % 3 + 1))
 	clock_give $v
 	for who in follower leader; do
-		for round in 1 2 3 4 5 6 7 8; do                      # another one may win
-			[ $who = leader ] && [ "$(leader)" != $v ] || break
-			kill -9 "$(state_pid "$(leader)")"
-			until_ok 20 write_at $v "office-$round"
-		done
+		[ $who != leader ] || leads $v
 		set -- $(others $v)
 		o=$1 p=$2
 		clock_is_wrong 3600 1000
@@ -218,12 +214,17 @@ test_C08_clocks_that_are_wrong_harm_nobody() {
 	serve_start $v
 }
 
-leads() { # NODE: it becomes the leader
-	local round
+leads() { # NODE: it becomes the leader. The third node misses an entry, and so cannot win (Raft section 5.4.1)
+	local round l
 	for round in $(seq 20); do
-		[ "$(leader)" != "$1" ] || return 0
-		kill -9 "$(state_pid "$(leader)")" 2>/dev/null || true
-		until_ok 20 write_at "$1" "office-$round"
+		l=$(leader)
+		[ "$l" != "$1" ] || return 0
+		link set "$l" $((6 - l - $1)) cut=1
+		until_ok 20 write_at "$1" "ahead-$RANDOM"
+		link_down "$l"
+		until_ok 20 write_at "$1" "office-$round" 1
+		link clear
+		until_ok 20 write_at "$l" "follows-$round"
 	done
 	fail "node $1 does not become the leader"
 }

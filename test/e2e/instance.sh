@@ -286,12 +286,12 @@ sweep_now() { kill -USR1 "$(awk '$1 == "node" && $2 { print $2 }' "$RUN/roles")"
 
 counts_compare() { # FILE [TAKER]: what there is more of than then
 	local i
-	for i in $(seq 40); do
+	for i in $(seq $((30 * PATIENCE))); do
 		"${2:-counts_take}" >"$E2E/counts.now"
 		awk 'NR == FNR { was[$1] = $2; next } $2 > was[$1] { print $1 ": " was[$1] " before, " $2 " after" }' \
 			"$1" "$E2E/counts.now" >"$E2E/counts.diff"
 		[ -s "$E2E/counts.diff" ] || return 0
-		sweep_now
+		[ $((i % 4)) != 1 ] || sweep_now
 		if [ $i -lt 4 ]; then sleep 0.3; else sleep 1; fi
 	done
 	cat "$E2E/counts.diff"

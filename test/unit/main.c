@@ -272,8 +272,18 @@ static int run(const struct test *t, const char *name, bool verbose)
 	return 1;
 }
 
+/* UNIT_EXCEPT names tests to leave out, one a line. */
+static bool left_out(const char *name)
+{
+	const char *list = getenv("UNIT_EXCEPT"), *at = list ? strstr(list, name) : NULL;
+
+	return at && strcspn(at, "\n") == strlen(name);
+}
+
 static bool wanted(const char *name, char **filter)
 {
+	if (left_out(name))
+		return false;
 	if (!*filter)
 		return true;
 	for (; *filter; filter++)

@@ -72,7 +72,7 @@ static inline struct str test_str_same(struct str s) { return s; }
 
 /* Their library has much memory, and makes system calls that our filters forbid. */
 #ifdef SANITIZED
-#define SLOWER 5
+#define SLOWER 15
 #define SKIP_UNDER_SANITIZERS() SKIP("sanitizers mix neither with system call filters nor with limits of memory")
 #else
 #define SLOWER 1
