@@ -2,11 +2,12 @@
 
 mkdir -p build/test
 
-# A short-lived Go program such as docker spends much of its time collecting garbage.
-export GOGC=${GOGC:-800}
-
-# Otherwise docker-compose 1.29 imports all of setuptools, a third of its start.
-[ ! -e /usr/lib/python3.11/distutils/spawn.py ] || export SETUPTOOLS_USE_DISTUTILS=stdlib
+speed_up_clients() {
+	# A short-lived Go program such as docker spends much of its time collecting garbage.
+	export GOGC=${GOGC:-800}
+	# Otherwise docker-compose 1.29 imports all of setuptools, a third of its start.
+	[ ! -e /usr/lib/python3.11/distutils/spawn.py ] || export SETUPTOOLS_USE_DISTUTILS=stdlib
+}
 
 # Version managers put a wrapper before python3 that takes eight times as long to start.
 use_system_python() { # DIRECTORY: is added to PATH

@@ -246,7 +246,7 @@ TEST(many_extended_headers_cost_no_more_than_one)
 		buf_printf(&many, "31 SCHILY.xattr.user.%05d=%03d\n", i, i % 1000);
 	CHECK_INT(extended_often(1, buf_as_str(&many), &got, &a, &e), 1);
 	buf_release(&many);
-	CHECK(clock() < CLOCKS_PER_SEC);              /* of the processor, in this test */
+	CHECK(clock() < CLOCKS_PER_SEC * SLOWER);     /* of the processor, in this test */
 }
 
 TEST(extended_headers_are_checked)

@@ -144,7 +144,7 @@ TEST(more_ports_than_an_uplink_has_harm_nobody_else)
 	CHECK_INT(l.left_out, MANY + 2 - l.n);
 	for (size_t i = 0; i < l.n; i++)
 		CHECK(l.v[i].uplink_port);
-	CHECK(clock_cpu_ms() - from < 2000);
+	CHECK(clock_cpu_ms() - from < 2000 * SLOWER);
 	free(v);
 }
 

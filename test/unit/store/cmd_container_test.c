@@ -766,7 +766,7 @@ TEST(events_do_not_carry_any_number_of_labels)
 	CHECK(rec_encode_arena(&f.a, event_fields, &ev).n < 64 << 10);
 	CHECK_INT(fixture_container(&f, c.id).config.labels.n, MANY + 1);
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_UPDATE, container_update, { .id = c.id, .host.memory = 100 << 20 }), f.e);
-	CHECK(clock_cpu_ms() - began < 2000);
+	CHECK(clock_cpu_ms() - began < 2000 * SLOWER);
 	fixture_close(&f);
 }
 

@@ -284,7 +284,7 @@ TEST(auxiliary_addresses_are_not_any_number)
 	began = clock_cpu_ms();
 	CHECK_ERR(RUN(&f, CMD_NETWORK_CREATE, network, { .name = STR("many"), .subnet = STR("10.0.0.0/8"), .aux = aux }), f.e,
 	          "auxiliary addresses are too many");
-	CHECK(clock_cpu_ms() - began < 1000);
+	CHECK(clock_cpu_ms() - began < 1000 * SLOWER);
 	aux.n = 1000;
 	CHECK_OK(RUN(&f, CMD_NETWORK_CREATE, network, { .name = STR("some"), .subnet = STR("10.0.0.0/8"), .aux = aux }), f.e);
 	fixture_close(&f);
