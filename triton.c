@@ -14,6 +14,7 @@
 #include "role/watchdog.h"
 #include "tool/applet.h"
 #include "tool/commands.h"
+#include "tool/recover.h"
 
 #include <string.h>
 
@@ -44,6 +45,7 @@ static const struct applet applets[] = {
 	{ "usage",   tool_usage,   "what accounts used, to look at or to bill from", usage_usage, usage_options, false },
 	{ "backup",  tool_backup,  "the state of the data center as a file", backup_usage, backup_options, false },
 	{ "restore", tool_restore, "a new data directory from such a file", restore_usage, restore_options, false },
+	{ "recover", tool_recover, "make a survivor the only voter when the majority is gone", recover_usage, recover_options, false },
 	{ "state",   state,        "print the replicated state", state_usage, state_options, false },
 	{ "pull",    role_pull,    "fetch an image (started by the node)", NULL, NULL, true },
 	{ "version", tool_version, "version and licences", version_usage, version_options, false },

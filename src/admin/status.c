@@ -6,6 +6,7 @@
 #include "model/admin.h"
 #include "model/failover.h"
 #include "store/image_census.h"
+#include "store/restored.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -163,7 +164,7 @@ int admin_status(struct req *r, struct err *e)
 	struct err problem = { 0 };
 
 	if (api_view(r, &t, e) || read_nodes(r, &t, &s, e) ||
-	    image_census_take(&t, &r->arena, &census, e) ||
+	    image_census_take(&t, &r->arena, &census, e) || restored_count(&t, &s, e) ||
 	    view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &cluster, e) < 0)
 		return -1;
 	s.accounts = (int64_t)view_count(&t, STR("a/"));

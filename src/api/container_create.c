@@ -9,6 +9,7 @@
 #include "base/version.h"
 #include "image/manifest.h"
 #include "os/caps.h"
+#include "store/restored.h"
 
 #include <errno.h>
 
@@ -49,7 +50,7 @@ static int image_mounts(struct req *r, struct view_txn *t, struct mount_points *
 
 		if (!str_is(m->v[i].type, "image") || m->v[i].image_id.n)
 			continue;
-		if (image_find(r, t, m->v[i].source, &image, e))
+		if (image_find(r, t, m->v[i].source, &image, e) || restored_image_check(t, image.account, image.id, m->v[i].source, e))
 			return err_wrap(e, "mount %.*s", STR_ARG(m->v[i].destination));
 		m->v[i].image_id = image.id;
 		m->v[i].layers = image.layers;
@@ -159,6 +160,8 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 	if (q->config.image.n == 0)
 		return err_set(e, EINVAL, "no image specified: give Image in the request");
 	if (image_find(r, &t, q->config.image, &image, e) || image_check_platform(&r->arena, platform, q->config.image, &image, e))
+		return -1;
+	if (image.restored_on.n && restored_image_check(&t, image.account, image.id, q->config.image, e))
 		return -1;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
 	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||

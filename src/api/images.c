@@ -5,6 +5,7 @@
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "image/reference.h"
+#include "store/restored.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -77,6 +78,11 @@ int image_find(struct req *r, struct view_txn *t, struct str ref, struct image *
 
 int image_here(struct req *r, struct str id, struct err *e)
 {
+	auto_view t = { 0 };
+
+	if (view_begin(api_of(r)->view, &t, e) || restored_image_check(&t, who(r)->login, id, id, e))
+		return -1;
+	view_end(&t);
 	if (api_of(r)->alone)
 		return 0;
 	return api_node(r, OP_IMAGE_HERE, image_call_fields, &(struct image_call){ who(r)->login, id }, NULL, NULL, NULL, 0, NULL, NULL,

@@ -156,11 +156,14 @@ static const struct disk_ops dir_ops = {
 	dir_sync_names, dir_list,
 };
 
+void disk_dir_init(struct disk_dir *d, int dir)
+{
+	*d = (struct disk_dir){ .disk.ops = &dir_ops, .dir = dir };
+}
+
 int disk_dir_open(struct disk_dir *d, const char *path, struct err *e)
 {
-	d->disk.ops = &dir_ops;
-	d->read_only = false;
-	d->dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	disk_dir_init(d, open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC));
 	return d->dir < 0 ? err_sys(e, "open %s", path) : 0;
 }
 

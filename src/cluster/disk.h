@@ -38,6 +38,7 @@ struct disk_dir {
 	int         dir;
 	bool        read_only;                        /* its files are only read: they may lie where nobody can write */
 };
+void disk_dir_init(struct disk_dir *d, int dir);      /* takes the descriptor */
 int  disk_dir_open(struct disk_dir *d, const char *path, struct err *e);
 void disk_dir_close(struct disk_dir *d);              /* safe to call twice */
 

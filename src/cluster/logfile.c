@@ -376,6 +376,15 @@ void logfile_close(struct logfile *l)
 	free(l);
 }
 
+int logfile_create(struct disk *d, uint64_t server, uint64_t index, uint64_t term, struct err *e)
+{
+	struct logfile *l = logfile_open(d, index, term, e);
+	int rc = !l || logfile_set_server(l, server, e) || logfile_set_term(l, term, 0, e) ? -1 : 0;
+
+	logfile_close(l);
+	return rc;
+}
+
 /* --- term and vote --- */
 
 static int meta_write(struct logfile *l, struct err *e)

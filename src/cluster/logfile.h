@@ -32,6 +32,9 @@ struct logfile;
 struct logfile *logfile_open(struct disk *d, uint64_t snapshot_index, uint64_t snapshot_term, struct err *e);
 void logfile_close(struct logfile *l);                /* does not sync */
 
+/* An empty log of `server` that follows the snapshot at `index` and `term`, in a directory without one. */
+int logfile_create(struct disk *d, uint64_t server, uint64_t index, uint64_t term, struct err *e);
+
 /* Term and vote: durable when it returns 0. `server` is this server's id, kept from then on (0: unknown yet). */
 int logfile_set_term(struct logfile *l, uint64_t term, uint64_t vote, struct err *e);
 int logfile_set_server(struct logfile *l, uint64_t server, struct err *e);

@@ -7,7 +7,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdlib.h>
-#include <time.h>
 
 /* NULL when it has none that BearSSL knows. All of it in one push: the decoder of 0.6 goes on behind a check that failed when it is given
  * more, and then copies a key of any length into its 520 bytes. */
@@ -181,7 +180,7 @@ static int check_path(struct tls_check *c)
 	struct err why = { 0 };
 	struct x509 leaf;
 
-	if (x509_path_verify((struct strs){ c->certs, c->ncerts }, c->anchors, str_of(c->host), time(NULL), &c->err))
+	if (x509_path_verify((struct strs){ c->certs, c->ncerts }, c->anchors, str_of(c->host), clock_wall_ns() / 1000000000, &c->err))
 		return -1;
 	if (x509_parse(&c->arena, c->certs[0], &leaf, &why))
 		return err_set(&c->err, EPROTO, "its certificate: %s", why.msg);

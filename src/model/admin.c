@@ -87,12 +87,19 @@ static const struct field node_status_fields[] = {
 	FIELD(21, node_status, problem,        "problem",        FIELD_OMIT_EMPTY),
 	FIELD_END
 };
+static const struct field no_content_fields[] = {
+	FIELD(1, no_content, images,     "images",     0),
+	FIELD(2, no_content, volumes,    "volumes",    0),
+	FIELD(3, no_content, containers, "containers", 0),
+	FIELD_END
+};
 const struct field status_fields[] = {
 	FIELD(20, status, quorum,    "quorum",     0),
 	FIELD(1, status, datacenter, "datacenter", 0),
 	FIELD(2, status, docker,     "docker",     0),
 	FIELD_OBJ(3, status, state,  "state",      0, state_status_fields),
 	FIELD_LIST(4, status, nodes, "nodes",      0, node_status_fields, struct node_status),
+	FIELD_OBJ(21, status, no_content, "no_content", 0, no_content_fields),
 	FIELD(5, status, accounts,   "accounts",   0),
 	FIELD(6, status, uptime_s,   "uptime_s",   0),
 	FIELD(8, status, records,    "records",    0),

@@ -44,7 +44,9 @@ struct node_status {                                  /* sizes in bytes; given: 
 	struct str problem;                           /* why it did not */
 };
 struct node_statuses { struct node_status *v; size_t n; };
+struct no_content { int64_t images, volumes, containers; }; /* since a restore */
 struct status {
+	struct no_content no_content;
 	struct str datacenter, docker;
 	struct state_status state;
 	struct node_statuses nodes;

@@ -31,6 +31,7 @@ const struct field image_fields[] = {
 	FIELD(16, image, parent,         "parent",         0),
 	FIELD(17, image, put,            "put",            0),
 	FIELD(18, image, step,           "step",           0),
+	FIELD(30, image, restored_on,    "restored_on",    FIELD_OMIT_EMPTY),
 	FIELD(19, image, packed,         "packed",         0),
 	FIELD(20, image, made_on,        "made_on",        0),
 	FIELD_KEEP_UNKNOWN(image, unknown),

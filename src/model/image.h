@@ -27,6 +27,7 @@ struct image {
 	struct str  manifest;                         /* digest of the manifest it was pulled by, or "" */
 	struct str  parent;
 	struct field_time put;                        /* when this account got it */
+	struct str  restored_on;                      /* set: it has had no content since a restore on that node (store/restored.h) */
 	struct strs packed;                           /* digests of layers as a push compressed them, "" where none did; may be shorter */
 	struct str  step;                             /* of a build: digest of what made it from its parent, so that the next build finds it */
 	struct str  made_on;                          /* id of the node where it was built, committed, loaded or imported; "" pulled */

@@ -21,5 +21,12 @@ const struct field join_answer_fields[] = {
 	FIELD(4, join_answer, datacenter, "datacenter", 0),
 	FIELD(5, join_answer, suffix,     "suffix",     0),
 	FIELD(6, join_answer, name,       "name",       0),
+	FIELD(7, join_answer, lineage,    "lineage",    FIELD_OMIT_EMPTY),
+	FIELD_END
+};
+
+const struct field rejoin_fields[] = {
+	FIELD(1, rejoin, lineage, "lineage", 0),
+	FIELD(2, rejoin, server,  "server",  0),
 	FIELD_END
 };

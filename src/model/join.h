@@ -5,6 +5,7 @@
 #include "model/command.h"
 
 #define PEER_PROTOCOL 1                               /* what nodes say to each other; both must know it */
+#define PEER_ANY_NODE "node.triton"                   /* a name in the certificate of every node */
 
 struct join_request {                                 /* JSON, body of POST /join */
 	int64_t    protocol;
@@ -20,7 +21,11 @@ struct join_answer {                                  /* JSON */
 	struct str ca_pem, sealed;                    /* sealed: hex */
 	int64_t    server;
 	struct str datacenter, suffix, name;          /* name: what it is called now */
+	struct str lineage;                           /* cluster/lineage.h */
 };
 extern const struct field join_answer_fields[];
+
+struct rejoin { struct str lineage; int64_t server; }; /* OP_REJOIN: the lineage to take; this node's id in the log */
+extern const struct field rejoin_fields[];
 
 #endif

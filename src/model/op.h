@@ -15,6 +15,7 @@ enum op {
 	OP_JOINED       = 7,   /* state -> serve: joined_key: a token was used; the authority's key may be sealed for this one */
 	OP_CA_SEAL      = 8,   /* peer -> serve: ca_seal with the machine's point -> ca_seal with what was sealed */
 	OP_PARTNERS     = 9,   /* serve -> state, node: (empty) -> channel with the bits of all roles that it has one to */
+	OP_REJOIN       = 14,  /* peer -> serve, event: rejoin (model/join.h): the data center was recovered without this node */
 
 	/* state and peer: one link for each direction, frames of a length (4 bytes, little-endian) and a message */
 	OP_LINK         = 70,  /* peer -> state, event: link (fd: messages of that server come here) */

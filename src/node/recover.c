@@ -3,6 +3,8 @@
 
 #include "base/log.h"
 #include "codec/rec.h"
+#include "node/orphans.h"
+#include "node/repull.h"
 #include "os/fd.h"
 #include "runtime/build.h"
 
@@ -168,7 +170,7 @@ void recover(struct node_role *n)
 
 	if (n->settled || (n->recovered && !n->registered))
 		return;
-	if (view_begin(n->view, &t, &e) || own_read(n, &t, &a, &all, &e) || shims_find(n, &t, &e)) {
+	if (view_begin(n->view, &t, &e) || (n->registered && orphans_rescue(n, &t, &e)) || own_read(n, &t, &a, &all, &e) || shims_find(n, &t, &e)) {
 		log_failed("what runs on this node cannot be found out", &e);
 		loop_stop(&n->loop);                  /* serve starts this role again, and it looks again */
 		return;
@@ -185,6 +187,7 @@ void recover(struct node_role *n)
 		recover_one(n, &t, &builds, &all.v[i]);
 	recover_sweep(n, &t);
 	net_sweep(n, &t);
+	repull_start(n);
 	n->ports_dirty = true;
 	life_ports(n);
 }

@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "model/failover.h"
 #include "os/fd.h"
+#include "store/restored.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -105,6 +106,8 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 
 	if (!n->alone && container_moves(c) && watchdog_update(n, t, e)) /* first: this role may die at any moment */
 		return err_wrap(e, "the node's watchdog");
+	if (c->restart_count && !image_layers_have(n->rt.data, &c->layers) && restored_image_check(t, c->account, c->image_id, c->config.image, e))
+		return -1;
 	spec_make(a, c, s);
 	files_as_ours(n, a, &s->ulimits);
 	cpusets_assign(n, a, c, s);

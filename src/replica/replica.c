@@ -251,6 +251,7 @@ static int open_all(struct replica *r, struct err *e)
 	if (!r->engine)
 		return -1;
 	r->log_floor = snap.index ? logfile_bytes(r->log) / 2 : 0;
+	members_node(r, ec.id);                       /* reads the records: a recovered node is the only member, but not alone */
 	return db_ready(&r->db, e);
 }
 

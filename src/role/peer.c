@@ -35,12 +35,12 @@
 #define CLOCK_APART_S    30                           /* certificates, leases and logs want one time */
 #define DEAD_MS          10000                        /* bytes unacknowledged for so long: the link is broken */
 #define THREAD_STACK     (192 << 10)                  /* a TLS handshake needs the most */
-#define KNOCK_MS         1000
 #define MOVED_MAX        (sizeof(((struct peer *)0)->moved) / sizeof(struct moved))
 #define JOIN_BYTES       8192                         /* of a request to join, which anybody may send */
 #define JOINS_AT_ONCE    8                            /* whose tokens the leader is asked about, in the operator's queue */
 #define JOIN_PUBLIC      1                            /* endpoint flag: answers without a node's certificate */
 #define LEAVING_TOO      2                            /* endpoint flag: also to a node that was removed and is still in the log */
+#define ANY_LINEAGE      4                            /* endpoint flag: it exchanges addresses only */
 
 /* --- who is who ---------------------------------------------------------------------------------------- */
 
@@ -71,7 +71,7 @@ static void met_add(struct peer *p, const struct member *m)
 	pthread_mutex_lock(&p->lock);
 	while (i < p->met_n && !str_eq(p->met[i].id, m->id))
 		i++;
-	if (i < 8) {
+	if (i < MET_MAX) {
 		memcpy(p->met_text[i][0], m->id.p, m->id.n);
 		memcpy(p->met_text[i][1], m->address.p, m->address.n);
 		p->met[i] = (struct member){ str_make(p->met_text[i][0], m->id.n), str_make(p->met_text[i][1], m->address.n), m->server, false, STR_NONE };
@@ -91,7 +91,7 @@ static void moved_add(struct peer *p, const struct node *n, struct str to)
 	    (str_starts(to, STR("127.")) && !str_starts(n->address, STR("127."))))    /* it has none yet */
 		return;
 	pthread_mutex_lock(&p->lock);
-	for (size_t i = 0; i < MOVED_MAX && !m; i++)
+	for (size_t i = 0; i < MOVED_MAX && i < p->moved_n && !m; i++)
 		if (str_is(n->id, p->moved[i].id))
 			m = &p->moved[i];
 	if (str_eq(to, n->address)) {                     /* as nearly always; or it is back */
@@ -112,7 +112,7 @@ static struct str address_of(struct peer *p, struct arena *a, const struct node 
 	struct str at = n->address;
 
 	pthread_mutex_lock(&p->lock);
-	for (size_t i = 0; i < MOVED_MAX; i++)
+	for (size_t i = 0; i < MOVED_MAX && i < p->moved_n; i++)
 		if (str_is(n->id, p->moved[i].id) && str_is(n->address, p->moved[i].from))
 			at = arena_str(a, str_of(p->moved[i].to));
 	pthread_mutex_unlock(&p->lock);
@@ -173,6 +173,21 @@ static int node_record(struct view_txn *t, struct arena *a, struct str id, struc
 	return found ? found : view_get(t, a, key_make(a, "D", id, STR_NONE, STR_NONE), node_fields, n, e);
 }
 
+bool peer_found(struct peer *p, struct arena *a, const struct member *m, const struct conn *c)
+{
+	auto_view t = { 0 };
+	struct node n = { 0 };
+	struct x509 cert;
+	struct err ignored;
+	bool leaving;
+
+	if (view_begin(p->view, &t, &ignored) || node_record(&t, a, m->id, &n, &leaving, &ignored) != 1 || x509_parse(a, c->cert, &cert, &ignored) ||
+	    !str_eq(n.key, hash_sha256_hex(a, cert.spki)))
+		return false;
+	moved_add(p, &n, m->address);
+	return true;
+}
+
 /* The certificate is of our authority and names a node; the node's record, where we have one, must know its key. */
 static int member_of(struct req *r, struct member *out, struct err *e)
 {
@@ -211,6 +226,26 @@ static int member_of(struct req *r, struct member *out, struct err *e)
 	return 0;
 }
 
+/* The CA's signature alone makes this node give up its log only while it has no record to compare a key with. */
+static int same_lineage(struct req *r, const struct member *m, struct err *e)
+{
+	struct peer *p = r->listener->ctx;
+	auto_view t = { 0 };
+	bool trusted = m->key.n || (view_begin(p->view, &t, e) == 0 && view_count(&t, STR("d/")) == 0);
+
+	view_end(&t);
+	return peer_check_lineage(p, req_header(r, LINEAGE_HEADER), trusted, e);
+}
+
+/* Also on a rejection: that is how a voter that was removed after a recovery learns of it. */
+static void lineage_header(struct req *r, struct buf *b)
+{
+	const struct peer *p = r->listener->ctx;
+
+	if (p->lineage.n)
+		buf_printf(b, LINEAGE_HEADER ": %.*s\r\n", STR_ARG(p->lineage));
+}
+
 static int authorize(struct req *r, struct err *e)
 {
 	struct member *m = arena_new(&r->arena, struct member);
@@ -224,6 +259,8 @@ static int authorize(struct req *r, struct err *e)
 	}
 	if (m->leaving && !(r->endpoint && r->endpoint->flags & LEAVING_TOO))
 		return err_set(e, EACCES, "node %.*s was removed from this data center", STR_ARG(m->id));
+	if (!(r->endpoint && r->endpoint->flags & ANY_LINEAGE) && same_lineage(r, m, e))
+		return -1;
 	return req_owner(r, STR_NONE, e);
 }
 
@@ -283,7 +320,8 @@ static int join_take(struct req *r, struct err *e)
 		return -1;
 	log_info("a machine joined", L("node", out.node.id), L("name", out.node.name), L("address", out.node.address));
 	return reply(r, 200, join_answer_fields, &(struct join_answer){ .ca_pem = p->ca_pem, .sealed = hex_encode(a, sealed.point),
-	             .server = out.node.server, .datacenter = out.cluster.name, .suffix = out.cluster.suffix, .name = out.node.name }, e);
+	             .server = out.node.server, .datacenter = out.cluster.name, .suffix = out.cluster.suffix, .name = out.node.name,
+	             .lineage = p->lineage }, e);
 }
 
 /* --- links --------------------------------------------------------------------------------------------- */
@@ -323,17 +361,16 @@ static int link_take(struct req *r, struct err *e)
 	return reply_hijack(r, p->pump, "application/octet-stream", fd_take(&ours), -1, e);
 }
 
-/* How others call this node in the log. The one that made the data center finds it in its record. */
-static int64_t own_server(struct peer *p, struct arena *a)
+/* The node that made the data center was given none, and after a power loss it has no record yet. */
+int64_t peer_own_server(struct peer *p, struct arena *a)
 {
-	auto_view t = { 0 };
-	struct node n = { 0 };
+	struct state_status status = { 0 };
+	struct ipc_call c = { .op = OP_STATE_STATUS, .out_fields = state_status_fields, .out = &status, .timeout_ms = 2000 };
 	struct err ignored;
-	bool leaving;
 
-	if (p->server || view_begin(p->view, &t, &ignored) || node_record(&t, a, p->node_id, &n, &leaving, &ignored) != 1)
-		return p->server;
-	return n.server;
+	if (!p->server && ipc_call(p->state, a, &c, &ignored) == 0)
+		p->server = status.server;
+	return p->server;
 }
 
 /* Whoever has ever been a node can make a certificate with another's name. */
@@ -344,22 +381,32 @@ static bool is_member(struct arena *a, const struct conn *c, const struct member
 	return !m->key.n || (x509_parse(a, c->cert, &cert, &(struct err){ 0 }) == 0 && str_eq(m->key, hash_sha256_hex(a, cert.spki)));
 }
 
-struct conn *peer_dial(struct peer *p, struct arena *a, const struct member *m, const char *path, struct str *ahead, struct err *e)
+int peer_request(struct peer *p, struct arena *a, const struct member *m, const char *path, struct http_client *c, struct http_head *head, struct err *e)
 {
-	struct http_client c = { .host = m->id, .tls = true, .trust = { .ca_pem = p->ca_pem }, .identity = p->tls,
-		.connect_ms = 3000, .stall_ms = 10000 };
-	struct http_head head = { 0 };
-	struct conn *conn = NULL;
-	struct str port;
+	struct str port, headers = arena_printf(a, "Connection: Upgrade\r\nUpgrade: tcp\r\nTriton-Server: %lld\r\nTriton-Address: %.*s\r\n" LINEAGE_HEADER ": %.*s\r\n",
+	                                        (long long)peer_own_server(p, a), STR_ARG(p->address), STR_ARG(p->lineage));
 	int64_t number;
 
-	if (!host_port_cut(m->address, &c.address, &port) || !str_to_i64(port, &number)) {
-		err_set(e, EHOSTUNREACH, "node %.*s is at \"%.*s\", which is no HOST:PORT", STR_ARG(m->id), STR_ARG(m->address));
-		return NULL;
-	}
-	c.port = (int)number;
-	if (http_request(&c, "POST", str_of(path), arena_printf(a, "Connection: Upgrade\r\nUpgrade: tcp\r\nTriton-Server: %lld\r\nTriton-Address: %.*s\r\n",
-	                 (long long)own_server(p, a), STR_ARG(p->address)), STR_NONE, &head, e) == 0) {
+	*c = (struct http_client){ .host = m->id, .tls = true, .trust = { .ca_pem = p->ca_pem }, .identity = p->tls, .connect_ms = 3000, .stall_ms = 10000 };
+	if (!host_port_cut(m->address, &c->address, &port) || !str_to_i64(port, &number))
+		return err_set(e, EHOSTUNREACH, "node %.*s is at \"%.*s\", which is no HOST:PORT", STR_ARG(m->id), STR_ARG(m->address));
+	c->port = (int)number;
+	if (http_request(c, "POST", str_of(path), headers, STR_NONE, head, e))
+		return -1;
+	if (!c->conn || !is_member(a, c->conn, m))
+		return err_set(e, EACCES, "who answers at %.*s has not the key of node %.*s", STR_ARG(m->address), STR_ARG(m->id));
+	return 0;
+}
+
+struct conn *peer_dial(struct peer *p, struct arena *a, const struct member *m, const char *path, struct str *ahead, struct err *e)
+{
+	struct http_client c;
+	struct http_head head = { 0 };
+	struct conn *conn = NULL;
+
+	if (!m->server)                               /* if it still runs, it is of another data center with the same CA */
+		return err_set_null(e, EHOSTUNREACH, "node %.*s was lost before this data center was restored from a backup", STR_ARG(m->id));
+	if (peer_request(p, a, m, path, &c, &head, e) == 0 && peer_check_lineage(p, http_header(&head, LINEAGE_HEADER), true, e) == 0) {
 		if (head.status == 101)
 			conn = http_client_take(&c, a, ahead);
 		else if (head.status == 503)
@@ -368,37 +415,9 @@ struct conn *peer_dial(struct peer *p, struct arena *a, const struct member *m, 
 			err_set(e, EACCES, "node %.*s at %.*s refuses us (status %d)", STR_ARG(m->id), STR_ARG(m->address), head.status);
 	}
 	http_client_release(&c);
-	if (conn && !is_member(a, conn, m)) {
-		conn_free(conn);
-		err_set(e, EACCES, "who answers at %.*s has not the key of node %.*s", STR_ARG(m->address), STR_ARG(m->id));
-		return NULL;
-	}
 	if (conn)
 		link_options(conn->fd);
 	return conn;
-}
-
-/* Nobody speaks first to a leader but those that want its office, and it looks for this node where the record says. So one that is somewhere
- * else now knocks at all others until the record has it: moved_add. */
-static void *knock(void *arg)
-{
-	struct peer *p = arg;
-
-	for (;; clock_sleep_ms(KNOCK_MS)) {
-		auto_arena a = ARENA_INIT;
-		struct member self, *v;
-		struct str ahead;
-		struct err ignored;
-		size_t n;
-
-		if (member_find(p, &a, p->node_id, 0, &self, &ignored) || members_list(p, &a, &v, &n, &ignored))
-			continue;
-		if (str_eq(self.address, p->address))
-			return NULL;
-		for (size_t i = 0; i < n; i++)
-			if (!str_eq(v[i].id, p->node_id))
-				conn_free(peer_dial(p, &a, &v[i], "/here", &ahead, &ignored));
-	}
 }
 
 static int here(struct req *r, struct err *e)
@@ -551,7 +570,8 @@ static const struct endpoint endpoints[] = {
 	{ POST, "/join", join_take, JOIN_PUBLIC, "" },
 	{ POST, "/link", link_take, LEAVING_TOO, "" },
 	{ POST, "/call", peer_call, 0, "" },
-	{ POST, "/here", here, 0, "" },
+	{ POST, "/here", here, ANY_LINEAGE, "" },
+	{ POST, "/peers", peer_list, ANY_LINEAGE, "" },
 	{ 0 }
 };
 
@@ -559,11 +579,17 @@ static int start(struct peer *p, char **argv, struct server **server, struct err
 {
 	static struct arena a;
 	unsigned uid = (unsigned)strtoul(argv[3], NULL, 10);
-	struct listener l = { .name = "peer", .fd = spawn_fd("peer", 0), .endpoints = endpoints, .authorize = authorize, .ctx = p };
+	struct listener l = { .name = "peer", .fd = spawn_fd("peer", 0), .endpoints = endpoints, .authorize = authorize, .headers = lineage_header, .ctx = p };
 	struct str key = front_file(&a, "key");
 
-	*p = (struct peer){ .node_id = str_of(argv[2]), .server = strtoll(argv[4], NULL, 10), .address = str_of(argv[5]),
-		.ca_pem = front_file(&a, "ca"), .lock = PTHREAD_MUTEX_INITIALIZER };
+	p->node_id = str_of(argv[2]);                 /* field by field: the pages of its tables stay untouched */
+	p->server = strtoll(argv[4], NULL, 10);
+	p->address = str_of(argv[5]);
+	p->seed = str_of(argv[6]);
+	p->lineage = str_of(argv[7]);
+	p->yields = strcmp(argv[8], "1") == 0;
+	p->ca_pem = front_file(&a, "ca");
+	pthread_mutex_init(&p->lock, NULL);
 	sem_init(&p->joins, 0, JOINS_AT_ONCE);
 	p->tls = tls_identity_new(front_file(&a, "cert"), key, e);
 	secret_wipe((char *)key.p, key.n);
@@ -583,7 +609,7 @@ static int start(struct peer *p, char **argv, struct server **server, struct err
 	p->serve = ipc_client_new(ROLE_SERVE, on_serve_event, p, e);
 	if (!p->pump || !p->state || !p->node || !p->api || !p->serve || (l.fd >= 0 && server_listen(*server, &l, e)))
 		return -1;
-	if (p->address.n && !str_starts(p->address, STR("127.")) && peer_thread(knock, p, e)) /* loopback: it has none yet, see serve's address_look */
+	if (p->address.n && peer_thread(peer_discover, p, e))
 		return -1;
 	ipc_client_arm(p->serve, spawn_fd("serve", 0));
 	return ipc_client_event(p->serve, OP_READY, NULL, NULL, NULL, 0, e);
@@ -597,7 +623,7 @@ int role_peer(int argc, char **argv)
 
 	log_open("peer", 2, LOG_INFO);
 	signal(SIGPIPE, SIG_IGN);
-	if (argc < 6) {
+	if (argc < 9) {
 		err_set(&e, EINVAL, "the peer role is started by triton serve");
 		log_failed("peer role cannot start", &e);
 		return 2;

@@ -4,6 +4,7 @@
 #ifndef ROLE_PEER_H
 #define ROLE_PEER_H
 
+#include "http/client.h"
 #include "http/pump.h"
 #include "http/server.h"
 #include "http/tls.h"
@@ -14,6 +15,9 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdatomic.h>
+
+#define LINEAGE_HEADER "Triton-Lineage"              /* on every request and response; absent: empty */
+#define MET_MAX        1024
 
 struct member {                                       /* a node as we know it, or as it showed itself */
 	struct str id, address;
@@ -31,19 +35,34 @@ struct peer {
 	struct pump         *pump;
 	struct tls_identity *tls;
 	struct str           ca_pem, node_id, address;
-	int64_t              server;                  /* given when this node joined; 0: it made its data center */
+	_Atomic int64_t      server;                  /* see peer_own_server */
+	struct str           seed;                    /* --join: a node that knows where the others are; may be empty */
+	struct str           lineage;                 /* cluster/lineage.h */
+	bool                 yields;                  /* to a diverged lineage, too */
 	sem_t                joins;
 	pthread_mutex_t      lock;
-	struct member        met[8];                  /* who came while our state was behind and did not know them; text below */
-	char                 met_text[8][2][128];
+	struct member        met[MET_MAX];            /* who came while our state was behind and did not know them; text below */
+	char                 met_text[MET_MAX][2][128];
 	size_t               met_n;
-	struct moved         moved[8];                /* a ring */
+	struct moved         moved[MET_MAX];          /* a ring */
 	size_t               moved_n;
 	atomic_bool          current;                 /* our state is that of the leader: who has no record is no member */
 };
 
 /* Connect to that member and switch to `path`'s stream. Blocks, seconds. The connection is the caller's; `ahead` is in `a`. */
 struct conn *peer_dial(struct peer *p, struct arena *a, const struct member *m, const char *path, struct str *ahead, struct err *e);
+
+/* A request to that member, up to the head of its response, whatever its lineage. The caller releases `c`, also after a failure. */
+int peer_request(struct peer *p, struct arena *a, const struct member *m, const char *path, struct http_client *c, struct http_head *head, struct err *e);
+/* Whether `c` reached the node that m->id names, by the key in its record. If so, it is dialled at m->address from now on. */
+bool peer_found(struct peer *p, struct arena *a, const struct member *m, const struct conn *c);
+int64_t peer_own_server(struct peer *p, struct arena *a); /* this node's id in the log; 0: the state role is down. Blocks */
+
+/* role/peer_discovery.c */
+void *peer_discover(void *peer);                      /* a thread that never ends */
+int peer_list(struct req *r, struct err *e);          /* POST /peers */
+/* Fails unless the lineages are equal. If theirs replaces ours and its source is `trusted`, this node rejoins. */
+int peer_check_lineage(struct peer *p, struct str theirs, bool trusted, struct err *e);
 
 /* By node id, or by server id where id is empty. ENOENT. In `a`. */
 int member_find(struct peer *p, struct arena *a, struct str id, int64_t server, struct member *out, struct err *e);

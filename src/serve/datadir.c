@@ -3,9 +3,11 @@
 #include "base/clock.h"
 #include "base/ip.h"
 #include "base/rand.h"
+#include "cluster/lineage.h"
 #include "codec/pem.h"
 #include "codec/seal.h"
 #include "codec/x509.h"
+#include "model/join.h"
 #include "os/path.h"
 
 #include <dirent.h>
@@ -18,7 +20,7 @@
 #include <unistd.h>
 
 #define FILE_MAX (256 << 10)
-#define RENEW_SECONDS (400 * 86400)                   /* of 800 days; looked at when serve starts, which may be once a year */
+#define RENEW_SECONDS (400 * 86400)                   /* of 800 days; serve checks every few seconds */
 
 int datadir_make(const char *path, int mode, struct err *e)
 {
@@ -292,6 +294,12 @@ bool datadir_certified(struct arena *a, const struct datadir *d)
 	return cert_good(a, d->fd, "tls/cert.pem", &ca, &cert) && cert_good(a, d->fd, "peer/cert.pem", &ca, &cert);
 }
 
+int datadir_set_joined(struct arena *a, struct datadir *d, int64_t server, struct str datacenter, struct str suffix, struct err *e)
+{
+	d->joined = arena_printf(a, "%lld %.*s %.*s\n", (long long)server, STR_ARG(datacenter), STR_ARG(suffix));
+	return path_write(d->fd, "joined", d->joined, 0644, true, e);
+}
+
 /* The certificate is written last: with it the directory belongs to the data center. */
 int datadir_adopt(struct arena *a, struct datadir *d, const struct datadir_adopted *in, struct err *e)
 {
@@ -299,8 +307,7 @@ int datadir_adopt(struct arena *a, struct datadir *d, const struct datadir_adopt
 
 	if (dir < 0)
 		return err_sys(e, "open %.*s/ca", STR_ARG(d->path));
-	d->joined = arena_printf(a, "%lld %.*s %.*s\n", (long long)in->server, STR_ARG(in->datacenter), STR_ARG(in->suffix));
-	return path_write(d->fd, "joined", d->joined, 0644, true, e) || path_write(dir, "key.pem", in->ca_key, 0600, true, e) ||
+	return datadir_set_joined(a, d, in->server, in->datacenter, in->suffix, e) || path_write(dir, "key.pem", in->ca_key, 0600, true, e) ||
 	       path_write(dir, "cert.pem", in->ca_pem, 0644, true, e) ? -1 : 0;
 }
 
@@ -375,5 +382,6 @@ int datadir_open(struct arena *a, const char *path, struct datadir_owner owner, 
 	if (state_is_there(d->fd, path, e) || same_owner(d->fd, path, owner, e) || layout(d->fd, owner, e) || node_identity(a, d, e) || node_key(a, d, e) || read_joined(a, d, e))
 		return -1;
 	d->fresh = faccessat(d->fd, "ca/cert.pem", F_OK, 0) != 0;
-	return 0;
+	d->state = openat(d->fd, "state", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	return d->state < 0 ? err_sys(e, "open %s/state", path) : lineage_read(a, d->state, &d->lineage, e);
 }

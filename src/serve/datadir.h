@@ -17,11 +17,11 @@
 #include "base/err.h"
 #include "codec/privkey.h"
 
-#define PEER_ANY_NODE "node.triton"                   /* a name in the certificate of every node */
-
 struct datadir {
 	int         fd;                               /* the directory itself */
 	int         lock;
+	int         state;                            /* its state/ */
+	struct str  lineage;                          /* of the log (cluster/lineage.h) */
 	bool        fresh;                            /* nothing was there before */
 	struct str  path;                             /* absolute */
 	struct str  node_id;                          /* 32 hex digits */
@@ -58,6 +58,9 @@ struct datadir_adopted {
 	int64_t    server;
 };
 int datadir_adopt(struct arena *a, struct datadir *d, const struct datadir_adopted *in, struct err *e);
+
+/* Write `joined`: from then on this node never founds a data center, even with an empty log. */
+int datadir_set_joined(struct arena *a, struct datadir *d, int64_t server, struct str datacenter, struct str suffix, struct err *e);
 
 /* The authority's private key, for the owner of `point` only (codec/seal.h). */
 int datadir_seal_authority(struct arena *a, struct datadir *d, struct str point, struct str *sealed, struct err *e);

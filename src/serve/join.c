@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/version.h"
+#include "cluster/lineage.h"
 #include "codec/hex.h"
 #include "codec/json.h"
 #include "codec/rec.h"
@@ -164,12 +165,13 @@ static int adopt(struct arena *a, struct datadir *d, const struct join_answer *i
 
 	if (!hex_decode(a, in->sealed, &sealed) || in->server <= 0)
 		return err_set(e, EPROTO, "the answer is malformed");
-	if (unseal(a, &d->node_key, sealed, &got.ca_key, e))
+	if ((in->lineage.n && lineage_write(d->state, in->lineage, e)) || unseal(a, &d->node_key, sealed, &got.ca_key, e))
 		return -1;
 	rc = datadir_adopt(a, d, &got, e);
 	secret_wipe((char *)got.ca_key.p, got.ca_key.n);
 	if (rc == 0) {
 		d->server = in->server;
+		d->lineage = in->lineage;
 		d->datacenter = in->datacenter;
 		d->suffix = in->suffix;
 	}

@@ -26,7 +26,8 @@ const char serve_usage[] =
 	"  --cloudapi HOST:PORT  CloudAPI over TLS, for triton setup (default 0.0.0.0:8443)\n"
 	"  --peer HOST:PORT      other nodes (default 0.0.0.0:2377)\n"
 	"  --name NAME           what this node is called (default: its host's, with a number if it is taken)\n"
-	"  --join HOST:PORT      become a node of the data center that this node (its --peer) belongs to\n"
+	"  --join HOST:PORT      become a node of the data center that this node (its --peer) belongs to;\n"
+	"                        on a member, without --token: find the others there after their addresses changed\n"
 	"  --token TOKEN         with --join: what `triton token` printed there\n"
 	"  --datacenter NAME     name of a new data center (default dc1)\n"
 	"  --suffix DNS          DNS suffix of a new data center (default triton.local)\n"
@@ -86,6 +87,13 @@ static void move_to_list(const char **value, struct strs *list)
 	*value = NULL;
 }
 
+static bool is_member(const struct serve_options *o)
+{
+	auto_arena a = ARENA_INIT;
+
+	return access(arena_printf(&a, "%s/ca/cert.pem", o->data_dir).p, F_OK) == 0;
+}
+
 int serve_options_parse(int argc, char **argv, struct serve_options *o, struct err *e)
 {
 	const char *uid = NULL, *usage_days = NULL, *mirror = NULL, *insecure = NULL;
@@ -130,8 +138,8 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		return err_set(e, EINVAL, "--uid-base %s: a number from 1 to 900000", uid);
 	if (usage_days && (!str_to_i64(str_of(usage_days), &o->usage_days) || o->usage_days < 1 || o->usage_days > 3650))
 		return err_set(e, EINVAL, "--usage-days %s: a number from 1 to 3650", usage_days);
-	if (!o->join != !o->token)
-		return err_set(e, EINVAL, "--join and --token go together; `triton token` on a node of the data center prints both");
+	if (o->join ? !o->token && !is_member(o) : o->token != NULL)
+		return err_set(e, EINVAL, "--join and --token go together for a new node; `triton token` on a node of the data center prints both");
 	if (o->join && !*o->peer)
 		return err_set(e, EINVAL, "--join needs --peer: the other nodes must reach this one");
 	if (o->join && join_address(o, e))

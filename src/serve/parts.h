@@ -46,6 +46,8 @@ struct serve {
 	int                  heartbeats;              /* UDP, at the address of `peer` */
 	struct joined        joined[JOINED_MAX];      /* machines that may be given the authority's key; a ring */
 	size_t               joined_n;
+	struct str           seed;                    /* --join on a member, resolved: where its peer role asks for the others */
+	struct str           rejoin;                  /* the lineage to take once all roles have ended */
 	bool                 stopping, announced;
 	int                  stop_step;
 };
@@ -57,5 +59,10 @@ void serve_announce(struct serve *s);                 /* says where it serves: o
 /* serve/roles.c */
 void serve_roles_start(struct serve *s);              /* and again whenever one ends */
 void serve_roles_stop(struct serve *s);               /* one after the other; then the loop ends */
+
+/* serve/rejoin.c */
+int  rejoin_begin(struct ipc_req *r, void *in, struct err *e); /* OP_REJOIN */
+bool rejoin_finish(struct serve *s);                  /* false: no role may start yet */
+bool rejoin_is_forced(const struct serve *s);         /* by `triton recover --rejoin` */
 
 #endif

@@ -7,6 +7,7 @@
 #include "codec/seal.h"
 #include "image/egress.h"
 #include "ipc/spawn.h"
+#include "model/join.h"
 #include "model/op.h"
 #include "os/fd.h"
 #include "os/path.h"
@@ -125,6 +126,7 @@ static const struct ipc_op control_ops[] = {
 	{ OP_READY, ROLE_API | ROLE_STATE | ROLE_NODE | ROLE_DNS | ROLE_PEER | ROLE_SCHEDULER, NULL, 0, on_ready },
 	{ OP_JOINED,  ROLE_STATE, joined_key_fields, sizeof(struct joined_key), on_joined },
 	{ OP_CA_SEAL, ROLE_PEER,  ca_seal_fields,    sizeof(struct ca_seal),    on_ca_seal },
+	{ OP_REJOIN,  ROLE_PEER,  rejoin_fields,     sizeof(struct rejoin),     rejoin_begin },
 	{ 0 }
 };
 
@@ -277,6 +279,9 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, uid);
 		arg(&l, number(&a, s->data.server));
 		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.peer)));
+		arg(&l, arena_cstr(&a, s->seed));
+		arg(&l, arena_cstr(&a, s->data.lineage));
+		arg(&l, rejoin_is_forced(s) ? "1" : "0");
 		cert = open_in(s, "peer/cert.pem");
 		key = open_in(s, "peer/key.pem");
 		hand_over(&l, "peer", s->peer);
@@ -378,7 +383,12 @@ static void role_ended(struct loop_watch *w, uint32_t events)
 
 static void role_again(struct loop_timer *t)
 {
-	role_start(CHILD_OF(t, again));
+	struct child *c = CHILD_OF(t, again);
+
+	if (rejoin_finish(c->serve))
+		role_start(c);
+	else
+		loop_after(&c->serve->loop, t, RESTART_MAX_MS);
 }
 
 void serve_roles_start(struct serve *s)

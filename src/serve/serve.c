@@ -116,6 +116,17 @@ static void log_ready(struct loop_watch *w, uint32_t events)
 	servelog_copy(&SERVE_OF(w, log_watch)->log);
 }
 
+static int resolve(struct serve *s, const char *flag, const char *text, struct str *out, struct err *e)
+{
+	char host[256];
+	int64_t port;
+
+	if (host_port_resolve(flag, text, host, &port, e))
+		return -1;
+	*out = arena_printf(&s->arena, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host, (long long)port);
+	return 0;
+}
+
 /* With --join, the first start asks a node of the data center. Later ones find in the directory what it said. */
 static int join_first(struct serve *s, struct err *e)
 {
@@ -126,10 +137,12 @@ static int join_first(struct serve *s, struct err *e)
 		gethostname(name, sizeof(name) - 1);
 		if (join(&s->arena, &s->o, d, str_of(name), serve_address(&s->o, &s->arena, s->o.peer), e))
 			return -1;
-	} else if (s->o.join && !d->joined.n) {
+	} else if (s->o.token && !d->joined.n) {
 		return err_set(e, EEXIST, "%s belongs to a node already, of a data center of its own (a first start without --join makes one); to join another remove "
 			       "it, or choose another --data-dir",
 			       s->o.data_dir);
+	} else if (s->o.join && resolve(s, "--join", s->o.join, &s->seed, e)) {
+		fprintf(stderr, "triton serve: warning: %s\n", e->msg); /* the flag may be left over from years ago */
 	}
 	if (d->datacenter.n) {
 		s->o.datacenter = arena_cstr(&s->arena, d->datacenter);
@@ -141,14 +154,13 @@ static int join_first(struct serve *s, struct err *e)
 /* Other nodes dial addresses only, and VXLAN knows nothing else: a name after --peer is what it means now. */
 static int peer_by_address(struct serve *s, struct err *e)
 {
-	char host[256];
-	int64_t port;
+	struct str address;
 
 	if (!*s->o.peer || *s->o.peer == ':')         /* off, or all addresses of this machine */
 		return 0;
-	if (host_port_resolve("--peer", s->o.peer, host, &port, e))
+	if (resolve(s, "--peer", s->o.peer, &address, e))
 		return -1;
-	s->o.peer = arena_printf(&s->arena, strchr(host, ':') ? "[%s]:%lld" : "%s:%lld", host, (long long)port).p;
+	s->o.peer = address.p;
 	return 0;
 }
 

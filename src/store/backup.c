@@ -4,6 +4,7 @@
 #include "model/image.h"
 #include "model/room.h"
 #include "cluster/engine.h"
+#include "store/restored.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -156,6 +157,8 @@ int backup_check(const char *path, struct arena *a, struct backup_head *h, int64
 struct restore {
 	struct snap_writer w;
 	struct arena       a;                         /* of one record */
+	struct str         node;
+	int64_t            made_ns;
 };
 
 static int lost_node(struct restore *r, struct str key, struct str val, struct err *e)
@@ -189,19 +192,8 @@ static int restore_one(void *ctx, struct str key, struct str val, struct err *e)
 	if (key.p[0] == '!' || str_starts(key, STR("F/")) || str_starts(key, STR("D/")) || str_starts(key, STR("T/")))
 		return 0;
 	rc = str_starts(key, STR("d/")) ? lost_node(r, key, val, e) : str_starts(key, STR("R/")) ? lost_room(r, key, val, e)
-	     : snap_add(&r->w, key, val, e);
+	     : restored_mark(&r->a, key, &val, r->node, r->made_ns, e) ? -1 : snap_add(&r->w, key, val, e);
 	arena_release(&r->a);
-	return rc;
-}
-
-static int begin_log(struct disk *d, uint64_t server, uint64_t index, struct err *e)
-{
-	struct logfile *l = logfile_open(d, index, 1, e);
-	int rc = l ? 0 : -1;
-
-	if (rc == 0)
-		rc = logfile_set_server(l, server, e) || logfile_set_term(l, 1, 0, e) || logfile_sync(l, e) ? -1 : 0;
-	logfile_close(l);
 	return rc;
 }
 
@@ -220,11 +212,13 @@ int backup_restore(const char *path, const char *log_dir, uint64_t server, struc
 	if (backup_check(path, &a, &h, &revision, e) || split(&a, path, &from, &name, e))
 		return -1;
 	from.read_only = true;
+	r.node = node;
+	r.made_ns = h.made.ns;
 	meta.index = meta.conf_index = (uint64_t)revision;
 	if (disk_dir_open(&to, log_dir, e) == 0 && engine_conf_encode(&me, 1, &a, &meta.conf, e) == 0 &&
 	    snap_begin(&r.w, &to.disk, &meta, e) == 0) {
 		rc = snap_read_file(&from.disk, name, &a, &ignored, restore_one, &r, e) || snap_finish(&r.w, e) ||
-		     begin_log(&to.disk, server, meta.index, e) ? -1 : 0;
+		     logfile_create(&to.disk, server, meta.index, meta.term, e) ? -1 : 0;
 		snap_abort(&r.w);
 	}
 	arena_release(&r.a);

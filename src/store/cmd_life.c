@@ -62,9 +62,11 @@ COMMAND(cmd_container_start)
 		return err_set(e, EBUSY, "container is marked for removal and cannot be started");
 	if (ct.status == STATUS_PAUSED)
 		return err_set(e, EBUSY, "cannot start a paused container, try unpause instead");
+	if (place_reachable(c, &ct, e))               /* first: on a lost node, "running already" is not known */
+		return -1;
 	if (ct.want == WANT_RUNNING && (is_up(&ct) || ct.gen != ct.start_gen))
 		return err_set(e, EALREADY, "container %.*s is running already", STR_ARG(ct.id));
-	if (place_reachable(c, &ct, e) || begin_start(c, &ct, e))
+	if (begin_start(c, &ct, e))
 		return -1;
 	return container_save(c, &ct, e);
 }

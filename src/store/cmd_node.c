@@ -44,6 +44,8 @@ static int running(struct command_env *c, struct container *ct, const struct nod
 		return 0;                             /* late: a newer start was answered already */
 	if (r->gen == ct->gen && !container_is_running(ct) && r->started.ns && r->started.ns == ct->started.ns)
 		return 0;                             /* told again: that run has ended meanwhile */
+	if (r->gen > ct->start_gen)                   /* started by an entry that a forced recovery lost */
+		ct->start_gen = r->gen;
 	ct->pid = r->pid;
 	ct->error = STR_NONE;
 	ct->error_code = 0;

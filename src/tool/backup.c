@@ -32,7 +32,9 @@ const char restore_usage[] =
 	"usage: triton restore FILE\n"
 	"\n"
 	"Makes a new data directory from what `triton backup` wrote. `triton serve` on it is the only node of the data center as it\n"
-	"was then; others join it with new tokens. The nodes of then are shown as lost; `triton node remove` forgets them.\n";
+	"was then; others join it with new tokens. The nodes of then are shown as lost; `triton node remove` forgets them.\n"
+	"A backup holds no files: pulled images are pulled again, and `triton status` counts what has no content.\n"
+	"If one node has survived, use `triton recover` there instead: it keeps containers, images and volumes.\n";
 
 struct backup_command { struct admin admin; };
 struct restore_command { const char *data_dir; };
@@ -130,7 +132,7 @@ static int must_be_empty(const char *path, int dir, struct err *e)
 	while ((n = readdir(d)))
 		empty &= strcmp(n->d_name, ".") == 0 || strcmp(n->d_name, "..") == 0 || strcmp(n->d_name, "lost+found") == 0; /* of a new ext4 */
 	closedir(d);
-	return empty ? 0 : err_set(e, EEXIST, "%s is not empty; restore makes a new data directory", path);
+	return empty ? 0 : err_set(e, EEXIST, "%s is not empty; restore makes a new data directory (for a surviving node, see `triton help recover`)", path);
 }
 
 static int make_dir(int dir, const char *name, struct err *e)

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "model/admin.h"
+#include "store/restored.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -148,6 +149,10 @@ static void status_print(struct admin *c, const struct status *s)
 		printf("Images       %lld short of copies (on fewer than two active nodes)\n", (long long)s->images_short_of_copies);
 	if (s->problem.n)
 		printf("Problem      %.*s\n", STR_ARG(s->problem));
+	if (s->no_content.images || s->no_content.volumes || s->no_content.containers)
+		printf("No content   images: %lld, volumes: %lld, containers: %lld; their files were not in the backup\n"
+		       "             (`docker images` and `docker volume ls` list them with -f label=" LABEL_CONTENT "=missing)\n",
+		       (long long)s->no_content.images, (long long)s->no_content.volumes, (long long)s->no_content.containers);
 	putchar('\n');
 	nodes_print(c, s);
 	putchar('\n');

@@ -39,7 +39,7 @@ static int sources_read(struct build *b, struct err *e)
 		struct image one = { 0 };
 		struct err ignored;
 
-		if (image_find(b->r, &t, b->cache_from.v[i], &one, &ignored) == 0)
+		if (image_find(b->r, &t, b->cache_from.v[i], &one, &ignored) == 0 && !one.restored_on.n)
 			b->sources.v[b->sources.n++] = one;
 	}
 	return 0;

@@ -5,6 +5,7 @@
 
 #include "image/manifest.h"
 #include "sched/rules.h"
+#include "store/restored.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -125,7 +126,8 @@ int build_image(struct build *b, struct str ref, bool pull, struct image *out, s
 	}
 	if (api_view(b->r, &t, e))
 		return -1;
-	if (pull || image_find(b->r, &t, ref, &img, e) || image_check_platform(b->a, b->stage_platform, ref, &img, e)) {
+	if (pull || image_find(b->r, &t, ref, &img, e) || restored_image_check(&t, img.account, img.id, ref, e) ||
+	    image_check_platform(b->a, b->stage_platform, ref, &img, e)) {
 		view_end(&t);
 		if ((!pull && e->code != ENOENT) || build_pull(b, ref, e) || api_view(b->r, &t, e) || image_find(b->r, &t, ref, &img, e))
 			return -1;

@@ -1,0 +1,89 @@
+#include "node/orphans.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/node.h"
+#include "os/path.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+struct rescue {
+	struct node_role *n;
+	struct view_txn *t;
+	struct arena *a;
+	long long time_s;
+};
+
+/* fs/DIR/NAME becomes fs/orphans/TIME/DIR/NAME. */
+static int keep(struct rescue *r, const char *dir, struct str name, struct err *e)
+{
+	const char *from = arena_printf(r->a, "fs/%s/%.*s", dir, STR_ARG(name)).p;
+	struct str to = arena_printf(r->a, "fs/orphans/%lld/%s", r->time_s, dir);
+	auto_fd parent = path_mkdirs(r->n->rt.data, to.p, 0700, e);
+
+	if (parent < 0)
+		return -1;
+	if (renameat(r->n->rt.data, from, parent, arena_cstr(r->a, name)))
+		return errno == ENOENT ? 0 : err_sys(e, "move %s to %s", from, to.p);
+	log_warn("files that the recovered state does not place on this node were set aside",
+	         L("name", name), L("directory", to));
+	return 0;
+}
+
+static int rescue_container(struct rescue *r, struct str id, struct err *e)
+{
+	struct container c = { 0 };
+	struct str account;
+	int found =
+		view_get_raw(r->t, r->a, key_make(r->a, "C", id, STR_NONE, STR_NONE), &account, e);
+
+	if (found == 1)
+		found = view_get(r->t, r->a, key_make(r->a, "c", account, id, STR_NONE),
+		                 container_place_fields, &c, e);
+	if (found < 0)
+		return -1;
+	if (str_eq(c.node, r->n->id))
+		return 0;
+	/* It cannot run on: its name and address may be another container's by now. */
+	return keep(r, "containers", id, e) ? -1 : runtime_remove(&r->n->rt, id, e);
+}
+
+static int rescue_volume(struct rescue *r, struct str account, struct str name, struct err *e)
+{
+	struct volume v = { 0 };
+	int orphan = 1;
+
+	if (view_get(r->t, r->a, key_make(r->a, "v", account, name, STR_NONE), volume_fields, &v,
+	             e) < 0)
+		return -1;
+	if (str_eq(v.node, r->n->id))
+		orphan = runtime_volume_is_stale(&r->n->rt, account, name, v.created.ns, e);
+	if (orphan <= 0)
+		return orphan;
+	return keep(r, arena_printf(r->a, "volumes/%.*s", STR_ARG(account)).p, name, e);
+}
+
+int orphans_rescue(struct node_role *n, struct view_txn *t, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct rescue r = { n, t, &a, clock_wall_ns() / 1000000000 };
+	struct strs ids = { 0 }, accounts, names;
+
+	if (faccessat(n->rt.data, ORPHANS_MARKER, F_OK, 0))
+		return errno == ENOENT ? 0 : err_sys(e, "look for " ORPHANS_MARKER);
+	if (runtime_list(&a, &n->rt, &ids, e) ||
+	    runtime_volume_list(&a, &n->rt, STR_NONE, &accounts, e))
+		return -1;
+	for (size_t i = 0; i < accounts.n; i++) {
+		if (runtime_volume_list(&a, &n->rt, accounts.v[i], &names, e))
+			return -1;
+		for (size_t k = 0; k < names.n; k++)
+			if (rescue_volume(&r, accounts.v[i], names.v[k], e))
+				return -1;
+	}
+	for (size_t i = 0; i < ids.n; i++)
+		if (rescue_container(&r, ids.v[i], e))
+			return -1;
+	return unlinkat(n->rt.data, ORPHANS_MARKER, 0) ? err_sys(e, "remove " ORPHANS_MARKER) : 0;
+}

@@ -1,0 +1,128 @@
+#include "store/restored.h"
+
+#include "codec/rec.h"
+#include "model/keys.h"
+
+#include <errno.h>
+
+struct on_node {
+	struct str node;
+};
+
+/* One field each of image_fields and volume_fields. */
+static const struct field image_node_fields[] = {
+	FIELD(30, on_node, node, "restored_on", 0),
+	FIELD_END,
+};
+static const struct field volume_node_fields[] = {
+	FIELD(3, on_node, node, "node", 0),
+	FIELD_END,
+};
+
+static int mark_image(struct arena *a, struct str *val, struct str node, struct err *e)
+{
+	struct image image = { 0 };
+
+	if (rec_decode(a, *val, image_fields, &image, e))
+		return -1;
+	image.restored_on = node;
+	image.step = STR_NONE; /* no build may take it from the cache */
+	pairs_set(a, &image.config.labels, STR(LABEL_CONTENT), STR("missing"));
+	*val = rec_encode_arena(a, image_fields, &image);
+	return 0;
+}
+
+static int mark_volume(struct arena *a, struct str *val, struct err *e)
+{
+	struct volume volume = { 0 };
+
+	if (rec_decode(a, *val, volume_fields, &volume, e))
+		return -1;
+	if (!volume.node.n) /* never mounted, so it had no files */
+		return 0;
+	pairs_set(a, &volume.labels, STR(LABEL_CONTENT), STR("missing"));
+	*val = rec_encode_arena(a, volume_fields, &volume);
+	return 0;
+}
+
+static int mark_container(struct arena *a, struct str *val, int64_t made_ns, struct err *e)
+{
+	struct container c = { 0 };
+
+	if (rec_decode(a, *val, container_fields, &c, e))
+		return -1;
+	if (container_moves(&c)) /* it is rescheduled, as from any lost node */
+		return 0;
+	if (container_is_running(&c) || c.status == STATUS_RESTARTING) {
+		c.status = STATUS_EXITED;
+		c.exit_code = 255;
+		c.finished.ns = made_ns;
+		c.pid = 0;
+		c.want_paused = false;
+		c.exits++;
+	}
+	if (c.want == WANT_RUNNING)
+		c.want = WANT_STOPPED;
+	c.error = STR("its files were not in the backup; remove it with `docker rm -f` and create "
+	              "it again");
+	*val = rec_encode_arena(a, container_fields, &c);
+	return 0;
+}
+
+int restored_mark(struct arena *a, struct str key, struct str *val, struct str node,
+                  int64_t made_ns, struct err *e)
+{
+	if ((str_starts(key, STR("i/")) && mark_image(a, val, node, e)) ||
+	    (str_starts(key, STR("v/")) && mark_volume(a, val, e)) ||
+	    (str_starts(key, STR("c/")) && mark_container(a, val, made_ns, e)))
+		return err_wrap(e, "%.*s", STR_ARG(key));
+	return 0;
+}
+
+struct str restored_image_node(struct view_txn *t, struct arena *a, struct str account,
+                               struct str id)
+{
+	struct on_node image = { 0 };
+
+	view_get(t, a, key_make(a, "i", account, id, STR_NONE), image_node_fields, &image, NULL);
+	return image.node;
+}
+
+int restored_image_check(struct view_txn *t, struct str account, struct str id, struct str name,
+                         struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+
+	if (!restored_image_node(t, &a, account, id).n)
+		return 0;
+	return err_set(e, ENOENT,
+	               "No such image: %.*s: its content was not in the backup; pull, load or "
+	               "build it again",
+	               STR_ARG(str_head(name, 256)));
+}
+
+int restored_count(struct view_txn *t, struct status *s, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct {
+		struct on_node *v;
+		size_t n;
+	} images = { 0 }, volumes = { 0 };
+	struct strs gone = { 0 };
+
+	for (size_t i = 0; i < s->nodes.n; i++) {
+		if (s->nodes.v[i].server)
+			continue;
+		strs_add(&a, &gone, s->nodes.v[i].id);
+		s->no_content.containers += s->nodes.v[i].containers;
+	}
+	if (view_list(t, &a, STR("i/"), image_node_fields, sizeof *images.v, &images, e) ||
+	    (gone.n &&
+	     view_list(t, &a, STR("v/"), volume_node_fields, sizeof *volumes.v, &volumes, e)))
+		return -1;
+	for (size_t i = 0; i < images.n; i++)
+		s->no_content.images += images.v[i].node.n > 0;
+	for (size_t i = 0; i < volumes.n; i++)
+		s->no_content.volumes += strs_has(&gone, volumes.v[i].node);
+	return 0;
+}
