@@ -15,10 +15,12 @@
 #include "tool/applet.h"
 #include "tool/commands.h"
 #include "tool/recover.h"
+#include "tool/ssh.h"
 
 #include <string.h>
 
 static int help(int argc, char **argv);
+static int ssh_command(int argc, char **argv);
 
 /* `state` and `node` are two things: the role, started by serve under the name triton-state, and the user's `triton state dump`. */
 static int state(int argc, char **argv)
@@ -36,6 +38,7 @@ static const struct applet applets[] = {
 	{ "setup",   tool_setup,   "make a Docker client certificate from your SSH key", setup_usage, setup_options, false },
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
 	{ "status",  tool_status,  "nodes, state and processes of this instance", status_usage, status_options, false },
+	{ "log",     tool_log,     "the log of a node", log_usage, log_options, false },
 	{ "account", tool_account, "add, list, disable and remove accounts", account_usage, account_options, false },
 	{ "key",     tool_key,     "the SSH public keys of accounts", key_usage, key_options, false },
 	{ "token",   tool_token,   "a token with which another machine can join", token_usage, token_options, false },
@@ -48,6 +51,8 @@ static const struct applet applets[] = {
 	{ "recover", tool_recover, "make a survivor the only voter when the majority is gone", recover_usage, recover_options, false },
 	{ "state",   state,        "print the replicated state", state_usage, state_options, false },
 	{ "pull",    role_pull,    "fetch an image (started by the node)", NULL, NULL, true },
+	{ "ssh-keys", tool_ssh_keys, "let accounts use triton over SSH, from macOS and Windows too", ssh_keys_usage, ssh_keys_options, false },
+	{ "ssh-command", ssh_command, "the forced command (started by sshd)", ssh_command_usage, ssh_command_options, true },
 	{ "version", tool_version, "version and licences", version_usage, version_options, false },
 	{ "help",    help,         "this list, or all about one command", "usage: triton help [COMMAND]\n", NULL, false },
 	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },
@@ -62,6 +67,11 @@ static const struct applet applets[] = {
 static int help(int argc, char **argv)
 {
 	return help_main(applets, argc, argv);
+}
+
+static int ssh_command(int argc, char **argv)
+{
+	return tool_ssh_command(applets, argc, argv);
 }
 
 static bool is_help(const char *word)

@@ -1,10 +1,11 @@
-/* The administrator's doors below /triton/v1/, on the local socket only: accounts, keys, the state as text. The user
+/* The administrator's doors below /triton/v1/: accounts, keys, the state as text. The user
  * commands `triton account`, `key` and `state dump` speak to these. */
 #include "admin/admin.h"
 
 #include "admin/keys.h"
 #include "base/clock.h"
 #include "base/size.h"
+#include "base/version.h"
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "model/admin.h"
@@ -128,6 +129,8 @@ static int account_command(struct req *r, int cmd, struct err *e)
 	if (api_view(r, &t, e) || account_of(r, &t, &account, e))
 		return -1;
 	view_end(&t);
+	if (cmd != CMD_ACCOUNT_ENABLE && cmd != CMD_ACCOUNT_PROMOTE && admin_lockout_check(r, account.login, STR_NONE, e))
+		return -1;
 	if (api_command_steps(r, cmd, by_name_fields, &(struct by_name){ account.login }, e))
 		return -1;
 	return reply_empty(r, 204, e);
@@ -146,6 +149,16 @@ int admin_account_disable(struct req *r, struct err *e)
 int admin_account_enable(struct req *r, struct err *e)
 {
 	return account_command(r, CMD_ACCOUNT_ENABLE, e);
+}
+
+int admin_account_promote(struct req *r, struct err *e)
+{
+	return records_need(r, RECORDS_OPERATORS, "changing who is an operator", e) ? -1 : account_command(r, CMD_ACCOUNT_PROMOTE, e);
+}
+
+int admin_account_demote(struct req *r, struct err *e)
+{
+	return records_need(r, RECORDS_OPERATORS, "changing who is an operator", e) ? -1 : account_command(r, CMD_ACCOUNT_DEMOTE, e);
 }
 
 int admin_account_limit(struct req *r, struct err *e)
@@ -205,7 +218,7 @@ int admin_key_rm(struct req *r, struct err *e)
 	in.account = account.login;
 	if (str_starts(in.fingerprint, STR("MD5:")))
 		in.fingerprint = str_drop(in.fingerprint, 4);
-	if (api_command(r, CMD_KEY_RM, account_key_fields, &in, NULL, NULL, e))
+	if (admin_lockout_check(r, in.account, in.fingerprint, e) || api_command(r, CMD_KEY_RM, account_key_fields, &in, NULL, NULL, e))
 		return -1;
 	return reply_empty(r, 204, e);
 }

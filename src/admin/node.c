@@ -43,9 +43,8 @@ int admin_nodes(struct req *r, struct err *e)
 	return reply_json(r, 200, &b, e);
 }
 
-static int node_of(struct req *r, struct view_txn *t, struct node *out, struct err *e)
+int admin_node_find(struct req *r, struct view_txn *t, struct str ref, struct node *out, struct err *e)
 {
-	struct str ref = req_var(r, "node");
 	struct nodes all = { 0 };
 	size_t hits = 0;
 
@@ -66,6 +65,11 @@ static int node_of(struct req *r, struct view_txn *t, struct node *out, struct e
 	if (hits)
 		return err_set(e, EINVAL, "%zu nodes have ids that begin with %.*s; use more of it", hits, STR_ARG(str_head(ref, 64)));
 	return err_set(e, ENOENT, "no node %.*s; `triton node list` shows all", STR_ARG(str_head(ref, 64)));
+}
+
+static int node_of(struct req *r, struct view_txn *t, struct node *out, struct err *e)
+{
+	return admin_node_find(r, t, req_var(r, "node"), out, e);
 }
 
 int admin_node_show(struct req *r, struct err *e)

@@ -16,7 +16,7 @@
 
 struct api {
 	struct view       *view;
-	struct ipc_client *state, *node, *peer;
+	struct ipc_client *state, *node, *peer, *serve;
 	struct pump       *pump;
 	struct str         data_dir, node_id, datacenter, ca_pem, docker_endpoint, peer_endpoint;
 	int64_t            start_ns;
@@ -27,13 +27,15 @@ struct api {
 
 enum endpoint_flag {                                  /* of struct endpoint */
 	PUBLIC = 1,                                   /* answers without a client certificate */
-	ADMIN  = 2,                                   /* only on the local socket */
+	ADMIN  = 2,                                   /* for root on the local socket, and for operators */
+	STALE_OK = 4,                                 /* with ADMIN: also without a quorum, by the keys that this node knows */
 };
 
 struct principal {
 	struct str login;
+	struct str key;                               /* MD5 fingerprint of the key behind a client certificate */
 	bool       operator_, local;                  /* local: root on the unix socket */
-	bool       stale;                             /* local only: no quorum confirmed what this request reads */
+	bool       stale;                             /* local or STALE_OK: no quorum confirmed what this request reads */
 	const struct account *account;                /* CloudAPI: the account that signed the request */
 };
 

@@ -2,6 +2,7 @@
 #include "docker/docker.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "base/map.h"
 #include "base/version.h"
 #include "codec/clientcert.h"
@@ -117,7 +118,7 @@ static int by_certificate(struct req *r, struct principal *p, struct err *e)
 		return refused(e);
 	if (account.disabled)
 		return err_set(e, EACCES, "account %.*s is disabled; ask the operator of this data center", STR_ARG(account.login));
-	*p = (struct principal){ .login = account.login, .operator_ = account.operator_ };
+	*p = (struct principal){ .login = account.login, .key = cert.md5, .operator_ = account.operator_ };
 	return 0;
 }
 
@@ -133,17 +134,38 @@ static int version_check(struct req *r, struct err *e)
 	return 0;
 }
 
+static int authorize_operator(struct req *r, struct principal *p, struct err *e)
+{
+	struct err why = { 0 };
+	bool stale = api_fresh(api_of(r), &r->arena, &why) != 0;
+
+	if (stale && !(r->endpoint->flags & STALE_OK))
+		return err_set(e, why.code, "%s", why.msg);
+	if (by_certificate(r, p, e) || version_check(r, e))
+		return -1;
+	if (!p->operator_)
+		return err_set(e, EPERM, "account %.*s is not an operator; an operator, or root on a node, can run `triton account operator %.*s on`",
+			       STR_ARG(p->login), STR_ARG(p->login));
+	p->stale = stale;
+	if (stale)
+		reply_header(r, "Triton-Stale", str_head(str_of(why.msg), 200));
+	if (!str_is(r->head.method, "GET"))
+		log_info("operator request", L("req_id", (const char *)r->id), L("account", p->login), L("key", p->key),
+			 L("method", r->head.method), L("path", str_head(r->head.path, 200)));
+	return req_owner(r, STR_NONE, e);
+}
+
 int authorize_docker(struct req *r, struct err *e)
 {
 	struct principal *p = arena_new(&r->arena, struct principal);
 
 	r->principal = p;
-	if (r->endpoint && r->endpoint->flags & ADMIN)
-		return err_set(e, ENOENT, "page not found");
 	if (r->endpoint && r->endpoint->flags & PUBLIC)
 		return version_check(r, e);
 	if (r->conn->cert.n == 0)
 		return err_set(e, EACCES, "no client certificate; run `triton setup -k KEY` and use what it prints");
+	if (r->endpoint && r->endpoint->flags & ADMIN)
+		return authorize_operator(r, p, e);
 	if (api_fresh(api_of(r), &r->arena, e) || by_certificate(r, p, e) || version_check(r, e))
 		return -1;
 	return req_owner(r, p->operator_ ? STR_NONE : p->login, e);

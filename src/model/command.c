@@ -4,6 +4,7 @@ const char *command_name(int cmd)
 {
 	static const char *const names[CMD_MAX] = {
 		[CMD_ACCOUNT_PUT] = "account.put", [CMD_ACCOUNT_RM] = "account.rm", [CMD_ACCOUNT_DISABLE] = "account.disable",
+		[CMD_ACCOUNT_PROMOTE] = "account.promote", [CMD_ACCOUNT_DEMOTE] = "account.demote",
 		[CMD_ACCOUNT_ENABLE] = "account.enable", [CMD_ACCOUNT_LIMIT] = "account.limit", [CMD_KEY_ADD] = "key.add", [CMD_KEY_RM] = "key.rm",
 		[CMD_CONTAINER_CREATE] = "container.create", [CMD_CONTAINER_START] = "container.start",
 		[CMD_CONTAINER_STOP] = "container.stop", [CMD_CONTAINER_RESTART] = "container.restart",

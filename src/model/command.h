@@ -17,6 +17,8 @@ enum command {
 	CMD_ACCOUNT_DISABLE   = 3,  /* by_name */
 	CMD_ACCOUNT_ENABLE    = 4,  /* by_name */
 	CMD_ACCOUNT_LIMIT     = 7,  /* account_limit -> account. Operators. EPERM while a node's build would not heed limits */
+	CMD_ACCOUNT_PROMOTE   = 8,  /* by_name: it becomes an operator */
+	CMD_ACCOUNT_DEMOTE    = 9,  /* by_name. Never "operator" */
 	CMD_KEY_ADD           = 5,  /* account_key. EEXIST "key <fp> is on account X already" when this or another account has it */
 	CMD_KEY_RM            = 6,  /* account_key with account and fingerprint (md5 or SHA256: form) */
 

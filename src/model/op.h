@@ -24,6 +24,12 @@ enum op {
 	OP_PEERS        = 74,  /* scheduler -> state: peers, whose server ids are given -> peers, and how long they have been silent */
 	OP_REMOTE       = 72,  /* api -> peer: remote_call (fds of the operation) -> the answer of the other node's role (its fds) */
 
+	/* for operators */
+	OP_BACKUP_KEY   = 90,  /* api -> serve: as OP_CA_SEAL, for the client that takes a backup */
+	OP_NODE_ROLES   = 91,  /* api -> node: (empty) -> role_report (ipc/rundir.h) */
+	OP_NODE_LOG     = 92,  /* api -> node: log_cursor -> log_cursor, advanced, with text */
+	OP_WAITING      = 93,  /* api -> peer, also by OP_REMOTE: (empty) -> waiting_report (model/waiting.h) */
+
 	OP_FETCH        = 75,  /* node -> peer: save_call -> (fd: what OP_SAVE of a node that has it answers) */
 
 	/* api -> node. Streams answer with one descriptor: a stream socket or pipe */

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "codec/json.h"
 #include "image/egress.h"
+#include "ipc/rundir.h"
 #include "ipc/sandbox.h"
 #include "os/errand.h"
 #include "os/fd.h"
@@ -402,6 +403,19 @@ static int op_stats(struct ipc_req *r, void *in, struct err *e)
 	return ipc_reply(r, stats_reply_fields, &out, NULL, 0);
 }
 
+static int op_roles(struct ipc_req *r, void *in, struct err *e)
+{
+	struct role_report out = { 0 };
+
+	(void)in;
+	return rundir_roles(r->arena, node_of(r)->run_path, &out.roles, e) ? -1 : ipc_reply(r, role_report_fields, &out, NULL, 0);
+}
+
+static int op_node_log(struct ipc_req *r, void *in, struct err *e)
+{
+	return rundir_log(r->arena, node_of(r)->run_path, in, e) ? -1 : ipc_reply(r, log_cursor_fields, in, NULL, 0);
+}
+
 static int op_info(struct ipc_req *r, void *in, struct err *e)
 {
 	struct node_role *n = node_of(r);
@@ -663,6 +677,8 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_DESCRIBE,     CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_describe },
 	{ OP_SAVE,         CLIENTS, save_call_fields,    sizeof(struct save_call),    op_save },
 	{ OP_EXPORT,       CLIENTS, by_id_fields,        sizeof(struct by_id),        op_export },
+	{ OP_NODE_ROLES,   CLIENTS, NULL,                0,                           op_roles },
+	{ OP_NODE_LOG,     CLIENTS, log_cursor_fields,   sizeof(struct log_cursor),   op_node_log },
 	{ OP_NODE_INFO,    CLIENTS, NULL,                0,                           op_info },
 	{ 0 }
 };

@@ -111,7 +111,7 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 	api->state = ipc_client_new(ROLE_STATE, on_state_event, api, e);
 	api->node = ipc_client_new(ROLE_NODE, NULL, api, e);
 	api->peer = ipc_client_new(ROLE_PEER, NULL, api, e);
-	serve = ipc_client_new(ROLE_SERVE, on_serve_event, api, e);
+	api->serve = serve = ipc_client_new(ROLE_SERVE, on_serve_event, api, e);
 	if (!api->pump || !api->state || !api->node || !api->peer || !serve || listeners(*server, api, tls, e))
 		return -1;
 	ipc_client_arm(serve, spawn_fd("serve", 0));

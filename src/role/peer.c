@@ -579,7 +579,8 @@ static int start(struct peer *p, char **argv, struct server **server, struct err
 {
 	static struct arena a;
 	unsigned uid = (unsigned)strtoul(argv[3], NULL, 10);
-	struct listener l = { .name = "peer", .fd = spawn_fd("peer", 0), .endpoints = endpoints, .authorize = authorize, .headers = lineage_header, .ctx = p };
+	struct listener l = { .name = "peer", .fd = spawn_fd("peer", 0), .endpoints = endpoints, .authorize = authorize, .headers = lineage_header, .ctx = p,
+		.quiet_path = "/call" };              /* or reading this log from another node would fill it */
 	struct str key = front_file(&a, "key");
 
 	p->node_id = str_of(argv[2]);                 /* field by field: the pages of its tables stay untouched */

@@ -109,21 +109,29 @@ static bool may_have(struct serve *s, struct str key)
 	return false;
 }
 
-static int on_ca_seal(struct ipc_req *r, void *in, struct err *e)
+static int seal_ca_key(struct ipc_req *r, void *in, struct err *e)
 {
 	struct serve *s = ((struct child *)r->ctx)->serve;
-	struct pubkey k = { .kind = PUBKEY_ECDSA, .curve = CURVE_P256, .q = ((struct ca_seal *)in)->point };
 	struct ca_seal out = { 0 };
 
-	if (k.q.n != SEAL_POINT || !may_have(s, hash_sha256_hex(r->arena, pubkey_spki(r->arena, &k))))
-		return err_set(e, EPERM, "no machine with this key has joined just now");
-	if (datadir_seal_authority(r->arena, &s->data, k.q, &out.point, e))
+	if (datadir_seal_authority(r->arena, &s->data, ((struct ca_seal *)in)->point, &out.point, e))
 		return -1;
 	return ipc_reply(r, ca_seal_fields, &out, NULL, 0);
 }
 
+static int on_ca_seal(struct ipc_req *r, void *in, struct err *e)
+{
+	struct serve *s = ((struct child *)r->ctx)->serve;
+	struct pubkey k = { .kind = PUBKEY_ECDSA, .curve = CURVE_P256, .q = ((struct ca_seal *)in)->point };
+
+	if (k.q.n != SEAL_POINT || !may_have(s, hash_sha256_hex(r->arena, pubkey_spki(r->arena, &k))))
+		return err_set(e, EPERM, "no machine with this key has joined just now");
+	return seal_ca_key(r, in, e);
+}
+
 static const struct ipc_op control_ops[] = {
 	{ OP_READY, ROLE_API | ROLE_STATE | ROLE_NODE | ROLE_DNS | ROLE_PEER | ROLE_SCHEDULER, NULL, 0, on_ready },
+	{ OP_BACKUP_KEY, ROLE_API, ca_seal_fields,   sizeof(struct ca_seal),    seal_ca_key },
 	{ OP_JOINED,  ROLE_STATE, joined_key_fields, sizeof(struct joined_key), on_joined },
 	{ OP_CA_SEAL, ROLE_PEER,  ca_seal_fields,    sizeof(struct ca_seal),    on_ca_seal },
 	{ OP_REJOIN,  ROLE_PEER,  rejoin_fields,     sizeof(struct rejoin),     rejoin_begin },

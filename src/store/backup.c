@@ -1,6 +1,7 @@
 #include "store/backup.h"
 
 #include "codec/rec.h"
+#include "codec/sshwire.h"
 #include "model/image.h"
 #include "model/room.h"
 #include "cluster/engine.h"
@@ -52,16 +53,29 @@ static int write_state(struct view_txn *t, struct snap_writer *w, struct err *e)
 	return rc;
 }
 
-static int write_to(struct disk *d, struct view_txn *t, const struct backup_head *h, int64_t revision, struct err *e)
+static int write_exported(struct str records, struct snap_writer *w, struct err *e)
+{
+	struct sshwire in = sshwire_of(records);
+	struct str key, val;
+
+	while (sshwire_str(&in, &key) && key.n && sshwire_str(&in, &val))
+		if (snap_add(w, key, val, e))
+			return -1;
+	return 0;
+}
+
+/* The records come from `t`, or from `x` when that is NULL. */
+static int write_to(struct disk *d, struct view_txn *t, const struct backup_export *x, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct snap_meta meta = { .index = (uint64_t)revision, .term = 1 };
+	struct snap_meta meta = { .index = (uint64_t)x->revision, .term = 1 };
 	struct snap_writer w;
 	int rc;
 
 	if (snap_begin(&w, d, &meta, e))
 		return -1;
-	rc = snap_add(&w, STR(KEY_HEAD), rec_encode_arena(&a, backup_head_fields, h), e) || write_state(t, &w, e) || snap_finish(&w, e) ? -1 : 0;
+	rc = snap_add(&w, STR(KEY_HEAD), rec_encode_arena(&a, backup_head_fields, &x->head), e) ||
+	     (t ? write_state(t, &w, e) : write_exported(x->records, &w, e)) || snap_finish(&w, e) ? -1 : 0;
 	snap_abort(&w);
 	return rc;
 }
@@ -73,29 +87,21 @@ static int name_it(int from, const char *made, int to, const char *name, struct 
 	return fsync(to) ? err_sys(e, "sync the directory of %s", name) : 0;
 }
 
-int backup_write(struct view_txn *t, const char *path, struct arena *a, struct backup_head *h, int64_t *revision, struct err *e)
+static int save(struct view_txn *t, const struct backup_export *x, const char *path, struct arena *a, struct err *e)
 {
 	char *beside = arena_cstr(a, arena_printf(a, "%s.XXXXXX", path)), made[64];
 	struct disk_dir in = { .dir = -1 }, temporary = { .dir = -1 };
-	struct cluster c = { 0 };
 	const char *name;
 	int rc;
 
-	rc = view_get(t, a, STR("m/cluster"), cluster_fields, &c, e);
-	if (rc <= 0)
-		return rc ? -1 : err_set(e, EAGAIN, "this node has no state yet");
-	h->format = BACKUP_FORMAT;
-	h->datacenter = c.name;
-	h->suffix = c.suffix;
-	*revision = view_revision(t);
 	if (access(path, F_OK) == 0)
 		return err_set(e, EEXIST, "%s is there already", path);
 	if (!mkdtemp(beside))
 		return err_sys(e, "create %s", path);
 	rc = split(a, path, &in, &name, e) || disk_dir_open(&temporary, beside, e) ? -1 : 0;
 	if (rc == 0)
-		rc = write_to(&temporary.disk, t, h, *revision, e);
-	snprintf(made, sizeof made, "snap-%016llx", (unsigned long long)*revision);
+		rc = write_to(&temporary.disk, t, x, e);
+	snprintf(made, sizeof made, "snap-%016llx", (unsigned long long)x->revision);
 	if (rc == 0)
 		rc = name_it(temporary.dir, made, in.dir, name, e);
 	if (temporary.dir >= 0) {
@@ -106,6 +112,67 @@ int backup_write(struct view_txn *t, const char *path, struct arena *a, struct b
 	disk_dir_close(&temporary);
 	disk_dir_close(&in);
 	return rc;
+}
+
+static int head_fill(struct view_txn *t, struct arena *a, struct backup_head *h, struct err *e)
+{
+	struct cluster c = { 0 };
+	int rc;
+
+	rc = view_get(t, a, STR("m/cluster"), cluster_fields, &c, e);
+	if (rc <= 0)
+		return rc ? -1 : err_set(e, EAGAIN, "this node has no state yet");
+	h->format = BACKUP_FORMAT;
+	h->datacenter = c.name;
+	h->suffix = c.suffix;
+	return 0;
+}
+
+int backup_write(struct view_txn *t, const char *path, struct arena *a, struct backup_head *h, int64_t *revision, struct err *e)
+{
+	*revision = view_revision(t);
+	return head_fill(t, a, h, e) ? -1 : save(t, &(struct backup_export){ .head = *h, .revision = *revision }, path, a, e);
+}
+
+/* --- exporting: length-prefixed strings: head, revision in decimal, keys and values, an empty key --- */
+
+int backup_export(struct view_txn *t, struct arena *a, struct backup_head *h, struct buf *out, struct err *e)
+{
+	struct view_scan s;
+	struct str key, val;
+
+	if (head_fill(t, a, h, e) || view_scan(t, &s, STR(""), e))
+		return -1;
+	sshwire_put_str(out, rec_encode_arena(a, backup_head_fields, h));
+	sshwire_put_str(out, arena_printf(a, "%lld", (long long)view_revision(t)));
+	while (view_next(&s, &key, &val)) {
+		sshwire_put_str(out, key);
+		sshwire_put_str(out, val);
+	}
+	view_scan_end(&s);
+	sshwire_put_str(out, STR(""));
+	return buf_ok(out) ? 0 : err_set(e, E2BIG, "the state is larger than %zu MiB; run `triton backup` on a node", out->max >> 20);
+}
+
+int backup_export_parse(struct arena *a, struct str bytes, struct backup_export *out, struct err *e)
+{
+	struct sshwire in = sshwire_of(bytes);
+	struct str head, revision, key, val;
+	bool ok;
+
+	*out = (struct backup_export){ 0 };
+	ok = sshwire_str(&in, &head) && sshwire_str(&in, &revision) && str_to_i64(revision, &out->revision) && out->revision > 0;
+	out->records = in.rest;
+	while (sshwire_str(&in, &key) && key.n)
+		sshwire_str(&in, &val);
+	if (!ok || !sshwire_done(&in))
+		return err_set(e, EBADMSG, "the node sent an incomplete backup");
+	return rec_decode(a, head, backup_head_fields, &out->head, e);
+}
+
+int backup_export_save(const struct backup_export *x, const char *path, struct arena *a, struct err *e)
+{
+	return save(NULL, x, path, a, e);
 }
 
 /* --- reading --- */

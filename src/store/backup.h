@@ -21,6 +21,17 @@ extern const struct field backup_head_fields[];
 /* To a new file at `path`, durable; format, datacenter and suffix are filled in (in `a`). Errors: EEXIST. */
 int backup_write(struct view_txn *t, const char *path, struct arena *a, struct backup_head *h, int64_t *revision, struct err *e);
 
+/* A backup on its way to a remote operator. Its head has the CA's key sealed (codec/seal.h). */
+#define BACKUP_EXPORT_MAX (1 << 30)
+struct backup_export { struct backup_head head; int64_t revision; struct str records; };
+
+/* Appends one to `out`; fills `h` as backup_write does. Errors: E2BIG. */
+int backup_export(struct view_txn *t, struct arena *a, struct backup_head *h, struct buf *out, struct err *e);
+/* `out` borrows from `bytes`. Errors: EBADMSG, also for every truncation. */
+int backup_export_parse(struct arena *a, struct str bytes, struct backup_export *out, struct err *e);
+/* Writes the file that backup_write would have written. */
+int backup_export_save(const struct backup_export *x, const char *path, struct arena *a, struct err *e);
+
 /* Read it through. Errors: EUCLEAN with a sentence: damaged, not a backup, of a later build. */
 int backup_check(const char *path, struct arena *a, struct backup_head *h, int64_t *revision, struct err *e);
 

@@ -14,6 +14,8 @@ COMMAND(cmd_account_put);
 COMMAND(cmd_account_rm);
 COMMAND(cmd_account_disable);
 COMMAND(cmd_account_enable);
+COMMAND(cmd_account_promote);
+COMMAND(cmd_account_demote);
 COMMAND(cmd_account_limit);
 COMMAND(cmd_key_add);
 COMMAND(cmd_key_rm);

@@ -156,6 +156,30 @@ COMMAND(cmd_account_enable)
 	return set_disabled(c, ((struct by_name *)in)->name, false, e);
 }
 
+static int set_operator(struct command_env *c, struct str login, bool on, struct err *e)
+{
+	struct account a = { 0 };
+
+	if (operators_only(c, e) || account_load(c, login, &a, e))
+		return -1;
+	if (!on && str_is(login, OPERATOR_ACCOUNT))
+		return err_set(e, EPERM, "the account \"%s\" is always an operator", OPERATOR_ACCOUNT);
+	a.operator_ = on;
+	return account_save(c, &a, e);
+}
+
+COMMAND(cmd_account_promote)
+{
+	(void)result;
+	return set_operator(c, ((struct by_name *)in)->name, true, e);
+}
+
+COMMAND(cmd_account_demote)
+{
+	(void)result;
+	return set_operator(c, ((struct by_name *)in)->name, false, e);
+}
+
 COMMAND(cmd_account_limit)
 {
 	const struct account_limit *q = in;

@@ -17,6 +17,8 @@ static const struct command_def commands[] = {
 	CMD(CMD_ACCOUNT_RM,        by_name,          cmd_account_rm),
 	CMD(CMD_ACCOUNT_DISABLE,   by_name,          cmd_account_disable),
 	CMD(CMD_ACCOUNT_ENABLE,    by_name,          cmd_account_enable),
+	CMD(CMD_ACCOUNT_PROMOTE,   by_name,          cmd_account_promote),
+	CMD(CMD_ACCOUNT_DEMOTE,    by_name,          cmd_account_demote),
 	CMD(CMD_ACCOUNT_LIMIT,     account_limit,    cmd_account_limit),
 	CMD(CMD_KEY_ADD,           account_key,      cmd_key_add),
 	CMD(CMD_KEY_RM,            account_key,      cmd_key_rm),

@@ -17,6 +17,7 @@ const char account_usage[] =
 	"       triton account limit LOGIN [--containers N] [--memory SIZE] [--disk SIZE]\n"
 	"       triton account disable LOGIN     its keys are refused; containers run on\n"
 	"       triton account enable LOGIN\n"
+	"       triton account operator LOGIN on|off\n"
 	"       triton account rm LOGIN          with its volumes, images and networks; not while it has containers\n"
 	"\n"
 	"An account is a login name with SSH public keys. It sees only what it owns.\n"
@@ -24,7 +25,7 @@ const char account_usage[] =
 
 const struct option account_options[] = {
 	OPTION_VALUE(admin, key, "key", 0, "FILE", "add: its SSH public keys (a .pub or authorized_keys file; - reads it from stdin)"),
-	OPTION_SWITCH(admin, operator_, "operator", 0, "add: may use host-level powers (--privileged, host mounts); cannot be changed later"),
+	OPTION_SWITCH(admin, operator_, "operator", 0, "add: may administer the data center and use host-level powers (--privileged, host mounts)"),
 	OPTION_VALUE(admin, limits.containers, "containers", 0, "N", "add, limit: containers, stopped ones included"),
 	OPTION_VALUE(admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
 	OPTION_VALUE(admin, limits.disk, "disk", 0, "SIZE", "add, limit: its images, and what its containers and volumes may hold"),
@@ -175,6 +176,16 @@ static int account_enable(struct admin *c, char **word, struct err *e)
 	return account_change(c, "POST", word[0], "/enable", "enabled", e);
 }
 
+static int account_operator(struct admin *c, char **word, struct err *e)
+{
+	if (strcmp(word[1], "on") == 0)
+		return account_change(c, "PUT", word[0], "/operator", "an operator", e);
+	if (strcmp(word[1], "off") != 0)
+		return err_set(e, EINVAL, "operator takes on or off, not %s", word[1]);
+	return account_change(c, "DELETE", word[0], "/operator",
+			      "no longer an operator. Containers and volumes that it created with host-level powers keep them until they are removed", e);
+}
+
 static int account_rm(struct admin *c, char **word, struct err *e)
 {
 	return account_change(c, "DELETE", word[0], "", "gone", e);
@@ -189,6 +200,7 @@ int tool_account(int argc, char **argv)
 		{ "limit",   1, account_limit,   ADMIN_TAKES_LIMITS },
 		{ "disable", 1, account_disable, 0 },
 		{ "enable",  1, account_enable,  0 },
+		{ "operator", 2, account_operator, 0 },
 		{ "rm",      1, account_rm,      0 },
 		{ 0 }
 	};

@@ -2,6 +2,7 @@
 
 #include "codec/json.h"
 #include "os/fd.h"
+#include "tool/profile.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,12 +14,75 @@
 struct api_error { struct str message; };
 static const struct field api_error_fields[] = { FIELD(1, api_error, message, "message", 0), FIELD_END };
 
+/* Root on a node means that node even while serve is down: a profile may be of another data center. */
+static int choose_default(struct admin *c, struct err *e)
+{
+	struct strs logins = { 0 };
+
+	if (access(ADMIN_RUN_DIR, W_OK) && access("/var/lib/triton/node", W_OK))
+		logins = profile_list(&c->arena);
+	if (logins.n > 1)
+		return err_set(e, EINVAL, "several accounts are set up (%s, %s%s); choose an operator with --as LOGIN",
+			       logins.v[0].p, logins.v[1].p, logins.n > 2 ? ", ..." : "");
+	if (logins.n)
+		c->as = logins.v[0].p;
+	else
+		c->run_dir = ADMIN_RUN_DIR;
+	return 0;
+}
+
+static int use_profile(struct admin *c, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct profile p;
+	struct url url;
+
+	if (profile_load(a, c->as, &p, e))
+		return -1;
+	if (url_parse(a, arena_printf(a, "https%.*s", STR_ARG(str_drop(p.docker_host, strlen("tcp")))), &url, e) ||
+	    !(c->identity = profile_identity(a, &p, &c->http.trust.ca_pem, e)))
+		return err_wrap(e, "run `triton setup` again for account %s", c->as);
+	c->http.host = url.host;
+	c->http.port = url.port;
+	c->http.tls = true;
+	c->http.identity = c->identity;
+	return 0;
+}
+
+int admin_choose(struct admin *c, struct err *e)
+{
+	if (c->http.tls || c->http.unix_path.n)
+		return 0;
+	if (c->as && c->run_dir)
+		return err_set(e, EINVAL, "give either --as, to work remotely, or --run-dir, for an instance on this machine");
+	if (!c->as && !c->run_dir && choose_default(c, e))
+		return -1;
+	if (c->as)
+		return use_profile(c, e);
+	c->http.unix_path = arena_printf(&c->arena, "%s/docker.sock", c->run_dir);
+	return 0;
+}
+
+int admin_finish(struct admin *c, const char *command, int rc, const struct err *e)
+{
+	bool unwritten = fflush(stdout) != 0;
+
+	if (rc)
+		fprintf(stderr, "triton %s: %s\n", command, e->msg);
+	http_client_release(&c->http);
+	tls_identity_free(c->identity);
+	arena_release(&c->arena);
+	return rc || unwritten;
+}
+
 static int unreachable(struct admin *c, const struct err *why, struct err *e)
 {
+	if (c->as)
+		return err_set(e, why->code, "%s (account %s; if that node is down, run `triton setup` with another node's URL)", why->msg, c->as);
 	if (why->code == EACCES || why->code == EPERM)
 		return err_set(e, EACCES, "%s/docker.sock is for root only; try with sudo", c->run_dir);
 	if (why->code == ENOENT || why->code == ECONNREFUSED)
-		return err_set(e, ECONNREFUSED, "nothing answers on %s/docker.sock; is `triton serve` running there? (--run-dir DIR names another instance)",
+		return err_set(e, ECONNREFUSED, "nothing answers on %s/docker.sock; is `triton serve` running there? (--run-dir DIR names another instance; on a laptop, run `triton setup` first)",
 			       c->run_dir);
 	return err_set(e, why->code, "%s/docker.sock: %s", c->run_dir, why->msg);
 }
@@ -31,7 +95,8 @@ static int refused(struct admin *c, int status, struct err *e)
 
 	if (http_body(&c->http, &c->arena, 1 << 20, &body, &ignored) == 0 &&
 	    json_decode(&c->arena, body, api_error_fields, &said, &ignored) == 0 && said.message.n)
-		return err_set(e, EIO, "%.*s", STR_ARG(str_head(said.message, 400)));
+		return err_set(e, EIO, "%.*s%s", STR_ARG(str_head(said.message, 400)),
+			       str_is(said.message, "page not found") ? ": the node runs an older release of triton; upgrade it" : "");
 	return err_set(e, EIO, "the instance answered with status %d", status);
 }
 
@@ -50,8 +115,22 @@ int admin_open(struct admin *c, const char *method, struct str target, struct st
 	struct http_head head = { 0 };
 	struct err why = { 0 };
 
-	c->http.unix_path = arena_printf(&c->arena, "%s/docker.sock", c->run_dir);
+	if (admin_choose(c, e))
+		return -1;
 	if (http_request(&c->http, method, target, body.n ? STR("Content-Type: application/json\r\n") : STR_NONE, body, &head, &why))
+		return unreachable(c, &why, e);
+	tell_old(c, &head);
+	return head.status >= 400 ? refused(c, head.status, e) : 0;
+}
+
+int admin_upload(struct admin *c, const char *method, struct str target, const struct http_upload *body, struct err *e)
+{
+	struct http_head head = { 0 };
+	struct err why = { 0 };
+
+	if (admin_choose(c, e))
+		return -1;
+	if (http_request_fd(&c->http, method, target, STR("Content-Type: application/octet-stream\r\n"), body, &head, &why))
 		return unreachable(c, &why, e);
 	tell_old(c, &head);
 	return head.status >= 400 ? refused(c, head.status, e) : 0;
@@ -125,7 +204,7 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 {
 	struct admin c = ADMIN_INIT;
 	struct err e = { 0 };
-	int words = options_parse(options, command, argc, argv, &c, &e), most, rc;
+	int words = options_parse(options, command, argc, argv, &c, &e), most;
 	const struct admin_verb *v;
 
 	if (words < 0) {
@@ -152,12 +231,5 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes no --force", v->name);
 	if (words + 1 < argc)
 		argv[words + 1] = NULL;                 /* flags were moved out of the way; what they left is no word */
-	rc = v->run(&c, argv + 2, &e);
-	if (rc)
-		fprintf(stderr, "triton %s: %s\n", command, e.msg);
-	else if (fflush(stdout))
-		rc = -1;
-	http_client_release(&c.http);
-	arena_release(&c.arena);
-	return rc ? 1 : 0;
+	return admin_finish(&c, command, v->run(&c, argv + 2, &e), &e);
 }

@@ -1,4 +1,4 @@
-/* What the administrator's commands share: the local, root-only socket of the instance that --run-dir names, its errors as
+/* What the administrator's commands share: the connection (a node's root-only socket, or TLS as an operator), its errors as
  * one sentence, and commands made of verbs (`triton account add`). Blocks until the instance answers. */
 #ifndef TOOL_ADMIN_H
 #define TOOL_ADMIN_H
@@ -10,8 +10,8 @@
 
 #define ADMIN_RUN_DIR "/run/triton"
 
-struct admin {                                        /* zeroed but for run_dir */
-	const char *run_dir;
+struct admin {                                        /* zeroed */
+	const char *run_dir, *as;                     /* after admin_choose(), exactly one is set */
 	bool        json;                             /* print what the instance said, unchanged */
 	const char *key;                              /* --key FILE, where a command has it */
 	bool        operator_, force;                 /* --operator, --force, likewise */
@@ -20,11 +20,16 @@ struct admin {                                        /* zeroed but for run_dir 
 	struct { const char *containers, *memory, *disk; } limits; /* of an account */
 	struct arena arena;                           /* until the process ends */
 	struct http_client http;
+	struct tls_identity *identity;
 };
 
-#define ADMIN_INIT ((struct admin){ .run_dir = ADMIN_RUN_DIR })
+#define ADMIN_INIT ((struct admin){ 0 })
+#define ADMIN_TARGET_AT(type, run_dir, as) \
+	OPTION_VALUE(type, as, "as", 0, "LOGIN", "work remotely as this operator (default, except on a node: the only account that is set up)"), \
+	OPTION_VALUE(type, run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
+#define ADMIN_TARGET_OPTIONS(type) ADMIN_TARGET_AT(type, admin.run_dir, admin.as) /* for a struct with a member `admin` */
 #define ADMIN_OPTIONS \
-	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"), \
+	ADMIN_TARGET_AT(admin, run_dir, as), \
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON")
 
 struct admin_verb {
@@ -43,12 +48,21 @@ enum admin_flag {
  * ends with name NULL. */
 int admin_verbs(const char *command, const struct option *options, const struct admin_verb *verbs, int argc, char **argv);
 
+/* Decides between the local socket and a profile of `triton setup`; connects to nothing. Every request calls it. */
+int admin_choose(struct admin *c, struct err *e);
+
+/* Prints the error if `rc` is not 0, releases `c`, and returns the exit status. */
+int admin_finish(struct admin *c, const char *command, int rc, const struct err *e);
+
 /* One request; the whole answer in `out` (lives in c->arena). `body` is JSON or empty. Errors: what the instance said
  * (code EIO), or that nothing answers (ECONNREFUSED). */
 int admin_call(struct admin *c, const char *method, struct str target, struct str body, struct str *out, struct err *e);
 
 /* The same up to the body, which the caller reads with http_body_read(&c->http, ...). */
 int admin_open(struct admin *c, const char *method, struct str target, struct str body, struct err *e);
+
+/* admin_open with a body of any size, streamed from a descriptor. */
+int admin_upload(struct admin *c, const char *method, struct str target, const struct http_upload *body, struct err *e);
 
 /* "/triton/v1/accounts/" + login, with what is not plain escaped. */
 struct str admin_path(struct admin *c, const char *prefix, const char *word, const char *suffix);

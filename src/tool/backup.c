@@ -1,12 +1,14 @@
-/* `triton backup` and `triton restore`: the state of a data center as one file, and a first node of it again from that file. As root, on
- * the machine itself: the file holds the authority's key. */
+/* `triton backup` and `triton restore`: the state of a data center as one file, and a first node of it again from that file.
+ * The file holds the authority's key. */
 #include "tool/admin.h"
 #include "tool/commands.h"
 
 #include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
+#include "codec/hex.h"
 #include "codec/json.h"
+#include "codec/seal.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "store/backup.h"
@@ -26,7 +28,8 @@ const char backup_usage[] =
 	"usage: triton backup FILE\n"
 	"\n"
 	"Writes the whole state of the data center, as it is at this moment, and its authority to a new file. Images, volumes and what\n"
-	"containers wrote are not in it. The file holds every secret of the data center: keep it safe.\n";
+	"containers wrote are not in it. The file holds every secret of the data center: keep it safe.\n"
+	"FILE may be - for the standard output. Works without a quorum, with a warning.\n";
 
 const char restore_usage[] =
 	"usage: triton restore FILE\n"
@@ -40,7 +43,7 @@ struct backup_command { struct admin admin; };
 struct restore_command { const char *data_dir; };
 
 const struct option backup_options[] = {
-	OPTION_VALUE(backup_command, admin.run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	ADMIN_TARGET_OPTIONS(backup_command),
 	OPTION_END
 };
 const struct option restore_options[] = {
@@ -69,7 +72,7 @@ static int text_at(struct admin *c, const char *dir, const char *name, struct st
 	return admin_file(c, arena_cstr(&c->arena, arena_printf(&c->arena, "%s/%s", dir, name)), PEM_BYTES, out, e);
 }
 
-static int backup(struct admin *c, const char *path, struct err *e)
+static int backup_local(struct admin *c, const char *path, struct err *e)
 {
 	struct backup_head h = { .version = str_of(triton_version), .made.ns = clock_wall_ns() };
 	struct where w = { 0 };
@@ -95,10 +98,70 @@ static int backup(struct admin *c, const char *path, struct err *e)
 	rc = view_begin(v, &t, e) || backup_write(&t, path, &c->arena, &h, &revision, e) ? -1 : 0;
 	view_end(&t);
 	view_close(v);
-	if (rc == 0)
-		printf("The state of data center %.*s at revision %lld is in %s. It holds the key of the authority: keep it safe.\n",
-		       STR_ARG(h.datacenter), (long long)revision, path);
 	return rc;
+}
+
+static int backup_remote(struct admin *c, const char *path, struct err *e)
+{
+	struct arena *a = &c->arena;
+	auto_privkey once = { 0 };
+	struct backup_export x;
+	struct str body, point;
+	int rc;
+
+	privkey_generate_p256(a, &once);
+	point = hex_encode(a, once.pub.q);
+	if (admin_open(c, "POST", STR("/triton/v1/backup"), arena_printf(a, "{\"point\":\"%.*s\"}", STR_ARG(point)), e) ||
+	    http_body(&c->http, a, BACKUP_EXPORT_MAX, &body, e) || backup_export_parse(a, body, &x, e) ||
+	    unseal(a, &once, x.head.ca_key, &x.head.ca_key, e))
+		return -1;
+	rc = backup_export_save(&x, path, a, e);
+	secret_wipe((char *)x.head.ca_key.p, x.head.ca_key.n);
+	return rc;
+}
+
+static int backup_to(struct admin *c, const char *path, struct err *e)
+{
+	return admin_choose(c, e) ? -1 : c->as ? backup_remote(c, path, e) : backup_local(c, path, e);
+}
+
+/* Through a temporary file, which has no name any more when the reader can block or leave. */
+static int backup_to_stdout(struct admin *c, struct err *e)
+{
+	char dir[] = "/tmp/triton-backup.XXXXXX", chunk[64 << 10];
+	auto_fd fd = -1;
+	const char *path;
+	ssize_t n;
+
+	if (isatty(STDOUT_FILENO))
+		return err_set(e, EINVAL, "the output is a terminal; redirect it to a file");
+	if (!mkdtemp(dir))
+		return err_sys(e, "create %s", dir);
+	path = arena_printf(&c->arena, "%s/backup", dir).p;
+	if (backup_to(c, path, e) == 0 && (fd = open(path, O_RDONLY | O_CLOEXEC)) < 0)
+		err_sys(e, "open %s", path);
+	unlink(path);
+	rmdir(dir);
+	if (fd < 0)
+		return -1;
+	while ((n = read(fd, chunk, sizeof(chunk))) != 0)
+		if (n < 0 || fd_write_all(STDOUT_FILENO, chunk, (size_t)n))
+			return err_sys(e, "copy the backup to the output");
+	return 0;
+}
+
+static int backup(struct admin *c, const char *path, struct err *e)
+{
+	struct backup_head h;
+	int64_t revision;
+
+	if (strcmp(path, "-") == 0)
+		return backup_to_stdout(c, e);
+	if (backup_to(c, path, e) || backup_check(path, &c->arena, &h, &revision, e))
+		return -1;
+	printf("The state of data center %.*s at revision %lld is in %s. It holds the key of the authority: keep it safe.\n",
+	       STR_ARG(h.datacenter), (long long)revision, path);
+	return 0;
 }
 
 int tool_backup(int argc, char **argv)
@@ -111,11 +174,7 @@ int tool_backup(int argc, char **argv)
 		return rc;
 	umask(077);
 	rc = backup(&c.admin, argv[1], &e);
-	if (rc)
-		fprintf(stderr, "triton backup: %s\n", e.msg);
-	http_client_release(&c.admin.http);
-	arena_release(&c.admin.arena);
-	return rc ? 1 : 0;
+	return admin_finish(&c.admin, "backup", rc, &e);
 }
 
 /* --- restore --- */

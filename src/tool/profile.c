@@ -2,9 +2,11 @@
 
 #include "codec/json.h"
 #include "codec/privkey.h"
+#include "http/tls.h"
 #include "model/account.h"
 #include "os/fd.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/fs.h>
@@ -161,6 +163,37 @@ int profile_load(struct arena *a, const char *account, struct profile *p, struct
 	return 0;
 }
 
+struct strs profile_list(struct arena *a)
+{
+	const char *h = home(NULL);
+	struct dirent **names = NULL;
+	int n = h ? scandir(dir_of(a, h, STR("")).p, &names, NULL, alphasort) : 0;
+	struct strs logins = { 0 };
+
+	for (int i = 0; i < n; i++) {
+		struct profile p;
+
+		if (profile_load(a, names[i]->d_name, &p, &(struct err){ 0 }) == 0)
+			strs_add(a, &logins, arena_printf(a, "%s", names[i]->d_name));
+		free(names[i]);
+	}
+	free(names);
+	return logins;
+}
+
+struct tls_identity *profile_identity(struct arena *a, const struct profile *p, struct str *ca_pem, struct err *e)
+{
+	struct tls_identity *id;
+	struct str cert, key;
+
+	if (read_small(a, arena_printf(a, "%s/ca.pem", p->dir.p).p, ca_pem, e) || read_small(a, arena_printf(a, "%s/cert.pem", p->dir.p).p, &cert, e) ||
+	    read_small(a, arena_printf(a, "%s/key.pem", p->dir.p).p, &key, e))
+		return NULL;
+	id = tls_identity_new(cert, key, e);
+	secret_wipe((char *)key.p, key.n);
+	return id;
+}
+
 struct str profile_ca(struct arena *a, struct str account)
 {
 	const char *h = home(NULL);
@@ -204,14 +237,14 @@ static bool is_plain(struct str s)
 /* One word of the shell, whatever is in it. */
 static void quote(struct buf *b, enum shell shell, struct str s)
 {
-	if (is_plain(s))
+	if (is_plain(s) && shell != SHELL_POWERSHELL)
 		return buf_str(b, s);
 	buf_char(b, '\'');
 	for (size_t i = 0; i < s.n; i++) {
 		char c = s.p[i];
 
 		if (c == '\'')
-			buf_puts(b, shell == SHELL_FISH ? "\\'" : "'\\''");
+			buf_puts(b, shell == SHELL_FISH ? "\\'" : shell == SHELL_POWERSHELL ? "''" : "'\\''");
 		else if ((c == '\\' && shell == SHELL_FISH) || (c == '!' && shell == SHELL_CSH))
 			buf_printf(b, "\\%c", c);
 		else
@@ -222,8 +255,8 @@ static void quote(struct buf *b, enum shell shell, struct str s)
 
 static void put_line(struct buf *b, enum shell shell, const char *name, struct str value, bool unset)
 {
-	static const char *const set[] = { "export %s=", "set -gx %s ", "setenv %s " };
-	static const char *const drop[] = { "unset %s", "set -e %s", "unsetenv %s" };
+	static const char *const set[] = { "export %s=", "set -gx %s ", "setenv %s ", "$env:%s = " };
+	static const char *const drop[] = { "unset %s", "set -e %s", "unsetenv %s", "$env:%s = $null" };
 	char text[64];
 
 	snprintf(text, sizeof(text), unset ? drop[shell] : set[shell], name);
@@ -235,7 +268,8 @@ static void put_line(struct buf *b, enum shell shell, const char *name, struct s
 
 void profile_env(const struct profile *p, enum shell shell, bool unset, struct buf *b)
 {
-	put_line(b, shell, "DOCKER_CERT_PATH", p->dir, unset);
+	if (p->dir.n || unset)
+		put_line(b, shell, "DOCKER_CERT_PATH", p->dir, unset);
 	put_line(b, shell, "DOCKER_HOST", p->docker_host, unset);
 	put_line(b, shell, "DOCKER_TLS_VERIFY", STR("1"), unset);
 	/* Pulling a large image may keep compose waiting for longer than its minute. */

@@ -18,13 +18,18 @@ int profile_save(struct arena *a, struct profile *p, struct str key_pem, struct 
 /* `account` NULL: the current one. Errors: ENOENT with a sentence that says what to do. */
 int profile_load(struct arena *a, const char *account, struct profile *p, struct err *e);
 
+struct strs profile_list(struct arena *a);            /* the logins that are set up, sorted, NUL-terminated */
+
+/* The client certificate, which the caller frees, and the CA's. */
+struct tls_identity *profile_identity(struct arena *a, const struct profile *p, struct str *ca_pem, struct err *e);
+
 /* The authority that an earlier setup of this account trusted, or STR_NONE. */
 struct str profile_ca(struct arena *a, struct str account);
 
-enum shell { SHELL_SH, SHELL_FISH, SHELL_CSH };
+enum shell { SHELL_SH, SHELL_FISH, SHELL_CSH, SHELL_POWERSHELL };
 bool shell_by_name(struct str name, enum shell *out); /* "sh", "bash", "zsh", ..., "fish", "csh", "tcsh"; a path's last part */
 
-/* The lines that set (or, with `unset`, remove) the environment. */
+/* The lines that set (or, with `unset`, remove) the environment. DOCKER_CERT_PATH is not set while p->dir is empty. */
 void profile_env(const struct profile *p, enum shell shell, bool unset, struct buf *b);
 
 #endif

@@ -6,73 +6,36 @@
 
 #include "base/clock.h"
 #include "codec/json.h"
+#include "ipc/rundir.h"
 #include "model/admin.h"
 #include "store/restored.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
 
 const char status_usage[] =
-	"usage: triton status\n"
+	"usage: triton status [--node NODE]\n"
 	"\n"
 	"The data center, its nodes with what is used and free, the state, and the processes of this instance.\n"
 	"Exits with 1 if this node has no quorum or one of its roles does not respond.\n";
 
-const struct option status_options[] = { ADMIN_OPTIONS, OPTION_END };
+struct status_command { struct admin admin; const char *node; };
 
-struct role_line {
-	struct str name;
-	int64_t    pid, since, restarts, pss_kib;
-	bool       alive;
-};
-struct role_lines { struct role_line *v; size_t n; };
-static const struct field role_line_fields[] = {
-	FIELD(1, role_line, name,     "name",     0),
-	FIELD(2, role_line, pid,      "pid",      0),
-	FIELD(3, role_line, since,    "since",    0),
-	FIELD(4, role_line, restarts, "restarts", 0),
-	FIELD(5, role_line, alive,    "alive",    0),
-	FIELD(6, role_line, pss_kib,  "pss_kib",  0),
-	FIELD_END
+const struct option status_options[] = {
+	OPTION_VALUE(status_command, node, "node", 0, "NODE", "show the processes of this node"),
+	ADMIN_TARGET_OPTIONS(status_command),
+	OPTION_SWITCH(status_command, admin.json, "json", 0, "print JSON"),
+	OPTION_END
 };
 
-/* Its share of memory; 0 when it cannot be seen. */
-static int64_t pss_kib(struct admin *c, int64_t pid)
+static int roles_fetch(struct admin *c, const char *node, struct role_lines *out, struct err *e)
 {
-	struct str text, line, value;
-	struct err ignored;
-	int64_t kib;
+	struct role_report report = { 0 };
+	struct str answer;
 
-	if (admin_file(c, arena_printf(&c->arena, "/proc/%lld/smaps_rollup", (long long)pid).p, 64 << 10, &text, &ignored))
-		return 0;
-	while (str_next(&text, '\n', &line))
-		if (str_starts(line, STR("Pss:"))) {
-			str_cut(str_trim(str_drop(line, 4)), ' ', &value, &line);
-			return str_to_i64(value, &kib) ? kib : 0;
-		}
-	return 0;
-}
-
-static int roles_read(struct admin *c, struct role_lines *out, struct err *e)
-{
-	struct str text, line;
-	struct err why;
-
-	if (admin_file(c, arena_printf(&c->arena, "%s/roles", c->run_dir).p, 64 << 10, &text, &why))
-		return err_set(e, ESRCH, "triton serve does not run here: %s (--run-dir DIR names another instance)", why.msg);
-	out->v = arena_new_n(&c->arena, struct role_line, 32);
-	while (out->n < 32 && str_next(&text, '\n', &line)) {
-		struct role_line *r = &out->v[out->n];
-		struct str pid, since;
-
-		if (!str_cut(line, ' ', &r->name, &line) || !str_cut(line, ' ', &pid, &line) || !str_cut(line, ' ', &since, &line) ||
-		    !str_to_i64(pid, &r->pid) || !str_to_i64(since, &r->since) || !str_to_i64(line, &r->restarts))
-			continue;
-		r->alive = r->pid > 0 && (kill((pid_t)r->pid, 0) == 0 || errno == EPERM);
-		r->pss_kib = r->alive ? pss_kib(c, r->pid) : 0;
-		out->n++;
-	}
+	if (admin_call(c, "GET", admin_path(c, "/triton/v1/roles?node=", node, ""), STR_NONE, &answer, e) ||
+	    json_decode(&c->arena, answer, role_report_fields, &report, e))
+		return -1;
+	*out = report.roles;
 	return 0;
 }
 
@@ -171,20 +134,22 @@ static void json_print(struct str answer, const struct role_lines *roles)
 	admin_puts(buf_as_str(&b));
 }
 
-static int status_show(struct admin *c, struct err *e)
+static int status_show(struct admin *c, const char *node, struct err *e)
 {
 	struct role_lines roles = { 0 };
 	struct status s = { 0 };
 	struct str answer = STR_NONE;
 	struct err no_roles = { 0 };
-	bool have_roles = roles_read(c, &roles, &no_roles) == 0;
+	bool here = !c->as && !node, have_roles = here && rundir_roles(&c->arena, c->run_dir, &roles, &no_roles) == 0;
 	int rc = admin_call(c, "GET", STR("/triton/v1/status"), STR_NONE, &answer, e);
 
 	if (rc && !have_roles)
-		return err_set(e, ESRCH, "%s", no_roles.msg);
+		return here ? err_set(e, ESRCH, "%s", no_roles.msg) : -1;
 	s.quorum = !c->old;                           /* an older serve says it in a header only */
 	if (rc == 0)
 		rc = json_decode(&c->arena, answer, status_fields, &s, e);
+	if (!here)
+		have_roles = roles_fetch(c, node, &roles, &no_roles) == 0;
 	if (c->json) {
 		json_print(answer, &roles);
 	} else {
@@ -194,12 +159,14 @@ static int status_show(struct admin *c, struct err *e)
 	}
 	if (rc == 0 && !s.quorum)
 		return err_set(e, EAGAIN, "no quorum");
+	if (rc == 0 && !here && !have_roles)
+		return err_set(e, EIO, "%s", no_roles.msg);
 	return rc == 0 && s.problem.n ? err_set(e, EIO, "%.*s", STR_ARG(s.problem)) : rc;
 }
 
 int tool_status(int argc, char **argv)
 {
-	struct admin c = ADMIN_INIT;
+	struct status_command c = { .admin = ADMIN_INIT };
 	struct err e = { 0 };
 	int words = options_parse(status_options, "status", argc, argv, &c, &e), rc;
 
@@ -209,11 +176,6 @@ int tool_status(int argc, char **argv)
 		fprintf(stderr, "triton status: %s\n", e.msg);
 		return 2;
 	}
-	rc = status_show(&c, &e);
-	fflush(stdout);
-	if (rc)
-		fprintf(stderr, "triton status: %s\n", e.msg);
-	http_client_release(&c.http);
-	arena_release(&c.arena);
-	return rc ? 1 : 0;
+	rc = admin_choose(&c.admin, &e) || status_show(&c.admin, c.node, &e);
+	return admin_finish(&c.admin, "status", rc, &e);
 }

@@ -18,7 +18,7 @@ struct token_command { struct admin admin; const char *expires; };
 
 const struct option token_options[] = {
 	OPTION_VALUE(token_command, expires, "expires", 0, "TIME", "how long it is good: 90s, 30m, 12h, 7d (default 1h)"),
-	OPTION_VALUE(token_command, admin.run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	ADMIN_TARGET_OPTIONS(token_command),
 	OPTION_SWITCH(token_command, admin.json, "json", 0, "print JSON"),
 	OPTION_END
 };
@@ -72,9 +72,5 @@ int tool_token(int argc, char **argv)
 		return 2;
 	}
 	rc = make(&c, &e);
-	if (rc)
-		fprintf(stderr, "triton token: %s\n", e.msg);
-	http_client_release(&c.admin.http);
-	arena_release(&c.admin.arena);
-	return rc ? 1 : 0;
+	return admin_finish(&c.admin, "token", rc, &e);
 }

@@ -28,7 +28,7 @@ const struct option usage_options[] = {
 	OPTION_VALUE(usage_command, to, "to", 0, "TIME", "...to that one (default now)"),
 	OPTION_SWITCH(usage_command, csv, "csv", 0, "print comma-separated values"),
 	OPTION_SWITCH(usage_command, admin.json, "json", 0, "print JSON"),
-	OPTION_VALUE(usage_command, admin.run_dir, "run-dir", 0, "DIR", "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	ADMIN_TARGET_OPTIONS(usage_command),
 	OPTION_END
 };
 
@@ -139,10 +139,5 @@ int tool_usage(int argc, char **argv)
 		return 2;
 	}
 	rc = usage_show(&c, from, to, &e);
-	fflush(stdout);
-	if (rc)
-		fprintf(stderr, "triton usage: %s\n", e.msg);
-	http_client_release(&c.admin.http);
-	arena_release(&c.admin.arena);
-	return rc ? 1 : 0;
+	return admin_finish(&c.admin, "usage", rc, &e);
 }

@@ -79,10 +79,10 @@ test_what_is_not_there_yet_is_501_with_its_name() {
 }
 
 test_the_administrators_doors_are_shut() {
-	api_refused 404 "" GET /triton/v1/accounts
-	api_refused 404 "" POST /triton/v1/accounts -d '{"login":"evil"}'
+	api_refused 403 "not an operator" GET /triton/v1/accounts
+	api_refused 403 "not an operator" POST /triton/v1/accounts -d '{"login":"evil"}'
 	is "$(as boss curl -sS --cacert "$HOME/.triton/docker/boss/ca.pem" --cert "$HOME/.triton/docker/boss/cert.pem" \
-		--key "$HOME/.triton/docker/boss/key.pem" -o /dev/null -w '%{http_code}' "https://$DOCKER_ADDR/triton/v1/state")" 404
+		--key "$HOME/.triton/docker/boss/key.pem" -o /dev/null -w '%{http_code}' "https://$DOCKER_ADDR/triton/v1/state")" 200
 }
 
 test_another_accounts_objects_are_404() {

@@ -195,7 +195,7 @@ test_an_account_has_no_more_containers_and_memory_than_its_limits() {
 	refused "say --containers, --memory or --disk" account limit small
 	refused "show takes no limits" account show small --disk 1g
 	refused "no account nobody" account limit nobody --disk 1g
-	is "$(curl_as small -o /dev/null -w '%{http_code}' -d '{"memory":"none"}' "https://$DOCKER_ADDR/triton/v1/accounts/small/limits")" 404
+	is "$(curl_as small -o /dev/null -w '%{http_code}' -d '{"memory":"none"}' "https://$DOCKER_ADDR/triton/v1/accounts/small/limits")" 403
 	is "$(account show small --json | jq .account.limits.memory)" $((128 << 20))
 }
 

@@ -1,0 +1,68 @@
+/* Who has access: the list for sshd, and the check that keeps operators from locking themselves
+ * out. */
+#include "admin/admin.h"
+
+#include "model/access.h"
+#include "model/admin.h"
+
+#include <errno.h>
+
+static int read_keys(struct req *r, struct access_keys *out, struct err *e)
+{
+	auto_view t = { 0 };
+	struct arena *a = &r->arena;
+	struct account_keys all = { 0 };
+
+	if (api_view(r, &t, e) ||
+	    view_list(&t, a, STR("k/"), account_key_fields, sizeof(*all.v), &all, e))
+		return -1;
+	*out = (struct access_keys){ arena_new_n(a, struct access_key, all.n), 0 };
+	for (size_t i = 0; i < all.n; i++) {
+		const struct account_key *k = &all.v[i];
+		struct account owner = { 0 };
+		int found = view_get(&t, a, key_make(a, "a", k->account, STR_NONE, STR_NONE),
+		                     account_fields, &owner, e);
+
+		if (found < 0)
+			return -1;
+		if (found && !owner.disabled)
+			out->v[out->n++] = (struct access_key){
+				.account = k->account,
+				.name = k->name,
+				.md5 = k->fingerprint,
+				.sha256 = k->sha256,
+				.line = k->line,
+				.operator_ = owner.operator_,
+			};
+	}
+	return 0;
+}
+
+int admin_access(struct req *r, struct err *e)
+{
+	struct access out = { .docker = api_of(r)->docker_endpoint, .ca_pem = api_of(r)->ca_pem };
+
+	return read_keys(r, &out.keys, e) ? -1 : reply(r, 200, access_fields, &out, e);
+}
+
+int admin_lockout_check(struct req *r, struct str login, struct str key, struct err *e)
+{
+	struct access_keys all;
+
+	if (who(r)->local)
+		return 0;
+	if (read_keys(r, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		const struct access_key *k = &all.v[i];
+		bool named = !key.n || str_eq(key, k->md5) || str_eq(key, k->sha256) ||
+		             str_eq(key, k->name);
+
+		if (k->operator_ && !(named && str_eq(k->account, login)))
+			return 0;
+	}
+	return err_set(e, EBUSY,
+	               "account %.*s is the last operator with a key; add another first, or do "
+	               "this as root on a node",
+	               STR_ARG(login));
+}

@@ -1,0 +1,54 @@
+#include "codec/logline.h"
+
+#include "base/log.h"
+#include "codec/json.h"
+
+static const char *level_name(int64_t level)
+{
+	return level >= LOG_FATAL   ? "FATAL"
+	       : level >= LOG_ERROR ? "ERROR"
+	       : level >= LOG_WARN  ? "WARN"
+	       : level >= LOG_INFO  ? "INFO"
+	                            : "DEBUG";
+}
+
+static bool is_common(struct str name)
+{
+	static const char *const common[] = { "v", "name", "hostname", "pid", NULL };
+
+	for (size_t i = 0; common[i]; i++)
+		if (str_is(name, common[i]))
+			return true;
+	return false;
+}
+
+void logline_format(struct str line, struct buf *out)
+{
+	auto_arena a = ARENA_INIT;
+	struct json_reader r = json_reader_of(&a, line);
+	auto_buf rest = BUF_INIT(LOGLINE_MAX_BYTES);
+	struct str name, value, when = STR_NONE, msg = STR_NONE, role = STR_NONE;
+	int64_t level = 0;
+
+	for (json_enter_object(&r); json_next_member(&r, &name);) {
+		if (str_is(name, "time"))
+			json_read_str(&r, &when);
+		else if (str_is(name, "msg"))
+			json_read_str(&r, &msg);
+		else if (str_is(name, "role"))
+			json_read_str(&r, &role);
+		else if (str_is(name, "level"))
+			json_read_i64(&r, &level);
+		else if (is_common(name))
+			json_skip(&r);
+		else if (json_read_raw(&r, &value))
+			buf_printf(&rest, " %.*s=%.*s", STR_ARG(name), STR_ARG(value));
+	}
+	if (r.err.code || msg.n == 0) { /* not a line of ours: as it is */
+		buf_str(out, line);
+		buf_char(out, '\n');
+		return;
+	}
+	buf_printf(out, "%.*s %-5s %.*s: %.*s%.*s\n", STR_ARG(str_head(str_drop(when, 11), 8)),
+	           level_name(level), STR_ARG(role), STR_ARG(msg), STR_ARG(buf_as_str(&rest)));
+}

@@ -1,0 +1,230 @@
+/* `triton ssh-keys` and `triton ssh-command`. sshd starts both as root. A tenant's command line and
+ * anybody's agent are read only after all privileges are gone. No shell sees the command line. */
+#include "tool/ssh.h"
+
+#include "codec/json.h"
+#include "image/shellwords.h"
+#include "ipc/sandbox.h"
+#include "tool/admin.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define COMMAND_MAX   4096
+#define NOBODY        65534
+#define SETUP_SECONDS 120 /* an agent may ask its owner */
+
+const char ssh_keys_usage[] =
+	"usage: triton ssh-keys\n"
+	"\n"
+	"Prints an authorized_keys line for each key of each enabled account, restricted to\n"
+	"`triton ssh-command`. For OpenSSH, in sshd_config:\n"
+	"  Match User root\n"
+	"    AuthorizedKeysCommand /usr/bin/triton ssh-keys\n"
+	"    AuthorizedKeysCommandUser root\n";
+
+const char ssh_command_usage[] =
+	"usage: triton ssh-command [--key FINGERPRINT]\n"
+	"\n"
+	"The forced command of an SSH server on a node (see `triton help ssh-keys`). Operators "
+        "run\n"
+	"triton's commands with it, and every account gets its Docker certificate:\n"
+	"  ssh root@NODE status\n"
+	"  ssh root@NODE backup - >FILE\n"
+	"  eval \"$(ssh -A root@NODE setup)\"                        macOS, Linux\n"
+	"  ssh -A root@NODE setup powershell | Out-String | iex    Windows\n";
+
+#define RUN_DIR_OPTION                                    \
+	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR", \
+	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
+
+const struct option ssh_keys_options[] = { RUN_DIR_OPTION, OPTION_END };
+const struct option ssh_command_options[] = {
+	OPTION_VALUE(admin, key, "key", 0, "FINGERPRINT",
+	             "grant the rights of this key's account (default: an operator's)"),
+	RUN_DIR_OPTION,
+	OPTION_END,
+};
+
+static bool parse_flags(const struct option *options, int argc, char **argv, struct admin *c)
+{
+	struct err e = { 0 };
+	int words = options_parse(options, argv[0], argc, argv, c, &e);
+
+	if (words)
+		fprintf(stderr, "triton %s: %s\n", argv[0],
+		        words < 0 ? e.msg : "it takes no arguments");
+	return words == 0;
+}
+
+static int fetch_access(struct admin *c, struct access *out, struct err *e)
+{
+	struct str body;
+	int rc = admin_call(c, "GET", STR("/triton/v1/access"), STR_NONE, &body, e);
+
+	http_client_release(&c->http); /* root's connection must not outlive root's privileges */
+	return rc ? -1 : json_decode(&c->arena, body, access_fields, out, e);
+}
+
+static bool is_plain(struct str s, const char *punctuation)
+{
+	for (size_t i = 0; i < s.n; i++)
+		if (!str_name_char(s.p[i], false) && str_find(str_of(punctuation), s.p[i]) < 0)
+			return false;
+	return s.n > 0;
+}
+
+static int print_keys(struct admin *c, struct err *e)
+{
+	char program[PATH_MAX], run_dir[PATH_MAX];
+	struct access access = { 0 };
+
+	if (fetch_access(c, &access, e))
+		return -1;
+	if (!realpath("/proc/self/exe", program) || !realpath(c->run_dir, run_dir))
+		return err_sys(e, "cannot resolve the paths of this program and %s", c->run_dir);
+	if (!is_plain(str_of(program), "/+@ ") || !is_plain(str_of(run_dir), "/+@ "))
+		return err_set(e, EINVAL,
+		               "%s or %s has a character that is unsafe in authorized_keys",
+		               program, run_dir);
+	for (size_t i = 0; i < access.keys.n; i++) {
+		const struct access_key *k = &access.keys.v[i];
+
+		if (is_plain(k->sha256, ":+/") && is_plain(k->line, "+/=@ "))
+			printf("command=\"'%s' ssh-command --run-dir '%s' --key %.*s\","
+			       "no-port-forwarding,no-X11-forwarding,no-pty %.*s\n",
+			       program, run_dir, STR_ARG(k->sha256), STR_ARG(k->line));
+	}
+	return 0;
+}
+
+int tool_ssh_keys(int argc, char **argv)
+{
+	struct admin c = { .run_dir = ADMIN_RUN_DIR };
+	struct err e = { 0 };
+
+	if (!parse_flags(ssh_keys_options, argc, argv, &c))
+		return 2;
+	return admin_finish(&c, "ssh-keys", print_keys(&c, &e), &e);
+}
+
+struct session {
+	struct admin admin;
+	struct access access;
+	struct access_key caller;
+	struct agent agent;
+	struct strs words; /* at least one; without a leading "triton" */
+};
+
+/* authorized_keys may be older than the removal of a key, so look it up again. */
+static int identify(struct session *s, struct err *e)
+{
+	if (!s->admin.key) {
+		s->caller.operator_ = true;
+		return 0;
+	}
+	if (fetch_access(&s->admin, &s->access, e))
+		return -1;
+	for (size_t i = 0; i < s->access.keys.n; i++)
+		if (str_is(s->access.keys.v[i].sha256, s->admin.key)) {
+			s->caller = s->access.keys.v[i];
+			return 0;
+		}
+	return err_set(e, EACCES, "key %s is not on an enabled account", s->admin.key);
+}
+
+static int drop_privileges(struct session *s, struct err *e)
+{
+	static const char *const calls[] = { "@base", NULL };
+	const struct sandbox box = {
+		.uid = NOBODY, .gid = NOBODY, .root = "", .syscalls = calls, .deny_eperm = true
+	};
+	struct err ignored;
+
+	if (agent_open(&s->agent, &ignored)) /* ssh_setup() says what to do */
+		agent_close(&s->agent);
+	alarm(SETUP_SECONDS);
+	return sandbox_enter(&box, e);
+}
+
+static int read_command(struct session *s, struct err *e)
+{
+	struct str text = str_of(getenv("SSH_ORIGINAL_COMMAND"));
+	struct shellwords syntax = { .escape = '\\' };
+
+	if (text.n > COMMAND_MAX)
+		return err_set(e, E2BIG, "the command is longer than %d bytes", COMMAND_MAX);
+	if (text.n && shellwords_split(&syntax, &s->admin.arena, text, &s->words, e))
+		return -1;
+	if (s->words.n && str_is(s->words.v[0], "triton"))
+		s->words = (struct strs){ s->words.v + 1, s->words.n - 1 };
+	if (s->words.n)
+		return 0;
+	err_set(e, EINVAL,
+	        "there is no shell here; try `ssh -A root@NODE setup`, or as an operator `ssh "
+	        "root@NODE help`");
+	return -1;
+}
+
+static bool has_option(const struct applet *applet, const char *name)
+{
+	for (const struct option *o = applet->options; o && o->name; o++)
+		if (strcmp(o->name, name) == 0)
+			return true;
+	return false;
+}
+
+/* What works from a laptop works here, and so does what is needed while serve is down. */
+static int run_applet(struct session *s, const struct applet *applets, struct err *e)
+{
+	struct arena *a = &s->admin.arena;
+	struct str name = s->words.v[0];
+	char **argv = arena_new_n(a, char *, s->words.n + 2);
+	const struct applet *applet = applet_find(applets, arena_cstr(a, name));
+	int argc = 0;
+
+	if (!applet || !(has_option(applet, "as") || str_is(name, "recover") ||
+	                 str_is(name, "version") || str_is(name, "help")))
+		return err_set(e, EPERM, "%.*s is not available over SSH",
+		               STR_ARG(str_head(name, 64)));
+	argv[argc++] = arena_cstr(a, name);
+	if (has_option(applet, "run-dir"))
+		argv[argc++] = arena_cstr(a, arena_printf(a, "--run-dir=%s", s->admin.run_dir));
+	for (size_t i = 1; i < s->words.n; i++)
+		argv[argc++] = arena_cstr(a, s->words.v[i]);
+	return applet->run(argc, argv);
+}
+
+/* Returns the command's exit status, or -1. */
+static int run_session(struct session *s, const struct applet *applets, struct err *e)
+{
+	if (identify(s, e) || (!s->caller.operator_ && drop_privileges(s, e)) || read_command(s, e))
+		return -1;
+	if (str_is(s->words.v[0], "setup")) {
+		if (s->caller.operator_ &&
+		    ((!s->admin.key && fetch_access(&s->admin, &s->access, e)) ||
+		     drop_privileges(s, e)))
+			return -1;
+		return ssh_setup(&s->access, s->caller.account, &s->agent,
+		                 (struct strs){ s->words.v + 1, s->words.n - 1 }, e);
+	}
+	if (!s->caller.operator_)
+		return err_set(e, EPERM, "account %.*s is not an operator; it can only run `setup`",
+		               STR_ARG(s->caller.account));
+	return run_applet(s, applets, e);
+}
+
+int tool_ssh_command(const struct applet *applets, int argc, char **argv)
+{
+	struct session s = { .admin.run_dir = ADMIN_RUN_DIR, .agent.fd = -1 };
+	struct err e = { 0 };
+	int status;
+
+	if (!parse_flags(ssh_command_options, argc, argv, &s.admin))
+		return 2;
+	status = run_session(&s, applets, &e);
+	agent_close(&s.agent);
+	return admin_finish(&s.admin, "ssh-command", status < 0, &e) ? 1 : status;
+}
