@@ -1,8 +1,9 @@
-/* POST /triton/v1/tokens on the local socket: what `triton token` asks. */
+/* POST /triton/v1/tokens: what `triton token` asks. */
 #include "admin/admin.h"
 
 #include "base/clock.h"
 #include "base/rand.h"
+#include "base/version.h"
 #include "codec/pubkey.h"
 #include "codec/x509.h"
 #include "model/admin.h"
@@ -11,15 +12,16 @@
 #include <errno.h>
 
 #define TOKEN_SECONDS 3600
+#define TOKEN_USES_MAX 10000
 
-struct token_request { int64_t seconds; };
-static const struct field token_request_fields[] = { FIELD(1, token_request, seconds, "seconds", 0), FIELD_END };
+struct token_request { int64_t seconds, uses; };
+static const struct field token_request_fields[] = { FIELD(1, token_request, seconds, "seconds", 0), FIELD(2, token_request, uses, "uses", 0), FIELD_END };
 
 int admin_token_add(struct req *r, struct err *e)
 {
 	struct api *api = api_of(r);
 	struct arena *a = &r->arena;
-	struct token_request q = { .seconds = TOKEN_SECONDS };
+	struct token_request q = { .seconds = TOKEN_SECONDS, .uses = 1 };
 	struct token t = { .secret = rand_hex(a, TOKEN_SECRET_DIGITS) };
 	struct join_token in = { .hash = hash_sha256_hex(a, t.secret) };
 	struct token_answer out = { .peer = api->peer_endpoint };
@@ -31,6 +33,12 @@ int admin_token_add(struct req *r, struct err *e)
 		return -1;
 	if (q.seconds < 1 || q.seconds > 30 * 86400)
 		return err_set(e, EINVAL, "a token is good for 1 second to 30 days, not %lld seconds", (long long)q.seconds);
+	if (q.uses < 1 || q.uses > TOKEN_USES_MAX)
+		return err_set(e, EINVAL, "a token is good for 1 to %d machines, not %lld", TOKEN_USES_MAX, (long long)q.uses);
+	if (q.uses > 1 && records_need(r, RECORDS_TOKENS, "a token for several machines", e))
+		return -1;
+	in.extra_uses = q.uses - 1;
+	out.uses = q.uses;
 	t.authority = x509_fingerprint(a, der);
 	in.created.ns = clock_wall_ns();
 	in.expires.ns = in.created.ns + q.seconds * 1000000000;

@@ -136,6 +136,8 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/accounts/{login}/keys",      admin_keys,            ADMIN, "" },
 	{ POST,   "/triton/v1/accounts/{login}/keys",      admin_key_add,         ADMIN, "" },
 	{ DELETE, "/triton/v1/accounts/{login}/keys/{fingerprint...}", admin_key_rm, ADMIN, "" },
+	{ GET,    "/triton/v1/waiting",                    admin_waiting,         ADMIN, "" },
+	{ POST,   "/triton/v1/waiting/{code}",             admin_accept,          ADMIN, "" },
 	{ POST,   "/triton/v1/tokens",                     admin_token_add,       ADMIN, "" },
 	{ GET,    "/triton/v1/nodes",                      admin_nodes,           ADMIN | STALE_OK, "" },
 	{ GET,    "/triton/v1/nodes/{node}",               admin_node_show,       ADMIN, "" },

@@ -162,7 +162,7 @@ static bool is_one_too_many(struct server *s, const struct req *r)
 static void log_request(struct req *r, const char *peer, const struct err *e)
 {
 	int64_t us = (clock_mono_ns() - r->start_ns) / 1000;
-	bool reads = str_is(r->head.method, "GET") || str_is(r->head.method, "HEAD") || (r->taken && str_is(r->head.path, r->listener->quiet_path));
+	bool reads = str_is(r->head.method, "GET") || str_is(r->head.method, "HEAD") || (r->listener->quiet && r->listener->quiet(r));
 	/* The path only: queries carry build arguments and the like. */
 	struct str path = str_head(r->head.path, 200);
 

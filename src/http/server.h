@@ -73,7 +73,7 @@ struct listener {
 	/* The body of an error; NULL: {"message":"..."} */
 	void (*error_body)(struct req *r, int status, const struct err *e, struct buf *b);
 	bool        versions;                         /* paths may begin with /v<major>.<minor> */
-	const char *quiet_path;                       /* logged at debug level, like reads; may be NULL */
+	bool (*quiet)(const struct req *r);           /* true: logged at debug level, like reads; may be NULL */
 	void       *ctx;
 };
 

@@ -60,6 +60,7 @@ const struct field token_answer_fields[] = {
 	FIELD(1, token_answer, token,   "token",   0),
 	FIELD(2, token_answer, peer,    "peer",    0),
 	FIELD(3, token_answer, expires, "expires", 0),
+	FIELD(4, token_answer, uses,    "uses",    0),
 	FIELD_END
 };
 

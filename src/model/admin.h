@@ -33,7 +33,7 @@ extern const struct field node_request_fields[];
 struct node_removed { bool votes; };                  /* still: the others need it for the change that takes it out */
 extern const struct field node_removed_fields[];
 
-struct token_answer { struct str token, peer; struct field_time expires; }; /* peer: HOST:PORT to join at */
+struct token_answer { struct str token, peer; struct field_time expires; int64_t uses; }; /* peer: HOST:PORT to join at */
 extern const struct field token_answer_fields[];
 
 struct node_status {                                  /* sizes in bytes; given: promised to containers */

@@ -213,6 +213,8 @@ const struct field join_token_fields[] = {
 	FIELD(3, join_token, created, "created", 0),
 	FIELD(4, join_token, expires, "expires", 0),
 	FIELD(5, join_token, used,    "used",    0),
+	FIELD(6, join_token, extra_uses, "extra_uses", 0),
+	FIELD(7, join_token, for_key, "for_key", 0),
 	FIELD_KEEP_UNKNOWN(join_token, unknown),
 	FIELD_END
 };

@@ -118,7 +118,9 @@ struct str node_name_of_host(struct arena *a, struct str host);
 /* What lets one machine join, once (key T/<SHA-256 of the secret>). */
 struct join_token {
 	struct str hash, name;                        /* hash: 64 hex digits; name: of the node that used it */
-	struct field_time created, expires, used;     /* used 0: not yet */
+	struct field_time created, expires, used;     /* used 0: not used up yet */
+	int64_t    extra_uses;                        /* after the next one */
+	bool       for_key;                           /* no secret: `hash` is of the key of a machine that was accepted */
 	struct str unknown;
 };
 extern const struct field join_token_fields[];

@@ -2,7 +2,7 @@
 
 const struct field join_request_fields[] = {
 	FIELD(1, join_request, protocol, "protocol", FIELD_REQUIRED),
-	FIELD(2, join_request, token,    "token",    FIELD_REQUIRED),
+	FIELD(2, join_request, token,    "token",    0),
 	FIELD(3, join_request, id,       "id",       FIELD_REQUIRED),
 	FIELD(4, join_request, name,     "name",     FIELD_REQUIRED),
 	FIELD(5, join_request, address,  "address",  FIELD_REQUIRED),

@@ -9,7 +9,7 @@
 
 struct join_request {                                 /* JSON, body of POST /join */
 	int64_t    protocol;
-	struct str token;                             /* the secret only */
+	struct str token;                             /* the secret only; empty: status 202 until the machine is accepted */
 	struct str id, name, address, version, point; /* point: the public key, 130 hex digits */
 	bool       named;                             /* the name was given, not taken from the host */
 	struct field_time now;                        /* this machine's wall clock */

@@ -314,9 +314,14 @@ static int join_take(struct req *r, struct err *e)
 	struct ipc_call c = { .op = OP_CA_SEAL, .in_fields = ca_seal_fields, .in = &point, .out_fields = ca_seal_fields, .out = &sealed,
 		.timeout_ms = 5000 };
 	struct str body;
+	int waits;
 
-	if (req_body(r, JOIN_BYTES, &body, e) || json_decode(a, body, join_request_fields, &q, e) || join_check(a, &q, &in, &point.point, e) ||
-	    join_command(p, a, &in, &out, e) || ipc_call(p->serve, a, &c, e))
+	if (req_body(r, JOIN_BYTES, &body, e) || json_decode(a, body, join_request_fields, &q, e) || join_check(a, &q, &in, &point.point, e))
+		return -1;
+	waits = q.token.n ? 0 : peer_must_wait(r, &in.node, e);
+	if (waits)
+		return waits < 0 ? -1 : reply_text(r, 202, "application/json", STR("{}"), e);
+	if (join_command(p, a, &in, &out, e) || ipc_call(p->serve, a, &c, e))
 		return -1;
 	log_info("a machine joined", L("node", out.node.id), L("name", out.node.name), L("address", out.node.address));
 	return reply(r, 200, join_answer_fields, &(struct join_answer){ .ca_pem = p->ca_pem, .sealed = hex_encode(a, sealed.point),
@@ -534,8 +539,16 @@ static void on_state_event(void *ctx, struct ipc_msg *m)
 
 static void on_api_event(void *ctx, struct ipc_msg *m)
 {
+	struct peer *p = ctx;
+
 	if (m->op == OP_REMOTE && m->kind == IPC_REQUEST)
-		peer_remote(ctx, m);
+		peer_remote(p, m);
+	if (m->op == OP_WAITING && m->kind == IPC_REQUEST) {
+		auto_arena a = ARENA_INIT;
+		struct str report = peer_waiting_report(p, &a);
+
+		ipc_client_reply(p->api, m->op, m->id, NULL, NULL, &report, NULL, 0, &(struct err){ 0 });
+	}
 }
 
 static void on_node_event(void *ctx, struct ipc_msg *m)
@@ -575,12 +588,18 @@ static const struct endpoint endpoints[] = {
 	{ 0 }
 };
 
+/* A waiting machine asks every second, and so does `triton log -f` through another node. */
+static bool is_routine(const struct req *r)
+{
+	return r->status == 202 || (r->taken && r->endpoint->fn == peer_call);
+}
+
 static int start(struct peer *p, char **argv, struct server **server, struct err *e)
 {
 	static struct arena a;
 	unsigned uid = (unsigned)strtoul(argv[3], NULL, 10);
 	struct listener l = { .name = "peer", .fd = spawn_fd("peer", 0), .endpoints = endpoints, .authorize = authorize, .headers = lineage_header, .ctx = p,
-		.quiet_path = "/call" };              /* or reading this log from another node would fill it */
+		.quiet = is_routine };
 	struct str key = front_file(&a, "key");
 
 	p->node_id = str_of(argv[2]);                 /* field by field: the pages of its tables stay untouched */

@@ -10,6 +10,7 @@
 #include "http/tls.h"
 #include "ipc/call.h"
 #include "model/op.h"
+#include "model/waiting.h"
 #include "store/view.h"
 
 #include <pthread.h>
@@ -46,6 +47,7 @@ struct peer {
 	size_t               met_n;
 	struct moved         moved[MET_MAX];          /* a ring */
 	size_t               moved_n;
+	struct waiting_table waiting;
 	atomic_bool          current;                 /* our state is that of the leader: who has no record is no member */
 };
 
@@ -63,6 +65,10 @@ void *peer_discover(void *peer);                      /* a thread that never end
 int peer_list(struct req *r, struct err *e);          /* POST /peers */
 /* Fails unless the lineages are equal. If theirs replaces ours and its source is `trusted`, this node rejoins. */
 int peer_check_lineage(struct peer *p, struct str theirs, bool trusted, struct err *e);
+
+/* role/peer_waiting.c */
+int peer_must_wait(struct req *r, const struct node *n, struct err *e); /* a machine without a token. 1: not accepted yet */
+struct str peer_waiting_report(struct peer *p, struct arena *a);        /* the encoded reply to OP_WAITING */
 
 /* By node id, or by server id where id is empty. ENOENT. In `a`. */
 int member_find(struct peer *p, struct arena *a, struct str id, int64_t server, struct member *out, struct err *e);

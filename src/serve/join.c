@@ -12,6 +12,7 @@
 #include "http/client.h"
 #include "ipc/spawn.h"
 #include "model/token.h"
+#include "model/waiting.h"
 #include "os/fd.h"
 #include "role/confine.h"
 
@@ -36,10 +37,11 @@ static const struct field join_call_fields[] = {
 	FIELD_OBJ(4, join_call, request, "request", 0, join_request_fields),
 	FIELD_END
 };
-struct join_heard { struct str problem; struct join_answer answer; };
+struct join_heard { struct str problem; struct join_answer answer; int64_t code; }; /* code: the problem's errno */
 static const struct field join_heard_fields[] = {
 	FIELD(1, join_heard, problem, "problem", 0),
 	FIELD_OBJ(2, join_heard, answer, "answer", 0, join_answer_fields),
+	FIELD(3, join_heard, code,    "code",    0),
 	FIELD_END
 };
 
@@ -52,7 +54,7 @@ static int said_no(struct arena *a, struct http_client *c, const struct join_cal
 	struct err ignored;
 
 	if (http_body(c, a, ANSWER_MAX, &body, &ignored) == 0 && json_decode(a, body, join_message_fields, &m, &ignored) == 0 && m.message.n)
-		return err_set(e, EPERM, "%.*s:%lld says: %.*s", STR_ARG(call->host), (long long)call->port,
+		return err_set(e, status >= 500 ? EAGAIN : EPERM, "%.*s:%lld says: %.*s", STR_ARG(call->host), (long long)call->port,
 		               STR_ARG(str_head(m.message, 400)));
 	return err_set(e, EPROTO, "%.*s:%lld answered with status %d; is it the --peer address of a node?", STR_ARG(call->host),
 	               (long long)call->port, status);
@@ -61,7 +63,7 @@ static int said_no(struct arena *a, struct http_client *c, const struct join_cal
 static int ask(struct arena *a, const struct join_call *call, struct join_answer *out, struct err *e)
 {
 	struct http_client c = { .host = STR(PEER_ANY_NODE), .address = call->host, .port = (int)call->port, .tls = true,
-		.trust = { .pin = call->authority }, .stall_ms = 30000 };
+		.trust = { .pin = call->authority, .insecure = !call->authority.n }, .stall_ms = 30000 };
 	auto_buf b = BUF_INIT(ANSWER_MAX);
 	struct http_head head = { 0 };
 	struct str body;
@@ -70,10 +72,12 @@ static int ask(struct arena *a, const struct join_call *call, struct join_answer
 	json_encode(&b, join_request_fields, &call->request);
 	rc = http_request(&c, "POST", STR("/join"), STR("Content-Type: application/json\r\n"), buf_as_str(&b), &head, e);
 	if (rc && strstr(e->msg, "pinned"))
-		err_set(e, EPROTO, "%.*s:%lld belongs to another data center than the token: its certificate is of another authority",
-		        STR_ARG(call->host), (long long)call->port);
+		err_set(e, EPERM, "%.*s:%lld belongs to another data center than %s: its certificate is of another authority",
+		        STR_ARG(call->host), (long long)call->port, call->request.token.n ? "the token" : "--authority");
 	else if (rc)
 		err_wrap(e, "%.*s:%lld", STR_ARG(call->host), (long long)call->port);
+	else if (head.status == 202)
+		rc = err_set(e, EINPROGRESS, "this machine has not been accepted yet");
 	else if (head.status != 200)
 		rc = said_no(a, &c, call, head.status, e);
 	else
@@ -89,7 +93,7 @@ static int check_authority(struct arena *a, struct str pem, struct str authority
 
 	if (x509_from_pem(a, pem, &der, e))
 		return -1;
-	return str_eq(x509_fingerprint(a, der), authority) ? 0 : err_set(e, EPROTO, "the authority is another one than the token says");
+	return !authority.n || str_eq(x509_fingerprint(a, der), authority) ? 0 : err_set(e, EPROTO, "the authority is another one than the token says");
 }
 
 int role_join(int argc, char **argv)
@@ -113,7 +117,7 @@ int role_join(int argc, char **argv)
 	if (n < 0 || confine(&confine_pull, (unsigned)strtoul(argv[1], NULL, 10), "", &e) ||
 	    rec_decode(&a, str_make(text, (size_t)n), join_call_fields, &call, &e) || ask(&a, &call, &heard.answer, &e) ||
 	    check_authority(&a, heard.answer.ca_pem, call.authority, &e))
-		heard = (struct join_heard){ .problem = e.code ? str_of(e.msg) : STR("the join process failed") };
+		heard = (struct join_heard){ .problem = e.code ? str_of(e.msg) : STR("the join process failed"), .code = e.code };
 	said = rec_encode_arena(&a, join_heard_fields, &heard);
 	fd_write_all(out, said.p, said.n);
 	return heard.problem.n ? 1 : 0;
@@ -178,21 +182,51 @@ static int adopt(struct arena *a, struct datadir *d, const struct join_answer *i
 	return rc;
 }
 
+/* Machines of a rack start in any order, so only a refusal ends the wait. */
+static int wait_for_accept(struct arena *a, struct join_call *call, int64_t uid, struct str code, struct join_heard *out, struct err *e)
+{
+	bool shown = false;
+
+	for (int64_t last = 0;; clock_sleep_ms(WAITING_POLL_MS)) {
+		auto_arena once = ARENA_INIT;
+		struct join_heard heard = { 0 };
+
+		call->request.now.ns = clock_wall_ns();
+		if (run_child(&once, call, uid, &heard, e))
+			return -1;
+		if (heard.code == 0 || heard.code == EPERM) {
+			rec_copy(a, join_heard_fields, out, &heard);
+			return 0;
+		}
+		if (heard.code != EINPROGRESS && heard.code != last)
+			fprintf(stderr, "triton serve: warning: %.*s; trying again\n", STR_ARG(str_head(heard.problem, 400)));
+		last = heard.code;
+		if (heard.code == EINPROGRESS && !shown) {
+			printf("waiting to be accepted; an operator runs: triton node accept %.*s\n", STR_ARG(code));
+			fflush(stdout);
+			shown = true;
+		}
+	}
+}
+
 int join(struct arena *a, const struct serve_options *o, struct datadir *d, struct str machine, struct str address, struct err *e)
 {
 	struct str name = o->name ? str_of(o->name) : node_name_of_host(a, machine);
 	struct join_call call = { .request = { .protocol = PEER_PROTOCOL, .id = d->node_id, .name = name, .named = o->name, .address = address,
 		.version = str_of(triton_version), .point = hex_encode(a, d->node_key.pub.q), .now.ns = clock_wall_ns(), .records = triton_records } };
 	struct join_heard heard = { 0 };
-	struct token t;
+	struct token t = { .authority = str_of(o->authority) };
+	int64_t uid = o->uid_base + UID_PULL;
 	char host[256];
 
-	if (token_parse(a, str_of(o->token), &t, e) || host_port_resolve("--join", o->join, host, &call.port, e))
+	if ((o->token && token_parse(a, str_of(o->token), &t, e)) || host_port_resolve("--join", o->join, host, &call.port, e))
 		return -1;
+	if (o->authority && !str_is(t.authority, o->authority))
+		return err_set(e, EINVAL, "--token and --authority are of different data centers");
 	call.host = str_of(host);
 	call.authority = t.authority;
 	call.request.token = t.secret;
-	if (run_child(a, &call, o->uid_base + UID_PULL, &heard, e))
+	if (o->token ? run_child(a, &call, uid, &heard, e) : wait_for_accept(a, &call, uid, join_code(a, d->node_key_hash), &heard, e))
 		return err_wrap(e, "cannot join");
 	if (heard.problem.n)
 		return err_set(e, EPERM, "cannot join: %.*s", STR_ARG(str_head(heard.problem, 400)));

@@ -28,7 +28,9 @@ const char serve_usage[] =
 	"  --name NAME           what this node is called (default: its host's, with a number if it is taken)\n"
 	"  --join HOST:PORT      become a node of the data center that this node (its --peer) belongs to;\n"
 	"                        on a member, without --token: find the others there after their addresses changed\n"
-	"  --token TOKEN         with --join: what `triton token` printed there\n"
+	"  --token TOKEN         with --join: what `triton token` printed there; without it a new\n"
+	"                        machine shows a code and waits for `triton node accept CODE`\n"
+	"  --authority sha256:X  with --join and no token: join only the data center with this fingerprint\n"
 	"  --datacenter NAME     name of a new data center (default dc1)\n"
 	"  --suffix DNS          DNS suffix of a new data center (default triton.local)\n"
 	"  --hosts A,B           further names and addresses for the server certificate\n"
@@ -87,13 +89,6 @@ static void move_to_list(const char **value, struct strs *list)
 	*value = NULL;
 }
 
-static bool is_member(const struct serve_options *o)
-{
-	auto_arena a = ARENA_INIT;
-
-	return access(arena_printf(&a, "%s/ca/cert.pem", o->data_dir).p, F_OK) == 0;
-}
-
 int serve_options_parse(int argc, char **argv, struct serve_options *o, struct err *e)
 {
 	const char *uid = NULL, *usage_days = NULL, *mirror = NULL, *insecure = NULL;
@@ -102,7 +97,7 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		{ "--peer", &o->peer }, { "--datacenter", &o->datacenter }, { "--suffix", &o->suffix }, { "--hosts", &o->hosts },
 		{ "--instance", &o->instance }, { "--uid-base", &uid }, { "--usage-days", &usage_days },
 		{ "--registry-mirror", &mirror }, { "--insecure-registry", &insecure },
-		{ "--join", &o->join }, { "--token", &o->token }, { "--name", &o->name },
+		{ "--join", &o->join }, { "--token", &o->token }, { "--name", &o->name }, { "--authority", &o->authority },
 	};
 
 	*o = (struct serve_options){ .data_dir = "/var/lib/triton", .run_dir = "/run/triton", .docker = "0.0.0.0:2376",
@@ -138,8 +133,10 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		return err_set(e, EINVAL, "--uid-base %s: a number from 1 to 900000", uid);
 	if (usage_days && (!str_to_i64(str_of(usage_days), &o->usage_days) || o->usage_days < 1 || o->usage_days > 3650))
 		return err_set(e, EINVAL, "--usage-days %s: a number from 1 to 3650", usage_days);
-	if (o->join ? !o->token && !is_member(o) : o->token != NULL)
-		return err_set(e, EINVAL, "--join and --token go together for a new node; `triton token` on a node of the data center prints both");
+	if (!o->join && (o->token || o->authority))
+		return err_set(e, EINVAL, "%s needs --join; `triton token` prints the address", o->token ? "--token" : "--authority");
+	if (o->authority && !(str_starts(str_of(o->authority), STR("sha256:")) && str_is_hex(str_drop(str_of(o->authority), 7), 64)))
+		return err_set(e, EINVAL, "--authority takes sha256: and 64 hex digits, as after the # of the CloudAPI URL");
 	if (o->join && !*o->peer)
 		return err_set(e, EINVAL, "--join needs --peer: the other nodes must reach this one");
 	if (o->join && join_address(o, e))

@@ -64,14 +64,14 @@ static int joined(struct command_env *c, const struct node *n, struct str *resul
 	return 0;
 }
 
-static int token_check(struct command_env *c, struct str secret, struct join_token *t, struct err *e)
+static int token_check(struct command_env *c, const struct node_join *j, struct join_token *t, struct err *e)
 {
-	struct str key = key_make(c->a, "T", hash_sha256_hex(c->a, secret), STR_NONE, STR_NONE);
+	struct str key = key_make(c->a, "T", j->token.n ? hash_sha256_hex(c->a, j->token) : j->node.key, STR_NONE, STR_NONE);
 	int rc = txn_get(c->t, c->a, key, join_token_fields, t, e);
 
 	if (rc < 0)
 		return -1;
-	if (rc == 0)
+	if (rc == 0 || t->for_key != (j->token.n == 0))
 		return err_set(e, EPERM, "this data center knows no such token; `triton token` on one of its nodes makes one");
 	if (t->used.ns)
 		return err_set(e, EPERM, "this token was used already, by %.*s; `triton token` makes another", STR_ARG(t->name));
@@ -80,7 +80,10 @@ static int token_check(struct command_env *c, struct str secret, struct join_tok
 
 static int token_use(struct command_env *c, struct join_token *t, const struct node *n, struct err *e)
 {
-	t->used.ns = c->now_ns;
+	if (t->extra_uses > 0)
+		t->extra_uses--;
+	else
+		t->used.ns = c->now_ns;
 	t->name = n->name;
 	return txn_put(c->t, key_make(c->a, "T", t->hash, STR_NONE, STR_NONE), join_token_fields, t, e);
 }
@@ -178,7 +181,7 @@ COMMAND(cmd_node_join)
 	if (txn_has(c->t, key_make(c->a, "D", n->id, STR_NONE, STR_NONE)))
 		return err_set(e, EBUSY, "node %.*s is being removed; try again in a moment", STR_ARG(n->id));
 	/* Who has no token learns nothing of names; a token is used up only by who comes in. */
-	if (records_check(c, n->records, e) || token_check(c, j->token, &t, e) || node_name_new(c, n, j->named, e) || token_use(c, &t, n, e))
+	if (records_check(c, n->records, e) || token_check(c, j, &t, e) || node_name_new(c, n, j->named, e) || token_use(c, &t, n, e))
 		return -1;
 	*n = (struct node){ .id = n->id, .name = n->name, .address = n->address, .key = n->key, .version = n->version, .records = n->records,
 		.server = server_id(c), .joined.ns = c->now_ns, .seen.ns = c->now_ns };

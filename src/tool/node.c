@@ -6,12 +6,14 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "model/admin.h"
+#include "model/waiting.h"
 
 #include <errno.h>
 
 const char node_usage[] =
 	"usage: triton node list\n"
 	"       triton node show NODE\n"
+	"       triton node accept [CODE]           admits the machine whose console shows CODE; without one, lists who waits\n"
 	"       triton node drain NODE              nothing new comes; containers that can move do\n"
 	"       triton node activate NODE\n"
 	"       triton node label NODE KEY=VALUE    for constraints: docker run -e constraint:KEY==VALUE\n"
@@ -111,6 +113,49 @@ static int node_show(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
+static int list_waiting(struct admin *c, struct err *e)
+{
+	struct table t = table_make(&c->arena, "CODE|NAME|ADDRESS");
+	struct waiting_list all = { 0 };
+	struct str answer;
+
+	if (admin_call(c, "GET", STR("/triton/v1/waiting"), STR_NONE, &answer, e))
+		return -1;
+	if (c->json)
+		return admin_puts(answer), 0;
+	if (json_decode_list(&c->arena, answer, waiting_fields, sizeof(*all.v), &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		table_cell(&t, all.v[i].code);
+		table_cell(&t, all.v[i].name);
+		table_cell(&t, all.v[i].address);
+	}
+	if (all.n)
+		table_print(&t, stdout);
+	puts(all.n ? "\nAnybody can ask to join, and a node gets every secret: compare the code with the machine's console."
+		   : "No machine is waiting. Start one with: triton serve --join ADDRESS");
+	return 0;
+}
+
+static int node_accept(struct admin *c, char **word, struct err *e)
+{
+	struct waiting w = { 0 };
+	struct str answer;
+
+	if (!word[0])
+		return list_waiting(c, e);
+	if (!word[0][0])
+		return err_set(e, EINVAL, "the code is empty; `triton node accept` lists the waiting machines");
+	if (admin_call(c, "POST", admin_path(c, "/triton/v1/waiting/", word[0], ""), STR_NONE, &answer, e))
+		return -1;
+	if (c->json)
+		return admin_puts(answer), 0;
+	if (json_decode(&c->arena, answer, waiting_fields, &w, e))
+		return -1;
+	printf("Node %.*s (%.*s) has joined.\n", STR_ARG(w.name), STR_ARG(w.address));
+	return 0;
+}
+
 static int change(struct admin *c, const char *node, const struct node_request *q, struct err *e)
 {
 	auto_buf body = BUF_INIT(64 << 10);
@@ -175,6 +220,7 @@ int tool_node(int argc, char **argv)
 	static const struct admin_verb verbs[] = {
 		{ "list",     0, node_list,     0 },
 		{ "show",     1, node_show,     0 },
+		{ "accept",   0, node_accept,   ADMIN_OPTIONAL_WORD },
 		{ "drain",    1, node_drain,    0 },
 		{ "activate", 1, node_activate, 0 },
 		{ "label",    2, node_label,    0 },

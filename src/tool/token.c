@@ -9,15 +9,16 @@
 #include <stdlib.h>
 
 const char token_usage[] =
-	"usage: triton token [--expires TIME]\n"
+	"usage: triton token [--expires TIME] [--uses N]\n"
 	"\n"
-	"Prints a token with which one machine can join this data center, once:\n"
+	"Prints a token with which one machine, or N, can join this data center:\n"
 	"triton serve --join HOST:PORT --token TOKEN\n";
 
-struct token_command { struct admin admin; const char *expires; };
+struct token_command { struct admin admin; const char *expires, *uses; };
 
 const struct option token_options[] = {
 	OPTION_VALUE(token_command, expires, "expires", 0, "TIME", "how long it is good: 90s, 30m, 12h, 7d (default 1h)"),
+	OPTION_VALUE(token_command, uses, "uses", 0, "N", "how many machines may join with it (default 1)"),
 	ADMIN_TARGET_OPTIONS(token_command),
 	OPTION_SWITCH(token_command, admin.json, "json", 0, "print JSON"),
 	OPTION_END
@@ -38,23 +39,28 @@ static int seconds_of(const char *text, int64_t *out, struct err *e)
 
 static int make(struct token_command *c, struct err *e)
 {
-	struct token_answer t = { 0 };
-	int64_t seconds = 3600;
+	struct token_answer t = { .uses = 1 };
+	int64_t seconds = 3600, uses = 1;
 	struct str body;
 
 	if (c->expires && seconds_of(c->expires, &seconds, e))
 		return -1;
+	if (c->uses && !str_to_i64(str_of(c->uses), &uses))
+		return err_set(e, EINVAL, "--uses %s: a number of machines", c->uses);
 	if (admin_call(&c->admin, "POST", STR("/triton/v1/tokens"),
-	               arena_printf(&c->admin.arena, "{\"seconds\":%lld}", (long long)seconds), &body, e))
+	               arena_printf(&c->admin.arena, "{\"seconds\":%lld,\"uses\":%lld}", (long long)seconds, (long long)uses), &body, e))
 		return -1;
+	if (json_decode(&c->admin.arena, body, token_answer_fields, &t, e))
+		return -1;
+	if (t.uses != uses)
+		return err_set(e, ENOTSUP, "--uses: the node runs an older release of triton; upgrade it");
 	if (c->admin.json) {
 		admin_puts(body);
 		return 0;
 	}
-	if (json_decode(&c->admin.arena, body, token_answer_fields, &t, e))
-		return -1;
-	printf("On the machine that is to join, once, within %lld minutes (with systemd these flags go into /etc/default/triton before its first start):\n\n"
+	printf("On %s, within %lld minutes (with systemd these flags go into /etc/default/triton before its first start):\n\n"
 	       "  triton serve --join %.*s --token %.*s\n",
+	       uses == 1 ? "the machine that is to join, once" : arena_printf(&c->admin.arena, "each of up to %s machines", c->uses).p,
 	       (long long)(seconds + 59) / 60, STR_ARG(t.peer), STR_ARG(t.token));
 	return 0;
 }

@@ -44,7 +44,7 @@ test_a_token_is_good_once_and_for_one_data_center() {
 	has "$(joining --join 10.77.0.3:2377 --token "$t" --name 'a b')" 'a node cannot be called "a b"'
 	has "$(joining --join 10.77.0.3:2377 --token "${t%????}0000" --name n2)" "knows no such token"
 	place_remove 4
-	has "$("$TRITON" serve --join x:1 2>&1 || true)" "go together"
+	has "$("$TRITON" serve --token x 2>&1 || true)" "needs --join"
 }
 
 # A node that was removed still has the authority's key. It answers where another one should, under that one's name.
