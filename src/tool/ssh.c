@@ -28,9 +28,8 @@ const char ssh_keys_usage[] =
 const char ssh_command_usage[] =
 	"usage: triton ssh-command [--key FINGERPRINT]\n"
 	"\n"
-	"The forced command of an SSH server on a node (see `triton help ssh-keys`). Operators "
-        "run\n"
-	"triton's commands with it, and every account gets its Docker certificate:\n"
+	"The forced command of an SSH server on a node (see `triton help ssh-keys`).\n"
+	"Operators run triton's commands with it, and every account gets its Docker certificate:\n"
 	"  ssh root@NODE status\n"
 	"  ssh root@NODE backup - >FILE\n"
 	"  eval \"$(ssh -A root@NODE setup)\"                        macOS, Linux\n"
