@@ -1,0 +1,55 @@
+# Images of this machine's Debian packages of nginx, PostgreSQL and Redis, with the traits of the
+# public ones: a shared base, repeated empty layers, a dangling resolv.conf, logs linked to stdout.
+
+PG=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
+
+layer() { # NAME PATH...: $H/NAME.tar of the directory $H/NAME, these paths and their libraries
+	tar -C "$H/$1" -cf "$H/$1.tar" .
+	{ printf '%s\n' "${@:2}" && ldd "${@:2}" 2>/dev/null | grep -o '/[^ ]* (' | cut -d' ' -f1; } |
+		sort -u | cut -c 2- | tar -C / --dereference --hard-dereference -rf "$H/$1.tar" -T -
+}
+
+publish() { # NAME CONFIG
+	on "$LAPTOP" python3 test/cluster/shop/hub.py push "$H" "https://$HUB" "$1" "$2" \
+		"$H/base.tar" empty "$H/$1.tar" empty empty
+}
+
+images_publish() {
+	local applet
+	mkdir -p "$H"/base/{bin,etc,run,tmp,var} "$H"/nginx/{etc,var/lib,var/log}/nginx "$H/redis/data" \
+		"$H/postgres/run/postgresql"
+
+	cp "$(command -v busybox)" "$H/base/bin"
+	for applet in sh cat chown httpd ls nc tr wget; do ln -s busybox "$H/base/bin/$applet"; done
+	printf '%s::/:/bin/sh\n' root:x:0:0 postgres:x:999:999 redis:x:998:998 nobody:x:65534:65534 \
+		>"$H/base/etc/passwd"
+	printf '%s:\n' root:x:0 postgres:x:999 redis:x:998 nogroup:x:65534 >"$H/base/etc/group"
+	ln -s ../run/systemd/resolve/stub-resolv.conf "$H/base/etc/resolv.conf"
+	ln -s /run "$H/base/var/run"
+	chmod 1777 "$H/base/tmp"
+	layer base /usr/bin/setpriv
+
+	ln -s /dev/stdout "$H/nginx/var/log/nginx/access.log"
+	ln -s /dev/stderr "$H/nginx/var/log/nginx/error.log"
+	layer nginx /usr/sbin/nginx
+	publish nginx '{"Cmd": ["nginx", "-g", "daemon off;"], "StopSignal": "SIGQUIT",
+		"ExposedPorts": {"80/tcp": {}}}'
+
+	chown 998:998 "$H/redis/data"
+	layer redis /usr/bin/redis-{server,cli}
+	publish redis '{"Cmd": ["redis-server", "--protected-mode", "no"], "User": "redis",
+		"WorkingDir": "/data", "Volumes": {"/data": {}}}'
+
+	cat >"$H/postgres/start" <<-'END'
+		chown postgres "$PGDATA" /var/run/postgresql
+		exec /usr/bin/setpriv --reuid postgres --regid postgres --clear-groups sh -ec '
+			initdb --no-sync --auth trust
+			echo "host all all all trust" >>"$PGDATA/pg_hba.conf"
+			exec postgres -h "*"'
+	END
+	layer postgres "$PG"/bin/{postgres,initdb,psql} "$PG"/lib/{plpgsql,dict_snowball}.so \
+		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop} /usr/share/zoneinfo/UTC
+	publish postgres '{"Cmd": ["sh", "-e", "/start"], "StopSignal": "SIGINT",
+		"Env": ["PATH=/bin:'"$PG"'/bin", "PGDATA=/var/lib/postgresql/data", "TZ=UTC"],
+		"Volumes": {"/var/lib/postgresql/data": {}}}'
+}
