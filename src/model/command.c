@@ -25,6 +25,7 @@ const char *command_name(int cmd)
 		[CMD_NETWORK_DISCONNECT] = "network.disconnect", [CMD_CLUSTER_INIT] = "cluster.init",
 		[CMD_NETWORK_SELF] = "network.self", [CMD_USAGE_PUT] = "usage.put",
 		[CMD_IMAGE_HOLDINGS] = "image.holdings", [CMD_DATACENTER_SET] = "datacenter.set",
+		[CMD_POOL_ADD] = "pool.add", [CMD_POOL_REMOVE] = "pool.remove", [CMD_POOL_REPORT] = "pool.report",
 		[CMD_PACKAGE_ADD] = "package.add", [CMD_PACKAGE_REMOVE] = "package.remove",
 	};
 

@@ -97,6 +97,9 @@ enum command {
 	                             * ports whose container is elsewhere. Nothing when it has one */
 	CMD_LINK_REMOVE       = 65, /* link_remove: `docker rm --link`. Of a running container: net_gen+1 */
 	CMD_START_REFUSED     = 66, /* start_refused: records why CMD_CONTAINER_START failed, which itself changes nothing then */
+	CMD_POOL_ADD          = 67, /* pool -> pool. Operators */
+	CMD_POOL_REMOVE       = 68, /* by_name. Operators. EBUSY while containers have its addresses */
+	CMD_POOL_REPORT       = 69, /* pool_report, from a node */
 
 	CMD_CLUSTER_INIT      = 70, /* cluster_init: once, by serve's first start: cluster, packages, operator account */
 	CMD_DATACENTER_SET    = 75, /* datacenter_settings. Operators. EPERM while a node runs an older release */

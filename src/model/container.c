@@ -221,6 +221,16 @@ const struct field published_port_fields[] = {
 	FIELD(6, published_port, first,          "first",          0),
 	FIELD(7, published_port, last,           "last",           0),
 	FIELD(8, published_port, v4_only,        "v4_only",        0),
+	FIELD(9, published_port, own,            "own",            0),
+	FIELD_END
+};
+
+static const struct field own_address_fields[] = {
+	FIELD(1, own_address, pool,  "pool",  0),
+	FIELD(2, own_address, ip,    "ip",    0),
+	FIELD(3, own_address, ip6,   "ip6",   0),
+	FIELD(4, own_address, named, "named", 0),
+	FIELD(5, own_address, epoch, "epoch", 0),
 	FIELD_END
 };
 
@@ -267,6 +277,7 @@ const struct field container_fields[] = {
 	FIELD_LIST(15, container, mounts,     "mounts",          0, mount_point_fields, struct mount_point),
 	FIELD(16, container, uid_slot,        "uid_slot",        0),
 	FIELD_OBJ(17, container, seccomp,     "seccomp",         0, seccomp_profile_fields),
+	FIELD_OBJ(95, container, own,        "own",       0, own_address_fields),
 	FIELD(20, container, want,            "want",            0),
 	FIELD(21, container, start_gen,       "start_gen",       0),
 	FIELD(22, container, restart_gen,     "restart_gen",     0),
@@ -337,6 +348,7 @@ const struct field container_listed_fields[] = {
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
 	FIELD_LIST(14, container, ports,     "ports",     0, published_port_fields, struct published_port),
 	FIELD_LIST(15, container, mounts,    "mounts",    0, mount_point_fields, struct mount_point),
+	FIELD_OBJ(95, container, own,        "own",       0, own_address_fields),
 	FIELD(40, container, status,         "status",    0),
 	FIELD(44, container, exit_code,      "exit_code", 0),
 	FIELD(48, container, started,        "started",   0),
@@ -359,6 +371,7 @@ const struct field container_published_fields[] = {
 	FIELD(4,  container, node,           "node",      0),
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
 	FIELD_LIST(14, container, ports,     "ports",     0, published_port_fields, struct published_port),
+	FIELD_OBJ(95, container, own,        "own",       0, own_address_fields),
 	FIELD_END
 };
 
@@ -401,12 +414,14 @@ const struct field container_brief_fields[] = {
 	FIELD_OBJ(12, container, resources,  "resources", 0, resources_fields),
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
 	FIELD_LIST(15, container, mounts,    "mounts",    0, mount_held_fields, struct mount_point),
+	FIELD_OBJ(95, container, own,        "own",       0, own_address_fields),
 	FIELD(40, container, status,         "status",    0),
 	FIELD_END
 };
 
 const struct field container_size_fields[] = {
 	FIELD_OBJ(12, container, resources, "resources", 0, resources_fields),
+	FIELD_OBJ(95, container, own,        "own",       0, own_address_fields),
 	FIELD_OBJ(72, container, former,    "former",    0, resources_fields),
 	FIELD(74, container, disk_most,     "disk_most", 0),
 	FIELD_END
@@ -628,15 +643,20 @@ bool container_has_user_network(const struct container *c)
 	return c->endpoints.n > (container_bridge(c) ? 1 : 0);
 }
 
+struct str container_own_ip(const struct container *c, bool v6)
+{
+	return !gateway_of(c, v6) ? STR_NONE : v6 ? c->own.ip6 : c->own.ip;
+}
+
 int published_addresses(const struct container *c, const struct published_port *p, struct str out[2])
 {
 	bool v6 = str_find(p->host_ip, ':') >= 0;
 	int n = 0;
 
 	if (!v6 && container_gateway(c))
-		out[n++] = p->host_ip.n ? p->host_ip : STR("0.0.0.0");
-	if ((v6 || (!p->host_ip.n && !p->v4_only)) && container_gateway6(c))
-		out[n++] = v6 ? p->host_ip : STR("::");
+		out[n++] = p->own ? c->own.ip : p->host_ip.n ? p->host_ip : STR("0.0.0.0");
+	if ((v6 || (!p->host_ip.n && !p->v4_only)) && container_gateway6(c) && (!p->own || c->own.ip6.n))
+		out[n++] = p->own ? c->own.ip6 : v6 ? p->host_ip : STR("::");
 	return n;
 }
 

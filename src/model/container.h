@@ -160,9 +160,17 @@ struct published_port {
 	int64_t    host_port;                         /* what was decided; 0 not decided yet */
 	bool       ephemeral;                         /* the client left the choice to us: chosen anew at each start */
 	int64_t    first, last;                       /* among these (-p 8000-8010:80); 0: among the ephemeral ones */
+	bool       own;                               /* on the container's own address, not on the nodes */
 };
 struct published_ports { struct published_port *v; size_t n; };
 extern const struct field published_port_fields[];
+
+struct own_address {                                  /* from a pool (model/pool.h) */
+	struct str pool;                              /* its name; "": the container has no address of its own */
+	struct str ip, ip6;                           /* assigned; container_own_ip() tells which are in use */
+	bool       named;                             /* the client asked for this very address */
+	int64_t    epoch;                             /* revision of the last start or move: of two nodes that claim it, the higher wins */
+};
 
 struct mount_point {
 	struct str type;                              /* "volume", "bind" (operator), "tmpfs", "image" */
@@ -212,6 +220,7 @@ struct container {
 	struct pairs link_ids;                        /* legacy links (model/link.h): alias -> id of the target */
 	struct pairs link_hosts, link_env;            /* as of the last start: alias -> line of /etc/hosts, alias -> NAME=VALUE */
 	struct published_ports     ports;
+	struct own_address         own;
 	struct mount_points        mounts;
 	struct seccomp_profile     seccomp;           /* of --security-opt seccomp=FILE */
 	int64_t     uid_slot;                         /* on its node: host ids are UID_BASE + slot * UID_RANGE */
@@ -297,6 +306,9 @@ const struct endpoint_settings *container_gateway6(const struct container *c); /
 const struct endpoint_settings *container_resolver(const struct container *c);
 const struct endpoint_settings *container_bridge(const struct container *c); /* on the default network; NULL: not on it */
 bool container_has_user_network(const struct container *c);                  /* any other */
+
+/* Its own IPv4 or IPv6 address; "" without one, or without a default route of that family. */
+struct str container_own_ip(const struct container *c, bool v6);
 
 /* The addresses on which a port is published: "0.0.0.0" and "::" for every one of a family. Returns how many; 0 when the container has no
  * network for it. */

@@ -4,6 +4,7 @@
 #include "model/failover.h"
 #include "model/health.h"
 #include "model/image.h"
+#include "model/pool.h"
 #include "model/room.h"
 #include "model/usage.h"
 
@@ -26,6 +27,9 @@ const struct key_kind key_kinds[] = {
 	{ "A/", "address",         NULL, 0 },
 	{ "q/", "address-rest",    NULL, 0 },
 	{ "O/", "stale-instance",  stale_instance_fields, sizeof(struct stale_instance) },
+	{ "I/", "pool",            pool_fields,        sizeof(struct pool) },
+	{ "J/", "pool-link",       pool_link_fields,   sizeof(struct pool_link) },
+	{ "j/", "foreign-address", NULL, 0 },
 	{ "M/", "mac",             NULL, 0 },
 	{ "P/", "port",            NULL, 0 },
 	{ "u/", "uid-range",       NULL, 0 },

@@ -25,6 +25,9 @@
  *  A/<network id>/<ip>              container id (raw bytes): address in use
  *  q/<network id>/<ip>              when it was given back (decimal ns): for a minute others are given first
  *  O/<node>/<container id>          struct stale_instance: addresses that stay allocated while it may still run on that lost node
+ *  I/<name>                         struct pool. Its IPv4 addresses in use are A/<pool id>/<ip>; q/<pool id>/next is the index to try next
+ *  J/<pool id>/<node id>            struct pool_link
+ *  j/<pool id>/<ip>                 MAC (text) of another machine on the LAN that has this address
  *  M/<network id>/<mac>             container id (raw bytes): MAC in use
  *  P/<proto>/<port>/<host ip>       container id (raw bytes): published port in use ("0.0.0.0" for every address, "::" for
  *                                  every IPv6 one)
