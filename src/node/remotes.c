@@ -1,5 +1,5 @@
 /* What a node does about containers and ports on other nodes, and whose turn it is: that, and the making of networks, are shared out among accounts
- * (networks.md, "Whose time it takes"). */
+ * (docs/limits.md, "Fair shares"). */
 #include "node/node.h"
 
 #include "base/clock.h"

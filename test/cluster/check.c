@@ -1,4 +1,4 @@
-/* Judges a history that test/cluster/clients wrote against the eleven lines of the contract (docs/operating.md, "What is promised").
+/* Judges a history that test/cluster/clients wrote against the eleven lines of the contract (docs/guarantees.md).
  * Pure: it reads a file and says what it found. It proves itself on test/cluster/histories (run with --prove DIRECTORY).
  *
  * A history is one fact a line; times are ns of one clock, VALUE is the client's own number of an object, `-` is none:

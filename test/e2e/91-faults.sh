@@ -5,7 +5,7 @@
 
 . test/e2e/90-survival.sh
 
-# Where it does not hold (security.md, "Failing system calls").
+# Where it does not hold (docs/guarantees.md, "Failing system calls").
 EXCUSED='shim write .*/log |'                                          # a line that the disk does not take is lost
 EXCUSED+='shim (open /proc/self/fd/N|seccomp -|clone -) |'             # a shim that cannot confine itself kills its container, and says so in its log
 EXCUSED+='shim (openat|read) (/N/)?(memory|cpu)[.]|top (openat|read) |node (openat|read) .*cgroup.procs|' # a figure or a process is missing for one look
