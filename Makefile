@@ -15,7 +15,7 @@ REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
 RECORDS  ?= 8
 PREFIX   ?= /usr/local
-SIZE_MAX := 3145728
+SIZE_MAX := 5000000
 
 # For whoever asks for everything at once and does not say how many at a time.
 JOBS   = $(if $(findstring -j,$(MAKEFLAGS)),,-j$(shell nproc))

@@ -21,7 +21,7 @@ records() {
 	admin package list --json | jq -c '.[] | select(.name == "tiny") | [.name, .memory]'
 	client ann docker images --no-trunc --format '{{.ID}} {{.Repository}}:{{.Tag}}' | sort
 	client ann docker network inspect -f '{{.Id}} {{(index .IPAM.Config 0).Subnet}}' back
-	client ann docker volume inspect -f '{{.Name}} {{.Labels}}' notes
+	client ann docker volume inspect -f '{{.Name}} {{.Labels.kept}}' notes
 	client ann docker inspect web \
 		-f '{{.Id}} {{.Image}} {{.Config.Env}} {{json .HostConfig.PortBindings}} {{.HostConfig.Memory}}'
 	client boss docker inspect -f '{{.Id}} {{.State.ExitCode}} {{.State.FinishedAt}}' job

@@ -48,7 +48,8 @@ images_publish() {
 			exec postgres -h "*"'
 	END
 	layer postgres "$PG"/bin/{postgres,initdb,psql} "$PG"/lib/{plpgsql,dict_snowball}.so \
-		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop} /usr/share/zoneinfo/UTC
+		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop,extension/plpgsql*} \
+		/usr/share/zoneinfo/UTC
 	publish postgres '{"Cmd": ["sh", "-e", "/start"], "StopSignal": "SIGINT",
 		"Env": ["PATH=/bin:'"$PG"'/bin", "PGDATA=/var/lib/postgresql/data", "TZ=UTC"],
 		"Volumes": {"/var/lib/postgresql/data": {}}}'
