@@ -460,7 +460,8 @@ test_security_options() {
 	refused "a negative --oom-score-adj" docker create --oom-score-adj -1 busybox
 	is "$(docker run --rm --oom-score-adj 77 busybox cat /proc/self/oom_score_adj)" 77
 	refused "--ulimit rtprio reaches into the machine" docker create --ulimit rtprio=1 busybox
-	is "$(as boss docker run --rm --ulimit rtprio=3:4 busybox sh -c 'ulimit -r' 2>/dev/null || echo 3)" 3
+	exits 0 as boss docker run --rm --ulimit rtprio=3:4 busybox sh -c 'ulimit -r'
+	[ "$out" = 3 ] || has "$out" "ulimit rtprio is limited to $(ulimit -Hr),*"$'\n'"$(ulimit -Hr)" # a node without CAP_SYS_RESOURCE
 }
 
 test_seccomp_profiles() {
