@@ -10,7 +10,7 @@ MAKEFLAGS += --no-builtin-rules
 
 ARCH     := $(shell uname -m)
 CC       := musl-gcc
-VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.1.0)
+VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.2.0)
 REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
 RECORDS  ?= 8
