@@ -1,28 +1,13 @@
 #include "dns/dns.h"
-#include "base/buf.h"
+#include "dns/wire.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-#define HEADER      12
-#define LABEL_MAX   63
 #define WIRE_MAX    255                               /* of a name, RFC 1035 section 2.3.4 */
-#define CLASS_IN    1
 #define CLASS_ANY   255
+#define SOA_NUMBERS 20                                /* bytes at the end of an SOA record; the serial is first */
 #define EXTRA_MAX   16                                /* additional records in a query: an OPT, perhaps a signature */
-
-enum { QR = 0x8000, AA = 0x0400, TC = 0x0200, RD = 0x0100, RA = 0x0080 };
-
-static uint16_t u16(struct str m, size_t at)
-{
-	return (uint16_t)((uint8_t)m.p[at] << 8 | (uint8_t)m.p[at + 1]);
-}
-
-static void put16(struct buf *b, unsigned v)
-{
-	buf_char(b, (char)(v >> 8));
-	buf_char(b, (char)v);
-}
 
 /* Length of the encoded name at `at`, 0 when it is malformed. A pointer ends it; it is not followed. */
 static size_t name_skip(struct str m, size_t at, bool pointer)
@@ -82,11 +67,16 @@ static bool additional(struct str m, size_t at, unsigned count, struct dns_query
 			size_t max = u16(m, at + 2);              /* the class says what fits into the client */
 
 			q->edns = true;
+			q->edns_version = (uint8_t)m.p[at + 5];
 			q->udp_max = max < DNS_UDP_MAX ? DNS_UDP_MAX : max > DNS_EDNS_MAX ? DNS_EDNS_MAX : max;
 		}
 		if (m.n - at - 10 < u16(m, at + 8))
 			return false;
+		bool soa = u16(m, at) == DNS_SOA && u16(m, at + 8) >= SOA_NUMBERS;
+
 		at += 10u + u16(m, at + 8);
+		if (soa)
+			q->serial = (uint32_t)u16(m, at - SOA_NUMBERS) << 16 | u16(m, at - SOA_NUMBERS + 2);
 	}
 	return at == m.n;
 }
@@ -107,7 +97,7 @@ int dns_parse(struct arena *a, struct str m, struct dns_query *q)
 	q->recursion = flags & RD;
 	if (q->opcode != 0)
 		return DNS_NOTIMP;
-	if (u16(m, 4) != 1 || u16(m, 6) != 0 || u16(m, 8) != 0)
+	if (u16(m, 4) != 1 || u16(m, 6) != 0)
 		return DNS_FORMERR;
 	n = name_skip(m, HEADER, false);
 	if (!n || m.n < HEADER + n + 4)
@@ -116,7 +106,7 @@ int dns_parse(struct arena *a, struct str m, struct dns_query *q)
 	q->type = u16(m, HEADER + n);
 	q->klass = u16(m, HEADER + n + 2);
 	q->question = str_make(m.p + HEADER, n + 4);
-	if (!additional(m, HEADER + n + 4, u16(m, 10), q))
+	if (u16(m, 8) > (q->type == DNS_IXFR) || !additional(m, HEADER + n + 4, u16(m, 8) + u16(m, 10), q))
 		return DNS_FORMERR;
 	if (q->klass != CLASS_IN && q->klass != CLASS_ANY)
 		return DNS_REFUSED;
@@ -194,8 +184,7 @@ static void record(struct section *s, unsigned type, uint32_t ttl, struct str da
 	s->count++;
 }
 
-/* A name of ours as labels; false when it cannot be one. */
-static bool name_wire(struct str name, struct buf *b)
+bool name_wire(struct str name, struct buf *b)
 {
 	struct str label;
 
@@ -358,11 +347,11 @@ bool dns_name_is_ours(struct str name, struct str zone)
 	return (name.n && str_find(name, '.') < 0) || below(name, zone, &rest) || (zone.n && str_eq(name, zone));
 }
 
-bool dns_service_name(struct str name, struct str zone, struct str *service, struct str *account)
+bool dns_cns_name(struct str name, struct str zone, const char *kind, struct str *service, struct str *account)
 {
 	struct str rest, middle;
 
-	/* An account's login may have dots: the service is the first label, "svc" the second. */
+	/* An account's login may have dots: the service is the first label, the kind the second. */
 	return below(name, zone, &rest) && str_cut(rest, '.', service, &middle) && service->n &&
-	       str_cut(middle, '.', &rest, account) && str_is(rest, "svc") && account->n;
+	       str_cut(middle, '.', &rest, account) && str_is(rest, kind) && account->n;
 }

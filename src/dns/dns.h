@@ -13,12 +13,14 @@
 #define DNS_MESSAGE_MAX 65535
 #define DNS_NAME_MAX    255
 
-enum dns_type { DNS_A = 1, DNS_NS = 2, DNS_CNAME = 5, DNS_SOA = 6, DNS_PTR = 12, DNS_AAAA = 28, DNS_SRV = 33, DNS_OPT = 41, DNS_ANY = 255 };
+enum dns_type { DNS_A = 1, DNS_NS = 2, DNS_CNAME = 5, DNS_SOA = 6, DNS_PTR = 12, DNS_TXT = 16, DNS_AAAA = 28, DNS_SRV = 33, DNS_OPT = 41,
+	DNS_IXFR = 251, DNS_AXFR = 252, DNS_ANY = 255 };
 enum dns_rcode { DNS_NOERROR, DNS_FORMERR, DNS_SERVFAIL, DNS_NXDOMAIN, DNS_NOTIMP, DNS_REFUSED };
 
 struct dns_query {
 	uint16_t   id, type, klass;
-	uint8_t    opcode;
+	uint8_t    opcode, edns_version;
+	uint32_t   serial;                            /* IXFR: of the zone that the client has */
 	bool       recursion;                         /* RD */
 	bool       edns;                              /* has an OPT record */
 	size_t     udp_max;                           /* what the client takes over UDP, within DNS_UDP_MAX..DNS_EDNS_MAX */
@@ -75,7 +77,7 @@ size_t dns_resolv_conf(struct str text, struct ip *out, size_t max);
 /* Is this a name only we answer (never forwarded)? Names without a dot, and below `zone`. */
 bool dns_name_is_ours(struct str name, struct str zone);
 
-/* "<service>.svc.<account>.<zone>" with zone "<dc>.<suffix>": the parts. False when it is not such a name. */
-bool dns_service_name(struct str name, struct str zone, struct str *service, struct str *account);
+/* "<service>.<kind>.<account>.<zone>" with kind "svc" or "inst" and zone "<dc>.<suffix>": the parts. False when it is not such a name. */
+bool dns_cns_name(struct str name, struct str zone, const char *kind, struct str *service, struct str *account);
 
 #endif

@@ -4,7 +4,8 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "codec/rec.h"
-#include "model/container.h"
+#include "model/account.h"
+#include "model/cns.h"
 #include "model/image.h"
 #include "model/keys.h"
 #include "model/link.h"
@@ -15,18 +16,16 @@
 #define INDEXES_MAX   64                              /* accounts; more, and all are forgotten */
 #define ADDRESSES_MAX 64                              /* in one answer */
 #define SHORT_ID      12
-#define SERVICES_MAX  64                              /* that one label names; its others have no records */
 #define INDEX_QUICK_MS 20                             /* one that took longer to make stays for SHARE times as long: others ask, too */
 #define INDEX_SHARE   20
 #define EVENTS_BACK   1000                            /* revisions whose events are looked at; they are kept for ten times as many */
 
-/* Docker's compose and the original Triton's name service put the names of services into labels. */
-static const char *const service_labels[] = { "com.docker.compose.service", "triton.cns.services" };
-
 struct entry {
-	struct str name, network;                     /* a service's name begins with '/' */
+	struct str name, network;                     /* a service's name begins with '/', an instance's with ' ' */
 	struct ip  ip;
 	struct dns_server server;                     /* of a service that said its port */
+	enum cns_rank rank;                           /* in that service */
+	struct str node;                              /* of a service's member */
 };
 
 struct index {
@@ -84,67 +83,31 @@ static void found_on(struct ask *k, const struct container *c)
 static struct entry *index_add(struct index *x, struct str name, struct str network, struct ip ip)
 {
 	x->v = arena_more(&x->arena, x->v, x->n, sizeof *x->v);
-	x->v[x->n] = (struct entry){ .name = arena_str(&x->arena, name), .network = arena_str(&x->arena, network), .ip = ip };
+	x->v[x->n] = (struct entry){ .name = arena_str(&x->arena, name), .network = arena_str(&x->arena, network), .ip = ip, .rank = CNS_HEALTHY };
 	return &x->v[x->n++];
 }
 
-static struct str lower(struct arena *a, struct str s)
+static struct str index_name(struct arena *a, char kind, struct str name)
 {
-	struct str copy = arena_str(a, s);
-	char *p = (char *)copy.p;
-	size_t i;
+	struct str label = cns_label(a, name);
 
-	for (i = 0; i < s.n; i++)
-		if (p[i] >= 'A' && p[i] <= 'Z')
-			p[i] |= 0x20;
-	return copy;
-}
-
-/* ":8080:priority=1:weight=5" or ":port=8080", what the original's name service takes. */
-static void server_read(struct str options, struct dns_server *out)
-{
-	struct str one, key, val;
-	int64_t n;
-
-	while (str_next(&options, ':', &one)) {
-		if (!str_cut(one, '=', &key, &val)) {
-			key = STR("port");
-			val = one;
-		}
-		if (!str_to_i64(str_trim(val), &n) || n < 0 || n > 65535)
-			continue;
-		if (str_is(key, "port"))
-			out->port = (uint16_t)n;
-		else if (str_is(key, "priority"))
-			out->priority = (uint16_t)n;
-		else if (str_is(key, "weight"))
-			out->weight = (uint16_t)n;
-	}
+	return arena_printf(a, "%c%.*s", kind, STR_ARG(label));
 }
 
 static void index_services(struct index *x, struct arena *a, const struct container *c, const struct endpoint_settings *ep, struct ip ip)
 {
-	struct str rest, one, options;
-	size_t i;
+	struct cns_services all = cns_services(a, c);
+	enum cns_rank rank = cns_rank(c);
 
-	for (i = 0; i < sizeof service_labels / sizeof *service_labels; i++) {
-		const struct str *label = pairs_get(&c->config.labels, str_of(service_labels[i]));
-		size_t count = 0;
+	for (size_t i = 0; rank != CNS_OUT && i < all.n; i++) {
+		const struct cns_service *s = &all.v[i];
+		struct entry *to = index_add(x, index_name(a, '/', s->name), ep->network_id, ip);
 
-		for (rest = label ? *label : STR_NONE; count < SERVICES_MAX && str_next(&rest, ',', &one);) {
-			struct entry *to;
-
-			str_cut(one, ':', &one, &options);
-			one = str_trim(one);
-			if (!one.n)
-				continue;
-			count++;
-			to = index_add(x, arena_printf(a, "/%.*s", STR_ARG(lower(a, one))), ep->network_id, ip);
-			if (ip.family == 4)                   /* once for each container */
-				server_read(options, &to->server);
-			if (to->server.port)
-				to->server.target = arena_printf(&x->arena, "%.*s.%.*s", STR_ARG(c->name), STR_ARG(ep->network));
-		}
+		to->rank = rank;
+		to->node = arena_str(&x->arena, c->node);
+		if (s->port && ip.family == 4)            /* once for each container */
+			to->server = (struct dns_server){ arena_printf(&x->arena, "%.*s.%.*s", STR_ARG(c->name), STR_ARG(ep->network)),
+				s->port, s->priority, s->weight };
 	}
 }
 
@@ -160,12 +123,16 @@ static void index_container(struct index *x, struct arena *a, const struct conta
 
 		if (!ip_parse(i % 2 ? ep->ip6 : ep->ip, &ip))
 			continue;
-		if (!str_eq(c->name, lower(a, c->name)))  /* by_name() would not find it */
-			index_add(x, lower(a, c->name), ep->network_id, ip);
+		if (!str_eq(c->name, cns_lower(a, c->name)))  /* by_name() would not find it */
+			index_add(x, cns_lower(a, c->name), ep->network_id, ip);
 		for (j = 0; j < ep->aliases.n; j++)
-			index_add(x, lower(a, ep->aliases.v[j]), ep->network_id, ip);
+			index_add(x, cns_lower(a, ep->aliases.v[j]), ep->network_id, ip);
 		if (c->config.hostname.n && !str_starts(c->id, c->config.hostname))
-			index_add(x, lower(a, c->config.hostname), ep->network_id, ip);
+			index_add(x, cns_lower(a, c->config.hostname), ep->network_id, ip);
+		if (cns_is_disabled(c))
+			continue;
+		index_add(x, index_name(a, ' ', c->name), ep->network_id, ip);
+		index_add(x, index_name(a, ' ', cns_uuid(a, c)), ep->network_id, ip);
 		index_services(x, a, c, ep, ip);
 	}
 }
@@ -182,7 +149,7 @@ static int index_build(struct index *x, struct ask *k, struct err *e)
 		auto_arena a = ARENA_INIT;
 		struct container c = { 0 };
 
-		if (rec_decode(&a, val, container_brief_fields, &c, e)) {
+		if (rec_decode(&a, val, container_cns_fields, &c, e)) {
 			view_scan_end(&s);
 			return -1;
 		}
@@ -235,7 +202,7 @@ static bool is_current(struct ask *k, const struct index *x, int64_t now)
 		struct happened h = { 0 };
 
 		same = rec_decode(k->a, val, happened_fields, &h, &ignored) == 0 &&
-		       (!str_eq(h.account, k->account) || str_starts(h.action, STR("exec_")) || str_starts(h.action, STR("health_status")) ||
+		       (!str_eq(h.account, k->account) || str_starts(h.action, STR("exec_")) ||
 			(!str_is(h.type, "container") && !str_is(h.type, "network")));
 	}
 	view_scan_end(&s);
@@ -270,15 +237,36 @@ static const struct index *index_of(struct ask *k, struct err *e)
 	return x;
 }
 
+static const struct field node_state_fields[] = { FIELD(17, node, state, "state", 0), FIELD_END };
+
+/* The loss of a node is no event of the account, so the index does not know of it. */
+static enum cns_rank rank_of(struct ask *k, const struct entry *member)
+{
+	struct node n = { 0 };
+	struct err ignored;
+
+	if (member->node.n)
+		view_get(k->t, k->a, key_make(k->a, "d", member->node, STR_NONE, STR_NONE), node_state_fields, &n, &ignored);
+	return str_is(n.state, "lost") ? CNS_NODE_LOST : member->rank;
+}
+
 static int by_index(struct ask *k, struct str name, struct err *e)
 {
 	const struct index *x = index_of(k, e);
+	enum cns_rank best = CNS_OUT;
 	size_t i;
 
 	if (!x)
 		return -1;
 	for (i = 0; i < x->n; i++)
 		if (str_eq(x->v[i].name, name) && str_eq(x->v[i].network, k->network)) {
+			enum cns_rank rank = rank_of(k, &x->v[i]);
+
+			if (rank < best)
+				continue;
+			if (rank > best)
+				k->out->nips = k->out->nservers = 0;
+			best = rank;
 			found(k, x->v[i].ip);
 			found_server(k, &x->v[i].server);
 		}
@@ -351,13 +339,59 @@ static int by_address(struct ask *k, const struct network *net, struct ip ip, st
 
 /* --- a query -------------------------------------------------------------------------------------------- */
 
+static bool is_cns_name(struct ask *k, struct str name, struct str *indexed, struct str *account)
+{
+	bool service = dns_cns_name(name, k->names->zone, "svc", indexed, account);
+
+	if (!service && !dns_cns_name(name, k->names->zone, "inst", indexed, account))
+		return false;
+	*indexed = index_name(k->a, service ? '/' : ' ', *indexed);
+	return true;
+}
+
+static bool is_own_account(struct ask *k, struct str login_or_id)
+{
+	struct account own = { 0 };
+	struct err ignored;
+
+	return str_eq(login_or_id, k->account) ||
+	       (view_get(k->t, k->a, key_make(k->a, "a", k->account, STR_NONE, STR_NONE), account_fields, &own, &ignored) == 1 &&
+		str_eq(login_or_id, own.id));
+}
+
+/* What a client outside would get. The names of other accounts are secret unless the operator publishes the zone. */
+static int by_public_name(struct ask *k, struct str name, struct err *e)
+{
+	struct public_zone *p = &k->names->public;
+	bool published = p->config.self.family || p->config.servers.n;
+	struct str indexed, account;
+	const struct zone_name *n;
+	const struct zone *z;
+	struct ip ip;
+
+	if (is_cns_name(k, name, &indexed, &account) ? !published && !is_own_account(k, account) : !published || !dns_reverse(name, &ip))
+		return 0;
+	z = public_zone_get(p, k->t, k->names->zone, e);
+	if (!z)
+		return -1;
+	n = zone_find(z, name);
+	for (const struct zone_record *r = n ? n->records : NULL; r; r = r->next)
+		if (r->ip.family)
+			found(k, r->ip);
+		else if (r->type == DNS_SRV)
+			found_server(k, &r->data);
+		else if (r->type == DNS_PTR)
+			strs_add(k->a, &k->out->names, arena_str(k->a, r->data.target));
+	return 0;
+}
+
 static int lookup(struct ask *k, const struct network *net, struct str name, struct err *e)
 {
-	struct str service, account, tail = arena_printf(k->a, ".%.*s", STR_ARG(lower(k->a, net->name)));
+	struct str indexed, account, tail = arena_printf(k->a, ".%.*s", STR_ARG(cns_lower(k->a, net->name)));
 
-	if (dns_service_name(name, k->names->zone, &service, &account)) {
-		k->out->ttl = DNS_SERVICE_TTL;
-		return str_eq(account, k->account) ? by_index(k, arena_printf(k->a, "/%.*s", STR_ARG(service)), e) : 0;
+	if (is_cns_name(k, name, &indexed, &account)) {
+		k->out->ttl = CNS_TTL;
+		return is_own_account(k, account) ? by_index(k, indexed, e) : 0;
 	}
 	if (by_any_name(k, name, e))
 		return -1;
@@ -423,7 +457,7 @@ static int by_link(struct ask *k, const struct container *asker, struct str name
 			continue;
 		bound = ep == container_bridge(asker) ? pairs_get(&asker->link_ids, alias) : NULL;
 		if ((bound && by_id(k, *bound, e)) || (!k->out->nips && by_name(k, target, e)) ||
-		    (!k->out->nips && by_any_name(k, lower(k->a, target), e)))
+		    (!k->out->nips && by_any_name(k, cns_lower(k->a, target), e)))
 			return -1;
 	}
 	return 0;
@@ -491,6 +525,8 @@ static int answer(struct ask *k, struct ip asker, const struct dns_query *q, enu
 		if (answer_on(k, &c, q, what, e))
 			return -1;
 	}
+	if (!k->out->nips && !k->ours && *what == RESOLVER_UNKNOWN && by_public_name(k, q->name, e))
+		return -1;
 	if (k->out->nips || k->out->names.n)
 		*what = RESOLVER_FOUND;
 	else if (k->ours)
@@ -519,4 +555,5 @@ enum resolver_answer dns_names_lookup(void *ctx, struct arena *a, struct str net
 void dns_names_release(struct dns_names *n)
 {
 	forget_all(n);
+	zone_release(&n->public.zone);
 }

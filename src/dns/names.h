@@ -4,16 +4,17 @@
 #define ROLE_DNS_NAMES_H
 
 #include "base/map.h"
+#include "dns/public.h"
 #include "dns/resolver.h"
 #include "store/view.h"
 
 #define DNS_TTL         5                             /* seconds: containers come and go */
-#define DNS_SERVICE_TTL 30
 
 struct dns_names {
 	struct view *view;
 	struct str   zone;
 	struct map   indexes;                         /* account -> struct index: aliases and services, as of one revision */
+	struct public_zone public;                    /* for inst and svc names that no shared network has */
 };
 
 void dns_names_release(struct dns_names *n);

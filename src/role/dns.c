@@ -2,8 +2,11 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "codec/rec.h"
+#include "dns/listener.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
+#include "model/cns.h"
 #include "model/op.h"
 #include "os/fd.h"
 #include "role/confine.h"
@@ -22,6 +25,8 @@
 #define CONF_LOOK_MS    2000
 #define CONF_NONE_MS    30000
 #define SOCKET_MS       1000
+#define TICK_MS         1000
+#define STALE_MS        30000                         /* without a leader */
 
 struct dns {
 	struct loop       loop;
@@ -33,6 +38,11 @@ struct dns {
 	int               conf, link;                 /* resolv.conf, held open: there are no files in here. link: itself where it is a link */
 	struct stat       conf_was, link_was;
 	int64_t           started_ms;
+	struct arena      arena;
+	struct dns_listener listener;                 /* --dns */
+	struct loop_timer tick;
+	int64_t           leader_ms;                  /* when this node last knew a leader */
+	uint64_t          notified;                   /* public_zone.changes at the last NOTIFY */
 };
 
 #define DNS_OF(p, member) ((struct dns *)((char *)(p) - offsetof(struct dns, member)))
@@ -91,6 +101,66 @@ static void look(struct loop_timer *t)
 		return;
 	}
 	loop_after(&d->loop, &d->look, CONF_LOOK_MS);
+}
+
+/* --- the public zone ------------------------------------------------------------------------------------ */
+
+/* A node that is cut off sends resolvers on to the other name servers, if there are any. */
+static const struct zone *current_zone(struct dns_listener *l)
+{
+	struct dns *d = DNS_OF(l, listener);
+	const struct zone *z;
+	auto_view t = { 0 };
+	struct err e;
+
+	if (l->config->servers.n > 1 && clock_mono_ms() - d->leader_ms > STALE_MS)
+		return NULL;
+	z = view_begin(d->names.view, &t, &e) ? NULL : public_zone_get(&d->names.public, &t, d->names.zone, &e);
+	if (!z)
+		log_failed("the public zone cannot be built", &e);
+	return z;
+}
+
+static void status_answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct err *e)
+{
+	struct state_status status = { 0 };
+	struct dns *d = ctx;
+	struct err ignored;
+
+	if (!e && rec_decode(a, m->body, state_status_fields, &status, &ignored) == 0 && status.leader_server)
+		d->leader_ms = clock_mono_ms();
+}
+
+static void tick(struct loop_timer *t)
+{
+	struct dns *d = DNS_OF(t, tick);
+	const struct public_zone *p = &d->names.public;
+
+	if (d->state && p->config.servers.n > 1)
+		ipc_chan_request(d->state, OP_STATE_STATUS, NULL, NULL, NULL, 0, STALE_MS, status_answered, d);
+	if (p->config.nsecondaries && current_zone(&d->listener) && d->notified != p->changes) {
+		d->notified = p->changes;
+		dns_listener_notify(&d->listener, &p->zone);
+	}
+	loop_after(&d->loop, t, TICK_MS);
+}
+
+static int start_public(struct dns *d, const char *address, const char *servers, const char *secondaries, struct err *e)
+{
+	struct dns_config *config = &d->names.public.config;
+	struct str host, port;
+
+	if (dns_config_parse(&d->arena, d->names.zone, str_of(servers), str_of(secondaries), config, e))
+		return -1;
+	if (!*address)
+		return 0;
+	if (!host_port_cut(str_of(address), &host, &port) || !ip_parse(host, &config->self))
+		return err_set(e, EINVAL, "%s is not IP:PORT", address);
+	d->listener = (struct dns_listener){ .loop = &d->loop, .config = config, .zone = current_zone };
+	d->leader_ms = clock_mono_ms();
+	d->tick.fire = tick;
+	loop_after(&d->loop, &d->tick, 0);
+	return dns_listener_start(&d->listener, spawn_fd("udp", 0), spawn_fd("tcp", 0), e);
 }
 
 /* --- messages ------------------------------------------------------------------------------------------- */
@@ -216,7 +286,7 @@ static void on_signal(struct loop_watch *w, uint32_t events)
 static int start(struct dns *d, char **argv, struct err *e)
 {
 	static const int signals[] = { SIGTERM, SIGINT, 0 };
-	struct resolver_config c = { .loop = &d->loop, .zone = str_of(argv[3]), .lookup = dns_names_lookup, .ctx = &d->names,
+	struct resolver_config c = { .loop = &d->loop, .zone = cns_lower(&d->arena, str_of(argv[3])), .lookup = dns_names_lookup, .ctx = &d->names,
 		.request_socket = request_socket };
 	unsigned uid = (unsigned)strtoul(argv[2], NULL, 10);
 	int serve = spawn_fd("serve", 0);
@@ -232,7 +302,7 @@ static int start(struct dns *d, char **argv, struct err *e)
 	if (serve < 0)
 		return err_set(e, EINVAL, "the dns role is started by serve");
 	d->names.view = view_open(argv[1], VIEW_TIMEOUT_MS, e);
-	if (!d->names.view || loop_init(&d->loop, e))
+	if (!d->names.view || loop_init(&d->loop, e) || start_public(d, argv[4], argv[5], argv[6], e))
 		return -1;
 	d->signals = (struct loop_watch){ .fd = loop_signals(signals, e), .ready = on_signal };
 	if (d->signals.fd < 0 || loop_add(&d->loop, &d->signals, EPOLLIN, e) || (uid && confine(&confine_dns, uid, "", e)))
@@ -254,8 +324,8 @@ int role_dns(int argc, char **argv)
 	bool failed;
 
 	log_open("dns", 2, LOG_INFO);
-	if (argc < 4) {
-		err_set(&e, EINVAL, "the dns role needs a directory, a user id and a zone");
+	if (argc < 7) {
+		err_set(&e, EINVAL, "the dns role needs a directory, a user id, a zone and the three DNS flags");
 		log_failed("dns role cannot start", &e);
 		return 2;
 	}
@@ -266,6 +336,8 @@ int role_dns(int argc, char **argv)
 	failed = loop_run(&d.loop, &e) != 0;
 	if (failed)
 		log_failed("dns role failed", &e);
+	if (d.listener.loop)
+		dns_listener_stop(&d.listener);
 	dns_names_release(&d.names);
 	ipc_chan_free(d.serve);
 	ipc_chan_free(d.state);
@@ -273,5 +345,6 @@ int role_dns(int argc, char **argv)
 	resolver_free(d.resolver);                    /* after the channel, whose open requests end in it */
 	view_close(d.names.view);
 	loop_release(&d.loop);
+	arena_release(&d.arena);
 	return failed;
 }

@@ -42,15 +42,24 @@ int listen_tcp(const char *flag, const char *text, struct err *e)
 	return rc ? -1 : fd_take(&fd);
 }
 
-int listen_heartbeats(int peer, const char *text, struct err *e)
+int listen_udp(const char *flag, int tcp, const char *text, struct err *e)
 {
 	struct sockaddr_storage at;
 	socklen_t size = sizeof at;
-	auto_fd fd = getsockname(peer, (struct sockaddr *)&at, &size) ? -1 : socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	auto_fd fd = getsockname(tcp, (struct sockaddr *)&at, &size) ? -1 : socket(at.ss_family, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 
-	/* The scheduler of a serve that was killed just now may still have it. Only root can share it. */
+	/* A role of a serve that was killed just now may still have it. Only root can share it. */
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &(int){ 1 }, sizeof(int)) || bind(fd, (struct sockaddr *)&at, size))
-		return err_sys(e, "--peer %s: cannot listen there for UDP; choose another address", text);
+		return err_sys(e, "%s %s: cannot listen there for UDP; choose another address", flag, text);
+	return fd_take(&fd);
+}
+
+int listen_heartbeats(int peer, const char *text, struct err *e)
+{
+	auto_fd fd = listen_udp("--peer", peer, text, e);
+
+	if (fd < 0)
+		return -1;
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){ HEARTBEAT_BUFFER }, sizeof(int));
 	shutdown(fd, SHUT_WR);                        /* says ENOTCONN, but takes effect */
 	return fd_take(&fd);

@@ -33,6 +33,10 @@ const char serve_usage[] =
 	"  --authority sha256:X  with --join and no token: join only the data center with this fingerprint\n"
 	"  --datacenter NAME     name of a new data center (default dc1)\n"
 	"  --suffix DNS          DNS suffix of a new data center (default triton.local)\n"
+	"  --dns HOST:PORT       serve the zone DATACENTER.SUFFIX to other machines (default: off)\n"
+	"  --dns-ns IP|NAME      a name server of that zone (repeatable; default: this node)\n"
+	"  --dns-transfer IP[:PORT]\n"
+	"                        a secondary that may transfer the zone and is notified (repeatable)\n"
 	"  --hosts A,B           further names and addresses for the server certificate\n"
 	"  --instance NAME       tells instances on one machine apart in cgroups and firewall tables (default main)\n"
 	"  --uid-base N          first of six user ids for the roles (default 64000)\n"
@@ -92,10 +96,12 @@ static void move_to_list(const char **value, struct strs *list)
 int serve_options_parse(int argc, char **argv, struct serve_options *o, struct err *e)
 {
 	const char *uid = NULL, *usage_days = NULL, *mirror = NULL, *insecure = NULL;
+	const char *ns = NULL, *transfer = NULL;
 	const struct { const char *flag; const char **value; } values[] = {
 		{ "--data-dir", &o->data_dir }, { "--run-dir", &o->run_dir }, { "--docker", &o->docker }, { "--cloudapi", &o->cloudapi },
 		{ "--peer", &o->peer }, { "--datacenter", &o->datacenter }, { "--suffix", &o->suffix }, { "--hosts", &o->hosts },
 		{ "--instance", &o->instance }, { "--uid-base", &uid }, { "--usage-days", &usage_days },
+		{ "--dns", &o->dns }, { "--dns-ns", &ns }, { "--dns-transfer", &transfer },
 		{ "--registry-mirror", &mirror }, { "--insecure-registry", &insecure },
 		{ "--join", &o->join }, { "--token", &o->token }, { "--name", &o->name }, { "--authority", &o->authority },
 	};
@@ -124,6 +130,8 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 			*values[k].value = argv[++i];
 		else
 			return err_set(e, EINVAL, "%s needs a value; triton help serve explains it", argv[i]);
+		move_to_list(&ns, &o->dns_ns);
+		move_to_list(&transfer, &o->dns_transfer);
 		move_to_list(&mirror, &o->egress.mirrors);
 		move_to_list(&insecure, &o->egress.insecure);
 	}

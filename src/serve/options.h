@@ -15,6 +15,8 @@ struct serve_options {
 	const char *authority;                        /* without a token: "sha256:HEX" of the CA to join; NULL: any */
 	const char *instance;                         /* distinguishes instances on one machine: cgroups, firewall table */
 	const char *hosts;                            /* further names and addresses of the server certificate, comma-separated */
+	const char *dns;                              /* HOST:PORT; NULL or "": off */
+	struct strs dns_ns, dns_transfer;             /* dns/config.h */
 	struct egress egress;                         /* mirrors, insecure registries, proxies */
 	int64_t     uid_base;                         /* first of the roles' users: api, peer, state, scheduler, pull, dns */
 	int64_t     usage_days;                       /* that records of usage are kept */

@@ -44,6 +44,7 @@ struct serve {
 	struct child         children[R_COUNT];
 	int                  run, docker, cloudapi, peer, unix_socket;
 	int                  heartbeats;              /* UDP, at the address of `peer` */
+	int                  dns_tcp, dns_udp;        /* --dns */
 	struct joined        joined[JOINED_MAX];      /* machines that may be given the authority's key; a ring */
 	size_t               joined_n;
 	struct str           seed;                    /* --join on a member, resolved: where its peer role asks for the others */
@@ -59,6 +60,11 @@ void serve_announce(struct serve *s);                 /* says where it serves: o
 /* serve/roles.c */
 void serve_roles_start(struct serve *s);              /* and again whenever one ends */
 void serve_roles_stop(struct serve *s);               /* one after the other; then the loop ends */
+
+/* serve/dns.c */
+int  serve_dns_check(const struct serve *s, struct err *e); /* the DNS flags, against the zone as it is known now */
+int  serve_dns_listen(struct serve *s, struct err *e);
+void serve_dns_announce(const struct serve *s);
 
 /* serve/rejoin.c */
 int  rejoin_begin(struct ipc_req *r, void *in, struct err *e); /* OP_REJOIN */

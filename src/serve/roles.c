@@ -303,6 +303,11 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, state_dir);
 		arg(&l, uid);
 		arg(&l, arena_cstr(&a, arena_printf(&a, "%s.%s", s->o.datacenter, s->o.suffix)));
+		arg(&l, s->dns_tcp < 0 ? "" : arena_cstr(&a, serve_address(&s->o, &a, s->o.dns)));
+		arg(&l, arena_cstr(&a, strs_join(&a, &s->o.dns_ns, ',')));
+		arg(&l, arena_cstr(&a, strs_join(&a, &s->o.dns_transfer, ',')));
+		hand_over(&l, "udp", s->dns_udp);
+		hand_over(&l, "tcp", s->dns_tcp);
 		break;
 	}
 	if (cert >= 0)

@@ -50,7 +50,7 @@ static int certify(struct serve *s)
 /* Those who tell the address and show its certificate; containers run on. */
 static void users_again(struct serve *s)
 {
-	static const int users[] = { R_NODE, R_PEER, R_API };
+	static const int users[] = { R_NODE, R_PEER, R_API, R_DNS };
 
 	for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++)
 		if (s->children[users[i]].pid)
@@ -98,6 +98,7 @@ void serve_announce(struct serve *s)
 		printf("  Docker API  tcp://%.*s (TLS)\n", STR_ARG(docker));
 	if (cloud.n)
 		printf("  CloudAPI    https://%.*s#%.*s\n", STR_ARG(cloud), STR_ARG(s->data.ca_fingerprint));
+	serve_dns_announce(s);
 	printf("  local       unix://%s/docker.sock (root: DOCKER_HOST=unix://%s/docker.sock docker ps)\n", s->o.run_dir, s->o.run_dir);
 	if (s->data.fresh && !s->data.joined.n && cloud.n)
 		printf("Next, here, where FILE is a copy of your laptop's ~/.ssh/id_ed25519.pub:\n"
@@ -148,7 +149,7 @@ static int join_first(struct serve *s, struct err *e)
 		s->o.datacenter = arena_cstr(&s->arena, d->datacenter);
 		s->o.suffix = arena_cstr(&s->arena, d->suffix);
 	}
-	return 0;
+	return serve_dns_check(s, e);
 }
 
 /* Other nodes dial addresses only, and VXLAN knows nothing else: a name after --peer is what it means now. */
@@ -167,7 +168,7 @@ static int peer_by_address(struct serve *s, struct err *e)
 /* Before anything is founded or joined: a start that fails for a port that is taken leaves a fresh directory, and a token good. */
 static int listen_all(struct serve *s, struct err *e)
 {
-	if (peer_by_address(s, e))
+	if (peer_by_address(s, e) || serve_dns_listen(s, e))
 		return -1;
 	s->docker = listen_tcp("--docker", s->o.docker, e);
 	s->cloudapi = s->docker == -1 ? -1 : listen_tcp("--cloudapi", s->o.cloudapi, e);

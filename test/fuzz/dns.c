@@ -34,7 +34,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	check(dns_answer(&a, &q, &r, 300), &q, 300);
 	dns_name_is_ours(q.name, STR("dc1.triton.local"));
 	dns_reverse(q.name, &up[0]);
-	dns_service_name(q.name, STR("dc1.triton.local"), &s, &t);
+	dns_cns_name(q.name, STR("dc1.triton.local"), "svc", &s, &t);
 	s = dns_forward(&a, msg, 4711);
 	if (dns_is_reply(s, &q, 4711))                    /* a query is no reply */
 		abort();

@@ -245,12 +245,12 @@ TEST(names)
 	CHECK(!dns_name_is_ours(STR(""), STR("dc1.triton.local")));
 	CHECK(!dns_name_is_ours(STR("example.com"), STR("")));
 
-	CHECK(dns_service_name(STR("web.svc.alice.b.dc1.triton.local"), STR("dc1.triton.local"), &service, &account));
+	CHECK(dns_cns_name(STR("web.svc.alice.b.dc1.triton.local"), STR("dc1.triton.local"), "svc", &service, &account));
 	CHECK_STR(service, "web");
 	CHECK_STR(account, "alice.b");
-	CHECK(!dns_service_name(STR("web.svc.dc1.triton.local"), STR("dc1.triton.local"), &service, &account));
-	CHECK(!dns_service_name(STR("svc.alice.dc1.triton.local"), STR("dc1.triton.local"), &service, &account));
-	CHECK(!dns_service_name(STR("web.svc.alice.dc2.triton.local"), STR("dc1.triton.local"), &service, &account));
+	CHECK(!dns_cns_name(STR("web.svc.dc1.triton.local"), STR("dc1.triton.local"), "svc", &service, &account));
+	CHECK(!dns_cns_name(STR("svc.alice.dc1.triton.local"), STR("dc1.triton.local"), "svc", &service, &account));
+	CHECK(!dns_cns_name(STR("web.svc.alice.dc2.triton.local"), STR("dc1.triton.local"), "svc", &service, &account));
 }
 
 TEST(resolv_conf)

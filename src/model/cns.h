@@ -1,0 +1,37 @@
+/* Triton's Container Name Service: what a container is called in DNS, and which services it
+ * belongs to. Pure. */
+#ifndef MODEL_CNS_H
+#define MODEL_CNS_H
+
+#include "model/container.h"
+
+#define CNS_TTL 30 /* seconds */
+
+struct cns_service {
+	struct str name;                 /* as cns_label() returns it */
+	uint16_t port, priority, weight; /* port 0: no SRV record */
+};
+
+struct cns_services {
+	struct cns_service *v;
+	size_t n;
+};
+
+/* A service resolves to its members of the highest rank. So neither a wrong health check nor a
+ * stopped `serve` erases the name of containers that still work. */
+enum cns_rank { CNS_OUT, CNS_NODE_LOST, CNS_UNHEALTHY, CNS_HEALTHY };
+
+extern const struct field container_cns_fields[]; /* the part of the record that DNS needs */
+
+struct str cns_lower(struct arena *a, struct str name);
+struct str cns_label(struct arena *a, struct str name); /* lower case, with '-' for '_' and '.' */
+struct str cns_uuid(struct arena *a, const struct container *c);
+
+struct str cns_tag(const struct container *c, const char *key); /* "" if it is not set */
+bool cns_is_disabled(const struct container *c);
+enum cns_rank cns_rank(const struct container *c); /* provided that its node is up */
+
+/* From the Compose service and triton.cns.services; the first 64 of each. */
+struct cns_services cns_services(struct arena *a, const struct container *c);
+
+#endif
