@@ -5,6 +5,7 @@
 #include "model/cns.h"
 #include "model/image.h"
 #include "model/keys.h"
+#include "model/pool.h"
 
 #define NODE_ADDRESSES_MAX  8 /* of each family, for a port that all nodes publish */
 #define ACCOUNT_RECORDS_MAX 100000
@@ -66,6 +67,8 @@ static bool is_loopback(struct str address)
 
 static void find_addresses(const struct build *b, struct instance *in)
 {
+	parse_addresses(&in->at, container_own_ip(&in->c, false));
+	parse_addresses(&in->at, container_own_ip(&in->c, true));
 	in->own = in->at.n;
 	for (size_t i = 0; !in->own && i < in->c.ports.n; i++) {
 		struct str bound[2];
@@ -90,7 +93,7 @@ static uint16_t public_port(const struct instance *in, uint16_t port)
 	for (size_t i = 0; i < in->c.ports.n; i++) {
 		const struct published_port *p = &in->c.ports.v[i];
 
-		if (is_loopback(p->host_ip))
+		if (p->own != in->own || is_loopback(p->host_ip))
 			continue;
 		if (p->container_port == port)
 			return (uint16_t)p->host_port;
@@ -209,6 +212,40 @@ static int add_holders(struct build *b, struct str prefix, struct err *e)
 	return rc;
 }
 
+/* Reverse zones end at an octet, for IPv6 at a nibble: a /22 is four, a /26 is part of one. */
+static void add_reverse_zones(struct build *b, struct str text)
+{
+	struct cidr subnet, zone;
+
+	if (!cidr_parse(text, &subnet) || !subnet.bits)
+		return;
+	int step = subnet.ip.family == 4 ? 8 : 4, longest = subnet.ip.family == 4 ? 24 : 124;
+	int bits = subnet.bits > longest ? longest : (subnet.bits + step - 1) / step * step;
+	uint8_t next = bits % 8 ? 16 : 1;
+
+	zone = (struct cidr){ cidr_network(subnet).ip, (uint8_t)bits };
+	for (int n = bits > subnet.bits ? 1 << (bits - subnet.bits) : 1; n--;) {
+		zone_add_apex(b->zone, zone_reverse_name(b->a, zone), &b->servers);
+		zone.ip.b[(bits - 1) / 8] += next;
+	}
+}
+
+static int add_pools(struct build *b, struct err *e)
+{
+	struct pools pools = { 0 };
+
+	if (view_list(b->t, b->a, STR("I/"), pool_fields, sizeof *pools.v, &pools, e))
+		return -1;
+	for (size_t i = 0; i < pools.n; i++) {
+		add_reverse_zones(b, pools.v[i].subnet);
+		add_reverse_zones(b, pools.v[i].subnet6);
+	}
+	for (size_t i = 0; i < pools.n; i++)
+		if (add_holders(b, key_prefix(b->a, "A", pools.v[i].id, STR_NONE), e))
+			return -1;
+	return 0;
+}
+
 static int read_nodes(struct build *b, struct ip self, struct err *e)
 {
 	struct {
@@ -279,7 +316,8 @@ static int rebuild(struct public_zone *p, struct view_txn *t, struct str origin,
 	bool failed;
 
 	add_origin(&b, &p->config);
-	failed = read_nodes(&b, p->config.self, e) || add_holders(&b, STR("P/"), e);
+	failed = read_nodes(&b, p->config.self, e) || add_pools(&b, e) ||
+	         add_holders(&b, STR("P/"), e);
 	map_release(&b.lost);
 	map_release(&b.seen);
 	map_release(&b.records);

@@ -6,6 +6,12 @@ static const struct field config_fields[] = { FIELD(1, container_config, hostnam
 	                                      FIELD(22, container_config, labels, "Labels", 0),
 	                                      FIELD_END };
 
+static const struct field own_fields[] = {
+	FIELD(2, own_address, ip, "ip", 0),
+	FIELD(3, own_address, ip6, "ip6", 0),
+	FIELD_END,
+};
+
 const struct field container_cns_fields[] = {
 	FIELD(1, container, id, "id", 0),
 	FIELD(2, container, name, "name", 0),
@@ -17,6 +23,7 @@ const struct field container_cns_fields[] = {
 	FIELD_LIST(14, container, ports, "ports", 0, published_port_fields, struct published_port),
 	FIELD(40, container, status, "status", 0),
 	FIELD(54, container, health, "health", 0),
+	FIELD_OBJ(95, container, own, "own", 0, own_fields),
 	FIELD_END
 };
 
