@@ -14,6 +14,7 @@
 #include "role/watchdog.h"
 #include "tool/applet.h"
 #include "tool/commands.h"
+#include "tool/fwrule.h"
 #include "tool/recover.h"
 #include "tool/ssh.h"
 
@@ -37,6 +38,7 @@ static const struct applet applets[] = {
 	{ "serve",   role_serve,   "run this machine as a node; the first start makes a data center", serve_usage, NULL, false },
 	{ "setup",   tool_setup,   "make a Docker client certificate from your SSH key", setup_usage, setup_options, false },
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
+	{ "fwrule",  tool_fwrule,  "firewall rules for your containers", fwrule_usage, fwrule_options, false },
 	{ "status",  tool_status,  "nodes, state and processes of this instance", status_usage, status_options, false },
 	{ "log",     tool_log,     "the log of a node", log_usage, log_options, false },
 	{ "account", tool_account, "add, list, disable and remove accounts", account_usage, account_options, false },

@@ -8,6 +8,7 @@
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
+#include "model/firewall.h"
 #include "os/caps.h"
 #include "store/restored.h"
 
@@ -177,6 +178,8 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 	for (size_t i = 0; i < in.c.endpoints.n; i++)
 		if (endpoint_records_need(r, &in.c.endpoints.v[i], e))
 			return -1;
+	if (pairs_get(&in.c.config.labels, STR(LABEL_FIREWALL)) && records_need(r, RECORDS_FIREWALL, "label " LABEL_FIREWALL, e))
+		return -1;
 	if (tracing_allowed(r, &q->host, e) || volumes_from_fill(r, &q->host, e))
 		return not_the_image(e);
 	if (api_command(r, CMD_CONTAINER_CREATE, container_create_fields, &in, container_fields, out, e))

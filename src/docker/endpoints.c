@@ -1,6 +1,7 @@
 /* The doors of the Docker API, one line each, with the options of the query that the handler sees.
  * `make api-table` writes this into docs/api.md. */
 #include "admin/admin.h"
+#include "admin/firewall.h"
 #include "docker/docker.h"
 
 const struct endpoint docker_endpoints[] = {
@@ -136,6 +137,14 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/accounts/{login}/keys",      admin_keys,            ADMIN, "" },
 	{ POST,   "/triton/v1/accounts/{login}/keys",      admin_key_add,         ADMIN, "" },
 	{ DELETE, "/triton/v1/accounts/{login}/keys/{fingerprint...}", admin_key_rm, ADMIN, "" },
+	{ GET,    "/triton/v1/firewall/rules",             admin_fwrules,         0, "account" },
+	{ POST,   "/triton/v1/firewall/rules",             admin_fwrule_add,      0, "account" },
+	{ DELETE, "/triton/v1/firewall/rules/{id}",        admin_fwrule_remove,   0, "account" },
+	{ PUT,    "/triton/v1/firewall/rules/{id}/enabled", admin_fwrule_enabled,  0, "account" },
+	{ DELETE, "/triton/v1/firewall/rules/{id}/enabled", admin_fwrule_enabled,  0, "account" },
+	{ GET,    "/triton/v1/firewall/containers",        admin_guarded,         0, "account rule" },
+	{ PUT,    "/triton/v1/firewall/containers/{id}",   admin_guard,           0, "account" },
+	{ DELETE, "/triton/v1/firewall/containers/{id}",   admin_guard,           0, "account" },
 	{ GET,    "/triton/v1/waiting",                    admin_waiting,         ADMIN, "" },
 	{ POST,   "/triton/v1/waiting/{code}",             admin_accept,          ADMIN, "" },
 	{ POST,   "/triton/v1/tokens",                     admin_token_add,       ADMIN, "" },

@@ -47,6 +47,10 @@ enum command {
 	CMD_CONTAINER_EVENT   = 23, /* container_event: something happened to it that changes nothing: attach, top, resize, export, archive-path... */
 	CMD_CONTAINER_PROBE   = 24, /* container_probe, from its node: events exec_create, exec_start and exec_die of a health check */
 
+	CMD_FWRULE_PUT        = 26, /* fwrule_put -> fwrule. Event fwrule create or update */
+	CMD_FWRULE_REMOVE     = 27, /* by_id. Event fwrule destroy */
+	CMD_FIREWALL_SET      = 28, /* firewall_set. Event enable_firewall or disable_firewall */
+
 	CMD_EXEC_CREATE       = 20, /* exec (container id resolved by the caller, config) -> exec. EBUSY "container X is not running" / "Container X is paused, unpause the container before exec". Event "exec_create: CMD" */
 	CMD_EXEC_REPORT       = 21, /* exec (id, account, container, started/running/exited, pid, exit_code), from node. Events "exec_start: CMD", "exec_die" {execID, exitCode}.
 	                             * At most 1,000 finished execs per account stay; they go with their container */

@@ -367,6 +367,7 @@ const struct field container_affinity_fields[] = {
 };
 
 const struct field container_published_fields[] = {
+	FIELD(1,  container, id,             "id",        0),
 	FIELD(3,  container, account,        "account",   0),
 	FIELD(4,  container, node,           "node",      0),
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),

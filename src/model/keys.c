@@ -2,6 +2,7 @@
 
 #include "model/account.h"
 #include "model/failover.h"
+#include "model/firewall.h"
 #include "model/health.h"
 #include "model/image.h"
 #include "model/pool.h"
@@ -40,6 +41,8 @@ const struct key_kind key_kinds[] = {
 	{ "F/", "room-order",      NULL, 0 },
 	{ "S/", "spread",          NULL, 0 },
 	{ "Z/", "node-address",    NULL, 0 },
+	{ "fr/", "fwrule",         fwrule_fields,      sizeof(struct fwrule) },
+	{ "fg/", "guarded",        NULL, 0 },
 	{ "T/", "join-token",      join_token_fields,  sizeof(struct join_token) },
 	{ "Y/", "usage-hour",      usage_total_fields, sizeof(struct usage_total) },
 	{ "y/", "usage-day",       usage_total_fields, sizeof(struct usage_total) },

@@ -39,6 +39,8 @@
  *  F/<room, 20 digits>/<node id>    (empty) nodes that take containers, ordered by room (sched/place.h)
  *  S/<account>/<node id>            how many containers of the account are there (decimal)
  *  Z/<network id>/<node>            address (raw bytes) that this node itself has in the network; with IPv6: both, with a blank between
+ *  fr/<account>/<rule id>           struct fwrule
+ *  fg/<account>/<container id>      (empty) its firewall is on
  *  T/<hash>                         struct join_token
  *  Y/<hour>/<account>               struct usage_total: what its containers used in that hour ("2026-11-28T01", UTC)
  *  y/<day>/<account>                struct usage_total: in that day; hours become days after a while (model/usage.h)

@@ -4,6 +4,7 @@
 #include "node/node.h"
 
 #include "base/log.h"
+#include "node/firewall.h"
 #include "os/fd.h"
 #include "os/ns.h"
 
@@ -117,7 +118,7 @@ static int connect_begin(struct local *l, struct view_txn *t, struct connecting 
 
 	if (!runtime_has(&l->n->rt, l->id, (pid_t)l->rec.pid)) /* its number may be anybody's by now */
 		return err_set(e, ESRCH, "the container has just ended");
-	if (netns < 0 || net_prepare(l->n, t, &l->rec, e))
+	if (netns < 0 || net_prepare(l->n, t, &l->rec, e) || firewall_prepare(l->n, t, &l->rec, e))
 		return -1;
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
 		return err_sys(e, "socketpair");

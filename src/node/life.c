@@ -8,6 +8,7 @@
 #include "codec/rec.h"
 #include "ipc/msg.h"
 #include "model/failover.h"
+#include "node/firewall.h"
 #include "os/fd.h"
 #include "os/proc.h"
 
@@ -494,6 +495,7 @@ void life_events(struct node_role *n, struct view_txn *t)
 	if (!view_has_events_since(t, n->seen)) {     /* what they told of networks that are gone, the next sweep finds */
 		n->remotes_dirty = n->images_dirty = n->volumes_dirty = true;
 		volumes_sweep(n, t);
+		firewall_sweep(n, t);
 		refresh_all(n, t);
 	}
 	while (view_next(&s, &key, &val)) {
@@ -505,6 +507,7 @@ void life_events(struct node_role *n, struct view_txn *t)
 			log_failed("a volume's files could not be removed", &e, L("volume", ev.id));
 			n->volumes_dirty = true;
 		}
+		firewall_event(t, &ev);
 		net_event(n, &ev);
 		if (str_is(ev.type, "image") && (str_is(ev.action, "delete") || str_is(ev.action, "untag")))
 			n->images_dirty = true;
@@ -562,6 +565,7 @@ void life_scan(struct node_role *n)
 	if (!n->registered || view_begin(n->view, &t, &e))
 		return;
 	life_events(n, &t);
+	firewall_sync(n, &t);
 	watchdog_sync(n, &t);
 	if (view_scan(&t, &s, key_prefix(&a, "w", n->id, STR_NONE), &e))
 		return;

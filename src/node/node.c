@@ -8,6 +8,7 @@
 #include "image/egress.h"
 #include "ipc/spawn.h"
 #include "node/dns.h"
+#include "node/firewall.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -362,6 +363,7 @@ static void sweep(struct loop_timer *t)
 
 	if (n->registered && view_begin(n->view, &now, &e) == 0) {
 		recover_sweep(n, &now);
+		firewall_sweep(n, &now);
 		copies_sweep(n, &now);
 		ips_look(n, &now);
 		net_sweep(n, &now);                   /* those of an account that was removed */

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "codec/sha256.h"
 #include "image/address.h"
+#include "node/firewall.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -101,7 +102,7 @@ bool net_later(struct node_role *n, struct view_txn *t, const struct container *
 	for (size_t i = 0; i < c->endpoints.n; i++)
 		if (!made_in_turn(n, t, c->account, c->endpoints.v[i].network_id))
 			return true;
-	return false;
+	return firewall_later(n, t, c->account);
 }
 
 /* --- containers on other nodes --------------------------------------------------------------------------- */
@@ -254,6 +255,10 @@ static int far_container(struct node_role *n, struct view_txn *t, const struct h
 			node_command(n, c->account, CMD_NETWORK_SELF, by_id_fields, &(struct by_id){ gw[i]->network_id }, self_done, n);
 			return 0;
 		}
+	}
+	if (firewall_prepare(n, t, c, e)) {
+		n->far_again = true;
+		return -1;
 	}
 	for (size_t i = 0; i < c->ports.n; i++) {
 		struct overlay_port of_one[2];

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/version.h"
 #include "model/failover.h"
+#include "node/firewall.h"
 #include "os/fd.h"
 #include "store/restored.h"
 
@@ -111,7 +112,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	spec_make(a, c, s);
 	files_as_ours(n, a, &s->ulimits);
 	cpusets_assign(n, a, c, s);
-	if (spec_join(n, t, a, c, s, e) || net_prepare(n, t, c, e))   /* its directories are made by the child: the disk may take long */
+	if (spec_join(n, t, a, c, s, e) || net_prepare(n, t, c, e) || firewall_prepare(n, t, c, e))   /* its directories are made by the child: the disk may take long */
 		return -1;
 	for (size_t i = 0; i < c->ports.n; i++) {
 		const struct published_port *p = &c->ports.v[i];

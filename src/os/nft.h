@@ -15,6 +15,7 @@
 #define OS_NFT_H
 
 #include "base/map.h"
+#include "base/ranges.h"
 #include "os/netlink.h"
 
 enum nft_family { NFT_IPV4 = 2, NFT_BRIDGE = 7, NFT_IPV6 = 10 };
@@ -109,6 +110,15 @@ void nft_in_set_arp(struct nft *n, const char *set, bool frame); /* of the ARP b
 void nft_neighbour(struct nft *n, uint8_t type, bool option);
 /* As nft_in_set_ip, with NFT_KEY_IP6: of the frame and its IPv6 header; of a neighbour's message: the MAC in its option, its target. */
 void nft_in_set_ip6(struct nft *n, const char *set, bool option_mac, bool target);
+
+/* Ranges of a header field. The last two follow nft_l4proto. */
+enum nft_field { NFT_SADDR, NFT_DADDR, NFT_DPORT, NFT_ICMP_TYPE_CODE };
+void nft_interval_set(struct nft *n, const char *name, enum nft_field f, struct range_set merged); /* not inside a rule */
+void nft_field_in(struct nft *n, enum nft_field f, enum nft_cmp c, const char *set);
+void nft_field_range(struct nft *n, enum nft_field f, enum nft_cmp c, const struct wide_range *r);
+
+void nft_ct_marked(struct nft *n, uint32_t bits);
+void nft_ct_mark_set(struct nft *n, uint32_t mark);
 
 void nft_verdict(struct nft *n, enum nft_end v);
 void nft_reject(struct nft *n);                                  /* ICMP port unreachable: the kernel sends few of them */

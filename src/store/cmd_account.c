@@ -2,6 +2,7 @@
 #include "codec/rec.h"
 #include "sched/limits.h"
 #include "store/cmd.h"
+#include "store/cmd_firewall.h"
 
 #include <errno.h>
 
@@ -134,6 +135,8 @@ COMMAND(cmd_account_rm)
 		return -1;
 	if (keys.n)
 		return err_set(e, EBUSY, "account %.*s still has containers", STR_ARG(login));
+	if (txn_del_all(c->t, key_prefix(c->a, KEY_FWRULE, login, STR_NONE), e))
+		return -1;
 	more = drop_things(c, login, e);
 	if (more < 0)
 		return -1;

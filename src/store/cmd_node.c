@@ -2,6 +2,7 @@
  * container that is gone. Facts of one report are taken in the order of struct node_report. */
 #include "base/map.h"
 #include "codec/rec.h"
+#include "store/cmd_firewall.h"
 #include "store/failover.h"
 
 #include <errno.h>
@@ -251,6 +252,7 @@ int container_forget(struct command_env *c, struct container *ct, struct err *e)
 	if (txn_get_raw(c->t, name, &holder, e) == 1 && str_eq(holder, ct->id) && txn_del(c->t, name, e))
 		return -1;
 	return txn_del(c->t, key_make(c->a, "C", ct->id, STR_NONE, STR_NONE), e) ||
+	       firewall_guard(c, ct, false, e) ||
 	       txn_del(c->t, key_make(c->a, "w", ct->node, ct->id, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "h", ct->account, ct->id, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "c", ct->account, ct->id, STR_NONE), e) ||

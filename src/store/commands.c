@@ -4,6 +4,7 @@
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/cmd.h"
+#include "store/cmd_firewall.h"
 #include "store/cmd_link.h"
 #include "store/failover.h"
 
@@ -35,6 +36,9 @@ static const struct command_def commands[] = {
 	CMD(CMD_CONTAINER_UPDATED, container_updated, cmd_container_updated),
 	CMD(CMD_CONTAINER_EVENT,   container_event,  cmd_container_event),
 	NODE_CMD(CMD_CONTAINER_PROBE, container_probe, cmd_container_probe),
+	CMD(CMD_FWRULE_PUT,        fwrule_put,       cmd_fwrule_put),
+	CMD(CMD_FWRULE_REMOVE,     by_id,            cmd_fwrule_remove),
+	CMD(CMD_FIREWALL_SET,      firewall_set,     cmd_firewall_set),
 	CMD(CMD_EXEC_CREATE,       exec,             cmd_exec_create),
 	NODE_CMD(CMD_EXEC_REPORT,  exec,             cmd_exec_report),
 	NODE_CMD(CMD_NODE_REPORT,  node_report,      cmd_node_report),

@@ -342,7 +342,7 @@ void apitable_markdown(struct buf *b)
 	for (const struct endpoint *p = docker_endpoints; p->method; p++) {
 		const char *answer = answer_of(p);
 
-		if (p->flags & ADMIN)
+		if (str_starts(str_of(p->path), STR("/triton/")))
 			continue;
 		buf_printf(b, "| `%s %s`%s | ", method_name(p->method), p->path, body_of(p) ? " (body: below)" : "");
 		if (answer) {
@@ -385,7 +385,7 @@ void apitable_json(struct buf *b)
 		struct cell c = { .b = b };
 		size_t k = 0;
 
-		if (p->flags & ADMIN)
+		if (str_starts(str_of(p->path), STR("/triton/")))
 			continue;
 		buf_printf(b, "%s{\"method\":\"%s\",\"path\":\"%s\",\"options\":[", n++ ? ",\n" : "", method_name(p->method), p->path);
 		while (rest.n && str_next(&rest, ' ', &name))

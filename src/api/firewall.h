@@ -1,0 +1,22 @@
+/* Operations on the caller's firewall. Changes return when they are committed; each node applies
+ * them as it learns of them. */
+#ifndef API_FIREWALL_H
+#define API_FIREWALL_H
+
+#include "api/api.h"
+#include "model/firewall.h"
+
+int api_fwrules(struct req *r, struct fwrules *out, struct err *e);
+
+/* `ref` and q->id are an id or a unique prefix of one. ENOENT; EINVAL when ambiguous. */
+int api_fwrule_find(struct req *r, struct str ref, struct fwrule *out, struct err *e);
+int api_fwrule_put(struct req *r, struct fwrule_put *q, struct fwrule *out, struct err *e);
+int api_fwrule_remove(struct req *r, struct str ref, struct err *e);
+
+int api_firewall_set(struct req *r, const struct container *c, bool enabled, struct err *e);
+
+/* Containers whose firewall is on; with a rule, only those that it names. */
+int api_guarded(struct req *r, const struct fwrule *rule, struct guarded_containers *out,
+                struct err *e);
+
+#endif

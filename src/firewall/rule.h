@@ -1,0 +1,25 @@
+/* The firewall rule language of Triton, as npm's fwrule 2.1.1 reads and prints it. The grammar is
+ * in docs/firewall.md. Pure. */
+#ifndef FIREWALL_RULE_H
+#define FIREWALL_RULE_H
+
+#include "model/firewall.h"
+
+#define FWRULE_TEXT_MAX 4096 /* bytes, as typed and as printed */
+#define FWRULE_LIST_MAX 24   /* targets of one side; ports or types */
+
+struct fw_protocol {
+	const char *name;
+	uint32_t number;
+};
+extern const struct fw_protocol fw_protocols[]; /* ends with name NULL */
+
+bool fw_is_icmp(uint32_t protocol);
+
+/* Targets and ports come out sorted, and may point into `text`. EINVAL names the column. */
+int fwrule_parse(struct arena *a, struct str text, struct fw_match *out, struct err *e);
+
+/* The canonical text. Empty if it would exceed FWRULE_TEXT_MAX, which fwrule_parse rules out. */
+struct str fwrule_format(struct arena *a, const struct fw_match *m);
+
+#endif

@@ -1,0 +1,67 @@
+#include "os/bridge_filter.h"
+
+#include "os/netns.h"
+#include "os/nlmsg.h"
+
+#include <errno.h>
+#include <linux/if_link.h>
+#include <linux/rtnetlink.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+static bool present(void)
+{
+	return access("/proc/sys/net/bridge/bridge-nf-call-iptables", F_OK) == 0;
+}
+
+/* No netlink request makes the kernel load this module by itself. */
+int bridge_filter_load(struct err *e)
+{
+	char *argv[] = { "/sbin/modprobe", "-q", "br_netfilter", NULL }, *env[] = { NULL };
+	pid_t pid;
+
+	if (present())
+		return 0;
+	if (posix_spawn(&pid, argv[0], NULL, NULL, argv, env) == 0)
+		waitpid(pid, NULL, 0);
+	if (present())
+		return 1;
+	return err_set(e, ENOSYS,
+	               "the node's kernel cannot filter between containers; "
+	               "an operator must load the module br_netfilter");
+}
+
+int bridge_filter_default_off(int netns, struct err *e)
+{
+	int back = netns_enter(netns, e);
+	bool failed;
+
+	if (back < 0)
+		return -1;
+	failed = netns_sysctl("bridge/bridge-nf-call-iptables", "0", true, e) ||
+	         netns_sysctl("bridge/bridge-nf-call-ip6tables", "0", true, e) ||
+	         netns_sysctl("bridge/bridge-nf-call-arptables", "0", true, e);
+	netns_leave(back);
+	return failed ? -1 : 0;
+}
+
+int bridge_filter_set(int netns, int bridge_index, bool on, struct err *e)
+{
+	struct ifinfomsg h = { .ifi_index = bridge_index };
+	auto_netlink nl = NETLINK_INIT;
+	struct nlattr *info, *data;
+	struct nl_msg *m;
+
+	if (netlink_open(&nl, netns, e))
+		return -1;
+	m = netlink_request(&nl, RTM_NEWLINK, 0, &h, sizeof h, "set filtering of the bridge");
+	info = nla_nest_start(m, IFLA_LINKINFO);
+	nla_put_string(m, IFLA_INFO_KIND, "bridge");
+	data = nla_nest_start(m, IFLA_INFO_DATA);
+	nla_put_u8(m, IFLA_BR_NF_CALL_IPTABLES, on);
+	nla_put_u8(m, IFLA_BR_NF_CALL_IP6TABLES, on);
+	nla_nest_end(m, data);
+	nla_nest_end(m, info);
+	return netlink_commit(&nl, e);
+}

@@ -1,0 +1,192 @@
+#include "tool/fwrule.h"
+
+#include "codec/json.h"
+#include "firewall/select.h"
+#include "tool/admin.h"
+#include "tool/table.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define RULES      "/triton/v1/firewall/rules"
+#define CONTAINERS "/triton/v1/firewall/containers"
+
+const char fwrule_usage[] =
+	"usage: triton fwrule add 'RULE' [DESCRIPTION]\n"
+	"       triton fwrule list\n"
+	"       triton fwrule remove ID\n"
+	"       triton fwrule disable ID\n"
+	"       triton fwrule enable ID\n"
+	"       triton fwrule guard CONTAINER      turn its firewall on\n"
+	"       triton fwrule unguard CONTAINER    turn it off\n"
+	"       triton fwrule containers [ID]      guarded containers, or those of one rule\n"
+	"\n"
+	"Rules apply to guarded containers: docker run --label " LABEL_FIREWALL "=on.\n"
+	"These accept only ping, their published ports and what a rule allows.\n"
+	"A tag is a label. For example:\n"
+	"\n"
+	"  FROM tag web TO tag role = db ALLOW tcp PORT 5432\n"
+	"  FROM subnet 192.0.2.0/24 TO all vms ALLOW udp PORTS 53, 8000-8100\n"
+	"  FROM all vms TO any BLOCK tcp PORT 25 PRIORITY 10\n";
+
+const struct option fwrule_options[] = {
+	OPTION_VALUE(admin, as, "as", 0, "LOGIN",
+	             "the account, if several are set up or this is a node"),
+	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR",
+	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
+	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
+	OPTION_END,
+};
+
+/* With --json, also prints the answer. */
+static int call(struct admin *c, const char *method, struct str path, struct str body,
+                struct str *answer, struct err *e)
+{
+	const char *query = str_find(path, '?') < 0 ? "?account=" : "&account=";
+
+	if (c->owner)
+		path = admin_path(c, arena_printf(&c->arena, "%s%s", path.p, query).p, c->owner,
+		                  "");
+	if (admin_call(c, method, path, body, answer, e))
+		return -1;
+	if (c->json)
+		admin_puts(*answer);
+	return 0;
+}
+
+static int guarded(struct admin *c, const char *rule, struct guarded_containers *out, struct err *e)
+{
+	struct str path = rule ? admin_path(c, CONTAINERS "?rule=", rule, "") : STR(CONTAINERS);
+	struct str answer;
+
+	if (call(c, "GET", path, STR_NONE, &answer, e))
+		return -1;
+	return json_decode_list(&c->arena, answer, guarded_container_fields, sizeof *out->v, out,
+	                        e);
+}
+
+static int add(struct admin *c, char **word, struct err *e)
+{
+	struct fwrule_put q = { .text = str_of(word[0]),
+		                .description = str_of(word[1]),
+		                .enabled = true };
+	struct guarded_containers named = { 0 };
+	auto_buf body = BUF_INIT(1 << 20);
+	struct fwrule rule = { 0 };
+	struct str answer;
+
+	json_encode(&body, fwrule_put_fields, &q);
+	if (call(c, "POST", STR(RULES), buf_as_str(&body), &answer, e) ||
+	    json_decode(&c->arena, answer, fwrule_fields, &rule, e))
+		return -1;
+	if (c->json)
+		return 0;
+	admin_puts(table_clean(&c->arena, rule.id));
+	if (guarded(c, arena_cstr(&c->arena, rule.id), &named, e) == 0 && !named.n)
+		fputs("triton fwrule: the rule names no guarded container yet; use docker run "
+		      "--label " LABEL_FIREWALL "=on, or triton fwrule guard CONTAINER\n",
+		      stderr);
+	return 0;
+}
+
+static int by_text(const void *x, const void *y)
+{
+	return str_cmp(((const struct fwrule *)x)->text, ((const struct fwrule *)y)->text);
+}
+
+static int list(struct admin *c, char **word, struct err *e)
+{
+	struct table t = table_make(&c->arena, "ID|ENABLED|RULE|DESCRIPTION");
+	struct fwrules all = { 0 };
+	struct str answer;
+
+	(void)word;
+	if (call(c, "GET", STR(RULES), STR_NONE, &answer, e) ||
+	    json_decode_list(&c->arena, answer, fwrule_fields, sizeof *all.v, &all, e))
+		return -1;
+	if (all.n)
+		qsort(all.v, all.n, sizeof *all.v, by_text);
+	for (size_t i = 0; i < all.n; i++) {
+		table_cell(&t, str_head(all.v[i].id, 8));
+		table_cell(&t, all.v[i].enabled ? STR("yes") : STR("no"));
+		table_cell(&t, all.v[i].text);
+		table_cell(&t, all.v[i].description);
+	}
+	if (!c->json)
+		table_print(&t, stdout);
+	return 0;
+}
+
+static int containers(struct admin *c, char **word, struct err *e)
+{
+	struct table t = table_make(&c->arena, "NAME|UUID");
+	struct guarded_containers all = { 0 };
+
+	if (guarded(c, word[0], &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		table_cell(&t, all.v[i].name);
+		table_cell(&t, fw_container_uuid(&c->arena, all.v[i].id));
+	}
+	if (!c->json)
+		table_print(&t, stdout);
+	return 0;
+}
+
+/* Prints the name on success, as docker does. */
+static int change(struct admin *c, const char *method, const char *prefix, const char *name,
+                  const char *suffix, struct err *e)
+{
+	struct str answer;
+
+	if (!*name)
+		return err_set(e, EINVAL, "the id or name is empty");
+	if (call(c, method, admin_path(c, prefix, name, suffix), STR_NONE, &answer, e))
+		return -1;
+	if (!c->json)
+		puts(name);
+	return 0;
+}
+
+static int remove_rule(struct admin *c, char **word, struct err *e)
+{
+	return change(c, "DELETE", RULES "/", word[0], "", e);
+}
+
+static int enable(struct admin *c, char **word, struct err *e)
+{
+	return change(c, "PUT", RULES "/", word[0], "/enabled", e);
+}
+
+static int disable(struct admin *c, char **word, struct err *e)
+{
+	return change(c, "DELETE", RULES "/", word[0], "/enabled", e);
+}
+
+static int guard(struct admin *c, char **word, struct err *e)
+{
+	return change(c, "PUT", CONTAINERS "/", word[0], "", e);
+}
+
+static int unguard(struct admin *c, char **word, struct err *e)
+{
+	return change(c, "DELETE", CONTAINERS "/", word[0], "", e);
+}
+
+int tool_fwrule(int argc, char **argv)
+{
+	static const struct admin_verb verbs[] = {
+		{ "add", 1, add, ADMIN_OPTIONAL_WORD },
+		{ "list", 0, list, 0 },
+		{ "remove", 1, remove_rule, 0 },
+		{ "enable", 1, enable, 0 },
+		{ "disable", 1, disable, 0 },
+		{ "guard", 1, guard, 0 },
+		{ "unguard", 1, unguard, 0 },
+		{ "containers", 0, containers, ADMIN_OPTIONAL_WORD },
+		{ 0 },
+	};
+
+	return admin_verbs("fwrule", fwrule_options, verbs, argc, argv);
+}
