@@ -13,6 +13,7 @@
 #include "role/state.h"
 #include "role/watchdog.h"
 #include "tool/applet.h"
+#include "tool/bill.h"
 #include "tool/commands.h"
 #include "tool/fwrule.h"
 #include "tool/recover.h"
@@ -48,6 +49,8 @@ static const struct applet applets[] = {
 	{ "datacenter", tool_datacenter, "settings of the whole data center", datacenter_usage, datacenter_options, false },
 	{ "package", tool_package, "the sizes that containers can have", package_usage, package_options, false },
 	{ "usage",   tool_usage,   "what accounts used, to look at or to bill from", usage_usage, usage_options, false },
+	{ "bill",    tool_bill,    "what containers cost, by the minute", bill_usage, bill_options, false },
+	{ "billing", tool_billing, "the currency and the price list", billing_usage, billing_options, false },
 	{ "backup",  tool_backup,  "the state of the data center as a file", backup_usage, backup_options, false },
 	{ "restore", tool_restore, "a new data directory from such a file", restore_usage, restore_options, false },
 	{ "recover", tool_recover, "make a survivor the only voter when the majority is gone", recover_usage, recover_options, false },

@@ -233,7 +233,8 @@ static void charge(struct meter *m, struct meter_item *i, const struct run_figur
 		e->cpu_ns = run->cpu_ns ? run->cpu_ns : e->cpu_ns;
 		e->nets = run->nets.n ? run->nets : e->nets;
 	}
-	e->charged.ns = m->now_ns;
+	if (run->ended.ns || run->known)
+		e->charged.ns = m->now_ns;
 	e->ended = ended;
 }
 

@@ -1,6 +1,7 @@
 /* The doors of the Docker API, one line each, with the options of the query that the handler sees.
  * `make api-table` writes this into docs/api.md. */
 #include "admin/admin.h"
+#include "admin/billing.h"
 #include "admin/firewall.h"
 #include "docker/docker.h"
 
@@ -158,6 +159,10 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/triton/v1/packages",                   admin_package_add,     ADMIN, "" },
 	{ DELETE, "/triton/v1/packages/{name}",            admin_package_remove,  ADMIN, "" },
 	{ GET,    "/triton/v1/usage",                      admin_usage,           ADMIN, "account from to" },
+	{ GET,    "/triton/v1/bill",                       admin_bill,            0, "account month from to" },
+	{ GET,    "/triton/v1/prices",                     admin_prices,          0, "" },
+	{ POST,   "/triton/v1/prices",                     admin_price_set,       ADMIN, "" },
+	{ PUT,    "/triton/v1/currency",                   admin_currency_set,    ADMIN, "code" },
 	{ GET,    "/triton/v1/status",                     admin_status,          ADMIN | STALE_OK, "local" },
 	{ GET,    "/triton/v1/roles",                      admin_roles,           ADMIN | STALE_OK, "node" },
 	{ GET,    "/triton/v1/log",                        admin_log,             ADMIN | STALE_OK, "node follow tail" },

@@ -25,6 +25,7 @@ const char *command_name(int cmd)
 		[CMD_LINK_REMOVE] = "link.remove", [CMD_START_REFUSED] = "container.start_refused",
 		[CMD_NETWORK_DISCONNECT] = "network.disconnect", [CMD_CLUSTER_INIT] = "cluster.init",
 		[CMD_NETWORK_SELF] = "network.self", [CMD_USAGE_PUT] = "usage.put",
+		[CMD_BILLING_PRICE] = "billing.price", [CMD_BILLING_CURRENCY] = "billing.currency", [CMD_BILLING_CLOSE] = "billing.close",
 		[CMD_IMAGE_HOLDINGS] = "image.holdings", [CMD_DATACENTER_SET] = "datacenter.set",
 		[CMD_POOL_ADD] = "pool.add", [CMD_POOL_REMOVE] = "pool.remove", [CMD_POOL_REPORT] = "pool.report",
 		[CMD_PACKAGE_ADD] = "package.add", [CMD_PACKAGE_REMOVE] = "package.remove",
@@ -163,6 +164,7 @@ const struct field node_report_fields[] = {
 	FIELD(32, node_report, failed_endpoint, "failed_endpoint", 0),
 	FIELD(33, node_report, overdue,      "overdue",      0),
 	FIELD(34, node_report, unseen,       "unseen",       0),
+	FIELD(45, node_report, last_seen,    "last_seen",    0),
 	FIELD(38, node_report, busy_port,    "busy_port",    0),
 	FIELD_END
 };

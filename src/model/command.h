@@ -109,6 +109,9 @@ enum command {
 	CMD_DATACENTER_SET    = 75, /* datacenter_settings. Operators. EPERM while a node runs an older release */
 	CMD_PACKAGE_ADD       = 71, /* package -> package, what is 0 filled in. Operators. EEXIST "package X exists" */
 	CMD_PACKAGE_REMOVE    = 72, /* by_name. Operators. Containers keep what they have; EPERM the default one */
+	CMD_BILLING_PRICE     = 77, /* price_text -> price_text. Operators. Replaces the prices from that day on; EBUSY in a closed month */
+	CMD_BILLING_CURRENCY  = 78, /* by_name. Operators. For all open months */
+	CMD_BILLING_CLOSE     = 79, /* billing_close: makes the bills before that day final, if they are due */
 
 	/* usage_put, from a node: what its containers used since its last roll-up, by account, hour and package. Counted once: `seq` grows
 	 * with each roll-up, and one that was seen already changes nothing. EPERM while a node's build does not know the totals' records */
@@ -167,6 +170,7 @@ struct node_report {
 	int64_t    pid, exit_code, error_code;
 	bool       oom_killed, overdue;               /* overdue: a stop's time was over, so it was killed */
 	bool       unseen;                            /* nobody knows how it ended: the machine went down */
+	struct field_time last_seen;                  /* with `unseen`: it still ran then; 0: not known */
 	struct str error;
 	struct field_time started, finished;
 	struct health health;                         /* status "": this report does not tell */

@@ -1,6 +1,7 @@
 #include "model/keys.h"
 
 #include "model/account.h"
+#include "model/billing.h"
 #include "model/failover.h"
 #include "model/firewall.h"
 #include "model/health.h"
@@ -47,6 +48,10 @@ const struct key_kind key_kinds[] = {
 	{ "Y/", "usage-hour",      usage_total_fields, sizeof(struct usage_total) },
 	{ "y/", "usage-day",       usage_total_fields, sizeof(struct usage_total) },
 	{ "U/", "usage-seen",      usage_seen_fields,  sizeof(struct usage_seen) },
+	{ KEY_TALLY, "tally",      tally_fields,       sizeof(struct tally) },
+	{ KEY_CHARGE, "charge",    charge_fields,      sizeof(struct charge) },
+	{ KEY_PRICES, "prices",    price_history_fields, sizeof(struct price_history) },
+	{ KEY_BILLING, "billing",  billing_fields,     sizeof(struct billing) },
 	{ "e/", "event",           event_fields,       sizeof(struct event) },
 	{ "m/cluster", "cluster",  cluster_fields,     sizeof(struct cluster) },
 	{ "m/", "meta",            NULL, 0 },

@@ -15,6 +15,7 @@ const struct field node_room_fields[] = {
 	FIELD(5, node_room, containers,  "containers", 0),
 	FIELD(6, node_room, drained,     "drained",    0),
 	FIELD(7, node_room, lost,        "lost",       0),
+	FIELD(8, node_room, lost_since,  "lost_since", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(node_room, unknown),
 	FIELD_END
 };

@@ -14,6 +14,7 @@ struct node_room {
 	struct amounts elastic;                       /* ... to those of the default package: may be promised several times */
 	int64_t        containers;
 	bool           drained, lost;                 /* as struct node says; then it is in no list of candidates */
+	struct field_time lost_since;                 /* while it is lost, its containers are billed up to this time */
 	struct str     unknown;
 };
 extern const struct field node_room_fields[];

@@ -9,6 +9,7 @@
 #include "ipc/msg.h"
 #include "model/failover.h"
 #include "node/firewall.h"
+#include "node/meter.h"
 #include "os/fd.h"
 #include "os/proc.h"
 
@@ -177,6 +178,7 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 	}
 	r.removed = l->leaving = (l->rec.host.auto_remove && l->rec.start_gen == ev->gen) || l->rec.want == WANT_REMOVED;
 	usage_ended(l, ev, r.removed);
+	r.last_seen.ns = seen ? 0 : meter_last_seen(l->n->usage.dir, l->id);
 	if (r.removed)
 		shim_finished(l);                     /* it goes while the report is on its way */
 	report_send(l->n, l, &r);

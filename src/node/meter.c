@@ -62,6 +62,19 @@ int meter_last_write(int dir, const struct meter_last *l, struct err *e)
 	return path_write(dir, "last", buf_as_str(&b), 0600, true, e);
 }
 
+int64_t meter_last_seen(int dir, struct str id)
+{
+	auto_arena a = ARENA_INIT;
+	struct meter_last last;
+	struct err ignored;
+
+	meter_last_read(&a, dir, &last, &ignored);
+	for (size_t i = 0; i < last.entries.n; i++)
+		if (str_eq(last.entries.v[i].id, id))
+			return last.entries.v[i].charged.ns;
+	return 0;
+}
+
 struct tick {
 	struct node_role *n;
 	struct arena     *a;

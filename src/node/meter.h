@@ -18,6 +18,7 @@ extern const struct field meter_said_fields[];
 void meter_facts(const struct container *c, struct usage_facts *out);    /* borrows from c */
 int  meter_last_read(struct arena *a, int dir, struct meter_last *out, struct err *e); /* 1; 0: there is none, or a damaged one, as `e` says; -1 */
 int  meter_last_write(int dir, const struct meter_last *l, struct err *e);
+int64_t meter_last_seen(int dir, struct str id);      /* the time of the last record in which it ran, or 0 */
 /* In a freshly forked child: read the figures, write the records, say what is to be told. Journals below `journal` are closed. */
 _Noreturn void meter_child(struct node_role *n, int dir, int64_t journal, bool now, int say);
 

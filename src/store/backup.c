@@ -246,6 +246,8 @@ static int lost_room(struct restore *r, struct str key, struct str val, struct e
 
 	if (rec_decode(&r->a, arena_str(&r->a, val), node_room_fields, &n, e))
 		return err_wrap(e, "%.*s", STR_ARG(key));
+	if (!n.lost)
+		n.lost_since.ns = r->made_ns;
 	n.lost = true;
 	return snap_add(&r->w, key, rec_encode_arena(&r->a, node_room_fields, &n), e);
 }

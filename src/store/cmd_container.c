@@ -3,6 +3,7 @@
 #include "store/cmd.h"
 #include "store/cmd_firewall.h"
 #include "store/failover.h"
+#include "store/ledger.h"
 
 #include <errno.h>
 
@@ -25,7 +26,7 @@ int container_save(struct command_env *c, const struct container *ct, struct err
 	struct str work = key_make(c->a, "w", ct->node, ct->id, STR_NONE), val = ct->account;
 	size_t written = txn_set(c->t).n;
 
-	if (txn_put(c->t, key_make(c->a, "c", ct->account, ct->id, STR_NONE), container_fields, ct, e))
+	if (ledger_container_changed(c, ct, e) || txn_put(c->t, key_make(c->a, "c", ct->account, ct->id, STR_NONE), container_fields, ct, e))
 		return -1;
 	if (container_settled(ct))
 		return txn_del(c->t, work, e);

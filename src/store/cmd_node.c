@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "store/cmd_firewall.h"
 #include "store/failover.h"
+#include "store/ledger.h"
 
 #include <errno.h>
 
@@ -166,6 +167,8 @@ static int exited(struct command_env *c, struct container *ct, const struct node
 	if (!container_is_running(ct) || r->gen != ct->gen)
 		return 0;
 	ct->oom_killed = r->oom_killed;
+	if (r->unseen && ledger_container_interrupted(c, ct, r->last_seen.ns, e))
+		return -1;
 	if ((r->overdue && kill_event(c, ct, 9, e)) || container_died(c, ct, r->exit_code, r->finished.ns, e))
 		return -1;
 	if (ct->move && container_moves(ct))
@@ -248,6 +251,8 @@ int container_forget(struct command_env *c, struct container *ct, struct err *e)
 			return -1;
 	}
 	if (execs_drop(c, ct, e) || drop_volumes(c, ct, e) || free_all(c, ct, e) || place_book(c, ct, -1, e))
+		return -1;
+	if (ledger_container_removed(c, ct, e))
 		return -1;
 	if (txn_get_raw(c->t, name, &holder, e) == 1 && str_eq(holder, ct->id) && txn_del(c->t, name, e))
 		return -1;

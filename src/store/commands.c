@@ -7,6 +7,7 @@
 #include "store/cmd_firewall.h"
 #include "store/cmd_link.h"
 #include "store/failover.h"
+#include "store/ledger.h"
 
 #include <errno.h>
 
@@ -69,6 +70,9 @@ static const struct command_def commands[] = {
 	CMD(CMD_DATACENTER_SET,    datacenter_settings, cmd_datacenter_set),
 	CMD(CMD_PACKAGE_ADD,       package,          cmd_package_add),
 	CMD(CMD_PACKAGE_REMOVE,    by_name,          cmd_package_remove),
+	CMD(CMD_BILLING_PRICE,     price_text,       cmd_billing_price),
+	CMD(CMD_BILLING_CURRENCY,  by_name,          cmd_billing_currency),
+	CMD(CMD_BILLING_CLOSE,     billing_close,    cmd_billing_close),
 	NODE_CMD(CMD_USAGE_PUT,    usage_put,        cmd_usage_put),
 	NODE_CMD(CMD_CLUSTER_INIT, cluster_init,     cmd_cluster_init),
 	{ 0 }

@@ -8,6 +8,7 @@
 #include "sched/place.h"
 #include "sched/rules.h"
 #include "store/cmd.h"
+#include "store/ledger.h"
 #include "store/project.h"
 
 #include <errno.h>
@@ -155,6 +156,8 @@ int place_node_changed(struct command_env *c, const struct node *node, struct er
 	n.has = (struct amounts){ node->memory, node->cpus * 1000000000, node->disk };
 	n.drained = str_is(node->availability, "drain");
 	n.lost = str_is(node->state, "lost");
+	if (n.lost != before.lost && ledger_node_changed(c, &n, e))
+		return -1;
 	if (!had && recount(c, &n, e))
 		return -1;
 	return room_save(c, had ? &before : NULL, &n, e);

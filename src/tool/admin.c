@@ -225,6 +225,8 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes neither --key nor --operator", v->name);
 	if ((c.size.swap || c.size.cpus || c.size.disk || c.size.pids || c.size.io_weight) && !(v->flags & ADMIN_TAKES_SIZE))
 		return usage(command, "%s takes no size", v->name);
+	if ((c.price.stopped || c.price.from) && !(v->flags & ADMIN_TAKES_PRICE))
+		return usage(command, "%s takes neither --stopped nor --from", v->name);
 	if ((c.limits.containers || c.limits.memory || c.limits.disk) && !(v->flags & ADMIN_TAKES_LIMITS))
 		return usage(command, "%s takes no limits", v->name);
 	if (c.force && !(v->flags & ADMIN_TAKES_FORCE))

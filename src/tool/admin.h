@@ -19,6 +19,7 @@ struct admin {                                        /* zeroed */
 	bool        old;                              /* what the instance says may be; the user was told */
 	struct { const char *swap, *cpus, *disk, *pids, *io_weight; } size; /* of a package, likewise */
 	struct { const char *containers, *memory, *disk; } limits; /* of an account */
+	struct { const char *stopped, *from; } price; /* of a package */
 	struct arena arena;                           /* until the process ends */
 	struct http_client http;
 	struct tls_identity *identity;
@@ -43,6 +44,7 @@ enum admin_flag {
 	ADMIN_TAKES_KEY = 1, ADMIN_TAKES_OPERATOR = 2,
 	ADMIN_OPTIONAL_WORD = 4,                      /* one word more may follow; NULL when absent */
 	ADMIN_TAKES_FORCE = 8, ADMIN_TAKES_SIZE = 16, ADMIN_TAKES_LIMITS = 32,
+	ADMIN_TAKES_PRICE = 128,
 };
 
 /* Read flags and words of argv, run the verb, print a failure. Returns the exit status: 0, 1, or 2 (wrong usage). The table

@@ -5,13 +5,16 @@
 
 #include "codec/json.h"
 #include "model/admin.h"
+#include "model/billing.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 const char package_usage[] =
 	"usage: triton package list\n"
 	"       triton package add NAME MEMORY     what no flag says follows from the memory\n"
 	"       triton package remove NAME         containers keep what they have\n"
+	"       triton package price NAME PRICE    per hour of running, such as 0.026\n"
 	"\n"
 	"docker run -m 3g takes the smallest package that has as much; --label com.joyent.package=NAME takes that one.\n"
 	"Sizes are written as 512m, 96g or 2t.\n";
@@ -22,6 +25,8 @@ const struct option package_options[] = {
 	OPTION_VALUE(admin, size.disk, "disk", 0, "SIZE", "add: what a container may write, where there are disk quotas"),
 	OPTION_VALUE(admin, size.pids, "pids", 0, "N", "add: processes and threads"),
 	OPTION_VALUE(admin, size.io_weight, "io-weight", 0, "N", "add: 10 to 1000, its part of a busy disk"),
+	OPTION_VALUE(admin, price.stopped, "stopped", 0, "PRICE", "price: per hour of a container that does not run (default 0)"),
+	OPTION_VALUE(admin, price.from, "from", 0, "DAY", "price: today, or a day (UTC) such as 2026-11-01 (default tomorrow)"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -90,12 +95,35 @@ static int package_remove(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
+static int package_price(struct admin *c, char **word, struct err *e)
+{
+	struct price_text p = { .package = str_of(word[0]), .running = str_of(word[1]),
+		.stopped = str_of(c->price.stopped), .from = str_of(c->price.from) };
+	auto_buf body = BUF_INIT(1 << 20);
+	struct str answer;
+
+	if ((p.stopped.p && !p.stopped.n) || (p.from.p && !p.from.n))
+		return err_set(e, EINVAL, "--stopped and --from cannot be empty");
+	json_encode(&body, price_text_fields, &p);
+	if (admin_call(c, "POST", STR("/triton/v1/prices"), buf_as_str(&body), &answer, e) ||
+	    json_decode(&c->arena, answer, price_text_fields, &p, e))
+		return -1;
+	if (c->json)
+		admin_puts(answer);
+	else
+		printf("From %.*s 00:00 UTC, %s costs %.*s per hour running and %.*s stopped.\n%s",
+		       STR_ARG(p.from), word[0], STR_ARG(p.running), STR_ARG(p.stopped),
+		       c->price.from ? "" : "To include today, add --from today.\n");
+	return 0;
+}
+
 int tool_package(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "list",   0, package_list,   0 },
 		{ "add",    2, package_add,    ADMIN_TAKES_SIZE },
 		{ "remove", 1, package_remove, 0 },
+		{ "price",  2, package_price,  ADMIN_TAKES_PRICE },
 		{ 0 }
 	};
 

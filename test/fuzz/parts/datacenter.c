@@ -10,6 +10,7 @@
 #include "http/private.h"
 #include "image/manifest.h"
 #include "image/progress.h"
+#include "model/billing.h"
 #include "os/path.h"
 #include "runtime/top.h"
 #include "store/books.h"
@@ -107,6 +108,12 @@ void dc_check_books(const char *login)
 	HOLDS(memcmp(&kept, &counted, sizeof kept) == 0, "the books of %s are not what its records say", login);
 }
 
+/* Events and bills outlive their account. */
+static bool is_history(struct str key)
+{
+	return *key.p == 'e' || str_starts(key, STR(KEY_CHARGE)) || str_is(key, KEY_BILLING);
+}
+
 static struct pairs records(struct arena *a, struct str prefix, bool events)
 {
 	auto_view t = { 0 };
@@ -118,7 +125,7 @@ static struct pairs records(struct arena *a, struct str prefix, bool events)
 	MUST(view_begin(api.view, &t, &e), e);
 	MUST(view_scan(&t, &s, prefix, &e), e);
 	while (view_next(&s, &key, &val))
-		if (events || *key.p != 'e')
+		if (events || !is_history(key))
 			pairs_add(a, &all, arena_str(a, key), arena_str(a, val));
 	view_scan_end(&s);
 	return all;

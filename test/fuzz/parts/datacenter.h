@@ -38,7 +38,7 @@ void dc_exit(const struct container *c, int code);
 
 struct containers dc_containers(const char *login);
 void dc_check_books(const char *login);               /* what was kept up is what is counted anew (store/books.h) */
-struct pairs dc_state(struct arena *a);               /* keys and records, in order; no events */
+struct pairs dc_state(struct arena *a);               /* keys and records, in order; no events or bills */
 extern struct pairs dc_bobs_state;
 
 #endif

@@ -1,0 +1,67 @@
+/* See billing.h. */
+#include "admin/billing.h"
+
+#include "api/bill.h"
+#include "base/version.h"
+#include "billing/money.h"
+#include "billing/statement.h"
+
+int admin_bill(struct req *r, struct err *e)
+{
+	struct bill_request in = {
+		.account = req_query(r, "account"),
+		.month = req_query(r, "month"),
+		.from = req_query(r, "from"),
+		.to = req_query(r, "to"),
+	};
+	struct bill out;
+
+	return api_bill(r, &in, &out, e) ? -1 : reply(r, 200, bill_fields, &out, e);
+}
+
+static void list_history(struct arena *a, const struct price_history *h, struct price_list *l)
+{
+	for (size_t i = 0; i < h->prices.n; i++) {
+		l->prices.v = arena_more(a, l->prices.v, l->prices.n, sizeof(*l->prices.v));
+		l->prices.v[l->prices.n++] = price_describe(a, h->package, &h->prices.v[i]);
+	}
+}
+
+int admin_prices(struct req *r, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct price_histories all = { 0 };
+	struct price_list out = { 0 };
+	struct billing b = { 0 };
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || view_get(&t, a, STR(KEY_BILLING), billing_fields, &b, e) < 0 ||
+	    view_list(&t, a, STR(KEY_PRICES "/"), price_history_fields, sizeof(*all.v), &all, e))
+		return -1;
+	view_end(&t);
+	out.currency = currency_on(&b, INT64_MAX).code;
+	for (size_t i = 0; i < all.n; i++)
+		list_history(a, &all.v[i], &out);
+	return reply(r, 200, price_list_fields, &out, e);
+}
+
+int admin_price_set(struct req *r, struct err *e)
+{
+	struct price_text in = { 0 }, out = { 0 };
+
+	if (req_json(r, price_text_fields, &in, e) ||
+	    records_need(r, RECORDS_BILLING, "billing", e) ||
+	    api_command(r, CMD_BILLING_PRICE, price_text_fields, &in, price_text_fields, &out, e))
+		return -1;
+	return reply(r, 200, price_text_fields, &out, e);
+}
+
+int admin_currency_set(struct req *r, struct err *e)
+{
+	struct by_name in = { req_query(r, "code") };
+
+	if (records_need(r, RECORDS_BILLING, "billing", e) ||
+	    api_command(r, CMD_BILLING_CURRENCY, by_name_fields, &in, NULL, NULL, e))
+		return -1;
+	return admin_prices(r, e);
+}

@@ -1,0 +1,136 @@
+/* See bill.h. */
+#include "store/bill.h"
+
+#include "billing/statement.h"
+#include "billing/tally.h"
+#include "codec/rec.h"
+#include "model/account.h"
+#include "model/keys.h"
+#include "model/room.h"
+
+#include <errno.h>
+
+#define SCRATCH_KEPT (64 << 10)
+
+struct reader {
+	struct view_txn *t;
+	const struct bill_query *q;
+	struct account account; /* of q->login */
+	struct statement statement;
+	struct arena scratch; /* for one record */
+};
+
+typedef int visit_fn(struct reader *r, struct str key, struct str val, struct err *e);
+
+static int lookup(struct reader *r, const char *kind, struct str name, const struct field *f,
+                  void *out, struct err *e)
+{
+	struct str key = key_make(&r->scratch, kind, name, STR_NONE, STR_NONE);
+
+	return view_get(r->t, &r->scratch, key, f, out, e);
+}
+
+static int visit_charge(struct reader *r, struct str key, struct str val, struct err *e)
+{
+	struct charge c = { 0 };
+
+	if (rec_decode(&r->scratch, val, charge_fields, &c, e))
+		return err_wrap(e, "%.*s", STR_ARG(key));
+	if (r->q->former_holders || str_eq(c.item.account_id, r->account.id))
+		statement_add(&r->statement, &c);
+	return 0;
+}
+
+/* A container has no tally if it has not changed since an older release. */
+static int tally_read(struct reader *r, struct str key, struct str val, struct tally *out,
+                      struct err *e)
+{
+	struct str id = str_drop(key, (size_t)str_rfind(key, '/') + 1);
+	struct container c = { 0 };
+	struct account owner = { 0 };
+	int found = lookup(r, KEY_TALLY, id, tally_fields, out, e);
+
+	if (found)
+		return found < 0 ? -1 : 0;
+	if (rec_decode(&r->scratch, val, container_fields, &c, e) ||
+	    lookup(r, "a", c.account, account_fields, &owner, e) < 0)
+		return -1;
+	*out = tally_of(&c, owner.id);
+	return 0;
+}
+
+static int visit_container(struct reader *r, struct str key, struct str val, struct err *e)
+{
+	struct accrual x = {
+		.a = &r->scratch,
+		.billing = &r->statement.billing,
+		.now_ns = r->q->now_ns,
+	};
+	struct node_room room = { 0 };
+	struct tally t = { 0 };
+
+	if (tally_read(r, key, val, &t, e) ||
+	    lookup(r, "R", t.node, node_room_fields, &room, e) < 0)
+		return -1;
+	if (room.lost)
+		x.lost = (struct outage){ t.node, room.lost_since, { INT64_MAX } };
+	tally_settle(&t, &x);
+	for (size_t i = 0; i < x.charges.n; i++)
+		statement_add(&r->statement, &x.charges.v[i]);
+	return 0;
+}
+
+/* Visits the keys KIND/LOGIN/... from `first` on, or those of all logins. */
+static int scan(struct reader *r, const char *kind, struct str first, visit_fn *visit,
+                struct err *e)
+{
+	struct arena *a = r->statement.a;
+	struct str login = r->q->login, key, val;
+	struct str prefix =
+		login.n ? key_prefix(a, kind, login, STR_NONE) : arena_printf(a, "%s/", kind);
+	struct str from = login.n ? key_make(a, kind, login, first, STR_NONE) : prefix;
+	struct view_scan s;
+	int rc = 0;
+
+	if (view_scan_from(r->t, &s, prefix, from, e))
+		return -1;
+	while (rc == 0 && view_next(&s, &key, &val)) {
+		rc = visit(r, key, val, e);
+		arena_reset(&r->scratch, SCRATCH_KEPT);
+	}
+	view_scan_end(&s);
+	return rc;
+}
+
+static int account_read(struct reader *r, struct err *e)
+{
+	struct arena *a = r->statement.a;
+	struct str login = r->q->login, key = key_make(a, "a", login, STR_NONE, STR_NONE);
+
+	if (account_login_check(login, e) ||
+	    view_get(r->t, a, key, account_fields, &r->account, e) < 0)
+		return -1;
+	if (r->account.login.n || view_count(r->t, key_prefix(a, KEY_CHARGE, login, STR_NONE)))
+		return 0;
+	return err_set(e, ENOENT, "no account %.*s; `triton account list` shows all",
+	               STR_ARG(login));
+}
+
+int bill_read(struct view_txn *t, struct arena *a, const struct bill_query *q, struct bill *out,
+              struct err *e)
+{
+	struct reader r = { .t = t, .q = q, .statement = { .a = a, .period = q->period } };
+	struct statement *s = &r.statement;
+	bool failed;
+
+	if ((q->login.n && account_read(&r, e)) ||
+	    view_get(t, a, STR(KEY_BILLING), billing_fields, &s->billing, e) < 0 ||
+	    view_list(t, a, STR(KEY_PRICES "/"), price_history_fields, sizeof(*s->prices.v),
+	              &s->prices, e))
+		return -1;
+	failed = scan(&r, KEY_CHARGE, day_format(a, q->period.from), visit_charge, e) ||
+	         scan(&r, "c", STR(""), visit_container, e) || statement_finish(s, out, e);
+	statement_release(s);
+	arena_release(&r.scratch);
+	return failed ? -1 : 0;
+}
