@@ -148,7 +148,7 @@ pins: ## say which third-party sources have a newer version in Debian
 	@vendor/fetch --outdated
 
 dist-cache: $(VENDOR) ## build/cache.tar: the source packages, to build without a network
-	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude=cache/npm --exclude=cache/clients --exclude=cache/debian-rootfs.tar cache
+	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude='cache/usb-*' --exclude=cache/npm --exclude=cache/clients --exclude=cache/debian-rootfs.tar cache
 
 # --- tests ------------------------------------------------------------------------------------------
 
@@ -328,6 +328,15 @@ deb: ## install what is missing, build, write build/triton_VERSION_ARCH.deb
 	@packaging/deps build
 	@+$(MAKE) --no-print-directory $(JOBS) all
 	@packaging/deb $(VERSION) build
+
+.PHONY: usb usb-sources
+usb: ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
+	@packaging/deps build usb
+	@+$(MAKE) --no-print-directory $(JOBS) all
+	@packaging/usb/image
+
+usb-sources: usb ## download the sources of the image's Debian packages to build/usb-sources
+	@packaging/usb/sources
 
 cli-docs: build/triton ## write docs/cli.md from the help texts
 	@packaging/reference markdown >docs/cli.md

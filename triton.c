@@ -1,4 +1,5 @@
 /* The program's entry: the applet is chosen by the name it was started under (`triton-api`) or by the first argument. */
+#include "boot/init.h"
 #include "ipc/spawn.h"
 #include "os/proc.h"
 #include "role/api.h"
@@ -18,6 +19,7 @@
 #include "tool/fwrule.h"
 #include "tool/recover.h"
 #include "tool/ssh.h"
+#include "tool/system.h"
 
 #include <string.h>
 
@@ -46,6 +48,7 @@ static const struct applet applets[] = {
 	{ "key",     tool_key,     "the SSH public keys of accounts", key_usage, key_options, false },
 	{ "token",   tool_token,   "a token with which another machine can join", token_usage, token_options, false },
 	{ "node",    node,         "the machines of the data center: list, drain, label, remove", node_usage, node_options, false },
+	{ "netboot", tool_netboot, "install further machines over the network", netboot_usage, netboot_options, false },
 	{ "datacenter", tool_datacenter, "settings of the whole data center", datacenter_usage, datacenter_options, false },
 	{ "package", tool_package, "the sizes that containers can have", package_usage, package_options, false },
 	{ "usage",   tool_usage,   "what accounts used, to look at or to bill from", usage_usage, usage_options, false },
@@ -60,6 +63,8 @@ static const struct applet applets[] = {
 	{ "ssh-command", ssh_command, "the forced command (started by sshd)", ssh_command_usage, ssh_command_options, true },
 	{ "version", tool_version, "version and licences", version_usage, version_options, false },
 	{ "help",    help,         "this list, or all about one command", "usage: triton help [COMMAND]\n", NULL, false },
+	{ "init",    boot_init,    "process 1 of the system image", NULL, NULL, true },
+	{ "init-login", boot_login, "the forced SSH command of the system image", NULL, NULL, true },
 	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },
 	{ "peer",    role_peer,    "a role: links to the other nodes", NULL, NULL, true },
 	{ "join",    role_join,    "asks to join a data center (started by serve)", NULL, NULL, true },

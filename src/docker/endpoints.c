@@ -3,6 +3,7 @@
 #include "admin/admin.h"
 #include "admin/billing.h"
 #include "admin/firewall.h"
+#include "admin/system.h"
 #include "docker/docker.h"
 
 const struct endpoint docker_endpoints[] = {
@@ -152,6 +153,12 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/nodes",                      admin_nodes,           ADMIN | STALE_OK, "" },
 	{ GET,    "/triton/v1/nodes/{node}",               admin_node_show,       ADMIN, "" },
 	{ POST,   "/triton/v1/nodes/{node}",               admin_node_update,     ADMIN, "" },
+	{ GET,    "/triton/v1/nodes/{node}/system",        admin_system_show,     ADMIN | STALE_OK, "" },
+	{ PUT,    "/triton/v1/nodes/{node}/system",        admin_system_upgrade,  ADMIN, "" },
+	{ POST,   "/triton/v1/nodes/{node}/reboot",        admin_reboot,          ADMIN | STALE_OK, "" },
+	{ POST,   "/triton/v1/nodes/{node}/poweroff",      admin_poweroff,        ADMIN | STALE_OK, "" },
+	{ POST,   "/triton/v1/nodes/{node}/netboot",       admin_netboot,         ADMIN, "" },
+	{ POST,   "/triton/v1/netboot",                    admin_netboot,         ADMIN, "" },
 	{ DELETE, "/triton/v1/nodes/{node}",               admin_node_remove,     ADMIN, "force" },
 	{ GET,    "/triton/v1/datacenter",                 admin_datacenter_show, ADMIN, "" },
 	{ POST,   "/triton/v1/datacenter",                 admin_datacenter_set,  ADMIN, "" },

@@ -65,6 +65,7 @@ enum op {
 	OP_BUILD_FILE   = 61,  /* build_file -> (fd: a regular file of the scratch root) */
 	OP_BUILD_HASH   = 62,  /* build_copy -> text_reply: a digest of what would be copied */
 	OP_BUILD_COPY   = 63,  /* build_copy (fd: progress, as OP_COMMIT) -> answer when the files are copied; the layer is being made */
+	OP_SYSTEM       = 133, /* -> (fd: a connection to `triton init`, model/system.h) */
 	OP_EXEC_SYNC    = 37,  /* by_id of a container: answered when every exec exit heard of so far is recorded */
 
 	/* node -> dns */

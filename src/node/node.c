@@ -9,6 +9,7 @@
 #include "ipc/spawn.h"
 #include "node/dns.h"
 #include "node/firewall.h"
+#include "node/system.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -159,7 +160,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	statvfs(n->data_path, &fs);
 	in = (struct node){ .id = n->id, .name = n->name, .hostname = str_of(u.nodename), .kernel = str_of(u.release), .os = pretty_os(&a),
 		.arch = str_of(u.machine), .version = str_of(triton_version), .address = n->address, .other_ips = ips,
-		.key = n->key, .mtu = overlay_mtu(n->overlay), .records = triton_records, .cpus = cpu_count(),
+		.key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	node_command(n, STR(OPERATOR_ACCOUNT), CMD_NODE_REGISTER, node_fields, &in, done, n);
 }

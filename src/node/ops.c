@@ -8,6 +8,7 @@
 #include "image/egress.h"
 #include "ipc/rundir.h"
 #include "ipc/sandbox.h"
+#include "node/system.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -651,6 +652,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_RESIZE,       CLIENTS, resize_call_fields,  sizeof(struct resize_call),  op_resize },
 	{ OP_LIMITS,       CLIENTS, container_updated_fields, sizeof(struct container_updated), op_limits },
 	{ OP_LOGS,         CLIENTS, logs_call_fields,    sizeof(struct logs_call),    op_logs },
+	{ OP_SYSTEM,       CLIENTS, NULL,                0,                           op_system },
 	{ OP_TOP,          CLIENTS, top_call_fields,     sizeof(struct top_call),     op_top },
 	{ OP_HEALTH,       CLIENTS, by_id_fields,        sizeof(struct by_id),        op_health },
 	{ OP_STATS,        CLIENTS, by_id_fields,        sizeof(struct by_id),        op_stats },

@@ -1,6 +1,7 @@
 /* `triton node`: the machines of the data center. */
 #include "tool/admin.h"
 #include "tool/commands.h"
+#include "tool/system.h"
 #include "tool/table.h"
 
 #include "base/clock.h"
@@ -19,11 +20,15 @@ const char node_usage[] =
 	"       triton node label NODE KEY=VALUE    for constraints: docker run -e constraint:KEY==VALUE\n"
 	"       triton node label NODE KEY          takes the label away\n"
 	"       triton node remove NODE [--force]   it is gone for good, with containers and volumes that are only there\n"
+	"       triton node reboot NODE             these three: nodes that run triton's system image\n"
+	"       triton node poweroff NODE\n"
+	"       triton node upgrade NODE|--all FILE boots FILE (triton-system.img); falls back if that fails\n"
 	"\n"
 	"NODE is a name, an id, or how an id begins.\n";
 
 const struct option node_options[] = {
 	OPTION_SWITCH(admin, force, "force", 0, "remove: although it has containers or volumes, which are lost"),
+	OPTION_SWITCH(admin, all, "all", 0, "upgrade: one node after the other, the leader last"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -224,6 +229,9 @@ int tool_node(int argc, char **argv)
 		{ "drain",    1, node_drain,    0 },
 		{ "activate", 1, node_activate, 0 },
 		{ "label",    2, node_label,    0 },
+		{ "reboot",   1, node_reboot,   0 },
+		{ "poweroff", 1, node_poweroff, 0 },
+		{ "upgrade",  1, node_upgrade,  ADMIN_OPTIONAL_WORD | ADMIN_TAKES_ALL },
 		{ "remove",   1, node_remove,   ADMIN_TAKES_FORCE },
 		{ 0 }
 	};

@@ -1,0 +1,23 @@
+# shellcheck shell=bash
+# Reads the system's Debian suite through private apt directories: nothing is installed here.
+
+SUITE=${USB_SUITE:-trixie}
+CACHE=${TRITON_CACHE:-$PWD/build/cache}/usb-$SUITE
+
+apt_update() { # deb|deb-src
+	local keyring=/usr/share/keyrings/debian-archive-keyring.gpg dir=$CACHE/apt known mirror security
+	known=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian'
+		apt-get indextargets --no-release-info --format '$(REPO_URI)')
+	mirror=${DEBIAN_MIRROR:-$(grep -m 1 -v security <<<"$known")}
+	security=${DEBIAN_SECURITY_MIRROR:-$(grep -m 1 debian-security <<<"$known" || echo "${mirror%/}-security")}
+	mkdir -p "$dir"/{lists,archives}/partial
+	printf "$1 [arch=amd64 signed-by=$keyring] %s %s main non-free-firmware\n" \
+		"$mirror" "$SUITE" "$security" "$SUITE-security" >"$dir/sources.list"
+	APT=(-qq -o Dir::Etc::sourcelist="$dir/sources.list" -o Dir::Etc::sourceparts=/dev/null
+		-o Dir::State::lists="$dir/lists" -o Dir::State::status=/dev/null -o Dir::Cache="$dir"
+		-o Dir::Cache::pkgcache=pkgcache.bin -o APT::Sandbox::User=root -o Debug::NoLocking=1
+		-o Acquire::Retries=3 -o Acquire::Languages=none)
+	apt-get "${APT[@]}" update --error-on=any && return
+	echo "Debian $SUITE is not available from $mirror; set DEBIAN_MIRROR to a Debian mirror" >&2
+	exit 77
+}

@@ -1,0 +1,112 @@
+/* What udev and acpid do elsewhere: drivers for the devices that appear, and the power button. */
+#include "base/clock.h"
+#include "base/fd.h"
+#include "boot/command.h"
+#include "boot/files.h"
+#include "boot/services.h"
+
+#include <fcntl.h>
+#include <glob.h>
+#include <linux/input.h>
+#include <linux/netlink.h>
+#include <poll.h>
+#include <sys/socket.h>
+
+#define INPUTS_MAX 32
+
+static void add_alias(struct arena *a, struct strs *words, const char *alias)
+{
+	if (*alias && !strs_has(words, str_of(alias)))
+		strs_add(a, words, arena_str(a, str_of(alias)));
+}
+
+static void add_present(struct arena *a, struct strs *words)
+{
+	glob_t found;
+
+	add_alias(a, words, file_value(a, "/sys/devices/system/cpu/modalias"));
+	if (glob("/sys/bus/*/devices/*/modalias", 0, NULL, &found))
+		return;
+	for (size_t i = 0; i < found.gl_pathc; i++)
+		add_alias(a, words, file_value(a, "%s", found.gl_pathv[i]));
+	globfree(&found);
+}
+
+static void add_announced(struct arena *a, int uevents, struct strs *words)
+{
+	char event[8192];
+
+	for (ssize_t n; (n = recv(uevents, event, sizeof(event) - 1, MSG_DONTWAIT)) > 0;) {
+		event[n] = 0;
+		for (char *p = event; !strncmp(event, "add@", 4) && p < event + n;
+		     p += strlen(p) + 1)
+			if (!strncmp(p, "MODALIAS=", 9))
+				add_alias(a, words, p + 9);
+	}
+}
+
+static void load(struct arena *a, struct strs aliases)
+{
+	struct strs words = conf_split(a, "modprobe -qab --", " ");
+
+	for (size_t i = 0; i < aliases.n; i++)
+		strs_add(a, &words, aliases.v[i]);
+	file_store(LOADING_FILE, STR(""), NULL);
+	command_capture(a, command_argv(a, words), "", NULL,
+	                NULL); /* most aliases have no module */
+}
+
+int drivers_service(struct arena *a, struct err *e)
+{
+	auto_fd fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_KOBJECT_UEVENT);
+	struct sockaddr_nl kernel = { .nl_family = AF_NETLINK, .nl_groups = 1 };
+	struct strs aliases = { 0 };
+
+	if (fd < 0 || bind(fd, (struct sockaddr *)&kernel, sizeof(kernel)))
+		return err_sys(e, "listen for new devices");
+	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){ 16 << 20 }, sizeof(int));
+	add_present(a, &aliases);
+	add_alias(a, &aliases, "evdev"); /* their device files exist only once they are loaded */
+	add_alias(a, &aliases, "fuse");
+	add_alias(a, &aliases, "tun");
+	for (;;) {
+		if (aliases.n) {
+			load(a, aliases);
+		} else {
+			unlink(LOADING_FILE);
+			poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, -1);
+		}
+		arena_release(a);
+		aliases = (struct strs){ 0 };
+		add_announced(a, fd, &aliases);
+	}
+}
+
+int button_service(struct arena *a, struct err *e)
+{
+	struct pollfd buttons[INPUTS_MAX];
+	struct input_event event;
+	nfds_t n = 0;
+
+	while (file_exists(LOADING_FILE))
+		clock_sleep_ms(500);
+	for (int i = 0; i < INPUTS_MAX; i++) {
+		const char *path = arena_printf(a, "/dev/input/event%d", i).p;
+
+		if (!strcmp(file_value(a, "/sys/class/input/event%d/device/name", i),
+		            "Power Button"))
+			buttons[n++] =
+				(struct pollfd){ open(path, O_RDONLY | O_CLOEXEC), POLLIN, 0 };
+	}
+	while (n && poll(buttons, n, -1) > 0) {
+		for (nfds_t i = 0; i < n; i++) {
+			if (!buttons[i].revents)
+				continue;
+			if (read(buttons[i].fd, &event, sizeof(event)) != sizeof(event))
+				return err_sys(e, "read the power button");
+			if (event.type == EV_KEY && event.code == KEY_POWER && event.value)
+				kill(1, SIGNAL_POWEROFF);
+		}
+	}
+	return 0;
+}

@@ -1,0 +1,60 @@
+#include "boot/lease.h"
+
+#include "base/ip.h"
+#include "boot/conf.h"
+
+static bool is_cidr(struct str s)
+{
+	struct cidr c;
+
+	return cidr_parse(s, &c) && c.ip.family == 4;
+}
+
+static bool is_ip(struct str s)
+{
+	struct ip ip;
+
+	return ip_parse(s, &ip) && ip.family == 4;
+}
+
+static const char *next_field(struct arena *a, struct str *line, size_t max,
+                              bool (*valid)(struct str))
+{
+	struct strs words, kept = { 0 };
+	struct str field;
+
+	str_cut(*line, '|', &field, line);
+	words = conf_split(a, arena_cstr(a, field), " \n");
+	for (size_t i = 0; i < words.n && kept.n < max; i++)
+		if (valid(words.v[i]))
+			strs_add(a, &kept, words.v[i]);
+	return arena_cstr(a, strs_join(a, &kept, ' '));
+}
+
+struct lease lease_parse(struct arena *a, struct str line)
+{
+	struct lease l;
+
+	if (line.n > LEASE_MAX)
+		line = STR("");
+	l.event = next_field(a, &line, 1, conf_is_host);
+	l.link = next_field(a, &line, 1, conf_is_host);
+	l.address = next_field(a, &line, 1, is_cidr);
+	l.gateway = next_field(a, &line, 1, is_ip);
+	l.dns = next_field(a, &line, 3, is_ip);
+	l.ntp = next_field(a, &line, 4, conf_is_host);
+	l.name = next_field(a, &line, 1, conf_is_host);
+	l.domain = next_field(a, &line, 1, conf_is_host);
+	return l;
+}
+
+struct str lease_format(struct arena *a, const struct lease *l)
+{
+	return arena_printf(a, "%s|%s|%s|%s|%s|%s|%s|%s\n", l->event, l->link, l->address,
+	                    l->gateway, l->dns, l->ntp, l->name, l->domain);
+}
+
+const char *lease_ip(struct arena *a, const struct lease *l)
+{
+	return arena_cstr(a, str_make(l->address, strcspn(l->address, "/")));
+}

@@ -1,0 +1,112 @@
+/* What waits until the node serves: the first account, the end of the installation, and the
+ * confirmation of a new system. Every step can be repeated. */
+#include "base/version.h"
+#include "boot/command.h"
+#include "boot/console.h"
+#include "boot/files.h"
+#include "boot/install.h"
+#include "boot/services.h"
+#include "boot/stick.h"
+#include "model/system.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+static int add_account(struct arena *a, const struct conf *c, struct err *e)
+{
+	const char *login = *c->account ? c->account : "me";
+	const char *keys = arena_cstr(a, strs_join(a, &c->keys, '\n'));
+
+	if (!command_capture(a, ARGV(TRITON, "account", "add", login, "--operator", "--key", "-"),
+	                     keys, NULL, e))
+		return 0;
+	if (RUN(a, NULL, TRITON, "account", "show", login))
+		return -1;
+	/* It was created before a power cut, perhaps without its keys. */
+	command_capture(a, ARGV(TRITON, "key", "add", login, "-"), keys, NULL, NULL);
+	return 0;
+}
+
+static void mark_stick(struct arena *a, const struct conf *c, const struct lease *l)
+{
+	const char *fragment = strchr(file_value(a, URL_FILE), '#');
+	struct err e;
+	auto_mount dir = fat_mount(a, file_value(a, STICK_FILE), true, &e);
+
+	if (!dir ||
+	    stick_remember(a, dir, c->datacenter, lease_ip(a, l), fragment ? fragment + 1 : "", &e))
+		console_say("Warning: cannot write to the stick (%s). For further machines, "
+		            "replace datacenter in triton.conf by join = %s",
+		            e.msg, lease_ip(a, l));
+}
+
+static int store_settings(struct arena *a, struct conf c, const struct lease *l, struct err *e)
+{
+	c.token = c.erase = c.disk = "";
+	c.name = file_value(a, "/proc/sys/kernel/hostname");
+	if (!strcmp(c.address, "keep")) {
+		c.address = l->address;
+		c.gateway = l->gateway;
+		c.dns = l->dns;
+		c.ntp = l->ntp;
+	}
+	return file_store(STORED_CONF, conf_format(a, &c), e);
+}
+
+static int finish_installation(struct arena *a, struct err *e)
+{
+	struct strs disks = installed_disks(a);
+	struct lease l = lease_load(a);
+	bool first = !file_exists(STORED_CONF);
+	struct conf c;
+
+	if (conf_load(a, CONF_FILE, &c, e))
+		return -1;
+	if (first && !file_exists(DATA_DIR "/joined")) {
+		if (add_account(a, &c, e))
+			return -1;
+		if (*c.datacenter)
+			mark_stick(a, &c, &l);
+	}
+	if ((first || *kernel_option(a, "triton.reconfigure")) && store_settings(a, c, &l, e))
+		return -1;
+	file_store(STORED_MAC, str_of(link_mac(a, l.link)), NULL); /* only a preference */
+	for (size_t i = 0; i < disks.n; i++)
+		if (!install_is_bootable(a, disks.v[i].p) && install_loader(a, disks.v[i].p, e))
+			return -1;
+	if (first)
+		console_say("Installed. This machine now boots from its disk.");
+	return 0;
+}
+
+/* `triton status` succeeds when all roles respond and the node has a quorum. */
+static int confirm_trial(struct arena *a, struct err *e)
+{
+	if (RUN(a, e, TRITON, "status") ||
+	    install_select(a, installed_disks(a), file_value(a, SLOT_FILE), "", e))
+		return -1;
+	unlink(TRIAL_FILE);
+	unlink(RUN_DIR "/" SYSTEM_RECORDS);
+	if (strtol(file_value(a, STORED_RECORDS), NULL, 10) != triton_records)
+		serve_end(SIGTERM); /* its next start announces the new record format */
+	console_status("medium", arena_printf(a, "Running slot %s", file_value(a, SLOT_FILE)).p);
+	return 0;
+}
+
+int ready_service(struct arena *a, struct err *e)
+{
+	struct strs disks = installed_disks(a);
+
+	if (finish_installation(a, e) || (file_exists(TRIAL_FILE) && confirm_trial(a, e)))
+		return -1;
+	if (disks.n > 1) /* GRUB clears a failed trial on one disk only; the other may be broken */
+		install_select(a, disks, file_value(a, SLOT_FILE), "", NULL);
+	if (file_store(READY_FILE, STR(""), e))
+		return -1;
+	console_status(
+		"welcome",
+		arena_printf(a, "Node %s is ready. On your laptop, run:\n  triton setup '%s'",
+	                     file_value(a, "/proc/sys/kernel/hostname"), file_value(a, URL_FILE))
+			.p);
+	return 0;
+}

@@ -1,0 +1,211 @@
+"""Emulated machines on a bridge in a private network namespace, and an operator's laptop."""
+import atexit
+import json
+import os
+import re
+import shutil
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+import traceback
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+LIMIT = 900  # seconds for any one wait: emulation on a busy machine is slow
+OVMF = "/usr/share/OVMF/OVMF_%s_4M.ms.fd"  # Secure Boot is on, with Microsoft's keys
+TOOLS = "qemu-system-x86_64 sfdisk mkfs.vfat mcopy mksquashfs cpio depmod docker busybox ssh"
+CPU = "max,la57=off,erms=off,fsrm=off,smap=off,smep=off,umip=off,pku=off"  # see test/vm/run
+SSH = ("ssh -F none -i .ssh/id_ed25519 -o BatchMode=yes -o StrictHostKeyChecking=accept-new"
+       " -o UserKnownHostsFile=known_hosts -o LogLevel=error -l root")
+machines = []
+
+
+def start(command):
+    """Starts a shell command that ends with this process at the latest."""
+    return subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "bash", "-ec", command],
+                            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                            stderr=subprocess.STDOUT, text=True, errors="replace")
+
+
+def finish(process, has="", status=0):
+    output = process.communicate(timeout=LIMIT)[0]
+    assert process.returncode == status and has in output, \
+        f"{process.args[-1]}: status {process.returncode}, wanted {status} and {has!r}:\n{output}"
+    return output.strip()
+
+
+def sh(command, has="", status=0):
+    return finish(start(command), has, status)
+
+
+def eventually(command, has=""):
+    deadline = time.monotonic() + LIMIT / 3
+    while True:
+        try:
+            return sh(command, has)
+        except AssertionError:
+            if time.monotonic() > deadline:
+                raise
+            time.sleep(2)
+
+
+def status():
+    return json.loads(eventually("triton status --json"))
+
+
+def blank_disk(serial):
+    sh(f"truncate -s 20G {serial}")
+
+
+def write_stick(settings, encoding="utf-8-sig"):
+    """Saves triton.conf as Notepad does, and puts the laptop's key beside it."""
+    Path("triton.conf").write_bytes(settings.replace("\n", "\r\n").encode(encoding))
+    sh("mcopy -o -i triton-usb.img@@1M triton.conf .ssh/id_ed25519.pub ::")
+
+
+def seal(image):
+    sh(f"printf '%-511s\\n' sha256:$(sha256sum <{image} | cut -c 1-64) >>{image}")
+
+
+class Machine:
+    def __init__(self, number, disks, uefi=False, boot="disk", ports=1, extra=""):
+        """`disks` are files, named as their serial numbers. The first is NVMe, the others SATA."""
+        self.name = f"{Path(sys.argv[0]).name}-{len(machines) + 1}"
+        self.log = ROOT / f"build/test/console-{self.name}.log"
+        self.log.write_text("")
+        self.position = 0
+        args = [f"-machine q35 -accel tcg -cpu {CPU} -m 1024 -nodefaults -display none",
+                f"-serial stdio -monitor unix:{self.name}.monitor,server,nowait", extra]
+        if uefi:
+            shutil.copy(OVMF % "VARS", f"{self.name}.vars")
+            args += ["-machine smm=on -global driver=cfi.pflash01,property=secure,value=on",
+                     f"-drive if=pflash,format=raw,readonly=on,file={OVMF % 'CODE'}",
+                     f"-drive if=pflash,format=raw,file={self.name}.vars"]
+        if boot == "stick":
+            args += ["-drive if=none,id=stick,format=raw,file=triton-usb.img,file.locking=off",
+                     "-device qemu-xhci -device usb-storage,drive=stick,bootindex=0"]
+        for i, serial in enumerate(disks):
+            device = f"ide-hd,bus=ide.{i}" if i else "nvme"
+            args += [f"-drive if=none,id=d{i},format=raw,cache=unsafe,discard=on,file={serial}",
+                     f"-device {device},drive=d{i},serial={serial},bootindex={i + 1}"]
+        for i in range(ports):
+            tap = f"tap{len(machines)}p{i}"
+            sh(f"ip tuntap add {tap} mode tap; ip link set {tap} master lab up")
+            args += [f"-netdev tap,id=n{i},ifname={tap},script=no,downscript=no",
+                     f"-device virtio-net-pci,netdev=n{i},mac=52:54:00:00:0{i}:0{number}"
+                     + (",bootindex=0" if boot == "network" and not i else "")
+                     + (",romfile=" if uefi or boot != "network" else "")]
+        self.qemu = start(f"exec qemu-system-x86_64 {' '.join(args)} >'{self.log}' 2>&1")
+        machines.append(self)
+
+    def console(self):
+        return self.log.read_bytes().decode("latin-1")
+
+    def expect(self, pattern):
+        """Waits for the pattern after the previous match."""
+        deadline = time.monotonic() + LIMIT
+        while True:
+            running = self.qemu.poll() is None and time.monotonic() < deadline
+            match = re.compile(pattern).search(self.console(), self.position)
+            if match:
+                self.position = match.end()
+                return match
+            assert running, f"the console of {self.name} did not show {pattern!r}"
+            time.sleep(0.2)
+
+    def answer(self, question, line):
+        self.expect(question)
+        print(line, file=self.qemu.stdin, flush=True)
+
+    def press_power_button(self):
+        with socket.socket(socket.AF_UNIX) as monitor:
+            monitor.connect(f"{self.name}.monitor")
+            monitor.sendall(b"system_powerdown\n")
+            self.await_power_off()
+
+    def await_power_off(self):
+        self.expect("Powering off")
+        assert self.qemu.wait(LIMIT) == 0
+
+    def cut_power(self):
+        self.qemu.kill()
+        self.qemu.wait()
+
+
+def set_up_laptop(machine):
+    sh(machine.expect(r"triton setup '.*'")[0])
+    for line in sh('eval "$(triton env)"; env | grep ^DOCKER_').splitlines():
+        os.environ.update([line.split("=", 1)])
+    sh("install -D $(command -v busybox) image/bin/busybox; echo hello >image/index.html;"
+       "tar -c -C image . | docker import - box")
+
+
+def serve_dhcp():
+    Path("udhcpd.conf").write_text(
+        "interface lab\nstart 10.33.0.20\nend 10.33.0.40\nlease_file udhcpd.leases\n"
+        "pidfile udhcpd.pid\noption subnet 255.255.255.0\noption router 10.33.0.1\n"
+        "option ntpsrv 10.33.0.1\nstatic_lease 52:54:00:00:00:01 10.33.0.11\n")
+    return start("exec busybox udhcpd -f -a 100 udhcpd.conf >udhcpd.log 2>&1")
+
+
+def serve_time():
+    with socket.socket(type=socket.SOCK_DGRAM) as server:
+        server.bind(("10.33.0.1", 123))
+        while True:
+            request, client = server.recvfrom(48)
+            now = struct.pack(">Q", int((time.time() + 2208988800) * 2**32) % 2**64)
+            server.sendto(b"\x24\x02" + bytes(22) + request[40:] + now + now, client)
+
+
+def skip(reason):
+    print("skip all", reason)
+    sys.exit(0)
+
+
+def enter():
+    if os.geteuid() or not os.path.exists("/dev/net/tun"):
+        skip("needs root and /dev/net/tun")
+    if not all(map(shutil.which, TOOLS.split())) or not os.path.exists(OVMF % "CODE"):
+        skip("a program is missing (packaging/deps test installs it)")
+    if sys.argv[1:2] != ["--isolated"]:
+        (ROOT / "build/test").mkdir(exist_ok=True)
+        work = tempfile.mkdtemp(prefix="boot.", dir=ROOT / "build/test")
+        made = subprocess.call([ROOT / "packaging/usb/image", "build/triton", work])
+        if made:
+            shutil.rmtree(work)
+            skip("the image needs x86-64 and a Debian mirror") if made == 77 else sys.exit(made)
+        environment = {"PATH": f"{work}:{os.environ['PATH']}", "HOME": work}
+        os.execvpe("unshare", ["unshare", "--net", "--mount", sys.argv[0], "--isolated", work],
+                   environment)
+    os.chdir(sys.argv[2])
+    atexit.register(shutil.rmtree, sys.argv[2])
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    shutil.copy(ROOT / "build/triton", ".")
+    sh("mount -t tmpfs run /run")  # a laptop has no node's socket
+    sh("ip link set lo up; ip link add lab address 52:54:00:00:ff:ff up type bridge;"
+       "ip address add 10.33.0.1/24 dev lab;"
+       "mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
+    threading.Thread(target=serve_time, daemon=True).start()
+
+
+def run(story):
+    """`story` yields the name of each step before it takes it. The first failure ends it."""
+    enter()
+    steps = story()
+    name = next(steps)
+    try:
+        while name:
+            following = next(steps, None)
+            print("ok", name, flush=True)
+            name = following
+    except Exception:
+        consoles = [line for m in machines[-2:] for line in m.console().splitlines()[-25:]]
+        for line in consoles + traceback.format_exc().splitlines():
+            print("#", line.replace("\x1b", "^["))
+        print("not ok", name)
+        sys.exit(1)
