@@ -15,7 +15,7 @@ static void fields_json(struct buf *b, const struct field *f)
 			   f->flags & FIELD_OMIT_EMPTY ? "false" : "true");
 }
 
-/* [{"path","public","options":[...],"fields":[{"name","kind","always"}...]}...] */
+/* [{"path","methods","public","options":[...],"fields":[{"name","kind","always"}...]}...] */
 static void cloud_json(struct buf *b)
 {
 	static const struct { endpoint_fn *fn; const struct field *fields; } objects[] = {
@@ -32,7 +32,7 @@ static void cloud_json(struct buf *b)
 		for (size_t i = 0; i < sizeof objects / sizeof *objects; i++)
 			if (objects[i].fn == p->fn)
 				fields = objects[i].fields;
-		buf_printf(b, "%s{\"path\":\"%s\",\"public\":%s,\"options\":[", p == cloud_endpoints ? "" : ",\n", p->path,
+		buf_printf(b, "%s{\"path\":\"%s\",\"methods\":%d,\"public\":%s,\"options\":[", p == cloud_endpoints ? "" : ",\n", p->path, p->method,
 			   p->flags & CLOUD_PUBLIC ? "true" : "false");
 		while (rest.n && str_next(&rest, ' ', &name))
 			buf_printf(b, "%s\"%.*s\"", k++ ? "," : "", STR_ARG(name));

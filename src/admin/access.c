@@ -7,7 +7,7 @@
 
 #include <errno.h>
 
-static int read_keys(struct req *r, struct access_keys *out, struct err *e)
+static int read_keys(struct req *r, bool for_ssh, struct access_keys *out, struct err *e)
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
@@ -25,7 +25,8 @@ static int read_keys(struct req *r, struct access_keys *out, struct err *e)
 
 		if (found < 0)
 			return -1;
-		if (found && !owner.disabled)
+		/* SSH finds the account by the key alone. */
+		if (found && !owner.disabled && !(for_ssh && k->self_service))
 			out->v[out->n++] = (struct access_key){
 				.account = k->account,
 				.name = k->name,
@@ -42,7 +43,7 @@ int admin_access(struct req *r, struct err *e)
 {
 	struct access out = { .docker = api_of(r)->docker_endpoint, .ca_pem = api_of(r)->ca_pem };
 
-	return read_keys(r, &out.keys, e) ? -1 : reply(r, 200, access_fields, &out, e);
+	return read_keys(r, true, &out.keys, e) ? -1 : reply(r, 200, access_fields, &out, e);
 }
 
 int admin_lockout_check(struct req *r, struct str login, struct str key, struct err *e)
@@ -51,7 +52,7 @@ int admin_lockout_check(struct req *r, struct str login, struct str key, struct 
 
 	if (who(r)->local)
 		return 0;
-	if (read_keys(r, &all, e))
+	if (read_keys(r, false, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct access_key *k = &all.v[i];

@@ -84,24 +84,6 @@ static int account_of(struct req *r, struct view_txn *t, struct account *out, st
 	return found < 0 ? -1 : 0;
 }
 
-static int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out, struct err *e)
-{
-	auto_holdings h = { 0 };
-	struct view_scan s;
-	struct str key, val;
-	int rc = 0;
-
-	for (const char *kind = HOLDINGS_KINDS; *kind && rc == 0; kind++) {
-		if (view_scan(t, &s, key_prefix(&r->arena, (char[]){ *kind, 0 }, login, STR_NONE), e))
-			return -1;
-		while (rc == 0 && view_next(&s, &key, &val))
-			rc = holdings_add(&h, *kind, val, e);
-		view_scan_end(&s);
-	}
-	*out = holdings_sum(&h);
-	return rc;
-}
-
 int admin_account_show(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };

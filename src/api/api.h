@@ -183,6 +183,12 @@ int api_container_restart(struct req *r, const struct container *c, const struct
 int api_container_kill(struct req *r, const struct container *c, const struct container_kill *in, struct err *e);
 int api_container_rename(struct req *r, const struct container *c, struct str name, struct err *e);
 int api_container_update(struct req *r, const struct container *c, const struct host_config *host, struct strs *warnings, struct err *e);
+/* EINVAL when its files need more than the package's disk. */
+int api_container_resize(struct req *r, const struct container *c, const struct package *p, struct err *e);
+/* Completes the configuration of an image that is made from `c`. */
+void commit_config(struct arena *a, const struct container *c, struct container_config *config);
+/* `call` has the reference, the message, and the base image with the new configuration. */
+int api_container_commit(struct req *r, const struct container *c, struct pull_call *call, bool pause, struct str *id, struct err *e);
 int remove_and_wait(struct req *r, const struct container *c, bool force, bool volumes, struct err *e);
 
 int containers_read(struct req *r, struct view_txn *t, struct containers *all, struct err *e);
@@ -190,6 +196,10 @@ const struct network *network_pick(const struct networks *all, struct str ref, s
 int api_network_create(struct req *r, struct network_request *q, struct network *out, struct err *e);
 int api_network_connect(struct req *r, const struct container *c, struct network_join *in, struct err *e);
 int api_network_disconnect(struct req *r, const struct container *c, struct network_leave *in, struct err *e);
+
+int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out, struct err *e);
+/* Puts a container that names no network on the one that its account has chosen, if any. */
+int default_network_apply(struct req *r, struct view_txn *t, struct create_request *q, struct err *e);
 
 int volumes_read(struct req *r, struct view_txn *t, struct volumes *all, struct err *e);
 int users_read(struct req *r, struct view_txn *t, struct users *users, struct err *e);

@@ -9,6 +9,7 @@
 #include "base/version.h"
 #include "image/manifest.h"
 #include "model/firewall.h"
+#include "model/instance.h"
 #include "os/caps.h"
 #include "store/restored.h"
 
@@ -154,7 +155,7 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 
 	if (str_starts(in.name, STR("/")))
 		in.name = str_drop(in.name, 1);
-	if (api_view(r, &t, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))
+	if (api_view(r, &t, e) || default_network_apply(r, &t, q, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))
 		return -1;
 	if (in.name.n && container_name_check(in.name, e))
 		return -1;
@@ -182,6 +183,10 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 		return -1;
 	if (tracing_allowed(r, &q->host, e) || volumes_from_fill(r, &q->host, e))
 		return not_the_image(e);
+	if (q->instance) {
+		q->instance->container = in;
+		return api_command(r, CMD_INSTANCE_CREATE, instance_create_fields, q->instance, container_fields, out, e);
+	}
 	if (api_command(r, CMD_CONTAINER_CREATE, container_create_fields, &in, container_fields, out, e))
 		return not_the_image(e);
 	return 0;

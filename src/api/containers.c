@@ -4,6 +4,7 @@
 #include "api/create.h"
 #include "api/links.h"
 #include "base/budget.h"
+#include "base/version.h"
 #include "model/failover.h"
 
 #include <errno.h>
@@ -276,10 +277,36 @@ int api_container_rename(struct req *r, const struct container *c, struct str na
 	return 0;
 }
 
+static int update_apply(struct req *r, const struct container *c, const struct container_update *in, struct err *e)
+{
+	struct container_updated done = { 0 };
+
+	if (api_command(r, CMD_CONTAINER_UPDATE, container_update_fields, in, container_updated_fields, &done, e))
+		return -1;
+	done.id = c->id;                               /* a leader of an older build says nothing */
+	if (api_on(r, c->node, OP_LIMITS, container_updated_fields, &done, NULL, NULL, NULL, 0, NULL, NULL, UPDATE_TIMEOUT_MS, e))
+		return err_wrap(e, "Cannot update container %.*s now, but from its next start", STR_ARG(c->id));
+	if (done.has_former && api_command(r, CMD_CONTAINER_UPDATED, container_updated_fields, &done, NULL, NULL, e))
+		return -1;
+	return 0;
+}
+
+int api_container_resize(struct req *r, const struct container *c, const struct package *p, struct err *e)
+{
+	int64_t used = 0;
+
+	if (records_need(r, RECORDS_CLOUDAPI, "resizing", e) ||
+	    (p->disk < c->resources.disk && api_count(r, c->node, OP_SIZE, by_id_fields, &(struct by_id){ c->id }, &used, e)))
+		return -1;
+	if (used > p->disk)
+		return err_set(e, EINVAL, "%.*s has %lld MiB of files, more than the disk of package %.*s", STR_ARG(c->name),
+			       (long long)(used >> 20), STR_ARG(p->name));
+	return update_apply(r, c, &(struct container_update){ .id = c->id, .package = p->name }, e);
+}
+
 int api_container_update(struct req *r, const struct container *c, const struct host_config *host, struct strs *warnings, struct err *e)
 {
 	struct container_update in = { .host = *host };
-	struct container_updated done = { 0 };
 	auto_view t = { 0 };
 	int64_t cpus;
 
@@ -290,12 +317,7 @@ int api_container_update(struct req *r, const struct container *c, const struct 
 	if (update_check(&in.host, who(r)->operator_, cpus, e))
 		return -1;
 	in.id = c->id;
-	if (api_command(r, CMD_CONTAINER_UPDATE, container_update_fields, &in, container_updated_fields, &done, e))
-		return -1;
-	done.id = c->id;                               /* a leader of an older build says nothing */
-	if (api_on(r, c->node, OP_LIMITS, container_updated_fields, &done, NULL, NULL, NULL, 0, NULL, NULL, UPDATE_TIMEOUT_MS, e))
-		return err_wrap(e, "Cannot update container %.*s now, but from its next start", STR_ARG(c->id));
-	if (done.has_former && api_command(r, CMD_CONTAINER_UPDATED, container_updated_fields, &done, NULL, NULL, e))
+	if (update_apply(r, c, &in, e))
 		return -1;
 	container_warnings(r, c->node, &(struct host_config){ .memory_reservation = in.host.memory_reservation }, warnings);
 	return 0;

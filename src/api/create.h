@@ -24,6 +24,7 @@ struct create_request {
 	struct host_config       host;
 	struct networking_config net;
 	struct raw masked_paths, readonly_paths;      /* as sent: null and [] differ */
+	struct instance_create *instance;             /* from CloudAPI: it is also started; else NULL */
 };
 
 /* Body (JSON) to request. Errors: EINVAL. */

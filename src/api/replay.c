@@ -2,12 +2,12 @@
 
 #include "codec/sha256.h"
 
-bool replay_first(struct replay *r, struct str signature, struct str method, struct str target, int64_t now_s, int64_t until_s)
+bool replay_admit(struct replay *r, struct ip from, struct str signature, struct str method, struct str target, int64_t now_s, int64_t until_s)
 {
 	unsigned char digest[32];
 	struct replay_entry *set, *oldest;
 	struct sha256 h;
-	bool first = true;
+	bool first = true, admit = true;
 
 	sha256_init(&h);
 	sha256_add(&h, signature.p, signature.n);
@@ -19,15 +19,18 @@ bool replay_first(struct replay *r, struct str signature, struct str method, str
 	oldest = set;
 	pthread_mutex_lock(&r->lock);
 	for (struct replay_entry *s = set; s < set + REPLAY_WAYS; s++) {
-		if (s->until_s >= now_s && memcmp(s->digest, digest, sizeof(s->digest)) == 0)
+		if (s->until_s >= now_s && memcmp(s->digest, digest, sizeof(s->digest)) == 0) {
 			first = false;
+			admit = ip_eq(s->from, from);
+		}
 		if (s->until_s < oldest->until_s)
 			oldest = s;
 	}
 	if (first) {
 		memcpy(oldest->digest, digest, sizeof(oldest->digest));
+		oldest->from = from;
 		oldest->until_s = until_s;
 	}
 	pthread_mutex_unlock(&r->lock);
-	return first;
+	return admit;
 }

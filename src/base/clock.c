@@ -256,7 +256,7 @@ bool clock_parse_http_date(struct str s, int64_t *wall_ns)
 	struct tm tm = { 0 };
 	int i;
 
-	if (s.n != 29 || s.p[3] != ',' || !str_ends(s, STR(" GMT")))
+	if (s.n != 29 || s.p[3] != ',' || !(str_ends(s, STR(" GMT")) || str_ends(s, STR(" UTC")))) /* UTC: Go's time.RFC1123 */
 		return false;
 	s = str_drop(s, 5);
 	if (!digits(&s, 2, &tm.tm_mday) || !skip(&s, ' '))

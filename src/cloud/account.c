@@ -6,7 +6,7 @@
 #include <errno.h>
 
 struct account_view {
-	struct str id, login, email;
+	struct str id, login, email, company, first_name, last_name, address, postal_code, city, state, country, phone;
 	struct field_time created, updated;
 	bool       operator_, triton_cns_enabled;
 };
@@ -14,6 +14,15 @@ const struct field account_view_fields[] = {
 	FIELD(0, account_view, id,                 "id",                 0),
 	FIELD(0, account_view, login,              "login",              0),
 	FIELD(0, account_view, email,              "email",              0),
+	FIELD(0, account_view, company,            "companyName",        FIELD_OMIT_EMPTY),
+	FIELD(0, account_view, first_name,         "firstName",          FIELD_OMIT_EMPTY),
+	FIELD(0, account_view, last_name,          "lastName",           FIELD_OMIT_EMPTY),
+	FIELD(0, account_view, address,            "address",            FIELD_OMIT_EMPTY),
+	FIELD(0, account_view, postal_code,        "postalCode",         FIELD_OMIT_EMPTY),
+	FIELD(0, account_view, city,               "city",               FIELD_OMIT_EMPTY),
+	FIELD(0, account_view, state,              "state",              FIELD_OMIT_EMPTY),
+	FIELD(0, account_view, country,            "country",            FIELD_OMIT_EMPTY),
+	FIELD(0, account_view, phone,              "phone",              FIELD_OMIT_EMPTY),
 	FIELD(0, account_view, operator_,          "operator",           0),
 	FIELD(0, account_view, triton_cns_enabled, "triton_cns_enabled", 0),
 	FIELD(0, account_view, created,            "created",            0),
@@ -25,11 +34,17 @@ int cloud_account(struct req *r, struct err *e)
 {
 	const struct account *me = cloud_caller(r);
 	struct account_view v = {
-		.id = me->id, .login = me->login, .created = me->created, .updated = me->created, .operator_ = me->operator_,
+		.id = me->id, .login = me->login, .created = me->created, .updated = me->updated.ns ? me->updated : me->created, .operator_ = me->operator_,
 		.triton_cns_enabled = true,
 	};
 
-	return cloud_owns(r, e) ? -1 : cloud_reply_object(r, account_view_fields, &v, e);
+	for (const struct field *f = account_view_fields; f->kind != F_END; f++) {
+		const struct str *value = pairs_get(&me->contact, str_of(f->json));
+
+		if (value && f->kind == F_STR)
+			memcpy((char *)&v + f->off, value, sizeof *value);
+	}
+	return cloud_reply_object(r, account_view_fields, &v, e);
 }
 
 struct key_view {
@@ -48,14 +63,14 @@ const struct field key_view_fields[] = {
 static struct key_view view_of(struct arena *a, const struct account_key *k)
 {
 	return (struct key_view){ .name = k->name, .fingerprint = k->fingerprint, .created = k->created,
-				  .key = arena_printf(a, "%.*s %.*s", STR_ARG(k->line), STR_ARG(k->name)) };
+				  .key = k->text.n ? k->text : arena_printf(a, "%.*s %.*s", STR_ARG(k->line), STR_ARG(k->name)) };
 }
 
 static int my_keys(struct req *r, struct account_keys *keys, struct err *e)
 {
 	auto_view t = { 0 };
 
-	return cloud_owns(r, e) || view_begin(cloud_of(r)->view, &t, e) || cloud_keys(r, &t, cloud_caller(r)->login, keys, e) ? -1 : 0;
+	return view_begin(cloud_of(r)->view, &t, e) || cloud_keys(r, &t, cloud_caller(r)->login, keys, e) ? -1 : 0;
 }
 
 int cloud_key_list(struct req *r, struct err *e)
@@ -75,9 +90,13 @@ int cloud_key_list(struct req *r, struct err *e)
 
 int cloud_key_get(struct req *r, struct err *e)
 {
+	return cloud_key_reply(r, 200, req_var(r, "key"), e);
+}
+
+int cloud_key_reply(struct req *r, int status, struct str name, struct err *e)
+{
 	struct account_keys keys;
 	const struct account_key *k;
-	struct str name = req_var(r, "key");
 	struct key_view view;
 
 	if (my_keys(r, &keys, e))
@@ -86,5 +105,5 @@ int cloud_key_get(struct req *r, struct err *e)
 	if (!k)
 		return err_set(e, ENOENT, "key %.*s does not exist", STR_ARG(str_head(name, 100)));
 	view = view_of(&r->arena, k);
-	return cloud_reply_object(r, key_view_fields, &view, e);
+	return cloud_reply_status(r, status, key_view_fields, &view, e);
 }

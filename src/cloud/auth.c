@@ -28,13 +28,17 @@ int cloud_keys(struct req *r, struct view_txn *t, struct str login, struct accou
 
 const struct account_key *cloud_key_find(const struct account_keys *keys, struct str name)
 {
+	const struct account_key *named = NULL;
+
 	for (size_t i = 0; i < keys->n; i++) {
 		const struct account_key *k = &keys->v[i];
 
-		if (str_eq(name, k->fingerprint) || str_eq(name, k->sha256) || str_eq(name, k->name))
+		if (str_eq(name, k->fingerprint) || str_eq(name, k->sha256))
 			return k;
+		if (!named && str_eq(name, k->name))
+			named = k;
 	}
-	return NULL;
+	return named;
 }
 
 /* Whose is this key? Clients that know only the key (triton setup) ask without a login. */
@@ -96,12 +100,25 @@ static struct pubkey nobody(enum pubkey_kind kind)
 
 /* --- the signature ------------------------------------------------------------------------------------ */
 
-static int verify(struct req *r, struct str authorization, struct account *account, struct err *e)
+bool cloud_is_read(const struct req *r)
+{
+	return str_is(r->head.method, "GET") || str_is(r->head.method, "HEAD");
+}
+
+struct str cloud_client_address(const struct req *r)
+{
+	struct str host, port;
+
+	return host_port_cut(str_of(r->conn->peer), &host, &port) ? host : STR_NONE;
+}
+
+static int verify(struct req *r, struct str authorization, struct account *account, struct str *md5, struct err *e)
 {
 	struct httpsig_request request = { r->head.method, r->head.target, r->head.headers };
 	int64_t now = clock_wall_ns() / 1000000000;
 	struct httpsig sig;
 	struct pubkey key;
+	struct ip from = { 0 };
 	struct err why = { 0 };
 	int found;
 
@@ -114,14 +131,16 @@ static int verify(struct req *r, struct str authorization, struct account *accou
 		return -1;
 	if (!found)
 		key = nobody(sig.kind);
-	if (httpsig_verify(&r->arena, &sig, &request, &key, now, &why) == 0 && found &&
-	    !replay_first(cloud_of(r)->replay, sig.sig, request.method, request.target, now, now + 2 * HTTPSIG_SKEW_S))
-		err_set(&why, EKEYREJECTED, "this request came before");
+	ip_parse(cloud_client_address(r), &from);
+	if (httpsig_verify(&r->arena, &sig, &request, &key, now, &why) == 0 && found && !cloud_is_read(r) &&
+	    !replay_admit(cloud_of(r)->replay, from, sig.sig, request.method, request.target, now, now + 2 * HTTPSIG_SKEW_S))
+		err_set(&why, EKEYREJECTED, "this request came before, from another address");
 	if (why.code || !found) {
 		log_debug("signature refused", L("req_id", (const char *)r->id), L("key_id", str_head(sig.key_id, 200)),
 			  L("err", (const char *)(found ? why.msg : "there is no such key")));
 		return refused(e);
 	}
+	*md5 = pubkey_md5(&r->arena, &key);
 	if (account->disabled)
 		return err_set(e, EPERM, "account %.*s is disabled; ask the operator of this data center", STR_ARG(account->login));
 	return 0;
@@ -129,8 +148,8 @@ static int verify(struct req *r, struct str authorization, struct account *accou
 
 /* --- versions ----------------------------------------------------------------------------------------- */
 
-/* Does one range ("~9", "^8.1", ">=7.2", "*", "9.0.0") admit a version that we speak? By major number. */
-static bool range_fits(struct str range)
+/* The highest major version of ours that one range ("~9", "^8.1", ">=7.2", "*", "9.0.0") admits; 0: none. */
+static int range_best(struct str range)
 {
 	bool least = str_starts(range, STR(">"));
 	struct str number, rest;
@@ -139,22 +158,42 @@ static bool range_fits(struct str range)
 	while (range.n && (strchr("~^=><vV ", range.p[0])))
 		range = str_drop(range, 1);
 	if (range.n == 0 || str_starts(range, STR("*")) || str_starts(range, STR("x")))
-		return true;
+		return VERSION_MOST;
 	str_cut(range, '.', &number, &rest);
 	str_cut(number, ' ', &number, &rest);
-	return str_to_i64(number, &major) && major <= VERSION_MOST && (least || major >= VERSION_LEAST);
+	if (!str_to_i64(number, &major) || major > VERSION_MOST)
+		return 0;
+	return least ? VERSION_MOST : major >= VERSION_LEAST ? (int)major : 0;
+}
+
+static int version_best(struct str ranges)
+{
+	struct str range;
+	int best = 0;
+
+	if (str_trim(ranges).n == 0)
+		return VERSION_MOST;
+	while (str_next(&ranges, '|', &range))        /* "a||b" has an empty field between */
+		if (str_trim(range).n && range_best(str_trim(range)) > best)
+			best = range_best(str_trim(range));
+	return best;
 }
 
 bool cloud_version_fits(struct str ranges)
 {
-	struct str range;
+	return version_best(ranges) != 0;
+}
 
-	if (str_trim(ranges).n == 0)
-		return true;
-	while (str_next(&ranges, '|', &range))        /* "a||b" has an empty field between */
-		if (str_trim(range).n && range_fits(str_trim(range)))
-			return true;
-	return false;
+static struct str version_asked(struct req *r)
+{
+	struct str ranges = req_header(r, "Accept-Version");
+
+	return ranges.p ? ranges : req_header(r, "Api-Version");
+}
+
+int cloud_version(struct req *r)
+{
+	return version_best(version_asked(r));
 }
 
 int cloud_authorize(struct req *r, struct err *e)
@@ -162,10 +201,8 @@ int cloud_authorize(struct req *r, struct err *e)
 	static const struct account anonymous;
 	struct principal *p = arena_new(&r->arena, struct principal);
 	struct account *account = arena_new(&r->arena, struct account);
-	struct str authorization = req_header(r, "Authorization"), version = req_header(r, "Accept-Version");
+	struct str authorization = req_header(r, "Authorization"), version = version_asked(r);
 
-	if (!version.p)
-		version = req_header(r, "Api-Version");
 	if (!cloud_version_fits(version)) {
 		err_set(e, EINVAL, "%.*s is not supported by this server: it speaks 7.0.0 to %s", STR_ARG(str_head(version, 60)), CLOUD_VERSION);
 		reply_error(r, 449, e);
@@ -178,11 +215,13 @@ int cloud_authorize(struct req *r, struct err *e)
 	if (api_fresh(cloud_of(r), &r->arena, e))
 		return -1;
 	budget_work();
-	if (verify(r, authorization, account, e) || req_owner(r, account->operator_ ? STR_NONE : account->login, e))
+	if (verify(r, authorization, account, &p->key, e) || req_owner(r, account->operator_ ? STR_NONE : account->login, e))
 		return -1;
-	*p = (struct principal){ .login = account->login, .operator_ = account->operator_, .account = account };
+	*p = (struct principal){ .login = account->login, .key = p->key, .operator_ = account->operator_, .account = account };
 	budget_work();                                /* now as the account */
-	return 0;
+	if (!r->endpoint)
+		return cloud_check_implemented(r, e);
+	return req_var(r, "account").p ? cloud_owns(r, e) : 0;
 }
 
 int cloud_owns(struct req *r, struct err *e)

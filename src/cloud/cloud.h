@@ -1,6 +1,6 @@
-/* CloudAPI, the part that setting up a client needs: ping, account, keys, services, packages, data centers. Requests are signed with
+/* CloudAPI: a second view of the accounts, containers, images and networks of the Docker API. Requests are signed with
  * the account's SSH keys (codec/httpsig.h). Bodies, headers and error codes are the original's (CloudAPI 7 to 9), so that its
- * clients work. A listener's functions and endpoints; handlers only read the state's view. */
+ * clients work. A listener's functions and endpoints. */
 #ifndef CLOUD_CLOUD_H
 #define CLOUD_CLOUD_H
 
@@ -10,6 +10,9 @@
 #include "store/view.h"
 
 #define CLOUD_VERSION "9.0.0"
+#define CLOUD_RELEASE "9.20.0"                        /* of the original: clients choose features by it */
+#define CLOUD_REPLY_MAX (64 << 20)
+#define CLOUD_PAGE_MAX 1000
 
 extern const struct endpoint cloud_endpoints[];
 extern const struct field account_view_fields[], key_view_fields[], package_view_fields[], services_fields[]; /* what they answer */
@@ -34,6 +37,10 @@ static inline const struct account *cloud_caller(struct req *r)
 
 int  cloud_authorize(struct req *r, struct err *e);
 bool cloud_version_fits(struct str ranges);           /* "~8||~9": does it admit a version that we speak? None given: yes */
+int  cloud_version(struct req *r);                    /* the highest major version that the request admits; 0: none */
+bool cloud_is_read(const struct req *r);
+struct str cloud_client_address(const struct req *r);
+int  cloud_check_implemented(struct req *r, struct err *e); /* of a request without a route: ENOTSUP if the original has one */
 void cloud_error_body(struct req *r, int status, const struct err *e, struct buf *b);
 
 /* {account} of the path must be the caller's login or "my": ENOENT otherwise, whatever exists. */
@@ -41,6 +48,10 @@ int cloud_owns(struct req *r, struct err *e);
 
 /* One line of JSON, last in the response (the 2015 script reads it with sed), with Content-MD5. */
 int cloud_reply(struct req *r, int status, struct str json, struct err *e);
+int cloud_reply_buf(struct req *r, int status, const struct buf *b, struct err *e);
+int cloud_reply_status(struct req *r, int status, const struct field *f, const void *in, struct err *e);
+int cloud_reply_list(struct req *r, const struct field *f, void *v, size_t n, size_t size, struct err *e);
+void cloud_page_headers(struct req *r, size_t count, size_t limit);
 int cloud_reply_object(struct req *r, const struct field *f, const void *in, struct err *e);
 
 struct account_keys {
@@ -48,6 +59,7 @@ struct account_keys {
 	size_t n;
 };
 int cloud_keys(struct req *r, struct view_txn *t, struct str login, struct account_keys *out, struct err *e);
+int cloud_key_reply(struct req *r, int status, struct str name, struct err *e);
 /* By name, MD5 or SHA256 fingerprint; NULL when absent. */
 const struct account_key *cloud_key_find(const struct account_keys *keys, struct str name);
 

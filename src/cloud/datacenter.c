@@ -2,6 +2,7 @@
 #include "cloud/cloud.h"
 
 #include "base/pattern.h"
+#include "cloud/machine.h"
 #include "codec/json.h"
 #include "model/keys.h"
 
@@ -125,7 +126,7 @@ const struct field package_view_fields[] = {
 static struct package_view view_of(struct arena *a, const struct package *p)
 {
 	return (struct package_view){
-		.id = p->id, .name = p->name, .memory = p->memory >> 20, .disk = p->disk >> 20, .swap = p->swap >> 20, .lwps = p->pids,
+		.id = package_public_id(a, p), .name = p->name, .memory = p->memory >> 20, .disk = p->disk >> 20, .swap = p->swap >> 20, .lwps = p->pids,
 		.vcpus = (p->nano_cpus + 999999999) / 1000000000, .version = STR("1.0.0"), .group = STR("Standard"),
 		.default_ = str_is(p->name, PACKAGE_DEFAULT),
 		.description = arena_printf(a, "%lld MiB memory, %lld.%04lld CPUs, %lld GiB disk", (long long)(p->memory >> 20),
@@ -178,18 +179,27 @@ int cloud_package_list(struct req *r, struct err *e)
 	return buf_ok(&b) ? cloud_reply(r, 200, buf_as_str(&b), e) : err_set(e, EOVERFLOW, "the answer is too long");
 }
 
-int cloud_package_get(struct req *r, struct err *e)
+int cloud_package_find(struct req *r, struct str ref, struct package *out, struct err *e)
 {
-	struct str name = req_var(r, "name");
 	struct packages all;
 
 	if (packages(r, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++)
-		if (str_eq(name, all.v[i].name) || str_eq(name, all.v[i].id)) {
-			struct package_view v = view_of(&r->arena, &all.v[i]);
+	for (size_t i = 0; i < all.n; i++) {
+		*out = all.v[i];
+		if (str_eq(ref, out->name) || str_eq(ref, out->id) || str_eq(ref, package_public_id(&r->arena, out)))
+			return 0;
+	}
+	return err_set(e, ENOENT, "package %.*s does not exist", STR_ARG(str_head(ref, 64)));
+}
 
-			return cloud_reply_object(r, package_view_fields, &v, e);
-		}
-	return err_set(e, ENOENT, "package %.*s does not exist", STR_ARG(str_head(name, 64)));
+int cloud_package_get(struct req *r, struct err *e)
+{
+	struct package_view v;
+	struct package p;
+
+	if (cloud_package_find(r, req_var(r, "name"), &p, e))
+		return -1;
+	v = view_of(&r->arena, &p);
+	return cloud_reply_object(r, package_view_fields, &v, e);
 }

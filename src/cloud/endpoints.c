@@ -1,6 +1,8 @@
 #include "cloud/cloud.h"
 
 #include "base/clock.h"
+#include "base/version.h"
+#include "cloud/machine.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 
@@ -14,6 +16,35 @@ const struct endpoint cloud_endpoints[] = {
 	{ GET | HEAD, "/{account}",                 cloud_account,         0, "" },
 	{ GET | HEAD, "/{account}/keys",            cloud_key_list,        0, "" },
 	{ GET | HEAD, "/{account}/keys/{key...}",   cloud_key_get,         0, "" },
+	{ POST,       "/{account}",                 cloud_account_update,  0, "" },
+	{ POST,       "/{account}/keys",            cloud_key_add,         0, "" },
+	{ DELETE,     "/{account}/keys/{key...}",   cloud_key_delete,      0, "" },
+	{ GET | HEAD, "/{account}/limits",          cloud_limits,          0, "" },
+	{ GET | HEAD, "/{account}/config",          cloud_config_get,      0, "" },
+	{ PUT,        "/{account}/config",          cloud_config_set,      0, "" },
+	{ GET | HEAD, "/{account}/images",          cloud_image_list,      0, "name version os type owner public state" },
+	{ POST,       "/{account}/images",          cloud_image_create,    0, "" },
+	{ GET | HEAD, "/{account}/images/{id}",     cloud_image_get,       0, "" },
+	{ DELETE,     "/{account}/images/{id}",     cloud_image_delete,    0, "" },
+	{ GET | HEAD, "/{account}/networks",        cloud_network_list,    0, "" },
+	{ GET | HEAD, "/{account}/networks/{id}",   cloud_network_get,     0, "" },
+	{ GET | HEAD, "/{account}/networks/{id}/ips", cloud_network_ips,     0, "limit offset" },
+	{ GET | HEAD, "/{account}/networks/{id}/ips/{ip}", cloud_network_ips,     0, "" },
+	{ GET | HEAD, "/{account}/machines",        cloud_machine_list,    0, "name state image memory type brand docker tags tombstone credentials limit offset" },
+	{ POST,       "/{account}/machines",        cloud_machine_create,  0, "" },
+	{ GET | HEAD, "/{account}/machines/{id}",   cloud_machine_get,     0, "credentials" },
+	{ POST,       "/{account}/machines/{id}",   cloud_machine_action,  0, "" },
+	{ DELETE,     "/{account}/machines/{id}",   cloud_machine_delete,  0, "" },
+	{ GET | HEAD, "/{account}/machines/{id}/audit", cloud_audit,           0, "" },
+	{ GET | HEAD | POST | PUT | DELETE, "/{account}/machines/{id}/tags", cloud_tags,            0, "" },
+	{ GET | HEAD | DELETE, "/{account}/machines/{id}/tags/{key...}", cloud_tags,            0, "" },
+	{ GET | HEAD | POST | DELETE, "/{account}/machines/{id}/metadata", cloud_metadata,        0, "credentials" },
+	{ GET | HEAD | DELETE, "/{account}/machines/{id}/metadata/{key...}", cloud_metadata,        0, "credentials" },
+	{ GET | HEAD, "/{account}/machines/{id}/nics", cloud_nic_list,        0, "" },
+	{ POST,       "/{account}/machines/{id}/nics", cloud_nic_add,         0, "" },
+	{ GET | HEAD, "/{account}/machines/{id}/nics/{mac}", cloud_nic_get,         0, "" },
+	{ DELETE,     "/{account}/machines/{id}/nics/{mac}", cloud_nic_remove,      0, "" },
+	{ GET,        "/{account}/changefeed",      cloud_changefeed,      0, "" },
 	{ GET | HEAD, "/{account}/services",        cloud_services,        0, "" },
 	{ GET | HEAD, "/{account}/packages",        cloud_package_list,    0, "name memory disk swap lwps vcpus version group" },
 	{ GET | HEAD, "/{account}/packages/{name}", cloud_package_get,     0, "" },
@@ -24,12 +55,30 @@ const struct endpoint cloud_endpoints[] = {
 
 static void headers(struct req *r, struct buf *b)
 {
-	buf_printf(b, "Server: cloudapi/%s\r\nApi-Version: %s\r\nRequest-Id: %s\r\nResponse-Time: %lld\r\n", CLOUD_VERSION, CLOUD_VERSION, r->id,
+	int major = cloud_version(r);
+
+	buf_printf(b, "Server: cloudapi/%s\r\nApi-Version: %s\r\nRequest-Id: %s\r\nResponse-Time: %lld\r\n", CLOUD_RELEASE,
+		   major == 7 ? "7.3.0" : major == 8 ? "8.0.0" : CLOUD_VERSION, r->id,
 		   (long long)(clock_mono_ns() - r->start_ns) / 1000000);
 	buf_printf(b, "Triton-Datacenter-Name: %.*s\r\n", STR_ARG(cloud_of(r)->datacenter));
 }
 
-static const char *code_of(int status)
+/* Where the original differs from the Docker API. */
+static const struct { int error, status; const char *code; } errors[] = {
+	{ EINVAL, 409, "InvalidArgument" }, { EEXIST, 409, "InvalidArgument" }, { EADDRINUSE, 409, "InvalidArgument" },
+	{ ENODATA, 409, "MissingParameter" }, { E2BIG, 413, "RequestTooLarge" }, { ENOSPC, 503, "InsufficientCapacity" },
+	{ ENOTSUP, 501, "NotImplemented" },
+};
+
+static int status_of(int error)
+{
+	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
+		if (errors[i].error == error)
+			return errors[i].status;
+	return http_status_of(error);
+}
+
+static const char *code_of(int status, const struct err *e)
 {
 	static const struct { int status; const char *code; } codes[] = {
 		{ 400, "InvalidArgument" }, { 401, "InvalidCredentials" }, { 403, "NotAuthorized" }, { 404, "ResourceNotFound" },
@@ -37,6 +86,11 @@ static const char *code_of(int status)
 		{ 449, "InvalidVersion" }, { 503, "ServiceUnavailable" },
 	};
 
+	if (e->code == EBUSY && str_starts(str_of(e->msg), STR(INSTANCE_PROTECTED)))
+		return "CannotDestroyMachineError";
+	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
+		if (errors[i].error == e->code && errors[i].status == status)
+			return errors[i].code;
 	for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++)
 		if (codes[i].status == status)
 			return codes[i].code;
@@ -45,7 +99,7 @@ static const char *code_of(int status)
 
 void cloud_error_body(struct req *r, int status, const struct err *e, struct buf *b)
 {
-	buf_printf(b, "{\"code\":\"%s\",\"message\":", code_of(status));
+	buf_printf(b, "{\"code\":\"%s\",\"message\":", code_of(status, e));
 	/* What went wrong inside is for the log, not for the network. */
 	json_quote(b, status == 500 ? arena_printf(&r->arena, "an internal error happened (request %s)", r->id) : str_of(e->msg));
 	buf_puts(b, "}\n");
@@ -55,7 +109,7 @@ struct listener cloud_listener(struct api *c, int fd, const struct tls_identity 
 {
 	return (struct listener){
 		.name = "cloudapi", .fd = fd, .tls = tls, .endpoints = cloud_endpoints, .authorize = cloud_authorize, .headers = headers,
-		.error_body = cloud_error_body, .ctx = (void *)c,
+		.error_body = cloud_error_body, .status_of = status_of, .ctx = (void *)c,
 	};
 }
 
@@ -71,10 +125,46 @@ int cloud_reply(struct req *r, int status, struct str json, struct err *e)
 	return reply_text(r, status, "application/json", json, e);
 }
 
+int cloud_reply_buf(struct req *r, int status, const struct buf *b, struct err *e)
+{
+	return buf_ok(b) ? cloud_reply(r, status, buf_as_str(b), e) : err_set(e, EINVAL, "the answer is too long; use a filter or a lower limit");
+}
+
+int cloud_reply_status(struct req *r, int status, const struct field *f, const void *in, struct err *e)
+{
+	struct buf *b = reply_buf(r, CLOUD_REPLY_MAX);
+
+	json_encode(b, f, in);
+	return cloud_reply_buf(r, status, b, e);
+}
+
 int cloud_reply_object(struct req *r, const struct field *f, const void *in, struct err *e)
 {
-	auto_buf b = BUF_INIT(1 << 20);
+	return cloud_reply_status(r, 200, f, in, e);
+}
 
-	json_encode(&b, f, in);
-	return buf_ok(&b) ? cloud_reply(r, 200, buf_as_str(&b), e) : err_set(e, EOVERFLOW, "the answer is too long");
+int cloud_reply_list(struct req *r, const struct field *f, void *v, size_t n, size_t size, struct err *e)
+{
+	struct buf *b = reply_buf(r, CLOUD_REPLY_MAX);
+
+	json_encode_list(b, f, size, &(struct field_list){ v, n });
+	return cloud_reply_buf(r, 200, b, e);
+}
+
+void cloud_page_headers(struct req *r, size_t count, size_t limit)
+{
+	reply_header(r, "X-Resource-Count", arena_printf(&r->arena, "%zu", count));
+	reply_header(r, "X-Query-Limit", arena_printf(&r->arena, "%zu", limit));
+}
+
+int cloud_command(struct req *r, int cmd, const struct field *f, const void *in, struct err *e)
+{
+	return records_need(r, RECORDS_CLOUDAPI, "this change", e) ? -1 : api_command(r, cmd, f, in, NULL, NULL, e);
+}
+
+int cloud_bad_reference(struct err *e)
+{
+	if (e->code == ENOENT)
+		e->code = EINVAL;
+	return -1;
 }

@@ -105,7 +105,8 @@ static int read_algorithm(struct arena *a, struct str name, struct httpsig *out,
 			out->hash = algorithms[i].hash;
 			return 0;
 		}
-	return err_set(e, EINVAL, "%.*s is not a supported signing algorithm", STR_ARG(str_head(name, 40)));
+	return err_set(e, EINVAL, "%.*s is not a supported signing algorithm%s", STR_ARG(str_head(name, 40)),
+		       str_is(name, "rsa-sha1") ? "; sign with the key file (key_material) instead of the agent, or use an ECDSA key" : "");
 }
 
 int httpsig_parse(struct arena *a, struct str authorization, struct httpsig *out, struct err *e)

@@ -1,7 +1,5 @@
 /* `docker commit`: the changes of a container and a configuration become an image. */
 #include "docker/docker.h"
-#include "api/container_files.h"
-#include "api/create.h"
 
 #include "codec/json.h"
 #include "image/change.h"
@@ -13,15 +11,11 @@
 static int config_of(struct req *r, const struct container *c, struct container_config *out, struct err *e)
 {
 	struct strs changes = req_query_all(r, "changes");
-	struct container_config given = c->config;
 	struct str body;
 
 	if (req_body(r, REQ_JSON_MAX, &body, e) || (str_trim(body).n && json_decode(&r->arena, body, container_config_fields, out, e)))
 		return -1;
-	given.labels = labels_without_package(&r->arena, &c->config.labels);
-	config_merge(&r->arena, out, &given);
-	out->hostname = out->domainname = STR_NONE;   /* the container's own */
-	out->attach_stdin = out->attach_stdout = out->attach_stderr = out->open_stdin = out->stdin_once = out->tty = false;
+	commit_config(&r->arena, c, out);
 	return image_config_changes(&r->arena, out, strs_join(&r->arena, &changes, '\n'), e);
 }
 
@@ -50,34 +44,18 @@ int image_commit(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	struct container c = { 0 };
-	struct pull_call call = { .account = who(r)->login, .message = req_query(r, "comment") };
+	struct pull_call call = { .message = req_query(r, "comment") };
 	struct committed out = { 0 };
-	struct err ignored;
-	bool pause;
-	int rc;
+	bool pause = !req_query(r, "pause").n || req_query_bool(r, "pause");
 
 	if (api_view(r, &t, e) || container_find(r, &t, req_query(r, "container"), &c, e) || target_of(r, &call.ref, e))
 		return -1;
 	if (view_get(&t, &r->arena, key_make(&r->arena, "i", who(r)->login, c.image_id, STR_NONE), image_fields, &call.base, e) != 1)
 		return err_set(e, ENOENT, "the image of container %.*s is gone: %.*s", STR_ARG(c.name), STR_ARG(c.image_id));
 	view_end(&t);
-	call.container = c.id;
-	call.created_by = strs_join(&r->arena, &c.config.cmd, ' ');
 	call.base.config = (struct container_config){ 0 };
 	call.base.author = req_query(r, "author");
-	if (config_of(r, &c, &call.base.config, e) || container_fetch_images(r, &c, e))
+	if (config_of(r, &c, &call.base.config, e) || api_container_commit(r, &c, &call, pause, &out.id, e))
 		return -1;
-	pause = c.status == STATUS_RUNNING && c.want == WANT_RUNNING && (!req_query(r, "pause").n || req_query_bool(r, "pause"));
-	if (pause && container_freeze(r, &c, true, true, e)) { /* its files stand still meanwhile, as with Docker */
-		if (e->code == EPIPE)                 /* ordered, and nobody waited for it: it must not stay so */
-			container_freeze(r, &c, false, false, &ignored);
-		if (e->code != EBUSY)
-			return -1;
-		pause = false;                        /* another commit has paused it, or it has just ended: either will do */
-	}
-	call.paused = pause;
-	rc = image_job_with(r, c.node, OP_COMMIT, pull_call_fields, &call, &out.id, e);
-	if (pause)
-		container_freeze(r, &c, false, false, &ignored);
-	return rc ? -1 : reply(r, 201, committed_fields, &out, e);
+	return reply(r, 201, committed_fields, &out, e);
 }

@@ -256,8 +256,8 @@ int sys_info(struct req *r, struct err *e)
 	view_end(&t);
 	if (api_node(r, OP_NODE_INFO, NULL, NULL, node_info_fields, &ni, NULL, 0, NULL, NULL, 2000, &ignored) == 0)
 		i.cgroup_version = ni.cgroup_version;
-	i.status.json = arena_printf(&r->arena, "[[\"Backing Filesystem\",\"overlayfs, idmapped\"],[\"Disk quotas\",\"%s\"],"
-		"[\"User namespaces\",\"one range for each container\"],[\"Nodes\",\"%lld, %lld lost, %lld drained\"]%.*s]", ni.quotas ? "project" : "none",
+	i.status.json = arena_printf(&r->arena, "[[\"SDCAccount\",\"%.*s\"],[\"Backing Filesystem\",\"overlayfs, idmapped\"],[\"Disk quotas\",\"%s\"],"
+		"[\"User namespaces\",\"one range for each container\"],[\"Nodes\",\"%lld, %lld lost, %lld drained\"]%.*s]", STR_ARG(who(r)->login), ni.quotas ? "project" : "none",
 		(long long)i.nodes.all, (long long)i.nodes.lost, (long long)i.nodes.drained, STR_ARG(i.nodes.lines));
 	if (!ni.quotas)
 		i.warnings.json = STR("[\"WARNING: No disk quotas: the data directory does not lie on ext4 or XFS mounted with prjquota\"]");

@@ -206,7 +206,7 @@ void request_answer(struct req *r, struct err *e)
 	request_options(r);
 	if (r->endpoint->fn(r, e)) {
 		if (!r->status)
-			reply_error(r, r->timed_out ? 408 : http_status_of(e->code), e);
+			reply_error(r, r->timed_out ? 408 : (r->listener->status_of ?: http_status_of)(e->code), e);
 		else
 			r->keep = false;
 	} else if (!r->status && !r->taken) {

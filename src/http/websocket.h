@@ -13,7 +13,7 @@
  * browser sends its user's certificate along with any page's request). */
 int websocket_check(struct arena *a, const struct http_head *h, struct str *accept, struct err *e);
 
-enum websocket_op { WEBSOCKET_MORE = -1, WEBSOCKET_DATA = 2, WEBSOCKET_CLOSE = 8, WEBSOCKET_PING = 9, WEBSOCKET_PONG = 10 };
+enum websocket_op { WEBSOCKET_MORE = -1, WEBSOCKET_TEXT = 1, WEBSOCKET_DATA = 2, WEBSOCKET_CLOSE = 8, WEBSOCKET_PING = 9, WEBSOCKET_PONG = 10 };
 
 struct websocket {                                    /* what is read from a client; zero is the beginning */
 	unsigned char head[14], control[WEBSOCKET_CONTROL_MAX];

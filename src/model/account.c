@@ -1,6 +1,8 @@
 #include "model/account.h"
 
 #include "codec/field.h"
+#include "codec/sha256.h"
+#include "codec/uuid.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -19,6 +21,9 @@ const struct field account_fields[] = {
 	FIELD(2, account, operator_, "operator", 0),
 	FIELD(3, account, disabled,  "disabled", 0),
 	FIELD(4, account, created,   "created",  0),
+	FIELD(20, account, updated,  "updated",  FIELD_OMIT_EMPTY),
+	FIELD(21, account, contact,  "contact",  FIELD_OMIT_EMPTY),
+	FIELD(22, account, default_network, "default_network", FIELD_OMIT_EMPTY),
 	FIELD(5, account, id,        "id",       0),
 	FIELD_OBJ(6, account, limits, "limits",  0, limits_fields),
 	FIELD_KEEP_UNKNOWN(account, unknown),
@@ -32,6 +37,8 @@ const struct field account_key_fields[] = {
 	FIELD(4, account_key, sha256,      "sha256",      0),
 	FIELD(5, account_key, line,        "key",         0),
 	FIELD(6, account_key, created,     "created",     0),
+	FIELD(7, account_key, text,        "text",        FIELD_NO_JSON),
+	FIELD(8, account_key, self_service, "self_service", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(account_key, unknown),
 	FIELD_END
 };
@@ -67,6 +74,7 @@ bad:
 
 #define MIB (1ll << 20)
 #define GIB (1ll << 30)
+#define DEFAULT_ID_PREFIX "7b17343c-94af-6266-e0e8-"
 #define PACKAGE_MEMORY_MAX (64 * 1024 * GIB)
 
 struct packages packages_default(struct arena *a)
@@ -93,9 +101,19 @@ struct packages packages_default(struct arena *a)
 			.name = str_of(table[i].name), .memory = table[i].memory, .swap = 4 * table[i].memory,
 			.nano_cpus = table[i].sixteenths * 62500000, .disk = table[i].disk_gib * GIB,
 			.pids = table[i].pids, .io_weight = table[i].io_weight,
-			.id = arena_printf(a, "7b17343c-94af-6266-e0e8-%012zx", i + 1),
+			.id = arena_printf(a, DEFAULT_ID_PREFIX "%012zx", i + 1),
 		};
 	return all;
+}
+
+struct str package_public_id(struct arena *a, const struct package *p)
+{
+	char digest[DIGEST_TEXT + 1];
+
+	if (!str_starts(p->id, STR(DEFAULT_ID_PREFIX)))
+		return p->id;
+	sha256_digest_of(p->name, digest);
+	return uuid_of_id(a, digest_hex(str_of(digest)));
 }
 
 void package_complete(struct arena *a, struct package *p)

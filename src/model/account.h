@@ -15,6 +15,9 @@ struct account {
 	bool       operator_;                         /* may use host-level powers (design.md section 5) */
 	bool       disabled;                          /* keys are refused, containers keep running */
 	struct field_time created;
+	struct field_time updated;                    /* of the next two; 0: never */
+	struct pairs contact;                         /* CloudAPI's email, companyName... */
+	struct str default_network;                   /* id; "bridge" counts when it is empty or gone */
 	struct str id;                                /* a UUID, what the original calls account id */
 	struct limits limits;                         /* in the whole data center (sched/limits.h); 0: none */
 	struct str unknown;
@@ -27,6 +30,8 @@ struct account_key {
 	struct str fingerprint;                       /* MD5 as "aa:bb:..": the key id of http-signature */
 	struct str sha256;                            /* "SHA256:..." as ssh-keygen prints it */
 	struct str line;                              /* "ssh-rsa AAAA..." without comment */
+	struct str text;                              /* as sent to CloudAPI */
+	bool       self_service;                      /* from the account itself. It may be anybody's key, so it counts only with the login */
 	struct field_time created;
 	struct str unknown;
 };
@@ -61,6 +66,8 @@ struct packages {
 struct packages packages_default(struct arena *a);    /* the ten of the 2015 table, smallest first */
 /* Give what is 0 the figure that a package of this memory has in that table, or would have. */
 void package_complete(struct arena *a, struct package *p);
+/* The stored ids of the default packages all begin alike, so CloudAPI shows one made from the name. Both resolve. */
+struct str package_public_id(struct arena *a, const struct package *p);
 int package_check(const struct package *p, struct err *e); /* EINVAL */
 
 /* The smallest package with at least `memory` bytes; memory 0 takes `fallback`. Packages need no order.

@@ -13,6 +13,8 @@ const char *command_name(int cmd)
 		[CMD_CONTAINER_UNPAUSE] = "container.unpause", [CMD_CONTAINER_UPDATE] = "container.update",
 		[CMD_CONTAINER_MOVE] = "container.move", [CMD_CONTAINER_EVENT] = "container.event",
 		[CMD_CONTAINER_PROBE] = "container.probe", [CMD_CONTAINER_UPDATED] = "container.updated",
+		[CMD_INSTANCE_CREATE] = "instance.create", [CMD_INSTANCE_EDIT] = "instance.edit", [CMD_INSTANCE_PROTECT] = "instance.protect",
+		[CMD_INSTANCE_AUDIT] = "instance.audit", [CMD_ACCOUNT_UPDATE] = "account.update",
 		[CMD_EXEC_CREATE] = "exec.create", [CMD_EXEC_REPORT] = "exec.report",
 		[CMD_NODE_REPORT] = "node.report", [CMD_NODE_REGISTER] = "node.register",
 		[CMD_FWRULE_PUT] = "fwrule.put", [CMD_FWRULE_REMOVE] = "fwrule.remove", [CMD_FIREWALL_SET] = "firewall.set",
@@ -90,6 +92,7 @@ const struct field container_rename_fields[] = {
 const struct field container_update_fields[] = {
 	FIELD(1, container_update, id, "id", 0),
 	FIELD_OBJ(2, container_update, host, "host", 0, host_config_fields),
+	FIELD(3, container_update, package, "package", 0),
 	FIELD_END
 };
 

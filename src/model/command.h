@@ -50,6 +50,11 @@ enum command {
 	CMD_FWRULE_PUT        = 26, /* fwrule_put -> fwrule. Event fwrule create or update */
 	CMD_FWRULE_REMOVE     = 27, /* by_id. Event fwrule destroy */
 	CMD_FIREWALL_SET      = 28, /* firewall_set. Event enable_firewall or disable_firewall */
+	CMD_INSTANCE_CREATE   = 54, /* instance_create -> container: creates and starts it */
+	CMD_INSTANCE_EDIT     = 55, /* instance_change: tags and metadata. Event update */
+	CMD_INSTANCE_PROTECT  = 56, /* instance_change: deletion protection */
+	CMD_INSTANCE_AUDIT    = 57, /* instance_change: only the audit entry */
+	CMD_ACCOUNT_UPDATE    = 58, /* account_update, of the caller's own */
 
 	CMD_EXEC_CREATE       = 20, /* exec (container id resolved by the caller, config) -> exec. EBUSY "container X is not running" / "Container X is paused, unpause the container before exec". Event "exec_create: CMD" */
 	CMD_EXEC_REPORT       = 21, /* exec (id, account, container, started/running/exited, pid, exit_code), from node. Events "exec_start: CMD", "exec_die" {execID, exitCode}.
@@ -158,7 +163,7 @@ struct link_remove { struct str id, alias; };
 extern const struct field link_remove_fields[];
 struct start_refused { struct str id, error; };
 extern const struct field start_refused_fields[];
-struct container_update { struct str id; struct host_config host; };
+struct container_update { struct str id; struct host_config host; struct str package; };
 extern const struct field container_update_fields[];
 struct container_updated { struct str id; int64_t revision; bool has_former; };
 extern const struct field container_updated_fields[];

@@ -6,6 +6,7 @@
 #include "model/firewall.h"
 #include "model/health.h"
 #include "model/image.h"
+#include "model/instance.h"
 #include "model/pool.h"
 #include "model/room.h"
 #include "model/usage.h"
@@ -20,6 +21,8 @@ const struct key_kind key_kinds[] = {
 	{ "b/", "bytes",           NULL, 0 },
 	{ "w/", "work",            NULL, 0 },
 	{ "h/", "health",          health_fields,      sizeof(struct health) },
+	{ "l/", "instance",        instance_fields,    sizeof(struct instance) },
+	{ "L/", "tombstone",       container_fields,   sizeof(struct container) },
 	{ "x/", "exec",            exec_fields,        sizeof(struct exec) },
 	{ "i/", "image",           image_fields,       sizeof(struct image) },
 	{ "H/", "image-copy",      NULL, 0 },

@@ -14,13 +14,15 @@
  *  n/<account>/<name>               container id (raw bytes)
  *  w/<node>/<id>                    account (raw bytes), perhaps with "/<revision of its last change>": this container waits for work by its node
  *  h/<account>/<id>                 struct health: results of a container's health check when its status changed last
+ *  l/<account>/<id>                 struct instance: what CloudAPI keeps about a container
+ *  L/<account>/<id>                 struct container, a few fields: the tombstone of one that had an l/
  *  x/<account>/<exec id>            struct exec
  *  i/<account>/<image id>           struct image
  *  H/<node>/<account>/<image id>    (empty) that node holds a copy of the image
  *  t/<account>/<reference>          struct image_tag
  *  v/<account>/<name>               struct volume
  *  N/<account>/<network id>         struct network
- *  b/<account>                      bytes that c, x, i, t, v and N have of the account (decimal), weighed as store/txn.h says: what clients make has an end
+ *  b/<account>                      bytes that c, l, x, i, t, v and N have of the account (decimal), weighed as store/txn.h says: what clients make has an end
  *  b/                               bytes of all events
  *  A/<network id>/<ip>              container id (raw bytes): address in use
  *  q/<network id>/<ip>              when it was given back (decimal ns): for a minute others are given first

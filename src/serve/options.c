@@ -218,6 +218,7 @@ struct strs serve_hosts(const struct serve_options *o, struct arena *a)
 	while (str_next(&rest, ',', &one))
 		if (one.n && !strs_has(&out, one))
 			strs_add(a, &out, one);
+	strs_add(a, &out, STR("my.triton"));          /* what sdc-docker-setup.sh advises for a bare address */
 	return out;
 }
 

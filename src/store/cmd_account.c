@@ -3,6 +3,7 @@
 #include "sched/limits.h"
 #include "store/cmd.h"
 #include "store/cmd_firewall.h"
+#include "store/cmd_instance.h"
 
 #include <errno.h>
 
@@ -92,7 +93,7 @@ static int drop_things(struct command_env *c, struct str login, struct err *e)
 	size_t left = DROP_STEP;
 
 	c->account = login;
-	for (const char *kind = "xntivN"; *kind && left; kind++) {
+	for (const char *kind = "LxntivN"; *kind && left; kind++) {
 		struct str prefix = key_prefix(c->a, (char[]){ *kind, 0 }, login, STR_NONE);
 		struct strs keys;
 
@@ -200,7 +201,55 @@ COMMAND(cmd_account_limit)
 	return limits_heeded(c, &a.limits, e) || account_save(c, &a, e) ? -1 : 0;
 }
 
+COMMAND(cmd_account_update)
+{
+	const struct account_update *q = in;
+	struct account a = { 0 };
+
+	(void)result;
+	if (account_load(c, c->account, &a, e))
+		return -1;
+	a.contact = pairs_except(c->a, &a.contact, &q->contact);
+	for (size_t i = 0; i < q->contact.n; i++)
+		if (q->contact.v[i].val.n)
+			pairs_add(c->a, &a.contact, q->contact.v[i].key, q->contact.v[i].val);
+	if (q->default_network.n)
+		a.default_network = q->default_network;
+	a.updated.ns = c->now_ns;
+	return account_save(c, &a, e);
+}
+
 /* --- keys --- */
+
+struct find_key {
+	struct command_env *c;
+	struct str          want, found;              /* SHA256: form, or a name; MD5 form */
+};
+
+static int find_key(void *ctx, struct str key, struct str val)
+{
+	struct find_key *f = ctx;
+	struct account_key k = { 0 };
+
+	(void)key;
+	if (rec_decode(f->c->a, arena_str(f->c->a, val), account_key_fields, &k, NULL) == 0 &&
+	    (str_eq(k.sha256, f->want) || str_eq(k.name, f->want) || str_eq(k.fingerprint, f->want)))
+		f->found = k.fingerprint;
+	return f->found.n != 0;
+}
+
+/* It stays out of K/: an account must not be able to claim a stranger's key, or to learn whose it is. */
+static int self_service_key_add(struct command_env *c, const struct account_key *k, struct err *e)
+{
+	struct str key = key_make(c->a, "k", k->account, k->fingerprint, STR_NONE);
+	struct find_key f = { .c = c, .want = k->name };
+
+	if (txn_scan(c->t, key_prefix(c->a, "k", k->account, STR_NONE), STR_NONE, find_key, &f, e) < 0)
+		return -1;
+	if (f.found.n || txn_has(c->t, key))
+		return err_set(e, EEXIST, "the account already has this key, or one named %.*s", STR_ARG(k->name));
+	return txn_put(c->t, key, account_key_fields, k, e);
+}
 
 COMMAND(cmd_key_add)
 {
@@ -218,7 +267,7 @@ COMMAND(cmd_key_add)
 	if (account_load(c, k->account, &a, e) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, "K", k->fingerprint, STR_NONE), 1, &have, e))
 		return -1;
-	if (have.n)
+	if (have.n && !k->self_service)
 		return err_set(e, EEXIST, "key %.*s is on account %.*s already", STR_ARG(k->fingerprint),
 		               STR_ARG(str_drop(have.v[0], 2 + k->fingerprint.n + 1)));
 	if (txn_keys(c->t, c->a, key_prefix(c->a, "k", k->account, STR_NONE), KEYS_MAX, &have, e))
@@ -228,25 +277,10 @@ COMMAND(cmd_key_add)
 	if (!k->name.n)
 		k->name = k->fingerprint;
 	k->created.ns = c->now_ns;
+	if (k->self_service)
+		return self_service_key_add(c, k, e);
 	return txn_put(c->t, key_make(c->a, "k", k->account, k->fingerprint, STR_NONE), account_key_fields, k, e) ||
 	       txn_put_raw(c->t, key_make(c->a, "K", k->fingerprint, k->account, STR_NONE), STR(""), e) ? -1 : 0;
-}
-
-struct find_key {
-	struct command_env *c;
-	struct str          want, found;              /* SHA256: form, or a name; MD5 form */
-};
-
-static int find_key(void *ctx, struct str key, struct str val)
-{
-	struct find_key *f = ctx;
-	struct account_key k = { 0 };
-
-	(void)key;
-	if (rec_decode(f->c->a, arena_str(f->c->a, val), account_key_fields, &k, NULL) == 0 &&
-	    (str_eq(k.sha256, f->want) || str_eq(k.name, f->want)))
-		f->found = k.fingerprint;
-	return f->found.n != 0;
 }
 
 COMMAND(cmd_key_rm)
@@ -255,6 +289,7 @@ COMMAND(cmd_key_rm)
 	struct find_key f = { .c = c, .want = k->fingerprint };
 	struct account a = { 0 };
 	struct str md5 = k->fingerprint;
+	struct strs have;
 
 	(void)result;
 	if (!k->account.n)
@@ -274,6 +309,10 @@ COMMAND(cmd_key_rm)
 	}
 	if (!md5.n)
 		return err_set(e, ENOENT, "No such key: %.*s", STR_ARG(str_head(k->fingerprint, 100)));
+	if (txn_keys(c->t, c->a, key_prefix(c->a, "k", k->account, STR_NONE), 2, &have, e))
+		return -1;
+	if (k->self_service && have.n < 2)
+		return err_set(e, EBUSY, "this is the account's last key; add another one first");
 	return txn_del(c->t, key_make(c->a, "k", k->account, md5, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "K", md5, k->account, STR_NONE), e) ? -1 : 0;
 }

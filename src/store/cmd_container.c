@@ -86,13 +86,13 @@ static int package_one(void *ctx, struct str key, struct str val)
 }
 
 /* The label names one by name, id, or the first 8 digits of the id; then -m does not count. */
-static const struct package *package_labelled(const struct packages *all, struct str want, struct err *e)
+static const struct package *package_labelled(struct arena *a, const struct packages *all, struct str want, struct err *e)
 {
 	for (size_t i = 0; i < all->n; i++)
 		if (str_eq(all->v[i].name, want) || str_eq(all->v[i].id, want))
 			return &all->v[i];
 	for (size_t i = 0; i < all->n; i++)
-		if (want.n == 8 && str_starts(all->v[i].id, want))
+		if ((want.n == 8 || want.n == 36) && (str_starts(all->v[i].id, want) || str_starts(package_public_id(a, &all->v[i]), want)))
 			return &all->v[i];
 	return err_set_null(e, EINVAL, "no package supports the given constraints: package=%.*s", SHOWN(want));
 }
@@ -129,7 +129,7 @@ int container_resources(struct command_env *c, const struct container *ct, struc
 		return -1;
 	if (h->memory < 0)
 		return err_set(e, EINVAL, "invalid memory: %lld", (long long)h->memory);
-	p = label ? package_labelled(&l.all, *label, e) : package_for(&l.all, h->memory, STR(PACKAGE_DEFAULT), e);
+	p = label ? package_labelled(c->a, &l.all, *label, e) : package_for(&l.all, h->memory, STR(PACKAGE_DEFAULT), e);
 	if (!p)
 		return -1;
 	*out = (struct resources){ .package = p->name, .memory = p->memory, .swap = p->swap, .disk = p->disk,

@@ -1,6 +1,7 @@
 /* What is wanted of a container after it was created: start, stop, kill, remove... These write wishes; the node makes
  * them so and reports (cmd_node.c). */
 #include "codec/rec.h"
+#include "store/cmd_instance.h"
 #include "store/failover.h"
 
 #include <errno.h>
@@ -257,6 +258,8 @@ COMMAND(cmd_container_remove)
 	(void)result;
 	if (container_load(c, q->id, &ct, e) || (!(q->force && place_lost(c, ct.node)) && not_removed(&ct, e)))
 		return -1;                            /* a lost node does not go on with it: by force it ends here */
+	if (instance_check_removable(c, &ct, e))
+		return -1;
 	if (!q->force && ct.status == STATUS_PAUSED)
 		return err_set(e, EBUSY, "cannot remove container \"/%.*s\": container is paused and must be unpaused first",
 		               STR_ARG(ct.name));
@@ -378,10 +381,14 @@ COMMAND(cmd_container_update)
 		return -1;                            /* a lost node would not know that it has to stop it */
 	if (w->memory)                                /* replaces the package, however that was chosen */
 		ct.config.labels = labels_without_package(c->a, &ct.config.labels);
+	if (q->package.n) {
+		pairs_set(c->a, &ct.config.labels, STR(PACKAGE_LABEL), q->package);
+		h->memory_swap = 0;                   /* it included the old memory */
+	}
 	/* Its package may be gone, or another of that name: what is not asked for stays. */
-	if (has_sizes(w) && resize(c, &before, &ct, e))
+	if ((has_sizes(w) || q->package.n) && resize(c, &before, &ct, e))
 		return -1;
-	if (w->memory)
+	if (w->memory || q->package.n)
 		container_show_package(c, &ct);
 	ct.updated = c->revision;
 	*result = rec_encode_arena(c->a, container_updated_fields, &(struct container_updated){ ct.id, ct.updated, ct.former.memory > 0 });

@@ -5,6 +5,7 @@
 #include "store/books.h"
 #include "store/cmd.h"
 #include "store/cmd_firewall.h"
+#include "store/cmd_instance.h"
 #include "store/cmd_link.h"
 #include "store/failover.h"
 #include "store/ledger.h"
@@ -40,6 +41,11 @@ static const struct command_def commands[] = {
 	CMD(CMD_FWRULE_PUT,        fwrule_put,       cmd_fwrule_put),
 	CMD(CMD_FWRULE_REMOVE,     by_id,            cmd_fwrule_remove),
 	CMD(CMD_FIREWALL_SET,      firewall_set,     cmd_firewall_set),
+	CMD(CMD_INSTANCE_CREATE,   instance_create,  cmd_instance_create),
+	CMD(CMD_INSTANCE_EDIT,     instance_change,  cmd_instance_edit),
+	CMD(CMD_INSTANCE_PROTECT,  instance_change,  cmd_instance_protect),
+	CMD(CMD_INSTANCE_AUDIT,    instance_change,  cmd_instance_audit),
+	CMD(CMD_ACCOUNT_UPDATE,    account_update,   cmd_account_update),
 	CMD(CMD_EXEC_CREATE,       exec,             cmd_exec_create),
 	NODE_CMD(CMD_EXEC_REPORT,  exec,             cmd_exec_report),
 	NODE_CMD(CMD_NODE_REPORT,  node_report,      cmd_node_report),
@@ -106,6 +112,7 @@ int attributes_check(const char *what, const struct pairs *l, struct err *e)
 static bool makes(int cmd)
 {
 	switch (cmd) {
+	case CMD_INSTANCE_CREATE: case CMD_INSTANCE_EDIT:
 	case CMD_CONTAINER_CREATE: case CMD_CONTAINER_UPDATE: case CMD_EXEC_CREATE: case CMD_IMAGE_PUT: case CMD_IMAGE_TAG:
 	case CMD_VOLUME_CREATE: case CMD_NETWORK_CREATE: case CMD_NETWORK_CONNECT:
 		return true;
@@ -117,7 +124,7 @@ static bool makes(int cmd)
 /* Of these, what can take more of what an operator limits. */
 static bool takes(int cmd)
 {
-	return cmd == CMD_CONTAINER_CREATE || cmd == CMD_CONTAINER_UPDATE || cmd == CMD_VOLUME_CREATE || cmd == CMD_IMAGE_PUT;
+	return cmd == CMD_CONTAINER_CREATE || cmd == CMD_INSTANCE_CREATE || cmd == CMD_CONTAINER_UPDATE || cmd == CMD_VOLUME_CREATE || cmd == CMD_IMAGE_PUT;
 }
 
 static int run_within_limits(struct command_env *c, const struct account *a, const struct command_def *d, void *in, struct str *result, struct err *e)

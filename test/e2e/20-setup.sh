@@ -200,8 +200,15 @@ test_cloudapi_answers_signed_requests() {
 	is "$(curl -sS --cacert "$DOCKER_CERT_PATH/ca.pem" -o /dev/null -w '%{http_code}' -H "Date: $date" \
 		-H "Authorization: $auth" "$base/kim")" 401 "signature over another path"
 	is "$(curl -sS --cacert "$DOCKER_CERT_PATH/ca.pem" -o "$TMP/again" -w '%{http_code}' -H "Date: $date" \
-		-H "Authorization: $auth" "$base/kim/services")" 401 "the same request again"
-	has "$(cat "$TMP/again")" "Invalid authorization credentials supplied"
+		-H "Authorization: $auth" "$base/kim/services")" 200 "a read may be repeated"
+	signed /kim "$id" date >/dev/null
+	delete_key_from() {
+		curl -sS --cacert "$DOCKER_CERT_PATH/ca.pem" --interface "$1" -X DELETE -H "@$TMP/signed" "$base$id"
+	}
+	has "$(delete_key_from 127.0.0.1)" "last key"
+	has "$(delete_key_from 127.0.0.1)" "last key"
+	has "$(delete_key_from 127.0.0.2)" "Invalid authorization credentials supplied"
+	has "$(curl -sS --cacert "$DOCKER_CERT_PATH/ca.pem" --connect-to "my.triton:443:$CLOUD_ADDR" --noproxy '*' https://my.triton/--ping)" pong
 }
 
 test_an_account_hears_nothing_of_an_earlier_one_with_its_name() {

@@ -15,7 +15,11 @@ test_every_endpoint_and_object_of_cloudapi() {
 	api_pid=$(role_pid api)
 	ssh-keygen -q -t ecdsa -m PEM -N '' -C "walker's key" -f "$TMP/k"
 	"$TRITON" account add walker --key "$TMP/k.pub" --run-dir "$RUN" >/dev/null
-	trap '"$TRITON" account rm walker --run-dir "$RUN" >/dev/null; rm -rf "$TMP"' EXIT
+	trap 'walker rm walked; "$TRITON" account rm walker --run-dir "$RUN" >/dev/null; rm -rf "$TMP"' EXIT
+	openssl req -x509 -key "$TMP/k" -subj /CN=walker -days 2 -out "$TMP/cert.pem"
+	walker() { docker --tlscert "$TMP/cert.pem" --tlskey "$TMP/k" "$@"; }
+	tar -C "$TMP" -c table | walker import - empty:1
+	walker create --name walked empty:1 true
 	python3 test/e2e/walk-cloud.py "$CLOUD_ADDR" "$DOCKER_CERT_PATH/ca.pem" "$TMP/table" walker "$TMP/k" \
 		"$(ssh-keygen -l -E md5 -f "$TMP/k.pub" | sed 's/.*MD5:\([^ ]*\).*/\1/')" other
 	is "$(role_pid api)" "$api_pid" "the api process"

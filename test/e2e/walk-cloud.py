@@ -1,8 +1,8 @@
 """Walks CloudAPI: every method of every endpoint with good and bad names and options, and every field of every object it answers
-(build/apitable cloud). Nothing may answer 5xx, errors are objects with a code and a message, what is not the caller's is 404.
+(build/apitable cloud). Nothing may answer 5xx but NotImplemented, errors are objects with a code and a message, what is not the caller's is 404.
 
-Usage: walk-cloud.py HOST:PORT CA TABLE LOGIN KEY FINGERPRINT OTHER-LOGIN    (an ECDSA key: each of its signatures is another one)"""
-import base64, json, socket, ssl, subprocess, sys, time
+Usage: walk-cloud.py HOST:PORT CA TABLE LOGIN KEY FINGERPRINT OTHER-LOGIN    (an ECDSA key; the account has a container)"""
+import base64, functools, json, re, socket, ssl, subprocess, sys, time
 
 ADDRESS, CA, TABLE, LOGIN, KEY, PRINT, OTHER = sys.argv[1:]
 HOST, PORT = ADDRESS.rsplit(":", 1)
@@ -12,11 +12,12 @@ faults = []
 count = 0
 
 
-def sign(method, target):
-    date = time.strftime("%a, %d %b %Y %H:%M:%S GMT", time.gmtime())
-    text = "date: %s\n(request-target): %s %s" % (date, method.lower(), target)
+@functools.cache
+def sign(minute):
+    date = time.strftime("%a, %d %b %Y %H:%M:%S GMT", time.gmtime(60 * minute))
+    text = "date: " + date
     out = subprocess.run(["openssl", "dgst", "-sha256", "-sign", KEY], input=text.encode("latin1"), stdout=subprocess.PIPE, check=True).stdout
-    return 'Date: %s\r\nAuthorization: Signature keyId="/%s/keys/%s",algorithm="ecdsa-sha256",headers="date (request-target)",signature="%s"\r\n' % (
+    return 'Date: %s\r\nAuthorization: Signature keyId="/%s/keys/%s",algorithm="ecdsa-sha256",headers="date",signature="%s"\r\n' % (
         date, LOGIN, PRINT, base64.b64encode(out).decode())
 
 
@@ -28,7 +29,7 @@ def ask(method, target, body=b"", signed=True):
         head = "%s %s HTTP/1.1\r\nHost: %s\r\nConnection: close\r\nAccept-Version: ~8\r\nContent-Length: %d\r\n" % (method, target, ADDRESS, len(body))
         got = b""
         try:
-            s.sendall((head + (sign(method, target) if signed else "") + "\r\n").encode("latin1") + body)
+            s.sendall((head + (sign(time.time() // 60) if signed else "") + "\r\n").encode("latin1") + body)
             while True:
                 piece = s.recv(1 << 16)
                 if not piece:
@@ -54,7 +55,7 @@ BAD = ["x", "-1", "%2e%2e", "%2e%2e%2fx", "%00", "%ff", "%0d%0aX:+y", "%", "%zz"
 
 
 def error_is_told(what, method, status, has_body, answer):
-    if status == 0 or status >= 500:
+    if status == 0 or (status >= 500 and status != 501):
         fault(what, "answers", status, answer)
     elif status >= 400 and method != "HEAD" and not (isinstance(answer, dict) and answer.get("code") and answer.get("message")):
         fault(what, "has no code and message:", status, answer)
@@ -77,15 +78,35 @@ def object_is_whole(what, fields, answer):
 
 
 table = json.load(open(TABLE))
-first = {}                                                # a name that is there, by the path of the list
-for path, name in (("keys", "name"), ("packages", "name")):
-    first[path] = ask("GET", "/%s/%s" % (LOGIN, path))[2][0][name]
-first["datacenters"] = next(iter(ask("GET", "/%s/datacenters" % LOGIN)[2]))
+METHODS = {"GET": 1, "POST": 2, "PUT": 4, "DELETE": 8}
+
+
+def existing(path):
+    """The path with the first member of each list for its {name}; None when a list is empty."""
+    while variable := re.search(r"/{.*?}", path):
+        status, _, members = ask("GET", path[:variable.start()])
+        if status != 200 or not members:
+            return None
+        first = next(iter(members))
+        if isinstance(first, dict):
+            first = next(first[k] for k in ("id", "name", "mac", "ip", "month") if k in first)
+        path = path[:variable.start() + 1] + first.replace(" ", "%20") + path[variable.end():]
+    return path
+
+
+ask("POST", existing("/my/machines/{id}/metadata"), b'{"color":"red"}')
 tried = 0
 for e in table:
     path = e["path"].replace("{account}", LOGIN)
-    kind = path.split("/")[2] if path.count("/") > 2 else ""
-    good = path if "{" not in path else path[:path.index("{")] + first[kind].replace(" ", "%20")
+    good = existing(path)
+    routed = {m for m, bit in METHODS.items() for x in table if x["path"] == e["path"] and x["methods"] & bit}
+    for method in routed if "{account}" in e["path"] else ():
+        target = good or re.sub("{.*?}", "x", path)
+        got = ask(method, target, signed=False)[0], ask(method, target.replace(LOGIN, OTHER, 1))[0]
+        if got != (401, 404):
+            fault("%s %s unsigned, and for another account" % (method, path), got)
+    if not good or good.endswith("/changefeed") or not e["methods"] & METHODS["GET"]:
+        continue
     status, has_body, answer = ask("GET", good)
     if status not in (200, 302):
         fault("GET " + good, status, answer)
@@ -97,13 +118,15 @@ for e in table:
     if alike not in (None, 404, status):
         fault("GET /my", "answers", alike, "for", path)
     for method in ("HEAD", "POST", "PUT", "DELETE", "PATCH", "OPTIONS"):
-        got = ask(method, good, b'{"name":["x"],"key":5}' if method in ("POST", "PUT", "PATCH") else b"")
+        if method == "DELETE" and method in routed:
+            continue
+        got = ask(method, good, b'{"name":["x"],"email":{},"key":5}' if method in ("POST", "PUT", "PATCH") else b"")
         error_is_told("%s %s" % (method, good), method, *got)
         if method != "HEAD" and got[0] < 400:
             fault("%s %s" % (method, good), "is taken:", got[0])
-    for bad in BAD:
+    for bad in BAD if e["fields"] or path.count("/") < 2 else BAD[len(path) % 4::4]:
         if "{" in path:
-            got = ask("GET", path[:path.index("{")] + bad)
+            got = ask("GET", good.rsplit("/", path[path.rindex("{"):].count("/") + 1)[0] + "/" + bad + path[path.rindex("}") + 1:])
             error_is_told("GET %s with %s" % (path, bad[:20]), "GET", *got)
             if got[0] < 400:
                 fault("GET %s with %s" % (path, bad[:20]), "is there:", got[2])

@@ -1,0 +1,51 @@
+/* What an account holds, and what it has chosen. */
+#include "api/api.h"
+
+#include "api/create.h"
+#include "sched/limits.h"
+
+int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out,
+                  struct err *e)
+{
+	auto_holdings h = { 0 };
+	struct view_scan s;
+	struct str key, val;
+	int rc = 0;
+
+	for (const char *kind = HOLDINGS_KINDS; *kind && rc == 0; kind++) {
+		if (view_scan(t, &s, key_prefix(&r->arena, (char[]){ *kind, 0 }, login, STR_NONE),
+		              e))
+			return -1;
+		while (rc == 0 && view_next(&s, &key, &val))
+			rc = holdings_add(&h, *kind, val, e);
+		view_scan_end(&s);
+	}
+	*out = holdings_sum(&h);
+	return rc;
+}
+
+int default_network_apply(struct req *r, struct view_txn *t, struct create_request *q,
+                          struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct account account = { 0 };
+	struct network n = { 0 };
+	int found;
+
+	if (q->host.network_mode.n && !str_is(q->host.network_mode, "default"))
+		return 0;
+	if (view_get(t, a, key_make(a, "a", who(r)->login, STR_NONE, STR_NONE), account_fields,
+	             &account, e) < 0)
+		return -1;
+	if (!account.default_network.n)
+		return 0;
+	found = view_get(t, a, key_make(a, "N", account.login, account.default_network, STR_NONE),
+	                 network_fields, &n, e);
+	if (found <= 0)
+		return found;
+	q->host.network_mode = n.name;
+	for (size_t i = 0; i < q->net.endpoints.n; i++)
+		if (str_is(q->net.endpoints.v[i].key, "default"))
+			q->net.endpoints.v[i].key = n.name;
+	return 0;
+}

@@ -1,0 +1,44 @@
+/* Making an image from a container. */
+#include "api/api.h"
+
+#include "api/container_files.h"
+#include "api/create.h"
+
+#include <errno.h>
+
+void commit_config(struct arena *a, const struct container *c, struct container_config *config)
+{
+	struct container_config given = c->config;
+
+	given.labels = labels_without_package(a, &c->config.labels);
+	config_merge(a, config, &given);
+	config->hostname = config->domainname = STR_NONE; /* the container's own */
+	config->attach_stdin = config->attach_stdout = config->attach_stderr = config->open_stdin =
+		config->stdin_once = config->tty = false;
+}
+
+int api_container_commit(struct req *r, const struct container *c, struct pull_call *call,
+                         bool pause, struct str *id, struct err *e)
+{
+	struct err ignored;
+	int rc;
+
+	call->account = who(r)->login;
+	call->container = c->id;
+	call->created_by = strs_join(&r->arena, &c->config.cmd, ' ');
+	if (container_fetch_images(r, c, e))
+		return -1;
+	pause = pause && c->status == STATUS_RUNNING && c->want == WANT_RUNNING;
+	if (pause && container_freeze(r, c, true, true, e)) {
+		if (e->code == EPIPE) /* the client left: it must not stay paused */
+			container_freeze(r, c, false, false, &ignored);
+		if (e->code != EBUSY)
+			return -1;
+		pause = false; /* another commit has paused it, or it has just ended */
+	}
+	call->paused = pause;
+	rc = image_job_with(r, c->node, OP_COMMIT, pull_call_fields, call, id, e);
+	if (pause)
+		container_freeze(r, c, false, false, &ignored);
+	return rc;
+}

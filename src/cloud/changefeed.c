@@ -1,0 +1,230 @@
+/* GET /:account/changefeed: the account's container events, as messages on a WebSocket. */
+#include "cloud/machine.h"
+
+#include "base/budget.h"
+#include "codec/json.h"
+#include "codec/rec.h"
+#include "http/websocket.h"
+#include "store/event.h"
+
+#include <errno.h>
+#include <poll.h>
+
+#define SUBSCRIPTION_MAX (64 << 10)
+#define BATCH_BYTES      (256 << 10)
+#define POLL_MS          250
+#define STALL_MS         30000
+
+struct subscription {
+	struct str resource;
+	struct strs parts, vms;
+};
+
+static const struct field subscription_fields[] = {
+	FIELD(0, subscription, resource, "resource", 0),
+	FIELD(0, subscription, parts, "subResources", FIELD_OMIT_EMPTY),
+	FIELD(0, subscription, vms, "vms", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+struct change {
+	struct str id, published, state;
+	struct subscription kind;
+	struct raw object;
+};
+
+static const struct field change_fields[] = {
+	FIELD(0, change, id, "changedResourceId", 0),
+	FIELD(0, change, published, "published", 0),
+	FIELD(0, change, state, "resourceState", 0),
+	FIELD_OBJ(0, change, kind, "changeKind", 0, subscription_fields),
+	FIELD(0, change, object, "resourceObject", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+struct feed {
+	struct req *r;
+	struct conn *conn;
+	struct websocket frames;
+	struct buf in, out;
+	struct buf next; /* the key from which events have not been read */
+	struct subscription wanted;
+};
+
+static void frame_add(struct feed *f, enum websocket_op op, struct str payload)
+{
+	unsigned char head[WEBSOCKET_HEAD_MAX];
+
+	buf_add(&f->out, head, websocket_head(head, op, payload.n));
+	buf_str(&f->out, payload);
+}
+
+static int subscribe(struct feed *f, struct str piece, struct err *e)
+{
+	struct arena *a = &f->r->arena;
+
+	buf_str(&f->in, piece);
+	if (f->wanted.resource.n || !buf_ok(&f->in))
+		return err_set(e, EINVAL, "send one subscription of at most 64 KiB");
+	if (f->frames.left || f->frames.in_message)
+		return 0;
+	if (json_decode(a, arena_str(a, buf_as_str(&f->in)), subscription_fields, &f->wanted, e))
+		return -1;
+	return str_is(f->wanted.resource, "vm") ? 0 : err_set(e, EINVAL, "resource must be vm");
+}
+
+static int frames_take(struct feed *f, unsigned char *p, size_t n, struct err *e)
+{
+	struct str piece;
+	int op;
+
+	while ((op = websocket_next(&f->frames, &p, &n, &piece, e)) != WEBSOCKET_MORE) {
+		if (op < 0 || (op == WEBSOCKET_DATA && subscribe(f, piece, e)))
+			return -1;
+		if (op == WEBSOCKET_CLOSE)
+			return err_set(e, EPIPE, "closed by the client");
+		if (op == WEBSOCKET_PING)
+			frame_add(f, WEBSOCKET_PONG, piece);
+	}
+	return 0;
+}
+
+/* The sub-resource that an event changes; empty if none. */
+static struct str part_of(const struct event *ev)
+{
+	static const char *const parts[][2] = {
+		{ "create", "state" }, { "start", "state" },      { "die", "state" },
+		{ "rename", "alias" }, { "move", "server_uuid" }, { "destroy", "destroyed" },
+	};
+	const struct str *edited = pairs_get(&ev->attributes, STR(INSTANCE_EDITED));
+
+	if (str_is(ev->type, "network") && str_ends(ev->action, STR("connect")))
+		return STR("nics");
+	if (!str_is(ev->type, "container"))
+		return STR_NONE;
+	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
+		if (str_is(ev->action, parts[i][0]))
+			return str_of(parts[i][1]);
+	return edited ? *edited : STR_NONE;
+}
+
+static int event_publish(struct feed *f, struct view_txn *t, struct str record, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	auto_buf object = BUF_INIT(CLOUD_REPLY_MAX);
+	auto_buf message = BUF_INIT(CLOUD_REPLY_MAX);
+	struct event ev = { 0 };
+	struct str part;
+	struct change change = { .kind = { .resource = STR("vm"), .parts = { &part, 1 } } };
+	const struct str *id;
+	struct machine m;
+
+	if (rec_decode(&a, record, event_fields, &ev, e))
+		return -1;
+	part = part_of(&ev);
+	id = str_is(ev.type, "network") ? pairs_get(&ev.attributes, STR("container")) : &ev.id;
+	if (!str_eq(ev.account, who(f->r)->login) || !id || !part.n ||
+	    !strs_has(&f->wanted.parts, part))
+		return 0;
+	change.id = uuid_of_id(&a, *id);
+	if (f->wanted.vms.n && !strs_has(&f->wanted.vms, change.id))
+		return 0;
+	if (machine_load(t, &a, key_make(&a, "c", ev.account, *id, STR_NONE), &m, e))
+		return -1;
+	if (m.c.id.n)
+		machine_encode(&object, &a, &m, false);
+	change.object.json = buf_as_str(&object);
+	change.state = str_of(m.c.id.n ? machine_state(&m) : "deleted");
+	change.published = arena_printf(&a, "%lld", (long long)(ev.time.ns / 1000000));
+	json_encode(&message, change_fields, &change);
+	frame_add(f, WEBSOCKET_TEXT, buf_as_str(&message));
+	return 0;
+}
+
+static int access_check(struct req *r, struct view_txn *t, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct str login = who(r)->login, unused;
+	struct account account = { 0 };
+
+	if (view_get(t, &a, key_make(&a, "a", login, STR_NONE, STR_NONE), account_fields, &account,
+	             e) == 1 &&
+	    !account.disabled &&
+	    view_get_raw(t, &a, key_make(&a, "k", login, who(r)->key, STR_NONE), &unused, e) == 1)
+		return 0;
+	return err_set(e, EACCES, "the key is no longer valid");
+}
+
+static int events_read(struct feed *f, struct err *e)
+{
+	auto_view t = { 0 };
+	struct view_scan s;
+	struct str key, val;
+	int rc = 0;
+
+	if (api_view(f->r, &t, e) || access_check(f->r, &t, e) ||
+	    view_scan_from(&t, &s, STR("e/"), buf_as_str(&f->next), e))
+		return -1;
+	while (rc == 0 && f->wanted.resource.n && f->out.n < BATCH_BYTES &&
+	       view_next(&s, &key, &val)) {
+		rc = event_publish(f, &t, val, e);
+		f->next.n = 0;
+		buf_printf(&f->next, "%.*s+", STR_ARG(key));
+	}
+	view_scan_end(&s);
+	return rc;
+}
+
+static int flush(struct feed *f, struct err *e)
+{
+	size_t n = f->out.n;
+
+	f->out.n = 0;
+	f->conn->timeout_ms = STALL_MS;
+	return n ? conn_write_all(f->conn, f->out.p, n, e) : 0;
+}
+
+static int client_read(struct feed *f, struct err *e)
+{
+	unsigned char bytes[1024];
+	ssize_t n;
+
+	budget_rest();
+	if (!f->conn->ops->pending(f->conn) &&
+	    poll(&(struct pollfd){ .fd = f->conn->fd, .events = POLLIN }, 1, POLL_MS) <= 0)
+		return 0;
+	n = f->conn->ops->read(f->conn, bytes, sizeof bytes, e);
+	return n > 0 ? frames_take(f, bytes, (size_t)n, e)
+	             : err_set(e, EPIPE, "the client has gone");
+}
+
+int cloud_changefeed(struct req *r, struct err *e)
+{
+	struct feed f = { .r = r,
+		          .in = BUF_INIT(SUBSCRIPTION_MAX),
+		          .out = BUF_INIT(CLOUD_REPLY_MAX),
+		          .next = BUF_INIT(TXN_KEY_MAX) };
+	auto_view t = { 0 };
+	struct str accept, ahead, first;
+	const char *status;
+
+	if (websocket_check(&r->arena, &r->head, &accept, e) || api_view(r, &t, e))
+		return -1;
+	first = event_key(&r->arena, view_revision(&t) + 1, 0);
+	view_end(&t);
+	f.conn = reply_websocket(r, accept, &ahead, e);
+	if (!f.conn)
+		return -1;
+	buf_str(&f.next, first);
+	if (frames_take(&f, (unsigned char *)arena_cstr(&r->arena, ahead), ahead.n, e) == 0)
+		while (events_read(&f, e) == 0 && flush(&f, e) == 0 && client_read(&f, e) == 0)
+			;
+	status = e->code == EPIPE ? "\x03\xe8" : "\x03\xf0"; /* 1000 normal, 1008 refused */
+	frame_add(&f, WEBSOCKET_CLOSE, arena_printf(&r->arena, "%s%.120s", status, e->msg));
+	flush(&f, e);
+	conn_free(f.conn);
+	buf_release(&f.in);
+	buf_release(&f.out);
+	buf_release(&f.next);
+	return 0;
+}

@@ -1,0 +1,62 @@
+/* Containers as CloudAPI's machines (instances), and the objects that they refer to. */
+#ifndef CLOUD_MACHINE_H
+#define CLOUD_MACHINE_H
+
+#include "cloud/cloud.h"
+#include "cloud/params.h"
+#include "codec/uuid.h"
+#include "model/instance.h"
+
+struct machine {
+	struct container c;
+	struct instance i;
+	struct str zone; /* of DNS; empty in lists, which have no dns_names */
+	bool deleted;    /* `c` is a tombstone */
+	bool offline;    /* its node is lost */
+};
+
+/* The machine with this key (c/... or L/...), into `a`. */
+int machine_load(struct view_txn *t, struct arena *a, struct str key, struct machine *m,
+                 struct err *e);
+/* By UUID, name or Docker id. For a deleted one it answers 410 itself and fails. */
+int machine_find(struct req *r, struct str ref, struct machine *m, struct err *e);
+int machine_of(struct req *r, struct machine *m, struct err *e); /* the {id} of the path */
+
+const char *machine_state(const struct machine *m);
+struct pairs machine_tags(struct arena *a, const struct machine *m);
+struct pairs machine_metadata(struct arena *a, const struct machine *m, bool credentials);
+void machine_encode(struct buf *b, struct arena *a, const struct machine *m, bool credentials);
+int machine_reply(struct req *r, int status, const struct machine *m, struct err *e);
+struct str scalars_encode(struct arena *a, const struct pairs *map); /* a JSON object */
+
+/* ENOTSUP for metadata that asks for something to happen inside the instance. */
+int metadata_check(const struct pairs *metadata, struct err *e);
+
+struct audit_entry audit_entry_of(struct req *r, const char *action);
+/* Records an action that has ended with `rc`, and returns that. */
+int machine_audit(struct req *r, const struct machine *m, const char *action, int rc);
+/* api_command, once every node knows CloudAPI's records. */
+int cloud_command(struct req *r, int cmd, const struct field *f, const void *in, struct err *e);
+/* For an object that a parameter names: turns ENOENT into EINVAL. Returns -1. */
+int cloud_bad_reference(struct err *e);
+
+/* By UUID or name. ENOENT. */
+int cloud_package_find(struct req *r, struct str ref, struct package *out, struct err *e);
+int cloud_image_find(struct req *r, struct str ref, struct image *out, struct str *name,
+                     struct err *e);
+int cloud_network_find(struct req *r, struct str ref, struct network *out, struct err *e);
+/* A network's UUID or {ipv4_uuid, ipv4_ips}, in JSON. */
+struct endpoint_config;
+int cloud_nic_parse(struct req *r, struct str json, struct endpoint_config *out, struct err *e);
+struct str nics_encode(struct arena *a, const struct container *c); /* a JSON array */
+
+endpoint_fn cloud_account_update, cloud_limits, cloud_config_get, cloud_config_set, cloud_key_add,
+	cloud_key_delete;
+endpoint_fn cloud_machine_list, cloud_machine_get, cloud_machine_create, cloud_machine_action,
+	cloud_machine_delete, cloud_audit;
+endpoint_fn cloud_tags, cloud_metadata, cloud_changefeed;
+endpoint_fn cloud_image_list, cloud_image_get, cloud_image_create, cloud_image_delete;
+endpoint_fn cloud_network_list, cloud_network_get, cloud_network_ips;
+endpoint_fn cloud_nic_list, cloud_nic_get, cloud_nic_add, cloud_nic_remove;
+
+#endif

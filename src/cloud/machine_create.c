@@ -1,0 +1,122 @@
+/* POST /:account/machines: translates CloudAPI's parameters into a request for a container. */
+#include "cloud/machine.h"
+
+#include "api/create.h"
+#include "base/version.h"
+#include "sched/rules.h"
+
+#include <errno.h>
+
+static void instance_rule_add(struct arena *a, struct strs *env, bool apart, bool soft,
+                              struct str instance)
+{
+	struct str digits = uuid_digits(a, instance), value = digits.n ? digits : instance;
+
+	strs_add(a, env,
+	         arena_printf(a, "affinity:container%s%s%.*s", apart ? "!=" : "==", soft ? "~" : "",
+	                      STR_ARG(value)));
+}
+
+static int affinity_read(struct params *p, struct strs *env, struct err *e)
+{
+	struct strs rules = param_list(p, "affinity");
+
+	for (size_t i = 0; i < rules.n; i++) {
+		struct str text = scalar_text(p->a, rules.v[i]);
+		struct rule rule;
+
+		if (rule_parse(p->a, text, &rule, e))
+			return -1;
+		if (str_is(rule.key, "instance") || str_is(rule.key, "inst") ||
+		    str_is(rule.key, "container"))
+			instance_rule_add(p->a, env, rule.not_, rule.soft, rule.value);
+		else
+			strs_add(p->a, env, arena_printf(p->a, "affinity:%.*s", STR_ARG(text)));
+	}
+	return 0;
+}
+
+static int locality_read(struct params *p, struct strs *env, struct err *e)
+{
+	struct params hints;
+
+	if (params_parse(p->a, STR_NONE, STR_NONE, param_json(p, "locality"), &hints, e))
+		return err_wrap(e, "locality");
+	for (int apart = 0; apart < 2; apart++) {
+		struct strs ids = param_list(&hints, apart ? "far" : "near");
+
+		for (size_t i = 0; i < ids.n; i++)
+			instance_rule_add(p->a, env, apart, !param_bool(&hints, "strict"),
+			                  scalar_text(p->a, ids.v[i]));
+	}
+	return params_check(&hints, e);
+}
+
+static int networks_read(struct req *r, struct params *p, struct create_request *q, struct err *e)
+{
+	struct strs list = param_list(p, "networks");
+	struct endpoint_config *v = arena_new_n(p->a, struct endpoint_config, list.n);
+
+	for (size_t i = 0; i < list.n; i++) {
+		if (cloud_nic_parse(r, list.v[i], &v[i], e))
+			return -1;
+		for (size_t k = 0; k < i; k++)
+			if (str_eq(v[k].key, v[i].key))
+				return err_set(e, EINVAL, "network %.*s is named twice",
+				               STR_ARG(v[i].key));
+	}
+	if (list.n) {
+		v[0].gw_priority = 1; /* the first is the primary one */
+		q->host.network_mode = v[0].key;
+		q->net.endpoints = (struct endpoint_configs){ v, list.n };
+	}
+	return 0;
+}
+
+static int image_and_package_read(struct req *r, struct params *p, struct container_config *config,
+                                  struct err *e)
+{
+	struct str image_ref = param_required(p, "image"), size = param_text(p, "package");
+	struct package package;
+	struct image image;
+
+	if (params_check(p, e) || cloud_image_find(r, image_ref, &image, &config->image, e) ||
+	    cloud_package_find(r, size.n ? size : STR(PACKAGE_DEFAULT), &package, e))
+		return cloud_bad_reference(e);
+	pairs_set(p->a, &config->labels, STR(PACKAGE_LABEL), package.name);
+	return 0;
+}
+
+int cloud_machine_create(struct req *r, struct err *e)
+{
+	struct instance_create in = { .change.audit = audit_entry_of(r, "provision") };
+	/* Like `docker run -di`, so that an image whose command is a shell keeps running. */
+	struct create_request q = { .config.open_stdin = true, .instance = &in };
+	struct container made = { 0 };
+	struct machine m;
+	struct params p;
+
+	if (params_read(r, &p, e))
+		return -1;
+	params_unsupported(&p, "volumes disks delegate_dataset encrypted firewall_enabled");
+	if (!param_matches(&p, "brand", STR("lx")))
+		return err_set(e, ENOTSUP, "brands other than lx are not implemented");
+	in.name = param_text(&p, "name");
+	if (!in.name.n)
+		in.name = STR("{{shortId}}");
+	in.change.tags.set = params_prefixed(&p, "tag.");
+	in.change.metadata.set = params_prefixed(&p, "metadata.");
+	in.change.protected = param_bool(&p, "deletion_protection");
+	if (image_and_package_read(r, &p, &q.config, e) || networks_read(r, &p, &q, e) ||
+	    affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
+	    metadata_check(&in.change.metadata.set, e) || params_check(&p, e))
+		return -1;
+	if (records_need(r, RECORDS_CLOUDAPI, "creating an instance", e) ||
+	    api_container_create(r, STR_NONE, STR_NONE, &q, &made, e) ||
+	    machine_find(r, made.id, &m, e))
+		return -1;
+	reply_header(r, "Location",
+	             arena_printf(p.a, "/%.*s/machines/%s", STR_ARG(who(r)->login),
+	                          uuid_of_id(p.a, made.id).p));
+	return machine_reply(r, 201, &m, e);
+}

@@ -1,0 +1,157 @@
+/* An account's Docker networks as CloudAPI's, and the addresses in use on them. */
+#include "cloud/machine.h"
+
+#include <errno.h>
+
+struct network_view {
+	struct str id, name, subnet, gateway;
+	bool public, fabric, internet_nat;
+};
+
+static const struct field network_view_fields[] = {
+	FIELD(0, network_view, id, "id", 0),
+	FIELD(0, network_view, name, "name", 0),
+	FIELD(0, network_view, public, "public", 0),
+	FIELD(0, network_view, fabric, "fabric", 0),
+	FIELD(0, network_view, subnet, "subnet", 0),
+	FIELD(0, network_view, gateway, "gateway", 0),
+	FIELD(0, network_view, internet_nat, "internet_nat", 0),
+	FIELD_END,
+};
+
+static struct network_view view_of(struct arena *a, const struct network *n)
+{
+	return (struct network_view){
+		.id = uuid_of_id(a, n->id),
+		.name = n->name,
+		.subnet = n->subnet,
+		.gateway = n->gateway,
+		.fabric = true,
+		.internet_nat = !n->internal,
+	};
+}
+
+static int networks_read(struct req *r, struct networks *all, struct err *e)
+{
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e))
+		return -1;
+	return view_list(&t, &r->arena, key_prefix(&r->arena, "N", who(r)->login, STR_NONE),
+	                 network_fields, sizeof *all->v, all, e);
+}
+
+int cloud_network_find(struct req *r, struct str ref, struct network *out, struct err *e)
+{
+	struct str digits = uuid_digits(&r->arena, ref);
+	struct networks all = { 0 };
+	const struct network *found;
+
+	if (networks_read(r, &all, e) || !(found = network_pick(&all, digits.n ? digits : ref, e)))
+		return -1;
+	*out = *found;
+	return 0;
+}
+
+int cloud_network_list(struct req *r, struct err *e)
+{
+	struct networks all = { 0 };
+	struct network_view *v;
+
+	if (networks_read(r, &all, e))
+		return -1;
+	v = arena_new_n(&r->arena, struct network_view, all.n);
+	for (size_t i = 0; i < all.n; i++)
+		v[i] = view_of(&r->arena, &all.v[i]);
+	return cloud_reply_list(r, network_view_fields, v, all.n, sizeof *v, e);
+}
+
+int cloud_network_get(struct req *r, struct err *e)
+{
+	struct network_view v;
+	struct network n;
+
+	if (cloud_network_find(r, req_var(r, "id"), &n, e))
+		return -1;
+	v = view_of(&r->arena, &n);
+	return cloud_reply_object(r, network_view_fields, &v, e);
+}
+
+struct ip_view {
+	struct str ip, owner_uuid, belongs_to_uuid;
+	bool reserved, managed;
+};
+
+struct ip_views {
+	struct ip_view *v;
+	size_t n;
+};
+
+static const struct field ip_view_fields[] = {
+	FIELD(0, ip_view, ip, "ip", 0),
+	FIELD(0, ip_view, reserved, "reserved", 0),
+	FIELD(0, ip_view, managed, "managed", 0),
+	FIELD(0, ip_view, owner_uuid, "owner_uuid", FIELD_OMIT_EMPTY),
+	FIELD(0, ip_view, belongs_to_uuid, "belongs_to_uuid", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+static void ip_add(struct arena *a, struct ip_views *all, struct ip_view v)
+{
+	all->v = arena_more(a, all->v, all->n, sizeof v);
+	all->v[all->n++] = v;
+}
+
+static int ips_read(struct req *r, const struct network *n, struct ip_views *all, struct err *e)
+{
+	auto_view t = { 0 };
+	struct arena *a = &r->arena;
+	struct str prefix = key_prefix(a, "A", n->id, STR_NONE), key, holder;
+	struct view_scan s;
+
+	ip_add(a, all, (struct ip_view){ .ip = n->gateway, .reserved = true, .managed = true });
+	for (size_t i = 0; i < n->aux.n; i++)
+		ip_add(a, all, (struct ip_view){ .ip = n->aux.v[i].val, .reserved = true });
+	if (api_view(r, &t, e) || view_scan(&t, &s, prefix, e))
+		return -1;
+	while (view_next(&s, &key, &holder)) {
+		struct ip_view v = { .ip = arena_str(a, str_drop(key, prefix.n)) };
+
+		v.managed = !str_is_hex(holder, 64); /* a node's own */
+		if (!v.managed) {
+			v.owner_uuid = cloud_caller(r)->id;
+			v.belongs_to_uuid = uuid_of_id(a, holder);
+		}
+		ip_add(a, all, v);
+	}
+	view_scan_end(&s);
+	return 0;
+}
+
+int cloud_network_ips(struct req *r, struct err *e)
+{
+	struct str ip = req_var(r, "ip");
+	struct ip_views all = { 0 };
+	struct network n;
+	struct params p;
+	size_t offset, limit, count;
+
+	if (params_read(r, &p, e))
+		return -1;
+	offset = (size_t)param_int(&p, "offset", 0, 0, INT32_MAX);
+	limit = (size_t)param_int(&p, "limit", CLOUD_PAGE_MAX, 1, CLOUD_PAGE_MAX);
+	if (params_check(&p, e) || cloud_network_find(r, req_var(r, "id"), &n, e) ||
+	    ips_read(r, &n, &all, e))
+		return -1;
+	if (ip.n) {
+		for (size_t i = 0; i < all.n; i++)
+			if (str_eq(all.v[i].ip, ip))
+				return cloud_reply_object(r, ip_view_fields, &all.v[i], e);
+		return err_set(e, ENOENT, "address %.*s is not in use on network %.*s",
+		               STR_ARG(str_head(ip, 64)), STR_ARG(n.name));
+	}
+	offset = offset < all.n ? offset : all.n;
+	count = all.n - offset < limit ? all.n - offset : limit;
+	cloud_page_headers(r, count, limit);
+	return cloud_reply_list(r, ip_view_fields, all.v + offset, count, sizeof *all.v, e);
+}

@@ -1,0 +1,152 @@
+/* What an account sets for itself (contact details, keys, default network), and its limits. */
+#include "cloud/machine.h"
+
+#include "codec/keyfile.h"
+
+#include <errno.h>
+
+#define TEXT_MAX 256 /* bytes of a contact field or a key's name */
+
+/* Operators see these on their terminals. */
+static int text_check(const char *what, struct str text, struct err *e)
+{
+	if (text.n > TEXT_MAX)
+		return err_set(e, EINVAL, "%s is longer than %d bytes", what, TEXT_MAX);
+	for (size_t i = 0; i < text.n; i++)
+		if ((unsigned char)text.p[i] < ' ' || text.p[i] == 0x7f)
+			return err_set(e, EINVAL, "%s contains a control character", what);
+	return 0;
+}
+
+/* Afterwards cloud_caller() is the changed account. */
+static int update(struct req *r, const struct account_update *in, struct err *e)
+{
+	auto_view t = { 0 };
+	struct principal *caller = r->principal;
+	struct account *now = arena_new(&r->arena, struct account);
+	struct str key = key_make(&r->arena, "a", caller->login, STR_NONE, STR_NONE);
+
+	if (cloud_command(r, CMD_ACCOUNT_UPDATE, account_update_fields, in, e) ||
+	    api_view(r, &t, e) || view_get(&t, &r->arena, key, account_fields, now, e) < 0)
+		return -1;
+	caller->account = now;
+	return 0;
+}
+
+int cloud_account_update(struct req *r, struct err *e)
+{
+	static const char *const fields[] = { "email",   "companyName", "firstName", "lastName",
+		                              "address", "postalCode",  "city",      "state",
+		                              "country", "phone" };
+	struct account_update in = { 0 };
+	struct params p;
+
+	if (params_read(r, &p, e))
+		return -1;
+	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+		struct str text = param_text(&p, fields[i]);
+
+		if (text_check(fields[i], text, e))
+			return -1;
+		if (param_json(&p, fields[i]).n)
+			pairs_add(p.a, &in.contact, str_of(fields[i]), text);
+	}
+	if (!param_matches(&p, "triton_cns_enabled", STR("true")))
+		return err_set(e, ENOTSUP, "turning triton_cns_enabled off is not implemented");
+	return params_check(&p, e) || update(r, &in, e) ? -1 : cloud_account(r, e);
+}
+
+int cloud_config_get(struct req *r, struct err *e)
+{
+	struct network n;
+
+	if (cloud_network_find(r, cloud_caller(r)->default_network, &n, e) &&
+	    (e->code != ENOENT || cloud_network_find(r, STR("bridge"), &n, e)))
+		return -1;
+	return cloud_reply(r, 200,
+	                   arena_printf(&r->arena, "{\"default_network\":\"%s\"}",
+	                                uuid_of_id(&r->arena, n.id).p),
+	                   e);
+}
+
+int cloud_config_set(struct req *r, struct err *e)
+{
+	struct network n;
+	struct params p;
+	struct str ref;
+
+	if (params_read(r, &p, e))
+		return -1;
+	ref = param_required(&p, "default_network");
+	if (params_check(&p, e) || cloud_network_find(r, ref, &n, e))
+		return cloud_bad_reference(e);
+	if (update(r, &(struct account_update){ .default_network = n.id }, e))
+		return -1;
+	return cloud_config_get(r, e);
+}
+
+int cloud_key_add(struct req *r, struct err *e)
+{
+	struct account_key k = { .self_service = true };
+	struct keyfile file;
+	struct params p;
+
+	if (params_read(r, &p, e))
+		return -1;
+	k.text = param_required(&p, "key");
+	k.name = param_text(&p, "name");
+	if (params_check(&p, e) || text_check("name", k.name, e) ||
+	    keyfile_parse(p.a, k.text, &file, e))
+		return -1;
+	if (file.n != 1 || file.v[0].has_options || k.text.n > 8192)
+		return err_set(e, EINVAL,
+		               "key must be one public key, without authorized_keys options");
+	k.fingerprint = pubkey_md5(p.a, &file.v[0].key);
+	k.sha256 = pubkey_sha256(p.a, &file.v[0].key);
+	k.line = pubkey_line(p.a, &file.v[0].key);
+	if (cloud_command(r, CMD_KEY_ADD, account_key_fields, &k, e))
+		return -1;
+	return cloud_key_reply(r, 201, k.fingerprint, e);
+}
+
+int cloud_key_delete(struct req *r, struct err *e)
+{
+	const struct account_key k = { .fingerprint = req_var(r, "key"), .self_service = true };
+
+	if (text_check("the key's name", k.fingerprint, e) ||
+	    cloud_command(r, CMD_KEY_RM, account_key_fields, &k, e))
+		return -1;
+	return reply_empty(r, 204, e);
+}
+
+struct limit_view {
+	struct str type;
+	int64_t used, limit;
+};
+
+static const struct field limit_view_fields[] = {
+	FIELD(0, limit_view, type, "by", 0),
+	FIELD(0, limit_view, used, "used", 0),
+	FIELD(0, limit_view, limit, "value", 0),
+	FIELD_END,
+};
+
+int cloud_limits(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	const struct limits *max = &cloud_caller(r)->limits;
+	struct limit_view v[3];
+	struct limits used;
+	size_t n = 0;
+
+	if (api_view(r, &t, e) || holdings_read(r, &t, who(r)->login, &used, e))
+		return -1;
+	view_end(&t);
+	if (max->containers)
+		v[n++] = (struct limit_view){ STR("machines"), used.containers, max->containers };
+	if (max->memory)
+		v[n++] = (struct limit_view){ STR("ram"), used.memory >> 20, max->memory >> 20 };
+	if (max->disk)
+		v[n++] = (struct limit_view){ STR("quota"), used.disk >> 30, max->disk >> 30 };
+	return cloud_reply_list(r, limit_view_fields, v, n, sizeof *v, e);
+}

@@ -1,0 +1,93 @@
+/* A machine's two maps, tags and metadata. POST merges, PUT replaces, DELETE removes one or all. */
+#include "cloud/machine.h"
+
+#include <errno.h>
+
+int metadata_check(const struct pairs *metadata, struct err *e)
+{
+	static const char *const active[] = { "user-script", "root_authorized_keys",
+		                              "cloud-init:user-data" };
+
+	for (size_t i = 0; i < sizeof active / sizeof *active; i++)
+		if (pairs_get(metadata, str_of(active[i])))
+			return err_set(e, ENOTSUP,
+			               "metadata %s is not implemented: an instance only runs its "
+			               "image's command",
+			               active[i]);
+	if (pairs_get(metadata, STR("credentials")))
+		return err_set(e, EINVAL, "the metadata key credentials is reserved");
+	return 0;
+}
+
+static int edit_read(struct req *r, struct map_edit *edit, struct err *e)
+{
+	struct params p;
+
+	if (str_is(r->head.method, "DELETE")) {
+		edit->remove = req_var(r, "key");
+		edit->clear = !edit->remove.n;
+		return 0;
+	}
+	if (params_read(r, &p, e))
+		return -1;
+	edit->clear = str_is(r->head.method, "PUT");
+	edit->set = p.all;
+	return 0;
+}
+
+/* Reads the machine again afterwards. */
+static int edit_run(struct req *r, struct machine *m, bool tags, struct err *e)
+{
+	struct instance_change in = { .id = m->c.id };
+	struct map_edit *edit = tags ? &in.tags : &in.metadata;
+	const char *verb;
+
+	if (edit_read(r, edit, e) || metadata_check(&in.metadata.set, e))
+		return -1;
+	if (in.tags.clear && !m->i.provisioned)
+		return err_set(e, EINVAL,
+		               "instance %.*s has read-only tags from Docker; set or delete the "
+		               "others by name",
+		               STR_ARG(m->c.name));
+	verb = edit->clear ? "replace" : edit->remove.n ? "remove" : "set";
+	in.audit = audit_entry_of(
+		r, arena_printf(&r->arena, "%s_%s", verb, tags ? "tags" : "metadata").p);
+	if (cloud_command(r, CMD_INSTANCE_EDIT, instance_change_fields, &in, e))
+		return -1;
+	return machine_find(r, in.id, m, e);
+}
+
+static int serve(struct req *r, bool tags, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct str key = req_var(r, "key");
+	const struct str *value;
+	struct machine m;
+	struct pairs map;
+
+	if (machine_of(r, &m, e) || (!cloud_is_read(r) && edit_run(r, &m, tags, e)))
+		return -1;
+	if (str_is(r->head.method, "DELETE"))
+		return reply_empty(r, 204, e);
+	map = tags ? machine_tags(a, &m)
+	           : machine_metadata(a, &m, req_query_bool(r, "credentials"));
+	if (!key.n)
+		return cloud_reply(r, 200, scalars_encode(a, &map), e);
+	value = pairs_get(&map, key);
+	if (!value)
+		return err_set(e, ENOENT, "%s %.*s does not exist", tags ? "tag" : "metadata",
+		               STR_ARG(str_head(key, 64)));
+	if (str_starts(req_header(r, "Accept"), STR("text/plain")))
+		return reply_text(r, 200, "text/plain", scalar_text(a, *value), e);
+	return cloud_reply(r, 200, *value, e);
+}
+
+int cloud_tags(struct req *r, struct err *e)
+{
+	return serve(r, true, e);
+}
+
+int cloud_metadata(struct req *r, struct err *e)
+{
+	return serve(r, false, e);
+}

@@ -1,0 +1,43 @@
+/* The parts of the original CloudAPI that do not exist here, so that clients are told why. */
+#include "cloud/cloud.h"
+
+#include <errno.h>
+
+static const struct {
+	const char *path; /* a glob, below the account */
+	const char *what, *instead;
+} missing[] = {
+	{ "users*", "users", "add a key to the account" },
+	{ "roles*", "roles", NULL },
+	{ "policies*", "policies", NULL },
+	{ "accesskeys*", "access keys", NULL },
+	{ "volume*", "shared volumes", "use docker volume" },
+	{ "fabrics*", "VLANs and fabrics", "use docker network" },
+	{ "networks/*/ips/*", "address reservations", "use docker network create --aux-address" },
+	{ "*fwrules*", "firewall rules", NULL },
+	{ "migrations*", "migrations", NULL },
+	{ "foreigndatacenters", "foreign data centers", NULL },
+	{ "images/*", "image updates, sharing, cloning and export",
+	  "use docker tag, push or save" },
+	{ "machines/*/snapshots*", "snapshots", "create an image from the instance" },
+	{ "machines/*/migrate", "migrations", NULL },
+	{ "machines/*/disks*", "virtual machines", NULL },
+	{ "machines/*/vnc", "virtual machines", NULL },
+	{ "machines/*/exec", "commands in an instance", "use docker exec" },
+};
+
+int cloud_check_implemented(struct req *r, struct err *e)
+{
+	struct str account, path;
+
+	str_cut(str_drop(r->head.path, 1), '/', &account, &path);
+	for (size_t i = 0; i < sizeof missing / sizeof *missing; i++) {
+		const char *instead = missing[i].instead;
+
+		if (str_glob(str_of(missing[i].path), path))
+			return err_set(e, ENOTSUP, "%s are not implemented%s%s", missing[i].what,
+			               instead ? "; " : "", instead ? instead : "");
+	}
+	return str_is(r->head.method, "PUT") ? err_set(e, ENOTSUP, "role tags are not implemented")
+	                                     : 0;
+}

@@ -1,0 +1,250 @@
+// Drives npm's triton and smartdc, unmodified; see 55-cloudapi.sh. Loading triton takes a second,
+// so its command lines all run in this process.
+// Usage: node cloudapi.js CERTIFICATES-OF-ANOTHER-ACCOUNT BUSYBOX.TAR
+'use strict';
+const assert = require('assert').strict;
+const { execFileSync, spawn } = require('child_process');
+const crypto = require('crypto');
+const fs = require('fs');
+const { CLI } = require('triton/lib/cli');
+
+const [stranger, rootfs] = process.argv.slice(2);
+const env = process.env;
+const SMALL = 't4-standard-128M';
+const is = assert.deepEqual;
+
+const run = (program, args) => execFileSync(program, args, { stdio: 'pipe' }).toString().trim();
+const docker = (line, ...more) => run('docker', [...line.split(' '), ...more]);
+const inspect = name => JSON.parse(docker(`inspect ${name}`))[0];
+
+function sdc(line) {
+  const [name, ...args] = line.split(' ');
+  return JSON.parse(run('node', [require.resolve(`smartdc/bin/sdc-${name}`), ...args]) || 'null');
+}
+
+async function triton(line) {
+  const write = process.stdout.write;
+  let out = '';
+  process.stdout.write = text => (out += text, true);
+  const error = await new Promise(done => {
+    // Some commands never call back: they end when nothing is left to do.
+    process.removeAllListeners('beforeExit').once('beforeExit', () => setImmediate(done));
+    new CLI().main(['node', 'triton', ...line.split(' ')], done);
+  });
+  process.stdout.write = write;
+  if (error)
+    throw new Error(`triton ${line}: ${error.name}: ${error.message}`);
+  return out.trim();
+}
+const rows = async line => (await triton(`${line} -j`)).split('\n').filter(Boolean).map(JSON.parse);
+const one = async line => (await rows(line)).pop();
+const names = async line => (await rows(line)).map(x => x.name);
+
+// Signed as triton-go does it: only the date, which ends in UTC.
+async function request(method, path, body) {
+  const date = new Date().toUTCString().replace('GMT', 'UTC');
+  const key = fs.readFileSync(`${env.HOME}/.ssh/id_rsa`);
+  const signature = crypto.sign('sha512', `date: ${date}`, key).toString('base64');
+  const authorization = 'Signature keyId="/ann/keys/laptop",algorithm="rsa-sha512",' +
+    `headers="date",signature="${signature}"`;
+  const answer = await fetch(`${env.SDC_URL}/my${path}`, {
+    method, body: JSON.stringify(body), headers: { date, authorization, 'accept-version': '~8' },
+  });
+  const text = await answer.text();
+  return { status: answer.status, headers: answer.headers, body: text && JSON.parse(text) };
+}
+
+async function account() {
+  assert.match(docker('info'), /SDCAccount: ann/);
+  await triton('account update email=ann@example.com city=Oslo');
+  const changed = (await request('POST', '', { city: '' })).body;
+  is([changed.email, changed.city], ['ann@example.com', undefined]);
+
+  await triton(`key add -n borrowed ${stranger}/line`);
+  is((await one('key get borrowed')).key.trim(), run('cat', [`${stranger}/line`]));
+  await assert.rejects(triton(`key add -n again ${stranger}/line`), /already has/);
+  await triton('key delete -y borrowed');
+  is((await rows('key list')).length, 2);
+  await triton(`key add ${stranger}/line`);
+
+  const ids = (await rows('package list')).map(p => p.id.slice(0, 8));
+  is(new Set(ids).size, 10);
+  is((await one(`package get ${ids[3]}`)).id.slice(0, 8), ids[3]);
+  const old = await request('GET', '/packages/7b17343c-94af-6266-e0e8-000000000001');
+  is([old.body.name, old.headers.get('api-version')], [SMALL, '8.0.0']);
+}
+
+async function create() {
+  docker('import -c', 'CMD ["sh", "-c", "trap exit TERM; sleep 999 & wait"]', rootfs, 'idle:1');
+  docker('run -d --name db -m 128m -l tier=data idle:1');
+  const db = await one('instance get db');
+  is(db.id.replaceAll('-', ''), inspect('db').Id.slice(0, 32));
+  is([db.state, db.package, db.tags['docker:label:tier']], ['running', SMALL, 'data']);
+
+  const web = await one('instance create -w -n web -N net -t role=web -t n=1 -m color=red ' +
+    `-a instance!=db idle@1 ${SMALL}`);
+  is([web.state, web.tags, web.metadata], ['running', { role: 'web', n: 1 }, { color: 'red' }]);
+  assert.notEqual(web.compute_node, db.compute_node);
+  is(await triton('instance ip web'), inspect('web').NetworkSettings.Networks.net.IPAddress);
+  is(await one('account limits'), [{ type: 'machines', used: 2, limit: 3 }]);
+  assert.match(await triton('info'), /instances: 2/);
+}
+
+async function lists() {
+  assert.match(await triton('instance list'), /web +idle@1 +running/);
+  is(await names('instance list name=we'), ['web']);
+  is(await names('instance list state=stopped'), []);
+  is(sdc('listmachines --tag role=web').map(m => m.name), ['web']);
+  for (const [offset, page] of [['db'], ['web'], []].entries()) {
+    const { body, headers } = await request('GET', `/machines?limit=1&offset=${offset}`);
+    is([body.map(m => m.name), +headers.get('x-resource-count')], [page, page.length]);
+  }
+}
+
+async function actions() {
+  await triton('instance stop -w web');
+  is(inspect('web').State.Status, 'exited');
+  await triton('instance start -w web');
+  const started = inspect('web').State.StartedAt;
+  await triton('instance reboot -w web');
+  assert.notEqual(inspect('web').State.StartedAt, started);
+  await triton('instance rename -w db store');
+  await triton('instance resize -w web t4-standard-256M');
+  is(inspect('web').HostConfig.Memory, 256 << 20);
+  const { id } = await one('instance get web');
+  sdc(`resizemachine --package ${SMALL} ${id}`);
+  is((await one('instance get web')).memory, 128);
+  is((await rows('instance audit web')).map(entry => entry.action),
+    ['resize', 'resize', 'reboot', 'start', 'stop', 'provision']);
+}
+
+async function tagsAndMetadata() {
+  await triton('instance tag set -w store live=true');
+  is(docker('ps --filter label=live=true --format {{.Names}}'), 'store');
+  await triton('instance tag delete -w store live');
+  is(docker('ps -q --filter label=live'), '');
+  await triton('instance tag replace-all -w web role=front');
+  is(await one('instance tag list web'), { role: 'front' });
+  is(await triton('instance tag get web role'), 'front');
+
+  const { id } = await one('instance get web');
+  is(sdc(`addmachinetags --tag triton.cns.services=shop ${id}`),
+    { role: 'front', 'triton.cns.services': 'shop' });
+  const { dns_names: hosts } = await one(`instance get ${id}`);
+  is(hosts.map(host => host.split('.')[0]), [id, 'web', 'shop']);
+  docker('exec web sh -c', `for host in ${hosts.join(' ')}; do ping -c 1 $host ||` +
+    '{ sleep 3; ping -c 1 $host; } || exit; done');
+  is(run('node', [require.resolve('smartdc/bin/sdc-getmachinetag'), '--tag', 'role', id]), 'front');
+
+  await triton('instance metadata set -w web size=big root_pw=secret');
+  await triton('instance metadata delete -f -w web color');
+  assert.match(await triton('instance metadata get web size'), /big/);
+  is((await one('instance get web')).metadata, { size: 'big' });
+  is((await one('instance get --credentials web')).metadata.credentials, { root: 'secret' });
+}
+
+async function networks() {
+  is((await names('network list')).sort(), ['bridge', 'net']);
+  const net = await one('network get net');
+  await triton(`instance nic create -w store ${net.id}`);
+  const nic = (await rows('instance nic list store')).find(n => n.network === net.id);
+  is([nic.primary, nic.netmask], [false, '255.255.0.0']);
+  docker(`exec web ping -c 1 -w 20 ${nic.ip}`);
+  is((await one(`network ip get net ${nic.ip}`)).belongs_to_uuid,
+    (await one('instance get store')).id);
+  await triton(`instance nic delete -f store ${nic.mac}`);
+  assert(!docker('exec store ip address').includes(nic.mac));
+
+  await triton('network set-default net');
+  is((await one('network get-default')).id, net.id);
+  docker('create --name plain -m 128m idle:1');
+  is((await one('instance get plain')).networks, [net.id]);
+  await assert.rejects(triton(`instance create idle ${SMALL}`), /its limit is 3/);
+  await triton('instance delete -f -w plain');
+}
+
+async function images() {
+  docker('exec web sh -c', 'echo kept >/note');
+  const image = await one('image create -w web golden 1.0');
+  is([image.state, image.origin], ['active', (await one('image get idle')).id]);
+  const copy = sdc(`createmachine --image ${image.id} --package ${SMALL} --tag role=copy`);
+  is([copy.name, copy.tags], [copy.id.slice(0, 8), { role: 'copy' }]);
+  await triton(`instance wait ${copy.name}`);
+  is(docker(`exec ${copy.name} cat /note`), 'kept');
+  sdc(`deletemachine ${copy.id}`);
+  await triton('image delete -f golden');
+  is((await names('image list')).sort(), ['bb', 'idle']);
+}
+
+async function changefeed() {
+  const { id } = await one('instance get web');
+  const feed = spawn('node', [require.resolve('triton/bin/triton'), 'changefeed', '-j',
+    `--instances=${id}`], { stdio: ['ignore', 'pipe', 'inherit'], timeout: 60000 });
+  let out = '';
+  feed.stdout.on('data', text => (out += text));
+  // The client does not tell when it has subscribed.
+  while (!out.includes('\n') && feed.exitCode === null && !feed.killed) {
+    for (const name of ['store', 'web'])
+      await request('POST', `/machines/${name}/tags`, { fed: true });
+    await new Promise(resume => setTimeout(resume, 400));
+  }
+  feed.kill();
+  const change = JSON.parse(out.split('\n')[0]);
+  is([change.changedResourceId, change.changeKind.subResources, change.resourceObject.tags.fed],
+    [id, ['tags'], true]);
+}
+
+async function refusals() {
+  const foreign = docker(`--tlscert ${stranger}/cert.pem --tlskey ${stranger}/key.pem ` +
+    'create -m 128m bb:1 true').replace(/(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
+  const good = { image: 'idle:1', package: SMALL };
+  const before = await request('GET', '/machines');
+  for (const [status, code, path, body] of [
+    [404, 'ResourceNotFound', `/machines/${foreign}`, { action: 'start' }],
+    [409, 'MissingParameter', '/machines', {}],
+    [409, 'InvalidArgument', '/machines', { ...good, package: 'huge' }],
+    [409, 'InvalidArgument', '/machines', { ...good, name: 'web' }],
+    [409, 'InvalidArgument', '/machines', { ...good, name: 'a b{{shortId}}' }],
+    [409, 'InvalidArgument', '/machines', { ...good, networks: [foreign] }],
+    [409, 'InvalidArgument', '/machines/web', { action: 'dance' }],
+    [409, 'InvalidArgument', '/machines/web/tags', { fine: 1, nested: {} }],
+    [409, 'InvalidArgument', '/machines/web/tags', { 'com.triton.build': 'x' }],
+    [409, 'InvalidArgument', '/machines/store/tags', { tier: 'x' }],
+    [409, 'InvalidArgument', '/machines/web/metadata', { big: 'x'.repeat(300000) }],
+    [409, 'InvalidArgument', '/images', { machine: 'web', name: 'idle', version: '1' }],
+    [501, 'NotImplemented', '/machines', { ...good, 'metadata.user-script': 'true' }],
+    [501, 'NotImplemented', '/machines', { ...good, volumes: [{ name: 'v' }] }],
+    [501, 'NotImplemented', '/users', { login: 'joe' }],
+  ]) {
+    const answer = await request('POST', path, body);
+    is([path, body, answer.status, answer.body.code], [path, body, status, code]);
+  }
+  is((await request('GET', '/machines')).body, before.body);
+  await assert.rejects(triton('instance snapshot create web'), /snapshots are not implemented/);
+}
+
+async function removal() {
+  const { id } = await one('instance get web');
+  await triton('instance enable-deletion-protection -w web');
+  assert.throws(() => docker('rm -f web'), /deletion_protection/);
+  is((await request('DELETE', '/machines/web')).body.code, 'CannotDestroyMachineError');
+  await triton('instance disable-deletion-protection -w web');
+  await triton('instance delete -f -w web store');
+  const gone = await request('GET', `/machines/${id}`);
+  is([gone.status, gone.body.state, docker('ps -aq')], [410, 'deleted', '']);
+  is((await request('GET', '/machines?tombstone=true')).body.length, 4);
+
+  docker('import -c', 'CMD ["true"]', rootfs, 'brief:1');
+  await triton(`instance create -n brief brief ${SMALL}`);
+  await triton('instance wait -s failed brief');
+  docker('rm brief');
+}
+
+(async () => {
+  process.exitCode = 1; // also when a client never calls back
+  let failed = 0;
+  for (const step of [account, create, lists, actions, tagsAndMetadata, networks, images,
+    changefeed, refusals, removal])
+    await step().catch(error => (failed++, console.error(step.name, error.stack.slice(0, 700))));
+  process.exit(failed);
+})();
