@@ -4,6 +4,7 @@
 #include "codec/json.h"
 #include "codec/sha256.h"
 #include "model/cns.h"
+#include "model/firewall.h"
 
 #include <errno.h>
 
@@ -15,6 +16,8 @@ int machine_load(struct view_txn *t, struct arena *a, struct str key, struct mac
 {
 	struct container *c = &m->c;
 	struct node node = { 0 };
+	struct str unused;
+	int guarded;
 
 	*m = (struct machine){ .deleted = key.p[0] == 'L' };
 	if (view_get(t, a, key, container_fields, c, e) < 0 ||
@@ -24,7 +27,10 @@ int machine_load(struct view_txn *t, struct arena *a, struct str key, struct mac
 	            0)
 		return -1;
 	m->offline = node_is_lost(&node);
-	return 0;
+	guarded = view_get_raw(t, a, key_make(a, KEY_GUARDED, c->account, c->id, STR_NONE), &unused,
+	                       e);
+	m->firewall = guarded > 0;
+	return guarded < 0 ? -1 : 0;
 }
 
 /* Leaves `*key` alone when no id begins with `digits`. */
@@ -232,6 +238,7 @@ void machine_encode(struct buf *b, struct arena *a, const struct machine *m, boo
 		.dns_names = dns_names(a, m),
 		.docker = true,
 		.primary_ip = primary ? primary->ip : STR_NONE,
+		.firewall_enabled = m->firewall,
 		.deletion_protection = m->i.protected,
 		.compute_node = uuid_of_id(a, c->node),
 	};

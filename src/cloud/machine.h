@@ -12,7 +12,8 @@ struct machine {
 	struct instance i;
 	struct str zone; /* of DNS; empty in lists, which have no dns_names */
 	bool deleted;    /* `c` is a tombstone */
-	bool offline;    /* its node is lost */
+	bool firewall;
+	bool offline; /* its node is lost */
 };
 
 /* The machine with this key (c/... or L/...), into `a`. */
@@ -57,6 +58,8 @@ endpoint_fn cloud_machine_list, cloud_machine_get, cloud_machine_create, cloud_m
 endpoint_fn cloud_tags, cloud_metadata, cloud_changefeed;
 endpoint_fn cloud_image_list, cloud_image_get, cloud_image_create, cloud_image_delete;
 endpoint_fn cloud_network_list, cloud_network_get, cloud_network_ips;
+endpoint_fn cloud_fwrule_list, cloud_fwrule_get, cloud_fwrule_put, cloud_fwrule_switch,
+	cloud_fwrule_delete, cloud_fwrule_machines;
 endpoint_fn cloud_nic_list, cloud_nic_get, cloud_nic_add, cloud_nic_remove;
 
 #endif

@@ -2,6 +2,8 @@
  * reaches the client as an error and not as a wait that never ends. */
 #include "cloud/machine.h"
 
+#include "api/firewall.h"
+
 #include <errno.h>
 
 static int start(struct req *r, struct machine *m, struct str unused, struct err *e)
@@ -67,7 +69,9 @@ static int act(struct req *r, struct machine *m, struct params *p, struct err *e
 		return cloud_command(r, CMD_INSTANCE_PROTECT, instance_change_fields, &change, e);
 	}
 	if (str_is(name, "enable_firewall") || str_is(name, "disable_firewall"))
-		return err_set(e, ENOTSUP, "%.*s is not implemented", STR_ARG(name));
+		return machine_audit(
+			r, m, arena_cstr(p->a, name),
+			api_firewall_set(r, &m->c, str_is(name, "enable_firewall"), e));
 	return err_set(e, EINVAL, "%.*s is not a valid action", STR_ARG(str_head(name, 64)));
 }
 

@@ -3,6 +3,7 @@
 
 #include "api/create.h"
 #include "base/version.h"
+#include "model/firewall.h"
 #include "sched/rules.h"
 
 #include <errno.h>
@@ -98,7 +99,7 @@ int cloud_machine_create(struct req *r, struct err *e)
 
 	if (params_read(r, &p, e))
 		return -1;
-	params_unsupported(&p, "volumes disks delegate_dataset encrypted firewall_enabled");
+	params_unsupported(&p, "volumes disks delegate_dataset encrypted");
 	if (!param_matches(&p, "brand", STR("lx")))
 		return err_set(e, ENOTSUP, "brands other than lx are not implemented");
 	in.name = param_text(&p, "name");
@@ -107,6 +108,8 @@ int cloud_machine_create(struct req *r, struct err *e)
 	in.change.tags.set = params_prefixed(&p, "tag.");
 	in.change.metadata.set = params_prefixed(&p, "metadata.");
 	in.change.protected = param_bool(&p, "deletion_protection");
+	if (param_bool(&p, "firewall_enabled"))
+		pairs_set(p.a, &q.config.labels, STR(LABEL_FIREWALL), STR("on"));
 	if (image_and_package_read(r, &p, &q.config, e) || networks_read(r, &p, &q, e) ||
 	    affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
 	    metadata_check(&in.change.metadata.set, e) || params_check(&p, e))

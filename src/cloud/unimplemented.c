@@ -14,7 +14,6 @@ static const struct {
 	{ "volume*", "shared volumes", "use docker volume" },
 	{ "fabrics*", "VLANs and fabrics", "use docker network" },
 	{ "networks/*/ips/*", "address reservations", "use docker network create --aux-address" },
-	{ "*fwrules*", "firewall rules", NULL },
 	{ "migrations*", "migrations", NULL },
 	{ "foreigndatacenters", "foreign data centers", NULL },
 	{ "images/*", "image updates, sharing, cloning and export",

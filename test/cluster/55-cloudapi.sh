@@ -19,6 +19,6 @@ test_the_original_clients_manage_instances() {
 		timeout 240 node "$ROOT/test/cluster/cloudapi.js" "$A/bob" "$C/busybox.tar"
 	is "$("$TRITON" ssh-keys --run-dir "$RUN/1" | grep -cF "$(cut -d' ' -f2 "$A/bob/line")")" 1 \
 		"ann has added bob's key, which must stay his for SSH"
-	"$TRITON" account remove ann --run-dir "$RUN/1"
+	"$TRITON" account rm ann --run-dir "$RUN/1"
 	is "$("$TRITON" state dump --run-dir "$RUN/1" | grep '^[lLk]/ann/')" ""
 }

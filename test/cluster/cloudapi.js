@@ -22,14 +22,14 @@ function sdc(line) {
   return JSON.parse(run('node', [require.resolve(`smartdc/bin/sdc-${name}`), ...args]) || 'null');
 }
 
-async function triton(line) {
+async function triton(line, ...more) {
   const write = process.stdout.write;
   let out = '';
   process.stdout.write = text => (out += text, true);
   const error = await new Promise(done => {
     // Some commands never call back: they end when nothing is left to do.
     process.removeAllListeners('beforeExit').once('beforeExit', () => setImmediate(done));
-    new CLI().main(['node', 'triton', ...line.split(' ')], done);
+    new CLI().main(['node', 'triton', ...line.split(' '), ...more], done);
   });
   process.stdout.write = write;
   if (error)
@@ -176,6 +176,25 @@ async function images() {
   is((await names('image list')).sort(), ['bb', 'idle']);
 }
 
+async function firewall() {
+  await triton('fwrule create', 'FROM any TO tag role = front ALLOW tcp PORT 80');
+  const { id, enabled } = await one('fwrule list');
+  assert(enabled);
+  is((await one('instance fwrules web')).id, id);
+  is(await rows('instance fwrules store'), []);
+  await triton('instance stop -w web'); // not every kernel can filter a running one
+  await triton('instance enable-firewall -w web');
+  is(await names(`fwrule instances ${id}`), ['web']);
+  await triton('instance disable-firewall -w web');
+  await triton(`fwrule disable ${id}`);
+  await triton(`fwrule update ${id} description=http`);
+  const rule = await one(`fwrule get ${id}`);
+  is([rule.enabled, rule.description], [false, 'http']);
+  await assert.rejects(triton('fwrule create nonsense'), /nonsense/);
+  await triton(`fwrule delete -f ${id}`);
+  is(await rows('fwrule list'), []);
+}
+
 async function changefeed() {
   const { id } = await one('instance get web');
   const feed = spawn('node', [require.resolve('triton/bin/triton'), 'changefeed', '-j',
@@ -244,7 +263,7 @@ async function removal() {
   process.exitCode = 1; // also when a client never calls back
   let failed = 0;
   for (const step of [account, create, lists, actions, tagsAndMetadata, networks, images,
-    changefeed, refusals, removal])
+    firewall, changefeed, refusals, removal])
     await step().catch(error => (failed++, console.error(step.name, error.stack.slice(0, 700))));
   process.exit(failed);
 })();

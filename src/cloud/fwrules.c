@@ -1,0 +1,120 @@
+/* Firewall rules. */
+#include "cloud/machine.h"
+
+#include "api/firewall.h"
+#include "firewall/select.h"
+
+struct rule_view {
+	struct str id, rule, description;
+	bool enabled, log;
+};
+
+static const struct field rule_view_fields[] = {
+	FIELD(0, rule_view, id, "id", 0),
+	FIELD(0, rule_view, rule, "rule", 0),
+	FIELD(0, rule_view, enabled, "enabled", 0),
+	FIELD(0, rule_view, log, "log", 0),
+	FIELD(0, rule_view, description, "description", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+static struct rule_view view_of(const struct fwrule *rule)
+{
+	return (struct rule_view){ rule->id, rule->text, rule->description, rule->enabled, false };
+}
+
+static int rule_reply(struct req *r, int status, const struct fwrule *rule, struct err *e)
+{
+	struct rule_view v = view_of(rule);
+
+	return cloud_reply_status(r, status, rule_view_fields, &v, e);
+}
+
+/* Below a machine, only the rules that name it. */
+int cloud_fwrule_list(struct req *r, struct err *e)
+{
+	bool of_machine = req_var(r, "id").n;
+	struct strs selectors = { 0 };
+	struct rule_view *v;
+	struct fwrules all;
+	struct machine m;
+	size_t n = 0;
+
+	if ((of_machine && machine_of(r, &m, e)) || api_fwrules(r, &all, e))
+		return -1;
+	if (of_machine)
+		selectors = fw_container_selectors(&r->arena, &m.c);
+	v = arena_new_n(&r->arena, struct rule_view, all.n);
+	for (size_t i = 0; i < all.n; i++)
+		if (!of_machine || fwrule_names(&all.v[i], &selectors))
+			v[n++] = view_of(&all.v[i]);
+	return cloud_reply_list(r, rule_view_fields, v, n, sizeof *v, e);
+}
+
+int cloud_fwrule_get(struct req *r, struct err *e)
+{
+	struct fwrule rule;
+
+	return api_fwrule_find(r, req_var(r, "rule"), &rule, e) ? -1 : rule_reply(r, 200, &rule, e);
+}
+
+int cloud_fwrule_put(struct req *r, struct err *e)
+{
+	struct fwrule_put q = { .id = req_var(r, "rule") };
+	struct fwrule rule;
+	struct params p;
+
+	if (params_read(r, &p, e))
+		return -1;
+	params_unsupported(&p, "log");
+	q.text = q.id.n ? param_text(&p, "rule") : param_required(&p, "rule");
+	q.enabled = param_bool(&p, "enabled");
+	q.set_enabled = !q.id.n || param_json(&p, "enabled").n;
+	q.description = param_text(&p, "description");
+	q.set_description = param_json(&p, "description").n;
+	if (params_check(&p, e) || api_fwrule_put(r, &q, &rule, e))
+		return -1;
+	return rule_reply(r, q.id.n ? 200 : 201, &rule, e);
+}
+
+int cloud_fwrule_switch(struct req *r, struct err *e)
+{
+	struct fwrule_put q = { .id = req_var(r, "rule"), .set_enabled = true };
+	struct fwrule rule;
+
+	q.enabled = str_ends(str_of(r->endpoint->path), STR("/enable"));
+	return api_fwrule_put(r, &q, &rule, e) ? -1 : rule_reply(r, 200, &rule, e);
+}
+
+int cloud_fwrule_delete(struct req *r, struct err *e)
+{
+	return api_fwrule_remove(r, req_var(r, "rule"), e) ? -1 : reply_empty(r, 204, e);
+}
+
+int cloud_fwrule_machines(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct buf *b = reply_buf(r, CLOUD_REPLY_MAX);
+	struct guarded_containers all;
+	struct fwrule rule;
+
+	if (api_fwrule_find(r, req_var(r, "rule"), &rule, e) || api_guarded(r, &rule, &all, e) ||
+	    api_view(r, &t, e))
+		return -1;
+	buf_char(b, '[');
+	for (size_t i = 0; i < all.n; i++) {
+		auto_arena a = ARENA_INIT;
+		struct machine m;
+
+		if (machine_load(&t, &a, key_make(&a, "c", who(r)->login, all.v[i].id, STR_NONE),
+		                 &m, e))
+			return -1;
+		if (!m.c.id.n) /* removed meanwhile */
+			continue;
+		buf_puts(b, b->n > 1 ? "," : "");
+		machine_encode(b, &a, &m, false);
+	}
+	buf_char(b, ']');
+	view_end(&t);
+	return cloud_reply_buf(r, 200, b, e);
+}
