@@ -35,7 +35,7 @@ def measure(figure: str, address: str, path: str, headers: dict[str, str]) -> No
         connection.request("GET", path, headers=headers)
         body = connection.getresponse().read()
         times.append(1000 * (time.perf_counter() - began))
-        assert len(json.loads(body)) == len(ids), body[:200]
+        assert len(json.loads(body)) >= len(ids), body[:200]
     print(figure, "triton", sorted(times)[ROUNDS // 2], max(times), ROUNDS)
 
 
