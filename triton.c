@@ -49,6 +49,7 @@ static const struct applet applets[] = {
 	{ "token",   tool_token,   "a token with which another machine can join", token_usage, token_options, false },
 	{ "node",    node,         "the machines of the data center: list, drain, label, remove", node_usage, node_options, false },
 	{ "netboot", tool_netboot, "install further machines over the network", netboot_usage, netboot_options, false },
+	{ "network", tool_network, "pools of addresses for containers", network_usage, network_options, false },
 	{ "datacenter", tool_datacenter, "settings of the whole data center", datacenter_usage, datacenter_options, false },
 	{ "package", tool_package, "the sizes that containers can have", package_usage, package_options, false },
 	{ "usage",   tool_usage,   "what accounts used, to look at or to bill from", usage_usage, usage_options, false },

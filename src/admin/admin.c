@@ -44,10 +44,12 @@ static int limit_read(struct str s, const char *what, bool is_size, int64_t *out
 }
 
 /* What is not said stays as it is in `out`. */
-static int limits_read(const struct limits_request *q, struct limits *out, struct err *e)
+static int limits_read(struct req *r, const struct limits_request *q, struct limits *out, struct err *e)
 {
+	if (q->addresses.n && records_need(r, RECORDS_POOLS, "a limit of addresses", e))
+		return -1;
 	return limit_read(q->containers, "containers", false, &out->containers, e) || limit_read(q->memory, "memory", true, &out->memory, e) ||
-	       limit_read(q->disk, "disk", true, &out->disk, e) ? -1 : 0;
+	       limit_read(q->disk, "disk", true, &out->disk, e) || limit_read(q->addresses, "addresses", false, &out->addresses, e) ? -1 : 0;
 }
 
 int admin_account_add(struct req *r, struct err *e)
@@ -61,7 +63,7 @@ int admin_account_add(struct req *r, struct err *e)
 	    (q.key.n && admin_keys_parse(r, q.login, q.key, &keys, e)))
 		return -1;
 	in.account = (struct account){ .login = q.login, .operator_ = q.operator_ };
-	if (limits_read(&q.limits, &in.account.limits, e) || api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
+	if (limits_read(r, &q.limits, &in.account.limits, e) || api_command(r, CMD_ACCOUNT_PUT, account_put_fields, &in, account_fields, &out, e))
 		return -1;
 	if (q.key.n && admin_keys_add(r, &keys, e)) {
 		struct err ignored;                   /* nothing half made: the account goes again */
@@ -147,10 +149,10 @@ int admin_account_limit(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	struct limits_request q = { 0 };
-	struct account_limit in = { .limits = { -1, -1, -1 } };
+	struct account_limit in = { .limits = { -1, -1, -1, -1 } };
 	struct account was = { 0 }, now = { 0 };
 
-	if (req_json(r, limits_request_fields, &q, e) || limits_read(&q, &in.limits, e) || api_view(r, &t, e) || account_of(r, &t, &was, e))
+	if (req_json(r, limits_request_fields, &q, e) || limits_read(r, &q, &in.limits, e) || api_view(r, &t, e) || account_of(r, &t, &was, e))
 		return -1;
 	view_end(&t);
 	in.login = was.login;

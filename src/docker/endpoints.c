@@ -4,6 +4,7 @@
 #include "admin/billing.h"
 #include "admin/firewall.h"
 #include "admin/system.h"
+#include "admin/pools.h"
 #include "docker/docker.h"
 
 const struct endpoint docker_endpoints[] = {
@@ -160,6 +161,10 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/triton/v1/nodes/{node}/netboot",       admin_netboot,         ADMIN, "" },
 	{ POST,   "/triton/v1/netboot",                    admin_netboot,         ADMIN, "" },
 	{ DELETE, "/triton/v1/nodes/{node}",               admin_node_remove,     ADMIN, "force" },
+	{ GET,    "/triton/v1/networks",                   admin_pools,           ADMIN, "" },
+	{ POST,   "/triton/v1/networks",                   admin_pool_add,        ADMIN, "" },
+	{ GET,    "/triton/v1/networks/{name}",            admin_pool_show,       ADMIN, "" },
+	{ DELETE, "/triton/v1/networks/{name}",            admin_pool_remove,     ADMIN, "" },
 	{ GET,    "/triton/v1/datacenter",                 admin_datacenter_show, ADMIN, "" },
 	{ POST,   "/triton/v1/datacenter",                 admin_datacenter_set,  ADMIN, "" },
 	{ GET,    "/triton/v1/packages",                   admin_packages,        ADMIN, "" },

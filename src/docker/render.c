@@ -538,6 +538,14 @@ void render_container(struct render_env *env, struct buf *b, const struct contai
 			j.net.mac = s->mac;
 			j.net.prefix_len = s->prefix_len;
 		}
+		if (container_own_ip(c, false).n) {
+			j.net.ip = c->own.ip;
+			j.net.prefix_len = 32;
+		}
+		if (container_own_ip(c, true).n) {
+			j.net.ip6 = c->own.ip6;
+			j.net.prefix6_len = 128;
+		}
 	}
 	j.host.links = links_of(env, c);
 	j.size_rw = env->size.rw;

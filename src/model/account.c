@@ -13,6 +13,7 @@ const struct field limits_fields[] = {
 	FIELD(1, limits, containers, "containers", 0),
 	FIELD(2, limits, memory,     "memory",     0),
 	FIELD(3, limits, disk,       "disk",       0),
+	FIELD(4, limits, addresses,  "addresses",  0),
 	FIELD_END
 };
 

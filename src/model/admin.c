@@ -6,6 +6,7 @@ const struct field limits_request_fields[] = {
 	FIELD(1, limits_request, containers, "containers", FIELD_OMIT_EMPTY),
 	FIELD(2, limits_request, memory,     "memory",     FIELD_OMIT_EMPTY),
 	FIELD(3, limits_request, disk,       "disk",       FIELD_OMIT_EMPTY),
+	FIELD(4, limits_request, addresses,  "addresses",  FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 const struct field account_request_fields[] = {

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/addresses.h"
 #include "os/fd.h"
 #include "os/machine.h"
 
@@ -204,6 +205,8 @@ static int plan_endpoint(const struct container *c, const struct endpoint_settin
 		return err_set(e, EINVAL, "container has no usable address on %.*s", STR_ARG(from->network));
 	if (from->ip6.n && (!ip_parse(from->ip6, &ep->ip6.ip) || !ip_parse(from->gateway6, &ep->gateway6)))
 		return err_set(e, EINVAL, "container has no usable IPv6 address on %.*s", STR_ARG(from->network));
+	if (c->own.ip.n && !from->internal && ip_parse(c->own.ip, &ep->own[0]) && c->own.ip6.n && from->ip6.n)
+		ip_parse(c->own.ip6, &ep->own[1]);
 	return 0;
 }
 
@@ -280,7 +283,7 @@ static int default_route(const struct container *c, int netns, struct err *e)
 
 	for (int i = 0; i < 2; i++)
 		if (gw[i] && gw[i]->joined &&          /* what joins now brings its route */
-		    (plan_endpoint(c, gw[i], ifname, &ep, e) || overlay_default_route(ifname, i ? ep.gateway6 : ep.gateway, netns, e)))
+		    (plan_endpoint(c, gw[i], ifname, &ep, e) || overlay_default_route(ifname, i ? ep.gateway6 : ep.gateway, ep.own[i], netns, e)))
 			return -1;
 	return 0;
 }
@@ -330,7 +333,7 @@ size_t net_ports_of(const struct container *c, struct overlay_port *o, size_t i)
 {
 	const struct published_port *p = &c->ports.v[i];
 	struct str on[2];
-	int count = p->host_port ? published_addresses(c, p, on) : 0;
+	int count = p->host_port && !p->own ? published_addresses(c, p, on) : 0;
 	size_t n = 0;
 
 	for (int k = 0; k < count; k++) {
@@ -401,6 +404,7 @@ void life_ports(struct node_role *n)
 	struct err e;
 	int left_out;
 
+	addresses_sync(n);
 	if (!n->ports_dirty || !n->overlay)
 		return;
 	n->ports_dirty = false;

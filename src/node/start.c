@@ -8,6 +8,7 @@
 #include "base/version.h"
 #include "model/failover.h"
 #include "node/firewall.h"
+#include "node/addresses.h"
 #include "os/fd.h"
 #include "store/restored.h"
 
@@ -117,7 +118,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	for (size_t i = 0; i < c->ports.n; i++) {
 		const struct published_port *p = &c->ports.v[i];
 		struct str on[2];
-		int count = published_addresses(c, p, on);
+		int count = p->own ? 0 : published_addresses(c, p, on);
 
 		for (int k = 0; k < count; k++) {
 			struct ip host = { 0 };
@@ -127,7 +128,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 				return err_wrap(e, "driver failed programming external connectivity on endpoint %.*s", STR_ARG(c->name));
 		}
 	}
-	return 0;
+	return address_claim(l, t, e);
 }
 
 static bool leader_retries(const struct local *l)

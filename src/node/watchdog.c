@@ -24,6 +24,10 @@ static struct watched watched_of(const struct local *l)
 		.pid = l->phase == RUNNING && !l->unheard ? l->pid : 0,
 		.stop_signal = stop_signal > 0 ? stop_signal : SIGTERM,
 		.fenced = container_is_fenced(&l->rec, &l->n->policy),
+		.ip = l->rec.own.ip,
+		.ip6 = l->rec.own.ip6,
+		/* The record of a stale instance has the epoch of its replacement. */
+		.epoch = str_eq(l->rec.node, l->n->id) ? l->rec.own.epoch : 0,
 	};
 }
 
@@ -75,7 +79,8 @@ int watchdog_update(struct node_role *n, struct view_txn *t, struct err *e)
 	for (size_t at = 0; !n->alone && map_next(&n->locals, &at, &id, &each);) {
 		const struct local *l = each;
 
-		if ((l->phase == STARTING || l->phase == RUNNING) && container_moves(&l->rec))
+		if ((l->phase == STARTING || l->phase == RUNNING) &&
+		    (container_moves(&l->rec) || l->rec.own.ip.n))
 			list.containers.v[list.containers.n++] = watched_of(l);
 	}
 	if (!list.containers.n) {

@@ -5,6 +5,7 @@
 #include "os/nlmsg.h"
 
 #include <errno.h>
+#include <linux/fib_rules.h>
 #include <linux/if.h>
 #include <linux/if_ether.h>
 #include <linux/neighbour.h>
@@ -14,6 +15,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#define OUR_PROTOCOL       116                        /* marks rules and proxy entries; unassigned in rtnetlink.h */
 #define LOCAL_ROUTE_METRIC 2048                       /* after the kernel's own */
 
 int netlink_open(struct netlink *nl, int netns, struct err *e)
@@ -125,6 +127,17 @@ void link_add_vxlan(struct netlink *nl, const struct vxlan *v)
 	kind_end(m, k);
 }
 
+void link_add_vlan(struct netlink *nl, const char *name, int parent, uint16_t id)
+{
+	struct nl_msg *m = add_link(nl, "vlan", name, 0, 0);
+	struct kind k;
+
+	nla_put_u32(m, IFLA_LINK, (uint32_t)parent);
+	k = kind_begin(m, "vlan");
+	nla_put_u16(m, IFLA_VLAN_ID, id);
+	kind_end(m, k);
+}
+
 static struct nl_msg *set_link(struct netlink *nl, int index, const char *what)
 {
 	return netlink_request(nl, RTM_NEWLINK, 0, &(struct ifinfomsg){ .ifi_index = index }, sizeof(struct ifinfomsg),
@@ -218,19 +231,70 @@ void addr_add(struct netlink *nl, int index, struct cidr a)
 		put_ip(m, IFA_BROADCAST, ip_of_v4(ip_v4(a.ip) | (uint32_t)(0xffffffffull >> a.bits)));
 }
 
-void route_add(struct netlink *nl, int index, struct cidr to, struct ip via)
+struct cidr host_prefix(struct ip ip)
 {
-	struct rtmsg h = { .rtm_family = ip_family(to.ip), .rtm_dst_len = to.bits, .rtm_table = RT_TABLE_MAIN,
-		.rtm_protocol = RTPROT_STATIC, .rtm_scope = via.family ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK, .rtm_type = RTN_UNICAST };
+	return (struct cidr){ ip, (uint8_t)(8 * ip_size(ip)) };
+}
+
+static void route(struct netlink *nl, bool add, const struct route *r)
+{
+	struct rtmsg h = { .rtm_family = ip_family(r->to.ip), .rtm_dst_len = r->to.bits, .rtm_protocol = RTPROT_STATIC, .rtm_type = RTN_UNICAST,
+		.rtm_scope = !add ? RT_SCOPE_NOWHERE : r->via.family ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK };
 	char text[IP_TEXT_MAX + 4];
 	struct nl_msg *m;
 
-	cidr_format(to, text);
-	m = netlink_request(nl, RTM_NEWROUTE, NLM_F_CREATE | NLM_F_REPLACE, &h, sizeof h, "add route %s", text);
-	if (to.bits)
-		put_ip(m, RTA_DST, to.ip);
-	put_ip(m, RTA_GATEWAY, via);
-	nla_put_u32(m, RTA_OIF, (uint32_t)index);
+	cidr_format(r->to, text);
+	m = netlink_request(nl, add ? RTM_NEWROUTE : RTM_DELROUTE, add ? NLM_F_CREATE | NLM_F_REPLACE : 0, &h, sizeof h, "%s route %s",
+			    add ? "add" : "delete", text);
+	if (r->to.bits)
+		put_ip(m, RTA_DST, r->to.ip);
+	put_ip(m, RTA_GATEWAY, r->via);
+	put_ip(m, RTA_PREFSRC, r->source);
+	nla_put_u32(m, RTA_OIF, (uint32_t)r->index);
+	nla_put_u32(m, RTA_TABLE, r->table ? r->table : RT_TABLE_MAIN);
+}
+
+void route_set(struct netlink *nl, const struct route *r)
+{
+	route(nl, true, r);
+}
+
+void route_del(struct netlink *nl, const struct route *r)
+{
+	route(nl, false, r);
+	netlink_tolerate(nl, ESRCH);
+}
+
+void route_add(struct netlink *nl, int index, struct cidr to, struct ip via)
+{
+	route_set(nl, &(struct route){ .index = index, .to = to, .via = via });
+}
+
+void route_rule_add(struct netlink *nl, uint32_t priority, struct cidr from, uint32_t table, uint32_t min_bits)
+{
+	struct fib_rule_hdr h = { .family = ip_family(from.ip), .src_len = from.bits, .action = FR_ACT_TO_TBL };
+	struct nl_msg *m = netlink_request(nl, RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL, &h, sizeof h, "add a routing rule");
+
+	put_ip(m, FRA_SRC, from.ip);
+	nla_put_u32(m, FRA_PRIORITY, priority);
+	nla_put_u32(m, FRA_TABLE, table ? table : RT_TABLE_MAIN);
+	nla_put_u8(m, FRA_PROTOCOL, OUR_PROTOCOL);
+	if (min_bits)
+		nla_put_u32(m, FRA_SUPPRESS_PREFIXLEN, min_bits - 1);
+	netlink_tolerate(nl, EEXIST);
+}
+
+void route_rules_flush(struct netlink *nl)
+{
+	struct err none_left;
+
+	for (int v6 = 0; v6 < 2; v6++) {
+		struct fib_rule_hdr h = { .family = v6 ? AF_INET6 : AF_INET };
+
+		do
+			nla_put_u8(netlink_request(nl, RTM_DELRULE, 0, &h, sizeof h, "delete a routing rule"), FRA_PROTOCOL, OUR_PROTOCOL);
+		while (netlink_commit(nl, &none_left) == 0);
+	}
 }
 
 void route_add_default(struct netlink *nl, int index, struct ip via)
@@ -281,6 +345,27 @@ void neigh_set(struct netlink *nl, int index, struct ip ip, struct mac mac)
 void neigh_del(struct netlink *nl, int index, struct ip ip)
 {
 	neigh(nl, RTM_DELNEIGH, 0, index, ip, NULL);
+}
+
+static void proxy(struct netlink *nl, int type, int flags, int index, struct ip ip)
+{
+	struct ndmsg h = { .ndm_family = ip_family(ip), .ndm_ifindex = index, .ndm_state = NUD_PERMANENT, .ndm_flags = NTF_PROXY };
+	char text[IP_TEXT_MAX];
+	struct nl_msg *m = netlink_request(nl, type, flags, &h, sizeof h, "proxy entry %s", ip_format(ip, text).p);
+
+	put_ip(m, NDA_DST, ip);
+	nla_put_u8(m, NDA_PROTOCOL, OUR_PROTOCOL);
+}
+
+void neigh_proxy_add(struct netlink *nl, int index, struct ip ip)
+{
+	proxy(nl, RTM_NEWNEIGH, NLM_F_CREATE | NLM_F_REPLACE, index, ip);
+}
+
+void neigh_proxy_del(struct netlink *nl, int index, struct ip ip)
+{
+	proxy(nl, RTM_DELNEIGH, 0, index, ip);
+	netlink_tolerate(nl, ENOENT);
 }
 
 /* NTF_MASTER: the bridge's table; NTF_SELF: the VXLAN device's own. NUD_NOARP is what "static" is called here. */
@@ -438,6 +523,16 @@ int link_index(const struct netlink *nl, const char *name)
 	return ioctl(netlink_fd(nl), SIOCGIFINDEX, &r) ? 0 : r.ifr_ifindex;
 }
 
+bool link_name(const struct netlink *nl, int index, char out[16])
+{
+	struct ifreq r = { .ifr_ifindex = index };
+
+	if (ioctl(netlink_fd(nl), SIOCGIFNAME, &r))
+		return false;
+	memcpy(out, r.ifr_name, 16);
+	return true;
+}
+
 static void addr_one(void *ctx, struct nlmsghdr *h)
 {
 	struct nlattr *tb[IFA_LOCAL + 1] = { 0 };
@@ -541,6 +636,25 @@ int neigh_list(struct netlink *nl, struct arena *a, struct neigh_infos *out, str
 	struct listing l = { .a = a, .size = sizeof *out->v };
 
 	if (list(nl, RTM_GETNEIGH, &(struct ndmsg){ 0 }, sizeof(struct ndmsg), neigh_one, &l, "neighbours", e))
+		return -1;
+	*out = (struct neigh_infos){ (void *)l.v, l.n };
+	return 0;
+}
+
+static void proxy_one(void *ctx, struct nlmsghdr *h)
+{
+	struct nlattr *tb[NDA_PROTOCOL + 1] = { 0 };
+
+	if (nlmsg_parse(h, sizeof(struct ndmsg), tb, NDA_PROTOCOL, NULL) == 0 && tb[NDA_PROTOCOL] &&
+	    *(const uint8_t *)nla_data(tb[NDA_PROTOCOL]) == OUR_PROTOCOL)
+		neigh_one(ctx, h);
+}
+
+int neigh_proxy_list(struct netlink *nl, struct arena *a, struct neigh_infos *out, struct err *e)
+{
+	struct listing l = { .a = a, .size = sizeof *out->v };
+
+	if (list(nl, RTM_GETNEIGH, &(struct ndmsg){ .ndm_flags = NTF_PROXY }, sizeof(struct ndmsg), proxy_one, &l, "proxy entries", e))
 		return -1;
 	*out = (struct neigh_infos){ (void *)l.v, l.n };
 	return 0;

@@ -70,6 +70,7 @@ struct vxlan {
 };
 void link_add_vxlan(struct netlink *nl, const struct vxlan *v); /* no learning, no default destination */
 void link_set_vxlan_local(struct netlink *nl, int index, struct ip local); /* of the same family as before */
+void link_add_vlan(struct netlink *nl, const char *name, int parent, uint16_t id);
 
 void link_set_up(struct netlink *nl, int index);
 void link_no_ipv6(struct netlink *nl, int index);     /* before it comes up: no link-local address, so nothing is sent from it */
@@ -92,6 +93,23 @@ void route_add_local(struct netlink *nl, int index, struct ip ip);
 void route_set_loopback_source(struct netlink *nl, struct ip to, struct ip source);
 void neigh_set(struct netlink *nl, int index, struct ip ip, struct mac mac);    /* permanent; replaces */
 void neigh_del(struct netlink *nl, int index, struct ip ip);
+
+struct route {
+	int         index;                            /* of the link; to delete, 0 is any */
+	struct cidr to;
+	struct ip   via, source;                      /* family 0: on link; the kernel's choice */
+	uint32_t    table;                            /* 0: main */
+};
+void route_set(struct netlink *nl, const struct route *r);       /* replaces */
+void route_del(struct netlink *nl, const struct route *r);       /* absent is success */
+struct cidr host_prefix(struct ip ip);                           /* its /32 or /128 */
+
+/* Routing rules and proxy entries are marked as ours; those of other programs are neither listed nor flushed. */
+/* Packets from `from` are looked up in `table` (0: main), where only routes of at least `min_bits` count. */
+void route_rule_add(struct netlink *nl, uint32_t priority, struct cidr from, uint32_t table, uint32_t min_bits);
+void route_rules_flush(struct netlink *nl);                      /* at once; nothing may be queued */
+void neigh_proxy_add(struct netlink *nl, int index, struct ip ip); /* answer ARP or neighbour solicitations for it */
+void neigh_proxy_del(struct netlink *nl, int index, struct ip ip); /* absent is success */
 
 /* Forwarding entries. In the bridge (which port has this MAC): static, replaces. In a VXLAN device: which node. */
 void fdb_set_port(struct netlink *nl, int index, struct mac mac);
@@ -116,6 +134,7 @@ int link_list(struct netlink *nl, struct arena *a, struct link_infos *out, struc
  * so that this costs 10 us. 1: works, 0: not in time. */
 int link_wait(struct netlink *nl, int index, int timeout_ms, struct err *e);
 int link_index(const struct netlink *nl, const char *name); /* by ioctl: cheaper; 0 absent */
+bool link_name(const struct netlink *nl, int index, char out[16]);
 
 struct addr_info { int index; struct cidr cidr; };
 struct addr_infos { struct addr_info *v; size_t n; };
@@ -132,5 +151,6 @@ int fdb_list(struct netlink *nl, struct arena *a, struct fdb_infos *out, struct 
 struct neigh_info { int index; struct ip ip; struct mac mac; bool permanent; };
 struct neigh_infos { struct neigh_info *v; size_t n; };
 int neigh_list(struct netlink *nl, struct arena *a, struct neigh_infos *out, struct err *e);
+int neigh_proxy_list(struct netlink *nl, struct arena *a, struct neigh_infos *out, struct err *e);
 
 #endif

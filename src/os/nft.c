@@ -644,6 +644,32 @@ static void immediate(struct nft *n, uint32_t to, const void *p, size_t size)
 	expr_end(n);
 }
 
+void nft_service_in(struct nft *n, const char *set)
+{
+	meta(n, NFT_META_L4PROTO, SLOT(0));
+	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2, SLOT(1 + destination(n, 1) / 4));
+	lookup(n, NFT_IS, set, false);
+}
+
+void nft_arp_request_for(struct nft *n, struct cidr net)
+{
+	payload(n, NFT_PAYLOAD_NETWORK_HEADER, 6, 2, SLOT(0));
+	cmp(n, NFT_IS, (uint8_t[]){ 0, 1 }, 2);
+	payload(n, NFT_PAYLOAD_NETWORK_HEADER, 24, 4, SLOT(0));
+	is_in(n, 4, NFT_IS, net);
+}
+
+void nft_arp_clear_sender(struct nft *n)
+{
+	immediate(n, SLOT(0), (uint8_t[4]){ 0 }, 4);
+	expr(n, "payload");
+	be32(n, NFTA_PAYLOAD_SREG, SLOT(0));
+	be32(n, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER);
+	be32(n, NFTA_PAYLOAD_OFFSET, 14);
+	be32(n, NFTA_PAYLOAD_LEN, 4);
+	expr_end(n);
+}
+
 void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last)
 {
 	immediate(n, SLOT(0), (uint8_t[]){ first >> 8, first & 255 }, 2);

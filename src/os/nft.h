@@ -18,9 +18,9 @@
 #include "base/ranges.h"
 #include "os/netlink.h"
 
-enum nft_family { NFT_IPV4 = 2, NFT_BRIDGE = 7, NFT_IPV6 = 10 };
+enum nft_family { NFT_IPV4 = 2, NFT_ARP = 3, NFT_BRIDGE = 7, NFT_IPV6 = 10 };
 enum nft_type { NFT_FILTER, NFT_NAT };
-enum nft_hook { NFT_PREROUTING, NFT_INPUT, NFT_FORWARD, NFT_OUTPUT, NFT_POSTROUTING };
+enum nft_hook { NFT_PREROUTING, NFT_INPUT, NFT_FORWARD, NFT_OUTPUT, NFT_POSTROUTING, NFT_ARP_OUTPUT = 1 };
 enum nft_end { NFT_DROP, NFT_ACCEPT };
 enum nft_cmp { NFT_IS, NFT_NOT };
 
@@ -98,6 +98,9 @@ void nft_ct_new(struct nft *n);
 void nft_ct_dnat(struct nft *n);                                 /* the connection was redirected by a published port */
 void nft_ether_type(struct nft *n, uint16_t type);
 void nft_arp_ethernet_ipv4(struct nft *n);                       /* well-formed: hardware 1/6 bytes, protocol 0x0800/4 bytes */
+void nft_arp_request_for(struct nft *n, struct cidr net);        /* these two in a table of NFT_ARP */
+void nft_arp_clear_sender(struct nft *n);                        /* its IP address */
+void nft_service_in(struct nft *n, const char *set);             /* protocol, destination address and port */
 
 void nft_saddr_in(struct nft *n, enum nft_cmp c, const char *set); /* a set of NFT_KEY_IP or NFT_KEY_IP6 */
 void nft_daddr_in(struct nft *n, enum nft_cmp c, const char *set);

@@ -48,6 +48,7 @@ static void net_release(struct net *n)
 	nft_close(&n->nft);
 	fd_close(&n->netns);
 	published_release(&n->published);
+	net_own_release(&n->own);
 	nft_elems_release(&n->remote[0]);
 	nft_elems_release(&n->remote[1]);
 	map_release(&n->entries);

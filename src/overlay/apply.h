@@ -45,6 +45,7 @@ struct overlay_endpoint {
 	struct cidr ip6;                              /* family 0: none */
 	struct ip   gateway6;
 	struct strs link_local;                       /* further addresses, as text; IPv6 ones only beside ip6 */
+	struct ip   own[2];                           /* its own IPv4 and IPv6 address, the source on its way out; family 0: none */
 	const char *ifname;                           /* "eth0" */
 	bool        default_route, default_route6;    /* the container's way out */
 };
@@ -62,7 +63,7 @@ int overlay_attached(const char *ifname, struct mac mac, int netns, struct err *
 /* `docker network disconnect`: deletes that one link (this waits 20 ms). Absent is success. */
 int overlay_detach(const char *ifname, int netns, struct err *e);
 /* The default route goes by this link now; replaces. */
-int overlay_default_route(const char *ifname, struct ip gateway, int netns, struct err *e);
+int overlay_default_route(const char *ifname, struct ip gateway, struct ip own, int netns, struct err *e);
 
 /* The whole list of published ports of this node, each time. Networks that are not here (yet) are skipped: call it again
  * after ensuring them. One transaction for each table that changes. Returns how many do not answer because their network has too many

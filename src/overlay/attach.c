@@ -60,6 +60,10 @@ static int network_side(struct overlay *o, const struct overlay_endpoint *ep, in
 		rules_sender(&key, name, ep->mac, extra);
 		nft_elem(&n, extra.family == 6 ? RULES_SENDERS6 : RULES_SENDERS, &key, NULL);
 	}
+	for (size_t i = 0; i < 2 && ep->own[i].family; i++) {
+		rules_sender(&key, name, ep->mac, ep->own[i]);
+		nft_elem(&n, i ? RULES_SENDERS6 : RULES_SENDERS, &key, NULL);
+	}
 	return nft_commit(&n, e);
 }
 
@@ -77,13 +81,20 @@ static int enable_ipv6(const char *ifname, int netns, struct err *e)
 	return failed;
 }
 
+static void way_out(struct netlink *nl, int index, struct ip gateway, struct ip own)
+{
+	if (own.family)
+		addr_add(nl, index, host_prefix(own));
+	route_set(nl, &(struct route){ .index = index, .to.ip.family = gateway.family, .via = gateway, .source = own });
+}
+
 /* The link is up. Its link-local address is for asking neighbours. */
 static void container_ipv6(struct netlink *nl, const struct overlay_endpoint *ep, int index)
 {
 	addr_add(nl, index, ep->ip6);
 	addr_add(nl, index, (struct cidr){ ip_link_local(ep->mac), 64 });
 	if (ep->default_route6 && ep->gateway6.family)
-		route_add_default(nl, index, ep->gateway6);
+		way_out(nl, index, ep->gateway6, ep->own[1]);
 }
 
 static int container_side(const struct overlay_endpoint *ep, int netns, struct err *e)
@@ -104,7 +115,7 @@ static int container_side(const struct overlay_endpoint *ep, int netns, struct e
 	addr_add(&nl, index, ep->ip);
 	link_set_up(&nl, index);
 	if (ep->default_route && ep->gateway.family)
-		route_add_default(&nl, index, ep->gateway);
+		way_out(&nl, index, ep->gateway, ep->own[0]);
 	if (ep->ip6.ip.family)
 		container_ipv6(&nl, ep, index);
 	for (size_t i = 0; i < ep->link_local.n && ip_parse(ep->link_local.v[i], &extra); i++)
@@ -151,7 +162,7 @@ int overlay_attached(const char *ifname, struct mac mac, int netns, struct err *
 	return !mac_eq(l.mac, mac) ? 0 : l.up ? ATTACHED_UP : ATTACHED_DOWN;
 }
 
-int overlay_default_route(const char *ifname, struct ip gateway, int netns, struct err *e)
+int overlay_default_route(const char *ifname, struct ip gateway, struct ip own, int netns, struct err *e)
 {
 	auto_netlink nl = NETLINK_INIT;
 	int index;
@@ -161,7 +172,7 @@ int overlay_default_route(const char *ifname, struct ip gateway, int netns, stru
 	index = link_index(&nl, ifname);
 	if (!index)
 		return err_set(e, ENODEV, "the link %s is gone", ifname);
-	route_add_default(&nl, index, gateway);
+	way_out(&nl, index, gateway, own);
 	return netlink_commit(&nl, e);
 }
 

@@ -12,6 +12,7 @@
 struct flows {
 	const struct overlay *o;
 	uint32_t *account;                            /* by uplink: whose its network is, a number from 1; 0: nobody's */
+	struct map own;                               /* the same by own address */
 	size_t   *count;                              /* by that number */
 	size_t    all;                                /* also those that are nobody's */
 	uint32_t  most;
@@ -20,6 +21,10 @@ struct flows {
 
 static uint32_t whose(const struct flows *f, struct ip ip)
 {
+	size_t owner = map_count(&f->own, str_make(ip.b, ip.family == 6 ? 16 : 4));
+
+	if (owner)
+		return (uint32_t)owner;
 	if (ip.family == 6 && cidr_has(plan_uplinks6(f->o->pool), ip))
 		ip = ip_of_v4((uint32_t)ip.b[12] << 24 | (uint32_t)ip.b[13] << 16 | (uint32_t)ip.b[14] << 8 | ip.b[15]);
 	return ip.family == 4 && cidr_has(f->o->pool, ip) ? f->account[(ip_v4(ip) - ip_v4(cidr_network(f->o->pool).ip)) / 2] : 0;
@@ -51,17 +56,22 @@ int overlay_flows_drop(struct overlay *o, const struct pairs *owners, struct err
 	for (size_t i = 0; i < o->nnet; i++) {
 		const struct str *owner = pairs_get(owners, str_of(o->net[i].id));
 		uint32_t number = 0;
+		struct str address;
+		void *via;
 
 		if (!owner || o->net[i].slot < 0)
 			continue;
 		while (!str_eq(owners->v[number++].val, *owner))
 			;
 		f.account[o->net[i].slot] = number;
+		for (size_t at = 0; map_next(&o->net[i].own.routes.by_key, &at, &address, &via);)
+			map_count_set(&f.own, address, number);
 	}
 	rc = netns < 0 ? -1 : conntrack_forget(netns, one, &f, e);
 	f.drop = true;
 	if (rc >= 0 && f.most && f.count[f.most] >= f.all / SHARE)
 		rc = conntrack_forget(netns, one, &f, e);
+	map_release(&f.own);
 	free(f.account);
 	free(f.count);
 	return rc;

@@ -9,7 +9,7 @@
 
 /* --- published ports ---------------------------------------------------------------------------------- */
 
-static uint64_t digest(uint64_t h, const void *p, size_t n)   /* FNV-1a: tells lists apart, needs no more */
+uint64_t overlay_digest(uint64_t h, const void *p, size_t n)   /* FNV-1a: tells lists apart, needs no more */
 {
 	const uint8_t *b = p;
 
@@ -20,13 +20,13 @@ static uint64_t digest(uint64_t h, const void *p, size_t n)   /* FNV-1a: tells l
 
 static uint64_t digest_port(uint64_t h, const struct plan_port *p)
 {
-	h = digest(h, p->p.network.p, p->p.network.n);
-	h = digest(h, &p->p.proto, sizeof p->p.proto);
-	h = digest(h, &p->p.host_ip, sizeof p->p.host_ip);
-	h = digest(h, &p->p.host_port, sizeof p->p.host_port);
-	h = digest(h, &p->p.ip, sizeof p->p.ip);
-	h = digest(h, &p->p.port, sizeof p->p.port);
-	return digest(h, &p->uplink_port, sizeof p->uplink_port);
+	h = overlay_digest(h, p->p.network.p, p->p.network.n);
+	h = overlay_digest(h, &p->p.proto, sizeof p->p.proto);
+	h = overlay_digest(h, &p->p.host_ip, sizeof p->p.host_ip);
+	h = overlay_digest(h, &p->p.host_port, sizeof p->p.host_port);
+	h = overlay_digest(h, &p->p.ip, sizeof p->p.ip);
+	h = overlay_digest(h, &p->p.port, sizeof p->p.port);
+	return overlay_digest(h, &p->uplink_port, sizeof p->uplink_port);
 }
 
 void published_release(struct published *p)
@@ -79,7 +79,7 @@ static int net_ports(struct overlay *o, struct net *n, const struct plan_ports *
 	for (const struct plan_port *p = l.v; p < l.v + l.n; p++) {
 		h = digest_port(h, p);
 		if (p->p.proto == IPPROTO_UDP)
-			udp = digest(digest_port(udp, p), &(bool){ net_is_remote(n, p->p.ip) }, sizeof(bool));
+			udp = overlay_digest(digest_port(udp, p), &(bool){ net_is_remote(n, p->p.ip) }, sizeof(bool));
 	}
 	n->published.seen = 0;
 	if (h != before && net_table_ports(n, &l, before, e))
@@ -132,9 +132,9 @@ static int node_ports(struct overlay *o, const struct plan_ports *all, struct er
 		for (const struct plan_port *p = l.v; p < l.v + l.n; p++) {
 			if (p->p.ip.family == 6 && !n->v6)
 				continue;
-			h = digest(digest_port(h, p), &n->slot, sizeof n->slot);
+			h = overlay_digest(digest_port(h, p), &n->slot, sizeof n->slot);
 			if (p->p.proto == IPPROTO_UDP)
-				udp = digest(digest_port(udp, p), &n->slot, sizeof n->slot);
+				udp = overlay_digest(digest_port(udp, p), &n->slot, sizeof n->slot);
 		}
 	}
 	o->published.seen = 0;
@@ -304,9 +304,9 @@ static uint64_t digest_remotes(const struct overlay_remote *v, size_t n)
 	uint64_t h = DIGEST_START;
 
 	for (size_t i = 0; i < n; i++) {
-		h = digest(h, &v[i].ip, sizeof v[i].ip);
-		h = digest(h, &v[i].mac, sizeof v[i].mac);
-		h = digest(h, &v[i].node, sizeof v[i].node);
+		h = overlay_digest(h, &v[i].ip, sizeof v[i].ip);
+		h = overlay_digest(h, &v[i].mac, sizeof v[i].mac);
+		h = overlay_digest(h, &v[i].node, sizeof v[i].node);
 	}
 	return h;
 }

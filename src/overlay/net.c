@@ -185,7 +185,10 @@ void kept_put(struct nft *n, const struct kept *k, size_t count)
 
 static int replace_tables(struct net *n, struct err *e)
 {
-	struct kept ip[2][2] = { { { .set = RULES_NET_PORTS }, { .set = RULES_REMOTE } }, { { .set = RULES_NET_PORTS }, { .set = RULES_REMOTE } } };
+	static const struct kept sets[] = { { .set = RULES_NET_PORTS }, { .set = RULES_REMOTE }, { .set = RULES_OWN },
+		{ .set = RULES_OWN_OPEN }, { .set = RULES_OWN_REMAP } };
+	enum { SETS = sizeof sets / sizeof *sets };
+	struct kept ip[2][SETS];
 	struct kept bridge[] = { { .set = RULES_SENDERS }, { .set = RULES_SENDERS6 } };
 	size_t count = n->v6 ? 2 : 1, i;
 	auto_arena a = ARENA_INIT;
@@ -195,7 +198,8 @@ static int replace_tables(struct net *n, struct err *e)
 		return -1;
 	for (i = 0; i < count; i++) {
 		nft_table_use(t, families[i].nft, OVERLAY_NET_TABLE);
-		if (kept_list(t, &a, ip[i], 2, e))
+		memcpy(ip[i], sets, sizeof sets);
+		if (kept_list(t, &a, ip[i], SETS, e))
 			return -1;
 	}
 	nft_table_use(t, NFT_BRIDGE, OVERLAY_NET_TABLE);
@@ -203,7 +207,7 @@ static int replace_tables(struct net *n, struct err *e)
 		return -1;
 	for (i = 0; i < count; i++) {
 		rules_network(t, families[i].nft, &n->want);
-		kept_put(t, ip[i], 2);
+		kept_put(t, ip[i], SETS);
 	}
 	rules_network_bridge(t, n->v6);
 	kept_put(t, bridge, count);
@@ -216,6 +220,7 @@ int net_tables(struct net *n, struct err *e)
 	int i;
 
 	n->gateway_target = (struct ip){ 0 };         /* that table may be gone as well */
+	n->own.known = false;
 	for (i = 0; i < 100; i++) {
 		mine = (struct err){ 0 };
 		if (replace_tables(n, &mine) == 0)

@@ -105,6 +105,11 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_rule(n, "postrouting");
 	nft_saddr(n, NFT_IS, r->pool);
 	nft_masquerade(n);
+	nft_rule(n, "postrouting");                       /* the same from a container's own address */
+	nft_iif(n, NFT_IS, r->uplinks);
+	nft_oif(n, NFT_IS, r->uplinks);
+	nft_ct_dnat(n);
+	nft_masquerade(n);
 }
 
 /* Say no at once rather than let clients wait. `among`: a set of addresses, or NULL. */
@@ -143,6 +148,10 @@ static void node_forward(struct nft *n, const struct rules_node *r)
 	nft_rule(n, "forward");
 	nft_oif(n, NFT_IS, r->uplinks);
 	nft_ct_dnat(n);
+	nft_verdict(n, NFT_ACCEPT);
+	nft_rule(n, "forward");                           /* nothing else is routed there but own addresses, which their network filters */
+	nft_oif(n, NFT_IS, r->uplinks);
+	nft_daddr(n, NFT_NOT, r->pool);
 	nft_verdict(n, NFT_ACCEPT);
 	nft_rule(n, "forward");
 	nft_oif(n, NFT_IS, r->uplinks);
@@ -237,12 +246,54 @@ static void network_input(struct nft *n, const struct side *s, const struct over
 	refuse(n, "input", OVERLAY_BRIDGE, s->family == 6 ? (struct cidr){ net->gateway6, 128 } : (struct cidr){ net->gateway, 32 }, NULL);
 }
 
-static void network_forward(struct nft *n, const struct overlay_network *net)
+static void to_own(struct nft *n, const char *chain)
+{
+	nft_rule(n, chain);
+	nft_daddr_in(n, NFT_IS, RULES_OWN);
+}
+
+/* A port that keeps its number is not marked as redirected, hence two sets. */
+static void own_forward(struct nft *n, const struct side *s)
+{
+	to_own(n, "forward");
+	nft_service_in(n, RULES_OWN_OPEN);
+	nft_verdict(n, NFT_ACCEPT);
+	to_own(n, "forward");
+	nft_ct_dnat(n);
+	nft_verdict(n, NFT_ACCEPT);
+	to_own(n, "forward");
+	nft_icmp_type(n, s->ping);
+	nft_verdict(n, NFT_ACCEPT);
+	to_own(n, "forward");
+	nft_ct_new(n);
+	nft_l4proto(n, IPPROTO_TCP);
+	nft_reject_tcp(n);
+	to_own(n, "forward");
+	nft_verdict(n, NFT_DROP);
+}
+
+static void own_nat(struct nft *n, const struct side *s)
+{
+	nft_set(n, RULES_OWN, s->address, NULL);
+	nft_set(n, RULES_OWN_OPEN, s->port_ip, NULL);
+	nft_set(n, RULES_OWN_REMAP, s->port_ip, s->target);
+	to_own(n, "prerouting");
+	nft_dnat_map(n, RULES_OWN_REMAP, true);
+	nft_rule(n, "postrouting");
+	nft_saddr_in(n, NFT_IS, RULES_OWN);
+	nft_verdict(n, NFT_ACCEPT);
+	to_own(n, "postrouting");                         /* or the reply would cross the bridge without passing here */
+	nft_iif(n, NFT_IS, OVERLAY_BRIDGE);
+	nft_masquerade(n);
+}
+
+static void network_forward(struct nft *n, const struct side *s, const struct overlay_network *net)
 {
 	nft_chain(n, "forward", NFT_FILTER, NFT_FORWARD, FILTER, NFT_DROP);
 	nft_rule(n, "forward");
 	nft_ct_established(n);
 	nft_verdict(n, NFT_ACCEPT);
+	own_forward(n, s);
 	if (!net->isolated) {                             /* only seen when br_netfilter hands bridged packets to us */
 		nft_rule(n, "forward");
 		nft_iif(n, NFT_IS, OVERLAY_BRIDGE);
@@ -277,6 +328,7 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 	nft_daddr_local(n);
 	nft_dnat_map(n, RULES_NET_PORTS, false);
 	nft_chain(n, "postrouting", NFT_NAT, NFT_POSTROUTING, SRCNAT, NFT_ACCEPT);
+	own_nat(n, s);
 	nft_rule(n, "postrouting");
 	nft_oif(n, NFT_IS, OVERLAY_UPLINK);
 	nft_masquerade(n);
@@ -287,7 +339,7 @@ void rules_network(struct nft *n, enum nft_family f, const struct overlay_networ
 		nft_snat(n, self);
 	}
 	network_input(n, s, net);
-	network_forward(n, net);
+	network_forward(n, s, net);
 }
 
 static void frame(struct nft *n, uint16_t type)

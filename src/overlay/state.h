@@ -17,6 +17,16 @@ struct published {
 	int64_t  udp_change;                          /* overlay_udp_changes() when those changed last */
 };
 
+/* The own addresses in one network (own.c). */
+#define OWN_SETS 3
+struct net_own {
+	struct nft_elems sets[2][OWN_SETS];           /* by families[] */
+	struct nft_elems routes;                      /* own address -> the container's in the network */
+	uint64_t digest;
+	bool     known;                               /* the kernel has these and no others */
+};
+void net_own_release(struct net_own *own);
+
 struct net {
 	char        id[128];
 	int         netns;                            /* descriptor */
@@ -29,6 +39,7 @@ struct net {
 	bool        v6;                               /* it has IPv6; its uplink's addresses follow from the IPv4 ones (plan_uplink6) */
 	struct overlay_network want;                  /* want.id points to id */
 	struct published published;
+	struct net_own own;
 	uint64_t    remotes_seen;                     /* digest of what it was told of other nodes; 0: not known, or lost */
 	struct nft_elems remote[2];                   /* the addresses of that in its tables */
 	struct map  entries;                          /* struct overlay_remote, as bytes, that its links have entries for; empty: not known */
@@ -60,6 +71,7 @@ struct overlay {
 };
 
 #define DIGEST_START 14695981039346656037u            /* of no ports at all */
+uint64_t overlay_digest(uint64_t h, const void *p, size_t n);
 
 /* What is done once for IPv4 and, where there is IPv6, once more. */
 static const struct { enum nft_family nft; uint8_t ip; } families[] = { { NFT_IPV4, 4 }, { NFT_IPV6, 6 } };

@@ -9,6 +9,7 @@
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
+#include "role/watchdog_addresses.h"
 #include "runtime/watchlist.h"
 #include "sched/watch.h"
 
@@ -27,6 +28,7 @@
 struct watchdog {
 	int run;
 	struct cgroups cgroups;
+	struct address_watch addresses;
 	pid_t node_role;
 	char pid[16];
 	int64_t lease_ms;     /* the latest expiry seen */
@@ -131,7 +133,7 @@ static bool is_replaced(const struct watchdog *w, struct arena *a)
 static bool watch(struct watchdog *w)
 {
 	auto_arena a = ARENA_INIT;
-	bool orphaned = getppid() != w->node_role, any_running = false, late;
+	bool orphaned = getppid() != w->node_role, any_running = false, late, *running;
 	int64_t lease_ms = lease_file_read(w->run);
 	struct watchlist list = { 0 };
 	struct strs kept = { 0 };
@@ -143,16 +145,20 @@ static bool watch(struct watchdog *w)
 	if (lease_ms > w->lease_ms)
 		w->lease_ms = lease_ms;
 	late = clock_boot_ms() >= w->lease_ms - LEASE_MS + HEARTBEAT_AFTER_MS;
-	if (!late && !orphaned)
+	if (!late && !orphaned) {
+		address_watch_stop(&w->addresses);
 		return true;
+	}
 	if (path_read(&a, w->run, WATCHLIST_FILE, WATCHLIST_MAX, &bytes, &e) ||
 	    rec_decode(&a, bytes, watchlist_fields, &list, &e))
 		return e.code != ENOENT || !orphaned;
 	fence(w, &a, &list, orphaned);
+	running = arena_new_n(&a, bool, list.containers.n);
 	for (size_t i = 0; i < list.containers.n; i++) {
 		const struct watched *c = &list.containers.v[i];
 
-		if (!is_running(w, &a, c))
+		running[i] = is_running(w, &a, c);
+		if (!running[i])
 			continue;
 		any_running = true;
 		if (!c->fenced)
@@ -160,6 +166,7 @@ static bool watch(struct watchdog *w)
 	}
 	if (late)
 		send_heartbeats(&a, &list, &kept);
+	address_watch_run(&w->addresses, &list, running);
 	return any_running || !orphaned;
 }
 
@@ -188,7 +195,7 @@ static int start(struct watchdog *w, int argc, char **argv, struct err *e)
 
 int role_watchdog(int argc, char **argv)
 {
-	struct watchdog w = { 0 };
+	struct watchdog w = { .addresses.arp = -1 };
 	struct err e;
 
 	log_open("watchdog", 2, LOG_INFO);

@@ -11,6 +11,9 @@ static const struct field watched_fields[] = {
 	FIELD(2, watched, pid, "pid", 0),
 	FIELD(3, watched, stop_signal, "stop_signal", 0),
 	FIELD(4, watched, fenced, "fenced", 0),
+	FIELD(5, watched, ip, "ip", 0),
+	FIELD(6, watched, ip6, "ip6", 0),
+	FIELD(7, watched, epoch, "epoch", 0),
 	FIELD_END,
 };
 

@@ -12,7 +12,9 @@ struct watched {
 	struct str id;
 	int64_t pid; /* of its init; 0 while it starts */
 	int64_t stop_signal;
-	bool fenced; /* see container_is_fenced() */
+	bool fenced;        /* see container_is_fenced() */
+	struct str ip, ip6; /* see struct own_address */
+	int64_t epoch;
 };
 
 struct watchlist {

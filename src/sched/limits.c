@@ -25,6 +25,7 @@ static int container_count(struct holdings *h, int sign, struct arena *a, struct
 	if (rec_decode(a, record, container_size_fields, &c, e))
 		return -1;
 	h->containers += sign;
+	h->addresses += c.own.pool.n ? sign : 0;
 	add(&h->memory, sign, container_holds(&c)->memory);
 	add(&h->disk, sign, c.disk_most > c.resources.disk ? c.disk_most : c.resources.disk);
 	return 0;
@@ -98,12 +99,12 @@ static int64_t capped(__int128 sum)
 
 struct limits holdings_sum(const struct holdings *h)
 {
-	return (struct limits){ h->containers, capped(h->memory), capped(h->disk) };
+	return (struct limits){ h->containers, capped(h->memory), capped(h->disk), h->addresses };
 }
 
 bool limits_any(const struct limits *l)
 {
-	return l->containers || l->memory || l->disk;
+	return l->containers || l->memory || l->disk || l->addresses;
 }
 
 static bool exceeds(int64_t limit, int64_t before, int64_t after)
@@ -123,6 +124,9 @@ int limits_check(const struct account *a, const struct limits *before, const str
 	if (exceeds(l->containers, before->containers, after->containers))
 		return err_set(e, EPERM, "account %.*s has %lld containers, stopped ones included, and its limit is %lld: remove one, or ask the operator for more",
 		               STR_ARG(a->login), (long long)before->containers, (long long)l->containers);
+	if (exceeds(l->addresses, before->addresses, after->addresses))
+		return err_set(e, EPERM, "account %.*s has reached its limit of %lld own addresses, stopped containers included: remove one, or ask the operator for more",
+		               STR_ARG(a->login), (long long)l->addresses);
 	if (exceeds(l->memory, before->memory, after->memory))
 		return err_set(e, EPERM, "account %.*s would have %lld MiB of memory, stopped containers included, and its limit is %lld MiB: "
 		               "use a smaller -m, remove containers, or ask the operator for more", STR_ARG(a->login), mib(after->memory), mib(l->memory));

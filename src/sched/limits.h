@@ -12,7 +12,7 @@
 #define HOLDINGS_KINDS "civ"                          /* of keys (model/keys.h), in their order: containers, images, volumes */
 
 struct holdings {                                     /* all 0 at first */
-	int64_t    containers;
+	int64_t    containers, addresses;
 	__int128   memory, disk;                      /* bytes; a volume's size is the client's to say */
 	struct map layers;                            /* how often images have each */
 };

@@ -2,6 +2,7 @@
  * holder is impossible. */
 #include "store/cmd.h"
 #include "os/ns.h"
+#include "store/pool.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -218,13 +219,16 @@ static int take_ports(struct command_env *c, struct container *ct, enum port_cho
 		if (str_find(p->host_ip, ':') >= 0 && container_gateway(ct) && !container_gateway6(ct))
 			return err_set(e, EBUSY, "-p [%.*s]:%lld cannot be published: container %.*s is on no network with IPv6 (docker network "
 			               "create --ipv6)", STR_ARG(p->host_ip), (long long)p->container_port, STR_ARG(ct->name));
+		if (p->own)
+			continue;
 		if (choice != PORT_NAMED) {
 			p->ephemeral = true;
 			if ((p->first ? pick_from : pick_port)(c, p, str_is(p->host_ip, "::") ? ct->id : STR_NONE, e)) /* [::] may share with 0.0.0.0 */
 				return -1;
 		} else if (port_taken(c, p, ct->id)) {
 			return err_set(e, EBUSY, "driver failed programming external connectivity on endpoint %.*s: "
-			               "Bind for %.*s:%lld failed: port is already allocated", STR_ARG(ct->name),
+			               "Bind for %.*s:%lld failed: port is already allocated; with an address pool (triton network add) "
+			               "each new container gets its own address and ports", STR_ARG(ct->name),
 			               any_address(p->host_ip) ? 7 : (int)p->host_ip.n,
 			               any_address(p->host_ip) ? "0.0.0.0" : p->host_ip.p, (long long)p->host_port);
 		}
@@ -262,6 +266,8 @@ bool has_ports(struct command_env *c, const struct container *ct)
 		const struct published_port *p = &ct->ports.v[i];
 		struct str holder;
 
+		if (p->own)
+			continue;
 		if (!p->host_port || txn_get_raw(c->t, published_key(c->a, p), &holder, NULL) != 1 || !str_eq(holder, ct->id))
 			return false;
 	}
@@ -290,7 +296,7 @@ int free_all(struct command_env *c, struct container *ct, struct err *e)
 	for (size_t i = 0; i < ct->leaving.n; i++)
 		if (free_address(c, &ct->leaving.v[i], ct->id, e))
 			return -1;
-	return free_slot(c, ct, e) || free_ports(c, ct, e) ? -1 : 0;
+	return own_address_release(c, ct, e) || free_slot(c, ct, e) || free_ports(c, ct, e) ? -1 : 0;
 }
 
 /* --- the data center's record --- */

@@ -197,6 +197,8 @@ COMMAND(cmd_account_limit)
 		a.limits.memory = q->limits.memory;
 	if (q->limits.disk >= 0)
 		a.limits.disk = q->limits.disk;
+	if (q->limits.addresses >= 0)
+		a.limits.addresses = q->limits.addresses;
 	*result = rec_encode_arena(c->a, account_fields, &a);
 	return limits_heeded(c, &a.limits, e) || account_save(c, &a, e) ? -1 : 0;
 }

@@ -4,6 +4,7 @@
 #include "store/cmd_firewall.h"
 #include "store/failover.h"
 #include "store/ledger.h"
+#include "store/pool.h"
 
 #include <errno.h>
 
@@ -301,7 +302,8 @@ COMMAND(cmd_container_create)
 	reset_fields(c, ct);
 	ct->id = alloc_id(c);
 	if (decide_name(c, q->name, ct, e) || check_image(c, ct, e) || container_resources(c, ct, &ct->resources, e) ||
-	    check_modes(c, ct, e) || (container_show_package(c, ct), place_choose(c, ct, e)) || decide_network(c, ct, e) || decide_volumes(c, ct, e) || alloc_slot(c, ct->node, ct->id, &ct->uid_slot, e))
+	    check_modes(c, ct, e) || decide_network(c, ct, e) || own_address_assign(c, ct, e) ||
+	    (container_show_package(c, ct), place_choose(c, ct, e)) || decide_volumes(c, ct, e) || alloc_slot(c, ct->node, ct->id, &ct->uid_slot, e))
 		return -1;
 	if (firewall_from_label(c, ct, e))
 		return -1;

@@ -3,6 +3,7 @@
 #include "codec/rec.h"
 #include "store/cmd_instance.h"
 #include "store/failover.h"
+#include "store/pool.h"
 
 #include <errno.h>
 
@@ -40,7 +41,7 @@ static int begin_start(struct command_env *c, struct container *ct, struct err *
 {
 	bool keeps = container_is_running(ct) && has_ports(c, ct); /* else it was stopped before it ran, and has not ended yet */
 
-	if (endpoints_ready(c, ct, e) || (!keeps && (free_ports(c, ct, e) || alloc_ports(c, ct, e))))
+	if (endpoints_ready(c, ct, e) || own_address_start(c, ct, e) || (!keeps && (free_ports(c, ct, e) || alloc_ports(c, ct, e))))
 		return -1;
 	ct->want = WANT_RUNNING;
 	ct->start_gen++;

@@ -2,6 +2,7 @@
  * containers away from a node. */
 #include "codec/rec.h"
 #include "store/failover.h"
+#include "store/pool.h"
 
 #include <errno.h>
 
@@ -168,7 +169,7 @@ COMMAND(cmd_node_remove)
 	if (n.server && txn_put(c->t, key_make(c->a, "D", n.id, STR_NONE, STR_NONE), node_fields, &n, e))
 		return -1;
 	return txn_del_all(c->t, key_prefix(c->a, "w", n.id, STR_NONE), e) ||
-	       network_forget_node(c, n.id, e) || place_node_removed(c, n.id, e) ||
+	       network_forget_node(c, n.id, e) || pools_forget_node(c, n.id, e) || place_node_removed(c, n.id, e) ||
 	       txn_del(c->t, key_make(c->a, "U", n.id, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "d", n.id, STR_NONE, STR_NONE), e) || node_event(c, &n, "remove", e) ? -1 : 0;
 }
@@ -194,6 +195,8 @@ int container_relocate(struct command_env *c, struct container *ct, struct err *
 	pairs_set(c->a, &at, STR("from"), ct->node);
 	pairs_set(c->a, &at, STR("to"), to.node);
 	ct->node = to.node;
+	if (ct->own.pool.n)
+		ct->own.epoch = c->revision;
 	if (ct->gen == ct->start_gen)
 		ct->start_gen++;
 	ct->restart_count++;

@@ -9,6 +9,7 @@
 #include "store/cmd_link.h"
 #include "store/failover.h"
 #include "store/ledger.h"
+#include "store/pool.h"
 
 #include <errno.h>
 
@@ -73,6 +74,9 @@ static const struct command_def commands[] = {
 	CMD(CMD_LINK_REMOVE,       link_remove,      cmd_link_remove),
 	CMD(CMD_START_REFUSED,     start_refused,    cmd_start_refused),
 	NODE_CMD(CMD_NETWORK_SELF, by_id,            cmd_network_self),
+	CMD(CMD_POOL_ADD,          pool,             cmd_pool_add),
+	CMD(CMD_POOL_REMOVE,       by_name,          cmd_pool_remove),
+	NODE_CMD(CMD_POOL_REPORT,  pool_report,      cmd_pool_report),
 	CMD(CMD_DATACENTER_SET,    datacenter_settings, cmd_datacenter_set),
 	CMD(CMD_PACKAGE_ADD,       package,          cmd_package_add),
 	CMD(CMD_PACKAGE_REMOVE,    by_name,          cmd_package_remove),

@@ -9,6 +9,7 @@
 #include "sched/rules.h"
 #include "store/cmd.h"
 #include "store/ledger.h"
+#include "store/pool.h"
 #include "store/project.h"
 
 #include <errno.h>
@@ -203,6 +204,7 @@ struct search {
 	struct place_need   need;
 	struct str          pin;                      /* the only node that can be; "" any */
 	const struct container *replaced;             /* it comes from a lost node; else NULL */
+	struct pool         pool;                     /* of its own address, if it has one */
 	struct rules        constraints;
 	struct affinity    *affinities;
 	size_t              naffinities;
@@ -352,6 +354,8 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 		return fits;
 	if (s->pin.n && !str_eq(s->pin, n->node))
 		return PLACE_PINNED;
+	if (s->pool.id.n && !pool_reaches(s->c, &s->pool, n->node))
+		return PLACE_POOL;
 	rules = by_rules(s, n->node, liking);
 	return rules ? rules : fits;
 }
@@ -458,6 +462,8 @@ int place_choose(struct command_env *c, struct container *ct, struct err *e)
 {
 	struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .e = e };
 
+	if (ct->own.pool.n && pool_load(c, ct->own.pool, &s.pool, e))
+		return -1;
 	if (pins(&s, ct, e) || rules_of(c->a, &ct->config.labels, LABEL_CONSTRAINTS, &s.constraints, e) || affinities(&s, ct, e) ||
 	    txn_scan(c->t, key_prefix(c->a, "S", ct->account, STR_NONE), STR_NONE, sibling_one, &s, e) < 0)
 		return -1;

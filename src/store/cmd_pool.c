@@ -1,0 +1,211 @@
+/* Adding and removing address pools, and what nodes report about them. */
+#include "store/pool.h"
+
+#include "codec/rec.h"
+
+#include <errno.h>
+
+#define SHOWN(s) STR_ARG(str_head(s, 64))
+
+static struct str pool_key(struct command_env *c, struct str name)
+{
+	return key_make(c->a, "I", str_head(name, 65), STR_NONE, STR_NONE);
+}
+
+int pool_load(struct command_env *c, struct str name, struct pool *out, struct err *e)
+{
+	int found = txn_get(c->t, c->a, pool_key(c, name), pool_fields, out, e);
+
+	if (found == 0)
+		return err_set(e, ENOENT, "no address pool %.*s; `triton network list` shows all",
+		               SHOWN(name));
+	return found < 0 ? -1 : 0;
+}
+
+int pools_load(struct command_env *c, struct pools *out, struct err *e)
+{
+	struct strs keys = { 0 };
+
+	if (txn_keys(c->t, c->a, STR("I/"), POOLS_MAX, &keys, e))
+		return -1;
+	*out = (struct pools){ arena_new_n(c->a, struct pool, keys.n), keys.n };
+	for (size_t i = 0; i < keys.n; i++)
+		if (txn_get(c->t, c->a, keys.v[i], pool_fields, &out->v[i], e) < 0)
+			return -1;
+	return 0;
+}
+
+bool pool_reaches(struct command_env *c, const struct pool *p, struct str node)
+{
+	struct str key = key_make(c->a, "J", p->id, node, STR_NONE);
+	struct pool_link link = { 0 };
+
+	return txn_get(c->t, c->a, key, pool_link_fields, &link, NULL) == 1 && !link.problem.n;
+}
+
+int pools_forget_node(struct command_env *c, struct str node, struct err *e)
+{
+	struct pools all;
+
+	if (pools_load(c, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (txn_del(c->t, key_make(c->a, "J", all.v[i].id, node, STR_NONE), e))
+			return -1;
+	return 0;
+}
+
+static bool takes_from(const struct pool_range *a, const struct pool_range *b)
+{
+	return pool_range_index(a, b->first) >= 0 || pool_range_index(a, b->gateway) >= 0;
+}
+
+static int check_overlap(const struct pools *all, const struct pool_range r[2], struct err *e)
+{
+	for (size_t i = 0; i < all->n; i++) {
+		const struct pool *p = &all->v[i];
+		struct pool_range other[2];
+
+		if (pool_parse(p, other, e))
+			return -1;
+		for (int f = 0; f < 2; f++)
+			if (takes_from(&r[f], &other[f]) || takes_from(&other[f], &r[f]))
+				return err_set(e, EBUSY,
+				               "the range or gateway overlaps pool %.*s (%.*s); "
+				               "choose other addresses",
+				               STR_ARG(p->name), STR_ARG(f ? p->range6 : p->range));
+	}
+	return 0;
+}
+
+static int check_nodes(struct command_env *c, const struct pool_range r[2], struct err *e)
+{
+	struct strs keys = { 0 };
+
+	if (txn_keys(c->t, c->a, STR("d/"), SIZE_MAX, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++) {
+		struct node n = { 0 };
+		struct str host, port;
+		struct ip ip;
+
+		if (txn_get(c->t, c->a, keys.v[i], node_fields, &n, e) < 0)
+			return -1;
+		if (host_port_cut(n.address, &host, &port))
+			strs_add(c->a, &n.other_ips, host);
+		for (size_t k = 0; k < n.other_ips.n; k++)
+			if (ip_parse(n.other_ips.v[k], &ip) &&
+			    pool_range_index(&r[ip.family == 6], ip) >= 0)
+				return err_set(e, EBUSY,
+				               "the range includes %.*s, an address of node %.*s; "
+				               "choose other addresses",
+				               STR_ARG(n.other_ips.v[k]), STR_ARG(n.name));
+	}
+	return 0;
+}
+
+COMMAND(cmd_pool_add)
+{
+	struct pool *p = in;
+	struct pool_range r[2];
+	struct pools all;
+
+	if (operators_only(c, e) || pool_parse(p, r, e) || pools_load(c, &all, e))
+		return -1;
+	if (!records_known(c, RECORDS_POOLS))
+		return err_set(e, EPERM, "address pools need this release of triton on every node");
+	if (txn_has(c->t, pool_key(c, p->name)))
+		return err_set(e, EEXIST, "pool %.*s already exists", STR_ARG(p->name));
+	if (all.n == POOLS_MAX)
+		return err_set(e, EBUSY, "a data center has at most %d pools", POOLS_MAX);
+	for (size_t i = 0; i < p->accounts.n; i++) {
+		struct str login = str_head(p->accounts.v[i], 64);
+
+		if (!txn_has(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE)))
+			return err_set(e, ENOENT, "no account %.*s; add it first", STR_ARG(login));
+	}
+	if (check_overlap(&all, r, e) || check_nodes(c, r, e))
+		return -1;
+	p->id = alloc_uuid(c);
+	p->created.ns = c->now_ns;
+	*result = rec_encode_arena(c->a, pool_fields, p);
+	return txn_put_raw(c->t, pool_key(c, p->name), *result, e);
+}
+
+struct users {
+	struct str pool;
+	size_t count;
+};
+
+/* By the records, since a stopped container may have given its key A/ to another. */
+static int count_user(void *ctx, struct str key, struct str val)
+{
+	auto_arena a = ARENA_INIT;
+	struct container ct = { 0 };
+	struct users *users = ctx;
+
+	(void)key;
+	if (rec_decode(&a, val, container_size_fields, &ct, NULL) == 0)
+		users->count += str_eq(ct.own.pool, users->pool);
+	return 0;
+}
+
+COMMAND(cmd_pool_remove)
+{
+	struct users users = { .pool = ((struct by_name *)in)->name };
+	struct pool p = { 0 };
+
+	(void)result;
+	if (operators_only(c, e) || pool_load(c, users.pool, &p, e) ||
+	    txn_scan(c->t, STR("c/"), STR_NONE, count_user, &users, e) < 0)
+		return -1;
+	if (users.count)
+		return err_set(e, EBUSY,
+		               "pool %.*s is in use by %zu container%s, stopped ones included; see "
+		               "`triton network show %.*s`",
+		               STR_ARG(p.name), users.count, users.count > 1 ? "s" : "",
+		               STR_ARG(p.name));
+	for (const char *kind = "Jjq"; *kind; kind++)
+		if (txn_del_all(c->t, key_prefix(c->a, (char[]){ *kind, 0 }, p.id, STR_NONE), e))
+			return -1;
+	return txn_del(c->t, pool_key(c, p.name), e);
+}
+
+static int mark_foreign(struct command_env *c, const struct pool *p, struct str ip, struct str mac,
+                        struct err *e)
+{
+	struct str key = key_make(c->a, "j", p->id, ip, STR_NONE);
+	struct container holder = { 0 };
+
+	if (!mac.n)
+		return txn_del(c->t, key, e);
+	if (txn_put_raw(c->t, key, mac, e) || own_address_holder(c, p, ip, &holder, e) < 0)
+		return -1;
+	if (!container_is_running(&holder) || !str_eq(holder.node, c->node))
+		return 0;
+	holder.error = arena_printf(c->a,
+	                            "address %.*s is in use by another machine (%.*s), so the "
+	                            "container does not answer on it; restart the container",
+	                            STR_ARG(ip), SHOWN(mac));
+	return container_save(c, &holder, e);
+}
+
+COMMAND(cmd_pool_report)
+{
+	const struct pool_report *q = in;
+	struct pool_range r[2];
+	struct pool p = { 0 };
+	struct ip ip;
+
+	(void)result;
+	if (pool_load(c, q->pool, &p, e) || pool_parse(&p, r, e))
+		return -1;
+	for (size_t i = 0; i < q->foreign.n; i++)
+		if (ip_parse(q->foreign.v[i].key, &ip) && pool_range_index(r, ip) >= 0 &&
+		    mark_foreign(c, &p, q->foreign.v[i].key, q->foreign.v[i].val, e))
+			return -1;
+	if (!str_eq(q->link.node, c->node))
+		return 0;
+	return txn_put(c->t, key_make(c->a, "J", p.id, c->node, STR_NONE), pool_link_fields,
+	               &q->link, e);
+}

@@ -1,0 +1,28 @@
+/* Address pools in the leader's transaction: the operator's commands (cmd_pool.c) and the own
+ * addresses of containers (own_address.c). Private to store/. */
+#ifndef STORE_POOL_H
+#define STORE_POOL_H
+
+#include "model/pool.h"
+#include "store/cmd.h"
+
+COMMAND(cmd_pool_add);
+COMMAND(cmd_pool_remove);
+COMMAND(cmd_pool_report);
+
+int pools_load(struct command_env *c, struct pools *out, struct err *e);
+int pool_load(struct command_env *c, struct str name, struct pool *out, struct err *e); /* ENOENT */
+bool pool_reaches(struct command_env *c, const struct pool *p, struct str node);
+int pools_forget_node(struct command_env *c, struct str node, struct err *e);
+
+/* The container that holds an IPv4 address of the pool. 1, 0 if there is none, or -1. */
+int own_address_holder(struct command_env *c, const struct pool *p, struct str ip,
+                       struct container *out, struct err *e);
+/* At create, after its networks: decides whether it gets an address, which, and the ports there. */
+int own_address_assign(struct command_env *c, struct container *ct, struct err *e);
+/* Before a start: takes the address over from a stopped container of the same account, or replaces
+ * one that turned out to be another machine's. EBUSY if it is in use. */
+int own_address_start(struct command_env *c, struct container *ct, struct err *e);
+int own_address_release(struct command_env *c, const struct container *ct, struct err *e);
+
+#endif
