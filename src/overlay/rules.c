@@ -1,5 +1,7 @@
 #include "overlay/rules.h"
 
+#include "overlay/firewall.h"
+
 #include <netinet/in.h>
 
 #define ETHER_IPV4 0x0800
@@ -292,6 +294,9 @@ static void network_forward(struct nft *n, const struct side *s, const struct ov
 	nft_chain(n, "forward", NFT_FILTER, NFT_FORWARD, FILTER, NFT_DROP);
 	nft_rule(n, "forward");
 	nft_ct_established(n);
+	nft_verdict(n, NFT_ACCEPT);
+	nft_rule(n, "forward");
+	nft_ct_marked(n, FIREWALL_ALLOWED);
 	nft_verdict(n, NFT_ACCEPT);
 	own_forward(n, s);
 	if (!net->isolated) {                             /* only seen when br_netfilter hands bridged packets to us */

@@ -15,7 +15,7 @@ firewall_pair() { # NAME on|off: prints the pids of client and server, and the s
 
 firewall_api() { # stdin: the lines of a curl configuration, a request on each, split by |
 	sed "s,^,next|unix-socket $RUN/docker.sock|fail|,; 1s/^next|//" | tr '|' '\n' |
-		curl -sS -K - >/dev/null
+		curl -Z --no-progress-meter -K - >/dev/null
 }
 
 part_firewall() {
@@ -26,7 +26,7 @@ part_firewall() {
 	} | sed "s,.*,url $rules?account=me|json \"{\\\\\"rule\\\\\":\\\\\"&\\\\\"}\"," |
 		firewall_api || return 1
 	mapfile -t pairs < <(firewall_pair many on; firewall_pair one on; firewall_pair off off)
-	python3 test/bench/firewall.py "${FIREWALL_ROUNDS:-25}" "${pairs[@]}"
+	python3 test/bench/firewall.py "${FIREWALL_ROUNDS:-21}" "${pairs[@]}"
 	ours rm -f {many,one,off}-{a,b} >/dev/null
 	ours network rm many one off >/dev/null
 	local_api GET "/triton/v1/firewall/rules?account=me" | grep -oP '"id":"\K[^"]+' |

@@ -50,6 +50,18 @@ test_rules_follow_containers_and_outlive_serve() {
 	fwrule remove "$id"
 }
 
+test_a_guarded_container_keeps_names_and_published_ports() {
+	docker_at 1 network create -o com.docker.network.bridge.enable_icc=false apart
+	docker_at 1 network create later
+	fw_server 2 site --network apart -p 8003:80 "${GUARD[@]}"
+	until_is 10 open fw_probe "/run/netns/$NS-2" 10.77.0.1:8003
+	fw_server 2 peer --network later
+	docker_at 1 network connect later site
+	has "$(docker_at 1 exec peer busybox nc -w 1 site 81 2>&1)" "timed out"
+	has "$(docker_at 1 exec site wget -qO- peer:81 2>&1)" 404
+	has "$(docker_at 1 exec site wget -qO- 10.77.0.2:8003 2>&1)" 404
+}
+
 test_a_guarded_container_does_not_run_without_br_netfilter() {
 	cat >"$C/without-module" <<-END
 		#!/bin/sh

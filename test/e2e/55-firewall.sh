@@ -37,6 +37,57 @@ test_a_rule_admits_one_tag() {
 	is "$(as_root state dump fg/; as_root state dump fr/)" ""
 }
 
+hears_broadcast() { # SENDER RECEIVER ADDRESS: prints True or False
+	nsenter -n -t "$(inspect "$2" '{{.State.Pid}}')" \
+		python3 - "$(inspect "$1" '/proc/{{.State.Pid}}/ns/net')" "$3" <<-'END'
+			import ctypes, os, select, socket, sys
+			receiver = socket.socket(type=socket.SOCK_DGRAM)
+			receiver.bind(("", 9000))
+			assert ctypes.CDLL(None).setns(os.open(sys.argv[1], os.O_RDONLY), 0) == 0
+			sender = socket.socket(type=socket.SOCK_DGRAM)
+			sender.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
+			sender.sendto(b"hello", (sys.argv[2], 9000))
+			print(bool(select.select([receiver], [], [], 0.3)[0]))
+		END
+}
+
+test_broadcasts_do_not_reach_a_guarded_container() {
+	local to everyone=(10.9.0.255 255.255.255.255 224.0.0.1) id
+	id=$(docker network create --subnet 10.9.0.0/24 cast)
+	for to in one two; do docker run -d --name $to --network cast busybox sleep 300; done
+	for to in "${everyone[@]}"; do is "$(hears_broadcast one two "$to")" True "$to"; done
+	docker run -d --name wall --network cast "${GUARD[@]}" busybox sleep 300
+	for to in "${everyone[@]}"; do is "$(hears_broadcast one wall "$to")" False "$to"; done
+	has "$(nsenter --net="$RUN/netns/$id" nft list table ip firewall)" "224.0.0.0*chain inbound"
+	docker rm -f one two wall
+	docker network rm cast
+}
+
+from_lan() { # PORT CURL-STATUS
+	outside curl -s --connect-timeout 0.5 -m 5 -o /dev/null "http://192.0.2.100:$1/"
+	[ $? = "$2" ]
+}
+
+test_rules_cover_an_own_address() {
+	local id
+	as_root network add lan --subnet 192.0.2.0/24 --gateway 192.0.2.2 --range 192.0.2.100
+	docker run -d --name site -p 8080:80 "${GUARD[@]}" busybox sh -c 'httpd -p 81; httpd -f'
+	wait_for 10 from_lan 8080 0
+	from_lan 80 7 || fail "the container's side of a remapped port is not closed"
+	from_lan 81 28 || fail "port 81 is not dropped"
+	is "$(docker exec site wget -qO- 192.0.2.2)" "hello from outside"
+	has "$(run timeout 10 wget -qO- 192.0.2.100:8080 2>&1)" 404
+	fwrule add 'FROM all vms TO ip 192.0.2.2 BLOCK tcp PORT all'
+	fwrule add 'FROM any TO all vms BLOCK tcp PORT 80 PRIORITY 1'
+	fwrule add 'FROM ip 192.0.2.2 TO all vms ALLOW tcp PORT 81'
+	wait_for 10 from_lan 81 0
+	from_lan 8080 28 || fail "the published port is not blocked"
+	has "$(docker exec site nc -w 1 192.0.2.2 80 -e true 2>&1)" "timed out"
+	docker rm -f site
+	for id in $(fwrule list --json | jq -r '.[].id'); do fwrule remove "$id"; done
+	as_root network remove lan
+}
+
 test_bad_input_and_other_accounts_are_refused() {
 	local id
 	refused 'column 21, at "PERMIT*ALLOW or BLOCK' fwrule add 'FROM any TO tag web PERMIT ah'
