@@ -1,5 +1,7 @@
 #include "firewall/select.h"
 
+#include "codec/uuid.h"
+
 struct str fw_target_selector(struct arena *a, const struct fw_target *t)
 {
 	const uint32_t head[] = { t->kind, t->has_value, (uint32_t)t->name.n };
@@ -10,14 +12,6 @@ struct str fw_target_selector(struct arena *a, const struct fw_target *t)
 	bytes_copy(p + sizeof head, t->name.p, t->name.n);
 	bytes_copy(p + sizeof head + t->name.n, t->value.p, t->value.n);
 	return str_make(p, size);
-}
-
-struct str fw_container_uuid(struct arena *a, struct str id)
-{
-	if (id.n < 32)
-		return id;
-	return arena_printf(a, "%.8s-%.4s-%.4s-%.4s-%.12s", id.p, id.p + 8, id.p + 12, id.p + 16,
-	                    id.p + 20);
 }
 
 static void add(struct arena *a, struct strs *l, struct fw_target t)
@@ -36,7 +30,7 @@ struct strs fw_container_selectors(struct arena *a, const struct container *c)
 	struct strs l = { 0 };
 
 	add(a, &l, (struct fw_target){ .kind = FW_ALL_VMS });
-	add(a, &l, (struct fw_target){ .kind = FW_VM, .name = fw_container_uuid(a, c->id) });
+	add(a, &l, (struct fw_target){ .kind = FW_VM, .name = uuid_of_id(a, c->id) });
 	add_tag(a, &l, STR("sdc_docker"), STR("true"));
 	for (size_t i = 0; i < c->config.labels.n; i++) {
 		const struct pair *label = &c->config.labels.v[i];

@@ -12,6 +12,4 @@ struct strs fw_container_selectors(struct arena *a, const struct container *c);
 /* Does either side name the container with these selectors? */
 bool fwrule_names(const struct fwrule *rule, const struct strs *selectors);
 
-struct str fw_container_uuid(struct arena *a, struct str id); /* what `vm` takes */
-
 #endif

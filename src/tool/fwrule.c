@@ -1,7 +1,8 @@
 #include "tool/fwrule.h"
 
 #include "codec/json.h"
-#include "firewall/select.h"
+#include "codec/uuid.h"
+#include "model/firewall.h"
 #include "tool/admin.h"
 #include "tool/table.h"
 
@@ -127,7 +128,7 @@ static int containers(struct admin *c, char **word, struct err *e)
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		table_cell(&t, all.v[i].name);
-		table_cell(&t, fw_container_uuid(&c->arena, all.v[i].id));
+		table_cell(&t, uuid_of_id(&c->arena, all.v[i].id));
 	}
 	if (!c->json)
 		table_print(&t, stdout);

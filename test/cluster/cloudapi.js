@@ -182,9 +182,17 @@ async function firewall() {
   assert(enabled);
   is((await one('instance fwrules web')).id, id);
   is(await rows('instance fwrules store'), []);
-  await triton('instance stop -w web'); // not every kernel can filter a running one
+  docker('start web');
   await triton('instance enable-firewall -w web');
   is(await names(`fwrule instances ${id}`), ['web']);
+  const [[network, { IPAddress }]] = Object.entries(inspect('web').NetworkSettings.Networks);
+  const answer = () => docker(`run --rm --network ${network} bb:1 sh -c`,
+    `busybox nc -w 1 ${IPAddress} 80 2>&1; true`);
+  for (const [role, expected] of [['back', 'timed out'], ['front', 'refused']]) {
+    await triton(`instance tag set web role=${role}`);
+    assert([...Array(15)].some(() => answer().includes(expected)), `role=${role}: ${expected}`);
+  }
+  docker('stop -t 0 web');
   await triton('instance disable-firewall -w web');
   await triton(`fwrule disable ${id}`);
   await triton(`fwrule update ${id} description=http`);
