@@ -100,6 +100,13 @@ static bool is_address(struct str s)
 	return str_is(s, "dhcp") || str_is(s, "keep") || (cidr_parse(s, &c) && c.ip.family == 4);
 }
 
+static bool is_range(struct str s)
+{
+	struct str first, last;
+
+	return str_cut(s, '-', &first, &last) && is_ipv4(first) && is_ipv4(last);
+}
+
 static bool is_peer(struct str s)
 {
 	struct str host, port;
@@ -165,6 +172,7 @@ static const struct setting {
 	{ KEY(join), 1, NULL, is_peer, "the HOST or HOST:PORT of a node" },
 	{ KEY(token), 1, NULL, is_token, "the whole token that `triton token` printed" },
 	{ KEY(authority), 1, lower, digest_is, "sha256: and 64 hexadecimal digits" },
+	{ KEY(pool), 1, NULL, is_range, "a range without blanks, such as 10.0.0.100-10.0.0.199" },
 	{ KEY(account), 1, lower, is_login, "2 to 32 letters and digits, the first a letter" },
 	{ KEY(ssh), 1, lower, is_ssh, "yes, no or shell" },
 	{ KEY(options), 64, NULL, NULL, "up to 64 words for `triton serve`" },

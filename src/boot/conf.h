@@ -10,7 +10,7 @@
 struct conf { /* checked values, "" if not set; lists are separated by one space */
 	const char *name, *disk, *erase;
 	const char *interface, *bond, *vlan, *mtu, *address, *gateway, *dns, *ntp;
-	const char *datacenter, *join, *token, *authority;
+	const char *datacenter, *join, *token, *authority, *pool;
 	const char *account, *ssh, *options, *proxy, *no_proxy;
 	struct strs keys; /* OpenSSH lines */
 };

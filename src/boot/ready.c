@@ -1,5 +1,6 @@
 /* What waits until the node serves: the first account, the end of the installation, and the
  * confirmation of a new system. Every step can be repeated. */
+#include "base/ip.h"
 #include "base/version.h"
 #include "boot/command.h"
 #include "boot/console.h"
@@ -25,6 +26,21 @@ static int add_account(struct arena *a, const struct conf *c, struct err *e)
 	/* It was created before a power cut, perhaps without its keys. */
 	command_capture(a, ARGV(TRITON, "key", "add", login, "-"), keys, NULL, NULL);
 	return 0;
+}
+
+/* The data center works without the pool, so a bad range does not hold up the installation. */
+static void add_pool(struct arena *a, const struct conf *c, const struct lease *l)
+{
+	char subnet[IP_TEXT_MAX + 4] = "";
+	struct cidr address;
+	struct err e;
+
+	if (cidr_parse(str_of(l->address), &address))
+		cidr_format(cidr_network(address), subnet);
+	if (RUN(a, NULL, TRITON, "network", "show", "lan") &&
+	    RUN(a, &e, TRITON, "network", "add", "lan", "--subnet", subnet, "--range", c->pool))
+		console_say("Warning: no address pool (%s). Add one with `triton network add`.",
+		            e.msg);
 }
 
 static void mark_stick(struct arena *a, const struct conf *c, const struct lease *l)
@@ -65,6 +81,8 @@ static int finish_installation(struct arena *a, struct err *e)
 	if (first && !file_exists(DATA_DIR "/joined")) {
 		if (add_account(a, &c, e))
 			return -1;
+		if (*c.pool)
+			add_pool(a, &c, &l);
 		if (*c.datacenter)
 			mark_stick(a, &c, &l);
 	}

@@ -35,6 +35,13 @@ TEST(sections_apply_to_one_machine)
 	CHECK_STR(conf_format(&a, &c), "mtu = 9000\ndatacenter = dc\n");
 }
 
+TEST(a_pool_is_a_range)
+{
+	REQUIRE_OK(parse("pool = 10.0.0.100-10.0.0.199"), e);
+	CHECK_STR(conf_format(&a, &c), "pool = 10.0.0.100-10.0.0.199\n");
+	CHECK_ERR(parse("pool = 10.0.0.0/24"), e, "line 1: pool must be a range");
+}
+
 TEST(mistakes_name_their_line)
 {
 	CHECK_ERR(parse("\r\n\r\njion = a"), e, "line 3: there is no setting \"jion\"");
