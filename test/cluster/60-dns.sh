@@ -144,6 +144,35 @@ test_dns_drops_a_lost_node_and_that_node_stops_answering() {
 	docker_at 1 network rm far >/dev/null
 }
 
+test_dns_names_pool_addresses_forward_and_reverse() {
+	local ip6 reverse6=0.0.0.0.0.0.0.0.0.0.0.0.7.7.d.f.ip6.arpa
+	dns_serve 1 0.0.0.0:53
+	"$TRITON" network add named --subnet 10.77.0.0/24 --gateway 10.77.0.254 \
+		--range 10.77.0.100-10.77.0.109 --subnet6 fd77::/63 --gateway6 fd77::fe \
+		--range6 fd77::100-fd77::109 --run-dir "$RUN/1"
+	knot_start $DNS_ZONE 0.77.10.in-addr.arpa $reverse6
+	docker_at 1 network create --ipv6 six >/dev/null
+	on_node 3 mail -p 10.77.0.105:25:25 -l triton.cns.reverse_ptr=Mx.example.test. \
+		bb:1 sleep 1000
+	on_node 3 web --network six -p 8080:80 -l triton.cns.services=www:80 \
+		bb:1 sh -c 'echo hello >/tmp/index.html; exec httpd -f -h /tmp'
+	until_is 5 8080 dns_ports 1 "www.$DNS_SVC"
+	until_is 10 hello on 2 curl -s -m 2 "http://$(dns_short 1 "www.$DNS_SVC"):8080/"
+	ip6=$(dns_short 1 "web.$DNS_INST" AAAA)
+	has "$(docker_at 1 port web)" "${ip6:-none}"
+	until_is 10 "web.$DNS_INST." dns_short 2 -p 5353 -x "$ip6"
+	until_is 10 mx.example.test. dns_short 2 -p 5353 -x 10.77.0.105
+	is "$(dns_status 1 -x fd77:0:0:1::1) $(dns_status 1 -x fd77:0:0:2::1)" "NXDOMAIN REFUSED"
+	is "$(dns_inside web "mail.$DNS_INST")" 10.77.0.105 "from another network"
+	docker_at 1 stop -t 0 web >/dev/null
+	until_is 1 NXDOMAIN dns_status 1 "www.$DNS_SVC"
+	is "$(dns_short 1 "web.$DNS_INST" AAAA)" "$ip6" "while it is stopped"
+	docker_at 1 rm -f web mail >/dev/null
+	until_is 1 NXDOMAIN dns_status 1 -x 10.77.0.105
+	docker_at 1 network rm six >/dev/null
+	"$TRITON" network remove named --run-dir "$RUN/1"
+}
+
 dns_rejected() {
 	on 1 timeout 10 "$TRITON" serve --data-dir "$C/rejected" --run-dir "$C/rejected-run" "$@" 2>&1
 }
