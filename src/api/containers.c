@@ -171,13 +171,13 @@ static bool is_killed(const struct container *before, const struct container *no
 static bool is_paused(const struct container *before, const struct container *now)
 {
 	(void)before;
-	return now->status != STATUS_RUNNING;
+	return now->status != STATUS_RUNNING || !now->want_paused; /* a kill or unpause has overtaken it */
 }
 
 static bool is_unpaused(const struct container *before, const struct container *now)
 {
 	(void)before;
-	return now->status != STATUS_PAUSED;
+	return now->status != STATUS_PAUSED || now->want_paused;
 }
 
 int remove_and_wait(struct req *r, const struct container *c, bool force, bool volumes, struct err *e)
