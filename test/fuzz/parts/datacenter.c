@@ -389,7 +389,7 @@ struct str dc_request(const char *login, struct str line)
 	struct err e = { 0 };
 	struct str answer;
 
-	asking = (struct principal){ str_of(login), root, root, NULL };
+	asking = (struct principal){ .login = str_of(login), .operator_ = root, .local = root };
 	waits = 0;
 	request_id(&r, (unsigned char[12]){ 0 }, 0);
 	if (request_read(&r, &e) == 1) {

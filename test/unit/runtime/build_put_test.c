@@ -135,7 +135,8 @@ TEST(links_do_not_lead_out)
 	CHECK_OK(copy(&b, "etc/passwd", "/out/"), b.e);
 	CHECK_STR(text_of(&b, "made/passwd"), "inner");
 	REQUIRE(symlinkat("nowhere", b.to, "dangling") == 0);
-	CHECK(copy(&b, "etc/passwd", "/dangling/x") == -1);
+	CHECK_OK(copy(&b, "etc/passwd", "/dangling/x"), b.e);
+	CHECK_STR(text_of(&b, "nowhere/x"), "inner");
 	REQUIRE(symlinkat("/etc/shadow", b.to, "got/shadow") == 0);
 	put_file(&b, b.from, "shadow", "mine");
 	CHECK_OK(copy(&b, "shadow", "/got/"), b.e);           /* the link is replaced, not written through */
