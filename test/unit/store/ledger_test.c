@@ -174,7 +174,8 @@ TEST(a_minute_belongs_to_the_package_in_which_it_began)
 	struct bill b;
 
 	at(70);
-	REQUIRE_OK(RUN(&f, CMD_CONTAINER_UPDATE, container_update, { id, { .memory = 2LL << 30 } }),
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_UPDATE, container_update,
+	               { .id = id, .host.memory = 2LL << 30 }),
 	           f.e);
 	at(290);
 	b = bill_of(NOVEMBER);
