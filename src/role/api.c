@@ -135,7 +135,7 @@ static void memory_limit(void)
 int role_api(int argc, char **argv)
 {
 	static struct api api;
-	struct server *server;
+	struct server *server = NULL;
 	struct err e = { 0 };
 
 	log_open("api", 2, LOG_INFO);

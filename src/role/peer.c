@@ -112,9 +112,12 @@ static struct str address_of(struct peer *p, struct arena *a, const struct node 
 	struct str at = n->address;
 
 	pthread_mutex_lock(&p->lock);
-	for (size_t i = 0; i < MOVED_MAX && i < p->moved_n; i++)
-		if (str_is(n->id, p->moved[i].id) && str_is(n->address, p->moved[i].from))
+	for (size_t i = 0; i < MOVED_MAX && i < p->moved_n; i++) {
+		const char *id = p->moved[i].id;      /* not str_is: gcc 14 takes its test for NULL as a sign that `p` may be */
+
+		if (str_eq(n->id, str_make(id, strlen(id))) && str_is(n->address, p->moved[i].from))
 			at = arena_str(a, str_of(p->moved[i].to));
+	}
 	pthread_mutex_unlock(&p->lock);
 	return at;
 }
@@ -638,7 +641,7 @@ static int start(struct peer *p, char **argv, struct server **server, struct err
 int role_peer(int argc, char **argv)
 {
 	static struct peer p;
-	struct server *server;
+	struct server *server = NULL;
 	struct err e = { 0 };
 
 	log_open("peer", 2, LOG_INFO);
