@@ -4,6 +4,7 @@
 #include "fuzz/parts/datacenter.h"
 
 #include "codec/json.h"
+#include "model/failover.h"
 #include "os/caps.h"
 #include "dns/names.h"
 #include "node/node.h"
@@ -159,6 +160,17 @@ static void remove_her(void)
 	happens(STR("active"));
 }
 
+/* As the nodes do at their next sweep (node/copies.c): they report that her images are gone. */
+static void sweep_image_copies(void)
+{
+	struct pairs now = dc_state(&dc.a);
+	struct str node, image;
+
+	for (size_t i = 0; i < now.n; i++)
+		if (str_starts(now.v[i].key, STR("H/")) && str_cut(str_drop(now.v[i].key, 2), '/', &node, &image) && str_starts(image, STR("alice/")))
+			DC_COMMAND(node, "", CMD_IMAGE_HOLDINGS, image_holdings, { .removed = { &image, 1 } });
+}
+
 static void check_as_before(void)
 {
 	struct pairs now = dc_state(&dc.a);
@@ -195,6 +207,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	if (dc.revision > revision) {
 		dc_check_books("alice");
 		remove_her();
+		sweep_image_copies();
 		check_as_before();
 	}
 	return 0;
