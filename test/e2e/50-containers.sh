@@ -54,7 +54,7 @@ test_workdir_user_groups_hostname_labels() {
 test_memory_limit_is_seen_and_holds() {
 	is "$(docker run --rm -m 128m busybox free -k | awk '/^Mem:/ {print $2}')" 131072
 	is "$(docker run --rm -m 128m busybox awk '/^MemTotal/ {print $2}' /proc/meminfo)" 131072
-	docker run --name oom -m 32m --memory-swap 32m busybox sh -c 'x=$(head -c 200000000 /dev/zero | tr "\0" x); echo survived' >"$TMP/out" 2>&1 || true
+	docker run --name oom -m 32m --memory-swap 32m busybox sh -c 'dd if=/dev/zero of=/dev/null bs=200M count=1 && echo survived' >"$TMP/out" 2>&1 || true
 	has_not "$(cat "$TMP/out")" survived
 	is "$(inspect oom '{{.State.OOMKilled}} {{.State.ExitCode}}')" "true 137"
 	docker events --since 10m --filter container=oom --format '{{.Action}}' >"$TMP/events" &

@@ -117,7 +117,7 @@ static void happens(struct str what)
 		if (str_is(what, "exit"))
 			dc_exit(&all.v[i], 1);
 		else if (lost || str_is(what, "drain"))
-			DC_COMMAND(NODE2, "", CMD_CONTAINER_MOVE, container_move, { all.v[i].id, STR("alice"), NODE2, lost });
+			DC_COMMAND(NODE2, "", CMD_CONTAINER_MOVE, container_move, { all.v[i].id, STR("alice"), NODE2, lost, false });
 }
 
 static void look_up(struct str name)
