@@ -121,7 +121,7 @@ enum command {
 	/* usage_put, from a node: what its containers used since its last roll-up, by account, hour and package. Counted once: `seq` grows
 	 * with each roll-up, and one that was seen already changes nothing. EPERM while a node's build does not know the totals' records */
 	CMD_USAGE_PUT         = 80,
-	CMD_MAX
+	CMD_MAX = 256
 };
 const char *command_name(int cmd);                    /* "container.create"; "" when unknown */
 
