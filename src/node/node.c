@@ -20,6 +20,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/statvfs.h>
@@ -350,6 +351,8 @@ static _Noreturn void sweep_child(struct runtime *rt)
 {
 	struct err ignored;
 
+	if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != rt->owner) /* the next sweep resumes */
+		_exit(1);
 	cgroups_close_others(&rt->cgroups, &rt->data, 1); /* clients' streams must not wait for it */
 	errands_sweep(&rt->cgroups, false);
 	runtime_empty_trash(rt, &ignored);
