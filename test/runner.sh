@@ -5,6 +5,8 @@ mkdir -p build/test
 speed_up_clients() {
 	# A short-lived Go program such as docker spends much of its time collecting garbage.
 	export GOGC=${GOGC:-800}
+	# Debian 12's jq 1.6 takes eight times as long to start.
+	[ ! -x build/cache/jq/bin/jq ] || PATH=$PWD/build/cache/jq/bin:$PATH
 	# Otherwise docker-compose 1.29 imports all of setuptools, a third of its start.
 	[ ! -e /usr/lib/python3.11/distutils/spawn.py ] || export SETUPTOOLS_USE_DISTUTILS=stdlib
 }

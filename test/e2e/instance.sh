@@ -94,8 +94,15 @@ log_tail() { # what was logged since the mark, without what is only information
 
 # --- accounts -------------------------------------------------------------------------------------------
 
+key_create() { # LOGIN TYPE: generating an RSA key is slow, so instances share them
+	local shared=$ROOT/build/e2e/rsa-$1
+	[ "$2" = rsa ] || { ssh-keygen -q -t "$2" -N '' -C "$1@e2e" -f "$E2E/keys/$1"; return; }
+	(flock 9 && { [ -s "$shared.pub" ] || ssh-keygen -q -t rsa -b 2048 -N '' -C "$1@e2e" -f "$shared"; }) 9>"$shared.lock" &&
+	cp "$shared" "$E2E/keys/$1" && cp "$shared.pub" "$E2E/keys/$1.pub"
+}
+
 account_create() { # LOGIN TYPE [FLAG...]
-	ssh-keygen -q -t "$2" $([ "$2" != rsa ] || echo -b 2048) -N '' -C "$1@e2e" -f "$E2E/keys/$1" &&
+	key_create "$1" "$2" &&
 	"$TRITON" account add "$1" --key "$E2E/keys/$1.pub" --run-dir "$RUN" "${@:3}"
 }
 
@@ -145,11 +152,12 @@ debian_tar() { # makes build/cache/debian-rootfs.tar once; 1 when the mirror can
 debian_bootstrap() {
 	local tar=$ROOT/build/cache/debian-rootfs.tar dir mirror
 	[ -s "$tar" ] && return 0
-	command -v debootstrap >/dev/null || return 1
+	command -v mmdebstrap >/dev/null || return 1
 	mirror=$(mirrors | head -1)
 	[ "$mirror" ] && timeout 5 curl -sfI "${mirror%/}/dists/bookworm/Release" >/dev/null || return 1
 	dir=$(mktemp -d "$ROOT/build/e2e/debian.XXXXXX")
-	timeout 900 debootstrap --variant=minbase bookworm "$dir" "$mirror" >"$E2E/debootstrap.log" 2>&1 &&
+	timeout 900 unshare --mount mmdebstrap --variant=apt --include=passwd,mount --dpkgopt=force-unsafe-io --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
+		--aptopt='APT::Sandbox::User "root"' bookworm "$dir" "deb $mirror bookworm main" >"$E2E/mmdebstrap.log" 2>&1 </dev/null &&
 	rm -rf "$dir"/var/cache/apt/* "$dir"/var/lib/apt/lists/* "$dir"/usr/share/{doc,man,locale}/* &&
 	tar -C "$dir" --numeric-owner --one-file-system -cf "$tar.new" . && mv "$tar.new" "$tar"
 	rm -rf "$dir"
@@ -300,8 +308,11 @@ counts_compare() { # FILE [TAKER]: what there is more of than then
 	done
 }
 
+no_processes() { [ -z "$(instance_processes)" ]; }
+
 instance_left() {
 	local pid
+	until_ok 5 no_processes                           # a role's children are killed by its exit, so they exit after it
 	for pid in $(instance_processes); do echo "process $pid: $(tr '\0' ' ' <"/proc/$pid/cmdline")"; done
 	for pid in $(namespace_processes); do echo "workload $pid: $(tr '\0' ' ' <"/proc/$pid/cmdline")"; done
 	grep -e "$E2E" -e "$RUN" /proc/self/mountinfo

@@ -18,8 +18,9 @@ replay() { # NAME: runs each input once
 	local at=build/fuzz/$1
 	mkdir -p "$at"
 	PATH=/usr/bin:$PATH test/fuzz/lines unpack "test/fuzz/corpus/$1.txt" "$at" # not a version manager's slow wrapper
-	"build/asan-quick/fuzz/$1" -rss_limit_mb=2048 -max_len=65536 -runs=0 -timeout=300 -artifact_prefix="$at." \
-		"$at" "test/fuzz/corpus/$1" >"$at.log" 2>&1
+	: >"$at/empty"
+	find "$at" "test/fuzz/corpus/$1" -type f -print0 | sort -z |
+		xargs -0 "build/asan-quick/fuzz/$1" -rss_limit_mb=2048 -max_len=65536 -timeout=300 -artifact_prefix="$at." >"$at.log" 2>&1
 }
 
 fuzz() { # NAME OPTION...: libFuzzer's status, and its words in build/fuzz/NAME.log
