@@ -16,6 +16,7 @@ enum {
 	RECORDS_LIMITS = 6,                           /* what older leaders would not heed: limits of accounts, a container's `former` resources */
 	RECORDS_WORK_REVISION = 7,                    /* keys w/ say when their container changed (model/keys.h) */
 	RECORDS_LINKS = 8,                            /* link-local addresses and subnets; the removal of a legacy link */
+	RECORDS_BINDS = 8,                            /* binds of ordinary accounts (model/binds.h) */
 	RECORDS_POOLS = 8,                            /* address pools, own addresses and their limit */
 	RECORDS_OPERATORS = 8,                        /* commands that promote and demote accounts */
 	RECORDS_FIREWALL = 8,                         /* firewall rules and guarded containers: older nodes would not filter */

@@ -122,7 +122,7 @@ static int by_certificate(struct req *r, struct principal *p, struct err *e)
 	return 0;
 }
 
-static int version_check(struct req *r, struct err *e)
+int version_check(struct req *r, struct err *e)
 {
 	if (!r->api_major && !r->api_minor)
 		return 0;

@@ -19,6 +19,7 @@ static inline bool api_before(const struct req *r, int minor) /* does the client
 
 /* Of the listeners (auth.c). */
 int authorize_docker(struct req *r, struct err *e), authorize_local(struct req *r, struct err *e);
+int version_check(struct req *r, struct err *e);      /* of the API, in the path */
 void docker_headers(struct req *r, struct buf *b);
 
 int platform_one(struct req *r, struct str *text, struct err *e); /* of the query, at most one; "os/arch[/variant]" */

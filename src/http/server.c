@@ -47,7 +47,7 @@ struct client {
 	struct seat  *seat;                           /* the right to be connected; until `conn` owns it, which takes it along to the pump */
 	struct conn  *conn;                           /* NULL before the first byte of a fresh connection */
 	int           fd;
-	char          peer[64];
+	char          peer[64], origin[65];
 	unsigned      uid;
 	struct buf    in, out;                        /* these and the arena: of its requests, from one to the next; none while parked */
 	struct arena  arena;
@@ -92,16 +92,23 @@ struct server *server_new(int max_connections, int max_per_address)
 	return s;
 }
 
-int server_listen(struct server *s, const struct listener *l, struct err *e)
+struct door *server_door(const struct listener *l)
 {
 	struct door *d = calloc(1, sizeof *d);
-	struct epoll_event ev = { .events = EPOLLIN, .data.ptr = d };
-	int domain = 0;
-	socklen_t n = sizeof domain;
 
 	if (!d)
 		abort();
 	d->l = *l;
+	return d;
+}
+
+int server_listen(struct server *s, const struct listener *l, struct err *e)
+{
+	struct door *d = server_door(l);
+	struct epoll_event ev = { .events = EPOLLIN, .data.ptr = d };
+	int domain = 0;
+	socklen_t n = sizeof domain;
+
 	if (s->epoll < 0 || s->wake < 0 || getsockopt(l->fd, SOL_SOCKET, SO_DOMAIN, &domain, &n) ||
 	    fcntl_nonblock(l->fd) || epoll_ctl(s->epoll, EPOLL_CTL_ADD, l->fd, &ev)) {
 		free(d);
@@ -135,6 +142,19 @@ static void release_memory(struct client *c)
 	buf_release(&c->in);
 	buf_release(&c->out);
 	arena_release(&c->arena);
+}
+
+static struct client *client_new(struct door *d, int fd)
+{
+	struct client *c = calloc(1, sizeof *c);
+
+	if (!c)
+		abort();
+	c->fd = fd;
+	c->door = d;
+	rand_bytes(c->random, sizeof c->random);
+	list_init(&c->link);
+	return c;
 }
 
 static void client_free(struct client *c)
@@ -223,6 +243,7 @@ static enum visit serve_request(struct server *s, struct client *c)
 	enum visit then;
 	int got;
 
+	r.origin = str_of(c->origin);
 	r.in.max = HTTP_HEAD_MAX + (128 << 10);
 	c->conn->timeout_ms = LINGER_MS;
 	request_id(&r, c->random, c->requests++);
@@ -547,13 +568,7 @@ static bool accept_one(struct server *s, struct door *d)
 		}
 		return errno == ECONNABORTED || errno == EINTR;
 	}
-	c = calloc(1, sizeof *c);
-	if (!c)
-		abort();
-	c->fd = fd;
-	c->door = d;
-	rand_bytes(c->random, sizeof c->random);
-	list_init(&c->link);
+	c = client_new(d, fd);
 	set_peer(c, &from, d->unix_socket);
 	address_of(c, &from, address);
 	if (!d->unix_socket)
@@ -565,6 +580,22 @@ static bool accept_one(struct server *s, struct door *d)
 	c->deadline_ms = clock_mono_ms() + FIRST_MS;
 	park(s, c, EPOLL_CTL_ADD);
 	return true;
+}
+
+void server_adopt(struct server *s, struct door *d, int fd, struct str owner, struct str origin)
+{
+	struct client *c = client_new(d, fd);
+
+	c->uid = (unsigned)-1;
+	snprintf(c->origin, sizeof c->origin, "%.*s", STR_ARG(origin));
+	snprintf(c->peer, sizeof c->peer, "%.*s", STR_ARG(str_head(origin, 12)));
+	c->seat = seat_take(&s->seats, fd, c->peer, false);
+	if (!c->seat || seat_own(c->seat, owner, NULL)) {
+		client_free(c);
+		return;
+	}
+	c->deadline_ms = clock_mono_ms() + FIRST_MS;
+	park(s, c, EPOLL_CTL_ADD);
 }
 
 /* Connections are told from doors by the lowest bit of their address. */

@@ -49,6 +49,7 @@ struct req {
 	void         *principal;                      /* set by the listener's `authorize`; in `arena` */
 	int           status;                         /* replied with; 0: not yet */
 	int64_t       start_ns;
+	struct str    origin;                         /* as given to server_adopt(); else empty */
 	/* private to http/ */
 	struct server *server;
 	struct buf    in;                             /* read ahead of the body, then of the stream */
@@ -84,6 +85,12 @@ struct server *server_new(int max_connections, int max_per_address);
 int  server_listen(struct server *s, const struct listener *l, struct err *e); /* copies *l; before server_run */
 int  server_run(struct server *s, struct err *e);     /* the calling thread becomes the acceptor; returns after server_stop */
 void server_stop(struct server *s, int drain_ms);     /* no new requests; open ones get this long. Any thread */
+
+/* For plain connections that are accepted elsewhere; l->fd is not used. Never freed. */
+struct door *server_door(const struct listener *l);
+/* Takes the non-blocking `fd`, which counts as a connection of `owner` from the address `origin` (at most 64 bytes). Beyond the limits it is
+ * closed. Any thread. */
+void server_adopt(struct server *s, struct door *d, int fd, struct str owner, struct str origin);
 
 struct str req_var(struct req *r, const char *name);  /* STR_NONE when absent */
 struct str req_query(struct req *r, const char *name);

@@ -92,6 +92,7 @@ enum command {
 	                             * keeps it. No event. Leaders of older builds do not know it */
 	CMD_IMAGE_HOLDINGS    = 48, /* image_holdings, from a node: its keys H/ */
 
+	CMD_BIND_TREE_ENSURE  = 150, /* by_name (not used) -> volume: the account's tree (model/binds.h), on a node */
 	CMD_VOLUME_CREATE     = 50, /* volume -> volume (the old one when it exists). Event create */
 	CMD_VOLUME_REMOVE     = 51, /* by_name. EBUSY "remove X: volume is in use - [id]". Event destroy */
 

@@ -68,6 +68,9 @@ enum op {
 	OP_SYSTEM       = 133, /* -> (fd: a connection to `triton init`, model/system.h) */
 	OP_EXEC_SYNC    = 37,  /* by_id of a container: answered when every exec exit heard of so far is recorded */
 
+	OP_GUEST_SOCKETS = 150, /* node -> api, event: stream_call with id and account (fd: the link of runtime/guest_socket.h) */
+	OP_SYNC         = 151, /* api -> node: volume_call -> (fd: a session of volume/sync_protocol.h) */
+
 	/* node -> dns */
 	OP_DNS_SOCKET   = 50,  /* dns_socket (fds: udp, tcp listener), event */
 	OP_DNS_CLOSE    = 51,  /* by_id of the network, event */

@@ -9,6 +9,7 @@
 #include "ipc/msg.h"
 #include "model/failover.h"
 #include "node/firewall.h"
+#include "node/guest_sockets.h"
 #include "node/meter.h"
 #include "os/fd.h"
 #include "os/proc.h"
@@ -244,6 +245,7 @@ static void take_event(struct local *l, const struct runtime_event *ev)
 		r.net_gen = l->net_gen;
 		logs_forward(l);
 		start_attaches_late(l);
+		guest_sockets_link(l);
 		report_send(l->n, l, &r);
 		if (l->n->stopping)                   /* it was on its way when all were stopped */
 			stop_begin(l, stop_all_grace(l));

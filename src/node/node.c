@@ -9,6 +9,7 @@
 #include "ipc/spawn.h"
 #include "node/dns.h"
 #include "node/firewall.h"
+#include "node/guest_sockets.h"
 #include "node/system.h"
 #include "os/errand.h"
 #include "os/fd.h"
@@ -250,6 +251,8 @@ static int on_channel(struct ipc_req *r, void *in, struct err *e)
 		if (!n->registered)
 			begin(n);
 	}
+	if (role == ROLE_API)
+		guest_sockets_link_all(n);
 	if (role == ROLE_DNS)
 		life_networks_to_dns(n);
 	return 0;

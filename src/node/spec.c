@@ -146,6 +146,13 @@ static void mounts(struct arena *a, const struct container *c, struct runtime_sp
 			o->kind = MOUNT_VOLUME;
 			o->source = arena_printf(a, "%.*s/%.*s", STR_ARG(c->account), STR_ARG(m->name));
 			o->subpath = m->subpath;
+			o->create_source = m->create_source;
+		} else if (str_is(m->type, "socket")) {
+			o->kind = MOUNT_SOCKET;
+			o->source = STR("docker");
+		} else if (str_is(m->type, "timezone")) {
+			o->kind = MOUNT_TIMEZONE;
+			o->source = m->source;
 		} else if (str_is(m->type, "bind")) {
 			o->kind = MOUNT_BIND;
 			o->source = m->source;

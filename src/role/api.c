@@ -11,6 +11,7 @@
 #include "ipc/spawn.h"
 #include "role/confine.h"
 #include "role/front.h"
+#include "role/guest_sockets.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -105,11 +106,11 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 		return -1;
 	arena_keep_blocks(true);
 	*server = server_new(CONNECTIONS_MAX, CONNECTIONS_ADDR);
-	if (front_signals(*server, DRAIN_MS, e))
+	if (front_signals(*server, DRAIN_MS, e) || guest_sockets_start(api, *server, e))
 		return -1;
 	api->pump = pump_new(e);
 	api->state = ipc_client_new(ROLE_STATE, on_state_event, api, e);
-	api->node = ipc_client_new(ROLE_NODE, NULL, api, e);
+	api->node = ipc_client_new(ROLE_NODE, guest_sockets_on_event, api, e);
 	api->peer = ipc_client_new(ROLE_PEER, NULL, api, e);
 	api->serve = serve = ipc_client_new(ROLE_SERVE, on_serve_event, api, e);
 	if (!api->pump || !api->state || !api->node || !api->peer || !serve || listeners(*server, api, tls, e))

@@ -270,6 +270,11 @@ static int hand_mounts(const struct job *j, pid_t pid, int sock, struct err *e)
 	return rc;
 }
 
+static bool outlasts_run(const struct runtime_mount *m)
+{
+	return m->kind != MOUNT_TMPFS && m->kind != MOUNT_SOCKET && m->kind != MOUNT_TIMEZONE;
+}
+
 /* Start the child; `*sock` is where its answer comes from. */
 static int begin(struct job *j, int *sock, pid_t *pid, struct err *e)
 {
@@ -284,7 +289,7 @@ static int begin(struct job *j, int *sock, pid_t *pid, struct err *e)
 
 		files.mounts.v = arena_new_n(&a, struct runtime_mount, j->s->mounts.n + 1);
 		for (size_t i = 0; i < j->s->mounts.n; i++)
-			if (j->s->mounts.v[i].kind != MOUNT_TMPFS && j->op != OP_ALL)
+			if (outlasts_run(&j->s->mounts.v[i]) && j->op != OP_ALL)
 				files.mounts.v[k++] = j->s->mounts.v[i];
 		files.mounts.n = k;
 		/* Only who reads /etc needs our files there: their mount points are written to the container's layer. */

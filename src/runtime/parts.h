@@ -4,6 +4,7 @@
 #define RUNTIME_PARTS_H
 
 #include "runtime/runtime.h"
+#include "runtime/guest_socket.h"
 #include "runtime/procview.h"
 #include "runtime/tmpfs.h"
 
@@ -129,6 +130,7 @@ struct shim_start {
 	struct agent agent;
 	struct shim_io io;
 	struct tmpfs_hold *tmpfs;
+	struct guest_sockets *sockets;                /* NULL: none */
 	struct procview *view;                            /* fuse.fd -1: none */
 	int   listener;                               /* of init's calls, -1: none */
 	const struct runtime_attach *attaches;

@@ -44,7 +44,9 @@ struct runtime {
 int runtime_open(struct runtime *rt, const char *data_path, const char *run_path, const char *instance, struct err *e);
 void runtime_close(struct runtime *rt);
 
-enum runtime_mount_kind { MOUNT_VOLUME = 1, MOUNT_BIND, MOUNT_TMPFS, MOUNT_IMAGE };
+enum runtime_mount_kind { MOUNT_VOLUME = 1, MOUNT_BIND, MOUNT_TMPFS, MOUNT_IMAGE,
+	MOUNT_SOCKET,                                 /* source: the service (guest_socket.h) */
+	MOUNT_TIMEZONE };                             /* source: the path for timezone_file() */
 
 enum runtime_propagation { PROPAGATE_PRIVATE, PROPAGATE_SLAVE, PROPAGATE_SHARED };
 
@@ -60,7 +62,7 @@ struct runtime_mount {
 	int64_t     tmpfs_size, tmpfs_mode;           /* bytes, 0 no limit (of a volume as well); mode bits, 0: the mount point's */
 	uint32_t    propagation;                      /* bind: enum runtime_propagation */
 	bool        not_recursive;                    /* bind: without what is mounted below */
-	bool        create_source;                    /* bind: a directory, if nothing is there */
+	bool        create_source;                    /* bind, subpath of a volume: a directory, if nothing is there */
 	int64_t     created_ns;                       /* volume: see runtime_volume_create() */
 };
 struct runtime_mounts { struct runtime_mount *v; size_t n; };

@@ -274,7 +274,8 @@ int shim_run(const struct shim_start *st, struct err *e)
 	char net_dev[48];
 
 	*s = (struct shim){ .rt = st->rt, .spec = st->spec, .agent = st->agent, .pidfd = st->pidfd, .view = st->view, .log = { .fd = -1 },
-		.null = st->null, .lock = st->lock, .mounts = st->mounts, .tmpfs = st->tmpfs, .listen = { .fd = st->listen, .ready = shim_conn_accept } };
+		.null = st->null, .lock = st->lock, .mounts = st->mounts, .tmpfs = st->tmpfs, .sockets = st->sockets,
+		.listen = { .fd = st->listen, .ready = shim_conn_accept } };
 	snprintf(s->id, sizeof s->id, "%.*s", STR_ARG(st->spec->id));
 	list_init(&s->execs);
 	list_init(&s->conns);

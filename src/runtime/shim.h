@@ -90,6 +90,7 @@ struct shim {
 	int             null;                         /* as in shim_start */
 	int             lock, mounts;                 /* as in shim_start; -1: let go */
 	struct tmpfs_hold *tmpfs;
+	struct guest_sockets *sockets;
 	pthread_t       last;                         /* lets them go, if `leaving` */
 	bool            leaving;
 	int             net_dev;                      /* /proc/<init>/net/dev: holds its network namespace until the counters were read; -1 */

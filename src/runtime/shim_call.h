@@ -21,6 +21,7 @@ enum shim_op {
 	SHIM_HEALTH,                                  /* status "": nothing is checked */
 	SHIM_STAND_IN,                                /* one descriptor: the socket of agent_stand_in(); an agent that lives is kept */
 	SHIM_DISMISS,                                 /* nobody wants to know how its container ends: the shim ends with it */
+	SHIM_LEND_SOCKETS,                            /* one descriptor: the link of guest_sockets_lend() */
 };
 
 struct shim_call {

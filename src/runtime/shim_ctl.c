@@ -349,6 +349,9 @@ static void handle(struct shim *s, struct shim_conn *c, struct str msg, int *fd)
 	case SHIM_STAND_IN:
 		rc = do_stand_in(s, fd, &e);
 		break;
+	case SHIM_LEND_SOCKETS:
+		rc = guest_sockets_lend(s->sockets, fd_take(fd), &e);
+		break;
 	case SHIM_DISMISS:
 		s->dismissed = true;
 		rc = 0;

@@ -7,6 +7,7 @@
 #include "os/ns.h"
 #include "os/path.h"
 #include "os/proc.h"
+#include "runtime/timezone.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -43,6 +44,7 @@ struct birth {
 	int   dev;                                    /* its /dev until init has it; -1: the machine's */
 	int   null, lock, mounts;                     /* for shim_start */
 	struct tmpfs_hold *tmpfs;
+	struct guest_sockets *sockets;
 };
 
 static int check_spec(const struct runtime_spec *s, struct err *e)
@@ -202,6 +204,10 @@ static int add_mount(struct birth *b, const struct runtime_mount *m, int userns,
 		return 0;
 	if (*n >= FD_PASS_MAX - 1)
 		return err_set(e, E2BIG, "more than %d mounts", FD_PASS_MAX - 9);
+	if (m->kind == MOUNT_SOCKET)
+		return add_fd(guest_socket_mount(b->rt, b->arena, b->s->id, m->source, userns, &b->sockets, e), fds, n);
+	if (m->kind == MOUNT_TIMEZONE)
+		return add_file(b, arena_printf(b->arena, "timezone-%zu", *n).p, timezone_file(b->arena, m->source), userns, fds, n, e);
 	if (m->kind == MOUNT_TMPFS) {
 		str_cut(m->source, '/', &account, &name);
 		if (runtime_volume_create(b->rt, account, name, m->created_ns, 0, e) ||
@@ -512,6 +518,8 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	keep[k++] = b.null;
 	keep[k++] = b.lock;
 	keep[k++] = b.mounts;
+	for (size_t i = 0; b.sockets && i < b.sockets->n; i++)
+		keep[k++] = b.sockets->v[i].fd;
 	for (const struct tmpfs_hold *h = b.tmpfs; h; h = h->next) {
 		keep[k++] = h->users;
 		keep[k++] = h->ns;
@@ -520,6 +528,6 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	held_only(rt);
 	shim_run(&(struct shim_start){ .rt = rt, .spec = &own, .view = &b.view, .listener = b.listener, .pid = b.pid,
 		.pidfd = b.pidfd, .report = report, .listen = b.listen, .null = b.null, .lock = b.lock, .mounts = b.mounts,
-		.agent = b.agent, .io = b.io, .tmpfs = b.tmpfs, .attaches = attaches, .nattaches = n }, &e);
+		.agent = b.agent, .io = b.io, .tmpfs = b.tmpfs, .sockets = b.sockets, .attaches = attaches, .nattaches = n }, &e);
 	give_up(&b, attaches, n, report, &e);
 }

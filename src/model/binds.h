@@ -1,0 +1,25 @@
+/* What an ordinary account's bind mounts are stored as. None has the type "bind", which always
+ * means a path of the node. `source` keeps the path that the client gave.
+ *
+ *   "volume"    the path `subpath` in the account's tree, which is the volume BIND_TREE
+ *   "socket"    the Docker API; `name` identifies the user whose rights it has, if any
+ *   "timezone"  a private copy of /etc/localtime or /etc/timezone */
+#ifndef MODEL_BINDS_H
+#define MODEL_BINDS_H
+
+#include "model/container.h"
+
+#define BIND_TREE "triton-binds"
+
+static inline bool mount_in_tree(const struct mount_point *m)
+{
+	return str_is(m->type, "volume") && str_is(m->name, BIND_TREE) && m->source.n;
+}
+
+/* Made anew at each start, on whichever node. */
+static inline bool mount_is_generated(const struct mount_point *m)
+{
+	return str_is(m->type, "socket") || str_is(m->type, "timezone");
+}
+
+#endif

@@ -1,0 +1,192 @@
+/* See guest_sockets.h. */
+#include "role/guest_sockets.h"
+
+#include "base/clock.h"
+#include "base/list.h"
+#include "base/log.h"
+#include "codec/rec.h"
+#include "docker/docker.h"
+#include "docker/guest_auth.h"
+#include "ipc/loop.h"
+#include "os/fd.h"
+#include "runtime/guest_socket.h"
+
+#include <errno.h>
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+
+#define SHORTAGE_PAUSE_MS 10
+
+struct guest;
+
+struct service {
+	const char *name;
+	/* Takes the connection, which is non-blocking. Must not block or keep `from`. */
+	void (*serve)(const struct guest *from, int fd);
+};
+
+struct guest_listener {
+	struct loop_watch watch;
+	struct guest *guest;
+	const struct service *service;
+};
+
+struct guest {
+	struct loop_watch link;
+	struct arena arena;
+	struct str id, account;
+	struct guest_listener listeners[GUEST_SOCKETS_MAX];
+	size_t n;
+};
+
+static struct {
+	struct loop loop;
+	struct loop_watch inbox; /* a pipe of pointers to new guests, from the channel's thread */
+	int inbox_writer;
+	struct server *server;
+	struct door *docker;
+} acceptor;
+
+static void serve_docker(const struct guest *from, int fd)
+{
+	server_adopt(acceptor.server, acceptor.docker, fd, from->account, from->id);
+}
+
+static const struct service services[] = {
+	{ "docker", serve_docker },
+};
+
+static const struct service *service_find(struct str name)
+{
+	for (size_t i = 0; i < sizeof services / sizeof *services; i++)
+		if (str_is(name, services[i].name))
+			return &services[i];
+	return NULL;
+}
+
+static void watch_close(struct loop_watch *w)
+{
+	loop_remove(&acceptor.loop, w);
+	fd_close(&w->fd);
+}
+
+static void guest_free(struct guest *g)
+{
+	for (size_t i = 0; i < g->n; i++)
+		watch_close(&g->listeners[i].watch);
+	watch_close(&g->link);
+	arena_release(&g->arena);
+	free(g);
+}
+
+static void guest_watch(struct guest *g, struct loop_watch *w)
+{
+	struct err e;
+
+	if (loop_add(&acceptor.loop, w, EPOLLIN, &e)) {
+		log_failed("a container's sockets are not answered", &e, L("id", g->id));
+		guest_free(g);
+	}
+}
+
+static void on_connection(struct loop_watch *w, uint32_t events)
+{
+	const struct guest_listener *l = list_entry(w, struct guest_listener, watch);
+	int fd = accept4(w->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
+
+	(void)events;
+	if (fd >= 0)
+		l->service->serve(l->guest, fd);
+	else if (errno != EAGAIN)
+		clock_sleep_ms(SHORTAGE_PAUSE_MS);
+}
+
+/* The shim lends a listener, or ends the loan. */
+static void on_link(struct loop_watch *w, uint32_t events)
+{
+	struct guest *g = list_entry(w, struct guest, link);
+	const struct service *service;
+	auto_fd fd = -1;
+	size_t nfds = 1;
+	char name[32];
+	ssize_t n = fd_recv(w->fd, name, sizeof name, &fd, &nfds, NULL);
+
+	(void)events;
+	if (n <= 0) {
+		guest_free(g);
+		return;
+	}
+	service = service_find(str_make(name, (size_t)n));
+	if (!service || fd < 0 || g->n == GUEST_SOCKETS_MAX)
+		return;
+	g->listeners[g->n] = (struct guest_listener){
+		.watch = { .fd = fd_take(&fd), .ready = on_connection },
+		.guest = g,
+		.service = service,
+	};
+	guest_watch(g, &g->listeners[g->n++].watch);
+}
+
+static void on_inbox(struct loop_watch *w, uint32_t events)
+{
+	struct guest *g;
+
+	(void)events;
+	if (fd_read_full(w->fd, &g, sizeof(void *)) == sizeof(void *))
+		guest_watch(g, &g->link);
+}
+
+void guest_sockets_on_event(void *ctx, struct ipc_msg *m)
+{
+	auto_arena a = ARENA_INIT;
+	struct stream_call whose = { 0 };
+	struct guest *g;
+
+	(void)ctx;
+	if (m->op != OP_GUEST_SOCKETS || rec_decode(&a, m->body, stream_call_fields, &whose, NULL))
+		return;
+	g = calloc(1, sizeof *g);
+	if (!g)
+		die_of_memory();
+	g->link = (struct loop_watch){ .fd = ipc_msg_take(m, 0), .ready = on_link };
+	g->id = arena_str(&g->arena, whose.id);
+	g->account = arena_str(&g->arena, whose.account);
+	if (fd_write_all(acceptor.inbox_writer, &g, sizeof(void *)))
+		abort();
+}
+
+static void *run(void *unused)
+{
+	struct err e = { 0 };
+
+	(void)unused;
+	loop_run(&acceptor.loop, &e);
+	log_failed("guest sockets cannot be watched", &e);
+	_exit(1);
+}
+
+int guest_sockets_start(struct api *api, struct server *server, struct err *e)
+{
+	const struct listener docker = {
+		.name = "guest",
+		.endpoints = docker_endpoints,
+		.authorize = authorize_guest,
+		.headers = docker_headers,
+		.versions = true,
+		.ctx = api,
+	};
+	pthread_t thread;
+	int inbox[2];
+
+	if (loop_init(&acceptor.loop, e) || fd_pipe_wide(inbox, e))
+		return -1;
+	acceptor.server = server;
+	acceptor.docker = server_door(&docker);
+	acceptor.inbox = (struct loop_watch){ .fd = inbox[0], .ready = on_inbox };
+	acceptor.inbox_writer = inbox[1];
+	if (loop_add(&acceptor.loop, &acceptor.inbox, EPOLLIN, e))
+		return -1;
+	errno = pthread_create(&thread, NULL, run, NULL);
+	return errno ? err_sys(e, "start the thread for guest sockets") : 0;
+}
