@@ -10,6 +10,7 @@
 #include "ipc/call.h"
 #include "model/keys.h"
 #include "model/op.h"
+#include "policy/policy.h"
 #include "store/view.h"
 
 #include <stdatomic.h>
@@ -36,7 +37,10 @@ struct principal {
 	struct str key;                               /* MD5 fingerprint of the key behind a client certificate */
 	bool       operator_, local;                  /* local: root on the unix socket */
 	bool       stale;                             /* local or STALE_OK: no quorum confirmed what this request reads */
-	const struct account *account;                /* CloudAPI: the account that signed the request */
+	const struct account *account;                /* NULL on the local socket */
+	struct str user, user_id;                     /* empty: the account itself (api/access.h) */
+	struct policy_roles roles;                    /* the user's active ones */
+	struct pairs pinned;                          /* container references that were authorized, and the ids that they meant then */
 };
 
 struct containers { struct container *v; size_t n; };

@@ -29,12 +29,14 @@ struct tls_identity;
 
 typedef int endpoint_fn(struct req *r, struct err *e);
 
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */
 struct endpoint {
 	int          method;
 	const char  *path;                            /* "/containers/{id}/json"; "{name...}" takes the rest with its slashes */
 	endpoint_fn *fn;
 	unsigned     flags;                           /* the listener's own meaning */
 	const char  *options;                         /* of the query: all that the handler can see ("all limit"); others are dropped */
+	const char  *action;                          /* that a user needs a rule for (api/access.h); NULL: closed to users */
 };
 
 struct req {
@@ -55,6 +57,7 @@ struct req {
 	struct buf    in;                             /* read ahead of the body, then of the stream */
 	struct buf    out;                            /* the answer's body: reply_buf */
 	struct http_chunked chunked;
+	struct str    body;                           /* what req_body() has read, for a second call */
 	uint64_t      body_left;
 	int64_t       body_until_ms;                  /* 0: no end is set */
 	struct str    extra;                          /* header lines of reply_header */

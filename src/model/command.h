@@ -22,6 +22,16 @@ enum command {
 	CMD_KEY_ADD           = 5,  /* account_key. EEXIST "key <fp> is on account X already" when this or another account has it */
 	CMD_KEY_RM            = 6,  /* account_key with account and fingerprint (md5 or SHA256: form) */
 
+	CMD_RBAC_PUT          = 110, /* rbac_change -> rbac_entry: a user, a role or a policy */
+	CMD_RBAC_REMOVE       = 111, /* rbac_change with kind and id */
+	CMD_USER_KEY_ADD      = 112, /* account_key */
+	CMD_USER_KEY_REMOVE   = 113, /* account_key with user and fingerprint */
+	CMD_ROLE_TAGS_SET     = 114, /* role_tags */
+	CMD_AS_USER           = 115, /* user_command -> the result of the command in it */
+	CMD_VLAN_PUT          = 116, /* vlan_put */
+	CMD_VLAN_REMOVE       = 117, /* fabric_vlan. EBUSY while it has networks */
+	CMD_ADDRESS_RESERVE   = 118, /* reservation */
+
 	/* container_create -> container. Decides id, name (given, or adjective_noun free in the account), package and
 	 * resources, node, uid slot, address and MAC on its network, endpoint id, host ports that the client fixed; makes missing named volumes and
 	 * the anonymous ones (64 hex digits); checks the image belongs to the account. Event create.

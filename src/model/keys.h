@@ -9,6 +9,8 @@
  *  a/<login>                        struct account
  *  k/<login>/<md5 fingerprint>      struct account_key
  *  K/<md5 fingerprint>/<login>      (empty) finds the account of a key
+ *  user/, userkey/, role/, policy/, roletag/   see model/rbac.h
+ *  vlan/, reserved/                 see model/fabric.h
  *  c/<account>/<id>                 struct container
  *  C/<id>                           account (raw bytes): finds a container without its account
  *  n/<account>/<name>               container id (raw bytes)

@@ -20,6 +20,7 @@ struct command_env {
 	int64_t      *event_n;                        /* events written in this batch so far */
 	uint64_t    (*random)(void *ctx);             /* so that a simulation can replay */
 	void         *random_ctx;
+	struct strs   roles;                          /* ids of the calling user's active roles */
 };
 
 /* `in` is the decoded payload. Returns 0 and `*result` (a record, may stay empty; lives in c->a), or -1. */
