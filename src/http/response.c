@@ -250,7 +250,7 @@ bool reply_client_gone(struct req *r)
 	return n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR);
 }
 
-struct conn *reply_websocket(struct req *r, struct str accept, struct str *ahead, struct err *e)
+struct conn *reply_switch(struct req *r, const char *protocol, struct str *ahead, struct err *e)
 {
 	auto_buf b = BUF_INIT(128 << 10), usual = BUF_INIT(64 << 10);
 	struct str rest;
@@ -262,15 +262,19 @@ struct conn *reply_websocket(struct req *r, struct str accept, struct str *ahead
 	rest = buf_as_str(&usual);
 	buf_puts(&b, "HTTP/1.1 101 Switching Protocols\r\n");
 	buf_str(&b, str_drop(rest, (size_t)str_find(rest, '\n') + 1));
-	buf_puts(&b, "Connection: Upgrade\r\nUpgrade: websocket\r\n");
-	header_line(&b, "Sec-WebSocket-Accept: ", accept);
-	buf_puts(&b, "\r\n");
+	buf_printf(&b, "Connection: Upgrade\r\nUpgrade: %s\r\n\r\n", protocol);
 	r->conn->timeout_ms = WRITE_STALL_MS;
 	if (conn_write_all(r->conn, b.p, b.n, e))
 		return NULL;
 	*ahead = buf_as_str(&r->in);
 	r->taken = true;
 	return r->conn;
+}
+
+struct conn *reply_websocket(struct req *r, struct str accept, struct str *ahead, struct err *e)
+{
+	reply_header(r, "Sec-WebSocket-Accept", accept);
+	return reply_switch(r, "websocket", ahead, e);
 }
 
 /* The head of a hijacked answer. Docker's clients look for this reason, not for "Switching Protocols". */

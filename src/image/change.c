@@ -467,7 +467,7 @@ bool config_changes(const struct instruction *i)
 int config_apply(struct arena *a, struct config_change *c, const struct instruction *i, struct str *line, struct err *e)
 {
 	struct apply p = { .a = a, .c = c, .config = c->config, .i = i, .rest = i->rest,
-		.words = { .escape = c->escape, .env = &c->config->env, .args = c->args } };
+		.words = { .escape = c->escape, .env = &c->config->env, .args = c->args, .args_first = c->args_first } };
 	ptrdiff_t k = find(i);
 
 	if (k < 0)

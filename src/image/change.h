@@ -9,6 +9,7 @@
 struct config_change {
 	struct container_config *config;
 	const struct pairs *args;                     /* of a build: variables after the configuration's own. May be NULL */
+	bool args_first;                              /* before them instead */
 	char escape;
 	bool cmd_set;                                 /* a CMD came before: ENTRYPOINT keeps it */
 	struct str author;                            /* MAINTAINER */

@@ -34,6 +34,10 @@ static bool is_name(char c)
 
 const struct str *shellwords_get(const struct shellwords *w, struct arena *a, struct str name)
 {
+	const struct str *arg = w->args_first ? pairs_get(w->args, name) : NULL;
+
+	if (arg)
+		return arg;
 	for (size_t i = w->env ? w->env->n : 0; i > 0; i--) {
 		struct str entry = w->env->v[i - 1], *out;
 

@@ -14,6 +14,7 @@ struct shellwords {
 	char escape;                                  /* '\\' or '`' */
 	const struct strs  *env;                      /* "KEY=VALUE"; asked first. May be NULL */
 	const struct pairs *args;                     /* then these. May be NULL */
+	bool args_first;                              /* the other way round */
 	bool text;                                    /* a here-document: quotes are characters, only $ and the escape itself can be escaped */
 	size_t brought, looked;                       /* bytes that variables brought, and how many were looked at: one of these serves one instruction */
 };

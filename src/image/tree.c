@@ -368,6 +368,8 @@ static int put_entry(struct tree *t, struct tar_reader *r, const struct tar_entr
 	case TAR_LINK:    return put_link(t, dir, name, path, entry, e);
 	case TAR_FIFO:    return put_fifo(dir, name, entry, e);
 	case TAR_CHAR: case TAR_BLOCKDEV:
+		if (t->as_is && !entry->dev_major && !entry->dev_minor) /* how the update of a context deletes a file */
+			return remove_old(dir, name, &(bool){ false }, e);
 		return skip_device(t, path, e);
 	}
 	return 0;

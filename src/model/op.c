@@ -172,6 +172,10 @@ const struct field build_copy_fields[] = {
 	FIELD(10, build_copy, keep_owner, "keep_owner", 0),
 	FIELD(11, build_copy, unpack,     "unpack",     0),
 	FIELD_OBJ(12, build_copy, commit, "commit",     0, pull_call_fields),
+	FIELD(140, build_copy, modern,     "modern",     0),
+	FIELD(141, build_copy, parents,    "parents",    0),
+	FIELD(142, build_copy, excludes,   "excludes",   0),
+	FIELD(143, build_copy, chmod_text, "chmod_text", 0),
 	FIELD_END
 };
 

@@ -61,10 +61,13 @@ enum op {
 	OP_HEALTH       = 46,  /* by_id -> health: the last results of its health check */
 	OP_IMAGE_HERE   = 64,  /* image_call: answered when the layers are on this node; where they are not they come from one that has them */
 	OP_BUILD_FETCH  = 65,  /* pull_call, ref: a URL, message: the file's name (fds: pipe for an archive with it, progress) */
-	OP_BUILD_OPEN   = 60,  /* build_file with the account (fds: tar, guard) -> by_id: a scratch root of the archive's files, there until the guard hangs up */
+	OP_BUILD_OPEN   = 60,  /* build_file with the account (fds: tar, guard) -> by_id: a scratch root of the archive's files, there until the guard hangs up.
+	                          With only a guard: an empty one. With an id and only a tar: unpacks over that root */
 	OP_BUILD_FILE   = 61,  /* build_file -> (fd: a regular file of the scratch root) */
 	OP_BUILD_HASH   = 62,  /* build_copy -> text_reply: a digest of what would be copied */
 	OP_BUILD_COPY   = 63,  /* build_copy (fd: progress, as OP_COMMIT) -> answer when the files are copied; the layer is being made */
+	OP_BUILD_INPUTS = 140, /* step_inputs (fd: guard) -> (fds: its sockets). The container has them until the guard hangs up */
+	OP_BUILD_EXPORT = 141, /* build_copy with `from` (fd: the image's files go there as a tar) -> answer when that begins */
 	OP_SYSTEM       = 133, /* -> (fd: a connection to `triton init`, model/system.h) */
 	OP_EXEC_SYNC    = 37,  /* by_id of a container: answered when every exec exit heard of so far is recorded */
 
@@ -157,6 +160,8 @@ struct build_copy {
 	struct str chown;                             /* "user[:group]", looked up in the image that it goes into; "": root */
 	int64_t    chmod;                             /* -1: as it is */
 	bool       keep_owner, unpack;                /* unpack: what is an archive becomes its files */
+	bool       modern, parents;                   /* BuildKit's rules for patterns and destinations; COPY --parents */
+	struct str excludes, chmod_text;              /* patterns, one per line; a symbolic mode */
 	struct pull_call commit;                      /* the image that it becomes; commit.base.id: what it goes into, "" is scratch */
 };
 extern const struct field build_copy_fields[];

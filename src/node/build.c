@@ -1,6 +1,6 @@
 /* Files of `docker build` on this node: the scratch root that the context is unpacked into, reading of the Dockerfile from it, and the
  * steps that copy. */
-#include "node/node.h"
+#include "node/build.h"
 
 #include "base/log.h"
 #include "codec/rec.h"
@@ -191,16 +191,21 @@ static _Noreturn void unpack_context(struct runtime *rt, struct str account, int
 int op_build_open(struct ipc_req *r, void *in, struct err *e)
 {
 	struct node_role *n = r->ctx;
+	const struct build_file *q = in;
 	auto_fd tar = ipc_msg_take(r->msg, 0), guard = ipc_msg_take(r->msg, 1), root = -1;
-	struct str id, account = ((const struct build_file *)in)->account;
+	struct str id = q->id, account = q->account;
 	struct opening *o;
 	int fds[2], pidfd;
 	pid_t pid;
 
-	if (tar < 0 || guard < 0)
+	if (tar < 0)
 		return err_set(e, EBADMSG, "a build without its descriptors");
-	if (may_work(n, account, e) || build_root_new(&n->rt, r->arena, &id, e) || root_guard(n, id, fd_take(&guard), e))
+	if (!id.n && guard < 0)
+		guard = fd_take(&tar);
+	if (may_work(n, account, e) || (!id.n && (build_root_new(&n->rt, r->arena, &id, e) || root_guard(n, id, fd_take(&guard), e))))
 		return -1;
+	if (tar < 0)
+		return ipc_reply(r, by_id_fields, &(struct by_id){ id }, NULL, 0);
 	root = build_root_open(&n->rt, id, e);
 	if (root < 0)
 		return -1;
@@ -251,8 +256,7 @@ int op_build_file(struct ipc_req *r, void *in, struct err *e)
 
 /* --- copying ------------------------------------------------------------------------------------------ */
 
-/* The layers of an account's image as directories are called. "" is scratch. */
-static int layers_of(struct ipc_req *r, struct str account, struct str id, struct strs *out, struct err *e)
+int build_layers_of(struct ipc_req *r, struct str account, struct str id, struct strs *out, struct err *e)
 {
 	auto_view t = { 0 };
 	struct image img = { 0 };
@@ -271,8 +275,9 @@ static int layers_of(struct ipc_req *r, struct str account, struct str id, struc
 static int files_of(struct ipc_req *r, const struct build_copy *q, struct build_files *f, struct err *e)
 {
 	*f = (struct build_files){ .account = q->account, .scratch = q->id, .from_image = q->from_image, .sources = q->sources, .dest = q->dest, .texts = q->texts,
-		.chown = q->chown, .chmod = q->chmod, .keep_owner = q->keep_owner, .unpack = q->unpack, .uid_first = UNPACK_ID_FIRST };
-	return layers_of(r, q->account, q->from, &f->from_layers, e) || layers_of(r, q->account, q->commit.base.id, &f->layers, e) ? -1 : 0;
+		.chown = q->chown, .chmod = q->chmod, .keep_owner = q->keep_owner, .unpack = q->unpack, .uid_first = UNPACK_ID_FIRST,
+		.modern = q->modern, .parents = q->parents, .excludes = q->excludes, .chmod_text = q->chmod_text };
+	return build_layers_of(r, q->account, q->from, &f->from_layers, e) || build_layers_of(r, q->account, q->commit.base.id, &f->layers, e) ? -1 : 0;
 }
 
 struct copying {
@@ -318,7 +323,7 @@ static void copied(struct loop_watch *w, uint32_t events)
 	copying_free(c);
 }
 
-static int begin(struct ipc_req *r, const struct build_copy *q, bool copy, struct err *e)
+static int begin(struct ipc_req *r, const struct build_copy *q, bool copy, int export, struct err *e)
 {
 	struct node_role *n = r->ctx;
 	struct copying *c;
@@ -327,7 +332,8 @@ static int begin(struct ipc_req *r, const struct build_copy *q, bool copy, struc
 
 	if (may_work(n, q->account, e) || files_of(r, q, &f, e) || (copy && build_root_new(&n->rt, r->arena, &f.own, e)))
 		return -1;
-	rc = copy ? fd_pipe_wide(fds, e) || build_copy(&n->rt, &f, fds[1], &report, &pidfd, e) : build_hash(&n->rt, &f, &report, &pidfd, e);
+	rc = copy ? fd_pipe_wide(fds, e) || build_copy(&n->rt, &f, fds[1], &report, &pidfd, e) :
+	     export >= 0 ? build_copy(&n->rt, &f, export, &report, &pidfd, e) : build_hash(&n->rt, &f, &report, &pidfd, e);
 	fd_close(&fds[1]);
 	if (rc) {
 		struct err ignored;
@@ -350,10 +356,17 @@ static int begin(struct ipc_req *r, const struct build_copy *q, bool copy, struc
 
 int op_build_hash(struct ipc_req *r, void *in, struct err *e)
 {
-	return begin(r, in, false, e);
+	return begin(r, in, false, -1, e);
 }
 
 int op_build_copy(struct ipc_req *r, void *in, struct err *e)
 {
-	return begin(r, in, true, e);
+	return begin(r, in, true, -1, e);
+}
+
+int op_build_export(struct ipc_req *r, void *in, struct err *e)
+{
+	auto_fd out = ipc_msg_take(r->msg, 0);
+
+	return out < 0 ? err_set(e, EBADMSG, "an export without its descriptor") : begin(r, in, false, out, e);
 }

@@ -1,6 +1,7 @@
 /* What the api role asks of this node: streams, terminals, exec, files, figures. The caller's right to the container was
  * checked by the api; the account is looked at again here. */
 #include "node/node.h"
+#include "node/build.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -455,6 +456,7 @@ int node_files_of(struct ipc_req *r, struct str account, struct str id, struct r
 	if (str_starts(c.host.network_mode, STR("container:")))
 		c.host.network_mode = STR("none");    /* files only: nobody is joined */
 	spec_make(r->arena, &c, s);
+	build_inputs_add(r->arena, s);
 	if (runtime_create(&n->rt, id, s->disk, e))
 		return -1;
 	for (size_t i = 0; i < c.mounts.n; i++) {
@@ -669,6 +671,8 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_BUILD_FILE,   CLIENTS, build_file_fields,   sizeof(struct build_file),   op_build_file },
 	{ OP_BUILD_HASH,   CLIENTS, build_copy_fields,   sizeof(struct build_copy),   op_build_hash },
 	{ OP_BUILD_COPY,   CLIENTS, build_copy_fields,   sizeof(struct build_copy),   op_build_copy },
+	{ OP_BUILD_INPUTS, ROLE_API, step_inputs_fields, sizeof(struct step_inputs),  op_build_inputs },
+	{ OP_BUILD_EXPORT, ROLE_API, build_copy_fields,  sizeof(struct build_copy),   op_build_export },
 	{ OP_LOGIN,        CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_login },
 	{ OP_CHANGES,      CLIENTS, by_id_fields,        sizeof(struct by_id),        op_changes },
 	{ OP_SIZE,         CLIENTS, by_id_fields,        sizeof(struct by_id),        op_size },

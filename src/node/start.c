@@ -1,6 +1,7 @@
 /* The start of a container: what it needs is looked for here, then a child, which becomes its shim, makes it. What becomes of that it tells
  * as an event (node/life.c). */
 #include "node/node.h"
+#include "node/build.h"
 #include "node/cpusets.h"
 
 #include "base/clock.h"
@@ -111,6 +112,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	if (c->restart_count && !image_layers_have(n->rt.data, &c->layers) && restored_image_check(t, c->account, c->image_id, c->config.image, e))
 		return -1;
 	spec_make(a, c, s);
+	build_inputs_add(a, s);
 	files_as_ours(n, a, &s->ulimits);
 	cpusets_assign(n, a, c, s);
 	if (spec_join(n, t, a, c, s, e) || net_prepare(n, t, c, e) || firewall_prepare(n, t, c, e))   /* its directories are made by the child: the disk may take long */

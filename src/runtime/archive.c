@@ -289,7 +289,7 @@ static int begin(struct job *j, int *sock, pid_t *pid, struct err *e)
 
 		files.mounts.v = arena_new_n(&a, struct runtime_mount, j->s->mounts.n + 1);
 		for (size_t i = 0; i < j->s->mounts.n; i++)
-			if (outlasts_run(&j->s->mounts.v[i]) && j->op != OP_ALL)
+			if (j->op == OP_DIFF || (outlasts_run(&j->s->mounts.v[i]) && j->op != OP_ALL))
 				files.mounts.v[k++] = j->s->mounts.v[i];
 		files.mounts.n = k;
 		/* Only who reads /etc needs our files there: their mount points are written to the container's layer. */

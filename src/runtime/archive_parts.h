@@ -18,6 +18,7 @@ struct tree_diff {
 	bool (*hidden)(const struct tree_diff *d, struct str path, const struct stat *st, int dir);
 	int  layers;                                  /* for hidden(): the image's layers */
 	const struct runtime_spec *s;
+	struct strs mount_points;                     /* of a build's step: without links, with a "/" at the end */
 };
 int tree_is_opaque(int fd, struct err *e);            /* overlayfs' marks: nothing of this directory's lower ones shows (1, 0, -1); gone */
 static inline bool tree_is_whiteout(const struct stat *st)

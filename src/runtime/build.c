@@ -154,15 +154,15 @@ static _Noreturn void child(struct runtime *rt, const struct build_files *f, int
 	struct err e = { 0 };
 	int rc;
 
-	rc = errand_begin(&rt->cgroups, f->account, "triton-build", keep, 2, &e) || enter(f, sock, out >= 0, &r, &e);
+	rc = errand_begin(&rt->cgroups, f->account, "triton-build", keep, 2, &e) || enter(f, sock, f->own.n, &r, &e);
 	if (rc == 0)
-		rc = out >= 0 ? build_put(f, r.from, r.to, &e) : build_digest(f, r.from, a.hash, &e);
+		rc = f->own.n ? build_put(f, r.from, r.to, &e) : out < 0 ? build_digest(f, r.from, a.hash, &e) : 0;
 	if (rc) {
 		a.code = e.code ? e.code : EIO;
 		snprintf(a.text, sizeof(a.text), "%s", e.msg);
 	}
 	send(sock, &a, sizeof(a), MSG_NOSIGNAL);
-	if (rc == 0 && out >= 0 && tree_write_diff(r.upper, &diff, out, &e))
+	if (rc == 0 && out >= 0 && tree_write_diff(f->own.n ? r.upper : r.from, &diff, out, &e))
 		log_failed("a build's files could not all be read", &e, L("account", f->account));
 	_exit(rc ? 1 : 0);
 }
@@ -207,7 +207,7 @@ static int begin(struct runtime *rt, const struct build_files *f, int out, int *
 	if (pid == 0)
 		child(rt, f, theirs, out);
 	fd_close(&theirs);
-	if (hand_mounts(rt, f, pid, mine, out >= 0, e)) {
+	if (hand_mounts(rt, f, pid, mine, f->own.n, e)) {
 		kill(pid, SIGKILL);
 		return -1;
 	}

@@ -19,6 +19,8 @@ struct build_files {
 	struct str  chown;                            /* "user[:group]" */
 	int64_t     chmod;                            /* -1: as it is */
 	bool        keep_owner, unpack;
+	bool        modern, parents;                  /* these four as in struct build_copy */
+	struct str  excludes, chmod_text;
 	uint32_t    uid_first;                        /* host ids of the child, 65,536 of them */
 };
 
@@ -29,7 +31,7 @@ int build_root_remove(struct runtime *rt, struct str id, struct err *e);
 int build_roots_clear(struct runtime *rt, struct arena *a, struct strs *ids, struct err *e); /* ids: of those that were there */
 
 /* Both fork; how it went comes on `report` for build_result(), after which the child goes on until `report` ends: it writes the layer to
- * `out`. Errors of the result are Docker's sentences without "COPY failed: ". */
+ * `out`; without `own`, all files of the image instead. Errors of the result are Docker's sentences without "COPY failed: ". */
 int build_hash(struct runtime *rt, const struct build_files *f, int *report, int *pidfd, struct err *e);
 int build_copy(struct runtime *rt, const struct build_files *f, int out, int *report, int *pidfd, struct err *e);
 int build_result(struct arena *a, int report, struct str *hash, struct err *e); /* reads; hash: of build_hash */
@@ -37,5 +39,12 @@ int build_result(struct arena *a, int report, struct str *hash, struct err *e); 
 /* In the child, by descriptors of the two roots. build_put.c */
 int build_put(const struct build_files *f, int from, int to, struct err *e);
 int build_digest(const struct build_files *f, int from, char digest[80], struct err *e);
+
+/* build_mounts.c. As root: a listening socket in the root m->source, whose name becomes m->subpath; it or a part of a context as a detached mount. */
+int build_socket_new(struct runtime *rt, struct arena *a, struct runtime_mount *m, struct err *e);
+int build_mount_source(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e);
+/* In the container's init: a secret as a detached mount; discard_writes and set_owner, once `m` is mounted at `path`. */
+int build_secret_mount(const struct runtime_mount *m, struct err *e);
+int build_mount_finish(const struct runtime_mount *m, int root, const char *path, int own, struct err *e);
 
 #endif

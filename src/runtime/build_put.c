@@ -2,6 +2,7 @@
  * path is resolved within its root by the kernel (path_root_*) and everything else goes by descriptor. */
 #include "runtime/build.h"
 
+#include "base/chmod.h"
 #include "base/pattern.h"
 #include "codec/inflate.h"
 #include "codec/sha256.h"
@@ -30,7 +31,26 @@ struct find {
 	int           root;
 	struct strs   found;                          /* clean paths below the root; "." is the root */
 	size_t        names;                          /* looked at so far */
+	bool          parents;                        /* "**" is any number of directories, and a "." in a path stays */
 };
+
+static int expand(struct find *f, struct str path, struct str pattern, struct err *e);
+
+/* The pattern in `path`, which is `dir` with `names`, and in every directory below it. */
+static int expand_deep(struct find *f, struct str path, int dir, const struct strs *names, struct str pattern, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct str again = arena_printf(&a, "**/%.*s", STR_ARG(pattern));
+	struct stat st;
+
+	if (expand(f, path, pattern, e))
+		return -1;
+	for (size_t i = 0; pattern.n && i < names->n; i++)
+		if (fstatat(dir, names->v[i].p, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(st.st_mode) &&
+		    expand(f, path.n ? arena_printf(&a, "%.*s/%s", STR_ARG(path), names->v[i].p) : names->v[i], again, e))
+			return -1;
+	return 0;
+}
 
 /* What of `pattern` exists below `path`. */
 static int expand(struct find *f, struct str path, struct str pattern, struct err *e)
@@ -50,7 +70,7 @@ static int expand(struct find *f, struct str path, struct str pattern, struct er
 			strs_add(f->a, &f->found, path.n ? arena_str(f->a, path) : STR("."));
 			return f->found.n > SOURCES_MAX ? err_set(e, E2BIG, "more than %d source files", SOURCES_MAX) : 0;
 		}
-	} while (!part.n || str_is(part, "."));
+	} while (!part.n || (str_is(part, ".") && !f->parents));
 	if (!pattern_is_one(part))
 		return expand(f, path.n ? arena_printf(&a, "%.*s/%.*s", STR_ARG(path), STR_ARG(part)) : arena_str(&a, part), pattern, e);
 	dir = path_root_open(f->root, path.n ? path.p : ".", O_RDONLY | O_DIRECTORY, 0, e);
@@ -61,6 +81,8 @@ static int expand(struct find *f, struct str path, struct str pattern, struct er
 	f->names += names.n;
 	if (f->names > NAMES_MAX)
 		return err_set(e, E2BIG, "patterns of source files that lead to more than %d names", NAMES_MAX);
+	if (f->parents && str_is(part, "**"))
+		return expand_deep(f, path, dir, &names, pattern, e);
 	for (size_t i = 0; i < names.n; i++)
 		if (pattern_match(part, names.v[i]) &&
 		    expand(f, path.n ? arena_printf(&a, "%.*s/%.*s", STR_ARG(path), STR_ARG(names.v[i])) : names.v[i], pattern, e))
@@ -70,6 +92,7 @@ static int expand(struct find *f, struct str path, struct str pattern, struct er
 
 static int find_all(struct find *f, const struct build_files *b, struct err *e)
 {
+	f->parents = b->parents;
 	for (size_t i = 0; i < b->sources.n; i++) {
 		struct str source = b->sources.v[i];
 		size_t before = f->found.n;
@@ -80,6 +103,8 @@ static int find_all(struct find *f, const struct build_files *b, struct err *e)
 			return err_set(e, ENOENT, "%sstat %.*s: file does not exist",
 				       b->from_image ? "" : "file not found in build context or excluded by .dockerignore: ", STR_ARG(str_head(source, 300)));
 	}
+	if (b->modern)
+		return 0;
 	if (f->found.n + b->texts.n == 0 && b->sources.n)
 		return err_set(e, ENOENT, "no source files were specified");
 	if (f->found.n + b->texts.n > 1 && !str_ends(b->dest, STR("/")))
@@ -135,6 +160,8 @@ static int add_entry(struct digest *d, int dir, const char *name, struct str pat
 
 	if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW))
 		return err_sys(e, "%s", name);
+	if (copy_skips(d->b->excludes, str_drop(path, 2), S_ISDIR(st.st_mode)))
+		return 0;
 	add_stat(d, path, &st);
 	if (S_ISLNK(st.st_mode) && (n = readlinkat(dir, name, link, sizeof(link))) > 0)
 		add_text(d, str_make(link, (size_t)n));
@@ -181,6 +208,27 @@ static struct str base_of(struct str path)
 	return str_drop(path, (size_t)(str_rfind(path, '/') + 1));
 }
 
+/* What --parents keeps of a source's path: all of it, or what follows "/./". */
+static struct str kept_path(struct str path)
+{
+	ptrdiff_t pivot = str_find_str(path, STR("/./"));
+
+	return pivot < 0 ? path : str_drop(path, (size_t)pivot + 3);
+}
+
+static bool is_excluded(const struct build_files *b, struct str path, const struct stat *st)
+{
+	if (b->parents)
+		return !str_is(path, ".") && copy_skips(b->excludes, kept_path(path), S_ISDIR(st->st_mode));
+	return !S_ISDIR(st->st_mode) && copy_skips(b->excludes, base_of(path), false);
+}
+
+/* The directory from which the patterns of --exclude see the files of a source: "." or "./a/b". */
+static struct str top_of(struct arena *a, const struct build_files *b, struct str path)
+{
+	return b->parents && !str_is(path, ".") ? arena_printf(a, "./%.*s", STR_ARG(kept_path(path))) : STR(".");
+}
+
 int build_digest(const struct build_files *b, int from, char digest[80], struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -196,9 +244,13 @@ int build_digest(const struct build_files *b, int from, char digest[80], struct 
 
 		if (fd < 0)
 			return -1;
+		if (is_excluded(b, f.found.v[i], &st))
+			continue;
+		if (b->parents)
+			add_text(&d, kept_path(f.found.v[i]));
 		if (S_ISREG(st.st_mode))              /* of a directory only what is in it is copied */
 			add_stat(&d, base_of(f.found.v[i]), &st);
-		if (S_ISREG(st.st_mode) ? add_data(&d, fd, e) : add_below(&d, fd, STR("."), 0, e))
+		if (S_ISREG(st.st_mode) ? add_data(&d, fd, e) : add_below(&d, fd, top_of(&a, b, f.found.v[i]), 0, e))
 			return -1;
 	}
 	for (size_t i = 0; i < b->texts.n; i++) {
@@ -351,8 +403,9 @@ static int take_apart(const struct put *p, int fd, struct err *e)
 	return rc;
 }
 
-static int put_source(const struct put *p, int from, struct str path, struct err *e)
+static int put_source(const struct put *all, int from, struct str path, struct err *e)
 {
+	struct put one = *all, *p = &one;
 	auto_arena a = ARENA_INIT;
 	struct stat st;
 	auto_fd fd = open_source(from, path, &st, e), dir = -1;
@@ -361,6 +414,11 @@ static int put_source(const struct put *p, int from, struct str path, struct err
 
 	if (fd < 0)
 		return -1;
+	if (is_excluded(p->b, path, &st))
+		return 0;
+	p->how.top = top_of(&a, p->b, path);
+	if (p->b->parents)
+		p->dest = arena_printf(&a, "%.*s/%.*s", STR_ARG(all->dest), STR_ARG(kept_path(path)));
 	if (S_ISDIR(st.st_mode)) {
 		dir = make_dirs(p, p->dest, e);
 		return dir < 0 ? -1 : copy_into(fd, dir, &p->how, e);
@@ -378,19 +436,22 @@ static int put_text(const struct put *p, const struct pair *text, struct err *e)
 	auto_arena a = ARENA_INIT;
 	const char *name;
 	auto_fd dir = place_of(p, text->key, &a, &name, e), fd = -1;
+	uint32_t mode = p->how.mode < 0 ? 0644 : (uint32_t)p->how.mode;
 
+	chmod_apply(p->how.mode_text, &mode);
 	if (dir < 0 || path_remove_tree(dir, name, e))
 		return -1;
 	fd = openat(dir, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0644);
 	if (fd < 0 || fd_write_all(fd, text->val.p, text->val.n) || fchown(fd, p->how.uid, p->how.gid) ||
-	    fchmod(fd, p->how.mode < 0 ? 0644 : (mode_t)p->how.mode))
+	    fchmod(fd, mode))
 		return err_sys(e, "write %s", name);
 	return 0;
 }
 
 int build_put(const struct build_files *b, int from, int to, struct err *e)
 {
-	struct put p = { .b = b, .root = to, .how = { .keep_owner = b->keep_owner, .mode = b->chmod } };
+	struct put p = { .b = b, .root = to, .how = { .keep_owner = b->keep_owner, .mode = b->chmod, .mode_text = b->chmod_text,
+		.excludes = b->excludes } };
 	auto_arena a = ARENA_INIT;
 	struct find f = { .a = &a, .root = from };
 	struct user u;
@@ -399,8 +460,11 @@ int build_put(const struct build_files *b, int from, int to, struct err *e)
 	if (resolve_dest(&a, &p, e))
 		return -1;
 	if (b->chown.n) {
-		if (user_find(to, b->chown, &(struct strs){ 0 }, &u, e))
-			return -1;
+		if (user_find(to, b->chown, &(struct strs){ 0 }, &u, e)) {
+			if (b->sources.n + b->texts.n)
+				return -1;
+			u.uid = u.gid = 0;            /* WORKDIR: a later step may still add the USER */
+		}
 		p.how.uid = u.uid;
 		p.how.gid = str_to_u64(b->chown, &number) ? u.uid : u.gid; /* a number alone is both, a name alone brings its group */
 	}

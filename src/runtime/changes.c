@@ -69,14 +69,6 @@ static bool is_mount_point(const struct tree_diff *d, struct str path, const str
 	return list && !others && is_the_images(d, "etc", st);
 }
 
-int changes_layer(const struct runtime_spec *s, int layers, int own, int out, struct err *e)
-{
-	struct tree_diff d = { .hidden = is_mount_point, .layers = layers, .s = s };
-	auto_fd upper = path_open(own, "upper", O_RDONLY | O_DIRECTORY, 0, e);
-
-	return upper < 0 ? -1 : tree_write_diff(upper, &d, out, e);
-}
-
 /* --- does the image have it? -------------------------------------------------------------------------- */
 
 enum found { FOUND_FAILED = -1, FOUND_NOT, FOUND, FOUND_GONE }; /* GONE: this layer says that there is none, whatever is below */
@@ -119,6 +111,96 @@ static enum found image_has(const struct tree_diff *d, struct str path, struct e
 			return f;
 	}
 	return FOUND_NOT;
+}
+
+/* --- the layer ---------------------------------------------------------------------------------------- */
+
+/* The target of the image's symbolic link at `path`; empty for anything else. */
+static struct str image_link(const struct tree_diff *d, struct arena *a, struct str path)
+{
+	char text[4096];
+
+	for (size_t i = d->s->layers.n; i > 0; i--) {
+		auto_arena one = ARENA_INIT;
+		struct err ignored;
+		auto_fd fd = path_open(d->layers, arena_printf(&one, "%.*s%.*s", STR_ARG(d->s->layers.v[i - 1]), STR_ARG(path)).p,
+				       O_PATH | O_NOFOLLOW, 0, &ignored);
+		ssize_t n = fd < 0 ? 0 : readlinkat(fd, "", text, sizeof(text));
+
+		if (fd >= 0)
+			return n > 0 ? arena_str(a, str_make(text, (size_t)n)) : STR_NONE;
+	}
+	return STR_NONE;
+}
+
+/* "/var/run/x" as "run/x/". */
+static struct str mount_point_of(const struct tree_diff *d, struct arena *a, struct str rest)
+{
+	auto_arena steps = ARENA_INIT;
+	struct str done = STR(""), part;
+
+	for (int links = 0; links <= 40 && done.n < 4096 && str_next(&rest, '/', &part);) {
+		struct str next, target;
+
+		if (str_is(part, "..") && done.n)
+			done = str_head(done, (size_t)str_rfind(done, '/'));
+		if (!path_is_name(part))
+			continue;
+		next = arena_printf(&steps, "%.*s/%.*s", STR_ARG(done), STR_ARG(part));
+		target = image_link(d, &steps, next);
+		done = !target.n ? next : target.p[0] == '/' ? STR("") : done;
+		if (target.n) {
+			rest = arena_printf(&steps, "%.*s/%.*s", STR_ARG(target), STR_ARG(rest));
+			links++;
+		}
+	}
+	return arena_printf(a, "%.*s/", STR_ARG(str_drop(done, 1)));
+}
+
+static bool leads_to_mount(const struct tree_diff *d, struct str path)
+{
+	for (const struct str *m = d->mount_points.v; m < d->mount_points.v + d->mount_points.n; m++)
+		if (m->n > path.n && m->p[path.n] == '/' && str_starts(*m, path))
+			return true;
+	return false;
+}
+
+/* Also what exists only because RUN --mount needed a mount point. */
+static bool is_stub(const struct tree_diff *d, struct str path, const struct stat *st, int dir)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fd fd = -1;
+	struct strs names;
+	struct err ignored;
+	struct stat in;
+	bool is_new;
+
+	if (!leads_to_mount(d, path) || is_made_by_start(path, st))
+		return is_mount_point(d, path, st, dir);
+	is_new = image_has(d, path, &ignored) != FOUND;
+	if (!S_ISDIR(st->st_mode))
+		return is_new && S_ISREG(st->st_mode) && st->st_size == 0;
+	fd = path_open(dir, arena_cstr(&a, str_drop(path, (size_t)(str_rfind(path, '/') + 1))), O_RDONLY | O_DIRECTORY, 0, &ignored);
+	if (fd < 0 || path_list(&a, fd, ".", &names, &ignored))
+		return false;
+	if (is_new ? st->st_uid != 0 : !is_the_images(d, arena_cstr(&a, path), st) || tree_is_opaque(fd, &ignored))
+		return false;
+	for (size_t i = 0; i < names.n; i++)
+		if (fstatat(fd, names.v[i].p, &in, AT_SYMLINK_NOFOLLOW) ||
+		    !is_stub(d, arena_printf(&a, "%.*s/%s", STR_ARG(path), names.v[i].p), &in, fd))
+			return false;
+	return true;
+}
+
+int changes_layer(const struct runtime_spec *s, int layers, int own, int out, struct err *e)
+{
+	struct tree_diff d = { .hidden = is_stub, .layers = layers, .s = s };
+	auto_fd upper = path_open(own, "upper", O_RDONLY | O_DIRECTORY, 0, e);
+	auto_arena a = ARENA_INIT;
+
+	for (size_t i = 0; s->hide_mount_points && i < s->mounts.n; i++)
+		strs_add(&a, &d.mount_points, mount_point_of(&d, &a, s->mounts.v[i].target));
+	return upper < 0 ? -1 : tree_write_diff(upper, &d, out, e);
 }
 
 /* --- the walk ----------------------------------------------------------------------------------------- */

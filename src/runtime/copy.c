@@ -1,8 +1,10 @@
 /* Copying files inside a container: a fresh volume takes the image's content (copy-up), COPY of a build. */
 #include "runtime/parts.h"
 
+#include "base/chmod.h"
 #include "base/dir.h"
 #include "base/map.h"
+#include "base/pattern.h"
 #include "os/path.h"
 #include "os/xattr.h"
 
@@ -57,6 +59,30 @@ struct copying {
 
 static int copy_one(const struct copying *c, int from, const char *name, int to, const char *to_name, struct err *e);
 
+static struct str dir_of(struct arena *a, const struct copying *c);
+
+bool copy_skips(struct str excludes, struct str path, bool is_dir)
+{
+	return excludes.n && pattern_ignored(excludes, path) && !(is_dir && str_find(excludes, '!') >= 0);
+}
+
+static int copy_unless_excluded(const struct copying *c, int from, const char *name, int to, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct str dir = str_drop(dir_of(&a, c), 1);
+	struct str path = str_drop(arena_printf(&a, "%.*s%.*s/%s", STR_ARG(str_drop(c->how->top, 1)), STR_ARG(dir), name), 1);
+	struct stat st;
+	bool is_new = fstatat(to, name, &st, AT_SYMLINK_NOFOLLOW) != 0;
+
+	if (copy_skips(c->how->excludes, path, fstatat(from, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(st.st_mode)))
+		return 0;
+	if (copy_one(c, from, name, to, name, e))
+		return -1;
+	if (is_new && pattern_ignored(c->how->excludes, path))
+		unlinkat(to, name, AT_REMOVEDIR);     /* stays if something in it was taken back */
+	return 0;
+}
+
 static int copy_below(const struct copying *c, int from, int to, struct err *e)
 {
 	int list = openat(from, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -68,7 +94,7 @@ static int copy_below(const struct copying *c, int from, int to, struct err *e)
 		return err_sys(e, "read a directory");
 	}
 	for (const char *name; (name = dir_next(d, &rc, e));)
-		rc = copy_one(c, from, name, to, name, e);
+		rc = c->how->excludes.n ? copy_unless_excluded(c, from, name, to, e) : copy_one(c, from, name, to, name, e);
 	closedir(d);
 	return rc;
 }
@@ -102,7 +128,7 @@ static int copy_link(const struct stat *st, int from, const char *name, int to, 
 
 static struct str dir_of(struct arena *a, const struct copying *c)
 {
-	return c->up ? arena_printf(a, "%.*s/%s", STR_ARG(dir_of(a, c->up)), c->name) : STR(".");
+	return c->up ? arena_printf(a, "%s/%s", dir_of(a, c->up).p, c->name) : STR(".");
 }
 
 /* Has the file been copied under another name, and is this a link to it now? Else it is remembered. */
@@ -139,6 +165,7 @@ static int copy_open(const struct copying *c, int src, struct stat st, int to, c
 
 	if (c->how->mode >= 0)
 		st.st_mode = (st.st_mode & S_IFMT) | (mode_t)c->how->mode;
+	chmod_apply(c->how->mode_text, &st.st_mode);
 	if (make_room(&st, to, to_name, &there, e))
 		return -1;
 	if (linked(c, &st, to, to_name))

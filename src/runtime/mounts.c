@@ -1,6 +1,7 @@
 /* The machine's side of a container's mounts: volumes and host paths as detached mounts with the container's ids. Volumes are ours and
  * walked as such, what lies inside one is the account's; host paths are an operator's to name. */
 #include "runtime/parts.h"
+#include "runtime/build.h"
 #include "os/mount.h"
 #include "os/path.h"
 
@@ -86,7 +87,8 @@ static int bind_open(struct arena *a, const struct runtime_mount *m, int userns,
 
 int mount_source(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e)
 {
-	int fd = m->kind == MOUNT_VOLUME ? volume_open(rt, a, m, userns, e) : bind_open(a, m, userns, e);
+	int fd = m->kind == MOUNT_BUILD_CONTEXT || m->kind == MOUNT_BUILD_SOCKET ? build_mount_source(rt, a, m, userns, e) :
+		 m->kind == MOUNT_VOLUME ? volume_open(rt, a, m, userns, e) : bind_open(a, m, userns, e);
 
 	return fd < 0 ? err_wrap(e, "mount %.*s", STR_ARG(str_head(m->target, 200))) : fd;
 }

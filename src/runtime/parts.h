@@ -97,7 +97,12 @@ struct copy_how {
 	bool     keep_owner;
 	uint32_t uid, gid;                            /* of everything, unless keep_owner */
 	int64_t  mode;                                /* of everything but links; -1: as it is */
+	struct str mode_text;                         /* applied after that (base/chmod.h) */
+	struct str top;                               /* what the patterns call the copied directory: "./a/b"; "" is "." */
+	struct str excludes;                          /* as a .dockerignore */
 };
+/* Is nothing of `path` copied? An excluded directory is still searched if a pattern may take something back. */
+bool copy_skips(struct str excludes, struct str path, bool is_dir);
 /* Into what is there already: files are replaced, directories merged. A file that is open; what is below a directory. */
 int copy_file(int from, int to, const char *to_name, const struct copy_how *how, struct err *e);
 int copy_into(int from, int to, const struct copy_how *how, struct err *e);
@@ -107,7 +112,7 @@ int  copy_is_empty(int dir, struct err *e);           /* no entry but "lost+foun
 int runtime_limits(const struct runtime_spec *s, struct arena *a, struct cgroup_limits *l, struct err *e);
 
 /* Is it something of the machine, which comes by descriptor? Images and a tmpfs of its own are put together inside. */
-static inline bool mount_has_source(const struct runtime_mount *m) { return m->kind == MOUNT_TMPFS ? m->source.n > 0 : m->kind != MOUNT_IMAGE; }
+static inline bool mount_has_source(const struct runtime_mount *m) { return m->kind == MOUNT_TMPFS ? m->source.n > 0 : m->kind != MOUNT_IMAGE && m->kind != MOUNT_BUILD_SECRET; }
 /* mounts.c. A directory of ours, and a volume or host path, as detached mounts whose ids are those of `userns` (-1: as they are). */
 int mapped_clone(int dir, const char *path, int userns, struct err *e);
 int mount_source(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e);

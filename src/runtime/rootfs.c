@@ -1,6 +1,7 @@
 /* The root file system of a container, made by its own init inside its user and mount namespace. What is the host's comes in as
  * descriptors of detached mounts (BIRTH_MOUNTS); all paths below the root are resolved in the root. */
 #include "runtime/parts.h"
+#include "runtime/build.h"
 #include "os/mount.h"
 #include "os/path.h"
 #include "os/pty.h"
@@ -311,6 +312,8 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 
 	if (m->kind == MOUNT_TMPFS && !mount_has_source(m))
 		return add_tmpfs(m, root, path, e);
+	if (m->kind == MOUNT_BUILD_SECRET && (fd = image = build_secret_mount(m, e)) < 0)
+		return -1;
 	if (m->kind == MOUNT_IMAGE) {
 		fd = image = image_open(m, base[0], base[1], e);
 		if (fd < 0)
@@ -330,7 +333,7 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 		return err_wrap(e, "copy the image's files into the volume");
 	if (mount_set(fd, m->read_only ? MOUNT_RO : 0, !m->top_read_only, -1, e))
 		return -1;
-	return mount_attach(fd, target, "", e);
+	return mount_attach(fd, target, "", e) ? -1 : build_mount_finish(m, root, path, base[1], e);
 }
 
 static size_t depth_of(struct str path)

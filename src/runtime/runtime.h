@@ -46,7 +46,8 @@ void runtime_close(struct runtime *rt);
 
 enum runtime_mount_kind { MOUNT_VOLUME = 1, MOUNT_BIND, MOUNT_TMPFS, MOUNT_IMAGE,
 	MOUNT_SOCKET,                                 /* source: the service (guest_socket.h) */
-	MOUNT_TIMEZONE };                             /* source: the path for timezone_file() */
+	MOUNT_TIMEZONE,                               /* source: the path for timezone_file() */
+	MOUNT_BUILD_CONTEXT = 140, MOUNT_BUILD_SOCKET, MOUNT_BUILD_SECRET }; /* source: the id of a scratch root */
 
 enum runtime_propagation { PROPAGATE_PRIVATE, PROPAGATE_SLAVE, PROPAGATE_SHARED };
 
@@ -64,6 +65,10 @@ struct runtime_mount {
 	bool        not_recursive;                    /* bind: without what is mounted below */
 	bool        create_source;                    /* bind, subpath of a volume: a directory, if nothing is there */
 	int64_t     created_ns;                       /* volume: see runtime_volume_create() */
+	/* of a build's RUN step (build_mounts.c) */
+	struct str  data;                             /* of a secret */
+	uint32_t    uid, gid, mode;                   /* of a secret, a socket, or with set_owner a volume */
+	bool        set_owner, discard_writes;        /* discard_writes: a writable copy covers it */
 };
 struct runtime_mounts { struct runtime_mount *v; size_t n; };
 
@@ -94,6 +99,7 @@ struct runtime_spec {
 	bool        tty, stdin_open, stdin_once;
 	int64_t     rows, cols;                       /* first size of the terminal, 0: leave */
 	struct runtime_mounts mounts;
+	bool        hide_mount_points;                /* from its layer; not in the field table */
 	int64_t     shm_size;                         /* bytes; 0 is 64 MiB */
 	bool        read_only;
 	uint64_t    caps;                             /* bit set of capabilities: bounding, effective, permitted of root */

@@ -18,6 +18,12 @@ static const struct field mount_fields[] = {
 	FIELD(17, runtime_mount, create_source, "CreateSource", 0),
 	FIELD(18, runtime_mount, layers, "Layers", 0),
 	FIELD(19, runtime_mount, created_ns, "Created", 0),
+	FIELD(140, runtime_mount, data, "Data", FIELD_SECRET),
+	FIELD(141, runtime_mount, uid, "Uid", 0),
+	FIELD(142, runtime_mount, gid, "Gid", 0),
+	FIELD(143, runtime_mount, mode, "Mode", 0),
+	FIELD(144, runtime_mount, set_owner, "SetOwner", 0),
+	FIELD(145, runtime_mount, discard_writes, "DiscardWrites", 0),
 	FIELD_END
 };
 

@@ -1,0 +1,37 @@
+/* What the builder tells its node about a RUN step besides the container's record. None of it is
+ * stored or replicated, because it includes secrets. */
+#ifndef MODEL_BUILD_H
+#define MODEL_BUILD_H
+
+#include "codec/field.h"
+
+#define STEP_SOCKETS_MAX 8
+
+enum step_mount_kind {
+	STEP_CONTEXT = 1, /* `path` in the scratch root `source` */
+	STEP_IMAGE,       /* `path` in the image with the id `source` */
+	STEP_SECRET,      /* a file that contains `data` */
+	STEP_SOCKET,      /* a new listening socket, which the reply carries */
+	STEP_OWNER,       /* the owner and mode of the volume that the record mounts at `target` */
+};
+
+struct step_mount {
+	uint32_t kind;
+	struct str target, source, path, data;
+	uint32_t uid, gid, mode;
+	bool writable; /* context, image: the step gets a copy, which is discarded */
+};
+
+struct step_mounts {
+	struct step_mount *v;
+	size_t n;
+};
+
+struct step_inputs {
+	struct str account, build, container; /* build: the id of its scratch root */
+	struct step_mounts mounts;
+	struct strs env; /* NAME=secret */
+};
+extern const struct field step_inputs_fields[];
+
+#endif
