@@ -3,6 +3,7 @@
 #include "ipc/spawn.h"
 #include "os/proc.h"
 #include "role/api.h"
+#include "role/blob.h"
 #include "role/dns.h"
 #include "node/node.h"
 #include "serve/join.h"
@@ -68,6 +69,7 @@ static const struct applet applets[] = {
 	{ "init-login", boot_login, "the forced SSH command of the system image", NULL, NULL, true },
 	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },
 	{ "peer",    role_peer,    "a role: links to the other nodes", NULL, NULL, true },
+	{ "blob",    role_blob,    "a role: the files of the object store", NULL, NULL, true },
 	{ "join",    role_join,    "asks to join a data center (started by serve)", NULL, NULL, true },
 	{ "scheduler", role_scheduler, "a role: lost and drained nodes", NULL, NULL, true },
 	{ "watchdog", role_watchdog, "guards containers while the node has no lease (started by the node)", NULL, NULL, true },

@@ -149,7 +149,7 @@ int admin_account_limit(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	struct limits_request q = { 0 };
-	struct account_limit in = { .limits = { -1, -1, -1, -1 } };
+	struct account_limit in = { .limits = { -1, -1, -1, -1, -1, -1 } };
 	struct account was = { 0 }, now = { 0 };
 
 	if (req_json(r, limits_request_fields, &q, e) || limits_read(r, &q, &in.limits, e) || api_view(r, &t, e) || account_of(r, &t, &was, e))

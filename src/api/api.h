@@ -17,7 +17,7 @@
 
 struct api {
 	struct view       *view;
-	struct ipc_client *state, *node, *peer, *serve;
+	struct ipc_client *state, *node, *peer, *blob, *serve;
 	struct pump       *pump;
 	struct str         data_dir, node_id, datacenter, ca_pem, docker_endpoint, peer_endpoint;
 	int64_t            start_ns;

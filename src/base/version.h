@@ -21,6 +21,7 @@ enum {
 	RECORDS_OPERATORS = 8,                        /* commands that promote and demote accounts */
 	RECORDS_USERS = 8,                            /* users, roles, policies and role tags (model/rbac.h) */
 	RECORDS_FIREWALL = 8,                         /* firewall rules and guarded containers: older nodes would not filter */
+	RECORDS_OBJECTS = 8,                          /* keys obj/ (model/object.h) */
 	RECORDS_BILLING = 8,                          /* keys bill/ (model/billing.h) */
 	RECORDS_CLOUDAPI = 8,                         /* keys l/ and L/, resize by package, what an account sets for itself */
 	RECORDS_TOKENS = 8,                           /* join tokens for several machines, or for one key */

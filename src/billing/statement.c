@@ -16,6 +16,8 @@ struct item_sum {
 
 static const char *kind_of(const struct bill_item *item)
 {
+	if (str_is(item->package, STORAGE_PACKAGE))
+		return "stored";
 	return item->running ? "running" : "stopped";
 }
 

@@ -4,7 +4,7 @@
 static const struct { unsigned role; const char *name; } roles[] = {
 	{ ROLE_SERVE, "serve" }, { ROLE_API, "api" }, { ROLE_PEER, "peer" }, { ROLE_STATE, "state" },
 	{ ROLE_SCHEDULER, "scheduler" }, { ROLE_NODE, "node" }, { ROLE_PULL, "pull" }, { ROLE_DNS, "dns" },
-	{ ROLE_SHIM, "shim" }, { ROLE_INIT, "init" },
+	{ ROLE_SHIM, "shim" }, { ROLE_INIT, "init" }, { ROLE_BLOB, "blob" },
 };
 
 #define NROLES (sizeof roles / sizeof roles[0])

@@ -16,6 +16,7 @@ enum role {
 	ROLE_DNS       = 128,
 	ROLE_SHIM      = 256,
 	ROLE_INIT      = 512,
+	ROLE_BLOB      = 4096,
 };
 
 const char *role_name(unsigned role);                 /* "api"; "unknown" for anything but one bit of the above */

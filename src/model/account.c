@@ -14,6 +14,8 @@ const struct field limits_fields[] = {
 	FIELD(2, limits, memory,     "memory",     0),
 	FIELD(3, limits, disk,       "disk",       0),
 	FIELD(4, limits, addresses,  "addresses",  0),
+	FIELD(160, limits, storage,  "storage",    FIELD_OMIT_EMPTY),
+	FIELD(161, limits, objects,  "objects",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 

@@ -7,7 +7,7 @@
 
 #define OPERATOR_ACCOUNT "operator"                   /* who root is on the local socket; made at bootstrap */
 
-struct limits { int64_t containers, memory, disk, addresses; };  /* memory, disk: bytes */
+struct limits { int64_t containers, memory, disk, addresses, storage, objects; };  /* memory, disk, storage: bytes */
 extern const struct field limits_fields[];
 
 struct account {

@@ -5,6 +5,7 @@
 
 #include "model/account.h"
 #include "model/image.h"
+#include "model/object.h"
 #include "model/op.h"
 #include "model/room.h"
 
@@ -53,6 +54,7 @@ struct status {
 	int64_t accounts, uptime_s, records;
 	struct str on_partition;
 	int64_t images_short_of_copies;
+	struct storage_health storage;
 	struct str problem;
 	bool quorum;                                  /* false: all that comes from the replicated state may be stale */
 };

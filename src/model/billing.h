@@ -10,6 +10,9 @@
 #define KEY_PRICES  "bill/prices" /* /<package> */
 #define KEY_BILLING "bill/settings"
 
+/* In place of a package, which cannot have this name. Its minutes are GiB-minutes. */
+#define STORAGE_PACKAGE "manta:GiB"
+
 /* Who pays, and for what. The id tells apart accounts that had the same login. */
 struct bill_item {
 	struct str account, account_id, package;

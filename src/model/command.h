@@ -121,6 +121,18 @@ enum command {
 	CMD_POOL_REMOVE       = 68, /* by_name. Operators. EBUSY while containers have its addresses */
 	CMD_POOL_REPORT       = 69, /* pool_report, from a node */
 
+	CMD_OBJECT_PUT        = 160, /* object_change -> object: an object or a directory */
+	CMD_OBJECT_LINK       = 161, /* object_change -> object */
+	CMD_OBJECT_UPDATE     = 162, /* object_change -> object: its metadata */
+	CMD_OBJECT_REMOVE     = 163, /* object_change */
+	CMD_UPLOAD_BEGIN      = 164, /* object_change with the target -> object: the upload */
+	CMD_UPLOAD_END        = 165, /* object_change with the upload -> object: the target */
+	CMD_BLOB_ADOPT        = 166, /* object_change as CMD_OBJECT_PUT, without quota. Operators, as all below */
+	CMD_BLOB_CHANGE       = 167, /* blob_change */
+	CMD_BLOB_DISK         = 168, /* blob_disk of the node that asks */
+	CMD_STORAGE_SET       = 169, /* storage -> storage. What is 0 stays */
+	CMD_STORAGE_EXPIRE    = 170, /* removal -> removal: ends the oldest thing that is due */
+
 	CMD_CLUSTER_INIT      = 70, /* cluster_init: once, by serve's first start: cluster, packages, operator account */
 	CMD_DATACENTER_SET    = 75, /* datacenter_settings. Operators. EPERM while a node runs an older release */
 	CMD_PACKAGE_ADD       = 71, /* package -> package, what is 0 filled in. Operators. EEXIST "package X exists" */

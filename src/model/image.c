@@ -241,6 +241,7 @@ const struct field cluster_fields[] = {
 	FIELD(7, cluster, next_port,     "next_port",     0),
 	FIELD(8, cluster, records,       "records",       0),
 	FIELD(12, cluster, on_partition, "on_partition",  0),
+	FIELD(160, cluster, generation,  "generation",    FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(cluster, unknown),
 	FIELD_END
 };

@@ -139,6 +139,7 @@ struct cluster {                                      /* key "m/cluster": the da
 	int64_t    next_vni, next_uid_slot, next_port;
 	int64_t    records;                           /* what every node's build knows, so what may be written; 0: 1 */
 	struct str on_partition;                      /* "keep", "stop"; "": it has always been stop (model/failover.h) */
+	struct str generation;                        /* new after each restore or recovery, which may have lost the names of blobs */
 	struct str unknown;
 };
 extern const struct field cluster_fields[];

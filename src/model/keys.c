@@ -7,6 +7,7 @@
 #include "model/health.h"
 #include "model/image.h"
 #include "model/instance.h"
+#include "model/object.h"
 #include "model/pool.h"
 #include "model/room.h"
 #include "model/usage.h"
@@ -45,6 +46,15 @@ const struct key_kind key_kinds[] = {
 	{ "F/", "room-order",      NULL, 0 },
 	{ "S/", "spread",          NULL, 0 },
 	{ "Z/", "node-address",    NULL, 0 },
+	{ KEY_OBJECT, "object", object_fields, sizeof(struct object) },
+	{ KEY_BLOB, "blob", blob_fields, sizeof(struct blob) },
+	{ KEY_GROUP, "blob-group", blob_group_fields, sizeof(struct blob_group) },
+	{ KEY_MEMBER, "blob-in-group", NULL, 0 },
+	{ KEY_GARBAGE, "garbage", blob_garbage_fields, sizeof(struct blob_garbage) },
+	{ KEY_EXPIRY, "expiry", NULL, 0 },
+	{ KEY_STORED, "object-usage", object_usage_fields, sizeof(struct object_usage) },
+	{ KEY_DISK, "blob-disk", blob_disk_fields, sizeof(struct blob_disk) },
+	{ KEY_STORAGE, "storage", storage_fields, sizeof(struct storage) },
 	{ "fr/", "fwrule",         fwrule_fields,      sizeof(struct fwrule) },
 	{ "fg/", "guarded",        NULL, 0 },
 	{ "T/", "join-token",      join_token_fields,  sizeof(struct join_token) },

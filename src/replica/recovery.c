@@ -140,7 +140,9 @@ static int first_revision(struct recovery *r, struct err *e)
 		.event_n = &events,
 	};
 
-	if (txn_begin(&t, &r->db, e) || txn_del_all(&t, STR("T/"), e))
+	r->cluster.generation = rand_hex(&r->arena, 32);
+	if (txn_begin(&t, &r->db, e) || txn_del_all(&t, STR("T/"), e) ||
+	    txn_put(&t, STR("m/cluster"), cluster_fields, &r->cluster, e))
 		return -1;
 	for (const struct recovery_node *n = r->nodes; n < r->nodes + r->n_nodes; n++)
 		if ((n == r->self || !n->reachable) &&

@@ -1,5 +1,6 @@
 #include "role/api.h"
 
+#include "api/objects.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
@@ -56,6 +57,8 @@ static void on_serve_event(void *ctx, struct ipc_msg *m)
 		return;
 	if (ch.role == ROLE_STATE)
 		ipc_client_arm(api->state, fd);
+	else if (ch.role == ROLE_BLOB)
+		ipc_client_arm(api->blob, fd);
 	else if (ch.role == ROLE_NODE)
 		ipc_client_arm(api->node, fd);
 	else if (ch.role == ROLE_PEER)
@@ -110,10 +113,13 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 		return -1;
 	api->pump = pump_new(e);
 	api->state = ipc_client_new(ROLE_STATE, on_state_event, api, e);
+	api->blob = ipc_client_new(ROLE_BLOB, NULL, api, e);
 	api->node = ipc_client_new(ROLE_NODE, guest_sockets_on_event, api, e);
 	api->peer = ipc_client_new(ROLE_PEER, NULL, api, e);
 	api->serve = serve = ipc_client_new(ROLE_SERVE, on_serve_event, api, e);
-	if (!api->pump || !api->state || !api->node || !api->peer || !serve || listeners(*server, api, tls, e))
+	if (!api->pump || !api->state || !api->blob || !api->node || !api->peer || !serve || listeners(*server, api, tls, e))
+		return -1;
+	if (storage_start(api, e))
 		return -1;
 	ipc_client_arm(serve, spawn_fd("serve", 0));
 	return ipc_client_event(serve, OP_READY, NULL, NULL, NULL, 0, e);

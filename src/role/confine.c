@@ -14,6 +14,7 @@ const struct sandbox confine_peer = { LIMITS(front_limits), .syscalls = peer_cal
 static const struct sandbox_limit state_limits[] = { { RLIMIT_NOFILE, STATE_FILES_MAX }, { RLIMIT_CORE, 0 }, { RLIMIT_NPROC, 64 } };
 static const char *const state_calls[] = { "@base", "@threads", "@files", NULL };
 const struct sandbox confine_state = { LIMITS(state_limits), .syscalls = state_calls };
+const struct sandbox confine_blob = { LIMITS(front_limits), .syscalls = state_calls };
 
 static const struct sandbox_limit dns_limits[] = { { RLIMIT_NOFILE, DNS_FILES_MAX }, { RLIMIT_CORE, 0 }, { RLIMIT_NPROC, 1 } };
 static const char *const dns_calls[] = { "@base", "@net", "newfstatat", "set_robust_list", "get_robust_list", NULL };

@@ -572,6 +572,8 @@ static void on_serve_event(void *ctx, struct ipc_msg *m)
 		return;
 	if (ch.role == ROLE_STATE)
 		ipc_client_arm(p->state, fd);
+	else if (ch.role == ROLE_BLOB)
+		ipc_client_arm(p->blob, fd);
 	else if (ch.role == ROLE_NODE)
 		ipc_client_arm(p->node, fd);
 	else if (ch.role == ROLE_API)
@@ -627,10 +629,11 @@ static int start(struct peer *p, char **argv, struct server **server, struct err
 		return -1;
 	p->pump = pump_new(e);
 	p->state = ipc_client_new(ROLE_STATE, on_state_event, p, e);
+	p->blob = ipc_client_new(ROLE_BLOB, NULL, p, e);
 	p->node = ipc_client_new(ROLE_NODE, on_node_event, p, e);
 	p->api = ipc_client_new(ROLE_API, on_api_event, p, e);
 	p->serve = ipc_client_new(ROLE_SERVE, on_serve_event, p, e);
-	if (!p->pump || !p->state || !p->node || !p->api || !p->serve || (l.fd >= 0 && server_listen(*server, &l, e)))
+	if (!p->pump || !p->state || !p->blob || !p->node || !p->api || !p->serve || (l.fd >= 0 && server_listen(*server, &l, e)))
 		return -1;
 	if (p->address.n && peer_thread(peer_discover, p, e))
 		return -1;

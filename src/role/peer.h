@@ -32,7 +32,7 @@ struct moved { char id[128], from[128], to[128]; };
 
 struct peer {
 	struct view         *view;
-	struct ipc_client   *state, *node, *api, *serve;
+	struct ipc_client   *state, *node, *api, *blob, *serve;
 	struct pump         *pump;
 	struct tls_identity *tls;
 	struct str           ca_pem, node_id, address;

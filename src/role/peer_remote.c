@@ -294,7 +294,7 @@ static void *doing_run(void *arg)
 	if (c.op == OP_WAITING)
 		d->body = peer_waiting_report(d->peer, &d->a);
 	else
-		d->failed = ipc_call(d->peer->node, &d->a, &c, &d->err) != 0;
+		d->failed = ipc_call(c.op == OP_BLOB_SESSION ? d->peer->blob : d->peer->node, &d->a, &c, &d->err) != 0;
 	d->nout = d->failed ? 0 : c.out_nfds;
 	close_all(d->fds, d->nfds);                   /* the node role has them: their end must be seen here */
 	eventfd_write(d->bell, 1);

@@ -99,7 +99,7 @@ static int64_t capped(__int128 sum)
 
 struct limits holdings_sum(const struct holdings *h)
 {
-	return (struct limits){ h->containers, capped(h->memory), capped(h->disk), h->addresses };
+	return (struct limits){ h->containers, capped(h->memory), capped(h->disk), h->addresses, 0, 0 };
 }
 
 bool limits_any(const struct limits *l)

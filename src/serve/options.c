@@ -39,7 +39,7 @@ const char serve_usage[] =
 	"                        a secondary that may transfer the zone and is notified (repeatable)\n"
 	"  --hosts A,B           further names and addresses for the server certificate\n"
 	"  --instance NAME       tells instances on one machine apart in cgroups and firewall tables (default main)\n"
-	"  --uid-base N          first of six user ids for the roles (default 64000)\n"
+	"  --uid-base N          first of seven user ids for the roles (default 64000)\n"
 	"  --stop-containers     SIGTERM stops the containers, too (without it they run on)\n"
 	"  --usage-days N        keep the records of what containers used for N days (default 30)\n"
 	"  --public-registries-only\n"

@@ -18,7 +18,7 @@ struct serve_options {
 	const char *dns;                              /* HOST:PORT; NULL or "": off */
 	struct strs dns_ns, dns_transfer;             /* dns/config.h */
 	struct egress egress;                         /* mirrors, insecure registries, proxies */
-	int64_t     uid_base;                         /* first of the roles' users: api, peer, state, scheduler, pull, dns */
+	int64_t     uid_base;                         /* first of the roles' users: api, peer, state, scheduler, pull, dns, blob */
 	int64_t     usage_days;                       /* that records of usage are kept */
 	bool        stop_containers;                  /* at SIGTERM */
 	bool        private_registries;               /* pull may connect to registries at private and loopback addresses */

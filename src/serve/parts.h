@@ -7,7 +7,7 @@
 #include "serve/options.h"
 #include "serve/servelog.h"
 
-enum { R_STATE, R_NODE, R_API, R_PEER, R_SCHEDULER, R_DNS, R_COUNT };
+enum { R_STATE, R_NODE, R_API, R_PEER, R_SCHEDULER, R_DNS, R_BLOB, R_COUNT };
 
 #define STATE_UID_OFFSET 2                            /* from --uid-base */
 #define JOINED_MAX       16

@@ -26,11 +26,12 @@ static const struct { unsigned role; const char *name; int uid_offset; } roles[R
 	[R_PEER]  = { ROLE_PEER,  "peer",  1 },
 	[R_SCHEDULER] = { ROLE_SCHEDULER, "scheduler", 3 },
 	[R_DNS]   = { ROLE_DNS,   "dns",   5 },
+	[R_BLOB]  = { ROLE_BLOB,  "blob",  6 },
 };
 
 /* Who speaks with whom; an arrow that is not here does not exist (design.md section 2). */
 static const int arrows[][2] = { { R_API, R_STATE }, { R_NODE, R_STATE }, { R_DNS, R_STATE }, { R_API, R_NODE }, { R_DNS, R_NODE },
-	{ R_SCHEDULER, R_STATE }, { R_PEER, R_STATE }, { R_PEER, R_NODE }, { R_API, R_PEER } };
+	{ R_SCHEDULER, R_STATE }, { R_PEER, R_STATE }, { R_PEER, R_NODE }, { R_API, R_PEER }, { R_API, R_BLOB }, { R_PEER, R_BLOB } };
 #define ARROWS (sizeof(arrows) / sizeof(arrows[0]))
 
 #define RESTART_FIRST_MS 20
@@ -130,7 +131,7 @@ static int on_ca_seal(struct ipc_req *r, void *in, struct err *e)
 }
 
 static const struct ipc_op control_ops[] = {
-	{ OP_READY, ROLE_API | ROLE_STATE | ROLE_NODE | ROLE_DNS | ROLE_PEER | ROLE_SCHEDULER, NULL, 0, on_ready },
+	{ OP_READY, ROLE_API | ROLE_STATE | ROLE_NODE | ROLE_DNS | ROLE_PEER | ROLE_SCHEDULER | ROLE_BLOB, NULL, 0, on_ready },
 	{ OP_BACKUP_KEY, ROLE_API, ca_seal_fields,   sizeof(struct ca_seal),    seal_ca_key },
 	{ OP_JOINED,  ROLE_STATE, joined_key_fields, sizeof(struct joined_key), on_joined },
 	{ OP_CA_SEAL, ROLE_PEER,  ca_seal_fields,    sizeof(struct ca_seal),    on_ca_seal },
@@ -299,6 +300,10 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, state_dir);
 		arg(&l, uid);
 		break;
+	case R_BLOB:
+		arg(&l, data_dir);
+		arg(&l, uid);
+		break;
 	case R_DNS:
 		arg(&l, state_dir);
 		arg(&l, uid);
@@ -362,7 +367,7 @@ static void role_start(struct child *c)
 }
 
 /* In this order: no new requests, no new work, nothing more to write. State leaves its clean mark; its links go after it. */
-static const int stop_order[] = { R_API, R_SCHEDULER, R_DNS, R_NODE, R_STATE, R_PEER };
+static const int stop_order[] = { R_API, R_BLOB, R_SCHEDULER, R_DNS, R_NODE, R_STATE, R_PEER };
 
 /* That role has ended while all stop. Is it the one that is waited for? Before the first step that is the node role, which stops the containers. */
 static bool was_awaited(const struct serve *s, int which)

@@ -2,6 +2,7 @@
 #include "store/bill.h"
 
 #include "billing/statement.h"
+#include "billing/stored.h"
 #include "billing/tally.h"
 #include "codec/rec.h"
 #include "model/account.h"
@@ -102,6 +103,28 @@ static int scan(struct reader *r, const char *kind, struct str first, visit_fn *
 	return rc;
 }
 
+static int scan_stored(struct reader *r, struct err *e)
+{
+	struct str prefix = STR(KEY_STORED "/"), key, val;
+	struct view_scan s;
+	int rc = view_scan(r->t, &s, prefix, e);
+
+	while (rc == 0 && view_next(&s, &key, &val)) {
+		struct str login = str_drop(key, prefix.n);
+		struct object_usage u = { 0 };
+		struct stored_charges due;
+
+		if (r->q->login.n && !str_eq(login, r->q->login))
+			continue;
+		rc = rec_decode(&r->scratch, val, object_usage_fields, &u, e);
+		due = stored_accrue(&u, login, r->q->now_ns, true);
+		for (size_t i = 0; i < due.n; i++)
+			statement_add(&r->statement, &due.v[i]);
+	}
+	view_scan_end(&s);
+	return rc;
+}
+
 static int account_read(struct reader *r, struct err *e)
 {
 	struct arena *a = r->statement.a;
@@ -129,7 +152,8 @@ int bill_read(struct view_txn *t, struct arena *a, const struct bill_query *q, s
 	              &s->prices, e))
 		return -1;
 	failed = scan(&r, KEY_CHARGE, day_format(a, q->period.from), visit_charge, e) ||
-	         scan(&r, "c", STR(""), visit_container, e) || statement_finish(s, out, e);
+	         scan(&r, "c", STR(""), visit_container, e) || scan_stored(&r, e) ||
+	         statement_finish(s, out, e);
 	statement_release(s);
 	arena_release(&r.scratch);
 	return failed ? -1 : 0;

@@ -30,6 +30,8 @@ static int64_t first_changeable_day(struct command_env *c, const struct billing 
 static int history_load(struct command_env *c, struct str key, struct price_history *h,
                         struct err *e)
 {
+	if (str_is(h->package, STORAGE_PACKAGE))
+		return txn_get(c->t, c->a, key, price_history_fields, h, e) < 0 ? -1 : 0;
 	if (str_is_name(h->package, 1, 64)) {
 		int found = txn_get(c->t, c->a, key, price_history_fields, h, e);
 

@@ -1,6 +1,7 @@
 /* What operators and the scheduler decide about nodes: availability, labels, lost and back again, removal; and moving
  * containers away from a node. */
 #include "codec/rec.h"
+#include "store/cmd_object.h"
 #include "store/failover.h"
 #include "store/pool.h"
 
@@ -160,9 +161,13 @@ COMMAND(cmd_node_remove)
 	if ((all.n || v.found.n) && !str_is(n.state, "lost") && !q->force)
 		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it and copy what is needed first, or remove it and them with --force",
 		               STR_ARG(n.name), all.n, v.found.n);
+	if (!q->force && blobs_check_removal(c, &n, e))
+		return -1;
 	more = forget_some(c, &all, &v.found, e);
 	if (!more)
 		more = failover_forget_node(c, n.id, e);
+	if (!more)
+		more = blobs_forget_node(c, n.id, e);
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more > 0 });
 	if (more)
 		return more < 0 ? -1 : 0;

@@ -7,6 +7,7 @@
 #include "store/cmd_firewall.h"
 #include "store/cmd_instance.h"
 #include "store/cmd_link.h"
+#include "store/cmd_object.h"
 #include "store/failover.h"
 #include "store/ledger.h"
 #include "store/pool.h"
@@ -77,6 +78,17 @@ static const struct command_def commands[] = {
 	CMD(CMD_POOL_ADD,          pool,             cmd_pool_add),
 	CMD(CMD_POOL_REMOVE,       by_name,          cmd_pool_remove),
 	NODE_CMD(CMD_POOL_REPORT,  pool_report,      cmd_pool_report),
+	CMD(CMD_OBJECT_PUT,        object_change,    cmd_object_put),
+	CMD(CMD_OBJECT_LINK,       object_change,    cmd_object_link),
+	CMD(CMD_OBJECT_UPDATE,     object_change,    cmd_object_update),
+	CMD(CMD_OBJECT_REMOVE,     object_change,    cmd_object_remove),
+	CMD(CMD_UPLOAD_BEGIN,      object_change,    cmd_upload_begin),
+	CMD(CMD_UPLOAD_END,        object_change,    cmd_upload_end),
+	CMD(CMD_BLOB_ADOPT,        object_change,    cmd_blob_adopt),
+	CMD(CMD_BLOB_CHANGE,       blob_change,      cmd_blob_change),
+	CMD(CMD_BLOB_DISK,         blob_disk,        cmd_blob_disk),
+	CMD(CMD_STORAGE_SET,       storage,          cmd_storage_set),
+	CMD(CMD_STORAGE_EXPIRE,    removal,          cmd_storage_expire),
 	CMD(CMD_DATACENTER_SET,    datacenter_settings, cmd_datacenter_set),
 	CMD(CMD_PACKAGE_ADD,       package,          cmd_package_add),
 	CMD(CMD_PACKAGE_REMOVE,    by_name,          cmd_package_remove),

@@ -86,10 +86,10 @@ static struct str charge_key(struct arena *a, const struct charge *ch)
 	                    ch->item.running ? 'r' : 's');
 }
 
-static int charges_save(struct command_env *c, const struct accrual *x, struct err *e)
+int ledger_add(struct command_env *c, const struct charge *charges, size_t n, struct err *e)
 {
-	for (size_t i = 0; i < x->charges.n; i++) {
-		struct charge sum = x->charges.v[i], before = { 0 };
+	for (size_t i = 0; i < n; i++) {
+		struct charge sum = charges[i], before = { 0 };
 		struct str key = charge_key(c->a, &sum);
 
 		if (txn_get(c->t, c->a, key, charge_fields, &before, e) < 0)
@@ -100,6 +100,11 @@ static int charges_save(struct command_env *c, const struct accrual *x, struct e
 			return -1;
 	}
 	return 0;
+}
+
+static int charges_save(struct command_env *c, const struct accrual *x, struct err *e)
+{
+	return ledger_add(c, x->charges.v, x->charges.n, e);
 }
 
 static int entry_save(struct command_env *c, const struct entry *en, struct err *e)

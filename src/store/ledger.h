@@ -18,6 +18,8 @@ int ledger_container_interrupted(struct command_env *c, const struct container *
 /* `n->lost` has changed. Updates `n->lost_since`; the caller saves `n`. */
 int ledger_node_changed(struct command_env *c, struct node_room *n, struct err *e);
 
+int ledger_add(struct command_env *c, const struct charge *charges, size_t n, struct err *e);
+
 int billing_load(struct command_env *c, struct billing *out, struct err *e);
 int billing_save(struct command_env *c, const struct billing *b, struct err *e);
 

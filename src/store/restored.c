@@ -69,10 +69,22 @@ static int mark_container(struct arena *a, struct str *val, int64_t made_ns, str
 	return 0;
 }
 
+static int mark_cluster(struct arena *a, struct str *val, struct str node, struct err *e)
+{
+	struct cluster dc = { 0 };
+
+	if (rec_decode(a, *val, cluster_fields, &dc, e))
+		return -1;
+	dc.generation = node;
+	*val = rec_encode_arena(a, cluster_fields, &dc);
+	return 0;
+}
+
 int restored_mark(struct arena *a, struct str key, struct str *val, struct str node,
                   int64_t made_ns, struct err *e)
 {
 	if ((str_starts(key, STR("i/")) && mark_image(a, val, node, e)) ||
+	    (str_is(key, "m/cluster") && mark_cluster(a, val, node, e)) ||
 	    (str_starts(key, STR("v/")) && mark_volume(a, val, e)) ||
 	    (str_starts(key, STR("c/")) && mark_container(a, val, made_ns, e)))
 		return err_wrap(e, "%.*s", STR_ARG(key));

@@ -221,8 +221,10 @@ bool view_next(struct view_scan *s, struct str *key, struct str *val)
 	MDB_val k = lmdb_val(s->from), v;
 
 	while (!s->done) {
-		int rc = mdb_cursor_get(s->cursor, &k, &v, s->begun ? MDB_NEXT : s->from.n ? MDB_SET_RANGE : MDB_FIRST);
+		int rc = mdb_cursor_get(s->cursor, &k, &v, s->begun ? (s->down ? MDB_PREV : MDB_NEXT) : s->from.n ? MDB_SET_RANGE : MDB_FIRST);
 
+		if (s->down && !s->begun && (rc == MDB_NOTFOUND || (rc == 0 && !str_eq(lmdb_str(k), s->from))))
+			rc = mdb_cursor_get(s->cursor, &k, &v, rc ? MDB_LAST : MDB_PREV);
 		s->begun = true;
 		if (rc == MDB_CORRUPTED || rc == MDB_PAGE_NOTFOUND || rc == MDB_BAD_TXN) { /* as LMDB does itself for most damage */
 			log_error("the database is damaged; stop triton, remove state/db and start it again", L("error", mdb_strerror(rc)));

@@ -54,6 +54,7 @@ struct view_scan {
 	void      *cursor;
 	struct str prefix, from;                      /* borrowed until the first view_next */
 	bool       begun, done;
+	bool       down;                              /* set before the first view_next: backwards, from the last key <= `from` */
 };
 int  view_scan(struct view_txn *t, struct view_scan *s, struct str prefix, struct err *e);
 /* The same, beginning at the first key >= `from` (which starts with `prefix`): pages, events since a revision. */

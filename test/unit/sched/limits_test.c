@@ -58,10 +58,10 @@ TEST(only_what_grows_beyond_a_limit_is_refused)
 {
 	struct account who = { .login = STR("a-login-of-the-greatest-length-1"), .limits = { .containers = 2, .disk = 1 << 20 } };
 
-	CHECK_OK(limits_check(&who, &(struct limits){ 1, 0, 0, 0 }, &(struct limits){ 2, INT64_MAX, 1 << 20, 0 }, &e), e);
-	CHECK_OK(limits_check(&who, &(struct limits){ 5, 0, 0, 0 }, &(struct limits){ 5, 1, 1, 0 }, &e), e);
-	CHECK_ERR(limits_check(&who, &(struct limits){ 2, 0, 0, 0 }, &(struct limits){ 3, 0, 0, 0 }, &e), e, "has 2 containers");
+	CHECK_OK(limits_check(&who, &(struct limits){ 1, 0, 0, 0, 0, 0 }, &(struct limits){ 2, INT64_MAX, 1 << 20, 0, 0, 0 }, &e), e);
+	CHECK_OK(limits_check(&who, &(struct limits){ 5, 0, 0, 0, 0, 0 }, &(struct limits){ 5, 1, 1, 0, 0, 0 }, &e), e);
+	CHECK_ERR(limits_check(&who, &(struct limits){ 2, 0, 0, 0, 0, 0 }, &(struct limits){ 3, 0, 0, 0, 0, 0 }, &e), e, "has 2 containers");
 	CHECK_INT(e.code, EPERM);
-	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, (1 << 20) + 1, 0 }, &e), e, "would have 2 MiB of disk");
-	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, INT64_MAX, 0 }, &e), e, "ask the operator for more");
+	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, (1 << 20) + 1, 0, 0, 0 }, &e), e, "would have 2 MiB of disk");
+	CHECK_ERR(limits_check(&who, &(struct limits){ 0 }, &(struct limits){ 0, 0, INT64_MAX, 0, 0, 0 }, &e), e, "ask the operator for more");
 }

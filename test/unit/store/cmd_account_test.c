@@ -246,13 +246,13 @@ TEST(limits_are_an_operators_and_wait_for_every_node)
 	struct container c = { 0 };
 
 	fixture_open(&f);
-	CHECK_ERR(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 0, 0, 0, 0 } }), f.e, "only an operator");
+	CHECK_ERR(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 0, 0, 0, 0, 0, 0 } }), f.e, "only an operator");
 	f.operator_ = true;
-	CHECK_ERR(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 1, -1, -1, 0 } }), f.e, "until every node");
+	CHECK_ERR(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 1, -1, -1, 0, 0, 0 } }), f.e, "until every node");
 	CHECK_ERR(RUN(&f, CMD_ACCOUNT_PUT, account_put, { { .login = STR("bob"), .limits.disk = 1 } }), f.e, "until every node");
 	REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node, { .id = STR("node1"), .name = STR("n1"), .records = RECORDS_LIMITS }), f.e);
-	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 1, 5, -1, 0 } }), f.e);
-	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { -1, 0, 100ll << 30, 0 } }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { 1, 5, -1, 0, 0, 0 } }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { STR("alice"), { -1, 0, 100ll << 30, 0, 0, 0 } }), f.e);
 	REQUIRE(fixture_get(&f, STR("a/alice"), account_fields, &alice));
 	CHECK(alice.limits.containers == 1 && alice.limits.memory == 0 && alice.limits.disk == 100ll << 30);
 	/* A node puts images down with an operator's rights. */

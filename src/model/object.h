@@ -1,0 +1,191 @@
+/* The records and commands of the object store (docs/manta.md). Names are in the replicated state.
+ * Bytes are in blobs: files that never change, each on several holders.
+ *
+ * A path is absolute and not escaped: "/LOGIN/stor/a/b". Every layer uses these error codes:
+ *
+ *   ENOENT   no such entry                ESRCH         the parent directory does not exist
+ *   ENOTDIR  a parent is an object        EISDIR        it is a directory
+ *   EEXIST   an object has that name      ENOTEMPTY     the directory has entries
+ *   ESTALE   a condition does not hold    EILSEQ        the MD5 differs
+ *   ENOLINK  a link's source is missing   EMLINK        a link's source is a directory
+ *   EDQUOT   a quota or the ceiling       ENOSPC        too few disks have room
+ *   EBUSY    the upload has ended         EDOM          the list of parts is invalid
+ *   EFBIG    larger than allowed          ENAMETOOLONG  of a name or a path
+ *   EAGAIN   too few nodes are up         EROFS         the root or a top-level directory */
+#ifndef MODEL_OBJECT_H
+#define MODEL_OBJECT_H
+
+#include "codec/field.h"
+
+#define KEY_OBJECT  "obj/entry"   /* /<login>/<directory id>/<name>: struct object */
+#define KEY_BLOB    "obj/blob"    /* /<blob id>: struct blob */
+#define KEY_GROUP   "obj/group"   /* /<group id>: struct blob_group */
+#define KEY_MEMBER  "obj/in"      /* /<group id>/<blob id>: empty */
+#define KEY_GARBAGE "obj/garbage" /* /<holder>/<blob id>: struct blob_garbage */
+#define KEY_EXPIRY  "obj/expiry"  /* /<ns, 20 digits>/<id>: an upload's login; empty for a blob */
+#define KEY_STORED  "obj/usage"   /* /<login>: struct object_usage */
+#define KEY_DISK    "obj/disk"    /* /<node id>: struct blob_disk */
+#define KEY_STORAGE "obj/store"   /* struct storage */
+
+#define OBJECT_NAME_MAX       255
+#define OBJECT_PATH_MAX       1024
+#define OBJECT_HEADERS_MAX    4096 /* bytes of type, headers and role tags */
+#define OBJECT_INLINE_MAX     1024 /* up to this size the bytes are in the entry */
+#define OBJECT_SIZE_MAX       (INT64_C(5) << 40)
+#define OBJECT_COPIES_DEFAULT 2
+#define OBJECT_COPIES_MAX     9
+#define OBJECTS_PER_ACCOUNT   2000000 /* unless it has a limit of its own */
+#define UPLOAD_PARTS_MAX      10000
+#define UPLOAD_PART_MIN       (5 << 20) /* of all but the last */
+#define BLOB_ID_DIGITS        24
+#define BLOB_BATCH_MAX        500 /* blobs in one command */
+
+/* What a client says about an object or a directory. */
+struct object_meta {
+	struct str type;
+	struct pairs headers; /* names in lower case: "m-color", "cache-control" */
+	struct strs roles;    /* role tags */
+};
+
+/* Of the directory /LOGIN/uploads/<first digit>/<id>, whose entries are the parts. The directory's
+ * own meta, copies and md5 are those of the object to be. */
+struct object_upload {
+	struct str target;
+	struct str result; /* empty while it is open; "committed", "aborted" */
+	int64_t size;      /* as announced; -1: any */
+	struct field_time expires;
+};
+
+struct object {
+	struct str name; /* from the key */
+	struct str id;   /* of a directory; of an object it is the etag */
+	bool directory;
+	int64_t size;   /* bytes, or a directory's entries */
+	struct str md5; /* 16 bytes */
+	struct field_time mtime;
+	int64_t copies; /* as requested */
+	struct object_meta meta;
+	struct str blob, data; /* a blob's id, or else the bytes */
+	struct object_upload upload;
+	struct str unknown;
+};
+
+/* A suspect has a file that is damaged, missing or still being written. It does not count as a
+ * copy, but its good blocks are read when no holder has them. Both lists are sorted. */
+struct blob_copies {
+	int64_t wanted;
+	struct strs holders, suspects; /* node ids */
+};
+
+struct blob_part {
+	struct str id;
+	int64_t size;
+};
+
+struct blob_parts {
+	struct blob_part *v;
+	size_t n;
+};
+
+/* Has either copies, or parts, which are blobs with copies. */
+struct blob {
+	int64_t size, links;
+	int64_t charged; /* bytes, against the quota and on the bill */
+	struct blob_copies copies;
+	struct blob_parts parts;
+	struct str unknown;
+};
+
+/* All blobs with equal `copies`. Status and repair look at groups, never at every blob. */
+struct blob_group {
+	struct str id;
+	struct blob_copies copies;
+	int64_t blobs, bytes;
+	struct str unknown;
+};
+
+/* The permission to delete a file. While it exists, that copy cannot be recorded. */
+struct blob_garbage {
+	struct field_time since;
+	int64_t fence; /* the revision at which it was found to be an orphan; else 0 */
+};
+
+struct object_usage {
+	int64_t objects, bytes;
+	struct str account_id;
+	int64_t since_s;     /* when it was last brought up to date */
+	int64_t kib_seconds; /* on that day, until then */
+	struct str unknown;
+};
+
+struct blob_disk {
+	int64_t free;  /* bytes above the reserve */
+	int64_t shard; /* the next one to scrub */
+	struct field_time scrubbed;
+	int64_t scrubs; /* storage.scrubs, when the last requested scrub began */
+};
+
+struct storage {
+	int64_t objects, ceiling;
+	int64_t grace_s;        /* until a deleted blob's files go */
+	int64_t repair_after_s; /* until a lost node's copies are replaced */
+	int64_t repair_rate;    /* bytes per second and node */
+	int64_t fence;          /* a blob sealed before this revision may have been collected */
+	int64_t scrubs;         /* how often a scrub was requested */
+	struct str unknown;
+};
+#define STORAGE_DEFAULTS                          \
+	((struct storage){ .ceiling = 10000000,   \
+	                   .grace_s = 60,         \
+	                   .repair_after_s = 600, \
+	                   .repair_rate = 100 << 20 })
+
+/* Counts of blobs: objects, and parts of multipart objects. */
+struct storage_health {
+	int64_t objects, bytes; /* names; bytes of all copies */
+	int64_t degraded;       /* readable, but short of copies */
+	int64_t unavailable;    /* every good copy is on a node that is down */
+	int64_t lost;           /* no node has a good copy */
+};
+
+/* --- commands --- */
+
+struct object_conditions {
+	struct str match, none_match; /* "*", or etags as in If-Match */
+	struct field_time unmodified_since;
+};
+
+/* CMD_OBJECT_PUT, _LINK, _UPDATE and _REMOVE, CMD_UPLOAD_BEGIN and _END, CMD_BLOB_ADOPT. */
+struct object_change {
+	struct str path;
+	struct object object;
+	struct object_conditions conditions;
+	bool parents;             /* make missing ones; with _REMOVE, remove those left empty */
+	bool set_meta, set_roles; /* _LINK, _UPDATE, _PUT of a directory that exists */
+	struct str source;        /* _LINK */
+	struct strs holders;      /* _PUT: they have synced object.blob */
+	int64_t sealed;           /* _PUT: a revision from before its files got their names */
+	struct strs parts;        /* _END: etags */
+	bool abort;               /* _END */
+};
+
+enum blob_verb {
+	BLOB_CLAIM = 1, /* becomes a suspect, before a copy is written or adopted */
+	BLOB_CONFIRM,   /* a suspect becomes a holder */
+	BLOB_SUSPECT,   /* a holder becomes a suspect */
+	BLOB_DROP,      /* a surplus copy becomes garbage */
+	BLOB_DISCARD,   /* a file that no record names becomes garbage */
+	BLOB_COLLECTED, /* garbage was deleted */
+};
+
+struct blob_change {
+	int64_t verb;
+	struct str holder;
+	struct strs ids;
+};
+
+extern const struct field object_fields[], blob_fields[], blob_copies_fields[], blob_group_fields[],
+	blob_garbage_fields[], object_usage_fields[], blob_disk_fields[], storage_fields[],
+	storage_health_fields[], object_change_fields[], blob_change_fields[];
+
+#endif

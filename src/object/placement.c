@@ -1,0 +1,147 @@
+/* See placement.h. */
+#include "object/placement.h"
+
+struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n)
+{
+	const struct str *rack = pairs_get(&n->labels, STR("rack"));
+	bool lost = str_is(n->state, "lost");
+
+	if (lost && !n->server)
+		return NULL;
+	all->v = arena_more(a, all->v, all->n, sizeof(*all->v));
+	all->v[all->n] = (struct holder){
+		.id = n->id,
+		.name = n->name,
+		.rack = rack ? *rack : STR_NONE,
+		.free = n->disk,
+		.up = !lost,
+		.draining = str_is(n->availability, "drain"),
+	};
+	return &all->v[all->n++];
+}
+
+const struct holder *holders_find(const struct holders *all, struct str id)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (str_eq(all->v[i].id, id))
+			return &all->v[i];
+	return NULL;
+}
+
+int64_t placement_possible(const struct holders *all, int64_t wanted)
+{
+	int64_t active = 0;
+
+	for (size_t i = 0; i < all->n && active < wanted; i++)
+		active += !all->v[i].draining;
+	return active ?: 1;
+}
+
+static bool is_usable(const struct holder *h)
+{
+	return h && h->up && !h->draining;
+}
+
+static bool shares_rack(const struct holders *all, const struct strs *ids, const struct holder *h)
+{
+	for (size_t i = 0; h->rack.n && i < ids->n; i++) {
+		const struct holder *other = holders_find(all, ids->v[i]);
+
+		if (other != h && is_usable(other) && str_eq(other->rack, h->rack))
+			return true;
+	}
+	return false;
+}
+
+const struct holder *placement_pick(const struct holders *all, const struct strs *have,
+                                    const struct strs *skip, struct str preferred, uint64_t random)
+{
+	const struct holder *best = NULL;
+	uint64_t total = 0;
+	int best_rank = 0;
+
+	for (size_t i = 0; i < all->n; i++) {
+		const struct holder *h = &all->v[i];
+		uint64_t weight = ((uint64_t)h->free >> 24) + 1;
+		int rank =
+			4 * !h->failing + 2 * !shares_rack(all, have, h) + str_eq(h->id, preferred);
+
+		if (!is_usable(h) || rank < best_rank || strs_has(have, h->id) ||
+		    strs_has(skip, h->id))
+			continue;
+		total = rank > best_rank ? weight : total + weight;
+		best_rank = rank;
+		/* Weighted reservoir sampling, with Knuth's MMIX generator. */
+		random = random * 6364136223846793005u + 1442695040888963407u;
+		if ((random >> 16) % total < weight)
+			best = h;
+	}
+	return best;
+}
+
+bool placement_may_drop(const struct holders *all, const struct blob_copies *c, struct str id)
+{
+	int64_t others = 0;
+
+	for (size_t i = 0; i < c->holders.n; i++)
+		others += !str_eq(c->holders.v[i], id) &&
+		          is_usable(holders_find(all, c->holders.v[i]));
+	return others >=
+	       (strs_has(&c->holders, id) ? c->wanted : placement_possible(all, c->wanted));
+}
+
+/* A copy on a node that is down or drained stays: it costs nothing, and may yet be needed. */
+static struct str surplus_of(const struct holders *all, const struct blob_copies *c)
+{
+	struct str worst = STR_NONE;
+	int64_t least = INT64_MAX;
+
+	for (size_t i = 0; i < c->holders.n; i++) {
+		const struct holder *h = holders_find(all, c->holders.v[i]);
+		int64_t merit;
+
+		if (!is_usable(h))
+			continue;
+		merit = shares_rack(all, &c->holders, h) ? -1 : h->free;
+		if (merit <= least) {
+			least = merit;
+			worst = h->id;
+		}
+	}
+	if (c->suspects.n)
+		worst = c->suspects.v[0];
+	return worst.n && placement_may_drop(all, c, worst) ? worst : STR_NONE;
+}
+
+static struct str first_up(const struct holders *all, const struct strs *ids)
+{
+	for (size_t i = 0; i < ids->n; i++) {
+		const struct holder *h = holders_find(all, ids->v[i]);
+
+		if (h && h->up)
+			return h->id;
+	}
+	return STR_NONE;
+}
+
+struct verdict placement_judge(const struct holders *all, const struct blob_copies *c)
+{
+	int64_t possible = placement_possible(all, c->wanted), known = 0, staying = 0;
+	struct verdict v = { .surplus = surplus_of(all, c) };
+
+	for (size_t i = 0; i < c->holders.n; i++) {
+		const struct holder *h = holders_find(all, c->holders.v[i]);
+
+		known += h != NULL;
+		v.readable += h && h->up;
+		staying += h && !h->draining && !h->overdue;
+	}
+	if (v.readable)
+		v.health = v.readable < possible ? BLOB_DEGRADED : BLOB_HEALTHY;
+	else
+		v.health = known ? BLOB_UNAVAILABLE : BLOB_LOST;
+	v.needs_copy =
+		staying < possible && placement_pick(all, &c->holders, &c->holders, STR_NONE, 0);
+	v.repairer = first_up(all, v.readable ? &c->holders : &c->suspects);
+	return v;
+}

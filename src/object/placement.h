@@ -1,0 +1,47 @@
+/* Where copies go, and what a blob's copies need. Pure. */
+#ifndef OBJECT_PLACEMENT_H
+#define OBJECT_PLACEMENT_H
+
+#include "model/image.h"
+#include "model/object.h"
+
+struct holder {
+	struct str id, name, rack;
+	int64_t free; /* bytes */
+	bool up, draining;
+	bool overdue; /* down for so long that its copies are replaced */
+	bool failing; /* did not respond a moment ago */
+};
+
+struct holders {
+	struct holder *v;
+	size_t n;
+};
+
+/* Adds the node, unless it is only known from a backup. Returns NULL then. */
+struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n);
+const struct holder *holders_find(const struct holders *all, struct str id);
+
+/* `wanted`, or as many as there are nodes that take copies, whether they are up or not. */
+int64_t placement_possible(const struct holders *all, int64_t wanted);
+
+/* The holder for one more copy beside `have`, or NULL. In order of importance: not one of `skip`,
+ * not failing, in another rack, `preferred`, at random by free space. */
+const struct holder *placement_pick(const struct holders *all, const struct strs *have,
+                                    const struct strs *skip, struct str preferred, uint64_t random);
+
+enum blob_health { BLOB_HEALTHY, BLOB_DEGRADED, BLOB_UNAVAILABLE, BLOB_LOST };
+
+struct verdict {
+	enum blob_health health;
+	int64_t readable; /* good copies on nodes that are up */
+	bool needs_copy;
+	struct str surplus;  /* a holder or suspect to drop; may be empty */
+	struct str repairer; /* the node that acts on this; may be empty */
+};
+struct verdict placement_judge(const struct holders *all, const struct blob_copies *c);
+
+/* Do enough good copies remain on nodes that are up and stay? */
+bool placement_may_drop(const struct holders *all, const struct blob_copies *c, struct str id);
+
+#endif

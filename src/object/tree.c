@@ -1,0 +1,175 @@
+/* See tree.h. */
+#include "object/tree.h"
+
+#include "model/account.h"
+#include "model/keys.h"
+
+#include <errno.h>
+
+struct str object_key(struct arena *a, struct str login, struct str directory, struct str name)
+{
+	return key_make(a, KEY_OBJECT, login, directory, name.n ? name : STR(""));
+}
+
+struct str blob_key(struct arena *a, struct str id)
+{
+	return key_make(a, KEY_BLOB, id, STR_NONE, STR_NONE);
+}
+
+struct str garbage_key(struct arena *a, struct str holder, struct str id)
+{
+	return key_make(a, KEY_GARBAGE, holder, id, STR_NONE);
+}
+
+static int account_get(struct object_tree t, struct str login, struct account *out, struct err *e)
+{
+	struct str key = key_make(t.a, "a", login, STR_NONE, STR_NONE);
+	int found = t.get(t.txn, t.a, key, account_fields, out, e);
+
+	if (!found)
+		return err_set(e, ENOENT, "/%.*s does not exist", STR_ARG(login));
+	return found < 0 ? -1 : 0;
+}
+
+static bool is_top(struct str name)
+{
+	for (size_t i = 0; i < OBJECT_TOPS; i++)
+		if (str_is(name, object_tops[i]))
+			return true;
+	return false;
+}
+
+int object_walk(struct object_tree t, struct str path, struct object_walk *w, struct err *e)
+{
+	struct account owner = { 0 };
+
+	if (object_path_parse(t.a, path, &w->path, e) || account_get(t, w->path.login, &owner, e))
+		return -1;
+	w->chain = arena_new_n(t.a, struct object, w->path.names.n + 1);
+	w->chain[0] = (struct object){
+		.name = w->path.login,
+		.id = STR(DIRECTORY_ROOT),
+		.directory = true,
+		.size = OBJECT_TOPS,
+		.mtime = owner.created,
+	};
+	for (w->depth = 0; w->depth < w->path.names.n && w->chain[w->depth].directory; w->depth++) {
+		struct object *next = &w->chain[w->depth + 1];
+		struct str name = w->path.names.v[w->depth];
+		struct str key = object_key(t.a, w->path.login, w->chain[w->depth].id, name);
+		int found = t.get(t.txn, t.a, key, object_fields, next, e);
+
+		if (!found && !w->depth && is_top(name)) /* it has no record until it is used */
+			*next = (struct object){
+				.id = name,
+				.directory = true,
+				.mtime = owner.created,
+			};
+		else if (found <= 0)
+			return found;
+		next->name = name;
+	}
+	return 0;
+}
+
+struct object *object_walk_end(const struct object_walk *w)
+{
+	return w->depth == w->path.names.n ? &w->chain[w->depth] : NULL;
+}
+
+struct object *object_find(struct object_tree t, struct str path, struct object_walk *w,
+                           struct err *e)
+{
+	if (object_walk(t, path, w, e))
+		return NULL;
+	return object_walk_end(w) ?: err_set_null(e, ENOENT, "%.*s was not found", STR_ARG(path));
+}
+
+struct object *object_walk_upload(struct object_tree t, const struct object_walk *w, struct err *e)
+{
+	struct object ended = { 0 };
+	struct str id, key;
+
+	if (!object_path_in(&w->path, "uploads") || w->path.names.n < 3)
+		return err_set_null(e, ENOENT, "%.*s is not an upload", STR_ARG(w->path.text));
+	if (w->depth >= 3)
+		return &w->chain[3];
+	id = w->path.names.v[2];
+	key = object_key(t.a, w->path.login, STR(DIRECTORY_ENDED), id);
+	if (t.get(t.txn, t.a, key, object_fields, &ended, e) == 1)
+		return err_set_null(e, EBUSY, "upload %.*s was already %.*s", STR_ARG(id),
+		                    STR_ARG(ended.upload.result));
+	return err_set_null(e, ENOENT, "upload %.*s was not found", STR_ARG(id));
+}
+
+static int part_check(struct object_tree t, const struct object_walk *w, const struct object *part,
+                      struct err *e)
+{
+	struct str name = w->path.names.v[w->path.names.n - 1];
+	uint64_t number;
+
+	if (w->path.names.n != 4 || part->directory || !str_to_u64(name, &number) ||
+	    number > UPLOAD_PARTS_MAX || (name.n > 1 && name.p[0] == '0'))
+		return err_set(e, EINVAL, "uploads holds only parts, numbered from 0 to %d",
+		               UPLOAD_PARTS_MAX);
+	return object_walk_upload(t, w, e) ? 0 : -1;
+}
+
+int object_put_check(struct object_tree t, const struct object_walk *w,
+                     const struct object_change *c, struct err *e)
+{
+	const struct object *old = object_walk_end(w);
+	size_t names = w->path.names.n;
+
+	if (!w->depth)
+		return err_set(e, EROFS, "%.*s cannot be written; use /%.*s/stor",
+		               STR_ARG(w->path.text), STR_ARG(w->path.login));
+	if (object_meta_check(&c->object.meta, e) ||
+	    (names > 1 && object_path_in(&w->path, "uploads") && part_check(t, w, &c->object, e)))
+		return -1;
+	if (!c->object.directory && (c->object.copies < 1 || c->object.copies > OBJECT_COPIES_MAX))
+		return err_set(e, EINVAL, "an object has 1 to %d copies", OBJECT_COPIES_MAX);
+	if (!old && !w->chain[w->depth].directory)
+		return err_set(e, ENOTDIR, "%.*s is not a directory",
+		               STR_ARG(object_path_head(&w->path, w->depth)));
+	if (w->depth + 1 < names && !c->parents)
+		return err_set(e, ESRCH, "directory %.*s does not exist",
+		               STR_ARG(object_path_head(&w->path, names - 1)));
+	if (old && old->directory != c->object.directory)
+		return err_set(e, old->directory ? EISDIR : EEXIST, "%.*s is %s",
+		               STR_ARG(w->path.text), old->directory ? "a directory" : "an object");
+	return object_conditions_check(&c->conditions, old, e);
+}
+
+int object_quota_check(struct object_tree t, struct str login, int64_t objects, int64_t bytes,
+                       struct err *e)
+{
+	struct str key = key_make(t.a, KEY_STORED, login, STR_NONE, STR_NONE);
+	struct storage all = STORAGE_DEFAULTS;
+	struct object_usage used = { 0 };
+	struct account owner = { 0 };
+	int64_t most;
+
+	if (account_get(t, login, &owner, e) ||
+	    t.get(t.txn, t.a, key, object_usage_fields, &used, e) < 0 ||
+	    t.get(t.txn, t.a, STR(KEY_STORAGE), storage_fields, &all, e) < 0)
+		return -1;
+	most = owner.limits.objects ?: OBJECTS_PER_ACCOUNT;
+	if (bytes > 0 && owner.limits.storage && bytes > owner.limits.storage - used.bytes)
+		return err_set(e, EDQUOT,
+		               "account %.*s would exceed its storage limit (%lld of %lld bytes "
+		               "are used, counting every copy); remove objects or ask an operator",
+		               STR_ARG(login), (long long)used.bytes,
+		               (long long)owner.limits.storage);
+	if (objects > 0 && used.objects + objects > most)
+		return err_set(e, EDQUOT,
+		               "account %.*s would exceed its limit of %lld objects and "
+		               "directories; remove some or ask an operator",
+		               STR_ARG(login), (long long)most);
+	if (objects > 0 && all.objects + objects > all.ceiling)
+		return err_set(e, EDQUOT,
+		               "the data center has reached its ceiling of %lld objects and "
+		               "directories; remove some or ask an operator",
+		               (long long)all.ceiling);
+	return 0;
+}

@@ -1,0 +1,70 @@
+/* The commands of the object store (model/object.h). */
+#ifndef STORE_CMD_OBJECT_H
+#define STORE_CMD_OBJECT_H
+
+#include "object/tree.h"
+#include "store/cmd.h"
+
+/* One change of an account's tree, and what it adds to the account's usage. */
+struct edit {
+	struct command_env *c;
+	struct object_tree tree;
+	struct str login;
+	int64_t objects, bytes;
+};
+
+/* --- names (cmd_object.c) --- */
+
+COMMAND(cmd_object_put);
+COMMAND(cmd_object_link);
+COMMAND(cmd_object_update);
+COMMAND(cmd_object_remove);
+COMMAND(cmd_blob_adopt);
+
+/* CMD_OBJECT_PUT within another command. Completes q->object. */
+int object_apply_put(struct command_env *c, struct object_change *q, struct err *e);
+/* Removes some of the account's objects. 1: there are more. */
+int objects_forget_account(struct command_env *c, struct str login, struct err *e);
+
+struct edit edit_of(struct command_env *c, struct str login);
+/* Walks a path of the caller; an operator may name any account. */
+int edit_begin(struct edit *x, struct command_env *c, struct str path, struct object_walk *w,
+               struct err *e);
+/* Checks the quota and records the usage. */
+int edit_finish(struct edit *x, struct err *e);
+/* Writes the entry at the end of the walk, with missing parents, and releases what it replaces. */
+int edit_write(struct edit *x, struct object_walk *w, struct object *obj, struct err *e);
+/* Removes the last entry of the walk, and its empty ancestors deeper than `keep`. */
+int edit_remove(struct edit *x, struct object_walk *w, size_t keep, struct err *e);
+/* Deletes an entry, if it exists, without regard to its parent. */
+int edit_delete(struct edit *x, struct str key, struct err *e);
+int64_t object_weight(const struct object *obj); /* how many objects it counts for */
+
+/* --- multipart uploads (cmd_upload.c) --- */
+
+COMMAND(cmd_upload_begin);
+COMMAND(cmd_upload_end);
+COMMAND(cmd_storage_expire);
+
+struct str expiry_key(struct arena *a, int64_t ns, struct str id);
+
+/* --- blobs (cmd_blob.c) --- */
+
+COMMAND(cmd_blob_change);
+COMMAND(cmd_blob_disk);
+COMMAND(cmd_storage_set);
+
+int storage_load(struct command_env *c, struct storage *out, struct err *e);
+int storage_save(struct command_env *c, const struct storage *s, struct err *e);
+int blob_load(struct command_env *c, struct str id, struct blob *out, struct err *e);
+int blob_save(struct command_env *c, struct str id, const struct blob *b, struct err *e);
+int blob_create(struct edit *x, const struct object_change *q, struct err *e);
+int blob_release(struct edit *x, struct str id, struct err *e); /* one link */
+/* Deletes some parts of a blob that has no links. 1: there are more. */
+int blob_expire(struct command_env *c, struct str id, struct err *e);
+
+/* EBUSY if the node has the only good copy of a blob. */
+int blobs_check_removal(struct command_env *c, const struct node *n, struct err *e);
+int blobs_forget_node(struct command_env *c, struct str node, struct err *e); /* 1: there is more */
+
+#endif
