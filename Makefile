@@ -26,7 +26,7 @@ say    = @printf '  %-5s %s\n' $(1) $(2)
 
 # --- what there is ----------------------------------------------------------------------------------
 
-SRC   := triton.c $(sort $(shell find src -name '*.c' ! -name reaper_main.c))
+SRC   := triton.c $(sort $(shell find src -name '*.c' ! -name reaper_main.c ! -path 'src/guest/*'))
 UNIT  := $(sort $(shell find test/unit -name '*.c'))
 POWER := $(sort $(wildcard test/power/*.c))
 FUZZ  := $(sort $(basename $(notdir $(wildcard test/fuzz/*.c))))
@@ -88,6 +88,14 @@ build/docker-init: src/runtime/reaper_main.c
 	$Q$(CC) -Os $(WARN) -static -s -Wl,--gc-sections -o $@ $<
 
 build/obj/src/runtime/reaper.o $A/obj/src/runtime/reaper.o: build/docker-init
+
+# The same for system containers, with the mdata commands.
+build/triton-init: $(wildcard src/guest/*)
+	@mkdir -p $(@D)
+	$(call say,link,$@)
+	$Q$(CC) -Os $(WARN) -D_GNU_SOURCE -Isrc -static -s -Wl,--gc-sections -o $@ $(filter %.c,$^)
+
+build/obj/src/runtime/guest.o $A/obj/src/runtime/guest.o: build/triton-init
 
 # Another build of the same sources, for the tests of upgrades.
 build/next/triton: $(OBJ) build/obj/.version | $(VENDOR)

@@ -3,6 +3,7 @@
 
 #include "api/container_files.h"
 #include "api/create.h"
+#include "model/instance.h"
 
 #include <errno.h>
 
@@ -11,6 +12,8 @@ void commit_config(struct arena *a, const struct container *c, struct container_
 	struct container_config given = c->config;
 
 	given.labels = labels_without_package(a, &c->config.labels);
+	given.labels = pairs_except(
+		a, &given.labels, &(struct pairs){ &(struct pair){ .key = STR(LABEL_SYSTEM) }, 1 });
 	config_merge(a, config, &given);
 	config->hostname = config->domainname = STR_NONE; /* the container's own */
 	config->attach_stdin = config->attach_stdout = config->attach_stderr = config->open_stdin =

@@ -18,7 +18,8 @@ struct audit_entry audit_entry_of(struct req *r, const char *action)
 	int64_t client_ns;
 
 	/* For these, node-triton waits for an entry that is later than our answer, by its clock. */
-	if (str_is(entry.action, "reboot") || str_ends(entry.action, STR("_metadata"))) {
+	if (str_is(entry.action, "reboot") || str_is(entry.action, "delete_snapshot") ||
+	    str_ends(entry.action, STR("_metadata"))) {
 		if (clock_parse_http_date(req_header(r, "Date"), &client_ns) &&
 		    client_ns > entry.time.ns &&
 		    (client_ns - entry.time.ns) / 1000000000 <= HTTPSIG_SKEW_S)

@@ -1,16 +1,16 @@
-/* An account's Docker images as CloudAPI's: NAME@VERSION is repository and tag. */
+/* Docker images as CloudAPI's: NAME@VERSION is repository and tag. Finding and showing them. */
 #include "cloud/machine.h"
 
+#include "api/catalog.h"
 #include "base/map.h"
 #include "codec/sha256.h"
-#include "image/reference.h"
 
 #include <errno.h>
-#include <stdlib.h>
 
 struct manifest_view {
-	struct str id, name, version, os, type, state, owner, description, origin;
-	struct raw requirements;
+	struct str id, name, version, os, type, state, owner, description, homepage, eula, origin;
+	struct raw requirements, tags;
+	struct strs acl;
 	struct field_time published_at;
 	bool public;
 };
@@ -23,6 +23,10 @@ static const struct field manifest_view_fields[] = {
 	FIELD(0, manifest_view, requirements, "requirements", 0),
 	FIELD(0, manifest_view, type, "type", 0),
 	FIELD(0, manifest_view, description, "description", FIELD_OMIT_EMPTY),
+	FIELD(0, manifest_view, homepage, "homepage", FIELD_OMIT_EMPTY),
+	FIELD(0, manifest_view, eula, "eula", FIELD_OMIT_EMPTY),
+	FIELD(0, manifest_view, tags, "tags", 0),
+	FIELD(0, manifest_view, acl, "acl", FIELD_OMIT_EMPTY),
 	FIELD(0, manifest_view, published_at, "published_at", 0),
 	FIELD(0, manifest_view, owner, "owner", 0),
 	FIELD(0, manifest_view, public, "public", 0),
@@ -31,178 +35,156 @@ static const struct field manifest_view_fields[] = {
 	FIELD_END,
 };
 
-static bool is_tag(struct str ref)
+/* Before version 9 the values are strings. */
+static struct str tags_encode(struct req *r, const struct pairs *tags)
 {
-	return str_find(ref, '@') < 0;
+	struct arena *a = &r->arena;
+	struct pairs strings = { 0 };
+
+	if (cloud_version(r) >= 9)
+		return scalars_encode(a, tags);
+	for (size_t i = 0; i < tags->n; i++)
+		pairs_add(a, &strings, tags->v[i].key,
+		          scalar_quote(a, scalar_text(a, tags->v[i].val)));
+	return scalars_encode(a, &strings);
 }
 
-/* `ref` is "repository:tag", or the id of an image that has no tag. */
-static struct manifest_view view_of(struct req *r, const struct image *image, struct str ref)
+static int view_of(struct req *r, struct view_txn *t, const struct listing *l,
+                   struct manifest_view *v, struct err *e)
 {
-	size_t colon = (size_t)str_rfind(ref, ':');
+	auto_arena scratch = ARENA_INIT;
+	struct arena *a = &r->arena;
+	struct account owner = { 0 };
+	struct image image = { 0 };
 
-	return (struct manifest_view){
-		.id = uuid_of_id(&r->arena, digest_hex(image->id)),
-		.name = str_head(ref, colon),
-		.version = str_drop(ref, colon + 1),
+	if (view_get(t, &scratch, key_make(&scratch, "i", l->account, l->image_id, STR_NONE),
+	             image_fields, &image, e) < 0 ||
+	    view_get(t, &scratch, key_make(&scratch, "a", l->account, STR_NONE, STR_NONE),
+	             account_fields, &owner, e) < 0)
+		return -1;
+	*v = (struct manifest_view){
+		.id = uuid_of_id(a, digest_hex(l->image_id)),
+		.name = catalog_name(l->ref),
+		.version = catalog_version(l->ref),
 		.os = STR("linux"),
 		.type = str_of(cloud_version(r) == 7 ? "smartmachine" : "lx-dataset"),
 		.state = STR("active"),
-		.owner = cloud_caller(r)->id,
-		.description = arena_str(&r->arena, str_head(image->comment, 512)),
-		.origin = uuid_of_id(&r->arena, digest_hex(image->parent)),
+		.owner = arena_str(a, owner.id),
+		.description =
+			l->revision ? l->description : arena_str(a, str_head(image.comment, 512)),
+		.homepage = l->homepage,
+		.eula = l->eula,
+		.tags.json = tags_encode(r, &l->tags),
+		.public = l->public,
+		.origin = uuid_of_id(a, digest_hex(image.parent)),
 		.requirements.json = STR("{}"),
-		.published_at = image->created.ns ? image->created : image->put,
+		.published_at = image.created.ns ? image.created : image.put,
 	};
-}
-
-static int by_age(const void *left, const void *right)
-{
-	const struct image_tag *x = left, *y = right;
-
-	if (x->when.ns != y->when.ns)
-		return x->when.ns < y->when.ns ? -1 : 1;
-	return str_cmp(x->ref, y->ref);
-}
-
-/* Oldest first, so that another tag does not rename an image. */
-static int tags_read(struct req *r, struct view_txn *t, struct image_tags *tags, struct err *e)
-{
-	if (view_list(t, &r->arena, key_prefix(&r->arena, "t", who(r)->login, STR_NONE),
-	              image_tag_fields, sizeof *tags->v, tags, e))
-		return -1;
-	if (tags->n)
-		qsort(tags->v, tags->n, sizeof *tags->v, by_age);
+	if (str_eq(l->account, who(r)->login))
+		v->acl = l->acl;
+	else if (!l->public)
+		strs_add(a, &v->acl, cloud_caller(r)->id); /* not who else has it */
 	return 0;
 }
 
-int cloud_image_find(struct req *r, struct str ref, struct image *out, struct str *name,
+int cloud_image_find(struct req *r, struct str ref, struct image *image, struct listing *listing,
                      struct err *e)
 {
 	auto_view t = { 0 };
-	struct str digits = uuid_digits(&r->arena, ref);
-	struct image_tags tags = { 0 };
+	struct arena *a = &r->arena;
+	struct str digits = uuid_digits(a, ref);
+	struct catalog all;
+	int missing;
 
-	*out = (struct image){ 0 };
+	*image = (struct image){ 0 };
 	if (digits.n)
-		ref = arena_printf(&r->arena, "sha256:%.*s", STR_ARG(digits));
-	if (api_view(r, &t, e) || image_find(r, &t, ref, out, e) || tags_read(r, &t, &tags, e))
+		ref = arena_printf(a, "sha256:%.*s", STR_ARG(digits));
+	if (api_view(r, &t, e) || catalog_read(a, &t, cloud_caller(r), &all, e))
 		return -1;
-	*name = out->id;
-	for (size_t i = tags.n; i-- > 0;)
-		if (is_tag(tags.v[i].ref) && str_eq(tags.v[i].image_id, out->id))
-			*name = tags.v[i].ref;
-	return 0;
+	missing = image_find(r, &t, ref, image, e);
+	if (missing && e->code != ENOENT)
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		*listing = all.v[i];
+		if (str_eq(listing->image_id, image->id))
+			return 0;
+		if (missing &&
+		    (digits.n ? str_starts(listing->image_id, ref) : str_eq(listing->ref, ref))) {
+			struct str key =
+				key_make(a, "i", listing->account, listing->image_id, STR_NONE);
+
+			return view_get(&t, a, key, image_fields, image, e) == 1 ? 0 : -1;
+		}
+	}
+	*listing = (struct listing){ .account = who(r)->login,
+		                     .image_id = image->id,
+		                     .ref = image->id };
+	return missing;
 }
 
 static bool matches(struct params *p, const struct manifest_view *v)
 {
-	return param_matches(p, "name", v->name) && param_matches(p, "version", v->version) &&
-	       param_matches(p, "os", v->os) && param_matches(p, "type", v->type) &&
-	       param_matches(p, "owner", v->owner) && param_matches(p, "public", STR("false")) &&
+	return param_matches(p, "os", v->os) && param_matches(p, "type", v->type) &&
+	       param_matches(p, "owner", v->owner) &&
+	       param_matches(p, "public", str_of(v->public ? "true" : "false")) &&
 	       (param_matches(p, "state", v->state) || param_matches(p, "state", STR("all")));
+}
+
+/* Clients choose the newest image of a name, so a stranger's could displace the intended one. */
+static bool is_displacing(struct req *r, struct map *trusted_names, const struct listing *l)
+{
+	if (!l->public && !str_eq(l->account, who(r)->login))
+		return map_get(trusted_names, l->ref);
+	map_put(trusted_names, l->ref, r);
+	return false;
 }
 
 int cloud_image_list(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
-	struct image_tags tags = { 0 };
-	struct map listed = { 0 };
+	struct map listed = { 0 }, names = { 0 };
 	struct manifest_view *v;
+	struct catalog all;
 	struct params p;
 	size_t n = 0;
-	int found = 0;
+	int rc = 0;
 
-	if (params_read(r, &p, e) || api_view(r, &t, e) || tags_read(r, &t, &tags, e))
+	if (params_read(r, &p, e) || api_view(r, &t, e) ||
+	    catalog_read(p.a, &t, cloud_caller(r), &all, e))
 		return -1;
-	v = arena_new_n(&r->arena, struct manifest_view, tags.n);
-	for (size_t i = 0; i < tags.n && found >= 0; i++) {
-		const struct image_tag *tag = &tags.v[i];
-		auto_arena a = ARENA_INIT;
-		struct image image = { .id = tag->image_id };
+	v = arena_new_n(p.a, struct manifest_view, all.n);
+	for (size_t i = 0; i < all.n && rc == 0; i++) {
+		const struct listing *l = &all.v[i];
 
-		v[n] = view_of(r, &image, tag->ref); /* enough for the filters */
-		if (!is_tag(tag->ref) || map_get(&listed, image.id) || !matches(&p, &v[n]))
+		if (is_displacing(r, &names, l) || map_get(&listed, l->image_id) ||
+		    !param_matches(&p, "name", catalog_name(l->ref)) ||
+		    !param_matches(&p, "version", catalog_version(l->ref)))
 			continue;
-		map_put(&listed, tag->image_id, v);
-		found = view_get(&t, &a, key_make(&a, "i", who(r)->login, image.id, STR_NONE),
-		                 image_fields, &image, e);
-		if (found > 0)
-			v[n++] = view_of(r, &image, tag->ref);
+		map_put(&listed, l->image_id, v);
+		rc = view_of(r, &t, l, &v[n], e);
+		n += matches(&p, &v[n]);
 	}
 	map_release(&listed);
+	map_release(&names);
 	view_end(&t);
-	return found < 0 ? -1 : cloud_reply_list(r, manifest_view_fields, v, n, sizeof *v, e);
+	return rc ? -1 : cloud_reply_list(r, manifest_view_fields, v, n, sizeof *v, e);
 }
 
-static int image_reply(struct req *r, int status, struct str ref, struct err *e)
+int cloud_image_reply(struct req *r, int status, struct str ref, struct err *e)
 {
+	auto_view t = { 0 };
 	struct manifest_view v;
+	struct listing listing;
 	struct image image;
-	struct str name;
 
-	if (cloud_image_find(r, ref, &image, &name, e))
+	if (cloud_image_find(r, ref, &image, &listing, e) || api_view(r, &t, e) ||
+	    view_of(r, &t, &listing, &v, e))
 		return -1;
-	v = view_of(r, &image, name);
+	view_end(&t);
 	return cloud_reply_status(r, status, manifest_view_fields, &v, e);
 }
 
 int cloud_image_get(struct req *r, struct err *e)
 {
-	return image_reply(r, 200, req_var(r, "id"), e);
-}
-
-static int new_reference(struct req *r, struct params *p, struct str *out, struct err *e)
-{
-	struct str name = param_required(p, "name"), version = param_required(p, "version");
-	struct str text = arena_printf(p->a, "%.*s:%.*s", STR_ARG(name), STR_ARG(version)), unused;
-	struct reference ref;
-	struct image existing;
-
-	if (params_check(p, e) || reference_parse(p->a, text, &ref, e))
-		return -1;
-	if (ref.digest.n || !str_eq(ref.tag, version))
-		return err_set(e, EINVAL, "name and version must be a Docker repository and tag");
-	*out = reference_familiar(p->a, &ref);
-	if (cloud_image_find(r, *out, &existing, &unused, e) == 0)
-		return err_set(e, EINVAL, "image %.*s exists; choose another version",
-		               STR_ARG(*out));
-	return e->code == ENOENT ? 0 : -1;
-}
-
-int cloud_image_create(struct req *r, struct err *e)
-{
-	struct pull_call call = { 0 };
-	struct container_config *config = &call.base.config;
-	struct str machine, id, unused;
-	struct machine m;
-	struct params p;
-
-	if (params_read(r, &p, e))
-		return -1;
-	params_unsupported(&p, "datacenter homepage eula acl tags");
-	machine = param_required(&p, "machine");
-	call.message = param_text(&p, "description");
-	if (new_reference(r, &p, &call.ref, e) || machine_find(r, machine, &m, e) ||
-	    cloud_image_find(r, m.c.image_id, &call.base, &unused, e))
-		return cloud_bad_reference(e);
-	/* The origin's labels stay: the instance's own include its tags and placement rules. */
-	m.c.config.labels = config->labels;
-	*config = (struct container_config){ 0 };
-	commit_config(p.a, &m.c, config);
-	return api_container_commit(r, &m.c, &call, true, &id, e) ? -1 : image_reply(r, 201, id, e);
-}
-
-int cloud_image_delete(struct req *r, struct err *e)
-{
-	struct image_removed removed = { 0 };
-	struct image_remove in = { 0 };
-	struct image image;
-
-	if (cloud_image_find(r, req_var(r, "id"), &image, &in.given, e))
-		return -1;
-	in.image_id = image.id;
-	if (images_remove(r, CMD_IMAGE_REMOVE, image_remove_fields, &in, &removed, e))
-		return -1;
-	return reply_empty(r, 204, e);
+	return cloud_image_reply(r, 200, req_var(r, "id"), e);
 }

@@ -89,6 +89,10 @@ const char *machine_state(const struct machine *m)
 		return "offline";
 	if (c->want == WANT_REMOVED)
 		return "stopping";
+	if (c->is_system && c->want == WANT_RUNNING && !m->i.booted)
+		return "provisioning";
+	if (c->is_system && c->status == STATUS_RESTARTING)
+		return "running"; /* a reboot */
 	if (container_is_running(c))
 		return c->want == WANT_RUNNING ? "running" : "stopping";
 	if (!c->started.ns && c->want == WANT_RUNNING)
@@ -97,7 +101,8 @@ const char *machine_state(const struct machine *m)
 		return "failed";
 	/* A client that waits for a new instance ends only at "running" or "failed". */
 	if (m->i.provisioned && c->start_gen == 1 && !c->stopped_by_user &&
-	    c->finished.ns - c->started.ns < EARLY_EXIT_NS)
+	    ((c->is_system && !m->i.booted) ||
+	     (c->exits == 1 && c->finished.ns - c->started.ns < EARLY_EXIT_NS)))
 		return "failed";
 	return "stopped";
 }
@@ -236,7 +241,7 @@ void machine_encode(struct buf *b, struct arena *a, const struct machine *m, boo
 		.created = c->created,
 		.updated = later(later(c->created, m->i.changed), later(c->started, c->finished)),
 		.dns_names = dns_names(a, m),
-		.docker = true,
+		.docker = !c->is_system,
 		.primary_ip = primary ? primary->ip : STR_NONE,
 		.firewall_enabled = m->firewall,
 		.deletion_protection = m->i.protected,

@@ -6,6 +6,7 @@
 #include "cloud/params.h"
 #include "codec/uuid.h"
 #include "model/instance.h"
+#include "model/listing.h"
 
 struct machine {
 	struct container c;
@@ -30,8 +31,8 @@ void machine_encode(struct buf *b, struct arena *a, const struct machine *m, boo
 int machine_reply(struct req *r, int status, const struct machine *m, struct err *e);
 struct str scalars_encode(struct arena *a, const struct pairs *map); /* a JSON object */
 
-/* ENOTSUP for metadata that asks for something to happen inside the instance. */
-int metadata_check(const struct pairs *metadata, struct err *e);
+/* EINVAL for reserved keys, and for those that this kind of instance would not act on. */
+int metadata_check(const struct pairs *metadata, bool is_system, struct err *e);
 
 struct audit_entry audit_entry_of(struct req *r, const char *action);
 /* Records an action that has ended with `rc`, and returns that. */
@@ -43,8 +44,9 @@ int cloud_bad_reference(struct err *e);
 
 /* By UUID or name. ENOENT. */
 int cloud_package_find(struct req *r, struct str ref, struct package *out, struct err *e);
-int cloud_image_find(struct req *r, struct str ref, struct image *out, struct str *name,
+int cloud_image_find(struct req *r, struct str ref, struct image *image, struct listing *listing,
                      struct err *e);
+int cloud_image_reply(struct req *r, int status, struct str ref, struct err *e);
 int cloud_network_find(struct req *r, struct str ref, struct network *out, struct err *e);
 /* A network's UUID or {ipv4_uuid, ipv4_ips}, in JSON. */
 struct endpoint_config;
@@ -56,7 +58,10 @@ endpoint_fn cloud_account_update, cloud_limits, cloud_config_get, cloud_config_s
 endpoint_fn cloud_machine_list, cloud_machine_get, cloud_machine_create, cloud_machine_action,
 	cloud_machine_delete, cloud_audit;
 endpoint_fn cloud_tags, cloud_metadata, cloud_changefeed;
-endpoint_fn cloud_image_list, cloud_image_get, cloud_image_create, cloud_image_delete;
+endpoint_fn cloud_image_list, cloud_image_get, cloud_image_create, cloud_image_action,
+	cloud_image_delete;
+endpoint_fn cloud_snapshot_list, cloud_snapshot_get, cloud_snapshot_create, cloud_snapshot_start,
+	cloud_snapshot_delete;
 endpoint_fn cloud_network_list, cloud_network_get, cloud_network_ips;
 endpoint_fn cloud_fwrule_list, cloud_fwrule_get, cloud_fwrule_put, cloud_fwrule_switch,
 	cloud_fwrule_delete, cloud_fwrule_machines;

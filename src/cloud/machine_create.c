@@ -4,6 +4,7 @@
 #include "api/create.h"
 #include "base/version.h"
 #include "model/firewall.h"
+#include "model/pool.h"
 #include "sched/rules.h"
 
 #include <errno.h>
@@ -53,11 +54,45 @@ static int locality_read(struct params *p, struct strs *env, struct err *e)
 	return params_check(&hints, e);
 }
 
+/* An instance that names its networks has an address of its own only if one of them is a pool.
+ * Takes that one out of `list`. */
+static int pool_read(struct req *r, struct strs *list, struct pairs *labels, struct err *e)
+{
+	auto_view t = { 0 };
+	struct pools pools = { 0 };
+	struct arena *a = &r->arena;
+
+	pairs_set(a, labels, STR(LABEL_POOL), str_of(list->n ? "none" : ""));
+	if (api_view(r, &t, e) ||
+	    view_list(&t, a, STR("I/"), pool_fields, sizeof *pools.v, &pools, e))
+		return -1;
+	for (size_t i = 0; i < list->n; i++) {
+		struct str id = scalar_text(a, list->v[i]);
+		struct params nic;
+
+		if (id.n && id.p[0] == '{' &&
+		    params_parse(a, STR_NONE, STR_NONE, id, &nic, e) == 0 &&
+		    !param_list(&nic, "ipv4_ips").n)
+			id = param_text(&nic, "ipv4_uuid");
+		for (size_t k = 0; k < pools.n; k++)
+			if (str_eq(id, pools.v[k].id)) {
+				pairs_set(a, labels, STR(LABEL_POOL), pools.v[k].name);
+				list->n--;
+				memmove(list->v + i, list->v + i + 1,
+				        (list->n - i) * sizeof *list->v);
+				return 0;
+			}
+	}
+	return 0;
+}
+
 static int networks_read(struct req *r, struct params *p, struct create_request *q, struct err *e)
 {
 	struct strs list = param_list(p, "networks");
 	struct endpoint_config *v = arena_new_n(p->a, struct endpoint_config, list.n);
 
+	if (pool_read(r, &list, &q->config.labels, e))
+		return -1;
 	for (size_t i = 0; i < list.n; i++) {
 		if (cloud_nic_parse(r, list.v[i], &v[i], e))
 			return -1;
@@ -74,24 +109,76 @@ static int networks_read(struct req *r, struct params *p, struct create_request 
 	return 0;
 }
 
-static int image_and_package_read(struct req *r, struct params *p, struct container_config *config,
-                                  struct err *e)
+static int package_read(struct req *r, struct params *p, struct pairs *labels, struct err *e)
 {
-	struct str image_ref = param_required(p, "image"), size = param_text(p, "package");
+	struct str ref = param_text(p, "package");
 	struct package package;
+
+	if (cloud_package_find(r, ref.n ? ref : STR(PACKAGE_DEFAULT), &package, e))
+		return cloud_bad_reference(e);
+	pairs_set(p->a, labels, STR(PACKAGE_LABEL), package.name);
+	return 0;
+}
+
+/* A listing keeps its name when the Docker tag moves on. */
+static struct str image_name(struct req *r, const struct listing *l)
+{
+	auto_view t = { 0 };
+	struct image tagged = { 0 };
+	struct err e;
+
+	if (api_view(r, &t, &e) || image_find(r, &t, l->ref, &tagged, &e))
+		return l->image_id;
+	return str_eq(tagged.id, l->image_id) ? l->ref : l->image_id;
+}
+
+/* Another account's image is copied, so that the instance does not depend on its owner. */
+static int image_take(struct req *r, struct params *p, struct container_config *config,
+                      struct err *e)
+{
+	struct str ref = param_required(p, "image");
+	bool allow_shared = param_bool(p, "allow_shared_images");
+	struct listing l;
 	struct image image;
 
-	if (params_check(p, e) || cloud_image_find(r, image_ref, &image, &config->image, e) ||
-	    cloud_package_find(r, size.n ? size : STR(PACKAGE_DEFAULT), &package, e))
+	if (params_check(p, e) || cloud_image_find(r, ref, &image, &l, e))
 		return cloud_bad_reference(e);
-	pairs_set(p->a, &config->labels, STR(PACKAGE_LABEL), package.name);
+	config->image = image_name(r, &l);
+	if (!image.config.cmd.n) /* every container has one, but an instance does not run it */
+		strs_add(p->a, &config->cmd, STR("/bin/sh"));
+	if (str_eq(l.account, who(r)->login))
+		return 0;
+	if (!l.public && !allow_shared)
+		return err_set(e, EINVAL,
+		               "image %.*s is shared by account %.*s; if you trust it, clone it or "
+		               "use --allow-shared-images",
+		               STR_ARG(l.ref), STR_ARG(l.account));
+	return cloud_command(r, CMD_IMAGE_CLONE, image_clone_fields,
+	                     &(struct image_clone){ .owner = l.account, .image_id = image.id }, e);
+}
+
+static int ssh_keys_add(struct req *r, struct pairs *metadata, struct err *e)
+{
+	auto_view t = { 0 };
+	struct arena *a = &r->arena;
+	struct account_keys keys = { 0 };
+	struct strs lines = { 0 };
+
+	if (pairs_get(metadata, STR("root_authorized_keys")))
+		return 0;
+	if (api_view(r, &t, e) || cloud_keys(r, &t, who(r)->login, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++)
+		strs_add(a, &lines, keys.v[i].line);
+	pairs_add(a, metadata, STR("root_authorized_keys"),
+	          scalar_quote(a, strs_join(a, &lines, '\n')));
 	return 0;
 }
 
 int cloud_machine_create(struct req *r, struct err *e)
 {
-	struct instance_create in = { .change.audit = audit_entry_of(r, "provision") };
-	/* Like `docker run -di`, so that an image whose command is a shell keeps running. */
+	struct instance_create in = { .is_system = true,
+		                      .change.audit = audit_entry_of(r, "provision") };
 	struct create_request q = { .config.open_stdin = true, .instance = &in };
 	struct container made = { 0 };
 	struct machine m;
@@ -110,9 +197,10 @@ int cloud_machine_create(struct req *r, struct err *e)
 	in.change.protected = param_bool(&p, "deletion_protection");
 	if (param_bool(&p, "firewall_enabled"))
 		pairs_set(p.a, &q.config.labels, STR(LABEL_FIREWALL), STR("on"));
-	if (image_and_package_read(r, &p, &q.config, e) || networks_read(r, &p, &q, e) ||
+	if (package_read(r, &p, &q.config.labels, e) || networks_read(r, &p, &q, e) ||
 	    affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
-	    metadata_check(&in.change.metadata.set, e) || params_check(&p, e))
+	    metadata_check(&in.change.metadata.set, true, e) ||
+	    ssh_keys_add(r, &in.change.metadata.set, e) || image_take(r, &p, &q.config, e))
 		return -1;
 	if (records_need(r, RECORDS_CLOUDAPI, "creating an instance", e) ||
 	    api_container_create(r, STR_NONE, STR_NONE, &q, &made, e) ||

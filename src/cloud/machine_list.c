@@ -21,6 +21,7 @@ struct query {
 	struct pairs tags; /* values are text */
 	int64_t memory, offset, limit;
 	bool tagged, tombstone, credentials;
+	int docker;      /* -1: either */
 	bool other_kind; /* it asks for virtual machines, for example */
 };
 
@@ -42,9 +43,9 @@ static int query_read(struct req *r, struct query *q, struct err *e)
 		.tombstone = param_text(&p, "tombstone").n &&
 		             !param_matches(&p, "tombstone", STR("false")),
 		.credentials = param_bool(&p, "credentials"),
+		.docker = param_json(&p, "docker").n ? param_bool(&p, "docker") : -1,
 	};
-	q->other_kind = (param_json(&p, "docker").n && !param_bool(&p, "docker")) ||
-	                !param_matches(&p, "type", STR("smartmachine")) ||
+	q->other_kind = !param_matches(&p, "type", STR("smartmachine")) ||
 	                !param_matches(&p, "brand", STR("lx"));
 	for (size_t i = 0; i < q->tags.n; i++)
 		q->tags.v[i].val = scalar_text(p.a, q->tags.v[i].val);
@@ -69,6 +70,7 @@ static bool matches(struct arena *a, const struct query *q, const struct machine
 	const struct container *c = &m->c;
 
 	return !q->other_kind && !pairs_get(&c->config.labels, STR(LABEL_BUILD)) &&
+	       (q->docker < 0 || q->docker == !c->is_system) &&
 	       (!q->name.n || str_find_str(c->name, q->name) >= 0) &&
 	       (!q->state.n || str_is(q->state, machine_state(m))) &&
 	       (!q->image.n || str_eq_nocase(q->image, uuid_of_id(a, digest_hex(c->image_id)))) &&

@@ -3,19 +3,22 @@
 
 #include <errno.h>
 
-int metadata_check(const struct pairs *metadata, struct err *e)
+int metadata_check(const struct pairs *metadata, bool is_system, struct err *e)
 {
-	static const char *const active[] = { "user-script", "root_authorized_keys",
-		                              "cloud-init:user-data" };
+	for (size_t i = 0; i < metadata->n; i++) {
+		struct str key = str_head(metadata->v[i].key, 64);
 
-	for (size_t i = 0; i < sizeof active / sizeof *active; i++)
-		if (pairs_get(metadata, str_of(active[i])))
-			return err_set(e, ENOTSUP,
-			               "metadata %s is not implemented: an instance only runs its "
-			               "image's command",
-			               active[i]);
-	if (pairs_get(metadata, STR("credentials")))
-		return err_set(e, EINVAL, "the metadata key credentials is reserved");
+		if (str_is(key, "credentials") || str_starts(key, STR("sdc:")))
+			return err_set(e, EINVAL, "the metadata key %.*s is reserved",
+			               STR_ARG(key));
+		if (str_is(key, "cloud-init:user-data"))
+			return err_set(e, EINVAL, "containers run no cloud-init; use user-script");
+		if (!is_system &&
+		    (str_is(key, "user-script") || str_is(key, "root_authorized_keys")))
+			return err_set(e, EINVAL,
+			               "metadata %.*s has no effect on a Docker container",
+			               STR_ARG(key));
+	}
 	return 0;
 }
 
@@ -42,7 +45,7 @@ static int edit_run(struct req *r, struct machine *m, bool tags, struct err *e)
 	struct map_edit *edit = tags ? &in.tags : &in.metadata;
 	const char *verb;
 
-	if (edit_read(r, edit, e) || metadata_check(&in.metadata.set, e))
+	if (edit_read(r, edit, e) || metadata_check(&in.metadata.set, m->c.is_system, e))
 		return -1;
 	if (in.tags.clear && !m->i.provisioned)
 		return err_set(e, EINVAL,

@@ -225,7 +225,7 @@ int container_prune(struct req *r, struct err *e)
 		struct err ignored;
 		int64_t bytes = 0;
 
-		if (container_is_running(c) || c->status == STATUS_RESTARTING || (before && c->created.ns >= before) ||
+		if (c->is_system || container_is_running(c) || c->status == STATUS_RESTARTING || (before && c->created.ns >= before) ||
 		    !filters_match_labels(&f, &c->config.labels))
 			continue;
 		api_count(r, c->node, OP_SIZE, by_id_fields, &(struct by_id){ c->id }, &bytes, &ignored);

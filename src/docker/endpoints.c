@@ -3,6 +3,7 @@
 #include "admin/admin.h"
 #include "admin/billing.h"
 #include "admin/firewall.h"
+#include "admin/images.h"
 #include "admin/system.h"
 #include "admin/pools.h"
 #include "api/access.h"
@@ -171,6 +172,9 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/packages",                   admin_packages,        ADMIN, "" },
 	{ POST,   "/triton/v1/packages",                   admin_package_add,     ADMIN, "" },
 	{ DELETE, "/triton/v1/packages/{name}",            admin_package_remove,  ADMIN, "" },
+	{ GET,    "/triton/v1/images",                     admin_images,          ADMIN, "" },
+	{ POST,   "/triton/v1/images",                     admin_image_publish,   ADMIN, "" },
+	{ DELETE, "/triton/v1/images",                     admin_image_unpublish, ADMIN, "name" },
 	{ GET,    "/triton/v1/usage",                      admin_usage,           ADMIN, "account from to" },
 	{ GET,    "/triton/v1/bill",                       admin_bill,            0, "account month from to", "getstatement" },
 	{ GET,    "/triton/v1/prices",                     admin_prices,          0, "", ANY_USER },

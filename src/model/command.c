@@ -14,6 +14,8 @@ const char *command_name(int cmd)
 		[CMD_CONTAINER_MOVE] = "container.move", [CMD_CONTAINER_EVENT] = "container.event",
 		[CMD_CONTAINER_PROBE] = "container.probe", [CMD_CONTAINER_UPDATED] = "container.updated",
 		[CMD_INSTANCE_CREATE] = "instance.create", [CMD_INSTANCE_EDIT] = "instance.edit", [CMD_INSTANCE_PROTECT] = "instance.protect",
+		[CMD_INSTANCE_BOOTED] = "instance.booted", [CMD_INSTANCE_SNAPSHOT] = "instance.snapshot",
+		[CMD_LISTING_PUT] = "listing.put", [CMD_LISTING_UNPUBLISH] = "listing.unpublish", [CMD_IMAGE_CLONE] = "image.clone",
 		[CMD_INSTANCE_AUDIT] = "instance.audit", [CMD_ACCOUNT_UPDATE] = "account.update",
 		[CMD_EXEC_CREATE] = "exec.create", [CMD_EXEC_REPORT] = "exec.report",
 		[CMD_NODE_REPORT] = "node.report", [CMD_NODE_REGISTER] = "node.register",
@@ -171,6 +173,7 @@ const struct field node_report_fields[] = {
 	FIELD(32, node_report, failed_endpoint, "failed_endpoint", 0),
 	FIELD(33, node_report, overdue,      "overdue",      0),
 	FIELD(34, node_report, unseen,       "unseen",       0),
+	FIELD(120, node_report, halted,      "halted",       0),
 	FIELD(45, node_report, last_seen,    "last_seen",    0),
 	FIELD(38, node_report, busy_port,    "busy_port",    0),
 	FIELD_END

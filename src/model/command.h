@@ -64,6 +64,11 @@ enum command {
 	CMD_INSTANCE_EDIT     = 55, /* instance_change: tags and metadata. Event update */
 	CMD_INSTANCE_PROTECT  = 56, /* instance_change: deletion protection */
 	CMD_INSTANCE_AUDIT    = 57, /* instance_change: only the audit entry */
+	CMD_INSTANCE_BOOTED   = 120, /* by_id: the first boot of a system container is done. Event update */
+	CMD_INSTANCE_SNAPSHOT = 121, /* snapshot_change */
+	CMD_LISTING_PUT       = 122, /* listing_put. A public one: operators */
+	CMD_LISTING_UNPUBLISH = 123, /* image_clone with owner and id. Operators */
+	CMD_IMAGE_CLONE       = 124, /* image_clone: a public or shared image becomes the caller's too */
 	CMD_ACCOUNT_UPDATE    = 58, /* account_update, of the caller's own */
 
 	CMD_EXEC_CREATE       = 20, /* exec (container id resolved by the caller, config) -> exec. EBUSY "container X is not running" / "Container X is paused, unpause the container before exec". Event "exec_create: CMD" */
@@ -197,6 +202,7 @@ struct node_report {
 	int64_t    gen, kill_gen;                     /* start_gen / kill_gen this answers */
 	int64_t    pid, exit_code, error_code;
 	bool       oom_killed, overdue;               /* overdue: a stop's time was over, so it was killed */
+	bool       halted;                            /* a system container shut itself down: no restart */
 	bool       unseen;                            /* nobody knows how it ended: the machine went down */
 	struct field_time last_seen;                  /* with `unseen`: it still ran then; 0: not known */
 	struct str error;

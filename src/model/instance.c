@@ -14,11 +14,22 @@ static const struct field audit_entry_fields[] = {
 	FIELD(5, audit_entry, failed, "failed", 0), FIELD_END,
 };
 
+const struct field instance_snapshot_fields[] = {
+	FIELD(1, instance_snapshot, name, "name", 0),
+	FIELD(2, instance_snapshot, state, "state", 0),
+	FIELD(3, instance_snapshot, created, "created", 0),
+	FIELD(4, instance_snapshot, updated, "updated", 0),
+	FIELD_END,
+};
+
 const struct field instance_fields[] = {
 	FIELD(1, instance, tags, "tags", 0),
 	FIELD(2, instance, metadata, "metadata", FIELD_SECRET),
 	FIELD(3, instance, protected, "protected", 0),
 	FIELD(4, instance, provisioned, "provisioned", 0),
+	FIELD(120, instance, booted, "booted", 0),
+	FIELD_LIST(121, instance, snapshots, "snapshots", 0, instance_snapshot_fields,
+	           struct instance_snapshot),
 	FIELD(5, instance, changed, "changed", 0),
 	FIELD_LIST(6, instance, audit, "audit", 0, audit_entry_fields, struct audit_entry),
 	FIELD_KEEP_UNKNOWN(instance, unknown),
@@ -45,6 +56,7 @@ const struct field instance_create_fields[] = {
 	FIELD_OBJ(1, instance_create, container, "container", 0, container_create_fields),
 	FIELD_OBJ(2, instance_create, change, "change", 0, instance_change_fields),
 	FIELD(3, instance_create, name, "name", 0),
+	FIELD(120, instance_create, is_system, "system", 0),
 	FIELD_END,
 };
 
@@ -53,6 +65,44 @@ const struct field account_update_fields[] = {
 	FIELD(2, account_update, default_network, "default_network", 0),
 	FIELD_END,
 };
+
+const struct field snapshot_change_fields[] = {
+	FIELD(1, snapshot_change, id, "id", 0),
+	FIELD(2, snapshot_change, name, "name", 0),
+	FIELD(3, snapshot_change, state, "state", 0),
+	FIELD_END,
+};
+
+const struct field snapshot_call_fields[] = {
+	FIELD(1, snapshot_call, account, "account", 0),
+	FIELD(2, snapshot_call, id, "id", 0),
+	FIELD(3, snapshot_call, name, "name", 0),
+	FIELD(4, snapshot_call, action, "action", 0),
+	FIELD(5, snapshot_call, paused, "paused", 0),
+	FIELD_END,
+};
+
+int snapshot_name_check(struct str name, struct err *e)
+{
+	bool ok = name.n >= 1 && name.n <= 64;
+
+	for (size_t i = 0; ok && i < name.n; i++)
+		ok = str_name_char(name.p[i], i == 0) || (i > 0 && name.p[i] == ':');
+	if (ok)
+		return 0;
+	return err_set(e, EINVAL,
+	               "a snapshot's name has up to 64 letters, digits and ._:- and begins with a "
+	               "letter or digit");
+}
+
+struct instance_snapshot *instance_snapshot_find(const struct instance *i, struct str name,
+                                                 struct err *e)
+{
+	for (size_t k = 0; k < i->snapshots.n; k++)
+		if (str_eq(i->snapshots.v[k].name, name))
+			return &i->snapshots.v[k];
+	return err_set_null(e, ENOENT, "snapshot %.*s does not exist", SHOWN(name));
+}
 
 struct str scalar_text(struct arena *a, struct str json)
 {
@@ -102,7 +152,7 @@ struct pairs instance_tags(struct arena *a, const struct instance *i, const stru
 	return tags;
 }
 
-static int entry_check(struct arena *a, const char *what, const struct pair *p, struct err *e)
+int scalar_entry_check(struct arena *a, const char *what, const struct pair *p, struct err *e)
 {
 	struct json_reader r = json_reader_of(a, p->val);
 	enum json_type type = json_peek(&r);
@@ -127,7 +177,7 @@ static int map_apply(struct arena *a, const char *what, struct pairs *map,
 	*map = edit->clear ? (struct pairs){ 0 }
 	                   : pairs_except(a, map, &(struct pairs){ &removed, 1 });
 	for (size_t i = 0; i < edit->set.n && map->n <= INSTANCE_KEYS_MAX; i++) {
-		if (entry_check(a, what, &edit->set.v[i], e))
+		if (scalar_entry_check(a, what, &edit->set.v[i], e))
 			return -1;
 		pairs_set(a, map, edit->set.v[i].key, edit->set.v[i].val);
 	}

@@ -5,13 +5,16 @@
 
 #include "model/command.h"
 
-#define INSTANCE_KEYS_MAX     128 /* tags, and metadata keys */
-#define INSTANCE_KEY_MAX      255 /* bytes */
-#define INSTANCE_TAGS_MAX     (16 << 10)
-#define INSTANCE_METADATA_MAX (256 << 10)
-#define INSTANCE_AUDIT_MAX    100
+#define INSTANCE_KEYS_MAX      128 /* tags, and metadata keys */
+#define INSTANCE_KEY_MAX       255 /* bytes */
+#define INSTANCE_TAGS_MAX      (16 << 10)
+#define INSTANCE_METADATA_MAX  (256 << 10)
+#define INSTANCE_AUDIT_MAX     100
+#define INSTANCE_SNAPSHOTS_MAX 32
 
-#define INSTANCE_EDITED "com.triton.edited" /* in an event: "tags" or "customer_metadata" */
+#define LABEL_SYSTEM "com.triton.system" /* for `docker ps --filter`; nothing relies on it */
+
+#define INSTANCE_EDITED "com.triton.edited" /* in an event: the changefeed's sub-resource */
 
 /* Scripts match this beginning of the error. */
 #define INSTANCE_PROTECTED "Instance has \"deletion_protection\" enabled"
@@ -27,10 +30,24 @@ struct audit_trail {
 	size_t n;
 };
 
+struct instance_snapshot {
+	struct str name;
+	struct str state; /* "queued", then "created" or "failed" */
+	struct field_time created, updated;
+};
+extern const struct field instance_snapshot_fields[];
+
+struct instance_snapshots {
+	struct instance_snapshot *v; /* oldest first */
+	size_t n;
+};
+
 struct instance {
 	struct pairs tags, metadata; /* values are JSON scalars */
 	bool protected;
 	bool provisioned; /* created through CloudAPI */
+	bool booted;      /* a system container has finished its first boot */
+	struct instance_snapshots snapshots;
 	struct field_time changed;
 	struct audit_trail audit;
 	struct str unknown;
@@ -55,8 +72,29 @@ struct instance_create {
 	struct container_create container;
 	struct instance_change change;
 	struct str name; /* may contain {{shortId}} */
+	bool is_system;  /* a system container */
 };
 extern const struct field instance_create_fields[];
+
+struct snapshot_change {
+	struct str id, name;
+	struct str state; /* "queued" adds it, "deleted" removes it */
+};
+extern const struct field snapshot_change_fields[];
+
+enum snapshot_action { SNAPSHOT_CREATE = 1, SNAPSHOT_ROLLBACK, SNAPSHOT_DELETE };
+
+struct snapshot_call {
+	struct str account, id, name;
+	uint32_t action;
+	bool paused; /* for this call: the node ends the pause if nobody else does */
+};
+extern const struct field snapshot_call_fields[];
+
+int snapshot_name_check(struct str name, struct err *e);
+/* NULL with ENOENT. */
+struct instance_snapshot *instance_snapshot_find(const struct instance *i, struct str name,
+                                                 struct err *e);
 
 struct account_update {
 	struct pairs contact;       /* an empty value removes the field */
@@ -67,6 +105,8 @@ extern const struct field account_update_fields[];
 /* A JSON string without its quoting; any other value as it is written. */
 struct str scalar_text(struct arena *a, struct str json);
 struct str scalar_quote(struct arena *a, struct str text);
+/* EINVAL unless `p` can be a tag or a metadata entry. */
+int scalar_entry_check(struct arena *a, const char *what, const struct pair *p, struct err *e);
 
 /* The tags that can be changed: the record's, and the labels that configure DNS names. */
 struct pairs instance_tags(struct arena *a, const struct instance *i, const struct pairs *labels);

@@ -8,6 +8,7 @@
 #include "model/image.h"
 #include "model/instance.h"
 #include "model/object.h"
+#include "model/listing.h"
 #include "model/pool.h"
 #include "model/room.h"
 #include "model/usage.h"
@@ -28,6 +29,7 @@ const struct key_kind key_kinds[] = {
 	{ "i/", "image",           image_fields,       sizeof(struct image) },
 	{ "H/", "image-copy",      NULL, 0 },
 	{ "t/", "tag",             image_tag_fields,   sizeof(struct image_tag) },
+	{ KEY_LISTING "/", "listing", listing_fields,  sizeof(struct listing) },
 	{ "v/", "volume",          volume_fields,      sizeof(struct volume) },
 	{ "N/", "network",         network_fields,     sizeof(struct network) },
 	{ "A/", "address",         NULL, 0 },

@@ -22,6 +22,7 @@
  *  i/<account>/<image id>           struct image
  *  H/<node>/<account>/<image id>    (empty) that node holds a copy of the image
  *  t/<account>/<reference>          struct image_tag
+ *  listing/<account>/<image id>     struct listing: what CloudAPI keeps about an image
  *  v/<account>/<name>               struct volume
  *  N/<account>/<network id>         struct network
  *  b/<account>                      bytes that c, l, x, i, t, v and N have of the account (decimal), weighed as store/txn.h says: what clients make has an end

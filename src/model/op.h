@@ -57,6 +57,7 @@ enum op {
 	OP_VOLUME_SIZE  = 66,  /* volume_call -> (fd: a number, the bytes of its files) */
 	OP_SIZES        = 67,  /* sizes_call -> (fd: a line for each name: its bytes, or -1) */
 	OP_EXPORT       = 35,  /* by_id -> (fd: tar) */
+	OP_SNAPSHOT     = 120, /* snapshot_call (model/instance.h) -> answer when it is done */
 	OP_NODE_INFO    = 36,  /* (empty) -> node_info */
 	OP_LIMITS       = 38,  /* container_updated: the limits of the record at that revision or later hold now for the running container */
 	OP_HEALTH       = 46,  /* by_id -> health: the last results of its health check */
@@ -145,6 +146,7 @@ struct pull_call {
 	int64_t    limit;                             /* search: results at most */
 	struct str container, created_by;             /* commit: whose changes become a layer ("": none do); for the history */
 	struct image base;                            /* commit: the image below with the new config and author; id "" is scratch */
+	bool       generalize;                        /* commit: without the files that identify an instance */
 	bool       is_whole;                          /* commit: base has its last layer and line of history already; its id is the image's below */
 	bool       paused;                            /* commit: the container, for this one; it goes on when its files are read */
 };

@@ -100,6 +100,7 @@ static struct overlay_own route_of(struct arena *a, const struct container *c,
 	struct overlay_own own = { .network = gateway->network_id, .ip = ip };
 
 	ip_parse(ip.family == 6 ? gateway->ip6 : gateway->ip, &own.via);
+	own.all_open = c->is_system;
 	own.ports = arena_new_n(a, struct own_port, c->ports.n);
 	for (size_t i = 0; i < c->ports.n; i++) {
 		const struct published_port *p = &c->ports.v[i];

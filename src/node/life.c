@@ -177,6 +177,8 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 		r.started = ev->used.started;
 		r.net_gen = l->rec.net_gen;
 	}
+	/* A reboot inside ends init by SIGHUP. Without a shim, it may have been stopped for the node's shutdown. */
+	r.halted = l->rec.is_system && l->watch_fd >= 0 && !l->n->stopping && ev->exit_code != 128 + SIGHUP && ev->exit_code != 128 + SIGKILL;
 	r.removed = l->leaving = (l->rec.host.auto_remove && l->rec.start_gen == ev->gen) || l->rec.want == WANT_REMOVED;
 	usage_ended(l, ev, r.removed);
 	r.last_seen.ns = seen ? 0 : meter_last_seen(l->n->usage.dir, l->id);

@@ -9,6 +9,7 @@
 #include "image/egress.h"
 #include "ipc/rundir.h"
 #include "ipc/sandbox.h"
+#include "node/snapshots.h"
 #include "node/system.h"
 #include "os/errand.h"
 #include "os/fd.h"
@@ -683,6 +684,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_DESCRIBE,     CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_describe },
 	{ OP_SAVE,         CLIENTS, save_call_fields,    sizeof(struct save_call),    op_save },
 	{ OP_EXPORT,       CLIENTS, by_id_fields,        sizeof(struct by_id),        op_export },
+	{ OP_SNAPSHOT,     CLIENTS, snapshot_call_fields, sizeof(struct snapshot_call), op_snapshot },
 	{ OP_NODE_ROLES,   CLIENTS, NULL,                0,                           op_roles },
 	{ OP_NODE_LOG,     CLIENTS, log_cursor_fields,   sizeof(struct log_cursor),   op_node_log },
 	{ OP_NODE_INFO,    CLIENTS, NULL,                0,                           op_info },

@@ -5,6 +5,7 @@
 #include "codec/sha256.h"
 #include "os/caps.h"
 #include "os/ns.h"
+#include "runtime/guest.h"
 #include "runtime/tmpfs.h"
 
 #include <errno.h>
@@ -410,4 +411,6 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 	log_options(c, s);
 	etc_make(a, c, s);
 	console(c, s);
+	if (c->is_system)
+		guest_spec(a, s);
 }

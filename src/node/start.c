@@ -10,6 +10,7 @@
 #include "model/failover.h"
 #include "node/firewall.h"
 #include "node/addresses.h"
+#include "node/snapshots.h"
 #include "os/fd.h"
 #include "store/restored.h"
 
@@ -147,6 +148,8 @@ void start_begin(struct local *l, struct view_txn *t)
 	auto_fd zygote = -1;
 	pid_t pid;
 
+	if (snapshots_busy(l->id))
+		return;
 	if (l->rec.restart_count && l->start_timer.slot)
 		return;                               /* its image could not be had just now */
 

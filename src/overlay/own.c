@@ -4,11 +4,12 @@
 
 #include <errno.h>
 
-enum { ADDRESSES, OPEN, REMAP, SETS };
+enum { ADDRESSES, OPEN, REMAP, ALL_OPEN, SETS };
 static const char *const set_names[SETS] = {
 	RULES_OWN,
 	RULES_OWN_OPEN,
 	RULES_OWN_REMAP,
+	RULES_OWN_ALL,
 };
 _Static_assert(SETS == OWN_SETS, "struct net_own");
 
@@ -31,6 +32,8 @@ static void add_elements(struct nft_elems sets[SETS], const struct overlay_own *
 	struct nft_tuple address = rules_address(own->ip);
 
 	nft_elems_add(&sets[ADDRESSES], &address, NULL);
+	if (own->all_open)
+		nft_elems_add(&sets[ALL_OPEN], &address, NULL);
 	for (size_t i = 0; i < own->nports; i++) {
 		const struct own_port *p = &own->ports[i];
 		struct nft_tuple key = rules_port((uint8_t)p->proto, own->ip, p->outside);
@@ -138,6 +141,7 @@ static uint64_t digest_own(const struct overlay_own *own)
 	uint64_t h = overlay_digest(DIGEST_START, &own->ip, sizeof own->ip);
 
 	h = overlay_digest(h, &own->via, sizeof own->via);
+	h = overlay_digest(h, &own->all_open, sizeof own->all_open);
 	return overlay_digest(h, own->ports, own->nports * sizeof *own->ports);
 }
 

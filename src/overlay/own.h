@@ -13,6 +13,7 @@ struct overlay_own {
 		uint16_t proto, outside, inside;
 	} * ports;
 	size_t nports;
+	bool all_open; /* every port, not only those */
 };
 
 /* The whole list of this node. Networks whose part is unchanged cost no system call, unless

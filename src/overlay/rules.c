@@ -258,6 +258,9 @@ static void to_own(struct nft *n, const char *chain)
 static void own_forward(struct nft *n, const struct side *s)
 {
 	to_own(n, "forward");
+	nft_daddr_in(n, NFT_IS, RULES_OWN_ALL);
+	nft_verdict(n, NFT_ACCEPT);
+	to_own(n, "forward");
 	nft_service_in(n, RULES_OWN_OPEN);
 	nft_verdict(n, NFT_ACCEPT);
 	to_own(n, "forward");
@@ -277,6 +280,7 @@ static void own_forward(struct nft *n, const struct side *s)
 static void own_nat(struct nft *n, const struct side *s)
 {
 	nft_set(n, RULES_OWN, s->address, NULL);
+	nft_set(n, RULES_OWN_ALL, s->address, NULL);
 	nft_set(n, RULES_OWN_OPEN, s->port_ip, NULL);
 	nft_set(n, RULES_OWN_REMAP, s->port_ip, s->target);
 	to_own(n, "prerouting");

@@ -19,6 +19,7 @@
 #define RULES_REMOTE    "remote"                      /* addresses of containers on other nodes */
 #define RULES_OWN       "own"                         /* own addresses of containers here (overlay/own.h) */
 #define RULES_OWN_OPEN  "own_open"                    /* proto . own address . port */
+#define RULES_OWN_ALL   "own_all"                     /* own addresses with every port open */
 #define RULES_OWN_REMAP "own_remap"                   /* the same -> own address . the container's port */
 #define RULES_SENDERS   "senders"                     /* bridge: port . MAC . address of each container here */
 #define RULES_SENDERS6  "senders6"                    /* bridge: port . MAC . each of its IPv6 addresses */

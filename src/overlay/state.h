@@ -18,7 +18,7 @@ struct published {
 };
 
 /* The own addresses in one network (own.c). */
-#define OWN_SETS 3
+#define OWN_SETS 4
 struct net_own {
 	struct nft_elems sets[2][OWN_SETS];           /* by families[] */
 	struct nft_elems routes;                      /* own address -> the container's in the network */

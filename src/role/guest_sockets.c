@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/log.h"
+#include "cloud/metadata_service.h"
 #include "codec/rec.h"
 #include "docker/docker.h"
 #include "docker/guest_auth.h"
@@ -45,7 +46,7 @@ static struct {
 	struct loop_watch inbox; /* a pipe of pointers to new guests, from the channel's thread */
 	int inbox_writer;
 	struct server *server;
-	struct door *docker;
+	struct door *docker, *metadata;
 } acceptor;
 
 static void serve_docker(const struct guest *from, int fd)
@@ -53,8 +54,14 @@ static void serve_docker(const struct guest *from, int fd)
 	server_adopt(acceptor.server, acceptor.docker, fd, from->account, from->id);
 }
 
+static void serve_metadata(const struct guest *from, int fd)
+{
+	server_adopt(acceptor.server, acceptor.metadata, fd, from->account, from->id);
+}
+
 static const struct service services[] = {
 	{ "docker", serve_docker },
+	{ "metadata", serve_metadata },
 };
 
 static const struct service *service_find(struct str name)
@@ -183,6 +190,7 @@ int guest_sockets_start(struct api *api, struct server *server, struct err *e)
 		return -1;
 	acceptor.server = server;
 	acceptor.docker = server_door(&docker);
+	acceptor.metadata = metadata_service_door(api);
 	acceptor.inbox = (struct loop_watch){ .fd = inbox[0], .ready = on_inbox };
 	acceptor.inbox_writer = inbox[1];
 	if (loop_add(&acceptor.loop, &acceptor.inbox, EPOLLIN, e))

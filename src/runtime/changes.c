@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "os/fd.h"
 #include "os/path.h"
+#include "runtime/guest.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -52,7 +53,7 @@ static bool is_mount_point(const struct tree_diff *d, struct str path, const str
 	int others = 0;
 	DIR *list;
 
-	if (is_made_by_start(path, st))
+	if ((d->s->generalize && guest_is_identity(path)) || is_made_by_start(path, st))
 		return true;
 	if (!S_ISDIR(st->st_mode) || !str_is(path, "etc"))
 		return false;

@@ -10,7 +10,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 #include <sys/sendfile.h>
 #include <sys/xattr.h>
 
@@ -28,11 +30,21 @@ static int copy_xattrs(int from, int to, struct err *e)
 	return rc;
 }
 
-static int copy_data(int from, int to)
+/* Shares the blocks where the file system can. Holes stay holes: a lastlog may span terabytes. */
+static int copy_data(int from, int to, const struct stat *st)
 {
-	for (;;) {
-		ssize_t n = sendfile(to, from, NULL, 1 << 30);
+	bool sparse = st->st_blocks * 512 < st->st_size;
 
+	if (ioctl(to, FICLONE, from) == 0)
+		return 0;
+	for (off_t at = 0, end = INT64_MAX;;) {
+		ssize_t n;
+
+		if (sparse && (at = lseek(from, at, SEEK_DATA)) < 0)
+			return errno == ENXIO ? ftruncate(to, st->st_size) : -1;
+		if (sparse && ((end = lseek(from, at, SEEK_HOLE)) < 0 || lseek(to, at, SEEK_SET) < 0))
+			return -1;
+		n = sendfile(to, from, &at, end - at < 1 << 30 ? (size_t)(end - at) : 1 << 30);
 		if (n == 0)
 			return 0;
 		if (n < 0 && errno != EINTR)
@@ -180,7 +192,7 @@ static int copy_open(const struct copying *c, int src, struct stat st, int to, c
 			return -1;
 	} else {
 		dst = openat(to, to_name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-		if (dst < 0 || copy_data(src, dst))
+		if (dst < 0 || copy_data(src, dst, &st))
 			return err_sys(e, "copy a file");
 	}
 	if (fchown(dst, st.st_uid, st.st_gid) || fchmod(dst, st.st_mode & 07777))
@@ -210,6 +222,8 @@ static int copy_one(const struct copying *c, int from, const char *name, int to,
 		src = openat(from, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
 		return src < 0 ? err_sys(e, "open a file to copy") : copy_open(c, src, st, to, to_name, e);
 	}
+	if (c->how->whiteouts && S_ISCHR(st.st_mode) && st.st_rdev == 0)
+		return mknodat(to, to_name, S_IFCHR, 0) ? err_sys(e, "copy a whiteout") : 0;
 	if (!S_ISLNK(st.st_mode) && !S_ISFIFO(st.st_mode))
 		return 0;                             /* sockets and devices: cannot be made in a user namespace */
 	if (make_room(&st, to, to_name, &there, e))

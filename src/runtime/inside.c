@@ -7,6 +7,7 @@
 #include "os/proc.h"
 #include "os/pty.h"
 #include "os/seccomp_notify.h"
+#include "runtime/guest.h"
 #include "runtime/reaper.h"
 #include "runtime/rights.h"
 
@@ -254,7 +255,7 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 	}
 	if (m.code && nfds > 2)
 		view = fds[--nfds];
-	if (rootfs_enter(s, fds, nfds, &e))
+	if (rootfs_enter(s, fds, nfds, &e) || (s->is_system && guest_install(&e)))
 		birth_fail(io->sync, &e, 127);
 	while (nfds)
 		close(fds[--nfds]);

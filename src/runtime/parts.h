@@ -100,6 +100,7 @@ struct copy_how {
 	struct str mode_text;                         /* applied after that (base/chmod.h) */
 	struct str top;                               /* what the patterns call the copied directory: "./a/b"; "" is "." */
 	struct str excludes;                          /* as a .dockerignore */
+	bool     whiteouts;                           /* overlayfs' marks of deleted files, too */
 };
 /* Is nothing of `path` copied? An excluded directory is still searched if a pattern may take something back. */
 bool copy_skips(struct str excludes, struct str path, bool is_dir);

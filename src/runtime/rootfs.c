@@ -161,7 +161,7 @@ static int make_proc_sys(const struct runtime_spec *s, int root, struct err *e)
 	if (s->cgroup_host && s->uid_first)
 		return bind_host(root, "sys/fs/cgroup", ro, e);
 	if (faccessat(AT_FDCWD, "/sys/fs/cgroup/memory", F_OK, 0))
-		return own_group(root, "sys/fs/cgroup", NULL, safe | ro, e);
+		return own_group(root, "sys/fs/cgroup", NULL, s->is_system ? safe : safe | ro, e);
 	if (mount_at(root, "sys/fs/cgroup", "tmpfs", (struct mount_option[]){ { "mode", "755" } }, 1, safe, e))
 		return -1;
 	for (size_t i = 0; i < sizeof v1 / sizeof *v1; i++) {

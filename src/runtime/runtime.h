@@ -127,6 +127,8 @@ struct runtime_spec {
 	int64_t     userns_pid;                       /* join its user namespace (containers that share one), 0: own */
 	struct str  net_id, ipc_id, pid_id;           /* the containers that these processes are of; "": whosoever */
 	bool        init;                             /* --init */
+	bool        is_system;                        /* runtime/guest.h */
+	bool        generalize;                       /* for archive_diff(): without what guest_is_identity() */
 	struct str  log_driver;                       /* "json-file" or "none" */
 	int64_t     log_max_size, log_max_file;       /* bytes, 0 is no limit; files, 0 is 1 */
 	bool        cpu_view;                         /* it sees its share of memory, CPUs and time (procview.h), not the machine */

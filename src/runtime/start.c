@@ -3,6 +3,7 @@
  * parent's death. What can stay behind (control group, socket) is removed at the container's next start or removal. */
 #include "runtime/held.h"
 #include "base/clock.h"
+#include "os/cgroup_delegate.h"
 #include "os/mount.h"
 #include "os/ns.h"
 #include "os/path.h"
@@ -362,6 +363,8 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 	if (b->pidfd < 0)
 		return -1;
 	if (b->s->uid_first && !b->s->userns_pid && ns_map_ids(b->pid, (uint32_t)b->s->uid_first, 65536, e))
+		return -1;
+	if (b->s->is_system && cgroup_delegate(&b->rt->cgroups, b->id, b->pid, (uid_t)b->s->uid_first, e))
 		return -1;
 	if (send_mounts(b, e))
 		return -1;

@@ -1,5 +1,6 @@
 /* Accounts and their SSH keys. */
 #include "codec/rec.h"
+#include "model/listing.h"
 #include "sched/limits.h"
 #include "store/cmd.h"
 #include "store/cmd_firewall.h"
@@ -81,6 +82,8 @@ static int drop_thing(struct command_env *c, struct str key, struct str name, st
 	case 'N':
 		return txn_get(c->t, c->a, key, network_fields, &n, e) < 0 ? -1 : network_drop(c, &n, e);
 	case 'i':
+		if (txn_del(c->t, key_make(c->a, KEY_LISTING, c->account, name, STR_NONE), e))
+			return -1;
 		return event_add(c, "image", "delete", name, STR_NONE, NULL, e) ? -1 : txn_del(c->t, key, e);
 	default:
 		return txn_del(c->t, key, e);

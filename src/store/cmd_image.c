@@ -1,6 +1,7 @@
 /* Images of an account and the references to them. Blobs and layers belong to the nodes; here is who may see what. */
 #include "base/map.h"
 #include "codec/rec.h"
+#include "model/listing.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -339,7 +340,8 @@ static int delete_image(struct family *f, struct str id, bool parents, struct er
 	for (;;) {
 		k->there = false;
 		add_item(f, STR_NONE, id);
-		if (removal_event(f, "delete", id, e) || txn_del(c->t, image_key(c, id), e))
+		if (removal_event(f, "delete", id, e) || txn_del(c->t, image_key(c, id), e) ||
+		    txn_del(c->t, key_make(c->a, KEY_LISTING, c->account, id, STR_NONE), e))
 			return -1;
 		id = k->parent;
 		if (!id.n)

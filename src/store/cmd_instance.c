@@ -38,6 +38,37 @@ static int save(struct command_env *c, const struct container *ct, struct instan
 	return txn_put(c->t, record_key(c, ct), instance_fields, i, e);
 }
 
+/* After the API's checks, which allow SYS_BOOT to no tenant. In a user namespace it only lets the
+ * container reboot itself. */
+static void make_system(struct arena *a, struct container *ct)
+{
+	size_t kept = 0;
+
+	ct->is_system = true;
+	ct->path = STR("/sbin/init");
+	ct->args.n = 0;
+	ct->config.tty = true; /* its console */
+	ct->config.healthcheck = (struct healthcheck){ 0 };
+	ct->config.stop_timeout_json.json = STR("60");
+	ct->host.restart_policy.name = STR("unless-stopped");
+	strs_add(a, &ct->host.cap_add, STR("SYS_BOOT"));
+	pairs_set(a, &ct->config.labels, STR(LABEL_SYSTEM), STR("true"));
+	for (size_t i = 0; i < ct->mounts.n; i++) /* an image's VOLUME would be in no snapshot */
+		if (!str_is(ct->mounts.v[i].type, "volume") || ct->mounts.v[i].name.n)
+			ct->mounts.v[kept++] = ct->mounts.v[i];
+	ct->mounts.n = kept;
+}
+
+static int hostname_from_name(struct command_env *c, struct str id, struct err *e)
+{
+	struct container ct = { 0 };
+
+	if (container_load(c, id, &ct, e))
+		return -1;
+	ct.config.hostname = str_head(ct.name, 63);
+	return container_save(c, &ct, e);
+}
+
 COMMAND(cmd_instance_create)
 {
 	const struct str mark = STR("{{shortId}}");
@@ -47,6 +78,8 @@ COMMAND(cmd_instance_create)
 	ptrdiff_t at = str_find_str(q->name, mark);
 	struct str unused;
 
+	if (q->is_system)
+		make_system(c->a, ct);
 	q->container.name = at < 0 ? q->name : STR_NONE;
 	if (instance_edit(c->a, &i, &ct->config.labels, &q->change, e) ||
 	    cmd_container_create(c, &q->container, result, e) ||
@@ -62,6 +95,8 @@ COMMAND(cmd_instance_create)
 		if (cmd_container_rename(c, &to, &unused, e))
 			return -1;
 	}
+	if (hostname_from_name(c, ct->id, e))
+		return -1;
 	return cmd_container_start(c, &(struct by_id){ ct->id }, &unused, e);
 }
 
@@ -109,6 +144,65 @@ COMMAND(cmd_instance_audit)
 	return load(c, q->id, &ct, &i, e) ? -1 : save(c, &ct, &i, &q->audit, e);
 }
 
+COMMAND(cmd_instance_booted)
+{
+	struct pair edited = { STR(INSTANCE_EDITED), STR("state") };
+	struct container ct = { 0 };
+	struct instance i = { 0 };
+
+	(void)result;
+	if (load(c, ((struct by_id *)in)->id, &ct, &i, e) ||
+	    event_container(c, &ct, "update", &(struct pairs){ &edited, 1 }, e))
+		return -1;
+	i.booted = true;
+	return txn_put(c->t, record_key(c, &ct), instance_fields, &i, e);
+}
+
+static int snapshot_add(struct command_env *c, const struct container *ct, struct instance *i,
+                        struct str name, struct err *e)
+{
+	struct instance_snapshots *all = &i->snapshots;
+
+	if (!i->provisioned) /* it may be rescheduled, without its files */
+		return err_set(
+			e, EINVAL,
+			"%.*s is a Docker container and has no snapshots; create an image from it",
+			STR_ARG(ct->name));
+	if (snapshot_name_check(name, e))
+		return -1;
+	if (instance_snapshot_find(i, name, NULL))
+		return err_set(e, EEXIST, "snapshot %.*s exists", STR_ARG(name));
+	if (all->n >= INSTANCE_SNAPSHOTS_MAX)
+		return err_set(e, EINVAL, "an instance can have %d snapshots; delete one",
+		               INSTANCE_SNAPSHOTS_MAX);
+	all->v = arena_more(c->a, all->v, all->n, sizeof *all->v);
+	all->v[all->n++] = (struct instance_snapshot){ .name = name, .created.ns = c->now_ns };
+	return 0;
+}
+
+COMMAND(cmd_instance_snapshot)
+{
+	const struct snapshot_change *q = in;
+	struct container ct = { 0 };
+	struct instance i = { 0 };
+	struct instance_snapshot *s;
+
+	(void)result;
+	if (load(c, q->id, &ct, &i, e) ||
+	    (str_is(q->state, "queued") && snapshot_add(c, &ct, &i, q->name, e)))
+		return -1;
+	s = instance_snapshot_find(&i, q->name, e);
+	if (!s)
+		return -1;
+	s->state = q->state;
+	s->updated.ns = c->now_ns;
+	if (str_is(q->state, "deleted")) {
+		i.snapshots.n--;
+		memmove(s, s + 1, (size_t)(i.snapshots.v + i.snapshots.n - s) * sizeof *s);
+	}
+	return txn_put(c->t, record_key(c, &ct), instance_fields, &i, e);
+}
+
 int instance_check_removable(struct command_env *c, const struct container *ct, struct err *e)
 {
 	struct instance i = { 0 };
@@ -154,6 +248,7 @@ int instance_forget(struct command_env *c, const struct container *ct, struct er
 		.created = ct->created,
 		.finished.ns = c->now_ns,
 		.image_id = ct->image_id,
+		.is_system = ct->is_system,
 		.resources.package = ct->resources.package,
 		.resources.memory = ct->resources.memory,
 		.resources.disk = ct->resources.disk,

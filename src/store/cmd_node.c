@@ -179,7 +179,7 @@ static int exited(struct command_env *c, struct container *ct, const struct node
 		return 0;                             /* a restart: its start comes next, ports stay taken */
 	if (r->unseen)                                /* no failure of its own: it has all its tries again, as with Docker */
 		before.restart_count = ct->restart_count = 0;
-	if (container_restarts(&before, r->exit_code)) {
+	if (!r->halted && container_restarts(&before, r->exit_code)) {
 		ran_ms = (r->finished.ns - ct->started.ns) / 1000000;
 		ct->backoff_ms = container_backoff(&before, ran_ms);
 		ct->next_start.ns = r->finished.ns + ct->backoff_ms * 1000000;

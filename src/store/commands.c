@@ -46,6 +46,11 @@ static const struct command_def commands[] = {
 	CMD(CMD_INSTANCE_CREATE,   instance_create,  cmd_instance_create),
 	CMD(CMD_INSTANCE_EDIT,     instance_change,  cmd_instance_edit),
 	CMD(CMD_INSTANCE_PROTECT,  instance_change,  cmd_instance_protect),
+	CMD(CMD_INSTANCE_BOOTED,   by_id,            cmd_instance_booted),
+	CMD(CMD_INSTANCE_SNAPSHOT, snapshot_change,  cmd_instance_snapshot),
+	CMD(CMD_LISTING_PUT,       listing_put,      cmd_listing_put),
+	CMD(CMD_LISTING_UNPUBLISH, image_clone,      cmd_listing_unpublish),
+	CMD(CMD_IMAGE_CLONE,       image_clone,      cmd_image_clone),
 	CMD(CMD_INSTANCE_AUDIT,    instance_change,  cmd_instance_audit),
 	CMD(CMD_ACCOUNT_UPDATE,    account_update,   cmd_account_update),
 	CMD(CMD_EXEC_CREATE,       exec,             cmd_exec_create),
@@ -128,7 +133,7 @@ int attributes_check(const char *what, const struct pairs *l, struct err *e)
 static bool makes(int cmd)
 {
 	switch (cmd) {
-	case CMD_INSTANCE_CREATE: case CMD_INSTANCE_EDIT:
+	case CMD_INSTANCE_CREATE: case CMD_INSTANCE_EDIT: case CMD_LISTING_PUT: case CMD_IMAGE_CLONE:
 	case CMD_CONTAINER_CREATE: case CMD_CONTAINER_UPDATE: case CMD_EXEC_CREATE: case CMD_IMAGE_PUT: case CMD_IMAGE_TAG:
 	case CMD_VOLUME_CREATE: case CMD_NETWORK_CREATE: case CMD_NETWORK_CONNECT:
 		return true;
@@ -140,7 +145,8 @@ static bool makes(int cmd)
 /* Of these, what can take more of what an operator limits. */
 static bool takes(int cmd)
 {
-	return cmd == CMD_CONTAINER_CREATE || cmd == CMD_INSTANCE_CREATE || cmd == CMD_CONTAINER_UPDATE || cmd == CMD_VOLUME_CREATE || cmd == CMD_IMAGE_PUT;
+	return cmd == CMD_CONTAINER_CREATE || cmd == CMD_INSTANCE_CREATE || cmd == CMD_CONTAINER_UPDATE || cmd == CMD_VOLUME_CREATE || cmd == CMD_IMAGE_PUT ||
+	       cmd == CMD_IMAGE_CLONE;
 }
 
 static int run_within_limits(struct command_env *c, const struct account *a, const struct command_def *d, void *in, struct str *result, struct err *e)

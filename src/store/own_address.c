@@ -157,6 +157,8 @@ static int choose_pool(struct command_env *c, const struct pools *all, struct co
 		ct->own.pool = str_is(*label, "none") ? STR_NONE : *label;
 		return 0;
 	}
+	if (usual && ct->is_system && container_gateway(ct))
+		ct->own.pool = usual->name;
 	for (size_t i = 0; usual && !ct->own.pool.n && i < ct->ports.n; i++)
 		if (belongs_on(usual, &ct->ports.v[i]) && container_gateway(ct))
 			ct->own.pool = usual->name;

@@ -1,6 +1,6 @@
 // Drives npm's triton and smartdc, unmodified; see 55-cloudapi.sh. Loading triton takes a second,
 // so its command lines all run in this process.
-// Usage: node cloudapi.js CERTIFICATES-OF-ANOTHER-ACCOUNT BUSYBOX.TAR
+// Usage: node cloudapi.js CERTIFICATES-OF-ANOTHER-ACCOUNT BUSYBOX.TAR RUN-DIR
 'use strict';
 const assert = require('assert').strict;
 const { execFileSync, spawn } = require('child_process');
@@ -8,7 +8,7 @@ const crypto = require('crypto');
 const fs = require('fs');
 const { CLI } = require('triton/lib/cli');
 
-const [stranger, rootfs] = process.argv.slice(2);
+const [stranger, rootfs, runDir] = process.argv.slice(2);
 const env = process.env;
 const SMALL = 't4-standard-128M';
 const is = assert.deepEqual;
@@ -83,7 +83,7 @@ async function create() {
 
   const web = await one('instance create -w -n web -N net -t role=web -t n=1 -m color=red ' +
     `-a instance!=db idle@1 ${SMALL}`);
-  is([web.state, web.tags, web.metadata], ['running', { role: 'web', n: 1 }, { color: 'red' }]);
+  is([web.state, web.tags, web.metadata.color], ['running', { role: 'web', n: 1 }, 'red']);
   assert.notEqual(web.compute_node, db.compute_node);
   is(await triton('instance ip web'), inspect('web').NetworkSettings.Networks.net.IPAddress);
   is(await one('account limits'), [{ type: 'machines', used: 2, limit: 3 }]);
@@ -139,7 +139,7 @@ async function tagsAndMetadata() {
   await triton('instance metadata set -w web size=big root_pw=secret');
   await triton('instance metadata delete -f -w web color');
   assert.match(await triton('instance metadata get web size'), /big/);
-  is((await one('instance get web')).metadata, { size: 'big' });
+  is(Object.keys((await one('instance get web')).metadata), ['root_authorized_keys', 'size']);
   is((await one('instance get --credentials web')).metadata.credentials, { root: 'secret' });
 }
 
@@ -239,7 +239,12 @@ async function refusals() {
     [409, 'InvalidArgument', '/machines/store/tags', { tier: 'x' }],
     [409, 'InvalidArgument', '/machines/web/metadata', { big: 'x'.repeat(300000) }],
     [409, 'InvalidArgument', '/images', { machine: 'web', name: 'idle', version: '1' }],
-    [501, 'NotImplemented', '/machines', { ...good, 'metadata.user-script': 'true' }],
+    [409, 'InvalidArgument', '/machines/store/metadata', { 'user-script': 'true' }],
+    [409, 'InvalidArgument', '/machines/store/snapshots', {}],
+    [409, 'InvalidArgument', '/machines/web/snapshots', { name: '../upper' }],
+    [404, 'ResourceNotFound', '/machines/web/snapshots/none', {}],
+    [409, 'InvalidArgument', '/images/idle:1', { action: 'update', acl: ['bob'] }],
+    [409, 'InvalidArgument', '/images/idle:1', { action: 'update', name: 'bb' }],
     [501, 'NotImplemented', '/machines', { ...good, volumes: [{ name: 'v' }] }],
     [501, 'NotImplemented', '/users', { login: 'joe' }],
   ]) {
@@ -247,7 +252,6 @@ async function refusals() {
     is([path, body, answer.status, answer.body.code], [path, body, status, code]);
   }
   is((await request('GET', '/machines')).body, before.body);
-  await assert.rejects(triton('instance snapshot create web'), /snapshots are not implemented/);
 }
 
 async function removal() {
@@ -260,18 +264,130 @@ async function removal() {
   const gone = await request('GET', `/machines/${id}`);
   is([gone.status, gone.body.state, docker('ps -aq')], [410, 'deleted', '']);
   is((await request('GET', '/machines?tombstone=true')).body.length, 4);
+}
 
-  docker('import -c', 'CMD ["true"]', rootfs, 'brief:1');
-  await triton(`instance create -n brief brief ${SMALL}`);
-  await triton('instance wait -s failed brief');
-  docker('rm brief');
+const admin = line => run(env.TRITON, [...line.split(' '), '--run-dir', runDir]);
+const sh = (name, script) => docker(`exec ${name} sh -c`, script);
+const state = async name => (await request('GET', `/machines/${name}`)).body.state;
+const SSH = ['-i', `${env.HOME}/.ssh/id_rsa`, '-F', 'none', '-o', 'BatchMode=yes',
+  '-o', 'StrictHostKeyChecking=no', '-o', 'UserKnownHostsFile=/dev/null'];
+
+async function until(condition) {
+  for (const end = Date.now() + 40000; !await condition();) {
+    assert(Date.now() < end, `timed out: ${condition}`);
+    await new Promise(resume => setTimeout(resume, 300));
+  }
+}
+
+// The user-script of "box" counts its boots.
+const boots = n => until(async () =>
+  (await request('GET', '/machines/box/metadata/boots')).body === `${n}`);
+
+async function systemContainer() {
+  admin('network add lan --subnet 10.77.0.0/24 --range 10.77.0.100-10.77.0.109');
+  admin('image publish sshd:1 base@1.0');
+  assert.match(admin('image list'), /base@1.0 +\w{12} +operator/);
+  is(await names('image list public=true'), ['base']);
+  fs.writeFileSync(`${env.HOME}/script`, '\ufeff#!/bin/sh\r\necho hello from $(hostname)\r\n' +
+    'mdata-put boots $(($(mdata-get boots) + 1))\r\n');
+  const box = await one(`instance create -w -n box --script ${env.HOME}/script base ${SMALL}`);
+  is([box.state, box.docker, box.primaryIp], ['running', false, '10.77.0.100']);
+  is(run('node', [require.resolve('triton/bin/triton'), 'ssh', 'box', ...SSH,
+    'mdata-get sdc:uuid']), box.id);
+  await boots(1);
+  assert.match(docker('logs box'), /hello from box/);
+  is([await names('instance list docker=false'), await names('instance list docker=true')],
+    [['box'], []]);
+
+  is(sh('box', `printf 'ü "1"\n2' | mdata-put 'a b/&'; mdata-get 'a b/&'; mdata-delete 'a b/&'
+    mdata-list; mdata-get none; echo $?; mdata-put sdc:uuid x; echo $?; mdata-get; echo $?
+    printf '\\377' | mdata-put binary; echo $?`).split('\n'),
+  ['ü "1"', '2', 'user-script', 'root_authorized_keys', 'boots', '1', '2', '3', '2']);
+  assert.throws(() => docker('exec -u 1000 box mdata-list'), /only root/);
+
+  await request('POST', '/machines/box/metadata', { root_authorized_keys: 'replaced' });
+  docker('exec -d box sh -c', 'echo mine >>/root/.ssh/authorized_keys; busybox reboot -n');
+  await boots(2);
+  is(sh('box', 'grep -v ^# /root/.ssh/authorized_keys'), 'replaced\nmine');
+  docker('exec -d box busybox poweroff -n');
+  await until(async () => await state('box') === 'stopped');
+  docker('container prune -f');
+  await triton('instance start -w box');
+  await boots(3);
+}
+
+async function snapshots() {
+  const { id } = await one('instance get box');
+  const files = () => sh('box', 'ls /etc/skel /etc/motd; cat /a; du /hole; md5sum /hole; ' +
+    'stat -c "%n %a %u %h %s" / /a /hole');
+  sh('box', `echo one >/a; chown 70000 /a; chmod 4750 /a; ln /a /b; rm -r /etc/motd /etc/skel
+    mkdir /etc/skel; echo x | dd of=/hole bs=1M seek=2; truncate -s 4M /hole`);
+  const before = files();
+  assert.match(await triton('instance snapshot create -w -n first box'), /Created/);
+  await assert.rejects(triton('instance snapshot create -n first box'), /exists/);
+  sh('box', 'echo two >/a; touch /etc/motd; rm /hole');
+  const second = (await request('POST', `/machines/${id}/snapshots`)).body.name;
+  is(await names('instance snapshot list box'), ['first', second]);
+  await triton('instance start -w --snapshot=first box');
+  is(files(), before);
+  sdc(`startmachinefromsnapshot --snapshot ${second} ${id}`);
+  is(sh('box', 'cat /b'), 'two');
+  await triton(`instance snapshot delete -f -w box first ${second}`);
+  is(await rows('instance snapshot list box'), []);
+}
+
+async function sharing() {
+  const key = `${env.HOME}/.ssh/id_ecdsa`;
+  const asBob = `-a bob -k ${run('ssh-keygen', ['-lf', key]).split(' ')[1]}`;
+  const bob = (await one(`${asBob} account get`)).id;
+  const { id } = await one('image create -w -d first -t n=1 box mine 1');
+  await triton('image update mine version=2 homepage=https://example.com');
+  await triton('image tag mine default_user=root');
+  const image = await one('image get mine@2');
+  is([image.description, image.homepage, image.tags],
+    ['first', 'https://example.com', { default_user: 'root' }]);
+  is(docker('images mine --format {{.Tag}}'), '2');
+  is(docker('run --rm mine:2 sh -c', 'find /a /root /etc/dropbear -type f'), '/a');
+
+  await assert.rejects(triton(`${asBob} image clone ${id}`), /No such image|not found/);
+  await triton(`image share mine ${bob}`);
+  is((await one(`${asBob} image get mine`)).owner, image.owner);
+  await assert.rejects(triton(`${asBob} image delete -f mine`), /another account/);
+  await assert.rejects(triton(`${asBob} image update mine name=his`), /another account/);
+  await assert.rejects(triton(`${asBob} instance create mine ${SMALL}`), /allow-shared-images/);
+  await triton(`image unshare mine ${bob}`);
+  await assert.rejects(triton(`${asBob} image get ${id}`), /not found/);
+  await triton(`image share mine ${bob}`);
+  is((await one(`${asBob} image clone mine`)).owner, bob);
+  await triton('image delete -f mine');
+  const copy = await one(`${asBob} instance create -w mine ${SMALL}`);
+  is(run('ssh', [...SSH, '-i', key, `root@${copy.primaryIp}`, 'cat /a']), 'two');
+  await triton(`${asBob} instance delete -f -w ${copy.id}`);
+  admin('image unpublish base@1.0');
+  is(await names('image list public=true'), []);
+}
+
+async function ownInit() {
+  sh('box', `mkdir -p /sbin; ln -sf /bin/busybox /sbin/init; rm /usr/sbin/dropbear
+    printf '::sysinit:/bin/touch /run/up\n::shutdown:/bin/echo goodbye\n' >/etc/inittab`);
+  await triton('instance reboot box');
+  await until(() => sh('box', 'ls /run').includes('up'));
+  sh('box', 'rm /sbin/init; printf "#!/bin/sh\nexit 3\n" >/sbin/init; chmod +x /sbin/init');
+  await triton('instance stop -w box');
+  assert.match(docker('logs box'), /goodbye/);
+  is(inspect('box').State.ExitCode, 130);
+
+  await triton('image create box broken 1');
+  await triton(`instance create -n brief broken ${SMALL}`);
+  await until(async () => await state('brief') === 'failed');
+  docker('rm brief box');
 }
 
 (async () => {
   process.exitCode = 1; // also when a client never calls back
   let failed = 0;
   for (const step of [account, create, lists, actions, tagsAndMetadata, networks, images,
-    firewall, changefeed, refusals, removal])
+    firewall, changefeed, refusals, removal, systemContainer, snapshots, sharing, ownInit])
     await step().catch(error => (failed++, console.error(step.name, error.stack.slice(0, 700))));
   process.exit(failed);
 })();

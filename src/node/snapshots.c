@@ -1,0 +1,106 @@
+/* See snapshots.h. */
+#include "node/snapshots.h"
+
+#include "os/fd.h"
+#include "os/proc.h"
+#include "runtime/snapshot.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+struct worker {
+	struct loop_watch watch; /* for its struct err */
+	struct node_role *n;
+	struct ipc_token *token;
+	char id[64];
+	bool paused;
+};
+
+static struct map busy; /* container id -> number of workers */
+
+bool snapshots_busy(struct str id)
+{
+	return map_count(&busy, id) > 0;
+}
+
+static void worker_done(struct loop_watch *watch, uint32_t events)
+{
+	struct worker *w = list_entry(watch, struct worker, watch);
+	struct by_id container = { str_make(w->id, sizeof w->id) };
+	const struct local *l = map_get(&w->n->locals, container.id);
+	struct err e;
+
+	(void)events;
+	if (fd_read_full(watch->fd, &e, sizeof e) != (ssize_t)sizeof e)
+		err_set(&e, EIO, "the process that copies the files died");
+	e.msg[sizeof e.msg - 1] = 0;
+	if (w->paused && l && l->rec.want_paused && l->rec.commit_pause) /* api may be gone */
+		node_command(w->n, l->account, CMD_CONTAINER_UNPAUSE, by_id_fields, &container,
+		             NULL, NULL);
+	if (e.code)
+		ipc_token_fail(w->token, &e);
+	else
+		ipc_token_reply(w->token, NULL, NULL, NULL, 0);
+	map_count_set(&busy, container.id, map_count(&busy, container.id) - 1);
+	scan_within(w->n, 0);
+	loop_remove(&w->n->loop, watch);
+	close(watch->fd);
+	free(w);
+}
+
+/* Returns the pipe on which it reports. */
+static int worker_fork(struct runtime *rt, const struct runtime_spec *s,
+                       const struct snapshot_call *call, struct err *e)
+{
+	int fds[2];
+	pid_t pid;
+
+	if (pipe2(fds, O_CLOEXEC))
+		return err_sys(e, "pipe");
+	pid = proc_clone(0, -1, NULL, e);
+	if (pid == 0) {
+		if (layer_snapshot(rt, s, call, fds[1], e) == 0)
+			e->code = 0;
+		fd_write_all(fds[1], e, sizeof *e);
+		_exit(0);
+	}
+	close(fds[1]);
+	if (pid < 0)
+		fd_close(&fds[0]);
+	return fds[0];
+}
+
+int op_snapshot(struct ipc_req *r, void *in, struct err *e)
+{
+	struct node_role *n = r->ctx;
+	const struct snapshot_call *call = in;
+	const struct local *l = map_get(&n->locals, call->id);
+	struct runtime_spec s;
+	struct worker *w;
+	pid_t init;
+	int fd;
+
+	if (!n->recovered)
+		return err_set(e, EAGAIN, "its node is starting; try again");
+	if (call->action == SNAPSHOT_ROLLBACK && l && (l->phase == STARTING || l->phase == RUNNING))
+		return err_set(e, EBUSY, "the instance was started meanwhile; try again");
+	if (snapshot_name_check(call->name, e) ||
+	    (call->action != SNAPSHOT_DELETE && image_host_has_room(n->images, e)) ||
+	    node_files_of(r, call->account, call->id, &s, &init, e))
+		return -1;
+	fd = worker_fork(&n->rt, &s, call, e);
+	if (fd < 0)
+		return -1;
+	w = calloc(1, sizeof *w);
+	if (!w)
+		abort();
+	w->watch = (struct loop_watch){ .fd = fd, .ready = worker_done };
+	w->n = n;
+	w->token = ipc_defer(r);
+	w->paused = call->paused;
+	memcpy(w->id, s.id.p, sizeof w->id);
+	map_count_set(&busy, s.id, map_count(&busy, s.id) + 1);
+	return loop_add(&n->loop, &w->watch, EPOLLIN, e);
+}
