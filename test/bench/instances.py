@@ -1,28 +1,19 @@
 """Times a page of COUNT instances from CloudAPI beside the Docker API's list of the same ones.
 
 Usage: instances.py COUNT DOCKER-ADDRESS CLOUDAPI-ADDRESS CERTIFICATES ECDSA-KEY KEY-ID"""
-import base64
-import email.utils
 import http.client
 import json
-import subprocess
 import sys
 import time
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, "test/e2e")
+from cloudapi import signed
 from engine import Engine
 
 ROUNDS = 31
 count, docker, cloudapi, certs, key, key_id = sys.argv[1:]
 engine = Engine(docker, certs)
-
-
-def signed() -> dict[str, str]:
-    date = email.utils.formatdate(usegmt=True)
-    raw = subprocess.check_output(["openssl", "dgst", "-sha256", "-sign", key], input=date.encode())
-    return {"Date": date, "Authorization": f'Signature keyId="{key_id}",algorithm="ecdsa-sha256" '
-            + base64.b64encode(raw).decode()}
 
 
 def measure(figure: str, address: str, path: str, headers: dict[str, str]) -> None:
@@ -41,7 +32,7 @@ def measure(figure: str, address: str, path: str, headers: dict[str, str]) -> No
 
 config = {"Image": "busybox", "Cmd": ["true"], "HostConfig": {"Memory": 6 << 20}}
 ids = [engine.create("POST /containers/create", config) for _ in range(int(count))]
-measure("instances", cloudapi, "/my/machines", signed())
+measure("instances", cloudapi, "/my/machines", signed(key, key_id))
 measure("instances-ps", docker, "/containers/json?all=1", {})
 for container in ids:
     engine.call(f"DELETE /containers/{container}")
