@@ -21,6 +21,7 @@
 #include "tool/image.h"
 #include "tool/recover.h"
 #include "tool/ssh.h"
+#include "tool/sync.h"
 #include "tool/system.h"
 
 #include <string.h>
@@ -43,6 +44,8 @@ static const struct applet applets[] = {
 	{ "serve",   role_serve,   "run this machine as a node; the first start makes a data center", serve_usage, NULL, false },
 	{ "setup",   tool_setup,   "make a Docker client certificate from your SSH key", setup_usage, setup_options, false },
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
+	{ "sync",    tool_sync,    "copy local files to where your bind mounts find them", sync_usage, sync_options, false },
+	{ "bind",    tool_bind,    "list and remove the files behind your bind mounts", bind_usage, bind_options, false },
 	{ "fwrule",  tool_fwrule,  "firewall rules for your containers", fwrule_usage, fwrule_options, false },
 	{ "status",  tool_status,  "nodes, state and processes of this instance", status_usage, status_options, false },
 	{ "log",     tool_log,     "the log of a node", log_usage, log_options, false },

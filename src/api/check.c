@@ -158,7 +158,7 @@ static int storage_check(const struct host_config *h, struct err *e)
 	return 0;
 }
 
-static int rest_check(const struct host_config *h, bool op, struct err *e)
+static int rest_check(const struct host_config *h, struct err *e)
 {
 	if (h->volume_driver.n && !str_is(h->volume_driver, "local"))
 		return err_set(e, EINVAL, "error looking up volume plugin %.*s: plugin \"%.*s\" not found",
@@ -175,12 +175,6 @@ static int rest_check(const struct host_config *h, bool op, struct err *e)
 		return -1;
 	if (h->shm_size < 0)
 		return err_set(e, EINVAL, "SHM size can not be less than 0");
-	for (size_t i = 0; i < h->binds.n; i++)
-		if (str_starts(h->binds.v[i], STR("/")) && str_find(h->binds.v[i], ':') >= 0 && only_operator(op, "-v with a host path", e))
-			return -1;
-	for (size_t i = 0; i < h->mounts.n; i++)
-		if (str_is(h->mounts.v[i].type, "bind") && only_operator(op, "--mount type=bind", e))
-			return -1;
 	return 0;
 }
 
@@ -189,7 +183,7 @@ int create_check(const struct create_request *q, bool operator_, int64_t cpus, s
 	const struct host_config *h = &q->host;
 
 	return config_check(&q->config, e) || names_check(&q->config, h, e) || resources_check(h, operator_, cpus, e) || restart_check(h, e) || log_check(h, e) ||
-	       rights_check(q, operator_, e) || rest_check(h, operator_, e) ? -1 : 0;
+	       rights_check(q, operator_, e) || rest_check(h, e) ? -1 : 0;
 }
 
 int update_check(const struct host_config *h, bool operator_, int64_t cpus, struct err *e)

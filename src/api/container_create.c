@@ -1,6 +1,7 @@
 /* Creating a container: the request is merged with its image and with the volumes, networks and containers that it names, and checked. */
 #include "api/api.h"
 
+#include "api/binds.h"
 #include "api/container_files.h"
 #include "api/create.h"
 #include "api/links.h"
@@ -165,6 +166,7 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 		return -1;
 	if (image.restored_on.n && restored_image_check(&t, image.account, image.id, q->config.image, e))
 		return -1;
+	q->node_paths = who(r)->operator_;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
 	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
 	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c.host.pid_mode, e) ||
@@ -173,6 +175,8 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 	view_end(&t);
 	if (mounts_allowed(r, &in.c.mounts, e) || storage_size(r, &q->host, &in.c.resources.disk, e))
 		return -1;
+	if (binds_prepare(r, &in.c, &q->warnings, e))
+		return not_the_image(e);
 	for (size_t i = 0; i < in.c.ports.n; i++)
 		if (str_find(in.c.ports.v[i].host_ip, ':') >= 0 && records_need(r, RECORDS_IPV6, "a port on an IPv6 address", e))
 			return -1;

@@ -4,6 +4,7 @@
 
 #include "codec/json.h"
 #include "codec/rec.h"
+#include "api/binds.h"
 #include "api/ports.h"
 #include "image/change.h"
 #include "sched/rules.h"
@@ -202,5 +203,6 @@ int create_plan(struct arena *a, const struct create_request *q, const struct im
 	c->image_id = image->id;
 	c->layers = image->layers;
 	return ports_plan(a, &c->config, &c->host, &c->ports, e) || mounts_plan(a, &c->config, &c->host, &c->mounts, e) ||
+	       (!q->node_paths && binds_confine(a, &c->mounts, e)) ||
 	       endpoints_plan(a, q, c, e) || memory_check(c, e) ? -1 : 0;
 }

@@ -25,6 +25,8 @@ struct create_request {
 	struct networking_config net;
 	struct raw masked_paths, readonly_paths;      /* as sent: null and [] differ */
 	struct instance_create *instance;             /* from CloudAPI: it is also started; else NULL */
+	bool        node_paths;                       /* binds are paths of the node, not of the account's tree: for operators */
+	struct strs warnings;                         /* added by api_container_create() */
 };
 
 /* Body (JSON) to request. Errors: EINVAL. */

@@ -21,6 +21,7 @@ int container_create(struct req *r, struct err *e)
 	    api_container_create(r, req_query(r, "name"), req_query(r, "platform"), &q, &out, e))
 		return -1;
 	done.id = out.id;
+	done.warnings = q.warnings;
 	container_warnings(r, out.node, &q.host, &done.warnings);
 	clamp_warnings(r, &q.host, &out, &done.warnings);
 	return reply(r, 201, created_fields, &done, e);

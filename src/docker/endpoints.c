@@ -8,6 +8,7 @@
 #include "admin/pools.h"
 #include "api/access.h"
 #include "docker/docker.h"
+#include "docker/sync.h"
 
 const struct endpoint docker_endpoints[] = {
 	{ GET,    "/_ping",   sys_ping,    PUBLIC, "" },
@@ -176,6 +177,7 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/triton/v1/images",                     admin_image_publish,   ADMIN, "" },
 	{ DELETE, "/triton/v1/images",                     admin_image_unpublish, ADMIN, "name" },
 	{ GET,    "/triton/v1/usage",                      admin_usage,           ADMIN, "account from to" },
+	{ POST,   "/triton/binds/sync",                    binds_sync,            0, "create", EACH("syncfiles") },
 	{ GET,    "/triton/v1/bill",                       admin_bill,            0, "account month from to", "getstatement" },
 	{ GET,    "/triton/v1/prices",                     admin_prices,          0, "", ANY_USER },
 	{ POST,   "/triton/v1/prices",                     admin_price_set,       ADMIN, "" },

@@ -1,32 +1,43 @@
 /* See guest_auth.h. */
 #include "docker/guest_auth.h"
 
+#include "api/access.h"
 #include "docker/docker.h"
 
 #include <errno.h>
+
+static const struct mount_point *socket_of(const struct container *c)
+{
+	for (size_t i = 0; i < c->mounts.n; i++)
+		if (str_is(c->mounts.v[i].type, "socket"))
+			return &c->mounts.v[i];
+	return NULL;
+}
 
 /* The records are read for each request: an open connection does not outlive its rights. */
 static int by_container(struct req *r, struct principal *p, struct err *e)
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	struct account account = { 0 };
-	struct str login;
-	int found;
+	struct credential creator = { 0 };
+	struct container c = { 0 };
+	const struct mount_point *mount;
 
-	if (api_view(r, &t, e))
+	if (api_view(r, &t, e) ||
+	    view_get_raw(&t, a, key_make(a, "C", r->origin, STR_NONE, STR_NONE), &creator.account,
+	                 e) < 0 ||
+	    view_get(&t, a, key_make(a, "c", creator.account, r->origin, STR_NONE),
+	             container_fields, &c, e) < 0)
 		return -1;
-	found = view_get_raw(&t, a, key_make(a, "C", r->origin, STR_NONE, STR_NONE), &login, e);
-	if (found == 1)
-		found = view_get(&t, a, key_make(a, "a", login, STR_NONE, STR_NONE), account_fields,
-		                 &account, e);
-	if (found != 1)
-		return found ? -1 : err_set(e, EACCES, "the container of this socket was removed");
-	if (account.disabled)
-		return err_set(e, EACCES,
-		               "account %.*s is disabled; ask the operator of this data center",
-		               STR_ARG(login));
-	p->login = login;
+	mount = socket_of(&c);
+	if (!mount)
+		return err_set(e, EACCES, "the container of this socket was removed");
+	creator.user = mount->name;
+	if (api_authenticate(&t, a, &creator, p, e))
+		return -1;
+	p->operator_ = false;
+	if (!str_eq(p->user_id, creator.user)) /* another user is named like that id */
+		return err_set(e, EACCES, "the user who created this container was removed");
 	return 0;
 }
 
@@ -40,5 +51,7 @@ int authorize_guest(struct req *r, struct err *e)
 		return err_set(e, EPERM, "a container's socket serves only the Docker API");
 	if (api_fresh(api_of(r), &r->arena, e) || by_container(r, p, e) || version_check(r, e))
 		return -1;
-	return req_owner(r, p->login, e);
+	return req_owner(r, p->login, e)
+	               ? -1
+	               : api_authorize(r, NULL, &(struct policy_resource){ 0 }, e);
 }

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "api/create.h"
 #include "docker/docker.h"
+#include "model/binds.h"
 
 #define SECOND 1000000000ll
 
@@ -275,6 +276,10 @@ static struct mount_points mounts_of(struct render_env *env, const struct contai
 
 		if (str_is(m.type, "tmpfs") && pairs_get(&c->host.tmpfs, m.destination))
 			continue;                     /* --tmpfs shows in HostConfig.Tmpfs only, as with Docker */
+		if (mount_in_tree(&m) || mount_is_generated(&m)) {
+			m.type = STR("bind");
+			m.name = m.driver = STR_NONE;
+		}
 		if (str_is(m.type, "volume"))
 			m.source = volume_mountpoint(env, c->account, m.name);
 		out.v[out.n++] = m;

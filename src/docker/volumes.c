@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "api/users.h"
+#include "model/binds.h"
 
 #include <errno.h>
 
@@ -128,6 +129,8 @@ int volume_prune(struct req *r, struct err *e)
 		int64_t bytes;
 
 		if ((!named && !v->anonymous) || users_of_volume(&users, v->name) || !filters_match_labels(&f, &v->labels))
+			continue;
+		if (str_is(v->name, BIND_TREE))       /* no prune of Docker deletes the source of a bind */
 			continue;
 		bytes = volume_bytes(r, v);
 		if (api_command(r, CMD_VOLUME_REMOVE, by_name_fields, &(struct by_name){ v->name }, NULL, NULL, &ignored))

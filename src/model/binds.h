@@ -9,7 +9,8 @@
 
 #include "model/container.h"
 
-#define BIND_TREE "triton-binds"
+#define BIND_TREE   "triton-binds"
+#define BIND_REMEDY "if it is on your machine, copy it with `triton sync PATH`"
 
 static inline bool mount_in_tree(const struct mount_point *m)
 {

@@ -1,4 +1,5 @@
 #include "model/container.h"
+#include "model/binds.h"
 #include "model/keys.h"
 
 #include <errno.h>
@@ -537,7 +538,7 @@ bool container_moves(const struct container *c)
 	if (c->want != WANT_RUNNING || c->stopped_by_user || (!str_is(policy, "always") && !str_is(policy, "unless-stopped")))
 		return false;
 	for (size_t i = 0; i < c->mounts.n; i++)
-		if (!str_is(c->mounts.v[i].type, "tmpfs") && !str_is(c->mounts.v[i].type, "image"))
+		if (!str_is(c->mounts.v[i].type, "tmpfs") && !str_is(c->mounts.v[i].type, "image") && !mount_is_generated(&c->mounts.v[i]))
 			return false;
 	for (size_t i = 0; i < 3; i++)
 		if (str_starts(modes[i], STR("container:")) || str_is(modes[i], "host"))

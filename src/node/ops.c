@@ -10,6 +10,7 @@
 #include "ipc/rundir.h"
 #include "ipc/sandbox.h"
 #include "node/snapshots.h"
+#include "node/sync.h"
 #include "node/system.h"
 #include "os/errand.h"
 #include "os/fd.h"
@@ -678,6 +679,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_CHANGES,      CLIENTS, by_id_fields,        sizeof(struct by_id),        op_changes },
 	{ OP_SIZE,         CLIENTS, by_id_fields,        sizeof(struct by_id),        op_size },
 	{ OP_VOLUME_SIZE,  CLIENTS, volume_call_fields,  sizeof(struct volume_call),  op_volume_size },
+	{ OP_SYNC,         CLIENTS, volume_call_fields,  sizeof(struct volume_call),  op_sync },
 	{ OP_SIZES,        CLIENTS, sizes_call_fields,   sizeof(struct sizes_call),   op_sizes },
 	{ OP_PUSH,         CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_push },
 	{ OP_SEARCH,       CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_search },

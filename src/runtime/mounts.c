@@ -2,6 +2,7 @@
  * walked as such, what lies inside one is the account's; host paths are an operator's to name. */
 #include "runtime/parts.h"
 #include "runtime/build.h"
+#include "model/binds.h"
 #include "os/mount.h"
 #include "os/path.h"
 
@@ -18,10 +19,22 @@ int mapped_clone(int dir, const char *path, int userns, struct err *e)
 	return fd_take(&m);
 }
 
+static int subpath_open(int data, struct arena *a, const struct runtime_mount *m, struct err *e)
+{
+	const char *path = arena_cstr(a, m->subpath);
+	int fd = path_root_open(data, path, O_PATH, 0, e);
+
+	if (fd >= 0 || e->code != ENOENT || !str_ends(m->source, STR("/" BIND_TREE)))
+		return fd;
+	if (m->create_source)
+		return path_root_mkdirs(data, path, 0755, e);
+	return err_set(e, ENOENT, "bind source path does not exist: %.200s; " BIND_REMEDY, path);
+}
+
 static int volume_open(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e)
 {
 	auto_fd data = path_open(rt->data, arena_printf(a, "fs/volumes/%.*s/_data", STR_ARG(m->source)).p, O_PATH | O_DIRECTORY, 0, e);
-	auto_fd sub = data < 0 || !m->subpath.n ? -1 : path_root_open(data, arena_cstr(a, m->subpath), O_PATH, 0, e);
+	auto_fd sub = data < 0 || !m->subpath.n ? -1 : subpath_open(data, a, m, e);
 	auto_fd fd = -1;
 
 	if (data < 0 || (m->subpath.n && sub < 0))

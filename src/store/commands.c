@@ -4,6 +4,7 @@
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/cmd.h"
+#include "store/cmd_binds.h"
 #include "store/cmd_firewall.h"
 #include "store/cmd_instance.h"
 #include "store/cmd_link.h"
@@ -71,6 +72,7 @@ static const struct command_def commands[] = {
 	CMD(CMD_IMAGE_EVENT,       container_event,  cmd_image_event),
 	CMD(CMD_IMAGE_PARENT,      image_step,       cmd_image_parent),
 	NODE_CMD(CMD_IMAGE_HOLDINGS, image_holdings, cmd_image_holdings),
+	CMD(CMD_BIND_TREE_ENSURE,  by_name,          cmd_bind_tree_ensure),
 	CMD(CMD_VOLUME_CREATE,     volume,           cmd_volume_create),
 	CMD(CMD_VOLUME_REMOVE,     by_name,          cmd_volume_remove),
 	CMD(CMD_NETWORK_CREATE,    network,          cmd_network_create),
@@ -135,7 +137,7 @@ static bool makes(int cmd)
 	switch (cmd) {
 	case CMD_INSTANCE_CREATE: case CMD_INSTANCE_EDIT: case CMD_LISTING_PUT: case CMD_IMAGE_CLONE:
 	case CMD_CONTAINER_CREATE: case CMD_CONTAINER_UPDATE: case CMD_EXEC_CREATE: case CMD_IMAGE_PUT: case CMD_IMAGE_TAG:
-	case CMD_VOLUME_CREATE: case CMD_NETWORK_CREATE: case CMD_NETWORK_CONNECT:
+	case CMD_VOLUME_CREATE: case CMD_BIND_TREE_ENSURE: case CMD_NETWORK_CREATE: case CMD_NETWORK_CONNECT:
 		return true;
 	default:
 		return false;
@@ -146,7 +148,8 @@ static bool makes(int cmd)
 static bool takes(int cmd)
 {
 	return cmd == CMD_CONTAINER_CREATE || cmd == CMD_INSTANCE_CREATE || cmd == CMD_CONTAINER_UPDATE || cmd == CMD_VOLUME_CREATE || cmd == CMD_IMAGE_PUT ||
-	       cmd == CMD_IMAGE_CLONE;
+	       cmd == CMD_IMAGE_CLONE ||
+	       cmd == CMD_BIND_TREE_ENSURE;
 }
 
 static int run_within_limits(struct command_env *c, const struct account *a, const struct command_def *d, void *in, struct str *result, struct err *e)

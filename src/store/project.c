@@ -2,6 +2,7 @@
 #include "store/project.h"
 
 #include "codec/rec.h"
+#include "model/binds.h"
 #include "store/cmd.h"
 
 struct project_scan {
@@ -75,6 +76,20 @@ static int visit_container(void *ctx, struct str key, struct str val)
 	return 0;
 }
 
+/* A later service may mount the project's first volume together with a bind. */
+static int add_tree_node(struct command_env *c, struct str account, struct strs *nodes,
+                         struct err *e)
+{
+	struct str key = key_make(c->a, "v", account, STR(BIND_TREE), STR_NONE);
+	struct volume tree = { 0 };
+
+	if (txn_get(c->t, c->a, key, volume_fields, &tree, e) < 0)
+		return -1;
+	if (tree.node.n)
+		strs_add(c->a, nodes, tree.node);
+	return 0;
+}
+
 int project_volume_nodes(struct command_env *c, const struct container *ct, struct strs *nodes,
                          struct err *e)
 {
@@ -89,5 +104,7 @@ int project_volume_nodes(struct command_env *c, const struct container *ct, stru
 	containers = key_prefix(c->a, "c", ct->account, STR_NONE);
 	if (txn_scan(c->t, volumes, STR_NONE, visit_volume, &s, e) < 0)
 		return -1;
-	return txn_scan(c->t, containers, STR_NONE, visit_container, &s, e) < 0 ? -1 : 0;
+	if (txn_scan(c->t, containers, STR_NONE, visit_container, &s, e) < 0)
+		return -1;
+	return nodes->n ? 0 : add_tree_node(c, ct->account, nodes, e);
 }

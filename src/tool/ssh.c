@@ -184,8 +184,9 @@ static int run_applet(struct session *s, const struct applet *applets, struct er
 	const struct applet *applet = applet_find(applets, arena_cstr(a, name));
 	int argc = 0;
 
-	if (!applet || !(has_option(applet, "as") || str_is(name, "recover") ||
-	                 str_is(name, "version") || str_is(name, "help")))
+	if (!applet ||
+	    !((has_option(applet, "as") && has_option(applet, "run-dir")) ||
+	      str_is(name, "recover") || str_is(name, "version") || str_is(name, "help")))
 		return err_set(e, EPERM, "%.*s is not available over SSH",
 		               STR_ARG(str_head(name, 64)));
 	argv[argc++] = arena_cstr(a, name);

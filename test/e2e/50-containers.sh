@@ -210,7 +210,7 @@ test_volumes_and_volumes_from() {
 	is "$(docker run --rm --volumes-from vf -v /data busybox cat /data/a)" a   # an anonymous one, as of the image's VOLUME, gives way
 	exits 1 docker run --rm --volumes-from vf:ro busybox touch /data/x
 	is "$(inspect vf '{{range .Mounts}}{{.Type}} {{end}}')" "volume volume "
-	refused "operator" docker run --rm -v /etc:/e busybox true
+	refused "operator" docker run --rm -v /etc:/e:shared busybox true
 	refused "Are you trying to mount a directory onto a file" docker run --rm --volumes-from vf:ro,z -v namedv:/etc/passwd busybox true
 	refused "Are you trying to mount a directory onto a file" as boss docker run --rm -v /etc/hostname:/etc busybox true
 	docker rm -v vf >/dev/null

@@ -373,7 +373,7 @@ test_mount_options_of_volumes() {
 
 test_mount_options_of_binds() {
 	local d=$TMP/src
-	refused "reaches into the machine" docker create --mount type=bind,source=/,target=/d busybox
+	refused "does not exist" docker create --mount type=bind,source=/proc,target=/d busybox
 	mkdir -p "$d/below"
 	mount -t tmpfs below "$d/below"
 	touch "$d/below/f"

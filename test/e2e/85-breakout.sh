@@ -320,7 +320,7 @@ test_b31_no_process_is_left() {
 
 test_b32_flags_that_give_the_machine() {
 	local flags
-	for flags in --privileged "-v /:/host" "--mount type=bind,source=/,target=/h" "-v /etc:/h:ro" "--pid host" "--network host" "--ipc host" "--uts host" \
+	for flags in --privileged "-v /:/host:rshared" "--mount type=bind,source=/etc/passwd,target=/h" "--pid host" "--network host" "--ipc host" "--uts host" \
 		"--userns host" "--cgroupns host" "--cap-add ALL" "--cap-add SYS_ADMIN" "--cap-add NET_ADMIN" "--security-opt seccomp=unconfined" "--security-opt systempaths=unconfined" \
 		"--device /dev/null" "--device-cgroup-rule a" "--cgroup-parent /" "--oom-score-adj -1000" \
 		"--mount type=volume,target=/h,volume-opt=type=none,volume-opt=device=/,volume-opt=o=bind"; do

@@ -250,6 +250,7 @@ everything_remove() {
 	containers_purge
 	for login in me other boss; do
 		as $login docker volume prune -af
+		account_api $login DELETE /volumes/triton-binds
 		as $login docker image prune -af
 	done >/dev/null 2>&1
 }

@@ -1,0 +1,168 @@
+/* See binds.h. */
+#include "api/binds.h"
+
+#include "api/access.h"
+#include "api/create.h"
+#include "base/budget.h"
+#include "base/version.h"
+#include "image/change.h"
+#include "model/binds.h"
+#include "os/path.h"
+#include "volume/sync_protocol.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+
+static const struct {
+	const char *path, *type;
+} generated[] = {
+	{ "/var/run/docker.sock", "socket" },
+	{ "/run/docker.sock", "socket" },
+	{ "/etc/localtime", "timezone" },
+	{ "/etc/timezone", "timezone" },
+};
+
+static int confine_one(struct arena *a, struct mount_point *m, struct err *e)
+{
+	bool above;
+
+	if (m->source.n > SYNC_PATH_MAX || str_has_nul(m->source))
+		return err_set(e, EINVAL, "invalid bind source path: %s",
+		               path_printable(a, m->source).p);
+	if (str_ends(m->propagation, STR("shared")))
+		return only_operator(false, "shared bind propagation", e);
+	m->source = path_clean(a, m->source, &above);
+	if (!m->source.n)
+		m->source = STR("/");
+	for (size_t i = 0; i < sizeof generated / sizeof *generated; i++) {
+		if (str_is(m->source, generated[i].path)) {
+			m->type = str_of(generated[i].type);
+			return 0;
+		}
+	}
+	m->type = STR("volume");
+	m->name = STR(BIND_TREE);
+	m->subpath = m->source;
+	m->no_copy = true;
+	return 0;
+}
+
+int binds_confine(struct arena *a, struct mount_points *mounts, struct err *e)
+{
+	for (size_t i = 0; i < mounts->n; i++)
+		if (str_is(mounts->v[i].type, "bind") && confine_one(a, &mounts->v[i], e))
+			return -1;
+	return 0;
+}
+
+static int tree_find(struct req *r, bool create, struct volume *tree, struct err *e)
+{
+	if (api_volume_find(r, STR(BIND_TREE), tree, e) && e->code != ENOENT)
+		return -1;
+	if (pairs_get(&tree->options, STR("type")))
+		return err_set(e, EINVAL,
+		               "volume " BIND_TREE
+		               " holds bind mounts and cannot have a type; remove it");
+	if (tree->node.n)
+		return 0;
+	if (!create)
+		return err_set(e, ENOENT, "account %.*s has not bound or synced any path yet",
+		               STR_ARG(who(r)->login));
+	*tree = (struct volume){ 0 };
+	return api_command(r, CMD_BIND_TREE_ENSURE, by_name_fields, &(struct by_name){ 0 },
+	                   volume_fields, tree, e);
+}
+
+int bind_tree_authorize(struct req *r, const char *action, struct err *e)
+{
+	const struct policy_resource tree = {
+		.path = arena_printf(&r->arena, "/%.*s/binds", STR_ARG(who(r)->login)),
+		.role_tags = api_active_role_ids(r),
+	};
+
+	return api_authorize(r, action, &tree, e);
+}
+
+int bind_tree_open(struct req *r, bool create, struct err *e)
+{
+	const struct volume_call call = { .account = who(r)->login, .name = STR(BIND_TREE) };
+	struct volume tree = { 0 };
+	size_t n = 1;
+	int fd = -1;
+
+	if (records_need(r, RECORDS_BINDS, "a bind mount", e) || tree_find(r, create, &tree, e) ||
+	    api_on(r, tree.node, OP_SYNC, volume_call_fields, &call, NULL, NULL, NULL, 0, &fd, &n,
+	           NODE_TIMEOUT_MS, e))
+		return -1;
+	return n ? fd : err_set(e, EIO, "the node answered without a stream");
+}
+
+/* `docker run --rm -v ./out:/out` asks for a place for results, and scripts read its output. */
+static bool is_for_results(const struct container *c, const struct mount_point *m)
+{
+	return c->host.auto_remove && c->config.attach_stdout && !c->config.tty && m->rw &&
+	       !str_starts(c->config.working_dir, m->destination);
+}
+
+static int report_missing(struct arena *a, const struct container *c, const struct mount_point *m,
+                          struct strs *warnings, struct err *e)
+{
+	struct str path = str_head(m->source, 300);
+
+	if (!m->create_source)
+		return err_set(e, EINVAL,
+		               "invalid mount config for type \"bind\": bind source path does not "
+		               "exist: %.*s; " BIND_REMEDY,
+		               STR_ARG(path));
+	if (!is_for_results(c, m))
+		strs_add(a, warnings,
+		         arena_printf(
+				 a,
+				 "%.*s is a new, empty directory in the data center; " BIND_REMEDY,
+				 STR_ARG(path)));
+	return 0;
+}
+
+static int check_sources(struct req *r, const struct container *c, struct strs *warnings,
+                         struct err *e)
+{
+	const struct timeval limit = { .tv_sec = NODE_TIMEOUT_MS / 1000 };
+	auto_fd fd = bind_tree_open(r, false, e);
+	auto_sync_stream stream = sync_stream_of_fd(&fd);
+
+	if (fd < 0 && e->code != ENOENT)
+		return -1;
+	if (fd >= 0)
+		setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+	budget_rest();
+	for (size_t i = 0; i < c->mounts.n; i++) {
+		const struct mount_point *m = &c->mounts.v[i];
+		struct sync_message found = { .kind = SYNC_STAT, .path = m->source };
+
+		if (!mount_in_tree(m))
+			continue;
+		if ((fd >= 0 && sync_ask(&stream, &found, NULL, NULL, e)) ||
+		    (!found.mode && report_missing(&r->arena, c, m, warnings, e)))
+			return -1;
+	}
+	return 0;
+}
+
+int binds_prepare(struct req *r, struct container *c, struct strs *warnings, struct err *e)
+{
+	bool uses_tree = false;
+
+	for (size_t i = 0; i < c->mounts.n; i++) {
+		struct mount_point *m = &c->mounts.v[i];
+
+		uses_tree |= mount_in_tree(m);
+		if (str_is(m->type, "socket")) /* also one from --volumes-from */
+			m->name = who(r)->user_id;
+		if (str_is(m->name, BIND_TREE) && bind_tree_authorize(r, "bindfiles", e))
+			return -1;
+		if (mount_is_generated(m) && records_need(r, RECORDS_BINDS, "a bind mount", e))
+			return -1;
+	}
+	return uses_tree ? check_sources(r, c, warnings, e) : 0;
+}

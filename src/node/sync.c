@@ -1,0 +1,99 @@
+/* See sync.h. */
+#include "node/sync.h"
+
+#include "base/log.h"
+#include "image/unpack.h"
+#include "ipc/sandbox.h"
+#include "node/node.h"
+#include "os/caps.h"
+#include "os/errand.h"
+#include "os/mount.h"
+#include "os/ns.h"
+#include "os/path.h"
+#include "volume/sync_server.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+
+/* Becomes root of a new user namespace whose only file system is the volume, and returns that. */
+static int confine_to(int files, struct err *e)
+{
+	static const char *const calls[] = { "@base", "@files", "fsetxattr", "fgetxattr", NULL };
+	const struct sandbox box = {
+		.caps = CAP_BIT(CHOWN) | CAP_BIT(DAC_OVERRIDE) | CAP_BIT(FOWNER),
+		.syscalls = calls,
+	};
+	auto_fd userns = ns_user_new(UNPACK_ID_FIRST, UID_RANGE, e);
+	auto_fd tree = userns < 0 ? -1 : mount_clone(files, "", false, e);
+
+	close(files);
+	if (tree < 0 || mount_set(tree, MOUNT_NODEV | MOUNT_NOSUID, false, userns, e))
+		return -1;
+	if (fchdir(tree) || chroot("."))
+		return err_sys(e, "enter the volume");
+	if (ns_enter(userns, CLONE_NEWUSER, e))
+		return -1;
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	umask(022);
+	return sandbox_enter(&box, e) ? -1 : fd_take(&tree);
+}
+
+static _Noreturn void worker(struct runtime *rt, struct str account, int files, int client)
+{
+	struct sync_stream stream = sync_stream_of_fd(&client);
+	struct err e = { 0 };
+	int tree = -1;
+
+	if (errand_begin(&rt->cgroups, account, "triton-sync", (int[]){ files, client }, 2, &e) ==
+	    0)
+		tree = confine_to(files, &e);
+	if (tree < 0)
+		log_failed("a sync could not start", &e, L("account", account));
+	else if (sync_serve(tree, &stream, &e) == 0)
+		_exit(0);
+	sync_send(&stream, &(struct sync_message){ .kind = SYNC_END, .data = str_of(e.msg) }, NULL);
+	_exit(1);
+}
+
+static int volume_files(struct node_role *n, struct arena *a, const struct volume_call *q,
+                        struct err *e)
+{
+	struct str key = key_make(a, "v", q->account, q->name, STR_NONE);
+	auto_view t = { 0 };
+	struct volume v = { 0 };
+
+	if (view_begin(n->view, &t, e) || view_get(&t, a, key, volume_fields, &v, e) < 0)
+		return -1;
+	if (!str_eq(v.node, n->id))
+		return err_set(e, EAGAIN, "volume %.*s has moved or was removed; try again",
+		               STR_ARG(q->name));
+	life_events(n, &t);
+	if (runtime_volume_create(&n->rt, q->account, q->name, v.created.ns, volume_quota(&v), e))
+		return -1;
+	return runtime_volume_open(&n->rt, q->account, q->name, e);
+}
+
+int op_sync(struct ipc_req *r, void *in, struct err *e)
+{
+	struct node_role *n = r->ctx;
+	const struct volume_call *q = in;
+	auto_fd files = volume_files(n, r->arena, q, e);
+	int pair[2], rc;
+	pid_t pid;
+
+	if (files < 0)
+		return -1;
+	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
+		return err_sys(e, "make a socket pair");
+	pid = fork();
+	if (pid == 0)
+		worker(&n->rt, q->account, files, pair[0]);
+	rc = pid < 0 ? err_sys(e, "start a sync") : ipc_reply(r, NULL, NULL, &pair[1], 1);
+	close(pair[0]);
+	close(pair[1]);
+	return rc;
+}

@@ -1,0 +1,170 @@
+/* `triton bind`: lists and removes paths of the account's tree. */
+#include "tool/sync.h"
+
+#include "codec/json.h"
+#include "model/binds.h"
+#include "tool/table.h"
+#include "volume/sync_client.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+
+const char bind_usage[] =
+	"usage: triton bind list [PATH]\n"
+	"       triton bind remove PATH [--force]\n"
+	"\n"
+	"The files behind your account's bind mounts, from `triton sync` or from containers.\n"
+	"`remove` deletes PATH and all below it in the data center; local files stay.\n";
+
+const struct option bind_options[] = {
+	OPTION_SWITCH(admin, force, "force", 0, "remove it even if a container binds it"),
+	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
+	OPTION_VALUE(admin, as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	OPTION_END,
+};
+
+struct row {
+	struct str path, type;
+	int64_t files, bytes;
+};
+struct rows {
+	struct row *v;
+	size_t n;
+};
+static const struct field row_fields[] = {
+	FIELD(1, row, path, "path", 0),
+	FIELD(2, row, type, "type", 0),
+	FIELD(3, row, files, "files", 0),
+	FIELD(4, row, bytes, "bytes", 0),
+	FIELD_END,
+};
+
+static bool is_within(struct str path, struct str dir)
+{
+	return str_starts(path, dir) && (path.n == dir.n || path.p[dir.n] == '/');
+}
+
+/* One row for each child of entry `top`, or for itself if it has none. */
+static struct rows sum_children(struct arena *a, const struct sync_listing *l, size_t top)
+{
+	struct rows rows = { 0 };
+
+	for (size_t i = top + 1 < l->n ? top + 1 : top; i < l->n; i++) {
+		const struct sync_message *m = &l->v[i];
+		const char *type = S_ISDIR(m->mode)   ? "directory"
+		                   : S_ISLNK(m->mode) ? "link"
+		                                      : "file";
+
+		if (!rows.n || !is_within(m->path, rows.v[rows.n - 1].path)) {
+			rows.v = arena_more(a, rows.v, rows.n, sizeof *rows.v);
+			rows.v[rows.n++] = (struct row){ .path = m->path, .type = str_of(type) };
+		}
+		rows.v[rows.n - 1].files += !S_ISDIR(m->mode);
+		rows.v[rows.n - 1].bytes += m->size;
+	}
+	return rows;
+}
+
+static void print_rows(struct admin *c, struct rows rows)
+{
+	struct table t = table_make(&c->arena, "PATH|TYPE|>FILES|>SIZE");
+	auto_buf json = BUF_INIT(SIZE_MAX / 2);
+
+	if (c->json) {
+		json_encode_list(&json, row_fields, sizeof *rows.v, &rows);
+		admin_puts(buf_as_str(&json));
+		return;
+	}
+	for (size_t i = 0; i < rows.n; i++) {
+		table_cell(&t, rows.v[i].path);
+		table_cell(&t, rows.v[i].type);
+		table_cellf(&t, "%lld", (long long)rows.v[i].files);
+		table_cell(&t, table_size(&c->arena, rows.v[i].bytes));
+	}
+	table_print(&t, stdout);
+}
+
+static int list(struct admin *c, char **word, struct err *e)
+{
+	auto_sync_connection stream = { 0 };
+	auto_sync_listing all = { 0 };
+	struct str path = STR("/");
+	size_t top = 0;
+
+	if ((word[0] && sync_absolute(&c->arena, word[0], &path, e)) ||
+	    sync_connect(c, false, &stream, e) ||
+	    sync_list_remote(&stream, path, STR_NONE, &all, e))
+		return -1;
+	if (!all.n)
+		return err_set(e, ENOENT, "%s: no such path in the account's tree", path.p);
+	/* Without a path, start where the tree first branches. */
+	while (!word[0] && top + 1 < all.n && is_within(all.v[all.n - 1].path, all.v[top + 1].path))
+		top++;
+	print_rows(c, sum_children(&c->arena, &all, top));
+	return 0;
+}
+
+struct listed {
+	struct str id;
+	struct mount_points mounts;
+};
+static const struct field listed_fields[] = {
+	FIELD(1, listed, id, "Id", 0),
+	FIELD_LIST(2, listed, mounts, "Mounts", 0, mount_point_fields, struct mount_point),
+	FIELD_END,
+};
+
+static int check_unused(struct admin *c, struct str path, struct err *e)
+{
+	struct {
+		struct listed *v;
+		size_t n;
+	} all = { 0 };
+	struct str body;
+
+	if (admin_call(c, "GET", STR("/containers/json?all=1"), STR_NONE, &body, e) ||
+	    json_decode_list(&c->arena, body, listed_fields, sizeof *all.v, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		for (size_t k = 0; k < all.v[i].mounts.n; k++) {
+			const struct mount_point *m = &all.v[i].mounts.v[k];
+
+			if (str_is(m->type, "bind") && is_within(m->source, path))
+				return err_set(e, EBUSY,
+				               "container %.*s binds %.*s; remove it first, or use "
+				               "--force",
+				               STR_ARG(str_head(all.v[i].id, 12)),
+				               STR_ARG(table_clean(&c->arena, m->source)));
+		}
+	}
+	return 0;
+}
+
+static int remove_path(struct admin *c, char **word, struct err *e)
+{
+	auto_sync_connection stream = { 0 };
+	struct sync_message removal = { .kind = SYNC_REMOVE }, done = { .kind = SYNC_FLUSH };
+
+	if (sync_absolute(&c->arena, word[0], &removal.path, e))
+		return -1;
+	if (removal.path.n == 1)
+		return err_set(e, EINVAL,
+		               "to remove everything, run `docker volume rm " BIND_TREE "`");
+	if (sync_connect(c, false, &stream, e) || (!c->force && check_unused(c, removal.path, e)) ||
+	    sync_send(&stream, &removal, e))
+		return -1;
+	return sync_ask(&stream, &done, NULL, NULL, e);
+}
+
+int tool_bind(int argc, char **argv)
+{
+	static const struct admin_verb verbs[] = {
+		{ "list", 0, list, ADMIN_OPTIONAL_WORD },
+		{ "ls", 0, list, ADMIN_OPTIONAL_WORD },
+		{ "remove", 1, remove_path, ADMIN_TAKES_FORCE },
+		{ "rm", 1, remove_path, ADMIN_TAKES_FORCE },
+		{ 0 },
+	};
+
+	return admin_verbs("bind", bind_options, verbs, argc, argv);
+}

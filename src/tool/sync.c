@@ -1,0 +1,244 @@
+/* `triton sync`: copies local files to the same paths in the account's tree. */
+#include "tool/sync.h"
+
+#include "base/clock.h"
+#include "codec/text.h"
+#include "os/fd.h"
+#include "tool/table.h"
+#include "volume/sync_client.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+
+#define IGNORE_FILE     ".tritonignore"
+#define IGNORE_FILE_MAX (32 << 10)
+#define WATCH_MS        200
+#define RETRY_MS        2000
+
+const char sync_usage[] =
+	"usage: triton sync [--watch] [--delete] [--exclude PATTERN]... PATH...\n"
+	"\n"
+	"Copies files to the same paths in your account's tree, where bind mounts find them:\n"
+	"\n"
+	"    triton sync . && docker compose up\n"
+	"\n"
+	"Only files with another size, time or mode are sent. A file " IGNORE_FILE " in PATH\n"
+	"lists what to leave out, in the syntax of .dockerignore.\n";
+
+struct root {
+	struct str path, excludes;
+	struct sync_listing synced; /* empty before the first round */
+};
+
+struct sync_command {
+	struct admin admin;
+	const char *exclude, *exclude_from;
+	bool watch, prune, quiet;
+	struct root *roots;
+	size_t n;
+};
+
+const struct option sync_options[] = {
+	OPTION_SWITCH(sync_command, watch, "watch", 'w', "keep sending changes until interrupted"),
+	OPTION_SWITCH(sync_command, prune, "delete", 0, "delete synced files that are gone here"),
+	OPTION_VALUE(sync_command, exclude, "exclude", 0, "PATTERN", "leave out; may be repeated"),
+	OPTION_VALUE(sync_command, exclude_from, "exclude-from", 0, "FILE",
+	             "read more patterns, such as .dockerignore"),
+	OPTION_SWITCH(sync_command, quiet, "quiet", 'q', "print only errors"),
+	OPTION_SWITCH(sync_command, admin.json, "json", 0, "print one line of JSON per sync"),
+	OPTION_VALUE(sync_command, admin.as, "as", 0, "LOGIN", SYNC_AS_HELP),
+	OPTION_END,
+};
+
+/* Takes every use of a flag out of argv, since options_parse() keeps one value only. */
+static struct strs take_repeated(struct arena *a, const char *flag, int *argc, char **argv)
+{
+	struct strs values = { 0 };
+	bool in_flags = true;
+	int kept = 1;
+
+	for (int i = 1; i < *argc; i++) {
+		struct str name, value;
+		bool joined = str_cut(str_of(argv[i]), '=', &name, &value);
+
+		in_flags = in_flags && strcmp(argv[i], "--") != 0;
+		if (in_flags && str_is(name, flag) && (joined || i + 1 < *argc))
+			strs_add(a, &values, joined ? value : str_of(argv[++i]));
+		else
+			argv[kept++] = argv[i];
+	}
+	*argc = kept;
+	argv[kept] = NULL;
+	return values;
+}
+
+static int read_patterns(struct arena *a, const char *path, struct strs *out, struct err *e)
+{
+	auto_fd fd = open(path, O_RDONLY | O_CLOEXEC);
+	char bytes[IGNORE_FILE_MAX + 1];
+	ssize_t n = fd < 0 ? -1 : fd_read_full(fd, bytes, sizeof bytes);
+	struct str text;
+
+	if (n < 0)
+		return err_sys(e, "cannot read %s", path);
+	if (n > IGNORE_FILE_MAX)
+		return err_set(e, EFBIG, "%s is longer than %d bytes", path, IGNORE_FILE_MAX);
+	if (text_decode(a, str_make(bytes, (size_t)n), &text, e))
+		return err_wrap(e, "%s", path);
+	strs_add(a, out, text);
+	return 0;
+}
+
+static int root_init(struct arena *a, struct root *r, const char *typed, struct str patterns,
+                     struct err *e)
+{
+	struct strs all = { 0 };
+
+	if (sync_absolute(a, typed, &r->path, e))
+		return -1;
+	if (r->path.n == 1)
+		return err_set(e, EINVAL, "/ is this whole machine; name the project's directory");
+	if (access(r->path.p, R_OK))
+		return err_sys(e, "cannot read %s", r->path.p);
+	if (read_patterns(a, arena_printf(a, "%s/" IGNORE_FILE, r->path.p).p, &all, e) &&
+	    e->code != ENOENT && e->code != ENOTDIR)
+		return -1;
+	strs_add(a, &all, patterns);
+	r->excludes = strs_join(a, &all, '\n');
+	return 0;
+}
+
+/* On a terminal, the next line overwrites this one. */
+static void show_progress(int64_t sent, int64_t planned)
+{
+	static int64_t shown_ms;
+	auto_arena a = ARENA_INIT;
+	int64_t now = clock_mono_ms();
+	bool terminal = isatty(STDERR_FILENO);
+
+	if (!shown_ms)
+		shown_ms = now;
+	if (sent >= planned || now - shown_ms < (terminal ? 200 : 5000))
+		return;
+	shown_ms = now;
+	fprintf(stderr, "Sent %.*s of %.*s%s", STR_ARG(table_size(&a, sent)),
+	        STR_ARG(table_size(&a, planned)), terminal ? "\033[K\r" : "\n");
+}
+
+static void show_totals(const struct sync_command *c, const struct sync_totals *t)
+{
+	long long files = t->files, deleted = t->deleted, unchanged = t->unchanged;
+	auto_arena a = ARENA_INIT;
+
+	if (c->admin.json)
+		printf("{\"files\":%lld,\"bytes\":%lld,\"deleted\":%lld,\"unchanged\":%lld}\n",
+		       files, (long long)t->bytes, deleted, unchanged);
+	else if (!c->quiet)
+		printf("Sent %lld file%s (%.*s) to %s; %lld deleted, %lld unchanged.\n", files,
+		       files == 1 ? "" : "s", STR_ARG(table_size(&a, t->bytes)), c->admin.as,
+		       deleted, unchanged);
+	fflush(stdout);
+}
+
+/* Later rounds compare with the round before, and connect only if something has changed. */
+static int sync_root(struct sync_command *c, struct root *r, struct sync_stream *s,
+                     struct sync_totals *totals, struct err *e)
+{
+	auto_sync_listing now = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct sync_plan plan;
+
+	if (sync_list_local(r->path, r->excludes, &now, e))
+		return -1;
+	if (!r->synced.n && (sync_connect(&c->admin, true, s, e) ||
+	                     sync_list_remote(s, r->path, r->excludes, &r->synced, e)))
+		return -1;
+	plan = sync_compare(&a, &r->synced, &now, c->prune);
+	totals->unchanged += plan.unchanged;
+	if ((plan.n || plan.prune.n) &&
+	    (sync_connect(&c->admin, true, s, e) ||
+	     sync_push(s, &plan, c->quiet ? NULL : show_progress, totals, e)))
+		return -1;
+	sync_listing_release(&r->synced);
+	r->synced = now;
+	now = (struct sync_listing){ 0 };
+	return 0;
+}
+
+static int sync_round(struct sync_command *c, struct err *e)
+{
+	auto_sync_connection stream = { 0 };
+	struct sync_totals totals = { 0 };
+
+	for (size_t i = 0; i < c->n; i++) {
+		if (sync_root(c, &c->roots[i], &stream, &totals, e)) {
+			sync_listing_release(&c->roots[i].synced);
+			return -1;
+		}
+	}
+	if (stream.write)
+		show_totals(c, &totals);
+	return 0;
+}
+
+/* Polls, less often for a large tree: inotify misses changes on shared folders and in WSL. */
+static _Noreturn void watch(struct sync_command *c)
+{
+	struct err last = { 0 }, e = { 0 };
+
+	for (;;) {
+		int64_t before_ms = clock_cpu_ms(), pause_ms;
+
+		if (sync_round(c, &e) == 0)
+			e = (struct err){ 0 };
+		else if (strcmp(e.msg, last.msg) != 0)
+			fprintf(stderr, "triton sync: %s (still watching)\n", e.msg);
+		last = e;
+		pause_ms = WATCH_MS + 10 * (clock_cpu_ms() - before_ms);
+		clock_sleep_ms(e.code || pause_ms > RETRY_MS ? RETRY_MS : (int)pause_ms);
+	}
+}
+
+static int run(struct sync_command *c, char **paths, const struct strs *files,
+               const struct strs *patterns, struct err *e)
+{
+	struct arena *a = &c->admin.arena;
+	struct strs all = { 0 };
+
+	for (size_t i = 0; i < files->n; i++)
+		if (read_patterns(a, files->v[i].p, &all, e))
+			return -1;
+	strs_add(a, &all, strs_join(a, patterns, '\n'));
+	for (size_t i = 0; i < c->n; i++)
+		if (root_init(a, &c->roots[i], paths[i], strs_join(a, &all, '\n'), e))
+			return -1;
+	if (sync_round(c, e))
+		return -1;
+	if (c->watch)
+		watch(c);
+	return 0;
+}
+
+int tool_sync(int argc, char **argv)
+{
+	struct sync_command c = { 0 };
+	struct strs patterns = take_repeated(&c.admin.arena, "--exclude", &argc, argv);
+	struct strs files = take_repeated(&c.admin.arena, "--exclude-from", &argc, argv);
+	struct err e = { 0 };
+	int rc, words = options_parse(sync_options, "sync", argc, argv, &c, &e);
+
+	if (words == 0)
+		err_set(&e, EINVAL, "name the files to copy, as in `triton sync .`");
+	if (words <= 0) {
+		admin_finish(&c.admin, "sync", -1, &e);
+		return 2;
+	}
+	signal(SIGPIPE, SIG_IGN);
+	c.n = (size_t)words;
+	c.roots = arena_new_n(&c.admin.arena, struct root, c.n);
+	rc = run(&c, argv + 1, &files, &patterns, &e);
+	for (size_t i = 0; i < c.n; i++)
+		sync_listing_release(&c.roots[i].synced);
+	return admin_finish(&c.admin, "sync", rc, &e);
+}

@@ -1,0 +1,23 @@
+/* `triton sync` and `triton bind`, and their connection to the account's tree. */
+#ifndef TOOL_SYNC_H
+#define TOOL_SYNC_H
+
+#include "tool/admin.h"
+#include "volume/sync_protocol.h"
+
+int tool_sync(int argc, char **argv);
+int tool_bind(int argc, char **argv);
+extern const char sync_usage[], bind_usage[];
+extern const struct option sync_options[], bind_options[];
+
+#define SYNC_AS_HELP "the account (default: that of DOCKER_CERT_PATH, or the last one set up)"
+
+/* Opens the zeroed `stream`; does nothing if it is open. */
+int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struct err *e);
+void sync_disconnect(struct sync_stream *stream);
+#define auto_sync_connection __attribute__((cleanup(sync_disconnect))) struct sync_stream
+
+/* The path that docker and Compose would send for `typed`: absolute, with links not resolved. */
+int sync_absolute(struct arena *a, const char *typed, struct str *path, struct err *e);
+
+#endif

@@ -1,0 +1,98 @@
+/* See sync.h. */
+#include "tool/sync.h"
+
+#include "image/change.h"
+#include "tool/profile.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define STALL_MS 600000 /* a large directory takes long to remove */
+
+static bool same_file(const char *one, const char *other)
+{
+	struct stat x, y;
+
+	return !stat(one, &x) && !stat(other, &y) && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+/* The files must go to the account that the docker command uses. */
+static int choose_account(struct admin *c, struct err *e)
+{
+	const char *certs = getenv("DOCKER_CERT_PATH");
+	struct strs logins = profile_list(&c->arena);
+	struct profile p;
+
+	if (!certs || !*certs || !logins.n) {
+		if (profile_load(&c->arena, NULL, &p, e))
+			return -1;
+		certs = arena_cstr(&c->arena, p.dir);
+	}
+	for (size_t i = 0; i < logins.n; i++) {
+		if (profile_load(&c->arena, logins.v[i].p, &p, e) == 0 &&
+		    same_file(certs, arena_cstr(&c->arena, p.dir))) {
+			c->as = logins.v[i].p;
+			return 0;
+		}
+	}
+	return err_set(e, EINVAL, "%s was not made by `triton setup`; choose an account with --as",
+	               certs);
+}
+
+static ssize_t read_conn(void *ctx, void *p, size_t n, struct err *e)
+{
+	struct conn *conn = ctx;
+
+	return conn->ops->read(conn, p, n, e);
+}
+
+static int write_conn(void *conn, struct str bytes, struct err *e)
+{
+	return conn_write_all(conn, bytes.p, bytes.n, e);
+}
+
+int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struct err *e)
+{
+	struct str target = create ? STR("/triton/binds/sync?create=1") : STR("/triton/binds/sync");
+	struct str ahead;
+	struct conn *conn;
+
+	if (stream->write)
+		return 0;
+	if ((!c->as && choose_account(c, e)) || admin_open(c, "POST", target, STR_NONE, e))
+		return -1;
+	conn = http_client_take(&c->http, &c->arena, &ahead);
+	if (!conn || ahead.n) {
+		conn_free(conn);
+		return err_set(e, EIO, "the node could not start the sync; its log says why");
+	}
+	conn->timeout_ms = STALL_MS;
+	*stream = (struct sync_stream){ .in = { read_conn, conn }, .write = write_conn };
+	return 0;
+}
+
+void sync_disconnect(struct sync_stream *stream)
+{
+	conn_free(stream->in.ctx);
+	sync_stream_release(stream);
+	*stream = (struct sync_stream){ 0 };
+}
+
+int sync_absolute(struct arena *a, const char *typed, struct str *path, struct err *e)
+{
+	char *cwd;
+	bool above;
+
+	if (!*typed)
+		return err_set(e, EINVAL, "a path is empty");
+	cwd = *typed == '/' ? strdup("") : get_current_dir_name();
+	if (!cwd)
+		return err_sys(e, "cannot find the current directory");
+	*path = path_clean(a, arena_printf(a, "%s/%s", cwd, typed), &above);
+	free(cwd);
+	if (!path->n)
+		*path = STR("/");
+	return 0;
+}
