@@ -2,6 +2,7 @@
  * descriptors of detached mounts (BIRTH_MOUNTS); all paths below the root are resolved in the root. */
 #include "runtime/parts.h"
 #include "runtime/build.h"
+#include "model/binds.h"
 #include "os/mount.h"
 #include "os/path.h"
 #include "os/pty.h"
@@ -293,13 +294,24 @@ static bool is_untouched(const struct stat *volume)
 }
 
 /* Of an empty directory a new volume takes the owner and mode: images make one for a user who is not root. */
-static int fill(int from, int volume, const struct stat *st, struct err *e)
+static int fill(int from, int volume, struct err *e)
 {
-	int due = copy_is_due(volume, e), nothing = due > 0 && !is_untouched(st) ? copy_is_empty(from, e) : 0;
+	struct stat st;
+	int due = fstat(volume, &st) ? err_sys(e, "look at a volume") : copy_is_due(volume, e);
+	int nothing = due > 0 && !is_untouched(&st) ? copy_is_empty(from, e) : 0;
 
 	if (due < 0 || nothing < 0)
 		return -1;
 	return due && !nothing ? copy_fill(from, volume, e) : 0;
+}
+
+static int wrong_type(const struct runtime_mount *m, struct err *e)
+{
+	const char *what = "not a directory: Are you trying to mount a directory onto a file (or vice-versa)?";
+
+	if (m->kind == MOUNT_VOLUME && str_ends(m->source, STR("/" BIND_TREE)))
+		return err_set(e, ENOTDIR, "%s Check %.*s; " BIND_REMEDY, what, STR_ARG(str_head(m->subpath, 200)));
+	return err_set(e, ENOTDIR, "%s Check if the specified host path exists and is the expected type", what);
 }
 
 /* `fd`: of what is not made here; `base`: fs/layers and the container's own files, as in rootfs_enter(). */
@@ -325,12 +337,9 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 	if (target >= 0 && fstat(target, &there))
 		return err_sys(e, "look at a mount point");
 	if (target < 0 ? e->code == ENOTDIR : S_ISDIR(st.st_mode) != S_ISDIR(there.st_mode))
-		return err_set(e, ENOTDIR, "not a directory: Are you trying to mount a directory onto a file (or vice-versa)? "
-			       "Check if the specified host path exists and is the expected type");
+		return wrong_type(m, e);
 	if (target < 0)
 		return -1;
-	if (m->kind == MOUNT_VOLUME && !m->no_copy && fill(target, fd, &st, e))
-		return err_wrap(e, "copy the image's files into the volume");
 	if (mount_set(fd, m->read_only ? MOUNT_RO : 0, !m->top_read_only, -1, e))
 		return -1;
 	return mount_attach(fd, target, "", e) ? -1 : build_mount_finish(m, root, path, base[1], e);
@@ -402,10 +411,30 @@ static int add_etc(const struct runtime_spec *s, int root, const int *fds, struc
 	return 0;
 }
 
+/* Before anything is mounted: with `-v .:/app -v /app/node_modules`, the outer mount hides the image's files. */
+static int fill_volumes(const struct runtime_spec *s, int root, const int *fds, size_t nfds, struct err *e)
+{
+	for (size_t i = 0, next = 0; i < s->mounts.n && next < nfds; i++) {
+		const struct runtime_mount *m = &s->mounts.v[i];
+		int volume = mount_has_source(m) ? fds[next++] : -1;
+		auto_arena a = ARENA_INIT;
+		auto_fd from = -1;
+
+		if (m->kind != MOUNT_VOLUME || m->no_copy)
+			continue;
+		from = path_root_open(root, arena_cstr(&a, m->target), O_PATH | O_DIRECTORY, 0, e);
+		if (from < 0 ? !path_is_absent(e->code) : fill(from, volume, e) != 0)
+			return err_wrap(e, "mount %s: copy the image's files into the volume", path_printable(&a, m->target).p);
+	}
+	return 0;
+}
+
 /* Outer mount points first, whatever the order in the spec. `etc` (or NULL) are the descriptors of our files there: they lie on
  * what is mounted on /etc, and below what somebody mounts on one of them. */
 static int add_mounts(const struct runtime_spec *s, int root, const int *base, const int *etc, const int *fds, size_t nfds, struct err *e)
 {
+	if (fill_volumes(s, root, fds, nfds, e))
+		return -1;
 	for (size_t depth = 0, left = s->mounts.n; (left || depth <= 2) && depth < 2048; depth++) {
 		size_t fd = 0;
 
