@@ -191,7 +191,7 @@ int httpsig_string(struct arena *a, const struct httpsig *s, const struct httpsi
 	return 0;
 }
 
-static int check_date(const struct httpsig *s, const struct httpsig_request *r, int64_t now, struct err *e)
+int httpsig_check_date(const struct httpsig *s, const struct httpsig_request *r, int64_t now, struct err *e)
 {
 	struct str name = strs_has(&s->headers, STR("date")) ? STR("date") : STR("x-date");
 	auto_buf b = BUF_INIT(STRING_MAX);
@@ -213,7 +213,7 @@ int httpsig_verify(struct arena *a, const struct httpsig *s, const struct httpsi
 	enum hash_alg hash = s->hash == HASH_NONE ? pubkey_hash(key) : s->hash;
 	struct str signed_bytes;
 
-	if (check_date(s, r, now, e) || httpsig_string(a, s, r, &signed_bytes, e))
+	if (httpsig_check_date(s, r, now, e) || httpsig_string(a, s, r, &signed_bytes, e))
 		return -1;
 	if (s->kind != PUBKEY_NONE && s->kind != key->kind)
 		return err_set(e, EKEYREJECTED, "the signature's algorithm is not the key's");

@@ -30,6 +30,9 @@ struct httpsig_request {
 /* The bytes that were signed. Errors: EINVAL when a listed header is absent. */
 int httpsig_string(struct arena *a, const struct httpsig *s, const struct httpsig_request *r, struct str *out, struct err *e);
 
+/* The first check of httpsig_verify alone. */
+int httpsig_check_date(const struct httpsig *s, const struct httpsig_request *r, int64_t now, struct err *e);
+
 /* Everything: Date (or X-Date) is signed and within 300 s of `now`, algorithm fits the key, signature is genuine. Errors: EKEYREJECTED, EINVAL. */
 int httpsig_verify(struct arena *a, const struct httpsig *s, const struct httpsig_request *r, const struct pubkey *key,
 	int64_t now, struct err *e);

@@ -358,3 +358,20 @@ bool pubkey_verify(const struct pubkey *k, enum hash_alg hash, struct str msg, s
 	}
 	return k->kind == PUBKEY_ED25519 && hash == HASH_SHA512 && sig.n == ED25519_SIGNATURE && verify_ed25519(k, msg, sig);
 }
+
+struct pubkey pubkey_decoy(enum pubkey_kind kind)
+{
+	static const char e[] = "\x01\x00\x01", n[256] = { [0] = '\xc0', [100] = 7, [255] = 1 };
+	/* The generators of P-256 and of Ed25519. */
+	static const char p256[] =
+		"\x04\x6b\x17\xd1\xf2\xe1\x2c\x42\x47\xf8\xbc\xe6\xe5\x63\xa4\x40\xf2\x77\x03\x7d\x81\x2d\xeb\x33\xa0\xf4\xa1\x39\x45\xd8\x98\xc2\x96"
+		"\x4f\xe3\x42\xe2\xfe\x1a\x7f\x9b\x8e\xe7\xeb\x4a\x7c\x0f\x9e\x16\x2b\xce\x33\x57\x6b\x31\x5e\xce\xcb\xb6\x40\x68\x37\xbf\x51\xf5";
+	static const char ed25519[] =
+		"\x58\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66";
+
+	if (kind == PUBKEY_RSA)
+		return (struct pubkey){ .kind = kind, .n = str_make(n, 256), .e = str_make(e, 3) };
+	if (kind == PUBKEY_ED25519)
+		return (struct pubkey){ .kind = kind, .q = str_make(ed25519, 32) };
+	return (struct pubkey){ .kind = PUBKEY_ECDSA, .curve = CURVE_P256, .q = str_make(p256, 65) };
+}

@@ -44,6 +44,9 @@ struct str pubkey_sha256(struct arena *a, const struct pubkey *k);      /* "SHA2
 
 bool pubkey_eq(const struct pubkey *a, const struct pubkey *b);
 
+/* A key that nobody has, to spend on an unknown one the time that a known one takes. */
+struct pubkey pubkey_decoy(enum pubkey_kind kind);
+
 /* The hash this key signs with when nobody says otherwise (RSA: SHA-256, ECDSA: the size of its curve, Ed25519: SHA-512). */
 enum hash_alg pubkey_hash(const struct pubkey *k);
 

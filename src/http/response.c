@@ -22,6 +22,8 @@ static const char *reason(int status)
 		{ 414, "URI Too Long" }, { 417, "Expectation Failed" }, { 429, "Too Many Requests" }, { 431, "Request Header Fields Too Large" }, { 449, "Retry With" },
 		{ 500, "Internal Server Error" }, { 501, "Not Implemented" }, { 503, "Service Unavailable" },
 		{ 504, "Gateway Timeout" }, { 505, "HTTP Version Not Supported" },
+		{ 206, "Partial Content" }, { 301, "Moved Permanently" }, { 412, "Precondition Failed" }, { 416, "Range Not Satisfiable" },
+		{ 507, "Insufficient Storage" },
 	};
 
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
@@ -202,6 +204,18 @@ int reply_begin(struct req *r, int status, const char *type, struct err *e)
 	head_begin(r, &b, status, type);
 	if (r->stream_chunked)
 		buf_puts(&b, "Transfer-Encoding: chunked\r\n");
+	head_end(r, &b);
+	r->conn->timeout_ms = WRITE_STALL_MS;
+	return conn_write_all(r->conn, b.p, b.n, e);
+}
+
+int reply_begin_sized(struct req *r, int status, const char *type, int64_t length, struct err *e)
+{
+	auto_buf b = BUF_INIT(64 << 10);
+
+	r->streaming = true;
+	head_begin(r, &b, status, type);
+	buf_printf(&b, "Content-Length: %lld\r\n", (long long)length);
 	head_end(r, &b);
 	r->conn->timeout_ms = WRITE_STALL_MS;
 	return conn_write_all(r->conn, b.p, b.n, e);

@@ -130,6 +130,8 @@ int http_status_of(int code);                         /* errno -> status: ENOENT
 
 /* A body of unknown length (chunked, or until close for HTTP/1.0): begin sends the head at once. */
 int reply_begin(struct req *r, int status, const char *type, struct err *e);
+/* The same with a length, which the caller must then write exactly, or fail. */
+int reply_begin_sized(struct req *r, int status, const char *type, int64_t length, struct err *e);
 int reply_write(struct req *r, const void *p, size_t n, struct err *e);  /* flushed at once; EPIPE when the client is gone */
 int reply_end(struct req *r, struct err *e);
 bool reply_client_gone(struct req *r);                /* without blocking */

@@ -10,6 +10,7 @@
 #include "docker/docker.h"
 #include "http/tls.h"
 #include "ipc/spawn.h"
+#include "manta/manta.h"
 #include "role/confine.h"
 #include "role/front.h"
 #include "role/guest_sockets.h"
@@ -76,6 +77,7 @@ static int listeners(struct server *s, struct api *api, const struct tls_identit
 	const struct listener local = { .name = "local", .fd = spawn_fd("unix", 0), .endpoints = docker_endpoints,
 		.authorize = authorize_local, .headers = docker_headers, .versions = true, .ctx = api };
 
+	const struct listener manta = manta_listener(api, spawn_fd("manta", 0), tls);
 	static struct replay replay = REPLAY_INIT;
 	struct listener cloudapi;
 
@@ -84,6 +86,8 @@ static int listeners(struct server *s, struct api *api, const struct tls_identit
 	if (docker.fd >= 0 && server_listen(s, &docker, e))
 		return -1;
 	if (cloudapi.fd >= 0 && server_listen(s, &cloudapi, e))
+		return -1;
+	if (manta.fd >= 0 && server_listen(s, &manta, e))
 		return -1;
 	return server_listen(s, &local, e);
 }
@@ -104,6 +108,7 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 	if (!tls)
 		return err_wrap(e, "server certificate");
 	snprintf(state_dir, sizeof(state_dir), "%s/state", argv[1]);
+	api->manta_port = front_port("manta");
 	api->view = view_open(state_dir, VIEW_TIMEOUT_MS, e);
 	if (!api->view || (uid && confine(&confine_api, uid, "", e)))
 		return -1;

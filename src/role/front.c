@@ -3,6 +3,7 @@
 #include "base/fd.h"
 #include "ipc/spawn.h"
 
+#include <netinet/in.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/stat.h>
@@ -19,6 +20,14 @@ struct str front_file(struct arena *a, const char *name)
 		return STR_NONE;
 	p = arena_alloc(a, (size_t)st.st_size + 1);
 	return str_make(p, pread(fd, p, (size_t)st.st_size, 0) == st.st_size ? (size_t)st.st_size : 0);
+}
+
+int front_port(const char *name)
+{
+	struct sockaddr_in6 at = { 0 };               /* IPv4 has its port at the same offset */
+
+	getsockname(spawn_fd(name, 0), (struct sockaddr *)&at, &(socklen_t){ sizeof at });
+	return ntohs(at.sin6_port);
 }
 
 static struct { struct server *server; int drain_ms; } end;

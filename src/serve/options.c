@@ -25,6 +25,7 @@ const char serve_usage[] =
 	"  --docker HOST:PORT    Docker API over TLS (default 0.0.0.0:2376)\n"
 	"  --cloudapi HOST:PORT  CloudAPI over TLS, for triton setup (default 0.0.0.0:8443)\n"
 	"  --peer HOST:PORT      other nodes (default 0.0.0.0:2377)\n"
+	"  --manta HOST:PORT     object store over TLS (default: port 8444 of the host of --cloudapi)\n"
 	"  --name NAME           what this node is called (default: its host's, with a number if it is taken)\n"
 	"  --join HOST:PORT      become a node of the data center that this node (its --peer) belongs to;\n"
 	"                        on a member, without --token: find the others there after their addresses changed\n"
@@ -101,7 +102,7 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		{ "--data-dir", &o->data_dir }, { "--run-dir", &o->run_dir }, { "--docker", &o->docker }, { "--cloudapi", &o->cloudapi },
 		{ "--peer", &o->peer }, { "--datacenter", &o->datacenter }, { "--suffix", &o->suffix }, { "--hosts", &o->hosts },
 		{ "--instance", &o->instance }, { "--uid-base", &uid }, { "--usage-days", &usage_days },
-		{ "--dns", &o->dns }, { "--dns-ns", &ns }, { "--dns-transfer", &transfer },
+		{ "--manta", &o->manta }, { "--dns", &o->dns }, { "--dns-ns", &ns }, { "--dns-transfer", &transfer },
 		{ "--registry-mirror", &mirror }, { "--insecure-registry", &insecure },
 		{ "--join", &o->join }, { "--token", &o->token }, { "--name", &o->name }, { "--authority", &o->authority },
 	};
@@ -192,13 +193,13 @@ struct strs serve_hosts(const struct serve_options *o, struct arena *a)
 	struct str rest = str_of(o->hosts), one;
 	struct ifaddrs *all = NULL;
 	char name[256] = "", text[64];
-	const char *flags[] = { o->docker, o->cloudapi };
+	const char *flags[] = { o->docker, o->cloudapi, o->manta ?: "" };
 
 	strs_add(a, &out, STR("localhost"));
 	strs_add(a, &out, STR("127.0.0.1"));
 	if (gethostname(name, sizeof(name) - 1) == 0 && *name && !strs_has(&out, str_of(name)))
 		strs_add(a, &out, arena_str(a, str_of(name)));
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++) {
 		char host[256], port[8];
 		struct err ignored;
 

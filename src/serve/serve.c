@@ -98,6 +98,8 @@ void serve_announce(struct serve *s)
 		printf("  Docker API  tcp://%.*s (TLS)\n", STR_ARG(docker));
 	if (cloud.n)
 		printf("  CloudAPI    https://%.*s#%.*s\n", STR_ARG(cloud), STR_ARG(s->data.ca_fingerprint));
+	if (s->manta >= 0)
+		printf("  Manta       https://%s\n", serve_address(&s->o, &s->arena, s->o.manta).p);
 	serve_dns_announce(s);
 	printf("  local       unix://%s/docker.sock (root: DOCKER_HOST=unix://%s/docker.sock docker ps)\n", s->o.run_dir, s->o.run_dir);
 	if (s->data.fresh && !s->data.joined.n && cloud.n)
@@ -174,7 +176,7 @@ static int listen_all(struct serve *s, struct err *e)
 	s->cloudapi = s->docker == -1 ? -1 : listen_tcp("--cloudapi", s->o.cloudapi, e);
 	s->peer = s->cloudapi == -1 ? -1 : listen_tcp("--peer", s->o.peer, e);
 	s->heartbeats = s->peer < 0 ? s->peer : listen_heartbeats(s->peer, s->o.peer, e);
-	return s->heartbeats == -1 ? -1 : 0;
+	return s->heartbeats == -1 ? -1 : serve_manta_listen(s, e);
 }
 
 static int directories(struct serve *s, struct err *e)

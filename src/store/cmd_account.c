@@ -5,6 +5,7 @@
 #include "store/cmd.h"
 #include "store/cmd_firewall.h"
 #include "store/cmd_instance.h"
+#include "store/cmd_object.h"
 
 #include <errno.h>
 
@@ -34,7 +35,7 @@ static int account_save(struct command_env *c, const struct account *a, struct e
 
 static int limits_heeded(struct command_env *c, const struct limits *l, struct err *e)
 {
-	if (limits_any(l) && !records_known(c, RECORDS_LIMITS))
+	if ((limits_any(l) && !records_known(c, RECORDS_LIMITS)) || ((l->storage || l->objects) && !records_known(c, RECORDS_OBJECTS)))
 		return err_set(e, EPERM, "limits of accounts wait until every node has a build of triton that knows them");
 	return 0;
 }
@@ -142,6 +143,8 @@ COMMAND(cmd_account_rm)
 	if (txn_del_all(c->t, key_prefix(c->a, KEY_FWRULE, login, STR_NONE), e))
 		return -1;
 	more = drop_things(c, login, e);
+	if (!more)
+		more = objects_forget_account(c, login, e);
 	if (more < 0)
 		return -1;
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more });
@@ -202,6 +205,10 @@ COMMAND(cmd_account_limit)
 		a.limits.disk = q->limits.disk;
 	if (q->limits.addresses >= 0)
 		a.limits.addresses = q->limits.addresses;
+	if (q->limits.storage >= 0)
+		a.limits.storage = q->limits.storage;
+	if (q->limits.objects >= 0)
+		a.limits.objects = q->limits.objects;
 	*result = rec_encode_arena(c->a, account_fields, &a);
 	return limits_heeded(c, &a.limits, e) || account_save(c, &a, e) ? -1 : 0;
 }

@@ -1,0 +1,216 @@
+/* GET and HEAD of objects and directories. */
+#include "manta/manta.h"
+
+#include "base/clock.h"
+#include "codec/base64.h"
+#include "codec/json.h"
+
+#include <errno.h>
+
+#define TYPE_DIRECTORY "application/x-json-stream; type=directory" /* clients compare all of it */
+#define PAGE_DEFAULT   256
+#define PAGE_MAX       1024
+#define PAGE_BYTES     (32 << 20)
+
+struct str manta_time(struct arena *a, int64_t ns)
+{
+	char text[RFC3339_MAX];
+
+	clock_rfc3339(ns, text);
+	return arena_printf(a, "%.*s.%03dZ", 19, text, (int)(ns / 1000000 % 1000));
+}
+
+static struct str type_of(const struct object *obj)
+{
+	return obj->meta.type.n ? obj->meta.type : STR("application/octet-stream");
+}
+
+/* The copies that there are, up to those that were asked for. Every node has a small object. */
+static long long durability(struct objects o, const struct object *obj)
+{
+	auto_view t = { 0 };
+	struct err ignored;
+	size_t have = 0;
+
+	if (obj->blob.n)
+		have = object_holders(o, obj).n;
+	else if (view_begin(o.api->view, &t, &ignored) == 0)
+		have = view_count(&t, STR("d/"));
+	return (int64_t)have < obj->copies ? (int64_t)have : obj->copies;
+}
+
+static void put_entry(struct buf *b, struct api *api, const struct object *obj)
+{
+	auto_arena a = ARENA_INIT;
+
+	buf_puts(b, "{\"name\":");
+	json_quote(b, obj->name);
+	buf_printf(b, ",\"type\":\"%s\",\"mtime\":\"%s\"", obj->directory ? "directory" : "object",
+	           manta_time(&a, obj->mtime.ns).p);
+	if (!obj->directory) {
+		buf_printf(b, ",\"etag\":\"%.*s\",\"size\":%lld,\"durability\":%lld",
+		           STR_ARG(obj->id), (long long)obj->size,
+		           durability((struct objects){ api, &a }, obj));
+		buf_puts(b, ",\"contentMD5\":");
+		json_quote(b, base64_encode(&a, obj->md5));
+		buf_puts(b, ",\"contentType\":");
+		json_quote(b, type_of(obj));
+	}
+	buf_puts(b, "}\n");
+}
+
+static int query_read(struct req *r, struct object_query *q, struct err *e)
+{
+	bool directories = req_query_bool(r, "dir"), objects = req_query_bool(r, "obj");
+	struct str sort = req_query(r, "sort"), order = req_query(r, "sort_order");
+	int64_t limit;
+
+	if (req_query_i64(r, "limit", PAGE_DEFAULT, &limit, e) || limit < 1 || limit > PAGE_MAX)
+		return err_set(e, EINVAL, "limit must be between 1 and %d", PAGE_MAX);
+	*q = (struct object_query){
+		.marker = req_query(r, "marker"),
+		.limit = (size_t)limit,
+		.reverse = str_is(order, "reverse"),
+		.by_time = str_is(sort, "mtime"),
+		.no_directories = objects && !directories,
+		.no_objects = directories && !objects,
+	};
+	if ((sort.n && !q->by_time && !str_is(sort, "name") && !str_is(sort, "none")) ||
+	    (order.n && !q->reverse))
+		return err_set(e, EINVAL, "sort is name or mtime, and sort_order is reverse");
+	return 0;
+}
+
+static int send_directory(struct manta *m, const struct object *dir, struct err *e)
+{
+	struct buf *b = reply_buf(m->r, PAGE_BYTES);
+	struct object_page page = { 0 };
+	struct object_query q;
+
+	if (query_read(m->r, &q, e) ||
+	    (manta_method_is(m, "GET") && object_list(m->o, m->path.text, &q, &page, e)) ||
+	    (!dir->upload.target.n && manta_reply_meta(m, dir, e)))
+		return -1;
+	for (size_t i = 0; i < page.n; i++)
+		put_entry(b, m->o.api, &page.v[i]);
+	manta_reply_version(m, dir);
+	reply_header(m->r, "Result-Set-Size", arena_printf(m->o.a, "%lld", (long long)dir->size));
+	return reply_text(m->r, 200, TYPE_DIRECTORY, buf_as_str(b), e);
+}
+
+static bool is_unmodified(struct req *r, const struct object *obj)
+{
+	struct str etags = req_header(r, "If-None-Match");
+	int64_t since;
+
+	if (etags.n)
+		return etag_matches(etags, obj->id);
+	return clock_parse_http_date(req_header(r, "If-Modified-Since"), &since) &&
+	       obj->mtime.ns / 1000000000 <= since / 1000000000;
+}
+
+static struct str range_of(struct req *r, const struct object *obj)
+{
+	struct str only_if = req_header(r, "If-Range");
+	char date[RFC3339_MAX];
+
+	if (only_if.n && !etag_matches(only_if, obj->id) &&
+	    !str_eq(only_if, clock_http_date(obj->mtime.ns, date)))
+		return STR_NONE;
+	return req_header(r, "Range");
+}
+
+/* A failure after the head closes the connection short of the announced length. */
+static int send_body(struct req *r, int status, const char *type, struct object_reader *from,
+                     int64_t length, struct err *e)
+{
+	struct str bytes = STR_NONE;
+	int rc = from ? object_next(from, &bytes, e) : 0;
+
+	if (rc >= 0 && (int64_t)bytes.n == length)
+		return reply_text(r, status, type, bytes, e);
+	if (rc < 0 || reply_begin_sized(r, status, type, length, e))
+		return -1;
+	for (; rc > 0; rc = object_next(from, &bytes, e))
+		if (reply_write(r, bytes.p, bytes.n, e))
+			return -1;
+	return rc ? -1 : reply_end(r, e);
+}
+
+static int send_object(struct manta *m, const struct object *obj, struct err *e)
+{
+	auto_reader *from = NULL;
+	struct req *r = m->r;
+	struct arena *a = m->o.a;
+	struct str owner = who(r)->login.n && !m->signed_url ? who(r)->login : STR("the public");
+	long long size = obj->size;
+	int64_t offset, length;
+	int ranged = object_range_parse(range_of(r, obj), obj->size, &offset, &length);
+
+	if (ranged < 0) {
+		reply_header(r, "Content-Range", arena_printf(a, "bytes */%lld", size));
+		return err_set(e, ERANGE, "the range is outside the object's %lld bytes", size);
+	}
+	if ((manta_method_is(m, "GET") &&
+	     !(from = object_open(m->o, owner, obj, offset, length, e))) ||
+	    manta_reply_meta(m, obj, e))
+		return -1;
+	manta_reply_version(m, obj);
+	reply_header(r, "Accept-Ranges", STR("bytes"));
+	reply_header(r, "Durability-Level", arena_printf(a, "%lld", durability(m->o, obj)));
+	if (ranged)
+		reply_header(r, "Content-Range",
+		             arena_printf(a, "bytes %lld-%lld/%lld", (long long)offset,
+		                          (long long)offset + length - 1, size));
+	else
+		reply_header(r, "Content-MD5", base64_encode(a, obj->md5));
+	return send_body(r, ranged ? 206 : 200, arena_cstr(a, type_of(obj)), from, length, e);
+}
+
+int manta_send(struct manta *m, const struct object *obj, struct err *e)
+{
+	struct object_conditions c = manta_conditions(&m->r->head);
+
+	if (obj->directory)
+		return send_directory(m, obj, e);
+	c.none_match = STR_NONE;
+	if (object_conditions_check(&c, obj, e))
+		return -1;
+	if (!is_unmodified(m->r, obj))
+		return send_object(m, obj, e);
+	manta_reply_version(m, obj);
+	return reply_empty(m->r, 304, e);
+}
+
+/* Clients look before they write, so whoever may create the entry learns that it is missing. */
+static int report_missing(struct manta *m, struct err *e)
+{
+	static const char *const actions[] = { "putobject", "putdirectory", "putlink",
+		                               "getdirectory", "getobject" };
+	struct err denied;
+
+	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++)
+		if (manta_authorize(m->r, actions[i], m->path.text, &denied) == 0)
+			return -1;
+	*e = denied;
+	return -1;
+}
+
+int manta_get(struct manta *m, struct err *e)
+{
+	struct object obj;
+
+	/* If it is replaced between the lookup and the read, the client gets the new one. */
+	for (int tries = 0; tries < 8; tries++) {
+		if (object_stat(m->o, m->path.text, &obj, e))
+			return report_missing(m, e);
+		if (manta_authorize(m->r, obj.directory ? "getdirectory" : "getobject",
+		                    m->path.text, e))
+			return -1;
+		if (manta_send(m, &obj, e) == 0)
+			return 0;
+		if (e->code != ENOENT || m->r->status)
+			return -1;
+	}
+	return err_set(e, EAGAIN, "%.*s keeps changing; try again", STR_ARG(m->path.text));
+}
