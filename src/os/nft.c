@@ -1,7 +1,7 @@
 /* nf_tables by netlink: see linux/netfilter/nf_tables.h. Everything here is in network byte order but values that
  * packets are compared with, which are as the kernel's register holds them. */
 #include "os/nft.h"
-#include "os/nlmsg.h"
+#include "os/nft_encode.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -16,20 +16,9 @@
 #include <linux/rtnetlink.h>
 #include <stdio.h>
 
-#define SLOT(i) (NFT_REG32_00 + (i))                      /* registers are 4 bytes wide */
 #define CT_ESTABLISHED (NF_CT_STATE_BIT(IP_CT_ESTABLISHED) | NF_CT_STATE_BIT(IP_CT_RELATED))
 
 /* --- tuples --- */
-
-/* `type` is what nft(8) calls it, so that `nft list ruleset` reads well; sizes are padded to words. */
-static const struct { uint8_t len, type; } keys[] = {
-	[NFT_KEY_IFNAME] = { 16, 41 },
-	[NFT_KEY_MAC]    = { 6, 9 },
-	[NFT_KEY_IP]     = { 4, 7 },
-	[NFT_KEY_IP6]    = { 16, 8 },
-	[NFT_KEY_PROTO]  = { 1, 12 },
-	[NFT_KEY_PORT]   = { 2, 13 },
-};
 
 static void tuple_add(struct nft_tuple *t, const void *p, size_t n)
 {
@@ -90,53 +79,6 @@ int nft_again(struct nft *n, int netns, struct err *e)
 		return 0;
 	nft_close(n);
 	return -1;
-}
-
-static void be32(struct nft *n, int type, uint32_t v)
-{
-	nla_put_u32(n->nl.msg, type, htonl(v));
-}
-
-static void string(struct nft *n, int type, const char *z)
-{
-	nla_put_string(n->nl.msg, type, z);
-}
-
-static struct nlattr *nest(struct nft *n, int type)
-{
-	return nla_nest_start(n->nl.msg, type);
-}
-
-static void nest_end(struct nft *n, struct nlattr *a)
-{
-	nla_nest_end(n->nl.msg, a);
-}
-
-static void rule_end(struct nft *n)
-{
-	if (n->rule)
-		nest_end(n, n->rule);
-	n->rule = NULL;
-}
-
-static void batch_mark(struct nft *n, int type)
-{
-	struct nfgenmsg h = { .nfgen_family = NFPROTO_UNSPEC, .version = NFNETLINK_V0, .res_id = htons(NFNL_SUBSYS_NFTABLES) };
-
-	netlink_request(&n->nl, type, 0, &h, sizeof h, "nf_tables transaction");
-	if (type == NFNL_MSG_BATCH_BEGIN && n->generation)
-		be32(n, NFNL_BATCH_GENID, n->generation);
-}
-
-static void begin(struct nft *n, int type, int flags, const char *what, const char *name)
-{
-	struct nfgenmsg h = { .nfgen_family = n->family, .version = NFNETLINK_V0 };
-
-	rule_end(n);
-	if (!n->in_batch)
-		batch_mark(n, NFNL_MSG_BATCH_BEGIN);
-	n->in_batch = true;
-	netlink_request(&n->nl, NFNL_SUBSYS_NFTABLES << 8 | type, flags, &h, sizeof h, "nf_tables %s %s", what, name);
 }
 
 int nft_commit(struct nft *n, struct err *e)
@@ -233,32 +175,6 @@ void nft_set(struct nft *n, const char *name, const enum nft_key *key, const enu
 	be32(n, NFTA_SET_ID, ++n->set_id);
 }
 
-static void value(struct nft *n, int attr, const void *p, size_t len)
-{
-	struct nlattr *a = nest(n, attr);
-
-	nla_put(n->nl.msg, NFTA_DATA_VALUE, (int)len, p);
-	nest_end(n, a);
-}
-
-static void elem(struct nft *n, int type, int flags, const char *set, const struct nft_tuple *key, const struct nft_tuple *data)
-{
-	struct nlattr *list, *one;
-
-	begin(n, type, flags, "element of", set);
-	string(n, NFTA_SET_ELEM_LIST_TABLE, n->table);
-	string(n, NFTA_SET_ELEM_LIST_SET, set);
-	if (!key)
-		return;
-	list = nest(n, NFTA_SET_ELEM_LIST_ELEMENTS);
-	one = nest(n, NFTA_LIST_ELEM);
-	value(n, NFTA_SET_ELEM_KEY, key->b, key->n);
-	if (data)
-		value(n, NFTA_SET_ELEM_DATA, data->b, data->n);
-	nest_end(n, one);
-	nest_end(n, list);
-}
-
 void nft_elem(struct nft *n, const char *set, const struct nft_tuple *key, const struct nft_tuple *data)
 {
 	elem(n, NFT_MSG_NEWSETELEM, NLM_F_CREATE, set, key, data);
@@ -338,71 +254,6 @@ void nft_rule(struct nft *n, const char *chain)
 	n->rule = nest(n, NFTA_RULE_EXPRESSIONS);
 }
 
-static void expr(struct nft *n, const char *name)
-{
-	n->expr = nest(n, NFTA_LIST_ELEM);
-	string(n, NFTA_EXPR_NAME, name);
-	n->data = nest(n, NFTA_EXPR_DATA);
-}
-
-static void expr_end(struct nft *n)
-{
-	nest_end(n, n->data);
-	nest_end(n, n->expr);
-}
-
-static void meta(struct nft *n, uint32_t key, uint32_t reg)
-{
-	expr(n, "meta");
-	be32(n, NFTA_META_KEY, key);
-	be32(n, NFTA_META_DREG, reg);
-	expr_end(n);
-}
-
-static void payload(struct nft *n, uint32_t base, uint32_t offset, uint32_t len, uint32_t reg)
-{
-	expr(n, "payload");
-	be32(n, NFTA_PAYLOAD_DREG, reg);
-	be32(n, NFTA_PAYLOAD_BASE, base);
-	be32(n, NFTA_PAYLOAD_OFFSET, offset);
-	be32(n, NFTA_PAYLOAD_LEN, len);
-	expr_end(n);
-}
-
-static void cmp(struct nft *n, enum nft_cmp c, const void *p, size_t len)
-{
-	expr(n, "cmp");
-	be32(n, NFTA_CMP_SREG, SLOT(0));
-	be32(n, NFTA_CMP_OP, c == NFT_IS ? NFT_CMP_EQ : NFT_CMP_NEQ);
-	value(n, NFTA_CMP_DATA, p, len);
-	expr_end(n);
-}
-
-static void mask(struct nft *n, const void *bits, size_t len)
-{
-	static const uint8_t none[16];
-
-	expr(n, "bitwise");
-	be32(n, NFTA_BITWISE_SREG, SLOT(0));
-	be32(n, NFTA_BITWISE_DREG, SLOT(0));
-	be32(n, NFTA_BITWISE_LEN, (uint32_t)len);
-	value(n, NFTA_BITWISE_MASK, bits, len);
-	value(n, NFTA_BITWISE_XOR, none, len);
-	expr_end(n);
-}
-
-static void lookup(struct nft *n, enum nft_cmp c, const char *set, bool data)
-{
-	expr(n, "lookup");
-	string(n, NFTA_LOOKUP_SET, set);
-	be32(n, NFTA_LOOKUP_SREG, SLOT(0));
-	if (data)
-		be32(n, NFTA_LOOKUP_DREG, SLOT(0));
-	if (c == NFT_NOT)
-		be32(n, NFTA_LOOKUP_FLAGS, NFT_LOOKUP_F_INV);
-	expr_end(n);
-}
-
 static void interface(struct nft *n, uint32_t key, enum nft_cmp c, const char *name)
 {
 	char padded[16] = "";
@@ -432,33 +283,6 @@ void nft_between(struct nft *n, const char *set)
 	lookup(n, NFT_IS, set, false);
 	meta(n, NFT_META_OIFNAME, SLOT(0));
 	lookup(n, NFT_IS, set, false);
-}
-
-/* The IP header's addresses, of the table's family, into registers from `slot` on. Returns how many bytes. */
-static uint32_t source(struct nft *n, uint32_t slot)
-{
-	uint32_t len = n->family == NFT_IPV6 ? 16 : 4;
-
-	payload(n, NFT_PAYLOAD_NETWORK_HEADER, n->family == NFT_IPV6 ? 8 : 12, len, SLOT(slot));
-	return len;
-}
-
-static uint32_t destination(struct nft *n, uint32_t slot)
-{
-	uint32_t len = n->family == NFT_IPV6 ? 16 : 4;
-
-	payload(n, NFT_PAYLOAD_NETWORK_HEADER, n->family == NFT_IPV6 ? 24 : 16, len, SLOT(slot));
-	return len;
-}
-
-static void is_in(struct nft *n, uint32_t len, enum nft_cmp c, struct cidr net)
-{
-	struct cidr ones = { .ip.family = net.ip.family, .bits = net.bits };
-
-	memset(ones.ip.b, 0xff, len);
-	if (net.bits < 8 * len)
-		mask(n, cidr_network(ones).ip.b, len);
-	cmp(n, c, cidr_network(net).ip.b, len);
 }
 
 void nft_saddr(struct nft *n, enum nft_cmp c, struct cidr net)
@@ -514,18 +338,6 @@ void nft_daddr_local(struct nft *n)
 	be32(n, NFTA_FIB_FLAGS, NFTA_FIB_F_DADDR);
 	expr_end(n);
 	cmp(n, NFT_IS, &local, 4);
-}
-
-static void conntrack(struct nft *n, uint32_t key, uint32_t bits)
-{
-	static const uint32_t none;
-
-	expr(n, "ct");
-	be32(n, NFTA_CT_DREG, SLOT(0));
-	be32(n, NFTA_CT_KEY, key);
-	expr_end(n);
-	mask(n, &bits, sizeof bits);
-	cmp(n, NFT_NOT, &none, 4);
 }
 
 void nft_ct_established(struct nft *n)
@@ -636,40 +448,6 @@ void nft_reject_tcp(struct nft *n)
 	expr_end(n);
 }
 
-static void immediate(struct nft *n, uint32_t to, const void *p, size_t size)
-{
-	expr(n, "immediate");
-	be32(n, NFTA_IMMEDIATE_DREG, to);
-	value(n, NFTA_IMMEDIATE_DATA, p, size);
-	expr_end(n);
-}
-
-void nft_service_in(struct nft *n, const char *set)
-{
-	meta(n, NFT_META_L4PROTO, SLOT(0));
-	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2, SLOT(1 + destination(n, 1) / 4));
-	lookup(n, NFT_IS, set, false);
-}
-
-void nft_arp_request_for(struct nft *n, struct cidr net)
-{
-	payload(n, NFT_PAYLOAD_NETWORK_HEADER, 6, 2, SLOT(0));
-	cmp(n, NFT_IS, (uint8_t[]){ 0, 1 }, 2);
-	payload(n, NFT_PAYLOAD_NETWORK_HEADER, 24, 4, SLOT(0));
-	is_in(n, 4, NFT_IS, net);
-}
-
-void nft_arp_clear_sender(struct nft *n)
-{
-	immediate(n, SLOT(0), (uint8_t[4]){ 0 }, 4);
-	expr(n, "payload");
-	be32(n, NFTA_PAYLOAD_SREG, SLOT(0));
-	be32(n, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER);
-	be32(n, NFTA_PAYLOAD_OFFSET, 14);
-	be32(n, NFTA_PAYLOAD_LEN, 4);
-	expr_end(n);
-}
-
 void nft_masquerade_ports(struct nft *n, uint16_t first, uint16_t last)
 {
 	immediate(n, SLOT(0), (uint8_t[]){ first >> 8, first & 255 }, 2);
@@ -726,97 +504,6 @@ void nft_dnat_map(struct nft *n, const char *map, bool by_ip)
 	payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, 2, 2, SLOT(by_ip ? 1 + words : 1));
 	lookup(n, NFT_IS, map, true);
 	nat(n, NFT_NAT_DNAT, SLOT(0), SLOT(words));
-}
-
-void nft_ct_marked(struct nft *n, uint32_t bits)
-{
-	conntrack(n, NFT_CT_MARK, bits);
-}
-
-void nft_ct_mark_set(struct nft *n, uint32_t mark)
-{
-	immediate(n, SLOT(0), &mark, sizeof mark);
-	expr(n, "ct");
-	be32(n, NFTA_CT_SREG, SLOT(0));
-	be32(n, NFTA_CT_KEY, NFT_CT_MARK);
-	expr_end(n);
-}
-
-/* --- ranges --- */
-
-static enum nft_key field_key(const struct nft *n, enum nft_field f)
-{
-	if (f == NFT_DPORT || f == NFT_ICMP_TYPE_CODE)
-		return NFT_KEY_PORT;
-	return n->family == NFT_IPV6 ? NFT_KEY_IP6 : NFT_KEY_IP;
-}
-
-static void field_load(struct nft *n, enum nft_field f)
-{
-	if (f == NFT_SADDR)
-		source(n, 0);
-	else if (f == NFT_DADDR)
-		destination(n, 0);
-	else
-		payload(n, NFT_PAYLOAD_TRANSPORT_HEADER, f == NFT_DPORT ? 2 : 0, 2, SLOT(0));
-}
-
-static void interval_bound(struct nft *n, const uint8_t *key, size_t len, uint32_t flags)
-{
-	struct nlattr *one = nest(n, NFTA_LIST_ELEM);
-
-	value(n, NFTA_SET_ELEM_KEY, key, len);
-	if (flags)
-		be32(n, NFTA_SET_ELEM_FLAGS, flags);
-	nest_end(n, one);
-}
-
-/* The kernel's intervals are half open. One that reaches the largest value has no end. */
-void nft_interval_set(struct nft *n, const char *name, enum nft_field f, struct range_set merged)
-{
-	uint32_t len = keys[field_key(n, f)].len, skip = RANGE_BYTES - len;
-
-	begin(n, NFT_MSG_NEWSET, NLM_F_CREATE, "set", name);
-	string(n, NFTA_SET_TABLE, n->table);
-	string(n, NFTA_SET_NAME, name);
-	be32(n, NFTA_SET_FLAGS, NFT_SET_INTERVAL);
-	be32(n, NFTA_SET_KEY_TYPE, keys[field_key(n, f)].type);
-	be32(n, NFTA_SET_KEY_LEN, len);
-	be32(n, NFTA_SET_ID, ++n->set_id);
-	for (size_t i = 0; i < merged.n; i++) {
-		struct wide_range r = merged.v[i];
-		struct nlattr *list;
-
-		elem(n, NFT_MSG_NEWSETELEM, NLM_F_CREATE, name, NULL, NULL);
-		list = nest(n, NFTA_SET_ELEM_LIST_ELEMENTS);
-		interval_bound(n, r.first + skip, len, 0);
-		if (range_increment(r.last + skip, len))
-			interval_bound(n, r.last + skip, len, NFT_SET_ELEM_INTERVAL_END);
-		nest_end(n, list);
-	}
-}
-
-void nft_field_in(struct nft *n, enum nft_field f, enum nft_cmp c, const char *set)
-{
-	field_load(n, f);
-	lookup(n, c, set, false);
-}
-
-void nft_field_range(struct nft *n, enum nft_field f, enum nft_cmp c, const struct wide_range *r)
-{
-	size_t len = keys[field_key(n, f)].len, skip = RANGE_BYTES - len;
-
-	field_load(n, f);
-	if (memcmp(r->first, r->last, RANGE_BYTES) == 0) {
-		cmp(n, c, r->first + skip, len);
-		return;
-	}
-	expr(n, "range");
-	be32(n, NFTA_RANGE_SREG, SLOT(0));
-	be32(n, NFTA_RANGE_OP, c == NFT_IS ? NFT_RANGE_EQ : NFT_RANGE_NEQ);
-	value(n, NFTA_RANGE_FROM_DATA, r->first + skip, len);
-	value(n, NFTA_RANGE_TO_DATA, r->last + skip, len);
-	expr_end(n);
 }
 
 /* --- asking --- */
