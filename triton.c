@@ -3,6 +3,7 @@
 #include "ipc/spawn.h"
 #include "os/proc.h"
 #include "role/api.h"
+#include "role/arp.h"
 #include "role/blob.h"
 #include "role/dns.h"
 #include "node/node.h"
@@ -77,6 +78,7 @@ static const struct applet applets[] = {
 	{ "blob",    role_blob,    "a role: the files of the object store", NULL, NULL, true },
 	{ "join",    role_join,    "asks to join a data center (started by serve)", NULL, NULL, true },
 	{ "scheduler", role_scheduler, "a role: lost and drained nodes", NULL, NULL, true },
+	{ "arp", role_arp, "reads ARP packets for address pools (started by the node)", NULL, NULL, true },
 	{ "watchdog", role_watchdog, "guards containers while the node has no lease (started by the node)", NULL, NULL, true },
 	{ "dns",     role_dns,     "a role: names of containers", NULL, NULL, true },
 	{ 0 }

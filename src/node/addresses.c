@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/lans.h"
+#include "overlay/arp_reader.h"
 #include "overlay/own.h"
 #include "sched/watch.h"
 
@@ -38,6 +39,7 @@ struct claim {
 static struct {
 	struct node_role *n;
 	struct lans lans;
+	struct arp_reader reader;
 	struct map claims; /* struct ip (IPv4) -> struct claim */
 	struct loop_timer timer;
 	int64_t repair_ms;
@@ -197,9 +199,11 @@ static int set_proxies(struct err *e)
 
 static void listen_to_lan(void)
 {
-	struct arp_event ev;
+	auto_arena a = ARENA_INIT;
+	struct arp_events heard = arp_reader_read(&self.reader, &a, self.lans.arp);
 
-	for (int i = 0; i < ARP_DRAIN_MAX && arp_receive(self.lans.arp, &ev); i++) {
+	for (size_t i = 0; i < heard.n; i++) {
+		struct arp_event ev = heard.v[i];
 		struct claim *c = map_get(&self.claims, key_of(&ev.ip));
 		const struct served_pool *p = c ? pool_of(c) : NULL;
 
@@ -263,7 +267,10 @@ static int maintain(struct view_txn *t, struct err *e)
 
 	if (repair)
 		self.repair_ms = clock_mono_ms() + REPAIR_MS;
-	listen_to_lan();
+	if (self.lans.pools.n)
+		listen_to_lan();
+	else
+		arp_reader_stop(&self.reader);
 	if (lans_update(self.n, &self.lans, t, repair, e))
 		return -1;
 	if (self.lans.surveying)
@@ -311,6 +318,7 @@ static int follow_pools(struct node_role *n, struct view_txn *t, struct err *e)
 		self.n = n;
 		self.timer.fire = tick;
 		self.lans.arp = -1;
+		self.reader = (struct arp_reader){ .uid = n->sender_uid, .timeout_ms = TICK_MS };
 		self.lans.changed |= lans_present(n->overlay);
 		adopt(t);
 	}

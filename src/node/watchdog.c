@@ -50,7 +50,8 @@ static int list_peers(struct node_role *n, struct view_txn *t, struct arena *a, 
 static int ensure_process(struct node_role *n, struct arena *a, struct err *e)
 {
 	const char *pid = arena_printf(a, "%d", (int)getpid()).p;
-	const char *args[] = { n->run_path, n->rt.cgroups.instance, pid, NULL };
+	const char *uid = arena_printf(a, "%u", n->sender_uid).p;
+	const char *args[] = { n->run_path, n->rt.cgroups.instance, pid, uid, NULL };
 	struct pollfd exited = { .fd = n->watchdog.pidfd, .events = POLLIN };
 	struct spawned child;
 

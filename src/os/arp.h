@@ -8,8 +8,6 @@
 
 #include "os/netlink.h"
 
-#define ARP_DRAIN_MAX 8192 /* packets read in one go, so that a flood holds nobody up */
-
 enum arp_kind {
 	ARP_OTHER,
 	ARP_CLAIM, /* a probe or announcement for `ip` */
@@ -29,6 +27,8 @@ int arp_open(struct err *e);
 void arp_probe(int fd, const struct link_info *link, struct ip ip, int64_t epoch);
 /* Updates the neighbours' caches: gratuitous ARP, or for IPv6 a neighbour advertisement. */
 void arp_announce(int fd, const struct link_info *link, struct ip ip, int64_t epoch);
+
+/* Not as root: see overlay/arp_reader.h. */
 bool arp_receive(int fd, struct arp_event *out); /* false: nothing is waiting */
 struct arp_event arp_decode(struct str bytes);   /* copies fixed fields of the first 28 bytes */
 

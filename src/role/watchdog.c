@@ -181,9 +181,12 @@ static int sleep_ms(const struct watchdog *w)
 
 static int start(struct watchdog *w, int argc, char **argv, struct err *e)
 {
-	if (argc != 4)
+	if (argc != 5)
 		return err_set(e, EINVAL, "the watchdog is started by triton serve");
 	w->node_role = (pid_t)strtol(argv[3], NULL, 10);
+	w->addresses.reader.uid = (uid_t)strtoul(argv[4], NULL, 10);
+	w->addresses.reader.timeout_ms = HEARTBEAT_MS / 2;
+	signal(SIGCHLD, SIG_IGN); /* the kernel reaps the ARP reader */
 	w->run = open(argv[1], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (w->run < 0)
 		return err_sys(e, "open %s", argv[1]);

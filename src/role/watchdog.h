@@ -3,9 +3,9 @@
  * once, and tells the other nodes that the rest still run, so that they are not replaced.
  *
  * The node role starts it. Like a shim it outlives serve, until its last container has exited. It
- * runs as root and receives nothing: its input is two files (runtime/watchlist.h).
+ * runs as root and reads no packet: its input is two files (runtime/watchlist.h) and role/arp.h.
  *
- * argv: run directory, instance, pid of the node role. */
+ * argv: run directory, instance, pid of the node role, uid of the ARP reader. */
 #ifndef ROLE_WATCHDOG_H
 #define ROLE_WATCHDOG_H
 

@@ -22,11 +22,13 @@ static int link_of(const struct address_watch *w, const struct ip *ip)
 	return (int)map_count(&w->held, key_of(ip));
 }
 
-static void listen_to_lan(const struct address_watch *w, const struct map *by_ip)
+static void listen_to_lan(struct address_watch *w, const struct map *by_ip)
 {
-	struct arp_event ev;
+	auto_arena a = ARENA_INIT;
+	struct arp_events heard = arp_reader_read(&w->reader, &a, w->arp);
 
-	for (int i = 0; i < ARP_DRAIN_MAX && arp_receive(w->arp, &ev); i++) {
+	for (size_t i = 0; i < heard.n; i++) {
+		struct arp_event ev = heard.v[i];
 		struct guarded *g = map_get(by_ip, key_of(&ev.ip));
 
 		if (g && ev.kind == ARP_CLAIM && ev.link == link_of(w, g->ip)) {
@@ -112,6 +114,7 @@ void address_watch_run(struct address_watch *w, const struct watchlist *list, co
 
 void address_watch_stop(struct address_watch *w)
 {
+	arp_reader_stop(&w->reader);
 	fd_close(&w->arp);
 	map_release(&w->held);
 }

@@ -5,10 +5,12 @@
 #define ROLE_WATCHDOG_ADDRESSES_H
 
 #include "base/map.h"
+#include "overlay/arp_reader.h"
 #include "runtime/watchlist.h"
 
 struct address_watch {
 	int arp; /* -1 while idle */
+	struct arp_reader reader;
 	int64_t probe_ms;
 	struct map held; /* address -> link: what the node has answered for during this watch */
 };

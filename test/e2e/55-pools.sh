@@ -129,6 +129,20 @@ test_another_machines_address_is_not_taken() {
 	is "$(pool show lan --json | jq -c '.foreign | keys')" '["192.0.2.121"]'
 }
 
+test_arp_is_read_by_a_confined_process_that_is_replaced() {
+	local pid
+	outside ip addr add 192.0.2.240/24 dev e2e-up
+	lan 240 243
+	pid=$(pgrep -x triton-arp -P "$(role_pid node)")
+	grep -q '^Uid:.[1-9]' "/proc/$pid/status"
+	is "$(awk '/^(CapPrm|Seccomp):/ { print $2 }' "/proc/$pid/status" | xargs)" "0000000000000000 2"
+	is "$(ls -A "/proc/$pid/root")" ""
+	kill -KILL "$pid"
+	wait_for 20 test ! -e "/proc/$pid"
+	refused "192.0.2.240 is in use by another machine" site named -p 192.0.2.240:80:80
+	outside ip addr del 192.0.2.240/24 dev e2e-up
+}
+
 # Behind the router, which ignores ARP requests from other subnets, is a client at 203.0.113.200.
 second_lan() { # ROUTER'S-LINK FLAG...
 	outside ip link set "$1" up
