@@ -205,10 +205,12 @@ static void arp_rules(struct nft *t, const struct lan *v, size_t n)
 static int set_tables(struct overlay *o, const struct lan *v, size_t n, struct err *e)
 {
 	char name[OVERLAY_TABLE_MAX];
-	bool bare = false;
+	bool bare = false, local = false;
 
-	for (size_t i = 0; i < n; i++)
+	for (size_t i = 0; i < n; i++) {
 		bare |= v[i].bare;
+		local |= v[i].local;
+	}
 	if (nft_again(&o->nft, o->netns, e))
 		return -1;
 	if (nft_table_exists(&o->nft, NFT_ARP, table_name(o, name), e) == 1)
@@ -219,7 +221,7 @@ static int set_tables(struct overlay *o, const struct lan *v, size_t n, struct e
 	}
 	for (size_t f = 0; f < (has_ipv6() ? 2 : 1); f++) {
 		(n ? nft_table_replace : nft_table_delete)(&o->nft, families[f].nft, name);
-		if (n)
+		if (bare || local) /* every packet pays for a chain; lans_present() needs none */
 			ip_rules(o, v, n, f);
 	}
 	return nft_commit(&o->nft, e);
