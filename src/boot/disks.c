@@ -145,7 +145,7 @@ void disks_settle(int quiet_ms)
 	     clock_mono_ms() - changed < quiet_ms && changed - began < SETTLE_MAX_MS;) {
 		auto_arena a = ARENA_INIT;
 
-		clock_sleep_ms(250);
+		clock_sleep_ms(100);
 
 		size_t n = file_names(&a, "/sys/class/block").n;
 

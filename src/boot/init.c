@@ -32,6 +32,7 @@ static struct service {
 	int64_t not_before_ms;
 } services[] = {
 	{ .name = "drivers", drivers_service },
+	{ .name = "kernel", kernel_service },
 	{ .name = "button", button_service },
 	{ .name = "setup", setup_service },
 	{ .name = "network", network_service, { CONF_FILE } },
@@ -135,7 +136,7 @@ static int supervise(void)
 	sigprocmask(SIG_BLOCK, &signals, NULL);
 	reboot(RB_DISABLE_CAD);
 	while (clock_mono_ms() < TRIAL_MS || !file_exists(TRIAL_FILE)) {
-		const struct timespec booting = { 0, 250000000 }, running = { 2, 0 };
+		const struct timespec booting = { 0, 50000000 }, running = { 2, 0 };
 
 		reap();
 		start_services();

@@ -1,0 +1,40 @@
+/* Prepares the kernel for a node while drivers and disks are still coming up. */
+#include "boot/command.h"
+#include "boot/files.h"
+#include "boot/services.h"
+
+#include <stdlib.h>
+#include <sys/sysinfo.h>
+
+#define RESERVE_FILE  "/proc/sys/vm/min_free_kbytes"
+#define RESERVE_SHARE 128
+
+/* For the sake of huge pages the kernel keeps up to 5 % of a small machine's memory free. The limit
+ * is still above what it reserves without them, and changes nothing on a large machine. */
+static int limit_reserve(struct arena *a, struct err *e)
+{
+	struct sysinfo memory;
+
+	if (sysinfo(&memory))
+		return err_sys(e, "read the size of the memory");
+
+	unsigned long limit_kib = memory.totalram / 1024 * memory.mem_unit / RESERVE_SHARE;
+
+	if (strtoul(file_value(a, RESERVE_FILE), NULL, 10) <= limit_kib)
+		return 0;
+	return file_put(RESERVE_FILE, arena_printf(a, "%lu", limit_kib), e);
+}
+
+/* On demand, each of these costs one or two runs of modprobe, and nf_tables then starts its
+ * transaction again. One that is missing here is still loaded that way. */
+static void preload_modules(struct arena *a)
+{
+	RUN(a, NULL, "modprobe", "-qa", "ext4", "quota_v2", "nft_chain_nat", "nft_fib_ipv4",
+	    "nft_nat", "nft_masq", "nft_ct", "nft_reject_ipv4", "nf_conntrack_netlink");
+}
+
+int kernel_service(struct arena *a, struct err *e)
+{
+	preload_modules(a);
+	return limit_reserve(a, e);
+}
