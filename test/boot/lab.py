@@ -22,6 +22,8 @@ TOOLS = "qemu-system-x86_64 sfdisk mkfs.vfat mcopy mksquashfs cpio depmod docker
 CPU = "max,la57=off,erms=off,fsrm=off,smap=off,smep=off,umip=off,pku=off"  # see test/vm/run
 SSH = ("ssh -F none -i .ssh/id_ed25519 -o BatchMode=yes -o StrictHostKeyChecking=accept-new"
        " -o UserKnownHostsFile=known_hosts -o LogLevel=error -l root")
+# As there, what is slow under emulation and tells nothing is off.
+KERNEL = "norandmaps mitigations=off init_on_alloc=0 rcupdate.rcu_expedited=1 nowatchdog"
 machines = []
 
 
@@ -73,7 +75,7 @@ def seal(image):
 
 
 class Machine:
-    def __init__(self, number, disks, uefi=False, boot="disk", ports=1, extra=""):
+    def __init__(self, number, disks, uefi=False, boot="disk", ports=1, bridge="lab", extra=""):
         """`disks` are files, named as their serial numbers. The first is NVMe, the others SATA."""
         self.name = f"{Path(sys.argv[0]).name}-{len(machines) + 1}"
         self.log = ROOT / f"build/test/console-{self.name}.log"
@@ -95,7 +97,7 @@ class Machine:
                      f"-device {device},drive=d{i},serial={serial},bootindex={i + 1}"]
         for i in range(ports):
             tap = f"tap{len(machines)}p{i}"
-            sh(f"ip tuntap add {tap} mode tap; ip link set {tap} master lab up")
+            sh(f"ip tuntap add {tap} mode tap; ip link set {tap} master {bridge} up")
             args += [f"-netdev tap,id=n{i},ifname={tap},script=no,downscript=no",
                      f"-device virtio-net-pci,netdev=n{i},mac=52:54:00:00:0{i}:0{number}"
                      + (",bootindex=0" if boot == "network" and not i else "")
@@ -122,11 +124,17 @@ class Machine:
         self.expect(question)
         print(line, file=self.qemu.stdin, flush=True)
 
-    def press_power_button(self):
+    def monitor(self, command):
         with socket.socket(socket.AF_UNIX) as monitor:
             monitor.connect(f"{self.name}.monitor")
-            monitor.sendall(b"system_powerdown\n")
-            self.await_power_off()
+            monitor.sendall(f"{command}\n".encode())
+            reply = b""
+            while reply.count(b"(qemu)") < 2 and (more := monitor.recv(4096)):
+                reply += more
+
+    def press_power_button(self):
+        self.monitor("system_powerdown")
+        self.await_power_off()
 
     def await_power_off(self):
         self.expect("Powering off")
@@ -175,7 +183,8 @@ def enter():
     if sys.argv[1:2] != ["--isolated"]:
         (ROOT / "build/test").mkdir(exist_ok=True)
         work = tempfile.mkdtemp(prefix="boot.", dir=ROOT / "build/test")
-        made = subprocess.call([ROOT / "packaging/usb/image", "build/triton", work])
+        made = subprocess.call([ROOT / "packaging/usb/image", "build/triton", work],
+                               env={"USB_KERNEL_OPTIONS": KERNEL, **os.environ})
         if made:
             shutil.rmtree(work)
             skip("the image needs x86-64 and a Debian mirror") if made == 77 else sys.exit(made)
