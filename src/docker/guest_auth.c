@@ -46,6 +46,8 @@ int authorize_guest(struct req *r, struct err *e)
 	struct principal *p = arena_new(&r->arena, struct principal);
 
 	r->principal = p;
+	if (r->endpoint && r->endpoint->flags & PUBLIC)
+		return version_check(r, e);
 	if (str_starts(r->endpoint ? str_of(r->endpoint->path) : STR_NONE, STR("/triton/")) ||
 	    (r->endpoint && r->endpoint->flags & ADMIN))
 		return err_set(e, EPERM, "a container's socket serves only the Docker API");
