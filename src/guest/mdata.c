@@ -27,17 +27,24 @@ static const struct command {
 	{ 0 },
 };
 
-void mdata_install(void)
+static void link_commands(const char *dir)
 {
-	mkdir("/usr", 0755);
-	mkdir("/usr/sbin", 0755);
+	mkdir(dir, 0755);
 	for (const struct command *c = commands; c->name; c++) {
 		char path[64];
 
-		snprintf(path, sizeof path, "/usr/sbin/%s", c->name);
+		snprintf(path, sizeof path, "%s/%s", dir, c->name);
 		if (symlink(GUEST_PROGRAM, path) && errno != EEXIST)
 			warn("%s", path);
 	}
+}
+
+/* Scripts for the original name /usr/sbin, which is not in every PATH. */
+void mdata_install(void)
+{
+	mkdir("/usr", 0755);
+	link_commands("/usr/sbin");
+	link_commands("/bin");
 }
 
 /* Leaves the body in `answer`. Returns the status, or 0 when the answer is incomplete. */

@@ -309,11 +309,15 @@ async function systemContainer() {
   docker('exec -d box sh -c', 'echo mine >>/root/.ssh/authorized_keys; busybox reboot -n');
   await boots(2);
   is(sh('box', 'grep -v ^# /root/.ssh/authorized_keys'), 'replaced\nmine');
+  const node = box.compute_node.replaceAll('-', '');
+  admin(`node drain ${node}`); // it stays there through all that follows
   docker('exec -d box busybox poweroff -n');
   await until(async () => await state('box') === 'stopped');
   docker('container prune -f');
   await triton('instance start -w box');
   await boots(3);
+  is((await one('instance get box')).compute_node, box.compute_node);
+  admin(`node activate ${node}`);
 }
 
 async function snapshots() {
@@ -367,6 +371,86 @@ async function sharing() {
   is(await names('image list public=true'), []);
 }
 
+// Those that no step above runs. Each must succeed and print the pattern.
+async function otherCommands() {
+  if (!env.TEST_LONG)
+    return;
+  const { id, nics: [{ mac, network }] } = await one('instance get box');
+  const image = sdc(`createimagefrommachine --machine ${id} --name other --imageVersion 1`).id;
+  const rule = JSON.parse(run('node', [require.resolve('smartdc/bin/sdc-createfirewallrule'),
+    '--rule', 'FROM any TO all vms ALLOW tcp PORT 22'])).id;
+  const failures = [];
+  for (const row of `sdc-getaccount | ann
+    sdc-updateaccount --city Rome | Rome
+    sdc-listdatacenters | https
+    sdc-createkey --name spare ${env.HOME}/.ssh/id_ecdsa.pub | spare
+    sdc-listkeys | spare
+    sdc-getkey spare | ecdsa
+    sdc-deletekey spare
+    sdc-listpackages | ${SMALL}
+    sdc-getpackage ${SMALL} | 128
+    sdc-listnetworks | bridge
+    sdc-getnetwork ${network} | ${network}
+    sdc-nics list ${id} | ${mac}
+    sdc-nics get ${mac} ${id} | ${mac}
+    sdc-updateimage --description fine --tags {"a":"b"} ${image} | fine
+    sdc-listimages | other
+    sdc-getimage ${image} | "a": "b"
+    image wait other | active
+    sdc-deleteimage ${image}
+    sdc-createmachinesnapshot --name kept ${id} | created
+    sdc-listmachinesnapshots ${id} | kept
+    sdc-getmachinesnapshot --snapshot kept ${id} | kept
+    instance snapshot get box kept | created
+    sdc-deletemachinesnapshot --snapshot kept ${id}
+    sdc-replacemachinetags --tag a=b --tag c=d ${id} | "a"
+    sdc-deletemachinetag --tag a ${id}
+    sdc-listmachinetags ${id} | "c"
+    instance tag delete -a -w box
+    sdc-updatemachinemetadata --metadata size=big ${id} | big
+    sdc-listmachinemetadata ${id} | big
+    sdc-getmachinemetadata --metadataId size ${id} | big
+    sdc-deletemachinemetadata --metadata size ${id}
+    instance metadata list box | boots
+    instance metadata delete -a -f -w box
+    sdc-enablemachinefirewall ${id}
+    sdc-enablefirewallrule ${rule} | true
+    sdc-listfirewallrules | ${rule}
+    sdc-listfirewallrulemachines ${rule} | ${id}
+    sdc-listmachinefirewallrules ${id} | ${rule}
+    sdc-disablefirewallrule ${rule} | false
+    fwrule enable ${rule}
+    sdc-getfirewallrule ${rule} | true
+    sdc-updatefirewallrule --rule FROM\tany\tTO\tall\tvms\tALLOW\ttcp\tPORT\t23 ${rule} | PORT 23
+    sdc-deletefirewallrule ${rule}
+    sdc-disablemachinefirewall ${id}
+    sdc-stopmachine ${id}
+    sdc-getmachine ${id} | stopped
+    sdc-startmachine ${id}
+    sdc-rebootmachine ${id}
+    sdc-renamemachine --name box ${id}
+    sdc-getmachineaudit ${id} | rollback_snapshot
+    instance nic get box ${mac} | ${mac}
+    network ip list ${network} | ${id.slice(0, 8)}
+    datacenters | https
+    services | docker
+    profile list | env
+    env -t | TRITON_PROFILE
+    cloudapi /my | ann`.split('\n')) {
+    const [line, pattern = ''] = row.trim().split(' | ');
+    const [name, ...args] = line.split(' ');
+    try {
+      assert.match(name.startsWith('sdc-') ?
+        run('node', [require.resolve(`smartdc/bin/${name}`), ...args]) : await triton(line),
+      new RegExp(pattern));
+    } catch (error) {
+      console.error(line, error.message.slice(0, 400));
+      failures.push(line);
+    }
+  }
+  is(failures, []);
+}
+
 async function ownInit() {
   sh('box', `mkdir -p /sbin; ln -sf /bin/busybox /sbin/init; rm /usr/sbin/dropbear
     printf '::sysinit:/bin/touch /run/up\n::shutdown:/bin/echo goodbye\n' >/etc/inittab`);
@@ -387,7 +471,8 @@ async function ownInit() {
   process.exitCode = 1; // also when a client never calls back
   let failed = 0;
   for (const step of [account, create, lists, actions, tagsAndMetadata, networks, images,
-    firewall, changefeed, refusals, removal, systemContainer, snapshots, sharing, ownInit])
+    firewall, changefeed, refusals, removal, systemContainer, snapshots, sharing, otherCommands,
+    ownInit])
     await step().catch(error => (failed++, console.error(step.name, error.stack.slice(0, 700))));
   process.exit(failed);
 })();

@@ -1,27 +1,18 @@
 # shellcheck shell=bash
 # An e2e file that needs cgroup v2. test/long/systemd runs it under qemu.
 
-cloud() { # A CALL OF A METHOD IN cloudapi.py
-	PYTHONPATH=test/e2e python3 -Bc "import cloudapi, sys; cloudapi.CloudApi(*sys.argv[1:]).$1" \
-		"$CLOUD_ADDR" "$DOCKER_CERT_PATH" "$TMP/key" /me/keys/laptop
-}
+# shellcheck source=/dev/null
+. test/e2e/59-instances.sh
+
 login() {
 	outside ssh -q -i "$TMP/key" -o BatchMode=yes -o ConnectTimeout=30 -o StrictHostKeyChecking=no \
 		-o KexAlgorithms=curve25519-sha256 -o UserKnownHostsFile=/dev/null root@192.0.2.100 "$@"
 }
 has_booted() { sleep 3 && [ "$(docker logs box | grep -c 'user-script exited with status 0')" = "$1" ]; }
-finish() {
-	docker logs --tail 60 box || true
-	docker rm -f box
-	"$TRITON" network remove lan --run-dir "$RUN"
-}
 
 # limit test_debian_boots_and_root_logs_in 90
 test_debian_boots_and_root_logs_in() {
-	trap finish EXIT
-	ssh-keygen -q -t ecdsa -m PEM -N '' -C laptop -f "$TMP/key"
-	"$TRITON" key add me "$TMP/key.pub" --run-dir "$RUN"
-	"$TRITON" network add lan --subnet 192.0.2.0/24 --range 192.0.2.100-192.0.2.109 --run-dir "$RUN"
+	instances_begin
 	docker import debian-systemd.tar debian:12
 	cloud 'provision({"name": "box", "image": "debian:12", "metadata.user-script":
 		"systemd-run --wait -p PrivateTmp=yes mdata-put unit ran"}, 2)'

@@ -1,0 +1,34 @@
+# shellcheck shell=bash
+# A system container and its node. test/cluster/cloudapi.js has the rest.
+
+cloud() { # A CALL OF A METHOD IN cloudapi.py
+	PYTHONPATH=test/e2e python3 -Bc "import cloudapi, sys; cloudapi.CloudApi(*sys.argv[1:]).$1" \
+		"$CLOUD_ADDR" "$DOCKER_CERT_PATH" "$TMP/key" /me/keys/laptop
+}
+instances_begin() {
+	trap 'docker logs --tail 70 box; docker rm -f box
+		"$TRITON" network remove lan --run-dir "$RUN"; rm -rf "$TMP"' EXIT
+	ssh-keygen -q -t ecdsa -m PEM -N '' -C laptop -f "$TMP/key"
+	"$TRITON" key add me "$TMP/key.pub" --run-dir "$RUN"
+	"$TRITON" network add lan --subnet 192.0.2.0/24 --range 192.0.2.100-192.0.2.109 --run-dir "$RUN"
+}
+serves() { [ "$(outside curl -s -m 1 192.0.2.100:8000/boots)" = "$1" ]; }
+
+# limit test_it_boots_again_with_its_node 150
+test_it_boots_again_with_its_node() {
+	instances_begin
+	cloud 'provision({"name": "box", "image": "busybox",
+		"metadata.user-script": "printf x >>/home/boots; httpd -h /home -p 8000"}, 0.1)'
+	wait_for 30 serves x
+	serve_stop TERM
+	serve_start --stop-containers
+	is "$(docker exec box mdata-get sdc:alias)" box "a new api role answers the old socket"
+	serve_stop TERM
+	serve_start
+	wait_for 30 serves xx
+	kill -KILL "$(shim_of box)"
+	wait_for 30 serves xxx
+	cloud 'call("POST", "/machines/box?action=enable_firewall")'
+	wait_for 30 serves ""
+	is "$(docker exec box wget -qO- 127.0.0.1:8000/boots)" xxx
+}
