@@ -27,7 +27,7 @@ test_the_manta_tools_work_on_any_node() {
 
 	id=$(m mmpu create -c 3 /ann/stor/x/joined)
 	etags=("$(m mmpu upload -f big "$id" 0)" "$(AT=2 m mmpu upload -f tree.tar "$id" 1)")
-	has "$(m mmpu parts "$id")" "${etags[1]}"
+	has "$(m mmpu parts "$id")" "$id/1"
 	m mmpu commit "$id" "${etags[@]}"
 	cat big tree.tar >joined
 	m mget /ann/stor/x/joined | cmp - joined
