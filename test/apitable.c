@@ -3,6 +3,7 @@
 #include "unit/docker/apitable.h"
 
 #include "cloud/cloud.h"
+#include "docker/docker.h"
 
 #include <stdio.h>
 
@@ -43,11 +44,23 @@ static void cloud_json(struct buf *b)
 	buf_puts(b, "]\n");
 }
 
+/* A line for each route that needs credentials: API, methods, path, action. */
+static void routes_text(struct buf *b, const char *api, const struct endpoint *p, unsigned public)
+{
+	for (; p->method; p++)
+		if (!(p->flags & public))
+			buf_printf(b, "%s %d %s %s\n", api, p->method, p->path, p->action ? p->action : "-");
+}
+
 int main(int argc, char **argv)
 {
 	struct buf b = BUF_INIT(4 << 20);
 
-	(void)argv;
-	(argc > 1 ? cloud_json : apitable_json)(&b);
+	if (argc > 1 && strcmp(argv[1], "routes") == 0) {
+		routes_text(&b, "docker", docker_endpoints, PUBLIC);
+		routes_text(&b, "cloud", cloud_endpoints, CLOUD_PUBLIC);
+	} else {
+		(argc > 1 ? cloud_json : apitable_json)(&b);
+	}
 	return buf_ok(&b) && fwrite(b.p, 1, b.n, stdout) == b.n && fflush(stdout) == 0 ? 0 : 1;
 }

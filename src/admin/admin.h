@@ -20,4 +20,7 @@ int admin_accounts(struct req *r, struct err *e), admin_account_add(struct req *
 	admin_package_remove(struct req *r, struct err *e);
 int admin_datacenter_show(struct req *r, struct err *e), admin_datacenter_set(struct req *r, struct err *e);
 
+/* Totals for the query's `from` and `to`, but not before `since_ns`. An empty account: of all. */
+int usage_read(struct req *r, struct str account, int64_t since_ns, struct usage_answer *answer, struct err *e);
+
 #endif

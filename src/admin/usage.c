@@ -103,9 +103,9 @@ static int time_of(struct req *r, const char *name, int64_t otherwise, int64_t *
 	return text.n && !clock_parse(text, out) ? err_set(e, EINVAL, "%s: \"%.*s\" is no time", name, STR_ARG(str_head(text, 40))) : 0;
 }
 
-int admin_usage(struct req *r, struct err *e)
+int usage_read(struct req *r, struct str account, int64_t since_ns, struct usage_answer *answer, struct err *e)
 {
-	struct summing s = { .r = r, .account = req_query(r, "account") };
+	struct summing s = { .r = r, .account = account };
 	struct usage_answer out = { 0 };
 	struct str from, to;
 	int rc;
@@ -113,6 +113,8 @@ int admin_usage(struct req *r, struct err *e)
 	if (time_of(r, "from", 0, &out.from.ns, e) || time_of(r, "to", clock_wall_ns(), &out.to.ns, e) ||
 	    records_need(r, RECORDS_USAGE, "triton usage", e))
 		return -1;
+	if (since_ns && out.from.ns < since_ns)
+		out.from.ns = since_ns;
 	from = out.from.ns > 0 ? usage_hour(&r->arena, out.from.ns) : STR("0000-00-00T00");
 	to = usage_hour(&r->arena, out.to.ns - 1);    /* the hour that it lies in is in it, unless it only begins */
 	if (api_view(r, &s.t, e))
@@ -122,5 +124,13 @@ int admin_usage(struct req *r, struct err *e)
 	view_end(&s.t);
 	answer_make(&s, &out);
 	map_release(&s.by_account);
-	return rc ? -1 : reply(r, 200, usage_answer_fields, &out, e);
+	*answer = out;
+	return rc ? -1 : 0;
+}
+
+int admin_usage(struct req *r, struct err *e)
+{
+	struct usage_answer out;
+
+	return usage_read(r, req_query(r, "account"), 0, &out, e) ? -1 : reply(r, 200, usage_answer_fields, &out, e);
 }

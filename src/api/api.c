@@ -1,5 +1,6 @@
 #include "api/api.h"
 
+#include "api/access.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/map.h"
@@ -72,6 +73,10 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 	struct ipc_call c = { .op = OP_COMMAND, .in_fields = command_call_fields, .in = &call, .out_fields = command_done_fields,
 			      .out = &done, .timeout_ms = COMMAND_TIMEOUT_MS };
 
+	if (who(r)->user.n) {
+		call.payload = rec_encode_arena(&r->arena, user_command_fields, &(struct user_command){ call.cmd, call.payload, api_active_role_ids(r) });
+		call.cmd = CMD_AS_USER;
+	}
 	if (command_send(r, &c, e))
 		return -1;
 	view_notify(api_of(r)->view, done.revision);  /* the state role answers when it has applied it here: the view has it */
@@ -179,8 +184,12 @@ int event_since(struct view_txn *t, struct arena *a, int64_t revision, struct st
 
 int api_wait(struct req *r, int64_t seen, struct err *e)
 {
+	auto_view t = { 0 };
+
 	budget_rest();
 	view_wait(api_of(r)->view, seen + 1, 1000);
+	if (who(r)->user.n && (view_begin(api_of(r)->view, &t, e) || api_reauthenticate(r, &t, e)))
+		return -1;
 	/* Also where there is always something new. In its first second one that has only ended its own side may hear the answer. */
 	return clock_mono_ns() - r->start_ns >= 1000000000 && reply_client_gone(r) ? err_set(e, EPIPE, "the client has gone") : 0;
 }

@@ -6,6 +6,7 @@
 #include "api/create.h"
 #include "api/links.h"
 #include "api/ports.h"
+#include "api/resource.h"
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
@@ -168,7 +169,7 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 		return -1;
 	q->node_paths = who(r)->operator_;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
-	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
+	    create_authorize(r, &in.c, e) || volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
 	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c.host.pid_mode, e) ||
 	    mode_resolve(r, &t, &in.c.host.ipc_mode, e))
 		return not_the_image(e);

@@ -23,7 +23,8 @@ static int container_get(struct req *r, struct view_txn *t, struct str id, struc
 
 int container_find(struct req *r, struct view_txn *t, struct str ref, struct container *c, struct err *e)
 {
-	struct str name = str_starts(ref, STR("/")) ? str_drop(ref, 1) : ref, id = STR_NONE, key, val, prefix;
+	const struct str *pinned = pairs_get(&who(r)->pinned, ref);
+	struct str name = pinned ? *pinned : str_starts(ref, STR("/")) ? str_drop(ref, 1) : ref, id = STR_NONE, key, val, prefix;
 	struct view_scan s;
 	struct err bad;
 	int found;

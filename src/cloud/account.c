@@ -1,6 +1,7 @@
 /* GET /:account and its keys. */
 #include "cloud/cloud.h"
 
+#include "cloud/rbac.h"
 #include "codec/json.h"
 
 #include <errno.h>
@@ -34,7 +35,7 @@ int cloud_account(struct req *r, struct err *e)
 {
 	const struct account *me = cloud_caller(r);
 	struct account_view v = {
-		.id = me->id, .login = me->login, .created = me->created, .updated = me->updated.ns ? me->updated : me->created, .operator_ = me->operator_,
+		.id = me->id, .login = me->login, .created = me->created, .updated = me->updated.ns ? me->updated : me->created, .operator_ = who(r)->operator_,
 		.triton_cns_enabled = true,
 	};
 
@@ -69,8 +70,20 @@ static struct key_view view_of(struct arena *a, const struct account_key *k)
 static int my_keys(struct req *r, struct account_keys *keys, struct err *e)
 {
 	auto_view t = { 0 };
+	struct account_keys all = { 0 };
+	struct str user;
 
-	return view_begin(cloud_of(r)->view, &t, e) || cloud_keys(r, &t, cloud_caller(r)->login, keys, e) ? -1 : 0;
+	if (cloud_key_owner(r, &user, e) || api_view(r, &t, e))
+		return -1;
+	if (!user.n)
+		return cloud_keys(r, &t, who(r)->login, keys, e);
+	if (view_list(&t, &r->arena, key_prefix(&r->arena, KEY_USER_KEY, who(r)->login, STR_NONE), account_key_fields, sizeof *all.v, &all, e))
+		return -1;
+	*keys = (struct account_keys){ all.v, 0 };
+	for (size_t i = 0; i < all.n; i++)
+		if (str_eq(all.v[i].user, user))
+			keys->v[keys->n++] = all.v[i];
+	return 0;
 }
 
 int cloud_key_list(struct req *r, struct err *e)

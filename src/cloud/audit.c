@@ -11,7 +11,8 @@ struct audit_entry audit_entry_of(struct req *r, const char *action)
 	struct audit_entry entry = {
 		.action = str_of(action),
 		.ip = cloud_client_address(r),
-		.key_id = arena_printf(&r->arena, "/%.*s/keys/%.*s", STR_ARG(who(r)->login),
+		.key_id = arena_printf(&r->arena, "/%.*s%s%.*s/keys/%.*s", STR_ARG(who(r)->login),
+		                       who(r)->user.n ? "/users/" : "", STR_ARG(who(r)->user),
 		                       STR_ARG(who(r)->key)),
 		.time.ns = clock_wall_ns(),
 	};

@@ -5,6 +5,7 @@
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "cloud/rbac.h"
 #include "codec/httpsig.h"
 #include "model/keys.h"
 
@@ -59,25 +60,18 @@ static int login_of_key(struct req *r, struct view_txn *t, struct str md5, struc
 }
 
 /* The key that the request names: 1 found, 0 not. */
-static int find_key(struct req *r, const struct httpsig *sig, struct account *account, struct pubkey *key, struct err *e)
+static int find_key(struct req *r, const struct httpsig *sig, struct credential *c, struct pubkey *key, struct err *e)
 {
 	auto_view t = { 0 };
-	struct str login = sig->login;
-	struct account_keys keys;
-	const struct account_key *k;
+	struct account_key k;
 	int found;
 
-	if (view_begin(cloud_of(r)->view, &t, e))
+	*c = (struct credential){ .account = sig->login, .user = sig->user, .key = sig->key };
+	if (view_begin(cloud_of(r)->view, &t, e) || (!c->account.n && login_of_key(r, &t, sig->key, &c->account, e)))
 		return -1;
-	if (login.n == 0 && login_of_key(r, &t, sig->key, &login, e))
-		return -1;
-	if (sig->user.n || account_login_check(login, NULL))
-		return 0;                             /* there are no sub-users */
-	found = view_get(&t, &r->arena, key_make(&r->arena, "a", login, STR_NONE, STR_NONE), account_fields, account, e);
-	if (found <= 0 || cloud_keys(r, &t, login, &keys, e))
-		return found <= 0 ? found : -1;
-	k = cloud_key_find(&keys, sig->key);
-	return k && pubkey_parse_line(&r->arena, k->line, key, NULL, NULL) == 0;
+	found = api_key_find(&t, &r->arena, c, &k, e);
+	c->key = k.fingerprint;
+	return found <= 0 ? found : pubkey_parse_line(&r->arena, k.line, key, NULL, NULL) == 0;
 }
 
 /* A key that nobody has, to spend on an unknown one the time that a known one takes. */
@@ -112,8 +106,10 @@ struct str cloud_client_address(const struct req *r)
 	return host_port_cut(str_of(r->conn->peer), &host, &port) ? host : STR_NONE;
 }
 
-static int verify(struct req *r, struct str authorization, struct account *account, struct str *md5, struct err *e)
+static int verify(struct req *r, struct str authorization, struct principal *p, struct err *e)
 {
+	auto_view t = { 0 };
+	struct credential c;
 	struct httpsig_request request = { r->head.method, r->head.target, r->head.headers };
 	int64_t now = clock_wall_ns() / 1000000000;
 	struct httpsig sig;
@@ -126,7 +122,7 @@ static int verify(struct req *r, struct str authorization, struct account *accou
 		e->code = EACCES;
 		return -1;
 	}
-	found = find_key(r, &sig, account, &key, e);
+	found = find_key(r, &sig, &c, &key, e);
 	if (found < 0)
 		return -1;
 	if (!found)
@@ -140,10 +136,8 @@ static int verify(struct req *r, struct str authorization, struct account *accou
 			  L("err", (const char *)(found ? why.msg : "there is no such key")));
 		return refused(e);
 	}
-	*md5 = pubkey_md5(&r->arena, &key);
-	if (account->disabled)
-		return err_set(e, EPERM, "account %.*s is disabled; ask the operator of this data center", STR_ARG(account->login));
-	return 0;
+	c.roles = req_query(r, "as-role");
+	return view_begin(cloud_of(r)->view, &t, e) ?: api_authenticate(&t, &r->arena, &c, p, e);
 }
 
 /* --- versions ----------------------------------------------------------------------------------------- */
@@ -200,7 +194,6 @@ int cloud_authorize(struct req *r, struct err *e)
 {
 	static const struct account anonymous;
 	struct principal *p = arena_new(&r->arena, struct principal);
-	struct account *account = arena_new(&r->arena, struct account);
 	struct str authorization = req_header(r, "Authorization"), version = version_asked(r);
 
 	if (!cloud_version_fits(version)) {
@@ -215,13 +208,13 @@ int cloud_authorize(struct req *r, struct err *e)
 	if (api_fresh(cloud_of(r), &r->arena, e))
 		return -1;
 	budget_work();
-	if (verify(r, authorization, account, &p->key, e) || req_owner(r, account->operator_ ? STR_NONE : account->login, e))
+	if (verify(r, authorization, p, e) || req_owner(r, p->operator_ ? STR_NONE : p->login, e))
 		return -1;
-	*p = (struct principal){ .login = account->login, .key = p->key, .operator_ = account->operator_, .account = account };
 	budget_work();                                /* now as the account */
+	cloud_route_role_tags(r);
 	if (!r->endpoint)
 		return cloud_check_implemented(r, e);
-	return req_var(r, "account").p ? cloud_owns(r, e) : 0;
+	return req_var(r, "account").p && cloud_owns(r, e) ? -1 : cloud_authorize_route(r, e);
 }
 
 int cloud_owns(struct req *r, struct err *e)

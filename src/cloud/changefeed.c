@@ -1,6 +1,7 @@
 /* GET /:account/changefeed: the account's container events, as messages on a WebSocket. */
 #include "cloud/machine.h"
 
+#include "api/access.h"
 #include "base/budget.h"
 #include "codec/json.h"
 #include "codec/rec.h"
@@ -141,20 +142,6 @@ static int event_publish(struct feed *f, struct view_txn *t, struct str record, 
 	return 0;
 }
 
-static int access_check(struct req *r, struct view_txn *t, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	struct str login = who(r)->login, unused;
-	struct account account = { 0 };
-
-	if (view_get(t, &a, key_make(&a, "a", login, STR_NONE, STR_NONE), account_fields, &account,
-	             e) == 1 &&
-	    !account.disabled &&
-	    view_get_raw(t, &a, key_make(&a, "k", login, who(r)->key, STR_NONE), &unused, e) == 1)
-		return 0;
-	return err_set(e, EACCES, "the key is no longer valid");
-}
-
 static int events_read(struct feed *f, struct err *e)
 {
 	auto_view t = { 0 };
@@ -162,7 +149,7 @@ static int events_read(struct feed *f, struct err *e)
 	struct str key, val;
 	int rc = 0;
 
-	if (api_view(f->r, &t, e) || access_check(f->r, &t, e) ||
+	if (api_view(f->r, &t, e) || api_reauthenticate(f->r, &t, e) ||
 	    view_scan_from(&t, &s, STR("e/"), buf_as_str(&f->next), e))
 		return -1;
 	while (rc == 0 && f->wanted.resource.n && f->out.n < BATCH_BYTES &&

@@ -1,7 +1,10 @@
 /* What the data center is and has: ping, its authority, services, packages, data centers. */
 #include "cloud/cloud.h"
 
+#include "base/clock.h"
 #include "base/pattern.h"
+#include "billing/calendar.h"
+#include "billing/money.h"
 #include "cloud/machine.h"
 #include "codec/json.h"
 #include "model/keys.h"
@@ -103,6 +106,7 @@ int cloud_datacenter_get(struct req *r, struct err *e)
 
 struct package_view {                                 /* sizes in MiB */
 	struct str id, name, version, group, description;
+	struct str price, stopped_price, currency;    /* per hour, today; empty without a price */
 	int64_t    memory, disk, swap, lwps, vcpus;
 	bool       default_;
 };
@@ -119,6 +123,9 @@ const struct field package_view_fields[] = {
 	FIELD(0, package_view, version,     "version",     0),
 	FIELD(0, package_view, group,       "group",       0),
 	FIELD(0, package_view, description, "description", 0),
+	FIELD(0, package_view, price,       "price",       FIELD_OMIT_EMPTY),
+	FIELD(0, package_view, stopped_price, "stopped_price", FIELD_OMIT_EMPTY),
+	FIELD(0, package_view, currency,    "currency",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -133,6 +140,26 @@ static struct package_view view_of(struct arena *a, const struct package *p)
 					    (long long)(p->nano_cpus / 1000000000), (long long)(p->nano_cpus % 1000000000 / 100000),
 					    (long long)(p->disk >> 30)),
 	};
+}
+
+static int price_add(struct req *r, struct package_view *v, struct err *e)
+{
+	auto_view t = { 0 };
+	struct arena *a = &r->arena;
+	int64_t today = clock_wall_ns() / NS_PER_DAY;
+	struct price_history history = { 0 };
+	struct billing billing = { 0 };
+	const struct price *price;
+
+	if (api_view(r, &t, e) || view_get(&t, a, STR(KEY_BILLING), billing_fields, &billing, e) < 0 ||
+	    view_get(&t, a, key_make(a, KEY_PRICES, v->name, STR_NONE, STR_NONE), price_history_fields, &history, e) < 0)
+		return -1;
+	if ((price = price_on(&history, today))) {
+		v->price = price_format(a, price->running);
+		v->stopped_price = price_format(a, price->stopped);
+		v->currency = currency_on(&billing, today).code;
+	}
+	return 0;
 }
 
 static int packages(struct req *r, struct packages *all, struct err *e)
@@ -173,6 +200,8 @@ int cloud_package_list(struct req *r, struct err *e)
 	views = (struct package_views){ arena_new_n(&r->arena, struct package_view, all.n), 0 };
 	for (size_t i = 0; i < all.n; i++) {
 		views.v[views.n] = view_of(&r->arena, &all.v[i]);
+		if (price_add(r, &views.v[views.n], e))
+			return -1;
 		views.n += package_wanted(r, &views.v[views.n]);
 	}
 	json_encode_list(&b, package_view_fields, sizeof(*views.v), &views);
@@ -201,5 +230,5 @@ int cloud_package_get(struct req *r, struct err *e)
 	if (cloud_package_find(r, req_var(r, "name"), &p, e))
 		return -1;
 	v = view_of(&r->arena, &p);
-	return cloud_reply_object(r, package_view_fields, &v, e);
+	return price_add(r, &v, e) ?: cloud_reply_object(r, package_view_fields, &v, e);
 }

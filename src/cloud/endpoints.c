@@ -3,7 +3,10 @@
 #include "api/access.h"
 #include "base/clock.h"
 #include "base/version.h"
+#include "cloud/billing.h"
+#include "cloud/fabrics.h"
 #include "cloud/machine.h"
+#include "cloud/rbac.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 
@@ -21,6 +24,29 @@ const struct endpoint cloud_endpoints[] = {
 	{ POST,       "/{account}/keys",            cloud_key_add,         0, "", "createkey" },
 	{ DELETE,     "/{account}/keys/{key...}",   cloud_key_delete,      0, "", "deletekey" },
 	{ GET | HEAD, "/{account}/limits",          cloud_limits,          0, "", "getaccountlimits" },
+	{ GET | HEAD, "/{account}/users",           cloud_rbac_get,        0, "", "listusers" },
+	{ POST,       "/{account}/users",           cloud_rbac_put,        0, "", "createuser" },
+	{ GET | HEAD, "/{account}/users/{user}",    cloud_rbac_get,        0, "membership", "getuser" },
+	{ POST,       "/{account}/users/{user}",    cloud_rbac_put,        0, "", "updateuser" },
+	{ DELETE,     "/{account}/users/{user}",    cloud_rbac_delete,     0, "", "deleteuser" },
+	{ POST,       "/{account}/users/{user}/change_password", cloud_user_password,   0, "", "changeuserpassword" },
+	{ GET | HEAD, "/{account}/users/{user}/keys", cloud_key_list,        0, "", "listuserkeys" },
+	{ POST,       "/{account}/users/{user}/keys", cloud_key_add,         0, "", "createuserkey" },
+	{ GET | HEAD, "/{account}/users/{user}/keys/{key...}", cloud_key_get,         0, "", "getuserkey" },
+	{ DELETE,     "/{account}/users/{user}/keys/{key...}", cloud_user_key_delete, 0, "", "deleteuserkey" },
+	{ GET | HEAD, "/{account}/roles",           cloud_rbac_get,        0, "", "listroles" },
+	{ POST,       "/{account}/roles",           cloud_rbac_put,        0, "", "createrole" },
+	{ GET | HEAD, "/{account}/roles/{role}",    cloud_rbac_get,        0, "", "getrole" },
+	{ POST,       "/{account}/roles/{role}",    cloud_rbac_put,        0, "", "updaterole" },
+	{ DELETE,     "/{account}/roles/{role}",    cloud_rbac_delete,     0, "", "deleterole" },
+	{ GET | HEAD, "/{account}/policies",        cloud_rbac_get,        0, "", "listpolicies" },
+	{ POST,       "/{account}/policies",        cloud_rbac_put,        0, "", "createpolicy" },
+	{ GET | HEAD, "/{account}/policies/{policy}", cloud_rbac_get,        0, "", "getpolicy" },
+	{ POST,       "/{account}/policies/{policy}", cloud_rbac_put,        0, "", "updatepolicy" },
+	{ DELETE,     "/{account}/policies/{policy}", cloud_rbac_delete,     0, "", "deletepolicy" },
+	{ GET | HEAD, "/{account}/statements",      cloud_statement_list,  0, "", "liststatements" },
+	{ GET | HEAD, "/{account}/statements/{month}", cloud_statement_get,   0, "", "getstatement" },
+	{ GET | HEAD, "/{account}/usage",           cloud_usage,           0, "from to", "getusage" },
 	{ GET | HEAD, "/{account}/config",          cloud_config_get,      0, "", "getconfig" },
 	{ PUT,        "/{account}/config",          cloud_config_set,      0, "", "updateconfig" },
 	{ GET | HEAD, "/{account}/images",          cloud_image_list,      0, "name version os type owner public state", "listimages" },
@@ -32,6 +58,16 @@ const struct endpoint cloud_endpoints[] = {
 	{ GET | HEAD, "/{account}/networks/{id}",   cloud_network_get,     0, "", "getnetwork" },
 	{ GET | HEAD, "/{account}/networks/{id}/ips", cloud_network_ips,     0, "limit offset", "listnetworkips" },
 	{ GET | HEAD, "/{account}/networks/{id}/ips/{ip}", cloud_network_ips,     0, "", "getnetworkip" },
+	{ PUT,        "/{account}/networks/{id}/ips/{ip}", cloud_network_ip_update, 0, "", "updatenetworkip" },
+	{ GET | HEAD, "/{account}/fabrics/default/vlans", cloud_vlan_list,       0, "", "listfabricvlans" },
+	{ POST,       "/{account}/fabrics/default/vlans", cloud_vlan_put,        0, "", "createfabricvlan" },
+	{ GET | HEAD, "/{account}/fabrics/default/vlans/{vlan}", cloud_vlan_get,        0, "", "getfabricvlan" },
+	{ POST | PUT, "/{account}/fabrics/default/vlans/{vlan}", cloud_vlan_put,        0, "", "updatefabricvlan" },
+	{ DELETE,     "/{account}/fabrics/default/vlans/{vlan}", cloud_vlan_delete,     0, "", "deletefabricvlan" },
+	{ GET | HEAD, "/{account}/fabrics/default/vlans/{vlan}/networks", cloud_network_list,    0, "", "listfabricnetworks" },
+	{ POST,       "/{account}/fabrics/default/vlans/{vlan}/networks", cloud_network_create,  0, "", "createfabricnetwork" },
+	{ GET | HEAD, "/{account}/fabrics/default/vlans/{vlan}/networks/{id}", cloud_network_get,     0, "", "getfabricnetwork" },
+	{ DELETE,     "/{account}/fabrics/default/vlans/{vlan}/networks/{id}", cloud_network_delete,  0, "", "deletefabricnetwork" },
 	{ GET | HEAD, "/{account}/machines",        cloud_machine_list,    0, "name state image memory type brand docker tags tombstone credentials limit offset", "listmachines" },
 	{ POST,       "/{account}/machines",        cloud_machine_create,  0, "", "createmachine" },
 	{ GET | HEAD, "/{account}/machines/{id}",   cloud_machine_get,     0, "credentials", "getmachine" },

@@ -1,10 +1,16 @@
 /* An account's Docker networks as CloudAPI's, and the addresses in use on them. */
-#include "cloud/machine.h"
+#include "cloud/fabrics.h"
+
+#include "base/ip.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 struct network_view {
-	struct str id, name, subnet, gateway;
+	struct str id, name, description, subnet, gateway, first_ip, last_ip;
+	struct strs resolvers;
+	struct pairs routes;
+	int64_t vlan;
 	bool public, fabric, internet_nat;
 };
 
@@ -16,8 +22,31 @@ static const struct field network_view_fields[] = {
 	FIELD(0, network_view, subnet, "subnet", 0),
 	FIELD(0, network_view, gateway, "gateway", 0),
 	FIELD(0, network_view, internet_nat, "internet_nat", 0),
+	FIELD(0, network_view, description, "description", FIELD_OMIT_EMPTY),
+	FIELD(0, network_view, first_ip, "provision_start_ip", 0),
+	FIELD(0, network_view, last_ip, "provision_end_ip", 0),
+	FIELD(0, network_view, resolvers, "resolvers", 0),
+	FIELD(0, network_view, routes, "routes", 0),
+	FIELD(0, network_view, vlan, "vlan_id", 0),
 	FIELD_END,
 };
+
+/* The first or last address of the range that containers get theirs from. */
+static struct str range_end(struct arena *a, const struct network *n, bool last)
+{
+	struct cidr subnet = { 0 }, range;
+	char text[IP_TEXT_MAX];
+	uint32_t ip;
+
+	if (n->first_ip.n || !cidr_parse(n->subnet, &subnet))
+		return last ? n->last_ip : n->first_ip;
+	if (!n->ip_range.n || !cidr_parse(n->ip_range, &range))
+		range = subnet;
+	ip = ip_v4(range.ip) | (last ? (uint32_t)(UINT64_C(0xffffffff) >> range.bits) : 0);
+	if (!cidr_has(subnet, ip_of_v4(last ? ip + 1 : ip - 1)))
+		ip = last ? ip - 1 : ip + 1;
+	return arena_str(a, ip_format(ip_of_v4(ip), text));
+}
 
 static struct network_view view_of(struct arena *a, const struct network *n)
 {
@@ -28,6 +57,11 @@ static struct network_view view_of(struct arena *a, const struct network *n)
 		.gateway = n->gateway,
 		.fabric = true,
 		.internet_nat = !n->internal,
+		.description = n->description,
+		.first_ip = range_end(a, n, false),
+		.last_ip = range_end(a, n, true),
+		.resolvers = n->resolvers,
+		.vlan = network_vlan(n),
 	};
 }
 
@@ -53,28 +87,49 @@ int cloud_network_find(struct req *r, struct str ref, struct network *out, struc
 	return 0;
 }
 
+int cloud_network_of(struct req *r, struct network *out, struct err *e)
+{
+	bool in_vlan = req_var(r, "vlan").n;
+	struct fabric_vlan vlan = { 0 };
+
+	if ((in_vlan && cloud_vlan_of(r, &vlan, e)) ||
+	    cloud_network_find(r, req_var(r, "id"), out, e))
+		return -1;
+	if (in_vlan && network_vlan(out) != vlan.id)
+		return err_set(e, ENOENT, "network %.*s is not in VLAN %lld", STR_ARG(out->name),
+		               (long long)vlan.id);
+	return 0;
+}
+
 int cloud_network_list(struct req *r, struct err *e)
 {
+	bool in_vlan = req_var(r, "vlan").n;
+	struct fabric_vlan vlan = { 0 };
 	struct networks all = { 0 };
 	struct network_view *v;
+	size_t n = 0;
 
-	if (networks_read(r, &all, e))
+	if ((in_vlan && cloud_vlan_of(r, &vlan, e)) || networks_read(r, &all, e))
 		return -1;
 	v = arena_new_n(&r->arena, struct network_view, all.n);
 	for (size_t i = 0; i < all.n; i++)
-		v[i] = view_of(&r->arena, &all.v[i]);
-	return cloud_reply_list(r, network_view_fields, v, all.n, sizeof *v, e);
+		if (!in_vlan || network_vlan(&all.v[i]) == vlan.id)
+			v[n++] = view_of(&r->arena, &all.v[i]);
+	return cloud_reply_list(r, network_view_fields, v, n, sizeof *v, e);
+}
+
+int cloud_network_reply(struct req *r, int status, const struct network *n, struct err *e)
+{
+	struct network_view v = view_of(&r->arena, n);
+
+	return cloud_reply_status(r, status, network_view_fields, &v, e);
 }
 
 int cloud_network_get(struct req *r, struct err *e)
 {
-	struct network_view v;
 	struct network n;
 
-	if (cloud_network_find(r, req_var(r, "id"), &n, e))
-		return -1;
-	v = view_of(&r->arena, &n);
-	return cloud_reply_object(r, network_view_fields, &v, e);
+	return cloud_network_of(r, &n, e) ? -1 : cloud_network_reply(r, 200, &n, e);
 }
 
 struct ip_view {
@@ -102,6 +157,15 @@ static void ip_add(struct arena *a, struct ip_views *all, struct ip_view v)
 	all->v[all->n++] = v;
 }
 
+static int by_address(const void *a, const void *b)
+{
+	struct ip x = { 0 }, y = { 0 };
+
+	ip_parse(((const struct ip_view *)a)->ip, &x);
+	ip_parse(((const struct ip_view *)b)->ip, &y);
+	return memcmp(&x, &y, sizeof x);
+}
+
 static int ips_read(struct req *r, const struct network *n, struct ip_views *all, struct err *e)
 {
 	auto_view t = { 0 };
@@ -117,6 +181,7 @@ static int ips_read(struct req *r, const struct network *n, struct ip_views *all
 	while (view_next(&s, &key, &holder)) {
 		struct ip_view v = { .ip = arena_str(a, str_drop(key, prefix.n)) };
 
+		v.reserved = strs_has(&n->reserved, v.ip);
 		v.managed = !str_is_hex(holder, 64); /* a node's own */
 		if (!v.managed) {
 			v.owner_uuid = cloud_caller(r)->id;
@@ -125,7 +190,28 @@ static int ips_read(struct req *r, const struct network *n, struct ip_views *all
 		ip_add(a, all, v);
 	}
 	view_scan_end(&s);
+	for (size_t i = 0; i < n->reserved.n; i++)
+		if (!view_get_raw(&t, a, key_make(a, "A", n->id, n->reserved.v[i], STR_NONE),
+		                  &holder, e))
+			ip_add(a, all,
+			       (struct ip_view){ .ip = n->reserved.v[i], .reserved = true });
+	qsort(all->v, all->n, sizeof *all->v, by_address);
 	return 0;
+}
+
+static int ip_reply(struct req *r, const struct network *n, const struct ip_views *all,
+                    struct str text, struct err *e)
+{
+	struct cidr subnet;
+	struct ip ip;
+
+	for (size_t i = 0; i < all->n; i++)
+		if (str_eq(all->v[i].ip, text))
+			return cloud_reply_object(r, ip_view_fields, &all->v[i], e);
+	if (cidr_parse(n->subnet, &subnet) && ip_parse(text, &ip) && cidr_has(subnet, ip))
+		return cloud_reply_object(r, ip_view_fields, &(struct ip_view){ .ip = text }, e);
+	return err_set(e, ENOENT, "%.*s is not an address of network %.*s",
+	               STR_ARG(str_head(text, 64)), STR_ARG(n->name));
 }
 
 int cloud_network_ips(struct req *r, struct err *e)
@@ -143,13 +229,8 @@ int cloud_network_ips(struct req *r, struct err *e)
 	if (params_check(&p, e) || cloud_network_find(r, req_var(r, "id"), &n, e) ||
 	    ips_read(r, &n, &all, e))
 		return -1;
-	if (ip.n) {
-		for (size_t i = 0; i < all.n; i++)
-			if (str_eq(all.v[i].ip, ip))
-				return cloud_reply_object(r, ip_view_fields, &all.v[i], e);
-		return err_set(e, ENOENT, "address %.*s is not in use on network %.*s",
-		               STR_ARG(str_head(ip, 64)), STR_ARG(n.name));
-	}
+	if (ip.n)
+		return ip_reply(r, &n, &all, ip, e);
 	offset = offset < all.n ? offset : all.n;
 	count = all.n - offset < limit ? all.n - offset : limit;
 	cloud_page_headers(r, count, limit);

@@ -1,6 +1,7 @@
 /* What an account sets for itself (contact details, keys, default network), and its limits. */
 #include "cloud/machine.h"
 
+#include "cloud/rbac.h"
 #include "codec/keyfile.h"
 
 #include <errno.h>
@@ -33,24 +34,29 @@ static int update(struct req *r, const struct account_update *in, struct err *e)
 	return 0;
 }
 
+int cloud_details_read(struct params *p, const char *names, struct pairs *out, struct err *e)
+{
+	struct str rest = str_of(names), word;
+
+	while (str_next(&rest, ' ', &word)) {
+		const char *name = arena_cstr(p->a, word);
+		struct str text = param_text(p, name);
+
+		if (text_check(name, text, e))
+			return -1;
+		if (param_json(p, name).n)
+			pairs_add(p->a, out, word, text);
+	}
+	return 0;
+}
+
 int cloud_account_update(struct req *r, struct err *e)
 {
-	static const char *const fields[] = { "email",   "companyName", "firstName", "lastName",
-		                              "address", "postalCode",  "city",      "state",
-		                              "country", "phone" };
 	struct account_update in = { 0 };
 	struct params p;
 
-	if (params_read(r, &p, e))
+	if (params_read(r, &p, e) || cloud_details_read(&p, CONTACT_FIELDS, &in.contact, e))
 		return -1;
-	for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
-		struct str text = param_text(&p, fields[i]);
-
-		if (text_check(fields[i], text, e))
-			return -1;
-		if (param_json(&p, fields[i]).n)
-			pairs_add(p.a, &in.contact, str_of(fields[i]), text);
-	}
 	if (!param_matches(&p, "triton_cns_enabled", STR("true")))
 		return err_set(e, ENOTSUP, "turning triton_cns_enabled off is not implemented");
 	return params_check(&p, e) || update(r, &in, e) ? -1 : cloud_account(r, e);
@@ -104,7 +110,8 @@ int cloud_key_add(struct req *r, struct err *e)
 	k.fingerprint = pubkey_md5(p.a, &file.v[0].key);
 	k.sha256 = pubkey_sha256(p.a, &file.v[0].key);
 	k.line = pubkey_line(p.a, &file.v[0].key);
-	if (cloud_command(r, CMD_KEY_ADD, account_key_fields, &k, e))
+	if (cloud_key_owner(r, &k.user, e) ||
+	    cloud_command(r, k.user.n ? CMD_USER_KEY_ADD : CMD_KEY_ADD, account_key_fields, &k, e))
 		return -1;
 	return cloud_key_reply(r, 201, k.fingerprint, e);
 }

@@ -7,13 +7,9 @@ static const struct {
 	const char *path; /* a glob, below the account */
 	const char *what, *instead;
 } missing[] = {
-	{ "users*", "users", "add a key to the account" },
-	{ "roles*", "roles", NULL },
-	{ "policies*", "policies", NULL },
 	{ "accesskeys*", "access keys", NULL },
 	{ "volume*", "shared volumes", "use docker volume" },
-	{ "fabrics*", "VLANs and fabrics", "use docker network" },
-	{ "networks/*/ips/*", "address reservations", "use docker network create --aux-address" },
+	{ "fabrics/*/networks/*", "updates of a network", "delete it and create it again" },
 	{ "migrations*", "migrations", NULL },
 	{ "foreigndatacenters", "foreign data centers", NULL },
 	{ "machines/*/migrate", "migrations", NULL },
@@ -34,6 +30,5 @@ int cloud_check_implemented(struct req *r, struct err *e)
 			return err_set(e, ENOTSUP, "%s are not implemented%s%s", missing[i].what,
 			               instead ? "; " : "", instead ? instead : "");
 	}
-	return str_is(r->head.method, "PUT") ? err_set(e, ENOTSUP, "role tags are not implemented")
-	                                     : 0;
+	return 0;
 }

@@ -1,6 +1,7 @@
 /* Who is calling the Docker API: an account by its client certificate, or root on the local socket. */
 #include "docker/docker.h"
 
+#include "api/access.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -56,19 +57,18 @@ static int key_get(struct view_txn *t, struct arena *a, struct str login, struct
 {
 	struct err ignored;
 
-	return view_get(t, a, key_make(a, "k", login, md5, STR_NONE), account_key_fields, key, &ignored);
+	return api_key_find(t, a, &(struct credential){ .account = login, .key = md5 }, key, &ignored) == 1 && str_eq(key->fingerprint, md5);
 }
 
-/* Whose key is it? STR_NONE: nobody's. Of a certificate without a login, from another tool, the key itself tells. */
+/* In which account is the key to be looked for? STR_NONE: in none. Of a certificate without a login, from another tool, the key itself tells. */
 static struct str login_of(struct view_txn *t, struct arena *a, struct str login, struct str md5)
 {
-	struct account_key key = { 0 };
 	struct err ignored;
 	struct view_scan s;
 	struct str k, v, found = STR_NONE;
 
 	if (login.n && account_login_check(login, &ignored) == 0)
-		return key_get(t, a, login, md5, &key) == 1 ? login : STR_NONE;
+		return login;
 	if (view_scan(t, &s, key_prefix(a, "K", md5, STR_NONE), &ignored))
 		return STR_NONE;
 	if (view_next(&s, &k, &v))
@@ -95,7 +95,6 @@ static int by_certificate(struct req *r, struct principal *p, struct err *e)
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 	struct known_cert cert;
-	struct account account = { 0 };
 	int64_t now = clock_wall_ns() / 1000000000;
 	struct str login;
 
@@ -114,12 +113,15 @@ static int by_certificate(struct req *r, struct principal *p, struct err *e)
 	if (now > cert.not_after)
 		return err_set(e, EACCES, "the client certificate has expired; run `triton setup -k KEY` again");
 	login = login_of(&t, a, cert.login, cert.md5);
-	if (!login.n || view_get(&t, a, key_make(a, "a", login, STR_NONE, STR_NONE), account_fields, &account, e) != 1)
+	if (!cert.md5.n)
 		return refused(e);
-	if (account.disabled)
-		return err_set(e, EACCES, "account %.*s is disabled; ask the operator of this data center", STR_ARG(account.login));
-	*p = (struct principal){ .login = account.login, .key = cert.md5, .operator_ = account.operator_ };
-	return 0;
+	if (api_authenticate(&t, a, &(struct credential){ .account = login, .key = cert.md5 }, p, e) == 0)
+		return 0;
+	if (e->code == EACCES)
+		return refused(e);
+	if (e->code == EPERM)                         /* disabled */
+		e->code = EACCES;
+	return -1;
 }
 
 int version_check(struct req *r, struct err *e)
@@ -143,6 +145,8 @@ static int authorize_operator(struct req *r, struct principal *p, struct err *e)
 		return err_set(e, why.code, "%s", why.msg);
 	if (by_certificate(r, p, e) || version_check(r, e))
 		return -1;
+	if (p->user.n)
+		return err_set(e, EPERM, "user %.*s may not do this: a user is never an operator", STR_ARG(p->user));
 	if (!p->operator_)
 		return err_set(e, EPERM, "account %.*s is not an operator; an operator, or root on a node, can run `triton account operator %.*s on`",
 			       STR_ARG(p->login), STR_ARG(p->login));
@@ -168,7 +172,7 @@ int authorize_docker(struct req *r, struct err *e)
 		return authorize_operator(r, p, e);
 	if (api_fresh(api_of(r), &r->arena, e) || by_certificate(r, p, e) || version_check(r, e))
 		return -1;
-	return req_owner(r, p->operator_ ? STR_NONE : p->login, e);
+	return req_owner(r, p->operator_ ? STR_NONE : p->login, e) ?: docker_authorize_user(r, e);
 }
 
 int authorize_local(struct req *r, struct err *e)

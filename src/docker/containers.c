@@ -1,4 +1,5 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
+#include "api/resource.h"
 #include "docker/docker.h"
 #include "api/links.h"
 
@@ -226,7 +227,7 @@ int container_prune(struct req *r, struct err *e)
 		int64_t bytes = 0;
 
 		if (c->is_system || container_is_running(c) || c->status == STATUS_RESTARTING || (before && c->created.ns >= before) ||
-		    !filters_match_labels(&f, &c->config.labels))
+		    !filters_match_labels(&f, &c->config.labels) || !resource_allows(r, "deletemachine", "machines", c->id))
 			continue;
 		api_count(r, c->node, OP_SIZE, by_id_fields, &(struct by_id){ c->id }, &bytes, &ignored);
 		if (remove_and_wait(r, c, false, false, &ignored))

@@ -21,6 +21,7 @@ static inline bool api_before(const struct req *r, int minor) /* does the client
 int authorize_docker(struct req *r, struct err *e), authorize_local(struct req *r, struct err *e);
 int version_check(struct req *r, struct err *e);      /* of the API, in the path */
 void docker_headers(struct req *r, struct buf *b);
+int docker_authorize_user(struct req *r, struct err *e); /* once the caller is known: do a user's rules allow the request? */
 
 int platform_one(struct req *r, struct str *text, struct err *e); /* of the query, at most one; "os/arch[/variant]" */
 struct render_env render_env_of(struct req *r);

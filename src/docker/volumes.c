@@ -1,4 +1,5 @@
 /* Volumes of an account. */
+#include "api/resource.h"
 #include "docker/docker.h"
 #include "docker/bodies.h"
 
@@ -128,7 +129,8 @@ int volume_prune(struct req *r, struct err *e)
 		struct err ignored;
 		int64_t bytes;
 
-		if ((!named && !v->anonymous) || users_of_volume(&users, v->name) || !filters_match_labels(&f, &v->labels))
+		if ((!named && !v->anonymous) || users_of_volume(&users, v->name) || !filters_match_labels(&f, &v->labels) ||
+		    !resource_allows(r, "deletevolume", "volumes", v->name))
 			continue;
 		if (str_is(v->name, BIND_TREE))       /* no prune of Docker deletes the source of a bind */
 			continue;

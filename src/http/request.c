@@ -378,6 +378,10 @@ int req_body(struct req *r, size_t max, struct str *out, struct err *e)
 	struct buf b = BUF_INIT(max);
 	ssize_t got = 0;
 
+	if (r->body.n && r->body.n <= max) {
+		*out = r->body;
+		return 0;
+	}
 	if (r->head.length > (int64_t)max)
 		return err_set(e, EFBIG, "the request's body has %lld bytes, more than the %zu allowed here", (long long)r->head.length, max);
 	r->body_until_ms = clock_mono_ms() + BODY_WHOLE_MS;
@@ -401,7 +405,7 @@ int req_body(struct req *r, size_t max, struct str *out, struct err *e)
 		b.n += (size_t)got;
 	}
 	if (got == 0)
-		*out = b.n ? arena_str(&r->arena, buf_as_str(&b)) : STR_NONE;
+		*out = r->body = b.n ? arena_str(&r->arena, buf_as_str(&b)) : STR_NONE;
 	r->body_until_ms = 0;
 	buf_release(&b);
 	budget_work();                                /* it is parsed next */

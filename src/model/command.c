@@ -5,6 +5,9 @@ const char *command_name(int cmd)
 	static const char *const names[CMD_MAX] = {
 		[CMD_ACCOUNT_PUT] = "account.put", [CMD_ACCOUNT_RM] = "account.rm", [CMD_ACCOUNT_DISABLE] = "account.disable",
 		[CMD_ACCOUNT_PROMOTE] = "account.promote", [CMD_ACCOUNT_DEMOTE] = "account.demote",
+		[CMD_RBAC_PUT] = "rbac.put", [CMD_RBAC_REMOVE] = "rbac.remove", [CMD_ROLE_TAGS_SET] = "role_tags.set",
+		[CMD_USER_KEY_ADD] = "user_key.add", [CMD_USER_KEY_REMOVE] = "user_key.remove", [CMD_AS_USER] = "as_user",
+		[CMD_VLAN_PUT] = "vlan.put", [CMD_VLAN_REMOVE] = "vlan.remove", [CMD_ADDRESS_RESERVE] = "address.reserve",
 		[CMD_ACCOUNT_ENABLE] = "account.enable", [CMD_ACCOUNT_LIMIT] = "account.limit", [CMD_KEY_ADD] = "key.add", [CMD_KEY_RM] = "key.rm",
 		[CMD_CONTAINER_CREATE] = "container.create", [CMD_CONTAINER_START] = "container.start",
 		[CMD_CONTAINER_STOP] = "container.stop", [CMD_CONTAINER_RESTART] = "container.restart",

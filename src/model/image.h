@@ -71,6 +71,11 @@ struct network {
 	bool         internal, builtin;               /* builtin: the account's default network, not removable */
 	struct str   ip_range;                        /* addresses are chosen from this part of the subnet; "": from all */
 	struct pairs aux;                             /* name -> address that no container gets */
+	struct strs  reserved;                        /* addresses that are given only when asked for */
+	struct str   first_ip, last_ip;               /* CloudAPI's range to choose from; with it come the next three (model/fabric.h) */
+	int64_t      vlan;
+	struct str   description;
+	struct strs  resolvers;
 	bool         subnet_given;                    /* by the client: only then it may ask for addresses */
 	bool         attachable;                      /* shown; every network is */
 	struct pairs labels, options;

@@ -2,6 +2,7 @@
 
 #include "model/account.h"
 #include "model/billing.h"
+#include "model/fabric.h"
 #include "model/failover.h"
 #include "model/firewall.h"
 #include "model/health.h"
@@ -10,6 +11,7 @@
 #include "model/object.h"
 #include "model/listing.h"
 #include "model/pool.h"
+#include "model/rbac.h"
 #include "model/room.h"
 #include "model/usage.h"
 
@@ -17,6 +19,12 @@ const struct key_kind key_kinds[] = {
 	{ "a/", "account",         account_fields,     sizeof(struct account) },
 	{ "k/", "key",             account_key_fields, sizeof(struct account_key) },
 	{ "K/", "key-account",     NULL, 0 },
+	{ KEY_USER "/", "user",    rbac_entry_fields,  sizeof(struct rbac_entry) },
+	{ KEY_ROLE "/", "role",    rbac_entry_fields,  sizeof(struct rbac_entry) },
+	{ KEY_POLICY "/", "policy", rbac_entry_fields, sizeof(struct rbac_entry) },
+	{ KEY_USER_KEY "/", "user-key", account_key_fields, sizeof(struct account_key) },
+	{ KEY_ROLE_TAGS "/", "role-tags", role_tags_fields, sizeof(struct role_tags) },
+	{ KEY_VLAN "/", "vlan",    fabric_vlan_fields, sizeof(struct fabric_vlan) },
 	{ "c/", "container",       container_fields,   sizeof(struct container) },
 	{ "C/", "container-owner", NULL, 0 },
 	{ "n/", "name",            NULL, 0 },

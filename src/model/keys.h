@@ -10,7 +10,7 @@
  *  k/<login>/<md5 fingerprint>      struct account_key
  *  K/<md5 fingerprint>/<login>      (empty) finds the account of a key
  *  user/, userkey/, role/, policy/, roletag/   see model/rbac.h
- *  vlan/, reserved/                 see model/fabric.h
+ *  vlan/<account>/<id>              struct fabric_vlan
  *  c/<account>/<id>                 struct container
  *  C/<id>                           account (raw bytes): finds a container without its account
  *  n/<account>/<name>               container id (raw bytes)

@@ -77,7 +77,7 @@ static bool is_free(const struct range *r, uint32_t i)
 	struct str ip = ip_text(r->c->a, r->base + i), since;
 	char mac[MAC_TEXT_MAX];
 
-	if (r->base + i == r->plan->base || r->base + i == r->plan->base + r->plan->hosts || str_eq(ip, n->gateway) ||
+	if (r->base + i == r->plan->base || r->base + i == r->plan->base + r->plan->hosts || str_eq(ip, n->gateway) || strs_has(&n->reserved, ip) ||
 	    txn_has(r->c->t, key_make(r->c->a, "A", n->id, ip, STR_NONE)) ||
 	    txn_has(r->c->t, key_make(r->c->a, "M", n->id, mac_format(mac_of_ip(ip_of_v4(r->base + i)), mac), STR_NONE)))
 		return false;
@@ -166,6 +166,8 @@ static int pick_any(const struct range *r, uint32_t *ip, struct err *e)
 	struct used u = { .r = r, .prefix = prefix.n, .bits = arena_alloc(c->a, r->n / 8 + 1), .rest = arena_alloc(c->a, r->n / 8 + 1) };
 
 	mark(&u, u.bits, n->gateway);
+	for (size_t i = 0; i < n->reserved.n; i++)
+		mark(&u, u.bits, n->reserved.v[i]);
 	for (size_t i = 0; i < n->aux.n; i++)
 		mark(&u, u.bits, n->aux.v[i].val);
 	if (txn_scan(c->t, prefix, STR_NONE, used_mark, &u, e) < 0 ||
@@ -211,12 +213,16 @@ static int forget_rested(struct range *r, struct err *e)
 static int pick(struct command_env *c, const struct network *n, const struct plan *p, uint32_t *ip, struct err *e)
 {
 	struct range r = { .c = c, .net = n, .plan = p, .base = p->base, .n = p->hosts + 1 };
-	uint32_t base;
+	uint32_t base, last;
 	int len;
 
 	if (n->ip_range.n && cidr4_split(n->ip_range, &base, &len)) {
 		r.base = base;
 		r.n = (uint32_t)(1ull << (32 - len));
+	}
+	if (n->first_ip.n && ip4_parse(n->first_ip, &base) && ip4_parse(n->last_ip, &last)) {
+		r.base = base;
+		r.n = last - base + 1;
 	}
 	if (r.n > HOSTS_SCAN_MAX)
 		r.n = HOSTS_SCAN_MAX;

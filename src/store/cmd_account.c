@@ -3,9 +3,11 @@
 #include "model/listing.h"
 #include "sched/limits.h"
 #include "store/cmd.h"
+#include "store/cmd_fabric.h"
 #include "store/cmd_firewall.h"
 #include "store/cmd_instance.h"
 #include "store/cmd_object.h"
+#include "store/cmd_rbac.h"
 
 #include <errno.h>
 
@@ -150,6 +152,8 @@ COMMAND(cmd_account_rm)
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more });
 	if (more)
 		return set_disabled(c, login, true, e);
+	if (rbac_forget_account(c, login, e) || txn_del_all(c->t, key_prefix(c->a, KEY_VLAN, login, STR_NONE), e))
+		return -1;
 	return drop_keys(c, login, e) || txn_del(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "b", login, STR_NONE, STR_NONE), e) ? -1 : 0; /* an older leader may have removed without counting */
 }
@@ -279,6 +283,8 @@ COMMAND(cmd_key_add)
 	if (account_load(c, k->account, &a, e) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, "K", k->fingerprint, STR_NONE), 1, &have, e))
 		return -1;
+	if (txn_has(c->t, key_make(c->a, KEY_USER_KEY, k->account, k->fingerprint, STR_NONE)))
+		return err_set(e, EEXIST, "key %.*s belongs to a user of account %.*s; delete it there first", STR_ARG(k->fingerprint), STR_ARG(k->account));
 	if (have.n && !k->self_service)
 		return err_set(e, EEXIST, "key %.*s is on account %.*s already", STR_ARG(k->fingerprint),
 		               STR_ARG(str_drop(have.v[0], 2 + k->fingerprint.n + 1)));

@@ -72,6 +72,8 @@ int endpoint_join(struct command_env *c, struct container *ct, struct endpoint_s
 	ep->internal = n.internal;
 	ep->joined = false;
 	ep->slot = free_link(ct);
+	if (!ct->start_gen && !ct->host.dns.n)
+		ct->host.dns = n.resolvers;
 	if (alloc_address(c, &n, ct->id, ep, e))
 		return -1;
 	ep->network_id = n.id;                        /* last: from here on it is one of the container's */

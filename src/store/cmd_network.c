@@ -3,6 +3,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "store/cmd.h"
+#include "store/cmd_fabric.h"
 
 #include <errno.h>
 
@@ -300,7 +301,8 @@ COMMAND(cmd_network_create)
 	if (attributes_check("auxiliary addresses", &net->aux, e) || attributes_check("auxiliary addresses", &net->aux6, e) ||
 	    attributes_check("labels of a network", &net->labels, e) || attributes_check("options of a network", &net->options, e))
 		return -1;
-	if ((net->subnet_given ? check_subnet(c, net, v, n, e) : choose_subnet(c, net, v, n, e)) || choose_gateway(c, net, e))
+	if ((net->subnet_given ? check_subnet(c, net, v, n, e) : choose_subnet(c, net, v, n, e)) || choose_gateway(c, net, e) ||
+	    fabric_network_check(c, net, e))
 		return -1;
 	if ((net->ipv6 || net->subnet6.n) && network_plan6(c, net, v, n, e))
 		return -1;

@@ -5,10 +5,12 @@
 #include "store/books.h"
 #include "store/cmd.h"
 #include "store/cmd_binds.h"
+#include "store/cmd_fabric.h"
 #include "store/cmd_firewall.h"
 #include "store/cmd_instance.h"
 #include "store/cmd_link.h"
 #include "store/cmd_object.h"
+#include "store/cmd_rbac.h"
 #include "store/failover.h"
 #include "store/ledger.h"
 #include "store/pool.h"
@@ -28,6 +30,15 @@ static const struct command_def commands[] = {
 	CMD(CMD_ACCOUNT_LIMIT,     account_limit,    cmd_account_limit),
 	CMD(CMD_KEY_ADD,           account_key,      cmd_key_add),
 	CMD(CMD_KEY_RM,            account_key,      cmd_key_rm),
+	CMD(CMD_RBAC_PUT,          rbac_change,      cmd_rbac_put),
+	CMD(CMD_RBAC_REMOVE,       rbac_change,      cmd_rbac_remove),
+	CMD(CMD_USER_KEY_ADD,      account_key,      cmd_user_key_add),
+	CMD(CMD_USER_KEY_REMOVE,   account_key,      cmd_user_key_remove),
+	CMD(CMD_ROLE_TAGS_SET,     role_tags,        cmd_role_tags_set),
+	CMD(CMD_AS_USER,           user_command,     cmd_as_user),
+	CMD(CMD_VLAN_PUT,          vlan_put,         cmd_vlan_put),
+	CMD(CMD_VLAN_REMOVE,       fabric_vlan,      cmd_vlan_remove),
+	CMD(CMD_ADDRESS_RESERVE,   reservation,      cmd_address_reserve),
 	CMD(CMD_CONTAINER_CREATE,  container_create, cmd_container_create),
 	CMD(CMD_CONTAINER_START,   by_id,            cmd_container_start),
 	CMD(CMD_CONTAINER_STOP,    container_stop,   cmd_container_stop),
@@ -137,7 +148,7 @@ static bool makes(int cmd)
 	switch (cmd) {
 	case CMD_INSTANCE_CREATE: case CMD_INSTANCE_EDIT: case CMD_LISTING_PUT: case CMD_IMAGE_CLONE:
 	case CMD_CONTAINER_CREATE: case CMD_CONTAINER_UPDATE: case CMD_EXEC_CREATE: case CMD_IMAGE_PUT: case CMD_IMAGE_TAG:
-	case CMD_VOLUME_CREATE: case CMD_BIND_TREE_ENSURE: case CMD_NETWORK_CREATE: case CMD_NETWORK_CONNECT:
+	case CMD_VOLUME_CREATE: case CMD_BIND_TREE_ENSURE: case CMD_NETWORK_CREATE: case CMD_NETWORK_CONNECT: case CMD_ADDRESS_RESERVE:
 		return true;
 	default:
 		return false;

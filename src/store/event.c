@@ -2,6 +2,7 @@
 
 #include "codec/rec.h"
 #include "model/keys.h"
+#include "store/cmd_rbac.h"
 
 #include <errno.h>
 
@@ -42,6 +43,8 @@ int event_put(struct command_env *c, struct event *ev, struct err *e)
 		return -1;
 	if (!ev->account.p)
 		ev->account = c->account;
+	if (role_tags_follow(c, ev, e))
+		return -1;
 	return txn_put(c->t, event_key(c->a, c->revision, (*c->event_n)++), event_fields, ev, e);
 }
 

@@ -23,6 +23,7 @@ const char setup_usage[] =
 	"Ed25519; PEM, PKCS#8 or OpenSSH format; a passphrase is asked for), or a .pub file or fingerprint of a key in\n"
 	"the ssh-agent. URL is CloudAPI's: https://HOST:8443, with #sha256:FINGERPRINT of the data center's authority\n"
 	"where you know it. Writes ~/.triton/docker/ACCOUNT; the SSH key itself is not copied.\n"
+	"A user of an account gives the user's own key, and -a with the account.\n"
 	"\n";
 
 struct setup_flags {
@@ -142,17 +143,19 @@ static int verify_account(struct setup *s, struct err *e)
 	struct arena *a = &s->arena;
 	const char *login = s->flags.account;
 	struct str md5 = pubkey_md5(a, s->key.by.pub);
-	struct whoami me = { 0 };
+	struct whoami me = { str_of(login) };
+	struct services open_to_users = { 0 };
 	struct err why = { 0 };
 
 	s->api.by = s->key.by;
 	s->api.key_id = login ? arena_printf(a, "/%s/keys/%.*s", login, STR_ARG(md5)) : md5;
-	if (cloudapi_get(&s->api, login ? arena_printf(a, "/%s", login) : STR("/my"), whoami_fields, &me, &why)) {
+	if (login ? cloudapi_get(&s->api, arena_printf(a, "/%s/services", login), services_fields, &open_to_users, &why)
+		  : cloudapi_get(&s->api, STR("/my"), whoami_fields, &me, &why)) {
 		if (why.code != EACCES)
 			return err_set(e, why.code, "%s", why.msg);
 		return login ? err_set(e, EACCES, "the key %.*s is not on account %s of %.*s (%s)", STR_ARG(s->key.shown), login,
 				       STR_ARG(s->api.base), why.msg)
-			     : err_set(e, EACCES, "the key %.*s is not on any account of %.*s (%s); there, as root: triton key add LOGIN FILE.pub", STR_ARG(s->key.shown),
+			     : err_set(e, EACCES, "the key %.*s is not on any account of %.*s (%s); there, as root: triton key add LOGIN FILE.pub (a user: give -a)", STR_ARG(s->key.shown),
 				       STR_ARG(s->api.base), why.msg);
 	}
 	if (account_login_check(me.login, e))
@@ -214,7 +217,7 @@ static void try_docker(struct setup *s)
 				  .identity = id, .connect_ms = 5000, .stall_ms = 10000 };
 	if (!id || http_request(&c, "GET", STR("/containers/json?limit=1"), STR_NONE, STR_NONE, &head, &e))
 		fprintf(stderr, "triton setup: warning: the Docker endpoint does not answer: %s\n", e.msg);
-	else if (head.status != 200)
+	else if (head.status != 200 && head.status != 403) /* 403: a user who may not list containers */
 		fprintf(stderr, "triton setup: warning: the Docker endpoint answered with status %d\n", head.status);
 	http_client_release(&c);
 	tls_identity_free(id);

@@ -246,7 +246,7 @@ async function refusals() {
     [409, 'InvalidArgument', '/images/idle:1', { action: 'update', acl: ['bob'] }],
     [409, 'InvalidArgument', '/images/idle:1', { action: 'update', name: 'bb' }],
     [501, 'NotImplemented', '/machines', { ...good, volumes: [{ name: 'v' }] }],
-    [501, 'NotImplemented', '/users', { login: 'joe' }],
+    [409, 'InvalidArgument', '/users', { login: 'a/b' }],
   ]) {
     const answer = await request('POST', path, body);
     is([path, body, answer.status, answer.body.code], [path, body, status, code]);
