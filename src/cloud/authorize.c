@@ -96,7 +96,7 @@ void cloud_route_role_tags(struct req *r)
 		return;
 	while (known->method && !str_eq(segment(str_of(known->path), 2), segment(path, 2)))
 		known++;
-	if (!known->method)
+	if (!known->method && !str_is(segment(path, 2), "volumes")) /* Docker's */
 		return;
 	r->endpoint = &route;
 	pairs_add(&r->arena, &r->vars, STR("account"), segment(path, 1));

@@ -1,6 +1,7 @@
 /* POST /:account/machines: translates CloudAPI's parameters into a request for a container. */
 #include "cloud/machine.h"
 
+#include "api/access.h"
 #include "api/create.h"
 #include "base/version.h"
 #include "model/firewall.h"
@@ -162,6 +163,10 @@ static int ssh_keys_add(struct req *r, struct pairs *metadata, struct err *e)
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 	struct account_keys keys = { 0 };
+	const struct credential caller = { .account = who(r)->login,
+		                           .user = who(r)->user_id,
+		                           .key = who(r)->key };
+	struct account_key own;
 	struct strs lines = { 0 };
 
 	if (pairs_get(metadata, STR("root_authorized_keys")))
@@ -170,6 +175,8 @@ static int ssh_keys_add(struct req *r, struct pairs *metadata, struct err *e)
 		return -1;
 	for (size_t i = 0; i < keys.n; i++)
 		strs_add(a, &lines, keys.v[i].line);
+	if (caller.user.n && api_key_find(&t, a, &caller, &own, e) == 1)
+		strs_add(a, &lines, own.line);
 	pairs_add(a, metadata, STR("root_authorized_keys"),
 	          scalar_quote(a, strs_join(a, &lines, '\n')));
 	return 0;
