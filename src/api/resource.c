@@ -5,6 +5,7 @@
 #include "api/ports.h"
 #include "codec/sha256.h"
 #include "codec/uuid.h"
+#include "model/binds.h"
 #include "model/link.h"
 
 #include <errno.h>
@@ -256,8 +257,8 @@ static int mounts_authorize(struct req *r, const struct mount_points *mounts, st
 		const struct mount_point *m = &mounts->v[i];
 		struct volume v = { 0 };
 
-		if (!str_is(m->type, "volume") || !m->name.n)
-			continue;
+		if (!str_is(m->type, "volume") || !m->name.n || str_is(m->name, BIND_TREE))
+			continue; /* binds_prepare() decides on the tree */
 		if (api_volume_find(r, m->name, &v, e) && e->code != ENOENT)
 			return -1;
 		if (volume_is_host_path(&v.options))

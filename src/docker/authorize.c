@@ -52,7 +52,7 @@ int docker_authorize_user(struct req *r, struct err *e)
 	const struct target *target = targets;
 	struct by_id ref = { 0 };
 
-	if (!who(r)->user.n || !r->endpoint)
+	if (!who(r)->user.n || !r->endpoint || r->endpoint->flags & PUBLIC)
 		return 0;
 	while (!str_glob(str_of(target->glob), str_of(r->endpoint->path)))
 		target++;

@@ -53,7 +53,5 @@ int authorize_guest(struct req *r, struct err *e)
 		return err_set(e, EPERM, "a container's socket serves only the Docker API");
 	if (api_fresh(api_of(r), &r->arena, e) || by_container(r, p, e) || version_check(r, e))
 		return -1;
-	return req_owner(r, p->login, e)
-	               ? -1
-	               : api_authorize(r, NULL, &(struct policy_resource){ 0 }, e);
+	return req_owner(r, p->login, e) ? -1 : docker_authorize_user(r, e);
 }

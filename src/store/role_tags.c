@@ -68,7 +68,8 @@ COMMAND(cmd_as_user)
 
 	if (q->cmd == CMD_AS_USER)
 		return err_set(e, EINVAL, "a user's command cannot contain another");
-	inner.roles = q->roles;
+	if (q->cmd != CMD_BIND_TREE_ENSURE) /* the whole account's, whoever needs it first */
+		inner.roles = q->roles;
 	inner.operator_ = inner.from_node = false;
 	return command_run(&inner, (int)q->cmd, q->payload, result, e);
 }

@@ -3,41 +3,19 @@
 // Usage: node cloudapi.js CERTIFICATES-OF-ANOTHER-ACCOUNT BUSYBOX.TAR RUN-DIR
 'use strict';
 const assert = require('assert').strict;
-const { execFileSync, spawn } = require('child_process');
+const { spawn } = require('child_process');
 const crypto = require('crypto');
 const fs = require('fs');
-const { CLI } = require('triton/lib/cli');
+const { one, rows, run, sdc, triton } = require('./npm-clients');
 
 const [stranger, rootfs, runDir] = process.argv.slice(2);
 const env = process.env;
 const SMALL = 't4-standard-128M';
 const is = assert.deepEqual;
 
-const run = (program, args) => execFileSync(program, args, { stdio: 'pipe' }).toString().trim();
 const docker = (line, ...more) => run('docker', [...line.split(' '), ...more]);
 const inspect = name => JSON.parse(docker(`inspect ${name}`))[0];
 
-function sdc(line) {
-  const [name, ...args] = line.split(' ');
-  return JSON.parse(run('node', [require.resolve(`smartdc/bin/sdc-${name}`), ...args]) || 'null');
-}
-
-async function triton(line, ...more) {
-  const write = process.stdout.write;
-  let out = '';
-  process.stdout.write = text => (out += text, true);
-  const error = await new Promise(done => {
-    // Some commands never call back: they end when nothing is left to do.
-    process.removeAllListeners('beforeExit').once('beforeExit', () => setImmediate(done));
-    new CLI().main(['node', 'triton', ...line.split(' '), ...more], done);
-  });
-  process.stdout.write = write;
-  if (error)
-    throw new Error(`triton ${line}: ${error.name}: ${error.message}`);
-  return out.trim();
-}
-const rows = async line => (await triton(`${line} -j`)).split('\n').filter(Boolean).map(JSON.parse);
-const one = async line => (await rows(line)).pop();
 const names = async line => (await rows(line)).map(x => x.name);
 
 // Signed as triton-go does it: only the date, which ends in UTC.

@@ -19,5 +19,5 @@ test_users_roles_and_fabrics() {
 		NODE_EXTRA_CA_CERTS="$DOCKER_CERT_PATH/ca.pem" NO_PROXY='*' no_proxy='*' \
 		SDC_URL="https://$CLOUD_ADDR" SDC_ACCOUNT=firm node test/e2e/users.js
 	"$TRITON" account rm firm --run-dir "$RUN"
-	is "$("$TRITON" state dump --run-dir "$RUN" | grep -E '^(user|role|policy|vlan)\w*/firm/')" ""
+	is "$("$TRITON" state dump --run-dir "$RUN" | sed -En '/^(user|role|policy|vlan)\w*.firm/p')" ""
 }

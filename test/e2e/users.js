@@ -114,7 +114,8 @@ async function roleTags() {
   await expect(403, 'dev', 'POST /commit?container=db');
   await expect(403, 'dev', 'POST /my/images', { machine: 'db', name: 'x', version: '1' });
   for (const host of [{ VolumesFrom: ['db'] }, { Binds: ['data:/d'] }, { Links: ['db:db'] },
-    { PidMode: 'container:db' }, { NetworkMode: 'container:db' }, { Privileged: true }])
+    { PidMode: 'container:db' }, { NetworkMode: 'container:db' }, { Privileged: true },
+    { Binds: ['/src:/src'] }])
     await create(403, 'dev', 'other', host);
   await triton('rbac instance-role-tags -a devs db');
   is(docker('dev', 'exec db echo in'), 'in');
@@ -205,9 +206,9 @@ async function fabrics() {
   is((await rows('vlan networks 7')).map(n => [n.name, n.internet_nat]), [['san', false]]);
   await triton('network ip update san 10.7.0.10 reserved=true');
   await triton('network set-default san');
-  assert.match(docker('firm', 'run --name a -m 128m box ip address'), / 10.7.0.11.24/);
-  is((await expect(200, 'firm', 'GET /containers/a/json')).HostConfig.Dns, ['10.7.0.5']);
-  docker('firm', 'create --name b -m 128m --network san --ip 10.7.0.10 box true');
+  assert.match(docker('firm', 'run --name first -m 128m box ip address'), / 10.7.0.11.24/);
+  is((await expect(200, 'firm', 'GET /containers/first/json')).HostConfig.Dns, ['10.7.0.5']);
+  docker('firm', 'create --name second -m 128m --network san --ip 10.7.0.10 box true');
   is((await rows('network ip list san')).map(x => [x.ip, x.reserved]).sort(),
     [['10.7.0.1', true], ['10.7.0.10', true], ['10.7.0.11', false]]);
 
