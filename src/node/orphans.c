@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "node/node.h"
+#include "node/transfer.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -20,14 +20,17 @@ static int keep(struct rescue *r, const char *dir, struct str name, struct err *
 {
 	const char *from = arena_printf(r->a, "fs/%s/%.*s", dir, STR_ARG(name)).p;
 	struct str to = arena_printf(r->a, "fs/orphans/%lld/%s", r->time_s, dir);
-	auto_fd parent = path_mkdirs(r->n->rt.data, to.p, 0700, e);
+	auto_fd parent = -1;
 
+	if (faccessat(r->n->rt.data, from, F_OK, 0) && errno == ENOENT)
+		return 0;
+	parent = path_mkdirs(r->n->rt.data, to.p, 0700, e);
 	if (parent < 0)
 		return -1;
 	if (renameat(r->n->rt.data, from, parent, arena_cstr(r->a, name)))
 		return errno == ENOENT ? 0 : err_sys(e, "move %s to %s", from, to.p);
-	log_warn("files that the recovered state does not place on this node were set aside",
-	         L("name", name), L("directory", to));
+	log_warn("files that the state does not place on this node were set aside", L("name", name),
+	         L("directory", to));
 	return 0;
 }
 
@@ -85,5 +88,43 @@ int orphans_rescue(struct node_role *n, struct view_txn *t, struct err *e)
 	for (size_t i = 0; i < ids.n; i++)
 		if (rescue_container(&r, ids.v[i], e))
 			return -1;
+	if (keep(&r, ".", STR("moves"), e)) /* the recovery may have undone a switch */
+		return -1;
 	return unlinkat(n->rt.data, ORPHANS_MARKER, 0) ? err_sys(e, "remove " ORPHANS_MARKER) : 0;
+}
+
+int orphans_keep_volume(struct node_role *n, struct view_txn *t, struct str account,
+                        struct str name, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct rescue r = { n, t, &a, clock_wall_ns() / 1000000000 };
+	struct str value;
+	int found = view_get_raw(t, &a, key_make(&a, KEY_ORPHAN, n->id, account, name), &value, e);
+
+	if (found == 1 && staging_retain(n, t, TREE_VOLUME, account, name, e) == 1)
+		return err_set(e, EAGAIN,
+		               "the node is still setting aside an earlier volume of this name");
+	return found == 1 ? rescue_volume(&r, account, name, e) : found;
+}
+
+void orphans_sweep(struct node_role *n, struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct str prefix = key_prefix(&a, KEY_ORPHAN, n->id, STR_NONE), key, value, account;
+	struct by_name volume;
+	struct view_scan s;
+	struct err e;
+
+	if (view_scan(t, &s, prefix, &e))
+		return;
+	while (view_next(&s, &key, &value)) {
+		str_cut(str_drop(key, prefix.n), '/', &account, &volume.name);
+		if (orphans_keep_volume(n, t, account, volume.name, &e))
+			log_failed("a volume's files could not be set aside", &e,
+			           L("volume", volume.name));
+		else
+			node_command(n, account, CMD_VOLUME_SET_ASIDE, by_name_fields, &volume,
+			             NULL, NULL);
+	}
+	view_scan_end(&s);
 }

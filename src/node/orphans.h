@@ -1,5 +1,6 @@
 /* After a forced recovery, a node that rejoins may hold containers and volumes that the recovered
- * state never heard of. Garbage collection would delete them; they go to fs/orphans instead. */
+ * state never heard of. Garbage collection would delete them; they go to fs/orphans instead. So
+ * does a volume that was removed while this node was lost, usually to restore an older snapshot. */
 #ifndef NODE_ORPHANS_H
 #define NODE_ORPHANS_H
 
@@ -11,5 +12,11 @@ struct node_role;
 
 /* Does nothing without the marker. `t` must be current; call it before any sweep. */
 int orphans_rescue(struct node_role *n, struct view_txn *t, struct err *e);
+
+/* Call before a volume's directory is removed or replaced; after an error it must stay. */
+int orphans_keep_volume(struct node_role *n, struct view_txn *t, struct str account,
+                        struct str name, struct err *e);
+/* Does that for each of this node's orphan/ keys, and has the keys deleted. */
+void orphans_sweep(struct node_role *n, struct view_txn *t);
 
 #endif

@@ -1,6 +1,6 @@
 /* Named and anonymous volumes. What is in them belongs to the node. */
 #include "codec/rec.h"
-#include "store/cmd.h"
+#include "store/migration.h"
 
 #include <errno.h>
 
@@ -44,6 +44,38 @@ static int type_allowed(struct command_env *c, const struct volume *v, struct er
 	return type && type->n && !str_is(*type, "tmpfs") ? operators_only(c, e) : 0;
 }
 
+int volume_load(struct command_env *c, struct str name, struct volume *v, struct err *e)
+{
+	int found = txn_get(c->t, c->a, key_make(c->a, "v", c->account, name, STR_NONE), volume_fields, v, e);
+
+	return found == 0 ? err_set(e, ENOENT, "get %.*s: no such volume", STR_ARG(str_head(name, 255))) : found < 0 ? -1 : 0;
+}
+
+int volume_save(struct command_env *c, const struct volume *v, struct err *e)
+{
+	return txn_put(c->t, key_make(c->a, "v", v->account, v->name, STR_NONE), volume_fields, v, e);
+}
+
+int volume_check_not_held(const struct volume *v, struct err *e)
+{
+	if (str_is(v->hold, HOLD_RESTORE))
+		return err_set(e, EBUSY, "volume %.*s is being restored from a snapshot; if that was interrupted, remove it and create it again", STR_ARG(v->name));
+	return v->hold.n ? err_set(e, EBUSY, "volume %.*s is switching to another node; try again in a moment", STR_ARG(v->name)) : 0;
+}
+
+int node_check_open(struct command_env *c, struct str id, struct str *name, struct err *e)
+{
+	struct node n = { 0 };
+	int found = txn_get(c->t, c->a, key_make(c->a, "d", id, STR_NONE, STR_NONE), node_fields, &n, e);
+
+	if (found <= 0)
+		return found ? -1 : err_set(e, ENOSPC, "the target node was removed");
+	*name = n.name;
+	if (str_is(n.state, "lost") || str_is(n.availability, "drain"))
+		return err_set(e, ENOSPC, "node %.*s is %s; choose another", STR_ARG(n.name), str_is(n.state, "lost") ? "lost" : "drained");
+	return 0;
+}
+
 int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 {
 	struct str key = key_make(c->a, "v", v->account, v->name, STR_NONE);
@@ -56,6 +88,8 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	if (rc < 0)
 		return -1;
 	if (rc) {
+		if (volume_check_not_held(&old, e))
+			return -1;
 		if (!old.node.n)                      /* made by `volume create`: its first container decides where it is */
 			old.node = v->node;
 		if (old.disk < v->disk)
@@ -80,6 +114,9 @@ int volume_drop(struct command_env *c, struct str account, struct str name, stru
 
 	if (rc <= 0)
 		return rc;
+	if (place_lost(c, v.node) && records_known(c, RECORDS_MIGRATIONS) && /* its files may be newer than any snapshot */
+	    txn_put_raw(c->t, key_make(c->a, KEY_ORPHAN, v.node, account, name), STR(""), e))
+		return -1;
 	return txn_del(c->t, key, e) || volume_event(c, &v, "destroy", e) ? -1 : 0;
 }
 
@@ -92,7 +129,7 @@ COMMAND(cmd_volume_create)
 		               STR_ARG(str_head(v->driver, 64)),
 		               STR_ARG(str_head(v->driver, 64)));
 	v->account = c->account;
-	v->node = STR_NONE;
+	v->node = v->hold = STR_NONE;
 	v->disk = 0;
 	v->anonymous = v->name.n == 0;
 	if (v->anonymous)
@@ -121,4 +158,10 @@ COMMAND(cmd_volume_remove)
 	if (!txn_has(c->t, key_make(c->a, "v", c->account, name, STR_NONE)))
 		return err_set(e, ENOENT, "get %.*s: no such volume", STR_ARG(str_head(name, 255)));
 	return containers_each(c, c->account, does_not_mount, &name, e) || volume_drop(c, c->account, name, e) ? -1 : 0;
+}
+
+COMMAND(cmd_volume_set_aside)
+{
+	(void)result;
+	return txn_del(c->t, key_make(c->a, KEY_ORPHAN, c->node, c->account, ((struct by_name *)in)->name), e);
 }

@@ -1,0 +1,98 @@
+#include "model/migration.h"
+
+static const struct field migration_phase_fields[] = {
+	FIELD(1, migration_phase, phase, "phase", 0),
+	FIELD(2, migration_phase, state, "state", 0),
+	FIELD(3, migration_phase, started, "started", 0),
+	FIELD(4, migration_phase, finished, "finished", 0),
+	FIELD_END,
+};
+
+const struct field migration_fields[] = {
+	FIELD(1, migration, source, "source", 0),
+	FIELD(2, migration, target, "target", 0),
+	FIELD(3, migration, id, "id", 0),
+	FIELD(4, migration, account, "account", 0),
+	FIELD(5, migration, volume, "volume", 0),
+	FIELD(6, migration, container, "container", 0),
+	FIELD(7, migration, name, "name", 0),
+	FIELD(8, migration, source_name, "source_name", 0),
+	FIELD(9, migration, target_name, "target_name", 0),
+	FIELD(10, migration, volumes, "volumes", 0),
+	FIELD(11, migration, containers, "containers", 0),
+	FIELD(12, migration, affinities, "affinities", 0),
+	FIELD(13, migration, fixed_target, "fixed_target", FIELD_NO_JSON),
+	FIELD(14, migration, automatic, "automatic", 0),
+	FIELD(15, migration, phase, "phase", 0),
+	FIELD(16, migration, state, "state", 0),
+	FIELD(17, migration, error, "error", 0),
+	FIELD(18, migration, attempt, "attempt", 0),
+	FIELD(19, migration, held, "held", 0),
+	FIELD(20, migration, switched, "switched", 0),
+	FIELD(21, migration, bytes_total, "bytes_total", 0),
+	FIELD(22, migration, bytes_done, "bytes_done", 0),
+	FIELD(23, migration, bytes_sent, "bytes_sent", 0),
+	FIELD(24, migration, bytes_sent_stopped, "bytes_sent_stopped", 0),
+	FIELD(25, migration, downtime_ms, "downtime_ms", 0),
+	FIELD(26, migration, created, "created", 0),
+	FIELD(27, migration, stopped, "stopped", 0),
+	FIELD(28, migration, finished, "finished", 0),
+	FIELD_LIST(29, migration, history, "history", 0, migration_phase_fields,
+	           struct migration_phase),
+	FIELD_KEEP_UNKNOWN(migration, unknown),
+	FIELD_END,
+};
+
+const struct field migration_begin_fields[] = {
+	FIELD(1, migration_begin, volume, "volume", 0),
+	FIELD(2, migration_begin, container, "container", 0),
+	FIELD(3, migration_begin, node, "node", 0),
+	FIELD(4, migration_begin, affinities, "affinities", 0),
+	FIELD(5, migration_begin, automatic, "automatic", 0),
+	FIELD_END,
+};
+
+const struct field migration_step_fields[] = {
+	FIELD(1, migration_step, id, "id", 0),
+	FIELD(2, migration_step, action, "action", 0),
+	FIELD(3, migration_step, error, "error", 0),
+	FIELD(4, migration_step, attempt, "attempt", 0),
+	FIELD(5, migration_step, bytes_total, "bytes_total", 0),
+	FIELD(6, migration_step, bytes_done, "bytes_done", 0),
+	FIELD(7, migration_step, bytes_sent, "bytes_sent", 0),
+	FIELD_END,
+};
+
+const struct field transfer_call_fields[] = {
+	FIELD(1, transfer_call, kind, "kind", 0),
+	FIELD(2, transfer_call, account, "account", 0),
+	FIELD(3, transfer_call, id, "id", 0),
+	FIELD(4, transfer_call, version, "version", 0),
+	FIELD(5, transfer_call, volume, "volume", 0),
+	FIELD_END,
+};
+
+bool migration_is_pending(const struct migration *m)
+{
+	return !m->switched && (str_is(m->state, "running") || str_is(m->state, "paused"));
+}
+
+const struct field volume_home_fields[] = {
+	FIELD(1, volume_home, name, "name", 0),
+	FIELD(2, volume_home, node, "node", 0),
+	FIELD(3, volume_home, state, "state", 0),
+	FIELD_END,
+};
+
+const struct field evacuation_fields[] = {
+	FIELD_LIST(1, evacuation, moves, "moves", 0, migration_fields, struct migration),
+	FIELD(2, evacuation, refused, "refused", 0),
+	FIELD_END,
+};
+
+int64_t migration_percent(const struct migration *m)
+{
+	if (m->bytes_done < m->bytes_total)
+		return (int64_t)(100.0 * (double)m->bytes_done / (double)m->bytes_total);
+	return str_is(m->phase, "begin") ? 0 : 100;
+}

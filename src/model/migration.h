@@ -1,0 +1,114 @@
+/* A migration moves volumes and containers, with their files, to another node. The api role of the
+ * source drives it (api/migration_driver.c), and each step is a command. The source's files are the
+ * valid ones until the one command that sets `switched`, the target's from then on. Plain data. */
+#ifndef MODEL_MIGRATION_H
+#define MODEL_MIGRATION_H
+
+#include "codec/field.h"
+
+#define KEY_MIGRATION "move" /* move/<account>/<id>: struct migration */
+#define KEY_ORPHAN                                                                               \
+	"orphan" /* orphan/<node>/<account>/<name>: a volume that was removed while its node was \
+	            lost */
+
+#define MIGRATION_MEMBERS_MAX 256  /* containers, and as many volumes */
+#define MIGRATIONS_MAX        1024 /* records of an account */
+
+/* Values of volume.hold. */
+#define HOLD_MOVE    "move"
+#define HOLD_RESTORE "restore"
+
+struct migration_phase {
+	struct str phase, state;
+	struct field_time started, finished;
+};
+
+struct migration {
+	struct str source, target; /* node ids */
+	struct str id, account;
+	struct str volume, container;              /* what was asked for: a name or an id */
+	struct str name, source_name, target_name; /* for people */
+	struct pairs volumes;                      /* all that move: name -> creation time in ns */
+	struct pairs containers; /* all that stop: id -> node. Those on the source move */
+	struct strs affinities;  /* further rules for choosing the target */
+	bool fixed_target, automatic;
+	struct str phase; /* begin, sync, switch, abort */
+	struct str state; /* running, paused, successful, failed, aborted */
+	struct str error;
+	int64_t attempt; /* fences the steps of earlier attempts */
+	bool held;       /* its containers must not run */
+	bool switched;
+	int64_t bytes_total, bytes_done, bytes_sent;
+	int64_t bytes_sent_stopped, downtime_ms;
+	struct field_time created, stopped, finished;
+	struct {
+		struct migration_phase *v;
+		size_t n;
+	} history;
+	struct str unknown;
+};
+extern const struct field migration_fields[];
+
+struct migrations {
+	struct migration *v;
+	size_t n;
+};
+
+/* It has neither switched nor been given up. */
+bool migration_is_pending(const struct migration *m);
+int64_t migration_percent(const struct migration *m); /* of the current pass */
+
+struct migration_begin {
+	struct str volume, container;
+	struct str node; /* empty: any other */
+	struct strs affinities;
+	bool automatic;
+};
+extern const struct field migration_begin_fields[];
+
+/* CMD_MIGRATION_ACTION, from the user: sync, switch, pause, abort, finalize.
+ * CMD_MIGRATION_STEP, from the driver: attempt, progress, next, hold, commit, fail. */
+struct migration_step {
+	struct str id, action, error;
+	int64_t attempt;
+	int64_t bytes_total, bytes_done, bytes_sent; /* sent: since the last step */
+};
+extern const struct field migration_step_fields[];
+
+struct evacuation { /* what draining a node with its data has begun */
+	struct migrations moves;
+	struct strs refused;
+};
+extern const struct field evacuation_fields[];
+
+struct volume_home {
+	struct str name, node, state;
+};
+extern const struct field volume_home_fields[];
+
+struct volume_homes {
+	struct volume_home *v;
+	size_t n;
+};
+
+enum transfer_kind {
+	TRANSFER_MIGRATION,
+	TRANSFER_CLONE,   /* a volume into a staging directory on its own node */
+	TRANSFER_ARCHIVE, /* that directory into a stream */
+	TRANSFER_RESTORE, /* such a stream into a new volume */
+};
+
+struct transfer_call {
+	uint32_t kind;
+	struct str account;
+	struct str id;   /* of the migration, or random: names the staging directory */
+	int64_t version; /* the migration's attempt, or the volume's creation time */
+	struct str volume;
+};
+extern const struct field transfer_call_fields[];
+
+/* On the socket of OP_VOLUME_FREEZE. */
+enum { FREEZE_APPLY = 'a', FREEZE_CHECK = 'c' };
+#define FREEZE_MAX_MS 30000
+
+#endif

@@ -1,0 +1,142 @@
+/* The staging directories of node/transfer.h. */
+#include "node/transfer.h"
+
+#include "base/log.h"
+#include "base/rand.h"
+#include "os/path.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/file.h>
+
+struct tree_paths tree_paths_of(struct arena *a, enum tree_kind kind, struct str account,
+                                struct str id, struct str name)
+{
+	static const char *const staged[] = { "volumes", "containers", "logs" };
+	const char *homes[] = { arena_printf(a, "fs/volumes/%.*s", STR_ARG(account)).p,
+		                "fs/containers", "containers" };
+
+	return (struct tree_paths){
+		.name = arena_cstr(a, name),
+		.home = homes[kind],
+		.staging = arena_printf(a, STAGING_DIR "/%.*s/%s", STR_ARG(id), staged[kind]).p,
+	};
+}
+
+int staging_lock(struct node_role *n, struct str id, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fd dir = path_mkdirs(n->rt.data, arena_printf(&a, STAGING_DIR "/%.*s", STR_ARG(id)).p,
+	                          0700, e);
+	auto_fd lock = dir < 0 ? -1 : path_open(dir, "lock", O_RDONLY | O_CREAT, 0600, e);
+
+	if (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB))
+		return err_set(e, EAGAIN, "an earlier copy has not ended yet");
+	return fd_take(&lock);
+}
+
+/* Replaces to/name. ENOENT, and no change, without from/name. */
+static int relocate(struct node_role *n, const char *from, const char *to, const char *name,
+                    struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	const char *old = arena_printf(&a, "%s/%s", from, name).p;
+	auto_fd dir = -1;
+
+	if (faccessat(n->rt.data, old, F_OK, 0))
+		return err_sys(e, "look for %s", old);
+	dir = path_mkdirs(n->rt.data, to, 0700, e);
+	if (dir < 0 || path_put_aside(dir, name, e))
+		return -1;
+	return renameat(n->rt.data, old, dir, name) ? err_sys(e, "move %s to %s", old, to) : 0;
+}
+
+int staging_install(struct node_role *n, const struct tree_paths *p, struct err *e)
+{
+	return relocate(n, p->staging, p->home, p->name, e);
+}
+
+static int retire(struct node_role *n, const struct migration *m, enum tree_kind kind,
+                  struct str name, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct tree_paths p = tree_paths_of(&a, kind, m->account, m->id, name);
+
+	if (faccessat(n->rt.data, arena_printf(&a, "%s/%s", p.staging, p.name).p, F_OK, 0) == 0)
+		return 0; /* this is a later one of that name */
+	return relocate(n, p.home, p.staging, p.name, e) && e->code != ENOENT ? -1 : 0;
+}
+
+int staging_retain(struct node_role *n, struct view_txn *t, enum tree_kind kind, struct str account,
+                   struct str name, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct migrations all = { 0 };
+
+	if (view_list(t, &a, key_prefix(&a, KEY_MIGRATION, account, STR_NONE), migration_fields,
+	              sizeof *all.v, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		const struct migration *m = &all.v[i];
+
+		if (!pairs_get(kind == TREE_VOLUME ? &m->volumes : &m->containers, name))
+			continue;
+		if (m->switched && str_eq(m->source, n->id))
+			return retire(n, m, kind, name, e);
+		return m->held && str_eq(m->target, n->id);
+	}
+	return 0;
+}
+
+static int trash(struct node_role *n, struct arena *a, const char *dir, struct str name,
+                 struct err *e)
+{
+	const char *from = arena_printf(a, "%s/%s", dir, name.p).p;
+	const char *to = arena_printf(a, "fs/trash/%016llx", (unsigned long long)rand_u64()).p;
+
+	return renameat(n->rt.data, from, n->rt.data, to) ? err_sys(e, "remove %s", from) : 0;
+}
+
+/* Tree by tree, so that their project quotas are released. */
+static int discard(struct node_role *n, struct str id, struct err *e)
+{
+	auto_fd lock = staging_lock(n, id, e);
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+
+	if (lock < 0 && e->code != ENOSPC)
+		return e->code == EAGAIN ? 0 : -1;
+	for (enum tree_kind kind = 0; kind < TREE_KINDS; kind++) {
+		const char *dir = tree_paths_of(&a, kind, STR(""), id, STR("")).staging;
+
+		path_list(&a, n->rt.data, dir, &names, NULL);
+		for (size_t i = 0; i < names.n; i++)
+			if (trash(n, &a, dir, names.v[i], e))
+				return -1;
+	}
+	return trash(n, &a, STAGING_DIR, id, e);
+}
+
+void staging_sweep(struct node_role *n, struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct migrations all = { 0 };
+	struct strs ids, needed = { 0 };
+	struct err e;
+
+	if (path_list(&a, n->rt.data, STAGING_DIR, &ids, &e) || !ids.n ||
+	    view_list(t, &a, STR(KEY_MIGRATION "/"), migration_fields, sizeof *all.v, &all, &e))
+		return;
+	for (size_t i = 0; i < all.n; i++) {
+		const struct migration *m = &all.v[i];
+
+		if ((m->switched && str_eq(m->source, n->id)) ||
+		    (migration_is_pending(m) && str_eq(m->target, n->id)))
+			strs_add(&a, &needed, m->id);
+	}
+	for (size_t i = 0; i < ids.n; i++)
+		if (!strs_has(&needed, ids.v[i]) && discard(n, ids.v[i], &e))
+			log_failed("a staging directory could not be removed", &e,
+			           L("id", ids.v[i]));
+}

@@ -1,0 +1,311 @@
+/* Starts the workers of a transfer. Which trees they get is read from the state, not from the call.
+ */
+#include "node/transfer.h"
+
+#include "node/orphans.h"
+#include "node/snapshots.h"
+#include "os/path.h"
+#include "os/proc.h"
+#include "volume/copy_worker.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+
+struct member {
+	enum tree_kind kind;
+	struct str name;
+	struct tree_paths paths;
+	int64_t quota, created_ns;
+};
+
+struct transfer {
+	struct node_role *n;
+	struct arena *a;
+	const struct transfer_call *call;
+	struct view_txn txn;
+	struct migration migration;
+	struct account account;
+	struct member *members;
+	size_t count;
+};
+
+static void transfer_end(struct transfer *t)
+{
+	view_end(&t->txn);
+}
+#define auto_transfer __attribute__((cleanup(transfer_end))) struct transfer
+
+static int outdated(struct err *e)
+{
+	return err_set(e, EAGAIN, "the containers or volumes changed during the copy");
+}
+
+static int load(struct transfer *t, const char *prefix, struct str name, const struct field *f,
+                void *out, struct err *e)
+{
+	int found = view_get(&t->txn, t->a,
+	                     key_make(t->a, prefix, t->call->account, name, STR_NONE), f, out, e);
+
+	return found == 1 ? 0 : found == 0 ? outdated(e) : -1;
+}
+
+static void add(struct transfer *t, enum tree_kind kind, struct str name, int64_t quota,
+                int64_t created_ns)
+{
+	struct tree_paths paths = tree_paths_of(t->a, kind, t->call->account, t->call->id, name);
+
+	t->members = arena_more(t->a, t->members, t->count, sizeof *t->members);
+	t->members[t->count++] = (struct member){ kind, name, paths, quota, created_ns };
+}
+
+static int add_volume(struct transfer *t, struct str name, struct str home, int64_t created_ns,
+                      struct err *e)
+{
+	struct volume v = { 0 };
+
+	if (load(t, "v", name, volume_fields, &v, e))
+		return -1;
+	if (!str_eq(v.node, home) || v.created.ns != created_ns ||
+	    str_is(v.hold, HOLD_RESTORE) != (t->call->kind == TRANSFER_RESTORE))
+		return outdated(e);
+	add(t, TREE_VOLUME, name, volume_quota(&v), created_ns);
+	return 0;
+}
+
+static int add_container(struct transfer *t, struct str id, struct err *e)
+{
+	struct container c = { 0 };
+
+	if (load(t, "c", id, container_fields, &c, e))
+		return -1;
+	if (!str_eq(c.node, t->migration.source))
+		return outdated(e);
+	add(t, TREE_CONTAINER, id, MAX(c.resources.disk, c.disk_most), 0);
+	add(t, TREE_LOG, id, 0, 0);
+	return 0;
+}
+
+static int add_migration(struct transfer *t, struct err *e)
+{
+	struct migration *m = &t->migration;
+
+	if (load(t, KEY_MIGRATION, t->call->id, migration_fields, m, e))
+		return -1;
+	if (m->attempt != t->call->version || !migration_is_pending(m))
+		return outdated(e);
+	for (size_t i = 0; i < m->volumes.n; i++) {
+		int64_t created_ns = 0;
+
+		str_to_i64(m->volumes.v[i].val, &created_ns);
+		if (add_volume(t, m->volumes.v[i].key, m->source, created_ns, e))
+			return -1;
+	}
+	for (size_t i = 0; i < m->containers.n; i++)
+		if (str_eq(m->containers.v[i].val, m->source) &&
+		    add_container(t, m->containers.v[i].key, e))
+			return -1;
+	return 0;
+}
+
+static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct transfer_call *call,
+                          struct err *e)
+{
+	*t = (struct transfer){ .n = r->ctx, .a = r->arena, .call = call };
+	if (!str_is_hex(call->id, 32))
+		return err_set(e, EINVAL, "invalid id of a transfer");
+	if (!t->n->settled)
+		return err_set(e, EAGAIN, "the node is starting");
+	if (view_begin(t->n->view, &t->txn, e) ||
+	    load(t, "a", STR_NONE, account_fields, &t->account, e))
+		return -1;
+	life_events(t->n, &t->txn);
+	if (call->kind == TRANSFER_MIGRATION)
+		return add_migration(t, e);
+	return add_volume(t, call->volume, t->n->id, call->version, e);
+}
+
+/* --- workers --- */
+
+static struct copy_worker worker_of(struct transfer *t, bool staged, int stream)
+{
+	/* What belongs to one run on one node. */
+	static struct str mounts[] = { { "work", 4 }, { "merged", 6 }, { "lock", 4 } },
+			  exit_record = { "exit", 4 };
+	const struct strs skip[TREE_KINDS] = {
+		[TREE_CONTAINER] = { mounts, 3 }, [TREE_LOG] = { &exit_record, 1 }
+	};
+	struct copy_worker w = {
+		.copy.trees = arena_new_n(t->a, struct copy_tree, t->count),
+		.copy.count = t->count,
+		.copy.stream = copy_stream_of(stream),
+		.copy.archive =
+			t->call->kind == TRANSFER_ARCHIVE || t->call->kind == TRANSFER_RESTORE,
+		.copy.temporary = t->call->kind == TRANSFER_CLONE,
+		.dir = t->n->rt.data,
+		.control = -1,
+		.cgroups = &t->n->rt.cgroups,
+		.account = t->call->account,
+		.uid = t->n->sender_uid,
+		.trusted_xattrs = t->account.operator_,
+	};
+
+	for (size_t i = 0; i < t->count; i++) {
+		const struct member *m = &t->members[i];
+
+		w.copy.trees[i].skip = skip[m->kind];
+		strs_add(t->a, &w.paths,
+		         arena_printf(t->a, "%s/%s%s", staged ? m->paths.staging : m->paths.home,
+		                      m->paths.name, m->kind == TREE_VOLUME ? "/_data" : ""));
+	}
+	return w;
+}
+
+static int socket_pair(int type, int *ours, int *theirs, struct err *e)
+{
+	int pair[2];
+
+	if (socketpair(AF_UNIX, type | SOCK_CLOEXEC, 0, pair))
+		return err_sys(e, "make a socket pair");
+	*ours = pair[0];
+	*theirs = pair[1];
+	return 0;
+}
+
+/* What never ran has no directories yet, and a volume's directory needs its mark. */
+static int home_ensure(struct transfer *t, const struct member *m, struct err *e)
+{
+	if (m->kind == TREE_VOLUME)
+		return runtime_volume_create(&t->n->rt, t->call->account, m->name, m->created_ns,
+		                             m->quota, e);
+	return m->kind == TREE_CONTAINER ? runtime_create(&t->n->rt, m->name, m->quota, e) : 0;
+}
+
+int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
+{
+	auto_fd stream = ipc_msg_take(r->msg, 0), control = -1, theirs = -1;
+	auto_transfer t = { 0 };
+	struct copy_worker w;
+
+	if (transfer_begin(&t, r, in, e) || socket_pair(SOCK_SEQPACKET, &control, &theirs, e))
+		return -1;
+	if (stream < 0 ||
+	    (t.call->kind == TRANSFER_MIGRATION && !str_eq(t.migration.source, t.n->id)))
+		return outdated(e);
+	for (size_t i = 0; i < t.count; i++)
+		if (home_ensure(&t, &t.members[i], e))
+			return -1;
+	w = worker_of(&t, t.call->kind == TRANSFER_ARCHIVE, stream);
+	w.control = control;
+	return copy_worker_start(&w, e) ? -1 : ipc_reply(r, NULL, NULL, &theirs, 1);
+}
+
+/* The quota comes before the first file, which inherits it. */
+static int staging_ensure(struct transfer *t, const struct member *m, struct err *e)
+{
+	const char *path = arena_printf(t->a, "%s/%s", m->paths.staging, m->paths.name).p;
+	auto_fd dir = path_mkdirs(t->n->rt.data, path, 0700, e);
+
+	if (dir < 0 ||
+	    (t->call->kind != TRANSFER_CLONE && runtime_limit_tree(&t->n->rt, path, m->quota, e)))
+		return -1;
+	if (m->kind == TREE_VOLUME && mkdirat(dir, "_data", 0700) && errno != EEXIST)
+		return err_sys(e, "make %s/_data", path);
+	return 0;
+}
+
+int op_transfer_receive(struct ipc_req *r, void *in, struct err *e)
+{
+	auto_fd stream = -1, theirs = -1, lock = -1;
+	auto_transfer t = { 0 };
+	struct copy_worker w;
+
+	if (transfer_begin(&t, r, in, e) || socket_pair(SOCK_STREAM, &stream, &theirs, e))
+		return -1;
+	lock = staging_lock(t.n, t.call->id, e);
+	if (lock < 0)
+		return -1;
+	for (size_t i = 0; i < t.count; i++)
+		if (staging_ensure(&t, &t.members[i], e))
+			return -1;
+	w = worker_of(&t, true, stream);
+	w.copy.disk_fd = lock;
+	return copy_worker_start(&w, e) ? -1 : ipc_reply(r, NULL, NULL, &theirs, 1);
+}
+
+/* --- the switch --- */
+
+/* Only the node knows of a start that is under way. Once it has seen the hold, it begins no other.
+ */
+int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
+{
+	auto_transfer t = { 0 };
+
+	if (transfer_begin(&t, r, in, e))
+		return -1;
+	if (!t.migration.held)
+		return outdated(e);
+	for (size_t i = 0; i < t.migration.containers.n; i++) {
+		struct str id = t.migration.containers.v[i].key;
+		const struct local *l = map_get(&t.n->locals, id);
+
+		if ((l && (l->phase != IDLE || l->in_flight)) || snapshots_busy(id))
+			return err_set(e, EINPROGRESS, "container %.*s has not stopped",
+			               STR_ARG(id));
+	}
+	return 0;
+}
+
+static int install(struct transfer *t, const struct member *m, struct err *e)
+{
+	struct str eviction;
+
+	if (m->kind == TREE_VOLUME &&
+	    orphans_keep_volume(t->n, &t->txn, t->call->account, m->name, e))
+		return -1;
+	if (m->kind == TREE_CONTAINER &&
+	    view_get_raw(&t->txn, t->a, key_make(t->a, "w", t->n->id, m->name, STR_NONE), &eviction,
+	                 e))
+		return err_set(e, EAGAIN, "the target is still removing an earlier copy");
+	if (staging_install(t->n, &m->paths, e))
+		return -1;
+	return m->kind == TREE_VOLUME ? home_ensure(t, m, e) : 0;
+}
+
+static _Noreturn void sync_homes(const struct transfer *t, int done)
+{
+	int data = t->n->rt.data;
+
+	proc_reset_signals();
+	fd_close_others((int[]){ data, done }, 2);
+	for (size_t i = 0; i <= t->count; i++) {
+		auto_fd dir =
+			path_open(data, i < t->count ? t->members[i].paths.home : "fs/volumes",
+		                  O_RDONLY | O_DIRECTORY, 0, NULL);
+
+		if (dir < 0 || fsync(dir))
+			_exit(1);
+	}
+	_exit(write(done, "y", 1) != 1);
+}
+
+int op_transfer_install(struct ipc_req *r, void *in, struct err *e)
+{
+	auto_fd done = -1, theirs = -1;
+	auto_transfer t = { 0 };
+	pid_t pid;
+
+	if (transfer_begin(&t, r, in, e) || socket_pair(SOCK_STREAM, &done, &theirs, e))
+		return -1;
+	if (t.call->kind != TRANSFER_RESTORE &&
+	    !(t.migration.held && str_eq(t.migration.target, t.n->id)))
+		return outdated(e);
+	for (size_t i = 0; i < t.count; i++)
+		if (install(&t, &t.members[i], e))
+			return -1;
+	pid = proc_clone(0, -1, NULL, e);
+	if (pid == 0)
+		sync_homes(&t, done);
+	return pid < 0 ? -1 : ipc_reply(r, NULL, NULL, &theirs, 1);
+}

@@ -1,0 +1,44 @@
+/* The node's part in migrations and snapshots.
+ *
+ * A copy grows in fs/moves/<id>/{volumes,containers,logs}/<name>, and is renamed into place once it
+ * is verified. After a migration the source keeps its old trees under the same names. */
+#ifndef NODE_TRANSFER_H
+#define NODE_TRANSFER_H
+
+#include "model/migration.h"
+#include "node/node.h"
+
+#define STAGING_DIR "fs/moves"
+
+int op_transfer_send(struct ipc_req *r, void *in, struct err *e);
+int op_transfer_receive(struct ipc_req *r, void *in, struct err *e);
+int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e);
+int op_transfer_install(struct ipc_req *r, void *in, struct err *e);
+
+/* --- staging.c --- */
+
+enum tree_kind { TREE_VOLUME, TREE_CONTAINER, TREE_LOG, TREE_KINDS };
+
+struct tree_paths {                        /* below the data directory */
+	const char *name, *home, *staging; /* it is home/name or staging/name */
+};
+struct tree_paths tree_paths_of(struct arena *a, enum tree_kind kind, struct str account,
+                                struct str id, struct str name);
+
+/* Creates the staging directory. It is not swept while the returned file is open. EAGAIN: in use.
+ */
+int staging_lock(struct node_role *n, struct str id, struct err *e);
+int staging_install(struct node_role *n, const struct tree_paths *p, struct err *e);
+void staging_sweep(struct node_role *n, struct view_txn *t);
+
+/* Before the files of a volume or container that is placed elsewhere are removed: keeps those that
+ * a migration has left behind. 1: they are arriving, and must stay. */
+int staging_retain(struct node_role *n, struct view_txn *t, enum tree_kind kind, struct str account,
+                   struct str name, struct err *e);
+
+/* --- freeze.c --- */
+
+int op_volume_freeze(struct ipc_req *r, void *in, struct err *e);
+bool freeze_covers(const struct local *l); /* it must not start now */
+
+#endif

@@ -1,0 +1,320 @@
+/* The record of a migration and its transitions. */
+#include "store/migration.h"
+
+#include "codec/rec.h"
+
+#include <errno.h>
+
+#define HISTORY_MAX 16
+
+static struct str key_of(struct command_env *c, struct str id)
+{
+	return key_make(c->a, KEY_MIGRATION, c->account, id, STR_NONE);
+}
+
+static int load(struct command_env *c, struct str id, struct migration *m, struct err *e)
+{
+	int found = txn_get(c->t, c->a, key_of(c, id), migration_fields, m, e);
+
+	if (found == 0)
+		return err_set(e, ENOENT, "no such migration: %.*s", STR_ARG(str_head(id, 64)));
+	return found < 0 ? -1 : 0;
+}
+
+static int save(struct command_env *c, const struct migration *m, struct str *result, struct err *e)
+{
+	*result = rec_encode_arena(c->a, migration_fields, m);
+	return txn_put_raw(c->t, key_of(c, m->id), *result, e);
+}
+
+static int load_all(struct command_env *c, struct str prefix, struct migrations *all, struct err *e)
+{
+	struct strs keys;
+
+	if (txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
+		return -1;
+	*all = (struct migrations){ arena_new_n(c->a, struct migration, keys.n), keys.n };
+	for (size_t i = 0; i < keys.n; i++)
+		if (txn_get(c->t, c->a, keys.v[i], migration_fields, &all->v[i], e) < 0)
+			return -1;
+	return 0;
+}
+
+static void phase_begin(struct command_env *c, struct migration *m, struct str phase)
+{
+	m->phase = phase;
+	m->state = STR("running");
+	if (m->history.n >= HISTORY_MAX) {
+		m->history.v++;
+		m->history.n--;
+	}
+	m->history.v = arena_more(c->a, m->history.v, m->history.n, sizeof *m->history.v);
+	m->history.v[m->history.n++] = (struct migration_phase){ .phase = phase,
+		                                                 .state = m->state,
+		                                                 .started.ns = c->now_ns };
+}
+
+static void phase_end(struct command_env *c, struct migration *m, const char *outcome,
+                      const char *state)
+{
+	if (m->history.n && str_is(m->state, "running")) {
+		m->history.v[m->history.n - 1].state = str_of(outcome);
+		m->history.v[m->history.n - 1].finished.ns = c->now_ns;
+	}
+	m->state = str_of(state);
+	if (!migration_is_pending(m))
+		m->finished.ns = c->now_ns;
+}
+
+static bool share_a_key(const struct pairs *a, const struct pairs *b)
+{
+	for (size_t i = 0; i < a->n; i++)
+		if (pairs_get(b, a->v[i].key))
+			return true;
+	return false;
+}
+
+/* A container or volume is in one record at most: an earlier migration is finalized. */
+static int claim_members(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct migrations all;
+	size_t others = 0;
+
+	if (group_collect(c, m, e) || load_all(c, key_of(c, STR("")), &all, e))
+		return -1;
+	for (const struct migration *o = all.v; o < all.v + all.n; o++) {
+		if (str_eq(o->id, m->id))
+			continue;
+		if (!share_a_key(&m->volumes, &o->volumes) &&
+		    !share_a_key(&m->containers, &o->containers))
+			others++;
+		else if (migration_is_pending(o))
+			return err_set(e, EBUSY,
+			               "%.*s is already moving to node %.*s; wait for that move or "
+			               "abort it",
+			               STR_ARG(o->name), STR_ARG(o->target_name));
+		else if (txn_del(c->t, key_of(c, o->id), e))
+			return -1;
+	}
+	if (others >= MIGRATIONS_MAX && !m->history.n && !c->operator_)
+		return err_set(e, EPERM, "the account has %d moves on record; finalize some",
+		               MIGRATIONS_MAX);
+	return 0;
+}
+
+static int find_source(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct container ct = { 0 };
+	struct volume v = { 0 };
+	struct node source = { 0 };
+
+	if (m->volume.n ? volume_load(c, m->volume, &v, e)
+	                : container_load(c, m->container, &ct, e))
+		return -1;
+	m->name = m->volume.n ? v.name : ct.name;
+	m->source = m->volume.n ? v.node : ct.node;
+	if (txn_get(c->t, c->a, key_make(c->a, "d", m->source, STR_NONE, STR_NONE), node_fields,
+	            &source, e) < 0)
+		return -1;
+	m->source_name = source.name;
+	if (str_is(source.state, "lost"))
+		return err_set(
+			e, EBUSY,
+			"%.*s is on node %.*s, which is lost; wait for it, or restore a snapshot",
+			STR_ARG(m->name), STR_ARG(source.name));
+	if (m->fixed_target && str_eq(m->source, m->target))
+		return err_set(e, EINVAL, "%.*s is already on node %.*s", STR_ARG(m->name),
+		               STR_ARG(source.name));
+	return 0;
+}
+
+/* A target that already has a part of the copy is kept if possible. */
+static int find_target(struct command_env *c, struct migration *m, struct err *e)
+{
+	if (m->fixed_target)
+		return group_check_target(c, m, e);
+	return m->attempt && group_check_target(c, m, e) == 0 ? 0 : group_choose_target(c, m, e);
+}
+
+COMMAND(cmd_migration_begin)
+{
+	const struct migration_begin *q = in;
+	struct migration m = {
+		.id = str_head(alloc_id(c), 32),
+		.account = c->account,
+		.volume = q->volume,
+		.container = q->container,
+		.target = q->node,
+		.fixed_target = q->node.n > 0,
+		.affinities = q->affinities,
+		.automatic = q->automatic,
+		.created.ns = c->now_ns,
+	};
+
+	if (find_source(c, &m, e) || claim_members(c, &m, e) || find_target(c, &m, e))
+		return -1;
+	phase_begin(c, &m, STR("begin"));
+	if (m.source.n)
+		return save(c, &m, result, e);
+	/* A volume that was never mounted has no files, so there is nothing to keep track of. */
+	if (group_switch(c, &m, e))
+		return -1;
+	phase_end(c, &m, "success", "successful");
+	*result = rec_encode_arena(c->a, migration_fields, &m);
+	return 0;
+}
+
+COMMAND(cmd_migration_action)
+{
+	const struct migration_step *q = in;
+	struct migration m = { 0 };
+	bool pending, paused;
+
+	if (load(c, q->id, &m, e))
+		return -1;
+	pending = migration_is_pending(&m);
+	paused = str_is(m.state, "paused");
+	if (str_is(q->action, "finalize") && !pending) {
+		*result = rec_encode_arena(c->a, migration_fields, &m);
+		return txn_del(c->t, key_of(c, m.id), e);
+	}
+	if ((str_is(q->action, "sync") || str_is(q->action, "switch")) && paused) {
+		phase_begin(c, &m, q->action);
+	} else if (str_is(q->action, "pause") && pending && !paused) {
+		m.automatic = false;
+		phase_end(c, &m, "paused", "paused");
+	} else if (str_is(q->action, "abort") && !m.switched) {
+		phase_end(c, &m, "aborted", "aborted");
+		m.phase = q->action;
+		m.error = STR_NONE;
+	} else {
+		return err_set(e, EINVAL, "cannot %.*s the move of %.*s: it %s %.*s",
+		               STR_ARG(str_head(q->action, 32)), STR_ARG(m.name),
+		               m.switched ? "has switched to node" : "is",
+		               STR_ARG(m.switched ? m.target_name : m.state));
+	}
+	m.attempt++;
+	return group_hold(c, &m, false, e) ? -1 : save(c, &m, result, e);
+}
+
+/* --- the driver's steps --- */
+
+static bool same_pairs(const struct pairs *a, const struct pairs *b)
+{
+	for (size_t i = 0; a->n == b->n && i < a->n; i++)
+		if (!str_eq(a->v[i].key, b->v[i].key) || !str_eq(a->v[i].val, b->v[i].val))
+			return false;
+	return a->n == b->n;
+}
+
+static int check_members(struct command_env *c, const struct migration *m, struct err *e)
+{
+	struct migration now = *m;
+
+	if (group_collect(c, &now, e))
+		return -1;
+	if (same_pairs(&now.containers, &m->containers) && same_pairs(&now.volumes, &m->volumes))
+		return 0;
+	return err_set(e, EAGAIN,
+	               "containers that use its volumes were created or removed during the copy");
+}
+
+static int step_attempt(struct command_env *c, struct migration *m, struct err *e)
+{
+	if (!m->switched &&
+	    (group_hold(c, m, false, e) || claim_members(c, m, e) || find_target(c, m, e)))
+		return -1;
+	m->attempt++;
+	return 0;
+}
+
+static int step_next(struct command_env *c, struct migration *m, struct err *e)
+{
+	if (!m->switched && str_is(m->phase, "switch"))
+		return err_set(e, EINVAL, "the migration has not switched");
+	phase_end(c, m, "success", m->switched ? "successful" : "paused");
+	if (m->switched)
+		m->downtime_ms = (c->now_ns - m->stopped.ns) / 1000000;
+	else if (m->automatic)
+		phase_begin(c, m, str_is(m->phase, "begin") ? STR("sync") : STR("switch"));
+	return 0;
+}
+
+static int step(struct command_env *c, struct migration *m, struct str action, struct err *e)
+{
+	if (str_is(action, "progress"))
+		return 0;
+	if (str_is(action, "attempt"))
+		return step_attempt(c, m, e);
+	if (str_is(action, "next"))
+		return step_next(c, m, e);
+	if (str_is(action, "hold") && !m->switched && str_is(m->phase, "switch")) {
+		m->stopped.ns = c->now_ns;
+		m->bytes_sent_stopped = 0;
+		return check_members(c, m, e) || group_check_target(c, m, e)
+		               ? -1
+		               : group_hold(c, m, true, e);
+	}
+	if (str_is(action, "commit") && m->held)
+		return check_members(c, m, e) ? -1 : group_switch(c, m, e);
+	if (str_is(action, "fail") && !m->switched) {
+		phase_end(c, m, "failed", "failed");
+		return group_hold(c, m, false, e);
+	}
+	return err_set(e, EINVAL, "a step of the migration is out of order");
+}
+
+static void add_bytes(int64_t *sum, int64_t bytes)
+{
+	if (__builtin_add_overflow(*sum, bytes, sum))
+		*sum = INT64_MAX;
+}
+
+COMMAND(cmd_migration_step)
+{
+	const struct migration_step *q = in;
+	struct migration m = { 0 };
+
+	if (load(c, q->id, &m, e))
+		return -1;
+	if (!str_eq(c->node, m.source) || q->attempt != m.attempt || !str_is(m.state, "running"))
+		return err_set(e, ESTALE, "the migration has gone on without this attempt");
+	m.error = str_head(q->error, ERR_MSG_MAX);
+	m.bytes_total = q->bytes_total;
+	m.bytes_done = q->bytes_done;
+	add_bytes(&m.bytes_sent, q->bytes_sent);
+	add_bytes(&m.bytes_sent_stopped, m.held ? q->bytes_sent : 0);
+	return step(c, &m, q->action, e) ? -1 : save(c, &m, result, e);
+}
+
+/* --- for other commands --- */
+
+int migration_check_absent(struct command_env *c, const struct container *ct, struct err *e)
+{
+	struct migrations all;
+
+	if (load_all(c, key_of(c, STR("")), &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (migration_is_pending(&all.v[i]) && pairs_get(&all.v[i].containers, ct->id))
+			return err_set(e, EALREADY, "container %.*s is being moved",
+			               STR_ARG(ct->name));
+	return 0;
+}
+
+int migrations_forget_node(struct command_env *c, struct str node, struct err *e)
+{
+	struct migrations all;
+
+	if (load_all(c, STR(KEY_MIGRATION "/"), &all, e))
+		return -1;
+	for (struct migration *m = all.v; m < all.v + all.n; m++) {
+		struct command_env owner = *c;
+
+		owner.account = m->account;
+		if (str_eq(m->source, node) &&
+		    (group_hold(&owner, m, false, e) || txn_del(c->t, key_of(&owner, m->id), e)))
+			return -1;
+	}
+	return txn_del_all(c->t, key_prefix(c->a, KEY_ORPHAN, node, STR_NONE), e);
+}

@@ -1,0 +1,37 @@
+/* Migrations on the leader (model/migration.h). Private to store/. */
+#ifndef STORE_MIGRATION_H
+#define STORE_MIGRATION_H
+
+#include "model/migration.h"
+#include "store/cmd.h"
+
+COMMAND(cmd_migration_begin);
+COMMAND(cmd_migration_action);
+COMMAND(cmd_migration_step);
+COMMAND(cmd_volume_set_aside);
+
+/* EALREADY while a migration is taking the container elsewhere with its files. */
+int migration_check_absent(struct command_env *c, const struct container *ct, struct err *e);
+int migrations_forget_node(struct command_env *c, struct str node, struct err *e);
+
+/* --- the containers and volumes that move together (migration_group.c) --- */
+
+/* Fills in m->volumes and m->containers. EINVAL or EBUSY names what cannot move. */
+int group_collect(struct command_env *c, struct migration *m, struct err *e);
+/* ENOSPC unless m->target takes them all. Changes nothing. */
+int group_check_target(struct command_env *c, struct migration *m, struct err *e);
+int group_choose_target(struct command_env *c, struct migration *m, struct err *e);
+/* Stops the containers and keeps new ones off the volumes, or ends that. */
+int group_hold(struct command_env *c, struct migration *m, bool on, struct err *e);
+int group_switch(struct command_env *c, struct migration *m, struct err *e);
+
+/* --- cmd_volume.c --- */
+
+int volume_load(struct command_env *c, struct str name, struct volume *v,
+                struct err *e); /* ENOENT */
+int volume_save(struct command_env *c, const struct volume *v, struct err *e);
+int volume_check_not_held(const struct volume *v, struct err *e); /* EBUSY */
+/* ENOSPC unless the node exists and is neither lost nor drained. */
+int node_check_open(struct command_env *c, struct str id, struct str *name, struct err *e);
+
+#endif

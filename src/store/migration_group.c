@@ -1,0 +1,384 @@
+/* Whatever shares a volume or a namespace moves together. A container on another node that uses one
+ * of the volumes stays where it is, but is stopped with the rest. */
+#include "store/migration.h"
+
+#include "base/map.h"
+#include "codec/json.h"
+#include "codec/rec.h"
+#include "sched/rules.h"
+
+#include <errno.h>
+
+#define CANDIDATES_MAX 16 /* nodes that are tried with the whole group */
+
+/* --- members --- */
+
+/* The parts of container_fields that tie a container to others. */
+static const struct field mode_fields[] = {
+	FIELD(4, host_config, network_mode, "NetworkMode", 0),
+	FIELD(21, host_config, ipc_mode, "IpcMode", 0),
+	FIELD(24, host_config, pid_mode, "PidMode", 0),
+	FIELD_END,
+};
+static const struct field tie_fields[] = {
+	FIELD(1, container, id, "id", 0),
+	FIELD_OBJ(7, container, host, "host", 0, mode_fields),
+	FIELD_LIST(15, container, mounts, "mounts", 0, mount_point_fields, struct mount_point),
+	FIELD_END,
+};
+
+struct ties {
+	struct arena *a;
+	struct map users; /* a volume's name or "container:ID" -> struct user */
+	struct err *e;
+};
+
+static struct strs needs_of(struct arena *a, const struct container *ct)
+{
+	const struct str modes[] = { ct->host.network_mode, ct->host.pid_mode, ct->host.ipc_mode };
+	struct strs needs = { 0 };
+
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (str_is(ct->mounts.v[i].type, "volume"))
+			strs_add(a, &needs, ct->mounts.v[i].name);
+	for (size_t i = 0; i < 3; i++)
+		if (str_starts(modes[i], STR("container:")))
+			strs_add(a, &needs, modes[i]);
+	return needs;
+}
+
+struct user {
+	struct str id;
+	struct user *next;
+};
+
+static int ties_add(void *ctx, struct str key, struct str val)
+{
+	struct container ct = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct ties *t = ctx;
+	struct strs needs;
+
+	(void)key;
+	if (rec_decode(&a, val, tie_fields, &ct, t->e))
+		return 1;
+	needs = needs_of(&a, &ct);
+	for (size_t i = 0; i < needs.n; i++) {
+		struct user *u = arena_new(t->a, struct user);
+
+		u->id = ct.id; /* borrowed: nothing is written meanwhile */
+		u->next = map_put(&t->users, needs.v[i], u);
+	}
+	return 0;
+}
+
+static int check_movable(const struct container *ct, struct err *e)
+{
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (str_is(ct->mounts.v[i].type, "bind"))
+			return err_set(e, EINVAL,
+			               "container %.*s cannot move: it mounts the host path %.*s",
+			               STR_ARG(ct->name), STR_ARG(ct->mounts.v[i].source));
+	if (ct->host.devices.n || ct->host.privileged)
+		return err_set(e, EINVAL,
+		               "container %.*s cannot move: it has devices of its node (--device "
+		               "or --privileged)",
+		               STR_ARG(ct->name));
+	if (ct->move)
+		return err_set(e, EBUSY, "container %.*s is being rescheduled", STR_ARG(ct->name));
+	return 0;
+}
+
+static int add_member(struct command_env *c, struct pairs *members, struct str key, struct str val,
+                      struct err *e)
+{
+	if (members->n == MIGRATION_MEMBERS_MAX)
+		return err_set(e, EINVAL,
+		               "more than %d containers or volumes would have to move together; "
+		               "remove those that are not needed",
+		               MIGRATION_MEMBERS_MAX);
+	pairs_add(c->a, members, key, val);
+	return 0;
+}
+
+static int add_users(struct command_env *c, struct migration *m, const struct user *u,
+                     struct err *e)
+{
+	for (; u; u = u->next)
+		if (!pairs_get(&m->containers, u->id) &&
+		    txn_has(c->t, key_make(c->a, "c", m->account, u->id, STR_NONE)) &&
+		    add_member(c, &m->containers, arena_str(c->a, u->id), STR_NONE, e))
+			return -1;
+	return 0;
+}
+
+static int add_needed(struct command_env *c, struct migration *m, const struct ties *t,
+                      struct str need, struct err *e)
+{
+	const struct str *type;
+	struct volume v = { 0 };
+
+	if (str_starts(need, STR("container:")))
+		return add_users(c, m, &(struct user){ str_drop(need, 10), NULL }, e);
+	if (pairs_get(&m->volumes, need))
+		return 0;
+	if (volume_load(c, need, &v, e))
+		return -1;
+	if (!str_eq(v.node, m->source))
+		return 0;
+	type = pairs_get(&v.options, STR("type"));
+	if (type && type->n && !str_is(*type, "tmpfs"))
+		return err_set(e, EINVAL, "volume %.*s cannot move: it is a host path",
+		               STR_ARG(v.name));
+	if ((!m->held && volume_check_not_held(&v, e)) ||
+	    add_member(c, &m->volumes, v.name, arena_printf(c->a, "%lld", (long long)v.created.ns),
+	               e))
+		return -1;
+	return add_users(c, m, map_get(&t->users, need), e);
+}
+
+static int follow_ties(struct command_env *c, struct migration *m, const struct ties *t,
+                       size_t member, struct err *e)
+{
+	struct container ct = { 0 };
+	struct strs needs;
+
+	if (container_load(c, m->containers.v[member].key, &ct, e))
+		return -1;
+	m->containers.v[member].val = ct.node;
+	if (ct.want_paused)
+		return err_set(e, EBUSY, "container %.*s is paused; unpause or stop it first",
+		               STR_ARG(ct.name));
+	if (!str_eq(ct.node, m->source))
+		return place_reachable(c, &ct, e);
+	if (check_movable(&ct, e))
+		return -1;
+	needs = needs_of(c->a, &ct);
+	for (size_t i = 0; i < needs.n; i++)
+		if (add_needed(c, m, t, needs.v[i], e))
+			return -1;
+	return add_users(
+		c, m, map_get(&t->users, arena_printf(c->a, "container:%.*s", STR_ARG(ct.id))), e);
+}
+
+int group_collect(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct str first = m->volume.n
+	                           ? m->volume
+	                           : arena_printf(c->a, "container:%.*s", STR_ARG(m->container));
+	auto_arena a = ARENA_INIT;
+	struct ties t = { .a = &a, .e = e };
+	int rc;
+
+	m->volumes = m->containers = (struct pairs){ 0 };
+	rc = txn_scan(c->t, key_prefix(c->a, "c", m->account, STR_NONE), STR_NONE, ties_add, &t,
+	              e) ||
+	     add_needed(c, m, &t, first, e);
+	for (size_t i = 0; !rc && i < m->containers.n; i++)
+		rc = follow_ties(c, m, &t, i, e);
+	map_release(&t.users);
+	if (rc)
+		return -1;
+	if (!m->volumes.n && !(m->containers.n && str_eq(m->containers.v[0].val, m->source)))
+		return err_set(e, ENOENT, "%.*s is no longer on node %.*s", STR_ARG(m->name),
+		               STR_ARG(m->source_name));
+	return 0;
+}
+
+static int movers_load(struct command_env *c, const struct migration *m, struct containers *out,
+                       struct err *e)
+{
+	*out = (struct containers){ arena_new_n(c->a, struct container, m->containers.n), 0 };
+	for (size_t i = 0; i < m->containers.n; i++)
+		if (str_eq(m->containers.v[i].val, m->source) &&
+		    container_load(c, m->containers.v[i].key, &out->v[out->n++], e))
+			return -1;
+	return 0;
+}
+
+/* --- the target --- */
+
+/* The container's rules under `label`, and `more`. Whoever asks for a move overrides "node==". */
+static int rules_merge(struct arena *a, const struct container *ct, const char *label,
+                       struct strs more, struct pairs *labels, struct err *e)
+{
+	auto_buf json = BUF_INIT(TXN_SET_MAX);
+	struct rules own;
+
+	if (rules_of(a, &ct->config.labels, label, &own, e))
+		return -1;
+	for (size_t i = 0; i < own.n; i++)
+		if (own.v[i].not_ || !str_is(own.v[i].key, "node"))
+			strs_add(a, &more, own.v[i].text);
+	for (size_t i = 0; i < more.n; i++) {
+		buf_puts(&json, i ? "," : "");
+		json_quote(&json, more.v[i]);
+	}
+	pairs_add(a, labels, str_of(label), arena_printf(a, "[%.*s]", STR_ARG(buf_as_str(&json))));
+	return 0;
+}
+
+/* Places one member as if nothing tied it to the others. */
+static int place_alone(struct command_env *c, const struct migration *m, const struct container *ct,
+                       struct str constraint, struct str *node, struct err *e)
+{
+	struct container alone = *ct;
+
+	alone.mounts.n = 0;
+	alone.host.network_mode = alone.host.pid_mode = alone.host.ipc_mode = STR_NONE;
+	alone.config.labels = (struct pairs){ 0 };
+	if (rules_merge(c->a, ct, LABEL_CONSTRAINTS, (struct strs){ &constraint, 1 },
+	                &alone.config.labels, e) ||
+	    rules_merge(c->a, ct, LABEL_AFFINITIES, m->affinities, &alone.config.labels, e) ||
+	    place_choose(c, &alone, e))
+		return -1;
+	*node = alone.node;
+	return 0;
+}
+
+/* All change their node first, so that affinities among them hold. */
+static int rebook(struct command_env *c, struct migration *m, struct containers *movers,
+                  struct err *e)
+{
+	struct str there = arena_printf(c->a, "node==%.*s", STR_ARG(m->target));
+
+	if (node_check_open(c, m->target, &m->target_name, e) || movers_load(c, m, movers, e))
+		return -1;
+	for (struct container *ct = movers->v; ct < movers->v + movers->n; ct++) {
+		if (place_book(c, ct, -1, e) || free_slot(c, ct, e))
+			return -1;
+		ct->node = m->target;
+		if (txn_put(c->t, key_make(c->a, "c", ct->account, ct->id, STR_NONE),
+		            container_fields, ct, e))
+			return -1;
+	}
+	for (struct container *ct = movers->v; ct < movers->v + movers->n; ct++)
+		if (place_alone(c, m, ct, there, &ct->node, e) || place_book(c, ct, 1, e) ||
+		    alloc_slot(c, ct->node, ct->id, &ct->uid_slot, e))
+			return err_wrap(e, "node %.*s cannot take container %.*s",
+			                STR_ARG(m->target_name), STR_ARG(ct->name));
+	return 0;
+}
+
+int group_check_target(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct txn_mark mark = txn_mark(c->t);
+	struct containers movers;
+	int rc = rebook(c, m, &movers, e);
+
+	return txn_undo(c->t, mark, e) ? -1 : rc;
+}
+
+int group_choose_target(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct str elsewhere = arena_printf(c->a, "node!=%.*s", STR_ARG(m->source));
+	struct containers movers;
+	struct strs open; /* the fullest first */
+
+	if (movers_load(c, m, &movers, e) || txn_keys(c->t, c->a, STR("F/"), SIZE_MAX, &open, e))
+		return -1;
+	if (movers.n && place_alone(c, m, movers.v, elsewhere, &m->target, e) == 0 &&
+	    group_check_target(c, m, e) == 0)
+		return 0;
+	err_set(e, ENOSPC, "there is no other active node to move %.*s to", STR_ARG(m->name));
+	for (size_t i = 1; i <= open.n && i <= CANDIDATES_MAX && e->code == ENOSPC; i++) {
+		struct str key = open.v[open.n - i];
+
+		m->target = str_drop(key, (size_t)str_rfind(key, '/') + 1);
+		if (!str_eq(m->target, m->source) && group_check_target(c, m, e) == 0)
+			return 0;
+	}
+	return -1;
+}
+
+/* --- stopping and switching --- */
+
+/* Tells a node to drop what it has of a container that is not placed there. */
+static int evict(struct command_env *c, struct str node, struct str id, struct err *e)
+{
+	if (!txn_has(c->t, key_make(c->a, "d", node, STR_NONE, STR_NONE)))
+		return 0;
+	return txn_put_raw(c->t, key_make(c->a, "w", node, id, STR_NONE), c->account, e);
+}
+
+/* A restart whose start waits: ports stay taken, and --rm does not strike. */
+static int container_hold(struct command_env *c, const struct migration *m, struct str id,
+                          struct err *e)
+{
+	struct container ct = { 0 };
+
+	if (container_load(c, id, &ct, e))
+		return e->code == ENOENT ? 0 : -1;
+	ct.held = m->held;
+	if (m->held)
+		ct.held_gen = 0;
+	if (m->held && ct.want == WANT_RUNNING) {
+		ct.held_gen = ++ct.start_gen;
+		ct.stop_signal = STR_NONE;
+		ct.stop_timeout_s = container_stop_timeout(&ct);
+	}
+	if (!m->held && !str_eq(ct.node, m->target) && evict(c, m->target, id, e))
+		return -1;
+	return container_save(c, &ct, e);
+}
+
+static int volume_hold(struct command_env *c, const struct migration *m, struct str name,
+                       struct err *e)
+{
+	struct volume v = { 0 };
+
+	if (volume_load(c, name, &v, e))
+		return e->code == ENOENT ? 0 : -1;
+	if (!m->held && !str_is(v.hold, HOLD_MOVE)) /* a new one of that name */
+		return 0;
+	v.hold = m->held ? STR(HOLD_MOVE) : STR_NONE;
+	return volume_save(c, &v, e);
+}
+
+int group_hold(struct command_env *c, struct migration *m, bool on, struct err *e)
+{
+	if (m->held == on)
+		return 0;
+	m->held = on;
+	for (size_t i = 0; i < m->containers.n; i++)
+		if (container_hold(c, m, m->containers.v[i].key, e))
+			return -1;
+	for (size_t i = 0; i < m->volumes.n; i++)
+		if (volume_hold(c, m, m->volumes.v[i].key, e))
+			return -1;
+	return 0;
+}
+
+int group_switch(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct pair route[] = { { STR("from"), m->source }, { STR("to"), m->target } };
+	struct event moved = { .type = STR("volume"),
+		               .action = STR("move"),
+		               .account = m->account,
+		               .attributes = { route, 2 } };
+	struct containers movers;
+
+	if (rebook(c, m, &movers, e))
+		return -1;
+	for (struct container *ct = movers.v; ct < movers.v + movers.n; ct++) {
+		if (container_is_running(ct))
+			return err_set(e, EAGAIN, "container %.*s still runs", STR_ARG(ct->name));
+		if (ct->own.pool.n)
+			ct->own.epoch = c->revision;
+		if (container_save(c, ct, e) || evict(c, m->source, ct->id, e) ||
+		    event_container(c, ct, "move", &(struct pairs){ route, 2 }, e))
+			return -1;
+	}
+	for (size_t i = 0; i < m->volumes.n; i++) {
+		struct volume v = { 0 };
+
+		moved.id = m->volumes.v[i].key;
+		if (volume_load(c, moved.id, &v, e))
+			return -1;
+		v.node = m->target;
+		if (volume_save(c, &v, e) || event_put(c, &moved, e))
+			return -1;
+	}
+	m->switched = true;
+	return group_hold(c, m, false, e);
+}

@@ -1,0 +1,272 @@
+#include "tool/volume.h"
+
+#include "base/clock.h"
+#include "codec/json.h"
+#include "model/migration.h"
+#include "tool/table.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#define VOLUMES "/triton/v1/volumes"
+#define MOVES   "/triton/v1/moves"
+
+#define OUTAGE_MS 20000 /* that a wait survives: an election, a restart */
+
+const char volume_usage[] =
+	"usage: triton volume list                   volumes and their nodes\n"
+	"       triton volume move NAME [NODE]       move it with the containers that use it\n"
+	"       triton volume moves                  moves that are under way or recent\n"
+	"       triton volume abort NAME             give up a move that has not switched\n"
+	"       triton volume finalize NAME          delete the old copy now, not after a day\n"
+	"\n"
+	"A move copies while the containers run, and restarts them on the other node.\n"
+	"It goes on if you interrupt the command.\n";
+
+const struct option volume_options[] = {
+	OPTION_VALUE(admin, as, "as", 0, "LOGIN",
+	             "the account, if several are set up or this is a node"),
+	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR",
+	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
+	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
+	OPTION_END,
+};
+
+static int call(struct admin *c, const char *method, struct str path, struct str *answer,
+                struct err *e)
+{
+	char separator = str_find(path, '?') < 0 ? '?' : '&';
+
+	if (c->owner)
+		path = admin_path(c, arena_printf(&c->arena, "%s%caccount=", path.p, separator).p,
+		                  c->owner, "");
+	return admin_call(c, method, path, STR_NONE, answer, e);
+}
+
+/* Asks about work that goes on in the data center whatever happens to this connection. */
+static int poll_work(struct admin *c, struct str path, struct str *answer, struct err *e)
+{
+	int64_t until_ms = clock_mono_ms() + OUTAGE_MS;
+
+	while (call(c, "GET", path, answer, e)) {
+		if (clock_mono_ms() > until_ms)
+			return -1;
+		clock_sleep_ms(250);
+	}
+	return 0;
+}
+
+/* 1: it was printed as JSON. */
+static int get_list(struct admin *c, struct str path, const struct field *f, size_t size,
+                    void *list, struct err *e)
+{
+	struct str answer;
+
+	if (call(c, "GET", path, &answer, e))
+		return -1;
+	if (!c->json)
+		return json_decode_list(&c->arena, answer, f, size, list, e);
+	admin_puts(answer);
+	return 1;
+}
+
+static void print_json(const struct field *f, const void *object)
+{
+	auto_buf b = BUF_INIT(64 << 20);
+
+	json_encode(&b, f, object);
+	admin_puts(buf_as_str(&b));
+}
+
+/* One line that is rewritten on a terminal, else a line for each change. Empty: the end. */
+static void progress(const struct admin *c, struct str line)
+{
+	static struct str shown;
+
+	if (c->json || str_eq(line, shown))
+		return;
+	fflush(stdout);
+	if (isatty(STDERR_FILENO))
+		fprintf(stderr, "\r%.*s\033[K", STR_ARG(line));
+	else if (line.n)
+		fprintf(stderr, "%.*s\n", STR_ARG(line));
+	shown = line;
+}
+
+static int list(struct admin *c, char **word, struct err *e)
+{
+	struct table t = table_make(&c->arena, "NAME|NODE|STATE");
+	struct volume_homes all = { 0 };
+	int rc = get_list(c, STR(VOLUMES), volume_home_fields, sizeof *all.v, &all, e);
+
+	(void)word;
+	if (rc)
+		return rc < 0 ? -1 : 0;
+	for (size_t i = 0; i < all.n; i++) {
+		table_cell(&t, all.v[i].name);
+		table_cell(&t, all.v[i].node);
+		table_cell(&t, all.v[i].state);
+	}
+	table_print(&t, stdout);
+	return 0;
+}
+
+/* --- moves --- */
+
+static struct str activity_of(struct arena *a, const struct migration *m)
+{
+	if (!str_is(m->state, "running"))
+		return m->state;
+	if (m->switched)
+		return STR("starting the containers");
+	if (m->held)
+		return STR("stopping the containers and copying the rest");
+	if (str_is(m->phase, "begin"))
+		return m->attempt ? STR("preparing") : STR("queued");
+	return arena_printf(a, "copying, %lld%% of %.*s", (long long)migration_percent(m),
+	                    STR_ARG(table_size(a, m->bytes_total)));
+}
+
+static int follow(struct admin *c, struct migration *m, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct str path = admin_path(c, MOVES "/", arena_cstr(a, m->id), "?wait=1"), answer;
+	int rc = 0;
+
+	while (!rc && str_is(m->state, "running")) {
+		struct migration now = { 0 };
+
+		progress(c, arena_printf(a, "%.*s: %.*s", STR_ARG(m->name),
+		                         STR_ARG(activity_of(a, m))));
+		rc = poll_work(c, path, &answer, e) ||
+		     json_decode(a, answer, migration_fields, &now, e);
+		if (!rc)
+			*m = now;
+	}
+	progress(c, STR(""));
+	if (rc)
+		return err_wrap(e, "cannot follow the move of %.*s (see `triton volume moves`)",
+		                STR_ARG(m->name));
+	if (!m->switched)
+		return err_set(e, EIO, "%.*s stays on node %.*s; the move to %.*s %s%.*s",
+		               STR_ARG(m->name), STR_ARG(m->source_name), STR_ARG(m->target_name),
+		               m->error.n ? "failed: " : "was ",
+		               STR_ARG(m->error.n ? table_clean(a, m->error) : m->state));
+	if (m->error.n)
+		return err_set(e, EIO, "%.*s", STR_ARG(table_clean(a, m->error)));
+	if (c->json)
+		return 0;
+	printf("Moved %.*s to node %.*s: %.*s in %zu volume%s", STR_ARG(m->name),
+	       STR_ARG(m->target_name), STR_ARG(table_size(a, m->bytes_total)), m->volumes.n,
+	       m->volumes.n == 1 ? "" : "s");
+	if (m->containers.n)
+		printf(" and %zu container%s, with a pause of %.1f s", m->containers.n,
+		       m->containers.n == 1 ? "" : "s", (double)m->downtime_ms / 1000);
+	puts(".");
+	return 0;
+}
+
+static int move(struct admin *c, char **word, struct err *e)
+{
+	struct str path = admin_path(c, VOLUMES "/", word[0], "/move?node="), answer;
+	struct migration m = { 0 };
+	int rc;
+
+	if (!word[0][0] || (word[1] && !word[1][0]))
+		return err_set(e, EINVAL, "the name of the %s is empty",
+		               word[0][0] ? "node" : "volume");
+	if (call(c, "POST", admin_path(c, path.p, word[1] ? word[1] : "", ""), &answer, e) ||
+	    json_decode(&c->arena, answer, migration_fields, &m, e))
+		return -1;
+	rc = follow(c, &m, e);
+	if (c->json)
+		print_json(migration_fields, &m);
+	return rc;
+}
+
+static int moves(struct admin *c, char **word, struct err *e)
+{
+	struct table t =
+		table_make(&c->arena, "NAME|FROM|TO|>VOLUMES|>CONTAINERS|>SIZE|STATE|ERROR");
+	struct migrations all = { 0 };
+	int rc = get_list(c, STR(MOVES), migration_fields, sizeof *all.v, &all, e);
+
+	(void)word;
+	if (rc)
+		return rc < 0 ? -1 : 0;
+	for (size_t i = 0; i < all.n; i++) {
+		const struct migration *m = &all.v[i];
+
+		table_cell(&t, m->name);
+		table_cell(&t, m->source_name);
+		table_cell(&t, m->target_name);
+		table_cellf(&t, "%zu", m->volumes.n);
+		table_cellf(&t, "%zu", m->containers.n);
+		table_cell(&t, table_size(&c->arena, m->bytes_total));
+		table_cell(&t, activity_of(&c->arena, m));
+		table_cell(&t, m->error);
+	}
+	table_print(&t, stdout);
+	return 0;
+}
+
+static int act(struct admin *c, const char *name, const char *query, const char *done,
+               struct err *e)
+{
+	struct str answer;
+
+	if (call(c, "POST", admin_path(c, MOVES "/", name, query), &answer, e))
+		return -1;
+	admin_puts(c->json ? answer : arena_printf(&c->arena, "The move of %s is %s.", name, done));
+	return 0;
+}
+
+static int abort_move(struct admin *c, char **word, struct err *e)
+{
+	return act(c, word[0], "?action=abort", "aborted", e);
+}
+
+static int finalize(struct admin *c, char **word, struct err *e)
+{
+	return act(c, word[0], "?action=finalize", "finalized", e);
+}
+
+int node_evacuate(struct admin *c, const char *node, struct err *e)
+{
+	struct evacuation all = { 0 };
+	struct arena *a = &c->arena;
+	struct str answer;
+
+	c->http.answer_ms = 600000;
+	if (call(c, "POST", admin_path(c, "/triton/v1/nodes/", node, "/evacuate"), &answer, e) ||
+	    json_decode(a, answer, evacuation_fields, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.moves.n; i++) {
+		c->owner = arena_cstr(a, all.moves.v[i].account);
+		if (follow(c, &all.moves.v[i], e))
+			strs_add(a, &all.refused, arena_printf(a, "%s: %s", c->owner, e->msg));
+	}
+	if (c->json)
+		print_json(evacuation_fields, &all);
+	else if (!all.refused.n)
+		printf("Node %s is drained, and has no containers or volumes left.\n", node);
+	for (size_t i = 0; !c->json && i < all.refused.n; i++)
+		fprintf(stderr, "account %.*s\n", STR_ARG(table_clean(a, all.refused.v[i])));
+	return all.refused.n ? err_set(e, EBUSY,
+	                               "node %s is drained, but not everything has moved; fix the "
+	                               "causes and repeat the command",
+	                               node)
+	                     : 0;
+}
+
+int tool_volume(int argc, char **argv)
+{
+	static const struct admin_verb verbs[] = {
+		{ "list", 0, list, 0 },         { "move", 1, move, ADMIN_OPTIONAL_WORD },
+		{ "moves", 0, moves, 0 },       { "abort", 1, abort_move, 0 },
+		{ "finalize", 1, finalize, 0 }, { 0 },
+	};
+
+	return admin_verbs("volume", volume_options, verbs, argc, argv);
+}

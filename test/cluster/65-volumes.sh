@@ -1,0 +1,170 @@
+# shellcheck shell=bash disable=SC2016
+# Moving volumes and containers between nodes, and snapshots of volumes.
+
+d() { docker_at 3 "$@"; }
+t() { timeout 200 "$TRITON" "$@" --run-dir "$RUN/3"; }
+laptop() { on 1 env HOME="$C/laptop" timeout 200 "$TRITON" "$@" --as ann; }
+refusal() { ! "$@" 2>&1 || echo "it succeeded"; }
+files() { echo "$C/$1/data/fs/volumes/${3:-operator}/$2/_data"; } # NODE VOLUME [ACCOUNT]
+trees() { python3 -S "$ROOT/test/cluster/trees.py" "$@"; }
+place() { d inspect -f '{{.Node.Name}} {{.State.Status}}' "$@" | sort -u; }
+moves_say() { [[ $(t volume moves) == *"$1"* ]]; }
+swept() { sweep_now && ! compgen -G "$1"; } # PATTERN
+IDLE='trap exit TERM; echo up; sleep 1000 & wait'
+
+tenant() {
+	[ ! -d "$C/laptop" ] || return 0
+	mkdir -p "$C/laptop/.ssh"
+	accounts_begin
+	account ann
+	install -m 600 "$A/ann/key.pem" "$C/laptop/.ssh/id_ecdsa"
+	cp "$A/ann/line" "$C/laptop/.ssh/id_ecdsa.pub"
+	on 1 env HOME="$C/laptop" "$TRITON" setup -q -y -k "$C/laptop/.ssh/id_ecdsa" \
+		https://10.77.0.1:8443
+}
+
+test_a_tenant_moves_a_volume_with_all_that_is_tied_to_it() {
+	local identity='{{.Id}} {{.NetworkSettings.IPAddress}} {{.State.Status}}' before listing
+	tenant
+	as ann run -d --rm --name web -e constraint:node==n1 -v data:/d -p 8080:80 bb:1 \
+		sh -c "httpd -h /tmp; $IDLE"
+	as ann run -d --name side --network container:web -v other:/o bb:1 sh -c "$IDLE"
+	as ann create --name never -v other:/o bb:1 true
+	as ann exec web sh -c 'echo layer >/tmp/x; busybox rm /bin/ping /bin/dd'
+	trees make "$(files 1 data ann)/t"
+	listing=$(trees list "$(files 1 data ann)")
+	before=$(as ann inspect -f "$identity" web side never)
+
+	has "$(laptop volume move data n2 2>&1)" "2 volumes and 3 containers"
+	diff <(echo "$listing") <(trees list "$(files 2 data ann)")
+	is "$(as ann inspect -f "$identity" web side never)" "$before"
+	is "$(as ann inspect -f '{{.Node.Name}}' web side never | sort -u)" n2
+	until_is 20 layer on 3 curl -s -m 2 http://10.77.0.3:8080/x
+	until_is 20 $'up\nup' as ann logs web
+	has "$(as ann diff web)" "D /bin/ping"
+
+	until_ok 20 swept "$(files 1 data ann)"
+	compgen -G "$C/1/data/fs/moves/*/volumes/data/_data/t"
+	laptop volume finalize data
+	until_ok 20 swept "$C/1/data/fs/moves/*/volumes/data"
+	has "$(refusal laptop volume moves --account operator)" "only an operator"
+	has "$(refusal t volume move data n1)" "no such volume"
+	as ann rm -f side web never
+	as ann volume rm data other
+}
+
+test_the_npm_client_migrates_an_instance() {
+	local modules=$ROOT/build/cache/cloudapi/node_modules key
+	[ -d "$modules/triton" ] || skip "npm's triton is missing; run packaging/deps"
+	tenant
+	as ann run -d --name app -e constraint:node==n1 bb:1 sh -c "$IDLE"
+	as ann create --name anchor -e constraint:node==n3 bb:1 true
+	key=$(ssh-keygen -l -f "$A/ann/line" | cut -d' ' -f2)
+	on 1 env -u SSH_AUTH_SOCK HOME="$C/laptop" NODE_PATH="$modules" NODE_NO_WARNINGS=1 \
+		TRITON_CONFIG_DIR="$C/npm" NODE_EXTRA_CA_CERTS="$A/ca.pem" NO_PROXY='*' no_proxy='*' \
+		SDC_URL=https://10.77.0.2:8443 SDC_ACCOUNT=ann SDC_KEY_ID="$key" \
+		DOCKER_HOST=tcp://10.77.0.3:2376 DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH="$A/ann" \
+		timeout 240 node "$ROOT/test/cluster/migration.js"
+	as ann rm -f app anchor
+}
+
+test_a_move_is_refused_before_anything_stops() {
+	local small=$C/2/data/fs/moves node said
+	d run -d --name app -e constraint:node==n1 -e 'constraint:node!=n3' -v big:/d bb:1 sh -c "$IDLE"
+	d create --name host -v big:/d -v "$C/busybox:/h" bb:1 true
+	has "$(refusal t volume move big n2)" "host cannot move: it mounts the host path"
+	d rm host
+	has "$(refusal t volume move big n1)" "already on node n1"
+	has "$(refusal t volume move big n9)" "no node n9"
+	has "$(refusal t volume move big n3)" "node n3 cannot take container app"
+
+	head -c 3M /dev/zero >"$(files 1 big)/file"
+	node=$(role_pid 2 node)
+	mkdir -p "$small"
+	nsenter -m -t "$node" mount -t tmpfs -o size=2m small "$small"
+	said=$(refusal t volume move big n2)
+	nsenter -m -t "$node" umount -l "$small"
+	has "$said" "no room for the copy"
+	is "$(d logs app) $(place app)" "up n1 running"
+
+	d volume create unused
+	t volume move unused n2
+	has "$(t volume list | tr -s ' ')" "unused n2 ready"
+}
+
+test_a_drain_moves_data_and_names_what_stays() {
+	d run -d --name stateless --restart always -e 'constraint:node==~n1' bb:1 sh -c "$IDLE"
+	d exec stateless sh -c 'echo kept >/tmp/x'
+	d run --rm -e constraint:node==n1 -v alone:/d bb:1 sh -c 'echo alone >/d/x'
+	d create --name host -e constraint:node==n1 -v "$C/busybox:/h" bb:1 true
+	has "$(refusal t node drain n1 --move-data)" "container host cannot move"
+	d rm host
+	has "$(t node drain n1 --move-data)" "no containers or volumes left"
+	is "$(d exec stateless cat /tmp/x) $(d run --rm -v alone:/d bb:1 cat /d/x)" "kept alone"
+	is "$(t node show n1 --json | jq .room.containers)" 0
+	t node activate n1
+}
+
+# It logs each number after writing it, and does not stop while /d/gate exists.
+COUNTER='trap "stop=1" TERM; n=$(busybox wc -l </d/numbers)
+	while [ -z "$stop" ] || [ -e /d/gate ]; do
+		n=$((n + 1)); echo $n >>/d/numbers; echo $n; sleep 0.1
+	done'
+
+crash_during() { # copy|stop|rest FROM TO NODE ROLE
+	local dir count staged="$C/$3/data/fs/moves/*/volumes/counted/_data" mark=mark$RANDOM
+	dir=$(files "$2" counted)
+	touch "$dir/gate"
+	slow_file() {
+		link set "$1" "$2" rate=2000
+		head -c 2M /dev/urandom >"$dir/$mark"
+		cp "$dir/$mark" "$C/expected"
+	}
+	[ "$1" != copy ] || slow_file "$2" "$3"
+	t volume move counted "n$3" &
+	[ "$1" = copy ] || until_ok 60 moves_say stopping
+	[ "$1" = copy ] || slow_file "$2" "$3"
+	count=$(wc -l <"$dir/numbers")
+	[ "$1" != rest ] || rm "$dir/gate"
+	arrives() { compgen -G "$staged/$mark" || [ -e "$(files "$1" counted)/$mark" ]; }
+	[ "$1" = stop ] || until_ok 60 arrives "$3"
+	kill -9 "$(role_pid "$4" "$5")"
+	link clear
+	rm -f "$dir/gate"
+	wait $!
+	is "$(place counter)" "n$3 running" "$*"
+	dir=$(files "$3" counted)
+	cmp "$C/expected" "$dir/$mark"
+	rm "$dir/$mark"
+	d logs counter | awk -v n="$count" '$1 != NR { exit 1 } END { if (NR < n) exit 1 }'
+	awk -v n="$count" '$1 != NR { exit 1 } END { if (NR < n) exit 1 }' "$dir/numbers"
+}
+
+test_a_move_survives_a_crash_at_each_step() {
+	local step role
+	d run -d --name counter --stop-timeout 300 -e constraint:node==n1 -v counted:/d bb:1 \
+		sh -c ": >>/d/numbers; $COUNTER"
+	until_ok 20 test -s "$(files 1 counted)/numbers"
+	crash_during copy 1 2 2 peer
+	crash_during stop 2 1 2 node
+	crash_during rest 1 2 1 api
+	crash_during rest 2 1 1 node
+	for step in ${TEST_LONG:+copy stop rest}; do
+		for role in api node peer state; do
+			crash_during "$step" 1 2 1 $role
+			crash_during "$step" 2 1 1 $role
+		done
+	done
+
+	touch "$(files 1 counted)/gate"
+	refusal t volume move counted n2 >"$C/said" &
+	until_ok 60 moves_say stopping
+	has "$(refusal d create -v counted:/d bb:1 true)" "is switching to another node"
+	has "$(refusal d cp "$C/said" counter:/d)" "copy the files again"
+	t volume abort counted
+	rm "$(files 1 counted)/gate"
+	wait $!
+	has "$(cat "$C/said")" "stays on node n1"
+	until_is 20 "n1 running" place counter
+	until_ok 20 swept "$C/2/data/fs/moves/*/volumes/counted"
+}

@@ -1,0 +1,49 @@
+// `triton instance migration` of the npm client; see 65-volumes.sh. Instance "app" runs on n1, and
+// "anchor" is on n3.
+'use strict';
+const assert = require('assert').strict;
+const { execFileSync } = require('child_process');
+const { CLI } = require('triton/lib/cli');
+
+const docker = (...args) => execFileSync('docker', args).toString().trim();
+const place = () => docker('inspect', '-f', '{{.Node.Name}} {{.State.Status}}', 'app');
+
+let cli;
+async function migration(line) {
+  const argv = ['node', 'triton', 'instance', 'migration', ...line.split(' ')];
+  const write = process.stdout.write;
+  let out = '';
+  process.stdout.write = text => (out += text, true);
+  const error = await new Promise(done => (cli = new CLI()).main(argv, done));
+  process.stdout.write = write;
+  return error ? `error: ${error.message}` : out;
+}
+
+async function main() {
+  assert.match(await migration('sync app'), /no move of .* is on record/);
+  // The command line accepts --affinity but does not send it.
+  const id = docker('inspect', '-f', '{{.Id}}', 'app')
+    .replace(/(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
+  const begin = { id, action: 'begin', affinity: ['instance==anchor'] };
+  assert.ifError(await new Promise(done => cli.tritonapi.cloudapi.machineMigration(begin, done)));
+  while (/running/.test(await migration('list')));
+  assert.match(await migration('begin app'), /already moving to node n3/);
+  assert.match(await migration('finalize app'), /cannot finalize .* it is paused/);
+  assert.match(await migration('sync -w app'), /Done - sync/);
+  assert.match(await migration('list'), /sync +paused/);
+  assert.equal(place(), 'n1 running');
+  docker('exec', 'app', 'sh', '-c', 'echo late >/tmp/late');
+  assert.match(await migration('switch -w app'), /Done - switch/);
+  assert.equal(place(), 'n3 running');
+  assert.match(await migration('get app'), /begin +success[^]*finished successfully/);
+  assert.match(await migration('abort app'), /has switched/);
+  assert.match(await migration('finalize app'), /finalized/);
+  assert.match(await migration('begin -w app'), /Done - begin/);
+  assert.match(await migration('abort -w app'), /Done - abort/);
+  assert.match(await migration('automatic -w app'), /Done - switch/);
+  assert.match(place(), /n[12] running/);
+  assert.equal(docker('exec', 'app', 'cat', '/tmp/late'), 'late');
+  process.exit(0);
+}
+process.exitCode = 1;
+main();
