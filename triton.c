@@ -24,6 +24,7 @@
 #include "tool/ssh.h"
 #include "tool/sync.h"
 #include "tool/system.h"
+#include "tool/volume.h"
 
 #include <string.h>
 
@@ -54,6 +55,7 @@ static const struct applet applets[] = {
 	{ "key",     tool_key,     "the SSH public keys of accounts", key_usage, key_options, false },
 	{ "token",   tool_token,   "a token with which another machine can join", token_usage, token_options, false },
 	{ "node",    node,         "the machines of the data center: list, drain, label, remove", node_usage, node_options, false },
+	{ "volume",  tool_volume,  "move volumes between nodes, and take snapshots", volume_usage, volume_options, false },
 	{ "netboot", tool_netboot, "install further machines over the network", netboot_usage, netboot_options, false },
 	{ "network", tool_network, "pools of addresses for containers", network_usage, network_options, false },
 	{ "datacenter", tool_datacenter, "settings of the whole data center", datacenter_usage, datacenter_options, false },

@@ -6,6 +6,8 @@
 
 /* A node by name, id or prefix of an id. ENOENT; EINVAL when ambiguous. */
 int admin_node_find(struct req *r, struct view_txn *t, struct str ref, struct node *out, struct err *e);
+/* With ?account=LOGIN, an operator acts as that account from here on. */
+int admin_choose_account(struct req *r, struct err *e);
 /* EBUSY if a remote request would leave no operator with a key, by taking this key (empty: all) from this account. */
 int admin_lockout_check(struct req *r, struct str login, struct str key, struct err *e);
 

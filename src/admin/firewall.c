@@ -1,5 +1,6 @@
 #include "admin/firewall.h"
 
+#include "admin/admin.h"
 #include "api/firewall.h"
 #include "base/log.h"
 #include "codec/json.h"
@@ -8,7 +9,7 @@
 
 #define LIST_BYTES_MAX (64 << 20)
 
-static int choose_account(struct req *r, struct err *e)
+int admin_choose_account(struct req *r, struct err *e)
 {
 	struct str login = req_query(r, "account"), record;
 	struct principal *p = arena_new(&r->arena, struct principal);
@@ -40,7 +41,7 @@ int admin_fwrules(struct req *r, struct err *e)
 	auto_buf b = BUF_INIT(LIST_BYTES_MAX);
 	struct fwrules all;
 
-	if (choose_account(r, e) || api_fwrules(r, &all, e))
+	if (admin_choose_account(r, e) || api_fwrules(r, &all, e))
 		return -1;
 	json_encode_list(&b, fwrule_fields, sizeof *all.v, &all);
 	return reply_json(r, 200, &b, e);
@@ -51,7 +52,7 @@ int admin_fwrule_add(struct req *r, struct err *e)
 	struct fwrule_put q = { .enabled = true };
 	struct fwrule rule;
 
-	if (choose_account(r, e) || req_json(r, fwrule_put_fields, &q, e) ||
+	if (admin_choose_account(r, e) || req_json(r, fwrule_put_fields, &q, e) ||
 	    api_fwrule_put(r, &q, &rule, e))
 		return -1;
 	return reply(r, 201, fwrule_fields, &rule, e);
@@ -59,7 +60,7 @@ int admin_fwrule_add(struct req *r, struct err *e)
 
 int admin_fwrule_remove(struct req *r, struct err *e)
 {
-	if (choose_account(r, e) || api_fwrule_remove(r, req_var(r, "id"), e))
+	if (admin_choose_account(r, e) || api_fwrule_remove(r, req_var(r, "id"), e))
 		return -1;
 	return reply_empty(r, 204, e);
 }
@@ -70,7 +71,7 @@ int admin_fwrule_enabled(struct req *r, struct err *e)
 	struct fwrule rule;
 
 	q.enabled = str_is(r->head.method, "PUT");
-	if (choose_account(r, e) || api_fwrule_put(r, &q, &rule, e))
+	if (admin_choose_account(r, e) || api_fwrule_put(r, &q, &rule, e))
 		return -1;
 	return reply(r, 200, fwrule_fields, &rule, e);
 }
@@ -82,7 +83,7 @@ int admin_guarded(struct req *r, struct err *e)
 	struct guarded_containers all;
 	struct fwrule rule;
 
-	if (choose_account(r, e) || (ref.n && api_fwrule_find(r, ref, &rule, e)) ||
+	if (admin_choose_account(r, e) || (ref.n && api_fwrule_find(r, ref, &rule, e)) ||
 	    api_guarded(r, ref.n ? &rule : NULL, &all, e))
 		return -1;
 	json_encode_list(&b, guarded_container_fields, sizeof *all.v, &all);
@@ -93,7 +94,7 @@ int admin_guard(struct req *r, struct err *e)
 {
 	struct container c = { 0 };
 
-	if (choose_account(r, e) || container_of(r, &c, e) ||
+	if (admin_choose_account(r, e) || container_of(r, &c, e) ||
 	    api_firewall_set(r, &c, str_is(r->head.method, "PUT"), e))
 		return -1;
 	return reply_empty(r, 204, e);

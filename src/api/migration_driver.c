@@ -93,20 +93,27 @@ static int fetch_images(struct driver *d, struct err *e)
 	return 0;
 }
 
-static int await_stops(struct driver *d, struct err *e)
+static int await_stops_on(struct driver *d, struct str node, struct err *e)
 {
-	for (size_t i = 0; i < d->m.containers.n; i++) {
-		if (i && str_eq(d->m.containers.v[i].val, d->m.containers.v[i - 1].val))
-			continue;
-		while (api_on(d->r, d->m.containers.v[i].val, OP_TRANSFER_STOPPED,
-		              transfer_call_fields, &d->transfer.call, NULL, NULL, NULL, 0, NULL,
-		              NULL, NODE_TIMEOUT_MS, e)) {
-			if (e->code != EINPROGRESS || transfer_tick(&d->transfer, e))
-				return -1;
-			clock_sleep_ms(POLL_MS);
-		}
+	auto_arena a = ARENA_INIT;
+
+	node = arena_str(&a, node); /* a tick replaces d->m */
+	while (api_on(d->r, node, OP_TRANSFER_STOPPED, transfer_call_fields, &d->transfer.call,
+	              NULL, NULL, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, e)) {
+		if (e->code != EINPROGRESS || transfer_tick(&d->transfer, e))
+			return -1;
+		clock_sleep_ms(POLL_MS);
 	}
 	return 0;
+}
+
+static int await_stops(struct driver *d, struct err *e)
+{
+	for (size_t i = 0; i < d->m.containers.n; i++)
+		if (!str_eq(d->m.containers.v[i].val, d->m.source) &&
+		    await_stops_on(d, d->m.containers.v[i].val, e))
+			return -1;
+	return await_stops_on(d, d->m.source, e);
 }
 
 static int switch_over(struct driver *d, struct err *e)

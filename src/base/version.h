@@ -25,6 +25,7 @@ enum {
 	RECORDS_BILLING = 8,                          /* keys bill/ (model/billing.h) */
 	RECORDS_CLOUDAPI = 8,                         /* keys l/ and L/, resize by package, what an account sets for itself */
 	RECORDS_TOKENS = 8,                           /* join tokens for several machines, or for one key */
+	RECORDS_MIGRATIONS = 8,                       /* moves and snapshots of volumes: older nodes would not heed a hold */
 	RECORDS_FAILOVER = 8,                         /* on-partition keep; keys H/ and O/ (model/failover.h) */
 	RECORDS_CAPABILITIES = 8,                     /* SYS_PTRACE for every account: the docker-init of older builds must not be traced */
 };

@@ -7,6 +7,7 @@
 #include "cloud/fabrics.h"
 #include "cloud/machine.h"
 #include "cloud/rbac.h"
+#include "cloud/migrations.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 
@@ -103,6 +104,9 @@ const struct endpoint cloud_endpoints[] = {
 	{ POST,       "/{account}/fwrules/{rule}/enable", cloud_fwrule_switch,   0, "", "enablefirewallrule" },
 	{ POST,       "/{account}/fwrules/{rule}/disable", cloud_fwrule_switch,   0, "", "disablefirewallrule" },
 	{ GET | HEAD, "/{account}/fwrules/{rule}/machines", cloud_fwrule_machines, 0, "", "listfirewallrulemachines" },
+	{ GET | POST, "/{account}/machines/{id}/migrate", cloud_migrate,     0, "" },
+	{ GET | HEAD, "/{account}/migrations",      cloud_migration_list,  0, "" },
+	{ GET | HEAD, "/{account}/migrations/{id}", cloud_migration_get,   0, "" },
 	{ GET,        "/{account}/changefeed",      cloud_changefeed,      0, "", "listmachines" },
 	{ GET | HEAD, "/{account}/services",        cloud_services,        0, "", ANY_USER },
 	{ GET | HEAD, "/{account}/packages",        cloud_package_list,    0, "name memory disk swap lwps vcpus version group", ANY_USER },

@@ -4,6 +4,7 @@
 #include "api/access.h"
 #include "api/create.h"
 #include "base/version.h"
+#include "cloud/migrations.h"
 #include "model/firewall.h"
 #include "model/pool.h"
 #include "sched/rules.h"
@@ -20,7 +21,7 @@ static void instance_rule_add(struct arena *a, struct strs *env, bool apart, boo
 	                      STR_ARG(value)));
 }
 
-static int affinity_read(struct params *p, struct strs *env, struct err *e)
+int cloud_affinity_read(struct params *p, struct strs *env, struct err *e)
 {
 	struct strs rules = param_list(p, "affinity");
 
@@ -205,7 +206,7 @@ int cloud_machine_create(struct req *r, struct err *e)
 	if (param_bool(&p, "firewall_enabled"))
 		pairs_set(p.a, &q.config.labels, STR(LABEL_FIREWALL), STR("on"));
 	if (package_read(r, &p, &q.config.labels, e) || networks_read(r, &p, &q, e) ||
-	    affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
+	    cloud_affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
 	    metadata_check(&in.change.metadata.set, true, e) ||
 	    ssh_keys_add(r, &in.change.metadata.set, e) || image_take(r, &p, &q.config, e))
 		return -1;

@@ -2,6 +2,7 @@
 #include "docker/docker.h"
 
 #include "api/container_files.h"
+#include "api/migrations.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 #include "os/fd.h"
@@ -158,6 +159,8 @@ int archive_write(struct req *r, struct err *e)
 		*e = p.err;
 		return cp_error(r, &in, e);
 	}
+	if (migration_check_write(r, in.id, node, e))
+		return -1;
 	happened(r, &in, "extract-to-dir");
 	return reply_empty(r, 200, e);
 }

@@ -6,6 +6,7 @@
 #include "admin/images.h"
 #include "admin/system.h"
 #include "admin/pools.h"
+#include "admin/volumes.h"
 #include "api/access.h"
 #include "docker/docker.h"
 #include "docker/sync.h"
@@ -154,6 +155,12 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/waiting",                    admin_waiting,         ADMIN, "" },
 	{ POST,   "/triton/v1/waiting/{code}",             admin_accept,          ADMIN, "" },
 	{ POST,   "/triton/v1/tokens",                     admin_token_add,       ADMIN, "" },
+	{ GET,    "/triton/v1/volumes",                    admin_volumes,         0, "account", "listvolumes" },
+	{ POST,   "/triton/v1/volumes/{name}/move",        admin_volume_move,     0, "account node" },
+	{ GET,    "/triton/v1/moves",                      admin_moves,           0, "account" },
+	{ GET,    "/triton/v1/moves/{move}",               admin_move_show,       0, "account wait" },
+	{ POST,   "/triton/v1/moves/{move}",               admin_move_act,        0, "account action" },
+	{ POST,   "/triton/v1/nodes/{node}/evacuate",      admin_evacuate,        ADMIN, "" },
 	{ GET,    "/triton/v1/nodes",                      admin_nodes,           ADMIN | STALE_OK, "" },
 	{ GET,    "/triton/v1/nodes/{node}",               admin_node_show,       ADMIN, "" },
 	{ POST,   "/triton/v1/nodes/{node}",               admin_node_update,     ADMIN, "" },

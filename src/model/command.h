@@ -110,6 +110,10 @@ enum command {
 	CMD_BIND_TREE_ENSURE  = 150, /* by_name (not used) -> volume: the account's tree (model/binds.h), on a node */
 	CMD_VOLUME_CREATE     = 50, /* volume -> volume (the old one when it exists). Event create */
 	CMD_VOLUME_REMOVE     = 51, /* by_name. EBUSY "remove X: volume is in use - [id]". Event destroy */
+	CMD_VOLUME_SET_ASIDE  = 190, /* by_name, from a node: its key orphan/ has been dealt with */
+	CMD_MIGRATION_BEGIN   = 191, /* migration_begin -> migration (model/migration.h) */
+	CMD_MIGRATION_ACTION  = 192, /* migration_step -> migration */
+	CMD_MIGRATION_STEP    = 193, /* migration_step -> migration, from its source. ESTALE: paused, aborted, or of an earlier attempt */
 
 	CMD_NETWORK_CREATE    = 60, /* network -> network. Free subnet from 172.18.0.0/16.. when none given */
 	CMD_NETWORK_REMOVE    = 61, /* by_id (name or prefix as well). EPERM "bridge is a pre-defined network and cannot be removed"; EPERM while a

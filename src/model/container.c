@@ -291,6 +291,8 @@ const struct field container_fields[] = {
 	FIELD(29, container, remove_force,    "remove_force",    0),
 	FIELD(30, container, stopped_by_user, "stopped_by_user", 0),
 	FIELD(31, container, move,            "move",            0),
+	FIELD(190, container, held,           "held",            0),
+	FIELD(191, container, held_gen,       "held_gen",        0),
 	FIELD_LIST(38, container, leaving,    "leaving",         0, endpoint_settings_fields, struct endpoint_settings),
 	FIELD(39, container, net_gen,         "net_gen",         0),
 	FIELD(40, container, status,          "status",          0),

@@ -241,6 +241,8 @@ struct container {
 	bool        remove_volumes, remove_force;     /* of the remove command */
 	bool        stopped_by_user;                  /* a stop or kill came after the last start */
 	bool        move;                             /* its node is drained: stop it there, its exit starts it elsewhere */
+	bool        held;                             /* a migration copies the last changes: it must not start */
+	int64_t     held_gen;                         /* start_gen of the start that follows such a hold */
 
 	/* observed: written by node.report */
 	int64_t     status;                           /* enum container_status */

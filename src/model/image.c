@@ -92,6 +92,7 @@ const struct field volume_fields[] = {
 	FIELD(9, volume, size,      "size",       FIELD_NO_JSON),
 	FIELD(10, volume, mode,     "mode",       FIELD_NO_JSON),
 	FIELD(11, volume, disk,     "disk",       FIELD_NO_JSON),
+	FIELD(190, volume, hold,    "hold",       FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(volume, unknown),
 	FIELD_END
 };

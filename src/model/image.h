@@ -56,6 +56,7 @@ struct volume {
 	bool         anonymous;
 	int64_t      size, mode;                      /* what `options` say: bytes at most, of a tmpfs also the mode of its root; 0: not said */
 	int64_t      disk;                            /* bytes: the largest disk of a container that had it, which is its quota without `size` */
+	struct str   hold;                            /* why no new container may use it now (model/migration.h); usually "" */
 	struct str   unknown;
 };
 extern const struct field volume_fields[];

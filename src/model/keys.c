@@ -8,6 +8,7 @@
 #include "model/health.h"
 #include "model/image.h"
 #include "model/instance.h"
+#include "model/migration.h"
 #include "model/object.h"
 #include "model/listing.h"
 #include "model/pool.h"
@@ -39,6 +40,8 @@ const struct key_kind key_kinds[] = {
 	{ "t/", "tag",             image_tag_fields,   sizeof(struct image_tag) },
 	{ KEY_LISTING "/", "listing", listing_fields,  sizeof(struct listing) },
 	{ "v/", "volume",          volume_fields,      sizeof(struct volume) },
+	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration) },
+	{ KEY_ORPHAN "/", "orphan", NULL, 0 },
 	{ "N/", "network",         network_fields,     sizeof(struct network) },
 	{ "A/", "address",         NULL, 0 },
 	{ "q/", "address-rest",    NULL, 0 },

@@ -24,6 +24,7 @@
  *  t/<account>/<reference>          struct image_tag
  *  listing/<account>/<image id>     struct listing: what CloudAPI keeps about an image
  *  v/<account>/<name>               struct volume
+ *  move/..., orphan/...             migrations; volumes that were removed while their node was lost (model/migration.h)
  *  N/<account>/<network id>         struct network
  *  b/<account>                      bytes that c, l, x, i, t, v and N have of the account (decimal), weighed as store/txn.h says: what clients make has an end
  *  b/                               bytes of all events

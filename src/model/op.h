@@ -55,6 +55,11 @@ enum op {
 	OP_CHANGES      = 34,  /* by_id -> (fd: JSON) */
 	OP_SIZE         = 42,  /* by_id -> (fd: a number, the bytes of the writable layer) */
 	OP_VOLUME_SIZE  = 66,  /* volume_call -> (fd: a number, the bytes of its files) */
+	OP_TRANSFER_RECEIVE = 190, /* transfer_call -> (fd: the stream of volume/copy.h) */
+	OP_TRANSFER_SEND    = 191, /* transfer_call (fd: that stream) -> (fd: the control socket of volume/copy_worker.h) */
+	OP_TRANSFER_STOPPED = 192, /* transfer_call. EINPROGRESS while one of the migration's containers runs on this node */
+	OP_TRANSFER_INSTALL = 193, /* transfer_call -> (fd: 'y' when the received trees are durably in place) */
+	OP_VOLUME_FREEZE    = 194, /* volume_call -> (fd: see node/freeze.c) */
 	OP_SIZES        = 67,  /* sizes_call -> (fd: a line for each name: its bytes, or -1) */
 	OP_EXPORT       = 35,  /* by_id -> (fd: tar) */
 	OP_SNAPSHOT     = 120, /* snapshot_call (model/instance.h) -> answer when it is done */

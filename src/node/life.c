@@ -11,6 +11,8 @@
 #include "node/firewall.h"
 #include "node/guest_sockets.h"
 #include "node/meter.h"
+#include "node/orphans.h"
+#include "node/transfer.h"
 #include "os/fd.h"
 #include "os/proc.h"
 
@@ -373,10 +375,15 @@ static bool at_rest(struct local *l)
 }
 
 /* Nothing of it may be here any more: its record speaks of another node, or is gone. */
-static void left_behind(struct local *l)
+static void left_behind(struct local *l, struct view_txn *t)
 {
-	if (at_rest(l))
-		removal(l);
+	struct err e;
+
+	if (!at_rest(l))
+		return;
+	if (staging_retain(l->n, t, TREE_CONTAINER, l->account, l->id, &e) < 0 || staging_retain(l->n, t, TREE_LOG, l->account, l->id, &e) < 0)
+		log_failed("the old copy of a container that has moved cannot be kept", &e, L("id", l->id));
+	removal(l);
 }
 
 /* Milliseconds until its automatic start. The wall clock, which the record speaks of, may be set back meanwhile: it is asked once. */
@@ -421,6 +428,8 @@ static void step(struct local *l, struct view_txn *t)
 		return;
 	}
 	if (c->want != WANT_RUNNING || l->n->stopping || (lease_over(l->n) && container_is_fenced(c, &l->n->policy)))
+		return;
+	if (c->held || freeze_covers(l))
 		return;
 	wait = restart_wait(l, c);
 	if (wait > 0)
@@ -509,7 +518,9 @@ void life_events(struct node_role *n, struct view_txn *t)
 
 		if (rec_decode(&a, val, event_fields, &ev, &e))
 			continue;
-		if (str_is(ev.type, "volume") && str_is(ev.action, "destroy") && runtime_volume_remove(&n->rt, ev.account, ev.id, &e)) {
+		if (str_is(ev.type, "volume") && str_is(ev.action, "destroy") &&
+		    (orphans_keep_volume(n, t, ev.account, ev.id, &e) || staging_retain(n, t, TREE_VOLUME, ev.account, ev.id, &e) < 0 ||
+		     runtime_volume_remove(&n->rt, ev.account, ev.id, &e))) {
 			log_failed("a volume's files could not be removed", &e, L("volume", ev.id));
 			n->volumes_dirty = true;
 		}
@@ -547,7 +558,7 @@ static void look_at(struct node_role *n, struct view_txn *t, struct str id, stru
 	if (found == 1 && str_eq(l->rec.node, n->id))
 		step(l, t);
 	else if (found >= 0)                          /* it was moved, or removed while this node was lost */
-		left_behind(l);
+		left_behind(l, t);
 }
 
 /* Of one that has no key w/: the node that its record names; "" when it has none. Here, when that cannot be read. */

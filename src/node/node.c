@@ -11,6 +11,7 @@
 #include "node/firewall.h"
 #include "node/guest_sockets.h"
 #include "node/system.h"
+#include "node/transfer.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -398,7 +399,7 @@ static void reap(struct node_role *n)
 {
 	int status;
 
-	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
+	for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0; writers_reaped(pid))
 		if (pid == n->udp.child)
 			net_udp_ended(n, status == 0);
 }

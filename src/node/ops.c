@@ -12,6 +12,7 @@
 #include "node/snapshots.h"
 #include "node/sync.h"
 #include "node/system.h"
+#include "node/transfer.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -679,6 +680,11 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_CHANGES,      CLIENTS, by_id_fields,        sizeof(struct by_id),        op_changes },
 	{ OP_SIZE,         CLIENTS, by_id_fields,        sizeof(struct by_id),        op_size },
 	{ OP_VOLUME_SIZE,  CLIENTS, volume_call_fields,  sizeof(struct volume_call),  op_volume_size },
+	{ OP_TRANSFER_RECEIVE, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_receive },
+	{ OP_TRANSFER_SEND, ROLE_API, transfer_call_fields, sizeof(struct transfer_call), op_transfer_send },
+	{ OP_TRANSFER_STOPPED, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_stopped },
+	{ OP_TRANSFER_INSTALL, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_install },
+	{ OP_VOLUME_FREEZE, CLIENTS, volume_call_fields, sizeof(struct volume_call),  op_volume_freeze },
 	{ OP_SYNC,         CLIENTS, volume_call_fields,  sizeof(struct volume_call),  op_sync },
 	{ OP_SIZES,        CLIENTS, sizes_call_fields,   sizeof(struct sizes_call),   op_sizes },
 	{ OP_PUSH,         CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_push },

@@ -5,6 +5,7 @@
 #include "codec/rec.h"
 #include "node/orphans.h"
 #include "node/repull.h"
+#include "node/transfer.h"
 #include "os/fd.h"
 #include "runtime/build.h"
 
@@ -51,12 +52,15 @@ static int volume_sweep(struct node_role *n, struct view_txn *t, struct str acco
 	auto_arena a = ARENA_INIT;
 	struct volume v = { 0 };
 	int found = view_get(t, &a, key_make(&a, "v", account, name, STR_NONE), volume_fields, &v, e);
-	int gone = found < 0 ? -1 : !found || !str_eq(v.node, n->id);
+	int gone = found < 0 ? -1 : !found || !str_eq(v.node, n->id), kept;
 
 	if (!gone && marks)
 		gone = runtime_volume_is_stale(&n->rt, account, name, v.created.ns, e);
 	if (gone <= 0)
 		return gone;
+	kept = orphans_keep_volume(n, t, account, name, e) ? -1 : staging_retain(n, t, TREE_VOLUME, account, name, e);
+	if (kept || faccessat(n->rt.data, key_make(&a, "fs/volumes", account, name, STR_NONE).p, F_OK, 0))
+		return kept < 0 ? -1 : 0;
 	log_warn("files of a volume that is not here any more are removed", L("account", account), L("volume", name));
 	return runtime_volume_remove(&n->rt, account, name, e);
 }
@@ -116,6 +120,8 @@ void recover_sweep(struct node_role *n, struct view_txn *t)
 			log_failed("they could not be removed", &e, L("id", ids.v[i]));
 	}
 	volumes_sweep(n, t);
+	orphans_sweep(n, t);
+	staging_sweep(n, t);
 }
 
 struct own { struct container *v; size_t n; };

@@ -1,6 +1,7 @@
 /* See snapshots.h. */
 #include "node/snapshots.h"
 
+#include "node/transfer.h"
 #include "os/fd.h"
 #include "os/proc.h"
 #include "runtime/snapshot.h"
@@ -84,6 +85,8 @@ int op_snapshot(struct ipc_req *r, void *in, struct err *e)
 
 	if (!n->recovered)
 		return err_set(e, EAGAIN, "its node is starting; try again");
+	if (transfer_holds(n, call->account, call->id))
+		return err_set(e, EBUSY, "the instance is switching to another node; try again");
 	if (call->action == SNAPSHOT_ROLLBACK && l && (l->phase == STARTING || l->phase == RUNNING))
 		return err_set(e, EBUSY, "the instance was started meanwhile; try again");
 	if (snapshot_name_check(call->name, e) ||

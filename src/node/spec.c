@@ -283,7 +283,7 @@ bool spec_join_later(struct node_role *n, struct view_txn *t, const struct conta
 {
 	const struct str modes[] = { c->host.network_mode, c->host.ipc_mode, c->host.pid_mode };
 
-	for (size_t i = 0; i < 3 && c->status == STATUS_RESTARTING; i++) {
+	for (size_t i = 0; i < 3 && (c->status == STATUS_RESTARTING || c->start_gen == c->held_gen); i++) {
 		auto_arena a = ARENA_INIT;
 		struct container other = { 0 };
 		struct str id = str_drop(modes[i], 10);
@@ -292,7 +292,7 @@ bool spec_join_later(struct node_role *n, struct view_txn *t, const struct conta
 
 		if (str_starts(modes[i], STR("container:")) &&
 		    view_get(t, &a, key_make(&a, "c", c->account, id, STR_NONE), container_fields, &other, &ignored) == 1 &&
-		    other.want == WANT_RUNNING && !(container_is_running(&other) && l && life_init(l)))
+		    other.want == WANT_RUNNING && !(container_is_running(&other) && other.gen >= other.held_gen && l && life_init(l)))
 			return true;
 	}
 	return false;

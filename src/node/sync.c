@@ -5,6 +5,7 @@
 #include "image/unpack.h"
 #include "ipc/sandbox.h"
 #include "node/node.h"
+#include "node/transfer.h"
 #include "os/caps.h"
 #include "os/errand.h"
 #include "os/mount.h"
@@ -71,6 +72,8 @@ static int volume_files(struct node_role *n, struct arena *a, const struct volum
 	if (!str_eq(v.node, n->id))
 		return err_set(e, EAGAIN, "volume %.*s has moved or was removed; try again",
 		               STR_ARG(q->name));
+	if (v.hold.n)
+		return err_set(e, EAGAIN, "the files are being moved or restored; try again");
 	life_events(n, &t);
 	if (runtime_volume_create(&n->rt, q->account, q->name, v.created.ns, volume_quota(&v), e))
 		return -1;
@@ -92,6 +95,8 @@ int op_sync(struct ipc_req *r, void *in, struct err *e)
 	pid = fork();
 	if (pid == 0)
 		worker(&n->rt, q->account, files, pair[0]);
+	if (pid > 0)
+		writers_add(q, pid);
 	rc = pid < 0 ? err_sys(e, "start a sync") : ipc_reply(r, NULL, NULL, &pair[1], 1);
 	close(pair[0]);
 	close(pair[1]);

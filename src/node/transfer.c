@@ -236,6 +236,18 @@ int op_transfer_receive(struct ipc_req *r, void *in, struct err *e)
 
 /* --- the switch --- */
 
+bool transfer_holds(struct node_role *n, struct str account, struct str id)
+{
+	auto_arena a = ARENA_INIT;
+	struct container c = { 0 };
+	auto_view t = { 0 };
+
+	return view_begin(n->view, &t, NULL) ||
+	       view_get(&t, &a, key_make(&a, "c", account, id, STR_NONE), container_fields, &c,
+	                NULL) < 0 ||
+	       c.held;
+}
+
 /* Only the node knows of a start that is under way. Once it has seen the hold, it begins no other.
  */
 int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
@@ -246,6 +258,8 @@ int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
 		return -1;
 	if (!t.migration.held)
 		return outdated(e);
+	if (!writers_kill(&t.migration))
+		return err_set(e, EINPROGRESS, "a sync has not ended");
 	for (size_t i = 0; i < t.migration.containers.n; i++) {
 		struct str id = t.migration.containers.v[i].key;
 		const struct local *l = map_get(&t.n->locals, id);

@@ -15,6 +15,16 @@ int op_transfer_receive(struct ipc_req *r, void *in, struct err *e);
 int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e);
 int op_transfer_install(struct ipc_req *r, void *in, struct err *e);
 
+/* Whether a migration is copying the container's last changes, so its files must stay as they are.
+ */
+bool transfer_holds(struct node_role *n, struct str account, struct str id);
+
+/* --- writers.c: children of the node that write to a volume outside any container --- */
+
+void writers_add(const struct volume_call *volume, pid_t pid);
+void writers_reaped(pid_t pid);               /* any child */
+bool writers_kill(const struct migration *m); /* of its volumes. True: all are gone */
+
 /* --- staging.c --- */
 
 enum tree_kind { TREE_VOLUME, TREE_CONTAINER, TREE_LOG, TREE_KINDS };

@@ -89,6 +89,11 @@ static int limit_disk(struct runtime *rt, const char *path, int64_t disk, bool g
 	return quota_limit_tree(dir, disk, disk / BYTES_PER_FILE, e);
 }
 
+int runtime_limit_tree(struct runtime *rt, const char *path, int64_t disk, struct err *e)
+{
+	return limit_disk(rt, path, disk, true, e);
+}
+
 int runtime_create(struct runtime *rt, struct str id, int64_t disk, struct err *e)
 {
 	static const char *const dirs[] = { "upper", "work", "merged" };

@@ -1,6 +1,7 @@
 /* Accounts and their SSH keys. */
 #include "codec/rec.h"
 #include "model/listing.h"
+#include "model/migration.h"
 #include "sched/limits.h"
 #include "store/cmd.h"
 #include "store/cmd_fabric.h"
@@ -99,6 +100,8 @@ static int drop_things(struct command_env *c, struct str login, struct err *e)
 	size_t left = DROP_STEP;
 
 	c->account = login;
+	if (txn_del_all(c->t, key_prefix(c->a, KEY_MIGRATION, login, STR_NONE), e))
+		return -1;
 	for (const char *kind = "LxntivN"; *kind && left; kind++) {
 		struct str prefix = key_prefix(c->a, (char[]){ *kind, 0 }, login, STR_NONE);
 		struct strs keys;

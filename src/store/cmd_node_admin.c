@@ -3,6 +3,7 @@
 #include "codec/rec.h"
 #include "store/cmd_object.h"
 #include "store/failover.h"
+#include "store/migration.h"
 #include "store/pool.h"
 
 #include <errno.h>
@@ -174,7 +175,7 @@ COMMAND(cmd_node_remove)
 	if (n.server && txn_put(c->t, key_make(c->a, "D", n.id, STR_NONE, STR_NONE), node_fields, &n, e))
 		return -1;
 	return txn_del_all(c->t, key_prefix(c->a, "w", n.id, STR_NONE), e) ||
-	       network_forget_node(c, n.id, e) || pools_forget_node(c, n.id, e) || place_node_removed(c, n.id, e) ||
+	       migrations_forget_node(c, n.id, e) || network_forget_node(c, n.id, e) || pools_forget_node(c, n.id, e) || place_node_removed(c, n.id, e) ||
 	       txn_del(c->t, key_make(c->a, "U", n.id, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, "d", n.id, STR_NONE, STR_NONE), e) || node_event(c, &n, "remove", e) ? -1 : 0;
 }
@@ -200,6 +201,7 @@ int container_relocate(struct command_env *c, struct container *ct, struct err *
 	pairs_set(c->a, &at, STR("from"), ct->node);
 	pairs_set(c->a, &at, STR("to"), to.node);
 	ct->node = to.node;
+	ct->held = false;
 	if (ct->own.pool.n)
 		ct->own.epoch = c->revision;
 	if (ct->gen == ct->start_gen)
@@ -272,6 +274,8 @@ COMMAND(cmd_container_move)
 		return -1;
 	if (lost)
 		return failover_replace(c, &ct, !q->leased, e);
+	if (migration_check_absent(c, &ct, e))
+		return -1;
 	if (start_is_due(c, &ct))
 		return err_set(e, EAGAIN, "container %.*s is being started", STR_ARG(ct.id));
 	if (container_is_running(&ct)) {

@@ -13,6 +13,7 @@
 #include "store/cmd_rbac.h"
 #include "store/failover.h"
 #include "store/ledger.h"
+#include "store/migration.h"
 #include "store/pool.h"
 
 #include <errno.h>
@@ -86,6 +87,10 @@ static const struct command_def commands[] = {
 	CMD(CMD_BIND_TREE_ENSURE,  by_name,          cmd_bind_tree_ensure),
 	CMD(CMD_VOLUME_CREATE,     volume,           cmd_volume_create),
 	CMD(CMD_VOLUME_REMOVE,     by_name,          cmd_volume_remove),
+	NODE_CMD(CMD_VOLUME_SET_ASIDE, by_name,      cmd_volume_set_aside),
+	CMD(CMD_MIGRATION_BEGIN,   migration_begin,  cmd_migration_begin),
+	CMD(CMD_MIGRATION_ACTION,  migration_step,   cmd_migration_action),
+	CMD(CMD_MIGRATION_STEP,    migration_step,   cmd_migration_step),
 	CMD(CMD_NETWORK_CREATE,    network,          cmd_network_create),
 	CMD(CMD_NETWORK_REMOVE,    by_id,            cmd_network_remove),
 	CMD(CMD_NETWORK_CONNECT,   network_join,     cmd_network_connect),

@@ -229,6 +229,8 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes neither --stopped nor --from", v->name);
 	if ((c.limits.containers || c.limits.memory || c.limits.disk || c.limits.addresses) && !(v->flags & ADMIN_TAKES_LIMITS))
 		return usage(command, "%s takes no limits", v->name);
+	if (c.move_data && !(v->flags & ADMIN_TAKES_MOVE_DATA))
+		return usage(command, "%s takes no --move-data", v->name);
 	if (c.all && !(v->flags & ADMIN_TAKES_ALL))
 		return usage(command, "%s takes no --all", v->name);
 	if (c.force && !(v->flags & ADMIN_TAKES_FORCE))

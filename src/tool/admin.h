@@ -17,6 +17,7 @@ struct admin {                                        /* zeroed */
 	const char *key;                              /* --key FILE, where a command has it */
 	bool        operator_, force;                 /* --operator, --force, likewise */
 	bool        all;                              /* --all, likewise */
+	bool        move_data;                        /* --move-data, likewise */
 	bool        old;                              /* what the instance says may be; the user was told */
 	struct { const char *swap, *cpus, *disk, *pids, *io_weight; } size; /* of a package, likewise */
 	struct { const char *stopped, *from; } price; /* of a package */
@@ -45,6 +46,7 @@ enum admin_flag {
 	ADMIN_TAKES_KEY = 1, ADMIN_TAKES_OPERATOR = 2,
 	ADMIN_OPTIONAL_WORD = 4,                      /* one word more may follow; NULL when absent */
 	ADMIN_TAKES_ALL = 64,
+	ADMIN_TAKES_MOVE_DATA = 1 << 19,
 	ADMIN_TAKES_FORCE = 8, ADMIN_TAKES_SIZE = 16, ADMIN_TAKES_LIMITS = 32,
 	ADMIN_TAKES_PRICE = 128,
 };

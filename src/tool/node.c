@@ -8,6 +8,7 @@
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/waiting.h"
+#include "tool/volume.h"
 
 #include <errno.h>
 
@@ -16,6 +17,7 @@ const char node_usage[] =
 	"       triton node show NODE\n"
 	"       triton node accept [CODE]           admits the machine whose console shows CODE; without one, lists who waits\n"
 	"       triton node drain NODE              nothing new comes; containers that can move do\n"
+	"       triton node drain NODE --move-data  also moves volumes and all containers, with their files\n"
 	"       triton node activate NODE\n"
 	"       triton node label NODE KEY=VALUE    for constraints: docker run -e constraint:KEY==VALUE\n"
 	"       triton node label NODE KEY          takes the label away\n"
@@ -29,6 +31,7 @@ const char node_usage[] =
 const struct option node_options[] = {
 	OPTION_SWITCH(admin, force, "force", 0, "remove: although it has containers or volumes, which are lost"),
 	OPTION_SWITCH(admin, all, "all", 0, "upgrade: one node after the other, the leader last"),
+	OPTION_SWITCH(admin, move_data, "move-data", 0, "drain: move volumes and containers with their files, and wait"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -172,6 +175,8 @@ static int change(struct admin *c, const char *node, const struct node_request *
 
 static int node_drain(struct admin *c, char **word, struct err *e)
 {
+	if (c->move_data)
+		return node_evacuate(c, word[0], e);
 	if (change(c, word[0], &(struct node_request){ .availability = STR("drain") }, e))
 		return -1;
 	if (!c->json)
@@ -226,7 +231,7 @@ int tool_node(int argc, char **argv)
 		{ "list",     0, node_list,     0 },
 		{ "show",     1, node_show,     0 },
 		{ "accept",   0, node_accept,   ADMIN_OPTIONAL_WORD },
-		{ "drain",    1, node_drain,    0 },
+		{ "drain",    1, node_drain,    ADMIN_TAKES_MOVE_DATA },
 		{ "activate", 1, node_activate, 0 },
 		{ "label",    2, node_label,    0 },
 		{ "reboot",   1, node_reboot,   0 },

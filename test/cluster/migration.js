@@ -3,18 +3,18 @@
 'use strict';
 const assert = require('assert').strict;
 const { execFileSync } = require('child_process');
+const { promisify } = require('util');
 const { CLI } = require('triton/lib/cli');
 
 const docker = (...args) => execFileSync('docker', args).toString().trim();
 const place = () => docker('inspect', '-f', '{{.Node.Name}} {{.State.Status}}', 'app');
 
-let cli;
 async function migration(line) {
   const argv = ['node', 'triton', 'instance', 'migration', ...line.split(' ')];
   const write = process.stdout.write;
   let out = '';
   process.stdout.write = text => (out += text, true);
-  const error = await new Promise(done => (cli = new CLI()).main(argv, done));
+  const error = await new Promise(done => new CLI().main(argv, done));
   process.stdout.write = write;
   return error ? `error: ${error.message}` : out;
 }
@@ -25,7 +25,8 @@ async function main() {
   const id = docker('inspect', '-f', '{{.Id}}', 'app')
     .replace(/(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
   const begin = { id, action: 'begin', affinity: ['instance==anchor'] };
-  assert.ifError(await new Promise(done => cli.tritonapi.cloudapi.machineMigration(begin, done)));
+  const client = await promisify(require('triton').createClient)({ profileName: 'env' });
+  assert.ifError(await new Promise(done => client.cloudapi.machineMigration(begin, done)));
   while (/running/.test(await migration('list')));
   assert.match(await migration('begin app'), /already moving to node n3/);
   assert.match(await migration('finalize app'), /cannot finalize .* it is paused/);
