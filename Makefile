@@ -149,7 +149,18 @@ build/triton-records-%: build/triton.debug
 	$Q$(call LINK,$(filter-out build/obj/src/base/version.o,$(OBJ)) $@.o)
 	@rm $@.o
 
-build/notices.txt: vendor/notices vendor/NOTICES.md vendor/raft-edits | $(VENDOR)
+build/npm/.made: vendor/npm.txt vendor/fetch-npm
+	@vendor/fetch-npm
+	@touch $@
+
+build/portal.pack: packaging/portal build/npm/.made $(shell find src/web/portal)
+	@packaging/portal >$@
+
+build/obj/src/web/assets.o $A/obj/src/web/assets.o: build/portal.pack
+# A compiler cache does not see what .incbin reads.
+build/obj/src/web/assets.o: private FLAGS += -DEMBEDDED_SUM=$(firstword $(shell cksum build/portal.pack))
+
+build/notices.txt: vendor/notices vendor/NOTICES.md vendor/raft-edits build/npm/.made | $(VENDOR)
 	@vendor/notices >$@
 
 build/obj/src/tool/licenses.o $A/obj/src/tool/licenses.o: build/notices.txt
@@ -157,8 +168,8 @@ build/obj/src/tool/licenses.o $A/obj/src/tool/licenses.o: build/notices.txt
 pins: ## say which third-party sources have a newer version in Debian
 	@vendor/fetch --outdated
 
-dist-cache: $(VENDOR) ## build/cache.tar: the source packages, to build without a network
-	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude='cache/usb-*' --exclude=cache/npm --exclude=cache/clients --exclude=cache/debian-rootfs.tar cache
+dist-cache: $(VENDOR) build/npm/.made ## build/cache.tar: the source packages, to build without a network
+	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude='cache/usb-*' --exclude='cache/npm*' --exclude=cache/clients --exclude=cache/debian-rootfs.tar cache
 
 # --- tests ------------------------------------------------------------------------------------------
 
@@ -350,6 +361,11 @@ usb-sources: usb ## download the sources of the image's Debian packages to build
 
 cli-docs: build/triton ## write docs/cli.md from the help texts
 	@packaging/reference markdown >docs/cli.md
+
+.PHONY: screenshots
+screenshots: all harness ## write docs/portal.png, and every page of the portal to build/screenshots
+	@packaging/deps test screenshots
+	@test/portal/screenshots
 
 up: ## install what is missing, build, start a data center of one node here
 	@packaging/up

@@ -20,6 +20,7 @@
 #include "tool/commands.h"
 #include "tool/fwrule.h"
 #include "tool/image.h"
+#include "tool/portal.h"
 #include "tool/recover.h"
 #include "tool/ssh.h"
 #include "tool/sync.h"
@@ -45,6 +46,7 @@ static int node(int argc, char **argv)
 static const struct applet applets[] = {
 	{ "serve",   role_serve,   "run this machine as a node; the first start makes a data center", serve_usage, NULL, false },
 	{ "setup",   tool_setup,   "make a Docker client certificate from your SSH key", setup_usage, setup_options, false },
+	{ "portal",  tool_portal,  "sign in to the web portal", portal_usage, portal_options, false },
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
 	{ "sync",    tool_sync,    "copy local files to where your bind mounts find them", sync_usage, sync_options, false },
 	{ "bind",    tool_bind,    "list and remove the files behind your bind mounts", bind_usage, bind_options, false },

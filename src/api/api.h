@@ -22,6 +22,7 @@ struct api {
 	struct str         data_dir, node_id, datacenter, ca_pem, docker_endpoint, peer_endpoint;
 	int64_t            start_ns;
 	int                manta_port;                /* 0: off */
+	struct { struct str address, certificate; bool is_public; } portal; /* for links (web/certificate.h) */
 	struct answers     lists;                     /* of containers */
 	struct replay     *replay;                    /* HTTP signatures that were seen */
 	atomic_bool        alone;                     /* one node: what it has applied is the truth */

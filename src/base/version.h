@@ -19,6 +19,7 @@ enum {
 	RECORDS_BINDS = 8,                            /* binds of ordinary accounts (model/binds.h) */
 	RECORDS_POOLS = 8,                            /* address pools, own addresses and their limit */
 	RECORDS_OPERATORS = 8,                        /* commands that promote and demote accounts */
+	RECORDS_PORTAL = 8,                           /* keys session/ (model/session.h) */
 	RECORDS_USERS = 8,                            /* users, roles, policies and role tags (model/rbac.h) */
 	RECORDS_FIREWALL = 8,                         /* firewall rules and guarded containers: older nodes would not filter */
 	RECORDS_OBJECTS = 8,                          /* keys obj/ (model/object.h) */

@@ -2,6 +2,7 @@
  * accounts and keys exist; the reason goes to the log. */
 #include "cloud/cloud.h"
 
+#include "api/session.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -203,12 +204,12 @@ int cloud_authorize(struct req *r, struct err *e)
 	}
 	p->account = &anonymous;
 	r->principal = p;
-	if (!authorization.p)
+	if (!authorization.p && !session_token(r).n)
 		return r->endpoint && r->endpoint->flags & CLOUD_PUBLIC ? 0 : err_set(e, EACCES, "You must make authenticated requests to use CloudAPI");
 	if (api_fresh(cloud_of(r), &r->arena, e))
 		return -1;
 	budget_work();
-	if (verify(r, authorization, p, e) || req_owner(r, p->operator_ ? STR_NONE : p->login, e))
+	if ((authorization.p ? verify(r, authorization, p, e) : session_identify(r, p, e)) || req_owner(r, p->operator_ ? STR_NONE : p->login, e))
 		return -1;
 	budget_work();                                /* now as the account */
 	cloud_route_role_tags(r);

@@ -1,5 +1,6 @@
 #include "cloud/cloud.h"
 
+#include "admin/portal.h"
 #include "api/access.h"
 #include "base/clock.h"
 #include "base/version.h"
@@ -108,6 +109,7 @@ const struct endpoint cloud_endpoints[] = {
 	{ GET | HEAD, "/{account}/migrations",      cloud_migration_list,  0, "" },
 	{ GET | HEAD, "/{account}/migrations/{id}", cloud_migration_get,   0, "" },
 	{ GET,        "/{account}/changefeed",      cloud_changefeed,      0, "", "listmachines" },
+	{ POST,       "/{account}/portal",          admin_portal_link,     0, "seconds", ANY_USER },
 	{ GET | HEAD, "/{account}/services",        cloud_services,        0, "", ANY_USER },
 	{ GET | HEAD, "/{account}/packages",        cloud_package_list,    0, "name memory disk swap lwps vcpus version group", ANY_USER },
 	{ GET | HEAD, "/{account}/packages/{name}", cloud_package_get,     0, "", ANY_USER },

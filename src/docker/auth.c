@@ -2,6 +2,7 @@
 #include "docker/docker.h"
 
 #include "api/access.h"
+#include "api/session.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -124,6 +125,11 @@ static int by_certificate(struct req *r, struct principal *p, struct err *e)
 	return -1;
 }
 
+static int identify(struct req *r, struct principal *p, struct err *e)
+{
+	return session_token(r).n ? session_identify(r, p, e) : by_certificate(r, p, e);
+}
+
 int version_check(struct req *r, struct err *e)
 {
 	if (!r->api_major && !r->api_minor)
@@ -143,7 +149,7 @@ static int authorize_operator(struct req *r, struct principal *p, struct err *e)
 
 	if (stale && !(r->endpoint->flags & STALE_OK))
 		return err_set(e, why.code, "%s", why.msg);
-	if (by_certificate(r, p, e) || version_check(r, e))
+	if (identify(r, p, e) || version_check(r, e))
 		return -1;
 	if (p->user.n)
 		return err_set(e, EPERM, "user %.*s may not do this: a user is never an operator", STR_ARG(p->user));
@@ -166,11 +172,11 @@ int authorize_docker(struct req *r, struct err *e)
 	r->principal = p;
 	if (r->endpoint && r->endpoint->flags & PUBLIC)
 		return version_check(r, e);
-	if (r->conn->cert.n == 0)
+	if (r->conn->cert.n == 0 && !session_token(r).n)
 		return err_set(e, EACCES, "no client certificate; run `triton setup -k KEY` and use what it prints");
 	if (r->endpoint && r->endpoint->flags & ADMIN)
 		return authorize_operator(r, p, e);
-	if (api_fresh(api_of(r), &r->arena, e) || by_certificate(r, p, e) || version_check(r, e))
+	if (api_fresh(api_of(r), &r->arena, e) || identify(r, p, e) || version_check(r, e))
 		return -1;
 	return req_owner(r, p->operator_ ? STR_NONE : p->login, e) ?: docker_authorize_user(r, e);
 }

@@ -7,6 +7,7 @@
 #include "admin/system.h"
 #include "admin/pools.h"
 #include "admin/volumes.h"
+#include "admin/portal.h"
 #include "api/access.h"
 #include "docker/docker.h"
 #include "docker/sync.h"
@@ -50,6 +51,7 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/containers/{id...}/checkpoints", sys_no_experiments, 0, "" },
 	{ DELETE, "/containers/{id}/checkpoints/{checkpoint}", sys_no_experiments, 0, "" },
 	{ POST,   "/exec/{id...}/start",           exec_start,        0, "", "execmachine" },
+	{ GET,    "/exec/{id...}/start/ws",        exec_start_ws,     0, "", "execmachine" },
 	{ POST,   "/exec/{id...}/resize",          exec_resize,       0, "h w", "execmachine" },
 	{ GET,    "/exec/{id...}/json",            exec_inspect,      0, "", "execmachine" },
 
@@ -161,6 +163,10 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/moves/{move}",               admin_move_show,       0, "account wait" },
 	{ POST,   "/triton/v1/moves/{move}",               admin_move_act,        0, "account action" },
 	{ POST,   "/triton/v1/nodes/{node}/evacuate",      admin_evacuate,        ADMIN, "" },
+	{ POST,   "/triton/v1/portal",                     admin_portal_link,     0, "seconds", ANY_USER },
+	{ DELETE, "/triton/v1/portal",                     admin_portal_sign_out, 0, "", ANY_USER },
+	{ GET,    "/triton/v1/containers",                 admin_containers,      ADMIN | STALE_OK, "" },
+	{ GET,    "/triton/v1/events",                     admin_events,          ADMIN | STALE_OK, "" },
 	{ GET,    "/triton/v1/nodes",                      admin_nodes,           ADMIN | STALE_OK, "" },
 	{ GET,    "/triton/v1/nodes/{node}",               admin_node_show,       ADMIN, "" },
 	{ POST,   "/triton/v1/nodes/{node}",               admin_node_update,     ADMIN, "" },
@@ -183,8 +189,8 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/images",                     admin_images,          ADMIN, "" },
 	{ POST,   "/triton/v1/images",                     admin_image_publish,   ADMIN, "" },
 	{ DELETE, "/triton/v1/images",                     admin_image_unpublish, ADMIN, "name" },
-	{ GET,    "/triton/v1/usage",                      admin_usage,           ADMIN, "account from to" },
 	{ POST,   "/triton/binds/sync",                    binds_sync,            0, "create", EACH("syncfiles") },
+	{ GET,    "/triton/v1/usage",                      admin_usage,           ADMIN, "account from to" },
 	{ GET,    "/triton/v1/bill",                       admin_bill,            0, "account month from to", "getstatement" },
 	{ GET,    "/triton/v1/prices",                     admin_prices,          0, "", ANY_USER },
 	{ POST,   "/triton/v1/prices",                     admin_price_set,       ADMIN, "" },

@@ -494,6 +494,29 @@ int exec_start(struct req *r, struct err *e)
 	return fd < 0 ? -1 : hijack(r, body.tty, fd, witness, e);
 }
 
+/* Not in Docker: what attach/ws is to attach. */
+int exec_start_ws(struct req *r, struct err *e)
+{
+	struct exec x = { 0 };
+	struct exec_call in;
+	struct str accept, ahead;
+	struct conn *conn;
+	auto_fd fd = -1;
+
+	if (websocket_check(&r->arena, &r->head, &accept, e) || exec_of(r, &x, e))
+		return -1;
+	if (x.started)
+		return err_set(e, EBUSY, "exec %.*s has already run", STR_ARG(x.id));
+	in = (struct exec_call){ .id = x.id, .account = x.account, .container = x.container, .config = x.config };
+	in.config.detach = false;
+	exec_console(&r->arena, x.config.console_size, &in.rows, &in.cols);
+	fd = stream_of(r, exec_node(r, &x), OP_EXEC_START, exec_call_fields, &in, NULL, e);
+	if (fd < 0 || !(conn = reply_websocket(r, accept, &ahead, e)))
+		return -1;
+	websocket_bridge(conn, ahead, fd_take(&fd), !x.config.tty);
+	return 0;
+}
+
 struct exec_json {
 	struct str id, container, entrypoint_user;
 	bool       running, open_stdin, open_stdout, open_stderr, can_remove;

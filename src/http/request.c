@@ -107,7 +107,7 @@ static bool path_fits(struct arena *a, const char *pattern, struct str path, str
 
 	*weight = 0;
 	vars->n = 0;
-	while (str_next(&pat, '/', &want)) {
+	while (pat.n && str_next(&pat, '/', &want)) {
 		if (str_starts(want, STR("{")) && str_ends(want, STR("...}"))) {
 			/* takes everything but what the rest of the pattern needs at the end */
 			struct str tail = pat.n ? str_make(pat.p - 1, pat.n + 1) : STR_NONE;

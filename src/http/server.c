@@ -202,6 +202,19 @@ static int refuse(struct req *r, int status, struct err *e, const char *text)
 	return reply_error(r, status, e);
 }
 
+static void enter_mount(struct req *r)
+{
+	for (const struct listener_mount *m = r->listener->mounts; m && m->prefix; m++) {
+		struct str path = r->head.path, prefix = str_of(m->prefix);
+
+		if (str_starts(path, prefix) && (path.n == prefix.n || path.p[prefix.n] == '/')) {
+			r->listener = m->listener;
+			r->head.path = path.n == prefix.n ? STR("/") : str_drop(path, prefix.n);
+			return;
+		}
+	}
+}
+
 void request_answer(struct req *r, struct err *e)
 {
 	int missing = 404;
@@ -210,6 +223,7 @@ void request_answer(struct req *r, struct err *e)
 		refuse(r, 400, e, "the query is malformed: a bad escape, or more than 256 members");
 		return;
 	}
+	enter_mount(r);
 	if (r->listener->versions)
 		request_versions(r);
 	r->endpoint = request_route(r, &missing);

@@ -80,6 +80,13 @@ struct listener {
 	bool        versions;                         /* paths may begin with /v<major>.<minor> */
 	bool (*quiet)(const struct req *r);           /* true: logged at debug level, like reads; may be NULL */
 	void       *ctx;
+	const struct listener_mount *mounts;          /* ends with prefix NULL; may be NULL */
+};
+
+/* A path that is `prefix`, or lies below it, goes to another listener's endpoints, without the prefix. */
+struct listener_mount {
+	const char      *prefix;
+	struct listener *listener;
 };
 
 /* Limits of open connections, those given to a pump included; unix sockets count only for the first. Beyond them a few at a time are

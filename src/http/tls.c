@@ -545,6 +545,42 @@ static void give_up(struct tls *t)
 	conn_free(&t->c);
 }
 
+static void set_server_identity(br_ssl_server_context *s, const struct tls_identity *id)
+{
+	if (id->rsa)
+		br_ssl_server_set_single_rsa(s, id->chain, id->chain_n, &id->rsa_key, BR_KEYTYPE_SIGN, br_rsa_private_get_default(),
+					     br_rsa_pkcs1_sign_get_default());
+	else
+		br_ssl_server_set_single_ec(s, id->chain, id->chain_n, &id->ec_key, BR_KEYTYPE_SIGN, BR_KEYTYPE_EC,
+					    br_ssl_engine_get_ec(&s->eng), br_ecdsa_sign_asn1_get_default());
+}
+
+static const struct tls_identity *identity_named(const struct tls_identity *id, struct str asked)
+{
+	struct str label, domain;
+
+	str_cut(asked, '.', &label, &domain);
+	for (size_t i = 0; i < id->other_names.n; i++) {
+		struct str name = id->other_names.v[i];
+
+		if (str_starts(name, STR("*.")) ? str_eq_nocase(str_drop(name, 2), domain) : str_eq_nocase(name, asked))
+			return id->other;
+	}
+	return id;
+}
+
+/* Called after the ClientHello. It replaces itself with BearSSL's policy for one certificate, which also signs. */
+static int choose_by_name(const br_ssl_server_policy_class **self, const br_ssl_server_context *server, br_ssl_server_choices *choices)
+{
+	br_ssl_server_context *s = (br_ssl_server_context *)server;
+
+	(void)self;
+	set_server_identity(s, identity_named(tls_of_server(s)->id, str_of(br_ssl_engine_get_server_name(&s->eng))));
+	return (*s->policy_vtable)->choose(s->policy_vtable, s, choices);
+}
+
+static const br_ssl_server_policy_class *by_name = &(const br_ssl_server_policy_class){ .choose = choose_by_name };
+
 struct conn *tls_accept(int fd, const struct tls_identity *id, int timeout_ms, struct err *e)
 {
 	struct tls *t = tls_new(fd);
@@ -553,12 +589,9 @@ struct conn *tls_accept(int fd, const struct tls_identity *id, int timeout_ms, s
 	br_ssl_server_zero(s);
 	set_profile(t);
 	t->id = id;
-	if (id->rsa)
-		br_ssl_server_set_single_rsa(s, id->chain, id->chain_n, &id->rsa_key, BR_KEYTYPE_SIGN, br_rsa_private_get_default(),
-					     br_rsa_pkcs1_sign_get_default());
-	else
-		br_ssl_server_set_single_ec(s, id->chain, id->chain_n, &id->ec_key, BR_KEYTYPE_SIGN, BR_KEYTYPE_EC,
-					    br_ssl_engine_get_ec(&t->eng), br_ecdsa_sign_asn1_get_default());
+	set_server_identity(s, id);
+	if (id->other)
+		br_ssl_server_set_policy(s, &by_name);
 	br_ssl_engine_set_all_flags(&t->eng, BR_OPT_ENFORCE_SERVER_PREFERENCES | BR_OPT_NO_RENEGOTIATION |
 				    BR_OPT_TOLERATE_NO_CLIENT_AUTH);
 	t->capture = calloc(1, sizeof *t->capture);
@@ -566,7 +599,8 @@ struct conn *tls_accept(int fd, const struct tls_identity *id, int timeout_ms, s
 		abort();
 	tls_capture_init(t->capture);
 	br_ssl_engine_set_x509(&t->eng, &t->capture->vtable);
-	br_ssl_server_set_trust_anchor_names(s, &any_authority, 1);
+	if (!id->for_browsers)
+		br_ssl_server_set_trust_anchor_names(s, &any_authority, 1);
 	br_ssl_server_set_cache(s, &id->sessions->vtable);
 	if (br_ssl_server_reset(s) ? handshake(t, timeout_ms, e) : engine_failed(t, e)) {
 		t->c.fd = -1;

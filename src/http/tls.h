@@ -11,6 +11,9 @@ struct tls_identity;                                  /* certificate chain and k
 /* From PEM (a certificate chain, an EC or RSA key). Owned by the caller. Errors: EINVAL. */
 struct tls_identity *tls_identity_new(struct str cert_pem, struct str key_pem, struct err *e);
 void tls_identity_free(struct tls_identity *i);
+/* Before it is shared. As a server it asks for no client certificate, which would make browsers prompt. A client that names one of
+ * `names` (SNI; "*." stands for one label) gets `other`, which may be NULL. Both are borrowed. */
+void tls_identity_for_browsers(struct tls_identity *i, const struct tls_identity *other, struct strs names);
 
 /* Server side: takes fd unless it fails, when an alert may be on its way there; handshake; conn->cert is the client's certificate, if it showed one and proved its key. */
 struct conn *tls_accept(int fd, const struct tls_identity *id, int timeout_ms, struct err *e);

@@ -48,6 +48,13 @@ fail:
 	return NULL;
 }
 
+void tls_identity_for_browsers(struct tls_identity *i, const struct tls_identity *other, struct strs names)
+{
+	i->for_browsers = true;
+	i->other = other;
+	i->other_names = names;
+}
+
 void tls_identity_free(struct tls_identity *i)
 {
 	if (!i)

@@ -68,6 +68,9 @@ struct tls_identity {
 	br_ec_private_key     ec_key;
 	br_rsa_private_key    rsa_key;
 	struct tls_sessions  *sessions;
+	bool                  for_browsers;
+	const struct tls_identity *other;
+	struct strs           other_names;
 };
 
 struct tls {

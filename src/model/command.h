@@ -92,6 +92,9 @@ enum command {
 	CMD_NODE_JOIN         = 32, /* node_join, from the peer role of any node -> node_joined: uses up a token, makes the node's record with a new server id.
 	                             * EPERM "this token was used already" / "... expired" / "there is no such token"; the same node (id and key) may ask again */
 	CMD_TOKEN_CREATE      = 33, /* join_token: hash and expires given. Operators */
+	CMD_SESSION_LINK      = 180, /* session_change: link, key, key_added, seconds */
+	CMD_SESSION_BEGIN     = 181, /* session_change: the token replaces the link. EACCES: used or expired */
+	CMD_SESSION_END       = 182, /* session_change: the token, or without one, all of the key */
 	CMD_NODE_UPDATE       = 34, /* node_update: availability, labels. Operators. ENOENT "No such node: X" */
 	CMD_NODE_REMOVE       = 35, /* node_update with only the id -> removal. EBUSY while it has containers and is not lost, unless force. It stays linked until it is out of the log */
 	CMD_NODE_STATE        = 36, /* node_update: state, from the scheduler: "lost" or "up" */

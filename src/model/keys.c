@@ -14,6 +14,7 @@
 #include "model/pool.h"
 #include "model/rbac.h"
 #include "model/room.h"
+#include "model/session.h"
 #include "model/usage.h"
 
 const struct key_kind key_kinds[] = {
@@ -71,6 +72,7 @@ const struct key_kind key_kinds[] = {
 	{ "fr/", "fwrule",         fwrule_fields,      sizeof(struct fwrule) },
 	{ "fg/", "guarded",        NULL, 0 },
 	{ "T/", "join-token",      join_token_fields,  sizeof(struct join_token) },
+	{ KEY_SESSION "/", "session", portal_session_fields, sizeof(struct portal_session) },
 	{ "Y/", "usage-hour",      usage_total_fields, sizeof(struct usage_total) },
 	{ "y/", "usage-day",       usage_total_fields, sizeof(struct usage_total) },
 	{ "U/", "usage-seen",      usage_seen_fields,  sizeof(struct usage_seen) },

@@ -49,6 +49,7 @@
  *  fr/<account>/<rule id>           struct fwrule
  *  fg/<account>/<container id>      (empty) its firewall is on
  *  T/<hash>                         struct join_token
+ *  session/<account>/<hash>         struct portal_session
  *  Y/<hour>/<account>               struct usage_total: what its containers used in that hour ("2026-11-28T01", UTC)
  *  y/<day>/<account>                struct usage_total: in that day; hours become days after a while (model/usage.h)
  *  U/<node id>                      struct usage_seen: the last roll-up of usage by this node that was counted

@@ -14,6 +14,8 @@
 #include "manta/manta.h"
 #include "role/confine.h"
 #include "role/front.h"
+#include "web/certificate.h"
+#include "web/portal.h"
 #include "role/guest_sockets.h"
 
 #include <errno.h>
@@ -71,7 +73,40 @@ static void on_serve_event(void *ctx, struct ipc_msg *m)
 
 /* --- starting ----------------------------------------------------------------------------------------- */
 
-static int listeners(struct server *s, struct api *api, const struct tls_identity *tls, struct err *e)
+static int portal_object(struct req *r, struct err *e)
+{
+	return manta_serve(r, arena_printf(&r->arena, "/%.*s", STR_ARG(req_var(r, "path"))), e);
+}
+
+/* What the portal's page needs in its own origin, beside CloudAPI. No login begins with a dash. */
+static const struct listener_mount *portal_mounts(struct api *api, const struct listener *docker_api)
+{
+	static const struct endpoint objects[] = { { GET | PUT | DELETE, "/{path...}", portal_object, 0, "" }, { 0 } };
+	static struct listener portal, docker, manta;
+	static const struct listener_mount mounts[] = { { "/", &portal }, { "/--portal", &portal }, { "/--docker", &docker }, { "/--manta", &manta }, { 0 } };
+
+	portal = manta = portal_listener(api);
+	manta.endpoints = objects;                    /* public ones need the token too, so no link can open an object in this origin */
+	docker = *docker_api;
+	return mounts;
+}
+
+static struct tls_identity *cloudapi_identity(struct api *api, struct arena *a, struct str cert, struct str key, const char *address, struct err *e)
+{
+	struct tls_identity *tls = tls_identity_new(cert, key, e);
+	struct str public_cert = front_file(a, "public-cert"), public_key = front_file(a, "public-key");
+	struct err why = { 0 };
+
+	if (!tls)
+		return NULL;
+	portal_tls_init(api, a, tls, cert, str_of(address));
+	if (public_cert.p && portal_tls_add_public(api, a, tls, public_cert, public_key, &why))
+		log_failed("cannot use --tls-cert", &why); /* it has changed since serve checked it */
+	secret_wipe((char *)public_key.p, public_key.n);
+	return tls;
+}
+
+static int listeners(struct server *s, struct api *api, const struct tls_identity *tls, const struct tls_identity *cloud_tls, struct err *e)
 {
 	const struct listener docker = { .name = "docker", .fd = spawn_fd("docker", 0), .tls = tls, .endpoints = docker_endpoints,
 		.authorize = authorize_docker, .headers = docker_headers, .versions = true, .ctx = api };
@@ -83,7 +118,8 @@ static int listeners(struct server *s, struct api *api, const struct tls_identit
 	struct listener cloudapi;
 
 	api->replay = &replay;
-	cloudapi = cloud_listener(api, spawn_fd("cloudapi", 0), tls);
+	cloudapi = cloud_listener(api, spawn_fd("cloudapi", 0), cloud_tls);
+	cloudapi.mounts = portal_mounts(api, &docker);
 	if (docker.fd >= 0 && server_listen(s, &docker, e))
 		return -1;
 	if (cloudapi.fd >= 0 && server_listen(s, &cloudapi, e))
@@ -97,16 +133,17 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 {
 	static struct arena a;
 	struct ipc_client *serve;
-	struct tls_identity *tls;
+	struct tls_identity *tls, *cloud_tls;
 	unsigned uid = (unsigned)strtoul(argv[4], NULL, 10);
-	struct str key = front_file(&a, "key");
+	struct str cert = front_file(&a, "cert"), key = front_file(&a, "key");
 	char state_dir[4096];
 
 	*api = (struct api){ .data_dir = str_of(argv[1]), .node_id = str_of(argv[2]), .datacenter = str_of(argv[3]),
 		.docker_endpoint = str_of(argv[5]), .peer_endpoint = str_of(argv[6]), .ca_pem = front_file(&a, "ca"), .start_ns = clock_mono_ns() };
-	tls = tls_identity_new(front_file(&a, "cert"), key, e);
+	tls = tls_identity_new(cert, key, e);
+	cloud_tls = cloudapi_identity(api, &a, cert, key, argv[7], e);
 	secret_wipe((char *)key.p, key.n);
-	if (!tls)
+	if (!tls || !cloud_tls)
 		return err_wrap(e, "server certificate");
 	snprintf(state_dir, sizeof(state_dir), "%s/state", argv[1]);
 	api->manta_port = front_port("manta");
@@ -123,7 +160,7 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 	api->node = ipc_client_new(ROLE_NODE, guest_sockets_on_event, api, e);
 	api->peer = ipc_client_new(ROLE_PEER, NULL, api, e);
 	api->serve = serve = ipc_client_new(ROLE_SERVE, on_serve_event, api, e);
-	if (!api->pump || !api->state || !api->blob || !api->node || !api->peer || !serve || listeners(*server, api, tls, e))
+	if (!api->pump || !api->state || !api->blob || !api->node || !api->peer || !serve || listeners(*server, api, tls, cloud_tls, e))
 		return -1;
 	if (storage_start(api, e))
 		return -1;
@@ -155,7 +192,7 @@ int role_api(int argc, char **argv)
 
 	log_open("api", 2, LOG_INFO);
 	signal(SIGPIPE, SIG_IGN);
-	if (argc < 7) {
+	if (argc < 8) {
 		err_set(&e, EINVAL, "the api role is started by triton serve");
 		log_failed("api role cannot start", &e);
 		return 2;

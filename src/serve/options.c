@@ -4,6 +4,7 @@
 #include "codec/text.h"
 #include "image/egress.h"
 #include "model/image.h"
+#include "web/certificate.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -39,6 +40,8 @@ const char serve_usage[] =
 	"  --dns-transfer IP[:PORT]\n"
 	"                        a secondary that may transfer the zone and is notified (repeatable)\n"
 	"  --hosts A,B           further names and addresses for the server certificate\n"
+	"  --tls-cert FILE       a public certificate chain (PEM) for the portal, used for its DNS names only\n"
+	"  --tls-key FILE        the key of --tls-cert\n"
 	"  --instance NAME       tells instances on one machine apart in cgroups and firewall tables (default main)\n"
 	"  --uid-base N          first of seven user ids for the roles (default 64000)\n"
 	"  --stop-containers     SIGTERM stops the containers, too (without it they run on)\n"
@@ -104,6 +107,7 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		{ "--instance", &o->instance }, { "--uid-base", &uid }, { "--usage-days", &usage_days },
 		{ "--manta", &o->manta }, { "--dns", &o->dns }, { "--dns-ns", &ns }, { "--dns-transfer", &transfer },
 		{ "--registry-mirror", &mirror }, { "--insecure-registry", &insecure },
+		{ "--tls-cert", &o->tls_cert }, { "--tls-key", &o->tls_key },
 		{ "--join", &o->join }, { "--token", &o->token }, { "--name", &o->name }, { "--authority", &o->authority },
 	};
 
@@ -146,6 +150,10 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		return err_set(e, EINVAL, "%s needs --join; `triton token` prints the address", o->token ? "--token" : "--authority");
 	if (o->authority && !(str_starts(str_of(o->authority), STR("sha256:")) && str_is_hex(str_drop(str_of(o->authority), 7), 64)))
 		return err_set(e, EINVAL, "--authority takes sha256: and 64 hex digits, as after the # of the CloudAPI URL");
+	if ((o->tls_cert || o->tls_key) && !(o->tls_cert && *o->tls_cert == '/' && o->tls_key && *o->tls_key == '/'))
+		return err_set(e, EINVAL, "--tls-cert and --tls-key go together and take absolute paths");
+	if (o->tls_cert && portal_tls_check_files(o->tls_cert, o->tls_key, e))
+		return -1;
 	if (o->join && !*o->peer)
 		return err_set(e, EINVAL, "--join needs --peer: the other nodes must reach this one");
 	if (o->join && join_address(o, e))

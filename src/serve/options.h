@@ -7,6 +7,7 @@
 #include "model/egress.h"
 
 struct serve_options {
+	const char *tls_cert, *tls_key;               /* NULL: none */
 	const char *data_dir, *run_dir;               /* "/var/lib/triton", "/run/triton" */
 	const char *docker, *cloudapi, *peer;         /* HOST:PORT; "" turns a listener off */
 	const char *datacenter, *suffix;              /* "dc1", "triton.local" */

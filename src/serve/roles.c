@@ -211,7 +211,7 @@ static char *number(struct arena *a, int64_t n)
 
 struct launch {
 	const char *args[16];
-	struct spawn_fd fds[12];
+	struct spawn_fd fds[16];
 	size_t nargs, nfds;
 };
 
@@ -237,7 +237,7 @@ static int launch_role(struct child *c, int control, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct launch l = { 0 };
 	struct spawned out;
-	auto_fd cert = -1, key = -1, ca = -1, egress = -1;
+	auto_fd cert = -1, key = -1, ca = -1, egress = -1, public_cert = -1, public_key = -1;
 	char *state_dir = arena_cstr(&a, arena_printf(&a, "%.*s/state", STR_ARG(s->data.path)));
 	char *data_dir = arena_cstr(&a, s->data.path), *node_id = arena_cstr(&a, s->data.node_id);
 	char *uid = number(&a, roles[c->which].uid_offset < 0 ? 0 : s->o.uid_base + roles[c->which].uid_offset);
@@ -276,6 +276,13 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, uid);
 		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.docker)));
 		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.peer)));
+		arg(&l, arena_cstr(&a, serve_address(&s->o, &a, s->o.cloudapi)));
+		if (s->o.tls_cert) {
+			public_cert = open(s->o.tls_cert, O_RDONLY | O_CLOEXEC);
+			public_key = open(s->o.tls_key, O_RDONLY | O_CLOEXEC);
+		}
+		hand_over(&l, "public-cert", public_cert);
+		hand_over(&l, "public-key", public_key);
 		cert = open_in(s, "tls/cert.pem");
 		key = open_in(s, "tls/key.pem");
 		hand_over(&l, "docker", s->docker);

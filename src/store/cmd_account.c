@@ -2,6 +2,7 @@
 #include "codec/rec.h"
 #include "model/listing.h"
 #include "model/migration.h"
+#include "model/session.h"
 #include "sched/limits.h"
 #include "store/cmd.h"
 #include "store/cmd_fabric.h"
@@ -71,7 +72,7 @@ static int drop_keys(struct command_env *c, struct str login, struct err *e)
 		if (txn_del(c->t, key_make(c->a, "K", str_drop(keys.v[i], prefix.n), login, STR_NONE), e) ||
 		    txn_del(c->t, keys.v[i], e))
 			return -1;
-	return 0;
+	return txn_del_all(c->t, key_prefix(c->a, KEY_SESSION, login, STR_NONE), e);
 }
 
 /* The nodes hear of the end of volumes, networks and images by their events, and remove what they have of them: the next account of this

@@ -11,6 +11,7 @@
 #include "store/cmd_link.h"
 #include "store/cmd_object.h"
 #include "store/cmd_rbac.h"
+#include "store/cmd_session.h"
 #include "store/failover.h"
 #include "store/ledger.h"
 #include "store/migration.h"
@@ -72,6 +73,9 @@ static const struct command_def commands[] = {
 	NODE_CMD(CMD_NODE_REGISTER, node,            cmd_node_register),
 	NODE_CMD(CMD_NODE_JOIN,    node_join,        cmd_node_join),
 	CMD(CMD_TOKEN_CREATE,      join_token,       cmd_token_create),
+	CMD(CMD_SESSION_LINK,      session_change,   cmd_session_link),
+	CMD(CMD_SESSION_BEGIN,     session_change,   cmd_session_begin),
+	CMD(CMD_SESSION_END,       session_change,   cmd_session_end),
 	CMD(CMD_NODE_UPDATE,       node_update,      cmd_node_update),
 	CMD(CMD_NODE_REMOVE,       node_update,      cmd_node_remove),
 	NODE_CMD(CMD_NODE_STATE,   node_update,      cmd_node_state),

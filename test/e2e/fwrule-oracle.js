@@ -51,7 +51,7 @@ function generate() {
 function theirs(rule) {
   try {
     return fwrule.create({ rule }).text();
-  } catch (error) {
+  } catch {
     return 400;
   }
 }

@@ -1,0 +1,111 @@
+/* GET /triton/v1/containers and /triton/v1/events: those of all accounts, in brief. */
+#include "admin/portal.h"
+
+#include "codec/json.h"
+#include "codec/rec.h"
+
+#define REPLY_MAX  (64 << 20)
+#define EVENTS_MAX 1000
+
+struct container_row {
+	struct str id, name, account, node, state, package;
+	int64_t memory;
+};
+
+static const struct field container_row_fields[] = {
+	FIELD(0, container_row, id, "id", 0),
+	FIELD(0, container_row, name, "name", 0),
+	FIELD(0, container_row, account, "account", 0),
+	FIELD(0, container_row, node, "node", 0),
+	FIELD(0, container_row, state, "state", 0),
+	FIELD(0, container_row, package, "package", 0),
+	FIELD(0, container_row, memory, "memory", 0),
+	FIELD_END,
+};
+
+int admin_containers(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct buf *b = reply_buf(r, REPLY_MAX);
+	struct containers all = { 0 };
+
+	if (api_view(r, &t, e) ||
+	    view_list(&t, &r->arena, STR("c/"), container_brief_fields, sizeof *all.v, &all, e))
+		return -1;
+	view_end(&t);
+	buf_char(b, '[');
+	for (size_t i = 0; i < all.n; i++) {
+		const struct container *c = &all.v[i];
+		const struct container_row row = {
+			.id = c->id,
+			.name = c->name,
+			.account = c->account,
+			.node = c->node,
+			.state = str_of(container_status_name(c->status)),
+			.package = c->resources.package,
+			.memory = c->resources.memory,
+		};
+
+		buf_puts(b, i ? "," : "");
+		json_encode(b, container_row_fields, &row);
+	}
+	buf_char(b, ']');
+	return reply_json(r, 200, b, e);
+}
+
+struct event_row {
+	struct field_time time;
+	struct str account, type, action, id, name;
+};
+
+static const struct field event_row_fields[] = {
+	FIELD(0, event_row, time, "time", 0),
+	FIELD(0, event_row, account, "account", 0),
+	FIELD(0, event_row, type, "type", 0),
+	FIELD(0, event_row, action, "action", 0),
+	FIELD(0, event_row, id, "id", 0),
+	FIELD(0, event_row, name, "name", 0),
+	FIELD_END,
+};
+
+static int event_write(struct buf *b, struct str record, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct event ev = { 0 };
+	const struct str *name;
+	struct str command;
+
+	if (rec_decode(&a, record, event_fields, &ev, e))
+		return -1;
+	if (str_starts(ev.action, STR("exec_"))) /* a tenant's command line may hold secrets */
+		str_cut(ev.action, ':', &ev.action, &command);
+	name = pairs_get(&ev.attributes, STR("name"));
+	json_encode(b, event_row_fields,
+	            &(struct event_row){ ev.time, ev.account, ev.type, ev.action, ev.id,
+	                                 name ? *name : STR("") });
+	return 0;
+}
+
+int admin_events(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct buf *b = reply_buf(r, REPLY_MAX);
+	struct str *ring = arena_new_n(&r->arena, struct str, EVENTS_MAX), key, record;
+	struct view_scan s;
+	size_t n = 0;
+
+	if (api_view(r, &t, e) || view_scan(&t, &s, STR("e/"), e))
+		return -1;
+	while (view_next(&s, &key, &record))
+		ring[n++ % EVENTS_MAX] = record;
+	view_scan_end(&s);
+	buf_char(b, '[');
+	for (size_t i = 0; i < n && i < EVENTS_MAX; i++) {
+		buf_puts(b, i ? "," : "");
+		if (event_write(b, ring[(n - 1 - i) % EVENTS_MAX], e))
+			return -1;
+	}
+	buf_char(b, ']');
+	view_end(&t);
+	return reply_json(r, 200, b, e);
+}

@@ -1,0 +1,27 @@
+#include "model/session.h"
+
+const struct field portal_session_fields[] = {
+	FIELD(1, portal_session, key, "key", 0),
+	FIELD(2, portal_session, created, "created", 0),
+	FIELD(3, portal_session, expires, "expires", 0),
+	FIELD(4, portal_session, is_link, "link", 0),
+	FIELD(5, portal_session, key_added, "key_added", 0),
+	FIELD_END,
+};
+
+const struct field session_change_fields[] = {
+	FIELD(1, session_change, link, "link", 0),
+	FIELD(2, session_change, token, "token", 0),
+	FIELD(3, session_change, key, "key", 0),
+	FIELD(4, session_change, seconds, "seconds", 0),
+	FIELD(5, session_change, key_added, "key_added", 0),
+	FIELD_END,
+};
+
+const struct field portal_link_fields[] = {
+	FIELD(1, portal_link, url, "url", 0),
+	FIELD(2, portal_link, account, "account", 0),
+	FIELD(3, portal_link, seconds, "seconds", 0),
+	FIELD(4, portal_link, certificate, "certificate", 0),
+	FIELD_END,
+};

@@ -1,0 +1,108 @@
+#include "tool/portal.h"
+
+#include "codec/json.h"
+#include "model/session.h"
+#include "tool/admin.h"
+#include "tool/table.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+const char portal_usage[] =
+	"usage: triton portal [--as LOGIN] [--no-open] [--seconds N]\n"
+	"       triton portal [--as LOGIN] --sign-out\n"
+	"\n"
+	"Prints a link that signs one browser tab in to the web portal for 12 hours, and\n"
+	"opens it with $BROWSER or xdg-open. The session has the rights of your key.\n";
+
+struct portal_command {
+	struct admin admin;
+	const char *seconds;
+	bool no_open, sign_out;
+};
+
+const struct option portal_options[] = {
+	OPTION_SWITCH(portal_command, no_open, "no-open", 0, "only print the link"),
+	OPTION_VALUE(portal_command, seconds, "seconds", 0, "N",
+	             "how long the link is valid (default 60, at most 600)"),
+	OPTION_SWITCH(portal_command, sign_out, "sign-out", 0, "end all sessions of this key"),
+	OPTION_VALUE(portal_command, admin.as, "as", 0, "LOGIN",
+	             "the account, if several are set up or this is a node"),
+	OPTION_VALUE(portal_command, admin.run_dir, "run-dir", 0, "DIR",
+	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	OPTION_SWITCH(portal_command, admin.json, "json", 0, "print JSON, and open nothing"),
+	OPTION_END,
+};
+
+/* Does not wait: the program may be the browser itself. */
+static void open_browser(char *url)
+{
+	char *argv[] = { getenv("BROWSER"), url, NULL };
+	posix_spawn_file_actions_t files;
+	int error;
+
+	if (!argv[0] && (getenv("DISPLAY") || getenv("WAYLAND_DISPLAY")))
+		argv[0] = "xdg-open";
+	if (!argv[0] || posix_spawn_file_actions_init(&files))
+		return;
+	for (int fd = 0; fd < 3; fd++)
+		posix_spawn_file_actions_addopen(&files, fd, "/dev/null", O_RDWR, 0);
+	error = posix_spawnp(NULL, argv[0], &files, NULL, argv, environ);
+	posix_spawn_file_actions_destroy(&files);
+	if (error)
+		fprintf(stderr, "Cannot run %s (%s); open the link yourself.\n", argv[0],
+		        strerror(error));
+}
+
+static int sign_in(struct portal_command *c, struct err *e)
+{
+	struct arena *a = &c->admin.arena;
+	struct str path = admin_path(&c->admin, "/triton/v1/portal?seconds=", c->seconds, ""), body;
+	struct portal_link link = { 0 };
+
+	if (admin_call(&c->admin, "POST", path, STR_NONE, &body, e) ||
+	    json_decode(a, body, portal_link_fields, &link, e))
+		return -1;
+	if (!str_starts(link.url, STR("https://")))
+		return err_set(e, EPROTO, "the node's response has no https link");
+	admin_puts(c->admin.json ? body : table_clean(a, link.url));
+	fflush(stdout);
+	if (c->admin.json)
+		return 0;
+	fprintf(stderr,
+	        "This link signs in to account %.*s, once, within %lld seconds.\n"
+	        "If the browser warns, check that the certificate's fingerprint is\n  %.*s\n",
+	        STR_ARG(table_clean(a, link.account)), (long long)link.seconds,
+	        STR_ARG(table_clean(a, link.certificate)));
+	if (!c->no_open)
+		open_browser(arena_cstr(a, link.url));
+	return 0;
+}
+
+static int sign_out(struct admin *c, struct err *e)
+{
+	struct str body;
+
+	if (admin_call(c, "DELETE", STR("/triton/v1/portal"), STR_NONE, &body, e))
+		return -1;
+	puts(c->json ? "{}" : "Your portal sessions have ended.");
+	return 0;
+}
+
+int tool_portal(int argc, char **argv)
+{
+	struct portal_command c = { .admin = ADMIN_INIT };
+	struct err e = { 0 };
+	int words = options_parse(portal_options, "portal", argc, argv, &c, &e);
+
+	if (words) {
+		fprintf(stderr, "triton portal: %s\n",
+		        words < 0 ? e.msg : "it takes no arguments; see `triton help portal`");
+		return 2;
+	}
+	return admin_finish(&c.admin, "portal",
+	                    c.sign_out ? sign_out(&c.admin, &e) : sign_in(&c, &e), &e);
+}

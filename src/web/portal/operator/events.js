@@ -1,0 +1,34 @@
+// The latest events of all accounts and nodes.
+import { ADMIN } from '../api.js';
+import { useGet } from '../load.js';
+import { table } from '../table.js';
+import { shortId } from '../text.js';
+import { badge, card, empty, heading, loaded, time } from '../ui.js';
+
+/** @typedef {Record<'time' | 'account' | 'type' | 'action' | 'id' | 'name', string>} Entry */
+
+/** @param {string} action */
+function toneOf(action) {
+  if (/^(lost|oom)$|: unhealthy$/.test(action)) return 'bad';
+  if (/^(die|kill|destroy|delete|remove)$/.test(action)) return 'warn';
+  return /^(start|up)$/.test(action) ? 'good' : 'idle';
+}
+
+export default function Events() {
+  /** @type {Load<Entry[]>} */
+  const events = useGet(`${ADMIN}/events`);
+  return [
+    heading('Events', 'The last 1,000 of all accounts and nodes, newest first.'),
+    card('', loaded(events, (rows) => table({
+      rows,
+      columns: [
+        ['Object', (e) => (e.name || e.id).replace(/^(sha256:)?[\da-f-]{32,}$/, shortId)],
+        ['Type', (e) => e.type],
+        ['Action', (e) => e.action, (e) => badge(e.action, toneOf(e.action))],
+        ['Account', (e) => e.account],
+        ['Time', (e) => Date.parse(e.time), (e) => time(e.time)],
+      ],
+      empty: empty('pulse', 'No events', 'They are kept for two days.'),
+    }))),
+  ];
+}

@@ -1,0 +1,75 @@
+// Firewall rules, and the instances that they apply to.
+import { actionButton, deleteButton } from '../action.js';
+import { post, remove } from '../api.js';
+import { settingButton } from '../instance/actions.js';
+import { useMachines } from '../instance/feed.js';
+import { useGet } from '../load.js';
+import { table } from '../table.js';
+import { lines, sh } from '../text.js';
+import { badge, card, empty, heading, link, loaded, mono } from '../ui.js';
+
+/** @typedef {{id: string, rule: string, enabled: boolean, description?: string}} Rule */
+
+const EXAMPLE = 'FROM tag role = web TO tag role = db ALLOW tcp PORT 5432';
+
+/** @param {Rule} [old] @returns {Action} */
+const ruleAction = (old) => ({
+  title: old ? 'Update the rule' : 'Add a rule',
+  fields: [
+    { name: 'rule', label: 'Rule', required: true, value: old?.rule, placeholder: EXAMPLE,
+      help: 'Targets: any, all vms, tag KEY = VALUE, ip ADDRESS, subnet CIDR.' },
+    { name: 'description', label: 'Description', value: old?.description },
+  ],
+  command: (v) => old
+    ? sh`npx triton fwrule update ${old.id} rule=${v.rule} description=${v.description}`
+    : sh`triton fwrule add ${v.rule || 'RULE'} ${lines(v.description)}`,
+  run: (v) => post(`/my/fwrules/${old?.id ?? ''}`, { ...v, enabled: old?.enabled ?? true }),
+});
+
+/** @param {Rule} r */
+function ruleButtons(r) {
+  const verb = r.enabled ? 'Disable' : 'Enable';
+  return [
+    actionButton('Edit', ruleAction(r)),
+    actionButton(verb, {
+      title: `${verb} the rule`,
+      text: r.rule,
+      command: () => sh`triton fwrule ${verb.toLowerCase()} ${r.id}`,
+      run: () => post(`/my/fwrules/${r.id}/${verb.toLowerCase()}`),
+    }),
+    deleteButton('the rule', r.rule, sh`triton fwrule remove ${r.id}`,
+      () => remove(`/my/fwrules/${r.id}`)),
+  ];
+}
+
+/** @param {boolean} on */
+const state = (on) => on ? 'enabled' : 'disabled';
+
+export default function Firewall() {
+  /** @type {Load<Rule[]>} */
+  const rules = useGet('/my/fwrules');
+  return [
+    heading('Firewall',
+      'With its firewall on, an instance accepts only ping, published ports and what a rule allows.',
+      actionButton('Add rule', ruleAction(), 'primary')),
+    card('Rules', loaded(rules, (rows) => table({
+      rows,
+      columns: [
+        ['Rule', (r) => r.rule, (r) => mono(r.rule)],
+        ['Description', (r) => r.description],
+        ['State', (r) => state(r.enabled), (r) => badge(state(r.enabled))],
+      ],
+      actions: ruleButtons,
+      empty: empty('shield', 'No rules yet', ['For example: ', mono(EXAMPLE)]),
+    }))),
+    card('Instances', loaded(useMachines(), (rows) => table({
+      rows,
+      columns: [
+        ['Name', (m) => m.name, (m) => link(m.name, 'instances', m.id)],
+        ['Firewall', (m) => state(m.firewall_enabled), (m) => badge(state(m.firewall_enabled))],
+      ],
+      actions: (m) => settingButton(m, 'firewall', m.firewall_enabled),
+      empty: empty('box', 'No instances yet', 'Rules also apply to those that you create later.'),
+    }))),
+  ];
+}

@@ -1,0 +1,51 @@
+// The list of instances.
+import { actionButton } from '../action.js';
+import { imageName, listImages } from '../catalog.js';
+import { lifecycleButtons } from '../instance/actions.js';
+import { createAction } from '../instance/create.js';
+import { useMachines } from '../instance/feed.js';
+import { InstancePage } from '../instance/page.js';
+import { h } from '../lib.js';
+import { useLoad } from '../load.js';
+import { table } from '../table.js';
+import { MIB, bytes, number, shortId, sum } from '../text.js';
+import {
+  badge, card, command, empty, heading, link, loaded, mono, tiles, time,
+} from '../ui.js';
+
+/** @param {Machine[]} all */
+function summary(all) {
+  /** @param {string[]} states */
+  const having = (...states) => number(all.filter((m) => states.includes(m.state)).length);
+  return tiles(['Running', having('running')], ['Stopped', having('stopped')],
+    ['Failed or offline', having('failed', 'offline')],
+    ['Memory', bytes(sum(all, (m) => m.memory) * MIB)]);
+}
+
+function List() {
+  const machines = useMachines();
+  const images = new Map(useLoad(listImages, '', 15_000).data?.map((i) => [i.id, imageName(i)]));
+  return [
+    heading('Instances', 'Your containers on all nodes, live.',
+      actionButton('Create instance', createAction, 'primary')),
+    machines.data?.length ? summary(machines.data) : null,
+    card('', loaded(machines, (rows) => table({
+      rows,
+      columns: [
+        ['Name', (m) => m.name, (m) => link(m.name, 'instances', m.id)],
+        ['State', (m) => m.state, (m) => badge(m.state)],
+        ['Image', (m) => images.get(m.image) ?? shortId(m.image)],
+        ['Project', (m) => String(m.tags['docker:label:com.docker.compose.project'] ?? '')],
+        ['Package', (m) => m.package],
+        ['Address', (m) => m.primaryIp, (m) => mono(m.primaryIp)],
+        ['Created', (m) => Date.parse(m.created), (m) => time(m.created)],
+      ],
+      select: { id: (m) => m.id, actions: lifecycleButtons },
+      empty: empty('box', 'No instances yet', 'Create one here, or from your terminal:',
+        command('docker run -d -p 80 nginx')),
+    }))),
+  ];
+}
+
+/** @param {PageProps} props */
+export default ({ path: [id, tab] }) => id ? h(InstancePage, { id, tab }) : h(List, {});

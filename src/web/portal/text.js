@@ -1,0 +1,104 @@
+// Formatting and parsing. Pure, so that it can be tested without a browser.
+
+export const MIB = 2 ** 20;
+
+/** @param {number} n */
+export function bytes(n) {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+  const i = Math.min(Math.floor(Math.log2(Math.max(n, 1)) / 10), units.length - 1);
+  const value = n / 1024 ** i;
+  return `${Number(value.toFixed(value < 100 ? 1 : 0))} ${units[i]}`;
+}
+
+const decimal = new Intl.NumberFormat('en', { maximumFractionDigits: 2 });
+/** @param {number} n */
+export const number = (n) => decimal.format(n);
+
+/** @param {number} n @param {string} noun */
+export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
+
+/** @param {Date} time */
+export function ago(time) {
+  const minutes = (Date.now() - time.getTime()) / 60_000;
+  if (minutes < 1) return 'just now';
+  if (minutes < 60) return `${Math.floor(minutes)} min ago`;
+  if (minutes < 2880) return `${count(Math.floor(minutes / 60), 'hour')} ago`;
+  return `${count(Math.floor(minutes / 1440), 'day')} ago`;
+}
+
+/** @template T @param {T[]} items @param {(item: T) => number} value */
+export const sum = (items, value) => items.reduce((total, item) => total + value(item), 0);
+
+/** @param {string} id a UUID or a Docker id */
+export const shortId = (id) => id.replace(/^sha256:|-/g, '').slice(0, 12);
+
+/** @param {unknown} error */
+export const messageOf = (error) => error instanceof Error ? error.message : String(error);
+
+/** @param {string} text */
+export const lines = (text) => text.split('\n').map((line) => line.trim()).filter(Boolean);
+
+/** @param {string} text separated by commas or spaces */
+export const items = (text) => text.split(/[\s,]+/).filter(Boolean);
+
+/** @param {string} text KEY=VALUE on each line @returns {Values} */
+export const pairs = (text) => Object.fromEntries(lines(text).map((line) => {
+  const [key, ...value] = line.split('=');
+  return [key, value.join('=')];
+}));
+
+/** A control character would act when it is pasted into a terminal. @param {string} word */
+function quote(word) {
+  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)) return word;
+  const quoted = word.replaceAll("'", "'\\''").replace(/[^\n -~\x80-\uffff]/g,
+    (c) => `'$'\\${c.charCodeAt(0).toString(8)}''`);
+  return `'${quoted}'`;
+}
+
+/**
+ * A command line. Each value becomes one quoted word, and an array any number of them.
+ * @param {TemplateStringsArray} parts @param {(string | string[])[]} values
+ */
+export function sh(parts, ...values) {
+  return parts.map((part) => part.replace(/\s+/g, ' ')).reduce((line, part, i) => {
+    const quoted = [values[i - 1]].flat().map(quote).join(' ');
+    return (quoted ? line + quoted : line.trimEnd()) + part;
+  });
+}
+
+/** @param {Record<string, string | string[] | boolean>} options empty ones are left out */
+export const flags = (options) => Object.entries(options).flatMap(([name, value]) => {
+  const flag = (name.length > 1 ? '--' : '-') + name;
+  return [value].flat().flatMap((one) => one === true ? [flag] : one ? [flag, one] : []);
+});
+
+/** Splits at spaces as a shell does, but expands nothing. @param {string} line */
+export function words(line) {
+  const result = [];
+  let open = false;
+  for (const [piece] of line.matchAll(/\s+|'[^']*'|"(?:\\.|[^"\\])*"|\\.|./gs)) {
+    if (/^['"\\]$/.test(piece)) throw new Error(`the command has an unmatched ${piece}`);
+    if (!open && piece.trim()) result.push('');
+    open = piece.trim() !== '';
+    if (!open) continue;
+    result[result.length - 1] += piece[0] === "'" ? piece.slice(1, -1)
+      : piece[0] === '"' ? piece.slice(1, -1).replace(/\\(["\\$`])/g, '$1') : piece.slice(-1);
+  }
+  return result;
+}
+
+/** @param {string[]} specs as for docker run -p */
+export function portBindings(specs) {
+  /** @type {Record<string, {HostPort: string}[]>} */
+  const bindings = {};
+  for (const spec of specs) {
+    const match = /^(?:(\d+):)?(\d+)(?:\/(tcp|udp))?$/.exec(spec);
+    if (!match) throw new Error(`port ${spec}: write it as 80, 8080:80 or 53:53/udp`);
+    (bindings[`${match[2]}/${match[3] ?? 'tcp'}`] ??= []).push({ HostPort: match[1] ?? '' });
+  }
+  return bindings;
+}
+
+/** No cell begins like a spreadsheet formula. @param {unknown[][]} rows */
+export const csv = (rows) => rows.map((row) => row.map((cell) =>
+  `"${String(cell).replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`) + '\r\n').join('');

@@ -1,0 +1,105 @@
+// Types that several modules share. Of the APIs' objects, only the members that the portal reads.
+
+type View = import('/--portal/lib/preact.js').ComponentChildren;
+type IconName = import('./icons.js').IconName;
+type Values = Record<string, string>;
+type Progress = (text: string) => void;
+
+interface Load<T> { data?: T; error?: Error }
+
+interface Session {
+  account: string; user?: string; operator: boolean; datacenter: string; quorum: boolean;
+}
+
+/** `path` is what follows the page's name in the address. */
+interface PageProps { session: Session; path: string[] }
+
+interface Field {
+  name: string;
+  label: string;
+  type?: 'select' | 'lines' | 'checkbox' | 'file' | 'password' | 'number';
+  /** Values, or [value, label]: the choices of a select, otherwise suggestions. */
+  options?: (string | string[])[];
+  value?: string;
+  placeholder?: string;
+  help?: string;
+  required?: boolean;
+  half?: boolean;
+  when?: (values: Values) => boolean;
+}
+
+interface Action {
+  /** Its first word labels the button that confirms. */
+  title: string;
+  text?: string;
+  danger?: boolean;
+  fields?: Field[];
+  command(values: Values): string;
+  /** `file` is that of the field named "file". */
+  run(values: Values, progress: Progress, file: File): Promise<unknown>;
+  /** Keeps the dialog open to show the response. */
+  result?(response: unknown): View;
+}
+
+interface Machine {
+  id: string; name: string; state: string; error?: string; image: string; package: string;
+  memory: number; disk: number; ips: string[]; primaryIp?: string; dns_names?: string[];
+  created: string; docker?: boolean; firewall_enabled: boolean; deletion_protection: boolean;
+  tags: Record<string, unknown>; metadata: Record<string, unknown>;
+}
+
+interface Container {
+  Id: string; Path: string; Args: string[] | null; RestartCount: number;
+  Node?: { Name: string };
+  State: {
+    Running: boolean; Paused: boolean; OOMKilled: boolean; ExitCode: number; StartedAt: string;
+    Health?: { Status: string };
+  };
+  Config: { Image: string; Tty: boolean };
+  HostConfig: { Runtime: string; RestartPolicy: { Name: string } };
+  Mounts: { Name?: string; Source: string; Destination: string }[] | null;
+  NetworkSettings: {
+    Ports: Record<string, { HostIp: string; HostPort: string }[] | null> | null;
+    Networks: Record<string, { IPAddress: string }> | null;
+  };
+}
+
+/** One instance as both APIs show it. */
+interface Instance { machine: Machine; container: Container }
+
+interface ListedContainer extends Pick<Container, 'Id' | 'Mounts' | 'NetworkSettings'> {
+  Names: string[]; ImageID: string;
+}
+
+interface CloudImage { id: string; name: string; version: string }
+interface CloudPackage { name: string; memory: number; disk: number; default: boolean }
+
+interface Network {
+  Id: string; Name: string; Internal: boolean; Created: string;
+  IPAM: { Config: { Subnet: string; Gateway?: string }[] | null };
+}
+
+interface Price { package: string; from: string; running: string; stopped: string }
+interface Prices { currency: string; prices: Price[] | null }
+
+interface NodeStatus {
+  id: string; name: string; state: string; availability: string; problem?: string; stale: boolean;
+  os: string; kernel: string; arch: string; quotas: boolean; server: number;
+  cpus: number; cpu_given_nano: number; memory: number; memory_free: number; memory_given: number;
+  disk: number; disk_free: number; containers: number; running: number;
+}
+
+interface Status {
+  quorum: boolean; datacenter: string; accounts: number; nodes: NodeStatus[];
+  state: { leader_server: number; voters: number };
+  images_short_of_copies: number;
+  storage: { degraded: number; unavailable: number; lost: number };
+}
+
+interface Placement {
+  id: string; name: string; account: string; node: string; state: string; package: string;
+  memory: number;
+}
+
+declare module '*/lib/xterm.js' { export * from '@xterm/xterm'; }
+declare module '*/lib/xterm-fit.js' { export { FitAddon } from '@xterm/addon-fit'; }

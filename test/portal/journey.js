@@ -1,0 +1,163 @@
+// A tenant and an operator use the portal. Nodes 1 and 2 serve; node 3 waits to be accepted.
+const { equal, match, ok } = require('node:assert/strict');
+const { readFileSync } = require('node:fs');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { asRoot, docker, killNode, linkFor, triton, withBrowser } = require('./browser.js');
+
+const HTML = '<img id=injected src=x onerror=alert(1)>';
+const ann = (...args) => docker('ann', ...args);
+
+async function staysText(tab, selector) {
+  await tab.sees(selector, HTML);
+  equal(await tab.page.locator('#injected').count(), 0);
+}
+
+async function signIn(tab) {
+  const link = linkFor('ann');
+  await tab.page.goto(link);
+  await tab.sees('h3', 'No instances yet');
+  ok(!tab.page.url().includes('login'));
+  equal((await tab.page.context().cookies()).length, 0);
+  await tab.page.goto(link);
+  await tab.sees('.welcome', 'already used');
+  await tab.go('instances');
+}
+
+async function runInstance(tab) {
+  const script = `echo "${HTML}"; trap exit TERM; sleep 9999 & wait`;
+  equal(await tab.act('Create instance', {
+    Image: 'bb:1', Name: 'web', Command: `sh -c '${script}'`, Labels: `note=${HTML}`,
+  }), `docker run -di --name web -l 'note=${HTML}' -l com.joyent.package=t4-standard-1G bb:1 ` +
+    `sh -c '${script}'`);
+  await tab.sees('h1', 'web', 'running');
+  await tab.sees('.card:has(canvas)', /Memory[\d.]+ [KM]iB/);
+  await tab.find('.tabs a', 'Log').click();
+  await staysText(tab, '.log');
+  await tab.go('instances/web/terminal');
+  await tab.sees('.xterm-rows', '#');
+  await tab.page.keyboard.insertText('echo =$((6 * 7))= >/tmp/typed; cat /tmp/typed');
+  await tab.page.keyboard.press('Enter');
+  await tab.sees('.xterm-rows', '=42=');
+  await tab.go('instances/web/tags');
+  await staysText(tab, 'td');
+  await tab.act('Resize', { Package: ['t4-standard-256M'] });
+  match(ann('exec', 'web', 'cat', '/tmp/typed', '/proc/meminfo'), /^=42=\nMemTotal: +262144/);
+  equal(await tab.act('Stop'), 'docker stop web');
+  await tab.sees('h1', 'stopped');
+  await tab.open('Start');
+  await tab.sees('h1', 'running');
+}
+
+async function followList(tab) {
+  await tab.page.keyboard.type('gi');
+  await tab.sees('tr', 'web', 'bb:1');
+  ann('create', '--name', 'db', '-l', `com.docker.compose.project=${HTML}`, 'bb:1', 'true');
+  await staysText(tab, 'td');
+  await tab.page.getByLabel('Select this page').check();
+  await tab.page.keyboard.press('/');
+  await tab.page.keyboard.insertText('stopped');
+  equal(await tab.act('Delete'), 'docker rm -f -v db', 'not what the filter hides');
+  equal(ann('ps', '-a', '--format', '{{.Names}}'), 'web');
+}
+
+async function seeNothingOfOthers(tab) {
+  await tab.go(`instances/${docker('bob', 'create', '--name', 'bobs', 'bb:1', 'true')}/log`);
+  await tab.sees('h3', 'Not found');
+  await tab.go('rack');
+  await tab.sees('h3', 'Not allowed');
+}
+
+async function manageResources(tab) {
+  await tab.go('images');
+  await tab.sees('tr', 'bb:1', 'web');
+  await tab.go('networks');
+  await tab.act('Create network', { Name: 'back', Subnet: '10.99.0.0/24' });
+  await tab.sees('tr', 'back', '10.99.0.0/24');
+  await tab.go('firewall');
+  await tab.act('Add rule', { Rule: 'FROM any TO all vms ALLOW tcp PORT 22', Description: HTML });
+  await staysText(tab, 'td');
+  match(triton('fwrule', 'list', '--as', 'ann'), /PORT 22/);
+  await tab.go('volumes');
+  await tab.act('Create volume', { Name: 'data' });
+  await tab.sees('tr', 'data');
+  await tab.go('billing');
+  await tab.sees('tr', 'ann', 'no price');
+  await tab.misses('tr', 'bob');
+}
+
+async function storeFiles(tab) {
+  const File = { name: `${HTML} 100%#?.html`, mimeType: 'text/html', buffer: Buffer.from(HTML) };
+  await tab.go('files/public');
+  await tab.act('Upload', { File });
+  await staysText(tab, 'td');
+  await tab.submit('Upload', { File: { ...File, buffer: Buffer.from('other') } });
+  await tab.sees('dialog .notice', 'exists already');
+  await tab.dismiss();
+  const [saved] = await Promise.all([tab.page.waitForEvent('download'), tab.open('Download')]);
+  equal(readFileSync(await saved.path(), 'utf8'), HTML);
+  const path = `/--manta/ann/public/${encodeURIComponent(File.name)}`;
+  equal(await tab.page.evaluate(async (url) => (await fetch(url)).status, path), 401);
+}
+
+async function manageUsers(tab) {
+  await tab.go('access');
+  await tab.act('Add user', { Login: 'dev', Email: 'dev@example.com' });
+  await tab.act('Add policy', { Name: 'read', Rules: 'CAN listmachines, getmachine *' });
+  await tab.act('Add role', { Name: 'viewer', Members: 'dev', Policies: 'read' });
+  await tab.sees('tr', 'viewer', 'dev', 'read');
+  await tab.go('access/dev');
+  await tab.sees('h3', 'No keys');
+  const key = `${process.env.HOME}/dev`;
+  await tab.act('Add key', { 'SSH public key': readFileSync(`${key}.pub`, 'utf8') });
+  triton('setup', '-y', '-a', 'ann', '-k', key, 'https://10.77.0.1:8443');
+  await tab.page.goto(linkFor('ann'));
+  await tab.sees('aside', 'ann/dev');
+  await tab.go('instances/web/terminal');
+  await tab.sees('.notice', 'dev may not execmachine');
+  await tab.submit('Stop');
+  await tab.sees('dialog .notice', 'dev may not stopmachine');
+  await tab.dismiss();
+}
+
+async function administer(tab) {
+  await tab.page.goto(asRoot('portal', '--no-open', '--seconds=600'));
+  await tab.sees('tr', 'bobs', /n[12]/);
+  await tab.act(['n3', 'Accept']);
+  await tab.sees('.tiles', '3 of 3');
+  await tab.submit('Add node');
+  await tab.sees('dialog code', /--join 10.77.0.1:2377 --token \S+/);
+  await tab.dismiss();
+  await tab.go('rack/n3');
+  equal(await tab.act('Drain'), 'triton node drain n3');
+  await tab.sees('h1', 'drained');
+  await tab.go('accounts');
+  await tab.act('Add account', { Login: 'cleo', Memory: '8g' });
+  await tab.sees('tr', 'cleo', '8 GiB');
+  await tab.go('packages');
+  await tab.act(['t4-standard-1G', 'Set price'], { 'Per hour running': '0.026', From: 'today' });
+  await tab.sees('tr', 't4-standard-1G', '0.026');
+  await tab.go('pools');
+  await tab.act('Add pool', { Name: 'lan', Subnet: '10.77.0.0/24', Range: '10.77.0.50-10.77.0.59' });
+  await tab.sees('.card', 'lan', '0 of 10');
+  await tab.go('events');
+  await tab.sees('tr', 'web', 'exec_start', 'ann');
+}
+
+async function loseNodes(tab) {
+  await tab.go('rack');
+  while (JSON.parse(asRoot('status', '--json')).state.voters < 3) await sleep(500);
+  killNode(3);
+  await tab.sees('.nodes .card', 'n3', /unreachable|lost/);
+  killNode(2);
+  await tab.sees('.notice', 'No quorum');
+  await tab.sees('.tiles', '1 of 3');
+  await tab.page.getByLabel('Sign out').press('Enter');
+  await tab.sees('h1', 'Sign in');
+}
+
+const STEPS = [signIn, runInstance, followList, seeNothingOfOthers, manageResources,
+  storeFiles, manageUsers, administer, loseNodes];
+
+withBrowser({ viewport: { width: 900, height: 560 } }, async (tab) => {
+  for (const step of STEPS) await step(tab);
+});

@@ -1,0 +1,56 @@
+// Usage: screenshots.js DIRECTORY PATTERN. Run by ./screenshots.
+const { docker, killNode, linkFor, withBrowser } = require('./browser.js');
+
+const [directory, pattern] = process.argv.slice(2);
+const DESKTOP = { width: 1280, height: 800 };
+const LOOKS = [['light', 'light', DESKTOP], ['dark', 'dark', DESKTOP],
+  ['phone', 'light', { width: 390, height: 800 }]];
+const WEB = 'instances/shop-web-1';
+const TRAFFIC = `for i in $(busybox seq 100); do
+  ping -qc1 -s $((RANDOM % 9000)) shop-db-1 >/dev/null
+  dd if=/dev/urandom of=/tmp/cart bs=8k count=$((RANDOM % 200)) conv=fsync 2>/dev/null
+  echo "GET /products/$RANDOM 200 $((RANDOM % 40)) ms"; sleep 0.7
+done >/proc/1/fd/1`;
+
+withBrowser({ viewport: DESKTOP }, async (tab) => {
+  const { page } = tab;
+  async function shoot(name, path = name, prepare = () => {}) {
+    const looks = LOOKS.filter(([look]) => new RegExp(pattern).test(`${name}-${look}`));
+    if (!looks.length) return;
+    await page.setViewportSize(DESKTOP);
+    await tab.go(path);
+    await page.waitForTimeout(300);
+    await prepare();
+    await tab.misses('.loading');
+    for (const [look, colorScheme, viewport] of looks) {
+      await page.emulateMedia({ colorScheme });
+      await page.setViewportSize(viewport);
+      await page.screenshot({ path: `${directory}/${name}-${look}.png` });
+    }
+    await tab.dismiss();
+  }
+
+  const link = linkFor('acme');
+  await page.goto(link.split('#')[0]);
+  await shoot('sign-in');
+  await page.goto(link);
+  await tab.sees('aside');
+  docker('acme', 'exec', '-d', 'shop-web-1', 'sh', '-c', TRAFFIC);
+  await shoot('instance', WEB, () => page.waitForTimeout(21_000));
+  await shoot('terminal', `${WEB}/terminal`, async () => {
+    await tab.sees('.xterm-rows', '#');
+    await page.keyboard.insertText('busybox ls /; busybox free -m\n');
+    await tab.sees('.xterm-rows', 'Swap');
+  });
+  for (const name of ['log', 'tags', 'snapshots', 'audit']) await shoot(name, `${WEB}/${name}`);
+  await shoot('create', 'instances', () =>
+    tab.open('Create instance', { 'Image': 'shop/web:2.4', 'Published ports': '80' }));
+  for (const name of ['instances', 'images', 'networks', 'firewall', 'volumes', 'files', 'access',
+    'billing', 'rack', 'accounts', 'packages', 'pools', 'events']) await shoot(name);
+  await shoot('node', 'rack/n2');
+  await shoot('account', 'accounts/research');
+  killNode(3);
+  await shoot('node-down', 'rack', () => tab.sees('.notice', 'node down'));
+  killNode(2);
+  await shoot('no-quorum', 'instances', () => tab.sees('.notice', 'No quorum'));
+});
