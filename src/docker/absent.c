@@ -37,12 +37,6 @@ int sys_empty_list(struct req *r, struct err *e)
 	return reply_text(r, 200, "application/json", STR("[]\n"), e);
 }
 
-int sys_no_buildkit(struct req *r, struct err *e)
-{
-	(void)r;
-	return err_set(e, ENOTSUP, "BuildKit is not part of this engine: set DOCKER_BUILDKIT=0, or use a docker buildx builder of your own");
-}
-
 int sys_no_experiments(struct req *r, struct err *e)
 {
 	(void)r;

@@ -49,7 +49,7 @@ int sys_ping(struct req *r, struct err *e), sys_version(struct req *r, struct er
 	sys_ca(struct req *r, struct err *e), sys_events(struct req *r, struct err *e), sys_df(struct req *r, struct err *e),
 	sys_no_swarm(struct req *r, struct err *e), sys_not_in_swarm(struct req *r, struct err *e),
 	sys_no_swarm_mode(struct req *r, struct err *e), sys_no_plugin(struct req *r, struct err *e),
-	sys_no_plugins(struct req *r, struct err *e), sys_empty_list(struct req *r, struct err *e), sys_no_buildkit(struct req *r, struct err *e),
+	sys_no_plugins(struct req *r, struct err *e), sys_empty_list(struct req *r, struct err *e),
 	sys_no_experiments(struct req *r, struct err *e);
 int containers_get(struct req *r, struct err *e), container_create(struct req *r, struct err *e),
 	container_inspect(struct req *r, struct err *e), container_start(struct req *r, struct err *e),
@@ -70,6 +70,8 @@ int image_list(struct req *r, struct err *e), image_create(struct req *r, struct
 	image_load(struct req *r, struct err *e), image_prune(struct req *r, struct err *e), image_save(struct req *r, struct err *e),
 	image_commit(struct req *r, struct err *e), image_login(struct req *r, struct err *e), image_build(struct req *r, struct err *e), build_prune(struct req *r, struct err *e),
 	image_push(struct req *r, struct err *e), image_search(struct req *r, struct err *e), image_distribution(struct req *r, struct err *e);
+int buildkit_grpc(struct req *r, struct err *e), buildkit_session(struct req *r, struct err *e), build_cancel(struct req *r, struct err *e);
+int build_cache_usage(struct req *r, struct buf *b, struct err *e); /* a JSON array */
 int networks_get(struct req *r, struct err *e), network_inspect(struct req *r, struct err *e), network_create(struct req *r, struct err *e),
 	network_remove(struct req *r, struct err *e), network_prune(struct req *r, struct err *e),
 	network_connect(struct req *r, struct err *e), network_disconnect(struct req *r, struct err *e);

@@ -68,8 +68,9 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/images/{name...}/push",     image_push,        0, "tag platform", "getimage" },
 	{ DELETE, "/images/{name...}",          image_delete,      0, "force noprune platforms", "deleteimage" },
 	{ POST,   "/build",                     image_build,       0, "t dockerfile remote q nocache cachefrom pull rm forcerm memory memswap cpushares cpusetcpus cpusetmems cpuperiod "
-		"cpuquota buildargs shmsize squash labels networkmode platform target outputs version ulimits extrahosts cgroupparent isolation securityopt", "createimage" },
-	{ POST,   "/build/prune",               build_prune,       0, "filters", "deleteimage" },
+		"cpuquota buildargs shmsize squash labels networkmode platform target outputs version ulimits extrahosts cgroupparent isolation securityopt session buildid", "createimage" },
+	{ POST,   "/build/cancel",              build_cancel,      0, "id", "createimage" },
+	{ POST,   "/build/prune",               build_prune,       0, "filters keep-storage reserved-space max-used-space min-free-space", "deleteimage" },
 	{ POST,   "/commit",                    image_commit,      0, "container repo tag comment author pause changes", "createimagefrommachine" },
 	{ GET,    "/distribution/{name...}/json", image_distribution, 0, "", "listimages" },
 
@@ -130,8 +131,8 @@ const struct endpoint docker_endpoints[] = {
 	{ DELETE, "/configs/{id...}",              sys_no_swarm,     0, "" },
 	{ POST,   "/configs/{id...}/update",       sys_no_swarm,     0, "" },
 	{ PUT,    "/volumes/{name...}",            sys_no_swarm,     0, "" },
-	{ POST,   "/session",                   sys_no_buildkit,   0, "" },
-	{ POST,   "/grpc",                      sys_no_buildkit,   0, "" },
+	{ POST,   "/session",                   buildkit_session,  0, "", "createimage" },
+	{ POST,   "/grpc",                      buildkit_grpc,     0, "", "createimage" },
 
 	/* the administrator's, on the local socket only */
 	{ GET,    "/triton/v1/accounts",                   admin_accounts,        ADMIN, "" },

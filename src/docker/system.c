@@ -14,6 +14,7 @@
 
 int sys_ping(struct req *r, struct err *e)
 {
+	/* Clients with buildx use BuildKit whatever this says. Older ones keep the builder that their own engine gives them. */
 	reply_header(r, "Builder-Version", STR("1"));
 	reply_header(r, "Swarm", STR("inactive"));
 	reply_header(r, "Cache-Control", STR("no-cache, no-store, must-revalidate"));
@@ -544,6 +545,11 @@ int sys_df(struct req *r, struct err *e)
 		usage_volumes(r, &u, &b);
 	else
 		buf_puts(&b, "null");
-	buf_printf(&b, ",\"BuildCache\":%s,\"BuilderSize\":0}", type_wanted(&types, "build-cache") ? "[]" : "null");
+	buf_puts(&b, ",\"BuildCache\":");
+	if (!type_wanted(&types, "build-cache"))
+		buf_puts(&b, "null");
+	else if (build_cache_usage(r, &b, e))
+		return -1;
+	buf_puts(&b, ",\"BuilderSize\":0}");
 	return reply_json(r, 200, &b, e);
 }

@@ -7,13 +7,14 @@
 #include <errno.h>
 
 #define HEREDOCS_MAX 64
+#define FLAGS_MAX    256
 
 /* Every instruction there is, with the flags that it may have and how many words it has at least. */
 static const struct word {
 	const char *name, *flags;
 	int least;
 } words[] = {
-	{ "ADD", "chown chmod checksum keep-git-dir link exclude", 2 },
+	{ "ADD", "chown chmod checksum keep-git-dir link exclude unpack", 2 },
 	{ "ARG", "", 1 },
 	{ "CMD", "", 0 },
 	{ "COPY", "from chown chmod link parents exclude", 2 },
@@ -98,6 +99,12 @@ struct str instruction_flag(const struct instruction *i, const char *name)
 	return val ? *val : STR_NONE;
 }
 
+bool dockerfile_bool(struct str text, bool *value)
+{
+	*value = str_eq_nocase(text, STR("true")) || str_eq_nocase(text, STR("t")) || str_is(text, "1");
+	return *value || str_eq_nocase(text, STR("false")) || str_eq_nocase(text, STR("f")) || str_is(text, "0");
+}
+
 static const struct word *word_find(struct str word)
 {
 	for (size_t i = 0; i < sizeof(words) / sizeof(*words); i++)
@@ -119,7 +126,7 @@ static bool flag_known(const struct word *w, struct str name)
 /* These are said by being there. */
 static bool is_switch(struct str flag)
 {
-	return str_is(flag, "link") || str_is(flag, "parents") || str_is(flag, "keep-git-dir");
+	return str_is(flag, "link") || str_is(flag, "parents") || str_is(flag, "keep-git-dir") || str_is(flag, "unpack");
 }
 
 /* --name[=value]... up to the first word that is none, or "--". */
@@ -141,7 +148,9 @@ static int flags_of(struct arena *a, const struct word *w, char escape, struct i
 			return err_set(e, EINVAL, "missing a value on flag: --%.*s", STR_ARG(name));
 		if (pairs_get(&i->flags, name) && !str_is(name, "mount") && !str_is(name, "exclude"))
 			return err_set(e, EINVAL, "duplicate flag specified: %.*s", STR_ARG(name));
-		pairs_set(a, &i->flags, name, val);
+		if (i->flags.n == FLAGS_MAX)
+			return err_set(e, EINVAL, "more than %d flags", FLAGS_MAX);
+		pairs_add(a, &i->flags, name, val);
 	}
 }
 
@@ -271,8 +280,11 @@ static int directive(struct parser *p, struct str line, bool *is_one, struct err
 			return err_set(e, EINVAL, "invalid ESCAPE '%.*s'. Must be ` or \\", STR_ARG(str_head(val, 20)));
 		p->out->escape = val.p[0];
 		*is_one = true;
+	} else if (str_eq_nocase(name, STR("syntax"))) {
+		p->out->syntax = val;
+		*is_one = true;
 	} else {
-		*is_one = str_eq_nocase(name, STR("syntax")) || str_eq_nocase(name, STR("check"));
+		*is_one = str_eq_nocase(name, STR("check"));
 	}
 	return 0;
 }

@@ -18,7 +18,7 @@ struct heredoc {
 struct instruction {
 	struct str   word;                            /* upper case: "RUN" */
 	struct str   original;                        /* as written, lines joined, here-documents left out: "RUN a  b" */
-	struct pairs flags;                           /* --from=x: key "from"; a flag without "=" has the value "true" */
+	struct pairs flags;                           /* --from=x: key "from"; a flag without "=" has the value "true". mount and exclude may repeat */
 	struct str   rest;                            /* behind word and flags */
 	struct strs  json;                            /* the strings, where rest is a JSON array of strings */
 	bool         is_json;
@@ -31,6 +31,7 @@ struct dockerfile {
 	struct instruction *v;
 	size_t      n;
 	char        escape;                           /* '\\' or '`' */
+	struct str  syntax;                           /* the parser directive's value; also set if parsing fails later */
 	struct strs warnings;
 };
 
@@ -45,5 +46,8 @@ bool instruction_json(struct arena *a, struct str text, struct strs *out);
 
 /* The value of a flag, "" when it is not there. */
 struct str instruction_flag(const struct instruction *i, const char *name);
+
+/* "true", "0" and the other spellings of Go. False if it is none of them. */
+bool dockerfile_bool(struct str text, bool *value);
 
 #endif

@@ -274,6 +274,6 @@ void profile_env(const struct profile *p, enum shell shell, bool unset, struct b
 	put_line(b, shell, "DOCKER_TLS_VERIFY", STR("1"), unset);
 	/* Pulling a large image may keep compose waiting for longer than its minute. */
 	put_line(b, shell, "COMPOSE_HTTP_TIMEOUT", STR("300"), unset);
-	/* Else `docker build` asks for BuildKit, and shows nothing of our answer but its status. */
-	put_line(b, shell, "DOCKER_BUILDKIT", STR("0"), unset);
+	if (unset)                                    /* earlier releases set it */
+		put_line(b, shell, "DOCKER_BUILDKIT", STR_NONE, true);
 }

@@ -9,7 +9,7 @@ developer() {
 }
 
 test_sample_projects_run_after_a_sync() {
-	local compose project
+	local compose project with_buildx=$ROOT/build/cache/compose2/bin/docker-compose
 	compose=$(find "$ROOT/build/cache/clients/" -name docker-compose -type f -print -quit) || true
 	[ "$compose" ] || skip "conda-forge's docker-compose is missing; run packaging/deps"
 	accounts_begin
@@ -24,11 +24,15 @@ test_sample_projects_run_after_a_sync() {
 	for project in "$C/dev/my projects"/*; do
 		cd "$project" || return
 		developer "$TRITON" sync .
+		if [ -e Dockerfile ] && [ -x "$with_buildx" ]; then
+			has "$(developer env -u DOCKER_BUILDKIT "$with_buildx" build 2>&1)" "naming to"
+		fi
 		is "$(developer "$compose" --progress quiet run --rm -T check </dev/null | tail -1)" "${project##*/}"
 	done
 	has "$(developer "$TRITON" bind list ../backup)" /backup/backups
 	developer docker ps -aq >"$C/dev/ids"
 	developer xargs -a "$C/dev/ids" docker rm -fv
+	developer docker builder prune -f
 	developer docker volume rm triton-binds
 	until_ok 20 test ! -e "$C/2/data/fs/volumes/dev/triton-binds"
 	developer docker network prune -f

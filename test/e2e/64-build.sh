@@ -270,7 +270,6 @@ c.log"
 	build_fails "the destination must be a directory and end with a /" <<<$'FROM busybox\nCOPY a.txt b.txt /x'
 	build_fails "COPY requires at least two arguments" <<<$'FROM busybox\nCOPY a.txt'
 	build_fails "unable to find user nobody-at-all" <<<$'FROM busybox\nCOPY --chown=nobody-at-all a.txt /'
-	build_fails "the --parents option requires BuildKit" <<<$'FROM busybox\nCOPY --parents a.txt /'
 	docker image prune -f >/dev/null
 }
 
@@ -413,12 +412,10 @@ test_failures_end_with_dockers_words() {
 	build_fails "registry 127.0.0.1:1: " <<<'FROM 127.0.0.1:1/no/such-image:1'
 	build_fails "executable file not found" <<<$'FROM busybox\nRUN ["nosuch"]'
 	build_fails "No image was generated" <<<'FROM scratch'
-	build_fails "the --mount option requires BuildKit" <<<$'FROM busybox\nRUN --mount=type=cache,target=/x true'
 	build_fails "file with no instructions" <<<''
 	docker container prune -f >/dev/null
 	api_refused 400 "squash is only supported with experimental mode" POST "/build?squash=1"
 	api_refused 501 "is not supported" POST "/build?remote=https://example.org/x.git"
-	api_refused 501 "classic builder only" POST "/build?version=2"
 	api_refused 400 "invalid reference format" POST "/build?t=BAD"
 	{ echo "ARG$(printf ' a%d' {1..1001})"; echo FROM scratch; } >"$TMP/Dockerfile"
 	refused "a Dockerfile has 1000 ARGs at most" docker build "$TMP"

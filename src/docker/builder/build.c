@@ -4,19 +4,17 @@
 
 #include "codec/json.h"
 #include "codec/text.h"
-#include "docker/filters.h"
+#include "docker/builder/scratch.h"
+#include "docker/buildkit/buildkit.h"
 #include "image/manifest.h"
 #include "image/reference.h"
 #include "base/pattern.h"
 #include "os/fd.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <pthread.h>
 #include <unistd.h>
 
-#define IGNORE_MAX      (64 << 10)
-#define STAGES_MAX      1000
+#define TAGS_MAX        256
 #define MEMORY_MAX      (256 << 20)                   /* of all steps together: the process is everybody's */
 
 /* --- what was asked for ------------------------------------------------------------------------------- */
@@ -53,27 +51,35 @@ static int ulimits_of(struct req *r, struct host_config *h, struct err *e)
 	return 0;
 }
 
+int build_refuse_url(struct str url, struct err *e)
+{
+	return err_set(e, ENOTSUP, "building from %.*s is not supported: get it yourself and send it as the context (docker build DIR, or docker build - <FILE.tar)",
+		       STR_ARG(str_head(url, 100)));
+}
+
+static bool asks_for_buildkit(struct req *r)
+{
+	return str_is(req_query(r, "version"), "2");
+}
+
 static int refusals(struct req *r, struct err *e)
 {
 	struct str remote = req_query(r, "remote"), isolation = req_query(r, "isolation"), security = req_query(r, "securityopt");
 	struct platform platform;
 
-	if (str_is(req_query(r, "version"), "2"))
-		return err_set(e, ENOTSUP, "this engine has the classic builder only: set DOCKER_BUILDKIT=0, or use a docker buildx builder of your own");
 	if (req_query_bool(r, "squash"))
 		return err_set(e, EINVAL, "squash is only supported with experimental mode");
-	if (req_query(r, "outputs").n && !str_is(req_query(r, "outputs"), "null") && !str_is(req_query(r, "outputs"), "[]"))
-		return err_set(e, EINVAL, "--output needs BuildKit; this engine has the classic builder only");
-	if (remote.n && !str_is(remote, "client-session"))
-		return err_set(e, ENOTSUP, "building from %.*s is not supported: get it yourself and send it as the context (docker build DIR, or docker build - <FILE.tar)",
-			       STR_ARG(str_head(remote, 100)));
+	if (!asks_for_buildkit(r) && req_query(r, "outputs").n && !str_is(req_query(r, "outputs"), "null") && !str_is(req_query(r, "outputs"), "[]"))
+		return err_set(e, EINVAL, "--output needs BuildKit: set DOCKER_BUILDKIT=1");
+	if (remote.n && !str_is(remote, "client-session") && !str_is(remote, "upload-request"))
+		return build_refuse_url(remote, e);
 	if (isolation.n && !str_eq_nocase(isolation, STR("default")))
 		return err_set(e, EINVAL, "invalid isolation '%.*s' on linux", STR_ARG(str_head(isolation, 40)));
 	if (security.n && !str_is(security, "null") && !str_is(security, "[]"))
 		return err_set(e, EINVAL, "The daemon on this platform does not support setting security options on build");
 	if (platform_parse(&r->arena, req_query(r, "platform"), &platform, e))
 		return -1;
-	return remote.n ? err_set(e, ENOTSUP, "a context by session needs BuildKit; this engine has the classic builder only") : 0;
+	return remote.n && !asks_for_buildkit(r) ? err_set(e, ENOTSUP, "a context by session needs version=2") : 0;
 }
 
 static int numbers_of(struct req *r, struct host_config *h, struct err *e)
@@ -83,29 +89,41 @@ static int numbers_of(struct req *r, struct host_config *h, struct err *e)
 	       req_query_i64(r, "cpuquota", 0, &h->cpu_quota, e) || req_query_i64(r, "shmsize", 0, &h->shm_size, e) ? -1 : 0;
 }
 
+int build_add_tag(struct build *b, struct str name, struct err *e)
+{
+	struct reference ref;
+
+	if (!name.n)
+		return 0;
+	if (b->tags.n == TAGS_MAX)
+		return err_set(e, EINVAL, "a build can have at most %d tags", TAGS_MAX);
+	if (reference_parse(b->a, name, &ref, e))
+		return -1;
+	if (ref.digest.n)
+		return err_set(e, EINVAL, "build tag cannot contain a digest");
+	reference_default_tag(&ref);
+	strs_add(b->a, &b->tags, reference_familiar(b->a, &ref));
+	return 0;
+}
+
+int build_check_host(struct build *b, struct err *e)
+{
+	return create_check(&(struct create_request){ .host = b->host }, who(b->r)->operator_, INT32_MAX, e);
+}
+
 static int options_of(struct build *b, struct err *e)
 {
 	struct req *r = b->r;
 	struct string_list cache_from = { 0 };
 	struct string_map args = { 0 }, labels = { 0 };
-	struct create_request check = { 0 };
 	struct strs tags = req_query_all(r, "t");
 
 	if (refusals(r, e) || query_json(r, "buildargs", string_map_fields, &args, e) || query_json(r, "labels", string_map_fields, &labels, e) ||
 	    query_json(r, "cachefrom", string_list_fields, &cache_from, e) || numbers_of(r, &b->host, e) || ulimits_of(r, &b->host, e))
 		return -1;
-	for (size_t i = 0; i < tags.n; i++) {
-		struct reference ref;
-
-		if (!tags.v[i].n)
-			continue;
-		if (reference_parse(b->a, tags.v[i], &ref, e))
+	for (size_t i = 0; i < tags.n; i++)
+		if (build_add_tag(b, tags.v[i], e))
 			return -1;
-		if (ref.digest.n)
-			return err_set(e, EINVAL, "build tag cannot contain a digest");
-		reference_default_tag(&ref);
-		strs_add(b->a, &b->tags, reference_familiar(b->a, &ref));
-	}
 	b->args = args.v;
 	b->labels = labels.v;
 	b->cache_from = cache_from.v;
@@ -122,90 +140,16 @@ static int options_of(struct build *b, struct err *e)
 	b->host.cpuset_mems = req_query(r, "cpusetmems");
 	b->host.cgroup_parent = req_query(r, "cgroupparent");
 	b->host.extra_hosts = req_query_all(r, "extrahosts"); /* one for each --add-host */
-	check.host = b->host;
-	return create_check(&check, who(r)->operator_, INT32_MAX, e);
+	return build_check_host(b, e);
 }
 
 /* --- the context -------------------------------------------------------------------------------------- */
 
-/* The node answers when everything is unpacked, so the body must flow meanwhile: the call waits in a thread of its own. */
-struct opening {
-	struct req *r;
-	struct arena a;
-	int fds[2], rc;
-	struct by_id out;
-	struct err err;
-};
-
-static void *open_wait(void *arg)
-{
-	struct opening *o = arg;
-	struct build_file in = { .account = who(o->r)->login };
-	struct ipc_call c = { .op = OP_BUILD_OPEN, .in_fields = build_file_fields, .in = &in, .out_fields = by_id_fields, .out = &o->out,
-			      .fds = o->fds, .nfds = 2, .timeout_ms = -1 };
-
-	o->rc = ipc_call(api_of(o->r)->node, &o->a, &c, &o->err);
-	close(o->fds[0]);                             /* a node that refused leaves the writer with EPIPE */
-	close(o->fds[1]);
-	return NULL;
-}
-
 static int context_upload(struct build *b, struct err *e)
 {
-	struct opening o = { .r = b->r };
-	int body[2], guard[2], rc;
-	pthread_t thread;
-
-	if (fd_pipe_wide(body, e))
-		return -1;
-	if (pipe2(guard, O_CLOEXEC)) {
-		close(body[0]);
-		close(body[1]);
-		return err_sys(e, "pipe");
-	}
-	o.fds[0] = body[0];
-	o.fds[1] = guard[0];
-	b->guard = guard[1];
-	if (pthread_create(&thread, NULL, open_wait, &o)) {
-		close(body[0]);
-		close(body[1]);
-		close(guard[0]);
-		return err_set(e, EAGAIN, "too many requests at once; try again");
-	}
-	rc = archive_body(b->r, body[1], e);
-	close(body[1]);
-	pthread_join(thread, NULL);
-	b->scratch = arena_str(b->a, o.out.id);
-	arena_release(&o.a);
-	if (rc || !o.rc)
-		return rc;
-	*e = o.err;
-	if (e->code != ENOSPC && e->code != EDQUOT && e->code != EAGAIN && e->code != EIO && e->code != EFBIG)
-		e->code = EINVAL;                     /* the archive's fault */
-	return err_wrap(e, "unable to read the build context");
-}
-
-/* A file of the context, at most `max` bytes. 0: not there. */
-static int context_file(struct build *b, struct str path, size_t max, struct str *text, struct err *e)
-{
-	struct build_file in = { .account = who(b->r)->login, .id = b->scratch, .path = path };
-	auto_fd fd = -1;
-	size_t n = 1;
-	ssize_t got;
-	char *p;
-
-	if (path.n > 4000 || str_has_nul(path))
-		return err_set(e, EINVAL, "the path of a file is too long");
-	if (api_node(b->r, OP_BUILD_FILE, build_file_fields, &in, NULL, NULL, NULL, 0, &fd, &n, NODE_TIMEOUT_MS, e))
-		return e->code == ENOENT || e->code == ENOTDIR ? 0 : -1;
-	p = arena_alloc(b->a, max + 1);
-	got = n == 1 ? fd_read_full(fd, p, max + 1) : -1;
-	if (got < 0)
-		return err_set(e, EIO, "%.*s could not be read", STR_ARG(str_head(path, 200)));
-	if ((size_t)got > max)
-		return err_set(e, EFBIG, "%.*s is larger than %zu bytes", STR_ARG(str_head(path, 200)), max);
-	*text = str_make(p, (size_t)got);
-	return 1;
+	b->has_context = true;
+	b->guard = scratch_new(b->r, &b->scratch, e);
+	return b->guard < 0 ? -1 : scratch_fill_from_body(b->r, b->scratch, e);
 }
 
 /* The clients leave out what .dockerignore says, but send it and the Dockerfile in any case: if they are to be ignored, no COPY sees
@@ -215,7 +159,7 @@ static int leave_out(struct build *b, struct err *e)
 	const struct str files[] = { STR(".dockerignore"), b->dockerfile };
 	struct str ignore = STR_NONE;
 
-	if (context_file(b, STR(".dockerignore"), IGNORE_MAX, &ignore, e) < 0)
+	if (scratch_read(b->r, b->scratch, STR(".dockerignore"), IGNORE_MAX, &ignore, e) < 0)
 		return -1;
 	if (text_transcode(b->a, ignore, &ignore, e))
 		return err_wrap(e, ".dockerignore");
@@ -229,22 +173,6 @@ static int leave_out(struct build *b, struct err *e)
 	return 0;
 }
 
-static int dockerfile_read(struct build *b, struct err *e)
-{
-	struct str text = STR_NONE;
-	int found = context_file(b, b->dockerfile, DOCKERFILE_MAX, &text, e);
-
-	if (found == 0 && str_is(b->dockerfile, "Dockerfile"))
-		found = context_file(b, STR("dockerfile"), DOCKERFILE_MAX, &text, e);
-	if (found < 0)
-		return -1;
-	if (!found)
-		return err_set(e, EINVAL, "Cannot locate specified Dockerfile: %.*s", STR_ARG(str_head(b->dockerfile, 300)));
-	if (!str_trim(text).n)
-		return err_set(e, EINVAL, "the Dockerfile (%.*s) cannot be empty", STR_ARG(str_head(b->dockerfile, 300)));
-	return dockerfile_parse(b->a, text, &b->file, e) || leave_out(b, e) ? -1 : 0;
-}
-
 /* --- the steps ---------------------------------------------------------------------------------------- */
 
 static bool is_from(const struct instruction *i)
@@ -253,7 +181,7 @@ static bool is_from(const struct instruction *i)
 }
 
 /* "FROM image AS name": the name, or "". */
-static struct str stage_name(struct build *b, const struct instruction *i)
+struct str build_stage_name(struct build *b, const struct instruction *i)
 {
 	struct str rest = i->rest, word, last = STR_NONE;
 	size_t n = 0;
@@ -270,7 +198,7 @@ static struct str stage_name(struct build *b, const struct instruction *i)
 }
 
 /* What is wrong whatever variables hold is said before the first step runs. */
-static int plain_check(struct build *b, const struct instruction *i, struct err *e)
+int build_check_plain(struct build *b, const struct instruction *i, struct err *e)
 {
 	struct container_config scratch = { 0 };
 	struct config_change change = { .config = &scratch, .escape = b->file.escape };
@@ -293,7 +221,7 @@ static int plan(struct build *b, struct err *e)
 
 		if (!is_from(in) && !stages && !str_is(in->word, "ARG"))
 			return err_set(e, EINVAL, "no build stage in current context");
-		if (plain_check(b, in, e))
+		if (build_check_plain(b, in, e))
 			return -1;
 		if (!is_from(in))
 			continue;
@@ -301,7 +229,7 @@ static int plan(struct build *b, struct err *e)
 			end = i;
 			break;
 		}
-		inside = b->target.n && (by_number ? number == (int64_t)stages : str_eq_nocase(stage_name(b, in), b->target));
+		inside = b->target.n && (by_number ? number == (int64_t)stages : str_eq_nocase(build_stage_name(b, in), b->target));
 		if (inside)
 			end = b->file.n;
 		if (++stages > STAGES_MAX)
@@ -322,7 +250,7 @@ static int announce(struct build *b, struct str line, struct err *e)
 	return build_say(b, e, "Step %zu/%zu : %.*s\n", ++b->step, b->steps, STR_ARG(line));
 }
 
-static int told_id(struct build *b, struct err *e)
+int build_say_id(struct build *b, struct err *e)
 {
 	return build_say(b, e, " ---> %.*s\n", STR_ARG(str_head(str_drop(b->image.id, 7), 12)));
 }
@@ -340,16 +268,23 @@ static int run_labels(struct build *b, struct err *e)
 {
 	struct str line = build_labels_line(b);
 
-	return announce(b, line, e) || build_labels(b, line, e) || told_id(b, e) ? -1 : 0;
+	return announce(b, line, e) || build_labels(b, line, e) || build_say_id(b, e) ? -1 : 0;
+}
+
+int build_check_memory(size_t bytes, struct err *e)
+{
+	return bytes <= MEMORY_MAX ? 0 : err_set(e, EFBIG, "the Dockerfile's steps are too many or too long; build the first of them as an image of their own");
 }
 
 static int run_steps(struct build *b, struct build_exit *x, struct err *e)
 {
+	if (b->modern)
+		return build_graph_run(b, x, e) || (b->image.id.n && build_aux(b, e)) ? -1 : 0;
 	for (size_t k = 0; k < b->file.n; k++) {
 		const struct instruction *i = &b->file.v[k];
 
-		if (b->a->total > MEMORY_MAX)
-			return err_set(e, EFBIG, "the Dockerfile's steps are too many or too long; build the first of them as an image of their own");
+		if (build_check_memory(b->a->total, e))
+			return -1;
 		if (is_from(i) && stage_end(b, e))
 			return -1;
 		if (announce(b, i->original, e))
@@ -360,13 +295,13 @@ static int run_steps(struct build *b, struct build_exit *x, struct err *e)
 			continue;
 		}
 		if (is_from(i)) {
-			b->stages.v[b->stages.n++] = (struct build_stage){ .name = stage_name(b, i) };
+			b->stages.v[b->stages.n++] = (struct build_stage){ .name = build_stage_name(b, i) };
 			if (build_from(b, i, x, e))
 				return -1;
 		} else if (build_step(b, i, x, e)) {
 			return -1;
 		}
-		if (told_id(b, e))
+		if (build_say_id(b, e))
 			return -1;
 	}
 	if (b->labels.n && run_labels(b, e))
@@ -403,14 +338,14 @@ static int tag_all(struct build *b, struct err *e)
 	return 0;
 }
 
-static int finish(struct build *b, struct err *e)
+int build_finish(struct build *b, struct err *e)
 {
 	struct str id = b->image.id;
 
 	if (!id.n)
 		return err_set(e, EINVAL, "No image was generated. Is your Dockerfile empty?");
 	image_happened(b->r, id, "create");
-	if (unused_args(b, e) || build_say(b, e, "Successfully built %.*s\n", STR_ARG(str_head(str_drop(id, 7), 12))) || tag_all(b, e))
+	if ((!b->modern && unused_args(b, e)) || build_say(b, e, "Successfully built %.*s\n", STR_ARG(str_head(str_drop(id, 7), 12))) || tag_all(b, e))
 		return -1;
 	if (!b->quiet)
 		return 0;
@@ -420,7 +355,7 @@ static int finish(struct build *b, struct err *e)
 
 /* The containers whose removal was ordered are gone when the client hears the end; those of a build that failed stay to be looked at,
  * unless it was asked otherwise or nobody is there to look. */
-static void clean_up(struct build *b, bool failed, bool client_gone)
+void build_clean_up(struct build *b, bool failed, bool client_gone)
 {
 	for (size_t i = 0; i < b->containers.n; i++) {
 		struct container c = { .id = b->containers.v[i], .account = who(b->r)->login };
@@ -433,7 +368,7 @@ static void clean_up(struct build *b, bool failed, bool client_gone)
 			continue;
 		record_wait(b->r, &c, NULL, &ignored);
 	}
-	close(b->guard);
+	fd_close(&b->guard);
 	buf_release(&b->held);
 }
 
@@ -444,19 +379,19 @@ static int build(struct build *b, struct err *e)
 	bool gone;
 	int rc;
 
-	if (context_upload(b, e) || dockerfile_read(b, e) || plan(b, e)) {
+	if (context_upload(b, e) || build_read_dockerfile(b, e) || leave_out(b, e) || (!b->modern && plan(b, e))) {
 		if (e->code == ENOENT)
 			e->code = EINVAL;
-		clean_up(b, false, false);
+		build_clean_up(b, false, false);
 		return -1;
 	}
 	rc = reply_begin(b->r, 200, "application/json", &why);
 	for (size_t i = 0; rc == 0 && i < b->file.warnings.n; i++)
 		rc = build_say(b, &why, "[WARNING]: %.*s\n", STR_ARG(b->file.warnings.v[i]));
 	if (rc == 0)
-		rc = run_steps(b, &x, &why) || finish(b, &why);
+		rc = run_steps(b, &x, &why) || build_finish(b, &why);
 	gone = rc && reply_client_gone(b->r);
-	clean_up(b, rc != 0, gone);
+	build_clean_up(b, rc != 0, gone);
 	if (gone) {
 		*e = why;
 		return -1;
@@ -470,25 +405,5 @@ int image_build(struct req *r, struct err *e)
 {
 	struct build b = { .r = r, .a = &r->arena, .guard = -1 };
 
-	return options_of(&b, e) ? -1 : build(&b, e);
-}
-
-/* --- prune -------------------------------------------------------------------------------------------- */
-
-struct cache_pruned { struct strs deleted; int64_t reclaimed; };
-static const struct field cache_pruned_fields[] = {
-	FIELD(1, cache_pruned, deleted,   "CachesDeleted",  FIELD_NULL_EMPTY),
-	FIELD(2, cache_pruned, reclaimed, "SpaceReclaimed", 0),
-	FIELD_END
-};
-
-/* The classic builder's cache is its images: there is nothing besides them that could go (`docker image prune`). */
-int build_prune(struct req *r, struct err *e)
-{
-	static const char *const known[] = { "description", "id", "inuse", "label", "label!", "parent", "private", "shared", "type", "until", "unused-for", NULL };
-	struct filters f;
-
-	if (filters_parse(&r->arena, req_query(r, "filters"), known, &f, e))
-		return -1;
-	return reply(r, 200, cache_pruned_fields, &(struct cache_pruned){ 0 }, e);
+	return options_of(&b, e) ? -1 : asks_for_buildkit(r) ? legacy_build(&b, e) : build(&b, e);
 }

@@ -1,13 +1,21 @@
-/* `docker build` by the classic builder's API: what its files share. build.c: the request and the order of the steps; docker/builder/steps.c: all
+/* The builder: what its files share. A classic build runs its steps in order; a modern one, by BuildKit's rules, is a graph (graph.h).
+ * build.c: the request and the order of the steps; docker/builder/steps.c: all
  * instructions but COPY and ADD; docker/builder/copy.c: these; docker/builder/cache.c: what was made before; docker/builder/out.c: what the client sees, and operations of the node whose
  * progress it sees. A build is its api thread: when the client goes, the thread notices and what it made for the moment goes. */
 #ifndef DOCKER_BUILD_H
 #define DOCKER_BUILD_H
 
+#include "docker/buildkit/session.h"
+#include "docker/buildkit/status.h"
 #include "docker/docker.h"
 #include "image/change.h"
 #include "image/dockerfile.h"
 #include "image/shellwords.h"
+
+#define IGNORE_MAX        (64 << 10)
+#define STAGES_MAX        1000
+#define MODERN_COMMENT    "buildkit.dockerfile.v0"    /* in the history, of the steps of a modern build */
+#define LABEL_BUILD_CACHE "com.triton.build.cache"    /* of the volume behind a cache mount: its id */
 
 struct build_stage {
 	struct str   name;                            /* lower case, or "" */
@@ -26,12 +34,26 @@ struct build {
 	struct host_config host;                      /* of the containers that RUN makes */
 	bool         no_cache, pull, quiet, keep_containers, remove_on_failure;
 
+	/* from BuildKit clients only */
+	struct build_status  *status;                       /* takes the progress in place of the reply */
+	struct session *session;
+	struct str   session_id, context_url, hostname;
+	struct str   dockerfile_dir, ignore;          /* the client's name for it; the text of the Dockerfile's own .dockerignore */
+	struct pairs named_contexts, dir_sessions;    /* name: source; directory: the session that serves it */
+	struct strs  uncached_stages;
+
 	/* the input */
+	bool         modern;
+	bool         has_context;                     /* in `scratch`; else it comes by the session */
+	struct strs  warnings;
 	struct str   scratch;                         /* id of the scratch root with the context */
 	int          guard;                           /* it is there while this is open */
 	struct dockerfile file;
 
 	/* where we are */
+	struct graph *graph;                          /* these two: in the copy that a stage of a modern build has */
+	struct stage *stage;
+	struct vertex vertex;
 	size_t       step, steps;
 	struct { struct image *v; size_t n; } sources; /* the images of cache_from that are there */
 	struct build_stages stages;                   /* done ones, and the last is being built */
@@ -44,6 +66,35 @@ struct build {
 	struct strs  containers;                      /* of RUN, that are still there */
 	struct buf   held;                            /* with quiet: what would have been shown */
 };
+
+/* --- docker/builder/build.c --- */
+int build_add_tag(struct build *b, struct str name, struct err *e);
+int build_check_host(struct build *b, struct err *e);
+int build_check_memory(size_t bytes, struct err *e);
+int build_check_plain(struct build *b, const struct instruction *i, struct err *e);
+int build_refuse_url(struct str url, struct err *e);
+struct str build_stage_name(struct build *b, const struct instruction *i);
+int build_say_id(struct build *b, struct err *e);
+int build_finish(struct build *b, struct err *e);     /* b->image gets its event and tags */
+void build_clean_up(struct build *b, bool failed, bool client_gone);
+
+/* --- docker/builder/dialect.c --- */
+int build_parse(struct build *b, struct str text, struct err *e); /* STR_NONE: the file is missing */
+int build_read_dockerfile(struct build *b, struct err *e);        /* the same from the scratch root */
+int build_check_frontend(struct str image, struct err *e);
+const char *build_modern_flag(const struct instruction *i);       /* one that the classic builder lacks, or NULL */
+
+/* --- docker/builder/sources.c: for stages of a modern build. These block --- */
+struct build_source {
+	struct str   root, version;                   /* a scratch root, and what changes with its files */
+	struct image image;                           /* without a root */
+};
+/* What --from names, with at least these paths; "" is the context. */
+int build_source(struct build *b, struct str name, const struct strs *paths, struct build_source *out, struct err *e);
+/* Makes `q` read from the source, and tells the digest of what it selects there. */
+int build_source_digest(struct build *b, const struct build_source *from, struct build_copy *q, struct str *digest, struct err *e);
+struct str build_source_path(struct arena *a, struct str path); /* clean and relative; "." is the root */
+struct session *build_session_for(struct build *b, struct str dir, struct err *e); /* session_put() it */
 
 /* --- docker/builder/out.c --- */
 /* A line (or part of one) for the client. Errors: EPIPE. */
@@ -61,6 +112,9 @@ struct build_exit { int64_t code; };                  /* of a RUN that failed */
 int build_step(struct build *b, const struct instruction *i, struct build_exit *x, struct err *e);
 int build_meta_arg(struct build *b, const struct instruction *i, struct err *e);
 int build_from(struct build *b, const struct instruction *i, struct build_exit *x, struct err *e);
+int build_from_words(struct build *b, const struct instruction *i, struct str *ref, struct err *e); /* sets b->stage_platform */
+int build_stage_begin(struct build *b, struct build_exit *x, struct err *e); /* on b->image: runs its triggers */
+int build_flag_values(struct build *b, const struct instruction *i, const char *name, struct strs *out, struct err *e); /* expanded */
 /* --label: a LABEL at the end. */
 struct str build_labels_line(struct build *b);
 int build_labels(struct build *b, struct str line, struct err *e);
@@ -74,6 +128,9 @@ struct str build_nop(struct build *b, struct str line);
 int build_words(struct build *b, const struct instruction *i, struct strs *out, struct err *e); /* JSON, or words with variables replaced */
 struct shellwords build_shellwords(struct build *b);
 
+/* --- docker/builder/graph.c: all steps of a modern build; b->image is the result --- */
+int build_graph_run(struct build *b, struct build_exit *x, struct err *e);
+
 /* --- docker/builder/cache.c --- */
 /* The next image, b->image.config being what it is to have. `created_by`: the instruction as history shows it; `what`: of what else it
  * depends, where images of this account are looked for. From the cache: 1, said to the client. Else *step is what to record and 0. */
@@ -84,8 +141,10 @@ bool build_is_url(struct str word);
 /* The file of a URL into a scratch root of its own, which becomes q->id and the file its source; there while the descriptor that is
  * returned is open. Blocks. -1: EINVAL, ENOENT, EACCES, what the network says. */
 int build_fetch(struct build *b, struct str url, bool into_directory, struct build_copy *q, struct err *e);
+int build_verify(struct build *b, const struct build_copy *fetched, struct str checksum, struct err *e);
 
 /* --- docker/builder/copy.c --- */
+int build_copy_all(struct build *b, const struct build_source *from, struct err *e); /* into the root directory */
 int build_copy_step(struct build *b, const struct instruction *i, struct err *e);
 int build_workdir(struct build *b, struct str line, struct err *e);
 

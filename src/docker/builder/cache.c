@@ -50,7 +50,7 @@ static bool is_allowed(struct build *b, struct view_txn *t, struct arena *a, str
 	struct image img = { 0 };
 	struct err ignored;
 
-	if (!b->cache_from.n)
+	if (!b->cache_from.n || b->modern)            /* for BuildKit they are further sources */
 		return true;
 	if (view_get(t, a, key_make(a, "i", who(b->r)->login, id, STR_NONE), image_fields, &img, &ignored) != 1)
 		return false;
@@ -96,6 +96,7 @@ static const struct image *find_source(struct build *b, struct str created_by)
 		const struct image *s = &b->sources.v[i];
 
 		if (s->history.n > n && is_beginning(&b->image, s) && str_eq(s->history.v[n].created_by, created_by) &&
+		    str_is(s->history.v[n].comment, MODERN_COMMENT) == b->modern &&
 		    s->layers.n >= b->image.layers.n + !s->history.v[n].empty_layer)
 			return s;
 	}
@@ -152,6 +153,8 @@ static struct str step_of(struct build *b, struct str created_by, struct str wha
 		sha256_add(&sum, parts[i].p, parts[i].n);
 		sha256_add(&sum, "", 1);
 	}
+	if (b->modern)                                /* the same line may give another result */
+		sha256_add(&sum, MODERN_COMMENT, sizeof(MODERN_COMMENT));
 	sha256_digest(&sum, digest);
 	return arena_str(b->a, str_of(digest));
 }
@@ -176,6 +179,7 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 	if (found < 0)
 		return -1;
 	b->busted = !found;
+	b->vertex.cached = found;
 	if (!found)
 		return 0;
 	return build_say(b, e, " ---> Using cache\n") || build_next(b, id, e) || image_here(b->r, id, e) ? -1 : 1;

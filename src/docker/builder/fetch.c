@@ -2,6 +2,8 @@
 #include "docker/builder/build.h"
 
 #include "base/fd.h"
+#include "codec/sha256.h"
+#include "docker/builder/scratch.h"
 #include "http/client.h"
 #include "os/fd.h"
 
@@ -81,4 +83,17 @@ int build_fetch(struct build *b, struct str url, bool into_directory, struct bui
 	q->id = arena_str(b->a, out.id);
 	strs_add(b->a, &q->sources, in.message);
 	return guard[1];
+}
+
+int build_verify(struct build *b, const struct build_copy *fetched, struct str checksum, struct err *e)
+{
+	auto_fd fd = scratch_open(b->r, fetched->id, fetched->sources.v[0], e);
+	char digest[DIGEST_TEXT + 1];
+	struct hashing h;
+
+	hashing_init(&h, source_of_fd(&fd));
+	if (fd < 0 || source_drain(source_of_hashing(&h), SIZE_MAX / 2, e) < 0)
+		return -1;
+	sha256_digest(&h.sum, digest);
+	return str_is(checksum, digest) ? 0 : err_set(e, EINVAL, "digest mismatch: the file has %s, --checksum says %.*s", digest, STR_ARG(checksum));
 }

@@ -1,4 +1,4 @@
-#include "docker/builder/build.h"
+#include "docker/builder/graph.h"
 
 #include "base/budget.h"
 #include "codec/json.h"
@@ -14,13 +14,30 @@
 #define LINE_MAX_BYTES  (64 << 10)
 #define HELD_MAX        (16 << 20)
 
+/* Stages take turns at the reply of their build. */
+static struct build *reply_lock(struct build *b)
+{
+	if (!b->graph)
+		return b;
+	budget_rest();
+	pthread_mutex_lock(&b->graph->reply_lock);
+	return b->graph->main;
+}
+
+static int reply_unlock(struct build *b, int rc)
+{
+	if (b->graph)
+		pthread_mutex_unlock(&b->graph->reply_lock);
+	return rc;
+}
+
 static int send_json(struct build *b, struct buf *json, struct err *e)
 {
 	buf_puts(json, "\r\n");
 	return reply_write(b->r, json->p, json->n, e);
 }
 
-int build_stream(struct build *b, struct str text, struct err *e)
+static int send_stream(struct build *b, struct str text, struct err *e)
 {
 	auto_buf json = BUF_INIT(1 << 20);
 
@@ -36,11 +53,21 @@ int build_stream(struct build *b, struct str text, struct err *e)
 	return send_json(b, &json, e);
 }
 
+int build_stream(struct build *b, struct str text, struct err *e)
+{
+	if (!b->status)
+		return reply_unlock(b, send_stream(reply_lock(b), text, e));
+	vertex_log(&b->vertex, text);
+	return 0;
+}
+
 int build_say(struct build *b, struct err *e, const char *fmt, ...)
 {
 	va_list ap;
 	struct str text;
 
+	if (b->status)                                /* these are the classic builder's remarks */
+		return 0;
 	va_start(ap, fmt);
 	text = arena_vprintf(b->a, fmt, ap);
 	va_end(ap);
@@ -90,8 +117,22 @@ int build_wait(struct build *b, int fd, struct err *e)
 	}
 }
 
-struct progress_error { struct str error; };
-static const struct field progress_error_fields[] = { FIELD(1, progress_error, error, "error", 0), FIELD_END };
+struct pull_amount { int64_t current, total; };
+static const struct field pull_amount_fields[] = { PROTO(1, pull_amount, current), PROTO(2, pull_amount, total), FIELD_END };
+struct pull_line { struct str error, id, status; struct pull_amount amount; };
+static const struct field pull_line_fields[] = { PROTO(1, pull_line, error), PROTO(2, pull_line, id), PROTO(3, pull_line, status),
+	FIELD_OBJ(4, pull_line, amount, "progressDetail", 0, pull_amount_fields), FIELD_END };
+
+static int show_pull(struct build *b, const struct pull_line *p, struct str line, struct err *e)
+{
+	bool done = str_is(p->status, "Pull complete");
+
+	if (!b->status)
+		return b->quiet ? 0 : reply_unlock(b, reply_write(reply_lock(b)->r, line.p, line.n, e));
+	if (p->amount.current || done)
+		vertex_progress(&b->vertex, p->id, p->amount.current, p->amount.total, done);
+	return 0;
+}
 
 /* Lines of progress as they come; one that tells of an error is ours to tell. */
 static int pass_progress(struct build *b, int fd, struct err *e)
@@ -112,12 +153,12 @@ static int pass_progress(struct build *b, int fd, struct err *e)
 		buf.n += (size_t)n;
 		while ((end = str_find(buf_as_str(&buf), '\n')) >= 0) {
 			struct str line = str_head(buf_as_str(&buf), (size_t)end + 1);
-			struct progress_error p = { 0 };
+			struct pull_line p = { 0 };
 			struct err ignored;
 
-			if (json_decode(b->a, arena_str(b->a, line), progress_error_fields, &p, &ignored) == 0 && p.error.n)
+			if (json_decode(b->a, arena_str(b->a, line), pull_line_fields, &p, &ignored) == 0 && p.error.n)
 				return err_set(e, EIO, "%.*s", STR_ARG(str_head(p.error, 400)));
-			if (!b->quiet && reply_write(b->r, line.p, line.n, e))
+			if (show_pull(b, &p, line, e))
 				return -1;
 			buf_consume(&buf, line.n);
 		}
@@ -130,7 +171,8 @@ int build_pull(struct build *b, struct str ref, struct err *e)
 	struct reference parsed;
 	int fds[2], rc;
 
-	if (reference_parse(b->a, ref, &parsed, e) || registry_auth_for(b->r, parsed.host, &in, e))
+	if (reference_parse(b->a, ref, &parsed, e) || registry_auth_for(b->r, parsed.host, &in, e) ||
+	    session_credentials(b->session, b->a, parsed.host, &in, e) < 0)
 		return -1;
 	reference_default_tag(&parsed);
 	in.ref = reference_familiar(b->a, &parsed);

@@ -1,6 +1,6 @@
 /* Instructions: FROM, ARG, RUN, and those that change the configuration only. */
 #include "base/budget.h"
-#include "docker/builder/build.h"
+#include "docker/builder/mounts.h"
 #include "api/create.h"
 
 #include "image/manifest.h"
@@ -21,7 +21,22 @@ static const char *const proxies[] = { "HTTP_PROXY", "http_proxy", "HTTPS_PROXY"
 
 struct shellwords build_shellwords(struct build *b)
 {
-	return (struct shellwords){ .escape = b->file.escape, .env = &b->image.config.env, .args = &b->stage_args };
+	return (struct shellwords){ .escape = b->file.escape, .env = &b->image.config.env, .args = &b->stage_args, .args_first = b->modern };
+}
+
+int build_flag_values(struct build *b, const struct instruction *i, const char *name, struct strs *out, struct err *e)
+{
+	struct shellwords w = build_shellwords(b);
+	struct str value;
+
+	for (size_t k = 0; k < i->flags.n; k++) {
+		if (!str_is(i->flags.v[k].key, name))
+			continue;
+		if (shellwords_expand(&w, b->a, i->flags.v[k].val, &value, e))
+			return err_wrap(e, "--%s", name);
+		strs_add(b->a, out, value);
+	}
+	return 0;
 }
 
 int build_words(struct build *b, const struct instruction *i, struct strs *out, struct err *e)
@@ -74,6 +89,7 @@ struct pull_call build_commit_call(struct build *b, struct str created_by, struc
 
 	call.base.step = step;
 	call.base.comment = STR_NONE;
+	call.message = b->modern ? STR(MODERN_COMMENT) : STR_NONE;
 	if (b->change.author.n)
 		call.base.author = b->change.author;
 	return call;
@@ -160,7 +176,7 @@ static int triggers(struct build *b, const struct strs *lines, struct build_exit
 	return 0;
 }
 
-static int from_words(struct build *b, const struct instruction *i, struct str *ref, struct err *e)
+int build_from_words(struct build *b, const struct instruction *i, struct str *ref, struct err *e)
 {
 	struct shellwords w = { .escape = b->file.escape, .args = &b->meta };
 	struct str rest = i->rest, words[4], platform = instruction_flag(i, "platform");
@@ -185,18 +201,23 @@ static int from_words(struct build *b, const struct instruction *i, struct str *
 
 int build_from(struct build *b, const struct instruction *i, struct build_exit *x, struct err *e)
 {
-	struct strs on_build;
 	struct str ref;
 
-	if (from_words(b, i, &ref, e))
+	if (build_from_words(b, i, &ref, e))
 		return -1;
 	b->image = (struct image){ 0 };
 	if (!str_is(ref, "scratch") && build_image(b, ref, b->pull, &b->image, e))
 		return -1;
-	on_build = b->image.config.on_build;
-	b->image.config.on_build = (struct strs){ 0 };
-	b->change = (struct config_change){ .config = &b->image.config, .args = &b->stage_args, .escape = b->file.escape };
 	b->stage_args = (struct pairs){ 0 };
+	return build_stage_begin(b, x, e);
+}
+
+int build_stage_begin(struct build *b, struct build_exit *x, struct err *e)
+{
+	struct strs on_build = b->image.config.on_build;
+
+	b->image.config.on_build = (struct strs){ 0 };
+	b->change = (struct config_change){ .config = &b->image.config, .args = &b->stage_args, .args_first = b->modern, .escape = b->file.escape };
 	b->busted = false;
 	path_default(b);
 	return triggers(b, &on_build, x, e);
@@ -215,7 +236,7 @@ static const struct str *arg_given(const struct build *b, struct str name)
 /* NAME[=default]...: the client's value, the default, or that of the ARG before the first FROM. */
 static int declare(struct build *b, const struct instruction *i, struct pairs *into, struct str *line, struct err *e)
 {
-	struct shellwords w = { .escape = b->file.escape, .env = into == &b->meta ? NULL : &b->image.config.env, .args = into };
+	struct shellwords w = { .escape = b->file.escape, .env = into == &b->meta ? NULL : &b->image.config.env, .args = into, .args_first = b->modern };
 	struct str rest = i->rest, word;
 	struct strs shown = { 0 };
 
@@ -255,7 +276,7 @@ static int step_arg(struct build *b, const struct instruction *i, struct err *e)
 {
 	struct str line;
 
-	return declare(b, i, &b->stage_args, &line, e) || config_commit(b, line, e) ? -1 : 0;
+	return declare(b, i, &b->stage_args, &line, e) || (!b->modern && config_commit(b, line, e)) ? -1 : 0;
 }
 
 /* --- RUN ---------------------------------------------------------------------------------------------- */
@@ -293,7 +314,7 @@ static struct strs run_args(struct build *b, struct strs *shown)
 	for (size_t k = 0; k < b->stage_args.n; k++) {
 		const struct pair *p = &b->stage_args.v[k];
 
-		if (!shellwords_get(&w, b->a, p->key))
+		if (b->modern || !shellwords_get(&w, b->a, p->key))
 			strs_add(b->a, &all, arena_printf(b->a, "%.*s=%.*s", STR_ARG(p->key), STR_ARG(p->val)));
 	}
 	qsort(all.v, all.n, sizeof(*all.v), by_text);
@@ -311,11 +332,10 @@ static struct strs run_args(struct build *b, struct strs *shown)
 
 static int run_network(const struct instruction *i, struct host_config *h, struct err *e)
 {
-	struct str network = instruction_flag(i, "network");
+	struct str network = instruction_flag(i, "network"), security = instruction_flag(i, "security");
 
-	if (instruction_flag(i, "mount").n || instruction_flag(i, "security").n)
-		return err_set(e, EINVAL, "the --%s option requires BuildKit. Refer to https://docs.docker.com/go/buildkit/ to learn how to build images "
-			       "with BuildKit enabled", instruction_flag(i, "mount").n ? "mount" : "security");
+	if (security.n && !str_is(security, "sandbox"))
+		return err_set(e, ENOTSUP, "RUN --security=%.*s is not supported: steps always run in the sandbox", STR_ARG(str_head(security, 60)));
 	if (network.n && !str_is(network, "default") && !str_is(network, "none") && !str_is(network, "host"))
 		return err_set(e, EINVAL, "invalid network mode: \"%.*s\" of RUN --network", STR_ARG(str_head(network, 60)));
 	if (network.n && !str_is(network, "default"))
@@ -323,10 +343,10 @@ static int run_network(const struct instruction *i, struct host_config *h, struc
 	return 0;
 }
 
-static int run_container(struct build *b, const struct instruction *i, const struct strs *cmd, const struct strs *args, struct container *out,
-			 struct err *e)
+static int run_container(struct build *b, const struct instruction *i, const struct strs *cmd, const struct strs *args, const struct run_mounts *mounts,
+			 struct container *out, struct err *e)
 {
-	struct create_request q = { .host = b->host };
+	struct create_request q = { .host = b->host, .config.hostname = b->hostname };
 	struct container_create in = { 0 };
 	struct image image = b->image;
 
@@ -336,6 +356,10 @@ static int run_container(struct build *b, const struct instruction *i, const str
 		return -1;
 	image.config.entrypoint = image.config.cmd = image.config.on_build = (struct strs){ 0 };
 	image.config.healthcheck = (struct healthcheck){ 0 };
+	if (b->modern) {
+		image.config.volumes = (struct pairs){ 0 }; /* what the step writes there stays */
+		q.host.log_config.type = STR("none"); /* it may print a secret */
+	}
 	q.config.image = b->image.id;
 	q.config.cmd = *cmd;
 	q.config.attach_stdout = q.config.attach_stderr = true;
@@ -343,7 +367,11 @@ static int run_container(struct build *b, const struct instruction *i, const str
 	/* Where the layers are made, for the next step needs them there. */
 	pairs_set(b->a, &q.config.labels, STR(LABEL_CONSTRAINTS), arena_printf(b->a, "[\"node==%.*s\"]", STR_ARG(api_of(b->r)->node_id)));
 	pairs_set(b->a, &q.config.labels, STR(LABEL_BUILD), b->scratch);
-	if (create_plan(b->a, &q, &image, &in, e) || api_command(b->r, CMD_CONTAINER_CREATE, container_create_fields, &in, container_fields, out, e))
+	if (create_plan(b->a, &q, &image, &in, e))
+		return -1;
+	if (b->modern)
+		in.c.mounts = mounts->recorded;
+	if (api_command(b->r, CMD_CONTAINER_CREATE, container_create_fields, &in, container_fields, out, e))
 		return -1;
 	strs_add(b->a, &b->containers, out->id);
 	return 0;
@@ -423,6 +451,7 @@ static int step_run(struct build *b, const struct instruction *i, struct build_e
 	struct strs cmd = i->is_json ? i->json : shell_command(b->a, &b->image.config, with_documents(b, i));
 	struct str line = strs_join(b->a, &cmd, ' '), step;
 	struct container c = { 0 };
+	auto_mounts mounts = { .guard = -1 };
 	struct pull_call call;
 	int cached;
 
@@ -432,14 +461,21 @@ static int step_run(struct build *b, const struct instruction *i, struct build_e
 		return err_set(e, EINVAL, "RUN needs a command");
 	if (shown.n)
 		line = arena_printf(b->a, "|%zu %.*s %.*s", shown.n, STR_ARG(strs_join(b->a, &shown, ' ')), STR_ARG(line));
+	if (run_mounts_plan(b, i, &mounts, e))
+		return -1;
+	if (mounts.n)
+		line = arena_printf(b->a, "%.*s # mounts:%.*s", STR_ARG(line), STR_ARG(mounts.key));
 	/* ["touch", "/a b"] is another command than ["touch", "/a", "b"]. */
 	cached = build_cached(b, line, arena_printf(b->a, "RUN %.*s %.*s", STR_ARG(instruction_flag(i, "network")), STR_ARG(strs_join(b->a, &cmd, '\1'))),
 			      &step, e);
 	if (cached)
 		return cached < 0 ? -1 : 0;
-	if (run_container(b, i, &cmd, &args, &c, e) || build_say(b, e, " ---> Running in %.*s\n", STR_ARG(str_head(c.id, 12))) ||
+	if (run_mounts_acquire(b, &mounts, e) || run_container(b, i, &cmd, &args, &mounts, &c, e) || run_mounts_provide(b, &mounts, c.id, e) ||
+	    build_say(b, e, " ---> Running in %.*s\n", STR_ARG(str_head(c.id, 12))) ||
 	    run_to_the_end(b, &c, &x->code, e))
 		return -1;
+	if (x->code && b->status)
+		return err_set(e, EIO, "process \"%.*s\" did not complete successfully: exit code: %lld", STR_ARG(str_head(strs_join(b->a, &cmd, ' '), 300)), (long long)x->code);
 	if (x->code)
 		return err_set(e, EIO, "The command '%.*s' returned a non-zero code: %lld", STR_ARG(str_head(strs_join(b->a, &cmd, ' '), 400)), (long long)x->code);
 	call = build_commit_call(b, line, step);
@@ -465,12 +501,32 @@ int build_labels(struct build *b, struct str line, struct err *e)
 	return config_commit(b, line, e);
 }
 
+/* For BuildKit the later of ARG and ENV wins. ENV leaves the entries that it does not set where they are. */
+static void drop_shadowed_args(struct build *b, const struct strs *before)
+{
+	const struct strs *env = &b->image.config.env;
+	struct pairs *args = &b->stage_args;
+	struct str name, value;
+
+	for (size_t k = 0; k < env->n; k++) {
+		if (k < before->n && before->v[k].p == env->v[k].p)
+			continue;
+		str_cut(env->v[k], '=', &name, &value);
+		for (size_t at = 0; at < args->n; at++)
+			if (str_eq(args->v[at].key, name))
+				args->v[at] = args->v[--args->n];
+	}
+}
+
 static int step_config(struct build *b, const struct instruction *i, struct err *e)
 {
+	const struct strs env = b->image.config.env;
 	struct str line;
 
 	if (config_apply(b->a, &b->change, i, &line, e))
 		return -1;
+	if (b->modern)
+		drop_shadowed_args(b, &env);
 	return str_is(i->word, "WORKDIR") ? build_workdir(b, line, e) : config_commit(b, line, e);
 }
 
@@ -478,6 +534,8 @@ int build_step(struct build *b, const struct instruction *i, struct build_exit *
 {
 	if (budget_check(e))
 		return -1;
+	if (!b->modern && build_modern_flag(i))       /* in a trigger */
+		return err_set(e, EINVAL, "the --%s option requires BuildKit: begin the Dockerfile with the line # syntax=docker/dockerfile:1", build_modern_flag(i));
 	if (str_is(i->word, "ARG"))
 		return step_arg(b, i, e);
 	if (str_is(i->word, "RUN"))

@@ -141,13 +141,12 @@ static const struct note notes[] = {
 	{ "POST /containers/{id...}/start", "detachKeys",     ABSENT,  "starting attaches nothing", NULL },
 	{ "POST /build", "remote",       REFUSED,  "contexts are sent", NULL },
 	{ "POST /build", "squash",       REFUSED,  "as Docker's engine does by default", NULL },
-	{ "POST /build", "outputs",      REFUSED,  "for BuildKit", NULL },
-	{ "POST /build", "version",      REFUSED,  "2: for BuildKit", NULL },
+	{ "POST /build", "outputs",      REFUSED,  "but with `version` 2", NULL },
 	{ "POST /build", "cgroupparent", REFUSED,  "the package decides", NULL },
 	{ "POST /build", "isolation",    REFUSED,  "but `default`: for Windows", NULL },
 	{ "POST /build", "securityopt",  REFUSED,  "as Docker's engine does", NULL },
-	{ "POST /build/prune", "keep-storage", ABSENT, "the cache are images", NULL },
-	{ "POST /build/prune", "all",          ABSENT, "the cache are images", NULL },
+	{ "POST /build/prune", "min-free-space", REFUSED, "the disk is shared", NULL },
+	{ "POST /build/prune", "all",          ABSENT, "all unused cache goes", NULL },
 	{ "POST /build/prune", "filters",      HARMLESS, "checked; the cache are images", NULL },
 	{ "GET /images/json", "digests",     ABSENT, "they are always told", NULL },
 	{ "GET /images/json", "manifests",   ABSENT, "as Docker without containerd's image store", NULL },
@@ -164,7 +163,6 @@ static const struct { endpoint_fn *fn; const char *what; } answers[] = {
 	{ sys_no_plugins, "refused: there are no plugins" },
 	{ sys_empty_list, "answers an empty list" },
 	{ sys_no_experiments, "refused as by an engine without experiments" },
-	{ sys_no_buildkit, "refused: BuildKit is not part of the engine" },
 };
 
 static const char *method_name(int method)

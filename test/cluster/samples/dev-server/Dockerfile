@@ -1,4 +1,4 @@
 FROM bb:1
 WORKDIR /app/modules
-RUN echo server >name
+RUN --mount=type=cache,target=/cache echo server >/cache/name && cp /cache/name .
 WORKDIR /app

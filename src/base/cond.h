@@ -1,0 +1,18 @@
+/* Waiting on a condition variable for a time. */
+#ifndef BASE_COND_H
+#define BASE_COND_H
+
+#include "base/clock.h"
+
+#include <pthread.h>
+
+/* False when the time is over. `cond` has the default clock. */
+static inline bool cond_wait_ms(pthread_cond_t *cond, pthread_mutex_t *lock, int64_t ms)
+{
+	const int64_t ns = clock_wall_ns() + ms * 1000000;
+	const struct timespec until = { ns / 1000000000, ns % 1000000000 };
+
+	return ms > 0 && pthread_cond_timedwait(cond, lock, &until) == 0;
+}
+
+#endif

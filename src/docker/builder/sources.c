@@ -1,0 +1,255 @@
+/* Where a step's files come from: a stage, an image, or a directory of the client's. */
+#include "docker/builder/graph.h"
+
+#include "base/budget.h"
+#include "codec/rec.h"
+#include "codec/sha256.h"
+#include "codec/text.h"
+#include "docker/buildkit/mirror.h"
+#include "image/reference.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+#define SELECTION_MAX 200 /* paths; with more the whole directory is fetched */
+#define MIRRORS_MAX   64  /* of one build */
+#define DIGESTS_MAX   8192
+
+/* --- the client's directories --- */
+
+struct graph_mirror {
+	struct graph_mirror *next;
+	struct str name;
+	struct strs paths; /* none: all */
+	struct mirror *mirror;
+};
+
+struct str build_source_path(struct arena *a, struct str path)
+{
+	bool above;
+
+	path = path_clean(a, path, &above);
+	return path.n ? str_drop(path, 1) : STR(".");
+}
+
+/* Does every client read it as the same pattern as we do? */
+static bool is_selectable(struct str path)
+{
+	for (size_t i = 0; i < path.n; i++)
+		if (!isalnum((unsigned char)path.p[i]) && !strchr("-_./*@", path.p[i]))
+			return false;
+	return !str_is(path, ".") && str_find_str(path, STR("**")) < 0 &&
+	       str_find_str(path, STR("./")) < 0;
+}
+
+/* These paths, and what the plan says that other steps will read. */
+static struct strs selection_of(struct build *b, struct str name, const struct strs *paths)
+{
+	const struct pairs *reads = &b->graph->reads;
+	struct strs some = { 0 }, all = { 0 };
+
+	for (const struct pair *p = reads->v; p < reads->v + reads->n; p++) {
+		if (str_eq(p->key, name) && str_is(p->val, "."))
+			return all;
+		if (str_eq(p->key, name) && is_selectable(p->val) && !strs_has(&some, p->val))
+			strs_add(b->a, &some, p->val);
+	}
+	for (size_t i = 0; i < paths->n; i++) {
+		if (!is_selectable(paths->v[i]) || some.n > SELECTION_MAX)
+			return all;
+		if (!strs_has(&some, paths->v[i]))
+			strs_add(b->a, &some, arena_str(b->a, paths->v[i]));
+	}
+	return some;
+}
+
+static bool covers(const struct graph_mirror *m, struct str name, const struct strs *paths)
+{
+	for (size_t i = 0; m->paths.n && i < paths->n; i++)
+		if (!strs_has(&m->paths, paths->v[i]))
+			return false;
+	return str_eq(m->name, name);
+}
+
+struct session *build_session_for(struct build *b, struct str dir, struct err *e)
+{
+	const struct str *id = pairs_get(&b->dir_sessions, dir);
+
+	return session_get(b->r, id ? *id : b->session_id, e);
+}
+
+static int fetch(struct build *b, struct str dir, struct graph_mirror *m, struct vertex *v,
+                 struct err *e)
+{
+	struct str ignore = m->name.n ? STR_NONE : b->ignore, file = STR(".dockerignore");
+	auto_session s = build_session_for(b, dir, e);
+
+	if (!s || (!ignore.p && filesync_read(s->grpc, b->a, dir, &(struct strs){ &file, 1 },
+	                                      IGNORE_MAX, &ignore, e)))
+		return -1;
+	if (ignore.n > IGNORE_MAX)
+		return err_set(e, EFBIG, ".dockerignore is larger than %d bytes", IGNORE_MAX);
+	if (text_decode(b->a, ignore, &ignore, e))
+		return err_wrap(e, ".dockerignore");
+	m->mirror = mirror_get(b->r, s, dir, &m->paths, ignore, v, e);
+	return m->mirror ? 0 : -1;
+}
+
+static struct mirror *mirror_for(struct build *b, struct str name, struct str dir,
+                                 const struct strs *paths, struct err *e)
+{
+	struct vertex v = { 0 };
+	struct graph_mirror *m;
+	size_t n = 0;
+
+	for (m = b->graph->mirrors; m; m = m->next, n++)
+		if (covers(m, name, paths))
+			return m->mirror;
+	if (n == MIRRORS_MAX)
+		return err_set_null(e, EINVAL, "the build uses too many contexts");
+	m = arena_new(b->a, struct graph_mirror);
+	*m = (struct graph_mirror){ .next = b->graph->mirrors, .name = name };
+	if (n < MIRRORS_MAX / 8)
+		m->paths = selection_of(b, name, paths);
+	vertex_begin(&v, b->status, b->a,
+	             name.n ? arena_printf(b->a, "[context %.*s] load from client", STR_ARG(name))
+	                    : STR("[internal] load build context"));
+	if (vertex_end(&v, fetch(b, dir, m, &v, e), e))
+		return NULL;
+	b->graph->mirrors = m;
+	return m->mirror;
+}
+
+/* The Dockerfile knows it by `name`, and the client by `dir`. */
+static int source_local(struct build *b, struct str name, struct str dir, const struct strs *paths,
+                        struct build_source *out, struct err *e)
+{
+	const struct mirror *m;
+
+	budget_rest();
+	pthread_mutex_lock(&b->graph->mirrors_lock);
+	m = mirror_for(b, name, dir, paths, e);
+	pthread_mutex_unlock(&b->graph->mirrors_lock);
+	if (!m)
+		return -1;
+	out->root = m->root;
+	out->version = m->version;
+	return 0;
+}
+
+void sources_release(struct graph *g)
+{
+	for (const struct graph_mirror *m = g->mirrors; m; m = m->next)
+		mirror_put(m->mirror);
+}
+
+/* --- names --- */
+
+const struct str *source_override(struct build *b, struct str name)
+{
+	struct reference ref;
+	struct err ignored;
+
+	if (!b->named_contexts.n || !name.n || reference_parse(b->a, name, &ref, &ignored))
+		return NULL;
+	name = ref.digest.n || (ref.tag.n && !str_is(ref.tag, "latest"))
+	               ? reference_familiar(b->a, &ref)
+	               : reference_familiar_name(b->a, &ref);
+	return pairs_get(&b->named_contexts, name);
+}
+
+int source_external(struct build *b, struct str name, const struct strs *paths,
+                    struct build_source *out, struct err *e)
+{
+	const struct str local = STR("local:"), image = STR("docker-image://");
+	const struct str *given = source_override(b, name);
+
+	if (given && str_starts(*given, local))
+		return source_local(b, name, str_drop(*given, local.n), paths, out, e);
+	if (given && !str_starts(*given, image))
+		return err_set(e, ENOTSUP,
+		               "context %.*s is not supported: use a directory, docker-image:// or "
+		               "target:",
+		               STR_ARG(str_head(*given, 200)));
+	if (given)
+		name = str_drop(*given, image.n);
+	if (str_is(name, "scratch"))
+		return 0;
+	return build_image(b, name, b->pull && !digest_is(name), &out->image, e);
+}
+
+int build_source(struct build *b, struct str name, const struct strs *paths,
+                 struct build_source *out, struct err *e)
+{
+	struct stage *stage = graph_find(b->graph, name);
+	uint64_t number;
+
+	*out = (struct build_source){ 0 };
+	if (!name.n && paths->n && !b->has_context)
+		return source_local(b, name, STR("context"), paths, out, e);
+	if (!name.n) {
+		out->root = out->version = b->scratch;
+		return 0;
+	}
+	if (!stage && str_to_u64(name, &number))
+		return err_set(e, EINVAL, "there is no stage %.*s", STR_ARG(name));
+	if (!stage)
+		return source_external(b, name, paths, out, e);
+	if (graph_await(b, stage, e))
+		return -1;
+	out->image = stage->b.image;
+	return 0;
+}
+
+/* --- digests: remembered, since a rebuild would otherwise read every source again --- */
+
+static struct {
+	pthread_mutex_t lock;
+	struct map by_request;
+	struct arena arena;
+} digests = { .lock = PTHREAD_MUTEX_INITIALIZER };
+
+static struct str digest_recall(struct arena *a, struct str key)
+{
+	struct str digest;
+
+	pthread_mutex_lock(&digests.lock);
+	digest = arena_str(a, str_of(map_get(&digests.by_request, key)));
+	pthread_mutex_unlock(&digests.lock);
+	return digest;
+}
+
+static void digest_remember(struct str key, struct str digest)
+{
+	pthread_mutex_lock(&digests.lock);
+	if (digests.by_request.n >= DIGESTS_MAX) {
+		map_release(&digests.by_request);
+		arena_release(&digests.arena);
+	}
+	map_put(&digests.by_request, key, arena_cstr(&digests.arena, digest));
+	pthread_mutex_unlock(&digests.lock);
+}
+
+int build_source_digest(struct build *b, const struct build_source *from, struct build_copy *q,
+                        struct str *digest, struct err *e)
+{
+	struct text_reply out = { 0 };
+	char key[DIGEST_TEXT + 1];
+
+	q->modern = true;
+	q->from_image = !from->root.n;
+	q->from = from->image.id;
+	q->keep_owner = q->from_image && !q->chown.n;
+	q->id = from->version;
+	sha256_digest_of(rec_encode_arena(b->a, build_copy_fields, q), key);
+	q->id = q->from_image ? b->scratch : from->root;
+	*digest = digest_recall(b->a, str_of(key));
+	if (digest->n)
+		return 0;
+	if (api_node(b->r, OP_BUILD_HASH, build_copy_fields, q, text_reply_fields, &out, NULL, 0,
+	             NULL, NULL, -1, e))
+		return -1;
+	*digest = out.text;
+	digest_remember(str_of(key), out.text);
+	return 0;
+}

@@ -1,0 +1,330 @@
+# shellcheck shell=bash disable=SC2016
+# Today's Dockerfiles, and the clients that speak BuildKit's protocol.
+
+CLIENTS=$ROOT/build/cache/clients/bin
+BUILDER=(docker build --force-rm)
+
+# An empty context as the working directory, and a client without settings. Afterwards the images
+# named bk-* go, and the cache.
+use_classic() {
+	export DOCKER_BUILDKIT=0 DOCKER_CONFIG=$TMP/config BUILDKIT_PROGRESS=plain BUILDX_GIT_INFO=0
+	mkdir -p "$TMP/ctx" "$DOCKER_CONFIG/cli-plugins"
+	cd "$TMP/ctx" || exit
+	trap forget_builds EXIT
+}
+
+forget_builds() {
+	local tag
+	for tag in $(api GET /images/json | grep -o '[^"]*bk-[a-z]*:latest' || true); do
+		api DELETE "/images/$tag?force=1" >/dev/null
+	done
+	api POST /build/prune >/dev/null
+	rm -rf "$TMP"
+}
+
+use_buildx() {
+	[ -x "$CLIENTS/docker-buildx" ] || skip "buildx is not installed (it needs micromamba)"
+	use_classic
+	unset DOCKER_BUILDKIT
+	BUILDER=(buildx build)
+}
+
+buildx() { "$CLIENTS/docker-buildx" "$@"; } # without the docker command, which starts it twice
+build() { out=$("${BUILDER[@]}" -t bk-app "$@" 2>&1) || fail "build failed: $out"; }
+build_fails() { cat >Dockerfile; refused "$1" "${BUILDER[@]}" "${@:2}" .; } # PART ARGS... <DOCKERFILE
+in_image() { docker run --rm "${2:-bk-app}" sh -c "$1" | xargs; }
+image_id() { api GET /images/bk-app/json | jq -r .Id; }
+no_containers() { [ "$(api GET '/containers/json?all=1')" = '[]' ]; }
+
+test_language() {
+	use_classic
+	mkdir -p pkg/a/deep pkg/b
+	touch pkg/{a,a/deep,b}/{p.json,n.md} one.txt two.txt
+	chmod 644 one.txt
+	cat >Dockerfile <<-'END'
+		# syntax=docker/dockerfile:1
+		FROM --platform=$BUILDPLATFORM busybox AS base
+		ARG TARGETOS TARGETARCH
+		ENV A=env
+		ARG A=arg B=arg
+		ENV B=env
+		FROM base AS unneeded
+		RUN false
+		FROM base AS app
+		VOLUME /data
+		RUN mkdir -p /data && echo $TARGETOS/$TARGETARCH $A $B >/data/seen
+		WORKDIR /app
+		COPY .npmrc* ./
+		COPY *.txt /app
+		COPY --chmod=u+x,o= ../one.txt tool
+		COPY --parents pkg/*/p.json parents/
+		COPY --parents --exclude=b pkg/./**/*.md pivot/
+		COPY --exclude=*.md --exclude=deep --exclude=!deep/n.md pkg/a some/
+		COPY --from=later /note .
+		USER 1000
+		WORKDIR /home/app
+		FROM scratch AS later
+		COPY <<EOF /note
+		EOF
+	END
+	build --target app .
+	is "$(in_image 'cat /data/seen; stat -c %u .; cd /app; stat -c %a tool; find * -type f | sort')" \
+		"linux/$(api GET /version | jq -r .Arch) arg env 1000 740 note one.txt parents/pkg/a/p.json \
+parents/pkg/b/p.json pivot/a/deep/n.md pivot/a/n.md some/deep/n.md some/p.json tool two.txt"
+	build_fails "the frontend example/other:1 is not supported" <<<$'#syntax=example/other:1\nkey: value'
+	build_fails "circular dependency" <<<$'FROM scratch AS a\nCOPY --parents --from=b . .\nFROM a AS b'
+	build_fails "Dockerfile:2: *unexpected key 'tagret'" <<<$'FROM busybox\nRUN --mount=tagret=/x true'
+}
+
+test_classic_builds_keep_their_rules() {
+	use_classic
+	printf 'FROM busybox\nARG TARGETOS\nENV OS=$TARGETOS\nUSER 1000\nWORKDIR /new\n' >Dockerfile
+	build .
+	is "$(in_image 'echo $OS; stat -c %u .')" "linux 0"
+	docker rmi bk-app >/dev/null
+}
+
+test_mounts() {
+	local first
+	use_classic
+	echo one >lock
+	mkdir src
+	cat >Dockerfile <<-'END'
+		FROM busybox AS tools
+		RUN mkdir -m 777 /tools /app /real && echo tool >/tools/t && ln -s real /link
+		FROM tools
+		WORKDIR /app
+		RUN --mount=source=src,target=src,rw --mount=from=tools,source=/tools/t,target=t,rw \
+		    --mount=type=tmpfs,target=/link/a/b --mount=type=cache,from=tools,source=/tools,target=c \
+		    touch src/new /link/a/b/new && echo more >>t && cat t c/t >kept
+		RUN --mount=source=src,target=src test ! -e src/new && ! touch src/new
+		USER 1000
+		RUN --mount=type=bind,source=lock,target=lock --mount=type=cache,target=deep/cache,uid=1000 \
+		    cat lock >>deep/cache/all && cp deep/cache/all .
+	END
+	build .
+	first=$(image_id)
+	touch unrelated
+	build .
+	is "$(image_id)" "$first" "the image after a change outside of the mounts"
+	echo two >lock
+	build .
+	is "$(in_image 'ls -A; ls /real; cat all kept /tools/t')" "all kept one two tool more tool tool"
+	is "$(api GET /system/df | jq -c '[.BuildCache[] | select(.Type == "exec.cachemount").Size] | sort')" "[5,8]"
+}
+
+# Each of two stages waits for the other; with a locked cache they must not meet.
+test_stages_run_side_by_side() {
+	use_classic
+	cat >Dockerfile <<-'END'
+		FROM busybox AS a
+		RUN --mount=type=cache,target=/c touch /c/a; until [ -e /c/b ]; do sleep 0.1; done
+		RUN --mount=type=cache,target=/c,sharing=locked mkdir /c/in && sleep 0.5 && rmdir /c/in
+		FROM busybox
+		RUN --mount=type=cache,target=/c touch /c/b; until [ -e /c/a ]; do sleep 0.1; done
+		RUN --mount=type=cache,target=/c,sharing=locked mkdir /c/in && sleep 0.5 && rmdir /c/in
+		COPY --from=a /etc/passwd /
+	END
+	build .
+	build_fails "non-zero code: 3" <<<$'FROM busybox AS a\nRUN sleep 999\nFROM busybox\nRUN exit 3\nRUN --mount=from=a,target=/a true'
+	wait_for 20 no_containers
+}
+
+test_add_checksum() {
+	local sum
+	use_classic
+	echo packed >file
+	tar -cf "$E2E/www/sum.tar" file
+	sum=$(sha256sum <"$E2E/www/sum.tar" | cut -c 1-64)
+	build_fails "digest mismatch: the file has sha256:$sum" \
+		<<<"FROM scratch"$'\n'"ADD --checksum=sha256:$(printf %064d 0) http://192.0.2.2/sum.tar /"
+	printf 'FROM busybox\nADD --unpack --checksum=sha256:%s http://192.0.2.2/sum.tar /x/\n' "$sum" >Dockerfile
+	build .
+	rm "$E2E/www/sum.tar"
+	build .
+	is "$(in_image 'cat /x/file')" packed
+}
+
+test_stock_client_with_a_plain_context() {
+	local certs=$DOCKER_CERT_PATH first
+	use_buildx
+	ln -s "$CLIENTS/docker-buildx" "$DOCKER_CONFIG/cli-plugins/"
+	docker context create plain --docker \
+		"host=$DOCKER_HOST,ca=$certs/ca.pem,cert=$certs/cert.pem,key=$certs/key.pem" &>/dev/null
+	unset DOCKER_HOST DOCKER_TLS_VERIFY DOCKER_CERT_PATH
+	export DOCKER_CONTEXT=plain
+	printf 'FROM busybox\nARG A\nRUN echo said $A; (ulimit -n; grep peer /etc/hosts) >/seen\n' >Dockerfile
+	set -- -t bk-app --build-arg A=1 --label a=1 --label b=2 --add-host peer:192.0.2.9 --ulimit nofile=99 .
+	exits 0 "$CLIENTS/docker" build --iidfile "$TMP/id" "$@"
+	has "$out" "using docker driver*2/2] RUN*said 1"
+	has "$out" "naming to docker.io/library/bk-app"
+	has_not "$out" WARN
+	first=$(image_id)
+	is "$(cat "$TMP/id") $(buildx build -q "$@")" "$first $first"
+	is "$(in_image 'cat /seen') $(inspect bk-app '{{.Config.Labels.b}}')" "99 192.0.2.9 peer 2"
+	has_not "$(buildx build -q --no-cache "$@")" "$first"
+	has "$(buildx ls)" "plain*docker*running*linux/"
+	has "$(buildx inspect)" "Driver:*docker*Status:*running"
+}
+
+test_context_is_sent_once() {
+	local list='find . -type f | sort | xargs md5sum; find . | sort | xargs stat -c "%n %A"'
+	use_buildx
+	mkdir -p gone/deep turns 'with space'
+	head -c 9000000 /dev/urandom >large
+	echo old | tee gone/deep/f turns/f changed 'é.log' kept.log >file
+	ln changed same
+	ln -s file link
+	printf '\xef\xbb\xbf# note\r\n/é.log\r\n' >.dockerignore
+	printf 'FROM busybox\nCOPY . /app\n' >Dockerfile
+	build .
+	has "$out" "transferring context: 9.0"
+	build .
+	has "$out" "transferring context:"
+	has "$out" CACHED
+	has_not "$(grep transferring <<<"$out")" B
+	rm -r gone turns file 'with space'
+	mkdir file
+	echo newer | tee turns file/f >changed
+	chmod 4755 turns
+	build .
+	has_not "$(grep transferring <<<"$out")" MB
+	rm é.log
+	is "$(in_image "cd /app; $list")" "$(LC_ALL=C sh -c "$list" | xargs)"
+	has "$(buildx du --verbose --filter type=source.local)" "local source for context"
+	has "$(buildx prune -f)" "Total:*MB"
+	is "$(api GET /system/df | jq -c .BuildCache) $(in_image 'cat /app/same')" "[] newer"
+}
+
+test_other_inputs() {
+	use_buildx
+	mkdir ../files ../extra dir
+	echo a >dir/a
+	echo b >dir/b
+	echo x >../extra/x
+	head -c 2000000 /dev/zero >unused
+	printf 'FROM extra AS e\nFROM base\nARG D=dir\nCOPY $D /d\nCOPY --from=e x /d\n' >../files/real
+	ln -s real ../files/app.df
+	echo dir/b >../files/app.df.dockerignore
+	build -f ../files/app.df --build-context extra=../extra --build-context base=docker-image://busybox .
+	has_not "$(grep transferring <<<"$out")" MB
+	is "$(in_image 'cat /d/*')" "a x"
+	build - <<<$'FROM busybox\nRUN echo from $((1 + 1)) stdin'
+	has "$out" "from 2 stdin"
+	printf 'FROM busybox\nCOPY dir/b /\n' >Dockerfile
+	build - < <(tar -cz .)
+	is "$(in_image 'cat /b')" b
+}
+
+test_secrets_and_ssh() {
+	local secret=s3cret$RANDOM$RANDOM
+	use_buildx
+	echo "$secret" >../token
+	ssh-keygen -q -t ed25519 -N '' -f ../key
+	musl-gcc -static -o ask "$ROOT/test/e2e/ask-agent.c"
+	cat >Dockerfile <<-'END'
+		FROM busybox
+		RUN --mount=type=secret,id=token,uid=7 --mount=type=secret,id=token,env=TOKEN --mount=type=secret,id=optional \
+		    cd /run/secrets; (stat -c '%n %u %a' *; rev token; echo $TOKEN | rev) >/seen; cat token
+		RUN --mount=type=ssh --mount=source=ask,target=/ask /ask | grep -ao ssh-ed25519 >>/seen
+	END
+	build --secret id=token,src=../token --ssh default=../key .
+	is "$(in_image 'cat /seen; ls -d /run/secrets /run/buildkit /ask 2>/dev/null; echo $TOKEN')" \
+		"token 7 400 $(rev ../token) $(rev ../token) ssh-ed25519"
+	is "$(grep -rlsF -D skip --exclude-dir=blobs "$secret" "$DATA" || true)" "" "files with the secret"
+	build_fails "secret x: not found" <<<$'FROM busybox\nRUN --mount=type=secret,id=x,required true'
+}
+
+test_outputs() {
+	use_buildx
+	cat >Dockerfile <<-'END'
+		FROM busybox AS make
+		WORKDIR /out
+		RUN mkdir a && seq 200000 >z && ln z a/hard && ln -s z a.link && touch empty gone && chmod 750 z
+		FROM scratch AS files
+		COPY --from=make --exclude=gone /out /
+		COPY Dockerfile /
+		FROM nowhere
+	END
+	build --target files -o type=local,dest=../local -o type=tar,dest=../files.tar .
+	is "$(cd ../local && LC_ALL=C ls -m && stat -c '%a %h' z && readlink a.link)" $'Dockerfile, a, a.link, empty, z\n750 2\nz'
+	seq 200000 | cmp - ../local/a/hard
+	mkdir ../tar
+	tar -C ../tar -xf ../files.tar
+	diff -r ../local ../tar
+}
+
+test_push_and_private_base() {
+	need_registry
+	use_buildx
+	printf '{"auths":{"%s":{"auth":"%s"}}}' "$REGISTRY" "$(printf pusher:secret | base64)" >"$DOCKER_CONFIG/config.json"
+	printf 'FROM busybox\nRUN echo pushed >/f\n' >Dockerfile
+	exits 0 buildx build --push --cache-to type=inline -t "$REGISTRY/bk-base" .
+	docker rmi "$REGISTRY/bk-base" >/dev/null
+	build --cache-from "$REGISTRY/bk-base" .
+	has "$out" "RUN echo*CACHED"
+	build --pull - <<<"FROM $REGISTRY/bk-base"
+	is "$(in_image 'cat /f')" pushed
+}
+
+test_bake() {
+	use_buildx
+	printf 'FROM busybox AS one\nCOPY f /one\nFROM linked AS two\nCOPY f /two\n' >Dockerfile
+	echo baked >f
+	cat >docker-bake.json <<-'END'
+		{"target": {"one": {"target": "one", "tags": ["bk-one"]},
+		            "two": {"contexts": {"linked": "target:one"}, "tags": ["bk-app"]}}}
+	END
+	exits 0 buildx bake one two
+	is "$(in_image 'cat /one /two') $(in_image 'cat /one' bk-one)" "baked baked baked"
+}
+
+test_compose() {
+	local compose=$ROOT/build/cache/compose2/bin/docker-compose
+	[ -x "$compose" ] || skip "compose 2 is not installed (it needs micromamba)"
+	use_buildx
+	printf 'FROM busybox\nRUN --mount=type=secret,id=word rev /run/secrets/word >/f\nCMD cat /f\n' >Dockerfile
+	cat >compose.yaml <<-'END'
+		name: bk
+		services: {app: {build: {context: ., secrets: [word]}, network_mode: none}}
+		secrets: {word: {environment: WORD}}
+	END
+	WORD=desopmoc exits 0 "$compose" up --build
+	docker rm bk-app-1 >/dev/null
+	has "$out" "exporting to image*| composed"
+	has_not "$out" "has no effect"
+}
+
+test_failures() {
+	local client
+	use_buildx
+	build_fails 'why*Dockerfile:2: process "/bin/sh -c *" did not complete successfully: exit code: 7' \
+		<<<$'FROM busybox\nRUN echo why; exit 7'
+	build_fails "stat missing: file does not exist" <<<$'FROM busybox\nCOPY missing /'
+	build_fails "cannot build for linux/s390x" --platform linux/s390x <<<'FROM busybox'
+	refused "not raw LLB" buildx build -f http://192.0.2.2/Dockerfile .
+	api_refused 400 "Upgrade: h2c" POST /grpc
+	printf 'FROM busybox\nRUN echo $((6 * 7)) begun; sleep 999\n' >Dockerfile
+	"$CLIENTS/docker-buildx" build . &>../log &
+	client=$!
+	wait_for 30 grep -q "42 begun" ../log
+	kill -KILL "$client"
+	wait_for 20 no_containers
+}
+
+test_client_with_buildkit_built_in() {
+	[[ $(/usr/bin/docker --version) = *" 20.10."* ]] || skip "needs the Docker 20.10 client"
+	use_classic
+	BUILDER=(/usr/bin/docker build)
+	echo old >f
+	printf 'FROM busybox\nRUN --mount=target=/c --mount=type=secret,id=s cat /c/f /run/secrets/* >/f; :\n' >Dockerfile
+	unset DOCKER_BUILDKIT
+	build .
+	is "$(in_image 'cat /f')" old
+	export DOCKER_BUILDKIT=1
+	build --no-cache --secret id=s,src=f --iidfile ../id .
+	is "$(in_image 'cat /f') $(cat ../id)" "old old $(image_id)"
+	printf 'FROM scratch\nCOPY f /\n' >Dockerfile
+	build -o ../local - < <(tar -c .)
+	is "$(cat ../local/f)" old
+}
