@@ -350,6 +350,13 @@ deb: ## install what is missing, build, write build/triton_VERSION_ARCH.deb
 	@+$(MAKE) --no-print-directory $(JOBS) all
 	@packaging/deb $(VERSION) build
 
+.PHONY: vmm
+vmm: ## install what is missing, build, write build/triton-vmm.tar.gz: qemu, for VMs
+	@packaging/deps build vmm
+	@+$(MAKE) --no-print-directory $(JOBS) all
+	@packaging/vmm >build/triton-vmm.tar && gzip -f build/triton-vmm.tar
+	@echo "Install it with: triton system add build/triton-vmm.tar.gz"
+
 .PHONY: usb usb-sources
 usb: ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
 	@packaging/deps build usb

@@ -26,6 +26,8 @@
 #include "tool/sync.h"
 #include "tool/system.h"
 #include "tool/volume.h"
+#include "tool/vmm_image.h"
+#include "vm/vmm.h"
 
 #include <string.h>
 
@@ -59,6 +61,7 @@ static const struct applet applets[] = {
 	{ "node",    node,         "the machines of the data center: list, drain, label, remove", node_usage, node_options, false },
 	{ "volume",  tool_volume,  "move volumes between nodes, and take snapshots", volume_usage, volume_options, false },
 	{ "netboot", tool_netboot, "install further machines over the network", netboot_usage, netboot_options, false },
+	{ "system",  tool_system,  "install qemu for virtual machines", system_usage, system_options, false },
 	{ "network", tool_network, "pools of addresses for containers", network_usage, network_options, false },
 	{ "datacenter", tool_datacenter, "settings of the whole data center", datacenter_usage, datacenter_options, false },
 	{ "package", tool_package, "the sizes that containers can have", package_usage, package_options, false },
@@ -77,6 +80,7 @@ static const struct applet applets[] = {
 	{ "help",    help,         "this list, or all about one command", "usage: triton help [COMMAND]\n", NULL, false },
 	{ "init",    boot_init,    "process 1 of the system image", NULL, NULL, true },
 	{ "init-login", boot_login, "the forced SSH command of the system image", NULL, NULL, true },
+	{ "vmm",     vmm_main,     "the first process of a VM's container", NULL, NULL, true },
 	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },
 	{ "peer",    role_peer,    "a role: links to the other nodes", NULL, NULL, true },
 	{ "blob",    role_blob,    "a role: the files of the object store", NULL, NULL, true },

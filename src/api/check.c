@@ -7,6 +7,7 @@
 
 #include "base/size.h"
 #include "model/logdest.h"
+#include "model/vm.h"
 #include "runtime/log_details.h"
 
 #include <errno.h>
@@ -164,7 +165,8 @@ static int rest_check(const struct host_config *h, struct err *e)
 		return err_set(e, EINVAL, "error looking up volume plugin %.*s: plugin \"%.*s\" not found",
 			       STR_ARG(str_head(h->volume_driver, 40)),
 			       STR_ARG(str_head(h->volume_driver, 40)));
-	if (h->runtime.n && !str_is(h->runtime, "triton") && !str_is(h->runtime, "runc") && !str_is(h->runtime, "io.containerd.runc.v2"))
+	if (h->runtime.n && !str_is(h->runtime, "triton") && !str_is(h->runtime, VM_RUNTIME) && !str_is(h->runtime, "runc") &&
+	    !str_is(h->runtime, "io.containerd.runc.v2"))
 		return err_set(e, EINVAL, "unknown or invalid runtime name: %.*s", STR_ARG(str_head(h->runtime, 40)));
 	if (h->isolation.n && !str_is(h->isolation, "default"))
 		return err_set(e, EINVAL, "invalid isolation '%.*s' on linux", STR_ARG(str_head(h->isolation, 40)));

@@ -4,6 +4,7 @@
 #include "api/container_files.h"
 #include "api/create.h"
 #include "model/instance.h"
+#include "model/vm.h"
 
 #include <errno.h>
 
@@ -26,6 +27,8 @@ int api_container_commit(struct req *r, const struct container *c, struct pull_c
 	struct err ignored;
 	int rc;
 
+	if (vm_refuse(c, "commit", e))
+		return -1;
 	call->account = who(r)->login;
 	call->container = c->id;
 	call->created_by = strs_join(&r->arena, &c->config.cmd, ' ');

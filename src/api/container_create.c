@@ -7,6 +7,7 @@
 #include "api/links.h"
 #include "api/ports.h"
 #include "api/resource.h"
+#include "api/vm.h"
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
@@ -69,7 +70,7 @@ static int mode_resolve(struct req *r, struct view_txn *t, struct str *mode, str
 
 	if (!str_starts(*mode, STR("container:")))
 		return 0;
-	if (container_find(r, t, str_drop(*mode, 10), &other, e))
+	if (container_find(r, t, str_drop(*mode, 10), &other, e) || vm_refuse(&other, "another container", e))
 		return -1;
 	*mode = arena_printf(&r->arena, "container:%.*s", STR_ARG(other.id));
 	return 0;
@@ -168,6 +169,8 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 	if (image.restored_on.n && restored_image_check(&t, image.account, image.id, q->config.image, e))
 		return -1;
 	q->node_paths = who(r)->operator_;
+	if (str_is(q->host.runtime, VM_RUNTIME) && vm_plan(r, &t, q, &image, &in.c, e))
+		return -1;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
 	    create_authorize(r, &in.c, e) || volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
 	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c.host.pid_mode, e) ||
@@ -185,6 +188,8 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 		if (endpoint_records_need(r, &in.c.endpoints.v[i], e))
 			return -1;
 	if (pairs_get(&in.c.config.labels, STR(LABEL_FIREWALL)) && records_need(r, RECORDS_FIREWALL, "label " LABEL_FIREWALL, e))
+		return -1;
+	if (container_is_vm(&in.c) && records_need(r, RECORDS_VM, "a VM", e))
 		return -1;
 	if (tracing_allowed(r, &q->host, e) || volumes_from_fill(r, &q->host, e))
 		return not_the_image(e);

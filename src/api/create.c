@@ -7,6 +7,7 @@
 #include "api/binds.h"
 #include "api/ports.h"
 #include "image/change.h"
+#include "model/vm.h"
 #include "sched/rules.h"
 
 #include <errno.h>
@@ -197,7 +198,7 @@ int create_plan(struct arena *a, const struct create_request *q, const struct im
 		return -1;
 	all = strs_joined(a, c->config.entrypoint, c->config.cmd);
 	if (all.n == 0 || all.v[0].n == 0)
-		return err_set(e, EINVAL, "no command specified");
+		return err_set(e, EINVAL, "no command specified%s", image_is_disk(image) ? "; boot a disk image with --runtime=vm" : "");
 	c->path = all.v[0];
 	c->args = (struct strs){ all.v + 1, all.n - 1 };
 	c->image_id = image->id;

@@ -29,6 +29,7 @@ enum {
 	RECORDS_MIGRATIONS = 8,                       /* moves and snapshots of volumes: older nodes would not heed a hold */
 	RECORDS_FAILOVER = 8,                         /* on-partition keep; keys H/ and O/ (model/failover.h) */
 	RECORDS_CAPABILITIES = 8,                     /* SYS_PTRACE for every account: the docker-init of older builds must not be traced */
+	RECORDS_VM = 8,                               /* containers that are virtual machines */
 };
 extern const int triton_records;
 

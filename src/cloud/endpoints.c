@@ -9,6 +9,7 @@
 #include "cloud/machine.h"
 #include "cloud/rbac.h"
 #include "cloud/migrations.h"
+#include "cloud/vm.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 
@@ -96,6 +97,12 @@ const struct endpoint cloud_endpoints[] = {
 	{ POST,       "/{account}/machines/{id}/nics", cloud_nic_add,         0, "", "addnic" },
 	{ GET | HEAD, "/{account}/machines/{id}/nics/{mac}", cloud_nic_get,         0, "", "getnic" },
 	{ DELETE,     "/{account}/machines/{id}/nics/{mac}", cloud_nic_remove,      0, "", "removenic" },
+	{ GET | HEAD, "/{account}/machines/{id}/disks", cloud_disk_list, 0, "", "listmachinedisks" },
+	{ POST,       "/{account}/machines/{id}/disks", cloud_disk_add, 0, "", "createmachinedisk" },
+	{ GET | HEAD, "/{account}/machines/{id}/disks/{disk}", cloud_disk_get, 0, "", "getmachinedisk" },
+	{ POST,       "/{account}/machines/{id}/disks/{disk}", cloud_disk_resize, 0, "", "resizemachinedisk" },
+	{ DELETE,     "/{account}/machines/{id}/disks/{disk}", cloud_disk_delete, 0, "", "deletemachinedisk" },
+	{ GET,        "/{account}/machines/{id}/vnc", cloud_vnc, 0, "", "execmachine" },
 	{ GET | HEAD, "/{account}/machines/{id}/fwrules", cloud_fwrule_list,     0, "", "listmachinefirewallrules" },
 	{ GET | HEAD, "/{account}/fwrules",         cloud_fwrule_list,     0, "", "listfirewallrules" },
 	{ POST,       "/{account}/fwrules",         cloud_fwrule_put,      0, "", "createfirewallrule" },

@@ -4,6 +4,7 @@
 #include "api/catalog.h"
 #include "base/map.h"
 #include "codec/sha256.h"
+#include "model/vm.h"
 
 #include <errno.h>
 
@@ -52,6 +53,7 @@ static struct str tags_encode(struct req *r, const struct pairs *tags)
 static int view_of(struct req *r, struct view_txn *t, const struct listing *l,
                    struct manifest_view *v, struct err *e)
 {
+	static const char *const types[2][2] = { { "lx-dataset", "smartmachine" }, { "zvol", "virtualmachine" } };
 	auto_arena scratch = ARENA_INIT;
 	struct arena *a = &r->arena;
 	struct account owner = { 0 };
@@ -67,7 +69,7 @@ static int view_of(struct req *r, struct view_txn *t, const struct listing *l,
 		.name = catalog_name(l->ref),
 		.version = catalog_version(l->ref),
 		.os = STR("linux"),
-		.type = str_of(cloud_version(r) == 7 ? "smartmachine" : "lx-dataset"),
+		.type = str_of(types[image_is_disk(&image)][cloud_version(r) == 7]),
 		.state = STR("active"),
 		.owner = arena_str(a, owner.id),
 		.description =

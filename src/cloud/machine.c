@@ -5,6 +5,7 @@
 #include "codec/sha256.h"
 #include "model/cns.h"
 #include "model/firewall.h"
+#include "model/vm.h"
 
 #include <errno.h>
 
@@ -227,8 +228,8 @@ void machine_encode(struct buf *b, struct arena *a, const struct machine *m, boo
 	struct machine_view v = {
 		.id = uuid_of_id(a, c->id),
 		.name = c->name,
-		.type = STR("smartmachine"),
-		.brand = STR("lx"),
+		.type = str_of(container_is_vm(c) ? "virtualmachine" : "smartmachine"),
+		.brand = str_of(container_is_vm(c) ? "kvm" : "lx"),
 		.state = str_of(machine_state(m)),
 		.error = c->error,
 		.image = uuid_of_id(a, digest_hex(c->image_id)),

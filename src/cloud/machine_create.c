@@ -5,6 +5,7 @@
 #include "api/create.h"
 #include "base/version.h"
 #include "cloud/migrations.h"
+#include "cloud/vm.h"
 #include "model/firewall.h"
 #include "model/pool.h"
 #include "sched/rules.h"
@@ -135,7 +136,7 @@ static struct str image_name(struct req *r, const struct listing *l)
 }
 
 /* Another account's image is copied, so that the instance does not depend on its owner. */
-static int image_take(struct req *r, struct params *p, struct container_config *config,
+static int image_take(struct req *r, struct params *p, struct create_request *q,
                       struct err *e)
 {
 	struct str ref = param_required(p, "image");
@@ -145,9 +146,11 @@ static int image_take(struct req *r, struct params *p, struct container_config *
 
 	if (params_check(p, e) || cloud_image_find(r, ref, &image, &l, e))
 		return cloud_bad_reference(e);
-	config->image = image_name(r, &l);
-	if (!image.config.cmd.n) /* every container has one, but an instance does not run it */
-		strs_add(p->a, &config->cmd, STR("/bin/sh"));
+	if (cloud_vm_request(p, &image, q, e))
+		return -1;
+	q->config.image = image_name(r, &l);
+	if (!q->host.runtime.n && !image.config.cmd.n) /* a container needs one, though unused */
+		strs_add(p->a, &q->config.cmd, STR("/bin/sh"));
 	if (str_eq(l.account, who(r)->login))
 		return 0;
 	if (!l.public && !allow_shared)
@@ -194,9 +197,7 @@ int cloud_machine_create(struct req *r, struct err *e)
 
 	if (params_read(r, &p, e))
 		return -1;
-	params_unsupported(&p, "volumes disks delegate_dataset encrypted");
-	if (!param_matches(&p, "brand", STR("lx")))
-		return err_set(e, ENOTSUP, "brands other than lx are not implemented");
+	params_unsupported(&p, "volumes delegate_dataset encrypted");
 	in.name = param_text(&p, "name");
 	if (!in.name.n)
 		in.name = STR("{{shortId}}");
@@ -208,7 +209,7 @@ int cloud_machine_create(struct req *r, struct err *e)
 	if (package_read(r, &p, &q.config.labels, e) || networks_read(r, &p, &q, e) ||
 	    cloud_affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
 	    metadata_check(&in.change.metadata.set, true, e) ||
-	    ssh_keys_add(r, &in.change.metadata.set, e) || image_take(r, &p, &q.config, e))
+	    ssh_keys_add(r, &in.change.metadata.set, e) || image_take(r, &p, &q, e))
 		return -1;
 	if (records_need(r, RECORDS_CLOUDAPI, "creating an instance", e) ||
 	    api_container_create(r, STR_NONE, STR_NONE, &q, &made, e) ||

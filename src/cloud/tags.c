@@ -1,5 +1,6 @@
 /* A machine's two maps, tags and metadata. POST merges, PUT replaces, DELETE removes one or all. */
 #include "cloud/machine.h"
+#include "model/vm.h"
 
 #include <errno.h>
 
@@ -45,7 +46,7 @@ static int edit_run(struct req *r, struct machine *m, bool tags, struct err *e)
 	struct map_edit *edit = tags ? &in.tags : &in.metadata;
 	const char *verb;
 
-	if (edit_read(r, edit, e) || metadata_check(&in.metadata.set, m->c.is_system, e))
+	if (edit_read(r, edit, e) || metadata_check(&in.metadata.set, m->c.is_system || container_is_vm(&m->c), e))
 		return -1;
 	if (in.tags.clear && !m->i.provisioned)
 		return err_set(e, EINVAL,

@@ -11,8 +11,6 @@ static const struct {
 	{ "volume*", "shared volumes", "use docker volume" },
 	{ "fabrics/*/networks/*", "updates of a network", "delete it and create it again" },
 	{ "foreigndatacenters", "foreign data centers", NULL },
-	{ "machines/*/disks*", "virtual machines", NULL },
-	{ "machines/*/vnc", "virtual machines", NULL },
 	{ "machines/*/exec", "commands in an instance", "use docker exec" },
 };
 

@@ -5,6 +5,7 @@
 #include "api/migrations.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "model/vm.h"
 #include "os/fd.h"
 
 #include <errno.h>
@@ -20,7 +21,7 @@ static int call_of(struct req *r, struct archive_call *in, struct str *node, str
 {
 	struct container c = { 0 };
 
-	if (container_of(r, &c, e))
+	if (container_of(r, &c, e) || vm_refuse(&c, "cp", e))
 		return -1;
 	*node = c.node;
 	*in = (struct archive_call){ .id = c.id, .account = c.account, .path = req_query(r, "path"),

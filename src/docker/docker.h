@@ -67,6 +67,7 @@ int container_attach(struct req *r, struct err *e), container_attach_ws(struct r
 int archive_head(struct req *r, struct err *e), archive_read(struct req *r, struct err *e), archive_write(struct req *r, struct err *e);
 int image_list(struct req *r, struct err *e), image_create(struct req *r, struct err *e), image_inspect(struct req *r, struct err *e),
 	image_history(struct req *r, struct err *e), image_tag_add(struct req *r, struct err *e), image_delete(struct req *r, struct err *e),
+	vmm_load(struct req *r, struct err *e),
 	image_load(struct req *r, struct err *e), image_prune(struct req *r, struct err *e), image_save(struct req *r, struct err *e),
 	image_commit(struct req *r, struct err *e), image_login(struct req *r, struct err *e), image_build(struct req *r, struct err *e), build_prune(struct req *r, struct err *e),
 	image_push(struct req *r, struct err *e), image_search(struct req *r, struct err *e), image_distribution(struct req *r, struct err *e);

@@ -184,6 +184,7 @@ const struct endpoint docker_endpoints[] = {
 	{ DELETE, "/triton/v1/networks/{name}",            admin_pool_remove,     ADMIN, "" },
 	{ GET,    "/triton/v1/datacenter",                 admin_datacenter_show, ADMIN, "" },
 	{ POST,   "/triton/v1/datacenter",                 admin_datacenter_set,  ADMIN, "" },
+	{ POST,   "/triton/v1/vmm",                        vmm_load,              ADMIN, "" },
 	{ GET,    "/triton/v1/packages",                   admin_packages,        ADMIN, "" },
 	{ POST,   "/triton/v1/packages",                   admin_package_add,     ADMIN, "" },
 	{ DELETE, "/triton/v1/packages/{name}",            admin_package_remove,  ADMIN, "" },

@@ -265,6 +265,11 @@ int image_load(struct req *r, struct err *e)
 	return platform_one(r, &in.platform, e) ? -1 : upload(r, OP_LOAD, &in, e);
 }
 
+int vmm_load(struct req *r, struct err *e)
+{
+	return upload(r, OP_LOAD, &(struct pull_call){ .account = STR(OPERATOR_ACCOUNT), .quiet = true }, e);
+}
+
 /* What the node is to save: the tag as it was named, or the id where an image was named otherwise. */
 static int save_one(struct req *r, struct view_txn *t, struct str name, struct save_call *in, struct strs *ids, struct err *e)
 {

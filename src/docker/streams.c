@@ -9,6 +9,7 @@
 #include "codec/json.h"
 #include "http/websocket.h"
 #include "model/detach.h"
+#include "model/vm.h"
 #include "os/fd.h"
 #include "runtime/log_details.h"
 
@@ -177,7 +178,7 @@ int container_top(struct req *r, struct err *e)
 	struct top_call in;
 	struct text_reply out = { 0 };
 
-	if (container_of(r, &c, e))
+	if (container_of(r, &c, e) || vm_refuse(&c, "top", e))
 		return -1;
 	if (!container_is_running(&c))
 		return err_set(e, EBUSY, "container %.*s is not running", STR_ARG(c.id));
@@ -193,7 +194,7 @@ int container_changes(struct req *r, struct err *e)
 	struct container c = { 0 };
 	int fd;
 
-	if (container_of(r, &c, e))
+	if (container_of(r, &c, e) || vm_refuse(&c, "diff", e))
 		return -1;
 	fd = stream_of(r, c.node, OP_CHANGES, by_id_fields, &(struct by_id){ c.id }, NULL, e);
 	return fd < 0 ? -1 : reply_pump(r, api_of(r)->pump, "application/json", fd, -1, e);
@@ -204,7 +205,7 @@ int container_export(struct req *r, struct err *e)
 	struct container c = { 0 };
 	int fd;
 
-	if (container_of(r, &c, e))
+	if (container_of(r, &c, e) || vm_refuse(&c, "export", e))
 		return -1;
 	if (container_fetch_images(r, &c, e))
 		return -1;

@@ -5,7 +5,9 @@
 #include "codec/sha256.h"
 #include "codec/tar.h"
 #include "image/change.h"
+#include "image/import_disk.h"
 #include "image/reference.h"
+#include "model/vm.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -69,6 +71,16 @@ static int unpack_and_keep(struct pull *p, struct source from, char *buf, ssize_
 	return 0;
 }
 
+static int disk_layer(struct pull *p, struct source from, char *buf, ssize_t have, struct layer_reply *out, struct err *e)
+{
+	auto_fd archive = import_disk_archive(p, str_make(buf, (size_t)have), from, e);
+
+	if (archive < 0 || (have = read_first(source_of_fd(&archive), buf, COPY, e)) < 0)
+		return -1;
+	p->imported_disk = true;
+	return unpack_and_keep(p, source_of_fd(&archive), buf, have, true, out, e);
+}
+
 struct followed { struct source from; struct tar_follower tar; };
 
 static ssize_t followed_read(void *ctx, void *p, size_t n, struct err *e)
@@ -92,7 +104,9 @@ int pull_layer(struct pull *p, enum inflate_kind kind, bool ours, struct layer_r
 	if (!buf)
 		abort();
 	have = read_first(source_of_inflate(z), buf, COPY, e);
-	if (have >= 0)
+	if (have > 0 && !ours && import_is_disk(str_make(buf, (size_t)have)))
+		rc = disk_layer(p, source_of_inflate(z), buf, have, out, e);
+	else if (have >= 0)
 		rc = ours && have <= EMPTY_TAR ? 0 : unpack_and_keep(p, source_of_inflate(z), buf, have, kind == INFLATE_NONE, out, e);
 	free(buf);
 	inflate_free(z);
@@ -122,6 +136,8 @@ static int make_image(struct pull *p, const struct layer_reply *layer, struct im
 	img->history.n = 1;
 	strs_add(p->arena, &img->layers, arena_str(p->arena, layer->diff_id));
 	strs_add(p->arena, &img->blobs, arena_str(p->arena, layer->blob));
+	if (p->imported_disk)
+		pairs_set(p->arena, &img->config.labels, STR(LABEL_VM_FIRMWARE), STR("bios"));
 	if (image_config_changes(p->arena, &img->config, strs_join(p->arena, &call->changes, '\n'), e))
 		return -1;
 	image_spread_sizes(img, &layer->size);

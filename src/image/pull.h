@@ -30,6 +30,7 @@ struct pull {
 	struct arena *arena;
 	struct pull_puts puts;                        /* what came of it */
 	struct strs keep;                             /* digests of files in `blobs` to keep */
+	bool imported_disk;                           /* the input was a disk image, not an archive */
 };
 
 /* Everything, including telling the client. 0, or -1 with `e` when it failed (the client and the node know). */

@@ -17,6 +17,7 @@ const char *command_name(int cmd)
 		[CMD_CONTAINER_MOVE] = "container.move", [CMD_CONTAINER_EVENT] = "container.event",
 		[CMD_MIGRATION_BEGIN] = "migration.begin", [CMD_MIGRATION_ACTION] = "migration.action",
 		[CMD_MIGRATION_STEP] = "migration.step", [CMD_VOLUME_SET_ASIDE] = "volume.set-aside",
+		[CMD_VM_DISK] = "vm.disk",
 		[CMD_CONTAINER_PROBE] = "container.probe", [CMD_CONTAINER_UPDATED] = "container.updated",
 		[CMD_INSTANCE_CREATE] = "instance.create", [CMD_INSTANCE_EDIT] = "instance.edit", [CMD_INSTANCE_PROTECT] = "instance.protect",
 		[CMD_INSTANCE_BOOTED] = "instance.booted", [CMD_INSTANCE_SNAPSHOT] = "instance.snapshot",

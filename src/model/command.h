@@ -60,6 +60,7 @@ enum command {
 	CMD_FWRULE_PUT        = 26, /* fwrule_put -> fwrule. Event fwrule create or update */
 	CMD_FWRULE_REMOVE     = 27, /* by_id. Event fwrule destroy */
 	CMD_FIREWALL_SET      = 28, /* firewall_set. Event enable_firewall or disable_firewall */
+	CMD_VM_DISK           = 240, /* vm_disk_change, of a stopped VM. Event update */
 	CMD_INSTANCE_CREATE   = 54, /* instance_create -> container: creates and starts it */
 	CMD_INSTANCE_EDIT     = 55, /* instance_change: tags and metadata. Event update */
 	CMD_INSTANCE_PROTECT  = 56, /* instance_change: deletion protection */

@@ -192,6 +192,15 @@ struct mount_point {
 struct mount_points { struct mount_point *v; size_t n; };
 extern const struct field mount_point_fields[];
 
+struct vm_disk { struct str id; int64_t slot, size; }; /* 32 hex digits; from 1; bytes */
+struct vm_disks { struct vm_disk *v; size_t n; };
+struct vm_settings {                                  /* model/vm.h */
+	struct str accelerator, machine;              /* machine: qemu's type; "": the container is no VM */
+	bool       uefi;
+	int64_t    root_size;                         /* bytes that the root disk may have grown to already */
+	struct vm_disks disks;
+};
+
 enum container_want { WANT_STOPPED, WANT_RUNNING, WANT_REMOVED };
 
 enum container_status {
@@ -221,6 +230,7 @@ struct container {
 	struct pairs link_hosts, link_env;            /* as of the last start: alias -> line of /etc/hosts, alias -> NAME=VALUE */
 	struct published_ports     ports;
 	struct own_address         own;
+	struct vm_settings         vm;
 	struct mount_points        mounts;
 	struct seccomp_profile     seccomp;           /* of --security-opt seccomp=FILE */
 	int64_t     uid_slot;                         /* on its node: host ids are UID_BASE + slot * UID_RANGE */

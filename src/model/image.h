@@ -110,6 +110,7 @@ struct node {
 	struct str hostname;                          /* as the machine calls itself; builds before the field say it in `name` */
 	struct strs other_ips;                        /* that the machine has besides `address`: containers are kept from them, too */
 	int64_t    mtu;                               /* the largest that its containers can have; 0: an older build, which has 1450 */
+	struct str accelerator;                       /* for VMs: "kvm", "emulated" or "" */
 	struct str unknown;
 };
 extern const struct field node_fields[];

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/addresses.h"
+#include "node/vm.h"
 #include "os/fd.h"
 #include "os/machine.h"
 
@@ -226,7 +227,6 @@ int net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, st
 	const struct net_call *call = ctx;
 	const struct container *c = call->c;
 
-	(void)s;
 	(void)pid;
 	if (c->endpoints.n == 0)
 		return overlay_loopback(netns, e);
@@ -239,6 +239,8 @@ int net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, st
 		if (overlay_attach(call->overlay, &ep, netns, e))
 			return err_wrap(e, "network %.*s", STR_ARG(c->endpoints.v[i].network));
 	}
+	if (container_is_vm(c))
+		return vm_attach(c, s, netns, e);
 	/* As in Docker, not on the default network: NAT turns on connection tracking in the container. */
 	return container_has_user_network(c) ? redirect_resolver(c, netns, e) : 0;
 }

@@ -12,6 +12,7 @@
 #include "node/guest_sockets.h"
 #include "node/system.h"
 #include "node/transfer.h"
+#include "node/vm.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -163,7 +164,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	statvfs(n->data_path, &fs);
 	in = (struct node){ .id = n->id, .name = n->name, .hostname = str_of(u.nodename), .kernel = str_of(u.release), .os = pretty_os(&a),
 		.arch = str_of(u.machine), .version = str_of(triton_version), .address = n->address, .other_ips = ips,
-		.key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
+		.accelerator = vm_accelerator(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	node_command(n, STR(OPERATOR_ACCOUNT), CMD_NODE_REGISTER, node_fields, &in, done, n);
 }

@@ -3,6 +3,7 @@
 
 #include "base/size.h"
 #include "codec/sha256.h"
+#include "model/vm.h"
 #include "os/caps.h"
 #include "os/ns.h"
 #include "runtime/guest.h"
@@ -205,7 +206,7 @@ void spec_limits(struct arena *a, const struct container *c, struct runtime_spec
 	const struct resources *r = &c->resources;
 	struct ulimits ulimits = host_ulimits(a, &c->host);
 
-	s->memory = r->memory;
+	s->memory = r->memory + vm_overhead(c, r);
 	s->swap = r->swap;
 	s->memory_reservation = r->memory_reservation;
 	if (!str_to_i64(c->host.memory_swappiness.json, &s->swappiness))
@@ -411,6 +412,6 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 	log_options(c, s);
 	etc_make(a, c, s);
 	console(c, s);
-	if (c->is_system)
+	if (c->is_system && !container_is_vm(c))
 		guest_spec(a, s);
 }

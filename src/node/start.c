@@ -11,6 +11,7 @@
 #include "node/firewall.h"
 #include "node/addresses.h"
 #include "node/snapshots.h"
+#include "node/vm.h"
 #include "os/fd.h"
 #include "store/restored.h"
 
@@ -113,6 +114,8 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	if (c->restart_count && !image_layers_have(n->rt.data, &c->layers) && restored_image_check(t, c->account, c->image_id, c->config.image, e))
 		return -1;
 	spec_make(a, c, s);
+	if (container_is_vm(c) && vm_spec(t, a, c, s, e))
+		return -1;
 	build_inputs_add(a, s);
 	files_as_ours(n, a, &s->ulimits);
 	cpusets_assign(n, a, c, s);
@@ -155,6 +158,8 @@ void start_begin(struct local *l, struct view_txn *t)
 
 	int have = fetch_images(l->n, &l->rec, &e);
 
+	if (have == 0 && container_is_vm(&l->rec))
+		have = vm_fetch(l->n, t, &e);
 	if (have > 0 || spec_join_later(l->n, t, &l->rec) || (have == 0 && net_later(l->n, t, &l->rec)))
 		return;                               /* we are called again when the image has come, the other one runs, or it is its account's turn */
 	if (have < 0 && l->rec.restart_count && container_moves(&l->rec) && !leader_retries(l)) {

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "model/failover.h"
+#include "model/vm.h"
 #include "runtime/guest.h"
 #include "sched/watch.h"
 
@@ -82,7 +83,7 @@ void stop_begin(struct local *l, int64_t grace_s)
 {
 	struct str name = l->rec.stop_signal.n ? l->rec.stop_signal : l->rec.config.stop_signal;
 	struct err ignored;
-	int sig = name.n ? signal_parse(name, &ignored) : l->rec.is_system ? guest_stop_signal((pid_t)l->pid) : SIGTERM;
+	int sig = name.n ? signal_parse(name, &ignored) : l->rec.is_system && !container_is_vm(&l->rec) ? guest_stop_signal((pid_t)l->pid) : SIGTERM;
 
 	if (sig < 1)
 		sig = SIGTERM;

@@ -1,5 +1,6 @@
 /* The process inside: init of a new container, or an exec into a running one, from clone to execve. Both run with the
  * container's own rights only; the image's files are hostile. Failures go to the starter as one message. */
+#include "model/vm.h"
 #include "runtime/parts.h"
 #include "os/fd.h"
 #include "os/ns.h"
@@ -222,6 +223,13 @@ static void stdio(const struct start_io *io)
 	dup2(io->err, 2);
 }
 
+static int vm_config_write(struct str config, struct err *e)
+{
+	auto_fd fd = open(VM_CONFIG_PATH, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0400);
+
+	return fd < 0 || fd_write_all(fd, config.p, config.n) ? err_sys(e, "write " VM_CONFIG_PATH) : 0;
+}
+
 void init_main(const struct runtime_spec *s, const struct start_io *io)
 {
 	struct program p = {
@@ -255,7 +263,7 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 	}
 	if (m.code && nfds > 2)
 		view = fds[--nfds];
-	if (rootfs_enter(s, fds, nfds, &e) || (s->is_system && guest_install(&e)))
+	if (rootfs_enter(s, fds, nfds, &e) || (s->is_system && guest_install(&e)) || (s->vm_config.n && vm_config_write(s->vm_config, &e)))
 		birth_fail(io->sync, &e, 127);
 	while (nfds)
 		close(fds[--nfds]);

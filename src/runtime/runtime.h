@@ -119,6 +119,7 @@ struct runtime_spec {
 	struct runtime_devices devices;
 	struct strs device_rules;                     /* "c 1:3 rwm" */
 	struct str  etc_hosts, etc_resolv, etc_hostname; /* file contents; "" mounts none */
+	struct str  vm_config;                        /* of a VM: the content of VM_CONFIG_PATH */
 	uint32_t    net;                              /* enum runtime_net */
 	int64_t     net_pid;                          /* NET_JOIN: init of the other container */
 	bool        pid_host, ipc_host, uts_host, cgroup_host;

@@ -1,3 +1,4 @@
+#include "model/vm.h"
 #include "sched/place.h"
 
 #include <errno.h>
@@ -13,8 +14,8 @@ struct place_need place_need_of(const struct container *c)
 {
 	const struct resources *r = container_holds(c);
 
-	return (struct place_need){ .size = { .memory = r->memory, .nano_cpus = r->cpu_shares * NANO / 1024, .disk = r->disk },
-		.elastic = c->host.memory == 0 };
+	return (struct place_need){ .size = { .memory = r->memory + vm_overhead(c, r), .nano_cpus = r->cpu_shares * NANO / 1024, .disk = r->disk },
+		.elastic = c->host.memory == 0 && !container_is_vm(c) };
 }
 
 void room_book(struct node_room *n, const struct place_need *need, int sign)

@@ -1,6 +1,7 @@
 #include "sched/rules.h"
 
 #include "codec/json.h"
+#include "model/vm.h"
 
 #include <errno.h>
 
@@ -163,6 +164,8 @@ bool rule_meets(const struct rule *r, const struct node *n)
 		is = value_is(r, n->os);
 	else if (str_is(r->key, "architecture"))
 		is = value_is(r, n->arch);
+	else if (str_is(r->key, LABEL_VM))
+		is = value_is(r, node_accelerator(n));
 	else
 		is = label && value_is(r, *label);
 	return is != r->not_;

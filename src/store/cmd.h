@@ -34,6 +34,7 @@ COMMAND(cmd_container_updated);
 COMMAND(cmd_container_event);
 COMMAND(cmd_container_probe);
 COMMAND(cmd_exec_create);
+COMMAND(cmd_vm_disk);
 COMMAND(cmd_exec_report);
 COMMAND(cmd_node_report);
 COMMAND(cmd_node_register);

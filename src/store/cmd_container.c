@@ -1,5 +1,6 @@
 /* Containers: loading, saving, and `create`: everything that is decided about one before it runs. */
 #include "codec/rec.h"
+#include "model/vm.h"
 #include "store/cmd.h"
 #include "store/cmd_firewall.h"
 #include "store/failover.h"
@@ -124,6 +125,7 @@ int container_resources(struct command_env *c, const struct container *ct, struc
 	const struct host_config *h = &ct->host;
 	const struct str *label = pairs_get(&ct->config.labels, STR(PACKAGE_LABEL));
 	int64_t wished_disk = ct->resources.disk;     /* --storage-opt size=, as the API has read it */
+	const struct container before = *ct;          /* `out` may be a part of it */
 	const struct package *p;
 
 	if (txn_scan(c->t, STR("p/"), STR_NONE, package_one, &l, e) < 0)
@@ -142,7 +144,7 @@ int container_resources(struct command_env *c, const struct container *ct, struc
 		out->disk = smaller(p->disk, wished_disk);
 	out->pids = smaller(p->pids, h->pids_limit);
 	out->io_weight = package_part(p->io_weight, h->blkio_weight, IO_WEIGHT_USUAL, 10);
-	return 0;
+	return vm_size_check(&before, out, e);
 }
 
 /* `docker ps` shows and filters by the package; a package by its label says the memory, too. */

@@ -1,6 +1,7 @@
 /* Containers on networks: joining at create and by `network connect`, leaving, and what the node reports about it. */
 #include "base/ip.h"
 #include "model/link.h"
+#include "model/vm.h"
 #include "store/cmd_link.h"
 
 #include <errno.h>
@@ -139,6 +140,8 @@ COMMAND(cmd_network_connect)
 		return err_set(e, EPERM, "endpoint with name %.*s already exists in network none", STR_ARG(ct.name));
 	if (str_is(ct.host.network_mode, "none") || str_is(q->network, "none"))
 		return err_set(e, EINVAL, "container cannot be connected to multiple networks with one of the networks in private (none) mode");
+	if (container_is_vm(&ct) && ct.want == WANT_RUNNING)
+		return err_set(e, EBUSY, "stop VM %.*s before you connect it to a network", STR_ARG(ct.name));
 	if (stays(c, &ct, q->network))
 		return 0;
 	if (ct.endpoints.n >= ENDPOINTS_MAX)

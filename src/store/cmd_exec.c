@@ -1,5 +1,6 @@
 /* docker exec: a record for each, so that every node can tell its exit code. */
 #include "codec/rec.h"
+#include "model/vm.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -99,6 +100,13 @@ COMMAND(cmd_exec_create)
 		return err_set(e, EBUSY, "container %.*s is not running", STR_ARG(ct.id));
 	if (x->config.cmd.n == 0)
 		return err_set(e, EINVAL, "No exec command specified");
+	if (container_is_vm(&ct)) {
+		struct exec_config vnc = vm_vnc_exec();
+
+		if (!strs_eq(&x->config.cmd, &vnc.cmd))
+			return vm_refuse(&ct, "exec", e);
+		x->config = vnc;
+	}
 	x->id = alloc_id(c);
 	x->account = ct.account;
 	x->created.ns = c->now_ns;

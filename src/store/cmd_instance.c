@@ -2,6 +2,7 @@
 #include "store/cmd_instance.h"
 
 #include "codec/rec.h"
+#include "model/vm.h"
 
 #include <errno.h>
 
@@ -45,14 +46,16 @@ static void make_system(struct arena *a, struct container *ct)
 	size_t kept = 0;
 
 	ct->is_system = true;
+	ct->host.restart_policy.name = STR("unless-stopped");
+	pairs_set(a, &ct->config.labels, STR(LABEL_SYSTEM), STR("true"));
+	if (container_is_vm(ct))
+		return;
 	ct->path = STR("/sbin/init");
 	ct->args.n = 0;
 	ct->config.tty = true; /* its console */
 	ct->config.healthcheck = (struct healthcheck){ 0 };
 	ct->config.stop_timeout_json.json = STR("60");
-	ct->host.restart_policy.name = STR("unless-stopped");
 	strs_add(a, &ct->host.cap_add, STR("SYS_BOOT"));
-	pairs_set(a, &ct->config.labels, STR(LABEL_SYSTEM), STR("true"));
 	for (size_t i = 0; i < ct->mounts.n; i++) /* an image's VOLUME would be in no snapshot */
 		if (!str_is(ct->mounts.v[i].type, "volume") || ct->mounts.v[i].name.n)
 			ct->mounts.v[kept++] = ct->mounts.v[i];
@@ -80,6 +83,7 @@ COMMAND(cmd_instance_create)
 
 	if (q->is_system)
 		make_system(c->a, ct);
+	i.booted = container_is_vm(ct); /* a guest does not report */
 	q->container.name = at < 0 ? q->name : STR_NONE;
 	if (instance_edit(c->a, &i, &ct->config.labels, &q->change, e) ||
 	    cmd_container_create(c, &q->container, result, e) ||
@@ -249,6 +253,7 @@ int instance_forget(struct command_env *c, const struct container *ct, struct er
 		.finished.ns = c->now_ns,
 		.image_id = ct->image_id,
 		.is_system = ct->is_system,
+		.vm.machine = ct->vm.machine,
 		.resources.package = ct->resources.package,
 		.resources.memory = ct->resources.memory,
 		.resources.disk = ct->resources.disk,

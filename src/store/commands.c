@@ -1,6 +1,7 @@
 #include "store/commands.h"
 
 #include "codec/rec.h"
+#include "model/vm.h"
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/cmd.h"
@@ -68,6 +69,7 @@ static const struct command_def commands[] = {
 	CMD(CMD_INSTANCE_AUDIT,    instance_change,  cmd_instance_audit),
 	CMD(CMD_ACCOUNT_UPDATE,    account_update,   cmd_account_update),
 	CMD(CMD_EXEC_CREATE,       exec,             cmd_exec_create),
+	CMD(CMD_VM_DISK,           vm_disk_change,   cmd_vm_disk),
 	NODE_CMD(CMD_EXEC_REPORT,  exec,             cmd_exec_report),
 	NODE_CMD(CMD_NODE_REPORT,  node_report,      cmd_node_report),
 	NODE_CMD(CMD_NODE_REGISTER, node,            cmd_node_register),

@@ -1,0 +1,131 @@
+/* What cloud-init reads. It is written as JSON, which is YAML. */
+#include "vm/vmm.h"
+
+#include "codec/base64.h"
+#include "codec/json.h"
+#include "model/instance.h"
+
+#define FILE_MAX    (8 << 20)
+#define SCRIPT_PATH "/var/lib/cloud/scripts/per-boot/triton-user-script"
+
+/* From the instance's metadata, else from `docker run -e`. */
+static struct str setting(struct arena *a, const struct vm_config *c, const char *key)
+{
+	const struct str *json = pairs_get(&c->metadata, str_of(key));
+	struct str name, value;
+
+	if (json)
+		return scalar_text(a, *json);
+	for (size_t i = 0; i < c->env.n; i++)
+		if (str_cut(c->env.v[i], '=', &name, &value) && str_is(name, key))
+			return value;
+	return STR_NONE;
+}
+
+static void write_list(struct buf *b, const char *name, const struct str *items, size_t count)
+{
+	const char *separator = "";
+
+	buf_printf(b, "\"%s\": [", name);
+	for (size_t i = 0; i < count; i++)
+		if (items[i].n) {
+			buf_puts(b, separator);
+			json_quote(b, items[i]);
+			separator = ", ";
+		}
+	buf_char(b, ']');
+}
+
+static struct str meta_data(struct arena *a, const struct vm_config *c)
+{
+	auto_buf b = BUF_INIT(FILE_MAX);
+	struct str given = setting(a, c, VM_KEYS), line;
+	struct strs keys = given.p ? (struct strs){ 0 } : c->keys;
+
+	while (given.n && str_next(&given, '\n', &line))
+		strs_add(a, &keys, line);
+	buf_printf(&b, "{\"instance-id\": \"%.*s\", \"local-hostname\": ", STR_ARG(c->id));
+	json_quote(&b, c->hostname);
+	buf_puts(&b, ", ");
+	write_list(&b, "public-keys", keys.v, keys.n);
+	buf_puts(&b, "}\n");
+	return arena_str(a, buf_as_str(&b));
+}
+
+/* `triton ssh` logs in as root. bootcmd runs at each boot, so a changed script takes effect. */
+static struct str vendor_data(struct arena *a, const struct vm_config *c)
+{
+	struct str script = setting(a, c, VM_USER_SCRIPT), command = STR("rm -f " SCRIPT_PATH);
+
+	if (script.n && !str_starts(script, STR("#!")))
+		script = arena_printf(a, "#!/bin/sh\n%.*s", STR_ARG(script));
+	if (script.n) {
+		struct str encoded = base64_encode(a, script);
+
+		command = arena_printf(
+			a, "echo %.*s | base64 -d | install -D -m 700 /dev/stdin " SCRIPT_PATH,
+			STR_ARG(encoded));
+	}
+	return arena_printf(a,
+	                    "#cloud-config\n{\"disable_root\": false, \"bootcmd\": [\"%.*s\"]}\n",
+	                    STR_ARG(command));
+}
+
+static void write_route(struct buf *b, const char *to, struct str gateway, struct str source)
+{
+	if (!gateway.n)
+		return;
+	buf_printf(b, "{\"to\": \"%s\", \"via\": \"%.*s\"", to, STR_ARG(gateway));
+	if (source.n)
+		buf_printf(b, ", \"from\": \"%.*s\"", STR_ARG(source));
+	buf_char(b, '}');
+}
+
+static void write_nic(struct arena *a, struct buf *b, const struct vm_config *c,
+                      const struct vm_nic *n)
+{
+	const struct str addresses[] = {
+		n->address,
+		n->address6,
+		n->own.n ? arena_printf(a, "%.*s/32", STR_ARG(n->own)) : STR_NONE,
+		n->own6.n ? arena_printf(a, "%.*s/128", STR_ARG(n->own6)) : STR_NONE,
+	};
+
+	buf_printf(b,
+	           "\"eth%d\": {\"set-name\": \"eth%d\", \"match\": {\"macaddress\": \"%.*s\"}, ",
+	           (int)n->slot, (int)n->slot, STR_ARG(n->mac));
+	write_list(b, "addresses", addresses, sizeof addresses / sizeof *addresses);
+	buf_printf(b, ", \"mtu\": %d, \"routes\": [", (int)n->mtu);
+	write_route(b, "0.0.0.0/0", n->gateway, n->own);
+	buf_puts(b, n->gateway.n && n->gateway6.n ? ", " : "");
+	write_route(b, "::/0", n->gateway6, n->own6);
+	buf_puts(b, "], \"nameservers\": {");
+	write_list(b, "addresses", c->resolvers.v, c->resolvers.n);
+	buf_puts(b, ", ");
+	write_list(b, "search", c->search.v, c->search.n);
+	buf_puts(b, "}}");
+}
+
+static struct str network_config(struct arena *a, const struct vm_config *c)
+{
+	auto_buf b = BUF_INIT(FILE_MAX);
+
+	buf_puts(&b, "{\"version\": 2, \"ethernets\": {");
+	for (size_t i = 0; i < c->nics.n; i++) {
+		buf_puts(&b, i ? ", " : "");
+		write_nic(a, &b, c, &c->nics.v[i]);
+	}
+	buf_puts(&b, "}}\n");
+	return arena_str(a, buf_as_str(&b));
+}
+
+struct pairs vmm_seed(struct arena *a, const struct vm_config *c)
+{
+	struct pairs files = { 0 };
+
+	pairs_add(a, &files, STR("meta-data"), meta_data(a, c));
+	pairs_add(a, &files, STR("user-data"), setting(a, c, VM_USER_DATA));
+	pairs_add(a, &files, STR("vendor-data"), vendor_data(a, c));
+	pairs_add(a, &files, STR("network-config"), network_config(a, c));
+	return files;
+}

@@ -1,0 +1,134 @@
+# shellcheck shell=bash
+# Virtual machines, with a small guest. Emulated unless VM_KVM=1.
+# nodes 2
+
+vm_refused() { # TEXT COMMAND...
+	local out
+	! out=$("${@:2}" 2>&1) || fail "${*:2}: succeeded"
+	has "$out" "$1"
+}
+
+vms_begin() {
+	[ ! -e "$C/vmm.tar" ] || return 0
+	command -v qemu-img >/dev/null && [ "$(uname -m)" = x86_64 ] || skip "needs qemu on x86-64"
+	test/cluster/guest-image "$C/guest.raw" || { [ $? = 77 ] && skip "Debian is not available"; }
+	accounts_begin
+	account ann
+	for node in $(seq "$NODES"); do
+		[ "${VM_KVM:-}" ] || "$TRITON" node label "n$node" triton.vm=emulated --run-dir "$RUN/1"
+	done
+	qemu-img convert -f raw -O qcow2 "$C/guest.raw" "$C/guest.qcow2"
+	as ann import "$C/guest.qcow2" guest
+	vm_refused "triton system add" as ann create --runtime=vm guest
+	vm_refused busybox.tar "$TRITON" system add "$C/busybox.tar" --run-dir "$RUN/1"
+	packaging/vmm "$TRITON" >"$C/vmm.tar"
+	"$TRITON" system add "$C/vmm.tar" --run-dir "$RUN/1"
+}
+
+vm_cloud() { # ARGUMENT...: npm's triton
+	install -D -m 600 "$A/ann/key.pem" "$C/.ssh/id_ecdsa"
+	cp "$A/ann/line" "$C/.ssh/id_ecdsa.pub"
+	on 1 env -u SSH_AUTH_SOCK HOME="$C" NODE_NO_WARNINGS=1 NODE_EXTRA_CA_CERTS="$A/ca.pem" \
+		NO_PROXY='*' no_proxy='*' SDC_URL=https://10.77.0.1:8443 SDC_ACCOUNT=ann \
+		SDC_KEY_ID="$(ssh-keygen -lf "$A/ann/line" | cut -d' ' -f2)" \
+		sh -c 'echo $$ >"$0"; exec "$@"' "$C/client.pid" \
+		timeout 300 "$ROOT/build/cache/cloudapi/node_modules/.bin/triton" "$@"
+}
+
+vm_await() { # NAME TEXT: on the console
+	local until=$((SECONDS + ${VM_SECONDS:-400}))
+	until as ann logs "$1" 2>&1 | grep -aqF -- "$2"; do
+		[ $SECONDS -lt $until ] && [ "$(as ann ps -qf "name=$1")" ] ||
+			fail "no \"$2\" in: $(as ann logs -n 30 "$1" 2>&1)"
+		sleep 2
+	done
+}
+
+vm_type() { # NAME COMMAND: on the console, until it has succeeded
+	local mark=$RANDOM
+	DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH=$A/ann nsenter --net="/run/netns/$NS-1" \
+		docker -H tcp://127.0.0.1:2376 attach "$1" >/dev/null <<<"$2 && echo done''-$mark" &
+	vm_await "$1" "done-$mark"
+	kill -KILL $!
+}
+
+vm_file() { on 1 curl -sSf -m 60 --noproxy '*' "http://10.77.0.1:8080$1"; }
+
+test_unsuitable_options_and_hostile_disks_are_refused() {
+	local option
+	vms_begin
+	for option in --privileged --user=1 --volume=/v --env=A=b --init --health-cmd=true; do
+		vm_refused "${option%%=*}" as ann create --runtime=vm "$option" guest
+	done
+	vm_refused "256 MiB" as ann create --runtime=vm -m 128m guest
+	vm_refused "do not fit" as ann create --runtime=vm -l triton.vm.disks=1000g guest
+	vm_refused "--runtime=vm" as ann create guest
+	vm_refused "exactly one file" as ann run --rm --runtime=vm bb:1
+
+	mkdir -p "$C/hostile/disk"
+	qemu-img create -q -f qcow2 -u -b /triton -F raw "$C/hostile/disk/d" 1M
+	vm_refused "backing file" as ann import "$C/hostile/disk/d"
+	tar -C "$C/hostile" -c disk | as ann import - hostile
+	vm_refused "backing file" as ann run --rm --runtime=vm hostile
+	qemu-img create -q -f qcow2 "$C/hostile/disk/d" 1T
+	gzip -c "$C/hostile/disk/d" | as ann import - hostile
+	vm_refused "larger package" as ann run --rm --runtime=vm hostile
+}
+
+test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
+	local pid operation
+	[ -d build/cache/cloudapi/node_modules ] || skip "npm's triton is missing; run packaging/deps"
+	vms_begin
+	as ann run -d --name peer --network net bb:1 httpd -f -h /etc
+	as ann run -d --name vm --network net --runtime=vm -m 256m -p 8080:80 \
+		-e 'constraint:node==~n2' -e cloud-init:user-data=hello -l triton.vm.disks=8m guest
+	vm_await vm "guest: ready, marked ''"
+	is "$(vm_file /seed/user-data)" hello
+	has "$(vm_file /seed/meta-data)" "$(cut -d' ' -f2 "$A/ann/line")"
+	vm_type vm 'ip addr >/addr; cat /proc/partitions >/disks; wget -q peer/hosts'
+	has "$(vm_file /addr)" "inet $(as ann inspect -f '{{.NetworkSettings.Networks.net.IPAddress}}' vm)/"
+	has "$(vm_file /disks)" " 8192 vdb"
+	pid=$(pgrep -P "$(as ann inspect -f '{{.State.Pid}}' vm)")
+	grep -q '^CapBnd:.0*$' "/proc/$pid/status"
+	for operation in "exec vm true" "top vm" "diff vm" "export vm" "commit vm" "cp vm:/vm -" \
+		"create --pid container:vm bb:1 true" "network connect bridge vm"; do
+		# shellcheck disable=SC2086
+		vm_refused "VM" as ann $operation
+	done
+
+	vm_cloud instance vnc -p 5900 vm >"$C/vnc" &
+	until_ok 30 grep -q Listening "$C/vnc"
+	is "$(on 1 timeout 60 bash -c 'head -1 </dev/tcp/127.0.0.1/5900')" "RFB 003.008"
+	kill "$(cat "$C/client.pid")"
+
+	vm_type vm 'echo first | dd of=/dev/vda1 conv=fsync'
+	vm_cloud instance snapshot create -n one vm
+	vm_type vm 'echo later | dd of=/dev/vda1 conv=fsync'
+	as ann update -m 512m vm
+	vm_refused "only grows" as ann update -m 256m vm
+	as ann stop vm
+	is "$(as ann wait vm)" 0
+	has "$(as ann logs vm)" "guest: power button"
+
+	vm_cloud instance disk add -w vm 16
+	: MOVE
+	vm_cloud instance start -w --snapshot=one vm
+	vm_await vm "marked 'first'"
+	vm_type vm 'cat /proc/partitions /proc/meminfo >/sizes'
+	has "$(vm_file /sizes)" " 16384 vdc"
+	is "$(vm_file /sizes | awk '$4 == "vda" { print $3 / 1024 }')" \
+		"$(vm_cloud instance disk list -j vm | jq 'select(.boot).size')"
+	[ "$(vm_file /sizes | awk '/^MemTotal/ { print $2 }')" -gt 400000 ]
+	as ann rm -f vm peer
+}
+
+test_cloudapi_makes_a_vm_of_a_disk_image() {
+	[ -d build/cache/cloudapi/node_modules ] || skip "npm's triton is missing; run packaging/deps"
+	vms_begin
+	"$TRITON" package add guest 300m --disk 2g --run-dir "$RUN/1"
+	as ann import -c 'LABEL triton.vm.firmware=uefi' "$C/guest.raw" uefi
+	is "$(vm_cloud instance create -w -j -n cloud uefi guest | tail -1 |
+		jq -r '"\(.type) \(.brand) \(.state)"')" "virtualmachine kvm running"
+	vm_await cloud "$([ "${TEST_LONG:-}" ] && echo "guest: ready" || echo "BdsDxe: starting")"
+	as ann rm -f cloud
+}
