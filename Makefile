@@ -164,6 +164,7 @@ build/notices.txt: vendor/notices vendor/NOTICES.md vendor/raft-edits build/npm/
 	@vendor/notices >$@
 
 build/obj/src/tool/licenses.o $A/obj/src/tool/licenses.o: build/notices.txt
+build/obj/src/tool/metrics.o $A/obj/src/tool/metrics.o: $(wildcard packaging/prometheus/*)
 
 pins: ## say which third-party sources have a newer version in Debian
 	@vendor/fetch --outdated

@@ -19,6 +19,7 @@
 #include "tool/bill.h"
 #include "tool/commands.h"
 #include "tool/fwrule.h"
+#include "tool/metrics.h"
 #include "tool/image.h"
 #include "tool/portal.h"
 #include "tool/recover.h"
@@ -55,6 +56,7 @@ static const struct applet applets[] = {
 	{ "fwrule",  tool_fwrule,  "firewall rules for your containers", fwrule_usage, fwrule_options, false },
 	{ "status",  tool_status,  "nodes, state and processes of this instance", status_usage, status_options, false },
 	{ "log",     tool_log,     "the log of a node", log_usage, log_options, false },
+	{ "metrics", tool_metrics, "set up Prometheus", metrics_usage, metrics_options, false },
 	{ "account", tool_account, "add, list, disable and remove accounts", account_usage, account_options, false },
 	{ "key",     tool_key,     "the SSH public keys of accounts", key_usage, key_options, false },
 	{ "token",   tool_token,   "a token with which another machine can join", token_usage, token_options, false },

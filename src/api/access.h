@@ -28,6 +28,8 @@ int api_key_find(struct view_txn *t, struct arena *a, const struct credential *c
  * of `c->roles`. */
 int api_authenticate(struct view_txn *t, struct arena *a, const struct credential *c,
                      struct principal *out, struct err *e);
+/* The same by the connection's client certificate. EACCES. */
+int by_certificate(struct req *r, bool for_metrics, struct principal *p, struct err *e);
 /* For long requests: fails once the caller's key, user or account is gone. */
 int api_reauthenticate(struct req *r, struct view_txn *t, struct err *e);
 

@@ -76,9 +76,11 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 	if (who(r)->user.n) {
 		call.payload = rec_encode_arena(&r->arena, user_command_fields, &(struct user_command){ call.cmd, call.payload, api_active_role_ids(r) });
 		call.cmd = CMD_AS_USER;
-	}
+	}	int64_t began_ns = clock_mono_ns();
+
 	if (command_send(r, &c, e))
 		return -1;
+	histogram_observe(&api_of(r)->commits, clock_mono_ns() - began_ns);
 	view_notify(api_of(r)->view, done.revision);  /* the state role answers when it has applied it here: the view has it */
 	return of && done.payload.n && rec_decode(&r->arena, done.payload, of, out, e) ? -1 : 0;
 }

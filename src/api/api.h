@@ -5,6 +5,7 @@
 
 #include "api/answers.h"
 #include "api/replay.h"
+#include "base/histogram.h"
 #include "http/pump.h"
 #include "http/server.h"
 #include "ipc/call.h"
@@ -23,6 +24,9 @@ struct api {
 	int64_t            start_ns;
 	int                manta_port;                /* 0: off */
 	struct { struct str address, certificate; bool is_public; } portal; /* for links (web/certificate.h) */
+	int                metrics_port;              /* likewise */
+	int64_t            ca_expires, cert_expires;  /* wall seconds */
+	struct histogram   commits;                   /* how long commands took */
 	struct answers     lists;                     /* of containers */
 	struct replay     *replay;                    /* HTTP signatures that were seen */
 	atomic_bool        alone;                     /* one node: what it has applied is the truth */

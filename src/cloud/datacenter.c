@@ -56,10 +56,11 @@ static struct str cloudapi_url(struct req *r)
 	return host.n && host.n < 300 && is_host(host) ? arena_printf(&r->arena, "https://%.*s", STR_ARG(host)) : arena_printf(&r->arena, "https://%.*s:8443", STR_ARG(host_of(r)));
 }
 
-struct services { struct str cloudapi, docker; };
+struct services { struct str cloudapi, cmon, docker; };
 const struct field services_fields[] = {
 	FIELD(0, services, cloudapi, "cloudapi", FIELD_OMIT_EMPTY),
 	FIELD(0, services, docker,   "docker",   FIELD_OMIT_EMPTY),
+	FIELD(0, services, cmon,     "cmon",     FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -73,6 +74,8 @@ int cloud_services(struct req *r, struct err *e)
 		return -1;
 	if (colon >= 0)                               /* "": this node has no Docker API */
 		s.docker = arena_printf(&r->arena, "tcp://%.*s%.*s", STR_ARG(host_of(r)), STR_ARG(str_drop(docker, (size_t)colon)));
+	if (cloud_of(r)->metrics_port)
+		s.cmon = arena_printf(&r->arena, "https://%.*s:%d", STR_ARG(host_of(r)), cloud_of(r)->metrics_port);
 	return cloud_reply_object(r, services_fields, &s, e);
 }
 

@@ -53,7 +53,8 @@ static struct str tags_encode(struct req *r, const struct pairs *tags)
 static int view_of(struct req *r, struct view_txn *t, const struct listing *l,
                    struct manifest_view *v, struct err *e)
 {
-	static const char *const types[2][2] = { { "lx-dataset", "smartmachine" }, { "zvol", "virtualmachine" } };
+	static const char *const types[2][2] = { { "lx-dataset", "smartmachine" },
+		                                 { "zvol", "virtualmachine" } };
 	auto_arena scratch = ARENA_INIT;
 	struct arena *a = &r->arena;
 	struct account owner = { 0 };

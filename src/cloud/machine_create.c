@@ -136,8 +136,7 @@ static struct str image_name(struct req *r, const struct listing *l)
 }
 
 /* Another account's image is copied, so that the instance does not depend on its owner. */
-static int image_take(struct req *r, struct params *p, struct create_request *q,
-                      struct err *e)
+static int image_take(struct req *r, struct params *p, struct create_request *q, struct err *e)
 {
 	struct str ref = param_required(p, "image");
 	bool allow_shared = param_bool(p, "allow_shared_images");

@@ -22,7 +22,7 @@ struct query {
 	struct pairs tags; /* values are text */
 	int64_t memory, offset, limit;
 	bool tagged, tombstone, credentials;
-	int docker;      /* -1: either */
+	int docker; /* -1: either */
 	bool containers, vms;
 };
 
@@ -46,8 +46,10 @@ static int query_read(struct req *r, struct query *q, struct err *e)
 		.credentials = param_bool(&p, "credentials"),
 		.docker = param_json(&p, "docker").n ? param_bool(&p, "docker") : -1,
 	};
-	q->containers = param_matches(&p, "type", STR("smartmachine")) && param_matches(&p, "brand", STR("lx"));
-	q->vms = param_matches(&p, "type", STR("virtualmachine")) && param_matches(&p, "brand", STR("kvm"));
+	q->containers = param_matches(&p, "type", STR("smartmachine")) &&
+	                param_matches(&p, "brand", STR("lx"));
+	q->vms = param_matches(&p, "type", STR("virtualmachine")) &&
+	         param_matches(&p, "brand", STR("kvm"));
 	for (size_t i = 0; i < q->tags.n; i++)
 		q->tags.v[i].val = scalar_text(p.a, q->tags.v[i].val);
 	return params_check(&p, e);
@@ -70,7 +72,8 @@ static bool matches(struct arena *a, const struct query *q, const struct machine
 {
 	const struct container *c = &m->c;
 
-	return (container_is_vm(c) ? q->vms : q->containers) && !pairs_get(&c->config.labels, STR(LABEL_BUILD)) &&
+	return (container_is_vm(c) ? q->vms : q->containers) &&
+	       !pairs_get(&c->config.labels, STR(LABEL_BUILD)) &&
 	       (q->docker < 0 || q->docker == !c->is_system) &&
 	       (!q->name.n || str_find_str(c->name, q->name) >= 0) &&
 	       (!q->state.n || str_is(q->state, machine_state(m))) &&

@@ -46,7 +46,8 @@ static int edit_run(struct req *r, struct machine *m, bool tags, struct err *e)
 	struct map_edit *edit = tags ? &in.tags : &in.metadata;
 	const char *verb;
 
-	if (edit_read(r, edit, e) || metadata_check(&in.metadata.set, m->c.is_system || container_is_vm(&m->c), e))
+	if (edit_read(r, edit, e) ||
+	    metadata_check(&in.metadata.set, m->c.is_system || container_is_vm(&m->c), e))
 		return -1;
 	if (in.tags.clear && !m->i.provisioned)
 		return err_set(e, EINVAL,

@@ -38,11 +38,12 @@ int clientcert_read(struct arena *a, struct str der, int64_t now, struct clientc
 		return -1;
 	out->login = c->subject_cn;
 	out->by_key = !str_eq(c->issuer, c->subject);
+	out->metrics_only = (c->eku & (EKU_DOCKER | EKU_METRICS)) == EKU_METRICS;
 	if (out->login.n == 0)
 		return err_set(e, EINVAL, "client certificate names no account (common name)");
 	if (c->ca && out->by_key)
 		return err_set(e, EINVAL, "client certificate is an authority's");
-	if (out->by_key && (c->version != 3 || (c->eku & (EKU_CLIENT | EKU_DOCKER)) != (EKU_CLIENT | EKU_DOCKER)))
+	if (out->by_key && (c->version != 3 || !(c->eku & EKU_CLIENT) || !(c->eku & (EKU_DOCKER | EKU_METRICS))))
 		return err_set(e, EINVAL, "client certificate is not for Docker clients");
 	if (!out->by_key && c->has_eku && !(c->eku & EKU_CLIENT))
 		return err_set(e, EINVAL, "client certificate is not for clients");

@@ -11,6 +11,7 @@
 struct clientcert {
 	struct x509 cert;
 	bool        by_key;                           /* form (b) */
+	bool        metrics_only;                     /* every other API must refuse it */
 	struct str  login;                            /* the account it claims (subject CN) */
 	struct str  md5;                              /* "aa:bb:...": the account key to look up */
 };

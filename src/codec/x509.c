@@ -126,6 +126,7 @@ static bool read_eku(struct arena *a, struct der v, struct x509 *out)
 		out->any_eku |= str_eq(oid, STR("\x55\x1d\x25\x00"));
 		out->eku |= str_eq(oid, STR("\x2b\x06\x01\x05\x05\x07\x03\x01")) ? EKU_SERVER
 			    : str_eq(oid, STR("\x2b\x06\x01\x05\x05\x07\x03\x02")) ? EKU_CLIENT
+			    : str_eq(oid, STR("\x2b\x06\x01\x04\x01\x82\xae\x16\x01\x04\x02")) ? EKU_METRICS
 			    : str_eq(oid, STR("\x2b\x06\x01\x04\x01\x82\xae\x16\x01\x04\x01")) ? EKU_DOCKER : EKU_OTHER;
 	}
 	return list.rest.n == 0 && out->eku && der_done(&v);

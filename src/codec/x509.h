@@ -11,6 +11,7 @@ enum x509_eku {
 	EKU_CLIENT = 2,                               /* clientAuth */
 	EKU_DOCKER = 4,                               /* 1.3.6.1.4.1.38678.1.4.1, Triton's "joyentDocker" */
 	EKU_OTHER  = 8,                               /* something else as well */
+	EKU_METRICS = 16,                             /* 1.3.6.1.4.1.38678.1.4.2, Triton's "joyentCmon" */
 };
 
 #define X509_MAX (16 * 1024)                          /* bytes of one certificate */
@@ -74,6 +75,9 @@ int x509_make_node(struct arena *a, const struct x509 *ca, const struct privkey 
 
 /* A Docker client certificate, form (b): a fresh key signed by the account's SSH key; issuer CN=MD5:<base64>, subject CN=login. */
 int x509_make_client(struct arena *a, struct str login, const struct pubkey *key, const struct signer *account_key,
+	int64_t now, int days, struct str *der, struct err *e);
+/* The same for EKU_DOCKER or EKU_METRICS. */
+int x509_make_client_for(struct arena *a, unsigned purpose, struct str login, const struct pubkey *key, const struct signer *account_key,
 	int64_t now, int days, struct str *der, struct err *e);
 
 #endif

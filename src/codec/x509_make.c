@@ -19,6 +19,7 @@ static const struct { unsigned bit; struct str oid; } ekus[] = {
 	{ EKU_SERVER, STR("\x2b\x06\x01\x05\x05\x07\x03\x01") },
 	{ EKU_CLIENT, STR("\x2b\x06\x01\x05\x05\x07\x03\x02") },
 	{ EKU_DOCKER, STR("\x2b\x06\x01\x04\x01\x82\xae\x16\x01\x04\x01") },
+	{ EKU_METRICS, STR("\x2b\x06\x01\x04\x01\x82\xae\x16\x01\x04\x02") },
 };
 
 static void put_rdn(struct buf *b, struct str oid, struct str value)
@@ -251,11 +252,17 @@ int x509_make_node(struct arena *a, const struct x509 *ca, const struct privkey 
 int x509_make_client(struct arena *a, struct str login, const struct pubkey *key, const struct signer *account_key,
 		     int64_t now, int days, struct str *der, struct err *e)
 {
+	return x509_make_client_for(a, EKU_DOCKER, login, key, account_key, now, days, der, e);
+}
+
+int x509_make_client_for(struct arena *a, unsigned purpose, struct str login, const struct pubkey *key, const struct signer *account_key,
+			 int64_t now, int days, struct str *der, struct err *e)
+{
 	uint8_t md5[16];
 
 	pubkey_md5_raw(account_key->pub, md5);
 	struct x509_spec s = {
-		.key = key, .subject_cn = login, .eku = EKU_CLIENT | EKU_DOCKER,
+		.key = key, .subject_cn = login, .eku = EKU_CLIENT | purpose,
 		.issuer_cn = arena_printf(a, "MD5:%.*s", STR_ARG(base64_encode(a, str_make(md5, 16)))),
 		.not_before = now - BACKDATE, .not_after = now + days * 86400ll,
 	};

@@ -190,7 +190,7 @@ int reply_error(struct req *r, int status, const struct err *e)
 		json_quote(&b, str_of(e->msg));
 		buf_puts(&b, "}\n");
 	}
-	return reply_text(r, status, "application/json", buf_as_str(&b), &ignored);
+	return reply_text(r, status, r->listener && r->listener->error_type ? r->listener->error_type : "application/json", buf_as_str(&b), &ignored);
 }
 
 int reply_begin(struct req *r, int status, const char *type, struct err *e)

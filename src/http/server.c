@@ -12,6 +12,7 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/rand.h"
+#include "http/request_metrics.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -275,6 +276,7 @@ static enum visit serve_request(struct server *s, struct client *c)
 			refuse(&r, 503, &e, "too many connections to this node, or from your address; try again later");
 		} else {
 			request_answer(&r, &e);
+			request_metrics_observe(&r);
 			if (!is_one_too_many(s, &r))
 				log_request(&r, c->peer, &e);
 		}

@@ -76,6 +76,7 @@ struct listener {
 	void (*headers)(struct req *r, struct buf *b);
 	/* The body of an error; NULL: {"message":"..."} */
 	void (*error_body)(struct req *r, int status, const struct err *e, struct buf *b);
+	const char *error_type;                       /* of that body; NULL: JSON */
 	int (*status_of)(int code);                   /* of a handler's error; NULL: http_status_of */
 	bool        versions;                         /* paths may begin with /v<major>.<minor> */
 	bool (*quiet)(const struct req *r);           /* true: logged at debug level, like reads; may be NULL */

@@ -6,10 +6,10 @@
 #include "base/version.h"
 #include "codec/deflate.h"
 #include "codec/rec.h"
+#include "node/metrics.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
-#include "os/quota.h"
 #include "store/db.h"
 
 #include <errno.h>
@@ -113,20 +113,6 @@ static int journals_read(struct tick *t, struct err *e)
 
 /* --- containers --------------------------------------------------------------------------------------- */
 
-static void disk_of(struct tick *t, struct str id, int64_t *used, int64_t *limit)
-{
-	auto_fd dir = -1;
-	char path[96];
-
-	*used = *limit = 0;
-	if (!t->n->rt.quotas)
-		return;
-	snprintf(path, sizeof path, "fs/containers/%.*s", STR_ARG(id));
-	dir = path_open(t->n->rt.data, path, O_RDONLY | O_DIRECTORY, 0, NULL);
-	if (dir >= 0)
-		quota_usage_of(dir, used, limit);
-}
-
 /* The loop's own knowledge, as it was when this child was forked. What ended since and runs again has a group of the same name: its figures
  * would be taken for those of the run before, which would be charged once more from its beginning. So that one must be there after the look. */
 static bool runs(struct tick *t, const struct container *c, struct run_figures *out)
@@ -166,7 +152,7 @@ static int containers_read(struct tick *t, struct err *e)
 		    view_get(&t->view, t->a, key_make(t->a, "c", account, ids.v[i], STR_NONE), container_fields, &c, e) != 1)
 			continue;
 		running = runs(t, &c, &run);
-		disk_of(t, c.id, &used, &limit);
+		node_disk_usage(t->n, c.id, &used, &limit);
 		meter_facts(&c, &facts);
 		meter_present(&t->meter, &facts, running ? &run : NULL, used, limit);
 	}

@@ -9,6 +9,7 @@
 #include "image/egress.h"
 #include "ipc/rundir.h"
 #include "ipc/sandbox.h"
+#include "node/metrics.h"
 #include "node/snapshots.h"
 #include "node/sync.h"
 #include "node/system.h"
@@ -661,6 +662,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_TOP,          CLIENTS, top_call_fields,     sizeof(struct top_call),     op_top },
 	{ OP_HEALTH,       CLIENTS, by_id_fields,        sizeof(struct by_id),        op_health },
 	{ OP_STATS,        CLIENTS, by_id_fields,        sizeof(struct by_id),        op_stats },
+	{ OP_METRICS,      CLIENTS, by_id_fields,        sizeof(struct by_id),        op_metrics },
 	{ OP_ARCHIVE_STAT, CLIENTS, archive_call_fields, sizeof(struct archive_call), op_archive_stat },
 	{ OP_ARCHIVE_GET,  CLIENTS, archive_call_fields, sizeof(struct archive_call), op_archive_get },
 	{ OP_ARCHIVE_PUT,  CLIENTS, archive_call_fields, sizeof(struct archive_call), op_archive_put },

@@ -8,6 +8,7 @@
 #include "cloud/cloud.h"
 #include "codec/privkey.h"
 #include "codec/rec.h"
+#include "codec/x509.h"
 #include "docker/docker.h"
 #include "http/tls.h"
 #include "ipc/spawn.h"
@@ -17,6 +18,7 @@
 #include "web/certificate.h"
 #include "web/portal.h"
 #include "role/guest_sockets.h"
+#include "web/metrics.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -114,6 +116,7 @@ static int listeners(struct server *s, struct api *api, const struct tls_identit
 		.authorize = authorize_local, .headers = docker_headers, .versions = true, .ctx = api };
 
 	const struct listener manta = manta_listener(api, spawn_fd("manta", 0), tls);
+	const struct listener metrics = metrics_listener(api, spawn_fd("metrics", 0), tls);
 	static struct replay replay = REPLAY_INIT;
 	struct listener cloudapi;
 
@@ -124,9 +127,21 @@ static int listeners(struct server *s, struct api *api, const struct tls_identit
 		return -1;
 	if (cloudapi.fd >= 0 && server_listen(s, &cloudapi, e))
 		return -1;
+	if (metrics.fd >= 0 && server_listen(s, &metrics, e))
+		return -1;
 	if (manta.fd >= 0 && server_listen(s, &manta, e))
 		return -1;
 	return server_listen(s, &local, e);
+}
+
+static int64_t expiry_of(struct str pem)
+{
+	auto_arena a = ARENA_INIT;
+	struct err ignored;
+	struct x509 cert;
+	struct str der;
+
+	return x509_from_pem(&a, pem, &der, &ignored) || x509_parse(&a, der, &cert, &ignored) ? 0 : cert.not_after;
 }
 
 static int api_start(struct api *api, char **argv, struct server **server, struct err *e)
@@ -147,6 +162,9 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 		return err_wrap(e, "server certificate");
 	snprintf(state_dir, sizeof(state_dir), "%s/state", argv[1]);
 	api->manta_port = front_port("manta");
+	api->metrics_port = front_port("metrics");
+	api->ca_expires = expiry_of(api->ca_pem);
+	api->cert_expires = expiry_of(cert);
 	api->view = view_open(state_dir, VIEW_TIMEOUT_MS, e);
 	if (!api->view || (uid && confine(&confine_api, uid, "", e)))
 		return -1;

@@ -27,6 +27,7 @@ const char serve_usage[] =
 	"  --cloudapi HOST:PORT  CloudAPI over TLS, for triton setup (default 0.0.0.0:8443)\n"
 	"  --peer HOST:PORT      other nodes (default 0.0.0.0:2377)\n"
 	"  --manta HOST:PORT     object store over TLS (default: port 8444 of the host of --cloudapi)\n"
+	"  --metrics HOST:PORT   Prometheus metrics over TLS (default: port 9163 of that host)\n"
 	"  --name NAME           what this node is called (default: its host's, with a number if it is taken)\n"
 	"  --join HOST:PORT      become a node of the data center that this node (its --peer) belongs to;\n"
 	"                        on a member, without --token: find the others there after their addresses changed\n"
@@ -105,7 +106,8 @@ int serve_options_parse(int argc, char **argv, struct serve_options *o, struct e
 		{ "--data-dir", &o->data_dir }, { "--run-dir", &o->run_dir }, { "--docker", &o->docker }, { "--cloudapi", &o->cloudapi },
 		{ "--peer", &o->peer }, { "--datacenter", &o->datacenter }, { "--suffix", &o->suffix }, { "--hosts", &o->hosts },
 		{ "--instance", &o->instance }, { "--uid-base", &uid }, { "--usage-days", &usage_days },
-		{ "--manta", &o->manta }, { "--dns", &o->dns }, { "--dns-ns", &ns }, { "--dns-transfer", &transfer },
+		{ "--manta", &o->manta }, { "--metrics", &o->metrics },
+		{ "--dns", &o->dns }, { "--dns-ns", &ns }, { "--dns-transfer", &transfer },
 		{ "--registry-mirror", &mirror }, { "--insecure-registry", &insecure },
 		{ "--tls-cert", &o->tls_cert }, { "--tls-key", &o->tls_key },
 		{ "--join", &o->join }, { "--token", &o->token }, { "--name", &o->name }, { "--authority", &o->authority },

@@ -18,6 +18,7 @@ struct serve_options {
 	const char *hosts;                            /* further names and addresses of the server certificate, comma-separated */
 	const char *dns;                              /* HOST:PORT; NULL or "": off */
 	const char *manta;                            /* HOST:PORT; NULL: the default; "": off */
+	const char *metrics;                          /* likewise */
 	struct strs dns_ns, dns_transfer;             /* dns/config.h */
 	struct egress egress;                         /* mirrors, insecure registries, proxies */
 	int64_t     uid_base;                         /* first of the roles' users: api, peer, state, scheduler, pull, dns, blob */

@@ -42,7 +42,7 @@ struct serve {
 	int64_t              certify_ms;              /* not before are certificates made anew */
 	bool                 uncertified;             /* they could not be made, perhaps for this machine's address */
 	struct child         children[R_COUNT];
-	int                  run, docker, cloudapi, manta, peer, unix_socket;
+	int                  run, docker, cloudapi, manta, metrics, peer, unix_socket;
 	int                  heartbeats;              /* UDP, at the address of `peer` */
 	int                  dns_tcp, dns_udp;        /* --dns */
 	struct joined        joined[JOINED_MAX];      /* machines that may be given the authority's key; a ring */
@@ -66,8 +66,8 @@ int  serve_dns_check(const struct serve *s, struct err *e); /* the DNS flags, ag
 int  serve_dns_listen(struct serve *s, struct err *e);
 void serve_dns_announce(const struct serve *s);
 
-/* serve/manta.c */
-int  serve_manta_listen(struct serve *s, struct err *e);
+/* serve/services.c */
+int  serve_services_listen(struct serve *s, struct err *e);
 
 /* serve/rejoin.c */
 int  rejoin_begin(struct ipc_req *r, void *in, struct err *e); /* OP_REJOIN */

@@ -287,6 +287,7 @@ static int launch_role(struct child *c, int control, struct err *e)
 		key = open_in(s, "tls/key.pem");
 		hand_over(&l, "docker", s->docker);
 		hand_over(&l, "manta", s->manta);
+		hand_over(&l, "metrics", s->metrics);
 		hand_over(&l, "cloudapi", s->cloudapi);
 		hand_over(&l, "unix", s->unix_socket);
 		break;

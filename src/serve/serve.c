@@ -176,7 +176,7 @@ static int listen_all(struct serve *s, struct err *e)
 	s->cloudapi = s->docker == -1 ? -1 : listen_tcp("--cloudapi", s->o.cloudapi, e);
 	s->peer = s->cloudapi == -1 ? -1 : listen_tcp("--peer", s->o.peer, e);
 	s->heartbeats = s->peer < 0 ? s->peer : listen_heartbeats(s->peer, s->o.peer, e);
-	return s->heartbeats == -1 ? -1 : serve_manta_listen(s, e);
+	return s->heartbeats == -1 ? -1 : serve_services_listen(s, e);
 }
 
 static int directories(struct serve *s, struct err *e)

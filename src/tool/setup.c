@@ -1,15 +1,13 @@
 /* `triton setup`: from an SSH key to a working Docker client. Steps in order; nothing is written before all of them
  * succeeded, and then everything at once (profile.h). The SSH key only signs: it is never copied. */
-#include "tool/cloudapi.h"
 #include "tool/commands.h"
-#include "tool/profile.h"
-#include "tool/setup_key.h"
 #include "tool/tty.h"
 
 #include "base/clock.h"
 #include "codec/pem.h"
 #include "codec/x509.h"
 #include "model/account.h"
+#include "tool/setup.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -26,11 +24,6 @@ const char setup_usage[] =
 	"A user of an account gives the user's own key, and -a with the account.\n"
 	"\n";
 
-struct setup_flags {
-	const char *key, *account, *days;
-	bool        yes, quiet;
-};
-
 const struct option setup_options[] = {
 	OPTION_VALUE(setup_flags, key, "key", 'k', "KEY", "private key file, .pub file or fingerprint (default: ~/.ssh/id_*)"),
 	OPTION_VALUE(setup_flags, account, "account", 'a', "LOGIN", "the account (default: TRITON_ACCOUNT, SDC_ACCOUNT, or the key's)"),
@@ -38,17 +31,6 @@ const struct option setup_options[] = {
 	OPTION_SWITCH(setup_flags, yes, "yes", 'y', "trust the data center's authority without asking"),
 	OPTION_SWITCH(setup_flags, quiet, "quiet", 'q', "print the environment only"),
 	OPTION_END
-};
-
-struct setup {
-	struct arena       arena;
-	struct setup_flags flags;
-	int64_t            days;
-	struct setup_key   key;
-	struct cloudapi    api;
-	struct profile     profile;
-	struct str         key_pem, cert_pem;
-	struct buf         secret;                    /* holds key_pem */
 };
 
 struct whoami { struct str login; };
@@ -188,13 +170,13 @@ static int find_docker(struct setup *s, struct err *e)
 	return 0;
 }
 
-static int make_certificate(struct setup *s, struct err *e)
+int setup_certificate(struct setup *s, unsigned purpose, struct err *e)
 {
 	auto_privkey fresh = { 0 };
 	struct str der;
 
 	privkey_generate_p256(&s->arena, &fresh);
-	if (x509_make_client(&s->arena, s->profile.account, &fresh.pub, &s->key.by,
+	if (x509_make_client_for(&s->arena, purpose, s->profile.account, &fresh.pub, &s->key.by,
 			     clock_wall_ns() / 1000000000 + s->api.ahead_s, (int)s->days, &der, e) ||
 	    privkey_ec_pem(&fresh, &s->secret, e))
 		return -1;
@@ -252,7 +234,7 @@ static void print_result(const struct setup *s)
 	    STR_ARG(s->profile.dir));
 }
 
-static int setup(struct setup *s, int words, char **argv, struct err *e)
+int setup_sign_in(struct setup *s, int words, char **argv, struct err *e)
 {
 	if (choose(s, words, argv, e) || setup_key_open(&s->arena, s->flags.key, &s->key, e))
 		return -1;
@@ -261,10 +243,15 @@ static int setup(struct setup *s, int words, char **argv, struct err *e)
 	if (trust(s, e) || cloudapi_ping(&s->api, e) || verify_account(s, e))
 		return -1;
 	say(s, "Verified credentials for account %.*s.\n", STR_ARG(s->profile.account));
-	if (find_docker(s, e))
+	return 0;
+}
+
+static int setup(struct setup *s, int words, char **argv, struct err *e)
+{
+	if (setup_sign_in(s, words, argv, e) || find_docker(s, e))
 		return -1;
 	say(s, "Docker host endpoint is %.*s\n", STR_ARG(s->profile.docker_host));
-	if (make_certificate(s, e))
+	if (setup_certificate(s, EKU_DOCKER, e))
 		return -1;
 	s->profile.cloudapi = s->api.base;
 	s->profile.key = pubkey_sha256(&s->arena, s->key.by.pub);
@@ -276,9 +263,17 @@ static int setup(struct setup *s, int words, char **argv, struct err *e)
 	return 0;
 }
 
+void setup_release(struct setup *s)
+{
+	setup_key_close(&s->key);
+	cloudapi_release(&s->api);
+	buf_wipe(&s->secret);
+	arena_release(&s->arena);
+}
+
 int tool_setup(int argc, char **argv)
 {
-	struct setup s = { .key.agent.fd = -1, .secret = BUF_INIT(8192) };
+	struct setup s = SETUP_INIT;
 	struct err e = { 0 };
 	int words = options_parse(setup_options, "setup", argc, argv, &s.flags, &e), rc;
 
@@ -292,9 +287,6 @@ int tool_setup(int argc, char **argv)
 	fflush(stdout);
 	if (rc)
 		fprintf(stderr, "triton setup: %s\n", e.msg);
-	setup_key_close(&s.key);
-	cloudapi_release(&s.api);
-	buf_wipe(&s.secret);
-	arena_release(&s.arena);
+	setup_release(&s);
 	return rc ? 1 : 0;
 }

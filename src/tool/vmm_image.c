@@ -12,7 +12,7 @@ const char system_usage[] =
 	"usage: triton system add FILE\n"
 	"\n"
 	"Installs qemu for virtual machines. FILE is build/triton-vmm.tar.gz, written by `make "
-        "vmm`.\n"
+	"vmm`.\n"
 	"Nodes copy it as they need it, and each VM uses it from its next start.\n";
 
 const struct option system_options[] = { ADMIN_OPTIONS, OPTION_END };

@@ -1,0 +1,60 @@
+# Alert rules for a triton data center. `triton metrics setup` writes a copy for operators.
+groups:
+  - name: triton
+    rules:
+      - alert: TritonNoLeader
+        expr: max by (job) (triton_state_quorum) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The data center has no leader. Start its stopped nodes.
+
+      - alert: TritonNodeLost
+        expr: min by (job, node) (triton_node_up) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: Node {{ $labels.node }} is lost. Start it, or run triton node remove.
+
+      - alert: TritonScrapeFailing
+        expr: up{job="triton-nodes"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} does not answer Prometheus. Run triton status.
+
+      - alert: TritonDiskFilling
+        expr: >-
+          triton_node_disk_bytes{kind="available"} / ignoring (kind)
+          triton_node_disk_bytes{kind="total"} < 0.15
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Node {{ $labels.instance }} has {{ $value | humanizePercentage }} of its disk left.
+
+      - alert: TritonCertificateExpiring
+        expr: triton_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 30 days.
+
+      - alert: TritonCopiesMissing
+        expr: max by (job, kind) (triton_short_of_copies) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} {{ $labels.kind }} have too few copies. Run triton status."
+
+      - alert: TritonObjectsLost
+        expr: max by (job) (triton_objects_lost) > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} objects have no readable copy. Run triton status."
+
+      - alert: TritonRoleRestarting
+        expr: increase(triton_role_restarts_total[15m]) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: The {{ $labels.role }} role of {{ $labels.instance }} keeps restarting. Run triton log.

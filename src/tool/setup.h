@@ -1,0 +1,32 @@
+/* The steps of `triton setup` that `triton metrics setup` shares. */
+#ifndef TOOL_SETUP_H
+#define TOOL_SETUP_H
+
+#include "tool/cloudapi.h"
+#include "tool/profile.h"
+#include "tool/setup_key.h"
+
+struct setup_flags {
+	const char *key, *account, *days, *dir;
+	bool yes, quiet;
+};
+
+struct setup {
+	struct arena arena;
+	struct setup_flags flags;
+	int64_t days;
+	struct setup_key key;
+	struct cloudapi api;
+	struct profile profile;
+	struct str key_pem, cert_pem;
+	struct buf secret; /* holds key_pem */
+};
+
+#define SETUP_INIT ((struct setup){ .key.agent.fd = -1, .secret = BUF_INIT(8192) })
+
+/* Opens the key, trusts the data center at argv[1] and finds the account. */
+int setup_sign_in(struct setup *s, int words, char **argv, struct err *e);
+int setup_certificate(struct setup *s, unsigned purpose, struct err *e); /* an EKU_ bit */
+void setup_release(struct setup *s);
+
+#endif

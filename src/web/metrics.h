@@ -1,0 +1,25 @@
+/* The metrics listener: Prometheus' discovery and scrapes, compatible with Triton's CMON. */
+#ifndef WEB_METRICS_H
+#define WEB_METRICS_H
+
+#include "api/resource.h"
+
+#define METRICS_BODY_MAX (32 << 20)
+#define METRICS_CALL_MS  2000 /* several calls must fit into a scrape's timeout of 10 s */
+
+struct node_list {
+	struct node *v;
+	size_t n;
+};
+
+struct listener metrics_listener(struct api *api, int fd, const struct tls_identity *tls);
+
+int metrics_discover_containers(struct req *r, struct err *e);
+int metrics_discover_nodes(struct req *r, struct err *e);
+int metrics_node_targets(struct req *r, struct err *e);
+
+/* These block while they ask the node. */
+int metrics_of_container(struct req *r, const struct container *c, struct buf *out, struct err *e);
+int metrics_of_node(struct req *r, struct str id, struct buf *out, struct err *e);
+
+#endif

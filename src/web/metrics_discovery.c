@@ -1,0 +1,135 @@
+/* Service discovery: triton_sd_configs for containers and nodes, http_sd_configs for nodes. */
+#include "web/metrics.h"
+
+#include "codec/json.h"
+#include "codec/sha256.h"
+#include "codec/uuid.h"
+#include "model/cns.h"
+#include "model/vm.h"
+
+#define GROUPS_MAX 100
+
+struct container_target {
+	struct str uuid, alias, brand, image, server;
+	struct strs groups;
+};
+static const struct field container_target_fields[] = {
+	FIELD(0, container_target, uuid, "vm_uuid", 0),
+	FIELD(0, container_target, alias, "vm_alias", 0),
+	FIELD(0, container_target, brand, "vm_brand", 0),
+	FIELD(0, container_target, image, "vm_image_uuid", 0),
+	FIELD(0, container_target, server, "server_uuid", 0),
+	FIELD(0, container_target, groups, "groups", 0),
+	FIELD_END,
+};
+
+static struct strs split_groups(struct arena *a, struct str list)
+{
+	struct strs groups = { 0 };
+	struct str name;
+
+	while (groups.n < GROUPS_MAX && str_next(&list, ',', &name))
+		if (str_trim(name).n)
+			strs_add(a, &groups, str_trim(name));
+	return groups;
+}
+
+static bool in_any(const struct strs *groups, const struct strs *wanted)
+{
+	for (size_t i = 0; i < wanted->n; i++)
+		if (strs_has(groups, wanted->v[i]))
+			return true;
+	return !wanted->n;
+}
+
+int metrics_discover_containers(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct arena *a = &r->arena;
+	struct strs wanted = split_groups(a, req_query(r, "groups"));
+	struct buf *out = reply_buf(r, METRICS_BODY_MAX);
+	struct containers all = { 0 };
+	const char *separator = "";
+
+	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, "c", who(r)->login, STR_NONE),
+	                                    container_brief_fields, sizeof *all.v, &all, e))
+		return -1;
+	view_end(&t);
+	buf_puts(out, "{\"containers\":[");
+	for (size_t i = 0; i < all.n; i++) {
+		const struct container *c = &all.v[i];
+		struct container_target target = {
+			.uuid = uuid_of_id(a, c->id),
+			.alias = c->name,
+			.brand = container_is_vm(c) ? STR("kvm") : STR("lx"),
+			.image = uuid_of_id(a, digest_hex(c->image_id)),
+			.server = uuid_of_id(a, c->node),
+			.groups = split_groups(a, cns_tag(c, "triton.cmon.groups")),
+		};
+
+		if (!container_is_running(c) || !in_any(&target.groups, &wanted) ||
+		    !resource_allows(r, "getmachine", "machines", c->id))
+			continue;
+		buf_puts(out, separator);
+		json_encode(out, container_target_fields, &target);
+		separator = ",";
+	}
+	buf_puts(out, "]}");
+	return reply_json(r, 200, out, e);
+}
+
+static int read_nodes(struct req *r, struct node_list *nodes, struct err *e)
+{
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e))
+		return -1;
+	return view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *nodes->v, nodes, e);
+}
+
+int metrics_discover_nodes(struct req *r, struct err *e)
+{
+	struct buf *out = reply_buf(r, METRICS_BODY_MAX);
+	struct node_list nodes = { 0 };
+
+	if (read_nodes(r, &nodes, e))
+		return -1;
+	buf_puts(out, "{\"cns\":[");
+	for (size_t i = 0; i < nodes.n; i++) {
+		buf_printf(out, "%s{\"server_uuid\":", i ? "," : "");
+		json_quote(out, uuid_of_id(&r->arena, nodes.v[i].id));
+		buf_puts(out, ",\"server_hostname\":");
+		json_quote(out, nodes.v[i].name);
+		buf_char(out, '}');
+	}
+	buf_puts(out, "]}");
+	return reply_json(r, 200, out, e);
+}
+
+/* Its peer address with the port that this node's listener has. */
+static struct str scrape_address(struct req *r, const struct node *n)
+{
+	struct str host = str_head(n->address, (size_t)(str_rfind(n->address, ':') + 1));
+
+	return arena_printf(&r->arena, "%.*s%d", STR_ARG(host), api_of(r)->metrics_port);
+}
+
+int metrics_node_targets(struct req *r, struct err *e)
+{
+	struct buf *out = reply_buf(r, METRICS_BODY_MAX);
+	struct node_list nodes = { 0 };
+
+	if (read_nodes(r, &nodes, e))
+		return -1;
+	buf_char(out, '[');
+	for (size_t i = 0; i < nodes.n; i++) {
+		buf_printf(out, "%s{\"targets\":[", i ? "," : "");
+		json_quote(out,
+		           nodes.n == 1 ? req_header(r, "Host") : scrape_address(r, &nodes.v[i]));
+		buf_puts(out, "],\"labels\":{\"instance\":");
+		json_quote(out, nodes.v[i].name);
+		buf_puts(out, "}}");
+	}
+	buf_char(out, ']');
+	return reply_json(r, 200, out, e);
+}

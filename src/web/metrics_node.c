@@ -1,0 +1,153 @@
+/* Metrics of a node and of the data center. A role that does not answer costs only its own. */
+#include "web/metrics.h"
+
+#include "api/objects.h"
+#include "base/version.h"
+#include "codec/exposition.h"
+#include "http/request_metrics.h"
+#include "ipc/rundir.h"
+#include "model/room.h"
+#include "store/image_census.h"
+
+#define KIND(name) LABELS({ "kind", STR(name) })
+
+static int ask_node(struct req *r, struct str id, int op, const struct field *f, void *answer,
+                    struct err *e)
+{
+	return api_on(r, id, op, NULL, NULL, f, answer, NULL, 0, NULL, NULL, METRICS_CALL_MS, e);
+}
+
+static int write_machine(struct req *r, struct str id, struct buf *out, struct err *e)
+{
+	struct node_info info = { 0 };
+	struct role_report report = { 0 };
+	struct metric_family f;
+
+	if (ask_node(r, id, OP_NODE_INFO, node_info_fields, &info, e) ||
+	    ask_node(r, id, OP_NODE_ROLES, role_report_fields, &report, e))
+		return -1;
+	metric_gauge(out, "triton_node_cpus", "CPUs of the machine.", info.cpus);
+	f = metric_family(out, "triton_node_memory_bytes", "gauge", "Memory of the machine.");
+	metric_sample(f, KIND("total"), info.memory);
+	metric_sample(f, KIND("available"), info.memory_free);
+	f = metric_family(out, "triton_node_disk_bytes", "gauge", "Disk of the data directory.");
+	metric_sample(f, KIND("total"), info.disk);
+	metric_sample(f, KIND("available"), info.disk_free);
+	f = metric_family(out, "triton_role_restarts_total", "counter", "Restarts by serve.");
+	for (size_t i = 0; i < report.roles.n; i++)
+		metric_sample(f, LABELS({ "role", report.roles.v[i].name }),
+		              report.roles.v[i].restarts);
+	return 0;
+}
+
+static int write_reserved(struct req *r, struct str id, struct buf *out, struct err *e)
+{
+	auto_view t = { 0 };
+	struct node_room room = { 0 };
+	struct metric_family f;
+
+	if (api_view(r, &t, e) ||
+	    view_get(&t, &r->arena, key_make(&r->arena, "R", id, STR_NONE, STR_NONE),
+	             node_room_fields, &room, e) < 0)
+		return -1;
+	f = metric_family(out, "triton_node_promised_bytes", "gauge",
+	                  "Reserved for containers of a stated size.");
+	metric_sample(f, KIND("memory"), room.kept.memory);
+	metric_sample(f, KIND("disk"), room.kept.disk);
+	metric_gauge(out, "triton_node_containers", "Containers placed here.", room.containers);
+	return 0;
+}
+
+static void write_api(struct api *api, struct buf *out)
+{
+	struct metric_family f = metric_family(out, "triton_build_info", "gauge", "The version.");
+
+	metric_sample(f, LABELS({ "version", str_of(triton_version) }), 1);
+	f = metric_family(out, "triton_certificate_expiry_timestamp_seconds", "gauge",
+	                  "When a certificate expires.");
+	metric_sample(f, LABELS({ "certificate", STR("authority") }), api->ca_expires);
+	metric_sample(f, LABELS({ "certificate", STR("server") }), api->cert_expires);
+	f = metric_family(out, "triton_state_commit_seconds", "histogram",
+	                  "Time until a change is durable and applied here.");
+	metric_histogram(f, NULL, &api->commits);
+	request_metrics_write(out);
+}
+
+/* Returns whether this node leads. */
+static bool write_replica(struct req *r, struct buf *out)
+{
+	struct state_status s = { 0 };
+	struct ipc_call call = { .op = OP_STATE_STATUS,
+		                 .out_fields = state_status_fields,
+		                 .out = &s,
+		                 .timeout_ms = METRICS_CALL_MS };
+	struct err ignored;
+	bool answered = ipc_call(api_of(r)->state, &r->arena, &call, &ignored) == 0;
+
+	metric_gauge(out, "triton_state_quorum", "1 if this node reaches a leader with a majority.",
+	             answered && !who(r)->stale);
+	if (!answered)
+		return false;
+	metric_gauge(out, "triton_state_leader", "1 if this node is the leader.", s.leader);
+	metric_gauge(out, "triton_state_term", "The Raft term.", s.term);
+	metric_gauge(out, "triton_state_revision", "The last applied log entry.", s.revision);
+	metric_gauge(out, "triton_state_voters", "Nodes that vote.", s.voters);
+	metric_gauge(out, "triton_state_log_bytes", "Size of the Raft log.", s.log_bytes);
+	return s.leader;
+}
+
+static int write_containers(struct req *r, struct view_txn *t, struct buf *out, struct err *e)
+{
+	struct containers all = { 0 };
+	struct metric_family f =
+		metric_family(out, "triton_containers", "gauge", "Containers of all accounts.");
+
+	if (view_list(t, &r->arena, STR("c/"), container_brief_fields, sizeof *all.v, &all, e))
+		return -1;
+	for (int64_t status = STATUS_CREATED; status <= STATUS_DEAD; status++) {
+		int64_t count = 0;
+
+		for (size_t i = 0; i < all.n; i++)
+			count += all.v[i].status == status;
+		metric_sample(f, LABELS({ "state", str_of(container_status_name(status)) }), count);
+	}
+	return 0;
+}
+
+static int write_datacenter(struct req *r, struct buf *out, struct err *e)
+{
+	auto_view t = { 0 };
+	struct image_census census;
+	struct storage_health storage = { 0 };
+	struct metric_family f;
+
+	if (api_view(r, &t, e) || image_census_take(&t, &r->arena, &census, e) ||
+	    storage_health_read(&t, &storage, e) || write_containers(r, &t, out, e))
+		return -1;
+	f = metric_family(out, "triton_node_up", "gauge",
+	                  "0 once the leader has declared it lost.");
+	for (size_t i = 0; i < census.nodes.n; i++)
+		metric_sample(f, LABELS({ "node", census.nodes.v[i].name }),
+		              !node_is_lost(&census.nodes.v[i]));
+	f = metric_family(out, "triton_short_of_copies", "gauge", "Things with too few copies.");
+	metric_sample(f, KIND("images"), image_census_short(&census));
+	metric_sample(f, KIND("objects"), storage.degraded + storage.unavailable);
+	metric_gauge(out, "triton_objects_lost", "Objects of which no node has a good copy.",
+	             storage.lost);
+	metric_gauge(out, "triton_objects", "Objects stored.", storage.objects);
+	return 0;
+}
+
+int metrics_of_node(struct req *r, struct str id, struct buf *out, struct err *e)
+{
+	struct err ignored;
+
+	if (write_reserved(r, id, out, e))
+		return -1;
+	if (!str_eq(id, api_of(r)->node_id))
+		return write_machine(r, id, out, e);
+	write_machine(r, id, out, &ignored);
+	write_api(api_of(r), out);
+	/* From every node, these series would grow with the square of the nodes. */
+	return write_replica(r, out) || who(r)->stale ? write_datacenter(r, out, e) : 0;
+}

@@ -1,0 +1,88 @@
+# shellcheck shell=bash
+# Metrics, through Debian's Prometheus.
+
+metrics_setup() { # LOGIN: writes $C/metrics-LOGIN
+	on 1 env -u SSH_AUTH_SOCK HOME="$C" "$TRITON" metrics setup -y -k "$A/$1/key.pem" \
+		--dir "$C/metrics-$1" https://10.77.0.1:8443
+}
+
+metrics_accounts() {
+	[ ! -d "$C/metrics-boss" ] || return 0
+	accounts_begin
+	account ann
+	account boss
+	"$TRITON" account operator boss on --run-dir "$RUN/1"
+	metrics_setup ann
+	metrics_setup boss
+}
+
+scrape() { # LOGIN PATH [CURL-ARGUMENT...]
+	local dir=$C/metrics-$1
+	on 1 curl -sS -m 30 --noproxy '*' --cacert "$dir/ca.pem" --cert "$dir/cert.pem" \
+		--key "$dir/key.pem" "https://10.77.0.1:${PORT:-9163}$2" "${@:3}"
+}
+
+promql() { # EXPRESSION: the first value
+	on 1 curl -sf --noproxy '*' http://127.0.0.1:9090/api/v1/query --data-urlencode "query=$1" |
+		jq -r '.data.result[0].value[1]'
+}
+has_samples() { [[ $(promql "count($1)") == [1-9]* ]]; }
+
+test_an_account_reads_its_own_containers_and_no_more() {
+	local id node
+	metrics_accounts
+	as ann run -d --name web -m 128m -l triton.cmon.groups=a,b -e constraint:node==n3 bb:1 sleep 999
+	as ann create --name idle bb:1 true
+	is "$(scrape ann /v1/discover | jq -c '[.containers[] | .vm_alias, .groups]')" '["web",["a","b"]]'
+	is "$(scrape ann '/v1/discover?groups=c')" '{"containers":[]}'
+	is "$(scrape boss /v1/discover)" '{"containers":[]}'
+	read -r id node < <(scrape ann '/v1/discover?groups=c%2Cb' |
+		jq -r '.containers[] | "\(.vm_uuid) \(.server_uuid)"')
+	has "$(scrape ann "/metrics?id=$id")" "mem_limit 134217728"
+	has "$(scrape ann /metrics -H "Host: $id.cmon.example:9163")" 'net_agg_bytes_in{interface="eth0"}'
+	has "$(scrape ann /metrics?id=idle)" "error 404"
+	has "$(scrape boss "/metrics?id=$id")" "error 404"
+	has "$(scrape ann "/metrics?id=$node")" "error 404"
+	has "$(scrape boss "/metrics?id=$node")" triton_node_memory_bytes
+	has "$(scrape boss /v1/gz/discover)" "\"$node\",\"server_hostname\":\"n3\""
+	for path in /metrics /v1/gz/discover /v1/gz/targets; do has "$(scrape ann $path)" "error 403"; done
+	has "$(on 1 curl -sk --noproxy '*' https://10.77.0.1:9163/metrics)" "error 401"
+	has "$(PORT=2376 scrape ann /containers/json)" "not for Docker"
+	has "$(PORT=2376 scrape boss /triton/v1/status)" "not for Docker"
+
+	echo "# edited" >>"$C/metrics-ann/prometheus.yml"
+	has "$(metrics_setup ann)" "Kept prometheus.yml"
+	grep -q edited "$C/metrics-ann/prometheus.yml"
+	as ann rm -f web idle
+	"$TRITON" account disable ann --run-dir "$RUN/1"
+	has "$(scrape ann /v1/discover)" "error 401"
+}
+
+test_prometheus_scrapes_three_nodes_and_raises_alerts() {
+	local dir=$C/metrics-boss expression
+	command -v promtool >/dev/null || skip "Prometheus is missing; run packaging/deps"
+	metrics_accounts
+	promtool check config "$dir/prometheus.yml" "$C/metrics-ann/prometheus.yml"
+	promtool test rules test/cluster/alerts-test.yml
+	as boss run -d --name db -m 128m -e constraint:node==n2 bb:1 sleep 999
+	scrape boss /metrics | promtool check metrics
+
+	sed 's/15s/4s/g' "$dir/prometheus.yml" >"$dir/quick.yml"
+	nsenter --net="/run/netns/$NS-1" timeout 600 prometheus --config.file="$dir/quick.yml" \
+		--storage.tsdb.path="$dir/data" --web.listen-address=127.0.0.1:9090 --log.level=warn &
+	# shellcheck disable=SC2064
+	trap "kill $!" EXIT
+	until_is 40 4 promql 'sum(up)'
+	until_is 20 134217728 promql 'mem_limit{instance="db"}'
+	until_is 20 1 promql 'sum(triton_state_leader)'
+	until_is 20 1 promql 'triton_containers{state="running"}'
+	while read -r expression; do
+		until_ok 20 has_samples "${expression//\$__rate_interval/1m}"
+	done < <(jq -r '.panels[].targets[].expr' "$dir/grafana-dashboard.json")
+
+	link_down 3
+	until_ok 40 has_samples 'ALERTS{alertname="TritonNodeLost",node="n3"}'
+	link_down 2
+	until_ok 40 has_samples 'ALERTS{alertname="TritonNoLeader"}'
+	has "$(scrape boss /metrics)" 'triton_node_up{node="n3"} 0'
+}
