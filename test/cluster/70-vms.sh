@@ -111,7 +111,8 @@ test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
 	has "$(as ann logs vm)" "guest: power button"
 
 	vm_cloud instance disk add -w vm 16
-	: MOVE
+	vm_cloud instance migration automatic -w vm
+	is "$(as ann inspect -f '{{.Node.Name}}' vm)" n1
 	vm_cloud instance start -w --snapshot=one vm
 	vm_await vm "marked 'first'"
 	vm_type vm 'cat /proc/partitions /proc/meminfo >/sizes'
