@@ -170,14 +170,15 @@ static int run_as(struct legacy *l, struct build *b, struct str key, struct err 
 
 int legacy_build(struct build *b, struct err *e)
 {
-	struct str id = req_query(b->r, "buildid"), remote = req_query(b->r, "remote");
+	struct req *r = b->r;
+	struct str id = req_query(r, "buildid"), remote = req_query(r, "remote");
 	struct legacy *l = arena_new(b->a, struct legacy);
 	bool failed;
 
 	budget_rest();
 	if (str_starts(id, STR(UPLOAD ":")))
-		return upload(b->r, buildkit_key(b->r, str_drop(id, sizeof(UPLOAD))), e);
-	b->session_id = req_query(b->r, "session");
+		return upload(r, buildkit_key(r, str_drop(id, sizeof(UPLOAD))), e);
+	b->session_id = req_query(r, "session");
 	b->has_context = !str_is(remote, "client-session");
 	if (exporters_of(b, &l->exporters, e))
 		return -1;
@@ -187,10 +188,9 @@ int legacy_build(struct build *b, struct err *e)
 	l->b.a = &l->task.r.arena;
 	l->b.status = &l->status;
 	status_init(&l->status);
-	failed = task_init(&l->task, b->r, e) ||
-	         (l->b.guard = scratch_new(b->r, &l->b.scratch, e)) < 0 ||
-	         (!remote.n && scratch_fill_from_body(b->r, l->b.scratch, e)) ||
-	         run_as(l, b, buildkit_key(b->r, id), e);
+	failed = task_init(&l->task, r, e) || (l->b.guard = scratch_new(r, &l->b.scratch, e)) < 0 ||
+	         (!remote.n && scratch_fill_from_body(r, l->b.scratch, e)) ||
+	         run_as(l, b, buildkit_key(r, id), e);
 	fd_close(&l->b.guard);
 	task_release(&l->task);
 	status_release(&l->status);
