@@ -2,10 +2,8 @@
 
 #include "admin/admin.h"
 #include "api/migrations.h"
-#include "base/map.h"
-#include "base/version.h"
+#include "api/volume_snapshots.h"
 #include "codec/json.h"
-#include "codec/rec.h"
 
 #include <errno.h>
 
@@ -43,7 +41,7 @@ int admin_volumes(struct req *r, struct err *e)
 	return reply_list(r, volume_home_fields, sizeof *homes.v, &homes, e);
 }
 
-static int node_named(struct req *r, struct str ref, struct node *out, struct err *e)
+int admin_node_named(struct req *r, struct str ref, struct node *out, struct err *e)
 {
 	auto_view t = { 0 };
 
@@ -58,7 +56,7 @@ int admin_volume_move(struct req *r, struct err *e)
 	struct migration m;
 
 	if (admin_choose_account(r, e) || api_volume_find(r, req_var(r, "name"), &v, e) ||
-	    (ref.n && node_named(r, ref, &target, e)))
+	    (ref.n && admin_node_named(r, ref, &target, e)))
 		return -1;
 	if (api_migration_begin(r,
 	                        &(struct migration_begin){
@@ -113,126 +111,54 @@ int admin_move_act(struct req *r, struct err *e)
 	return reply(r, 200, migration_fields, &m, e);
 }
 
-/* --- emptying a node --- */
-
-struct evacuator {
-	struct req *r;
-	struct str node;
-	struct map handled; /* keys of containers and volumes */
-	struct evacuation out;
-};
-
-static void note_move(struct evacuator *x, const struct migration *m)
+int admin_volume_snapshot(struct req *r, struct err *e)
 {
-	struct migrations *moves = &x->out.moves;
-	struct arena *a = &x->r->arena;
+	struct snapshot_plan plan = { 0 };
 
-	for (size_t i = 0; i < m->containers.n; i++)
-		map_put(&x->handled, key_make(a, "c", m->account, m->containers.v[i].key, STR_NONE),
-		        x);
-	for (size_t i = 0; i < m->volumes.n; i++)
-		map_put(&x->handled, key_make(a, "v", m->account, m->volumes.v[i].key, STR_NONE),
-		        x);
-	moves->v = arena_more(a, moves->v, moves->n, sizeof *m);
-	moves->v[moves->n++] = *m;
-}
-
-static void evacuate_one(struct evacuator *x, struct str key)
-{
-	struct migration_begin q = { .automatic = true };
-	struct req *r = x->r;
-	struct principal *caller = r->principal, owner = *caller;
-	struct migration m;
-	struct err e;
-
-	str_cut(str_drop(key, 2), '/', &owner.login, key.p[0] == 'v' ? &q.volume : &q.container);
-	r->principal = &owner;
-	if (api_migration_begin(r, &q, &m, &e) == 0) {
-		note_move(x, &m);
-	} else if (e.code != ENOENT) {
-		struct str why = arena_printf(&r->arena, "%.*s: %s", STR_ARG(owner.login), e.msg);
-
-		if (!strs_has(&x->out.refused, why))
-			strs_add(&r->arena, &x->out.refused, why);
-	}
-	r->principal = caller;
-}
-
-/* A move that its owner has left paused must not keep the node from being emptied. */
-static void take_over(struct evacuator *x, const struct migration *m)
-{
-	struct principal *caller = x->r->principal, owner = *caller;
-	struct migration resumed = *m;
-	struct err e;
-
-	owner.login = m->account;
-	x->r->principal = &owner;
-	if (str_is(m->state, "paused") && api_migration_act(x->r, &resumed, STR("switch"), &e) == 0)
-		m = &resumed;
-	x->r->principal = caller;
-	note_move(x, m);
-}
-
-static int keys_on_node(struct evacuator *x, struct view_txn *t, struct str prefix,
-                        struct strs *keys, struct err *e)
-{
-	struct view_scan s;
-	struct str key, val;
-	int rc = 0;
-
-	if (view_scan(t, &s, prefix, e))
+	if (admin_choose_account(r, e) ||
+	    api_volume_snapshot(r, req_var(r, "name"), req_query(r, "name"), &plan, e))
 		return -1;
-	while (!rc && view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct container c = { 0 };
-		struct volume v = { 0 };
-
-		rc = key.p[0] == 'v' ? rec_decode(&a, val, volume_fields, &v, e)
-		                     : rec_decode(&a, val, container_place_fields, &c, e);
-		if (str_eq(v.node, x->node) || str_eq(c.node, x->node))
-			strs_add(&x->r->arena, keys, arena_str(&x->r->arena, key));
-	}
-	view_scan_end(&s);
-	return rc;
+	return reply(r, 202, snapshot_plan_fields, &plan, e);
 }
 
-static int evacuate_all(struct evacuator *x, struct err *e)
+static bool home_is_lost(struct req *r, const struct volume *v)
 {
-	struct migrations earlier = { 0 };
-	struct strs keys = { 0 };
 	auto_view t = { 0 };
 
-	if (api_view(x->r, &t, e) || keys_on_node(x, &t, STR("c/"), &keys, e) ||
-	    keys_on_node(x, &t, STR("v/"), &keys, e) ||
-	    (!x->handled.n && view_list(&t, &x->r->arena, STR(KEY_MIGRATION "/"), migration_fields,
-	                                sizeof *earlier.v, &earlier, e)))
-		return -1;
-	view_end(&t);
-	for (size_t i = 0; i < earlier.n; i++)
-		if (migration_is_pending(&earlier.v[i]) && str_eq(earlier.v[i].source, x->node))
-			take_over(x, &earlier.v[i]);
-	for (size_t i = 0; i < keys.n; i++)
-		if (!map_put(&x->handled, keys.v[i], x))
-			evacuate_one(x, keys.v[i]);
-	return 0;
+	return api_view(r, &t, NULL) == 0 &&
+	       node_is_lost(node_seen(r, &t, &(struct nodes_seen){ 0 }, v->node));
 }
 
-/* The moves are recorded before the drain, which would reschedule some containers without their
- * files. The second round takes what has arrived meanwhile. */
-int admin_evacuate(struct req *r, struct err *e)
+int admin_volume_snapshot_status(struct req *r, struct err *e)
 {
-	struct node_update drain = { .availability = STR("drain") };
-	struct evacuator x = { .r = r };
-	struct node n = { 0 };
-	int rc;
+	struct snapshot_plan plan;
+	struct volume v = { 0 };
 
-	if (node_named(r, req_var(r, "node"), &n, e) ||
-	    records_need(r, RECORDS_MIGRATIONS, "moving data", e))
+	if (admin_choose_account(r, e) || api_volume_find(r, req_var(r, "name"), &v, e) ||
+	    api_snapshot_plan(r, v.name, &plan, e))
 		return -1;
-	x.node = drain.id = n.id;
-	rc = evacuate_all(&x, e) ||
-	     api_command(r, CMD_NODE_UPDATE, node_update_fields, &drain, NULL, NULL, e) ||
-	     evacuate_all(&x, e);
-	map_release(&x.handled);
-	return rc ? -1 : reply(r, 202, evacuation_fields, &x.out, e);
+	if (plan.pending && home_is_lost(r, &v))
+		return err_set(e, EAGAIN,
+		               "the volume's node is lost; it takes the snapshot when it is back");
+	return reply(r, 200, snapshot_plan_fields, &plan, e);
+}
+
+int admin_volume_snapshots(struct req *r, struct err *e)
+{
+	struct volume_snapshots all;
+
+	if (admin_choose_account(r, e) || api_volume_snapshots(r, req_query(r, "volume"), &all, e))
+		return -1;
+	return reply_list(r, volume_snapshot_fields, sizeof *all.v, &all, e);
+}
+
+int admin_volume_snapshot_remove(struct req *r, struct err *e)
+{
+	struct volume_snapshot s;
+
+	if (admin_choose_account(r, e) ||
+	    api_volume_snapshot_find(r, req_var(r, "snapshot"), &s, e) ||
+	    api_volume_snapshot_remove(r, &s, e))
+		return -1;
+	return reply(r, 200, volume_snapshot_fields, &s, e);
 }

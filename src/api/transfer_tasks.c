@@ -3,6 +3,7 @@
 #include "api/migrations.h"
 #include "api/transfer.h"
 
+#include "api/volume_snapshots.h"
 #include "base/clock.h"
 #include "os/proc.h"
 
@@ -94,6 +95,7 @@ static void *scan_main(void *arg)
 		reap();
 		if (view_begin(api->view, &t, &e) == 0) {
 			migrations_scan(api, &t);
+			volume_snapshots_scan(api, &t);
 		}
 		view_end(&t);
 		clock_sleep_ms(SCAN_MIN_MS +

@@ -1,6 +1,7 @@
 /* Options of volumes: what Docker's driver "local" takes. */
 #include "base/size.h"
 #include "api/ports.h"
+#include "model/volume_snapshot.h"
 
 #include <errno.h>
 
@@ -41,9 +42,23 @@ static int host_options_check(struct str type, struct str o, struct str device, 
 	return 0;
 }
 
+static int snapshot_options_check(const struct pairs *options, struct err *e)
+{
+	bool restores = pairs_get(options, STR("from"));
+	struct snapshot_schedule schedule;
+
+	if (snapshot_schedule_parse(options, &schedule, e))
+		return -1;
+	if ((restores || schedule.interval_ns) && pairs_get(options, STR("type")))
+		return err_set(e, EINVAL, "snapshot and from are for volumes without a type");
+	if (!restores && pairs_get(options, STR("node")))
+		return err_set(e, EINVAL, "the option node needs from=SNAPSHOT; place other volumes with `triton volume move`");
+	return 0;
+}
+
 int volume_options_check(struct arena *a, const struct pairs *options, int64_t *size, int64_t *mode, struct err *e)
 {
-	static const char *const known[] = { "type", "o", "device", "size", NULL };
+	static const char *const known[] = { "type", "o", "device", "size", "snapshot", "keep", "from", "node", NULL };
 	struct str type = option(options, "type"), o = option(options, "o"), device = option(options, "device"), limit = option(options, "size");
 	struct mount_point m = { 0 };
 	struct mount_points one = { arena_new_n(a, struct mount_point, 128), 0 };
@@ -57,6 +72,8 @@ int volume_options_check(struct arena *a, const struct pairs *options, int64_t *
 			return err_set(e, EINVAL, "invalid option: \"%.*s\"", STR_ARG(str_head(options->v[i].key, 40)));
 	}
 	*size = *mode = 0;
+	if (snapshot_options_check(options, e))
+		return -1;
 	if (!type.n && (o.n || device.n))
 		return err_set(e, EINVAL, "missing required option: \"type\"");
 	if (limit.n && type.n)

@@ -3,6 +3,8 @@
 
 #include "api/ports.h"
 #include "api/users.h"
+#include "api/volume_snapshots.h"
+#include "base/version.h"
 
 #include <errno.h>
 
@@ -62,6 +64,10 @@ int api_volume_create(struct req *r, struct volume *in, struct volume *out, stru
 		return err_set(e, EPERM, "a volume that is a path of the machine reaches into the machine itself and is for operator accounts only");
 	if (in->name.n && volume_name_check(in->name, e))
 		return -1;
+	if ((pairs_get(&in->options, STR("snapshot")) || pairs_get(&in->options, STR("from"))) && records_need(r, RECORDS_MIGRATIONS, "a snapshot", e))
+		return -1;
+	if (pairs_get(&in->options, STR("from")))
+		return api_volume_restore(r, in, out, e);
 	if (api_command(r, CMD_VOLUME_CREATE, volume_fields, in, volume_fields, out, e))
 		return -1;
 	return 0;

@@ -16,6 +16,7 @@ const char *command_name(int cmd)
 		[CMD_CONTAINER_UNPAUSE] = "container.unpause", [CMD_CONTAINER_UPDATE] = "container.update",
 		[CMD_CONTAINER_MOVE] = "container.move", [CMD_CONTAINER_EVENT] = "container.event",
 		[CMD_MIGRATION_BEGIN] = "migration.begin", [CMD_MIGRATION_ACTION] = "migration.action",
+		[CMD_VOLUME_SNAPSHOT] = "volume.snapshot", [CMD_VOLUME_SNAPSHOT_REPORT] = "volume.snapshot-report", [CMD_VOLUME_RESTORED] = "volume.restored",
 		[CMD_MIGRATION_STEP] = "migration.step", [CMD_VOLUME_SET_ASIDE] = "volume.set-aside",
 		[CMD_VM_DISK] = "vm.disk",
 		[CMD_CONTAINER_PROBE] = "container.probe", [CMD_CONTAINER_UPDATED] = "container.updated",

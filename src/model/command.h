@@ -115,6 +115,9 @@ enum command {
 	CMD_VOLUME_CREATE     = 50, /* volume -> volume (the old one when it exists). Event create */
 	CMD_VOLUME_REMOVE     = 51, /* by_name. EBUSY "remove X: volume is in use - [id]". Event destroy */
 	CMD_VOLUME_SET_ASIDE  = 190, /* by_name, from a node: its key orphan/ has been dealt with */
+	CMD_VOLUME_SNAPSHOT   = 194, /* snapshot_plan with volume and name -> snapshot_plan */
+	CMD_VOLUME_SNAPSHOT_REPORT = 195, /* snapshot_plan, from the volume's node */
+	CMD_VOLUME_RESTORED   = 196, /* volume: ends its hold. With `hold` still set the restore has failed, and the volume goes */
 	CMD_MIGRATION_BEGIN   = 191, /* migration_begin -> migration (model/migration.h) */
 	CMD_MIGRATION_ACTION  = 192, /* migration_step -> migration */
 	CMD_MIGRATION_STEP    = 193, /* migration_step -> migration, from its source. ESTALE: paused, aborted, or of an earlier attempt */

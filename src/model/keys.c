@@ -16,6 +16,7 @@
 #include "model/room.h"
 #include "model/session.h"
 #include "model/usage.h"
+#include "model/volume_snapshot.h"
 
 const struct key_kind key_kinds[] = {
 	{ "a/", "account",         account_fields,     sizeof(struct account) },
@@ -42,6 +43,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_LISTING "/", "listing", listing_fields,  sizeof(struct listing) },
 	{ "v/", "volume",          volume_fields,      sizeof(struct volume) },
 	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration) },
+	{ KEY_SNAPSHOT_PLAN "/", "snapshot-plan", snapshot_plan_fields, sizeof(struct snapshot_plan) },
 	{ KEY_ORPHAN "/", "orphan", NULL, 0 },
 	{ "N/", "network",         network_fields,     sizeof(struct network) },
 	{ "A/", "address",         NULL, 0 },

@@ -81,6 +81,8 @@ const struct field volume_home_fields[] = {
 	FIELD(1, volume_home, name, "name", 0),
 	FIELD(2, volume_home, node, "node", 0),
 	FIELD(3, volume_home, state, "state", 0),
+	FIELD(4, volume_home, next_snapshot, "next_snapshot", FIELD_OMIT_EMPTY),
+	FIELD(5, volume_home, snapshot_error, "snapshot_error", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

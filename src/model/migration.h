@@ -83,6 +83,8 @@ extern const struct field evacuation_fields[];
 
 struct volume_home {
 	struct str name, node, state;
+	struct field_time next_snapshot;
+	struct str snapshot_error;
 };
 extern const struct field volume_home_fields[];
 

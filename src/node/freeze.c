@@ -110,7 +110,12 @@ static void on_order(struct loop_watch *w, uint32_t events)
 
 static void on_limit(struct loop_timer *t)
 {
-	freeze_end(list_entry(t, struct freeze, limit));
+	struct freeze *f = list_entry(t, struct freeze, limit);
+
+	if (next_writer(f, &(size_t){ 0 }))
+		freeze_end(f);
+	else /* nobody is waiting */
+		loop_after(&f->n->loop, t, FREEZE_MAX_MS);
 }
 
 int op_volume_freeze(struct ipc_req *r, void *in, struct err *e)

@@ -148,7 +148,7 @@ static struct copy_worker worker_of(struct transfer *t, bool staged, int stream)
 		.cgroups = &t->n->rt.cgroups,
 		.account = t->call->account,
 		.uid = t->n->sender_uid,
-		.trusted_xattrs = t->account.operator_,
+		.operator_ = t->account.operator_,
 	};
 
 	for (size_t i = 0; i < t->count; i++) {

@@ -1,5 +1,6 @@
 /* Named and anonymous volumes. What is in them belongs to the node. */
 #include "codec/rec.h"
+#include "store/cmd_volume_snapshot.h"
 #include "store/migration.h"
 
 #include <errno.h>
@@ -88,7 +89,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	if (rc < 0)
 		return -1;
 	if (rc) {
-		if (volume_check_not_held(&old, e))
+		if (volume_check_not_held(&old, e) || snapshot_plan_check_existing(&old, v, e))
 			return -1;
 		if (!old.node.n)                      /* made by `volume create`: its first container decides where it is */
 			old.node = v->node;
@@ -103,7 +104,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 		return -1;
 	if (!v->driver.n)
 		v->driver = STR("local");
-	return txn_put(c->t, key, volume_fields, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
+	return txn_put(c->t, key, volume_fields, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }
 
 int volume_drop(struct command_env *c, struct str account, struct str name, struct err *e)
@@ -117,7 +118,7 @@ int volume_drop(struct command_env *c, struct str account, struct str name, stru
 	if (place_lost(c, v.node) && records_known(c, RECORDS_MIGRATIONS) && /* its files may be newer than any snapshot */
 	    txn_put_raw(c->t, key_make(c->a, KEY_ORPHAN, v.node, account, name), STR(""), e))
 		return -1;
-	return txn_del(c->t, key, e) || volume_event(c, &v, "destroy", e) ? -1 : 0;
+	return txn_del(c->t, key, e) || snapshot_plan_drop(c, &v, e) || volume_event(c, &v, "destroy", e) ? -1 : 0;
 }
 
 COMMAND(cmd_volume_create)
@@ -129,8 +130,12 @@ COMMAND(cmd_volume_create)
 		               STR_ARG(str_head(v->driver, 64)),
 		               STR_ARG(str_head(v->driver, 64)));
 	v->account = c->account;
-	v->node = v->hold = STR_NONE;
-	v->disk = 0;
+	if (!str_is(v->hold, HOLD_RESTORE)) {
+		v->node = v->hold = STR_NONE;
+		v->disk = 0;
+	} else if (node_check_open(c, v->node, &(struct str){ 0 }, e)) {
+		return -1;
+	}
 	v->anonymous = v->name.n == 0;
 	if (v->anonymous)
 		v->name = alloc_id(c);

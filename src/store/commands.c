@@ -13,6 +13,7 @@
 #include "store/cmd_object.h"
 #include "store/cmd_rbac.h"
 #include "store/cmd_session.h"
+#include "store/cmd_volume_snapshot.h"
 #include "store/failover.h"
 #include "store/ledger.h"
 #include "store/migration.h"
@@ -94,6 +95,9 @@ static const struct command_def commands[] = {
 	CMD(CMD_VOLUME_CREATE,     volume,           cmd_volume_create),
 	CMD(CMD_VOLUME_REMOVE,     by_name,          cmd_volume_remove),
 	NODE_CMD(CMD_VOLUME_SET_ASIDE, by_name,      cmd_volume_set_aside),
+	CMD(CMD_VOLUME_SNAPSHOT,   snapshot_plan,    cmd_volume_snapshot),
+	CMD(CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan, cmd_volume_snapshot_report),
+	CMD(CMD_VOLUME_RESTORED,   volume,           cmd_volume_restored),
 	CMD(CMD_MIGRATION_BEGIN,   migration_begin,  cmd_migration_begin),
 	CMD(CMD_MIGRATION_ACTION,  migration_step,   cmd_migration_action),
 	CMD(CMD_MIGRATION_STEP,    migration_step,   cmd_migration_step),

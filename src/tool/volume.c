@@ -3,13 +3,15 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "model/migration.h"
+#include "model/volume_snapshot.h"
 #include "tool/table.h"
 
 #include <errno.h>
 #include <unistd.h>
 
-#define VOLUMES "/triton/v1/volumes"
-#define MOVES   "/triton/v1/moves"
+#define VOLUMES   "/triton/v1/volumes"
+#define MOVES     "/triton/v1/moves"
+#define SNAPSHOTS "/triton/v1/snapshots"
 
 #define OUTAGE_MS 20000 /* that a wait survives: an election, a restart */
 
@@ -19,9 +21,15 @@ const char volume_usage[] =
 	"       triton volume moves                  moves that are under way or recent\n"
 	"       triton volume abort NAME             give up a move that has not switched\n"
 	"       triton volume finalize NAME          delete the old copy now, not after a day\n"
+	"       triton volume snapshot NAME [LABEL]  store a snapshot, and print NAME@LABEL\n"
+	"       triton volume snapshots [NAME]       also those of volumes that are gone\n"
+	"       triton volume remove-snapshot NAME@LABEL\n"
 	"\n"
 	"A move copies while the containers run, and restarts them on the other node.\n"
-	"It goes on if you interrupt the command.\n";
+	"It goes on if you interrupt the command. Schedule and restore snapshots with:\n"
+	"\n"
+	"  docker volume create -o snapshot=1h,keep=24 NAME\n"
+	"  docker volume create -o from=NAME@latest NEW\n";
 
 const struct option volume_options[] = {
 	OPTION_VALUE(admin, as, "as", 0, "LOGIN",
@@ -38,6 +46,9 @@ static int call(struct admin *c, const char *method, struct str path, struct str
 {
 	char separator = str_find(path, '?') < 0 ? '?' : '&';
 
+	if (str_find_str(path, STR("//")) >= 0 || str_find_str(path, STR("/?")) >= 0 ||
+	    str_ends(path, STR("/")))
+		return err_set(e, EINVAL, "the name is empty");
 	if (c->owner)
 		path = admin_path(c, arena_printf(&c->arena, "%s%caccount=", path.p, separator).p,
 		                  c->owner, "");
@@ -94,9 +105,16 @@ static void progress(const struct admin *c, struct str line)
 	shown = line;
 }
 
+static struct str time_text(struct arena *a, struct field_time t)
+{
+	char text[RFC3339_MAX];
+
+	return t.ns ? arena_str(a, clock_rfc3339(t.ns - t.ns % 1000000000, text)) : STR("");
+}
+
 static int list(struct admin *c, char **word, struct err *e)
 {
-	struct table t = table_make(&c->arena, "NAME|NODE|STATE");
+	struct table t = table_make(&c->arena, "NAME|NODE|STATE|NEXT SNAPSHOT|SNAPSHOT ERROR");
 	struct volume_homes all = { 0 };
 	int rc = get_list(c, STR(VOLUMES), volume_home_fields, sizeof *all.v, &all, e);
 
@@ -107,6 +125,8 @@ static int list(struct admin *c, char **word, struct err *e)
 		table_cell(&t, all.v[i].name);
 		table_cell(&t, all.v[i].node);
 		table_cell(&t, all.v[i].state);
+		table_cell(&t, time_text(&c->arena, all.v[i].next_snapshot));
+		table_cell(&t, all.v[i].snapshot_error);
 	}
 	table_print(&t, stdout);
 	return 0;
@@ -173,9 +193,8 @@ static int move(struct admin *c, char **word, struct err *e)
 	struct migration m = { 0 };
 	int rc;
 
-	if (!word[0][0] || (word[1] && !word[1][0]))
-		return err_set(e, EINVAL, "the name of the %s is empty",
-		               word[0][0] ? "node" : "volume");
+	if (word[1] && !word[1][0])
+		return err_set(e, EINVAL, "the name of the node is empty");
 	if (call(c, "POST", admin_path(c, path.p, word[1] ? word[1] : "", ""), &answer, e) ||
 	    json_decode(&c->arena, answer, migration_fields, &m, e))
 		return -1;
@@ -260,12 +279,97 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 	                     : 0;
 }
 
+/* --- snapshots --- */
+
+static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan *plan,
+                          struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct str name = plan->name, answer;
+
+	for (int wait_ms = 50; plan->pending; wait_ms += wait_ms < 1000 ? 50 : 0) {
+		if (plan->bytes_total)
+			progress(c, arena_printf(a, "%.*s: %s, %.*s of %.*s", STR_ARG(plan->volume),
+			                         plan->storing ? "storing" : "cloning",
+			                         STR_ARG(table_size(a, plan->bytes_done)),
+			                         STR_ARG(table_size(a, plan->bytes_total))));
+		clock_sleep_ms(wait_ms);
+		*plan = (struct snapshot_plan){ 0 };
+		if (poll_work(c, path, &answer, e) ||
+		    json_decode(a, answer, snapshot_plan_fields, plan, e))
+			return -1;
+		if (!str_eq(plan->name, name))
+			return err_set(e, EIO,
+			               "another snapshot has begun; `triton volume snapshots` "
+			               "shows whether %.*s was taken",
+			               STR_ARG(name));
+	}
+	return plan->error.n ? err_set(e, EIO, "the snapshot of %.*s failed: %.*s",
+	                               STR_ARG(plan->volume), STR_ARG(table_clean(a, plan->error)))
+	                     : 0;
+}
+
+static int snapshot(struct admin *c, char **word, struct err *e)
+{
+	struct str path = admin_path(c, VOLUMES "/", word[0], "/snapshot"), answer;
+	struct snapshot_plan plan = { 0 };
+	int rc;
+
+	if (call(c, "POST",
+	         admin_path(c, arena_printf(&c->arena, "%s?name=", path.p).p,
+	                    word[1] ? word[1] : "", ""),
+	         &answer, e) ||
+	    json_decode(&c->arena, answer, snapshot_plan_fields, &plan, e))
+		return -1;
+	rc = await_snapshot(c, path, &plan, e);
+	progress(c, STR(""));
+	if (!rc && c->json)
+		print_json(snapshot_plan_fields, &plan);
+	else if (!rc)
+		printf("%.*s@%.*s\n", STR_ARG(plan.volume), STR_ARG(plan.name));
+	return rc;
+}
+
+static int snapshots(struct admin *c, char **word, struct err *e)
+{
+	struct table t = table_make(&c->arena, "SNAPSHOT|CREATED|>SIZE");
+	struct str path = admin_path(c, SNAPSHOTS "?volume=", word[0] ? word[0] : "", "");
+	struct volume_snapshots all = { 0 };
+	int rc = get_list(c, path, volume_snapshot_fields, sizeof *all.v, &all, e);
+
+	if (rc)
+		return rc < 0 ? -1 : 0;
+	for (size_t i = 0; i < all.n; i++) {
+		table_cellf(&t, "%.*s@%.*s", STR_ARG(all.v[i].volume), STR_ARG(all.v[i].name));
+		table_cell(&t, time_text(&c->arena, all.v[i].created));
+		table_cell(&t, table_size(&c->arena, all.v[i].size));
+	}
+	table_print(&t, stdout);
+	return 0;
+}
+
+static int remove_snapshot(struct admin *c, char **word, struct err *e)
+{
+	struct str answer;
+
+	if (call(c, "DELETE", admin_path(c, SNAPSHOTS "/", word[0], ""), &answer, e))
+		return -1;
+	admin_puts(c->json ? answer : arena_printf(&c->arena, "Snapshot %s is removed.", word[0]));
+	return 0;
+}
+
 int tool_volume(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "list", 0, list, 0 },         { "move", 1, move, ADMIN_OPTIONAL_WORD },
-		{ "moves", 0, moves, 0 },       { "abort", 1, abort_move, 0 },
-		{ "finalize", 1, finalize, 0 }, { 0 },
+		{ "list", 0, list, 0 },
+		{ "move", 1, move, ADMIN_OPTIONAL_WORD },
+		{ "moves", 0, moves, 0 },
+		{ "abort", 1, abort_move, 0 },
+		{ "finalize", 1, finalize, 0 },
+		{ "snapshot", 1, snapshot, ADMIN_OPTIONAL_WORD },
+		{ "snapshots", 0, snapshots, ADMIN_OPTIONAL_WORD },
+		{ "remove-snapshot", 1, remove_snapshot, 0 },
+		{ 0 },
 	};
 
 	return admin_verbs("volume", volume_options, verbs, argc, argv);

@@ -82,7 +82,7 @@ int copy_send_begin(struct copy *c, struct err *e)
 int copy_send_pass(struct copy *c, bool last, struct err *e)
 {
 	struct pollfd answer = { .fd = c->stream.fd, .events = POLLIN };
-	struct copy_frame f = { .type = COPY_END };
+	struct copy_frame f = { .type = COPY_END, .data = str_make(c->digest, COPY_DIGEST) };
 
 	c->progress.done = c->progress.sent = 0;
 	if (copy_scan(c, (struct copy_scan_options){ .last = last }, e) || exchange(c, &f, e)) {

@@ -41,7 +41,8 @@ struct copy {
 int copy_send_begin(struct copy *c, struct err *e); /* ENOSPC: the receiver has no room */
 /* `last`: no pass follows. EILSEQ: the receiver's trees differ. */
 int copy_send_pass(struct copy *c, bool last, struct err *e);
-/* Until the stream ends. The stream is not trusted. An error is also sent to the sender. */
+/* Until the stream or the archive ends. The stream is not trusted. An error is also sent to the
+ * sender. */
 int copy_receive(struct copy *c, struct err *e);
 void copy_release(struct copy *c);
 

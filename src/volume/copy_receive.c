@@ -22,6 +22,7 @@ struct receiver {
 	ino_t file_inode;
 	struct map touched;
 	size_t unchecked;
+	bool begun;
 	bool synced; /* what an earlier receiver left is on disk */
 };
 
@@ -189,10 +190,12 @@ static int on_end(struct receiver *r, const struct copy_frame *f, struct err *e)
 {
 	struct copy_scan_options options = { .touched = &r->touched };
 
-	(void)f;
 	options.sync = r->synced && r->touched.n <= FSYNC_MAX;
 	if (copy_scan(r->copy, options, e))
 		return -1;
+	if (r->copy->archive && !str_eq(f->data, str_make(r->copy->digest, COPY_DIGEST)))
+		return err_set(e, EBADMSG,
+		               "the restored files do not match the archive's checksum");
 	if (!r->copy->temporary && !options.sync && syncfs(r->root))
 		return err_sys(e, "sync the copy");
 	r->synced = !r->copy->temporary;
@@ -210,8 +213,10 @@ static int apply(struct receiver *r, const struct copy_frame *f, struct err *e)
 		[COPY_LINK] = on_entry,  [COPY_END] = on_end,
 	};
 
-	if (f->type < COPY_BEGIN || f->type > COPY_END || f->size < 0 || f->count < 0)
+	if (f->type < COPY_BEGIN || f->type > COPY_END || f->size < 0 || f->count < 0 ||
+	    r->begun == (f->type == COPY_BEGIN))
 		return err_set(e, EBADMSG, "invalid frame of type %u", f->type);
+	r->begun = true;
 	if (handlers[f->type](r, f, e))
 		return f->path.n ? err_wrap(e, "%s", path_printable(r->a, f->path).p) : -1;
 	r->unchecked += f->data.n + 4096;
@@ -232,14 +237,20 @@ int copy_receive(struct copy *c, struct err *e)
 		.copy = c, .a = &c->stream.arena, .root = c->trees[0].write_fd, .file = -1
 	};
 	struct copy_frame f;
+	int rc;
 
 	c->report = report_busy;
-	while (copy_stream_get(&c->stream, &f, e) == 0 && apply(&r, &f, e) == 0)
-		;
+	do
+		rc = copy_stream_get(&c->stream, &f, e) || apply(&r, &f, e);
+	while (!rc && !(c->archive && f.type == COPY_END));
 	fd_close(&r.file);
 	map_release(&r.touched);
-	if (e->code == ECONNRESET)
+	if (!rc || (e->code == ECONNRESET && !c->archive))
 		return 0;
+	if (c->archive && (e->code == ECONNRESET || e->code == EBADMSG)) {
+		e->code = EBADMSG;
+		err_wrap(e, "the archive is damaged or incomplete");
+	}
 	f = (struct copy_frame){ .type = COPY_ERROR, .count = e->code, .data = str_of(e->msg) };
 	copy_stream_send(&c->stream, &f, NULL);
 	return -1;

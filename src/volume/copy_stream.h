@@ -22,7 +22,7 @@ enum copy_frame_type {
 	COPY_ATTRS = 8,   /* path, attributes: of the open file, or else of a file or directory */
 	COPY_SPECIAL = 9, /* path, attributes, rdev; data: the target of a symbolic link */
 	COPY_LINK = 10,   /* path; data: an earlier path of the same inode */
-	COPY_END = 11,    /* of a pass */
+	COPY_END = 11,    /* of a pass; data: the digest */
 	/* from the receiver */
 	COPY_NODE = 12,     /* see copy_index_send() */
 	COPY_BLOCKS = 13,   /* likewise */

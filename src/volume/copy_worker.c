@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 
@@ -53,7 +54,7 @@ static int confine_worker(struct copy_worker *w, struct err *e)
 	struct sandbox box = {
 		.uid = w->uid,
 		.gid = w->uid,
-		.caps = CAP_BIT(DAC_OVERRIDE) | (w->trusted_xattrs ? CAP_BIT(SYS_ADMIN) : 0),
+		.caps = CAP_BIT(DAC_OVERRIDE) | (w->operator_ ? CAP_BIT(SYS_ADMIN) : 0),
 		.root = "",
 		.limits = &(struct sandbox_limit){ RLIMIT_CORE, 0 },
 		.nlimits = 1,
@@ -74,8 +75,9 @@ static int confine_worker(struct copy_worker *w, struct err *e)
 	}
 	fd_close(&w->dir);
 	if (w->control < 0)
-		box.caps |= CAP_BIT(CHOWN) | CAP_BIT(FOWNER) | CAP_BIT(FSETID) | CAP_BIT(SETFCAP) |
-		            CAP_BIT(MKNOD);
+		box.caps |= CAP_BIT(CHOWN) | CAP_BIT(FOWNER) | CAP_BIT(FSETID) | CAP_BIT(SETFCAP);
+	if (w->control < 0 && (!w->copy.archive || w->operator_)) /* anybody can forge an archive */
+		box.caps |= CAP_BIT(MKNOD);
 	return sandbox_enter(&box, e);
 }
 
@@ -118,13 +120,24 @@ static void run_sender(struct copy_worker *w)
 	}
 }
 
+/* The worker holds the lock that keeps its trees from being swept. */
+static void await_hangup(int fd)
+{
+	char rest[4096];
+
+	while (read(fd, rest, sizeof rest) > 0)
+		;
+	poll(&(struct pollfd){ .fd = fd }, 1, -1);
+}
+
 static void run_receiver(struct copy_worker *w)
 {
 	struct copy_frame refusal = { .type = COPY_ERROR };
 	struct err e;
 
 	if (confine_worker(w, &e) == 0) {
-		copy_receive(&w->copy, &e);
+		if (copy_receive(&w->copy, &e) == 0 && w->copy.archive)
+			await_hangup(w->copy.stream.fd);
 		return;
 	}
 	refusal.count = e.code;

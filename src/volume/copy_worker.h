@@ -26,7 +26,7 @@ struct copy_worker {
 	const struct cgroups *cgroups;
 	struct str account;
 	uid_t uid;
-	bool trusted_xattrs; /* only operators' containers can make them */
+	bool operator_; /* its containers can make trusted.* attributes and device nodes */
 };
 
 /* Forks. The worker ends with its sockets; the caller keeps its own descriptors. */

@@ -168,3 +168,90 @@ test_a_move_survives_a_crash_at_each_step() {
 	until_is 20 "n1 running" place counter
 	until_ok 20 swept "$C/2/data/fs/moves/*/volumes/counted"
 }
+
+test_a_snapshot_is_exact_and_of_one_instant() {
+	local listing first last
+	tenant
+	# Whenever it is frozen, /d/a is as long as /d/z or one byte longer.
+	as ann run -d --name writer -e constraint:node==n1 -v live:/d bb:1 \
+		sh -c 'while :; do echo >>/d/a; echo >>/d/z; read -t 0.001 <>/d/t/acl/fifo || :; done 2>&-'
+	trees make "$(files 1 live ann)/t"
+	rm "$(files 1 live ann)/t/null" # a tenant has no device nodes
+	listing=$(trees list "$(files 1 live ann)/t")
+	is "$(laptop volume snapshot live first)" live@first
+	as ann exec writer true
+	as ann rm -f writer
+	has "$(refusal laptop volume snapshot live first)" "live@first exists"
+	has "$(refusal as ann volume create -o from=live@first live)" "remove it first"
+	has "$(refusal as ann create --mount dst=/d,volume-opt=from=live@first bb:1 true)" "cannot restore"
+	has "$(refusal d volume create -o from=live@first theirs)" "no such snapshot"
+
+	as ann volume create -o from=live@first -o node=n3 copy
+	diff <(echo "$listing") <(trees list "$(files 3 copy ann)/t")
+	first=$(wc -c <"$(files 3 copy ann)/a") last=$(wc -c <"$(files 3 copy ann)/z")
+	[[ $((first - last)) == [01] ]] || fail "a has $first bytes and z has $last"
+
+	mknod "$(files 1 live ann)/null" c 1 3
+	laptop volume snapshot live
+	has "$(refusal as ann volume create -o from=live@latest device)" "not permitted"
+	is "$(as ann volume ls -q -f name=device)" ""
+	laptop volume remove-snapshot live@first
+	is "$(laptop volume snapshots live | grep -c live@)" 1
+	as ann volume rm live copy
+}
+
+test_a_schedule_deletes_only_its_own_old_snapshots() {
+	local oldest
+	names() { t volume snapshots | grep -o '^timed@[^ ]*'; }
+	scheduled() { names | grep auto-; }
+	rotated() { [ "$(scheduled | wc -l)" = 2 ] && [[ $(names) != *"$oldest"* ]]; }
+	has "$(refusal d volume create -o snapshot=hourly timed)" "as in snapshot=1h,keep=24"
+	d volume create -o snapshot=1s,keep=2 timed
+	has "$(refusal d volume create -o snapshot=2h timed)" "without this schedule"
+	d run --rm -v timed:/d bb:1 true
+	t volume snapshot timed mine
+	until_ok 30 scheduled
+	oldest=$(scheduled | sed -n 1p)
+	until_ok 60 rotated
+	d volume rm timed
+	has "$(names)" timed@mine
+}
+
+postgres_image() {
+	local H=$C/images
+	. test/cluster/shop/images.sh
+	[ -x "$PG/bin/postgres" ] || skip "PostgreSQL is missing; run packaging/deps"
+	mkdir -p "$H"
+	cp -a "$C/busybox" "$H/pg"
+	echo postgres:x:999:999::/: >"$H/pg/etc/passwd"
+	install -d -o 999 -m 700 "$H/pg/data" "$H/pg/var/run/postgresql"
+	layer pg "$PG"/bin/{postgres,initdb,psql} "$PG"/lib/{plpgsql,dict_snowball}.so \
+		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop,extension/plpgsql*} \
+		/usr/share/zoneinfo/UTC
+	d import -c "ENV PATH=/bin:$PG/bin PGDATA=/data TZ=UTC" -c 'USER postgres' "$H/pg.tar" pg
+}
+
+# The steps of docs/volumes.md.
+test_postgresql_comes_back_after_its_node_is_lost() {
+	sql() { d exec db psql -qAt -d template1 -c "$1"; }
+	unreachable() { [[ $(t volume list) == *unreachable* ]]; }
+	postgres_image
+	d run -d --name db -e constraint:node==n1 -v pgdata:/data pg \
+		sh -ec 'initdb --no-sync --wal-segsize 1; busybox rm -r /data/base/[2-9]*; exec postgres'
+	until_ok 60 sql 'create table orders as select generate_series(1, 1000) as n'
+	t volume snapshot pgdata
+	sql "create table late as select 'after the snapshot'"
+	link_down 1
+	until_ok 60 unreachable
+
+	until_ok 20 d rm -f db
+	d volume rm pgdata
+	d volume create -o from=pgdata@latest -o snapshot=1h,keep=24 pgdata
+	d run -d --name db -v pgdata:/data pg postgres -c fsync=off
+	until_is 60 "500500|" sql "select sum(n), to_regclass('late') from orders"
+
+	link_up 1
+	until_ok 60 swept "$(files 1 pgdata)"
+	grep -rq 'after the snapshot' "$C"/1/data/fs/orphans/*/volumes/operator/pgdata/_data/pg_wal
+	until_ok 60 sh -c "! '$TRITON' node list --run-dir '$RUN/3' | grep lost"
+}

@@ -169,3 +169,38 @@ TEST(no_path_leaves_the_tree)
 		CHECK(faccessat(from, "x", F_OK, 0) != 0);
 	}
 }
+
+static int restore(struct str archive)
+{
+	struct copy_tree target = { 0 };
+	struct copy c = { &target, 1, .archive = true, .temporary = true };
+	int pair[2], rc;
+
+	REQUIRE_OK(path_remove_tree(directory("."), "to", &e), e);
+	target.read_fd = target.write_fd = c.disk_fd = to = directory("to");
+	REQUIRE(!socketpair(AF_UNIX, SOCK_STREAM, 0, pair) &&
+	        !fd_write_all(pair[0], archive.p, archive.n));
+	shutdown(pair[0], SHUT_WR);
+	c.stream = copy_stream_of(pair[1]);
+	rc = copy_receive(&c, &e);
+	copy_release(&c);
+	return rc;
+}
+
+TEST(a_cut_or_altered_archive_is_refused)
+{
+	int file = openat(directory("."), "archive", O_WRONLY | O_CREAT, 0600);
+	struct str archive;
+
+	tree.read_fd = from = directory("from");
+	sender = (struct copy){ &tree, 1, copy_stream_of(file), .archive = true };
+	REQUIRE_OK(path_write(from, "file", STR("contents"), 0600, false, &e), e);
+	REQUIRE(!copy_send_begin(&sender, &e) && !copy_send_pass(&sender, true, &e));
+	REQUIRE_OK(path_read(&arena, directory("."), "archive", 4096, &archive, &e), e);
+	REQUIRE_OK(restore(archive), e);
+	compare(".");
+	for (size_t n = 0; n < archive.n; n += 7)
+		CHECK_ERR(restore(str_head(archive, n)), e, "damaged or incomplete");
+	((char *)archive.p)[str_find_str(archive, STR("contents"))] ^= 1;
+	CHECK_ERR(restore(archive), e, "checksum");
+}

@@ -1,0 +1,131 @@
+/* `triton node drain --move-data`: begins a migration for everything on a node. */
+#include "admin/volumes.h"
+
+#include "api/migrations.h"
+#include "base/map.h"
+#include "base/version.h"
+#include "codec/rec.h"
+
+#include <errno.h>
+
+struct evacuator {
+	struct req *r;
+	struct str node;
+	struct map handled; /* keys of containers and volumes */
+	struct evacuation out;
+};
+
+static void note_move(struct evacuator *x, const struct migration *m)
+{
+	struct migrations *moves = &x->out.moves;
+	struct arena *a = &x->r->arena;
+
+	for (size_t i = 0; i < m->containers.n; i++)
+		map_put(&x->handled, key_make(a, "c", m->account, m->containers.v[i].key, STR_NONE),
+		        x);
+	for (size_t i = 0; i < m->volumes.n; i++)
+		map_put(&x->handled, key_make(a, "v", m->account, m->volumes.v[i].key, STR_NONE),
+		        x);
+	moves->v = arena_more(a, moves->v, moves->n, sizeof *m);
+	moves->v[moves->n++] = *m;
+}
+
+static void evacuate_one(struct evacuator *x, struct str key)
+{
+	struct migration_begin q = { .automatic = true };
+	struct req *r = x->r;
+	struct principal *caller = r->principal, owner = *caller;
+	struct migration m;
+	struct err e;
+
+	str_cut(str_drop(key, 2), '/', &owner.login, key.p[0] == 'v' ? &q.volume : &q.container);
+	r->principal = &owner;
+	if (api_migration_begin(r, &q, &m, &e) == 0) {
+		note_move(x, &m);
+	} else if (e.code != ENOENT) {
+		struct str why = arena_printf(&r->arena, "%.*s: %s", STR_ARG(owner.login), e.msg);
+
+		if (!strs_has(&x->out.refused, why))
+			strs_add(&r->arena, &x->out.refused, why);
+	}
+	r->principal = caller;
+}
+
+/* A move that its owner has left paused must not keep the node from being emptied. */
+static void take_over(struct evacuator *x, const struct migration *m)
+{
+	struct principal *caller = x->r->principal, owner = *caller;
+	struct migration resumed = *m;
+	struct err e;
+
+	owner.login = m->account;
+	x->r->principal = &owner;
+	if (str_is(m->state, "paused") && api_migration_act(x->r, &resumed, STR("switch"), &e) == 0)
+		m = &resumed;
+	x->r->principal = caller;
+	note_move(x, m);
+}
+
+static int keys_on_node(struct evacuator *x, struct view_txn *t, struct str prefix,
+                        struct strs *keys, struct err *e)
+{
+	struct view_scan s;
+	struct str key, val;
+	int rc = 0;
+
+	if (view_scan(t, &s, prefix, e))
+		return -1;
+	while (!rc && view_next(&s, &key, &val)) {
+		auto_arena a = ARENA_INIT;
+		struct container c = { 0 };
+		struct volume v = { 0 };
+
+		rc = key.p[0] == 'v' ? rec_decode(&a, val, volume_fields, &v, e)
+		                     : rec_decode(&a, val, container_place_fields, &c, e);
+		if (str_eq(v.node, x->node) || str_eq(c.node, x->node))
+			strs_add(&x->r->arena, keys, arena_str(&x->r->arena, key));
+	}
+	view_scan_end(&s);
+	return rc;
+}
+
+static int evacuate_all(struct evacuator *x, struct err *e)
+{
+	struct migrations earlier = { 0 };
+	struct strs keys = { 0 };
+	auto_view t = { 0 };
+
+	if (api_view(x->r, &t, e) || keys_on_node(x, &t, STR("c/"), &keys, e) ||
+	    keys_on_node(x, &t, STR("v/"), &keys, e) ||
+	    (!x->handled.n && view_list(&t, &x->r->arena, STR(KEY_MIGRATION "/"), migration_fields,
+	                                sizeof *earlier.v, &earlier, e)))
+		return -1;
+	view_end(&t);
+	for (size_t i = 0; i < earlier.n; i++)
+		if (migration_is_pending(&earlier.v[i]) && str_eq(earlier.v[i].source, x->node))
+			take_over(x, &earlier.v[i]);
+	for (size_t i = 0; i < keys.n; i++)
+		if (!map_put(&x->handled, keys.v[i], x))
+			evacuate_one(x, keys.v[i]);
+	return 0;
+}
+
+/* The moves are recorded before the drain, which would reschedule some containers without their
+ * files. The second round takes what has arrived meanwhile. */
+int admin_evacuate(struct req *r, struct err *e)
+{
+	struct node_update drain = { .availability = STR("drain") };
+	struct evacuator x = { .r = r };
+	struct node n = { 0 };
+	int rc;
+
+	if (admin_node_named(r, req_var(r, "node"), &n, e) ||
+	    records_need(r, RECORDS_MIGRATIONS, "moving data", e))
+		return -1;
+	x.node = drain.id = n.id;
+	rc = evacuate_all(&x, e) ||
+	     api_command(r, CMD_NODE_UPDATE, node_update_fields, &drain, NULL, NULL, e) ||
+	     evacuate_all(&x, e);
+	map_release(&x.handled);
+	return rc ? -1 : reply(r, 202, evacuation_fields, &x.out, e);
+}

@@ -1,0 +1,73 @@
+#include "model/volume_snapshot.h"
+
+#include "base/clock.h"
+
+#include <errno.h>
+
+#define SECOND_NS INT64_C(1000000000)
+#define DAY_NS    (86400 * SECOND_NS)
+
+const struct field snapshot_plan_fields[] = {
+	FIELD(1, snapshot_plan, account, "account", 0),
+	FIELD(2, snapshot_plan, volume, "volume", 0),
+	FIELD(3, snapshot_plan, name, "name", 0),
+	FIELD(4, snapshot_plan, error, "error", 0),
+	FIELD(5, snapshot_plan, pending, "pending", 0),
+	FIELD(6, snapshot_plan, due, "due", 0),
+	FIELD(7, snapshot_plan, schedule_error, "schedule_error", 0),
+	FIELD(8, snapshot_plan, storing, "storing", 0),
+	FIELD(9, snapshot_plan, bytes_total, "bytes_total", 0),
+	FIELD(10, snapshot_plan, bytes_done, "bytes_done", 0),
+	FIELD(11, snapshot_plan, frozen_ms, "frozen_ms", 0),
+	FIELD_KEEP_UNKNOWN(snapshot_plan, unknown),
+	FIELD_END,
+};
+
+const struct field volume_snapshot_fields[] = {
+	FIELD(1, volume_snapshot, volume, "volume", 0),
+	FIELD(2, volume_snapshot, name, "name", 0),
+	FIELD(3, volume_snapshot, path, "path", 0),
+	FIELD(4, volume_snapshot, created, "created", 0),
+	FIELD(5, volume_snapshot, size, "size", 0),
+	FIELD(6, volume_snapshot, schedule, "schedule", FIELD_NO_JSON),
+	FIELD_END,
+};
+
+static bool interval_parse(struct str text, int64_t *ns)
+{
+	uint64_t days;
+
+	if (str_ends(text, STR("d")) && str_to_u64(str_head(text, text.n - 1), &days) &&
+	    days <= 366)
+		*ns = (int64_t)days * DAY_NS;
+	else if (!clock_parse_span(text, ns))
+		return false;
+	return *ns >= SECOND_NS && *ns <= 366 * DAY_NS;
+}
+
+int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedule *out,
+                            struct err *e)
+{
+	const struct str *text = pairs_get(options, STR("snapshot"));
+	const struct str *keep = pairs_get(options, STR("keep"));
+	struct str interval, rest;
+	bool has_rest;
+
+	*out = (struct snapshot_schedule){ 0 };
+	if (!text)
+		return keep ? err_set(e, EINVAL, "the option keep needs snapshot=INTERVAL") : 0;
+	has_rest = str_cut(*text, ',', &interval, &rest);
+	if (!interval_parse(interval, &out->interval_ns) ||
+	    (has_rest && (keep || !str_starts(rest, STR("keep=")))))
+		return err_set(e, EINVAL,
+		               "invalid option snapshot=%.*s: give an interval from 1s to 366d and "
+		               "at most one keep, as in snapshot=1h,keep=24",
+		               STR_ARG(str_head(*text, 40)));
+	rest = keep ? *keep : str_drop(rest, strlen("keep="));
+	out->keep = SNAPSHOT_KEEP_DEFAULT;
+	if ((keep || has_rest) &&
+	    (!str_to_i64(rest, &out->keep) || out->keep < 1 || out->keep > SNAPSHOT_KEEP_MAX))
+		return err_set(e, EINVAL, "invalid option keep=%.*s: give a number from 1 to %d",
+		               STR_ARG(str_head(rest, 40)), SNAPSHOT_KEEP_MAX);
+	return 0;
+}

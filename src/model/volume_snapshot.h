@@ -1,0 +1,50 @@
+/* A snapshot of a volume, VOLUME@NAME, is nothing but an archive (volume/copy.h) in the object
+ * store: /LOGIN/stor/volume-snapshots/VOLUME/NAME. The state only says which are yet to be taken.
+ */
+#ifndef MODEL_VOLUME_SNAPSHOT_H
+#define MODEL_VOLUME_SNAPSHOT_H
+
+#include "codec/field.h"
+
+#define KEY_SNAPSHOT_PLAN "snapplan" /* /<account>/<volume>: struct snapshot_plan */
+
+#define SNAPSHOT_KEEP_DEFAULT 24
+#define SNAPSHOT_KEEP_MAX     1000
+
+struct snapshot_schedule {
+	int64_t interval_ns, keep; /* 0: none */
+};
+
+/* Of a volume's options: snapshot=INTERVAL[,keep=N], and keep=N. EINVAL. */
+int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedule *out,
+                            struct err *e);
+
+struct snapshot_plan {
+	struct str account, volume;
+	/* The latest that the owner asked for. */
+	struct str name, error;
+	bool pending;
+	/* The next scheduled one (0: none), and why the last failed. */
+	struct field_time due;
+	struct str schedule_error;
+	/* Progress. */
+	bool storing;
+	int64_t bytes_total, bytes_done, frozen_ms;
+	struct str unknown;
+};
+extern const struct field snapshot_plan_fields[];
+
+struct volume_snapshot {
+	struct str volume, name, path;
+	struct field_time created;
+	int64_t size;
+	struct str schedule; /* the creation time of the volume whose schedule took it */
+};
+extern const struct field volume_snapshot_fields[];
+
+struct volume_snapshots {
+	struct volume_snapshot *v;
+	size_t n;
+};
+
+#endif

@@ -1,0 +1,19 @@
+/* Which snapshots of volumes are due (model/volume_snapshot.h), and the end of a restore. */
+#ifndef STORE_CMD_VOLUME_SNAPSHOT_H
+#define STORE_CMD_VOLUME_SNAPSHOT_H
+
+#include "model/volume_snapshot.h"
+#include "store/cmd.h"
+
+COMMAND(cmd_volume_snapshot);
+COMMAND(cmd_volume_snapshot_report);
+COMMAND(cmd_volume_restored);
+
+/* For a new volume: acts on its options about snapshots. */
+int snapshot_plan_create(struct command_env *c, const struct volume *v, struct err *e);
+/* Docker ignores the options for a volume that exists. With these, that would cost data: EEXIST. */
+int snapshot_plan_check_existing(const struct volume *old, const struct volume *wanted,
+                                 struct err *e);
+int snapshot_plan_drop(struct command_env *c, const struct volume *v, struct err *e);
+
+#endif
