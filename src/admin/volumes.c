@@ -32,10 +32,19 @@ int admin_volumes(struct req *r, struct err *e)
 		const char *state = !v->hold.n                   ? "ready"
 		                    : str_is(v->hold, HOLD_MOVE) ? "switching"
 		                                                 : "restoring";
+		struct snapshot_plan plan = { 0 };
 
-		homes.v[i] =
-			(struct volume_home){ v->name, n ? n->name : STR(""),
-			                      str_of(node_is_lost(n) ? "unreachable" : state) };
+		if (view_get(&t, &r->arena,
+		             key_make(&r->arena, KEY_SNAPSHOT_PLAN, v->account, v->name, STR_NONE),
+		             snapshot_plan_fields, &plan, e) < 0)
+			return -1;
+		homes.v[i] = (struct volume_home){
+			.name = v->name,
+			.node = n ? n->name : STR(""),
+			.state = str_of(node_is_lost(n) ? "unreachable" : state),
+			.next_snapshot = plan.due,
+			.snapshot_error = plan.schedule_error,
+		};
 	}
 	view_end(&t);
 	return reply_list(r, volume_home_fields, sizeof *homes.v, &homes, e);

@@ -15,8 +15,8 @@ struct transfer {
 	int stream, control;
 	int stall_ms;              /* of silence from the workers: ETIMEDOUT */
 	struct copy_status status; /* the latest */
-	int (*tick)(struct transfer *t,
-	            struct err *e); /* each second while it waits; may be NULL */
+	/* Called each second while it waits; may be NULL. */
+	int (*tick)(struct transfer *t, struct err *e);
 	int64_t ticked_ms;
 };
 

@@ -25,6 +25,7 @@ struct taker {
 	size_t nfreezes;
 	int archive;
 	bool archived;
+	unsigned char digest[COPY_DIGEST]; /* of the volume while it was frozen */
 };
 
 static int status_send(struct taker *k, struct err *e)
@@ -128,6 +129,8 @@ static ssize_t archive_read(void *ctx, void *p, size_t n, struct err *e)
 	if (got == 0 && !k->archived) {
 		if (transfer_wait(&k->transfer, e))
 			return -1;
+		if (memcmp(k->digest, k->transfer.status.digest, COPY_DIGEST) != 0)
+			return err_set(e, EILSEQ, "the clone changed while it was stored");
 		k->archived = true;
 	}
 	if (got <= 0)
@@ -156,6 +159,7 @@ static int store(struct taker *k, struct str path, struct err *e)
 	};
 	int ends[2], rc;
 
+	memcpy(k->digest, k->transfer.status.digest, COPY_DIGEST);
 	k->status.storing = true;
 	k->status.bytes_total = k->transfer.status.progress.total;
 	k->status.bytes_done = 0;
@@ -171,8 +175,9 @@ static int store(struct taker *k, struct str path, struct err *e)
 	return rc ? -1 : 0;
 }
 
-static int attempt(struct taker *k, struct str id, struct err *e)
+static int attempt(struct taker *k, struct err *e)
 {
+	struct str id = rand_hex(&k->r->arena, 32);
 	const struct volume *v = &k->volume;
 	struct str path = volume_snapshot_path(k->r, v->name, k->status.name);
 	struct object stored;
@@ -216,7 +221,6 @@ static bool is_due(const struct snapshot_plan *plan)
 static void take(struct req *r, struct str volume)
 {
 	struct taker k = { .r = r, .status = { .volume = volume, .pending = true } };
-	struct str id = rand_hex(&r->arena, 32);
 	struct snapshot_plan plan;
 	struct err why, e;
 	int rc;
@@ -231,8 +235,8 @@ static void take(struct req *r, struct str volume)
 			arena_printf(&r->arena, "auto-%s",
 		                     volume_snapshot_timestamp(&r->arena, clock_wall_ns()).p);
 	}
-	for (int n = 1;
-	     (rc = attempt(&k, id, &why)) && n < ATTEMPTS_MAX && transfer_may_retry(&why); n++)
+	for (int n = 1; (rc = attempt(&k, &why)) && n < ATTEMPTS_MAX && transfer_may_retry(&why);
+	     n++)
 		clock_sleep_ms(2000 * n);
 	if (rc || (!plan.pending && prune(&k, &why))) {
 		log_warn("a snapshot failed", L("account", k.volume.account), L("volume", volume),

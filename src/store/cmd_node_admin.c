@@ -160,7 +160,7 @@ COMMAND(cmd_node_remove)
 	if (str_eq(n.id, c->node))
 		return err_set(e, EBUSY, "node %.*s cannot remove itself; ask another node, and leave this one on until that has answered", STR_ARG(n.name));
 	if ((all.n || v.found.n) && !str_is(n.state, "lost") && !q->force)
-		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it and copy what is needed first, or remove it and them with --force",
+		return err_set(e, EBUSY, "node %.*s has %zu containers and %zu volumes; drain it with --move-data first, or remove it and them with --force",
 		               STR_ARG(n.name), all.n, v.found.n);
 	if (!q->force && blobs_check_removal(c, &n, e))
 		return -1;

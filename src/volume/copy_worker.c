@@ -130,6 +130,20 @@ static void await_hangup(int fd)
 	poll(&(struct pollfd){ .fd = fd }, 1, -1);
 }
 
+/* At once and at the account's cost: frequent snapshots would outrun the node's sweep. */
+static void discard(struct copy *c)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+
+	fd_close(&c->stream.fd);
+	for (size_t i = 0; i < c->count; i++) {
+		path_list(&a, c->trees[i].write_fd, ".", &names, NULL);
+		for (size_t k = 0; k < names.n; k++)
+			path_remove_tree(c->trees[i].write_fd, names.v[k].p, NULL);
+	}
+}
+
 static void run_receiver(struct copy_worker *w)
 {
 	struct copy_frame refusal = { .type = COPY_ERROR };
@@ -138,6 +152,8 @@ static void run_receiver(struct copy_worker *w)
 	if (confine_worker(w, &e) == 0) {
 		if (copy_receive(&w->copy, &e) == 0 && w->copy.archive)
 			await_hangup(w->copy.stream.fd);
+		if (w->copy.temporary)
+			discard(&w->copy);
 		return;
 	}
 	refusal.count = e.code;

@@ -29,19 +29,21 @@ test_a_tenant_moves_a_volume_with_all_that_is_tied_to_it() {
 	as ann run -d --rm --name web -e constraint:node==n1 -v data:/d -p 8080:80 bb:1 \
 		sh -c "httpd -h /tmp; $IDLE"
 	as ann run -d --name side --network container:web -v other:/o bb:1 sh -c "$IDLE"
-	as ann create --name never -v other:/o bb:1 true
+	as ann create --name never -v other:/o -v /srv/site:/site bb:1 true
 	as ann exec web sh -c 'echo layer >/tmp/x; busybox rm /bin/ping /bin/dd'
+	as ann cp "$A/ca.pem" never:/site
 	trees make "$(files 1 data ann)/t"
 	listing=$(trees list "$(files 1 data ann)")
 	before=$(as ann inspect -f "$identity" web side never)
 
-	has "$(laptop volume move data n2 2>&1)" "2 volumes and 3 containers"
+	has "$(laptop volume move data n2 2>&1)" "3 volumes and 3 containers"
 	diff <(echo "$listing") <(trees list "$(files 2 data ann)")
 	is "$(as ann inspect -f "$identity" web side never)" "$before"
 	is "$(as ann inspect -f '{{.Node.Name}}' web side never | sort -u)" n2
 	until_is 20 layer on 3 curl -s -m 2 http://10.77.0.3:8080/x
 	until_is 20 $'up\nup' as ann logs web
 	has "$(as ann diff web)" "D /bin/ping"
+	cmp "$A/ca.pem" "$(files 2 triton-binds ann)/srv/site/ca.pem"
 
 	until_ok 20 swept "$(files 1 data ann)"
 	compgen -G "$C/1/data/fs/moves/*/volumes/data/_data/t"
@@ -50,14 +52,17 @@ test_a_tenant_moves_a_volume_with_all_that_is_tied_to_it() {
 	has "$(refusal laptop volume moves --account operator)" "only an operator"
 	has "$(refusal t volume move data n1)" "no such volume"
 	as ann rm -f side web never
-	as ann volume rm data other
+	as ann volume rm data other triton-binds
 }
 
 test_the_npm_client_migrates_an_instance() {
 	local modules=$ROOT/build/cache/cloudapi/node_modules key
 	[ -d "$modules/triton" ] || skip "npm's triton is missing; run packaging/deps"
 	tenant
-	as ann run -d --name app -e constraint:node==n1 bb:1 sh -c "$IDLE"
+	mkdir -p "$C/system/sbin"
+	printf '#!/bin/sh\ntrap exit TERM PWR USR2 37 38; sleep 1000 & wait\n' >"$C/system/sbin/init"
+	chmod +x "$C/system/sbin/init"
+	tar -c -C "$C/busybox" . -C "$C/system" ./sbin | as ann import - system:1
 	as ann create --name anchor -e constraint:node==n3 bb:1 true
 	key=$(ssh-keygen -l -f "$A/ann/line" | cut -d' ' -f2)
 	on 1 env -u SSH_AUTH_SOCK HOME="$C/laptop" NODE_PATH="$modules" NODE_NO_WARNINGS=1 \
@@ -115,6 +120,7 @@ crash_during() { # copy|stop|rest FROM TO NODE ROLE
 	local dir count staged="$C/$3/data/fs/moves/*/volumes/counted/_data" mark=mark$RANDOM
 	dir=$(files "$2" counted)
 	touch "$dir/gate"
+	until_ok 20 test "$dir/numbers" -nt "$dir/gate"
 	slow_file() {
 		link set "$1" "$2" rate=2000
 		head -c 2M /dev/urandom >"$dir/$mark"
@@ -142,7 +148,7 @@ crash_during() { # copy|stop|rest FROM TO NODE ROLE
 
 test_a_move_survives_a_crash_at_each_step() {
 	local step role
-	d run -d --name counter --stop-timeout 300 -e constraint:node==n1 -v counted:/d bb:1 \
+	d run -d --name counter --init --stop-timeout 60 -e constraint:node==n1 -v counted:/d bb:1 \
 		sh -c ": >>/d/numbers; $COUNTER"
 	until_ok 20 test -s "$(files 1 counted)/numbers"
 	crash_during copy 1 2 2 peer
@@ -157,6 +163,7 @@ test_a_move_survives_a_crash_at_each_step() {
 	done
 
 	touch "$(files 1 counted)/gate"
+	until_ok 20 test "$(files 1 counted)/numbers" -nt "$(files 1 counted)/gate"
 	refusal t volume move counted n2 >"$C/said" &
 	until_ok 60 moves_say stopping
 	has "$(refusal d create -v counted:/d bb:1 true)" "is switching to another node"
@@ -174,7 +181,8 @@ test_a_snapshot_is_exact_and_of_one_instant() {
 	tenant
 	# Whenever it is frozen, /d/a is as long as /d/z or one byte longer.
 	as ann run -d --name writer -e constraint:node==n1 -v live:/d bb:1 \
-		sh -c 'while :; do echo >>/d/a; echo >>/d/z; read -t 0.001 <>/d/t/acl/fifo || :; done 2>&-'
+		sh -c 'busybox mkfifo /nap; while :; do echo >>/d/a; echo >>/d/z; read -t 0.002 <>/nap; done'
+	until_ok 20 test -s "$(files 1 live ann)/z"
 	trees make "$(files 1 live ann)/t"
 	rm "$(files 1 live ann)/t/null" # a tenant has no device nodes
 	listing=$(trees list "$(files 1 live ann)/t")
@@ -211,43 +219,50 @@ test_a_schedule_deletes_only_its_own_old_snapshots() {
 	d run --rm -v timed:/d bb:1 true
 	t volume snapshot timed mine
 	until_ok 30 scheduled
+	has "$(t volume list --json)" next_snapshot
 	oldest=$(scheduled | sed -n 1p)
 	until_ok 60 rotated
 	d volume rm timed
 	has "$(names)" timed@mine
 }
 
-postgres_image() {
-	local H=$C/images
-	. test/cluster/shop/images.sh
-	[ -x "$PG/bin/postgres" ] || skip "PostgreSQL is missing; run packaging/deps"
-	mkdir -p "$H"
-	cp -a "$C/busybox" "$H/pg"
-	echo postgres:x:999:999::/: >"$H/pg/etc/passwd"
-	install -d -o 999 -m 700 "$H/pg/data" "$H/pg/var/run/postgresql"
-	layer pg "$PG"/bin/{postgres,initdb,psql} "$PG"/lib/{plpgsql,dict_snowball}.so \
-		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop,extension/plpgsql*} \
-		/usr/share/zoneinfo/UTC
-	d import -c "ENV PATH=/bin:$PG/bin PGDATA=/data TZ=UTC" -c 'USER postgres' "$H/pg.tar" pg
+postgres() { # NODE SCRIPT: this machine's, through bind mounts; an image would cost seconds
+	local dir mounts=()
+	for dir in /usr /lib /lib64 /etc/passwd; do [ ! -e $dir ] || mounts+=(-v "$dir:$dir:ro"); done
+	d run -d --name db -e "constraint:node==~$1" -v pgdata:/data "${mounts[@]}" -u 65534 \
+		--tmpfs /var/run/postgresql:mode=1777 -e "PATH=/bin:$PG/bin" -e PGDATA=/data -e TZ=UTC \
+		bb:1 sh -ec "$2; exec postgres -c fsync=off"
 }
 
 # The steps of docs/volumes.md.
 test_postgresql_comes_back_after_its_node_is_lost() {
 	sql() { d exec db psql -qAt -d template1 -c "$1"; }
 	unreachable() { [[ $(t volume list) == *unreachable* ]]; }
-	postgres_image
-	d run -d --name db -e constraint:node==n1 -v pgdata:/data pg \
-		sh -ec 'initdb --no-sync --wal-segsize 1; busybox rm -r /data/base/[2-9]*; exec postgres'
+	PG=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
+	[ -x "$PG/bin/postgres" ] || skip "PostgreSQL is missing; run packaging/deps"
+	d run --rm -e constraint:node==n1 -v pgdata:/data bb:1 busybox chown 65534 /data
+	postgres n1 'initdb --no-sync --wal-segsize 1; busybox rm -r /data/base/[2-9]*'
+	until_ok 120 test -e "$(files 1 pgdata)/postmaster.opts"
 	until_ok 60 sql 'create table orders as select generate_series(1, 1000) as n'
 	t volume snapshot pgdata
 	sql "create table late as select 'after the snapshot'"
+	d run -d --name counter --init --stop-timeout 60 -e constraint:node==n2 -v counted:/d bb:1 \
+		sh -c ": >>/d/numbers; $COUNTER"
+	until_ok 20 test -s "$(files 2 counted)/numbers"
+	touch "$(files 2 counted)/gate"
+	refusal t volume move counted n1 >"$C/said" & # a move towards the node is half way through
+	until_ok 60 moves_say stopping
 	link_down 1
+	rm "$(files 2 counted)/gate"
+	wait $!
+	until_ok 60 moves_say "node n1 is lost"
+	until_is 60 "n2 running" place counter
 	until_ok 60 unreachable
 
 	until_ok 20 d rm -f db
 	d volume rm pgdata
 	d volume create -o from=pgdata@latest -o snapshot=1h,keep=24 pgdata
-	d run -d --name db -v pgdata:/data pg postgres -c fsync=off
+	postgres n3 true
 	until_is 60 "500500|" sql "select sum(n), to_regclass('late') from orders"
 
 	link_up 1

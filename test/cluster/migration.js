@@ -1,5 +1,4 @@
-// `triton instance migration` of the npm client; see 65-volumes.sh. Instance "app" runs on n1, and
-// "anchor" is on n3.
+// `triton instance migration` of the npm client; see 65-volumes.sh. Instance "anchor" is on n3.
 'use strict';
 const assert = require('assert').strict;
 const { execFileSync } = require('child_process');
@@ -20,19 +19,27 @@ async function migration(line) {
 }
 
 async function main() {
+  const api = (await promisify(require('triton').createClient)({ profileName: 'env' })).cloudapi;
+  const call = (method, options) => promisify(api[method]).call(api, options);
+  const { id } = await call('createMachine', {
+    name: 'app',
+    image: (await call('listImages', { name: 'system' }))[0].id,
+    package: (await call('listPackages', { name: 't4-standard-128M' }))[0].id,
+    affinity: ['instance!=anchor'],
+  });
+  while ((await call('getMachine', { id })).state !== 'running');
+  docker('exec', 'app', 'sh', '-c', 'echo early >/tmp/late');
+  await call('createMachineSnapshot', { id, name: 'early' });
+
   assert.match(await migration('sync app'), /no move of .* is on record/);
   // The command line accepts --affinity but does not send it.
-  const id = docker('inspect', '-f', '{{.Id}}', 'app')
-    .replace(/(.{8})(.{4})(.{4})(.{4})(.{12}).*/, '$1-$2-$3-$4-$5');
-  const begin = { id, action: 'begin', affinity: ['instance==anchor'] };
-  const client = await promisify(require('triton').createClient)({ profileName: 'env' });
-  assert.ifError(await new Promise(done => client.cloudapi.machineMigration(begin, done)));
+  await call('machineMigration', { id, action: 'begin', affinity: ['instance==anchor'] });
   while (/running/.test(await migration('list')));
   assert.match(await migration('begin app'), /already moving to node n3/);
   assert.match(await migration('finalize app'), /cannot finalize .* it is paused/);
   assert.match(await migration('sync -w app'), /Done - sync/);
   assert.match(await migration('list'), /sync +paused/);
-  assert.equal(place(), 'n1 running');
+  assert.match(place(), /n[12] running/);
   docker('exec', 'app', 'sh', '-c', 'echo late >/tmp/late');
   assert.match(await migration('switch -w app'), /Done - switch/);
   assert.equal(place(), 'n3 running');
@@ -44,6 +51,9 @@ async function main() {
   assert.match(await migration('automatic -w app'), /Done - switch/);
   assert.match(place(), /n[12] running/);
   assert.equal(docker('exec', 'app', 'cat', '/tmp/late'), 'late');
+  docker('kill', 'app');
+  await call('startMachineFromSnapshot', { id, name: 'early' });
+  assert.equal(docker('exec', 'app', 'cat', '/tmp/late'), 'early');
   process.exit(0);
 }
 process.exitCode = 1;
