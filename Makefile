@@ -359,10 +359,11 @@ vmm: ## install what is missing, build, write build/triton-vmm.tar.gz: qemu, for
 	@echo "Install it with: triton system add build/triton-vmm.tar.gz"
 
 .PHONY: usb usb-sources
-usb: ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
+USB_VMM ?= build/triton-vmm.tar.gz
+usb: $(if $(USB_VMM),vmm) ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
 	@packaging/deps build usb
 	@+$(MAKE) --no-print-directory $(JOBS) all
-	@packaging/usb/image
+	@USB_VMM=$(USB_VMM) packaging/usb/image
 
 usb-sources: usb ## download the sources of the image's Debian packages to build/usb-sources
 	@packaging/usb/sources

@@ -111,11 +111,28 @@ static int confirm_trial(struct arena *a, struct err *e)
 	return 0;
 }
 
+/* The slot may carry qemu's image, which stays out of RAM this way. */
+static void add_vmm(struct arena *a, const char *disk)
+{
+	struct err e;
+	auto_mount dir = fat_mount(a, slot_path(a, disk, file_value(a, SLOT_FILE)), false, &e);
+	const char *file = dir ? arena_printf(a, "%s/vmm", dir).p : NULL;
+
+	if (file && !file_exists(file))
+		return;
+	if (file && RUN(a, &e, TRITON, "system", "add", file) == 0)
+		console_say("Installed qemu for virtual machines.");
+	else
+		console_say("Warning: cannot install qemu (%s). Use `triton system add`.", e.msg);
+}
+
 int ready_service(struct arena *a, struct err *e)
 {
 	struct strs disks = installed_disks(a);
+	bool founder = !file_exists(STORED_CONF) && !file_exists(DATA_DIR "/joined");
+	bool trial = file_exists(TRIAL_FILE);
 
-	if (finish_installation(a, e) || (file_exists(TRIAL_FILE) && confirm_trial(a, e)))
+	if (finish_installation(a, e) || (trial && confirm_trial(a, e)))
 		return -1;
 	if (disks.n > 1) /* GRUB clears a failed trial on one disk only; the other may be broken */
 		install_select(a, disks, file_value(a, SLOT_FILE), "", NULL);
@@ -126,5 +143,7 @@ int ready_service(struct arena *a, struct err *e)
 		arena_printf(a, "Node %s is ready. On your laptop, run:\n  triton setup '%s'",
 	                     file_value(a, "/proc/sys/kernel/hostname"), file_value(a, URL_FILE))
 			.p);
+	if ((founder || trial) && disks.n)
+		add_vmm(a, disks.v[0].p);
 	return 0;
 }

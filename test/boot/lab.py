@@ -1,5 +1,7 @@
 """Emulated machines on a bridge in a private network namespace, and an operator's laptop."""
 import atexit
+import hashlib
+import io
 import json
 import os
 import re
@@ -9,6 +11,7 @@ import socket
 import struct
 import subprocess
 import sys
+import tarfile
 import tempfile
 import threading
 import time
@@ -183,6 +186,7 @@ def enter():
     if sys.argv[1:2] != ["--isolated"]:
         (ROOT / "build/test").mkdir(exist_ok=True)
         work = tempfile.mkdtemp(prefix="boot.", dir=ROOT / "build/test")
+        os.environ.setdefault("USB_VMM", write_vmm_stand_in(work))
         made = subprocess.call([ROOT / "packaging/usb/image", "build/triton", work],
                                env={"USB_KERNEL_OPTIONS": KERNEL, **os.environ})
         if made:
@@ -200,6 +204,21 @@ def enter():
        "ip address add 10.33.0.1/24 dev lab;"
        "mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
     threading.Thread(target=serve_time, daemon=True).start()
+
+
+def write_vmm_stand_in(directory):
+    """An empty image of the right name: an emulated machine is slow to unpack the real one."""
+    layer = bytes(1024)
+    config = {"architecture": "amd64", "os": "linux", "rootfs": {
+        "type": "layers", "diff_ids": ["sha256:" + hashlib.sha256(layer).hexdigest()]}}
+    manifest = [{"Config": "config", "RepoTags": ["triton-vmm:latest"], "Layers": ["layer"]}]
+    with tarfile.open(f"{directory}/vmm.tar", "w") as archive:
+        for name, data in (("layer", layer), ("config", json.dumps(config).encode()),
+                           ("manifest.json", json.dumps(manifest).encode())):
+            entry = tarfile.TarInfo(name)
+            entry.size = len(data)
+            archive.addfile(entry, io.BytesIO(data))
+    return archive.name
 
 
 def run(story):
