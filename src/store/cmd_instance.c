@@ -167,7 +167,7 @@ static int snapshot_add(struct command_env *c, const struct container *ct, struc
 {
 	struct instance_snapshots *all = &i->snapshots;
 
-	if (!i->provisioned) /* it may be rescheduled, without its files */
+	if (!i->provisioned && !container_is_vm(ct)) /* it may be rescheduled without its files */
 		return err_set(
 			e, EINVAL,
 			"%.*s is a Docker container and has no snapshots; create an image from it",
