@@ -24,6 +24,7 @@
 #include "tool/portal.h"
 #include "tool/recover.h"
 #include "tool/ssh.h"
+#include "tool/storage.h"
 #include "tool/sync.h"
 #include "tool/system.h"
 #include "tool/volume.h"
@@ -67,6 +68,7 @@ static const struct applet applets[] = {
 	{ "network", tool_network, "pools of addresses for containers", network_usage, network_options, false },
 	{ "datacenter", tool_datacenter, "settings of the whole data center", datacenter_usage, datacenter_options, false },
 	{ "package", tool_package, "the sizes that containers can have", package_usage, package_options, false },
+	{ "storage", tool_storage, "the object store: health, scrub, settings", storage_usage, storage_options, false },
 	{ "image",   tool_image,   "the images that every account can create instances from", image_usage, image_options, false },
 	{ "usage",   tool_usage,   "what accounts used, to look at or to bill from", usage_usage, usage_options, false },
 	{ "bill",    tool_bill,    "what containers cost, by the minute", bill_usage, bill_options, false },

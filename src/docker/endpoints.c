@@ -4,6 +4,7 @@
 #include "admin/billing.h"
 #include "admin/firewall.h"
 #include "admin/images.h"
+#include "admin/storage.h"
 #include "admin/system.h"
 #include "admin/pools.h"
 #include "admin/volumes.h"
@@ -189,6 +190,9 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/datacenter",                 admin_datacenter_show, ADMIN, "" },
 	{ POST,   "/triton/v1/datacenter",                 admin_datacenter_set,  ADMIN, "" },
 	{ POST,   "/triton/v1/vmm",                        vmm_load,              ADMIN, "" },
+	{ GET,    "/triton/v1/storage",                    admin_storage_show,    ADMIN, "" },
+	{ POST,   "/triton/v1/storage",                    admin_storage_set,     ADMIN, "" },
+	{ GET,    "/triton/v1/storage/check",              admin_storage_check,   ADMIN, "path all" },
 	{ GET,    "/triton/v1/packages",                   admin_packages,        ADMIN, "" },
 	{ POST,   "/triton/v1/packages",                   admin_package_add,     ADMIN, "" },
 	{ DELETE, "/triton/v1/packages/{name}",            admin_package_remove,  ADMIN, "" },

@@ -467,7 +467,7 @@ static int snapshot_maybe(struct replica *r, struct err *e)
 {
 	struct snap_meta meta;
 
-	if (r->snapshot.active || logfile_bytes(r->log) < r->log_floor + r->cfg.snapshot_bytes)
+	if (r->snapshot.active || logfile_bytes(r->log) < r->log_floor + r->cfg.snapshot_bytes + r->snap_extra)
 		return 0;
 	engine_snapshot_meta(r->engine, &meta);
 	if (meta.index <= r->snap_index)
@@ -508,6 +508,8 @@ bool replica_work(struct replica *r)
 	rc = snapshot_step(&r->snapshot, SNAPSHOT_PIECE, &e);
 	if (rc == 0)
 		return true;
+	if (rc > 0 && r->snapshot.w.at > SNAPSHOT_BYTES_DEFAULT)
+		r->snap_extra = (uint64_t)r->snapshot.w.at - SNAPSHOT_BYTES_DEFAULT;
 	if (rc > 0 && engine_snapshot_done(r->engine, &r->snapshot.meta, &e) == 0)
 		r->snap_index = r->snapshot.meta.index;
 	else

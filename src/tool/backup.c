@@ -29,6 +29,7 @@ const char backup_usage[] =
 	"\n"
 	"Writes the whole state of the data center, as it is at this moment, and its authority to a new file. Images, volumes and what\n"
 	"containers wrote are not in it. The file holds every secret of the data center: keep it safe.\n"
+	"Of objects it has the names, and the content of those up to 1 KiB; the rest is in DATA_DIR/objects on the nodes.\n"
 	"FILE may be - for the standard output. Works without a quorum, with a warning.\n";
 
 const char restore_usage[] =
@@ -37,6 +38,7 @@ const char restore_usage[] =
 	"Makes a new data directory from what `triton backup` wrote. `triton serve` on it is the only node of the data center as it\n"
 	"was then; others join it with new tokens. The nodes of then are shown as lost; `triton node remove` forgets them.\n"
 	"A backup holds no files: pulled images are pulled again, and `triton status` counts what has no content.\n"
+	"Objects above 1 KiB are lost until `triton storage adopt` has taken in the old nodes' data directories: keep those.\n"
 	"If one node has survived, use `triton recover` there instead: it keeps containers, images and volumes.\n";
 
 struct backup_command { struct admin admin; };
@@ -161,6 +163,7 @@ static int backup(struct admin *c, const char *path, struct err *e)
 		return -1;
 	printf("The state of data center %.*s at revision %lld is in %s. It holds the key of the authority: keep it safe.\n",
 	       STR_ARG(h.datacenter), (long long)revision, path);
+	puts("Of objects above 1 KiB it has only the names.");
 	return 0;
 }
 
@@ -245,6 +248,7 @@ static int restore(const char *path, const char *data_dir, struct err *e)
 		return err_wrap(e, "%s is half made; remove it", data_dir);
 	printf("%s holds data center %.*s as it was at revision %lld. Start it: triton serve --data-dir %s\n", data_dir,
 	       STR_ARG(h.datacenter), (long long)revision, data_dir);
+	puts("If it had objects, then run `triton storage adopt OLD_DATA_DIR` for each old disk.");
 	return 0;
 }
 

@@ -25,6 +25,8 @@ const char recover_usage[] =
 	"\n"
 	"Makes this node the only voter when the majority is gone for good. It keeps its\n"
 	"identity, containers, images and volumes. Changes that it never received are lost.\n"
+	"Objects are readable while a node has a copy. Those whose names were lost appear\n"
+	"in /LOGIN/stor/lost+found; `triton storage check` lists those without a copy.\n"
 	"\n"
 	"  1. Choose ONE survivor: the one with the highest revision in `triton status`.\n"
 	"  2. Stop triton serve there, run `triton recover` as root, and start it again.\n"
@@ -201,6 +203,7 @@ static int recover_node(const struct recover_command *c, struct recovery *r, str
 		return -1;
 	printf("Node %.*s is now the only voter. Start triton serve as before.\n"
 	       "Other survivors rejoin by themselves; do not recover them, too.\n"
+	       "`triton storage check` lists the objects that no survivor has.\n"
 	       "Use `triton node remove` for the nodes that will not return.\n",
 	       STR_ARG(r->self->record.name));
 	return 0;

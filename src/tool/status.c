@@ -9,6 +9,7 @@
 #include "ipc/rundir.h"
 #include "model/admin.h"
 #include "store/restored.h"
+#include "tool/storage.h"
 
 #include <errno.h>
 
@@ -110,6 +111,8 @@ static void status_print(struct admin *c, const struct status *s)
 		       str_is(s->on_partition, "keep") ? "keeps its containers running" : "stops its reschedulable containers (`triton help datacenter`)");
 	if (s->images_short_of_copies)
 		printf("Images       %lld short of copies (on fewer than two active nodes)\n", (long long)s->images_short_of_copies);
+	if (s->storage.objects)
+		storage_health_print(&c->arena, &s->storage);
 	if (s->problem.n)
 		printf("Problem      %.*s\n", STR_ARG(s->problem));
 	if (s->no_content.images || s->no_content.volumes || s->no_content.containers)

@@ -38,3 +38,171 @@ test_the_manta_tools_work_on_any_node() {
 	has "$(manta /ann/stor -I)" "Result-Set-Size: 1"
 	intact big 'a%20b/%C3%BC%2B%25%3F%23.bin'
 }
+
+DIRECTORY=(-X PUT -H 'Content-Type: application/json; type=directory')
+LINK=(-X PUT -H 'Content-Type: application/json; type=link')
+names() { manta "$1" -f | cut -d'"' -f4 | xargs; }                                   # PATH
+header() { manta "$2" -D - -o /dev/null "${@:3}" | sed -n "s/^$1: \(.*\)\r/\1/p"; } # NAME PATH ARGUMENT...
+
+test_a_failed_write_gets_mantas_error_and_leaves_the_old_object() {
+	local f=/ann/stor/f
+	manta_begin
+	admin storage set grace 1s >/dev/null
+	random_file f 300000
+	random_file new 2000000
+	put f
+	is "$(outcome $f -T new -H 'Content-MD5: 1B2M2Y8AsgTpgAmY7PhCfg==')" "ContentMD5Mismatch 400"
+	is "$(outcome $f -T new -H 'If-None-Match: *')" "PreconditionFailed 412"
+	is "$(outcome $f -T new -H 'If-Match: other')" "PreconditionFailed 412"
+	is "$(outcome $f -T new -H 'Durability-Level: 10')" "InvalidDurabilityLevel 400"
+	is "$(outcome $f -T new -H 'Role-Tag: nobody')" "InvalidRoleTag 409"
+	is "$(outcome $f -T new -H "m-long: $(printf %05000d 0)")" "InvalidArgument 400"
+	is "$(outcome $f -T - -H 'Max-Content-Length: 500000' <new)" "MaxContentLengthExceeded 413"
+	is "$(outcome $f -T new -H 'Content-Length: 3000000' -m 1 2>/dev/null | tr 1 0)" 000 "cut off"
+	is "$(outcome $f "${DIRECTORY[@]}")" "EntityAlreadyExists 409"
+	is "$(outcome $f "${LINK[@]}" -H 'Location: /ann/stor/no')" "SourceObjectNotFound 404"
+	is "$(outcome $f "${LINK[@]}" -H 'Location: /ann/stor')" "LinkNotObject 400"
+	is "$(outcome $f/x -T new)" "ParentNotDirectory 400"
+	is "$(outcome "$f$(printf %0255d 0)" -T new)" "InvalidResource 400"
+	is "$(manta /ann/stor/no/x -T new -o /dev/null -w '%{http_code} %{size_upload}' \
+		--expect100-timeout 60)" "404 0"
+	is "$(outcome /ann/stor -X DELETE)" "OperationNotAllowedOnRootDirectory 400"
+
+	has "$(admin account limit ann --storage 1m --objects 2)" "Objects     1; limit 2"
+	has "$(manta $f -T new)" "would exceed its storage limit"
+	is "$(outcome $f -T - <new)" "NotEnoughSpace 507"
+	is "$(outcome $f -T f -H "If-Match: $(header Etag $f)")" 204 "what it replaces is credited"
+	is "$(outcome /ann/stor/link "${LINK[@]}" -H "Location: $f")" 204 "a link is free"
+	has "$(manta /ann/stor/d "${DIRECTORY[@]}")" "limit of 2 objects"
+	intact f
+	admin storage price 60 --from today >/dev/null
+	billed() { admin bill --account ann --csv | grep '^ann,manta:GiB,stored,.*,\([12]\),60,\1.00,'; }
+	until_ok 10 billed
+	admin account rm ann
+	until_is 60 0 blob_count
+}
+
+test_ranges_conditions_and_pages() {
+	local size name
+	manta_begin
+	for size in 0 1024 1025 131072 131073 400000; do
+		random_file f $size
+		put f -H 'Durability-Level: 1'
+		AT=2 intact f
+	done
+	AT=2 manta /ann/stor/f -r 131071-262144 | cmp - <(tail -c +131072 f | head -c 131074)
+	manta /ann/stor/f -r -5 | cmp - <(tail -c 5 f)
+	is "$(header Content-Range /ann/stor/f -r 9-400000)" "bytes 9-399999/400000"
+	is "$(outcome /ann/stor/f -r 400000-)" "RequestedRangeNotSatisfiable 416"
+	is "$(outcome /ann/stor/f -r 1-2 -H 'If-Range: old' -o /dev/null)" 200
+	is "$(outcome /ann/stor/f -H "If-None-Match: \"$(header Etag /ann/stor/f)\"")" 304
+	is "$(outcome /ann/stor/f -H 'If-Match: old')" "PreconditionFailed 412"
+	for name in z a m; do manta /ann/stor/$name -f "${DIRECTORY[@]}"; done
+	is "$(names /ann)" "jobs public reports stor uploads"
+	is "$(names '/ann/stor?marker=f&limit=2')" "f m"
+	is "$(names '/ann/stor?marker=n&limit=2&sort_order=reverse')" "m f"
+	is "$(names '/ann/stor?dir=true&limit=2')" "a m"
+	is "$(names '/ann/stor?sort=mtime')" "f z a m"
+}
+
+signed_url() { # METHOD PATH EXPIRES
+	local query
+	query="algorithm=RSA-SHA256&expires=$3&keyId=%2Fann%2Fkeys%2F$(key_id "$KEY.pub" | sed 's/:/%3A/g')"
+	echo "https://127.0.0.1:8444$2?$query&signature=$(printf '%s\n127.0.0.1:8444\n%s\n%s' "$1" "$2" "$query" |
+		openssl dgst -sha256 -sign "$KEY" | base64 -w0 | sed 's/+/%2B/g')"
+}
+
+test_who_may_read_and_write() {
+	local base=https://127.0.0.1:8444 url
+	manta_begin
+	echo secret >f
+	put f
+	manta /ann/public/f -f -T f
+	has "$(anonymous -fi $base/ann/public/f)" "Content-Security-Policy: sandbox"
+	for url in ann/stor/f ann/stor/none nobody/public ann; do
+		has "$(anonymous $base/$url)" AuthorizationFailed
+	done
+	has "$(anonymous -T f $base/ann/public/g)" AuthorizationFailed
+	is "$(outcome /operator/public/f -T f)" "AuthorizationFailed 403"
+	is "$(SIGNED_AT=$(LC_ALL=C date -ud +1min '+%a, %d %b %Y %T GMT') outcome /ann/stor/f)" \
+		"InvalidSignature 403"
+	has "$(anonymous "$(signed_url GET /ann/stor/f $((EPOCHSECONDS - 5)))")" "has expired"
+	url=$(signed_url PUT /ann/public/drop $((EPOCHSECONDS + 600)))
+	anonymous -f -T f "$url"
+	has "$(anonymous -X DELETE "$url")" InvalidSignature
+	has "$(anonymous -T f "${url/drop/other}")" InvalidSignature
+	has "$(anonymous "${LINK[@]}" -H 'Location: /ann/stor/f' "$url")" "cannot make a link"
+	admin account disable ann >/dev/null
+	has "$(anonymous $base/ann/public/f)" AuthorizationFailed
+	is "$(outcome /ann/stor/f)" "AuthorizationFailed 403"
+}
+
+test_users_need_a_role_tag() {
+	[ -d "$MANTA_BIN" ] || skip "npm's manta is missing; run packaging/deps"
+	manta_begin
+	cloud() { PORT=8443 manta "/ann/$1" --fail-with-body --json "$2"; }
+	ssh-keygen -q -t ecdsa -m PEM -N '' -f bob
+	cloud users '{"login":"bob","email":"bob@example.test","password":"a long password 1"}'
+	cloud users/bob/keys "{\"key\":\"$(cat bob.pub)\"}"
+	cloud policies '{"name":"use","rules":["CAN getobject, putobject and putlink"]}'
+	cloud roles '{"name":"staff","members":[{"type":"subuser","login":"bob","default":true}],
+		"policies":[{"name":"use"}]}'
+	echo text | tee shared >private
+	put shared -H 'm-kept: yes'
+	put private
+	manta /ann/stor/inbox -f "${DIRECTORY[@]}" -H 'Role-Tag: staff'
+	m mchmod +staff /ann/stor/shared
+	manta_sign /ann/bob bob ecdsa-sha256
+	is "$(header m-kept /ann/stor/shared)" yes
+	is "$(outcome /ann/stor/private)" "AuthorizationFailed 403"
+	is "$(outcome /ann/stor/shared -X DELETE)" "AuthorizationFailed 403"
+	is "$(outcome /ann/stor/new -T shared)" "AuthorizationFailed 403"
+	is "$(outcome /ann/uploads --json '{"objectPath":"/ann/stor/private"}')" "AuthorizationFailed 403"
+	is "$(outcome /ann/stor/inbox/l "${LINK[@]}" -H 'Location: /ann/stor/private')" \
+		"AuthorizationFailed 403"
+	is "$(outcome /ann/stor/inbox/new -T shared)" 204
+	is "$(header Role-Tag /ann/stor/inbox/new)" staff
+}
+
+flip() { # FILE OFFSET: one bit
+	printf '%b' "\\0$(printf %o $(($(od -An -tu1 -j "$2" -N1 "$1") ^ 1)))" |
+		dd of="$1" bs=1 seek="$2" conv=notrunc status=none
+}
+
+test_a_flipped_bit_is_never_served_and_is_repaired() {
+	local copies
+	manta_begin
+	admin storage set grace 1s >/dev/null
+	until_is 60 0 blob_count
+	random_file f 600000
+	put f -H 'Durability-Level: 3'
+	mapfile -t copies < <(blob_files)
+	cp "${copies[0]}" good
+	whole() { for c in "${copies[@]}"; do cmp good "$c" || return 1; done; [ "$(health)" = "0 0 0" ]; }
+
+	flip "${copies[0]}" 200000 # found by a read
+	intact f
+	until_ok 30 whole
+	flip "${copies[1]}" 1 # found by the scrub
+	rm "${copies[2]}"
+	admin storage scrub
+	until_ok 30 whole
+	flip "${copies[0]}" 100 # no copy is whole, but every block is somewhere
+	flip "${copies[1]}" 300000
+	flip "${copies[2]}" 500000
+	intact f
+	admin storage scrub
+	until_ok 30 whole
+
+	for c in "${copies[@]}"; do flip "$c" 300000; done
+	! manta /ann/stor/f -o got || fail "a damaged object came whole"
+	cmp -n "$(stat -c %s got)" got f
+	until_is 10 "0 0 1" health
+	has "$(admin status)" "1 lost"
+	has "$(admin storage check)" "lost        /ann/stor/f"
+
+	cp -p "${copies[0]}" "${copies[0]%????????}00000000" # as if its commit never came
+	manta /ann/stor/f -f -X DELETE
+	admin storage scrub
+	until_is 60 0 blob_count
+}

@@ -1,0 +1,177 @@
+/* See storage.h. */
+#include "admin/storage.h"
+
+#include "api/blobs.h"
+#include "codec/json.h"
+#include "model/admin.h"
+#include "model/storage_report.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define PAGE           256
+#define PROBLEMS_BYTES (32 << 20)
+
+static int by_name(const void *a, const void *b)
+{
+	return node_name_compare(((const struct holder *)a)->name,
+	                         ((const struct holder *)b)->name);
+}
+
+static struct storage_node node_report(const struct holders *all, const struct holder *h,
+                                       const struct blob_groups *groups)
+{
+	struct storage_node n = { .id = h->id, .name = h->name, .free = h->free };
+
+	n.state = !h->up ? STR("lost") : h->draining ? STR("drain") : STR("up");
+	for (const struct blob_group *g = groups->v; g < groups->v + groups->n; g++) {
+		if (!strs_has(&g->copies.holders, h->id))
+			continue;
+		n.copies += g->blobs;
+		n.bytes += g->bytes;
+		if (placement_judge(all, &g->copies).readable == h->up)
+			n.only_copies += g->blobs;
+	}
+	return n;
+}
+
+int admin_storage_show(struct req *r, struct err *e)
+{
+	auto_view t = { 0 };
+	struct arena *a = &r->arena;
+	struct storage_report out = { 0 };
+	struct blob_groups groups;
+	struct storage_view s;
+
+	if (api_view(r, &t, e) || storage_view_read(&t, a, &s, e) ||
+	    blob_groups_read(&t, a, &groups, e) || storage_health_read(&t, &out.health, e))
+		return -1;
+	if (s.holders.n)
+		qsort(s.holders.v, s.holders.n, sizeof(*s.holders.v), by_name);
+	out.settings = s.settings;
+	out.nodes.v = arena_new_n(a, struct storage_node, s.holders.n);
+	for (; out.nodes.n < s.holders.n; out.nodes.n++) {
+		const struct holder *h = &s.holders.v[out.nodes.n];
+		struct storage_node *n = &out.nodes.v[out.nodes.n];
+		struct str key = key_make(a, KEY_DISK, h->id, STR_NONE, STR_NONE);
+		struct blob_disk disk = { 0 };
+
+		if (view_get(&t, a, key, blob_disk_fields, &disk, e) < 0)
+			return -1;
+		*n = node_report(&s.holders, h, &groups);
+		n->free = disk.scrubbed.ns ? disk.free : -1;
+		n->scrubbing = h->up && disk.scrubs != s.settings.scrubs;
+	}
+	view_end(&t);
+	return reply(r, 200, storage_report_fields, &out, e);
+}
+
+int admin_storage_set(struct req *r, struct err *e)
+{
+	struct storage in = { 0 };
+
+	if (req_json(r, storage_fields, &in, e) || storage_check_upgraded(OBJECTS_OF(r), e) ||
+	    api_command(r, CMD_STORAGE_SET, storage_fields, &in, NULL, NULL, e))
+		return -1;
+	return admin_storage_show(r, e);
+}
+
+struct check {
+	struct objects o;
+	struct storage_view storage;
+	enum blob_health least;  /* that is listed */
+	struct strs directories; /* still to visit */
+	struct buf *out;
+};
+
+/* That of its worst part. */
+static enum blob_health health_of(const struct check *c, struct str id, bool is_part)
+{
+	auto_arena a = ARENA_INIT;
+	enum blob_health worst = BLOB_HEALTHY;
+	struct err ignored;
+	struct blob b;
+
+	if (blob_get((struct objects){ c->o.api, &a }, id, &b, &ignored))
+		return worst; /* deleted meanwhile */
+	if (!b.parts.n || is_part)
+		return placement_judge(&c->storage.holders, &b.copies).health;
+	for (size_t i = 0; i < b.parts.n; i++) {
+		enum blob_health part = health_of(c, b.parts.v[i].id, true);
+
+		worst = part > worst ? part : worst;
+	}
+	return worst;
+}
+
+static void check_entry(struct check *c, struct str path, const struct object *obj)
+{
+	static const char *const names[] = { "", "degraded", "unavailable", "lost" };
+	enum blob_health health = obj->blob.n ? health_of(c, obj->blob, false) : BLOB_HEALTHY;
+
+	if (obj->directory && obj->size)
+		strs_add(c->o.a, &c->directories, arena_str(c->o.a, path));
+	if (health < c->least)
+		return;
+	if (c->out->n > 1)
+		buf_char(c->out, ',');
+	json_encode(c->out, storage_problem_fields,
+	            &(struct storage_problem){ path, str_of(names[health]) });
+}
+
+static int check_directory(struct check *c, struct str path, struct err *e)
+{
+	for (struct object_query q = { .limit = PAGE + 1 };;) {
+		auto_arena a = ARENA_INIT;
+		struct object_page page;
+
+		if (object_list((struct objects){ c->o.api, &a }, path, &q, &page, e))
+			return e->code == ENOENT || e->code == ENOTDIR ? 0 : -1;
+		for (size_t i = 0; i < page.n && i < PAGE; i++)
+			check_entry(c,
+			            arena_printf(&a, "%.*s/%.*s", STR_ARG(path),
+			                         STR_ARG(page.v[i].name)),
+			            &page.v[i]);
+		if (page.n <= PAGE)
+			return 0;
+		q.marker = arena_str(c->o.a, page.v[PAGE].name);
+	}
+}
+
+int admin_storage_check(struct req *r, struct err *e)
+{
+	struct check c = {
+		.o = OBJECTS_OF(r),
+		.least = req_query_bool(r, "all") ? BLOB_DEGRADED : BLOB_UNAVAILABLE,
+		.out = reply_buf(r, PROBLEMS_BYTES),
+	};
+	struct str below = req_query(r, "path");
+	struct accounts all = { 0 };
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || storage_view_read(&t, &r->arena, &c.storage, e) ||
+	    (!below.n &&
+	     view_list(&t, &r->arena, STR("a/"), account_fields, sizeof(*all.v), &all, e)))
+		return -1;
+	buf_char(c.out, '[');
+	if (below.n) {
+		struct object_walk w;
+		const struct object *obj = object_find(object_tree_of(&t, &r->arena), below, &w, e);
+
+		if (!obj)
+			return -1;
+		check_entry(&c, w.path.text, obj);
+	}
+	view_end(&t);
+	for (size_t i = 0; i < all.n; i++)
+		strs_add(&r->arena, &c.directories,
+		         arena_printf(&r->arena, "/%.*s", STR_ARG(all.v[i].login)));
+	for (size_t i = 0; i < c.directories.n; i++)
+		if (check_directory(&c, c.directories.v[i], e))
+			return -1;
+	buf_char(c.out, ']');
+	if (!buf_ok(c.out))
+		return err_set(e, EINVAL,
+		               "too many objects are affected; check one path at a time");
+	return reply_json(r, 200, c.out, e);
+}

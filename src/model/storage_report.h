@@ -1,0 +1,29 @@
+/* What /triton/v1/storage says to `triton storage`. */
+#ifndef MODEL_STORAGE_REPORT_H
+#define MODEL_STORAGE_REPORT_H
+
+#include "model/object.h"
+
+struct storage_node {
+	struct str id, name, state;
+	int64_t copies, bytes, free; /* free -1: not reported yet */
+	int64_t only_copies;         /* that no other node that is up has */
+	bool scrubbing;              /* on request */
+};
+
+struct storage_report {
+	struct storage_health health;
+	struct storage settings;
+	struct {
+		struct storage_node *v;
+		size_t n;
+	} nodes;
+};
+
+struct storage_problem {
+	struct str path, state; /* "degraded", "unavailable", "lost" */
+};
+
+extern const struct field storage_report_fields[], storage_problem_fields[];
+
+#endif
