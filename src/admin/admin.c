@@ -48,6 +48,9 @@ static int limits_read(struct req *r, const struct limits_request *q, struct lim
 {
 	if (q->addresses.n && records_need(r, RECORDS_POOLS, "a limit of addresses", e))
 		return -1;
+	if ((q->storage.n || q->objects.n) && (records_need(r, RECORDS_OBJECTS, "a limit of the object store", e) ||
+	    limit_read(q->storage, "storage", true, &out->storage, e) || limit_read(q->objects, "objects", false, &out->objects, e)))
+		return -1;
 	return limit_read(q->containers, "containers", false, &out->containers, e) || limit_read(q->memory, "memory", true, &out->memory, e) ||
 	       limit_read(q->disk, "disk", true, &out->disk, e) || limit_read(q->addresses, "addresses", false, &out->addresses, e) ? -1 : 0;
 }

@@ -2,12 +2,14 @@
 #include "api/api.h"
 
 #include "api/create.h"
+#include "model/object.h"
 #include "sched/limits.h"
 
 int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out,
                   struct err *e)
 {
 	auto_holdings h = { 0 };
+	struct object_usage stored = { 0 };
 	struct view_scan s;
 	struct str key, val;
 	int rc = 0;
@@ -20,7 +22,12 @@ int holdings_read(struct req *r, struct view_txn *t, struct str login, struct li
 			rc = holdings_add(&h, *kind, val, e);
 		view_scan_end(&s);
 	}
+	key = key_make(&r->arena, KEY_STORED, login, STR_NONE, STR_NONE);
+	if (view_get(t, &r->arena, key, object_usage_fields, &stored, e) < 0)
+		return -1;
 	*out = holdings_sum(&h);
+	out->storage = stored.bytes;
+	out->objects = stored.objects;
 	return rc;
 }
 

@@ -7,6 +7,8 @@ const struct field limits_request_fields[] = {
 	FIELD(2, limits_request, memory,     "memory",     FIELD_OMIT_EMPTY),
 	FIELD(3, limits_request, disk,       "disk",       FIELD_OMIT_EMPTY),
 	FIELD(4, limits_request, addresses,  "addresses",  FIELD_OMIT_EMPTY),
+	FIELD(160, limits_request, storage,  "storage",    FIELD_OMIT_EMPTY),
+	FIELD(161, limits_request, objects,  "objects",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 const struct field account_request_fields[] = {

@@ -12,7 +12,7 @@
 struct accounts { struct account *v; size_t n; };
 struct account_keys { struct account_key *v; size_t n; };
 
-struct limits_request { struct str containers, memory, disk, addresses; }; /* as a person writes them: "50", "64g", "none"; "": as it is */
+struct limits_request { struct str containers, memory, disk, addresses, storage, objects; }; /* as a person writes them: "50", "64g", "none"; "": as it is */
 extern const struct field limits_request_fields[];
 struct account_request { struct str login, key; bool operator_; struct limits_request limits; }; /* key: as in an OpenSSH .pub file */
 extern const struct field account_request_fields[];

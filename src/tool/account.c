@@ -14,11 +14,11 @@ const char account_usage[] =
 	"usage: triton account add LOGIN [--key FILE] [--operator] [--containers N] [--memory SIZE] [--disk SIZE] [--addresses N]\n"
 	"       triton account list\n"
 	"       triton account show LOGIN\n"
-	"       triton account limit LOGIN [--containers N] [--memory SIZE] [--disk SIZE] [--addresses N]\n"
+	"       triton account limit LOGIN [--containers N] [--memory SIZE] [--disk SIZE] [--addresses N] [--storage SIZE] [--objects N]\n"
 	"       triton account disable LOGIN     its keys are refused; containers run on\n"
 	"       triton account enable LOGIN\n"
 	"       triton account operator LOGIN on|off\n"
-	"       triton account rm LOGIN          with its volumes, images and networks; not while it has containers\n"
+	"       triton account rm LOGIN          with its volumes, objects, images and networks; not while it has containers\n"
 	"\n"
 	"An account is a login name with SSH public keys. It sees only what it owns.\n"
 	"Without limits it can take all room of the data center. Sizes are written as 512m, 96g or 2t; `none` lifts a limit.\n";
@@ -30,6 +30,8 @@ const struct option account_options[] = {
 	OPTION_VALUE(admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
 	OPTION_VALUE(admin, limits.disk, "disk", 0, "SIZE", "add, limit: its images, and what its containers and volumes may hold"),
 	OPTION_VALUE(admin, limits.addresses, "addresses", 0, "N", "add, limit: containers with an address of a pool"),
+	OPTION_VALUE(admin, limits.storage, "storage", 0, "SIZE", "add, limit: its objects, counting every copy"),
+	OPTION_VALUE(admin, limits.objects, "objects", 0, "N", "add, limit: objects and directories (default 2000000)"),
 	ADMIN_OPTIONS,
 	OPTION_END
 };
@@ -52,7 +54,8 @@ static struct str when(struct admin *c, int64_t ns)
 
 static struct limits_request limits_given(const struct admin *c)
 {
-	return (struct limits_request){ str_of(c->limits.containers), str_of(c->limits.memory), str_of(c->limits.disk), str_of(c->limits.addresses) };
+	return (struct limits_request){ str_of(c->limits.containers), str_of(c->limits.memory), str_of(c->limits.disk), str_of(c->limits.addresses),
+		str_of(c->limits.storage), str_of(c->limits.objects) };
 }
 
 static int account_add(struct admin *c, char **word, struct err *e)
@@ -130,6 +133,8 @@ static int account_show(struct admin *c, char **word, struct err *e)
 	printf("Memory      %s; %s\n", table_size(&c->arena, d.held.memory).p, limit_text(c, d.account.limits.memory, table_size).p);
 	printf("Disk        %s; %s\n", table_size(&c->arena, d.held.disk).p, limit_text(c, d.account.limits.disk, table_size).p);
 	printf("Addresses   %lld; %s\n", (long long)d.held.addresses, limit_text(c, d.account.limits.addresses, count_text).p);
+	printf("Storage     %s; %s\n", table_size(&c->arena, d.held.storage).p, limit_text(c, d.account.limits.storage, table_size).p);
+	printf("Objects     %lld; %s\n", (long long)d.held.objects, limit_text(c, d.account.limits.objects ?: OBJECTS_PER_ACCOUNT, count_text).p);
 	printf("Images      %lld\nVolumes     %lld\n", (long long)d.images, (long long)d.volumes);
 	for (size_t i = 0; i < d.keys.n; i++) {
 		table_cellf(&t, "  %.*s", STR_ARG(d.keys.v[i].fingerprint));
@@ -149,8 +154,8 @@ static int account_limit(struct admin *c, char **word, struct err *e)
 	struct limits_request q = limits_given(c);
 	struct str answer;
 
-	if (!q.containers.n && !q.memory.n && !q.disk.n && !q.addresses.n)
-		return err_set(e, EINVAL, "say --containers, --memory or --disk, or --addresses; `triton account show %s` shows the limits that it has", word[0]);
+	if (!q.containers.n && !q.memory.n && !q.disk.n && !q.addresses.n && !q.storage.n && !q.objects.n)
+		return err_set(e, EINVAL, "say --containers, --memory or --disk, or --addresses, --storage or --objects; `triton account show %s` shows the limits that it has", word[0]);
 	json_encode(&body, limits_request_fields, &q);
 	if (admin_call(c, "POST", admin_path(c, "/triton/v1/accounts/", word[0], "/limits"), buf_as_str(&body), &answer, e))
 		return -1;

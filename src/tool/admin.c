@@ -227,7 +227,7 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes no size", v->name);
 	if ((c.price.stopped || c.price.from) && !(v->flags & ADMIN_TAKES_PRICE))
 		return usage(command, "%s takes neither --stopped nor --from", v->name);
-	if ((c.limits.containers || c.limits.memory || c.limits.disk || c.limits.addresses) && !(v->flags & ADMIN_TAKES_LIMITS))
+	if ((c.limits.containers || c.limits.memory || c.limits.disk || c.limits.addresses || c.limits.storage || c.limits.objects) && !(v->flags & ADMIN_TAKES_LIMITS))
 		return usage(command, "%s takes no limits", v->name);
 	if (c.move_data && !(v->flags & ADMIN_TAKES_MOVE_DATA))
 		return usage(command, "%s takes no --move-data", v->name);

@@ -21,7 +21,7 @@ struct admin {                                        /* zeroed */
 	bool        old;                              /* what the instance says may be; the user was told */
 	struct { const char *swap, *cpus, *disk, *pids, *io_weight; } size; /* of a package, likewise */
 	struct { const char *stopped, *from; } price; /* of a package */
-	struct { const char *containers, *memory, *disk, *addresses; } limits; /* of an account */
+	struct { const char *containers, *memory, *disk, *addresses, *storage, *objects; } limits; /* of an account */
 	struct arena arena;                           /* until the process ends */
 	struct http_client http;
 	struct tls_identity *identity;

@@ -15,7 +15,7 @@
 const char storage_usage[] =
 	"usage: triton storage status               health, settings, and what each node holds\n"
 	"       triton storage check [PATH] [--all] list unreadable objects; fails if there are "
-        "any\n"
+	"any\n"
 	"       triton storage scrub                have every node verify its copies now\n"
 	"       triton storage adopt DIR            take in the objects of an old data directory\n"
 	"       triton storage price PRICE [--from DAY]    per GiB and hour, for each copy\n"
