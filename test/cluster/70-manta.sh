@@ -47,7 +47,6 @@ header() { manta "$2" -D - -o /dev/null "${@:3}" | sed -n "s/^$1: \(.*\)\r/\1/p"
 test_a_failed_write_gets_mantas_error_and_leaves_the_old_object() {
 	local f=/ann/stor/f
 	manta_begin
-	admin storage set grace 1s >/dev/null
 	random_file f 300000
 	random_file new 2000000
 	put f
@@ -172,7 +171,6 @@ flip() { # FILE OFFSET: one bit
 test_a_flipped_bit_is_never_served_and_is_repaired() {
 	local copies
 	manta_begin
-	admin storage set grace 1s >/dev/null
 	until_is 60 0 blob_count
 	random_file f 600000
 	put f -H 'Durability-Level: 3'

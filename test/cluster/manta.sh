@@ -15,6 +15,7 @@ manta_begin() {
 	KEY=$C/home/.ssh/id_rsa
 	[ -e "$KEY" ] || { mkdir -p "${KEY%/*}" && ssh-keygen -q -t rsa -b 2048 -m PEM -N '' -f "$KEY"; }
 	cp "$C/1/data/ca/cert.pem" "$C/ca.pem"
+	admin storage set grace 1s >/dev/null
 	admin account rm ann >/dev/null 2>&1 || true
 	admin account add ann --key "$KEY.pub" >/dev/null
 	manta_sign /ann "$KEY" rsa-sha256

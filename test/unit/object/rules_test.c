@@ -7,6 +7,7 @@
 #include "unit/test.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 static unsigned seed = 1;
 
