@@ -51,6 +51,20 @@ static int copy_blocks(struct object_reader *from, struct blob_writer *to, int64
 	return rc;
 }
 
+/* From any copy. If none has it, the bytes are still worth copying. */
+static struct blob_label label_of(struct objects o, struct str id, const struct blob *b)
+{
+	const struct strs self = { &o.api->node_id, 1 };
+	const struct strs *lists[] = { &self, &b->copies.holders, &b->copies.suspects };
+	struct blob_label label = { .size = b->size };
+	struct err ignored;
+
+	for (size_t k = 0; k < sizeof(lists) / sizeof(lists[0]); k++)
+		for (size_t i = 0; i < lists[k]->n && !label.md5.n; i++)
+			blob_label_read(o, lists[k]->v[i], id, &label, &ignored);
+	return label;
+}
+
 static int add_copy(struct objects o, const struct storage_view *s, struct str id,
                     const struct blob *b, struct err *e)
 {
@@ -58,13 +72,12 @@ static int add_copy(struct objects o, const struct storage_view *s, struct str i
 	auto_reader *from = object_open(o, STR_NONE, &whole, 0, b->size, e);
 	auto_writer to = { .o = o, .id = id };
 	struct str preferred = b->copies.suspects.n ? b->copies.suspects.v[0] : STR_NONE;
-	struct blob_label label = { .size = b->size };
 	struct strs skip = { 0 };
-	struct err ignored;
+	struct blob_label label;
 
 	if (!from)
 		return -1;
-	blob_label_read(o, o.api->node_id, id, &label, &ignored); /* the bytes matter more */
+	label = label_of(o, id, b);
 	label.generation = s->generation;
 	if (blob_writer_add(&to, &s->holders, &b->copies.holders, &skip, preferred, b->size, e) ||
 	    blob_record(o, BLOB_CLAIM, to.holders.v[0], id, e) ||

@@ -75,24 +75,6 @@ static int find_key(struct req *r, const struct httpsig *sig, struct credential 
 	return found <= 0 ? found : pubkey_parse_line(&r->arena, k.line, key, NULL, NULL) == 0;
 }
 
-/* A key that nobody has, to spend on an unknown one the time that a known one takes. */
-static struct pubkey nobody(enum pubkey_kind kind)
-{
-	static const char e[] = "\x01\x00\x01", n[256] = { [0] = '\xc0', [100] = 7, [255] = 1 };
-	/* The generators of P-256 and of Ed25519. */
-	static const char p256[] =
-		"\x04\x6b\x17\xd1\xf2\xe1\x2c\x42\x47\xf8\xbc\xe6\xe5\x63\xa4\x40\xf2\x77\x03\x7d\x81\x2d\xeb\x33\xa0\xf4\xa1\x39\x45\xd8\x98\xc2\x96"
-		"\x4f\xe3\x42\xe2\xfe\x1a\x7f\x9b\x8e\xe7\xeb\x4a\x7c\x0f\x9e\x16\x2b\xce\x33\x57\x6b\x31\x5e\xce\xcb\xb6\x40\x68\x37\xbf\x51\xf5";
-	static const char ed25519[] =
-		"\x58\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66\x66";
-
-	if (kind == PUBKEY_RSA)
-		return (struct pubkey){ .kind = kind, .n = str_make(n, 256), .e = str_make(e, 3) };
-	if (kind == PUBKEY_ED25519)
-		return (struct pubkey){ .kind = kind, .q = str_make(ed25519, 32) };
-	return (struct pubkey){ .kind = PUBKEY_ECDSA, .curve = CURVE_P256, .q = str_make(p256, 65) };
-}
-
 /* --- the signature ------------------------------------------------------------------------------------ */
 
 bool cloud_is_read(const struct req *r)
@@ -127,7 +109,7 @@ static int verify(struct req *r, struct str authorization, struct principal *p, 
 	if (found < 0)
 		return -1;
 	if (!found)
-		key = nobody(sig.kind);
+		key = pubkey_decoy(sig.kind);
 	ip_parse(cloud_client_address(r), &from);
 	if (httpsig_verify(&r->arena, &sig, &request, &key, now, &why) == 0 && found && !cloud_is_read(r) &&
 	    !replay_admit(cloud_of(r)->replay, from, sig.sig, request.method, request.target, now, now + 2 * HTTPSIG_SKEW_S))

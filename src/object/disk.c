@@ -218,10 +218,11 @@ static int serve_stat(struct session *s, struct err *e)
 	if (file < 0)
 		return -1;
 	lseek(file, index * FRAME_MAX, SEEK_SET);
-	do {
-		if (read_stored(s, file, index++, e))
-			return -1;
-	} while (frame_type(s->frame) != FRAME_LABEL);
+	/* It is one of the next three frames. A damaged block before it does not matter. */
+	for (int i = 0; read_stored(s, file, index + i, e) || frame_type(s->frame) != FRAME_LABEL;
+	     i++)
+		if (i == 2)
+			return err_set(e, EUCLEAN, "blob %s has no label", s->path);
 	frame_seal(s->frame, FRAME_OK, frame_payload(s->frame).n, 0);
 	return frame_write(s->socket, s->frame, e);
 }

@@ -21,6 +21,7 @@ static const struct field profile_fields[] = {
 	FIELD(0, profile, cloudapi,    "cloudapi",    FIELD_REQUIRED),
 	FIELD(0, profile, docker_host, "docker_host", FIELD_REQUIRED),
 	FIELD(0, profile, key,         "key",         0),
+	FIELD(0, profile, manta,       "manta",       FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -266,6 +267,19 @@ static void put_line(struct buf *b, enum shell shell, const char *name, struct s
 	buf_puts(b, shell == SHELL_SH ? "\n" : ";\n");
 }
 
+static void manta_env(const struct profile *p, enum shell shell, bool unset, struct buf *b)
+{
+	struct str authorities = str_of(getenv("NODE_EXTRA_CA_CERTS"));
+	auto_arena a = ARENA_INIT;
+
+	put_line(b, shell, "MANTA_URL", p->manta, unset);
+	put_line(b, shell, "MANTA_USER", p->account, unset);
+	put_line(b, shell, "MANTA_KEY_ID", p->key, unset);
+	/* It names one file for every Node.js program, so a user's own stays. */
+	if (!authorities.n || str_find_str(authorities, STR("/.triton/")) >= 0)
+		put_line(b, shell, "NODE_EXTRA_CA_CERTS", arena_printf(&a, "%.*s/ca.pem", STR_ARG(p->dir)), unset);
+}
+
 void profile_env(const struct profile *p, enum shell shell, bool unset, struct buf *b)
 {
 	if (p->dir.n || unset)
@@ -274,6 +288,8 @@ void profile_env(const struct profile *p, enum shell shell, bool unset, struct b
 	put_line(b, shell, "DOCKER_TLS_VERIFY", STR("1"), unset);
 	/* Pulling a large image may keep compose waiting for longer than its minute. */
 	put_line(b, shell, "COMPOSE_HTTP_TIMEOUT", STR("300"), unset);
+	if (p->manta.n || unset)
+		manta_env(p, shell, unset, b);
 	if (unset)                                    /* earlier releases set it */
 		put_line(b, shell, "DOCKER_BUILDKIT", STR_NONE, true);
 }

@@ -10,6 +10,7 @@
 struct profile {
 	struct str account, cloudapi, docker_host, key;    /* key: fingerprint of the SSH key that signed */
 	struct str dir;                               /* not stored: where the files are */
+	struct str manta;                             /* URL; empty: the data center named none */
 };
 
 /* Whole or not at all: a new directory takes the place of the old one. `key_pem` is secret: mode 0600, like the others. Fills p->dir. */

@@ -36,8 +36,8 @@ const struct option setup_options[] = {
 struct whoami { struct str login; };
 static const struct field whoami_fields[] = { FIELD(0, whoami, login, "login", FIELD_REQUIRED), FIELD_END };
 
-struct services { struct str docker; };
-static const struct field services_fields[] = { FIELD(0, services, docker, "docker", 0), FIELD_END };
+struct services { struct str docker, manta; };
+static const struct field services_fields[] = { FIELD(0, services, docker, "docker", 0), FIELD(0, services, manta, "manta", 0), FIELD_END };
 
 static void say(const struct setup *s, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
@@ -167,6 +167,8 @@ static int find_docker(struct setup *s, struct err *e)
 	if (!is_endpoint(&s->arena, all.docker))
 		return err_set(e, EPROTO, "%.*s gives a Docker endpoint that is not tcp://HOST:PORT", STR_ARG(s->api.base));
 	s->profile.docker_host = all.docker;
+	if (str_starts(all.manta, STR("https://")) && is_endpoint(&s->arena, arena_printf(&s->arena, "tcp%.*s", STR_ARG(str_drop(all.manta, 5)))))
+		s->profile.manta = all.manta;
 	return 0;
 }
 

@@ -12,7 +12,8 @@ test_the_manta_tools_work_on_any_node() {
 	tar -cf tree.tar tree
 	m mput -p -H 'm-color: red' -f big "$name"
 	AT=3 m mget "$name" | cmp - big
-	AT=2 m mmkdir -p /ann/stor/x/y
+	on 1 env -i PATH="$PATH" HOME="$C/home" sh -ec "$TRITON setup -q -y -k $KEY https://10.77.0.2:8443
+		eval \"\$($TRITON env)\"; timeout 120 node $MANTA_BIN/mmkdir -p /ann/stor/x/y"
 	m muntar -f tree.tar /ann/stor/x # skips empty files
 	m mput -f tree/empty /ann/stor/x/tree
 	m mln "$name" /ann/stor/x/link

@@ -79,7 +79,7 @@ a_full_disk() {
 }
 
 all_nodes_die_amid_writes() {
-	local i writer
+	local i writer starts=()
 	manta '/ann/stor/w[1-2000]' -T other --fail-early -f -H 'Durability-Level: 1' --rate 50/s \
 		-w '%{stderr}%{http_code} %{url}\n' 2>written &
 	writer=$!
@@ -87,8 +87,8 @@ all_nodes_die_amid_writes() {
 	for i in 1 2 3; do node_kill $i; done
 	wait $writer || true
 	rm -r "$C"/[123]/data/state/db
-	for i in 1 2 3; do serve_start $i & done
-	wait
+	for i in 1 2 3; do serve_start $i & starts+=($!); done
+	wait "${starts[@]}"
 	for i in $(sed -n 's|^204.*/||p' written | tail -5); do AT=3 until_ok 30 intact other "$i"; done
 	manta "/ann/stor/w[1-$(wc -l <written)]" -X DELETE >/dev/null
 }
