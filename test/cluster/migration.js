@@ -25,7 +25,7 @@ async function main() {
     name: 'app',
     image: (await call('listImages', { name: 'system' }))[0].id,
     package: (await call('listPackages', { name: 't4-standard-128M' }))[0].id,
-    affinity: ['instance!=anchor'],
+    affinity: ['instance!=~anchor'],
   });
   while ((await call('getMachine', { id })).state !== 'running');
   docker('exec', 'app', 'sh', '-c', 'echo early >/tmp/late');
