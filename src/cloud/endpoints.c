@@ -112,7 +112,7 @@ const struct endpoint cloud_endpoints[] = {
 	{ POST,       "/{account}/fwrules/{rule}/enable", cloud_fwrule_switch,   0, "", "enablefirewallrule" },
 	{ POST,       "/{account}/fwrules/{rule}/disable", cloud_fwrule_switch,   0, "", "disablefirewallrule" },
 	{ GET | HEAD, "/{account}/fwrules/{rule}/machines", cloud_fwrule_machines, 0, "", "listfirewallrulemachines" },
-	{ GET | POST, "/{account}/machines/{id}/migrate", cloud_migrate,     0, "" },
+	{ POST,       "/{account}/machines/{id}/migrate", cloud_migrate,     0, "" },
 	{ GET | HEAD, "/{account}/migrations",      cloud_migration_list,  0, "" },
 	{ GET | HEAD, "/{account}/migrations/{id}", cloud_migration_get,   0, "" },
 	{ GET,        "/{account}/changefeed",      cloud_changefeed,      0, "", "listmachines" },

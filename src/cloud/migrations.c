@@ -219,8 +219,6 @@ int cloud_migrate(struct req *r, struct err *e)
 	action = param_required(&p, "action");
 	if (params_check(&p, e))
 		return -1;
-	if (!str_is(r->head.method, "POST") && !str_is(action, "watch"))
-		return err_set(e, EINVAL, "every action but watch needs POST");
 	q.container = machine.c.id;
 	q.automatic = str_is(action, "automatic");
 	if (q.automatic || str_is(action, "begin"))

@@ -28,7 +28,7 @@ async function main() {
     affinity: ['instance!=~anchor'],
   });
   while ((await call('getMachine', { id })).state !== 'running');
-  docker('exec', 'app', 'sh', '-c', 'echo early >/tmp/late');
+  docker('exec', 'app', 'sh', '-c', 'echo early >/etc/late');
   await call('createMachineSnapshot', { id, name: 'early' });
 
   assert.match(await migration('sync app'), /no move of .* is on record/);
@@ -40,7 +40,7 @@ async function main() {
   assert.match(await migration('sync -w app'), /Done - sync/);
   assert.match(await migration('list'), /sync +paused/);
   assert.match(place(), /n[12] running/);
-  docker('exec', 'app', 'sh', '-c', 'echo late >/tmp/late');
+  docker('exec', 'app', 'sh', '-c', 'echo late >/etc/late');
   assert.match(await migration('switch -w app'), /Done - switch/);
   assert.equal(place(), 'n3 running');
   assert.match(await migration('get app'), /begin +success[^]*finished successfully/);
@@ -50,10 +50,10 @@ async function main() {
   assert.match(await migration('abort -w app'), /Done - abort/);
   assert.match(await migration('automatic -w app'), /Done - switch/);
   assert.match(place(), /n[12] running/);
-  assert.equal(docker('exec', 'app', 'cat', '/tmp/late'), 'late');
+  assert.equal(docker('exec', 'app', 'cat', '/etc/late'), 'late');
   docker('kill', 'app');
   await call('startMachineFromSnapshot', { id, name: 'early' });
-  assert.equal(docker('exec', 'app', 'cat', '/tmp/late'), 'early');
+  assert.equal(docker('exec', 'app', 'cat', '/etc/late'), 'early');
   process.exit(0);
 }
 process.exitCode = 1;
