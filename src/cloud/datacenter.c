@@ -56,6 +56,13 @@ static struct str cloudapi_url(struct req *r)
 	return host.n && host.n < 300 && is_host(host) ? arena_printf(&r->arena, "https://%.*s", STR_ARG(host)) : arena_printf(&r->arena, "https://%.*s:8443", STR_ARG(host_of(r)));
 }
 
+struct str cloud_service_url(struct req *r, int port)
+{
+	struct str host = host_of(r);
+
+	return port ? arena_printf(&r->arena, "https://%.*s:%d", STR_ARG(host), port) : STR_NONE;
+}
+
 struct services { struct str cloudapi, cmon, docker, manta; };
 const struct field services_fields[] = {
 	FIELD(0, services, cloudapi, "cloudapi", FIELD_OMIT_EMPTY),
@@ -75,10 +82,8 @@ int cloud_services(struct req *r, struct err *e)
 		return -1;
 	if (colon >= 0)                               /* "": this node has no Docker API */
 		s.docker = arena_printf(&r->arena, "tcp://%.*s%.*s", STR_ARG(host_of(r)), STR_ARG(str_drop(docker, (size_t)colon)));
-	if (cloud_of(r)->metrics_port)
-		s.cmon = arena_printf(&r->arena, "https://%.*s:%d", STR_ARG(host_of(r)), cloud_of(r)->metrics_port);
-	if (cloud_of(r)->manta_port)
-		s.manta = arena_printf(&r->arena, "https://%.*s:%d", STR_ARG(host_of(r)), cloud_of(r)->manta_port);
+	s.cmon = cloud_service_url(r, cloud_of(r)->metrics_port);
+	s.manta = cloud_service_url(r, cloud_of(r)->manta_port);
 	return cloud_reply_object(r, services_fields, &s, e);
 }
 

@@ -132,8 +132,6 @@ static int act(struct req *r, struct params *p, const struct listing *l, struct 
 			return err_set(e, EINVAL, "image %.*s is already yours", STR_ARG(l->ref));
 		return cloud_command(r, CMD_IMAGE_CLONE, image_clone_fields, &clone, e);
 	}
-	if (str_is(action, "export"))
-		return err_set(e, ENOTSUP, "exporting images is not implemented; use docker save");
 	return err_set(e, EINVAL, "%.*s is not a valid action", STR_ARG(str_head(action, 64)));
 }
 
@@ -143,8 +141,11 @@ int cloud_image_action(struct req *r, struct err *e)
 	struct image image;
 	struct params p;
 
-	if (params_read(r, &p, e) || cloud_image_find(r, req_var(r, "id"), &image, &listing, e) ||
-	    act(r, &p, &listing, e))
+	if (params_read(r, &p, e) || cloud_image_find(r, req_var(r, "id"), &image, &listing, e))
+		return -1;
+	if (str_is(param_text(&p, "action"), "export"))
+		return owner_check(r, &listing, e) ? -1 : cloud_image_export(r, &p, image.id, e);
+	if (act(r, &p, &listing, e))
 		return -1;
 	return cloud_image_reply(r, 200, image.id, e);
 }

@@ -3,6 +3,7 @@
 
 #include "api/catalog.h"
 #include "base/map.h"
+#include "codec/json.h"
 #include "codec/sha256.h"
 #include "model/vm.h"
 
@@ -173,7 +174,7 @@ int cloud_image_list(struct req *r, struct err *e)
 	return rc ? -1 : cloud_reply_list(r, manifest_view_fields, v, n, sizeof *v, e);
 }
 
-int cloud_image_reply(struct req *r, int status, struct str ref, struct err *e)
+int cloud_image_encode(struct req *r, struct str ref, struct buf *out, struct err *e)
 {
 	auto_view t = { 0 };
 	struct manifest_view v;
@@ -183,8 +184,15 @@ int cloud_image_reply(struct req *r, int status, struct str ref, struct err *e)
 	if (cloud_image_find(r, ref, &image, &listing, e) || api_view(r, &t, e) ||
 	    view_of(r, &t, &listing, &v, e))
 		return -1;
-	view_end(&t);
-	return cloud_reply_status(r, status, manifest_view_fields, &v, e);
+	json_encode(out, manifest_view_fields, &v);
+	return 0;
+}
+
+int cloud_image_reply(struct req *r, int status, struct str ref, struct err *e)
+{
+	struct buf *out = reply_buf(r, CLOUD_REPLY_MAX);
+
+	return cloud_image_encode(r, ref, out, e) ? -1 : cloud_reply_buf(r, status, out, e);
 }
 
 int cloud_image_get(struct req *r, struct err *e)

@@ -47,6 +47,9 @@ int cloud_package_find(struct req *r, struct str ref, struct package *out, struc
 int cloud_image_find(struct req *r, struct str ref, struct image *image, struct listing *listing,
                      struct err *e);
 int cloud_image_reply(struct req *r, int status, struct str ref, struct err *e);
+int cloud_image_encode(struct req *r, struct str ref, struct buf *out, struct err *e);
+int cloud_image_export(struct req *r, struct params *p, struct str id, struct err *e);
+struct str cloud_service_url(struct req *r, int port); /* empty for port 0 */
 int cloud_network_find(struct req *r, struct str ref, struct network *out, struct err *e);
 /* A network's UUID or {ipv4_uuid, ipv4_ips}, in JSON. */
 struct endpoint_config;

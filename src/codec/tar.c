@@ -657,3 +657,13 @@ void tar_follow(struct tar_follower *f, const void *bytes, size_t n)
 	}
 	f->skip -= n;
 }
+
+ssize_t followed_read(void *ctx, void *p, size_t n, struct err *e)
+{
+	struct followed *f = ctx;
+	ssize_t got = source_read(f->from, p, n, e);
+
+	if (got > 0)
+		tar_follow(&f->tar, p, (size_t)got);
+	return got || f->tar.whole ? got : err_set(e, EIO, "not all files could be read; the log of the node says why");
+}

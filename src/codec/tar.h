@@ -73,4 +73,8 @@ struct tar_follower {
 };
 void tar_follow(struct tar_follower *f, const void *p, size_t n);
 
+/* A source that fails unless the archive is whole. */
+struct followed { struct source from; struct tar_follower tar; };
+source_read_fn followed_read;
+
 #endif

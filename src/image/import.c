@@ -81,18 +81,6 @@ static int disk_layer(struct pull *p, struct source from, char *buf, ssize_t hav
 	return unpack_and_keep(p, source_of_fd(&archive), buf, have, true, out, e);
 }
 
-struct followed { struct source from; struct tar_follower tar; };
-
-static ssize_t followed_read(void *ctx, void *p, size_t n, struct err *e)
-{
-	struct followed *f = ctx;
-	ssize_t got = source_read(f->from, p, n, e);
-
-	if (got > 0)
-		tar_follow(&f->tar, p, (size_t)got);
-	return got || f->tar.whole ? got : err_set(e, EIO, "not all files could be read; the log of the node says why");
-}
-
 int pull_layer(struct pull *p, enum inflate_kind kind, bool ours, struct layer_reply *out, struct err *e)
 {
 	struct followed f = { .from = source_of_fd(&p->input) };

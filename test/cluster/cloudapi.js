@@ -342,6 +342,12 @@ async function sharing() {
   await triton(`image share mine ${bob}`);
   is((await one(`${asBob} image clone mine`)).owner, bob);
   await triton('image delete -f mine');
+  const said = await triton(`${asBob} image export -j mine /bob/public`);
+  const exported = JSON.parse(said.slice(said.indexOf('{')));
+  const archive = `${env.HOME}/exported.tar`;
+  run('curl', ['-sSfko', archive, exported.manta_url + exported.image_path]);
+  assert.match(docker(`load -i ${archive}`), new RegExp(id.replaceAll('-', '')));
+  await assert.rejects(triton(`${asBob} image export mine /ann/stor`), /must be in/);
   const copy = await one(`${asBob} instance create -w mine ${SMALL}`);
   is(run('ssh', [...SSH, '-i', key, `root@${copy.primaryIp}`, 'cat /a']), 'two');
   await triton(`${asBob} instance delete -f -w ${copy.id}`);
