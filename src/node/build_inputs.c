@@ -158,8 +158,13 @@ void build_inputs_add(struct arena *a, struct runtime_spec *s)
 			set_owner(&s->mounts, &extra.mounts.v[i]);
 		else
 			all.v[all.n++] = extra.mounts.v[i];
-	for (size_t i = 0; i < s->mounts.n; i++)
-		all.v[all.n++] = s->mounts.v[i];
+	for (size_t i = 0; i < s->mounts.n; i++) {
+		struct runtime_mount *m = &all.v[all.n++];
+
+		*m = s->mounts.v[i];
+		m->seeded = m->kind == MOUNT_VOLUME && !m->no_copy;
+		m->no_copy = true;
+	}
 	s->mounts = all;
 	s->env = env_merge(a, &s->env, &extra.env);
 	s->hide_mount_points = true;

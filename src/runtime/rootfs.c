@@ -338,7 +338,7 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 		return err_sys(e, "look at a mount point");
 	if (target < 0 ? e->code == ENOTDIR : S_ISDIR(st.st_mode) != S_ISDIR(there.st_mode))
 		return wrong_type(m, e);
-	if (target < 0)
+	if (target < 0 || (m->seeded && fill(target, fd, e)))
 		return -1;
 	if (mount_set(fd, m->read_only ? MOUNT_RO : 0, !m->top_read_only, -1, e))
 		return -1;

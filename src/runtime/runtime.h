@@ -68,6 +68,7 @@ struct runtime_mount {
 	/* of a build's RUN step (build_mounts.c) */
 	struct str  data;                             /* of a secret */
 	uint32_t    uid, gid, mode;                   /* of a secret, a socket, or with set_owner a volume */
+	bool        seeded;                           /* an empty volume is filled from the mount beneath it */
 	bool        set_owner, discard_writes;        /* discard_writes: a writable copy covers it */
 };
 struct runtime_mounts { struct runtime_mount *v; size_t n; };

@@ -238,7 +238,7 @@ int run_mounts_provide(struct build *b, struct run_mounts *m, struct str contain
 	m->inputs.account = who(b->r)->login;
 	m->inputs.build = b->scratch;
 	m->inputs.container = container;
-	m->agents.n = STEP_SOCKETS_MAX;
+	m->agents.n = m->agents.ids.n < STEP_SOCKETS_MAX ? m->agents.ids.n : STEP_SOCKETS_MAX;
 	rc = api_node(b->r, OP_BUILD_INPUTS, step_inputs_fields, &m->inputs, NULL, NULL, guard, 1,
 	              m->agents.listeners, &m->agents.n, NODE_TIMEOUT_MS, e);
 	close(guard[0]);
