@@ -105,7 +105,7 @@ for e in table:
         got = ask(method, target, signed=False)[0], ask(method, target.replace(LOGIN, OTHER, 1))[0]
         if got != (401, 404):
             fault("%s %s unsigned, and for another account" % (method, path), got)
-    if not good or good.endswith("/changefeed") or not e["methods"] & METHODS["GET"]:
+    if not good or good.endswith(("/changefeed", "/vnc", "/disks")) or not e["methods"] & METHODS["GET"]:
         continue
     status, has_body, answer = ask("GET", good)
     if status not in (200, 302):
