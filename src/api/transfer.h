@@ -49,4 +49,10 @@ typedef void transfer_task_fn(struct req *r, struct str id);
 /* Runs `fn` in a thread, unless it does so already or too many do; the next scan tries again. */
 void transfer_task_run(struct api *api, transfer_task_fn *fn, struct str account, struct str id);
 
+struct task_limits {
+	size_t all, per_account; /* threads that run the same function */
+};
+void transfer_task_run_within(struct api *api, transfer_task_fn *fn, struct str account,
+                              struct str id, struct task_limits limits);
+
 #endif

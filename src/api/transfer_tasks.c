@@ -3,6 +3,7 @@
 #include "api/migrations.h"
 #include "api/transfer.h"
 
+#include "api/jobs.h"
 #include "api/volume_snapshots.h"
 #include "base/clock.h"
 #include "os/proc.h"
@@ -43,6 +44,14 @@ static void *task_main(void *arg)
 
 void transfer_task_run(struct api *api, transfer_task_fn *fn, struct str account, struct str id)
 {
+	const struct task_limits limits = { TASKS_MAX, TASKS_PER_ACCOUNT };
+
+	transfer_task_run_within(api, fn, account, id, limits);
+}
+
+void transfer_task_run_within(struct api *api, transfer_task_fn *fn, struct str account,
+                              struct str id, struct task_limits limits)
+{
 	size_t all = 0, own = 0;
 	struct task *t;
 
@@ -51,7 +60,7 @@ void transfer_task_run(struct api *api, transfer_task_fn *fn, struct str account
 
 		all += t->fn == fn;
 		own += same_account;
-		if (all == TASKS_MAX || own == TASKS_PER_ACCOUNT ||
+		if (all == limits.all || own == limits.per_account ||
 		    (same_account && str_eq(t->id, id)))
 			return;
 	}
@@ -94,6 +103,7 @@ static void *scan_main(void *arg)
 
 		reap();
 		if (view_begin(api->view, &t, &e) == 0) {
+			jobs_scan(api, &t);
 			migrations_scan(api, &t);
 			volume_snapshots_scan(api, &t);
 		}

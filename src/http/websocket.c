@@ -16,7 +16,7 @@ static bool is_same_site(struct str origin, struct str host)
 	return scheme > 0 && str_eq_nocase(str_drop(origin, (size_t)scheme + 3), host);
 }
 
-int websocket_check(struct arena *a, const struct http_head *h, struct str *accept, struct err *e)
+int websocket_check_unversioned(struct arena *a, const struct http_head *h, struct str *accept, struct err *e)
 {
 	struct str key = str_trim(http_header(h, "Sec-WebSocket-Key")), origin = http_header(h, "Origin"), nonce;
 	unsigned char sum[br_sha1_SIZE];
@@ -24,8 +24,6 @@ int websocket_check(struct arena *a, const struct http_head *h, struct str *acce
 
 	if (!h->upgrade || !http_header_has(h, "Upgrade", "websocket"))
 		return err_set(e, EINVAL, "this is for WebSockets: the request is no upgrade to one");
-	if (!str_is(str_trim(http_header(h, "Sec-WebSocket-Version")), "13"))
-		return err_set(e, EINVAL, "only version 13 of WebSockets is spoken here");
 	if (!base64_decode(a, key, &nonce) || nonce.n != 16)
 		return err_set(e, EINVAL, "Sec-WebSocket-Key is not 16 bytes in base64");
 	if (origin.n && !is_same_site(origin, http_header(h, "Host")))
@@ -36,6 +34,13 @@ int websocket_check(struct arena *a, const struct http_head *h, struct str *acce
 	br_sha1_out(&sha1, sum);
 	*accept = base64_encode(a, str_make((const char *)sum, sizeof sum));
 	return 0;
+}
+
+int websocket_check(struct arena *a, const struct http_head *h, struct str *accept, struct err *e)
+{
+	if (h->upgrade && !str_is(str_trim(http_header(h, "Sec-WebSocket-Version")), "13"))
+		return err_set(e, EINVAL, "only version 13 of WebSockets is spoken here");
+	return websocket_check_unversioned(a, h, accept, e);
 }
 
 /* ---- reading ---- */
@@ -69,6 +74,8 @@ static int begin_frame(struct websocket *w, struct err *e)
 		return err_set(e, EPROTO, "websocket: messages inside each other");
 	if (!control)
 		w->in_message = !fin;
+	if (!control && op)
+		w->is_text = op == WEBSOCKET_TEXT;
 	w->op = control ? op : WEBSOCKET_DATA;
 	memmove(w->head, h + 2 + bytes, 4);           /* the mask */
 	w->inside = true;

@@ -12,6 +12,8 @@
 /* Is this a handshake that may be answered? Sec-WebSocket-Accept into *accept. EINVAL, EPERM: from another site (RFC 6455 section 10.2: a
  * browser sends its user's certificate along with any page's request). */
 int websocket_check(struct arena *a, const struct http_head *h, struct str *accept, struct err *e);
+/* The same for a client that sends no Sec-WebSocket-Version. */
+int websocket_check_unversioned(struct arena *a, const struct http_head *h, struct str *accept, struct err *e);
 
 enum websocket_op { WEBSOCKET_MORE = -1, WEBSOCKET_TEXT = 1, WEBSOCKET_DATA = 2, WEBSOCKET_CLOSE = 8, WEBSOCKET_PING = 9, WEBSOCKET_PONG = 10 };
 
@@ -19,6 +21,7 @@ struct websocket {                                    /* what is read from a cli
 	unsigned char head[14], control[WEBSOCKET_CONTROL_MAX];
 	size_t   have;                                /* bytes of the head, then of a control frame's payload */
 	bool     inside, in_message;                  /* the head is read; a message waits for its continuation */
+	bool     is_text;                             /* of the current message */
 	int      op;
 	uint64_t left, at;                            /* payload still to come, already seen */
 };

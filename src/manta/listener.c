@@ -2,6 +2,7 @@
 #include "manta/manta.h"
 
 #include "codec/json.h"
+#include "manta/jobs.h"
 
 #include <errno.h>
 
@@ -33,6 +34,7 @@ static const struct {
 	{ EEXIST, 409, "EntityAlreadyExists" },
 	{ EBUSY, 409, "InvalidMultipartUploadState" },
 	{ EDOM, 409, "MultipartUploadInvalidArgument" },
+	{ EALREADY, 409, "InvalidJobState" },
 	{ EBADSLT, 409, "InvalidRoleTag" },
 	{ ESTALE, 412, "PreconditionFailed" },
 	{ EFBIG, 413, "MaxContentLengthExceeded" },
@@ -107,6 +109,8 @@ static int dispatch(struct manta *m, struct str path, struct err *e)
 			return -1;
 		return manta_get(m, e);
 	}
+	if (manta_is_job_request(m))
+		return manta_jobs(m, e);
 	if (object_path_in(&m->path, "uploads"))
 		return manta_uploads(m, e);
 	if (manta_is_read(m))

@@ -28,6 +28,7 @@ const char *command_name(int cmd)
 		[CMD_NODE_REPORT] = "node.report", [CMD_NODE_REGISTER] = "node.register",
 		[CMD_FWRULE_PUT] = "fwrule.put", [CMD_FWRULE_REMOVE] = "fwrule.remove", [CMD_FIREWALL_SET] = "firewall.set",
 		[CMD_NODE_JOIN] = "node.join", [CMD_TOKEN_CREATE] = "token.create", [CMD_NODE_UPDATE] = "node.update",
+		[CMD_JOB_CREATE] = "job.create", [CMD_JOB_CHANGE] = "job.change",
 		[CMD_SESSION_LINK] = "session.link", [CMD_SESSION_BEGIN] = "session.begin", [CMD_SESSION_END] = "session.end",
 		[CMD_NODE_REMOVE] = "node.remove", [CMD_NODE_STATE] = "node.state", [CMD_NODE_FORGET] = "node.forget",
 		[CMD_IMAGE_PUT] = "image.put", [CMD_IMAGE_TAG] = "image.tag", [CMD_IMAGE_REMOVE] = "image.remove",

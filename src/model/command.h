@@ -93,6 +93,8 @@ enum command {
 	CMD_NODE_JOIN         = 32, /* node_join, from the peer role of any node -> node_joined: uses up a token, makes the node's record with a new server id.
 	                             * EPERM "this token was used already" / "... expired" / "there is no such token"; the same node (id and key) may ask again */
 	CMD_TOKEN_CREATE      = 33, /* join_token: hash and expires given. Operators */
+	CMD_JOB_CREATE        = 220, /* job -> by_id */
+	CMD_JOB_CHANGE        = 221, /* job_change -> removal. EALREADY: too late for that */
 	CMD_SESSION_LINK      = 180, /* session_change: link, key, key_added, seconds */
 	CMD_SESSION_BEGIN     = 181, /* session_change: the token replaces the link. EACCES: used or expired */
 	CMD_SESSION_END       = 182, /* session_change: the token, or without one, all of the key */

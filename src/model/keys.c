@@ -8,6 +8,7 @@
 #include "model/health.h"
 #include "model/image.h"
 #include "model/instance.h"
+#include "model/job.h"
 #include "model/migration.h"
 #include "model/object.h"
 #include "model/listing.h"
@@ -42,6 +43,8 @@ const struct key_kind key_kinds[] = {
 	{ "t/", "tag",             image_tag_fields,   sizeof(struct image_tag) },
 	{ KEY_LISTING "/", "listing", listing_fields,  sizeof(struct listing) },
 	{ "v/", "volume",          volume_fields,      sizeof(struct volume) },
+	{ KEY_JOB "/", "job", job_fields, sizeof(struct job) },
+	{ KEY_JOB_ITEM "/", "job item", job_item_fields, sizeof(struct job_item) },
 	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration) },
 	{ KEY_SNAPSHOT_PLAN "/", "snapshot-plan", snapshot_plan_fields, sizeof(struct snapshot_plan) },
 	{ KEY_ORPHAN "/", "orphan", NULL, 0 },

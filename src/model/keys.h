@@ -46,6 +46,7 @@
  *  F/<room, 20 digits>/<node id>    (empty) nodes that take containers, ordered by room (sched/place.h)
  *  S/<account>/<node id>            how many containers of the account are there (decimal)
  *  Z/<network id>/<node>            address (raw bytes) that this node itself has in the network; with IPv6: both, with a blank between
+ *  job/...                          compute jobs (model/job.h)
  *  obj/...                          the object store (model/object.h)
  *  fr/<account>/<rule id>           struct fwrule
  *  fg/<account>/<container id>      (empty) its firewall is on

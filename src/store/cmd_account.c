@@ -8,6 +8,7 @@
 #include "store/cmd_fabric.h"
 #include "store/cmd_firewall.h"
 #include "store/cmd_instance.h"
+#include "store/cmd_job.h"
 #include "store/cmd_object.h"
 #include "store/cmd_rbac.h"
 
@@ -149,6 +150,8 @@ COMMAND(cmd_account_rm)
 	if (txn_del_all(c->t, key_prefix(c->a, KEY_FWRULE, login, STR_NONE), e))
 		return -1;
 	more = drop_things(c, login, e);
+	if (!more)
+		more = jobs_forget_account(c, login, e);
 	if (!more)
 		more = objects_forget_account(c, login, e);
 	if (more < 0)

@@ -9,6 +9,7 @@
 #include "store/cmd_fabric.h"
 #include "store/cmd_firewall.h"
 #include "store/cmd_instance.h"
+#include "store/cmd_job.h"
 #include "store/cmd_link.h"
 #include "store/cmd_object.h"
 #include "store/cmd_rbac.h"
@@ -76,6 +77,8 @@ static const struct command_def commands[] = {
 	NODE_CMD(CMD_NODE_REGISTER, node,            cmd_node_register),
 	NODE_CMD(CMD_NODE_JOIN,    node_join,        cmd_node_join),
 	CMD(CMD_TOKEN_CREATE,      join_token,       cmd_token_create),
+	CMD(CMD_JOB_CREATE,        job,              cmd_job_create),
+	CMD(CMD_JOB_CHANGE,        job_change,       cmd_job_change),
 	CMD(CMD_SESSION_LINK,      session_change,   cmd_session_link),
 	CMD(CMD_SESSION_BEGIN,     session_change,   cmd_session_begin),
 	CMD(CMD_SESSION_END,       session_change,   cmd_session_end),

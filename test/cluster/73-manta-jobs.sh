@@ -1,0 +1,158 @@
+# shellcheck shell=bash disable=SC2016
+# Compute jobs: mjob and mlogin, errors, rights, and failures of roles and nodes.
+# shellcheck source=/dev/null
+. "$ROOT/test/cluster/manta.sh"
+
+engine() { # PATH ARGUMENT...: the Docker API, as ann
+	anonymous --fail-with-body --cert cert.pem --key "$KEY" "https://127.0.0.1:2376$1" "${@:2}"
+}
+containers() { engine '/containers/json?all=1' | jq -r '.[].Id'; }
+
+jobs_begin() {
+	local applet
+	manta_begin
+	openssl req -x509 -key "$KEY" -subj /CN=ann -days 2 -out cert.pem
+	mkdir -p root/bin
+	cp "$(command -v busybox)" root/bin
+	for applet in sh cat mkdir rm wc chmod sort sleep head md5sum stty; do
+		ln -s busybox "root/bin/$applet"
+	done
+	tar -C root -c . | engine '/images/create?fromSrc=-&repo=manta-job' -X POST -T -
+}
+
+submit() { # PHASES NAME...: sets JOB
+	JOB=$(manta /ann/jobs --fail-with-body --json "{\"phases\":[$1]}" -w '%header{location}')
+	shift
+	printf '%s\r\n' "${@/#//ann/stor/}" | manta "$JOB/live/in?end=true" -f --data-binary @-
+}
+live() { manta "$JOB/live/$1" -f; }                        # REPORT
+job() { live status | jq -r "$1" | xargs; }                # FILTER
+outputs() { live out | while read -r o; do manta "$o" -f; done; }
+finished() {
+	until_is 90 "done" job .state
+	is "$(containers)" "" "containers after the job"
+}
+
+test_mjob_maps_and_reduces_and_mlogin_gives_a_shell() {
+	local id
+	[ -d "$MANTA_BIN" ] || skip "npm's manta is missing; run packaging/deps"
+	jobs_begin
+	random_file big 3000000
+	echo small >small
+	: >empty
+	echo 'md5sum; cat /made; md5sum <"$MANTA_INPUT_FILE"' >tool
+	put big && put empty && put tool
+	manta '/ann/stor/a%20%22$b' -f -T small
+	is "$(printf '/ann/stor/%s\n' big empty 'a "$b' | m mjob create -qo -n sums -m cat \
+		-s /ann/stor/tool --init 'echo z >/made' -m 'sh /assets/ann/stor/tool' \
+		--image manta-job --memory 128 -r sort)" \
+		"$(for f in big small empty; do md5sum <$f && md5sum <$f && echo z; done | LC_ALL=C sort)"
+	is "$(containers)" ""
+	id=$(AT=2 m mjob list -n sums -s "done")
+	JOB=/ann/jobs/${id%/}
+	is "$(job '.stats | .tasks, .tasksDone, .outputs, .errors')" "7 7 1 0"
+	is "$(m mjob inputs "${id%/}" | wc -l)" 3
+	is "$(manta "$JOB" | jq -r .name | xargs)" "err.txt fail.txt in.txt job.json out.txt stor"
+	is "$(manta '/ann/jobs?state=running')$(manta '/ann/jobs?name=other')" ""
+
+	mkdir bin # m finds this node first
+	printf '#!/bin/sh\nexec python3 %q %q "$@"\n' "$ROOT/test/cluster/mlogin.py" "$(command -v node)" >bin/node
+	chmod +x bin/node
+	put small
+	PATH=$PWD/bin:$PATH m mlogin /ann/stor/small
+	until_is 60 "" manta '/ann/jobs?state=running'
+	is "$(containers)" ""
+}
+
+test_errors_name_their_input_and_cause() {
+	local bad
+	jobs_begin
+	for bad in '' '{}' '{"exec":"a","type":"x"}' '{"exec":"a","count":2}' \
+		'{"exec":"a","memory":9999999}' '{"exec":"a","image":"A B"}' '{"exec":"a","assets":["b"]}'; do
+		is "$(outcome /ann/jobs --json "{\"phases\":[$bad]}")" "InvalidArgument 400" "$bad"
+	done
+	is "$(outcome /ann/jobs/none/live/status)" "ResourceNotFound 404"
+	echo 0 >good && echo 3 >bad
+	put good && put bad
+
+	admin account limit ann --containers 1 # the queues take turns
+	submit '{"exec":"read s; echo out; echo oops >&2; exit $s"},
+		{"type":"reduce","count":2,"exec":"wc -l"}' good bad missing
+	finished
+	is "$(outputs | sort | xargs)" "0 1"
+	is "$(live fail | xargs)" "/ann/stor/bad /ann/stor/missing"
+	is "$(live err | jq -r .code | xargs)" "UserTaskError ResourceNotFoundError"
+	is "$(manta "$(live err | jq -r '.stderr // empty')")" oops
+	is "$(outcome "$JOB/live/in" -d /ann/stor/good)" "InvalidJobState 409"
+
+	submit '{"exec":"cat","init":"echo broken >&2; exit 4"}' good
+	finished
+	has "$(live err)" '"TaskInitError","message":"init: exited with code 4: broken'
+
+	submit '{"type":"reduce","exec":"sleep 600"}'
+	until_ok 60 task_runs 'sleep 600'
+	is "$(outcome "$JOB/live/cancel" -X POST)" 202
+	finished
+	is "$(job '.cancelled, .stats.outputs')" "true 0"
+}
+
+test_a_users_job_reads_only_what_the_user_may() {
+	jobs_begin
+	cloud() { PORT=8443 manta "/ann/$1" --fail-with-body --json "$2"; }
+	ssh-keygen -q -t ecdsa -m PEM -N '' -f bob
+	cloud users '{"login":"bob","email":"bob@example.test","password":"a long password 1"}'
+	cloud users/bob/keys "{\"key\":\"$(cat bob.pub)\"}"
+	cloud policies '{"name":"use","rules":["CAN getobject, createjob, getjob and managejob"]}'
+	cloud roles '{"name":"staff","members":[{"type":"subuser","login":"bob","default":true}],
+		"policies":[{"name":"use"}]}'
+	echo shared >shared && echo private >private
+	put shared -H 'Role-Tag: staff' && put private
+	manta '/ann/jobs?metadata=true' -f -X PUT -H 'Role-Tag: staff'
+
+	manta_sign /ann/bob bob ecdsa-sha256
+	is "$(outcome /ann/jobs)" "AuthorizationFailed 403"
+	is "$(outcome /ann/jobs --json '{"phases":[{"exec":"a","assets":["/ann/stor/private"]}]}')" \
+		"AuthorizationFailed 403"
+	JOB=$(manta /ann/jobs -f --json '{"phases":[{"exec":"cat"}]}' -w '%header{location}')
+	is "$(outcome "$JOB/live/in" -d /ann/stor/private)" "AuthorizationFailed 403"
+	is "$(outcome "$JOB/live/in" -d /ann/stor/shared)" 204
+	(
+		manta_sign /ann "$KEY" rsa-sha256
+		is "$(outcome "$JOB/live/in" -d /admin/stor/any)" "AuthorizationFailed 403"
+		is "$(outcome "$JOB/live/in?end=true" -d /ann/stor/private)" 204
+	)
+	finished
+	is "$(outputs)" shared
+	is "$(live err | jq -r .code)" AuthorizationError
+}
+
+task_runs() { # COMMAND [FORMER_CONTAINER]: sets CONTAINER
+	CONTAINER=$(containers)
+	[ "$CONTAINER" != "${2:-}" ] && [[ $(engine "/containers/$CONTAINER/top") == *"$1"* ]]
+}
+
+test_a_job_outlives_the_api_role_and_its_node() {
+	local victim id
+	jobs_begin
+	random_file f 300000
+	put f
+	submit '{"exec":"until [ -e /go ]; do sleep 0.2; done; cat"},{"type":"reduce","exec":"cat"}' f
+	until_ok 60 task_runs until
+	id=$(engine "/containers/$CONTAINER/json" | jq -r .Node.ID)
+	victim=$(cd "$C" && grep -l "$id" [123]/data/node | cut -c1)
+	[ "$(blob_count "$victim")" != 0 ] || fail "node $victim has no copy of the input"
+	export AT=$((victim % 3 + 1))
+	engine /images/manta-job/get -o /dev/null # now this node has the image too
+
+	kill -9 "$(role_pid "$victim" api)"
+	until_ok 60 task_runs until "$CONTAINER"
+	link_down "$victim"
+	until_ok 120 task_runs until "$CONTAINER"
+	id=$(engine "/containers/$CONTAINER/exec" --json '{"Cmd":["mkdir","/go"]}' | jq -r .Id)
+	engine "/exec/$id/start" --json '{"Detach":true}'
+	finished
+	link_up "$victim"
+	AT=$victim finished
+	outputs | cmp - f
+	is "$(job '.stats | .tasksDone, .outputs, .errors')" "2 1 0"
+}
