@@ -32,6 +32,7 @@ test_the_manta_tools_work_on_any_node() {
 	m mmpu commit "$id" "${etags[@]}"
 	cat big tree.tar >joined
 	m mget /ann/stor/x/joined | cmp - joined
+	manta_sign /ann "$KEY" rsa-sha256
 	manta /ann/stor/x/joined -r 5299990-5300009 | cmp - <(tail -c +5299991 joined | head -c 20)
 	has "$(manta "/ann/uploads/$id/state" -L)" '"result":"committed"'
 

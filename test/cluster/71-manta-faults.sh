@@ -44,6 +44,7 @@ power_loss_at_each_step() {
 	local step before steps=(write:3 renameat:1 fsync:2)
 	[ -z "${TEST_LONG:-}" ] || steps+=(openat:1 write:1 write:2 write:5 write:6 fsync:1)
 	for step in "${steps[@]}"; do
+		manta_sign /ann "$KEY" rsa-sha256
 		random_file f 300000
 		put f "${THREE[@]}"
 		before=$(disk_sums)
@@ -70,8 +71,8 @@ power_loss_at_each_step() {
 
 a_full_disk() {
 	truncate -s 20M large
-	is "$(outcome /ann/stor/f -T large "${THREE[@]}")" "NotEnoughSpace 507"
-	is "$(AT=2 outcome /ann/stor/f -T - <large)" "NotEnoughSpace 507"
+	until_is 20 "NotEnoughSpace 507" outcome /ann/stor/f -T large "${THREE[@]}"
+	is "$(AT=2 outcome /ann/stor/f -T - "${THREE[@]}" <large)" "NotEnoughSpace 507"
 	intact f
 	AT=2 put large # other nodes have room
 	manta /ann/stor/large -f -X DELETE
@@ -90,7 +91,11 @@ all_nodes_die_amid_writes() {
 	for i in 1 2 3; do serve_start $i & starts+=($!); done
 	wait "${starts[@]}"
 	for i in $(sed -n 's|^204.*/||p' written | tail -5); do AT=3 until_ok 30 intact other "$i"; done
-	manta "/ann/stor/w[1-$(wc -l <written)]" -X DELETE >/dev/null
+	removed() {
+		manta "/ann/stor/w[1-$(wc -l <written)]" -X DELETE
+		[[ $(manta /ann/stor -I) = *$'Result-Set-Size: 1\r'* ]]
+	}
+	until_ok 30 removed
 }
 
 a_lost_node() {
@@ -155,6 +160,7 @@ test_nothing_acknowledged_is_lost() {
 	random_file other 300000
 	mkfs.ext4 -q -E lazy_itable_init=0 disk.img 16M >/dev/null
 	disk_power_cycle
+	admin storage scrub >/dev/null # from now on only uploads and repairs make system calls
 	for stage in power_loss_at_each_step a_full_disk all_nodes_die_amid_writes a_lost_node \
 		recover_and_restore; do
 		echo "$stage, after $SECONDS s"
