@@ -29,6 +29,18 @@ test_the_command_opens_the_link() {
 	until_ok 10 cmp "$TMP/printed" "$TMP/opened"
 }
 
+test_the_npm_client_gets_a_link() {
+	local client=$ROOT/build/cache/cloudapi/node_modules/.bin/triton answer
+	[ -x "$client" ] || skip "npm's triton is missing; run packaging/deps"
+	mkdir "$TMP/.ssh"
+	cp "$E2E"/keys/other{,.pub} "$TMP/.ssh"
+	answer=$(HOME=$TMP NO_PROXY='*' NODE_EXTRA_CA_CERTS=$DATA/ca/cert.pem \
+		SDC_URL=https://$CLOUD_ADDR SDC_ACCOUNT=other \
+		SDC_KEY_ID=$(ssh-keygen -lf "$TMP/.ssh/other.pub" | cut -d' ' -f2) \
+		env -u SSH_AUTH_SOCK "$client" cloudapi -X POST -d "{}" /my/portal)
+	has "$(redeem "$(sed -n 's/.*#login=\([^"]*\).*/\1/p' <<<"$answer")")" '"token":"other.'
+}
+
 test_a_session_has_the_rights_of_its_key() {
 	local token id path
 	token=$(token_of me) id=$(as other docker create busybox)

@@ -76,6 +76,7 @@ async function withBrowser(options, use) {
     executablePath: run('sh', ['-c', 'command -v chromium']),
     args: ['--disable-gpu', '--disable-quic', '--disable-sync', '--no-proxy-server',
       '--disable-background-networking', '--disable-component-update',
+      '--disable-software-rasterizer', '--disable-smooth-scrolling',
       '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 10.77.0.1, EXCLUDE 127.0.0.1'],
   });
   const page =

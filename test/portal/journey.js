@@ -12,6 +12,10 @@ async function staysText(tab, selector) {
   equal(await tab.page.locator('#injected').count(), 0);
 }
 
+async function until(holds) {
+  for (let tries = 240; !holds(); await sleep(500)) ok(tries--, `not in time: ${holds}`);
+}
+
 async function signIn(tab) {
   const link = linkFor('ann');
   await tab.page.goto(link);
@@ -40,6 +44,7 @@ async function runInstance(tab) {
   await tab.sees('.xterm-rows', '=42=');
   await tab.go('instances/web/tags');
   await staysText(tab, 'td');
+  await until(() => !/ sh$/m.test(ann('top', 'web')));
   await tab.act('Resize', { Package: ['t4-standard-256M'] });
   match(ann('exec', 'web', 'cat', '/tmp/typed', '/proc/meminfo'), /^=42=\nMemTotal: +262144/);
   equal(await tab.act('Stop'), 'docker stop web');
@@ -58,6 +63,19 @@ async function followList(tab) {
   await tab.page.keyboard.insertText('stopped');
   equal(await tab.act('Delete'), 'docker rm -f -v db', 'not what the filter hides');
   equal(ann('ps', '-a', '--format', '{{.Names}}'), 'web');
+}
+
+async function provisionSystem(tab) {
+  ann('tag', 'bb:1', 'os');
+  await tab.go('instances');
+  await tab.act('Create instance',
+    { Image: 'os', Name: 'box', Kind: ['system'], Network: ['net'] });
+  await tab.sees('h1', 'box', 'running');
+  await tab.find('.tabs a', 'Snapshots').press('Enter');
+  await tab.act('Take snapshot', { Name: 'clean' });
+  await tab.sees('tr', 'clean', 'ready');
+  await tab.act('Delete');
+  await tab.sees('h1', 'Instances');
 }
 
 async function seeNothingOfOthers(tab) {
@@ -82,7 +100,29 @@ async function manageResources(tab) {
   await tab.sees('tr', 'data');
   await tab.go('billing');
   await tab.sees('tr', 'ann', 'no price');
-  await tab.misses('tr', 'bob');
+  await tab.misses('.loading');
+  await tab.misses('tr, h3', /bob|Not |Could not/);
+}
+
+async function pullImage(tab) {
+  const Image = '127.0.0.1:5000/app';
+  ann('tag', 'bb:1', Image);
+  ann('push', Image);
+  await tab.go('images');
+  await tab.act([Image, 'Delete']);
+  await tab.misses('tr', Image);
+  await tab.act('Pull image', { Image });
+  await tab.sees('tr', `${Image}:latest`, 'web');
+}
+
+async function copyVolume(tab) {
+  await tab.go('volumes');
+  ann('run', '--rm', '-v', 'data:/data', 'bb:1', 'true');
+  await tab.act('Snapshot', { Label: 'first' });
+  await tab.act(['data@first', 'Restore'], { 'New volume': 'copy' });
+  await tab.sees('tr', 'copy', 'ready');
+  await tab.act(['data', 'Move']);
+  await tab.sees('tr', 'data', /n. → n./);
 }
 
 async function storeFiles(tab) {
@@ -137,7 +177,8 @@ async function administer(tab) {
   await tab.act(['t4-standard-1G', 'Set price'], { 'Per hour running': '0.026', From: 'today' });
   await tab.sees('tr', 't4-standard-1G', '0.026');
   await tab.go('pools');
-  await tab.act('Add pool', { Name: 'lan', Subnet: '10.77.0.0/24', Range: '10.77.0.50-10.77.0.59' });
+  await tab.act('Add pool',
+    { Name: 'lan', Subnet: '10.77.0.0/24', Range: '10.77.0.50-10.77.0.59' });
   await tab.sees('.card', 'lan', '0 of 10');
   await tab.go('events');
   await tab.sees('tr', 'web', 'exec_start', 'ann');
@@ -145,7 +186,7 @@ async function administer(tab) {
 
 async function loseNodes(tab) {
   await tab.go('rack');
-  while (JSON.parse(asRoot('status', '--json')).state.voters < 3) await sleep(500);
+  await until(() => JSON.parse(asRoot('status', '--json')).state.voters === 3);
   killNode(3);
   await tab.sees('.nodes .card', 'n3', /unreachable|lost/);
   killNode(2);
@@ -155,9 +196,11 @@ async function loseNodes(tab) {
   await tab.sees('h1', 'Sign in');
 }
 
-const STEPS = [signIn, runInstance, followList, seeNothingOfOthers, manageResources,
+const LONG = process.env.TEST_LONG ? [provisionSystem, pullImage, copyVolume] : [];
+const STEPS = [signIn, runInstance, followList, seeNothingOfOthers, manageResources, ...LONG,
   storeFiles, manageUsers, administer, loseNodes];
 
-withBrowser({ viewport: { width: 900, height: 560 } }, async (tab) => {
+// Few pixels, because they are drawn in software.
+withBrowser({ viewport: { width: 870, height: 400 } }, async (tab) => {
   for (const step of STEPS) await step(tab);
 });

@@ -23,5 +23,5 @@ laptop_account() { # LOGIN
 
 browse() { # SCRIPT ARGUMENT...
 	laptop env NODE_PATH="$BROWSER_MODULES" TRITON="$TRITON" RUN="$RUN" TMPDIR="$RUN/.tmp" \
-		timeout 900 node "$ROOT/test/portal/$1" "${@:2}"
+		timeout --foreground 900 node "$ROOT/test/portal/$1" "${@:2}"
 }

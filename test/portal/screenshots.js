@@ -39,7 +39,8 @@ withBrowser({ viewport: DESKTOP }, async (tab) => {
   await shoot('instance', WEB, () => page.waitForTimeout(21_000));
   await shoot('terminal', `${WEB}/terminal`, async () => {
     await tab.sees('.xterm-rows', '#');
-    await page.keyboard.insertText('busybox ls /; busybox free -m\n');
+    await page.keyboard.insertText('busybox ls /; busybox free -m');
+    await page.keyboard.press('Enter');
     await tab.sees('.xterm-rows', 'Swap');
   });
   for (const name of ['log', 'tags', 'snapshots', 'audit']) await shoot(name, `${WEB}/${name}`);

@@ -10,7 +10,8 @@ const load = (name) => import('data:text/javascript;base64,' +
 let seed = 1;
 const random = (n) => (seed = seed * 48271 % 2147483647) % n;
 const some = (n, make) => Array.from({ length: n }, make);
-const text = (alphabet) => some(random(8), () => [...alphabet][random([...alphabet].length)]).join('');
+const text = (alphabet) =>
+  some(random(8), () => [...alphabet][random([...alphabet].length)]).join('');
 
 load('text.js').then(({ sh, words, csv, portBindings, bytes }) => {
   const special = 'q7 \'"\\$`*~#=!{},\né😀';

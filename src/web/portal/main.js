@@ -64,7 +64,7 @@ const welcome = (problem) => html`
     <p>There is no password. This command uses your key to make a one-time link:</p>
     ${command('triton portal')}
     <p class="muted">On macOS and Windows, with the npm client:</p>
-    ${command('npx triton cloudapi -X POST /my/portal')}
+    ${command('npx triton cloudapi -X POST -d "{}" /my/portal')}
   </div></main>`;
 
 /** @param {PageProps & {page: Page}} props */

@@ -43,10 +43,13 @@ const sorted = (rows, column, sign) => !column ? rows : [...rows].sort((a, b) =>
 const align = (title) => title[0] === '>' ? 'right' : '';
 
 /** @template T @param {T} row @param {Column<T>} column */
-const cell = (row, [title, value, show = value]) => html`
-  <td class=${align(title)} data-title=${title.replace('>', '')}>
-    <div>${show(row) || muted('–')}</div>
-  </td>`;
+function cell(row, [title, value, show = value]) {
+  const content = show(row);
+  return html`
+    <td class="${align(title)} ${content ? '' : 'blank'}" data-title=${title.replace('>', '')}>
+      <div>${content || muted('–')}</div>
+    </td>`;
+}
 
 /** @template T @param {Props<T>} props */
 function Table(props) {
@@ -91,7 +94,8 @@ function Table(props) {
         </div>
       </div>`}
     <div class="scroll"><table>
-      <thead><tr>${checkbox(shown, 'Select this page')}${titles}${actions && html`<td />`}</tr></thead>
+      <thead><tr>${checkbox(shown, 'Select this page')}
+        ${titles}${actions && html`<td />`}</tr></thead>
       <tbody>${shown.map((row) => html`
         <tr key=${select?.id(row)}>
           ${checkbox([row], `Select ${columns[0][1](row)}`)}

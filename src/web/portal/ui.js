@@ -29,7 +29,8 @@ export function time(value) {
 
 /** @param {string} state */
 export function tone(state) {
-  if (/^(running|up|active|enabled|healthy|done|ready|connected)$/.test(state)) return 'good';
+  if (/^(running|up|active|enabled|healthy|done|ready|connected|successful)$/.test(state))
+    return 'good';
   if (/^(failed|offline|lost|unreachable|unhealthy|dead)$/.test(state)) return 'bad';
   return /ing$|^(paused|drained|queued)$/.test(state) ? 'warn' : 'idle';
 }

@@ -1,6 +1,6 @@
 // Creating an instance: system containers through CloudAPI, the rest through the Docker API.
 import { report } from '../action.js';
-import { DOCKER, getIfAllowed, hasStatus, post } from '../api.js';
+import { DOCKER, get, getIfAllowed, hasStatus, post } from '../api.js';
 import { imageName, listImages, packageField, pull } from '../catalog.js';
 import { flags, items, lines, pairs, portBindings, sh, words } from '../text.js';
 import { href } from '../ui.js';
@@ -47,8 +47,9 @@ async function runContainer(v, progress) {
 
 /** @param {Values} v @param {Progress} progress @returns {Promise<string>} */
 async function provision(v, progress) {
-  const find = async () => (await listImages())
-    .find((image) => [v.image, `${v.image}:latest`].includes(imageName(image)))?.id;
+  const [name, version = 'latest'] = v.image.split(/:(?=[^/]*$)/);
+  const query = new URLSearchParams({ name, version });
+  const find = async () => (await get(`/my/images?${query}`))[0]?.id;
   const image = await find() ?? await pull(v.image, progress).then(find) ?? v.image;
   const tags = Object.entries(pairs(v.labels)).map(([key, value]) => [`tag.${key}`, value]);
   const machine = await post('/my/machines', {

@@ -9,7 +9,10 @@ import { card, loaded, muted } from '../ui.js';
 const SAMPLES = 300;
 const HEIGHT = 130;
 const COLORS = ['#3b82f6', '#d9820b'];
-const AXIS = { stroke: '#7d8899', ticks: { show: false }, grid: { stroke: '#7d889928', width: 1 } };
+const AXIS = {
+  font: '11px Inter, system-ui', gap: 8, stroke: '#7d8899', ticks: { show: false },
+  grid: { stroke: '#7d889928', width: 1 },
+};
 
 /** @typedef {import('/--portal/lib/uplot.js')} Plot */
 /**
@@ -84,11 +87,13 @@ function Chart(props) {
       created.then((p) => p.destroy());
     };
   }, []);
-  useEffect(() => plot?.setData([props.times, ...Object.values(props.series)]), [plot, props.times]);
+  useEffect(() => plot?.setData([props.times, ...Object.values(props.series)]),
+    [plot, props.times]);
   return card(props.title, html`<div class="chart" ref=${box} />`,
     Object.entries(props.series).map(([name, values], i) => values.length > 0 && html`
       <span class="legend">
-        <i style=${{ background: COLORS[i] }} />${props.format(values.at(hovered) ?? 0)} ${muted(name)}
+        <i style=${{ background: COLORS[i] }} />
+          ${props.format(values.at(hovered) ?? 0)} ${muted(name)}
       </span>`));
 }
 

@@ -7,7 +7,7 @@ const ESCAPES = /\x1b\[[0-?]*[ -/]*[@-~]|[\x00-\x08\x0b-\x1f]/g;
 
 /** @typedef {{id: number, time: string, text: string, stderr: boolean}} Line */
 
-/** @param {boolean} framed false for a container with a terminal @param {(line: Line) => void} emit */
+/** @param {boolean} framed false with a terminal @param {(line: Line) => void} emit */
 export function logReader(framed, emit) {
   const streams = [false, true].map((stderr) => ({ stderr, rest: '', decoder: new TextDecoder() }));
   const header = new DataView(new ArrayBuffer(HEADER));
@@ -16,7 +16,8 @@ export function logReader(framed, emit) {
   /** @param {string} line @param {boolean} stderr */
   function finish(line, stderr) {
     const time = /^\d{4}-\S{15,30}Z /.exec(line)?.[0] ?? '';
-    emit({ id: id++, stderr, time: time.trim(), text: line.slice(time.length).replace(ESCAPES, '') });
+    emit({ id: id++, stderr, time: time.trim(),
+      text: line.slice(time.length).replace(ESCAPES, '') });
   }
 
   /** @param {Uint8Array} payload */

@@ -73,7 +73,7 @@ export function InstancePage({ id, tab }) {
         editButtons(m), lifecycleButtons([m]))}
       ${m.error && notice('bad', 'It could not start:', m.error)}
       ${m.state === 'offline' &&
-        notice('bad', 'Its node is lost.', 'It is down until it is rescheduled or the node is back.')}
+        notice('bad', 'Its node is lost.', 'It is down until it is rescheduled or the node is up.')}
       <nav class="tabs" aria-label="Instance">${TABS.map(([name]) => html`
         <a href=${href('instances', id, name.toLowerCase())}
           aria-current=${name === current ? 'page' : null}>${name}</a>`)}

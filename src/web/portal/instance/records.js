@@ -10,7 +10,8 @@ import { machinePath } from './actions.js';
 /** A tag has a type, as in the npm client. @param {string} text */
 const typed = (text) => /^(true|false|0|-?[1-9]\d{0,14})$/.test(text) ? JSON.parse(text) : text;
 
-/** @param {Machine} m @param {'tags' | 'metadata'} kind @param {string} title @param {string} use */
+/** @param {Machine} m @param {'tags' | 'metadata'} kind
+ * @param {string} title @param {string} use */
 function keyValues(m, kind, title, use) {
   const noun = kind === 'tags' ? 'tag' : kind;
   const path = `${machinePath(m)}/${kind}`;

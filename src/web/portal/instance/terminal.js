@@ -4,7 +4,18 @@ import { h, html, useEffect, useRef, useState } from '../lib.js';
 import { messageOf, sh } from '../text.js';
 import { badge, button, card, command, empty, muted, notice } from '../ui.js';
 
-const SHELL = ['sh', '-c', 'command -v bash >/dev/null && exec bash; exec sh'];
+// An exec outlives its connection. So the shell first reports its pid in a private escape sequence,
+// and gets SIGHUP when the user leaves.
+const PID_OSC = 7701;
+const SHELL = ['sh', '-c',
+  `printf '\\033]${PID_OSC};%s\\007' $$; command -v bash >/dev/null && exec bash; exec sh`];
+
+/** @param {Container} c @param {number} pid */
+async function hangUp(c, pid) {
+  const Cmd = ['sh', '-c', `kill -HUP ${pid}`];
+  const { Id } = await post(`${DOCKER}/containers/${c.Id}/exec`, { Cmd });
+  await post(`${DOCKER}/exec/${Id}/start`, { Detach: true });
+}
 
 /** @param {Container} c */
 const isVm = (c) => c.HostConfig.Runtime === 'vm';
@@ -52,17 +63,26 @@ async function connect(box, container, signal, setState) {
   const { stream, resize } = await endpoints(container, terminal);
   signal.throwIfAborted();
   const ws = socket(stream);
+  let pid = 0;
+  terminal.parser.registerOscHandler(PID_OSC, (text) => {
+    if (!isVm(container)) pid ||= Number(text);
+    return true;
+  });
   ws.binaryType = 'arraybuffer';
   ws.onmessage = ({ data }) => terminal.write(new Uint8Array(data));
   ws.onclose = () => setState('closed');
   ws.onopen = () => {
+    if (isVm(container)) terminal.writeln('Press Enter for a prompt. The log has earlier output.');
     terminal.onData((data) => ws.readyState === ws.OPEN && ws.send(data));
     terminal.onResize(({ rows, cols }) =>
       resize && post(`${resize}?h=${rows}&w=${cols}`).catch(() => {})); // it may have exited
     terminal.focus();
     setState('connected');
   };
-  signal.addEventListener('abort', () => ws.close());
+  signal.addEventListener('abort', () => {
+    if (pid > 1 && ws.readyState === ws.OPEN) hangUp(container, pid).catch(() => {});
+    ws.close();
+  });
 }
 
 /** @param {{container: Container, reconnect: () => void}} props */

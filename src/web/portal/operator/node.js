@@ -30,7 +30,7 @@ export const capacity = (n) => html`
   <div class="meters">
     ${meter('CPUs reserved', n.cpu_given_nano / 1e9, n.cpus, number)}
     ${meter('Memory reserved', n.memory_given, n.memory, bytes)}
-    ${n.stale ? muted(`Usage is unknown: ${n.problem ?? 'it does not report'}.`) : [
+    ${n.stale ? muted(`Usage unknown: ${n.problem?.replace(`${n.id}: `, '') ?? 'no report'}.`) : [
       meter('Memory used', n.memory - n.memory_free, n.memory, bytes),
       meter('Disk used', n.disk - n.disk_free, n.disk, bytes)]}
   </div>`;
@@ -39,7 +39,8 @@ export const capacity = (n) => html`
 export function placementTable(session, status, all) {
   const nodes = new Map(status.nodes.map((n) => [n.id, n]));
   return table({
-    rows: all.map((p) => ({ ...p, state: stateOn(nodes.get(p.node), p) })),
+    rows: all.map((p) => ({ ...p, state: stateOn(nodes.get(p.node), p) }))
+      .sort((a, b) => a.account.localeCompare(b.account) || a.name.localeCompare(b.name)),
     columns: [
       ['Instance', (p) => p.name,
         (p) => p.account === session.account ? link(p.name, 'instances', p.id) : p.name],
@@ -70,6 +71,12 @@ async function upgrade(node, file, progress) {
 }
 
 /** @param {NodeStatus} node */
+async function evacuate(node) {
+  const { refused } = await post(`${pathOf(node)}/evacuate`);
+  if (refused?.length) throw new Error(`It is drained, but these stay: ${refused.join('; ')}`);
+}
+
+/** @param {NodeStatus} node */
 const systemButtons = (node) => [
   actionButton('Upgrade', {
     title: `Upgrade ${node.name}`,
@@ -96,8 +103,9 @@ const nodeButtons = (node) => [
   }) : actionButton('Drain', {
     title: `Drain ${node.name}`,
     text: 'It takes no new containers. Those that can be rescheduled restart on other nodes.',
-    command: () => sh`triton node drain ${node.name}`,
-    run: () => post(pathOf(node), { availability: 'drain' }),
+    fields: [{ name: 'data', label: 'Move the others too, with their data', type: 'checkbox' }],
+    command: (v) => sh`triton node drain ${node.name} ${flags({ 'move-data': !!v.data })}`,
+    run: (v) => v.data ? evacuate(node) : post(pathOf(node), { availability: 'drain' }),
   }),
   actionButton('Label', {
     title: `Label ${node.name}`,
@@ -115,7 +123,8 @@ const nodeButtons = (node) => [
     danger: true,
     fields: [{ name: 'force', label: 'Give up the data that only it has', type: 'checkbox' }],
     command: (v) => sh`triton node remove ${node.name} ${flags({ force: !!v.force })}`,
-    run: (v) => remove(`${pathOf(node)}?force=${!!v.force}`).then(() => location.assign(href('rack'))),
+    run: (v) => remove(`${pathOf(node)}?force=${!!v.force}`)
+      .then(() => location.assign(href('rack'))),
   }),
 ];
 

@@ -58,7 +58,8 @@ export default function Packages() {
     heading('Packages', 'The sizes that instances can have, and their prices per hour.',
       actionButton('Set currency', CURRENCY), actionButton('Add package', ADD, 'primary')),
     card('', loaded(both, ([all, prices]) => table({
-      rows: all.map((p) => ({ ...p, ...priceOf(prices, p.name) })).sort((a, b) => a.memory - b.memory),
+      rows: all.map((p) => ({ ...p, ...priceOf(prices, p.name) }))
+        .sort((a, b) => a.memory - b.memory),
       columns: [
         ['Name', (p) => p.name],
         ['>Memory', (p) => p.memory, (p) => bytes(p.memory)],

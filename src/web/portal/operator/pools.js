@@ -55,7 +55,8 @@ const poolCard = ({ pool, size, free, links, holders }) => card(
     }),
   ],
   deleteButton(`pool ${pool.name}`, 'No instance may hold one of its addresses.',
-    sh`triton network remove ${pool.name}`, () => remove(`${ADMIN}/networks/${segment(pool.name)}`)));
+    sh`triton network remove ${pool.name}`,
+      () => remove(`${ADMIN}/networks/${segment(pool.name)}`)));
 
 export default function Pools() {
   /** @type {Load<Pool[]>} */

@@ -34,7 +34,7 @@ function Waiting() {
     columns: [['Name', (w) => w.name], ['Address', (w) => w.address], ['Code', (w) => w.code]],
     actions: (w) => actionButton('Accept', {
       title: `Accept ${w.name}`,
-      text: `Accept it only if its console shows the code ${w.code}. A node holds all of the state.`,
+      text: `Accept it only if its console shows the code ${w.code}. A node holds all secrets.`,
       command: () => sh`triton node accept ${w.code}`,
       run: () => post(`${ADMIN}/waiting/${segment(w.code)}`),
     }),
@@ -95,6 +95,7 @@ export default function Rack({ session, path: [id] }) {
       <div class="nodes">${status.nodes.map((node) =>
         nodeCard(status, node, placements.data?.filter((p) => p.node === node.id) ?? []))}
       </div>
-      ${card('What runs where', loaded(placements, (all) => placementTable(session, status, all)))}`),
+      ${card('What runs where',
+        loaded(placements, (all) => placementTable(session, status, all)))}`),
   ];
 }

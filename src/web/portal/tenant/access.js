@@ -64,7 +64,7 @@ const policyButton = (old) => saveButton('policy', old, [
   { name: 'description', label: 'Description', half: true, value: old?.description },
   { name: 'rules', label: 'Rules', type: 'lines', required: true, value: old?.rules.join('\n'),
     placeholder: 'CAN listmachines, getmachine *',
-    help: 'One a line. Without resources, such as *, a rule covers only what has the role as a tag.' },
+    help: 'One a line. Without resources, such as *, a rule covers what has the role’s tag.' },
 ], (v) => ({ ...v, rules: lines(v.rules) }));
 
 function Overview() {

@@ -10,7 +10,9 @@ import { button, card, empty, heading, link, loaded, notice, time } from '../ui.
 const PAGE = 1024;
 const ENTRIES_MAX = 10_000;
 
-/** @typedef {{name: string, type: string, mtime: string, size?: number, durability?: number}} Entry */
+/**
+ * @typedef {{name: string, type: string, mtime: string, size?: number, durability?: number}} Entry
+ */
 
 /** @param {string[]} path from the account on */
 const url = (...path) => `/--manta/${path.map(segment).join('/')}`;

@@ -50,7 +50,7 @@ export default function Firewall() {
   const rules = useGet('/my/fwrules');
   return [
     heading('Firewall',
-      'With its firewall on, an instance accepts only ping, published ports and what a rule allows.',
+      'With its firewall on, an instance accepts only ping, published ports and what rules allow.',
       actionButton('Add rule', ruleAction(), 'primary')),
     card('Rules', loaded(rules, (rows) => table({
       rows,

@@ -1,46 +1,89 @@
-// Volumes.
+// Volumes, and their moves between nodes.
 import { actionButton, deleteButton } from '../action.js';
-import { DOCKER, post, remove, segment } from '../api.js';
+import { ADMIN, DOCKER, post, remove, segment } from '../api.js';
 import { useUsedBy } from '../catalog.js';
+import { h } from '../lib.js';
 import { useGet } from '../load.js';
 import { table } from '../table.js';
-import { flags, lines, pairs, sh } from '../text.js';
-import { card, empty, heading, loaded, time } from '../ui.js';
+import { bytes, flags, lines, pairs, sh } from '../text.js';
+import { badge, card, empty, heading, loaded, meter, time } from '../ui.js';
+import { VolumeSnapshots, snapshotAction } from './volume-snapshots.js';
 
-/** @typedef {{Name: string, Driver: string, CreatedAt: string}} Volume */
+/**
+ * @typedef {{Name: string, Driver: string, CreatedAt: string}} Volume
+ * @typedef {Values & {switched: boolean, bytes_done: number, bytes_total: number}} Move
+ */
 
 /** @type {Action} */
 const CREATE = {
   title: 'Create a volume',
   fields: [
     { name: 'name', label: 'Name', required: true },
-    { name: 'options', label: 'Options', type: 'lines', placeholder: 'size=10g' },
+    { name: 'options', label: 'Options', type: 'lines', placeholder: 'size=10g\nsnapshot=1h,keep=24' },
   ],
   command: (v) => sh`docker volume create ${flags({ o: lines(v.options) })} ${v.name || 'NAME'}`,
   run: (v) => post(`${DOCKER}/volumes/create`, { Name: v.name, DriverOpts: pairs(v.options) }),
 };
 
+/** @param {string} name @returns {Action} */
+const moveAction = (name) => ({
+  title: `Move volume ${name}`,
+  text: 'It is copied while its instances run. Then they restart on the other node.',
+  fields: [{ name: 'node', label: 'To node', placeholder: 'Any with room' }],
+  command: (v) => sh`triton volume move ${name} ${lines(v.node)}`,
+  run: (v) => post(`${ADMIN}/volumes/${segment(name)}/move?${new URLSearchParams(v)}`),
+});
+
+/** @param {Move[]} rows */
+const movesCard = (rows) => rows.length > 0 && card('Moves', table({
+  rows,
+  columns: [
+    ['Name', (m) => m.name],
+    ['Nodes', (m) => `${m.source_name} → ${m.target_name}`],
+    ['State', (m) => m.state, (m) => badge(m.state)],
+    ['Copied', (m) => m.bytes_done,
+      (m) => m.error || meter('', m.bytes_done, m.bytes_total, bytes)],
+    ['Started', (m) => Date.parse(m.created), (m) => time(m.created)],
+  ],
+  actions: (m) => !m.switched && ['running', 'paused'].includes(m.state) && actionButton('Abort', {
+    title: `Abort the move of ${m.name}`,
+    text: `It stays on ${m.source_name}.`,
+    command: () => sh`triton volume abort ${m.name}`,
+    run: () => post(`${ADMIN}/moves/${m.id}?action=abort`),
+  }),
+  empty: null,
+}));
+
 export default function Volumes() {
   /** @type {Load<{Volumes: Volume[] | null}>} */
   const volumes = useGet(`${DOCKER}/volumes`);
+  /** @type {[Load<Values[]>, Load<Move[]>]} */
+  const [homes, moves] = [useGet(`${ADMIN}/volumes`), useGet(`${ADMIN}/moves`)];
+  const homeOf = new Map(homes.data?.map((home) => [home.name, home]));
   const usedBy = useUsedBy((c) => (c.Mounts ?? []).map((m) => m.Name),
     (/** @type {Volume} */ v) => v.Name);
   return [
     heading('Volumes', 'Directories that outlive instances. Each is stored on one node.',
       actionButton('Create volume', CREATE, 'primary')),
     card('', loaded(volumes, (list) => table({
-      rows: list.Volumes ?? [],
+      rows: (list.Volumes ?? []).map((v) => ({ ...v, home: homeOf.get(v.Name) })),
       columns: [
         ['Name', (v) => v.Name],
+        ['State', (v) => v.home?.state, (v) => v.home && badge(v.home.state)],
+        ['Node', (v) => v.home?.node],
         ['Driver', (v) => v.Driver],
         usedBy,
         ['Created', (v) => Date.parse(v.CreatedAt), (v) => time(v.CreatedAt)],
       ],
       actions: ({ Name }) => [
+        actionButton('Snapshot', snapshotAction(Name)),
+        actionButton('Move', moveAction(Name)),
         deleteButton(`volume ${Name}`, 'Its files are lost.', sh`docker volume rm ${Name}`,
           () => remove(`${DOCKER}/volumes/${segment(Name)}`)),
       ],
       empty: empty('disk', 'No volumes yet', 'Create one for data that must stay.'),
     }))),
+    movesCard(moves.data ?? []),
+    h(VolumeSnapshots, {}),
   ];
 }
