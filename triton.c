@@ -15,6 +15,7 @@
 #include "serve/serve.h"
 #include "role/state.h"
 #include "role/watchdog.h"
+#include "tool/accesskey.h"
 #include "tool/applet.h"
 #include "tool/bill.h"
 #include "tool/commands.h"
@@ -54,6 +55,7 @@ static const struct applet applets[] = {
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
 	{ "sync",    tool_sync,    "copy local files to where your bind mounts find them", sync_usage, sync_options, false },
 	{ "bind",    tool_bind,    "list and remove the files behind your bind mounts", bind_usage, bind_options, false },
+	{ "accesskey", tool_accesskey, "keys for S3 clients", accesskey_usage, accesskey_options, false },
 	{ "fwrule",  tool_fwrule,  "firewall rules for your containers", fwrule_usage, fwrule_options, false },
 	{ "status",  tool_status,  "nodes, state and processes of this instance", status_usage, status_options, false },
 	{ "log",     tool_log,     "the log of a node", log_usage, log_options, false },

@@ -4,6 +4,7 @@
 #include "api/access.h"
 #include "base/clock.h"
 #include "base/version.h"
+#include "cloud/accesskeys.h"
 #include "cloud/billing.h"
 #include "cloud/fabrics.h"
 #include "cloud/machine.h"
@@ -37,6 +38,14 @@ const struct endpoint cloud_endpoints[] = {
 	{ POST,       "/{account}/users/{user}/keys", cloud_key_add,         0, "", "createuserkey" },
 	{ GET | HEAD, "/{account}/users/{user}/keys/{key...}", cloud_key_get,         0, "", "getuserkey" },
 	{ DELETE,     "/{account}/users/{user}/keys/{key...}", cloud_user_key_delete, 0, "", "deleteuserkey" },
+	{ GET | HEAD, "/{account}/accesskeys", cloud_accesskey_list, 0, "", "listaccesskeys" },
+	{ POST,       "/{account}/accesskeys", cloud_accesskey_add, 0, "", "createaccesskey" },
+	{ GET | HEAD, "/{account}/accesskeys/{key}", cloud_accesskey_get, 0, "", "getaccesskey" },
+	{ DELETE,     "/{account}/accesskeys/{key}", cloud_accesskey_delete, 0, "", "deleteaccesskey" },
+	{ GET | HEAD, "/{account}/users/{user}/accesskeys", cloud_accesskey_list, 0, "", "listuseraccesskeys" },
+	{ POST,       "/{account}/users/{user}/accesskeys", cloud_accesskey_add, 0, "", "createuseraccesskey" },
+	{ GET | HEAD, "/{account}/users/{user}/accesskeys/{key}", cloud_accesskey_get, 0, "", "getuseraccesskey" },
+	{ DELETE,     "/{account}/users/{user}/accesskeys/{key}", cloud_accesskey_delete, 0, "", "deleteuseraccesskey" },
 	{ GET | HEAD, "/{account}/roles",           cloud_rbac_get,        0, "", "listroles" },
 	{ POST,       "/{account}/roles",           cloud_rbac_put,        0, "", "createrole" },
 	{ GET | HEAD, "/{account}/roles/{role}",    cloud_rbac_get,        0, "", "getrole" },

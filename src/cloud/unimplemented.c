@@ -7,7 +7,7 @@ static const struct {
 	const char *path; /* a glob, below the account */
 	const char *what, *instead;
 } missing[] = {
-	{ "accesskeys*", "access keys", NULL },
+	{ "accesskeys/*", "changes to access keys", NULL },
 	{ "volume*", "shared volumes", "use docker volume" },
 	{ "fabrics/*/networks/*", "updates of a network", "delete it and create it again" },
 	{ "foreigndatacenters", "foreign data centers", NULL },

@@ -28,6 +28,7 @@ static const struct target {
 	{ "*/containers/*", "machines", PATH },
 	{ "/triton/v1/firewall/rules*", "fwrules", PATH },
 	{ "/triton/v1/bill", "statements", NO_OBJECT },
+	{ "/triton/v1/accesskeys*", "accesskeys", PATH },
 	{ "*", "machines", NO_OBJECT },
 };
 

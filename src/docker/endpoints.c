@@ -1,5 +1,6 @@
 /* The doors of the Docker API, one line each, with the options of the query that the handler sees.
  * `make api-table` writes this into docs/api.md. */
+#include "admin/accesskeys.h"
 #include "admin/admin.h"
 #include "admin/billing.h"
 #include "admin/firewall.h"
@@ -148,6 +149,9 @@ const struct endpoint docker_endpoints[] = {
 	{ GET,    "/triton/v1/accounts/{login}/keys",      admin_keys,            ADMIN, "" },
 	{ POST,   "/triton/v1/accounts/{login}/keys",      admin_key_add,         ADMIN, "" },
 	{ DELETE, "/triton/v1/accounts/{login}/keys/{fingerprint...}", admin_key_rm, ADMIN, "" },
+	{ GET,    "/triton/v1/accesskeys",                 admin_accesskeys,      0, "account", "listaccesskeys" },
+	{ POST,   "/triton/v1/accesskeys",                 admin_accesskey_add,   0, "account user", "createaccesskey" },
+	{ DELETE, "/triton/v1/accesskeys/{id}",            admin_accesskey_remove, 0, "account", "deleteaccesskey" },
 	{ GET,    "/triton/v1/firewall/rules",             admin_fwrules,         0, "account", "listfirewallrules" },
 	{ POST,   "/triton/v1/firewall/rules",             admin_fwrule_add,      0, "account", "createfirewallrule" },
 	{ DELETE, "/triton/v1/firewall/rules/{id}",        admin_fwrule_remove,   0, "account", "deletefirewallrule" },

@@ -13,7 +13,7 @@ static bool is_cors(struct str name)
 	return str_starts(name, STR("access-control-"));
 }
 
-static bool is_kept(struct str name)
+bool manta_is_kept(struct str name)
 {
 	static const char *const names[] = { "cache-control",    "content-disposition",
 		                             "content-encoding", "content-language",
@@ -25,7 +25,7 @@ static bool is_kept(struct str name)
 	return str_starts(name, STR("m-")) || is_cors(name);
 }
 
-static struct str lower(struct arena *a, struct str s)
+struct str manta_lower(struct arena *a, struct str s)
 {
 	char *copy = arena_cstr(a, s);
 
@@ -57,9 +57,9 @@ int manta_meta_read(struct manta *m, const struct http_head *h, struct object_ch
 	struct object_meta *meta = &c->object.meta;
 
 	for (size_t i = 0; i < h->headers.n; i++) {
-		struct str name = lower(m->o.a, h->headers.v[i].key);
+		struct str name = manta_lower(m->o.a, h->headers.v[i].key);
 
-		if (is_kept(name))
+		if (manta_is_kept(name))
 			pairs_set(m->o.a, &meta->headers, name, h->headers.v[i].val);
 	}
 	meta->roles = api_active_role_ids(m->r);
@@ -123,7 +123,9 @@ void manta_reply_version(struct manta *m, const struct object *obj)
 {
 	char date[RFC3339_MAX];
 
-	if (!obj->directory)
+	if (m->s3)
+		reply_header(m->r, "ETag", arena_printf(m->o.a, "\"%.*s\"", STR_ARG(obj->id)));
+	else if (!obj->directory)
 		reply_header(m->r, "Etag", obj->id);
 	reply_header(m->r, "Last-Modified", clock_http_date(obj->mtime.ns, date));
 }
@@ -135,11 +137,14 @@ int manta_reply_meta(struct manta *m, const struct object *obj, struct err *e)
 
 	for (size_t i = 0; i < obj->meta.headers.n; i++) {
 		const struct pair *h = &obj->meta.headers.v[i];
+		const char *name = arena_cstr(m->o.a, h->key);
 
+		if (m->s3 && str_starts(h->key, STR("m-")))
+			name = arena_printf(m->o.a, S3_META "%s", name + 2).p;
 		/* Where a cookie may be the credential, no object opens itself to other sites or
 		 * to shared caches. */
-		if (m->mounted ? str_starts(h->key, STR("m-")) : is_kept(h->key))
-			reply_header(m->r, arena_cstr(m->o.a, h->key), h->val);
+		if (m->mounted ? str_starts(h->key, STR("m-")) : manta_is_kept(h->key))
+			reply_header(m->r, name, h->val);
 	}
 	/* A tenant's HTML is served from the host that also has the other APIs. */
 	reply_header(m->r, "X-Content-Type-Options", STR("nosniff"));

@@ -3,6 +3,7 @@
 
 #include "codec/json.h"
 #include "manta/jobs.h"
+#include "manta/s3.h"
 
 #include <errno.h>
 
@@ -137,7 +138,7 @@ static int handle(struct req *r, struct err *e)
 
 static int authenticate(struct req *r, struct err *e)
 {
-	if (manta_authenticate(r, e) == 0)
+	if (s3_claim(r) || manta_authenticate(r, e) == 0)
 		return 0;
 	fail(r, e);
 	return -1;

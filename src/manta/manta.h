@@ -14,12 +14,15 @@ int manta_serve(struct req *r, struct str path, struct err *e);
 
 /* --- within manta/ --- */
 
+#define S3_META "x-amz-meta-" /* S3's prefix for "m-" */
+
 struct manta {
 	struct req *r;
 	struct objects o;
 	struct object_path path;
 	bool signed_url; /* whoever has the URL sends the headers, so they grant nothing */
 	bool mounted;    /* by manta_serve() */
+	bool s3;         /* response headers take S3's form */
 };
 
 static inline bool manta_method_is(const struct manta *m, const char *method)
@@ -48,6 +51,8 @@ int manta_meta_read(struct manta *m, const struct http_head *h, struct object_ch
 int manta_write_read(struct manta *m, const struct http_head *h, struct object_write *w,
                      struct err *e);
 struct object_conditions manta_conditions(const struct http_head *h);
+struct str manta_lower(struct arena *a, struct str s);
+bool manta_is_kept(struct str name); /* is this header stored with an object? */
 void manta_reply_version(struct manta *m, const struct object *obj);
 int manta_reply_meta(struct manta *m, const struct object *obj, struct err *e);
 
@@ -59,6 +64,7 @@ int manta_uploads(struct manta *m, struct err *e);
 /* These two leave authorization to the caller. */
 int manta_send(struct manta *m, const struct object *obj, struct err *e);
 int manta_receive(struct manta *m, struct err *e);
+source_read_fn manta_body_read;                     /* of a struct req */
 struct str manta_time(struct arena *a, int64_t ns); /* RFC 3339 with milliseconds */
 
 #endif

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-static ssize_t body_read(void *r, void *to, size_t n, struct err *e)
+ssize_t manta_body_read(void *r, void *to, size_t n, struct err *e)
 {
 	ssize_t got = req_body_read(r, to, n, e);
 
@@ -24,7 +24,8 @@ int manta_receive(struct manta *m, struct err *e)
 		return err_set(e, EBADMSG, "an object needs a Content-Length or a chunked body");
 	/* The client waits for 100 Continue even before an empty body. */
 	if (manta_write_read(m, &r->head, &w, e) ||
-	    object_put(m->o, &w, (struct source){ body_read, r }, &obj, e) || req_continue(r, e))
+	    object_put(m->o, &w, (struct source){ manta_body_read, r }, &obj, e) ||
+	    req_continue(r, e))
 		return -1;
 	manta_reply_version(m, &obj);
 	reply_header(r, "Computed-MD5", base64_encode(m->o.a, obj.md5));

@@ -6,6 +6,7 @@ const char *command_name(int cmd)
 		[CMD_ACCOUNT_PUT] = "account.put", [CMD_ACCOUNT_RM] = "account.rm", [CMD_ACCOUNT_DISABLE] = "account.disable",
 		[CMD_ACCOUNT_PROMOTE] = "account.promote", [CMD_ACCOUNT_DEMOTE] = "account.demote",
 		[CMD_RBAC_PUT] = "rbac.put", [CMD_RBAC_REMOVE] = "rbac.remove", [CMD_ROLE_TAGS_SET] = "role_tags.set",
+		[CMD_ACCESSKEY_ADD] = "accesskey.add", [CMD_ACCESSKEY_REMOVE] = "accesskey.remove", [CMD_BUCKET_SET] = "bucket.set",
 		[CMD_USER_KEY_ADD] = "user_key.add", [CMD_USER_KEY_REMOVE] = "user_key.remove", [CMD_AS_USER] = "as_user",
 		[CMD_VLAN_PUT] = "vlan.put", [CMD_VLAN_REMOVE] = "vlan.remove", [CMD_ADDRESS_RESERVE] = "address.reserve",
 		[CMD_ACCOUNT_ENABLE] = "account.enable", [CMD_ACCOUNT_LIMIT] = "account.limit", [CMD_KEY_ADD] = "key.add", [CMD_KEY_RM] = "key.rm",

@@ -26,6 +26,9 @@ enum command {
 	CMD_RBAC_REMOVE       = 111, /* rbac_change with kind and id */
 	CMD_USER_KEY_ADD      = 112, /* account_key */
 	CMD_USER_KEY_REMOVE   = 113, /* account_key with user and fingerprint */
+	CMD_ACCESSKEY_ADD     = 210, /* accesskey */
+	CMD_ACCESSKEY_REMOVE  = 211, /* accesskey with id */
+	CMD_BUCKET_SET        = 212, /* bucket */
 	CMD_ROLE_TAGS_SET     = 114, /* role_tags */
 	CMD_AS_USER           = 115, /* user_command -> the result of the command in it */
 	CMD_VLAN_PUT          = 116, /* vlan_put */

@@ -1,5 +1,6 @@
 #include "model/keys.h"
 
+#include "model/accesskey.h"
 #include "model/account.h"
 #include "model/billing.h"
 #include "model/fabric.h"
@@ -27,6 +28,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_ROLE "/", "role",    rbac_entry_fields,  sizeof(struct rbac_entry) },
 	{ KEY_POLICY "/", "policy", rbac_entry_fields, sizeof(struct rbac_entry) },
 	{ KEY_USER_KEY "/", "user-key", account_key_fields, sizeof(struct account_key) },
+	{ KEY_ACCESSKEY "/", "access-key", accesskey_public_fields, sizeof(struct accesskey) },
 	{ KEY_ROLE_TAGS "/", "role-tags", role_tags_fields, sizeof(struct role_tags) },
 	{ KEY_VLAN "/", "vlan",    fabric_vlan_fields, sizeof(struct fabric_vlan) },
 	{ "c/", "container",       container_fields,   sizeof(struct container) },

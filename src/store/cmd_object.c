@@ -129,7 +129,8 @@ int edit_write(struct edit *x, struct object_walk *w, struct object *obj, struct
 			return -1;
 		if (++w->depth < w->path.names.n) {
 			w->chain[w->depth] = directory_new(x->c);
-			x->objects++;
+			w->chain[w->depth].meta.roles = w->chain[w->depth - 1].meta.roles;
+			x->objects += object_weight(&w->chain[w->depth]);
 		}
 	}
 	obj->mtime.ns = x->c->now_ns;
@@ -149,6 +150,13 @@ int edit_delete(struct edit *x, struct str key, struct err *e)
 	return release(x, &obj, e) ? -1 : txn_del(x->c->t, key, e);
 }
 
+/* As edit_write() makes a missing parent: it has only the role tags of the directory above. */
+static bool is_implicit(const struct object *dir, const struct object *above)
+{
+	return !dir->meta.type.n && !dir->meta.headers.n &&
+	       (!dir->meta.roles.n || strs_eq(&dir->meta.roles, &above->meta.roles));
+}
+
 int edit_remove(struct edit *x, struct object_walk *w, size_t keep, struct err *e)
 {
 	struct object *parent;
@@ -158,7 +166,7 @@ int edit_remove(struct edit *x, struct object_walk *w, size_t keep, struct err *
 			return -1;
 		parent = &w->chain[--w->depth];
 		parent->size--;
-	} while (w->depth > keep && !parent->size && !object_meta_bytes(&parent->meta));
+	} while (w->depth > keep && !parent->size && is_implicit(parent, parent - 1));
 	return save_last(x, w, e);
 }
 

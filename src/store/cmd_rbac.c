@@ -225,7 +225,8 @@ COMMAND(cmd_rbac_remove)
 
 	(void)result;
 	if (!kind || entry_load(c, kind, q->id, &x, e) ||
-	    (str_is(q->kind, KEY_USER) && keys_remove(c, x.id, STR_NONE, e)) ||
+	    (str_is(q->kind, KEY_USER) &&
+	     (keys_remove(c, x.id, STR_NONE, e) || accesskeys_forget_user(c, x.id, e))) ||
 	    (str_is(q->kind, KEY_ROLE) && members_set(c, x.id, &nobody, e)))
 		return -1;
 	return txn_del(c->t, key_of(c, kind, x.id), e) ?: announce(c, kind, "destroy", &x, e);
@@ -268,8 +269,8 @@ COMMAND(cmd_user_key_remove)
 
 int rbac_forget_account(struct command_env *c, struct str login, struct err *e)
 {
-	static const char *const kinds[] = { KEY_USER, KEY_USER_KEY, KEY_ROLE, KEY_POLICY,
-		                             KEY_ROLE_TAGS };
+	static const char *const kinds[] = { KEY_USER,   KEY_USER_KEY,  KEY_ROLE,
+		                             KEY_POLICY, KEY_ROLE_TAGS, KEY_ACCESSKEY };
 
 	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
 		if (txn_del_all(c->t, key_prefix(c->a, kinds[i], login, STR_NONE), e))

@@ -2,6 +2,7 @@
 #ifndef STORE_CMD_RBAC_H
 #define STORE_CMD_RBAC_H
 
+#include "model/accesskey.h"
 #include "model/rbac.h"
 #include "store/cmd.h"
 
@@ -11,9 +12,12 @@ COMMAND(cmd_user_key_add);
 COMMAND(cmd_user_key_remove);
 COMMAND(cmd_role_tags_set);
 COMMAND(cmd_as_user);
+COMMAND(cmd_accesskey_add);
+COMMAND(cmd_accesskey_remove);
 
 /* Role tags begin and end with their object, which each command announces by an event. */
 int role_tags_follow(struct command_env *c, const struct event *ev, struct err *e);
 int rbac_forget_account(struct command_env *c, struct str login, struct err *e);
+int accesskeys_forget_user(struct command_env *c, struct str user, struct err *e);
 
 #endif

@@ -39,6 +39,8 @@ static const struct command_def commands[] = {
 	CMD(CMD_RBAC_REMOVE,       rbac_change,      cmd_rbac_remove),
 	CMD(CMD_USER_KEY_ADD,      account_key,      cmd_user_key_add),
 	CMD(CMD_USER_KEY_REMOVE,   account_key,      cmd_user_key_remove),
+	CMD(CMD_ACCESSKEY_ADD,     accesskey,        cmd_accesskey_add),
+	CMD(CMD_ACCESSKEY_REMOVE,  accesskey,        cmd_accesskey_remove),
 	CMD(CMD_ROLE_TAGS_SET,     role_tags,        cmd_role_tags_set),
 	CMD(CMD_AS_USER,           user_command,     cmd_as_user),
 	CMD(CMD_VLAN_PUT,          vlan_put,         cmd_vlan_put),

@@ -1,0 +1,57 @@
+/* A subset of S3 on the Manta listener (docs/s3.md). /BUCKET/KEY is /LOGIN/stor/BUCKET/KEY. */
+#ifndef MANTA_S3_H
+#define MANTA_S3_H
+
+#include "codec/sigv4.h"
+#include "codec/xml.h"
+#include "manta/manta.h"
+
+/* If the request is signed as S3's are, routes it to a handler that also authenticates. */
+bool s3_claim(struct req *r);
+
+/* --- within manta/ --- */
+
+#define S3_PAGE_MAX 1000
+#define S3_FOLDER   "m-s3-folder" /* metadata of a directory that was put as "KEY/" */
+
+struct s3 {
+	struct req *r;
+	struct objects o;
+	struct sigv4 sig;
+	struct str bucket, key;
+	struct str path;    /* in the tree */
+	struct object root; /* the bucket's directory */
+	struct buf *xml;    /* the response, inside its root element */
+	const char *code;   /* of the error, where its errno does not tell */
+};
+
+typedef int s3_operation(struct s3 *s, struct err *e);
+
+/* s3.c */
+int s3_path(struct s3 *s, struct str bucket, struct str key, struct str *out, struct err *e);
+int s3_fail(struct s3 *s, const char *code, int error, const char *message, struct err *e);
+void s3_put_error(struct s3 *s, const struct err *e);
+
+/* s3_list.c */
+s3_operation s3_list_buckets, s3_list_objects;
+bool s3_is_folder(const struct object *dir); /* does the key "NAME/" exist? */
+int s3_page_size(struct s3 *s, const char *parameter, int64_t *out, struct err *e);
+void s3_put_key(struct s3 *s, const char *element, struct str key); /* heeds encoding-type */
+void s3_put_version(struct s3 *s, const struct object *obj);
+void s3_put_truncated(struct s3 *s, bool truncated);
+struct str s3_etag(struct s3 *s, const struct object *obj); /* without quotes */
+
+/* s3_object.c */
+s3_operation s3_bucket_create, s3_bucket_delete, s3_get, s3_tags, s3_put, s3_copy, s3_delete,
+	s3_delete_many;
+struct object_meta s3_meta(struct s3 *s);
+int s3_conditions(struct s3 *s, struct object_conditions *out, struct err *e);
+int s3_receive(struct s3 *s, struct object_write *w, struct err *e);
+int s3_document(struct s3 *s, const char *root, struct str *content, struct err *e);
+int s3_copy_source(struct s3 *s, struct str *path, struct object *out, struct err *e);
+
+/* s3_upload.c */
+s3_operation s3_upload_begin, s3_upload_part, s3_upload_copy, s3_upload_commit, s3_upload_abort,
+	s3_list_parts, s3_list_uploads;
+
+#endif

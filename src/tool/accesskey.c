@@ -1,0 +1,94 @@
+/* `triton accesskey`: keys for S3 clients. */
+#include "tool/accesskey.h"
+
+#include "base/clock.h"
+#include "codec/json.h"
+#include "model/accesskey.h"
+#include "tool/admin.h"
+#include "tool/table.h"
+
+#include <errno.h>
+
+#define ROUTE "/triton/v1/accesskeys"
+
+const char accesskey_usage[] =
+	"usage: triton accesskey add [USER]\n"
+	"       triton accesskey list\n"
+	"       triton accesskey remove ID\n"
+	"\n"
+	"Keys for S3 clients, whose endpoint is the MANTA_URL of `triton env`.\n"
+	"`add` prints the secret once, as lines for a shell. A key for one of the\n"
+	"account's users can do what that user's default roles allow.\n";
+
+const struct option accesskey_options[] = {
+	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
+	ADMIN_OPTIONS,
+	OPTION_END,
+};
+
+static int add(struct admin *c, char **word, struct err *e)
+{
+	struct str target = admin_path(c, ROUTE "?account=", c->owner, "&user="), body;
+	struct accesskey k = { 0 };
+
+	/* A script's unset variable must not get a key with more rights. */
+	if ((word[0] && !*word[0]) || (c->owner && !*c->owner))
+		return err_set(e, EINVAL, "USER and --account cannot be empty");
+	if (admin_call(c, "POST", admin_path(c, target.p, word[0], ""), STR_NONE, &body, e) ||
+	    json_decode(&c->arena, body, accesskey_fields, &k, e))
+		return -1;
+	if (!str_is_name(k.id, 1, 128) || !str_is_name(k.secret, 1, 128))
+		return err_set(e, EPROTO, "the server sent a key that is not safe in a shell");
+	if (c->json)
+		admin_puts(body);
+	else
+		printf("export AWS_ACCESS_KEY_ID=%.*s\nexport AWS_SECRET_ACCESS_KEY=%.*s\n",
+		       STR_ARG(k.id), STR_ARG(k.secret));
+	return fflush(stdout) ? err_sys(e, "cannot write the key") : 0;
+}
+
+static int list(struct admin *c, char **word, struct err *e)
+{
+	struct table t = table_make(&c->arena, "ID|USER|AGE|DESCRIPTION");
+	struct accesskeys all = { 0 };
+	struct str body;
+
+	(void)word;
+	if (admin_call(c, "GET", admin_path(c, ROUTE "?account=", c->owner, ""), STR_NONE, &body,
+	               e) ||
+	    json_decode_list(&c->arena, body, accesskey_fields, sizeof(*all.v), &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		table_cell(&t, all.v[i].id);
+		table_cell(&t, all.v[i].user);
+		table_cell(&t, table_span(&c->arena,
+		                          (clock_wall_ns() - all.v[i].created.ns) / 1000000000));
+		table_cell(&t, all.v[i].description);
+	}
+	if (c->json)
+		admin_puts(body);
+	else
+		table_print(&t, stdout);
+	return 0;
+}
+
+static int remove_key(struct admin *c, char **word, struct err *e)
+{
+	struct str target = admin_path(c, ROUTE "/", word[0], "?account="), body;
+
+	return admin_call(c, "DELETE", admin_path(c, target.p, c->owner, ""), STR_NONE, &body, e);
+}
+
+int tool_accesskey(int argc, char **argv)
+{
+	static const struct admin_verb verbs[] = {
+		{ "add", 0, add, ADMIN_OPTIONAL_WORD },
+		{ "list", 0, list, 0 },
+		{ "ls", 0, list, 0 },
+		{ "remove", 1, remove_key, 0 },
+		{ "rm", 1, remove_key, 0 },
+		{ 0 },
+	};
+
+	return admin_verbs("accesskey", accesskey_options, verbs, argc, argv);
+}
