@@ -77,6 +77,8 @@ static void put_status(struct buf *b, const struct job *j)
 	put_member(b, "timeCreated", clock_rfc3339(j->created.ns, time));
 	if (j->done.ns)
 		put_member(b, "timeDone", clock_rfc3339(j->done.ns, time));
+	if (j->archived)
+		put_member(b, "timeArchiveDone", clock_rfc3339(clock_wall_ns(), time));
 	buf_puts(b, ",\"phases\":");
 	json_encode_list(b, job_phase_fields, sizeof(*j->phases.v), &j->phases);
 	buf_puts(b, ",\"options\":{}}\n");
@@ -153,6 +155,7 @@ static ssize_t text_read(void *ctx, void *to, size_t n, struct err *e)
 
 static int reports_store(struct objects o, struct job j, struct err *e)
 {
+	j.archived = true;
 	j.done.ns = j.done.ns ?: clock_wall_ns();
 	for (const struct job_report *p = job_reports; p < job_reports + JOB_REPORTS; p++) {
 		auto_buf b = BUF_INIT(JOB_REPORT_MAX);

@@ -117,7 +117,8 @@ static struct str range_of(struct req *r, const struct object *obj)
 	if (only_if.n && !etag_matches(only_if, obj->id) &&
 	    !str_eq(only_if, clock_http_date(obj->mtime.ns, date)))
 		return STR_NONE;
-	return req_header(r, "Range");
+	/* mjob share asks for the start of objects that may be empty. */
+	return obj->size ? req_header(r, "Range") : STR_NONE;
 }
 
 /* A failure after the head closes the connection short of the announced length. */

@@ -51,7 +51,8 @@ test_mjob_maps_and_reduces_and_mlogin_gives_a_shell() {
 	id=$(AT=2 m mjob list -n sums -s "done")
 	JOB=/ann/jobs/${id%/}
 	is "$(job '.stats | .tasks, .tasksDone, .outputs, .errors')" "7 7 1 0"
-	is "$(m mjob inputs "${id%/}" | wc -l)" 3
+	has "$(m mjob share -s "${id%/}")" "$(md5sum <big | cut -c1-32)"
+	is "$(live in | wc -l)" 3
 	is "$(manta "$JOB" | jq -r .name | xargs)" "err.txt fail.txt in.txt job.json out.txt stor"
 	is "$(manta '/ann/jobs?state=running')$(manta '/ann/jobs?name=other')" ""
 
