@@ -277,6 +277,11 @@ int cloud_rbac_put(struct req *r, struct err *e)
 	struct directory d;
 	struct params p;
 
+	/* A user who may tag its images could replace the qemu of every account's VMs. */
+	if (str_is(in.kind, KEY_USER) && str_is(who(r)->login, OPERATOR_ACCOUNT))
+		return err_set(e, EPERM,
+		               "the built-in account " OPERATOR_ACCOUNT " cannot have users; "
+		               "create an account for them with `triton account add`");
 	if (params_read(r, &p, e) || entry_of(r, kind->key, &old, e) || directory_read(r, &d, e))
 		return -1;
 	in.id = old.id;

@@ -55,6 +55,8 @@ test_a_session_has_the_rights_of_its_key() {
 	done
 	is "$(status_with "$token" /my/portal -X POST)" 403 "it cannot renew itself"
 	has "$(web /--docker/triton/v1/containers -H "X-Auth-Token: $(token_of boss)")" "$id"
+	token=$(redeem "$(on_node portal --no-open | sed 's/.*#login=//')" | cut -d'"' -f4)
+	has "$(web /my/users -H "X-Auth-Token: $token" -d login=joe)" "operator cannot have users"
 }
 
 test_sessions_end() {
