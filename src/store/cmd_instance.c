@@ -172,6 +172,11 @@ static int snapshot_add(struct command_env *c, const struct container *ct, struc
 			e, EINVAL,
 			"%.*s is a Docker container and has no snapshots; create an image from it",
 			STR_ARG(ct->name));
+	if (ct->host.auto_remove)
+		return err_set(e, EINVAL,
+		               "%.*s was created with --rm, so a return to a snapshot would delete "
+		               "it; create it without --rm",
+		               STR_ARG(ct->name));
 	if (snapshot_name_check(name, e))
 		return -1;
 	if (instance_snapshot_find(i, name, NULL))

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "codec/rec.h"
+#include "model/instance.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -796,5 +797,17 @@ TEST(looking_at_all_objects_takes_little_memory)
 	CHECK_OK(create(&(struct container){ .endpoints = { later, 64 } }, "", &c), f.e);
 	free((char *)label.val.p);
 	free(args.v);
+	fixture_close(&f);
+}
+
+TEST(a_vm_that_a_stop_removes_has_no_snapshots)
+{
+	struct container_create q = { .c = { .vm.machine = STR("pc"), .host.auto_remove = true } };
+	struct container c = { 0 };
+
+	fixture_open(&f);
+	q.c.image_id = f.image_id;
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q, container_fields, &c), f.e);
+	CHECK_ERR(RUN(&f, CMD_INSTANCE_SNAPSHOT, snapshot_change, { .id = c.id, .name = STR("one"), .state = STR("queued") }), f.e, "--rm");
 	fixture_close(&f);
 }
