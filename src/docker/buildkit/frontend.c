@@ -1,5 +1,6 @@
 #include "docker/buildkit/buildkit.h"
 
+#include "api/resource.h"
 #include "codec/json.h"
 #include "docker/builder/scratch.h"
 #include "docker/buildkit/filesync.h"
@@ -166,7 +167,7 @@ int frontend_options(struct build *b, const struct pairs *options, struct err *e
 		return build_refuse_url(b->context_url, e);
 	if (!b->dockerfile.n)
 		b->dockerfile = STR("Dockerfile");
-	return build_check_host(b, e);
+	return mode_authorize(b->r, b->host.network_mode, e) ? -1 : build_check_host(b, e);
 }
 
 static int check_platform(struct build *b, struct err *e)
