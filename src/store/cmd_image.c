@@ -2,6 +2,7 @@
 #include "base/map.h"
 #include "codec/rec.h"
 #include "model/listing.h"
+#include "model/vm.h"
 #include "store/cmd.h"
 
 #include <errno.h>
@@ -330,6 +331,17 @@ static int untag(struct family *f, struct str ref, struct str image_id, struct e
 	return txn_del(f->c->t, tag_key(f->c, ref), e) || removal_event(f, "untag", image_id, e) ? -1 : 0;
 }
 
+/* Others depend on the catalog and on the image of qemu, so these are removed only by name or id. */
+static bool is_pinned(struct family *f, struct str id)
+{
+	struct command_env *c = f->c;
+
+	for (const struct ref *r = kept_of(f, id)->refs; r; r = r->next)
+		if (str_is(r->name, VMM_IMAGE) && str_is(c->account, OPERATOR_ACCOUNT))
+			return true;
+	return txn_has(c->t, key_make(c->a, KEY_LISTING, c->account, id, STR_NONE));
+}
+
 /* With `parents` what it was made from goes as well, as long as nothing else keeps that: no name, no container, no other image. Of
  * thousands the oldest are left to a prune. */
 static int delete_image(struct family *f, struct str id, bool parents, struct err *e)
@@ -348,7 +360,7 @@ static int delete_image(struct family *f, struct str id, bool parents, struct er
 			return 0;
 		k = kept_of(f, id);
 		k->children--;
-		if (!parents || !k->there || k->refs || k->user[0] || k->children || is_full(f))
+		if (!parents || !k->there || k->refs || k->user[0] || k->children || is_full(f) || is_pinned(f, id))
 			return 0;
 	}
 }
@@ -456,7 +468,7 @@ static int prune(struct family *f, const struct image_prune *q, struct err *e)
 		struct str id = q->image_ids.v[i];
 		const struct kept *k = kept_of(f, id);
 
-		if (prunable(k, q->all) && delete_with_tags(f, id, true, e))
+		if (prunable(k, q->all) && !is_pinned(f, id) && delete_with_tags(f, id, true, e))
 			return -1;
 	}
 	return 0;

@@ -3,8 +3,11 @@
 const assert = require('assert').strict;
 const { execFileSync } = require('child_process');
 const crypto = require('crypto');
+const { once } = require('events');
 const fs = require('fs');
+const http2 = require('http2');
 const https = require('https');
+const { Duplex, PassThrough } = require('stream');
 const { text } = require('stream/consumers');
 const { one, rows, run, sdc, triton } = require('../cluster/npm-clients');
 
@@ -135,6 +138,46 @@ async function roleTags() {
   await expect(410, 'dev', `GET /my/machines/${id}`);
 }
 
+async function upgrade(who, path) {
+  const { key, cert } = agents[who].options;
+  const headers = { connection: 'Upgrade', upgrade: 'h2c', 'x-docker-expose-session-uuid': 's1' };
+  const [, socket, head] = await once(https.request(env.DOCKER_HOST.replace('tcp', 'https') + path,
+    { method: 'POST', headers, key, cert, agent: false }).end(), 'upgrade');
+  socket.unshift(head);
+  return socket;
+}
+
+// buildx does not offer this network mode, so the request is encoded here.
+async function buildkitNetwork() {
+  await setRules('CAN createimage *');
+  const field = (tag, value) => String.fromCharCode(tag << 3 | 2, value.length) + value;
+  const solve = field(1, 'b1') + field(5, 's1') + field(6, 'dockerfile.v0') +
+    field(7, field(1, 'force-network-mode') + field(2, 'container:db'));
+  await upgrade('reader', '/session');
+  const socket = await upgrade('reader', '/grpc');
+  const createConnection = () =>
+    Duplex.from({ readable: socket.pipe(new PassThrough()), writable: socket });
+  const call = http2.connect('http://builder', { createConnection }).on('error', () => {}).request({
+    ':method': 'POST', ':path': '/moby.buildkit.v1.Control/Solve',
+    'content-type': 'application/grpc' });
+  let message = '';
+  for (const event of ['response', 'trailers'])
+    call.on(event, headers => message += headers['grpc-message'] ?? '');
+  await text(call.end(String.fromCharCode(0, 0, 0, 0, solve.length) + solve));
+  assert.match(decodeURIComponent(message), /reader may not execmachine/);
+}
+
+async function prunesKeepSharedImages() {
+  fs.writeFileSync('context/Dockerfile', '# syntax=docker/dockerfile:1\nFROM box\nENV A=b\n');
+  docker('firm', 'build -t shared context');
+  const [{ id }] = await expect(200, 'firm', 'GET /my/images?name=shared');
+  await expect(200, 'firm', `POST /my/images/${id}?action=update`, { acl: [crypto.randomUUID()] });
+  await expect(201, 'firm', 'POST /images/box/tag?repo=shared');
+  await expect(200, 'firm', 'POST /build/prune');
+  await expect(200, 'firm', 'POST /images/prune');
+  await expect(200, 'firm', `GET /my/images/${id}`);
+}
+
 async function walk(isClosed) {
   let count = 0;
   for (const line of fs.readFileSync('routes', 'utf8').trim().split('\n')) {
@@ -241,8 +284,8 @@ async function statements() {
   process.chdir(env.HOME);
   env.SDC_KEY_ID = md5('firm');
   let failed = 0;
-  for (const step of [apply, readOnly, roleTags, noRouteIsOpenWithoutARule, refusals, revocation,
-    fabrics, statements])
+  for (const step of [apply, readOnly, roleTags, buildkitNetwork, prunesKeepSharedImages,
+    noRouteIsOpenWithoutARule, refusals, revocation, fabrics, statements])
     await step().catch(error => (failed++, console.error(step.name, error.stack.slice(0, 700))));
   for (const { Id } of await expect(200, 'firm', 'GET /containers/json?all=1'))
     await expect(204, 'firm', `DELETE /containers/${Id}?force=1`);

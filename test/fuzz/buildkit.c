@@ -52,7 +52,7 @@ static void as_connection(struct arena *a, struct str bytes)
 
 	run(server, bytes);
 	run(client, bytes);
-	filesync_list(c, a, &(struct listing){ 0 }, &e);
+	filesync_list(c, a, &(struct file_list){ 0 }, &e);
 	grpc_release(&c);
 	grpc_free(server);
 	grpc_free(client);

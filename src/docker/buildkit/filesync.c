@@ -164,7 +164,7 @@ static bool is_path(struct str s)
 	return s.n < TAR_NAME_MAX && !str_has_nul(s);
 }
 
-int filesync_list(struct grpc_call *c, struct arena *a, struct listing *out, struct err *e)
+int filesync_list(struct grpc_call *c, struct arena *a, struct file_list *out, struct err *e)
 {
 	struct packet p;
 
@@ -249,7 +249,7 @@ static int receive(struct grpc_call *c, struct incoming *files, size_t n, struct
 }
 
 /* Returns how many of the entries it took. */
-static ssize_t fetch_batch(struct grpc_call *c, const struct listing *l, const size_t *indexes,
+static ssize_t fetch_batch(struct grpc_call *c, const struct file_list *l, const size_t *indexes,
                            size_t left, struct tar_writer *to, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -276,7 +276,7 @@ static ssize_t fetch_batch(struct grpc_call *c, const struct listing *l, const s
 	return (ssize_t)n;
 }
 
-int filesync_fetch(struct grpc_call *c, const struct listing *l, const size_t *indexes, size_t n,
+int filesync_fetch(struct grpc_call *c, const struct file_list *l, const size_t *indexes, size_t n,
                    struct tar_writer *to, struct err *e)
 {
 	for (size_t at = 0; at < n;) {
@@ -290,7 +290,7 @@ int filesync_fetch(struct grpc_call *c, const struct listing *l, const size_t *i
 }
 
 /* The regular file that `path` is or links to; NULL if there is none. */
-static const struct file_stat *resolve(struct arena *a, const struct listing *l, struct str path)
+static const struct file_stat *resolve(struct arena *a, const struct file_list *l, struct str path)
 {
 	for (int links = 0; links < 40; links++) {
 		const struct file_stat *s = NULL;
@@ -317,7 +317,7 @@ int filesync_read(struct grpc *g, struct arena *a, struct str name, const struct
 {
 	auto_call c = filesync_begin(g, name, paths, STR_NONE);
 	auto_arena work = ARENA_INIT;
-	struct listing l = { 0 };
+	struct file_list l = { 0 };
 	struct str *known; /* a file can be requested only once */
 
 	if (filesync_list(c, &work, &l, e))

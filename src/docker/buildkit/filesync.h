@@ -14,7 +14,7 @@ struct file_stat {
 	int64_t size, mtime_ns;
 };
 
-struct listing {
+struct file_list {
 	struct file_stat *v;
 	size_t n;
 };
@@ -42,9 +42,9 @@ struct file_stat file_stat_of_tar(const struct tar_entry *t);
  * nothing that the text of a .dockerignore excludes. */
 struct grpc_call *filesync_begin(struct grpc *g, struct str name, const struct strs *paths,
                                  struct str ignore);
-int filesync_list(struct grpc_call *c, struct arena *a, struct listing *out, struct err *e);
+int filesync_list(struct grpc_call *c, struct arena *a, struct file_list *out, struct err *e);
 /* Fetches the listed entries with these ascending indexes, and writes them in that order. */
-int filesync_fetch(struct grpc_call *c, const struct listing *l, const size_t *indexes, size_t n,
+int filesync_fetch(struct grpc_call *c, const struct file_list *l, const size_t *indexes, size_t n,
                    struct tar_writer *to, struct err *e);
 int filesync_end(struct grpc_call *c, struct err *e);
 

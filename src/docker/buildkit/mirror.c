@@ -132,7 +132,7 @@ void mirrors_visit(struct str account, bool (*visit)(void *ctx, const struct mir
 
 struct update {
 	struct grpc_call *call;
-	const struct listing *files;
+	const struct file_list *files;
 	struct strs deleted;
 	size_t *write, n; /* indexes in `files` */
 	bool differs;
@@ -153,7 +153,7 @@ static bool is_same(const struct file_stat *x, const struct file_stat *y)
 	       str_eq(x->link, y->link);
 }
 
-static struct map by_path(const struct listing *l)
+static struct map by_path(const struct file_list *l)
 {
 	struct map m = { 0 };
 
@@ -162,7 +162,7 @@ static struct map by_path(const struct listing *l)
 	return m;
 }
 
-static void compare(struct arena *a, const struct listing *old, struct update *u)
+static void compare(struct arena *a, const struct file_list *old, struct update *u)
 {
 	struct map before = by_path(old), now = by_path(u->files);
 
@@ -238,7 +238,7 @@ static int update(struct req *r, struct mirror *m, struct mirror *old, struct up
 	if (m->guard < 0)
 		return -1;
 	m->root = arena_str(&m->arena, old ? old->root : m->root);
-	compare(&a, old ? &old->files : &(struct listing){ 0 }, u);
+	compare(&a, old ? &old->files : &(struct file_list){ 0 }, u);
 	m->version =
 		old && !u->differs ? arena_str(&m->arena, old->version) : rand_hex(&m->arena, 32);
 	if (u->differs && scratch_fill(r, m->root, write_changes, u, e))

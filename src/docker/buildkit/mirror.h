@@ -14,7 +14,7 @@ struct mirror {
 	struct arena arena;
 	struct str account, name, key, root;
 	struct str version; /* changes with the files */
-	struct listing files;
+	struct file_list files;
 	int64_t bytes, used_ns;
 	int guard;
 };

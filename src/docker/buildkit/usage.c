@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "codec/json.h"
 #include "docker/buildkit/mirror.h"
+#include "model/listing.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -99,7 +100,8 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 	for (size_t i = 0; i < containers.n; i++)
 		spare(&unused, containers.v[i].image_id);
 	for (const struct image *i = images.v; i < images.v + images.n; i++)
-		if (!i->step.n || !i->history.n || !str_is(i->comment, MODERN_COMMENT))
+		if (!i->step.n || !i->history.n || !str_is(i->comment, MODERN_COMMENT) ||
+		    view_count(t, key_make(all->a, KEY_LISTING, i->account, i->id, STR_NONE)))
 			spare(&unused, i->id);
 	for (const struct image *i = images.v; i < images.v + images.n; i++) {
 		const struct image_history *last;

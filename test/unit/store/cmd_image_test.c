@@ -1,6 +1,7 @@
 #include "unit/store/fixture.h"
 
 #include "base/clock.h"
+#include "model/vm.h"
 
 #include <errno.h>
 
@@ -138,6 +139,10 @@ TEST(pruning)
 	REQUIRE_OK(fixture_run(&f, CMD_IMAGE_PRUNE, image_prune_fields, &(struct image_prune){ .all = true, .image_ids = { ids, 3 } },
 	           image_removed_fields, &out), f.e);
 	CHECK_INT(fixture_count(&f, "i/"), 0);
+	f.account = STR(OPERATOR_ACCOUNT);
+	REQUIRE_OK(RUN(&f, CMD_IMAGE_PUT, image_put, { .image.id = ids[0], .refs = { &STR(VMM_IMAGE), 1 } }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_IMAGE_PRUNE, image_prune, { .all = true, .image_ids = { ids, 1 } }), f.e);
+	CHECK_INT(fixture_count(&f, "i/"), 1);        /* every account's VMs need it */
 	fixture_close(&f);
 }
 
