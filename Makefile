@@ -96,8 +96,6 @@ build/triton-init: $(wildcard src/guest/*)
 	$Q$(CC) -Os $(WARN) -D_GNU_SOURCE -Isrc -static -s -Wl,--gc-sections -o $@ $(filter %.c,$^)
 
 build/obj/src/runtime/guest.o $A/obj/src/runtime/guest.o: build/triton-init
-# A compiler cache does not see what .incbin reads.
-build/obj/src/runtime/guest.o: private FLAGS += -DEMBEDDED_SUM=$(firstword $(shell cksum build/triton-init))
 
 # Another build of the same sources, for the tests of upgrades.
 build/next/triton: $(OBJ) build/obj/.version | $(VENDOR)

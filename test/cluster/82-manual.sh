@@ -95,7 +95,7 @@ test_quickstart() {
 tutorial_triton() {
 	case $HOST:$1 in
 	*:serve) link_up "$HOST" && NAME='' serve_start "$HOST" "${@:2}" && cat "$C/$HOST/serve.out" ;;
-	9:setup | 9:env) on_host "$TRITON" "$@" ;;
+	9:setup | 9:env | 9:metrics) on_host "$TRITON" "$@" ;;
 	9:*) on_host "$TRITON" "$@" --as me ;; # as root, it would prefer a node on this machine
 	*) on_host "$TRITON" "$@" --run-dir "$RUN/$HOST" ;;
 	esac
