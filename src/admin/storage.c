@@ -5,6 +5,7 @@
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/storage_report.h"
+#include "object/s3_client.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -35,6 +36,26 @@ static struct storage_node node_report(const struct holders *all, const struct h
 	return n;
 }
 
+static int buckets_report(struct view_txn *t, struct arena *a, const struct blob_groups *groups,
+                          struct storage_report *out, struct err *e)
+{
+	struct buckets all = { 0 };
+
+	if (view_list(t, a, STR(KEY_BUCKET "/"), bucket_public_fields, sizeof(*all.v), &all, e))
+		return -1;
+	out->buckets.v = arena_new_n(a, struct storage_node, all.n);
+	for (size_t i = 0; i < all.n; i++) {
+		struct holder h = {
+			.id = all.v[i].id, .name = all.v[i].url, .free = -1, .up = true
+		};
+		struct storage_node *n = &out->buckets.v[out->buckets.n++];
+
+		*n = node_report(&(struct holders){ 0 }, &h, groups);
+		n->state = str_eq(h.id, out->settings.bucket) ? STR("current") : STR("former");
+	}
+	return 0;
+}
+
 int admin_storage_show(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
@@ -49,6 +70,8 @@ int admin_storage_show(struct req *r, struct err *e)
 	if (s.holders.n)
 		qsort(s.holders.v, s.holders.n, sizeof(*s.holders.v), by_name);
 	out.settings = s.settings;
+	if (buckets_report(&t, a, &groups, &out, e))
+		return -1;
 	out.nodes.v = arena_new_n(a, struct storage_node, s.holders.n);
 	for (; out.nodes.n < s.holders.n; out.nodes.n++) {
 		const struct holder *h = &s.holders.v[out.nodes.n];
@@ -74,6 +97,33 @@ int admin_storage_set(struct req *r, struct err *e)
 	    api_command(r, CMD_STORAGE_SET, storage_fields, &in, NULL, NULL, e))
 		return -1;
 	return admin_storage_show(r, e);
+}
+
+static int bucket_read(struct req *r, struct bucket *b, struct err *e)
+{
+	struct s3_client checked;
+
+	if (req_json(r, bucket_fields, b, e))
+		return -1;
+	while (str_ends(b->url, STR("/")))
+		b->url.n--;
+	if (s3_client_init(&checked, &r->arena, b, e))
+		return -1;
+	if (bucket_probe(OBJECTS_OF(r), b, e) == 0)
+		return 0;
+	e->code = EINVAL;
+	return err_wrap(e, "%.*s cannot be used, and nothing was changed", STR_ARG(b->url));
+}
+
+int admin_storage_bucket(struct req *r, struct err *e)
+{
+	struct bucket b = { 0 };
+
+	if (storage_check_upgraded(OBJECTS_OF(r), e) ||
+	    (str_is(r->head.method, "PUT") && bucket_read(r, &b, e)) ||
+	    api_command(r, CMD_BUCKET_SET, bucket_fields, &b, NULL, NULL, e))
+		return -1;
+	return reply_empty(r, 204, e);
 }
 
 struct check {

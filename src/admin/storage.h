@@ -4,6 +4,6 @@
 
 #include "api/api.h"
 
-endpoint_fn admin_storage_show, admin_storage_set, admin_storage_check;
+endpoint_fn admin_storage_show, admin_storage_set, admin_storage_bucket, admin_storage_check;
 
 #endif

@@ -96,6 +96,49 @@ static int expire(struct objects o, struct err *e)
 	return out.more;
 }
 
+static struct strs bucket_ids(struct objects o)
+{
+	struct str prefix = STR(KEY_BUCKET "/"), key, val;
+	struct strs ids = { 0 };
+	auto_view t = { 0 };
+	struct view_scan s;
+	struct err ignored;
+
+	if (view_begin(o.api->view, &t, &ignored) || view_scan(&t, &s, prefix, &ignored))
+		return ids;
+	while (view_next(&s, &key, &val))
+		strs_add(o.a, &ids, arena_str(o.a, str_drop(key, prefix.n)));
+	view_scan_end(&s);
+	return ids;
+}
+
+static bool is_first_up(const struct holders *all, struct str id)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (all->v[i].up)
+			return str_eq(all->v[i].id, id);
+	return false;
+}
+
+/* On its own thread, so that a bucket that hangs does not keep the disks full. */
+static void *collect_buckets_run(void *api)
+{
+	for (;; clock_sleep_ms(TICK_MS)) {
+		auto_arena a = ARENA_INIT;
+		struct objects o = { api, &a };
+		struct strs ids = bucket_ids(o);
+		struct storage_view s;
+		struct err e; /* the peer role logs it */
+
+		if (storage_view_get(o, &s, &e) || !is_first_up(&s.holders, o.api->node_id))
+			continue;
+		for (size_t i = 0; i < ids.n; i++)
+			if (collect(o, ids.v[i], s.settings.grace_s, &e) < 0)
+				clock_sleep_ms(FAILED_MS);
+	}
+	return NULL;
+}
+
 /* After a restore there may be files although the state knows no object. */
 static bool in_use(struct objects o, struct storage *settings, struct err *e)
 {
@@ -108,7 +151,7 @@ static bool in_use(struct objects o, struct storage *settings, struct err *e)
 
 static void *collect_run(void *api)
 {
-	bool repairing = false, scrubbing = false;
+	bool repairing = false, scrubbing = false, external = false;
 
 	for (int pause_ms = TICK_MS;;) {
 		auto_arena a = ARENA_INIT;
@@ -122,6 +165,8 @@ static void *collect_run(void *api)
 		if (in_use(o, &settings, &e)) {
 			repairing = repairing || thread_start(blob_repair_run, api, &e) == 0;
 			scrubbing = scrubbing || thread_start(blob_scrub_run, api, &e) == 0;
+			if (!external && bucket_ids(o).n)
+				external = thread_start(collect_buckets_run, api, &e) == 0;
 		}
 		rc = collect(o, o.api->node_id, settings.grace_s, &e) ?: expire(o, &e);
 		pause_ms = rc > 0 ? 0 : TICK_MS;

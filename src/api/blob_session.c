@@ -4,6 +4,7 @@
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/map.h"
+#include "base/rand.h"
 #include "codec/rec.h"
 
 #include <errno.h>
@@ -140,8 +141,9 @@ static void set_timeout(int fd, int option, int seconds)
 	setsockopt(fd, SOL_SOCKET, option, &t, sizeof(t));
 }
 
+/* `bucket` has the settings of one that is not in the state; otherwise it is zeroed. */
 static int session_connect(struct api *api, struct blob_session *s, struct str holder,
-                           struct err *e)
+                           struct bucket bucket, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct remote_call there = { .node = holder,
@@ -155,7 +157,17 @@ static int session_connect(struct api *api, struct blob_session *s, struct str h
 	};
 	struct ipc_client *via = api->blob;
 
-	if (!str_eq(holder, api->node_id)) {
+	if (holder_is_bucket(holder)) {
+		struct str key = key_make(&a, KEY_BUCKET, holder, STR_NONE, STR_NONE);
+
+		if (!bucket.url.n &&
+		    storage_get((struct objects){ api, &a }, key, bucket_fields, &bucket, e) < 0)
+			return -1;
+		via = api->peer;
+		call.op = OP_BUCKET_SESSION;
+		call.in_fields = bucket_fields;
+		call.in = &bucket;
+	} else if (!str_eq(holder, api->node_id)) {
 		via = api->peer;
 		call.op = OP_REMOTE;
 		call.in_fields = remote_call_fields;
@@ -206,7 +218,7 @@ int blob_request(struct api *api, struct blob_session *s, struct str holder, enu
 
 	budget_rest();
 	blob_session_close(s);
-	if (!pool_take(s, holder) && session_connect(api, s, holder, e))
+	if (!pool_take(s, holder) && session_connect(api, s, holder, (struct bucket){ 0 }, e))
 		return unreachable(holder, e);
 	s->busy = true;
 	frame_make(s->frame, type, rec_encode_arena(&a, blob_request_fields, q), 0);
@@ -215,6 +227,18 @@ int blob_request(struct api *api, struct blob_session *s, struct str holder, enu
 	rc = read_response(s, type == FRAME_GET || type == FRAME_PUT ? RESPONSE_S : DISK_S, e);
 	s->busy = rc && e->code == EAGAIN;
 	return rc;
+}
+
+int bucket_probe(struct objects o, const struct bucket *b, struct err *e)
+{
+	struct blob_request q = { .id = rand_hex(o.a, BLOB_ID_DIGITS) };
+	auto_session s = { .busy = true };
+
+	budget_rest();
+	if (session_connect(o.api, &s, STR(BUCKET_ID_PREFIX), *b, e))
+		return -1;
+	frame_make(s.frame, FRAME_VERIFY, rec_encode_arena(o.a, blob_request_fields, &q), 0);
+	return frame_write(s.fd, s.frame, e) ?: blob_response(&s, e);
 }
 
 int blob_decode(struct arena *a, const struct blob_session *s, const struct field *f, void *out,

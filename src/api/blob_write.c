@@ -11,6 +11,8 @@
 static int holder_failed(struct str name, struct err *e)
 {
 	e->code = e->code == ENOSPC || e->code == EDQUOT || e->code == EFBIG ? ENOSPC : EAGAIN;
+	if (holder_is_bucket(name))
+		return err_wrap(e, "the external store cannot take the object");
 	return err_wrap(e, "node %.*s cannot store a copy", STR_ARG(name));
 }
 
@@ -35,6 +37,17 @@ int blob_writer_add(struct blob_writer *w, const struct holders *all, const stru
 		return err_set(e, w->refusal.code, "%s", w->refusal.msg);
 	return err_set(e, EAGAIN,
 	               "too few nodes are up and active; try later, or with fewer copies");
+}
+
+int blob_writer_add_bucket(struct blob_writer *w, struct str holder, struct err *e)
+{
+	struct blob_session *s = &w->sessions[w->holders.n];
+
+	strs_add(w->o.a, &w->holders, holder);
+	if (blob_request(w->o.api, s, holder, FRAME_PUT, &(struct blob_request){ .id = w->id }, e))
+		return holder_failed(holder, e);
+	s->busy = true;
+	return 0;
 }
 
 char *blob_writer_block(struct blob_writer *w)

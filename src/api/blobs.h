@@ -28,6 +28,8 @@ void blob_session_close(struct blob_session *s);
 void blob_sessions_expire(void);
 bool holder_is_failing(struct str holder);
 bool blob_is_damaged(const struct err *e);
+/* Can this node write, read and delete in that bucket? */
+int bucket_probe(struct objects o, const struct bucket *b, struct err *e);
 
 /* Bounds the sessions that slow clients of one owner can hold. EAGAIN. */
 int transfer_begin(struct str owner, struct err *e);
@@ -47,6 +49,7 @@ struct blob_writer {
 /* Opens a session with one more holder, trying all that are not in `have` or `skip`. */
 int blob_writer_add(struct blob_writer *w, const struct holders *all, const struct strs *have,
                     struct strs *skip, struct str preferred, int64_t size, struct err *e);
+int blob_writer_add_bucket(struct blob_writer *w, struct str holder, struct err *e);
 char *blob_writer_block(struct blob_writer *w); /* room for BLOB_BLOCK bytes */
 int blob_writer_send(struct blob_writer *w, size_t n, struct err *e);
 /* Returns when every holder has synced the file. */

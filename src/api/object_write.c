@@ -64,7 +64,9 @@ static int prepare(struct put *p, struct err *e)
 	p->part = object_path_in(&w.path, "uploads");
 	if (p->part)
 		obj->copies = w.chain[w.path.names.n - 1].copies;
-	p->copies = placement_possible(&p->storage.holders, obj->copies);
+	p->copies = p->storage.settings.bucket.n
+	                    ? 1
+	                    : placement_possible(&p->storage.holders, obj->copies);
 	old = object_walk_end(&w);
 	if (old && old->blob.n &&
 	    view_get(&t, a, blob_key(a, old->blob), blob_fields, &replaced, e) < 0)
@@ -140,6 +142,9 @@ static int write_blob(struct put *p, struct str ahead, struct err *e)
 		.copies = obj->copies,
 	};
 
+	if (p->storage.settings.bucket.n &&
+	    blob_writer_add_bucket(&w, p->storage.settings.bucket, e))
+		return -1;
 	while ((int64_t)w.holders.n < p->copies)
 		if (blob_writer_add(&w, &p->storage.holders, &w.holders, &skip, p->o.api->node_id,
 		                    p->w->size, e))

@@ -196,6 +196,8 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/triton/v1/vmm",                        vmm_load,              ADMIN, "" },
 	{ GET,    "/triton/v1/storage",                    admin_storage_show,    ADMIN, "" },
 	{ POST,   "/triton/v1/storage",                    admin_storage_set,     ADMIN, "" },
+	{ PUT,    "/triton/v1/storage/bucket",             admin_storage_bucket,  ADMIN, "" },
+	{ DELETE, "/triton/v1/storage/bucket",             admin_storage_bucket,  ADMIN, "" },
 	{ GET,    "/triton/v1/storage/check",              admin_storage_check,   ADMIN, "path all" },
 	{ GET,    "/triton/v1/packages",                   admin_packages,        ADMIN, "" },
 	{ POST,   "/triton/v1/packages",                   admin_package_add,     ADMIN, "" },

@@ -1,16 +1,19 @@
 #include "http/resolve.h"
 
+#include "base/buf.h"
 #include "base/ip.h"
 #include "codec/source.h"
 #include "http/conn.h"
 #include "http/dial.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
 #include <resolv.h>
 #include <stdio.h>
 
 #define TIMEOUT_MS     5000
+#define HOSTS_MAX      (64 << 10)
 #define FLAG_TRUNCATED 0x0200
 
 static size_t be16(const void *bytes)
@@ -138,4 +141,55 @@ int resolve_host(struct arena *a, struct str host, struct strs *addresses, struc
 	}
 	return addresses->n > before ? 0
 	                             : err_set(e, EHOSTUNREACH, "lookup %s: no such host", name);
+}
+
+struct resolver_files resolver_files_read(struct arena *a)
+{
+	auto_buf hosts = BUF_INIT(HOSTS_MAX);
+	FILE *f = fopen("/etc/hosts", "re");
+
+	for (int c; f && buf_ok(&hosts) && (c = getc(f)) != EOF;)
+		buf_char(&hosts, (char)(c == '\t' || c == '\r' ? ' ' : c));
+	if (f)
+		fclose(f);
+	return (struct resolver_files){ arena_str(a, buf_as_str(&hosts)), name_servers(a) };
+}
+
+static void hosts_find(struct arena *a, struct str hosts, struct str host, struct strs *addresses)
+{
+	for (struct str line, address, word; str_next(&hosts, '\n', &line);) {
+		str_cut(line, '#', &line, &word);
+		str_cut(str_trim(line), ' ', &address, &line);
+		while (str_next(&line, ' ', &word))
+			if (str_eq_nocase(word, host))
+				strs_add(a, addresses, address);
+	}
+}
+
+int resolve_confined(struct arena *a, const struct resolver_files *files, struct str host,
+                     struct strs *addresses, struct err *e)
+{
+	const char *name = arena_cstr(a, host);
+	unsigned char query[NS_PACKETSZ];
+	struct in6_addr numeric;
+
+	*addresses = (struct strs){ 0 };
+	if (inet_pton(AF_INET, name, &numeric) == 1 || inet_pton(AF_INET6, name, &numeric) == 1)
+		strs_add(a, addresses, host);
+	else
+		hosts_find(a, files->hosts, host, addresses);
+	for (int v6 = 0; v6 < 2 && !addresses->n; v6++) {
+		int size = res_mkquery(ns_o_query, name, ns_c_in, v6 ? ns_t_aaaa : ns_t_a, NULL, 0,
+		                       NULL, query, sizeof query);
+		int fd = dial(files->servers, NS_DEFAULTPORT, TIMEOUT_MS, e);
+		struct conn *c;
+
+		if (fd < 0)
+			return err_wrap(e, "lookup %s", name);
+		c = conn_plain(fd);
+		if (size > 0)
+			resolve_parse_response(a, exchange(a, c, query, (size_t)size), addresses);
+		conn_free(c);
+	}
+	return addresses->n ? 0 : err_set(e, EHOSTUNREACH, "lookup %s: no such host", name);
 }

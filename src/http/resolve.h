@@ -11,6 +11,16 @@
 /* Appends numeric addresses, the preferred one first. Blocks. Errors: EHOSTUNREACH, ETIMEDOUT. */
 int resolve_host(struct arena *a, struct str host, struct strs *addresses, struct err *e);
 
+/* The same for a process that will not be able to open files: it reads them beforehand. DNS goes
+ * over TCP, without a search list. */
+struct resolver_files {
+	struct str hosts;
+	struct strs servers;
+};
+struct resolver_files resolver_files_read(struct arena *a);
+int resolve_confined(struct arena *a, const struct resolver_files *files, struct str host,
+                     struct strs *addresses, struct err *e);
+
 /* Appends the A and AAAA records of a DNS response, up to the first malformed record. Pure. */
 void resolve_parse_response(struct arena *a, struct str message, struct strs *addresses);
 

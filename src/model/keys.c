@@ -3,6 +3,7 @@
 #include "model/accesskey.h"
 #include "model/account.h"
 #include "model/billing.h"
+#include "model/bucket.h"
 #include "model/fabric.h"
 #include "model/failover.h"
 #include "model/firewall.h"
@@ -75,6 +76,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_EXPIRY, "expiry", NULL, 0 },
 	{ KEY_STORED, "object-usage", object_usage_fields, sizeof(struct object_usage) },
 	{ KEY_DISK, "blob-disk", blob_disk_fields, sizeof(struct blob_disk) },
+	{ KEY_BUCKET, "bucket", bucket_public_fields, sizeof(struct bucket) },
 	{ KEY_STORAGE, "storage", storage_fields, sizeof(struct storage) },
 	{ "fr/", "fwrule",         fwrule_fields,      sizeof(struct fwrule) },
 	{ "fg/", "guarded",        NULL, 0 },

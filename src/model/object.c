@@ -95,6 +95,7 @@ const struct field storage_fields[] = {
 	FIELD(5, storage, repair_rate, "repair_rate", 0),
 	FIELD(6, storage, fence, "fence", 0),
 	FIELD(7, storage, scrubs, "scrubs", 0),
+	FIELD(210, storage, bucket, "bucket", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(storage, unknown),
 	FIELD_END,
 };

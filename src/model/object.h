@@ -132,6 +132,7 @@ struct storage {
 	int64_t repair_rate;    /* bytes per second and node */
 	int64_t fence;          /* a blob sealed before this revision may have been collected */
 	int64_t scrubs;         /* how often a scrub was requested */
+	struct str bucket;      /* the holder of new blobs; empty: the nodes */
 	struct str unknown;
 };
 #define STORAGE_DEFAULTS                          \

@@ -32,6 +32,7 @@ enum op {
 
 	OP_FETCH        = 75,  /* node -> peer: save_call -> (fd: what OP_SAVE of a node that has it answers) */
 	OP_BLOB_SESSION = 160, /* api, peer -> blob, also by OP_REMOTE: (empty) -> (fd: a session, object/frame.h) */
+	OP_BUCKET_SESSION = 210, /* api -> peer: bucket -> (fd: a session, object/bucket.h) */
 
 	/* api -> node. Streams answer with one descriptor: a stream socket or pipe */
 	OP_ATTACH       = 20,  /* stream_call -> (fd) */

@@ -17,6 +17,8 @@ const struct field storage_report_fields[] = {
 	FIELD_OBJ(1, storage_report, health, "health", 0, storage_health_fields),
 	FIELD_OBJ(2, storage_report, settings, "settings", 0, storage_fields),
 	FIELD_LIST(3, storage_report, nodes, "nodes", 0, storage_node_fields, struct storage_node),
+	FIELD_LIST(210, storage_report, buckets, "buckets", 0, storage_node_fields,
+	           struct storage_node),
 	FIELD_END,
 };
 

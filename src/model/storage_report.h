@@ -17,7 +17,7 @@ struct storage_report {
 	struct {
 		struct storage_node *v;
 		size_t n;
-	} nodes;
+	} nodes, buckets;
 };
 
 struct storage_problem {

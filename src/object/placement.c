@@ -129,6 +129,8 @@ struct verdict placement_judge(const struct holders *all, const struct blob_copi
 	int64_t possible = placement_possible(all, c->wanted), known = 0, staying = 0;
 	struct verdict v = { .surplus = surplus_of(all, c) };
 
+	if (c->holders.n && holder_is_bucket(c->holders.v[0])) /* which keeps its own copies */
+		return (struct verdict){ .health = BLOB_HEALTHY, .readable = 1 };
 	for (size_t i = 0; i < c->holders.n; i++) {
 		const struct holder *h = holders_find(all, c->holders.v[i]);
 

@@ -2,6 +2,7 @@
 #ifndef OBJECT_PLACEMENT_H
 #define OBJECT_PLACEMENT_H
 
+#include "model/bucket.h"
 #include "model/image.h"
 #include "model/object.h"
 

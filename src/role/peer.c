@@ -546,6 +546,8 @@ static void on_api_event(void *ctx, struct ipc_msg *m)
 
 	if (m->op == OP_REMOTE && m->kind == IPC_REQUEST)
 		peer_remote(p, m);
+	if (m->op == OP_BUCKET_SESSION && m->kind == IPC_REQUEST)
+		peer_bucket(p, m);
 	if (m->op == OP_WAITING && m->kind == IPC_REQUEST) {
 		auto_arena a = ARENA_INIT;
 		struct str report = peer_waiting_report(p, &a);
@@ -621,6 +623,7 @@ static int start(struct peer *p, char **argv, struct server **server, struct err
 	if (!p->tls)
 		return err_wrap(e, "the node's certificate");
 	l.tls = p->tls;
+	p->names = resolver_files_read(&a);
 	p->view = view_open(argv[1], VIEW_TIMEOUT_MS, e);
 	if (!p->view || (uid && confine(&confine_peer, uid, "", e)))
 		return -1;

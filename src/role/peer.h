@@ -6,6 +6,7 @@
 
 #include "http/client.h"
 #include "http/pump.h"
+#include "http/resolve.h"
 #include "http/server.h"
 #include "http/tls.h"
 #include "ipc/call.h"
@@ -48,6 +49,7 @@ struct peer {
 	struct moved         moved[MET_MAX];          /* a ring */
 	size_t               moved_n;
 	struct waiting_table waiting;
+	struct resolver_files names;
 	atomic_bool          current;                 /* our state is that of the leader: who has no record is no member */
 };
 
@@ -80,6 +82,8 @@ int members_list(struct peer *p, struct arena *a, struct member **v, size_t *n, 
 void peer_remote(struct peer *p, struct ipc_msg *m);
 /* An OP_FETCH of the node role: the image, from any other node that has it. */
 void peer_fetch(struct peer *p, struct ipc_msg *m);
+/* An OP_BUCKET_SESSION of the api role. */
+void peer_bucket(struct peer *p, struct ipc_msg *m);
 /* POST /call: the other side of it. */
 int peer_call(struct req *r, struct err *e);
 

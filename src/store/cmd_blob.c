@@ -41,7 +41,8 @@ int blob_save(struct command_env *c, struct str id, const struct blob *b, struct
 
 static bool holder_exists(struct command_env *c, struct str id)
 {
-	return txn_has(c->t, key_make(c->a, "d", id, STR_NONE, STR_NONE));
+	return txn_has(c->t, key_make(c->a, holder_is_bucket(id) ? KEY_BUCKET : "d", id, STR_NONE,
+	                              STR_NONE));
 }
 
 static int holders_load(struct command_env *c, struct holders *out, struct err *e)
@@ -290,6 +291,23 @@ COMMAND(cmd_storage_set)
 	s.repair_rate = q->repair_rate ?: s.repair_rate;
 	s.scrubs += q->scrubs != 0;
 	*result = rec_encode_arena(c->a, storage_fields, &s);
+	return storage_save(c, &s, e);
+}
+
+/* Without a URL, new blobs go to the nodes again. */
+COMMAND(cmd_bucket_set)
+{
+	struct bucket *b = in;
+	struct storage s;
+
+	(void)result;
+	if (operators_only(c, e) || storage_load(c, &s, e))
+		return -1;
+	b->id = arena_printf(c->a, BUCKET_ID_PREFIX "%.*s", 16, hash_sha256_hex(c->a, b->url).p);
+	s.bucket = b->url.n ? b->id : STR_NONE;
+	if (b->url.n && txn_put(c->t, key_make(c->a, KEY_BUCKET, b->id, STR_NONE, STR_NONE),
+	                        bucket_fields, b, e))
+		return -1;
 	return storage_save(c, &s, e);
 }
 

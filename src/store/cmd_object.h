@@ -2,6 +2,7 @@
 #ifndef STORE_CMD_OBJECT_H
 #define STORE_CMD_OBJECT_H
 
+#include "model/bucket.h"
 #include "object/tree.h"
 #include "store/cmd.h"
 
@@ -53,6 +54,7 @@ struct str expiry_key(struct arena *a, int64_t ns, struct str id);
 COMMAND(cmd_blob_change);
 COMMAND(cmd_blob_disk);
 COMMAND(cmd_storage_set);
+COMMAND(cmd_bucket_set);
 
 int storage_load(struct command_env *c, struct storage *out, struct err *e);
 int storage_save(struct command_env *c, const struct storage *s, struct err *e);

@@ -126,6 +126,7 @@ static const struct command_def commands[] = {
 	CMD(CMD_BLOB_CHANGE,       blob_change,      cmd_blob_change),
 	CMD(CMD_BLOB_DISK,         blob_disk,        cmd_blob_disk),
 	CMD(CMD_STORAGE_SET,       storage,          cmd_storage_set),
+	CMD(CMD_BUCKET_SET,        bucket,           cmd_bucket_set),
 	CMD(CMD_STORAGE_EXPIRE,    removal,          cmd_storage_expire),
 	CMD(CMD_DATACENTER_SET,    datacenter_settings, cmd_datacenter_set),
 	CMD(CMD_PACKAGE_ADD,       package,          cmd_package_add),

@@ -25,7 +25,10 @@ const char storage_usage[] =
 	"  ceiling 10000000   objects and directories in the data center\n"
 	"  grace 1m           until the space of a deleted object is freed\n"
 	"  repair-after 10m   until the copies of a lost node are made again\n"
-	"  repair-rate 100m   bytes per second that a node repairs, and that it scrubs\n";
+	"  repair-rate 100m   bytes per second that a node repairs, and that it scrubs\n"
+	"  s3 off             or https://HOST/BUCKET[/PREFIX], where new objects' bytes go;\n"
+	"                     reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and\n"
+	"                     AWS_CA_BUNDLE\n";
 
 const struct option storage_options[] = {
 	OPTION_SWITCH(admin, all, "all", 0, "check: also those that are short of copies"),
@@ -75,6 +78,13 @@ static int show(struct admin *c, const struct storage *change, struct err *e)
 		return 0;
 	}
 	storage_health_print(a, &r.health);
+	for (size_t i = 0; i < r.buckets.n; i++) {
+		const struct storage_node *b = &r.buckets.v[i];
+
+		printf("Bucket       %.*s (%.*s): %lld objects and parts, %s; not scrubbed\n",
+		       STR_ARG(b->name), STR_ARG(b->state), (long long)b->copies,
+		       table_size(a, b->bytes).p);
+	}
 	printf("Settings     ceiling %lld, grace %s, repair-after %s, repair-rate %s\n\n",
 	       (long long)r.settings.ceiling, table_span(a, r.settings.grace_s).p,
 	       table_span(a, r.settings.repair_after_s).p, table_size(a, r.settings.repair_rate).p);
@@ -131,6 +141,8 @@ static int storage_set(struct admin *c, char **word, struct err *e)
 {
 	struct storage change = { 0 };
 
+	if (strcmp(word[0], "s3") == 0)
+		return storage_bucket_set(c, str_of(word[1]), e) ?: show(c, NULL, e);
 	return setting_read(word, &change, e) ? -1 : show(c, &change, e);
 }
 

@@ -13,5 +13,6 @@ void storage_health_print(struct arena *a, const struct storage_health *h);
 
 /* storage_adopt.c: brings the blob files below `from` into the local node's directory. */
 int storage_import(struct admin *c, const char *from, struct err *e);
+int storage_bucket_set(struct admin *c, struct str url, struct err *e); /* or "off" */
 
 #endif

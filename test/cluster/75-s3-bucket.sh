@@ -1,0 +1,90 @@
+# shellcheck shell=bash
+# nodes 2
+# Objects whose bytes are in an external bucket: SeaweedFS, in the namespace of node 1.
+# shellcheck source=/dev/null
+. "$ROOT/test/cluster/s3.sh"
+
+WEED=$ROOT/build/cache/seaweedfs/bin/weed
+STORE=http://10.77.0.1:8333
+
+store() { # PATH ARGUMENT...
+	anonymous -f --aws-sigv4 aws:amz:us-east-1:s3 -u weedkey:weedsecret \
+		-H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$STORE$1" "${@:2}"
+}
+pieces() { store /bytes | { grep -oP '(?<=<Key>)[^<]*\d{8}' || true; }; }
+piece_count() { pieces | wc -l; }
+use() { # URL [SECRET]
+	AWS_ACCESS_KEY_ID=weedkey AWS_SECRET_ACCESS_KEY=${2:-weedsecret} AWS_REGION=us-east-1 \
+		AWS_CA_BUNDLE=${CA:-$PWD/weed.pem} admin storage set s3 "$1" 2>&1
+}
+
+store_start() {
+	mkdir weed
+	openssl req -x509 -newkey rsa:2048 -nodes -keyout weed.key -out weed.pem -subj /CN=localhost \
+		-addext subjectAltName=DNS:localhost 2>/dev/null
+	echo '{"identities":[{"name":"triton","actions":["Admin"],
+		"credentials":[{"accessKey":"weedkey","secretKey":"weedsecret"}]}]}' >weed.json
+	nsenter --net="/run/netns/$NS-1" env -i -C weed "$WEED" -logdir=. server -dir=. -ip=10.77.0.1 \
+		-ip.bind=0.0.0.0 -master.peers=none -master.telemetry=false -volume.max=30 \
+		-master.volumeSizeLimitMB=64 -volume.minFreeSpace=0 -s3 -s3.config=../weed.json \
+		-s3.port.https=8334 -s3.cert.file=../weed.pem -s3.key.file=../weed.key \
+		-filer.localSocket=filer.sock -s3.localSocket=s3.sock >weed.log 2>&1 &
+	weed=$!
+	trap 'kill -9 $weed 2>/dev/null || true' EXIT
+	until_ok 60 store /bytes -X PUT
+	until_ok 60 store /bytes/foreign -T weed.json
+}
+
+test_bytes_are_kept_in_a_bucket() {
+	local piece
+	[ -x "$WEED" ] || skip "SeaweedFS is missing; run packaging/deps"
+	manta_begin
+	store_start
+	random_file local 5000
+	random_file big 5300000
+	random_file even 2097152
+	has "$(use $STORE/bytes wrong)" SignatureDoesNotMatch
+	has "$(use $STORE/mistyped)" NoSuchBucket
+	has "$(use $STORE)" "the URL must be"
+	has "$(CA=$C/ca.pem use https://localhost:8334/bytes)" "certificate"
+	put local
+
+	has "$(use $STORE/bytes/dc/)" "$STORE/bytes/dc (current)"
+	is "$(admin state dump | grep -c weedsecret)" 0
+	AT=2 put big
+	is "$(piece_count) $(blob_count) $(health)" "3 2 0 0 0"
+	intact big
+	manta /ann/stor/big -r 2097140-2097159 | cmp - <(tail -c +2097141 big | head -c 20)
+	is "$(outcome /ann/stor/big -T even -H 'Content-MD5: AAAAAAAAAAAAAAAAAAAAAA==')" \
+		"ContentMD5Mismatch 400"
+	until_is 30 3 piece_count
+	piece=$(pieces | sed -n 2p)
+
+	has "$(use https://localhost:8334/bytes)" "$STORE/bytes/dc (former): 1 "
+	manta /ann/stor/even -f -T - <even
+	admin storage scrub
+	intact even
+	intact local
+	AT=2 intact big
+
+	store "/bytes/$piece" >good
+	{ head -c 200000 good && printf 'flipped!' && tail -c +200009 good; } >bad
+	store "/bytes/$piece" -T bad
+	if manta /ann/stor/big -f >got; then fail "a damaged object was served"; fi
+	cmp -n "$(wc -c <got)" got big
+	store "/bytes/$piece" -T good
+	intact big
+	manta /ann/stor/big -f -X DELETE
+	until_is 30 2 piece_count
+	store /bytes/foreign | cmp - weed.json
+
+	kill -9 $weed
+	wait $weed || true
+	trap - EXIT
+	is "$(outcome /ann/stor/even)" "ServiceUnavailable 503"
+	is "$(outcome /ann/stor/local -T weed.key)" "ServiceUnavailable 503"
+	intact local
+	use off
+	put big
+	intact big
+}
