@@ -24,7 +24,10 @@ store_start() {
 		-addext subjectAltName=DNS:localhost 2>/dev/null
 	echo '{"identities":[{"name":"triton","actions":["Admin"],
 		"credentials":[{"accessKey":"weedkey","secretKey":"weedsecret"}]}]}' >weed.json
-	nsenter --net="/run/netns/$NS-1" env -i -C weed "$WEED" -logdir=. server -dir=. -ip=10.77.0.1 \
+	# It puts sockets with fixed names into /tmp, so this directory becomes its /tmp.
+	nsenter --net="/run/netns/$NS-1" unshare -m --propagation slave \
+		sh -c 'mount --bind . /tmp && exec env -i -C /tmp/weed /proc/self/fd/7 "$@"' - 7<"$WEED" \
+		-logdir=. server -dir=. -ip=10.77.0.1 \
 		-ip.bind=0.0.0.0 -master.peers=none -master.telemetry=false -volume.max=30 \
 		-master.volumeSizeLimitMB=64 -volume.minFreeSpace=0 -s3 -s3.config=../weed.json \
 		-s3.port.https=8334 -s3.cert.file=../weed.pem -s3.key.file=../weed.key \

@@ -89,7 +89,7 @@ def existing(path):
             return None
         first = next(iter(members))
         if isinstance(first, dict):
-            first = next(str(first[k]) for k in ("id", "vlan_id", "name", "mac", "ip", "month") if k in first)
+            first = next(str(first[k]) for k in ("id", "accesskeyid", "vlan_id", "name", "mac", "ip", "month") if k in first)
         path = path[:variable.start() + 1] + first.replace(" ", "%20") + path[variable.end():]
     return path
 
