@@ -121,7 +121,7 @@ static int serve_request(struct session *s, struct err *e)
 	if (rec_decode(&a, frame_payload(s->frame), blob_request_fields, &q, e) ||
 	    !str_is_hex(q.id, BLOB_ID_DIGITS))
 		return err_set(e, EINVAL, "invalid id of a blob");
-	bytes_copy(s->id, q.id.p, q.id.n);
+	memcpy(s->id, q.id.p, BLOB_ID_DIGITS);
 	switch (frame_type(s->frame)) {
 	case FRAME_PUT:
 		return put(s, e);
