@@ -95,6 +95,7 @@ def existing(path):
 
 
 ask("POST", existing("/my/machines/{id}/metadata"), b'{"color":"red"}')
+ask("POST", "/my/accesskeys", b"{}")
 tried = 0
 for e in table:
     path = e["path"].replace("{account}", LOGIN)
@@ -120,7 +121,7 @@ for e in table:
     for method in ("HEAD", "POST", "PUT", "DELETE", "PATCH", "OPTIONS"):
         if method == "DELETE" and method in routed:
             continue
-        got = ask(method, good, b'{"name":["x"],"email":{},"key":5}' if method in ("POST", "PUT", "PATCH") else b"")
+        got = ask(method, good, b'{"name":["x"],"email":{},"key":5,"description":{}}' if method in ("POST", "PUT", "PATCH") else b"")
         error_is_told("%s %s" % (method, good), method, *got)
         if method != "HEAD" and got[0] < 400:
             fault("%s %s" % (method, good), "is taken:", got[0])
