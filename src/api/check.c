@@ -7,6 +7,7 @@
 
 #include "base/size.h"
 #include "model/logdest.h"
+#include "model/share.h"
 #include "model/vm.h"
 #include "runtime/log_details.h"
 
@@ -161,7 +162,7 @@ static int storage_check(const struct host_config *h, struct err *e)
 
 static int rest_check(const struct host_config *h, struct err *e)
 {
-	if (h->volume_driver.n && !str_is(h->volume_driver, "local"))
+	if (!volume_driver_known(h->volume_driver))
 		return err_set(e, EINVAL, "error looking up volume plugin %.*s: plugin \"%.*s\" not found",
 			       STR_ARG(str_head(h->volume_driver, 40)),
 			       STR_ARG(str_head(h->volume_driver, 40)));

@@ -3,6 +3,7 @@
 
 #include "api/api.h"
 #include "base/size.h"
+#include "model/share.h"
 #include "os/caps.h"
 
 #define LOG_FILES_MAX 1000
@@ -95,6 +96,29 @@ static struct str tmpfs_volume_of(const struct container *c)
 	return STR_NONE;
 }
 
+static void volume_warnings(struct req *r, const struct container *c, const struct mount_point *m,
+                            struct strs *warnings)
+{
+	struct node_info home = { 0 };
+	struct volume v = { 0 };
+	struct err ignored;
+
+	if (volume_is_nfs(&m->options) && !c->host.privileged &&
+	    !str_is(c->host.userns_mode, "host"))
+		WARN(&r->arena, warnings,
+		     "the NFS server of volume %.*s sees user ids that differ for each container; "
+		     "use --userns=host, or export with all_squash",
+		     STR_ARG(m->name));
+	if (str_is(m->driver, DRIVER_SHARED) && m->tmpfs_size &&
+	    !api_volume_find(r, m->name, &v, &ignored) &&
+	    !api_on(r, v.node, OP_NODE_INFO, NULL, NULL, node_info_fields, &home, NULL, 0, NULL,
+	            NULL, 2000, &ignored) &&
+	    !home.quotas)
+		WARN(&r->arena, warnings,
+		     "the size of volume %.*s is not enforced: its node has no disk quotas",
+		     STR_ARG(m->name));
+}
+
 void clamp_warnings(struct req *r, const struct host_config *asked, const struct container *c,
                     struct strs *warnings)
 {
@@ -106,6 +130,8 @@ void clamp_warnings(struct req *r, const struct host_config *asked, const struct
 
 	log_warnings(a, &asked->log_config.config, &c->host.log_config.config, warnings);
 	inert_warnings(a, asked, warnings);
+	for (size_t i = 0; i < c->mounts.n; i++)
+		volume_warnings(r, c, &c->mounts.v[i], warnings);
 	if ((!limits.n && !volume.n) ||
 	    api_on(r, c->node, OP_NODE_INFO, NULL, NULL, node_info_fields, &node, NULL, 0, NULL,
 	           NULL, 2000, &ignored))

@@ -143,7 +143,7 @@ static int mounts_allowed(struct req *r, const struct mount_points *mounts, stru
 {
 	for (size_t i = 0; i < mounts->n; i++) {
 		if (!who(r)->operator_ && volume_is_host_path(&mounts->v[i].options))
-			return err_set(e, EPERM, "volume-opt=type=none with a host path reaches into the machine itself and is for operator accounts only");
+			return err_set(e, EPERM, "volume-opt=type=none with a host path, like type=nfs, reaches into the machine itself and is for operator accounts only");
 		if (mounts->v[i].image_id.n && records_need(r, RECORDS_IMAGE_MOUNTS, "--mount type=image", e))
 			return -1;
 	}

@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "api/create.h"
 #include "image/change.h"
+#include "model/share.h"
 #include "os/ns.h"
 
 #include <errno.h>
@@ -189,7 +190,7 @@ static int volume_plan(struct arena *a, const struct mount_request *q, struct mo
 		return mount_invalid(q, "field BindOptions and TmpfsOptions must not be specified", e);
 	if (raw_given(q->volume_options) && json_decode(a, q->volume_options.json, volume_options_fields, &o, e))
 		return err_wrap(e, "VolumeOptions");
-	if (o.driver.name.n && !str_is(o.driver.name, "local"))
+	if (!volume_driver_known(o.driver.name))
 		return err_set(e, EINVAL, "error looking up volume plugin %.*s: plugin \"%.*s\" not found", STR_ARG(str_head(o.driver.name, 40)),
 			       STR_ARG(str_head(o.driver.name, 40)));
 	if (volume_options_check(a, &o.driver.options, &m->tmpfs_size, &m->tmpfs_mode, e))
@@ -206,7 +207,7 @@ static int volume_plan(struct arena *a, const struct mount_request *q, struct mo
 	m->subpath = o.subpath;
 	m->labels = o.labels;
 	m->options = o.driver.options;
-	m->driver = STR("local");
+	m->driver = o.driver.name.n ? o.driver.name : STR("local");
 	return 0;
 }
 

@@ -1,6 +1,8 @@
 /* Options of volumes: what Docker's driver "local" takes. */
 #include "base/size.h"
 #include "api/ports.h"
+#include "base/ip.h"
+#include "model/share.h"
 #include "model/volume_snapshot.h"
 
 #include <errno.h>
@@ -19,7 +21,7 @@ static bool is_host_type(struct str type)
 
 bool volume_is_host_path(const struct pairs *options)
 {
-	return is_host_type(option(options, "type"));
+	return is_host_type(option(options, "type")) || volume_is_nfs(options); /* the node makes the connection */
 }
 
 /* "bind", "rbind", "ro", "rw", and nothing else. */
@@ -39,6 +41,31 @@ static int host_options_check(struct str type, struct str o, struct str device, 
 		return err_set(e, EINVAL, "missing required option: \"device\"");
 	if (!str_starts(device, STR("/")) || device.n > 4095 || str_has_nul(device))
 		return err_set(e, EINVAL, "the device of a volume must be an absolute path: %.*s", STR_ARG(str_head(device, 100)));
+	return 0;
+}
+
+/* Those of nfs(5) that the kernel takes without mount.nfs. */
+static int nfs_options_check(struct arena *a, struct str o, struct str device, struct err *e)
+{
+	static const char known[] = ",addr,vers,nfsvers,minorversion,port,proto,tcp,udp,mountport,mountproto,mountvers,clientaddr,nconnect,"
+		"ro,rw,sync,async,hard,soft,softerr,intr,nointr,timeo,retrans,rsize,wsize,lock,nolock,local_lock,ac,noac,actimeo,acregmin,"
+		"acregmax,acdirmin,acdirmax,cto,nocto,lookupcache,acl,noacl,nordirplus,resvport,noresvport,nosharecache,sec,"
+		"noatime,nodiratime,relatime,nosuid,nodev,";
+	struct str word, key, val, address = STR_NONE;
+
+	if (o.n > 1024 || str_has_nul(o))
+		return err_set(e, EINVAL, "invalid NFS options: at most 1024 characters");
+	while (o.n && str_next(&o, ',', &word)) {
+		str_cut(word, '=', &key, &val);
+		if (!strstr(known, arena_printf(a, ",%.*s,", STR_ARG(key)).p))
+			return err_set(e, ENOTSUP, "the NFS option \"%.*s\" is not supported", STR_ARG(str_head(key, 40)));
+		if (str_is(key, "addr"))
+			address = val;
+	}
+	if (!ip_parse(address, &(struct ip){ 0 }))
+		return err_set(e, EINVAL, "an NFS volume needs the server's IP address, as in o=addr=192.0.2.1; names are not resolved");
+	if (str_find_str(device, STR(":/")) < 0 || device.n > 255 || str_has_nul(device))
+		return err_set(e, EINVAL, "an NFS volume needs the export, as in device=:/srv/data (at most 255 characters)");
 	return 0;
 }
 
@@ -80,6 +107,8 @@ int volume_options_check(struct arena *a, const struct pairs *options, int64_t *
 		return err_set(e, EINVAL, "size is for volumes without a type; a tmpfs has it in its options (o=size=...)");
 	if (limit.n && (size_parse(limit, size, e) || *size < 1 << 20))
 		return err_set(e, EINVAL, "invalid size of a volume: %.*s (at least 1m)", STR_ARG(str_head(limit, 40)));
+	if (volume_is_nfs(options))
+		return nfs_options_check(a, o, device, e);
 	if (is_host_type(type))
 		return host_options_check(type, o, device, e);
 	if (str_is(type, "tmpfs")) {
@@ -90,6 +119,6 @@ int volume_options_check(struct arena *a, const struct pairs *options, int64_t *
 		*mode = m.tmpfs_mode;
 		return 0;
 	}
-	return type.n ? err_set(e, ENOTSUP, "volumes of type %.*s are not supported: tmpfs is, and none with o=bind for operators",
+	return type.n ? err_set(e, ENOTSUP, "volumes of type %.*s are not supported: tmpfs is, and nfs, nfs4 and none with o=bind for operators",
 				STR_ARG(str_head(type, 40))) : 0;
 }

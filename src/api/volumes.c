@@ -61,7 +61,7 @@ int api_volume_create(struct req *r, struct volume *in, struct volume *out, stru
 	if (volume_options_check(&r->arena, &in->options, &in->size, &in->mode, e))
 		return -1;
 	if (volume_is_host_path(&in->options) && !who(r)->operator_)
-		return err_set(e, EPERM, "a volume that is a path of the machine reaches into the machine itself and is for operator accounts only");
+		return err_set(e, EPERM, "a volume that is NFS or a path of the machine reaches into the machine itself and is for operator accounts only");
 	if (in->name.n && volume_name_check(in->name, e))
 		return -1;
 	if ((pairs_get(&in->options, STR("snapshot")) || pairs_get(&in->options, STR("from"))) && records_need(r, RECORDS_MIGRATIONS, "a snapshot", e))

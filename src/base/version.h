@@ -27,6 +27,7 @@ enum {
 	RECORDS_CLOUDAPI = 8,                         /* keys l/ and L/, resize by package, what an account sets for itself */
 	RECORDS_TOKENS = 8,                           /* join tokens for several machines, or for one key */
 	RECORDS_MIGRATIONS = 8,                       /* moves and snapshots of volumes: older nodes would not heed a hold */
+	RECORDS_SHARES = 8,                           /* volumes used from other nodes: older nodes would mount an empty directory */
 	RECORDS_FAILOVER = 8,                         /* on-partition keep; keys H/ and O/ (model/failover.h) */
 	RECORDS_CAPABILITIES = 8,                     /* SYS_PTRACE for every account: the docker-init of older builds must not be traced */
 	RECORDS_VM = 8,                               /* containers that are virtual machines */

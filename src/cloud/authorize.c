@@ -1,5 +1,6 @@
 /* Which object a CloudAPI request acts on, and that object's role tags. */
 #include "cloud/rbac.h"
+#include "cloud/volumes.h"
 
 #include <errno.h>
 
@@ -96,7 +97,7 @@ void cloud_route_role_tags(struct req *r)
 		return;
 	while (known->method && !str_eq(segment(str_of(known->path), 2), segment(path, 2)))
 		known++;
-	if (!known->method && !str_is(segment(path, 2), "volumes")) /* Docker's */
+	if (!known->method)
 		return;
 	r->endpoint = &route;
 	pairs_add(&r->arena, &r->vars, STR("account"), segment(path, 1));
@@ -148,7 +149,10 @@ static int authorize_user(struct req *r, struct err *e)
 
 int cloud_authorize_route(struct req *r, struct err *e)
 {
-	if (who(r)->user.n && authorize_user(r, e)) {
+	struct pair *volume = str_is(cloud_collection(r), "volumes") ? object_variable(r) : NULL;
+
+	if ((volume && cloud_volume_resolve(r, &volume->val, e)) ||
+	    (who(r)->user.n && authorize_user(r, e))) {
 		reply_error(r, r->listener->status_of(e->code), e);
 		return -1;
 	}

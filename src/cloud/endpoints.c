@@ -11,6 +11,7 @@
 #include "cloud/rbac.h"
 #include "cloud/migrations.h"
 #include "cloud/vm.h"
+#include "cloud/volumes.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 
@@ -113,6 +114,11 @@ const struct endpoint cloud_endpoints[] = {
 	{ DELETE,     "/{account}/machines/{id}/disks/{disk}", cloud_disk_delete, 0, "", "deletemachinedisk" },
 	{ GET,        "/{account}/machines/{id}/vnc", cloud_vnc, 0, "", "execmachine" },
 	{ GET | HEAD, "/{account}/machines/{id}/fwrules", cloud_fwrule_list,     0, "", "listmachinefirewallrules" },
+	{ GET | HEAD, "/{account}/volumesizes",     cloud_volume_sizes,    0, "type", ANY_USER },
+	{ GET | HEAD, "/{account}/volumes",         cloud_volume_list,     0, "name size state type predicate", "listvolumes" },
+	{ POST,       "/{account}/volumes",         cloud_volume_create,   0, "", "createvolume" },
+	{ GET | HEAD, "/{account}/volumes/{volume}", cloud_volume_get,     0, "", "getvolume" },
+	{ DELETE,     "/{account}/volumes/{volume}", cloud_volume_delete,  0, "", "deletevolume" },
 	{ GET | HEAD, "/{account}/fwrules",         cloud_fwrule_list,     0, "", "listfirewallrules" },
 	{ POST,       "/{account}/fwrules",         cloud_fwrule_put,      0, "", "createfirewallrule" },
 	{ GET | HEAD, "/{account}/fwrules/{rule}",  cloud_fwrule_get,      0, "", "getfirewallrule" },
@@ -169,6 +175,8 @@ static const char *code_of(int status, const struct err *e)
 
 	if (e->code == EBUSY && str_starts(str_of(e->msg), STR(INSTANCE_PROTECTED)))
 		return "CannotDestroyMachineError";
+	if (e->code == ENOENT && str_ends(str_of(e->msg), STR(": no such volume")))
+		return "VolumeNotFound";
 	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
 		if (errors[i].error == e->code && errors[i].status == status)
 			return errors[i].code;

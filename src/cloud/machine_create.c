@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "cloud/migrations.h"
 #include "cloud/vm.h"
+#include "cloud/volumes.h"
 #include "model/firewall.h"
 #include "model/pool.h"
 #include "sched/rules.h"
@@ -196,7 +197,7 @@ int cloud_machine_create(struct req *r, struct err *e)
 
 	if (params_read(r, &p, e))
 		return -1;
-	params_unsupported(&p, "volumes delegate_dataset encrypted");
+	params_unsupported(&p, "delegate_dataset encrypted");
 	in.name = param_text(&p, "name");
 	if (!in.name.n)
 		in.name = STR("{{shortId}}");
@@ -207,6 +208,7 @@ int cloud_machine_create(struct req *r, struct err *e)
 		pairs_set(p.a, &q.config.labels, STR(LABEL_FIREWALL), STR("on"));
 	if (package_read(r, &p, &q.config.labels, e) || networks_read(r, &p, &q, e) ||
 	    cloud_affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
+	    cloud_volumes_read(&p, &q.host, e) ||
 	    metadata_check(&in.change.metadata.set, true, e) ||
 	    ssh_keys_add(r, &in.change.metadata.set, e) || image_take(r, &p, &q, e))
 		return -1;

@@ -8,7 +8,7 @@ static const struct {
 	const char *what, *instead;
 } missing[] = {
 	{ "accesskeys/*", "changes to access keys", NULL },
-	{ "volume*", "shared volumes", "use docker volume" },
+	{ "volumes/*", "updates of a volume", NULL },
 	{ "fabrics/*/networks/*", "updates of a network", "delete it and create it again" },
 	{ "foreigndatacenters", "foreign data centers", NULL },
 	{ "machines/*/exec", "commands in an instance", "use docker exec" },

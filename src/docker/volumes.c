@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "api/users.h"
 #include "model/binds.h"
+#include "model/share.h"
 
 #include <errno.h>
 
@@ -65,10 +66,10 @@ int volume_create(struct req *r, struct err *e)
 		return -1;
 	if (q.cluster.json.n && !str_is(q.cluster.json, "null"))
 		return err_set(e, EINVAL, "This node is not a swarm manager: cluster volumes are not supported");
-	if (q.driver.n && !str_is(q.driver, "local"))
+	if (!volume_driver_known(q.driver))
 		return err_set(e, ENOENT, "error looking up volume plugin %.*s: plugin \"%.*s\" not found",
 			       STR_ARG(str_head(q.driver, 40)), STR_ARG(str_head(q.driver, 40)));
-	in = (struct volume){ .name = q.name, .account = who(r)->login, .driver = STR("local"), .labels = q.labels, .options = q.options,
+	in = (struct volume){ .name = q.name, .account = who(r)->login, .driver = q.driver, .labels = q.labels, .options = q.options,
 		.anonymous = q.name.n == 0 };
 	if (api_volume_create(r, &in, &out, e))
 		return -1;

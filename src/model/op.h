@@ -22,7 +22,7 @@ enum op {
 	OP_LINK_OPEN    = 71,  /* state -> peer: link with `server` -> (fd: messages for it go there) */
 	OP_FRESH        = 73,  /* api, node -> state: answered when all that was acknowledged before it can be read here */
 	OP_PEERS        = 74,  /* scheduler -> state: peers, whose server ids are given -> peers, and how long they have been silent */
-	OP_REMOTE       = 72,  /* api -> peer: remote_call (fds of the operation) -> the answer of the other node's role (its fds) */
+	OP_REMOTE       = 72,  /* api, node -> peer: remote_call (fds of the operation) -> the answer of the other node's role (its fds) */
 
 	/* for operators */
 	OP_BACKUP_KEY   = 90,  /* api -> serve: as OP_CA_SEAL, for the client that takes a backup */
@@ -62,6 +62,7 @@ enum op {
 	OP_TRANSFER_STOPPED = 192, /* transfer_call. EINPROGRESS while one of the migration's containers runs on this node */
 	OP_TRANSFER_INSTALL = 193, /* transfer_call -> (fd: 'y' when the received trees are durably in place) */
 	OP_VOLUME_FREEZE    = 194, /* volume_call -> (fd: see node/freeze.c) */
+	OP_SHARE        = 230, /* a mount's client -> node, and on by OP_REMOTE: share_call -> (fd: a stream of volume/share.h) */
 	OP_SIZES        = 67,  /* sizes_call -> (fd: a line for each name: its bytes, or -1) */
 	OP_EXPORT       = 35,  /* by_id -> (fd: tar) */
 	OP_SNAPSHOT     = 120, /* snapshot_call (model/instance.h) -> answer when it is done */

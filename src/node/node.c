@@ -10,6 +10,7 @@
 #include "node/dns.h"
 #include "node/firewall.h"
 #include "node/guest_sockets.h"
+#include "node/shares.h"
 #include "node/system.h"
 #include "node/transfer.h"
 #include "node/vm.h"
@@ -469,6 +470,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 		log_warn("there is no /dev/fuse: in /proc containers see the memory and CPUs of the machine", L("error", strerror(errno)));
 	if (runtime_open(&n->rt, n->data_path, n->run_path, argv[4], e))
 		return -1;
+	n->rt.share_client = share_client_main;
 	if (nursery_open(&n->rt, e))                  /* before there is much in memory */
 		return -1;
 	arena_keep_blocks(true);                      /* shims need the little that they have for themselves */
@@ -488,7 +490,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 	if (!n->images)
 		return -1;
 	n->view = view_open(state_dir, VIEW_TIMEOUT_MS, e);
-	return n->view ? 0 : -1;
+	return n->view ? shares_listen(n, e) : -1;
 }
 
 static int node_run(struct node_role *n, struct err *e)

@@ -10,6 +10,7 @@
 #include "ipc/rundir.h"
 #include "ipc/sandbox.h"
 #include "node/metrics.h"
+#include "node/shares.h"
 #include "node/snapshots.h"
 #include "node/sync.h"
 #include "node/system.h"
@@ -461,13 +462,13 @@ int node_files_of(struct ipc_req *r, struct str account, struct str id, struct r
 		c.host.network_mode = STR("none");    /* files only: nobody is joined */
 	spec_make(r->arena, &c, s);
 	build_inputs_add(r->arena, s);
-	if (runtime_create(&n->rt, id, s->disk, e))
+	if (shares_spec(n, &t, r->arena, &c, s, e) || runtime_create(&n->rt, id, s->disk, e))
 		return -1;
-	for (size_t i = 0; i < c.mounts.n; i++) {
-		const struct mount_point *m = &c.mounts.v[i];
+	for (size_t i = 0; i < s->mounts.n; i++) {
+		const struct runtime_mount *m = &s->mounts.v[i];
 
-		if (str_is(m->type, "volume") &&
-		    runtime_volume_create(&n->rt, c.account, m->name, m->created_ns, m->tmpfs_size ? m->tmpfs_size : s->disk, e))
+		if (m->kind == MOUNT_VOLUME &&
+		    runtime_volume_create(&n->rt, c.account, str_drop(m->source, c.account.n + 1), m->created_ns, m->tmpfs_size ? m->tmpfs_size : s->disk, e))
 			return -1;
 	}
 	*init = l ? life_init(l) : 0;
@@ -687,6 +688,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_TRANSFER_STOPPED, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_stopped },
 	{ OP_TRANSFER_INSTALL, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_install },
 	{ OP_VOLUME_FREEZE, CLIENTS, volume_call_fields, sizeof(struct volume_call),  op_volume_freeze },
+	{ OP_SHARE,        ROLE_PEER, share_call_fields, sizeof(struct share_call),   op_share },
 	{ OP_SYNC,         CLIENTS, volume_call_fields,  sizeof(struct volume_call),  op_sync },
 	{ OP_SIZES,        CLIENTS, sizes_call_fields,   sizeof(struct sizes_call),   op_sizes },
 	{ OP_PUSH,         CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_push },

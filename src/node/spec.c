@@ -3,6 +3,7 @@
 
 #include "base/size.h"
 #include "codec/sha256.h"
+#include "model/share.h"
 #include "model/vm.h"
 #include "os/caps.h"
 #include "os/ns.h"
@@ -88,20 +89,13 @@ static uint32_t propagation(struct str word)
 	       str_is(word, "slave") || str_is(word, "rslave") ? PROPAGATE_SLAVE : PROPAGATE_PRIVATE;
 }
 
-static struct str volume_type(const struct mount_point *m)
-{
-	const struct str *type = pairs_get(&m->options, STR("type"));
-
-	return type ? *type : STR_NONE;
-}
-
 /* A volume whose options say that it is something else: memory, or an operator's path. Checked when it was made. */
 static void volume_mount(struct arena *a, struct str account, const struct mount_point *m, struct runtime_mount *o)
 {
 	const struct str *words = pairs_get(&m->options, STR("o")), *device = pairs_get(&m->options, STR("device"));
 	struct str rest = words ? *words : STR_NONE, word;
 
-	if (str_is(volume_type(m), "tmpfs")) {
+	if (str_is(volume_type_of(&m->options), "tmpfs")) {
 		o->kind = MOUNT_TMPFS;
 		o->options = rest;
 		o->tmpfs_size = m->tmpfs_size;
@@ -114,6 +108,13 @@ static void volume_mount(struct arena *a, struct str account, const struct mount
 	}
 	o->kind = MOUNT_BIND;
 	o->source = device ? *device : STR_NONE;
+	if (volume_is_nfs(&m->options)) {
+		o->kind = MOUNT_NFS;
+		o->data = volume_type_of(&m->options);
+		o->options = rest;
+		if (m->subpath.n)
+			o->source = arena_printf(a, "%.*s/%.*s", STR_ARG(o->source), STR_ARG(m->subpath));
+	}
 	o->propagation = PROPAGATE_PRIVATE;
 	o->not_recursive = true;
 	while (rest.n && str_next(&rest, ',', &word)) {
@@ -140,7 +141,7 @@ static void mounts(struct arena *a, const struct container *c, struct runtime_sp
 
 		*o = (struct runtime_mount){ .target = m->destination, .read_only = !m->rw, .no_copy = m->no_copy,
 			.top_read_only = m->top_read_only };
-		if (str_is(m->type, "volume") && volume_type(m).n) {
+		if (str_is(m->type, "volume") && volume_type_of(&m->options).n) {
 			volume_mount(a, c->account, m, o);
 		} else if (str_is(m->type, "volume")) {
 			o->tmpfs_size = m->tmpfs_size;

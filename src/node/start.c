@@ -10,6 +10,7 @@
 #include "model/failover.h"
 #include "node/firewall.h"
 #include "node/addresses.h"
+#include "node/shares.h"
 #include "node/snapshots.h"
 #include "node/vm.h"
 #include "os/fd.h"
@@ -117,6 +118,8 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	if (container_is_vm(c) && vm_spec(t, a, c, s, e))
 		return -1;
 	build_inputs_add(a, s);
+	if (shares_check(n, t, c, e) || shares_spec(n, t, a, c, s, e))
+		return -1;
 	files_as_ours(n, a, &s->ulimits);
 	cpusets_assign(n, a, c, s);
 	if (spec_join(n, t, a, c, s, e) || net_prepare(n, t, c, e) || firewall_prepare(n, t, c, e))   /* its directories are made by the child: the disk may take long */
@@ -155,6 +158,10 @@ void start_begin(struct local *l, struct view_txn *t)
 		return;
 	if (l->rec.restart_count && l->start_timer.slot)
 		return;                               /* its image could not be had just now */
+	if (l->rec.restart_count && shares_check(l->n, t, &l->rec, &e) && e.code == EAGAIN) {
+		loop_after(&l->n->loop, &l->start_timer, SHARE_DIAL_MS);
+		return;
+	}
 
 	int have = fetch_images(l->n, &l->rec, &e);
 

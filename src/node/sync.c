@@ -60,8 +60,8 @@ static _Noreturn void worker(struct runtime *rt, struct str account, int files, 
 	_exit(1);
 }
 
-static int volume_files(struct node_role *n, struct arena *a, const struct volume_call *q,
-                        struct err *e)
+int node_volume_open(struct node_role *n, struct arena *a, const struct volume_call *q,
+                     struct err *e)
 {
 	struct str key = key_make(a, "v", q->account, q->name, STR_NONE);
 	auto_view t = { 0 };
@@ -84,7 +84,7 @@ int op_sync(struct ipc_req *r, void *in, struct err *e)
 {
 	struct node_role *n = r->ctx;
 	const struct volume_call *q = in;
-	auto_fd files = volume_files(n, r->arena, q, e);
+	auto_fd files = node_volume_open(n, r->arena, q, e);
 	int pair[2], rc;
 	pid_t pid;
 

@@ -258,16 +258,21 @@ int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
 		return -1;
 	if (!t.migration.held)
 		return outdated(e);
-	if (!writers_kill(&t.migration))
-		return err_set(e, EINPROGRESS, "a sync has not ended");
 	for (size_t i = 0; i < t.migration.containers.n; i++) {
 		struct str id = t.migration.containers.v[i].key;
 		const struct local *l = map_get(&t.n->locals, id);
+		struct container remote = { 0 }; /* needs its server until it has stopped */
 
-		if ((l && (l->phase != IDLE || l->in_flight)) || snapshots_busy(id))
+		if (!str_eq(t.migration.containers.v[i].val, t.migration.source) &&
+		    load(&t, "c", id, container_fields, &remote, e))
+			return -1;
+		if ((l && (l->phase != IDLE || l->in_flight)) || container_is_running(&remote) ||
+		    snapshots_busy(id))
 			return err_set(e, EINPROGRESS, "container %.*s has not stopped",
 			               STR_ARG(id));
 	}
+	if (!writers_kill(&t.migration))
+		return err_set(e, EINPROGRESS, "a sync has not ended");
 	return 0;
 }
 

@@ -47,7 +47,8 @@ int mount_new(const char *fstype, const struct mount_option *opts, size_t n, uns
 
 	if (fs < 0)
 		return err_sys(e, "mount %s", fstype);
-	if (syscall(SYS_fsconfig, fs, FSCONFIG_SET_STRING, "source", fstype, 0)) /* what lists of mounts begin with; "none" otherwise */
+	if ((!n || strcmp(opts[0].key, "source") != 0) &&
+	    syscall(SYS_fsconfig, fs, FSCONFIG_SET_STRING, "source", fstype, 0)) /* what lists of mounts begin with; "none" otherwise */
 		return context_err(fs, fstype, e);
 	for (size_t i = 0; i < n; i++)
 		if (syscall(SYS_fsconfig, fs, opts[i].val ? FSCONFIG_SET_STRING : FSCONFIG_SET_FLAG, opts[i].key,

@@ -20,7 +20,7 @@ struct mount_option {                                 /* val NULL: a flag */
 	const char *key, *val;
 };
 
-/* A new file system, not attached. */
+/* A new file system, not attached. An option "source" must be the first. */
 int mount_new(const char *fstype, const struct mount_option *opts, size_t n, unsigned attrs, struct err *e);
 int mount_empty(struct err *e);                       /* the same: an empty, read-only directory */
 

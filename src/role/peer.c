@@ -545,7 +545,7 @@ static void on_api_event(void *ctx, struct ipc_msg *m)
 	struct peer *p = ctx;
 
 	if (m->op == OP_REMOTE && m->kind == IPC_REQUEST)
-		peer_remote(p, m);
+		peer_remote(p, p->api, m);
 	if (m->op == OP_BUCKET_SESSION && m->kind == IPC_REQUEST)
 		peer_bucket(p, m);
 	if (m->op == OP_WAITING && m->kind == IPC_REQUEST) {
@@ -558,6 +558,10 @@ static void on_api_event(void *ctx, struct ipc_msg *m)
 
 static void on_node_event(void *ctx, struct ipc_msg *m)
 {
+	struct peer *p = ctx;
+
+	if (m->op == OP_REMOTE && m->kind == IPC_REQUEST)
+		peer_remote(p, p->node, m);
 	if (m->op == OP_FETCH && m->kind == IPC_REQUEST)
 		peer_fetch(ctx, m);
 }

@@ -79,7 +79,7 @@ int member_find(struct peer *p, struct arena *a, struct str id, int64_t server, 
 int members_list(struct peer *p, struct arena *a, struct member **v, size_t *n, struct err *e);
 
 /* An OP_REMOTE of the api role: takes the message's descriptors; answers from a thread of its own. */
-void peer_remote(struct peer *p, struct ipc_msg *m);
+void peer_remote(struct peer *p, struct ipc_client *from, struct ipc_msg *m);
 /* An OP_FETCH of the node role: the image, from any other node that has it. */
 void peer_fetch(struct peer *p, struct ipc_msg *m);
 /* An OP_BUCKET_SESSION of the api role. */

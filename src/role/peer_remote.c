@@ -225,9 +225,9 @@ static void asking_begin(struct asking *k, struct err *e)
 	free(k);
 }
 
-void peer_remote(struct peer *p, struct ipc_msg *m)
+void peer_remote(struct peer *p, struct ipc_client *from, struct ipc_msg *m)
 {
-	struct asking *k = asking_new(p, p->api, m);
+	struct asking *k = asking_new(p, from, m);
 	struct err e = { 0 };
 
 	if (rec_decode(&k->a, m->body, remote_call_fields, &k->call, &e) == 0) {

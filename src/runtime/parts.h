@@ -116,6 +116,7 @@ int runtime_limits(const struct runtime_spec *s, struct arena *a, struct cgroup_
 static inline bool mount_has_source(const struct runtime_mount *m) { return m->kind == MOUNT_TMPFS ? m->source.n > 0 : m->kind != MOUNT_IMAGE && m->kind != MOUNT_BUILD_SECRET; }
 /* mounts.c. A directory of ours, and a volume or host path, as detached mounts whose ids are those of `userns` (-1: as they are). */
 int mapped_clone(int dir, const char *path, int userns, struct err *e);
+int remote_mount(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e); /* remote_mount.c */
 int mount_source(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e);
 
 /* devices.c. Standard: a detached /dev with the nodes that every container has. Expand: each entry is one device node afterwards. Mount: a detached

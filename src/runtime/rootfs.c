@@ -1,6 +1,8 @@
 /* The root file system of a container, made by its own init inside its user and mount namespace. What is the host's comes in as
  * descriptors of detached mounts (BIRTH_MOUNTS); all paths below the root are resolved in the root. */
 #include "runtime/parts.h"
+#include "base/clock.h"
+#include "model/share.h"
 #include "runtime/build.h"
 #include "model/binds.h"
 #include "os/mount.h"
@@ -11,6 +13,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -293,13 +296,34 @@ static bool is_untouched(const struct stat *volume)
 	return volume->st_uid == 0 && volume->st_gid == 0 && (volume->st_mode & 07777) == 0755;
 }
 
-/* Of an empty directory a new volume takes the owner and mode: images make one for a user who is not root. */
-static int fill(int from, int volume, struct err *e)
+/* The lock of start.c does not reach other nodes. 1: `*lock` is ours and the volume is still to be filled; 0: another has filled it. */
+static int fill_lock(int volume, bool served, int *lock, struct err *e)
 {
+	int64_t until_ms = clock_mono_ms() + 120000;
+
+	*lock = path_open(volume, ".", O_RDONLY | O_DIRECTORY, 0, e);
+	for (; *lock >= 0; clock_sleep_ms(20)) {
+		bool ours = (served ? ioctl(*lock, SHARE_IOCTL_FILL, 0) : flock(*lock, LOCK_EX | LOCK_NB)) == 0;
+		int due = ours || errno == EAGAIN ? copy_is_due(volume, e) : err_sys(e, "lock the volume");
+
+		if (ours || due <= 0)
+			return due;
+		if (clock_mono_ms() > until_ms)
+			return err_set(e, EBUSY, "another container is still filling it; try again");
+	}
+	return -1;
+}
+
+/* Of an empty directory a new volume takes the owner and mode: images make one for a user who is not root. */
+static int fill(int from, int volume, bool served, struct err *e)
+{
+	auto_fd lock = -1;
 	struct stat st;
 	int due = fstat(volume, &st) ? err_sys(e, "look at a volume") : copy_is_due(volume, e);
 	int nothing = due > 0 && !is_untouched(&st) ? copy_is_empty(from, e) : 0;
 
+	if (due > 0 && copy_is_empty(from, NULL) == 0)
+		due = fill_lock(volume, served, &lock, e);
 	if (due < 0 || nothing < 0)
 		return -1;
 	return due && !nothing ? copy_fill(from, volume, e) : 0;
@@ -338,7 +362,7 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 		return err_sys(e, "look at a mount point");
 	if (target < 0 ? e->code == ENOTDIR : S_ISDIR(st.st_mode) != S_ISDIR(there.st_mode))
 		return wrong_type(m, e);
-	if (target < 0 || (m->seeded && fill(target, fd, e)))
+	if (target < 0 || (m->seeded && fill(target, fd, m->kind == MOUNT_SERVED, e)))
 		return -1;
 	if (mount_set(fd, m->read_only ? MOUNT_RO : 0, !m->top_read_only, -1, e))
 		return -1;
@@ -420,10 +444,12 @@ static int fill_volumes(const struct runtime_spec *s, int root, const int *fds, 
 		auto_arena a = ARENA_INIT;
 		auto_fd from = -1;
 
-		if (m->kind != MOUNT_VOLUME || m->no_copy)
+		if (m->kind == MOUNT_SERVED && fstat(volume, &(struct stat){ 0 }))
+			return err_set(e, EAGAIN, "volume %.*s: its node does not serve it; see `triton status`", STR_ARG(m->source));
+		if ((m->kind != MOUNT_VOLUME && (m->kind != MOUNT_SERVED || m->read_only)) || m->no_copy)
 			continue;
 		from = path_root_open(root, arena_cstr(&a, m->target), O_PATH | O_DIRECTORY, 0, e);
-		if (from < 0 ? !path_is_absent(e->code) : fill(from, volume, e) != 0)
+		if (from < 0 ? !path_is_absent(e->code) : fill(from, volume, m->kind == MOUNT_SERVED, e) != 0)
 			return err_wrap(e, "mount %s: copy the image's files into the volume", path_printable(&a, m->target).p);
 	}
 	return 0;

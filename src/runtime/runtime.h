@@ -38,6 +38,7 @@ struct runtime {
 	 * and init's pid, while init waits. NULL: only loopback. */
 	int (*net_attach)(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e);
 	void *net_ctx;
+	void (*share_client)(struct runtime *rt, struct str call, int fuse); /* serves a MOUNT_SERVED, in a process of its own */
 };
 
 /* Opens both directories (made if absent, with fs/{layers,containers,volumes,trash}, containers, shim) and the cgroups. */
@@ -47,6 +48,8 @@ void runtime_close(struct runtime *rt);
 enum runtime_mount_kind { MOUNT_VOLUME = 1, MOUNT_BIND, MOUNT_TMPFS, MOUNT_IMAGE,
 	MOUNT_SOCKET,                                 /* source: the service (guest_socket.h) */
 	MOUNT_TIMEZONE,                               /* source: the path for timezone_file() */
+	MOUNT_SERVED = 230,                           /* a volume of another node; data: its share_call (model/share.h) */
+	MOUNT_NFS,                                    /* source: the export; data: "nfs" or "nfs4"; options */
 	MOUNT_BUILD_CONTEXT = 140, MOUNT_BUILD_SOCKET, MOUNT_BUILD_SECRET }; /* source: the id of a scratch root */
 
 enum runtime_propagation { PROPAGATE_PRIVATE, PROPAGATE_SLAVE, PROPAGATE_SHARED };

@@ -1,5 +1,6 @@
 /* Containers: loading, saving, and `create`: everything that is decided about one before it runs. */
 #include "codec/rec.h"
+#include "model/share.h"
 #include "model/vm.h"
 #include "store/cmd.h"
 #include "store/cmd_firewall.h"
@@ -260,10 +261,11 @@ static int decide_volumes(struct command_env *c, struct container *ct, struct er
 		}
 		v.name = m->name;
 		v.anonymous = m->anonymous;
+		if (str_is(m->driver, DRIVER_SHARED) || (str_is(ct->host.volume_driver, DRIVER_SHARED) && !m->options.n && !m->subpath.n))
+			v.driver = STR(DRIVER_SHARED);
 		if (volume_ensure(c, &v, e))
 			return -1;
-		if (!m->driver.n)
-			m->driver = v.driver;
+		m->driver = v.driver;
 		m->options = v.options;
 		m->tmpfs_size = v.size;
 		m->tmpfs_mode = v.mode;

@@ -1,5 +1,6 @@
 /* Named and anonymous volumes. What is in them belongs to the node. */
 #include "codec/rec.h"
+#include "model/share.h"
 #include "store/cmd_volume_snapshot.h"
 #include "store/migration.h"
 
@@ -22,7 +23,7 @@ int volumes_event(struct command_env *c, const struct container *ct, const char 
 
 		if (!str_is(m->type, "volume"))
 			continue;
-		pairs_set(c->a, &at, STR("driver"), STR("local"));
+		pairs_set(c->a, &at, STR("driver"), m->driver.n ? m->driver : STR("local"));
 		pairs_set(c->a, &at, STR("container"), ct->id);
 		if (str_eq(str_of(action), STR("mount"))) {
 			pairs_set(c->a, &at, STR("destination"), m->destination);
@@ -42,6 +43,10 @@ static int type_allowed(struct command_env *c, const struct volume *v, struct er
 {
 	const struct str *type = pairs_get(&v->options, STR("type"));
 
+	if (str_is(v->driver, DRIVER_SHARED) && type)
+		return err_set(e, EINVAL, "the option type is for the driver local");
+	if ((str_is(v->driver, DRIVER_SHARED) || volume_is_nfs(&v->options)) && !records_known(c, RECORDS_SHARES))
+		return err_set(e, ENOTSUP, "shared volumes need this release on every node; finish the upgrade first");
 	return type && type->n && !str_is(*type, "tmpfs") ? operators_only(c, e) : 0;
 }
 
@@ -91,7 +96,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	if (rc) {
 		if (volume_check_not_held(&old, e) || snapshot_plan_check_existing(&old, v, e))
 			return -1;
-		if (!old.node.n)                      /* made by `volume create`: its first container decides where it is */
+		if (!old.node.n && !volume_is_nfs(&old.options)) /* made by `volume create`: its first container decides where it is */
 			old.node = v->node;
 		if (old.disk < v->disk)
 			old.disk = v->disk;
@@ -102,6 +107,8 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 		return -1;
 	if (event_time(c, &v->created.ns, e))         /* by this a node tells its files from those of an earlier one of the name */
 		return -1;
+	if (volume_is_nfs(&v->options))
+		v->node = STR_NONE;
 	if (!v->driver.n)
 		v->driver = STR("local");
 	return txn_put(c->t, key, volume_fields, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
@@ -125,7 +132,7 @@ COMMAND(cmd_volume_create)
 {
 	struct volume *v = in;
 
-	if (v->driver.n && !str_is(v->driver, "local"))
+	if (!volume_driver_known(v->driver))
 		return err_set(e, ENOENT, "error looking up volume plugin %.*s: plugin \"%.*s\" not found",
 		               STR_ARG(str_head(v->driver, 64)),
 		               STR_ARG(str_head(v->driver, 64)));

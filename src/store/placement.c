@@ -3,8 +3,10 @@
  * at the nodes of its account and a few more, not at the whole data center. Constraints, soft rules and refusals may look
  * at all nodes. */
 #include "base/map.h"
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/room.h"
+#include "model/share.h"
 #include "sched/place.h"
 #include "sched/rules.h"
 #include "store/cmd.h"
@@ -203,6 +205,8 @@ struct search {
 	struct str          id;                       /* the container */
 	struct place_need   need;
 	struct str          pin;                      /* the only node that can be; "" any */
+	bool                may_serve;                /* ordinary volumes, too, may be served from their homes */
+	struct strs         homes;                    /* of the volumes that may be served */
 	const struct container *replaced;             /* it comes from a lost node; else NULL */
 	struct pool         pool;                     /* of its own address, if it has one */
 	struct rules        constraints;
@@ -229,7 +233,13 @@ static int pin_to(struct search *s, struct str node, const char *what, struct st
 	return 0;
 }
 
-/* Local volumes stay where they are, and who shares namespaces is where the other is. */
+static bool can_serve(struct search *s, const struct mount_point *m, const struct volume *v)
+{
+	return (s->may_serve || str_is(v->driver, DRIVER_SHARED)) && v->node.n && !m->subpath.n && !volume_type_of(&v->options).n &&
+	       txn_has(s->c->t, room_key(s->c, v->node)) && !place_lost(s->c, v->node);
+}
+
+/* Volumes stay where they are, and who shares namespaces is where the other is. */
 static int pins(struct search *s, const struct container *ct, struct err *e)
 {
 	const struct str modes[] = { ct->host.network_mode, ct->host.pid_mode, ct->host.ipc_mode };
@@ -241,8 +251,11 @@ static int pins(struct search *s, const struct container *ct, struct err *e)
 
 		if (!str_is(m->type, "volume") || !m->name.n)
 			continue;
-		if (txn_get(c->t, c->a, key_make(c->a, "v", ct->account, m->name, STR_NONE), volume_fields, &v, e) < 0 ||
-		    pin_to(s, v.node, "volume", m->name, e))
+		if (txn_get(c->t, c->a, key_make(c->a, "v", ct->account, m->name, STR_NONE), volume_fields, &v, e) < 0)
+			return -1;
+		if (can_serve(s, m, &v))
+			strs_add(c->a, &s->homes, v.node);
+		else if (pin_to(s, v.node, "volume", m->name, e))
 			return -1;
 	}
 	for (size_t i = 0; i < 3; i++) {
@@ -438,12 +451,12 @@ static int walk(struct search *s, struct err *e)
 	return txn_scan_down(s->c->t, STR("F/"), from, offer_key, s, e) < 0 || s->failed ? -1 : 0;
 }
 
-/* A node with volumes of the same Compose project wins over spreading, but not over the container's own rules. */
+/* A node with its volumes, or those of its Compose project, wins over spreading, but not over the container's own rules. */
 static int offer_project_nodes(struct search *s, const struct container *ct, struct err *e)
 {
-	struct strs nodes = { 0 };
+	struct strs nodes = s->homes;
 
-	if (!s->pin.n && project_volume_nodes(s->c, ct, &nodes, e))
+	if (!s->pin.n && !nodes.n && project_volume_nodes(s->c, ct, &nodes, e))
 		return -1;
 	for (size_t i = 0; i < nodes.n; i++) {
 		struct node_room n = { 0 };
@@ -458,9 +471,9 @@ static int offer_project_nodes(struct search *s, const struct container *ct, str
 	return s->failed ? -1 : 0;
 }
 
-int place_choose(struct command_env *c, struct container *ct, struct err *e)
+static int choose(struct command_env *c, struct container *ct, bool may_serve, struct err *e)
 {
-	struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .e = e };
+	struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .may_serve = may_serve, .e = e };
 
 	if (ct->own.pool.n && pool_load(c, ct->own.pool, &s.pool, e))
 		return -1;
@@ -483,4 +496,12 @@ int place_choose(struct command_env *c, struct container *ct, struct err *e)
 	}
 	ct->node = arena_str(c->a, s.choice.node);
 	return 0;
+}
+
+/* A served volume is slower, so an ordinary one is served only where the container would be refused otherwise. */
+int place_choose(struct command_env *c, struct container *ct, struct err *e)
+{
+	if (choose(c, ct, false, e) == 0)
+		return 0;
+	return ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) && records_known(c, RECORDS_SHARES) ? choose(c, ct, true, e) : -1;
 }

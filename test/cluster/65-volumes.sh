@@ -55,7 +55,7 @@ test_a_tenant_moves_a_volume_with_all_that_is_tied_to_it() {
 	as ann volume rm data other triton-binds
 }
 
-test_the_npm_client_migrates_an_instance() {
+test_the_npm_client_migrates_an_instance_and_shares_a_volume() {
 	local modules=$ROOT/build/cache/cloudapi/node_modules key
 	[ -d "$modules/triton" ] || skip "npm's triton is missing; run packaging/deps"
 	tenant
@@ -69,7 +69,7 @@ test_the_npm_client_migrates_an_instance() {
 		TRITON_CONFIG_DIR="$C/npm" NODE_EXTRA_CA_CERTS="$A/ca.pem" NO_PROXY='*' no_proxy='*' \
 		SDC_URL=https://10.77.0.2:8443 SDC_ACCOUNT=ann SDC_KEY_ID="$key" \
 		DOCKER_HOST=tcp://10.77.0.3:2376 DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH="$A/ann" \
-		timeout 240 node "$ROOT/test/cluster/migration.js"
+		timeout 240 sh -c 'node "$0/migration.js" && node "$0/volumes.js"' "$ROOT/test/cluster"
 	as ann rm -f app anchor
 }
 

@@ -223,7 +223,7 @@ async function refusals() {
     [404, 'ResourceNotFound', '/machines/web/snapshots/none', {}],
     [409, 'InvalidArgument', '/images/idle:1', { action: 'update', acl: ['bob'] }],
     [409, 'InvalidArgument', '/images/idle:1', { action: 'update', name: 'bb' }],
-    [501, 'NotImplemented', '/machines', { ...good, volumes: [{ name: 'v' }] }],
+    [409, 'MissingParameter', '/machines', { ...good, volumes: [{ name: 'v' }] }],
     [409, 'InvalidArgument', '/users', { login: 'a/b' }],
   ]) {
     const answer = await request('POST', path, body);

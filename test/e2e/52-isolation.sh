@@ -530,7 +530,7 @@ test_options_of_volumes() {
 	is "$(docker volume inspect memory2 -f '{{.Options.type}}')" tmpfs
 	refused "for operator accounts only" docker volume create -o type=none -o o=bind -o device=/etc evil
 	refused "for operator accounts only" docker create --mount type=volume,target=/e,volume-opt=type=none,volume-opt=o=bind,volume-opt=device=/etc busybox
-	refused "type nfs" docker volume create -o type=nfs -o o=addr=192.0.2.2 -o device=:/x share
+	refused "for operator accounts only" docker volume create -o type=nfs -o o=addr=192.0.2.2 -o device=:/x share
 	refused "invalid option" docker volume create -o nosuch=1 x1
 	mkdir -p "$at"
 	chmod 755 "$TMP" "$at"

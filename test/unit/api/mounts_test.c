@@ -89,7 +89,10 @@ TEST(options_of_volumes)
 	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Name\":\"nfs\"}}"), EINVAL, "plugin nfs");
 	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"size\":\"1\"}}}"), EINVAL, "at least 1m");
 	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"nosuch\":\"1\"}}}"), EINVAL, "invalid option: \"nosuch\"");
-	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"type\":\"nfs\",\"o\":\"addr=x\"}}}"), ENOTSUP, "type nfs");
+	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"type\":\"nfs\",\"o\":\"addr=x\"}}}"), EINVAL, "IP address");
+	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"type\":\"nfs\",\"o\":\"addr=::1\"}}}"), EINVAL, "needs the export");
+	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"type\":\"nfs4\",\"o\":\"addr=::1,suid\"}}}"), ENOTSUP, "\"suid\"");
+	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"type\":\"cifs\"}}}"), ENOTSUP, "type cifs");
 	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"o\":\"bind\"}}}"), EINVAL, "missing required option: \"type\"");
 	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"type\":\"none\",\"device\":\"/\"}}}"), EINVAL, "needs o=bind");
 	BAD(mount("volume", "vol", false, "{\"DriverConfig\":{\"Options\":{\"type\":\"none\",\"o\":\"bind\"}}}"), EINVAL, "device");

@@ -132,7 +132,7 @@ static const struct note notes[] = {
 	{ CONNECT, "EndpointConfig.DriverOpts", REFUSED, "`com.docker.network.*`; others are only shown", "{\"com.docker.network.a\":\"b\"}" },
 	{ "POST /networks/{id...}/disconnect", "Force", HARMLESS, "disconnecting always succeeds", NULL },
 
-	{ "POST /volumes/create", "Driver",     REFUSED, "but `local`", "\"nfs\"" },
+	{ "POST /volumes/create", "Driver",     REFUSED, "but `local` and `tritonnfs`", "\"nfs\"" },
 	{ "POST /volumes/create", "ClusterVolumeSpec", REFUSED, "for swarm mode", "{\"Group\":\"x\"}" },
 
 	/* of the query */

@@ -242,12 +242,16 @@ TEST(volumes_hold_containers)
 		REQUIRE_OK(create(c, &other), f.e);
 		CHECK_STR(other.node, out.node);
 	}
-	/* Another volume comes to be elsewhere; nobody has both. */
+	/* Another volume comes to be elsewhere. Who has both runs beside one; a subpath cannot be served. */
 	m.name = STR("more");
 	REQUIRE_OK(create(c, &other), f.e);
 	CHECK(!str_eq(other.node, out.node));
 	two[0] = two[1] = m;
 	two[1].name = STR("data");
+	two[1].subpath = STR("x");
+	REQUIRE_OK(create((struct container){ .mounts = { two, 2 } }, &other), f.e);
+	CHECK_STR(other.node, out.node);
+	two[0].subpath = m.subpath = STR("x");
 	CHECK_ERR(create((struct container){ .mounts = { two, 2 } }, &other), f.e, "volume data is on another node");
 	c.host.memory = 16 * GIB;
 	CHECK_ERR(create(c, &other), f.e, "of 3 nodes 2 are not where its volumes or the container it joins are, 1 has too little memory left");
