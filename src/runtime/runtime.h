@@ -103,7 +103,7 @@ struct runtime_spec {
 	bool        tty, stdin_open, stdin_once;
 	int64_t     rows, cols;                       /* first size of the terminal, 0: leave */
 	struct runtime_mounts mounts;
-	bool        hide_mount_points;                /* from its layer; not in the field table */
+	bool        hide_mount_points;                /* from its layer */
 	int64_t     shm_size;                         /* bytes; 0 is 64 MiB */
 	bool        read_only;
 	uint64_t    caps;                             /* bit set of capabilities: bounding, effective, permitted of root */

@@ -210,7 +210,7 @@ test_a_new_node_role() {
 test_the_other_roles_anew() {
 	followed() { serve_pid; }
 	act() { kill -KILL $(roles_of_serve 'state|api|peer|sched|dns'); until_ok 10 all_roles_work; }
-	tidy() { docker rm -f asks && [ "$(roles_of_serve . | wc -l)" = 6 ]; }
+	tidy() { docker rm -f asks && [ "$(roles_of_serve . | wc -l)" = 7 ]; }
 	faults 'triton (socketpair - #2|epoll_ctl - #1)$'
 }
 
