@@ -171,6 +171,17 @@ static void sweep_image_copies(void)
 			DC_COMMAND(node, "", CMD_IMAGE_HOLDINGS, image_holdings, { .removed = { &image, 1 } });
 }
 
+/* Likewise (node/orphans.c), for her volumes that were removed while their node was lost. */
+static void sweep_orphans(void)
+{
+	struct pairs now = dc_state(&dc.a);
+	struct str node, volume;
+
+	for (size_t i = 0; i < now.n; i++)
+		if (str_starts(now.v[i].key, STR("orphan/")) && str_cut(str_drop(now.v[i].key, 7), '/', &node, &volume) && str_starts(volume, STR("alice/")))
+			DC_COMMAND(node, "alice", CMD_VOLUME_SET_ASIDE, by_name, { str_drop(volume, 6) });
+}
+
 static void check_as_before(void)
 {
 	struct pairs now = dc_state(&dc.a);
@@ -208,6 +219,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 		dc_check_books("alice");
 		remove_her();
 		sweep_image_copies();
+	sweep_orphans();
 		check_as_before();
 	}
 	return 0;
