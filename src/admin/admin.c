@@ -212,6 +212,21 @@ int admin_key_rm(struct req *r, struct err *e)
 
 /* --- state dump: every record through its field table -------------------------------------------------- */
 
+static void clear_secrets(const struct field *f, char *record)
+{
+	for (; f->kind != F_END; f++) {
+		void *member = record + f->off;
+		struct field_list *list = f->kind == F_LIST || f->kind == F_MAP ? member : NULL;
+
+		if (f->flags & FIELD_SECRET)
+			memset(member, 0, list ? sizeof(*list) : f->size);
+		if (f->kind == F_OBJ)
+			clear_secrets(f->sub, member);
+		for (size_t i = 0; list && i < list->n; i++)
+			clear_secrets(f->sub, (char *)list->v + i * f->size);
+	}
+}
+
 static void dump_record(struct buf *b, struct str key, struct str val)
 {
 	const struct key_kind *kind = key_kind_of(key);
@@ -226,10 +241,12 @@ static void dump_record(struct buf *b, struct str key, struct str val)
 	if (kind && kind->fields) {
 		void *record = arena_alloc(&a, kind->size);
 
-		if (rec_decode(&a, val, kind->fields, record, &bad) == 0)
+		if (rec_decode(&a, val, kind->fields, record, &bad) == 0) {
+			clear_secrets(kind->fields, record);
 			json_encode(b, kind->fields, record);
-		else
+		} else {
 			json_quote(b, str_of(bad.msg));
+		}
 	} else {
 		json_quote(b, val);
 	}

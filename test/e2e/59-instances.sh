@@ -20,6 +20,7 @@ test_it_boots_again_with_its_node() {
 	cloud 'provision({"name": "box", "image": "busybox",
 		"metadata.user-script": "printf x >>/home/boots; httpd -h /home -p 8000"}, 0.1)'
 	wait_for 30 serves x
+	is "$("$TRITON" state dump --json l/ --run-dir "$RUN" | jq -c .value.metadata)" '{}' "secrets in the dump"
 	serve_stop TERM
 	serve_start --stop-containers
 	is "$(docker exec box mdata-get sdc:alias)" box "a new api role answers the old socket"
