@@ -87,9 +87,9 @@ static enum resolver_answer lookup(void *ctx, struct arena *a, struct str networ
 	return RESOLVER_FOUND;
 }
 
-static void setup(void)
+static void setup_with_timeout(int try_ms)
 {
-	struct resolver_config c = { .loop = &loop, .zone = STR("dc1.local"), .lookup = lookup, .try_ms = 150 };
+	struct resolver_config c = { .loop = &loop, .zone = STR("dc1.local"), .lookup = lookup, .try_ms = try_ms };
 	struct ip up = ip_of_v4(INADDR_LOOPBACK);
 	int udp, tcp;
 
@@ -100,6 +100,11 @@ static void setup(void)
 	server_port = both(&udp, &tcp);
 	REQUIRE_OK(resolver_add(r, STR("net1"), STR("alice"), udp, tcp, &e), e);
 	client = connected(SOCK_DGRAM, server_port);
+}
+
+static void setup(void)
+{
+	setup_with_timeout(150);
 }
 
 static struct str make(const char *name, unsigned id)
@@ -389,7 +394,7 @@ TEST(one_account_leaves_room_for_others)
 	int udp, tcp, fd;
 
 	setrlimit(RLIMIT_NOFILE, &files);
-	setup();
+	setup_with_timeout(60000);
 	for (int i = 0; i < 6; i++) {
 		port = both(&udp, &tcp);
 		REQUIRE_OK(resolver_add(r, arena_printf(&arena, "net-%d", i), STR("alice"), udp, tcp, &e), e);
@@ -401,6 +406,8 @@ TEST(one_account_leaves_room_for_others)
 		}
 	}
 	CHECK(resolver_stats(r).in_flight > 100);
+	while (await(upstream_udp, 50, NULL).n)       /* a full socket would drop the next query */
+		;
 	port = both(&udp, &tcp);
 	REQUIRE_OK(resolver_add(r, STR("other"), STR("bob"), udp, tcp, &e), e);
 	fd = connected(SOCK_DGRAM, port);

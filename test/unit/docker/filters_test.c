@@ -51,7 +51,7 @@ TEST(a_name_is_a_regular_expression)
 }
 
 /* A tenant gives both: it took ten minutes, with the state's transaction open. */
-TEST(patterns_have_an_end)
+TEST_LIMIT(patterns_have_an_end, 60)
 {
 	struct str name = arena_str(&a, str_make(memset(arena_alloc(&a, 255), 'a', 255), 255));
 	auto_buf many = BUF_INIT(1 << 20);
