@@ -9,7 +9,7 @@ move_one() { # LABEL FILES KIB
 	head -c "$(($2 * $3))K" /dev/urandom | split -a 5 -b "$3K" - "$dir/"
 	sync -f "$dir"
 	begin=$(now_ms)
-	on 1 rsync -aHAXS --numeric-ids "$dir/" rsync://10.77.0.2/copy/tree
+	on 1 rsync -aHAX --numeric-ids "$dir/" rsync://10.77.0.2/copy/tree
 	sync -f "$C/rsync"
 	theirs=$(($(now_ms) - begin)) begin=$(now_ms)
 	said=$("$TRITON" volume move moved n2 --json --run-dir "$RUN/1")
