@@ -44,10 +44,7 @@ static void ask_node(struct req *r, struct str id, struct waiting_list *out)
 static int ask_all(struct req *r, struct waiting_list *out, struct err *e)
 {
 	auto_view t = { 0 };
-	struct {
-		struct node *v;
-		size_t n;
-	} nodes = { 0 };
+	struct nodes nodes = { 0 };
 
 	if (records_need(r, RECORDS_TOKENS, "joining without a token", e) || api_view(r, &t, e) ||
 	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e))

@@ -11,8 +11,6 @@
 
 #define LEAVE_MS 10000
 
-struct nodes { struct node *v; size_t n; };
-
 static int details(struct req *r, struct view_txn *t, struct node *n, struct node_detail *d, struct err *e)
 {
 	d->node = *n;

@@ -40,10 +40,7 @@ static int name_holders(struct view_txn *t, struct arena *a, struct pairs *holde
 
 static int read_links(struct view_txn *t, struct arena *a, struct pool_detail *d, struct err *e)
 {
-	struct {
-		struct node *v;
-		size_t n;
-	} nodes = { 0 };
+	struct nodes nodes = { 0 };
 
 	if (view_list(t, a, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
 		return -1;

@@ -42,10 +42,7 @@ static void count_containers(struct node_status *node, const struct containers *
 static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struct err *e)
 {
 	struct arena *a = &r->arena;
-	struct {
-		struct node *v;
-		size_t n;
-	} nodes = { 0 };
+	struct nodes nodes = { 0 };
 	struct containers all = { 0 };
 
 	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e) ||

@@ -43,10 +43,7 @@ static int holder_read(struct view_txn *t, struct arena *a, const struct storage
 
 int storage_view_read(struct view_txn *t, struct arena *a, struct storage_view *out, struct err *e)
 {
-	struct {
-		struct node *v;
-		size_t n;
-	} nodes = { 0 };
+	struct nodes nodes = { 0 };
 	struct cluster dc = { 0 };
 	int found;
 

@@ -90,10 +90,7 @@ static int check_options(const struct create_request *q, struct err *e)
 /* Emulation only in a data center without KVM: it costs the same and is ten times slower. */
 static int choose_accelerator(struct arena *a, struct view_txn *t, struct str *out, struct err *e)
 {
-	struct {
-		struct node *v;
-		size_t n;
-	} nodes = { 0 };
+	struct nodes nodes = { 0 };
 
 	if (!view_count(t, STR("t/" OPERATOR_ACCOUNT "/" VMM_IMAGE)))
 		return err_set(e, ENOTSUP, VMM_MISSING);

@@ -17,10 +17,7 @@ static int choose_node(struct req *r, struct volume *v, struct err *e)
 {
 	const struct str *named = pairs_get(&v->options, STR("node"));
 	auto_view t = { 0 };
-	struct {
-		struct node *v;
-		size_t n;
-	} all = { 0 };
+	struct nodes all = { 0 };
 
 	if (api_view(r, &t, e) ||
 	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *all.v, &all, e))

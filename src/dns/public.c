@@ -248,10 +248,7 @@ static int add_pools(struct build *b, struct err *e)
 
 static int read_nodes(struct build *b, struct ip self, struct err *e)
 {
-	struct {
-		struct node *v;
-		size_t n;
-	} nodes = { 0 };
+	struct nodes nodes = { 0 };
 
 	if (view_list(b->t, b->a, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
 		return -1;

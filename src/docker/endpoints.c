@@ -14,6 +14,7 @@
 #include "docker/docker.h"
 #include "docker/sync.h"
 
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */
 const struct endpoint docker_endpoints[] = {
 	{ GET,    "/_ping",   sys_ping,    PUBLIC, "" },
 	{ GET,    "/version", sys_version, PUBLIC, "" },

@@ -29,7 +29,6 @@ struct tls_identity;
 
 typedef int endpoint_fn(struct req *r, struct err *e);
 
-#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */
 struct endpoint {
 	int          method;
 	const char  *path;                            /* "/containers/{id}/json"; "{name...}" takes the rest with its slashes */

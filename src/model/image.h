@@ -114,6 +114,7 @@ struct node {
 	struct str unknown;
 };
 extern const struct field node_fields[];
+struct nodes { struct node *v; size_t n; };           /* in the order of their ids, as the state has them */
 
 #define NODE_OTHER_IPS_MAX 64
 #define NODE_NAME_MAX 64

@@ -108,7 +108,6 @@ bool net_later(struct node_role *n, struct view_txn *t, const struct container *
 /* --- containers on other nodes --------------------------------------------------------------------------- */
 
 struct remotes { struct overlay_remote *v; size_t n; };
-struct nodes { struct node *v; size_t n; };           /* in the order of their ids, as the state has them */
 
 static int node_cmp(const void *a, const void *b)
 {

@@ -34,10 +34,7 @@ static struct watched watched_of(const struct local *l)
 static int list_peers(struct node_role *n, struct view_txn *t, struct arena *a, struct strs *out,
                       struct err *e)
 {
-	struct {
-		struct node *v;
-		size_t n;
-	} nodes = { 0 };
+	struct nodes nodes = { 0 };
 
 	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e))
 		return -1;

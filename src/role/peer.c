@@ -591,11 +591,11 @@ static void on_serve_event(void *ctx, struct ipc_msg *m)
 /* --- starting ------------------------------------------------------------------------------------------ */
 
 static const struct endpoint endpoints[] = {
-	{ POST, "/join", join_take, JOIN_PUBLIC, "" },
-	{ POST, "/link", link_take, LEAVING_TOO, "" },
-	{ POST, "/call", peer_call, 0, "" },
-	{ POST, "/here", here, ANY_LINEAGE, "" },
-	{ POST, "/peers", peer_list, ANY_LINEAGE, "" },
+	{ POST, "/join", join_take, JOIN_PUBLIC, "", NULL },
+	{ POST, "/link", link_take, LEAVING_TOO, "", NULL },
+	{ POST, "/call", peer_call, 0, "", NULL },
+	{ POST, "/here", here, ANY_LINEAGE, "", NULL },
+	{ POST, "/peers", peer_list, ANY_LINEAGE, "", NULL },
 	{ 0 }
 };
 

@@ -27,7 +27,6 @@
 #define PASS_MS         5000                          /* between looks at all containers for those that must move */
 #define HEARTBEATS_MAX  4096                          /* read in one go */
 
-struct nodes { struct node *v; size_t n; };
 struct departure { const struct node *node; struct watch_verdict verdict; };
 struct departures { struct departure *v; size_t n; };
 

@@ -90,8 +90,6 @@ static int token_use(struct command_env *c, struct join_token *t, const struct n
 
 /* --- names --- */
 
-struct nodes { struct node *v; size_t n; };
-
 static int nodes_list(struct command_env *c, struct nodes *out, struct err *e)
 {
 	struct strs keys;

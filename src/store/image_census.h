@@ -14,10 +14,7 @@ struct census_image {
 };
 
 struct image_census {
-	struct {
-		struct node *v;
-		size_t n;
-	} nodes;
+	struct nodes nodes;
 	struct {
 		struct census_image *v; /* by account */
 		size_t n;

@@ -7,11 +7,6 @@
 #define METRICS_BODY_MAX (32 << 20)
 #define METRICS_CALL_MS  2000 /* several calls must fit into a scrape's timeout of 10 s */
 
-struct node_list {
-	struct node *v;
-	size_t n;
-};
-
 struct listener metrics_listener(struct api *api, int fd, const struct tls_identity *tls);
 
 int metrics_discover_containers(struct req *r, struct err *e);

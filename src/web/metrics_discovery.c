@@ -78,7 +78,7 @@ int metrics_discover_containers(struct req *r, struct err *e)
 	return reply_json(r, 200, out, e);
 }
 
-static int read_nodes(struct req *r, struct node_list *nodes, struct err *e)
+static int read_nodes(struct req *r, struct nodes *nodes, struct err *e)
 {
 	auto_view t = { 0 };
 
@@ -90,7 +90,7 @@ static int read_nodes(struct req *r, struct node_list *nodes, struct err *e)
 int metrics_discover_nodes(struct req *r, struct err *e)
 {
 	struct buf *out = reply_buf(r, METRICS_BODY_MAX);
-	struct node_list nodes = { 0 };
+	struct nodes nodes = { 0 };
 
 	if (read_nodes(r, &nodes, e))
 		return -1;
@@ -117,7 +117,7 @@ static struct str scrape_address(struct req *r, const struct node *n)
 int metrics_node_targets(struct req *r, struct err *e)
 {
 	struct buf *out = reply_buf(r, METRICS_BODY_MAX);
-	struct node_list nodes = { 0 };
+	struct nodes nodes = { 0 };
 
 	if (read_nodes(r, &nodes, e))
 		return -1;

@@ -27,9 +27,9 @@ static int split(struct req *r, struct err *e)
 }
 
 static const struct endpoint endpoints[] = {
-	{ GET, "/public", who, PUBLIC, "" },
-	{ GET, "/private", who, 0, "" },
-	{ GET, "/split", split, PUBLIC, "p" },
+	{ GET, "/public", who, PUBLIC, "", NULL },
+	{ GET, "/private", who, 0, "", NULL },
+	{ GET, "/split", split, PUBLIC, "p", NULL },
 	{ 0 }
 };
 

@@ -118,6 +118,7 @@ static int silent(struct req *r, struct err *e)
 	return 0;
 }
 
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */
 static const struct endpoint endpoints[] = {
 	{ GET, "/_ping", ping, 0, "" },
 	{ POST, "/echo", echo, 0, "" },
