@@ -26,7 +26,7 @@ say    = @printf '  %-5s %s\n' $(1) $(2)
 
 # --- what there is ----------------------------------------------------------------------------------
 
-SRC   := triton.c $(sort $(shell find src -name '*.c' ! -name reaper_main.c ! -path 'src/guest/*'))
+SRC   := triton.c src/guest/text.c $(sort $(shell find src -name '*.c' ! -name reaper_main.c ! -path 'src/guest/*'))
 UNIT  := $(sort $(shell find test/unit -name '*.c'))
 POWER := $(sort $(wildcard test/power/*.c))
 FUZZ  := $(sort $(basename $(notdir $(wildcard test/fuzz/*.c))))

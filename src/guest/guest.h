@@ -4,8 +4,9 @@
 #ifndef GUEST_GUEST_H
 #define GUEST_GUEST_H
 
+#include "guest/text.h"
+
 #include <stdbool.h>
-#include <stddef.h>
 #include <sys/types.h>
 
 #define GUEST_DIR     "/run/triton"
@@ -15,11 +16,6 @@
 
 #define GUEST_SSHD     "/usr/sbin/sshd"
 #define GUEST_DROPBEAR "/usr/sbin/dropbear"
-
-struct guest_text {
-	char *p; /* malloc'd, with a NUL after it; NULL after an error */
-	size_t n;
-};
 
 struct guest_text guest_read(int fd);
 struct guest_text guest_read_file(const char *path);

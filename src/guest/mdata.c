@@ -47,26 +47,6 @@ void mdata_install(void)
 	link_commands("/bin");
 }
 
-/* Leaves the body in `answer`. Returns the status, or 0 when the answer is incomplete. */
-static int strip_head(struct guest_text *answer)
-{
-	static const char length_header[] = "\r\nContent-Length:";
-	char *end = answer->p ? strstr(answer->p, "\r\n\r\n") : NULL;
-	const char *length;
-	int status;
-
-	if (!end)
-		return 0;
-	*end = 0;
-	status = (int)strtol(answer->p + strcspn(answer->p, " "), NULL, 10);
-	length = strcasestr(answer->p, length_header);
-	answer->n -= (size_t)(end + 4 - answer->p);
-	if (length && strtoul(length + strlen(length_header), NULL, 10) != answer->n)
-		return 0;
-	memmove(answer->p, end + 4, answer->n + 1);
-	return status;
-}
-
 int mdata_request(const char *method, const char *path, const char *key, struct guest_text body,
                   struct guest_text *answer)
 {
@@ -90,7 +70,7 @@ int mdata_request(const char *method, const char *path, const char *key, struct 
 		*answer = guest_read(fd);
 	}
 	fclose(out);
-	return strip_head(answer);
+	return guest_strip_head(answer);
 }
 
 static struct guest_text value_of(char *argument)

@@ -12,11 +12,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define KEYS       "/root/.ssh/authorized_keys"
-#define KEYS_BEGIN "# BEGIN root_authorized_keys: rewritten from metadata at every boot\n"
-#define KEYS_END   "# END root_authorized_keys\n"
-#define SCRIPT     GUEST_PRIVATE "/user-script"
-#define WAIT_MS    30000
+#define KEYS    "/root/.ssh/authorized_keys"
+#define SCRIPT  GUEST_PRIVATE "/user-script"
+#define WAIT_MS 30000
 
 /* Waits while the service restarts or has no quorum. Empty when the key is absent. */
 static struct guest_text insist(const char *method, const char *path, const char *key)
@@ -34,25 +32,6 @@ static struct guest_text insist(const char *method, const char *path, const char
 	}
 }
 
-static void put_lines(FILE *out, const char *text, size_t n)
-{
-	if (n && fwrite(text, 1, n, out) == n && text[n - 1] != '\n')
-		fputc('\n', out);
-}
-
-/* Lines outside the marks are the owner's, and stay. */
-static void merge_keys(FILE *out, const char *old, struct guest_text keys)
-{
-	const char *begin = strstr(old, KEYS_BEGIN), *end = begin ? strstr(begin, KEYS_END) : NULL;
-
-	put_lines(out, old, begin ? (size_t)(begin - old) : strlen(old));
-	fputs(KEYS_BEGIN, out);
-	put_lines(out, keys.p, keys.n);
-	fputs(KEYS_END, out);
-	if (begin)
-		fputs(end ? end + strlen(KEYS_END) : begin + strlen(KEYS_BEGIN), out);
-}
-
 static bool write_keys(struct guest_text keys)
 {
 	struct guest_text old = guest_read_file(KEYS);
@@ -65,7 +44,7 @@ static bool write_keys(struct guest_text keys)
 	mkdir("/root/.ssh", 0700);
 	out = fopen(KEYS ".new", "we");
 	if (out)
-		merge_keys(out, old.p ? old.p : "", keys);
+		guest_merge_keys(out, old, keys);
 	free(old.p);
 	if (!out)
 		return false;
@@ -105,26 +84,12 @@ static void wait_until(bool (*ready)(void), const char *what)
 	}
 }
 
-/* A script from Windows has a byte order mark, or CRLF from its first line on. */
-static void normalize(struct guest_text *script)
-{
-	const char *newline = strchr(script->p, '\n');
-	bool crlf = newline && newline > script->p && newline[-1] == '\r';
-	size_t n = 0;
-
-	for (size_t i = strncmp(script->p, "\xef\xbb\xbf", 3) ? 0 : 3; i < script->n; i++)
-		if (!crlf || script->p[i] != '\r' || script->p[i + 1] != '\n')
-			script->p[n++] = script->p[i];
-	script->p[n] = 0;
-	script->n = n;
-}
-
 static void run_script(struct guest_text script, bool systemd)
 {
 	char *argv[] = { "/bin/sh", SCRIPT, NULL };
 	int fd = open(SCRIPT, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0700);
 
-	normalize(&script);
+	guest_normalize(&script);
 	if (fd < 0 || !guest_write(fd, script.p, script.n) || close(fd)) {
 		warn(SCRIPT);
 		return;
