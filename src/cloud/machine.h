@@ -32,7 +32,7 @@ int machine_reply(struct req *r, int status, const struct machine *m, struct err
 struct str scalars_encode(struct arena *a, const struct pairs *map); /* a JSON object */
 
 /* EINVAL for reserved keys, and for those that this kind of instance would not act on. */
-int metadata_check(const struct pairs *metadata, bool is_system, struct err *e);
+int metadata_check(const struct pairs *metadata, bool is_system, bool is_vm, struct err *e);
 
 struct audit_entry audit_entry_of(struct req *r, const char *action);
 /* Records an action that has ended with `rc`, and returns that. */

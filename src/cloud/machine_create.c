@@ -146,7 +146,8 @@ static int image_take(struct req *r, struct params *p, struct create_request *q,
 
 	if (params_check(p, e) || cloud_image_find(r, ref, &image, &l, e))
 		return cloud_bad_reference(e);
-	if (cloud_vm_request(p, &image, q, e))
+	if (cloud_vm_request(p, &image, q, e) ||
+	    metadata_check(&q->instance->change.metadata.set, true, q->host.runtime.n > 0, e))
 		return -1;
 	q->config.image = image_name(r, &l);
 	if (!q->host.runtime.n && !image.config.cmd.n) /* a container needs one, though unused */
@@ -208,9 +209,8 @@ int cloud_machine_create(struct req *r, struct err *e)
 		pairs_set(p.a, &q.config.labels, STR(LABEL_FIREWALL), STR("on"));
 	if (package_read(r, &p, &q.config.labels, e) || networks_read(r, &p, &q, e) ||
 	    cloud_affinity_read(&p, &q.config.env, e) || locality_read(&p, &q.config.env, e) ||
-	    cloud_volumes_read(&p, &q.host, e) ||
-	    metadata_check(&in.change.metadata.set, true, e) ||
-	    ssh_keys_add(r, &in.change.metadata.set, e) || image_take(r, &p, &q, e))
+	    cloud_volumes_read(&p, &q.host, e) || ssh_keys_add(r, &in.change.metadata.set, e) ||
+	    image_take(r, &p, &q, e))
 		return -1;
 	if (records_need(r, RECORDS_CLOUDAPI, "creating an instance", e) ||
 	    api_container_create(r, STR_NONE, STR_NONE, &q, &made, e) ||

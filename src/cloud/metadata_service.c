@@ -111,7 +111,7 @@ static int change(struct req *r, struct err *e)
 		return err_set(e, EINVAL, "metadata must be UTF-8 text; use base64 for other data");
 	entry.val = scalar_quote(&r->arena, entry.val);
 	in.metadata.set = (struct pairs){ &entry, 1 };
-	if (metadata_check(&in.metadata.set, true, e))
+	if (metadata_check(&in.metadata.set, true, false, e))
 		return -1;
 	if (str_is(r->head.method, "DELETE"))
 		in.metadata = (struct map_edit){ .remove = entry.key };

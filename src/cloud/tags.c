@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-int metadata_check(const struct pairs *metadata, bool is_system, struct err *e)
+int metadata_check(const struct pairs *metadata, bool is_system, bool is_vm, struct err *e)
 {
 	for (size_t i = 0; i < metadata->n; i++) {
 		struct str key = str_head(metadata->v[i].key, 64);
@@ -12,9 +12,9 @@ int metadata_check(const struct pairs *metadata, bool is_system, struct err *e)
 		if (str_is(key, "credentials") || str_starts(key, STR("sdc:")))
 			return err_set(e, EINVAL, "the metadata key %.*s is reserved",
 			               STR_ARG(key));
-		if (str_is(key, "cloud-init:user-data"))
+		if (!is_vm && str_is(key, VM_USER_DATA))
 			return err_set(e, EINVAL, "containers run no cloud-init; use user-script");
-		if (!is_system &&
+		if (!is_system && !is_vm &&
 		    (str_is(key, "user-script") || str_is(key, "root_authorized_keys")))
 			return err_set(e, EINVAL,
 			               "metadata %.*s has no effect on a Docker container",
@@ -47,7 +47,7 @@ static int edit_run(struct req *r, struct machine *m, bool tags, struct err *e)
 	const char *verb;
 
 	if (edit_read(r, edit, e) ||
-	    metadata_check(&in.metadata.set, m->c.is_system || container_is_vm(&m->c), e))
+	    metadata_check(&in.metadata.set, m->c.is_system, container_is_vm(&m->c), e))
 		return -1;
 	if (in.tags.clear && !m->i.provisioned)
 		return err_set(e, EINVAL,

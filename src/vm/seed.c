@@ -3,6 +3,7 @@
 
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "guest/text.h"
 #include "model/instance.h"
 
 #define FILE_MAX    (8 << 20)
@@ -43,7 +44,7 @@ static struct str meta_data(struct arena *a, const struct vm_config *c)
 	struct strs keys = given.p ? (struct strs){ 0 } : c->keys;
 
 	while (given.n && str_next(&given, '\n', &line))
-		strs_add(a, &keys, line);
+		strs_add(a, &keys, str_trim(line));
 	buf_printf(&b, "{\"instance-id\": \"%.*s\", \"local-hostname\": ", STR_ARG(c->id));
 	json_quote(&b, c->hostname);
 	buf_puts(&b, ", ");
@@ -52,23 +53,33 @@ static struct str meta_data(struct arena *a, const struct vm_config *c)
 	return arena_str(a, buf_as_str(&b));
 }
 
-/* `triton ssh` logs in as root. bootcmd runs at each boot, so a changed script takes effect. */
+static struct str install_command(struct arena *a, struct str given)
+{
+	struct guest_text text = { arena_cstr(a, given), given.n };
+	struct str script;
+
+	guest_normalize(&text);
+	script = str_make(text.p, text.n);
+	if (!str_starts(script, STR("#!")))
+		script = arena_printf(a, "#!/bin/sh\n%s", text.p);
+	script = base64_encode(a, script);
+	return arena_printf(a, "echo %.*s | base64 -d | install -D -m 700 /dev/stdin " SCRIPT_PATH,
+	                    STR_ARG(script));
+}
+
+/* `triton ssh` logs in as root. Networks and the script may change between boots. The script comes
+ * by a boothook, since a bootcmd in the user's data would replace ours. */
 static struct str vendor_data(struct arena *a, const struct vm_config *c)
 {
-	struct str script = setting(a, c, VM_USER_SCRIPT), command = STR("rm -f " SCRIPT_PATH);
+	struct str script = setting(a, c, VM_USER_SCRIPT);
 
-	if (script.n && !str_starts(script, STR("#!")))
-		script = arena_printf(a, "#!/bin/sh\n%.*s", STR_ARG(script));
-	if (script.n) {
-		struct str encoded = base64_encode(a, script);
-
-		command = arena_printf(
-			a, "echo %.*s | base64 -d | install -D -m 700 /dev/stdin " SCRIPT_PATH,
-			STR_ARG(encoded));
-	}
-	return arena_printf(a,
-	                    "#cloud-config\n{\"disable_root\": false, \"bootcmd\": [\"%.*s\"]}\n",
-	                    STR_ARG(command));
+	return arena_printf(
+		a,
+		"#cloud-config-archive\n"
+		"[{\"type\": \"text/cloud-config\", \"content\": "
+		"\"disable_root: false\\nupdates: {network: {when: [boot]}}\\n\"},\n"
+		" {\"type\": \"text/cloud-boothook\", \"content\": \"#!/bin/sh\\n%s\\n\"}]\n",
+		script.n ? install_command(a, script).p : "rm -f " SCRIPT_PATH);
 }
 
 static void write_route(struct buf *b, const char *to, struct str gateway, struct str source)

@@ -64,6 +64,20 @@ TEST(the_network_configuration_is_json_for_every_kind_of_link)
 	}
 }
 
+TEST(a_user_script_from_windows_gives_the_same_seed)
+{
+	auto_arena a = ARENA_INIT;
+	struct str env = STR("user-script=true\n"), plain;
+	const struct vm_config vm = { .id = STR("1"), .env = { &env, 1 } };
+	struct err e;
+
+	plain = vmm_seed(&a, &vm).v[2].val;
+	CHECK_OK(json_check(str_drop(plain, strlen("#cloud-config-archive")), &e), e);
+	CHECK(str_find_str(plain, STR("IyEvYmluL3NoCnRydWUK")) >= 0);
+	env = STR("user-script=\xef\xbb\xbf#!/bin/sh\r\ntrue\r\n");
+	CHECK_STR(vmm_seed(&a, &vm).v[2].val, plain);
+}
+
 TEST(qemu_never_falls_back_to_emulation)
 {
 	struct vmm v = { .config.id = STR("0123456789abcdef0123456789abcdef"),
