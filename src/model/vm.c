@@ -86,12 +86,14 @@ int64_t vm_cpus(const struct resources *r)
 	return cpus < 1 ? 1 : cpus > CPUS_MAX ? CPUS_MAX : cpus;
 }
 
-/* qemu, its vCPU threads, page tables, and under emulation the translated code. */
+/* qemu, its vCPU threads, page tables, and under emulation the translated code. Without huge pages,
+ * KVM's own page tables and its reverse map take another 1/512 each. */
 int64_t vm_overhead(const struct container *c, const struct resources *r)
 {
-	int64_t emulator = str_is(c->vm.accelerator, "kvm") ? 0 : 128;
+	bool kvm = str_is(c->vm.accelerator, "kvm");
+	int64_t accelerator = kvm ? r->memory / 128 : 128 * MIB + r->memory / 512;
 
-	return container_is_vm(c) ? (128 + 8 * vm_cpus(r) + emulator) * MIB + r->memory / 512 : 0;
+	return container_is_vm(c) ? (128 + 8 * vm_cpus(r)) * MIB + accelerator : 0;
 }
 
 /* What is left of `disk` bytes after qcow2's tables and the further disks. */
