@@ -6,6 +6,7 @@
 # output, in order. "..." matches anything; <NAME> matches a word, which later commands may use.
 # A command with the comment "# repeat until" is retried. A `yaml` block becomes compose.yaml.
 
+MANTA_BIN=$ROOT/build/cache/manta/node_modules/manta/bin
 declare -A HOSTS=([n1]=1 [n2]=2 [n3]=3 [server]=4 [laptop]=9) VALUES=()
 
 output_has() { # LINE...: in stdin
@@ -58,7 +59,7 @@ machines_create() { # HOME HOST...
 	[ -e "$C/link.pid" ] || link_start 1
 	for host in "${@:2}"; do place_create "${HOSTS[$host]}"; done
 	export HOME=$1
-	unset "${!DOCKER_@}" "${!TRITON_@}" MAKEFLAGS MAKELEVEL
+	unset "${!DOCKER_@}" "${!TRITON_@}" MAKEFLAGS MAKELEVEL NODE_EXTRA_CA_CERTS SSH_AUTH_SOCK
 	set -o pipefail
 	mkdir "$HOME" && cd "$HOME" || return 1
 }
@@ -112,11 +113,13 @@ tutorial_docker() {
 test_tutorial() {
 	local compose=$ROOT/build/cache/clients/bin/docker-compose
 	[ -x "$compose" ] || skip "no current compose (packaging/deps test needs micromamba)"
+	[ -d "$MANTA_BIN" ] || skip "npm's manta is missing; run packaging/deps"
 	machines_create "$C/laptop" n1 n2 n3 laptop
 	mkdir -p .docker/cli-plugins
 	ln -s "$compose" .docker/cli-plugins
 	triton() { tutorial_triton "$@"; }
 	docker() { tutorial_docker "$@"; }
+	mput() { on_host node "$MANTA_BIN/mput" "$@"; }
 	curl() { on_host curl "$@"; }
 	follow_page "$ROOT/docs/tutorial.md"
 }
