@@ -8,6 +8,7 @@
 #include "image/pullproto.h"
 #include "image/reference.h"
 #include "image/save.h"
+#include "node/vm.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/proc.h"
@@ -471,6 +472,7 @@ void images_sweep(struct node_role *n)
 	struct { struct layered *v; size_t n; } containers = { 0 };
 	auto_digests layers = { .a = &a };
 	auto_digests blobs = { .a = &a };             /* apart: an uncompressed layer's blob has its diff id's digest */
+	struct strs pinned = { 0 };
 	bool busy = image_host_busy(n->images);
 	struct err e;
 
@@ -478,7 +480,7 @@ void images_sweep(struct node_role *n)
 	 * is under way could take for ever: one slow client is enough, or many. */
 	if (!n->registered || !n->images_dirty || (busy && clock_mono_ms() < n->images_next_ms) || view_begin(n->view, &t, &e))
 		return;
-	if (images_use(&t, STR("i/"), &layers, &blobs, &e) ||
+	if (images_use(&t, STR("i/"), &layers, &blobs, &e) || vm_pinned_layers(n, &a, &pinned, &e) ||
 	    view_list(&t, &a, STR("c/"), layered_fields, sizeof(*containers.v), &containers, &e)) {
 		log_failed("images cannot be read", &e);
 		return;
@@ -491,6 +493,7 @@ void images_sweep(struct node_role *n)
 		for (size_t m = 0; m < c->mounts.n; m++)
 			use(&layers, c->mounts.v[m].layers.v, c->mounts.v[m].layers.n);
 	}
+	use(&layers, pinned.v, pinned.n);
 	image_host_uses(n->images, &a, &layers.all, &blobs.all);
 	n->images_dirty = busy;                       /* what only these keep is looked at again */
 	n->images_next_ms = clock_mono_ms() + SWEEP_BUSY_MS;

@@ -115,7 +115,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	if (c->restart_count && !image_layers_have(n->rt.data, &c->layers) && restored_image_check(t, c->account, c->image_id, c->config.image, e))
 		return -1;
 	spec_make(a, c, s);
-	if (container_is_vm(c) && vm_spec(t, a, c, s, e))
+	if (container_is_vm(c) && vm_spec(n, t, a, c, s, e))
 		return -1;
 	build_inputs_add(a, s);
 	if (shares_check(n, t, c, e) || shares_spec(n, t, a, c, s, e))

@@ -4,13 +4,16 @@
 #include "codec/json.h"
 #include "codec/sha256.h"
 #include "model/instance.h"
+#include "os/path.h"
 #include "os/tap.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 
-#define DISK_GROUP "107" /* of the file in a containerDisk */
+#define DISK_GROUP "107"        /* of the file in a containerDisk */
+#define PIN_FILE   "vmm-layers" /* in containers/ID: one digest a line */
+#define PIN_MAX    (64 << 10)
 
 #ifdef __x86_64__
 #include <cpuid.h>
@@ -133,8 +136,39 @@ static int describe(struct view_txn *t, struct arena *a, const struct container 
 	return 0;
 }
 
-int vm_spec(struct view_txn *t, struct arena *a, const struct container *c, struct runtime_spec *s,
-            struct err *e)
+/* Not synced: no VM survives a power cut. */
+static int pin_layers(struct node_role *n, struct arena *a, struct str id,
+                      const struct strs *layers, struct err *e)
+{
+	const char *path = arena_printf(a, "containers/%.*s", STR_ARG(id)).p;
+	auto_fd dir = path_mkdirs(n->rt.data, path, 0700, e);
+
+	n->images_dirty = true; /* its earlier layers may be free now */
+	return dir < 0 ? -1 : path_write(dir, PIN_FILE, strs_join(a, layers, '\n'), 0600, false, e);
+}
+
+int vm_pinned_layers(struct node_role *n, struct arena *a, struct strs *layers, struct err *e)
+{
+	struct strs ids;
+
+	if (path_list(a, n->rt.data, "containers", &ids, e))
+		return -1;
+	for (size_t i = 0; i < ids.n; i++) {
+		const char *path = arena_printf(a, "containers/%s/" PIN_FILE, ids.v[i].p).p;
+		struct str rest, line;
+
+		if (path_read(a, n->rt.data, path, PIN_MAX, &rest, e) == 0) {
+			while (str_next(&rest, '\n', &line))
+				strs_add(a, layers, line);
+		} else if (e->code != ENOENT && e->code != ENOTDIR) {
+			return -1;
+		}
+	}
+	return 0;
+}
+
+int vm_spec(struct node_role *n, struct view_txn *t, struct arena *a, const struct container *c,
+            struct runtime_spec *s, struct err *e)
 {
 	static struct runtime_device devices[] = {
 		{ STR("/dev/net/tun"), STR("/dev/net/tun"), STR("rw") },
@@ -143,7 +177,7 @@ int vm_spec(struct view_txn *t, struct arena *a, const struct container *c, stru
 	struct runtime_mount *disk = arena_new(a, struct runtime_mount);
 	struct image vmm = { 0 };
 
-	if (vmm_image(t, a, &vmm, e))
+	if (vmm_image(t, a, &vmm, e) || pin_layers(n, a, c->id, &vmm.layers, e))
 		return -1;
 	*disk = (struct runtime_mount){
 		.kind = MOUNT_IMAGE,

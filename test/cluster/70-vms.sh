@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Virtual machines, with a small guest. Emulated unless VM_KVM=1.
 # nodes 2
+. test/portal/lib.sh
 
 vm_refused() { # TEXT COMMAND...
 	local out
@@ -54,6 +55,17 @@ vm_type() { # NAME COMMAND: on the console, until it has succeeded
 
 vm_file() { on 1 curl -sSf -m 60 --noproxy '*' "http://10.77.0.1:8080$1"; }
 
+# Leaves node 2 with no image that has qemu's layer, and waits until it has collected layers.
+qemu_remove() {
+	local witness
+	tar -C test/cluster -c guest-init | docker_at 2 import - witness
+	witness=$(docker_at 2 inspect -f '{{index .RootFS.Layers 0}}' witness)
+	witness=$C/2/data/fs/layers/${witness#*:}
+	[ -d "$witness" ]
+	docker_at 2 rmi triton-vmm witness
+	until_ok 60 eval 'sweep_now; [ ! -d "$witness" ]'
+}
+
 test_unsuitable_options_and_hostile_disks_are_refused() {
 	local option
 	vms_begin
@@ -76,7 +88,7 @@ test_unsuitable_options_and_hostile_disks_are_refused() {
 }
 
 test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
-	local pid operation
+	local pid operation layer
 	[ -d build/cache/cloudapi/node_modules ] || skip "npm's triton is missing; run packaging/deps"
 	vms_begin
 	as ann run -d --name peer --network net bb:1 httpd -f -h /etc
@@ -95,6 +107,17 @@ test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
 		# shellcheck disable=SC2086
 		vm_refused "VM" as ann $operation
 	done
+
+	layer=$(docker_at 2 inspect -f '{{index .RootFS.Layers 0}}' triton-vmm)
+	qemu_remove
+	[ -d "$C/2/data/fs/layers/${layer#*:}" ] || fail "qemu's layer was freed under a running VM"
+	"$TRITON" system add "$C/vmm.tar" --run-dir "$RUN/1"
+
+	if has_browser; then
+		laptop_create
+		laptop "$TRITON" setup -y -a ann -k "$A/ann/key.pem" https://10.77.0.1:8443
+		browse console.js
+	fi
 
 	vm_cloud instance vnc -p 5900 vm >"$C/vnc" &
 	until_ok 30 grep -q Listening "$C/vnc"
@@ -128,7 +151,7 @@ test_cloudapi_makes_a_vm_of_a_disk_image() {
 	vms_begin
 	"$TRITON" package add guest 300m --disk 2g --run-dir "$RUN/1"
 	as ann import -c 'LABEL triton.vm.firmware=uefi' "$C/guest.raw" uefi
-	is "$(vm_cloud instance create -w -j -n cloud uefi guest | tail -1 |
+	is "$(vm_cloud instance create -w -j -n cloud -m cloud-init:user-data=hi uefi guest | tail -1 |
 		jq -r '"\(.type) \(.brand) \(.state)"')" "virtualmachine kvm running"
 	vm_await cloud "$([ "${TEST_LONG:-}" ] && echo "guest: ready" || echo "BdsDxe: starting")"
 	as ann rm -f cloud
