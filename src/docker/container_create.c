@@ -1,6 +1,7 @@
 /* POST /containers/create. */
 #include "docker/docker.h"
 #include "api/clamp.h"
+#include "api/served.h"
 #include "api/create.h"
 
 struct created { struct str id; struct strs warnings; };
@@ -25,6 +26,7 @@ int container_create(struct req *r, struct err *e)
 	container_warnings(r, out.node, &q.host, &done.warnings);
 	if (str_is(out.vm.accelerator, "emulated"))
 		strs_add(&r->arena, &done.warnings, STR("No node has KVM, so this VM is emulated and about ten times slower"));
+	served_warnings(r, &out, &done.warnings);
 	clamp_warnings(r, &q.host, &out, &done.warnings);
 	return reply(r, 201, created_fields, &done, e);
 }

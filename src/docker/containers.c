@@ -1,4 +1,5 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
+#include "api/served.h"
 #include "api/resource.h"
 #include "docker/docker.h"
 #include "api/links.h"
@@ -82,6 +83,7 @@ int container_inspect(struct req *r, struct err *e)
 	}
 	view_scan_end(&s);
 	env.node = node_addressed(r, node_seen(r, &t, &nodes, c.node));
+	env.served = served_volumes(r, &t, &c);
 	env.names_in_aliases = api_before(r, 45);
 	links_update_names(r, &t, &c);
 	if (c.health.n && health_of(r, &t, &c, &env.health, e))

@@ -435,6 +435,7 @@ static struct node_json node_of(const struct node *n)
 }
 
 struct inspect_json {
+	struct pairs served;
 	struct node_json node;
 	struct str id, path, image, resolv, hostname, hosts, log, name, driver, platform, label, process_label, apparmor;
 	struct field_time created;
@@ -473,6 +474,7 @@ static const struct field inspect_fields[] = {
 	FIELD_OBJ(22, inspect_json, config, "Config", 0, container_config_fields),
 	FIELD_OBJ(23, inspect_json, net, "NetworkSettings", 0, settings_fields),
 	FIELD_OBJ(24, inspect_json, node, "Node", FIELD_OMIT_EMPTY, node_json_fields),
+	FIELD(25, inspect_json, served,    "ServedVolumes", FIELD_OMIT_EMPTY),
 	FIELD(40, inspect_json, size_rw,   "SizeRw",     FIELD_OMIT_EMPTY),
 	FIELD(41, inspect_json, size_root, "SizeRootFs", FIELD_OMIT_EMPTY),
 	FIELD_END
@@ -526,7 +528,7 @@ void render_container(struct render_env *env, struct buf *b, const struct contai
 		.log = str_is(c->host.log_config.type, "none") ? STR("") : file_of(env, "", c, "log"),
 		.name = arena_printf(env->a, "/%.*s", STR_ARG(c->name)), .driver = STR("overlay2"), .platform = STR("linux"),
 		.restart_count = c->restart_count, .exec_ids = env->exec_ids, .host = c->host, .graph = graph_of(env, c),
-		.mounts = mounts_of(env, c), .config = c->config,
+		.served = env->served, .mounts = mounts_of(env, c), .config = c->config,
 		.net = { .ports = ports_json(env, c), .networks = networks_of(env, c) }, .node = node_of(env->node),
 	};
 

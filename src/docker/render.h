@@ -20,6 +20,7 @@ struct render_env {
 	struct health health;                         /* the inspected one's; status "": nothing is checked */
 	const struct node *node;                      /* where the container is; NULL: not known */
 	bool          names_in_aliases;               /* its short id and host name, too: before API 1.45 */
+	struct pairs  served;                         /* the inspected one's volumes on other nodes, and those nodes */
 };
 
 /* "3 seconds", "About a minute", "5 weeks": Docker's words for a span. */
