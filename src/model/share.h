@@ -10,10 +10,14 @@
  * a directory local. */
 #define SHARE_IOCTL_FILL 0x74f1
 
+#define SHARE_DIAL_MS 10000
+
 struct share_call {
 	struct str account, container, volume;
 	int64_t created_ns; /* of the volume */
 	uint64_t mount;     /* random; the same in all sessions of one mount */
+	struct str
+		keys; /* a struct share_keys; none: only ask whether the mount is still allowed */
 };
 extern const struct field share_call_fields[];
 

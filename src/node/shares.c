@@ -5,8 +5,8 @@
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "node/sync.h"
-#include "node/transfer.h"
 #include "os/path.h"
+#include "volume/share.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -90,25 +90,30 @@ int shares_spec(struct node_role *n, struct view_txn *t, struct arena *a, const 
 
 /* --- sessions --- */
 
+static struct {
+	struct loop_watch watch;
+	struct loop_timer review;
+	struct node_role *n;
+} listener;
+
 struct grant {
 	struct str home, user; /* nodes */
 	bool writable;
 };
 
-/* What a client gets is read from the state, on both nodes. */
-static int grant_of(struct ipc_req *r, const struct share_call *q, struct grant *g, struct err *e)
+/* What a client gets is read from the state, on both nodes. ESTALE: nothing. */
+static int grant_of(struct node_role *n, struct arena *a, const struct share_call *q,
+                    struct grant *g, struct err *e)
 {
-	struct str key = key_make(r->arena, "c", q->account, q->container, STR_NONE);
-	struct node_role *n = r->ctx;
+	struct str key = key_make(a, "c", q->account, q->container, STR_NONE);
 	struct container c = { 0 };
 	struct volume v = { 0 };
 	auto_view t = { 0 };
 
 	if (!n->settled)
 		return err_set(e, EAGAIN, "the node is starting");
-	if (view_begin(n->view, &t, e) ||
-	    view_get(&t, r->arena, key, container_fields, &c, e) < 0 ||
-	    volume_get(&t, r->arena, q->account, q->volume, &v, e))
+	if (view_begin(n->view, &t, e) || view_get(&t, a, key, container_fields, &c, e) < 0 ||
+	    volume_get(&t, a, q->account, q->volume, &v, e))
 		return -1;
 	for (size_t i = 0; i < c.mounts.n; i++) {
 		const struct mount_point *m = &c.mounts.v[i];
@@ -117,8 +122,42 @@ static int grant_of(struct ipc_req *r, const struct share_call *q, struct grant 
 			*g = (struct grant){ v.node, c.node, g->writable || m->rw };
 	}
 	if (!g->home.n || v.created.ns != q->created_ns || volume_type_of(&v.options).n)
-		return err_set(e, ENOENT, "the container has no such volume");
+		return err_set(e, ESTALE, "the container has no such volume");
 	return home_check(n, &t, v.name, v.node, e) ? err_set(e, EHOSTDOWN, "its node is lost") : 0;
+}
+
+static bool is_revoked(const struct share_call *q, const void *ctx)
+{
+	auto_arena a = ARENA_INIT;
+	struct grant g = { 0 };
+	struct err e;
+
+	(void)ctx;
+	if (grant_of(listener.n, &a, q, &g, &e))
+		return e.code == ESTALE;
+	return !str_eq(g.home, listener.n->id);
+}
+
+/* A container that was removed while its node is lost may still be running there. */
+static void review_servers(struct loop_timer *t)
+{
+	size_t seen;
+
+	share_servers_kill(&listener.n->rt, is_revoked, NULL, &seen);
+	if (seen)
+		loop_after(&listener.n->loop, t, SHARE_REVIEW_MS);
+}
+
+static bool is_moving(const struct share_call *q, const void *migration)
+{
+	const struct migration *m = migration;
+
+	return str_eq(q->account, m->account) && pairs_get(&m->volumes, q->volume);
+}
+
+bool shares_stop(struct node_role *n, const struct migration *m)
+{
+	return share_servers_kill(&n->rt, is_moving, m, &(size_t){ 0 });
 }
 
 int op_share(struct ipc_req *r, void *in, struct err *e)
@@ -127,28 +166,18 @@ int op_share(struct ipc_req *r, void *in, struct err *e)
 	const struct volume_call volume = { q->account, q->volume };
 	struct node_role *n = r->ctx;
 	struct grant g = { 0 };
-	auto_fd files = -1, ours = -1, theirs = -1;
-	int pair[2];
-	pid_t pid;
+	auto_fd files = -1, stream = ipc_msg_take(r->msg, 0);
 
-	if (grant_of(r, q, &g, e)) /* the other node agreed, so this one may be behind */
+	if (stream < 0 || q->keys.n != sizeof(struct share_keys))
+		return err_set(e, EINVAL, "a volume's session needs a connection and keys");
+	if (grant_of(n, r->arena, q, &g, e)) /* the other node agreed, so this one may be behind */
 		return err_set(e, EAGAIN, "the volume's node is not ready to serve it");
 	files = node_volume_open(n, r->arena, &volume, e);
 	if (files < 0)
 		return -1;
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "make a socket pair");
-	ours = pair[0];
-	theirs = pair[1];
-	pid = fork();
-	if (pid < 0)
-		return err_sys(e, "start a volume's server");
-	if (pid == 0) {
-		share_server_main(&n->rt, q, g.writable, files, ours);
-		_exit(0);
-	}
-	writers_add(&volume, pid);
-	return ipc_reply(r, NULL, NULL, &theirs, 1);
+	if (!listener.review.slot)
+		loop_after(&n->loop, &listener.review, SHARE_REVIEW_MS);
+	return share_server_start(&n->rt, q, g.writable, files, stream, e);
 }
 
 static void on_dialled(void *token, struct arena *a, struct ipc_msg *m, const struct err *e)
@@ -167,16 +196,16 @@ static void on_dialled(void *token, struct arena *a, struct ipc_msg *m, const st
 static int op_dial(struct ipc_req *r, void *in, struct err *e)
 {
 	const struct share_call *q = in;
-	struct remote_call call = { .op = OP_SHARE,
-		                    .timeout_ms = SHARE_DIAL_MS,
-		                    .owner = q->account };
+	struct remote_call call = { .op = OP_SHARE };
 	struct node_role *n = r->ctx;
 	struct grant g = { 0 };
 
-	if (grant_of(r, q, &g, e))
+	if (grant_of(n, r->arena, q, &g, e))
 		return -1;
 	if (!str_eq(g.user, n->id))
-		return err_set(e, ENOENT, "the container is on another node");
+		return err_set(e, ESTALE, "the container is on another node");
+	if (!q->keys.n)
+		return 0;
 	if (!n->peer)
 		return err_set(e, EAGAIN, "the peer role is restarting");
 	call.node = g.home;
@@ -185,11 +214,6 @@ static int op_dial(struct ipc_req *r, void *in, struct err *e)
 	                 on_dialled, ipc_defer(r));
 	return 0;
 }
-
-static struct {
-	struct loop_watch watch;
-	struct node_role *n;
-} listener;
 
 static void on_client(struct loop_watch *w, uint32_t events)
 {
@@ -221,6 +245,8 @@ int shares_listen(struct node_role *n, struct err *e)
 	    listen(fd, SOMAXCONN))
 		return err_sys(e, "listen on " SHARES_DIR "/" SHARES_SOCKET);
 	listener.n = n;
+	listener.review.fire = review_servers;
+	loop_after(&n->loop, &listener.review, 0);
 	listener.watch = (struct loop_watch){ .fd = fd_take(&fd), .ready = on_client };
 	return loop_add(&n->loop, &listener.watch, EPOLLIN | EPOLLET, e);
 }

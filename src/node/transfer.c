@@ -3,6 +3,7 @@
 #include "node/transfer.h"
 
 #include "node/orphans.h"
+#include "node/shares.h"
 #include "node/snapshots.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -273,6 +274,8 @@ int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
 	}
 	if (!writers_kill(&t.migration))
 		return err_set(e, EINPROGRESS, "a sync has not ended");
+	if (!shares_stop(t.n, &t.migration))
+		return err_set(e, EINPROGRESS, "a volume's server has not ended");
 	return 0;
 }
 

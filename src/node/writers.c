@@ -1,6 +1,5 @@
-/* A session of `triton sync` or of a served volume can last for days. It must not go on writing to
- * a volume's old copy.
- */
+/* A session of `triton sync` can last for days. It must not go on writing to a volume's old
+ * copy. */
 #include "node/transfer.h"
 
 #include <signal.h>

@@ -594,6 +594,7 @@ static const struct endpoint endpoints[] = {
 	{ POST, "/join", join_take, JOIN_PUBLIC, "", NULL },
 	{ POST, "/link", link_take, LEAVING_TOO, "", NULL },
 	{ POST, "/call", peer_call, 0, "", NULL },
+	{ POST, "/share", peer_share, 0, "", NULL },
 	{ POST, "/here", here, ANY_LINEAGE, "", NULL },
 	{ POST, "/peers", peer_list, ANY_LINEAGE, "", NULL },
 	{ 0 }

@@ -72,6 +72,10 @@ int peer_check_lineage(struct peer *p, struct str theirs, bool trusted, struct e
 int peer_must_wait(struct req *r, const struct node *n, struct err *e); /* a machine without a token. 1: not accepted yet */
 struct str peer_waiting_report(struct peer *p, struct arena *a);        /* the encoded reply to OP_WAITING */
 
+/* role/peer_share.c */
+int peer_share_dial(struct peer *p, struct arena *a, const struct member *home, struct str call, struct err *e); /* returns a socket */
+int peer_share(struct req *r, struct err *e);         /* POST /share */
+
 /* By node id, or by server id where id is empty. ENOENT. In `a`. */
 int member_find(struct peer *p, struct arena *a, struct str id, int64_t server, struct member *out, struct err *e);
 

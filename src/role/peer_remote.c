@@ -147,6 +147,13 @@ static int ask(struct asking *k, const struct member *to, struct err *e)
 	return rc;
 }
 
+static int ask_share(struct asking *k, const struct member *to, struct err *e)
+{
+	auto_fd fd = peer_share_dial(k->peer, &k->a, to, k->call.body, e);
+
+	return fd < 0 ? -1 : ipc_client_reply(k->client, k->op, k->id, NULL, NULL, NULL, &fd, 1, e);
+}
+
 enum source { SOURCE_HOLDER, SOURCE_OTHER, SOURCE_LOST, SOURCES }; /* in the order of asking: a dead node costs seconds */
 
 static enum source source_kind(struct asking *k, struct str node)
@@ -189,7 +196,8 @@ static void *asking_run(void *arg)
 	struct asking *k = arg;
 	struct member to;
 	struct err e = { 0 };
-	int rc = !k->call.node.n ? ask_any(k, &e) : member_find(k->peer, &k->a, k->call.node, 0, &to, &e) ? -1 : ask(k, &to, &e);
+	int rc = !k->call.node.n ? ask_any(k, &e) : member_find(k->peer, &k->a, k->call.node, 0, &to, &e) ? -1 :
+	         k->call.op == OP_SHARE ? ask_share(k, &to, &e) : ask(k, &to, &e);
 
 	if (rc) {
 		if (e.code == ECONNREFUSED || e.code == ETIMEDOUT || e.code == EHOSTUNREACH || e.code == ECONNRESET)

@@ -20,12 +20,16 @@ void *share_alloc(size_t size)
 void share_name_set(struct map *names, uint64_t node, uint64_t parent, const char *name,
                     uint64_t lookups)
 {
-	const struct name *old = map_get(names, SHARE_KEY(node));
+	struct name *old = map_get(names, SHARE_KEY(node));
 	size_t size = strlen(name) + 1;
 	struct name *n;
 
 	if (!old && !lookups)
 		return;
+	if (old && old->parent == parent && strcmp(old->text, name) == 0) {
+		old->lookups += lookups;
+		return;
+	}
 	n = share_alloc(sizeof *n + size);
 	n->parent = parent;
 	n->lookups = lookups + (old ? old->lookups : 0);

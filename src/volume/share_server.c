@@ -170,6 +170,7 @@ static ssize_t run(struct share_request *r, const char *path, const char *second
 		&operations[opcode < sizeof operations / sizeof *op ? opcode : 0];
 	auto_fd node = -1, second = -1;
 	const uint64_t *handle;
+	ssize_t size;
 
 	if (!op->run)
 		return share_fail(ENOSYS);
@@ -178,22 +179,34 @@ static ssize_t run(struct share_request *r, const char *path, const char *second
 	handle = handle_of(r, op);
 	if (handle && !(r->file = map_get(&r->s->files, SHARE_KEY(*handle))))
 		return share_fail(EIO); /* opened in an earlier session */
-	if (!handle && (op->flags & NODE) && (node = node_open(r->s, r->header->nodeid, path)) < 0)
+	if (!handle && (op->flags & NODE) && r->header->nodeid != FUSE_ROOT_ID &&
+	    (node = node_open(r->s, r->header->nodeid, path)) < 0)
 		return -1;
 	if ((op->flags & SECOND) &&
 	    (second = node_open(r->s, *(const uint64_t *)r->in, second_path)) < 0)
 		return -1;
-	r->fd = handle ? r->file->fd : node;
+	r->fd = handle ? r->file->fd : node >= 0 ? node : r->s->root;
 	r->second = second;
 	share_link_name(r->fd, r->link);
-	return op->run(r);
+	size = op->run(r);
+	/* The kernel asks for a directory's attributes after each change to its entries. */
+	if (size >= 0 && (op->flags & ENTRY) && opcode != FUSE_LOOKUP)
+		share_hint(r->s, r->header->nodeid, r->fd, 0);
+	return size;
 }
 
 static void send_message(struct share_server *s, const void *p, size_t n)
 {
 	pthread_mutex_lock(&s->sending);
-	if (fd_write_all(s->stream, p, n))
-		shutdown(s->stream, SHUT_RDWR);
+	for (size_t at = 0; at < n;) {
+		ssize_t sent = share_stream_write(s->stream, (const char *)p + at, n - at);
+
+		if (sent < 0 && errno != EINTR) {
+			shutdown(s->socket, SHUT_RDWR);
+			break;
+		}
+		at += sent < 0 ? 0 : (size_t)sent;
+	}
 	pthread_mutex_unlock(&s->sending);
 }
 
@@ -203,8 +216,10 @@ void share_reply(struct share_server *s, uint64_t unique, ssize_t result)
 
 	s->reply.header =
 		(struct fuse_out_header){ (uint32_t)size, result < 0 ? -errno : 0, unique };
+	memcpy((char *)&s->reply + size, s->hints, s->hints_size);
 	if (result != SHARE_NO_REPLY)
-		send_message(s, &s->reply, size);
+		send_message(s, &s->reply, size + s->hints_size);
+	s->hints_size = 0;
 }
 
 int share_handle(struct share_server *s, uint32_t session, struct str frame)
@@ -236,12 +251,29 @@ static void *beat(void *server)
 	return NULL;
 }
 
+static int read_full(struct share_server *s, void *p, size_t n)
+{
+	for (size_t at = 0; at < n;) {
+		ssize_t got = share_stream_read(s->stream, (char *)p + at, n - at);
+
+		if (got == 0 || (got < 0 && errno != EINTR))
+			return -1;
+		at += got < 0 ? 0 : (size_t)got;
+	}
+	return 0;
+}
+
+static bool has_input(const struct share_server *s, int timeout_ms)
+{
+	return share_stream_pending(s->stream) ||
+	       poll(&(struct pollfd){ s->socket, POLLIN, 0 }, 1, timeout_ms) > 0;
+}
+
 static int receive(struct share_server *s, char *buffer)
 {
 	struct share_frame f;
 
-	if (fd_read_full(s->stream, &f, sizeof f) != sizeof f || f.size > SHARE_FRAME_MAX ||
-	    fd_read_full(s->stream, buffer, f.size) != f.size)
+	if (read_full(s, &f, sizeof f) || f.size > SHARE_FRAME_MAX || read_full(s, buffer, f.size))
 		return -1;
 	return f.size ? share_handle(s, f.session, str_make(buffer, f.size)) : 0;
 }
@@ -264,7 +296,7 @@ void share_session_end(struct share_server *s)
 	map_release(&s->owners);
 }
 
-void share_serve(int root, int stream)
+void share_serve(int root, int fd, const struct share_keys *keys)
 {
 	const struct timeval patience = { .tv_sec = 2 * SHARE_SILENCE_MS / 1000 };
 	int64_t now = clock_mono_ms(), heard_ms = now, swept_ms = now;
@@ -273,15 +305,18 @@ void share_serve(int root, int stream)
 
 	s = share_alloc(sizeof *s);
 	s->root = root;
-	s->stream = stream;
+	s->socket = fd;
+	s->stream = share_stream_new(fd, keys, SHARE_SERVER);
 	pthread_mutex_init(&s->sending, NULL);
-	if (setsockopt(stream, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) ||
+	/* Until the client speaks, the peer role is using the socket. */
+	if (!has_input(s, SHARE_SILENCE_MS) || fd_nonblock(fd, false) ||
+	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) ||
+	    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience) ||
 	    proc_thread(beat, s))
 		return;
 	buffer = share_alloc(SHARE_FRAME_MAX);
 	for (; now < heard_ms + patience.tv_sec * 1000; now = clock_mono_ms()) {
-		if (poll(&(struct pollfd){ stream, POLLIN, 0 }, 1,
-		         s->waiters.n ? LOCK_RETRY_MS : SHARE_BEAT_MS) > 0) {
+		if (has_input(s, s->waiters.n ? LOCK_RETRY_MS : SHARE_BEAT_MS)) {
 			if (receive(s, buffer))
 				break;
 			heard_ms = clock_mono_ms();

@@ -15,11 +15,13 @@
 struct share_file {
 	uint64_t node;
 	int fd;
-	bool appends;
+	bool appends, streams;
+	uint64_t run_start, run_end; /* of the latest writes in sequence */
 };
 
 struct share_server {
-	int root, stream;
+	int root, socket;
+	struct share_stream *stream;
 	pthread_mutex_t sending;
 	struct map files;   /* by handle: struct share_file */
 	struct map owners;  /* of byte-range locks, by node and owner */
@@ -32,6 +34,9 @@ struct share_server {
 		struct fuse_out_header header;
 		char body[SHARE_IO_MAX];
 	} reply;
+	size_t hints_size; /* they go out behind the next reply, which is small then */
+	char hints[2 * (sizeof(struct fuse_out_header) + sizeof(struct share_hint)) +
+	           SHARE_HINT_MAX];
 };
 
 struct share_request {
@@ -64,6 +69,8 @@ void share_link_name(int fd, char out[12]);
 
 /* share_tree.c */
 ssize_t share_entry(struct share_request *r, int fd); /* takes `fd`, which may be -1 */
+/* At most two for a request, and one with a handle: that sends a small file along. */
+void share_hint(struct share_server *s, uint64_t node, int fd, uint64_t handle);
 int share_act_as_caller(const struct share_request *r, mode_t mask);
 int share_drop_setid(const struct share_request *r);
 share_op share_lookup, share_getattr, share_setattr, share_readlink, share_symlink, share_mknod,

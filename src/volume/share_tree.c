@@ -42,6 +42,25 @@ static int attr_of(int fd, struct fuse_attr *out)
 	return 0;
 }
 
+void share_hint(struct share_server *s, uint64_t node, int fd, uint64_t handle)
+{
+	struct {
+		struct fuse_out_header header;
+		struct share_hint hint;
+	} m = { { .len = sizeof m }, { .node = node, .handle = handle } };
+	char link[12], *out = s->hints + s->hints_size;
+
+	if (attr_of(fd, &m.hint.attr))
+		return;
+	share_link_name(fd, link);
+	m.hint.no_xattrs = listxattr(link, NULL, 0) == 0;
+	if (handle && m.hint.attr.size < SHARE_HINT_MAX &&
+	    pread(fd, out + sizeof m, SHARE_HINT_MAX, 0) == (ssize_t)m.hint.attr.size)
+		m.header.len += (uint32_t)m.hint.attr.size;
+	memcpy(out, &m, sizeof m);
+	s->hints_size += m.header.len;
+}
+
 ssize_t share_entry(struct share_request *r, int fd)
 {
 	struct fuse_entry_out *out = r->out;
@@ -53,6 +72,9 @@ ssize_t share_entry(struct share_request *r, int fd)
 	*out = (struct fuse_entry_out){ .nodeid = share_node_id(node), .attr_valid = CACHE_S };
 	if (!out->nodeid || attr_of(node, &out->attr))
 		return -1;
+	/* The kernel asks for the ACL of another's file, and for capabilities before a write. */
+	if (out->attr.uid != r->header->uid || r->header->opcode == FUSE_CREATE)
+		share_hint(r->s, out->nodeid, node, 0);
 	if (S_ISDIR(out->attr.mode)) { /* never recent: its path is checked with each request */
 		out->entry_valid = CACHE_S;
 		return sizeof *out;
@@ -93,6 +115,17 @@ static struct timespec time_of(bool given, bool now, uint64_t seconds, uint32_t 
 	return (struct timespec){ (time_t)seconds, !given ? UTIME_OMIT : now ? UTIME_NOW : ns };
 }
 
+/* chown(-1, -1) arrives without any attribute, and unchecked. It clears the set-id bits, which only
+ * their owner may do. */
+static bool is_empty_chown(const struct share_request *r, uint32_t set)
+{
+	struct stat st;
+
+	return !set && fstat(r->fd, &st) == 0 &&
+	       (!(st.st_mode & (S_ISUID | S_ISGID)) || !r->header->uid ||
+	        r->header->uid == st.st_uid);
+}
+
 ssize_t share_setattr(struct share_request *r)
 {
 	const struct fuse_setattr_in *in = r->in;
@@ -102,7 +135,7 @@ ssize_t share_setattr(struct share_request *r)
 		time_of(set & FATTR_MTIME, set & FATTR_MTIME_NOW, in->mtime, in->mtimensec),
 	};
 
-	if ((set & (FATTR_UID | FATTR_GID)) &&
+	if (((set & (FATTR_UID | FATTR_GID)) || is_empty_chown(r, set)) &&
 	    fchownat(r->fd, "", set & FATTR_UID ? in->uid : (uid_t)-1,
 	             set & FATTR_GID ? in->gid : (gid_t)-1, AT_EMPTY_PATH))
 		return -1;

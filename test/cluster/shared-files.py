@@ -145,12 +145,34 @@ def open_files():
     put("true", get("/bin/busybox"))
     os.chmod("true", 0o755)
     yield os.spawnl(os.P_WAIT, "./true", "true")
+    yield os.chmod("true", 0o6755), os.chown("true", -1, -1), describe("true")
     os.makedirs("d/e")
     os.chdir("d/e")
     os.rename("../../d", "../../moved")
     for i in range(200):
         os.mknod(f"{i:0200}")
     yield sorted(os.listdir()), os.fsync(os.open(".", os.O_RDONLY))
+
+
+def stream():
+    """Long enough for write-behind."""
+    data = random.Random(1).randbytes(2500000)
+    with open("stream", "wb", 0) as f:
+        for at in range(0, len(data), 10000):
+            f.write(data[at:at + 10000])
+        yield os.stat("stream").st_size, get("stream") == data
+
+
+def lost_write(path):
+    """Writes once more when the server has been stopped, and prints what the next calls return."""
+    fd = os.open(path, os.O_WRONLY | os.O_CREAT)
+    os.write(fd, bytes(1 << 20))
+    print("ready", flush=True)
+    while not os.path.exists("/tmp/stopped"):
+        time.sleep(0.1)
+    print(os.write(fd, b"lost"), flush=True)
+    print(outcome(os.close, os.dup(fd)), outcome(os.write, fd, b"x"), outcome(os.fsync, fd),
+          outcome(os.close, fd))
 
 
 def locks():
@@ -178,7 +200,7 @@ def posix(top, seed, steps):
     """Prints what calls by three users return and leave behind."""
     os.chdir(top)
     os.setgroups([])
-    for part in (random_calls(seed, int(steps)), open_files(), locks()):
+    for part in (random_calls(seed, int(steps)), open_files(), stream(), locks()):
         for line in part:
             print(line)
 
@@ -204,4 +226,4 @@ def count(how):
 
 
 if __name__ == "__main__":
-    {"exercise": exercise, "posix": posix, "count": count}[sys.argv[1]](*sys.argv[2:])
+    {f.__name__: f for f in (exercise, posix, count, lost_write)}[sys.argv[1]](*sys.argv[2:])

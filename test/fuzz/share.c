@@ -1,5 +1,5 @@
-/* Any bytes as the frames of a served volume. Nothing changes beside the volume, which lies in a
- * small tmpfs that is mounted nowhere. Needs root. */
+/* Any bytes as the frames of a served volume, as its records and as a hint. Nothing changes beside
+ * the volume, which lies in a small tmpfs that is mounted nowhere. Needs root. */
 #include "fuzz/parts/fuzz.h"
 
 #include "os/mount.h"
@@ -7,6 +7,23 @@
 #include "volume/share_server.h"
 
 #include <sys/fsuid.h>
+#include <sys/mman.h>
+
+static const struct share_keys keys;
+
+static void receive(struct str bytes)
+{
+	static struct share_hints hints;
+	auto_fd wire = memfd_create("wire", 0);
+	struct share_stream *s = share_stream_new(wire, &keys, SHARE_CLIENT);
+	char *aligned = memcpy(share_alloc(bytes.n + 1), bytes.p, bytes.n);
+
+	HOLDS(pwrite(wire, bytes.p, bytes.n, 0) == (ssize_t)bytes.n, "memfd: %m");
+	HOLDS(share_stream_read(s, &(char){ 0 }, 1) <= 0, "a forged record was accepted");
+	share_hint_store(&hints, str_make(aligned, bytes.n), 0);
+	free(aligned);
+	free(s);
+}
 
 static void serve(int root, struct str rest)
 {
@@ -16,7 +33,8 @@ static void serve(int root, struct str rest)
 	mode_t mask = umask(0);
 
 	s->root = root;
-	s->stream = replies;
+	s->socket = replies;
+	s->stream = share_stream_new(replies, &keys, SHARE_SERVER);
 	for (; rest.n > sizeof f; rest = str_drop(rest, sizeof f + f.size)) {
 		char *aligned;
 
@@ -29,6 +47,7 @@ static void serve(int root, struct str rest)
 		free(aligned);
 	}
 	share_session_end(s);
+	free(s->stream);
 	free(s);
 	setfsuid(0);
 	setfsgid(0);
@@ -41,6 +60,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	auto_fd here = open(".", O_PATH), disk = -1, root = -1;
 	struct stat before, after;
 
+	receive(str_make(p, n));
 	if (geteuid())
 		return 0;
 	disk = mount_new("tmpfs", small, 2, MOUNT_NODEV, NULL);
