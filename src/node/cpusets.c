@@ -1,6 +1,7 @@
 #include "node/cpusets.h"
 
 #include "base/clock.h"
+#include "model/vm.h"
 #include "os/cpuset.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -29,7 +30,8 @@ static int cpus_wanted(const struct container *c)
 
 	if (c->host.privileged || r->cpuset_cpus.n)
 		return 0;
-	if (r->cpu_quota_us > 0 && r->cpu_period_us > 0)
+	/* A guest counts its own CPUs, and qemu's I/O threads must not preempt them. */
+	if (r->cpu_quota_us > 0 && r->cpu_period_us > 0 && !container_is_vm(c))
 		count = (r->cpu_quota_us - 1) / r->cpu_period_us + 1;
 	return count < CPUS_MAX ? (int)count : CPUS_MAX;
 }

@@ -102,6 +102,7 @@ test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
 	has "$(vm_file /disks)" " 8192 vdb"
 	pid=$(pgrep -P "$(as ann inspect -f '{{.State.Pid}}' vm)")
 	grep -q '^CapBnd:.0*$' "/proc/$pid/status"
+	is "$(grep Cpus_allowed: "/proc/$pid/status")" "$(grep Cpus_allowed: /proc/self/status)"
 	for operation in "exec vm true" "top vm" "diff vm" "export vm" "commit vm" "cp vm:/vm -" \
 		"create --pid container:vm bb:1 true" "network connect bridge vm"; do
 		# shellcheck disable=SC2086
