@@ -168,7 +168,7 @@ pins: ## say which third-party sources have a newer version in Debian
 	@vendor/fetch --outdated
 
 dist-cache: $(VENDOR) build/npm/.made ## build/cache.tar: the source packages, to build without a network
-	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude='cache/usb-*' --exclude='cache/npm*' --exclude=cache/clients --exclude=cache/debian-rootfs.tar cache
+	tar -cf build/cache.tar -C build --exclude=cache/vm --exclude='cache/usb-*' --exclude='cache/npm*' --exclude=cache/clients --exclude='cache/debian-*' cache
 
 # --- tests ------------------------------------------------------------------------------------------
 
