@@ -319,7 +319,8 @@ check: all asan ## sanitizers, cppcheck, layers, format, hardening and size of t
 	@test/elf build/triton $(SIZE_MAX)
 	@mkdir -p build/cppcheck
 	@cppcheck -q -j2 --cppcheck-build-dir=build/cppcheck --error-exitcode=1 --inline-suppr --std=c11 \
-		--enable=warning --suppressions-list=test/cppcheck --library=posix,gnu -Isrc src
+		--enable=warning --suppressions-list=test/cppcheck --library=posix,gnu -Isrc \
+		-D__$(ARCH)__ -Ddie_of_memory=abort src
 
 soak: all harness ## clients and faults on several nodes: SEED=n MINUTES=n NODES=n
 	@packaging/deps test
