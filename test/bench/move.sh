@@ -31,7 +31,9 @@ move_all() { # LABEL
 part_move() {
 	command -v rsync >/dev/null || fail "there is no rsync (packaging/deps bench installs it)"
 	mkdir "$C/rsync"
-	printf '%s\n' '[copy]' "path = $C/rsync" 'read only = no' 'uid = 0' 'gid = 0' >"$C/rsyncd.conf"
+	# There is no DNS server here, and rsync would wait seconds for one.
+	printf '%s\n' 'reverse lookup = no' '[copy]' "path = $C/rsync" 'read only = no' \
+		'uid = 0' 'gid = 0' >"$C/rsyncd.conf"
 	nsenter --net="/run/netns/$NS-2" rsync --daemon --no-detach --config "$C/rsyncd.conf" </dev/null &
 	rsync_pid=$!
 	trap 'kill $rsync_pid' EXIT
