@@ -85,14 +85,18 @@ void sha256_add(struct sha256 *s, const void *p, size_t n)
 {
 	size_t used = s->soft.count & 63, whole;
 
-	if (!have_sha()) {
+	if (!have_sha() || !n) {
 		br_sha256_update(&s->soft, p, n);
 		return;
 	}
-	if (used) {                                   /* fill the block that was begun; BearSSL does it when that ends it */
+	if (used) {                                   /* fill the block that was begun */
 		size_t k = 64 - used < n ? 64 - used : n;
 
-		br_sha256_update(&s->soft, p, k);
+		memcpy(s->soft.buf + used, p, k);
+		s->soft.count += k;
+		if (used + k < 64)
+			return;
+		blocks_sha(s->soft.val, s->soft.buf, 1);
 		p = (const char *)p + k;
 		n -= k;
 	}
