@@ -39,7 +39,7 @@ struct copy {
 };
 
 int copy_send_begin(struct copy *c, struct err *e); /* ENOSPC: the receiver has no room */
-/* `last`: no pass follows. EILSEQ: the receiver's trees differ. */
+/* `last`: it does nothing to make a further pass faster. EILSEQ: the receiver's trees differ. */
 int copy_send_pass(struct copy *c, bool last, struct err *e);
 /* Until the stream or the archive ends. The stream is not trusted. An error is also sent to the
  * sender. */

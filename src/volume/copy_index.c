@@ -53,6 +53,16 @@ void copy_node_set_name(struct copy_node *n, struct str name)
 		die_of_memory();
 }
 
+static int by_name(const void *name, const void *node)
+{
+	return str_cmp(*(const struct str *)name, str_of(((const struct copy_node *)node)->name));
+}
+
+struct copy_node *copy_node_find_child(const struct copy_node *n, struct str name)
+{
+	return n->nchildren ? bsearch(&name, n->children, n->nchildren, sizeof *n, by_name) : NULL;
+}
+
 void copy_index_hash(const struct copy_node *n, struct sha256 *sum)
 {
 	static const unsigned char zeros[COPY_HASH];

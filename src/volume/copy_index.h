@@ -20,8 +20,10 @@ struct copy_block {
 struct copy_node {
 	char *name;
 	enum copy_kind kind;
-	bool settled; /* any change after it was read shows in its ctime */
-	bool created; /* by the current pass */
+	bool settled;  /* any change after it was read shows in its ctime */
+	bool created;  /* by the current pass */
+	bool verified; /* the receiver has read it back, and has not written to it or below it since
+	                */
 	unsigned char attrs[COPY_HASH];
 	int64_t size;
 	uint64_t inode;
@@ -36,6 +38,7 @@ void copy_node_release(struct copy_node *n);
 struct copy_node *copy_node_add_child(struct copy_node *n); /* zeroed; may move the others */
 void copy_node_add_block(struct copy_node *n, const struct copy_block *b);
 void copy_node_set_name(struct copy_node *n, struct str name);
+struct copy_node *copy_node_find_child(const struct copy_node *n, struct str name); /* or NULL */
 
 /* Leaves out access times, and whether zeros are allocated: file systems differ in both. */
 void copy_index_hash(const struct copy_node *n, struct sha256 *sum);

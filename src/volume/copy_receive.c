@@ -17,7 +17,8 @@
 
 struct receiver {
 	struct copy *copy;
-	struct arena *a; /* of the current frame */
+	struct arena *a;         /* of the current frame */
+	struct copy_node *index; /* of `root` */
 	int root, file;
 	ino_t file_inode;
 	struct map touched;
@@ -53,6 +54,26 @@ static void touch(struct receiver *r, ino_t inode, enum copy_touch how)
 		map_count_set(&r->touched, key, how);
 }
 
+/* Has the next scan visit `path`, and list its directory if the name is new or `replaced`. */
+static void invalidate(struct receiver *r, struct str path, bool replaced)
+{
+	struct copy_node *n = r->index, *parent = NULL;
+	struct str name;
+
+	while (n && str_next(&path, '/', &name)) {
+		if (str_is(name, "."))
+			continue;
+		parent = n;
+		n = copy_node_find_child(parent, name);
+		if (n)
+			n->verified = false;
+	}
+	if (parent && (!n || replaced))
+		parent->settled = false;
+	if (n && replaced)
+		copy_node_clear(n);
+}
+
 static int open_parent(struct receiver *r, struct str path, const char **name, struct err *e)
 {
 	size_t start = (size_t)(str_rfind(path, '/') + 1);
@@ -71,6 +92,7 @@ static int make_link(struct receiver *r, struct str first, int dir, const char *
 
 	if (first_dir < 0)
 		return -1;
+	invalidate(r, first, false);
 	return linkat(first_dir, first_name, dir, name, 0) ? err_sys(e, "link") : 0;
 }
 
@@ -81,6 +103,7 @@ static int on_entry(struct receiver *r, const struct copy_frame *f, struct err *
 
 	if (dir < 0)
 		return -1;
+	invalidate(r, f->path, true);
 	if (f->type == COPY_REMOVE)
 		return path_remove_tree(dir, name, e);
 	if (f->type == COPY_MKDIR)
@@ -104,6 +127,7 @@ static int open_inode(struct receiver *r, struct str path, int flags, struct sta
 	if (fstat(r->file, st) || !(S_ISREG(st->st_mode) || S_ISDIR(st->st_mode)))
 		return err_set(e, EBADMSG, "neither a file nor a directory");
 	r->file_inode = st->st_ino;
+	invalidate(r, path, false);
 	touch(r, st->st_ino, COPY_TOUCHED_ATTRS);
 	return 0;
 }
@@ -155,6 +179,7 @@ static int on_tree(struct receiver *r, const struct copy_frame *f, struct err *e
 	if ((uint64_t)f->count >= r->copy->count)
 		return err_set(e, EBADMSG, "invalid tree number");
 	r->root = r->copy->trees[f->count].write_fd;
+	r->index = &r->copy->trees[f->count].index;
 	return 0;
 }
 
@@ -234,7 +259,11 @@ static int report_busy(struct copy *c, struct err *e)
 int copy_receive(struct copy *c, struct err *e)
 {
 	struct receiver r = {
-		.copy = c, .a = &c->stream.arena, .root = c->trees[0].write_fd, .file = -1
+		.copy = c,
+		.a = &c->stream.arena,
+		.index = &c->trees[0].index,
+		.root = c->trees[0].write_fd,
+		.file = -1,
 	};
 	struct copy_frame f;
 	int rc;

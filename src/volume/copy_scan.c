@@ -1,5 +1,6 @@
 /* Compares trees with their indexes. The sender's trees may change at any moment; its index still
- * describes exactly what was sent, so the next pass repairs whatever this one got wrong. */
+ * describes exactly what was sent, so the next pass repairs whatever this one got wrong. The
+ * receiver is the only writer of its trees, so it visits only what it has written to. */
 #include "volume/copy_parts.h"
 
 #include "base/clock.h"
@@ -25,6 +26,7 @@ struct scan {
 	struct arena arena, scratch;
 	char *block;
 	int64_t changes; /* frames so far */
+	int64_t linked;  /* files with several names, so far */
 };
 
 static int emit(struct scan *s, struct copy_frame f, struct err *e)
@@ -74,6 +76,28 @@ static int replace(struct scan *s, struct copy_node *n, enum copy_kind kind, str
 	n->kind = kind;
 	n->created = true;
 	return existed ? emit(s, (struct copy_frame){ .type = COPY_REMOVE }, e) : 0;
+}
+
+/* Timestamps are coarse: a change soon after the last one may leave the ctime as it is. */
+static bool ctime_is_old(const struct stat *st)
+{
+	double tick_s = st->st_ctim.tv_nsec ? 0.05 : 2;
+	double age_s =
+		(double)(clock_wall_ns() - st->st_ctim.tv_nsec) / 1e9 - (double)st->st_ctim.tv_sec;
+
+	return age_s > tick_s;
+}
+
+static bool is_unchanged(const struct copy_node *n, const struct stat *st)
+{
+	return n->settled && n->inode == st->st_ino && same_time(n->ctime, st->st_ctim);
+}
+
+static void remember(struct copy_node *n, const struct stat *st, bool settled)
+{
+	n->settled = settled;
+	n->inode = st->st_ino;
+	n->ctime = st->st_ctim;
 }
 
 static size_t touch_of(const struct scan *s, const struct stat *st)
@@ -214,19 +238,15 @@ __attribute__((noinline)) static int scan_contents(struct scan *s, struct copy_n
 	return rc ? -1 : 0;
 }
 
-/* Whether every change from now on will alter the ctime. Timestamps are coarse, so it must not be
- * recent. A store into a shared mapping alters it only if the page is clean, hence the writeback.
- */
+/* Whether every change from now on will alter the ctime. A store into a shared mapping alters it
+ * only if the page is clean, hence the writeback. */
 static bool settle(const struct scan *s, int fd, const struct stat *st)
 {
 	const unsigned all =
 		SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-	double tick_s = st->st_ctim.tv_nsec ? 0.05 : 2;
-	double age_s =
-		(double)(clock_wall_ns() - st->st_ctim.tv_nsec) / 1e9 - (double)st->st_ctim.tv_sec;
 
 	return s->options.touched ||
-	       (!s->options.last && age_s > tick_s && sync_file_range(fd, 0, 0, all) == 0);
+	       (!s->options.last && ctime_is_old(st) && sync_file_range(fd, 0, 0, all) == 0);
 }
 
 static bool contents_known(const struct scan *s, const struct copy_node *n, const struct stat *st)
@@ -267,10 +287,8 @@ static int scan_file(struct scan *s, struct copy_node *n, int dir, struct stat *
 	if (n->kind != COPY_IS_FILE && replace(s, n, COPY_IS_FILE, e))
 		return -1;
 	known = contents_known(s, n, st);
-	n->settled = known || settle(s, fd, st);
-	n->inode = st->st_ino;
+	remember(n, st, known || settle(s, fd, st));
 	n->size = st->st_size;
-	n->ctime = st->st_ctim;
 	if (!known && scan_contents(s, n, fd, e))
 		return -1;
 	return scan_attrs(s, n, fd, st, !known, e);
@@ -292,9 +310,13 @@ static int recreate(struct scan *s, struct copy_node *n, const struct copy_frame
 static int scan_special(struct scan *s, struct copy_node *n, int dir, const struct stat *st,
                         struct err *e)
 {
-	ssize_t length = S_ISLNK(st->st_mode) ? readlinkat(dir, n->name, s->block, COPY_BLOCK) : 0;
 	struct copy_frame f = { .type = COPY_SPECIAL };
+	bool settled = ctime_is_old(st);
+	ssize_t length;
 
+	if (is_unchanged(n, st) && same_time(n->atime, st->st_atim))
+		return 0;
+	length = S_ISLNK(st->st_mode) ? readlinkat(dir, n->name, s->block, COPY_BLOCK) : 0;
 	if (length < 0)
 		return errno == ENOENT || errno == EINVAL ? VANISHED : err_sys(e, "read the link");
 	if (fchdir(dir))
@@ -302,7 +324,10 @@ static int scan_special(struct scan *s, struct copy_node *n, int dir, const stru
 	if (copy_attrs_read(&s->scratch, (struct copy_inode){ -1, n->name }, st, &f, e))
 		return e->code == ENOENT ? VANISHED : -1;
 	f.data = str_make(s->block, (size_t)length);
-	return recreate(s, n, &f, false, e);
+	if (recreate(s, n, &f, false, e))
+		return -1;
+	remember(n, st, settled);
+	return 0;
 }
 
 static int scan_leaf(struct scan *s, struct copy_node *n, int dir, struct stat *st, struct err *e)
@@ -312,6 +337,7 @@ static int scan_leaf(struct scan *s, struct copy_node *n, int dir, struct stat *
 	struct first_link *first = st->st_nlink > 1 ? map_get(&s->links, key) : NULL;
 	int rc;
 
+	s->linked += st->st_nlink > 1;
 	if (first)
 		return recreate(s, n,
 		                &(struct copy_frame){ .type = COPY_LINK, .data = first->path },
@@ -354,6 +380,7 @@ static int scan_entry(struct scan *s, struct copy_node *n, int dir, struct err *
 /* `dir` -1: it is gone. After an error s->path stays that of the culprit. */
 static int visit(struct scan *s, struct copy_node *n, int dir, struct err *e)
 {
+	int64_t linked = s->linked;
 	size_t parent = s->path.n;
 	int rc;
 
@@ -366,6 +393,8 @@ static int visit(struct scan *s, struct copy_node *n, int dir, struct err *e)
 	if (rc < 0 || (rc == VANISHED && replace(s, n, COPY_ABSENT, e)))
 		return -1;
 	s->path.n = parent;
+	/* A file with several names can be changed through another one. */
+	n->verified = s->options.touched && s->linked == linked;
 	return copy_report(s->copy, e);
 }
 
@@ -410,10 +439,13 @@ static int scan_dir(struct scan *s, struct copy_node *n, int fd, const struct st
 
 	if (fstat(fd, &st))
 		return err_sys(e, "stat");
-	if (children_update(s, n, fd, skip, e))
-		return -1;
+	if (!(s->options.touched ? n->settled : is_unchanged(n, &st))) {
+		remember(n, &st, s->options.touched || ctime_is_old(&st));
+		if (children_update(s, n, fd, skip, e))
+			return -1;
+	}
 	for (size_t i = 0; i < n->nchildren; i++)
-		if (visit(s, &n->children[i], fd, e))
+		if (!n->children[i].verified && visit(s, &n->children[i], fd, e))
 			return -1;
 	return scan_attrs(s, n, fd, &st, s->changes != before, e);
 }

@@ -121,8 +121,10 @@ TEST_LIMIT(a_copy_follows_random_changes_across_sessions, 120)
 	for (int round = 0; round < 150; round++) {
 		if (round % 10 == 0)
 			connect_receiver();
-		for (int i = 0; i < 8; i++)
+		for (int i = 0; i < (round % 3 ? 8 : 1); i++)
 			change_something();
+		if (round % 10 == 2)
+			clock_sleep_ms(60); /* until ctimes are trusted */
 		pass();
 	}
 }
@@ -145,10 +147,13 @@ TEST_LIMIT(only_changed_blocks_are_sent_even_from_a_shared_mapping, 120)
 
 TEST(a_damaged_copy_is_noticed_and_the_next_session_repairs_it)
 {
+	int fd = openat(directory("from"), "file", O_WRONLY | O_CREAT, 0600);
+
 	connect_receiver();
-	REQUIRE_OK(path_write(from, "file", STR("good"), 0600, false, &e), e);
+	REQUIRE(pwrite(fd, "good", 4, COPY_BLOCK) == 4);
 	pass();
-	REQUIRE_OK(path_write(to, "file", STR("evil"), 0600, false, &e), e);
+	REQUIRE(pwrite(openat(to, "file", O_WRONLY), "evil", 4, COPY_BLOCK) == 4);
+	REQUIRE(pwrite(fd, "more", 4, 0) == 4);
 	CHECK_ERR(copy_send_pass(&sender, true, &e), e, "differs from the original");
 	connect_receiver();
 	CHECK_INT(pass(), 4);
