@@ -119,6 +119,7 @@ int main(int argc, char **argv)
 	const char *name = slash ? slash + 1 : argc > 0 ? argv[0] : "triton";
 	const struct applet *a = NULL;
 
+	help_applets = applets;
 	proc_keep_argv(argc, argv);
 	spawn_begin(argc > 0 ? argv[0] : "triton");
 	if (strncmp(name, "triton-", 7) == 0)

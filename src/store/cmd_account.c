@@ -146,7 +146,7 @@ COMMAND(cmd_account_rm)
 	if (account_load(c, login, &a, e) || txn_keys(c->t, c->a, key_prefix(c->a, "c", login, STR_NONE), 1, &keys, e))
 		return -1;
 	if (keys.n)
-		return err_set(e, EBUSY, "account %.*s still has containers", STR_ARG(login));
+		return err_set(e, EBUSY, "account %.*s still has containers; remove them first, with `docker rm -f` as that account", STR_ARG(login));
 	if (txn_del_all(c->t, key_prefix(c->a, KEY_FWRULE, login, STR_NONE), e))
 		return -1;
 	more = drop_things(c, login, e);

@@ -84,9 +84,7 @@ int tool_accesskey(int argc, char **argv)
 	static const struct admin_verb verbs[] = {
 		{ "add", 0, add, ADMIN_OPTIONAL_WORD },
 		{ "list", 0, list, 0 },
-		{ "ls", 0, list, 0 },
 		{ "remove", 1, remove_key, 0 },
-		{ "rm", 1, remove_key, 0 },
 		{ 0 },
 	};
 

@@ -2,6 +2,7 @@
 
 #include "codec/json.h"
 #include "os/fd.h"
+#include "tool/applet.h"
 #include "tool/profile.h"
 
 #include <errno.h>
@@ -180,10 +181,16 @@ void admin_puts(struct str text)
 		putchar('\n');
 }
 
+/* Every command takes docker's short forms too. */
+static const char *long_form(const char *verb)
+{
+	return strcmp(verb, "ls") == 0 ? "list" : strcmp(verb, "rm") == 0 ? "remove" : verb;
+}
+
 static const struct admin_verb *verb_find(const struct admin_verb *verbs, const char *name)
 {
 	for (; verbs->name; verbs++)
-		if (strcmp(verbs->name, name) == 0)
+		if (strcmp(long_form(verbs->name), long_form(name)) == 0)
 			return verbs;
 	return NULL;
 }
@@ -211,13 +218,17 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		fprintf(stderr, "triton %s: %s\n", command, e.msg);
 		return 2;
 	}
-	if (words == 0)
-		return usage(command, "say what to do");
-	v = verb_find(verbs, argv[1]);
-	if (!v)
-		return usage(command, "there is no %s", argv[1]);
-	if (words - 1 < v->words)
-		return usage(command, "%s needs more words", v->name);
+	v = words ? verb_find(verbs, argv[1]) : NULL;
+	if (!v || words - 1 < v->words) {
+		if (v)
+			usage(command, "%s needs more arguments", v->name);
+		else if (words)
+			usage(command, "unknown subcommand %s", argv[1]);
+		else
+			usage(command, "a subcommand is missing");
+		help_synopsis(command, v ? v->name : "", stderr);
+		return 2;
+	}
 	most = v->words + (v->flags & ADMIN_OPTIONAL_WORD ? 1 : 0);
 	if (words - 1 > most)
 		return usage(command, "%s is one word too many", argv[2 + most]);

@@ -20,6 +20,10 @@ int help_main(const struct applet *table, int argc, char **argv);
 /* The list of all commands. */
 void help_list(const struct applet *table, FILE *to);
 
+/* The lines of a command's usage that show `verb`, or with "" all verbs. */
+void help_synopsis(const char *command, const char *verb, FILE *to);
+extern const struct applet *help_applets;             /* where it looks; set by main() */
+
 const struct applet *applet_find(const struct applet *table, const char *name);
 
 #endif

@@ -160,9 +160,7 @@ int tool_bind(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "list", 0, list, ADMIN_OPTIONAL_WORD },
-		{ "ls", 0, list, ADMIN_OPTIONAL_WORD },
 		{ "remove", 1, remove_path, ADMIN_TAKES_FORCE },
-		{ "rm", 1, remove_path, ADMIN_TAKES_FORCE },
 		{ 0 },
 	};
 

@@ -22,6 +22,22 @@ void help_list(const struct applet *table, FILE *to)
 	fputs("\n`triton help COMMAND` says more. The Docker side is used with the docker command: see `triton help setup`.\n", to);
 }
 
+const struct applet *help_applets;
+
+void help_synopsis(const char *command, const char *verb, FILE *to)
+{
+	const struct applet *a = help_applets ? applet_find(help_applets, command) : NULL;
+	struct str rest = str_of(a ? a->usage : NULL), line;
+	char start[64];
+
+	snprintf(start, sizeof start, "triton %s %s%s", command, verb, verb[0] ? " " : "");
+	while (str_next(&rest, '\n', &line) && line.n) {
+		line = str_drop(line, strlen("usage: "));
+		if (str_starts(line, str_of(start)))
+			fprintf(to, "  %.*s\n", STR_ARG(line));
+	}
+}
+
 int help_main(const struct applet *table, int argc, char **argv)
 {
 	const struct applet *a;

@@ -11,7 +11,10 @@ test_nodes_are_listed_and_shown() {
 	has "$(node show "$me")" "Node * $me (up, active)"
 	has "$(node show "$(node list --json | jq -r '.[0].node.id[:12]')")" "Memory"
 	refused "no node nosuch" node show nosuch
-	refused "needs more words" node show
+	refused "triton node show NODE" node show
+	refused "triton node remove NODE" node rm
+	refused "triton node drain NODE" node empty
+	has "$(node ls)" AVAILABILITY
 	refused "takes no --force" node list --force
 	has "$(node show "$me" --json | jq -r .node.id)" "????????"
 	has "$(docker info --format '{{json .DriverStatus}}')" "Nodes"
