@@ -12,6 +12,7 @@
 #include "node/addresses.h"
 #include "node/shares.h"
 #include "node/snapshots.h"
+#include "node/transfer.h"
 #include "node/vm.h"
 #include "os/fd.h"
 #include "store/restored.h"
@@ -154,7 +155,7 @@ void start_begin(struct local *l, struct view_txn *t)
 	auto_fd zygote = -1;
 	pid_t pid;
 
-	if (snapshots_busy(l->id))
+	if (snapshots_busy(l->id) || start_order_waits(l, t))
 		return;
 	if (l->rec.restart_count && l->start_timer.slot)
 		return;                               /* its image could not be had just now */

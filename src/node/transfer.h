@@ -46,6 +46,12 @@ void staging_sweep(struct node_role *n, struct view_txn *t);
 int staging_retain(struct node_role *n, struct view_txn *t, enum tree_kind kind, struct str account,
                    struct str name, struct err *e);
 
+/* --- start_order.c --- */
+
+/* Whether a container that a migration has stopped must wait for another. If so, it is tried again.
+ */
+bool start_order_waits(struct local *l, struct view_txn *t);
+
 /* --- freeze.c --- */
 
 int op_volume_freeze(struct ipc_req *r, void *in, struct err *e);
