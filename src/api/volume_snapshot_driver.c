@@ -23,6 +23,7 @@ struct taker {
 	struct snapshot_plan status; /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
 	int *freezes;                /* one socket for each node */
 	size_t nfreezes;
+	struct str unfrozen; /* the name of a user whose node is lost */
 	int archive;
 	bool archived;
 	unsigned char digest[COPY_DIGEST]; /* of the volume while it was frozen */
@@ -48,8 +49,17 @@ static int report(struct transfer *t, struct err *e)
 
 /* --- the clone --- */
 
+static bool mounts_volume(const struct container *c, struct str name)
+{
+	for (size_t i = 0; i < c->mounts.n; i++)
+		if (str_eq(c->mounts.v[i].name, name))
+			return true;
+	return false;
+}
+
 static int users_nodes(struct taker *k, struct strs *nodes, struct err *e)
 {
+	struct nodes_seen seen = { 0 };
 	struct containers all = { 0 };
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
@@ -59,12 +69,15 @@ static int users_nodes(struct taker *k, struct strs *nodes, struct err *e)
 	    view_list(&t, &a, key_prefix(&a, "c", k->volume.account, STR_NONE),
 	              container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++)
-		for (size_t m = 0; m < all.v[i].mounts.n; m++)
-			if (str_eq(all.v[i].mounts.v[m].name, k->volume.name) &&
-			    !strs_has(nodes, all.v[i].node))
-				strs_add(&k->r->arena, nodes,
-				         arena_str(&k->r->arena, all.v[i].node));
+	k->unfrozen = STR_NONE;
+	for (const struct container *c = all.v; c < all.v + all.n; c++) {
+		if (!mounts_volume(c, k->volume.name) || strs_has(nodes, c->node))
+			continue;
+		if (node_is_lost(node_seen(k->r, &t, &seen, c->node)))
+			k->unfrozen = arena_str(&k->r->arena, c->name);
+		else
+			strs_add(&k->r->arena, nodes, arena_str(&k->r->arena, c->node));
+	}
 	return 0;
 }
 
@@ -90,7 +103,7 @@ static int freeze(struct taker *k, struct err *e)
 		k->freezes[k->nfreezes++] = -1;
 		if (api_on(k->r, nodes.v[i], OP_VOLUME_FREEZE, volume_call_fields, &call, NULL,
 		           NULL, NULL, 0, &k->freezes[i], &(size_t){ 1 }, FREEZING_MS, e))
-			return -1;
+			return err_wrap(e, "freeze the volume's containers");
 	}
 	for (; !all_agree(k, FREEZE_APPLY); clock_sleep_ms(10))
 		if (clock_mono_ms() > until_ms)
@@ -100,10 +113,28 @@ static int freeze(struct taker *k, struct err *e)
 	return 0;
 }
 
+/* A container on a lost node cannot be frozen, and may still reach the volume. Then the clone is of
+ * one instant only if a further pass finds no change. */
+static int last_pass(struct taker *k, struct err *e)
+{
+	if (transfer_pass(&k->transfer, COPY_ORDER_LAST, e))
+		return -1;
+	memcpy(k->digest, k->transfer.status.digest, COPY_DIGEST);
+	if (k->unfrozen.n && transfer_pass(&k->transfer, COPY_ORDER_LAST, e))
+		return -1;
+	if (memcmp(k->digest, k->transfer.status.digest, COPY_DIGEST) != 0)
+		return err_set(e, EAGAIN,
+		               "the volume keeps changing, and container %.*s cannot be frozen "
+		               "because its node is lost; wait for the node, or remove the "
+		               "container with `docker rm -f`",
+		               STR_ARG(k->unfrozen));
+	return 0;
+}
+
 static int clone_rest(struct taker *k, struct err *e)
 {
 	int64_t began_ms = clock_mono_ms();
-	int rc = freeze(k, e) || transfer_pass(&k->transfer, COPY_ORDER_LAST, e) ? -1 : 0;
+	int rc = freeze(k, e) || last_pass(k, e) ? -1 : 0;
 
 	k->status.frozen_ms = clock_mono_ms() - began_ms;
 	if (!rc && !all_agree(k, FREEZE_CHECK))
@@ -159,7 +190,6 @@ static int store(struct taker *k, struct str path, struct err *e)
 	};
 	int ends[2], rc;
 
-	memcpy(k->digest, k->transfer.status.digest, COPY_DIGEST);
 	k->status.storing = true;
 	k->status.bytes_total = k->transfer.status.progress.total;
 	k->status.bytes_done = 0;
@@ -238,6 +268,8 @@ static void take(struct req *r, struct str volume)
 	for (int n = 1; (rc = attempt(&k, &why)) && n < ATTEMPTS_MAX && transfer_may_retry(&why);
 	     n++)
 		clock_sleep_ms(2000 * n);
+	if (rc && why.code == EDQUOT && k.status.storing && !plan.pending)
+		err_wrap(&why, "a schedule needs room for one snapshot more than it keeps");
 	if (rc || (!plan.pending && prune(&k, &why))) {
 		log_warn("a snapshot failed", L("account", k.volume.account), L("volume", volume),
 		         L("why", (const char *)why.msg));

@@ -23,11 +23,21 @@ test_a_session_ends_with_a_move_its_container_or_its_volume() {
 	d rm -f beside writer
 
 	idle home 1 -v kept:/v
-	idle zombie 2 -v kept:/v
+	d run -d --name zombie -e constraint:node==n2 -v kept:/v bb:1 sh -c \
+		'until [ -e /v/go ]; do sleep 0.1; done; while echo >>/v/a && echo >>/v/z; do :; done'
 	kill -9 "$(role_pid 1 node)"
 	node_stop 2
 	until_ok 60 is_lost n2
 	[ "$(servers 1)" ]
+	t volume snapshot kept
+	sh_in home ': >/v/go'
+	until_ok 20 test -s "$(files 1 kept)/z"
+	if t volume snapshot kept busy 2>"$C/said"; then # between two of its writes
+		d volume create -o from=kept@busy -o node=n3 copy
+		[[ $(($(wc -c <"$(files 3 copy)/a") - $(wc -c <"$(files 3 copy)/z"))) == [01] ]]
+	else
+		has "$(cat "$C/said")" "container zombie cannot be frozen"
+	fi
 	d rm -f zombie home
 	until_is 30 "" servers 1
 	serve_start 2
