@@ -32,7 +32,8 @@ struct pairs served_volumes(struct req *r, struct view_txn *t, const struct cont
 	return served;
 }
 
-/* Whoever chose the shared driver expects it. */
+/* Whoever chose the shared driver expects it. A reader, such as a backup of several services, puts
+ * no data at risk, so it is warned only of a home that is about to go. */
 void served_warnings(struct req *r, const struct container *c, struct strs *warnings)
 {
 	struct nodes_seen nodes = { 0 };
@@ -48,6 +49,8 @@ void served_warnings(struct req *r, const struct container *c, struct strs *warn
 		if (!home || str_is(m->driver, DRIVER_SHARED) ||
 		    !(here = node_seen(r, &t, &nodes, c->node)))
 			continue;
+		if (!m->rw && !str_is(home->availability, "drain"))
+			continue;
 		strs_add(&r->arena, warnings,
 		         arena_printf(
 				 &r->arena,
@@ -57,7 +60,7 @@ void served_warnings(struct req *r, const struct container *c, struct strs *warn
 				 STR_ARG(m->name), STR_ARG(home->name),
 				 str_is(home->availability, "drain")
 					 ? "is drained"
-					 : "is full or ruled out for this container",
+					 : "is full, or excluded by rules or other volumes",
 				 STR_ARG(m->name), STR_ARG(here->name)));
 	}
 }
