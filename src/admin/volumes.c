@@ -16,14 +16,47 @@ static int reply_list(struct req *r, const struct field *f, size_t size, const v
 	return reply_json(r, 200, b, e);
 }
 
+/* The keys of one account, or with ?all=1 of every account. */
+static int choose_prefix(struct req *r, const char *kind, struct str *prefix, struct err *e)
+{
+	bool all = req_query_bool(r, "all");
+
+	if (admin_choose_account(r, e))
+		return -1;
+	*prefix = all ? arena_printf(&r->arena, "%s/", kind)
+	              : key_prefix(&r->arena, kind, who(r)->login, STR_NONE);
+	if (all && req_query(r, "account").n)
+		return err_set(e, EINVAL, "give either --all or --account");
+	if (all && (!who(r)->operator_ || who(r)->user.n))
+		return err_set(e, EPERM, "only an operator may list all accounts; leave out --all");
+	return 0;
+}
+
+static int volume_of(struct req *r, struct volume *v, struct err *e)
+{
+	struct str name = req_var(r, "name");
+
+	if (admin_choose_account(r, e))
+		return -1;
+	if (api_volume_find(r, name, v, e) == 0)
+		return 0;
+	if (e->code != ENOENT)
+		return -1;
+	return err_set(e, ENOENT, "no such volume in account %.*s: %.*s; see `triton volume list%s",
+	               STR_ARG(who(r)->login), STR_ARG(str_head(name, 100)),
+	               who(r)->operator_ ? " --all`, and name the owner with --account" : "`");
+}
+
 int admin_volumes(struct req *r, struct err *e)
 {
 	struct nodes_seen seen = { 0 };
 	struct volume_homes homes;
 	struct volumes all = { 0 };
 	auto_view t = { 0 };
+	struct str prefix;
 
-	if (admin_choose_account(r, e) || api_view(r, &t, e) || volumes_read(r, &t, &all, e))
+	if (choose_prefix(r, "v", &prefix, e) || api_view(r, &t, e) ||
+	    view_list(&t, &r->arena, prefix, volume_fields, sizeof *all.v, &all, e))
 		return -1;
 	homes = (struct volume_homes){ arena_new_n(&r->arena, struct volume_home, all.n), all.n };
 	for (size_t i = 0; i < all.n; i++) {
@@ -39,6 +72,7 @@ int admin_volumes(struct req *r, struct err *e)
 		             snapshot_plan_fields, &plan, e) < 0)
 			return -1;
 		homes.v[i] = (struct volume_home){
+			.account = v->account,
 			.name = v->name,
 			.node = n ? n->name : STR(""),
 			.state = str_of(node_is_lost(n) ? "unreachable" : state),
@@ -64,9 +98,14 @@ int admin_volume_move(struct req *r, struct err *e)
 	struct volume v = { 0 };
 	struct migration m;
 
-	if (admin_choose_account(r, e) || api_volume_find(r, req_var(r, "name"), &v, e) ||
-	    (ref.n && admin_node_named(r, ref, &target, e)))
+	if (volume_of(r, &v, e))
 		return -1;
+	if (ref.n && admin_node_named(r, ref, &target, e)) {
+		if (e->code == ENOENT && !who(r)->operator_) /* who cannot list nodes */
+			err_set(e, ENOENT, "no node %.*s; leave it out, and triton chooses one",
+			        STR_ARG(str_head(ref, 64)));
+		return -1;
+	}
 	if (api_migration_begin(r,
 	                        &(struct migration_begin){
 					.volume = v.name, .node = target.id, .automatic = true },
@@ -80,10 +119,14 @@ int admin_volume_move(struct req *r, struct err *e)
 
 int admin_moves(struct req *r, struct err *e)
 {
-	struct migrations all;
+	struct migrations all = { 0 };
+	auto_view t = { 0 };
+	struct str prefix;
 
-	if (admin_choose_account(r, e) || api_migrations(r, &all, e))
+	if (choose_prefix(r, KEY_MIGRATION, &prefix, e) || api_view(r, &t, e) ||
+	    view_list(&t, &r->arena, prefix, migration_fields, sizeof *all.v, &all, e))
 		return -1;
+	view_end(&t);
 	return reply_list(r, migration_fields, sizeof *all.v, &all, e);
 }
 
@@ -123,9 +166,9 @@ int admin_move_act(struct req *r, struct err *e)
 int admin_volume_snapshot(struct req *r, struct err *e)
 {
 	struct snapshot_plan plan = { 0 };
+	struct volume v = { 0 };
 
-	if (admin_choose_account(r, e) ||
-	    api_volume_snapshot(r, req_var(r, "name"), req_query(r, "name"), &plan, e))
+	if (volume_of(r, &v, e) || api_volume_snapshot(r, v.name, req_query(r, "name"), &plan, e))
 		return -1;
 	return reply(r, 202, snapshot_plan_fields, &plan, e);
 }
@@ -143,8 +186,7 @@ int admin_volume_snapshot_status(struct req *r, struct err *e)
 	struct snapshot_plan plan;
 	struct volume v = { 0 };
 
-	if (admin_choose_account(r, e) || api_volume_find(r, req_var(r, "name"), &v, e) ||
-	    api_snapshot_plan(r, v.name, &plan, e))
+	if (volume_of(r, &v, e) || api_snapshot_plan(r, v.name, &plan, e))
 		return -1;
 	if (plan.pending && home_is_lost(r, &v))
 		return err_set(e, EAGAIN,

@@ -29,7 +29,8 @@ int api_migration_find(struct req *r, struct str ref, struct migration *out, str
 		    pairs_get(&out->containers, ref))
 			return 0;
 	}
-	err_set(e, ENOENT, "no move of %.*s is on record", STR_ARG(str_head(ref, 128)));
+	err_set(e, ENOENT, "no move of %.*s is on record; `triton volume moves` lists them",
+	        STR_ARG(str_head(ref, 128)));
 	return -1;
 }
 

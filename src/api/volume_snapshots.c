@@ -81,8 +81,10 @@ int api_volume_snapshots(struct req *r, struct str volume, struct volume_snapsho
                          struct err *e)
 {
 	*out = (struct volume_snapshots){ 0 };
-	if ((volume.n && volume_name_check(volume, e)) ||
-	    collect(r, volume.n ? volume : STR(""), out, e))
+	if (volume.n && volume_name_check(volume, e))
+		return err_set(e, EINVAL, "\"%.*s\" is not the name of a volume",
+		               STR_ARG(str_head(volume, 128)));
+	if (collect(r, volume.n ? volume : STR(""), out, e))
 		return -1;
 	if (out->n)
 		qsort(out->v, out->n, sizeof *out->v, by_age);
@@ -107,8 +109,9 @@ int api_volume_snapshot_find(struct req *r, struct str ref, struct volume_snapsh
 			*out = all.v[i];
 			return 0;
 		}
-	return err_set(e, ENOENT, "no such snapshot: %.*s; `triton volume snapshots` lists them",
-	               STR_ARG(str_head(ref, 300)));
+	return err_set(e, ENOENT, "no such snapshot: %.*s; %s", STR_ARG(str_head(ref, 180)),
+	               str_find(name, ',') < 0 ? "`triton volume snapshots` lists them"
+	                                       : "give each option its own -o");
 }
 
 int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, struct err *e)

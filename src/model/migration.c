@@ -83,6 +83,7 @@ const struct field volume_home_fields[] = {
 	FIELD(3, volume_home, state, "state", 0),
 	FIELD(4, volume_home, next_snapshot, "next_snapshot", FIELD_OMIT_EMPTY),
 	FIELD(5, volume_home, snapshot_error, "snapshot_error", FIELD_OMIT_EMPTY),
+	FIELD(6, volume_home, account, "account", 0),
 	FIELD_END,
 };
 

@@ -84,7 +84,7 @@ extern const struct field evacuation_fields[];
 struct volume_home {
 	struct str name, node, state;
 	struct field_time next_snapshot;
-	struct str snapshot_error;
+	struct str snapshot_error, account;
 };
 extern const struct field volume_home_fields[];
 

@@ -74,6 +74,24 @@ static bool share_a_key(const struct pairs *a, const struct pairs *b)
 	return false;
 }
 
+/* Takes from `old` those of m's containers that it only stopped. They are no reason to delete its
+ * copy. */
+static int release_bystanders(struct command_env *c, struct migration *old,
+                              const struct migration *m, struct err *e)
+{
+	struct pairs *members = &old->containers;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < members->n; i++)
+		if (str_eq(members->v[i].val, old->source) ||
+		    !pairs_get(&m->containers, members->v[i].key))
+			members->v[kept++] = members->v[i];
+	if (kept == members->n)
+		return 0;
+	members->n = kept;
+	return txn_put(c->t, key_of(c, old->id), migration_fields, old, e);
+}
+
 /* A container or volume is in one record at most: an earlier migration is finalized. */
 static int claim_members(struct command_env *c, struct migration *m, struct err *e)
 {
@@ -82,9 +100,11 @@ static int claim_members(struct command_env *c, struct migration *m, struct err 
 
 	if (group_collect(c, m, e) || load_all(c, key_of(c, STR("")), &all, e))
 		return -1;
-	for (const struct migration *o = all.v; o < all.v + all.n; o++) {
+	for (struct migration *o = all.v; o < all.v + all.n; o++) {
 		if (str_eq(o->id, m->id))
 			continue;
+		if (!migration_is_pending(o) && release_bystanders(c, o, m, e))
+			return -1;
 		if (!share_a_key(&m->volumes, &o->volumes) &&
 		    !share_a_key(&m->containers, &o->containers))
 			others++;

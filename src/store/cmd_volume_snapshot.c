@@ -85,7 +85,10 @@ COMMAND(cmd_volume_snapshot)
 		return err_set(e, EINVAL, "volume %.*s has no files: no container has used it yet",
 		               STR_ARG(v.name));
 	if (place_lost(c, v.node))
-		return err_set(e, EBUSY, "the node of volume %.*s is lost", STR_ARG(v.name));
+		return err_set(e, EBUSY,
+		               "the node of volume %.*s is lost; wait for it, or restore an "
+		               "earlier snapshot",
+		               STR_ARG(v.name));
 	if (plan.pending)
 		return err_set(e, EBUSY, "snapshot %.*s@%.*s is being taken; wait for it",
 		               STR_ARG(v.name), STR_ARG(plan.name));

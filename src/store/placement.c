@@ -498,10 +498,28 @@ static int choose(struct command_env *c, struct container *ct, bool may_serve, s
 	return 0;
 }
 
+/* Replaces the count of unfit nodes in `e` if the cause is a volume whose home is lost. */
+static int explain_lost_home(struct command_env *c, const struct container *ct, struct err *e)
+{
+	for (size_t i = 0; e->code == ENOSPC && i < ct->mounts.n; i++) {
+		struct volume v = { 0 };
+		struct node home = { 0 };
+
+		if (str_is(ct->mounts.v[i].type, "volume") && ct->mounts.v[i].name.n &&
+		    txn_get(c->t, c->a, key_make(c->a, "v", ct->account, ct->mounts.v[i].name, STR_NONE), volume_fields, &v, NULL) == 1 && v.node.n &&
+		    txn_get(c->t, c->a, key_make(c->a, "d", v.node, STR_NONE, STR_NONE), node_fields, &home, NULL) == 1 && str_is(home.state, "lost"))
+			return err_set(e, ENOSPC, "no node can take this container: volume %.*s is on node %.*s, which is lost; wait for the node, "
+			               "or remove the volume and restore a snapshot", STR_ARG(v.name), STR_ARG(home.name));
+	}
+	return -1;
+}
+
 /* A served volume is slower, so an ordinary one is served only where the container would be refused otherwise. */
 int place_choose(struct command_env *c, struct container *ct, struct err *e)
 {
 	if (choose(c, ct, false, e) == 0)
 		return 0;
-	return ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) && records_known(c, RECORDS_SHARES) ? choose(c, ct, true, e) : -1;
+	if (ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) && records_known(c, RECORDS_SHARES) && choose(c, ct, true, e) == 0)
+		return 0;
+	return explain_lost_home(c, ct, e);
 }

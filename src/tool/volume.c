@@ -16,9 +16,9 @@
 #define OUTAGE_MS 20000 /* that a wait survives: an election, a restart */
 
 const char volume_usage[] =
-	"usage: triton volume list                   volumes and their nodes\n"
+	"usage: triton volume list [--all]           volumes and their nodes\n"
 	"       triton volume move NAME [NODE]       move it with the containers that use it\n"
-	"       triton volume moves                  moves that are under way or recent\n"
+	"       triton volume moves [--all]          moves that are under way or recent\n"
 	"       triton volume abort NAME             give up a move that has not switched\n"
 	"       triton volume finalize NAME          delete the old copy now, not after a day\n"
 	"       triton volume snapshot NAME [LABEL]  store a snapshot, and print NAME@LABEL\n"
@@ -37,6 +37,7 @@ const struct option volume_options[] = {
 	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR",
 	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
+	OPTION_SWITCH(admin, all, "all", 0, "for operators: list those of all accounts"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
 	OPTION_END,
 };
@@ -112,16 +113,25 @@ static struct str time_text(struct arena *a, struct field_time t)
 	return t.ns ? arena_str(a, clock_rfc3339(t.ns - t.ns % 1000000000, text)) : STR("");
 }
 
+static struct table table_of(struct admin *c, const char *columns)
+{
+	return table_make(&c->arena,
+	                  arena_printf(&c->arena, "%s%s", c->all ? "ACCOUNT|" : "", columns).p);
+}
+
 static int list(struct admin *c, char **word, struct err *e)
 {
-	struct table t = table_make(&c->arena, "NAME|NODE|STATE|NEXT SNAPSHOT|SNAPSHOT ERROR");
+	struct table t = table_of(c, "NAME|NODE|STATE|NEXT SNAPSHOT|SNAPSHOT ERROR");
 	struct volume_homes all = { 0 };
-	int rc = get_list(c, STR(VOLUMES), volume_home_fields, sizeof *all.v, &all, e);
+	int rc = get_list(c, str_of(c->all ? VOLUMES "?all=1" : VOLUMES), volume_home_fields,
+	                  sizeof *all.v, &all, e);
 
 	(void)word;
 	if (rc)
 		return rc < 0 ? -1 : 0;
 	for (size_t i = 0; i < all.n; i++) {
+		if (c->all)
+			table_cell(&t, all.v[i].account);
 		table_cell(&t, all.v[i].name);
 		table_cell(&t, all.v[i].node);
 		table_cell(&t, all.v[i].state);
@@ -206,10 +216,10 @@ static int move(struct admin *c, char **word, struct err *e)
 
 static int moves(struct admin *c, char **word, struct err *e)
 {
-	struct table t =
-		table_make(&c->arena, "NAME|FROM|TO|>VOLUMES|>CONTAINERS|>SIZE|STATE|ERROR");
+	struct table t = table_of(c, "NAME|FROM|TO|>VOLUMES|>CONTAINERS|>SIZE|STATE|ERROR");
 	struct migrations all = { 0 };
-	int rc = get_list(c, STR(MOVES), migration_fields, sizeof *all.v, &all, e);
+	int rc = get_list(c, str_of(c->all ? MOVES "?all=1" : MOVES), migration_fields,
+	                  sizeof *all.v, &all, e);
 
 	(void)word;
 	if (rc)
@@ -217,6 +227,8 @@ static int moves(struct admin *c, char **word, struct err *e)
 	for (size_t i = 0; i < all.n; i++) {
 		const struct migration *m = &all.v[i];
 
+		if (c->all)
+			table_cell(&t, m->account);
 		table_cell(&t, m->name);
 		table_cell(&t, m->source_name);
 		table_cell(&t, m->target_name);
@@ -251,21 +263,59 @@ static int finalize(struct admin *c, char **word, struct err *e)
 	return act(c, word[0], "?action=finalize", "finalized", e);
 }
 
-int node_evacuate(struct admin *c, const char *node, struct err *e)
+static void add_move(struct arena *a, struct migrations *to, const struct migration *m)
 {
-	struct evacuation all = { 0 };
+	to->v = arena_more(a, to->v, to->n, sizeof *m);
+	to->v[to->n++] = *m;
+}
+
+/* Adds what has left the node to `all`. The rest is in `stayed`. */
+static int evacuate_once(struct admin *c, const char *node, struct evacuation *all,
+                         struct evacuation *stayed, struct err *e)
+{
+	struct evacuation begun = { 0 };
 	struct arena *a = &c->arena;
 	struct str answer;
 
-	c->http.answer_ms = 600000;
+	c->owner = NULL;
 	if (call(c, "POST", admin_path(c, "/triton/v1/nodes/", node, "/evacuate"), &answer, e) ||
-	    json_decode(a, answer, evacuation_fields, &all, e))
+	    json_decode(a, answer, evacuation_fields, &begun, e))
 		return -1;
-	for (size_t i = 0; i < all.moves.n; i++) {
-		c->owner = arena_cstr(a, all.moves.v[i].account);
-		if (follow(c, &all.moves.v[i], e))
-			strs_add(a, &all.refused, arena_printf(a, "%s: %s", c->owner, e->msg));
+	*stayed = (struct evacuation){ .refused = begun.refused };
+	for (size_t i = 0; i < begun.moves.n; i++) {
+		struct migration *m = &begun.moves.v[i];
+		struct evacuation *outcome;
+		int rc;
+
+		c->owner = arena_cstr(a, m->account);
+		rc = follow(c, m, e);
+		outcome = m->switched ? all : stayed;
+		add_move(a, &outcome->moves, m);
+		if (rc)
+			strs_add(a, &outcome->refused, arena_printf(a, "%s: %s", c->owner, e->msg));
 	}
+	return 0;
+}
+
+/* Moves that stop the same container cannot run at once, so it takes rounds. A move that has failed
+ * or was aborted ends them. */
+int node_evacuate(struct admin *c, const char *node, struct err *e)
+{
+	struct evacuation all = { 0 }, stayed;
+	struct arena *a = &c->arena;
+	size_t before;
+
+	c->http.answer_ms = 600000;
+	do {
+		before = all.moves.n;
+		if (evacuate_once(c, node, &all, &stayed, e))
+			return -1;
+	} while (stayed.refused.n && !stayed.moves.n && all.moves.n > before);
+	for (size_t i = 0; i < stayed.moves.n; i++)
+		add_move(a, &all.moves, &stayed.moves.v[i]);
+	for (size_t i = 0; i < stayed.refused.n; i++)
+		strs_add(a, &all.refused, stayed.refused.v[i]);
+	fflush(stdout);
 	if (c->json)
 		print_json(evacuation_fields, &all);
 	else if (!all.refused.n)
@@ -361,9 +411,9 @@ static int remove_snapshot(struct admin *c, char **word, struct err *e)
 int tool_volume(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "list", 0, list, 0 },
+		{ "list", 0, list, ADMIN_TAKES_ALL },
 		{ "move", 1, move, ADMIN_OPTIONAL_WORD },
-		{ "moves", 0, moves, 0 },
+		{ "moves", 0, moves, ADMIN_TAKES_ALL },
 		{ "abort", 1, abort_move, 0 },
 		{ "finalize", 1, finalize, 0 },
 		{ "snapshot", 1, snapshot, ADMIN_OPTIONAL_WORD },

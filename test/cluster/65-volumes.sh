@@ -47,10 +47,13 @@ test_a_tenant_moves_a_volume_with_all_that_is_tied_to_it() {
 
 	until_ok 20 swept "$(files 1 data ann)"
 	compgen -G "$C/1/data/fs/moves/*/volumes/data/_data/t"
+	has "$(t volume moves --all | tr -s ' ')" "ann data n1 n2"
 	laptop volume finalize data
 	until_ok 20 swept "$C/1/data/fs/moves/*/volumes/data"
 	has "$(refusal laptop volume moves --account operator)" "only an operator"
-	has "$(refusal t volume move data n1)" "no such volume"
+	has "$(refusal t volume move data n1)" "no such volume in account operator"
+	has "$(t volume list --all | tr -s ' ')" "ann data n2 ready"
+	has "$(refusal laptop volume list --all)" "only an operator"
 	as ann rm -f side web never
 	as ann volume rm data other triton-binds
 }
@@ -100,14 +103,30 @@ test_a_move_is_refused_before_anything_stops() {
 test_a_drain_moves_data_and_names_what_stays() {
 	d run -d --name stateless --restart always -e 'constraint:node==~n1' bb:1 sh -c "$IDLE"
 	d exec stateless sh -c 'echo kept >/tmp/x'
-	d run --rm -e constraint:node==n1 -v alone:/d bb:1 sh -c 'echo alone >/d/x'
+	d run --rm -e constraint:node==n1 -v alone:/d -v second:/2 -v third:/3 bb:1 \
+		sh -c 'echo alone >/d/x'
+	d create -e constraint:node==n2 -v alone:/d -v second:/2 -v third:/3 bb:1 true # in three moves
 	d create --name host -e constraint:node==n1 -v "$C/busybox:/h" bb:1 true
 	has "$(refusal t node drain n1 --move-data)" "container host cannot move"
 	d rm host
 	has "$(t node drain n1 --move-data)" "no containers or volumes left"
 	is "$(d exec stateless cat /tmp/x) $(d run --rm -v alone:/d bb:1 cat /d/x)" "kept alone"
+	is "$(t volume moves | grep -cE '^(alone|second|third) ')" 3
 	is "$(t node show n1 --json | jq .room.containers)" 0
 	t node activate n1
+}
+
+test_compose_services_start_in_order_after_a_move() {
+	local compose=com.docker.compose
+	d run -d --name db -e constraint:node==n1 -v ordered:/d -l $compose.service=db \
+		--health-cmd 'cat /d/ready' --health-interval 100ms --health-retries 1000 bb:1 sh -c \
+		'trap "busybox rm /d/ready; exit" TERM; sleep 0.3; echo ready >/d/ready; sleep 1000 & wait'
+	until_ok 20 test -s "$(files 1 ordered)/ready"
+	d run -d --name web -v ordered:/d -l $compose.depends_on=cache,db:service_healthy:false \
+		bb:1 sh -ec "cat /d/ready; $IDLE"
+	until_is 20 $'ready\nup' d logs web
+	t volume move ordered n2
+	until_is 20 $'ready\nup\nready\nup' d logs web
 }
 
 # It logs each number after writing it, and does not stop while /d/gate exists.
@@ -249,6 +268,8 @@ test_postgresql_comes_back_after_its_node_is_lost() {
 	d run -d --name counter --init --stop-timeout 60 -e constraint:node==n2 -v counted:/d bb:1 \
 		sh -c ": >>/d/numbers; $COUNTER"
 	until_ok 20 test -s "$(files 2 counted)/numbers"
+	d run --rm -e constraint:node==n2 -v served:/d bb:1 true
+	d create -e constraint:node==n1 -v served:/d bb:1 true
 	touch "$(files 2 counted)/gate"
 	refusal t volume move counted n1 >"$C/said" & # a move towards the node is half way through
 	until_ok 60 moves_say stopping
@@ -258,6 +279,8 @@ test_postgresql_comes_back_after_its_node_is_lost() {
 	until_ok 60 moves_say "node n1 is lost"
 	until_is 60 "n2 running" place counter
 	until_ok 60 unreachable
+	t volume snapshot served # although one of its users cannot be frozen
+	has "$(refusal d create -v pgdata:/d bb:1 true)" "volume pgdata is on node n1, which is lost"
 
 	until_ok 20 d rm -f db
 	d volume rm pgdata
