@@ -12,14 +12,11 @@
 
 struct str session_token(struct req *r)
 {
-	struct str protocols = req_header(r, PROTOCOL_HEADER), prefix = STR("token."), one;
+	struct str token = session_protocol_token(req_header(r, PROTOCOL_HEADER));
 
 	if (r->conn->cert.n || req_header(r, "Authorization").p)
 		return STR_NONE;
-	while (protocols.n && str_next(&protocols, ',', &one))
-		if (str_starts(str_trim(one), prefix))
-			return str_drop(str_trim(one), prefix.n);
-	return req_header(r, "X-Auth-Token");
+	return token.n ? token : req_header(r, "X-Auth-Token");
 }
 
 static struct str secret_new(struct req *r)
@@ -46,8 +43,7 @@ static int authenticate(struct req *r, struct str secret, bool is_link, struct p
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	struct str login =
-		str_head(secret, secret.n > SESSION_DIGITS ? secret.n - SESSION_DIGITS - 1 : 0);
+	struct str login = session_secret_account(secret);
 	struct portal_session s = { 0 };
 	struct credential owner = { .account = login };
 	struct field_time added = { 0 };
@@ -55,7 +51,7 @@ static int authenticate(struct req *r, struct str secret, bool is_link, struct p
 
 	if (api_view(r, &t, e))
 		return -1;
-	if (account_login_check(login, NULL) == 0)
+	if (login.n)
 		found = view_get(
 			&t, a,
 			key_make(a, KEY_SESSION, login, hash_sha256_hex(a, secret), STR_NONE),

@@ -1,5 +1,30 @@
 #include "model/session.h"
 
+#include "model/account.h"
+
+struct str session_secret_account(struct str secret)
+{
+	struct str login;
+
+	if (secret.n <= SESSION_DIGITS)
+		return STR_NONE;
+	login = str_head(secret, secret.n - SESSION_DIGITS - 1);
+	if (secret.p[login.n] != '.' || account_login_check(login, NULL) ||
+	    !str_is_hex(str_drop(secret, login.n + 1), SESSION_DIGITS))
+		return STR_NONE;
+	return login;
+}
+
+struct str session_protocol_token(struct str protocols)
+{
+	struct str prefix = STR("token."), one;
+
+	while (protocols.n && str_next(&protocols, ',', &one))
+		if (str_starts(str_trim(one), prefix))
+			return str_drop(str_trim(one), prefix.n);
+	return STR_NONE;
+}
+
 const struct field portal_session_fields[] = {
 	FIELD(1, portal_session, key, "key", 0),
 	FIELD(2, portal_session, created, "created", 0),

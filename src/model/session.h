@@ -13,6 +13,10 @@
 #define SESSIONS_PER_KEY 16  /* links included; a further one replaces the first to expire */
 #define SESSIONS_MAX     512 /* of an account */
 
+/* These return a part of their argument, which is empty if that is malformed. */
+struct str session_secret_account(struct str secret);
+struct str session_protocol_token(struct str protocols); /* "triton, token.TOKEN" */
+
 struct portal_session {
 	struct str key;              /* MD5 fingerprint of the SSH key; empty: root on a node */
 	struct field_time key_added; /* a key that is removed and added again revives nothing */
