@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 struct entry {
-	struct str key; /* borrowed from the view */
+	struct str key, record; /* borrowed from the view */
 	int64_t created_ns;
 };
 
@@ -82,6 +82,14 @@ static bool matches(struct arena *a, const struct query *q, const struct machine
 	       ((!q->tagged && !q->tags.n) || tags_match(a, q, m));
 }
 
+/* Whether matches() holds, as far as can be told without decoding the record. */
+static bool surely_matches(const struct query *q, struct str record)
+{
+	return q->vms && q->containers && q->docker < 0 && !q->name.n && !q->state.n &&
+	       !q->image.n && q->memory < 0 && !q->tagged && !q->tags.n &&
+	       str_find_str(record, STR(LABEL_BUILD)) < 0;
+}
+
 static int entries_add(struct req *r, struct view_txn *t, const char *kind, struct entries *all,
                        struct err *e)
 {
@@ -96,7 +104,7 @@ static int entries_add(struct req *r, struct view_txn *t, const char *kind, stru
 
 		rc = rec_decode_one(&r->arena, val, container_age_fields, &c, e);
 		all->v = arena_more(&r->arena, all->v, all->n, sizeof *all->v);
-		all->v[all->n++] = (struct entry){ key, c.created.ns };
+		all->v[all->n++] = (struct entry){ key, val, c.created.ns };
 	}
 	view_scan_end(&s);
 	return rc;
@@ -129,6 +137,10 @@ int cloud_machine_list(struct req *r, struct err *e)
 	for (size_t i = 0; i < all.n && count < q.limit && buf_ok(b); i++) {
 		struct machine m;
 
+		if (q.offset > 0 && surely_matches(&q, all.v[i].record)) {
+			q.offset--;
+			continue;
+		}
 		arena_reset(&scratch, 1 << 20);
 		if (machine_load(&t, &scratch, all.v[i].key, &m, e))
 			return -1;

@@ -73,6 +73,7 @@ async function lists() {
   is(await names('instance list name=we'), ['web']);
   is(await names('instance list state=stopped'), []);
   is(sdc('listmachines --tag role=web').map(m => m.name), ['web']);
+  is((await request('GET', '/machines?name=web&offset=1')).body, [], 'the offset counts matches');
   for (const [offset, page] of [['db'], ['web'], []].entries()) {
     const { body, headers } = await request('GET', `/machines?limit=1&offset=${offset}`);
     is([body.map(m => m.name), +headers.get('x-resource-count')], [page, page.length]);
