@@ -221,10 +221,8 @@ bool manta_is_job_request(const struct manta *m)
 {
 	const struct strs *names = &m->path.names;
 
-	if (m->mounted)
-		return false;
 	if (!object_path_in(&m->path, "jobs"))
-		return object_path_in(&m->path, "medusa");
+		return !m->mounted && object_path_in(&m->path, "medusa");
 	if (names->n > 1)
 		return names->n > 3 && str_is(names->v[2], "live");
 	/* mls and mfind page with a limit. */

@@ -83,7 +83,7 @@ static int portal_object(struct req *r, struct err *e)
 /* What the portal's page needs in its own origin, beside CloudAPI. No login begins with a dash. */
 static const struct listener_mount *portal_mounts(struct api *api, const struct listener *docker_api)
 {
-	static const struct endpoint objects[] = { { GET | PUT | DELETE, "/{path...}", portal_object, 0, "", NULL }, { 0 } };
+	static const struct endpoint objects[] = { { GET | PUT | POST | DELETE, "/{path...}", portal_object, 0, "", NULL }, { 0 } };
 	static struct listener portal, docker, manta;
 	static const struct listener_mount mounts[] = { { "/", &portal }, { "/--portal", &portal }, { "/--docker", &docker }, { "/--manta", &manta }, { 0 } };
 

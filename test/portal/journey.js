@@ -70,7 +70,7 @@ async function provisionSystem(tab) {
   await tab.go('instances');
   await tab.act('Create instance',
     { Image: 'os', Name: 'box', Kind: ['system'], Network: ['net'] });
-  await tab.sees('h1', 'box', 'running');
+  await tab.sees('h1', 'box', 'running', 'system');
   await tab.find('.tabs a', 'Snapshots').press('Enter');
   await tab.act('Take snapshot', { Name: 'clean' });
   await tab.sees('tr', 'clean', 'ready');
@@ -139,8 +139,37 @@ async function storeFiles(tab) {
   equal(await tab.page.evaluate(async (url) => (await fetch(url)).status, path), 401);
 }
 
-async function manageUsers(tab) {
+async function runJob(tab) {
+  const Objects = `~~/public/${HTML} 100%#?.html\n/ann/stor/missing`;
+  await tab.go('jobs');
+  match(await tab.act('Run job', { Name: HTML, Image: 'bb:1', Objects, Map: 'busybox wc -c' }),
+    /^printf '%s\\n' '\/ann\/public.* \| mjob create -n .* --image bb:1 -m 'busybox wc -c'$/);
+  await tab.sees('tr', '/ann/stor/missing');
+  const [saved] = await Promise.all([tab.page.waitForEvent('download'), tab.open('Download')]);
+  equal(Number(readFileSync(await saved.path(), 'utf8')), HTML.length);
+  await tab.go('jobs');
+  await tab.sees('tr', 'failed', '2 of 2');
+  await staysText(tab, 'td');
+}
+
+async function cancelJob(tab) {
+  await tab.act('Run job',
+    { Image: 'bb:1', Objects: `~~/public/${HTML} 100%#?.html`, Reduce: 'sleep 999' });
+  await tab.sees('h1', 'running');
+  await tab.act('Stop');
+  await tab.sees('h1', 'cancelled');
+}
+
+async function manageAccessKeys(tab) {
   await tab.go('access');
+  await tab.submit('Create access key', { Description: 'backup' });
+  const shown = await tab.find('dialog code', /SECRET_ACCESS_KEY=\S{20}/).textContent();
+  await tab.dismiss();
+  equal(await tab.act(['backup', 'Delete']), `triton accesskey remove ${/=(\S+)/.exec(shown)[1]}`);
+  await tab.sees('h3', 'No access keys');
+}
+
+async function manageUsers(tab) {
   await tab.act('Add user', { Login: 'dev', Email: 'dev@example.com' });
   await tab.act('Add policy', { Name: 'read', Rules: 'CAN listmachines, getmachine *' });
   await tab.act('Add role', { Name: 'viewer', Members: 'dev', Policies: 'read' });
@@ -181,6 +210,7 @@ async function administer(tab) {
     { Name: 'lan', Subnet: '10.77.0.0/24', Range: '10.77.0.50-10.77.0.59' });
   await tab.sees('.card', 'lan', '0 of 10');
   await tab.go('events');
+  await tab.page.getByLabel('Filter').fill('web');
   await tab.sees('tr', 'web', 'exec_start', 'ann');
 }
 
@@ -196,9 +226,10 @@ async function loseNodes(tab) {
   await tab.sees('h1', 'Sign in');
 }
 
-const LONG = process.env.TEST_LONG ? [provisionSystem, pullImage, copyVolume] : [];
-const STEPS = [signIn, runInstance, followList, seeNothingOfOthers, manageResources, ...LONG,
-  storeFiles, manageUsers, administer, loseNodes];
+const long = (...steps) => process.env.TEST_LONG ? steps : [];
+const STEPS = [signIn, runInstance, followList, seeNothingOfOthers, manageResources,
+  ...long(provisionSystem, pullImage, copyVolume), storeFiles, runJob, ...long(cancelJob),
+  manageAccessKeys, manageUsers, administer, loseNodes];
 
 // Few pixels, because they are drawn in software.
 withBrowser({ viewport: { width: 870, height: 400 } }, async (tab) => {

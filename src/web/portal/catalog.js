@@ -3,13 +3,19 @@ import { ADMIN, DOCKER, get, getIfAllowed, jsonLines, request } from './api.js';
 import { html } from './lib.js';
 import { useLoad } from './load.js';
 import { MIB, bytes } from './text.js';
-import { link, muted } from './ui.js';
+import { badge, link, muted } from './ui.js';
 
 /** @returns {Promise<CloudImage[]>} */
 export const listImages = async () => await getIfAllowed('/my/images') ?? [];
 
 /** @param {CloudImage} image */
 export const imageName = (image) => `${image.name}:${image.version}`;
+
+/** Empty for a Docker container. @param {Machine} m */
+export const kindOf = (m) => m.type === 'virtualmachine' ? 'VM' : m.docker ? '' : 'system';
+
+/** @param {Machine} m */
+export const kindBadge = (m) => kindOf(m) && badge(kindOf(m), 'info');
 
 /** @param {string} image @param {Progress} progress @param {Values} [login] for the registry */
 export async function pull(image, progress, login = {}) {

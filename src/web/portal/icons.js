@@ -18,6 +18,7 @@ const PATHS = {
   menu: 'M4 6h16M4 12h16M4 18h16',
   moon: 'M20 14A8 8 0 1 1 10 4a7 7 0 0 0 10 10',
   network: 'M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4',
+  play: 'm7 4 13 8-13 8z',
   pulse: 'M3 12h4l3-8 4 16 3-8h4',
   rack: 'M4 4h16v7H4zM4 13h16v7H4zM7 7.5h1M7 16.5h1',
   shield: 'm12 3 8 3c0 8-2 12-8 15-6-3-8-7-8-15z',

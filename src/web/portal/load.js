@@ -1,6 +1,6 @@
 // Data that keeps itself current.
 import { get, hasStatus } from './api.js';
-import { useEffect, useState } from './lib.js';
+import { useLayoutEffect, useState } from './lib.js';
 
 const changes = new EventTarget();
 
@@ -20,7 +20,7 @@ document.addEventListener('visibilitychange', () => document.hidden || refresh()
  */
 export function useLoad(load, key = '', periodMs = 5000) {
   const [state, setState] = useState(/** @type {Load<T> & {key?: string}} */ ({}));
-  useEffect(() => {
+  useLayoutEffect(() => { // useEffect would wait for the next frame
     let timer = 0, busy = false, again = false, mounted = true;
     async function run() {
       clearTimeout(timer);

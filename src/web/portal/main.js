@@ -1,7 +1,9 @@
 // Signing in, navigation, and the frame around every page. A page's module loads on first use.
 import { SESSION, hasStatus, hasToken, signIn, signOut } from './api.js';
 import { icon } from './icons.js';
-import { h, html, render, useEffect, useErrorBoundary, useRef, useState } from './lib.js';
+import {
+  h, html, render, useEffect, useErrorBoundary, useLayoutEffect, useRef, useState,
+} from './lib.js';
 import { useGet } from './load.js';
 import { messageOf } from './text.js';
 import { button, command, empty, href, iconButton, loaded, muted, notice } from './ui.js';
@@ -16,6 +18,7 @@ const TENANT = [
   ['firewall', 'Firewall', 'shield', 'f'],
   ['volumes', 'Volumes', 'disk', 'v'],
   ['files', 'Files', 'folder', 'o'],
+  ['jobs', 'Jobs', 'play', 'j'],
   ['access', 'Access', 'key', 'k'],
   ['billing', 'Usage and bill', 'bill', 'b'],
 ];
@@ -67,13 +70,17 @@ const welcome = (problem) => html`
     ${command('npx triton cloudapi -X POST -d "{}" /my/portal')}
   </div></main>`;
 
+/** @param {Page} page @param {string[]} path */
+const moduleOf = (page, path) => page[0] === 'instances' && path.length ? './instance/page.js'
+  : `./${TENANT.includes(page) ? 'tenant' : 'operator'}/${page[0]}.js`;
+
 /** @param {PageProps & {page: Page}} props */
 function Content({ page, ...props }) {
   const [module, setModule] = useState(
     /** @type {Load<{default: (props: PageProps) => View}>} */ ({}));
   const [crash] = useErrorBoundary(reportError);
-  useEffect(() => {
-    import(`./${TENANT.includes(page) ? 'tenant' : 'operator'}/${page[0]}.js`)
+  useLayoutEffect(() => {
+    import(moduleOf(page, props.path))
       .then((data) => setModule({ data }), (error) => setModule({ error }));
   }, []);
   const error = crash ?? module.error;

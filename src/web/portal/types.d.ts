@@ -45,7 +45,7 @@ interface Machine {
   id: string; name: string; state: string; error?: string; image: string; package: string;
   memory: number; disk: number; ips: string[]; primaryIp?: string; dns_names?: string[];
   created: string; docker?: boolean; firewall_enabled: boolean; deletion_protection: boolean;
-  tags: Record<string, unknown>; metadata: Record<string, unknown>;
+  type: string; tags: Record<string, unknown>; metadata: Record<string, unknown>;
 }
 
 interface Container {

@@ -92,7 +92,8 @@ function List() {
   /** @type {Load<Account[]>} */
   const accounts = useGet(`${ADMIN}/accounts`);
   /** @type {import('../table.js').Column<Account>[]} */
-  const limits = LIMITS.map(({ name, label, format }) => [`>${label}`, (a) => a.limits[name],
+  const limits = LIMITS.map(({ name, label, format }) => [
+    `>Max ${label.toLowerCase()}`, (a) => a.limits[name],
     (a) => a.limits[name] ? format(a.limits[name]) : muted('no limit')]);
   return [
     heading('Accounts', 'Tenants and their limits. Each sees only what it owns.',

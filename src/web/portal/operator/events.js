@@ -3,7 +3,9 @@ import { ADMIN } from '../api.js';
 import { useGet } from '../load.js';
 import { table } from '../table.js';
 import { shortId } from '../text.js';
-import { badge, card, empty, heading, loaded, time } from '../ui.js';
+import { badge, card, empty, heading, loaded, mono } from '../ui.js';
+
+const ISO_LIKE = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' });
 
 /** @typedef {Record<'time' | 'account' | 'type' | 'action' | 'id' | 'name', string>} Entry */
 
@@ -26,7 +28,7 @@ export default function Events() {
         ['Type', (e) => e.type],
         ['Action', (e) => e.action, (e) => badge(e.action, toneOf(e.action))],
         ['Account', (e) => e.account],
-        ['Time', (e) => Date.parse(e.time), (e) => time(e.time)],
+        ['Time', (e) => Date.parse(e.time), (e) => mono(ISO_LIKE.format(new Date(e.time)))],
       ],
       empty: empty('pulse', 'No events', 'They are kept for two days.'),
     }))),

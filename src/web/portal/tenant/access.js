@@ -7,6 +7,7 @@ import { useGet } from '../load.js';
 import { table } from '../table.js';
 import { items, lines, sh } from '../text.js';
 import { card, chips, empty, heading, link, loaded } from '../ui.js';
+import { AccessKeys } from './access-keys.js';
 
 /** @typedef {{id: string, login: string, email: string}} User */
 /** @typedef {{id: string, name: string, rules: string[], description?: string}} Policy */
@@ -73,6 +74,7 @@ function Overview() {
   return [
     heading('Access', 'The account’s keys may do everything; a user, what their roles allow.'),
     h(Keys, { path: '/my/keys', add: 'npx triton key add', drop: 'npx triton key delete' }),
+    h(AccessKeys, { path: '/my/accesskeys' }),
     card('Users', loaded(users, (rows) => table({
       rows,
       columns: [
@@ -113,4 +115,5 @@ export default ({ path: [login] }) => !login ? h(Overview, {}) : [
     add: sh`npx triton rbac key -a ${login}`,
     drop: sh`npx triton rbac key -d ${login}`,
   }),
+  h(AccessKeys, { path: `${PATHS.user}/${segment(login)}/accesskeys` }),
 ];

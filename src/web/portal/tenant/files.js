@@ -1,11 +1,12 @@
-// The object store. An object is a stranger's bytes: it is saved to disk and never displayed.
-import { actionButton, deleteButton, report } from '../action.js';
-import { download, hasStatus, jsonLines, request, segment, upload } from '../api.js';
+// A browser for the object store.
+import { actionButton, deleteButton } from '../action.js';
+import { hasStatus, jsonLines, request, upload } from '../api.js';
 import { icon } from '../icons.js';
 import { useLoad } from '../load.js';
+import { downloadButton, objectUrl as url } from '../objects.js';
 import { table } from '../table.js';
 import { bytes, number, sh } from '../text.js';
-import { button, card, empty, heading, link, loaded, notice, time } from '../ui.js';
+import { card, empty, heading, link, loaded, notice, time } from '../ui.js';
 
 const PAGE = 1024;
 const ENTRIES_MAX = 10_000;
@@ -14,8 +15,6 @@ const ENTRIES_MAX = 10_000;
  * @typedef {{name: string, type: string, mtime: string, size?: number, durability?: number}} Entry
  */
 
-/** @param {string[]} path from the account on */
-const url = (...path) => `/--manta/${path.map(segment).join('/')}`;
 /** @param {string[]} path */
 const text = (...path) => `/${path.join('/')}`;
 
@@ -66,9 +65,8 @@ const folderButtons = (dir) => [
 /** @param {string[]} dir @param {Entry} entry */
 function entryButtons(dir, { name, type }) {
   const isObject = type === 'object', path = text(...dir, name);
-  const save = async () => download(name, await (await request(url(...dir, name))).blob());
   return [
-    isObject && button('Download', () => report(`Download ${name}`, sh`mget -O ${path}`, save())),
+    isObject && downloadButton(path),
     deleteButton(name, isObject ? 'All its copies are removed.' : 'The folder must be empty.',
       sh`${isObject ? 'mrm' : 'mrmdir'} ${path}`,
       () => request(url(...dir, name), { method: 'DELETE' })),

@@ -1,11 +1,9 @@
 // The list of instances.
 import { actionButton } from '../action.js';
-import { imageName, listImages } from '../catalog.js';
+import { imageName, kindBadge, kindOf, listImages } from '../catalog.js';
 import { lifecycleButtons } from '../instance/actions.js';
 import { createAction } from '../instance/create.js';
 import { useMachines } from '../instance/feed.js';
-import { InstancePage } from '../instance/page.js';
-import { h } from '../lib.js';
 import { useLoad } from '../load.js';
 import { table } from '../table.js';
 import { MIB, bytes, number, shortId, sum } from '../text.js';
@@ -22,18 +20,18 @@ function summary(all) {
     ['Memory', bytes(sum(all, (m) => m.memory) * MIB)]);
 }
 
-function List() {
+export default function Instances() {
   const machines = useMachines();
   const images = new Map(useLoad(listImages, '', 15_000).data?.map((i) => [i.id, imageName(i)]));
   return [
-    heading('Instances', 'Your containers on all nodes, live.',
+    heading('Instances', 'Your containers and VMs on all nodes, live.',
       actionButton('Create instance', createAction, 'primary')),
     machines.data?.length ? summary(machines.data) : null,
     card('', loaded(machines, (rows) => table({
       rows,
       columns: [
         ['Name', (m) => m.name, (m) => link(m.name, 'instances', m.id)],
-        ['State', (m) => m.state, (m) => badge(m.state)],
+        ['State', (m) => `${m.state} ${kindOf(m)}`, (m) => [badge(m.state), ' ', kindBadge(m)]],
         ['Image', (m) => images.get(m.image) ?? shortId(m.image)],
         ['Project', (m) => String(m.tags['docker:label:com.docker.compose.project'] ?? '')],
         ['Package', (m) => m.package],
@@ -46,6 +44,3 @@ function List() {
     }))),
   ];
 }
-
-/** @param {PageProps} props */
-export default ({ path: [id, tab] }) => id ? h(InstancePage, { id, tab }) : h(List, {});
