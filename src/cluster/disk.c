@@ -1,5 +1,6 @@
 #include "cluster/disk.h"
 
+#include "base/clock.h"
 #include "base/dir.h"
 
 #include <errno.h>
@@ -113,8 +114,12 @@ static int dir_truncate(struct disk *d, int h, int64_t size, struct err *e)
 
 static int dir_sync(struct disk *d, int h, struct err *e)
 {
-	(void)d;
-	return fdatasync(h) ? failed(e, "fdatasync") : 0;
+	int64_t began = clock_mono_ns();
+
+	if (fdatasync(h))
+		return failed(e, "fdatasync");
+	histogram_observe(&self(d)->syncs, clock_mono_ns() - began);
+	return 0;
 }
 
 static int dir_rename(struct disk *d, const char *from, const char *to, struct err *e)

@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #define PUTS_BYTES (64 << 20)                         /* of all images of one operation: this process is everybody's */
 
@@ -156,6 +157,7 @@ static int on_unpack(struct ipc_req *r, void *in, struct err *e)
 	struct unpack_job job = { .max_size = op->host->config.max_image };
 	int blob = ipc_msg_take(r->msg, 0);
 	bool is_stream = !call->blob.n && !call->diff_id.n && !op->is_streaming;
+	struct stat st;
 
 	if (op->is_done || blob < 0 || (!is_stream && !(digest_is(call->blob) && digest_is(call->diff_id)))) {
 		fd_close(&blob);
@@ -166,6 +168,8 @@ static int on_unpack(struct ipc_req *r, void *in, struct err *e)
 		op->is_streaming = true;
 		return child_stream(op, blob, &job, ipc_defer(r));
 	}
+	if (op->kind == IMAGE_PULL && fstat(blob, &st) == 0)
+		op->host->pull_bytes += (uint64_t)st.st_size;
 	memcpy(job.blob, call->blob.p, call->blob.n);
 	memcpy(job.diff_id, call->diff_id.p, call->diff_id.n);
 	return child_unpack(op, blob, &job, ipc_defer(r));

@@ -19,6 +19,7 @@ struct image_host {
 	int         unpacking;
 	int         staging;                          /* <data>/staging */
 	unsigned    count;
+	uint64_t    pull_bytes;
 };
 
 struct image_op {

@@ -21,3 +21,38 @@ const struct field container_metrics_fields[] = {
 	FIELD_LIST(18, container_metrics, nets, "nets", 0, net_stats_fields, struct net_stats),
 	FIELD_END,
 };
+
+static const struct field bucket_count_fields[] = {
+	FIELD(1, bucket_count, count, "count", 0),
+	FIELD_END,
+};
+
+static const struct field histogram_fields[] = {
+	FIELD_LIST(1, histogram_record, buckets, "buckets", 0, bucket_count_fields,
+	           struct bucket_count),
+	FIELD(2, histogram_record, sum_ns, "sum_ns", 0),
+	FIELD_END,
+};
+
+const struct field role_metrics_fields[] = {
+	FIELD(1, role_metrics, pull_bytes, "pull_bytes", 0),
+	FIELD_OBJ(2, role_metrics, fsyncs, "fsyncs", 0, histogram_fields),
+	FIELD_END,
+};
+
+struct histogram_record histogram_export(struct arena *a, const struct histogram *h)
+{
+	struct histogram_record out = { .buckets.n = HISTOGRAM_BOUNDS + 1, .sum_ns = h->sum_ns };
+
+	out.buckets.v = arena_new_n(a, struct bucket_count, out.buckets.n);
+	for (size_t i = 0; i < out.buckets.n; i++)
+		out.buckets.v[i].count = h->counts[i];
+	return out;
+}
+
+void histogram_import(struct histogram *h, const struct histogram_record *from)
+{
+	for (size_t i = 0; i <= HISTOGRAM_BOUNDS; i++)
+		h->counts[i] = i < from->buckets.n ? from->buckets.v[i].count : 0;
+	h->sum_ns = from->sum_ns;
+}

@@ -1,7 +1,8 @@
-/* What a node reports about one running container for a scrape. */
+/* What the roles report for a scrape. */
 #ifndef MODEL_METRICS_H
 #define MODEL_METRICS_H
 
+#include "base/histogram.h"
 #include "model/usage.h"
 
 struct container_metrics {
@@ -16,5 +17,25 @@ struct container_metrics {
 	struct net_stats_list nets;
 };
 extern const struct field container_metrics_fields[];
+
+/* A histogram in a message. */
+struct histogram_record {
+	struct {
+		struct bucket_count {
+			uint64_t count;
+		} * v;
+		size_t n;
+	} buckets;
+	uint64_t sum_ns;
+};
+struct histogram_record histogram_export(struct arena *a, const struct histogram *h);
+void histogram_import(struct histogram *h, const struct histogram_record *from);
+
+/* Since the role started. */
+struct role_metrics {
+	uint64_t pull_bytes;            /* node */
+	struct histogram_record fsyncs; /* state */
+};
+extern const struct field role_metrics_fields[];
 
 #endif

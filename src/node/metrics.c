@@ -29,6 +29,11 @@ static int64_t limit_or_none(uint64_t bytes)
 	return bytes < UINT64_C(1) << 62 ? (int64_t)bytes : -1;
 }
 
+static int64_t cpu_cap_percent(const struct resources *r)
+{
+	return r->cpu_period_us ? r->cpu_quota_us * 100 / r->cpu_period_us : 0;
+}
+
 int op_metrics(struct ipc_req *r, void *in, struct err *e)
 {
 	struct node_role *n = r->ctx;
@@ -39,14 +44,13 @@ int op_metrics(struct ipc_req *r, void *in, struct err *e)
 
 	if (!l || l->phase != RUNNING)
 		return err_set(e, ENOENT, "container %.*s is not running", STR_ARG(id));
-	if (runtime_read_stats(&n->rt, id, &s, e))
+	if (cgroup_read_usage(&n->rt.cgroups, arena_cstr(r->arena, id), &s, e))
 		return -1;
 	out = (struct container_metrics){
 		.cpu_user_ns = s.cpu_user,
 		.cpu_kernel_ns = s.cpu_kernel,
 		.throttled_ns = s.throttled_time,
-		.cpu_cap_percent =
-			s.cpu_period_us ? (int64_t)(s.cpu_quota_us * 100 / s.cpu_period_us) : 0,
+		.cpu_cap_percent = cpu_cap_percent(&l->rec.resources),
 		.memory = (int64_t)(s.memory > s.inactive_file ? s.memory - s.inactive_file
 		                                               : s.memory),
 		.memory_limit = limit_or_none(s.memory_limit),
@@ -54,7 +58,7 @@ int op_metrics(struct ipc_req *r, void *in, struct err *e)
 		.swap_limit = s.swap_known ? limit_or_none(s.swap_limit) : -1,
 		.memory_failures = s.failcnt,
 		.oom_kills = s.oom_kills,
-		.tasks = (int64_t)s.pids,
+		.tasks = s.pids ? (int64_t)s.pids - 1 : 0, /* without the agent */
 		.read_bytes = s.blk_read,
 		.written_bytes = s.blk_write,
 		.reads = s.blk_read_ops,
@@ -63,4 +67,14 @@ int op_metrics(struct ipc_req *r, void *in, struct err *e)
 	node_disk_usage(n, id, &out.disk, &out.disk_limit);
 	runtime_net_stats(r->arena, life_init(l), &out.nets);
 	return ipc_reply(r, container_metrics_fields, &out, NULL, 0);
+}
+
+int op_role_metrics(struct ipc_req *r, void *in, struct err *e)
+{
+	struct node_role *n = r->ctx;
+	struct role_metrics out = { .pull_bytes = image_host_pull_bytes(n->images) };
+
+	(void)in;
+	(void)e;
+	return ipc_reply(r, role_metrics_fields, &out, NULL, 0);
 }

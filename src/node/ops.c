@@ -664,6 +664,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_HEALTH,       CLIENTS, by_id_fields,        sizeof(struct by_id),        op_health },
 	{ OP_STATS,        CLIENTS, by_id_fields,        sizeof(struct by_id),        op_stats },
 	{ OP_METRICS,      CLIENTS, by_id_fields,        sizeof(struct by_id),        op_metrics },
+	{ OP_ROLE_METRICS, CLIENTS, NULL,                0,                           op_role_metrics },
 	{ OP_ARCHIVE_STAT, CLIENTS, archive_call_fields, sizeof(struct archive_call), op_archive_stat },
 	{ OP_ARCHIVE_GET,  CLIENTS, archive_call_fields, sizeof(struct archive_call), op_archive_get },
 	{ OP_ARCHIVE_PUT,  CLIENTS, archive_call_fields, sizeof(struct archive_call), op_archive_put },

@@ -148,7 +148,7 @@ int cgroup_kind_dir(const struct cgroups *g, int kind, const char *name)
 bool cgroup_get(int dir, const char *file, char *text, size_t cap)
 {
 	auto_fd fd = dir < 0 ? -1 : openat(dir, file, O_RDONLY | O_CLOEXEC);
-	ssize_t n = fd < 0 ? -1 : fd_read_full(fd, text, cap - 1);
+	ssize_t n = fd < 0 ? -1 : read(fd, text, cap - 1); /* one seq_file record comes in one read */
 
 	text[n > 0 ? n : 0] = 0;
 	return n >= 0;
@@ -172,9 +172,9 @@ uint64_t cgroup_find_u64(const char *text, const char *key)
 {
 	size_t n = strlen(key);
 
-	for (const char *line = text; line && *line; line = strchr(line, '\n') ? strchr(line, '\n') + 1 : NULL)
-		if (strncmp(line, key, n) == 0 && line[n] == ' ')
-			return strtoull(line + n + 1, NULL, 10);
+	for (const char *at = text; (at = strstr(at, key)); at += n)
+		if ((at == text || at[-1] == '\n') && at[n] == ' ')
+			return strtoull(at + n + 1, NULL, 10);
 	return 0;
 }
 
@@ -362,10 +362,16 @@ bool cgroup_is_frozen(struct cgroups *g, const char *name)
 	return cgroup_get(dir, v1 ? "freezer.state" : "cgroup.freeze", text, sizeof text) && (v1 ? text[0] == 'F' : text[0] == '1');
 }
 
+int cgroup_read_usage(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e)
+{
+	*s = (struct cgroup_stats){ 0 };
+	return g->version == 1 ? cgroup_v1_read(g, name, false, s, e) : cgroup_v2_read(g, name, s, e);
+}
+
 int cgroup_read(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e)
 {
 	*s = (struct cgroup_stats){ .cpus = cgroup_cpus(g, name) };
-	return g->version == 1 ? cgroup_v1_read(g, name, s, e) : cgroup_v2_read(g, name, s, e);
+	return g->version == 1 ? cgroup_v1_read(g, name, true, s, e) : cgroup_v2_read(g, name, s, e);
 }
 
 bool cgroup_memory_lines(struct cgroups *g, const char *name, char *text, size_t cap)

@@ -90,6 +90,8 @@ int cgroup_dir(struct cgroups *g, const char *name, struct err *e); /* v2: for C
 int cgroup_freeze(struct cgroups *g, const char *name, bool on, struct err *e);
 bool cgroup_is_frozen(struct cgroups *g, const char *name); /* or on its way */
 int cgroup_read(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e);
+/* Opens fewer files: cpus, cpu_total, the CPU quota, memory_max and pids_limit may stay 0. */
+int cgroup_read_usage(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e);
 cpu_set_t cgroup_cpus(const struct cgroups *g, const char *name); /* effective; ".": the parent's. Empty without a cpuset controller */
 int cgroup_set_cpus(const struct cgroups *g, const char *name, const cpu_set_t *cpus, struct err *e);
 uint64_t cgroup_cpu_ns(const struct cgroups *g, const char *name); /* cpu_total alone; 0: not known */

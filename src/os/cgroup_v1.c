@@ -272,7 +272,6 @@ static void read_memory(int dir, struct cgroup_stats *s)
 	char text[8192];
 
 	s->memory = cgroup_get_u64(dir, "memory.usage_in_bytes");
-	s->memory_max = cgroup_get_u64(dir, "memory.max_usage_in_bytes");
 	s->memory_limit = cgroup_get_u64(dir, "memory.limit_in_bytes");
 	both = cgroup_get_u64(dir, "memory.memsw.usage_in_bytes");
 	both_limit = cgroup_get_u64(dir, "memory.memsw.limit_in_bytes");
@@ -299,7 +298,7 @@ static void read_memory(int dir, struct cgroup_stats *s)
 		s->oom_kills = cgroup_find_u64(text, "oom_kill");
 }
 
-int cgroup_v1_read(struct cgroups *g, const char *name, struct cgroup_stats *s, struct err *e)
+int cgroup_v1_read(struct cgroups *g, const char *name, bool all, struct cgroup_stats *s, struct err *e)
 {
 	auto_fd mem = cgroup_kind_dir(g, CGROUP_MEMORY, name);
 	auto_fd cpu = cgroup_kind_dir(g, CGROUP_CPU, name);
@@ -312,7 +311,6 @@ int cgroup_v1_read(struct cgroups *g, const char *name, struct cgroup_stats *s, 
 	if (mem < 0)
 		return err_sys(e, "open the control group %s", name);
 	read_memory(mem, s);
-	s->cpu_total = cgroup_get_u64(acct, "cpuacct.usage");
 	if (cgroup_get(acct, "cpuacct.stat", text, sizeof text)) {
 		s->cpu_user = cgroup_find_u64(text, "user") * tick;
 		s->cpu_kernel = cgroup_find_u64(text, "system") * tick;
@@ -322,13 +320,17 @@ int cgroup_v1_read(struct cgroups *g, const char *name, struct cgroup_stats *s, 
 		s->throttled_periods = cgroup_find_u64(text, "nr_throttled");
 		s->throttled_time = cgroup_find_u64(text, "throttled_time");
 	}
-	s->cpu_quota_us = cgroup_get_u64(cpu, "cpu.cfs_quota_us"); /* "-1" reads as 0 */
-	s->cpu_period_us = cgroup_get_u64(cpu, "cpu.cfs_period_us");
 	s->pids = cgroup_get_u64(pids, "pids.current");
-	s->pids_limit = cgroup_get_u64(pids, "pids.max");
 	if (cgroup_get(blk, "blkio.throttle.io_service_bytes_recursive", text, sizeof text))
 		read_io(s, text, false);
-	if (cgroup_get(blk, "blkio.throttle.io_serviced_recursive", text, sizeof text))
+	if (s->ndisks && cgroup_get(blk, "blkio.throttle.io_serviced_recursive", text, sizeof text))
 		read_io(s, text, true);
+	if (!all)
+		return 0;
+	s->memory_max = cgroup_get_u64(mem, "memory.max_usage_in_bytes");
+	s->cpu_total = cgroup_get_u64(acct, "cpuacct.usage");
+	s->cpu_quota_us = cgroup_get_u64(cpu, "cpu.cfs_quota_us"); /* "-1" reads as 0 */
+	s->cpu_period_us = cgroup_get_u64(cpu, "cpu.cfs_period_us");
+	s->pids_limit = cgroup_get_u64(pids, "pids.max");
 	return 0;
 }

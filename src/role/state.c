@@ -7,6 +7,7 @@
 #include "codec/rec.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
+#include "model/metrics.h"
 #include "model/op.h"
 #include "os/fd.h"
 #include "role/confine.h"
@@ -284,6 +285,16 @@ static void send_message(void *ctx, uint64_t to, struct str msg)
 	links_send(s->links, to, msg);
 }
 
+static int on_metrics(struct ipc_req *r, void *in, struct err *e)
+{
+	struct state *s = r->ctx;
+	struct role_metrics out = { .fsyncs = histogram_export(r->arena, &s->disk.syncs) };
+
+	(void)in;
+	(void)e;
+	return ipc_reply(r, role_metrics_fields, &out, NULL, 0);
+}
+
 static int on_status(struct ipc_req *r, void *in, struct err *e)
 {
 	struct state *s = r->ctx;
@@ -342,6 +353,7 @@ static const struct ipc_op ops[] = {
 	{ OP_COMMAND,      COMMANDERS,             command_call_fields, sizeof(struct command_call), on_command },
 	{ OP_PEERS,        ROLE_SCHEDULER,         peers_fields,        sizeof(struct peers),        on_peers },
 	{ OP_STATE_STATUS, COMMANDERS | ROLE_DNS,  NULL,                0,                           on_status },
+	{ OP_ROLE_METRICS, ROLE_API,               NULL,                0,                           on_metrics },
 	{ OP_LINK,         ROLE_PEER,              link_fields,         sizeof(struct link),         on_link },
 	{ OP_CHANNEL,      ROLE_SERVE,             channel_fields,      sizeof(struct channel),      on_channel },
 	{ OP_PARTNERS,     ROLE_SERVE,             NULL,                0,                           on_partners },

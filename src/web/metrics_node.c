@@ -6,6 +6,7 @@
 #include "codec/exposition.h"
 #include "http/request_metrics.h"
 #include "ipc/rundir.h"
+#include "model/metrics.h"
 #include "model/room.h"
 #include "store/image_census.h"
 
@@ -71,6 +72,27 @@ static void write_api(struct api *api, struct buf *out)
 	                  "Time until a change is durable and applied here.");
 	metric_histogram(f, NULL, &api->commits);
 	request_metrics_write(out);
+}
+
+static void write_roles(struct req *r, struct buf *out)
+{
+	struct role_metrics node = { 0 }, state = { 0 };
+	struct ipc_call call = { .op = OP_ROLE_METRICS,
+		                 .out_fields = role_metrics_fields,
+		                 .out = &state,
+		                 .timeout_ms = METRICS_CALL_MS };
+	struct histogram fsyncs;
+	struct err ignored;
+
+	if (!ask_node(r, api_of(r)->node_id, OP_ROLE_METRICS, role_metrics_fields, &node, &ignored))
+		metric_counter(out, "triton_pull_bytes_total", "Layers downloaded from registries.",
+		               node.pull_bytes);
+	if (ipc_call(api_of(r)->state, &r->arena, &call, &ignored))
+		return;
+	histogram_import(&fsyncs, &state.fsyncs);
+	metric_histogram(metric_family(out, "triton_state_fsync_seconds", "histogram",
+	                               "Time to flush the Raft log to disk."),
+	                 NULL, &fsyncs);
 }
 
 /* Returns whether this node leads. */
@@ -148,6 +170,7 @@ int metrics_of_node(struct req *r, struct str id, struct buf *out, struct err *e
 		return write_machine(r, id, out, e);
 	write_machine(r, id, out, &ignored);
 	write_api(api_of(r), out);
+	write_roles(r, out);
 	/* From every node, these series would grow with the square of the nodes. */
 	return write_replica(r, out) || who(r)->stale ? write_datacenter(r, out, e) : 0;
 }

@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 # Metrics, through Debian's Prometheus.
+. test/cluster/registry.sh
 
 metrics_setup() { # LOGIN: writes $C/metrics-LOGIN
 	on 1 env -u SSH_AUTH_SOCK HOME="$C" "$TRITON" metrics setup -y -k "$A/$1/key.pem" \
@@ -31,14 +32,16 @@ has_samples() { [[ $(promql "count($1)") == [1-9]* ]]; }
 test_an_account_reads_its_own_containers_and_no_more() {
 	local id node
 	metrics_accounts
-	as ann run -d --name web -m 128m -l triton.cmon.groups=a,b -e constraint:node==n3 bb:1 sleep 999
+	as ann run -d --name web -m 128m --cpus 0.25 -l triton.cmon.groups=a,b \
+		-e constraint:node==n3 bb:1 sleep 999
 	as ann create --name idle bb:1 true
 	is "$(scrape ann /v1/discover | jq -c '[.containers[] | .vm_alias, .groups]')" '["web",["a","b"]]'
 	is "$(scrape ann '/v1/discover?groups=c')" '{"containers":[]}'
 	is "$(scrape boss /v1/discover)" '{"containers":[]}'
 	read -r id node < <(scrape ann '/v1/discover?groups=c%2Cb' |
 		jq -r '.containers[] | "\(.vm_uuid) \(.server_uuid)"')
-	has "$(scrape ann "/metrics?id=$id")" "mem_limit 134217728"
+	is "$(scrape ann "/metrics?id=$id" | grep -E '^(mem_limit|cpucap_limit|triton_.*tasks)' | xargs)" \
+		"triton_container_tasks 1 cpucap_limit_percentage 25 mem_limit 134217728"
 	has "$(scrape ann /metrics -H "Host: $id.cmon.example:9163")" 'net_agg_bytes_in{interface="eth0"}'
 	has "$(scrape ann /metrics?id=idle)" "error 404"
 	has "$(scrape boss "/metrics?id=$id")" "error 404"
@@ -56,6 +59,45 @@ test_an_account_reads_its_own_containers_and_no_more() {
 	as ann rm -f web idle
 	"$TRITON" account disable ann --run-dir "$RUN/1"
 	has "$(scrape ann /v1/discover)" "error 401"
+}
+
+node_metric() { scrape boss /metrics | sed -n "s/^triton_$1 //p"; } # NAME
+
+test_a_node_counts_pulled_bytes_and_flushes() {
+	local image=127.0.0.1:5000/app flushes size
+	command -v docker-registry >/dev/null || skip "docker-registry is missing; run packaging/deps"
+	metrics_accounts
+	registry_on_node_1
+	flushes=$(node_metric state_fsync_seconds_count)
+	tar -c README.md | docker_at 1 import - $image
+	docker_at 1 push $image
+	is "$(node_metric pull_bytes_total)" 0
+	as boss pull $image
+	as boss pull $image
+	size=$(on 1 curl -sf --noproxy '*' http://127.0.0.1:5000/v2/app/manifests/latest \
+		-H 'Accept: application/vnd.docker.distribution.manifest.v2+json' \
+		-H 'Accept: application/vnd.oci.image.manifest.v1+json' | jq '.layers[0].size')
+	is "$(node_metric pull_bytes_total)" "$size"
+	[ "$(node_metric state_fsync_seconds_count)" -gt "$flushes" ]
+}
+
+test_the_npm_client_makes_a_certificate_for_metrics() {
+	local client=$ROOT/build/cache/cloudapi/node_modules/triton/bin/triton dir=$C/metrics-npm
+	[ -e "$client" ] || skip "npm's triton is missing; run packaging/deps"
+	metrics_accounts
+	mkdir -p "$dir/.ssh"
+	cd "$dir" || return
+	cp "$A/ca.pem" .
+	ssh-keygen -q -t ecdsa -N '' -C npm -f id
+	"$TRITON" key add boss id.pub --run-dir "$RUN/1"
+	on 1 env HOME="$dir" NODE_EXTRA_CA_CERTS=ca.pem NO_PROXY='*' no_proxy='*' SDC_ACCOUNT=boss \
+		SDC_URL=https://10.77.0.1:8443 SDC_KEY_ID="$(ssh-keygen -lf id | cut -d' ' -f2)" \
+		ssh-agent -a "$RUN/.agent" sh -c "trap 'ssh-agent -k' EXIT
+			ssh-add id && timeout 120 node '$client' profile cmon-certgen -y"
+	mv cmon-boss-cert.pem cert.pem
+	mv cmon-boss-key.pem key.pem
+	has "$(scrape npm /v1/discover)" '{"containers":['
+	has "$(PORT=2376 scrape npm /containers/json)" "not for Docker"
 }
 
 test_prometheus_scrapes_three_nodes_and_raises_alerts() {
