@@ -2,6 +2,7 @@
  * accounts and keys exist; the reason goes to the log. */
 #include "cloud/cloud.h"
 
+#include "api/revocation.h"
 #include "api/session.h"
 #include "base/budget.h"
 #include "base/clock.h"
@@ -191,7 +192,7 @@ int cloud_authorize(struct req *r, struct err *e)
 	if (api_fresh(cloud_of(r), &r->arena, e))
 		return -1;
 	budget_work();
-	if ((authorization.p ? verify(r, authorization, p, e) : session_identify(r, p, e)) || req_owner(r, p->operator_ ? STR_NONE : p->login, e))
+	if ((authorization.p ? verify(r, authorization, p, e) : session_identify(r, p, e)) || api_admit(r, e))
 		return -1;
 	budget_work();                                /* now as the account */
 	cloud_route_role_tags(r);

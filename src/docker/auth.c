@@ -2,6 +2,7 @@
 #include "docker/docker.h"
 
 #include "api/access.h"
+#include "api/revocation.h"
 #include "api/session.h"
 #include "base/log.h"
 #include "base/version.h"
@@ -45,7 +46,7 @@ static int authorize_operator(struct req *r, struct principal *p, struct err *e)
 	if (!str_is(r->head.method, "GET"))
 		log_info("operator request", L("req_id", (const char *)r->id), L("account", p->login), L("key", p->key),
 			 L("method", r->head.method), L("path", str_head(r->head.path, 200)));
-	return req_owner(r, STR_NONE, e);
+	return api_admit(r, e);
 }
 
 int authorize_docker(struct req *r, struct err *e)
@@ -61,7 +62,7 @@ int authorize_docker(struct req *r, struct err *e)
 		return authorize_operator(r, p, e);
 	if (api_fresh(api_of(r), &r->arena, e) || identify(r, p, e) || version_check(r, e))
 		return -1;
-	return req_owner(r, p->operator_ ? STR_NONE : p->login, e) ?: docker_authorize_user(r, e);
+	return api_admit(r, e) ?: docker_authorize_user(r, e);
 }
 
 int authorize_local(struct req *r, struct err *e)

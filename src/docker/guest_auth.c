@@ -2,6 +2,7 @@
 #include "docker/guest_auth.h"
 
 #include "api/access.h"
+#include "api/revocation.h"
 #include "docker/docker.h"
 
 #include <errno.h>
@@ -53,5 +54,5 @@ int authorize_guest(struct req *r, struct err *e)
 		return err_set(e, EPERM, "a container's socket serves only the Docker API");
 	if (api_fresh(api_of(r), &r->arena, e) || by_container(r, p, e) || version_check(r, e))
 		return -1;
-	return req_owner(r, p->login, e) ? -1 : docker_authorize_user(r, e);
+	return api_admit(r, e) ? -1 : docker_authorize_user(r, e);
 }

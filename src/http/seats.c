@@ -17,6 +17,8 @@ struct count { int n, refusals; };
 struct seat {
 	struct seats *s;
 	struct list link;                             /* in strangers or nowhere */
+	struct list label_link;                       /* in labelled or nowhere */
+	struct str  label;                            /* malloc */
 	int  fd;
 	char address[48], owner[48];                  /* owner "": of no account */
 	bool refusal, stranger, cut;
@@ -27,6 +29,7 @@ void seats_init(struct seats *s, int max, int max_per_address)
 	*s = (struct seats){ .max = max, .max_per_address = max_per_address };
 	pthread_mutex_init(&s->lock, NULL);
 	list_init(&s->strangers);
+	list_init(&s->labelled);
 }
 
 bool seats_full(struct seats *s)
@@ -125,6 +128,7 @@ struct seat *seat_take(struct seats *s, int fd, const char *address, bool refusa
 			abort();
 		*seat = (struct seat){ .s = s, .fd = fd, .refusal = refusal, .stranger = address[0] };
 		list_init(&seat->link);
+		list_init(&seat->label_link);
 		snprintf(seat->address, sizeof seat->address, "%s", address);
 		add(seat, 1);
 		if (seat->stranger && !refusal)
@@ -180,6 +184,7 @@ void seat_leave(void *p)
 	s = seat->s;
 	pthread_mutex_lock(&s->lock);
 	unlist(seat);
+	list_remove(&seat->label_link);
 	s->cut -= seat->cut;
 	add(seat, -1);
 	if (seat->owner[0]) {
@@ -188,5 +193,61 @@ void seat_leave(void *p)
 		count_drop(&s->owners, seat->owner, c);
 	}
 	pthread_mutex_unlock(&s->lock);
+	free((void *)seat->label.p);
 	free(seat);
+}
+
+void seat_label(struct seat *seat, struct str label)
+{
+	if (!label.n && !seat->label.n)
+		return;
+	pthread_mutex_lock(&seat->s->lock);
+	list_remove(&seat->label_link);
+	seat->label.n = label.n;
+	if (label.n) {
+		char *copy = realloc((void *)seat->label.p, label.n);
+
+		if (!copy)
+			abort();
+		seat->label.p = memcpy(copy, label.p, label.n);
+		list_add_tail(&seat->s->labelled, &seat->label_link);
+	}
+	pthread_mutex_unlock(&seat->s->lock);
+}
+
+struct strs seats_labels(struct seats *s, struct arena *a)
+{
+	struct strs labels = { 0 };
+	struct map seen = { 0 };
+	struct list *at, *next;
+
+	pthread_mutex_lock(&s->lock);
+	list_each(at, next, &s->labelled) {
+		struct seat *seat = list_entry(at, struct seat, label_link);
+
+		if (!map_put(&seen, seat->label, seat))
+			strs_add(a, &labels, arena_str(a, seat->label));
+	}
+	pthread_mutex_unlock(&s->lock);
+	map_release(&seen);
+	return labels;
+}
+
+int seats_disconnect(struct seats *s, struct str label)
+{
+	struct list *at, *next;
+	int count = 0;
+
+	pthread_mutex_lock(&s->lock);
+	list_each(at, next, &s->labelled) {
+		struct seat *seat = list_entry(at, struct seat, label_link);
+
+		if (!str_eq(seat->label, label))
+			continue;
+		list_remove(at);
+		shutdown(seat->fd, SHUT_RDWR);
+		count++;
+	}
+	pthread_mutex_unlock(&s->lock);
+	return count;
 }

@@ -4,6 +4,7 @@
 #ifndef HTTP_SEATS_H
 #define HTTP_SEATS_H
 
+#include "base/arena.h"
 #include "base/err.h"
 #include "base/list.h"
 #include "base/map.h"
@@ -15,6 +16,7 @@ struct seats {
 	pthread_mutex_t lock;
 	struct map addresses, owners;                 /* text -> struct count */
 	struct list strangers;                        /* struct seat, the oldest first */
+	struct list labelled;                         /* struct seat */
 	int        taken, refusals, max, max_per_address;
 	int        strangers_n, cut;                  /* of `taken`; cut: were strangers, and have not left yet */
 };
@@ -32,5 +34,14 @@ int  seat_own(struct seat *seat, struct str owner, struct err *e);
 bool seat_is_strangers(const struct seat *seat);
 void seat_budget(const struct seat *seat);            /* begins this thread's (base/budget.h), as who sits there */
 void seat_leave(void *seat);                          /* NULL is fine */
+
+/* A label says whose credentials a connection is using; empty: nobody's. It is copied, and lasts until the request ends or, if that
+ * took the connection, until the seat is left. Only the thread that serves the connection sets it. */
+void seat_label(struct seat *seat, struct str label);
+struct strs seats_labels(struct seats *s, struct arena *a); /* each once */
+int  seats_disconnect(struct seats *s, struct str label);   /* returns how many */
+
+struct server;
+struct seats *server_seats(struct server *s);
 
 #endif

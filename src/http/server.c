@@ -126,6 +126,11 @@ bool server_is_stopping(const struct server *s)
 	return s && atomic_load(&s->stopping);
 }
 
+struct seats *server_seats(struct server *s)
+{
+	return &s->seats;
+}
+
 int req_owner(struct req *r, struct str owner, struct err *e)
 {
 	if (r->conn->on_free_arg && seat_own(r->conn->on_free_arg, owner, e)) {
@@ -276,6 +281,8 @@ static enum visit serve_request(struct server *s, struct client *c)
 			refuse(&r, 503, &e, "too many connections to this node, or from your address; try again later");
 		} else {
 			request_answer(&r, &e);
+			if (!r.taken)
+				seat_label(c->conn->on_free_arg, STR_NONE);
 			request_metrics_observe(&r);
 			if (!is_one_too_many(s, &r))
 				log_request(&r, c->peer, &e);

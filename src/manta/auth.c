@@ -4,6 +4,7 @@
 
 #include "api/access.h"
 #include "api/blobs.h"
+#include "api/revocation.h"
 #include "base/clock.h"
 #include "codec/sha256.h"
 #include "manta/signature.h"
@@ -85,6 +86,7 @@ int manta_authenticate(struct req *r, struct err *e)
 	                                                                   &s, e) ||
 	    verify(r, &s, e))
 		return -1;
+	revocation_watch(r, STR_NONE);
 	/* Anybody may have a signed URL, so it does not get the account's connection slots. */
 	return by_url ? 0 : req_owner(r, who(r)->operator_ ? STR_NONE : who(r)->login, e);
 }

@@ -1,6 +1,7 @@
 #include "role/api.h"
 
 #include "api/objects.h"
+#include "api/revocation.h"
 #include "api/transfer.h"
 #include "base/clock.h"
 #include "base/fd.h"
@@ -183,7 +184,7 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 	if (storage_start(api, e))
 		return -1;
 	ipc_client_arm(serve, spawn_fd("serve", 0));
-	if (transfer_tasks_start(api, e))
+	if (transfer_tasks_start(api, e) || revocation_start(api, *server, e))
 		return -1;
 	return ipc_client_event(serve, OP_READY, NULL, NULL, NULL, 0, e);
 }

@@ -1,5 +1,6 @@
 #include "web/portal.h"
 
+#include "api/revocation.h"
 #include "api/session.h"
 #include "codec/json.h"
 
@@ -80,7 +81,7 @@ static int authorize(struct req *r, struct err *e)
 		return -1;
 	p->stale = stale;
 	r->principal = p;
-	return req_owner(r, p->operator_ ? STR_NONE : p->login, e);
+	return api_admit(r, e);
 }
 
 /* xterm.js needs inline styles. Trusted Types without a policy make innerHTML and its like throw.

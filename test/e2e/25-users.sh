@@ -9,7 +9,7 @@ test_users_roles_and_fabrics() {
 	build/apitable routes >"$TMP/routes"
 	busybox_tar >"$TMP/rootfs.tar"
 	mkdir "$TMP/.ssh"
-	for name in firm reader dev; do
+	for name in firm spare reader dev; do
 		ssh-keygen -q -t rsa -b 2048 -m PEM -N '' -C $name -f "$TMP/.ssh/$name"
 	done
 	"$TRITON" account add firm --key "$TMP/.ssh/firm.pub" --run-dir "$RUN"

@@ -9,6 +9,7 @@ const http2 = require('http2');
 const https = require('https');
 const { Duplex, PassThrough } = require('stream');
 const { text } = require('stream/consumers');
+const { setTimeout: sleep } = require('timers/promises');
 const { one, rows, run, sdc, triton } = require('../cluster/npm-clients');
 
 const env = process.env;
@@ -138,9 +139,10 @@ async function roleTags() {
   await expect(410, 'dev', `GET /my/machines/${id}`);
 }
 
-async function upgrade(who, path) {
+async function upgrade(who, path, protocol = 'h2c') {
   const { key, cert } = agents[who].options;
-  const headers = { connection: 'Upgrade', upgrade: 'h2c', 'x-docker-expose-session-uuid': 's1' };
+  const headers =
+    { connection: 'Upgrade', upgrade: protocol, 'x-docker-expose-session-uuid': 's1' };
   const [, socket, head] = await once(https.request(env.DOCKER_HOST.replace('tcp', 'https') + path,
     { method: 'POST', headers, key, cert, agent: false }).end(), 'upgrade');
   socket.unshift(head);
@@ -225,7 +227,28 @@ async function refusals() {
   is(await expect(200, 'firm', 'GET /my/roles'), before);
 }
 
+// An exec of cat. Resolves to its socket.
+async function shell(who) {
+  const { Id } = await expect(201, who, 'POST /containers/db/exec',
+    { Cmd: ['cat'], AttachStdin: true, AttachStdout: true });
+  return upgrade(who, `/exec/${Id}/start`, 'tcp');
+}
+
 async function revocation() {
+  const closed = stream => new Promise(done => stream.on('error', done).on('close', done).resume());
+  await expect(201, 'firm', 'POST /my/keys',
+    { name: 'spare', key: fs.readFileSync('.ssh/spare.pub', 'utf8') });
+  setup('spare');
+  const kept = await shell('firm');
+  const streams = [await shell('dev'), await shell('spare'),
+    await upgrade('reader', '/containers/db/attach?stream=1&stdout=1', 'tcp')];
+  for (const path of ['/events', '/containers/db/logs?follow=1&stdout=1', '/containers/db/stats']) {
+    streams.push(await open('spare', `GET ${path}`));
+    is(streams.at(-1).statusCode, 200);
+  }
+  const allClosed = Promise.all(streams.map(closed));
+  await expect(204, 'firm', 'DELETE /my/keys/spare');
+
   await expect(204, 'firm', 'DELETE /my/roles/devs');
   await expect(201, 'firm', 'POST /my/roles',
     { name: 'devs', default_members: ['dev'], policies: ['own'] });
@@ -239,6 +262,10 @@ async function revocation() {
   await triton('rbac key -d -y reader reader');
   await ended;
   await expect(401, 'reader', 'GET /my/packages');
+
+  assert(await Promise.race([allClosed, sleep(30000)]), 'a stream outlives its key or user');
+  kept.end('still here');
+  assert.match(await text(kept), /still here/);
 }
 
 async function fabrics() {

@@ -1,0 +1,14 @@
+/* Ends open requests and streams whose key, user or account is gone. Each connection is labelled
+ * with its caller, and one thread checks the labels, so no handler has to. */
+#ifndef API_REVOCATION_H
+#define API_REVOCATION_H
+
+#include "api/api.h"
+
+/* Call one of these once who(r) is authenticated. `access_key` is the id of an S3 key, or empty. */
+void revocation_watch(struct req *r, struct str access_key);
+int api_admit(struct req *r, struct err *e); /* also req_owner() */
+
+int revocation_start(struct api *api, struct server *server, struct err *e);
+
+#endif
