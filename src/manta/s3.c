@@ -2,6 +2,7 @@
 #include "manta/s3.h"
 
 #include "api/access.h"
+#include "api/revocation.h"
 #include "base/clock.h"
 #include "model/accesskey.h"
 
@@ -150,6 +151,7 @@ static int authenticate(struct s3 *s, struct str path, struct err *e)
 		    r->principal, e))
 		return -1;
 	view_end(&t);
+	revocation_watch(r, s->sig.key_id);
 	return s->sig.presigned ? 0 : req_owner(r, who(r)->operator_ ? STR_NONE : who(r)->login, e);
 }
 
@@ -159,6 +161,28 @@ static bool is_among(const char *globs, struct str word)
 		if (str_glob(one, word))
 			return true;
 	return false;
+}
+
+/* SDKs move x-amz-* headers into the query of a presigned URL. One of them adds the CRC32 of no
+ * bytes when it does not know the body; that is no claim about the upload. */
+static void headers_from_query(struct s3 *s)
+{
+	struct pairs headers = { 0 }, query = { 0 };
+	struct arena *a = s->o.a;
+	struct req *r = s->r;
+
+	for (size_t i = 0; i < r->head.headers.n; i++)
+		pairs_add(a, &headers, r->head.headers.v[i].key, r->head.headers.v[i].val);
+	for (size_t i = 0; i < r->query.n; i++) {
+		struct str name = manta_lower(a, r->query.v[i].key), value = r->query.v[i].val;
+
+		if (!str_starts(name, STR("x-amz-")))
+			pairs_add(a, &query, r->query.v[i].key, value);
+		else if (!str_is(name, "x-amz-checksum-crc32") || !str_is(value, "AAAAAA=="))
+			pairs_add(a, &headers, name, value);
+	}
+	r->head.headers = headers;
+	r->query = query;
 }
 
 /* Promises that the store would not keep. */
@@ -180,7 +204,7 @@ static int options_check(struct s3 *s, const struct route *route, struct err *e)
 		struct str name = query->v[i].key;
 
 		if (!str_is(name, route->selector) && !is_among(route->parameters, name) &&
-		    !is_among("x-id X-Amz-* x-amz-checksum-mode", name) &&
+		    !str_is(name, "x-id") &&
 		    !(str_is(name, "versionId") && str_is(query->v[i].val, "null")))
 			return err_set(e, ENOTSUP, "?%.*s is not supported", STR_ARG(name));
 	}
@@ -226,8 +250,10 @@ static int dispatch(struct s3 *s, struct err *e)
 	    !http_unescape(s->o.a, r->head.path, false, &path))
 		return err_set(e, EINVAL, "the URL is malformed");
 	str_cut(str_drop(path, 1), '/', &s->bucket, &s->key);
-	if (authenticate(s, path, e) || !(route = route_find(s, e)) ||
-	    s3_path(s, s->bucket, s->key, &s->path, e) ||
+	if (authenticate(s, path, e))
+		return -1;
+	headers_from_query(s);
+	if (!(route = route_find(s, e)) || s3_path(s, s->bucket, s->key, &s->path, e) ||
 	    (route->action && manta_authorize(r, route->action, s->path, e)) ||
 	    (bucket_find(s, e) && route->run != s3_bucket_create))
 		return -1;

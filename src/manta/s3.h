@@ -35,6 +35,7 @@ void s3_put_error(struct s3 *s, const struct err *e);
 /* s3_list.c */
 s3_operation s3_list_buckets, s3_list_objects;
 bool s3_is_folder(const struct object *dir); /* does the key "NAME/" exist? */
+int s3_parent_authorize(struct s3 *s, struct str key, struct err *e);
 int s3_page_size(struct s3 *s, const char *parameter, int64_t *out, struct err *e);
 void s3_put_key(struct s3 *s, const char *element, struct str key); /* heeds encoding-type */
 void s3_put_version(struct s3 *s, const struct object *obj);

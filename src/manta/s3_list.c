@@ -173,7 +173,7 @@ static void put_object(struct s3 *s, const struct object *obj)
 }
 
 /* A user needs getdirectory on each directory whose names are shown. */
-static int parent_authorize(struct s3 *s, struct str key, struct err *e)
+int s3_parent_authorize(struct s3 *s, struct str key, struct err *e)
 {
 	struct str parent = str_head(key, (size_t)(str_rfind(key, '/') + 1));
 
@@ -261,12 +261,12 @@ int s3_list_objects(struct s3 *s, struct err *e)
 
 	if (token.n && (!hex_decode(s->o.a, token, &l.marker) || str_has_nul(l.marker)))
 		return err_set(e, EINVAL, "the continuation token is invalid");
-	if (s3_page_size(s, "max-keys", &l.limit, e) || parent_authorize(s, l.prefix, e) ||
+	if (s3_page_size(s, "max-keys", &l.limit, e) || s3_parent_authorize(s, l.prefix, e) ||
 	    (l.limit && page_fill(s, &l, &shown, e)))
 		return -1;
 	for (size_t i = 0; i < shown.n; i++)
 		if (str_find(str_drop(shown.v[i], l.prefix.n), '/') >= 0 &&
-		    (budget_check(e) || parent_authorize(s, shown.v[i], e)))
+		    (budget_check(e) || s3_parent_authorize(s, shown.v[i], e)))
 			return -1;
 	put_summary(s, &l, token, v2);
 	return 0;

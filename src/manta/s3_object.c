@@ -97,6 +97,12 @@ int s3_bucket_delete(struct s3 *s, struct err *e)
 	return object_remove(s->o, s->path, e);
 }
 
+/* These need no signature, so the holder of an upload URL could override the signed metadata. */
+static bool is_mantas_own(struct str name)
+{
+	return str_starts(name, STR("m-")) || str_starts(name, STR("access-control-"));
+}
+
 static void meta_set(struct arena *a, struct object_meta *meta, struct str name, struct str value)
 {
 	if (str_is(name, "content-encoding")) {
@@ -112,7 +118,7 @@ static void meta_set(struct arena *a, struct object_meta *meta, struct str name,
 	} else if (str_starts(name, STR(S3_META))) {
 		name = str_drop(name, strlen(S3_META));
 		pairs_set(a, &meta->headers, arena_printf(a, "m-%.*s", STR_ARG(name)), value);
-	} else if (manta_is_kept(name)) {
+	} else if (manta_is_kept(name) && !is_mantas_own(name)) {
 		pairs_set(a, &meta->headers, name, value);
 	}
 }

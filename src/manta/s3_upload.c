@@ -139,7 +139,7 @@ int s3_upload_commit(struct s3 *s, struct err *e)
 {
 	struct object_change c = { .parents = true };
 	struct object upload, obj;
-	struct str list;
+	struct str list, host = req_header(s->r, "Host");
 
 	if (s3_document(s, "CompleteMultipartUpload", &list, e) || upload_find(s, true, &upload, e))
 		return -1;
@@ -149,6 +149,8 @@ int s3_upload_commit(struct s3 *s, struct err *e)
 	c.path = directory_of(s, &upload);
 	if (upload_commit(s->o, &c, &obj, e))
 		return -1;
+	xml_put(s->xml, "Location",
+	        arena_printf(s->o.a, "https://%.*s%.*s", STR_ARG(host), STR_ARG(s->r->head.path)));
 	put_target(s);
 	s3_put_version(s, &obj);
 	return 0;
@@ -242,6 +244,8 @@ int s3_list_uploads(struct s3 *s, struct err *e)
 	xml_put(s->xml, "Bucket", s->bucket);
 	s3_put_truncated(s, all.n > (size_t)limit);
 	for (size_t i = 0; i < all.n && i < (size_t)limit; i++) {
+		if (s3_parent_authorize(s, all.v[i].name, e))
+			return -1;
 		buf_puts(s->xml, "<Upload>");
 		s3_put_key(s, "Key", all.v[i].name);
 		xml_put(s->xml, "UploadId", all.v[i].id);

@@ -83,6 +83,10 @@ test_a_key_has_its_owners_rights_until_it_is_removed() {
 	is "$(s3_curl /inbox/d/x -X DELETE)" "AccessDenied 403"
 	is "$(s3_curl /private) $(s3_curl /private/x)" "AccessDenied 403 AccessDenied 403"
 	is "$(s3_curl /inbox/c -X PUT -H 'x-amz-copy-source: private/x')" "AccessDenied 403"
+	has "$(s3_curl '/inbox/d/z?uploads=' -X POST)" "<UploadId>"
+	has "$(s3_curl '/inbox?uploads=')" "<Key>d/z</Key>"
+	manta '/ann/stor/inbox/d?metadata=true' -f -X PUT -H 'Role-Tag;'
+	is "$(s3_curl '/inbox?uploads=')" "AccessDenied 403"
 	cloud users/bob -X DELETE
 	is "$(admin accesskey list --account ann --json)" "[]"
 

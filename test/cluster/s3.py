@@ -5,7 +5,10 @@ import urllib.error
 import urllib.request
 
 import boto3
+from botocore.auth import S3SigV4QueryAuth
+from botocore.awsrequest import AWSRequest
 from botocore.config import Config
+from botocore.credentials import Credentials
 from botocore.exceptions import ClientError
 
 s3 = boto3.client(
@@ -85,7 +88,8 @@ def parts_are_listed_copied_and_checked():
     fails("EntityTooSmall", s3.complete_multipart_upload, MultipartUpload={"Parts": parts},
           **upload)
     for _ in range(2):
-        s3.complete_multipart_upload(MultipartUpload={"Parts": parts[1:]}, **upload)
+        done = s3.complete_multipart_upload(MultipartUpload={"Parts": parts[1:]}, **upload)
+    assert done["Location"] == os.environ["S3_URL"] + "/test/dir/key"
     assert s3.get_object(**K)["Body"].read() == b"234"
 
 
@@ -103,6 +107,27 @@ def a_presigned_url_grants_only_what_was_signed():
     assert fetch("GET") == b"new"
 
 
+def a_presigned_url_may_have_headers_in_its_query():
+    def put(query, body=b"", **headers):
+        request = AWSRequest("PUT", f"{os.environ['S3_URL']}/test/{K['Key']}?{query}")
+        keys = Credentials(os.environ["AWS_ACCESS_KEY_ID"], os.environ["AWS_SECRET_ACCESS_KEY"])
+        S3SigV4QueryAuth(keys, "s3", "anywhere").add_auth(request)
+        try:
+            return urllib.request.urlopen(
+                urllib.request.Request(request.url, body, headers, method="PUT")).status
+        except urllib.error.HTTPError as e:
+            return e.code
+
+    s3.put_object(Key="source", Body=b"copied", **B)
+    assert put("X-Amz-Copy-Source=test%2Fsource") == 200
+    assert s3.get_object(**K)["Body"].read() == b"copied"
+    assert put("X-Amz-Server-Side-Encryption=AES256") == 501
+    assert put("x-amz-checksum-crc32=AAAAAQ%3D%3D", b"x") == 400
+    assert put("x-amz-meta-a=b%0D%0Ac") == put("x-amz-meta-a%0D%0Ab=c") == 400
+    assert put("x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-meta-a=b", b"x", **{"m-c": "d"}) == 200
+    assert s3.head_object(**K)["Metadata"] == {"a": "b"}
+
+
 fails("NoSuchBucket", s3.put_object, **K)
 s3.create_bucket(**B)
 assert [b["Name"] for b in s3.list_buckets()["Buckets"]] == ["test"]
@@ -110,3 +135,4 @@ listings_match_a_sorted_list()
 a_rejected_write_leaves_the_object()
 parts_are_listed_copied_and_checked()
 a_presigned_url_grants_only_what_was_signed()
+a_presigned_url_may_have_headers_in_its_query()
