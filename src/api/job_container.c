@@ -19,9 +19,11 @@
 #define SIZE_DIGITS      18
 
 /* Output waits in a file and follows its status and size. So a cut stream is never taken for a
- * result, and a slow task keeps no session with a holder open. */
-static const char wrapper[] = "d=/var/tmp/mjob; mkdir -p $d; rm -f $d/out $d/err\n"
-			      "(eval \"$1\") >$d/out 2>$d/err; s=$?\n"
+ * result, and a slow task keeps no session with a holder open. It gets there through a pipe, since
+ * opening /dev/stdout would truncate a file. */
+static const char wrapper[] = "d=/var/tmp/mjob; mkdir -p $d; rm -f $d/out $d/err $d/status\n"
+			      "{ (eval \"$1\") 2>>$d/err; echo $? >$d/status; } | cat >$d/out &&\n"
+			      "read s <$d/status || exit\n"
 			      "cat >/dev/null; f=$d/out; [ $s = 0 ] || f=$d/err\n"
 			      "n=$(wc -c <$f) && printf %03d%018d $s $n && exec cat $f";
 

@@ -7,6 +7,7 @@
 #include "base/ip.h"
 #include "codec/json.h"
 #include "image/reference.h"
+#include "manta/job_parse.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -16,21 +17,13 @@
 #define USER_AGENT_MAX 256
 #define PAGE           256
 
-static const struct field definition_fields[] = {
-	FIELD(1, job, name, "name", 0),
-	FIELD_LIST(2, job, phases, "phases", 0, job_phase_fields, struct job_phase),
-	FIELD_END,
-};
-
 /* The task checks the right again, on the object that it then finds. */
-static int input_check(struct manta *m, struct str *path, struct err *e)
+static int inputs_authorize(struct manta *m, const struct strs *paths, struct err *e)
 {
-	struct object_path p;
-
-	if (object_path_parse(m->o.a, *path, &p, e))
-		return -1;
-	*path = p.text;
-	return manta_authorize(m->r, "getobject", p.text, e);
+	for (size_t i = 0; i < paths->n; i++)
+		if (budget_check(e) || manta_authorize(m->r, "getobject", paths->v[i], e))
+			return -1;
+	return 0;
 }
 
 static int phase_resolve(struct manta *m, struct job_phase *p, struct err *e)
@@ -38,9 +31,8 @@ static int phase_resolve(struct manta *m, struct job_phase *p, struct err *e)
 	struct reference image;
 	struct str package;
 
-	for (size_t i = 0; i < p->assets.n; i++)
-		if (input_check(m, &p->assets.v[i], e))
-			return -1;
+	if (inputs_authorize(m, &p->assets, e))
+		return -1;
 	if (p->image.n && !is_hex(p->image) && reference_parse(m->o.a, p->image, &image, e))
 		return -1;
 	return job_package(m->r, p, &package, e);
@@ -73,13 +65,7 @@ static int create(struct manta *m, struct err *e)
 
 	if (manta_authorize(m->r, "createjob", m->path.text, e) ||
 	    storage_check_upgraded(m->o, e) || req_body(m->r, DEFINITION_MAX, &body, e) ||
-	    json_decode(m->o.a, body, definition_fields, &j, e))
-		return -1;
-	for (size_t i = 0; i < j.phases.n; i++)
-		if (!j.phases.v[i].type.n)
-			j.phases.v[i].type = STR("map");
-	mlogin_recognize(&j);
-	if (job_check(&j, e))
+	    job_definition_parse(m->o.a, body, &j, e))
 		return -1;
 	for (size_t i = 0; i < j.phases.n; i++)
 		if (phase_resolve(m, &j.phases.v[i], e))
@@ -176,23 +162,13 @@ static int send_report(struct manta *m, const struct job_report *report, struct 
 static int inputs_add(struct manta *m, struct err *e)
 {
 	struct strs paths = { 0 };
-	struct str body, line;
+	struct str body;
 	struct job j;
 
 	if (manta_job_find(m, m->path.names.v[1], "managejob", true, &j, e) ||
-	    req_body(m->r, INPUT_BODY_MAX, &body, e))
+	    req_body(m->r, INPUT_BODY_MAX, &body, e) ||
+	    job_inputs_parse(m->o.a, body, j.inputs, &paths, e) || inputs_authorize(m, &paths, e))
 		return -1;
-	while (str_next(&body, '\n', &line)) {
-		line.n -= str_ends(line, STR("\r"));
-		if (!line.n)
-			continue;
-		if (j.inputs + (int64_t)paths.n >= JOB_INPUTS_MAX)
-			return err_set(e, EINVAL, "the job takes at most %d inputs",
-			               JOB_INPUTS_MAX);
-		if (budget_check(e) || input_check(m, &line, e))
-			return err_wrap(e, "input %zu", paths.n + 1);
-		strs_add(m->o.a, &paths, line);
-	}
 	for (size_t i = 0; i < paths.n; i += JOB_BATCH_MAX) {
 		struct job_change q = {
 			.verb = JOB_ADD, .inputs = { paths.v + i, MIN(paths.n - i, JOB_BATCH_MAX) }

@@ -14,8 +14,6 @@ int manta_jobs(struct manta *m, struct err *e);
 int manta_job_find(struct manta *m, struct str id, const char *action, bool creator_only,
                    struct job *out, struct err *e);
 
-/* Marks a job of mlogin as interactive, and drops the assets of the original's agent. */
-void mlogin_recognize(struct job *j);
 int mlogin_attach(struct manta *m, struct err *e);
 
 #endif

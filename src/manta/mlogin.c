@@ -2,41 +2,22 @@
  * prefix, binary ones the terminal's bytes. The original has an agent in the container for this. */
 #include "manta/jobs.h"
 
-#include "api/access.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "codec/json.h"
 #include "http/websocket.h"
+#include "manta/job_parse.h"
 
 #include <errno.h>
 #include <poll.h>
-#include <sys/param.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#define AGENT       "/poseidon/public/medusa/agent.sh"
-#define PREFIX      "mlogin:"
 #define STEP        8192
 #define MESSAGE_MAX (64 << 10)
 #define TICK_MS     250
 #define SILENCE_MS  120000 /* the client pings every 15 seconds */
 #define GOODBYE_MS  2000
-
-struct message {
-	struct str type, term, cwd;
-	struct strs arguments;
-	int64_t columns, lines;
-};
-
-static const struct field message_fields[] = {
-	FIELD(1, message, type, "type", 0),
-	FIELD(2, message, term, "term", 0),
-	FIELD(3, message, cwd, "cwd", 0),
-	FIELD(4, message, arguments, "arguments", 0),
-	FIELD(5, message, columns, "columns", 0),
-	FIELD(6, message, lines, "lines", 0),
-	FIELD_END,
-};
 
 struct session {
 	struct req *r;
@@ -49,16 +30,6 @@ struct session {
 	struct buf text, typed; /* an incomplete message; what the terminal has not taken yet */
 	int64_t heard_ms, tick_ms, heartbeat_ms;
 };
-
-void mlogin_recognize(struct job *j)
-{
-	struct job_phase *p = j->phases.v;
-
-	if (j->phases.n != 1 || p->count > 1 || p->assets.n < 2 || !str_is(p->assets.v[0], AGENT))
-		return;
-	j->interactive = true;
-	p->assets = (struct strs){ p->assets.v + 2, p->assets.n - 2 };
-}
 
 static int say(struct session *s, enum websocket_op op, struct str bytes, struct err *e)
 {
@@ -74,7 +45,7 @@ static int say(struct session *s, enum websocket_op op, struct str bytes, struct
 }
 
 /* The client asks for SmartOS's ctrun around bash; only a final "-c COMMAND" applies here. */
-static int shell_start(struct session *s, const struct message *q, struct err *e)
+static int shell_start(struct session *s, const struct mlogin_message *q, struct err *e)
 {
 	struct objects o = OBJECTS_OF(s->r);
 	struct str words[6] = { STR("/bin/sh"), STR("-c"), STR("exec " JOB_SHELL_PATH " \"$@\""),
@@ -98,11 +69,12 @@ static int shell_start(struct session *s, const struct message *q, struct err *e
 		strs_add(o.a, &call.config.env, arena_printf(o.a, "TERM=%.*s", STR_ARG(q->term)));
 	s->terminal = job_exec(s->r, &s->container, &call, e);
 	s->exec = call.id;
-	return s->terminal < 0 ? -1
-	                       : say(s, WEBSOCKET_TEXT, STR(PREFIX "{\"type\":\"started\"}"), e);
+	return s->terminal < 0
+	               ? -1
+	               : say(s, WEBSOCKET_TEXT, STR(MLOGIN_PREFIX "{\"type\":\"started\"}"), e);
 }
 
-static void shell_resize(struct session *s, struct arena *a, const struct message *q)
+static void shell_resize(struct session *s, struct arena *a, const struct mlogin_message *q)
 {
 	struct resize_call in = {
 		.id = s->container.id,
@@ -125,8 +97,9 @@ static void shell_resize(struct session *s, struct arena *a, const struct messag
 static int on_text(struct session *s, struct str piece, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct message q = { 0 };
+	struct mlogin_message q;
 	struct str text;
+	int rc;
 
 	buf_str(&s->text, piece);
 	if (!buf_ok(&s->text))
@@ -135,12 +108,9 @@ static int on_text(struct session *s, struct str piece, struct err *e)
 		return 0;
 	text = arena_str(&a, buf_as_str(&s->text));
 	buf_release(&s->text);
-	if (!str_starts(text, STR(PREFIX)))
-		return 0;
-	if (json_decode(&a, str_drop(text, STR(PREFIX).n), message_fields, &q, e))
-		return -1;
-	if (MIN(q.lines, q.columns) < 0 || MAX(q.lines, q.columns) > UINT16_MAX)
-		return err_set(e, EINVAL, "the terminal's size is out of range");
+	rc = mlogin_message_parse(&a, text, &q, e);
+	if (rc <= 0)
+		return rc;
 	if (str_is(q.type, "start") && s->container.id.n && s->terminal < 0)
 		return shell_start(s, &q, e);
 	if (!str_is(q.type, "resize") || s->terminal < 0)
@@ -196,7 +166,6 @@ static int await_container(struct session *s, struct objects o, struct err *e)
 static int tick(struct session *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	auto_view t = { 0 };
 	struct objects o = { api_of(s->r), &a };
 	int64_t now = clock_mono_ms();
 
@@ -212,7 +181,7 @@ static int tick(struct session *s, struct err *e)
 	s->heartbeat_ms = now;
 	job_command(o, &s->job, (struct job_change){ .verb = JOB_HEARTBEAT },
 	            e); /* a few may fail */
-	return api_view(s->r, &t, e) ? -1 : api_reauthenticate(s->r, &t, e);
+	return 0;
 }
 
 /* 0: the shell has ended. */
@@ -255,10 +224,10 @@ static void run(struct session *s)
 	s->conn->timeout_ms = SILENCE_MS;
 	conn_nonblock(s->conn, true);
 	if (relay(s, &e) == 0) {
-		buf_puts(&last, PREFIX "{\"type\":\"exit\"}");
+		buf_puts(&last, MLOGIN_PREFIX "{\"type\":\"exit\"}");
 	} else {
 		end.verb = JOB_CANCEL;
-		buf_puts(&last, PREFIX "{\"type\":\"error\",\"error\":");
+		buf_puts(&last, MLOGIN_PREFIX "{\"type\":\"error\",\"error\":");
 		json_quote(&last, str_of(e.msg));
 		buf_char(&last, '}');
 	}

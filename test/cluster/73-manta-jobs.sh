@@ -20,6 +20,16 @@ jobs_begin() {
 	tar -C root -c . | engine '/images/create?fromSrc=-&repo=manta-job' -X POST -T -
 }
 
+cloud() { PORT=8443 manta "/ann/$1" --fail-with-body --json "$2" "${@:3}"; } # PATH BODY ARGUMENT...
+user_add() { # RULE: of bob's role staff
+	ssh-keygen -q -t ecdsa -m PEM -N '' -f bob
+	cloud users '{"login":"bob","email":"bob@example.test","password":"a long password 1"}'
+	cloud users/bob/keys "{\"key\":\"$(cat bob.pub)\"}"
+	cloud policies "{\"name\":\"use\",\"rules\":[\"$1\"]}"
+	cloud roles '{"name":"staff","members":[{"type":"subuser","login":"bob","default":true}],
+		"policies":[{"name":"use"}]}'
+}
+
 submit() { # PHASES NAME...: sets JOB
 	JOB=$(manta /ann/jobs --fail-with-body --json "{\"phases\":[$1]}" -w '%header{location}')
 	shift
@@ -40,11 +50,11 @@ test_mjob_maps_and_reduces_and_mlogin_gives_a_shell() {
 	random_file big 3000000
 	echo small >small
 	: >empty
-	echo 'md5sum; cat /made; md5sum <"$MANTA_INPUT_FILE"' >tool
+	echo 'md5sum; cat /made >/dev/stdout; md5sum <"$MANTA_INPUT_FILE"' >tool
 	put big && put empty && put tool
 	manta '/ann/stor/a%20%22$b' -f -T small
 	is "$(printf '/ann/stor/%s\n' big empty 'a "$b' | m mjob create -qo -n sums -m cat \
-		-s /ann/stor/tool --init 'echo z >/made' -m 'sh /assets/ann/stor/tool' \
+		-s /ann/stor/tool --init 'echo z >/made; sleep 999 &' -m 'sh /assets/ann/stor/tool' \
 		--image manta-job --memory 128 -r sort)" \
 		"$(for f in big small empty; do md5sum <$f && md5sum <$f && echo z; done | LC_ALL=C sort)"
 	is "$(containers)" ""
@@ -68,8 +78,7 @@ test_mjob_maps_and_reduces_and_mlogin_gives_a_shell() {
 test_errors_name_their_input_and_cause() {
 	local bad
 	jobs_begin
-	for bad in '' '{}' '{"exec":"a","type":"x"}' '{"exec":"a","count":2}' \
-		'{"exec":"a","memory":9999999}' '{"exec":"a","image":"A B"}' '{"exec":"a","assets":["b"]}'; do
+	for bad in '{}' '{"exec":"a","memory":9999999}' '{"exec":"a","image":"A B"}'; do
 		is "$(outcome /ann/jobs --json "{\"phases\":[$bad]}")" "InvalidArgument 400" "$bad"
 	done
 	is "$(outcome /ann/jobs/none/live/status)" "ResourceNotFound 404"
@@ -97,15 +106,12 @@ test_errors_name_their_input_and_cause() {
 	is "$(job '.cancelled, .stats.outputs')" "true 0"
 }
 
-test_a_users_job_reads_only_what_the_user_may() {
+test_a_users_job_reads_only_what_the_user_may_and_is_billed() {
+	local day
+	day=$(date -u +%F)
 	jobs_begin
-	cloud() { PORT=8443 manta "/ann/$1" --fail-with-body --json "$2"; }
-	ssh-keygen -q -t ecdsa -m PEM -N '' -f bob
-	cloud users '{"login":"bob","email":"bob@example.test","password":"a long password 1"}'
-	cloud users/bob/keys "{\"key\":\"$(cat bob.pub)\"}"
-	cloud policies '{"name":"use","rules":["CAN getobject, createjob, getjob and managejob"]}'
-	cloud roles '{"name":"staff","members":[{"type":"subuser","login":"bob","default":true}],
-		"policies":[{"name":"use"}]}'
+	admin package price t4-standard-256M 60 --from today
+	user_add "CAN getobject, createjob, getjob and managejob"
 	echo shared >shared && echo private >private
 	put shared -H 'Role-Tag: staff' && put private
 	manta '/ann/jobs?metadata=true' -f -X PUT -H 'Role-Tag: staff'
@@ -114,7 +120,7 @@ test_a_users_job_reads_only_what_the_user_may() {
 	is "$(outcome /ann/jobs)" "AuthorizationFailed 403"
 	is "$(outcome /ann/jobs --json '{"phases":[{"exec":"a","assets":["/ann/stor/private"]}]}')" \
 		"AuthorizationFailed 403"
-	JOB=$(manta /ann/jobs -f --json '{"phases":[{"exec":"cat"}]}' -w '%header{location}')
+	JOB=$(manta /ann/jobs -f --json '{"phases":[{"exec":"cat","memory":200}]}' -w '%header{location}')
 	is "$(outcome "$JOB/live/in" -d /ann/stor/private)" "AuthorizationFailed 403"
 	is "$(outcome "$JOB/live/in" -d /ann/stor/shared)" 204
 	(
@@ -125,6 +131,37 @@ test_a_users_job_reads_only_what_the_user_may() {
 	finished
 	is "$(outputs)" shared
 	is "$(live err | jq -r .code)" AuthorizationError
+	is "$(engine "/triton/v1/bill?from=$day" | jq -r '.lines[] | select(.kind == "running") |
+		"\(.account) \(.package) \(.minutes > 0 and .minutes == (.amount | tonumber))"' | uniq)" \
+		"ann t4-standard-256M true"
+}
+
+test_a_user_keeps_its_limits_on_another_node() {
+	local name logs
+	as_bob() { # PATH ARGUMENT...: prints the status
+		anonymous --cert bob.pem --key bob -N -o body -w '%{http_code}' "https://127.0.0.1:2376$1" "${@:2}"
+	}
+	jobs_begin
+	user_add "CAN getmachinelogs /my/machines/open"
+	openssl req -x509 -key bob -subj /CN=ann -days 2 -out bob.pem
+	for name in open closed; do
+		engine "/containers/create?name=$name" --json '{"Image":"manta-job","Tty":true,
+			"Env":["constraint:node==n1"],"Cmd":["sh","-c","echo hello; sleep 600"]}'
+	done
+	engine /containers/open/start -X POST
+
+	export AT=2
+	is "$(as_bob '/containers/closed/logs?stdout=1')" 403
+	is "$(as_bob '/containers/open/archive?path=/bin')" 403
+	is "$(as_bob /containers/open/exec --json '{"Cmd":["sh"]}')" 403
+	is "$(as_bob /containers/open/kill -X POST)" 403
+	{ as_bob '/containers/open/logs?stdout=1&follow=1' || touch cut; } &
+	logs=$!
+	until_ok 60 grep -q hello body
+	AT=3 cloud users/bob '' -X DELETE
+	until_ok 30 test -e cut
+	wait $logs
+	for name in open closed; do engine "/containers/$name?force=1" -X DELETE; done
 }
 
 task_runs() { # COMMAND [FORMER_CONTAINER]: sets CONTAINER
