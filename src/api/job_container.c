@@ -16,15 +16,19 @@
 #define ROOM_PAUSE_MS    500
 #define ROOM_TRIES       4
 #define STATUS_DIGITS    3
-#define SIZE_DIGITS      18
+#define STATUS_SPLIT     256 /* success, with msplit */
 
 /* Output waits in a file and follows its status and size. So a cut stream is never taken for a
  * result, and a slow task keeps no session with a holder open. It gets there through a pipe, since
  * opening /dev/stdout would truncate a file. */
-static const char wrapper[] = "d=/var/tmp/mjob; mkdir -p $d; rm -f $d/out $d/err $d/status\n"
+static const char wrapper[] = "d=" JOB_SCRATCH "; mkdir -p $d; rm -rf $d/*\n"
 			      "{ (eval \"$1\") 2>>$d/err; echo $? >$d/status; } | cat >$d/out &&\n"
 			      "read s <$d/status || exit\n"
 			      "cat >/dev/null; f=$d/out; [ $s = 0 ] || f=$d/err\n"
+			      "if [ $s = 0 ] && [ -d $d/split ]; then s=256\n"
+			      "  for p in $d/split/*; do printf %018d $(wc -c <$p); done >$f &&\n"
+			      "  cat $d/split/* >>$f || exit\n"
+			      "fi\n"
 			      "n=$(wc -c <$f) && printf %03d%018d $s $n && exec cat $f";
 
 int job_package(struct req *r, const struct job_phase *p, struct str *name, struct err *e)
@@ -230,11 +234,12 @@ static int await(struct job_script *s, short events, struct err *e)
 	return p.revents;
 }
 
-int job_script_feed(struct job_script *s, const struct object *obj, struct err *e)
+int job_script_feed(struct job_script *s, const struct object *obj, struct job_range range,
+                    struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct objects o = { api_of(s->w->r), &a };
-	auto_reader *from = object_open(o, s->w->job.account, obj, 0, obj->size, e);
+	auto_reader *from = object_open(o, s->w->job.account, obj, range.offset, range.length, e);
 	struct str bytes = STR_NONE;
 	int rc = -1;
 
@@ -293,15 +298,17 @@ struct source job_script_output(struct job_script *s)
 
 int job_script_wait(struct job_script *s, struct err *e)
 {
-	char head[STATUS_DIGITS + SIZE_DIGITS];
+	char head[STATUS_DIGITS + JOB_SIZE_DIGITS];
 
 	shutdown(s->fd, SHUT_WR);
 	s->left = sizeof(head);
 	if (source_read_full(job_script_output(s), head, sizeof(head), e) < 0)
 		return -1;
 	if (!str_to_i64(str_make(head, STATUS_DIGITS), &s->status) ||
-	    !str_to_i64(str_make(head + STATUS_DIGITS, SIZE_DIGITS), &s->size) || s->size < 0)
+	    !str_to_i64(str_make(head + STATUS_DIGITS, JOB_SIZE_DIGITS), &s->size) || s->size < 0)
 		return cut_short(e);
+	s->split = s->status == STATUS_SPLIT;
+	s->status %= STATUS_SPLIT;
 	s->left = s->size;
 	return 0;
 }

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define CHECK_MS  250
 #define LINGER_MS 1000 /* an idle container waits so long for another task */
@@ -94,31 +95,57 @@ static int run_on(struct job_script *s, const char *text, const struct job_item 
 
 	if ((item->path.n && item_find(s->w, o, item, &obj, e)) ||
 	    job_script_start(s, text, job_task_env(o.a, item->path), e) ||
-	    (item->path.n && job_script_feed(s, &obj, e)))
+	    (item->path.n && job_script_feed(s, &obj, (struct job_range){ 0, obj.size }, e)))
 		return -1;
 	return job_script_wait(s, e);
 }
 
-static int run_reducer(struct job_script *s, const struct job_item *task, struct err *e)
+static int partition_find(struct objects o, const struct job *j, const struct job_item *task,
+                          const struct object *obj, struct job_range *out, struct err *e)
+{
+	int64_t reducers = j->phases.v[task->phase].count ?: 1;
+	auto_reader *head =
+		object_open(o, j->account, obj, 0, MIN(obj->size, reducers * JOB_SIZE_DIGITS), e);
+
+	if (!head)
+		return -1;
+	return job_split_find(object_source(head), obj->size, reducers, task->reducer, out, e);
+}
+
+static int reducer_feed(struct job_script *s, const struct job_item *task, bool split,
+                        struct err *e)
 {
 	struct req *r = s->w->r;
-	const char *list = job_reducer_list(&r->arena, task->phase, task->reducer);
-	struct str variable = arena_printf(&r->arena, "MANTA_REDUCER=%d", (int)task->reducer);
+	const char *list =
+		job_reducer_list(&r->arena, task->phase, split ? JOB_ALL_REDUCERS : task->reducer);
 	struct job_item item;
 
-	if (job_script_start(s, RUN_REDUCE, (struct strs){ &variable, 1 }, e))
-		return -1;
 	for (int64_t from = 0;; from = item.number + 1) {
 		auto_arena a = ARENA_INIT;
 		struct objects o = { api_of(r), &a };
 		int found = job_item_next(o, &s->w->job, list, from, &item, e);
+		struct job_range range = { 0 };
 		struct object obj;
 
 		if (found <= 0)
-			return found ?: job_script_wait(s, e);
-		if (item_find(s->w, o, &item, &obj, e) || job_script_feed(s, &obj, e))
+			return found;
+		if (item_find(s->w, o, &item, &obj, e))
+			return -1;
+		range.length = obj.size;
+		if ((split && partition_find(o, &s->w->job, task, &obj, &range, e)) ||
+		    (range.length && job_script_feed(s, &obj, range, e)))
 			return -1;
 	}
+}
+
+static int run_reducer(struct job_script *s, const struct job_item *task, struct err *e)
+{
+	struct str variable = arena_printf(&s->w->r->arena, "MANTA_REDUCER=%d", (int)task->reducer);
+
+	if (job_script_start(s, RUN_REDUCE, (struct strs){ &variable, 1 }, e) ||
+	    reducer_feed(s, task, false, e) || reducer_feed(s, task, true, e))
+		return -1;
+	return job_script_wait(s, e);
 }
 
 static int setup_step(struct job_worker *w, const char *text, struct str path, struct err *e)
@@ -139,8 +166,12 @@ static int setup_step(struct job_worker *w, const char *text, struct str path, s
 
 static int setup(struct job_worker *w, const struct job_phase *p, struct err *e)
 {
+	int64_t reducers = p + 1 < w->job.phases.v + w->job.phases.n ? p[1].count : 0;
+
 	if (job_container_start(w, p, e))
 		return -1;
+	if (reducers > 1 && setup_step(w, job_split_installer(&w->r->arena, reducers), STR_NONE, e))
+		return err_wrap(e, "install msplit");
 	for (size_t i = 0; i < p->assets.n; i++)
 		if (setup_step(w, SAVE_ASSET, p->assets.v[i], e))
 			return err_wrap(e, "asset");
@@ -177,7 +208,7 @@ static int report(struct job_worker *w, const struct job_item *task, struct job_
 static int result_store(struct job_script *s, const struct job_item *task, struct err *e)
 {
 	struct objects o = OBJECTS_OF(s->w->r);
-	struct job_change q = { .verb = JOB_FINISH };
+	struct job_change q = { .verb = JOB_FINISH, .split = s->split };
 	struct object_write to = {
 		.path = output_path(o.a, &s->w->job, task, s->status),
 		.meta.roles = s->w->job.caller.role_ids,

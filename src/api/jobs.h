@@ -8,6 +8,8 @@
 
 #define JOB_CONTAINER_PREFIX "mjob-" /* then "<job id>-<queue>" */
 #define LABEL_JOB            "com.triton.job"
+#define JOB_SCRATCH          "/var/tmp/mjob" /* in the container */
+#define JOB_SIZE_DIGITS      18
 #define JOB_HEARTBEAT_MS     15000
 #define JOB_SHELL_PATH       "\"$(command -v bash || echo /bin/sh)\""
 
@@ -55,6 +57,17 @@ void job_work(struct req *r, struct str container_name); /* a background task */
 /* ECANCELED if the job has ended or the queue is another node's now. */
 int job_worker_check(struct job_worker *w, struct err *e);
 
+/* --- msplit (job_split.c) --- */
+
+struct job_range {
+	int64_t offset, length;
+};
+
+const char *job_split_installer(struct arena *a, int64_t reducers); /* a script */
+/* A reducer's part of a split output of `size` bytes, whose beginning `from` reads. */
+int job_split_find(struct source from, int64_t size, int64_t reducers, int64_t reducer,
+                   struct job_range *out, struct err *e);
+
 /* --- a queue's container (job_container.c) --- */
 
 /* The smallest package for the phase; empty if it asks for no size. EINVAL. */
@@ -72,9 +85,11 @@ struct job_script {
 	int fd;
 	size_t frame_left;
 	int64_t status, size, left;
+	bool split; /* the output is that of msplit */
 };
 int job_script_start(struct job_script *s, const char *text, struct strs env, struct err *e);
-int job_script_feed(struct job_script *s, const struct object *obj, struct err *e);
+int job_script_feed(struct job_script *s, const struct object *obj, struct job_range range,
+                    struct err *e);
 int job_script_wait(struct job_script *s, struct err *e);
 struct source job_script_output(struct job_script *s);
 void job_script_close(struct job_script *s);

@@ -80,6 +80,7 @@ const struct field job_change_fields[] = {
 	FIELD(7, job_change, code, "code", 0),
 	FIELD(8, job_change, message, "message", 0),
 	FIELD(9, job_change, container, "container", 0),
+	FIELD(10, job_change, split, "split", 0),
 	FIELD_END,
 };
 

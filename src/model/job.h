@@ -11,10 +11,11 @@
 
 /* The lists are "in", "out", "err", "tmp" (outputs between phases), a reducer's inputs, and the
  * queues, "todo/<start of a node id>-<phase>-<lane>". */
-#define JOB_QUEUES      "todo"
-#define JOB_NODE_DIGITS 8
-#define JOB_ID_LENGTH   36
-#define JOB_NAME_HEADER "m-job-name" /* of its directory */
+#define JOB_QUEUES       "todo"
+#define JOB_ALL_REDUCERS (-1) /* has the list of split outputs */
+#define JOB_NODE_DIGITS  8
+#define JOB_ID_LENGTH    36
+#define JOB_NAME_HEADER  "m-job-name" /* of its directory */
 
 #define JOBS_PER_ACCOUNT 100
 #define JOB_PHASES_MAX   16
@@ -90,6 +91,7 @@ struct job_change {
 	int64_t number;
 	struct object_change output;
 	struct str code, message, container;
+	bool split; /* the output has a part for each reducer */
 };
 
 extern const struct field job_fields[], job_phase_fields[], job_stats_fields[], job_item_fields[],

@@ -87,10 +87,10 @@ static int task_add(struct progress *p, struct job_item task, struct err *e)
 }
 
 /* Hands an object to item.phase, or after the last one to the job's outputs. */
-static int pass_on(struct progress *p, struct job_item item, struct err *e)
+static int pass_on(struct progress *p, struct job_item item, bool split, struct err *e)
 {
 	struct job *j = &p->job;
-	int64_t reducers;
+	int64_t reducer;
 
 	if (item.phase == (int64_t)j->phases.n) {
 		j->stats.outputs++;
@@ -100,8 +100,8 @@ static int pass_on(struct progress *p, struct job_item item, struct err *e)
 		return -1;
 	if (!job_reduces(j, item.phase))
 		return task_add(p, item, e);
-	reducers = j->phases.v[item.phase].count ?: 1;
-	return item_put(p, job_reducer_list(p->c->a, item.phase, item.number % reducers), &item, e);
+	reducer = split ? JOB_ALL_REDUCERS : item.number % (j->phases.v[item.phase].count ?: 1);
+	return item_put(p, job_reducer_list(p->c->a, item.phase, reducer), &item, e);
 }
 
 /* Reducers start when nothing else is left to do. */
@@ -159,7 +159,7 @@ static int inputs_add(struct progress *p, const struct strs *paths, struct err *
 		struct job_item item = { .number = j->inputs++, .path = paths->v[i] };
 
 		bytes += ITEM_BYTES + (int64_t)item.path.n;
-		if (pass_on(p, item, e))
+		if (pass_on(p, item, false, e))
 			return -1;
 	}
 	j->input_bytes += bytes;
@@ -197,7 +197,7 @@ static int task_report(struct progress *p, struct job_change *q, struct err *e)
 	task.phase++;
 	task.tries = 0;
 	task.path = q->output.path;
-	return task.path.n ? pass_on(p, task, e) : 0;
+	return task.path.n ? pass_on(p, task, q->split, e) : 0;
 }
 
 /* These three return 1 if there is more. */

@@ -14,7 +14,7 @@ jobs_begin() {
 	openssl req -x509 -key "$KEY" -subj /CN=ann -days 2 -out cert.pem
 	mkdir -p root/bin
 	cp "$(command -v busybox)" root/bin
-	for applet in sh cat mkdir rm wc chmod sort sleep head md5sum stty; do
+	for applet in sh cat mkdir rm wc chmod sort sleep head md5sum stty awk uniq cut; do
 		ln -s busybox "root/bin/$applet"
 	done
 	tar -C root -c . | engine '/images/create?fromSrc=-&repo=manta-job' -X POST -T -
@@ -73,6 +73,19 @@ test_mjob_maps_and_reduces_and_mlogin_gives_a_shell() {
 	PATH=$PWD/bin:$PATH m mlogin /ann/stor/small
 	until_is 60 "" manta '/ann/jobs?state=running'
 	is "$(containers)" ""
+}
+
+test_msplit_brings_equal_keys_to_one_reducer() {
+	jobs_begin
+	seq 3000 | awk '{ print $1 ",kü " $1 % 37 ",x" }' >long
+	printf '1,kü 5\n2,\n' >short
+	put long && put short
+	submit '{"exec":"echo dropped; ! msplit -n 3 && ! msplit -j && msplit -d , -f 2 -n 2"},
+		{"type":"reduce","count":2,"exec":"cut -d, -f2 | sort | uniq -c"}' long short
+	finished
+	is "$(live err)" ""
+	is "$(outputs | sort)" "$(cut -d, -f2 long short | sort | uniq -c | sort)"
+	is "$(manta "$JOB/stor" | jq '.size > 0' | xargs)" "true true"
 }
 
 test_errors_name_their_input_and_cause() {

@@ -1,5 +1,5 @@
-/* A job's definition, its inputs, and mlogin's messages. The leader accepts what the parser does.
- */
+/* A job's definition and inputs, mlogin's messages, and the output of msplit. */
+#include "api/jobs.h"
 #include "codec/rec.h"
 #include "manta/job_parse.h"
 
@@ -22,8 +22,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	struct job j = { 0 }, stored = { 0 };
 	struct mlogin_message message;
 	struct strs inputs;
+	struct source_slice slice = { .p = text.p ?: "", .n = n };
+	struct job_range range;
 	struct err e;
 
+	if (job_split_find(source_of_slice(&slice), (int64_t)n, 2, 1, &range, &e) == 0 &&
+	    range.offset + range.length != (int64_t)n)
+		abort();
 	mlogin_message_parse(&a, text, &message, &e);
 	if (job_inputs_parse(&a, text, 0, &inputs, &e) == 0)
 		paths_check(&inputs);

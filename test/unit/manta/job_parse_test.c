@@ -1,3 +1,4 @@
+#include "api/jobs.h"
 #include "manta/job_parse.h"
 #include "unit/test.h"
 
@@ -82,4 +83,19 @@ TEST(mlogin_keeps_the_users_assets_and_checks_its_messages)
 	CHECK_INT(m.lines, 24);
 	CHECK_INT(mlogin_message_parse(&a, STR("mlogin:{"), &m, &e), -1);
 	CHECK_ERR(mlogin_message_parse(&a, STR("mlogin:{\"columns\":65536}"), &m, &e), e, "size");
+}
+
+TEST(a_split_output_must_add_up_to_its_size)
+{
+	struct str head = STR("000000000000000003000000000000000004");
+
+	for (size_t size = 0; size < 50; size++) {
+		struct source_slice slice = { .p = head.p, .n = str_head(head, size).n };
+		struct job_range range;
+		struct err e;
+		int rc = job_split_find(source_of_slice(&slice), (int64_t)size, 2, 1, &range, &e);
+
+		CHECK_INT(rc, size == 43 ? 0 : -1);
+		CHECK(rc || (range.offset == 39 && range.length == 4));
+	}
 }
