@@ -110,7 +110,7 @@ struct replica {
 	uint64_t              batch_index, batch_term; /* its entry; 0: none */
 	struct snapshot       snapshot;
 	uint64_t              snap_index, log_floor;  /* newest snapshot; bytes of log that stayed behind it */
-	uint64_t              snap_extra;             /* a large state is written again only after as much log as its own size */
+	uint64_t              snap_extra;             /* a large state is written again only after so much more log */
 	unsigned              batches;
 	int64_t               office_ms;              /* mono_ms; when it became the leader */
 	uint64_t              fence;                  /* an entry that takes something from a silent server: nobody is fresh who has not applied it */

@@ -8,6 +8,7 @@
 #include <errno.h>
 
 #define SNAPSHOT_BYTES_DEFAULT (32u << 20)
+#define SNAPSHOT_PER_LOG       4                      /* in bytes, at most. A new node replays the log far slower than it loads a snapshot */
 #define ELECTION_MS            500                    /* without a word of the leader: then voters are free to follow another */
 #define HEARTBEAT_MS           100
 #ifndef SNAPSHOT_PIECE                                /* the simulation has small ones */
@@ -501,6 +502,7 @@ int replica_run(struct replica *r, struct err *e)
 bool replica_work(struct replica *r)
 {
 	struct err e;
+	uint64_t share;
 	int rc;
 
 	if (!r->snapshot.active)
@@ -508,8 +510,9 @@ bool replica_work(struct replica *r)
 	rc = snapshot_step(&r->snapshot, SNAPSHOT_PIECE, &e);
 	if (rc == 0)
 		return true;
-	if (rc > 0 && r->snapshot.w.at > SNAPSHOT_BYTES_DEFAULT)
-		r->snap_extra = (uint64_t)r->snapshot.w.at - SNAPSHOT_BYTES_DEFAULT;
+	share = (uint64_t)r->snapshot.w.at / SNAPSHOT_PER_LOG;
+	if (rc > 0)
+		r->snap_extra = share > SNAPSHOT_BYTES_DEFAULT ? share - SNAPSHOT_BYTES_DEFAULT : 0;
 	if (rc > 0 && engine_snapshot_done(r->engine, &r->snapshot.meta, &e) == 0)
 		r->snap_index = r->snapshot.meta.index;
 	else
