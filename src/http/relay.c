@@ -17,6 +17,7 @@
 #define STEP   (64u << 10)
 #define BACKED (256u << 10)                           /* so many unsent bytes: nothing more is read from descriptors */
 #define HEAD   8
+#define REST_MS 1000                                  /* a relay that is idle for so long gives its output buffer back */
 #define QUIET_MS 60000                                /* of the other side, after our end: it is not there any more */
 
 struct side {
@@ -117,12 +118,18 @@ int relay_witness(struct relay *r, struct err *e)
 	return r->witness < 0 ? err_sys(e, "make an eventfd") : r->witness;
 }
 
-static void frame(struct relay *r, int type, int index, const void *p, size_t n)
+static void frame_head(struct relay *r, int type, int index, size_t n)
 {
 	unsigned char head[HEAD] = { (unsigned char)type, (unsigned char)index, 0, 0, (unsigned char)n, (unsigned char)(n >> 8),
 		(unsigned char)(n >> 16), (unsigned char)(n >> 24) };
 
-	buf_add(&r->out, head, HEAD);
+	memcpy(buf_reserve(&r->out, HEAD), head, HEAD);
+	r->out.n += HEAD;
+}
+
+static void frame(struct relay *r, int type, int index, const void *p, size_t n)
+{
+	frame_head(r, type, index, n);
 	buf_add(&r->out, p, n);
 }
 
@@ -179,7 +186,7 @@ static void side_write(struct relay *r, int i)
 static void side_read(struct relay *r, int i, bool hung_up)
 {
 	struct side *s = &r->sides[i];
-	char bytes[STEP / 4];
+	char *room;
 	ssize_t n;
 
 	if (!s->reads) {
@@ -187,9 +194,11 @@ static void side_read(struct relay *r, int i, bool hung_up)
 			side_lost(r, i);
 		return;
 	}
-	n = read(s->fd, bytes, sizeof bytes);
+	room = buf_reserve(&r->out, STEP);
+	n = read(s->fd, room + HEAD, STEP - HEAD);
 	if (n > 0) {
-		frame(r, RELAY_DATA, i, bytes, (size_t)n);
+		frame_head(r, RELAY_DATA, i, (size_t)n);
+		r->out.n += (size_t)n;
 		return;
 	}
 	if (n < 0 && (errno == EAGAIN || errno == EINTR))
@@ -287,8 +296,6 @@ static int conn_out(struct relay *r, struct err *e)
 			return e ? (*e = why, -1) : -1;
 		buf_consume(&r->out, (size_t)n);
 	}
-	buf_release(&r->out);
-	r->out = BUF_INIT(SIZE_MAX);
 	if (r->conn->ops->flush(r->conn, &why) && why.code != EAGAIN)
 		return e ? (*e = why, -1) : -1;
 	return 0;
@@ -357,7 +364,7 @@ static int end(struct relay *r, struct err *e)
 int relay_run(struct relay *r, struct err *e)
 {
 	struct pollfd p[2 + RELAY_FDS_MAX];
-	int n, timeout;
+	int n, timeout, ready;
 
 	if (frames(r, e))
 		return -1;
@@ -370,10 +377,15 @@ int relay_run(struct relay *r, struct err *e)
 			return r->finished ? 0 : err_set(e, ECONNRESET, "the other node closed the connection");
 		watch(r, p);
 		n = r->n;
-		timeout = p[0].events & POLLIN && r->conn->ops->pending(r->conn) ? 0 : -1;
+		timeout = p[0].events & POLLIN && r->conn->ops->pending(r->conn) ? 0 : r->out.p && !r->out.n ? REST_MS : -1;
 		budget_rest();
-		if (poll(p, (nfds_t)(2 + n), timeout) < 0 && errno != EINTR)
+		ready = poll(p, (nfds_t)(2 + n), timeout);
+		if (ready < 0 && errno != EINTR)
 			return err_sys(e, "poll");
+		if (!ready && timeout == REST_MS) {
+			buf_release(&r->out);
+			r->out = BUF_INIT(SIZE_MAX);
+		}
 		budget_work();
 		serve_sides(r, p, n);
 		if (r->wake >= 0 && p[1].revents)
