@@ -3,6 +3,7 @@
 
 #include "base/budget.h"
 #include "base/clock.h"
+#include "cluster/crc32c.h"
 #include "codec/rec.h"
 
 #include <errno.h>
@@ -26,12 +27,13 @@ int object_stat(struct objects o, struct str path, struct object *out, struct er
 /* An entry that may be on the page; borrowed from the transaction. */
 struct candidate {
 	struct str name, record;
-	int64_t ms; /* 0 unless the listing is by time */
+	int64_t ns; /* 0 unless the listing is by time */
 };
 
 struct listing {
 	const struct object_query *q;
-	int64_t marker_ms;
+	int64_t marker_ns;
+	bool descending;
 	struct arena *scratch;
 	struct candidate *v;
 	size_t n;
@@ -42,17 +44,18 @@ static int consider(struct listing *l, struct str name, struct str record, struc
 	const struct object_query *q = l->q;
 	auto_arena a = ARENA_INIT;
 	struct object obj = { 0 };
-	int64_t ms, order;
+	int order = q->by_time || !q->marker.n ? 0 : str_cmp(name, q->marker);
+	int64_t ns = 0;
 
 	if (rec_decode(&a, record, object_fields, &obj, e))
 		return -1;
-	ms = q->by_time ? obj.mtime.ns / 1000000 : 0;
-	order = q->by_time ? ms - l->marker_ms : str_cmp(name, q->marker);
+	if (q->by_time) /* ties break by a hash, which stays the same from page to page */
+		ns = obj.mtime.ns / 1000000 * 1000000 + crc32c(0, name.p, name.n) % 1000000;
 	if ((obj.directory ? q->no_directories : q->no_objects) ||
-	    (q->marker.n && (q->reverse ? order > 0 : order < 0)))
+	    (q->reverse ? order > 0 : order < 0))
 		return 0;
 	l->v = arena_more(l->scratch, l->v, l->n, sizeof(*l->v));
-	l->v[l->n++] = (struct candidate){ name, record, ms };
+	l->v[l->n++] = (struct candidate){ name, record, ns };
 	return 0;
 }
 
@@ -95,24 +98,42 @@ static int by_time_and_name(const void *left, const void *right)
 {
 	const struct candidate *a = left, *b = right;
 
-	if (a->ms != b->ms)
-		return a->ms < b->ms ? -1 : 1;
+	if (a->ns != b->ns)
+		return a->ns < b->ns ? -1 : 1;
 	return str_cmp(a->name, b->name);
+}
+
+/* Makes the sorted times distinct, and drops the entries before the marker. */
+static void seek_time(struct listing *l)
+{
+	for (size_t i = 1; i < l->n; i++)
+		if (l->v[i].ns <= l->v[i - 1].ns)
+			l->v[i].ns = l->v[i - 1].ns + 1;
+	if (!l->q->marker.n)
+		return;
+	while (l->descending && l->n && l->v[l->n - 1].ns > l->marker_ns)
+		l->n--;
+	for (; !l->descending && l->n && l->v->ns < l->marker_ns; l->n--)
+		l->v++;
 }
 
 static int page_fill(struct arena *a, struct listing *l, struct object_page *out, struct err *e)
 {
 	if (l->n)
 		qsort(l->v, l->n, sizeof(*l->v), by_time_and_name);
+	if (l->q->by_time)
+		seek_time(l);
 	out->n = l->n < l->q->limit ? l->n : l->q->limit;
 	out->v = arena_new_n(a, struct object, out->n);
 	for (size_t i = 0; i < out->n; i++) {
-		const struct candidate *c = &l->v[l->q->reverse ? l->n - 1 - i : i];
+		const struct candidate *c = &l->v[l->descending ? l->n - 1 - i : i];
 
 		out->v[i].name = arena_str(a, c->name);
 		if (budget_check(e) ||
 		    rec_decode(a, arena_str(a, c->record), object_fields, &out->v[i], e))
 			return -1;
+		if (l->q->by_time)
+			out->v[i].mtime.ns = c->ns;
 	}
 	return 0;
 }
@@ -122,13 +143,15 @@ int object_list(struct objects o, struct str path, const struct object_query *q,
 {
 	auto_arena scratch = ARENA_INIT;
 	auto_view t = { 0 };
-	struct listing l = { .q = q, .scratch = &scratch };
+	struct listing l = { .q = q, .descending = q->reverse != q->by_time, .scratch = &scratch };
 	const struct object *dir;
 	struct object_walk w;
 
-	if (q->by_time && q->marker.n && !clock_parse(q->marker, &l.marker_ms))
+	if (q->by_time && q->marker.n && !clock_parse(q->marker, &l.marker_ns))
 		return err_set(e, EINVAL, "the marker of a listing by time must be a time");
-	l.marker_ms /= 1000000;
+	if (l.descending && q->marker.n <= strlen("2000-01-01T00:00:00.000Z") &&
+	    l.marker_ns < INT64_MAX - 999999)
+		l.marker_ns += 999999; /* all of that millisecond */
 	budget_work();
 	if (view_begin(o.api->view, &t, e) ||
 	    !(dir = object_find(object_tree_of(&t, &scratch), path, &w, e)))

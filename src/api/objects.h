@@ -30,7 +30,8 @@ struct object_page {
 	struct object *v;
 	size_t n; /* below the limit only at the end */
 };
-/* In bytewise order of the names. */
+/* In bytewise order of the names, or by_time with the newest first. Then the times differ below the
+ * millisecond: mls drops an entry that has the time of the one before. */
 int object_list(struct objects o, struct str path, const struct object_query *q,
                 struct object_page *out, struct err *e);
 

@@ -78,7 +78,7 @@ int manta_authenticate(struct req *r, struct err *e)
 	struct manta_signature s;
 
 	r->principal = arena_new(&r->arena, struct principal);
-	if (api_fresh(api_of(r), &r->arena, e))
+	if (manta_fresh(r, e))
 		return -1;
 	if (!by_url && !req_header(r, "Authorization").p)
 		return 0;

@@ -40,6 +40,7 @@ int manta_bad_method(const struct manta *m, struct err *e);
 /* auth.c */
 /* Sets who(r), whose login is empty without a signature. */
 int manta_authenticate(struct req *r, struct err *e);
+int manta_fresh(struct req *r, struct err *e); /* as api_fresh() (barrier.c) */
 bool manta_is_signed_url(struct req *r);
 /* May the caller do this? A user needs a rule that names the path, or a role tag on the entry or,
  * if there is none, on its nearest ancestor. EPERM. */

@@ -39,14 +39,40 @@ static long long durability(struct objects o, const struct object *obj)
 	return (int64_t)have < obj->copies ? (int64_t)have : obj->copies;
 }
 
-static void put_entry(struct buf *b, struct api *api, const struct object *obj)
+/* A JSON string in ASCII: the tools decode each chunk of a listing by itself, and garble a
+ * character that spans two. Names are valid UTF-8. */
+static void put_name(struct buf *b, struct str name)
+{
+	buf_char(b, '"');
+	for (size_t i = 0; i < name.n;) {
+		unsigned c = (unsigned char)name.p[i++];
+		int more = (c >= 0xc0) + (c >= 0xe0) + (c >= 0xf0);
+
+		for (c &= 0x7fu >> more; more && i < name.n; more--)
+			c = c << 6 | ((unsigned char)name.p[i++] & 0x3fu);
+		if (c > 0xffff)
+			buf_printf(b, "\\u%04x\\u%04x", 0xd800 + ((c - 0x10000) >> 10),
+			           0xdc00 + (c & 0x3ff));
+		else if (c < ' ' || c > '~' || c == '"' || c == '\\')
+			buf_printf(b, "\\u%04x", c);
+		else
+			buf_char(b, (char)c);
+	}
+	buf_char(b, '"');
+}
+
+static void put_entry(struct buf *b, struct api *api, const struct object *obj, bool by_time)
 {
 	auto_arena a = ARENA_INIT;
+	struct str time = manta_time(&a, obj->mtime.ns);
 
+	if (by_time)
+		time = arena_printf(&a, "%.*s%06dZ", (int)time.n - 1, time.p,
+		                    (int)(obj->mtime.ns % 1000000));
 	buf_puts(b, "{\"name\":");
-	json_quote(b, obj->name);
+	put_name(b, obj->name);
 	buf_printf(b, ",\"type\":\"%s\",\"mtime\":\"%s\"", obj->directory ? "directory" : "object",
-	           manta_time(&a, obj->mtime.ns).p);
+	           time.p);
 	if (!obj->directory) {
 		buf_printf(b, ",\"etag\":\"%.*s\",\"size\":%lld,\"durability\":%lld",
 		           STR_ARG(obj->id), (long long)obj->size,
@@ -92,7 +118,7 @@ static int send_directory(struct manta *m, const struct object *dir, struct err 
 	    (!dir->upload.target.n && manta_reply_meta(m, dir, e)))
 		return -1;
 	for (size_t i = 0; i < page.n; i++)
-		put_entry(b, m->o.api, &page.v[i]);
+		put_entry(b, m->o.api, &page.v[i], q.by_time);
 	manta_reply_version(m, dir);
 	reply_header(m->r, "Result-Set-Size", arena_printf(m->o.a, "%lld", (long long)dir->size));
 	return reply_text(m->r, 200, TYPE_DIRECTORY, buf_as_str(b), e);

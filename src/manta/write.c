@@ -1,9 +1,12 @@
 /* PUT of objects, directories, links and metadata, and DELETE. */
 #include "manta/manta.h"
 
+#include "base/clock.h"
 #include "codec/base64.h"
 
 #include <errno.h>
+
+#define STREAM_PAUSE_MS (15 * 60000)
 
 ssize_t manta_body_read(void *r, void *to, size_t n, struct err *e)
 {
@@ -11,6 +14,19 @@ ssize_t manta_body_read(void *r, void *to, size_t n, struct err *e)
 
 	if (got < 0)
 		e->code = EBADMSG;
+	return got;
+}
+
+/* A body without a length comes from a program such as pg_dump, which may be silent for long. */
+static ssize_t content_read(void *ctx, void *to, size_t n, struct err *e)
+{
+	struct manta *m = ctx;
+	ssize_t got;
+
+	if (m->r->head.chunked && !m->signed_url)
+		m->r->body_until_ms = clock_mono_ms() + STREAM_PAUSE_MS;
+	got = manta_body_read(m->r, to, n, e);
+	m->r->body_until_ms = 0;
 	return got;
 }
 
@@ -24,8 +40,7 @@ int manta_receive(struct manta *m, struct err *e)
 		return err_set(e, EBADMSG, "an object needs a Content-Length or a chunked body");
 	/* The client waits for 100 Continue even before an empty body. */
 	if (manta_write_read(m, &r->head, &w, e) ||
-	    object_put(m->o, &w, (struct source){ manta_body_read, r }, &obj, e) ||
-	    req_continue(r, e))
+	    object_put(m->o, &w, (struct source){ content_read, m }, &obj, e) || req_continue(r, e))
 		return -1;
 	manta_reply_version(m, &obj);
 	reply_header(r, "Computed-MD5", base64_encode(m->o.a, obj.md5));
@@ -52,6 +67,21 @@ static bool is_directory(struct manta *m)
 	return object_stat(m->o, m->path.text, &obj, &ignored) == 0 && obj.directory;
 }
 
+/* New tags on an existing entry could turn a user's right to write it into one to read it. An entry
+ * that is created gets its tags without `set_roles`. */
+static int authorize_tags(struct manta *m, struct object_change *c, struct err *e)
+{
+	struct object old;
+
+	if (!c->set_roles || !who(m->r)->user.n ||
+	    manta_authorize(m->r, "setroletags", m->path.text, e) == 0)
+		return 0;
+	c->set_roles = false;
+	if (object_stat(m->o, m->path.text, &old, e))
+		return e->code == ENOENT ? 0 : -1;
+	return strs_eq(&old.meta.roles, &c->object.meta.roles) ? 0 : -1;
+}
+
 static int put_metadata(struct manta *m, struct err *e)
 {
 	static const char *const fixed[] = { "content-md5", "durability-level",
@@ -68,7 +98,7 @@ static int put_metadata(struct manta *m, struct err *e)
 	if (m->r->head.length > 0)
 		return err_set(e, EBADRQC, "overwrite of \"content-length\" forbidden");
 	c.set_meta |= c.object.meta.type.n || !c.set_roles; /* mchmod leaves the rest alone */
-	return apply(m, CMD_OBJECT_UPDATE, &c, e);
+	return authorize_tags(m, &c, e) ?: apply(m, CMD_OBJECT_UPDATE, &c, e);
 }
 
 static int put_directory(struct manta *m, struct err *e)
@@ -78,7 +108,7 @@ static int put_directory(struct manta *m, struct err *e)
 	if (manta_authorize(m->r, "putdirectory", m->path.text, e) ||
 	    manta_meta_read(m, &m->r->head, &c, e))
 		return -1;
-	return apply(m, CMD_OBJECT_PUT, &c, e);
+	return authorize_tags(m, &c, e) ?: apply(m, CMD_OBJECT_PUT, &c, e);
 }
 
 static int put_link(struct manta *m, struct err *e)

@@ -84,9 +84,9 @@ test_a_failed_write_gets_mantas_error_and_leaves_the_old_object() {
 }
 
 test_ranges_conditions_and_pages() {
-	local size name
+	local size name times
 	manta_begin
-	for size in 0 1024 1025 131072 131073 400000; do
+	for size in 0 1024 1025 122880 122881 131072 131073 400000; do
 		random_file f $size
 		put f -H 'Durability-Level: 1'
 		AT=2 intact f
@@ -103,7 +103,17 @@ test_ranges_conditions_and_pages() {
 	is "$(names '/ann/stor?marker=f&limit=2')" "f m"
 	is "$(names '/ann/stor?marker=n&limit=2&sort_order=reverse')" "m f"
 	is "$(names '/ann/stor?dir=true&limit=2')" "a m"
-	is "$(names '/ann/stor?sort=mtime')" "f z a m"
+	is "$(names '/ann/stor?sort=mtime')" "m a z f"
+	is "$(names '/ann/stor?sort=mtime&sort_order=reverse')" "f z a m"
+
+	# The top-level directories have one time, as have objects that are written together.
+	mapfile -t times < <(manta '/ann?sort=mtime' | cut -d'"' -f12 | uniq)
+	is "${#times[@]}" 5
+	is "$(names "/ann?sort=mtime&marker=${times[3]}")" "$(names '/ann?sort=mtime' | cut -d' ' -f4-)"
+	is "$(names "/ann?sort=mtime&sort_order=reverse&marker=${times[3]}" | wc -w)" 4
+	is "$(names "/ann?sort=mtime&marker=${times[3]:0:23}Z" | wc -w)" 5
+	manta /ann/stor/z/%C3%BC%E6%97%A5%F0%9F%98%80%22 -f "${DIRECTORY[@]}"
+	has "$(manta /ann/stor/z)" '"name":"\u00fc\u65e5\ud83d\ude00\u0022"'
 }
 
 signed_url() { # METHOD PATH EXPIRES
@@ -148,7 +158,13 @@ test_users_need_a_role_tag() {
 	cloud policies '{"name":"use","rules":["CAN getobject, putobject and putlink"]}'
 	cloud roles '{"name":"staff","members":[{"type":"subuser","login":"bob","default":true}],
 		"policies":[{"name":"use"}]}'
+	cloud policies '{"name":"drop","rules":["CAN putobject and putdirectory /ann/stor/drop*",
+		"CAN setroletags /ann/stor/drop/open"]}'
+	cloud roles '{"name":"writers","members":[{"type":"subuser","login":"bob"}],
+		"policies":[{"name":"drop"}]}'
 	echo text | tee shared >private
+	manta /ann/stor/drop -f "${DIRECTORY[@]}"
+	manta '/ann/stor/drop/{open,closed}' -f -T private
 	put shared -H 'm-kept: yes'
 	put private
 	manta /ann/stor/inbox -f "${DIRECTORY[@]}" -H 'Role-Tag: staff'
@@ -163,6 +179,14 @@ test_users_need_a_role_tag() {
 		"AuthorizationFailed 403"
 	is "$(outcome /ann/stor/inbox/new -T shared)" 204
 	is "$(header Role-Tag /ann/stor/inbox/new)" staff
+
+	tag() { outcome "/ann/stor/$1" -X PUT -H 'Role: writers' -H 'Role-Tag: staff' "${@:2}"; }
+	is "$(tag 'drop/closed?metadata=true')" "AuthorizationFailed 403"
+	is "$(tag drop "${DIRECTORY[@]}")" "AuthorizationFailed 403"
+	is "$(outcome /ann/stor/drop/closed)" "AuthorizationFailed 403"
+	is "$(tag 'drop/open?metadata=true') $(tag drop/own -T shared)" "204 204"
+	is "$(tag drop/dir "${DIRECTORY[@]}") $(tag drop/dir "${DIRECTORY[@]}")" "204 204"
+	is "$(manta '/ann/stor/drop/{open,own}' | xargs)" "text text"
 }
 
 flip() { # FILE OFFSET: one bit
