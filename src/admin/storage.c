@@ -84,6 +84,7 @@ int admin_storage_show(struct req *r, struct err *e)
 		*n = node_report(&s.holders, h, &groups);
 		n->free = disk.scrubbed.ns ? disk.free : -1;
 		n->scrubbing = h->up && disk.scrubs != s.settings.scrubs;
+		n->unchecked = h->up ? disk.unchecked : 0;
 	}
 	view_end(&t);
 	return reply(r, 200, storage_report_fields, &out, e);
@@ -197,9 +198,11 @@ int admin_storage_check(struct req *r, struct err *e)
 	};
 	struct str below = req_query(r, "path");
 	struct accounts all = { 0 };
+	struct storage_health health;
 	auto_view t = { 0 };
 
 	if (api_view(r, &t, e) || storage_view_read(&t, &r->arena, &c.storage, e) ||
+	    storage_health_read(&t, &health, e) ||
 	    (!below.n &&
 	     view_list(&t, &r->arena, STR("a/"), account_fields, sizeof(*all.v), &all, e)))
 		return -1;
@@ -216,6 +219,8 @@ int admin_storage_check(struct req *r, struct err *e)
 	for (size_t i = 0; i < all.n; i++)
 		strs_add(&r->arena, &c.directories,
 		         arena_printf(&r->arena, "/%.*s", STR_ARG(all.v[i].login)));
+	if (!health.lost && !health.unavailable && (!health.degraded || c.least > BLOB_DEGRADED))
+		c.directories.n = 0; /* the walk would find nothing */
 	for (size_t i = 0; i < c.directories.n; i++)
 		if (check_directory(&c, c.directories.v[i], e))
 			return -1;

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/rand.h"
 #include "base/version.h"
 #include "codec/rec.h"
 
@@ -11,6 +12,7 @@
 
 #define TICK_MS     1000
 #define FAILED_MS   10000
+#define SCAN_MAX    20000
 #define STACK_BYTES (128 << 10)
 
 static int thread_start(void *(*run)(void *), struct api *api, struct err *e)
@@ -26,25 +28,32 @@ static int thread_start(void *(*run)(void *), struct api *api, struct err *e)
 	return errno ? err_sys(e, "start a thread") : 0;
 }
 
-static int garbage_due(struct objects o, struct str holder, int64_t grace_s, struct strs *ids,
-                       struct err *e)
+/* Looks at SCAN_MAX records from the id `first` on, and wraps around: a million may be waiting. */
+static int garbage_due(struct objects o, struct str holder, struct str first, int64_t grace_s,
+                       struct strs *ids, struct err *e)
 {
 	struct str prefix = garbage_key(o.a, holder, STR("")), key, val;
 	int64_t before_ns = clock_wall_ns() - grace_s * 1000000000;
 	auto_view t = { 0 };
+	struct str start = garbage_key(o.a, holder, first);
 	struct view_scan s;
 
 	*ids = (struct strs){ 0 };
-	if (view_begin(o.api->view, &t, e) || view_scan(&t, &s, prefix, e))
+	if (view_begin(o.api->view, &t, e))
 		return -1;
-	while (ids->n < BLOB_BATCH_MAX && view_next(&s, &key, &val)) {
-		struct blob_garbage g = { 0 };
+	for (int wrapped = 0, seen = 0; wrapped < 2; wrapped++) {
+		if (view_scan_from(&t, &s, prefix, wrapped ? prefix : start, e))
+			return -1;
+		while (ids->n < BLOB_BATCH_MAX && seen++ < SCAN_MAX && view_next(&s, &key, &val) &&
+		       (!wrapped || str_cmp(key, start) < 0)) {
+			struct blob_garbage g = { 0 };
 
-		if (rec_decode(o.a, val, blob_garbage_fields, &g, e) == 0 &&
-		    g.since.ns <= before_ns)
-			strs_add(o.a, ids, arena_str(o.a, str_drop(key, prefix.n)));
+			if (rec_decode(o.a, val, blob_garbage_fields, &g, e) == 0 &&
+			    g.since.ns <= before_ns)
+				strs_add(o.a, ids, arena_str(o.a, str_drop(key, prefix.n)));
+		}
+		view_scan_end(&s);
 	}
-	view_scan_end(&s);
 	return 0;
 }
 
@@ -53,12 +62,13 @@ static int collect(struct objects o, struct str holder, int64_t grace_s, struct 
 {
 	struct blob_change done = { .verb = BLOB_COLLECTED, .holder = holder };
 	auto_session s = { 0 };
+	struct str first = rand_hex(o.a, BLOB_ID_DIGITS);
 	struct strs due;
 
-	if (garbage_due(o, holder, grace_s, &due, e))
+	if (garbage_due(o, holder, first, grace_s, &due, e))
 		return -1;
 	/* A replica that replays its log sees garbage that has become a copy again since. */
-	if (due.n && (api_fresh(o.api, o.a, e) || garbage_due(o, holder, grace_s, &due, e)))
+	if (due.n && (api_fresh(o.api, o.a, e) || garbage_due(o, holder, first, grace_s, &due, e)))
 		return -1;
 	for (size_t i = 0; i < due.n; i++) {
 		struct blob_request q = { .id = due.v[i] };
@@ -112,14 +122,6 @@ static struct strs bucket_ids(struct objects o)
 	return ids;
 }
 
-static bool is_first_up(const struct holders *all, struct str id)
-{
-	for (size_t i = 0; i < all->n; i++)
-		if (all->v[i].up)
-			return str_eq(all->v[i].id, id);
-	return false;
-}
-
 /* On its own thread, so that a bucket that hangs does not keep the disks full. */
 static void *collect_buckets_run(void *api)
 {
@@ -130,7 +132,7 @@ static void *collect_buckets_run(void *api)
 		struct storage_view s;
 		struct err e; /* the peer role logs it */
 
-		if (storage_view_get(o, &s, &e) || !is_first_up(&s.holders, o.api->node_id))
+		if (storage_view_get(o, &s, &e) || !holder_is_first_up(&s.holders, o.api->node_id))
 			continue;
 		for (size_t i = 0; i < ids.n; i++)
 			if (collect(o, ids.v[i], s.settings.grace_s, &e) < 0)

@@ -20,9 +20,9 @@
 
 struct scrubber {
 	struct api *api;
-	struct storage_view storage;    /* while a shard is checked */
-	int64_t shard, scrubs;          /* of the pass that is under way */
-	int64_t inventory_ms, space_ms; /* when the next is due */
+	struct storage_view storage;      /* while a shard is checked */
+	int64_t shard, scrubs, unchecked; /* of the pass that is under way */
+	int64_t inventory_ms, space_ms;   /* when the next is due */
 };
 
 int blob_verify(struct api *api, struct str holder, struct str id, int64_t size, int64_t rate,
@@ -224,10 +224,13 @@ static int check_shard(struct scrubber *s, int64_t shard, bool read, struct err 
 /* Goes on at the shard where it failed. */
 static int check_all(struct scrubber *s, bool read, struct err *e)
 {
-	if (!s->shard)
+	if (!s->shard) {
 		s->inventory_ms = clock_mono_ms() + INVENTORY_MS;
+		s->unchecked = 0;
+	}
 	for (; s->shard < BLOB_SHARDS; s->shard++)
-		if (check_shard(s, s->shard, read, e))
+		if (check_shard(s, s->shard, read, e) ||
+		    (read && buckets_scrub(s->api, s->shard, true, &s->unchecked, e)))
 			return -1;
 	s->shard = 0;
 	return 0;
@@ -276,8 +279,11 @@ static int scrub_step(struct scrubber *s, struct err *e)
 			s->inventory_ms = 0;
 		return -1;
 	}
+	if (requested)
+		disk.unchecked = s->unchecked;
 	if (due) {
-		if (check_shard(s, disk.shard, true, e))
+		if (check_shard(s, disk.shard, true, e) ||
+		    buckets_scrub(s->api, disk.shard, false, &(int64_t){ 0 }, e))
 			return -1;
 		disk.shard = (disk.shard + 1) % BLOB_SHARDS;
 		disk.scrubbed.ns = now;

@@ -178,6 +178,7 @@ static int session_connect(struct api *api, struct blob_session *s, struct str h
 	if (!call.out_nfds)
 		return err_set(e, EPROTO, "the holder opened no session");
 	set_timeout(s->fd, SO_SNDTIMEO, DISK_S);
+	set_timeout(s->fd, SO_RCVTIMEO, RESPONSE_S);
 	s->holder = holder;
 	s->frame = malloc(sizeof(*s->frame));
 	if (!s->frame)
@@ -195,14 +196,13 @@ static int unreachable(struct str holder, struct err *e)
 
 static int read_response(struct blob_session *s, int seconds, struct err *e)
 {
-	set_timeout(s->fd, SO_RCVTIMEO, seconds);
-	if (frame_read(s->fd, s->frame, 0, 0, e))
+	if (frame_wait(s->fd, seconds * 1000, e) || frame_read(s->fd, s->frame, 0, 0, e))
 		return unreachable(s->holder, e);
 	set_failing(s->holder, false);
 	if (frame_type(s->frame) == FRAME_OK)
 		return 0;
 	ipc_err_decode(frame_payload(s->frame), e);
-	return -1;
+	return holder_is_bucket(s->holder) && e->code == EAGAIN ? unreachable(s->holder, e) : -1;
 }
 
 int blob_response(struct blob_session *s, struct err *e)

@@ -55,11 +55,14 @@ char *blob_writer_block(struct blob_writer *w)
 	return w->sessions[0].frame->payload;
 }
 
-static int send_frame(struct blob_writer *w, struct err *e)
+static int flush(struct blob_writer *w, struct err *e)
 {
+	struct str frames = str_make(w->sessions[0].frame, w->unsent);
+
+	w->unsent = 0;
 	budget_rest();
 	for (struct blob_session *s = w->sessions; s < w->sessions + w->holders.n; s++) {
-		if (frame_write(s->fd, w->sessions[0].frame, e) == 0)
+		if (frames_write(s->fd, frames, e) == 0)
 			continue;
 		if (e->code != ETIMEDOUT)
 			blob_response(s, e); /* it may have said why */
@@ -71,17 +74,21 @@ static int send_frame(struct blob_writer *w, struct err *e)
 int blob_writer_send(struct blob_writer *w, size_t n, struct err *e)
 {
 	frame_seal(w->sessions[0].frame, FRAME_DATA, n, frame_seed(w->id, w->blocks++));
-	return send_frame(w, e);
+	w->unsent = FRAME_HEAD + n;
+	/* A short block is the last, and leaves together with the label. */
+	return n + BLOB_LABEL_MAX <= BLOB_BLOCK ? 0 : flush(w, e);
 }
 
 int blob_writer_seal(struct blob_writer *w, const struct blob_label *label, struct err *e)
 {
 	struct str text = rec_encode_arena(w->o.a, blob_label_fields, label);
+	struct frame *behind = (struct frame *)((char *)w->sessions[0].frame + w->unsent);
 
 	if (text.n > BLOB_LABEL_MAX - FRAME_HEAD)
 		return err_set(e, EINVAL, "the label of blob %.*s is too long", STR_ARG(w->id));
-	frame_make(w->sessions[0].frame, FRAME_LABEL, text, frame_seed(w->id, w->blocks));
-	if (send_frame(w, e))
+	frame_make(behind, FRAME_LABEL, text, frame_seed(w->id, w->blocks));
+	w->unsent += FRAME_HEAD + text.n;
+	if (flush(w, e))
 		return -1;
 	for (struct blob_session *s = w->sessions; s < w->sessions + w->holders.n; s++) {
 		if (blob_response(s, e))

@@ -162,8 +162,7 @@ void blob_report(struct objects o, struct str holder, struct str id, const struc
 {
 	struct err ignored;
 
-	if (blob_is_damaged(why) &&
-	    (holder_is_bucket(holder) || blob_record(o, BLOB_SUSPECT, holder, id, &ignored) == 0))
+	if (blob_is_damaged(why) && blob_record(o, BLOB_SUSPECT, holder, id, &ignored) == 0)
 		log_warn("a copy of a blob is damaged", L("blob", id), L("node", holder),
 		         L("err", (const char *)why->msg));
 }

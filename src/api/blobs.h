@@ -43,6 +43,7 @@ struct blob_writer {
 	struct strs holders; /* one for each session */
 	struct blob_session sessions[OBJECT_COPIES_MAX];
 	int64_t blocks;
+	size_t unsent;      /* bytes of frames in the first session's buffer */
 	struct err refusal; /* of the last holder that was passed over */
 };
 
@@ -88,7 +89,7 @@ int blob_record(struct objects o, enum blob_verb verb, struct str holder, struct
 /* If `why` says that the copy is damaged, logs and records that. */
 void blob_report(struct objects o, struct str holder, struct str id, const struct err *why);
 
-/* --- background work (blob_collect.c, blob_repair.c, blob_scrub.c) --- */
+/* --- background work (blob_collect.c, blob_repair.c, blob_scrub*.c) --- */
 
 void *blob_repair_run(void *api), *blob_scrub_run(void *api); /* threads that never end */
 /* Has the holder read its copy, at `rate` bytes per second at most. */
@@ -96,6 +97,9 @@ int blob_verify(struct api *api, struct str holder, struct str id, int64_t size,
                 struct err *e);
 int blob_label_read(struct objects o, struct str holder, struct str id, struct blob_label *out,
                     struct err *e);
+/* On the first node that is up, reads that shard's blobs in buckets: `whole`, or their last blocks.
+ * Those that cannot be reached are added to *unchecked. */
+int buckets_scrub(struct api *api, int64_t shard, bool whole, int64_t *unchecked, struct err *e);
 /* Sleeps until `bytes` since `start_ms` are no more than `rate` per second. */
 void blob_pace(int64_t start_ms, int64_t bytes, int64_t rate);
 

@@ -84,6 +84,7 @@ const struct field blob_disk_fields[] = {
 	FIELD(2, blob_disk, shard, "shard", 0),
 	FIELD(3, blob_disk, scrubbed, "scrubbed", 0),
 	FIELD(4, blob_disk, scrubs, "scrubs", 0),
+	FIELD(160, blob_disk, unchecked, "unchecked", 0),
 	FIELD_END,
 };
 

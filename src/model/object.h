@@ -122,7 +122,8 @@ struct blob_disk {
 	int64_t free;  /* bytes above the reserve */
 	int64_t shard; /* the next one to scrub */
 	struct field_time scrubbed;
-	int64_t scrubs; /* storage.scrubs, when the last requested scrub began */
+	int64_t scrubs;    /* storage.scrubs, when the last requested scrub began */
+	int64_t unchecked; /* blobs in buckets which that scrub could not reach */
 };
 
 struct storage {
@@ -136,7 +137,7 @@ struct storage {
 	struct str unknown;
 };
 #define STORAGE_DEFAULTS                          \
-	((struct storage){ .ceiling = 10000000,   \
+	((struct storage){ .ceiling = 3000000,    \
 	                   .grace_s = 60,         \
 	                   .repair_after_s = 600, \
 	                   .repair_rate = 100 << 20 })

@@ -9,6 +9,7 @@ struct storage_node {
 	int64_t copies, bytes, free; /* free -1: not reported yet */
 	int64_t only_copies;         /* that no other node that is up has */
 	bool scrubbing;              /* on request */
+	int64_t unchecked;           /* as in struct blob_disk */
 };
 
 struct storage_report {

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <sys/socket.h>
 
-#define SEGMENT    (INT64_C(16) * FRAME_MAX) /* part of the stored format */
+#define SEGMENT    (BUCKET_SEGMENT_BLOCKS * FRAME_MAX)
 #define NAME_BYTES (BLOB_ID_DIGITS + 24)
 
 struct session {
@@ -73,6 +73,17 @@ static int relay(struct session *s, int64_t left, struct err *e)
 	return 0;
 }
 
+/* A missing or short segment is a response like any other, and the session goes on. */
+static int report_damage(struct session *s, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+
+	if (s->sending || (e->code != ENOENT && e->code != EUCLEAN))
+		return -1;
+	frame_make(s->frame, FRAME_ERROR, ipc_err_encode(&a, e), 0);
+	return frame_write(s->socket, s->frame, e);
+}
+
 static int get(struct session *s, int64_t at, int64_t left, struct err *e)
 {
 	if (at < 0 || left <= 0 || left > INT64_MAX - at)
@@ -81,8 +92,9 @@ static int get(struct session *s, int64_t at, int64_t left, struct err *e)
 		int64_t offset = at % SEGMENT,
 			n = left < SEGMENT - offset ? left : SEGMENT - offset;
 
-		if (s3_client_get(&s->client, segment_name(s, at / SEGMENT), offset, n, e) ||
-		    (!s->sending && respond(s, e)))
+		if (s3_client_get(&s->client, segment_name(s, at / SEGMENT), offset, n, e))
+			return report_damage(s, e);
+		if (!s->sending && respond(s, e))
 			return -1;
 		s->sending = true;
 		if (relay(s, n, e))

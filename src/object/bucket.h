@@ -8,6 +8,8 @@
 
 #include "object/s3_client.h"
 
+#define BUCKET_SEGMENT_BLOCKS INT64_C(16) /* part of the stored format */
+
 /* Until the client leaves or a request fails. */
 void bucket_serve(const struct bucket *b, const struct resolver_files *names, int socket);
 

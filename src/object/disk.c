@@ -18,6 +18,7 @@
 #include <time.h>
 
 #define RESERVE_MAX  (INT64_C(4) << 30) /* else a twentieth of the disk */
+#define SHORT_BYTES  (32 << 10)
 #define FLUSH_BLOCKS 32
 #define DIRTY_BLOCKS (16 * FLUSH_BLOCKS) /* bounds the time of the final sync */
 
@@ -79,13 +80,16 @@ static int need_space(struct session *s, int64_t bytes, struct err *e)
 static int shard_open(struct session *s, struct err *e)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-	static bool synced[BLOB_SHARDS];
-	bool *durable = &synced[strtoul(s->shard, NULL, 16)];
-	int fd;
+	static _Atomic bool synced[BLOB_SHARDS];
+	_Atomic bool *durable = &synced[strtoul(s->shard, NULL, 16)];
+	int fd = openat(s->dir, s->shard, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
+	if (fd >= 0 && *durable)
+		return fd;
+	fd_close(&fd);
 	pthread_mutex_lock(&lock);
-	if (mkdirat(s->dir, s->shard, 0700) == 0 || !*durable)
-		*durable = fsync(s->dir) == 0;
+	*durable = false;
+	*durable = (mkdirat(s->dir, s->shard, 0700) == 0 || errno == EEXIST) && fsync(s->dir) == 0;
 	fd = *durable ? openat(s->dir, s->shard, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
 	if (fd < 0)
 		err_sys(e, "create directory %s", s->shard);
@@ -142,12 +146,14 @@ static int serve_put(struct session *s, struct err *e)
 
 	if (need_space(s, s->q.length, e))
 		return -1;
-	mkdirat(s->dir, "tmp", 0700);
+	if (faccessat(s->dir, "tmp", F_OK, 0)) /* unlike mkdir, this takes no lock */
+		mkdirat(s->dir, "tmp", 0700);
 	file = openat(s->dir, temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (file < 0)
 		return err_sys(e, "create a blob");
 	s->receiving = true;
-	if (respond(s, NULL, NULL, e) || receive(s, file, e) || install(s, file, temporary, e)) {
+	if (respond(s, NULL, NULL, e) || frame_wait(s->socket, -1, e) || receive(s, file, e) ||
+	    install(s, file, temporary, e)) {
 		unlinkat(s->dir, temporary, 0);
 		return -1;
 	}
@@ -167,11 +173,24 @@ static int open_blob(struct session *s, struct stat *st, struct err *e)
 	return fd_take(&file);
 }
 
+/* The response and the bytes in one write. */
+static int send_short(struct session *s, int file, struct err *e)
+{
+	size_t n = (size_t)s->q.length;
+
+	if (pread(file, s->frame->payload, n, s->q.offset) != s->q.length)
+		return err_set(e, EUCLEAN, "blob %s cannot be read", s->path);
+	frame_seal(s->frame, FRAME_OK, 0, 0);
+	return frames_write(s->socket, str_make(s->frame, FRAME_HEAD + n), e);
+}
+
 static int serve_get(struct session *s, struct err *e)
 {
 	struct stat st;
 	auto_fd file = open_blob(s, &st, e);
 
+	if (file >= 0 && s->q.length <= SHORT_BYTES)
+		return send_short(s, file, e);
 	if (file < 0 || respond(s, NULL, NULL, e))
 		return -1;
 	s->sending = true;
@@ -238,6 +257,7 @@ static int serve_list(struct session *s, struct err *e)
 {
 	struct str shard = arena_printf(&s->a, "%02x", (unsigned)(s->q.offset % BLOB_SHARDS));
 	DIR *d = open_listing(s->dir, shard.p);
+	auto_buf frames = BUF_INIT(SIZE_MAX);
 	int rc = 0;
 
 	if (!d)
@@ -250,10 +270,12 @@ static int serve_list(struct session *s, struct err *e)
 		    fstatat(dirfd(d), name, &st, 0))
 			continue;
 		file.age_s = time(NULL) - st.st_mtime;
-		rc = respond(s, blob_file_fields, &file, e);
+		frame_make(s->frame, FRAME_OK, rec_encode_arena(&s->a, blob_file_fields, &file), 0);
+		buf_add(&frames, s->frame, FRAME_HEAD + frame_payload(s->frame).n);
 	}
 	closedir(d);
-	return rc ? -1 : respond(s, NULL, NULL, e);
+	return rc || frames_write(s->socket, buf_as_str(&frames), e) ? -1
+	                                                             : respond(s, NULL, NULL, e);
 }
 
 static int serve_request(struct session *s, struct err *e)
@@ -298,7 +320,8 @@ void blob_disk_serve(int dir, int socket)
 
 	if (!s.frame)
 		die_of_memory();
-	while (!s.sending && !s.receiving && frame_read(socket, s.frame, 0, 0, &e) == 0) {
+	while (!s.sending && !s.receiving && frame_wait(socket, -1, &e) == 0 &&
+	       frame_read(socket, s.frame, 0, 0, &e) == 0) {
 		if (serve_request(&s, &e) && !s.sending) {
 			frame_make(s.frame, FRAME_ERROR, ipc_err_encode(&s.a, &e), 0);
 			frame_write(socket, s.frame, &e);

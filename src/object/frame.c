@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <endian.h>
 #include <errno.h>
+#include <poll.h>
 #include <unistd.h>
 
 const struct field blob_request_fields[] = {
@@ -78,9 +79,12 @@ static int io_failed(const char *what, struct err *e)
 
 int frame_write(int fd, const struct frame *f, struct err *e)
 {
-	struct str rest = str_make(f, FRAME_HEAD + frame_payload(f).n);
+	return frames_write(fd, str_make(f, FRAME_HEAD + frame_payload(f).n), e);
+}
 
-	while (rest.n) {
+int frames_write(int fd, struct str frames, struct err *e)
+{
+	for (struct str rest = frames; rest.n;) {
 		ssize_t n = write(fd, rest.p, rest.n);
 
 		if (n < 0 && errno != EINTR)
@@ -88,6 +92,14 @@ int frame_write(int fd, const struct frame *f, struct err *e)
 		rest = str_drop(rest, n < 0 ? 0 : (size_t)n);
 	}
 	return 0;
+}
+
+int frame_wait(int socket, int timeout_ms, struct err *e)
+{
+	if (poll(&(struct pollfd){ .fd = socket, .events = POLLIN }, 1, timeout_ms))
+		return 0; /* the read reports what is wrong */
+	errno = ETIMEDOUT;
+	return io_failed("read", e);
 }
 
 static int read_exactly(int fd, void *to, size_t size, struct err *e)

@@ -83,6 +83,9 @@ void frame_make(struct frame *f, enum frame_type type, struct str payload, uint3
  * the input has ended. With `expected` other than 0, the payload must have that length. */
 int frame_write(int fd, const struct frame *f, struct err *e);
 int frame_read(int fd, struct frame *f, uint32_t seed, size_t expected, struct err *e);
+int frames_write(int fd, struct str frames, struct err *e); /* several, with one wake-up */
+/* Waits for input; -1 is no limit. A blocked read would also wake whenever the other side reads. */
+int frame_wait(int socket, int timeout_ms, struct err *e);
 
 /* The part of the file that holds bytes `from` to `to` (exclusive) of a blob of `size` bytes. */
 struct blob_request frame_range(struct str id, int64_t size, int64_t from, int64_t to);

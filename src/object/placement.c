@@ -28,6 +28,14 @@ const struct holder *holders_find(const struct holders *all, struct str id)
 	return NULL;
 }
 
+bool holder_is_first_up(const struct holders *all, struct str id)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (all->v[i].up)
+			return str_eq(all->v[i].id, id);
+	return false;
+}
+
 int64_t placement_possible(const struct holders *all, int64_t wanted)
 {
 	int64_t active = 0;

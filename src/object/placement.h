@@ -22,6 +22,7 @@ struct holders {
 /* Adds the node, unless it is only known from a backup. Returns NULL then. */
 struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n);
 const struct holder *holders_find(const struct holders *all, struct str id);
+bool holder_is_first_up(const struct holders *all, struct str id); /* it looks after the buckets */
 
 /* `wanted`, or as many as there are nodes that take copies, whether they are up or not. */
 int64_t placement_possible(const struct holders *all, int64_t wanted);

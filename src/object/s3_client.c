@@ -168,10 +168,16 @@ int s3_client_get(struct s3_client *c, struct str name, int64_t offset, int64_t 
 {
 	auto_arena a = ARENA_INIT;
 	struct call call = { .method = "GET", .key = key_of(c, &a, name) };
+	int rc;
 
 	call.header = arena_printf(&a, "Range: bytes=%lld-%lld\r\n", (long long)offset,
 	                           (long long)offset + length - 1);
-	return perform(c, &call, e);
+	rc = perform(c, &call, e);
+	if (call.response.status == 416 ||
+	    (rc == 0 && call.response.status == 206 && call.response.length >= 0 &&
+	     call.response.length < length))
+		return err_set(e, EUCLEAN, "%.*s in the bucket is too short", STR_ARG(name));
+	return rc;
 }
 
 int s3_client_delete(struct s3_client *c, struct str stem, struct err *e)

@@ -17,7 +17,7 @@ struct s3_client {
 int s3_client_init(struct s3_client *c, struct arena *a, const struct bucket *b, struct err *e);
 
 int s3_client_put(struct s3_client *c, struct str name, struct str bytes, struct err *e);
-/* Up to the body, which is read from c->http. ENOENT. */
+/* Up to the body, which is read from c->http. ENOENT; EUCLEAN: it ends before the range. */
 int s3_client_get(struct s3_client *c, struct str name, int64_t offset, int64_t length,
                   struct err *e);
 /* Deletes every object whose name begins with `stem`. */

@@ -9,6 +9,7 @@
 #include <errno.h>
 
 #define DIRECTORY_ID_DIGITS 20
+#define FORGET_STEP         32 /* objects; each dirties pages of its own, and containers wait */
 
 static int tree_get(void *txn, struct arena *a, struct str key, const struct field *f, void *out,
                     struct err *e)
@@ -347,12 +348,12 @@ int objects_forget_account(struct command_env *c, struct str login, struct err *
 	struct edit x = edit_of(c, login);
 	struct strs keys;
 
-	if (txn_keys(c->t, c->a, prefix, BLOB_BATCH_MAX, &keys, e))
+	if (txn_keys(c->t, c->a, prefix, FORGET_STEP, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++)
 		if (edit_delete(&x, keys.v[i], e))
 			return -1;
 	if (edit_record(&x, e))
 		return -1;
-	return keys.n == BLOB_BATCH_MAX ? 1 : usage_update(&x, true, e);
+	return keys.n == FORGET_STEP ? 1 : usage_update(&x, true, e);
 }

@@ -195,6 +195,7 @@ static int account_operator(struct admin *c, char **word, struct err *e)
 
 static int account_rm(struct admin *c, char **word, struct err *e)
 {
+	c->http.stall_ms = -1;                        /* a million objects take minutes */
 	return account_change(c, "DELETE", word[0], "", "gone", e);
 }
 

@@ -16,13 +16,13 @@ const char storage_usage[] =
 	"usage: triton storage status               health, settings, and what each node holds\n"
 	"       triton storage check [PATH] [--all] list unreadable objects; fails if there are "
 	"any\n"
-	"       triton storage scrub                have every node verify its copies now\n"
+	"       triton storage scrub                verify every copy now, in buckets too\n"
 	"       triton storage adopt DIR            take in the objects of an old data directory\n"
 	"       triton storage price PRICE [--from DAY]    per GiB and hour, for each copy\n"
 	"       triton storage set NAME VALUE\n"
 	"\n"
 	"Settings, with their defaults:\n"
-	"  ceiling 10000000   objects and directories in the data center\n"
+	"  ceiling 3000000    objects and directories in the data center\n"
 	"  grace 1m           until the space of a deleted object is freed\n"
 	"  repair-after 10m   until the copies of a lost node are made again\n"
 	"  repair-rate 100m   bytes per second that a node repairs, and that it scrubs\n"
@@ -81,9 +81,8 @@ static int show(struct admin *c, const struct storage *change, struct err *e)
 	for (size_t i = 0; i < r.buckets.n; i++) {
 		const struct storage_node *b = &r.buckets.v[i];
 
-		printf("Bucket       %.*s (%.*s): %lld objects and parts, %s; not scrubbed\n",
-		       STR_ARG(b->name), STR_ARG(b->state), (long long)b->copies,
-		       table_size(a, b->bytes).p);
+		printf("Bucket       %.*s (%.*s): %lld objects and parts, %s\n", STR_ARG(b->name),
+		       STR_ARG(b->state), (long long)b->copies, table_size(a, b->bytes).p);
 	}
 	printf("Settings     ceiling %lld, grace %s, repair-after %s, repair-rate %s\n\n",
 	       (long long)r.settings.ceiling, table_span(a, r.settings.grace_s).p,
@@ -146,6 +145,18 @@ static int storage_set(struct admin *c, char **word, struct err *e)
 	return setting_read(word, &change, e) ? -1 : show(c, &change, e);
 }
 
+static int check_complete(const struct storage_report *r, struct err *e)
+{
+	for (size_t i = 0; i < r->nodes.n; i++)
+		if (r->nodes.v[i].unchecked)
+			return err_set(e, EIO,
+			               "%lld objects were not checked: their bucket cannot be "
+			               "read; see the log of node %.*s",
+			               (long long)r->nodes.v[i].unchecked,
+			               STR_ARG(r->nodes.v[i].name));
+	return 0;
+}
+
 static int storage_scrub(struct admin *c, char **word, struct err *e)
 {
 	size_t before = 0;
@@ -162,7 +173,7 @@ static int storage_scrub(struct admin *c, char **word, struct err *e)
 			if (r.nodes.v[i].scrubbing)
 				strs_add(&c->arena, &busy, r.nodes.v[i].name);
 		if (!busy.n)
-			return show(c, NULL, e);
+			return show(c, NULL, e) ?: check_complete(&r, e);
 		if (busy.n != before)
 			fprintf(stderr, "Scrubbing on %.*s; it goes on if you interrupt this.\n",
 			        STR_ARG(strs_join(&c->arena, &busy, ' ')));
@@ -186,6 +197,7 @@ static int storage_check(struct admin *c, char **word, struct err *e)
 		size_t n;
 	} all = { 0 };
 
+	c->http.stall_ms = -1; /* it may walk every object */
 	if (admin_call(c, "GET", target, STR_NONE, &json, e) ||
 	    json_decode_list(&c->arena, json, storage_problem_fields, sizeof(*all.v), &all, e))
 		return -1;

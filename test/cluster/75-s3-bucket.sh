@@ -75,8 +75,18 @@ test_bytes_are_kept_in_a_bucket() {
 	store "/bytes/$piece" -T bad
 	if manta /ann/stor/big -f >got; then fail "a damaged object was served"; fi
 	cmp -n "$(wc -c <got)" got big
+	until_is 10 "0 0 1" health
 	store "/bytes/$piece" -T good
 	intact big
+	has "$(admin storage scrub)" "none is short of copies"
+	store "/bytes/$piece" -T bad
+	store "/bytes/$(pieces | grep -v ^dc/ | sed -n 1p)" -X DELETE
+	has "$(admin storage scrub)" "2 lost"
+	is "$(admin storage check | xargs)" "lost /ann/stor/big lost /ann/stor/even"
+	manta /ann/stor/even -f -T even
+	store "/bytes/$piece" -T local # too short
+	admin storage scrub
+	is "$(health)" "0 0 1"
 	manta /ann/stor/big -f -X DELETE
 	until_is 30 2 piece_count
 	store /bytes/foreign | cmp - weed.json
@@ -86,6 +96,8 @@ test_bytes_are_kept_in_a_bucket() {
 	trap - EXIT
 	is "$(outcome /ann/stor/even)" "ServiceUnavailable 503"
 	is "$(outcome /ann/stor/local -T weed.key)" "ServiceUnavailable 503"
+	has "$(admin storage scrub 2>&1)" "1 objects were not checked"
+	is "$(health)" "0 0 0"
 	intact local
 	use off
 	put big
