@@ -8,7 +8,8 @@ WEED=$ROOT/build/cache/seaweedfs/bin/weed
 
 weed_start() { # NODE SERVER FLAG...
 	mkdir -p "weed/$2$1"
-	nsenter --net="/run/netns/$NS-$1" env -i -C "weed/$2$1" "$WEED" -logdir=. "$2" "-ip=10.77.0.$1" \
+	# In a session of its own like our nodes, since the kernel shares the processors by session.
+	nsenter --net="/run/netns/$NS-$1" setsid env -i -C "weed/$2$1" "$WEED" -logdir=. "$2" "-ip=10.77.0.$1" \
 		"${@:3}" >/dev/null 2>&1 &
 	weeds+=($!)
 }
@@ -49,6 +50,7 @@ objects_round() { # STORE ROUND
 	sync -f .
 	echo "get-$1 $(store_large "$1")"
 	for bytes in 1024 4096; do
+		OBJECT_SECONDS=1 store_wrk "$1" "warm$2-$bytes" 16 PUT $bytes 1000000000 >/dev/null
 		echo "put$bytes-$1 $(store_wrk "$1" "$2-$bytes" 16 PUT $bytes 1000000000)"
 		random_file small $bytes
 		store_curl "$1" "read$bytes-[0-99]" -T small >/dev/null
@@ -90,35 +92,66 @@ part_objects() {
 	admin account rm ann >/dev/null
 }
 
-timed_runs() { # FIGURE
+timed() { # TEXT COMMAND...
 	local begin
-	sync -f .
-	for _ in $(seq "${RUNS:-31}"); do
-		begin=$(now_ms)
-		docker_at 1 run --rm -e constraint:node==n2 bb:1 true
-		echo "$1 $(($(now_ms) - begin))"
-	done >>"$C/fetched"
+	begin=$(now_ms)
+	"${@:2}" >/dev/null
+	figure ". $1" "$(awk -v ms=$(($(now_ms) - begin)) 'BEGIN { printf "%.2f", ms / 1000 }')"
+}
+timed_run() { # FIGURE FIRST_NODE: asks the leader of three nodes to run it on a follower
+	local begin at=$2
+	until [[ $(status_at "$at") == *'"leader":true'* ]] || [ "$at" = $(($2 + 2)) ]; do at=$((at + 1)); done
+	begin=$(now_ms)
+	docker_at "$at" run --rm -e "constraint:node==n$((at == $2 ? at + 1 : $2))" bb:1 true
+	echo "$1 $(($(now_ms) - begin))" >>"$C/fetched"
+}
+serves_objects() { # NODE COMMAND...: which starts it
+	"${@:2}"
+	manta_sign /ann "$KEY" rsa-sha256
+	AT=$1 until_ok 20 manta /ann/stor/many/object-0 -f
+}
+private_mib() { # NODE: without the page cache, of which the mapped database is a part
+	awk '$2 { print "/proc/" $2 "/status" }' "$RUN/$1/roles" | xargs cat |
+		awk '$1 == "RssAnon:" { kib += $2 } END { printf "%.0f\n", kib / 1024 }'
 }
 
-# An object of 400 bytes lies in its entry, and takes about as much of the state as one with files.
-# OBJECT_BYTES=2000 makes those, which takes longer.
-part_million() {
-	local count=0 before begin
+# Nodes 4 to 6 are a second data center, so that runs with and without objects can alternate.
+# fill.c says how the objects are made; all are in one directory, and their files on a tmpfs.
+million_create() {
+	local data=$C/4/data i
+	for i in 4 5 6; do place_create $i; done
+	serve_start 4
 	manta_begin
-	timed_runs run-empty
-	while [ "$count" -lt "${OBJECTS:-1000000}" ]; do
-		manta_sign /ann "$KEY" rsa-sha256
-		store_wrk triton "$count" 64 PUT "${OBJECT_BYTES:-400}" 1000000000 >/dev/null
-		before=$count
-		count=$(status_at 1 | jq .storage.objects)
-		[ "$count" -gt "$before" ] || fail "no more objects are stored"
+	cp "$data/ca/cert.pem" "$C/ca.pem"
+	admin account limit ann --objects $((OBJECTS * 2)) >/dev/null
+	tar -C "$C/busybox" -c . | docker_at 4 import - bb:1 >/dev/null
+	node_stop 4
+	mount -t tmpfs -o nr_inodes=$((OBJECTS * 2)) objects "$data/objects"
+	"$ROOT/build/bench/fill" "$data" "$(cat "$data/node")" /ann/stor/many "$OBJECTS" "${STRIDE:-10}"
+	chown -R --reference="$data/state" "$data/state"
+	serves_objects 4 serve_start 4
+}
+
+part_million() {
+	local i AT=4 PATIENCE=15 OBJECTS=${OBJECTS:-1000000}
+	million_create
+	figure "objects and directories" "$(status_at 4 | jq .storage.objects)"
+	for i in 5 6; do timed "until a new node serves them, s (goal <= 60)" serves_objects $i join $i 4; done
+	until_is 20 3 voters 4
+	sync -f .
+	for _ in $(seq "${RUNS:-31}"); do
+		timed_run run-empty 1
+		timed_run run-full 4
 	done
-	timed_runs run-full
-	compared "docker run with $count objects and with none, ms" run-full run-empty "<= 1.2"
-	figure ". the database of one node, MiB" "$(du -m "$C/1/data/state/db" | cut -f1)"
-	place_create 4
-	begin=$(now_ms)
-	PATIENCE=30 join 4
-	AT=4 until_ok 200 manta /ann/stor -fI
-	figure ". until a new node serves them, s (goal <= 60)" "$((($(now_ms) - begin + 999) / 1000))"
+	compared ". docker run with them and with none, ms" run-full run-empty "<= 1.2"
+	figure ". database of the first node, of a new one, MiB" "$(du -m "$C"/[45]/data/state/db | cut -f1 | xargs)"
+	figure ". memory of the same, MiB" "$(private_mib 4) $(private_mib 5)"
+	timed "triton status, s" admin status
+	timed "a page from the middle of the directory, s" manta '/ann/stor/many?marker=object-5&limit=1024' -f
+	timed "triton backup, s" admin backup backup
+	node_stop 6
+	timed "start of a node, s" serves_objects 6 serve_start 6
+	node_stop 6
+	rm -r "$C/6/data/state/db"
+	timed "the same without its database, as after a power failure, s" serves_objects 6 serve_start 6
 }
