@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -298,39 +299,46 @@ static void read_memory(int dir, struct cgroup_stats *s)
 		s->oom_kills = cgroup_find_u64(text, "oom_kill");
 }
 
+/* For a file or two, a path is cheaper than opening the group's directory. */
+static const char *file_of(char path[PATH_MAX], const char *group, const char *file)
+{
+	snprintf(path, PATH_MAX, "%s/%s", group, file);
+	return path;
+}
+
 int cgroup_v1_read(struct cgroups *g, const char *name, bool all, struct cgroup_stats *s, struct err *e)
 {
 	auto_fd mem = cgroup_kind_dir(g, CGROUP_MEMORY, name);
-	auto_fd cpu = cgroup_kind_dir(g, CGROUP_CPU, name);
-	auto_fd acct = cgroup_kind_dir(g, CGROUP_CPUACCT, name);
-	auto_fd pids = cgroup_kind_dir(g, CGROUP_PIDS, name);
-	auto_fd blk = cgroup_kind_dir(g, CGROUP_BLKIO, name);
+	int cpu = g->parent[CGROUP_CPU];
+	int acct = g->parent[CGROUP_CPUACCT];
+	int pids = g->parent[CGROUP_PIDS];
+	int blk = g->parent[CGROUP_BLKIO];
 	uint64_t tick = 1000000000ULL / (uint64_t)sysconf(_SC_CLK_TCK);
-	char text[8192];
+	char text[8192], path[PATH_MAX];
 
 	if (mem < 0)
 		return err_sys(e, "open the control group %s", name);
 	read_memory(mem, s);
-	if (cgroup_get(acct, "cpuacct.stat", text, sizeof text)) {
+	if (cgroup_get(acct, file_of(path, name, "cpuacct.stat"), text, sizeof text)) {
 		s->cpu_user = cgroup_find_u64(text, "user") * tick;
 		s->cpu_kernel = cgroup_find_u64(text, "system") * tick;
 	}
-	if (cgroup_get(cpu, "cpu.stat", text, sizeof text)) {
+	if (cgroup_get(cpu, file_of(path, name, "cpu.stat"), text, sizeof text)) {
 		s->periods = cgroup_find_u64(text, "nr_periods");
 		s->throttled_periods = cgroup_find_u64(text, "nr_throttled");
 		s->throttled_time = cgroup_find_u64(text, "throttled_time");
 	}
-	s->pids = cgroup_get_u64(pids, "pids.current");
-	if (cgroup_get(blk, "blkio.throttle.io_service_bytes_recursive", text, sizeof text))
+	s->pids = cgroup_get_u64(pids, file_of(path, name, "pids.current"));
+	if (cgroup_get(blk, file_of(path, name, "blkio.throttle.io_service_bytes_recursive"), text, sizeof text))
 		read_io(s, text, false);
-	if (s->ndisks && cgroup_get(blk, "blkio.throttle.io_serviced_recursive", text, sizeof text))
+	if (s->ndisks && cgroup_get(blk, file_of(path, name, "blkio.throttle.io_serviced_recursive"), text, sizeof text))
 		read_io(s, text, true);
 	if (!all)
 		return 0;
 	s->memory_max = cgroup_get_u64(mem, "memory.max_usage_in_bytes");
-	s->cpu_total = cgroup_get_u64(acct, "cpuacct.usage");
-	s->cpu_quota_us = cgroup_get_u64(cpu, "cpu.cfs_quota_us"); /* "-1" reads as 0 */
-	s->cpu_period_us = cgroup_get_u64(cpu, "cpu.cfs_period_us");
-	s->pids_limit = cgroup_get_u64(pids, "pids.max");
+	s->cpu_total = cgroup_get_u64(acct, file_of(path, name, "cpuacct.usage"));
+	s->cpu_quota_us = cgroup_get_u64(cpu, file_of(path, name, "cpu.cfs_quota_us")); /* "-1" reads as 0 */
+	s->cpu_period_us = cgroup_get_u64(cpu, file_of(path, name, "cpu.cfs_period_us"));
+	s->pids_limit = cgroup_get_u64(pids, file_of(path, name, "pids.max"));
 	return 0;
 }

@@ -34,11 +34,11 @@ ids = [engine.create("POST /containers/create", config) for _ in range(int(count
 for container in ids:
     engine.call(f"POST /containers/{container}/start")
 connection = http.client.HTTPSConnection(metrics, context=engine.tls)
-before = cpu_seconds()
+before, began = cpu_seconds(), time.monotonic()
 get("/v1/discover")
-for container in ids:
+for done, container in enumerate(ids, 1):  # Prometheus spreads its scrapes too
     get(f"/metrics?id={container}")
-    time.sleep(INTERVAL / len(ids))  # Prometheus spreads its scrapes too
+    time.sleep(max(0, began + INTERVAL * done / len(ids) - time.monotonic()))
 percent = 100 * (cpu_seconds() - before) / INTERVAL
 print("scrape triton", percent, percent, 1)
 for container in ids:
