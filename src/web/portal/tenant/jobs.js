@@ -42,7 +42,7 @@ async function createAction(account) {
   /** @param {Values} v */
   const inputs = (v) => lines(v.inputs).map((path) => path.replace(/^~~/, `/${account}`));
   return {
-    title: 'Run a job',
+    title: 'Start a job',
     fields: [
       { name: 'name', label: 'Name', half: true },
       { name: 'image', label: 'Image', half: true, placeholder: 'Default',
