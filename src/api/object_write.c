@@ -164,6 +164,7 @@ int object_stage(struct objects o, const struct object_write *w, struct source f
 {
 	struct put p = { .o = o, .w = w, .change = out, .from = from };
 	char head[OBJECT_INLINE_MAX + 1];
+	bool small = w->size >= 0 && w->size <= BLOB_BLOCK;
 	ssize_t n = 0;
 	int rc;
 
@@ -188,7 +189,11 @@ int object_stage(struct objects o, const struct object_write *w, struct source f
 	}
 	if (transfer_begin(p.owner.login, e))
 		return -1;
+	if (small)
+		object_batch_enter();
 	rc = write_blob(&p, str_make(head, (size_t)n), e);
+	if (small)
+		object_batch_leave();
 	transfer_end(p.owner.login);
 	return rc;
 }
