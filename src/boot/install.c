@@ -18,7 +18,7 @@
 #define GRUBENV            "/triton.env"
 #define E2FSCK_UNCORRECTED 4 /* exit status */
 
-/* Up to slot a this is the stick's layout: GRUB's boot sector has the place of the core in it. */
+/* The core of GRUB starts where it does on the stick: the boot sector has that place in it. */
 static const char layout[] =
 	"label: gpt\n"
 	"start=1MiB, size=4MiB, name=triton-reserved, type=linux\n"
