@@ -24,7 +24,6 @@ static void add_present(struct arena *a, struct strs *words)
 {
 	glob_t found;
 
-	add_alias(a, words, file_value(a, "/sys/devices/system/cpu/modalias"));
 	if (glob("/sys/bus/*/devices/*/modalias", 0, NULL, &found))
 		return;
 	for (size_t i = 0; i < found.gl_pathc; i++)
@@ -66,9 +65,7 @@ int drivers_service(struct arena *a, struct err *e)
 		return err_sys(e, "listen for new devices");
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){ 16 << 20 }, sizeof(int));
 	add_present(a, &aliases);
-	add_alias(a, &aliases, "evdev"); /* their device files exist only once they are loaded */
-	add_alias(a, &aliases, "fuse");
-	add_alias(a, &aliases, "tun");
+	add_alias(a, &aliases, "evdev"); /* for the power button */
 	for (;;) {
 		if (aliases.n) {
 			load(a, aliases);

@@ -14,6 +14,7 @@
 #define SYSTEM_DIR DATA_DIR "/system"
 
 #define LOADING_FILE INIT_DIR "/loading"     /* exists while drivers are being loaded */
+#define MODULES_FILE INIT_DIR "/modules"     /* those that serve needs are loaded */
 #define CONF_FILE    INIT_DIR "/triton.conf" /* the settings in effect */
 #define STICK_FILE   INIT_DIR "/stick"       /* the partition that they came from, if any */
 #define DISKS_FILE   INIT_DIR "/disks"       /* the node's disks, once its data is mounted */

@@ -27,7 +27,7 @@
 static struct service {
 	const char *name;
 	service_fn *run;
-	const char *needs[2]; /* files that other services write */
+	const char *needs[4]; /* files that other services write, up to a NULL */
 	pid_t pid;
 	int64_t not_before_ms;
 } services[] = {
@@ -37,7 +37,7 @@ static struct service {
 	{ .name = "setup", setup_service },
 	{ .name = "network", network_service, { CONF_FILE } },
 	{ .name = "time", time_service, { LEASE_FILE } },
-	{ .name = "serve", serve_service, { DISKS_FILE, CLOCK_FILE } },
+	{ .name = "serve", serve_service, { DISKS_FILE, CLOCK_FILE, MODULES_FILE } },
 	{ .name = "ready", ready_service, { URL_FILE } },
 	{ .name = "control", control_service, { DISKS_FILE } },
 	{ .name = "ssh", ssh_service, { DISKS_FILE } },
@@ -69,7 +69,7 @@ static void start_services(void)
 	for (struct service *s = services; s->name; s++) {
 		bool due = s->pid <= 0 && clock_mono_ms() >= s->not_before_ms;
 
-		for (int i = 0; due && i < 2 && s->needs[i]; i++)
+		for (int i = 0; due && s->needs[i]; i++)
 			due = file_exists(s->needs[i]);
 		if (due && (s->pid = fork()) == 0)
 			run_service(s);

@@ -4,6 +4,7 @@
 #include "boot/services.h"
 
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/sysinfo.h>
 
 #define RESERVE_FILE  "/proc/sys/vm/min_free_kbytes"
@@ -29,12 +30,25 @@ static int limit_reserve(struct arena *a, struct err *e)
  * transaction again. One that is missing here is still loaded that way. */
 static void preload_modules(struct arena *a)
 {
+	if (!*kernel_option(a, "triton.slot"))
+		RUN(a, NULL, "modprobe", "-qa", "vfat", "nls_cp437", "nls_ascii");
 	RUN(a, NULL, "modprobe", "-qa", "ext4", "quota_v2", "nft_chain_nat", "nft_fib_ipv4",
 	    "nft_nat", "nft_masq", "nft_ct", "nft_reject_ipv4", "nf_conntrack_netlink");
 }
 
+/* Nothing loads these on demand, and a node looks for their device files when it starts. The
+ * processor's modules include KVM. */
+static void load_devices(struct arena *a)
+{
+	RUN(a, NULL, "modprobe", "-qab", "fuse", "tun",
+	    file_value(a, "/sys/devices/system/cpu/modalias"));
+}
+
+/* Disks and DHCP go first: waiting for them leaves time for this. */
 int kernel_service(struct arena *a, struct err *e)
 {
+	setpriority(PRIO_PROCESS, 0, 19);
 	preload_modules(a);
-	return limit_reserve(a, e);
+	load_devices(a);
+	return file_store(MODULES_FILE, STR(""), e) ? -1 : limit_reserve(a, e);
 }

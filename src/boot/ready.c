@@ -10,6 +10,7 @@
 #include "boot/stick.h"
 #include "model/system.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -100,8 +101,10 @@ static int finish_installation(struct arena *a, struct err *e)
 /* `triton status` succeeds when all roles respond and the node has a quorum. */
 static int confirm_trial(struct arena *a, struct err *e)
 {
-	if (RUN(a, e, TRITON, "status") ||
-	    install_select(a, installed_disks(a), file_value(a, SLOT_FILE), "", e))
+	if (RUN(a, NULL, TRITON, "status"))
+		return err_set(e, EAGAIN,
+		               "the new system stays on trial until `triton status` succeeds");
+	if (install_select(a, installed_disks(a), file_value(a, SLOT_FILE), "", e))
 		return -1;
 	unlink(TRIAL_FILE);
 	unlink(RUN_DIR "/" SYSTEM_RECORDS);

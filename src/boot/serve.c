@@ -80,6 +80,7 @@ static void on_output(const char *line)
 	if (url && !strncmp(text, "CloudAPI", 8)) {
 		console_status("serve", "");
 		console_status("serve-said", "");
+		console_say("The API is serving");
 		file_store(URL_FILE, str_of(url), NULL);
 	} else if (!strncmp(text, "waiting", 7) || !strncmp(text, "joined", 6)) {
 		console_status("join", text);
