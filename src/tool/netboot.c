@@ -87,6 +87,8 @@ static int turn(struct netboot *n, bool on, struct err *e)
 	c->http.stall_ms = PREPARE_MS;
 	if (on && prepare(n, &q, e))
 		return -1;
+	if (on)
+		fputs("Preparing the boot files\n", stderr);
 	json_encode(&body, system_request_fields, &q);
 	if (admin_call(c, "POST", path, buf_as_str(&body), &answer, e) ||
 	    json_decode(&c->arena, answer, system_reply_fields, &reply, e))

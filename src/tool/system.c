@@ -113,6 +113,7 @@ static int upgrade(struct admin *c, const char *node, struct image_file *f, stru
 		return report(c, node, "already runs", &before);
 	fprintf(stderr, "Sending the system to node %s\n", node);
 	lseek(f->body.fd, 0, SEEK_SET);
+	f->quarters_sent = 0;
 	http_client_release(&c->http);
 	c->http.stall_ms = WRITE_MS;
 	if (admin_upload(c, "PUT", path, &f->body, e))
