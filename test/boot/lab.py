@@ -17,6 +17,7 @@ import threading
 import time
 import traceback
 from pathlib import Path
+from types import SimpleNamespace
 
 ROOT = Path(__file__).resolve().parents[2]
 LIMIT = 900  # seconds for any one wait: emulation on a busy machine is slow
@@ -26,8 +27,11 @@ CPU = "max,la57=off,erms=off,fsrm=off,smap=off,smep=off,umip=off,pku=off"  # see
 SSH = ("ssh -F none -i .ssh/id_ed25519 -o BatchMode=yes -o StrictHostKeyChecking=accept-new"
        " -o UserKnownHostsFile=known_hosts -o LogLevel=error -l root")
 # As there, what is slow under emulation and tells nothing is off.
-KERNEL = "norandmaps mitigations=off init_on_alloc=0 rcupdate.rcu_expedited=1 nowatchdog"
+KERNEL = ("norandmaps mitigations=off init_on_alloc=0 rcupdate.rcu_expedited=1 nowatchdog"
+          " rodata=off cryptomgr.notests")
 machines = []
+steps = {}
+rack = SimpleNamespace()  # what one step leaves for the next
 
 
 def start(command):
@@ -123,6 +127,12 @@ class Machine:
             assert running, f"the console of {self.name} did not show {pattern!r}"
             time.sleep(0.2)
 
+    def boot_times(self):
+        """Of the latest boot, by the machine's clock."""
+        init, serving = (float(re.findall(rf"([\d.]+)\] {text}", self.console())[-1])
+                         for text in (r"triton \d", "The API is serving"))
+        return f"{init:.1f} s from the kernel to init, {serving - init:.1f} s from init to the API"
+
     def answer(self, question, line):
         self.expect(question)
         print(line, file=self.qemu.stdin, flush=True)
@@ -178,25 +188,27 @@ def skip(reason):
     sys.exit(0)
 
 
-def enter():
+def enter(real_vmm):
     if os.geteuid() or not os.path.exists("/dev/net/tun"):
         skip("needs root and /dev/net/tun")
     if not all(map(shutil.which, TOOLS.split())) or not os.path.exists(OVMF % "CODE"):
         skip("a program is missing (packaging/deps test installs it)")
-    if sys.argv[1:2] != ["--isolated"]:
+    if "LAB_DIRECTORY" not in os.environ:
         (ROOT / "build/test").mkdir(exist_ok=True)
         work = tempfile.mkdtemp(prefix="boot.", dir=ROOT / "build/test")
-        os.environ.setdefault("USB_VMM", write_vmm_stand_in(work))
+        if "USB_VMM" not in os.environ:
+            os.environ["USB_VMM"] = write_vmm(work) if real_vmm else write_vmm_stand_in(work)
         made = subprocess.call([ROOT / "packaging/usb/image", "build/triton", work],
                                env={"USB_KERNEL_OPTIONS": KERNEL, **os.environ})
         if made:
             shutil.rmtree(work)
             skip("the image needs x86-64 and a Debian mirror") if made == 77 else sys.exit(made)
-        environment = {"PATH": f"{work}:{os.environ['PATH']}", "HOME": work}
-        os.execvpe("unshare", ["unshare", "--net", "--mount", sys.argv[0], "--isolated", work],
-                   environment)
-    os.chdir(sys.argv[2])
-    atexit.register(shutil.rmtree, sys.argv[2])
+        environment = {"PATH": f"{work}:{os.environ['PATH']}", "HOME": work, "LAB_DIRECTORY": work}
+        environment.update({k: os.environ[k] for k in ("TRITON_CACHE", "USB_SUITE")
+                            if k in os.environ})
+        os.execvpe("unshare", ["unshare", "--net", "--mount", *sys.argv], environment)
+    os.chdir(os.environ["LAB_DIRECTORY"])
+    atexit.register(shutil.rmtree, os.getcwd())
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     shutil.copy(ROOT / "build/triton", ".")
     sh("mount -t tmpfs run /run")  # a laptop has no node's socket
@@ -204,6 +216,12 @@ def enter():
        "ip address add 10.33.0.1/24 dev lab;"
        "mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
     threading.Thread(target=serve_time, daemon=True).start()
+
+
+def write_vmm(directory):
+    with open(f"{directory}/vmm.tar", "wb") as archive:
+        subprocess.check_call([ROOT / "packaging/vmm"], stdout=archive)
+    return archive.name
 
 
 def write_vmm_stand_in(directory):
@@ -221,19 +239,46 @@ def write_vmm_stand_in(directory):
     return archive.name
 
 
-def run(story):
-    """`story` yields the name of each step before it takes it. The first failure ends it."""
-    enter()
-    steps = story()
-    name = next(steps)
+def step(*needs):
+    """Declares a test that continues from where the steps in `needs` left the machines."""
+    def declare(function):
+        steps[function] = needs
+        return function
+    return declare
+
+
+def select_steps(words):
+    """The steps with one of the words in their names, and those that they need."""
+    wanted = {s for s in steps if any(word in s.__name__ for word in words or [""])}
+    if not wanted:
+        sys.exit("No such step. There are:\n" + "\n".join(s.__name__ for s in steps))
+    for later in reversed(steps):
+        if later in wanted:
+            wanted.update(steps[later])
+    return [s for s in steps if s in wanted]
+
+
+def attempt(function):
     try:
-        while name:
-            following = next(steps, None)
-            print("ok", name, flush=True)
-            name = following
+        function()
     except Exception:
         consoles = [line for m in machines[-2:] for line in m.console().splitlines()[-25:]]
         for line in consoles + traceback.format_exc().splitlines():
             print("#", line.replace("\x1b", "^["))
-        print("not ok", name)
-        sys.exit(1)
+        return False
+    return True
+
+
+def run(real_vmm=False):
+    """Takes the steps that the command line names, or all. A failure skips those that need it."""
+    selected, passed = select_steps(sys.argv[1:]), set()
+    enter(real_vmm)
+    for function in selected:
+        if not passed.issuperset(steps[function]):
+            print("skip", function.__name__, "it needs a step that failed")
+        elif attempt(function):
+            passed.add(function)
+            print("ok", function.__name__, flush=True)
+        else:
+            print("not ok", function.__name__, flush=True)
+    sys.exit(len(passed) < len(selected))
