@@ -35,16 +35,21 @@ static int scan(struct arena *a, struct setup *s, int quiet_ms, struct err *e)
 	return disks_with_data(s->all, &s->data, e);
 }
 
+/* No further disk is worth waiting for. */
+static bool is_complete(struct disk_choice data)
+{
+	if (data.n == 2)
+		return data.v[0]->booted || data.v[1]->booted;
+	return data.n && data.v[0]->booted && !*data.v[0]->array;
+}
+
 static int mount_existing(struct arena *a, struct setup *s, struct err *e)
 {
 	bool installed = *kernel_option(a, "triton.slot");
 
 	if (installed && scan(a, s, 100, e))
 		return -1;
-
-	bool complete = s->data.n && s->data.v[0]->booted && !*s->data.v[0]->array;
-
-	if (!complete && scan(a, s, SETTLE_MS, e))
+	if (!is_complete(s->data) && scan(a, s, SETTLE_MS, e))
 		return -1;
 	if (installed && !s->data.n)
 		return err_set(e, ENODEV, "waiting for the disk that this machine booted from");
