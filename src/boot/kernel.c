@@ -47,8 +47,10 @@ static void load_devices(struct arena *a)
 /* Disks and DHCP go first: waiting for them leaves time for this. */
 int kernel_service(struct arena *a, struct err *e)
 {
+	int rc = limit_reserve(a, e);
+
 	setpriority(PRIO_PROCESS, 0, 19);
 	preload_modules(a);
 	load_devices(a);
-	return file_store(MODULES_FILE, STR(""), e) ? -1 : limit_reserve(a, e);
+	return file_store(MODULES_FILE, STR(""), e) ? -1 : rc;
 }
