@@ -19,7 +19,7 @@ test_a_copy_that_cannot_read_all_fails() {
 	too_deep
 	refused "unexpected EOF" docker cp deep:/data "$TMP/"
 	refused "unexpected EOF" docker export -o "$TMP/deep.tar" deep
-	has "$(cat "$LOG")" "256 deep"
+	wait_for 10 grep -q "256 deep" "$LOG"
 	docker rm deep >/dev/null
 }
 

@@ -288,7 +288,7 @@ test_a_file_system_that_turns_read_only_c11() {
 	refused "" small run -d busybox true
 	is "$(small inspect -f '{{.State.Running}}' old)" true
 	small logs --tail 1 old | grep -q .
-	grep -q 'Read-only file system' "$run/log/triton.log"
+	wait_for 10 grep -q 'Read-only file system' "$run/log/triton.log"
 	kill -TERM $serve
 	wait $serve || true
 	serve=
@@ -450,7 +450,7 @@ test_a_machine_without_fuse_says_so_and_runs_containers() {
 	small_start
 	small_stop
 	small_serve unshare -m sh -c 'mount -t tmpfs none /dev && mknod -m 666 /dev/null c 1 3 && exec "$@"' -
-	has "$(cat "$run/log/triton.log")" "there is no /dev/fuse"
+	wait_for 10 grep -q "there is no /dev/fuse" "$run/log/triton.log"
 	is "$(small run --rm -m 128m busybox grep MemTotal /proc/meminfo)" "$(grep MemTotal /proc/meminfo)" "the file"
 	has "$(small run --rm -m 128m busybox free)" "Mem: * 131072"       # from sysinfo(2)
 }
