@@ -45,6 +45,7 @@ struct principal {
 	bool       stale;                             /* local or STALE_OK: no quorum confirmed what this request reads */
 	const struct account *account;                /* NULL on the local socket */
 	struct str user, user_id;                     /* empty: the account itself (api/access.h) */
+	struct str session;                           /* key of a portal session's record, if that was the proof */
 	struct policy_roles roles;                    /* the user's active ones */
 	struct pairs pinned;                          /* container references that were authorized, and the ids that they meant then */
 };

@@ -4,19 +4,25 @@
 #include "api/access.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "cluster/crc32c.h"
 #include "codec/rec.h"
 #include "http/seats.h"
 #include "model/accesskey.h"
+#include "model/session.h"
 #include "os/proc.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #define PAUSE_MS 1000
 #define IDLE_MS  5000 /* a label may be set just after the change that revokes it */
 #define GRACE_MS 2000 /* a request that deletes its own key still gets its response */
 
 struct caller {
-	struct str login, account_id, user_id, key, access_key;
+	struct str login, account_id, user_id, key, access_key, session;
+	struct str roles;  /* the active ones, as in struct credential */
+	struct str grants; /* see grants_of() */
+	bool operator_;
 };
 
 static const struct field caller_fields[] = {
@@ -25,6 +31,10 @@ static const struct field caller_fields[] = {
 	FIELD(3, caller, user_id, "user_id", 0),
 	FIELD(4, caller, key, "key", 0),
 	FIELD(5, caller, access_key, "access_key", 0),
+	FIELD(6, caller, session, "session", 0),
+	FIELD(7, caller, roles, "roles", 0),
+	FIELD(8, caller, grants, "grants", 0),
+	FIELD(9, caller, operator_, "operator", 0),
 	FIELD_END,
 };
 
@@ -33,10 +43,74 @@ struct watcher {
 	struct seats *seats;
 };
 
+static struct str role_names(struct arena *a, const struct policy_roles *roles)
+{
+	struct strs names = { 0 };
+
+	for (size_t i = 0; i < roles->n; i++)
+		strs_add(a, &names, roles->v[i].name);
+	return strs_join(a, &names, ',');
+}
+
+/* A checksum for each rule of each role. Rules only allow, so adding one takes nothing away. */
+static struct str grants_of(struct arena *a, const struct policy_roles *roles)
+{
+	uint32_t *sums = NULL;
+	size_t n = 0;
+
+	for (size_t i = 0; i < roles->n; i++) {
+		const struct policy_role *role = &roles->v[i];
+		uint32_t seed = crc32c(0, role->id.p, role->id.n);
+
+		for (size_t k = 0; k < role->rules.n; k++) {
+			sums = arena_more(a, sums, n, sizeof *sums);
+			sums[n++] = crc32c(seed, role->rules.v[k].p, role->rules.v[k].n);
+		}
+	}
+	return str_make(sums, n * sizeof *sums);
+}
+
+static int by_checksum(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(uint32_t));
+}
+
+static bool lost_a_rule(struct arena *a, struct str granted, const struct policy_roles *roles)
+{
+	const size_t size = sizeof(uint32_t);
+	struct str now = grants_of(a, roles);
+
+	if (!now.n)
+		return granted.n;
+	qsort((void *)now.p, now.n / size, size, by_checksum);
+	for (size_t at = 0; at < granted.n; at += size)
+		if (!bsearch(granted.p + at, now.p, now.n / size, size, by_checksum))
+			return true;
+	return false;
+}
+
+static bool session_has_ended(struct view_txn *t, struct arena *a, struct str key)
+{
+	struct portal_session s = { 0 };
+
+	return view_get(t, a, key, portal_session_fields, &s, NULL) >= 0 &&
+	       clock_wall_ns() >= s.expires.ns;
+}
+
 void revocation_watch(struct req *r, struct str access_key)
 {
 	const struct principal *p = who(r);
-	struct caller c = { p->login, p->account->id, p->user_id, p->key, access_key };
+	struct caller c = {
+		.login = p->login,
+		.account_id = p->account->id,
+		.user_id = p->user_id,
+		.key = p->key,
+		.access_key = access_key,
+		.session = p->session,
+		.roles = role_names(&r->arena, &p->roles),
+		.grants = grants_of(&r->arena, &p->roles),
+		.operator_ = p->operator_,
+	};
 	struct seat *seat = r->conn->on_free_arg;
 
 	if (seat)
@@ -62,10 +136,13 @@ static bool is_revoked(struct view *view, struct str label)
 
 	if (rec_decode(&a, label, caller_fields, &c, &e) || view_begin(view, &t, &e))
 		return false;
-	proof = (struct credential){ .account = c.login, .user = c.user_id, .key = c.key };
+	proof = (struct credential){ c.login, c.user_id, c.key, c.roles };
 	if (api_authenticate(&t, &a, &proof, &now, &e))
 		return e.code == EACCES || e.code == EPERM;
 	if (!str_eq(now.account->id, c.account_id) || !str_eq(now.user_id, c.user_id))
+		return true;
+	if ((c.operator_ && !now.operator_) || lost_a_rule(&a, c.grants, &now.roles) ||
+	    (c.session.n && session_has_ended(&t, &a, c.session)))
 		return true;
 	return c.access_key.n &&
 	       view_get_raw(&t, &a, accesskey_key(&a, c.access_key), &record, &e) == 0;

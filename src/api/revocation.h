@@ -1,5 +1,5 @@
-/* Ends open requests and streams whose key, user or account is gone. Each connection is labelled
- * with its caller, and one thread checks the labels, so no handler has to. */
+/* Ends open requests and streams whose caller has lost a credential or a right. Each connection is
+ * labelled with its caller, and one thread checks the labels, so no handler has to. */
 #ifndef API_REVOCATION_H
 #define API_REVOCATION_H
 

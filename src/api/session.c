@@ -44,6 +44,7 @@ static int authenticate(struct req *r, struct str secret, bool is_link, struct p
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 	struct str login = session_secret_account(secret);
+	struct str record = STR_NONE;
 	struct portal_session s = { 0 };
 	struct credential owner = { .account = login };
 	struct field_time added = { 0 };
@@ -51,11 +52,10 @@ static int authenticate(struct req *r, struct str secret, bool is_link, struct p
 
 	if (api_view(r, &t, e))
 		return -1;
-	if (login.n)
-		found = view_get(
-			&t, a,
-			key_make(a, KEY_SESSION, login, hash_sha256_hex(a, secret), STR_NONE),
-			portal_session_fields, &s, e);
+	if (login.n) {
+		record = key_make(a, KEY_SESSION, login, hash_sha256_hex(a, secret), STR_NONE);
+		found = view_get(&t, a, record, portal_session_fields, &s, e);
+	}
 	/* A link's minute is left to the leader's clock, which began it. */
 	if (found == 1)
 		found = s.is_link == is_link && (is_link || clock_wall_ns() < s.expires.ns);
@@ -68,7 +68,10 @@ static int authenticate(struct req *r, struct str secret, bool is_link, struct p
 		return err_set(e, EACCES, "%s",
 		               is_link ? "this link was already used or has expired"
 		                       : "this session has ended");
-	return api_authenticate(&t, a, &owner, p, e);
+	if (api_authenticate(&t, a, &owner, p, e))
+		return -1;
+	p->session = record;
+	return 0;
 }
 
 int session_identify(struct req *r, struct principal *p, struct err *e)

@@ -234,8 +234,22 @@ async function shell(who) {
   return upgrade(who, `/exec/${Id}/start`, 'tcp');
 }
 
+const closed = stream => new Promise(done => stream.on('error', done).on('close', done).resume());
+
+async function narrowing() {
+  const setOwn = (...rules) => expect(200, 'firm', 'POST /my/policies/own', { rules });
+  const { rules } = await expect(200, 'firm', 'GET /my/policies/own');
+  await setRules(READ, 'CAN execmachine *');
+  const [cut, kept] = [closed(await shell('reader')), await shell('dev')];
+  await setOwn('CAN listimages', ...rules);
+  await setRules(READ);
+  assert(await Promise.race([cut.then(() => true), sleep(30000)]), 'a shell outlives its rule');
+  kept.end('still here');
+  assert.match(await text(kept), /still here/);
+  await setOwn(...rules);
+}
+
 async function revocation() {
-  const closed = stream => new Promise(done => stream.on('error', done).on('close', done).resume());
   await expect(201, 'firm', 'POST /my/keys',
     { name: 'spare', key: fs.readFileSync('.ssh/spare.pub', 'utf8') });
   setup('spare');
@@ -312,7 +326,7 @@ async function statements() {
   env.SDC_KEY_ID = md5('firm');
   let failed = 0;
   for (const step of [apply, readOnly, roleTags, buildkitNetwork, prunesKeepSharedImages,
-    noRouteIsOpenWithoutARule, refusals, revocation, fabrics, statements])
+    noRouteIsOpenWithoutARule, refusals, narrowing, revocation, fabrics, statements])
     await step().catch(error => (failed++, console.error(step.name, error.stack.slice(0, 700))));
   for (const { Id } of await expect(200, 'firm', 'GET /containers/json?all=1'))
     await expect(204, 'firm', `DELETE /containers/${Id}?force=1`);
