@@ -181,6 +181,14 @@ void admin_puts(struct str text)
 		putchar('\n');
 }
 
+void admin_print_json(const struct field *f, const void *object)
+{
+	auto_buf b = BUF_INIT(64 << 20);
+
+	json_encode(&b, f, object);
+	admin_puts(buf_as_str(&b));
+}
+
 /* Every command takes docker's short forms too. */
 static const char *long_form(const char *verb)
 {

@@ -78,5 +78,6 @@ struct str admin_path(struct admin *c, const char *prefix, const char *word, con
 int admin_file(struct admin *c, const char *path, size_t max, struct str *out, struct err *e);
 
 void admin_puts(struct str text);                     /* to stdout, with a newline at the end */
+void admin_print_json(const struct field *f, const void *object);
 
 #endif

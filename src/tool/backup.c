@@ -46,6 +46,7 @@ struct restore_command { const char *data_dir; };
 
 const struct option backup_options[] = {
 	ADMIN_TARGET_OPTIONS(backup_command),
+	OPTION_SWITCH(backup_command, admin.json, "json", 0, "print the file, data center and revision as JSON"),
 	OPTION_END
 };
 const struct option restore_options[] = {
@@ -152,15 +153,27 @@ static int backup_to_stdout(struct admin *c, struct err *e)
 	return 0;
 }
 
+struct written { struct str file, datacenter; int64_t revision; };
+static const struct field written_fields[] = {
+	FIELD(1, written, file, "file", 0),
+	FIELD(2, written, datacenter, "datacenter", 0),
+	FIELD(3, written, revision, "revision", 0),
+	FIELD_END
+};
+
 static int backup(struct admin *c, const char *path, struct err *e)
 {
 	struct backup_head h;
 	int64_t revision;
 
 	if (strcmp(path, "-") == 0)
-		return backup_to_stdout(c, e);
+		return c->json ? err_set(e, EINVAL, "--json needs the standard output; name a file for the backup") : backup_to_stdout(c, e);
 	if (backup_to(c, path, e) || backup_check(path, &c->arena, &h, &revision, e))
 		return -1;
+	if (c->json) {
+		admin_print_json(written_fields, &(struct written){ str_of(path), h.datacenter, revision });
+		return 0;
+	}
 	printf("The state of data center %.*s at revision %lld is in %s. It holds the key of the authority: keep it safe.\n",
 	       STR_ARG(h.datacenter), (long long)revision, path);
 	puts("Of objects above 1 KiB it has only the names.");

@@ -83,14 +83,6 @@ static int get_list(struct admin *c, struct str path, const struct field *f, siz
 	return 1;
 }
 
-static void print_json(const struct field *f, const void *object)
-{
-	auto_buf b = BUF_INIT(64 << 20);
-
-	json_encode(&b, f, object);
-	admin_puts(buf_as_str(&b));
-}
-
 /* One line that is rewritten on a terminal, else a line for each change. Empty: the end. */
 static void progress(const struct admin *c, struct str line)
 {
@@ -210,7 +202,7 @@ static int move(struct admin *c, char **word, struct err *e)
 		return -1;
 	rc = follow(c, &m, e);
 	if (c->json)
-		print_json(migration_fields, &m);
+		admin_print_json(migration_fields, &m);
 	return rc;
 }
 
@@ -317,7 +309,7 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 		strs_add(a, &all.refused, stayed.refused.v[i]);
 	fflush(stdout);
 	if (c->json)
-		print_json(evacuation_fields, &all);
+		admin_print_json(evacuation_fields, &all);
 	else if (!all.refused.n)
 		printf("Node %s is drained, and has no containers or volumes left.\n", node);
 	for (size_t i = 0; !c->json && i < all.refused.n; i++)
@@ -374,7 +366,7 @@ static int snapshot(struct admin *c, char **word, struct err *e)
 	rc = await_snapshot(c, path, &plan, e);
 	progress(c, STR(""));
 	if (!rc && c->json)
-		print_json(snapshot_plan_fields, &plan);
+		admin_print_json(snapshot_plan_fields, &plan);
 	else if (!rc)
 		printf("%.*s@%.*s\n", STR_ARG(plan.volume), STR_ARG(plan.name));
 	return rc;

@@ -90,6 +90,9 @@ test_a_remote_backup_restores() {
 	has "$(remote backup "$TMP/backup")" "data center e2e at revision"
 	is "$(stat -c %a "$TMP/backup")" 600
 	refused "is there already" remote backup "$TMP/backup"
+	is "$(remote backup --json "$TMP/next" | jq -c '[.file, .datacenter, .revision > 0]')" \
+		"[\"$TMP/next\",\"e2e\",true]"
+	refused "name a file" remote backup --json -
 	"$TRITON" restore --data-dir "$TMP/data" "$TMP/backup"
 	cmp "$TMP/data/ca/key.pem" "$DATA/ca/key.pem"
 	cmp "$TMP/data/ca/cert.pem" "$DATA/ca/cert.pem"
