@@ -167,8 +167,8 @@ static int list_files(struct objects o, int64_t shard, struct map *files, struct
 	return 0;
 }
 
-static int list_missing(struct objects o, int64_t shard, const struct map *files, struct strs *out,
-                        struct err *e)
+int shard_list(struct objects o, int64_t shard, const struct map *except, blob_filter_fn *wanted,
+               struct strs *ids, struct err *e)
 {
 	struct str prefix = arena_printf(o.a, KEY_BLOB "/%02x", (unsigned)shard), key, val;
 	auto_view t = { 0 };
@@ -181,12 +181,17 @@ static int list_missing(struct objects o, int64_t shard, const struct map *files
 		struct str id = str_drop(key, prefix.n - 2);
 		struct blob b = { 0 };
 
-		if (!map_get(files, id) && rec_decode(&a, val, blob_fields, &b, e) == 0 &&
-		    strs_has(&b.copies.holders, o.api->node_id))
-			strs_add(o.a, out, arena_str(o.a, id));
+		if (!map_get(except, id) && rec_decode(&a, val, blob_fields, &b, e) == 0 &&
+		    wanted(o.api, &b))
+			strs_add(o.a, ids, arena_str(o.a, id));
 	}
 	view_scan_end(&s);
 	return 0;
+}
+
+static bool is_held_here(const struct api *api, const struct blob *b)
+{
+	return strs_has(&b->copies.holders, api->node_id);
 }
 
 /* Fails only for what will pass: one bad file must not stop the scrub. */
@@ -210,7 +215,8 @@ static int check_shard(struct scrubber *s, int64_t shard, bool read, struct err 
 	void *file;
 
 	if (list_files(o, shard, &files, e) || (files.n && api_fresh(s->api, &a, e)) ||
-	    storage_view_get(o, &s->storage, e) || list_missing(o, shard, &files, &missing, e))
+	    storage_view_get(o, &s->storage, e) ||
+	    shard_list(o, shard, &files, is_held_here, &missing, e))
 		return -1;
 	for (size_t i = 0; i < missing.n; i++)
 		if (check_one(s, &(struct blob_file){ .id = missing.v[i] }, true, e))

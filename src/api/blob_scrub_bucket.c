@@ -4,7 +4,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "codec/rec.h"
 #include "object/bucket.h"
 
 #define SEGMENT_BYTES (BUCKET_SEGMENT_BLOCKS * BLOB_BLOCK)
@@ -16,23 +15,10 @@ static struct str bucket_of(const struct blob *b)
 	return list->n && holder_is_bucket(list->v[0]) ? list->v[0] : STR_NONE;
 }
 
-static int list_blobs(struct objects o, int64_t shard, struct strs *ids, struct err *e)
+static bool is_in_bucket(const struct api *api, const struct blob *b)
 {
-	struct str prefix = arena_printf(o.a, KEY_BLOB "/%02x", (unsigned)shard), key, val;
-	auto_view t = { 0 };
-	struct view_scan s;
-
-	if (view_begin(o.api->view, &t, e) || view_scan(&t, &s, prefix, e))
-		return -1;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct blob b = { 0 };
-
-		if (rec_decode(&a, val, blob_fields, &b, e) == 0 && bucket_of(&b).n)
-			strs_add(o.a, ids, arena_str(o.a, str_drop(key, prefix.n - 2)));
-	}
-	view_scan_end(&s);
-	return 0;
+	(void)api;
+	return bucket_of(b).n;
 }
 
 /* One request for each segment, since only a response can say that a segment is missing. */
@@ -81,7 +67,8 @@ int buckets_scrub(struct api *api, int64_t shard, bool whole, int64_t *unchecked
 	struct storage_view s;
 
 	if (storage_view_get(o, &s, e) ||
-	    (holder_is_first_up(&s.holders, o.api->node_id) && list_blobs(o, shard, &ids, e)))
+	    (holder_is_first_up(&s.holders, o.api->node_id) &&
+	     shard_list(o, shard, &(struct map){ 0 }, is_in_bucket, &ids, e)))
 		return -1;
 	for (size_t i = 0; i < ids.n; i++) {
 		auto_arena a = ARENA_INIT;

@@ -4,6 +4,7 @@
 #define API_BLOBS_H
 
 #include "api/objects.h"
+#include "base/map.h"
 #include "object/frame.h"
 #include "object/placement.h"
 #include "object/tree.h"
@@ -100,6 +101,10 @@ int blob_verify(struct api *api, struct str holder, struct str id, int64_t size,
                 struct err *e);
 int blob_label_read(struct objects o, struct str holder, struct str id, struct blob_label *out,
                     struct err *e);
+/* Adds the ids of a shard's blobs that are `wanted`. Those in `except` are not even decoded. */
+typedef bool blob_filter_fn(const struct api *api, const struct blob *b);
+int shard_list(struct objects o, int64_t shard, const struct map *except, blob_filter_fn *wanted,
+               struct strs *ids, struct err *e);
 /* On the first node that is up, reads that shard's blobs in buckets: `whole`, or their last blocks.
  * Those that cannot be reached are added to *unchecked. */
 int buckets_scrub(struct api *api, int64_t shard, bool whole, int64_t *unchecked, struct err *e);
