@@ -9,6 +9,7 @@
 #include <sys/statvfs.h>
 
 #define CHECK_BYTES (8 << 20) /* between two looks at the free space */
+#define DIRTY_BYTES (8 << 20) /* of a file, before their writeback starts */
 #define FSYNC_MAX   64        /* inodes; for more, one syncfs(2) is faster */
 
 /* As for images: a twentieth of the disk, up to these amounts, is left to what runs on the node. */
@@ -23,6 +24,7 @@ struct receiver {
 	ino_t file_inode;
 	struct map touched;
 	size_t unchecked;
+	int64_t dirty; /* bytes of `file` whose writeback has not been started */
 	bool begun;
 	bool synced; /* what an earlier receiver left is on disk */
 };
@@ -127,6 +129,7 @@ static int open_inode(struct receiver *r, struct str path, int flags, struct sta
 	if (fstat(r->file, st) || !(S_ISREG(st->st_mode) || S_ISDIR(st->st_mode)))
 		return err_set(e, EBADMSG, "neither a file nor a directory");
 	r->file_inode = st->st_ino;
+	r->dirty = 0;
 	invalidate(r, path, false);
 	touch(r, st->st_ino, COPY_TOUCHED_ATTRS);
 	return 0;
@@ -144,14 +147,22 @@ static int on_file(struct receiver *r, const struct copy_frame *f, struct err *e
 	return ftruncate(r->file, f->size) ? err_sys(e, "set the size") : 0;
 }
 
+/* Lets the disk work while the network does. Small files are cheaper to sync all at once. */
+static void start_writeback(struct receiver *r, int64_t least)
+{
+	if (r->copy->temporary || r->dirty < least)
+		return;
+	sync_file_range(r->file, 0, 0, SYNC_FILE_RANGE_WRITE);
+	r->dirty = 0;
+}
+
 static int on_data(struct receiver *r, const struct copy_frame *f, struct err *e)
 {
 	touch(r, r->file_inode, COPY_TOUCHED_DATA);
 	if (lseek(r->file, f->offset, SEEK_SET) < 0 || fd_write_all(r->file, f->data.p, f->data.n))
 		return err_sys(e, "write the copy");
-	if (!r->copy->temporary && f->offset &&
-	    f->offset % CHECK_BYTES == 0) /* overlap disk and network */
-		sync_file_range(r->file, 0, f->offset, SYNC_FILE_RANGE_WRITE);
+	r->dirty += (int64_t)f->data.n;
+	start_writeback(r, DIRTY_BYTES);
 	return 0;
 }
 
@@ -170,6 +181,7 @@ static int on_attrs(struct receiver *r, const struct copy_frame *f, struct err *
 	if ((r->file < 0 && open_inode(r, f->path, O_RDONLY, &st, e)) ||
 	    copy_attrs_write(r->a, (struct copy_inode){ r->file, "" }, f, e))
 		return -1;
+	start_writeback(r, COPY_BLOCK);
 	fd_close(&r->file);
 	return 0;
 }
