@@ -447,7 +447,7 @@ static void open_state(void)
 
 static void add_tenant(const char *login)
 {
-	DC_COMMAND(NODE1, "", CMD_ACCOUNT_PUT, account_put, { .account = { .login = str_of(login), .limits = { 1000, 1ll << 40, 1ll << 44, 0 } } });
+	DC_COMMAND(NODE1, "", CMD_ACCOUNT_PUT, account_put, { .account = { .login = str_of(login), .limits = { 1000, 1ll << 40, 1ll << 44, 0, 0, 0 } } });
 	must_do(login, "POST /images/create?fromImage=busybox&tag=latest");
 }
 
