@@ -213,6 +213,8 @@ def enter(real_vmm):
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     shutil.copy(ROOT / "build/triton", ".")
     sh("mount -t tmpfs run /run")  # a laptop has no node's socket
+    if os.path.isdir("/var/lib/triton"):  # nor the data that `make up` leaves
+        sh("mount -t tmpfs data /var/lib/triton")
     sh("ip link set lo up; ip link add lab address 52:54:00:00:ff:ff up type bridge;"
        "ip address add 10.33.0.1/24 dev lab;"
        "mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
