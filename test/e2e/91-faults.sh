@@ -162,7 +162,9 @@ test_network() {
 	}
 	look() {
 		until_ok 2 curl -sf -m 1 http://127.0.0.1:28778/passwd && docker exec serves ping -c 1 -W 2 subject | grep -c ttl
-		nsenter --net="$RUN/netns/$(cat "$TMP/id")" nft -s -t list ruleset
+		local ns=--net=$RUN/netns/$(cat "$TMP/id") last # of its uplink's address, which depends on whether the network before is gone yet
+		last=$(nsenter "$ns" ip -4 -o address show up0 | grep -oP '\d+(?=/31)')
+		nsenter "$ns" nft -s -t list ruleset | sed "s/198.19.0.$last\b/UPLINK/g; s/198.19.0.$((last - 1))\b/NODE/g"
 	}
 	tidy() { docker rm -f subject serves && docker network rm -f fresh && docker run -d --name subject busybox sleep 1000; }
 	tidy >/dev/null 2>&1
