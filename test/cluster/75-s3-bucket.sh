@@ -21,7 +21,7 @@ use() { # URL [SECRET]
 store_start() {
 	mkdir weed
 	openssl req -x509 -newkey rsa:2048 -nodes -keyout weed.key -out weed.pem -subj /CN=localhost \
-		-addext subjectAltName=DNS:localhost 2>/dev/null
+		-addext subjectAltName=DNS:localhost,IP:10.77.0.1 2>/dev/null
 	echo '{"identities":[{"name":"triton","actions":["Admin"],
 		"credentials":[{"accessKey":"weedkey","secretKey":"weedsecret"}]}]}' >weed.json
 	# It puts sockets with fixed names into /tmp, so this directory becomes its /tmp.
@@ -63,7 +63,9 @@ test_bytes_are_kept_in_a_bucket() {
 	until_is 30 3 piece_count
 	piece=$(pieces | sed -n 2p)
 
-	has "$(use https://localhost:8334/bytes)" "$STORE/bytes/dc (former): 1 "
+	has "$(use https://localhost:8334/bytes)" "localhost:8334/bytes (current)"
+	# Either node may be the one that scrubs, so both must reach it.
+	has "$(use https://10.77.0.1:8334/bytes)" "$STORE/bytes/dc (former): 1 "
 	manta /ann/stor/even -f -T - <even
 	admin storage scrub
 	intact even
