@@ -5,6 +5,9 @@
 
 #define SUSPECT_MS 20                                 /* until the first voter tries an election when the leader's link ended */
 #define TURN_MS    100                                /* until the next one does: time for an election, so that they do not split the votes */
+#define SHORT_TERM_MS 10000
+#define CALM_MS       30000                           /* without a new term: one step of the backoff is taken back */
+#define BACKOFF_MAX   3
 
 size_t engine_members(struct engine *g, struct arena *a, struct engine_member **v)
 {
@@ -68,12 +71,31 @@ static unsigned turn(const struct engine *g, uint64_t lost)
 	return n;
 }
 
+/* Short terms mean that leaders are slow rather than dead, and elections add to their load. Each adds the configured timeout once more. All
+ * nodes see the same terms, so they agree without a message. The term that a process starts in has no known length. */
+static void back_off(struct engine *g)
+{
+	unsigned base = g->raft.election_timeout / (1 + g->backoff.steps);
+
+	if (engine_term(g) != g->backoff.term && engine_leader(g)) {
+		g->backoff.steps += g->backoff.term_ms && g->now - g->backoff.term_ms < SHORT_TERM_MS && g->backoff.steps < BACKOFF_MAX;
+		g->backoff.term_ms = g->backoff.term ? g->now : 0;
+		g->backoff.term = engine_term(g);
+		g->backoff.changed_ms = g->now;
+	} else if (g->backoff.steps && g->now - g->backoff.changed_ms >= CALM_MS) {
+		g->backoff.steps--;
+		g->backoff.changed_ms = g->now;
+	}
+	g->raft.election_timeout = base * (1 + g->backoff.steps);
+}
+
 /* The same turns when it is only silent: the first tries when everybody has missed it for the shortest time that counts, by any of their clocks. The
  * engine itself waits for a random time up to twice as long, so that nobody tries at the same time; once is enough for that. */
 void engine_take_turn(struct engine *g)
 {
 	uint64_t leader = g->raft.state == RAFT_FOLLOWER ? g->raft.follower_state.current_leader.id : 0;
 
+	back_off(g);
 	if (leader && !engine_takes_part(g, g->cfg.id)) /* it is fed at longer intervals, and elects nobody */
 		g->raft.follower_state.randomized_election_timeout = 3 * g->raft.election_timeout;
 	else if (leader)

@@ -24,6 +24,7 @@ struct engine {
 	uint64_t                   conf_index;
 	bool                       was_leader, applying;
 	int64_t                    now, ticked;       /* ticked: when engine_tick was called last */
+	struct { uint64_t term; int64_t term_ms, changed_ms; unsigned steps; } backoff; /* of the election timeout */
 };
 
 int     engine_failed(struct engine *g, int rv, const char *what, struct err *e);

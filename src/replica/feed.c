@@ -191,13 +191,14 @@ static uint64_t choose(struct replica *r)
 {
 	auto_arena a = ARENA_INIT;
 	struct engine_member *m;
-	size_t n = engine_members(r->engine, &a, &m), all = n + (r->net.greeter != 0);
+	size_t n = engine_members(r->engine, &a, &m), all = n + (r->net.greeter && !engine_takes_part(r->engine, r->net.greeter));
 	uint64_t self = logfile_server(r->log);
 
 	for (size_t k = 0; k < all; k++) {
 		size_t i = (self + r->net.feed_tries++) % all;
 		uint64_t id = i < n ? m[i].server.id : r->net.greeter;
 
+		r->net.provisional = n == 0;
 		if (id != self)
 			return id;
 	}
@@ -229,6 +230,9 @@ static void follow(struct replica *r)
 	struct message m = { .type = MSG_FOLLOW, .index = (int64_t)r->db.applied, .revision = awaited(r), .last = late,
 		.eager = now < r->net.eager_ms };
 
+	/* Whoever joins knows only the leader, which would end up feeding all. */
+	if (r->net.provisional && engine_current(r->engine) && !engine_takes_part(r->engine, logfile_server(r->log)))
+		r->net.source = 0;
 	if (!r->net.source || r->net.silent_ms <= now) {
 		r->net.source = choose(r);
 		r->net.silent_ms = now + SILENT_MS;
@@ -306,6 +310,7 @@ int feed_message(struct replica *r, uint64_t from, const struct message *m, stru
 	if (m->type == MSG_HELLO) {
 		r->net.greeter = from;
 		r->net.out_ms = net_now(r) + KEEP_MS;
+		net_send(r, from, &(struct message){ .type = MSG_FOLLOW, .again = true }); /* it is not lost, even if its source stalls */
 	}
 	return 0;
 }

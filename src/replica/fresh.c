@@ -1,7 +1,8 @@
 /* Linearizable reads. The leader asks a majority of the voters for their term, after the question came: as long as none of those has
  * a newer one, no other leader can have been elected before, so whatever was acknowledged by then is within our commit index (Raft
  * thesis, section 6.4, with terms instead of heartbeats). One round serves all questions that were there when it began. A
- * follower asks the leader, one question at a time for all that wait. */
+ * follower asks the leader, one question at a time for all that wait. An answer that comes after a retry still counts: else
+ * no read would succeed, and no lease be renewed, while the nodes are slow. */
 #include "replica/parts.h"
 
 #include <errno.h>
@@ -9,7 +10,7 @@
 
 #define FRESH_MS 2000                                 /* until "no majority" is the answer */
 #define ASK_MS   500                                  /* until a question without an answer is asked again */
-#define ROUND_MS 200                                  /* until a round without a majority is begun again: messages may be lost */
+#define ROUND_MS 200                                  /* until a round without a majority is sent again: messages may be lost */
 #define HOLD_MS  20
 
 static void wait_add(struct replica *r, struct fresh_wait w)
@@ -55,25 +56,44 @@ static void echo(struct replica *r, uint64_t from)
 		r->net.confirmed = r->net.round;
 }
 
-/* The next round, for all that are not covered by one yet. */
-static void round_begin(struct replica *r)
+static void round_send(struct replica *r)
 {
 	auto_arena a = ARENA_INIT;
 	uint64_t *voters, self = logfile_server(r->log);
 	size_t n = members_voters(r, &a, &voters);
 
-	r->net.round++;
 	r->net.round_ms = net_now(r);
+	for (size_t i = 0; i < n; i++)
+		if (voters[i] != self)
+			net_send(r, voters[i], &(struct message){ .type = MSG_PROBE, .number = r->net.round });
+	echo(r, self);
+}
+
+/* The next round, for all that are not covered by one yet. */
+static void round_begin(struct replica *r)
+{
+	r->net.round++;
 	r->net.nechoed = 0;
 	for (struct fresh_wait *w = r->net.fresh; w; w = w->next)
 		if (!w->round) {
 			w->round = r->net.round;
 			w->index = (int64_t)(r->fence > engine_commit(r->engine) ? r->fence : engine_commit(r->engine));
 		}
-	for (size_t i = 0; i < n; i++)
-		if (voters[i] != self)
-			net_send(r, voters[i], &(struct message){ .type = MSG_PROBE, .number = r->net.round });
-	echo(r, self);
+	round_send(r);
+}
+
+/* It serves all that were waiting when its question was sent. */
+static void on_answer(struct replica *r, const struct message *m)
+{
+	if (m->epoch != r->net.epoch)
+		return;
+	for (struct fresh_wait *w = r->net.fresh; w && !m->again; w = w->next)
+		if (w->number && w->number <= m->number && !w->index)
+			w->index = m->index;
+	if (m->number != r->net.asked)
+		return;
+	r->net.asked = 0;
+	r->net.asked_ms = m->again ? net_now(r) : 0;  /* again: the office changes hands, so not at once */
 }
 
 void replica_fresh(struct replica *r, uint64_t ticket)
@@ -92,15 +112,7 @@ void fresh_message(struct replica *r, uint64_t from, const struct message *m)
 			net_send(r, from, &(struct message){ .type = MSG_FRESH_ANSWER, .epoch = m->epoch, .number = m->number, .again = true });
 		return;
 	case MSG_FRESH_ANSWER:
-		if (m->epoch != r->net.epoch || m->number != r->net.asked)
-			return;
-		r->net.asked = 0;
-		for (struct fresh_wait *w = r->net.fresh; w; w = w->next)
-			if (w->number == m->number) {
-				w->index = m->again ? 0 : m->index;
-				w->number = m->again ? 0 : w->number;
-			}
-		r->net.asked_ms = m->again ? net_now(r) : 0; /* again: the office changes hands, so not at once */
+		on_answer(r, m);
 		return;
 	case MSG_PROBE:
 		net_send(r, from, &(struct message){ .type = MSG_ECHO, .number = m->number, .term = (int64_t)engine_term(r->engine) });
@@ -124,7 +136,11 @@ static void as_leader(struct replica *r)
 		open |= w->round > r->net.confirmed;
 	}
 	/* The commit index is the whole truth only when an entry of this term is in it. */
-	if ((open ? net_now(r) >= r->net.round_ms + ROUND_MS : waiting) && engine_ready_to_read(r->engine))
+	if (!engine_ready_to_read(r->engine))
+		return;
+	if (open && net_now(r) >= r->net.round_ms + ROUND_MS)
+		round_send(r);
+	else if (!open && waiting)
 		round_begin(r);
 }
 
@@ -137,6 +153,8 @@ static void as_follower(struct replica *r)
 		if (w->round)
 			w->index = 0;                 /* of a round of ours, from before we lost the office */
 		w->round = 0;
+		if (leader != r->net.asked_of)
+			w->number = 0;
 		waiting |= w->index == 0;
 	}
 	if (leader != r->net.asked_of)
@@ -148,7 +166,7 @@ static void as_follower(struct replica *r)
 	r->net.asked_ms = net_now(r);
 	r->net.asked_of = leader;
 	for (struct fresh_wait *w = r->net.fresh; w; w = w->next)
-		if (w->index == 0)
+		if (w->number == 0)
 			w->number = r->net.asked;
 	net_send(r, leader, &(struct message){ .type = MSG_FRESH, .epoch = r->net.epoch, .number = r->net.asked });
 }

@@ -45,7 +45,7 @@ struct fresh_wait {
 	struct fresh_wait *next;
 	uint64_t ticket, from;                        /* from: another server asks */
 	int64_t  from_epoch, from_number;
-	int64_t  round, number, until;                /* leader: the round that confirms it. Follower: the question that covers it */
+	int64_t  round, number, until;                /* leader: the round that confirms it. Follower: the first question that covers it */
 	int64_t  index;                               /* answered when that is applied; 0: not known yet */
 };
 
@@ -94,6 +94,7 @@ struct replica_net {
 	int64_t            awaited;                   /* what we said to wait for */
 	int64_t            eager_ms;                  /* until then we ask for each entry at once */
 	unsigned           feed_tries;
+	bool               provisional;               /* the source was chosen before any member was known */
 	int64_t            silent_ms, follow_ms;      /* when another source is chosen; when it is asked again */
 	int64_t            out_ms;                    /* until then we are no member, whatever our log says: the leader said so */
 	bool               fed;                       /* the engine was spoken to in the leader's name: nobody wants its answers */
@@ -122,6 +123,7 @@ struct replica {
 	uint64_t              batch_index, batch_term; /* its entry; 0: none */
 	struct snapshot       snapshot;
 	uint64_t              snap_index, log_floor;  /* newest snapshot; bytes of log that stayed behind it */
+	bool                  snap_taken;             /* by this process */
 	uint64_t              snap_extra;             /* a large state is written again only after so much more log */
 	unsigned              batches;
 	int64_t               office_ms;              /* mono_ms; when it became the leader */

@@ -521,15 +521,24 @@ void replica_snapshot_has(struct replica *r, uint64_t bytes)
 	r->snap_extra = share > SNAPSHOT_BYTES_DEFAULT ? share - SNAPSHOT_BYTES_DEFAULT : 0;
 }
 
+/* All nodes have the same log, and would all be busy with a snapshot at once. So a process takes its first one early, by its id. */
+static uint64_t snapshot_due(const struct replica *r)
+{
+	uint64_t early = r->cfg.join && !r->snap_taken ? r->cfg.server % (r->cfg.snapshot_bytes / 4 * 3 + 1) : 0;
+
+	return r->log_floor + r->cfg.snapshot_bytes + r->snap_extra - early;
+}
+
 static int snapshot_maybe(struct replica *r, struct err *e)
 {
 	struct snap_meta meta;
 
-	if (r->snapshot.active || logfile_bytes(r->log) < r->log_floor + r->cfg.snapshot_bytes + r->snap_extra)
+	if (r->snapshot.active || logfile_bytes(r->log) < snapshot_due(r))
 		return 0;
 	engine_snapshot_meta(r->engine, &meta);
 	if (meta.index <= r->snap_index)
 		return 0;
+	r->snap_taken = true;
 	return snapshot_begin(&r->snapshot, &r->db, r->cfg.disk, &meta, e);
 }
 

@@ -1,0 +1,257 @@
+/* Replicas that are slow but alive, in virtual time: late messages, pauses, a source that stalls.
+ */
+#include "base/version.h"
+#include "codec/pubkey.h"
+#include "codec/rec.h"
+#include "replica/parts.h"
+#include "sched/watch.h"
+#include "unit/cluster/simdisk.h"
+#include "unit/test.h"
+
+#include <sys/param.h>
+#include <sys/stat.h>
+
+#define STEP_MS   10
+#define NODES_MAX (MEMBERS_MAX + 8)
+
+struct packet {
+	struct packet *next;
+	uint64_t from;
+	int64_t at;
+	struct str bytes;
+};
+
+static struct machine {
+	struct simdisk disk;
+	struct replica *r;
+	uint64_t server, hears_only;
+	struct packet *inbox;
+	int64_t paused_until;
+	int reads;
+} rack[NODES_MAX];
+static int count;
+static int64_t now = 100000, latency_ms;
+static bool answered;
+static struct str result;
+static struct arena a;
+static struct err e;
+
+static int64_t mono(void *ctx)
+{
+	(void)ctx;
+	return now;
+}
+
+static int64_t wall(void *ctx)
+{
+	return mono(ctx) * 1000000;
+}
+
+static uint64_t number(void *ctx)
+{
+	return sim_random(&((struct machine *)ctx)->disk);
+}
+
+static void reply(void *ctx, uint64_t ticket, const struct err *why, struct str bytes, int64_t rev)
+{
+	(void)ctx, (void)ticket, (void)rev;
+	CHECK_STR(why ? why->msg : "", "");
+	answered = true;
+	result = arena_str(&a, bytes);
+}
+
+static void fresh(void *ctx, uint64_t ticket, const struct err *why)
+{
+	(void)ticket;
+	((struct machine *)ctx)->reads += !why;
+}
+
+static void post(void *ctx, uint64_t to, struct str bytes)
+{
+	uint64_t from = ((struct machine *)ctx)->server;
+
+	for (struct machine *m = rack; m < rack + count; m++) {
+		struct packet **end = &m->inbox;
+
+		if (m->server != to || (m->hears_only && m->hears_only != from))
+			continue;
+		while (*end)
+			end = &(*end)->next;
+		*end = arena_new(&a, struct packet);
+		**end = (struct packet){ NULL, from, now + latency_ms, arena_str(&a, bytes) };
+	}
+}
+
+static void step(struct machine *m)
+{
+	for (; m->inbox && m->inbox->at <= now; m->inbox = m->inbox->next)
+		REQUIRE_OK(replica_receive(m->r, m->inbox->from, m->inbox->bytes, &e), e);
+	REQUIRE_OK(replica_tick(m->r, &e), e);
+	REQUIRE_OK(replica_run(m->r, &e), e);
+	replica_work(m->r);
+}
+
+static void pass(int64_t ms)
+{
+	for (int64_t end = now + ms; now < end; now += STEP_MS)
+		for (struct machine *m = rack; m < rack + count; m++)
+			if (m->paused_until <= now)
+				step(m);
+}
+
+static void command(int cmd, const struct field *f, const void *in)
+{
+	replica_command(rack->r, &(struct replica_call){ .cmd = cmd,
+	                                                 .account = STR("operator"),
+	                                                 .operator_ = true,
+	                                                 .from_node = true,
+	                                                 .payload = rec_encode_arena(&a, f, in) });
+	answered = false;
+	for (int i = 0; !answered && i < 100; i++)
+		pass(100);
+}
+
+static struct node next_node(void)
+{
+	return (struct node){ .id = arena_printf(&a, "%032x", count + 1),
+		              .key = arena_printf(&a, "%064x", count + 1),
+		              .name = arena_printf(&a, "n%d", count),
+		              .address = arena_printf(&a, "n%d", count),
+		              .records = triton_records };
+}
+
+static void start(const struct node *n)
+{
+	struct machine *m = &rack[count];
+	struct replica_hooks hooks = { .ctx = m,
+		                       .mono_ms = mono,
+		                       .wall_ns = wall,
+		                       .random = number,
+		                       .reply = reply,
+		                       .fresh = fresh,
+		                       .send = post };
+	struct replica_config cfg = { .disk = &m->disk.disk,
+		                      .state_dir = arena_printf(&a, "%s/%d", test_dir(), count).p,
+		                      .boot_id = "boot",
+		                      .node = n->id,
+		                      .join = count > 0,
+		                      .server = (uint64_t)n->server,
+		                      .snapshot_bytes = 64 << 10 };
+
+	sim_init(&m->disk, (uint64_t)++count);
+	REQUIRE(mkdir(cfg.state_dir, 0700) == 0);
+	m->r = replica_open(&cfg, &hooks, &e);
+	REQUIRE(m->r);
+	m->server = replica_status(m->r).server;
+}
+
+static void found(int nodes)
+{
+	struct cluster_init init = { .cluster.name = STR("dc1"), .node = next_node() };
+
+	start(&init.node);
+	command(CMD_CLUSTER_INIT, cluster_init_fields, &init);
+	while (count < nodes) {
+		struct node_join join = { .token = next_node().id, .node = next_node() };
+		struct join_token token = { .hash = hash_sha256_hex(&a, join.token),
+			                    .expires.ns = 2 * wall(NULL) };
+		struct node_joined joined = { 0 };
+
+		command(CMD_TOKEN_CREATE, join_token_fields, &token);
+		command(CMD_NODE_JOIN, node_join_fields, &join);
+		REQUIRE_OK(rec_decode(&a, result, node_joined_fields, &joined, &e), e);
+		start(&joined.node);
+		pass(2000);
+	}
+	REQUIRE(replica_status(rack->r).voters == (size_t)MIN(nodes, 5));
+}
+
+static struct machine *leader(void)
+{
+	for (struct machine *m = rack; m < rack + count; m++)
+		if (m->paused_until <= now && replica_status(m->r).leader)
+			return m;
+	return NULL;
+}
+
+TEST(a_read_succeeds_although_each_answer_comes_after_the_retry)
+{
+	found(3);
+	latency_ms = 150;
+	for (int i = 0; i < 30; i++) {
+		replica_fresh(rack[i % 3].r, 0);
+		pass(130);
+	}
+	pass(2000);
+	for (int i = 0; i < 3; i++)
+		CHECK_INT(rack[i].reads, 10);
+}
+
+TEST(leaders_that_keep_pausing_get_more_time_until_it_is_calm)
+{
+	int64_t term;
+
+	found(3);
+	pass(20000);
+	term = replica_status(rack->r).term;
+	for (int i = 0; i < 10; i++) {
+		REQUIRE(leader());
+		leader()->paused_until = now + 900;
+		pass(3000);
+	}
+	CHECK_INT(replica_status(rack->r).term - term, 2);
+	pass(30000);
+	leader()->paused_until = INT64_MAX;
+	pass(800);
+	CHECK(leader());
+}
+
+TEST(nodes_that_join_spread_over_the_members)
+{
+	int fed = 0;
+
+	found(NODES_MAX);
+	pass(6000);
+	for (int i = MEMBERS_MAX; i < count; i++) {
+		CHECK(replica_status(rack[i].r).current);
+		fed += feed_serves(rack->r, rack[i].server);
+	}
+	CHECK(fed <= (count - MEMBERS_MAX) / 2);
+}
+
+TEST(a_follower_whose_sources_stall_is_still_heard_by_the_leader)
+{
+	int64_t longest = 0;
+
+	found(NODES_MAX);
+	for (int i = MEMBERS_MAX; i < count; i++)
+		rack[i].hears_only = rack->server;
+	for (int k = 0; k < 150; k++) {
+		pass(100);
+		for (int i = MEMBERS_MAX; i < count; i++)
+			longest = MAX(longest, replica_heard(rack->r, rack[i].server));
+	}
+	CHECK_INT(MAX(longest, WATCH_LOST_MS / 3), WATCH_LOST_MS / 3);
+}
+
+TEST(voters_take_their_snapshots_at_different_times)
+{
+	int64_t before[5] = { 0 };
+	int taken = 0, most = 0;
+
+	found(5);
+	for (int n = 0; taken < 10 && n < 2000; n++) {
+		int together = 0;
+
+		command(CMD_VOLUME_CREATE, volume_fields,
+		        &(struct volume){ .name = arena_printf(&a, "volume-%d", n) });
+		for (int i = 0; i < 5; i++) {
+			together += replica_status(rack[i].r).snapshot_index > before[i];
+			before[i] = replica_status(rack[i].r).snapshot_index;
+		}
+		taken += together;
+		most = MAX(most, together);
+	}
+	CHECK_INT(taken, 10);
+	CHECK_INT(most, 1);
+}
