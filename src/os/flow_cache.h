@@ -18,7 +18,7 @@
 /* The maps, which all namespaces share. All zeros: none yet. */
 struct flow_cache {
 	bool open;
-	int flows, pending;
+	int flows, counts, pending;
 };
 
 int flow_cache_open(struct flow_cache *c, struct err *e); /* idempotent */
