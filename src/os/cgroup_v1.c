@@ -177,9 +177,13 @@ static int limit_realtime(struct cgroups *g, const char *name, const struct cgro
 	return l->cpu_rt_runtime_us ? put(g, CGROUP_CPU, name, "cpu.rt_runtime_us", e, "%lld", (long long)l->cpu_rt_runtime_us) : 0;
 }
 
+/* For each write of a period or a quota the kernel walks all groups of the machine. */
 static int limit_cpu(struct cgroups *g, const char *name, const struct cgroup_limits *l, struct err *e)
 {
-	if ((l->cpu_period_us > 0 && put(g, CGROUP_CPU, name, "cpu.cfs_period_us", e, "%lld", (long long)l->cpu_period_us)) ||
+	auto_fd dir = cgroup_kind_dir(g, CGROUP_CPU, name);
+	bool other_period = l->cpu_period_us > 0 && cgroup_get_u64(dir, "cpu.cfs_period_us") != (uint64_t)l->cpu_period_us;
+
+	if ((other_period && put(g, CGROUP_CPU, name, "cpu.cfs_period_us", e, "%lld", (long long)l->cpu_period_us)) ||
 	    (l->cpu_quota_us > 0 && put(g, CGROUP_CPU, name, "cpu.cfs_quota_us", e, "%lld", (long long)l->cpu_quota_us)) ||
 	    (l->cpu_shares > 0 && put(g, CGROUP_CPU, name, "cpu.shares", e, "%lld", (long long)l->cpu_shares)))
 		return -1;

@@ -253,6 +253,8 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 	proc_set_name("triton-init");
 	arena_keep_blocks(true);                      /* execve frees them */
 	setsid();
+	if (s->net == NET_OWN)                        /* while its starter prepares the mounts */
+		loopback_up();
 	if (birth_recv(io->sync, &m, fds, &nfds, &e) <= 0 || m.kind != BIRTH_MOUNTS)
 		_exit(128);
 	if (s->uid_first && become_root_inside(&e))
@@ -261,8 +263,6 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 		err_sys(&e, "make a control group namespace");
 		birth_fail(io->sync, &e, 128);
 	}
-	if (s->net == NET_OWN)
-		loopback_up();
 	if (!s->uts_host && ((s->hostname.n && sethostname(s->hostname.p, s->hostname.n)) ||
 	    (s->domainname.n && setdomainname(s->domainname.p, s->domainname.n)))) {
 		err_sys(&e, "set the host name");
@@ -297,7 +297,7 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 	if (!s->tty)
 		stdio(io);
 	prctl(PR_SET_PDEATHSIG, 0);
-	proc_reset_signals();
+	signal(SIGPIPE, SIG_DFL);                     /* the agent has all others at their default */
 	fd_close_others(&io->sync, 1);
 	code = become(&p, &e);
 	birth_fail(io->sync, &e, code);
@@ -342,7 +342,7 @@ void exec_main(const struct exec_spec *x, const struct start_io *io, int pidfd, 
 		stdio(io);
 	}
 	prctl(PR_SET_PDEATHSIG, 0);
-	proc_reset_signals();
+	signal(SIGPIPE, SIG_DFL);                     /* the agent has all others at their default */
 	fd_close_others(&io->sync, 1);
 	code = become(&p, &e);
 	birth_fail(io->sync, &e, code);

@@ -77,6 +77,12 @@ test_stop_signal_and_stop_timeout() {
 	docker rm sig >/dev/null
 }
 
+test_no_signal_is_ignored_or_blocked_at_the_start() {
+	docker run -d --name masks busybox sleep 300 >/dev/null
+	is "$(docker exec masks grep -hcE '^Sig(Ign|Blk):.0*$' /proc/1/status /proc/self/status | xargs)" "2 2"
+	docker rm -f masks >/dev/null
+}
+
 test_rename_and_names() {
 	docker create --name one busybox >/dev/null
 	docker rename one two
