@@ -213,6 +213,8 @@ cluster_heal() {
 	docker_at 1 network prune -f >/dev/null
 }
 
+groups_remove() { find /sys/fs/cgroup -ignore_readdir_race -depth -type d -path "*/triton-cl$$-*" -exec rmdir {} + 2>/dev/null; }
+
 # What is there all the same, after a node that did not stop.
 cluster_sweep() {
 	local p
@@ -221,7 +223,7 @@ cluster_sweep() {
 	for p in /sys/fs/cgroup/freezer/triton-cl$$-*/*/freezer.state; do [ ! -e "$p" ] || echo THAWED >"$p"; done # or they cannot die
 	sleep 0.2
 	grep -e "$C/" -e "$RUN/" /proc/self/mountinfo | cut -d' ' -f5 | tac | xargs -r -n1 umount -l
-	find /sys/fs/cgroup -depth -type d -path "*/triton-cl$$-*" -exec rmdir {} + 2>/dev/null
+	until_ok "${SWEEP_SECONDS:-0}" groups_remove >/dev/null
 }
 
 cluster_destroy() {
