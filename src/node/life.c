@@ -254,7 +254,7 @@ static void take_event(struct local *l, const struct runtime_event *ev)
 		l->gen = ev->gen;
 		l->pid = ev->pid;
 		l->started_ns = ev->used.started.ns;
-		l->n->watchdog.dirty |= container_is_replaceable(&l->rec);
+		watchdog_started(l);
 		r.running = true;
 		r.net_gen = l->net_gen;
 		logs_forward(l);
@@ -541,8 +541,10 @@ void life_events(struct node_role *n, struct view_txn *t)
 			n->images_dirty = true;
 		if (str_is(ev.type, "image") || str_is(ev.type, "node"))
 			copies_soon(n);
-		if (str_is(ev.type, "container") && str_is(ev.action, "update"))
+		if (str_is(ev.type, "container") && str_is(ev.action, "update")) {
 			refresh(map_get(&n->locals, ev.id), t);
+			n->watchdog.dirty = true;     /* its list may have an earlier run, with the old policy */
+		}
 		if (str_is(ev.type, "node") && str_is(ev.action, "up") && str_eq(ev.id, n->id))
 			refresh_all(n, t);
 	}
@@ -613,7 +615,7 @@ void life_scan(struct node_role *n)
 	for (size_t at = 0; map_next(&n->locals, &at, &key, &each);) {
 		struct local *l = each;
 
-		if (l->in_flight || l->unpack.busy || !at_rest(l))
+		if (l->phase == RUNNING || l->in_flight || l->unpack.busy || !at_rest(l))
 			continue;
 		if ((l->unpack.done || l->unpack.failure.code) && str_eq(node_of(&a, l, &t), n->id))
 			continue;                     /* its start has yet to learn how far its files are */

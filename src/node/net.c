@@ -227,14 +227,14 @@ int net_ensure(struct node_role *n, struct view_txn *t, struct str account, stru
 	return rc;
 }
 
-/* Not counted while they cannot be many. */
+/* Only as far as it tells whether they are many. */
 static size_t containers_in(const struct node_role *n, struct str network)
 {
 	size_t count = 0;
 	struct str id;
 	void *each;
 
-	for (size_t at = 0; n->locals.n > LEAF_AFTER && map_next(&n->locals, &at, &id, &each);)
+	for (size_t at = 0; n->locals.n > LEAF_AFTER && count <= LEAF_AFTER && map_next(&n->locals, &at, &id, &each);)
 		count += container_endpoint(&((struct local *)each)->rec, network) != NULL;
 	return count;
 }

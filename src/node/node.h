@@ -34,6 +34,7 @@ struct node_role {
 	struct overlay *overlay;
 	struct image_host *images;
 	struct map      locals;                       /* container id -> struct local */
+	size_t          attaches;                     /* of all of them */
 	struct arena    far_arena;
 	struct overlay_port *far_ports;               /* published by containers of other nodes; in far_arena */
 	size_t          far_n;
@@ -221,7 +222,8 @@ void lease_renew(struct node_role *n, int64_t asked_ms); /* the leader has answe
 bool lease_over(const struct node_role *n);
 
 /* node/watchdog.c */
-int  watchdog_update(struct node_role *n, struct view_txn *t, struct err *e); /* writes its list, and starts it if need be */
+int  watchdog_starting(struct local *l, struct view_txn *t, struct err *e); /* puts it on the list, and starts the watchdog if need be */
+void watchdog_started(struct local *l);
 void watchdog_sync(struct node_role *n, struct view_txn *t);                  /* reads n->policy; updates it if anything has changed */
 
 /* node/logs.c: the log of a container that runs goes to its syslog, gelf or fluentd, if it has one. */

@@ -33,6 +33,7 @@ void start_attach_close(struct pending_attach *p)
 {
 	loop_remove(&p->l->n->loop, &p->watch);
 	list_remove(&p->link);
+	p->l->n->attaches--;
 	close(p->attach.fd);
 	arena_release(&p->arena);
 	free(p);
@@ -89,11 +90,11 @@ static _Noreturn void start_child(struct local *l, const struct runtime_spec *s,
 	struct runtime_attach attaches[ATTACHES_MAX];
 	struct net_call call = { n->overlay, &l->rec };
 	struct list *pos, *tmp;
-	size_t at = 0;
+	size_t at = 0, own = attaches_of(l, attaches);
 	struct str key;
 	void *val;
 
-	while (map_next(&n->locals, &at, &key, &val)) /* clients of others would wait for the end of this start, too */
+	while (n->attaches > own && map_next(&n->locals, &at, &key, &val)) /* clients of others would wait for the end of this start, too */
 		if (val != l)
 			list_each(pos, tmp, &((struct local *)val)->attaches)
 				close(list_entry(pos, struct pending_attach, link)->attach.fd);
@@ -101,7 +102,7 @@ static _Noreturn void start_child(struct local *l, const struct runtime_spec *s,
 	n->rt.net_ctx = &call;
 	if (zygote_serve(order, &n->rt, s))
 		_exit(0);
-	runtime_start(&n->rt, s, attaches, attaches_of(l, attaches), report);
+	runtime_start(&n->rt, s, attaches, own, report);
 }
 
 /* The soft limit is the hard one, as with Docker 28, up to a million: some programs loop over all possible descriptors. */
@@ -134,7 +135,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	struct node_role *n = l->n;
 	const struct container *c = &l->rec;
 
-	if (!n->alone && container_is_replaceable(c) && watchdog_update(n, t, e)) /* first: this role may die at any moment */
+	if (!n->alone && container_is_replaceable(c) && watchdog_starting(l, t, e)) /* first: this role may die at any moment */
 		return err_wrap(e, "the node's watchdog");
 	if (c->restart_count && !image_layers_have(n->rt.data, &c->layers) && restored_image_check(t, c->account, c->image_id, c->config.image, e))
 		return -1;

@@ -76,7 +76,7 @@ static int ensure_process(struct node_role *n, struct arena *a, struct err *e)
 	return 0;
 }
 
-int watchdog_update(struct node_role *n, struct view_txn *t, struct err *e)
+static int watchdog_update(struct node_role *n, struct view_txn *t, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct watchlist list = { .node = n->id };
@@ -114,6 +114,26 @@ int watchdog_update(struct node_role *n, struct view_txn *t, struct err *e)
 	    path_write(n->rt.run, WATCHLIST_FILE, bytes, 0600, false, e))
 		return -1;
 	return ensure_process(n, &a, e);
+}
+
+/* An address must be in the list with its latest epoch only. */
+static bool append(const struct local *l)
+{
+	return !l->n->watchdog.dirty && l->n->settled && !l->rec.own.ip.n &&
+	       watchlist_append(l->n->rt.run, watched_of(l));
+}
+
+int watchdog_starting(struct local *l, struct view_txn *t, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+
+	return append(l) ? ensure_process(l->n, &a, e) : watchdog_update(l->n, t, e);
+}
+
+void watchdog_started(struct local *l)
+{
+	if (container_is_replaceable(&l->rec) && !append(l))
+		l->n->watchdog.dirty = true;
 }
 
 void watchdog_sync(struct node_role *n, struct view_txn *t)

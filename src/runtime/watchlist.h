@@ -27,6 +27,10 @@ struct watchlist {
 };
 extern const struct field watchlist_fields[];
 
+/* Adds to the file in constant time; a container may then be in it twice. False: the whole file has
+ * to be written. */
+bool watchlist_append(int run_dir, struct watched c);
+
 /* The expiry in LEASE_FILE; 0 if the file is missing, damaged or from another boot. */
 int64_t lease_file_read(int run_dir);
 
