@@ -98,11 +98,12 @@ page_cpu_ns() { # PID: of its last descendant, the worker
 }
 
 page_round() { # CASE
-	local before count
+	local before count ns
 	before=$(page_cpu_ns "${page_pid[$1]}")
-	count=$(on_client_cpu nsenter -n -t "${page_pid[$1]}" wrk -t 1 -c 32 -d 1 http://127.0.0.1:7000/page |
+	count=$(on_client_cpu nsenter -n -t "${page_pid[$1]}" wrk -t 1 -c 32 -d 3 http://127.0.0.1:7000/page |
 		awk '/ requests in / { print $1 }')
-	echo "$((count * 1000000000 / ($(page_cpu_ns "${page_pid[$1]}") - before))) $count"
+	ns=$(($(page_cpu_ns "${page_pid[$1]}") - before))
+	echo "$((count * 1000000000 / ns)) $count $((ns / 1000))"
 }
 
 page_start() { # CASE
@@ -127,7 +128,7 @@ part_page() {
 	if [ "$failed" ]; then
 		echo "bench: nginx did not start in $failed"
 	else
-		rounds_compare "nginx, requests per CPU second" page_round "${cases[@]}"
+		rounds_compare_at_once "nginx, requests per CPU second" page_round "${cases[@]}"
 	fi
 	{
 		kill -KILL "${page_pid[chroot]}" "${page_pid[overlay]}"

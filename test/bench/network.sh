@@ -13,17 +13,19 @@ declare -A NETWORK_AT=([bare]=198.51.100.1 [own]=192.0.2.100 [port]=192.0.2.1
 
 network_pid() { "$1" inspect -f '{{.State.Pid}}' "$2"; }    # ours|peer CONTAINER
 
-network_serve() { # NETNS
+declare -A network_pids
+network_serve() { # NETNS CASE
 	local run=(setpriv --pdeathsig KILL nsenter --net="$1" taskset -c "$SERVER_CPU")
 	"${run[@]}" nginx -e /dev/null -c "$E2E/nginx.conf" &
 	network_servers+=($!)
 	"${run[@]}" redis-server --port 7001 --protected-mode no --save '' >/dev/null &
 	network_servers+=($!)
+	network_pids[$2]=${network_servers[*]: -2}
 }
 
 network_container() { # ours|peer NAME ADDRESS FLAG...
 	"$1" run -d --name "$2" -p "$3:7000-7001:7000-7001" "${@:4}" busybox sleep 3000 >/dev/null &&
-		network_serve "/proc/$(network_pid "$1" "$2")/ns/net"
+		network_serve "/proc/$(network_pid "$1" "$2")/ns/net" "$2"
 }
 
 network_wire() { # NETNS NAME PREFIX
@@ -63,7 +65,7 @@ network_start() {
 		head -c 16M /dev/zero >"$E2E/pages/stream" && network_configure || return 1
 	ours run -d --name bare --network none busybox sleep 3000 >/dev/null &&
 		bare=/proc/$(network_pid ours bare)/ns/net && network_wire "$bare" plain 198.51.100 &&
-		network_serve "$bare" && network_wire "/run/netns/$PEER" dockerd 203.0.113 &&
+		network_serve "$bare" bare && network_wire "/run/netns/$PEER" dockerd 203.0.113 &&
 		network_wire "/run/netns/$NS" untuned 198.18.0 &&
 		inside ip addr add 198.18.0.11/24 dev untuned &&
 		inside ip addr add 198.18.0.12/24 dev untuned &&
@@ -76,7 +78,7 @@ network_start() {
 		network_container peer dockerd 203.0.113.1 &&
 		ours run -d --name to-port busybox sleep 3000 >/dev/null &&
 		ours run -d --name to-port-uncached --network uncached busybox sleep 3000 >/dev/null &&
-		network_uncache uncached && network_serve "/run/netns/$NS" || return 1
+		network_uncache uncached && network_serve "/run/netns/$NS" host || return 1
 	for name in port port-uncached; do
 		NETWORK_AT[to-$name]=$(network_pid ours "to-$name")
 		NETWORK_AT[inner-$name]=$(ours inspect "$name" \
@@ -97,17 +99,17 @@ network_stop() {
 	outside ip link del dockerd
 } &>/dev/null
 
-network_servers_us() {
-	printf '/proc/%s/schedstat\n' "${network_servers[@]}" | xargs cat |
+network_servers_us() { # CASE
+	xargs printf '/proc/%s/schedstat\n' <<<"${network_pids[${1/host-*/host}]}" | xargs cat |
 		awk '{ ns += $1 } END { printf "%.0f\n", ns / 1000 }'
 }
 
 # Adds the CPU time of client and server. A veth's packets are processed on their sender's time.
 network_round() { # CASE; runs network_$service
 	local TIMEFORMAT='%3U %3S' before result
-	before=$(network_servers_us)
+	before=$(network_servers_us "$1")
 	result=$({ time "network_$service" "$1"; } 2>&1 | xargs)
-	awk -v servers=$(($(network_servers_us) - before)) \
+	awk -v servers=$(($(network_servers_us "$1") - before)) \
 		'NF == 4 { printf "%s %s %.0f\n", $1, $2, ($3 + $4) * 1e6 + servers }' <<<"$result"
 }
 
@@ -136,7 +138,9 @@ part_network() {
 			case $service in
 			neighbour) rounds_compare "nginx from a neighbour" network_round port-uncached port ;;
 			host) rounds_compare "nginx on the host" network_round host-untuned host ;;
-			*) rounds_compare "$service, requests/s" network_round "${NETWORK_CASES[@]}" ;;
+			*)
+				rounds_compare "$service, requests/s" network_round "${NETWORK_CASES[@]}"
+				rounds_compare_at_once "$service, all at once" network_round "${NETWORK_CASES[@]}" ;;
 			esac
 		done
 	else

@@ -26,16 +26,20 @@ busy_cpu_us() {
 		END { printf "%.0f\n", ticks * 1e6 / hz }' /proc/stat
 }
 
+round_run() { # ROUND COMMAND CASE
+	local before rate count us
+	before=$(busy_cpu_us)
+	read -r rate count us < <("$2" "$3")
+	awk -v us="${us:-$(($(busy_cpu_us) - before))}" -v n="${count:-0}" \
+		-v line="$1 $3 ${rate:-0}" 'BEGIN { print line, (n > 0 ? us / n : 0) }'
+}
+
 # Prints "ROUND CASE RATE CPU_US_PER_OPERATION". Each round starts with another case.
 rounds_run() { # COMMAND CASE...
-	local cases=("${@:2}") round i name before rate count us
+	local cases=("${@:2}") round i
 	for ((round = 0; round < ROUNDS; round++)); do
 		for i in "${!cases[@]}"; do
-			name=${cases[(i + round) % ${#cases[@]}]}
-			before=$(busy_cpu_us)
-			read -r rate count us < <("$1" "$name")
-			awk -v us="${us:-$(($(busy_cpu_us) - before))}" -v n="${count:-0}" \
-				-v line="$round $name ${rate:-0}" 'BEGIN { print line, (n > 0 ? us / n : 0) }'
+			round_run "$round" "$1" "${cases[(i + round) % ${#cases[@]}]}"
 		done
 	done
 }
@@ -70,4 +74,14 @@ rounds_compare() { # TITLE COMMAND CASE...
 	local results
 	results=$(rounds_run "${@:2}")
 	rounds_table "$1" "${@:3}" <<<"$results"
+}
+
+# The cases of a round run at the same time on the same CPUs, so that a slow second affects all
+# alike. COMMAND must print its own CPU time, and only the ratio per CPU time counts.
+rounds_compare_at_once() { # TITLE COMMAND CASE...
+	local round name
+	for ((round = 0; round < ROUNDS; round++)); do
+		for name in "${@:3}"; do round_run "$round" "$2" "$name" & done
+		wait
+	done | rounds_table "$1" "${@:3}"
 }
