@@ -29,11 +29,11 @@ static int mount_at(int root, const char *path, const char *fstype, const struct
 	return 0;
 }
 
-/* Where an attached mount can be reached although its mount point is hidden: "/" takes any number of mounts on top, and the
- * descriptor of the clone stays valid. */
+/* Where an attached mount can be reached although its mount point is hidden: a directory takes any number of mounts on top, and the
+ * descriptor of the clone stays valid. Those below the old root leave with it; each on "/" takes an unmount, which waits for all CPUs. */
 static int stow(int mount, struct err *e)
 {
-	return mount_attach(mount, AT_FDCWD, "/", e);
+	return mount_attach(mount, AT_FDCWD, "/etc", NULL) == 0 ? 0 : mount_attach(mount, AT_FDCWD, "/", e);
 }
 
 static void lowers_close(const int *lower, size_t n)
