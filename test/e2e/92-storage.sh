@@ -16,7 +16,8 @@ small_start() { # MKFS-FLAG...
 	small_mount
 	small_serve
 	small import -c 'ENV PATH=/bin' "$E2E/busybox.tar" busybox >/dev/null
-	small run -d --name old busybox sh -c 'i=0; while :; do echo $i; i=$((i+1)); sleep 0.1; done' >/dev/null
+	# Where sleep can no longer be read, the loop must not spin.
+	small run -d --name old busybox sh -c 'sleep 99999 & i=0; while :; do echo $i; i=$((i+1)); sleep 0.1 || wait; done' >/dev/null
 }
 
 small_mount() { mount -t $fs -o "loop,$mount_flags" "$TMP/disk.img" "$disk" 2>/dev/null || skip "a loop device with $fs ($mount_flags) cannot be mounted here"; }
@@ -278,17 +279,19 @@ test_a_full_disk_under_usage() {
 
 # ext4 does this to itself after an error; only a check and a new mount end it.
 test_a_file_system_that_turns_read_only_c11() {
-	local dev
+	local dev reason="Read-only file system"
 	small_start
 	dev=$(findmnt -no SOURCE "$disk")
 	[ -w "/sys/fs/ext4/${dev#/dev/}/trigger_fs_error" ] || skip "this kernel cannot be told to see an error"
 	echo 1 >"/sys/fs/ext4/${dev#/dev/}/trigger_fs_error"
+	# Linux 6.12 shuts the file system down instead: reads fail too.
+	cat "$disk/data/node" >/dev/null || reason="I/O error"
 	refused "" small volume create more
-	refused "Read-only file system" small import "$E2E/busybox.tar" more
+	refused "$reason" small import "$E2E/busybox.tar" more
 	refused "" small run -d busybox true
 	is "$(small inspect -f '{{.State.Running}}' old)" true
-	small logs --tail 1 old | grep -q .
-	wait_for 10 grep -q 'Read-only file system' "$run/log/triton.log"
+	if [ "$reason" = "I/O error" ]; then refused "$reason" small logs --tail 1 old; else small logs --tail 1 old | grep -q .; fi
+	wait_for 10 grep -q "$reason" "$run/log/triton.log"
 	kill -TERM $serve
 	wait $serve || true
 	serve=
