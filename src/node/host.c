@@ -6,12 +6,12 @@
 #include "node/addresses.h"
 #include "os/fd.h"
 #include "os/net_events.h"
+#include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/param.h>
-#include <sys/statvfs.h>
 
 #define SETTLE_MS   500  /* a firewall loads its rules in several steps */
 #define REST_MS     2000 /* between two tests, and twice as long after each further one */
@@ -154,16 +154,25 @@ void host_sweep(void)
 	look_within(0);
 }
 
+/* XFS, and ext4 on newer kernels, give up after an error without setting ST_RDONLY. Opening a file
+ * that serve holds open needs no I/O, and does not wait for a frozen file system. */
+static bool data_refuses_writes(void)
+{
+	struct err e;
+	auto_fd fd = path_open(self.n->rt.data, "lock", O_WRONLY, 0, &e);
+
+	return fd < 0 && (e.code == EROFS || e.code == EIO);
+}
+
 struct strs host_warnings(struct arena *a)
 {
 	struct strs all = { 0 };
-	struct statvfs fs;
 
 	if (*self.warning)
 		strs_add(a, &all, str_of(self.warning));
-	if (fstatvfs(self.n->rt.data, &fs) == 0 && fs.f_flag & ST_RDONLY)
+	if (data_refuses_writes())
 		strs_add(a, &all,
-		         STR("the data directory has become read-only; `triton log` shows the "
-		             "kernel's reason"));
+		         STR("the data directory has become read-only or unreadable; `triton log` "
+		             "shows the kernel's reason"));
 	return all;
 }

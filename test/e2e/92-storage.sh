@@ -286,6 +286,7 @@ test_a_file_system_that_turns_read_only_c11() {
 	echo 1 >"/sys/fs/ext4/${dev#/dev/}/trigger_fs_error"
 	# Linux 6.12 shuts the file system down instead: reads fail too.
 	cat "$disk/data/node" >/dev/null || reason="I/O error"
+	has "$("$TRITON" status --run-dir "$run" 2>&1)" "the data directory has become read-only"
 	refused "" small volume create more
 	refused "$reason" small import "$E2E/busybox.tar" more
 	refused "" small run -d busybox true
