@@ -97,7 +97,12 @@ test_a_move_is_refused_before_anything_stops() {
 	head -c 3M /dev/zero >"$(files 1 big)/file"
 	node=$(role_pid 2 node)
 	mkdir -p "$small"
-	nsenter -m -t "$node" mount -t tmpfs -o size=2m small "$small"
+	if d info -f '{{json .DriverStatus}}' | grep -q '"Disk quotas","project"'; then # the copy gets one
+		mke2fs -q -t ext4 -I 256 -O quota,project,^has_journal -E quotatype=prjquota "$C/small.img" 2M
+		nsenter -m -t "$node" mount -o loop,prjquota "$C/small.img" "$small"
+	else
+		nsenter -m -t "$node" mount -t tmpfs -o size=2m small "$small"
+	fi
 	said=$(refusal t volume move big n2)
 	nsenter -m -t "$node" umount -l "$small"
 	has "$said" "no room for the copy"
