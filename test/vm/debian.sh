@@ -28,7 +28,7 @@ machine_disk() { # with project quotas, and room for what packages promise
 # limits it is then a machine of 1 GHz, however slow or busy the host is. The other options for
 # emulation are explained in test/vm/run.
 machine_start() {
-	local image=build/cache/vm/debian accel=(-accel kvm -cpu host) flags='' memory disk drives=()
+	local image=build/cache/vm/debian accel=(-accel kvm -cpu host) flags='' cpus=2 memory disk drives=()
 	if ! has_kvm; then
 		accel=(-accel 'tcg,thread=single' -icount shift=0
 			-cpu 'max,la57=off,erms=off,fsrm=off,smap=off,smep=off,umip=off,pku=off')
@@ -36,6 +36,7 @@ machine_start() {
 		flags+=' nowatchdog cryptomgr.notests transparent_hugepage=never'
 		# qemu 7.2 can leave garbage in EFLAGS after cmpxchg16b, which panics Linux 6.12's allocator.
 		flags+=' clearcpuid=cx16'
+		[ "$RELEASE" != 12 ] || cpus=1 # with -icount, Linux 6.1 does not get a second one started
 	fi
 	memory=$(awk '/^MemTotal:/ { half = int($2 / 2048); print (half > 6144 ? 6144 : half) }' /proc/meminfo)
 	for disk in $image/{root,"$RELEASE"/modules} "$VM/work"; do
@@ -45,7 +46,7 @@ machine_start() {
 	rm -f "$VM"/shell.{in,out}
 	mkfifo "$VM"/shell.{in,out}
 	exec 7<>"$VM/shell.in" 8<>"$VM/shell.out"
-	TMPDIR=$VM qemu-system-x86_64 "${accel[@]}" -smp 2 -m "$memory" -nodefaults -display none \
+	TMPDIR=$VM qemu-system-x86_64 "${accel[@]}" -smp $cpus -m "$memory" -nodefaults -display none \
 		-kernel "$image/$RELEASE/vmlinuz" -initrd "$image/$RELEASE/initrd" "${drives[@]}" \
 		-append "console=ttyS0 loglevel=5 systemd.show_status=error systemd.unit=tests.service $flags" \
 		-chardev "file,id=console,path=$CONSOLE,append=on" -serial chardev:console \
