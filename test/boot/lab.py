@@ -239,10 +239,7 @@ def enter(real_vmm):
     if "LAB_DIRECTORY" not in os.environ:
         (ROOT / "build/test").mkdir(exist_ok=True)
         work = tempfile.mkdtemp(prefix="boot.", dir=ROOT / "build/test")
-        if "USB_VMM" not in os.environ:
-            os.environ["USB_VMM"] = write_vmm(work) if real_vmm else write_vmm_stand_in(work)
-        made = subprocess.call([ROOT / "packaging/usb/image", "build/triton", work],
-                               env={"USB_KERNEL_OPTIONS": KERNEL, **os.environ})
+        made = write_images(work, real_vmm)
         if made:
             shutil.rmtree(work)
             skip("the image needs x86-64 and a Debian mirror") if made == 77 else sys.exit(made)
@@ -261,6 +258,17 @@ def enter(real_vmm):
        "ip address add 10.33.0.1/24 dev lab;"
        "mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
     threading.Thread(target=serve_time, daemon=True).start()
+
+
+def write_images(directory, real_vmm):
+    """Builds them, or takes those in $BOOT_IMAGES. Returns an exit status."""
+    if given := os.environ.get("BOOT_IMAGES"):
+        return subprocess.call(["cp", f"{given}/triton-usb.img", f"{given}/triton-system.img",
+                                directory])
+    if "USB_VMM" not in os.environ:
+        os.environ["USB_VMM"] = (write_vmm if real_vmm else write_vmm_stand_in)(directory)
+    return subprocess.call([ROOT / "packaging/usb/image", "build/triton", directory],
+                           env={"USB_KERNEL_OPTIONS": KERNEL, **os.environ})
 
 
 def write_vmm(directory):
