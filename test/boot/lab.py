@@ -1,5 +1,6 @@
 """Emulated machines on a bridge in a private network namespace, and an operator's laptop."""
 import atexit
+import contextlib
 import hashlib
 import io
 import json
@@ -161,6 +162,19 @@ class Machine:
                 return match
             assert running, f"the console of {self.name} did not show {pattern!r}"
             time.sleep(0.2)
+
+    def schedule(self, policy):
+        """For all threads but the first, which carries the network."""
+        for thread in set(map(int, os.listdir(f"/proc/{self.qemu.pid}/task"))) - {self.qemu.pid}:
+            with contextlib.suppress(ProcessLookupError):
+                os.sched_setscheduler(thread, policy, os.sched_param(0))
+
+    def await_download(self):
+        """GRUB spins while it waits for each TFTP block, and would keep the server from the CPU."""
+        self.expect("Loading the kernel")
+        self.schedule(os.SCHED_IDLE)
+        self.expect(r"\] triton \d")
+        self.schedule(os.SCHED_OTHER)
 
     def boot_times(self):
         """Of the latest boot, by the machine's clock."""
