@@ -13,6 +13,7 @@
 
 #define REPAIR_MS    5000
 #define BUSY_MS      250   /* between looks while something is awaited */
+#define RESTART_MS   2500  /* half of the time between WireGuard's tries */
 #define HANDSHAKE_MS 12000 /* WireGuard has tried three times by then */
 
 static struct {
@@ -21,6 +22,7 @@ static struct {
 	int64_t stage;     /* of the last look */
 	int64_t silent_ms; /* since when a peer is without a handshake; 0: none is */
 	bool begun, due, closed, reporting;
+	bool restarted; /* the handshakes, since silent_ms */
 	bool present;   /* the kernel may have parts of a tunnel */
 	bool mtu_stale; /* of running containers */
 	struct err said;
@@ -143,6 +145,16 @@ static void check_handshakes(const struct tunnel_plan *p, struct tunnel_report *
 		        STR_ARG(silent->node->name), silent->wireguard.port);
 }
 
+/* Two nodes learn each other's keys at the same moment. Handshakes that cross both fail, and the
+ * kernel drops a retry within 5 s of its response and sets no new timer. So one side restarts. */
+static bool take_restart(void)
+{
+	bool before = self.restarted;
+
+	self.restarted = self.silent_ms && clock_mono_ms() - self.silent_ms >= RESTART_MS;
+	return self.restarted && !before;
+}
+
 /* Fills in `r`, but for the problem, which is in `e`. False: clear text is not blocked. */
 static bool apply(struct node_role *n, struct arena *a, const struct nodes *all,
                   struct tunnel_report *r, struct err *e)
@@ -163,6 +175,7 @@ static bool apply(struct node_role *n, struct arena *a, const struct nodes *all,
 	self.present = true;
 	if (tunnel_guard(n->overlay, &plan, e))
 		return self.stage != ENCRYPTION_ENFORCED;
+	plan.restart_handshakes = take_restart();
 	if (tunnel_ensure(n->overlay, &plan, key, e) == 0) {
 		r->stage = self.stage;
 		check_handshakes(&plan, r, e);

@@ -220,6 +220,11 @@ static int peers_ensure(struct wireguard *w, int index, const struct wireguard_p
 		if (!p->peers[i].has_key)
 			continue;
 		old = map_del(&surplus, key_of(want));
+		if (old && !old->handshake && p->restart_handshakes &&
+		    memcmp(p->ip.b, want->ip.b, 4) < 0) {
+			wireguard_peer_remove(w, index, old);
+			old = NULL;
+		}
 		if (old && ip_eq(old->ip, want->ip))
 			want->handshake = old->handshake;
 		else

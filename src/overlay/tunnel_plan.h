@@ -18,6 +18,7 @@ struct tunnel_plan {
 	uint16_t peer_port, port;
 	struct tunnel_peer *peers; /* by address; each address once */
 	size_t n;
+	bool restart_handshakes; /* those that are unfinished, with peers of a higher address */
 };
 
 /* Of nodes with one address, that one has it which is up, else a manager, else the last to

@@ -25,7 +25,7 @@ run_on() { # I: container cI, and a name for its network namespace
 }
 
 rack() {
-	[ ! -e "$C/made" ] || { switch on && settled on && return; }
+	[ ! -e "$C/made" ] || { switch on; settled on; return; }
 	ip netns add "$NS-wire"
 	on wire ip link add wire up type bridge
 	for i in 1 2 3 9; do plug $i $i; done
@@ -139,6 +139,19 @@ test_a_firewall_holds_up_the_switch_but_no_traffic() {
 	reaches 1 3
 	on 3 nft delete table ip fw
 	settled on
+	reaches 1 3
+}
+
+test_handshakes_that_cross_do_not_fail_the_switch() {
+	rack
+	switch off
+	trap 'for i in 1 2 3; do on $i tc qdisc delete dev e0 root; done' EXIT
+	for i in 1 2 3; do
+		on $i sh -ec "tc qdisc add dev e0 root handle 1: prio bands 4
+			tc qdisc add dev e0 parent 1:4 netem delay 600ms
+			tc filter add dev e0 parent 1: protocol ip u32 match ip dport 2378 0xffff flowid 1:4"
+	done
+	switch on
 	reaches 1 3
 }
 
