@@ -1,6 +1,5 @@
 #include "os/flow_cache.h"
 
-#include "base/fd.h"
 #include "os/bpf.h"
 
 #include <arpa/inet.h>
@@ -12,7 +11,6 @@
 
 #define FLOWS       65536 /* a connection takes two in each namespace */
 #define WARM_UP     64    /* packets; conntrack sees all of a short connection */
-#define COUNT_BITS  16
 #define LIFETIME_NS 1000000000
 #define PAUSE_NS    100000 /* after which a link's queue has passed a packet on */
 #define SENDERS     65003  /* a prime */
@@ -60,7 +58,7 @@ struct flow {
 	uint32_t link;
 	uint32_t ip_change, address_change, port_change; /* of checksums */
 	struct headers out;
-	uint32_t padding;
+	uint32_t packets; /* that took the ordinary way, up to WARM_UP */
 };
 
 /* The last packet that missed on this CPU, and what recognizes it after any translation. */
@@ -85,7 +83,7 @@ _Static_assert(FLOW % 8 == 0, "expires_ns is aligned");
 
 /* Labels. */
 enum { PASS = 1, MISS, FORGET, DROP, SEGMENTS, SIZED, TRANSLATE, REWRITTEN, DIRECT, PAUSED, QUEUE };
-enum { COLD = QUEUE + 1 };
+enum { WARM = QUEUE + 1, STORE, TAUGHT };
 
 static const struct {
 	int size, in_frame, in_pending;
@@ -296,46 +294,6 @@ static void need_size(struct bpf_program *p, int mtu)
 	bpf_jump(p, BPF_JGT, R0, ETH_HLEN + mtu, PASS);
 }
 
-/* R0: how many packets of this connection have missed, up to WARM_UP. An entry would cost a short
- * connection more. Two that share a counter are only cached sooner or later. */
-static void find_count(struct bpf_program *p, const struct flow_cache *c)
-{
-	static const int words[] = { AT(flow_key, zone), AT(flow_key, in.addresses[0]),
-		                     AT(flow_key, in.addresses[1]), AT(flow_key, in.ports) };
-
-	bpf_op(p, BPF_MOV, R0, 0);
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
-		bpf_load(p, BPF_W, R1, FP, KEY + words[i]);
-		bpf_op_reg(p, BPF_ADD, R0, R1);
-		bpf_op32(p, BPF_MUL, R0, 0x9e3779b1); /* Fibonacci hashing */
-	}
-	bpf_op(p, BPF_RSH, R0, 32 - COUNT_BITS);
-	bpf_store(p, BPF_W, FP, INDEX, R0);
-	map_call(p, BPF_FUNC_map_lookup_elem, c->counts, FP, INDEX);
-	bpf_jump(p, BPF_JEQ, R0, 0, PASS);
-}
-
-static void warm_up(struct bpf_program *p, const struct flow_cache *c)
-{
-	find_count(p, c);
-	bpf_load(p, BPF_W, R1, R0, 0);
-	bpf_jump(p, BPF_JGE, R1, WARM_UP, MISS);
-	bpf_op(p, BPF_ADD, R1, 1);
-	bpf_store(p, BPF_W, R0, 0, R1);
-	bpf_jump(p, BPF_JA, R0, 0, PASS);
-}
-
-/* The next connection with these ports may go elsewhere. Unlike a lookup, a deletion locks. */
-static void forget(struct bpf_program *p, const struct flow_cache *c)
-{
-	find_count(p, c);
-	bpf_op(p, BPF_MOV, R1, 0);
-	bpf_store(p, BPF_W, R0, 0, R1);
-	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, FP, KEY);
-	bpf_jump(p, BPF_JEQ, R0, 0, PASS);
-	map_call(p, BPF_FUNC_map_delete_elem, c->flows, FP, KEY);
-}
-
 int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struct err *e)
 {
 	struct bpf_program program = { 0 }, *p = &program;
@@ -350,16 +308,13 @@ int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struc
 	if (in.mtu)
 		need_size(p, in.mtu);
 	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, FP, KEY);
-	bpf_jump(p, BPF_JEQ, R0, 0, COLD);
+	bpf_jump(p, BPF_JEQ, R0, 0, MISS);
 	bpf_op_reg(p, BPF_MOV, ENTRY, R0);
 	bpf_call(p, BPF_FUNC_ktime_get_coarse_ns);
 	bpf_load(p, BPF_DW, R1, ENTRY, AT(flow, expires_ns));
 	bpf_jump_reg(p, BPF_JGT, R0, R1, MISS);
 	rewrite(p);
 	send_on(p);
-
-	bpf_label(p, COLD);
-	warm_up(p, c);
 
 	bpf_label(p, MISS);
 	find_pending(p, c);
@@ -369,8 +324,8 @@ int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struc
 		     identity[i].in_frame);
 	bpf_jump(p, BPF_JA, R0, 0, PASS);
 
-	bpf_label(p, FORGET);
-	forget(p, c);
+	bpf_label(p, FORGET); /* the next connection with these ports may go elsewhere */
+	map_call(p, BPF_FUNC_map_delete_elem, c->flows, FP, KEY);
 	finish(p, PASS, TC_ACT_UNSPEC); /* TC_ACT_OK would clear tc_index */
 	finish(p, DROP, TC_ACT_SHOT);
 	return bpf_classifier_load(p, "triton_ingress", e);
@@ -406,11 +361,26 @@ static void note_change(struct bpf_program *p, int change, int first, int end)
 	bpf_store(p, BPF_W, FP, FLOW + change, R0);
 }
 
-static void note_expiry(struct bpf_program *p)
+/* A connection's first packet makes an entry that has expired, and the next ones only count. */
+static void warm_up(struct bpf_program *p, const struct flow_cache *c)
 {
+	store_word(p, FP, FLOW + AT(flow, packets), 1);
+	bpf_op(p, BPF_MOV, R0, 0);
+	bpf_store(p, BPF_DW, FP, FLOW + AT(flow, expires_ns), R0);
+	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, PENDING, AT(pending, key));
+	bpf_jump(p, BPF_JEQ, R0, 0, STORE);
+	bpf_load(p, BPF_W, R1, R0, AT(flow, packets));
+	bpf_jump(p, BPF_JGE, R1, WARM_UP, WARM);
+	bpf_op(p, BPF_ADD, R1, 1);
+	bpf_store(p, BPF_W, R0, AT(flow, packets), R1);
+	bpf_jump(p, BPF_JA, R0, 0, TAUGHT);
+
+	bpf_label(p, WARM);
+	store_word(p, FP, FLOW + AT(flow, packets), WARM_UP);
 	bpf_call(p, BPF_FUNC_ktime_get_coarse_ns);
 	bpf_op(p, BPF_ADD, R0, LIFETIME_NS);
 	bpf_store(p, BPF_DW, FP, FLOW + AT(flow, expires_ns), R0);
+	bpf_label(p, STORE);
 }
 
 static void note_link(struct bpf_program *p, int direct)
@@ -436,8 +406,7 @@ int flow_cache_egress(const struct flow_cache *c, struct flow_egress out, struct
 	need_pending(p, out);
 	read_headers(p, FLOW + AT(flow, out));
 	need_established(p, PASS);
-	store_word(p, FP, FLOW + AT(flow, padding), 0);
-	note_expiry(p);
+	warm_up(p, c);
 	note_change(p, AT(flow, ip_change), AT(headers, ttl_and_protocol), AT(headers, ports));
 	note_change(p, AT(flow, address_change), AT(headers, addresses), AT(headers, ports));
 	note_change(p, AT(flow, port_change), AT(headers, ports), sizeof(struct headers));
@@ -445,6 +414,8 @@ int flow_cache_egress(const struct flow_cache *c, struct flow_egress out, struct
 	bpf_address(p, R3, FP, FLOW);
 	bpf_op(p, BPF_MOV, R4, BPF_ANY);
 	map_call(p, BPF_FUNC_map_update_elem, c->flows, PENDING, AT(pending, key));
+
+	bpf_label(p, TAUGHT);
 	store_word(p, PENDING, AT(pending, key.zone), ~out.zone); /* matches no more */
 	finish(p, PASS, TC_ACT_UNSPEC);
 	return bpf_classifier_load(p, "triton_egress", e);
@@ -454,24 +425,18 @@ int flow_cache_egress(const struct flow_cache *c, struct flow_egress out, struct
 
 int flow_cache_open(struct flow_cache *c, struct err *e)
 {
-	auto_fd flows = -1, counts = -1;
-
 	if (c->open)
 		return 0;
-	flows = bpf_map_new(BPF_MAP_TYPE_LRU_HASH, "triton_flows", sizeof(struct flow_key),
-	                    sizeof(struct flow), FLOWS, e);
-	if (flows < 0)
-		return -1;
-	counts = bpf_map_new(BPF_MAP_TYPE_ARRAY, "triton_counts", sizeof(uint32_t),
-	                     sizeof(uint32_t), 1 << COUNT_BITS, e);
-	if (counts < 0)
+	c->flows = bpf_map_new(BPF_MAP_TYPE_LRU_HASH, "triton_flows", sizeof(struct flow_key),
+	                       sizeof(struct flow), FLOWS, e);
+	if (c->flows < 0)
 		return -1;
 	c->pending = bpf_map_new(BPF_MAP_TYPE_PERCPU_ARRAY, "triton_pending", sizeof(uint32_t),
 	                         sizeof(struct pending), 1, e);
-	if (c->pending < 0)
+	if (c->pending < 0) {
+		close(c->flows);
 		return -1;
-	c->flows = fd_take(&flows);
-	c->counts = fd_take(&counts);
+	}
 	c->open = true;
 	return 0;
 }
@@ -481,7 +446,6 @@ void flow_cache_close(struct flow_cache *c)
 	if (!c->open)
 		return;
 	close(c->flows);
-	close(c->counts);
 	close(c->pending);
 	c->open = false;
 }

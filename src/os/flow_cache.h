@@ -18,7 +18,7 @@
 /* The maps, which all namespaces share. All zeros: none yet. */
 struct flow_cache {
 	bool open;
-	int flows, counts, pending;
+	int flows, pending;
 };
 
 int flow_cache_open(struct flow_cache *c, struct err *e); /* idempotent */
