@@ -111,12 +111,13 @@ void proc_trim_stack(void)
 
 void proc_reset_signals(void)
 {
-	struct sigaction dfl = { .sa_handler = SIG_DFL };
+	static const uint64_t dfl[4];                 /* the kernel's struct sigaction; SIG_DFL is 0 */
 	sigset_t none;
 
+	/* musl's sigaction refuses 32 to 34, of which glibc's posix_spawn leaves two ignored. */
 	for (int s = 1; s < 65; s++)
 		if (s != SIGKILL && s != SIGSTOP)
-			sigaction(s, &dfl, NULL);
+			syscall(SYS_rt_sigaction, s, dfl, NULL, sizeof(uint64_t));
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_PDEATHSIG, 0);

@@ -2,7 +2,9 @@
 
 #include "unit/test.h"
 
+#include <signal.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 TEST(a_trim_clears_whole_pages_only)
@@ -14,4 +16,16 @@ TEST(a_trim_clears_whole_pages_only)
 	memset(p, 1, 3 * page);
 	proc_trim(p + 1, 3 * page - 2);
 	CHECK(p[page - 1] == 1 && p[page] == 0 && p[2 * page - 1] == 0 && p[2 * page] == 1);
+}
+
+TEST(a_reset_reaches_the_signals_that_libc_reserves)
+{
+	for (int s = 32; s <= 34; s++) {
+		uint64_t action[4] = { (uintptr_t)SIG_IGN };
+
+		REQUIRE(syscall(SYS_rt_sigaction, s, action, NULL, 8) == 0);
+		proc_reset_signals();
+		REQUIRE(syscall(SYS_rt_sigaction, s, NULL, action, 8) == 0);
+		CHECK(action[0] == (uintptr_t)SIG_DFL);
+	}
 }
