@@ -217,7 +217,7 @@ bool encryption_sync(struct node_role *n, struct view_txn *t)
 		return false;
 	}
 	set_stage(n, dc.encryption_stage);
-	if (!self.due && !(self.stage && n->remotes_dirty && !n->alone))
+	if (!self.due && !(self.stage && (n->nodes_dirty || n->remotes_dirty) && !n->alone))
 		return true;
 	safe = view_list(t, &a, STR("d/"), node_fields, sizeof *all.v, &all, &e) == 0 &&
 	       apply(n, &a, &all, &r, &e);
