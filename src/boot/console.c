@@ -119,6 +119,28 @@ const char *console_ask(struct arena *a, const char *question)
 	return answer;
 }
 
+static void set_echo(bool on)
+{
+	struct termios t;
+
+	for (int i = 0; i < TERMINALS; i++) {
+		if (tcgetattr(terminals[i].fd, &t))
+			continue;
+		t.c_lflag = on ? t.c_lflag | ECHO : t.c_lflag & ~(tcflag_t)ECHO;
+		tcsetattr(terminals[i].fd, TCSANOW, &t);
+	}
+}
+
+const char *console_ask_secret(struct arena *a, const char *question)
+{
+	set_echo(false);
+
+	const char *answer = console_ask(a, question);
+
+	set_echo(true);
+	return answer;
+}
+
 int console_service(struct arena *a, struct err *e)
 {
 	(void)e;

@@ -16,5 +16,7 @@ void kernel_warn(struct arena *a, const char *text);
 
 /* Blocks until a line that is not empty is typed. */
 const char *console_ask(struct arena *a, const char *question);
+/* Without echo: serial consoles are often logged. */
+const char *console_ask_secret(struct arena *a, const char *question);
 
 #endif

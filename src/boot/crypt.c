@@ -112,14 +112,15 @@ static const char *grouped(struct arena *a, const char *typed)
 static int recover(struct arena *a, const char *device, const char *from_tpm, const char *why,
                    struct err *e)
 {
-	const char *question =
-			   arena_printf(
-				   a, "The data is encrypted, and %s.\nType the recovery key:", why)
-				   .p,
+	const char *question = arena_printf(a,
+	                                    "The data is encrypted, and %s.\nInput is hidden. Type "
+	                                    "the recovery key:",
+	                                    why)
+	                               .p,
 		   *key;
 	int status;
 
-	while ((status = unlock(a, device, key = grouped(a, console_ask(a, question)), e)) ==
+	while ((status = unlock(a, device, key = grouped(a, console_ask_secret(a, question)), e)) ==
 	       WRONG_KEY)
 		console_say("That is not the key.");
 	if (status)
