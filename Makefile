@@ -202,7 +202,7 @@ $B/unit: $(UNITS) $B/libtriton.a | $(VENDOR)
 	$Q$(call LINK,$(UNITS) $B/obj/src/base/relro.o $B/libtriton.a)
 
 # A data center in one process (test/sim/world.h). Its replicas are the program's, with small pieces of everything.
-SIM_SMALL := -DLOG_SEGMENT_BYTES=16384 -DINFLIGHT_MAX=6 -DFEED_STEP_BYTES=1024 -DCHUNK_BYTES=2048 -DSNAPSHOT_PIECE=4096 -DRESERVE_STEP=65536 -DRESERVE_LEAST=65536
+SIM_SMALL := -DLOG_SEGMENT_BYTES=16384 -DINFLIGHT_MAX=6 -DFEED_STEP_BYTES=1024 -DREPEAT_BYTES_PER_MS=5 -DCHUNK_BYTES=2048 -DSNAPSHOT_PIECE=4096 -DRESERVE_STEP=65536 -DRESERVE_LEAST=65536
 
 build/sim: $(SIM:%.c=build/simobj/%.o) build/libtriton.a | $(VENDOR)
 	$(call say,link,$@)

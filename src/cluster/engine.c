@@ -57,21 +57,6 @@ static int do_entries(struct engine *g, struct raft_update *u, struct err *e)
 	return rc;
 }
 
-void engine_message(struct engine *g, const struct raft_message *m)
-{
-	struct buf b = BUF_INIT(WIRE_MAX);
-
-	if (m->type == RAFT_INSTALL_SNAPSHOT) {
-		if (g->hooks->send_snapshot)
-			g->hooks->send_snapshot(g->hooks->ctx, m->server_id, m->install_snapshot.term, m->install_snapshot.last_index);
-		return;
-	}
-	/* Point 11: entries are copied now; the log may be shortened before the socket is ready. */
-	if (wire_encode(&b, m, g->log, NULL) == 0)
-		g->hooks->send(g->hooks->ctx, m->server_id, buf_as_str(&b));
-	buf_release(&b);
-}
-
 static void do_messages(struct engine *g, struct raft_update *u)
 {
 	if (!(u->flags & RAFT_UPDATE_MESSAGES) || !g->hooks->send)

@@ -10,6 +10,12 @@
 #endif
 #define TOLD_MAX 16                                   /* servers of a configuration, and some that were in one */
 
+/* The entries that went to a server last. */
+struct sent_entries {
+	uint64_t id, term, after;
+	int64_t  repeat_ms;                           /* not again before */
+};
+
 struct engine {
 	struct raft                raft;
 	struct logfile            *log;
@@ -19,6 +25,7 @@ struct engine {
 	uint64_t                   applied, commit;
 	uint64_t                   heard_commit;      /* the leader's, as it said last */
 	struct { uint64_t id, commit; } told[TOLD_MAX]; /* the commit index that each was told apart from entries */
+	struct sent_entries        sent[TOLD_MAX];
 	uint64_t                   snap_index, snap_term;
 	struct buf                 conf;              /* the configuration applied last, encoded */
 	uint64_t                   conf_index;

@@ -28,6 +28,7 @@ static struct machine {
 	struct packet *inbox;
 	int64_t paused_until;
 	int reads;
+	size_t bytes; /* sent to it */
 } rack[NODES_MAX];
 static int count;
 static int64_t now = 100000, latency_ms;
@@ -75,6 +76,7 @@ static void post(void *ctx, uint64_t to, struct str bytes)
 
 		if (m->server != to || (m->hears_only && m->hears_only != from))
 			continue;
+		m->bytes += bytes.n;
 		while (*end)
 			end = &(*end)->next;
 		*end = arena_new(&a, struct packet);
@@ -204,6 +206,28 @@ TEST(leaders_that_keep_pausing_get_more_time_until_it_is_calm)
 	leader()->paused_until = INT64_MAX;
 	pass(800);
 	CHECK(leader());
+}
+
+TEST(a_slow_member_is_not_sent_the_same_entries_with_each_heartbeat)
+{
+	enum { ENTRIES = 20, BYTES = 50000 };
+	struct volume v = { 0 };
+
+	found(3);
+	pairs_add(&a, &v.labels, STR("large"), arena_printf(&a, "%0*d", BYTES, 0));
+	rack[2].paused_until = INT64_MAX;
+	for (int n = 0; n < ENTRIES; n++) {
+		v.name = arena_printf(&a, "volume-%d", n);
+		command(CMD_VOLUME_CREATE, volume_fields, &v);
+	}
+	rack[2].bytes = 0;
+	pass(3000);
+	CHECK_INT(MAX(rack[2].bytes / ENTRIES / BYTES, 4), 4);
+
+	rack[2].inbox = NULL;
+	rack[2].paused_until = 0;
+	pass(3000);
+	CHECK_INT(replica_status(rack[2].r).revision, replica_status(rack->r).revision);
 }
 
 TEST(nodes_that_join_spread_over_the_members)
