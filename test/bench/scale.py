@@ -277,6 +277,7 @@ def service(tasks):
     def state():
         return call("GET", "/services?status=true")[0]
 
+    others = call("GET", "/info")["Containers"]
     mark()
     call("POST", "/services/create", spec)
     watch(f"a service of {tasks} tasks", lambda: state()["ServiceStatus"]["RunningTasks"] == int(tasks))
@@ -284,7 +285,9 @@ def service(tasks):
     spec["TaskTemplate"]["ForceUpdate"] = 1
     call("POST", f"/services/many/update?version={state()['Version']['Index']}", spec)
     watch("its update", lambda: state().get("UpdateStatus", {}).get("State") == "completed")
+    mark()
     call("DELETE", "/services/many")
+    watch("its removal", lambda: call("GET", "/info")["Containers"] == others)
 
 
 {step.__name__: step for step in (head, fill, costs, mark, since, replaced, settled, image, service, upgraded, crowd)}[sys.argv[5]](*sys.argv[6:])
