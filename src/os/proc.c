@@ -9,6 +9,7 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -121,6 +122,16 @@ void proc_reset_signals(void)
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	prctl(PR_SET_PDEATHSIG, 0);
+}
+
+void proc_set_nice(pid_t pid, int nice)
+{
+	char path[40], text[16];
+
+	snprintf(path, sizeof path, "/proc/%d/autogroup", (int)pid);
+	snprintf(text, sizeof text, "%d", nice);
+	if (setpriority(PRIO_PROCESS, (id_t)pid, nice) == 0)
+		path_put(AT_FDCWD, path, text, NULL);
 }
 
 int proc_oom_score(pid_t pid, int64_t adj, struct err *e)

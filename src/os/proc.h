@@ -34,6 +34,9 @@ void proc_trim_stack(void);
 
 /* Who is ended when the machine has no memory left, from -1000 (never) to 1000 (first): proc(5), oom_score_adj. Its children have it, too. */
 int  proc_oom_score(pid_t pid, int64_t adj, struct err *e);
+
+/* For a process with a session of its own, which the kernel may schedule as a group: sched(7), autogroup. Without the right, nothing changes. */
+void proc_set_nice(pid_t pid, int nice);
 #define PROC_OOM_FIRST 1000                           /* what works with a client's bytes, before a tenant's container that is larger */
 
 /* In a forked child: default dispositions of all signals, nothing blocked, no parent-death signal. */

@@ -13,6 +13,7 @@
 #include "model/secrets_key.h"
 #include "os/fd.h"
 #include "os/path.h"
+#include "os/proc.h"
 #include "store/view.h"
 
 #include <errno.h>
@@ -21,6 +22,8 @@
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#define STATE_NICE (-10)                              /* one thread, on which commits, leases and elections wait */
 
 static const struct { unsigned role; const char *name; int uid_offset; } roles[R_COUNT] = {
 	[R_STATE] = { ROLE_STATE, "state", STATE_UID_OFFSET },
@@ -347,6 +350,8 @@ static int launch_role(struct child *c, int control, struct err *e)
 	if (spawn(&(struct spawn){ .role = roles[c->which].name, .args = l.args, .fds = l.fds, .nfds = l.nfds, .log_fd = s->log.write_fd,
 				   .death_signal = c->which == R_DNS ? 0 : SIGTERM }, &out, e))
 		return -1;
+	if (c->which == R_STATE)
+		proc_set_nice(out.pid, STATE_NICE);
 	c->pid = out.pid;
 	c->ended.fd = out.pidfd;
 	return loop_add(&s->loop, &c->ended, EPOLLIN, e);

@@ -517,6 +517,12 @@ test_a_busy_reader_of_proc_costs_the_machine_little() {
 	docker rm -f reader >/dev/null
 }
 
+test_only_the_state_role_has_priority() {
+	[ $((0x$(awk '/^CapEff/ { print $2 }' /proc/self/status) >> 23 & 1)) = 1 ] || skip "root has no CAP_SYS_NICE here"
+	is "$(cut -d ' ' -f 19 "/proc/$(role_pid state)/stat")" -10
+	is "$(docker run --rm busybox cut -d ' ' -f 19 /proc/self/stat)" "$(cut -d ' ' -f 19 "/proc/$(role_pid node)/stat")"
+}
+
 # limit test_a_container_has_no_score_of_whoever_started_serve 60
 test_a_container_has_no_score_of_whoever_started_serve() {
 	local score
