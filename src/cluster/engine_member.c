@@ -116,6 +116,12 @@ void engine_lost(struct engine *g, uint64_t server)
 	g->raft.election_timer_start = (raft_time)(now - timeout + left);
 }
 
+void engine_heard_leader(struct engine *g)
+{
+	if (g->raft.state == RAFT_FOLLOWER && engine_leader(g))
+		g->raft.election_timer_start = (raft_time)engine_now(g);
+}
+
 int engine_transfer(struct engine *g, uint64_t to, struct err *e)
 {
 	struct raft_event ev = { .type = RAFT_TRANSFER, .transfer.server_id = to };

@@ -227,8 +227,8 @@ static void follow(struct replica *r)
 	uint64_t leader = engine_leader(r->engine);
 	int64_t now = net_now(r);
 	bool late = r->net.follow_ms <= now;
-	struct message m = { .type = MSG_FOLLOW, .index = (int64_t)r->db.applied, .revision = awaited(r), .last = late,
-		.eager = now < r->net.eager_ms };
+	struct message m = { .type = MSG_FOLLOW, .index = (int64_t)r->db.applied, .revision = awaited(r),
+		.last = late && now >= r->net.receiving_ms, .eager = now < r->net.eager_ms };
 
 	/* Whoever joins knows only the leader, which would end up feeding all. */
 	if (r->net.provisional && engine_current(r->engine) && !engine_takes_part(r->engine, logfile_server(r->log)))
@@ -268,6 +268,16 @@ void feed_heard(struct replica *r, uint64_t from, int64_t silent_ms)
 	stay_outside(r, silent_ms);
 	r->net.source = from;
 	r->net.silent_ms = net_now(r) + silent_ms;
+}
+
+bool feed_receiving(struct replica *r, uint64_t from)
+{
+	if (from != r->net.source || !feed_outside(r))
+		return false;
+	stay_outside(r, 0);
+	r->net.receiving_ms = net_now(r) + FOLLOW_MS;
+	r->net.silent_ms = MAX(r->net.silent_ms, net_now(r) + SILENT_MS);
+	return true;
 }
 
 static int on_feed(struct replica *r, uint64_t from, const struct message *m, struct err *e)

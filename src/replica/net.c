@@ -197,6 +197,12 @@ int64_t replica_heard(const struct replica *r, uint64_t server)
 	return INT64_MAX;
 }
 
+void replica_receiving(struct replica *r, uint64_t from)
+{
+	if (feed_receiving(r, from) || from == engine_leader(r->engine))
+		engine_heard_leader(r->engine);
+}
+
 void replica_lost(struct replica *r, uint64_t server)
 {
 	engine_lost(r->engine, server);

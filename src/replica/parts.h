@@ -96,6 +96,7 @@ struct replica_net {
 	unsigned           feed_tries;
 	bool               provisional;               /* the source was chosen before any member was known */
 	int64_t            silent_ms, follow_ms;      /* when another source is chosen; when it is asked again */
+	int64_t            receiving_ms;              /* until then a message of the source counts as on its way */
 	int64_t            out_ms;                    /* until then we are no member, whatever our log says: the leader said so */
 	bool               fed;                       /* the engine was spoken to in the leader's name: nobody wants its answers */
 };
@@ -186,6 +187,7 @@ void feed_run(struct replica *r);
 void feed_greet(struct replica *r);
 void feed_correct(struct replica *r, uint64_t from);   /* `from` speaks as a member of the log: say so if it is none */
 bool feed_outside(struct replica *r);                  /* we are none */
+bool feed_receiving(struct replica *r, uint64_t from);               /* see replica_receiving(); false: that is not our source */
 void feed_heard(struct replica *r, uint64_t from, int64_t silent_ms); /* a snapshot comes from there: follow it, until it is silent so long */
 bool feed_serves(struct replica *r, uint64_t server);
 void feed_hurry(struct replica *r, struct str node, uint64_t index); /* that entry gives the node work; "": all */

@@ -72,6 +72,9 @@ int replica_tick(struct replica *r, struct err *e);
 int64_t replica_deadline(struct replica *r);          /* mono_ms; when replica_tick is due */
 int replica_receive(struct replica *r, uint64_t from, struct str msg, struct err *e);
 
+/* A part of a message came from that server. Its heartbeats wait behind the rest. */
+void replica_receiving(struct replica *r, uint64_t from);
+
 /* The link from that server ended, not by our doing. */
 void replica_lost(struct replica *r, uint64_t server);
 

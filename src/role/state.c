@@ -310,7 +310,12 @@ static void lost(void *ctx, uint64_t from)
 	loop_after(&s->loop, &s->run, 0);             /* the timers may be other ones now */
 }
 
-static const struct links_fns link_fns = { on_message, where, lost };
+static void on_part(void *ctx, uint64_t from)
+{
+	replica_receiving(((struct state *)ctx)->replica, from);
+}
+
+static const struct links_fns link_fns = { on_message, where, lost, on_part };
 
 static void send_message(void *ctx, uint64_t to, struct str msg)
 {

@@ -176,6 +176,8 @@ static bool in_messages(struct far *p, int fd)
 		at += HEAD + n;
 	}
 	buf_consume(b, at);
+	if (b->n)
+		p->links->fns->part(p->links->ctx, p->server);
 	return true;
 }
 

@@ -20,10 +20,14 @@ typedef void links_where_fn(void *ctx, struct arena *a, struct link *to);
 /* The other side ended its stream: its process, or ours that carries it, is gone. */
 typedef void links_lost_fn(void *ctx, uint64_t from);
 
+/* A part of a message came. */
+typedef void links_part_fn(void *ctx, uint64_t from);
+
 struct links_fns {
 	links_fn       *receive;
 	links_where_fn *where;
 	links_lost_fn  *lost;
+	links_part_fn  *part;
 };
 
 struct links *links_new(struct loop *l, const struct links_fns *fns, void *ctx);

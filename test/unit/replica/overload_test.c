@@ -27,6 +27,7 @@ static struct machine {
 	uint64_t server, hears_only;
 	struct packet *inbox;
 	int64_t paused_until;
+	int64_t bytes_per_ms, busy_until; /* of its link; 0: no limit */
 	int reads;
 	size_t bytes; /* sent to it */
 } rack[NODES_MAX];
@@ -80,7 +81,10 @@ static void post(void *ctx, uint64_t to, struct str bytes)
 		while (*end)
 			end = &(*end)->next;
 		*end = arena_new(&a, struct packet);
-		**end = (struct packet){ NULL, from, now + latency_ms, arena_str(&a, bytes) };
+		m->busy_until = MAX(m->busy_until, now) +
+		                (m->bytes_per_ms ? (int64_t)bytes.n / m->bytes_per_ms : 0);
+		**end = (struct packet){ NULL, from, m->busy_until + latency_ms,
+			                 arena_str(&a, bytes) };
 	}
 }
 
@@ -88,6 +92,8 @@ static void step(struct machine *m)
 {
 	for (; m->inbox && m->inbox->at <= now; m->inbox = m->inbox->next)
 		REQUIRE_OK(replica_receive(m->r, m->inbox->from, m->inbox->bytes, &e), e);
+	if (m->inbox && m->bytes_per_ms)
+		replica_receiving(m->r, m->inbox->from);
 	REQUIRE_OK(replica_tick(m->r, &e), e);
 	REQUIRE_OK(replica_run(m->r, &e), e);
 	replica_work(m->r);
@@ -228,6 +234,25 @@ TEST(a_slow_member_is_not_sent_the_same_entries_with_each_heartbeat)
 	rack[2].paused_until = 0;
 	pass(3000);
 	CHECK_INT(replica_status(rack[2].r).revision, replica_status(rack->r).revision);
+}
+
+TEST(a_follower_waits_for_an_entry_that_takes_seconds_to_arrive)
+{
+	enum { BYTES = 60000 };
+	struct machine *slow = &rack[MEMBERS_MAX];
+	struct volume v = { .name = STR("large") };
+
+	found(MEMBERS_MAX + 1);
+	pass(6000);
+	pairs_add(&a, &v.labels, STR("large"), arena_printf(&a, "%0*d", BYTES, 0));
+	slow->bytes_per_ms = 10;
+	slow->bytes = 0;
+	command(CMD_VOLUME_CREATE, volume_fields, &v);
+	pass(5000);
+	CHECK(replica_status(slow->r).leader_server == rack->server);
+	pass(3000);
+	CHECK_INT(replica_status(slow->r).revision, replica_status(rack->r).revision);
+	CHECK_INT(slow->bytes / BYTES, 1);
 }
 
 TEST(nodes_that_join_spread_over_the_members)

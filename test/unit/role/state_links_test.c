@@ -14,7 +14,7 @@ struct place {
 	struct links   *links;
 	struct ipc_chan *ours, *peers;                /* ends of the channel between the state and the peer role */
 	int             far[8], opened;               /* far ends of the links that were asked for */
-	int             lost;
+	int             lost, parts;
 };
 
 static int on_open(struct ipc_req *r, void *in, struct err *err)
@@ -55,7 +55,13 @@ static void lost(void *ctx, uint64_t from)
 	((struct place *)ctx)->lost++;
 }
 
-static const struct links_fns link_fns = { receive, where, lost };
+static void part(void *ctx, uint64_t from)
+{
+	(void)from;
+	((struct place *)ctx)->parts++;
+}
+
+static const struct links_fns link_fns = { receive, where, lost, part };
 
 static void begin(struct place *p)
 {
@@ -105,5 +111,23 @@ TEST(a_link_that_ended_is_opened_again_for_the_next_message)
 	steps(&p, 4);
 	CHECK_INT(p.opened, 2);
 	CHECK_INT(recv(p.far[1], got, sizeof got, MSG_DONTWAIT), 7);
+	end(&p);
+}
+
+TEST(each_part_of_a_message_is_reported_but_the_last)
+{
+	static const char frame[] = "\5\0\0\0large";
+	struct place p;
+	int pair[2];
+
+	begin(&p);
+	REQUIRE(socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) == 0);
+	links_accept(p.links, 7, pair[1]);
+	for (size_t at = 0; at < 9; at += 3) {
+		REQUIRE(write(pair[0], frame + at, 3) == 3);
+		steps(&p, 1);
+	}
+	CHECK_INT(p.parts, 2);
+	close(pair[0]);
 	end(&p);
 }
