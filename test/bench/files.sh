@@ -148,7 +148,8 @@ fio_round() { # CASE; the job is $fio_job
 		"${job[@]}" --filename="$(echo "$DATA"/fs/volumes/*/fio/_data)/file"
 	else
 		ours exec fio "${job[@]}" --filename=/volume/file
-	fi | jq -r '.jobs[0] | "\(.read.iops + .write.iops) \(.read.total_ios + .write.total_ios)"'
+	fi | jq -r '.jobs[0] | "\(.read.iops + .write.iops) \(.read.total_ios + .write.total_ios) " +
+		"\(.job_runtime * 10 * (.usr_cpu + .sys_cpu) | floor)"'
 }
 
 part_fio() {
@@ -158,6 +159,7 @@ part_fio() {
 		return 1
 	for fio_job in --rw=randread "--rw=randread --direct=1" "--rw=randwrite --direct=1"; do
 		rounds_compare "IOPS, ${fio_job//--/}" fio_round bare triton
+		fio_job="$fio_job --runtime=3s" rounds_compare_at_once "${fio_job//--/}, all at once" fio_round bare triton
 	done
 	ours rm -f fio >/dev/null && ours volume rm fio >/dev/null
 }

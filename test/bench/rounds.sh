@@ -72,12 +72,14 @@ for case, mine in runs.items():
 # the CPU time of its own processes in us, which unlike that of the CPUs holds on a busy machine.
 rounds_compare() { # TITLE COMMAND CASE...
 	local results
+	[ -z "${ONLY_AT_ONCE:-}" ] || return 0
 	results=$(rounds_run "${@:2}")
 	rounds_table "$1" "${@:3}" <<<"$results"
 }
 
 # The cases of a round run at the same time on the same CPUs, so that a slow second affects all
 # alike. COMMAND must print its own CPU time, and only the ratio per CPU time counts.
+# ONLY_AT_ONCE=1 leaves out the alternating rounds.
 rounds_compare_at_once() { # TITLE COMMAND CASE...
 	local round name
 	for ((round = 0; round < ROUNDS; round++)); do
