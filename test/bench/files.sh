@@ -142,8 +142,9 @@ part_page() {
 
 fio_round() { # CASE; the job is $fio_job
 	# shellcheck disable=SC2206
-	local job=(/usr/bin/fio --name=bench --size=64m --bs=4k --time_based --runtime=500ms --thread
-		--invalidate=0 --cpus_allowed="$SERVER_CPU" --output-format=json $fio_job)
+	local job=(/usr/bin/fio --name=bench --size=64m --bs=4k --time_based --thread
+		--runtime="${fio_time:-500ms}" --invalidate=0
+		--cpus_allowed="$SERVER_CPU" --output-format=json $fio_job)
 	if [ "$1" = bare ]; then
 		"${job[@]}" --filename="$(echo "$DATA"/fs/volumes/*/fio/_data)/file"
 	else
@@ -159,7 +160,7 @@ part_fio() {
 		return 1
 	for fio_job in --rw=randread "--rw=randread --direct=1" "--rw=randwrite --direct=1"; do
 		rounds_compare "IOPS, ${fio_job//--/}" fio_round bare triton
-		fio_job="$fio_job --runtime=3s" rounds_compare_at_once "${fio_job//--/}, all at once" fio_round bare triton
+		fio_time=3s rounds_compare_at_once "${fio_job//--/}, at once" fio_round bare triton
 	done
 	ours rm -f fio >/dev/null && ours volume rm fio >/dev/null
 }
