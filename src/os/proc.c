@@ -110,6 +110,14 @@ void proc_trim_stack(void)
 	proc_trim((void *)(end - (1 << 20)), 1 << 20); /* below the stack there is nothing: a gap of 1 MiB at the least (mmap(2), MAP_GROWSDOWN) */
 }
 
+void proc_no_huge_statics(void)
+{
+	extern char edata[], end[];                   /* end(3) */
+	uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), from = ((uintptr_t)edata + page - 1) & -page;
+
+	madvise((void *)from, (uintptr_t)end - from, MADV_NOHUGEPAGE);
+}
+
 void proc_reset_signals(void)
 {
 	static const uint64_t dfl[4];                 /* the kernel's struct sigaction; SIG_DFL is 0 */

@@ -517,6 +517,15 @@ test_a_busy_reader_of_proc_costs_the_machine_little() {
 	docker rm -f reader >/dev/null
 }
 
+test_a_shims_static_buffers_get_no_huge_page() {
+	local shim
+	[ -d /sys/kernel/mm/transparent_hugepage ] || skip "this kernel has no transparent huge pages"
+	docker run -d --name small busybox sleep 300 >/dev/null
+	shim=$(cut -d ' ' -f 4 "/proc/$(inspect small '{{.State.Pid}}')/stat")
+	is "$(awk '/^Size:/ { kb = $2 } /^VmFlags:.* wr / && kb >= 2048 { print / nh / }' "/proc/$shim/smaps" | sort -u)" 1
+	docker rm -f small >/dev/null
+}
+
 test_only_the_state_role_has_priority() {
 	[ $((0x$(awk '/^CapEff/ { print $2 }' /proc/self/status) >> 23 & 1)) = 1 ] || skip "root has no CAP_SYS_NICE here"
 	is "$(cut -d ' ' -f 19 "/proc/$(role_pid state)/stat")" -10
