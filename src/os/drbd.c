@@ -190,7 +190,9 @@ int drbd_probe(int first_minor, int last_minor, struct err *e)
 		return err_set(e, ENOTSUP, "e2fsprogs is not installed");
 	if (!in_first_netns())
 		return err_set(e, ENOTSUP, "it runs in a network namespace, which DRBD cannot use");
-	if (access("/proc/drbd", F_OK) && RUN(NULL, "modprobe", "-a", "drbd", "loop"))
+	/* minor_count limits nothing: it sizes a reserve, 1 MiB for each and 32 by default. */
+	if (access("/proc/drbd", F_OK) &&
+	    (RUN(NULL, "modprobe", "drbd", "minor_count=8") || RUN(NULL, "modprobe", "loop")))
 		return err_set(e, ENOTSUP, "its kernel has no module drbd");
 	if (drbd_proc_read(&a, &proc, e))
 		return -1;
