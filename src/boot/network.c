@@ -62,8 +62,8 @@ static struct strs candidate_ports(struct arena *a, const struct conf *c)
 /* By default 802.3ad hashes MAC addresses, and so sends all traffic to one peer over one link. */
 static int make_bond(struct arena *a, const struct conf *c, struct strs ports, struct err *e)
 {
-	if (RUN(a, e, "modprobe", "bonding", "miimon=100", "xmit_hash_policy=layer3+4",
-	        arena_printf(a, "mode=%s", c->bond).p))
+	if (RUN(a, e, "modprobe", "bonding", "miimon=100", arena_printf(a, "mode=%s", c->bond).p) ||
+	    file_put("/sys/class/net/" BOND "/bonding/xmit_hash_policy", STR("layer3+4"), e))
 		return -1;
 	for (size_t i = 0; i < ports.n; i++)
 		if (RUN(a, e, "ip", "link", "set", ports.v[i].p, "master", BOND))
