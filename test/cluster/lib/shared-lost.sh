@@ -42,7 +42,9 @@ test_a_session_ends_with_a_move_its_container_or_its_volume() {
 	until_is 30 "" servers 1
 	serve_start 2
 
+	d create -e constraint:node==n1 -v kept:/v bb:1 true # or the volume moves to its only user
 	idle user 3 -v kept:/v
+	[ "$(servers 1)" ]
 	sh_in user 'echo old >/v/f'
 	node_stop 1
 	until_ok 60 is_lost n1
