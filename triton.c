@@ -158,12 +158,11 @@ int main(int argc, char **argv)
 	const char *name = slash ? slash + 1 : argc > 0 ? argv[0] : "triton";
 	const struct applet *a = NULL;
 
+	help_applets = applets;
 #if !CLIENT_BUILD
-	proc_no_huge_statics();
 	proc_keep_argv(argc, argv);
 	spawn_begin(argc > 0 ? argv[0] : "triton");
 #endif
-	help_applets = applets;
 	if (strncmp(name, "triton-", 7) == 0)
 		a = applet_find(applets, name + 7);
 	if (a)

@@ -110,7 +110,9 @@ void proc_trim_stack(void)
 	proc_trim((void *)(end - (1 << 20)), 1 << 20); /* below the stack there is nothing: a gap of 1 MiB at the least (mmap(2), MAP_GROWSDOWN) */
 }
 
-void proc_no_huge_statics(void)
+/* Each process uses little of the static buffers, but with transparent huge pages on, as on Debian, the first write would take 2 MiB.
+ * Other constructors write there, so this one comes before them. */
+__attribute__((constructor(101))) static void no_huge_statics(void)
 {
 	extern char edata[], end[];                   /* end(3) */
 	uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE), from = ((uintptr_t)edata + page - 1) & -page;

@@ -32,9 +32,6 @@ void proc_trim(void *p, size_t n);
 /* With one thread: those below the caller's frame. A fork has the pages of its parent's deepest call. */
 void proc_trim_stack(void);
 
-/* First in main. Each process uses little of the static buffers, but with transparent huge pages on, as on Debian, it would get 2 MiB. */
-void proc_no_huge_statics(void);
-
 /* Who is ended when the machine has no memory left, from -1000 (never) to 1000 (first): proc(5), oom_score_adj. Its children have it, too. */
 int  proc_oom_score(pid_t pid, int64_t adj, struct err *e);
 
