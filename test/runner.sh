@@ -41,6 +41,11 @@ shards_of() { # FILE...
 	' - test/slow-files
 }
 
+# serve restarts a role so quickly that a test seldom notices.
+crashes() { # <LOG: lines about roles killed by SIGILL, SIGABRT, SIGFPE, SIGSEGV or SIGSYS
+	grep -E '"role ended.*"status":(4|6|8|11|31),"how":"signal"'
+}
+
 run_queue() { # JOBS: runs the commands on stdin, one a line, so many at a time
 	xargs -r -L 1 -P "$1" test/job
 }

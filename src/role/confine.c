@@ -6,7 +6,8 @@
 #define LIMITS(l) .limits = l, .nlimits = sizeof l / sizeof *l
 
 static const struct sandbox_limit front_limits[] = { { RLIMIT_NOFILE, CLIENT_FILES_MAX }, { RLIMIT_NPROC, 8192 }, { RLIMIT_CORE, 0 } };
-static const char *const api_calls[] = { "@base", "@threads", "accept4", NULL }; /* whom it may speak to it was given */
+/* musl's accept4() falls back to accept on EINVAL, which a listener returns after shutdown(). */
+static const char *const api_calls[] = { "@base", "@threads", "accept4", "accept", NULL }; /* whom it may speak to it was given */
 const struct sandbox confine_api = { LIMITS(front_limits), .syscalls = api_calls };
 static const char *const peer_calls[] = { "@base", "@threads", "@net", NULL };
 const struct sandbox confine_peer = { LIMITS(front_limits), .syscalls = peer_calls };

@@ -241,9 +241,13 @@ cluster_destroy() {
 }
 
 log_mark() { for i in "$C"/*/serve.err; do stat -c %s "$i" >"$i.mark"; done 2>/dev/null; }
+log_since_mark() { # LOG...
+	local i
+	for i; do tail -c "+$(($(cat "$i.mark" 2>/dev/null || echo 0) + 1))" "$i"; done 2>/dev/null
+}
 log_tail() {
 	local i
 	for i in "$C"/*/serve.err; do
-		tail -c "+$(($(cat "$i.mark" 2>/dev/null || echo 0) + 1))" "$i" | grep -v '"level":[123]0' | tail -4 | cut -c 1-300
+		log_since_mark "$i" | grep -v '"level":[123]0' | tail -4 | cut -c 1-300
 	done
 }

@@ -87,9 +87,10 @@ serve_ensure() { # a test that failed may have left none
 not_alive() { [ -z "$1" ] || [ ! -e "/proc/$1" ] || grep -q '^State:.Z' "/proc/$1/status" 2>/dev/null; }
 
 log_mark() { stat -c %s "$LOG" >"$E2E/log.mark" 2>/dev/null || echo 0 >"$E2E/log.mark"; }
+log_since_mark() { tail -c "+$(($(cat "$E2E/log.mark" 2>/dev/null || echo 0) + 1))" "$LOG" 2>/dev/null; }
 log_tail() { # what was logged since the mark, without what is only information
 	[ -e "$LOG" ] || { tail -5 "$E2E/serve.err" 2>/dev/null; return; }
-	tail -c "+$(($(cat "$E2E/log.mark" 2>/dev/null || echo 0) + 1))" "$LOG" | grep -v '"level":[123]0' | tail -8 | cut -c 1-400
+	log_since_mark | grep -v '"level":[123]0' | tail -8 | cut -c 1-400
 }
 
 # --- accounts -------------------------------------------------------------------------------------------
