@@ -6,6 +6,7 @@
 #include "api/audit.h"
 #include "base/budget.h"
 #include "base/clock.h"
+#include "docker/compose_events.h"
 #include "base/fd.h"
 #include "codec/json.h"
 #include "http/websocket.h"
@@ -98,7 +99,10 @@ int container_attach(struct req *r, struct err *e)
 	struct container c = { 0 };
 	int witness = -1, fd = attach(r, &c, false, &witness, e);
 
-	if (fd < 0 || hijack(r, c.config.tty, fd, witness, e))
+	if (fd < 0)
+		return -1;
+	compose_events_attached(r, &c);
+	if (hijack(r, c.config.tty, fd, witness, e))
 		return -1;
 	container_happened(r, c.id, "attach", NULL);
 	return 0;

@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "codec/json.h"
 #include "codec/rec.h"
+#include "docker/compose_events.h"
 #include "docker/registry_info.h"
 #include "api/sizes.h"
 #include "api/users.h"
@@ -442,6 +443,7 @@ int sys_events(struct req *r, struct err *e)
 	if (events_of_us(r, &q, e))
 		return -1;
 	/* Without since and until: from now on. */
+	revision = compose_events_begin(r, filters_get(&q.f, "label"), revision);
 	at = arena_printf(&r->arena, "e/%020lld/~", since.n || q.until_ns ? 0ll : (long long)revision);
 	memcpy(at_bytes, at.p, at.n);
 	at.p = at_bytes;

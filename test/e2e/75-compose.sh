@@ -171,3 +171,27 @@ test_compose_builds_pulls_and_pushes() {
 	compose down
 	docker rmi "$REGISTRY/test/made:1" "$REGISTRY/test/composed:1" >/dev/null
 }
+
+test_compose_learns_of_an_exit_that_precedes_its_subscription() {
+	local project=com.docker.compose.project=late
+	exits_seen() { # USER-AGENT LABEL: the codes up to that of a marker container
+		rm -f "$TMP/head"
+		api GET /events -G -N -A "$1" -D "$TMP/head" --max-time $((30 * ${E2E_SLOW:-1})) \
+			--data-urlencode 'filters={"label":["'"$2"'"],"event":["die"]}' >"$TMP/events" || true &
+		wait_for 10 grep -qs 200 "$TMP/head"
+		docker run --rm -l "$2" busybox sh -c 'exit 9' || true
+		wait_for 10 grep -q '"exitCode":"9"' "$TMP/events"
+		pkill -P $! || kill $!
+		jq -r .Actor.Attributes.exitCode "$TMP/events" | xargs
+	}
+	docker run --name late -l $project busybox sh -c 'exit 3' || true
+	run_attached() {
+		api POST '/containers/late/attach?stdout=1&logs=1' -A compose/2.40.1 >/dev/null || true
+		exits 3 docker start -a late
+	}
+	run_attached
+	is "$(exits_seen compose/2.40.1 $project)" "3 9" "only the exit after the attach"
+	is "$(exits_seen compose/2.40.1 $project)" 9 "the next subscription"
+	run_attached
+	is "$(exits_seen Docker-Client/28 $project)" 9 "another client"
+}
