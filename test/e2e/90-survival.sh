@@ -524,6 +524,7 @@ test_d05_upgrade_under_50_containers() {
 	docker run -d --name up-ends busybox sh -c 'until [ -e /end ]; do sleep 0.1; done; echo last; exit 7' >/dev/null
 	states >"$TMP/states"
 	while [ ! -e "$TMP/over" ]; do reached "$port" || echo missed; sleep 0.1; done >"$TMP/missed" &
+	local client=$!
 
 	upgrade_to build/next/triton
 	is "$(docker version -f '{{.Server.Version}}')" "$version.next"
@@ -552,7 +553,7 @@ test_d05_upgrade_under_50_containers() {
 	is "$(docker logs up-away)" last
 	is "$(docker exec up4 echo yes)" yes
 	touch "$TMP/over"
-	wait %1
+	wait $client
 	is "$(cat "$TMP/missed")" "" "requests to a published port"
 	echo up-ends up-away $(seq -f up%g 50) | xargs -n 10 docker rm -f >/dev/null     # each is a connection of its own, with 10 s for its handshake
 }

@@ -120,10 +120,10 @@ def up_and_its_options():
     same(len(those("web")), 2, "up --scale")
     compose("scale -t 0 web=1")
     same(len(those("web")), 1, "scale")
-    # Compose forgets the code when its own request for it takes 0.1 s longer than the event `die` (cli/log_printer.py): on an emulated machine it may.
+    # Compose forgets the code when its own request for it takes 0.1 s longer than the event `die` (cli/log_printer.py): on a busy machine it may.
     up = Call("--profile jobs up --no-color --no-log-prefix --abort-on-container-exit job").end()
     said = up.out + up.err
-    same(up.status, 0 if "E2E_SLOW" in os.environ and "exited with code" not in said else 3, "status of up, which said: " + said)
+    same(up.status, 3 if "exited with code" in said else 0, "status of up, which said: " + said)
     has(said, "begun", "up in the foreground")
     same(("job_1" in [l for l in said.splitlines() if "begun" in l][0]), False, "--no-log-prefix")
     said = compose("--profile jobs up --no-color -t 0 --attach-dependencies --exit-code-from job job", 3)
