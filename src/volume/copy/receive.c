@@ -233,7 +233,7 @@ static int on_end(struct receiver *r, const struct copy_frame *f, struct err *e)
 	if (r->copy->archive && !str_eq(f->data, str_make(r->copy->digest, COPY_DIGEST)))
 		return err_set(e, EBADMSG,
 		               "the restored files do not match the archive's checksum");
-	if (!r->copy->temporary && !options.sync && syncfs(r->root))
+	if (r->copy->count && !r->copy->temporary && !options.sync && syncfs(r->root))
 		return err_sys(e, "sync the copy");
 	r->synced = !r->copy->temporary;
 	map_release(&r->touched);
@@ -251,7 +251,8 @@ static int apply(struct receiver *r, const struct copy_frame *f, struct err *e)
 	};
 
 	if (f->type < COPY_BEGIN || f->type > COPY_END || f->size < 0 || f->count < 0 ||
-	    r->begun == (f->type == COPY_BEGIN))
+	    r->begun == (f->type == COPY_BEGIN) ||
+	    (!r->copy->count && f->type != COPY_BEGIN && f->type != COPY_END))
 		return err_set(e, EBADMSG, "invalid frame of type %u", f->type);
 	r->begun = true;
 	if (handlers[f->type](r, f, e))
@@ -273,8 +274,8 @@ int copy_receive(struct copy *c, struct err *e)
 	struct receiver r = {
 		.copy = c,
 		.a = &c->stream.arena,
-		.index = &c->trees[0].index,
-		.root = c->trees[0].write_fd,
+		.index = c->count ? &c->trees[0].index : NULL,
+		.root = c->count ? c->trees[0].write_fd : -1,
 		.file = -1,
 	};
 	struct copy_frame f;

@@ -4,6 +4,7 @@
 #include "os/path.h"
 #include "volume/copy/copy.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -208,4 +209,26 @@ TEST(a_cut_or_altered_archive_is_refused)
 		CHECK_ERR(restore(str_head(archive, n)), e, "damaged or incomplete");
 	((char *)archive.p)[str_find_str(archive, STR("contents"))] ^= 1;
 	CHECK_ERR(restore(archive), e, "checksum");
+}
+
+/* As when a volume with two copies moves without a container. */
+TEST(a_session_without_trees_succeeds_and_takes_no_files)
+{
+	const struct copy_frame stray = { .type = COPY_MKDIR, .path = STR("stray") };
+	int pair[2];
+
+	REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
+	tree.write_fd = -1;
+	sender = (struct copy){ &tree, 0, copy_stream_of(pair[1]), .disk_fd = directory("to") };
+	if (fork() == 0) {
+		close(pair[0]);
+		_exit(copy_receive(&sender, &e) != 0);
+	}
+	close(pair[1]);
+	sender.stream.fd = pair[0];
+	REQUIRE_OK(copy_send_begin(&sender, &e), e);
+	REQUIRE_OK(copy_send_pass(&sender, false, &e), e);
+	REQUIRE_OK(copy_stream_send(&sender.stream, &stray, &e), e);
+	wait(NULL);
+	CHECK(copy_stream_get(&sender.stream, &(struct copy_frame){ 0 }, &e) && e.code == EBADMSG);
 }
