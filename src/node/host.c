@@ -12,6 +12,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/param.h>
+#include <sys/xattr.h>
 
 #define SETTLE_MS   500  /* a firewall loads its rules in several steps */
 #define REST_MS     2000 /* between two tests, and twice as long after each further one */
@@ -156,21 +157,24 @@ void host_sweep(void)
 
 /* XFS, and ext4 on newer kernels, give up after an error without setting ST_RDONLY. Opening a file
  * that serve holds open needs no I/O, and does not wait for a frozen file system. */
-static bool data_refuses_writes(void)
+static bool data_refuses_writes(bool damaged)
 {
 	struct err e;
 	auto_fd fd = path_open(self.n->rt.data, "lock", O_WRONLY, 0, &e);
 
-	return fd < 0 && (e.code == EROFS || e.code == EIO);
+	if (fd < 0)
+		return e.code == EROFS || e.code == EIO;
+	/* Debian 12's ext4 refuses only what starts a transaction, and that may block. */
+	return damaged && fremovexattr(fd, "user.absent") && errno == EROFS;
 }
 
-struct strs host_warnings(struct arena *a)
+struct strs host_warnings(struct arena *a, bool damaged)
 {
 	struct strs all = { 0 };
 
 	if (*self.warning)
 		strs_add(a, &all, str_of(self.warning));
-	if (data_refuses_writes())
+	if (data_refuses_writes(damaged))
 		strs_add(a, &all,
 		         STR("the data directory has become read-only or unreadable; `triton log` "
 		             "shows the kernel's reason"));

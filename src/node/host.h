@@ -8,7 +8,8 @@
 int host_open(struct node_role *n, struct err *e);
 void host_sweep(void); /* legacy iptables sends no events */
 
-/* What an operator should mend on this machine, each with its remedy. */
-struct strs host_warnings(struct arena *a);
+/* What an operator should mend on this machine, each with its remedy. `damaged`: the data
+ * directory's file system has recorded errors. */
+struct strs host_warnings(struct arena *a, bool damaged);
 
 #endif

@@ -116,7 +116,7 @@ static int op_info(struct ipc_req *r, void *in, struct err *e)
 	io = io_shares_read(r->arena, root, data.st_dev);
 	out.io_controller = io.controller;
 	out.io_problem = io.problem;
-	out.warnings = host_warnings(r->arena);
+	out.warnings = host_warnings(r->arena, out.disks.errors);
 	out.now.ns = clock_wall_ns();
 	out.shares_tmpfs = tmpfs_can_share();
 	out.ulimit_max = runtime_ulimit_max(r->arena);

@@ -255,6 +255,7 @@ test_a_full_disk_under_usage() {
 	dir=$disk/data/usage
 	mount -t tmpfs -o size=256k tmpfs "$dir"
 	small_serve
+	wait_for 10 test -s "$dir/last" # the API answers before the node role is up
 	dd if=/dev/zero of="$dir/filler" bs=4k 2>/dev/null || true
 	small create --name burns busybox sh -c 'i=0; while [ $i -lt 30000 ]; do i=$((i + 1)); done' >/dev/null
 	small start -a burns
@@ -264,7 +265,7 @@ test_a_full_disk_under_usage() {
 	kill -USR1 "$(small_role node)"
 	small_works
 	old_runs
-	is "$(grep -c 'usage cannot be written down' "$run/log/triton.log")" 1 "times that it is said"
+	is "$(grep -c 'usage cannot be written down' "$run/log/triton.log")" 1 "times that it is said in $(grep usage "$run/log/triton.log")"
 	rm "$dir/filler"
 	lines() { kill -USR1 "$(small_role node)"; find "$dir" -name "20*.log" -exec cat {} + | grep "\"name\":\"$1\"" >"$TMP/lines"; }
 	removed() { lines burns && grep -q '"removed"' "$TMP/lines"; }
