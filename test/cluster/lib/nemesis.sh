@@ -109,7 +109,8 @@ fault_C19_state_sleeps() {
 # --- disks: what the state role asks of its disk is made to wait or fail ---
 
 inject() { # NODE SECONDS RULE
-	timeout -s INT "$2" strace -f -qq -o /dev/null -e trace=fdatasync,pwrite64,fallocate -e inject="$3" -p "$(state_pid "$1")" 2>/dev/null
+	# To fail a call strace replaces it, by default with an invalid one, for which the role's filter kills.
+	timeout -s INT "$2" strace -f -qq -o /dev/null -e trace=fdatasync,pwrite64,fallocate -e inject="${3/:error=/:syscall=getpid:error=}" -p "$(state_pid "$1")" 2>/dev/null
 	true
 }
 fault_C10_a_slow_disk() { inject "$1" "$(between 2 5)" fdatasync:delay_enter=$((100000 + RANDOM * 10)); }
