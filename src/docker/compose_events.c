@@ -1,14 +1,14 @@
 #include "docker/compose_events.h"
 
 #include "base/clock.h"
+#include "store/project.h"
+#include "store/service.h"
 
 #include <pthread.h>
 #include <stdio.h>
 
-#define PROJECT_LABEL "com.docker.compose.project"
-#define ONE_OFF_LABEL "com.docker.compose.oneoff"
-#define MARKS_MAX     64 /* the oldest is evicted */
-#define MARK_TTL_MS   10000
+#define MARKS_MAX   64 /* the oldest is evicted */
+#define MARK_TTL_MS 10000
 
 struct mark {
 	char project[160]; /* LOGIN/NAME */
@@ -48,8 +48,8 @@ static struct mark *slot_for(const struct mark *m)
 
 void compose_events_attached(struct req *r, const struct container *c)
 {
-	const struct str *project = pairs_get(&c->config.labels, STR(PROJECT_LABEL));
-	const struct str *one_off = pairs_get(&c->config.labels, STR(ONE_OFF_LABEL));
+	const struct str *project = pairs_get(&c->config.labels, STR(LABEL_COMPOSE_PROJECT));
+	const struct str *one_off = pairs_get(&c->config.labels, STR(LABEL_COMPOSE_ONEOFF));
 	struct mark m;
 
 	if (!project || !is_compose(r) || (one_off && str_is(*one_off, "True")))
@@ -83,7 +83,8 @@ int64_t compose_events_begin(struct req *r, const struct strs *labels, int64_t n
 	for (size_t i = 0; i < labels->n; i++) {
 		struct str name, project;
 
-		if (str_cut(labels->v[i], '=', &name, &project) && str_is(name, PROJECT_LABEL)) {
+		if (str_cut(labels->v[i], '=', &name, &project) &&
+		    str_is(name, LABEL_COMPOSE_PROJECT)) {
 			struct mark m = take_mark(r, project);
 
 			return clock_mono_ms() < m.expires_ms ? m.revision : now;
