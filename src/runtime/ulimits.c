@@ -2,7 +2,8 @@
  * each takes its own limits last, when it needs nothing more. */
 #include "runtime/parts.h"
 #include "os/caps.h"
-#include "os/path.h"
+#include "os/fd.h"
+#include "os/tunable.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -35,7 +36,6 @@ static rlim_t ceiling(int kind, rlim_t hard)
 	auto_arena a = ARENA_INIT;
 	auto_fd fs = -1;
 	struct caps ours;
-	struct str text;
 	uint64_t most;
 
 	if (caps_get(&ours, NULL) == 0 && !(ours.effective & CAP_BIT(SYS_RESOURCE)))
@@ -43,7 +43,7 @@ static rlim_t ceiling(int kind, rlim_t hard)
 	if (kind != RLIMIT_NOFILE)
 		return RLIM_INFINITY;
 	fs = open("/proc/sys/fs", O_PATH | O_DIRECTORY | O_CLOEXEC);
-	return path_read(&a, fs, "nr_open", 32, &text, NULL) == 0 && str_to_u64(str_trim(text), &most) ? most : RLIM_INFINITY;
+	return str_to_u64(tunable_read(&a, fs, "nr_open"), &most) ? most : RLIM_INFINITY;
 }
 
 static rlim_t at_most(int64_t wish, rlim_t most)
