@@ -56,6 +56,8 @@ power_loss_at_each_step() {
 		disk_power_cycle
 		until_ok 20 intact f
 
+		# These would kill the read that finds the copy missing, and no repair would begin.
+		[[ $step != @(openat|write):1 ]] || continue
 		blob_files 2 | xargs rm # the same in a repair
 		sync -f "$DISK"
 		kill_blob_at "$step"
@@ -65,7 +67,7 @@ power_loss_at_each_step() {
 		until_is 30 "0 0 0" health
 		before=$(disk_sums)
 		disk_power_cycle
-		is "$(disk_sums)" "${before:-a file}" "a repaired copy"
+		is "$(disk_sums)" "${before:-a file}" "a repaired copy, killed at $step"
 	done
 }
 

@@ -95,7 +95,7 @@ test_a_full_bridge_is_named() {
 	docker run -d --network full busybox sleep 100 >/dev/null
 	seq 511 | sed 's/.*/link add a& master br0 type veth peer name b&\nlink set b& master br0/' |
 		nsenter --net="$netns" ip -batch -
-	refused "1022 of its containers run on this node" docker run --rm --network full busybox true
+	refused "a bridge has no more ports on this node" docker run --rm --network full busybox true
 }
 
 test_a_report_has_the_nodes_state_and_no_secret() {

@@ -236,7 +236,7 @@ test_the_weight_of_one_disk_is_a_part_of_the_packages() {
 
 test_update_stays_within_the_package() {
 	up --name upd -m 256m busybox sleep 100
-	docker update --cpus 2 --pids-limit 100000 --cpu-shares 200000 --blkio-weight 1000 upd >/dev/null
+	docker update --cpus "$(nproc)" --pids-limit 100000 --cpu-shares 200000 --blkio-weight 1000 upd >/dev/null
 	is "$(cg upd cpu cpu.cfs_quota_us cpu.max | cut -d' ' -f1) $(cg upd pids pids.max pids.max)" "100000 513"
 	[ $V = 2 ] || is "$(cg upd cpu cpu.shares)" 128
 	docker update -m 600m upd >/dev/null                         # -m picks the package anew, as at create

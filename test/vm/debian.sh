@@ -28,7 +28,8 @@ machine_disk() { # with project quotas, and room for what packages promise
 # limits it is then a machine of 1 GHz, however slow or busy the host is. The other options for
 # emulation are explained in test/vm/run.
 machine_start() {
-	local image=build/cache/vm/debian accel=(-accel kvm -cpu host) flags='' cpus=2 memory disk drives=()
+	local image=build/cache/vm/debian accel=(-accel kvm -cpu host) flags='' memory disk drives=()
+	local cpus=${VM_CPUS:-2}
 	if ! has_kvm; then
 		accel=(-accel 'tcg,thread=single' -icount shift=0
 			-cpu 'max,la57=off,erms=off,fsrm=off,smap=off,smep=off,umip=off,pku=off')
