@@ -42,8 +42,11 @@ shards_of() { # FILE...
 }
 
 # serve restarts a role so quickly that a test seldom notices.
-crashes() { # <LOG: lines about roles killed by SIGILL, SIGABRT, SIGFPE, SIGSEGV or SIGSYS
-	grep -E '"role ended.*"status":(4|6|8|11|31),"how":"signal"'
+crashes() { # [TEST] <LOG: lines about roles killed by SIGILL, SIGFPE, SIGSEGV, SIGSYS or SIGABRT
+	local signals='4|8|11|31'
+	# A role aborts by design when certain calls fail, such as the return from a network namespace.
+	[[ ${1:-} = faults/* ]] || signals+='|6'
+	grep -E '"role ended.*"status":('"$signals"'),"how":"signal"'
 }
 
 run_queue() { # JOBS: runs the commands on stdin, one a line, so many at a time
