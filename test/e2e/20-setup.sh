@@ -3,7 +3,7 @@
 setup() { # HOME-SUFFIX ARGS...
 	local home=$TMP/$1
 	mkdir -p "$home"
-	HOME=$home "$TRITON" setup "${@:2}" </dev/null
+	HOME=$home setsid -w "$TRITON" setup "${@:2}" </dev/null # or it would ask on our terminal
 }
 
 with_account() { # LOGIN PUBLIC-KEY-FILE
