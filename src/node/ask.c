@@ -52,7 +52,7 @@ static void take(struct ask *k)
 
 	if (shim_answer(&a, k->watch.fd, &r, &e) == 0)
 		finish(k, &r, NULL);
-	else if (e.code != EAGAIN)
+	else if (r.error || e.code != EAGAIN)         /* the reply itself may be EAGAIN */
 		finish(k, &r, &e);
 }
 

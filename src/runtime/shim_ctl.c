@@ -197,6 +197,9 @@ static pid_t spawn(struct shim *s, const struct exec_spec *x, const struct start
 	pid = agent_spawn_exec(&s->agent, &inside, io, s->pidfd, fate, e);
 	if (pid < 0 && e->code == ECHILD)
 		fd_close(&s->agent.sock);
+	if (pid < 0 && e->code == EAGAIN)
+		err_set(e, EAGAIN, "container %.*s cannot start another process: it is at its limit (--pids-limit, or its package's), or the node is; "
+			"raise the limit with docker update, or restart it", STR_ARG(str_head(s->spec->id, 12)));
 	return pid;
 }
 
@@ -237,6 +240,8 @@ static int do_exec(struct shim *s, const struct exec_spec *x, int *stream, pid_t
 	    exec_pipe(s, &errfd, &io_err, *stream >= 0 && !x->tty, false, e))
 		return -1;
 	*pid = spawn(s, x, &(struct start_io){ io_sync, io_in, io_out, io_err }, &fate, e);
+	if (*pid < 0 && e->code == EAGAIN)
+		*exit_code = 126;                     /* the message then goes into the stream: docker shows no body of a refused upgrade */
 	if (*pid < 0)
 		return -1;
 	fd_close(&io_sync);

@@ -180,6 +180,17 @@ test_an_exec_has_the_ulimits_of_its_container() {
 	docker rm -f many >/dev/null
 }
 
+test_an_exec_at_the_process_limit_is_refused_with_the_reason() {
+	docker run -d --name full --pids-limit 3 busybox sh -c 'sleep 100 & sleep 100 & echo ready; wait' >/dev/null
+	ready full
+	exits 126 docker exec full true
+	has "$out" "cannot start another process*--pids-limit"
+	refused "cannot start another process" docker exec -d full true
+	docker update --pids-limit 4 full >/dev/null
+	docker exec full true
+	docker rm -f full >/dev/null
+}
+
 test_capabilities() {
 	is "$(run awk '/^CapEff/ {print $2}' /proc/self/status)" 00000000a80425fb
 	is "$(docker run --rm --cap-drop ALL busybox awk '/^CapEff/ {print $2}' /proc/self/status)" 0000000000000000
