@@ -23,6 +23,7 @@ static struct {
 	struct loop_timer timer;
 	struct topology topology;
 	struct cpu_dealer dealer;
+	cpu_set_t all;
 	int child; /* pidfd of the process that rebalances, or -1 */
 	struct cpu_ticks ticks[CPUS_MAX];
 	uint64_t used_ns; /* by all containers, at `looked_ns` */
@@ -43,10 +44,20 @@ static int cpus_wanted(const struct container *c)
 	return count < CPUS_MAX ? (int)count : CPUS_MAX;
 }
 
+/* After a failed read, the last known set: an empty one would let a container start on all CPUs. */
+static cpu_set_t cpus_all(const struct node_role *n)
+{
+	cpu_set_t now = cgroup_cpus(&n->rt.cgroups, ".");
+
+	if (CPU_COUNT(&now))
+		balancer.all = now;
+	return balancer.all;
+}
+
 /* Leaves out CPUs that serve may not run on (isolcpus, CPUAffinity). */
 static cpu_set_t cpus_usable(const struct node_role *n)
 {
-	cpu_set_t usable = cgroup_cpus(&n->rt.cgroups, "."), own;
+	cpu_set_t usable = cpus_all(n), own;
 
 	if (sched_getaffinity(0, sizeof own, &own) == 0)
 		CPU_AND(&usable, &usable, &own);
@@ -56,7 +67,7 @@ static cpu_set_t cpus_usable(const struct node_role *n)
 void cpusets_assign(struct node_role *n, struct arena *a, const struct container *c,
                     struct runtime_spec *s)
 {
-	cpu_set_t all = cgroup_cpus(&n->rt.cgroups, "."), usable = cpus_usable(n), set = { 0 };
+	cpu_set_t all = cpus_all(n), usable = cpus_usable(n), set = { 0 };
 	auto_buf text = BUF_INIT(CPUSET_TEXT_MAX);
 
 	cpu_deal(&balancer.dealer, &balancer.topology, &usable, cpus_wanted(c), &set);
@@ -193,6 +204,7 @@ void cpusets_open(struct node_role *n)
 
 	topology_read(&balancer.topology, root);
 	balancer.node = n;
+	balancer.all = cpus_all(n);
 	balancer.timer.fire = on_timer;
 	loop_after(&n->loop, &balancer.timer, PERIOD_MS);
 }

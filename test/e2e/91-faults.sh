@@ -70,7 +70,7 @@ test_start() {
 	EXCUSED+='|shim (socketpair - #[23]|(openat2|read) .*/net/(sockstat|protocols) )' # ip gets no socket when those that there are cannot be counted
 	act() { docker run --name subject -u 1000 -m 128m -v /etc busybox sh -c "$CONFINEMENT"; }
 	look() { docker logs subject >"$TMP/logged" && grep -c -m 1 ^CapEff "$TMP/logged"; } # no pipe: grep would leave docker with SIGPIPE
-	faults 'init (openat2 (/proc/(keys|sys)|proc/meminfo|/etc/passwd)|fsopen sysfs) #1|shim (epoll_create1|signalfd4|openat2 log)'
+	faults 'init (openat2 (/proc/(keys|sys)|proc/meminfo|/etc/passwd)|fsopen sysfs) #1|shim (epoll_create1|signalfd4|openat2 log)|node read .*cpuset.*effective.* #[12]'
 }
 
 test_exec() {
