@@ -196,6 +196,15 @@ static struct object_reader *reader_of(struct manta *m, const struct object *obj
 	                           offset, length, e);
 }
 
+/* If Content-MD5 comes with such a checksum, Amazon's JavaScript SDK takes the checksum for that of
+ * the whole body, and rejects the download. */
+static bool sends_composite_checksum(const struct manta *m)
+{
+	const struct str *type = pairs_get(&m->headers, STR("x-amz-checksum-type"));
+
+	return type && str_is(*type, "COMPOSITE");
+}
+
 static int send_object(struct manta *m, const struct object *obj, struct err *e)
 {
 	auto_reader *from = NULL;
@@ -221,7 +230,7 @@ static int send_object(struct manta *m, const struct object *obj, struct err *e)
 		reply_header(r, "Content-Range",
 		             arena_printf(a, "bytes %lld-%lld/%lld", (long long)offset,
 		                          (long long)offset + length - 1, size));
-	else if (obj->md5.n)
+	else if (obj->md5.n && !sends_composite_checksum(m))
 		reply_header(r, "Content-MD5", base64_encode(a, obj->md5));
 	return send_body(r, ranged ? 206 : 200, arena_cstr(a, type_of(obj)), from, length, e);
 }

@@ -6,7 +6,8 @@ const { randomBytes } = require('node:crypto');
 const dns = require('node:dns');
 const { once } = require('node:events');
 const http = require('node:http');
-const { S3, GetObjectCommand, PutObjectCommand } = require('@aws-sdk/client-s3');
+const { setTimeout: sleep } = require('node:timers/promises');
+const { S3, GetObjectCommand, HeadObjectCommand, PutObjectCommand } = require('@aws-sdk/client-s3');
 const { Upload } = require('@aws-sdk/lib-storage');
 const { createPresignedPost } = require('@aws-sdk/s3-presigned-post');
 const { getSignedUrl } = require('@aws-sdk/s3-request-presigner');
@@ -25,12 +26,19 @@ async function read(Key) {
   return Buffer.from(await (await s3.getObject({ Bucket, Key })).Body.transformToByteArray());
 }
 
+/** That of a multipart upload is computed in the background. @param {string} Key */
+async function md5IsKnown(Key) {
+  const url = await getSignedUrl(s3, new HeadObjectCommand({ Bucket, Key }));
+  while (!(await fetch(url, { method: 'HEAD' })).headers.has('Content-MD5')) await sleep(100);
+}
+
 async function theSdkStoresAndVerifies() {
   const Body = randomBytes((5 << 20) + 1);
   await s3.createBucket({ Bucket });
   const done = await new Upload({ client: s3, params: { Bucket, Key: 'big', Body } }).done();
   assert.match(done.ChecksumCRC32, /-2$/);
   assert.equal(done.Location, `https://${Bucket}.${STORE}:8444/big`);
+  await md5IsKnown('big');
   assert.ok(Body.equals(await read('big')));
   await s3.putObject({ Bucket, Key: 'page.html', ACL: 'public-read', ContentType: 'text/html',
     Body: '<title>stored</title><script>document.title = "ran"</script>' });
