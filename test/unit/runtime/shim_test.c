@@ -157,7 +157,7 @@ TEST(shim_reads_a_terminal_that_is_opened_again)
 	box_sh(&b, "exec <&- >&- 2>&-; sleep 0.3; echo again >/dev/console; exec sleep 100");
 	fd = attached(&b, (struct attach_opts){ .stdout_ = true });
 	REQUIRE(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){ .tv_sec = 3 }, sizeof(struct timeval)) == 0);
-	CHECK(read(fd, text, sizeof text - 1) == 7);
+	CHECK(recv(fd, text, 7, MSG_WAITALL) == 7);   /* a terminal writes the end of the line apart */
 	CHECK_STR(str_of(text), "again\r\n");
 	box_signal(&b, SIGKILL);
 	CHECK_INT(box_event(&b, EVENT_EXIT).exit_code, 137);

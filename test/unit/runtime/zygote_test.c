@@ -38,6 +38,22 @@ static pid_t child_of(pid_t pid, const char *name)
 	return -1;
 }
 
+static bool children_ended(pid_t pid)
+{
+	char path[64];
+	bool ended = true;
+	int child;
+
+	snprintf(path, sizeof path, "/proc/%d/task/%d/children", (int)pid, (int)pid);
+	FILE *f = fopen(path, "re");
+
+	REQUIRE(f);
+	while (ended && fscanf(f, "%d", &child) == 1)
+		ended = box_ended(child);
+	fclose(f);
+	return ended;
+}
+
 static pid_t nursery_pid(void) { return child_of(getpid(), "triton-nursery"); }
 
 static pid_t another_zygote(struct box *b, int *sock)
@@ -213,8 +229,8 @@ TEST(zygote_that_comes_too_late_takes_nothing)
 	box_sh(&b, "exit 4");
 	CHECK(!order(&b, sock, NULL, 0));
 	kill(nursery, SIGCONT);
-	CHECK(box_ended(child_of(nursery, "triton-zygote")));
 	CHECK(read(b.report, &(char){ 0 }, 1) == 0);  /* nobody has started anything */
+	CHECK(children_ended(nursery));
 	close(b.report);
 	box_close(&b);
 }
