@@ -17,6 +17,7 @@
 #define COMMAND_TIMEOUT_MS 30000
 #define COMMANDS_AT_ONCE   64                         /* of one account */
 #define FRESH_TIMEOUT_MS   5000
+#define NODE_START_MS      10000
 
 int api_view(struct req *r, struct view_txn *t, struct err *e)
 {
@@ -103,7 +104,7 @@ int api_command_steps(struct req *r, int cmd, const struct field *f, const void 
 	return 0;
 }
 
-int api_ask(struct req *r, struct arena *a, struct str node, struct ipc_call *c, struct err *e)
+static int ask_once(struct req *r, struct arena *a, struct str node, struct ipc_call *c, struct err *e)
 {
 	struct api *api = api_of(r);
 	struct remote_call there = { .node = node, .op = c->op, .timeout_ms = c->timeout_ms, .witness = c->out_fds_max == 2,
@@ -117,6 +118,26 @@ int api_ask(struct req *r, struct arena *a, struct str node, struct ipc_call *c,
 	c->in_fields = remote_call_fields;
 	c->in = &there;
 	return ipc_call(api->peer, a, c, e);
+}
+
+int api_ask(struct req *r, struct arena *a, struct str node, struct ipc_call *c, struct err *e)
+{
+	const struct ipc_call asked = *c;
+	int64_t until = clock_mono_ms() + NODE_START_MS;
+	struct err why = { 0 };
+
+	while (ask_once(r, a, node, c, &why)) {
+		if (why.code == OP_TOO_EARLY && clock_mono_ms() >= until)
+			why.code = EAGAIN;
+		if (why.code != OP_TOO_EARLY) {
+			if (e)
+				*e = why;
+			return -1;
+		}
+		*c = asked;
+		clock_sleep_ms(50);
+	}
+	return 0;
 }
 
 int api_on(struct req *r, struct str node, int op, const struct field *f, const void *in, const struct field *of, void *out,

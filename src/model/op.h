@@ -6,6 +6,9 @@
 #include "model/disks.h"
 #include "model/egress.h"
 
+/* The errno of a node role that has not found its containers yet. It has done nothing, so the call may be retried. */
+#define OP_TOO_EARLY ENAVAIL
+
 enum op {
 	OP_COMMAND      = 1,   /* api, node, scheduler, peer -> state: command_call -> command_done */
 	OP_REVISION     = 2,   /* state -> all, event: revision. Level-triggered: only the newest matters */

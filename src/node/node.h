@@ -213,6 +213,7 @@ void stop_moving(struct node_role *n);                /* the lease is over: what
 
 /* node/recover.c */
 void recover(struct node_role *n);                    /* at start: shims and records of before */
+int  recover_check(const struct node_role *n, struct err *e); /* OP_TOO_EARLY until then */
 void recover_sweep(struct node_role *n, struct view_txn *t); /* files of containers and volumes that the state does not have here go */
 void volumes_sweep(struct node_role *n, struct view_txn *t); /* those of volumes only */
 

@@ -44,6 +44,8 @@ int op_logs(struct ipc_req *r, void *in, struct err *e)
 	if (view_begin(n->view, &t, e) || node_record_of(r, &t, q->account, q->id, &c, e))
 		return -1;
 	view_end(&t);
+	if (lq.follow && container_is_running(&c) && recover_check(n, e))
+		return -1;
 	if (lq.follow && l && l->phase == RUNNING && (conn = shim_connect(&n->rt, q->id, e)) >= 0 && shim_send(conn, &(struct shim_call){ .op = SHIM_WATCH, .end_only = true }, -1, e))
 		fd_close(&conn);
 	lq.follow = conn >= 0;

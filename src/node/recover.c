@@ -9,6 +9,7 @@
 #include "os/fd.h"
 #include "runtime/build.h"
 
+#include <errno.h>
 #include <unistd.h>
 
 /* 1: the state has a container of this id, `account` is its owner. */
@@ -161,6 +162,11 @@ static void recover_one(struct node_role *n, struct view_txn *t, const struct st
 		node_command(n, c->account, CMD_CONTAINER_UNPAUSE, by_id_fields, &(struct by_id){ c->id }, NULL, NULL);
 	net_prepare(n, t, c, &ignored);
 	life_ended_unseen(n, t, c);
+}
+
+int recover_check(const struct node_role *n, struct err *e)
+{
+	return n->recovered ? 0 : err_set(e, OP_TOO_EARLY, "the container's node is still starting; see triton node list and try again");
 }
 
 /* The first time perhaps without a leader: then what runs is looked for, since it may have to be stopped. What the state says of the rest

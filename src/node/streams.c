@@ -30,7 +30,8 @@ static struct local *running(struct ipc_req *r, struct str account, struct str i
 
 	if (l && l->phase == RUNNING && str_eq(l->account, account))
 		return l;
-	not_running(id, e);
+	if (recover_check(node_of(r), e) == 0)
+		not_running(id, e);
 	return NULL;
 }
 
@@ -151,6 +152,8 @@ int op_attach(struct ipc_req *r, void *in, struct err *e)
 			start_attaches_close(l);
 		return 0;
 	}
+	if (q->stream && container_is_running(&c) && recover_check(n, e))
+		return -1;
 	if (q->stream && l && !runs && !may_wait(l))
 		return err_set(e, EBUSY, "%d clients wait for the start of container %.*s already", ATTACHES_MAX, STR_ARG(q->id));
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds))

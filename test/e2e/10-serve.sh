@@ -77,6 +77,32 @@ test_containers_live_on_while_serve_is_down() {
 	docker rm counter quits >/dev/null
 }
 
+# A new node role finds its containers once it has registered, which a slow disk delays.
+test_requests_wait_for_a_node_role_that_has_just_started() {
+	local id old tracer follower attached
+	command -v strace >/dev/null || skip "there is no strace"
+	docker run -d --name early busybox sh -c 'until [ -e /go ]; do sleep 0.1; done; sleep 1; echo late' >/dev/null
+	id=$(api POST /containers/early/exec -d '{"Cmd":["touch","/go"]}' | jq -r .Id)
+	old=$(role_pid node)
+	strace -f -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_enter=2s:when=1 -p "$(role_pid state)" 2>"$TMP/strace" &
+	tracer=$!
+	wait_for 10 grep -q attached "$TMP/strace"
+	kill -9 "$old"
+	replaced() { [[ $(role_pid node) != @(0|$old) ]]; }
+	wait_for 10 replaced
+	sleep 0.3
+	docker logs -f early >"$TMP/followed" &
+	follower=$!
+	docker attach --no-stdin early >"$TMP/attached" &
+	attached=$!
+	out=$(api POST "/exec/$id/start" -d '{"Detach":true}')
+	kill $tracer
+	is "$out" ""
+	wait $follower $attached
+	is "$(cat "$TMP/followed" "$TMP/attached" | xargs)" "late late"
+	docker rm -f early >/dev/null
+}
+
 # limit test_kill_9_of_serve_leaves_containers_running 60
 test_kill_9_of_serve_leaves_containers_running() {
 	docker run -d --name keeps busybox sleep 100 >/dev/null
