@@ -127,13 +127,10 @@ int api_ask(struct req *r, struct arena *a, struct str node, struct ipc_call *c,
 	struct err why = { 0 };
 
 	while (ask_once(r, a, node, c, &why)) {
-		if (why.code == OP_TOO_EARLY && clock_mono_ms() >= until)
-			why.code = EAGAIN;
-		if (why.code != OP_TOO_EARLY) {
-			if (e)
-				*e = why;
-			return -1;
-		}
+		if (why.code != OP_TOO_EARLY)
+			return err_set(e, why.code, "%s", why.msg);
+		if (clock_mono_ms() >= until)
+			return err_set(e, EAGAIN, "%s", why.msg);
 		*c = asked;
 		clock_sleep_ms(50);
 	}

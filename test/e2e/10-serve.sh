@@ -80,7 +80,7 @@ test_containers_live_on_while_serve_is_down() {
 # A new node role finds its containers once it has registered, which a slow disk delays.
 test_requests_wait_for_a_node_role_that_has_just_started() {
 	local id old tracer follower attached
-	command -v strace >/dev/null || skip "there is no strace"
+	need_strace
 	docker run -d --name early busybox sh -c 'until [ -e /go ]; do sleep 0.1; done; sleep 1; echo late' >/dev/null
 	id=$(api POST /containers/early/exec -d '{"Cmd":["touch","/go"]}' | jq -r .Id)
 	old=$(role_pid node)

@@ -188,8 +188,6 @@ walk() { # OPERATION
 	[ -z "$left" ] || fail "left behind: $left"
 }
 
-need_strace() { command -v strace >/dev/null || skip "there is no strace"; }
-
 # limit test_d04_killed_in_create 60
 test_d04_killed_in_create() { walk create; }
 # limit test_d04_killed_in_start 200

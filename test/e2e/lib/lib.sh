@@ -103,6 +103,8 @@ disk_used() { { du -sk "$1" 2>/dev/null || true; } | cut -f 1; }         # KiB
 
 role_pid() { awk -v role="$1" '$1 == role { print $2 }' "$RUN/roles"; }
 
+need_strace() { command -v strace >/dev/null || skip "there is no strace"; }
+
 need_debian() {
 	[ ! -e "$E2E/debian.missing" ] || skip "$(cat "$E2E/debian.missing")"
 	docker image inspect debian >/dev/null 2>&1 || docker import "$ROOT/build/cache/debian-rootfs.tar" debian >/dev/null
