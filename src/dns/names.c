@@ -46,6 +46,7 @@ struct ask {
 	struct str          network, account;
 	struct dns_records *out;
 	bool                ours;                     /* an address of ours: no business of the world's */
+	struct str          starting;                 /* the asker's id, if its start is not committed yet */
 };
 
 static void found(struct ask *k, struct ip ip)
@@ -71,9 +72,14 @@ static void found_server(struct ask *k, const struct dns_server *s)
 	k->out->servers[k->out->nservers++].target = arena_str(k->a, s->target);
 }
 
+static bool runs(const struct ask *k, const struct container *c)
+{
+	return container_is_running(c) || str_eq(c->id, k->starting);
+}
+
 static void found_on(struct ask *k, const struct container *c)
 {
-	const struct endpoint_settings *ep = container_is_running(c) ? container_endpoint(c, k->network) : NULL;
+	const struct endpoint_settings *ep = runs(k, c) ? container_endpoint(c, k->network) : NULL;
 	struct ip ip;
 
 	if (ep && ip_parse(ep->ip, &ip))
@@ -134,8 +140,6 @@ static void index_container(struct index *x, struct arena *a, const struct conta
 	size_t i, j;
 	struct ip ip;
 
-	if (!container_is_running(c))
-		return;
 	for (i = 0; i < 2 * c->endpoints.n; i++) {
 		const struct endpoint_settings *ep = &c->endpoints.v[i / 2];
 
@@ -196,7 +200,8 @@ static int index_build(struct index *x, struct ask *k, struct err *e)
 			view_scan_end(&s);
 			return -1;
 		}
-		index_container(x, &a, &c);
+		if (container_is_running(&c))
+			index_container(x, &a, &c);
 	}
 	view_scan_end(&s);
 	took = clock_cpu_ms() - took;
@@ -294,6 +299,23 @@ static enum cns_rank rank_of(struct ask *k, const struct entry *member)
 	return str_is(n.state, "lost") ? CNS_NODE_LOST : member->rank;
 }
 
+/* The names that the index will have for the asker, but for those of services, which depend on health. */
+static int by_starting_asker(struct ask *k, struct str name, struct err *e)
+{
+	struct container c = { 0 };
+	struct index own = { 0 };
+
+	if (view_get(k->t, k->a, key_make(k->a, "c", k->account, k->starting, STR_NONE), container_cns_fields, &c, e) < 0)
+		return -1;
+	c.task.serving = false;
+	index_container(&own, k->a, &c);
+	for (size_t i = 0; i < own.n; i++)
+		if (str_eq(own.v[i].name, name) && str_eq(own.v[i].network, k->network))
+			found(k, own.v[i].ip);
+	arena_release(&own.arena);
+	return 0;
+}
+
 static int by_index(struct ask *k, struct str name, struct err *e)
 {
 	const struct index *x = index_of(k, e);
@@ -314,7 +336,7 @@ static int by_index(struct ask *k, struct str name, struct err *e)
 			found(k, x->v[i].ip);
 			found_server(k, &x->v[i].server);
 		}
-	return 0;
+	return k->starting.n ? by_starting_asker(k, name, e) : 0;
 }
 
 /* --- one container -------------------------------------------------------------------------------------- */
@@ -376,7 +398,7 @@ static int by_address(struct ask *k, const struct network *net, struct ip ip, st
 	got = view_get_raw(k->t, k->a, key_make(k->a, "A", k->network, ip_format(ip, text), STR_NONE), &id, e);
 	if (got == 1)
 		got = view_get(k->t, k->a, key_make(k->a, "c", k->account, id, STR_NONE), container_brief_fields, &c, e);
-	if (got == 1 && container_is_running(&c))
+	if (got == 1 && runs(k, &c))
 		strs_add(k->a, &k->out->names, arena_printf(k->a, "%.*s.%.*s", STR_ARG(c.name), STR_ARG(net->name)));
 	return got < 0 ? -1 : 0;
 }
@@ -463,6 +485,7 @@ static const struct field asker_fields[] = {          /* of container_fields */
 	FIELD(4, container, node, "node", 0),
 	FIELD_OBJ(7, container, host, "host", 0, asker_host_fields),
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
+	FIELD(40, container, status, "status", 0),
 	FIELD(85, container, link_ids, "link_ids", 0),
 	FIELD_END
 };
@@ -593,6 +616,7 @@ static int answer(struct ask *k, struct ip asker, const struct dns_query *q, enu
 	struct strs on = networks_of(k, asker, &c);
 	size_t i;
 
+	k->starting = container_is_running(&c) ? STR_NONE : c.id;
 	k->out->forward = upstreams_of(&c);
 	*what = k->out->forward.n ? RESOLVER_UNKNOWN : RESOLVER_CLOSED; /* its own servers may be on an internal network */
 	for (i = 0; i < on.n && !k->out->nips && !k->out->names.n; i++) {

@@ -105,3 +105,28 @@ test_names_resolve_while_serve_restarts() {
 	docker rm -f db asks >/dev/null
 	docker network rm steady >/dev/null
 }
+
+# Its program runs before the start is committed, and on a slow disk long before.
+test_a_container_resolves_its_own_names_from_the_start() {
+	local tracer out name
+	need_strace
+	docker network create --subnet 10.6.0.0/24 early >/dev/null
+	docker create --name never --network early busybox true >/dev/null
+	docker create --name first --network early --ip 10.6.0.9 --network-alias nick busybox sh -c '
+		for name in first first.early nick $HOSTNAME never; do nslookup -type=a $name.; done
+		nslookup 10.6.0.9; true' >/dev/null
+	strace -f -o /dev/null -e trace=fdatasync -e inject=fdatasync:delay_enter=500ms \
+		-p "$(role_pid state)" 2>"$TMP/strace" &
+	tracer=$!
+	until_ok 10 grep -q attached "$TMP/strace"
+	out=$(docker start -a first 2>&1) || true
+	kill $tracer
+	wait $tracer || true
+	for name in first first.early nick "$(inspect first '{{.Config.Hostname}}')"; do
+		has "$out" "Name:?$name?Address: 10.6.0.9"
+	done
+	has "$out" "name = first.early"
+	has "$out" "never.: NXDOMAIN"
+	docker rm first never >/dev/null
+	docker network rm early >/dev/null
+}

@@ -955,7 +955,7 @@ test_serve_that_stops_containers_gives_them_their_own_time() {
 }
 
 # SIGTERM does not end docker run, which passes it on.
-all_roles_work() { timeout -k 1 5 docker run --rm --name asks busybox nslookup -type=a asks || { docker rm -f asks; false; }; }
+all_roles_work() { timeout -k 1 $((5 * ${E2E_SLOW:-1})) docker run --rm --name asks busybox nslookup -type=a asks || { docker rm -f asks; false; }; }
 
 # Both live on, as when one did not read for long and the other gave it up.
 test_roles_whose_channel_broke_get_another() {
