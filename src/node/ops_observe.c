@@ -234,6 +234,8 @@ int op_stats(struct ipc_req *r, void *in, struct err *e)
 	struct cgroup_stats s = { 0 };
 	struct stats_reply out = { 0 };
 
+	if (recover_check(n, e))
+		return -1;
 	if (!l || l->phase != RUNNING)
 		return ipc_reply(r, stats_reply_fields, &out, NULL, 0);
 	if (runtime_read_stats(&n->rt, id, &s, e))

@@ -79,7 +79,7 @@ test_containers_live_on_while_serve_is_down() {
 
 # A new node role finds its containers once it has registered, which a slow disk delays.
 test_requests_wait_for_a_node_role_that_has_just_started() {
-	local id old tracer follower attached
+	local id old tracer follower attached sampled
 	need_strace
 	docker run -d --name early busybox sh -c 'until [ -e /go ]; do sleep 0.1; done; sleep 1; echo late' >/dev/null
 	id=$(api POST /containers/early/exec -d '{"Cmd":["touch","/go"]}' | jq -r .Id)
@@ -95,10 +95,13 @@ test_requests_wait_for_a_node_role_that_has_just_started() {
 	follower=$!
 	docker attach --no-stdin early >"$TMP/attached" &
 	attached=$!
+	api GET '/containers/early/stats?stream=0&one-shot=1' >"$TMP/sample" &
+	sampled=$!
 	out=$(api POST "/exec/$id/start" -d '{"Detach":true}')
 	kill $tracer
 	is "$out" ""
-	wait $follower $attached
+	wait $follower $attached $sampled
+	is "$(jq '.pids_stats.current > 0' "$TMP/sample")" true "processes in the sample"
 	is "$(cat "$TMP/followed" "$TMP/attached" | xargs)" "late late"
 	docker rm -f early >/dev/null
 }
