@@ -15,7 +15,8 @@ unpack() { # COMMIT
 
 interface_is_there() {
 	# A key that was null may have any type now.
-	interface build/apitable "$ROOT" | sed -E '/^json/{p; s/ [a-z]+$//}' | LC_ALL=C sort -u >"$C/interface"
+	# The fixtures' machine had no disk quotas, and so a warning. Without one, Warnings has always been null.
+	interface build/apitable "$ROOT" | sed -E 's,^json /info Warnings$,& array,; /^json/{p; s/ [a-z]+$//}' | LC_ALL=C sort -u >"$C/interface"
 	is "$(LC_ALL=C comm -23 "$FIXTURES/interface" "$C/interface")" '' "these are gone"
 }
 
