@@ -57,12 +57,24 @@ static int do_entries(struct engine *g, struct raft_update *u, struct err *e)
 	return rc;
 }
 
+/* The engine refuses a pre-vote with the term of the request. A candidate two terms behind would never learn why; if it has the longest log,
+ * nobody would be elected. */
+static void refuse_with_own_term(struct engine *g, struct raft_message *m)
+{
+	struct raft_request_vote_result *result = &m->request_vote_result;
+
+	if (m->type == RAFT_REQUEST_VOTE_RESULT && !result->vote_granted && result->term < engine_term(g))
+		result->term = engine_term(g);
+}
+
 static void do_messages(struct engine *g, struct raft_update *u)
 {
 	if (!(u->flags & RAFT_UPDATE_MESSAGES) || !g->hooks->send)
 		return;
-	for (unsigned i = 0; i < u->messages.n; i++)
+	for (unsigned i = 0; i < u->messages.n; i++) {
+		refuse_with_own_term(g, &u->messages.batch[i]);
 		engine_message(g, &u->messages.batch[i]);
+	}
 }
 
 static int apply_one(struct engine *g, uint64_t index, struct err *e)

@@ -750,6 +750,30 @@ static struct node *leader_of(struct sim *s, int ms)
 	return NULL;
 }
 
+/* Of the two voters that are left, one has the longer log and the other the higher term. */
+TEST(the_longer_log_wins_against_a_higher_term)
+{
+	for (uint64_t ahead = 1; ahead <= 4; ahead++) {
+		struct sim *s = sim_new(ahead, 3);
+		struct node *old = leader_of(s, 20000), *longer, *shorter;
+		struct err e;
+
+		REQUIRE(old);
+		longer = &s->nodes[(old->i + 1) % 3];
+		shorter = &s->nodes[(old->i + 2) % 3];
+		node_stop(shorter);
+		shorter->up_at = INT64_MAX;
+		for (int i = 0; i < 500; i++)
+			step(s);
+		node_stop(old);
+		old->up_at = INT64_MAX;
+		REQUIRE(node_start(shorter) == 0);
+		REQUIRE_OK(ask_for_vote(shorter, (uint64_t)old->i + 1, engine_term(longer->engine) + ahead, &e), e);
+		CHECK_INT(leader_of(s, 20000) == longer ? ahead : 0, ahead);
+		sim_free(s);
+	}
+}
+
 TEST(a_leader_whose_links_end_is_followed_at_once)
 {
 	int64_t all = 0;
