@@ -485,6 +485,7 @@ static const struct field asker_fields[] = {          /* of container_fields */
 	FIELD(4, container, node, "node", 0),
 	FIELD_OBJ(7, container, host, "host", 0, asker_host_fields),
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_settings_fields, struct endpoint_settings),
+	FIELD(20, container, want, "want", 0),
 	FIELD(40, container, status, "status", 0),
 	FIELD(85, container, link_ids, "link_ids", 0),
 	FIELD_END
@@ -616,7 +617,7 @@ static int answer(struct ask *k, struct ip asker, const struct dns_query *q, enu
 	struct strs on = networks_of(k, asker, &c);
 	size_t i;
 
-	k->starting = container_is_running(&c) ? STR_NONE : c.id;
+	k->starting = c.want == WANT_RUNNING && !container_is_running(&c) ? c.id : STR_NONE;
 	k->out->forward = upstreams_of(&c);
 	*what = k->out->forward.n ? RESOLVER_UNKNOWN : RESOLVER_CLOSED; /* its own servers may be on an internal network */
 	for (i = 0; i < on.n && !k->out->nips && !k->out->names.n; i++) {
