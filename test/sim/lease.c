@@ -145,6 +145,7 @@ static void order(struct machine *n)
 	o->ms = 0;
 }
 
+/* The leader judges itself, too: its predecessor may have declared it lost. */
 static void judge(struct machine *n, struct machine *k)
 {
 	auto_arena a = ARENA_INIT;
@@ -152,9 +153,11 @@ static void judge(struct machine *n, struct machine *k)
 	struct node record = { 0 };
 	struct watch_verdict v;
 
-	if (o->ms || k == n || !k->server || k->life == ABSENT || !record_of(n, k, &a, &record))
+	if (o->ms || !k->server || k->life == ABSENT || !record_of(n, k, &a, &record))
 		return;
 	v = watch_node(&record, replica_heard(n->r, k->server), replica_status(n->r).leading_ms);
+	if (k == n && !v.state)
+		return;
 	if (v.state)
 		*o = (struct order){ .ms = strcmp(v.state, "lost") == 0 ? WATCH_LOST_MS : 1, .node = k->i };
 	else if ((keeps(k) ? v.replace : v.leave) && taken(n, k->i) == k->lease.seen)

@@ -11,6 +11,7 @@
 #include "sched/watch.h"
 #include "store/lmdb.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define TICK_MS  250
@@ -262,4 +263,24 @@ bool service_converged(struct world *w)
 	trace(w, "%d tasks serve, of %zu", serving, tasks.n);
 	return serving == REPLICAS + node_count(n, "d/", false) &&
 	       !node_count(n, KEY_SERVICE_DUE "/", false);
+}
+
+void service_describe(struct machine *n)
+{
+	auto_arena a = ARENA_INIT;
+	struct services services;
+	struct tasks tasks;
+
+	LIST(n, &a, KEY_SERVICE "/", service, services);
+	LIST(n, &a, KEY_TASK "/", task, tasks);
+	for (const struct service *s = services.v; s && s < services.v + services.n; s++) {
+		printf("#   %.*s of %.*s: %.*s\n", STR_ARG(s->spec.name), STR_ARG(s->spec.template),
+		       STR_ARG(s->status.message));
+		for (const struct task *t = tasks.v; t && t < tasks.v + tasks.n; t++)
+			if (str_eq(t->service, s->id))
+				printf("#     task %d of %.*s, slot %d on %.*s: %s, goal %d %.*s\n",
+				       (int)t->serial, STR_ARG(t->template), (int)t->slot,
+				       STR_ARG(t->node), task_state_name(t->state), (int)t->goal,
+				       STR_ARG(t->error));
+	}
 }

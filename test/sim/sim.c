@@ -101,8 +101,12 @@ static void finish(struct world *w)
 		total->worst_seed = w->seed;
 	}
 	/* First: until then a client keeps deploying, which can outrun a slow link with the simulation's small messages. */
-	if (w->service_at != NEVER && !run_until(w, w->now + SETTLE_MS, service_converged))
+	if (w->service_at != NEVER && !run_until(w, w->now + SETTLE_MS, service_converged)) {
+		say_where(w);
+		if (node_leader(w))
+			service_describe(node_leader(w));
 		fail(w, "the services have not converged %d s after the faults ended", SETTLE_MS / 1000);
+	}
 	w->service_at = NEVER;
 	done = w->n.done;
 	reads = w->n.reads;

@@ -190,6 +190,7 @@ void     lease_lost(struct machine *n, bool power);       /* its process died, o
 /* --- service.c --- */
 void     service_work(struct world *w);
 void     service_check(struct machine *n);            /* after each revision */
+void     service_describe(struct machine *n);
 bool     service_converged(struct world *w);          /* the first call deploys a version that works, for good */
 
 /* --- check.c --- */
