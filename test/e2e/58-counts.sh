@@ -42,6 +42,7 @@ test_long_names_take_none_of_the_nodes_memory() {
 	docker run -d --name mounts -v names:/v -w /v take /take names 20000 >/dev/null
 	ready own
 	ready mounts
+	is "$(docker logs own | tail -n 1) $(docker logs mounts | tail -n 1)" "20000 20000" "names made"
 	is "$(api GET '/containers/own/json?size=1' | jq .SizeRw)" 5 "bytes of the container"
 	is "$(api GET '/system/df?type=volume' | jq '.Volumes[] | select(.Name == "names").UsageData.Size')" 5 "bytes of the volume"
 	docker rm -f own mounts >/dev/null

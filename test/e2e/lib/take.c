@@ -3,6 +3,7 @@
  *
  *   take KIND N      says "ready" and how many it got; the kinds are in the table below */
 #define _GNU_SOURCE
+#include <errno.h>
 #include <fcntl.h>
 #include <linux/if_packet.h>
 #include <linux/netlink.h>
@@ -41,9 +42,13 @@ static int names(int i)
 	char name[251];
 
 	snprintf(name, sizeof name, "%0250d", i);
-	for (int depth = 0; i == 0 && depth < 200; depth++)
-		if (mkdir(name, 0755) || chdir(name))
+	for (int depth = 0; i == 0 && depth < 200; depth++) {
+		if (mkdir(name, 0755) == 0 && chdir(name) == 0)
+			continue;
+		if (errno != ENAMETOOLONG || chdir("..")) /* AppArmor limits paths to 8 KiB */
 			return -1;
+		break;
+	}
 	return i ? link("first", name) : (int)write(creat("first", 0644), "12345", 5);
 }
 
