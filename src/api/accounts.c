@@ -5,16 +5,15 @@
 #include "model/object.h"
 #include "sched/limits.h"
 
-int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out,
-                  struct err *e)
+int holdings_read_kinds(struct req *r, struct view_txn *t, struct str login, const char *kinds,
+                        struct limits *out, struct err *e)
 {
 	auto_holdings h = { 0 };
-	struct object_usage stored = { 0 };
 	struct view_scan s;
 	struct str key, val;
 	int rc = 0;
 
-	for (const char *kind = HOLDINGS_KINDS; *kind && rc == 0; kind++) {
+	for (const char *kind = kinds; *kind && rc == 0; kind++) {
 		if (view_scan(t, &s, key_prefix(&r->arena, (char[]){ *kind, 0 }, login, STR_NONE),
 		              e))
 			return -1;
@@ -22,13 +21,22 @@ int holdings_read(struct req *r, struct view_txn *t, struct str login, struct li
 			rc = holdings_add(&h, *kind, val, e);
 		view_scan_end(&s);
 	}
-	key = key_make(&r->arena, KEY_STORED, login, STR_NONE, STR_NONE);
-	if (view_get(t, &r->arena, key, object_usage_fields, &stored, e) < 0)
-		return -1;
 	*out = holdings_sum(&h);
+	return rc;
+}
+
+int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out,
+                  struct err *e)
+{
+	struct str key = key_make(&r->arena, KEY_STORED, login, STR_NONE, STR_NONE);
+	struct object_usage stored = { 0 };
+
+	if (holdings_read_kinds(r, t, login, HOLDINGS_KINDS, out, e) ||
+	    view_get(t, &r->arena, key, object_usage_fields, &stored, e) < 0)
+		return -1;
 	out->storage = stored.bytes;
 	out->objects = stored.objects;
-	return rc;
+	return 0;
 }
 
 int default_network_apply(struct req *r, struct view_txn *t, struct create_request *q,

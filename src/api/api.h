@@ -214,6 +214,8 @@ int api_network_connect(struct req *r, const struct container *c, struct network
 int api_network_disconnect(struct req *r, const struct container *c, struct network_leave *in, struct err *e);
 
 int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out, struct err *e);
+/* The same for some of HOLDINGS_KINDS only, and without objects. */
+int holdings_read_kinds(struct req *r, struct view_txn *t, struct str login, const char *kinds, struct limits *out, struct err *e);
 /* Puts a container that names no network on the one that its account has chosen, if any. */
 int default_network_apply(struct req *r, struct view_txn *t, struct create_request *q, struct err *e);
 

@@ -10,6 +10,7 @@
 #include "model/account.h"
 
 #define HOLDINGS_KINDS "Eciv"                         /* of keys (model/keys.h), in their order: endpoints of services, containers, images, volumes */
+#define HOLDINGS_MEMORY_KINDS "c"                     /* those that hold memory */
 
 struct holdings {                                     /* all 0 at first */
 	int64_t    containers, addresses;

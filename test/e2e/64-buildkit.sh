@@ -498,7 +498,8 @@ test_memory_of_steps() {
 	END
 	build .
 	[ "$(in_image 'cut -d . -f 1 /a')" -gt 2048 ] || fail "an idle node gave $(in_image 'cat /a') MiB"
-	"$TRITON" "${limit[@]}" 1536m >/dev/null
+	docker create -m 512m busybox true >/dev/null
+	"$TRITON" "${limit[@]}" 2g >/dev/null
 	build --no-cache .
 	"$TRITON" "${limit[@]}" none >/dev/null
 	is "$(in_image 'cat /a /b')" "1536 1536"

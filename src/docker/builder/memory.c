@@ -4,6 +4,7 @@
 #include "base/cond.h"
 #include "base/map.h"
 #include "model/oom.h"
+#include "sched/limits.h"
 #include "sched/place.h"
 
 #include <errno.h>
@@ -50,7 +51,7 @@ static int measure(struct build *b, struct headroom *h, struct err *e)
 	         view_get(&t, a, key_make(a, "a", login, STR_NONE, STR_NONE), account_fields,
 	                  &account, e) < 0 ||
 	         (account.limits.memory &&
-	          (holdings_read(&r, &t, login, &held, e) ||
+	          (holdings_read_kinds(&r, &t, login, HOLDINGS_MEMORY_KINDS, &held, e) ||
 	           view_list(&t, a, STR("p/"), package_fields, sizeof(*packages.v), &packages, e)));
 	h->node = room.has.memory - room.has.memory / SYSTEM_PART - room.kept.memory -
 	          room.elastic.memory / PLACE_ELASTIC;
