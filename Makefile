@@ -331,9 +331,11 @@ fuzz-long: fuzz ## fuzz until it is ended, at idle priority, what was fuzzed lea
 
 # What the tiers e2e and cluster need. test/run builds the other tiers' programs while those two run.
 test-programs:
-	@packaging/deps build test
+	@DEBIAN_ONLY=1 packaging/deps build test
 	@mkdir -p build/test
-	@+$(MAKE) --no-print-directory $(JOBS) all build/next/triton build/apitable harness >build/test/build.log 2>&1 || { tail -60 build/test/build.log; exit 1; }
+	@+packaging/deps test & \
+	$(MAKE) --no-print-directory $(JOBS) all build/next/triton build/apitable harness >build/test/build.log 2>&1 || { tail -60 build/test/build.log; wait; exit 1; }; \
+	wait $$!
 
 test: test-programs ## install what is missing, build, run every tier; ends in "N passed, N failed, N skipped"
 	@test/run

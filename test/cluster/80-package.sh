@@ -11,7 +11,7 @@ package_install() {
 	[ ! -e "$SYSTEM/usr/bin/triton" ] || return 0
 	mkdir -p "$SYSTEM"/var/lib/dpkg/{info,updates}
 	touch "$SYSTEM/var/lib/dpkg/status"
-	dpkg_there --install "$(packaging/deb 0.0.1 "$C")"
+	dpkg_there --install "$(DPKG_DEB_COMPRESSOR_LEVEL=0 packaging/deb 0.0.1 "$C")"
 }
 
 test_manual_pages_and_notices() {

@@ -266,8 +266,8 @@ namespace_processes() { # pids that live in a container's cgroup of this instanc
 }
 
 zygotes() { # of this instance
-	local pid
-	for pid in $(instance_processes); do [ "$(cat "/proc/$pid/comm" 2>/dev/null)" != triton-zygote ] || echo "$pid"; done
+	local pid name
+	for pid in $(instance_processes); do ! read -r name 2>/dev/null <"/proc/$pid/comm" || [ "$name" != triton-zygote ] || echo "$pid"; done
 }
 
 # What the instance holds, as lines "WHAT NUMBER". Zygotes count, and are replaced only some time after the last start.
@@ -278,7 +278,7 @@ counts_take() {
 		sleep 0.1
 	done
 	echo "mounts $(grep -c -e "$E2E" -e "$RUN" /proc/self/mountinfo)"
-	echo "cgroups $(find /sys/fs/cgroup -type d -path "*/triton-$NAME/*" ! -name 'spare-*' ! -name 'errands-*' 2>/dev/null | wc -l)" # the start pool's; an account's
+	echo "cgroups $(LC_ALL=C find /sys/fs/cgroup -type d -path "*/triton-$NAME/*" ! -name 'spare-*' ! -name 'errands-*' 2>/dev/null | wc -l)" # the start pool's; an account's
 	echo "links $(inside grep -c : /proc/net/dev)"    # ip complains of namespaces that other instances are just making
 	# The node's IPv6 table stays from its first network with IPv6 on, as the IPv4 one does from the start: only what is in its maps counts.
 	echo "rules $(inside nft list ruleset 2>/dev/null | awk '/^table/ { six = $2 == "ip6" } /^\t[a-z]/ { map = $1 == "map" } !six || (map && /elements/)' | wc -l)"
