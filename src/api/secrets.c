@@ -46,19 +46,30 @@ int api_secret_put(struct req *r, struct secret_put *put, struct str plain, stru
 	return 0;
 }
 
+/* The id and the name must each match in full: a short name may begin another secret's id. */
+static int reference_find(struct req *r, struct view_txn *t, const struct secret_file *f,
+                          struct secret *out, struct err *e)
+{
+	struct str ref = f->id.n ? f->id : f->name;
+
+	if (secret_find(t, &r->arena, who(r)->login, f->is_config, ref, out, e)) {
+		if (e->code != ENOENT && e->code != EINVAL)
+			return -1;
+	} else if ((!f->id.n || str_eq(f->id, out->id)) &&
+	           (!f->name.n || str_eq(f->name, out->name))) {
+		return 0;
+	}
+	return err_set(e, EINVAL, "%s not found: %.*s", secret_noun(f->is_config),
+	               STR_ARG(str_head(f->name.n ? f->name : f->id, 100)));
+}
+
 static int file_resolve(struct req *r, struct secret_file *f, struct err *e)
 {
 	auto_view t = { 0 };
 	struct secret s;
 
-	if (api_view(r, &t, e))
+	if (api_view(r, &t, e) || reference_find(r, &t, f, &s, e))
 		return -1;
-	if (secret_find(&t, &r->arena, who(r)->login, f->is_config, f->id.n ? f->id : f->name, &s,
-	                e))
-		return e->code != ENOENT
-		               ? -1
-		               : err_set(e, EINVAL, "%s not found: %.*s", secret_noun(f->is_config),
-		                         STR_ARG(str_head(f->name.n ? f->name : f->id, 100)));
 	view_end(&t);
 	f->id = s.id;
 	f->name = s.name;

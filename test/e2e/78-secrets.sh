@@ -17,8 +17,14 @@ update_is() { [ "$(docker service inspect -f '{{with .UpdateStatus}}{{.State}}{{
 task_reads() { [ "$(docker exec "$(task_of "$1")" cat "${@:3}" | xargs)" = "$2" ]; } # SERVICE TEXT FILE...
 revisions() { "$TRITON" state dump --json secret-data/ --run-dir "$RUN" | wc -l; }
 
+reference_refused() { # Secret|Config ID NAME
+	local reference="{\"$1ID\":\"$2\",\"$1Name\":\"$3\",\"File\":{\"Name\":\"x\"}}"
+	api_refused 400 "${1,} not found" POST /services/create --json \
+		"{\"TaskTemplate\":{\"ContainerSpec\":{\"Image\":\"busybox\",\"$1s\":[$reference]}}}"
+}
+
 test_a_secret_is_a_file_in_memory_and_nowhere_else() {
-	local task
+	local task kind id
 	secrets_begin
 	echo "$PASSWORD" | docker secret create -l tier=db password -
 	head -c 512000 /dev/urandom | tee "$TMP/large" | docker secret create large -
@@ -51,8 +57,13 @@ test_a_secret_is_a_file_in_memory_and_nowhere_else() {
 	task_reads app "$PASSWORD" /run/secrets/db/pw
 
 	is "$(as other docker secret ls -q)" ""
-	api_refused 400 "secret not found" POST /services/create --json \
-		'{"TaskTemplate":{"ContainerSpec":{"Image":"busybox","Secrets":[{"SecretID":"x","File":{"Name":"x"}}]}}}'
+	for kind in Secret Config; do
+		id=$(docker "${kind,}" inspect -f '{{.ID}}' password)
+		reference_refused $kind "" "${id:0:8}"
+		reference_refused $kind "${id:0:8}" ""
+		reference_refused $kind "$id" large
+		reference_refused $kind "" ""
+	done
 	refused "service app: secret 'password' is in use" docker secret rm password
 	refused "already exists" docker secret create large "$TMP/large"
 	echo >>"$TMP/large"
