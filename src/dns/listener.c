@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -229,6 +230,8 @@ static void tcp_ready(struct loop_watch *w, uint32_t events)
 		close(fd);
 		return;
 	}
+	/* Else pipelined answers wait for the client's delayed ACK. */
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
 	c->listener = l;
 	c->watch = (struct loop_watch){ .fd = fd, .ready = connection_ready };
 	c->idle.fire = connection_idle;

@@ -8,6 +8,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 
@@ -641,6 +642,8 @@ static void tcp_ready(struct loop_watch *w, uint32_t events)
 		close(fd);
 		return;
 	}
+	/* Else pipelined answers wait for the client's delayed ACK. */
+	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){ 1 }, sizeof(int));
 	c = make(sizeof *c);
 	c->net = n;
 	c->watch = (struct loop_watch){ .fd = fd, .ready = conn_ready };

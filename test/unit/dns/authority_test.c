@@ -5,6 +5,7 @@
 #include "unit/test.h"
 
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -197,6 +198,19 @@ TEST(a_flood_is_truncated)
 	while (!dns_truncated(exchange(fd, q)))
 		REQUIRE(++full < 20 * DNS_RATE_MAX);
 	CHECK(full >= DNS_RATE_MAX);
+	dns_listener_stop(&listener);
+}
+
+TEST(an_answer_does_not_wait_for_the_ack_of_the_previous_one)
+{
+	int accepted, on = 0;
+
+	start();
+	accepted = connect_to(listener.tcp.fd, SOCK_STREAM) + 1;
+	while (!listener.nconnections)
+		loop_step(&loop, 10, &e);
+	REQUIRE(!getsockopt(accepted, IPPROTO_TCP, TCP_NODELAY, &on, &(socklen_t){ sizeof on }));
+	CHECK_INT(on, 1);
 	dns_listener_stop(&listener);
 }
 

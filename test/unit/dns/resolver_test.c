@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -275,16 +276,34 @@ static void send_tcp(int fd, struct str m)
 
 static struct str await_tcp(int fd, size_t n)
 {
-	struct str all = STR_NONE, part;
+	auto_buf all = BUF_INIT(1 << 20);
+	struct str part;
 
-	while (all.n < n) {
-		part = await(fd, 1000, NULL);
-		if (!part.n)
+	while (all.n < n && (part = await(fd, 5000, NULL)).n)
+		buf_str(&all, part);
+	return arena_str(&arena, buf_as_str(&all));
+}
+
+static void await_load(size_t connections, size_t in_flight)
+{
+	for (int i = 0; i < 1000; i++, turn(5))
+		if (resolver_stats(r).connections == connections && resolver_stats(r).in_flight == in_flight)
 			break;
-		all = arena_printf(&arena, "%.*s", 0, "");
-		all = part;
-	}
-	return all;
+	CHECK_INT(resolver_stats(r).connections, connections);
+	CHECK_INT(resolver_stats(r).in_flight, in_flight);
+}
+
+TEST(an_answer_does_not_wait_for_the_ack_of_the_previous_one)
+{
+	int accepted, on = 0;
+
+	setup();
+	accepted = dup(connected(SOCK_STREAM, server_port)); /* the lowest free descriptor */
+	close(accepted);
+	await_load(1, 0);
+	REQUIRE(!getsockopt(accepted, IPPROTO_TCP, TCP_NODELAY, &on, &(socklen_t){ sizeof on }));
+	CHECK_INT(on, 1);
+	resolver_free(r);
 }
 
 TEST(tcp_clients)
@@ -300,30 +319,23 @@ TEST(tcp_clients)
 	CHECK_INT((uint8_t)m.p[1], m.n - 2);
 	for (i = 0; i < 30; i++)                          /* many in a row, and cut in odd places */
 		send_tcp(c, q);
-	turn(50);
-	{
-		static char buf[65536];
-		ssize_t n = recv(c, buf, sizeof buf, 0);
-
-		CHECK_INT(n, 30 * (ssize_t)m.n);
-	}
+	CHECK_INT(await_tcp(c, 30 * m.n).n, 30 * m.n);
 	CHECK_INT(resolver_stats(r).connections, 1);
 	close(c);
-	turn(30);
-	CHECK_INT(resolver_stats(r).connections, 0);
+	await_load(0, 0);
 	resolver_free(r);
 }
 
 TEST(tcp_is_forwarded_over_tcp)
 {
 	struct str q = make("example.com", 7), m;
-	int c, up;
+	int c, up = -1;
 
-	setup();
+	setup_with_timeout(500);
 	c = connected(SOCK_STREAM, server_port);
 	send_tcp(c, q);
-	turn(30);
-	up = accept4(upstream_tcp, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+	for (int i = 0; i < 1000 && up < 0; i++, turn(5))
+		up = accept4(upstream_tcp, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 	REQUIRE(up >= 0);
 	m = await(up, 500, NULL);
 	REQUIRE(m.n == q.n + 2);
@@ -336,11 +348,9 @@ TEST(tcp_is_forwarded_over_tcp)
 	REQUIRE(m.n == q.n + 2);
 	CHECK_INT(m.p[3], 7);
 	send_tcp(c, q);                                   /* the client leaves before its answer comes */
-	turn(20);
+	await_load(1, 1);
 	close(c);
-	turn(600);
-	CHECK_INT(resolver_stats(r).in_flight, 0);
-	CHECK_INT(resolver_stats(r).connections, 0);
+	await_load(0, 0);
 	resolver_free(r);
 }
 
@@ -453,8 +463,7 @@ TEST(removing_a_network_lets_everything_go)
 	resolver_remove(r, STR("net1"));
 	CHECK_INT(resolver_stats(r).networks, 0);
 	CHECK_INT(resolver_stats(r).connections, 0);
-	turn(800);
-	CHECK_INT(resolver_stats(r).in_flight, 0);
+	await_load(0, 0);
 	resolver_free(r);
 	loop_release(&loop);
 	CHECK_INT(open_files() - before, 4);              /* c, client, two of the upstream */
