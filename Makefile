@@ -13,7 +13,7 @@ ARCH     := $(HOST)
 VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.3.0)
 REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
-RECORDS  ?= 9
+RECORDS  ?= 10
 PREFIX   ?= /usr/local
 SIZE_MAX := 7000000
 

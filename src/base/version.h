@@ -57,6 +57,10 @@ enum {
 	RECORDS_ALTERNATES = 9,                       /* an image's alternates: older leaders would prune them */
 	RECORDS_MIRRORS = 9,                          /* volumes with two copies (model/mirror.h) */
 	RECORDS_NFS_FAILOVER = 9,                     /* older nodes would not stop a container with NFS volumes when their lease ends */
+	RECORDS_SHUTDOWN = 10,                        /* a node says that it shuts down: older leaders would fail over to older data */
+	RECORDS_REACH = 10,                           /* tasks follow data that any node can reach: older nodes would not report them alive */
+	RECORDS_HANDOVER = 10,                        /* a shared volume moves under its users: older nodes would keep the former home */
+	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
 };
 extern const int triton_records;
 

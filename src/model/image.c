@@ -205,9 +205,15 @@ const struct field node_fields[] = {
 	FIELD_OBJ(92, node, tunnel, "tunnel", FIELD_OMIT_EMPTY, tunnel_report_fields),
 	FIELD(214, node, listeners, "listeners", FIELD_OMIT_EMPTY),
 	FIELD(240, node, accelerator, "accelerator", 0),
+	FIELD(105, node, shutdown, "shutdown", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(node, unknown),
 	FIELD_END
 };
+
+bool node_is_leaving(const struct node *n)
+{
+	return n->shutdown || str_is(n->availability, "drain");
+}
 
 int volume_name_check(struct str name, struct err *e)
 {

@@ -118,6 +118,7 @@ struct node {
 	struct str key;                               /* SHA-256 of its public key (SubjectPublicKeyInfo), 64 hex digits: who it is */
 	struct str availability;                      /* "active" (also ""), "drain": nothing new, what can move does */
 	struct str state;                             /* "up" (also ""), "lost": not heard of, its lease is over */
+	bool       shutdown;                          /* it is shutting down in good order, or has done so and is not back yet */
 	struct pairs labels;
 	int64_t    records;                           /* what its build knows (base/version.h); 0: 1 */
 	struct str hostname;                          /* as the machine calls itself; builds before the field say it in `name` */
@@ -136,6 +137,8 @@ struct node {
 };
 extern const struct field node_fields[];
 struct nodes { struct node *v; size_t n; };           /* in the order of their ids, as the state has them */
+
+bool node_is_leaving(const struct node *n);           /* drained or shutting down: it takes no new work and hands over what it can */
 
 #define NODE_OTHER_IPS_MAX 64
 #define NODE_NAME_MAX 64

@@ -48,7 +48,7 @@ enum mirror_chore mirror_chore(const struct volume_mirror *m, const struct node 
 	if (str_is(home->state, "lost") || now_ns < m->tried.ns + MIRROR_RETRY_NS)
 		return CHORE_NONE;
 	if (m->in_sync)
-		return str_is(home->availability, "drain") ? CHORE_LEAVE : CHORE_NONE;
+		return node_is_leaving(home) ? CHORE_LEAVE : CHORE_NONE;
 	if (m->home_error.n) /* the standby's old copy may be all that is left */
 		return CHORE_NONE;
 	return !m->standby.n || (m->apart.ns && now_ns >= m->apart.ns + MIRROR_APART_NS)

@@ -167,7 +167,7 @@ int place_node_changed(struct command_env *c, const struct node *node, struct er
 	n.has = (struct amounts){ node->memory, node->cpus * 1000000000, node->disk };
 	if (records_known(c, RECORDS_MEMORY_RESERVE))
 		n.has.memory -= node->memory_reserve;
-	n.drained = str_is(node->availability, "drain");
+	n.drained = node_is_leaving(node);
 	n.lost = str_is(node->state, "lost");
 	if (n.lost != before.lost && ledger_node_changed(c, &n, e))
 		return -1;

@@ -74,7 +74,7 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 		nodes[i] = (struct rollout_node){
 			.id = n->id,
 			.lost = str_is(n->state, "lost"),
-			.drained = str_is(n->availability, "drain"),
+			.drained = node_is_leaving(n),
 		};
 		for (size_t k = 0; k < rules.n; k++)
 			nodes[i].excluded |= !rules.v[k].soft && !rule_meets(&rules.v[k], n);

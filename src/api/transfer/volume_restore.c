@@ -27,7 +27,7 @@ static int choose_node(struct req *r, struct volume *v, struct err *e)
 	for (size_t i = 0; i < all.n; i++) {
 		const struct node *n = &all.v[i];
 
-		if (node_is_lost(n) || str_is(n->availability, "drain"))
+		if (node_is_lost(n) || node_is_leaving(n))
 			continue;
 		if (v->node.n && volume_is_mirrored(&v->options) && !str_is(n->drbd, DRBD_READY))
 			continue;

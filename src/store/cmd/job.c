@@ -42,7 +42,7 @@ static int nodes_load(struct progress *p, struct err *e)
 
 		if (txn_get(p->c->t, p->c->a, keys.v[i], node_fields, &n, e) < 0)
 			return -1;
-		if (!str_is(n.state, "lost") && !str_is(n.availability, "drain"))
+		if (!str_is(n.state, "lost") && !node_is_leaving(&n))
 			p->nodes[p->node_count++] = n;
 	}
 	if (!p->node_count)

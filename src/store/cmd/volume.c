@@ -82,7 +82,7 @@ int node_check_open(struct command_env *c, struct str id, struct str *name, stru
 	if (found <= 0)
 		return found ? -1 : err_set(e, ENOSPC, "the target node was removed");
 	*name = n.name;
-	if (str_is(n.state, "lost") || str_is(n.availability, "drain"))
+	if (str_is(n.state, "lost") || node_is_leaving(&n))
 		return err_set(e, ENOSPC, "node %.*s is %s; choose another", STR_ARG(n.name), str_is(n.state, "lost") ? "lost" : "drained");
 	return 0;
 }
