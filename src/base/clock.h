@@ -6,6 +6,12 @@
 
 #include <stdint.h>
 
+#define NS_PER_MS     INT64_C(1000000)
+#define NS_PER_SECOND INT64_C(1000000000)
+#define NS_PER_MINUTE (60 * NS_PER_SECOND)
+#define NS_PER_HOUR   (60 * NS_PER_MINUTE)
+#define NS_PER_DAY    (24 * NS_PER_HOUR)
+
 int64_t clock_mono_ns(void);
 int64_t clock_mono_ms(void);
 int64_t clock_boot_ms(void);                          /* monotonic; goes on while the machine sleeps */

@@ -3,11 +3,10 @@
 #define BILLING_CALENDAR_H
 
 #include "base/arena.h"
+#include "base/clock.h"
 #include "base/err.h"
 
-#define NS_PER_MINUTE   INT64_C(60000000000)
 #define MINUTES_PER_DAY 1440
-#define NS_PER_DAY      (MINUTES_PER_DAY * NS_PER_MINUTE)
 #define PERIOD_DAYS_MAX 366
 
 struct period {
