@@ -15,7 +15,7 @@ CLIENT_SRC := triton.c $(filter-out \
 		disks door encryption failover firewall grant image listing logdest migration mirror \
 		node_role object op pool room session storage_report system usage volume_* waiting) \
 	audit/line billing/calendar cluster/crc32c cluster/disk cluster/snapfile image/change \
-	ipc/rundir object/s3_url os/fd os/path store/backup \
+	ipc/rundir object/s3_url os/fd os/path os/subprocess store/backup \
 	volume/sync/client volume/sync/protocol volume/sync/walk))))
 CLIENT_FLAGS = -DCLIENT_BUILD=1 $(if $(filter src/portable/%,$<),,-include portable/compat.h)
 

@@ -165,8 +165,8 @@ int rescue_shell(struct arena *a, struct err *e)
 
 	if (fd < 0)
 		return err_sys(e, "open %s", terminal);
-	command_wait(command_start(
-		&(struct command){ .argv = ARGV("sh", "+m"), .in = fd, .out = fd, .errors = fd },
+	subprocess_wait(subprocess_start(
+		&(struct subprocess){ .argv = ARGV("sh", "+m"), .in = fd, .out = fd, .errors = fd },
 		e));
 	close(fd);
 	return 0;

@@ -54,7 +54,7 @@ static void load(struct arena *a, struct strs aliases)
 	for (size_t i = 0; i < aliases.n; i++)
 		strs_add(a, &words, aliases.v[i]);
 	file_store(LOADING_FILE, STR(""), NULL);
-	command_capture(a, command_argv(a, words), "", NULL,
+	command_capture(a, subprocess_argv(a, words), "", NULL,
 	                NULL); /* most aliases have no module */
 }
 

@@ -23,20 +23,24 @@ struct clients {
 	const char *bound;  /* the link that has it, or "" */
 };
 
+static int become_client(struct err *e)
+{
+	return command_become(UID_DHCP, CAP_BIT(NET_RAW) | CAP_BIT(NET_BIND_SERVICE), e);
+}
+
 /* It reports "leasefail" after 40 s without a lease; a spanning tree blocks a new link for 30. */
 static pid_t start_client(struct arena *a, const char *link, int events, struct err *e)
 {
 	const char *vendor = *kernel_option(a, "triton.server") ? "triton-netboot" : "triton";
 	const char *script = LIB_DIR "/dhcp-event";
-	struct command client = {
+	struct subprocess client = {
 		.argv = ARGV("udhcpc", "-f", "-t", "20", "-T", "2", "-A", "2", "-O", "mtu", "-O",
 		             "staticroutes", "-i", link, "-V", vendor, "-s", script),
 		.out = events,
-		.uid = UID_DHCP,
-		.caps = CAP_BIT(NET_RAW) | CAP_BIT(NET_BIND_SERVICE),
+		.prepare = become_client,
 	};
 
-	return command_start(&client, e);
+	return subprocess_start(&client, e);
 }
 
 static bool is_foreign(struct arena *a, const struct clients *all, const struct lease *l)
@@ -55,7 +59,7 @@ static void bind_to(struct clients *all, const char *link, bool foreign)
 			all->bound = each->p;
 		} else if (each->n && !(foreign && str_is(*each, all->stored))) {
 			kill(all->pids[i], SIGKILL);
-			command_wait(all->pids[i]);
+			subprocess_wait(all->pids[i]);
 			*each = STR("");
 		}
 	}

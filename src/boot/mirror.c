@@ -33,7 +33,7 @@ int mirror_assemble(struct arena *a, struct disk_choice disks, struct err *e)
 		strs_add(a, &words, str_of(half_of(a, disks.v[i])));
 	}
 	return RUN(a, e, "modprobe", "raid1") ||
-	                       command_capture(a, command_argv(a, words), "", NULL, e)
+	                       command_capture(a, subprocess_argv(a, words), "", NULL, e)
 	               ? -1
 	               : 0;
 }

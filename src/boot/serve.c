@@ -68,7 +68,7 @@ static const char *const *arguments(struct arena *a, const struct conf *c)
 		line = arena_printf(a, "%s --join=%s %s", line.p, c->join,
 		                    *c->token ? flag(a, "token", c->token)
 		                              : flag(a, "authority", c->authority));
-	return command_argv(a, conf_split(a, line.p, " "));
+	return subprocess_argv(a, conf_split(a, line.p, " "));
 }
 
 static void on_output(const char *line)
@@ -117,17 +117,17 @@ static int line_reader(void (*handle)(const char *line), struct err *e)
 	_exit(0);
 }
 
-static pid_t start(struct arena *a, const struct command *serve, struct err *e)
+static pid_t start(struct arena *a, const struct subprocess *serve, struct err *e)
 {
 	auto_fd paused = serve_pause(e);
-	pid_t pid = paused < 0 ? -1 : command_start(serve, e);
+	pid_t pid = paused < 0 ? -1 : subprocess_start(serve, e);
 
 	return pid < 0 || file_store(PID_FILE, arena_printf(a, "%d", pid), e) ? -1 : pid;
 }
 
 int serve_service(struct arena *a, struct err *e)
 {
-	struct command serve = { 0 };
+	struct subprocess serve = { 0 };
 	struct conf c;
 	pid_t pid;
 
@@ -145,7 +145,7 @@ int serve_service(struct arena *a, struct err *e)
 	    (serve.errors = line_reader(on_log, e)) < 0 || (pid = start(a, &serve, e)) < 0)
 		return -1;
 
-	int status = command_wait(pid);
+	int status = subprocess_wait(pid);
 
 	unlink(PID_FILE);
 	if (status == 0)

@@ -85,19 +85,24 @@ static int mount_existing(struct arena *a, struct setup *s, struct err *e)
 	return s->data.n ? install_mount(a, s->data, e) : 0;
 }
 
+static int become_downloader(struct err *e)
+{
+	return command_become(UID_DOWNLOAD, 0, e);
+}
+
 static int download(struct arena *a, const struct setup *s, const char *name, struct err *e)
 {
 	const char *url = arena_printf(a, "%s/%s", s->server, name).p;
 	auto_fd file = open(DOWNLOAD_FILE, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-	struct command wget = { .argv = ARGV("timeout", "900", "wget", "-qO-", url),
-		                .out = file,
-		                .uid = UID_DOWNLOAD };
+	struct subprocess wget = { .argv = ARGV("timeout", "900", "wget", "-qO-", url),
+		                   .out = file,
+		                   .prepare = become_downloader };
 
 	if (!file_exists(CONF_FILE) && file_store(CONF_FILE, STR(""), e)) /* starts DHCP */
 		return -1;
 	while (!file_exists(LEASE_FILE))
 		clock_sleep_ms(100);
-	if (command_wait(command_start(&wget, e)))
+	if (subprocess_wait(subprocess_start(&wget, e)))
 		return err_set(e, EIO, "cannot download %s; is `triton netboot` still on?", url);
 	return 0;
 }

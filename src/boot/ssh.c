@@ -35,7 +35,7 @@ static int write_keys(const struct conf *c, struct err *e)
 int ssh_service(struct arena *a, struct err *e)
 {
 	/* In the foreground, host keys on demand, no passwords, no port forwarding. */
-	struct command dropbear = { .argv = ARGV("dropbear", "-F", "-R", "-s", "-j", "-k") };
+	struct subprocess dropbear = { .argv = ARGV("dropbear", "-F", "-R", "-s", "-j", "-k") };
 	struct conf c;
 	pid_t pid;
 
@@ -46,7 +46,7 @@ int ssh_service(struct arena *a, struct err *e)
 	mkdir(SYSTEM_DIR "/dropbear", 0700);
 	mkdir("/run/root", 0700);
 	mkdir("/run/root/.ssh", 0700);
-	if ((pid = command_start(&dropbear, e)) < 0)
+	if ((pid = subprocess_start(&dropbear, e)) < 0)
 		return -1;
 	for (; waitpid(pid, NULL, WNOHANG) == 0; clock_sleep_ms(REFRESH_MS))
 		if (write_keys(&c, e))

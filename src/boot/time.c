@@ -79,7 +79,7 @@ static bool measure(struct arena *a, query_fn *query, const char *servers, int64
 	if (pid == 0)
 		query_all(query, conf_split(a, servers, " "), fds[1]);
 	close(fds[1]);
-	return command_wait(pid) == 0 &&
+	return subprocess_wait(pid) == 0 &&
 	       read(result, offset_ns, sizeof(*offset_ns)) == sizeof(*offset_ns);
 }
 

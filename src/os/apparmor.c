@@ -1,12 +1,11 @@
 #include "os/apparmor.h"
 
 #include "os/fd.h"
-#include "os/proc.h"
+#include "os/subprocess.h"
 #include "os/tunable.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/mman.h>
 
 #define PROFILE "triton-container"
 
@@ -33,25 +32,16 @@ static const char *find_parser(void)
 int apparmor_load(struct err *e)
 {
 	const char *parser = find_parser();
-	auto_fd text = -1;
-	int status = -1;
-	pid_t pid;
+	struct subprocess p = { .argv = ARGV(parser, "--replace", "--skip-cache", "--quiet") };
+	auto_arena a = ARENA_INIT;
+	struct str said;
+	int status;
 
 	if (!parser)
 		return 0;
-	text = memfd_create(PROFILE, MFD_CLOEXEC);
-	if (text < 0 || pwrite(text, profile, sizeof profile - 1, 0) < 0 || (pid = fork()) < 0)
-		return err_sys(e, "run %s", parser);
-	if (pid == 0) {
-		dup2(text, 0);
-		dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), 2); /* ours is a log of JSON lines */
-		execl(parser, parser, "--replace", "--skip-cache", "--quiet", (char *)NULL);
-		_exit(127);
-	}
-	waitpid(pid, &status, 0);
+	status = subprocess_capture(&a, p, profile, &said, e);
 	loaded = status == 0;
-	return loaded ? 0
-	              : err_set(e, EIO, "%s ended with status %d", parser, proc_exit_code(status));
+	return status <= 0 ? status : err_set(e, EIO, "%s ended with status %d", parser, status);
 }
 
 void apparmor_enter_on_exec(void)

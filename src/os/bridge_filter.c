@@ -2,12 +2,11 @@
 
 #include "os/netns.h"
 #include "os/nlmsg.h"
+#include "os/subprocess.h"
 
 #include <errno.h>
 #include <linux/if_link.h>
 #include <linux/rtnetlink.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 static bool present(void)
@@ -18,13 +17,12 @@ static bool present(void)
 /* No netlink request makes the kernel load this module by itself. */
 int bridge_filter_load(struct err *e)
 {
-	char *argv[] = { "/sbin/modprobe", "-q", "br_netfilter", NULL }, *env[] = { NULL };
-	pid_t pid;
+	struct subprocess p = { .argv = ARGV("/sbin/modprobe", "-q", "br_netfilter"),
+		                .env = ARGV(NULL) };
 
 	if (present())
 		return 0;
-	if (posix_spawn(&pid, argv[0], NULL, NULL, argv, env) == 0)
-		waitpid(pid, NULL, 0);
+	subprocess_wait(subprocess_start(&p, NULL));
 	if (present())
 		return 1;
 	return err_set(e, ENOSYS,

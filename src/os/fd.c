@@ -13,6 +13,17 @@
 #if !CLIENT_BUILD
 #include <sys/syscall.h>
 
+int fd_socket_pair(int type, int *ours, int *theirs, struct err *e)
+{
+	int pair[2];
+
+	if (socketpair(AF_UNIX, type | SOCK_CLOEXEC, 0, pair))
+		return err_sys(e, "make a socket pair");
+	*ours = pair[0];
+	*theirs = pair[1];
+	return 0;
+}
+
 int fd_pipe_wide(int fds[2], struct err *e)
 {
 	if (pipe2(fds, O_CLOEXEC))

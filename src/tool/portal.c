@@ -2,12 +2,11 @@
 
 #include "codec/json.h"
 #include "model/session.h"
+#include "os/subprocess.h"
 #include "tool/admin.h"
 #include "tool/table.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <spawn.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -48,21 +47,14 @@ const struct option portal_options[] = {
 /* Does not wait: the program may be the browser itself. */
 static void open_browser(char *url)
 {
-	char *argv[] = { getenv("BROWSER"), url, NULL };
-	posix_spawn_file_actions_t files;
-	int error;
+	const char *browser = getenv("BROWSER") ?: HAS_DESKTOP ? OPENER : NULL;
+	struct subprocess p = { ARGV(browser, url), .in = DEV_NULL, .out = DEV_NULL,
+		                .errors = DEV_NULL };
+	struct err e;
 
-	if (!argv[0] && HAS_DESKTOP)
-		argv[0] = OPENER;
-	if (!argv[0] || posix_spawn_file_actions_init(&files))
-		return;
-	for (int fd = 0; fd < 3; fd++)
-		posix_spawn_file_actions_addopen(&files, fd, "/dev/null", O_RDWR, 0);
-	error = posix_spawnp(NULL, argv[0], &files, NULL, argv, environ);
-	posix_spawn_file_actions_destroy(&files);
-	if (error)
-		fprintf(stderr, "Cannot run %s (%s); open the link yourself.\n", argv[0],
-		        strerror(error));
+	if (browser && subprocess_start(&p, &e) < 0)
+		fprintf(stderr, "Cannot run %s (%s); open the link yourself.\n", browser,
+		        strerror(e.code));
 }
 
 static int sign_in(struct portal_command *c, struct err *e)

@@ -3,12 +3,11 @@
 
 #include "base/fd.h"
 #include "os/path.h"
+#include "os/subprocess.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <spawn.h>
 #include <stdio.h>
-#include <sys/wait.h>
 
 #define SCRATCH VMM_DISKS "/new"
 
@@ -50,12 +49,9 @@ static int qemu_img(const char *verb, const char *path, int64_t size, struct err
 {
 	char bytes[24];
 	const char *argv[] = { "/usr/bin/qemu-img", verb, "-q", "-f", "qcow2", path, bytes, NULL };
-	int status;
-	pid_t pid;
 
 	snprintf(bytes, sizeof bytes, "%lld", (long long)size);
-	if (posix_spawn(&pid, argv[0], NULL, NULL, (char **)argv, environ) ||
-	    waitpid(pid, &status, 0) < 0 || status)
+	if (subprocess_wait(subprocess_start(&(struct subprocess){ .argv = argv }, NULL)))
 		return err_set(e, EIO, "qemu-img could not %s %s", verb, path);
 	return 0;
 }

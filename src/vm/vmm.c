@@ -6,6 +6,7 @@
 #include "ipc/loop.h"
 #include "os/path.h"
 #include "os/proc.h"
+#include "os/subprocess.h"
 #include "vm/dhcp.h"
 
 #include <errno.h>
@@ -90,32 +91,16 @@ static void qmp_execute(int qmp, const char *command)
 	send(qmp, line, strlen(line), MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
-static _Noreturn void qemu_exec(struct vmm *v, int qmp)
-{
-	struct strs words = vmm_qemu_arguments(v, qmp);
-	char **argv = arena_new_n(&v->arena, char *, words.n + 1);
-
-	for (size_t i = 0; i < words.n; i++)
-		argv[i] = arena_cstr(&v->arena, words.v[i]);
-	proc_reset_signals();
-	execv(argv[0], argv);
-	perror(argv[0]);
-	_exit(127);
-}
-
 static pid_t qemu_start(struct vmm *v, int *qmp, struct err *e)
 {
-	int pair[2];
-	pid_t pid = socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) ? -1 : fork();
+	auto_fd theirs = -1;
+	struct subprocess qemu = { .keep = &theirs, .keep_count = 1 };
 
-	if (pid < 0)
-		return err_sys(e, "start qemu");
-	if (pid == 0)
-		qemu_exec(v, dup(pair[1]));
-	close(pair[1]);
-	*qmp = pair[0];
+	if (fd_socket_pair(SOCK_STREAM, qmp, &theirs, e))
+		return -1;
+	qemu.argv = subprocess_argv(&v->arena, vmm_qemu_arguments(v, theirs));
 	qmp_execute(*qmp, "qmp_capabilities");
-	return pid;
+	return subprocess_start(&qemu, e);
 }
 
 /* Returns qemu's exit code. */
@@ -139,7 +124,7 @@ static int supervise(const struct vm_config *c, struct pollfd *fds, pid_t qemu)
 			alarm(BUTTON_AGAIN_S);
 		}
 	}
-	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	return proc_exit_code(status);
 }
 
 static int run(struct err *e)

@@ -3,10 +3,10 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "os/fd.h"
+#include "os/subprocess.h"
 #include "tool/table.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -21,9 +21,7 @@
 #define ARCHIVE_PATH "/triton.tar"
 #define OUTPUT_MAX   (64 << 20)
 #define ERRORS_MAX   4096
-#define NOT_FOUND    127
 #define STOP_WAIT_MS 5000
-#define ARGS(...)    ((const char *[]){ __VA_ARGS__, NULL })
 
 static const char *s3_location(struct arena *a, struct str path)
 {
@@ -64,43 +62,34 @@ int restic_init(struct restic *r, struct arena *a, const char *dest, const char 
 
 /* --- the child --- */
 
-static _Noreturn void run_child(const struct restic *r, const char **args, int in, int out)
+static int prepare_child(struct err *e)
 {
-	const char **common =
-		ARGS("restic", "--no-cache", "--repo", r->location, "--password-file", r->key);
-	const char **argv;
-	size_t n = 0, more = 0;
-
-	while (common[n])
-		n++;
-	while (args[more])
-		more++;
-	argv = arena_new_n(r->a, const char *, n + more + 1);
-	memcpy(argv, common, n * sizeof *argv);
-	memcpy(argv + n, args, more * sizeof *argv);
-	prctl(PR_SET_PDEATHSIG, SIGINT); /* on which it removes its lock */
-	signal(SIGPIPE, SIG_DFL);
-	signal(SIGINT, SIG_DFL);
 	unsetenv("RESTIC_PASSWORD_COMMAND");
 	unsetenv("RESTIC_REPOSITORY_FILE");
-	dup2(in >= 0 ? in : open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
-	dup2(out >= 0 ? out : r->output, STDOUT_FILENO);
-	dup2(r->errors, STDERR_FILENO);
-	execvp(argv[0], (char **)argv);
-	_exit(NOT_FOUND);
+	/* On SIGINT, restic removes its lock. */
+	return prctl(PR_SET_PDEATHSIG, SIGINT) ? err_sys(e, "start restic") : 0;
 }
 
-/* `in` and `out` may be -1. */
-static int start(struct restic *r, const char **args, int in, int out, struct err *e)
+/* With `out` -1, the output goes to r->output. */
+static int start(struct restic *r, const char *const *args, int in, int out, struct err *e)
 {
+	struct str common[] = { STR("restic"),       STR("--no-cache"),      STR("--repo"),
+		                str_of(r->location), STR("--password-file"), str_of(r->key) };
+	struct strs words = { common, sizeof common / sizeof *common };
+	struct subprocess p = { .in = in, .prepare = prepare_child };
+
+	while (*args)
+		strs_add(r->a, &words, str_of(*args++));
 	fd_close(&r->output);
 	fd_close(&r->errors);
 	r->output = memfd_create("output", MFD_CLOEXEC);
-	r->errors = memfd_create("errors", MFD_CLOEXEC);
-	r->pid = r->output < 0 || r->errors < 0 ? -1 : fork();
-	if (r->pid == 0)
-		run_child(r, args, in, out);
-	return r->pid < 0 ? err_sys(e, "start restic") : 0;
+	p.errors = r->errors = memfd_create("errors", MFD_CLOEXEC);
+	p.out = out >= 0 ? out : r->output;
+	p.argv = subprocess_argv(r->a, words);
+	r->pid = subprocess_start(&p, e);
+	if (r->pid < 0 && e && (e->code == ENOENT || e->code == EACCES || e->code == ENOTDIR))
+		return err_set(e, ENOEXEC, "restic is missing; install it (`apt install restic`)");
+	return r->pid < 0 ? -1 : 0;
 }
 
 /* The last `max` bytes. */
@@ -118,13 +107,11 @@ static bool mentions(struct str text, const char *words)
 	return str_find_str(text, str_of(words)) >= 0;
 }
 
-static int explain(struct restic *r, int status, struct err *e)
+static int explain(struct restic *r, struct err *e)
 {
 	struct str all = tail_of(r, r->errors, ERRORS_MAX), rest = all, line;
 	struct str said = STR("it ended without a message");
 
-	if (WIFEXITED(status) && WEXITSTATUS(status) == NOT_FOUND)
-		return err_set(e, ENOEXEC, "restic is missing; install it (`apt install restic`)");
 	if (mentions(all, "wrong password"))
 		return err_set(e, EACCES, "%s is not the key of %s", r->key, r->dest);
 	if (mentions(all, "no space left"))
@@ -140,18 +127,17 @@ static int explain(struct restic *r, int status, struct err *e)
 
 static int finish(struct restic *r, struct err *e)
 {
-	int status = 0;
+	int status;
 
 	fd_close(&r->stream);
-	while (waitpid(r->pid, &status, 0) < 0 && errno == EINTR)
-		;
+	status = subprocess_wait(r->pid);
 	r->pid = 0;
-	return status ? explain(r, status, e) : 0;
+	return status ? explain(r, e) : 0;
 }
 
-static int run(struct restic *r, const char **args, struct err *e)
+static int run(struct restic *r, const char *const *args, struct err *e)
 {
-	return start(r, args, -1, -1, e) ? -1 : finish(r, e);
+	return start(r, args, DEV_NULL, -1, e) ? -1 : finish(r, e);
 }
 
 void restic_abort(struct restic *r, struct err *e)
@@ -212,7 +198,7 @@ int restic_list(struct restic *r, struct stored_backups *out, struct err *e)
 	} all = { 0 };
 
 	*out = (struct stored_backups){ 0 };
-	if (run(r, ARGS("snapshots", "--no-lock", "--json", "--tag", "triton"), e) ||
+	if (run(r, ARGV("snapshots", "--no-lock", "--json", "--tag", "triton"), e) ||
 	    json_decode_list(r->a, tail_of(r, r->output, OUTPUT_MAX), listed_fields, sizeof *all.v,
 	                     &all, e))
 		return -1;
@@ -235,19 +221,19 @@ int restic_list(struct restic *r, struct stored_backups *out, struct err *e)
 
 int restic_create(struct restic *r, struct err *e)
 {
-	return run(r, ARGS("init"), e);
+	return run(r, ARGV("init"), e);
 }
 
 void restic_resume(struct restic *r)
 {
-	if (run(r, ARGS("unlock"), NULL) == 0) /* only locks whose process is gone */
-		run(r, ARGS("rebuild-index"), NULL);
+	if (run(r, ARGV("unlock"), NULL) == 0) /* only locks whose process is gone */
+		run(r, ARGV("rebuild-index"), NULL);
 }
 
 int restic_check(struct restic *r, struct err *e)
 {
 	/* Without a lock, which would keep backups from running and needs write access. */
-	return run(r, ARGS("check", "--no-lock", "--read-data"), e);
+	return run(r, ARGV("check", "--no-lock", "--read-data"), e);
 }
 
 int restic_prune(struct restic *r, struct str cluster, int64_t keep, struct err *e)
@@ -269,7 +255,7 @@ int restic_prune(struct restic *r, struct str cluster, int64_t keep, struct err 
 		else
 			args[n++] = arena_cstr(r->a, all.v[i].id);
 	}
-	return n > 2 && (run(r, ARGS("unlock"), e) || run(r, args, e)) ? -1 : 0;
+	return n > 2 && (run(r, ARGV("unlock"), e) || run(r, args, e)) ? -1 : 0;
 }
 
 /* --- one backup --- */
@@ -282,16 +268,13 @@ int restic_write_begin(struct restic *r, const struct stored_backup *b, struct e
 		arena_printf(r->a, "triton,name=%.*s,datacenter=%.*s,cluster=%.*s",
 	                     STR_ARG(b->name), STR_ARG(b->datacenter), STR_ARG(b->cluster));
 	auto_fd theirs = -1;
-	int ends[2];
 
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends))
-		return err_sys(e, "socketpair");
-	r->stream = ends[0];
-	theirs = ends[1];
+	if (fd_socket_pair(SOCK_STREAM, &r->stream, &theirs, e))
+		return -1;
 	if (fd_write_all(theirs, "", 1))
 		return err_sys(e, "write to a socket");
 	return start(r,
-	             ARGS("backup", "--json", "--quiet", "--stdin", "--stdin-filename", ARCHIVE,
+	             ARGV("backup", "--json", "--quiet", "--stdin", "--stdin-filename", ARCHIVE,
 	                  "--tag", tags.p),
 	             theirs, -1, e);
 }
@@ -327,7 +310,7 @@ int restic_write_end(struct restic *r, struct stored_backup *b, int64_t *added, 
 /* The lock would be exclusive, and so fail beside another backup. */
 int restic_mark_complete(struct restic *r, const struct stored_backup *b, struct err *e)
 {
-	return run(r, ARGS("tag", "--no-lock", "--add", "complete", arena_cstr(r->a, b->id)), e);
+	return run(r, ARGV("tag", "--no-lock", "--add", "complete", arena_cstr(r->a, b->id)), e);
 }
 
 int restic_read_begin(struct restic *r, const struct stored_backup *b, struct err *e)
@@ -339,6 +322,6 @@ int restic_read_begin(struct restic *r, const struct stored_backup *b, struct er
 		return -1;
 	r->stream = ends[0];
 	theirs = ends[1];
-	return start(r, ARGS("dump", "--no-lock", "--quiet", arena_cstr(r->a, b->id), ARCHIVE_PATH),
-	             -1, theirs, e);
+	return start(r, ARGV("dump", "--no-lock", "--quiet", arena_cstr(r->a, b->id), ARCHIVE_PATH),
+	             DEV_NULL, theirs, e);
 }
