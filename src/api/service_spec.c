@@ -2,7 +2,7 @@
 #include "api/service_spec.h"
 
 #include "api/task_spec.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/network_ids.h"
 
 #include <errno.h>
@@ -98,14 +98,13 @@ static int mode_decode(struct arena *a, struct raw json, struct service_spec *sp
 static struct str mode_encode(struct arena *a, const struct service_spec *spec)
 {
 	if (mode_is_global(spec->mode))
-		return spec->mode == MODE_GLOBAL ? STR("{\"Global\":{}}")
-		                                 : STR("{\"GlobalJob\":{}}");
+		return json_format(a, "{'%s':{}}",
+		                   spec->mode == MODE_GLOBAL ? "Global" : "GlobalJob");
 	if (spec->mode == MODE_REPLICATED)
-		return arena_printf(a, "{\"Replicated\":{\"Replicas\":%lld}}",
-		                    (long long)spec->replicas);
-	return arena_printf(
-		a, "{\"ReplicatedJob\":{\"MaxConcurrent\":%lld,\"TotalCompletions\":%lld}}",
-		(long long)spec->max_concurrent, (long long)spec->replicas);
+		return json_format(a, "{'Replicated':{'Replicas':%lld}}",
+		                   (long long)spec->replicas);
+	return json_format(a, "{'ReplicatedJob':{'MaxConcurrent':%lld,'TotalCompletions':%lld}}",
+	                   (long long)spec->max_concurrent, (long long)spec->replicas);
 }
 
 /* --- policies --- */
@@ -319,17 +318,12 @@ static struct raw with_networks(struct arena *a, struct raw task,
 	auto_buf b = BUF_INIT(SIZE_MAX);
 	struct str name, value;
 
-	buf_puts(&b, "{\"Networks\":");
+	json_printf(&b, "{'Networks':");
 	json_encode_list(&b, attachment_fields, sizeof *networks->v, networks);
 	json_enter_object(&r);
-	while (json_next_member(&r, &name) && json_read_raw(&r, &value)) {
-		if (str_eq_nocase(name, STR("Networks")))
-			continue;
-		buf_char(&b, ',');
-		json_quote(&b, name);
-		buf_char(&b, ':');
-		buf_str(&b, value);
-	}
+	while (json_next_member(&r, &name) && json_read_raw(&r, &value))
+		if (!str_eq_nocase(name, STR("Networks")))
+			json_printf(&b, ",'%.*s':%.*s", STR_ARG(name), STR_ARG(value));
 	buf_char(&b, '}');
 	return (struct raw){ arena_str(a, buf_as_str(&b)) };
 }

@@ -2,7 +2,7 @@
 #include "api/task_spec.h"
 
 #include "codec/base64.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/placeholder.h"
 #include "sched/rules.h"
 
@@ -214,9 +214,9 @@ static int hosts_convert(struct arena *a, struct task_json *j, struct err *e)
 /* Docker spells these two as in a HostConfig. */
 static int mounts_decode(struct arena *a, struct task_json *j, bool global, struct err *e)
 {
-	struct str both = arena_printf(a, "{\"Mounts\":%.*s,\"Ulimits\":%.*s}",
-	                               STR_ARG(j->mounts.json.n ? j->mounts.json : STR("null")),
-	                               STR_ARG(j->ulimits.json.n ? j->ulimits.json : STR("null")));
+	struct str both = json_format(a, "{'Mounts':%.*s,'Ulimits':%.*s}",
+	                              STR_ARG(j->mounts.json.n ? j->mounts.json : STR("null")),
+	                              STR_ARG(j->ulimits.json.n ? j->ulimits.json : STR("null")));
 
 	if (json_decode(a, both, host_config_fields, &j->create.host, e))
 		return -1;

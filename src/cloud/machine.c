@@ -1,7 +1,7 @@
 /* Finding a machine, and the object that describes it. */
 #include "cloud/machine.h"
 
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "codec/sha256.h"
 #include "model/cns.h"
 #include "model/firewall.h"
@@ -152,12 +152,9 @@ struct str scalars_encode(struct arena *a, const struct pairs *map)
 	auto_buf b = BUF_INIT(CLOUD_REPLY_MAX);
 
 	buf_char(&b, '{');
-	for (size_t i = 0; i < map->n; i++) {
-		buf_puts(&b, i ? "," : "");
-		json_quote(&b, map->v[i].key);
-		buf_char(&b, ':');
-		buf_str(&b, map->v[i].val);
-	}
+	for (size_t i = 0; i < map->n; i++)
+		json_printf(&b, "%s'%.*s':%.*s", i ? "," : "", STR_ARG(map->v[i].key),
+		            STR_ARG(map->v[i].val));
 	buf_char(&b, '}');
 	return arena_str(a, buf_as_str(&b));
 }

@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "base/version.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 
 #include <errno.h>
 
@@ -27,7 +27,7 @@ static int directory_read(struct req *r, struct directory *d, struct err *e)
 
 static void list_encode(struct buf *b, const char *member, const struct strs *items)
 {
-	buf_printf(b, ",\"%s\":[", member);
+	json_printf(b, ",'%s':[", member);
 	for (size_t i = 0; i < items->n; i++)
 		buf_printf(b, "%s%.*s", i ? "," : "", STR_ARG(items->v[i]));
 	buf_char(b, ']');
@@ -44,8 +44,8 @@ static void references_encode(struct buf *b, const char *member, const struct rb
 
 		if (x && objects)
 			strs_add(&a, &items,
-			         arena_printf(&a, "{\"id\":\"%.*s\",\"name\":\"%.*s\"}",
-			                      STR_ARG(x->id), STR_ARG(x->name)));
+			         json_format(&a, "{'id':'%.*s','name':'%.*s'}", STR_ARG(x->id),
+			                     STR_ARG(x->name)));
 		else if (x)
 			strs_add(&a, &items, scalar_quote(&a, x->name));
 	}
@@ -56,8 +56,8 @@ static void user_encode(struct buf *b, const struct directory *d, const struct r
 {
 	char text[RFC3339_MAX];
 
-	buf_printf(b, ",\"created\":\"%s\"", clock_rfc3339(user->created.ns, text).p);
-	buf_printf(b, ",\"updated\":\"%s\"", clock_rfc3339(user->updated.ns, text).p);
+	json_printf(b, ",'created':'%s'", clock_rfc3339(user->created.ns, text).p);
+	json_printf(b, ",'updated':'%s'", clock_rfc3339(user->updated.ns, text).p);
 	if (req_query_bool(d->r, "membership")) {
 		references_encode(b, "roles", &d->roles, &user->roles, false);
 		references_encode(b, "default_roles", &d->roles, &user->default_roles, false);
@@ -82,11 +82,11 @@ static void role_encode(struct buf *b, const struct directory *d, const struct r
 		if (by_default)
 			strs_add(&a, &defaults, item);
 		if (objects)
-			item = arena_printf(&a,
-			                    "{\"type\":\"subuser\",\"id\":\"%.*s\",\"login\":%.*s,"
-			                    "\"default\":%s}",
-			                    STR_ARG(user->id), STR_ARG(item),
-			                    by_default ? "true" : "false");
+			item = json_format(&a,
+			                   "{'type':'subuser','id':'%.*s','login':%.*s,"
+			                   "'default':%s}",
+			                   STR_ARG(user->id), STR_ARG(item),
+			                   JSON_BOOL_ARG(by_default));
 		strs_add(&a, &members, item);
 	}
 	list_encode(b, "members", &members);
@@ -221,12 +221,11 @@ static void entry_encode(struct buf *b, const struct directory *d, const struct 
 {
 	const struct kind *kind = kind_of(d->r);
 
-	buf_printf(b, "{\"id\":\"%.*s\",\"%s\":\"%.*s\"", STR_ARG(x->id), kind->name_field,
-	           STR_ARG(x->name));
-	for (size_t i = 0; i < x->details.n; i++) {
-		buf_printf(b, ",\"%.*s\":", STR_ARG(x->details.v[i].key));
-		json_quote(b, x->details.v[i].val);
-	}
+	json_printf(b, "{'id':'%.*s','%s':'%.*s'", STR_ARG(x->id), kind->name_field,
+	            STR_ARG(x->name));
+	for (size_t i = 0; i < x->details.n; i++)
+		json_printf(b, ",'%.*s':'%.*s'", STR_ARG(x->details.v[i].key),
+		            STR_ARG(x->details.v[i].val));
 	kind->encode(b, d, x);
 	buf_char(b, '}');
 }

@@ -2,6 +2,7 @@
 #include "cloud/machine.h"
 
 #include "cloud/rbac.h"
+#include "codec/json_format.h"
 #include "codec/keyfile.h"
 
 #include <errno.h>
@@ -69,10 +70,10 @@ int cloud_config_get(struct req *r, struct err *e)
 	if (cloud_network_find(r, cloud_caller(r)->default_network, &n, e) &&
 	    (e->code != ENOENT || cloud_network_find(r, STR("bridge"), &n, e)))
 		return -1;
-	return cloud_reply(r, 200,
-	                   arena_printf(&r->arena, "{\"default_network\":\"%s\"}",
-	                                uuid_of_id(&r->arena, n.id).p),
-	                   e);
+	return cloud_reply(
+		r, 200,
+		json_format(&r->arena, "{'default_network':'%s'}", uuid_of_id(&r->arena, n.id).p),
+		e);
 }
 
 int cloud_config_set(struct req *r, struct err *e)

@@ -2,6 +2,7 @@
 #include "cloud/vm.h"
 
 #include "base/fd.h"
+#include "codec/json_format.h"
 #include "http/websocket.h"
 
 #include <errno.h>
@@ -37,8 +38,7 @@ static void accept_subprotocol(struct req *r)
 static int refuse(struct req *r, const char *code, const char *message, struct err *e)
 {
 	return cloud_reply(
-		r, 400,
-		arena_printf(&r->arena, "{\"code\":\"%s\",\"message\":\"%s\"}", code, message), e);
+		r, 400, json_format(&r->arena, "{'code':'%s','message':'%s'}", code, message), e);
 }
 
 int cloud_vnc(struct req *r, struct err *e)

@@ -1,17 +1,7 @@
 #include "docker/registry_info.h"
 
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "image/egress.h"
-
-static void put_strings(struct buf *b, struct strs list)
-{
-	buf_char(b, '[');
-	for (size_t i = 0; i < list.n; i++) {
-		buf_puts(b, i ? "," : "");
-		json_quote(b, list.v[i]);
-	}
-	buf_char(b, ']');
-}
 
 static void put_index(struct arena *a, struct buf *b, const struct egress *settings,
                       struct str name)
@@ -23,14 +13,10 @@ static void put_index(struct arena *a, struct buf *b, const struct egress *setti
 		if (mirror_parse(a, settings->mirrors.v[i], &m, NULL) == 0 &&
 		    str_eq(m.registry, name))
 			strs_add(a, &mirrors, m.text);
-	json_quote(b, name);
-	buf_puts(b, ":{\"Name\":");
-	json_quote(b, name);
-	buf_puts(b, ",\"Mirrors\":");
-	put_strings(b, mirrors);
-	buf_printf(b, ",\"Secure\":%s,\"Official\":%s}",
-	           strs_has(&settings->insecure, name) ? "false" : "true",
-	           str_is(name, "docker.io") ? "true" : "false");
+	json_printf(b, "'%.*s':{'Name':'%.*s','Mirrors':%s,'Secure':%s,'Official':%s}",
+	            STR_ARG(name), STR_ARG(name), json_strings(a, mirrors).p,
+	            JSON_BOOL_ARG(!strs_has(&settings->insecure, name)),
+	            JSON_BOOL_ARG(str_is(name, "docker.io")));
 }
 
 struct str registry_info_json(struct arena *a, const struct egress *settings)
@@ -49,15 +35,11 @@ struct str registry_info_json(struct arena *a, const struct egress *settings)
 		if (!strs_has(list, entry))
 			strs_add(a, list, entry);
 	}
-	buf_puts(&b, "{\"InsecureRegistryCIDRs\":");
-	put_strings(&b, networks);
-	buf_puts(&b, ",\"IndexConfigs\":{");
 	for (size_t i = 0; i < names.n; i++) {
 		buf_puts(&b, i ? "," : "");
 		put_index(a, &b, settings, names.v[i]);
 	}
-	buf_puts(&b, "},\"Mirrors\":");
-	put_strings(&b, settings->mirrors);
-	buf_char(&b, '}');
-	return arena_str(a, buf_as_str(&b));
+	return json_format(a, "{'InsecureRegistryCIDRs':%s,'IndexConfigs':{%.*s},'Mirrors':%s}",
+	                   json_strings(a, networks).p, STR_ARG(buf_as_str(&b)),
+	                   json_strings(a, settings->mirrors).p);
 }

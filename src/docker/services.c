@@ -1,7 +1,7 @@
 /* /services: the wire format. The operations are in api/services.c. */
 #include "docker/swarm.h"
 
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/service_endpoint.h"
 
 #include <errno.h>
@@ -80,7 +80,7 @@ static const struct field service_json_fields[] = {
 
 struct raw swarm_version(struct arena *a, int64_t index)
 {
-	return (struct raw){ arena_printf(a, "{\"Index\":%lld}", (long long)index) };
+	return (struct raw){ json_format(a, "{'Index':%lld}", (long long)index) };
 }
 
 bool filters_match_prefix(const struct filters *f, const char *name, struct str value)
@@ -159,8 +159,8 @@ static int render_listed(struct req *r, struct view_txn *t, const struct service
 		if (service_tasks(&a, t, s, &tasks, e))
 			return -1;
 		n = service_count(s, &tasks);
-		j.counts.json = arena_printf(
-			&a, "{\"RunningTasks\":%lld,\"DesiredTasks\":%lld,\"CompletedTasks\":%lld}",
+		j.counts.json = json_format(
+			&a, "{'RunningTasks':%lld,'DesiredTasks':%lld,'CompletedTasks':%lld}",
 			(long long)n.running, (long long)n.desired, (long long)n.completed);
 	}
 	json_encode(b, service_json_fields, &j);

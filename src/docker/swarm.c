@@ -3,7 +3,7 @@
 
 #include "base/ip.h"
 #include "base/version.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "codec/pubkey.h"
 #include "codec/rec.h"
 
@@ -38,19 +38,19 @@ struct raw swarm_info(struct req *r, struct view_txn *t)
 	if (!has_key(t, key_prefix(a, KEY_SERVICE, who(r)->login, STR_NONE)) &&
 	    view_get_raw(t, a, key_make(a, KEY_SWARM, who(r)->login, STR_NONE, STR_NONE), &flag,
 	                 NULL) != 1)
-		return (struct raw){ STR(
-			"{\"NodeID\":\"\",\"NodeAddr\":\"\",\"LocalNodeState\":\"inactive\","
-			"\"ControlAvailable\":true,\"Error\":\"\",\"RemoteManagers\":null}") };
+		return (struct raw){ json_format(
+			a, "{'NodeID':'','NodeAddr':'','LocalNodeState':'inactive',"
+			   "'ControlAvailable':true,'Error':'','RemoteManagers':null}") };
 	view_get(t, a, STR("m/cluster"), cluster_fields, &dc, NULL);
 	view_list(t, a, STR("d/"), node_fields, sizeof *all.v, &all, NULL);
 	for (size_t i = 0; i < all.n; i++)
 		managers += !all.v[i].worker;
-	return (struct raw){ arena_printf(
+	return (struct raw){ json_format(
 		a,
-		"{\"NodeID\":\"%.*s\",\"NodeAddr\":\"\",\"LocalNodeState\":\"active\","
-		"\"ControlAvailable\":true,\"Error\":\"\",\"RemoteManagers\":null,\"Nodes\":%zu,"
-		"\"Managers\":%zu,\"Cluster\":{\"ID\":\"%.*s\",\"Spec\":{\"Name\":\"default\","
-		"\"Orchestration\":{\"TaskHistoryRetentionLimit\":%d}}}}",
+		"{'NodeID':'%.*s','NodeAddr':'','LocalNodeState':'active',"
+		"'ControlAvailable':true,'Error':'','RemoteManagers':null,'Nodes':%zu,"
+		"'Managers':%zu,'Cluster':{'ID':'%.*s','Spec':{'Name':'default',"
+		"'Orchestration':{'TaskHistoryRetentionLimit':%d}}}}",
 		STR_ARG(api_of(r)->node_id), all.n, managers, STR_ARG(dc.id), TASK_HISTORY) };
 }
 
@@ -65,12 +65,11 @@ int swarm_inspect(struct req *r, struct err *e)
 	view_end(&t);
 	return reply_text(
 		r, 200, "application/json",
-		arena_printf(&r->arena,
-	                     "{\"ID\":\"%.*s\",\"Version\":{\"Index\":1},\"Spec\":{\"Name\":"
-	                     "\"default\",\"Labels\":{},\"Orchestration\":{"
-	                     "\"TaskHistoryRetentionLimit\":%d}},\"JoinTokens\":{\"Worker\":"
-	                     "\"\",\"Manager\":\"\"}}\n",
-	                     STR_ARG(dc.id), TASK_HISTORY),
+		json_format(&r->arena,
+	                    "{'ID':'%.*s','Version':{'Index':1},'Spec':{'Name':'default',"
+	                    "'Labels':{},'Orchestration':{'TaskHistoryRetentionLimit':%d}},"
+	                    "'JoinTokens':{'Worker':'','Manager':''}}\n",
+	                    STR_ARG(dc.id), TASK_HISTORY),
 		e);
 }
 
@@ -195,7 +194,8 @@ static void render_node(struct req *r, const struct node *n, struct buf *b)
 		.spec = spec_of(n),
 		.description = { .hostname = n->name,
 		                 .platform = { n->arch, STR("linux") },
-		                 .engine.json = STR("{\"EngineVersion\":\"" ENGINE_VERSION "\"}") },
+		                 .engine.json =
+		                         json_format(a, "{'EngineVersion':'%s'}", ENGINE_VERSION) },
 		.status.state = node_is_lost(n) ? STR("down") : STR("ready"),
 		.manager.state = node_is_lost(n) ? STR("unreachable") : STR("reachable"),
 	};
@@ -203,8 +203,8 @@ static void render_node(struct req *r, const struct node *n, struct buf *b)
 
 	if (who(r)->operator_) {
 		j.description.resources.json =
-			arena_printf(a, "{\"NanoCPUs\":%lld,\"MemoryBytes\":%lld}",
-		                     (long long)n->cpus * 1000000000, (long long)n->memory);
+			json_format(a, "{'NanoCPUs':%lld,'MemoryBytes':%lld}",
+		                    (long long)n->cpus * 1000000000, (long long)n->memory);
 		j.manager.address = n->address;
 		host_port_cut(n->address, &j.status.address, &port);
 	}

@@ -2,7 +2,7 @@
 #include "docker/swarm.h"
 
 #include "api/resource.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/service_endpoint.h"
 
 #include <errno.h>
@@ -99,12 +99,9 @@ static struct str desired_state(const struct service *s, const struct task *t)
 static struct attachment_json attachment_of(struct arena *a, const struct endpoint_settings *ep)
 {
 	struct attachment_json j = { 0 };
-	auto_buf b = BUF_INIT(SIZE_MAX);
 
-	buf_printf(&b, "{\"ID\":\"%.*s\",\"Spec\":{\"Name\":", STR_ARG(ep->network_id));
-	json_quote(&b, ep->network);
-	buf_puts(&b, "}}");
-	j.network.json = arena_str(a, buf_as_str(&b));
+	j.network.json = json_format(a, "{'ID':'%.*s','Spec':{'Name':'%.*s'}}",
+	                             STR_ARG(ep->network_id), STR_ARG(ep->network));
 	strs_add(a, &j.addresses,
 	         arena_printf(a, "%.*s/%lld", STR_ARG(ep->ip), (long long)ep->prefix_len));
 	return j;

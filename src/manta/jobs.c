@@ -5,7 +5,7 @@
 #include "api/object/blobs.h"
 #include "base/budget.h"
 #include "base/ip.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "image/reference.h"
 #include "manta/job_parse.h"
 
@@ -90,10 +90,8 @@ static int put_if_wanted(struct manta *m, struct objects o, const struct object 
 	if ((wanted.n && (!name || !str_eq(*name, wanted))) ||
 	    (state.n && !str_is(state, j.id.n && !j.done.ns && !j.archived ? "running" : "done")))
 		return 0;
-	buf_puts(b, "{\"name\":");
-	json_quote(b, dir->name);
-	buf_printf(b, ",\"type\":\"directory\",\"mtime\":\"%s\"}\n",
-	           manta_time(o.a, dir->mtime.ns).p);
+	json_printf(b, "{'name':'%.*s','type':'directory','mtime':'%s'}\n", STR_ARG(dir->name),
+	            manta_time(o.a, dir->mtime.ns).p);
 	return 0;
 }
 

@@ -1,7 +1,7 @@
 /* Dispatch and errors. The tree has no fixed routes, so one endpoint takes every path. */
 #include "manta/manta.h"
 
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "manta/jobs.h"
 #include "manta/s3/s3.h"
 
@@ -70,12 +70,9 @@ static void error_body(struct req *r, int status, const struct err *e, struct bu
 			code = errors[i].code;
 	if (status == 500)
 		message = arena_printf(&r->arena, "an internal error happened (request %s)", r->id);
-	buf_printf(b, "{\"code\":\"%s\",\"message\":",
-	           code
-	                   ?: status < 500 ? "BadRequest"
-	                                   : "InternalError");
-	json_quote(b, message);
-	buf_puts(b, "}\n");
+	if (!code)
+		code = status < 500 ? "BadRequest" : "InternalError";
+	json_printf(b, "{'code':'%s','message':'%.*s'}\n", code, STR_ARG(message));
 }
 
 static int fail(struct req *r, const struct err *e)

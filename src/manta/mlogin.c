@@ -4,7 +4,7 @@
 
 #include "base/budget.h"
 #include "base/clock.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "http/websocket.h"
 #include "manta/job_parse.h"
 
@@ -69,9 +69,9 @@ static int shell_start(struct session *s, const struct mlogin_message *q, struct
 		strs_add(o.a, &call.config.env, arena_printf(o.a, "TERM=%.*s", STR_ARG(q->term)));
 	s->terminal = job_exec(s->r, &s->container, &call, e);
 	s->exec = call.id;
-	return s->terminal < 0
-	               ? -1
-	               : say(s, WEBSOCKET_TEXT, STR(MLOGIN_PREFIX "{\"type\":\"started\"}"), e);
+	return s->terminal < 0 ? -1
+	                       : say(s, WEBSOCKET_TEXT,
+	                             json_format(o.a, MLOGIN_PREFIX "{'type':'started'}"), e);
 }
 
 static void shell_resize(struct session *s, struct arena *a, const struct mlogin_message *q)
@@ -157,10 +157,10 @@ static int await_container(struct session *s, struct objects o, struct err *e)
 		return -1;
 	if (!now.shell.n ||
 	    job_has_ended(&now)) /* the client polls the job and prints its errors */
-		return say(s, WEBSOCKET_TEXT, STR("medusa:{\"type\":\"wait\"}"), e);
+		return say(s, WEBSOCKET_TEXT, json_format(o.a, "medusa:{'type':'wait'}"), e);
 	if (named_container(s->r, now.shell, &s->container, e))
 		return -1;
-	return say(s, WEBSOCKET_TEXT, STR("medusa:{\"type\":\"linkup\"}"), e);
+	return say(s, WEBSOCKET_TEXT, json_format(o.a, "medusa:{'type':'linkup'}"), e);
 }
 
 static int tick(struct session *s, struct err *e)
@@ -224,12 +224,10 @@ static void run(struct session *s)
 	s->conn->timeout_ms = SILENCE_MS;
 	conn_nonblock(s->conn, true);
 	if (relay(s, &e) == 0) {
-		buf_puts(&last, MLOGIN_PREFIX "{\"type\":\"exit\"}");
+		json_printf(&last, MLOGIN_PREFIX "{'type':'exit'}");
 	} else {
 		end.verb = JOB_CANCEL;
-		buf_puts(&last, MLOGIN_PREFIX "{\"type\":\"error\",\"error\":");
-		json_quote(&last, str_of(e.msg));
-		buf_char(&last, '}');
+		json_printf(&last, MLOGIN_PREFIX "{'type':'error','error':'%s'}", e.msg);
 	}
 	job_command(OBJECTS_OF(s->r), &s->job, end, &e); /* else the missing heartbeats end it */
 	if (say(s, WEBSOCKET_TEXT, buf_as_str(&last), &e) == 0)

@@ -4,7 +4,7 @@
 #include "api/object/late_md5.h"
 #include "base/clock.h"
 #include "codec/base64.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "http/seats.h"
 
 #include <errno.h>
@@ -72,20 +72,17 @@ static void put_entry(struct buf *b, struct api *api, const struct object *obj, 
 	if (by_time)
 		time = arena_printf(&a, "%.*s%06dZ", (int)time.n - 1, time.p,
 		                    (int)(obj->mtime.ns % 1000000));
-	buf_puts(b, "{\"name\":");
+	json_printf(b, "{'name':");
 	put_name(b, obj->name);
-	buf_printf(b, ",\"type\":\"%s\",\"mtime\":\"%s\"", obj->directory ? "directory" : "object",
-	           time.p);
+	json_printf(b, ",'type':'%s','mtime':'%s'", obj->directory ? "directory" : "object",
+	            time.p);
 	if (!obj->directory) {
-		buf_printf(b, ",\"etag\":\"%.*s\",\"size\":%lld,\"durability\":%lld",
-		           STR_ARG(obj->id), (long long)obj->size,
-		           durability((struct objects){ api, &a }, obj));
-		if (obj->md5.n) {
-			buf_puts(b, ",\"contentMD5\":");
-			json_quote(b, base64_encode(&a, obj->md5));
-		}
-		buf_puts(b, ",\"contentType\":");
-		json_quote(b, type_of(obj));
+		json_printf(b, ",'etag':'%.*s','size':%lld,'durability':%lld", STR_ARG(obj->id),
+		            (long long)obj->size, durability((struct objects){ api, &a }, obj));
+		if (obj->md5.n)
+			json_printf(b, ",'contentMD5':'%.*s'",
+			            STR_ARG(base64_encode(&a, obj->md5)));
+		json_printf(b, ",'contentType':'%.*s'", STR_ARG(type_of(obj)));
 	}
 	buf_puts(b, "}\n");
 }

@@ -2,7 +2,7 @@
 #include "tool/system.h"
 
 #include "base/clock.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/admin.h"
 #include "model/system.h"
 
@@ -53,7 +53,7 @@ static int prepare(struct netboot *n, struct system_request *q, struct err *e)
 	q->dhcp = str_of(n->dhcp);
 	if (!n->accept_all)
 		return 0;
-	body = arena_printf(&c->arena, "{\"seconds\":%lld,\"uses\":1000}", (long long)q->seconds);
+	body = json_format(&c->arena, "{'seconds':%lld,'uses':1000}", (long long)q->seconds);
 	if (admin_call(c, "POST", STR("/triton/v1/tokens"), body, &answer, e) ||
 	    json_decode(&c->arena, answer, token_answer_fields, &made, e))
 		return -1;

@@ -2,6 +2,7 @@
 #include "tool/sync.h"
 
 #include "base/clock.h"
+#include "codec/json_format.h"
 #include "codec/text.h"
 #include "os/fd.h"
 #include "tool/table.h"
@@ -132,8 +133,9 @@ static void show_totals(const struct sync_command *c, const struct sync_totals *
 	auto_arena a = ARENA_INIT;
 
 	if (c->admin.json)
-		printf("{\"files\":%lld,\"bytes\":%lld,\"deleted\":%lld,\"unchanged\":%lld}\n",
-		       files, (long long)t->bytes, deleted, unchanged);
+		puts(json_format(&a, "{'files':%lld,'bytes':%lld,'deleted':%lld,'unchanged':%lld}",
+		                 files, (long long)t->bytes, deleted, unchanged)
+		             .p);
 	else if (!c->quiet)
 		printf("Sent %lld file%s (%.*s) to %s; %lld deleted, %lld unchanged.\n", files,
 		       files == 1 ? "" : "s", STR_ARG(table_size(&a, t->bytes)), c->admin.as,

@@ -1,7 +1,7 @@
 #include "tool/vmm_image.h"
 
 #include "base/fd.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/door.h"
 #include "model/vm.h"
 
@@ -71,7 +71,7 @@ static int add(struct admin *c, char **word, struct err *e)
 	    check_loaded(c, &loaded, e))
 		return err_wrap(e, "%s", word[0]);
 	if (c->json)
-		printf("{\"image\":\"%s\"}\n", loaded->name);
+		puts(json_format(&c->arena, "{'image':'%s'}", loaded->name).p);
 	else
 		puts(loaded->effect);
 	return 0;

@@ -1,6 +1,7 @@
 /* qemu's command line. Formats are stated, never probed, and every device has a fixed address. */
 #include "vm/vmm.h"
 
+#include "codec/json_format.h"
 #include "codec/uuid.h"
 #include "model/instance.h"
 
@@ -62,11 +63,14 @@ static void add_consoles(struct arguments *args, int qmp)
 /* werror: by default qemu pauses the guest when the quota is reached, which looks like a hang. */
 static void add_disk(struct arguments *args, const struct vmm *v, struct str id, int slot)
 {
-	add(args, "-blockdev",
-	    "{\"driver\":\"qcow2\",\"node-name\":\"disk%d\",\"backing\":%s,\"discard\":\"unmap\","
-	    "\"cache\":{\"direct\":%s},"
-	    "\"file\":{\"driver\":\"file\",\"filename\":\"" VMM_DISKS "/%.*s.qcow2\"}}",
-	    slot, slot ? "null" : "\"base\"", v->direct_io ? "true" : "false", STR_ARG(id));
+	struct str disk = json_format(
+		args->arena,
+		"{'driver':'qcow2','node-name':'disk%d','backing':%s,'discard':'unmap',"
+		"'cache':{'direct':%s},'file':{'driver':'file','filename':'%s/%.*s.qcow2'}}",
+		slot, slot ? "null" : "\"base\"", JSON_BOOL_ARG(v->direct_io), VMM_DISKS,
+		STR_ARG(id));
+
+	add(args, "-blockdev", "%s", disk.p);
 	add(args, "-device", "virtio-blk-pci,drive=disk%d,addr=%x,serial=%.*s,werror=report%s",
 	    slot, VM_DISK_PCI_SLOT + slot, STR_ARG(str_head(id, 8)), slot ? "" : ",bootindex=0");
 }
@@ -74,13 +78,15 @@ static void add_disk(struct arguments *args, const struct vmm *v, struct str id,
 static void add_disks(struct arguments *args, const struct vmm *v)
 {
 	const struct vm_disks *disks = &v->config.settings.disks;
-	struct str path = scalar_quote(args->arena, v->base_path);
+	struct str base = json_format(
+		args->arena,
+		"{'driver':'%s','node-name':'base','read-only':true,%s"
+		"'file':{'driver':'file','locking':'off','filename':'%.*s'}}",
+		v->base.format,
+		strcmp(v->base.format, "raw") ? json_format(args->arena, "'backing':null,").p : "",
+		STR_ARG(v->base_path));
 
-	add(args, "-blockdev",
-	    "{\"driver\":\"%s\",\"node-name\":\"base\",\"read-only\":true,%s"
-	    "\"file\":{\"driver\":\"file\",\"locking\":\"off\",\"filename\":%.*s}}",
-	    v->base.format, strcmp(v->base.format, "raw") ? "\"backing\":null," : "",
-	    STR_ARG(path));
+	add(args, "-blockdev", "%s", base.p);
 	add_disk(args, v, STR("root"), 0);
 	for (size_t i = 0; i < disks->n; i++)
 		add_disk(args, v, disks->v[i].id, (int)disks->v[i].slot);

@@ -2,7 +2,7 @@
 #include "vm/vmm.h"
 
 #include "codec/base64.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "guest/text.h"
 #include "model/instance.h"
 
@@ -27,11 +27,10 @@ static void write_list(struct buf *b, const char *name, const struct str *items,
 {
 	const char *separator = "";
 
-	buf_printf(b, "\"%s\": [", name);
+	json_printf(b, "'%s': [", name);
 	for (size_t i = 0; i < count; i++)
 		if (items[i].n) {
-			buf_puts(b, separator);
-			json_quote(b, items[i]);
+			json_printf(b, "%s'%.*s'", separator, STR_ARG(items[i]));
 			separator = ", ";
 		}
 	buf_char(b, ']');
@@ -45,9 +44,8 @@ static struct str meta_data(struct arena *a, const struct vm_config *c)
 
 	while (given.n && str_next(&given, '\n', &line))
 		strs_add(a, &keys, str_trim(line));
-	buf_printf(&b, "{\"instance-id\": \"%.*s\", \"local-hostname\": ", STR_ARG(c->id));
-	json_quote(&b, c->hostname);
-	buf_puts(&b, ", ");
+	json_printf(&b, "{'instance-id': '%.*s', 'local-hostname': '%.*s', ", STR_ARG(c->id),
+	            STR_ARG(c->hostname));
 	write_list(&b, "public-keys", keys.v, keys.n);
 	buf_puts(&b, "}\n");
 	return arena_str(a, buf_as_str(&b));
@@ -75,7 +73,7 @@ static struct str source_command(struct arena *a, struct str gateway, struct str
 		return STR("");
 	return arena_printf(a,
 	                    "for try in 1 2 3 4 5; do ip route replace default via %.*s src %.*s "
-	                    "metric %d && break; sleep 1; done\\n",
+	                    "metric %d && break; sleep 1; done\n",
 	                    STR_ARG(gateway), STR_ARG(own), str_find(own, ':') >= 0);
 }
 
@@ -89,22 +87,22 @@ static struct str vendor_data(struct arena *a, const struct vm_config *c)
 		routes =
 			arena_printf(a, "%s%s%s", routes.p, source_command(a, n->gateway, n->own).p,
 		                     source_command(a, n->gateway6, n->own6).p);
-	return arena_printf(
-		a,
-		"#cloud-config-archive\n"
-		"[{\"type\": \"text/cloud-config\", \"content\": "
-		"\"disable_root: false\\nupdates: {network: {when: [boot]}}\\n\"},\n"
-		" {\"type\": \"text/cloud-boothook\", \"content\": \"#!/bin/sh\\n%s%s\\n\"}]\n",
-		routes.p, script.n ? install_command(a, script).p : "rm -f " SCRIPT_PATH);
+	return json_format(a,
+	                   "#cloud-config-archive\n"
+	                   "[{'type': 'text/cloud-config', 'content': "
+	                   "'disable_root: false\nupdates: {network: {when: [boot]}}\n'},\n"
+	                   " {'type': 'text/cloud-boothook', 'content': '#!/bin/sh\n%s%s\n'}]\n",
+	                   routes.p,
+	                   script.n ? install_command(a, script).p : "rm -f " SCRIPT_PATH);
 }
 
 static void write_route(struct buf *b, const char *to, struct str gateway, struct str source)
 {
 	if (!gateway.n)
 		return;
-	buf_printf(b, "{\"to\": \"%s\", \"via\": \"%.*s\"", to, STR_ARG(gateway));
+	json_printf(b, "{'to': '%s', 'via': '%.*s'", to, STR_ARG(gateway));
 	if (source.n)
-		buf_printf(b, ", \"from\": \"%.*s\"", STR_ARG(source));
+		json_printf(b, ", 'from': '%.*s'", STR_ARG(source));
 	buf_char(b, '}');
 }
 
@@ -118,15 +116,14 @@ static void write_nic(struct arena *a, struct buf *b, const struct vm_config *c,
 		n->own6.n ? arena_printf(a, "%.*s/128", STR_ARG(n->own6)) : STR_NONE,
 	};
 
-	buf_printf(b,
-	           "\"eth%d\": {\"set-name\": \"eth%d\", \"match\": {\"macaddress\": \"%.*s\"}, ",
-	           (int)n->slot, (int)n->slot, STR_ARG(n->mac));
+	json_printf(b, "'eth%d': {'set-name': 'eth%d', 'match': {'macaddress': '%.*s'}, ",
+	            (int)n->slot, (int)n->slot, STR_ARG(n->mac));
 	write_list(b, "addresses", addresses, sizeof addresses / sizeof *addresses);
-	buf_printf(b, ", \"mtu\": %d, \"routes\": [", (int)n->mtu);
+	json_printf(b, ", 'mtu': %d, 'routes': [", (int)n->mtu);
 	write_route(b, "0.0.0.0/0", n->gateway, n->own);
 	buf_puts(b, n->gateway.n && n->gateway6.n ? ", " : "");
 	write_route(b, "::/0", n->gateway6, n->own6);
-	buf_puts(b, "], \"nameservers\": {");
+	json_printf(b, "], 'nameservers': {");
 	write_list(b, "addresses", c->resolvers.v, c->resolvers.n);
 	buf_puts(b, ", ");
 	write_list(b, "search", c->search.v, c->search.n);
@@ -137,7 +134,7 @@ static struct str network_config(struct arena *a, const struct vm_config *c)
 {
 	auto_buf b = BUF_INIT(FILE_MAX);
 
-	buf_puts(&b, "{\"version\": 2, \"ethernets\": {");
+	json_printf(&b, "{'version': 2, 'ethernets': {");
 	for (size_t i = 0; i < c->nics.n; i++) {
 		buf_puts(&b, i ? ", " : "");
 		write_nic(a, &b, c, &c->nics.v[i]);

@@ -2,7 +2,7 @@
 #include "vm/vmm.h"
 
 #include "base/fd.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "ipc/loop.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -85,10 +85,10 @@ static void dhcp_answer(const struct vm_config *c, const struct vm_nic *nic, int
 
 static void qmp_execute(int qmp, const char *command)
 {
-	char line[64];
+	auto_buf line = BUF_INIT(64);
 
-	snprintf(line, sizeof line, "{\"execute\":\"%s\"}\n", command);
-	send(qmp, line, strlen(line), MSG_DONTWAIT | MSG_NOSIGNAL);
+	json_printf(&line, "{'execute':'%s'}\n", command);
+	send(qmp, line.p, line.n, MSG_DONTWAIT | MSG_NOSIGNAL);
 }
 
 static pid_t qemu_start(struct vmm *v, int *qmp, struct err *e)

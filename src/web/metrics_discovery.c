@@ -1,7 +1,7 @@
 /* Service discovery: triton_sd_configs for containers and nodes, http_sd_configs for nodes. */
 #include "web/metrics.h"
 
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "codec/sha256.h"
 #include "codec/uuid.h"
 #include "model/cns.h"
@@ -55,7 +55,7 @@ int metrics_discover_containers(struct req *r, struct err *e)
 	                                    container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
 	view_end(&t);
-	buf_puts(out, "{\"containers\":[");
+	json_printf(out, "{'containers':[");
 	for (size_t i = 0; i < all.n; i++) {
 		const struct container *c = &all.v[i];
 		struct container_target target = {
@@ -94,14 +94,11 @@ int metrics_discover_nodes(struct req *r, struct err *e)
 
 	if (read_nodes(r, &nodes, e))
 		return -1;
-	buf_puts(out, "{\"cns\":[");
-	for (size_t i = 0; i < nodes.n; i++) {
-		buf_printf(out, "%s{\"server_uuid\":", i ? "," : "");
-		json_quote(out, uuid_of_id(&r->arena, nodes.v[i].id));
-		buf_puts(out, ",\"server_hostname\":");
-		json_quote(out, nodes.v[i].name);
-		buf_char(out, '}');
-	}
+	json_printf(out, "{'cns':[");
+	for (size_t i = 0; i < nodes.n; i++)
+		json_printf(out, "%s{'server_uuid':'%.*s','server_hostname':'%.*s'}", i ? "," : "",
+		            STR_ARG(uuid_of_id(&r->arena, nodes.v[i].id)),
+		            STR_ARG(nodes.v[i].name));
 	buf_puts(out, "]}");
 	return reply_json(r, 200, out, e);
 }
@@ -123,15 +120,14 @@ int metrics_node_targets(struct req *r, struct err *e)
 		return -1;
 	buf_char(out, '[');
 	for (size_t i = 0; i < nodes.n; i++) {
-		buf_printf(out, "%s{\"targets\":[", i ? "," : "");
-		json_quote(out, nodes.n == 1 || nodes.v[i].worker ? req_header(r, "Host")
-		                                                  : scrape_address(r, &nodes.v[i]));
-		buf_puts(out, "],\"labels\":{\"instance\":");
-		json_quote(out, nodes.v[i].name);
-		if (nodes.v[i].worker) { /* it does not listen, so this node asks it */
-			buf_puts(out, ",\"__param_id\":");
-			json_quote(out, nodes.v[i].id);
-		}
+		const struct node *n = &nodes.v[i];
+		struct str target =
+			nodes.n == 1 || n->worker ? req_header(r, "Host") : scrape_address(r, n);
+
+		json_printf(out, "%s{'targets':['%.*s'],'labels':{'instance':'%.*s'", i ? "," : "",
+		            STR_ARG(target), STR_ARG(n->name));
+		if (n->worker) /* it does not listen, so this node asks it */
+			json_printf(out, ",'__param_id':'%.*s'", STR_ARG(n->id));
 		buf_puts(out, "}}");
 	}
 	buf_char(out, ']');

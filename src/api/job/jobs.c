@@ -4,7 +4,7 @@
 #include "api/object/blobs.h"
 #include "base/budget.h"
 #include "base/clock.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "codec/rec.h"
 
 #include <errno.h>
@@ -58,37 +58,34 @@ int job_item_next(struct objects o, const struct job *j, const char *list, int64
 
 static void put_member(struct buf *b, const char *name, struct str value)
 {
-	if (!value.n)
-		return;
-	buf_printf(b, ",\"%s\":", name);
-	json_quote(b, value);
+	if (value.n)
+		json_printf(b, ",'%s':'%.*s'", name, STR_ARG(value));
 }
 
 static void put_status(struct buf *b, const struct job *j)
 {
 	char time[RFC3339_MAX];
 
-	buf_printf(b, "{\"id\":\"%.*s\",\"name\":", STR_ARG(j->id));
-	json_quote(b, j->name);
-	buf_printf(b, ",\"state\":\"%s\",\"cancelled\":%s,\"inputDone\":%s,\"stats\":",
-	           j->done.ns ? "done" : "running", j->cancelled ? "true" : "false",
-	           j->input_done ? "true" : "false");
+	json_printf(b, "{'id':'%.*s','name':'%.*s'", STR_ARG(j->id), STR_ARG(j->name));
+	json_printf(b, ",'state':'%s','cancelled':%s,'inputDone':%s,'stats':",
+	            j->done.ns ? "done" : "running", JSON_BOOL_ARG(j->cancelled),
+	            JSON_BOOL_ARG(j->input_done));
 	json_encode(b, job_stats_fields, &j->stats);
 	put_member(b, "timeCreated", clock_rfc3339(j->created.ns, time));
 	if (j->done.ns)
 		put_member(b, "timeDone", clock_rfc3339(j->done.ns, time));
 	if (j->archived)
 		put_member(b, "timeArchiveDone", clock_rfc3339(clock_wall_ns(), time));
-	buf_puts(b, ",\"phases\":");
+	json_printf(b, ",'phases':");
 	json_encode_list(b, job_phase_fields, sizeof(*j->phases.v), &j->phases);
-	buf_puts(b, ",\"options\":{}}\n");
+	json_printf(b, ",'options':{}}\n");
 }
 
 static void put_error(struct buf *b, struct arena *a, const struct job_item *item)
 {
 	int phase = (int)item->phase;
 
-	buf_printf(b, "{\"phase\":\"%d\"", phase);
+	json_printf(b, "{'phase':'%d'", phase);
 	put_member(b, "what",
 	           item->path.n
 	                   ? arena_printf(a, "phase %d: input \"%.*s\"", phase, STR_ARG(item->path))

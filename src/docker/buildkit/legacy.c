@@ -8,7 +8,7 @@
 #include "base/fd.h"
 #include "base/map.h"
 #include "codec/base64.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "docker/builder/scratch.h"
 #include "docker/builder/task.h"
 
@@ -122,8 +122,7 @@ static int send_trace(struct req *r, struct str message, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct str text = base64_encode(&a, message);
 
-	text = arena_printf(&a, "{\"id\":\"moby.buildkit.trace\",\"aux\":\"%.*s\"}\r\n",
-	                    STR_ARG(text));
+	text = json_format(&a, "{'id':'moby.buildkit.trace','aux':'%.*s'}\r\n", STR_ARG(text));
 	return reply_write(r, text.p, text.n, e);
 }
 
@@ -146,8 +145,8 @@ static int run_and_report(struct legacy *l, struct build *b, struct err *e)
 	pthread_join(thread, NULL);
 	if (rc || (l->rc && build_failed(b, &l->err, 0, e)))
 		return -1;
-	line = arena_printf(b->a, "{\"id\":\"moby.image.id\",\"aux\":{\"ID\":\"%.*s\"}}\r\n",
-	                    STR_ARG(l->b.image.id));
+	line = json_format(b->a, "{'id':'moby.image.id','aux':{'ID':'%.*s'}}\r\n",
+	                   STR_ARG(l->b.image.id));
 	return !l->rc && l->response.n && reply_write(b->r, line.p, line.n, e) ? -1
 	                                                                       : reply_end(b->r, e);
 }
