@@ -4,6 +4,7 @@
 #include "audit/search.h"
 #include "base/log.h"
 #include "ipc/sandbox.h"
+#include "node/child.h"
 #include "node/ops.h"
 #include "os/errand.h"
 #include "os/path.h"
@@ -12,7 +13,6 @@
 #include <fcntl.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 
 int audit_reader_enter(struct node_role *n, struct str account, const char *name, int dir,
                        int other, bool network, struct err *e)
@@ -54,18 +54,13 @@ int op_audit(struct ipc_req *r, void *in, struct err *e)
 {
 	struct node_role *n = node_of(r);
 	auto_fd dir = path_open(n->rt.data, AUDIT_DIR, O_RDONLY | O_DIRECTORY, 0, e);
-	auto_fd mine = -1, theirs = -1;
-	int pair[2];
-	pid_t pid;
+	struct node_child child = { .keep = { dir },
+		                    .cgroups = &n->rt.cgroups,
+		                    .channel = SOCK_STREAM };
+	auto_fd end = -1;
+	pid_t pid = dir < 0 ? -1 : node_fork(child, &end, e);
 
-	if (dir < 0)
-		return -1;
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "socketpair");
-	mine = pair[0];
-	theirs = pair[1];
-	pid = fork();
 	if (pid == 0)
-		search_main(n, in, dir, mine);
-	return pid < 0 ? err_sys(e, "fork") : ipc_reply(r, NULL, NULL, &theirs, 1);
+		search_main(n, in, dir, end);
+	return pid < 0 ? -1 : ipc_reply(r, NULL, NULL, &end, 1);
 }

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "model/audit_syslog.h"
+#include "node/child.h"
 #include "node/logs.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -15,7 +16,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/socket.h>
 
 #define LOOK_MS   2000
 #define FOLLOW_MS 250
@@ -138,21 +138,18 @@ static int start(const struct audit_syslog *setting, struct str name, struct err
 {
 	auto_fd dir = path_open(keeper.n->rt.data, AUDIT_DIR, O_RDONLY | O_DIRECTORY, 0, e);
 	auto_fd file = dir < 0 ? -1 : path_open(dir, SENT_FILE, O_RDWR | O_CREAT, 0600, e);
-	pid_t pid;
+	struct node_child child = { .keep = { dir, file },
+		                    .cgroups = &keeper.n->rt.cgroups,
+		                    .pidfd = &keeper.child };
+	pid_t pid = file < 0 ? -1 : node_fork(child, NULL, e);
 
-	if (file < 0)
-		return -1;
-	pid = fork();
 	if (pid == 0)
 		sender_main(keeper.n, setting, name, dir, file);
 	if (pid < 0)
-		return err_sys(e, "fork");
-	keeper.child = proc_pidfd(pid, e);
-	if (keeper.child < 0)
-		kill(pid, SIGKILL);
+		return -1;
 	keeper.set_ns = setting->changed.ns;
 	keeper.superseded = false;
-	return keeper.child < 0 ? -1 : 0;
+	return 0;
 }
 
 static bool read_setting(struct arena *a, struct cluster *dc, struct node *self)

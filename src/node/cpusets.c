@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "model/vm.h"
 #include "node/build.h"
+#include "node/child.h"
 #include "os/cpuset.h"
 #include "os/fd.h"
 #include "os/machine.h"
@@ -11,7 +12,6 @@
 #include "sched/cpus.h"
 
 #include <fcntl.h>
-#include <sys/prctl.h>
 
 #define PERIOD_MS               1000
 #define PERIOD_PER_CONTAINER_MS 10  /* keeps the cost of sampling near 1% of a CPU */
@@ -180,6 +180,8 @@ static void on_timer(struct loop_timer *t)
 	struct node_role *n = balancer.node;
 	cpu_set_t usable = cpus_usable(n);
 	size_t count = find_movable(n, CPU_COUNT(&usable), NULL);
+	struct node_child child = { "triton-cpusets", .cgroups = &n->rt.cgroups,
+		                    .dies_with_node = true, .pidfd = &balancer.child };
 	double busy[CPUS_MAX];
 
 	loop_after(&n->loop, t, PERIOD_MS + PERIOD_PER_CONTAINER_MS * (int64_t)count);
@@ -188,12 +190,8 @@ static void on_timer(struct loop_timer *t)
 	fd_close(&balancer.child);
 	if (count == 0 || containers_were_idle(n) ||
 	    machine_cpu_load(balancer.ticks, busy) < CPUS_CONTENDED ||
-	    proc_clone(0, -1, &balancer.child, NULL) != 0)
+	    node_fork(child, NULL, NULL) != 0)
 		return;
-	cgroups_close_others(&n->rt.cgroups, &(int){ -1 }, 1);
-	proc_reset_signals();
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	proc_set_name("triton-cpusets");
 	rebalance(n, &usable, count);
 	_exit(0);
 }

@@ -3,13 +3,13 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "model/oom.h"
+#include "node/child.h"
 #include "os/fd.h"
 #include "os/machine.h"
 #include "os/proc.h"
 #include "sched/eviction.h"
 
 #include <fcntl.h>
-#include <sys/prctl.h>
 
 #define LOW_PART     8 /* of the machine's memory, by default */
 #define LOOK_MS      1000
@@ -90,10 +90,6 @@ static _Noreturn void child_main(struct node_role *n, int out)
 {
 	struct err e = { 0 };
 
-	cgroups_close_others(&n->rt.cgroups, &out, 1);
-	proc_reset_signals();
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	proc_set_name("triton-memory");
 	if (judge(n, out, &e))
 		log_failed("cannot measure uncharged memory", &e);
 	_exit(0);
@@ -154,20 +150,17 @@ static void on_result(struct loop_watch *w, uint32_t events)
 
 static void start_child(int64_t available)
 {
-	int fds[2];
-	pid_t pid;
+	struct node_child child = { "triton-memory", .cgroups = &watcher.node->rt.cgroups,
+		                    .dies_with_node = true, .channel = SOCK_STREAM | SOCK_NONBLOCK,
+		                    .pidfd = &watcher.child };
+	pid_t pid = node_fork(child, &watcher.result.fd, NULL);
 
-	if (pipe2(fds, O_CLOEXEC | O_NONBLOCK))
-		return;
-	pid = proc_clone(0, -1, &watcher.child, NULL);
 	if (pid == 0)
-		child_main(watcher.node, fds[1]);
-	close(fds[1]);
-	watcher.result.fd = fds[0];
+		child_main(watcher.node, watcher.result.fd);
 	watcher.began_ms = clock_mono_ms();
 	watcher.began_available = available;
 	watcher.rest_ms = watcher.began_ms + LOOK_MS; /* for what is killed to be freed */
-	if (pid < 0 || loop_add(&watcher.node->loop, &watcher.result, EPOLLIN, NULL))
+	if (pid > 0 && loop_add(&watcher.node->loop, &watcher.result, EPOLLIN, NULL))
 		end_child();
 }
 

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "check/host_firewall.h"
 #include "node/addresses.h"
+#include "node/child.h"
 #include "os/fd.h"
 #include "os/net_events.h"
 #include "os/path.h"
@@ -67,7 +68,6 @@ static _Noreturn void test_firewall(int out)
 	struct checker c = { .a = &a };
 	const struct finding *f;
 
-	fd_close_others(&out, 1);
 	check_host_firewall(&c, &(struct pairs){ 0 });
 	f = c.found.v;
 	if (!str_is(f->result, CHECK_PASSED)) {
@@ -80,22 +80,17 @@ static _Noreturn void test_firewall(int out)
 
 static int start_test(struct err *e)
 {
-	int fds[2];
-	pid_t pid;
+	auto_fd end = -1;
+	pid_t pid = node_fork((struct node_child){ .channel = SOCK_STREAM }, &end, e);
 
-	if (pipe2(fds, O_CLOEXEC))
-		return err_sys(e, "make a pipe");
-	auto_fd from = fds[0], to = fds[1];
-
-	pid = fork();
 	if (pid < 0)
-		return err_sys(e, "fork");
+		return -1;
 	if (pid == 0)
-		test_firewall(to);
-	self.verdict.fd = from;
+		test_firewall(end);
+	self.verdict.fd = end;
 	if (loop_add(&self.n->loop, &self.verdict, EPOLLIN, e))
 		return -1;
-	fd_take(&from);
+	fd_take(&end);
 	return 0;
 }
 

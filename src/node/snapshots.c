@@ -1,6 +1,7 @@
 /* See snapshots.h. */
 #include "node/snapshots.h"
 
+#include "node/child.h"
 #include "node/thaw.h"
 #include "node/transfer.h"
 #include "os/fd.h"
@@ -53,26 +54,21 @@ static void worker_done(struct loop_watch *watch, uint32_t events)
 	free(w);
 }
 
-/* Returns the pipe on which it reports. */
+/* Returns the socket on which it reports. */
 static int worker_fork(struct runtime *rt, const struct runtime_spec *s,
                        const struct snapshot_call *call, struct err *e)
 {
-	int fds[2];
-	pid_t pid;
+	struct node_child child = { .keep = { rt->data },
+		                    .cgroups = &rt->cgroups,
+		                    .channel = SOCK_STREAM };
+	int end = -1;
 
-	if (pipe2(fds, O_CLOEXEC))
-		return err_sys(e, "pipe");
-	pid = proc_clone(0, -1, NULL, e);
-	if (pid == 0) {
-		if (layer_snapshot(rt, s, call, fds[1], e) == 0)
-			e->code = 0;
-		fd_write_all(fds[1], e, sizeof *e);
-		_exit(0);
-	}
-	close(fds[1]);
-	if (pid < 0)
-		fd_close(&fds[0]);
-	return fds[0];
+	if (node_fork(child, &end, e))
+		return end;
+	if (layer_snapshot(rt, s, call, end, e) == 0)
+		e->code = 0;
+	fd_write_all(end, e, sizeof *e);
+	_exit(0);
 }
 
 int op_snapshot(struct ipc_req *r, void *in, struct err *e)

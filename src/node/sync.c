@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "image/unpack.h"
 #include "ipc/sandbox.h"
+#include "node/child.h"
 #include "node/mirrors.h"
 #include "node/node.h"
 #include "node/transfer.h"
@@ -19,7 +20,6 @@
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
-#include <sys/socket.h>
 
 /* Becomes root of a new user namespace whose only file system is the volume, and returns that. */
 static int confine_to(int files, struct err *e)
@@ -87,20 +87,16 @@ int op_sync(struct ipc_req *r, void *in, struct err *e)
 	struct node_role *n = r->ctx;
 	const struct volume_call *q = in;
 	auto_fd files = node_volume_open(n, r->arena, q, e);
-	int pair[2], rc;
-	pid_t pid;
+	struct node_child child = { .keep = { files },
+		                    .cgroups = &n->rt.cgroups,
+		                    .channel = SOCK_STREAM };
+	auto_fd end = -1;
+	pid_t pid = files < 0 ? -1 : node_fork(child, &end, e);
 
-	if (files < 0)
+	if (pid < 0)
 		return -1;
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "make a socket pair");
-	pid = fork();
 	if (pid == 0)
-		worker(&n->rt, q->account, files, pair[0]);
-	if (pid > 0)
-		writers_add(q, pid);
-	rc = pid < 0 ? err_sys(e, "start a sync") : ipc_reply(r, NULL, NULL, &pair[1], 1);
-	close(pair[0]);
-	close(pair[1]);
-	return rc;
+		worker(&n->rt, q->account, files, end);
+	writers_add(q, pid);
+	return ipc_reply(r, NULL, NULL, &end, 1);
 }

@@ -1,6 +1,7 @@
 #include "node/thaw.h"
 
 #include "base/log.h"
+#include "node/child.h"
 #include "node/transfer.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -27,10 +28,7 @@ static _Noreturn void guard_main(struct runtime *rt, int node_role)
 	auto_arena a = ARENA_INIT;
 	struct strs ids;
 
-	proc_reset_signals();
 	setsid();
-	proc_set_name("triton-thaw");
-	cgroups_close_others(&rt->cgroups, (int[]){ rt->run, node_role }, 2);
 	while (poll(&(struct pollfd){ .fd = node_role, .events = POLLIN }, 1, -1) != 1)
 		;
 	path_list(&a, rt->run, FROZEN_DIR, &ids, NULL);
@@ -43,14 +41,15 @@ static _Noreturn void guard_main(struct runtime *rt, int node_role)
 
 static int guard_ensure(struct runtime *rt, struct err *e)
 {
+	struct node_child child = { "triton-thaw", { rt->run }, &rt->cgroups, .pidfd = &guard };
 	auto_fd self = -1;
 	pid_t pid;
 
 	if (guard >= 0 && poll(&(struct pollfd){ .fd = guard, .events = POLLIN }, 1, 0) == 0)
 		return 0;
 	fd_close(&guard);
-	self = proc_pidfd(getpid(), e);
-	pid = self < 0 ? -1 : proc_clone(0, -1, &guard, e);
+	child.keep[1] = self = proc_pidfd(getpid(), e);
+	pid = self < 0 ? -1 : node_fork(child, NULL, e);
 	if (pid == 0)
 		guard_main(rt, self);
 	return pid < 0 ? -1 : 0;

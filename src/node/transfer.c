@@ -3,6 +3,7 @@
 #include "node/transfer.h"
 
 #include "model/volume_restore.h"
+#include "node/child.h"
 #include "node/mirrors.h"
 #include "node/orphans.h"
 #include "node/shares.h"
@@ -14,7 +15,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/param.h>
-#include <sys/socket.h>
 
 struct member {
 	enum tree_kind kind;
@@ -192,17 +192,6 @@ static struct copy_worker worker_of(struct transfer *t, bool staged, int stream)
 	return w;
 }
 
-static int socket_pair(int type, int *ours, int *theirs, struct err *e)
-{
-	int pair[2];
-
-	if (socketpair(AF_UNIX, type | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "make a socket pair");
-	*ours = pair[0];
-	*theirs = pair[1];
-	return 0;
-}
-
 /* What never ran has no directories yet, and a volume's directory needs its mark. */
 static int home_ensure(struct transfer *t, const struct member *m, struct err *e)
 {
@@ -218,7 +207,7 @@ int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 	auto_transfer t = { 0 };
 	struct copy_worker w;
 
-	if (transfer_begin(&t, r, in, e) || socket_pair(SOCK_SEQPACKET, &control, &theirs, e))
+	if (transfer_begin(&t, r, in, e) || fd_socket_pair(SOCK_SEQPACKET, &control, &theirs, e))
 		return -1;
 	if (stream < 0 ||
 	    (t.call->kind == TRANSFER_MIGRATION && !str_eq(t.migration.source, t.n->id)))
@@ -252,7 +241,7 @@ int op_transfer_receive(struct ipc_req *r, void *in, struct err *e)
 	struct copy_worker w;
 	pid_t pid;
 
-	if (transfer_begin(&t, r, in, e) || socket_pair(SOCK_STREAM, &stream, &theirs, e))
+	if (transfer_begin(&t, r, in, e) || fd_socket_pair(SOCK_STREAM, &stream, &theirs, e))
 		return -1;
 	if (staging_kill_holder(t.n, t.call->id))
 		return err_set(e, EINPROGRESS, "an earlier copy has not ended yet");
@@ -350,8 +339,6 @@ static _Noreturn void sync_homes(const struct transfer *t, int done)
 {
 	int data = t->n->rt.data;
 
-	proc_reset_signals();
-	fd_close_others((int[]){ data, done }, 2);
 	for (size_t i = 0; i <= t->count; i++) {
 		auto_fd dir =
 			path_open(data, i < t->count ? t->members[i].paths.home : "fs/volumes",
@@ -365,11 +352,11 @@ static _Noreturn void sync_homes(const struct transfer *t, int done)
 
 int op_transfer_install(struct ipc_req *r, void *in, struct err *e)
 {
-	auto_fd done = -1, theirs = -1;
+	auto_fd done = -1;
 	auto_transfer t = { 0 };
 	pid_t pid;
 
-	if (transfer_begin(&t, r, in, e) || socket_pair(SOCK_STREAM, &done, &theirs, e))
+	if (transfer_begin(&t, r, in, e))
 		return -1;
 	if (t.call->kind != TRANSFER_RESTORE &&
 	    !(t.migration.held && str_eq(t.migration.target, t.n->id)))
@@ -377,8 +364,9 @@ int op_transfer_install(struct ipc_req *r, void *in, struct err *e)
 	for (size_t i = 0; i < t.count; i++)
 		if (install(&t, &t.members[i], e))
 			return -1;
-	pid = proc_clone(0, -1, NULL, e);
+	pid = node_fork((struct node_child){ .keep = { t.n->rt.data }, .channel = SOCK_STREAM },
+	                &done, e);
 	if (pid == 0)
 		sync_homes(&t, done);
-	return pid < 0 ? -1 : ipc_reply(r, NULL, NULL, &theirs, 1);
+	return pid < 0 ? -1 : ipc_reply(r, NULL, NULL, &done, 1);
 }

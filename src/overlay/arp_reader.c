@@ -2,6 +2,7 @@
 
 #include "base/fd.h"
 #include "base/log.h"
+#include "os/fd.h"
 #include "os/proc.h"
 
 #include <errno.h>
@@ -16,12 +17,11 @@ static bool is_readable(int fd, int timeout_ms)
 static int start(struct arp_reader *r, struct arena *a, int packets, struct err *e)
 {
 	struct spawned child;
-	int pair[2];
+	auto_fd ours = -1, theirs = -1;
 
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "create a socket pair");
+	if (fd_socket_pair(SOCK_SEQPACKET, &ours, &theirs, e))
+		return -1;
 
-	auto_fd ours = pair[0], theirs = pair[1];
 	struct spawn role = {
 		.role = "arp",
 		.args = (const char *[]){ arena_printf(a, "%u", r->uid).p, NULL },
