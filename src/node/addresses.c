@@ -1,5 +1,6 @@
 #include "node/addresses.h"
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
@@ -268,8 +269,7 @@ static void announce(struct claim *c, const struct local *l, const struct lan *l
 			arp_announce(self.lans.arp, &lan->link, c->ip[f], c->epoch);
 	c->state = HELD;
 	c->announce_ms = clock_mono_ms() + c->interval_ms;
-	c->interval_ms =
-		2 * c->interval_ms < ANNOUNCE_MAX_MS ? 2 * c->interval_ms : ANNOUNCE_MAX_MS;
+	c->interval_ms = backoff(c->interval_ms, 1, ANNOUNCE_MAX_MS);
 }
 
 static void advance_claims(bool announce_all)

@@ -1,5 +1,6 @@
 #include "node/host.h"
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "check/host_firewall.h"
@@ -114,7 +115,7 @@ static void look(struct loop_timer *t)
 	} else if (start_test(&e) == 0) {
 		bool was_calm = !self.rest_ms || since > self.rest_ms + CALM_MS;
 
-		self.rest_ms = was_calm ? REST_MS : MIN(2 * self.rest_ms, REST_MAX_MS);
+		self.rest_ms = was_calm ? REST_MS : backoff(self.rest_ms, 1, REST_MAX_MS);
 		self.tested_ms = clock_mono_ms();
 		self.tested = f.digest;
 	}

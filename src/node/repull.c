@@ -1,5 +1,6 @@
 #include "node/repull.h"
 
+#include "base/backoff.h"
 #include "base/log.h"
 #include "codec/rec.h"
 #include "node/node.h"
@@ -136,7 +137,7 @@ static void step(struct loop_timer *timer)
 		p->failed = false;
 		p->key = STR("t/");
 		loop_after(&p->n->loop, timer, p->retry_ms);
-		p->retry_ms = p->retry_ms < RETRY_MAX_MS / 2 ? p->retry_ms * 2 : RETRY_MAX_MS;
+		p->retry_ms = backoff(p->retry_ms, 1, RETRY_MAX_MS);
 	} else {
 		arena_release(&p->arena);
 		free(p);

@@ -1,6 +1,7 @@
 /* See s3_retry.h. */
 #include "object/s3_retry.h"
 
+#include "base/backoff.h"
 #include "base/clock.h"
 
 #include <sys/param.h>
@@ -44,19 +45,12 @@ int s3_retry_after(struct str header, int64_t wall_ns)
 	return (int)MIN(MAX(seconds, 0), 86400) * 1000;
 }
 
-static int doubled(int ms, int times, int most)
-{
-	for (; times > 0 && ms < most; times--)
-		ms *= 2;
-	return MIN(ms, most);
-}
-
 int s3_retry_pause(struct s3_retry *r, enum s3_outcome outcome, int retry_after_ms, int64_t now_ms,
                    uint64_t random)
 {
 	int patience = outcome == S3_BUSY ? r->patience.busy_ms : r->patience.down_ms;
 	int64_t left = r->start_ms + patience - now_ms;
-	int most = doubled(PAUSE_FIRST_MS, r->failures, PAUSE_MAX_MS);
+	int most = (int)backoff(PAUSE_FIRST_MS, r->failures, PAUSE_MAX_MS);
 	int pause = most / 2 + (int)(random % (uint64_t)(most / 2 + 1));
 
 	if ((outcome != S3_BUSY && outcome != S3_DOWN) || left <= 0 || retry_after_ms > left)
@@ -69,5 +63,5 @@ int s3_retry_pause(struct s3_retry *r, enum s3_outcome outcome, int retry_after_
 
 int s3_retry_silence(const struct s3_retry *r, int first_ms)
 {
-	return doubled(first_ms, r->failures, S3_SILENCE_MS);
+	return (int)backoff(first_ms, r->failures, S3_SILENCE_MS);
 }
