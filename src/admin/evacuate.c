@@ -66,12 +66,20 @@ static void take_over(struct evacuator *x, const struct migration *m)
 	note_move(x, m);
 }
 
-/* Its service replaces it. A task with a volume moves with that volume. */
-static bool is_task(struct arena *a, struct str record)
+/* Returns whether the container is a task. Its service replaces it, or it moves with a named
+ * volume; either way its anonymous volumes need no move of their own. */
+static bool skip_task(struct evacuator *x, struct arena *a, struct str record)
 {
 	struct container c = { 0 };
 
-	return rec_decode(a, record, container_size_fields, &c, NULL) == 0 && c.task.id.n;
+	if (rec_decode(a, record, container_fields, &c, NULL) || !c.task.id.n)
+		return false;
+	for (size_t i = 0; i < c.mounts.n; i++)
+		if (c.mounts.v[i].anonymous)
+			map_put(&x->handled,
+			        key_make(a, KEY_VOLUME, c.account, c.mounts.v[i].name, STR_NONE),
+			        x);
+	return true;
 }
 
 static int keys_on_node(struct evacuator *x, struct view_txn *t, struct str prefix,
@@ -90,7 +98,7 @@ static int keys_on_node(struct evacuator *x, struct view_txn *t, struct str pref
 
 		rc = key.p[0] == 'v' ? rec_decode(&a, val, volume_fields, &v, e)
 		                     : rec_decode(&a, val, container_place_fields, &c, e);
-		if (str_eq(v.node, x->node) || (str_eq(c.node, x->node) && !is_task(&a, val)))
+		if (str_eq(v.node, x->node) || (str_eq(c.node, x->node) && !skip_task(x, &a, val)))
 			strs_add(&x->r->arena, keys, arena_str(&x->r->arena, key));
 	}
 	view_scan_end(&s);
@@ -99,14 +107,15 @@ static int keys_on_node(struct evacuator *x, struct view_txn *t, struct str pref
 
 static int evacuate_all(struct evacuator *x, struct err *e)
 {
+	bool first = !x->handled.n;
 	struct migrations earlier = { 0 };
 	struct strs keys = { 0 };
 	auto_view t = { 0 };
 
 	if (api_view(x->r, &t, e) || keys_on_node(x, &t, STR("c/"), &keys, e) ||
 	    keys_on_node(x, &t, STR("v/"), &keys, e) ||
-	    (!x->handled.n && view_list(&t, &x->r->arena, STR(KEY_MIGRATION "/"), migration_fields,
-	                                sizeof *earlier.v, &earlier, e)))
+	    (first && view_list(&t, &x->r->arena, STR(KEY_MIGRATION "/"), migration_fields,
+	                        sizeof *earlier.v, &earlier, e)))
 		return -1;
 	view_end(&t);
 	for (size_t i = 0; i < earlier.n; i++)

@@ -2,6 +2,7 @@
  * a prefix of one, or a name. `triton node` speaks to these. */
 #include "admin/admin.h"
 
+#include "api/problems.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/json.h"
@@ -80,6 +81,8 @@ int admin_node_show(struct req *r, struct err *e)
 	struct node_detail d = { 0 };
 
 	if (api_view(r, &t, e) || node_of(r, &t, &n, e) || details(r, &t, &n, &d, e))
+		return -1;
+	if (node_is_leaving(&n) && node_leftovers(&t, &r->arena, &d, e))
 		return -1;
 	return reply(r, 200, node_detail_fields, &d, e);
 }
@@ -163,6 +166,8 @@ int admin_node_remove(struct req *r, struct err *e)
 	struct node_removed out = { 0 };
 
 	if (api_view(r, &t, e) || node_of(r, &t, &n, e))
+		return -1;
+	if (!req_query_bool(r, "force") && node_removal_check(&t, &r->arena, &n, e))
 		return -1;
 	view_end(&t);
 	if (api_command_steps(r, CMD_NODE_REMOVE, node_update_fields, &(struct node_update){ .id = n.id, .force = req_query_bool(r, "force") }, e) ||

@@ -4,6 +4,7 @@
 
 #include "api/mirrors.h"
 #include "api/object/objects.h"
+#include "api/problems.h"
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/admin.h"
@@ -199,6 +200,8 @@ int admin_status(struct req *r, struct err *e)
 	    authority_read(&t, &r->arena, &authority, e) ||
 	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &s.backup, e) < 0 ||
 	    view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &cluster, e) < 0)
+		return -1;
+	if (service_problems(&t, &r->arena, &s.services, e))
 		return -1;
 	s.accounts = (int64_t)view_count(&t, STR("a/"));
 	s.rotating = authority.unfinished;

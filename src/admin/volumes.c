@@ -2,11 +2,13 @@
 
 #include "admin/admin.h"
 #include "api/mirrors.h"
+#include "api/object/blobs.h"
 #include "api/sizes.h"
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshots.h"
 #include "codec/json.h"
+#include "store/sites.h"
 
 #include <errno.h>
 
@@ -88,7 +90,11 @@ int admin_volumes(struct req *r, struct err *e)
 		struct snapshot_plan plan = { 0 };
 		struct volume_restore restore = { 0 };
 		struct mirror_summary mirror;
+		struct site site = { 0 };
 
+		if (node_is_lost(n) && n->server &&
+		    site_read(object_tree_of(&t, &r->arena), v->account, v->name, &site, e))
+			return -1;
 		if (mirror_summarize(&t, &r->arena, v, &mirror, e) ||
 		    view_get(&t, &r->arena,
 		             key_make(&r->arena, KEY_RESTORE, v->account, v->name, STR_NONE),
@@ -106,6 +112,7 @@ int admin_volumes(struct req *r, struct err *e)
 			.standby = mirror.standby,
 			.copies = mirror.copies,
 			.copies_error = mirror.error,
+			.problem = site.home.id.n ? site_explain_down(&r->arena, &site) : STR_NONE,
 			.no_content = n && !n->server,
 			.next_snapshot = plan.due,
 			.snapshot_error = plan.schedule_error,

@@ -1,6 +1,7 @@
 /* See served.h. */
 #include "api/served.h"
 
+#include "model/reach.h"
 #include "model/share.h"
 
 /* NULL: it is not served. */
@@ -45,7 +46,7 @@ void served_warnings(struct req *r, const struct container *c, struct strs *warn
 		const struct mount_point *m = &c->mounts.v[i];
 		const struct node *home = home_of(r, &t, c, m), *here;
 
-		if (!home || str_is(m->driver, DRIVER_SHARED) ||
+		if (!home || mount_is_shared(m, m->driver) ||
 		    !(here = node_seen(r, &t, &nodes, c->node)))
 			continue;
 		strs_add(&r->arena, warnings,

@@ -1,6 +1,7 @@
 /* /tasks: the wire format. */
 #include "docker/swarm.h"
 
+#include "api/problems.h"
 #include "api/resource.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
@@ -115,7 +116,7 @@ static int render_task(struct view_txn *t, const struct service *s, const struct
 	auto_arena a = ARENA_INIT;
 	struct task_template template = { 0 };
 	struct service_endpoint endpoint = { 0 };
-	struct str state = str_of(task_state_name(task->state));
+	struct task seen = *task;
 	struct task_json j = {
 		.id = task->id,
 		.version = swarm_version(&a, task->serial),
@@ -125,13 +126,14 @@ static int render_task(struct view_txn *t, const struct service *s, const struct
 		.slot = task->slot,
 		.node = task->node,
 		.desired = desired_state(s, task),
-		.status = { task->changed,
-		            state,
-		            state,
-		            task->error,
-		            { task->container, task->exit_code } },
+		.status = { .time = task->changed,
+		            .container = { task->container, task->exit_code } },
 	};
 
+	if (task_diagnose(t, &a, &seen, e))
+		return -1;
+	j.status.state = j.status.message = str_of(task_state_name(seen.state));
+	j.status.error = seen.error;
 	if (view_get(t, &a, task_template_key(&a, s, task->template), only_json, &template, e) < 0)
 		return -1;
 	if (task->serving && view_get(t, &a, service_endpoint_key(&a, s->account, s->id),

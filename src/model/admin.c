@@ -46,10 +46,19 @@ const struct field package_request_fields[] = {
 	FIELD_END
 };
 
+const struct field problem_fields[] = {
+	FIELD(1, problem, account, "account", 0),
+	FIELD(2, problem, kind,    "kind",    0),
+	FIELD(3, problem, name,    "name",    0),
+	FIELD(4, problem, text,    "text",    FIELD_OMIT_EMPTY),
+	FIELD_END
+};
 const struct field node_detail_fields[] = {
 	FIELD_OBJ(1, node_detail, node, "node", 0, node_fields),
 	FIELD_OBJ(2, node_detail, room, "room", 0, node_room_fields),
 	FIELD(3, node_detail, role, "role", 0),
+	FIELD_LIST(4, node_detail, staying, "staying", FIELD_OMIT_EMPTY, problem_fields, struct problem),
+	FIELD_LIST(5, node_detail, leaving, "leaving", FIELD_OMIT_EMPTY, problem_fields, struct problem),
 	FIELD_END
 };
 const struct field node_request_fields[] = {
@@ -131,6 +140,7 @@ const struct field status_fields[] = {
 	FIELD_OBJ(160, status, storage, "storage", 0, storage_health_fields),
 	FIELD_OBJ(252, status, backup, "backup", 0, backup_status_fields),
 	FIELD(102, status, rotating, "rotating", FIELD_OMIT_EMPTY),
+	FIELD_LIST(32, status, services, "service_problems", FIELD_OMIT_EMPTY, problem_fields, struct problem),
 	FIELD(7, status, problem,    "problem",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };

@@ -29,7 +29,16 @@ extern const struct field account_detail_fields[];
 struct package_request { struct str name, memory, swap, cpus, disk, pids, io_weight; }; /* as a person writes them: "4g", "1.5" */
 extern const struct field package_request_fields[];
 
-struct node_detail { struct node node; struct node_room room; struct str role; };
+struct problem { struct str account, kind, name, text; }; /* kind: "service", "task", "container" or "volume"; text: cause and remedy */
+struct problems { struct problem *v; size_t n; };
+extern const struct field problem_fields[];
+
+struct node_detail {
+	struct node node;
+	struct node_room room;
+	struct str role;
+	struct problems staying, leaving;             /* what is still on it, if it is drained and was asked for alone */
+};
 struct node_details { struct node_detail *v; size_t n; };
 extern const struct field node_detail_fields[];
 struct node_request { struct str availability; struct pairs labels; struct strs labels_rm; };
@@ -68,6 +77,7 @@ struct status {
 	struct storage_health storage;
 	struct backup_status backup;
 	struct str problem;
+	struct problems services;
 	bool rotating;                                /* a rotation of the CA is unfinished */
 	bool quorum;                                  /* false: all that comes from the replicated state may be stale */
 };

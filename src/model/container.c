@@ -1,7 +1,5 @@
 #include "model/container.h"
-#include "model/binds.h"
-#include "model/failover.h"
-#include "model/share.h"
+#include "model/reach.h"
 #include "model/keys.h"
 #include "model/vm.h"
 
@@ -567,34 +565,13 @@ int64_t container_stop_timeout(const struct container *c)
 	return str_to_i64(c->config.stop_timeout_json.json, &n) ? n : STOP_TIMEOUT_DEFAULT_S;
 }
 
-static bool task_moves(const struct container *c, bool may_fence)
-{
-	for (size_t i = 0; i < c->mounts.n; i++)
-		if (str_is(c->mounts.v[i].type, "volume") && !c->mounts.v[i].anonymous && !(may_fence && volume_is_nfs(&c->mounts.v[i].options)))
-			return false;
-	return c->want == WANT_RUNNING || container_is_running(c);
-}
-
 bool container_moves(const struct container *c)
 {
 	const struct str policy = c->host.restart_policy.name;
-	const struct str modes[] = { c->host.network_mode, c->host.pid_mode, c->host.ipc_mode };
-	const struct str *on_partition = pairs_get(&c->config.labels, STR(LABEL_ON_PARTITION));
-	bool may_fence = !on_partition || !str_is(*on_partition, "keep");
+	bool restarts = !c->stopped_by_user && (str_is(policy, "always") || str_is(policy, "unless-stopped"));
+	bool wanted = task_is_active(c) || (c->want == WANT_RUNNING && restarts);
 
-	if (c->task.id.n)
-		return task_moves(c, may_fence);
-	if (c->want != WANT_RUNNING || c->stopped_by_user || (!str_is(policy, "always") && !str_is(policy, "unless-stopped")))
-		return false;
-	for (size_t i = 0; i < c->mounts.n; i++)
-		if (!str_is(c->mounts.v[i].type, "tmpfs") && !str_is(c->mounts.v[i].type, "image") && !mount_is_generated(&c->mounts.v[i]) &&
-		    !(may_fence && volume_is_nfs(&c->mounts.v[i].options)))
-			return false;
-	for (size_t i = 0; i < 3; i++)
-		if (str_starts(modes[i], STR("container:")) || str_is(modes[i], "host"))
-			return false;
-	return (c->host.devices.n == 0 || c->net_admin) && /* every node has /dev/net/tun */
-	       !c->host.privileged && !c->is_system && !container_is_vm(c) && !c->initial.node_only;
+	return wanted && reach_on(c, NULL, REACH_ELSEWHERE).cost == REACH_FREE;
 }
 
 bool container_settled(const struct container *c)

@@ -89,6 +89,7 @@ struct volume_home {
 	struct str snapshot_error, account;
 	struct str last_restore;                  /* for people */
 	struct str standby, copies, copies_error; /* with copies=2: a node's name; mirror_state() */
+	struct str problem;                       /* while its home is down: cause and remedy */
 	bool no_content;                          /* since the data center was restored */
 };
 extern const struct field volume_home_fields[];

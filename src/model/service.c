@@ -129,6 +129,9 @@ const struct field task_fields[] = {
 	FIELD_LIST(33, task, endpoints, "endpoints", 0, endpoint_settings_fields,
 	           struct endpoint_settings),
 	FIELD(35, task, anchored, "anchored", 0),
+	FIELD(36, task, awaits, "awaits", FIELD_OMIT_EMPTY),
+	FIELD(37, task, unfit, "unfit", FIELD_OMIT_EMPTY),
+	FIELD(38, task, stands_in, "stands_in", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(task, unknown),
 	FIELD_END,
 };

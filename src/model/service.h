@@ -191,6 +191,7 @@ struct task {
 	bool retired;               /* its container has given back its room */
 	int64_t attempt;            /* restarts of its slot since `first_failure` */
 	struct field_time first_failure, not_before;
+	struct str stands_in; /* the template that could not start, if this is the former one */
 
 	/* observed */
 	int64_t refusals; /* how often there was no room for it */
@@ -198,7 +199,9 @@ struct task {
 	struct field_time started;
 	int64_t health, exit_code;
 	bool paused;
-	bool anchored;        /* by a named volume: a drain leaves it to a migration */
+	bool anchored;        /* its data keeps it on its node: a drain leaves it to a migration */
+	struct str awaits;    /* while it is pending: a volume whose home is down */
+	bool unfit;           /* it was refused, but its slot's former version would not be */
 	bool probed, listens; /* it has a port to probe; that accepted a connection */
 	struct endpoints_settings
 		endpoints;       /* of its container: network_id, ip, ip6, mac, prefix_len */

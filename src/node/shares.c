@@ -5,6 +5,7 @@
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "model/mirror.h"
+#include "model/reach.h"
 #include "node/sync.h"
 #include "os/path.h"
 #include "volume/share/share.h"
@@ -79,10 +80,6 @@ int shares_spec(struct node_role *n, struct view_txn *t, struct arena *a, const 
 			m->tmpfs_size = 0;
 		if (str_eq(v.node, n->id))
 			continue;
-		if (m->subpath.n)
-			return err_set(e, ENOTSUP,
-			               "a subpath of volume %.*s needs the volume's node",
-			               STR_ARG(call.volume));
 		call.created_ns = v.created.ns;
 		rand_bytes(&call.mount, sizeof call.mount);
 		m->kind = MOUNT_SERVED;
@@ -121,7 +118,8 @@ static int grant_of(struct node_role *n, struct arena *a, const struct share_cal
 	for (size_t i = 0; i < c.mounts.n; i++) {
 		const struct mount_point *m = &c.mounts.v[i];
 
-		if (str_is(m->type, "volume") && str_eq(m->name, q->volume) && !m->subpath.n)
+		if (str_is(m->type, "volume") && str_eq(m->name, q->volume) &&
+		    (!m->subpath.n || mount_is_shared(m, v.driver)))
 			*g = (struct grant){ v.node, c.node, g->writable || m->rw };
 	}
 	if (!g->home.n || v.created.ns != q->created_ns || volume_type_of(&v.options).n)

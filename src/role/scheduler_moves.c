@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "model/failover.h"
 #include "model/keys.h"
+#include "model/reach.h"
 
 struct pass {
 	struct view_txn *t;
@@ -24,10 +25,10 @@ static void consider(struct pass *p, const struct departure *d, struct str id)
 	            1 ||
 	    view_get(p->t, &a, key_make(&a, "c", account, id, STR_NONE), container_fields, &c,
 	             NULL) != 1 ||
-	    !str_eq(c.node, d->node->id) || !container_moves(&c))
+	    !str_eq(c.node, d->node->id) || !(container_moves(&c) || task_is_active(&c)))
 		return;
 	if (d->verdict.replace) {
-		bool fenced = container_is_fenced(&c, &p->dc);
+		bool fenced = container_is_fenced(&c, &p->dc) || !container_moves(&c);
 
 		if ((fenced && !d->verdict.leave) || liveness_may_run(p->liveness, id, p->now_ms))
 			return;

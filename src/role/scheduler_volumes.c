@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "model/failover.h"
 #include "model/keys.h"
+#include "model/service.h"
 
 #define RETRY_NS (INT64_C(60) * 1000000000)
 #define PASS_MAX 256
@@ -77,6 +78,29 @@ static void find_users(struct view_txn *t, const struct map *candidates,
 	view_scan_end(&s);
 }
 
+/* A task that has no container yet wants its volume, too. */
+static void find_pending_tasks(struct view_txn *t, const struct map *candidates)
+{
+	struct view_scan s;
+	struct str key, val;
+
+	if (!candidates->n || view_scan(t, &s, STR(KEY_TASK "/"), NULL))
+		return;
+	while (view_next(&s, &key, &val)) {
+		auto_arena a = ARENA_INIT;
+		struct task task = { 0 };
+		struct usage *u;
+
+		if (rec_decode(&a, val, task_fields, &task, NULL) || !task.awaits.n)
+			continue;
+		u = map_get(candidates, key_make(&a, arena_cstr(&a, task.account), task.awaits,
+		                                 STR_NONE, STR_NONE));
+		if (u)
+			u->wanted = true;
+	}
+	view_scan_end(&s);
+}
+
 struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a, struct str node,
                                             const struct liveness *liveness)
 {
@@ -88,6 +112,7 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
 	find_candidates(t, a, node, &candidates);
 	if (candidates.n)
 		find_users(t, &candidates, liveness);
+	find_pending_tasks(t, &candidates);
 	for (size_t at = 0; out.n < PASS_MAX && map_next(&candidates, &at, &key, &each);) {
 		const struct usage *u = each;
 

@@ -290,6 +290,20 @@ static int image_open(const struct runtime_mount *m, int layers, int own, struct
 	return sub < 0 ? -1 : mount_clone(sub, "", false, e);
 }
 
+/* Only an attached mount can be cloned, so a served volume is put where an image would be. */
+static int served_subpath_open(const struct runtime_mount *m, int volume, int own, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fd place = path_open(own, "upper", O_PATH | O_DIRECTORY, 0, e), sub = -1;
+
+	if (place < 0 || mount_attach(volume, place, "", e))
+		return -1;
+	sub = path_root_open(volume, arena_cstr(&a, m->subpath), O_PATH, 0, e);
+	if (sub < 0 && e->code == ENOENT && str_ends(m->source, STR("/" BIND_TREE)))
+		return err_set(e, ENOENT, "bind source path does not exist: %.*s; " BIND_REMEDY, STR_ARG(str_head(m->subpath, 200)));
+	return sub < 0 ? -1 : mount_clone(sub, "", false, e);
+}
+
 /* As runtime_volume_create() made it. */
 static bool is_untouched(const struct stat *volume)
 {
@@ -349,6 +363,8 @@ static int add_mount(const struct runtime_mount *m, int root, int fd, const int 
 	if (m->kind == MOUNT_TMPFS && !mount_has_source(m))
 		return add_tmpfs(m, root, path, e);
 	if (m->kind == MOUNT_SECRET && (fd = image = build_secret_mount(m, e)) < 0)
+		return -1;
+	if (m->kind == MOUNT_SERVED && m->subpath.n && (fd = image = served_subpath_open(m, fd, base[1], e)) < 0)
 		return -1;
 	if (m->kind == MOUNT_IMAGE) {
 		fd = image = image_open(m, base[0], base[1], e);

@@ -111,7 +111,8 @@ static bool has_failed(const struct plan *p, const struct task *t)
 	                     !(is_job(p) && t->state == TASK_COMPLETE));
 }
 
-/* If not, the plan is due again then. */
+/* Returns whether `when_ns` has passed. If it has not, schedules the next run of the planner for
+ * that time. */
 static bool has_come(struct plan *p, int64_t when_ns)
 {
 	if (when_ns > p->now && (!p->r->due_ns || when_ns < p->r->due_ns))
@@ -135,6 +136,19 @@ static size_t live_count(const struct slot *slot)
 	for (size_t i = 0; i < slot->count; i++)
 		n += is_live(slot->tasks[i]);
 	return n;
+}
+
+/* Returns the template that last worked in the slot, unless that is `template` itself. */
+static struct str former_template(const struct plan *p, const struct slot *slot,
+                                  struct str template)
+{
+	for (size_t i = 0; i < slot->count && !is_job(p); i++) {
+		const struct task *t = slot->tasks[i];
+
+		if (t->goal != GOAL_REMOVE && (t->ready.ns || t->stands_in.n))
+			return str_eq(t->template, template) ? STR_NONE : t->template;
+	}
+	return STR_NONE;
 }
 
 /* --- slots --- */
@@ -262,11 +276,7 @@ static bool is_ready(struct plan *p, struct task *t)
 		return t->health == HEALTH_GOOD;
 	if (!t->probed || t->listens)
 		return true;
-	if (!p->any_listens)
-		return has_come(p, t->started.ns + PROBE_PATIENCE_NS);
-	if (has_come(p, t->started.ns + PROBE_TIMEOUT_NS))
-		condemn(p, t, STR("its port accepts no connection"));
-	return false;
+	return !p->any_listens && has_come(p, t->started.ns + PROBE_PATIENCE_NS);
 }
 
 /* The clock of an earlier leader may have been far ahead. */
@@ -290,7 +300,7 @@ static void observe(struct plan *p, struct task *t)
 		t->ready.ns = t->changed.ns = p->now;
 	}
 	t->serving = is_wanted(t) && t->state == TASK_RUNNING && !t->paused && !is_job(p) &&
-	             !is_lost(p, t->node);
+	             !is_lost(p, t->node) && !t->draining.ns;
 }
 
 /* --- the update as a whole --- */
@@ -339,6 +349,15 @@ static void update_fail(struct plan *p, const struct task *t)
 	s->status.message = arena_printf(p->a, "%s paused %s", back ? "rollback" : "update", why.p);
 }
 
+/* Returns whether the update is to be rolled back because no node takes this task. With another
+ * failure action the update waits instead, and goes on by itself when a node does. */
+static bool is_hopeless(struct plan *p, const struct task *t)
+{
+	return t->unfit && is_wanted(t) && p->s->status.state == UPDATE_RUNNING &&
+	       policy(p)->failure_action == ON_FAILURE_ROLLBACK &&
+	       has_come(p, t->changed.ns + MAX(policy(p)->monitor_ns, UNFIT_PATIENCE_NS));
+}
+
 /* A slot counts once, and the loss of a node says nothing about the new version. */
 static void update_judge(struct plan *p, struct task *t)
 {
@@ -350,6 +369,10 @@ static void update_judge(struct plan *p, struct task *t)
 		return;
 	if (t->serving && !status->proven && has_come(p, t->ready.ns + how->monitor_ns))
 		status->proven = true;
+	if (is_hopeless(p, t)) {
+		update_fail(p, t);
+		return;
+	}
 	if (t->judged || !has_failed(p, t))
 		return;
 	t->judged = true;
@@ -410,6 +433,26 @@ static void hand_over(struct plan *p, struct task *next, struct task *old)
 		dismiss(p, old, GOAL_SHUTDOWN);
 }
 
+/* An empty slot whose new version cannot start runs the former one. The update then replaces that
+ * as soon as it can. */
+static void fall_back(struct plan *p, const struct slot *slot, struct task *t)
+{
+	struct str former = former_template(p, slot, t->template);
+
+	if (!former.n || p->s->spec.restart.condition == RESTART_NONE)
+		return;
+	t->stands_in = t->template;
+	t->template = former;
+	t->unfit = false;
+	t->refusals = 0;
+	t->not_before.ns = p->now + MAX(p->s->spec.restart.delay_ns, ROLLOUT_SECOND / 10);
+}
+
+static bool is_standing_in(const struct plan *p, const struct task *t)
+{
+	return str_eq(t->stands_in, p->s->spec.template) && !t->refusals;
+}
+
 static void slot_settle(struct plan *p, struct slot *slot)
 {
 	/* A job that has run on a node need not do so again after a drain. */
@@ -423,12 +466,16 @@ static void slot_settle(struct plan *p, struct slot *slot)
 	t = wanted(slot, 0);
 	if (!t || wanted(slot, 1))
 		return;
-	if ((is_stale(p, t) && (is_job(p) || t->state < TASK_RUNNING)) ||
+	if (t->unfit && is_current(p, t) && !live_count(slot))
+		fall_back(p, slot, t);
+	if ((is_stale(p, t) && !is_standing_in(p, t) && (is_job(p) || t->state < TASK_RUNNING)) ||
 	    (t->state == TASK_PENDING && is_lost(p, t->node)))
 		dismiss(p, t, GOAL_SHUTDOWN);
 }
 
-/* Of the task that failed last, which need not be the newest. */
+/* While an update is paused, returns the template of the task that failed last, which need not be
+ * the newest. A version that could not even be started has touched no data, so it gives way to the
+ * former one. */
 static struct str template_in_use(const struct plan *p, const struct slot *slot)
 {
 	const struct task *last = NULL;
@@ -441,6 +488,8 @@ static struct str template_in_use(const struct plan *p, const struct slot *slot)
 		     MAX(t->changed.ns, t->draining.ns) > MAX(last->changed.ns, last->draining.ns)))
 			last = t;
 	}
+	if (last && last->state == TASK_REJECTED && former_template(p, slot, last->template).n)
+		return former_template(p, slot, last->template);
 	return last ? last->template : p->s->spec.template;
 }
 
@@ -569,6 +618,7 @@ static void step_launch(struct plan *p, const struct slot *slot, const struct ta
 	launch = step(p, STEP_LAUNCH, t);
 	launch->may_start = may_start;
 	launch->replaces = old ? old->container : STR_NONE;
+	launch->former = former_template(p, slot, t->template);
 }
 
 static bool is_released(struct plan *p, const struct task *t)
@@ -595,7 +645,7 @@ static void step_ended(struct plan *p, const struct task *t, bool keep)
 
 	if (!t->container.n && !keep)
 		step(p, STEP_DROP, t);
-	else if (t->container.n && (!keep || (n && n->drained && !t->anchored)))
+	else if (t->container.n && (!keep || (n && n->drained && !n->returns && !t->anchored)))
 		step(p, STEP_REMOVE, t);
 	else if (t->container.n && !t->retired)
 		step(p, STEP_RETIRE, t);

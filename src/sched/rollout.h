@@ -9,16 +9,18 @@
 #include "model/service.h"
 
 #define ROLLOUT_SECOND INT64_C(1000000000)
-/* A task without a health check whose port stays closed is ready after the first of these. If
- * another task's port is open, it is given the second and then fails. */
+/* A task without a health check whose port stays closed is ready after this. If another task's port
+ * is open, it is waited for without a limit, since it may be migrating a database. */
 #define PROBE_PATIENCE_NS (5 * ROLLOUT_SECOND)
-#define PROBE_TIMEOUT_NS  (120 * ROLLOUT_SECOND)
-#define RETRY_MAX_NS      (10 * ROLLOUT_SECOND) /* between attempts to find room for a task */
-#define RELEASE_MIN_NS    (2 * ROLLOUT_SECOND)  /* that the nodes get, whatever the grace period */
+#define UNFIT_PATIENCE_NS \
+	(15 * ROLLOUT_SECOND)                /* then a version that no node takes is rolled back */
+#define RETRY_MAX_NS   (10 * ROLLOUT_SECOND) /* between attempts to find room for a task */
+#define RELEASE_MIN_NS (2 * ROLLOUT_SECOND)  /* that the nodes get, whatever the grace period */
 
 struct rollout_node {
 	struct str id;
 	bool lost, drained;
+	bool returns;  /* it is drained only for a shutdown, so it keeps the logs of ended tasks */
 	bool excluded; /* by the service's constraints, or its image's architecture */
 };
 
@@ -37,6 +39,9 @@ struct rollout_step {
 	 * whether it would start without `replaces`, and sets the task's `fits`. */
 	bool may_start;
 	struct str replaces; /* a container's id, or empty */
+	/* The template that the slot ran before, or empty. After a refusal the caller finds out
+	 * whether that would start, and sets the task's `unfit`. */
+	struct str former;
 };
 
 struct rollout {

@@ -1,6 +1,7 @@
 #include "store/failover.h"
 
 #include "store/cmd/encryption.h"
+#include "store/sites.h"
 #include "store/task.h"
 
 #include "model/listeners.h"
@@ -179,6 +180,30 @@ int failover_forget_node(struct command_env *c, struct str node, struct err *e)
 }
 
 /* --- replacing a container --- */
+
+int failover_check_reach(struct command_env *c, const struct container *ct, bool lease_over,
+                         struct err *e)
+{
+	bool moves = container_moves(ct), served = container_has_shared_mount(ct);
+	struct reach reach;
+
+	/* A task is given up before its replacement is placed, so its data must be in reach now,
+	 * unless it is being stopped anyway. With a `local` volume its node sends no heartbeat for
+	 * it, so it gets the longer wait. */
+	if (task_is_active(ct)) {
+		if (reach_read(command_state(c), ct, REACH_ELSEWHERE, &reach, e))
+			return -1;
+		served |= !moves;
+		moves = (moves || lease_over) &&
+		        (reach.cost == REACH_FREE || ct->want != WANT_RUNNING);
+	}
+	if ((served && !records_known(c, RECORDS_REACH)) ||
+	    (container_has_nfs(ct) && !records_known(c, RECORDS_NFS_FAILOVER)))
+		moves = false;
+	return moves ? 0
+	             : err_set(e, EPERM, "container %.*s cannot move to another node",
+	                       STR_ARG(ct->id));
+}
 
 /* A label never changes, but the lost node may have missed a change of the default. */
 static bool may_still_run(const struct container *ct, const struct cluster *dc)

@@ -8,6 +8,10 @@
 /* Checks the on-partition label of a new container. */
 int failover_check_label(struct command_env *c, const struct container *ct, struct err *e);
 
+/* Fails with EPERM unless the container may be started afresh on another node. */
+int failover_check_reach(struct command_env *c, const struct container *ct, bool lease_over,
+                         struct err *e);
+
 /* Reschedules a container of a lost node and saves it. `lease_over`: the node's lease has surely
  * expired; EAGAIN if the container has to wait for that. When it has nowhere to go, the first call
  * succeeds and only records the cause as its error; later calls fail with that cause. */

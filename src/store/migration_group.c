@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "codec/json.h"
 #include "codec/rec.h"
+#include "model/reach.h"
 #include "model/share.h"
 #include "sched/rules.h"
 #include "store/mirror.h"
@@ -76,16 +77,12 @@ static int ties_add(void *ctx, struct str key, struct str val)
 
 static int check_movable(const struct container *ct, struct err *e)
 {
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (str_is(ct->mounts.v[i].type, "bind"))
-			return err_set(e, EINVAL,
-			               "container %.*s cannot move: it mounts the host path %.*s",
-			               STR_ARG(ct->name), STR_ARG(ct->mounts.v[i].source));
-	if (ct->host.devices.n || ct->host.privileged)
-		return err_set(e, EINVAL,
-		               "container %.*s cannot move: it has devices of its node (--device "
-		               "or --privileged)",
-		               STR_ARG(ct->name));
+	struct reach reach = reach_on(ct, NULL, REACH_ELSEWHERE);
+	auto_arena a = ARENA_INIT;
+
+	if (reach.cost > REACH_COPY)
+		return err_set(e, EINVAL, "container %.*s cannot move: %s", STR_ARG(ct->name),
+		               reach_explain(&a, &reach).p);
 	if (ct->move)
 		return err_set(e, EBUSY, "container %.*s is being rescheduled", STR_ARG(ct->name));
 	return 0;

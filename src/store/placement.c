@@ -16,6 +16,7 @@
 #include "store/pool.h"
 #include "store/project.h"
 #include "store/service.h"
+#include "store/sites.h"
 #include "store/task.h"
 #include "store/volume_users.h"
 #include "store/worker_commands.h"
@@ -215,9 +216,14 @@ struct search {
 	struct str          id;                       /* the container */
 	struct place_need   need;
 	struct str          pin;                      /* the only node that can be; "" any */
+	struct reach        tie;                      /* the volume that chose it, if one did */
 	bool                may_serve;                /* ordinary volumes, too, may be served from their homes */
 	bool                needs_drbd;               /* it will be the home of a volume with two copies */
-	struct strs         homes;                    /* of the volumes that may be served; with may_serve, after the nodes of their users */
+	struct strs         homes;                    /* of its volumes; with may_serve, after the nodes of their users */
+	struct strs         shared_homes;             /* of those that are shared instead: they draw only a container without copies */
+	bool                drawn;                    /* it has a named volume that is not shared, which counts for more than spreading */
+	struct strs         full;                     /* nodes with as many of its service's tasks as that allows */
+	struct str          closed;                   /* after a refusal: a drained or lost node that would take it otherwise */
 	const struct container *replaced;             /* it comes from a lost node; else NULL */
 	struct pool         pool;                     /* of its own address, if it has one */
 	struct image_choice images;
@@ -246,10 +252,25 @@ static int pin_to(struct search *s, struct str node, const char *what, struct st
 	return 0;
 }
 
-static bool can_serve(struct search *s, const struct mount_point *m, const struct volume *v)
+/* A node has to be the home of each volume that may not be served. */
+static int pin_to_data(struct search *s, const struct container *ct, const struct sites *sites, struct err *e)
 {
-	return (s->may_serve || str_is(v->driver, DRIVER_SHARED)) && v->node.n && !m->subpath.n && !volume_type_of(&v->options).n &&
-	       txn_has(s->c->t, room_key(s->c, v->node)) && !place_lost(s->c, v->node);
+	struct container unplaced = *ct;
+
+	unplaced.node = STR_NONE;
+	for (;;) {
+		struct reach r = reach_on(&unplaced, sites, s->pin);
+
+		if (r.cost <= (s->may_serve ? REACH_SERVED : REACH_FREE))
+			return 0;
+		if (r.home_is_down)
+			return err_set(e, ENOSPC, "no node can take this container: %s", reach_explain(s->c->a, &r).p);
+		if (s->pin.n)
+			return err_set(e, EINVAL, "volume %.*s is on another node than the other volumes and containers that this one needs: %s",
+			               STR_ARG(str_head(r.site->volume.name, 80)), reach_explain(s->c->a, &r).p);
+		s->pin = r.site->volume.node;
+		s->tie = r;
+	}
 }
 
 /* Volumes stay where they are, and who shares namespaces is where the other is. */
@@ -257,26 +278,26 @@ static int pins(struct search *s, const struct container *ct, struct err *e)
 {
 	const struct str modes[] = { ct->host.network_mode, ct->host.pid_mode, ct->host.ipc_mode };
 	struct command_env *c = s->c;
+	struct sites sites;
 
+	if (sites_read(command_state(c), ct, &sites, e) || pin_to_data(s, ct, &sites, e))
+		return -1;
 	if (s->may_serve && volume_user_nodes(c, ct, &s->homes, e))
 		return -1;
 	for (size_t i = 0; i < ct->mounts.n; i++) {
 		const struct mount_point *m = &ct->mounts.v[i];
-		struct volume v = { 0 };
+		struct volume v = sites.v[i].volume;
 
 		if (!str_is(m->type, "volume"))
 			continue;
-		if (m->name.n && txn_get(c->t, c->a, key_make(c->a, "v", ct->account, m->name, STR_NONE), volume_fields, &v, e) < 0)
-			return -1;
 		if (!v.name.n)
-			v = (struct volume){ .account = ct->account, .options = m->options, .size = m->tmpfs_size };
+			v = (struct volume){ .account = ct->account, .driver = m->driver, .options = m->options, .size = m->tmpfs_size };
 		if (!v.node.n && mirror_check_new(c, &v, e))
 			return -1;
 		s->needs_drbd |= !v.node.n && volume_is_mirrored(&v.options);
-		if (can_serve(s, m, &v))
-			strs_add(c->a, &s->homes, v.node);
-		else if (pin_to(s, v.node, "volume", m->name, e))
-			return -1;
+		s->drawn |= m->name.n && !mount_is_shared(m, v.driver);
+		if (v.node.n)
+			strs_add(c->a, mount_is_shared(m, v.driver) ? &s->shared_homes : &s->homes, v.node);
 	}
 	for (size_t i = 0; i < 3; i++) {
 		struct container other = { 0 };
@@ -389,7 +410,7 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 		return PLACE_PINNED;
 	if (s->c->placement && s->c->placement->node.n && !str_eq(s->c->placement->node, n->node))
 		return PLACE_CONSTRAINT;
-	if (s->c->placement && strs_has(&s->c->placement->full, n->node))
+	if (strs_has(&s->full, n->node))
 		return PLACE_REPLICAS;
 	if (s->pool.id.n && !pool_reaches(s->c, &s->pool, n->node))
 		return PLACE_POOL;
@@ -450,6 +471,9 @@ static int tally_one(void *ctx, struct str key, struct str val)
 		s->failed = true;
 	else
 		s->tally.n[why(s, &n, &liking)]++;
+	n.drained = n.lost = false;
+	if (!s->failed && s->c->placement && (!s->closed.n || place_lost(s->c, s->closed)) && why(s, &n, &liking) == PLACE_OK)
+		s->closed = n.node;
 	return s->failed;
 }
 
@@ -508,28 +532,44 @@ static int offer_project_nodes(struct search *s, const struct container *ct, str
 	return s->failed ? -1 : 0;
 }
 
-static bool has_named_volume(const struct container *ct)
-{
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (str_is(ct->mounts.v[i].type, "volume") && ct->mounts.v[i].name.n)
-			return true;
-	return false;
-}
-
 /* Copies of a service avoid each other, unless volumes draw them to a node. Anonymous volumes that are yet to be made do not. */
 static int apply_preferences(struct search *s, const struct container *ct, struct err *e)
 {
 	struct strs copies = { 0 };
 
-	if (s->c->placement)
+	if (s->c->placement) {
 		copies = s->c->placement->copies;
-	if (service_nodes(s->c, ct, &copies, e) || ((!copies.n || has_named_volume(ct)) && offer_project_nodes(s, ct, e)))
+		s->full = s->c->placement->full;
+	} else if (ct->task.id.n && task_full_nodes(s->c, ct, &s->full, e)) {
+		return -1;
+	}
+	if (service_nodes(s->c, ct, &copies, e))
+		return -1;
+	for (size_t i = 0; i < s->shared_homes.n && !copies.n; i++)
+		strs_add(s->c->a, &s->homes, s->shared_homes.v[i]);
+	if ((!copies.n || s->drawn) && offer_project_nodes(s, ct, e))
 		return -1;
 	if (copies.n && !s->choice.found) {
 		s->copies = copies;
 		s->choice.liking_counts = true;
 	}
 	return 0;
+}
+
+/* Adds to the refusal of a task what would let it run. */
+static int add_remedy(struct search *s, struct err *e)
+{
+	struct arena *a = s->c->a;
+	struct str remedy = STR("add a node, or ask for less in the service");
+	struct node n = { 0 };
+
+	if (s->closed.n && txn_get(s->c->t, a, key_make(a, KEY_NODE, s->closed, STR_NONE, STR_NONE), node_fields, &n, NULL) == 1)
+		remedy = n.shutdown || str_is(n.state, "lost") ? arena_printf(a, "bring node %.*s back", STR_ARG(n.name)) :
+			 arena_printf(a, "an operator can end a drain with `triton node activate %.*s`", STR_ARG(n.name));
+	else if (s->tie.site)
+		remedy = arena_printf(a, "%s%.*s, which only node %.*s can reach; use a read-only bind or a " DRIVER_SHARED " volume", s->tie.cause,
+		                      STR_ARG(str_head(s->tie.object, 100)), STR_ARG(s->tie.site->home.name));
+	return err_set(e, e->code, "%s; %s", arena_cstr(a, str_of(e->msg)), remedy.p);
 }
 
 static int choose(struct command_env *c, struct container *ct, bool may_serve, struct err *e)
@@ -554,27 +594,13 @@ static int choose(struct command_env *c, struct container *ct, bool may_serve, s
 		if (txn_scan(c->t, STR("R/"), STR_NONE, tally_one, &s, e) < 0 || s.failed)
 			return -1;
 		place_refused(&s.tally, &s.need, e);
-		return s.tally.n[PLACE_ARCHITECTURE] ? image_choice_explain(c, &s.images, ct, e) : -1;
+		if (s.tally.n[PLACE_ARCHITECTURE])
+			return image_choice_explain(c, &s.images, ct, e);
+		return c->placement ? add_remedy(&s, e) : -1;
 	}
 	ct->node = arena_str(c->a, s.choice.node);
 	image_choice_apply(c, &s.images, ct);
 	return 0;
-}
-
-/* Replaces the count of unfit nodes in `e` if the cause is a volume whose home is lost. */
-static int explain_lost_home(struct command_env *c, const struct container *ct, struct err *e)
-{
-	for (size_t i = 0; e->code == ENOSPC && i < ct->mounts.n; i++) {
-		struct volume v = { 0 };
-		struct node home = { 0 };
-
-		if (str_is(ct->mounts.v[i].type, "volume") && ct->mounts.v[i].name.n &&
-		    txn_get(c->t, c->a, key_make(c->a, "v", ct->account, ct->mounts.v[i].name, STR_NONE), volume_fields, &v, NULL) == 1 && v.node.n &&
-		    txn_get(c->t, c->a, key_make(c->a, "d", v.node, STR_NONE, STR_NONE), node_fields, &home, NULL) == 1 && str_is(home.state, "lost"))
-			return err_set(e, ENOSPC, "no node can take this container: volume %.*s is on node %.*s, which is lost; wait for the node, "
-			               "or restore a snapshot with `triton volume restore`", STR_ARG(v.name), STR_ARG(home.name));
-	}
-	return -1;
 }
 
 /* A served volume is slower, so an ordinary one is served only where the container would be refused otherwise. */
@@ -582,7 +608,5 @@ int place_choose(struct command_env *c, struct container *ct, struct err *e)
 {
 	if (choose(c, ct, false, e) == 0)
 		return 0;
-	if (ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) && records_known(c, RECORDS_SHARES) && choose(c, ct, true, e) == 0)
-		return 0;
-	return explain_lost_home(c, ct, e);
+	return ct->mounts.n && (e->code == EINVAL || e->code == ENOSPC) && records_known(c, RECORDS_SHARES) ? choose(c, ct, true, e) : -1;
 }

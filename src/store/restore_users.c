@@ -2,11 +2,13 @@
 
 #include "codec/rec.h"
 #include "model/backup.h"
+#include "model/reach.h"
 #include "model/share.h"
 #include "sched/watch.h"
 #include "store/failover.h"
 #include "store/migration.h"
 #include "store/mirror.h"
+#include "store/task.h"
 
 #include <errno.h>
 
@@ -115,26 +117,23 @@ static bool other_volume(const struct users *all, const struct mount_point *m, s
 
 static struct str own_obstacle(const struct users *all, const struct container *ct)
 {
-	if (ct->is_system)
-		return STR("an instance's own files have no snapshot");
-	if (ct->initial.node_only)
-		return STR("too much was copied into it before its first start");
-	if (ct->host.devices.n || ct->host.privileged)
-		return STR("it has devices of its node");
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (str_is(ct->mounts.v[i].type, "bind"))
-			return STR("it mounts a host path");
+	struct reach reach = reach_on(ct, NULL, REACH_ELSEWHERE);
+
+	if (reach.cost > REACH_MOVE)
+		return reach_explain(all->c->a, &reach);
 	if (all->r->failover && failover_address_is_stuck(ct, &all->dc))
 		return STR("its static address may still be in use there");
 	return STR_NONE;
 }
 
 /* Its files go with the container, as the writable layer does. An anonymous volume may hold what
- * matters most, so only a person decides that, and not while its backup is being restored. */
-static bool starts_empty(const struct users *all, const struct volume *v)
+ * matters most, so only a person decides that, and not while its backup is being restored. A task
+ * gets a new one with each restart anyway. */
+static bool starts_empty(const struct users *all, const struct container *ct,
+                         const struct volume *v)
 {
 	return str_is(volume_type_of(&v->options), "tmpfs") ||
-	       (v->anonymous && !all->r->failover && !all->backup.restoring.n);
+	       (v->anonymous && (ct->task.id.n || !all->r->failover) && !all->backup.restoring.n);
 }
 
 /* `eventually`: not counting volumes whose own restore can be expected. */
@@ -145,7 +144,7 @@ static struct str volume_obstacle(const struct users *all, const struct containe
 
 	for (size_t i = 0; i < ct->mounts.n; i++)
 		if (other_volume(all, &ct->mounts.v[i], &v) && place_lost(all->c, v.node) &&
-		    !starts_empty(all, &v) &&
+		    !starts_empty(all, ct, &v) &&
 		    !(eventually && (!all->r->failover || volume_fails_over(&v.options) ||
 		                     mirror_can_follow(all->c, &v, all->r->target))))
 			return arena_printf(all->c->a, "its volume %.*s is not restored",
@@ -153,9 +152,16 @@ static struct str volume_obstacle(const struct users *all, const struct containe
 	return STR_NONE;
 }
 
+/* A task that can reach the volume from any node does not follow it. Its service replaces it, and
+ * so keeps to its own rules of placement. */
+static bool is_replaced(const struct users *all, const struct user *u)
+{
+	return u->ct.task.id.n && container_moves(&u->ct) && all->dc.records >= RECORDS_REACH;
+}
+
 static bool would_leave(const struct users *all, const struct user *u)
 {
-	return u->lost && u->ct.want != WANT_REMOVED &&
+	return u->lost && !is_replaced(all, u) && u->ct.want != WANT_REMOVED &&
 	       (!all->r->failover || u->ct.want == WANT_RUNNING);
 }
 
@@ -227,9 +233,12 @@ static struct str node_of_siblings(const struct users *all)
 /* A failover discards writes, so it must bring some container back. */
 static int check_benefit(const struct users *all, struct err *e)
 {
+	if (task_awaits_volume(all->c, all->r->account, all->r->volume))
+		return 0;
 	err_set(e, EBUSY, "no container is waiting for it");
 	for (const struct user *u = all->v; u < all->v + all->n; u++) {
-		if (u->ct.want == WANT_RUNNING && (!u->lost || leaves(all, u)))
+		if (u->ct.want == WANT_RUNNING &&
+		    (!u->lost || leaves(all, u) || is_replaced(all, u)))
 			return 0;
 		if (u->obstacle.n)
 			err_set(e, EBUSY, "container %.*s cannot leave its lost node: %.*s",

@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "model/backup.h"
 #include "model/keys.h"
+#include "model/reach.h"
 #include "model/serial.h"
 
 #include <errno.h>
@@ -53,13 +54,9 @@ static bool follows_volume(const struct container *c)
 {
 	bool has_volume = false;
 
-	for (size_t i = 0; i < c->mounts.n; i++) {
-		if (str_is(c->mounts.v[i].type, "bind"))
-			return false;
+	for (size_t i = 0; i < c->mounts.n; i++)
 		has_volume |= str_is(c->mounts.v[i].type, "volume");
-	}
-	return has_volume && !c->is_system && !c->initial.node_only && !c->host.devices.n &&
-	       !c->host.privileged;
+	return has_volume && reach_on(c, NULL, REACH_ELSEWHERE).cost <= REACH_MOVE;
 }
 
 static int mark_container(struct arena *a, struct str *val, int64_t made_ns, bool with_data,

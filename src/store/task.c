@@ -135,6 +135,8 @@ int task_container_changed(struct command_env *c, const struct container *ct, st
 		set_state(c, &t,
 		          TASK_PREPARING); /* also while a migration moves it with its volumes */
 		t.health = HEALTH_UNCHECKED;
+		if (t.goal == GOAL_RUN)
+			t.draining.ns = 0;
 	} else {
 		follow_end(c, &t, ct);
 	}
@@ -160,6 +162,23 @@ int task_container_removed(struct command_env *c, const struct container *ct, st
 	t.serving = false;
 	t.endpoints.n = 0;
 	return save_and_wake(c, &t, e);
+}
+
+static int awaits_one(void *volume, struct str key, struct str val)
+{
+	auto_arena a = ARENA_INIT;
+	struct task t = { 0 };
+
+	(void)key;
+	return rec_decode(&a, val, task_fields, &t, NULL) == 0 &&
+	       str_eq(t.awaits, *(struct str *)volume);
+}
+
+bool task_awaits_volume(struct command_env *c, struct str account, struct str volume)
+{
+	struct str prefix = key_prefix(c->a, KEY_TASK, account, STR_NONE);
+
+	return txn_scan(c->t, prefix, STR_NONE, awaits_one, &volume, NULL) > 0;
 }
 
 int task_refuse(const struct container *ct, const char *what, struct err *e)

@@ -13,6 +13,13 @@ struct task_placement {
 	struct strs full;   /* nodes that have as many as the service allows */
 };
 
+/* The container `gone` does not count. */
+void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
+                       struct str gone, struct task_placement *out);
+/* Finds the full nodes for a task's existing container, which follows its volume. */
+int task_full_nodes(struct command_env *c, const struct container *ct, struct strs *full,
+                    struct err *e);
+
 struct str alloc_service_id(struct command_env *c); /* also for tasks */
 
 int service_load(struct command_env *c, struct str id, struct service *out, struct err *e);
@@ -35,6 +42,7 @@ int task_save(struct command_env *c, const struct task *t, struct err *e);
 /* Both do nothing for a container that is no task. */
 int task_container_changed(struct command_env *c, const struct container *ct, struct err *e);
 int task_container_removed(struct command_env *c, const struct container *ct, struct err *e);
+bool task_awaits_volume(struct command_env *c, struct str account, struct str volume);
 /* EBUSY, naming `what`, for a task's container. */
 int task_refuse(const struct container *ct, const char *what, struct err *e);
 /* Failover of a task: its container is removed, and the planner fills the slot. */

@@ -5,6 +5,7 @@
 #include "codec/rec.h"
 #include "model/placeholder.h"
 #include "model/rbac.h"
+#include "store/sites.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -85,9 +86,8 @@ static int complete(struct command_env *c, const struct service *s, const struct
 	               ct, e);
 }
 
-/* `gone`: a container that does not count. */
-static void placement_of(struct arena *a, const struct rollout *r, const struct task *t,
-                         struct str gone, struct task_placement *out)
+void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
+                       struct str gone, struct task_placement *out)
 {
 	struct map counts = { 0 };
 
@@ -122,7 +122,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	if (txn_get(c->t, c->a, role_tags_key(c->a, t->account, STR("services"), t->service),
 	            role_tags_fields, &tags, e) < 0)
 		return -1;
-	placement_of(c->a, r, t, gone, &placement);
+	task_placement_of(c->a, r, t, gone, &placement);
 	inner.placement = &placement;
 	inner.roles = tags.roles;
 	if (prepare(c, r->service, t, &create, e) ||
@@ -134,7 +134,6 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	t->container = ct.id;
 	t->node = ct.node;
 	t->probed = ct.task.probe_port != 0;
-	t->error = STR_NONE;
 	ct.want = WANT_RUNNING; /* as it is about to be */
 	t->anchored = !container_moves(&ct);
 	if (task_save(c, t, e))
@@ -143,9 +142,10 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	                    e);
 }
 
-/* 1: it has started, or with `gone` it would if that container were not there; 0: refused. */
-static int attempt(struct command_env *c, const struct rollout *r, struct task *t, struct str gone,
-                   struct err *why, struct err *e)
+/* Returns 1 if the task has started, and 0 if it was refused. With `trial` nothing is kept, and the
+ * container `gone` is taken to be removed. */
+static int attempt(struct command_env *c, const struct rollout *r, struct task *t, bool trial,
+                   struct str gone, struct err *why, struct err *e)
 {
 	struct txn_mark mark = txn_mark(c->t);
 	int64_t events = *c->event_n;
@@ -155,7 +155,7 @@ static int attempt(struct command_env *c, const struct rollout *r, struct task *
 	               (container_load(c, gone, &old, why) || container_forget(c, &old, why))) &&
 	             start(c, r, &started, gone, why) == 0;
 
-	if (works && !gone.n) {
+	if (works && !trial) {
 		*t = started;
 		return 1;
 	}
@@ -165,23 +165,52 @@ static int attempt(struct command_env *c, const struct rollout *r, struct task *
 	return txn_undo(c->t, mark, e) ? -1 : works;
 }
 
+static struct str awaited_volume(struct command_env *c, const struct service *s,
+                                 const struct task *t)
+{
+	struct container_create create;
+	struct reach reach;
+	struct err ignored;
+
+	if (prepare(c, s, t, &create, &ignored))
+		return STR_NONE;
+	create.c.account = s->account;
+	if (reach_read(command_state(c), &create.c, REACH_ELSEWHERE, &reach, &ignored))
+		return STR_NONE;
+	return reach.home_is_down ? reach.site->volume.name : STR_NONE;
+}
+
+static int refuse(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
+                  struct err *why, struct err *e)
+{
+	struct task *t = &r->tasks.v[step->task], former = *t;
+	int rc;
+
+	t->refusals++;
+	t->error = arena_str(c->a, str_of(why->msg));
+	t->not_before.ns = c->now_ns + MIN(t->refusals * ROLLOUT_SECOND, RETRY_MAX_NS);
+	t->awaits = awaited_volume(c, r->service, t);
+	former.template = step->former;
+	rc = step->former.n ? attempt(c, r, &former, true, step->replaces, why, e) : 0;
+	t->unfit = rc > 0;
+	return rc < 0 ? -1 : 0;
+}
+
 int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
                 struct err *e)
 {
 	struct task *t = &r->tasks.v[step->task];
 	struct err why = { 0 };
-	int rc = step->may_start ? attempt(c, r, t, STR_NONE, &why, e) : 0;
+	int rc;
 
+	t->unfit = false;
+	t->awaits = t->error = STR_NONE;
+	rc = step->may_start ? attempt(c, r, t, false, STR_NONE, &why, e) : 0;
 	if (rc)
 		return rc < 0 ? -1 : 0;
-	rc = step->replaces.n ? attempt(c, r, t, step->replaces, &why, e) : 0;
-	if (rc < 0)
+	rc = step->replaces.n ? attempt(c, r, t, true, step->replaces, &why, e) : 0;
+	t->fits = rc > 0;
+	if (rc < 0 || (!t->fits && refuse(c, r, step, &why, e)))
 		return -1;
-	t->fits = rc;
-	if (!t->fits) {
-		t->refusals++;
-		t->error = arena_str(c->a, str_of(why.msg));
-		t->not_before.ns = c->now_ns + MIN(t->refusals * ROLLOUT_SECOND, RETRY_MAX_NS);
-	}
 	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
 }

@@ -8,6 +8,7 @@
 #include "store/pool.h"
 #include "store/secret_use.h"
 #include "store/service_endpoint.h"
+#include "store/sites.h"
 
 #include <errno.h>
 
@@ -47,6 +48,35 @@ static int tasks_read(struct command_env *c, struct rollout *r, struct err *e)
 	return 0;
 }
 
+int task_full_nodes(struct command_env *c, const struct container *ct, struct strs *full,
+                    struct err *e)
+{
+	struct service s = { 0 };
+	struct rollout r = { .service = &s };
+	struct task_placement placement;
+
+	if (txn_get(c->t, c->a, service_key(c->a, ct->account, ct->task.service), service_fields,
+	            &s, e) < 0)
+		return -1;
+	if (!s.spec.max_per_node || ct->want != WANT_RUNNING)
+		return 0;
+	if (tasks_read(c, &r, e))
+		return -1;
+	/* A move that is being tried has changed the containers' records, but not the tasks'. */
+	for (struct task *t = r.tasks.v; t < r.tasks.v + r.tasks.n; t++) {
+		struct str key = key_make(c->a, KEY_CONTAINER, t->account, t->container, STR_NONE);
+		struct container other = { 0 };
+
+		if (t->container.n &&
+		    txn_get(c->t, c->a, key, container_place_fields, &other, e) < 0)
+			return -1;
+		t->node = other.node;
+	}
+	task_placement_of(c->a, &r, &(struct task){ 0 }, ct->id, &placement);
+	*full = placement.full;
+	return 0;
+}
+
 static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 {
 	struct reading all = {
@@ -75,6 +105,7 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 			.id = n->id,
 			.lost = str_is(n->state, "lost"),
 			.drained = node_is_leaving(n),
+			.returns = !str_is(n->availability, "drain"),
 		};
 		for (size_t k = 0; k < rules.n; k++)
 			nodes[i].excluded |= !rules.v[k].soft && !rule_meets(&rules.v[k], n);
@@ -85,6 +116,28 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 	for (size_t i = 0;
 	     runs_somewhere && mode_is_global(r->service->spec.mode) && i < all.list.n; i++)
 		nodes[i].excluded |= !image_choice_for(c, &images, nodes[i].id);
+	return 0;
+}
+
+/* Volumes move, so what keeps a task on a drained node is found out in each round. */
+static int anchors_read(struct command_env *c, struct rollout *r, struct err *e)
+{
+	struct strs drained = { 0 };
+
+	for (size_t i = 0; i < r->node_count; i++)
+		if (r->nodes[i].drained)
+			strs_add(c->a, &drained, r->nodes[i].id);
+	for (struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
+		struct container ct = { 0 };
+		struct reach reach;
+
+		if (!t->container.n || !strs_has(&drained, t->node))
+			continue;
+		if (container_load(c, t->container, &ct, e) ||
+		    reach_read(command_state(c), &ct, REACH_ELSEWHERE, &reach, e))
+			return -1;
+		t->anchored = reach.cost != REACH_FREE;
+	}
 	return 0;
 }
 
@@ -240,6 +293,8 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	bool *served;
 
 	if (tasks_read(c, &r, e) || nodes_read(c, &r, e) || releases_read(c, &r, e))
+		return -1;
+	if (anchors_read(c, &r, e))
 		return -1;
 	served = arena_new_n(c->a, bool, r.tasks.n);
 	for (size_t i = 0; i < r.tasks.n; i++)

@@ -2,6 +2,7 @@
 #include "store/volume_users.h"
 
 #include "codec/rec.h"
+#include "model/reach.h"
 #include "model/share.h"
 
 static const struct field user_fields[] = {
@@ -22,7 +23,7 @@ static bool mounts_local_volume(const struct container *ct, struct str name)
 {
 	for (const struct mount_point *m = ct->mounts.v; m < ct->mounts.v + ct->mounts.n; m++)
 		if (str_is(m->type, "volume") && str_eq(m->name, name) &&
-		    !str_is(m->driver, DRIVER_SHARED) && !volume_type_of(&m->options).n)
+		    !mount_is_shared(m, m->driver) && !volume_type_of(&m->options).n)
 			return true;
 	return false;
 }

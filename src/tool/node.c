@@ -136,7 +136,7 @@ static int node_show(struct admin *c, char **word, struct err *e)
 		       table_size(a, d.node.memory - r->has.memory).p, table_size(a, r->has.memory).p);
 	printf("Disk          %.*s, %.*s reserved\n", STR_ARG(table_size(a, d.node.disk)), STR_ARG(table_size(a, r->kept.disk + r->elastic.disk)));
 	printf("Labels        %.*s\n", STR_ARG(d.node.labels.n ? labels_of(c, &d.node) : STR("none")));
-	return 0;
+	return d.staying.n ? node_print_staying(c, word[0], e) : 0;
 }
 
 static int list_waiting(struct admin *c, struct err *e)
@@ -252,7 +252,7 @@ static int node_drain(struct admin *c, char **word, struct err *e)
 		return -1;
 	if (!c->json)
 		printf("Node %s is drained: nothing new comes to it, and what can move goes elsewhere. `triton node list` counts what is still there.\n", word[0]);
-	return 0;
+	return c->json ? 0 : node_print_staying(c, word[0], e);
 }
 
 static int node_activate(struct admin *c, char **word, struct err *e)

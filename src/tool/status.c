@@ -138,6 +138,9 @@ static void status_print(struct admin *c, const struct status *s)
 		printf("CA           a rotation is unfinished; `triton datacenter rotate` goes on with it\n");
 	if (s->problem.n)
 		printf("Problem      %.*s\n", STR_ARG(s->problem));
+	for (const struct problem *p = s->services.v; p < s->services.v + s->services.n; p++)
+		printf("Service      %.*s\n", STR_ARG(table_clean(&c->arena, arena_printf(&c->arena, "%.*s of account %.*s: %.*s", STR_ARG(p->name),
+		       STR_ARG(p->account), STR_ARG(p->text)))));
 	if (s->no_content.images || s->no_content.volumes || s->no_content.containers)
 		printf("No content   images: %lld, volumes: %lld, containers: %lld; their files were not in the backup\n"
 		       "             (`docker images` and `docker volume ls` list them with -f label=" LABEL_CONTENT "=missing)\n",

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "codec/json.h"
+#include "model/admin.h"
 #include "model/migration.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
@@ -16,6 +17,7 @@
 
 #define OUTAGE_MS      20000  /* that any wait survives: an election, a restart */
 #define REBOOT_MS      600000 /* of the node that is asked */
+#define REPLACE_MS     600000 /* for which a drain waits for the next task to leave */
 #define POLL_ANSWER_MS 15000  /* then the connection is given up for a new one */
 
 const char volume_usage[] =
@@ -161,6 +163,11 @@ static int list(struct admin *c, char **word, struct err *e)
 		                            STR_ARG(all.v[i].copies_error)));
 	}
 	table_print(&t, stdout);
+	fflush(stdout);
+	for (size_t i = 0; i < all.n; i++)
+		if (all.v[i].problem.n)
+			fprintf(stderr, "warning: %.*s\n",
+			        STR_ARG(table_clean(&c->arena, all.v[i].problem)));
 	return 0;
 }
 
@@ -319,6 +326,81 @@ static int evacuate_once(struct admin *c, const char *node, struct evacuation *a
 	return 0;
 }
 
+static struct str problem_line(struct arena *a, const struct problem *p)
+{
+	return table_clean(
+		a,
+		arena_printf(a, "%.*s: %.*s %.*s stays: %.*s", STR_ARG(p->account),
+	                     STR_ARG(p->kind), STR_ARG(p->name),
+	                     STR_ARG(p->text.n ? p->text : STR("its replacement is not ready"))));
+}
+
+static int leftovers_get(struct admin *c, const char *node, struct node_detail *d, struct err *e)
+{
+	struct str answer;
+
+	*d = (struct node_detail){ 0 };
+	c->owner = NULL;
+	if (poll_work(c, admin_path(c, "/triton/v1/nodes/", node, ""), false, &answer, e))
+		return -1;
+	return json_decode(&c->arena, answer, node_detail_fields, d, e);
+}
+
+int node_print_staying(struct admin *c, const char *node, struct err *e)
+{
+	struct node_detail d;
+
+	if (leftovers_get(c, node, &d, e))
+		return -1;
+	for (size_t i = 0; i < d.staying.n; i++)
+		printf("account %.*s\n", STR_ARG(problem_line(&c->arena, &d.staying.v[i])));
+	return 0;
+}
+
+static size_t count_tasks(const struct problems *all)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < all->n; i++)
+		n += str_is(all->v[i].kind, "task");
+	return n;
+}
+
+/* Waits for the services to replace their tasks, and adds what is left then to `refused`. Moves
+ * that were refused have named their containers and volumes already. */
+static int await_replacements(struct admin *c, const char *node, struct strs *refused,
+                              struct err *e)
+{
+	int64_t until_ms = 0, fewest = INT64_MAX;
+	bool only_tasks = refused->n > 0;
+	struct arena *a = &c->arena;
+	struct node_detail d;
+
+	for (;; clock_sleep_ms(300)) {
+		size_t tasks;
+
+		if (leftovers_get(c, node, &d, e))
+			return -1;
+		if (d.room.containers < fewest) {
+			fewest = d.room.containers;
+			until_ms = clock_mono_ms() + REPLACE_MS;
+		}
+		tasks = count_tasks(&d.leaving);
+		if (!tasks || clock_mono_ms() > until_ms)
+			break;
+		progress(c, arena_printf(a, "replacing %zu task%s", tasks, tasks == 1 ? "" : "s"));
+	}
+	progress(c, STR(""));
+	for (size_t i = 0; i < d.staying.n + d.leaving.n; i++) {
+		const struct problem *p =
+			i < d.staying.n ? &d.staying.v[i] : &d.leaving.v[i - d.staying.n];
+
+		if (!only_tasks || str_is(p->kind, "task"))
+			strs_add(a, refused, problem_line(a, p));
+	}
+	return 0;
+}
+
 /* Moves that stop the same container cannot run at once, so it takes rounds. A move that has failed
  * or was aborted ends them. */
 int node_evacuate(struct admin *c, const char *node, struct err *e)
@@ -337,6 +419,8 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 		add_move(a, &all.moves, &stayed.moves.v[i]);
 	for (size_t i = 0; i < stayed.refused.n; i++)
 		strs_add(a, &all.refused, stayed.refused.v[i]);
+	if (await_replacements(c, node, &all.refused, e))
+		return -1;
 	fflush(stdout);
 	if (c->json)
 		admin_print_json(evacuation_fields, &all);

@@ -5,6 +5,7 @@
 #include "store/cmd/instance.h"
 #include "store/failover.h"
 #include "store/pool.h"
+#include "store/sites.h"
 #include "store/task.h"
 
 #include <errno.h>
@@ -42,9 +43,12 @@ COMMAND(cmd_container_event)
 static int begin_start(struct command_env *c, struct container *ct, struct err *e)
 {
 	bool keeps = container_is_running(ct) && has_ports(c, ct); /* else it was stopped before it ran, and has not ended yet */
+	struct reach reach;
 
-	if (grant_check(c, ct, e))
+	if (grant_check(c, ct, e) || reach_read(command_state(c), ct, ct->node, &reach, e))
 		return -1;
+	if (reach.home_is_down)
+		return err_set(e, ENOSPC, "%s", reach_explain(c->a, &reach).p);
 	if (endpoints_ready(c, ct, e) || own_address_start(c, ct, e) || (!keeps && (free_ports(c, ct, e) || alloc_ports(c, ct, e))))
 		return -1;
 	ct->want = WANT_RUNNING;

@@ -316,9 +316,7 @@ COMMAND(cmd_container_move)
 	lost = str_is(n.state, "lost");
 	if (!str_eq(ct.node, q->node) || (lost ? !q->lost : !str_is(n.availability, "drain")))
 		return err_set(e, EALREADY, "container %.*s is where it belongs", STR_ARG(ct.id));
-	if (!container_moves(&ct) || (container_has_nfs(&ct) && !records_known(c, RECORDS_NFS_FAILOVER)))
-		return err_set(e, EPERM, "container %.*s cannot move to another node", STR_ARG(ct.id));
-	if (is_alone(c, &ct, e))
+	if (failover_check_reach(c, &ct, lost && !q->leased, e) || is_alone(c, &ct, e))
 		return -1;
 	if (lost)
 		return failover_replace(c, &ct, !q->leased, e);

@@ -124,6 +124,7 @@ interface Status {
   quorum: boolean; datacenter: string; accounts: number; nodes: NodeStatus[];
   state: { leader_server: number; voters: number };
   images_short_of_copies: number;
+  service_problems?: { account: string; name: string; text: string }[];
   mirrors: { volumes: number; degraded: number };
   storage: { degraded: number; unavailable: number; lost: number };
 }

@@ -68,6 +68,7 @@ static void launch(struct task *t, const struct rollout_step *step)
 	}
 	possible = node.n && !str_is(t->template, "huge");
 	w.changed = true;
+	t->unfit = node.n && !possible && step->former.n;
 	if (possible && step->may_start && (!w.room || (size_t)live(NULL) < w.room)) {
 		t->node = node;
 		t->container = t->id;
@@ -129,6 +130,8 @@ static void node_act(struct task *t)
 		w.changed = true;
 	} else if (t->goal != GOAL_RUN) {
 		return;
+	} else if (str_is(t->template, "rejected")) {
+		set_state(t, TASK_REJECTED);
 	} else if (t->state == TASK_PREPARING) {
 		set_state(t, str_is(t->template, "bad") ? TASK_FAILED : TASK_STARTING);
 		t->started.ns = w.now;
@@ -321,10 +324,40 @@ TEST(a_task_without_a_health_check_waits_for_its_port)
 	deploy("two");
 	plan();
 	w.tasks.v[1].probed = true;
-	run(100);
+	run(600);
 	t = &w.tasks.v[1];
 	CHECK(t->state == TASK_STARTING && !t->serving);
-	run(30);
+	CHECK_INT(live("one"), 1);
+	t->listens = w.changed = true;
+	run(10);
+	CHECK_INT(w.s.status.state, UPDATE_COMPLETED);
+}
+
+TEST(a_version_that_no_node_takes_keeps_no_slot_from_running_what_it_had)
+{
+	for (int i = 0; i < 6; i++) {
+		begin(MODE_REPLICATED, 2, i % 2);
+		w.s.spec.update.failure_action = i / 2;
+		deploy("huge");
+		for (int crashes = 0; crashes < 2 * TASK_HISTORY; crashes++) {
+			EACH(t) if (is_live(t)) set_state(t, TASK_FAILED);
+			run(5);
+			CHECK_INT(live("one"), 2);
+		}
+		run(30);
+		CHECK_INT(w.s.status.state,
+		          i / 2 == ON_FAILURE_ROLLBACK ? ROLLBACK_COMPLETED : UPDATE_RUNNING);
+		deploy("two");
+		run(20);
+		CHECK_INT(live("two"), 2);
+	}
+}
+
+TEST(a_version_that_cannot_be_started_gives_way_to_the_former)
+{
+	begin(MODE_REPLICATED, 1, false);
+	deploy("rejected");
+	run(10);
 	CHECK_INT(w.s.status.state, UPDATE_PAUSED);
 	CHECK_INT(live("one"), 1);
 }

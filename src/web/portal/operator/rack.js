@@ -51,6 +51,7 @@ function problems(status) {
     down.length > 0 && notice('bad', `${count(down.length, 'node')} down:`,
       down.map((n) => n.name).join(', ')),
     status.nodes.map(diskProblems),
+    status.service_problems?.map((p) => notice('bad', `Service ${p.account}/${p.name}:`, p.text)),
     status.images_short_of_copies > 0 && notice('warn',
       `${count(status.images_short_of_copies, 'image')} short of copies:`,
       'on fewer than two active nodes.'),

@@ -6,7 +6,7 @@ import { h } from '../lib.js';
 import { useGet } from '../load.js';
 import { table } from '../table.js';
 import { bytes, flags, lines, pairs, sh } from '../text.js';
-import { badge, card, empty, heading, loaded, meter, time } from '../ui.js';
+import { badge, card, empty, heading, loaded, meter, notice, time } from '../ui.js';
 import { VolumeSnapshots, snapshotAction } from './volume-snapshots.js';
 
 /**
@@ -76,6 +76,7 @@ export default function Volumes() {
   return [
     heading('Volumes', 'Directories that outlive instances. Each is stored on one node.',
       actionButton('Create volume', CREATE, 'primary')),
+    homes.data?.map((home) => home.problem && notice('bad', '', home.problem)),
     card('', loaded(volumes, (list) => table({
       rows: (list.Volumes ?? []).map((v) => ({ ...v, home: homeOf.get(v.Name) })),
       columns: [

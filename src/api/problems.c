@@ -1,0 +1,288 @@
+/* See problems.h. */
+#include "api/problems.h"
+
+#include "api/object/blobs.h"
+#include "api/services.h"
+#include "base/clock.h"
+#include "codec/rec.h"
+#include "model/share.h"
+#include "sched/rollout.h"
+#include "store/sites.h"
+
+#include <errno.h>
+
+#define REFUSALS_PASSING 2 /* so many may be due to a volume that is just switching nodes */
+
+static void problem_add(struct arena *a, struct problems *all, struct problem p)
+{
+	if (all->n == PROBLEMS_MAX)
+		return;
+	all->v = arena_more(a, all->v, all->n, sizeof p);
+	rec_copy(a, problem_fields, &all->v[all->n++], &p);
+}
+
+/* --- tasks and services --- */
+
+static int diagnose_lost(struct view_txn *t, struct arena *a, const struct node *n,
+                         struct task *task, struct err *e)
+{
+	struct str key = key_make(a, KEY_CONTAINER, task->account, task->container, STR_NONE);
+	struct container c = { 0 };
+	struct reach reach;
+
+	if (view_get(t, a, key, container_fields, &c, e) < 0 ||
+	    reach_read(object_tree_of(t, a), &c, REACH_ELSEWHERE, &reach, e))
+		return -1;
+	task->state = task->goal == GOAL_RUN ? TASK_PENDING : TASK_ORPHANED;
+	if (reach.home_is_down)
+		task->error = reach_explain(a, &reach);
+	else if (reach.cost != REACH_FREE)
+		task->error = arena_printf(
+			a, "bring node %.*s back, which is lost; the task cannot leave: %s",
+			STR_ARG(n->name), reach_explain(a, &reach).p);
+	else
+		task->error =
+			arena_printf(a,
+		                     "node %.*s is lost; the task is replaced unless it still runs "
+		                     "there, in which case start triton on that node",
+		                     STR_ARG(n->name));
+	return 0;
+}
+
+/* A task on a healthy node can still have lost the home of a volume. */
+static int diagnose_data(struct view_txn *t, struct arena *a, struct task *task, struct err *e)
+{
+	static const struct field only_mounts[] = {
+		FIELD_LIST(15, container, mounts, "mounts", 0, mount_point_fields,
+		           struct mount_point),
+		FIELD_END,
+	};
+	struct str key = key_make(a, KEY_CONTAINER, task->account, task->container, STR_NONE);
+	struct container c = { 0 };
+	struct reach reach;
+
+	if (view_get(t, a, key, only_mounts, &c, e) < 0)
+		return -1;
+	c.account = task->account;
+	if (reach_read(object_tree_of(t, a), &c, task->node, &reach, e))
+		return -1;
+	if (reach.home_is_down)
+		task->error = reach_explain(a, &reach);
+	return 0;
+}
+
+int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct err *e)
+{
+	struct node n = { 0 };
+
+	if (task_has_ended(task) || !task->container.n)
+		return 0;
+	if (view_get(t, a, key_make(a, KEY_NODE, task->node, STR_NONE, STR_NONE), node_fields, &n,
+	             e) < 0)
+		return -1;
+	if (node_is_lost(&n))
+		return diagnose_lost(t, a, &n, task, e);
+	if (task->state == TASK_STARTING && task->health == HEALTH_UNCHECKED && task->probed &&
+	    !task->listens && clock_wall_ns() > task->started.ns + 2 * PROBE_PATIENCE_NS)
+		task->error = STR("its port accepts no connection yet; wait, or see its log and "
+		                  "roll the service back");
+	return diagnose_data(t, a, task, e);
+}
+
+/* Finds what is wrong with one service; `text` stays empty if nothing is. */
+static int service_diagnose(struct view_txn *t, struct arena *a, const struct service *s,
+                            struct str *text, struct err *e)
+{
+	const struct task *failed = NULL;
+	struct str cause = STR_NONE;
+	struct service_counts n;
+	struct tasks all;
+
+	if (service_tasks(a, t, s, &all, e))
+		return -1;
+	n = service_count(s, &all);
+	for (struct task *task = all.v; task < all.v + all.n && !cause.n; task++) {
+		bool ended = task_has_ended(task);
+
+		if (task_diagnose(t, a, task, e))
+			return -1;
+		if (!ended)
+			cause = task->error;
+		else if (task->error.n && (!failed || task->serial > failed->serial))
+			failed = task;
+	}
+	if (!cause.n && (s->status.state == UPDATE_PAUSED || s->status.state == ROLLBACK_PAUSED))
+		cause = arena_printf(a, "%.*s; deploy a version that works",
+		                     STR_ARG(s->status.message));
+	if (!cause.n && failed && n.running < n.desired && !mode_is_job(s->spec.mode))
+		cause = arena_printf(a, "%.*s; see `docker service logs %.*s`",
+		                     STR_ARG(failed->error), STR_ARG(s->spec.name));
+	if (cause.n)
+		*text = arena_printf(a, "%lld of %lld tasks run: %.*s", (long long)n.running,
+		                     (long long)n.desired, STR_ARG(cause));
+	return 0;
+}
+
+int service_problems(struct view_txn *t, struct arena *a, struct problems *out, struct err *e)
+{
+	struct view_scan scan;
+	struct str key, val;
+	int rc = 0;
+
+	if (view_scan(t, &scan, STR(KEY_SERVICE "/"), e))
+		return -1;
+	while (!rc && out->n < PROBLEMS_MAX && view_next(&scan, &key, &val)) {
+		auto_arena one = ARENA_INIT;
+		struct str text = STR_NONE;
+		struct service s = { 0 };
+
+		rc = rec_decode(&one, val, service_fields, &s, e);
+		if (!rc && !s.removed)
+			rc = service_diagnose(t, &one, &s, &text, e);
+		if (text.n)
+			problem_add(
+				a, out,
+				(struct problem){ s.account, STR("service"), s.spec.name, text });
+	}
+	view_scan_end(&scan);
+	return rc;
+}
+
+/* --- nodes --- */
+
+struct survey {
+	struct view_txn *t;
+	struct arena *a;
+	struct node_detail *d;
+	struct str stuck; /* about something that a drain with --move-data would not move either */
+};
+
+typedef int record_fn(struct survey *s, struct arena *scratch, struct str record, struct err *e);
+
+static int records_each(struct survey *s, struct str prefix, record_fn *visit, struct err *e)
+{
+	struct view_scan scan;
+	struct str key, val;
+	int rc = 0;
+
+	if (view_scan(s->t, &scan, prefix, e))
+		return -1;
+	while (!rc && view_next(&scan, &key, &val)) {
+		auto_arena scratch = ARENA_INIT;
+
+		rc = visit(s, &scratch, val, e);
+	}
+	view_scan_end(&scan);
+	return rc;
+}
+
+/* Finds why the service cannot replace a task; `why` stays empty if it is doing so. */
+static int replacement_diagnose(struct view_txn *t, struct arena *a, const struct container *c,
+                                struct str *why, struct err *e)
+{
+	const struct service s = { .account = c->account, .id = c->task.service };
+	struct task own = { 0 };
+	struct tasks all;
+
+	if (service_tasks(a, t, &s, &all, e) ||
+	    view_get(t, a, task_key(a, s.account, s.id, c->task.id), task_fields, &own, e) < 0)
+		return -1;
+	for (const struct task *next = all.v; own.goal == GOAL_RUN && next < all.v + all.n;
+	     next++) {
+		bool refused = next->state == TASK_PENDING && next->refusals > REFUSALS_PASSING;
+
+		if (next->slot == own.slot && next->serial > own.serial && next->error.n &&
+		    (refused || (next->attempt && str_eq(next->template, own.template))))
+			*why = arena_printf(a, "its replacement does not run: %.*s",
+			                    STR_ARG(next->error));
+	}
+	return 0;
+}
+
+static int survey_container(struct survey *s, struct arena *a, struct str record, struct err *e)
+{
+	struct container c = { 0 };
+	struct problem p;
+	struct reach reach;
+
+	if (rec_decode(a, record, container_place_fields, &c, e))
+		return -1;
+	if (!str_eq(c.node, s->d->node.id))
+		return 0;
+	if (rec_decode(a, record, container_fields, &c, e) ||
+	    reach_read(object_tree_of(s->t, a), &c, REACH_ELSEWHERE, &reach, e))
+		return -1;
+	p = (struct problem){ c.account, c.task.id.n ? STR("task") : STR("container"), c.name,
+		              reach_explain(a, &reach) };
+	if (!p.text.n && task_is_active(&c) && replacement_diagnose(s->t, a, &c, &p.text, e))
+		return -1;
+	if (p.text.n &&
+	    (reach.cost == REACH_FREE || reach.cost == REACH_NEVER || reach.home_is_down))
+		s->stuck = arena_printf(s->a, "%s %.*s of account %.*s cannot leave: %s", p.kind.p,
+		                        STR_ARG(c.name), STR_ARG(c.account), p.text.p);
+	if (!p.text.n && !c.task.id.n && !container_moves(&c) && c.want != WANT_REMOVED)
+		p.text = STR("it is not reschedulable; drain with --move-data");
+	problem_add(s->a, p.text.n ? &s->d->staying : &s->d->leaving, p);
+	return 0;
+}
+
+/* An anonymous volume shares the fate of its container. */
+static int survey_volume(struct survey *s, struct arena *a, struct str record, struct err *e)
+{
+	struct volume v = { 0 };
+
+	if (rec_decode(a, record, volume_fields, &v, e))
+		return -1;
+	if (str_eq(v.node, s->d->node.id) && !v.anonymous)
+		problem_add(s->a, &s->d->staying,
+		            (struct problem){ v.account, STR("volume"), v.name,
+		                              STR("its files are there; drain with --move-data") });
+	return 0;
+}
+
+int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, struct err *e)
+{
+	struct survey s = { .t = t, .a = a, .d = d };
+
+	if (records_each(&s, STR(KEY_CONTAINER "/"), survey_container, e))
+		return -1;
+	return records_each(&s, STR(KEY_VOLUME "/"), survey_volume, e);
+}
+
+static int check_task_data(struct survey *s, struct arena *a, struct str record, struct err *e)
+{
+	struct container c = { 0 };
+	struct sites sites;
+
+	if (rec_decode(a, record, container_fields, &c, e))
+		return -1;
+	if (!c.task.id.n)
+		return 0;
+	if (sites_read(object_tree_of(s->t, a), &c, &sites, e))
+		return -1;
+	for (const struct site *at = sites.v; at < sites.v + c.mounts.n; at++)
+		if (str_eq(at->volume.node, s->d->node.id) && !at->volume.anonymous &&
+		    !volume_type_of(&at->volume.options).n &&
+		    !volume_is_mirrored(&at->volume.options))
+			return err_set(e, EBUSY,
+			               "task %.*s of account %.*s would start again on an empty "
+			               "volume, which takes --force: %s",
+			               STR_ARG(c.name), STR_ARG(c.account),
+			               site_explain_down(a, at).p);
+	return 0;
+}
+
+int node_removal_check(struct view_txn *t, struct arena *a, const struct node *n, struct err *e)
+{
+	struct survey s = { .t = t, .a = a, .d = &(struct node_detail){ .node = *n } };
+
+	if (!n->server) /* it is known only from a backup, and has no files */
+		return 0;
+	if (records_each(&s, STR(KEY_CONTAINER "/"),
+	                 node_is_lost(n) ? check_task_data : survey_container, e))
+		return -1;
+	if (s.stuck.n && node_is_leaving(n))
+		return err_set(e, EBUSY, "node %.*s is not empty, so its removal takes --force: %s",
+		               STR_ARG(n->name), s.stuck.p);
+	return 0;
+}

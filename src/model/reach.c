@@ -1,0 +1,161 @@
+/* See reach.h. */
+#include "model/reach.h"
+
+#include "base/version.h"
+#include "model/binds.h"
+#include "model/failover.h"
+#include "model/share.h"
+#include "model/vm.h"
+
+bool mount_is_shared(const struct mount_point *m, struct str driver)
+{
+	return str_is(driver, DRIVER_SHARED) || (mount_in_tree(m) && !m->rw);
+}
+
+bool container_has_shared_mount(const struct container *c)
+{
+	for (size_t i = 0; i < c->mounts.n; i++)
+		if (mount_is_shared(&c->mounts.v[i], c->mounts.v[i].driver))
+			return true;
+	return false;
+}
+
+static struct reach tie(enum reach_cost cost, const char *cause, struct str object)
+{
+	return (struct reach){ .cost = cost, .cause = cause, .object = object };
+}
+
+/* Returns what it costs to use a volume away from its home while that is up. */
+static struct reach volume_tie(const struct mount_point *m, const struct volume *v, int64_t records)
+{
+	struct str type = volume_type_of(&v->options);
+
+	if (type.n && !str_is(type, "tmpfs"))
+		return tie(REACH_NEVER, "it mounts a host path as the volume ", m->name);
+	if (type.n)
+		return tie(REACH_MOVE, "it uses the tmpfs volume ", m->name);
+	if (mount_is_shared(m, v->driver) && (!m->subpath.n || records >= RECORDS_REACH))
+		return (struct reach){ 0 };
+	if (mount_in_tree(m))
+		return tie(REACH_MOVE, "it has a bind of ", m->source);
+	return tie(m->subpath.n ? REACH_MOVE : REACH_SERVED, "it uses the volume ", m->name);
+}
+
+static struct reach site_tie(const struct container *c, const struct mount_point *m,
+                             const struct site *s, int64_t records)
+{
+	struct reach r = volume_tie(m, &s->volume, records);
+
+	/* A home that is shutting down still serves the replacements of its shared volumes' users.
+	 */
+	r.home_is_down =
+		str_is(s->home.state, "lost") || (s->home.shutdown && r.cost != REACH_FREE);
+	r.site = s;
+	if (r.home_is_down && r.cost < REACH_MOVE)
+		r.cost = REACH_MOVE;
+	if (r.cost == REACH_SERVED && c->node.n && !str_eq(c->node, s->volume.node))
+		r.cost = REACH_FREE; /* it is served already */
+	return r;
+}
+
+static struct reach mount_tie(const struct container *c, const struct sites *sites, size_t i,
+                              struct str node)
+{
+	const struct mount_point *m = &c->mounts.v[i];
+	struct str home = sites ? sites->v[i].volume.node : c->node;
+
+	/* A task's replacement gets anonymous volumes of its own. */
+	if (!str_is(m->type, "volume") || volume_is_nfs(&m->options) ||
+	    (m->anonymous && c->task.id.n) || (node.n && str_eq(node, home)))
+		return (struct reach){ 0 };
+	if (!sites)
+		return volume_tie(m, &(struct volume){ .driver = m->driver, .options = m->options },
+		                  RECORDS_REACH);
+	return home.n ? site_tie(c, m, &sites->v[i], sites->records) : (struct reach){ 0 };
+}
+
+/* Returns the most costly tie of a container that is no task to its own node. */
+static struct reach machine_tie(const struct container *c)
+{
+	const struct str modes[] = { c->host.network_mode, c->host.pid_mode, c->host.ipc_mode };
+
+	for (size_t i = 0; i < c->mounts.n; i++)
+		if (str_is(c->mounts.v[i].type, "bind"))
+			return tie(REACH_NEVER, "it mounts the host path ", c->mounts.v[i].source);
+	/* The only device of net-admin is /dev/net/tun, which every node has. */
+	if (c->host.privileged || (c->host.devices.n && !c->net_admin))
+		return tie(REACH_NEVER, "it has devices of its node (--device or --privileged)",
+		           STR(""));
+	if (c->is_system || container_is_vm(c))
+		return tie(REACH_COPY, "an instance's own files are only on its node", STR(""));
+	if (c->initial.node_only)
+		return tie(REACH_COPY, "too much was copied into it before its first start",
+		           STR(""));
+	for (size_t i = 0; i < sizeof modes / sizeof *modes; i++)
+		if (str_starts(modes[i], STR("container:")) || str_is(modes[i], "host"))
+			return tie(REACH_MOVE, "it shares a namespace with ", modes[i]);
+	return (struct reach){ 0 };
+}
+
+/* For a task, a host path, device or namespace means that of whichever node it runs on. */
+static struct reach node_tie(const struct container *c)
+{
+	const struct str *on_partition = pairs_get(&c->config.labels, STR(LABEL_ON_PARTITION));
+	struct reach r = c->task.id.n ? (struct reach){ 0 } : machine_tie(c);
+
+	if (r.cost == REACH_FREE && on_partition && str_is(*on_partition, "keep") &&
+	    container_has_nfs(c))
+		return tie(REACH_MOVE, "it has an NFS volume and the label ",
+		           STR(LABEL_ON_PARTITION "=keep"));
+	return r;
+}
+
+struct reach reach_on(const struct container *c, const struct sites *sites, struct str node)
+{
+	struct reach worst = { 0 };
+
+	if (c->node.n ? !str_eq(c->node, node) : !sites)
+		worst = node_tie(c);
+	for (size_t i = 0; i < c->mounts.n; i++) {
+		struct reach r = mount_tie(c, sites, i, node);
+
+		if (r.cost > worst.cost || (r.cost == worst.cost && r.home_is_down))
+			worst = r;
+	}
+	return worst;
+}
+
+struct str site_explain_down(struct arena *a, const struct site *s)
+{
+	bool lost = str_is(s->home.state, "lost");
+	const char *state = !s->home.shutdown ? "lost" : lost ? "shut down" : "shutting down";
+	struct str cause = arena_printf(a, "volume %.*s is on node %.*s, which is %s",
+	                                STR_ARG(s->volume.name), STR_ARG(s->home.name), state);
+
+	if (!s->has_snapshot)
+		return arena_printf(a, "%s; bring that node back%s", cause.p,
+		                    lost ? ", since the volume has no snapshot to restore" : "");
+	return arena_printf(
+		a,
+		"%s; bring that node back, or give up the writes since the last snapshot "
+		"with `triton volume restore %.*s`",
+		cause.p, STR_ARG(s->volume.name));
+}
+
+struct str reach_explain(struct arena *a, const struct reach *r)
+{
+	struct str cause;
+
+	if (r->cost == REACH_FREE)
+		return STR("");
+	if (r->home_is_down)
+		return site_explain_down(a, r->site);
+	cause = arena_printf(a, "%s%.*s", r->cause, STR_ARG(str_head(r->object, 200)));
+	if (r->cost == REACH_NEVER)
+		return arena_printf(a, "%s; remove it, and create it again on another node",
+		                    cause.p);
+	if (!r->site)
+		return cause;
+	return arena_printf(a, "%s on node %.*s; move that with `triton volume move %.*s`", cause.p,
+	                    STR_ARG(r->site->home.name), STR_ARG(r->site->volume.name));
+}

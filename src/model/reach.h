@@ -1,0 +1,65 @@
+/* The one rule of where a container can run: wherever its data can be reached. Pure.
+ *
+ * reach_on() returns what it would cost to run a container on a node, and each caller compares that
+ * with what it can do: failover and drains need REACH_FREE, placement goes up to REACH_SERVED, a
+ * restore to REACH_MOVE and a migration to REACH_COPY. Room and constraints are a separate question
+ * (sched/place.h). store/sites.h reads the facts from the state. */
+#ifndef MODEL_REACH_H
+#define MODEL_REACH_H
+
+#include "model/container.h"
+#include "model/image.h"
+
+enum reach_cost {
+	REACH_FREE,   /* it can simply start there */
+	REACH_SERVED, /* a `local` volume would have to be served over the network */
+	REACH_MOVE,   /* a volume or another container must get there first, or a person must ask */
+	REACH_COPY,   /* its own files must be copied from its node */
+	REACH_NEVER,  /* it uses a part of its machine */
+};
+
+/* Where the volume of one mount is. Members are zero for what does not exist. */
+struct site {
+	struct volume volume;
+	struct node home;
+	bool has_snapshot; /* known only if the home is lost */
+};
+
+struct sites {
+	const struct site *v; /* one for each of the container's mounts */
+	int64_t records;      /* the record format that all nodes know */
+};
+
+/* The most costly tie. All members are borrowed from the arguments of reach_on(). */
+struct reach {
+	enum reach_cost cost;
+	const char *cause; /* a clause that `object` completes */
+	struct str object;
+	const struct site *site; /* if the tie is a volume, and sites were given */
+	bool home_is_down;       /* no node can reach that volume now */
+};
+
+#define REACH_ELSEWHERE STR_NONE /* as `node`: one that has neither the container nor its volumes \
+	                          */
+
+/* With `sites` NULL, all volumes are taken to be on the container's node, and that node to be up.
+ * Otherwise a container without a node is tied only by its volumes. */
+struct reach reach_on(const struct container *c, const struct sites *sites, struct str node);
+
+/* Returns the cause and the remedy as one sentence, or nothing for REACH_FREE. */
+struct str reach_explain(struct arena *a, const struct reach *r);
+/* Returns the same for a volume whose home is down. */
+struct str site_explain_down(struct arena *a, const struct site *s);
+
+/* Returns whether any node can have the mount as a matter of course: it is of a shared volume, or a
+ * read-only bind. `driver` is the volume's. */
+bool mount_is_shared(const struct mount_point *m, struct str driver);
+bool container_has_shared_mount(const struct container *c);
+
+/* Returns whether the container is a task that has not ended. */
+static inline bool task_is_active(const struct container *c)
+{
+	return c->task.id.n && (c->want == WANT_RUNNING || container_is_running(c));
+}
+
+#endif

@@ -1,0 +1,71 @@
+/* See sites.h. */
+#include "store/sites.h"
+
+#include "model/keys.h"
+#include "store/cmd/object.h"
+
+static bool has_snapshot(struct object_tree state, const struct volume *v)
+{
+	struct str path = arena_printf(state.a, "/%.*s/stor/volume-snapshots/%.*s",
+	                               STR_ARG(v->account), STR_ARG(v->name));
+	struct object first = { 0 };
+	struct object_walk walk;
+	struct err ignored;
+	const struct object *dir = object_find(state, path, &walk, &ignored);
+
+	return dir && entry_first(state, object_key(state.a, v->account, dir->id, STR("")), STR(""),
+	                          &first, &ignored) == 1;
+}
+
+int site_read(struct object_tree state, struct str account, struct str volume, struct site *out,
+              struct err *e)
+{
+	struct str key = key_make(state.a, KEY_VOLUME, account, volume, STR_NONE);
+
+	*out = (struct site){ 0 };
+	if (state.get(state.txn, state.a, key, volume_fields, &out->volume, e) < 0)
+		return -1;
+	if (!out->volume.node.n)
+		return 0;
+	key = key_make(state.a, KEY_NODE, out->volume.node, STR_NONE, STR_NONE);
+	if (state.get(state.txn, state.a, key, node_fields, &out->home, e) < 0)
+		return -1;
+	out->has_snapshot = str_is(out->home.state, "lost") && has_snapshot(state, &out->volume);
+	return 0;
+}
+
+int sites_read(struct object_tree state, const struct container *c, struct sites *out,
+               struct err *e)
+{
+	struct site *each = arena_new_n(state.a, struct site, c->mounts.n);
+	struct cluster dc = { 0 };
+
+	if (c->mounts.n &&
+	    state.get(state.txn, state.a, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
+		return -1;
+	*out = (struct sites){ each, dc.records };
+	for (size_t i = 0; i < c->mounts.n; i++) {
+		const struct mount_point *m = &c->mounts.v[i];
+
+		if (str_is(m->type, "volume") && m->name.n &&
+		    site_read(state, c->account, m->name, &each[i], e))
+			return -1;
+	}
+	return 0;
+}
+
+int reach_read(struct object_tree state, const struct container *c, struct str node,
+               struct reach *out, struct err *e)
+{
+	struct sites sites;
+
+	if (sites_read(state, c, &sites, e))
+		return -1;
+	*out = reach_on(c, &sites, node);
+	return 0;
+}
+
+struct object_tree command_state(struct command_env *c)
+{
+	return edit_of(c, c->account).tree;
+}

@@ -1,0 +1,124 @@
+# shellcheck shell=bash
+# A task runs wherever its data can be reached, and the commands say so when it cannot.
+
+ann() { as ann "$@"; }
+operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
+laptop() { on 1 env HOME="$C/laptop" timeout 120 "$TRITON" "$@" --as ann; }
+refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
+tasks() { ann service ps --no-trunc -f desired-state=running --format '{{.Node}} {{.CurrentState}} {{.Error}}' "$1"; }
+nodes_of() { tasks "$1" | awk '$2 == "Running" { print $1 }' | sort | xargs; }
+task_on() { ann ps --filter "label=com.docker.swarm.service.name=$1" --format '{{.ID}} {{.Label "com.triton.node"}}' | awk -v n="$2" '$2 == n { print $1; exit }'; }
+says() { "${@:2}" 2>&1 | grep -qE -- "$1"; } # PATTERN COMMAND...
+service() { # NAME FLAG...
+	ann service create -d --no-resolve-image --name "$1" --init --restart-delay 100ms "${@:2}" bb:1 sleep 1000 >/dev/null
+}
+volume_on() { # NODE NAME FLAG...: with the file /file
+	ann volume create "${@:3}" "$2"
+	ann run --rm -e "constraint:node==$1" -v "$2:/d" bb:1 sh -c "echo $2 >/d/file"
+}
+
+reach_begin() {
+	trap 'link clear; for id in $(ann service ls -q); do ann service rm "$id"; done; ann volume prune -af' EXIT
+	[ ! -e "$A/ann" ] || return 0
+	accounts_begin
+	account ann
+	install -D -m 600 "$A/ann/key.pem" "$C/laptop/.ssh/id_ecdsa"
+	cp "$A/ann/line" "$C/laptop/.ssh/id_ecdsa.pub"
+	on 1 env HOME="$C/laptop" "$TRITON" setup -q -y -k "$C/laptop/.ssh/id_ecdsa" https://10.77.0.1:8443
+}
+
+test_binds_work_on_every_node() {
+	local node task
+	reach_begin
+	mkdir -p "$C/project/conf"
+	echo info >"$C/project/conf/level"
+	echo private >"$C/project/other"
+	laptop sync "$C/project"
+	service agent --mode global --mount "type=bind,src=$C/project/conf,dst=/conf,ro" \
+		--mount "type=bind,src=$C/project/conf/level,dst=/level,ro"
+	until_is 20 "n1 n2 n3" nodes_of agent
+	echo debug >"$C/project/conf/level"
+	laptop sync "$C/project"
+	for node in n1 n2 n3; do
+		task=$(task_on agent $node)
+		until_is 5 "debug debug" ann exec "$task" sh -c 'echo $(cat /conf/level /level)'
+		has "$(refusal ann exec "$task" sh -c ': >/conf/new')" "Read-only"
+		has "$(refusal ann exec "$task" cat /conf/../other)" "No such file"
+	done
+
+	service writer --mode global --mount "type=bind,src=$C/project/conf,dst=/conf"
+	until_ok 10 says "Pending.*use a read-only bind" tasks writer
+	ann service rm agent writer
+	ann volume rm triton-binds
+
+	docker_at 1 service create -q --no-resolve-image --name each --mode global-job \
+		--mount "type=bind,src=$C/project,dst=/host" bb:1 cat /host/other
+	is "$(docker_at 1 service logs --raw each | xargs)" "private private private"
+	docker_at 1 service rm each
+}
+
+test_users_of_a_shared_volume_are_spread_and_drained() {
+	reach_begin
+	volume_on n1 uploads -d tritonnfs
+	service web --replicas 3 --mount src=uploads,dst=/d --mount dst=/scratch --update-monitor 100ms
+	service apart --replicas 3 --replicas-max-per-node 1 --mount src=uploads,dst=/d
+	until_is 20 "n1 n2 n3" nodes_of web
+	ann service update -q --force --no-resolve-image web
+	is "$(nodes_of web)" "n1 n2 n3"
+
+	says "task apart.* stays: .*most replicas" refusal operator node drain n2 --move-data
+	until_ok 10 says '^n1 n[13] n3$' nodes_of web
+	says "task apart.* cannot leave" refusal operator node remove n2
+	ann service update -d --no-resolve-image --replicas-max-per-node 2 apart
+	until_ok 20 says '^n1 n[13] n3$' nodes_of apart
+	has "$(operator node drain n2 --move-data)" "no containers or volumes left"
+	operator node activate n2
+	has "$(operator node drain n1)" "volume uploads stays"
+	operator node activate n1
+}
+
+test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
+	local remedy='volume pgdata is on node n3, which is lost.*`triton volume restore pgdata`'
+	reach_begin
+	volume_on n1 files -d tritonnfs
+	volume_on n3 pgdata
+	volume_on n3 media -d tritonnfs -o snapshot=1h -o failover=snapshot
+	volume_on n3 queue -o snapshot=1h -o failover=snapshot
+	for volume in pgdata media queue; do laptop volume snapshot $volume; done
+	service web --replicas 3 --mount src=files,dst=/d
+	service db --mount src=pgdata,dst=/d
+	service apart --replicas 3 --replicas-max-per-node 1 --mount src=media,dst=/d
+	until_is 20 "n1 n2 n3 n3 n1 n2 n3" eval 'echo $(nodes_of web) $(nodes_of db) $(nodes_of apart)'
+
+	link_down 3
+	until_ok 20 says '^n1 n[12] n2$' nodes_of web
+	says "^n3 Pending.*$remedy" tasks db
+	says "db of account ann: 0 of 1 tasks run: $remedy" operator status
+	says "$remedy" laptop volume list
+	says "empty volume" refusal operator node remove n3
+	service late --mount src=queue,dst=/d # it has no container, and yet its volume fails over
+	laptop volume restore pgdata
+	until_ok 20 says '^n[12]$' nodes_of db
+	is "$(ann exec "$(task_on db "$(nodes_of db)")" cat /d/file)" pgdata
+
+	until_ok 30 says '^n[12]$' nodes_of late
+	until_ok 30 says "Pending.*most replicas.*bring node n3 back" tasks apart
+	until_is 20 "n1 n2" nodes_of apart
+	link_up 3
+	until_is 30 "n1 n2 n3" nodes_of apart
+	is "$(ann exec "$(task_on apart n3)" cat /d/file)" media
+}
+
+test_a_spec_that_no_node_takes_keeps_nothing_from_running() {
+	local first
+	reach_begin
+	service db --mount src=rows,dst=/d --update-monitor 100ms
+	until_ok 20 says n nodes_of db
+	first=$(task_on db "$(nodes_of db)")
+	ann service update -d --no-resolve-image --constraint-add node.labels.disk==ssd db
+	ann kill "$first"
+	until_ok 20 eval 'ann ps -q | grep -v "$first"'
+	until_ok 20 says "1 of 1 tasks run: .*constraints" operator status
+	operator node label "$(nodes_of db)" disk=ssd
+	until_is 20 completed ann service inspect -f '{{.UpdateStatus.State}}' db
+}
