@@ -361,6 +361,11 @@ soak: all harness ## clients and faults on several nodes: SEED=n MINUTES=n NODES
 	@packaging/deps test
 	@test/cluster/soak
 
+.PHONY: year
+year: all harness ## services with data through deploys, reboots and faults: SEED=n MINUTES=n
+	@packaging/deps test
+	@test/year/run
+
 layers: ## check that includes point down the layers of src/LAYERS only
 	@test/layers
 

@@ -2,6 +2,8 @@
 # What becomes of volumes when their node loses power, and when it comes back.
 # shellcheck disable=SC1091
 . test/cluster/lib/manual.sh
+# shellcheck disable=SC1091
+. test/cluster/lib/power.sh
 
 refusal() { ! "$@" 2>&1 || echo "it succeeded"; }
 laptop() { on 1 env HOME="$C/laptop" timeout 300 "$TRITON" "$@" --as ann; }
@@ -16,18 +18,6 @@ tenant() {
 	on 1 env HOME="$C/laptop" "$TRITON" setup -q -y -k "$C/laptop/.ssh/id_ecdsa" \
 		https://10.77.0.1:8443
 }
-
-power_off() { # NODE: nobody hears that its connections end
-	link_down "$1"
-	{
-		ip netns pids "$NS-$1"
-		grep -ls "/triton-cl$$-$1/" /proc/[0-9]*/cgroup | cut -d/ -f3
-	} | xargs kill -9 2>/dev/null || true
-	place_remove "$1"
-	grep -o " $RUN/$1/[^ ]*" /proc/self/mountinfo | sort -r | xargs -r umount -l
-	rm -rf "${RUN:?}/$1"
-}
-power_on() { place_create "$1" && link clear && serve_start "$1"; }
 
 # It appends a line to /d/starts whenever it starts.
 keeper() { # NAME VOLUME FLAG...
