@@ -4,8 +4,11 @@
 # In a `console` block, "HOST# " or "HOST$ " starts a command. The lines below it must appear in its
 # output, in order. "..." matches anything; <NAME> matches a word, which later commands may use.
 # A command with the comment "# repeat until" is retried. A `yaml` block becomes compose.yaml.
+# The line "<!-- test: COMMAND -->" does what the prose asks the reader to do by hand.
 
 declare -A HOSTS=([n1]=1 [n2]=2 [n3]=3 [server]=4 [laptop]=9) VALUES=()
+
+switch_off() { link_down "$1" && kill -KILL "$(serve_pid "$1")"; } # NODE
 
 output_has() { # LINE...: in stdin
 	local want line pattern name
@@ -44,7 +47,7 @@ follow_page() { # FILE
 		case $block:$line in
 		*:'```'*) block=${line:3} ;;
 		console:*) step+=("$line") ;;
-		':<!-- test: switch off n3 -->') link_down 3 && kill -KILL "$(serve_pid 3)" ;;
+		':<!-- test: '*' -->') eval "${line:11:-4}" ;;
 		yaml:*) echo "$line" >>compose.yaml ;;
 		esac
 	done
