@@ -1,0 +1,82 @@
+# shellcheck shell=bash
+# Types the checklist for production and the page on PostgreSQL, and compares the output.
+# shellcheck disable=SC1091
+. test/cluster/lib/manual.sh
+. test/cluster/shop/images.sh
+
+# The laptop of a new account, with the home directory $H.
+laptop_create() { # LOGIN FLAG...
+	H=$C/$1
+	export HOME=$H
+	unset "${!DOCKER_@}" SSH_AUTH_SOCK
+	set -o pipefail
+	[ -e "/run/netns/$NS-9" ] || place_create 9
+	mkdir -p "$H/.ssh" && cd "$H" || return 1
+	ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
+	"$TRITON" account add "$@" --key .ssh/id_ed25519.pub --run-dir "$RUN/1"
+	laptop_connect 1
+}
+
+laptop_connect() { # NODE
+	on 9 "$TRITON" setup -q -y -k .ssh/id_ed25519 "$(grep -om1 'https:[^ ]*' "$C/$1/serve.out")"
+	eval "$("$TRITON" env sh)"
+}
+
+test_checklist() {
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	laptop_create me --operator
+	"$TRITON" account add ann --run-dir "$RUN/1"
+	docker_at 1 run --rm -v data:/data bb:1 sh -c 'echo precious >/data/file'
+	triton() {
+		case $HOST:$1 in
+		9:*) on 9 "$TRITON" "$@" ;;
+		*:check) on 1 "$TRITON" "$@" --run-dir "$RUN/1" --data-dir "$C/1/data" ;;
+		*) on 1 "$TRITON" "${@/#\/mnt/$H}" --run-dir "$RUN/1" ;;
+		esac
+	}
+	follow_page "$ROOT/docs/install.md"
+}
+
+# The nodes reach no registry, so this machine's PostgreSQL stands in for the public image.
+postgres_import() { # NAME
+	local applet
+	mkdir -p postgres/{bin,etc,var/run/postgresql}
+	cp "$(command -v busybox)" postgres/bin
+	for applet in sh chown; do ln -s busybox "postgres/bin/$applet"; done
+	printf '%s::/:/bin/sh\n' root:x:0:0 postgres:x:999:999 >postgres/etc/passwd
+	cat >postgres/start <<-'END'
+		chown postgres "$PGDATA" /var/run/postgresql
+		exec /usr/bin/setpriv --reuid 999 --regid 999 --clear-groups sh -ec '
+			[ -e "$PGDATA/PG_VERSION" ] || initdb --no-sync --pwfile "$POSTGRES_PASSWORD_FILE"
+			exec postgres -h "*"'
+	END
+	layer postgres /usr/bin/setpriv "$PG"/bin/{postgres,initdb,psql,pg_isready,pg_dump} \
+		"$PG"/lib/{plpgsql,dict_snowball}.so /usr/share/zoneinfo/UTC \
+		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop,extension/plpgsql*}
+	docker import -c 'CMD ["sh", "-e", "/start"]' -c 'STOPSIGNAL SIGINT' \
+		-c "ENV PATH=/bin:$PG/bin PGDATA=/var/lib/postgresql/data TZ=UTC" \
+		-c 'VOLUME /var/lib/postgresql/data' postgres.tar "$1"
+}
+
+images_short() { status_at 1 | jq '.images_short_of_copies // 0'; }
+
+switch_off_the_home() {
+	local home
+	home=$(triton volume list | awk '$1 == "shop_pgdata" { print substr($2, 2) }')
+	until_is 30 0 images_short
+	laptop_connect $((home % 3 + 1))
+	switch_off "$home"
+}
+
+test_postgresql() {
+	[ -x "$PG/bin/postgres" ] || skip "PostgreSQL is missing; run packaging/deps"
+	laptop_create shop
+	triton() { on 9 timeout -k 5 240 "$TRITON" "$@" --as shop; }
+	docker() {
+		[ "$2" != deploy ] || set -- "$@" --resolve-image never
+		on 9 timeout -k 5 120 docker "$@"
+	}
+	(set +o pipefail && postgres_import postgres:17) # ldd fails for files that are not programs
+	follow_page "$ROOT/docs/postgresql.md"
+	docker stack rm shop
+}
