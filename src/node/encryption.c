@@ -25,6 +25,7 @@ static struct {
 	bool restarted; /* the handshakes, since silent_ms */
 	bool present;   /* the kernel may have parts of a tunnel */
 	bool mtu_stale; /* of running containers */
+	struct handshake_ages ages;
 	struct err said;
 } self;
 
@@ -166,6 +167,7 @@ static bool apply(struct node_role *n, struct arena *a, const struct nodes *all,
 	if (self.stage == ENCRYPTION_OFF) {
 		self.present = self.present && tunnel_remove(n->overlay, e);
 		self.silent_ms = 0;
+		handshake_ages_release(&self.ages);
 		return true;
 	}
 	if (!plan.n && !self.present) {
@@ -176,7 +178,7 @@ static bool apply(struct node_role *n, struct arena *a, const struct nodes *all,
 	if (tunnel_guard(n->overlay, &plan, e))
 		return self.stage != ENCRYPTION_ENFORCED;
 	plan.restart_handshakes = take_restart();
-	if (tunnel_ensure(n->overlay, &plan, key, e) == 0) {
+	if (tunnel_ensure(n->overlay, &plan, &self.ages, key, e) == 0) {
 		r->stage = self.stage;
 		check_handshakes(&plan, r, e);
 	}

@@ -147,7 +147,7 @@ static void read_peer(struct reading *r, struct nlattr *nest)
 		return;
 	p = peer_with(r, key);
 	if (get_bytes(tb[WGPEER_A_LAST_HANDSHAKE_TIME], when, sizeof when))
-		p->handshake = when[0] != 0;
+		p->handshake = when[0];
 	if (!tb[WGPEER_A_ALLOWEDIPS])
 		return;
 	nla_for_each_nested(allowed, tb[WGPEER_A_ALLOWEDIPS],

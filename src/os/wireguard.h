@@ -21,9 +21,9 @@ void wireguard_close(struct wireguard *w);
 
 struct wireguard_peer {
 	uint8_t key[WIREGUARD_KEY_BYTES];
-	struct ip ip;   /* where it is, and the only source address that it may use */
-	uint16_t port;  /* not read back */
-	bool handshake; /* read back: there has been one */
+	struct ip ip;      /* where it is, and the only source address that it may use */
+	uint16_t port;     /* not read back */
+	int64_t handshake; /* read back: the Unix time of the last one; 0: there was none */
 };
 struct wireguard_peers {
 	struct wireguard_peer *v;

@@ -1,5 +1,6 @@
 #include "overlay/tunnel.h"
 
+#include "base/clock.h"
 #include "base/fd.h"
 #include "model/mirror_ports.h"
 #include "os/netns.h"
@@ -203,9 +204,19 @@ static struct str key_of(const struct wireguard_peer *p)
 	return str_make(p->key, sizeof p->key);
 }
 
+/* The kernel refuses a handshake whose time is not later than the peer's last one. A peer that is
+ * added again has none, so that also mends a clock that was set back. */
+static bool must_restart(const struct tunnel_plan *p, const struct handshake_ages *ages,
+                         const struct wireguard_peer *peer)
+{
+	if (handshake_has_expired(ages, peer))
+		return true;
+	return !peer->handshake && p->restart_handshakes && memcmp(p->ip.b, peer->ip.b, 4) < 0;
+}
+
 /* A peer that is right is left alone, and so keeps its session. */
 static int peers_ensure(struct wireguard *w, int index, const struct wireguard_peers *has,
-                        struct tunnel_plan *p, struct err *e)
+                        const struct handshake_ages *ages, struct tunnel_plan *p, struct err *e)
 {
 	struct map surplus = { 0 };
 	struct str key;
@@ -220,8 +231,7 @@ static int peers_ensure(struct wireguard *w, int index, const struct wireguard_p
 		if (!p->peers[i].has_key)
 			continue;
 		old = map_del(&surplus, key_of(want));
-		if (old && !old->handshake && p->restart_handshakes &&
-		    memcmp(p->ip.b, want->ip.b, 4) < 0) {
+		if (old && must_restart(p, ages, old)) {
 			wireguard_peer_remove(w, index, old);
 			old = NULL;
 		}
@@ -258,8 +268,8 @@ static int routes_ensure(struct overlay *o, struct netlink *nl, int index,
 	return netlink_commit(nl, e);
 }
 
-int tunnel_ensure(struct overlay *o, struct tunnel_plan *p, uint8_t key[WIREGUARD_KEY_BYTES],
-                  struct err *e)
+int tunnel_ensure(struct overlay *o, struct tunnel_plan *p, struct handshake_ages *ages,
+                  uint8_t key[WIREGUARD_KEY_BYTES], struct err *e)
 {
 	auto_netlink nl = NETLINK_INIT;
 	auto_wireguard w = { 0 };
@@ -279,8 +289,9 @@ int tunnel_ensure(struct overlay *o, struct tunnel_plan *p, uint8_t key[WIREGUAR
 	    (wireguard_new_key(&w, index, e) || wireguard_read(&w, &a, index, &has, e)))
 		return -1;
 	memcpy(key, has.key, sizeof has.key);
+	handshake_ages_update(ages, &has.peers, clock_mono_ms());
 	if (listen_on(&w, &nl, index, &has, p->port, e) ||
-	    peers_ensure(&w, index, &has.peers, p, e))
+	    peers_ensure(&w, index, &has.peers, ages, p, e))
 		return -1;
 	return routes_ensure(o, &nl, index, p, e);
 }

@@ -21,8 +21,8 @@ int tunnel_guard(struct overlay *o, const struct tunnel_plan *p, struct err *e);
 
 /* Makes or repairs the link, its peers and the routes. Sets `handshake` of the plan's peers. A new
  * link gets a new key; `key` is the public one. */
-int tunnel_ensure(struct overlay *o, struct tunnel_plan *p, uint8_t key[WIREGUARD_KEY_BYTES],
-                  struct err *e);
+int tunnel_ensure(struct overlay *o, struct tunnel_plan *p, struct handshake_ages *ages,
+                  uint8_t key[WIREGUARD_KEY_BYTES], struct err *e);
 
 bool tunnel_exists(struct overlay *o);
 int tunnel_remove(struct overlay *o, struct err *e); /* absent is success */

@@ -104,3 +104,44 @@ int tunnel_link_mtu(int clear_mtu)
 {
 	return tunnel_container_mtu(clear_mtu) + VXLAN_BYTES;
 }
+
+/* --- handshakes --- */
+
+struct handshake_age {
+	int64_t handshake, since_ms;
+	bool expired;
+};
+
+void handshake_ages_update(struct handshake_ages *h, const struct wireguard_peers *all,
+                           int64_t now_ms)
+{
+	struct handshake_ages next = { .arena = ARENA_INIT };
+
+	for (size_t i = 0; i < all->n; i++) {
+		struct str key = str_make(all->v[i].key, WIREGUARD_KEY_BYTES);
+		const struct handshake_age *old = map_get(&h->by_key, key);
+		struct handshake_age *age = arena_new(&next.arena, struct handshake_age);
+
+		age->handshake = all->v[i].handshake;
+		age->since_ms = now_ms;
+		if (old && !old->expired && old->handshake == age->handshake)
+			age->since_ms = old->since_ms;
+		age->expired = now_ms - age->since_ms >= HANDSHAKE_AGE_MAX_MS;
+		map_put(&next.by_key, key, age);
+	}
+	handshake_ages_release(h);
+	*h = next;
+}
+
+bool handshake_has_expired(const struct handshake_ages *h, const struct wireguard_peer *p)
+{
+	const struct handshake_age *age = map_get(&h->by_key, str_make(p->key, sizeof p->key));
+
+	return age && age->expired;
+}
+
+void handshake_ages_release(struct handshake_ages *h)
+{
+	map_release(&h->by_key);
+	arena_release(&h->arena);
+}

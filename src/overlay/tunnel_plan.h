@@ -2,6 +2,7 @@
 #ifndef OVERLAY_TUNNEL_PLAN_H
 #define OVERLAY_TUNNEL_PLAN_H
 
+#include "base/map.h"
 #include "model/encryption.h"
 #include "os/wireguard.h"
 
@@ -11,6 +12,22 @@ struct tunnel_peer {
 	uint16_t peer_port;
 	const struct node *node;
 };
+
+/* A session lasts 180 s, and keepalives have it renewed before that. */
+#define HANDSHAKE_AGE_MAX_MS 200000
+
+/* How long each peer has had its last handshake. The kernel gives the wall clock's time, which may
+ * be stepped, and keeps it after the session has ended. */
+struct handshake_ages {
+	struct arena arena;
+	struct map by_key;
+};
+/* Takes note of a link's peers, and forgets all others. `now_ms` is monotonic. */
+void handshake_ages_update(struct handshake_ages *h, const struct wireguard_peers *all,
+                           int64_t now_ms);
+/* Whether the last update found the peer silent. It says so once in HANDSHAKE_AGE_MAX_MS. */
+bool handshake_has_expired(const struct handshake_ages *h, const struct wireguard_peer *p);
+void handshake_ages_release(struct handshake_ages *h);
 
 struct tunnel_plan {
 	int64_t stage;

@@ -142,6 +142,33 @@ test_a_firewall_holds_up_the_switch_but_no_traffic() {
 	reaches 1 3
 }
 
+names_the_port() { [[ $(triton_at 1 status) = *"allow UDP port 2378"* ]]; }
+
+test_a_port_that_is_closed_later_is_reported() {
+	rack
+	on 3 nft 'add table ip fw; add chain ip fw in { type filter hook input priority 0; }
+		add rule ip fw in udp dport 2378 drop'
+	PATIENCE=1 until_ok 300 names_the_port
+	on 3 nft delete table ip fw
+	settled on
+	until_ok 10 reaches 1 3
+}
+
+shook_hands_since() { # UNIX TIME: node 1, with both peers
+	on 1 wg show all latest-handshakes |
+		awk -v from="$1" -v now="$EPOCHSECONDS" '$3 >= from && $3 <= now { n++ } END { exit n != 2 }'
+}
+
+test_the_tunnel_outlasts_clocks_that_are_set_back() { # the nodes share the guest's clock
+	rack
+	grep -q /work/test/vm/boot /proc/1/cmdline || fail "only the clock of a guest may be set"
+	date -s '-20 minutes'
+	trap 'date -s "+20 minutes"' EXIT
+	PATIENCE=1 until_ok 300 shook_hands_since "$EPOCHSECONDS"
+	until_ok 10 reaches 1 3
+	settled on
+}
+
 test_handshakes_that_cross_do_not_fail_the_switch() {
 	rack
 	switch off

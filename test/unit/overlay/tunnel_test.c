@@ -192,3 +192,20 @@ TEST(containers_follow_the_mtu_unless_their_network_has_less)
 		CHECK_INT(mtu_in(small), 1300);
 	}
 }
+
+TEST(a_peer_is_silent_once_its_handshake_is_old_whatever_the_wall_clock_does)
+{
+	struct wireguard_peer v[] = { { .key = { 1 } }, { .key = { 2 }, .handshake = 1800000000 } };
+	struct handshake_ages ages = { 0 };
+
+	for (int64_t s = 0; s < 600; s += 5) {
+		if (s % 190 == 0)
+			v[0].handshake = 1 + (int64_t)(test_rand() % 4000000000);
+		handshake_ages_update(&ages, &(struct wireguard_peers){ v, 2 }, s * 1000);
+		CHECK(!handshake_has_expired(&ages, &v[0]));
+		CHECK_INT(handshake_has_expired(&ages, &v[1]), s == 200 || s == 405);
+	}
+	handshake_ages_update(&ages, &(struct wireguard_peers){ v, 1 }, 600000);
+	CHECK_INT(ages.by_key.n, 1);
+	handshake_ages_release(&ages);
+}
