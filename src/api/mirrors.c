@@ -24,6 +24,8 @@ static struct str error_of(struct arena *a, const struct volume_mirror *m, const
 
 	if (lost && !m->in_sync)
 		return STR("the standby lacks writes; wait for the home, or restore a snapshot");
+	if (m->stuck.n && !lost && mirror_is_offered(m))
+		return m->stuck;
 	if (m->stuck.n && (lost || m->home_error.n || node_is_leaving(home)))
 		return arena_printf(a, "it stays on %.*s: %.*s", STR_ARG(home->name),
 		                    STR_ARG(m->stuck));

@@ -19,7 +19,9 @@
 		FIELD(13, volume_mirror, home_error, "home_error", 0),                          \
 		FIELD(14, volume_mirror, standby_error, "standby_error", 0),                    \
 		FIELD(15, volume_mirror, stuck, "stuck", 0),                                    \
-		FIELD(16, volume_mirror, tried, "tried", 0)
+		FIELD(16, volume_mirror, tried, "tried", 0),                                    \
+		FIELD(18, volume_mirror, promoted, "promoted", 0),                              \
+		FIELD(19, volume_mirror, standby_restarted, "standby_restarted", 0)
 
 const struct field mirror_fields[] = {
 	PUBLIC_FIELDS,
@@ -39,6 +41,7 @@ const struct field mirror_step_fields[] = {
 	FIELD(6, mirror_step, apart, "apart", 0),
 	FIELD(7, mirror_step, percent, "percent", 0),
 	FIELD(8, mirror_step, error, "error", 0),
+	FIELD(9, mirror_step, restarted, "restarted", 0),
 	FIELD_END,
 };
 
@@ -58,6 +61,11 @@ struct mirror_step mirror_step_of(const struct volume_mirror *m, enum mirror_ver
 	return (struct mirror_step){
 		.volume = m->volume, .id = m->id, .generation = m->generation, .verb = verb
 	};
+}
+
+bool mirror_is_offered(const struct volume_mirror *m)
+{
+	return m->in_sync && m->promoted == m->generation;
 }
 
 struct str mirror_state(struct arena *a, const struct volume_mirror *m)

@@ -25,10 +25,12 @@ struct volume_mirror {
 	int64_t generation;       /* grows with each change of the nodes or of the next two */
 	bool in_sync;             /* the standby has every write that was acknowledged */
 	bool formatted;
+	int64_t promoted; /* a generation; see mirror_is_offered() */
 	/* The rest decides nothing about the data. */
 	struct field_time apart; /* since when the two are not connected; 0: they are */
 	int64_t percent;         /* of a resync */
 	struct str home_error, standby_error;
+	bool standby_restarted;  /* since it last saw the home, so it would decline a promotion */
 	struct str stuck;        /* why the volume could not leave its lost or drained home */
 	struct field_time tried; /* the last CMD_MIRROR_TEND */
 	struct str unknown;
@@ -42,12 +44,13 @@ struct volume_mirrors {
 };
 
 enum mirror_verb {                   /* stored numbers */
-	           MIRROR_REPORT,    /* either node: apart, percent, error */
+	           MIRROR_REPORT,    /* either node: apart, restarted, percent, error */
 	           MIRROR_ALONE,     /* either node: the standby may lack writes from here on */
 	           MIRROR_IN_SYNC,   /* the home: it has seen both disks up to date */
 	           MIRROR_FORMATTED, /* the home */
 	           MIRROR_YIELD,     /* the home: its disk is of no use */
 	           MIRROR_PROMOTE,   /* the leader: the roles are swapped */
+	           MIRROR_DECLINE, /* the home: it undoes its promotion, since it may lack writes */
 };
 
 struct mirror_step {
@@ -55,7 +58,7 @@ struct mirror_step {
 	int64_t generation; /* of the record that the sender acted on */
 	uint32_t verb;
 	bool lease_over; /* MIRROR_PROMOTE: that of the lost home */
-	bool apart;
+	bool apart, restarted;
 	int64_t percent;
 	struct str error;
 };
@@ -68,6 +71,8 @@ extern const struct field mirror_census_fields[];
 
 struct str mirror_key(struct arena *a, struct str account, struct str volume);
 struct mirror_step mirror_step_of(const struct volume_mirror *m, enum mirror_verb verb);
+/* Whether the home is promoted, but has not taken over yet. The standby was the last to write. */
+bool mirror_is_offered(const struct volume_mirror *m);
 /* "in sync", "catching up 40%" or "alone". */
 struct str mirror_state(struct arena *a, const struct volume_mirror *m);
 

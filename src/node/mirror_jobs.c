@@ -27,14 +27,29 @@ static int attach(struct runtime *rt, const struct mirror_job *j, struct err *e)
 	struct str name = arena_printf(&a, "%.*s/%.*s\n", STR_ARG(m->account), STR_ARG(m->volume));
 	auto_fd made = path_mkdirs(rt->data, path, 0700, e);
 	auto_fd dir = made < 0 ? -1 : path_open(made, ".", O_RDONLY | O_DIRECTORY, 0, e);
+	bool direct;
 
 	if (dir < 0 || drbd_probe(MIRROR_PORT_FIRST, MIRROR_PORT_LAST, e) ||
 	    forget(j->run, "attached", e) || path_write(j->run, "id", m->id, 0600, false, e))
 		return -1;
 	path_write(dir, "volume", name, 0600, false, NULL); /* the disk may be full */
-	if (drbd_attach(j->minor, dir, m->size, e))
+	if (drbd_attach(j->minor, dir, m->size, &direct, e))
 		return -1;
+	if (!direct)
+		log_warn("a volume's copy is cached twice: its disk has no direct I/O of 512 bytes",
+		         L("account", m->account), L("volume", m->volume));
 	return path_write(j->run, "attached", STR(""), 0600, false, e);
+}
+
+static int flush(struct runtime *rt, const struct mirror_job *j, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	const char *path = arena_printf(&a, MIRRORS_DIR "/%.*s/data", STR_ARG(j->record->id)).p;
+	auto_fd data = path_open(rt->data, path, O_RDONLY, 0, e);
+
+	if (data < 0)
+		return -1;
+	return fsync(data) ? err_sys(e, "flush %s", path) : 0;
 }
 
 bool mirror_peers_read(int run, struct drbd_peers *out)
@@ -93,6 +108,12 @@ int mirror_job_run(struct runtime *rt, const struct mirror_job *j, struct err *e
 		return link_up(j, e);
 	case DO_DISCONNECT:
 		return link_down(j, e);
+	case DO_PAUSE_SYNC:
+		return drbd_pause_sync(j->minor, e);
+	case DO_RESUME_SYNC:
+		return drbd_resume_sync(j->minor, e);
+	case DO_FLUSH:
+		return flush(rt, j, e);
 	case DO_PRIMARY:
 		return drbd_primary(j->minor, e);
 	case DO_SECONDARY:

@@ -46,7 +46,7 @@ struct slot {
 	int64_t seen, claimed; /* generations: the newest in an answer; that of our MIRROR_ALONE */
 	int64_t say_ms, report_ms;
 	int64_t give_up_ms; /* frozen during a shutdown: from then on it is taken down */
-	bool looked_at, release, released, made, ready;
+	bool looked_at, release, released, made, flushed, ready;
 };
 
 /* A slot's part of one look at the state and the kernel. */
@@ -54,6 +54,7 @@ struct sight {
 	const struct volume_mirror *wanted; /* by the state, in this slot */
 	struct volume volume;
 	struct drbd_peers peers;
+	struct drbd_status device;
 	struct mirror_facts facts;
 };
 
@@ -179,6 +180,7 @@ static void job_ended(struct loop_watch *w, uint32_t events)
 	else if (l->action == l->failed)
 		l->failures = 0;
 	l->slot->made |= l->action == DO_FORMAT && !e.code;
+	l->slot->flushed = l->action == DO_FLUSH && !e.code;
 	look_within(0);
 }
 
@@ -268,12 +270,6 @@ static void say(struct slot *s, const struct mirror_facts *f, enum mirror_verb v
 
 static void act(struct slot *s, const struct sight *v, enum mirror_action action)
 {
-	static const enum mirror_verb verbs[] = {
-		[DO_SAY_ALONE] = MIRROR_ALONE,
-		[DO_SAY_IN_SYNC] = MIRROR_IN_SYNC,
-		[DO_SAY_FORMATTED] = MIRROR_FORMATTED,
-		[DO_SAY_YIELD] = MIRROR_YIELD,
-	};
 	struct mirror_job j = { action,          minor_of(s),          s->run,
 		                v->facts.record, v->volume.created.ns, v->peers };
 	struct lane *l = action >= DO_FORMAT ? &s->fs : &s->device;
@@ -282,7 +278,7 @@ static void act(struct slot *s, const struct sight *v, enum mirror_action action
 	if (action == DO_ATTACH)
 		s->claimed = 0;
 	if (action < DO_ATTACH)
-		say(s, &v->facts, verbs[action]);
+		say(s, &v->facts, mirror_verb_of(action));
 	else if (l->failures && l->failed == action && clock_mono_ms() < l->retry_ms)
 		return;
 	else if (action == DO_ABORT && v->facts.device.frozen && kill_users(s, &e))
@@ -320,8 +316,12 @@ static void report(struct slot *s, const struct mirror_facts *f)
 	q.error = trouble_of(s, f);
 	q.apart = f->device.link < DRBD_RESYNC || f->device.peer_disk == DRBD_DISKLESS;
 	q.percent = q.apart ? 0 : 100 - f->device.unsynced / (m->size / 100);
-	news = !str_eq(q.error, f->is_home ? m->home_error : m->standby_error) ||
-	       (f->is_home && !m->in_sync && (q.apart != !!m->apart.ns || q.percent != m->percent));
+	q.restarted = mirror_has_restarted(f);
+	news = !str_eq(q.error, f->is_home ? m->home_error : m->standby_error);
+	if (f->is_home && !m->in_sync)
+		news |= q.apart != !!m->apart.ns || q.percent != m->percent;
+	if (!f->is_home && m->in_sync)
+		news |= q.restarted != m->standby_restarted;
 	if (!news || s->reporting || clock_mono_ms() < s->report_ms)
 		return;
 	s->reporting = true;
@@ -387,7 +387,10 @@ static void observe(struct slot *s, struct arena *a, struct sight *v, struct drb
 		.closing = mirrors.close_by_ms > 0,
 		.mounted = is_mounted(s, a),
 		.made = s->made,
+		.flushed = s->flushed,
 		.fs_busy = v->facts.fs_busy,
+		.removed = v->facts.removed,
+		.resyncs_ahead = v->facts.resyncs_ahead,
 	};
 }
 
@@ -447,6 +450,31 @@ static int guard_ports(const struct sight *sights, struct err *e)
 	return 0;
 }
 
+/* Not a copy that was replaced, or given up with its lost node: that may still have users. */
+static bool is_removed(struct view_txn *t, struct arena *a, const struct volume_mirrors *all,
+                       struct str id)
+{
+	struct str key = key_make(a, KEY_UNMIRROR, mirrors.n->id, id, STR_NONE);
+
+	if (view_get_raw(t, a, key, &(struct str){ 0 }, NULL) != 1)
+		return false;
+	for (size_t i = 0; i < all->n; i++)
+		if (str_eq(all->v[i].id, id))
+			return false;
+	return true;
+}
+
+static int resyncs_ahead(const struct sight *sights, const struct sight *v)
+{
+	int count = 0;
+
+	if (!v->wanted || v->device.link != DRBD_RESYNC)
+		return 0;
+	for (const struct sight *o = sights; o < sights + MIRROR_SLOTS; o++)
+		count += o->wanted && mirror_resync_is_ahead(o->wanted, &o->device, v->wanted);
+	return count;
+}
+
 /* The order matters: first the state, then whether a child is at work, then the kernel. */
 static int look_at_all(struct view_txn *t, struct arena *a, struct err *e)
 {
@@ -477,13 +505,18 @@ static int look_at_all(struct view_txn *t, struct arena *a, struct err *e)
 		strs_add(a, &in_use, arena_str(a, str_of(s->id)));
 		idle[i] = !lane_is_busy(&s->device);
 		sights[i].facts.fs_busy = lane_is_busy(&s->fs);
+		sights[i].facts.removed = is_removed(t, a, &all, str_of(s->id));
 	}
 	if (drbd_proc_read(a, &proc, e) || guard_ports(sights, e))
 		return -1;
 	for (int i = 0; i < MIRROR_SLOTS; i++)
+		if (mirrors.slots[i])
+			sights[i].device = drbd_status(proc, MIRROR_PORT_FIRST + i);
+	for (int i = 0; i < MIRROR_SLOTS; i++) {
+		sights[i].facts.resyncs_ahead = resyncs_ahead(sights, &sights[i]);
 		if (idle[i])
-			step(mirrors.slots[i], a, &sights[i],
-			     drbd_status(proc, MIRROR_PORT_FIRST + i));
+			step(mirrors.slots[i], a, &sights[i], sights[i].device);
+	}
 	mirror_files_sweep(mirrors.n, t, &in_use);
 	return 0;
 }

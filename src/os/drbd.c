@@ -10,10 +10,15 @@
 #include <stdio.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
+#include <sys/sysmacros.h>
 
 #define PROC_MAX   (1 << 20)
 #define MOUNTS_MAX (64 << 20)
 #define HELPER     "/bin/true" /* the kernel asks it to fence the peer, and 0 is no answer to that */
+
+/* Older headers lack linux/ext4.h. */
+#define EXT4_IOC_SHUTDOWN           _IOR('X', 125, uint32_t)
+#define EXT4_GOING_FLAGS_NOLOGFLUSH 2
 
 /* --- status --- */
 
@@ -53,7 +58,7 @@ static enum drbd_disk disk_of(struct str name)
 struct drbd_status drbd_status(struct str proc, int minor)
 {
 	struct drbd_status s = { .exists = true };
-	struct str line, counters, own, peers;
+	struct str line, counters, own, peers, flags;
 	char start[32];
 	ptrdiff_t at;
 
@@ -69,7 +74,10 @@ struct drbd_status drbd_status(struct str proc, int minor)
 	str_cut(value_of(line, STR(" ds:")), '/', &own, &peers);
 	s.disk = disk_of(own);
 	s.peer_disk = disk_of(peers);
-	s.frozen = str_starts(str_drop(line, (size_t)(str_rfind(line, ' ') + 1)), STR("s"));
+	flags = str_drop(line, (size_t)(str_rfind(line, ' ') + 1));
+	s.frozen = str_starts(flags, STR("s"));
+	s.paused_by_peer = flags.n > 2 && flags.p[2] == 'p';
+	s.paused = flags.n > 3 && flags.p[3] == 'u';
 	if (str_to_i64(value_of(counters, STR(" oos:")), &s.unsynced))
 		s.unsynced *= 1024;
 	return s;
@@ -242,6 +250,14 @@ static int loop_device_open(struct loop_device *d, int dir, const char *name, st
 	return err_sys(e, "make a loop device for the file %s", name);
 }
 
+/* The kernel drops the flag without an error. */
+static bool loop_device_is_direct(const struct loop_device *d)
+{
+	struct loop_info64 info;
+
+	return ioctl(d->fd, LOOP_GET_STATUS64, &info) == 0 && info.lo_flags & LO_FLAGS_DIRECT_IO;
+}
+
 static int allocate(int dir, const char *name, int64_t size, struct err *e)
 {
 	auto_fd fd = path_open(dir, name, O_RDWR | O_CREAT | O_TRUNC, 0600, e);
@@ -274,7 +290,7 @@ static int files_create(int dir, int64_t size, struct err *e)
 	return 0;
 }
 
-int drbd_attach(int minor, int dir, int64_t size, struct err *e)
+int drbd_attach(int minor, int dir, int64_t size, bool *direct, struct err *e)
 {
 	auto_loop_device data = { .fd = -1 }, meta = { .fd = -1 };
 	struct names n = names_of(minor);
@@ -286,6 +302,7 @@ int drbd_attach(int minor, int dir, int64_t size, struct err *e)
 	    loop_device_open(&meta, dir, "meta", e) || metadata(meta.path, "apply-al", e) ||
 	    SETUP(e, "new-resource", n.resource) || SETUP(e, "new-minor", n.resource, n.minor, "0"))
 		return -1;
+	*direct = loop_device_is_direct(&data);
 	return SETUP(e, "attach", n.minor, data.path, meta.path, "flexible",
 	             "--fencing=resource-and-stonith", "--on-io-error=detach",
 	             "--c-fill-target=2048", "--c-min-rate=20480", "--c-max-rate=409600");
@@ -327,6 +344,20 @@ int drbd_disconnect(const struct drbd_peers *p, struct err *e)
 	             endpoint(&a, p->other, p->port), "--force=yes");
 }
 
+int drbd_pause_sync(int minor, struct err *e)
+{
+	struct names n = names_of(minor);
+
+	return SETUP(e, "pause-sync", n.minor);
+}
+
+int drbd_resume_sync(int minor, struct err *e)
+{
+	struct names n = names_of(minor);
+
+	return SETUP(e, "resume-sync", n.minor);
+}
+
 int drbd_primary(int minor, struct err *e)
 {
 	struct names n = names_of(minor);
@@ -346,13 +377,6 @@ int drbd_resume(int minor, struct err *e)
 	struct names n = names_of(minor);
 
 	return SETUP(e, "resume-io", n.minor);
-}
-
-int drbd_abort(int minor, struct err *e)
-{
-	struct names n = names_of(minor);
-
-	return SETUP(e, "detach", n.minor, "--force=yes") ? -1 : drbd_resume(minor, e);
 }
 
 int drbd_down(int minor, struct err *e)
@@ -420,19 +444,20 @@ static const char *unescape(struct arena *a, struct str s)
 	return out;
 }
 
-static int unmount_at(const char *path, struct err *e)
+typedef int mount_fn(int root, const char *path, struct err *e);
+
+/* A file system that has failed may refuse to open its root; `fn` then gets -1. */
+static int visit_mount(int minor, const char *path, mount_fn *fn, struct err *e)
 {
 	auto_fd root = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	struct stat st;
 
-	syncfs(root); /* fails after drbd_abort() */
-	fd_close(&root);
-	if (umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW))
-		return err_sys(e, "unmount %s", path);
-	rmdir(path);
-	return 0;
+	if (root >= 0 && (fstat(root, &st) || st.st_dev != makedev(DRBD_MAJOR, (unsigned)minor)))
+		return err_set(e, ESTALE, "the mount at %s has moved", path);
+	return fn(root, path, e);
 }
 
-int drbd_unmount(int minor, struct err *e)
+static int each_mount(int minor, mount_fn *fn, struct err *e)
 {
 	struct str mounts = STR(""), line, word;
 	struct names n = names_of(minor);
@@ -442,7 +467,35 @@ int drbd_unmount(int minor, struct err *e)
 		return -1;
 	while (str_next(&mounts, '\n', &line))
 		if (str_next(&line, ' ', &word) && str_is(word, n.device) &&
-		    str_next(&line, ' ', &word) && unmount_at(unescape(&a, word), e))
+		    str_next(&line, ' ', &word) && visit_mount(minor, unescape(&a, word), fn, e))
 			return -1;
 	return 0;
+}
+
+/* The sync comes last: while it runs, a new volume may get this path. */
+static int unmount_at(int root, const char *path, struct err *e)
+{
+	if (umount2(path, MNT_DETACH | UMOUNT_NOFOLLOW))
+		return err_sys(e, "unmount %s", path);
+	rmdir(path);
+	syncfs(root); /* fails after drbd_abort() */
+	return 0;
+}
+
+int drbd_unmount(int minor, struct err *e)
+{
+	return each_mount(minor, unmount_at, e);
+}
+
+static int shut_down_at(int root, const char *path, struct err *e)
+{
+	uint32_t how = EXT4_GOING_FLAGS_NOLOGFLUSH;
+
+	return ioctl(root, (int)EXT4_IOC_SHUTDOWN, &how) ? err_sys(e, "shut down %s", path) : 0;
+}
+
+/* Never `detach --force`: the kernel panics when a request that was then in flight succeeds. */
+int drbd_abort(int minor, struct err *e)
+{
+	return drbd_resume(minor, e) ? -1 : each_mount(minor, shut_down_at, e);
 }

@@ -21,6 +21,7 @@ enum drbd_disk {
 struct drbd_status {
 	bool exists, primary;
 	bool frozen; /* it has lost its peer, and completes no I/O until drbd_resume() */
+	bool paused, paused_by_peer; /* its resync */
 	enum drbd_link link;
 	enum drbd_disk disk, peer_disk;
 	int64_t unsynced; /* bytes */
@@ -34,8 +35,9 @@ int drbd_proc_read(struct arena *a, struct str *proc, struct err *e); /* empty w
  * given minors. */
 int drbd_probe(int first_minor, int last_minor, struct err *e);
 
-/* Attaches the files "data" and "meta" in `dir`, which are made if they are not there. */
-int drbd_attach(int minor, int dir, int64_t size, struct err *e);
+/* Attaches the files "data" and "meta" in `dir`, which are made if they are not there. `direct`:
+ * the data bypasses the page cache, which it cannot on a disk with sectors of 4096 bytes. */
+int drbd_attach(int minor, int dir, int64_t size, bool *direct, struct err *e);
 
 struct drbd_peers {
 	struct ip self, other;
@@ -45,18 +47,21 @@ struct drbd_peers {
 int drbd_connect(int minor, const struct drbd_peers *p, struct str secret, struct err *e);
 /* Without a word to the peer, so that a primary there freezes. */
 int drbd_disconnect(const struct drbd_peers *p, struct err *e);
+int drbd_pause_sync(int minor, struct err *e);
+int drbd_resume_sync(int minor, struct err *e);
 
 int drbd_primary(int minor, struct err *e); /* by force: whatever its disk holds */
 int drbd_secondary(int minor, struct err *e);
 int drbd_resume(int minor, struct err *e);
-/* Fails all further I/O. A write that is frozen may still succeed, though the peer lacks it. */
-int drbd_abort(int minor, struct err *e);
 int drbd_down(int minor, struct err *e);
 
 /* --- the ext4 on it --- */
 
 int drbd_format(int minor, int files, struct err *e); /* with a copy of the directory `files` */
 int drbd_mount(int minor, int dir, const char *name, struct err *e);
+/* Resumes the device and shuts the file system down, which fails all further I/O. A write that is
+ * frozen may still succeed, though the peer lacks it. */
+int drbd_abort(int minor, struct err *e);
 /* Syncs and detaches each of its mounts, wherever they are, and removes the mount points. */
 int drbd_unmount(int minor, struct err *e);
 

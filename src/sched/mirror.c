@@ -19,6 +19,8 @@ static bool is_allowed(const struct volume_mirror *m, struct str node, enum mirr
 		return from_home && m->in_sync;
 	case MIRROR_PROMOTE:
 		return m->in_sync;
+	case MIRROR_DECLINE:
+		return from_home && mirror_is_offered(m);
 	default:
 		return false;
 	}
@@ -27,6 +29,8 @@ static bool is_allowed(const struct volume_mirror *m, struct str node, enum mirr
 int mirror_decide(struct volume_mirror *m, struct str node, const struct mirror_step *q,
                   struct err *e)
 {
+	bool hands_over = q->verb == MIRROR_PROMOTE || q->verb == MIRROR_DECLINE;
+	bool offers = hands_over && !mirror_is_offered(m);
 	struct str home = m->home;
 
 	if (q->generation != m->generation || !is_allowed(m, node, q->verb))
@@ -34,8 +38,10 @@ int mirror_decide(struct volume_mirror *m, struct str node, const struct mirror_
 		               STR_ARG(m->volume));
 	m->generation++;
 	m->formatted |= q->verb == MIRROR_FORMATTED;
-	m->in_sync = q->verb == MIRROR_IN_SYNC || q->verb == MIRROR_PROMOTE;
-	if (q->verb == MIRROR_PROMOTE || q->verb == MIRROR_YIELD) {
+	m->in_sync = q->verb == MIRROR_IN_SYNC || hands_over;
+	m->promoted = offers ? m->generation : 0;
+	m->standby_restarted = false;
+	if (hands_over || q->verb == MIRROR_YIELD) {
 		m->home = m->standby;
 		m->standby = home;
 	}
@@ -58,6 +64,12 @@ enum mirror_chore mirror_chore(const struct volume_mirror *m, const struct node 
 
 /* --- a node --- */
 
+/* DRBD attaches a disk as consistent, and calls it up to date once it has met its peer. */
+bool mirror_has_restarted(const struct mirror_facts *f)
+{
+	return f->device.disk == DRBD_CONSISTENT;
+}
+
 bool mirror_disk_failed(const struct mirror_facts *f)
 {
 	return f->device.exists && f->attached && f->device.disk == DRBD_DISKLESS;
@@ -73,24 +85,52 @@ bool mirror_may_claim(const struct mirror_facts *f)
 	return f->is_home || mirror_disk_failed(f);
 }
 
+static int64_t left_to_resync(const struct volume_mirror *m)
+{
+	return m->percent < 0 || m->percent > 100 ? m->size : m->size / 100 * (100 - m->percent);
+}
+
+bool mirror_resync_is_ahead(const struct volume_mirror *other, const struct drbd_status *its_device,
+                            const struct volume_mirror *m)
+{
+	int64_t theirs = left_to_resync(other), ours = left_to_resync(m);
+
+	if (its_device->link != DRBD_RESYNC || its_device->paused_by_peer)
+		return false;
+	return theirs != ours ? theirs < ours : str_cmp(other->id, m->id) < 0;
+}
+
+static enum mirror_action pace_resync(const struct mirror_facts *f)
+{
+	bool waits = f->device.link == DRBD_RESYNC && f->resyncs_ahead >= MIRROR_RESYNCS_MAX;
+
+	if (f->device.link < DRBD_RESYNC || waits == f->device.paused)
+		return DO_NOTHING;
+	return waits ? DO_PAUSE_SYNC : DO_RESUME_SYNC;
+}
+
+/* The link goes first, so that the device cannot freeze while it is unmounted. */
 static enum mirror_action take_down(const struct mirror_facts *f)
 {
 	const struct drbd_status *d = &f->device;
+	enum mirror_action down = f->fs_busy ? DO_NOTHING : DO_DOWN;
 
 	if (!d->exists)
 		return DO_NOTHING;
 	if (d->link != DRBD_STANDALONE)
 		return DO_DISCONNECT;
-	if (d->primary && (d->frozen || d->disk != DRBD_DISKLESS))
+	if (f->removed)
+		return d->frozen ? DO_RESUME : down;
+	if (d->primary && (d->frozen || (f->attached && d->disk != DRBD_DISKLESS)))
 		return DO_ABORT;
-	return f->fs_busy ? DO_NOTHING : DO_DOWN;
+	return down;
 }
 
 static enum mirror_action keep_linked(const struct mirror_facts *f)
 {
 	if (f->device.link == DRBD_STANDALONE)
 		return f->record->standby.n ? DO_CONNECT : DO_NOTHING;
-	return f->right_peer ? DO_NOTHING : DO_DISCONNECT;
+	return f->right_peer ? pace_resync(f) : DO_DISCONNECT;
 }
 
 /* A failed disk freezes nothing, and may look good when it is attached again. The link goes first:
@@ -148,9 +188,24 @@ static enum mirror_action plan_home(const struct mirror_facts *f)
 		return take_down(f);
 	if (f->held)
 		return DO_NOTHING;
+	if (mirror_is_offered(f->record) && mirror_has_restarted(f))
+		return DO_SAY_DECLINE;
 	if (f->device.link != DRBD_STANDALONE)
 		return DO_DISCONNECT;
+	if (!f->flushed)
+		return DO_FLUSH;
 	return f->claimed ? DO_PRIMARY : DO_SAY_ALONE;
+}
+
+enum mirror_verb mirror_verb_of(enum mirror_action say)
+{
+	static const enum mirror_verb verbs[DO_ATTACH] = {
+		[DO_SAY_ALONE] = MIRROR_ALONE,         [DO_SAY_IN_SYNC] = MIRROR_IN_SYNC,
+		[DO_SAY_FORMATTED] = MIRROR_FORMATTED, [DO_SAY_YIELD] = MIRROR_YIELD,
+		[DO_SAY_DECLINE] = MIRROR_DECLINE,
+	};
+
+	return verbs[say];
 }
 
 enum mirror_action mirror_plan(const struct mirror_facts *f)

@@ -8,12 +8,18 @@
  * neither a clock nor a running triton is needed for that.
  *
  * A promotion leaves in_sync set: the old home has every write until the new one commits
- * MIRROR_ALONE, which it must before it becomes primary. Until then it can give the volume back. */
+ * MIRROR_ALONE, which it must before it becomes primary. Until then it can give the volume back.
+ *
+ * A sync need not wait for the standby's flush, so a power cut may take acknowledged writes from
+ * the standby. A promoted node therefore flushes before it takes over, and gives the volume back if
+ * it has restarted since it last saw the old home. */
 #ifndef SCHED_MIRROR_H
 #define SCHED_MIRROR_H
 
 #include "model/mirror.h"
 #include "os/drbd.h"
+
+#define MIRROR_RESYNCS_MAX 2 /* at a time on a node, whose volumes and Raft log share a disk */
 
 /* The arbiter: applies a step that `node` has sent. ESTALE: the record has changed since, or does
  * not allow it. */
@@ -29,16 +35,19 @@ enum mirror_chore mirror_chore(const struct volume_mirror *m, const struct node 
 /* What a node knows. It must read the record before it looks at the device. */
 struct mirror_facts {
 	const struct volume_mirror *record; /* NULL: none names this node */
+	bool removed;                       /* the volume was removed, so it has no users */
 	bool is_home;
 	struct drbd_status device;
 	bool attached; /* since the device exists, and not aborted: without a disk, that has failed
 	                */
-	bool right_peer; /* the link, if any, is with the record's other node */
-	bool claimed;    /* the record is as this process's MIRROR_ALONE left it; see
-	                    mirror_may_claim() */
-	bool held;       /* a move or restore holds the volume */
-	bool release;    /* and its users have stopped */
-	bool closing;    /* the node is shutting down */
+	bool right_peer;   /* the link, if any, is with the record's other node */
+	bool claimed;      /* the record is as this process's MIRROR_ALONE left it; see
+	                      mirror_may_claim() */
+	bool held;         /* a move or restore holds the volume */
+	bool release;      /* and its users have stopped */
+	bool closing;      /* the node is shutting down */
+	bool flushed;      /* the last action on the device was DO_FLUSH */
+	int resyncs_ahead; /* on this node; see mirror_resync_is_ahead() */
 	bool mounted;
 	bool made;    /* DO_FORMAT has succeeded */
 	bool fs_busy; /* one of the last three actions is under way. It blocks while the device is
@@ -51,9 +60,13 @@ enum mirror_action {
 	DO_SAY_IN_SYNC,
 	DO_SAY_FORMATTED,
 	DO_SAY_YIELD,
+	DO_SAY_DECLINE,
 	DO_ATTACH,
 	DO_CONNECT,
 	DO_DISCONNECT,
+	DO_PAUSE_SYNC,
+	DO_RESUME_SYNC,
+	DO_FLUSH,
 	DO_PRIMARY,
 	DO_SECONDARY,
 	DO_RESUME,
@@ -66,11 +79,18 @@ enum mirror_action {
 
 /* The next action. Ask again when it has ended, or at once if it sets fs_busy. */
 enum mirror_action mirror_plan(const struct mirror_facts *f);
+enum mirror_verb mirror_verb_of(enum mirror_action say);
+
+/* Whether the resync of `other`, if it has one, goes before that of `m`. The shortest goes first.
+ * The order comes from the records, so that no two nodes wait for each other. */
+bool mirror_resync_is_ahead(const struct volume_mirror *other, const struct drbd_status *its_device,
+                            const struct volume_mirror *m);
 
 /* Whether a MIRROR_ALONE that is sent now sets `claimed`. Any other step, and DO_ATTACH, clear it.
  */
 bool mirror_may_claim(const struct mirror_facts *f);
 
+bool mirror_has_restarted(const struct mirror_facts *f); /* since it last saw its peer */
 bool mirror_disk_failed(const struct mirror_facts *f);
 bool mirror_disk_is_usable(const struct mirror_facts *f); /* by a home */
 

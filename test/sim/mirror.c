@@ -17,20 +17,23 @@ struct writes {
 };
 
 struct host {
-	struct writes disk; /* these two survive a crash */
+	struct writes disk;    /* with its cache */
+	struct writes durable; /* these two survive a crash */
 	bool consistent;
 	bool down, cut;
+	bool crashed; /* since its last resync */
 	/* the kernel, and the run directory */
 	struct drbd_status device;
 	bool attached, mounted;
 	bool user_lives;
 	int peer, session; /* a session ends at each side by itself */
 	int pending;       /* a write that waits for the peer; 0: none */
+	bool in_flight;    /* the local disk has not completed that write */
 	enum mirror_action device_job, fs_job;
 	int job_peer;
 	/* the node role */
 	int life;
-	bool settled, saying, claiming, made;
+	bool settled, saying, claiming, made, flushed;
 	struct volume_mirror view;
 	int64_t seen, claimed;
 };
@@ -46,7 +49,7 @@ static const struct str names[HOSTS] = { { "a", 1 }, { "b", 1 }, { "c", 1 } };
 
 static struct {
 	uint64_t seed, random;
-	bool trace, failed;
+	bool trace, failed, removed;
 	struct volume_mirror record;
 	struct host hosts[HOSTS];
 	struct letter mail[MAIL_MAX];
@@ -86,10 +89,10 @@ static void add(struct writes *to, int n)
 	to->bits[n / 64] |= UINT64_C(1) << n % 64;
 }
 
-static bool has_all(const struct host *h)
+static bool has_all(const struct writes *disk)
 {
 	for (int i = 0; i <= w.written / 64; i++)
-		if (w.acknowledged.bits[i] & ~h->disk.bits[i])
+		if (w.acknowledged.bits[i] & ~disk->bits[i])
 			return false;
 	return true;
 }
@@ -104,9 +107,11 @@ static bool is_linked(const struct host *h)
 	       p->session == h->session && !h->cut && !p->cut;
 }
 
+/* A sync flushes the local disk only. The peer flushes when it likes. */
 static void complete(struct host *h)
 {
 	if (h->pending && h->user_lives) {
+		h->durable = h->disk;
 		add(&w.acknowledged, h->pending);
 		trace(h, "acknowledges", h->pending);
 	}
@@ -134,9 +139,11 @@ static void write_one(struct host *h)
 		return;
 	if (!h->pending && h->user_lives && w.written + 1 < WRITES_MAX) {
 		h->pending = ++w.written;
+		h->in_flight = !roll(2);
 		add(&h->disk, h->pending);
 	}
-	replicate(h);
+	if (!h->in_flight)
+		replicate(h);
 }
 
 /* A peer that is known to be inconsistent is no cause to freeze. */
@@ -164,7 +171,7 @@ static void handshake(struct host *h, struct host *p)
 	h->device.frozen = false;
 	h->device.link = p->device.link = DRBD_RESYNC;
 	if (!p->consistent || memcmp(&resent, &h->disk, sizeof resent)) {
-		p->disk = (struct writes){ 0 };
+		p->durable = p->disk = (struct writes){ 0 };
 		p->consistent = false;
 		p->device.disk = DRBD_STALE;
 	} else {
@@ -178,12 +185,16 @@ static void run_kernel(struct host *h)
 {
 	struct host *p = &w.hosts[h->peer];
 
+	h->in_flight = false;
+	if (!roll(20))
+		h->durable = h->disk;
 	if (h->device.link >= DRBD_RESYNC && !is_linked(h)) {
 		lose_link(h, DRBD_CONNECTING);
 	} else if (h->device.link == DRBD_RESYNC && h->device.primary && p->device.disk &&
 	           !roll(4)) {
-		p->disk = h->disk;
+		p->durable = p->disk = h->disk;
 		p->consistent = true;
+		h->crashed = p->crashed = false;
 		h->device.link = p->device.link = DRBD_CONNECTED;
 		h->device.peer_disk = p->device.disk = DRBD_UP_TO_DATE;
 	} else if (h->device.link == DRBD_CONNECTING && p->device.link == DRBD_CONNECTING &&
@@ -211,13 +222,16 @@ static void run_device_job(struct host *h)
 	case DO_DISCONNECT:
 		lose_link(h, DRBD_STANDALONE);
 		break;
+	case DO_FLUSH:
+		h->durable = h->disk;
+		break;
 	case DO_PRIMARY:
 		d->primary = h->consistent = true;
 		d->disk = DRBD_UP_TO_DATE;
 		break;
 	case DO_ABORT:
+		require(!w.removed, "the I/O of a removed volume is aborted");
 		h->user_lives = h->attached = false;
-		d->disk = DRBD_DISKLESS;
 		/* fall through */
 	case DO_RESUME:
 		if (d->frozen)
@@ -225,6 +239,8 @@ static void run_device_job(struct host *h)
 		d->frozen = false;
 		break;
 	case DO_DOWN:
+		if (d->frozen || h->in_flight)
+			return;
 		*d = (struct drbd_status){ 0 };
 		h->mounted = false;
 		h->pending = 0;
@@ -232,6 +248,8 @@ static void run_device_job(struct host *h)
 	default:
 		require(!h->device_job, "an action that nothing asked for");
 	}
+	if (h->device_job)
+		h->flushed = h->device_job == DO_FLUSH;
 	h->device_job = DO_NOTHING;
 }
 
@@ -245,8 +263,10 @@ static void run_fs_job(struct host *h)
 		require(!w.written, "a volume with data is formatted");
 		h->made = h->settled;
 	}
-	if (h->fs_job == DO_MOUNT && works)
-		h->mounted = h->user_lives = true;
+	if (h->fs_job == DO_MOUNT && works) {
+		h->mounted = true;
+		h->user_lives = h->attached; /* no container starts after an abort */
+	}
 	h->fs_job = DO_NOTHING;
 }
 
@@ -269,7 +289,9 @@ static void look(struct host *h)
 	bool home = str_eq(h->view.home, self);
 	int other = index_of(home ? h->view.standby : h->view.home);
 	struct mirror_facts f = {
-		.record = home || str_eq(h->view.standby, self) ? &h->view : NULL,
+		.record = !w.removed && (home || str_eq(h->view.standby, self)) ? &h->view : NULL,
+		.removed = w.removed,
+		.flushed = h->flushed,
 		.is_home = home,
 		.device = h->device,
 		.attached = h->attached,
@@ -295,10 +317,7 @@ static void look(struct host *h)
 	else if (action >= DO_ATTACH)
 		h->device_job = action;
 	else if (action)
-		say(h, action == DO_SAY_ALONE     ? MIRROR_ALONE
-		       : action == DO_SAY_IN_SYNC ? MIRROR_IN_SYNC
-		       : action == DO_SAY_YIELD   ? MIRROR_YIELD
-		                                  : MIRROR_FORMATTED);
+		say(h, mirror_verb_of(action));
 	else if (!f.record && !h->device.exists)
 		h->consistent = false; /* its copy is deleted */
 }
@@ -359,7 +378,7 @@ static bool disk_failed(const struct host *h)
 static void restart_role(struct host *h)
 {
 	h->life++;
-	h->settled = h->saying = h->made = false;
+	h->settled = h->saying = h->made = h->flushed = false;
 	h->seen = h->claimed = 0;
 }
 
@@ -367,9 +386,11 @@ static void restart_role(struct host *h)
 static void crash(struct host *h)
 {
 	if (!disk_failed(h))
-		*h = (struct host){ .disk = h->disk,
+		*h = (struct host){ .disk = h->durable,
+			            .durable = h->durable,
 			            .consistent = h->consistent,
 			            .down = true,
+			            .crashed = true,
 			            .life = h->life + 1 };
 }
 
@@ -381,6 +402,23 @@ static void replace_standby(void)
 		return;
 	w.record.standby = names[next];
 	w.record.generation++;
+}
+
+static void cut_power(void)
+{
+	for (int i = 0; i < HOSTS; i++)
+		crash(&w.hosts[i]);
+}
+
+/* The standby's, unless it has the only durable copy of a write. */
+static void fail_disk(struct host *h)
+{
+	const struct host *home = &w.hosts[index_of(w.record.home)];
+
+	if (!str_eq(w.record.standby, names[h - w.hosts]) || disk_failed(home))
+		return;
+	if (h->attached && !h->device.primary && !h->device_job && has_all(&home->durable))
+		h->device.disk = DRBD_DISKLESS;
 }
 
 static void fault(void)
@@ -396,16 +434,16 @@ static void fault(void)
 		h->cut = true;
 	else if (what < 11)
 		h->cut = h->down = false, w.hosts[roll(HOSTS)].cut = false;
+	else if (what == 11 && !roll(4))
+		cut_power();
 	else if (what == 11)
 		crash(h);
 	else if (what == 12)
 		restart_role(h);
 	else if (what == 13)
 		replace_standby();
-	else if (str_eq(w.record.standby, names[h - w.hosts]) && h->attached &&
-	         !h->device.primary && !h->device_job &&
-	         !disk_failed(&w.hosts[index_of(w.record.home)]))
-		h->device.disk = DRBD_DISKLESS;
+	else
+		fail_disk(h);
 }
 
 /* --- a run --- */
@@ -413,10 +451,14 @@ static void fault(void)
 static void check(void)
 {
 	const struct host *home = &w.hosts[index_of(w.record.home)];
+	const struct host *standby = &w.hosts[index_of(w.record.standby)];
+	bool can_give_back = w.record.in_sync && !home->device.primary;
 
-	require(has_all(home) || (disk_failed(home) && w.record.in_sync &&
-	                          has_all(&w.hosts[index_of(w.record.standby)])),
+	require(has_all(&home->durable) || (can_give_back && has_all(&standby->durable)),
 	        "the home lacks an acknowledged write");
+	require(!w.record.in_sync || standby->crashed || disk_failed(standby) ||
+	                has_all(&standby->disk),
+	        "a standby that is in sync lacks an acknowledged write");
 }
 
 static bool is_whole(void)
@@ -424,7 +466,26 @@ static bool is_whole(void)
 	const struct host *home = &w.hosts[index_of(w.record.home)];
 
 	return w.record.in_sync && home->mounted && home->user_lives && home->device.primary &&
-	       is_linked(home) && has_all(&w.hosts[index_of(w.record.standby)]);
+	       is_linked(home) && has_all(&w.hosts[index_of(w.record.standby)].disk);
+}
+
+static bool is_gone(void)
+{
+	for (int i = 0; i < HOSTS; i++)
+		if (w.hosts[i].device.exists)
+			return false;
+	return true;
+}
+
+static void remove_while_busy(void)
+{
+	struct host *home = &w.hosts[index_of(w.record.home)];
+
+	home->in_flight = w.removed = true;
+	home->user_lives = false;
+	for (int i = 0; i < CALM_STEPS && !is_gone(); i++)
+		work();
+	require(is_gone(), "a removed volume keeps a device");
 }
 
 bool mirror_run_seed(uint64_t seed)
@@ -449,5 +510,6 @@ bool mirror_run_seed(uint64_t seed)
 		check();
 	}
 	require(is_whole(), "the copies do not come together");
+	remove_while_busy();
 	return !w.failed;
 }

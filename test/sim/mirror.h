@@ -2,8 +2,9 @@
  * (sched/mirror.h) are the program's. DRBD, the disks and the log are models.
  *
  * Nothing has a time. The leader promotes whenever it likes; views, commands and actions are late
- * by any amount; commands are repeated; roles and machines crash; a standby's disk fails. The home
- * must have every acknowledged write, and once the faults end both copies must be in sync. */
+ * by any amount; commands are repeated; roles and machines crash, and lose what was not flushed; a
+ * standby's disk fails. The home must have every acknowledged write, and once the faults end both
+ * copies must be in sync. Then the volume is removed with a write in flight. */
 #ifndef SIM_MIRROR_H
 #define SIM_MIRROR_H
 

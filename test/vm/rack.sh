@@ -64,6 +64,7 @@ guest_start() { # I. The options are explained in test/vm/run
 		-append "console=ttyS0 quiet panic=-1 mitigations=off transparent_hugepage=never tsc=reliable \
 			random.trust_cpu=on init_on_alloc=0 norandmaps rcupdate.rcu_expedited=1 audit=0 nowatchdog node=$1" \
 		-chardev "file,id=console,path=$C/$1.console,append=on" -serial chardev:console \
+		-monitor "tcp:127.0.0.1:440$1,server=on,wait=off" \
 		-drive file=build/cache/vm/root.ext4,format=raw,if=virtio,snapshot=on \
 		-drive "file=$C/$1.ext4,format=raw,if=virtio,cache=unsafe" \
 		-drive "file=$C/overlay.tar,format=raw,if=virtio,readonly=on" \
@@ -79,6 +80,10 @@ guest_kill() { # I
 	rm "$C/$1.pid"
 	kill -KILL "$pid"
 	while alive "$pid"; do sleep 0.02; done
+}
+
+guest_throttle() { # I BYTES: that its data disk writes in a second; 0: any number
+	echo "block_set_io_throttle virtio1 0 0 $2 0 0 0" | timeout 20 busybox nc 127.0.0.1 "440$1" >/dev/null
 }
 
 wire_cut() { # I J: nothing passes between the two. J may be *

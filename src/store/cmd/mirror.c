@@ -35,12 +35,31 @@ static int swap(struct command_env *c, struct volume_mirror *m, const struct mir
 
 /* --- failover --- */
 
+static bool standby_would_decline(const struct volume_mirror *m)
+{
+	return m->standby_restarted && !mirror_is_offered(m);
+}
+
+static int wait_for_writer(struct command_env *c, struct str id, struct err *e)
+{
+	struct node n = { 0 };
+
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, id, STR_NONE, STR_NONE), node_fields, &n,
+	            e) < 0)
+		return -1;
+	return err_set(
+		e, EBUSY,
+		"both nodes went down, and only %.*s is sure to have the last writes; bring it "
+		"back, or give those up with `triton node remove --force %.*s`",
+		STR_ARG(n.name), STR_ARG(n.name));
+}
+
 bool mirror_can_follow(struct command_env *c, const struct volume *v, struct str node)
 {
 	struct volume_mirror m;
 
 	return mirror_load(c, v->account, v->name, &m, NULL) == 1 && m.in_sync &&
-	       str_eq(m.standby, node);
+	       str_eq(m.standby, node) && !standby_would_decline(&m);
 }
 
 /* The containers follow as they do a restore from a lost node, but need not wait for files. */
@@ -80,6 +99,10 @@ static int fail_over(struct command_env *c, struct volume_mirror *m, const struc
 {
 	struct volume_restore r = users_of(m);
 
+	if (q->verb == MIRROR_PROMOTE && standby_would_decline(m))
+		return wait_for_writer(c, m->home, e);
+	if (q->verb == MIRROR_DECLINE && place_lost(c, m->standby))
+		return wait_for_writer(c, m->standby, e);
 	if (node_check_open(c, m->standby, &r.target_name, e))
 		return err_wrap(e, "the standby");
 	if ((q->verb == MIRROR_PROMOTE && restore_check_failover(c, &r, q->lease_over, e)) ||
@@ -132,6 +155,8 @@ static int report(struct command_env *c, struct volume_mirror *m, const struct m
 
 	if (str_eq(c->node, m->standby))
 		m->standby_error = error;
+	if (str_eq(c->node, m->standby) && q->generation == m->generation)
+		m->standby_restarted = q->restarted;
 	if (str_eq(c->node, m->home) && q->generation == m->generation) {
 		m->home_error = error;
 		m->percent = q->percent;
@@ -150,7 +175,7 @@ static int step(struct command_env *c, struct volume_mirror *m, const struct mir
 		               STR_ARG(m->volume));
 	if (q->verb == MIRROR_REPORT)
 		return report(c, m, q, e);
-	if (q->verb == MIRROR_YIELD)
+	if (q->verb == MIRROR_YIELD || q->verb == MIRROR_DECLINE)
 		return try_fail_over(c, &before, q, m, e);
 	if (q->verb == MIRROR_PROMOTE)
 		return err_set(e, EINVAL, "a node cannot promote a standby");
@@ -234,6 +259,7 @@ static int rescue(struct command_env *c, struct volume_mirror *m, struct err *e)
 
 	owner.account = m->account;
 	q.lease_over = true;
+	before.standby_restarted = false; /* there is no better copy to wait for */
 	if (try_fail_over(&owner, &before, &q, m, e) && e->code != EAGAIN)
 		return -1;
 	if (m->generation > before.generation)

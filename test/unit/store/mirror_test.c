@@ -281,3 +281,57 @@ TEST(a_restore_from_a_lost_home_makes_new_copies_and_deletes_no_old_one)
 	CHECK_INT(fixture_count(&f, KEY_UNMIRROR), 0);
 	fixture_close(&f);
 }
+
+static bool waits_for(struct str node)
+{
+	struct node n = { 0 };
+	struct str remedy;
+
+	REQUIRE(fixture_get(&f, key_make(&f.a, KEY_NODE, node, STR_NONE, STR_NONE), node_fields,
+	                    &n));
+	remedy = arena_printf(&f.a, "`triton node remove --force %.*s`", STR_ARG(n.name));
+	return str_find_str(mirror("aa").stuck, remedy) >= 0;
+}
+
+TEST(a_standby_that_has_restarted_takes_over_only_when_the_home_is_removed)
+{
+	struct volume_mirror m;
+	struct mirror_step q;
+	struct container c;
+
+	open_datacenter(3, 3);
+	c = run(NULL, NULL);
+	m = mirror("aa");
+	lose(m.home);
+	q = mirror_step_of(&m, MIRROR_REPORT);
+	q.restarted = true;
+	f.node = m.standby;
+	CHECK_INT(send_step(CMD_MIRROR_STEP, q), 0);
+	CHECK_INT(leader_sends(CMD_MIRROR_PROMOTE, "aa"), 0);
+	CHECK(str_eq(mirror("aa").home, m.home) && waits_for(m.home));
+	REQUIRE_OK(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = m.home, .force = true }), f.e);
+	CHECK_STR(fixture_container(&f, c.id).node, m.standby);
+	CHECK_INT(home_says("aa", MIRROR_ALONE), 0);
+	fixture_close(&f);
+}
+
+TEST(a_standby_that_is_promoted_before_it_reports_its_restart_gives_the_volume_back)
+{
+	struct volume_mirror m;
+	struct container c;
+
+	open_datacenter(3, 3);
+	c = run(NULL, NULL);
+	m = mirror("aa");
+	lose(m.home);
+	CHECK_INT(leader_sends(CMD_MIRROR_PROMOTE, "aa"), 0);
+	CHECK_INT(home_says("aa", MIRROR_DECLINE), 0);
+	CHECK(str_eq(mirror("aa").home, m.standby) && waits_for(m.home));
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = m.home, .state = STR("up") }), f.e);
+	CHECK_INT(home_says("aa", MIRROR_DECLINE), 0);
+	c = fixture_container(&f, c.id);
+	CHECK(str_eq(mirror("aa").home, m.home) && str_eq(c.node, m.home) &&
+	      c.want == WANT_RUNNING);
+	CHECK_INT(home_says("aa", MIRROR_DECLINE), ESTALE);
+	fixture_close(&f);
+}
