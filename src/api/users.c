@@ -51,3 +51,9 @@ int64_t users_of_image(const struct users *u, struct str id)
 {
 	return counted(&u->images, id);
 }
+
+void users_need_image(struct users *u, struct str id)
+{
+	if (!users_of_image(u, id))
+		add(u, &u->images, id, 1);
+}

@@ -5,6 +5,7 @@
 #include "base/map.h"
 #include "base/pattern.h"
 #include "api/users.h"
+#include "store/service_images.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -39,12 +40,17 @@ static int lists_read(struct req *r, struct view_txn *t, struct image_lists *l, 
 	struct arena *a = &r->arena;
 	struct str login = who(r)->login;
 	struct containers containers = { 0 };
+	struct pairs needed = { 0 };
 
 	if (view_list(t, a, key_prefix(a, "i", login, STR_NONE), image_fields, sizeof(*l->images.v), &l->images, e) ||
 	    view_list(t, a, key_prefix(a, "t", login, STR_NONE), image_tag_fields, sizeof(*l->tags.v), &l->tags, e) ||
 	    view_list(t, a, key_prefix(a, "c", login, STR_NONE), container_brief_fields, sizeof(*containers.v), &containers, e))
 		return -1;
 	users_count(&l->users, &containers);
+	if (service_images_view(t, a, login, &needed, e))
+		return -1;
+	for (size_t i = 0; i < needed.n; i++)
+		users_need_image(&l->users, needed.v[i].key);
 	qsort(l->tags.v, l->tags.n, sizeof *l->tags.v, by_image);
 	return 0;
 }

@@ -5,6 +5,7 @@
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "sched/copies.h"
+#include "store/service_images.h"
 
 /* A subset of image_fields. */
 static const struct field census_image_fields[] = {
@@ -50,8 +51,13 @@ static int want_used(struct view_txn *t, const struct map *index, struct str acc
 {
 	auto_arena keys = ARENA_INIT;
 	struct view_scan scan;
+	struct pairs needed = { 0 };
 	struct str key, val;
 
+	if (service_images_view(t, &keys, account, &needed, e))
+		return -1;
+	for (size_t i = 0; i < needed.n; i++)
+		set_wanted(index, name_of(&keys, account, needed.v[i].key), true);
 	if (view_scan(t, &scan, key_prefix(&keys, "c", account, STR_NONE), e))
 		return -1;
 	while (view_next(&scan, &key, &val)) {
@@ -70,7 +76,7 @@ static int want_used(struct view_txn *t, const struct map *index, struct str acc
 	return 0;
 }
 
-/* The parent of another image needs copies of its own only if it has a tag or a container. */
+/* The parent of another image needs copies of its own only if it has a tag or is in use. */
 static int find_wanted(struct view_txn *t, struct arena *a, const struct image_census *c,
                        const struct map *index, struct err *e)
 {

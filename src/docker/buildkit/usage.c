@@ -9,6 +9,7 @@
 #include "codec/json.h"
 #include "docker/buildkit/mirror.h"
 #include "model/listing.h"
+#include "store/service_images.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -86,7 +87,10 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 	struct containers containers = { 0 };
 	struct image_tags tags = { 0 };
 	struct map unused = { 0 };
+	struct pairs needed = { 0 };
 
+	if (service_images_view(t, all->a, who(r)->login, &needed, e))
+		return -1;
 	if (view_list(t, all->a, key_prefix(all->a, "i", who(r)->login, STR_NONE), image_fields,
 	              sizeof(*images.v), &images, e) ||
 	    view_list(t, all->a, key_prefix(all->a, "t", who(r)->login, STR_NONE), image_tag_fields,
@@ -99,6 +103,8 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 		spare(&unused, tags.v[i].image_id);
 	for (size_t i = 0; i < containers.n; i++)
 		spare(&unused, containers.v[i].image_id);
+	for (size_t i = 0; i < needed.n; i++)
+		spare(&unused, needed.v[i].key);
 	for (const struct image *i = images.v; i < images.v + images.n; i++)
 		if (!i->step.n || !i->history.n || !str_is(i->comment, MODERN_COMMENT) ||
 		    view_count(t, key_make(all->a, KEY_LISTING, i->account, i->id, STR_NONE)))

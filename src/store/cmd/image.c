@@ -4,6 +4,7 @@
 #include "model/listing.h"
 #include "model/vm.h"
 #include "store/cmd.h"
+#include "store/service_images.h"
 
 #include <errno.h>
 
@@ -216,6 +217,7 @@ struct kept {                                         /* an image, and what keep
 	struct strs       alternates;
 	size_t            alternate_of;               /* so many images */
 	char              user[13];                   /* the short id of a container that has it, a running one rather than another; or "" */
+	struct str        service;                    /* the name of one that needs it; or "" */
 	bool              user_runs, there;
 	struct pairs     *labels;                     /* NULL: not read yet */
 };
@@ -308,11 +310,21 @@ static int container_one(void *ctx, const struct container *ct, struct err *e)
 static int family_load(struct family *f, struct err *e)
 {
 	struct command_env *c = f->c;
+	struct pairs needed = { 0 };
 
+	if (service_images_txn(c->t, c->a, c->account, &needed, e))
+		return -1;
+	for (size_t i = 0; i < needed.n; i++)
+		kept_of(f, needed.v[i].key)->service = needed.v[i].val;
 	if (txn_scan(c->t, key_prefix(c->a, "t", c->account, STR_NONE), STR_NONE, ref_one, f, e) < 0 ||
 	    txn_scan(c->t, key_prefix(c->a, "i", c->account, STR_NONE), STR_NONE, image_one, f, e) < 0)
 		return -1;
 	return containers_each(c, c->account, container_one, f, e);
+}
+
+static bool is_needed(const struct kept *k)
+{
+	return k->user[0] || k->service.n || k->children || k->alternate_of;
 }
 
 static bool is_full(const struct family *f)
@@ -404,7 +416,7 @@ static int delete_image(struct family *f, struct str id, bool parents, struct er
 			return 0;
 		k = kept_of(f, id);
 		k->children--;
-		if (!parents || !k->there || k->refs || k->user[0] || k->children || k->alternate_of || is_full(f) || is_pinned(f, id))
+		if (!parents || !k->there || k->refs || is_needed(k) || is_full(f) || is_pinned(f, id))
 			return 0;
 	}
 }
@@ -446,13 +458,16 @@ static int remove_ref(struct family *f, struct image_remove *q, struct err *e)
 		return err_set(e, EBUSY, "conflict: unable to remove repository reference \"%.*s\" (must force) - container %.12s is "
 		               "using its referenced image %.12s", SHOWN(q->given.n ? q->given : q->ref), k->user,
 		               str_drop(q->image_id, 7).p);
+	if (others == 0 && k->service.n && !q->force)
+		return err_set(e, EBUSY, "conflict: unable to remove repository reference \"%.*s\" (must force) - it is the present or "
+		               "previous image of service %.*s", SHOWN(q->given.n ? q->given : q->ref), STR_ARG(k->service));
 	if (untag(f, q->ref, q->image_id, e))
 		return -1;
 	for (const struct ref *r = k->refs; tags_left == 0 && r && !is_full(f); r = r->next)
 		if (!str_eq(r->name, q->ref) && by_digest(r->name) && str_eq(repository(r->name), repo) &&
 		    untag(f, r->name, q->image_id, e))
 			return -1;
-	if (others || k->user[0] || k->children || k->alternate_of || is_full(f))
+	if (others || is_needed(k) || is_full(f))
 		return 0;
 	return delete_image(f, q->image_id, !q->no_prune, e);
 }
@@ -467,6 +482,9 @@ static int remove_id(struct family *f, struct image_remove *q, struct err *e)
 	if (k->user_runs)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - image is being used by running "
 		               "container %.12s", id, k->user);
+	if (k->service.n)
+		return err_set(e, EBUSY, "conflict: unable to delete %.12s (cannot be forced) - it is the present or previous image of "
+		               "service %.*s; update or remove the service first", id, STR_ARG(k->service));
 	if (k->user[0] && !q->force)
 		return err_set(e, EBUSY, "conflict: unable to delete %.12s (must be forced) - image is being used by stopped "
 		               "container %.12s", id, k->user);
@@ -501,7 +519,7 @@ static bool prunable(const struct kept *k, bool all)
 
 	while (r && (all || by_digest(r->name)))
 		r = r->next;
-	return k->there && !k->children && !k->alternate_of && !k->user[0] && !r;
+	return k->there && !is_needed(k) && !r;
 }
 
 static int prune(struct family *f, const struct image_prune *q, struct err *e)
