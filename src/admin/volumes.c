@@ -7,6 +7,7 @@
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshots.h"
+#include "base/version.h"
 #include "codec/json.h"
 #include "store/sites.h"
 
@@ -199,6 +200,21 @@ int admin_move_act(struct req *r, struct err *e)
 	if (move_of(r, &m, e) || api_migration_act(r, &m, req_query(r, "action"), e))
 		return -1;
 	return reply(r, 200, migration_fields, &m, e);
+}
+
+int admin_volume_set(struct req *r, struct err *e)
+{
+	struct volume v = { 0 }, change = { 0 }, now = { 0 };
+
+	if (volume_of(r, &v, e) || records_need(r, RECORDS_SCHEDULES, "a change of schedule", e))
+		return -1;
+	change.name = v.name;
+	for (size_t i = 0; i < r->query.n; i++)
+		if (snapshot_is_option(r->query.v[i].key))
+			pairs_add(&r->arena, &change.options, r->query.v[i].key, r->query.v[i].val);
+	if (api_command(r, CMD_VOLUME_SET, volume_fields, &change, volume_fields, &now, e))
+		return -1;
+	return reply(r, 200, volume_fields, &now, e);
 }
 
 int admin_volume_snapshot(struct req *r, struct err *e)

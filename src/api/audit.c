@@ -32,8 +32,9 @@ static const struct {
 /* The parameters that say which object is meant, or how. Others may hold secrets: build arguments,
  * URLs with passwords, signatures. */
 static const char *const recorded_parameters[] = {
-	"account", "action", "command", "container", "force", "fromImage", "name", "names", "node",
-	"path", "repo", "role", "rollback", "signal", "snapshot", "t", "tag", "user", "v",
+	"account", "action", "command", "container", "failover", "force", "fromImage", "keep",
+	"name", "names", "node", "path", "repo", "role", "rollback", "signal", "snapshot", "t",
+	"tag", "user", "v",
 	/* S3 */
 	"acl", "cors", "delete", "legal-hold", "lifecycle", "object-lock", "partNumber", "policy",
 	"publicAccessBlock", "retention", "tagging", "uploads", "versionId", "versioning"

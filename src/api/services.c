@@ -3,12 +3,12 @@
 
 #include "api/resource.h"
 #include "api/secrets.h"
+#include "api/service_image.h"
 #include "base/map.h"
 #include "base/rand.h"
 #include "base/version.h"
 #include "codec/pubkey.h"
 #include "codec/rec.h"
-#include "image/reference.h"
 #include "model/binds.h"
 #include "model/door.h"
 #include "model/network_ids.h"
@@ -123,8 +123,19 @@ struct service_counts service_count(const struct service *s, const struct tasks 
 
 /* --- from a request to a template --- */
 
-/* `*by_name`: one was not given by its id. */
-static int networks_resolve(struct req *r, struct service_request *q, bool *by_name, struct err *e)
+/* Earlier releases stored the name of the host's network, so clients return that. */
+static bool names_network(struct arena *a, const struct service *s, struct str name)
+{
+	struct service_request was;
+	struct err ignored;
+
+	return s && service_decode(a, s->spec.json.json, &was, &ignored) == 0 && was.networks.n &&
+	       str_eq(was.networks.v[0].target, name);
+}
+
+/* `*by_name`: one was not given by its id, which marks a stack file. */
+static int networks_resolve(struct req *r, const struct service *old, struct service_request *q,
+                            bool *by_name, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct endpoint_configs *endpoints = &q->create.net.endpoints;
@@ -149,6 +160,10 @@ static int networks_resolve(struct req *r, struct service_request *q, bool *by_n
 		if (n) {
 			*by_name |= !str_eq(on->target, n->id);
 			name = on->target = n->id;
+		} else if (str_eq(on->target, name)) {
+			*by_name |= !names_network(a, old, name);
+			on->target =
+				str_is(name, "host") ? STR(NETWORK_ID_HOST) : STR(NETWORK_ID_NONE);
 		}
 		for (size_t k = 0; k < i; k++)
 			if (str_eq(endpoints->v[k].key, name))
@@ -166,57 +181,6 @@ static int networks_resolve(struct req *r, struct service_request *q, bool *by_n
 	if (endpoints->n)
 		q->create.host.network_mode = endpoints->v[0].key;
 	return 0;
-}
-
-/* A spec that the client has only read and returned, as `service scale` does, keeps its image even
- * if the tag has moved. A stack file names its networks, and so gets the tag's present image. */
-static int image_kept(struct req *r, const struct service *old, const struct service_request *q,
-                      struct str *id, struct err *e)
-{
-	struct task_template template = { 0 };
-	struct service_request was;
-	struct image image = { 0 };
-	auto_view t = { 0 };
-
-	if (service_decode(&r->arena, old->spec.json.json, &was, e) || was.force != q->force ||
-	    !str_eq(was.create.config.image, q->create.config.image))
-		return 0;
-	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, task_template_key(&r->arena, old, old->spec.template),
-	             task_template_fields, &template, e) < 0)
-		return -1;
-	if (image_find(r, &t, template.container.image_id, &image, e) == 0)
-		*id = image.id;
-	return 0;
-}
-
-static int image_provide(struct req *r, struct str name, struct pull_call *pull, struct err *e)
-{
-	auto_view t = { 0 };
-	struct image image = { 0 };
-	struct reference ref;
-	struct str status;
-
-	if (api_view(r, &t, e))
-		return -1;
-	if (image_find(r, &t, name, &image, e) == 0)
-		return 0;
-	view_end(&t);
-	if (e->code != ENOENT || reference_parse(&r->arena, name, &ref, e) ||
-	    resource_authorize(r, "createimage", STR("images"), STR(""), e))
-		return -1;
-	reference_default_tag(&ref);
-	pull->account = who(r)->login;
-	pull->ref = reference_familiar(&r->arena, &ref);
-	if (image_job(r, OP_PULL, pull, &status, e) == 0)
-		return 0;
-	if (e->code == EIO || e->code == EACCES)
-		e->code = EINVAL;
-	return err_wrap(
-		e,
-		"image %.*s is not in this account and cannot be pulled (a private one needs "
-		"--with-registry-auth)",
-		SHOWN(name));
 }
 
 static struct str placeholders_as(struct arena *a, struct str text, struct str each)
@@ -252,6 +216,27 @@ static int volumes_authorize(struct req *r, struct str source, struct err *e)
 			return -1;
 	}
 	return 0;
+}
+
+/* A shorter schedule deletes snapshots, so it takes the right to delete the volume. */
+static bool may_delete_volumes(struct req *r, const struct mount_points *mounts)
+{
+	struct volumes all = { 0 };
+	auto_view t = { 0 };
+	struct err e;
+
+	if (api_view(r, &t, &e) || volumes_read(r, &t, &all, &e))
+		return false;
+	view_end(&t);
+	for (size_t i = 0; i < mounts->n; i++) {
+		struct str glob = placeholders_as(&r->arena, mounts->v[i].name, STR("*"));
+
+		for (size_t k = 0; k < all.n && !mount_in_tree(&mounts->v[i]); k++)
+			if (str_glob(glob, all.v[k].name) &&
+			    !resource_allows(r, "deletevolume", "volumes", all.v[k].name))
+				return false;
+	}
+	return true;
 }
 
 /* The checks see a word in place of each placeholder, and the template gets them back. */
@@ -357,8 +342,8 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 	struct arena *a = &r->arena;
 	struct service_put put = { .id = old ? old->id : STR_NONE, .version = version };
 	struct container *c = &put.template.container;
-	struct str image = q->create.config.image, kept = STR_NONE;
-	struct by_id done = { 0 };
+	struct str image = q->create.config.image, image_id;
+	struct service_stored done = { 0 };
 	bool by_name = false;
 
 	if (!q->spec.name.n)
@@ -366,11 +351,11 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 			old ? old->spec.name : arena_printf(a, "service_%s", rand_hex(a, 8).p);
 	if (records_need(r, RECORDS_SERVICES, "a service", e) ||
 	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
-	    networks_resolve(r, q, &by_name, e) || role_constraint_relax(r, q, e) ||
-	    (old && !by_name && image_kept(r, old, q, &kept, e)) ||
-	    (!kept.n && image_provide(r, image, pull, e)))
+	    networks_resolve(r, old, q, &by_name, e) || role_constraint_relax(r, q, e))
 		return -1;
-	q->create.config.image = kept.n ? kept : image;
+	if (service_image_resolve(r, old, q, by_name, pull, &image_id, e))
+		return -1;
+	q->create.config.image = image_id;
 	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
 	if (container_plan(r, q, c, e) || secret_files_plan(r, q, c, e))
 		return -1;
@@ -381,8 +366,12 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 	put.template.hash = q->spec.template = template_hash(a, c, q->force);
 	put.spec = q->spec;
 	put.keep_revisions = old && !by_name;
-	if (api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, by_id_fields, &done, e))
+	put.keep_schedules = who(r)->user.n && !may_delete_volumes(r, &c->mounts);
+	if (api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, service_stored_fields, &done,
+	                e))
 		return -1;
+	for (size_t i = 0; i < done.warnings.n; i++)
+		strs_add(a, &q->create.warnings, done.warnings.v[i]);
 	*id = done.id;
 	return 0;
 }

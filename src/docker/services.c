@@ -224,16 +224,6 @@ int service_inspect(struct req *r, struct err *e)
 	return reply(r, 200, service_json_fields, &j, e);
 }
 
-struct stored {
-	struct str id;
-	struct strs warnings;
-};
-static const struct field stored_fields[] = {
-	FIELD(0, stored, id, "ID", FIELD_OMIT_EMPTY),
-	FIELD(0, stored, warnings, "Warnings", FIELD_NULL_EMPTY),
-	FIELD_END,
-};
-
 static int put(struct req *r, const struct service *old, int64_t version, struct err *e)
 {
 	struct pull_call pull = { 0 };
@@ -243,8 +233,8 @@ static int put(struct req *r, const struct service *old, int64_t version, struct
 	if (req_body(r, REQ_JSON_MAX, &body, e) || service_decode(&r->arena, body, &q, e) ||
 	    registry_auth_read(r, &pull, e) || api_service_put(r, old, version, &q, &pull, &id, e))
 		return -1;
-	return reply(r, old ? 200 : 201, stored_fields,
-	             &(struct stored){ old ? STR_NONE : id, q.create.warnings }, e);
+	return reply(r, old ? 200 : 201, service_stored_fields,
+	             &(struct service_stored){ old ? STR_NONE : id, q.create.warnings }, e);
 }
 
 int service_create(struct req *r, struct err *e)
@@ -270,7 +260,7 @@ int service_update(struct req *r, struct err *e)
 		               STR_ARG(str_head(rollback, 40)));
 	if (req_body(r, REQ_JSON_MAX, &ignored, e) || api_service_rollback(r, &s, version, e))
 		return -1;
-	return reply(r, 200, stored_fields, &(struct stored){ 0 }, e);
+	return reply(r, 200, service_stored_fields, &(struct service_stored){ 0 }, e);
 }
 
 int service_remove(struct req *r, struct err *e)

@@ -205,7 +205,7 @@ DECLARE(CMD_TUNNEL_REPORT, 91, "tunnel.report", tunnel_report, cmd_tunnel_report
 DECLARE(CMD_NODE_JOIN, 32, "node.join", node_join, cmd_node_join, FROM_NODE | MANAGERS_ONLY)
 /* join_token: hash and expires given. Operators */
 DECLARE(CMD_TOKEN_CREATE, 33, "token.create", join_token, cmd_token_create, 0)
-/* service_put -> by_id: creates, updates or rolls back. EEXIST: the name; EBUSY: the version is not the newest */
+/* service_put -> service_stored: creates, updates or rolls back. EEXIST: the name; EBUSY: the version is not the newest */
 DECLARE(CMD_SERVICE_PUT, 224, "service.put", service_put, cmd_service_put, MAKES)
 /* by_id. The record goes with its last task */
 DECLARE(CMD_SERVICE_REMOVE, 225, "service.remove", by_id, cmd_service_remove, 0)
@@ -265,6 +265,8 @@ DECLARE(CMD_IMAGE_HOLDINGS, 48, "image.holdings", image_holdings, cmd_image_hold
 DECLARE(CMD_BIND_TREE_ENSURE, 150, "binds.ensure", by_name, cmd_bind_tree_ensure, MAKES | TAKES)
 /* volume -> volume (the old one when it exists). Event create */
 DECLARE(CMD_VOLUME_CREATE, 50, "volume.create", volume, cmd_volume_create, MAKES | TAKES)
+/* volume with name and the options of its schedule that change -> volume. Event update */
+DECLARE(CMD_VOLUME_SET, 140, "volume.set", volume, cmd_volume_set, 0)
 /* by_name. EBUSY "remove X: volume is in use - [id]". Event destroy */
 DECLARE(CMD_VOLUME_REMOVE, 51, "volume.remove", by_name, cmd_volume_remove, 0)
 /* by_name, from a node: its key orphan/ has been dealt with */

@@ -21,6 +21,7 @@ const struct field revision_fields[] = {
 	FIELD(1, revision, n,       "n",       0),
 	FIELD(2, revision, alone,   "alone",   0),
 	FIELD(3, revision, current, "current", 0),
+	FIELD(4, revision, booted_ns, "booted_ns", 0),
 	FIELD_END
 };
 

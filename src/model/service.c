@@ -143,6 +143,13 @@ const struct field service_put_fields[] = {
 	FIELD_OBJ(4, service_put, spec, "spec", 0, service_spec_fields),
 	FIELD_OBJ(5, service_put, template, "template", 0, task_template_fields),
 	FIELD(244, service_put, keep_revisions, "keep_revisions", 0),
+	FIELD(140, service_put, keep_schedules, "keep_schedules", 0),
+	FIELD_END,
+};
+
+const struct field service_stored_fields[] = {
+	FIELD(1, service_stored, id, "ID", FIELD_OMIT_EMPTY),
+	FIELD(2, service_stored, warnings, "Warnings", FIELD_NULL_EMPTY),
 	FIELD_END,
 };
 

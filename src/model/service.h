@@ -253,8 +253,15 @@ struct service_put {
 	struct service_spec spec;
 	struct task_template template;
 	bool keep_revisions; /* of secrets, if the template is otherwise the same */
+	bool keep_schedules; /* the caller is a user who may not change those of the volumes */
 };
 extern const struct field service_put_fields[];
+
+struct service_stored {
+	struct str id;
+	struct strs warnings;
+};
+extern const struct field service_stored_fields[];
 
 /* One record for all that a node has released, so that its size does not grow with the tasks. */
 struct task_release {

@@ -47,6 +47,10 @@ int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedul
 	struct str interval, rest;
 	bool has_rest;
 
+	if (failover && str_is(*failover, "off"))
+		failover = NULL;
+	if (text && str_is(*text, "off"))
+		text = keep = NULL;
 	*out = (struct snapshot_schedule){ .failover = failover };
 	if (failover && (!text || !str_is(*failover, "snapshot")))
 		return err_set(e, EINVAL,
@@ -69,6 +73,80 @@ int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedul
 		return err_set(e, EINVAL, "invalid option keep=%.*s: give a number from 1 to %d",
 		               STR_ARG(str_head(rest, 40)), SNAPSHOT_KEEP_MAX);
 	return 0;
+}
+
+bool snapshot_schedule_eq(const struct snapshot_schedule *a, const struct snapshot_schedule *b)
+{
+	return a->interval_ns == b->interval_ns && a->keep == b->keep && a->failover == b->failover;
+}
+
+bool snapshot_is_option(struct str key)
+{
+	return str_is(key, "snapshot") || str_is(key, "keep") || str_is(key, "failover");
+}
+
+static bool is_off(const struct pairs *options, const char *key)
+{
+	const struct str *val = pairs_get(options, str_of(key));
+
+	return val && str_is(*val, "off");
+}
+
+/* Makes two options of snapshot=1h,keep=24. */
+static void options_merge(struct arena *a, struct pairs *to, const struct pairs *from)
+{
+	for (size_t i = 0; i < from->n; i++) {
+		struct pair p = from->v[i];
+		ptrdiff_t at = str_is(p.key, "snapshot") ? str_find_str(p.val, STR(",keep=")) : -1;
+
+		pairs_set(a, to, p.key, at < 0 ? p.val : str_head(p.val, (size_t)at));
+		if (at >= 0)
+			pairs_set(a, to, STR("keep"),
+			          str_drop(p.val, (size_t)at + strlen(",keep=")));
+	}
+}
+
+struct pairs snapshot_options_edit(struct arena *a, const struct pairs *options,
+                                   const struct pairs *changes)
+{
+	struct pairs all = { 0 }, out = { 0 };
+
+	if (is_off(changes, "snapshot"))
+		all = snapshot_options_replace(a, options, &out);
+	else
+		options_merge(a, &all, options);
+	options_merge(a, &all, changes);
+	for (size_t i = 0; i < all.n; i++)
+		if (!str_is(all.v[i].val, "off") || str_is(all.v[i].key, "keep"))
+			pairs_add(a, &out, all.v[i].key, all.v[i].val);
+	return out;
+}
+
+struct pairs snapshot_options_replace(struct arena *a, const struct pairs *options,
+                                      const struct pairs *other)
+{
+	struct pairs out = { 0 };
+
+	for (size_t i = 0; i < options->n; i++)
+		if (!snapshot_is_option(options->v[i].key))
+			pairs_add(a, &out, options->v[i].key, options->v[i].val);
+	for (size_t i = 0; i < other->n; i++)
+		if (snapshot_is_option(other->v[i].key))
+			pairs_add(a, &out, other->v[i].key, other->v[i].val);
+	return out;
+}
+
+struct str snapshot_schedule_text(struct arena *a, const struct pairs *options)
+{
+	struct snapshot_schedule s;
+	struct str interval, rest;
+
+	if (snapshot_schedule_parse(options, &s, NULL) || !s.interval_ns)
+		return STR("snapshot=off");
+	str_cut(*pairs_get(options, STR("snapshot")), ',', &interval, &rest);
+	return arena_printf(a, "snapshot=%.*s keep=%lld failover=%s",
+	                    STR_ARG(str_head(interval, 40)), (long long)s.keep,
+	                    s.failover ? "snapshot" : "off");
 }
 
 struct str snapshot_failover_risk(struct arena *a, const struct pairs *options)

@@ -17,9 +17,22 @@ struct snapshot_schedule {
 	bool failover;
 };
 
-/* Of a volume's options: snapshot=INTERVAL[,keep=N], keep=N and failover=snapshot. EINVAL. */
+/* Of a volume's options: snapshot=INTERVAL[,keep=N], keep=N and failover=snapshot. Both snapshot
+ * and failover may be "off". EINVAL. */
 int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedule *out,
                             struct err *e);
+
+bool snapshot_schedule_eq(const struct snapshot_schedule *a, const struct snapshot_schedule *b);
+bool snapshot_is_option(struct str key); /* snapshot, keep or failover */
+
+/* `options` with the parts of the schedule that `changes` names, and without what is off. */
+struct pairs snapshot_options_edit(struct arena *a, const struct pairs *options,
+                                   const struct pairs *changes);
+/* `options` with the whole schedule of `other`, which may have none. */
+struct pairs snapshot_options_replace(struct arena *a, const struct pairs *options,
+                                      const struct pairs *other);
+/* "snapshot=1h keep=24 failover=off" or "snapshot=off", of valid options. */
+struct str snapshot_schedule_text(struct arena *a, const struct pairs *options);
 
 /* What a volume with failover=snapshot may lose, as a sentence. */
 struct str snapshot_failover_risk(struct arena *a, const struct pairs *options);
@@ -44,6 +57,7 @@ struct volume_snapshot {
 	struct field_time created;
 	int64_t size;
 	struct str schedule; /* the creation time of the volume whose schedule took it */
+	int64_t order;       /* `created`, or later if the time had been set back */
 };
 extern const struct field volume_snapshot_fields[];
 

@@ -57,7 +57,7 @@ static struct revision revision_now(struct state *s)
 {
 	struct replica_status st = s->replica ? replica_status(s->replica) : (struct replica_status){ 0 };
 
-	return (struct revision){ s->revision, st.alone, st.current };
+	return (struct revision){ s->revision, st.alone, .current = st.current };
 }
 
 static void broadcast(struct state *s)

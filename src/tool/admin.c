@@ -252,7 +252,7 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return 2;
 	}
 	most = v->words + (v->flags & ADMIN_OPTIONAL_WORD ? 1 : 0);
-	if (words - 1 > most)
+	if (words - 1 > most && !(v->flags & ADMIN_MORE_WORDS))
 		return usage(command, "%s is one word too many", argv[2 + most]);
 	if ((c.key && !(v->flags & ADMIN_TAKES_KEY)) || (c.operator_ && !(v->flags & ADMIN_TAKES_OPERATOR)))
 		return usage(command, "%s takes neither --key nor --operator", v->name);

@@ -49,6 +49,7 @@ struct admin_verb {
 enum admin_flag {
 	ADMIN_TAKES_KEY = 1, ADMIN_TAKES_OPERATOR = 2,
 	ADMIN_OPTIONAL_WORD = 4,                      /* one word more may follow; NULL when absent */
+	ADMIN_MORE_WORDS = 1 << 8,                    /* any number may follow; NULL ends them */
 	ADMIN_TAKES_ALL = 64,
 	ADMIN_TAKES_MOVE_DATA = 1 << 19,
 	ADMIN_TAKES_FORCE = 8, ADMIN_TAKES_SIZE = 16, ADMIN_TAKES_LIMITS = 32,

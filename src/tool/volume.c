@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "model/admin.h"
+#include "model/failover.h"
 #include "model/migration.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
@@ -27,6 +28,7 @@ const char volume_usage[] =
 	"       triton volume abort NAME             give up a move that has not switched\n"
 	"       triton volume finalize NAME          delete the old copy now, not after a day\n"
 	"       triton volume snapshot NAME [LABEL]  store a snapshot, and print NAME@LABEL\n"
+	"       triton volume set NAME KEY=VALUE...  change snapshot, keep or failover\n"
 	"       triton volume snapshots [NAME]       also those of volumes that are gone\n"
 	"       triton volume restore NAME [LABEL]   go back to a snapshot; default: the latest\n"
 	"       triton volume remove-snapshot NAME@LABEL\n"
@@ -38,7 +40,9 @@ const char volume_usage[] =
 	"\n"
 	"  docker volume create -o snapshot=1h,keep=24 NAME\n"
 	"  docker volume create -o from=NAME@latest NEW\n"
-	"  docker volume create -o copies=2,size=20g NAME\n";
+	"  docker volume create -o copies=2,size=20g NAME\n"
+	"\n"
+	"Set snapshot=off to end a schedule, and failover=snapshot or failover=off.\n";
 
 const struct option volume_options[] = {
 	OPTION_VALUE(admin, as, "as", 0, "LOGIN",
@@ -486,6 +490,47 @@ static int snapshot(struct admin *c, char **word, struct err *e)
 	return rc;
 }
 
+/* A word has one option, or several with commas between them. */
+static int options_add(struct admin *c, struct str word, struct str *path, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct str option, key, val;
+	bool more;
+
+	do {
+		more = str_cut(word, ',', &option, &word);
+		if (!str_cut(option, '=', &key, &val) || !val.n || !snapshot_is_option(key))
+			return err_set(e, EINVAL,
+			               "cannot set \"%.*s\": only snapshot=INTERVAL|off, keep=N "
+			               "and failover=snapshot|off can change",
+			               STR_ARG(str_head(option, 60)));
+		*path = arena_printf(a, "%s%c%.*s=", path->p, str_find(*path, '?') < 0 ? '?' : '&',
+		                     STR_ARG(key));
+		*path = admin_path(c, path->p, arena_cstr(a, val), "");
+	} while (more);
+	return 0;
+}
+
+static int set(struct admin *c, char **word, struct err *e)
+{
+	struct str path = admin_path(c, VOLUMES "/", word[0], "/schedule"), answer;
+	struct arena *a = &c->arena;
+	struct volume v = { 0 };
+
+	for (size_t i = 1; word[i]; i++)
+		if (options_add(c, str_of(word[i]), &path, e))
+			return -1;
+	if (call(c, "POST", path, &answer, e) || json_decode(a, answer, volume_fields, &v, e))
+		return -1;
+	admin_puts(c->json ? answer
+	                   : arena_printf(a, "Volume %s has %s.", word[0],
+	                                  snapshot_schedule_text(a, &v.options).p));
+	fflush(stdout);
+	if (volume_fails_over(&v.options))
+		fprintf(stderr, "warning: %s\n", snapshot_failover_risk(a, &v.options).p);
+	return 0;
+}
+
 static int snapshots(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "SNAPSHOT|CREATED|>SIZE");
@@ -612,6 +657,7 @@ int tool_volume(int argc, char **argv)
 		{ "abort", 1, abort_move, 0 },
 		{ "finalize", 1, finalize, 0 },
 		{ "snapshot", 1, snapshot, ADMIN_OPTIONAL_WORD },
+		{ "set", 2, set, ADMIN_MORE_WORDS },
 		{ "snapshots", 0, snapshots, ADMIN_OPTIONAL_WORD },
 		{ "restore", 1, restore, ADMIN_OPTIONAL_WORD },
 		{ "remove-snapshot", 1, remove_snapshot, 0 },

@@ -260,9 +260,14 @@ static int prune(struct taker *k, struct err *e)
 	struct str own = arena_printf(&k->r->arena, "%lld", (long long)k->volume.created.ns);
 	struct snapshot_schedule schedule;
 	struct volume_snapshots all;
+	struct volume now = { 0 }; /* the schedule may have changed during the snapshot */
 
-	if (snapshot_schedule_parse(&k->volume.options, &schedule, e) ||
-	    api_volume_snapshots(k->r, k->volume.name, &all, e))
+	if (api_volume_find(k->r, k->volume.name, &now, e) ||
+	    snapshot_schedule_parse(&now.options, &schedule, e))
+		return -1;
+	if (!schedule.interval_ns || now.created.ns != k->volume.created.ns)
+		return 0;
+	if (api_volume_snapshots(k->r, k->volume.name, &all, e))
 		return -1;
 	for (size_t i = all.n; i-- > 0;)
 		if (str_eq(all.v[i].schedule, own) && schedule.keep-- <= 0 &&

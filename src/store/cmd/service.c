@@ -4,6 +4,7 @@
 #include "store/books.h"
 #include "store/secret_use.h"
 #include "store/service_endpoint.h"
+#include "store/service_volumes.h"
 #include "store/task.h"
 
 #include <errno.h>
@@ -135,12 +136,40 @@ static int create(struct command_env *c, const struct service_put *q, struct ser
 	return 0;
 }
 
+static int mounts_load(struct command_env *c, const struct service *s, struct mount_points *out,
+                       struct err *e)
+{
+	struct task_template t = { 0 };
+	int found = txn_get(c->t, c->a, task_template_key(c->a, s, s->spec.template),
+	                    task_template_fields, &t, e);
+
+	*out = t.container.mounts;
+	return found < 0 ? -1 : 0;
+}
+
+static int volumes_follow(struct command_env *c, struct spec_change *change, struct err *e)
+{
+	return mounts_load(c, change->service, &change->after, e)
+	               ?: service_volumes_apply(c, change, e);
+}
+
+/* The planner may roll the spec back. */
+static int advance(struct command_env *c, struct service *s, struct err *e)
+{
+	struct spec_change change = { .service = s };
+	int64_t version = s->version;
+
+	if (mounts_load(c, s, &change.before, e) || service_advance(c, s, e))
+		return -1;
+	return s->version == version ? 0 : volumes_follow(c, &change, e);
+}
+
 static int update(struct command_env *c, const struct service_put *q, struct service *s,
-                  struct err *e)
+                  struct mount_points *before, struct err *e)
 {
 	struct service_spec next;
 
-	if (service_load(c, q->id, s, e))
+	if (service_load(c, q->id, s, e) || mounts_load(c, s, before, e))
 		return -1;
 	if (s->removed)
 		return err_set(e, ENOENT, "service %.*s not found", STR_ARG(s->id));
@@ -216,12 +245,14 @@ COMMAND(cmd_service_put)
 {
 	const struct service_put *q = in;
 	struct service s = { 0 };
+	struct spec_change change = { .service = &s, .request = q->rollback ? NULL : q };
 
 	if (!records_known(c, RECORDS_SERVICES))
 		return err_set(
 			e, EPERM,
 			"services need this release of triton on every node; finish the upgrade");
-	if (secrets_pin(c, in, e) || (q->id.n ? update : create)(c, q, &s, e))
+	if (secrets_pin(c, in, e) ||
+	    (q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e)))
 		return -1;
 	s.version++;
 	s.updated.ns = c->now_ns;
@@ -229,11 +260,14 @@ COMMAND(cmd_service_put)
 	if (!q->rollback && txn_put(c->t, task_template_key(c->a, &s, s.spec.template),
 	                            task_template_fields, &q->template, e))
 		return -1;
-	*result = rec_encode_arena(c->a, by_id_fields, &(struct by_id){ s.id });
+	if (volumes_follow(c, &change, e))
+		return -1;
+	*result = rec_encode_arena(c->a, service_stored_fields,
+	                           &(struct service_stored){ s.id, change.warnings });
 	if (spec_check(c, &s, e) || endpoint_claim(c, &s, e) ||
 	    service_event(c, &s, q->id.n ? "update" : "create", e))
 		return -1;
-	return service_advance(c, &s, e);
+	return advance(c, &s, e);
 }
 
 COMMAND(cmd_service_remove)
@@ -255,7 +289,7 @@ COMMAND(cmd_service_step)
 	struct service s = { 0 };
 
 	(void)result;
-	return service_load(c, ((struct by_id *)in)->id, &s, e) ?: service_advance(c, &s, e);
+	return service_load(c, ((struct by_id *)in)->id, &s, e) ?: advance(c, &s, e);
 }
 
 COMMAND(cmd_swarm_set)

@@ -99,6 +99,8 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	if (rc < 0)
 		return -1;
 	if (rc) {
+		if (c->placement)             /* a task takes the volume as it is (store/service_volumes.h) */
+			v->options.n = 0;
 		if (volume_check_not_held(&old, e) || snapshot_plan_check_existing(&old, v, e))
 			return -1;
 		if (volume_is_mirrored(&v->options) && (!volume_is_mirrored(&old.options) || old.size != v->size))

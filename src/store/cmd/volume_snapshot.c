@@ -1,6 +1,9 @@
 #include "store/cmd/volume_snapshot.h"
 
 #include "codec/rec.h"
+#include "model/failover.h"
+#include "model/instance.h"
+#include "model/mirror.h"
 #include "store/migration.h"
 #include "store/worker_commands.h"
 
@@ -29,6 +32,15 @@ static bool is_old_spelling(struct str option)
 	return true;
 }
 
+static int check_upgraded(struct command_env *c, struct err *e)
+{
+	if (records_known(c, RECORDS_SCHEDULES))
+		return 0;
+	return err_set(e, EPERM,
+	               "a change of schedule needs this release of triton on every node; finish "
+	               "the upgrade");
+}
+
 int snapshot_plan_create(struct command_env *c, const struct volume *v, struct err *e)
 {
 	struct snapshot_plan plan = { .account = v->account, .volume = v->name };
@@ -40,6 +52,9 @@ int snapshot_plan_create(struct command_env *c, const struct volume *v, struct e
 		               "-o from=SNAPSHOT");
 	if (snapshot_schedule_parse(&v->options, &schedule, e))
 		return -1;
+	for (size_t i = 0; i < v->options.n; i++)
+		if (str_is(v->options.v[i].val, "off") && check_upgraded(c, e))
+			return -1;
 	if (!schedule.interval_ns)
 		return 0;
 	if (!records_known(c, schedule.failover ? RECORDS_RESTORE : RECORDS_MIGRATIONS))
@@ -58,6 +73,7 @@ int snapshot_plan_check_existing(const struct volume *old, const struct volume *
                                  struct err *e)
 {
 	struct snapshot_schedule has, wants;
+	auto_arena a = ARENA_INIT;
 
 	if (wanted->hold.n)
 		return err_set(e, EEXIST,
@@ -69,9 +85,10 @@ int snapshot_plan_check_existing(const struct volume *old, const struct volume *
 	if (wants.interval_ns && (wants.interval_ns != has.interval_ns || wants.keep != has.keep ||
 	                          (wants.failover && !has.failover)))
 		return err_set(e, EEXIST,
-		               "volume %.*s exists without this schedule; take a snapshot, and "
-		               "create a volume from it with -o snapshot=",
-		               STR_ARG(old->name));
+		               "volume %.*s exists without this schedule; change it with `triton "
+		               "volume set %.*s %s`",
+		               STR_ARG(old->name), STR_ARG(old->name),
+		               snapshot_schedule_text(&a, &wanted->options).p);
 	return 0;
 }
 
@@ -101,6 +118,119 @@ static int load(struct command_env *c, struct str name, struct volume *v,
 	                       txn_get(c->t, c->a, key_of(c, v), snapshot_plan_fields, plan, e) < 0
 	               ? -1
 	               : 0;
+}
+
+/* The new interval counts from the last snapshot. A retry is not put off. */
+static int plan_reschedule(struct command_env *c, const struct volume *v, int64_t from_ns,
+                           int64_t to_ns, struct err *e)
+{
+	struct snapshot_plan plan = { .account = v->account, .volume = v->name };
+
+	if (txn_get(c->t, c->a, key_of(c, v), snapshot_plan_fields, &plan, e) < 0)
+		return -1;
+	if (!to_ns) {
+		plan.due.ns = 0;
+		plan.schedule_error = STR_NONE;
+	} else if (!plan.due.ns) {
+		plan.due.ns = c->now_ns;
+	} else if (to_ns < from_ns || (to_ns > from_ns && !plan.schedule_error.n)) {
+		plan.due.ns = MAX(plan.due.ns - from_ns + to_ns, c->now_ns);
+	}
+	return txn_put(c->t, key_of(c, v), snapshot_plan_fields, &plan, e);
+}
+
+struct volume_users {
+	struct arena *a;
+	struct str volume;
+	struct strs ids;
+};
+
+static bool is_mount_of(const struct mount_point *m, struct str volume)
+{
+	return str_is(m->type, "volume") && str_eq(m->name, volume);
+}
+
+static int user_add(void *ctx, const struct container *ct, struct err *e)
+{
+	struct volume_users *users = ctx;
+
+	(void)e;
+	for (size_t i = 0; i < ct->mounts.n; i++)
+		if (is_mount_of(&ct->mounts.v[i], users->volume))
+			strs_add(users->a, &users->ids, arena_str(users->a, ct->id));
+	return 0;
+}
+
+/* A node learns from its containers' mounts which of them may be started elsewhere. A lost node
+ * would not learn it. */
+static int mounts_update(struct command_env *c, const struct volume *v, struct err *e)
+{
+	struct volume_users users = { .a = c->a, .volume = v->name };
+
+	if (volume_fails_over(&v->options) && v->node.n && place_lost(c, v->node))
+		return err_set(e, EBUSY,
+		               "its node is lost, so it is too late for failover; use `triton "
+		               "volume restore`");
+	if (containers_each(c, v->account, user_add, &users, e))
+		return -1;
+	for (size_t i = 0; i < users.ids.n; i++) {
+		struct container ct = { 0 };
+
+		if (container_load(c, users.ids.v[i], &ct, e))
+			return -1;
+		for (size_t k = 0; k < ct.mounts.n; k++)
+			if (is_mount_of(&ct.mounts.v[k], v->name))
+				ct.mounts.v[k].options = v->options;
+		if (container_save(c, &ct, e) || event_container(c, &ct, "update", NULL, e))
+			return -1;
+	}
+	return 0;
+}
+
+int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs options,
+                          struct err *e)
+{
+	/* If this label differs from its file, Compose offers to delete the volume. */
+	struct pair hash = { .key = STR("com.docker.compose.config-hash") };
+	struct snapshot_schedule has, wants;
+
+	if (snapshot_schedule_parse(&v->options, &has, e) ||
+	    snapshot_schedule_parse(&options, &wants, e))
+		return -1;
+	if (snapshot_schedule_eq(&has, &wants))
+		return 0;
+	if (pairs_get(&options, STR("type")))
+		return err_set(e, EINVAL, "only volumes without a type have snapshots");
+	if (check_upgraded(c, e) || mirror_options_check(&options, v->size, e))
+		return -1;
+	v->options = options;
+	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
+	if (volume_save(c, v, e) || plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
+		return -1;
+	if (has.failover != wants.failover && mounts_update(c, v, e))
+		return -1;
+	return event_add(c, "volume", "update", v->name, STR_NONE, &options, e) ? -1 : 1;
+}
+
+COMMAND(cmd_volume_set)
+{
+	const struct volume *q = in;
+	struct volume v = { 0 };
+
+	if (attributes_check("options of a volume", &q->options, e) ||
+	    volume_load(c, q->name, &v, e))
+		return -1;
+	for (size_t i = 0; i < q->options.n; i++)
+		if (!snapshot_is_option(q->options.v[i].key))
+			return err_set(e, EINVAL,
+			               "the option %.*s cannot change; only snapshot, keep and "
+			               "failover can",
+			               STR_ARG(str_head(q->options.v[i].key, 40)));
+	if (snapshot_schedule_set(c, &v, snapshot_options_edit(c->a, &v.options, &q->options), e) <
+	    0)
+		return err_wrap(e, "volume %.*s", STR_ARG(v.name));
+	*result = rec_encode_arena(c->a, volume_fields, &v);
+	return 0;
 }
 
 COMMAND(cmd_volume_snapshot)
