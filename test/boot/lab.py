@@ -258,18 +258,16 @@ def enter(real_vmm):
         if made:
             shutil.rmtree(work)
             skip("the image needs x86-64 and a Debian mirror") if made == 77 else sys.exit(made)
-        environment = {"PATH": f"{work}:{os.environ['PATH']}", "HOME": work, "LAB_DIRECTORY": work}
+        environment = {"PATH": f"{work}:{os.environ['PATH']}", "LAB_DIRECTORY": work}
         environment.update({k: os.environ[k] for k in ("TRITON_CACHE", "USB_SUITE")
                             if k in os.environ})
-        os.execvpe("unshare", ["unshare", "--net", "--mount", *sys.argv], environment)
+        isolate = ROOT / "test/isolate"
+        os.execve(isolate, [isolate, "env", f"HOME={work}", *sys.argv], environment)
     os.chdir(os.environ["LAB_DIRECTORY"])
     atexit.register(shutil.rmtree, os.getcwd())
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
     shutil.copy(ROOT / "build/triton", ".")
-    sh("mount -t tmpfs run /run")  # a laptop has no node's socket
-    if os.path.isdir("/var/lib/triton"):  # nor the data that `make up` leaves
-        sh("mount -t tmpfs data /var/lib/triton")
-    sh("ip link set lo up; ip link add lab address 52:54:00:00:ff:ff up type bridge;"
+    sh("ip link add lab address 52:54:00:00:ff:ff up type bridge;"
        "ip address add 10.33.0.1/24 dev lab;"
        "mkdir .ssh; ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519")
     threading.Thread(target=serve_time, daemon=True).start()

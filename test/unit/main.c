@@ -334,8 +334,25 @@ static int run_all(char **filter, bool verbose, _Atomic int *taken)
 	return failed != 0;
 }
 
+/* Starts this program again under test/isolate, unless it is there already. */
+static void isolate(int argc, char **argv)
+{
+	char **words;
+
+	if (getenv("TEST_ISOLATED"))
+		return;
+	words = memory((argc + 2) * sizeof *words);
+	words[0] = "test/isolate";
+	memcpy(words + 1, argv, argc * sizeof *argv);
+	execv(words[0], words);
+	perror("test/isolate (tests run from the top of the tree)");
+	exit(2);
+}
+
 int main(int argc, char **argv)
 {
+	isolate(argc, argv);
+
 	bool verbose = argc > 1 && strcmp(argv[1], "-v") == 0;
 	char **filter = argv + 1 + verbose, line[4096];
 	_Atomic int *taken = memory(sizeof *taken);

@@ -31,7 +31,7 @@ use_system_python "$C/bin"
 cleanup() {
 	trap - EXIT
 	trap '' INT TERM
-	[ "${CLUSTER_KEEP:-}" ] && { echo "# kept: $C $RUN, network namespaces $NS-*"; return; }
+	[ "${CLUSTER_KEEP:-}" ] && { echo "# kept: $C $RUN, network namespaces $NS-*, after nsenter -m -t $(serve_pid 1)"; return; }
 	cluster_destroy
 	rm -rf "$C" "$RUN"
 	timing_end

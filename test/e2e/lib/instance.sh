@@ -155,9 +155,9 @@ debian_bootstrap() {
 	[ -s "$tar" ] && return 0
 	command -v mmdebstrap >/dev/null || return 1
 	mirror=$(mirrors | sed -n 1p)
-	[ "$mirror" ] && timeout 5 curl -sfI "${mirror%/}/dists/bookworm/Release" >/dev/null || return 1
+	[ "$mirror" ] && "$ROOT/test/online" timeout 5 curl -sfI "${mirror%/}/dists/bookworm/Release" >/dev/null || return 1
 	dir=$(mktemp -d "$ROOT/build/e2e/debian.XXXXXX")
-	timeout 900 unshare --mount mmdebstrap --variant=apt --include=passwd,mount --dpkgopt=force-unsafe-io --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
+	"$ROOT/test/online" timeout 900 unshare --mount mmdebstrap --variant=apt --include=passwd,mount --dpkgopt=force-unsafe-io --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr \
 		--aptopt='APT::Sandbox::User "root"' bookworm "$dir" "deb $mirror bookworm main" >"$E2E/mmdebstrap.log" 2>&1 </dev/null &&
 	rm -rf "$dir"/var/cache/apt/* "$dir"/var/lib/apt/lists/* "$dir"/usr/share/{doc,man,locale}/* &&
 	tar -C "$dir" --numeric-owner --one-file-system -cf "$tar.new" . && mv "$tar.new" "$tar"
