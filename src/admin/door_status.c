@@ -17,12 +17,13 @@ static struct route_status route_describe(struct view_txn *t, struct arena *a,
                                           const struct door *door, const struct route *route)
 {
 	struct route_status out = { route->name, route->account, route->secret,
-		                    .ready = route_ready(route),
-		                    .backends = (int64_t)route->backends.n };
+		                    .ready = route_ready(route) };
 	bool cut_off = false;
 
-	for (size_t i = 0; i < route->backends.n; i++)
+	for (size_t i = 0; i < route->backends.n; i++) {
+		out.backends += route->backends.v[i]->container.n != 0;
 		cut_off |= route->backends.v[i]->cut_off;
+	}
 	if (!route->secret.n)
 		out.expires = route->certificate.expires;
 	if (!route->owned)

@@ -137,6 +137,11 @@ static void take_signal(struct agent *g)
 	if (read(g->signals, &info, sizeof info) == sizeof info && info.ssi_signo != SIGCHLD) {
 		if (!g->haproxy)
 			_exit(0);
+		if (!g->shared) { /* Clients repeat their SYN until the next door has the address.
+			           */
+			door_listen_pause(g->listeners);
+			clock_sleep_ms(DOOR_HANDSHAKE_MS);
+		}
 		g->stopping = true;
 		kill(g->haproxy, SIGUSR1);
 	}

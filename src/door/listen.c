@@ -4,7 +4,10 @@
 #include "base/fd.h"
 
 #include <errno.h>
+#include <linux/filter.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/socket.h>
 
 static int listen_on(uint16_t port, struct err *e)
@@ -36,4 +39,42 @@ int door_listen(int listeners[DOOR_LISTENERS], struct err *e)
 	listeners[0] = fd_take(&http);
 	listeners[1] = https;
 	return 0;
+}
+
+void door_listen_pause(const int listeners[DOOR_LISTENERS])
+{
+	struct sock_filter drop_syn[] = {
+		BPF_STMT(BPF_LD | BPF_B | BPF_ABS, offsetof(struct tcphdr, th_flags)),
+		BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TH_SYN, 0, 1),
+		BPF_STMT(BPF_RET | BPF_K, 0),
+		BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+	};
+	const struct sock_fprog filter = { sizeof drop_syn / sizeof *drop_syn, drop_syn };
+
+	for (size_t i = 0; i < DOOR_LISTENERS; i++)
+		setsockopt(listeners[i], SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof filter);
+}
+
+bool door_listen_resume(const int listeners[DOOR_LISTENERS])
+{
+	int listens = 0;
+
+	for (size_t i = 0; i < DOOR_LISTENERS; i++)
+		setsockopt(listeners[i], SOL_SOCKET, SO_DETACH_FILTER, &(int){ 0 }, sizeof(int));
+	getsockopt(listeners[0], SOL_SOCKET, SO_ACCEPTCONN, &listens,
+	           &(socklen_t){ sizeof listens });
+	return listens;
+}
+
+bool door_listen_shut(const int listeners[DOOR_LISTENERS])
+{
+	for (size_t i = 0; i < DOOR_LISTENERS; i++) {
+		struct pollfd queue = { .fd = listeners[i], .events = POLLIN };
+
+		if (poll(&queue, 1, 0) == 1 && queue.revents == POLLIN)
+			return false;
+	}
+	for (size_t i = 0; i < DOOR_LISTENERS; i++)
+		shutdown(listeners[i], SHUT_RD);
+	return true;
 }

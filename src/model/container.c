@@ -1,4 +1,5 @@
 #include "model/container.h"
+#include "model/door.h"
 #include "model/reach.h"
 #include "model/keys.h"
 #include "model/vm.h"
@@ -557,12 +558,16 @@ bool container_is_running(const struct container *c)
 }
 
 #define STOP_TIMEOUT_DEFAULT_S 10
+#define STOP_TIMEOUT_DOOR_S    30
 
 int64_t container_stop_timeout(const struct container *c)
 {
 	int64_t n;
 
-	return str_to_i64(c->config.stop_timeout_json.json, &n) ? n : STOP_TIMEOUT_DEFAULT_S;
+	if (!str_to_i64(c->config.stop_timeout_json.json, &n))
+		n = STOP_TIMEOUT_DEFAULT_S;
+	/* A door with a floating address gets no more time, since its successor waits for that address. */
+	return container_is_door(c) && !c->own.ip.n && n < STOP_TIMEOUT_DOOR_S ? STOP_TIMEOUT_DOOR_S : n;
 }
 
 bool container_moves(const struct container *c)

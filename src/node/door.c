@@ -34,6 +34,8 @@ struct door_link {
 	bool greeted, waiting,
 		stale; /* waiting: for the answer to a plan; stale: it needs another */
 	bool serving, ordering;
+	bool stopping;      /* it finishes its requests, and follows no more plans */
+	signal_fn *deliver; /* set while its stop signal waits for the ports to close */
 	struct map sent, draining;
 };
 
@@ -42,6 +44,7 @@ static struct {
 	size_t count;
 	int listeners[DOOR_LISTENERS];
 	bool listening, complained;
+	struct loop_timer closing;
 
 	bool dirty;
 	int64_t changed;    /* KEY_DOOR_CHANGED, as of `routes` */
@@ -97,7 +100,8 @@ static void link_close(struct door_link *k)
 
 static void state_take(struct door_link *k, struct ipc_msg *m, const struct door_state *state)
 {
-	if (!k->greeted && !self.listening && m->nfds == DOOR_LISTENERS) {
+	if (!k->greeted && !self.listening && m->nfds == DOOR_LISTENERS &&
+	    door_listen_resume(m->fds)) {
 		for (size_t i = 0; i < DOOR_LISTENERS; i++)
 			self.listeners[i] = ipc_msg_take(m, i);
 		self.listening = true;
@@ -178,6 +182,61 @@ static bool is_door(const struct local *l)
 	return l->phase == RUNNING && container_is_door(&l->rec) && container_gateway(&l->rec);
 }
 
+/* --- closing the node's ports --- */
+
+static bool any_door_stays(void)
+{
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
+		if (!k->stopping && !k->floating)
+			return true;
+	return false;
+}
+
+static void listeners_close(void)
+{
+	for (size_t i = 0; self.listening && i < DOOR_LISTENERS; i++)
+		fd_close(&self.listeners[i]);
+	self.listening = false;
+}
+
+static void handshakes_over(struct loop_timer *timer)
+{
+	if (self.listening && any_door_stays()) {
+		door_listen_resume(self.listeners);
+	} else if (self.listening && !door_listen_shut(self.listeners)) {
+		loop_after(&link_next(NULL)->n->loop, timer, DOOR_HANDSHAKE_MS);
+		return;
+	} else {
+		listeners_close();
+	}
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k)) {
+		struct local *l = map_get(&k->n->locals, str_of(k->container));
+
+		if (k->deliver && l && l->phase == RUNNING && l->stop_sent)
+			k->deliver(l, l->stop_signal);
+		k->deliver = NULL;
+	}
+}
+
+bool door_defers_stop(struct local *l, signal_fn *deliver)
+{
+	struct door_link *k = is_door(l) ? link_of(l) : NULL;
+
+	if (!k)
+		return false;
+	k->stopping = true;
+	if (k->floating || any_door_stays())
+		return false;
+	if (self.listening)
+		door_listen_pause(self.listeners);
+	k->deliver = deliver;
+	self.closing.fire = handshakes_over;
+	loop_after(&l->n->loop, &self.closing, DOOR_HANDSHAKE_MS);
+	return true;
+}
+
+/* --- the way to the backends --- */
+
 /* Returns the address that the doors connect from; family 0 if there is none. */
 static struct ip links_follow(struct node_role *n)
 {
@@ -192,6 +251,7 @@ static struct ip links_follow(struct node_role *n)
 		if (!k)
 			continue;
 		k->seen = true;
+		k->stopping = l->stop_sent;
 		if (k->watch.fd < 0)
 			link_connect(k, l);
 		if (!ip_parse(l->rec.own.ip, &source))
@@ -206,13 +266,10 @@ static struct ip links_follow(struct node_role *n)
 		}
 		k->seen = false;
 	}
-	for (size_t i = 0; !self.count && self.listening && i < DOOR_LISTENERS; i++)
-		fd_close(&self.listeners[i]);
-	self.listening &= self.count != 0;
+	if (!self.count)
+		listeners_close();
 	return source;
 }
-
-/* --- the way to the backends --- */
 
 static bool reach(struct node_role *n, struct view_txn *t, const struct door_backend *b)
 {
@@ -386,7 +443,8 @@ void door_sync(struct node_role *n)
 		bool idle = k->serving && !k->ordering,
 		     order = idle && self.claimed[0] && !self.claiming;
 
-		if (!k->greeted || k->waiting || (!k->floating && !listeners_ready(n)))
+		if (!k->greeted || k->waiting || k->stopping ||
+		    (!k->floating && !listeners_ready(n)))
 			continue;
 		if (k->stale || order)
 			plan_send(k, &t, order);
@@ -406,7 +464,7 @@ bool door_leads_to(struct view_txn *t, struct str container)
 	    view_get(t, &a, door_backend_key(&a, container), door_backend_fields, &b, NULL) != 1)
 		return false;
 	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
-		if (!k->greeted || k->waiting || (k->serving && k->stale) ||
+		if (!k->greeted || k->waiting || k->stopping || (k->serving && k->stale) ||
 		    map_get(&k->draining, arena_printf(&a, "%d", (int)b.door_port)))
 			return true;
 	return false;

@@ -11,6 +11,11 @@ void door_prepare(struct node_role *n, struct view_txn *t);
 void door_sync(struct node_role *n);
 void door_event(const struct event *ev);
 
+/* The node's last door must get its stop signal only after the ports are closed. Returns true if
+ * `l` is that door, and then calls `deliver` within about DOOR_HANDSHAKE_MS. */
+typedef void signal_fn(struct local *l, int signal);
+bool door_defers_stop(struct local *l, signal_fn *deliver);
+
 /* The hidden ports that lead from the door's uplink to the backends. */
 size_t door_ports(const struct overlay_port **out);
 

@@ -3,6 +3,8 @@
 
 #include "base/log.h"
 #include "codec/rec.h"
+#include "node/addresses.h"
+#include "node/balance.h"
 #include "node/orphans.h"
 #include "node/repull.h"
 #include "node/transfer.h"
@@ -201,6 +203,7 @@ void recover(struct node_role *n)
 	net_sweep(n, &t);
 	if (!n->worker)                               /* it may not record an image, and gets what it needs from other nodes */
 		repull_start(n);
-	n->ports_dirty = true;
-	life_ports(n);
+	balance_begin(n);
+	addresses_sync(n);
+	n->ports_dirty = true;                        /* The first scan sets the ports. Only it knows those of the door and of other nodes. */
 }

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "model/failover.h"
 #include "model/vm.h"
+#include "node/door.h"
 #include "node/thaw.h"
 #include "runtime/guest.h"
 #include "sched/watch.h"
@@ -94,7 +95,8 @@ void stop_begin(struct local *l, int64_t grace_s)
 	l->stop_grace_s = grace_s;
 	l->stop_signal = sig;
 	thaw(l);
-	deliver(l, sig);
+	if (!door_defers_stop(l, deliver))
+		deliver(l, sig);
 	if (grace_s >= 0 && grace_s <= INT32_MAX)     /* 68 years are for ever, too */
 		loop_after(&l->n->loop, &l->stop_timer, grace_s * 1000);
 	else

@@ -2,7 +2,9 @@
 #include "store/backend.h"
 
 #include "codec/rec.h"
+#include "sched/rollout.h"
 #include "store/cmd.h"
+#include "store/routes.h"
 
 #include <errno.h>
 
@@ -106,6 +108,59 @@ int door_backend_forget(struct command_env *c, const struct container *ct, struc
 	               : door_touch(c, e);
 }
 
+static struct strs templates_wanted(struct arena *a, const struct rollout *r)
+{
+	struct strs hashes = { 0 };
+
+	if (r->service->removed)
+		return hashes;
+	strs_add(a, &hashes, r->service->spec.template);
+	for (size_t i = 0; i < r->tasks.n; i++) {
+		const struct task *t = &r->tasks.v[i];
+
+		if (t->goal == GOAL_RUN && !task_has_ended(t) && !strs_has(&hashes, t->template))
+			strs_add(a, &hashes, t->template);
+	}
+	return hashes;
+}
+
+static int template_backend_add(struct command_env *c, const struct service *s, struct str hash,
+                                struct err *e)
+{
+	struct str key = key_make(c->a, KEY_DOOR_BACKEND, s->id, hash, STR_NONE);
+	struct door_backend b = { .account = s->account };
+	struct task_template t = { 0 };
+
+	if (txn_has(c->t, key))
+		return 0;
+	if (txn_get(c->t, c->a, task_template_key(c->a, s, hash), task_template_fields, &t, e) < 0)
+		return -1;
+	if (route_request_parse(c->a, &t.container.config, &b.route, NULL) || !b.route.names.n)
+		return 0;
+	return txn_put(c->t, key, door_backend_fields, &b, e) ?: door_touch(c, e);
+}
+
+int door_service_follow(struct command_env *c, const struct rollout *r, struct err *e)
+{
+	struct str prefix = key_prefix(c->a, KEY_DOOR_BACKEND, r->service->id, STR_NONE);
+	struct strs keys, wanted = templates_wanted(c->a, r);
+
+	if (!records_known(c, RECORDS_REACH))
+		return 0;
+	if (txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++) {
+		if (strs_has(&wanted, str_drop(keys.v[i], prefix.n)))
+			continue;
+		if (txn_del(c->t, keys.v[i], e) || door_touch(c, e))
+			return -1;
+	}
+	for (size_t i = 0; i < wanted.n; i++)
+		if (template_backend_add(c, r->service, wanted.v[i], e))
+			return -1;
+	return 0;
+}
+
 struct secret_search {
 	struct str account, name;
 	struct err *e;
@@ -120,7 +175,8 @@ static int refuse_if_used(void *ctx, struct str key, struct str val)
 	(void)key;
 	if (rec_decode(&a, val, door_backend_fields, &b, s->e))
 		return -1;
-	if (!b.ip.n || !str_eq(b.account, s->account) || !str_eq(b.route.secret, s->name))
+	if (!backend_needs_certificate(&b) || !str_eq(b.account, s->account) ||
+	    !str_eq(b.route.secret, s->name))
 		return 0;
 	return err_set(s->e, EINVAL, "secret '%.*s' is in use as the certificate of %.*s",
 	               STR_ARG(s->name), STR_ARG(b.route.names.v[0]));

@@ -11,6 +11,12 @@ struct door_backends {
 	size_t n;
 };
 
+/* A service's own backend (store/backend.h) always needs one, and a container's while it runs. */
+static inline bool backend_needs_certificate(const struct door_backend *b)
+{
+	return !b->container.n || b->ip.n;
+}
+
 struct route {
 	struct str name, account;
 	struct str secret; /* of a backend that names one, a ready one if possible */

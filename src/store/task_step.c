@@ -3,6 +3,7 @@
 
 #include "codec/rec.h"
 #include "sched/rules.h"
+#include "store/backend.h"
 #include "store/image_choice.h"
 #include "store/ledger.h"
 #include "store/pool.h"
@@ -300,6 +301,8 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	for (size_t i = 0; i < r.tasks.n; i++)
 		served[i] = r.tasks.v[i].serving;
 	rollout_plan(c->a, &r);
+	if (door_service_follow(c, &r, e))
+		return -1;
 	if (txn_put(c->t, service_key(c->a, s->account, s->id), service_fields, s, e) ||
 	    (s->status.state != state && !s->removed && service_event(c, s, "update", e)) ||
 	    service_due(c, s->account, s->id, r.due_ns, e) || tasks_save(c, &r, served, e) ||
