@@ -295,7 +295,7 @@ TEST(names_of_running_containers)
 	REQUIRE(ip_parse(want, &ip));
 	snprintf(reverse, sizeof reverse, "%d.%d.%d.%d.in-addr.arpa", ip.b[3], ip.b[2], ip.b[1], ip.b[0]);
 	CHECK_STR(ask(reverse, DNS_PTR), "web.front.");
-	snprintf(reverse, sizeof reverse, "%d.%d.%d.%d.in-addr.arpa", 200, 200, ip.b[1], ip.b[0]);
+	snprintf(reverse, sizeof reverse, "%d.%d.%d.%d.in-addr.arpa", 200, ip.b[2], ip.b[1], ip.b[0]);
 	CHECK_STR(ask(reverse, DNS_PTR), "rcode 3");
 
 	asker = create_on("front", "asker", "", "db.one:database", "");
