@@ -12,6 +12,7 @@
 #include "model/encryption.h"
 #include "model/failover.h"
 #include "model/node_role.h"
+#include "model/shutdown.h"
 #include "store/image_census.h"
 #include "store/restored.h"
 #include "store/sealed.h"
@@ -73,7 +74,7 @@ static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struc
 			.memory = n->memory,
 			.disk = n->disk,
 			.server = n->server,
-			.state = n->state.n ? n->state : STR("up"),
+			.state = node_state_name(n),
 			.availability = n->availability.n ? n->availability : STR("active"),
 			.role = node_role_name(n),
 			.stale = true,

@@ -22,7 +22,7 @@
 
 #define RESTART_MS 3000
 #define TRIAL_MS   600000
-#define WATCHDOG_S 240 /* longer than a shutdown takes */
+#define WATCHDOG_S 240 /* longer than the last sync takes */
 
 static struct service {
 	const char *name;
@@ -114,7 +114,7 @@ static void end_all(int sig)
 static void shut_down(bool off)
 {
 	console_say("Stopping the containers");
-	serve_end(SIGUSR1);
+	serve_end(SIGUSR1, feed_watchdog);
 	feed_watchdog();
 	end_all(SIGTERM);
 	end_all(SIGKILL);

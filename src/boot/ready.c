@@ -117,7 +117,7 @@ static int confirm_trial(struct arena *a, struct err *e)
 	unlink(TRIAL_FILE);
 	unlink(RUN_DIR "/" SYSTEM_RECORDS);
 	if (strtol(file_value(a, STORED_RECORDS), NULL, 10) != triton_records)
-		serve_end(SIGTERM); /* its next start announces the new record format */
+		serve_end(SIGTERM, NULL); /* its next start announces the new record format */
 	console_status("medium", arena_printf(a, "Running slot %s", file_value(a, SLOT_FILE)).p);
 	return 0;
 }

@@ -6,6 +6,7 @@
 #include "boot/services.h"
 #include "codec/text.h"
 #include "model/image.h"
+#include "model/shutdown.h"
 #include "model/system.h"
 #include "os/fd.h"
 #include "os/proc.h"
@@ -21,15 +22,19 @@
 #define PAUSE_FILE    INIT_DIR "/pause" /* locked while serve must not start */
 #define LOG_FILE      SYSTEM_DIR "/triton.log"
 #define LOG_MAX_BYTES (16 << 20)
-#define END_MS        120000
+#define END_MS        (SHUTDOWN_MAX_MS + 45000) /* then serve stops its roles */
 
-void serve_end(int sig)
+void serve_end(int sig, void (*each_second)(void))
 {
 	auto_arena a = ARENA_INIT;
 	auto_fd serve = proc_pidfd((pid_t)strtol(file_value(&a, PID_FILE), NULL, 10), NULL);
+	struct pollfd ended = { .fd = serve, .events = POLLIN };
 
-	if (serve >= 0 && proc_pidfd_signal(serve, sig, NULL) == 0)
-		poll(&(struct pollfd){ .fd = serve, .events = POLLIN }, 1, END_MS);
+	if (serve < 0 || proc_pidfd_signal(serve, sig, NULL))
+		return;
+	for (int ms = 0; ms < END_MS && poll(&ended, 1, 1000) <= 0; ms += 1000)
+		if (each_second)
+			each_second();
 }
 
 int serve_pause(struct err *e)
@@ -38,7 +43,7 @@ int serve_pause(struct err *e)
 
 	if (lock < 0 || flock(lock, LOCK_EX))
 		return err_sys(e, "lock " PAUSE_FILE);
-	serve_end(SIGTERM);
+	serve_end(SIGTERM, NULL);
 	return fd_take(&lock);
 }
 

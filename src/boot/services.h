@@ -20,7 +20,7 @@ service_fn drivers_service, kernel_service, button_service, setup_service, netwo
 int rescue_shell(struct arena *a, struct err *e);
 
 /* Sends serve a signal and waits up to two minutes for its end. */
-void serve_end(int sig);
+void serve_end(int sig, void (*each_second)(void));
 
 /* Stops serve and keeps it stopped while the returned descriptor is open. Containers run on. */
 int serve_pause(struct err *e);

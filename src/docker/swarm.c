@@ -6,6 +6,7 @@
 #include "codec/json_format.h"
 #include "codec/pubkey.h"
 #include "codec/rec.h"
+#include "model/shutdown.h"
 
 #include <errno.h>
 
@@ -196,7 +197,9 @@ static void render_node(struct req *r, const struct node *n, struct buf *b)
 		                 .platform = { n->arch, STR("linux") },
 		                 .engine.json =
 		                         json_format(a, "{'EngineVersion':'%s'}", ENGINE_VERSION) },
-		.status.state = node_is_lost(n) ? STR("down") : STR("ready"),
+		.status.state = n->shutdown       ? node_state_name(n)
+		                : node_is_lost(n) ? STR("down")
+		                                  : STR("ready"),
 		.manager.state = node_is_lost(n) ? STR("unreachable") : STR("reachable"),
 	};
 	struct str port;

@@ -9,6 +9,7 @@
 #include "docker/registry_info.h"
 #include "api/sizes.h"
 #include "api/users.h"
+#include "model/shutdown.h"
 
 #include <errno.h>
 #include <sys/utsname.h>
@@ -185,7 +186,7 @@ static struct str node_lines(struct req *r, const struct node *v, size_t n)
 		buf_puts(&b, ",[");
 		json_quote(&b, arena_printf(&r->arena, "Node %.*s", STR_ARG(v[i].name)));
 		buf_char(&b, ',');
-		json_quote(&b, arena_printf(&r->arena, "%.*s, %s%s%.*s%lld CPUs, %lld MiB", STR_ARG(v[i].state.n ? v[i].state : STR("up")),
+		json_quote(&b, arena_printf(&r->arena, "%.*s, %s%s%.*s%lld CPUs, %lld MiB", STR_ARG(node_state_name(&v[i])),
 		                            str_is(v[i].availability, "drain") ? "drained, " : "", v[i].address.n ? "at " : "",
 		                            STR_ARG(v[i].address.n ? arena_printf(&r->arena, "%.*s, ", STR_ARG(v[i].address)) : STR("")),
 		                            (long long)v[i].cpus, (long long)(v[i].memory >> 20)));

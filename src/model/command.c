@@ -143,6 +143,7 @@ const struct field node_report_fields[] = {
 	FIELD(33, node_report, overdue,      "overdue",      0),
 	FIELD(34, node_report, unseen,       "unseen",       0),
 	FIELD(120, node_report, halted,      "halted",       0),
+	FIELD(128, node_report, interrupted, "interrupted",  0),
 	FIELD(45, node_report, last_seen,    "last_seen",    0),
 	FIELD(38, node_report, busy_port,    "busy_port",    0),
 	FIELD_END
@@ -200,6 +201,11 @@ const struct field node_join_fields[] = {
 const struct field node_joined_fields[] = {
 	FIELD_OBJ(1, node_joined, node,    "node",    0, node_fields),
 	FIELD_OBJ(2, node_joined, cluster, "cluster", 0, cluster_fields),
+	FIELD_END
+};
+
+const struct field node_shutdown_fields[] = {
+	FIELD(1, node_shutdown, stage, "stage", 0),
 	FIELD_END
 };
 

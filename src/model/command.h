@@ -68,6 +68,7 @@ struct node_report {
 	int64_t    pid, exit_code, error_code;
 	bool       oom_killed, overdue;               /* overdue: a stop's time was over, so it was killed */
 	bool       halted;                            /* a system container shut itself down: no restart */
+	bool       interrupted;                       /* its node's shutdown stopped it */
 	bool       unseen;                            /* nobody knows how it ended: the machine went down */
 	struct field_time last_seen;                  /* with `unseen`: it still ran then; 0: not known */
 	struct str error;                             /* with oom_killed: why the node killed it */
@@ -104,6 +105,9 @@ struct node_joined { struct node node; struct cluster cluster; };
 extern const struct field node_joined_fields[];
 struct node_update { struct str id, availability, state; struct pairs labels; struct strs labels_rm; bool force; };
 extern const struct field node_update_fields[];
+
+struct node_shutdown { int64_t stage; };              /* enum shutdown_stage (model/shutdown.h) */
+extern const struct field node_shutdown_fields[];
 
 struct container_move { struct str id, account, node; bool lost, leased; }; /* node: where it is to leave; lost: it is silent; leased: its lease may not be over */
 extern const struct field container_move_fields[];

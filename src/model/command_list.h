@@ -241,6 +241,10 @@ DECLARE(CMD_NODE_ROLE, 95, "node.role", node_role_change, cmd_node_role, 0)
 DECLARE(CMD_COMMIT_PERMIT, 96, "commit.permit", commit_permit, cmd_commit_permit, 0)
 /* node_update: state, from the scheduler: "lost" or "up" */
 DECLARE(CMD_NODE_STATE, 36, "node.state", node_update, cmd_node_state, FROM_NODE | MANAGERS_ONLY)
+/* node_shutdown -> shutdown_progress: the sending node shuts down, and has reached that stage */
+DECLARE(CMD_NODE_SHUTDOWN, 128, "node.shutdown", node_shutdown, cmd_node_shutdown, FROM_NODE | WORKER_MAY)
+/* by_id, from the scheduler: ends the node's planned absence. EAGAIN while a node is shutting down */
+DECLARE(CMD_NODE_PRESENT, 129, "node.present", by_id, cmd_node_present, FROM_NODE | MANAGERS_ONLY)
 /* by_id, from the leader's own replica: a removed node takes no part in the log any more, so its links may go */
 DECLARE(CMD_NODE_FORGET, 37, "node.forget", by_id, cmd_node_forget, FROM_NODE | MANAGERS_ONLY)
 

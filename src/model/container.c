@@ -421,6 +421,7 @@ static const struct field mount_held_fields[] = {
 const struct field container_held_fields[] = {
 	FIELD(1,  container, id,             "id",        0),
 	FIELD(2,  container, name,           "name",      0),
+	FIELD(4,  container, node,           "node",      0),
 	FIELD(8,  container, image_id,       "image_id",  0),
 	FIELD(250, container, named_image,   "named_image", 0),
 	FIELD_LIST(13, container, endpoints, "endpoints", 0, endpoint_held_fields, struct endpoint_settings),

@@ -28,6 +28,7 @@
 #include "model/service.h"
 #include "model/service_endpoint.h"
 #include "model/session.h"
+#include "model/shutdown.h"
 #include "model/usage.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
@@ -75,6 +76,8 @@ const struct key_kind key_kinds[] = {
 	{ KEY_RESTORE "/", "restore", volume_restore_fields, sizeof(struct volume_restore), 0 },
 	{ KEY_MIRROR "/", "mirror", mirror_public_fields, sizeof(struct volume_mirror), KIND_NOT_RESTORED },
 	{ KEY_UNMIRROR "/", "discarded-copy", NULL, 0, KIND_NOT_RESTORED },
+	{ KEY_ABSENCE "/", "absence", NULL, 0, KIND_NOT_RESTORED },
+	{ KEY_HANDOVER "/", "volume-handover", volume_handover_fields, sizeof(struct volume_handover), KIND_NOT_RESTORED },
 	{ KEY_ORPHAN "/", "orphan", NULL, 0, 0 },
 	{ "N/", "network",         network_fields,     sizeof(struct network), 0 },
 	{ "A/", "address",         NULL, 0, 0 },

@@ -17,6 +17,7 @@
 #include "node/services.h"
 #include "node/encryption.h"
 #include "node/guest_sockets.h"
+#include "node/interrupted.h"
 #include "node/meter.h"
 #include "node/orphans.h"
 #include "node/thaw.h"
@@ -191,6 +192,7 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 	}
 	/* A reboot inside ends init by SIGHUP. Without a shim, it may have been stopped for the node's shutdown. */
 	r.halted = l->rec.is_system && l->watch_fd >= 0 && !l->n->stopping && ev->exit_code != 128 + SIGHUP && ev->exit_code != 128 + SIGKILL;
+	r.interrupted = interrupted_has(l->id);
 	r.removed = l->leaving = (l->rec.host.auto_remove && l->rec.start_gen == ev->gen) || l->rec.want == WANT_REMOVED;
 	usage_ended(l, ev, r.removed);
 	r.last_seen.ns = seen ? 0 : meter_last_seen(l->n->usage.dir, l->id);
@@ -426,7 +428,7 @@ static void step(struct local *l, struct view_txn *t)
 		return;
 	if (l->phase == RUNNING) {
 		if (c->want == WANT_STOPPED || c->move || (c->want == WANT_RUNNING && l->gen < c->start_gen && !l->unheard))
-			stop_begin(l, c->stop_timeout_s);   /* which may take as long as it likes: everything else goes on */
+			stop_begin(l, l->n->stopping ? stop_all_grace(l) : c->stop_timeout_s); /* everything else goes on meanwhile */
 		if (c->status == STATUS_PAUSED && !c->want_paused)
 			pause_wanted(l);                    /* first: its shim may be waiting for something that is frozen */
 		if (c->net_gen > c->net_done && container_is_running(c))

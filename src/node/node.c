@@ -19,7 +19,9 @@
 #include "node/host.h"
 #include "node/link_shares.h"
 #include "node/guest_sockets.h"
+#include "node/interrupted.h"
 #include "node/shares.h"
+#include "node/shutdown.h"
 #include "node/system.h"
 #include "node/transfer.h"
 #include "node/vm.h"
@@ -47,8 +49,6 @@
 #define VIEW_TIMEOUT_MS 30000
 #define SWEEP_MS        20000                         /* housekeeping */
 #define NETS_AT_ONCE    1                             /* networks that are looked at in one go: several ms each, more while others are taken down */
-#define UNTOLD_MS       3000                          /* stopping: for the state to take the ends of containers */
-
 
 static void begin(struct node_role *n);
 
@@ -117,7 +117,7 @@ static void registered(void *ctx, const struct err *e, struct str payload)
 		return;
 	pool_open(n);
 	scan_within(n, 0);
-	if (!n->ready && !n->stopping)                /* then it means that all containers have ended */
+	if (!n->ready && !shutdown_has_begun())       /* then it means that all containers have ended */
 		ipc_chan_event(n->serve, OP_READY, NULL, NULL, NULL, 0);
 	n->ready = true;
 }
@@ -179,6 +179,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 		.accelerator = vm_accelerator(), .drbd = mirrors_capability(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	in.runs_as_worker = n->worker;
+	in.shutdown = shutdown_has_begun();
 	authority_describe(&in);
 	in.memory_reserve = place_memory_reserve(in.memory);
 	in.wireguard = encryption_capability(n);
@@ -283,8 +284,7 @@ static int on_stop(struct ipc_req *r, void *in, struct err *e)
 
 	(void)in;
 	(void)e;
-	stop_all(n);
-	scan_within(n, 0);
+	shutdown_begin(n);
 	return 0;
 }
 
@@ -307,32 +307,6 @@ static const struct ipc_op serve_ops[] = {
 
 /* --- the loop ----------------------------------------------------------------------------------------- */
 
-/* All containers have ended, and that is recorded; or it cannot be for want of a leader, and the next start tells it. */
-static bool all_stopped(struct node_role *n)
-{
-	int64_t now = clock_mono_ms();
-	bool untold = false;
-	size_t at = 0;
-	struct str key;
-	void *val;
-
-	while (map_next(&n->locals, &at, &key, &val)) {
-		const struct local *l = val;
-
-		if (l->phase == STARTING || l->phase == RUNNING)
-			return false;
-		untold |= l->phase != IDLE || l->in_flight;
-	}
-	if (!untold)
-		return true;
-	if (!n->untold_ms)
-		n->untold_ms = now + UNTOLD_MS;
-	if (now >= n->untold_ms)
-		return true;
-	scan_within(n, n->untold_ms - now);
-	return false;
-}
-
 void scan_within(struct node_role *n, int64_t ms)
 {
 	if (!n->scan.slot || clock_mono_ms() + ms < n->scan.at_ms)
@@ -342,20 +316,13 @@ void scan_within(struct node_role *n, int64_t ms)
 static void scan(struct loop_timer *t)
 {
 	struct node_role *n = NODE_OF(t, scan);
-	struct err e;
 
 	authority_look(n);
 	life_scan(n);
 	net_udp(n);
 	if (n->dns_dirty)
 		life_networks_to_dns(n);
-	if (!n->stopping || !all_stopped(n) || !mirrors_close(n))
-		return;
-	life_shims_end(n);
-	if (n->overlay && overlay_remove_all(n->overlay, &e))
-		log_failed("networks could not be removed", &e);
-	encryption_close(n);
-	ipc_chan_event(n->serve, OP_READY, NULL, NULL, NULL, 0);
+	shutdown_advance(n);
 }
 
 /* Each is looked at every SWEEP_MS. */
@@ -405,6 +372,7 @@ static void sweep(struct loop_timer *t)
 	machine_anon_lock(n->rt.held.anon);           /* another instance may have had it */
 	images_sweep(n);
 	host_sweep();
+	interrupted_sweep(n);
 	if (fork() == 0)                              /* deleting takes its time */
 		sweep_child(&n->rt);
 	loop_after(&n->loop, &n->sweep, SWEEP_MS);
@@ -548,6 +516,7 @@ static int node_run(struct node_role *n, struct err *e)
 	cpusets_open(n);
 	link_shares_open(n, n->link_speed);
 	lease_open(n);
+	interrupted_load(n);
 	audit_syslog_open(n);
 	eviction_open(n, n->low_memory);
 	return loop_run(&n->loop, e);

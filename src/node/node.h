@@ -71,7 +71,6 @@ struct node_role {
 	} usage;
 	int64_t         seen;                         /* revision up to which events were looked at */
 	int64_t         images_next_ms;               /* not before that layers are removed while images come and go */
-	int64_t         untold_ms;                    /* stopping: the ends of containers are told until then; 0: some run */
 	int64_t         port_asked_ms;                /* when serve was last asked to move CloudAPI */
 	int64_t         link_speed;                   /* link_shares_open() */
 	int64_t         low_memory;                   /* eviction_open() */
@@ -208,7 +207,6 @@ void kill_wanted(struct local *l);                    /* docker kill: the signal
 void pause_wanted(struct local *l);                   /* docker pause, unpause */
 void pause_again(struct loop_timer *t);               /* l->pause_timer */
 int64_t stop_all_grace(const struct local *l);        /* seconds */
-void stop_all(struct node_role *n);                   /* OP_STOP */
 void stop_moving(struct node_role *n);                /* the lease is over: what may be started elsewhere */
 
 /* node/recover.c */

@@ -124,6 +124,8 @@ int op_archive_put(struct ipc_req *r, void *in, struct err *e)
 
 	if (tar < 0)
 		return err_set(e, EBADMSG, "an archive without a descriptor");
+	if (node_of(r)->stopping)                     /* a volume's last snapshot would lack the files */
+		return err_set(e, EAGAIN, "the container's node is shutting down; try again when it is back");
 	if (node_files_of(r, q->account, q->id, &s, &init, e) || archive_put(&node_of(r)->rt, &s, init, q->path, &how, tar, &report, &child, e))
 		return -1;
 	return archive_later(r, report, NULL, -1, e);

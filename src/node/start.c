@@ -13,6 +13,7 @@
 #include "node/firewall.h"
 #include "node/addresses.h"
 #include "node/initial_files.h"
+#include "node/interrupted.h"
 #include "node/resealed.h"
 #include "node/secrets.h"
 #include "node/shares.h"
@@ -188,11 +189,12 @@ void start_begin(struct local *l, struct view_txn *t)
 	auto_fd order = -1;
 	pid_t pid;
 
+	interrupted_forget(l->id);
 	if (snapshots_busy(l->id) || start_order_waits(l, t))
 		return;
 	if (l->rec.restart_count && l->start_timer.slot)
 		return;                               /* its image could not be had just now */
-	if (l->rec.restart_count && shares_check(l->n, t, &l->rec, &e) && e.code == EAGAIN) {
+	if ((l->rec.restart_count || l->rec.status == STATUS_RESTARTING) && shares_check(l->n, t, &l->rec, &e) && e.code == EAGAIN) {
 		loop_after(&l->n->loop, &l->start_timer, SHARE_DIAL_MS);
 		return;
 	}

@@ -14,7 +14,7 @@
 #include <errno.h>
 #include <signal.h>
 
-#define STOP_ALL_S     50                             /* `serve --stop-containers` waits no longer than a minute for all */
+#define STOP_ALL_S     50                             /* the longest grace period when the node shuts down */
 #define KILL_AGAIN_MS  5000
 #define FREEZING_MS    4000                           /* then all go on for a moment: one may be waiting for another that is frozen */
 #define THAWED_MS      200
@@ -204,21 +204,5 @@ void stop_moving(struct node_role *n)
 			continue;
 		log_warn("the leader does not answer: a container that may start elsewhere is stopped", L("id", l->id));
 		stop_begin(l, LEASE_GRACE_S);
-	}
-}
-
-void stop_all(struct node_role *n)
-{
-	size_t at = 0;
-	struct str key;
-	void *val;
-
-	n->stopping = true;
-	recover(n);                                   /* without a leader since the start they may not be known yet */
-	while (map_next(&n->locals, &at, &key, &val)) {
-		struct local *l = val;
-
-		if (l->phase == RUNNING)
-			stop_begin(l, stop_all_grace(l));
 	}
 }

@@ -17,6 +17,7 @@ struct holder *holders_add(struct arena *a, struct holders *all, const struct no
 		.rack = rack ? *rack : STR_NONE,
 		.free = n->disk,
 		.up = !lost,
+		.failing = n->shutdown,
 		.draining = str_is(n->availability, "drain"),
 		.worker = !node_is_manager(n),
 	};

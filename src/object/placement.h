@@ -12,7 +12,7 @@ struct holder {
 	bool up, draining;
 	bool worker;  /* it keeps copies, but looks after none */
 	bool overdue; /* down for so long that its copies are replaced */
-	bool failing; /* did not respond a moment ago */
+	bool failing; /* did not respond a moment ago, or is shutting down */
 };
 
 struct holders {

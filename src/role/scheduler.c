@@ -9,6 +9,7 @@
 #include "model/keys.h"
 #include "model/op.h"
 #include "model/room.h"
+#include "model/shutdown.h"
 #include "role/confine.h"
 #include "role/scheduler_moves.h"
 #include "role/scheduler_volumes.h"
@@ -216,6 +217,29 @@ static int64_t silent_for(const struct node *n, int64_t silent_ms)
 	return silent_ms == INT64_MAX && member_ms >= 0 ? member_ms : silent_ms;
 }
 
+static bool is_heard(const struct peers *p, const struct node *n, int64_t within_ms)
+{
+	for (size_t i = 0; i < p->peers.n; i++)
+		if (p->peers.v[i].server == n->server)
+			return p->peers.v[i].silent_ms < within_ms;
+	return false;
+}
+
+/* Once the quorum has proved to work without the nodes that shut down, the others can speak for themselves again. */
+static void end_absences(struct scheduler *s, struct view_txn *t, struct arena *a, const struct nodes *all, const struct peers *p)
+{
+	struct str value;
+
+	if (p->leading_ms < LEASE_ASK_MS)
+		return;
+	for (const struct node *n = all->v; n < all->v + all->n; n++)
+		if (n->shutdown && is_heard(p, n, WATCH_LOST_MS))
+			return;
+	for (const struct node *n = all->v; n < all->v + all->n; n++)
+		if (view_get_raw(t, a, key_make(a, KEY_ABSENCE, n->id, STR_NONE, STR_NONE), &value, NULL) == 1 && is_heard(p, n, LOOK_MS))
+			order(s, n, 0, STR(OPERATOR_ACCOUNT), CMD_NODE_PRESENT, n->id, by_id_fields, &(struct by_id){ n->id });
+}
+
 static void judge(struct scheduler *s, struct arena *a, const struct peers *p)
 {
 	int64_t now = clock_mono_ms();
@@ -266,6 +290,7 @@ static void judge(struct scheduler *s, struct arena *a, const struct peers *p)
 	if (lost_verdicts > s->lost || now >= s->next_mirror_pass)
 		tend_mirrors(s, &t, a, &all, &lost);
 	s->lost = lost_verdicts;
+	end_absences(s, &t, a, &all, p);
 }
 
 /* --- asking --------------------------------------------------------------------------------------------- */

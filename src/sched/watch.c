@@ -11,7 +11,7 @@ struct watch_verdict watch_node(const struct node *n, int64_t silent_ms, int64_t
 
 	if (!lost && sure_ms >= WATCH_LOST_MS)
 		v.state = "lost";
-	if (lost && silent_ms < WATCH_LOST_MS)
+	if (lost && silent_ms < WATCH_LOST_MS && !n->shutdown) /* after a shutdown, its registration says so */
 		v.state = "up";
 	v.leave = lost ? sure_ms >= WATCH_MOVE_MS : str_is(n->availability, "drain") && silent_ms < WATCH_LOST_MS;
 	v.replace = lost && sure_ms >= WATCH_REPLACE_MS;

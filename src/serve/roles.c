@@ -11,6 +11,7 @@
 #include "model/join.h"
 #include "model/op.h"
 #include "model/secrets_key.h"
+#include "model/shutdown.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -44,7 +45,6 @@ static const int arrows[][2] = { { R_API, R_STATE }, { R_NODE, R_STATE }, { R_DN
 #define RESTART_MAX_MS   800                          /* "back within a second" */
 #define RESTART_CALM_MS  10000                        /* ran this long: the next pause is short again */
 #define STOP_ROLE_MS     5000                         /* until SIGKILL */
-#define STOP_ALL_MS      60000                        /* --stop-containers */
 #define LOOK_MS          2000
 
 #define CHILD_OF(p, member) ((struct child *)((char *)(p) - offsetof(struct child, member)))
@@ -415,7 +415,7 @@ static void role_ended(struct loop_watch *w, uint32_t events)
 	ipc_chan_free(c->control);
 	c->control = NULL;
 	role_reap(c, &info);
-	if (s->stopping) {
+	if (s->stopping && (s->stop_step || c->which == R_NODE)) { /* the handover needs the others */
 		if (was_awaited(s, c->which))
 			loop_after(&s->loop, &s->stop_timer, 0);
 		return;
@@ -489,5 +489,5 @@ void serve_roles_stop(struct serve *s)
 	s->stop_timer.fire = stop_next;
 	if (node)
 		ipc_chan_event(node, OP_STOP, NULL, NULL, NULL, 0);
-	loop_after(&s->loop, &s->stop_timer, node ? STOP_ALL_MS : 0);
+	loop_after(&s->loop, &s->stop_timer, node ? SHUTDOWN_MAX_MS : 0);
 }

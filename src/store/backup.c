@@ -270,6 +270,7 @@ static int lost_node(struct restore *r, struct str key, struct str val, struct e
 	n.state = STR("lost");
 	n.key = STR_NONE;
 	n.server = 0;
+	n.shutdown = false;
 	return snap_add(&r->w, key, rec_encode_arena(&r->a, node_fields, &n), e);
 }
 

@@ -10,6 +10,7 @@
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/node_role.h"
+#include "model/shutdown.h"
 #include "model/waiting.h"
 #include "tool/volume.h"
 
@@ -49,11 +50,6 @@ const struct option node_options[] = {
 	OPTION_END
 };
 
-static struct str state_of(const struct node *n)
-{
-	return n->state.n ? n->state : STR("up");
-}
-
 static struct str availability_of(const struct node *n)
 {
 	return n->availability.n ? n->availability : STR("active");
@@ -87,7 +83,7 @@ static int node_list(struct admin *c, char **word, struct err *e)
 
 		table_cell(&t, n->name);
 		table_cell(&t, str_head(n->id, 12));
-		table_cellf(&t, "%.*s%s", STR_ARG(state_of(n)), c->old ? " (stale)" : "");
+		table_cellf(&t, "%.*s%s", STR_ARG(node_state_name(n)), c->old ? " (stale)" : "");
 		table_cell(&t, availability_of(n));
 		table_cellf(&t, "%lld", (long long)r->containers);
 		table_cellf(&t, "%lld", (long long)n->cpus);
@@ -115,7 +111,7 @@ static int node_show(struct admin *c, char **word, struct err *e)
 		return admin_puts(answer), 0;
 	if (json_decode(a, answer, node_detail_fields, &d, e))
 		return -1;
-	printf("Node          %.*s (%.*s, %.*s)\nId            %.*s\n", STR_ARG(table_clean(a, d.node.name)), STR_ARG(state_of(&d.node)),
+	printf("Node          %.*s (%.*s, %.*s)\nId            %.*s\n", STR_ARG(table_clean(a, d.node.name)), STR_ARG(node_state_name(&d.node)),
 	       STR_ARG(availability_of(&d.node)), STR_ARG(d.node.id));
 	printf("Role          %.*s\n", STR_ARG(node_role_name(&d.node)));
 	if (d.node.hostname.n && !str_eq(d.node.hostname, d.node.name))

@@ -50,7 +50,7 @@ static int holder_read(struct view_txn *t, struct arena *a, const struct storage
 		h->free = disk.free;
 	h->overdue = !h->up && (clock_wall_ns() - room.lost_since.ns) / 1000000000 >=
 	                               settings->repair_after_s;
-	h->failing = holder_is_failing(h->id);
+	h->failing |= holder_is_failing(h->id);
 	return 0;
 }
 

@@ -9,6 +9,7 @@
 #include "store/cmd/instance.h"
 #include "store/failover.h"
 #include "store/ledger.h"
+#include "store/shutdown.h"
 #include "store/task.h"
 
 #include <errno.h>
@@ -165,6 +166,14 @@ static int moves_on(struct command_env *c, struct container *ct, struct err *e)
 	return 0;
 }
 
+/* As with Docker, a container without a restart policy stays stopped after a reboot. */
+static bool resumes_after_boot(const struct container *ct)
+{
+	struct str policy = ct->host.restart_policy.name;
+
+	return ct->want == WANT_RUNNING && !ct->stopped_by_user && (ct->task.id.n || (policy.n && !str_is(policy, "no")));
+}
+
 /* Exit codes are recorded once: only a container that is known to run can exit. */
 static int exited(struct command_env *c, struct container *ct, const struct node_report *r, struct err *e)
 {
@@ -184,6 +193,12 @@ static int exited(struct command_env *c, struct container *ct, const struct node
 	ct->move = false;
 	if (ct->start_gen != ct->gen && ct->want == WANT_RUNNING)
 		return 0;                             /* a restart: its start comes next, ports stay taken */
+	if (r->interrupted && resumes_after_boot(ct)) {
+		ct->backoff_ms = 0;
+		ct->next_start = r->finished;
+		ct->status = STATUS_RESTARTING;
+		return 0;
+	}
 	if (r->unseen)                                /* no failure of its own: it has all its tries again, as with Docker */
 		before.restart_count = ct->restart_count = 0;
 	if (!r->halted && container_restarts(&before, r->exit_code)) {
@@ -357,6 +372,7 @@ COMMAND(cmd_node_register)
 	n->availability = old.availability;           /* who it is and what operators said of it stays */
 	n->labels = old.labels;
 	n->state = old.state;
+	n->shutdown &= old.shutdown;
 	n->worker = old.worker;
 	n->tunnel = old.tunnel;
 	n->wireguard = str_head(n->wireguard, TUNNEL_PROBLEM_MAX);
@@ -369,6 +385,8 @@ COMMAND(cmd_node_register)
 		       !listeners_eq(&n->listeners, &old.listeners) || n->runs_as_worker != old.runs_as_worker);
 	if (records_check(c, n->records, e) || node_name_again(c, n, old.name, e) || txn_put(c->t, key, node_fields, n, e) || place_node_changed(c, n, e) ||
 	    records_raise(c, e) || (moved && node_event(c, n, "update", e))) /* by that the others hear of it */
+		return -1;
+	if (old.shutdown && !n->shutdown && shutdown_end(c, n, e))
 		return -1;
 	*result = rec_encode_arena(c->a, node_fields, n);
 	return 0;

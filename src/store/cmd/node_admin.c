@@ -12,6 +12,7 @@
 #include "store/mirror.h"
 #include "store/restore.h"
 #include "store/pool.h"
+#include "store/shutdown.h"
 
 #include <errno.h>
 
@@ -213,6 +214,8 @@ COMMAND(cmd_node_remove)
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more > 0 });
 	if (more)
 		return more < 0 ? -1 : 0;
+	if (shutdown_forget(c, n.id, e))
+		return -1;
 	if (n.server && txn_put(c->t, key_make(c->a, "D", n.id, STR_NONE, STR_NONE), node_fields, &n, e))
 		return -1;
 	return txn_del_all(c->t, key_prefix(c->a, "w", n.id, STR_NONE), e) ||
@@ -314,7 +317,7 @@ COMMAND(cmd_container_move)
 	if (container_load(c, q->id, &ct, e) || node_load(c, q->node, &n, e))
 		return -1;
 	lost = str_is(n.state, "lost");
-	if (!str_eq(ct.node, q->node) || (lost ? !q->lost : !str_is(n.availability, "drain")))
+	if (!str_eq(ct.node, q->node) || (lost ? !q->lost : !node_is_leaving(&n)))
 		return err_set(e, EALREADY, "container %.*s is where it belongs", STR_ARG(ct.id));
 	if (failover_check_reach(c, &ct, lost && !q->leased, e) || is_alone(c, &ct, e))
 		return -1;

@@ -7,6 +7,7 @@
 #include "store/migration.h"
 #include "store/mirror.h"
 #include "store/restored.h"
+#include "store/shutdown.h"
 #include "store/worker_commands.h"
 
 #include <errno.h>
@@ -108,7 +109,8 @@ COMMAND(cmd_restore_begin)
 	}
 	if (check_volume(c, &v, e) || inherit(c, &v, &r, e))
 		return -1;
-	if ((r.source_lost || !r.source.n) && restore_choose_target(c, &r, e)) {
+	if (shutdown_check_failover(c, &r, e) ||
+	    ((r.source_lost || !r.source.n) && restore_choose_target(c, &r, e))) {
 		if (!r.failover)
 			return -1;
 		end(c, &r, str_of(e->msg)); /* the owner reads it in the record */
@@ -130,6 +132,8 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 	if (r->source_lost && !place_lost(c, r->source))
 		return err_set(e, EBUSY, "node %.*s is back, so the volume stays as it is",
 		               STR_ARG(r->source_name));
+	if (shutdown_check_failover(c, r, e))
+		return -1;
 	v.hold = STR(HOLD_REPLACE);
 	r->switched = true;
 	if (volume_rehome(c, &v, r->target, e) || restore_hold_users(c, r, e) ||

@@ -147,6 +147,7 @@ TEST(a_worker_may_send_only_these_commands)
 		CMD_MIGRATION_STEP,
 		CMD_MIRROR_STEP,
 		/* they write under the sender's id */
+		CMD_NODE_SHUTDOWN,
 		CMD_TASK_RELEASE,
 		CMD_VOLUME_SET_ASIDE,
 		CMD_NETWORK_SELF,

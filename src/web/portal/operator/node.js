@@ -17,7 +17,8 @@ const RETURN_MINUTES = 30;
 const pathOf = (node) => `${ADMIN}/nodes/${node.id}`;
 
 /** @param {NodeStatus | undefined} node @param {Placement} p */
-export const stateOn = (node, p) => node?.state === 'up' ? p.state : 'offline';
+export const stateOn = (node, p) =>
+  node?.state === 'up' || node?.state === 'shutting down' ? p.state : 'offline';
 
 /** @param {Status} status @param {NodeStatus} node */
 export const nodeBadges = (status, node) => [

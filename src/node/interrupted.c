@@ -1,0 +1,60 @@
+/* See interrupted.h. */
+#include "node/interrupted.h"
+
+#include "base/log.h"
+#include "os/path.h"
+
+#include <unistd.h>
+
+#define LIST_FILE      "interrupted" /* a container's id on each line */
+#define LIST_MAX_BYTES (8 << 20)
+
+static struct map ids;
+
+void interrupted_load(struct node_role *n)
+{
+	auto_arena a = ARENA_INIT;
+	struct str rest, id;
+
+	if (path_read(&a, n->rt.data, LIST_FILE, LIST_MAX_BYTES, &rest, NULL))
+		return;
+	while (str_cut(rest, '\n', &id, &rest))
+		map_put(&ids, id, &ids);
+}
+
+void interrupted_record(struct node_role *n)
+{
+	auto_buf text = BUF_INIT(LIST_MAX_BYTES);
+	struct str id;
+	struct err e;
+	void *each;
+
+	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
+		const struct local *l = each;
+
+		if (l->phase == STARTING || l->phase == RUNNING)
+			map_put(&ids, id, &ids);
+	}
+	for (size_t at = 0; map_next(&ids, &at, &id, &each);)
+		buf_printf(&text, "%.*s\n", STR_ARG(id));
+	if (ids.n && path_write(n->rt.data, LIST_FILE, buf_as_str(&text), 0600, true, &e))
+		log_failed("the containers that the shutdown stops cannot be recorded", &e);
+}
+
+bool interrupted_has(struct str id)
+{
+	return map_get(&ids, id);
+}
+
+void interrupted_forget(struct str id)
+{
+	map_del(&ids, id);
+}
+
+void interrupted_sweep(struct node_role *n)
+{
+	if (!n->settled || n->stopping || !list_empty(&n->reports))
+		return;
+	unlinkat(n->rt.data, LIST_FILE, 0);
+	map_release(&ids);
+}

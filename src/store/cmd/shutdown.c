@@ -1,0 +1,253 @@
+/* The stages of a node's shutdown, and what they do about its tasks and containers. */
+#include "store/shutdown.h"
+
+#include "base/map.h"
+#include "codec/rec.h"
+#include "model/node_role.h"
+#include "store/task.h"
+
+#include <errno.h>
+
+#define ROUND_BYTES (256 << 10) /* of writes; the rest is left to the next command */
+
+void shutdown_await(struct shutdown *s, const char *kind, struct str account, struct str name)
+{
+	if (!s->progress.waiting++)
+		s->progress.example = arena_printf(s->c->a, "%s %.*s of %.*s", kind, STR_ARG(name),
+		                                   STR_ARG(account));
+}
+
+struct command_env shutdown_env(const struct shutdown *s, struct str account)
+{
+	struct command_env env = *s->c;
+
+	env.account = account;
+	env.node = STR("");
+	env.from_worker = false;
+	return env;
+}
+
+/* --- the node --- */
+
+static struct str absence_key(struct command_env *c, struct str node)
+{
+	return key_make(c->a, KEY_ABSENCE, node, STR_NONE, STR_NONE);
+}
+
+/* The state does not say which managers vote, so this assumes that those away do. */
+static bool quorum_may_end(const struct nodes *all)
+{
+	size_t managers = 0, away = 0;
+
+	for (const struct node *n = all->v; n < all->v + all->n; n++) {
+		managers += node_is_manager(n) && n->server;
+		away += node_is_manager(n) && n->server && node_is_away(n);
+	}
+	return 2 * away >= managers || away > 2;
+}
+
+static int record_absences(struct shutdown *s, struct err *e)
+{
+	struct nodes all = { 0 };
+	bool everybody;
+
+	if (nodes_list(s->c, &all, e))
+		return -1;
+	everybody = node_is_manager(&s->node) && quorum_may_end(&all);
+	for (const struct node *n = all.v; n < all.v + all.n; n++) {
+		bool absent = n->shutdown || (everybody && !node_is_away(n));
+
+		if (absent && txn_put_raw(s->c->t, absence_key(s->c, n->id), STR(""), e))
+			return -1;
+	}
+	return 0;
+}
+
+static int announce(struct shutdown *s, struct str key, struct err *e)
+{
+	s->node.shutdown = true;
+	if (txn_put(s->c->t, key, node_fields, &s->node, e) || record_absences(s, e))
+		return -1;
+	return place_node_changed(s->c, &s->node, e) ?: node_event(s->c, &s->node, "shutdown", e);
+}
+
+static int set_state(struct command_env *c, const struct node *n, const char *state, struct err *e)
+{
+	struct node_update q = { .id = n->id, .state = str_of(state) };
+
+	return cmd_node_state(c, &q, &(struct str){ 0 }, e);
+}
+
+int shutdown_forget(struct command_env *c, struct str node, struct err *e)
+{
+	if (txn_del(c->t, absence_key(c, node), e))
+		return -1;
+	return txn_del_all(c->t, key_prefix(c->a, KEY_HANDOVER, node, STR_NONE), e);
+}
+
+int shutdown_end(struct command_env *c, const struct node *n, struct err *e)
+{
+	struct nodes all = { 0 };
+
+	if (str_is(n->state, "lost") ? set_state(c, n, "up", e) : node_event(c, n, "up", e))
+		return -1;
+	if (shutdown_forget(c, n->id, e) || nodes_list(c, &all, e))
+		return -1;
+	return quorum_may_end(&all) ? txn_put_raw(c->t, absence_key(c, n->id), STR(""), e) : 0;
+}
+
+COMMAND(cmd_node_present)
+{
+	const struct by_id *q = in;
+	struct nodes all = { 0 };
+
+	(void)result;
+	if (nodes_list(c, &all, e))
+		return -1;
+	for (const struct node *n = all.v; n < all.v + all.n; n++)
+		if (n->shutdown && (str_eq(n->id, q->id) || !str_is(n->state, "lost")))
+			return err_set(e, EAGAIN, "node %.*s is shutting down", STR_ARG(n->name));
+	return shutdown_forget(c, q->id, e);
+}
+
+/* --- tasks --- */
+
+struct task_scan {
+	struct shutdown *s;
+	struct tasks here;   /* on the node */
+	struct map starting; /* slots with a task that is about to run elsewhere */
+	struct map refused;  /* slots with a task that no node takes */
+	struct err *e;
+};
+
+static struct str slot_name(struct arena *a, const struct task *t)
+{
+	return arena_printf(a, "%.*s.%lld", STR_ARG(t->service), (long long)t->slot);
+}
+
+static int classify_task(void *ctx, struct str key, struct str val)
+{
+	struct task_scan *scan = ctx;
+	struct tasks *here = &scan->here;
+	auto_arena a = ARENA_INIT;
+	struct task t = { 0 };
+
+	(void)key;
+	if (rec_decode(&a, val, task_fields, &t, scan->e))
+		return -1;
+	if (str_eq(t.node, scan->s->node.id)) {
+		here->v = arena_more(scan->s->c->a, here->v, here->n, sizeof t);
+		rec_copy(scan->s->c->a, task_fields, &here->v[here->n++], &t);
+	} else if (t.goal == GOAL_RUN && t.state == TASK_PENDING && t.refusals && !t.fits) {
+		map_put(&scan->refused, slot_name(&a, &t), scan);
+	} else if (t.goal == GOAL_RUN && t.state < TASK_RUNNING && !t.attempt &&
+	           !place_lost(scan->s->c, t.node)) {
+		map_put(&scan->starting, slot_name(&a, &t), scan);
+	}
+	return 0;
+}
+
+static bool is_live(const struct task *t)
+{
+	return t->state != TASK_PENDING && !task_has_ended(t);
+}
+
+/* A replacement may need this node's copy of the image, and the next node may go right after. */
+static bool is_being_replaced(struct task_scan *scan, const struct task *t)
+{
+	struct str slot = slot_name(scan->s->c->a, t);
+
+	if (!is_live(t))
+		return t->state == TASK_SHUTDOWN && map_get(&scan->starting, slot);
+	return t->goal != GOAL_RUN || (!t->anchored && !map_get(&scan->refused, slot));
+}
+
+static int dismiss(struct command_env *c, struct task *t, struct err *e)
+{
+	t->goal = GOAL_SHUTDOWN;
+	t->draining.ns = c->now_ns;
+	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
+}
+
+static int await_tasks(struct shutdown *s, bool drain, struct err *e)
+{
+	struct task_scan scan = { .s = s, .e = e };
+	size_t until = txn_set(s->c->t).n + ROUND_BYTES;
+	int rc = txn_scan(s->c->t, STR(KEY_TASK "/"), STR_NONE, classify_task, &scan, e);
+
+	for (struct task *t = scan.here.v; !rc && t < scan.here.v + scan.here.n; t++) {
+		bool stops = is_live(t) && (t->goal != GOAL_RUN || !t->anchored);
+
+		if (drain ? stops : is_being_replaced(&scan, t))
+			shutdown_await(s, "task", t->account, t->id);
+		if (drain && stops && t->goal == GOAL_RUN && txn_set(s->c->t).n < until)
+			rc = dismiss(s->c, t, e);
+	}
+	map_release(&scan.starting);
+	map_release(&scan.refused);
+	return rc ? -1 : 0;
+}
+
+/* --- other containers --- */
+
+static int move_containers(struct shutdown *s, struct err *e)
+{
+	size_t until = txn_set(s->c->t).n + ROUND_BYTES;
+	struct containers all;
+
+	if (containers_on(s->c, s->node.id, &all, e))
+		return -1;
+	for (const struct container *ct = all.v; ct < all.v + all.n; ct++) {
+		struct container_move q = { .id = ct->id,
+			                    .account = ct->account,
+			                    .node = ct->node };
+		struct command_env env = shutdown_env(s, ct->account);
+		bool moves = ct->move || txn_set(s->c->t).n >= until;
+		struct err refusal;
+
+		if (ct->task.id.n || !container_moves(ct))
+			continue;
+		if (moves || command_nest(&env, CMD_CONTAINER_MOVE, container_move_fields, &q, NULL,
+		                          &refusal) == 0)
+			shutdown_await(s, "container", ct->account, ct->name);
+	}
+	return 0;
+}
+
+/* --- the command --- */
+
+static int advance(struct shutdown *s, int64_t stage, struct err *e)
+{
+	switch (stage) {
+	case SHUTDOWN_REPLACE:
+	case SHUTDOWN_DRAIN:
+		return await_tasks(s, stage == SHUTDOWN_DRAIN, e);
+	case SHUTDOWN_MOVE:
+		return move_containers(s, e) ?: shutdown_move_volumes(s, e);
+	case SHUTDOWN_SNAPSHOT:
+		return shutdown_snapshot_volumes(s, e);
+	case SHUTDOWN_LEAVE:
+		return set_state(s->c, &s->node, "lost", e) ?: shutdown_leave_volumes(s, e);
+	default:
+		return err_set(e, EINVAL, "unknown stage %lld of a shutdown", (long long)stage);
+	}
+}
+
+COMMAND(cmd_node_shutdown)
+{
+	const struct node_shutdown *q = in;
+	struct str key = key_make(c->a, KEY_NODE, c->node, STR_NONE, STR_NONE);
+	struct shutdown s = { .c = c };
+	int found = txn_get(c->t, c->a, key, node_fields, &s.node, e);
+
+	if (found <= 0)
+		return found ?: err_set(e, ENOENT, "No such node: %.*s", STR_ARG(c->node));
+	if (!records_known(c, RECORDS_SHUTDOWN))
+		return err_set(e, EPERM, "a handover needs this release of triton on every node");
+	if (!s.node.shutdown && announce(&s, key, e))
+		return -1;
+	if (!str_is(s.node.state, "lost") && advance(&s, q->stage, e))
+		return -1;
+	*result = rec_encode_arena(c->a, shutdown_progress_fields, &s.progress);
+	return 0;
+}

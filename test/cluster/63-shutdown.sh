@@ -1,0 +1,91 @@
+# shellcheck shell=bash
+# Nodes that shut down in good order lose no write and fail no request.
+
+# shellcheck source=/dev/null
+. test/cluster/lib/shutdown.sh
+
+ann() { as ann "$@"; }
+operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
+replicas() { ann service ls --format '{{.Name}}={{.Replicas}}' | cut -d' ' -f1 | sort | xargs; }
+task_of() { ann ps -qf status=running -f "label=com.docker.swarm.service.name=$1"; }
+state_of() { status_at 1 | jq -r --arg name "n$1" '.nodes[] | select(.name == $name).state'; }
+volume_row() { operator volume list --account ann | grep "^$1 "; }
+home_of() { volume_row "$1" | awk '{ print $2 }'; }
+journal() { ann exec "$(task_of "$1")" cat /data/log | xargs; }
+failures() { ann service ps --format '{{.CurrentState}}' "$@" | grep -c 'Failed\|Rejected\|Orphaned'; }
+
+shutdown_begin() {
+	[ -e "$A/ann" ] || { accounts_begin && account ann; }
+	trap 'ann service ls -q | while read -r id; do ann service rm "$id"; done' EXIT
+}
+
+# It writes to its volume when it starts, and again late in its grace period.
+writer() { # NAME NODE VOLUME-OPTION...
+	ann volume create "${@:3}" "$1"
+	ann run --rm -e "constraint:node==n$2" -v "$1:/data" bb:1 true
+	operator volume snapshot --account ann "$1" empty
+	ann service create -d --no-resolve-image --name "$1" --restart-condition none \
+		--mount "src=$1,dst=/data" bb:1 sh -c 'trap "sleep 1; echo stop >>/data/log; exit 1" TERM
+			echo start >>/data/log; sleep 1000 & wait'
+	until_is 20 start journal "$1"
+}
+
+web() { # NAME FLAG...
+	ann service create -d --no-resolve-image --name "$1" --network net --init "${@:2}" \
+		--health-cmd 'wget -qO- http://127.0.0.1/' --health-interval 300ms --health-retries 30 \
+		bb:1 sh -c 'echo ok >/tmp/index.html; exec httpd -f -h /tmp'
+}
+
+test_a_node_hands_over_its_tasks_and_volumes() {
+	shutdown_begin
+	web spread --replicas 3
+	web crowded --replicas 3 --replicas-max-per-node 1
+	writer moves 2 -o snapshot=1h -o failover=snapshot
+	writer stays 2 -o snapshot=1h
+	writer stuck 2 -o snapshot=1h -o failover=snapshot
+	ann run -d --name paused --init -v stuck:/data bb:1 sleep 1000
+	ann pause paused # which forbids a move
+	ann run -d --name plain --init --restart always -e 'constraint:node==~n2' bb:1 sleep 1000
+	until_is 30 "crowded=3/3 moves=1/1 spread=3/3 stays=1/1 stuck=1/1" replicas
+	ann run -d --name client --network net -e constraint:node==n1 --init bb:1 sh -c \
+		'while sleep 0.05; do wget -qO- http://spread/ && wget -qO- http://crowded/; done'
+
+	kill -USR1 "$(serve_pid 2)"
+	until_is 10 "shutting down" state_of 2
+	shutdown_await 2
+	until_is 5 "shut down" state_of 2
+	has "$(operator node list | grep n2)" "shut down"
+	has "$(ann node ls | grep n2)" "Shut down"
+	has "$(replicas)" "spread=3/3"
+	until_is 10 "start stop start" journal moves
+	until_is 10 "start stop start" journal stuck
+	has "$(volume_row stuck)" stuck@auto-shutdown
+	until_ok 10 ann exec plain true
+	ann volume create -o from=stays@latest copy
+	is "$(ann run --rm -v copy:/data bb:1 cat /data/log | xargs) $(home_of stays)" "start stop n2"
+
+	boot 2
+	until_is 30 "crowded=3/3 moves=1/1 spread=3/3 stays=1/1 stuck=1/1" replicas
+	until_is 10 "start stop start" journal stays
+	is "$(state_of 2) $(failures crowded moves spread stays stuck)" "up 0"
+	is "$(ann logs client 2>&1 | sort -u)" ok
+	ann rm -f client paused plain
+}
+
+# The last node has no quorum to tell, and boots after the time for a failover.
+test_a_rack_goes_down_node_by_node_and_boots_in_another_order() {
+	shutdown_begin
+	writer late 3 -o snapshot=1h -o failover=snapshot
+	shut_down 1
+	shut_down 2
+	shut_down 3
+	boot 2 1
+	until_ok 30 eval 'volume_row late | grep "n3 was shut down"'
+	boot 3
+	until_is 20 "start stop start" journal late
+
+	shut_down 1 2 3
+	boot 3 2 1
+	until_is 20 "start stop start stop start" journal late
+	is "$(failures late)" 0
+}
