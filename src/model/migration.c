@@ -39,6 +39,10 @@ const struct field migration_fields[] = {
 	FIELD(28, migration, finished, "finished", 0),
 	FIELD_LIST(29, migration, history, "history", 0, migration_phase_fields,
 	           struct migration_phase),
+	FIELD(30, migration, handover, "handover", FIELD_NO_JSON),
+	FIELD(31, migration, restarts, "restarts", FIELD_OMIT_EMPTY),
+	FIELD(32, migration, paused_users, "paused_users", FIELD_OMIT_EMPTY),
+	FIELD(33, migration, waiting, "waiting", FIELD_OMIT_EMPTY),
 	FIELD(200, migration, if_idle, "if_idle", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(migration, unknown),
 	FIELD_END,
@@ -54,6 +58,17 @@ const struct field migration_begin_fields[] = {
 	FIELD_END,
 };
 
+const struct field served_mounts_fields[] = {
+	FIELD(1, served_mounts, pausable, "pausable", 0),
+	FIELD(2, served_mounts, older, "older", 0),
+	FIELD_END,
+};
+
+struct str served_mount_name(struct arena *a, struct str container, struct str volume)
+{
+	return arena_printf(a, "%.*s/%.*s", STR_ARG(container), STR_ARG(volume));
+}
+
 const struct field migration_step_fields[] = {
 	FIELD(1, migration_step, id, "id", 0),
 	FIELD(2, migration_step, action, "action", 0),
@@ -62,6 +77,7 @@ const struct field migration_step_fields[] = {
 	FIELD(5, migration_step, bytes_total, "bytes_total", 0),
 	FIELD(6, migration_step, bytes_done, "bytes_done", 0),
 	FIELD(7, migration_step, bytes_sent, "bytes_sent", 0),
+	FIELD_OBJ(8, migration_step, served, "served", 0, served_mounts_fields),
 	FIELD_END,
 };
 
@@ -77,6 +93,17 @@ const struct field transfer_call_fields[] = {
 bool migration_is_pending(const struct migration *m)
 {
 	return !m->switched && (str_is(m->state, "running") || str_is(m->state, "paused"));
+}
+
+struct pairs migration_stops(struct arena *a, const struct migration *m)
+{
+	struct pairs all = { 0 };
+
+	for (size_t i = 0; i < m->containers.n; i++)
+		pairs_add(a, &all, m->containers.v[i].key, m->containers.v[i].val);
+	for (size_t i = 0; i < m->restarts.n; i++)
+		pairs_add(a, &all, m->restarts.v[i].key, m->restarts.v[i].val);
+	return all;
 }
 
 const struct field volume_home_fields[] = {

@@ -19,6 +19,10 @@
 #define HOLD_MOVE    "move"
 #define HOLD_RESTORE "restore"
 
+/* Values of migration.waiting. */
+#define WAITING_REPLACEMENT "the node's tasks to be replaced"
+#define WAITING_REQUESTS    "tasks to finish their requests"
+
 struct migration_phase {
 	struct str phase, state;
 	struct field_time started, finished;
@@ -30,7 +34,12 @@ struct migration {
 	struct str volume, container;              /* what was asked for: a name or an id */
 	struct str name, source_name, target_name; /* for people */
 	struct pairs volumes;                      /* all that move: name -> creation time in ns */
-	struct pairs containers; /* all that stop: id -> node. Those on the source move */
+	struct pairs containers; /* all that are tied: id -> node. Those on the source move */
+	struct strs bystanders;  /* the other users of its volumes; not stored */
+	struct pairs restarts;   /* those of them that cannot pause: id -> node */
+	int64_t paused_users;    /* the rest that run */
+	bool handover;           /* it may have bystanders, and their sessions move along */
+	struct str waiting;      /* for what, before the containers stop */
 	struct strs affinities;  /* further rules for choosing the target */
 	bool fixed_target, automatic;
 	bool if_idle;     /* placement asked: it gives way to whatever runs or is about to */
@@ -58,7 +67,14 @@ struct migrations {
 
 /* It has neither switched nor been given up. */
 bool migration_is_pending(const struct migration *m);
-int64_t migration_percent(const struct migration *m); /* of the current pass */
+int64_t migration_percent(const struct migration *m);                     /* of the current pass */
+struct pairs migration_stops(struct arena *a, const struct migration *m); /* id -> node */
+
+struct served_mounts { /* of a migration's volumes, by served_mount_name() */
+	struct strs pausable, older;
+};
+extern const struct field served_mounts_fields[];
+struct str served_mount_name(struct arena *a, struct str container, struct str volume);
 
 struct migration_begin {
 	struct str volume, container;
@@ -74,6 +90,8 @@ struct migration_step {
 	struct str id, action, error;
 	int64_t attempt;
 	int64_t bytes_total, bytes_done, bytes_sent; /* sent: since the last step */
+	struct served_mounts
+		served; /* with hold, which is repeated for as long as `waiting` is set */
 };
 extern const struct field migration_step_fields[];
 
@@ -117,8 +135,9 @@ struct transfer_call {
 };
 extern const struct field transfer_call_fields[];
 
-/* On the socket of OP_VOLUME_FREEZE. */
-enum { FREEZE_APPLY = 'a', FREEZE_CHECK = 'c' };
+/* On the socket of OP_VOLUME_FREEZE. FREEZE_READY asks whether no start is under way; older nodes
+ * take it for a check. */
+enum { FREEZE_READY = 'r', FREEZE_APPLY = 'a', FREEZE_CHECK = 'c' };
 #define FREEZE_MAX_MS 30000
 
 #endif

@@ -79,6 +79,7 @@ enum op {
 	OP_TRANSFER_RECEIVE = 190, /* transfer_call -> (fd: the stream of volume/copy/copy.h) */
 	OP_TRANSFER_SEND    = 191, /* transfer_call (fd: that stream) -> (fd: the control socket of volume/copy/worker.h) */
 	OP_TRANSFER_STOPPED = 192, /* transfer_call. EINPROGRESS while one of the migration's containers runs on this node */
+	OP_TRANSFER_MOUNTS  = 112, /* transfer_call -> served_mounts, on the source. EINPROGRESS during a volume's grace period */
 	OP_TRANSFER_INSTALL = 193, /* transfer_call -> (fd: 'y' when the received trees are durably in place) */
 	OP_VOLUME_FREEZE    = 194, /* volume_call -> (fd: see node/freeze.c) */
 	OP_SHARE        = 230, /* a mount's client -> node, and on by OP_REMOTE: share_call -> (fd: a stream of volume/share/share.h) */

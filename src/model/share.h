@@ -19,6 +19,8 @@ struct share_call {
 	uint64_t mount;     /* random; the same in all sessions of one mount */
 	struct str
 		keys; /* a struct share_keys; none: only ask whether the mount is still allowed */
+	struct str node; /* of the client; older nodes do not say it */
+	bool pausable;   /* its client and both nodes know handovers */
 };
 extern const struct field share_call_fields[];
 

@@ -162,6 +162,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_VOLUME_SIZE,  CLIENTS, volume_call_fields,  sizeof(struct volume_call),  op_volume_size },
 	{ OP_TRANSFER_RECEIVE, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_receive },
 	{ OP_TRANSFER_SEND, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_send },
+	{ OP_TRANSFER_MOUNTS, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_mounts },
 	{ OP_TRANSFER_STOPPED, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_stopped },
 	{ OP_TRANSFER_INSTALL, CLIENTS, transfer_call_fields, sizeof(struct transfer_call), op_transfer_install },
 	{ OP_VOLUME_FREEZE, CLIENTS, volume_call_fields, sizeof(struct volume_call),  op_volume_freeze },

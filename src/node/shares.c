@@ -4,16 +4,21 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "codec/rec.h"
+#include "model/keys.h"
 #include "model/mirror.h"
 #include "model/reach.h"
+#include "model/volume_restore.h"
 #include "node/sync.h"
 #include "os/path.h"
 #include "volume/share/share.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+
+#define START_POLL_MS 50
 
 static int volume_get(struct view_txn *t, struct arena *a, struct str account, struct str name,
                       struct volume *v, struct err *e)
@@ -97,54 +102,97 @@ static struct {
 } listener;
 
 struct grant {
-	struct str home, user; /* nodes */
+	struct container user;
+	struct volume volume;
+	struct node home;
 	bool writable;
 };
 
 /* What a client gets is read from the state, on both nodes. ESTALE: nothing. */
-static int grant_of(struct node_role *n, struct arena *a, const struct share_call *q,
+static int grant_of(struct view_txn *t, struct arena *a, const struct share_call *q,
                     struct grant *g, struct err *e)
 {
-	struct str key = key_make(a, "c", q->account, q->container, STR_NONE);
-	struct container c = { 0 };
-	struct volume v = { 0 };
-	auto_view t = { 0 };
+	struct str key = key_make(a, KEY_CONTAINER, q->account, q->container, STR_NONE);
+	struct volume *v = &g->volume;
+	bool mounted = false;
 
-	if (!n->settled)
+	if (!listener.n->settled)
 		return err_set(e, EAGAIN, "the node is starting");
-	if (view_begin(n->view, &t, e) || view_get(&t, a, key, container_fields, &c, e) < 0 ||
-	    volume_get(&t, a, q->account, q->volume, &v, e))
+	if (view_get(t, a, key, container_fields, &g->user, e) < 0 ||
+	    volume_get(t, a, q->account, q->volume, v, e))
 		return -1;
-	for (size_t i = 0; i < c.mounts.n; i++) {
-		const struct mount_point *m = &c.mounts.v[i];
+	for (size_t i = 0; i < g->user.mounts.n; i++) {
+		const struct mount_point *m = &g->user.mounts.v[i];
 
 		if (str_is(m->type, "volume") && str_eq(m->name, q->volume) &&
-		    (!m->subpath.n || mount_is_shared(m, v.driver)))
-			*g = (struct grant){ v.node, c.node, g->writable || m->rw };
+		    (!m->subpath.n || mount_is_shared(m, v->driver))) {
+			mounted = v->node.n > 0;
+			g->writable |= m->rw;
+		}
 	}
-	if (!g->home.n || v.created.ns != q->created_ns || volume_type_of(&v.options).n)
+	if (!mounted || v->created.ns != q->created_ns || volume_type_of(&v->options).n)
 		return err_set(e, ESTALE, "the container has no such volume");
-	return home_check(n, &t, v.name, v.node, e) ? err_set(e, EHOSTDOWN, "its node is lost") : 0;
+	if (q->node.n && !str_eq(q->node, g->user.node))
+		return err_set(e, ESTALE, "the container is on another node");
+	key = key_make(a, KEY_NODE, v->node, STR_NONE, STR_NONE);
+	return view_get(t, a, key, node_fields, &g->home, e) < 0 ? -1 : 0;
 }
+
+struct review {
+	struct view_txn *t;
+	const struct volume *only; /* or NULL */
+};
 
 static bool is_revoked(const struct share_call *q, const void *ctx)
 {
+	const struct review *r = ctx;
 	auto_arena a = ARENA_INIT;
 	struct grant g = { 0 };
 	struct err e;
 
-	(void)ctx;
-	if (grant_of(listener.n, &a, q, &g, &e))
+	if (r->only && !(str_eq(q->account, r->only->account) && str_eq(q->volume, r->only->name)))
+		return false;
+	if (grant_of(r->t, &a, q, &g, &e))
 		return e.code == ESTALE;
-	return !str_eq(g.home, listener.n->id);
+	return !str_eq(g.volume.node, listener.n->id);
+}
+
+/* Before a volume gets a new user, which may replace one that was abandoned. True: that is done. */
+static bool fence(struct node_role *n, struct view_txn *t, const struct volume *v)
+{
+	return share_servers_kill(&n->rt, is_revoked, &(struct review){ t, v }, &(size_t){ 0 });
+}
+
+bool shares_start_waits(struct local *l, struct view_txn *t)
+{
+	struct node_role *n = l->n;
+	bool waits = false;
+
+	for (size_t i = 0; !waits && i < l->rec.mounts.n; i++) {
+		const struct mount_point *m = &l->rec.mounts.v[i];
+		auto_arena a = ARENA_INIT;
+		struct volume v = { 0 };
+
+		if (str_is(m->type, "volume"))
+			volume_get(t, &a, l->account, m->name, &v, NULL);
+		waits = str_is(v.hold, HOLD_MOVE);
+		if (!waits && str_eq(v.node, n->id))
+			waits = share_in_grace(n, t, &v) || !fence(n, t, &v);
+	}
+	if (waits)
+		loop_after(&n->loop, &l->start_timer, START_POLL_MS);
+	return waits;
 }
 
 /* A container that was removed while its node is lost may still be running there. */
 static void review_servers(struct loop_timer *t)
 {
-	size_t seen;
+	auto_view now = { 0 };
+	size_t seen = 1;
 
-	share_servers_kill(&listener.n->rt, is_revoked, NULL, &seen);
+	if (view_begin(listener.n->view, &now, NULL) == 0)
+		share_servers_kill(&listener.n->rt, is_revoked, &(struct review){ &now, NULL },
+		                   &seen);
 	if (seen)
 		loop_after(&listener.n->loop, t, SHARE_REVIEW_MS);
 }
@@ -156,29 +204,84 @@ static bool is_moving(const struct share_call *q, const void *migration)
 	return str_eq(q->account, m->account) && pairs_get(&m->volumes, q->volume);
 }
 
+int shares_list(struct node_role *n, struct view_txn *t, struct arena *a, const struct migration *m,
+                struct served_mounts *out, struct err *e)
+{
+	for (size_t i = 0; i < m->volumes.n; i++) {
+		struct volume v = { 0 };
+
+		if (volume_get(t, a, m->account, m->volumes.v[i].key, &v, e))
+			return -1;
+		if (share_in_grace(n, t, &v))
+			return err_set(e, EINPROGRESS, "the users of volume %.*s are resuming",
+			               STR_ARG(v.name));
+	}
+	share_servers_list(&n->rt, is_moving, m, a, out);
+	return 0;
+}
+
 bool shares_stop(struct node_role *n, const struct migration *m)
 {
-	return share_servers_kill(&n->rt, is_moving, m, &(size_t){ 0 });
+	return m->handover ? share_servers_pause(&n->rt, is_moving, m, false)
+	                   : share_servers_kill(&n->rt, is_moving, m, &(size_t){ 0 });
+}
+
+/* `checkpoint` gets the session's, if it has one. */
+static int admit(struct node_role *n, struct arena *a, const struct share_call *q, struct grant *g,
+                 int *checkpoint, struct err *e)
+{
+	auto_view t = { 0 };
+
+	if (shares_are_parked())
+		return err_set(e, EINPROGRESS, "the volume's node is shutting down");
+	if (view_begin(n->view, &t, e))
+		return -1;
+	/* The other node agreed, so this one may be behind. */
+	if (grant_of(&t, a, q, g, e) || !str_eq(g->volume.node, n->id))
+		return err_set(e, EAGAIN, "the volume's node is not ready to serve it");
+	if (!fence(n, &t, &g->volume))
+		return err_set(e, EAGAIN, "the server of a removed container has not ended yet");
+	if (share_in_grace(n, &t, &g->volume) &&
+	    (*checkpoint = share_checkpoint_open(&n->rt, q)) < 0)
+		return err_set(e, EBUSY, "the volume's other users are resuming");
+	return 0;
+}
+
+static int serve(struct node_role *n, struct arena *a, const struct share_call *q, int stream,
+                 struct err *e)
+{
+	const struct volume_call volume = { q->account, q->volume };
+	auto_fd files = -1, checkpoint = -1;
+	struct grant g = { 0 };
+
+	if (stream < 0 || q->keys.n != sizeof(struct share_keys))
+		return err_set(e, EINVAL, "a volume's session needs a connection and keys");
+	if (admit(n, a, q, &g, &checkpoint, e) || (files = node_volume_open(n, a, &volume, e)) < 0)
+		return -1;
+	if (!listener.review.slot)
+		loop_after(&n->loop, &listener.review, SHARE_REVIEW_MS);
+	return share_server_start(&n->rt, q, g.writable,
+	                          (struct share_fds){ files, stream, -1, checkpoint }, e);
 }
 
 int op_share(struct ipc_req *r, void *in, struct err *e)
 {
-	const struct share_call *q = in;
-	const struct volume_call volume = { q->account, q->volume };
-	struct node_role *n = r->ctx;
-	struct grant g = { 0 };
-	auto_fd files = -1, stream = ipc_msg_take(r->msg, 0);
+	auto_fd stream = ipc_msg_take(r->msg, 0);
 
-	if (stream < 0 || q->keys.n != sizeof(struct share_keys))
-		return err_set(e, EINVAL, "a volume's session needs a connection and keys");
-	if (grant_of(n, r->arena, q, &g, e)) /* the other node agreed, so this one may be behind */
-		return err_set(e, EAGAIN, "the volume's node is not ready to serve it");
-	files = node_volume_open(n, r->arena, &volume, e);
-	if (files < 0)
+	return serve(r->ctx, r->arena, in, stream, e);
+}
+
+/* --- dialling --- */
+
+/* The volume has moved to this node under a mount. */
+static int serve_here(struct ipc_req *r, const struct share_call *q, struct err *e)
+{
+	auto_fd ours = -1, theirs = -1;
+
+	if (fd_socket_pair(SOCK_STREAM, &ours, &theirs, e) ||
+	    serve(listener.n, r->arena, q, ours, e))
 		return -1;
-	if (!listener.review.slot)
-		loop_after(&n->loop, &listener.review, SHARE_REVIEW_MS);
-	return share_server_start(&n->rt, q, g.writable, files, stream, e);
+	return ipc_reply(r, NULL, NULL, &theirs, 1);
 }
 
 static void on_dialled(void *token, struct arena *a, struct ipc_msg *m, const struct err *e)
@@ -190,30 +293,68 @@ static void on_dialled(void *token, struct arena *a, struct ipc_msg *m, const st
 		ipc_token_reply(token, NULL, NULL, &stream, stream >= 0);
 		return;
 	}
-	log_warn("a volume of another node cannot be reached", L("error", str_of(e->msg)));
+	if (e->code != EBUSY && e->code != EINPROGRESS)
+		log_warn("a volume of another node cannot be reached", L("error", str_of(e->msg)));
 	ipc_token_fail(token, e);
+}
+
+static void on_dialled_in_shutdown(void *token, struct arena *a, struct ipc_msg *m,
+                                   const struct err *e)
+{
+	(void)e;
+	on_dialled(token, a, m,
+	           &(struct err){ .code = EINPROGRESS, .msg = "its node is shutting down" });
+}
+
+/* A process cannot end while it waits to close a file. */
+static bool is_being_killed(const struct node_role *n, const struct container *c)
+{
+	const struct local *l = map_get(&n->locals, c->id);
+
+	if (!l || l->phase == IDLE)
+		return false;
+	return l->kill_sent || c->want == WANT_REMOVED ||
+	       (c->stopped_by_user && c->kill_signal == SIGKILL);
+}
+
+/* The error's code tells the client how long to wait (share_dial_fn). */
+static int check_dial(const struct node_role *n, const struct grant *g, struct err *e)
+{
+	if (is_being_killed(n, &g->user) || str_is(g->volume.hold, HOLD_REPLACE))
+		return err_set(e, ESTALE, "the container is being stopped");
+	if (str_is(g->home.state, "lost") && !str_eq(g->volume.node, n->id))
+		return err_set(e, g->home.shutdown ? EINPROGRESS : EHOSTDOWN, "its node is down");
+	if (str_is(g->volume.hold, HOLD_MOVE) && !g->user.held)
+		return err_set(e, EBUSY, "the volume is moving");
+	return 0;
 }
 
 static int op_dial(struct ipc_req *r, void *in, struct err *e)
 {
-	const struct share_call *q = in;
 	struct remote_call call = { .op = OP_SHARE };
 	struct node_role *n = listener.n;
+	struct share_call *q = in;
 	struct grant g = { 0 };
+	auto_view t = { 0 };
 
-	if (share_client_check(&n->rt, (pid_t)(intptr_t)r->ctx, q, e) ||
-	    grant_of(n, r->arena, q, &g, e))
+	q->node = n->id;
+	if (share_client_check(&n->rt, (pid_t)(intptr_t)r->ctx, q, e))
 		return -1;
-	if (!str_eq(g.user, n->id))
-		return err_set(e, ESTALE, "the container is on another node");
+	if (view_begin(n->view, &t, e) || grant_of(&t, r->arena, q, &g, e))
+		return -1;
+	view_end(&t);
 	if (!q->keys.n)
 		return 0;
+	if (check_dial(n, &g, e))
+		return -1;
+	if (str_eq(g.volume.node, n->id))
+		return serve_here(r, q, e);
 	if (!n->peer)
 		return err_set(e, EAGAIN, "the peer role is restarting");
-	call.node = g.home;
+	call.node = g.volume.node;
 	call.body = rec_encode_arena(r->arena, share_call_fields, q);
 	ipc_chan_request(n->peer, OP_REMOTE, remote_call_fields, &call, NULL, 0, SHARE_DIAL_MS,
-	                 on_dialled, ipc_defer(r));
+	                 g.home.shutdown ? on_dialled_in_shutdown : on_dialled, ipc_defer(r));
 	return 0;
 }
 

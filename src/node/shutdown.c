@@ -64,13 +64,6 @@ static bool stop_doors(struct node_role *n)
 	return stopped;
 }
 
-static bool is_any(const struct share_call *q, const void *ctx)
-{
-	(void)q;
-	(void)ctx;
-	return true;
-}
-
 static bool stop_writers(struct node_role *n)
 {
 	bool active = false;
@@ -84,7 +77,7 @@ static bool stop_writers(struct node_role *n)
 			stop_begin(l, stop_all_grace(l));
 		active |= is_active(l);
 	}
-	self.may_write = active || !share_servers_kill(&n->rt, is_any, NULL, &(size_t){ 0 });
+	self.may_write = active || !shares_park(n);
 	return !self.may_write;
 }
 

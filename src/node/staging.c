@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "model/volume_restore.h"
+#include "node/shares.h"
 #include "os/path.h"
 #include "os/proc.h"
 
@@ -18,9 +19,10 @@
 struct tree_paths tree_paths_of(struct arena *a, enum tree_kind kind, struct str account,
                                 struct str id, struct str name)
 {
-	static const char *const staged[] = { "volumes", "containers", "logs" };
+	static const char *const staged[] = { "volumes", "containers", "logs", "checkpoints" };
 	const char *homes[] = { arena_printf(a, "fs/volumes/%.*s", STR_ARG(account)).p,
-		                "fs/containers", "containers" };
+		                "fs/containers", "containers",
+		                arena_printf(a, CHECKPOINTS_DIR "/%.*s", STR_ARG(account)).p };
 
 	return (struct tree_paths){
 		.name = arena_cstr(a, name),
@@ -167,6 +169,7 @@ void staging_sweep(struct node_role *n, struct view_txn *t)
 	struct strs ids, needed = { 0 };
 	struct err e;
 
+	share_checkpoints_sweep(n, t);
 	if (path_list(&a, n->rt.data, STAGING_DIR, &ids, &e) || !ids.n ||
 	    add_replaced(t, &a, &needed, &e) ||
 	    view_list(t, &a, STR(KEY_MIGRATION "/"), migration_fields, sizeof *all.v, &all, &e))

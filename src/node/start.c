@@ -190,7 +190,7 @@ void start_begin(struct local *l, struct view_txn *t)
 	pid_t pid;
 
 	interrupted_forget(l->id);
-	if (snapshots_busy(l->id) || start_order_waits(l, t))
+	if (snapshots_busy(l->id) || start_order_waits(l, t) || shares_start_waits(l, t))
 		return;
 	if (l->rec.restart_count && l->start_timer.slot)
 		return;                               /* its image could not be had just now */

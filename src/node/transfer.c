@@ -109,6 +109,8 @@ static int add_migration(struct transfer *t, struct err *e)
 		str_to_i64(m->volumes.v[i].val, &created_ns);
 		if (add_volume(t, m->volumes.v[i].key, m->source, created_ns, e))
 			return -1;
+		if (m->handover)
+			add(t, TREE_CHECKPOINTS, m->volumes.v[i].key, 0, 0);
 	}
 	for (size_t i = 0; i < m->containers.n; i++)
 		if (str_eq(m->containers.v[i].val, m->source) &&
@@ -198,6 +200,8 @@ static int home_ensure(struct transfer *t, const struct member *m, struct err *e
 	if (m->kind == TREE_VOLUME)
 		return runtime_volume_create(&t->n->rt, t->call->account, m->name, m->created_ns,
 		                             m->quota, e);
+	if (m->kind == TREE_CHECKPOINTS)
+		return share_checkpoints_prepare(&t->n->rt, t->call->account, m->name, e);
 	return m->kind == TREE_CONTAINER ? runtime_create(&t->n->rt, m->name, m->quota, e) : 0;
 }
 
@@ -274,22 +278,34 @@ bool transfer_holds(struct node_role *n, struct str account, struct str id)
 	       c.held;
 }
 
+int op_transfer_mounts(struct ipc_req *r, void *in, struct err *e)
+{
+	struct served_mounts served = { 0 };
+	auto_transfer t = { 0 };
+
+	if (transfer_begin(&t, r, in, e) || shares_list(t.n, &t.txn, t.a, &t.migration, &served, e))
+		return -1;
+	return ipc_reply(r, served_mounts_fields, &served, NULL, 0);
+}
+
 /* Only the node knows of a start that is under way. Once it has seen the hold, it begins no other.
  */
 int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
 {
 	auto_transfer t = { 0 };
+	struct pairs stops;
 
 	if (transfer_begin(&t, r, in, e))
 		return -1;
 	if (!t.migration.held)
 		return outdated(e);
-	for (size_t i = 0; i < t.migration.containers.n; i++) {
-		struct str id = t.migration.containers.v[i].key;
+	stops = migration_stops(t.a, &t.migration);
+	for (size_t i = 0; i < stops.n; i++) {
+		struct str id = stops.v[i].key;
 		const struct local *l = map_get(&t.n->locals, id);
 		struct container remote = { 0 }; /* needs its server until it has stopped */
 
-		if (!str_eq(t.migration.containers.v[i].val, t.migration.source) &&
+		if (!str_eq(stops.v[i].val, t.migration.source) &&
 		    load(&t, "c", id, container_fields, &remote, e))
 			return -1;
 		if ((l && (l->phase != IDLE || l->in_flight)) || container_is_running(&remote) ||
@@ -321,6 +337,8 @@ static int install(struct transfer *t, const struct member *m, struct err *e)
 {
 	struct str eviction;
 
+	if (t->call->kind == TRANSFER_REPLACE || m->kind == TREE_CHECKPOINTS)
+		share_checkpoints_discard(t->n, t->call->account, m->name);
 	if (t->call->kind == TRANSFER_REPLACE && keep_replaced(t, m, e))
 		return -1;
 	if (m->kind == TREE_VOLUME &&

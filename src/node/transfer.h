@@ -1,8 +1,8 @@
 /* The node's part in migrations and snapshots.
  *
- * A copy grows in fs/moves/<id>/{volumes,containers,logs}/<name>, and is renamed into place once it
- * is verified. After a migration the source keeps its old trees under the same names, and so does
- * a home whose volume was restored in place. */
+ * A copy grows in fs/moves/<id>/{volumes,containers,logs,checkpoints}/<name>, and is renamed into
+ * place once it is verified. After a migration the source keeps its old trees under the same names,
+ * and so does a home whose volume was restored in place. */
 #ifndef NODE_TRANSFER_H
 #define NODE_TRANSFER_H
 
@@ -13,6 +13,7 @@
 
 int op_transfer_send(struct ipc_req *r, void *in, struct err *e);
 int op_transfer_receive(struct ipc_req *r, void *in, struct err *e);
+int op_transfer_mounts(struct ipc_req *r, void *in, struct err *e);
 int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e);
 int op_transfer_install(struct ipc_req *r, void *in, struct err *e);
 
@@ -28,7 +29,7 @@ bool writers_kill(const struct migration *m); /* of its volumes. True: all are g
 
 /* --- staging.c --- */
 
-enum tree_kind { TREE_VOLUME, TREE_CONTAINER, TREE_LOG, TREE_KINDS };
+enum tree_kind { TREE_VOLUME, TREE_CONTAINER, TREE_LOG, TREE_CHECKPOINTS, TREE_KINDS };
 
 struct tree_paths {                        /* below the data directory */
 	const char *name, *home, *staging; /* it is home/name or staging/name */

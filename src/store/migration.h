@@ -18,7 +18,7 @@ extern const struct field container_tie_fields[];
 /* A restart whose start waits: ports stay taken, and --rm does not strike. */
 void container_set_held(struct container *ct, bool held);
 
-/* Fills in m->volumes and m->containers. EINVAL or EBUSY names what cannot move. */
+/* Fills in m->volumes, m->containers and m->bystanders. EINVAL or EBUSY names what cannot move. */
 int group_collect(struct command_env *c, struct migration *m, struct err *e);
 /* ENOSPC unless m->target takes them all. Changes nothing. */
 int group_check_target(struct command_env *c, struct migration *m, struct err *e);
@@ -26,6 +26,17 @@ int group_choose_target(struct command_env *c, struct migration *m, struct err *
 /* Stops the containers and keeps new ones off the volumes, or ends that. */
 int group_hold(struct command_env *c, struct migration *m, bool on, struct err *e);
 int group_switch(struct command_env *c, struct migration *m, struct err *e);
+
+/* --- migration_users.c --- */
+
+/* Returns whether a user of the volume can stay out of the group. */
+bool user_is_bystander(struct command_env *c, const struct migration *m, const struct container *ct,
+                       const struct volume *v);
+/* Adds to m->restarts, and sets m->waiting until all that must stop can do so without harm. */
+int users_prepare(struct command_env *c, struct migration *m, const struct served_mounts *served,
+                  struct err *e);
+/* Gives its tasks back to the planner, when they are held or the attempt has ended. */
+int users_end_wait(struct command_env *c, struct migration *m, bool held, struct err *e);
 
 /* --- cmd/volume.c --- */
 

@@ -1,5 +1,6 @@
 /* Whatever shares a volume or a namespace moves together. A container on another node that uses one
- * of the volumes stays where it is, but is stopped with the rest. */
+ * of the volumes stays where it is, but is stopped with the rest, unless it is a bystander
+ * (migration_users.c). */
 #include "store/migration.h"
 
 #include "base/map.h"
@@ -111,6 +112,24 @@ static int add_users(struct command_env *c, struct migration *m, const struct us
 	return 0;
 }
 
+static int add_volume_users(struct command_env *c, struct migration *m, const struct volume *v,
+                            const struct user *u, struct err *e)
+{
+	for (; u; u = u->next) {
+		struct container ct = { 0 };
+
+		if (container_load(c, u->id, &ct, e))
+			return -1;
+		if (!user_is_bystander(c, m, &ct, v)) {
+			if (add_users(c, m, &(struct user){ u->id, NULL }, e))
+				return -1;
+		} else if (!strs_has(&m->bystanders, ct.id)) {
+			strs_add(c->a, &m->bystanders, ct.id);
+		}
+	}
+	return 0;
+}
+
 static int add_needed(struct command_env *c, struct migration *m, const struct ties *t,
                       struct str need, struct err *e)
 {
@@ -133,7 +152,7 @@ static int add_needed(struct command_env *c, struct migration *m, const struct t
 	    add_member(c, &m->volumes, v.name, arena_printf(c->a, "%lld", (long long)v.created.ns),
 	               e))
 		return -1;
-	return add_users(c, m, map_get(&t->users, need), e);
+	return add_volume_users(c, m, &v, map_get(&t->users, need), e);
 }
 
 /* One that was only created may have a client attached, who is about to start it there. */
@@ -179,6 +198,7 @@ int group_collect(struct command_env *c, struct migration *m, struct err *e)
 	int rc;
 
 	m->volumes = m->containers = (struct pairs){ 0 };
+	m->bystanders = (struct strs){ 0 };
 	rc = txn_scan(c->t, key_prefix(c->a, "c", m->account, STR_NONE), STR_NONE, ties_add, &t,
 	              e) ||
 	     add_needed(c, m, &t, first, e);
@@ -232,6 +252,8 @@ static int place_alone(struct command_env *c, const struct migration *m, const s
 {
 	struct container alone = *ct;
 
+	if (ct->task.id.n && !task_is_active(ct) && str_eq(ct->node, m->target))
+		return 0; /* it never runs again, so the rules of its version do not matter */
 	alone.node = m->source;
 	alone.keeps_image = true; /* its writable layer comes along */
 	alone.mounts.n = 0;
@@ -375,7 +397,8 @@ static int container_hold(struct command_env *c, const struct migration *m, stru
 	if (container_load(c, id, &ct, e))
 		return e->code == ENOENT ? 0 : -1;
 	container_set_held(&ct, m->held);
-	if (!m->held && !str_eq(ct.node, m->target) && evict(c, m->target, id, e))
+	if (!m->held && !str_eq(ct.node, m->target) && pairs_get(&m->containers, id) &&
+	    evict(c, m->target, id, e))
 		return -1;
 	return container_save(c, &ct, e);
 }
@@ -395,16 +418,18 @@ static int volume_hold(struct command_env *c, const struct migration *m, struct 
 
 int group_hold(struct command_env *c, struct migration *m, bool on, struct err *e)
 {
+	struct pairs stops = migration_stops(c->a, m);
+
 	if (m->held == on)
-		return 0;
+		return m->waiting.n ? users_end_wait(c, m, false, e) : 0;
 	m->held = on;
-	for (size_t i = 0; i < m->containers.n; i++)
-		if (container_hold(c, m, m->containers.v[i].key, e))
+	for (size_t i = 0; i < stops.n; i++)
+		if (container_hold(c, m, stops.v[i].key, e))
 			return -1;
 	for (size_t i = 0; i < m->volumes.n; i++)
 		if (volume_hold(c, m, m->volumes.v[i].key, e))
 			return -1;
-	return 0;
+	return on && m->handover ? users_end_wait(c, m, true, e) : 0;
 }
 
 int group_switch(struct command_env *c, struct migration *m, struct err *e)

@@ -118,6 +118,12 @@ static void follow_addresses(struct command_env *c, struct task *t, const struct
 	}
 }
 
+/* A move or a restore has told this run to stop, and starts another. */
+static bool is_restarting(const struct container *ct)
+{
+	return ct->want == WANT_RUNNING && ct->gen < ct->held_gen;
+}
+
 int task_container_changed(struct command_env *c, const struct container *ct, struct err *e)
 {
 	struct task t = { 0 };
@@ -129,14 +135,12 @@ int task_container_changed(struct command_env *c, const struct container *ct, st
 	if (task_has_ended(&t))
 		return save_and_wake(c, &t, e);
 	follow_addresses(c, &t, ct);
-	if (container_is_running(ct)) {
+	if (container_is_running(ct) && !is_restarting(ct)) {
 		follow_run(c, &t, ct);
 	} else if (ct->want == WANT_RUNNING || (ct->held && t.goal == GOAL_RUN)) {
 		set_state(c, &t,
 		          TASK_PREPARING); /* also while a migration moves it with its volumes */
 		t.health = HEALTH_UNCHECKED;
-		if (t.goal == GOAL_RUN)
-			t.draining.ns = 0;
 	} else {
 		follow_end(c, &t, ct);
 	}
@@ -227,7 +231,7 @@ COMMAND(cmd_task_listens)
 	(void)result;
 	if (container_load(c, ((struct by_id *)in)->id, &ct, e))
 		return -1;
-	if (!str_eq(ct.node, c->node))
+	if (!str_eq(ct.node, c->node) || is_restarting(&ct))
 		return 0;
 	ct.task.probe_port = 0;
 	return container_save(c, &ct, e);

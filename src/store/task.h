@@ -39,6 +39,9 @@ int services_check_network(struct command_env *c, const struct network *n, struc
 int services_forget_account(struct command_env *c, struct str login, struct err *e);
 
 int task_save(struct command_env *c, const struct task *t, struct err *e);
+/* Returns whether no node that is up still has a connection to a task that has left the rotation.
+ */
+bool task_is_released_by_all(struct command_env *c, const struct task *t);
 /* Both do nothing for a container that is no task. */
 int task_container_changed(struct command_env *c, const struct container *ct, struct err *e);
 int task_container_removed(struct command_env *c, const struct container *ct, struct err *e);

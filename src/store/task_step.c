@@ -2,6 +2,7 @@
 #include "store/task.h"
 
 #include "codec/rec.h"
+#include "model/keys.h"
 #include "sched/rules.h"
 #include "store/backend.h"
 #include "store/image_choice.h"
@@ -172,6 +173,25 @@ static int releases_read(struct command_env *c, struct rollout *r, struct err *e
 				strs_add(c->a, &t->released_by, r->nodes[i].id);
 	}
 	return 0;
+}
+
+bool task_is_released_by_all(struct command_env *c, const struct task *t)
+{
+	int64_t since = draining_since(c, t);
+	struct strs nodes = { 0 };
+
+	if (since && txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &nodes, NULL))
+		return false;
+	for (size_t i = 0; i < nodes.n; i++) {
+		struct str id = str_drop(nodes.v[i], sizeof KEY_NODE);
+		struct task_release of = { 0 };
+
+		txn_get(c->t, c->a, key_make(c->a, KEY_TASK_RELEASE, id, STR_NONE, STR_NONE),
+		        task_release_fields, &of, NULL);
+		if (!task_is_released(&of, t->id, since) && !place_lost(c, id))
+			return false;
+	}
+	return true;
 }
 
 static int rotate(struct command_env *c, const struct task *t, struct err *e)

@@ -185,6 +185,8 @@ static struct str activity_of(struct arena *a, const struct migration *m)
 		return STR("starting the containers");
 	if (m->held)
 		return STR("stopping the containers and copying the rest");
+	if (m->waiting.n)
+		return arena_printf(a, "waiting for %.*s", STR_ARG(m->waiting));
 	if (str_is(m->phase, "begin"))
 		return m->attempt ? STR("preparing") : STR("queued");
 	return arena_printf(a, "copying, %lld%% of %.*s", (long long)migration_percent(m),
@@ -226,6 +228,10 @@ static int follow(struct admin *c, struct migration *m, struct err *e)
 	if (m->containers.n)
 		printf(" and %zu container%s, with a pause of %.1f s", m->containers.n,
 		       m->containers.n == 1 ? "" : "s", (double)m->downtime_ms / 1000);
+	else if (m->paused_users)
+		printf(", with a pause of %.1f s", (double)m->downtime_ms / 1000);
+	if (m->paused_users)
+		printf("; %lld of its users kept running", (long long)m->paused_users);
 	puts(".");
 	return 0;
 }

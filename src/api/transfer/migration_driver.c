@@ -16,6 +16,8 @@
 #define STOPPED_STALL_MS 60000
 #define START_MS         60000
 #define POLL_MS          10
+#define WAITING_POLL_MS  200
+#define CATCH_UP_MS      5000 /* between passes while tasks are being replaced */
 #define MIRROR_POLL_MS   100
 #define RETAIN_NS        (INT64_C(86400) * 1000000000)
 #define RETAIN_MIN_NS    (INT64_C(60) * 1000000000) /* for clients to read the outcome */
@@ -26,7 +28,8 @@ struct driver {
 	struct arena record;      /* of `m` */
 	struct migration m;
 	struct str id;
-	int64_t sent; /* bytes, since the last step */
+	int64_t sent;                /* bytes, since the last step */
+	struct served_mounts served; /* for the next step */
 };
 
 static void adopt(struct driver *d, const struct migration *m)
@@ -46,10 +49,12 @@ static int step(struct driver *d, const char *action, const char *error, struct 
 		.bytes_total = d->transfer.status.progress.total,
 		.bytes_done = d->transfer.status.progress.done,
 		.bytes_sent = d->sent,
+		.served = d->served,
 	};
 	struct migration now = { 0 };
 
 	d->sent = 0;
+	d->served = (struct served_mounts){ 0 };
 	if (api_command(d->r, CMD_MIGRATION_STEP, migration_step_fields, &q, migration_fields, &now,
 	                e))
 		return -1;
@@ -149,13 +154,48 @@ static int await_stops_on(struct driver *d, struct str node, struct err *e)
 	return 0;
 }
 
+/* A copy, because each step replaces d->m. */
+static struct pairs stops_of(struct arena *a, const struct driver *d)
+{
+	struct migration m = { 0 };
+
+	rec_copy(a, migration_fields, &m, &d->m);
+	return migration_stops(a, &m);
+}
+
 static int await_stops(struct driver *d, struct err *e)
 {
-	for (size_t i = 0; i < d->m.containers.n; i++)
-		if (!str_eq(d->m.containers.v[i].val, d->m.source) &&
-		    await_stops_on(d, d->m.containers.v[i].val, e))
+	auto_arena a = ARENA_INIT;
+	struct pairs stops = stops_of(&a, d);
+
+	for (size_t i = 0; i < stops.n; i++)
+		if (!str_eq(stops.v[i].val, d->m.source) && await_stops_on(d, stops.v[i].val, e))
 			return -1;
 	return await_stops_on(d, d->m.source, e);
+}
+
+static int try_hold(struct driver *d, struct err *e)
+{
+	if (api_on(d->r, d->m.source, OP_TRANSFER_MOUNTS, transfer_call_fields, &d->transfer.call,
+	           served_mounts_fields, &d->served, NULL, 0, NULL, NULL, NODE_TIMEOUT_MS, e))
+		return e->code == EINPROGRESS ? transfer_tick(&d->transfer, e) : -1;
+	return step(d, "hold", NULL, e);
+}
+
+static int hold(struct driver *d, struct err *e)
+{
+	for (int64_t copied_ms = clock_mono_ms(); try_hold(d, e) == 0;
+	     clock_sleep_ms(WAITING_POLL_MS)) {
+		if (d->m.held)
+			return 0;
+		if (str_is(d->m.waiting, WAITING_REQUESTS) ||
+		    clock_mono_ms() < copied_ms + CATCH_UP_MS)
+			continue;
+		if (transfer_converge(&d->transfer, &d->sent, e))
+			return -1;
+		copied_ms = clock_mono_ms();
+	}
+	return -1;
 }
 
 static int switch_over(struct driver *d, struct err *e)
@@ -163,7 +203,7 @@ static int switch_over(struct driver *d, struct err *e)
 	struct transfer *t = &d->transfer;
 
 	t->stall_ms = STOPPED_STALL_MS;
-	if (step(d, "hold", NULL, e) || await_stops(d, e) || transfer_pass(t, COPY_ORDER_LAST, e))
+	if (hold(d, e) || await_stops(d, e) || transfer_pass(t, COPY_ORDER_LAST, e))
 		return -1;
 	d->sent += t->status.progress.sent;
 	return transfer_install(t, d->m.target, e) ? -1 : step(d, "commit", NULL, e);
@@ -172,12 +212,15 @@ static int switch_over(struct driver *d, struct err *e)
 static int finish(struct driver *d, struct err *e)
 {
 	int64_t until_ms = clock_mono_ms() + START_MS;
+	auto_arena a = ARENA_INIT;
+	struct pairs stops = stops_of(&a, d);
 	struct err why;
 	int rc = 0;
 
-	for (size_t i = 0; !rc && i < d->m.containers.n; i++)
-		rc = transfer_await_start(d->r, d->m.containers.v[i].key, "has moved", until_ms,
-		                          &why);
+	for (size_t i = 0; !rc && i < stops.n; i++)
+		rc = transfer_await_start(d->r, stops.v[i].key,
+		                          i < d->m.containers.n ? "has moved" : "was stopped",
+		                          until_ms, &why);
 	log_info("data moved to another node", L("account", d->m.account), L("name", d->m.name),
 	         L("node", d->m.target_name));
 	return step(d, "next", rc ? why.msg : NULL, e);

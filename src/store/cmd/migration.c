@@ -1,6 +1,7 @@
 /* The record of a migration and its transitions. */
 #include "store/migration.h"
 
+#include "base/version.h"
 #include "codec/rec.h"
 #include "store/mirror.h"
 
@@ -170,6 +171,7 @@ COMMAND(cmd_migration_begin)
 		.affinities = q->affinities,
 		.automatic = q->automatic,
 		.if_idle = q->if_idle,
+		.handover = records_known(c, RECORDS_HANDOVER),
 		.created.ns = c->now_ns,
 	};
 
@@ -229,12 +231,13 @@ static bool same_pairs(const struct pairs *a, const struct pairs *b)
 	return a->n == b->n;
 }
 
-static int check_members(struct command_env *c, const struct migration *m, struct err *e)
+static int check_members(struct command_env *c, struct migration *m, struct err *e)
 {
 	struct migration now = *m;
 
 	if (group_collect(c, &now, e))
 		return -1;
+	m->bystanders = now.bystanders;
 	if (same_pairs(&now.containers, &m->containers) && same_pairs(&now.volumes, &m->volumes))
 		return 0;
 	return err_set(e, EAGAIN,
@@ -246,6 +249,8 @@ static int step_attempt(struct command_env *c, struct migration *m, struct err *
 	if (!m->switched && (group_hold(c, m, false, e) || claim_members(c, m, e) ||
 	                     find_target(c, m, e) || mirrors_move_prepare(c, m, e)))
 		return -1;
+	if (!m->switched)
+		m->restarts = (struct pairs){ 0 };
 	m->attempt++;
 	return 0;
 }
@@ -262,21 +267,31 @@ static int step_next(struct command_env *c, struct migration *m, struct err *e)
 	return 0;
 }
 
-static int step(struct command_env *c, struct migration *m, struct str action, struct err *e)
+static int step_hold(struct command_env *c, struct migration *m, const struct served_mounts *served,
+                     struct err *e)
 {
+	m->stopped.ns = c->now_ns;
+	m->bytes_sent_stopped = 0;
+	if (check_members(c, m, e) || group_check_target(c, m, e))
+		return -1;
+	if (!m->held && users_prepare(c, m, served, e))
+		return -1;
+	return m->waiting.n ? 0 : group_hold(c, m, true, e);
+}
+
+static int step(struct command_env *c, struct migration *m, const struct migration_step *q,
+                struct err *e)
+{
+	struct str action = q->action;
+
 	if (str_is(action, "progress"))
 		return 0;
 	if (str_is(action, "attempt"))
 		return step_attempt(c, m, e);
 	if (str_is(action, "next"))
 		return step_next(c, m, e);
-	if (str_is(action, "hold") && !m->switched && str_is(m->phase, "switch")) {
-		m->stopped.ns = c->now_ns;
-		m->bytes_sent_stopped = 0;
-		return check_members(c, m, e) || group_check_target(c, m, e)
-		               ? -1
-		               : group_hold(c, m, true, e);
-	}
+	if (str_is(action, "hold") && !m->switched && str_is(m->phase, "switch"))
+		return step_hold(c, m, &q->served, e);
 	if (str_is(action, "commit") && m->held)
 		return check_members(c, m, e) ? -1 : group_switch(c, m, e);
 	if (str_is(action, "fail") && !m->switched) {
@@ -306,7 +321,7 @@ COMMAND(cmd_migration_step)
 	m.bytes_done = q->bytes_done;
 	add_bytes(&m.bytes_sent, q->bytes_sent);
 	add_bytes(&m.bytes_sent_stopped, m.held ? q->bytes_sent : 0);
-	return step(c, &m, q->action, e) ? -1 : save(c, &m, result, e);
+	return step(c, &m, q, e) ? -1 : save(c, &m, result, e);
 }
 
 /* --- for other commands --- */

@@ -1,5 +1,5 @@
 /* The container's end of a served volume; see share.h. */
-#include "volume/share/share.h"
+#include "volume/share/client.h"
 
 #include "base/clock.h"
 #include "os/fd.h"
@@ -8,20 +8,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
-#include <stdatomic.h>
 #include <sys/uio.h>
-
-#define REDIAL_MS    250
-#define FAIL_FAST_MS 1000 /* after the home could not be reached */
-
-struct pending {
-	struct fuse_in_header in;
-	uint64_t second;   /* the other node of a rename or link */
-	uint64_t locks;    /* the file handle that asks for a lock, or 0 */
-	uint64_t writes;   /* the file handle of a write */
-	uint32_t promised; /* bytes that the kernel was already told are written */
-	char names[2][NAME_MAX + 1];
-};
 
 struct invalidation {
 	uint64_t node;
@@ -29,32 +16,6 @@ struct invalidation {
 	uint32_t session;
 	struct fuse_out_header reply;
 	struct fuse_write_out written;
-};
-
-struct client {
-	int fuse, socket, invalidations[2], recalled[2];
-	struct share_stream *stream;
-	share_dial_fn *dial;
-	const void *ctx;
-	atomic_bool revoked;
-	struct share_hints hints;
-	struct map names;
-	struct map pending;    /* by unique */
-	struct pending *spare; /* or musl would map and unmap a page for each request */
-	struct map behind;
-	struct map opened;  /* file handle -> node */
-	struct map lockers; /* open file handles that were granted a lock */
-	int64_t heard_ms, sent_ms, failed_ms;
-	size_t to_send, sent, received;
-	struct {
-		struct share_frame frame;
-		struct fuse_in_header header;
-		char body[SHARE_FRAME_MAX];
-	} request;
-	struct {
-		struct fuse_out_header header;
-		char body[SHARE_IO_MAX];
-	} reply;
 };
 
 static bool tell_kernel(const struct client *c, uint64_t unique, int code, const void *p, size_t n)
@@ -83,8 +44,6 @@ static void *invalidate(void *arg)
 	return NULL;
 }
 
-/* --- the stream --- */
-
 /* A server can outlive its node's roles, and so not know that the volume was restored elsewhere. */
 static void *review(void *arg)
 {
@@ -98,17 +57,12 @@ static void *review(void *arg)
 	return NULL;
 }
 
-static void disconnect(struct client *c)
+void share_fail_pending(struct client *c)
 {
 	struct str key;
 	size_t at = 0;
 	void *val;
 
-	fd_close(&c->socket);
-	free(c->stream);
-	c->stream = NULL;
-	c->hints.dir_until_ms = c->hints.file_until_ms = 0;
-	c->to_send = c->sent = c->received = 0;
 	while (map_next(&c->pending, &at, &key, &val)) {
 		const struct pending *p = val;
 
@@ -118,65 +72,6 @@ static void disconnect(struct client *c)
 			tell_kernel(c, p->in.unique, -EIO, NULL, 0);
 		free(map_del(&c->pending, key));
 	}
-}
-
-static int dial_server(struct client *c, struct err *e)
-{
-	const struct share_frame hello = { 0 };
-	struct fuse_out_header beat;
-	struct share_keys keys;
-
-	share_keys_generate(&keys);
-	c->socket = c->dial(c->ctx, &keys, e);
-	if (c->socket < 0)
-		return -1;
-	c->stream = share_stream_new(c->socket, &keys, SHARE_CLIENT);
-	if (fd_nonblock(c->socket, true) ||
-	    share_stream_write(c->stream, &hello, sizeof hello) < 0 ||
-	    poll(&(struct pollfd){ c->socket, POLLIN, 0 }, 1, SHARE_SILENCE_MS) != 1 ||
-	    share_stream_read(c->stream, &beat, sizeof beat) != sizeof beat) {
-		disconnect(c);
-		return err_set(e, EAGAIN, "the server did not start");
-	}
-	return 0;
-}
-
-/* A program cannot know that it lost a lock, and the lock may guard any other file. So there is no
- * new session until every file that had a lock is closed. */
-static bool reconnect(struct client *c)
-{
-	int64_t now = clock_mono_ms(), until = c->failed_ms ? now : now + SHARE_SILENCE_MS;
-	struct err e;
-
-	if (c->lockers.n || (c->failed_ms && now < c->failed_ms + FAIL_FAST_MS))
-		return false;
-	while (dial_server(c, &e) && e.code == EAGAIN && clock_mono_ms() < until)
-		clock_sleep_ms(REDIAL_MS);
-	c->request.frame.session++;
-	c->heard_ms = clock_mono_ms();
-	c->failed_ms = c->socket < 0 ? c->heard_ms : 0;
-	return c->socket >= 0;
-}
-
-static void send_more(struct client *c)
-{
-	ssize_t n = share_stream_write(c->stream, (char *)&c->request + c->sent, c->to_send);
-
-	if (n < 0 && errno != EAGAIN)
-		disconnect(c);
-	if (n > 0) {
-		c->sent += (size_t)n;
-		c->to_send -= (size_t)n;
-	}
-}
-
-static void send_frame(struct client *c, size_t size)
-{
-	c->request.frame.size = (uint32_t)size;
-	c->to_send = sizeof c->request.frame + size;
-	c->sent = 0;
-	c->sent_ms = clock_mono_ms();
-	send_more(c);
 }
 
 /* --- requests --- */
@@ -250,7 +145,11 @@ static void forward(struct client *c, uint64_t second)
 
 	size += share_name_path(&c->names, c->request.header.nodeid, message + size);
 	size += share_name_path(&c->names, second, message + size);
-	send_frame(c, size);
+	c->request.header.nodeid = share_alias_at_home(&c->aliases, c->request.header.nodeid);
+	second = share_alias_at_home(&c->aliases, second);
+	if (second)
+		memcpy(c->request.body, &second, sizeof second);
+	share_send_frame(c, size);
 }
 
 /* Without FUSE_DIRECT_IO_ALLOW_MMAP: direct I/O is how the server forbids a mapping. */
@@ -332,7 +231,7 @@ static void on_request(struct client *c)
 		if (answer_from_hints(c))
 			return;
 	}
-	if (!needless && (c->socket >= 0 || reconnect(c)))
+	if (!needless && (c->socket >= 0 || share_connect(c)))
 		forward(c, remember(c)->second);
 	else
 		tell_kernel(c, h->unique, needless ? share_behind_error(&c->behind, h) : -EIO, NULL,
@@ -363,7 +262,7 @@ static void note_open(struct client *c, const struct pending *p)
 	bool created = p->in.opcode == FUSE_CREATE;
 	const struct fuse_open_out *out = (const void *)(entry + created);
 
-	if (created || p->in.opcode == FUSE_OPEN)
+	if (created || p->in.opcode == FUSE_OPEN || p->in.opcode == FUSE_OPENDIR)
 		map_count_set(&c->opened, SHARE_KEY(out->fh),
 		              created ? entry->nodeid : p->in.nodeid);
 }
@@ -381,6 +280,7 @@ static void on_success(struct client *c, const struct pending *p, size_t size)
 		size = 0;
 	} else if (p->names[0][0]) {
 		share_name_set(&c->names, entry->nodeid, p->in.nodeid, p->names[0], 1);
+		share_name_describe(&c->names, entry->nodeid, entry->attr.ino, entry->attr.mode);
 	}
 	note_open(c, p);
 	if (p->locks && !map_count(&c->lockers, SHARE_KEY(p->locks))) {
@@ -434,13 +334,14 @@ static void confirm_recall(struct client *c)
 	forward(c, 0);
 }
 
-static void on_reply(struct client *c)
+void share_on_reply(struct client *c)
 {
 	const struct fuse_write_out *written = (void *)c->reply.body;
 	const struct fuse_out_header *h = &c->reply.header;
 	struct pending *p = map_del(&c->pending, SHARE_KEY(h->unique));
 	int error;
 
+	share_alias_reply(&c->aliases, p ? p->in.opcode : 0, c->reply.body, h->len - sizeof *h);
 	if (!h->unique && h->len == sizeof *h + sizeof(struct share_recall))
 		on_recall(c, (void *)c->reply.body);
 	else if (!h->unique)
@@ -461,45 +362,6 @@ static void on_reply(struct client *c)
 		tell_kernel(c, h->unique, -EIO, NULL, 0);
 	free(c->spare);
 	c->spare = p;
-}
-
-/* At most one reply. False: the stream is broken. */
-static bool receive(struct client *c)
-{
-	const struct fuse_out_header *h = &c->reply.header;
-
-	for (;;) {
-		size_t size = c->received < sizeof *h ? sizeof *h : h->len;
-		ssize_t n;
-
-		if (size < sizeof *h || size > sizeof c->reply)
-			return false;
-		if (c->received == size)
-			break;
-		n = share_stream_read(c->stream, (char *)&c->reply + c->received,
-		                      size - c->received);
-		if (n <= 0)
-			return n < 0 && errno == EAGAIN;
-		c->received += (size_t)n;
-		c->heard_ms = clock_mono_ms();
-	}
-	c->received = 0;
-	on_reply(c);
-	return true;
-}
-
-static void tend_stream(struct client *c, int events)
-{
-	bool whole = !(events & ~POLLOUT) || receive(c);
-
-	while (whole && share_stream_pending(c->stream))
-		whole = receive(c);
-	if (!whole || c->revoked || clock_mono_ms() > c->heard_ms + SHARE_SILENCE_MS)
-		disconnect(c);
-	else if (c->to_send)
-		send_more(c);
-	else if (clock_mono_ms() >= c->sent_ms + SHARE_BEAT_MS)
-		send_frame(c, 0);
 }
 
 void share_forward(int fuse, share_dial_fn *dial, const void *ctx)
@@ -525,7 +387,7 @@ void share_forward(int fuse, share_dial_fn *dial, const void *ctx)
 		if (fds[0].revents & POLLERR)
 			return;
 		if (c->socket >= 0)
-			tend_stream(c, fds[1].revents);
+			share_tend(c, fds[1].revents);
 		if (fds[0].revents && !c->to_send &&
 		    read(fuse, (char *)&c->request + sizeof c->request.frame, SHARE_MESSAGE_MAX) >
 		            0)

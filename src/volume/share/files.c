@@ -12,7 +12,6 @@
 #include <sys/statfs.h>
 #include <sys/syscall.h>
 
-#define OPEN_FLAGS  (O_WRONLY | O_RDWR | O_SYNC | O_DSYNC | O_APPEND)
 #define STREAM_ROOM (4ull * SHARE_BEHIND_MAX * SHARE_IO_MAX)
 
 /* Appends bypass the client's page cache, which would split them and guess their offset. So does
@@ -22,7 +21,7 @@ static void file_add(struct share_request *r, uint64_t node, int fd, uint32_t fl
 {
 	struct share_file file = { .node = node,
 		                   .fd = fd,
-		                   .flags = (int)(flags & OPEN_FLAGS),
+		                   .flags = (int)(flags & SHARE_OPEN_FLAGS),
 		                   .appends = flags & O_APPEND };
 	bool direct = file.appends;
 
@@ -39,7 +38,7 @@ static void file_add(struct share_request *r, uint64_t node, int fd, uint32_t fl
 	        memcpy(share_alloc(sizeof file), &file, sizeof file));
 }
 
-static int reopen(int fd, uint32_t flags)
+int share_reopen(int fd, uint32_t flags)
 {
 	struct stat st;
 	char link[12];
@@ -56,7 +55,7 @@ ssize_t share_open(struct share_request *r)
 {
 	const struct fuse_open_in *in = r->in;
 	struct fuse_open_out *out = r->out;
-	int fd = reopen(r->fd, in->flags & OPEN_FLAGS);
+	int fd = share_reopen(r->fd, in->flags & SHARE_OPEN_FLAGS);
 
 	if (fd < 0)
 		return -1;
@@ -77,7 +76,7 @@ static int open_existing(struct share_request *r, uint32_t flags)
 	if (fd < 0 || fstat(fd, &st) || st.st_uid != r->header->uid ||
 	    (st.st_mode & (S_IFMT | 0600)) != (S_IFREG | 0600))
 		return share_fail(ESTALE);
-	return reopen(fd, flags & (OPEN_FLAGS | O_TRUNC));
+	return share_reopen(fd, flags & (SHARE_OPEN_FLAGS | O_TRUNC));
 }
 
 ssize_t share_create(struct share_request *r)
@@ -88,10 +87,11 @@ ssize_t share_create(struct share_request *r)
 
 	if (share_act_as_caller(r, in->umask))
 		return -1;
-	fd = openat(r->fd, r->names[0], (int)(in->flags & OPEN_FLAGS) | O_CREAT | O_EXCL, in->mode);
+	fd = openat(r->fd, r->names[0], (int)(in->flags & SHARE_OPEN_FLAGS) | O_CREAT | O_EXCL,
+	            in->mode);
 	if (fd < 0 && errno == EEXIST && !(in->flags & O_EXCL))
 		fd = open_existing(r, in->flags);
-	if (fd < 0 || share_entry(r, reopen(fd, O_PATH)) < 0)
+	if (fd < 0 || share_entry(r, share_reopen(fd, O_PATH)) < 0)
 		return -1;
 	file_add(r, entry->nodeid, fd_take(&fd), in->flags, (void *)(entry + 1));
 	return sizeof *entry + sizeof(struct fuse_open_out);
@@ -118,7 +118,7 @@ static bool is_streaming(struct share_request *r, const struct fuse_write_in *in
 	if (in->offset != f->run_end)
 		f->run_start = in->offset;
 	f->run_end = in->offset + r->data.n;
-	if ((in->flags & (OPEN_FLAGS | O_DIRECT)) != O_WRONLY ||
+	if ((in->flags & (SHARE_OPEN_FLAGS | O_DIRECT)) != O_WRONLY ||
 	    f->run_end - f->run_start < SHARE_STREAM_MIN)
 		f->streams = false;
 	else if (in->offset / SHARE_IO_MAX != f->run_end / SHARE_IO_MAX)
@@ -153,22 +153,21 @@ ssize_t share_write(struct share_request *r)
 	return n < 0 ? -1 : (ssize_t)sizeof *out;
 }
 
-ssize_t share_readdir(struct share_request *r)
+static ssize_t list(int fd, uint64_t offset, char *entries, size_t room)
 {
-	const struct fuse_read_in *in = r->in;
 	struct dirent batch[128];
 	size_t used = 0;
 	int n;
 
-	if (lseek(r->fd, (off_t)in->offset, SEEK_SET) < 0)
+	if (lseek(fd, (off_t)offset, SEEK_SET) < 0)
 		return -1;
-	n = (int)syscall(SYS_getdents64, r->fd, batch, MIN(in->size, sizeof batch));
+	n = (int)syscall(SYS_getdents64, fd, batch, MIN(room, sizeof batch));
 	for (int at = 0; at < n;) {
 		const struct dirent *d = (void *)((char *)batch + at);
-		struct fuse_dirent *out = (void *)((char *)r->out + used);
+		struct fuse_dirent *out = (void *)(entries + used);
 		size_t length = strlen(d->d_name), size = FUSE_DIRENT_ALIGN(sizeof *out + length);
 
-		if (used + size > in->size)
+		if (used + size > room)
 			break;
 		memset(out, 0, size);
 		*out = (struct fuse_dirent){ d->d_ino, (uint64_t)d->d_off, (uint32_t)length,
@@ -178,6 +177,70 @@ ssize_t share_readdir(struct share_request *r)
 		at += d->d_reclen;
 	}
 	return n < 0 ? -1 : (ssize_t)used;
+}
+
+/* NULL: the listing ends there. */
+static const struct fuse_dirent *entry_at(const struct buf *listing, size_t at)
+{
+	const struct fuse_dirent *d;
+
+	if (at + sizeof *d > listing->n)
+		return NULL;
+	d = (const void *)(listing->p + at);
+	return FUSE_DIRENT_SIZE(d) <= listing->n - at ? d : NULL;
+}
+
+/* Another copy of a directory has another order, so a reader in the middle of one needs the rest.
+ * The first entry stands for the reader's position, and is never sent. */
+struct str share_listing_save(struct share_file *f)
+{
+	_Alignas(8) char batch[4096];
+	const struct fuse_dirent *d;
+	size_t at = 0;
+
+	if (f->listing.n || lseek(f->fd, 0, SEEK_CUR) == 0)
+		return buf_as_str(&f->listing);
+	f->listing = BUF_INIT(SHARE_LISTING_MAX);
+	buf_add(&f->listing, &(struct fuse_dirent){ .off = f->listed_from }, sizeof *d);
+	while ((d = entry_at(&f->listing, at))) {
+		ssize_t n;
+
+		at += FUSE_DIRENT_SIZE(d);
+		n = at < f->listing.n ? 0 : list(f->fd, d->off, batch, sizeof batch);
+		buf_add(&f->listing, batch, (size_t)MAX(n, 0));
+		if (n < 0 || !buf_ok(&f->listing))
+			return STR("-"); /* it has no position, so the reader gets an error */
+	}
+	return buf_as_str(&f->listing);
+}
+
+/* An entry has the offset of the next one. Offsets rise, but the reader's entry may be deleted. */
+static ssize_t list_saved(const struct buf *listing, uint64_t offset, char *entries, size_t room)
+{
+	const struct fuse_dirent *d;
+	size_t at = 0, used = 0;
+
+	while ((d = entry_at(listing, at)) && d->off <= offset)
+		at += FUSE_DIRENT_SIZE(d);
+	if (!at)
+		return share_fail(ESTALE);
+	while ((d = entry_at(listing, at + used)) && used + FUSE_DIRENT_SIZE(d) <= room)
+		used += FUSE_DIRENT_SIZE(d);
+	memcpy(entries, listing->p + at, used);
+	return (ssize_t)used;
+}
+
+ssize_t share_readdir(struct share_request *r)
+{
+	const struct fuse_read_in *in = r->in;
+	size_t room = MIN(in->size, SHARE_IO_MAX);
+	struct share_file *f = r->file;
+
+	f->listed_from = in->offset;
+	if (!in->offset)
+		buf_release(&f->listing);
+	return f->listing.n ? list_saved(&f->listing, in->offset, r->out, room)
+	                    : list(f->fd, in->offset, r->out, room);
 }
 
 ssize_t share_fsync(struct share_request *r)
@@ -212,9 +275,19 @@ ssize_t share_ioctl(struct share_request *r)
 		return share_fail(ENOTTY);
 	if (flock(r->fd, LOCK_EX | LOCK_NB))
 		return -1;
+	r->file->flocked = LOCK_EX;
 	r->s->filling = true;
 	memset(r->out, 0, sizeof(struct fuse_ioctl_out));
 	return sizeof(struct fuse_ioctl_out);
+}
+
+int share_file_free(struct share_file *f)
+{
+	int fd = f->fd;
+
+	buf_release(&f->listing);
+	free(f);
+	return close(fd);
 }
 
 ssize_t share_release(struct share_request *r)
@@ -224,6 +297,5 @@ ssize_t share_release(struct share_request *r)
 	share_locks_release(r->s, &in->fh);
 	if (r->file->mappable)
 		share_mapping_release(r->s, r->file);
-	free(map_del(&r->s->files, SHARE_KEY(in->fh)));
-	return close(r->fd);
+	return share_file_free(map_del(&r->s->files, SHARE_KEY(in->fh)));
 }

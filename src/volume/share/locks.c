@@ -5,13 +5,16 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #define WAITERS_MAX 1024
+#define RANGES_MAX  65536 /* of one owner in one file */
 
 struct owner {
 	int fd;
 	uint64_t handle; /* that it last locked through */
+	struct buf held; /* of struct fuse_file_lock; the kernel does not list an owner's locks */
 };
 
 struct waiter {
@@ -19,7 +22,8 @@ struct waiter {
 	struct fuse_lk_in in;
 };
 
-static int owner_fd(struct share_server *s, const struct share_file *f, const struct fuse_lk_in *in)
+static struct owner *owner_of(struct share_server *s, const struct share_file *f,
+                              const struct fuse_lk_in *in)
 {
 	const uint64_t key[] = { f->node, in->owner };
 	struct owner *o = map_get(&s->owners, SHARE_KEY(key));
@@ -28,24 +32,26 @@ static int owner_fd(struct share_server *s, const struct share_file *f, const st
 
 	if (o) {
 		o->handle = in->fh;
-		return o->fd;
+		return o;
 	}
 	share_link_name(f->fd, link);
 	fd = open(link, O_RDWR);
 	if (fd < 0 && (fd = open(link, O_RDONLY)) < 0)
-		return share_fail(ENOLCK);
+		return NULL;
 	o = share_alloc(sizeof *o);
-	*o = (struct owner){ fd, in->fh };
+	*o = (struct owner){ .fd = fd, .handle = in->fh };
 	map_put(&s->owners, SHARE_KEY(key), o);
-	return fd;
+	return o;
 }
 
 static void owner_drop(struct share_server *s, struct str key)
 {
 	struct owner *o = map_del(&s->owners, key);
 
-	if (o)
-		close(o->fd);
+	if (!o)
+		return;
+	close(o->fd);
+	buf_release(&o->held);
 	free(o);
 }
 
@@ -56,20 +62,67 @@ static struct flock range_of(const struct fuse_file_lock *l)
 		               .l_len = l->end >= INT64_MAX ? 0 : (off_t)(l->end - l->start + 1) };
 }
 
+/* Like the kernel, this merges ranges of one type and cuts those of another. */
+static void ranges_after(const struct buf *held, struct fuse_file_lock set, struct buf *out)
+{
+	for (size_t at = 0; at < held->n; at += sizeof set) {
+		struct fuse_file_lock left = *(struct fuse_file_lock *)(held->p + at), right = left;
+
+		if (left.type == set.type && left.start <= set.end + 1 &&
+		    set.start <= left.end + 1) {
+			set.start = MIN(set.start, left.start);
+			set.end = MAX(set.end, left.end);
+			continue;
+		}
+		left.end = MIN(left.end, set.start - 1);
+		right.start = MAX(right.start, set.end + 1);
+		if (left.start < set.start)
+			buf_add(out, &left, sizeof left);
+		if (right.end > set.end)
+			buf_add(out, &right, sizeof right);
+	}
+	if (set.type != F_UNLCK)
+		buf_add(out, &set, sizeof set);
+}
+
+static int lock_range(struct owner *o, const struct fuse_file_lock *set)
+{
+	auto_buf after = BUF_INIT(RANGES_MAX * sizeof *set);
+	struct flock range = range_of(set);
+	struct buf before = o->held;
+
+	ranges_after(&before, *set, &after);
+	if (!buf_ok(&after))
+		return share_fail(ENOLCK);
+	if (fcntl(o->fd, F_OFD_SETLK, &range))
+		return -1;
+	o->held = after;
+	after = before;
+	return 0;
+}
+
+/* A conversion that fails has given up the earlier lock (flock(2)). */
+static int lock_file(struct share_file *f, int how)
+{
+	int rc = flock(f->fd, how | LOCK_NB);
+
+	f->flocked = rc || how == LOCK_UN ? 0 : how;
+	return rc;
+}
+
 static int try_lock(struct share_server *s, const struct fuse_lk_in *in)
 {
 	struct share_file *f = map_get(&s->files, SHARE_KEY(in->fh));
 	int how = in->lk.type == F_RDLCK ? LOCK_SH : in->lk.type == F_WRLCK ? LOCK_EX : LOCK_UN;
-	struct flock range = range_of(&in->lk);
-	int fd;
+	struct owner *o;
 
 	if (!f)
 		return share_fail(EIO);
 	f->has_locked = true;
 	if (in->lk_flags & FUSE_LK_FLOCK)
-		return flock(f->fd, how | LOCK_NB);
-	fd = owner_fd(s, f, in);
-	return fd < 0 ? -1 : fcntl(fd, F_OFD_SETLK, &range);
+		return lock_file(f, how);
+	o = owner_of(s, f, in);
+	return o ? lock_range(o, &in->lk) : share_fail(ENOLCK);
 }
 
 ssize_t share_getlk(struct share_request *r)
@@ -88,20 +141,23 @@ ssize_t share_getlk(struct share_request *r)
 	return sizeof *out;
 }
 
+static int waiter_add(struct share_server *s, struct waiter w)
+{
+	if (s->waiters.n >= WAITERS_MAX)
+		return share_fail(ENOLCK);
+	free(map_put(&s->waiters, SHARE_KEY(w.unique),
+	             memcpy(share_alloc(sizeof w), &w, sizeof w)));
+	return 0;
+}
+
 ssize_t share_setlk(struct share_request *r)
 {
 	const struct fuse_lk_in *in = r->in;
 	int rc = try_lock(r->s, in);
-	struct waiter *w;
 
 	if (rc == 0 || errno != EAGAIN || r->header->opcode != FUSE_SETLKW)
 		return rc;
-	if (r->s->waiters.n >= WAITERS_MAX)
-		return share_fail(ENOLCK);
-	w = share_alloc(sizeof *w);
-	*w = (struct waiter){ r->header->unique, *in };
-	free(map_put(&r->s->waiters, SHARE_KEY(w->unique), w));
-	return SHARE_NO_REPLY;
+	return waiter_add(r->s, (struct waiter){ r->header->unique, *in }) ? -1 : SHARE_NO_REPLY;
 }
 
 void share_locks_retry(struct share_server *s)
@@ -152,4 +208,44 @@ void share_locks_release(struct share_server *s, const uint64_t *handle)
 	while (map_next(&s->owners, &at, &key, &o))
 		if (!handle || ((struct owner *)o)->handle == *handle)
 			owner_drop(s, key);
+}
+
+/* --- checkpoints: a struct waiter for each lock, with unique 0 if it is held --- */
+
+void share_locks_save(struct share_server *s, struct buf *out)
+{
+	struct str key;
+	void *val;
+
+	for (size_t at = 0; map_next(&s->files, &at, &key, &val);) {
+		struct waiter w = { .in.lk_flags = FUSE_LK_FLOCK };
+		const struct share_file *f = val;
+
+		memcpy(&w.in.fh, key.p, sizeof w.in.fh);
+		w.in.lk.type = f->flocked == LOCK_SH ? F_RDLCK : F_WRLCK;
+		if (f->flocked)
+			buf_add(out, &w, sizeof w);
+	}
+	for (size_t at = 0; map_next(&s->owners, &at, &key, &val);) {
+		const struct owner *o = val;
+		struct waiter w = { .in.fh = o->handle };
+
+		memcpy(&w.in.owner, key.p + sizeof(uint64_t), sizeof w.in.owner);
+		for (size_t i = 0; i < o->held.n; i += sizeof w.in.lk) {
+			memcpy(&w.in.lk, o->held.p + i, sizeof w.in.lk);
+			buf_add(out, &w, sizeof w);
+		}
+	}
+	for (size_t at = 0; map_next(&s->waiters, &at, &key, &val);)
+		buf_add(out, val, sizeof(struct waiter));
+}
+
+int share_locks_restore(struct share_server *s, struct str saved)
+{
+	for (struct waiter w; saved.n >= sizeof w; saved = str_drop(saved, sizeof w)) {
+		memcpy(&w, saved.p, sizeof w);
+		if (w.unique ? waiter_add(s, w) : try_lock(s, &w.in))
+			return -1;
+	}
+	return 0;
 }

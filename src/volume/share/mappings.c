@@ -160,6 +160,61 @@ ssize_t share_recalled(struct share_request *r)
 	return SHARE_NO_REPLY;
 }
 
+/* --- checkpoints --- */
+
+enum { SAVED_MAPPABLE = 1, SAVED_MAPPED = 2, SAVED_FENCED = 4 };
+
+void share_mappings_mute(struct share_server *s, bool mute)
+{
+	if (!s->mappings)
+		return;
+	pthread_mutex_lock(&s->mappings->lock);
+	s->mappings->silent = mute;
+	s->mappings->done = s->mappings->asked;
+	pthread_cond_signal(&s->mappings->answered);
+	pthread_mutex_unlock(&s->mappings->lock);
+}
+
+uint32_t share_mapping_save(struct share_server *s, const struct share_file *f)
+{
+	const struct watched *w;
+	uint32_t saved;
+
+	if (!f->mappable)
+		return 0;
+	pthread_mutex_lock(&s->mappings->lock);
+	w = map_get(&s->mappings->files, SHARE_KEY(f->node));
+	saved = SAVED_MAPPABLE | (w->mapped ? SAVED_MAPPED : 0) | (w->fenced ? SAVED_FENCED : 0);
+	pthread_mutex_unlock(&s->mappings->lock);
+	return saved;
+}
+
+/* The client already caches the file. If another opener was restored first, no watch can tell when
+ * that one leaves, so it counts until this mount has closed the file. */
+int share_mapping_restore(struct share_server *s, struct share_file *f, uint32_t saved)
+{
+	struct share_mappings *m = s->mappings;
+	struct watched *w;
+	bool alone;
+
+	if (!saved || !m)
+		return saved ? -1 : 0;
+	alone = share_mapping_allow(s, f, "");
+	pthread_mutex_lock(&m->lock);
+	w = map_get(&m->files, SHARE_KEY(f->node));
+	if (!w) {
+		w = share_alloc(sizeof *w);
+		w->others = 1;
+		map_put(&m->files, SHARE_KEY(f->node), w);
+	}
+	w->handles += !alone;
+	w->mapped = saved & SAVED_MAPPED;
+	w->fenced = saved & SAVED_FENCED;
+	pthread_mutex_unlock(&m->lock);
+	f->mappable = true;
+	return 0;
+}
+
 /* --- other openers --- */
 
 /* Has the client write back and drop the file's pages. Gives up the lock meanwhile. */
@@ -169,12 +224,13 @@ static void recall(struct share_mappings *m, uint64_t node)
 		struct fuse_out_header header;
 		struct share_recall body;
 	} message = { { .len = sizeof message }, { node, ++m->asked } };
+	int patience_s = m->silent ? 0 : RECALL_S;
 	struct timespec until;
 
 	pthread_mutex_unlock(&m->lock);
-	share_send(m->s, &message, sizeof message);
 	clock_gettime(CLOCK_REALTIME, &until);
 	until.tv_sec += RECALL_S;
+	share_send_within(m->s, &message, sizeof message, patience_s);
 	pthread_mutex_lock(&m->lock);
 	while (m->done != m->asked && !m->silent)
 		m->silent = pthread_cond_timedwait(&m->answered, &m->lock, &until) != 0;

@@ -3,10 +3,7 @@
 
 #include "base/arena.h"
 
-struct name {
-	uint64_t parent, lookups;
-	char text[];
-};
+#include <sys/stat.h>
 
 void *share_alloc(size_t size)
 {
@@ -20,26 +17,41 @@ void *share_alloc(size_t size)
 void share_name_set(struct map *names, uint64_t node, uint64_t parent, const char *name,
                     uint64_t lookups)
 {
-	struct name *old = map_get(names, SHARE_KEY(node));
+	static uint64_t serial;
+	struct share_name *old = map_get(names, SHARE_KEY(node));
 	size_t size = strlen(name) + 1;
-	struct name *n;
+	struct share_name *n;
 
 	if (!old && !lookups)
 		return;
 	if (old && old->parent == parent && strcmp(old->text, name) == 0) {
 		old->lookups += lookups;
+		old->seen = ++serial;
 		return;
 	}
 	n = share_alloc(sizeof *n + size);
+	if (old)
+		*n = *old;
 	n->parent = parent;
-	n->lookups = lookups + (old ? old->lookups : 0);
+	n->seen = ++serial;
+	n->lookups += lookups;
 	memcpy(n->text, name, size);
 	free(map_put(names, SHARE_KEY(node), n));
 }
 
+void share_name_describe(struct map *names, uint64_t node, uint64_t ino, uint64_t mode)
+{
+	struct share_name *n = map_get(names, SHARE_KEY(node));
+
+	if (n) {
+		n->ino = ino;
+		n->type = mode & S_IFMT;
+	}
+}
+
 void share_name_forget(struct map *names, uint64_t node, uint64_t lookups)
 {
-	struct name *n = map_get(names, SHARE_KEY(node));
+	struct share_name *n = map_get(names, SHARE_KEY(node));
 
 	if (n && n->lookups > lookups)
 		n->lookups -= lookups;
@@ -54,7 +66,7 @@ size_t share_name_path(const struct map *names, uint64_t node, char *out)
 
 	out[0] = out[at] = 0;
 	while (node != FUSE_ROOT_ID) {
-		const struct name *n = map_get(names, SHARE_KEY(node));
+		const struct share_name *n = map_get(names, SHARE_KEY(node));
 		size_t length = n ? strlen(n->text) : PATH_MAX;
 
 		if (length + 2 > at)

@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 
 #define LOCK_RETRY_MS 5
+#define UNPOLLED_MAX  16 /* requests in a row without a look at the control socket */
 
 enum {
 	NODE = 1,    /* works on the header's node */
@@ -63,6 +64,10 @@ static const struct operation {
 	[FUSE_FLUSH] = { share_flush, IN(flush), 0, 0 },
 	[FUSE_INTERRUPT] = { share_interrupt, IN(interrupt), 0, 0 },
 	[FUSE_NOTIFY_REPLY] = { share_recalled, sizeof(struct share_recall), 0, 0 },
+	[SHARE_PAUSED] = { share_paused, sizeof(uint64_t), 0, 0 },
+	[SHARE_HELLO] = { share_hello, sizeof(uint64_t), 0, 0 },
+	[SHARE_RESOLVE] = { share_resolve, 0, 0, 0 },
+	[SHARE_PROCEED] = { share_proceed, 0, 0, 0 },
 };
 
 /* --- nodes --- */
@@ -213,9 +218,8 @@ static ssize_t run(struct share_request *r, const char *path, const char *second
 	return size;
 }
 
-void share_send(struct share_server *s, const void *p, size_t n)
+static void send_locked(struct share_server *s, const void *p, size_t n)
 {
-	pthread_mutex_lock(&s->sending);
 	for (size_t at = 0; at < n;) {
 		ssize_t sent = share_stream_write(s->stream, (const char *)p + at, n - at);
 
@@ -225,6 +229,25 @@ void share_send(struct share_server *s, const void *p, size_t n)
 		}
 		at += sent < 0 ? 0 : (size_t)sent;
 	}
+}
+
+void share_send(struct share_server *s, const void *p, size_t n)
+{
+	pthread_mutex_lock(&s->sending);
+	send_locked(s, p, n);
+	pthread_mutex_unlock(&s->sending);
+}
+
+void share_send_within(struct share_server *s, const void *p, size_t n, int seconds)
+{
+	struct timespec until;
+
+	clock_gettime(CLOCK_REALTIME, &until);
+	until.tv_sec += seconds;
+	if (pthread_mutex_timedlock(&s->sending, &until))
+		return;
+	if (poll(&(struct pollfd){ s->socket, POLLOUT, 0 }, 1, seconds * 1000) == 1)
+		send_locked(s, p, n);
 	pthread_mutex_unlock(&s->sending);
 }
 
@@ -281,10 +304,17 @@ static int read_full(struct share_server *s, void *p, size_t n)
 	return 0;
 }
 
-static bool has_input(const struct share_server *s, int timeout_ms)
+static bool has_input(struct share_server *s, int timeout_ms)
 {
-	return share_stream_pending(s->stream) ||
-	       poll(&(struct pollfd){ s->socket, POLLIN, 0 }, 1, timeout_ms) > 0;
+	struct pollfd fds[] = { { s->socket, POLLIN, 0 },
+		                { s->phase == SHARE_SERVING ? s->control : -1, POLLIN, 0 } };
+
+	if (share_stream_pending(s->stream) && ++s->unpolled % UNPOLLED_MAX)
+		return true;
+	poll(fds, 2, share_stream_pending(s->stream) ? 0 : timeout_ms);
+	if (fds[1].revents)
+		share_pause_begin(s);
+	return fds[0].revents || share_stream_pending(s->stream);
 }
 
 static int receive(struct share_server *s, char *buffer)
@@ -304,8 +334,9 @@ void share_session_end(struct share_server *s)
 	for (size_t at = 0; map_next(&s->waiters, &at, &key, &val);)
 		free(val);
 	for (size_t at = 0; map_next(&s->files, &at, &key, &val);) {
-		close(((struct share_file *)val)->fd);
-		free(val);
+		if (((struct share_file *)val)->mappable)
+			share_mapping_release(s, val);
+		share_file_free(val);
 	}
 	share_locks_release(s, NULL);
 	recent_close(s);
@@ -314,15 +345,18 @@ void share_session_end(struct share_server *s)
 	map_release(&s->owners);
 }
 
-void share_serve(int root, int fd, const struct share_keys *keys, const struct openers *openers)
+void share_serve(struct share_fds fds, const struct share_keys *keys, const struct openers *openers)
 {
 	const struct timeval patience = { .tv_sec = 2 * SHARE_SILENCE_MS / 1000 };
 	int64_t now = clock_mono_ms(), heard_ms = now, swept_ms = now;
 	static struct share_server *s; /* the second thread uses it until the exit */
+	int fd = fds.socket;
 	char *buffer;
 
 	s = share_alloc(sizeof *s);
-	s->root = root;
+	s->root = fds.root;
+	s->control = fds.control;
+	s->checkpoint = fds.checkpoint;
 	s->socket = fd;
 	s->stream = share_stream_new(fd, keys, SHARE_SERVER);
 	pthread_mutex_init(&s->sending, NULL);
@@ -335,16 +369,21 @@ void share_serve(int root, int fd, const struct share_keys *keys, const struct o
 	buffer = share_alloc(SHARE_FRAME_MAX);
 	for (; now < heard_ms + patience.tv_sec * 1000; now = clock_mono_ms()) {
 		if (has_input(s, s->waiters.n ? LOCK_RETRY_MS : SHARE_BEAT_MS)) {
-			if (receive(s, buffer))
+			if (receive(s, buffer) || s->phase >= SHARE_STILL)
 				break;
 			heard_ms = clock_mono_ms();
+		} else if (s->phase == SHARE_PAUSING &&
+		           clock_mono_ms() > heard_ms + SHARE_PAUSE_MS) {
+			break;
 		}
-		share_locks_retry(s);
+		if (s->phase != SHARE_RESUMING)
+			share_locks_retry(s);
 		if (now > swept_ms + SHARE_BEAT_MS) {
 			recent_close(s);
 			swept_ms = now;
 		}
 	}
+	share_pause_end(s);
 	share_session_end(s);
 	free(buffer);
 }

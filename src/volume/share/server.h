@@ -3,14 +3,17 @@
 #ifndef VOLUME_SHARE_SERVER_H
 #define VOLUME_SHARE_SERVER_H
 
+#include "base/buf.h"
 #include "volume/share/share.h"
 
 #include <errno.h>
 #include <pthread.h>
 #include <sys/types.h>
 
-#define SHARE_RECENT   64
-#define SHARE_NO_REPLY (-2)
+#define SHARE_RECENT      64
+#define SHARE_NO_REPLY    (-2)
+#define SHARE_OPEN_FLAGS  (O_WRONLY | O_RDWR | O_SYNC | O_DSYNC | O_APPEND)
+#define SHARE_LISTING_MAX (64 << 20)
 
 struct share_file {
 	uint64_t node;
@@ -18,10 +21,25 @@ struct share_file {
 	bool appends, streams, has_locked;
 	bool mappable;               /* the client caches it, and may write to it */
 	uint64_t run_start, run_end; /* of the latest writes in sequence */
+	int flocked;                 /* LOCK_SH, LOCK_EX or 0 */
+	uint64_t listed_from;        /* the offset of the latest FUSE_READDIR */
+	struct buf listing;          /* the entries from there on, as an earlier home had them */
+};
+
+enum share_phase {
+	SHARE_NEW, /* an older client stays in it */
+	SHARE_RESUMING,
+	SHARE_SERVING,
+	SHARE_PAUSING,
+	SHARE_STILL,
+	SHARE_ABANDONED,
 };
 
 struct share_server {
-	int root, socket;
+	int root, socket, control, checkpoint, pause[SHARE_PAUSE_FDS];
+	enum share_phase phase;
+	uint64_t ticket;
+	bool durable;
 	struct share_stream *stream;
 	pthread_mutex_t sending;
 	struct map files;   /* by handle: struct share_file */
@@ -30,7 +48,7 @@ struct share_server {
 	/* What was just looked up can still be opened when another node has replaced it. */
 	struct share_file recent[SHARE_RECENT];
 	struct share_mappings *mappings;
-	uint32_t opened;
+	uint32_t opened, unpolled;
 	bool filling;
 	struct {
 		struct fuse_out_header header;
@@ -66,6 +84,8 @@ static inline int share_fail(int code)
 int share_handle(struct share_server *s, uint32_t session, struct str frame); /* -1: malformed */
 void share_reply(struct share_server *s, uint64_t unique, ssize_t result);
 void share_send(struct share_server *s, const void *p, size_t n); /* from any thread */
+/* For a small message, which is dropped if the connection stays full. */
+void share_send_within(struct share_server *s, const void *p, size_t n, int seconds);
 void share_session_end(struct share_server *s); /* closes all files and releases their locks */
 uint64_t share_node_id(int fd);                 /* 0: failed */
 void share_link_name(int fd, char out[12]);
@@ -81,6 +101,9 @@ share_op share_lookup, share_getattr, share_setattr, share_readlink, share_symli
 	share_setxattr, share_removexattr;
 
 /* share_files.c */
+int share_reopen(int fd, uint32_t flags); /* only regular files and directories */
+int share_file_free(struct share_file *f);
+struct str share_listing_save(struct share_file *f);
 share_op share_open, share_create, share_read, share_write, share_readdir, share_fsync,
 	share_fallocate, share_lseek, share_ioctl, share_release;
 
@@ -90,10 +113,25 @@ bool share_mapping_allow(struct share_server *s, const struct share_file *f, con
 int share_mapping_check(struct share_server *s, const struct share_file *f, bool writes_back);
 void share_mapping_release(struct share_server *s, const struct share_file *f);
 share_op share_recalled;
+/* These are for all files. A mute server does not wait for the answers to its recalls. */
+void share_mappings_mute(struct share_server *s, bool mute);
+uint32_t share_mapping_save(struct share_server *s, const struct share_file *f);
+int share_mapping_restore(struct share_server *s, struct share_file *f, uint32_t saved);
 
 /* share_locks.c */
 share_op share_getlk, share_setlk, share_flush, share_interrupt;
 void share_locks_retry(struct share_server *s);
 void share_locks_release(struct share_server *s, const uint64_t *handle); /* NULL: of all */
+void share_locks_save(struct share_server *s, struct buf *out);
+int share_locks_restore(struct share_server *s, struct str saved);
+
+/* checkpoint.c */
+int share_checkpoint_save(struct share_server *s, int to, uint64_t ticket);
+int share_checkpoint_restore(struct share_server *s, int from, uint64_t ticket);
+
+/* handover.c */
+void share_pause_begin(struct share_server *s); /* when `control` is readable */
+void share_pause_end(struct share_server *s);   /* at the end of any session */
+share_op share_paused, share_hello, share_resolve, share_proceed;
 
 #endif

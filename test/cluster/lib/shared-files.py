@@ -225,6 +225,20 @@ def count(how):
         time.sleep(0.1)
 
 
+def flow(path):
+    """Streams numbered blocks, with write-behind, until /tmp/stop exists; then reads them back."""
+    def block(i):
+        return b"%08d" % i * 512
+
+    fd, n = os.open(path, os.O_WRONLY | os.O_CREAT), 0
+    while not os.path.exists("/tmp/stop"):
+        for n in range(n + 1, n + 21):
+            os.write(fd, block(n))
+        time.sleep(0.05 if n > 300 else 0)
+    os.close(fd)
+    print(get(path) == b"".join(map(block, range(1, n + 1))))
+
+
 def obey():
     """Evaluates each line of standard input, and prints its value or its error."""
     names = {**globals(), "rw": lambda name: os.open("/v/" + name, os.O_RDWR | os.O_CREAT)}
@@ -234,4 +248,5 @@ def obey():
 
 
 if __name__ == "__main__":
-    {f.__name__: f for f in (exercise, posix, count, lost_write, obey)}[sys.argv[1]](*sys.argv[2:])
+    commands = exercise, posix, count, lost_write, flow, obey
+    {f.__name__: f for f in commands}[sys.argv[1]](*sys.argv[2:])

@@ -1,0 +1,248 @@
+/* What a migration does to the users of its volumes before they stop. Those on other nodes only
+ * pause (volume/share/share.h). A task on the source has the directory itself, so it is replaced if
+ * that node is leaving, and else restarted where it is. No task stops while it is in the rotation.
+ */
+#include "store/migration.h"
+
+#include "base/clock.h"
+#include "codec/rec.h"
+#include "model/keys.h"
+#include "model/reach.h"
+#include "store/task.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#define REPLACEMENT_NS (60 * NS_PER_SECOND)
+
+/* --- who restarts --- */
+
+static bool mounts_shared(const struct container *ct, const struct volume *v)
+{
+	for (const struct mount_point *p = ct->mounts.v; p < ct->mounts.v + ct->mounts.n; p++)
+		if (str_is(p->type, "volume") && str_eq(p->name, v->name) &&
+		    !mount_is_shared(p, v->driver))
+			return false;
+	return true;
+}
+
+static bool is_ended_task(const struct container *ct)
+{
+	return ct->task.id.n && !task_is_active(ct);
+}
+
+/* One on a lost node cannot write to the old copy, because its server ends on the source. */
+bool user_is_bystander(struct command_env *c, const struct migration *m, const struct container *ct,
+                       const struct volume *v)
+{
+	if (!m->handover || m->if_idle)
+		return false;
+	if (str_eq(ct->node, m->source))
+		return ct->task.id.n && mounts_shared(ct, v) &&
+		       (is_ended_task(ct) ||
+		        reach_on(ct, NULL, REACH_ELSEWHERE).cost == REACH_FREE);
+	return mounts_shared(ct, v) || is_ended_task(ct) || place_lost(c, ct->node);
+}
+
+static bool must_restart(struct command_env *c, const struct migration *m,
+                         const struct container *ct, const struct served_mounts *served)
+{
+	for (const struct mount_point *p = ct->mounts.v; p < ct->mounts.v + ct->mounts.n; p++) {
+		struct str mount = served_mount_name(c->a, ct->id, p->name);
+
+		if (!str_is(p->type, "volume") || !pairs_get(&m->volumes, p->name))
+			continue;
+		if (str_eq(ct->node, m->source)
+		            ? !strs_has(&served->pausable, mount)
+		            : strs_has(&served->older, mount) && !place_lost(c, ct->node))
+			return true;
+	}
+	return false;
+}
+
+static int choose_restarts(struct command_env *c, struct migration *m,
+                           const struct served_mounts *served, struct err *e)
+{
+	m->paused_users = 0;
+	for (size_t i = 0; i < m->bystanders.n; i++) {
+		struct container ct = { 0 };
+
+		if (pairs_get(&m->containers, m->bystanders.v[i]))
+			continue;
+		if (container_load(c, m->bystanders.v[i], &ct, e))
+			return -1;
+		if (!must_restart(c, m, &ct, served))
+			m->paused_users += container_is_running(&ct);
+		else if (ct.want_paused)
+			return err_set(e, EBUSY,
+			               "container %.*s is paused; unpause or stop it first",
+			               STR_ARG(ct.name));
+		else
+			pairs_set(c->a, &m->restarts, ct.id, ct.node);
+	}
+	return 0;
+}
+
+/* --- their tasks --- */
+
+struct member {
+	struct container ct;
+	struct task task;
+};
+
+struct members {
+	struct member *v;
+	size_t n;
+};
+
+static int tasks_load(struct command_env *c, const struct migration *m, struct members *out,
+                      struct err *e)
+{
+	struct pairs all = migration_stops(c->a, m);
+
+	*out = (struct members){ 0 };
+	for (size_t i = 0; i < all.n; i++) {
+		struct member u = { 0 };
+
+		if (container_load(c, all.v[i].key, &u.ct, e) && e->code != ENOENT)
+			return -1;
+		if (!task_is_active(&u.ct))
+			continue;
+		if (txn_get(c->t, c->a, task_key(c->a, m->account, u.ct.task.service, u.ct.task.id),
+		            task_fields, &u.task, e) < 0)
+			return -1;
+		out->v = arena_more(c->a, out->v, out->n, sizeof u);
+		out->v[out->n++] = u;
+	}
+	return 0;
+}
+
+static int member_save(struct command_env *c, struct member *u, struct err *e)
+{
+	if (task_save(c, &u->task, e) || container_save(c, &u->ct, e))
+		return -1;
+	return service_due(c, u->task.account, u->task.service, c->now_ns, e);
+}
+
+struct siblings {
+	bool any_serves, any_lacks_room;
+};
+
+static int sibling_note(void *ctx, struct str key, struct str val)
+{
+	auto_arena a = ARENA_INIT;
+	struct siblings *s = ctx;
+	struct task t = { 0 };
+
+	(void)key;
+	rec_decode(&a, val, task_fields, &t, NULL);
+	s->any_serves |= t.serving;
+	s->any_lacks_room |= t.state == TASK_PENDING && t.refusals && !t.fits;
+	return 0;
+}
+
+static struct siblings siblings_of(struct command_env *c, const struct task *t)
+{
+	struct siblings s = { 0 };
+
+	txn_scan(c->t, key_prefix(c->a, KEY_TASK, t->account, t->service), STR_NONE, sibling_note,
+	         &s, NULL);
+	return s;
+}
+
+/* Another leader's clock may be behind. */
+static bool has_passed(const struct command_env *c, int64_t since_ns, int64_t span_ns)
+{
+	return llabs(c->now_ns - since_ns) >= span_ns;
+}
+
+static bool awaits_replacement(struct command_env *c, const struct migration *m,
+                               const struct member *u)
+{
+	struct node source = { 0 };
+
+	if (!str_eq(u->ct.node, m->source) || pairs_get(&m->containers, u->ct.id))
+		return false;
+	txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m->source, STR_NONE, STR_NONE), node_fields,
+	        &source, NULL);
+	if (!node_is_leaving(&source) ||
+	    has_passed(c, m->history.v[m->history.n - 1].started.ns, REPLACEMENT_NS))
+		return false;
+	return u->task.goal != GOAL_RUN || !siblings_of(c, &u->task).any_lacks_room;
+}
+
+static int withdraw(struct command_env *c, struct member *u, struct err *e)
+{
+	if (!u->task.serving)
+		return 0;
+	u->task.draining.ns = c->now_ns;
+	u->task.serving = u->ct.task.serving = false;
+	return member_save(c, u, e) ?: event_container(c, &u->ct, "draining", NULL, e);
+}
+
+/* Where no other task takes the new requests, a long wait for the open ones would do more harm. */
+static bool has_requests(struct command_env *c, const struct task *t)
+{
+	struct service s = { 0 };
+
+	if (siblings_of(c, t).any_serves)
+		service_load(c, t->service, &s, NULL);
+	return !has_passed(c, t->draining.ns, MAX(s.spec.grace_ns, RELEASE_MIN_NS)) &&
+	       !task_is_released_by_all(c, t);
+}
+
+int users_prepare(struct command_env *c, struct migration *m, const struct served_mounts *served,
+                  struct err *e)
+{
+	struct members all;
+
+	m->waiting = STR_NONE;
+	if (!m->handover)
+		return 0;
+	if (choose_restarts(c, m, served, e) || tasks_load(c, m, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (awaits_replacement(c, m, &all.v[i])) {
+			m->waiting = STR(WAITING_REPLACEMENT);
+			return 0;
+		}
+	for (size_t i = 0; i < all.n; i++)
+		if (withdraw(c, &all.v[i], e))
+			return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (has_requests(c, &all.v[i].task))
+			m->waiting = STR(WAITING_REQUESTS);
+	return 0;
+}
+
+/* A task that is held must prove itself again before it gets requests. */
+static int probe_again(struct command_env *c, struct member *u, struct err *e)
+{
+	const struct service s = { .id = u->task.service, .account = u->task.account };
+	struct task_template template = { 0 };
+
+	if (txn_get(c->t, c->a, task_template_key(c->a, &s, u->task.template), task_template_fields,
+	            &template, e) < 0)
+		return -1;
+	u->ct.task.probe_port = template.container.task.probe_port;
+	u->task.listens = false;
+	return 0;
+}
+
+int users_end_wait(struct command_env *c, struct migration *m, bool held, struct err *e)
+{
+	struct members all;
+
+	m->waiting = STR_NONE;
+	if (tasks_load(c, m, &all, e))
+		return -1;
+	for (struct member *u = all.v; u < all.v + all.n; u++) {
+		if (u->task.goal != GOAL_RUN || !(held || u->task.draining.ns))
+			continue;
+		u->task.draining.ns = 0;
+		if ((held && probe_again(c, u, e)) || member_save(c, u, e))
+			return -1;
+	}
+	return 0;
+}
