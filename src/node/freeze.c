@@ -1,6 +1,6 @@
 /* Freezes the containers that can write to a volume, for as long as the caller keeps a socket open.
  * The state knows nothing of it, so no crash leaves them frozen (node/thaw.h). The caller sends
- * FREEZE_APPLY or FREEZE_CHECK and reads 'y' or 'n'. */
+ * FREEZE_READY, FREEZE_APPLY or FREEZE_CHECK and reads 'y' or 'n'. */
 #include "node/transfer.h"
 
 #include "base/log.h"
@@ -75,23 +75,33 @@ static void freeze_end(struct freeze *f)
 	free(f);
 }
 
+static bool is_ready(const struct freeze *f)
+{
+	size_t at = 0;
+
+	for (const struct local *l; (l = next_writer(f, &at));)
+		if (l->phase == STARTING)
+			return false;
+	return true;
+}
+
+/* One that is stuck in a system call does not keep the others from being frozen. */
 static bool apply(struct freeze *f)
 {
+	bool all = is_ready(f);
 	size_t at = 0;
 	struct err e;
 
 	f->frozen = 0;
 	for (struct local *l; (l = next_writer(f, &at));) {
-		if (l->phase == STARTING)
-			return false;
 		if (l->phase != RUNNING)
 			continue;
 		if (((!l->rec.want_paused || l->rec.commit_pause) && thaw_watch(l, &e)) ||
 		    runtime_pause(&f->n->rt, l->id, true, &e))
-			return false;
+			all = false;
 		f->frozen++;
 	}
-	return true;
+	return all;
 }
 
 /* `docker unpause` or `docker stop` may have thawed one. */
@@ -104,6 +114,13 @@ static bool check(struct freeze *f)
 	return frozen == f->frozen;
 }
 
+static bool obey(struct freeze *f, char order)
+{
+	if (order == FREEZE_READY)
+		return is_ready(f);
+	return order == FREEZE_APPLY ? apply(f) : check(f);
+}
+
 static void on_order(struct loop_watch *w, uint32_t events)
 {
 	struct freeze *f = list_entry(w, struct freeze, watch);
@@ -111,8 +128,7 @@ static void on_order(struct loop_watch *w, uint32_t events)
 
 	(void)events;
 	if (recv(w->fd, &order, 1, MSG_DONTWAIT) != 1 ||
-	    send(w->fd, (order == FREEZE_APPLY ? apply(f) : check(f)) ? "y" : "n", 1,
-	         MSG_DONTWAIT | MSG_NOSIGNAL) != 1)
+	    send(w->fd, obey(f, order) ? "y" : "n", 1, MSG_DONTWAIT | MSG_NOSIGNAL) != 1)
 		freeze_end(f);
 }
 

@@ -4,6 +4,7 @@
 #include "api/transfer/volume_snapshots.h"
 
 #include "api/tasks.h"
+#include "api/transfer/freezer.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/transfer.h"
 #include "base/clock.h"
@@ -14,10 +15,8 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 
 #define ATTEMPTS_MAX 3
-#define FREEZING_MS  10000
 
 struct taker {
 	struct transfer transfer; /* first: see report() */
@@ -25,9 +24,7 @@ struct taker {
 	struct volume volume;
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
 	struct volume_restore restore; /* the last one before the attempt */
-	int *freezes;                  /* one socket for each node */
-	size_t nfreezes;
-	struct str unfrozen; /* the name of a user whose node is lost */
+	struct freezer freezer;
 	int archive;
 	bool archived;
 	unsigned char digest[COPY_DIGEST]; /* of the volume while it was frozen */
@@ -48,108 +45,41 @@ static int report(struct transfer *t, struct err *e)
 		k->status.bytes_total = t->status.progress.total;
 		k->status.bytes_done = t->status.progress.done;
 	}
-	return !k->status.due.ns && !k->nfreezes && status_send(k, e) && e->code != EAGAIN ? -1 : 0;
+	return !k->status.due.ns && !k->freezer.count && status_send(k, e) && e->code != EAGAIN ? -1
+	                                                                                        : 0;
 }
 
 /* --- the clone --- */
 
-static bool mounts_volume(const struct container *c, struct str name)
-{
-	for (size_t i = 0; i < c->mounts.n; i++)
-		if (str_eq(c->mounts.v[i].name, name))
-			return true;
-	return false;
-}
-
-static int users_nodes(struct taker *k, struct strs *nodes, struct err *e)
-{
-	struct nodes_seen seen = { 0 };
-	struct containers all = { 0 };
-	auto_arena a = ARENA_INIT;
-	auto_view t = { 0 };
-
-	strs_add(&k->r->arena, nodes, k->volume.node);
-	if (api_view(k->r, &t, e) ||
-	    view_list(&t, &a, key_prefix(&a, "c", k->volume.account, STR_NONE),
-	              container_brief_fields, sizeof *all.v, &all, e))
-		return -1;
-	k->unfrozen = STR_NONE;
-	for (const struct container *c = all.v; c < all.v + all.n; c++) {
-		if (!mounts_volume(c, k->volume.name) || strs_has(nodes, c->node))
-			continue;
-		if (node_is_lost(node_seen(k->r, &t, &seen, c->node)))
-			k->unfrozen = arena_str(&k->r->arena, c->name);
-		else
-			strs_add(&k->r->arena, nodes, arena_str(&k->r->arena, c->node));
-	}
-	return 0;
-}
-
-static bool all_agree(const struct taker *k, char order)
-{
-	for (size_t i = 0; i < k->nfreezes; i++)
-		if (send(k->freezes[i], &order, 1, MSG_NOSIGNAL) != 1 ||
-		    transfer_read_byte(k->freezes[i], FREEZING_MS) != 'y')
-			return false;
-	return true;
-}
-
-static int freeze(struct taker *k, struct err *e)
-{
-	const struct volume_call call = { k->volume.account, k->volume.name };
-	int64_t until_ms = clock_mono_ms() + FREEZING_MS;
-	struct strs nodes = { 0 };
-
-	if (users_nodes(k, &nodes, e))
-		return -1;
-	k->freezes = arena_new_n(&k->r->arena, int, nodes.n);
-	for (size_t i = 0; i < nodes.n; i++) {
-		k->freezes[k->nfreezes++] = -1;
-		if (api_on(k->r, nodes.v[i], OP_VOLUME_FREEZE, volume_call_fields, &call, NULL,
-		           NULL, NULL, 0, &k->freezes[i], &(size_t){ 1 }, FREEZING_MS, e))
-			return err_wrap(e, "freeze the volume's containers");
-	}
-	for (; !all_agree(k, FREEZE_APPLY); clock_sleep_ms(10))
-		if (clock_mono_ms() > until_ms)
-			return err_set(
-				e, EAGAIN,
-				"a container that uses the volume cannot be frozen; stop it first");
-	return 0;
-}
-
-/* A container on a lost node cannot be frozen, and may still reach the volume. Then the clone is of
+/* A container that could not be frozen may still reach the volume. Then the clone is of
  * one instant only if a further pass finds no change. */
 static int last_pass(struct taker *k, struct err *e)
 {
 	if (transfer_pass(&k->transfer, COPY_ORDER_LAST, e))
 		return -1;
 	memcpy(k->digest, k->transfer.status.digest, COPY_DIGEST);
-	if (k->unfrozen.n && transfer_pass(&k->transfer, COPY_ORDER_LAST, e))
+	if (k->freezer.unfrozen.n && transfer_pass(&k->transfer, COPY_ORDER_LAST, e))
 		return -1;
 	if (memcmp(k->digest, k->transfer.status.digest, COPY_DIGEST) != 0)
 		return err_set(e, EAGAIN,
-		               "the volume keeps changing, and container %.*s cannot be frozen "
-		               "because its node is lost; wait for the node, or remove the "
-		               "container with `docker rm -f`",
-		               STR_ARG(k->unfrozen));
+		               "the volume keeps changing, and %.*s; wait for the node, or remove "
+		               "the container with `docker rm -f`",
+		               STR_ARG(k->freezer.unfrozen));
 	return 0;
 }
 
 static int clone_rest(struct taker *k, struct err *e)
 {
-	int64_t began_ms = clock_mono_ms();
-	int rc = freeze(k, e) || last_pass(k, e) ? -1 : 0;
+	int rc = freezer_apply(&k->freezer, k->r, &k->volume, e) || last_pass(k, e) ? -1 : 0;
 
-	k->status.frozen_ms = clock_mono_ms() - began_ms;
-	if (!rc && !all_agree(k, FREEZE_CHECK))
+	k->status.frozen_ms = clock_mono_ms() - k->freezer.began_ms;
+	if (!freezer_end(&k->freezer, &k->r->arena) && !rc)
 		rc = k->status.frozen_ms < FREEZE_MAX_MS
 		             ? err_set(e, EAGAIN, "a container was thawed during the snapshot")
 		             : err_set(e, EBUSY,
 		                       "the last changes took more than %d s to copy; stop the "
 		                       "volume's containers first",
 		                       FREEZE_MAX_MS / 1000);
-	while (k->nfreezes)
-		fd_close(&k->freezes[--k->nfreezes]);
 	return rc;
 }
 
