@@ -5,10 +5,8 @@
 
 unpack() { # COMMIT
 	use_release "$1"
-	[ -e "$C/link.pid" ] || { link_start 1 && place_create 1; }
-	! alive "$(serve_pid 1)" || node_stop 1
-	node_forget 1
-	mkdir "$C/1"
+	[ -e "$C/link.pid" ] || places_create
+	for node in 1 2; do node_halt $node && node_forget $node && mkdir "$C/$node"; done
 	tar -C "$C/1" --xattrs --xattrs-include '*' --numeric-owner -xf "$FIXTURES/stored.tar.xz"
 	rm -rf "$RUN/.home" && mv "$C/1/.home" "$RUN"
 }
@@ -20,8 +18,21 @@ interface_is_there() {
 	is "$(LC_ALL=C comm -23 "$FIXTURES/interface" "$C/interface")" '' "these are gone"
 }
 
+stack_is_served() {
+	door_needs
+	door_open
+	diff "$FIXTURES/sites" <(site_contents)
+}
+
+worker_and_stack_return() {
+	mv "$C/1/worker" "$C/2/data"
+	worker_serve
+	stack_is_served
+}
+
 data_directory_opens() { # COMMIT
 	unpack "$1" && fixture_serve
+	since_bca0cb5 worker_and_stack_return
 	interface_is_there
 	diff "$FIXTURES/records" <(records)
 	diff "$FIXTURES/contents" <(contents)
@@ -49,4 +60,34 @@ test_the_backup_of_cdd0c31_opens_whole() {
 	backup_opens cdd0c31
 	admin storage adopt "$C/1/old"
 	diff "$FIXTURES/objects" <(object_contents)
+}
+
+test_the_data_and_interface_of_bca0cb5_are_whole() {
+	data_directory_opens bca0cb5
+	diff "$FIXTURES/objects" <(object_contents)
+}
+
+test_the_snapshot_and_log_of_bca0cb5_rebuild_the_database() {
+	unpack bca0cb5
+	rm -r "$C/1/data/state/db"
+	fixture_serve
+	diff "$FIXTURES/records" <(records)
+}
+
+test_the_backup_of_bca0cb5_opens_whole() {
+	backup_opens bca0cb5
+	admin storage adopt "$C/1/old"
+	diff "$FIXTURES/objects" <(object_contents)
+}
+
+test_the_backup_with_data_of_bca0cb5_opens_whole() {
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	unpack bca0cb5
+	rm -r "$C/1/data"
+	"$TRITON" restore "$C/1/backup-with-data" --key "$BACKUP_KEY" --data-dir "$C/1/data"
+	NAME=restored fixture_serve
+	admin restore --data "$C/1/backup-with-data" --key "$BACKUP_KEY"
+	diff "$FIXTURES/records" <(records)
+	diff "$FIXTURES/objects" <(object_contents)
+	stack_is_served
 }

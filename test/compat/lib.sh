@@ -1,9 +1,21 @@
 # What make-fixtures records of a released binary and test/cluster/81-release.sh compares.
 
 . "$ROOT/test/compat/since-cdd0c31.sh"
+. "$ROOT/test/compat/since-bca0cb5.sh"
 
 use_release() { RELEASE=$1 FIXTURES=$ROOT/test/compat/$1; } # COMMIT
 since_cdd0c31() { [ "$RELEASE" = fa1a50a ] || "$@"; }       # COMMAND...
+has_services() { [[ $RELEASE != fa1a50a && $RELEASE != cdd0c31 ]]; }
+since_bca0cb5() { ! has_services || "$@"; }
+
+places_create() { link_start 1 && place_create 1 && place_create 2 && place_create 9; }
+
+node_halt() { # NODE: with its containers
+	local pid
+	pid=$(serve_pid "$1") && alive "$pid" || return 0
+	kill -USR1 "$pid"
+	until_ok 60 test ! -e "/proc/$pid"
+}
 
 # The stored files belong to these user ids.
 fixture_serve() { serve_start 1 --uid-base 99000; }
@@ -29,6 +41,7 @@ records() {
 		-f '{{.Id}} {{.Image}} {{.Config.Env}} {{json .HostConfig.PortBindings}} {{.HostConfig.Memory}}'
 	client boss docker inspect -f '{{.Id}} {{.State.ExitCode}} {{.State.FinishedAt}}' job
 	since_cdd0c31 records_more
+	since_bca0cb5 records_services
 }
 
 # What only a data directory keeps.
@@ -57,6 +70,7 @@ interface() { # APITABLE SOURCE-TREE
 		"$1" | jq -r '.[] | "route \(.method) \(.path)" + ("", " ?" + .options[],
 			(.body[] | select(.fate != "refused") | " " + .path))'
 		since_cdd0c31 routes_more "$2"
+		since_bca0cb5 labels "$2"
 		{
 			for one in status token usage {account,node,package}' list' 'account show ann' \
 				'key list ann' 'node show n1' 'state dump a/ann'; do
@@ -71,6 +85,7 @@ interface() { # APITABLE SOURCE-TREE
 					"https://10.77.0.1:2376/$one"
 			done
 			since_cdd0c31 documents_more
-		} | json_keys
+			since_bca0cb5 documents_services
+		} | json_keys | grep -vE '[.](drbd|wireguard|io_controller|io_problem) string$' # these depend on the kernel
 	} | LC_ALL=C sort -u
 }
