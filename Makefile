@@ -10,7 +10,7 @@ MAKEFLAGS += --no-builtin-rules
 
 HOST     := $(shell uname -m)
 ARCH     := $(HOST)
-VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.3.0)
+VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.4.0)
 REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
 RECORDS  ?= 10
@@ -82,7 +82,7 @@ LINK    = $(CC) -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,re
 .SUFFIXES:
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile packaging/client.mk
+	@awk -F ':.*## ' '/^[a-z_.-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile test/loop.mk packaging/client.mk
 
 all: $B/triton ## build/triton (the default); with ARCH=aarch64, build/aarch64/triton
 
@@ -447,4 +447,4 @@ clean: ## remove what was built; downloaded packages (build/cache) stay
 	@mkdir -p build
 	find build -mindepth 1 -maxdepth 1 ! -name cache -exec rm -rf {} +
 
-include packaging/client.mk
+include packaging/client.mk test/loop.mk
