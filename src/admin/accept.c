@@ -1,6 +1,7 @@
 /* GET /triton/v1/waiting and POST /triton/v1/waiting/{code}: machines without a token. */
 #include "admin/admin.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/json.h"
@@ -133,7 +134,7 @@ static int wait_for_join(struct req *r, struct waiting *w, struct err *e)
 int admin_accept(struct req *r, struct err *e)
 {
 	struct waiting w = { 0 };
-	struct join_token token = { .for_key = true, .created.ns = clock_wall_ns() };
+	struct join_token token = { .for_key = true, .created.ns = agreed_now_ns() };
 
 	token.role = req_query(r, "role");
 	if (str_is(token.role, "worker") && records_need(r, RECORDS_WORKERS, "a worker", e))

@@ -2,6 +2,7 @@
  * P-256 point so that it never lies in this process's memory. */
 #include "admin/admin.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/hex.h"
@@ -23,7 +24,7 @@ int admin_backup(struct req *r, struct err *e)
 		                 .out = &sealed,
 		                 .timeout_ms = 10000 };
 	struct backup_head head = { .version = str_of(triton_version),
-		                    .made.ns = clock_wall_ns(),
+		                    .made.ns = agreed_now_ns(),
 		                    .node = api->node_id,
 		                    .ca_cert = api->ca_pem };
 

@@ -1,6 +1,7 @@
 /* Adds the keys of a public key file to an account: all of them or none. */
 #include "admin/keys.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/json.h"
 #include "codec/keyfile.h"
@@ -26,7 +27,7 @@ int admin_keys_parse(struct req *r, struct str login, struct str text, struct ke
 			.fingerprint = md5,
 			.sha256 = pubkey_sha256(a, &k->key),
 			.line = pubkey_line(a, &k->key),
-			.created.ns = clock_wall_ns(),
+			.created.ns = agreed_now_ns(),
 		};
 		if (k->has_options)
 			strs_add(a, &out->warnings,

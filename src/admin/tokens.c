@@ -1,6 +1,7 @@
 /* POST /triton/v1/tokens: what `triton token` asks. */
 #include "admin/admin.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
@@ -44,7 +45,7 @@ int admin_token_add(struct req *r, struct err *e)
 	in.extra_uses = q.uses - 1;
 	out.uses = q.uses;
 	t.authority = x509_fingerprint(a, der);
-	in.created.ns = clock_wall_ns();
+	in.created.ns = agreed_now_ns();
 	in.expires.ns = in.created.ns + q.seconds * 1000000000;
 	if (api_command(r, CMD_TOKEN_CREATE, join_token_fields, &in, NULL, NULL, e))
 		return -1;

@@ -1,6 +1,7 @@
 /* GET /triton/v1/usage: what accounts used, added up over a time. `triton usage` shows it. */
 #include "admin/admin.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/version.h"
@@ -111,7 +112,7 @@ int usage_read(struct req *r, struct str account, int64_t since_ns, struct usage
 	struct str from, to;
 	int rc;
 
-	if (time_of(r, "from", 0, &out.from.ns, e) || time_of(r, "to", clock_wall_ns(), &out.to.ns, e) ||
+	if (time_of(r, "from", 0, &out.from.ns, e) || time_of(r, "to", agreed_now_ns(), &out.to.ns, e) ||
 	    records_need(r, RECORDS_USAGE, "triton usage", e))
 		return -1;
 	if (since_ns && out.from.ns < since_ns)

@@ -1,6 +1,7 @@
 /* See access.h. */
 #include "api/access.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/ip.h"
 
@@ -200,7 +201,7 @@ int api_authorize(struct req *r, const char *action, const struct policy_resourc
 	q.method = r->head.method;
 	q.user_agent = str_head(req_header(r, "User-Agent"), USER_AGENT_MAX);
 	q.datacenter = api_of(r)->datacenter;
-	q.now_ns = clock_wall_ns();
+	q.now_ns = agreed_request_ns();
 	if (policy_allows(&p->roles, &q))
 		return 0;
 	q.resource.role_tags = api_active_role_ids(r);

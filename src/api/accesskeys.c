@@ -3,6 +3,7 @@
 
 #include "api/access.h"
 #include "api/credentials.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
@@ -65,7 +66,7 @@ int api_accesskey_add(struct req *r, struct accesskey *k, struct err *e)
 	view_end(&t);
 	k->id = arena_printf(&r->arena, "%.*s_%.*s", STR_ARG(who(r)->login), STR_ARG(digits));
 	k->secret = rand_hex(&r->arena, SECRET_DIGITS);
-	k->created.ns = clock_wall_ns();
+	k->created.ns = agreed_now_ns();
 	k->user = owner.id;
 	stored = *k;
 	if (credential_seal(r, &stored.secret, &stored.sealed, e) ||

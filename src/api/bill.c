@@ -1,6 +1,7 @@
 /* See bill.h. */
 #include "api/bill.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "store/bill.h"
@@ -32,7 +33,7 @@ int api_bill(struct req *r, const struct bill_request *in, struct bill *out, str
 	struct bill_query q = {
 		.login = caller->operator_ ? in->account : caller->login,
 		.former_holders = caller->operator_,
-		.now_ns = clock_wall_ns(),
+		.now_ns = agreed_now_ns(),
 	};
 	auto_view t = { 0 };
 

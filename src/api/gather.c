@@ -3,6 +3,7 @@
 
 #include "api/served.h"
 #include "api/transfer/migrations.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "model/share.h"
@@ -40,7 +41,7 @@ static void gather(struct req *r, struct str volume, struct str node)
 	struct err e;
 
 	if (find_move(r, volume, &m) && str_is(m.state, "aborted") &&
-	    clock_wall_ns() - m.finished.ns < RETRY_AFTER)
+	    agreed_now_ns() - m.finished.ns < RETRY_AFTER)
 		return;
 	if (records_need(r, RECORDS_IDLE_MOVES, "moving an idle volume", &e) == 0 &&
 	    (api_migration_begin(r, &q, &m, &e) == 0 || find_move(r, volume, &m)))

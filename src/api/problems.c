@@ -3,6 +3,7 @@
 
 #include "api/object/blobs.h"
 #include "api/services.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/share.h"
@@ -83,7 +84,7 @@ int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct
 	if (node_is_lost(&n))
 		return diagnose_lost(t, a, &n, task, e);
 	if (task->state == TASK_STARTING && task->health == HEALTH_UNCHECKED && task->probed &&
-	    !task->listens && clock_wall_ns() > task->started.ns + 2 * PROBE_PATIENCE_NS)
+	    !task->listens && agreed_now_ns() > task->started.ns + 2 * PROBE_PATIENCE_NS)
 		task->error = STR("its port accepts no connection yet; wait, or see its log and "
 		                  "roll the service back");
 	return diagnose_data(t, a, task, e);

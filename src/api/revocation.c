@@ -3,6 +3,7 @@
 
 #include "api/access.h"
 #include "api/object/blobs.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/crc32c.h"
@@ -115,7 +116,7 @@ static bool session_has_ended(struct view_txn *t, struct arena *a, struct str ke
 	struct portal_session s = { 0 };
 
 	return view_get(t, a, key, portal_session_fields, &s, NULL) >= 0 &&
-	       clock_wall_ns() >= s.expires.ns;
+	       agreed_now_ns() >= s.expires.ns;
 }
 
 /* The tags that it has now. False if it is gone: a stream may outlast what it reads from. */

@@ -1,6 +1,7 @@
 #include "api/session.h"
 
 #include "api/access.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
@@ -58,7 +59,7 @@ static int authenticate(struct req *r, struct str secret, bool is_link, struct p
 	}
 	/* A link's minute is left to the leader's clock, which began it. */
 	if (found == 1)
-		found = s.is_link == is_link && (is_link || clock_wall_ns() < s.expires.ns);
+		found = s.is_link == is_link && (is_link || agreed_now_ns() < s.expires.ns);
 	owner.key = s.key;
 	if (found == 1)
 		found = key_added(&t, a, &owner, &added, e);

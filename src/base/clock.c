@@ -1,6 +1,7 @@
 /* Time; see clock.h. */
 #include "base/clock.h"
 
+#include "base/agreed_time.h"
 #include "base/fmt.h"
 
 #include <errno.h>
@@ -271,7 +272,7 @@ bool clock_parse_until(struct str s, int64_t *wall_ns)
 		return true;
 	if (!clock_parse_span(s, &span))
 		return false;
-	*wall_ns = clock_wall_ns() - span;
+	*wall_ns = agreed_now_ns() - span;
 	return true;
 }
 

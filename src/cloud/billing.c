@@ -3,6 +3,7 @@
 
 #include "admin/admin.h"
 #include "api/bill.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "billing/calendar.h"
 
@@ -29,7 +30,7 @@ static int bill_of(struct req *r, struct str month, struct bill *out, struct err
 
 int cloud_statement_list(struct req *r, struct err *e)
 {
-	int64_t day = clock_wall_ns() / NS_PER_DAY;
+	int64_t day = agreed_now_ns() / NS_PER_DAY;
 	struct summary v[MONTHS_LISTED];
 	size_t n = 0;
 

@@ -1,6 +1,7 @@
 /* What the data center is and has: ping, its authority, services, packages, data centers. */
 #include "cloud/cloud.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/pattern.h"
 #include "billing/calendar.h"
@@ -157,7 +158,7 @@ static int price_add(struct req *r, struct package_view *v, struct err *e)
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	int64_t today = clock_wall_ns() / NS_PER_DAY;
+	int64_t today = agreed_now_ns() / NS_PER_DAY;
 	struct price_history history = { 0 };
 	struct billing billing = { 0 };
 	const struct price *price;

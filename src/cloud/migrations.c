@@ -2,6 +2,7 @@
 #include "cloud/migrations.h"
 
 #include "api/transfer/migrations.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "cloud/machine.h"
 #include "codec/json.h"
@@ -79,7 +80,7 @@ static struct migration_view view_of(struct arena *a, const struct migration *m,
 
 	for (size_t i = 0; i < m->history.n; i++) {
 		const struct migration_phase *p = &m->history.v[i];
-		int64_t ns = (p->finished.ns ? p->finished.ns : clock_wall_ns()) - p->started.ns;
+		int64_t ns = (p->finished.ns ? p->finished.ns : agreed_now_ns()) - p->started.ns;
 
 		v.progress_history.v[i] = (struct progress_view){
 			.type = STR("progress"),

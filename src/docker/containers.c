@@ -1,6 +1,7 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
 #include "api/served.h"
 #include "api/resource.h"
+#include "base/agreed_time.h"
 #include "docker/docker.h"
 #include "api/links.h"
 
@@ -302,7 +303,7 @@ static int wait_gone(struct req *r, struct view_txn *t, struct str id, int64_t *
 	const struct str *text;
 
 	if (id.n != 64 || e->code != ENOENT || event_since(t, &r->arena, revision > 0 ? revision : 0, id, "die", &ev, &none) != 1 ||
-	    !str_eq(ev.account, who(r)->login) || clock_wall_ns() - ev.time.ns > GONE_NS)
+	    !str_eq(ev.account, who(r)->login) || agreed_now_ns() - ev.time.ns > GONE_NS)
 		return 0;
 	text = pairs_get(&ev.attributes, STR("exitCode"));
 	return text && str_to_i64(*text, code);

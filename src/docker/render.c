@@ -1,5 +1,6 @@
 #include "docker/render.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/ip.h"
 #include "base/map.h"
@@ -563,5 +564,5 @@ void render_container(struct render_env *env, struct buf *b, const struct contai
 
 struct render_env render_env_of(struct req *r)
 {
-	return (struct render_env){ .a = &r->arena, .now_ns = clock_wall_ns(), .data_dir = api_of(r)->data_dir };
+	return (struct render_env){ .a = &r->arena, .now_ns = agreed_now_ns(), .data_dir = api_of(r)->data_dir };
 }

@@ -1,6 +1,7 @@
 /* The daemon itself: ping, version, info, events, disk usage. */
 #include "docker/swarm.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/json.h"
@@ -457,7 +458,7 @@ int sys_events(struct req *r, struct err *e)
 			return -1;
 		if (then == MORE)
 			continue;
-		if (then == UNTIL_MET || (q.until_ns && clock_wall_ns() >= q.until_ns))
+		if (then == UNTIL_MET || (q.until_ns && agreed_request_ns() >= q.until_ns))
 			return reply_end(r, e);
 		if (api_wait(r, revision, e))
 			return -1;

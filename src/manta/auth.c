@@ -5,6 +5,7 @@
 #include "api/access.h"
 #include "api/object/blobs.h"
 #include "api/revocation.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/sha256.h"
 #include "manta/signature.h"
@@ -73,7 +74,7 @@ bool manta_is_signed_url(struct req *r)
 
 int manta_authenticate(struct req *r, struct err *e)
 {
-	int64_t now = clock_wall_ns() / 1000000000;
+	int64_t now = agreed_request_ns() / 1000000000;
 	bool by_url = manta_is_signed_url(r);
 	struct manta_signature s;
 

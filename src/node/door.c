@@ -1,6 +1,7 @@
 /* See door.h. */
 #include "node/door.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
@@ -418,7 +419,7 @@ static void claim_answered(void *ctx, const struct err *e, struct str payload)
 static void claim(struct node_role *n)
 {
 	int64_t wait_ms =
-		MAX((self.next_ns - clock_wall_ns()) / 1000000, self.claim_ms - clock_mono_ms());
+		MAX((self.next_ns - agreed_now_ns()) / 1000000, self.claim_ms - clock_mono_ms());
 
 	if (self.claimed[0] || self.next_ns == INT64_MAX || !self.routes.door.enabled)
 		return;

@@ -2,6 +2,7 @@
  * hour's file. It counts when `last` was replaced: a child that dies before has written nothing, whatever lies in the file. */
 #include "node/meter.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/deflate.h"
@@ -257,7 +258,7 @@ static int compress(struct tick *t, const char *name, struct err *e)
 /* After the records are safe: journals that were read, hours that are over, days that are long ago. */
 static int tidy(struct tick *t, struct err *e)
 {
-	struct str before = usage_hour(t->a, t->meter.now_ns - t->n->usage.days * DAY_NS);
+	struct str before = usage_hour(t->a, agreed_known_ns() - t->n->usage.days * DAY_NS);
 	struct strs names;
 	int rc = path_list(t->a, t->dir, ".", &names, e);
 
@@ -271,7 +272,7 @@ static int tidy(struct tick *t, struct err *e)
 			continue;
 		if (str_ends(name, STR(".log")) && !str_eq(name, t->last.file))
 			rc |= compress(t, name.p, e);
-		else if (str_ends(name, STR(".gz")) && str_cmp(str_head(name, USAGE_HOUR), before) < 0)
+		else if (str_ends(name, STR(".gz")) && agreed_known_ns() && str_cmp(str_head(name, USAGE_HOUR), before) < 0)
 			unlinkat(t->dir, name.p, 0);
 	}
 	return rc;

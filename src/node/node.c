@@ -1,3 +1,4 @@
+#include "base/agreed_time.h"
 #include "node/mirrors.h"
 #include "node/audit.h"
 #include "node/authority.h"
@@ -79,6 +80,7 @@ static int on_revision(struct ipc_req *r, void *in, struct err *e)
 	struct node_role *n = r->ctx;
 
 	(void)e;
+	agreed_time_set(((struct revision *)in)->booted_ns, ((struct revision *)in)->alone);
 	n->alone = ((struct revision *)in)->alone;
 	view_notify(n->view, ((struct revision *)in)->n);
 	scan_within(n, 0);

@@ -1,6 +1,7 @@
 /* The staging directories of node/transfer.h. */
 #include "node/transfer.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
@@ -157,7 +158,7 @@ static int add_replaced(struct view_txn *t, struct arena *a, struct strs *needed
 	if (view_list(t, a, STR(KEY_RESTORE "/"), volume_restore_fields, sizeof *all.v, &all, e))
 		return -1;
 	for (const struct volume_restore *r = all.v; r < all.v + all.n; r++)
-		if (!r->installed || clock_wall_ns() - r->origin_installed.ns < REPLACED_KEEP_NS)
+		if (!r->installed || agreed_known_ns() - r->origin_installed.ns < REPLACED_KEEP_NS)
 			strs_add(a, needed, r->kept);
 	return 0;
 }

@@ -116,7 +116,7 @@ static int step_encode(struct replica *r, struct step *s, uint64_t after, bool e
 	if (engine_feed(r->engine, after, entries, &s->raft, &s->last, e))
 		return -1;
 	message_encode(&s->message, &(struct message){ .type = MSG_FEED, .server = (int64_t)engine_leader(r->engine), .term = (int64_t)engine_term(r->engine),
-	               .payload = buf_as_str(&s->raft) });
+	               .payload = buf_as_str(&s->raft), .agreed_ns = time_agreed(r) });
 	return 0;
 }
 
@@ -286,6 +286,7 @@ static int on_feed(struct replica *r, uint64_t from, const struct message *m, st
 		return 0;
 	stay_outside(r, 0);
 	r->net.silent_ms = net_now(r) + SILENT_MS;
+	time_adopt(r, m->agreed_ns);
 	r->net.fed = m->term >= (int64_t)engine_term(r->engine); /* one that voted in a later term must say so, or it is never heard again */
 	return engine_receive(r->engine, (uint64_t)m->server, m->payload, e);
 }

@@ -22,6 +22,8 @@ static const struct field message_fields[] = {
 	FIELD(15, message, error,     "error",    0),
 	FIELD(16, message, server,    "server",   0),
 	FIELD(17, message, eager,     "eager",    0),
+	FIELD(18, message, wall_ns,   "wall_ns",  0),
+	FIELD(19, message, agreed_ns, "agreed_ns", 0),
 	FIELD_END
 };
 

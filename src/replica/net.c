@@ -250,6 +250,10 @@ int replica_receive(struct replica *r, uint64_t from, struct str msg, struct err
 	case MSG_FORWARD:
 		on_forward(r, from, &m);
 		return 0;
+	case MSG_CLOCK:
+	case MSG_CLOCK_ANSWER:
+		time_message(r, from, &m);
+		return 0;
 	case MSG_ANSWER:
 		on_answer(r, &m);
 		return 0;

@@ -101,6 +101,14 @@ struct replica_net {
 	bool               fed;                       /* the engine was spoken to in the leader's name: nobody wants its answers */
 };
 
+struct replica_time {                                 /* replica/time.c explains the values */
+	int64_t booted, told;                         /* as agreed, 0: not known; as of the last poll */
+	int64_t own, own_since_ms;                    /* by this machine's clock, which has been steady and alone since then */
+	int64_t polled_ms;
+	bool    has_peers;
+	struct clock_reading { uint64_t server; int64_t at_ms, earliest, latest; } readings[MEMBERS_MAX];
+};
+
 struct replica {
 	struct replica_config cfg;
 	struct replica_hooks  hooks;
@@ -130,6 +138,7 @@ struct replica {
 	int64_t               office_ms;              /* mono_ms; when it became the leader */
 	uint64_t              fence;                  /* an entry that takes something from a silent server: nobody is fresh who has not applied it */
 	struct replica_net    net;
+	struct replica_time   time;
 };
 
 int64_t replica_records(struct replica *r, struct txn *t); /* t: one that is open; NULL: none is */
@@ -161,6 +170,14 @@ void    shares_take(struct replica *r, const struct pending *p, int64_t worked_m
 void    shares_wake(struct replica *r, bool all);           /* back to the queue, if the turn of one has come */
 int64_t shares_deadline(const struct replica *r);
 void    shares_release(struct replica *r);
+
+/* --- replica/time.c --- */
+
+void    time_run(struct replica *r);
+void    time_message(struct replica *r, uint64_t from, const struct message *m);
+int64_t time_agreed(const struct replica *r);               /* 0: not known */
+void    time_adopt(struct replica *r, int64_t agreed_ns);
+bool    time_is_awaited(struct replica *r);                 /* commands wait for it */
 
 /* --- replica/fate.c --- */
 

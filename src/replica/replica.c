@@ -544,7 +544,8 @@ static int snapshot_maybe(struct replica *r, struct err *e)
 
 static int run_queue(struct replica *r, struct err *e)
 {
-	while (r->queue.n && r->batch_index == 0 && engine_ready(r->engine)) {
+	time_run(r);
+	while (r->queue.n && r->batch_index == 0 && engine_ready(r->engine) && !time_is_awaited(r)) {
 		if (batch_begin(r, e) || engine_sync(r->engine, e))
 			return -1;
 	}
@@ -611,5 +612,5 @@ struct replica_status replica_status(struct replica *r)
 		.members = engine_members(r->engine, &a, &m), .voters = members_voters(r, &a, &voters),
 		.leader = engine_is_leader(r->engine), .alone = members_alone(r),
 		.leading_ms = engine_is_leader(r->engine) ? mono_now(r) - r->office_ms : 0,
-		.outside = feed_outside(r), .current = engine_current(r->engine) };
+		.booted_ns = r->time.booted, .outside = feed_outside(r), .current = engine_current(r->engine) };
 }

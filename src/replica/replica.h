@@ -40,6 +40,7 @@ struct replica_config {
 	struct str   node;                            /* this node's id */
 	bool         join;                            /* do not found a data center: wait for a leader's log */
 	uint64_t     server;                          /* with join: the id that the data center gave this one */
+	bool         agrees_on_time;                  /* by the machine's real clocks (replica/time.c) */
 	uint64_t     snapshot_bytes;                  /* of log after which a snapshot is taken; 0: 32 MiB */
 	unsigned     trailing;                        /* entries kept behind a snapshot; 0: 1024 */
 };
@@ -98,6 +99,7 @@ struct replica_status {
 	size_t   members, voters;
 	bool     leader, alone;                       /* alone: nobody else takes part */
 	int64_t  leading_ms;                          /* for how long it has been the leader */
+	int64_t  booted_ns;                           /* see base/agreed_time.h; 0: not known yet */
 	bool     outside;                             /* it takes no part in the log, and follows one that does */
 	bool     current;                             /* a leader is known, and what it said to be committed is here */
 };

@@ -12,6 +12,7 @@
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshots.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
@@ -62,6 +63,7 @@ static void on_state_event(void *ctx, struct ipc_msg *m)
 
 	if (m->op != OP_REVISION || rec_decode(&a, m->body, revision_fields, &rev, &e))
 		return;
+	agreed_time_set(rev.booted_ns, rev.alone);
 	((struct api *)ctx)->alone = rev.alone;
 	view_notify(((struct api *)ctx)->view, rev.n);
 }

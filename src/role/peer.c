@@ -1,5 +1,6 @@
 #include "role/peer.h"
 
+#include "base/agreed_time.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
@@ -546,8 +547,10 @@ static void on_state_event(void *ctx, struct ipc_msg *m)
 	struct opening *o;
 	struct err e, ignored;
 
-	if (m->op == OP_REVISION && rec_decode(&a, m->body, revision_fields, &rev, &e) == 0)
+	if (m->op == OP_REVISION && rec_decode(&a, m->body, revision_fields, &rev, &e) == 0) {
+		agreed_time_set(rev.booted_ns, rev.alone);
 		peer_revision(p, &rev);
+	}
 	if (m->op != OP_LINK_OPEN || m->kind != IPC_REQUEST)
 		return;
 	o = calloc(1, sizeof *o);

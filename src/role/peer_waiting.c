@@ -1,6 +1,7 @@
 /* The peer role's part of joining without a token (model/waiting.h). */
 #include "role/peer.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/ip.h"
 #include "codec/rec.h"
@@ -23,7 +24,7 @@ static bool is_accepted(struct peer *p, struct arena *a, const struct node *n)
 		return str_eq(member.key, n->key); /* it missed the response */
 	return view_get(&t, a, key_make(a, "T", n->key, STR_NONE, STR_NONE), join_token_fields,
 	                &token, &e) == 1 &&
-	       !token.used.ns && token.expires.ns > clock_wall_ns();
+	       !token.used.ns && token.expires.ns > agreed_now_ns();
 }
 
 int peer_must_wait(struct req *r, const struct node *n, struct err *e)

@@ -1,5 +1,6 @@
 #include "role/scheduler.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
@@ -194,7 +195,7 @@ static void tend_mirrors(struct scheduler *s, struct view_txn *t, struct arena *
 	view_list(t, a, STR(KEY_MIRROR "/"), mirror_public_fields, sizeof *all.v, &all, NULL);
 	for (const struct volume_mirror *m = all.v; m < all.v + all.n; m++)
 		for (const struct node *n = nodes->v; n < nodes->v + nodes->n; n++)
-			if (str_eq(n->id, m->home) && mirror_chore(m, n, clock_wall_ns())) {
+			if (str_eq(n->id, m->home) && mirror_chore(m, n, agreed_now_ns())) {
 				struct mirror_step q = mirror_step_of(m, MIRROR_REPORT);
 
 				order(s, n, 0, m->account, CMD_MIRROR_TEND, m->volume, mirror_step_fields, &q);
@@ -212,7 +213,7 @@ static bool has_containers(struct view_txn *t, struct arena *a, struct str node)
 /* One that has just joined and said nothing yet has not been silent for longer than it is a node. */
 static int64_t silent_for(const struct node *n, int64_t silent_ms)
 {
-	int64_t member_ms = (clock_wall_ns() - n->joined.ns) / 1000000;
+	int64_t member_ms = (agreed_now_ns() - n->joined.ns) / 1000000;
 
 	return silent_ms == INT64_MAX && member_ms >= 0 ? member_ms : silent_ms;
 }
@@ -357,6 +358,7 @@ static void look(struct loop_timer *timer)
 static int on_revision(struct ipc_req *r, void *in, struct err *e)
 {
 	(void)e;
+	agreed_time_set(((struct revision *)in)->booted_ns, ((struct revision *)in)->alone);
 	view_notify(((struct scheduler *)r->ctx)->view, ((struct revision *)in)->n);
 	service_driver_wake(&((struct scheduler *)r->ctx)->services);
 	return 0;

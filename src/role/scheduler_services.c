@@ -1,6 +1,7 @@
 /* See scheduler_services.h. */
 #include "role/scheduler_services.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
@@ -116,7 +117,7 @@ static void look(struct loop_timer *timer)
 	    view_scan(&t, &s, STR(KEY_SERVICE_DUE "/"), NULL))
 		return;
 	while (view_next(&s, &key, &val)) {
-		int64_t due_ns = 0, now_ns = clock_wall_ns();
+		int64_t due_ns = 0, now_ns = agreed_now_ns();
 
 		str_to_i64(val, &due_ns);
 		if (due_ns > now_ns)

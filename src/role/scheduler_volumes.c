@@ -1,5 +1,6 @@
 #include "role/scheduler_volumes.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/failover.h"
@@ -23,7 +24,7 @@ static bool must_wait(struct view_txn *t, struct arena *a, const struct volume *
 		return true;
 	if (restore_is_running(&last))
 		return !last.switched;
-	return last.failover && !last.installed && clock_wall_ns() - last.finished.ns < RETRY_NS;
+	return last.failover && !last.installed && agreed_now_ns() - last.finished.ns < RETRY_NS;
 }
 
 /* account/name -> struct usage */

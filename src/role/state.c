@@ -1,5 +1,6 @@
 #include "role/state.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -25,6 +26,7 @@
 #include <unistd.h>
 
 #define CHANNELS_MAX 16
+#define CLOCK_WARN_S 30
 #define HAND_OVER_MS 1500
 #define QUEUE_MAX    4096                             /* commands of this node's roles that wait, for one account; more are refused */
 #define COMMANDERS   (ROLE_API | ROLE_NODE | ROLE_SCHEDULER | ROLE_PEER | ROLE_SERVE)
@@ -44,6 +46,8 @@ struct state {
 	struct map         worker_links;              /* server ids, as bytes, whose link came with a worker's certificate */
 	int64_t            told;                      /* newest revision that was broadcast */
 	int64_t            revision;
+	int64_t            told_booted_ns;
+	bool               clock_is_wrong;
 	bool               told_alone, told_current;
 	bool               removed;                   /* as managers have told the peer role */
 	int                status;                    /* exit status */
@@ -57,21 +61,36 @@ static struct revision revision_now(struct state *s)
 {
 	struct replica_status st = s->replica ? replica_status(s->replica) : (struct replica_status){ 0 };
 
-	return (struct revision){ s->revision, st.alone, .current = st.current };
+	return (struct revision){ s->revision, st.alone, st.current, st.booted_ns };
+}
+
+static void clock_watch(struct state *s)
+{
+	int64_t ahead_s = (clock_wall_ns() - agreed_now_ns()) / NS_PER_SECOND;
+	bool wrong = llabs(ahead_s) > CLOCK_WARN_S;
+
+	if (wrong && !s->clock_is_wrong)
+		log_warn("this node's clock differs from the data center's time; check NTP", L("ahead_s", ahead_s));
+	s->clock_is_wrong = wrong;
 }
 
 static void broadcast(struct state *s)
 {
 	struct revision r = revision_now(s);
+	bool time_moved = llabs(r.booted_ns - s->told_booted_ns) > AGREED_TOLERANCE_NS / 10;
 	unsigned roles;
 
+	agreed_time_set(r.booted_ns, r.alone);
+	clock_watch(s);
 	s->removed &= !r.current;
-	if (s->told == r.n && s->told_alone == r.alone && s->told_current == r.current)
+	if (s->told == r.n && s->told_alone == r.alone && s->told_current == r.current && !time_moved)
 		return;
+	if (time_moved)
+		s->told_booted_ns = r.booted_ns;
 	s->told = r.n;
 	s->told_alone = r.alone;
 	s->told_current = r.current;
-	roles = replica_status(s->replica).leader ? LISTENERS : LISTENERS & ~ROLE_SCHEDULER;
+	roles = replica_status(s->replica).leader || time_moved ? LISTENERS : LISTENERS & ~ROLE_SCHEDULER;
 	for (int i = 0; i < CHANNELS_MAX; i++)
 		if (s->channels[i] && ipc_chan_role(s->channels[i]) & roles)
 			ipc_chan_event(s->channels[i], OP_REVISION, revision_fields, &r, NULL, 0);
@@ -484,8 +503,10 @@ static int64_t cpu_ms(void *ctx)
 
 static int64_t wall_ns(void *ctx)
 {
-	(void)ctx;
-	return clock_wall_ns();
+	struct revision r = revision_now(ctx);
+
+	agreed_time_set(r.booted_ns, r.alone);
+	return agreed_now_ns();
 }
 
 static uint64_t random_number(void *ctx)
@@ -552,7 +573,7 @@ static int open_state(struct state *s, const char *dir, unsigned uid, uint64_t s
 	const struct replica_hooks hooks = { .ctx = s, .mono_ms = mono_ms, .cpu_ms = cpu_ms, .wall_ns = wall_ns, .random = random_number,
 		.reply = reply, .revision = revision, .trouble = trouble,
 		.fresh = fresh, .send = send_message };
-	struct replica_config cfg = { .disk = &s->disk.disk, .node = s->node, .join = server != 0, .server = server };
+	struct replica_config cfg = { .disk = &s->disk.disk, .node = s->node, .join = server != 0, .server = server, .agrees_on_time = true };
 	char boot_id[64], log_dir[4096];
 
 	if (db_boot_id(boot_id, e) || make_dirs(dir, uid, e) || (uid && confine(&confine_state, uid, dir, e)))
@@ -596,7 +617,7 @@ static int serve(struct state *s, struct err *e)
 	s->signals = (struct loop_watch){ .fd = loop_signals(signals, e), .ready = on_signal };
 	if (s->signals.fd < 0 || loop_add(&s->loop, &s->signals, EPOLLIN, e) || open_channels(s, e))
 		return -1;
-	arm_tick(s);
+	loop_after(&s->loop, &s->run, 0);
 	return loop_run(&s->loop, e);
 }
 

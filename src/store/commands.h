@@ -17,7 +17,7 @@ struct command_env {
 	struct str    node;                           /* id of the node whose role or client asks */
 	int64_t       server;                         /* that node is the leader: its id in the log; else 0 */
 	int64_t       revision;                       /* the index this batch will have */
-	int64_t       now_ns;                         /* wall clock */
+	int64_t       now_ns;                         /* base/agreed_time.h */
 	int64_t      *event_n;                        /* events written in this batch so far */
 	uint64_t    (*random)(void *ctx);             /* so that a simulation can replay */
 	void         *random_ctx;

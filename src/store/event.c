@@ -25,6 +25,15 @@ static int newest_one(void *ctx, struct str key, struct str val)
 	return rec_decode(n->a, val, moment_fields, &n->m, &ignored) ? 0 : 1;
 }
 
+int64_t event_newest_time(struct txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct newest n = { .a = &a };
+
+	txn_scan_down(t, STR("e/"), STR("e/~"), newest_one, &n, NULL);
+	return n.m.time.ns;
+}
+
 /* Each has a time of its own, later than that of the one before: a client goes on after the one it saw last. The clock may be another
  * leader's, or have been set back. One that lies further ahead than events are kept came of a wrong clock: all after it would have its time. */
 int event_time(struct command_env *c, int64_t *ns, struct err *e)

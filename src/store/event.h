@@ -38,5 +38,6 @@ int event_probe(struct command_env *c, const struct container *ct, const char *a
 
 /* Delete the oldest ones over the limits, a few each time. Called once per batch. */
 int event_trim(struct command_env *c, struct err *e);
+int64_t event_newest_time(struct txn *t);             /* 0: there is none */
 
 #endif

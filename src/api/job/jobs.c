@@ -2,6 +2,7 @@
 #include "api/job/jobs.h"
 
 #include "api/object/blobs.h"
+#include "base/agreed_time.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "codec/json_format.h"
@@ -75,7 +76,7 @@ static void put_status(struct buf *b, const struct job *j)
 	if (j->done.ns)
 		put_member(b, "timeDone", clock_rfc3339(j->done.ns, time));
 	if (j->archived)
-		put_member(b, "timeArchiveDone", clock_rfc3339(clock_wall_ns(), time));
+		put_member(b, "timeArchiveDone", clock_rfc3339(agreed_now_ns(), time));
 	json_printf(b, ",'phases':");
 	json_encode_list(b, job_phase_fields, sizeof(*j->phases.v), &j->phases);
 	json_printf(b, ",'options':{}}\n");
@@ -153,7 +154,7 @@ static ssize_t text_read(void *ctx, void *to, size_t n, struct err *e)
 static int reports_store(struct objects o, struct job j, struct err *e)
 {
 	j.archived = true;
-	j.done.ns = j.done.ns ?: clock_wall_ns();
+	j.done.ns = j.done.ns ?: agreed_now_ns();
 	for (const struct job_report *p = job_reports; p < job_reports + JOB_REPORTS; p++) {
 		auto_buf b = BUF_INIT(JOB_REPORT_MAX);
 		struct object_write w = {

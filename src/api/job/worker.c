@@ -3,6 +3,7 @@
 
 #include "api/access.h"
 #include "api/object/blobs.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 
 #include <errno.h>
@@ -59,7 +60,7 @@ static int input_find(struct job_worker *w, struct objects o, struct str path, s
 		.source_ip = w->job.caller.address,
 		.user_agent = w->job.caller.user_agent,
 		.datacenter = o.api->datacenter,
-		.now_ns = clock_wall_ns(),
+		.now_ns = agreed_now_ns(),
 	};
 	struct principal caller;
 	struct object_path p;

@@ -2,6 +2,7 @@
  * background work once the store is in use. */
 #include "api/object/blobs.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
@@ -35,7 +36,7 @@ static int garbage_due(struct objects o, struct str holder, struct str first, in
                        struct strs *ids, struct err *e)
 {
 	struct str prefix = garbage_key(o.a, holder, STR("")), key, val;
-	int64_t before_ns = clock_wall_ns() - grace_s * 1000000000;
+	int64_t before_ns = agreed_known_ns() - grace_s * 1000000000;
 	auto_view t = { 0 };
 	struct str start = garbage_key(o.a, holder, first);
 	struct backup_status backup = { 0 };
@@ -45,7 +46,7 @@ static int garbage_due(struct objects o, struct str holder, struct str first, in
 	if (view_begin(o.api->view, &t, e) ||
 	    view_get(&t, o.a, STR(KEY_BACKUP), backup_status_fields, &backup, e) < 0)
 		return -1;
-	before_ns = MIN(before_ns, backup_hold_ns(&backup, clock_wall_ns()) - 1);
+	before_ns = MIN(before_ns, backup_hold_ns(&backup, agreed_known_ns()) - 1);
 	for (int wrapped = 0, seen = 0; wrapped < 2; wrapped++) {
 		if (view_scan_from(&t, &s, prefix, wrapped ? prefix : start, e))
 			return -1;
@@ -93,7 +94,7 @@ static int collect(struct objects o, struct str holder, int64_t grace_s, struct 
 /* 1: there may be more. */
 static int expire(struct objects o, struct err *e)
 {
-	struct str now = arena_printf(o.a, KEY_EXPIRY "/%020lld", (long long)clock_wall_ns());
+	struct str now = arena_printf(o.a, KEY_EXPIRY "/%020lld", (long long)agreed_known_ns());
 	struct removal out = { 0 };
 	auto_view t = { 0 };
 	struct view_scan s;

@@ -2,6 +2,7 @@
  * scrub also reads every byte. */
 #include "api/object/blobs.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map.h"
@@ -270,7 +271,7 @@ static int scrub_step(struct scrubber *s, struct err *e)
 	struct str key = key_make(&a, KEY_DISK, s->api->node_id, STR_NONE, STR_NONE);
 	struct storage settings = { 0 };
 	struct blob_disk disk = { 0 };
-	int64_t now = clock_wall_ns();
+	int64_t now = agreed_now_ns();
 	int used = storage_get(o, STR(KEY_STORAGE), storage_fields, &settings, e);
 	bool requested, due;
 

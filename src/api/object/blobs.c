@@ -1,6 +1,7 @@
 /* What the replicated state says of blobs and holders, and commands to change it. */
 #include "api/object/blobs.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/version.h"
@@ -48,7 +49,7 @@ static int holder_read(struct view_txn *t, struct arena *a, const struct storage
 		return -1;
 	if (reported)
 		h->free = disk.free;
-	h->overdue = !h->up && (clock_wall_ns() - room.lost_since.ns) / 1000000000 >=
+	h->overdue = !h->up && (agreed_known_ns() - room.lost_since.ns) / 1000000000 >=
 	                               settings->repair_after_s;
 	h->failing |= holder_is_failing(h->id);
 	return 0;

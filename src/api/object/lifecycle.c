@@ -2,6 +2,7 @@
  * and then hourly. Buckets take turns, so a large one does not hold up the others. */
 #include "api/object/blobs.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/crc32c.h"
@@ -72,7 +73,7 @@ static int search(const struct job *j, struct pairs *due, struct err *e)
 		if (rc <= 0 || !str_starts(v.name, prefix))
 			return rc < 0 ? -1 : 0;
 		rc = lifecycle_is_due(tree, &history, &j->rules, v.name, &v,
-		                      !v.version.superseded.ns, clock_wall_ns(), e);
+		                      !v.version.superseded.ns, agreed_known_ns(), e);
 		if (rc < 0)
 			return -1;
 		if (rc)
@@ -97,7 +98,7 @@ static int abort_in(const struct job *j, struct str shard, struct err *e)
 		struct str key = str_drop(u->upload.target, prefix.n);
 		int64_t ns = lifecycle_of_upload(&j->rules, key, u).ns;
 
-		if (str_starts(u->upload.target, prefix) && ns && ns <= clock_wall_ns() &&
+		if (str_starts(u->upload.target, prefix) && ns && ns <= agreed_known_ns() &&
 		    upload_abort(o, upload_path(&a, j->login, u->id), e) && e->code != EBUSY)
 			return -1;
 	}

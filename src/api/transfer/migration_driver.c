@@ -4,6 +4,7 @@
 
 #include "api/tasks.h"
 #include "api/transfer/transfer.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
@@ -321,8 +322,8 @@ static bool has_expired(struct view_txn *t, struct arena *a, const struct migrat
 	                             node_fields, &target, NULL) != 1 ||
 	                    node_is_lost(&target)))
 		return false;
-	return clock_wall_ns() - m->finished.ns > RETAIN_NS ||
-	       (m->switched && clock_wall_ns() - m->finished.ns > RETAIN_MIN_NS &&
+	return agreed_known_ns() - m->finished.ns > RETAIN_NS ||
+	       (m->switched && agreed_known_ns() - m->finished.ns > RETAIN_MIN_NS &&
 	        !has_key(t, a, "v", m->account, &m->volumes) &&
 	        !has_key(t, a, "c", m->account, &m->containers));
 }

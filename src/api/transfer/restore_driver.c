@@ -68,10 +68,10 @@ static int choose_snapshot(struct driver *d, struct err *e)
 	if (api_volume_find(d->r, it->volume, &v, e) ||
 	    (api_volume_snapshot_find(d->r, ref, &s, e) && e->code != ENOENT))
 		return -1;
-	if (it->origin.n && s.created.ns < it->origin_installed.ns) {
+	if (it->origin.n && s.order < it->origin_installed.ns) {
 		if (api_volume_snapshot_find(d->r, it->origin, &s, e))
 			return -1;
-	} else if (s.created.ns < v.created.ns) {
+	} else if (s.order < v.created.ns) {
 		return err_set(e, ENOENT, "no snapshot was taken since the volume was created");
 	}
 	it->snapshot = arena_printf(&d->record, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));

@@ -7,14 +7,17 @@
 #include "api/transfer/freezer.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/transfer.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
+#include "base/version.h"
 #include "codec/rec.h"
 #include "os/fd.h"
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #define ATTEMPTS_MAX 3
 
@@ -122,11 +125,26 @@ static ssize_t archive_read(void *ctx, void *p, size_t n, struct err *e)
 	return transfer_tick(&k->transfer, e) ? -1 : got;
 }
 
+/* The date of the latest thing that this snapshot follows. The time may have been set back since.
+ */
+static int64_t predecessor_ns(struct taker *k)
+{
+	struct str ref = arena_printf(&k->r->arena, "%.*s@latest", STR_ARG(k->volume.name));
+	int64_t files_ns = MAX(k->volume.created.ns, k->restore.origin_installed.ns);
+	struct volume_snapshot latest;
+	struct err none;
+
+	api_volume_snapshot_find(k->r, ref, &latest, &none);
+	return MAX(latest.order, files_ns);
+}
+
 /* The receiver stays connected: it keeps the clone from being swept. */
 static int store(struct taker *k, struct str path, struct err *e)
 {
 	struct arena *a = &k->r->arena;
 	struct pair headers[] = {
+		{ STR(SNAPSHOT_AFTER_HEADER),
+		  arena_printf(a, "%lld", (long long)predecessor_ns(k)) },
 		{ STR(SNAPSHOT_QUOTA_HEADER),
 		  arena_printf(a, "%lld", (long long)volume_quota(&k->volume)) },
 		{ STR(SNAPSHOT_SCHEDULE_HEADER),
@@ -135,7 +153,7 @@ static int store(struct taker *k, struct str path, struct err *e)
 	const struct object_write w = {
 		.path = path,
 		.meta = { .type = STR("application/vnd.triton.volume.v1"),
-		          .headers = { headers, k->status.due.ns ? 2 : 1 } },
+		          .headers = { headers, k->status.due.ns ? 3 : 2 } },
 		.conditions.none_match = STR("*"),
 		.size = -1,
 		.parents = true,
@@ -206,9 +224,29 @@ static int prune(struct taker *k, struct err *e)
 	return 0;
 }
 
-static bool is_due(const struct snapshot_plan *plan)
+/* A turn that is more than an interval away was planned before the time was set back. */
+static bool is_due(struct view_txn *t, const struct snapshot_plan *plan, const struct volume *v)
 {
-	return plan->pending || (plan->due.ns && plan->due.ns <= clock_wall_ns());
+	int64_t now_ns = agreed_known_ns();
+	struct snapshot_schedule schedule;
+	auto_arena a = ARENA_INIT;
+	struct cluster dc = { 0 };
+
+	if (plan->pending || !plan->due.ns || !now_ns)
+		return plan->pending;
+	if (snapshot_schedule_parse(&v->options, &schedule, NULL) ||
+	    plan->due.ns <= now_ns + schedule.interval_ns + NS_PER_MINUTE)
+		return plan->due.ns <= now_ns;
+	view_get(t, &a, STR(KEY_CLUSTER), cluster_fields, &dc, NULL);
+	return dc.records >= RECORDS_AGREED_TIME;
+}
+
+static bool is_still_due(struct req *r, const struct snapshot_plan *plan, const struct volume *v)
+{
+	auto_view t = { 0 };
+	struct err e;
+
+	return api_view(r, &t, &e) == 0 && is_due(&t, plan, v);
 }
 
 static void take(struct req *r, struct str volume)
@@ -219,14 +257,14 @@ static void take(struct req *r, struct str volume)
 	int rc;
 
 	if (api_volume_find(r, volume, &k.volume, &e) || api_snapshot_plan(r, volume, &plan, &e) ||
-	    !is_due(&plan))
+	    !is_still_due(r, &plan, &k.volume))
 		return;
 	k.status.name = plan.name;
 	if (!plan.pending) {
 		k.status.due = plan.due;
 		k.status.name =
 			arena_printf(&r->arena, "auto-%s",
-		                     volume_snapshot_timestamp(&r->arena, clock_wall_ns()).p);
+		                     volume_snapshot_timestamp(&r->arena, agreed_now_ns()).p);
 	}
 	for (int n = 1; (rc = attempt(&k, &why)) && n < ATTEMPTS_MAX && transfer_may_retry(&why);
 	     n++)
@@ -271,10 +309,10 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 		struct snapshot_plan plan = { 0 };
 		struct volume v = { 0 };
 
-		if (rec_decode(&one, val, snapshot_plan_fields, &plan, NULL) || !is_due(&plan) ||
+		if (rec_decode(&one, val, snapshot_plan_fields, &plan, NULL) ||
 		    view_get(t, &one, key_make(&one, "v", plan.account, plan.volume, STR_NONE),
 		             volume_fields, &v, NULL) != 1 ||
-		    v.hold.n || !task_node_is_ours(api, t, v.node))
+		    !is_due(t, &plan, &v) || v.hold.n || !task_node_is_ours(api, t, v.node))
 			continue;
 		due = arena_more(&a, due, count, sizeof *due);
 		due[count++] = (struct candidate){ plan.account, plan.volume,

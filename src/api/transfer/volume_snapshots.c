@@ -1,5 +1,6 @@
 #include "api/transfer/volume_snapshots.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
 
@@ -29,8 +30,17 @@ static int by_age(const void *a, const void *b)
 {
 	const struct volume_snapshot *x = a, *y = b;
 
-	return str_cmp(x->volume, y->volume)
-	               ?: (x->created.ns > y->created.ns) - (x->created.ns < y->created.ns);
+	return str_cmp(x->volume, y->volume) ?: (x->order > y->order) - (x->order < y->order);
+}
+
+static int64_t order_of(const struct object *o)
+{
+	const struct str *after = pairs_get(&o->meta.headers, STR(SNAPSHOT_AFTER_HEADER));
+	int64_t ns;
+
+	if (after && str_to_i64(*after, &ns) && ns >= o->mtime.ns && ns < INT64_MAX)
+		return ns + 1;
+	return o->mtime.ns;
 }
 
 static int add(struct req *r, struct str volume, const struct object *o,
@@ -49,6 +59,7 @@ static int add(struct req *r, struct str volume, const struct object *o,
 		.name = o->name,
 		.path = volume_snapshot_path(r, volume, o->name),
 		.created = o->mtime,
+		.order = order_of(o),
 		.size = o->size,
 		.schedule = schedule ? *schedule : STR_NONE,
 	};
@@ -125,7 +136,7 @@ int api_volume_snapshot(struct req *r, struct str volume, struct str name,
 {
 	struct snapshot_plan q = {
 		.volume = volume,
-		.name = name.n ? name : volume_snapshot_timestamp(&r->arena, clock_wall_ns())
+		.name = name.n ? name : volume_snapshot_timestamp(&r->arena, agreed_now_ns())
 	};
 	struct object existing;
 	struct err absent;

@@ -7,6 +7,7 @@
 
 /* Headers of the object. The owner can change them, as well as the archive. */
 #define SNAPSHOT_QUOTA_HEADER    "m-volume-quota"
+#define SNAPSHOT_AFTER_HEADER    "m-volume-after" /* ns: it sorts behind that, whatever its date */
 #define SNAPSHOT_SCHEDULE_HEADER "m-volume-schedule"
 
 struct str volume_snapshot_path(struct req *r, struct str volume, struct str name);

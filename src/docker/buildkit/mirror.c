@@ -1,5 +1,6 @@
 #include "docker/buildkit/mirror.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/map.h"
@@ -35,7 +36,7 @@ static void mirror_free(struct mirror *m)
 /* The guard also breaks when the node role restarts, which removes all roots. */
 static bool is_expired(const struct mirror *m)
 {
-	return clock_wall_ns() - m->used_ns > IDLE_NS ||
+	return agreed_now_ns() - m->used_ns > IDLE_NS ||
 	       poll(&(struct pollfd){ .fd = m->guard }, 1, 0) > 0;
 }
 
@@ -83,7 +84,7 @@ void mirror_put(struct mirror *m)
 	auto_arena a = ARENA_INIT;
 	pthread_t thread;
 
-	m->used_ns = clock_wall_ns();
+	m->used_ns = agreed_now_ns();
 	pthread_mutex_lock(&lock);
 	list_add_tail(idle.next, &m->link);
 	trim(arena_str(&a, m->account));

@@ -4,6 +4,7 @@
 #include "docker/buildkit/buildkit.h"
 
 #include "api/users.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "codec/json.h"
@@ -218,7 +219,7 @@ static int is_selected(const struct record *one, const struct selection *s, stru
 		}
 		any |= all;
 	}
-	return any && (!s->age_ns || clock_wall_ns() - one->created.ns >= s->age_ns);
+	return any && (!s->age_ns || agreed_now_ns() - one->created.ns >= s->age_ns);
 }
 
 int usage_report(struct req *r, struct grpc_call *c, struct err *e)
@@ -348,7 +349,7 @@ static int selection_of_query(struct req *r, struct selection *s, struct err *e)
 			if (!clock_parse_until(value, &until))
 				return err_set(e, EINVAL, "invalid filter 'until=%.*s'",
 				               STR_ARG(str_head(value, 40)));
-			s->age_ns = clock_wall_ns() - until;
+			s->age_ns = agreed_now_ns() - until;
 		} else if (str_is(f->name,
 		                  "label")) { /* of `docker system prune`: no record has one */
 			strs_add(a, &terms, STR("id=="));

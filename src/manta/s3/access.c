@@ -3,6 +3,7 @@
 #include "manta/s3/web.h"
 
 #include "api/access.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/ip.h"
 
@@ -63,7 +64,7 @@ static struct pairs facts_of(struct s3 *s, struct arena *a)
 	pairs_add(a, &facts, STR("aws:SourceIp"), address);
 	pairs_add(a, &facts, STR("aws:SecureTransport"), STR("true"));
 	pairs_add(a, &facts, STR("aws:CurrentTime"),
-	          clock_rfc3339(clock_wall_ns(), arena_alloc(a, RFC3339_MAX)));
+	          clock_rfc3339(agreed_request_ns(), arena_alloc(a, RFC3339_MAX)));
 	for (size_t i = 0; i < sizeof(headers) / sizeof(headers[0]); i++)
 		pairs_add(a, &facts, str_of(headers[i][0]), req_header(s->r, headers[i][1]));
 	for (size_t i = 0; i < sizeof(parameters) / sizeof(parameters[0]); i++)

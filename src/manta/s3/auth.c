@@ -4,6 +4,7 @@
 #include "api/access.h"
 #include "api/credentials.h"
 #include "api/revocation.h"
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "model/accesskey.h"
 
@@ -36,7 +37,7 @@ static int form_signature_read(struct s3 *s, struct err *e)
 int s3_signature_read(struct s3 *s, struct err *e)
 {
 	struct str header = req_header(s->r, "Authorization");
-	int64_t now_s = clock_wall_ns() / 1000000000;
+	int64_t now_s = agreed_request_ns() / 1000000000;
 	struct sigv4_request q = request_of(s);
 	int rc;
 

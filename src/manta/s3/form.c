@@ -1,6 +1,7 @@
 /* An upload from an HTML form. Its fields become the headers of a PUT, and its file the body. */
 #include "manta/s3/web.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/base64.h"
 
@@ -105,7 +106,8 @@ static int policy_check(struct s3 *s, struct err *e)
 	pairs_set(s->o.a, &f->fields, STR("bucket"), s->bucket);
 	if (!base64_decode_lines(s->o.a, sigv4_value(&f->fields, "policy"), &json))
 		err_set(e, EINVAL, "the policy must be in base64");
-	else if (post_policy_check(s->o.a, json, &f->fields, clock_wall_ns(), &f->limits, e) == 0)
+	else if (post_policy_check(s->o.a, json, &f->fields, agreed_request_ns(), &f->limits, e) ==
+	         0)
 		return 0;
 	s->code = e->code == EINVAL ? "InvalidPolicyDocument" : NULL;
 	return -1;

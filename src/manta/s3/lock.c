@@ -1,6 +1,7 @@
 /* Object lock on the wire. The leader enforces it (object/lock.h). */
 #include "manta/s3/versions.h"
 
+#include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
 
@@ -35,7 +36,7 @@ static int bucket_check(struct s3 *s, struct err *e)
 
 static int until_read(struct str text, struct field_time *out, struct err *e)
 {
-	if (str_find(text, 'T') < 0 || !clock_parse(text, &out->ns) || out->ns <= clock_wall_ns())
+	if (str_find(text, 'T') < 0 || !clock_parse(text, &out->ns) || out->ns <= agreed_now_ns())
 		return err_set(e, EINVAL,
 		               "the retention must end at a future time before 2262, in ISO 8601");
 	out->ns -= out->ns % 1000000; /* as it is shown, so that sending it back shortens nothing */

@@ -276,7 +276,8 @@ static int schedule_next(struct command_env *c, const struct volume *v, struct s
 	if (plan->schedule_error.n)
 		plan->due.ns = c->now_ns + MIN(s.interval_ns, RETRY_NS);
 	else
-		plan->due.ns = MAX(plan->due.ns + s.interval_ns, c->now_ns + s.interval_ns / 2);
+		plan->due.ns = MAX(MIN(plan->due.ns, c->now_ns) + s.interval_ns,
+		                   c->now_ns + s.interval_ns / 2);
 	return 0;
 }
 
