@@ -39,8 +39,8 @@ struct reach {
 	bool home_is_down;       /* no node can reach that volume now */
 };
 
-#define REACH_ELSEWHERE STR_NONE /* as `node`: one that has neither the container nor its volumes \
-	                          */
+/* As `node`, this means one that has neither the container nor its volumes. */
+#define REACH_ELSEWHERE STR_NONE
 
 /* With `sites` NULL, all volumes are taken to be on the container's node, and that node to be up.
  * Otherwise a container without a node is tied only by its volumes. */
