@@ -88,6 +88,7 @@ void image_op_cancel(struct image_op *op);            /* before done(): done() w
 bool image_layers_have(int data, const struct strs *diff_ids);
 /* Are its configuration and compressed layers here, as save and push send them? */
 bool image_blobs_have(int data, const struct image *i);
+bool image_layer_is_kept(int data, struct str diff_id, struct str blob); /* unpacked, and as that blob */
 
 /* Remove all layers and blobs that are in neither list (diff ids; digests), but for the blob in the note of a layer that stays. They are
  * put aside (os/path.h), and others remove them. `busy`: operations are under way. One may have put a layer into place and not told of it yet,

@@ -73,6 +73,16 @@ bool image_blobs_have(int data, const struct image *i)
 	return have;
 }
 
+bool image_layer_is_kept(int data, struct str diff_id, struct str blob)
+{
+	auto_fd dir = path_open(data, "blobs/sha256", O_RDONLY | O_DIRECTORY, 0, NULL);
+	struct layer_note note;
+	struct err ignored;
+
+	return dir >= 0 && digest_is(blob) && digest_is(diff_id) && blob_is_in(dir, blob) && layer_find(data, diff_id, &note, &ignored) == 1 &&
+	       layer_has_blob(data, &note);
+}
+
 static int check_small(int fd, struct str digest, struct err *e)
 {
 	struct hashing h;

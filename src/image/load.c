@@ -188,12 +188,14 @@ static int member_text(const struct load *l, struct str name, const struct spool
 
 /* ---- one image ---- */
 
-static int load_layer(struct load *l, const struct spooled *s, struct str diff_id, struct layer_reply *out, struct err *e)
+/* As in Docker, the archive need not hold a layer that the account has on this node. */
+static int load_layer(struct load *l, struct str name, struct str diff_id, struct layer_reply *out, struct err *e)
 {
 	struct pull *p = l->p;
 	auto_arena a = ARENA_INIT;
 	struct layer_reply *done = map_get(&l->layers, diff_id), reply = { 0 };
 	struct str id = digest_short(diff_id);
+	const struct spooled *s;
 
 	if (done) {
 		*out = *done;
@@ -201,7 +203,10 @@ static int load_layer(struct load *l, const struct spooled *s, struct str diff_i
 	}
 	if (pull_ask_layer(p, &a, diff_id, &reply, e))
 		return -1;
-	if (!reply.have || s->unpacked) {
+	s = member(l, name, reply.have ? NULL : e);
+	if (!s && !reply.have)
+		return -1;
+	if (s && (!reply.have || s->unpacked)) {
 		char *hex = arena_cstr(&a, digest_hex(s->digest));
 
 		if (!p->start.call.quiet)
@@ -250,8 +255,7 @@ static int load_image(struct load *l, struct str config, const struct strs *laye
 	for (i = 0; i < layers->n; i++) {
 		struct layer_reply reply = { 0 };
 
-		s = member(l, layers->v[i], e);
-		if (!s || load_layer(l, s, img.layers.v[i], &reply, e))
+		if (load_layer(l, layers->v[i], img.layers.v[i], &reply, e))
 			return -1;
 		sizes[i] = reply.size;
 		strs_add(p->arena, &img.blobs, reply.blob);

@@ -148,7 +148,7 @@ static int add_image(struct save *s, const struct save_image *v, const struct pr
 	size_t i;
 
 	for (i = 0; i < v->image->blobs.n; i++)
-		if (add_blob(s, v->image->blobs.v[i], e))
+		if (!strs_has(&v->omit, v->image->blobs.v[i]) && add_blob(s, v->image->blobs.v[i], e))
 			return -1;
 	if (add_blob(s, v->image->id, e))
 		return -1;

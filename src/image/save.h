@@ -8,6 +8,7 @@
 struct save_image {
 	const struct image *image;
 	struct strs refs;                             /* familiar, with tags: "busybox:latest"; may be empty */
+	struct strs omit;                             /* blobs of layers that the manifests name, but the archive leaves out */
 };
 
 /* Write the archive to `out`. Blocks on the reader: call it in a child. Every blob is checked against its digest on the way; one that is

@@ -188,6 +188,7 @@ const struct field build_copy_fields[] = {
 const struct field save_call_fields[] = {
 	FIELD(1, save_call, account, "account", 0),
 	FIELD(2, save_call, refs,    "refs",    0),
+	FIELD(3, save_call, omit,    "omit",    0),
 	FIELD_END
 };
 

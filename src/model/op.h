@@ -207,7 +207,7 @@ struct volume_call { struct str account, name; };
 extern const struct field volume_call_fields[];
 struct sizes_call { struct str account; bool volumes; struct strs names; }; /* names: of volumes, or ids of containers */
 extern const struct field sizes_call_fields[];
-struct save_call { struct str account; struct strs refs; };
+struct save_call { struct str account; struct strs refs, omit; }; /* omit: blobs of layers that the reader has */
 extern const struct field save_call_fields[];
 struct disk_stats { uint64_t major, minor, read, write, read_ops, write_ops; };
 struct disk_stats_list { struct disk_stats *v; size_t n; };

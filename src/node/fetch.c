@@ -17,6 +17,7 @@ struct fetch {
 	struct arena     arena;
 	struct node_role *n;
 	struct str       account, image;
+	struct strs      present;                     /* diff ids of its layers that need not come */
 	bool             active;
 	struct err       err;
 	int64_t          ended_ms;
@@ -82,8 +83,7 @@ static void sent(void *ctx, struct arena *a, struct ipc_msg *m, const struct err
 {
 	struct fetch *f = ctx;
 	struct pull_call call = { .account = f->account, .quiet = true };
-	struct strs none = { 0 };
-	struct image_job job = { .kind = IMAGE_LOAD, .call = &call, .progress = -1, .owned = &none, .done = loaded, .ctx = f };
+	struct image_job job = { .kind = IMAGE_LOAD, .call = &call, .progress = -1, .owned = &f->present, .done = loaded, .ctx = f };
 	struct err e;
 
 	(void)a;
@@ -119,6 +119,22 @@ static struct fetch *fetch_find(struct node_role *n, struct str account, struct 
 	return NULL;
 }
 
+/* Finds the layers that are here, both unpacked and as the blobs that this image's record names. */
+static void find_present(struct fetch *f, struct arena *a, struct strs *blobs)
+{
+	struct image img = { 0 };
+	auto_view t = { 0 };
+
+	if (view_begin(f->n->view, &t, NULL) ||
+	    view_get(&t, a, key_make(a, KEY_IMAGE, f->account, f->image, STR_NONE), image_files_fields, &img, NULL) != 1)
+		return;
+	for (size_t i = 0; i < img.layers.n && i < img.blobs.n; i++)
+		if (image_layer_is_kept(f->n->rt.data, img.layers.v[i], img.blobs.v[i])) {
+			strs_add(&f->arena, &f->present, arena_str(&f->arena, img.layers.v[i]));
+			strs_add(a, blobs, img.blobs.v[i]);
+		}
+}
+
 /* 0 the image is here, 1 it is on its way as *out, -1 it cannot be had. */
 static int fetch(struct node_role *n, struct str account, struct str image, bool here, struct fetch **out, struct err *e)
 {
@@ -149,6 +165,7 @@ static int fetch(struct node_role *n, struct str account, struct str image, bool
 	list_init(&f->waits);
 	list_add_tail(&n->fetches, &f->link);
 	strs_add(&a, &call.refs, f->image);
+	find_present(f, &a, &call.omit);
 	ipc_chan_request(n->peer, OP_FETCH, save_call_fields, &call, NULL, 0, FETCH_MS, sent, f);
 	return 1;
 }

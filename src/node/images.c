@@ -470,7 +470,7 @@ static int saves_of(struct node_role *n, struct arena *a, const struct save_call
 		if (k == *count) {
 			if (view_get(&t, a, key_make(a, "i", call->account, id, STR_NONE), image_files_fields, img, e) != 1)
 				return err_set(e, ENOENT, "No such image: %.*s", STR_ARG(str_head(ref, 100)));
-			out[(*count)++].image = img;
+			out[(*count)++] = (struct save_image){ .image = img, .omit = call->omit };
 		}
 		if (!digest_is(ref))
 			strs_add(a, &out[k].refs, ref);

@@ -446,7 +446,7 @@ TEST(other_nodes_do_for_it_only_what_it_needs)
 	      f.e.code == ESTALE);
 
 	const struct ask needed[] = {
-		ASK(OP_SAVE, save_call, { alice, { &mine, 1 } }),
+		ASK(OP_SAVE, save_call, { alice, .refs = { &mine, 1 } }),
 		ASK(OP_IMAGE_HERE, image_call, { alice, mine }),
 		ASK(OP_TRANSFER_RECEIVE, transfer_call, { .account = alice, .id = own.id }),
 		ASK(OP_TRANSFER_STOPPED, transfer_call, { .account = alice, .id = own.id }),
@@ -456,8 +456,8 @@ TEST(other_nodes_do_for_it_only_what_it_needs)
 		ASK(OP_GUEST_DOCKER, stream_call, { .id = own.id, .account = alice }),
 	}, foreign[] = {
 		{ 0, STR("") },
-		ASK(0, save_call, { alice, { &theirs, 1 } }),
-		ASK(0, save_call, { alice, { (struct str[]){ mine, theirs }, 2 } }),
+		ASK(0, save_call, { alice, .refs = { &theirs, 1 } }),
+		ASK(0, save_call, { alice, .refs = { (struct str[]){ mine, theirs }, 2 } }),
 		ASK(0, image_call, { alice, theirs }),
 		ASK(0, transfer_call, { .account = alice, .id = other.id }),
 		ASK(0, share_call, { .account = alice, .container = other.id }),
