@@ -3,12 +3,12 @@
 
 #include "codec/json.h"
 #include "os/path.h"
+#include "os/subprocess.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <signal.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define PROGRAM    "/usr/bin/uacme"
@@ -25,15 +25,10 @@ int acme_hook_main(int argc, char **argv)
 
 static void uacme(const char *directory, unsigned seconds, const char *verb, const char *word)
 {
-	pid_t pid = fork();
+	const char *const *argv = ARGV(PROGRAM, "-y", "-o", "-t", "EC", "-c", WORK, "-h", HOOK,
+	                               "-a", directory, "--", verb, word);
 
-	if (pid == 0) {
-		alarm(seconds);
-		execl(PROGRAM, PROGRAM, "-y", "-o", "-t", "EC", "-c", WORK, "-h", HOOK, "-a",
-		      directory, "--", verb, word, (char *)NULL);
-		_exit(127);
-	}
-	waitpid(pid, NULL, 0);
+	subprocess_wait(subprocess_start(&(struct subprocess){ argv, .timeout_s = seconds }, NULL));
 }
 
 /* The image's bundle of trusted CAs is a link to WORK/ca.crt. */

@@ -5,10 +5,10 @@
 #include "codec/pem.h"
 #include "codec/x509.h"
 #include "os/path.h"
+#include "os/subprocess.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -148,20 +148,14 @@ static int files_write(const struct sites *s, struct str head, bool certificates
 static pid_t launch(const int listeners[DOOR_LISTENERS], struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	pid_t pid = fork();
+	struct subprocess haproxy = { .argv = ARGV(PROGRAM, "-db", "-f", (DOOR_DIR "/haproxy.cfg")),
+		                      .keep = listeners,
+		                      .keep_count = DOOR_LISTENERS };
+	pid_t pid = subprocess_start(&haproxy, e);
 	struct str reply;
-	sigset_t none;
 
-	if (pid == 0) {
-		sigemptyset(&none);
-		sigprocmask(SIG_SETMASK, &none, NULL);
-		for (int i = 0; i < DOOR_LISTENERS; i++)
-			fcntl(listeners[i], F_SETFD, 0);
-		execl(PROGRAM, PROGRAM, "-db", "-f", DOOR_DIR "/haproxy.cfg", (char *)NULL);
-		_exit(127);
-	}
 	if (pid < 0)
-		return err_sys(e, "fork");
+		return -1;
 	while (run(NULL, &a, STR("show version"), &reply, e) || !reply.n) {
 		if (waitpid(pid, NULL, WNOHANG) == pid)
 			return err_set(e, EIO, "HAProxy did not start");

@@ -2,7 +2,7 @@
 
 #include "os/mount.h"
 #include "os/path.h"
-#include "os/proc.h"
+#include "os/subprocess.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -123,45 +123,30 @@ static const char *find_program(struct arena *a, const char *name)
 	return NULL;
 }
 
-static int run(const char *const *argv, struct err *e)
+static int run(const char **argv, struct err *e)
 {
-	static char *const env[] = { "PATH=/usr/sbin:/usr/bin:/sbin:/bin", NULL };
+	struct subprocess p = { .argv = argv, .env = ARGV("PATH=/usr/sbin:/usr/bin:/sbin:/bin") };
+	const char *name = argv[0];
 	auto_arena a = ARENA_INIT;
-	const char *path = find_program(&a, argv[0]);
-	char said[300], rest[1024];
-	int pipe[2], status = -1;
-	ssize_t n;
-	pid_t pid;
+	struct str said;
+	int status;
 
-	if (!path)
-		return err_set(e, ENOTSUP, "%s is not installed", argv[0]);
-	if (pipe2(pipe, O_CLOEXEC))
-		return err_sys(e, "run %s", argv[0]);
-	pid = proc_clone(0, -1, NULL, e);
-	if (pid == 0) {
-		proc_reset_signals();
-		if (dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), 0) == 0 &&
-		    dup2(pipe[1], 1) == 1 && dup2(pipe[1], 2) == 2)
-			execve(path, (char *const *)argv, env);
-		_exit(127);
-	}
-	close(pipe[1]);
-	n = fd_read_full(pipe[0], said, sizeof said);
-	while (read(pipe[0], rest, sizeof rest) > 0)
-		;
-	close(pipe[0]);
-	if (pid < 0)
-		return -1;
-	if (waitpid(pid, &status, 0) == pid && status == 0)
-		return 0;
-	for (ssize_t i = 0; i < n; i++)
-		said[i] = said[i] < ' ' ? ' ' : said[i];
-	return err_set(e, EIO, "%s %s failed with status %d: %.*s", argv[0], argv[1],
-	               proc_exit_code(status),
-	               STR_ARG(str_trim(str_make(said, n < 0 ? 0 : (size_t)n))));
+	argv[0] = find_program(&a, name);
+	if (!argv[0])
+		return err_set(e, ENOTSUP, "%s is not installed", name);
+	status = subprocess_capture(&a, p, "", &said, e);
+	if (status <= 0)
+		return status;
+
+	char *line = arena_cstr(&a, str_head(said, 300));
+
+	for (char *c = line; *c; c++)
+		*c = *c < ' ' ? ' ' : *c;
+	return err_set(e, EIO, "%s %s failed with status %d: %.*s", name, argv[1], status,
+	               STR_ARG(str_trim(str_of(line))));
 }
 
-#define RUN(e, ...)   run((const char *const[]){ __VA_ARGS__, NULL }, e)
+#define RUN(e, ...)   run((const char *[]){ __VA_ARGS__, NULL }, e)
 #define SETUP(e, ...) RUN(e, "drbdsetup-84", __VA_ARGS__)
 
 struct names {
