@@ -7,6 +7,7 @@
 #include "base/ip.h"
 #include "base/version.h"
 #include "codec/base64.h"
+#include "codec/json_format.h"
 #include "codec/sha256.h"
 #include "codec/x509.h"
 #include "model/secrets_key.h"
@@ -18,25 +19,29 @@
 #define SETTING_MAX  256
 #define ACME_CA_MAX  (32 << 10)
 
-/* Takes the mode, and the order of updates twice. An old and a new door can share a node's ports,
- * but not an address. */
-#define SERVICE_SPEC                                                                             \
-	"{\"Name\":\"" DOOR_NAME "\",\"Mode\":{%s},\"TaskTemplate\":{"                           \
-	"\"Networks\":[{\"Target\":\"" DOOR_NAME "\"}],"                                         \
-	"\"Placement\":{\"Constraints\":[\"node.role==manager\"]}," /* it has all keys */        \
-	"\"RestartPolicy\":{\"Delay\":200000000},"                                               \
-	"\"ContainerSpec\":{\"Image\":\"" DOOR_IMAGE                                             \
-	"\",\"Command\":[\"/triton\",\"door-agent\"],"                                           \
-	"\"Labels\":{\"" LABEL_DOOR "\":\"\"},\"ReadOnly\":true,"                                \
-	"\"Mounts\":[{\"Type\":\"tmpfs\",\"Target\":\"/run\",\"TmpfsOptions\":{\"Mode\":493}}]," \
-	"\"Sysctls\":{\"net.ipv4.tcp_retries2\":\"5\"}," /* gives up on a dead node in 13 s */   \
-	"\"Privileges\":{\"NoNewPrivileges\":true},"                                             \
-	"\"Ulimits\":[{\"Name\":\"nofile\",\"Soft\":40000,\"Hard\":40000}],"                     \
-	"\"Healthcheck\":{\"Test\":[\"CMD\",\"/triton\",\"door-agent\",\"ready\"],"              \
-	"\"Interval\":600000000000,\"StartPeriod\":600000000000,\"StartInterval\":200000000}}}," \
-	"\"UpdateConfig\":{\"FailureAction\":\"rollback\",\"Monitor\":1000000000,\"Order\":\"%"  \
-	"s\"},"                                                                                  \
-	"\"RollbackConfig\":{\"Order\":\"%s\"}}"
+static struct str door_spec(struct arena *a, bool has_address)
+{
+	/* An old and a new door can share a node's ports, but not an address. */
+	const char *order = has_address ? "stop-first" : "start-first";
+
+	return json_format(
+		a,
+		"{'Name':'" DOOR_NAME "','Mode':{'%s':{}},'TaskTemplate':{"
+		"'Networks':[{'Target':'" DOOR_NAME "'}],"
+		"'Placement':{'Constraints':['node.role==manager']}," /* it has all keys */
+		"'RestartPolicy':{'Delay':200000000},"
+		"'ContainerSpec':{'Image':'" DOOR_IMAGE "','Command':['/triton','door-agent'],"
+		"'Labels':{'" LABEL_DOOR "':''},'ReadOnly':true,"
+		"'Mounts':[{'Type':'tmpfs','Target':'/run','TmpfsOptions':{'Mode':493}}],"
+		"'Sysctls':{'net.ipv4.tcp_retries2':'5'}," /* gives up on a dead node in 13 s */
+		"'Privileges':{'NoNewPrivileges':true},"
+		"'Ulimits':[{'Name':'nofile','Soft':40000,'Hard':40000}],"
+		"'Healthcheck':{'Test':['CMD','/triton','door-agent','ready'],"
+		"'Interval':600000000000,'StartPeriod':600000000000,'StartInterval':200000000}}},"
+		"'UpdateConfig':{'FailureAction':'rollback','Monitor':1000000000,'Order':'%s'},"
+		"'RollbackConfig':{'Order':'%s'}}",
+		has_address ? "Replicated" : "Global", order, order);
+}
 
 /* Whichever operator asks. */
 static int act_as_operator(struct req *r, struct door *door, struct err *e)
@@ -75,9 +80,9 @@ static int account_key_make(struct req *r, struct door *door, struct err *e)
 	int rc;
 
 	privkey_generate_p256(a, &key);
-	jwk = arena_printf(a, "{\"crv\":\"P-256\",\"kty\":\"EC\",\"x\":\"%s\",\"y\":\"%s\"}",
-	                   base64url(a, key.pub.q.p + 1, 32).p,
-	                   base64url(a, key.pub.q.p + 33, 32).p);
+	jwk = json_format(a, "{'crv':'P-256','kty':'EC','x':'%s','y':'%s'}",
+	                  base64url(a, key.pub.q.p + 1, 32).p,
+	                  base64url(a, key.pub.q.p + 33, 32).p);
 	sha256_init(&sum);
 	sha256_add(&sum, jwk.p, jwk.n);
 	sha256_end(&sum, digest);
@@ -158,10 +163,7 @@ static int service_put(struct req *r, const struct door *door, const struct part
                        struct err *e)
 {
 	struct network_request network = { .name = STR(DOOR_NAME) };
-	const char *order = door->address.n ? "stop-first" : "start-first";
-	struct str id, spec = arena_printf(&r->arena, SERVICE_SPEC,
-	                                   door->address.n ? "\"Replicated\":{}" : "\"Global\":{}",
-	                                   order, order);
+	struct str id, spec = door_spec(&r->arena, door->address.n);
 	struct service_request q;
 
 	if ((!has->network && api_network_create(r, &network, &(struct network){ 0 }, e)) ||
@@ -169,10 +171,10 @@ static int service_put(struct req *r, const struct door *door, const struct part
 		return -1;
 	if (door->address.n)
 		q.create.host.port_bindings.json =
-			arena_printf(&r->arena,
-		                     "{\"80/tcp\":[{\"HostIp\":\"%.*s\",\"HostPort\":\"80\"}],"
-		                     "\"443/tcp\":[{\"HostIp\":\"%.*s\",\"HostPort\":\"443\"}]}",
-		                     STR_ARG(door->address), STR_ARG(door->address));
+			json_format(&r->arena,
+		                    "{'80/tcp':[{'HostIp':'%.*s','HostPort':'80'}],"
+		                    "'443/tcp':[{'HostIp':'%.*s','HostPort':'443'}]}",
+		                    STR_ARG(door->address), STR_ARG(door->address));
 	return api_service_put(r, has->service.id.n ? &has->service : NULL, has->service.version,
 	                       &q, &(struct pull_call){ 0 }, &id, e);
 }

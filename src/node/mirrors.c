@@ -1,6 +1,7 @@
 /* See mirrors.h. */
 #include "node/mirrors.h"
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
@@ -16,13 +17,13 @@
 #include <sys/socket.h>
 #include <sys/sysmacros.h>
 
-#define LOOK_MS   500
-#define SOON_MS   20
-#define RETRY_MS  1000 /* doubles while an action keeps failing */
-#define RETRY_MAX 5
-#define REPORT_MS 2000
-#define CLOSE_MS  15000
-#define FROZEN_MS 10000 /* that a shutdown waits for the quorum to thaw a device */
+#define LOOK_MS      500
+#define SOON_MS      20
+#define RETRY_MS     1000 /* doubles while an action keeps failing */
+#define RETRY_MAX_MS 32000
+#define REPORT_MS    2000
+#define CLOSE_MS     15000
+#define FROZEN_MS    10000 /* that a shutdown waits for the quorum to thaw a device */
 
 /* One child at a time. It inherits a lock, which also keeps the next node role waiting for it. */
 struct lane {
@@ -161,8 +162,7 @@ static void lane_failed(struct lane *l, enum mirror_action action, const struct 
 	if (!l->failures)
 		log_failed("a volume with two copies could not be set up", &l->error,
 		           L("account", l->slot->account), L("volume", l->slot->volume));
-	l->retry_ms = clock_mono_ms() + (RETRY_MS << l->failures);
-	l->failures += l->failures < RETRY_MAX;
+	l->retry_ms = clock_mono_ms() + backoff(RETRY_MS, l->failures++, RETRY_MAX_MS);
 }
 
 static void job_ended(struct loop_watch *w, uint32_t events)

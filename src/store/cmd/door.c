@@ -1,4 +1,5 @@
 /* Commands of the door: its settings, accounts' domains, and orders of certificates. */
+#include "base/backoff.h"
 #include "base/domain.h"
 #include "codec/x509.h"
 #include "store/backend.h"
@@ -207,8 +208,7 @@ COMMAND(cmd_door_order)
 	                      (allowed = allowance_take(c, order->account, &cert, e)) < 0))
 		return -1;
 	if (allowed) {
-		cert.next_order.ns =
-			c->now_ns + MIN(RETRY_FIRST << MIN(cert.attempts, 16), RETRY_MAX);
+		cert.next_order.ns = c->now_ns + backoff(RETRY_FIRST, cert.attempts, RETRY_MAX);
 		cert.attempts++;
 		cert.ordered_by = c->node;
 		*result = STR("\1"); /* an empty record */
