@@ -19,6 +19,8 @@ def names(services):
 
 def runs(world, service):
     found, count = world.containers(service), world.possible(service)
+    if count < world.wanted(service):  # a drained node may keep a task that has no other room
+        found = [container for container in found if not container.node.drained]
     listing = "".join(f"\n  {c.node} {c.id[:12]} {c.identity}" for c in found) or " nothing"
     require([c.identity for c in found] == [service.identity()] * count, TASKS,
             f"{count} of \"{service.identity()}\" should run, but the nodes run:{listing}")
@@ -106,6 +108,18 @@ def follow_remedy(world, service):
 
 def agree(command, said, real):
     require(said == real, TRUTH, f"`{command}` says {said}, not {real}")
+
+
+def drain_names_what_stays(world, node, move_data, result):
+    said = result.stdout + result.stderr
+    stays = [service.volume for service in world.with_data_on(node)]
+    if move_data:
+        stays += [service.name for service in world.services if node in world.hosts(service)]
+    no_room = [s.name for s in world.services if world.possible(s) < world.wanted(s)]
+    wrongly = [name for name in stays if name not in said or (move_data and name not in no_room)]
+    if wrongly or result.returncode != int(move_data and bool(stays)):
+        report(Finding(TRUTH, f"{node} keeps {stays}, and the drain ended with status "
+                              f"{result.returncode}:\n{said}"))
 
 
 def is_lost(node):

@@ -51,7 +51,7 @@ class Request:
             first, *self.lines, _ = body.splitlines()
             self.container = first.split()[-1]
         else:
-            self.error = f"status {status} {body[-120:]!r}"
+            self.error = f"it ends in {body[-120:]!r}" if status == 200 else f"status {status}"
 
 
 class Client(threading.Thread):

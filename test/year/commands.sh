@@ -67,7 +67,7 @@ set_address() { # NODE ADDRESS
 	on "$1" ip route replace default via 10.77.0.254
 }
 
-boot() { # NODE FLAG...
+switch_on() { # NODE FLAG...
 	place_create "$1"
 	set_address "$1" "$(address_of "$1")"
 	link_up "$1"
@@ -86,17 +86,13 @@ new_machine() { # NODE old|new
 }
 discard_machine() { umount -l "$C/$1/data"; }
 
-boot_first() { echo "$1" >"$C/via" && boot "$1"; }
+boot_first() { echo "$1" >"$C/via" && switch_on "$1"; }
 boot_and_join() { # NODE [--worker]
-	boot "$1" --join "$(address_of "$(<"$C/via")"):2377" --token "$(token "$(<"$C/via")" "${@:2}")"
+	switch_on "$1" --join "$(address_of "$(<"$C/via")"):2377" --token "$(token "$(<"$C/via")" "${@:2}")"
 }
 
-shut_down() { # NODE: as the systemd unit does, with its time limit
-	local pid
-	pid=$(serve_pid "$1")
-	kill -USR1 "$pid"
-	PATIENCE=1 until_ok "$(sed -n 's/^TimeoutStopSec=//p' "$ROOT/packaging/triton.service")" test ! -e "/proc/$pid/exe"
-}
+# The kernel's boot id stays the same here, so the node would not know to rebuild its database.
+cut_power() { power_off "$1" && rm -r "$C/$1/data/state/db"; }
 
 fill_disk() { # NODE
 	fallocate -l 128G "$C/$1/data/ballast" 2>/dev/null || true

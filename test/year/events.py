@@ -10,12 +10,12 @@ import time
 import checks
 import history
 from services import INTERVALS, serial
-from shell import (PATIENCE, TASKS, TRUTH, WRITES, Finding, ask_docker, eventually, report, require,
-                   run)
+from shell import PATIENCE, TASKS, TRUTH, WRITES, ask_docker, attempt, eventually, require, run
 
 # The longest outage of a service whose local volume moves, or whose only task stops first.
 PAUSE_SECONDS = 10 * PATIENCE
 EVENTS = {}
+WEIGHTS = {"reboot": 3, "crash": 2, "amid_deploy": 2}  # all others have 1
 
 
 class NotNow(Exception):
@@ -35,10 +35,12 @@ def pick(rng, choices):
 
 def pick_node(world, rng):
     """Draws a node by what it does, since the seed does not decide placement or elections."""
-    service, role = pick(rng, world.services), rng.choice(["home", "home", "task", "task", "leader"])
+    role = rng.choice(["home", "home", "task", "task", "leader"])
+    fitting = [s for s in world.services if (s.writes if role == "home" else not s.pinned)]
+    service = pick(rng, fitting or world.services)
     home = world.homes()[service]
     host = pick(rng, [node for node in world.hosts(service) if node is not home] or [home])
-    return {"home": home, "task": host, "leader": world.leader()}[role] or host
+    return {"home": home, "task": host, "leader": world.leader()}[role] or host or world.via
 
 
 def allow_gaps(world, services):
@@ -203,14 +205,9 @@ def drain_node(world, rng, node, move_data):
     if move_data:
         world.allow_outage([service for service in residents if service.pinned], PAUSE_SECONDS)
     downloads = start_download(world, rng, node)
-    said = run(f"operator node drain {node}{' --move-data' * move_data}")
+    result = attempt(f"operator node drain {node}{' --move-data' * move_data}")
     node.drained = True
-    if move_data:
-        left = [c.identity for c in node.containers()] + [s.volume for s in world.with_data_on(node)]
-    else:
-        left = [service.volume for service in residents if service.volume not in said]
-    if left:
-        report(Finding(TRUTH, f"{node} keeps {left}, but the drain said:\n{said}"))
+    checks.drain_names_what_stays(world, node, move_data, result)
     for download in downloads:
         download.join()
 
@@ -242,11 +239,15 @@ def switch_off(node):
 def reboot(world, rng):
     node = pick_node(world, rng)
     world.avoid(node)
-    world.allow_outage(world.with_data_on(node))
+    for service in world.with_data_on(node):
+        if service.kind == "local":
+            world.allow_outage([service])  # it waits for the node
+        elif service.pinned:
+            world.allow_outage([service], PAUSE_SECONDS)
     allow_gaps(world, [service for service in world.services if node in world.hosts(service)])
     downloads = start_download(world, rng, node)
     switch_off(node)
-    run(f"sleep {rng.choice([1, 10, 30])}; boot {node.number}")
+    run(f"sleep {rng.choice([1, 30])}; switch_on {node.number}")
     node.down = False
     for download in downloads:
         download.join()
@@ -344,7 +345,7 @@ def lose_node(world, rng, fault, repair):
 
 @event
 def power_cut(world, rng):
-    lose_node(world, rng, "power_off", "boot")
+    lose_node(world, rng, "cut_power", "switch_on")
 
 
 @event
@@ -366,6 +367,15 @@ def new_address(world, rng):
 def wrong_clock(world, rng):
     number, offset = pick_node(world, rng).number, rng.choice([86400, 86400, 3600, -3600])
     run(f"clock_set {number} {offset} 1000; sleep {rng.randint(5, 15)}; clock_set {number} 0 1000")
+
+
+@event
+def amid_deploy(world, rng):
+    service = pick(rng, [service for service in world.services if not service.one_per_node])
+    allow_gaps(world, [service])
+    service.build()
+    service.deploy()
+    rng.choice([drain, drain_with_data, reboot, rotation, power_cut, partition])(world, rng)
 
 
 @event

@@ -47,7 +47,7 @@ def check_requests(world, client):
             lasted = request.began - stretch[0].began
             allowed = any(o.covers(request) and lasted <= o.seconds for o in world.outages)
             # A door knows its names even while their services are down.
-            if not allowed or "alert" in request.error:
+            if not allowed or request.error.startswith("handshake: SSLError"):
                 wrongly.append(request)
     if wrongly:
         report(Finding(REQUESTS,

@@ -9,7 +9,7 @@ import checks
 import evidence
 import history
 from clients import Client
-from events import EVENTS, NotNow, upgrade
+from events import EVENTS, WEIGHTS, NotNow, upgrade
 from services import KINDS, Service
 from shell import REQUESTS, TASKS, TRUTH, WRITES, Finding, findings, report, run, say
 from world import World
@@ -29,8 +29,9 @@ def words(variable, known):
 def drawn_events(kinds):
     """Deals the kinds like cards, so that a short run has as many different ones as it can."""
     rng, end = Random(f"{SEED} events"), time.time() + float(os.environ["MINUTES"]) * 60
+    deck = [kind for kind in kinds for _ in range(WEIGHTS.get(kind, 1))]
     while True:
-        for kind in rng.sample(kinds, len(kinds)):
+        for kind in rng.sample(deck, len(deck)):
             if time.time() > end:
                 return
             yield f"{kind}:{rng.randrange(1000)}"
