@@ -1,5 +1,7 @@
 # The main job: an ordinary account on a laptop runs a web shop on three nodes, with stock clients.
 
+. test/cluster/lib/door.sh
+. test/cluster/lib/shutdown.sh
 . test/cluster/shop/images.sh
 
 LAPTOP=9
@@ -141,4 +143,75 @@ test_acknowledged_rows_and_uploads_survive_a_drain_and_a_restart() {
 
 	"$TRITON" node activate "n$drained" --run-dir "$RUN/1"
 	orders down --volumes
+}
+
+# --- a stack behind the door, through a reboot of every node ---
+
+operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
+replicas() { laptop docker stack services store --format '{{.Replicas}}' | cut -d' ' -f1 | xargs; }
+tasks_of() { laptop docker ps -f status=running -f "name=store_$1" --format "$2" | sort; } # SERVICE FORMAT
+in_task() { laptop docker exec "$(tasks_of "$1" '{{.ID}}' | head -n 1)" "${@:2}"; }
+more_rows() { until_ok 20 acknowledged_over postgres $(($(acknowledged postgres | wc -l) + 4)); }
+
+# As a browser does, it tries the name's next address if one refuses the connection.
+receipt() { # N
+	local addresses=10.77.0.$(($1 % 3 + 1)),10.77.0.$((($1 + 1) % 3 + 1))
+	on $LAPTOP curl -sSf -m 60 --cacert "$H/tls.crt" --resolve "shop.example.test:443:$addresses" \
+		"https://shop.example.test/cgi-bin/receipt?$1"
+}
+
+receipts_write() { # until $H/stop exists
+	local n reply
+	for n in $(seq 5000); do
+		[ ! -e "$H/stop" ] || break
+		if reply=$(receipt "$n" 2>&1) && [[ $reply == "$n files"* ]]; then
+			echo "$reply" >>"$H/acknowledged"
+		else
+			echo "$(date +%T.%3N) $n $reply" >>"$H/failed"
+		fi
+		sleep 0.1
+	done
+}
+
+store_deploy() {
+	operator system add "$(door_image)"
+	operator account domain add shop example.test
+	operator door enable --acme none
+	self_signed "$H/tls" shop.example.test
+	cat "$H"/tls.{key,crt} | laptop docker secret create tls -
+	laptop docker stack deploy --detach -c test/cluster/shop/stack.yaml store
+	until_is 60 "1/1 3/3" replicas
+	in_task db psql -U postgres -c "create table orders (n int)"
+	laptop "$TRITON" volume snapshot store_data empty # which a failover must not go back to
+	until_ok 20 receipt 0
+}
+
+test_no_row_is_lost_and_no_request_fails_while_every_node_reboots() {
+	local writer node
+	door_needs
+	shop_begin
+	store_deploy
+	rm -f "$H/stop"
+	truncate -s 0 "$H/acknowledged" "$H/failed"
+	receipts_write &
+	writer=$!
+	trap 'touch "$H/stop"; ip netns pids "$NS-$LAPTOP" | xargs -r kill' EXIT
+	more_rows
+	for node in 1 2 3; do
+		shut_down $node
+		more_rows
+		boot $node
+		until_is 30 "1/1 3/3" replicas
+		is "$(tasks_of web '{{.Label "com.triton.node"}}' | xargs)" "n1 n2 n3"
+		until_is 20 3/3 docker_at 1 service ls --format '{{.Replicas}}' -f name=triton-door
+	done
+	touch "$H/stop"
+	wait $writer
+
+	is "$(in_task db psql -U postgres -Atc 'select n from orders' | missing_from postgres)" ""
+	is "$(in_task web sh -c 'cat /www/receipts/*' | missing_from files)" ""
+	is "$(cat "$H/failed")" ""
+	laptop docker stack rm store
+	operator door disable
+	until_is 20 "" laptop docker ps -aq
 }

@@ -57,7 +57,7 @@ images_publish() {
 		"Volumes": {"/var/lib/postgresql/data": {}}}'
 
 	install -D -t "$H/app/bin" test/cluster/shop/s3
-	install -D -t "$H/app/www/cgi-bin" test/cluster/shop/order
+	install -D -t "$H/app/www/cgi-bin" test/cluster/shop/{order,receipt}
 	ln -s busybox "$H/app/bin/sleep"
 	layer app "$PG/bin/psql" /usr/bin/{sqlite3,curl}
 	publish app '{"Cmd": ["httpd", "-f", "-p", "8000", "-h", "/www"], "StopSignal": "SIGKILL",
