@@ -28,6 +28,7 @@ enum shutdown_stage {
 	SHUTDOWN_REPLACE,  /* the planner replaces the node's tasks */
 	SHUTDOWN_DRAIN,    /* those that found no other node leave the rotation and stop */
 	SHUTDOWN_MOVE,     /* volumes and reschedulable containers move */
+	SHUTDOWN_WITHDRAW, /* tasks that stay with their data leave the rotation */
 	SHUTDOWN_SNAPSHOT, /* nothing on the node writes any more */
 	SHUTDOWN_LEAVE,    /* the node counts as lost, and volumes fail over to those snapshots */
 };

@@ -181,7 +181,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 		.accelerator = vm_accelerator(), .drbd = mirrors_capability(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	in.runs_as_worker = n->worker;
-	in.shutdown = shutdown_has_begun();
+	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */
 	authority_describe(&in);
 	in.memory_reserve = place_memory_reserve(in.memory);
 	in.wireguard = encryption_capability(n);

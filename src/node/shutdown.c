@@ -34,6 +34,38 @@ static struct {
 	bool leader_done;
 } self;
 
+/* What this node's copy of the state says of the others. */
+struct outlook {
+	bool can_announce, announced;
+	bool others_stay, quorum_stays;
+};
+
+static struct outlook outlook_read(struct node_role *n)
+{
+	size_t managers = 0, away = 0;
+	auto_arena a = ARENA_INIT;
+	struct outlook o = { 0 };
+	struct cluster dc = { 0 };
+	struct nodes all = { 0 };
+	auto_view t = { 0 };
+
+	if (view_begin(n->view, &t, NULL))
+		return o;
+	view_get(&t, &a, STR(KEY_CLUSTER), cluster_fields, &dc, NULL);
+	view_list(&t, &a, STR(KEY_NODE "/"), node_fields, sizeof *all.v, &all, NULL);
+	for (const struct node *node = all.v; node < all.v + all.n; node++) {
+		bool own = str_eq(node->id, n->id), manager = node_is_manager(node) && node->server;
+
+		o.announced |= own && node->shutdown && n->registered;
+		o.others_stay |= !own && !node_is_away(node);
+		managers += manager;
+		away += manager && !own && node_is_away(node);
+	}
+	o.can_announce = all.n > 1 && dc.records >= RECORDS_SHUTDOWN;
+	o.quorum_stays = 2 * away < managers;
+	return o;
+}
+
 /* --- steps on this node --- */
 
 static bool is_active(const struct local *l)
@@ -87,6 +119,8 @@ static bool exits_are_recorded(struct node_role *n)
 	struct str id;
 	void *each;
 
+	if (clock_mono_ms() >= self.step_ms + ANSWER_MS && !outlook_read(n).quorum_stays)
+		return true;
 	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
 		const struct local *l = each;
 
@@ -105,7 +139,8 @@ static const struct step {
 } steps[] = {
 	{ "replace tasks", 60, SHUTDOWN_REPLACE, NULL },
 	{ "drain the remaining tasks", 30, SHUTDOWN_DRAIN, NULL },
-	{ "move volumes and containers", 90, SHUTDOWN_MOVE, NULL },
+	{ "move volumes and containers", 80, SHUTDOWN_MOVE, NULL },
+	{ "finish the requests of tasks that stay", 10, SHUTDOWN_WITHDRAW, NULL },
 	{ "finish the door's requests", 31, SHUTDOWN_LOCAL, stop_doors },
 	{ "stop containers", 57, SHUTDOWN_LOCAL, stop_writers },
 	{ "record their exits", 3, SHUTDOWN_LOCAL, exits_are_recorded },
@@ -116,38 +151,6 @@ static const struct step {
 #define STEP_COUNT (sizeof steps / sizeof *steps)
 
 /* --- steps on the leader --- */
-
-/* What this node's copy of the state says of the others. */
-struct outlook {
-	bool can_announce, announced;
-	bool others_stay, quorum_stays;
-};
-
-static struct outlook outlook_read(struct node_role *n)
-{
-	size_t managers = 0, away = 0;
-	auto_arena a = ARENA_INIT;
-	struct outlook o = { 0 };
-	struct cluster dc = { 0 };
-	struct nodes all = { 0 };
-	auto_view t = { 0 };
-
-	if (view_begin(n->view, &t, NULL))
-		return o;
-	view_get(&t, &a, STR(KEY_CLUSTER), cluster_fields, &dc, NULL);
-	view_list(&t, &a, STR(KEY_NODE "/"), node_fields, sizeof *all.v, &all, NULL);
-	for (const struct node *node = all.v; node < all.v + all.n; node++) {
-		bool own = str_eq(node->id, n->id), manager = node_is_manager(node) && node->server;
-
-		o.announced |= own && node->shutdown;
-		o.others_stay |= !own && !node_is_away(node);
-		managers += manager;
-		away += manager && !own && node_is_away(node);
-	}
-	o.can_announce = all.n > 1 && dc.records >= RECORDS_SHUTDOWN;
-	o.quorum_stays = 2 * away < managers;
-	return o;
-}
 
 /* An error is logged already, and ends the step. A busy leader is asked less often. */
 static void answered(void *ctx, const struct err *e, struct str payload)

@@ -12,7 +12,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/param.h>
 
 #define REPLACEMENT_NS (60 * NS_PER_SECOND)
 
@@ -125,30 +124,9 @@ static int member_save(struct command_env *c, struct member *u, struct err *e)
 	return service_due(c, u->task.account, u->task.service, c->now_ns, e);
 }
 
-struct siblings {
-	bool any_serves, any_lacks_room;
-};
-
-static int sibling_note(void *ctx, struct str key, struct str val)
+static bool lacks_room(const struct task *t)
 {
-	auto_arena a = ARENA_INIT;
-	struct siblings *s = ctx;
-	struct task t = { 0 };
-
-	(void)key;
-	rec_decode(&a, val, task_fields, &t, NULL);
-	s->any_serves |= t.serving;
-	s->any_lacks_room |= t.state == TASK_PENDING && t.refusals && !t.fits;
-	return 0;
-}
-
-static struct siblings siblings_of(struct command_env *c, const struct task *t)
-{
-	struct siblings s = { 0 };
-
-	txn_scan(c->t, key_prefix(c->a, KEY_TASK, t->account, t->service), STR_NONE, sibling_note,
-	         &s, NULL);
-	return s;
+	return t->state == TASK_PENDING && t->refusals && !t->fits;
 }
 
 /* Another leader's clock may be behind. */
@@ -169,27 +147,7 @@ static bool awaits_replacement(struct command_env *c, const struct migration *m,
 	if (!node_is_leaving(&source) ||
 	    has_passed(c, m->history.v[m->history.n - 1].started.ns, REPLACEMENT_NS))
 		return false;
-	return u->task.goal != GOAL_RUN || !siblings_of(c, &u->task).any_lacks_room;
-}
-
-static int withdraw(struct command_env *c, struct member *u, struct err *e)
-{
-	if (!u->task.serving)
-		return 0;
-	u->task.draining.ns = c->now_ns;
-	u->task.serving = u->ct.task.serving = false;
-	return member_save(c, u, e) ?: event_container(c, &u->ct, "draining", NULL, e);
-}
-
-/* Where no other task takes the new requests, a long wait for the open ones would do more harm. */
-static bool has_requests(struct command_env *c, const struct task *t)
-{
-	struct service s = { 0 };
-
-	if (siblings_of(c, t).any_serves)
-		service_load(c, t->service, &s, NULL);
-	return !has_passed(c, t->draining.ns, MAX(s.spec.grace_ns, RELEASE_MIN_NS)) &&
-	       !task_is_released_by_all(c, t);
+	return u->task.goal != GOAL_RUN || !task_has_sibling(c, &u->task, lacks_room);
 }
 
 int users_prepare(struct command_env *c, struct migration *m, const struct served_mounts *served,
@@ -208,25 +166,11 @@ int users_prepare(struct command_env *c, struct migration *m, const struct serve
 			return 0;
 		}
 	for (size_t i = 0; i < all.n; i++)
-		if (withdraw(c, &all.v[i], e))
+		if (task_withdraw(c, &all.v[i].task, e))
 			return -1;
 	for (size_t i = 0; i < all.n; i++)
-		if (has_requests(c, &all.v[i].task))
+		if (task_has_requests(c, &all.v[i].task))
 			m->waiting = STR(WAITING_REQUESTS);
-	return 0;
-}
-
-/* A task that is held must prove itself again before it gets requests. */
-static int probe_again(struct command_env *c, struct member *u, struct err *e)
-{
-	const struct service s = { .id = u->task.service, .account = u->task.account };
-	struct task_template template = { 0 };
-
-	if (txn_get(c->t, c->a, task_template_key(c->a, &s, u->task.template), task_template_fields,
-	            &template, e) < 0)
-		return -1;
-	u->ct.task.probe_port = template.container.task.probe_port;
-	u->task.listens = false;
 	return 0;
 }
 
@@ -241,7 +185,8 @@ int users_end_wait(struct command_env *c, struct migration *m, bool held, struct
 		if (u->task.goal != GOAL_RUN || !(held || u->task.draining.ns))
 			continue;
 		u->task.draining.ns = 0;
-		if ((held && probe_again(c, u, e)) || member_save(c, u, e))
+		u->task.listens &= !held;
+		if ((held && task_probe_again(c, &u->ct, e)) || member_save(c, u, e))
 			return -1;
 	}
 	return 0;

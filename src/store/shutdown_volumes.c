@@ -209,9 +209,8 @@ int shutdown_check_failover(struct command_env *c, struct volume_restore *r, str
 	last = arena_printf(c->a, "%.*s@%.*s", STR_ARG(r->volume), STR_ARG(record.snapshot));
 	if (!record.snapshot_stored || (r->snapshot.n && !str_eq(r->snapshot, last)))
 		return err_set(e, EBUSY,
-		               "node %.*s was shut down with newer data than any snapshot; start "
-		               "it, or give that data up with `triton volume restore %.*s`",
-		               STR_ARG(r->source_name), STR_ARG(r->volume));
+		               "node %.*s was shut down with newer data than any snapshot",
+		               STR_ARG(r->source_name));
 	r->snapshot = last;
 	r->taken = record.snapshot_taken;
 	return 0;

@@ -29,7 +29,8 @@ int service_due(struct command_env *c, struct str account, struct str id, int64_
 int task_save(struct command_env *c, const struct task *t, struct err *e)
 {
 	struct str draining = key_make(c->a, KEY_TASK_DRAINING, t->account, t->service, t->id);
-	bool drains = t->draining.ns && t->ready.ns && !t->signalled && !task_has_ended(t);
+	bool drains =
+		t->draining.ns && t->ready.ns && !t->serving && !t->signalled && !task_has_ended(t);
 
 	if (txn_put(c->t, task_key(c->a, t->account, t->service, t->id), task_fields, t, e))
 		return -1;
@@ -141,6 +142,9 @@ int task_container_changed(struct command_env *c, const struct container *ct, st
 		set_state(c, &t,
 		          TASK_PREPARING); /* also while a migration moves it with its volumes */
 		t.health = HEALTH_UNCHECKED;
+		t.listens = false;
+		if (t.goal == GOAL_RUN && !container_is_running(ct))
+			t.draining.ns = 0;
 	} else {
 		follow_end(c, &t, ct);
 	}

@@ -42,6 +42,13 @@ int task_save(struct command_env *c, const struct task *t, struct err *e);
 /* Returns whether no node that is up still has a connection to a task that has left the rotation.
  */
 bool task_is_released_by_all(struct command_env *c, const struct task *t);
+typedef bool task_test_fn(const struct task *t);
+bool task_has_sibling(struct command_env *c, const struct task *t, task_test_fn *test);
+/* Takes a task out of the rotation until its container has stopped. */
+int task_withdraw(struct command_env *c, struct task *t, struct err *e);
+bool task_has_requests(struct command_env *c, const struct task *t); /* after task_withdraw() */
+/* After its next start, the container's port must open before it serves. The caller saves it. */
+int task_probe_again(struct command_env *c, struct container *ct, struct err *e);
 /* Both do nothing for a container that is no task. */
 int task_container_changed(struct command_env *c, const struct container *ct, struct err *e);
 int task_container_removed(struct command_env *c, const struct container *ct, struct err *e);

@@ -13,6 +13,7 @@
 #include "base/rand.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/shutdown.h"
 #include "os/fd.h"
 
 #include <errno.h>
@@ -88,6 +89,11 @@ static int clone_rest(struct taker *k, struct err *e)
 
 /* --- the object --- */
 
+static bool is_scheduled(const struct taker *k)
+{
+	return k->status.due.ns || str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX));
+}
+
 static int last_restore(struct taker *k, struct volume_restore *out, struct err *e)
 {
 	return api_restore_find(k->r, k->volume.name, out, e) && e->code != ENOENT ? -1 : 0;
@@ -153,7 +159,7 @@ static int store(struct taker *k, struct str path, struct err *e)
 	const struct object_write w = {
 		.path = path,
 		.meta = { .type = STR("application/vnd.triton.volume.v1"),
-		          .headers = { headers, k->status.due.ns ? 3 : 2 } },
+		          .headers = { headers, is_scheduled(k) ? 3 : 2 } },
 		.conditions.none_match = STR("*"),
 		.size = -1,
 		.parents = true,
@@ -271,7 +277,7 @@ static void take(struct req *r, struct str volume)
 		clock_sleep_ms(2000 * n);
 	if (rc && why.code == EDQUOT && k.status.storing && !plan.pending)
 		err_wrap(&why, "a schedule needs room for one snapshot more than it keeps");
-	if (rc || (!plan.pending && prune(&k, &why))) {
+	if (rc || (is_scheduled(&k) && prune(&k, &why))) {
 		log_warn("a snapshot failed", L("account", k.volume.account), L("volume", volume),
 		         L("why", (const char *)why.msg));
 		k.status.error = str_of(why.msg);

@@ -197,7 +197,7 @@ static int exited(struct command_env *c, struct container *ct, const struct node
 		ct->backoff_ms = 0;
 		ct->next_start = r->finished;
 		ct->status = STATUS_RESTARTING;
-		return 0;
+		return task_probe_again(c, ct, e);
 	}
 	if (r->unseen)                                /* no failure of its own: it has all its tries again, as with Docker */
 		before.restart_count = ct->restart_count = 0;

@@ -43,7 +43,7 @@ static bool quorum_may_end(const struct nodes *all)
 		managers += node_is_manager(n) && n->server;
 		away += node_is_manager(n) && n->server && node_is_away(n);
 	}
-	return 2 * away >= managers || away > 2;
+	return away && (2 * away >= managers || away > 2);
 }
 
 static int record_absences(struct shutdown *s, struct err *e)
@@ -76,38 +76,6 @@ static int set_state(struct command_env *c, const struct node *n, const char *st
 	struct node_update q = { .id = n->id, .state = str_of(state) };
 
 	return cmd_node_state(c, &q, &(struct str){ 0 }, e);
-}
-
-int shutdown_forget(struct command_env *c, struct str node, struct err *e)
-{
-	if (txn_del(c->t, absence_key(c, node), e))
-		return -1;
-	return txn_del_all(c->t, key_prefix(c->a, KEY_HANDOVER, node, STR_NONE), e);
-}
-
-int shutdown_end(struct command_env *c, const struct node *n, struct err *e)
-{
-	struct nodes all = { 0 };
-
-	if (str_is(n->state, "lost") ? set_state(c, n, "up", e) : node_event(c, n, "up", e))
-		return -1;
-	if (shutdown_forget(c, n->id, e) || nodes_list(c, &all, e))
-		return -1;
-	return quorum_may_end(&all) ? txn_put_raw(c->t, absence_key(c, n->id), STR(""), e) : 0;
-}
-
-COMMAND(cmd_node_present)
-{
-	const struct by_id *q = in;
-	struct nodes all = { 0 };
-
-	(void)result;
-	if (nodes_list(c, &all, e))
-		return -1;
-	for (const struct node *n = all.v; n < all.v + all.n; n++)
-		if (n->shutdown && (str_eq(n->id, q->id) || !str_is(n->state, "lost")))
-			return err_set(e, EAGAIN, "node %.*s is shutting down", STR_ARG(n->name));
-	return shutdown_forget(c, q->id, e);
 }
 
 /* --- tasks --- */
@@ -152,8 +120,11 @@ static bool is_live(const struct task *t)
 	return t->state != TASK_PENDING && !task_has_ended(t);
 }
 
+/* Returns 1 if the stage waits for the task, 0 if not, or -1. */
+typedef int task_stage_fn(struct task_scan *scan, struct task *t);
+
 /* A replacement may need this node's copy of the image, and the next node may go right after. */
-static bool is_being_replaced(struct task_scan *scan, const struct task *t)
+static int replace(struct task_scan *scan, struct task *t)
 {
 	struct str slot = slot_name(scan->s->c->a, t);
 
@@ -162,30 +133,53 @@ static bool is_being_replaced(struct task_scan *scan, const struct task *t)
 	return t->goal != GOAL_RUN || (!t->anchored && !map_get(&scan->refused, slot));
 }
 
-static int dismiss(struct command_env *c, struct task *t, struct err *e)
+static int save_and_wake(struct command_env *c, const struct task *t, struct err *e)
 {
-	t->goal = GOAL_SHUTDOWN;
-	t->draining.ns = c->now_ns;
 	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
 }
 
-static int await_tasks(struct shutdown *s, bool drain, struct err *e)
+static int drain(struct task_scan *scan, struct task *t)
+{
+	if (!is_live(t) || t->goal != GOAL_RUN)
+		return is_live(t);
+	if (t->anchored)
+		return 0;
+	t->goal = GOAL_SHUTDOWN;
+	t->draining.ns = scan->s->c->now_ns;
+	return save_and_wake(scan->s->c, t, scan->e) ?: 1;
+}
+
+static int withdraw(struct task_scan *scan, struct task *t)
+{
+	if (!is_live(t))
+		return 0;
+	return task_withdraw(scan->s->c, t, scan->e) ?: task_has_requests(scan->s->c, t);
+}
+
+/* If serve was killed during the shutdown, a task that was withdrawn may never have stopped. */
+static int reinstate(struct task_scan *scan, struct task *t)
+{
+	if (!is_live(t) || t->goal != GOAL_RUN || !t->draining.ns)
+		return 0;
+	t->draining.ns = 0;
+	return save_and_wake(scan->s->c, t, scan->e);
+}
+
+/* After `max_bytes` of writes, the other tasks are only waited for. */
+static int each_task(struct shutdown *s, task_stage_fn *fn, size_t max_bytes, struct err *e)
 {
 	struct task_scan scan = { .s = s, .e = e };
-	size_t until = txn_set(s->c->t).n + ROUND_BYTES;
+	size_t written = txn_set(s->c->t).n;
 	int rc = txn_scan(s->c->t, STR(KEY_TASK "/"), STR_NONE, classify_task, &scan, e);
 
-	for (struct task *t = scan.here.v; !rc && t < scan.here.v + scan.here.n; t++) {
-		bool stops = is_live(t) && (t->goal != GOAL_RUN || !t->anchored);
-
-		if (drain ? stops : is_being_replaced(&scan, t))
+	for (struct task *t = scan.here.v; rc >= 0 && t < scan.here.v + scan.here.n; t++) {
+		rc = txn_set(s->c->t).n - written < max_bytes ? fn(&scan, t) : 1;
+		if (rc > 0)
 			shutdown_await(s, "task", t->account, t->id);
-		if (drain && stops && t->goal == GOAL_RUN && txn_set(s->c->t).n < until)
-			rc = dismiss(s->c, t, e);
 	}
 	map_release(&scan.starting);
 	map_release(&scan.refused);
-	return rc ? -1 : 0;
+	return rc < 0 ? -1 : 0;
 }
 
 /* --- other containers --- */
@@ -220,10 +214,13 @@ static int advance(struct shutdown *s, int64_t stage, struct err *e)
 {
 	switch (stage) {
 	case SHUTDOWN_REPLACE:
+		return each_task(s, replace, ROUND_BYTES, e);
 	case SHUTDOWN_DRAIN:
-		return await_tasks(s, stage == SHUTDOWN_DRAIN, e);
+		return each_task(s, drain, ROUND_BYTES, e);
 	case SHUTDOWN_MOVE:
 		return move_containers(s, e) ?: shutdown_move_volumes(s, e);
+	case SHUTDOWN_WITHDRAW:
+		return each_task(s, withdraw, ROUND_BYTES, e);
 	case SHUTDOWN_SNAPSHOT:
 		return shutdown_snapshot_volumes(s, e);
 	case SHUTDOWN_LEAVE:
@@ -250,4 +247,40 @@ COMMAND(cmd_node_shutdown)
 		return -1;
 	*result = rec_encode_arena(c->a, shutdown_progress_fields, &s.progress);
 	return 0;
+}
+
+/* --- the node's return --- */
+
+int shutdown_forget(struct command_env *c, struct str node, struct err *e)
+{
+	if (txn_del(c->t, absence_key(c, node), e))
+		return -1;
+	return txn_del_all(c->t, key_prefix(c->a, KEY_HANDOVER, node, STR_NONE), e);
+}
+
+int shutdown_end(struct command_env *c, const struct node *n, struct err *e)
+{
+	struct nodes all = { 0 };
+
+	if (str_is(n->state, "lost") ? set_state(c, n, "up", e) : node_event(c, n, "up", e))
+		return -1;
+	if (each_task(&(struct shutdown){ .c = c, .node = *n }, reinstate, SIZE_MAX, e))
+		return -1;
+	if (shutdown_forget(c, n->id, e) || nodes_list(c, &all, e))
+		return -1;
+	return quorum_may_end(&all) ? txn_put_raw(c->t, absence_key(c, n->id), STR(""), e) : 0;
+}
+
+COMMAND(cmd_node_present)
+{
+	const struct by_id *q = in;
+	struct nodes all = { 0 };
+
+	(void)result;
+	if (nodes_list(c, &all, e))
+		return -1;
+	for (const struct node *n = all.v; n < all.v + all.n; n++)
+		if (n->shutdown && (str_eq(n->id, q->id) || !str_is(n->state, "lost")))
+			return err_set(e, EAGAIN, "node %.*s is shutting down", STR_ARG(n->name));
+	return shutdown_forget(c, q->id, e);
 }
