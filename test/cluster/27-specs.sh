@@ -120,3 +120,21 @@ test_a_tag_never_means_an_older_image_and_needed_images_stay() {
 	d service rm web
 	d rmi "$previous"
 }
+
+test_a_stack_on_the_network_of_the_host_follows_its_tag() {
+	local v
+	d create --name base bb:1 true || true
+	for v in 1 2; do
+		make_version $v
+		d stack deploy --resolve-image never --detach -c - app <<END
+version: "3.8"
+services: {web: {image: "$IMAGE", init: true, command: sleep 1000, networks: [host]}}
+networks: {host: {external: true}}
+END
+		until_is 30 $v version
+	done
+	make_version 3
+	d service scale -d app_web=1
+	is "$(d service ps -q app_web | wc -l)" 2
+	d stack rm app
+}

@@ -1,6 +1,7 @@
 #include "store/task.h"
 
 #include "model/billing.h"
+#include "model/failover.h"
 #include "model/room.h"
 #include "unit/store/fixture.h"
 
@@ -174,4 +175,50 @@ TEST(a_task_with_a_named_volume_waits_for_its_lost_node)
 	step();
 	CHECK(task_with(1).serving);
 	CHECK_INT(fixture_count(&f, KEY_TASK "/"), 1);
+}
+
+static int deploy_schedule(const char *interval)
+{
+	static struct mount_point m;
+
+	m = (struct mount_point){ .type = STR("volume"),
+		                  .name = STR("data"),
+		                  .destination = STR("/d") };
+	pairs_set(&f.a, &m.options, STR("snapshot"), str_of(interval));
+	put.template.container.mounts = (struct mount_points){ &m, 1 };
+	put.spec.template = str_of(interval);
+	return deploy();
+}
+
+static int set_failover(const char *value)
+{
+	struct pair option = { STR("failover"), str_of(value) };
+
+	return RUN(&f, CMD_VOLUME_SET, volume, { .name = STR("data"), .options = { &option, 1 } });
+}
+
+TEST(a_change_of_schedule_waits_for_the_upgrade)
+{
+	open_datacenter(RECORDS_SCHEDULES - 1);
+	REQUIRE_OK(deploy_schedule("1h"), f.e);
+	CHECK_ERR(deploy_schedule("15m"), f.e, "finish the upgrade");
+	REQUIRE_OK(deploy_schedule("60m"), f.e);
+}
+
+TEST(a_change_of_schedule_takes_a_right_and_reaches_running_containers)
+{
+	struct task t;
+
+	open_datacenter(RECORDS_SCHEDULES);
+	put.keep_schedules = true;
+	REQUIRE_OK(deploy_schedule("1h"), f.e);
+	t = started(1);
+	CHECK_ERR(deploy_schedule("1s"), f.e, "deletevolume");
+	REQUIRE_OK(set_failover("snapshot"), f.e);
+	CHECK(volume_fails_over(&fixture_container(&f, t.container).mounts.v[0].options));
+	REQUIRE_OK(set_failover("off"), f.e);
+	CHECK(!volume_fails_over(&fixture_container(&f, t.container).mounts.v[0].options));
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = t.node, .state = STR("lost") }),
+	           f.e);
+	CHECK_ERR(set_failover("snapshot"), f.e, "too late");
 }
