@@ -53,7 +53,24 @@ static int volume_of(struct req *r, struct volume *v, struct err *e)
 	               who(r)->operator_ ? " --all`, and name the owner with --account" : "`");
 }
 
-static struct str restore_summary(struct arena *a, const struct volume_restore *it)
+/* Whether one of the restore's containers has neither started nor been replaced since. */
+static bool start_is_missing(struct view_txn *t, const struct volume_restore *it)
+{
+	for (size_t i = 0; i < it->containers.n; i++) {
+		auto_arena a = ARENA_INIT;
+		struct str key =
+			key_make(&a, KEY_CONTAINER, it->account, it->containers.v[i].key, STR_NONE);
+		struct container c = { 0 };
+
+		view_get(t, &a, key, container_fields, &c, NULL);
+		if (!c.task.retired && (c.error.n || c.gen != c.start_gen))
+			return true;
+	}
+	return false;
+}
+
+static struct str restore_summary(struct view_txn *t, struct arena *a,
+                                  const struct volume_restore *it)
 {
 	const char *kind = it->failover ? "failover" : "restore";
 	struct str text;
@@ -67,7 +84,9 @@ static struct str restore_summary(struct arena *a, const struct volume_restore *
 	text = arena_printf(a, "%s from %.*s", kind, STR_ARG(it->snapshot));
 	for (size_t i = 0; i < it->notes.n; i++)
 		text = arena_printf(a, "%s; %.*s", text.p, STR_ARG(it->notes.v[i]));
-	return it->error.n ? arena_printf(a, "%s; %.*s", text.p, STR_ARG(it->error)) : text;
+	if (it->error.n && start_is_missing(t, it))
+		text = arena_printf(a, "%s; %.*s", text.p, STR_ARG(it->error));
+	return text;
 }
 
 int admin_volumes(struct req *r, struct err *e)
@@ -109,7 +128,7 @@ int admin_volumes(struct req *r, struct err *e)
 			.name = v->name,
 			.node = n ? n->name : STR(""),
 			.state = str_of(node_is_lost(n) ? "unreachable" : state),
-			.last_restore = restore_summary(&r->arena, &restore),
+			.last_restore = restore_summary(&t, &r->arena, &restore),
 			.standby = mirror.standby,
 			.copies = mirror.copies,
 			.copies_error = mirror.error,
@@ -204,14 +223,19 @@ int admin_move_act(struct req *r, struct err *e)
 
 int admin_volume_set(struct req *r, struct err *e)
 {
+	const struct pair given[] = {
+		{ STR("snapshot"), req_query(r, "snapshot") },
+		{ STR("keep"), req_query(r, "keep") },
+		{ STR("failover"), req_query(r, "failover") },
+	};
 	struct volume v = { 0 }, change = { 0 }, now = { 0 };
 
 	if (volume_of(r, &v, e) || records_need(r, RECORDS_SCHEDULES, "a change of schedule", e))
 		return -1;
 	change.name = v.name;
-	for (size_t i = 0; i < r->query.n; i++)
-		if (snapshot_is_option(r->query.v[i].key))
-			pairs_add(&r->arena, &change.options, r->query.v[i].key, r->query.v[i].val);
+	for (size_t i = 0; i < sizeof given / sizeof *given; i++)
+		if (given[i].val.n)
+			pairs_add(&r->arena, &change.options, given[i].key, given[i].val);
 	if (api_command(r, CMD_VOLUME_SET, volume_fields, &change, volume_fields, &now, e))
 		return -1;
 	return reply(r, 200, volume_fields, &now, e);

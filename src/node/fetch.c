@@ -19,6 +19,7 @@ struct fetch {
 	struct str       account, image;
 	struct strs      present;                     /* diff ids of its layers that need not come */
 	bool             active;
+	bool             outdated;                    /* the account has got an image since it began */
 	struct err       err;
 	int64_t          ended_ms;
 	struct list      waits;                       /* struct sync_wait: who asked by OP_IMAGE_HERE */
@@ -111,7 +112,7 @@ static struct fetch *fetch_find(struct node_role *n, struct str account, struct 
 	list_each(pos, tmp, &n->fetches) {
 		struct fetch *f = list_entry(pos, struct fetch, link);
 
-		if (!f->active && clock_mono_ms() - f->ended_ms > FAILED_MS)
+		if (!f->active && (f->outdated || clock_mono_ms() - f->ended_ms > FAILED_MS))
 			fetch_free(f);
 		else if (str_eq(f->image, image) && str_eq(f->account, account))
 			return f;
@@ -182,6 +183,19 @@ int fetch_images(struct node_role *n, const struct container *c, struct err *e)
 		rc = more < 0 ? -1 : rc | more;
 	}
 	return rc;
+}
+
+void fetch_event(struct node_role *n, const struct event *ev)
+{
+	struct list *pos, *tmp;
+
+	if (!str_is(ev->type, "image") || !(str_is(ev->action, "load") || str_is(ev->action, "pull")))
+		return;
+	list_each(pos, tmp, &n->fetches) {
+		struct fetch *f = list_entry(pos, struct fetch, link);
+
+		f->outdated |= str_eq(f->account, ev->account);
+	}
 }
 
 bool fetch_copy(struct node_role *n, struct str account, struct str image)

@@ -539,6 +539,7 @@ void life_events(struct node_role *n, struct view_txn *t)
 		firewall_event(t, &ev);
 		net_event(n, &ev);
 		door_event(&ev);
+		fetch_event(n, &ev);
 		if (str_is(ev.type, "image") && (str_is(ev.action, "delete") || str_is(ev.action, "untag")))
 			n->images_dirty = true;
 		if (str_is(ev.type, "image") || str_is(ev.type, "node"))

@@ -3,9 +3,11 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/rec.h"
+#include "model/backup.h"
 #include "model/failover.h"
 #include "model/keys.h"
 #include "model/service.h"
+#include "store/restored.h"
 
 #define RETRY_NS (INT64_C(60) * 1000000000)
 #define PASS_MAX 256
@@ -15,12 +17,23 @@ struct usage {
 	bool wanted, alive;
 };
 
+/* `triton restore --data` brings the volume back, after the images that its containers need. */
+static bool awaits_backup(struct view_txn *t, struct arena *a, const struct volume *v)
+{
+	struct backup_status backup = { 0 };
+
+	view_get(t, a, STR(KEY_BACKUP), backup_status_fields, &backup, NULL);
+	return backup.restoring.n && pairs_get(&v->labels, STR(LABEL_CONTENT));
+}
+
 static bool must_wait(struct view_txn *t, struct arena *a, const struct volume *v)
 {
 	struct volume_restore last = { 0 };
 
 	if (view_get(t, a, key_make(a, KEY_RESTORE, v->account, v->name, STR_NONE),
 	             volume_restore_fields, &last, NULL) < 0)
+		return true;
+	if (awaits_backup(t, a, v))
 		return true;
 	if (restore_is_running(&last))
 		return !last.switched;

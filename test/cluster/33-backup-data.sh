@@ -72,7 +72,7 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 	mkdir "$C/3"
 	has "$(refusal "$TRITON" restore dest --data-dir "$C/3/data")" "--key FILE is missing"
 	"$TRITON" restore dest --key key --data-dir "$C/3/data"
-	serve_start 3
+	NAME=n1 serve_start 3
 	AT=3
 	has "$(admin status)" "its data is not restored yet"
 	admin restore --data dest --key key
@@ -88,6 +88,7 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 	fi
 	until_is 60 'job sealed' in_task 3 queue sh -c 'echo $(cat /v/file /run/secrets/password)'
 	is "$(bob 3 volume ls -q -f label=com.triton.content)" ""
+	has "$(refusal admin node remove --force n1)" "is now called n1-old"
 	for node in $(status_at 3 | jq -r '.nodes[] | select(.state == "lost").name'); do
 		admin node remove --force "$node"
 	done

@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "model/node_role.h"
 #include "store/cmd/encryption.h"
+#include "store/cmd/join.h"
 
 #include <errno.h>
 
@@ -130,11 +131,47 @@ static struct str numbered(struct command_env *c, const struct nodes *all, struc
 	return out;
 }
 
+static bool is_from_backup(const struct node *n)
+{
+	return !n->server && !n->key.n && str_is(n->state, "lost");
+}
+
+static struct str former_name(struct arena *a, struct str name)
+{
+	return arena_printf(a, "%.*s-old", STR_ARG(str_head(name, NODE_NAME_MAX - strlen("-old"))));
+}
+
+/* A node that is only known from a backup never returns, so it gives its name to the machine that asks for it. */
+static int name_vacate(struct command_env *c, struct nodes *all, struct str id, struct str name, struct err *e)
+{
+	for (struct node *n = all->v; n < all->v + all->n; n++) {
+		if (!is_from_backup(n) || !str_eq(n->name, name) || str_eq(n->id, id))
+			continue;
+		n->name = numbered(c, all, n->id, former_name(c->a, name));
+		return txn_put(c->t, key_make(c->a, KEY_NODE, n->id, STR_NONE, STR_NONE), node_fields, n, e) ?: place_node_changed(c, n, e);
+	}
+	return 0;
+}
+
+int node_check_no_namesake(struct command_env *c, const struct node *n, struct err *e)
+{
+	struct str former = former_name(c->a, n->name);
+	struct nodes all = { 0 };
+
+	if (nodes_list(c, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n && !is_from_backup(n); i++)
+		if (is_from_backup(&all.v[i]) && str_eq(all.v[i].name, former))
+			return err_set(e, EBUSY, "node %.*s is the new machine of that name; the backup's node is now called %s, so remove that one",
+			               STR_ARG(n->name), former.p);
+	return 0;
+}
+
 int node_name_new(struct command_env *c, struct node *n, bool named, struct err *e)
 {
 	struct nodes all = { 0 };
 
-	if (node_name_check(n->name, e) || nodes_list(c, &all, e))
+	if (node_name_check(n->name, e) || nodes_list(c, &all, e) || name_vacate(c, &all, n->id, n->name, e))
 		return -1;
 	if (named && !is_free(&all, n->id, n->name))
 		return err_set(e, EEXIST, "another node is called %.*s; choose another --name", STR_ARG(n->name));
@@ -152,11 +189,13 @@ int node_name_again(struct command_env *c, struct node *n, struct str old, struc
 		n->hostname = n->name;
 		n->name = STR_NONE;
 	}
-	if (nodes_list(c, &all, e))
+	if (!old.n)
+		old = node_name_of_host(c->a, n->hostname);
+	if (nodes_list(c, &all, e) || name_vacate(c, &all, n->id, n->name.n ? n->name : old, e))
 		return -1;
 	if (n->name.n && node_name_check(n->name, &ignored) == 0 && is_free(&all, n->id, n->name))
 		return 0;
-	n->name = numbered(c, &all, n->id, old.n ? old : node_name_of_host(c->a, n->hostname));
+	n->name = numbered(c, &all, n->id, old);
 	return 0;
 }
 

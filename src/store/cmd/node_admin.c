@@ -6,6 +6,7 @@
 #include "model/node_role.h"
 #include "model/service.h"
 #include "store/cmd/encryption.h"
+#include "store/cmd/join.h"
 #include "store/cmd/object.h"
 #include "store/failover.h"
 #include "store/migration.h"
@@ -198,6 +199,8 @@ COMMAND(cmd_node_remove)
 	if (operators_only(c, e) || node_load(c, q->id, &n, e) || mirrors_forget_node(c, n.id, q->force || str_is(n.state, "lost"), e) ||
 	    containers_on(c, n.id, &all, e) ||
 	    txn_scan(c->t, STR("v/"), STR_NONE, volume_one, &v, e) < 0)
+		return -1;
+	if (q->force && node_check_no_namesake(c, &n, e))
 		return -1;
 	if (str_eq(n.id, c->node))
 		return err_set(e, EBUSY, "node %.*s cannot remove itself; ask another node, and leave this one on until that has answered", STR_ARG(n.name));
