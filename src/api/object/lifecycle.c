@@ -222,7 +222,7 @@ void *lifecycle_run(void *arg)
 		    (s.settings.lifecycles != known && passes_update(api, &passes, &e)))
 			continue;
 		known = s.settings.lifecycles;
-		busy = take_turns(api, &passes);
+		busy = agreed_known_ns() && take_turns(api, &passes);
 	}
 	return NULL;
 }
