@@ -2,6 +2,7 @@
 # Types the checklist for production and the page on PostgreSQL, and compares the output.
 # shellcheck disable=SC1091
 . test/cluster/lib/manual.sh
+. test/cluster/lib/shutdown.sh
 . test/cluster/shop/images.sh
 
 # The laptop of a new account, with the home directory $H.
@@ -9,7 +10,6 @@ laptop_create() { # LOGIN FLAG...
 	H=$C/$1
 	export HOME=$H
 	unset "${!DOCKER_@}" SSH_AUTH_SOCK
-	set -o pipefail
 	[ -e "/run/netns/$NS-9" ] || place_create 9
 	mkdir -p "$H/.ssh" && cd "$H" || return 1
 	ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519
@@ -18,7 +18,8 @@ laptop_create() { # LOGIN FLAG...
 }
 
 laptop_connect() { # NODE
-	on 9 "$TRITON" setup -q -y -k .ssh/id_ed25519 "$(grep -om1 'https:[^ ]*' "$C/$1/serve.out")"
+	on 9 "$TRITON" setup -q -y -k .ssh/id_ed25519 \
+		"$(grep -om1 'https:[^ ]*' "$C/$1/serve.out")" >/dev/null
 	eval "$("$TRITON" env sh)"
 }
 
@@ -60,9 +61,19 @@ postgres_import() { # NAME
 
 images_short() { status_at 1 | jq '.images_short_of_copies // 0'; }
 
+home_of_the_database() { triton volume list | awk '$1 == "shop_pgdata" { print substr($2, 2) }'; }
+
+reboot_the_home() {
+	local home
+	home=$(home_of_the_database)
+	laptop_connect $((home % 3 + 1))
+	shut_down "$home"
+	boot "$home"
+}
+
 switch_off_the_home() {
 	local home
-	home=$(triton volume list | awk '$1 == "shop_pgdata" { print substr($2, 2) }')
+	home=$(home_of_the_database)
 	until_is 30 0 images_short
 	laptop_connect $((home % 3 + 1))
 	switch_off "$home"
@@ -76,7 +87,8 @@ test_postgresql() {
 		[ "$2" != deploy ] || set -- "$@" --resolve-image never
 		on 9 timeout -k 5 120 docker "$@"
 	}
-	(set +o pipefail && postgres_import postgres:17) # ldd fails for files that are not programs
+	postgres_import postgres:17
 	follow_page "$ROOT/docs/postgresql.md"
+	is "$(docker volume inspect -f '{{.Options.snapshot}}' shop_pgdata)" 15m
 	docker stack rm shop
 }
