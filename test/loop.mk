@@ -23,7 +23,7 @@ coverage: ## list the files that unit tests and SEEDS=n of the simulation cover 
 
 # A file that no test calls must be linked too, or it would be missing from the list.
 build/coverage/unit: private A_LINK = $(ASAN_CC) $(SANITIZE) -o $@ -Wl,--whole-archive $(2) \
-	-Wl,--no-whole-archive,--start-group $(LIBS) -Wl,--end-group
+	-Wl,--no-whole-archive,--start-group $(LIBS) -Wl,--end-group -lm
 
 $A/sim: $(SIM:%.c=$A/simobj/%.o) $A/libtriton.a
 	$(call say,link,$@)

@@ -71,7 +71,7 @@ static inline struct str test_str_same(struct str s) { return s; }
 #define SKIP_UNLESS_ROOT() (geteuid() == 0 ? (void)0 : test_skip("needs root"))
 
 /* Their library has much memory, and makes system calls that our filters forbid. */
-#ifdef SANITIZED
+#if defined(SANITIZED) || defined(__GLIBC__)          /* `make coverage` uses the same libc */
 #define SLOWER 15
 #define SKIP_UNDER_SANITIZERS() SKIP("sanitizers mix neither with system call filters nor with limits of memory")
 #else
