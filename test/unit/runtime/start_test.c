@@ -446,6 +446,7 @@ TEST_LIMIT(start_leaves_nothing, 60)
 	struct box b;
 	int mounts;
 
+	SKIP_UNLESS_ROOT();
 	REQUIRE(unshare(CLONE_NEWNS) == 0 && mount("", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0); /* others mount here, too */
 	box_open(&b);
 	mounts = count_mounts();
