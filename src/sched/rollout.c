@@ -328,6 +328,20 @@ static void update_begin(struct plan *p)
 	}
 }
 
+/* Any change of the spec begins a new update. That takes over a task that is on trial, which would
+ * otherwise never be judged. */
+static void update_adopt(struct plan *p, const struct slot *slot)
+{
+	const struct task *next = wanted(slot, 0), *old = wanted(slot, 1);
+
+	if (!is_rolling(p) || !old || is_current(p, old))
+		return;
+	if (is_current(p, next) && !is_of_update(p, next)) {
+		p->s->status.first_serial = next->serial;
+		p->r->due_ns = p->now;
+	}
+}
+
 static void update_fail(struct plan *p, const struct task *t)
 {
 	struct service *s = p->s;
@@ -691,6 +705,8 @@ void rollout_plan(struct arena *a, struct rollout *r)
 	}
 	slots_fill(&p);
 	update_begin(&p);
+	for (size_t i = 0; i < p.slot_count; i++)
+		update_adopt(&p, &p.slots[i]);
 	for (size_t i = 0; i < p.slot_count; i++)
 		slot_settle(&p, &p.slots[i]);
 	vacancies_fill(&p);

@@ -222,3 +222,20 @@ TEST(a_change_of_schedule_takes_a_right_and_reaches_running_containers)
 	           f.e);
 	CHECK_ERR(set_failover("snapshot"), f.e, "too late");
 }
+
+TEST(a_second_deploy_of_the_same_version_does_not_stall_its_trial)
+{
+	open_datacenter(RECORDS_SERVICES);
+	put.spec.update = (struct update_policy){ .start_first = true, .monitor_ns = 5000000000 };
+	REQUIRE_OK(deploy(), f.e);
+	started(1);
+	put.spec.template = STR("two");
+	REQUIRE_OK(deploy(), f.e);
+	started(2);
+	REQUIRE_OK(deploy(), f.e);
+	step();
+	CHECK(task_with(1).serving);
+	f.now_ns += put.spec.update.monitor_ns;
+	step();
+	CHECK(!task_with(1).serving && task_with(2).serving);
+}
