@@ -168,11 +168,14 @@ static void nodes_look(struct service_driver *d)
 
 void service_driver_lead(struct service_driver *d, bool leads)
 {
+	int64_t now_ns = agreed_now_ns();
+
+	if (!leads || now_ns < d->time_seen_ns)
+		memset(d->nodes_seen, 0, sizeof d->nodes_seen);
+	d->time_seen_ns = now_ns;
 	d->leads = leads;
 	if (leads)
 		nodes_look(d);
-	else
-		memset(d->nodes_seen, 0, sizeof d->nodes_seen);
 	look_within(d, 0);
 }
 

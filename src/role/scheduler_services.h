@@ -1,5 +1,6 @@
 /* The scheduler's part in services: on the leader it sends CMD_SERVICE_STEP for each service that
- * is due, and for all of them when a node has changed. An account has one step under way at a time.
+ * is due, and for all of them when a node has changed or the time was set back. An account has one
+ * step under way at a time.
  */
 #ifndef ROLE_SCHEDULER_SERVICES_H
 #define ROLE_SCHEDULER_SERVICES_H
@@ -13,6 +14,7 @@ struct service_driver {
 	struct view *view;
 	struct ipc_chan **state;
 	bool leads;
+	int64_t time_seen_ns;
 	struct loop_timer timer;
 	struct map accounts;          /* login -> struct turn */
 	unsigned char nodes_seen[32]; /* a digest */
