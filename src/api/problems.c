@@ -90,6 +90,14 @@ int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct
 	return diagnose_data(t, a, task, e);
 }
 
+/* With start-first, the old tasks run on for as long as their replacements fail. */
+static bool holds_up_update(const struct service *s, const struct task *failed)
+{
+	bool rolling = s->status.state == UPDATE_RUNNING || s->status.state == ROLLBACK_RUNNING;
+
+	return rolling && failed->attempt && failed->serial >= s->status.first_serial;
+}
+
 /* Finds what is wrong with one service; `text` stays empty if nothing is. */
 static int service_diagnose(struct view_txn *t, struct arena *a, const struct service *s,
                             struct str *text, struct err *e)
@@ -115,7 +123,8 @@ static int service_diagnose(struct view_txn *t, struct arena *a, const struct se
 	if (!cause.n && (s->status.state == UPDATE_PAUSED || s->status.state == ROLLBACK_PAUSED))
 		cause = arena_printf(a, "%.*s; deploy a version that works",
 		                     STR_ARG(s->status.message));
-	if (!cause.n && failed && n.running < n.desired && !mode_is_job(s->spec.mode))
+	if (!cause.n && failed && (n.running < n.desired || holds_up_update(s, failed)) &&
+	    !mode_is_job(s->spec.mode))
 		cause = arena_printf(a, "%.*s; see `docker service logs %.*s`",
 		                     STR_ARG(failed->error), STR_ARG(s->spec.name));
 	if (cause.n)

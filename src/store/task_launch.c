@@ -188,6 +188,9 @@ static int refuse(struct command_env *c, const struct rollout *r, const struct r
 
 	t->refusals++;
 	t->error = arena_str(c->a, str_of(why->msg));
+	/* The image of a version before the previous one may have been pruned. */
+	if (why->code == ENOENT && !str_eq(t->template, r->service->spec.template))
+		t->error = arena_printf(c->a, "%s; deploy a version that works", why->msg);
 	t->not_before.ns = c->now_ns + MIN(t->refusals * ROLLOUT_SECOND, RETRY_MAX_NS);
 	t->awaits = awaited_volume(c, r->service, t);
 	former.template = step->former;
