@@ -9,6 +9,7 @@
 #include "model/keys.h"
 #include "model/reach.h"
 #include "store/task.h"
+#include "store/task_volumes.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -37,6 +38,8 @@ bool user_is_bystander(struct command_env *c, const struct migration *m, const s
 {
 	if (!m->handover || m->if_idle)
 		return false;
+	if (str_eq(ct->node, m->source) && task_stays_behind(c, ct, v->name))
+		return true;
 	if (str_eq(ct->node, m->source))
 		return ct->task.id.n && mounts_shared(ct, v) &&
 		       (is_ended_task(ct) ||
@@ -144,7 +147,7 @@ static bool awaits_replacement(struct command_env *c, const struct migration *m,
 		return false;
 	txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m->source, STR_NONE, STR_NONE), node_fields,
 	        &source, NULL);
-	if (!node_is_leaving(&source) ||
+	if (!node_is_leaving(&source) || u->task.anchored ||
 	    has_passed(c, m->history.v[m->history.n - 1].started.ns, REPLACEMENT_NS))
 		return false;
 	return u->task.goal != GOAL_RUN || !task_has_sibling(c, &u->task, lacks_room);

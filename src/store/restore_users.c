@@ -9,6 +9,7 @@
 #include "store/migration.h"
 #include "store/mirror.h"
 #include "store/task.h"
+#include "store/task_volumes.h"
 
 #include <errno.h>
 
@@ -17,7 +18,7 @@
 
 struct user {
 	struct container ct;
-	bool lost;
+	bool lost, stays_behind;
 	struct str obstacle; /* why it cannot leave its lost node */
 };
 
@@ -96,6 +97,7 @@ static int collect(struct command_env *c, struct volume_restore *r, struct users
 				return -1;
 			u.lost = place_lost(c, u.ct.node) ||
 			         (r->source_lost && str_eq(u.ct.node, r->source));
+			u.stays_behind = u.lost && task_stays_behind(c, &u.ct, r->volume);
 			all->v = arena_more(c->a, all->v, all->n, sizeof u);
 			all->v[all->n++] = u;
 		}
@@ -156,7 +158,8 @@ static struct str volume_obstacle(const struct users *all, const struct containe
  * so keeps to its own rules of placement. */
 static bool is_replaced(const struct users *all, const struct user *u)
 {
-	return u->ct.task.id.n && container_moves(&u->ct) && all->dc.records >= RECORDS_REACH;
+	return u->ct.task.id.n && (u->stays_behind || container_moves(&u->ct)) &&
+	       all->dc.records >= RECORDS_REACH;
 }
 
 static bool would_leave(const struct users *all, const struct user *u)

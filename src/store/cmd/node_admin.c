@@ -14,6 +14,7 @@
 #include "store/restore.h"
 #include "store/pool.h"
 #include "store/shutdown.h"
+#include "store/task_volumes.h"
 
 #include <errno.h>
 
@@ -179,7 +180,7 @@ static int forget_some(struct command_env *c, struct containers *all, const stru
 	for (size_t i = 0; i < volumes->n; i++) {
 		if (txn_set(c->t).n >= until)
 			return 1;
-		if (volume_drop(c, volumes->v[i].key, volumes->v[i].val, e))
+		if (tasks_forget_volume(c, volumes->v[i].key, volumes->v[i].val, e) || volume_drop(c, volumes->v[i].key, volumes->v[i].val, e))
 			return -1;
 	}
 	return 0;
