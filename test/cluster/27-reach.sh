@@ -39,6 +39,7 @@ test_binds_work_on_every_node() {
 	until_is 20 "n1 n2 n3" nodes_of agent
 	echo debug >"$C/project/conf/level"
 	laptop sync "$C/project"
+	has "$(laptop volume move triton-binds)" "2 of its users kept running"
 	for node in n1 n2 n3; do
 		task=$(task_on agent $node)
 		until_is 5 "debug debug" ann exec "$task" sh -c 'echo $(cat /conf/level /level)'

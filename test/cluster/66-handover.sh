@@ -3,6 +3,8 @@
 
 # shellcheck disable=SC1091
 . test/cluster/lib/shared.sh
+# shellcheck disable=SC1091
+. test/cluster/lib/shutdown.sh
 
 shared_on() { # NODE VOLUME OPTION...
 	d volume create --driver tritonnfs "${@:2}"
@@ -40,7 +42,6 @@ state_check() { # NAME HOME
 	says "$1-a" 'os.write(f, b"renamed "), os.write(ln, b"linked "), m.write(b"T"), m.close()' ok
 	says "$1-a" 'os.rename("new", "many/new"), os.link("many/new", "/v/new")' ok
 	d rm -f "$1-a" "$1-b"
-	wait
 	until_is 20 "renamed linked DATa" cat "$(files "$2" "$1")"/{g,new,m}
 }
 
@@ -65,6 +66,25 @@ test_open_files_and_locks_survive_an_abort_and_a_move() {
 	has "$(t volume move kept n2)" "2 of its users kept running"
 	is "$(servers 1)" ""
 	state_check kept 2
+}
+
+test_users_wait_for_a_home_that_reboots() {
+	local call
+	shared_on 1 stays
+	d create --name anchor -e constraint:node==n1 -v stays:/v -v /etc:/host:ro bb:1 true
+	state_build stays
+	d run -d --name impatient -e constraint:node==n2 -v stays:/v bb:1 sh -c 'exec sleep 1000 >/v/out'
+	idle patient 3 -v stays:/v
+	shut_down 1
+	sh_in patient 'echo waited >/v/late' &
+	call=$!
+	until_ok 20 d stop -t 1 impatient
+	[ -z "${TEST_LONG:-}" ] || sleep 35
+	boot 1
+	wait $call
+	is "$(cat "$(files 1 stays)/late")" waited
+	state_check stays 1
+	d rm -f anchor impatient patient
 }
 
 test_writers_lose_nothing_in_a_move() {

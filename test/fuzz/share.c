@@ -1,4 +1,4 @@
-/* Any bytes as the frames of a served volume, as its records and as a hint. Nothing changes beside
+/* Any bytes as the frames of a served volume, as its checkpoint, as its records and as a hint. Nothing changes beside
  * the volume, which lies in a small tmpfs that is mounted nowhere. Needs root. */
 #include "fuzz/parts/fuzz.h"
 
@@ -21,8 +21,29 @@ static void receive(struct str bytes)
 	HOLDS(pwrite(wire, bytes.p, bytes.n, 0) == (ssize_t)bytes.n, "memfd: %m");
 	HOLDS(share_stream_read(s, &(char){ 0 }, 1) <= 0, "a forged record was accepted");
 	share_hint_store(&hints, str_make(aligned, bytes.n), 0);
+	share_alias_reply(&(struct share_aliases){ .moves = 1 }, FUSE_READDIR, aligned, bytes.n);
 	free(aligned);
 	free(s);
+}
+
+/* The input is the record, behind a valid header. */
+static void restore(struct share_server *s, struct str record)
+{
+	const uint64_t header[3] = { 1, sizeof header, record.n };
+	auto_fd file = memfd_create("checkpoint", 0);
+
+	fd_write_all(file, header, sizeof header);
+	fd_write_all(file, record.p, record.n);
+	share_checkpoint_restore(s, file, 1);
+}
+
+static void hand_over(struct share_server *s)
+{
+	auto_fd file = memfd_create("checkpoint", 0);
+
+	HOLDS(share_checkpoint_save(s, file, 1) == 0, "a session could not be saved");
+	share_session_end(s);
+	share_checkpoint_restore(s, file, 1);
 }
 
 static void serve(int root, struct str rest)
@@ -35,6 +56,8 @@ static void serve(int root, struct str rest)
 	s->root = root;
 	s->socket = replies;
 	s->stream = share_stream_new(replies, &keys, SHARE_SERVER);
+	s->checkpoint = -1;
+	restore(s, rest);
 	for (; rest.n > sizeof f; rest = str_drop(rest, sizeof f + f.size)) {
 		char *aligned;
 
@@ -46,6 +69,7 @@ static void serve(int root, struct str rest)
 		share_locks_retry(s);
 		free(aligned);
 	}
+	hand_over(s);
 	share_session_end(s);
 	free(s->stream);
 	free(s);

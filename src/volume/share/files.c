@@ -214,14 +214,19 @@ struct str share_listing_save(struct share_file *f)
 	return buf_as_str(&f->listing);
 }
 
-/* An entry has the offset of the next one. Offsets rise, but the reader's entry may be deleted. */
+/* An entry has the offset of the next one. If the reader's was deleted, offsets are taken to rise. */
 static ssize_t list_saved(const struct buf *listing, uint64_t offset, char *entries, size_t room)
 {
 	const struct fuse_dirent *d;
 	size_t at = 0, used = 0;
 
-	while ((d = entry_at(listing, at)) && d->off <= offset)
-		at += FUSE_DIRENT_SIZE(d);
+	for (size_t next = 0; (d = entry_at(listing, next));) {
+		next += FUSE_DIRENT_SIZE(d);
+		if (d->off <= offset)
+			at = next;
+		if (d->off == offset)
+			break;
+	}
 	if (!at)
 		return share_fail(ESTALE);
 	while ((d = entry_at(listing, at + used)) && used + FUSE_DIRENT_SIZE(d) <= room)
