@@ -1,5 +1,6 @@
-/* Any bytes as the frames of a served volume, as its checkpoint, as its records and as a hint. Nothing changes beside
- * the volume, which lies in a small tmpfs that is mounted nowhere. Needs root. */
+/* Any bytes as the frames of a served volume, as its checkpoint, as its records and as a hint.
+ * Nothing changes beside the volume, which lies in a small tmpfs that is mounted nowhere. Needs
+ * root. */
 #include "fuzz/parts/fuzz.h"
 
 #include "os/mount.h"

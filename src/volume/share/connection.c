@@ -195,26 +195,27 @@ static int dial_server(struct client *c, bool *resumed, struct err *e)
 }
 
 /* How long the client goes on dialling after this refusal. */
-static int64_t patience_ms(const struct client *c, int code)
+static int64_t patience_ms(const struct client *c, int code, bool planned)
 {
 	if (code == ESTALE || code == EHOSTDOWN || c->failed_ms)
 		return 0;
-	return c->ticket || code == EINPROGRESS ? SHARE_DOWNTIME_MS : SHARE_SILENCE_MS;
+	return planned ? SHARE_DOWNTIME_MS : SHARE_SILENCE_MS;
 }
 
 /* True: the paused session goes on. */
 static bool dial_patiently(struct client *c)
 {
 	int64_t since = clock_mono_ms();
-	bool resumed = false;
+	bool resumed = false, planned = c->ticket;
 	struct err e;
 
 	while (dial_server(c, &resumed, &e)) {
 		int64_t now = clock_mono_ms();
 
+		planned |= e.code == EINPROGRESS;
 		if (e.code == EBUSY)
 			since = now;
-		else if (now >= since + patience_ms(c, e.code))
+		else if (now >= since + patience_ms(c, e.code, planned))
 			return false;
 		if (poll(&(struct pollfd){ .fd = c->fuse }, 1,
 		         e.code == EBUSY ? MOVING_MS : REDIAL_MS) > 0)

@@ -214,7 +214,8 @@ struct str share_listing_save(struct share_file *f)
 	return buf_as_str(&f->listing);
 }
 
-/* An entry has the offset of the next one. If the reader's was deleted, offsets are taken to rise. */
+/* An entry has the offset of the next one. If the reader's was deleted, offsets are taken to rise.
+ */
 static ssize_t list_saved(const struct buf *listing, uint64_t offset, char *entries, size_t room)
 {
 	const struct fuse_dirent *d;

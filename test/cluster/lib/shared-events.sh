@@ -49,7 +49,7 @@ test_sessions_survive_crashes_during_the_switch() {
 		t volume move crash$victim n2 &
 		move=$!
 		until_ok 30 compgen -G "$C/1/data/fs/checkpoints/operator/crash$victim/*"
-		kill -9 "$(role_pid $victim node)" "$(role_pid $victim api)" "$(role_pid $victim peer)"
+		kill -9 "$(role_pid $victim node)" "$(role_pid $victim peer)" "$(role_pid 1 api)"
 		kill -CONT "$stopped"
 		wait $move
 		d rm -f slow
