@@ -65,7 +65,6 @@ def deploy(world, rng):
     service = pick(rng, complete(world, world.services))
     service.build()
     update(world, service)
-    checks.is_spread(world, service)
 
 
 @event

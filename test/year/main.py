@@ -78,6 +78,7 @@ def placement(world):
 
 def play(world, name):
     known = len(findings)
+    before = {service: set(world.containers(service)) for service in world.services}
     say(f"== {name}; {placement(world)}")
     try:
         EVENTS[name.split(":")[0]](world, Random(name))
@@ -85,6 +86,10 @@ def play(world, name):
         say("it does not fit now")
         return
     checks.settle(world)
+    for service in world.services:
+        # Of two active nodes, only one may have been up when the tasks were placed.
+        if set(world.containers(service)) - before[service] and len(world.active()) > 2:
+            checks.is_spread(world, service)
     if len(findings) > known:
         evidence.save_state(name)
 
