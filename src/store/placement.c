@@ -400,9 +400,17 @@ static enum place_why by_rules(struct search *s, struct str id, int64_t *liking)
 	return PLACE_OK;
 }
 
+/* A drain leaves a task with a volume that ties it, so the task's successors start there too. */
+static enum place_why fits_on(const struct search *s, struct node_room n)
+{
+	if (s->c->placement && s->tie.site && str_eq(s->pin, n.node) && !s->tie.site->home.shutdown)
+		n.drained = false;
+	return place_fits(&n, &s->need);
+}
+
 static enum place_why why(struct search *s, const struct node_room *n, int64_t *liking)
 {
-	enum place_why fits = place_fits(n, &s->need), rules;
+	enum place_why fits = fits_on(s, *n), rules;
 
 	if (fits == PLACE_LOST || fits == PLACE_DRAINED)
 		return fits;

@@ -78,6 +78,24 @@ test_users_of_a_shared_volume_are_spread_and_drained() {
 	operator node activate n1
 }
 
+test_tasks_stay_with_a_local_volume_on_a_drained_node() {
+	local first
+	reach_begin
+	volume_on n2 tables
+	service db --mount src=tables,dst=/d --update-monitor 100ms --update-order start-first
+	until_is 20 n2 nodes_of db
+	first=$(task_on db n2)
+	operator node drain n2
+	ann kill "$first"
+	until_ok 20 eval 'ann ps -q | grep -v "$first"'
+	until_is 10 n2 nodes_of db
+	ann service update -q --force --no-resolve-image db
+	is "$(nodes_of db)" n2
+	has "$(operator node drain n2 --move-data)" "no containers or volumes left"
+	until_ok 20 says '^n[13]$' nodes_of db
+	operator node activate n2
+}
+
 test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
 	local remedy='volume pgdata is on node n3, which is lost.*`triton volume restore pgdata`'
 	reach_begin
