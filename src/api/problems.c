@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/share.h"
+#include "model/volume_restore.h"
 #include "sched/rollout.h"
 #include "store/sites.h"
 
@@ -50,6 +51,32 @@ static int diagnose_lost(struct view_txn *t, struct arena *a, const struct node 
 	return 0;
 }
 
+/* A restore that fails after its switch keeps the volume's users stopped. */
+static int diagnose_restores(struct view_txn *t, struct arena *a, const struct container *c,
+                             struct task *task, struct err *e)
+{
+	for (size_t i = 0; i < c->mounts.n; i++) {
+		struct str name = c->mounts.v[i].name;
+		struct volume_restore r = { 0 };
+		struct volume v = { 0 };
+
+		if (view_get(t, a, key_make(a, KEY_VOLUME, c->account, name, STR_NONE),
+		             volume_fields, &v, e) < 0)
+			return -1;
+		if (!str_is(v.hold, HOLD_REPLACE))
+			continue;
+		if (view_get(t, a, key_make(a, KEY_RESTORE, c->account, name, STR_NONE),
+		             volume_restore_fields, &r, e) < 0)
+			return -1;
+		if (!restore_is_running(&r))
+			task->error = arena_printf(a,
+			                           "the restore of volume %.*s has failed: %.*s; "
+			                           "repeat it with `triton volume restore %.*s`",
+			                           STR_ARG(name), STR_ARG(r.error), STR_ARG(name));
+	}
+	return 0;
+}
+
 /* A task on a healthy node can still have lost the home of a volume. */
 static int diagnose_data(struct view_txn *t, struct arena *a, struct task *task, struct err *e)
 {
@@ -65,6 +92,8 @@ static int diagnose_data(struct view_txn *t, struct arena *a, struct task *task,
 	if (view_get(t, a, key, only_mounts, &c, e) < 0)
 		return -1;
 	c.account = task->account;
+	if (task->state == TASK_PREPARING && diagnose_restores(t, a, &c, task, e))
+		return -1;
 	if (reach_read(object_tree_of(t, a), &c, task->node, &reach, e))
 		return -1;
 	if (reach.home_is_down)

@@ -9,6 +9,8 @@
 #include "model/service.h"
 #include "store/restored.h"
 
+#include <stdlib.h>
+
 #define RETRY_NS (INT64_C(60) * 1000000000)
 #define PASS_MAX 256
 
@@ -37,7 +39,8 @@ static bool must_wait(struct view_txn *t, struct arena *a, const struct volume *
 		return true;
 	if (restore_is_running(&last))
 		return !last.switched;
-	return last.failover && !last.installed && agreed_now_ns() - last.finished.ns < RETRY_NS;
+	return last.failover && !last.installed &&
+	       llabs(agreed_now_ns() - last.finished.ns) < RETRY_NS;
 }
 
 /* account/name -> struct usage */

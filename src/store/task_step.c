@@ -60,6 +60,8 @@ int task_full_nodes(struct command_env *c, const struct container *ct, struct st
 	if (txn_get(c->t, c->a, service_key(c->a, ct->account, ct->task.service), service_fields,
 	            &s, e) < 0)
 		return -1;
+	if (mode_is_global(s.spec.mode))
+		s.spec.max_per_node = 1;
 	if (!s.spec.max_per_node || ct->want != WANT_RUNNING)
 		return 0;
 	if (tasks_read(c, &r, e))

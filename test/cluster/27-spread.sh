@@ -20,8 +20,7 @@ both_show() {
 }
 
 test_a_volume_changes_its_home_under_tasks_that_cannot_follow() {
-	cluster_create 3
-	busybox_image
+	cluster_create
 	docker_at 1 run --rm -e constraint:node==n1 -v data:/d bb:1 sh -c ': >/d/file'
 	service apart --replicas 3 --replicas-max-per-node 1
 	service everywhere --mode global

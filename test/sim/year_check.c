@@ -221,11 +221,11 @@ static bool add_node_or_ask_less(struct app *app, const struct service *s)
 {
 	struct container template = template_of(s);
 
-	if (!pairs_get(&template.config.labels, STR(LABEL_CONSTRAINTS))) {
+	if (s->spec.max_per_node)
 		host_join();
-		return s->spec.max_per_node > 0;
-	}
-	return release_plain(app);
+	if (pairs_get(&template.config.labels, STR(LABEL_CONSTRAINTS)))
+		return release_plain(app);
+	return s->spec.max_per_node > 0;
 }
 
 /* Returns false if the text names no remedy, or one that is refused or makes no sense. */
@@ -250,6 +250,8 @@ static bool follow(struct app *app, struct str text)
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
 		if (says(text, commands[i].words))
 			return commands[i].run(word_after(text, commands[i].words));
+	if (says(text, "restore it again"))
+		return owner_restores(word_after(text, "volume "));
 	if (says(text, "`docker service logs "))
 		return !str_starts(s.spec.template, STR("sound")) && release_plain(app);
 	return says(text, "add a node, or ask for less") && add_node_or_ask_less(app, &s);
