@@ -123,7 +123,7 @@ struct node_json {
 		struct raw resources, engine;
 	} description;
 	struct node_status {
-		struct str state, address;
+		struct str state, address, message;
 	} status, manager;
 };
 
@@ -143,6 +143,7 @@ static const struct field description_fields[] = {
 
 static const struct field status_fields[] = {
 	FIELD(0, node_status, state, "State", 0),
+	FIELD(0, node_status, message, "Message", FIELD_OMIT_EMPTY),
 	FIELD(0, node_status, address, "Addr", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
@@ -197,9 +198,8 @@ static void render_node(struct req *r, const struct node *n, struct buf *b)
 		                 .platform = { n->arch, STR("linux") },
 		                 .engine.json =
 		                         json_format(a, "{'EngineVersion':'%s'}", ENGINE_VERSION) },
-		.status.state = n->shutdown       ? node_state_name(n)
-		                : node_is_lost(n) ? STR("down")
-		                                  : STR("ready"),
+		.status.state = node_is_lost(n) ? STR("down") : STR("ready"),
+		.status.message = n->shutdown ? node_state_name(n) : STR_NONE,
 		.manager.state = node_is_lost(n) ? STR("unreachable") : STR("reachable"),
 	};
 	struct str port;

@@ -106,6 +106,7 @@ static const struct field node_status_fields[] = {
 	FIELD(14, node_status, memory_given,   "memory_given",   0),
 	FIELD(15, node_status, cpu_given_nano, "cpu_given_nano", 0),
 	FIELD(16, node_status, quotas,         "quotas",         0),
+	FIELD(0, node_status, planned,         "planned",        FIELD_OMIT_EMPTY),
 	FIELD(17, node_status, state,          "state",          0),
 	FIELD(18, node_status, availability,   "availability",   0),
 	FIELD(19, node_status, server,         "server",         0),

@@ -54,6 +54,7 @@ extern const struct field token_answer_fields[];
 
 struct node_status {                                  /* sizes in bytes; given: promised to containers */
 	struct str id, name, kernel, os, arch, cgroup, state, availability, role;
+	struct str planned;                           /* "shutting down", "shut down" or "" */
 	int64_t cpus, memory, memory_free, disk, disk_free, containers, running, memory_given, cpu_given_nano, server;
 	struct disk_health disks;                     /* below the data directory */
 	bool quotas;

@@ -76,7 +76,7 @@ static void nodes_print(struct admin *c, const struct status *s)
 		const struct node_status *n = &s->nodes.v[i];
 
 		table_cell(&t, n->name.n ? n->name : str_head(n->id, 12));
-		table_cellf(&t, "%.*s%s%s%s", STR_ARG(n->state), n->role.n && !str_is(n->role, "manager") ? arena_printf(a, ", %.*s", STR_ARG(n->role)).p : "",
+		table_cellf(&t, "%.*s%s%s%s", STR_ARG(n->planned.n ? n->planned : n->state), n->role.n && !str_is(n->role, "manager") ? arena_printf(a, ", %.*s", STR_ARG(n->role)).p : "",
 			    str_is(n->availability, "drain") ? ", drained" : "",
 			    s->quorum && n->server && n->server == s->state.leader_server ? ", leads" : "");
 		table_cellf(&t, "%lld", (long long)n->cpus);

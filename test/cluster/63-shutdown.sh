@@ -10,7 +10,7 @@ ann() { as ann "$@"; }
 operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
 replicas() { ann service ls --format '{{.Name}}={{.Replicas}}' | cut -d' ' -f1 | sort | xargs; }
 task_of() { ann ps -qf status=running -f "label=com.docker.swarm.service.name=$1"; }
-state_of() { status_at 1 | jq -r --arg name "n$1" '.nodes[] | select(.name == $name).state'; }
+state_of() { status_at 1 | jq -r --arg name "n$1" '.nodes[] | select(.name == $name) | .planned // .state'; }
 volume_row() { operator volume list --account ann | grep "^$1 "; }
 home_of() { volume_row "$1" | awk '{ print $2 }'; }
 journal() { ann exec "$(task_of "$1")" cat /data/log | xargs; }
@@ -58,7 +58,7 @@ test_a_node_hands_over_its_tasks_and_volumes() {
 	shutdown_await 2
 	until_is 5 "shut down" state_of 2
 	has "$(operator node list | grep n2)" "shut down"
-	has "$(ann node ls | grep n2)" "Shut down"
+	is "$(ann node inspect -f '{{.Status.State}}, {{.Status.Message}}' n2)" "down, shut down"
 	has "$(replicas)" "spread=3/3"
 	until_is 10 "start stop start" journal moves
 	until_is 10 "start stop start" journal stuck

@@ -18,14 +18,14 @@ const pathOf = (node) => `${ADMIN}/nodes/${node.id}`;
 
 /** @param {NodeStatus | undefined} node @param {Placement} p */
 export const stateOn = (node, p) =>
-  node?.state === 'up' || node?.state === 'shutting down' ? p.state : 'offline';
+  node?.state === 'up' ? p.state : 'offline';
 
 /** @param {Status} status @param {NodeStatus} node */
 export const nodeBadges = (status, node) => [
   status.quorum && node.server === status.state.leader_server && badge('leader', 'info'),
   node.role !== 'manager' && badge(node.role),
   node.availability === 'drain' && badge('drained'),
-  badge(node.state),
+  badge(node.planned ?? node.state),
 ];
 
 /** @param {NodeStatus} n */
