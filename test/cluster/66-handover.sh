@@ -147,6 +147,21 @@ test_no_request_to_a_service_fails() {
 	ann service rm web
 }
 
+test_a_snapshot_freezes_writers_on_other_nodes() {
+	local i
+	shared_on 1 instant
+	(cd "$(files 1 instant)" && seq -f m%g 2000 | xargs touch) # a pass takes time from a to z
+	d run -d --name pairs -e constraint:node==n2 -v instant:/v bb:1 sh -c \
+		'exec 3>>/v/a 4>>/v/z; while :; do echo >&3; echo >&4; done'
+	until_ok 30 test -s "$(files 1 instant)/z"
+	for i in 1 2; do t volume snapshot instant s$i; done
+	d rm -f pairs
+	for i in 1 2; do
+		d volume create -o from=instant@s$i -o node=n3 copy$i
+		[[ $(($(wc -c <"$(files 3 copy$i)/a") - $(wc -c <"$(files 3 copy$i)/z"))) == [01] ]]
+	done
+}
+
 ticking() { # NAME NODE VOLUME: it appends the uptime to a file of its name
 	d run -d --name "$1" --stop-timeout 0 -e "constraint:node==n$2" -v "$3:/v" bb:1 sh -c \
 		"while :; do cat /proc/uptime >>/v/$1; sleep 0.1; done"
@@ -163,14 +178,20 @@ readdress() { # NODE HOST: the last part of its address
 }
 
 test_one_mounts_trouble_stays_on_its_node() {
+	local pause
 	shared_on 1 ticks
 	ticking troubled 2 ticks
-	ticking healthy 3 ticks
+	ticking healthy 1 ticks
 	ticks "$(files 1 ticks)/healthy"
+	# Of writers that share a file, one waits for the other in the kernel, and cannot be frozen.
+	d exec -d troubled sh -c 'exec >>/v/log; for i in 1 2 3; do while echo; do sleep 0.05; done & done; wait'
+	until_ok 30 test -s "$(files 1 ticks)/log"
 	readdress 2 22
+	until_ok 30 docker_at 1 exec troubled true
 	t volume snapshot ticks
 	ticks "$(files 1 ticks)/troubled"
-	[ "$(longest_pause "$(files 1 ticks)/healthy")" -lt $((3 * PATIENCE)) ]
+	pause=$(longest_pause "$(files 1 ticks)/healthy")
+	[ "$pause" -lt $((2 * PATIENCE)) ] || fail "the healthy user paused for $pause s"
 
 	t volume restore ticks
 	ticks "$(files 1 ticks)/troubled"

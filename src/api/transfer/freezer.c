@@ -22,10 +22,10 @@ struct frozen_node {
 	bool lost;
 };
 
-static bool writes(const struct container *c, struct str volume)
+static bool uses(const struct container *c, struct str volume)
 {
 	for (size_t i = 0; i < c->mounts.n; i++)
-		if (c->mounts.v[i].rw && str_eq(c->mounts.v[i].name, volume))
+		if (str_eq(c->mounts.v[i].name, volume))
 			return true;
 	return false;
 }
@@ -54,7 +54,7 @@ static int nodes_find(struct freezer *f, struct req *r, const struct volume *v, 
 	              container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
 	for (const struct container *c = all.v; c < all.v + all.n; c++) {
-		struct frozen_node *n = writes(c, v->name) ? node_add(f, &r->arena, c->node) : NULL;
+		struct frozen_node *n = uses(c, v->name) ? node_add(f, &r->arena, c->node) : NULL;
 
 		if (n && (!n->user.n || container_is_running(c))) {
 			n->user = arena_str(&r->arena, c->name);
