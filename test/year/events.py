@@ -173,10 +173,8 @@ def move(world, rng):
     service = pick(rng, [s for s in world.services if s.volume])
     home = world.homes()[service]
     target = pick(rng, [node for node in world.active() if node is not home])
-    if service.pinned:
+    if set(world.hosts(service)) == {home}:  # the tasks on the old home restart together
         world.allow_outage([service], PAUSE_SECONDS)
-    elif home in world.hosts(service):
-        allow_gaps(world, [service])
     run(f"triton volume move {service.volume} {target}")
     checks.agree("triton volume list", str(world.homes()[service]), str(target))
 
