@@ -37,10 +37,8 @@ static void ask_node(struct req *r, struct str id, struct waiting_list *out)
 	if (str_eq(id, api_of(r)->node_id) ? ipc_call(api_of(r)->peer, a, &call, &ignored)
 	                                   : api_ask(r, a, id, &call, &ignored))
 		return;
-	for (size_t i = 0; i < report.machines.n; i++) {
-		out->v = arena_more(a, out->v, out->n, sizeof(*out->v));
-		out->v[out->n++] = report.machines.v[i];
-	}
+	for (size_t i = 0; i < report.machines.n; i++)
+		ARENA_APPEND(a, out, report.machines.v[i]);
 }
 
 static int ask_all(struct req *r, struct waiting_list *out, struct err *e)
@@ -49,7 +47,7 @@ static int ask_all(struct req *r, struct waiting_list *out, struct err *e)
 	struct nodes nodes = { 0 };
 
 	if (records_need(r, RECORDS_TOKENS, "joining without a token", e) || api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e))
+	    view_nodes(&t, &r->arena, &nodes, e))
 		return -1;
 	view_end(&t);
 	for (size_t i = 0; i < nodes.n; i++)
@@ -107,7 +105,7 @@ static int role_read(struct req *r, struct view_txn *t, struct waiting *w, struc
 /* Sets w->name and w->role to what the machine was given. */
 static int wait_for_join(struct req *r, struct waiting *w, struct err *e)
 {
-	struct str key = key_make(&r->arena, "T", w->key, STR_NONE, STR_NONE);
+	struct str key = key_make(&r->arena, "T", w->key);
 
 	for (int64_t until = clock_mono_ms() + JOIN_MS; clock_mono_ms() < until;) {
 		auto_view t = { 0 };

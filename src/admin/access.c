@@ -20,8 +20,8 @@ static int read_keys(struct req *r, bool for_ssh, struct access_keys *out, struc
 	for (size_t i = 0; i < all.n; i++) {
 		const struct account_key *k = &all.v[i];
 		struct account owner = { 0 };
-		int found = view_get(&t, a, key_make(a, "a", k->account, STR_NONE, STR_NONE),
-		                     account_fields, &owner, e);
+		int found =
+			view_get(&t, a, key_make(a, "a", k->account), account_fields, &owner, e);
 
 		if (found < 0)
 			return -1;

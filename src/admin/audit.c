@@ -87,7 +87,7 @@ static int nodes_of(struct req *r, struct nodes *out, struct err *e)
 	if (api_view(r, &t, e))
 		return -1;
 	if (!req_query(r, "node").n)
-		return view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *out->v, out, e);
+		return view_nodes(&t, &r->arena, out, e);
 	*out = (struct nodes){ arena_new(&r->arena, struct node), 1 };
 	return admin_node_find(r, &t, req_query(r, "node"), out->v, e);
 }

@@ -21,7 +21,7 @@ static int list_nodes(struct req *r, struct view_txn *t, const struct authority 
 {
 	struct nodes all = { 0 };
 
-	if (view_list(t, &r->arena, STR("d/"), node_fields, sizeof *all.v, &all, e))
+	if (view_nodes(t, &r->arena, &all, e))
 		return -1;
 	for (const struct node *n = all.v; n < all.v + all.n; n++) {
 		if (!n->key.n) /* only known from a backup */
@@ -65,7 +65,7 @@ static int list_managers(struct req *r, struct view_txn *t, struct pairs *out, s
 	struct arena *a = &r->arena;
 	struct nodes all = { 0 };
 
-	if (view_list(t, a, STR("d/"), node_fields, sizeof *all.v, &all, e))
+	if (view_nodes(t, a, &all, e))
 		return -1;
 	for (int others = 0; others <= 1; others++) {
 		for (const struct node *n = all.v; n < all.v + all.n; n++) {
@@ -94,8 +94,7 @@ static int rotation_prepare(struct req *r, struct authority_rotation *q, struct 
 	struct str der;
 
 	if (api_view(r, &t, e) || authority_read(&t, a, &now, e) ||
-	    view_get(&t, a, STR("m/cluster"), cluster_fields, &dc, e) < 0 ||
-	    x509_from_pem(a, api_of(r)->ca_pem, &der, e))
+	    view_cluster(&t, a, &dc, e) < 0 || x509_from_pem(a, api_of(r)->ca_pem, &der, e))
 		return -1;
 	if (dc.records < RECORDS_ROTATION)
 		return err_set(e, EPERM, "a node runs an older release; finish the upgrade");

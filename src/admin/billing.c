@@ -21,10 +21,8 @@ int admin_bill(struct req *r, struct err *e)
 
 static void list_history(struct arena *a, const struct price_history *h, struct price_list *l)
 {
-	for (size_t i = 0; i < h->prices.n; i++) {
-		l->prices.v = arena_more(a, l->prices.v, l->prices.n, sizeof(*l->prices.v));
-		l->prices.v[l->prices.n++] = price_describe(a, h->package, &h->prices.v[i]);
-	}
+	for (size_t i = 0; i < h->prices.n; i++)
+		ARENA_APPEND(a, &l->prices, price_describe(a, h->package, &h->prices.v[i]));
 }
 
 int admin_prices(struct req *r, struct err *e)

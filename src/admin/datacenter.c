@@ -14,7 +14,7 @@ static int read_cluster(struct req *r, struct cluster *dc, struct err *e)
 
 	if (api_view(r, &t, e))
 		return -1;
-	return view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, dc, e) < 0 ? -1 : 0;
+	return view_cluster(&t, &r->arena, dc, e) < 0 ? -1 : 0;
 }
 
 static int list_pending(struct req *r, const struct cluster *dc, struct datacenter_settings *out,
@@ -23,8 +23,7 @@ static int list_pending(struct req *r, const struct cluster *dc, struct datacent
 	struct nodes nodes = { 0 };
 	auto_view t = { 0 };
 
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
+	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &nodes, e))
 		return -1;
 	for (size_t i = 0; i < nodes.n; i++) {
 		uint16_t port = listeners_find(&nodes.v[i].listeners, "cloudapi").port;

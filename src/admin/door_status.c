@@ -80,9 +80,8 @@ static int nodes_describe(struct req *r, struct view_txn *t, struct door_status 
 		if (task->goal != GOAL_RUN || is_replaced(&tasks, task))
 			continue;
 		if (!task->serving)
-			view_get_raw(t, a,
-			             key_make(a, KEY_DOOR_PROBLEM, task->node, STR_NONE, STR_NONE),
-			             &one.problem, NULL);
+			view_get_raw(t, a, key_make(a, KEY_DOOR_PROBLEM, task->node), &one.problem,
+			             NULL);
 		out->settled &= task->serving;
 		out->nodes.v[out->nodes.n++] = one;
 	}

@@ -21,13 +21,10 @@ static void note_move(struct evacuator *x, const struct migration *m)
 	struct arena *a = &x->r->arena;
 
 	for (size_t i = 0; i < m->containers.n; i++)
-		map_put(&x->handled, key_make(a, "c", m->account, m->containers.v[i].key, STR_NONE),
-		        x);
+		map_put(&x->handled, key_make(a, "c", m->account, m->containers.v[i].key), x);
 	for (size_t i = 0; i < m->volumes.n; i++)
-		map_put(&x->handled, key_make(a, "v", m->account, m->volumes.v[i].key, STR_NONE),
-		        x);
-	moves->v = arena_more(a, moves->v, moves->n, sizeof *m);
-	moves->v[moves->n++] = *m;
+		map_put(&x->handled, key_make(a, "v", m->account, m->volumes.v[i].key), x);
+	ARENA_APPEND(a, moves, *m);
 }
 
 static void evacuate_one(struct evacuator *x, struct str key)
@@ -76,8 +73,7 @@ static bool skip_task(struct evacuator *x, struct arena *a, struct str record)
 		return false;
 	for (size_t i = 0; i < c.mounts.n; i++)
 		if (c.mounts.v[i].anonymous)
-			map_put(&x->handled,
-			        key_make(a, KEY_VOLUME, c.account, c.mounts.v[i].name, STR_NONE),
+			map_put(&x->handled, key_make(a, KEY_VOLUME, c.account, c.mounts.v[i].name),
 			        x);
 	return true;
 }

@@ -64,8 +64,7 @@ static int own_listing(struct req *r, struct str ref, struct listing *out, struc
 	struct image image = { 0 };
 
 	if (api_view(r, &t, e) || image_find(r, &t, ref, &image, e) ||
-	    view_get(&t, &r->arena,
-	             key_make(&r->arena, KEY_LISTING, who(r)->login, image.id, STR_NONE),
+	    view_get(&t, &r->arena, key_make(&r->arena, KEY_LISTING, who(r)->login, image.id),
 	             listing_fields, out, e) < 0)
 		return -1;
 	out->account = who(r)->login;

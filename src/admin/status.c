@@ -54,9 +54,9 @@ static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struc
 	struct containers all = { 0 };
 	struct cluster dc = { 0 };
 
-	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e) ||
+	if (view_nodes(t, a, &nodes, e) ||
 	    view_list(t, a, STR("c/"), container_brief_fields, sizeof(*all.v), &all, e) ||
-	    view_get(t, a, STR("m/cluster"), cluster_fields, &dc, e) < 0)
+	    view_cluster(t, a, &dc, e) < 0)
 		return -1;
 	s->encryption = encryption_state(&dc);
 	s->encryption_problems = encryption_problems(a, &dc, &nodes);
@@ -201,7 +201,7 @@ int admin_status(struct req *r, struct err *e)
 	    storage_health_read(&t, &s.storage, e) || mirror_census_take(&t, &s.mirrors, e) ||
 	    authority_read(&t, &r->arena, &authority, e) ||
 	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &s.backup, e) < 0 ||
-	    view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &cluster, e) < 0)
+	    view_cluster(&t, &r->arena, &cluster, e) < 0)
 		return -1;
 	if (service_problems(&t, &r->arena, &s.services, e))
 		return -1;

@@ -79,7 +79,7 @@ int admin_storage_show(struct req *r, struct err *e)
 	for (; out.nodes.n < s.holders.n; out.nodes.n++) {
 		const struct holder *h = &s.holders.v[out.nodes.n];
 		struct storage_node *n = &out.nodes.v[out.nodes.n];
-		struct str key = key_make(a, KEY_DISK, h->id, STR_NONE, STR_NONE);
+		struct str key = key_make(a, KEY_DISK, h->id);
 		struct blob_disk disk = { 0 };
 
 		if (view_get(&t, a, key, blob_disk_fields, &disk, e) < 0)

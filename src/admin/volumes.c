@@ -30,7 +30,7 @@ static int choose_prefix(struct req *r, const char *kind, struct str *prefix, st
 	if (admin_choose_account(r, e))
 		return -1;
 	*prefix = all ? arena_printf(&r->arena, "%s/", kind)
-	              : key_prefix(&r->arena, kind, who(r)->login, STR_NONE);
+	              : key_prefix(&r->arena, kind, who(r)->login);
 	if (all && req_query(r, "account").n)
 		return err_set(e, EINVAL, "give either --all or --account");
 	if (all && (!who(r)->operator_ || who(r)->user.n))
@@ -58,8 +58,7 @@ static bool start_is_missing(struct view_txn *t, const struct volume_restore *it
 {
 	for (size_t i = 0; i < it->containers.n; i++) {
 		auto_arena a = ARENA_INIT;
-		struct str key =
-			key_make(&a, KEY_CONTAINER, it->account, it->containers.v[i].key, STR_NONE);
+		struct str key = key_make(&a, KEY_CONTAINER, it->account, it->containers.v[i].key);
 		struct container c = { 0 };
 
 		view_get(t, &a, key, container_fields, &c, NULL);
@@ -116,11 +115,10 @@ int admin_volumes(struct req *r, struct err *e)
 		    site_read(object_tree_of(&t, &r->arena), v->account, v->name, &site, e))
 			return -1;
 		if (mirror_summarize(&t, &r->arena, v, &mirror, e) ||
-		    view_get(&t, &r->arena,
-		             key_make(&r->arena, KEY_RESTORE, v->account, v->name, STR_NONE),
+		    view_get(&t, &r->arena, key_make(&r->arena, KEY_RESTORE, v->account, v->name),
 		             volume_restore_fields, &restore, e) < 0 ||
 		    view_get(&t, &r->arena,
-		             key_make(&r->arena, KEY_SNAPSHOT_PLAN, v->account, v->name, STR_NONE),
+		             key_make(&r->arena, KEY_SNAPSHOT_PLAN, v->account, v->name),
 		             snapshot_plan_fields, &plan, e) < 0)
 			return -1;
 		homes.v[i] = (struct volume_home){

@@ -15,15 +15,15 @@ static int get(struct view_txn *t, struct arena *a, const char *kind, struct str
 {
 	if (!id.n || id.n > REF_MAX)
 		return 0;
-	return view_get(t, a, key_make(a, kind, account, id, STR_NONE), f, out, e);
+	return view_get(t, a, key_make(a, kind, account, id), f, out, e);
 }
 
 int rbac_read(struct view_txn *t, struct arena *a, const char *kind, struct str account,
               struct rbac_entries *out, struct err *e)
 {
 	*out = (struct rbac_entries){ 0 };
-	return view_list(t, a, key_prefix(a, kind, account, STR_NONE), rbac_entry_fields,
-	                 sizeof *out->v, out, e);
+	return view_list(t, a, key_prefix(a, kind, account), rbac_entry_fields, sizeof *out->v, out,
+	                 e);
 }
 
 int rbac_find(struct view_txn *t, struct arena *a, const char *kind, struct str account,
@@ -69,7 +69,7 @@ int api_key_find(struct view_txn *t, struct arena *a, const struct credential *c
 		return found;
 	if (c->user.n && rbac_find(t, a, KEY_USER, c->account, c->user, &user, e))
 		return e->code == ENOENT ? 0 : -1;
-	if (view_list(t, a, key_prefix(a, c->user.n ? KEY_USER_KEY : "k", c->account, STR_NONE),
+	if (view_list(t, a, key_prefix(a, c->user.n ? KEY_USER_KEY : "k", c->account),
 	              account_key_fields, sizeof *out, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
@@ -146,8 +146,7 @@ int api_authenticate(struct view_txn *t, struct arena *a, const struct credentia
 	int found = 0;
 
 	if (account_login_check(c->account, NULL) == 0)
-		found = view_get(t, a, key_make(a, "a", c->account, STR_NONE, STR_NONE),
-		                 account_fields, account, e);
+		found = view_get(t, a, key_make(a, "a", c->account), account_fields, account, e);
 	if (found > 0 && c->key.n)
 		found = key_get(t, a, c, &key, e);
 	if (found <= 0)

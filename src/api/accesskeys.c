@@ -22,7 +22,7 @@ static int owner_find(struct req *r, struct view_txn *t, struct str user, struct
 
 int api_accesskeys(struct req *r, struct str user, struct accesskeys *out, struct err *e)
 {
-	struct str prefix = key_prefix(&r->arena, KEY_ACCESSKEY, who(r)->login, STR_NONE);
+	struct str prefix = key_prefix(&r->arena, KEY_ACCESSKEY, who(r)->login);
 	struct rbac_entry owner, named;
 	struct accesskeys all = { 0 };
 	auto_view t = { 0 };

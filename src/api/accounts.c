@@ -14,8 +14,7 @@ int holdings_read_kinds(struct req *r, struct view_txn *t, struct str login, con
 	int rc = 0;
 
 	for (const char *kind = kinds; *kind && rc == 0; kind++) {
-		if (view_scan(t, &s, key_prefix(&r->arena, (char[]){ *kind, 0 }, login, STR_NONE),
-		              e))
+		if (view_scan(t, &s, key_prefix(&r->arena, ((char[]){ *kind, 0 }), login), e))
 			return -1;
 		while (rc == 0 && view_next(&s, &key, &val))
 			rc = holdings_add(&h, *kind, val, e);
@@ -28,7 +27,7 @@ int holdings_read_kinds(struct req *r, struct view_txn *t, struct str login, con
 int holdings_read(struct req *r, struct view_txn *t, struct str login, struct limits *out,
                   struct err *e)
 {
-	struct str key = key_make(&r->arena, KEY_STORED, login, STR_NONE, STR_NONE);
+	struct str key = key_make(&r->arena, KEY_STORED, login);
 	struct object_usage stored = { 0 };
 
 	if (holdings_read_kinds(r, t, login, HOLDINGS_KINDS, out, e) ||
@@ -49,12 +48,11 @@ int default_network_apply(struct req *r, struct view_txn *t, struct create_reque
 
 	if (q->host.network_mode.n && !str_is(q->host.network_mode, "default"))
 		return 0;
-	if (view_get(t, a, key_make(a, "a", who(r)->login, STR_NONE, STR_NONE), account_fields,
-	             &account, e) < 0)
+	if (view_get(t, a, key_make(a, "a", who(r)->login), account_fields, &account, e) < 0)
 		return -1;
 	if (!account.default_network.n)
 		return 0;
-	found = view_get(t, a, key_make(a, "N", account.login, account.default_network, STR_NONE),
+	found = view_get(t, a, key_make(a, "N", account.login, account.default_network),
 	                 network_fields, &n, e);
 	if (found <= 0)
 		return found;

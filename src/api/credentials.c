@@ -23,8 +23,7 @@ static bool may_seal(struct view_txn *t)
 	auto_arena a = ARENA_INIT;
 	struct cluster dc = { 0 };
 
-	return view_get(t, &a, STR("m/cluster"), cluster_fields, &dc, NULL) == 1 &&
-	       dc.records >= RECORDS_WORKERS;
+	return view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_WORKERS;
 }
 
 int credential_seal(struct req *r, struct str *secret, struct str *sealed, struct err *e)

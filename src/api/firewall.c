@@ -12,7 +12,7 @@
 
 static int rules_with_prefix(struct req *r, struct str id, struct fwrules *out, struct err *e)
 {
-	struct str prefix = key_make(&r->arena, KEY_FWRULE, who(r)->login, id, STR_NONE);
+	struct str prefix = key_make(&r->arena, KEY_FWRULE, who(r)->login, id);
 	auto_view t = { 0 };
 
 	*out = (struct fwrules){ 0 };
@@ -86,8 +86,7 @@ static void log_add(struct req *r, const struct node *n, const struct fw_log_cal
 			strs_add(a, &out->full, part.full.v[i]);
 	for (size_t i = 0; i < part.flows.n; i++) {
 		part.flows.v[i].node = n->name;
-		out->flows.v = arena_more(a, out->flows.v, out->flows.n, sizeof *out->flows.v);
-		out->flows.v[out->flows.n++] = part.flows.v[i];
+		ARENA_APPEND(a, &out->flows, part.flows.v[i]);
 	}
 }
 
@@ -104,8 +103,7 @@ int api_firewall_log(struct req *r, struct str ref, struct fw_log *out, struct e
 	if (ref.n && !rule.log)
 		return err_set(e, EINVAL, "firewall rule %.*s does not log; add it with --log",
 		               STR_ARG(rule.id));
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
+	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &nodes, e))
 		return -1;
 	view_end(&t);
 	for (size_t i = 0; i < nodes.n; i++) {
@@ -131,7 +129,7 @@ static int add_guarded(struct req *r, struct view_txn *t, struct str id, const s
 {
 	auto_arena a = ARENA_INIT;
 	struct container c = { 0 };
-	struct str key = key_make(&a, "c", who(r)->login, id, STR_NONE);
+	struct str key = key_make(&a, "c", who(r)->login, id);
 	int found = view_get(t, &a, key, container_firewall_fields, &c, e);
 	struct strs selectors;
 
@@ -149,7 +147,7 @@ static int add_guarded(struct req *r, struct view_txn *t, struct str id, const s
 int api_guarded(struct req *r, const struct fwrule *rule, struct guarded_containers *out,
                 struct err *e)
 {
-	struct str prefix = key_prefix(&r->arena, KEY_GUARDED, who(r)->login, STR_NONE), key, val;
+	struct str prefix = key_prefix(&r->arena, KEY_GUARDED, who(r)->login), key, val;
 	auto_view t = { 0 };
 	struct view_scan s;
 	int rc = 0;

@@ -33,8 +33,7 @@ static int is_upgraded(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct cluster dc = { 0 };
 
-	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &dc, e) < 0)
+	if (api_view(r, &t, e) || view_cluster(&t, &r->arena, &dc, e) < 0)
 		return -1;
 	return dc.records >= RECORDS_INITIAL_FILES;
 }

@@ -28,7 +28,7 @@ static void problem_add(struct arena *a, struct problems *all, struct problem p)
 static int diagnose_lost(struct view_txn *t, struct arena *a, const struct node *n,
                          struct task *task, struct err *e)
 {
-	struct str key = key_make(a, KEY_CONTAINER, task->account, task->container, STR_NONE);
+	struct str key = key_make(a, KEY_CONTAINER, task->account, task->container);
 	struct container c = { 0 };
 	struct reach reach;
 
@@ -60,12 +60,12 @@ static int diagnose_restores(struct view_txn *t, struct arena *a, const struct c
 		struct volume_restore r = { 0 };
 		struct volume v = { 0 };
 
-		if (view_get(t, a, key_make(a, KEY_VOLUME, c->account, name, STR_NONE),
-		             volume_fields, &v, e) < 0)
+		if (view_get(t, a, key_make(a, KEY_VOLUME, c->account, name), volume_fields, &v,
+		             e) < 0)
 			return -1;
 		if (!str_is(v.hold, HOLD_REPLACE))
 			continue;
-		if (view_get(t, a, key_make(a, KEY_RESTORE, c->account, name, STR_NONE),
+		if (view_get(t, a, key_make(a, KEY_RESTORE, c->account, name),
 		             volume_restore_fields, &r, e) < 0)
 			return -1;
 		if (!restore_is_running(&r))
@@ -85,7 +85,7 @@ static int diagnose_data(struct view_txn *t, struct arena *a, struct task *task,
 		           struct mount_point),
 		FIELD_END,
 	};
-	struct str key = key_make(a, KEY_CONTAINER, task->account, task->container, STR_NONE);
+	struct str key = key_make(a, KEY_CONTAINER, task->account, task->container);
 	struct container c = { 0 };
 	struct reach reach;
 
@@ -107,8 +107,7 @@ int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct
 
 	if (task_has_ended(task) || !task->container.n)
 		return 0;
-	if (view_get(t, a, key_make(a, KEY_NODE, task->node, STR_NONE, STR_NONE), node_fields, &n,
-	             e) < 0)
+	if (view_get(t, a, key_make(a, KEY_NODE, task->node), node_fields, &n, e) < 0)
 		return -1;
 	if (node_is_lost(&n))
 		return diagnose_lost(t, a, &n, task, e);

@@ -33,7 +33,7 @@ static int id_complete(struct lookup *l, const char *kind, struct str *id, struc
 
 	if (!l->digits.n)
 		return 0;
-	if (view_scan(l->t, &s, key_make(a, kind, who(l->r)->login, l->digits, STR_NONE), e))
+	if (view_scan(l->t, &s, key_make(a, kind, who(l->r)->login, l->digits), e))
 		return -1;
 	if (view_next(&s, &key, &val))
 		*id = arena_str(a, str_drop(key, (size_t)str_rfind(key, '/') + 1));
@@ -87,8 +87,7 @@ static int find_network(struct lookup *l, struct err *e)
 
 	if (id_complete(l, "N", &ref, e) ||
 	    view_list(l->t, a,
-	              key_make(a, "N", who(l->r)->login, str_is_hex(ref, 64) ? ref : STR(""),
-	                       STR_NONE),
+	              key_make(a, "N", who(l->r)->login, str_is_hex(ref, 64) ? ref : STR("")),
 	              network_fields, sizeof *n, &all, e) ||
 	    !(n = network_pick(&all, ref, e)))
 		return -1;

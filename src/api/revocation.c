@@ -135,8 +135,7 @@ static bool tags_now(struct view_txn *t, struct arena *a, struct str login, cons
 		*out = w.chain[u->depth].meta.roles;
 		return true;
 	}
-	if ((u->id.n &&
-	     view_get_raw(t, a, key_make(a, "c", login, u->id, STR_NONE), &record, &e) < 1) ||
+	if ((u->id.n && view_get_raw(t, a, key_make(a, "c", login, u->id), &record, &e) < 1) ||
 	    view_get(t, a, role_tags_key(a, login, u->collection, u->id), role_tags_fields, &tags,
 	             &e) < 0)
 		return false;
@@ -198,8 +197,7 @@ static void watch_tags(struct req *r, struct tag_use use, const struct strs *tag
 			strs_add(&r->arena, &use.roles, p->roles.v[i].id);
 	if (!use.roles.n || all->n == TAG_USES_MAX)
 		return;
-	all->v = arena_more(&r->arena, all->v, all->n, sizeof *all->v);
-	all->v[all->n++] = use;
+	ARENA_APPEND(&r->arena, all, use);
 	label_connection(r);
 }
 

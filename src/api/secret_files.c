@@ -117,8 +117,7 @@ int secret_files_decode(struct arena *a, struct raw list, bool configs, struct s
 
 		if (file_decode(a, ref->file, &f, e) || target_check(out, f.target, e))
 			return err_wrap(e, "%s %.*s", secret_noun(configs), SHOWN(f.name));
-		out->v = arena_more(a, out->v, out->n, sizeof f);
-		out->v[out->n++] = f;
+		ARENA_APPEND(a, out, f);
 	}
 	return 0;
 }

@@ -41,7 +41,7 @@ static int tag_read(struct req *r, struct view_txn *t, struct str name, struct k
 
 	if (reference_parse(a, name, &k->ref, NULL))
 		return 0;
-	found = view_get(t, a, key_make(a, KEY_IMAGE_TAG, who(r)->login, tag_of(a, name), STR_NONE),
+	found = view_get(t, a, key_make(a, KEY_IMAGE_TAG, who(r)->login, tag_of(a, name)),
 	                 image_tag_fields, &k->tag, e);
 	if (found <= 0)
 		return found;

@@ -25,7 +25,7 @@ int services_read(struct req *r, struct view_txn *t, struct services *out, struc
 	size_t kept = 0;
 
 	*out = (struct services){ 0 };
-	if (view_list(t, &r->arena, key_prefix(&r->arena, KEY_SERVICE, who(r)->login, STR_NONE),
+	if (view_list(t, &r->arena, key_prefix(&r->arena, KEY_SERVICE, who(r)->login),
 	              service_fields, sizeof *out->v, out, e))
 		return -1;
 	for (size_t i = 0; i < out->n; i++)
@@ -142,7 +142,7 @@ static int networks_resolve(struct req *r, const struct service *old, struct ser
 	auto_view t = { 0 };
 	struct networks all = { 0 };
 
-	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, "N", who(r)->login, STR_NONE),
+	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, "N", who(r)->login),
 	                                    network_fields, sizeof *all.v, &all, e))
 		return -1;
 	endpoints->v = arena_new_n(a, struct endpoint_config, q->networks.n);
@@ -320,8 +320,7 @@ static int role_constraint_relax(struct req *r, struct service_request *q, struc
 
 	if (!strs_has(env, STR(ONLY_WORKERS)))
 		return 0;
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *all.v, &all, e))
+	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
 		if (all.v[i].worker)

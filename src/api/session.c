@@ -54,7 +54,7 @@ static int authenticate(struct req *r, struct str secret, bool is_link, struct p
 	if (api_view(r, &t, e))
 		return -1;
 	if (login.n) {
-		record = key_make(a, KEY_SESSION, login, hash_sha256_hex(a, secret), STR_NONE);
+		record = key_make(a, KEY_SESSION, login, hash_sha256_hex(a, secret));
 		found = view_get(&t, a, record, portal_session_fields, &s, e);
 	}
 	/* A link's minute is left to the leader's clock, which began it. */

@@ -225,11 +225,11 @@ static int mounts_decode(struct arena *a, struct task_json *j, bool global, stru
 
 		if (str_is(m->type, "cluster"))
 			return unsupported("cluster volumes are", e);
-		if (str_find_str(m->target, STR("{{")) >= 0 ||
-		    (!str_is(m->type, "volume") && str_find_str(m->source, STR("{{")) >= 0))
+		if (str_contains(m->target, "{{") ||
+		    (!str_is(m->type, "volume") && str_contains(m->source, "{{")))
 			return unsupported("in a mount, placeholders outside a volume's name are",
 			                   e);
-		if (!global && str_find_str(m->source, STR(".Node.")) >= 0)
+		if (!global && str_contains(m->source, ".Node."))
 			return unsupported("in a replicated service, .Node in a volume's name is",
 			                   e);
 		if (placeholders_check(m->source, e))

@@ -61,9 +61,7 @@ void task_run_within(struct api *api, task_fn *fn, struct str account, struct st
 		    (same_account && str_eq(t->id, id)))
 			return;
 	}
-	t = malloc(sizeof *t);
-	if (!t)
-		die_of_memory();
+	t = or_die(malloc(sizeof *t));
 	*t = (struct task){ .next = tasks, .fn = fn, .listener.ctx = api };
 	t->req = (struct req){ .listener = &t->listener, .principal = &t->caller };
 	t->id = arena_str(&t->names, id);
@@ -79,12 +77,10 @@ bool task_node_is_ours(const struct api *api, struct view_txn *t, struct str nod
 	struct nodes all = { 0 };
 	struct node n = { 0 };
 
-	if (view_get(t, &a, key_make(&a, "d", node, STR_NONE, STR_NONE), node_fields, &n, NULL) !=
-	            1 ||
+	if (view_get(t, &a, key_make(&a, "d", node), node_fields, &n, NULL) != 1 ||
 	    node_is_manager(&n))
 		return str_eq(node, api->node_id);
-	return !node_is_lost(&n) &&
-	       view_list(t, &a, STR("d/"), node_fields, sizeof *all.v, &all, NULL) == 0 &&
+	return !node_is_lost(&n) && view_nodes(t, &a, &all, NULL) == 0 &&
 	       str_eq(node_deputy(&all, node), api->node_id);
 }
 

@@ -94,7 +94,7 @@ static int choose_accelerator(struct arena *a, struct view_txn *t, struct str *o
 
 	if (!view_count(t, STR("t/" OPERATOR_ACCOUNT "/" VMM_IMAGE)))
 		return err_set(e, ENOTSUP, VMM_MISSING);
-	if (view_list(t, a, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
+	if (view_nodes(t, a, &nodes, e))
 		return -1;
 	*out = STR("emulated");
 	for (size_t i = 0; i < nodes.n; i++)

@@ -5,6 +5,7 @@
 #include "base/fmt.h"
 #include "base/poison.h"
 
+#include <ctype.h>
 #include <stdatomic.h>
 #include <unistd.h>
 
@@ -245,4 +246,13 @@ struct str strs_join(struct arena *a, const struct strs *l, char between)
 		at += l->v[i].n;
 	}
 	return str_make(p, at);
+}
+
+struct str arena_lower(struct arena *a, struct str s)
+{
+	char *copy = arena_cstr(a, s);
+
+	for (size_t i = 0; i < s.n; i++)
+		copy[i] = (char)tolower((unsigned char)copy[i]);
+	return str_make(copy, s.n);
 }

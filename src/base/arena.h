@@ -27,6 +27,14 @@ void arena_keep_blocks(bool on);
 
 _Noreturn void die_of_memory(void);                   /* for whoever else is told that there is none */
 
+/* Returns `p`, which malloc() or the like has returned, unless it is NULL. */
+static inline void *or_die(void *p)
+{
+	if (!p)
+		die_of_memory();
+	return p;
+}
+
 void arena_release(struct arena *a);                  /* frees everything; the arena can be used again */
 void arena_reset(struct arena *a, size_t keep);       /* the same, but the last block stays for the next use, if it has at most `keep` bytes */
 
@@ -41,6 +49,7 @@ void *arena_array(struct arena *a, size_t count, size_t size); /* zeroed, overfl
 
 struct str arena_str(struct arena *a, struct str s);  /* a copy; a NUL follows the last byte */
 char *arena_cstr(struct arena *a, struct str s);      /* the same as a C string */
+struct str arena_lower(struct arena *a, struct str s); /* a copy in lower case */
 struct str arena_printf(struct arena *a, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 struct str arena_vprintf(struct arena *a, const char *fmt, va_list ap);
 
@@ -48,6 +57,9 @@ struct str arena_vprintf(struct arena *a, const char *fmt, va_list ap);
  * here (NULL, decoded, constant, another arena's) is copied first. The last four are known: appending to more in turn, or to a long one while
  * short ones are begun, works, but copies each time. */
 void *arena_more(struct arena *a, void *v, size_t n, size_t size);
+/* Appends a value to a struct { type *v; size_t n; }. It evaluates `list`, a pointer, more than once. */
+#define ARENA_APPEND(a, list, ...) \
+	((list)->v = arena_more(a, (list)->v, (list)->n, sizeof *(list)->v), (list)->v[(list)->n++] = (__VA_ARGS__))
 void strs_add(struct arena *a, struct strs *l, struct str s);
 void pairs_set(struct arena *a, struct pairs *p, struct str key, struct str val); /* replaces or appends: looks at all of them */
 void pairs_add(struct arena *a, struct pairs *p, struct str key, struct str val); /* appends, though it may be there */

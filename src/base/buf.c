@@ -103,3 +103,13 @@ struct str buf_as_str(const struct buf *b)
 {
 	return (struct str){ b->p ? b->p : "", b->n };
 }
+
+void buf_utf8(struct buf *b, uint32_t c)
+{
+	static const unsigned char lead[] = { 0, 0xc0, 0xe0, 0xf0 };
+	int more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
+
+	buf_char(b, (char)(lead[more] | c >> 6 * more));
+	while (more--)
+		buf_char(b, (char)(0x80 | (c >> 6 * more & 0x3f)));
+}

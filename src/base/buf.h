@@ -23,6 +23,7 @@ void buf_str(struct buf *b, struct str s);
 void buf_puts(struct buf *b, const char *z);
 void buf_printf(struct buf *b, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 void buf_be32(struct buf *b, uint32_t v);
+void buf_utf8(struct buf *b, uint32_t c);             /* one code point */
 void buf_consume(struct buf *b, size_t n);            /* drops the first n bytes */
 struct str buf_as_str(const struct buf *b);           /* borrowed until the next change */
 

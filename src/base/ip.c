@@ -217,3 +217,11 @@ bool host_port_cut(struct str text, struct str *host, struct str *port)
 		*host = str_make(host->p + 1, host->n - 2);
 	return true;
 }
+
+bool cidr_or_ip_parse(struct str s, struct cidr *out)
+{
+	if (!ip_parse(s, &out->ip))
+		return cidr_parse(s, out);
+	out->bits = out->ip.family == 4 ? 32 : 128;
+	return true;
+}

@@ -31,6 +31,7 @@ struct ip ip_embed(struct ip prefix, struct ip v4);   /* an IPv6 address that en
 
 /* "172.17.0.0/16". Bits of the host part are kept: cidr_network clears them. */
 bool cidr_parse(struct str s, struct cidr *out);
+bool cidr_or_ip_parse(struct str s, struct cidr *out); /* an address is a subnet of one */
 struct str cidr_format(struct cidr c, char out[IP_TEXT_MAX + 4]);
 struct cidr cidr_network(struct cidr c);
 bool cidr_has(struct cidr c, struct ip a);

@@ -38,8 +38,7 @@ bool range_increment(uint8_t *number, size_t bytes)
 
 void range_set_add(struct arena *a, struct range_set *s, struct wide_range r)
 {
-	s->v = arena_more(a, s->v, s->n, sizeof r);
-	s->v[s->n++] = r;
+	ARENA_APPEND(a, s, r);
 }
 
 static int number_cmp(const void *x, const void *y)

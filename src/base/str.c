@@ -227,3 +227,28 @@ bool strs_has(const struct strs *l, struct str s)
 			return true;
 	return false;
 }
+
+int str_order(const void *a, const void *b)
+{
+	return str_cmp(*(const struct str *)a, *(const struct str *)b);
+}
+
+bool str_contains(struct str s, const char *part)
+{
+	return str_find_str(s, str_of(part)) >= 0;
+}
+
+struct str pairs_value(const struct pairs *p, const char *key)
+{
+	const struct str *value = pairs_get(p, str_of(key));
+
+	return value ? *value : STR("");
+}
+
+bool pairs_eq(const struct pairs *a, const struct pairs *b)
+{
+	for (size_t i = 0; i < a->n && a->n == b->n; i++)
+		if (!str_eq(a->v[i].key, b->v[i].key) || !str_eq(a->v[i].val, b->v[i].val))
+			return false;
+	return a->n == b->n;
+}

@@ -94,6 +94,8 @@ static inline struct str str_head(struct str s, size_t n)
 
 bool str_eq_nocase(struct str a, struct str b);       /* ASCII letters only */
 int  str_cmp(struct str a, struct str b);             /* bytewise order, as memcmp then length */
+int  str_order(const void *a, const void *b);         /* str_cmp for qsort: of slices, or of pairs by key */
+bool str_contains(struct str s, const char *part);
 bool str_starts(struct str s, struct str prefix);
 bool str_ends(struct str s, struct str suffix);
 struct str str_trim(struct str s);                    /* without spaces and tabs at both ends */
@@ -126,7 +128,9 @@ bool str_name_char(char c, bool first);
 bool str_glob(struct str glob, struct str name);
 
 const struct str *pairs_get(const struct pairs *p, struct str key); /* NULL when absent */
+struct str pairs_value(const struct pairs *p, const char *key);     /* "" when absent */
 bool strs_has(const struct strs *l, struct str s);
 bool strs_eq(const struct strs *a, const struct strs *b); /* also in their order */
+bool pairs_eq(const struct pairs *a, const struct pairs *b); /* also in their order */
 
 #endif

@@ -107,15 +107,9 @@ static int add_lines(struct statement *s, const struct item_sum *sum, struct bil
 			               STR_ARG(line.package));
 		line.price = rate == NO_PRICE ? STR_NONE : price_format(s->a, rate);
 		line.amount = amount_format(s->a, amount, decimals);
-		out->lines.v = arena_more(s->a, out->lines.v, out->lines.n, sizeof(line));
-		out->lines.v[out->lines.n++] = line;
+		ARENA_APPEND(s->a, &out->lines, line);
 	}
 	return 0;
-}
-
-static int by_key(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
 }
 
 int statement_finish(struct statement *s, struct bill *out, struct err *e)
@@ -130,7 +124,7 @@ int statement_finish(struct statement *s, struct bill *out, struct err *e)
 		.closed = s->period.to <= s->billing.open_day,
 	};
 	if (s->keys.n)
-		qsort(s->keys.v, s->keys.n, sizeof(*s->keys.v), by_key);
+		qsort(s->keys.v, s->keys.n, sizeof(*s->keys.v), str_order);
 	for (size_t i = 0; i < s->keys.n; i++)
 		if (add_lines(s, map_get(&s->sums, s->keys.v[i]), out, &total, e))
 			return -1;

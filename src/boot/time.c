@@ -43,8 +43,7 @@ static bool query_ntp(const char *server, int64_t *offset_ns)
 	freeaddrinfo(found);
 	sntp_request(packet, nonce);
 	return rc == 0 && send(fd, packet, SNTP_BYTES, 0) == SNTP_BYTES &&
-	       poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, ANSWER_MS) == 1 &&
-	       recv(fd, packet, SNTP_BYTES, 0) == SNTP_BYTES &&
+	       fd_readable(fd, ANSWER_MS) && recv(fd, packet, SNTP_BYTES, 0) == SNTP_BYTES &&
 	       sntp_offset(str_make(packet, SNTP_BYTES), nonce, sent_ns, clock_wall_ns(),
 	                   offset_ns);
 }

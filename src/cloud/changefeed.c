@@ -6,6 +6,7 @@
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "http/websocket.h"
+#include "os/fd.h"
 #include "store/event.h"
 
 #include <errno.h>
@@ -133,7 +134,7 @@ static int event_publish(struct feed *f, struct view_txn *t, struct str record, 
 	change.id = uuid_of_id(&a, *id);
 	if (f->wanted.vms.n && !strs_has(&f->wanted.vms, change.id))
 		return 0;
-	if (machine_load(t, &a, key_make(&a, "c", ev.account, *id, STR_NONE), &m, e))
+	if (machine_load(t, &a, key_make(&a, "c", ev.account, *id), &m, e))
 		return -1;
 	if (m.c.id.n)
 		machine_encode(&object, &a, &m, false);
@@ -180,8 +181,7 @@ static int client_read(struct feed *f, struct err *e)
 	ssize_t n;
 
 	budget_rest();
-	if (!f->conn->ops->pending(f->conn) &&
-	    poll(&(struct pollfd){ .fd = f->conn->fd, .events = POLLIN }, 1, POLL_MS) <= 0)
+	if (!f->conn->ops->pending(f->conn) && !fd_readable(f->conn->fd, POLL_MS))
 		return 0;
 	n = f->conn->ops->read(f->conn, bytes, sizeof bytes, e);
 	return n > 0 ? frames_take(f, bytes, (size_t)n, e)

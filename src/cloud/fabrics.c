@@ -19,15 +19,14 @@ static int vlans_read(struct req *r, struct vlans *all, struct err *e)
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 
-	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, KEY_VLAN, who(r)->login, STR_NONE),
+	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, KEY_VLAN, who(r)->login),
 	                                    fabric_vlan_fields, sizeof *all->v, all, e))
 		return -1;
 	for (size_t i = 0; i < all->n; i++)
 		if (all->v[i].id == VLAN_DEFAULT)
 			return 0;
-	all->v = arena_more(a, all->v, all->n, sizeof *all->v);
-	all->v[all->n++] =
-		(struct fabric_vlan){ .id = VLAN_DEFAULT, .name = STR("My-Fabric-VLAN") };
+	ARENA_APPEND(a, all,
+	             (struct fabric_vlan){ .id = VLAN_DEFAULT, .name = STR("My-Fabric-VLAN") });
 	return 0;
 }
 

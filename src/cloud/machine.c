@@ -25,19 +25,16 @@ int machine_load(struct view_txn *t, struct arena *a, struct str key, struct mac
 
 	*m = (struct machine){ .deleted = key.p[0] == 'L' };
 	if (view_get(t, a, key, container_fields, c, e) < 0 ||
-	    view_get(t, a, key_make(a, "l", c->account, c->id, STR_NONE), instance_fields, &m->i,
-	             e) < 0 ||
-	    view_get(t, a, key_make(a, "d", c->node, STR_NONE, STR_NONE), node_fields, &node, e) <
-	            0)
+	    view_get(t, a, key_make(a, "l", c->account, c->id), instance_fields, &m->i, e) < 0 ||
+	    view_get(t, a, key_make(a, "d", c->node), node_fields, &node, e) < 0)
 		return -1;
-	if (c->own.pool.n && view_get(t, a, key_make(a, "I", c->own.pool, STR_NONE, STR_NONE),
-	                              pool_fields, &pool, e) < 0)
+	if (c->own.pool.n &&
+	    view_get(t, a, key_make(a, "I", c->own.pool), pool_fields, &pool, e) < 0)
 		return -1;
 	m->pool_id = pool.id;
 	m->offline = node_is_lost(&node);
 	m->node_name = node.name;
-	guarded = view_get_raw(t, a, key_make(a, KEY_GUARDED, c->account, c->id, STR_NONE), &unused,
-	                       e);
+	guarded = view_get_raw(t, a, key_make(a, KEY_GUARDED, c->account, c->id), &unused, e);
 	m->firewall = guarded > 0;
 	return guarded < 0 ? -1 : 0;
 }
@@ -49,7 +46,7 @@ static int key_find(struct req *r, struct view_txn *t, const char *kind, struct 
 	struct view_scan s;
 	struct str found, val;
 
-	if (view_scan(t, &s, key_make(&r->arena, kind, who(r)->login, digits, STR_NONE), e))
+	if (view_scan(t, &s, key_make(&r->arena, kind, who(r)->login, digits), e))
 		return -1;
 	if (view_next(&s, &found, &val))
 		*key = arena_str(&r->arena, found);
@@ -70,10 +67,9 @@ int machine_find(struct req *r, struct str ref, struct machine *m, struct err *e
 	if (!key.n) {
 		if (container_find(r, &t, ref, &named, e))
 			return -1;
-		key = key_make(&r->arena, "c", named.account, named.id, STR_NONE);
+		key = key_make(&r->arena, "c", named.account, named.id);
 	}
-	if (machine_load(&t, &r->arena, key, m, e) ||
-	    view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &dc, e) < 0)
+	if (machine_load(&t, &r->arena, key, m, e) || view_cluster(&t, &r->arena, &dc, e) < 0)
 		return -1;
 	view_end(&t);
 	m->zone = arena_printf(&r->arena, "%.*s.%.*s", STR_ARG(dc.name), STR_ARG(dc.suffix));

@@ -98,14 +98,13 @@ static int entries_add(struct req *r, struct view_txn *t, const char *kind, stru
 	struct str key, val;
 	int rc = 0;
 
-	if (view_scan(t, &s, key_prefix(&r->arena, kind, who(r)->login, STR_NONE), e))
+	if (view_scan(t, &s, key_prefix(&r->arena, kind, who(r)->login), e))
 		return -1;
 	while (rc == 0 && view_next(&s, &key, &val)) {
 		struct container c = { 0 };
 
 		rc = rec_decode_one(&r->arena, val, container_age_fields, &c, e);
-		all->v = arena_more(&r->arena, all->v, all->n, sizeof *all->v);
-		all->v[all->n++] = (struct entry){ key, val, c.created.ns };
+		ARENA_APPEND(&r->arena, all, (struct entry){ key, val, c.created.ns });
 	}
 	view_scan_end(&s);
 	return rc;

@@ -101,8 +101,8 @@ static int networks_read(struct req *r, struct networks *all, struct err *e)
 
 	if (api_view(r, &t, e))
 		return -1;
-	return view_list(&t, &r->arena, key_prefix(&r->arena, "N", who(r)->login, STR_NONE),
-	                 network_fields, sizeof *all->v, all, e);
+	return view_list(&t, &r->arena, key_prefix(&r->arena, "N", who(r)->login), network_fields,
+	                 sizeof *all->v, all, e);
 }
 
 /* No pool is in a VLAN. 1, 0, -1. */
@@ -221,12 +221,6 @@ static const struct field ip_view_fields[] = {
 	FIELD_END,
 };
 
-static void ip_add(struct arena *a, struct ip_views *all, struct ip_view v)
-{
-	all->v = arena_more(a, all->v, all->n, sizeof v);
-	all->v[all->n++] = v;
-}
-
 static int by_address(const void *a, const void *b)
 {
 	struct ip x = { 0 }, y = { 0 };
@@ -240,12 +234,13 @@ static int ips_read(struct req *r, const struct network *n, struct ip_views *all
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	struct str prefix = key_prefix(a, "A", n->id, STR_NONE), key, holder;
+	struct str prefix = key_prefix(a, "A", n->id), key, holder;
 	struct view_scan s;
 
-	ip_add(a, all, (struct ip_view){ .ip = n->gateway, .reserved = true, .managed = true });
+	ARENA_APPEND(a, all,
+	             (struct ip_view){ .ip = n->gateway, .reserved = true, .managed = true });
 	for (size_t i = 0; i < n->aux.n; i++)
-		ip_add(a, all, (struct ip_view){ .ip = n->aux.v[i].val, .reserved = true });
+		ARENA_APPEND(a, all, (struct ip_view){ .ip = n->aux.v[i].val, .reserved = true });
 	if (api_view(r, &t, e) || view_scan(&t, &s, prefix, e))
 		return -1;
 	while (view_next(&s, &key, &holder)) {
@@ -257,14 +252,13 @@ static int ips_read(struct req *r, const struct network *n, struct ip_views *all
 			v.owner_uuid = cloud_caller(r)->id;
 			v.belongs_to_uuid = uuid_of_id(a, holder);
 		}
-		ip_add(a, all, v);
+		ARENA_APPEND(a, all, v);
 	}
 	view_scan_end(&s);
 	for (size_t i = 0; i < n->reserved.n; i++)
-		if (!view_get_raw(&t, a, key_make(a, "A", n->id, n->reserved.v[i], STR_NONE),
-		                  &holder, e))
-			ip_add(a, all,
-			       (struct ip_view){ .ip = n->reserved.v[i], .reserved = true });
+		if (!view_get_raw(&t, a, key_make(a, "A", n->id, n->reserved.v[i]), &holder, e))
+			ARENA_APPEND(a, all,
+			             (struct ip_view){ .ip = n->reserved.v[i], .reserved = true });
 	qsort(all->v, all->n, sizeof *all->v, by_address);
 	return 0;
 }
@@ -274,19 +268,18 @@ static int pool_ips_read(struct req *r, const struct pool *p, struct ip_views *a
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	struct str prefix = key_prefix(a, "A", p->id, STR_NONE), key, holder, account;
+	struct str prefix = key_prefix(a, "A", p->id), key, holder, account;
 	struct view_scan s;
 
 	if (api_view(r, &t, e) || view_scan(&t, &s, prefix, e))
 		return -1;
 	while (view_next(&s, &key, &holder))
-		if (view_get_raw(&t, a, key_make(a, "C", holder, STR_NONE, STR_NONE), &account,
-		                 e) == 1 &&
+		if (view_get_raw(&t, a, key_make(a, "C", holder), &account, e) == 1 &&
 		    str_eq(account, who(r)->login))
-			ip_add(a, all,
-			       (struct ip_view){ .ip = arena_str(a, str_drop(key, prefix.n)),
-			                         .owner_uuid = cloud_caller(r)->id,
-			                         .belongs_to_uuid = uuid_of_id(a, holder) });
+			ARENA_APPEND(a, all,
+			             (struct ip_view){ .ip = arena_str(a, str_drop(key, prefix.n)),
+			                               .owner_uuid = cloud_caller(r)->id,
+			                               .belongs_to_uuid = uuid_of_id(a, holder) });
 	view_scan_end(&s);
 	if (all->n)
 		qsort(all->v, all->n, sizeof *all->v, by_address);

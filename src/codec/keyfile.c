@@ -141,12 +141,11 @@ bool keyfile_has(const struct keyfile *f, const struct pubkey *key)
 
 int keyfile_check_public(struct str text, struct err *e)
 {
-	if (str_find_str(text, STR("PuTTY-User-Key-File-")) >= 0)
+	if (str_contains(text, "PuTTY-User-Key-File-"))
 		return err_set(e, EINVAL,
 		               "this is a private PuTTY key (.ppk); `puttygen -L FILE` prints its "
 		               "public key");
-	if (str_find_str(text, STR("PRIVATE KEY-----")) >= 0 ||
-	    str_find_str(text, STR("PRIVATE KEY ----")) >= 0)
+	if (str_contains(text, "PRIVATE KEY-----") || str_contains(text, "PRIVATE KEY ----"))
 		return err_set(e, EINVAL,
 		               "this is a private key; give its public key: the .pub file, or what "
 		               "`ssh-keygen -y -f FILE` prints");
@@ -183,8 +182,7 @@ int keyfile_parse(struct arena *a, struct str file, struct keyfile *out, struct 
 		if (out->n == KEYFILE_KEYS_MAX)
 			return err_set(e, EINVAL, "a key file has at most %d keys",
 			               KEYFILE_KEYS_MAX);
-		out->v = arena_more(a, out->v, out->n, sizeof k);
-		out->v[out->n++] = k;
+		ARENA_APPEND(a, out, k);
 	}
 	return out->n ? 0 : err_set(e, EINVAL, "the file has no key, only blank lines or comments");
 }

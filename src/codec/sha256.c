@@ -163,3 +163,11 @@ struct source source_of_hashing(struct hashing *h)
 {
 	return (struct source){ hashing_read, h };
 }
+
+struct str sha256_hex(struct arena *a, struct str bytes)
+{
+	char digest[DIGEST_TEXT + 1];
+
+	sha256_digest_of(bytes, digest);
+	return arena_str(a, digest_hex(str_of(digest)));
+}

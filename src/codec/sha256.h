@@ -3,6 +3,7 @@
 #ifndef CODEC_SHA256_H
 #define CODEC_SHA256_H
 
+#include "base/arena.h"
 #include "base/str.h"
 #include "codec/source.h"
 
@@ -22,6 +23,7 @@ void sha256_end(const struct sha256 *s, unsigned char out[32]); /* what was adde
 /* "sha256:<hex>", NUL-terminated. */
 void sha256_digest(const struct sha256 *s, char out[DIGEST_TEXT + 1]);
 void sha256_digest_of(struct str bytes, char out[DIGEST_TEXT + 1]);
+struct str sha256_hex(struct arena *a, struct str bytes); /* the digits alone */
 
 bool digest_is(struct str s);                         /* exactly sha256:<64 lower-case hex digits> */
 struct str digest_hex(struct str digest);             /* of a digest that digest_is(): the part after the colon */

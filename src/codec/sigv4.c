@@ -136,14 +136,6 @@ void sigv4_derive(struct arena *a, struct sigv4 *s, struct str secret)
 		key = hmac(key, part, s->key);
 }
 
-struct str sigv4_hash(struct arena *a, struct str bytes)
-{
-	char digest[DIGEST_TEXT + 1];
-
-	sha256_digest_of(bytes, digest);
-	return arena_str(a, digest_hex(str_of(digest)));
-}
-
 struct str sigv4_escape(struct arena *a, struct str text, bool keep_slashes)
 {
 	static const char digits[] = "0123456789ABCDEF";
@@ -224,14 +216,14 @@ struct str sigv4_sign(struct arena *a, const struct sigv4 *s, const struct sigv4
 	for (struct str rest = s->names, name; str_next(&rest, ';', &name);)
 		put_header(&b, &q->headers, name);
 	buf_printf(&b, "\n%.*s\n%.*s", STR_ARG(s->names), STR_ARG(s->payload));
-	return sign(a, s, SIGV4_ALGORITHM, sigv4_hash(a, buf_as_str(&b)));
+	return sign(a, s, SIGV4_ALGORITHM, sha256_hex(a, buf_as_str(&b)));
 }
 
 struct str sigv4_sign_chunk(struct arena *a, const struct sigv4 *s, struct str previous,
                             struct str hash)
 {
 	return sign(a, s, SIGV4_ALGORITHM "-PAYLOAD",
-	            arena_printf(a, "%.*s\n%s\n%.*s", STR_ARG(previous), sigv4_hash(a, STR("")).p,
+	            arena_printf(a, "%.*s\n%s\n%.*s", STR_ARG(previous), sha256_hex(a, STR("")).p,
 	                         STR_ARG(hash)));
 }
 

@@ -35,7 +35,6 @@ int sigv4_credential(struct str algorithm, struct str text, struct sigv4 *out, s
 void sigv4_derive(struct arena *a, struct sigv4 *s, struct str secret);
 
 /* These return hex digits. */
-struct str sigv4_hash(struct arena *a, struct str bytes);
 struct str sigv4_sign(struct arena *a, const struct sigv4 *s, const struct sigv4_request *q);
 struct str sigv4_sign_chunk(struct arena *a, const struct sigv4 *s, struct str previous,
                             struct str hash);

@@ -33,8 +33,7 @@ int x509_anchors_parse(struct arena *a, struct str pem, struct x509_list *out, s
 		if (!str_is(block.label, "CERTIFICATE") ||
 		    x509_parse_anchor(a, block.bytes, &cert, &ignored))
 			continue;
-		out->v = arena_more(a, out->v, out->n, sizeof cert);
-		out->v[out->n++] = cert;
+		ARENA_APPEND(a, out, cert);
 	}
 	if (rc < 0)
 		return -1;

@@ -72,16 +72,6 @@ static uint32_t entity_value(struct str name)
 	return value;
 }
 
-static void put_utf8(struct buf *b, uint32_t c)
-{
-	static const unsigned char lead[] = { 0, 0xc0, 0xe0, 0xf0 };
-	int more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
-
-	buf_char(b, (char)(lead[more] | c >> 6 * more));
-	while (more--)
-		buf_char(b, (char)(0x80 | (c >> 6 * more & 0x3f)));
-}
-
 struct str xml_text(struct arena *a, struct str within, const char *name)
 {
 	struct str content;
@@ -100,7 +90,7 @@ struct str xml_decode(struct arena *a, struct str content)
 		if (!str_cut(rest, ';', &entity, &rest) || !entity_value(entity))
 			return STR_NONE;
 		buf_str(&b, plain);
-		put_utf8(&b, entity_value(entity));
+		buf_utf8(&b, entity_value(entity));
 	}
 	buf_str(&b, plain);
 	return str_is_utf8(buf_as_str(&b)) ? arena_str(a, buf_as_str(&b)) : STR_NONE;

@@ -176,14 +176,13 @@ static int add_container(struct build *b, struct str id, struct err *e)
 	struct instance in = { .a = &a };
 	struct account owner = { 0 };
 	struct str login;
-	int got = view_get_raw(b->t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &login, e);
+	int got = view_get_raw(b->t, &a, key_make(&a, "C", id), &login, e);
 
 	if (got == 1)
-		got = view_get(b->t, &a, key_make(&a, "a", login, STR_NONE, STR_NONE),
-		               account_fields, &owner, e);
+		got = view_get(b->t, &a, key_make(&a, "a", login), account_fields, &owner, e);
 	if (got == 1)
-		got = view_get(b->t, &a, key_make(&a, "c", login, id, STR_NONE),
-		               container_cns_fields, &in.c, e);
+		got = view_get(b->t, &a, key_make(&a, "c", login, id), container_cns_fields, &in.c,
+		               e);
 	if (got != 1)
 		return got;
 	find_addresses(b, &in);
@@ -243,7 +242,7 @@ static int add_pools(struct build *b, struct err *e)
 		add_reverse_zones(b, pools.v[i].subnet6);
 	}
 	for (size_t i = 0; i < pools.n; i++)
-		if (add_holders(b, key_prefix(b->a, "A", pools.v[i].id, STR_NONE), e))
+		if (add_holders(b, key_prefix(b->a, "A", pools.v[i].id), e))
 			return -1;
 	return 0;
 }
@@ -253,7 +252,7 @@ static int read_nodes(struct build *b, struct ip self, struct err *e)
 	struct str store = arena_printf(b->a, STORE_LABEL ".%.*s", STR_ARG(b->origin));
 	struct nodes nodes = { 0 };
 
-	if (view_list(b->t, b->a, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
+	if (view_nodes(b->t, b->a, &nodes, e))
 		return -1;
 	for (size_t i = 0; i < nodes.n; i++) {
 		const struct node *n = &nodes.v[i];
@@ -323,7 +322,7 @@ static int rebuild(struct public_zone *p, struct view_txn *t, struct str origin,
 	struct build b = { .a = &a, .t = t, .zone = &fresh, .origin = origin };
 	bool failed;
 
-	if (view_get(t, &a, STR("m/cluster"), cluster_fields, &dc, e) < 0)
+	if (view_cluster(t, &a, &dc, e) < 0)
 		return -1;
 	fresh.serial = serial_of(&dc, view_revision(t));
 	add_origin(&b, &p->config);

@@ -36,14 +36,13 @@ struct raw swarm_info(struct req *r, struct view_txn *t)
 	size_t managers = 0;
 	struct str flag;
 
-	if (!has_key(t, key_prefix(a, KEY_SERVICE, who(r)->login, STR_NONE)) &&
-	    view_get_raw(t, a, key_make(a, KEY_SWARM, who(r)->login, STR_NONE, STR_NONE), &flag,
-	                 NULL) != 1)
+	if (!has_key(t, key_prefix(a, KEY_SERVICE, who(r)->login)) &&
+	    view_get_raw(t, a, key_make(a, KEY_SWARM, who(r)->login), &flag, NULL) != 1)
 		return (struct raw){ json_format(
 			a, "{'NodeID':'','NodeAddr':'','LocalNodeState':'inactive',"
 			   "'ControlAvailable':true,'Error':'','RemoteManagers':null}") };
-	view_get(t, a, STR("m/cluster"), cluster_fields, &dc, NULL);
-	view_list(t, a, STR("d/"), node_fields, sizeof *all.v, &all, NULL);
+	view_cluster(t, a, &dc, NULL);
+	view_nodes(t, a, &all, NULL);
 	for (size_t i = 0; i < all.n; i++)
 		managers += !all.v[i].worker;
 	return (struct raw){ json_format(
@@ -60,8 +59,7 @@ int swarm_inspect(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct cluster dc = { 0 };
 
-	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, STR("m/cluster"), cluster_fields, &dc, e) < 0)
+	if (api_view(r, &t, e) || view_cluster(&t, &r->arena, &dc, e) < 0)
 		return -1;
 	view_end(&t);
 	return reply_text(
@@ -221,8 +219,7 @@ static int nodes_read(struct req *r, struct nodes *all, struct err *e)
 	auto_view t = { 0 };
 
 	*all = (struct nodes){ 0 };
-	return api_view(r, &t, e)
-	               ?: view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *all->v, all, e);
+	return api_view(r, &t, e) ?: view_nodes(&t, &r->arena, all, e);
 }
 
 static bool has_labels(const struct filters *f, const struct node *n)

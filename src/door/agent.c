@@ -67,8 +67,7 @@ static void order_end(struct agent *g)
 	struct door_reports *to = &g->reports;
 
 	log_info("order ended", L("name", done.name), L("error", done.error));
-	to->v = arena_more(&g->unsent, to->v, to->n, sizeof *to->v);
-	to->v[to->n++] = done;
+	ARENA_APPEND(&g->unsent, to, done);
 }
 
 static int start(struct agent *g, struct ipc_msg *m, struct str thumbprint, struct err *e)

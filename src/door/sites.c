@@ -90,10 +90,10 @@ int site_pem_clean(struct arena *a, struct str name, struct str text, struct buf
 static void report(struct arena *a, struct door_reports *to, const struct site *site,
                    const char *error)
 {
-	to->v = arena_more(a, to->v, to->n, sizeof *to->v);
-	to->v[to->n++] = (struct door_report){ .subject = ABOUT_SECRET,
-		                               .name = arena_str(a, str_of(site->name)),
-		                               .error = arena_str(a, str_of(error)) };
+	ARENA_APPEND(a, to,
+	             (struct door_report){ .subject = ABOUT_SECRET,
+	                                   .name = arena_str(a, str_of(site->name)),
+	                                   .error = arena_str(a, str_of(error)) });
 }
 
 /* The list names the one host that the certificate serves, whatever other names it has. A failure

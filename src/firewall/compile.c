@@ -91,8 +91,7 @@ static void add_address(struct fw_compiler *c, struct fw_member *m, struct ip ip
 {
 	if (!ip.family)
 		return;
-	m->v = arena_more(&c->arena, m->v, m->n, sizeof *m->v);
-	m->v[m->n++] = (struct address){ ip, network, kind };
+	ARENA_APPEND(&c->arena, m, (struct address){ ip, network, kind });
 }
 
 static void add_private(struct fw_compiler *c, struct fw_member *m, struct ip ip,
@@ -348,10 +347,8 @@ static struct fwrules logging_rules(const struct fw_compiler *c, struct arena *a
 	struct fwrules out = { 0 };
 
 	for (size_t i = 0; i < c->rules.n; i++)
-		if (c->rules.v[i].log) {
-			out.v = arena_more(a, out.v, out.n, sizeof *out.v);
-			out.v[out.n++] = c->rules.v[i];
-		}
+		if (c->rules.v[i].log)
+			ARENA_APPEND(a, &out, c->rules.v[i]);
 	return out;
 }
 

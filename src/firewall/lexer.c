@@ -33,16 +33,6 @@ static uint32_t utf8_next(struct str *s)
 	return c;
 }
 
-static void utf8_put(struct buf *b, uint32_t c)
-{
-	static const uint8_t lead[] = { 0, 0xc0, 0xe0, 0xf0 };
-	int more = (c >= 0x80) + (c >= 0x800) + (c >= 0x10000);
-
-	buf_char(b, (char)(lead[more] | c >> 6 * more));
-	while (more-- > 0)
-		buf_char(b, (char)(0x80 | (c >> 6 * more & 0x3f)));
-}
-
 static bool is_space(uint32_t c)
 {
 	return c == ' ' || (c >= '\t' && c <= '\r') || c == 0xa0 || c == 0x1680 ||
@@ -146,7 +136,7 @@ bool fw_unquote(struct arena *a, struct str quoted, struct str *out)
 	auto_buf b = BUF_INIT(quoted.n);
 	uint32_t c;
 
-	for (struct str s = str_make(quoted.p + 1, quoted.n - 2); s.n; utf8_put(&b, c)) {
+	for (struct str s = str_make(quoted.p + 1, quoted.n - 2); s.n; buf_utf8(&b, c)) {
 		if (s.p[0] != '\\')
 			c = utf8_next(&s);
 		else if (!unescape(&s, &c))
@@ -168,7 +158,7 @@ void fw_quote(struct buf *b, struct str utf8)
 		else if (is_invisible(c))
 			buf_printf(b, "\\u%04X", c);
 		else
-			utf8_put(b, c);
+			buf_utf8(b, c);
 	}
 	buf_char(b, '"');
 }

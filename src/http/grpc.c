@@ -51,10 +51,8 @@ struct grpc_call {
 
 static struct grpc_call *call_new(struct grpc *g)
 {
-	struct grpc_call *c = calloc(1, sizeof(*c));
+	struct grpc_call *c = or_die(calloc(1, sizeof(*c)));
 
-	if (!c)
-		die_of_memory();
 	c->g = g;
 	c->cancel_socket = -1;
 	c->in = c->out = c->taken = BUF_INIT(2 * GRPC_MESSAGE_MAX);
@@ -227,9 +225,7 @@ struct grpc *grpc_new(grpc_accept_fn *accept, void *ctx, struct err *e)
 
 	if (wake < 0)
 		return err_sys_null(e, "eventfd");
-	g = calloc(1, sizeof(*g));
-	if (!g)
-		die_of_memory();
+	g = or_die(calloc(1, sizeof(*g)));
 	*g = (struct grpc){ .accept = accept, .ctx = ctx, .wake = wake };
 	pthread_mutex_init(&g->lock, NULL);
 	list_init(&g->calls);
@@ -434,9 +430,7 @@ struct grpc_call *grpc_begin(struct grpc *g, const char *method, const struct pa
 
 struct str grpc_header(const struct grpc_call *c, const char *name)
 {
-	const struct str *value = pairs_get(&c->headers, str_of(name));
-
-	return value ? *value : STR("");
+	return pairs_value(&c->headers, name);
 }
 
 /* Under the lock: tells nghttp2 that there is something to send. */

@@ -13,10 +13,8 @@
 
 struct registry *registry_new(const struct registry_config *c)
 {
-	struct registry *r = calloc(1, sizeof *r);
+	struct registry *r = or_die(calloc(1, sizeof *r));
 
-	if (!r)
-		die_of_memory();
 	r->c = *c;
 	if (!r->c.stall_ms)
 		r->c.stall_ms = STALL_MS;

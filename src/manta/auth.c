@@ -94,7 +94,7 @@ int manta_authenticate(struct req *r, struct err *e)
 
 static bool is_public(struct req *r, const struct object_path *p)
 {
-	struct str key = key_make(&r->arena, "a", p->login, STR_NONE, STR_NONE);
+	struct str key = key_make(&r->arena, "a", p->login);
 	struct account owner = { 0 };
 	struct err ignored;
 

@@ -25,15 +25,6 @@ bool manta_is_kept(struct str name)
 	return str_starts(name, STR("m-")) || is_cors(name);
 }
 
-struct str manta_lower(struct arena *a, struct str s)
-{
-	char *copy = arena_cstr(a, s);
-
-	for (size_t i = 0; i < s.n; i++)
-		copy[i] = (char)tolower((unsigned char)copy[i]);
-	return str_make(copy, s.n);
-}
-
 static int roles_read(struct manta *m, struct str list, struct strs *ids, struct err *e)
 {
 	struct strs names = { 0 };
@@ -57,7 +48,7 @@ int manta_meta_read(struct manta *m, const struct http_head *h, struct object_ch
 	struct object_meta *meta = &c->object.meta;
 
 	for (size_t i = 0; i < h->headers.n; i++) {
-		struct str name = manta_lower(m->o.a, h->headers.v[i].key);
+		struct str name = arena_lower(m->o.a, h->headers.v[i].key);
 
 		if (manta_is_kept(name))
 			pairs_set(m->o.a, &meta->headers, name, h->headers.v[i].val);

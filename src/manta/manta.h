@@ -54,7 +54,6 @@ int manta_meta_read(struct manta *m, const struct http_head *h, struct object_ch
 int manta_write_read(struct manta *m, const struct http_head *h, struct object_write *w,
                      struct err *e);
 struct object_conditions manta_conditions(const struct http_head *h);
-struct str manta_lower(struct arena *a, struct str s);
 bool manta_is_kept(struct str name); /* is this header stored with an object? */
 void manta_reply_version(struct manta *m, const struct object *obj);
 int manta_reply_meta(struct manta *m, const struct object *obj, struct err *e);

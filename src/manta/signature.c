@@ -52,13 +52,6 @@ static int by_name(const void *left, const void *right)
 	return a.n == b.n ? str_cmp(b, a) : a.n < b.n ? -1 : 1;
 }
 
-static struct str member(const struct pairs *query, const char *name)
-{
-	const struct str *value = pairs_get(query, str_of(name));
-
-	return value ? *value : STR("");
-}
-
 static bool lists(struct str list, struct str word)
 {
 	for (struct str one; str_next(&list, ',', &one);)
@@ -70,7 +63,8 @@ static bool lists(struct str list, struct str word)
 static int url_text(struct arena *a, const struct http_head *h, struct pairs *query,
                     struct str *out, struct err *e)
 {
-	struct str methods = member(query, "method").n ? member(query, "method") : h->method;
+	struct str methods =
+		pairs_value(query, "method").n ? pairs_value(query, "method") : h->method;
 	auto_buf b = BUF_INIT(SIGNED_MAX);
 	char separator = '\n';
 
@@ -99,16 +93,17 @@ int manta_signature_of_url(struct arena *a, const struct http_head *h, int64_t n
 	struct str header;
 	int64_t expires;
 
-	if (!http_query(a, h->query, &query) || !str_to_i64(member(&query, "expires"), &expires))
+	if (!http_query(a, h->query, &query) ||
+	    !str_to_i64(pairs_value(&query, "expires"), &expires))
 		return err_set(e, EKEYEXPIRED,
 		               "a signed URL needs `expires`, in seconds since 1970");
 	if (now > expires)
 		return err_set(e, EKEYEXPIRED, "the signed URL has expired");
-	out->roles = member(&query, "role");
-	header =
-		arena_printf(a, "Signature keyId=\"%.*s\",algorithm=\"%.*s\",signature=\"%.*s\"",
-	                     STR_ARG(member(&query, "keyId")), STR_ARG(member(&query, "algorithm")),
-	                     STR_ARG(member(&query, "signature")));
+	out->roles = pairs_value(&query, "role");
+	header = arena_printf(a, "Signature keyId=\"%.*s\",algorithm=\"%.*s\",signature=\"%.*s\"",
+	                      STR_ARG(pairs_value(&query, "keyId")),
+	                      STR_ARG(pairs_value(&query, "algorithm")),
+	                      STR_ARG(pairs_value(&query, "signature")));
 	if (httpsig_parse(a, with_cloudapi_key_id(a, header), &out->sig, e) ||
 	    url_text(a, h, &query, &out->text, e))
 		return fail_with(EKEYEXPIRED, e);

@@ -23,5 +23,5 @@ struct str accesskey_login(struct str id)
 struct str accesskey_key(struct arena *a, struct str id)
 {
 	id = str_head(id, ID_MAX);
-	return key_make(a, KEY_ACCESSKEY, accesskey_login(id), id, STR_NONE);
+	return key_make(a, KEY_ACCESSKEY, accesskey_login(id), id);
 }

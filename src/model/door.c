@@ -128,12 +128,12 @@ const struct field domain_list_fields[] = {
 
 struct str door_backend_key(struct arena *a, struct str container)
 {
-	return key_make(a, KEY_DOOR_BACKEND, container, STR_NONE, STR_NONE);
+	return key_make(a, KEY_DOOR_BACKEND, container);
 }
 
 struct str certificate_key(struct arena *a, struct str name)
 {
-	return key_make(a, KEY_CERTIFICATE, name, STR_NONE, STR_NONE);
+	return key_make(a, KEY_CERTIFICATE, name);
 }
 
 bool container_is_door(const struct container *c)

@@ -115,7 +115,7 @@ int job_check(const struct job *j, struct err *e)
 
 struct str job_key(struct arena *a, struct str login, struct str id)
 {
-	return key_make(a, KEY_JOB, login, id, STR_NONE);
+	return key_make(a, KEY_JOB, login, id);
 }
 
 struct str job_list_prefix(struct arena *a, const struct job *j, const char *list)

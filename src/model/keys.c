@@ -145,7 +145,7 @@ const struct key_kind *key_kind_of(struct str key)
 	return NULL;
 }
 
-struct str key_make(struct arena *a, const char *prefix, struct str p1, struct str p2, struct str p3)
+struct str (key_make)(struct arena *a, const char *prefix, struct str p1, struct str p2, struct str p3)
 {
 	if (!p2.p)
 		return arena_printf(a, "%s/%.*s", prefix, STR_ARG(p1));
@@ -154,7 +154,7 @@ struct str key_make(struct arena *a, const char *prefix, struct str p1, struct s
 	return arena_printf(a, "%s/%.*s/%.*s/%.*s", prefix, STR_ARG(p1), STR_ARG(p2), STR_ARG(p3));
 }
 
-struct str key_prefix(struct arena *a, const char *prefix, struct str p1, struct str p2)
+struct str (key_prefix)(struct arena *a, const char *prefix, struct str p1, struct str p2)
 {
 	if (!p2.p)
 		return arena_printf(a, "%s/%.*s/", prefix, STR_ARG(p1));

@@ -69,4 +69,10 @@ struct str key_make(struct arena *a, const char *prefix, struct str p1, struct s
 /* "c/<account>/": what a scan over one account starts with. */
 struct str key_prefix(struct arena *a, const char *prefix, struct str p1, struct str p2);
 
+/* Parts at the end may be left out. */
+#define key_make(...)   KEY_MAKE(__VA_ARGS__, STR_NONE, STR_NONE, 0)
+#define key_prefix(...) KEY_PREFIX(__VA_ARGS__, STR_NONE, 0)
+#define KEY_MAKE(a, prefix, p1, p2, p3, ...) (key_make)(a, prefix, p1, p2, p3)
+#define KEY_PREFIX(a, prefix, p1, p2, ...)   (key_prefix)(a, prefix, p1, p2)
+
 #endif

@@ -39,14 +39,6 @@ struct bound listeners_find(const struct pairs *all, const char *name)
 	return (struct bound){ ip, (uint16_t)port };
 }
 
-bool listeners_eq(const struct pairs *a, const struct pairs *b)
-{
-	for (size_t i = 0; i < a->n && a->n == b->n; i++)
-		if (!str_eq(a->v[i].key, b->v[i].key) || !str_eq(a->v[i].val, b->v[i].val))
-			return false;
-	return a->n == b->n;
-}
-
 bool bound_is_wildcard(struct bound b)
 {
 	return ip_eq(b.ip, (struct ip){ .family = b.ip.family });

@@ -17,7 +17,6 @@ struct bound {
 /* "NAME=HOST:PORT,...". The result borrows from `text`. */
 struct pairs listeners_parse(struct arena *a, struct str text);
 struct bound listeners_find(const struct pairs *all, const char *name);
-bool listeners_eq(const struct pairs *a, const struct pairs *b);
 
 bool bound_is_wildcard(struct bound b);
 bool bound_covers(struct bound b, struct ip ip); /* [::] also accepts IPv4 */

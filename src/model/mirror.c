@@ -53,7 +53,7 @@ const struct field mirror_census_fields[] = {
 
 struct str mirror_key(struct arena *a, struct str account, struct str volume)
 {
-	return key_make(a, KEY_MIRROR, account, volume, STR_NONE);
+	return key_make(a, KEY_MIRROR, account, volume);
 }
 
 struct mirror_step mirror_step_of(const struct volume_mirror *m, enum mirror_verb verb)

@@ -17,5 +17,5 @@ struct str s3_setting_key(struct arena *a, struct str login, struct str bucket, 
 
 struct str s3_name_key(struct arena *a, struct str bucket)
 {
-	return key_make(a, KEY_S3_NAME, bucket, STR_NONE, STR_NONE);
+	return key_make(a, KEY_S3_NAME, bucket);
 }

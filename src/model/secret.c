@@ -70,7 +70,7 @@ struct str secret_scope(struct arena *a, struct str account, bool is_config, str
 
 struct str secret_key(struct arena *a, struct str account, struct str id)
 {
-	return key_make(a, KEY_SECRET, account, id, STR_NONE);
+	return key_make(a, KEY_SECRET, account, id);
 }
 
 struct str secret_data_key(struct arena *a, struct str account, struct str id, int64_t revision)

@@ -191,7 +191,7 @@ const char *task_state_name(int64_t state)
 
 struct str service_key(struct arena *a, struct str account, struct str id)
 {
-	return key_make(a, KEY_SERVICE, account, id, STR_NONE);
+	return key_make(a, KEY_SERVICE, account, id);
 }
 
 struct str task_key(struct arena *a, struct str account, struct str service, struct str id)

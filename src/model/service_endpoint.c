@@ -53,7 +53,7 @@ const struct field service_endpoint_brief_fields[] = {
 
 struct str service_endpoint_key(struct arena *a, struct str account, struct str service)
 {
-	return key_make(a, KEY_ENDPOINT, account, service, STR_NONE);
+	return key_make(a, KEY_ENDPOINT, account, service);
 }
 
 struct service_ports service_endpoint_ports(struct arena *a, const struct service_endpoint *s,

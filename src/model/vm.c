@@ -67,7 +67,7 @@ bool image_is_disk(const struct image *i)
 	    strs_has(&i->config.entrypoint, STR("no-entrypoint")))
 		return true;
 	for (size_t k = 0; i->layers.n == 1 && k < i->history.n; k++)
-		if (str_find_str(i->history.v[k].created_by, STR(" /disk/")) >= 0)
+		if (str_contains(i->history.v[k].created_by, " /disk/"))
 			return !i->config.cmd.n && !i->config.entrypoint.n;
 	return false;
 }

@@ -83,10 +83,8 @@ static void tick_within(int64_t ms)
 static struct claim *claim_add(struct str container, const struct own_address *own,
                                enum claim_state state)
 {
-	struct claim *c = calloc(1, sizeof *c);
+	struct claim *c = or_die(calloc(1, sizeof *c));
 
-	if (!c)
-		die_of_memory();
 	snprintf(c->container, sizeof c->container, "%.*s", STR_ARG(container));
 	snprintf(c->pool, sizeof c->pool, "%.*s", STR_ARG(own->pool));
 	ip_parse(own->ip, &c->ip[0]);

@@ -75,8 +75,7 @@ static bool files_are_due(const struct node_role *n, struct arena *a, struct aut
 	if (!strs_has(&now.former, self.fingerprint))
 		return self.has_former_key && !now.unfinished &&
 		       str_eq(now.fingerprint, self.fingerprint);
-	return view_get_raw(&t, a, key_make(a, KEY_AUTHORITY_KEYS, n->id, STR_NONE, STR_NONE),
-	                    &out->keys, NULL) == 1 &&
+	return view_get_raw(&t, a, key_make(a, KEY_AUTHORITY_KEYS, n->id), &out->keys, NULL) == 1 &&
 	       view_get_raw(&t, a, STR(KEY_AUTHORITY_CERTIFICATES), &out->certificates, NULL) == 1;
 }
 

@@ -132,8 +132,7 @@ static void balanced_add(struct planning *p, struct str network, struct balanced
 		map_put(&p->plan->networks, network, all);
 		map_put(&p->plan->owners, network, (void *)&p->s->account);
 	}
-	all->v = arena_more(p->a, all->v, all->n, sizeof b);
-	all->v[all->n++] = b;
+	ARENA_APPEND(p->a, all, b);
 }
 
 static void plan_address(struct planning *p, struct str network, struct str address)

@@ -66,10 +66,8 @@ static void step_over(struct loop_watch *w, uint32_t events)
 static int step_keep(struct ipc_req *r, const struct runtime_spec *extra, bool all_cpus,
                      struct err *e)
 {
-	struct step *step = calloc(1, sizeof(*step));
+	struct step *step = or_die(calloc(1, sizeof(*step)));
 
-	if (!step)
-		die_of_memory();
 	step->n = r->ctx;
 	step->all_cpus = all_cpus;
 	step->guard = (struct loop_watch){ .fd = ipc_msg_take(r->msg, 0), .ready = step_over };

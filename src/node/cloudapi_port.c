@@ -12,9 +12,8 @@ void cloudapi_port_sync(struct node_role *n, struct view_txn *t)
 	struct cluster dc = { 0 };
 	int64_t now = clock_mono_ms();
 
-	if (!port || !n->serve ||
-	    view_get(t, &a, STR("m/cluster"), cluster_fields, &dc, NULL) != 1 ||
-	    !dc.cloudapi_port || dc.cloudapi_port == port)
+	if (!port || !n->serve || view_cluster(t, &a, &dc, NULL) != 1 || !dc.cloudapi_port ||
+	    dc.cloudapi_port == port)
 		return;
 	if (!n->port_asked_ms || now - n->port_asked_ms >= AGAIN_MS) {
 		n->port_asked_ms = now;

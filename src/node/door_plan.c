@@ -100,7 +100,7 @@ void door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
 			                    .from_secret = from.secret_key.n != 0 };
 		out->sites.n++;
 		servers_of(a, route, open, site);
-		which = key_make(a, "", route->name, from.version, STR_NONE);
+		which = key_make(a, "", route->name, from.version);
 		if (from.version.n && !map_get(sent, which)) {
 			if (behind || opened++ >= CERTIFICATES_PER_PLAN)
 				continue;

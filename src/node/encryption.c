@@ -214,15 +214,14 @@ bool encryption_sync(struct node_role *n, struct view_txn *t)
 
 	if (self.closed)
 		return true;
-	if (view_get(t, &a, STR("m/cluster"), cluster_fields, &dc, &e) < 0) {
+	if (view_cluster(t, &a, &dc, &e) < 0) {
 		scan_within(n, BUSY_MS);
 		return false;
 	}
 	set_stage(n, dc.encryption_stage);
 	if (!self.due && !(self.stage && (n->nodes_dirty || n->remotes_dirty) && !n->alone))
 		return true;
-	safe = view_list(t, &a, STR("d/"), node_fields, sizeof *all.v, &all, &e) == 0 &&
-	       apply(n, &a, &all, &r, &e);
+	safe = view_nodes(t, &a, &all, &e) == 0 && apply(n, &a, &all, &r, &e);
 	self.due = !safe;
 	self.mtu_stale = self.mtu_stale && (!safe || adjust_containers(n, t));
 	if (!self.timer.slot && (self.present || self.mtu_stale || !safe))

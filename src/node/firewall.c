@@ -28,7 +28,7 @@ static bool has_guarded(struct view_txn *t, struct str account)
 	struct str key, val;
 	bool found;
 
-	if (view_scan(t, &s, key_prefix(&a, KEY_GUARDED, account, STR_NONE), NULL))
+	if (view_scan(t, &s, key_prefix(&a, KEY_GUARDED, account), NULL))
 		return true;
 	found = view_next(&s, &key, &val);
 	view_scan_end(&s);
@@ -41,8 +41,7 @@ static bool is_guarded(struct view_txn *t, struct str account, struct str id)
 	auto_arena a = ARENA_INIT;
 	struct str val;
 
-	return view_get_raw(t, &a, key_make(&a, KEY_GUARDED, account, id, STR_NONE), &val, NULL) !=
-	       0;
+	return view_get_raw(t, &a, key_make(&a, KEY_GUARDED, account, id), &val, NULL) != 0;
 }
 
 /* NULL: it neither has nor needs a firewall here. */
@@ -52,9 +51,7 @@ static struct tenant *tenant_of(struct view_txn *t, struct str account, bool alw
 
 	if (tenant || !(always || has_guarded(t, account)))
 		return tenant;
-	tenant = calloc(1, sizeof *tenant);
-	if (!tenant)
-		die_of_memory();
+	tenant = or_die(calloc(1, sizeof *tenant));
 	map_put(&tenants, account, tenant);
 	return tenant;
 }
@@ -95,9 +92,9 @@ static int read_account(struct node_role *n, struct view_txn *t, struct arena *a
 	struct str key, val;
 	int rc = 0;
 
-	if (view_list(t, a, key_prefix(a, KEY_FWRULE, account, STR_NONE), fwrule_fields,
-	              sizeof *rules.v, &rules, e) ||
-	    view_scan(t, &s, key_prefix(a, "c", account, STR_NONE), e))
+	if (view_list(t, a, key_prefix(a, KEY_FWRULE, account), fwrule_fields, sizeof *rules.v,
+	              &rules, e) ||
+	    view_scan(t, &s, key_prefix(a, "c", account), e))
 		return -1;
 	fw_compiler_init(c, rules);
 	while (rc == 0 && view_next(&s, &key, &val)) {
@@ -122,7 +119,7 @@ static int read_relays(struct view_txn *t, struct arena *a, struct str network, 
 	struct str key, val, address;
 	struct view_scan s;
 
-	if (view_scan(t, &s, key_prefix(a, "Z", network, STR_NONE), e))
+	if (view_scan(t, &s, key_prefix(a, "Z", network), e))
 		return -1;
 	while (view_next(&s, &key, &val))
 		while (str_next(&val, ' ', &address))
@@ -157,7 +154,7 @@ static void update_networks(struct node_role *n, struct view_txn *t, struct str 
 {
 	auto_arena a = ARENA_INIT;
 	auto_fw_compiler c = { 0 };
-	struct str prefix = key_prefix(&a, "N", account, STR_NONE), key, val;
+	struct str prefix = key_prefix(&a, "N", account), key, val;
 	struct map before = tenant->loaded;
 	bool unread = has_guarded(t, account);
 	struct view_scan s;

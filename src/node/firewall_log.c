@@ -56,8 +56,7 @@ static int add_network(struct node_role *n, struct arena *a, const struct networ
 
 		if (!rule)
 			continue;
-		out->flows.v = arena_more(a, out->flows.v, out->flows.n, sizeof *out->flows.v);
-		out->flows.v[out->flows.n++] = flow_of(a, &seen.v[i], rule, net->name);
+		ARENA_APPEND(a, &out->flows, flow_of(a, &seen.v[i], rule, net->name));
 	}
 	return 0;
 }
@@ -76,11 +75,10 @@ int op_firewall_log(struct ipc_req *r, void *in, struct err *e)
 	auto_view t = { 0 };
 
 	if (view_begin(n->view, &t, e) ||
-	    view_list(&t, a,
-	              key_make(a, KEY_FWRULE, q->account, q->rule.n ? q->rule : STR(""), STR_NONE),
+	    view_list(&t, a, key_make(a, KEY_FWRULE, q->account, q->rule.n ? q->rule : STR("")),
 	              fwrule_fields, sizeof *rules.v, &rules, e) ||
-	    view_list(&t, a, key_prefix(a, "N", q->account, STR_NONE), network_fields,
-	              sizeof *networks.v, &networks, e))
+	    view_list(&t, a, key_prefix(a, "N", q->account), network_fields, sizeof *networks.v,
+	              &networks, e))
 		return -1;
 	for (size_t i = 0; i < networks.n; i++)
 		if (overlay_network_has(n->overlay, networks.v[i].id) &&

@@ -155,9 +155,7 @@ int op_volume_freeze(struct ipc_req *r, void *in, struct err *e)
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
 		return err_sys(e, "make a socket pair");
 	theirs = pair[1];
-	f = malloc(sizeof *f);
-	if (!f)
-		die_of_memory();
+	f = or_die(malloc(sizeof *f));
 	*f = (struct freeze){ .n = n,
 		              .watch = { .fd = pair[0], .ready = on_order },
 		              .limit.fire = on_limit };

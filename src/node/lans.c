@@ -11,10 +11,8 @@
 
 static void add_pool(struct lans *s, const struct pool *from, bool survey)
 {
-	struct served_pool *p = calloc(1, sizeof *p);
+	struct served_pool *p = or_die(calloc(1, sizeof *p));
 
-	if (!p)
-		die_of_memory();
 	rec_copy(&p->arena, pool_fields, &p->pool, from);
 	p->surveying = survey;
 	map_put(&s->pools, p->pool.name, p);
@@ -49,8 +47,7 @@ static bool is_served(struct view_txn *t, struct arena *a, const struct pool *p)
 		size_t n;
 	} links = { 0 };
 
-	view_list(t, a, key_prefix(a, "J", p->id, STR_NONE), pool_link_fields, sizeof *links.v,
-	          &links, NULL);
+	view_list(t, a, key_prefix(a, "J", p->id), pool_link_fields, sizeof *links.v, &links, NULL);
 	for (size_t i = 0; i < links.n; i++)
 		if (!links.v[i].problem.n)
 			return true;
@@ -78,7 +75,7 @@ bool lan_is_foreign(struct view_txn *t, const struct served_pool *p, struct ip i
 {
 	auto_arena a = ARENA_INIT;
 	char text[IP_TEXT_MAX];
-	struct str key = key_make(&a, "j", p->pool.id, ip_format(ip, text), STR_NONE), val;
+	struct str key = key_make(&a, "j", p->pool.id, ip_format(ip, text)), val;
 
 	return view_get_raw(t, &a, key, &val, NULL) == 1;
 }
@@ -120,8 +117,7 @@ static void report_link(struct node_role *n, struct lans *s, struct view_txn *t,
 		r.link.problem = str_of(p->problem.msg);
 	else
 		r.link.interface = str_of(p->lan.link.name);
-	view_get(t, &a, key_make(&a, "J", p->pool.id, n->id, STR_NONE), pool_link_fields, &told,
-	         NULL);
+	view_get(t, &a, key_make(&a, "J", p->pool.id, n->id), pool_link_fields, &told, NULL);
 	if (!str_eq(told.problem, r.link.problem) || !str_eq(told.interface, r.link.interface))
 		report(n, s, &r);
 	p->foreign.n = 0;

@@ -100,9 +100,9 @@ static void add_senders(struct arena *a, struct senders *all, const struct conta
 
 		if (!mac_parse(ep->mac, &mac))
 			continue;
-		all->v = arena_more(a, all->v, all->n, sizeof *all->v);
-		all->v[all->n++] = (struct link_sender){ fast_path_sender(ep->network_id, mac),
-			                                 weight > 0 ? weight : 1 };
+		ARENA_APPEND(a, all,
+		             (struct link_sender){ fast_path_sender(ep->network_id, mac),
+		                                   weight > 0 ? weight : 1 });
 	}
 }
 

@@ -161,7 +161,7 @@ void mirror_files_sweep(struct node_role *n, struct view_txn *t, const struct st
 {
 	static size_t telling;
 	auto_arena a = ARENA_INIT;
-	struct str prefix = key_prefix(&a, KEY_UNMIRROR, n->id, STR_NONE), key, val;
+	struct str prefix = key_prefix(&a, KEY_UNMIRROR, n->id), key, val;
 	const char *orphans;
 	struct view_scan s;
 	struct strs ids;

@@ -352,9 +352,9 @@ static int read_records(struct view_txn *t, struct arena *a, struct sight *v, st
 	struct str id = str_eq(m->home, mirrors.n->id) ? m->standby : m->home;
 	struct node other = { 0 };
 
-	if (view_get(t, a, key_make(a, "v", m->account, m->volume, STR_NONE), volume_fields,
-	             &v->volume, e) < 0 ||
-	    view_get(t, a, key_make(a, "d", id, STR_NONE, STR_NONE), node_fields, &other, e) < 0)
+	if (view_get(t, a, key_make(a, "v", m->account, m->volume), volume_fields, &v->volume, e) <
+	            0 ||
+	    view_get(t, a, key_make(a, "d", id), node_fields, &other, e) < 0)
 		return -1;
 	v->peers.port = (uint16_t)(MIRROR_PORT_FIRST + m->slot);
 	address_ip(mirrors.n->address, &v->peers.self);
@@ -454,7 +454,7 @@ static int guard_ports(const struct sight *sights, struct err *e)
 static bool is_removed(struct view_txn *t, struct arena *a, const struct volume_mirrors *all,
                        struct str id)
 {
-	struct str key = key_make(a, KEY_UNMIRROR, mirrors.n->id, id, STR_NONE);
+	struct str key = key_make(a, KEY_UNMIRROR, mirrors.n->id, id);
 
 	if (view_get_raw(t, a, key, &(struct str){ 0 }, NULL) != 1)
 		return false;

@@ -38,11 +38,10 @@ static int rescue_container(struct rescue *r, struct str id, struct err *e)
 {
 	struct container c = { 0 };
 	struct str account;
-	int found =
-		view_get_raw(r->t, r->a, key_make(r->a, "C", id, STR_NONE, STR_NONE), &account, e);
+	int found = view_get_raw(r->t, r->a, key_make(r->a, "C", id), &account, e);
 
 	if (found == 1)
-		found = view_get(r->t, r->a, key_make(r->a, "c", account, id, STR_NONE),
+		found = view_get(r->t, r->a, key_make(r->a, "c", account, id),
 		                 container_place_fields, &c, e);
 	if (found < 0)
 		return -1;
@@ -62,8 +61,7 @@ static int rescue_volume(struct rescue *r, struct str account, struct str name, 
 	struct volume v = { 0 };
 	int orphan = 1;
 
-	if (view_get(r->t, r->a, key_make(r->a, "v", account, name, STR_NONE), volume_fields, &v,
-	             e) < 0)
+	if (view_get(r->t, r->a, key_make(r->a, "v", account, name), volume_fields, &v, e) < 0)
 		return -1;
 	if (str_eq(v.node, r->n->id))
 		orphan = runtime_volume_is_stale(&r->n->rt, account, name, v.created.ns, e);
@@ -123,7 +121,7 @@ int orphans_set_aside(struct node_role *n, struct str account, struct str name, 
 void orphans_sweep(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
-	struct str prefix = key_prefix(&a, KEY_ORPHAN, n->id, STR_NONE), key, value, account;
+	struct str prefix = key_prefix(&a, KEY_ORPHAN, n->id), key, value, account;
 	struct by_name volume;
 	struct view_scan s;
 	struct err e;

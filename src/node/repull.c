@@ -82,8 +82,8 @@ static int pull(struct repull *p, struct view_txn *t, struct err *e)
 		.ctx = p,
 	};
 
-	if (view_get(t, a, key_make(a, "i", call.account, p->tag.image_id, STR_NONE),
-	             image_files_fields, &image, e) < 0)
+	if (view_get(t, a, key_make(a, "i", call.account, p->tag.image_id), image_files_fields,
+	             &image, e) < 0)
 		return -1;
 	if (image.os.n && image.architecture.n)
 		call.platform = arena_printf(a, "%.*s/%.*s%s%.*s", STR_ARG(image.os),
@@ -146,10 +146,8 @@ static void step(struct loop_timer *timer)
 
 void repull_start(struct node_role *n)
 {
-	struct repull *p = malloc(sizeof *p);
+	struct repull *p = or_die(malloc(sizeof *p));
 
-	if (!p)
-		die_of_memory();
 	*p = (struct repull){
 		.timer.fire = step, .n = n, .key = STR("t/"), .retry_ms = RETRY_FIRST_MS
 	};

@@ -138,9 +138,7 @@ static struct copy *copy_of(struct node_role *n, struct str key)
 	struct copy *c = map_get(&self.copies, key);
 
 	if (!c) {
-		c = malloc(sizeof *c);
-		if (!c)
-			die_of_memory();
+		c = or_die(malloc(sizeof *c));
 		*c = (struct copy){ .n = n, .began_ms = clock_mono_ms() };
 		map_put(&self.copies, key, c);
 	}
@@ -230,10 +228,9 @@ static int reseal_check(struct view_txn *t, struct arena *a, const struct reseal
 	struct node node = { 0 };
 	struct strs keys = { 0 };
 
-	if (view_get(t, a, key_make(a, "c", q->account, q->container, STR_NONE), container_fields,
-	             &c, e) < 0 ||
-	    view_get(t, a, key_make(a, "d", c.node, STR_NONE, STR_NONE), node_fields, &node, e) <
+	if (view_get(t, a, key_make(a, "c", q->account, q->container), container_fields, &c, e) <
 	            0 ||
+	    view_get(t, a, key_make(a, "d", c.node), node_fields, &node, e) < 0 ||
 	    keys_of(t, a, &c, &keys, e))
 		return -1;
 	if (q->point.n != SEAL_POINT || !strs_has(&keys, q->key) ||

@@ -52,8 +52,8 @@ static void release(struct node_role *n, struct view_txn *t, int64_t revision)
 	bool news = false;
 
 	if (self.releasing ||
-	    view_get(t, &a, key_make(&a, KEY_TASK_RELEASE, n->id, STR_NONE, STR_NONE),
-	             task_release_fields, &told, NULL) < 0 ||
+	    view_get(t, &a, key_make(&a, KEY_TASK_RELEASE, n->id), task_release_fields, &told,
+	             NULL) < 0 ||
 	    view_scan(t, &s, prefix, NULL))
 		return;
 	while (view_next(&s, &key, &val)) {
@@ -65,8 +65,7 @@ static void release(struct node_role *n, struct view_txn *t, int64_t revision)
 		if (!str_to_i64(val, &since) || since > revision ||
 		    task_is_released(&told, id, since))
 			continue;
-		if (view_get(t, &a, key_make(&a, KEY_TASK, ref, STR_NONE, STR_NONE), task_fields,
-		             &task, NULL) == 1 &&
+		if (view_get(t, &a, key_make(&a, KEY_TASK, ref), task_fields, &task, NULL) == 1 &&
 		    !leads_to(n, t, &task))
 			news = true;
 		else

@@ -79,7 +79,7 @@ static bool is_down(struct view_txn *t, struct str id, bool or_shutting_down)
 	auto_arena a = ARENA_INIT;
 	struct node node = { 0 };
 
-	view_get(t, &a, key_make(&a, KEY_NODE, id, STR_NONE, STR_NONE), node_fields, &node, NULL);
+	view_get(t, &a, key_make(&a, KEY_NODE, id), node_fields, &node, NULL);
 	return str_is(node.state, "lost") || (or_shutting_down && node.shutdown);
 }
 
@@ -93,8 +93,7 @@ static bool is_awaited(struct view_txn *t, struct str account, int dir, struct s
 	if (fstatat(dir, name.p, &st, AT_SYMLINK_NOFOLLOW) || st.st_size == SHARE_FILE_DONE)
 		return false;
 	str_cut(name, '.', &id, &mount);
-	view_get(t, &a, key_make(&a, KEY_CONTAINER, account, id, STR_NONE), container_fields, &c,
-	         NULL);
+	view_get(t, &a, key_make(&a, KEY_CONTAINER, account, id), container_fields, &c, NULL);
 	return (c.want == WANT_RUNNING || container_is_running(&c)) && !is_down(t, c.node, false);
 }
 
@@ -166,8 +165,7 @@ static void sweep_one(struct node_role *n, struct view_txn *t, struct str accoun
 	auto_arena a = ARENA_INIT;
 	struct volume v = { 0 };
 
-	if (view_get(t, &a, key_make(&a, KEY_VOLUME, account, name, STR_NONE), volume_fields, &v,
-	             NULL) < 0)
+	if (view_get(t, &a, key_make(&a, KEY_VOLUME, account, name), volume_fields, &v, NULL) < 0)
 		return;
 	if (str_eq(v.node, n->id))
 		share_in_grace(n, t, &v);

@@ -23,7 +23,7 @@
 static int volume_get(struct view_txn *t, struct arena *a, struct str account, struct str name,
                       struct volume *v, struct err *e)
 {
-	struct str key = key_make(a, "v", account, name, STR_NONE);
+	struct str key = key_make(a, "v", account, name);
 
 	return view_get(t, a, key, volume_fields, v, e) < 0 ? -1 : 0;
 }
@@ -41,7 +41,7 @@ static int home_check(struct node_role *n, struct view_txn *t, struct str name, 
 		               "volume %.*s was removed with its node; restore it from a snapshot, "
 		               "or create the container again",
 		               STR_ARG(name));
-	if (view_get(t, &a, key_make(&a, "d", home, STR_NONE, STR_NONE), node_fields, &node, e) < 0)
+	if (view_get(t, &a, key_make(&a, "d", home), node_fields, &node, e) < 0)
 		return -1;
 	if (str_is(node.state, "lost"))
 		return err_set(e, EAGAIN, "volume %.*s is on node %.*s, which is lost",
@@ -112,7 +112,7 @@ struct grant {
 static int grant_of(struct view_txn *t, struct arena *a, const struct share_call *q,
                     struct grant *g, struct err *e)
 {
-	struct str key = key_make(a, KEY_CONTAINER, q->account, q->container, STR_NONE);
+	struct str key = key_make(a, KEY_CONTAINER, q->account, q->container);
 	struct volume *v = &g->volume;
 	bool mounted = false;
 
@@ -134,7 +134,7 @@ static int grant_of(struct view_txn *t, struct arena *a, const struct share_call
 		return err_set(e, ESTALE, "the container has no such volume");
 	if (q->node.n && !str_eq(q->node, g->user.node))
 		return err_set(e, ESTALE, "the container is on another node");
-	key = key_make(a, KEY_NODE, v->node, STR_NONE, STR_NONE);
+	key = key_make(a, KEY_NODE, v->node);
 	return view_get(t, a, key, node_fields, &g->home, e) < 0 ? -1 : 0;
 }
 

@@ -51,8 +51,8 @@ static struct outlook outlook_read(struct node_role *n)
 
 	if (view_begin(n->view, &t, NULL))
 		return o;
-	view_get(&t, &a, STR(KEY_CLUSTER), cluster_fields, &dc, NULL);
-	view_list(&t, &a, STR(KEY_NODE "/"), node_fields, sizeof *all.v, &all, NULL);
+	view_cluster(&t, &a, &dc, NULL);
+	view_nodes(&t, &a, &all, NULL);
 	for (const struct node *node = all.v; node < all.v + all.n; node++) {
 		bool own = str_eq(node->id, n->id), manager = node_is_manager(node) && node->server;
 

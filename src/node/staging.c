@@ -104,7 +104,7 @@ int staging_retain(struct node_role *n, struct view_txn *t, enum tree_kind kind,
 	auto_arena a = ARENA_INIT;
 	struct migrations all = { 0 };
 
-	if (view_list(t, &a, key_prefix(&a, KEY_MIGRATION, account, STR_NONE), migration_fields,
+	if (view_list(t, &a, key_prefix(&a, KEY_MIGRATION, account), migration_fields,
 	              sizeof *all.v, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {

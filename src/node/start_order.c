@@ -16,9 +16,7 @@
 
 static struct str label(const struct container *c, const char *name)
 {
-	const struct str *value = pairs_get(&c->config.labels, str_of(name));
-
-	return value ? *value : STR("");
+	return pairs_value(&c->config.labels, name);
 }
 
 static bool waits_for(const struct container *c, const struct container *other)
@@ -43,7 +41,7 @@ static bool waits_for_member(struct view_txn *t, const struct container *c,
 {
 	for (size_t i = 0; i < m->containers.n; i++) {
 		auto_arena a = ARENA_INIT;
-		struct str key = key_make(&a, "c", c->account, m->containers.v[i].key, STR_NONE);
+		struct str key = key_make(&a, "c", c->account, m->containers.v[i].key);
 		struct container other = { 0 };
 
 		if (view_get(t, &a, key, container_fields, &other, NULL) == 1 &&
@@ -65,7 +63,7 @@ bool start_order_waits(struct local *l, struct view_txn *t)
 		return false;
 	if (l->start_timer.slot)
 		return true;
-	if (view_list(t, &a, key_prefix(&a, KEY_MIGRATION, c->account, STR_NONE), migration_fields,
+	if (view_list(t, &a, key_prefix(&a, KEY_MIGRATION, c->account), migration_fields,
 	              sizeof *all.v, &all, &ignored))
 		return false;
 	for (size_t i = 0; i < all.n; i++)

@@ -29,7 +29,7 @@ static _Noreturn void guard_main(struct runtime *rt, int node_role)
 	struct strs ids;
 
 	setsid();
-	while (poll(&(struct pollfd){ .fd = node_role, .events = POLLIN }, 1, -1) != 1)
+	while (!fd_readable(node_role, -1))
 		;
 	path_list(&a, rt->run, FROZEN_DIR, &ids, NULL);
 	for (size_t i = 0; i < ids.n; i++) {
@@ -81,9 +81,7 @@ int thaw_watch(struct local *l, struct err *e)
 	auto_fd dir = -1, mark = -1;
 
 	if (!w) {
-		w = malloc(sizeof *w);
-		if (!w)
-			die_of_memory();
+		w = or_die(malloc(sizeof *w));
 		*w = (struct watched){ .unread.fire = on_unread, .l = l };
 		map_put(&all, l->id, w);
 	}

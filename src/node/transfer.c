@@ -49,8 +49,8 @@ static int outdated(struct err *e)
 static int load(struct transfer *t, const char *prefix, struct str name, const struct field *f,
                 void *out, struct err *e)
 {
-	int found = view_get(&t->txn, t->a,
-	                     key_make(t->a, prefix, t->call->account, name, STR_NONE), f, out, e);
+	int found =
+		view_get(&t->txn, t->a, key_make(t->a, prefix, t->call->account, name), f, out, e);
 
 	return found == 1 ? 0 : found == 0 ? outdated(e) : -1;
 }
@@ -273,8 +273,7 @@ bool transfer_holds(struct node_role *n, struct str account, struct str id)
 	auto_view t = { 0 };
 
 	return view_begin(n->view, &t, NULL) ||
-	       view_get(&t, &a, key_make(&a, "c", account, id, STR_NONE), container_fields, &c,
-	                NULL) < 0 ||
+	       view_get(&t, &a, key_make(&a, "c", account, id), container_fields, &c, NULL) < 0 ||
 	       c.held;
 }
 
@@ -345,8 +344,7 @@ static int install(struct transfer *t, const struct member *m, struct err *e)
 	    orphans_keep_volume(t->n, &t->txn, t->call->account, m->name, e))
 		return -1;
 	if (m->kind == TREE_CONTAINER &&
-	    view_get_raw(&t->txn, t->a, key_make(t->a, "w", t->n->id, m->name, STR_NONE), &eviction,
-	                 e))
+	    view_get_raw(&t->txn, t->a, key_make(t->a, "w", t->n->id, m->name), &eviction, e))
 		return err_set(e, EAGAIN, "the target is still removing an earlier copy");
 	if (staging_install(t->n, &m->paths, e))
 		return -1;

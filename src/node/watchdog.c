@@ -142,7 +142,7 @@ void watchdog_sync(struct node_role *n, struct view_txn *t)
 	struct cluster dc = { 0 };
 	struct err e;
 
-	if (view_get(t, &a, STR("m/cluster"), cluster_fields, &dc, &e) == 1) {
+	if (view_cluster(t, &a, &dc, &e) == 1) {
 		dc = (struct cluster){ .records = dc.records,
 			               .on_partition = on_partition_default(&dc) };
 		if (dc.records != n->policy.records ||

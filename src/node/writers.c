@@ -31,10 +31,8 @@ void writers_reaped(pid_t pid)
 
 void writers_add(const struct volume_call *volume, pid_t pid)
 {
-	struct writer *w = malloc(sizeof *w);
+	struct writer *w = or_die(malloc(sizeof *w));
 
-	if (!w)
-		die_of_memory();
 	*w = (struct writer){ .next = writers, .pid = pid };
 	w->account = arena_str(&w->arena, volume->account);
 	w->volume = arena_str(&w->arena, volume->name);

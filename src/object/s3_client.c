@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "codec/base64.h"
+#include "codec/sha256.h"
 #include "codec/sigv4.h"
 #include "codec/xml.h"
 
@@ -85,7 +86,7 @@ static int send_signed(struct s3_client *c, struct arena *a, struct call *call, 
 {
 	struct sigv4 s = { .time = time_now(a),
 		           .names = STR("host;x-amz-content-sha256;x-amz-date"),
-		           .payload = sigv4_hash(a, call->body) };
+		           .payload = sha256_hex(a, call->body) };
 	struct pair query = { STR("prefix"), call->prefix };
 	struct pair headers[] = {
 		{ STR("host"),

@@ -23,17 +23,17 @@ struct str key_join(struct arena *a, struct str left, struct str right)
 
 struct str blob_key(struct arena *a, struct str id)
 {
-	return key_make(a, KEY_BLOB, id, STR_NONE, STR_NONE);
+	return key_make(a, KEY_BLOB, id);
 }
 
 struct str garbage_key(struct arena *a, struct str holder, struct str id)
 {
-	return key_make(a, KEY_GARBAGE, holder, id, STR_NONE);
+	return key_make(a, KEY_GARBAGE, holder, id);
 }
 
 static int account_get(struct object_tree t, struct str login, struct account *out, struct err *e)
 {
-	struct str key = key_make(t.a, "a", login, STR_NONE, STR_NONE);
+	struct str key = key_make(t.a, "a", login);
 	int found = t.get(t.txn, t.a, key, account_fields, out, e);
 
 	if (!found)
@@ -226,7 +226,7 @@ int object_put_check(struct object_tree t, const struct object_walk *w,
 int object_quota_check(struct object_tree t, struct str login, int64_t objects, int64_t bytes,
                        struct err *e)
 {
-	struct str key = key_make(t.a, KEY_STORED, login, STR_NONE, STR_NONE);
+	struct str key = key_make(t.a, KEY_STORED, login);
 	struct storage all = STORAGE_DEFAULTS;
 	struct object_usage used = { 0 };
 	struct account owner = { 0 };

@@ -45,9 +45,9 @@ static struct raid_member read_member(struct arena *a, int dir)
 	struct str flags = tunable_read(a, dir, "state");
 	struct raid_member m = { device_name(a, disk), STR("rebuilding") };
 
-	if (!m.disk.n || str_find_str(flags, STR("faulty")) >= 0)
+	if (!m.disk.n || str_contains(flags, "faulty"))
 		m.state = STR("failed");
-	else if (str_find_str(flags, STR("in_sync")) >= 0)
+	else if (str_contains(flags, "in_sync"))
 		m.state = STR("active");
 	else if (str_is(tunable_read(a, dir, "slot"), "none"))
 		m.state = STR("spare");

@@ -39,9 +39,8 @@ static enum drbd_link link_of(struct str name)
 		return DRBD_STANDALONE;
 	if (str_is(name, "Connected") || str_starts(name, STR("Verify")))
 		return DRBD_CONNECTED;
-	return str_find_str(name, STR("Sync")) >= 0 || str_starts(name, STR("WFBitMap"))
-	               ? DRBD_RESYNC
-	               : DRBD_CONNECTING;
+	return str_contains(name, "Sync") || str_starts(name, STR("WFBitMap")) ? DRBD_RESYNC
+	                                                                       : DRBD_CONNECTING;
 }
 
 static enum drbd_disk disk_of(struct str name)

@@ -194,3 +194,8 @@ ssize_t fd_recv(int sock, void *buf, size_t cap, int *fds, size_t *nfds, struct 
 	return r;
 }
 #endif
+
+bool fd_readable(int fd, int timeout_ms)
+{
+	return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, timeout_ms) == 1;
+}

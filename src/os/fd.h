@@ -18,6 +18,7 @@ int fd_write_sparse(int fd, const void *p, size_t n);
 int fd_sparse_end(int fd);
 ssize_t fd_read_full(int fd, void *p, size_t n);      /* up to n bytes, less only at the end; -1 with errno */
 int fd_nonblock(int fd, bool on);
+bool fd_readable(int fd, int timeout_ms);             /* or closed; -1 waits for ever */
 int fd_socket_pair(int type, int *ours, int *theirs, struct err *e); /* AF_UNIX; on failure it sets neither */
 int fd_pipe_wide(int fds[2], struct err *e);          /* a pipe for bulk data: holds a megabyte where the kernel grants that */
 

@@ -18,8 +18,7 @@ static void add(struct listing *l, struct host_chain chain, uint64_t version)
 {
 	struct host_filters *f = l->out;
 
-	f->v = arena_more(l->a, f->v, f->n, sizeof chain);
-	f->v[f->n++] = chain;
+	ARENA_APPEND(l->a, f, chain);
 	f->digest = (f->digest + 2 * version + chain.drops + 1) * 1099511628211u;
 }
 
@@ -84,7 +83,7 @@ static int read_legacy(struct listing *l, struct err *e)
 	socklen_t size = sizeof info;
 	struct ipt_get_entries *all;
 
-	if (str_find_str(tunable_read(l->a, proc, "ip_tables_names"), STR("filter")) < 0)
+	if (!str_contains(tunable_read(l->a, proc, "ip_tables_names"), "filter"))
 		return 0;
 	s = socket(AF_INET, SOCK_RAW | SOCK_CLOEXEC, IPPROTO_RAW);
 	if (s < 0 || getsockopt(s, IPPROTO_IP, IPT_SO_GET_INFO, &info, &size))

@@ -25,11 +25,6 @@ struct disk {
 	bool rotational, multiqueue;
 };
 
-static bool has(struct str s, const char *part)
-{
-	return str_find_str(s, str_of(part)) >= 0;
-}
-
 static const char *below(struct arena *a, const char *dir, const char *name)
 {
 	return arena_printf(a, "%s/%s", dir, name).p;
@@ -102,7 +97,7 @@ static const char *controller_of(const struct disk *d)
 {
 	if (str_is(d->scheduler, "bfq"))
 		return "bfq";
-	return d->scheduler.n && has(d->qos, "enable=1") ? "io.cost" : NULL;
+	return d->scheduler.n && str_contains(d->qos, "enable=1") ? "io.cost" : NULL;
 }
 
 struct io_shares io_shares_read(struct arena *a, int root, dev_t dev)
@@ -178,7 +173,7 @@ static int enable_io_cost(struct arena *a, const struct tunables *t, const struc
 
 	if (!exists(t->root, QOS))
 		return err_set(e, ENOTSUP, "io.cost needs cgroup v2 and CONFIG_BLK_CGROUP_IOCOST");
-	if (has(d->qos, "ctrl=user"))
+	if (str_contains(d->qos, "ctrl=user"))
 		return err_set(e, EEXIST, "io.cost was configured and turned off");
 	return tunable_set(t, &c, e);
 }

@@ -139,8 +139,7 @@ static void flow_read(const struct listing *l, struct nlattr *element)
 	flow.protocol = *p;
 	p = address_read(l->n, address_read(l->n, p + WORD, &flow.from), &flow.to);
 	flow.port = (uint16_t)(p[0] << 8 | p[1]);
-	l->out->v = arena_more(l->a, l->out->v, l->out->n, sizeof flow);
-	l->out->v[l->out->n++] = flow;
+	ARENA_APPEND(l->a, l->out, flow);
 }
 
 static void message_read(void *listing, struct nlmsghdr *h)

@@ -27,8 +27,7 @@ static void add_shared(struct arena *a, struct uncharged *u, struct str key, int
 {
 	if (bytes <= 0)
 		return;
-	u->shared.v = arena_more(a, u->shared.v, u->shared.n, sizeof *u->shared.v);
-	u->shared.v[u->shared.n++] = (struct shared_memory){ arena_str(a, key), bytes };
+	ARENA_APPEND(a, &u->shared, (struct shared_memory){ arena_str(a, key), bytes });
 }
 
 /* --- descriptors --- */
@@ -211,10 +210,9 @@ static struct mounts read_mounts(struct arena *a, int self)
 	while (str_cut(text, '\n', &line, &text)) {
 		for (size_t i = 0; i < 5; i++)
 			str_cut(line, ' ', &word[i], &line);
-		if (str_find_str(line, STR(" - tmpfs ")) >= 0)
+		if (str_contains(line, " - tmpfs "))
 			pairs_add(a, &all.tmpfs, word[2], word[4]);
-		else if (str_find_str(line, STR(" - fuse")) >= 0 ||
-		         str_find_str(line, STR(" - nfs")) >= 0)
+		else if (str_contains(line, " - fuse") || str_contains(line, " - nfs"))
 			strs_add(a, &all.remote, arena_printf(a, "%.*s/", STR_ARG(word[4])));
 	}
 	return all;

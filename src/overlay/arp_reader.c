@@ -9,11 +9,6 @@
 #include <poll.h>
 #include <sys/socket.h>
 
-static bool is_readable(int fd, int timeout_ms)
-{
-	return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, timeout_ms) == 1;
-}
-
 static int start(struct arp_reader *r, struct arena *a, int packets, struct err *e)
 {
 	struct spawned child;
@@ -43,7 +38,7 @@ static int ask(struct arp_reader *r, struct arena *a, struct arp_events *out, st
 {
 	if (send(r->channel, "", 1, MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
 		return err_sys(e, "send a request");
-	if (!is_readable(r->channel, r->timeout_ms))
+	if (!fd_readable(r->channel, r->timeout_ms))
 		return err_set(e, ETIMEDOUT, "no reply within %d ms", r->timeout_ms);
 	out->v = arena_new_n(a, struct arp_event, ARP_EVENTS_MAX);
 
@@ -62,9 +57,9 @@ struct arp_events arp_reader_read(struct arp_reader *r, struct arena *a, int pac
 	struct arp_events events = { 0 };
 	struct err e;
 
-	if (!is_readable(packets, 0))
+	if (!fd_readable(packets, 0))
 		return events;
-	if (r->child.pid && is_readable(r->child.pidfd, 0))
+	if (r->child.pid && fd_readable(r->child.pidfd, 0))
 		arp_reader_stop(r);
 	if ((!r->child.pid && start(r, a, packets, &e)) || ask(r, a, &events, &e)) {
 		log_warn("the ARP reader failed", L("error", e.msg));

@@ -38,9 +38,7 @@ void remote_index_add(struct remote_index *x, const struct overlay_remote *r)
 	size_t n = own ? own->n : 0;
 
 	x->ambiguous |= collides(x, r);
-	own = realloc(own, sizeof *own + (n + 1) * sizeof *r);
-	if (!own)
-		die_of_memory();
+	own = or_die(realloc(own, sizeof *own + (n + 1) * sizeof *r));
 	own->v[n] = *r;
 	own->n = n + 1;
 	map_put(&x->owners, BYTES_OF(r->owner), own);
@@ -63,12 +61,6 @@ void remote_index_release(struct remote_index *x)
 	*x = (struct remote_index){ 0 };
 }
 
-static void list_add(struct arena *a, struct remote_list *l, const struct overlay_remote *r)
-{
-	l->v = arena_more(a, l->v, l->n, sizeof *r);
-	l->v[l->n++] = *r;
-}
-
 /* `v`: all of one owner. */
 static bool is_unchanged(const struct remote_index *x, const struct overlay_remote *v, size_t n)
 {
@@ -89,7 +81,7 @@ static void owner_drop(struct remote_index *x, struct arena *a, const struct ove
 	struct owned *own = map_del(&x->owners, BYTES_OF(of->owner));
 
 	for (size_t i = 0; own && i < own->n; i++) {
-		list_add(a, gone, &own->v[i]);
+		ARENA_APPEND(a, gone, own->v[i]);
 		map_del(&x->entries, BYTES_OF(own->v[i]));
 		count_parts(x, &own->v[i], -1);
 	}
@@ -108,7 +100,7 @@ bool remote_index_change(struct remote_index *x, struct arena *a, const struct o
 		owner_drop(x, a, v + first, &out->gone);
 		for (size_t i = first; i < end; i++)
 			if (v[i].node.family)
-				list_add(a, &out->came, &v[i]);
+				ARENA_APPEND(a, &out->came, v[i]);
 	}
 	for (size_t i = 0; i < out->came.n; i++)
 		remote_index_add(x, &out->came.v[i]);

@@ -64,8 +64,7 @@ static void flows_add(struct arena *a, struct tunnel_flows *all, struct port_mat
 	for (size_t i = 0; i < all->n; i++)
 		if (memcmp(&all->v[i], &m, sizeof m) == 0)
 			return;
-	all->v = arena_more(a, all->v, all->n, sizeof m);
-	all->v[all->n++] = m;
+	ARENA_APPEND(a, all, m);
 }
 
 /* One node's port for heartbeats may be another's for WireGuard, whose own packets must stay out of

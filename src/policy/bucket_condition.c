@@ -45,14 +45,6 @@ static const struct bucket_operator {
 
 #define FACT_MAX 2048 /* bytes that a pattern is tried on */
 
-static bool subnet_parse(struct str text, struct cidr *out)
-{
-	if (!ip_parse(text, &out->ip))
-		return cidr_parse(text, out);
-	out->bits = out->ip.family == 4 ? 32 : 128;
-	return true;
-}
-
 static bool number_parse(enum type type, struct str text, int64_t *out)
 {
 	return type == NUMBER ? str_to_i64(text, out)
@@ -68,7 +60,7 @@ static bool is_valid(enum type type, struct str value)
 		return str_eq_nocase(value, STR("true")) || str_eq_nocase(value, STR("false"));
 	if (type == NUMBER || type == DATE)
 		return number_parse(type, value, &n);
-	return type != ADDRESS || subnet_parse(value, &subnet);
+	return type != ADDRESS || cidr_or_ip_parse(value, &subnet);
 }
 
 static bool is_known(struct str key)
@@ -114,7 +106,8 @@ static unsigned order_of(enum type type, struct str fact, struct str value)
 		return left < right ? LESS : left > right ? GREATER : EQUAL;
 	}
 	if (type == ADDRESS)
-		equal = ip_parse(fact, &ip) && subnet_parse(value, &subnet) && cidr_has(subnet, ip);
+		equal = ip_parse(fact, &ip) && cidr_or_ip_parse(value, &subnet) &&
+		        cidr_has(subnet, ip);
 	else if (type == GLOB)
 		equal = str_glob(value, str_head(fact, FACT_MAX));
 	else
@@ -147,7 +140,7 @@ bool bucket_condition_limits_address(const struct bucket_condition *c)
 	if (c->op->type != ADDRESS || c->op->negated || !str_eq_nocase(c->key, STR("aws:SourceIp")))
 		return false;
 	for (size_t i = 0; i < c->values.n; i++)
-		if (!subnet_parse(c->values.v[i], &subnet) ||
+		if (!cidr_or_ip_parse(c->values.v[i], &subnet) ||
 		    subnet.bits < (subnet.ip.family == 4 ? 8 : 32))
 			return false;
 	return true;

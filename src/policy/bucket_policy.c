@@ -50,15 +50,6 @@ struct parser {
 	struct err *e;
 };
 
-static struct str lower(struct arena *a, struct str text)
-{
-	char *copy = arena_cstr(a, text);
-
-	for (size_t i = 0; i < text.n; i++)
-		copy[i] = (char)tolower((unsigned char)copy[i]);
-	return str_make(copy, text.n);
-}
-
 static int invalid(struct parser *p, const char *why, struct str what)
 {
 	return err_set(p->e, EINVAL, "%.*s %s", STR_ARG(str_head(what, 200)), why);
@@ -88,7 +79,7 @@ static int values_read(struct parser *p, struct str name, struct strs *out)
 
 		if (!(is_raw ? json_read_raw(r, &value) : json_read_str(r, &value)))
 			return invalid(p, "must be a string or a list of strings", name);
-		if (str_find_str(value, STR("${")) >= 0)
+		if (str_contains(value, "${"))
 			return invalid(p, "has a policy variable, which is not supported", value);
 		strs_add(p->a, out, value);
 	}
@@ -145,7 +136,7 @@ static int principals_read(struct parser *p, struct strs *out)
 
 static int action_check(struct parser *p, struct str *action)
 {
-	struct str glob = lower(p->a, *action);
+	struct str glob = arena_lower(p->a, *action);
 
 	if (str_is(glob, "*"))
 		return 0;
@@ -244,8 +235,7 @@ static int statement_read(struct parser *p)
 		               "needs an Effect (Allow or Deny), a Principal, an Action and a "
 		               "Resource",
 		               STR("a statement"));
-	all->v = arena_more(p->a, all->v, all->n, sizeof(s));
-	all->v[all->n++] = s;
+	ARENA_APPEND(p->a, all, s);
 	return 0;
 }
 
@@ -320,7 +310,7 @@ enum bucket_verdict bucket_policy_judge(const struct bucket_policy *p,
                                         const struct bucket_request *q)
 {
 	auto_arena a = ARENA_INIT;
-	struct str action = lower(&a, q->permission);
+	struct str action = arena_lower(&a, q->permission);
 	enum bucket_verdict best = BUCKET_SILENT;
 
 	for (size_t i = 0; i < p->n; i++) {

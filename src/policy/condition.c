@@ -130,14 +130,6 @@ static bool fact_read(struct rule_reader *r, struct fact *f)
 	return true;
 }
 
-static bool subnet_parse(struct str s, struct cidr *out)
-{
-	if (!ip_parse(s, &out->ip))
-		return cidr_parse(s, out);
-	out->bits = out->ip.family == 4 ? 32 : 128;
-	return true;
-}
-
 /* Reads a value: is the fact in one of these orders to it? */
 static bool compare(struct rule_reader *r, const struct fact *f, unsigned orders)
 {
@@ -149,7 +141,7 @@ static bool compare(struct rule_reader *r, const struct fact *f, unsigned orders
 	if (f->type == STRING) {
 		have = str_cmp(f->text, r->token);
 	} else if (f->type == IP) {
-		valid = valid && subnet_parse(r->token, &subnet);
+		valid = valid && cidr_or_ip_parse(r->token, &subnet);
 		r->lacking |= !f->text.n || !ip_parse(f->text, &ip);
 		have = !valid || !cidr_has(subnet, ip);
 	} else {

@@ -96,10 +96,8 @@ static void *forward_run(void *arg)
 /* A worker cannot act for an account, so a manager gets the connection. */
 static void forward_docker(const struct guest *from, int fd)
 {
-	struct forward *f = calloc(1, sizeof *f);
+	struct forward *f = or_die(calloc(1, sizeof *f));
 
-	if (!f)
-		die_of_memory();
 	f->whose.id = arena_str(&f->arena, from->id);
 	f->whose.account = arena_str(&f->arena, from->account);
 	f->fd = fd;
@@ -214,9 +212,7 @@ void guest_sockets_on_event(void *ctx, struct ipc_msg *m)
 	(void)ctx;
 	if (m->op != OP_GUEST_SOCKETS || rec_decode(&a, m->body, stream_call_fields, &whose, NULL))
 		return;
-	g = calloc(1, sizeof *g);
-	if (!g)
-		die_of_memory();
+	g = or_die(calloc(1, sizeof *g));
 	g->link = (struct loop_watch){ .fd = ipc_msg_take(m, 0), .ready = on_link };
 	g->id = arena_str(&g->arena, whose.id);
 	g->account = arena_str(&g->arena, whose.account);

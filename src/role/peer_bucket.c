@@ -48,9 +48,7 @@ static int session_open(struct peer *p, struct str request, int *theirs, struct 
 		               SESSIONS_MAX);
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
 		return err_sys(e, "make a socket pair");
-	t = malloc(sizeof(*t));
-	if (!t)
-		die_of_memory();
+	t = or_die(malloc(sizeof(*t)));
 	*t = (struct task){ .peer = p, .socket = pair[0] };
 	*theirs = pair[1];
 	sessions++;

@@ -178,8 +178,7 @@ void peer_credentials_renew(struct peer *p)
 	bool rotated;
 
 	if (view_begin(p->view, &t, &e) ||
-	    view_get(&t, &a, key_make(&a, "d", p->node_id, STR_NONE, STR_NONE), node_fields, &self,
-	             &e) != 1)
+	    view_get(&t, &a, key_make(&a, "d", p->node_id), node_fields, &self, &e) != 1)
 		return;
 	rotated = peer_own_ca_is_former(&t);
 	view_end(&t);

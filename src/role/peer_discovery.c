@@ -81,8 +81,7 @@ static void members_add(struct arena *a, struct members *all, struct member m)
 			return;
 	m.id = arena_str(a, m.id);
 	m.address = arena_str(a, m.address);
-	all->v = arena_more(a, all->v, all->n, sizeof m);
-	all->v[all->n++] = m;
+	ARENA_APPEND(a, all, m);
 }
 
 /* After a power loss there may be no records until a leader is found, only the nodes that called.

@@ -34,8 +34,7 @@ static bool encrypts(const struct peer *p, struct arena *a)
 	auto_view t = { 0 };
 	struct err e;
 
-	return view_begin(p->view, &t, &e) == 0 &&
-	       view_get(&t, a, STR("m/cluster"), cluster_fields, &dc, &e) == 1 && dc.encrypt;
+	return view_begin(p->view, &t, &e) == 0 && view_cluster(&t, a, &dc, &e) == 1 && dc.encrypt;
 }
 
 static struct str dial_back(struct arena *a, struct str host, struct ip ip, uint16_t port,

@@ -21,10 +21,8 @@ static void consider(struct pass *p, const struct departure *d, struct str id)
 	int64_t silent_ms = 0;
 	struct str account;
 
-	if (view_get_raw(p->t, &a, key_make(&a, "C", id, STR_NONE, STR_NONE), &account, NULL) !=
-	            1 ||
-	    view_get(p->t, &a, key_make(&a, "c", account, id, STR_NONE), container_fields, &c,
-	             NULL) != 1 ||
+	if (view_get_raw(p->t, &a, key_make(&a, "C", id), &account, NULL) != 1 ||
+	    view_get(p->t, &a, key_make(&a, "c", account, id), container_fields, &c, NULL) != 1 ||
 	    !str_eq(c.node, d->node->id) || !(container_moves(&c) || task_is_active(&c)))
 		return;
 	if (d->verdict.replace) {
@@ -36,11 +34,11 @@ static void consider(struct pass *p, const struct departure *d, struct str id)
 	} else if (c.move || c.task.id.n) { /* the planner moves tasks */
 		return;
 	}
-	p->moves.v = arena_more(p->a, p->moves.v, p->moves.n, sizeof *p->moves.v);
-	p->moves.v[p->moves.n++] = (struct move){ .id = arena_str(p->a, id),
-		                                  .account = arena_str(p->a, account),
-		                                  .from = d->node,
-		                                  .silent_ms = silent_ms };
+	ARENA_APPEND(p->a, &p->moves,
+	             (struct move){ .id = arena_str(p->a, id),
+	                            .account = arena_str(p->a, account),
+	                            .from = d->node,
+	                            .silent_ms = silent_ms });
 }
 
 /* Each container has a range of user ids on its node, so those keys are an index by node. */
@@ -49,7 +47,7 @@ static int consider_node(struct pass *p, const struct departure *d, struct err *
 	struct view_scan scan;
 	struct str key, id;
 
-	if (view_scan(p->t, &scan, key_prefix(p->a, "u", d->node->id, STR_NONE), e))
+	if (view_scan(p->t, &scan, key_prefix(p->a, "u", d->node->id), e))
 		return -1;
 	while (view_next(&scan, &key, &id))
 		consider(p, d, id);
@@ -63,7 +61,7 @@ struct move_list containers_to_move(struct view_txn *t, struct arena *a,
 {
 	struct pass p = { .t = t, .a = a, .liveness = liveness, .now_ms = now_ms };
 	struct err e;
-	int rc = view_get(t, a, STR("m/cluster"), cluster_fields, &p.dc, &e);
+	int rc = view_cluster(t, a, &p.dc, &e);
 
 	for (size_t i = 0; rc >= 0 && i < nodes->n; i++)
 		rc = consider_node(&p, &nodes->v[i], &e);

@@ -61,9 +61,7 @@ static struct turn *turn_of(struct service_driver *d, struct str account)
 
 	if (turn)
 		return turn;
-	turn = calloc(1, sizeof *turn);
-	if (!turn)
-		die_of_memory();
+	turn = or_die(calloc(1, sizeof *turn));
 	turn->d = d;
 	map_put(&d->accounts, account, turn);
 	return turn;
@@ -89,18 +87,13 @@ static void offer(struct service_driver *d, struct view_txn *t, struct arena *a,
 	}
 	turn->busy = true;
 	turn->sent_ms = clock_mono_ms();
-	copies = view_count(t, key_prefix(a, KEY_TASK, name, STR_NONE)) * view_count(t, STR("d/"));
+	copies = view_count(t, key_prefix(a, KEY_TASK, name)) * view_count(t, STR("d/"));
 	turn->next_ms = turn->sent_ms + (int64_t)MIN(copies / COPIES_PER_MS, INTERVAL_MAX_MS);
 	memcpy(turn->last, service.id.p, SERVICE_ID_LENGTH);
 	map_del(&d->unswept, name);
 	call.payload = rec_encode_arena(a, by_id_fields, &service);
 	ipc_chan_request(*d->state, OP_COMMAND, command_call_fields, &call, NULL, 0, -1, stepped,
 	                 turn);
-}
-
-static int by_name(const void *x, const void *y)
-{
-	return str_cmp(*(const struct str *)x, *(const struct str *)y);
 }
 
 static void look(struct loop_timer *timer)
@@ -129,7 +122,7 @@ static void look(struct loop_timer *timer)
 	for (size_t at = 0; map_next(&d->unswept, &at, &key, &mark);)
 		strs_add(&a, &due, arena_str(&a, key));
 	if (due.n)
-		qsort(due.v, due.n, sizeof *due.v, by_name);
+		qsort(due.v, due.n, sizeof *due.v, str_order);
 	for (size_t i = 0; i < 2 * due.n; i++) /* round robin within each account */
 		offer(d, &t, &a, due.v[i % due.n], i < due.n);
 }

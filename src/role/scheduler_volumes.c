@@ -32,8 +32,8 @@ static bool must_wait(struct view_txn *t, struct arena *a, const struct volume *
 {
 	struct volume_restore last = { 0 };
 
-	if (view_get(t, a, key_make(a, KEY_RESTORE, v->account, v->name, STR_NONE),
-	             volume_restore_fields, &last, NULL) < 0)
+	if (view_get(t, a, key_make(a, KEY_RESTORE, v->account, v->name), volume_restore_fields,
+	             &last, NULL) < 0)
 		return true;
 	if (awaits_backup(t, a, v))
 		return true;
@@ -81,9 +81,9 @@ static void find_users(struct view_txn *t, const struct map *candidates,
 		if (rec_decode(&a, val, container_fields, &c, NULL) || c.want != WANT_RUNNING)
 			continue;
 		for (size_t i = 0; i < c.mounts.n; i++) {
-			struct usage *u = map_get(candidates,
-			                          key_make(&a, arena_cstr(&a, c.account),
-			                                   c.mounts.v[i].name, STR_NONE, STR_NONE));
+			struct usage *u =
+				map_get(candidates, key_make(&a, arena_cstr(&a, c.account),
+			                                     c.mounts.v[i].name));
 
 			if (!u)
 				continue;
@@ -110,8 +110,7 @@ static void find_pending_tasks(struct view_txn *t, const struct map *candidates)
 
 		if (rec_decode(&a, val, task_fields, &task, NULL) || !task.awaits.n)
 			continue;
-		u = map_get(candidates, key_make(&a, arena_cstr(&a, task.account), task.awaits,
-		                                 STR_NONE, STR_NONE));
+		u = map_get(candidates, key_make(&a, arena_cstr(&a, task.account), task.awaits));
 		if (u)
 			u->wanted = true;
 	}
@@ -135,11 +134,11 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
 
 		if (!u->wanted || u->alive)
 			continue;
-		out.v = arena_more(a, out.v, out.n, sizeof *out.v);
-		out.v[out.n++] = (struct volume_restore){ .account = u->volume.account,
-			                                  .volume = u->volume.name,
-			                                  .source = node,
-			                                  .failover = true };
+		ARENA_APPEND(a, &out,
+		             (struct volume_restore){ .account = u->volume.account,
+		                                      .volume = u->volume.name,
+		                                      .source = node,
+		                                      .failover = true });
 	}
 	map_release(&candidates);
 	return out;
@@ -162,9 +161,7 @@ struct volume_mirrors mirrors_to_promote(struct view_txn *t, struct arena *a, st
 		if (!m->in_sync || !str_eq(m->home, node))
 			continue;
 		usages[i].volume.node = node;
-		map_put(&candidates,
-		        key_make(a, arena_cstr(a, m->account), m->volume, STR_NONE, STR_NONE),
-		        &usages[i]);
+		map_put(&candidates, key_make(a, arena_cstr(a, m->account), m->volume), &usages[i]);
 	}
 	if (candidates.n)
 		find_users(t, &candidates, liveness);

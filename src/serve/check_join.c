@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "model/encryption.h"
+#include "os/fd.h"
 #include "serve/join.h"
 
 #include <errno.h>
@@ -26,8 +27,7 @@ static int udp_socket(uint16_t port)
 
 static bool misses_datagram(int s)
 {
-	return s >= 0 && (poll(&(struct pollfd){ .fd = s, .events = POLLIN }, 1, WAIT_MS) != 1 ||
-	                  recv(s, NULL, 0, MSG_DONTWAIT) < 0);
+	return s >= 0 && (!fd_readable(s, WAIT_MS) || recv(s, NULL, 0, MSG_DONTWAIT) < 0);
 }
 
 static void judge_way_back(struct checker *c, const struct probe_request *q, int udp, int vxlan)

@@ -15,7 +15,7 @@ static struct str decimal(struct command_env *c, int64_t n)
 
 static struct str port_key(struct command_env *c, int64_t port)
 {
-	return key_make(c->a, KEY_DOOR_PORT, decimal(c, port), STR_NONE, STR_NONE);
+	return key_make(c->a, KEY_DOOR_PORT, decimal(c, port));
 }
 
 int door_touch(struct command_env *c, struct err *e)
@@ -127,7 +127,7 @@ static struct strs templates_wanted(struct arena *a, const struct rollout *r)
 static int template_backend_add(struct command_env *c, const struct service *s, struct str hash,
                                 struct err *e)
 {
-	struct str key = key_make(c->a, KEY_DOOR_BACKEND, s->id, hash, STR_NONE);
+	struct str key = key_make(c->a, KEY_DOOR_BACKEND, s->id, hash);
 	struct door_backend b = { .account = s->account };
 	struct task_template t = { 0 };
 
@@ -142,7 +142,7 @@ static int template_backend_add(struct command_env *c, const struct service *s, 
 
 int door_service_follow(struct command_env *c, const struct rollout *r, struct err *e)
 {
-	struct str prefix = key_prefix(c->a, KEY_DOOR_BACKEND, r->service->id, STR_NONE);
+	struct str prefix = key_prefix(c->a, KEY_DOOR_BACKEND, r->service->id);
 	struct strs keys, wanted = templates_wanted(c->a, r);
 
 	if (!records_known(c, RECORDS_REACH))

@@ -26,7 +26,7 @@ typedef int visit_fn(struct reader *r, struct str key, struct str val, struct er
 static int lookup(struct reader *r, const char *kind, struct str name, const struct field *f,
                   void *out, struct err *e)
 {
-	struct str key = key_make(&r->scratch, kind, name, STR_NONE, STR_NONE);
+	struct str key = key_make(&r->scratch, kind, name);
 
 	return view_get(r->t, &r->scratch, key, f, out, e);
 }
@@ -87,9 +87,8 @@ static int scan(struct reader *r, const char *kind, struct str first, visit_fn *
 {
 	struct arena *a = r->statement.a;
 	struct str login = r->q->login, key, val;
-	struct str prefix =
-		login.n ? key_prefix(a, kind, login, STR_NONE) : arena_printf(a, "%s/", kind);
-	struct str from = login.n ? key_make(a, kind, login, first, STR_NONE) : prefix;
+	struct str prefix = login.n ? key_prefix(a, kind, login) : arena_printf(a, "%s/", kind);
+	struct str from = login.n ? key_make(a, kind, login, first) : prefix;
 	struct view_scan s;
 	int rc = 0;
 
@@ -128,12 +127,12 @@ static int scan_stored(struct reader *r, struct err *e)
 static int account_read(struct reader *r, struct err *e)
 {
 	struct arena *a = r->statement.a;
-	struct str login = r->q->login, key = key_make(a, "a", login, STR_NONE, STR_NONE);
+	struct str login = r->q->login, key = key_make(a, "a", login);
 
 	if (account_login_check(login, e) ||
 	    view_get(r->t, a, key, account_fields, &r->account, e) < 0)
 		return -1;
-	if (r->account.login.n || view_count(r->t, key_prefix(a, KEY_CHARGE, login, STR_NONE)))
+	if (r->account.login.n || view_count(r->t, key_prefix(a, KEY_CHARGE, login)))
 		return 0;
 	return err_set(e, ENOENT, "no account %.*s; `triton account list` shows all",
 	               STR_ARG(login));

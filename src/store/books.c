@@ -86,7 +86,7 @@ static int count_more(struct txn *t, struct str account, struct book *b, struct 
 	int rc = 0;
 
 	for (const char *kind = HOLDINGS_KINDS; *kind && rc == 0; kind++) {
-		struct str prefix = key_prefix(&a, (char[]){ *kind, 0 }, account, STR_NONE);
+		struct str prefix = key_prefix(&a, ((char[]){ *kind, 0 }), account, STR_NONE);
 
 		rc = txn_scan(t, prefix, str_cmp(from, prefix) > 0 ? from : prefix, count_one, &k, e);
 	}

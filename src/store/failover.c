@@ -91,14 +91,13 @@ COMMAND(cmd_image_holdings)
 	const struct image_holdings *q = in;
 
 	(void)result;
-	if (!txn_has(c->t, key_make(c->a, "d", c->node, STR_NONE, STR_NONE)))
+	if (!txn_has(c->t, key_make(c->a, "d", c->node)))
 		return err_set(e, ENOENT, "No such node: %.*s", STR_ARG(c->node));
 	for (size_t i = 0; i < q->added.n; i++)
-		if (txn_put_raw(c->t, key_make(c->a, "H", c->node, q->added.v[i], STR_NONE),
-		                STR(""), e))
+		if (txn_put_raw(c->t, key_make(c->a, "H", c->node, q->added.v[i]), STR(""), e))
 			return -1;
 	for (size_t i = 0; i < q->removed.n; i++)
-		if (txn_del(c->t, key_make(c->a, "H", c->node, q->removed.v[i], STR_NONE), e))
+		if (txn_del(c->t, key_make(c->a, "H", c->node, q->removed.v[i]), e))
 			return -1;
 	return 0;
 }
@@ -129,7 +128,7 @@ static void take_addresses(struct endpoints_settings *from, struct endpoints_set
 
 int stale_addresses_retain(struct command_env *c, struct container *ct, struct err *e)
 {
-	struct str key = key_make(c->a, "O", ct->node, ct->id, STR_NONE);
+	struct str key = key_make(c->a, "O", ct->node, ct->id);
 	struct stale_instance earlier = { 0 }, all = { 0 };
 
 	if (!records_known(c, RECORDS_FAILOVER))
@@ -146,7 +145,7 @@ int stale_addresses_retain(struct command_env *c, struct container *ct, struct e
 
 int stale_addresses_release(struct command_env *c, struct str node, struct str id, struct err *e)
 {
-	struct str key = key_make(c->a, "O", node, id, STR_NONE);
+	struct str key = key_make(c->a, "O", node, id);
 	struct stale_instance stale = { 0 };
 	int found = txn_get(c->t, c->a, key, stale_instance_fields, &stale, e);
 
@@ -160,12 +159,12 @@ int stale_addresses_release(struct command_env *c, struct str node, struct str i
 
 int failover_forget_node(struct command_env *c, struct str node, struct err *e)
 {
-	struct str prefix = key_prefix(c->a, "O", node, STR_NONE);
+	struct str prefix = key_prefix(c->a, "O", node);
 	struct strs stale = { 0 }, images = { 0 };
 	size_t until = txn_set(c->t).n + (256 << 10);
 
 	if (txn_keys(c->t, c->a, prefix, FORGET_KEYS, &stale, e) ||
-	    txn_keys(c->t, c->a, key_prefix(c->a, "H", node, STR_NONE), FORGET_KEYS, &images, e))
+	    txn_keys(c->t, c->a, key_prefix(c->a, "H", node), FORGET_KEYS, &images, e))
 		return -1;
 	for (size_t i = 0; i < stale.n; i++) {
 		if (txn_set(c->t).n >= until)

@@ -58,7 +58,7 @@ static int want_used(struct view_txn *t, const struct map *index, struct str acc
 		return -1;
 	for (size_t i = 0; i < needed.n; i++)
 		set_wanted(index, name_of(&keys, account, needed.v[i].key), true);
-	if (view_scan(t, &scan, key_prefix(&keys, "c", account, STR_NONE), e))
+	if (view_scan(t, &scan, key_prefix(&keys, "c", account), e))
 		return -1;
 	while (view_next(&scan, &key, &val)) {
 		auto_arena a = ARENA_INIT;
@@ -101,7 +101,7 @@ static int find_wanted(struct view_txn *t, struct arena *a, const struct image_c
 static int count_copies(struct view_txn *t, struct arena *a, struct str node,
                         const struct map *index, struct err *e)
 {
-	struct str prefix = key_prefix(a, "H", node, STR_NONE), key, val;
+	struct str prefix = key_prefix(a, "H", node), key, val;
 	struct view_scan scan;
 
 	if (view_scan(t, &scan, prefix, e))
@@ -125,8 +125,7 @@ int image_census_take(struct view_txn *t, struct arena *a, struct image_census *
 	int rc;
 
 	*out = (struct image_census){ 0 };
-	if (view_get(t, a, STR("m/cluster"), cluster_fields, &dc, e) < 0 ||
-	    view_list(t, a, STR("d/"), node_fields, sizeof(*out->nodes.v), &out->nodes, e) ||
+	if (view_cluster(t, a, &dc, e) < 0 || view_nodes(t, a, &out->nodes, e) ||
 	    view_list(t, a, STR("i/"), census_image_fields, sizeof(*out->images.v), &out->images,
 	              e))
 		return -1;

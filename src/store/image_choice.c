@@ -21,8 +21,7 @@ static struct str architecture_of(struct command_env *c, struct str node)
 {
 	struct str record;
 
-	if (!node.n ||
-	    txn_get_raw(c->t, key_make(c->a, "d", node, STR_NONE, STR_NONE), &record, NULL) != 1)
+	if (!node.n || txn_get_raw(c->t, key_make(c->a, "d", node), &record, NULL) != 1)
 		return STR_NONE;
 	return architecture_in(c->a, record);
 }
@@ -48,7 +47,7 @@ static int image_load(struct command_env *c, const struct container *ct, struct 
                       const struct field *fields, struct image *out, struct err *e)
 {
 	struct str record;
-	int found = txn_get_raw(c->t, key_make(c->a, "i", ct->account, id, STR_NONE), &record, e);
+	int found = txn_get_raw(c->t, key_make(c->a, "i", ct->account, id), &record, e);
 
 	if (found <= 0)
 		return found;

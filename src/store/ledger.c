@@ -28,8 +28,8 @@ int billing_save(struct command_env *c, const struct billing *b, struct err *e)
 static int first_tally(struct command_env *c, const struct container *ct, struct tally *out,
                        struct err *e)
 {
-	struct str owner_key = key_make(c->a, "a", ct->account, STR_NONE, STR_NONE);
-	struct str key = key_make(c->a, "c", ct->account, ct->id, STR_NONE);
+	struct str owner_key = key_make(c->a, "a", ct->account);
+	struct str key = key_make(c->a, "c", ct->account, ct->id);
 	struct container before = { 0 };
 	struct account owner = { 0 };
 	struct billing b;
@@ -50,7 +50,7 @@ static int entry_load(struct command_env *c, const struct container *ct, struct 
 {
 	int found;
 
-	*en = (struct entry){ .key = key_make(c->a, KEY_TALLY, ct->id, STR_NONE, STR_NONE) };
+	*en = (struct entry){ .key = key_make(c->a, KEY_TALLY, ct->id) };
 	if (ct->task.retired)
 		return 0;
 	found = txn_get(c->t, c->a, en->key, tally_fields, &en->tally, e);
@@ -63,7 +63,7 @@ static int entry_load(struct command_env *c, const struct container *ct, struct 
 static int entry_update(struct command_env *c, const struct container *ct, struct entry *en,
                         struct err *e)
 {
-	struct str node = en->tally.node, key = key_make(c->a, "R", node, STR_NONE, STR_NONE);
+	struct str node = en->tally.node, key = key_make(c->a, "R", node);
 	struct node_room room = { 0 };
 
 	if (billing_load(c, &en->billing, e) ||
@@ -171,7 +171,6 @@ int ledger_node_changed(struct command_env *c, struct node_room *n, struct err *
 	n->lost_since.ns = 0;
 	if (!b.open_day || past.from.ns >= past.to.ns)
 		return 0;
-	b.outages.v = arena_more(c->a, b.outages.v, b.outages.n, sizeof(past));
-	b.outages.v[b.outages.n++] = past;
+	ARENA_APPEND(c->a, &b.outages, past);
 	return billing_save(c, &b, e);
 }

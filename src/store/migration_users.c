@@ -114,8 +114,7 @@ static int tasks_load(struct command_env *c, const struct migration *m, struct m
 		if (txn_get(c->t, c->a, task_key(c->a, m->account, u.ct.task.service, u.ct.task.id),
 		            task_fields, &u.task, e) < 0)
 			return -1;
-		out->v = arena_more(c->a, out->v, out->n, sizeof u);
-		out->v[out->n++] = u;
+		ARENA_APPEND(c->a, out, u);
 	}
 	return 0;
 }
@@ -145,8 +144,7 @@ static bool awaits_replacement(struct command_env *c, const struct migration *m,
 
 	if (!str_eq(u->ct.node, m->source) || pairs_get(&m->containers, u->ct.id))
 		return false;
-	txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m->source, STR_NONE, STR_NONE), node_fields,
-	        &source, NULL);
+	txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m->source), node_fields, &source, NULL);
 	if (!node_is_leaving(&source) || u->task.anchored ||
 	    has_passed(c, m->history.v[m->history.n - 1].started.ns, REPLACEMENT_NS))
 		return false;

@@ -49,7 +49,7 @@ static struct node node_of(struct command_env *c, struct str id)
 {
 	struct node n = { 0 };
 
-	txn_get(c->t, c->a, key_make(c->a, "d", id, STR_NONE, STR_NONE), node_fields, &n, NULL);
+	txn_get(c->t, c->a, key_make(c->a, "d", id), node_fields, &n, NULL);
 	return n;
 }
 
@@ -78,9 +78,8 @@ int mirror_check_new(struct command_env *c, const struct volume *v, struct err *
 		return err_set(e, EPERM,
 		               "copies=2 needs this release of triton on every node; finish the "
 		               "upgrade");
-	if (nodes_load(c, &all, e) ||
-	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_MIRROR, v->account, STR_NONE),
-	             MIRRORS_OF_ACCOUNT, &own, e))
+	if (nodes_load(c, &all, e) || txn_keys(c->t, c->a, key_prefix(c->a, KEY_MIRROR, v->account),
+	                                       MIRRORS_OF_ACCOUNT, &own, e))
 		return -1;
 	if (all.n < NODES_MIN)
 		return err_set(
@@ -115,7 +114,7 @@ static bool has_copy(const struct volume_mirror *m, struct str node)
 
 static struct str discard_key(struct command_env *c, const struct volume_mirror *m, struct str node)
 {
-	return key_make(c->a, KEY_UNMIRROR, node, m->id, STR_NONE);
+	return key_make(c->a, KEY_UNMIRROR, node, m->id);
 }
 
 static int discard(struct command_env *c, const struct volume_mirror *m, struct str node,

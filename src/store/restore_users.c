@@ -81,8 +81,7 @@ static int collect(struct command_env *c, struct volume_restore *r, struct users
 	*all = (struct users){ .c = c, .r = r, .e = e };
 	do {
 		all->found = (struct strs){ 0 };
-		if (txn_scan(c->t, key_prefix(c->a, "c", r->account, STR_NONE), STR_NONE, consider,
-		             all, e))
+		if (txn_scan(c->t, key_prefix(c->a, "c", r->account), STR_NONE, consider, all, e))
 			return -1;
 		if (all->n + all->found.n > MIGRATION_MEMBERS_MAX)
 			return err_set(
@@ -98,8 +97,7 @@ static int collect(struct command_env *c, struct volume_restore *r, struct users
 			u.lost = place_lost(c, u.ct.node) ||
 			         (r->source_lost && str_eq(u.ct.node, r->source));
 			u.stays_behind = u.lost && task_stays_behind(c, &u.ct, r->volume);
-			all->v = arena_more(c->a, all->v, all->n, sizeof u);
-			all->v[all->n++] = u;
+			ARENA_APPEND(c->a, all, u);
 		}
 	} while (all->found.n);
 	if (txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &all->backup, e) < 0)

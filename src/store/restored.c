@@ -130,7 +130,7 @@ struct str restored_image_node(struct view_txn *t, struct arena *a, struct str a
 {
 	struct on_node image = { 0 };
 
-	view_get(t, a, key_make(a, "i", account, id, STR_NONE), image_node_fields, &image, NULL);
+	view_get(t, a, key_make(a, "i", account, id), image_node_fields, &image, NULL);
 	return image.node;
 }
 

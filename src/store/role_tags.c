@@ -55,8 +55,8 @@ COMMAND(cmd_role_tags_set)
 	(void)result;
 	while (kind->key && !str_is(tags->collection, kind->collection))
 		kind++;
-	if (tags->id.n && (!kind->key || !txn_has(c->t, key_make(c->a, kind->key, c->account,
-	                                                         tags->id, STR_NONE))))
+	if (tags->id.n &&
+	    (!kind->key || !txn_has(c->t, key_make(c->a, kind->key, c->account, tags->id))))
 		return err_set(e, ENOENT, "%.*s does not exist", STR_ARG(str_head(tags->id, 80)));
 	return account_there(c, e) ?: save(c, c->account, tags, e);
 }

@@ -21,8 +21,7 @@ bool name_is_owned(struct view_txn *t, const struct door *door, struct str accou
 	struct str label, val;
 
 	do {
-		bool more, granted = view_get_raw(t, &a,
-		                                  key_make(&a, KEY_DOMAIN, account, name, STR_NONE),
+		bool more, granted = view_get_raw(t, &a, key_make(&a, KEY_DOMAIN, account, name),
 		                                  &val, NULL) == 1;
 
 		more = str_cut(name, '.', &label, &name);
@@ -35,8 +34,8 @@ bool name_is_owned(struct view_txn *t, const struct door *door, struct str accou
 int domains_read(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
                  struct err *e)
 {
-	struct str prefix = account.n ? key_prefix(a, KEY_DOMAIN, str_head(account, 65), STR_NONE)
-	                              : STR(KEY_DOMAIN "/");
+	struct str prefix =
+		account.n ? key_prefix(a, KEY_DOMAIN, str_head(account, 65)) : STR(KEY_DOMAIN "/");
 	struct str key, val, owner, domain;
 	struct view_scan s;
 
@@ -70,8 +69,8 @@ bool route_secret(struct view_txn *t, struct arena *a, const struct route *route
 {
 	struct secrets all = { 0 };
 
-	view_list(t, a, key_prefix(a, KEY_SECRET, route->account, STR_NONE), secret_fields,
-	          sizeof *all.v, &all, NULL);
+	view_list(t, a, key_prefix(a, KEY_SECRET, route->account), secret_fields, sizeof *all.v,
+	          &all, NULL);
 	for (size_t i = 0; i < all.n; i++)
 		if (!all.v[i].is_config && str_eq(all.v[i].name, route->secret)) {
 			*out = all.v[i];
@@ -87,7 +86,7 @@ static int backends_read(struct view_txn *t, struct arena *a, struct door_backen
 
 	if (view_list(t, a, STR(KEY_DOOR_BACKEND "/"), door_backend_fields, sizeof *out->v, out,
 	              e) ||
-	    view_list(t, a, STR("d/"), node_fields, sizeof *nodes.v, &nodes, e))
+	    view_nodes(t, a, &nodes, e))
 		return -1;
 	for (size_t k = 0; k < nodes.n; k++)
 		for (size_t i = 0; str_is(nodes.v[k].state, "lost") && i < out->n; i++)
@@ -106,12 +105,11 @@ static int by_name(const void *a, const void *b)
 static void route_join(struct arena *a, struct routes *all, struct map *index, struct str name,
                        const struct door_backend *b)
 {
-	struct str key = key_make(a, "", b->account, name, STR_NONE);
+	struct str key = key_make(a, "", b->account, name);
 	struct route *route;
 
 	if (!map_count(index, key)) {
-		all->v = arena_more(a, all->v, all->n, sizeof *all->v);
-		all->v[all->n++] = (struct route){ .name = name, .account = b->account };
+		ARENA_APPEND(a, all, (struct route){ .name = name, .account = b->account });
 		map_count_set(index, key, all->n);
 	}
 	route = &all->v[map_count(index, key) - 1];

@@ -10,7 +10,7 @@ int secrets_list(struct view_txn *t, struct arena *a, struct str account, bool c
 {
 	struct secrets all = { 0 };
 
-	if (view_list(t, a, key_prefix(a, KEY_SECRET, account, STR_NONE), secret_fields,
+	if (view_list(t, a, key_prefix(a, KEY_SECRET, account), secret_fields,
 	              sizeof(struct secret), &all, e))
 		return -1;
 	*out = (struct secrets){ .v = all.v };

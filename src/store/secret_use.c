@@ -112,8 +112,7 @@ static int services_each(struct command_env *c, service_fn *fn, const struct sec
 {
 	struct strs keys;
 
-	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_SERVICE, c->account, STR_NONE), SIZE_MAX,
-	             &keys, e))
+	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_SERVICE, c->account), SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++) {
 		struct service s = { 0 };
@@ -239,15 +238,13 @@ int secrets_collect(struct command_env *c, struct err *e)
 	struct strs keys;
 	int rc;
 
-	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_SECRET_DATA, c->account, STR_NONE), SIZE_MAX,
-	             &keys, e))
+	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_SECRET_DATA, c->account), SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++)
 		map_put(&m.unused, keys.v[i], &m);
-	rc = txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account, STR_NONE), STR_NONE,
-	              mark_newest, &m, e)
-	             ?: txn_scan(c->t, key_prefix(c->a, KEY_TASK_TEMPLATE, c->account, STR_NONE),
-	                         STR_NONE, mark_named, &m, e);
+	rc = txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account), STR_NONE, mark_newest, &m, e)
+	             ?: txn_scan(c->t, key_prefix(c->a, KEY_TASK_TEMPLATE, c->account), STR_NONE,
+	                         mark_named, &m, e);
 	for (size_t i = 0; i < keys.n && rc == 0; i++)
 		if (map_get(&m.unused, keys.v[i]))
 			rc = txn_del(c->t, keys.v[i], e);

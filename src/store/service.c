@@ -21,9 +21,7 @@ struct service_scan {
 
 static struct str label_of(const struct container *ct, const char *name)
 {
-	const struct str *value = pairs_get(&ct->config.labels, str_of(name));
-
-	return value ? *value : STR("");
+	return pairs_value(&ct->config.labels, name);
 }
 
 /* An image that Compose built passes project and service on to any container, but no number. */
@@ -102,8 +100,8 @@ int service_copies(struct command_env *c, const struct container *ct, struct ser
 	*out = (struct service_copies){ 0 };
 	if (!read_labels(ct, &s.labels))
 		return 0;
-	if (txn_scan(c->t, key_prefix(c->a, "c", ct->account, STR_NONE), STR_NONE, visit_container,
-	             &s, e) < 0)
+	if (txn_scan(c->t, key_prefix(c->a, "c", ct->account), STR_NONE, visit_container, &s, e) <
+	    0)
 		return -1;
 	if (out->n)
 		qsort(out->v, out->n, sizeof *out->v, by_number_newest_first);

@@ -38,13 +38,6 @@ static const struct endpoint_settings *on_network(struct endpoints_settings all,
 	return container_endpoint(&(struct container){ .endpoints = all }, id);
 }
 
-static void endpoints_add(struct arena *a, struct endpoints_settings *all,
-                          struct endpoint_settings one)
-{
-	all->v = arena_more(a, all->v, all->n, sizeof one);
-	all->v[all->n++] = one;
-}
-
 /* --- addresses in its networks --- */
 
 static int vip_claim(struct command_env *c, const struct network *net, struct strs aliases,
@@ -59,7 +52,7 @@ static int vip_claim(struct command_env *c, const struct network *net, struct st
 	}
 	if (alloc_address(c, net, service_holder(c->a, now), &vip, e))
 		return -1;
-	endpoints_add(c->a, &now->vips, vip);
+	ARENA_APPEND(c->a, &now->vips, vip);
 	return 0;
 }
 
@@ -101,7 +94,7 @@ static int vips_release(struct command_env *c, struct endpoints_settings wanted,
 	for (size_t i = 0; i < all.n; i++)
 		if (on_network(wanted, all.v[i].network_id) ||
 		    (wanted.n && leads_into(now, all.v[i].network_id)))
-			endpoints_add(c->a, &now->vips, all.v[i]);
+			ARENA_APPEND(c->a, &now->vips, all.v[i]);
 		else if (free_address(c, &all.v[i], service_holder(c->a, now), e))
 			return -1;
 	return 0;
@@ -140,12 +133,12 @@ static void backends_list(struct arena *a, const struct rollout *r, struct servi
 		if (!t->serving)
 			continue;
 		for (size_t k = 0; k < t->endpoints.n; k++)
-			endpoints_add(a, &b.endpoints,
-			              (struct endpoint_settings){
-					      .network_id = t->endpoints.v[k].network_id,
-					      .ip = t->endpoints.v[k].ip,
-					      .ip6 = t->endpoints.v[k].ip6,
-				      });
+			ARENA_APPEND(a, &b.endpoints,
+			             (struct endpoint_settings){
+					     .network_id = t->endpoints.v[k].network_id,
+					     .ip = t->endpoints.v[k].ip,
+					     .ip6 = t->endpoints.v[k].ip6,
+				     });
 		now->backends.v[now->backends.n++] = b;
 	}
 }

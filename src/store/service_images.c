@@ -59,8 +59,7 @@ int service_images_txn(struct txn *t, struct arena *a, struct str account, struc
 {
 	struct scan scan = { .txn = t, .a = a, .out = out, .e = e };
 
-	return txn_scan(t, key_prefix(a, KEY_SERVICE, account, STR_NONE), STR_NONE, add_service,
-	                &scan, e);
+	return txn_scan(t, key_prefix(a, KEY_SERVICE, account), STR_NONE, add_service, &scan, e);
 }
 
 int service_images_view(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
@@ -71,7 +70,7 @@ int service_images_view(struct view_txn *t, struct arena *a, struct str account,
 	struct str key, val;
 	int rc = 0;
 
-	if (view_scan(t, &cursor, key_prefix(a, KEY_SERVICE, account, STR_NONE), e))
+	if (view_scan(t, &cursor, key_prefix(a, KEY_SERVICE, account), e))
 		return -1;
 	while (!rc && view_next(&cursor, &key, &val))
 		rc = add_service(&scan, key, val);

@@ -85,7 +85,7 @@ static int own_release(struct command_env *c, const struct own_address *own, str
 		return 0;
 	if (pool_load(c, own->pool, &p, e))
 		return -1;
-	return txn_del(c->t, key_make(c->a, "A", p.id, own->ip, STR_NONE), e);
+	return txn_del(c->t, key_make(c->a, "A", p.id, own->ip), e);
 }
 
 static int own_take(struct command_env *c, struct service_endpoint *now, struct err *e)
@@ -101,7 +101,7 @@ static int own_take(struct command_env *c, struct service_endpoint *now, struct 
 		               STR_ARG(now->account), STR_ARG(str_head(own->pool, 64)));
 	if (!own->ip.n)
 		return pool_take_next(c, &p, service_holder(c->a, now), &own->ip, e);
-	key = key_make(c->a, "A", p.id, own->ip, STR_NONE);
+	key = key_make(c->a, "A", p.id, own->ip);
 	if (txn_has(c->t, key))
 		return err_set(e, EBUSY,
 		               "address %.*s is already in use; leave out " LABEL_ADDRESS
@@ -273,8 +273,8 @@ static int limit_check(struct command_env *c, const struct service_endpoint *was
 
 	if (now->ports.n <= was->ports.n)
 		return 0;
-	if (txn_scan(c->t, key_prefix(c->a, KEY_ENDPOINT, now->account, STR_NONE), STR_NONE,
-	             count_ports, &count, e))
+	if (txn_scan(c->t, key_prefix(c->a, KEY_ENDPOINT, now->account), STR_NONE, count_ports,
+	             &count, e))
 		return -1;
 	if (count <= PORTS_ACCOUNT)
 		return 0;

@@ -170,7 +170,7 @@ static int mount_apply(struct command_env *c, struct spec_change *change,
 	if (names_of(c, &a, change->service, m->name, &names, e))
 		return -1;
 	for (size_t i = 0; i < names.n; i++) {
-		if (!txn_has(c->t, key_make(&a, KEY_VOLUME, c->account, names.v[i], STR_NONE)))
+		if (!txn_has(c->t, key_make(&a, KEY_VOLUME, c->account, names.v[i])))
 			continue;
 		exists = true;
 		if (volume_apply(c, change, names.v[i], m, e))

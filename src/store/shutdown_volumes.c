@@ -62,7 +62,7 @@ static bool should_move(const struct handover *h)
 /* The running migration that takes the volume along, whoever began it. */
 static int find_move(struct handover *h, struct err *e)
 {
-	struct str prefix = key_prefix(h->c.a, KEY_MIGRATION, h->volume.account, STR_NONE);
+	struct str prefix = key_prefix(h->c.a, KEY_MIGRATION, h->volume.account);
 	struct strs keys;
 
 	if (txn_keys(h->c.t, h->c.a, prefix, SIZE_MAX, &keys, e))
@@ -159,7 +159,7 @@ static void begin_snapshot(struct handover *h)
 static int snapshot(struct handover *h, struct err *e)
 {
 	const struct volume *v = &h->volume;
-	struct str key = key_make(h->c.a, KEY_SNAPSHOT_PLAN, v->account, v->name, STR_NONE);
+	struct str key = key_make(h->c.a, KEY_SNAPSHOT_PLAN, v->account, v->name);
 	struct snapshot_plan plan = { 0 };
 
 	abandon_move(h);
@@ -201,8 +201,7 @@ int shutdown_check_failover(struct command_env *c, struct volume_restore *r, str
 	struct str key = key_make(c->a, KEY_HANDOVER, r->source, r->account, r->volume), last;
 	struct volume_handover record = { 0 };
 
-	if (!r->failover ||
-	    !txn_has(c->t, key_make(c->a, KEY_ABSENCE, r->source, STR_NONE, STR_NONE)))
+	if (!r->failover || !txn_has(c->t, key_make(c->a, KEY_ABSENCE, r->source)))
 		return 0;
 	if (txn_get(c->t, c->a, key, volume_handover_fields, &record, e) < 0)
 		return -1;

@@ -20,14 +20,14 @@ static bool has_snapshot(struct object_tree state, const struct volume *v)
 int site_read(struct object_tree state, struct str account, struct str volume, struct site *out,
               struct err *e)
 {
-	struct str key = key_make(state.a, KEY_VOLUME, account, volume, STR_NONE);
+	struct str key = key_make(state.a, KEY_VOLUME, account, volume);
 
 	*out = (struct site){ 0 };
 	if (state.get(state.txn, state.a, key, volume_fields, &out->volume, e) < 0)
 		return -1;
 	if (!out->volume.node.n)
 		return 0;
-	key = key_make(state.a, KEY_NODE, out->volume.node, STR_NONE, STR_NONE);
+	key = key_make(state.a, KEY_NODE, out->volume.node);
 	if (state.get(state.txn, state.a, key, node_fields, &out->home, e) < 0)
 		return -1;
 	out->has_snapshot = str_is(out->home.state, "lost") && has_snapshot(state, &out->volume);

@@ -16,7 +16,7 @@ int command_nest(struct command_env *c, int cmd, const struct field *f, const vo
 int service_due(struct command_env *c, struct str account, struct str id, int64_t due_ns,
                 struct err *e)
 {
-	struct str key = key_make(c->a, KEY_SERVICE_DUE, account, id, STR_NONE);
+	struct str key = key_make(c->a, KEY_SERVICE_DUE, account, id);
 
 	if (!due_ns)
 		return txn_del(c->t, key, e);
@@ -184,7 +184,7 @@ static int awaits_one(void *volume, struct str key, struct str val)
 
 bool task_awaits_volume(struct command_env *c, struct str account, struct str volume)
 {
-	struct str prefix = key_prefix(c->a, KEY_TASK, account, STR_NONE);
+	struct str prefix = key_prefix(c->a, KEY_TASK, account);
 
 	return txn_scan(c->t, prefix, STR_NONE, awaits_one, &volume, NULL) > 0;
 }
@@ -215,8 +215,7 @@ COMMAND(cmd_task_release)
 	(void)result;
 	if (q->except.n > TASK_RELEASE_EXCEPT_MAX)
 		return err_set(e, E2BIG, "a release names %zu tasks", q->except.n);
-	if (txn_put(c->t, key_make(c->a, KEY_TASK_RELEASE, c->node, STR_NONE, STR_NONE),
-	            task_release_fields, q, e) ||
+	if (txn_put(c->t, key_make(c->a, KEY_TASK_RELEASE, c->node), task_release_fields, q, e) ||
 	    txn_keys(c->t, c->a, STR(KEY_TASK_DRAINING "/"), SIZE_MAX, &draining, e))
 		return -1;
 	for (size_t i = 0; i < draining.n; i++)

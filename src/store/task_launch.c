@@ -15,8 +15,8 @@ static int values_of(struct command_env *c, const struct service *s, const struc
 {
 	struct node node = { 0 };
 
-	if (node_id.n && txn_get(c->t, c->a, key_make(c->a, "d", node_id, STR_NONE, STR_NONE),
-	                         node_fields, &node, e) < 0)
+	if (node_id.n &&
+	    txn_get(c->t, c->a, key_make(c->a, "d", node_id), node_fields, &node, e) < 0)
 		return -1;
 	*v = (struct placeholder_values){
 		.service_id = s->id,
@@ -82,8 +82,7 @@ static int complete(struct command_env *c, const struct service *s, const struct
 	ct->config.hostname = str_head(placeholders_expand(c->a, ct->config.hostname, &v), 64);
 	for (size_t i = 0; i < ct->config.env.n; i++)
 		ct->config.env.v[i] = placeholders_expand(c->a, ct->config.env.v[i], &v);
-	return txn_put(c->t, key_make(c->a, "c", ct->account, ct->id, STR_NONE), container_fields,
-	               ct, e);
+	return txn_put(c->t, key_make(c->a, "c", ct->account, ct->id), container_fields, ct, e);
 }
 
 void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,

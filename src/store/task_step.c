@@ -68,7 +68,7 @@ int task_full_nodes(struct command_env *c, const struct container *ct, struct st
 		return -1;
 	/* A move that is being tried has changed the containers' records, but not the tasks'. */
 	for (struct task *t = r.tasks.v; t < r.tasks.v + r.tasks.n; t++) {
-		struct str key = key_make(c->a, KEY_CONTAINER, t->account, t->container, STR_NONE);
+		struct str key = key_make(c->a, KEY_CONTAINER, t->account, t->container);
 		struct container other = { 0 };
 
 		if (t->container.n &&
@@ -163,8 +163,7 @@ static int releases_read(struct command_env *c, struct rollout *r, struct err *e
 	struct task_release *of = arena_new_n(c->a, struct task_release, r->node_count);
 
 	for (size_t i = 0; i < r->node_count; i++)
-		if (txn_get(c->t, c->a,
-		            key_make(c->a, KEY_TASK_RELEASE, r->nodes[i].id, STR_NONE, STR_NONE),
+		if (txn_get(c->t, c->a, key_make(c->a, KEY_TASK_RELEASE, r->nodes[i].id),
 		            task_release_fields, &of[i], e) < 0)
 			return -1;
 	for (struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
@@ -188,8 +187,8 @@ bool task_is_released_by_all(struct command_env *c, const struct task *t)
 		struct str id = str_drop(nodes.v[i], sizeof KEY_NODE);
 		struct task_release of = { 0 };
 
-		txn_get(c->t, c->a, key_make(c->a, KEY_TASK_RELEASE, id, STR_NONE, STR_NONE),
-		        task_release_fields, &of, NULL);
+		txn_get(c->t, c->a, key_make(c->a, KEY_TASK_RELEASE, id), task_release_fields, &of,
+		        NULL);
 		if (!task_is_released(&of, t->id, since) && !place_lost(c, id))
 			return false;
 	}

@@ -22,7 +22,7 @@ static int note_user(void *ctx, struct str key, struct str val)
 
 	if (rec_decode(&a, val, task_fields, &t, NULL) || task_has_ended(&t) || !t.container.n)
 		return 0;
-	key = key_make(&a, KEY_CONTAINER, t.account, t.container, STR_NONE);
+	key = key_make(&a, KEY_CONTAINER, t.account, t.container);
 	if (txn_get(all->c->t, &a, key, container_fields, &ct, NULL) != 1)
 		return 0;
 	if (ct.want != WANT_RUNNING || str_eq(ct.node, all->except_node))
@@ -59,8 +59,7 @@ int tasks_forget_volume(struct command_env *c, struct str account, struct str vo
 	struct command_env owner = *c;
 
 	owner.account = account;
-	if (txn_scan(c->t, key_prefix(c->a, KEY_TASK, account, STR_NONE), STR_NONE, note_user, &all,
-	             e) < 0)
+	if (txn_scan(c->t, key_prefix(c->a, KEY_TASK, account), STR_NONE, note_user, &all, e) < 0)
 		return -1;
 	for (size_t i = 0; i < all.containers.n; i++) {
 		struct container ct = { 0 };

@@ -4,6 +4,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
+#include "model/image.h"
+#include "model/keys.h"
 #include "store/db.h"
 #include "store/lmdb.h"
 
@@ -344,4 +346,14 @@ int64_t view_wait(struct view *v, int64_t revision, int timeout_ms)
 	n = v->newest < revision ? 0 : v->newest;
 	pthread_mutex_unlock(&v->lock);
 	return n;
+}
+
+int view_nodes(struct view_txn *t, struct arena *a, struct nodes *out, struct err *e)
+{
+	return view_list(t, a, STR(KEY_NODE "/"), node_fields, sizeof *out->v, out, e);
+}
+
+int view_cluster(struct view_txn *t, struct arena *a, struct cluster *out, struct err *e)
+{
+	return view_get(t, a, STR(KEY_CLUSTER), cluster_fields, out, e);
 }

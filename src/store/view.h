@@ -17,6 +17,8 @@
 #include "base/err.h"
 #include "codec/field.h"
 
+struct cluster;
+struct nodes;
 struct view;
 
 struct view_txn {
@@ -67,6 +69,9 @@ void view_scan_end(struct view_scan *s);              /* safe to call twice */
 /* A whole list at once: `list` is the struct { type *v; size_t n; }, `size` that of one element. */
 int view_list(struct view_txn *t, struct arena *a, struct str prefix, const struct field *f, size_t size,
               void *list, struct err *e);
+int view_nodes(struct view_txn *t, struct arena *a, struct nodes *out, struct err *e);     /* returns as view_list() does */
+int view_cluster(struct view_txn *t, struct arena *a, struct cluster *out, struct err *e); /* returns as view_get() does */
+
 size_t view_count(struct view_txn *t, struct str prefix);
 
 /* Events are trimmed, oldest first, whoever made them (store/event.h). True: all that came after `revision` are there, since an older one is. */

@@ -25,8 +25,8 @@ static bool is_worker(struct command_env *c, struct str id)
 	struct node n = { 0 };
 	struct str val;
 
-	if (txn_get_raw(c->t, key_make(c->a, "d", id, STR_NONE, STR_NONE), &val, NULL) != 1 &&
-	    txn_get_raw(c->t, key_make(c->a, "D", id, STR_NONE, STR_NONE), &val, NULL) != 1)
+	if (txn_get_raw(c->t, key_make(c->a, "d", id), &val, NULL) != 1 &&
+	    txn_get_raw(c->t, key_make(c->a, "D", id), &val, NULL) != 1)
 		return false;
 	return rec_decode_one(c->a, val, role_fields, &n, NULL) == 0 && n.worker;
 }
@@ -37,8 +37,7 @@ static bool is_worker(struct command_env *c, struct str id)
 static int owns(struct command_env *c, struct str account, struct str id, struct container *ct,
                 struct err *e)
 {
-	int found = txn_get(c->t, c->a, key_make(c->a, "c", account, id, STR_NONE),
-	                    container_fields, ct, e);
+	int found = txn_get(c->t, c->a, key_make(c->a, "c", account, id), container_fields, ct, e);
 
 	return found < 0 ? -1 : !found || str_eq(ct->node, c->node);
 }
@@ -59,8 +58,7 @@ static int own_exec(struct command_env *c, void *in, struct err *e)
 {
 	const struct exec *q = in;
 	struct exec x = { 0 };
-	int found = txn_get(c->t, c->a, key_make(c->a, "x", q->account, q->id, STR_NONE),
-	                    exec_fields, &x, e);
+	int found = txn_get(c->t, c->a, key_make(c->a, "x", q->account, q->id), exec_fields, &x, e);
 
 	if (found <= 0)
 		return found ? -1 : 1;
@@ -131,7 +129,7 @@ static int permitted_commit(struct command_env *c, void *in, struct err *e)
 	struct strs keys;
 
 	if (!str_is(q->action, "commit") || q->refs.n > 1 ||
-	    txn_has(c->t, key_make(c->a, "i", c->account, q->image.id, STR_NONE)))
+	    txn_has(c->t, key_make(c->a, "i", c->account, q->image.id)))
 		return 0;
 	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_COMMIT_PERMIT, c->node, c->account), SIZE_MAX,
 	             &keys, e))
@@ -156,7 +154,7 @@ static int existing_images(struct command_env *c, void *in, struct err *e)
 
 	(void)e;
 	for (size_t i = 0; i < added->n; i++)
-		if (txn_has(c->t, key_make(c->a, "i", added->v[i], STR_NONE, STR_NONE)))
+		if (txn_has(c->t, key_make(c->a, "i", added->v[i])))
 			added->v[kept++] = added->v[i];
 	added->n = kept;
 	return 1;
@@ -170,8 +168,8 @@ static int own_move_finalized(struct command_env *c, void *in, struct err *e)
 	const struct migration_step *q = in;
 	struct migration m = { 0 };
 
-	if (txn_get(c->t, c->a, key_make(c->a, KEY_MIGRATION, c->account, q->id, STR_NONE),
-	            migration_fields, &m, e) < 0)
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_MIGRATION, c->account, q->id), migration_fields,
+	            &m, e) < 0)
 		return -1;
 	return str_is(q->action, "finalize") && str_eq(m.source, c->node);
 }
@@ -189,8 +187,7 @@ static int may_claim(struct command_env *c, struct str id, struct err *e)
 		return 1;
 	for (size_t i = 0; i < b.copies.holders.n; i++) {
 		struct node n = { 0 };
-		int found = txn_get(c->t, c->a,
-		                    key_make(c->a, "d", b.copies.holders.v[i], STR_NONE, STR_NONE),
+		int found = txn_get(c->t, c->a, key_make(c->a, "d", b.copies.holders.v[i]),
 		                    node_fields, &n, e);
 
 		if (found < 0 || holder_is_bucket(b.copies.holders.v[i]))
@@ -264,7 +261,7 @@ static int own_record(struct command_env *c, void *in, struct err *e)
 		    !str_starts(host, STR("127.")) && str_eq(host, host_of(m->address)))
 			return err_set(e, EAGAIN, "%.*s is the address of manager %.*s",
 			               STR_ARG(host), STR_ARG(m->name));
-	return txn_has(c->t, key_make(c->a, "d", c->node, STR_NONE, STR_NONE));
+	return txn_has(c->t, key_make(c->a, "d", c->node));
 }
 
 bool sender_acts_for(struct command_env *c, struct str node)
@@ -278,7 +275,7 @@ bool sender_acts_for(struct command_env *c, struct str node)
 
 int worker_hosts(struct command_env *c, struct str node, struct str account, struct err *e)
 {
-	struct str key = key_make(c->a, KEY_HOSTED, node, account, STR_NONE);
+	struct str key = key_make(c->a, KEY_HOSTED, node, account);
 
 	return !is_worker(c, node) || txn_has(c->t, key) ? 0 : txn_put_raw(c->t, key, STR(""), e);
 }
@@ -291,8 +288,8 @@ static int hosted_usage(struct command_env *c, void *in, struct err *e)
 
 	(void)e;
 	for (const struct usage_row *row = rows->v; row < rows->v + rows->n; row++)
-		if (txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, row->account, STR_NONE)) ||
-		    txn_has(c->t, key_make(c->a, "S", row->account, c->node, STR_NONE)))
+		if (txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, row->account)) ||
+		    txn_has(c->t, key_make(c->a, "S", row->account, c->node)))
 			rows->v[kept++] = *row;
 	rows->n = kept;
 	return 1;

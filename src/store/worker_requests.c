@@ -21,8 +21,7 @@ struct check {
 static bool get(const struct check *k, const char *prefix, struct str account, struct str id,
                 const struct field *f, void *out)
 {
-	return view_get(k->t, k->a, key_make(k->a, prefix, account, id, STR_NONE), f, out, NULL) ==
-	       1;
+	return view_get(k->t, k->a, key_make(k->a, prefix, account, id), f, out, NULL) == 1;
 }
 
 static bool hosts(const struct check *k, struct str account, struct str id, struct container *c)
@@ -46,7 +45,7 @@ static bool runs_image(const struct check *k, struct str account, struct str ima
 	struct str key, val;
 	bool found = false;
 
-	if (view_scan(k->t, &s, key_prefix(k->a, "c", account, STR_NONE), NULL))
+	if (view_scan(k->t, &s, key_prefix(k->a, "c", account), NULL))
 		return false;
 	while (!found && view_next(&s, &key, &val)) {
 		auto_arena a = ARENA_INIT;
@@ -65,8 +64,8 @@ static bool moves_image(const struct check *k, struct str source, struct str tar
 {
 	struct migrations all = { 0 };
 
-	if (view_list(k->t, k->a, key_prefix(k->a, KEY_MIGRATION, account, STR_NONE),
-	              migration_fields, sizeof *all.v, &all, NULL))
+	if (view_list(k->t, k->a, key_prefix(k->a, KEY_MIGRATION, account), migration_fields,
+	              sizeof *all.v, &all, NULL))
 		return false;
 	for (const struct migration *m = all.v; m < all.v + all.n; m++) {
 		if (!migration_is_pending(m) || !str_eq(m->target, target) ||
@@ -91,7 +90,7 @@ static bool keeps_copy(const struct check *k, struct str account, struct str ima
 	struct image found = { 0 };
 
 	return get(k, "i", account, image, image_size_fields, &found) &&
-	       view_list(k->t, k->a, STR("d/"), node_fields, sizeof *all.v, &all, NULL) == 0 &&
+	       view_nodes(k->t, k->a, &all, NULL) == 0 &&
 	       copies_keeps(all.v, all.n, image, STR_NONE, k->worker);
 }
 

@@ -55,10 +55,9 @@ static struct rows sum_children(struct arena *a, const struct sync_listing *l, s
 		                   : S_ISLNK(m->mode) ? "link"
 		                                      : "file";
 
-		if (!rows.n || !is_within(m->path, rows.v[rows.n - 1].path)) {
-			rows.v = arena_more(a, rows.v, rows.n, sizeof *rows.v);
-			rows.v[rows.n++] = (struct row){ .path = m->path, .type = str_of(type) };
-		}
+		if (!rows.n || !is_within(m->path, rows.v[rows.n - 1].path))
+			ARENA_APPEND(a, &rows,
+			             (struct row){ .path = m->path, .type = str_of(type) });
 		rows.v[rows.n - 1].files += !S_ISDIR(m->mode);
 		rows.v[rows.n - 1].bytes += m->size;
 	}

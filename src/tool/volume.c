@@ -60,8 +60,7 @@ static int call(struct admin *c, const char *method, struct str path, struct str
 {
 	char separator = str_find(path, '?') < 0 ? '?' : '&';
 
-	if (str_find_str(path, STR("//")) >= 0 || str_find_str(path, STR("/?")) >= 0 ||
-	    str_ends(path, STR("/")))
+	if (str_contains(path, "//") || str_contains(path, "/?") || str_ends(path, STR("/")))
 		return err_set(e, EINVAL, "the name is empty");
 	if (c->owner)
 		path = admin_path(c, arena_printf(&c->arena, "%s%caccount=", path.p, separator).p,
@@ -302,12 +301,6 @@ static int finalize(struct admin *c, char **word, struct err *e)
 	return act(c, word[0], "?action=finalize", "finalized", e);
 }
 
-static void add_move(struct arena *a, struct migrations *to, const struct migration *m)
-{
-	to->v = arena_more(a, to->v, to->n, sizeof *m);
-	to->v[to->n++] = *m;
-}
-
 /* Adds what has left the node to `all`. The rest is in `stayed`. */
 static int evacuate_once(struct admin *c, const char *node, struct evacuation *all,
                          struct evacuation *stayed, struct err *e)
@@ -329,7 +322,7 @@ static int evacuate_once(struct admin *c, const char *node, struct evacuation *a
 		c->owner = arena_cstr(a, m->account);
 		rc = follow(c, m, e);
 		outcome = m->switched ? all : stayed;
-		add_move(a, &outcome->moves, m);
+		ARENA_APPEND(a, &outcome->moves, *m);
 		if (rc)
 			strs_add(a, &outcome->refused, arena_printf(a, "%s: %s", c->owner, e->msg));
 	}
@@ -426,7 +419,7 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 			return -1;
 	} while (stayed.refused.n && !stayed.moves.n && all.moves.n > before);
 	for (size_t i = 0; i < stayed.moves.n; i++)
-		add_move(a, &all.moves, &stayed.moves.v[i]);
+		ARENA_APPEND(a, &all.moves, stayed.moves.v[i]);
 	for (size_t i = 0; i < stayed.refused.n; i++)
 		strs_add(a, &all.refused, stayed.refused.v[i]);
 	if (await_replacements(c, node, &all.refused, e))

@@ -51,7 +51,7 @@ int metrics_discover_containers(struct req *r, struct err *e)
 	struct containers all = { 0 };
 	const char *separator = "";
 
-	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, "c", who(r)->login, STR_NONE),
+	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, "c", who(r)->login),
 	                                    container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
 	view_end(&t);
@@ -84,7 +84,7 @@ static int read_nodes(struct req *r, struct nodes *nodes, struct err *e)
 
 	if (api_view(r, &t, e))
 		return -1;
-	return view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *nodes->v, nodes, e);
+	return view_nodes(&t, &r->arena, nodes, e);
 }
 
 int metrics_discover_nodes(struct req *r, struct err *e)

@@ -59,8 +59,7 @@ static int write_reserved(struct req *r, struct str id, struct buf *out, struct 
 	struct metric_family f;
 
 	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, key_make(&r->arena, "R", id, STR_NONE, STR_NONE),
-	             node_room_fields, &room, e) < 0)
+	    view_get(&t, &r->arena, key_make(&r->arena, "R", id), node_room_fields, &room, e) < 0)
 		return -1;
 	f = metric_family(out, "triton_node_promised_bytes", "gauge",
 	                  "Reserved for containers of a stated size.");

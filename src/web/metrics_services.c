@@ -34,7 +34,7 @@ static int rows_read(struct req *r, struct rows *out, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct str prefix = who(r)->operator_ ? STR(KEY_SERVICE "/")
-	                                      : key_prefix(a, KEY_SERVICE, who(r)->login, STR_NONE);
+	                                      : key_prefix(a, KEY_SERVICE, who(r)->login);
 	auto_view t = { 0 };
 	struct services all = { 0 };
 

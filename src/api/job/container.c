@@ -131,8 +131,7 @@ static int create(struct job_worker *w, const struct job_phase *p, struct contai
 
 static bool others_will_make_room(struct req *r)
 {
-	struct str prefix =
-		key_make(&r->arena, "n", who(r)->login, STR(JOB_CONTAINER_PREFIX), STR_NONE);
+	struct str prefix = key_make(&r->arena, "n", who(r)->login, STR(JOB_CONTAINER_PREFIX));
 	auto_view t = { 0 };
 
 	return api_view(r, &t, NULL) == 0 && view_count(&t, prefix);

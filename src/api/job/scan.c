@@ -21,9 +21,7 @@ static const struct task_limits cleanup_limits = { WORKERS_MAX + JOBS_PER_ACCOUN
 bool job_queue_is_ours(struct api *api, struct view_txn *t, struct str queue)
 {
 	auto_arena a = ARENA_INIT;
-	struct str starts[] = { key_make(&a, "d", str_head(queue, JOB_NODE_DIGITS), STR_NONE,
-		                         STR_NONE),
-		                STR("d/") };
+	struct str starts[] = { key_make(&a, "d", str_head(queue, JOB_NODE_DIGITS)), STR("d/") };
 	struct str key, val, owner = STR_NONE;
 	struct view_scan s;
 
@@ -80,8 +78,7 @@ static bool scan_containers(struct api *api, struct view_txn *t, struct str logi
 		struct container c = { 0 };
 		struct str rest;
 
-		view_get(t, &a, key_make(&a, "c", login, val, STR_NONE), container_fields, &c,
-		         NULL);
+		view_get(t, &a, key_make(&a, "c", login, val), container_fields, &c, NULL);
 		rest = str_drop(c.name, STR(JOB_CONTAINER_PREFIX).n + JOB_ID_LENGTH + 1);
 		if (!rest.n || !pairs_get(&c.config.labels, STR(LABEL_JOB)))
 			continue;

@@ -52,8 +52,7 @@ static bool is_readable(struct objects o, struct str id, const struct blob *b)
 		struct str holder = b->copies.holders.v[i];
 		struct node n = { 0 };
 
-		storage_get(o, key_make(o.a, "d", holder, STR_NONE, STR_NONE), node_fields, &n,
-		            &ignored);
+		storage_get(o, key_make(o.a, "d", holder), node_fields, &n, &ignored);
 		if ((n.server || holder_is_bucket(holder)) &&
 		    blob_label_read(o, holder, id, &label, &ignored) == 0)
 			return true;

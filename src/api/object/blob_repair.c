@@ -123,7 +123,7 @@ static bool advance(struct api *api, struct str group, struct progress *p)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
-	struct str prefix = key_prefix(&a, KEY_MEMBER, group, STR_NONE), key, val;
+	struct str prefix = key_prefix(&a, KEY_MEMBER, group), key, val;
 	struct str from = arena_printf(&a, "%.*s%s!", STR_ARG(prefix), p->after);
 	struct view_scan s;
 	struct err ignored;

@@ -67,8 +67,7 @@ static struct str found_path(struct objects o, const struct blob_label *label, s
 
 	if ((object_path_parse(o.a, label->path, &p, &ignored) == 0 ||
 	     key_path_split(o.a, label->path, &p, &key, &ignored) == 0) &&
-	    storage_get(o, key_make(o.a, "a", p.login, STR_NONE, STR_NONE), account_fields, &owner,
-	                &ignored) == 1 &&
+	    storage_get(o, key_make(o.a, "a", p.login), account_fields, &owner, &ignored) == 1 &&
 	    str_eq(owner.id, label->account_id)) {
 		login = p.login;
 		rest = str_drop(p.text, login.n + 1);
@@ -268,7 +267,7 @@ static int scrub_step(struct scrubber *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct objects o = { s->api, &a };
-	struct str key = key_make(&a, KEY_DISK, s->api->node_id, STR_NONE, STR_NONE);
+	struct str key = key_make(&a, KEY_DISK, s->api->node_id);
 	struct storage settings = { 0 };
 	struct blob_disk disk = { 0 };
 	int64_t now = agreed_now_ns();

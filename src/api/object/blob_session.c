@@ -140,7 +140,7 @@ static int session_connect(struct api *api, struct blob_session *s, struct str h
 	struct ipc_client *via = api->blob;
 
 	if (holder_is_bucket(holder)) {
-		struct str key = key_make(&a, KEY_BUCKET, holder, STR_NONE, STR_NONE);
+		struct str key = key_make(&a, KEY_BUCKET, holder);
 
 		if (!bucket.url.n &&
 		    storage_get((struct objects){ api, &a }, key, bucket_fields, &bucket, e) < 0)
@@ -164,9 +164,7 @@ static int session_connect(struct api *api, struct blob_session *s, struct str h
 	set_timeout(s->fd, SO_SNDTIMEO, DISK_S);
 	set_timeout(s->fd, SO_RCVTIMEO, response_seconds(holder));
 	s->holder = holder;
-	s->frame = malloc(sizeof(*s->frame));
-	if (!s->frame)
-		die_of_memory();
+	s->frame = or_die(malloc(sizeof(*s->frame)));
 	return 0;
 }
 

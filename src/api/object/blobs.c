@@ -39,8 +39,8 @@ struct object_tree object_tree_of(struct view_txn *t, struct arena *a)
 static int holder_read(struct view_txn *t, struct arena *a, const struct storage *settings,
                        struct holder *h, struct err *e)
 {
-	struct str disk_key = key_make(a, KEY_DISK, h->id, STR_NONE, STR_NONE);
-	struct str room_key = key_make(a, "R", h->id, STR_NONE, STR_NONE);
+	struct str disk_key = key_make(a, KEY_DISK, h->id);
+	struct str room_key = key_make(a, "R", h->id);
 	struct blob_disk disk = { 0 };
 	struct node_room room = { 0 };
 	int reported = view_get(t, a, disk_key, blob_disk_fields, &disk, e);
@@ -63,8 +63,7 @@ int storage_view_read(struct view_txn *t, struct arena *a, struct storage_view *
 
 	*out = (struct storage_view){ .settings = STORAGE_DEFAULTS };
 	found = view_get(t, a, STR(KEY_STORAGE), storage_fields, &out->settings, e);
-	if (found < 0 || view_get(t, a, STR("m/cluster"), cluster_fields, &dc, e) < 0 ||
-	    view_list(t, a, STR("d/"), node_fields, sizeof(*nodes.v), &nodes, e))
+	if (found < 0 || view_cluster(t, a, &dc, e) < 0 || view_nodes(t, a, &nodes, e))
 		return -1;
 	out->generation = dc.generation.n ? dc.generation : dc.id;
 	for (size_t i = 0; i < nodes.n; i++) {

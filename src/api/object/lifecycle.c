@@ -158,8 +158,7 @@ static int passes_update(struct api *api, struct map *passes, struct err *e)
 		if (!str_ends(key, suffix))
 			continue;
 		if (!(p = map_get(passes, name))) {
-			if (!(p = calloc(1, sizeof(*p))))
-				die_of_memory();
+			p = or_die(calloc(1, sizeof(*p)));
 			map_put(passes, name, p);
 		}
 		crc = crc32c(0, val.p, val.n);

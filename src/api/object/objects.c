@@ -61,8 +61,7 @@ static int consider(struct listing *l, struct str name, struct str record, struc
 	if ((obj.directory ? q->no_directories : q->no_objects) ||
 	    (q->reverse ? order > 0 : order < 0))
 		return 0;
-	l->v = arena_more(l->scratch, l->v, l->n, sizeof(*l->v));
-	l->v[l->n++] = (struct candidate){ name, record, ns };
+	ARENA_APPEND(l->scratch, l, (struct candidate){ name, record, ns });
 	return 0;
 }
 
@@ -186,13 +185,6 @@ int object_command(struct objects o, int cmd, const struct object_change *in, st
 	if (out)
 		*out = (struct object){ .name = p.names.n ? p.names.v[p.names.n - 1] : p.login };
 	return storage_command(o, p.login, cmd, object_change_fields, in, object_fields, out, e);
-}
-
-int object_mkdir(struct objects o, struct str path, bool parents, struct err *e)
-{
-	struct object_change in = { .path = path, .object.directory = true, .parents = parents };
-
-	return object_command(o, CMD_OBJECT_PUT, &in, NULL, e);
 }
 
 int object_remove(struct objects o, struct str path, struct err *e)

@@ -37,8 +37,6 @@ struct object_page {
 int object_list(struct objects o, struct str path, const struct object_query *q,
                 struct object_page *out, struct err *e);
 
-/* Succeeds if the directory exists. */
-int object_mkdir(struct objects o, struct str path, bool parents, struct err *e);
 int object_remove(struct objects o, struct str path, struct err *e);
 
 /* Any command that takes an object_change: a link, new metadata, the above with conditions. */
@@ -95,9 +93,6 @@ int object_next(struct object_reader *r, struct str *bytes, struct err *e);
 struct source object_source(struct object_reader *r);
 void object_close(struct object_reader **r); /* fine with a NULL in it */
 #define auto_reader __attribute__((cleanup(object_close))) struct object_reader
-
-/* The whole object to a descriptor. */
-int object_send(struct objects o, const struct object *obj, int fd, struct err *e);
 
 /* --- multipart uploads (object_upload.c) ---
  * An upload is the directory upload_path(). Write a part with object_put() to DIRECTORY/NUMBER (0

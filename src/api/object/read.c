@@ -72,7 +72,7 @@ enum distance { LOCAL, REMOTE, DOUBTFUL, DISTANCES };
 
 static enum distance distance_of(struct objects o, struct str holder)
 {
-	struct str key = key_make(o.a, "d", holder, STR_NONE, STR_NONE);
+	struct str key = key_make(o.a, "d", holder);
 	struct node n = { 0 };
 	struct err ignored;
 
@@ -244,16 +244,4 @@ void object_close(struct object_reader **r)
 	arena_release(&(*r)->a);
 	transfer_end(&(*r)->transfer);
 	*r = NULL;
-}
-
-int object_send(struct objects o, const struct object *obj, int fd, struct err *e)
-{
-	auto_reader *r = object_open(o, STR_NONE, obj, 0, obj->size, e);
-	struct str bytes;
-	int rc = -1;
-
-	while (r && (rc = object_next(r, &bytes, e)) > 0)
-		if (fd_write_all(fd, bytes.p, bytes.n))
-			return err_sys(e, "write object %.*s", STR_ARG(obj->name));
-	return rc;
 }

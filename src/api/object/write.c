@@ -52,8 +52,7 @@ static int quota_check(struct put *p, int64_t objects, int64_t size, struct err 
 		return -1;
 	if (!p->owner.limits.storage)
 		return 0;
-	if (view_get(&t, &a, key_make(&a, KEY_STORED, login, STR_NONE, STR_NONE),
-	             object_usage_fields, &used, e) < 0)
+	if (view_get(&t, &a, key_make(&a, KEY_STORED, login), object_usage_fields, &used, e) < 0)
 		return -1;
 	return transfer_reserve(&p->transfer, p->path, bytes, p->freed,
 	                        p->owner.limits.storage - used.bytes, e);
@@ -83,8 +82,7 @@ static int prepare(struct put *p, struct err *e)
 	if (storage_check_upgraded(p->o, e) || size_check(p, p->w->size, e) ||
 	    view_begin(p->o.api->view, &t, e) || object_locate(tree, name, false, &w, e) ||
 	    object_put_check(tree, &w, p->change, e) || storage_view_read(&t, a, &p->storage, e) ||
-	    view_get(&t, a, key_make(a, "a", w.path.login, STR_NONE, STR_NONE), account_fields,
-	             &p->owner, e) < 0)
+	    view_get(&t, a, key_make(a, "a", w.path.login), account_fields, &p->owner, e) < 0)
 		return -1;
 	p->transfer.account = p->owner.login;
 	p->path = w.path.text;

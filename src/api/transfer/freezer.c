@@ -49,9 +49,8 @@ static int nodes_find(struct freezer *f, struct req *r, const struct volume *v, 
 	auto_view t = { 0 };
 
 	node_add(f, &r->arena, v->node);
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &a, key_prefix(&a, KEY_CONTAINER, v->account, STR_NONE),
-	              container_brief_fields, sizeof *all.v, &all, e))
+	if (api_view(r, &t, e) || view_list(&t, &a, key_prefix(&a, KEY_CONTAINER, v->account),
+	                                    container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
 	for (const struct container *c = all.v; c < all.v + all.n; c++) {
 		struct frozen_node *n = uses(c, v->name) ? node_add(f, &r->arena, c->node) : NULL;

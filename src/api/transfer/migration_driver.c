@@ -306,8 +306,7 @@ static bool has_key(struct view_txn *t, struct arena *a, const char *prefix, str
 	struct str value;
 
 	for (size_t i = 0; i < names->n; i++)
-		if (view_get_raw(t, a, key_make(a, prefix, account, names->v[i].key, STR_NONE),
-		                 &value, NULL))
+		if (view_get_raw(t, a, key_make(a, prefix, account, names->v[i].key), &value, NULL))
 			return true;
 	return false;
 }
@@ -318,9 +317,9 @@ static bool has_expired(struct view_txn *t, struct arena *a, const struct migrat
 {
 	struct node target = { 0 };
 
-	if (m->switched && (view_get(t, a, key_make(a, "d", m->target, STR_NONE, STR_NONE),
-	                             node_fields, &target, NULL) != 1 ||
-	                    node_is_lost(&target)))
+	if (m->switched &&
+	    (view_get(t, a, key_make(a, "d", m->target), node_fields, &target, NULL) != 1 ||
+	     node_is_lost(&target)))
 		return false;
 	return agreed_known_ns() - m->finished.ns > RETAIN_NS ||
 	       (m->switched && agreed_known_ns() - m->finished.ns > RETAIN_MIN_NS &&

@@ -8,7 +8,7 @@
 
 int api_migrations(struct req *r, struct migrations *out, struct err *e)
 {
-	struct str prefix = key_prefix(&r->arena, KEY_MIGRATION, who(r)->login, STR_NONE);
+	struct str prefix = key_prefix(&r->arena, KEY_MIGRATION, who(r)->login);
 	auto_view t = { 0 };
 
 	*out = (struct migrations){ 0 };
@@ -55,7 +55,7 @@ int api_migration_act(struct req *r, struct migration *m, struct str action, str
 
 static int reread(struct req *r, struct arena *a, struct migration *m, struct err *e)
 {
-	struct str key = key_make(a, KEY_MIGRATION, m->account, m->id, STR_NONE);
+	struct str key = key_make(a, KEY_MIGRATION, m->account, m->id);
 	struct node source = { 0 };
 	auto_view t = { 0 };
 	int found;
@@ -64,8 +64,7 @@ static int reread(struct req *r, struct arena *a, struct migration *m, struct er
 	found = api_view(r, &t, e) ? -1 : view_get(&t, a, key, migration_fields, m, e);
 	if (found <= 0)
 		return found ? -1 : err_set(e, ENOENT, "the move is no longer on record");
-	if (view_get(&t, a, key_make(a, "d", m->source, STR_NONE, STR_NONE), node_fields, &source,
-	             e) < 0)
+	if (view_get(&t, a, key_make(a, "d", m->source), node_fields, &source, e) < 0)
 		return -1;
 	if (node_is_lost(&source) && str_is(m->state, "running"))
 		return err_set(e, EAGAIN, "node %.*s is lost; %s", STR_ARG(source.name),

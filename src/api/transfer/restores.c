@@ -30,7 +30,7 @@ int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
 
 int api_restore_find(struct req *r, struct str volume, struct volume_restore *out, struct err *e)
 {
-	struct str key = key_make(&r->arena, KEY_RESTORE, who(r)->login, volume, STR_NONE);
+	struct str key = key_make(&r->arena, KEY_RESTORE, who(r)->login, volume);
 	auto_view t = { 0 };
 	int found;
 

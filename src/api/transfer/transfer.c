@@ -3,6 +3,7 @@
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
+#include "os/fd.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -74,11 +75,6 @@ int transfer_tick(struct transfer *t, struct err *e)
 	return t->tick(t, e);
 }
 
-static bool readable(int fd, int timeout_ms)
-{
-	return poll(&(struct pollfd){ .fd = fd, .events = POLLIN }, 1, timeout_ms) == 1;
-}
-
 static int await(struct transfer *t, int fd, struct err *e)
 {
 	int64_t until = clock_mono_ms() + t->stall_ms;
@@ -86,7 +82,7 @@ static int await(struct transfer *t, int fd, struct err *e)
 	while (clock_mono_ms() < until) {
 		if (transfer_tick(t, e))
 			return -1;
-		if (readable(fd, TICK_MS))
+		if (fd_readable(fd, TICK_MS))
 			return 0;
 	}
 	return err_set(e, ETIMEDOUT, "the copy made no progress for %d s", t->stall_ms / 1000);
@@ -142,7 +138,7 @@ int transfer_read_byte(int fd, int timeout_ms)
 {
 	unsigned char byte;
 
-	return readable(fd, timeout_ms) && read(fd, &byte, 1) == 1 ? byte : -1;
+	return fd_readable(fd, timeout_ms) && read(fd, &byte, 1) == 1 ? byte : -1;
 }
 
 int transfer_install(struct transfer *t, struct str node, struct err *e)

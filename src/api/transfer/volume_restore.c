@@ -21,8 +21,7 @@ static int choose_node(struct req *r, struct volume *v, struct err *e)
 	struct nodes all = { 0 };
 	bool lacks_drbd = false;
 
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof *all.v, &all, e))
+	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct node *n = &all.v[i];

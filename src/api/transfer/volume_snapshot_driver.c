@@ -243,7 +243,7 @@ static bool is_due(struct view_txn *t, const struct snapshot_plan *plan, const s
 	if (snapshot_schedule_parse(&v->options, &schedule, NULL) ||
 	    plan->due.ns <= now_ns + schedule.interval_ns + NS_PER_MINUTE)
 		return plan->due.ns <= now_ns;
-	view_get(t, &a, STR(KEY_CLUSTER), cluster_fields, &dc, NULL);
+	view_cluster(t, &a, &dc, NULL);
 	return dc.records >= RECORDS_AGREED_TIME;
 }
 
@@ -316,8 +316,8 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 		struct volume v = { 0 };
 
 		if (rec_decode(&one, val, snapshot_plan_fields, &plan, NULL) ||
-		    view_get(t, &one, key_make(&one, "v", plan.account, plan.volume, STR_NONE),
-		             volume_fields, &v, NULL) != 1 ||
+		    view_get(t, &one, key_make(&one, "v", plan.account, plan.volume), volume_fields,
+		             &v, NULL) != 1 ||
 		    !is_due(t, &plan, &v) || v.hold.n || !task_node_is_ours(api, t, v.node))
 			continue;
 		due = arena_more(&a, due, count, sizeof *due);

@@ -158,7 +158,7 @@ int api_volume_snapshot(struct req *r, struct str volume, struct str name,
 
 int api_snapshot_plan(struct req *r, struct str volume, struct snapshot_plan *out, struct err *e)
 {
-	struct str key = key_make(&r->arena, KEY_SNAPSHOT_PLAN, who(r)->login, volume, STR_NONE);
+	struct str key = key_make(&r->arena, KEY_SNAPSHOT_PLAN, who(r)->login, volume);
 	auto_view t = { 0 };
 
 	*out = (struct snapshot_plan){ .volume = volume };

@@ -76,11 +76,6 @@ int inline_recall(struct build *b, struct str read, struct str *digest, struct e
 	return 0;
 }
 
-static int by_key(const void *x, const void *y)
-{
-	return str_cmp(((const struct pair *)x)->key, ((const struct pair *)y)->key);
-}
-
 struct str inline_note(struct graph *g)
 {
 	auto_buf note = BUF_INIT(1 << 20);
@@ -88,7 +83,7 @@ struct str inline_note(struct graph *g)
 
 	if (!g->main->inline_cache || !reads->n)
 		return STR_NONE;
-	qsort(reads->v, reads->n, sizeof(*reads->v), by_key);
+	qsort(reads->v, reads->n, sizeof(*reads->v), str_order);
 	buf_puts(&note, NOTE);
 	for (size_t i = 0; i < reads->n; i++)
 		buf_printf(&note, " %.*s=%.*s", STR_ARG(reads->v[i].key), STR_ARG(reads->v[i].val));

@@ -46,10 +46,9 @@ static int measure(struct build *b, struct headroom *h, struct err *e)
 
 	r.arena = ARENA_INIT;
 	failed = api_view(&r, &t, e) ||
-	         view_get(&t, a, key_make(a, "R", api_of(&r)->node_id, STR_NONE, STR_NONE),
-	                  node_room_fields, &room, e) < 0 ||
-	         view_get(&t, a, key_make(a, "a", login, STR_NONE, STR_NONE), account_fields,
-	                  &account, e) < 0 ||
+	         view_get(&t, a, key_make(a, "R", api_of(&r)->node_id), node_room_fields, &room,
+	                  e) < 0 ||
+	         view_get(&t, a, key_make(a, "a", login), account_fields, &account, e) < 0 ||
 	         (account.limits.memory &&
 	          (holdings_read_kinds(&r, &t, login, HOLDINGS_MEMORY_KINDS, &held, e) ||
 	           view_list(&t, a, STR("p/"), package_fields, sizeof(*packages.v), &packages, e)));

@@ -15,14 +15,6 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t released = PTHREAD_COND_INITIALIZER;
 static struct map held; /* exclusive caches in use; only builds on this node mount them */
 
-static struct str hex_digest(struct arena *a, struct str text)
-{
-	char digest[DIGEST_TEXT + 1];
-
-	sha256_digest_of(text, digest);
-	return arena_str(a, digest_hex(str_of(digest)));
-}
-
 static struct step_mount *add_input(struct run_mounts *all, enum step_mount_kind kind,
                                     const struct run_mount *m)
 {
@@ -97,7 +89,7 @@ static void plan_cache(struct build *b, struct run_mounts *all, const struct run
 		                        .destination = m->target,
 		                        .rw = !m->read_only,
 		                        .no_copy = !seed.n };
-	volume->name = arena_printf(b->a, "build-cache-%.25s", hex_digest(b->a, identity).p);
+	volume->name = arena_printf(b->a, "build-cache-%.25s", sha256_hex(b->a, identity).p);
 	pairs_set(b->a, &volume->labels, STR(LABEL_BUILD_CACHE), m->id);
 	if (m->exclusive)
 		strs_add(b->a, &all->exclusive, volume->name);
@@ -130,7 +122,7 @@ static int plan_one(struct build *b, struct run_mounts *all, struct str text, st
 		plan_cache(b, all, m, digest);
 	if (m->type == RUN_TMPFS)
 		plan_tmpfs(all, m);
-	all->key = hex_digest(b->a, arena_printf(b->a, "%.*s %.*s %.*s", STR_ARG(all->key),
+	all->key = sha256_hex(b->a, arena_printf(b->a, "%.*s %.*s %.*s", STR_ARG(all->key),
 	                                         STR_ARG(digest), STR_ARG(text)));
 	return 0;
 }

@@ -40,8 +40,7 @@ static bool is_selectable(struct str path)
 	for (size_t i = 0; i < path.n; i++)
 		if (!isalnum((unsigned char)path.p[i]) && !strchr("-_./*@", path.p[i]))
 			return false;
-	return !str_is(path, ".") && str_find_str(path, STR("**")) < 0 &&
-	       str_find_str(path, STR("./")) < 0;
+	return !str_is(path, ".") && !str_contains(path, "**") && !str_contains(path, "./");
 }
 
 /* These paths, and what the plan says that other steps will read. */

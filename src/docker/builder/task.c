@@ -78,10 +78,8 @@ static void *thread_main(void *arg)
 
 int task_thread(pthread_t *thread, struct req *r, void (*run)(void *), void *arg, struct err *e)
 {
-	struct start *s = malloc(sizeof(*s));
+	struct start *s = or_die(malloc(sizeof(*s)));
 
-	if (!s)
-		die_of_memory();
 	*s = (struct start){ .limited = !who(r)->operator_, .run = run, .arg = arg };
 	s->login = arena_str(&s->arena, who(r)->login);
 	if (count_thread(s->login, true) < THREADS_MAX &&

@@ -68,9 +68,7 @@ static int job_join(struct call *c, struct str id, struct err *e)
 	pthread_mutex_lock(&ctl->lock);
 	c->job = map_get(&ctl->jobs, id);
 	if (!c->job && ctl->jobs.n < JOBS_MAX) {
-		c->job = calloc(1, sizeof(*c->job));
-		if (!c->job)
-			die_of_memory();
+		c->job = or_die(calloc(1, sizeof(*c->job)));
 		c->job->id = arena_str(&c->job->arena, id);
 		status_init(&c->job->status);
 		pthread_mutex_init(&c->job->files.lock, NULL);

@@ -49,8 +49,7 @@ static ssize_t walk_read(void *ctx, void *p, size_t n, struct err *e)
 /* Turns "./a/" into "a". False for the root, devices and whiteouts. */
 static bool normalize(struct tar_entry *t)
 {
-	if (t->type == TAR_CHAR || t->type == TAR_BLOCKDEV ||
-	    str_find_str(t->name, STR("/.wh.")) >= 0)
+	if (t->type == TAR_CHAR || t->type == TAR_BLOCKDEV || str_contains(t->name, "/.wh."))
 		return false;
 	t->name = str_drop(t->name, str_starts(t->name, STR("./")) ? 2 : 0);
 	t->name.n -= str_ends(t->name, STR("/"));

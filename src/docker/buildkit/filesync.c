@@ -181,8 +181,7 @@ int filesync_list(struct grpc_call *c, struct arena *a, struct file_list *out, s
 			               out->n);
 		p.stat.path = arena_str(a, p.stat.path);
 		p.stat.link = p.stat.link.n ? arena_str(a, p.stat.link) : STR("");
-		out->v = arena_more(a, out->v, out->n, sizeof(*out->v));
-		out->v[out->n++] = p.stat;
+		ARENA_APPEND(a, out, p.stat);
 	}
 	return -1;
 }

@@ -157,11 +157,6 @@ static bool parse_option(struct build *b, struct str key, struct str value)
 	return true;
 }
 
-static int by_key(const void *x, const void *y)
-{
-	return str_cmp(((const struct pair *)x)->key, ((const struct pair *)y)->key);
-}
-
 int frontend_options(struct build *b, const struct pairs *options, struct err *e)
 {
 	if (options->n > ITEMS_MAX)
@@ -169,7 +164,7 @@ int frontend_options(struct build *b, const struct pairs *options, struct err *e
 	if (pairs_get(options, STR("requestid")))
 		return err_set(e, ENOTSUP, "--check and --call are not supported by this builder");
 	/* They come in random order, and that of labels is part of a cache key. */
-	qsort(options->v, options->n, sizeof(*options->v), by_key);
+	qsort(options->v, options->n, sizeof(*options->v), str_order);
 	for (const struct pair *p = options->v; p < options->v + options->n; p++)
 		if (str_has_nul(p->key) || str_has_nul(p->val) || !str_is_utf8(p->key) ||
 		    !str_is_utf8(p->val) ||

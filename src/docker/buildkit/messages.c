@@ -139,9 +139,7 @@ int llb_refuse(struct err *e)
 
 static struct str attribute(const struct source_op *op, const char *name)
 {
-	const struct str *value = pairs_get(&op->attrs, str_of(name));
-
-	return value ? *value : STR("");
+	return pairs_value(&op->attrs, name);
 }
 
 /* Its id is "git://HOST/PATH#REF:DIRECTORY" whatever the protocol. */

@@ -68,8 +68,7 @@ static void add(struct records *all, struct record one)
 	one.description = str_head(one.description, 200);
 	while (!str_is_utf8(one.description))
 		one.description.n--;
-	all->v = arena_more(all->a, all->v, all->n, sizeof(one));
-	all->v[all->n++] = one;
+	ARENA_APPEND(all->a, all, one);
 }
 
 /* Takes an image and its ancestors out of the candidates. */
@@ -92,9 +91,9 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 
 	if (service_images_view(t, all->a, who(r)->login, &needed, e))
 		return -1;
-	if (view_list(t, all->a, key_prefix(all->a, "i", who(r)->login, STR_NONE), image_fields,
+	if (view_list(t, all->a, key_prefix(all->a, "i", who(r)->login), image_fields,
 	              sizeof(*images.v), &images, e) ||
-	    view_list(t, all->a, key_prefix(all->a, "t", who(r)->login, STR_NONE), image_tag_fields,
+	    view_list(t, all->a, key_prefix(all->a, "t", who(r)->login), image_tag_fields,
 	              sizeof(*tags.v), &tags, e) ||
 	    containers_read(r, t, &containers, e))
 		return -1;
@@ -108,7 +107,7 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 		spare(&unused, needed.v[i].key);
 	for (const struct image *i = images.v; i < images.v + images.n; i++)
 		if (!i->step.n || !i->history.n || !str_is(i->comment, MODERN_COMMENT) ||
-		    view_count(t, key_make(all->a, KEY_LISTING, i->account, i->id, STR_NONE)))
+		    view_count(t, key_make(all->a, KEY_LISTING, i->account, i->id)))
 			spare(&unused, i->id);
 	for (const struct image *i = images.v; i < images.v + images.n; i++) {
 		const struct image_history *last;

@@ -18,7 +18,7 @@ static struct str bucket_of_host(struct req *r)
 
 	if (str_find(host, '.') < 0 || host.n > 300)
 		return STR_NONE;
-	host = manta_lower(&r->arena, host);
+	host = arena_lower(&r->arena, host);
 	if (str_find(host, ':') >= 0)
 		str_cut(host, ':', &host, &port);
 	if (str_ends(host, STR(".localhost")))
@@ -26,7 +26,7 @@ static struct str bucket_of_host(struct req *r)
 	if (str_find_str(host, STR("." STORE_LABEL ".")) < 0)
 		return STR_NONE;
 	end = str_find_str(host,
-	                   manta_lower(&r->arena, arena_printf(&r->arena, "." STORE_LABEL ".%.*s.",
+	                   arena_lower(&r->arena, arena_printf(&r->arena, "." STORE_LABEL ".%.*s.",
 	                                                       STR_ARG(api_of(r)->datacenter))));
 	return end < 0 ? STR_NONE : str_head(host, (size_t)end);
 }
@@ -74,7 +74,7 @@ bool s3_is_meant(struct req *r)
 	if (!first.n || first.n > OBJECT_NAME_MAX)
 		return false;
 	is_bucket = record_exists(r, s3_name_key(&r->arena, first));
-	is_login = record_exists(r, key_make(&r->arena, "a", first, STR_NONE, STR_NONE));
+	is_login = record_exists(r, key_make(&r->arena, "a", first));
 	return is_bucket == is_login ? !is_top : is_bucket;
 }
 
@@ -129,8 +129,8 @@ int s3_bucket_find(struct s3 *s, struct str caller, struct err *e)
 		return -1;
 	found = view_get_raw(&t, s->o.a, s3_name_key(s->o.a, s->bucket), &login, e);
 	if (found > 0)
-		found = view_get(&t, s->o.a, key_make(s->o.a, "a", login, STR_NONE, STR_NONE),
-		                 account_fields, &owner, e);
+		found = view_get(&t, s->o.a, key_make(s->o.a, "a", login), account_fields, &owner,
+		                 e);
 	view_end(&t);
 	if (found <= 0 || owner.disabled)
 		return found < 0 ? -1 : 0;

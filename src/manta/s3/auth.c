@@ -70,10 +70,10 @@ static int headers_from_query(struct s3 *s, struct err *e)
 	if (!r->query.n && s->signed_as != S3_V2)
 		return 0;
 	for (size_t i = 0; i < r->head.headers.n; i++)
-		pairs_add(a, &headers, manta_lower(a, r->head.headers.v[i].key),
+		pairs_add(a, &headers, arena_lower(a, r->head.headers.v[i].key),
 		          r->head.headers.v[i].val);
 	for (size_t i = 0; i < r->query.n; i++) {
-		struct str name = manta_lower(a, r->query.v[i].key), value = r->query.v[i].val;
+		struct str name = arena_lower(a, r->query.v[i].key), value = r->query.v[i].val;
 		const struct str *sent = pairs_get(&headers, name);
 
 		if (s->v2.presigned && s3_is_among("awsaccesskeyid signature expires", name))

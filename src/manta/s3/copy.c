@@ -127,7 +127,7 @@ static bool rests_on_source(struct s3 *s, const struct s3 *from, const struct ob
 	const struct pairs *h = &s->r->head.headers;
 
 	for (size_t i = 0; i < h->n; i++)
-		if (str_starts(manta_lower(s->o.a, h->v[i].key), STR("x-amz-copy-source-if-")))
+		if (str_starts(arena_lower(s->o.a, h->v[i].key), STR("x-amz-copy-source-if-")))
 			return true;
 	return from->by_acl || c->object.checksum.n;
 }

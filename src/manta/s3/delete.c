@@ -81,8 +81,7 @@ static int deletions_read(struct s3 *s, struct str list, struct deletions *out, 
 			break;
 		if (xml_text(a, one, "Size").p || xml_text(a, one, "LastModifiedTime").p)
 			return err_set(e, ENOTSUP, "Size and LastModifiedTime are not supported");
-		out->v = arena_more(a, out->v, out->n, sizeof(d));
-		out->v[out->n++] = d;
+		ARENA_APPEND(a, out, d);
 	}
 	return rc ? s3_fail(s, "MalformedXML", EINVAL, "list at most 1000 objects, each with a key",
 	                    e)

@@ -35,7 +35,7 @@ static int fields_read(struct s3 *s, struct s3_form *f, struct form_part *part, 
 	int rc;
 
 	while ((rc = form_data_next(f->data, part, e)) > 0) {
-		struct str name = manta_lower(s->o.a, part->name);
+		struct str name = arena_lower(s->o.a, part->name);
 		ssize_t n = 0;
 
 		if (str_is(name, "file"))
@@ -121,7 +121,7 @@ static struct pairs headers_of(struct s3 *s)
 
 	for (size_t i = 0; i < sent->n; i++)
 		if (s3_is_among("host referer user-agent x-amz-expected-bucket-owner",
-		                manta_lower(s->o.a, sent->v[i].key)))
+		                arena_lower(s->o.a, sent->v[i].key)))
 			pairs_add(s->o.a, &out, sent->v[i].key, sent->v[i].val);
 	for (size_t i = 0; i < fields->n; i++) {
 		struct str name = fields->v[i].key;

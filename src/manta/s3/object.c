@@ -102,7 +102,7 @@ static bool is_mantas_own(struct str name)
 
 static void meta_set(struct arena *a, struct object_meta *meta, struct str name, struct str value)
 {
-	if (str_is(name, "content-encoding") && str_find_str(value, STR("aws-chunked")) >= 0) {
+	if (str_is(name, "content-encoding") && str_contains(value, "aws-chunked")) {
 		struct strs codings = { 0 };
 
 		for (struct str one; str_next(&value, ',', &one);)
@@ -128,7 +128,7 @@ struct object_meta s3_meta(struct s3 *s)
 	if (s3_is_own(s))
 		meta.roles = api_active_role_ids(s->r);
 	for (size_t i = 0; i < h->n; i++)
-		meta_set(s->o.a, &meta, manta_lower(s->o.a, h->v[i].key), h->v[i].val);
+		meta_set(s->o.a, &meta, arena_lower(s->o.a, h->v[i].key), h->v[i].val);
 	return meta;
 }
 

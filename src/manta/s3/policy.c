@@ -52,7 +52,7 @@ static int account_find(struct view_txn *t, struct arena *a, struct str ref, str
 {
 	struct view_scan scan;
 	struct str key, record;
-	int rc = view_get(t, a, key_make(a, "a", ref, STR_NONE, STR_NONE), account_fields, out, e);
+	int rc = view_get(t, a, key_make(a, "a", ref), account_fields, out, e);
 
 	if (rc || view_scan_from(t, &scan, STR("a/"), STR("a/"), e))
 		return rc > 0 ? 0 : -1;

@@ -228,7 +228,7 @@ static int headers_check(struct s3 *s, const struct s3_route *route, struct err 
 		struct str name = headers->v[i].key;
 
 		if (str_eq_nocase(str_head(name, 6), STR("x-amz-")) &&
-		    !is_heeded(route, manta_lower(s->o.a, str_drop(name, 6)), headers->v[i].val))
+		    !is_heeded(route, arena_lower(s->o.a, str_drop(name, 6)), headers->v[i].val))
 			return err_set(e, ENOTSUP, "%.*s is not supported", STR_ARG(name));
 	}
 	if (class.n && !s3_is_among(CLASSES, class))

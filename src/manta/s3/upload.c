@@ -164,8 +164,7 @@ static int parts_choose(struct s3 *s, const struct object *upload, struct str li
 		if (s3_part_checksum_check(s, parts[n], one, e))
 			return -1;
 		strs_add(s->o.a, &c->parts, parts[n]->id);
-		chosen.v = arena_more(s->o.a, chosen.v, chosen.n, sizeof(*chosen.v));
-		chosen.v[chosen.n++] = *parts[n];
+		ARENA_APPEND(s->o.a, &chosen, *parts[n]);
 		last = n;
 	}
 	if (rc || !last)
@@ -269,8 +268,7 @@ static int uploads_read(struct s3 *s, struct object_page *out, struct err *e)
 			u->name = str_drop(u->upload.target, s->path.n + 1);
 			if (!str_starts(u->upload.target, prefix) || by_key_and_id(u, &marker) <= 0)
 				continue;
-			out->v = arena_more(a, out->v, out->n, sizeof(*u));
-			out->v[out->n++] = *u;
+			ARENA_APPEND(a, out, *u);
 		}
 	}
 	if (out->n)

@@ -122,7 +122,7 @@ int s3_versioning_put(struct s3 *s, struct err *e)
 		return -1;
 	if (str_is(xml_text(s->o.a, body, "MfaDelete"), "Enabled"))
 		return err_set(e, ENOTSUP, "MfaDelete is not supported; use object lock");
-	if (str_find_str(body, STR("<Exclude")) >= 0)
+	if (str_contains(body, "<Exclude"))
 		return err_set(e, ENOTSUP, "ExcludedPrefixes and ExcludeFolders are not supported");
 	status = xml_text(s->o.a, body, "Status");
 	if (!s3_is_among("Enabled Suspended", status))

@@ -9,8 +9,7 @@
 
 static int keys_of_account(struct command_env *c, struct strs *keys, struct err *e)
 {
-	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_ACCESSKEY, c->account, STR_NONE), SIZE_MAX,
-	                keys, e);
+	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_ACCESSKEY, c->account), SIZE_MAX, keys, e);
 }
 
 COMMAND(cmd_accesskey_add)

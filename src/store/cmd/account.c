@@ -111,7 +111,7 @@ static int drop_things(struct command_env *c, struct str login, struct err *e)
 	if (txn_del_all(c->t, key_prefix(c->a, KEY_MIGRATION, login, STR_NONE), e))
 		return -1;
 	for (const char *kind = "LxntivN"; *kind && left; kind++) {
-		struct str prefix = key_prefix(c->a, (char[]){ *kind, 0 }, login, STR_NONE);
+		struct str prefix = key_prefix(c->a, ((char[]){ *kind, 0 }), login, STR_NONE);
 		struct strs keys;
 
 		if (txn_keys(c->t, c->a, prefix, left, &keys, e))

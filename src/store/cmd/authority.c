@@ -19,16 +19,14 @@ static int keys_put(struct command_env *c, const struct pairs *keys, struct err 
 		return -1;
 	for (const struct pair *p = keys->v; p < keys->v + keys->n; p++) {
 		struct node n = { 0 };
-		int found = txn_get(c->t, c->a, key_make(c->a, "d", p->key, STR_NONE, STR_NONE),
-		                    node_fields, &n, e);
+		int found = txn_get(c->t, c->a, key_make(c->a, "d", p->key), node_fields, &n, e);
 
 		if (found < 0)
 			return -1;
 		if (!found || n.worker)
 			return err_set(e, EAGAIN,
 			               "a manager has just been removed or demoted; try again");
-		if (txn_put_raw(c->t, key_make(c->a, KEY_AUTHORITY_KEYS, n.id, STR_NONE, STR_NONE),
-		                p->val, e))
+		if (txn_put_raw(c->t, key_make(c->a, KEY_AUTHORITY_KEYS, n.id), p->val, e))
 			return -1;
 	}
 	return 0;

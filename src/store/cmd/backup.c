@@ -29,8 +29,7 @@ static int lease(struct command_env *c, struct backup_status *s, struct backup_r
 		return err_set(e, EBUSY, "%d backups are running; try again in %d minutes",
 		               BACKUP_RUNS_MAX, BACKUP_LEASE_S / 60);
 	run.expires.ns = c->now_ns + BACKUP_LEASE_S * INT64_C(1000000000);
-	s->runs.v = arena_more(c->a, s->runs.v, s->runs.n, sizeof run);
-	s->runs.v[s->runs.n++] = run;
+	ARENA_APPEND(c->a, &s->runs, run);
 	return 0;
 }
 

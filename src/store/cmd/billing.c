@@ -35,7 +35,7 @@ static int history_load(struct command_env *c, struct str key, struct price_hist
 	if (str_is_name(h->package, 1, 64)) {
 		int found = txn_get(c->t, c->a, key, price_history_fields, h, e);
 
-		if (found || txn_has(c->t, key_make(c->a, "p", h->package, STR_NONE, STR_NONE)))
+		if (found || txn_has(c->t, key_make(c->a, "p", h->package)))
 			return found < 0 ? -1 : 0;
 	}
 	return err_set(e, ENOENT, "no package %.*s; `triton package list` shows all",
@@ -45,7 +45,7 @@ static int history_load(struct command_env *c, struct str key, struct price_hist
 COMMAND(cmd_billing_price)
 {
 	struct price_text *q = in;
-	struct str key = key_make(c->a, KEY_PRICES, q->package, STR_NONE, STR_NONE);
+	struct str key = key_make(c->a, KEY_PRICES, q->package);
 	struct str from = q->from.n ? q->from : STR("tomorrow");
 	struct price_history h = { .package = q->package };
 	struct price p = { 0 };
@@ -64,8 +64,7 @@ COMMAND(cmd_billing_price)
 	if (h.prices.n >= PRICES_MAX)
 		return err_set(e, EBUSY, "package %.*s has had %d prices; add a new package",
 		               STR_ARG(h.package), PRICES_MAX);
-	h.prices.v = arena_more(c->a, h.prices.v, h.prices.n, sizeof(p));
-	h.prices.v[h.prices.n++] = p;
+	ARENA_APPEND(c->a, &h.prices, p);
 	*q = price_describe(c->a, h.package, &p);
 	*result = rec_encode_arena(c->a, price_text_fields, q);
 	return txn_put(c->t, key, price_history_fields, &h, e);
@@ -83,8 +82,7 @@ COMMAND(cmd_billing_currency)
 	next.from_day = first_changeable_day(c, &b);
 	while (b.currencies.n && b.currencies.v[b.currencies.n - 1].from_day >= next.from_day)
 		b.currencies.n--;
-	b.currencies.v = arena_more(c->a, b.currencies.v, b.currencies.n, sizeof(next));
-	b.currencies.v[b.currencies.n++] = next;
+	ARENA_APPEND(c->a, &b.currencies, next);
 	return billing_save(c, &b, e);
 }
 

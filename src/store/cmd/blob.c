@@ -41,8 +41,7 @@ int blob_save(struct command_env *c, struct str id, const struct blob *b, struct
 
 static bool holder_exists(struct command_env *c, struct str id)
 {
-	return txn_has(c->t, key_make(c->a, holder_is_bucket(id) ? KEY_BUCKET : "d", id, STR_NONE,
-	                              STR_NONE));
+	return txn_has(c->t, key_make(c->a, holder_is_bucket(id) ? KEY_BUCKET : "d", id));
 }
 
 static int holders_load(struct command_env *c, struct holders *out, struct err *e)
@@ -84,8 +83,8 @@ static int group_count(struct command_env *c, struct str id, const struct blob *
 {
 	struct str copies = rec_encode_arena(c->a, blob_copies_fields, &b->copies);
 	struct str group = str_head(hash_sha256_hex(c->a, copies), 16);
-	struct str key = key_make(c->a, KEY_GROUP, group, STR_NONE, STR_NONE);
-	struct str member = key_make(c->a, KEY_MEMBER, group, id, STR_NONE);
+	struct str key = key_make(c->a, KEY_GROUP, group);
+	struct str member = key_make(c->a, KEY_MEMBER, group, id);
 	struct blob_group g = { .id = group };
 
 	if (txn_get(c->t, c->a, key, blob_group_fields, &g, e) < 0 ||
@@ -267,7 +266,7 @@ COMMAND(cmd_blob_change)
 
 COMMAND(cmd_blob_disk)
 {
-	struct str key = key_make(c->a, KEY_DISK, c->node, STR_NONE, STR_NONE);
+	struct str key = key_make(c->a, KEY_DISK, c->node);
 
 	(void)result;
 	if (operators_only(c, e))
@@ -305,8 +304,7 @@ COMMAND(cmd_bucket_set)
 		return -1;
 	b->id = arena_printf(c->a, BUCKET_ID_PREFIX "%.*s", 16, hash_sha256_hex(c->a, b->url).p);
 	s.bucket = b->url.n ? b->id : STR_NONE;
-	if (b->url.n && txn_put(c->t, key_make(c->a, KEY_BUCKET, b->id, STR_NONE, STR_NONE),
-	                        bucket_fields, b, e))
+	if (b->url.n && txn_put(c->t, key_make(c->a, KEY_BUCKET, b->id), bucket_fields, b, e))
 		return -1;
 	return storage_save(c, &s, e);
 }
@@ -351,5 +349,5 @@ int blobs_forget_node(struct command_env *c, struct str node, struct err *e)
 			return -1;
 	if (keys.n == BLOB_BATCH_MAX)
 		return 1;
-	return txn_del(c->t, key_make(c->a, KEY_DISK, node, STR_NONE, STR_NONE), e);
+	return txn_del(c->t, key_make(c->a, KEY_DISK, node), e);
 }

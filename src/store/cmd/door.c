@@ -57,12 +57,12 @@ static int domain_add(struct command_env *c, const struct domain_change *in, str
 	struct door door = { 0 };
 	struct strs own;
 
-	if (!txn_has(c->t, key_make(c->a, "a", in->account, STR_NONE, STR_NONE)))
+	if (!txn_has(c->t, key_make(c->a, "a", in->account)))
 		return err_set(e, ENOENT, "no such account: %.*s", STR_ARG(in->account));
 	if (txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, e) < 0 ||
 	    domain_is_free(c, in->account, in->domain, e) ||
-	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_DOMAIN, in->account, STR_NONE),
-	             DOMAINS_PER_ACCOUNT, &own, e))
+	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_DOMAIN, in->account), DOMAINS_PER_ACCOUNT,
+	             &own, e))
 		return -1;
 	if (overlap(in->domain, door.domain))
 		return err_set(e, EEXIST,
@@ -84,7 +84,7 @@ COMMAND(cmd_domain_change)
 		return -1;
 	if (!door_name_is_valid(change->domain) || change->account.n > 64)
 		return err_set(e, EINVAL, "not an account and a domain");
-	key = key_make(c->a, KEY_DOMAIN, change->account, change->domain, STR_NONE);
+	key = key_make(c->a, KEY_DOMAIN, change->account, change->domain);
 	if (change->remove && !txn_has(c->t, key))
 		return err_set(e, ENOENT,
 		               "account %.*s has no domain %.*s; see triton account domain list",
@@ -164,7 +164,7 @@ COMMAND(cmd_door_set)
 static int allowance_take(struct command_env *c, struct str account, struct certificate *cert,
                           struct err *e)
 {
-	struct str key = key_make(c->a, KEY_ORDERS, account, STR("due"), STR_NONE), text;
+	struct str key = key_make(c->a, KEY_ORDERS, account, STR("due")), text;
 	int64_t full = 0;
 
 	if (txn_get_raw(c->t, key, &text, NULL) == 1)
@@ -245,7 +245,7 @@ static void certificate_take(struct command_env *c, const struct door_report *re
 COMMAND(cmd_door_report)
 {
 	const struct door_report *report = in;
-	struct str problem = key_make(c->a, KEY_DOOR_PROBLEM, c->node, STR_NONE, STR_NONE);
+	struct str problem = key_make(c->a, KEY_DOOR_PROBLEM, c->node);
 	struct str error = str_head(report->error, ERROR_MAX);
 	struct certificate cert;
 

@@ -71,8 +71,8 @@ int keys_check_upgraded(struct command_env *c, struct err *e)
 static int usage_update(struct edit *x, bool last, struct err *e)
 {
 	struct command_env *c = x->c;
-	struct str key = key_make(c->a, KEY_STORED, x->login, STR_NONE, STR_NONE);
-	struct str owner_key = key_make(c->a, "a", x->login, STR_NONE, STR_NONE);
+	struct str key = key_make(c->a, KEY_STORED, x->login);
+	struct str owner_key = key_make(c->a, "a", x->login);
 	struct object_usage u = { 0 };
 	struct account owner = { 0 };
 	struct stored_charges due;

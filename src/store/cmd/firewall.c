@@ -14,7 +14,7 @@ static int require_upgrade(struct command_env *c, struct err *e)
 
 static struct str rule_key(struct command_env *c, struct str id)
 {
-	return key_make(c->a, KEY_FWRULE, c->account, str_head(id, 64), STR_NONE);
+	return key_make(c->a, KEY_FWRULE, c->account, str_head(id, 64));
 }
 
 static int rule_load(struct command_env *c, struct str id, struct fwrule *out, struct err *e)
@@ -28,7 +28,7 @@ static int rule_load(struct command_env *c, struct str id, struct fwrule *out, s
 
 static int rule_new(struct command_env *c, struct fwrule *out, struct err *e)
 {
-	struct str prefix = key_prefix(c->a, KEY_FWRULE, c->account, STR_NONE);
+	struct str prefix = key_prefix(c->a, KEY_FWRULE, c->account);
 	auto_arena a = ARENA_INIT;
 	struct strs keys;
 
@@ -83,7 +83,7 @@ COMMAND(cmd_fwrule_remove)
 
 int firewall_guard(struct command_env *c, const struct container *ct, bool on, struct err *e)
 {
-	struct str key = key_make(c->a, KEY_GUARDED, ct->account, ct->id, STR_NONE);
+	struct str key = key_make(c->a, KEY_GUARDED, ct->account, ct->id);
 
 	if (!on)
 		return txn_del(c->t, key, e);

@@ -10,7 +10,7 @@
 
 static struct str record_key(struct command_env *c, const struct container *ct)
 {
-	return key_make(c->a, "l", ct->account, ct->id, STR_NONE);
+	return key_make(c->a, "l", ct->account, ct->id);
 }
 
 static int load(struct command_env *c, struct str id, struct container *ct, struct instance *i,
@@ -27,8 +27,7 @@ static int save(struct command_env *c, const struct container *ct, struct instan
 	struct audit_trail *trail = &i->audit;
 
 	if (entry->action.n) {
-		trail->v = arena_more(c->a, trail->v, trail->n, sizeof *trail->v);
-		trail->v[trail->n++] = *entry;
+		ARENA_APPEND(c->a, trail, *entry);
 		if (trail->n > INSTANCE_AUDIT_MAX) {
 			trail->v++;
 			trail->n--;
@@ -184,8 +183,8 @@ static int snapshot_add(struct command_env *c, const struct container *ct, struc
 	if (all->n >= INSTANCE_SNAPSHOTS_MAX)
 		return err_set(e, EINVAL, "an instance can have %d snapshots; delete one",
 		               INSTANCE_SNAPSHOTS_MAX);
-	all->v = arena_more(c->a, all->v, all->n, sizeof *all->v);
-	all->v[all->n++] = (struct instance_snapshot){ .name = name, .created.ns = c->now_ns };
+	ARENA_APPEND(c->a, all,
+	             (struct instance_snapshot){ .name = name, .created.ns = c->now_ns });
 	return 0;
 }
 
@@ -266,11 +265,11 @@ int instance_forget(struct command_env *c, const struct container *ct, struct er
 
 	if (!txn_has(c->t, record_key(c, ct)))
 		return 0;
-	if (txn_scan(c->t, key_prefix(c->a, "L", ct->account, STR_NONE), STR_NONE, tombstone_count,
-	             &all, e) < 0 ||
+	if (txn_scan(c->t, key_prefix(c->a, "L", ct->account), STR_NONE, tombstone_count, &all, e) <
+	            0 ||
 	    (all.n >= TOMBSTONES_MAX && txn_del(c->t, all.oldest, e)) ||
 	    txn_del(c->t, record_key(c, ct), e))
 		return -1;
-	return txn_put(c->t, key_make(c->a, "L", ct->account, ct->id, STR_NONE), container_fields,
-	               &tombstone, e);
+	return txn_put(c->t, key_make(c->a, "L", ct->account, ct->id), container_fields, &tombstone,
+	               e);
 }

@@ -123,8 +123,7 @@ static int reducers_start(struct progress *p, struct err *e)
 
 static int job_keys(struct command_env *c, struct strs *keys, struct err *e)
 {
-	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_JOB, c->account, STR_NONE), SIZE_MAX, keys,
-	                e);
+	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_JOB, c->account), SIZE_MAX, keys, e);
 }
 
 static int input_budget_check(struct command_env *c, int64_t bytes, struct err *e)
@@ -238,7 +237,7 @@ static int items_drop(struct command_env *c, struct str login, struct str id, st
 
 int jobs_forget_account(struct command_env *c, struct str login, struct err *e)
 {
-	if (txn_del_all(c->t, key_prefix(c->a, KEY_JOB, login, STR_NONE), e))
+	if (txn_del_all(c->t, key_prefix(c->a, KEY_JOB, login), e))
 		return -1;
 	return items_drop(c, login, STR_NONE, e);
 }

@@ -5,7 +5,7 @@
 
 static struct str own_key(struct command_env *c, const char *kind, struct str name)
 {
-	return key_make(c->a, kind, c->account, name, STR_NONE);
+	return key_make(c->a, kind, c->account, name);
 }
 
 /* Unlike `docker tag`, this never takes a name from another image. */
@@ -41,8 +41,8 @@ static int save(struct command_env *c, struct listing *l, struct err *e)
 	l->revision = c->revision;
 	if (listing_check(l, e) ||
 	    txn_put(c->t, own_key(c, KEY_LISTING, l->image_id), listing_fields, l, e) ||
-	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_LISTING, c->account, STR_NONE),
-	             LISTINGS_MAX + 1, &all, e))
+	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_LISTING, c->account), LISTINGS_MAX + 1, &all,
+	             e))
 		return -1;
 	if (all.n > LISTINGS_MAX)
 		return err_set(e, EPERM, "an account can describe or share %d images; delete some",
@@ -75,7 +75,7 @@ COMMAND(cmd_listing_put)
 COMMAND(cmd_listing_unpublish)
 {
 	const struct image_clone *q = in;
-	struct str key = key_make(c->a, KEY_LISTING, q->owner, q->image_id, STR_NONE);
+	struct str key = key_make(c->a, KEY_LISTING, q->owner, q->image_id);
 	struct listing l = { 0 };
 
 	(void)result;
@@ -94,8 +94,8 @@ static int image_copy(struct command_env *c, const struct listing *l, struct err
 	struct str key = own_key(c, "i", l->image_id), unused;
 	struct container_event event = { .id = l->image_id, .action = STR("import") };
 	struct image image = { 0 };
-	int found = txn_get(c->t, c->a, key_make(c->a, "i", l->account, l->image_id, STR_NONE),
-	                    image_fields, &image, e);
+	int found = txn_get(c->t, c->a, key_make(c->a, "i", l->account, l->image_id), image_fields,
+	                    &image, e);
 
 	if (found <= 0)
 		return found ? -1 : err_set(e, ENOENT, "No such image: %.*s", STR_ARG(l->ref));
@@ -116,8 +116,8 @@ COMMAND(cmd_image_clone)
 
 	(void)result;
 	if (txn_get(c->t, c->a, own_key(c, "a", STR_NONE), account_fields, &caller, e) < 0 ||
-	    txn_get(c->t, c->a, key_make(c->a, KEY_LISTING, q->owner, q->image_id, STR_NONE),
-	            listing_fields, &l, e) < 0)
+	    txn_get(c->t, c->a, key_make(c->a, KEY_LISTING, q->owner, q->image_id), listing_fields,
+	            &l, e) < 0)
 		return -1;
 	if (!listing_admits(&l, &caller))
 		return err_set(e, ENOENT, "No such image: %.*s",

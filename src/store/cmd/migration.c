@@ -11,7 +11,7 @@
 
 static struct str key_of(struct command_env *c, struct str id)
 {
-	return key_make(c->a, KEY_MIGRATION, c->account, id, STR_NONE);
+	return key_make(c->a, KEY_MIGRATION, c->account, id);
 }
 
 static int load(struct command_env *c, struct str id, struct migration *m, struct err *e)
@@ -50,10 +50,9 @@ static void phase_begin(struct command_env *c, struct migration *m, struct str p
 		m->history.v++;
 		m->history.n--;
 	}
-	m->history.v = arena_more(c->a, m->history.v, m->history.n, sizeof *m->history.v);
-	m->history.v[m->history.n++] = (struct migration_phase){ .phase = phase,
-		                                                 .state = m->state,
-		                                                 .started.ns = c->now_ns };
+	ARENA_APPEND(c->a, &m->history,
+	             (struct migration_phase){
+			     .phase = phase, .state = m->state, .started.ns = c->now_ns });
 }
 
 static void phase_end(struct command_env *c, struct migration *m, const char *outcome,
@@ -135,8 +134,7 @@ static int find_source(struct command_env *c, struct migration *m, struct err *e
 		return -1;
 	m->name = m->volume.n ? v.name : ct.name;
 	m->source = m->volume.n ? v.node : ct.node;
-	if (txn_get(c->t, c->a, key_make(c->a, "d", m->source, STR_NONE, STR_NONE), node_fields,
-	            &source, e) < 0)
+	if (txn_get(c->t, c->a, key_make(c->a, "d", m->source), node_fields, &source, e) < 0)
 		return -1;
 	m->source_name = source.name;
 	if (str_is(source.state, "lost"))
@@ -223,14 +221,6 @@ COMMAND(cmd_migration_action)
 
 /* --- the driver's steps --- */
 
-static bool same_pairs(const struct pairs *a, const struct pairs *b)
-{
-	for (size_t i = 0; a->n == b->n && i < a->n; i++)
-		if (!str_eq(a->v[i].key, b->v[i].key) || !str_eq(a->v[i].val, b->v[i].val))
-			return false;
-	return a->n == b->n;
-}
-
 static int check_members(struct command_env *c, struct migration *m, struct err *e)
 {
 	struct migration now = *m;
@@ -238,7 +228,7 @@ static int check_members(struct command_env *c, struct migration *m, struct err 
 	if (group_collect(c, &now, e))
 		return -1;
 	m->bystanders = now.bystanders;
-	if (same_pairs(&now.containers, &m->containers) && same_pairs(&now.volumes, &m->volumes))
+	if (pairs_eq(&now.containers, &m->containers) && pairs_eq(&now.volumes, &m->volumes))
 		return 0;
 	return err_set(e, EAGAIN,
 	               "containers that use its volumes were created or removed during the copy");
@@ -374,5 +364,5 @@ int migrations_forget_node(struct command_env *c, struct str node, struct err *e
 		    (group_hold(&owner, m, false, e) || txn_del(c->t, key_of(&owner, m->id), e)))
 			return -1;
 	}
-	return txn_del_all(c->t, key_prefix(c->a, KEY_ORPHAN, node, STR_NONE), e);
+	return txn_del_all(c->t, key_prefix(c->a, KEY_ORPHAN, node), e);
 }

@@ -44,8 +44,7 @@ static int wait_for_writer(struct command_env *c, struct str id, struct err *e)
 {
 	struct node n = { 0 };
 
-	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, id, STR_NONE, STR_NONE), node_fields, &n,
-	            e) < 0)
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, id), node_fields, &n, e) < 0)
 		return -1;
 	return err_set(
 		e, EBUSY,
@@ -201,7 +200,7 @@ COMMAND(cmd_mirror_discarded)
 	const struct by_id *q = in;
 
 	(void)result;
-	return txn_del(c->t, key_make(c->a, KEY_UNMIRROR, c->node, q->id, STR_NONE), e);
+	return txn_del(c->t, key_make(c->a, KEY_UNMIRROR, c->node, q->id), e);
 }
 
 /* --- drains and new standbys --- */
@@ -216,8 +215,7 @@ COMMAND(cmd_mirror_tend)
 
 	(void)result;
 	if (load(c, q, &m, e) ||
-	    txn_get(c->t, c->a, key_make(c->a, "d", m.home, STR_NONE, STR_NONE), node_fields, &home,
-	            e) < 0)
+	    txn_get(c->t, c->a, key_make(c->a, "d", m.home), node_fields, &home, e) < 0)
 		return err_set(e, EALREADY, "the volume is gone");
 	switch (mirror_chore(&m, &home, c->now_ns)) {
 	case CHORE_NONE:

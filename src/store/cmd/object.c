@@ -228,7 +228,7 @@ COMMAND(cmd_object_remove)
 
 int objects_forget_account(struct command_env *c, struct str login, struct err *e)
 {
-	struct str prefix = key_prefix(c->a, KEY_OBJECT, login, STR_NONE);
+	struct str prefix = key_prefix(c->a, KEY_OBJECT, login);
 	struct edit x = edit_of(c, login);
 	int more = s3_settings_forget(&x, STR_NONE, FORGET_STEP, e);
 	struct strs keys;

@@ -9,7 +9,7 @@
 
 static struct str pool_key(struct command_env *c, struct str name)
 {
-	return key_make(c->a, "I", str_head(name, 65), STR_NONE, STR_NONE);
+	return key_make(c->a, "I", str_head(name, 65));
 }
 
 int pool_load(struct command_env *c, struct str name, struct pool *out, struct err *e)
@@ -37,7 +37,7 @@ int pools_load(struct command_env *c, struct pools *out, struct err *e)
 
 bool pool_reaches(struct command_env *c, const struct pool *p, struct str node)
 {
-	struct str key = key_make(c->a, "J", p->id, node, STR_NONE);
+	struct str key = key_make(c->a, "J", p->id, node);
 	struct pool_link link = { 0 };
 
 	return txn_get(c->t, c->a, key, pool_link_fields, &link, NULL) == 1 && !link.problem.n;
@@ -50,7 +50,7 @@ int pools_forget_node(struct command_env *c, struct str node, struct err *e)
 	if (pools_load(c, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
-		if (txn_del(c->t, key_make(c->a, "J", all.v[i].id, node, STR_NONE), e))
+		if (txn_del(c->t, key_make(c->a, "J", all.v[i].id, node), e))
 			return -1;
 	return 0;
 }
@@ -121,7 +121,7 @@ COMMAND(cmd_pool_add)
 	for (size_t i = 0; i < p->accounts.n; i++) {
 		struct str login = str_head(p->accounts.v[i], 64);
 
-		if (!txn_has(c->t, key_make(c->a, "a", login, STR_NONE, STR_NONE)))
+		if (!txn_has(c->t, key_make(c->a, "a", login)))
 			return err_set(e, ENOENT, "no account %.*s; add it first", STR_ARG(login));
 	}
 	if (check_overlap(&all, r, e) || check_nodes(c, r, e))
@@ -166,14 +166,14 @@ COMMAND(cmd_pool_remove)
 		               "`triton network show %.*s`",
 		               STR_ARG(p.name), users.count, users.count > 1 ? "s" : "",
 		               STR_ARG(p.name));
-	if (txn_keys(c->t, c->a, key_prefix(c->a, "A", p.id, STR_NONE), 1, &held, e))
+	if (txn_keys(c->t, c->a, key_prefix(c->a, "A", p.id), 1, &held, e))
 		return -1;
 	if (held.n)
 		return err_set(e, EBUSY,
 		               "pool %.*s is in use by a service; see `triton network show %.*s`",
 		               STR_ARG(p.name), STR_ARG(p.name));
 	for (const char *kind = "Jjq"; *kind; kind++)
-		if (txn_del_all(c->t, key_prefix(c->a, (char[]){ *kind, 0 }, p.id, STR_NONE), e))
+		if (txn_del_all(c->t, key_prefix(c->a, ((char[]){ *kind, 0 }), p.id), e))
 			return -1;
 	return txn_del(c->t, pool_key(c, p.name), e);
 }
@@ -181,7 +181,7 @@ COMMAND(cmd_pool_remove)
 static int mark_foreign(struct command_env *c, const struct pool *p, struct str ip, struct str mac,
                         struct err *e)
 {
-	struct str key = key_make(c->a, "j", p->id, ip, STR_NONE);
+	struct str key = key_make(c->a, "j", p->id, ip);
 	struct container holder = { 0 };
 
 	if (!mac.n)
@@ -213,6 +213,5 @@ COMMAND(cmd_pool_report)
 			return -1;
 	if (!str_eq(q->link.node, c->node))
 		return 0;
-	return txn_put(c->t, key_make(c->a, "J", p.id, c->node, STR_NONE), pool_link_fields,
-	               &q->link, e);
+	return txn_put(c->t, key_make(c->a, "J", p.id, c->node), pool_link_fields, &q->link, e);
 }

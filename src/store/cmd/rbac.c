@@ -15,7 +15,7 @@ struct user_keys {
 
 static struct str key_of(struct command_env *c, const char *kind, struct str id)
 {
-	return key_make(c->a, kind, c->account, id.n ? str_head(id, 64) : STR(""), STR_NONE);
+	return key_make(c->a, kind, c->account, id.n ? str_head(id, 64) : STR(""));
 }
 
 static void *read_all(struct command_env *c, const char *kind, const struct field *f, size_t size,

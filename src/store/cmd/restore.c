@@ -14,7 +14,7 @@
 
 static struct str key_of(struct command_env *c, struct str account, struct str volume)
 {
-	return key_make(c->a, KEY_RESTORE, account, volume, STR_NONE);
+	return key_make(c->a, KEY_RESTORE, account, volume);
 }
 
 int restore_load(struct command_env *c, struct str volume, struct volume_restore *r, struct err *e)
@@ -38,7 +38,7 @@ static void end(struct command_env *c, struct volume_restore *r, struct str erro
 
 static int node_get(struct command_env *c, struct str id, struct node *n, struct err *e)
 {
-	return txn_get(c->t, c->a, key_make(c->a, "d", id, STR_NONE, STR_NONE), node_fields, n, e);
+	return txn_get(c->t, c->a, key_make(c->a, "d", id), node_fields, n, e);
 }
 
 static int check_volume(struct command_env *c, const struct volume *v, struct err *e)

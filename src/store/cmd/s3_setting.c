@@ -13,9 +13,9 @@ static int name_claim(struct edit *x, const struct s3_setting *q, struct str old
 	if (!q->value.n)
 		return old.n ? txn_del(x->c->t, key, e) : 0;
 	/* /LOGIN/public is an address too. */
-	if (!old.n && (txn_has(x->c->t, key) ||
-	               (!str_eq(q->bucket, x->login) &&
-	                txn_has(x->c->t, key_make(x->c->a, "a", q->bucket, STR_NONE, STR_NONE)))))
+	if (!old.n &&
+	    (txn_has(x->c->t, key) ||
+	     (!str_eq(q->bucket, x->login) && txn_has(x->c->t, key_make(x->c->a, "a", q->bucket)))))
 		return err_set(e, EADDRINUSE,
 		               "the name %.*s is taken in this data center; share a bucket of "
 		               "another name",
@@ -104,7 +104,7 @@ COMMAND(cmd_s3_setting)
 int s3_settings_forget(struct edit *x, struct str bucket, size_t most, struct err *e)
 {
 	struct command_env *c = x->c;
-	struct str all = key_prefix(c->a, KEY_S3_SETTING, x->login, STR_NONE);
+	struct str all = key_prefix(c->a, KEY_S3_SETTING, x->login);
 	struct strs keys;
 
 	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_S3_SETTING, x->login, bucket), most, &keys,

@@ -40,8 +40,8 @@ static int create(struct command_env *c, const struct secret_put *q, struct secr
                   struct err *e)
 {
 	struct census census = { .wanted = q };
-	int found = txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account, STR_NONE), STR_NONE,
-	                     is_namesake, &census, e);
+	int found = txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account), STR_NONE, is_namesake,
+	                     &census, e);
 
 	if (found < 0)
 		return -1;
@@ -101,10 +101,9 @@ static int weigh(void *ctx, struct str key, struct str val)
 static int held_bytes(struct command_env *c, size_t *bytes, struct err *e)
 {
 	*bytes = 0;
-	return txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account, STR_NONE), STR_NONE, weigh,
-	                bytes, e)
-	               ?: txn_scan(c->t, key_prefix(c->a, KEY_SECRET_DATA, c->account, STR_NONE),
-	                           STR_NONE, weigh, bytes, e);
+	return txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account), STR_NONE, weigh, bytes, e)
+	               ?: txn_scan(c->t, key_prefix(c->a, KEY_SECRET_DATA, c->account), STR_NONE,
+	                           weigh, bytes, e);
 }
 
 COMMAND(cmd_secret_put)

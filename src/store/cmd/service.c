@@ -81,8 +81,7 @@ static int search_one(void *ctx, struct str key, struct str val)
 
 static int search_all(struct command_env *c, struct str account, struct search *s, struct err *e)
 {
-	return txn_scan(c->t, key_prefix(c->a, KEY_SERVICE, account, STR_NONE), STR_NONE,
-	                search_one, s, e);
+	return txn_scan(c->t, key_prefix(c->a, KEY_SERVICE, account), STR_NONE, search_one, s, e);
 }
 
 int services_check_network(struct command_env *c, const struct network *n, struct err *e)
@@ -106,7 +105,7 @@ int services_forget_account(struct command_env *c, struct str login, struct err 
 		               "account %.*s still has services; remove them first, with `docker "
 		               "service rm` as that account",
 		               STR_ARG(login));
-	return txn_del(c->t, key_make(c->a, KEY_SWARM, login, STR_NONE, STR_NONE), e);
+	return txn_del(c->t, key_make(c->a, KEY_SWARM, login), e);
 }
 
 /* --- create, update, remove --- */
@@ -216,7 +215,7 @@ static int spec_check(struct command_env *c, const struct service *s, struct err
 	if (txn_get(c->t, c->a, task_template_key(c->a, s, s->spec.template), task_template_fields,
 	            &template, e) < 0)
 		return -1;
-	if (!txn_has(c->t, key_make(c->a, "i", c->account, template.container.image_id, STR_NONE)))
+	if (!txn_has(c->t, key_make(c->a, "i", c->account, template.container.image_id)))
 		return err_set(e, EINVAL,
 		               "the image %.*s has been removed; update the service with --force",
 		               STR_ARG(template.container.config.image));
@@ -230,8 +229,7 @@ static int endpoint_claim(struct command_env *c, const struct service *s, struct
 	struct account account = { 0 };
 	struct limits before, after;
 
-	if (txn_get(c->t, c->a, key_make(c->a, "a", s->account, STR_NONE, STR_NONE), account_fields,
-	            &account, e) < 0)
+	if (txn_get(c->t, c->a, key_make(c->a, "a", s->account), account_fields, &account, e) < 0)
 		return -1;
 	if (!account.limits.addresses)
 		return service_endpoint_claim(c, s, e);
@@ -294,7 +292,7 @@ COMMAND(cmd_service_step)
 
 COMMAND(cmd_swarm_set)
 {
-	struct str key = key_make(c->a, KEY_SWARM, c->account, STR_NONE, STR_NONE);
+	struct str key = key_make(c->a, KEY_SWARM, c->account);
 
 	(void)result;
 	if (!((struct swarm_set *)in)->active)

@@ -7,13 +7,12 @@
 
 static struct str record_key(struct command_env *c, struct str hash)
 {
-	return key_make(c->a, KEY_SESSION, c->account, hash, STR_NONE);
+	return key_make(c->a, KEY_SESSION, c->account, hash);
 }
 
 static int record_keys(struct command_env *c, struct strs *out, struct err *e)
 {
-	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_SESSION, c->account, STR_NONE), SIZE_MAX,
-	                out, e);
+	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_SESSION, c->account), SIZE_MAX, out, e);
 }
 
 /* Deletes what has expired. A key never displaces the sessions of another. */

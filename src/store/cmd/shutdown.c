@@ -31,7 +31,7 @@ struct command_env shutdown_env(const struct shutdown *s, struct str account)
 
 static struct str absence_key(struct command_env *c, struct str node)
 {
-	return key_make(c->a, KEY_ABSENCE, node, STR_NONE, STR_NONE);
+	return key_make(c->a, KEY_ABSENCE, node);
 }
 
 /* The state does not say which managers vote, so this assumes that those away do. */
@@ -233,7 +233,7 @@ static int advance(struct shutdown *s, int64_t stage, struct err *e)
 COMMAND(cmd_node_shutdown)
 {
 	const struct node_shutdown *q = in;
-	struct str key = key_make(c->a, KEY_NODE, c->node, STR_NONE, STR_NONE);
+	struct str key = key_make(c->a, KEY_NODE, c->node);
 	struct shutdown s = { .c = c };
 	int found = txn_get(c->t, c->a, key, node_fields, &s.node, e);
 
@@ -255,7 +255,7 @@ int shutdown_forget(struct command_env *c, struct str node, struct err *e)
 {
 	if (txn_del(c->t, absence_key(c, node), e))
 		return -1;
-	return txn_del_all(c->t, key_prefix(c->a, KEY_HANDOVER, node, STR_NONE), e);
+	return txn_del_all(c->t, key_prefix(c->a, KEY_HANDOVER, node), e);
 }
 
 int shutdown_end(struct command_env *c, const struct node *n, struct err *e)

@@ -14,7 +14,7 @@
 
 static struct str key_of(struct command_env *c, const struct volume *v)
 {
-	return key_make(c->a, KEY_SNAPSHOT_PLAN, v->account, v->name, STR_NONE);
+	return key_make(c->a, KEY_SNAPSHOT_PLAN, v->account, v->name);
 }
 
 /* Before RECORDS_DURATIONS an interval was whole days, or hours, minutes and seconds. */

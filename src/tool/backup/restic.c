@@ -102,25 +102,20 @@ static struct str tail_of(struct restic *r, int fd, off_t max)
 	return str_make(p, (size_t)MAX(n, 0));
 }
 
-static bool mentions(struct str text, const char *words)
-{
-	return str_find_str(text, str_of(words)) >= 0;
-}
-
 static int explain(struct restic *r, struct err *e)
 {
 	struct str all = tail_of(r, r->errors, ERRORS_MAX), rest = all, line;
 	struct str said = STR("it ended without a message");
 
-	if (mentions(all, "wrong password"))
+	if (str_contains(all, "wrong password"))
 		return err_set(e, EACCES, "%s is not the key of %s", r->key, r->dest);
-	if (mentions(all, "no space left"))
+	if (str_contains(all, "no space left"))
 		return err_set(e, ENOSPC, "%s is full; make room there and run this again",
 		               r->dest);
-	while (!mentions(said, "Fatal") && str_next(&rest, '\n', &line))
+	while (!str_contains(said, "Fatal") && str_next(&rest, '\n', &line))
 		said = str_trim(line).n ? line : said;
-	if (mentions(said, "config file") &&
-	    (mentions(said, "no such file") || mentions(said, "does not exist")))
+	if (str_contains(said, "config file") &&
+	    (str_contains(said, "no such file") || str_contains(said, "does not exist")))
 		return err_set(e, ENOENT, "there are no backups in %s", r->dest);
 	return err_set(e, ECOMM, "%s: restic: %.*s", r->dest, STR_ARG(table_clean(r->a, said)));
 }

@@ -11,11 +11,6 @@
 
 #define XATTR_BYTES (64 << 10)
 
-static int by_name(const void *a, const void *b)
-{
-	return str_cmp(((const struct pair *)a)->key, ((const struct pair *)b)->key);
-}
-
 static ssize_t list_names(struct copy_inode at, char *names, size_t size)
 {
 	return at.fd >= 0 ? flistxattr(at.fd, names, size) : llistxattr(at.name, names, size);
@@ -48,7 +43,7 @@ static int xattrs_read(struct arena *a, struct copy_inode at, struct pairs *out,
 			          arena_str(a, str_make(value, (size_t)size)));
 	}
 	if (out->n)
-		qsort(out->v, out->n, sizeof *out->v, by_name);
+		qsort(out->v, out->n, sizeof *out->v, str_order);
 	return 0;
 }
 

@@ -164,7 +164,7 @@ static bool exchange_beats(struct client *c)
 
 	if (fd_nonblock(c->socket, true) || share_stream_write(c->stream, &hello, sizeof hello) < 0)
 		return false;
-	return poll(&(struct pollfd){ c->socket, POLLIN, 0 }, 1, SHARE_SILENCE_MS) == 1 &&
+	return fd_readable(c->socket, SHARE_SILENCE_MS) &&
 	       share_stream_read(c->stream, &beat, sizeof beat) == sizeof beat;
 }
 

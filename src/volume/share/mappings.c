@@ -280,9 +280,8 @@ static void *judge_visits(void *arg)
 
 	for (int64_t due_ms = 0;;) {
 		struct visit v = { .fd = -1 };
-		bool visited =
-			poll(&(struct pollfd){ m->visits[0], POLLIN, 0 }, 1, CONTESTED_MS) > 0 &&
-			fd_read_full(m->visits[0], &v, sizeof v) == sizeof v;
+		bool visited = fd_readable(m->visits[0], CONTESTED_MS) &&
+		               fd_read_full(m->visits[0], &v, sizeof v) == sizeof v;
 		bool allowed;
 
 		pthread_mutex_lock(&m->lock);

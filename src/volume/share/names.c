@@ -7,10 +7,8 @@
 
 void *share_alloc(size_t size)
 {
-	void *p = calloc(1, size);
+	void *p = or_die(calloc(1, size));
 
-	if (!p)
-		die_of_memory();
 	return p;
 }
 

@@ -56,7 +56,7 @@ static bool has_deep_exception(struct str excludes)
 
 	while (str_next(&excludes, '\n', &line))
 		if (str_starts(str_trim(line), STR("!")) &&
-		    (str_find(line, '/') >= 0 || str_find_str(line, STR("**")) >= 0))
+		    (str_find(line, '/') >= 0 || str_contains(line, "**")))
 			return true;
 	return false;
 }
