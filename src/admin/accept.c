@@ -105,7 +105,7 @@ static int role_read(struct req *r, struct view_txn *t, struct waiting *w, struc
 /* Sets w->name and w->role to what the machine was given. */
 static int wait_for_join(struct req *r, struct waiting *w, struct err *e)
 {
-	struct str key = key_make(&r->arena, "T", w->key);
+	struct str key = key_make(&r->arena, KEY_JOIN_TOKEN, w->key);
 
 	for (int64_t until = clock_mono_ms() + JOIN_MS; clock_mono_ms() < until;) {
 		auto_view t = { 0 };

@@ -14,14 +14,14 @@ static int read_keys(struct req *r, bool for_ssh, struct access_keys *out, struc
 	struct account_keys all = { 0 };
 
 	if (api_view(r, &t, e) ||
-	    view_list(&t, a, STR("k/"), account_key_fields, sizeof(*all.v), &all, e))
+	    view_list(&t, a, STR(KEY_ACCOUNT_KEY "/"), account_key_fields, sizeof(*all.v), &all, e))
 		return -1;
 	*out = (struct access_keys){ arena_new_n(a, struct access_key, all.n), 0 };
 	for (size_t i = 0; i < all.n; i++) {
 		const struct account_key *k = &all.v[i];
 		struct account owner = { 0 };
-		int found =
-			view_get(&t, a, key_make(a, "a", k->account), account_fields, &owner, e);
+		int found = view_get(&t, a, key_make(a, KEY_ACCOUNT, k->account), account_fields,
+		                     &owner, e);
 
 		if (found < 0)
 			return -1;

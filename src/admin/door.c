@@ -151,10 +151,11 @@ static int parts_find(struct req *r, struct parts *out, struct err *e)
 	auto_view t = { 0 };
 
 	*out = (struct parts){ 0 };
-	if (api_view(r, &t, e) || view_list(&t, &r->arena, STR("N/" OPERATOR_ACCOUNT "/"),
-	                                    network_fields, sizeof *all.v, &all, e))
+	if (api_view(r, &t, e) ||
+	    view_list(&t, &r->arena, STR(KEY_NETWORK "/" OPERATOR_ACCOUNT "/"), network_fields,
+	              sizeof *all.v, &all, e))
 		return -1;
-	out->image = view_count(&t, STR("t/" OPERATOR_ACCOUNT "/" DOOR_IMAGE)) != 0;
+	out->image = view_count(&t, STR(KEY_IMAGE_TAG "/" OPERATOR_ACCOUNT "/" DOOR_IMAGE)) != 0;
 	out->network = network_pick(&all, STR(DOOR_NAME), e) != NULL;
 	return service_find(r, &t, STR(DOOR_NAME), &out->service, e) && e->code != ENOENT ? -1 : 0;
 }

@@ -21,9 +21,10 @@ static void note_move(struct evacuator *x, const struct migration *m)
 	struct arena *a = &x->r->arena;
 
 	for (size_t i = 0; i < m->containers.n; i++)
-		map_put(&x->handled, key_make(a, "c", m->account, m->containers.v[i].key), x);
+		map_put(&x->handled, key_make(a, KEY_CONTAINER, m->account, m->containers.v[i].key),
+		        x);
 	for (size_t i = 0; i < m->volumes.n; i++)
-		map_put(&x->handled, key_make(a, "v", m->account, m->volumes.v[i].key), x);
+		map_put(&x->handled, key_make(a, KEY_VOLUME, m->account, m->volumes.v[i].key), x);
 	ARENA_APPEND(a, moves, *m);
 }
 
@@ -108,8 +109,8 @@ static int evacuate_all(struct evacuator *x, struct err *e)
 	struct strs keys = { 0 };
 	auto_view t = { 0 };
 
-	if (api_view(x->r, &t, e) || keys_on_node(x, &t, STR("c/"), &keys, e) ||
-	    keys_on_node(x, &t, STR("v/"), &keys, e) ||
+	if (api_view(x->r, &t, e) || keys_on_node(x, &t, STR(KEY_CONTAINER "/"), &keys, e) ||
+	    keys_on_node(x, &t, STR(KEY_VOLUME "/"), &keys, e) ||
 	    (first && view_list(&t, &x->r->arena, STR(KEY_MIGRATION "/"), migration_fields,
 	                        sizeof *earlier.v, &earlier, e)))
 		return -1;

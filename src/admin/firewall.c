@@ -22,7 +22,7 @@ int admin_choose_account(struct req *r, struct err *e)
 		return err_set(e, EPERM, "only an operator may name another account");
 	if (account_login_check(login, e) || api_view(r, &t, e))
 		return -1;
-	found = view_get_raw(&t, &r->arena, key_make(&r->arena, "a", login), &record, e);
+	found = view_get_raw(&t, &r->arena, key_make(&r->arena, KEY_ACCOUNT, login), &record, e);
 	if (found <= 0)
 		return found ? -1 : err_set(e, ENOENT, "no such account: %.*s", STR_ARG(login));
 	if (!str_is(r->head.method, "GET"))

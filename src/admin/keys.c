@@ -42,7 +42,7 @@ int admin_keys_parse(struct req *r, struct str login, struct str text, struct ke
 static bool account_has(struct req *r, const struct account_key *k)
 {
 	auto_view t = { 0 };
-	struct str key = key_make(&r->arena, "k", k->account, k->fingerprint), record;
+	struct str key = key_make(&r->arena, KEY_ACCOUNT_KEY, k->account, k->fingerprint), record;
 	struct err ignored;
 
 	return api_view(r, &t, &ignored) == 0 &&

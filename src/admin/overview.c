@@ -29,8 +29,8 @@ int admin_containers(struct req *r, struct err *e)
 	struct buf *b = reply_buf(r, REPLY_MAX);
 	struct containers all = { 0 };
 
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("c/"), container_brief_fields, sizeof *all.v, &all, e))
+	if (api_view(r, &t, e) || view_list(&t, &r->arena, STR(KEY_CONTAINER "/"),
+	                                    container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
 	view_end(&t);
 	buf_char(b, '[');
@@ -105,7 +105,7 @@ int admin_events(struct req *r, struct err *e)
 	struct view_scan s;
 	size_t n = 0;
 
-	if (api_view(r, &t, e) || view_scan(&t, &s, STR("e/"), e))
+	if (api_view(r, &t, e) || view_scan(&t, &s, STR(KEY_EVENT "/"), e))
 		return -1;
 	while (view_next(&s, &key, &record))
 		if (!hide_probes || !is_probe(record))

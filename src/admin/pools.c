@@ -31,9 +31,10 @@ static int name_holders(struct view_txn *t, struct arena *a, struct pairs *holde
 
 		if (str_starts(id, STR(SERVICE_HOLDER)))
 			continue;
-		if (view_get_raw(t, &work, key_make(&work, "C", id), &account, e) < 0 ||
-		    view_get(t, &work, key_make(&work, "c", account, id), container_brief_fields,
-		             &c, e) < 0)
+		if (view_get_raw(t, &work, key_make(&work, KEY_CONTAINER_OWNER, id), &account, e) <
+		            0 ||
+		    view_get(t, &work, key_make(&work, KEY_CONTAINER, account, id),
+		             container_brief_fields, &c, e) < 0)
 			return -1;
 		holders->v[i].val = arena_printf(a, "%.*s/%.*s", STR_ARG(account), STR_ARG(c.name));
 	}
@@ -48,7 +49,7 @@ static int read_links(struct view_txn *t, struct arena *a, struct pool_detail *d
 		return -1;
 	d->links.v = arena_new_n(a, struct pool_link, nodes.n);
 	for (size_t i = 0; i < nodes.n; i++) {
-		struct str key = key_make(a, "J", d->pool.id, nodes.v[i].id);
+		struct str key = key_make(a, KEY_POOL_LINK, d->pool.id, nodes.v[i].id);
 		struct pool_link link = { 0 };
 
 		if (d->pool.nodes.n && !strs_has(&d->pool.nodes, nodes.v[i].id))
@@ -70,14 +71,14 @@ static int read_detail(struct view_txn *t, struct arena *a, struct pool_detail *
 	struct str id;
 
 	if (pool_parse(&d->pool, r, e) || read_links(t, a, d, e) ||
-	    read_pairs(t, a, key_prefix(a, "A", d->pool.id), &d->holders, e) ||
-	    read_pairs(t, a, key_prefix(a, "j", d->pool.id), &d->foreign, e))
+	    read_pairs(t, a, key_prefix(a, KEY_ADDRESS, d->pool.id), &d->holders, e) ||
+	    read_pairs(t, a, key_prefix(a, KEY_FOREIGN_ADDRESS, d->pool.id), &d->foreign, e))
 		return -1;
 	d->size = r[0].size;
 	d->used = (int64_t)d->holders.n;
 	d->free = d->size - d->used;
 	for (size_t i = 0; i < d->foreign.n; i++) {
-		struct str key = key_make(a, "A", d->pool.id, d->foreign.v[i].key);
+		struct str key = key_make(a, KEY_ADDRESS, d->pool.id, d->foreign.v[i].key);
 
 		d->free -= view_get_raw(t, a, key, &id, NULL) == 0;
 	}
@@ -92,7 +93,7 @@ int admin_pools(struct req *r, struct err *e)
 	struct pool_detail *v;
 
 	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("I/"), pool_fields, sizeof *all.v, &all, e))
+	    view_list(&t, &r->arena, STR(KEY_POOL "/"), pool_fields, sizeof *all.v, &all, e))
 		return -1;
 	v = arena_new_n(&r->arena, struct pool_detail, all.n);
 	for (size_t i = 0; i < all.n; i++) {
@@ -108,7 +109,7 @@ int admin_pools(struct req *r, struct err *e)
 int admin_pool_show(struct req *r, struct err *e)
 {
 	struct str name = str_head(req_var(r, "name"), 65);
-	struct str key = key_make(&r->arena, "I", name);
+	struct str key = key_make(&r->arena, KEY_POOL, name);
 	struct pool_detail d = { 0 };
 	auto_view t = { 0 };
 

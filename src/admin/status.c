@@ -55,7 +55,8 @@ static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struc
 	struct cluster dc = { 0 };
 
 	if (view_nodes(t, a, &nodes, e) ||
-	    view_list(t, a, STR("c/"), container_brief_fields, sizeof(*all.v), &all, e) ||
+	    view_list(t, a, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof(*all.v), &all,
+	              e) ||
 	    view_cluster(t, a, &dc, e) < 0)
 		return -1;
 	s->encryption = encryption_state(&dc);
@@ -113,7 +114,7 @@ static void *probe_run(void *arg)
 
 static void add_warnings(struct arena *a, const struct probe *p)
 {
-	long long ahead_s = p->info.now.ns / 1000000000 - p->answered_ns / 1000000000;
+	long long ahead_s = p->info.now.ns / NS_PER_SECOND - p->answered_ns / NS_PER_SECOND;
 
 	for (size_t i = 0; i < p->info.warnings.n; i++)
 		strs_add(a, &p->node->warnings, arena_str(a, p->info.warnings.v[i]));
@@ -184,7 +185,7 @@ int admin_status(struct req *r, struct err *e)
 	struct status s = {
 		.datacenter = api->datacenter,
 		.docker = api->docker_endpoint,
-		.uptime_s = (clock_mono_ns() - api->start_ns) / 1000000000,
+		.uptime_s = (clock_mono_ns() - api->start_ns) / NS_PER_SECOND,
 		.quorum = !who(r)->stale,
 	};
 	struct cluster cluster = { 0 };
@@ -205,7 +206,7 @@ int admin_status(struct req *r, struct err *e)
 		return -1;
 	if (service_problems(&t, &r->arena, &s.services, e))
 		return -1;
-	s.accounts = (int64_t)view_count(&t, STR("a/"));
+	s.accounts = (int64_t)view_count(&t, STR(KEY_ACCOUNT "/"));
 	s.rotating = authority.unfinished;
 	s.records = cluster.records;
 	s.on_partition = on_partition_default(&cluster);

@@ -256,8 +256,8 @@ int admin_storage_check(struct req *r, struct err *e)
 
 	if (api_view(r, &t, e) || storage_view_read(&t, &r->arena, &c.storage, e) ||
 	    storage_health_read(&t, &health, e) ||
-	    (!below.n &&
-	     view_list(&t, &r->arena, STR("a/"), account_fields, sizeof(*all.v), &all, e)))
+	    (!below.n && view_list(&t, &r->arena, STR(KEY_ACCOUNT "/"), account_fields,
+	                           sizeof(*all.v), &all, e)))
 		return -1;
 	buf_char(c.out, '[');
 	if (below.n) {

@@ -96,7 +96,7 @@ int admin_volumes(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct str prefix;
 
-	if (choose_prefix(r, "v", &prefix, e) || api_view(r, &t, e) ||
+	if (choose_prefix(r, KEY_VOLUME, &prefix, e) || api_view(r, &t, e) ||
 	    view_list(&t, &r->arena, prefix, volume_fields, sizeof *all.v, &all, e))
 		return -1;
 	homes = (struct volume_homes){ arena_new_n(&r->arena, struct volume_home, all.n), all.n };

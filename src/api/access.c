@@ -46,7 +46,9 @@ int rbac_find(struct view_txn *t, struct arena *a, const char *kind, struct str 
 static int key_get(struct view_txn *t, struct arena *a, const struct credential *c,
                    struct account_key *out, struct err *e)
 {
-	int found = c->user.n ? 0 : get(t, a, "k", c->account, c->key, account_key_fields, out, e);
+	int found = c->user.n ? 0
+	                      : get(t, a, KEY_ACCOUNT_KEY, c->account, c->key, account_key_fields,
+	                            out, e);
 
 	return found ?: get(t, a, KEY_USER_KEY, c->account, c->key, account_key_fields, out, e);
 }
@@ -69,7 +71,7 @@ int api_key_find(struct view_txn *t, struct arena *a, const struct credential *c
 		return found;
 	if (c->user.n && rbac_find(t, a, KEY_USER, c->account, c->user, &user, e))
 		return e->code == ENOENT ? 0 : -1;
-	if (view_list(t, a, key_prefix(a, c->user.n ? KEY_USER_KEY : "k", c->account),
+	if (view_list(t, a, key_prefix(a, c->user.n ? KEY_USER_KEY : KEY_ACCOUNT_KEY, c->account),
 	              account_key_fields, sizeof *out, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
@@ -146,7 +148,8 @@ int api_authenticate(struct view_txn *t, struct arena *a, const struct credentia
 	int found = 0;
 
 	if (account_login_check(c->account, NULL) == 0)
-		found = view_get(t, a, key_make(a, "a", c->account), account_fields, account, e);
+		found = view_get(t, a, key_make(a, KEY_ACCOUNT, c->account), account_fields,
+		                 account, e);
 	if (found > 0 && c->key.n)
 		found = key_get(t, a, c, &key, e);
 	if (found <= 0)

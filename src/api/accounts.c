@@ -48,11 +48,12 @@ int default_network_apply(struct req *r, struct view_txn *t, struct create_reque
 
 	if (q->host.network_mode.n && !str_is(q->host.network_mode, "default"))
 		return 0;
-	if (view_get(t, a, key_make(a, "a", who(r)->login), account_fields, &account, e) < 0)
+	if (view_get(t, a, key_make(a, KEY_ACCOUNT, who(r)->login), account_fields, &account, e) <
+	    0)
 		return -1;
 	if (!account.default_network.n)
 		return 0;
-	found = view_get(t, a, key_make(a, "N", account.login, account.default_network),
+	found = view_get(t, a, key_make(a, KEY_NETWORK, account.login, account.default_network),
 	                 network_fields, &n, e);
 	if (found <= 0)
 		return found;

@@ -12,7 +12,7 @@ int image_take_alternate(struct req *r, struct view_txn *t, struct str platform,
 	if (platform_parse(a, platform, &want, e))
 		return -1;
 	for (size_t i = 0; i < image->alternates.n; i++) {
-		struct str key = key_make(a, "i", image->account, image->alternates.v[i]);
+		struct str key = key_make(a, KEY_IMAGE, image->account, image->alternates.v[i]);
 		struct image other = { 0 };
 
 		if (view_get(t, a, key, image_fields, &other, e) < 0)

@@ -27,7 +27,8 @@ static int add_tags(struct arena *a, struct view_txn *t, struct str login, struc
 {
 	struct image_tags tags = { 0 };
 
-	if (view_list(t, a, key_prefix(a, "t", login), image_tag_fields, sizeof *tags.v, &tags, e))
+	if (view_list(t, a, key_prefix(a, KEY_IMAGE_TAG, login), image_tag_fields, sizeof *tags.v,
+	              &tags, e))
 		return -1;
 	if (tags.n)
 		qsort(tags.v, tags.n, sizeof *tags.v, by_age);

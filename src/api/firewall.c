@@ -129,7 +129,7 @@ static int add_guarded(struct req *r, struct view_txn *t, struct str id, const s
 {
 	auto_arena a = ARENA_INIT;
 	struct container c = { 0 };
-	struct str key = key_make(&a, "c", who(r)->login, id);
+	struct str key = key_make(&a, KEY_CONTAINER, who(r)->login, id);
 	int found = view_get(t, &a, key, container_firewall_fields, &c, e);
 	struct strs selectors;
 

@@ -10,7 +10,7 @@
 
 #define BYTES_MAX   (INT64_C(1) << 30)
 #define WAIT_MS     30000
-#define RETRY_AFTER (INT64_C(600) * 1000000000) /* ns, for one that was given up */
+#define RETRY_AFTER (10 * NS_PER_MINUTE) /* ns, for one that was given up */
 
 static void await_move(struct req *r, struct migration *m)
 {

@@ -77,8 +77,8 @@ void links_update_names(struct req *r, struct view_txn *t, struct container *c)
 
 		link_cut(c->host.links.v[i], &name, &alias);
 		id = pairs_get(&c->link_ids, alias);
-		if (id && view_get(t, &a, key_make(&a, "c", c->account, *id), linked_fields,
-		                   &target, &ignored) == 1)
+		if (id && view_get(t, &a, key_make(&a, KEY_CONTAINER, c->account, *id),
+		                   linked_fields, &target, &ignored) == 1)
 			c->host.links.v[i] = arena_printf(&r->arena, "%.*s:%.*s",
 			                                  STR_ARG(target.name), STR_ARG(alias));
 	}

@@ -6,7 +6,7 @@ static struct node node_of(struct view_txn *t, struct arena *a, struct str id)
 {
 	struct node n = { 0 };
 
-	view_get(t, a, key_make(a, "d", id), node_fields, &n, NULL);
+	view_get(t, a, key_make(a, KEY_NODE, id), node_fields, &n, NULL);
 	return n;
 }
 

@@ -49,7 +49,7 @@ static int find_machine(struct lookup *l, struct err *e)
 
 	if (str_rfind(ref, '/') > 0) /* a link: that is two containers */
 		return err_set(e, EPERM, "users must give a container's own name, not a link's");
-	if (id_complete(l, "L", &c.id, e) || id_complete(l, "c", &ref, e))
+	if (id_complete(l, KEY_TOMBSTONE, &c.id, e) || id_complete(l, KEY_CONTAINER, &ref, e))
 		return -1;
 	if (c.id.n) /* its tags are gone, and whoever deleted it waits to see the tombstone */
 		l->out->policy.role_tags = api_active_role_ids(l->r);
@@ -85,10 +85,11 @@ static int find_network(struct lookup *l, struct err *e)
 	struct networks all = { 0 };
 	const struct network *n;
 
-	if (id_complete(l, "N", &ref, e) ||
-	    view_list(l->t, a,
-	              key_make(a, "N", who(l->r)->login, str_is_hex(ref, 64) ? ref : STR("")),
-	              network_fields, sizeof *n, &all, e) ||
+	if (id_complete(l, KEY_NETWORK, &ref, e) ||
+	    view_list(
+		    l->t, a,
+		    key_make(a, KEY_NETWORK, who(l->r)->login, str_is_hex(ref, 64) ? ref : STR("")),
+		    network_fields, sizeof *n, &all, e) ||
 	    !(n = network_pick(&all, ref, e)))
 		return -1;
 	l->out->id = n->id;

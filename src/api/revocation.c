@@ -135,7 +135,8 @@ static bool tags_now(struct view_txn *t, struct arena *a, struct str login, cons
 		*out = w.chain[u->depth].meta.roles;
 		return true;
 	}
-	if ((u->id.n && view_get_raw(t, a, key_make(a, "c", login, u->id), &record, &e) < 1) ||
+	if ((u->id.n &&
+	     view_get_raw(t, a, key_make(a, KEY_CONTAINER, login, u->id), &record, &e) < 1) ||
 	    view_get(t, a, role_tags_key(a, login, u->collection, u->id), role_tags_fields, &tags,
 	             &e) < 0)
 		return false;

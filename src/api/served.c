@@ -13,8 +13,8 @@ static const struct node *home_of(struct req *r, struct view_txn *t, const struc
 	struct err ignored;
 
 	if (!str_is(m->type, "volume") ||
-	    view_get(t, &r->arena, key_make(&r->arena, "v", c->account, m->name), volume_fields, &v,
-	             &ignored) != 1 ||
+	    view_get(t, &r->arena, key_make(&r->arena, KEY_VOLUME, c->account, m->name),
+	             volume_fields, &v, &ignored) != 1 ||
 	    !v.node.n || str_eq(v.node, c->node) || volume_type_of(&v.options).n)
 		return NULL;
 	return node_seen(r, t, &nodes, v.node);

@@ -142,7 +142,7 @@ static int networks_resolve(struct req *r, const struct service *old, struct ser
 	auto_view t = { 0 };
 	struct networks all = { 0 };
 
-	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, "N", who(r)->login),
+	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, KEY_NETWORK, who(r)->login),
 	                                    network_fields, sizeof *all.v, &all, e))
 		return -1;
 	endpoints->v = arena_new_n(a, struct endpoint_config, q->networks.n);

@@ -1,6 +1,7 @@
 /* See task_spec.h. */
 #include "api/task_spec.h"
 
+#include "base/clock.h"
 #include "codec/base64.h"
 #include "codec/json_format.h"
 #include "model/placeholder.h"
@@ -9,7 +10,6 @@
 #include <errno.h>
 
 #define SHOWN(s)       STR_ARG(str_head(s, 100))
-#define SECOND         INT64_C(1000000000)
 #define SPAN_MAX_DAYS  3650
 #define GRACE_S        10
 #define DEFAULT_MEMORY (INT64_C(1) << 30) /* of PACKAGE_DEFAULT */
@@ -27,7 +27,7 @@ int spec_part_decode(struct arena *a, struct raw part, const struct field *f, vo
 
 int spec_span_check(const char *what, int64_t ns, struct err *e)
 {
-	if (ns >= 0 && ns <= SPAN_MAX_DAYS * 86400 * SECOND)
+	if (ns >= 0 && ns <= SPAN_MAX_DAYS * 86400 * NS_PER_SECOND)
 		return 0;
 	return err_set(e, EINVAL, "%s must be between 0 and %d days", what, SPAN_MAX_DAYS);
 }
@@ -319,15 +319,15 @@ static int container_decode(struct arena *a, struct task_json *j, struct err *e)
 	for (size_t i = 0; i < config->env.n; i++)
 		if (placeholders_check(config->env.v[i], e))
 			return -1;
-	config->stop_timeout_json.json =
-		arena_printf(a, "%lld", (long long)((j->grace_ns + SECOND - 1) / SECOND));
+	config->stop_timeout_json.json = arena_printf(
+		a, "%lld", (long long)((j->grace_ns + NS_PER_SECOND - 1) / NS_PER_SECOND));
 	return 0;
 }
 
 int task_spec_decode(struct arena *a, struct service_request *q, struct task_spec_parts *parts,
                      struct err *e)
 {
-	struct task_json j = { .grace_ns = GRACE_S * SECOND };
+	struct task_json j = { .grace_ns = GRACE_S * NS_PER_SECOND };
 
 	if (spec_part_decode(a, q->task, task_json_fields, &j, e))
 		return -1;

@@ -77,7 +77,7 @@ bool task_node_is_ours(const struct api *api, struct view_txn *t, struct str nod
 	struct nodes all = { 0 };
 	struct node n = { 0 };
 
-	if (view_get(t, &a, key_make(&a, "d", node), node_fields, &n, NULL) != 1 ||
+	if (view_get(t, &a, key_make(&a, KEY_NODE, node), node_fields, &n, NULL) != 1 ||
 	    node_is_manager(&n))
 		return str_eq(node, api->node_id);
 	return !node_is_lost(&n) && view_nodes(t, &a, &all, NULL) == 0 &&

@@ -92,7 +92,7 @@ static int choose_accelerator(struct arena *a, struct view_txn *t, struct str *o
 {
 	struct nodes nodes = { 0 };
 
-	if (!view_count(t, STR("t/" OPERATOR_ACCOUNT "/" VMM_IMAGE)))
+	if (!view_count(t, STR(KEY_IMAGE_TAG "/" OPERATOR_ACCOUNT "/" VMM_IMAGE)))
 		return err_set(e, ENOTSUP, VMM_MISSING);
 	if (view_nodes(t, a, &nodes, e))
 		return -1;

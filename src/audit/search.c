@@ -1,13 +1,13 @@
 #include "audit/search.h"
 
 #include "audit/files.h"
+#include "base/clock.h"
 #include "os/fd.h"
 
 #include <errno.h>
 #include <sys/stat.h>
 
 #define WINDOW   (64 << 10)
-#define SECOND   INT64_C(1000000000)
 #define SEND_MIN (16 << 10)
 
 /* Reads one log backwards. */
@@ -37,7 +37,7 @@ static int open_older(struct reader *r, int64_t since_ns, struct err *e)
 			return err_set(e, why.code, "%s", why.msg);
 		if (fstat(r->fd, &st))
 			return err_sys(e, "read the audit log");
-		if (st.st_mtime + 1 < since_ns / SECOND)
+		if (st.st_mtime + 1 < since_ns / NS_PER_SECOND)
 			continue;
 		r->start = st.st_size;
 		r->left.last--;

@@ -10,7 +10,7 @@
 static inline bool cond_wait_ms(pthread_cond_t *cond, pthread_mutex_t *lock, int64_t ms)
 {
 	const int64_t ns = clock_wall_ns() + ms * 1000000;
-	const struct timespec until = { ns / 1000000000, ns % 1000000000 };
+	const struct timespec until = { ns / NS_PER_SECOND, ns % NS_PER_SECOND };
 
 	return ms > 0 && pthread_cond_timedwait(cond, lock, &until) == 0;
 }

@@ -1,6 +1,8 @@
 /* See stored.h. */
 #include "billing/stored.h"
 
+#include "base/clock.h"
+
 #define DAY_S      86400
 #define GIB_MINUTE (INT64_C(60) << 20) /* in KiB-seconds */
 
@@ -25,7 +27,7 @@ struct stored_charges stored_accrue(struct object_usage *u, struct str login, in
 		.package = STR(STORAGE_PACKAGE),
 		.running = true,
 	};
-	int64_t now = now_ns / 1000000000 > u->since_s ? now_ns / 1000000000 : u->since_s;
+	int64_t now = now_ns / NS_PER_SECOND > u->since_s ? now_ns / NS_PER_SECOND : u->since_s;
 	int64_t kib = (u->bytes + 1023) / 1024, day = u->since_s / DAY_S, today = now / DAY_S;
 	struct stored_charges out = { 0 };
 

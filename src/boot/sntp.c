@@ -1,5 +1,7 @@
 #include "boot/sntp.h"
 
+#include "base/clock.h"
+
 #include <endian.h>
 
 #define UNIX_EPOCH 2208988800u
@@ -24,7 +26,7 @@ static int64_t timestamp_ns(const uint8_t *p)
 
 	int64_t seconds = (uint32_t)(t >> 32) - UNIX_EPOCH;
 
-	return t ? seconds * 1000000000 + (int64_t)((t & UINT32_MAX) * 1000000000 >> 32) : 0;
+	return t ? seconds * NS_PER_SECOND + (int64_t)((t & UINT32_MAX) * NS_PER_SECOND >> 32) : 0;
 }
 
 bool sntp_offset(struct str reply, uint64_t nonce, int64_t sent_ns, int64_t received_ns,

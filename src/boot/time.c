@@ -19,8 +19,7 @@
 #include <time.h>
 
 #define DEFAULT_SERVERS "0.pool.ntp.org 1.pool.ntp.org"
-#define SECOND_NS       1000000000
-#define NODE_ERROR_NS   (INT64_C(2) * SECOND_NS) /* of the measurement, at most */
+#define NODE_ERROR_NS   (2 * NS_PER_SECOND) /* of the measurement, at most */
 #define FIRST_ROUNDS    10 /* in which a time server or a leader may still be booting */
 #define ANSWER_MS       2000
 #define ROUND_S         9
@@ -106,11 +105,11 @@ static int correct(int64_t offset_ns, struct err *e)
 		                               ADJ_MAXERROR }; /* the kernel sets the RTC */
 	int64_t now = clock_wall_ns() + offset_ns;
 
-	if (llabs(offset_ns) > SECOND_NS) {
+	if (llabs(offset_ns) > NS_PER_SECOND) {
 		if (clock_settime(CLOCK_REALTIME,
-		                  &(struct timespec){ now / SECOND_NS, now % SECOND_NS }))
+		                  &(struct timespec){ now / NS_PER_SECOND, now % NS_PER_SECOND }))
 			return err_sys(e, "set the clock");
-		console_say("Moved the clock by %lld s", (long long)(offset_ns / SECOND_NS));
+		console_say("Moved the clock by %lld s", (long long)(offset_ns / NS_PER_SECOND));
 		slew.offset = 0;
 	}
 	return adjtimex(&slew) < 0 || adjtimex(&synchronized) < 0 ? err_sys(e, "adjust the clock")

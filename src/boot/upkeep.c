@@ -99,7 +99,7 @@ int disks_service(struct arena *a, struct err *e)
 /* The first period begins now, and so does one after the clock has gone back. */
 static bool is_due(struct arena *a, const char *stamp, int days)
 {
-	int64_t now = clock_wall_ns() / 1000000000,
+	int64_t now = clock_wall_ns() / NS_PER_SECOND,
 		last = strtoll(file_value(a, "%s", stamp), NULL, 10);
 	bool due = last && now - last >= days * DAY_S;
 

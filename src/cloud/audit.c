@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "codec/httpsig.h"
 
-#define POSTDATE_NS (3 * 1000000000LL)
+#define POSTDATE_NS (3 * NS_PER_SECOND)
 
 struct audit_entry audit_entry_of(struct req *r, const char *action)
 {
@@ -23,7 +23,7 @@ struct audit_entry audit_entry_of(struct req *r, const char *action)
 	    str_ends(entry.action, STR("_metadata"))) {
 		if (clock_parse_http_date(req_header(r, "Date"), &client_ns) &&
 		    client_ns > entry.time.ns &&
-		    (client_ns - entry.time.ns) / 1000000000 <= HTTPSIG_SKEW_S)
+		    (client_ns - entry.time.ns) / NS_PER_SECOND <= HTTPSIG_SKEW_S)
 			entry.time.ns = client_ns;
 		entry.time.ns += POSTDATE_NS;
 	}

@@ -134,7 +134,7 @@ static int event_publish(struct feed *f, struct view_txn *t, struct str record, 
 	change.id = uuid_of_id(&a, *id);
 	if (f->wanted.vms.n && !strs_has(&f->wanted.vms, change.id))
 		return 0;
-	if (machine_load(t, &a, key_make(&a, "c", ev.account, *id), &m, e))
+	if (machine_load(t, &a, key_make(&a, KEY_CONTAINER, ev.account, *id), &m, e))
 		return -1;
 	if (m.c.id.n)
 		machine_encode(&object, &a, &m, false);
@@ -154,7 +154,7 @@ static int events_read(struct feed *f, struct err *e)
 	int rc = 0;
 
 	if (api_view(f->r, &t, e) || api_reauthenticate(f->r, &t, e) ||
-	    view_scan_from(&t, &s, STR("e/"), buf_as_str(&f->next), e))
+	    view_scan_from(&t, &s, STR(KEY_EVENT "/"), buf_as_str(&f->next), e))
 		return -1;
 	while (rc == 0 && f->wanted.resource.n && f->out.n < BATCH_BYTES &&
 	       view_next(&s, &key, &val)) {

@@ -108,7 +108,8 @@ int cloud_fwrule_machines(struct req *r, struct err *e)
 		auto_arena a = ARENA_INIT;
 		struct machine m;
 
-		if (machine_load(&t, &a, key_make(&a, "c", who(r)->login, all.v[i].id), &m, e))
+		if (machine_load(&t, &a, key_make(&a, KEY_CONTAINER, who(r)->login, all.v[i].id),
+		                 &m, e))
 			return -1;
 		if (!m.c.id.n) /* removed meanwhile */
 			continue;

@@ -61,10 +61,10 @@ static int view_of(struct req *r, struct view_txn *t, const struct listing *l,
 	struct account owner = { 0 };
 	struct image image = { 0 };
 
-	if (view_get(t, &scratch, key_make(&scratch, "i", l->account, l->image_id), image_fields,
-	             &image, e) < 0 ||
-	    view_get(t, &scratch, key_make(&scratch, "a", l->account), account_fields, &owner, e) <
-	            0)
+	if (view_get(t, &scratch, key_make(&scratch, KEY_IMAGE, l->account, l->image_id),
+	             image_fields, &image, e) < 0 ||
+	    view_get(t, &scratch, key_make(&scratch, KEY_ACCOUNT, l->account), account_fields,
+	             &owner, e) < 0)
 		return -1;
 	*v = (struct manifest_view){
 		.id = uuid_of_id(a, digest_hex(l->image_id)),
@@ -114,7 +114,8 @@ int cloud_image_find(struct req *r, struct str ref, struct image *image, struct 
 			return 0;
 		if (missing &&
 		    (digits.n ? str_starts(listing->image_id, ref) : str_eq(listing->ref, ref))) {
-			struct str key = key_make(a, "i", listing->account, listing->image_id);
+			struct str key =
+				key_make(a, KEY_IMAGE, listing->account, listing->image_id);
 
 			return view_get(&t, a, key, image_fields, image, e) == 1 ? 0 : -1;
 		}

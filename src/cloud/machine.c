@@ -1,6 +1,7 @@
 /* Finding a machine, and the object that describes it. */
 #include "cloud/machine.h"
 
+#include "base/clock.h"
 #include "codec/json_format.h"
 #include "codec/sha256.h"
 #include "model/cns.h"
@@ -12,7 +13,7 @@
 #include <signal.h>
 
 #define DNS_LABEL_BYTES 63
-#define EARLY_EXIT_NS   (5 * 1000000000LL)
+#define EARLY_EXIT_NS   (5 * NS_PER_SECOND)
 
 int machine_load(struct view_txn *t, struct arena *a, struct str key, struct machine *m,
                  struct err *e)
@@ -25,11 +26,12 @@ int machine_load(struct view_txn *t, struct arena *a, struct str key, struct mac
 
 	*m = (struct machine){ .deleted = key.p[0] == 'L' };
 	if (view_get(t, a, key, container_fields, c, e) < 0 ||
-	    view_get(t, a, key_make(a, "l", c->account, c->id), instance_fields, &m->i, e) < 0 ||
-	    view_get(t, a, key_make(a, "d", c->node), node_fields, &node, e) < 0)
+	    view_get(t, a, key_make(a, KEY_INSTANCE, c->account, c->id), instance_fields, &m->i,
+	             e) < 0 ||
+	    view_get(t, a, key_make(a, KEY_NODE, c->node), node_fields, &node, e) < 0)
 		return -1;
 	if (c->own.pool.n &&
-	    view_get(t, a, key_make(a, "I", c->own.pool), pool_fields, &pool, e) < 0)
+	    view_get(t, a, key_make(a, KEY_POOL, c->own.pool), pool_fields, &pool, e) < 0)
 		return -1;
 	m->pool_id = pool.id;
 	m->offline = node_is_lost(&node);
@@ -61,13 +63,13 @@ int machine_find(struct req *r, struct str ref, struct machine *m, struct err *e
 	struct container named = { 0 };
 	struct cluster dc = { 0 };
 
-	if (api_view(r, &t, e) || (digits.n && (key_find(r, &t, "L", digits, &key, e) ||
-	                                        key_find(r, &t, "c", digits, &key, e))))
+	if (api_view(r, &t, e) || (digits.n && (key_find(r, &t, KEY_TOMBSTONE, digits, &key, e) ||
+	                                        key_find(r, &t, KEY_CONTAINER, digits, &key, e))))
 		return -1;
 	if (!key.n) {
 		if (container_find(r, &t, ref, &named, e))
 			return -1;
-		key = key_make(&r->arena, "c", named.account, named.id);
+		key = key_make(&r->arena, KEY_CONTAINER, named.account, named.id);
 	}
 	if (machine_load(&t, &r->arena, key, m, e) || view_cluster(&t, &r->arena, &dc, e) < 0)
 		return -1;

@@ -128,8 +128,9 @@ int cloud_machine_list(struct req *r, struct err *e)
 	struct query q;
 	int64_t count = 0;
 
-	if (query_read(r, &q, e) || api_view(r, &t, e) || entries_add(r, &t, "c", &all, e) ||
-	    (q.tombstone && entries_add(r, &t, "L", &all, e)))
+	if (query_read(r, &q, e) || api_view(r, &t, e) ||
+	    entries_add(r, &t, KEY_CONTAINER, &all, e) ||
+	    (q.tombstone && entries_add(r, &t, KEY_TOMBSTONE, &all, e)))
 		return -1;
 	if (all.n)
 		qsort(all.v, all.n, sizeof *all.v, by_age);

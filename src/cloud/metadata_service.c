@@ -22,9 +22,10 @@ static int authorize(struct req *r, struct err *e)
 	p->account = account;
 	if (api_fresh(api_of(r), a, e) || api_view(r, &t, e))
 		return -1;
-	found = view_get_raw(&t, a, key_make(a, "C", r->origin), &p->login, e);
+	found = view_get_raw(&t, a, key_make(a, KEY_CONTAINER_OWNER, r->origin), &p->login, e);
 	if (found == 1)
-		found = view_get(&t, a, key_make(a, "a", p->login), account_fields, account, e);
+		found = view_get(&t, a, key_make(a, KEY_ACCOUNT, p->login), account_fields, account,
+		                 e);
 	if (found != 1)
 		return found ? -1 : err_set(e, EACCES, "this instance was removed");
 	return req_owner(r, p->login, e);

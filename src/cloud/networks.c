@@ -101,8 +101,8 @@ static int networks_read(struct req *r, struct networks *all, struct err *e)
 
 	if (api_view(r, &t, e))
 		return -1;
-	return view_list(&t, &r->arena, key_prefix(&r->arena, "N", who(r)->login), network_fields,
-	                 sizeof *all->v, all, e);
+	return view_list(&t, &r->arena, key_prefix(&r->arena, KEY_NETWORK, who(r)->login),
+	                 network_fields, sizeof *all->v, all, e);
 }
 
 /* No pool is in a VLAN. 1, 0, -1. */
@@ -234,7 +234,7 @@ static int ips_read(struct req *r, const struct network *n, struct ip_views *all
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	struct str prefix = key_prefix(a, "A", n->id), key, holder;
+	struct str prefix = key_prefix(a, KEY_ADDRESS, n->id), key, holder;
 	struct view_scan s;
 
 	ARENA_APPEND(a, all,
@@ -256,7 +256,8 @@ static int ips_read(struct req *r, const struct network *n, struct ip_views *all
 	}
 	view_scan_end(&s);
 	for (size_t i = 0; i < n->reserved.n; i++)
-		if (!view_get_raw(&t, a, key_make(a, "A", n->id, n->reserved.v[i]), &holder, e))
+		if (!view_get_raw(&t, a, key_make(a, KEY_ADDRESS, n->id, n->reserved.v[i]), &holder,
+		                  e))
 			ARENA_APPEND(a, all,
 			             (struct ip_view){ .ip = n->reserved.v[i], .reserved = true });
 	qsort(all->v, all->n, sizeof *all->v, by_address);
@@ -268,13 +269,14 @@ static int pool_ips_read(struct req *r, const struct pool *p, struct ip_views *a
 {
 	auto_view t = { 0 };
 	struct arena *a = &r->arena;
-	struct str prefix = key_prefix(a, "A", p->id), key, holder, account;
+	struct str prefix = key_prefix(a, KEY_ADDRESS, p->id), key, holder, account;
 	struct view_scan s;
 
 	if (api_view(r, &t, e) || view_scan(&t, &s, prefix, e))
 		return -1;
 	while (view_next(&s, &key, &holder))
-		if (view_get_raw(&t, a, key_make(a, "C", holder), &account, e) == 1 &&
+		if (view_get_raw(&t, a, key_make(a, KEY_CONTAINER_OWNER, holder), &account, e) ==
+		            1 &&
 		    str_eq(account, who(r)->login))
 			ARENA_APPEND(a, all,
 			             (struct ip_view){ .ip = arena_str(a, str_drop(key, prefix.n)),

@@ -8,7 +8,7 @@ int cloud_pools_read(struct req *r, struct pools *out, struct err *e)
 
 	*out = (struct pools){ 0 };
 	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("I/"), pool_fields, sizeof *out->v, out, e))
+	    view_list(&t, &r->arena, STR(KEY_POOL "/"), pool_fields, sizeof *out->v, out, e))
 		return -1;
 	for (size_t i = 0; i < out->n; i++)
 		if (pool_admits(&out->v[i], who(r)->login))

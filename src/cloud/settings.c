@@ -26,7 +26,7 @@ static int update(struct req *r, const struct account_update *in, struct err *e)
 	auto_view t = { 0 };
 	struct principal *caller = r->principal;
 	struct account *now = arena_new(&r->arena, struct account);
-	struct str key = key_make(&r->arena, "a", caller->login);
+	struct str key = key_make(&r->arena, KEY_ACCOUNT, caller->login);
 
 	if (cloud_command(r, CMD_ACCOUNT_UPDATE, account_update_fields, in, e) ||
 	    api_view(r, &t, e) || view_get(&t, &r->arena, key, account_fields, now, e) < 0)

@@ -78,7 +78,7 @@ static int take(struct req *r, const struct machine *m, struct str name, struct 
 
 static struct str default_name(struct arena *a)
 {
-	time_t now = clock_wall_ns() / 1000000000;
+	time_t now = clock_wall_ns() / NS_PER_SECOND;
 	struct tm t;
 
 	gmtime_r(&now, &t);

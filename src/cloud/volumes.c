@@ -76,7 +76,7 @@ static int refs_add(struct req *r, struct volume_view *views, size_t n, struct e
 	auto_view t = { 0 };
 
 	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, key_prefix(&r->arena, "c", who(r)->login),
+	    view_list(&t, &r->arena, key_prefix(&r->arena, KEY_CONTAINER, who(r)->login),
 	              container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
 	for (size_t i = 0; i < n; i++)

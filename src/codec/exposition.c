@@ -1,9 +1,9 @@
 #include "codec/exposition.h"
 
+#include "base/clock.h"
+
 #include <inttypes.h>
 #include <stdio.h>
-
-#define NS_PER_S 1000000000
 
 static void write_label(struct buf *out, char separator, const char *name, struct str value)
 {
@@ -35,7 +35,7 @@ static void write_series(struct metric_family f, const char *suffix,
 
 static void write_seconds(struct buf *out, uint64_t ns)
 {
-	buf_printf(out, "%" PRIu64 ".%09" PRIu64 "\n", ns / NS_PER_S, ns % NS_PER_S);
+	buf_printf(out, "%" PRIu64 ".%09" PRIu64 "\n", ns / NS_PER_SECOND, ns % NS_PER_SECOND);
 }
 
 struct metric_family metric_family(struct buf *out, const char *name, const char *type,
@@ -67,7 +67,7 @@ void metric_histogram(struct metric_family f, const struct metric_label *labels,
 
 		if (i < HISTOGRAM_BOUNDS)
 			snprintf(bound, sizeof bound, "%g",
-			         (double)histogram_bounds_ns[i] / NS_PER_S);
+			         (double)histogram_bounds_ns[i] / NS_PER_SECOND);
 		count += h->counts[i];
 		write_series(f, "_bucket", labels, bound);
 		buf_printf(f.out, "%" PRIu64 "\n", count);

@@ -1,10 +1,10 @@
 #include "codec/proto.h"
 
+#include "base/clock.h"
+
 #include <errno.h>
 #include <pb_decode.h>
 #include <pb_encode.h>
-
-#define NS 1000000000
 
 struct timestamp {
 	int64_t seconds, nanos;
@@ -100,7 +100,7 @@ static bool store(struct decoder *d, const struct value *v, void *to)
 	case F_TIME:
 		if (!decode(d, v->bytes, timestamp_fields, (char *)&t))
 			return false;
-		*(uint64_t *)to = (uint64_t)t.seconds * NS + (uint64_t)t.nanos;
+		*(uint64_t *)to = (uint64_t)t.seconds * NS_PER_SECOND + (uint64_t)t.nanos;
 		return true;
 	default:
 		return false;
@@ -182,7 +182,8 @@ static void put_value(struct buf *b, const struct field *f, const void *value)
 	else if (f->kind == F_STR || f->kind == F_STRS)
 		put_bytes(b, f->tag, *(const struct str *)value);
 	else if (f->kind == F_TIME)
-		proto_embed(b, f->tag, timestamp_fields, &(struct timestamp){ *ns / NS, *ns % NS });
+		proto_embed(b, f->tag, timestamp_fields,
+		            &(struct timestamp){ *ns / NS_PER_SECOND, *ns % NS_PER_SECOND });
 	else
 		proto_embed(b, f->tag, f->kind == F_PAIRS ? pair_fields : f->sub, value);
 }

@@ -61,9 +61,9 @@ int sigv2_parse(const struct sigv4_request *q, int64_t now_s, struct sigv2 *out,
 		return err_set(e, EINVAL, "the Authorization header must be AWS KEY:SIGNATURE");
 	if (!date_parse(time.n ? time : out->date, &ns))
 		return err_set(e, EPERM, "the request needs a valid Date or X-Amz-Date header");
-	if (llabs(ns / 1000000000 - now_s) > SIGV4_SKEW_S)
+	if (llabs(ns / NS_PER_SECOND - now_s) > SIGV4_SKEW_S)
 		return err_set(e, ETIME, "the request's time is off by %lld s; set your clock",
-		               (long long)(ns / 1000000000 - now_s));
+		               (long long)(ns / NS_PER_SECOND - now_s));
 	return 0;
 }
 

@@ -66,7 +66,7 @@ static int time_check(struct arena *a, const struct sigv4 *s, struct str expires
 		return err_set(e, EINVAL, "X-Amz-Date must be a time on the credential's day");
 	if (s->presigned && (!str_to_i64(expires, &life_s) || life_s < 0 || life_s > EXPIRES_MAX))
 		return err_set(e, EINVAL, "X-Amz-Expires must be at most a week, in seconds");
-	age_s = now_s - ns / 1000000000;
+	age_s = now_s - ns / NS_PER_SECOND;
 	if (s->presigned && age_s > life_s)
 		return err_set(e, EKEYEXPIRED, "the URL has expired");
 	if (age_s > life_s || age_s < -SIGV4_SKEW_S)

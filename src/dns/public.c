@@ -176,13 +176,14 @@ static int add_container(struct build *b, struct str id, struct err *e)
 	struct instance in = { .a = &a };
 	struct account owner = { 0 };
 	struct str login;
-	int got = view_get_raw(b->t, &a, key_make(&a, "C", id), &login, e);
+	int got = view_get_raw(b->t, &a, key_make(&a, KEY_CONTAINER_OWNER, id), &login, e);
 
 	if (got == 1)
-		got = view_get(b->t, &a, key_make(&a, "a", login), account_fields, &owner, e);
-	if (got == 1)
-		got = view_get(b->t, &a, key_make(&a, "c", login, id), container_cns_fields, &in.c,
+		got = view_get(b->t, &a, key_make(&a, KEY_ACCOUNT, login), account_fields, &owner,
 		               e);
+	if (got == 1)
+		got = view_get(b->t, &a, key_make(&a, KEY_CONTAINER, login, id),
+		               container_cns_fields, &in.c, e);
 	if (got != 1)
 		return got;
 	find_addresses(b, &in);
@@ -235,14 +236,14 @@ static int add_pools(struct build *b, struct err *e)
 {
 	struct pools pools = { 0 };
 
-	if (view_list(b->t, b->a, STR("I/"), pool_fields, sizeof *pools.v, &pools, e))
+	if (view_list(b->t, b->a, STR(KEY_POOL "/"), pool_fields, sizeof *pools.v, &pools, e))
 		return -1;
 	for (size_t i = 0; i < pools.n; i++) {
 		add_reverse_zones(b, pools.v[i].subnet);
 		add_reverse_zones(b, pools.v[i].subnet6);
 	}
 	for (size_t i = 0; i < pools.n; i++)
-		if (add_holders(b, key_prefix(b->a, "A", pools.v[i].id), e))
+		if (add_holders(b, key_prefix(b->a, KEY_ADDRESS, pools.v[i].id), e))
 			return -1;
 	return 0;
 }
@@ -327,7 +328,7 @@ static int rebuild(struct public_zone *p, struct view_txn *t, struct str origin,
 	fresh.serial = serial_of(&dc, view_revision(t));
 	add_origin(&b, &p->config);
 	failed = read_nodes(&b, p->config.self, e) || add_pools(&b, e) ||
-	         add_holders(&b, STR("P/"), e);
+	         add_holders(&b, STR(KEY_PORT "/"), e);
 	map_release(&b.lost);
 	map_release(&b.seen);
 	map_release(&b.records);

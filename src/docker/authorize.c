@@ -44,8 +44,8 @@ static int container_of_exec(struct req *r, struct str *ref, struct err *e)
 	struct exec x = { 0 };
 
 	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, key_make(&r->arena, "x", who(r)->login, id), exec_fields, &x,
-	             e) < 0)
+	    view_get(&t, &r->arena, key_make(&r->arena, KEY_EXEC, who(r)->login, id), exec_fields,
+	             &x, e) < 0)
 		return -1;
 	*ref = x.container.n ? x.container : id;
 	return 0;

@@ -25,9 +25,10 @@ static int by_container(struct req *r, struct principal *p, struct err *e)
 	const struct mount_point *mount;
 
 	if (api_view(r, &t, e) ||
-	    view_get_raw(&t, a, key_make(a, "C", r->origin), &creator.account, e) < 0 ||
-	    view_get(&t, a, key_make(a, "c", creator.account, r->origin), container_fields, &c, e) <
-	            0)
+	    view_get_raw(&t, a, key_make(a, KEY_CONTAINER_OWNER, r->origin), &creator.account, e) <
+	            0 ||
+	    view_get(&t, a, key_make(a, KEY_CONTAINER, creator.account, r->origin),
+	             container_fields, &c, e) < 0)
 		return -1;
 	mount = socket_of(&c);
 	if (!mount)

@@ -101,7 +101,7 @@ static int placeholder_write(int dir, struct err *e)
 	struct str der;
 
 	privkey_generate_p256(&a, &key);
-	if (x509_make_ca(&a, STR("door"), &key, clock_wall_ns() / 1000000000, &der, e) ||
+	if (x509_make_ca(&a, STR("door"), &key, clock_wall_ns() / NS_PER_SECOND, &der, e) ||
 	    privkey_ec_pem(&key, &pem, e))
 		return -1;
 	buf_str(&pem, pem_encode(&a, "CERTIFICATE", der));

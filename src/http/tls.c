@@ -55,21 +55,21 @@ static const uint16_t suites_chacha[] = {                 /* constant-time AES w
 static const char *reason(int code)
 {
 	static const struct { int code; const char *text; } known[] = {
-		{ BR_ERR_UNSUPPORTED_VERSION, "the other side does not speak TLS 1.2" },
-		{ BR_ERR_BAD_VERSION, "the other side does not speak TLS 1.2" },
+		{ BR_ERR_UNSUPPORTED_VERSION, "the other side " TLS_NOT_SPOKEN " 1.2" },
+		{ BR_ERR_BAD_VERSION, "the other side " TLS_NOT_SPOKEN " 1.2" },
 		{ BR_ERR_BAD_MAC, "a record was altered on the way" },
 		{ BR_ERR_BAD_LENGTH, "a record is too long" }, { BR_ERR_TOO_LARGE, "a record is too long" },
 		{ BR_ERR_UNEXPECTED, "an unexpected message" }, { BR_ERR_NO_CLIENT_AUTH, "no client certificate" },
 		{ BR_ERR_BAD_SIGNATURE, "a signature does not fit the certificate's key" },
-		{ BR_ERR_X509_NOT_TRUSTED, "its certificate is not signed by a known authority" },
+		{ BR_ERR_X509_NOT_TRUSTED, "its certificate is not signed by a " TLS_UNKNOWN_CA },
 		{ BR_ERR_X509_LIMIT_EXCEEDED, "its certificates are too long" },
 		{ BR_ERR_X509_UNSUPPORTED, "its certificate's key is neither RSA nor ECDSA" },
 		{ BR_ERR_X509_EMPTY_CHAIN, "it sent no certificate" },
-		{ BR_ERR_RECV_FATAL_ALERT + 40, "the other side refused the handshake (alert 40)" },
+		{ BR_ERR_RECV_FATAL_ALERT + 40, "the other side refused the handshake " TLS_ALERT_HANDSHAKE },
 		{ BR_ERR_RECV_FATAL_ALERT + 42, "the other side refused our certificate (alert 42)" },
 		{ BR_ERR_RECV_FATAL_ALERT + 46, "the other side refused our certificate (alert 46)" },
 		{ BR_ERR_RECV_FATAL_ALERT + 48, "the other side does not know our certificate's authority (alert 48)" },
-		{ BR_ERR_RECV_FATAL_ALERT + 70, "the other side does not speak TLS 1.2 (alert 70)" },
+		{ BR_ERR_RECV_FATAL_ALERT + 70, "the other side " TLS_NOT_SPOKEN " 1.2 " TLS_ALERT_VERSION },
 		{ 0, NULL }
 	};
 	int i;

@@ -20,6 +20,12 @@ void tls_identity_publish(struct tls_identity *i, struct tls_identity *other, st
 /* Server side: takes fd unless it fails, when an alert may be on its way there; handshake; conn->cert is the client's certificate, if it showed one and proved its key. */
 struct conn *tls_accept(int fd, const struct tls_identity *id, int timeout_ms, struct err *e);
 
+/* Callers tell these errors apart by their text, since all are EPROTO. */
+#define TLS_UNKNOWN_CA      "known authority"
+#define TLS_NOT_SPOKEN      "does not speak TLS"
+#define TLS_ALERT_HANDSHAKE "(alert 40)"
+#define TLS_ALERT_VERSION   "(alert 70)"
+
 struct tls_trust {                                    /* one of these holds */
 	struct str ca_pem;                            /* trusted authorities, PEM (a whole bundle is fine) */
 	struct str pin;                               /* "sha256:<hex>" of a certificate in the chain, or of its issuing CA certificate sent along */

@@ -70,15 +70,16 @@ static int explain_tls_error(struct err *e)
 	static const struct {
 		const char *symptom, *remedy;
 	} known[] = {
-		{ "(alert 70)", "TLS 1.3 is not supported: allow TLS 1.2 there, or pull through a "
-		                "mirror (triton serve --registry-mirror REGISTRY=URL)" },
-		{ "(alert 40)",
+		{ TLS_ALERT_VERSION,
+		  "TLS 1.3 is not supported: allow TLS 1.2 there, or pull through a "
+		  "mirror (triton serve --registry-mirror REGISTRY=URL)" },
+		{ TLS_ALERT_HANDSHAKE,
 		  "it may need a client certificate in certs.d; if it needs TLS 1.3 or "
 		  "FIPS mode, use triton serve --registry-mirror REGISTRY=URL" },
-		{ "does not speak TLS",
+		{ TLS_NOT_SPOKEN,
 		  "for plain HTTP, use triton serve --insecure-registry HOST:PORT" },
-		{ "known authority", "put the authority's certificate in certs.d/HOST:PORT/ca.crt "
-		                     "in the data directory of each node" },
+		{ TLS_UNKNOWN_CA, "put the authority's certificate in certs.d/HOST:PORT/ca.crt "
+		                  "in the data directory of each node" },
 	};
 	const struct err cause = *e;
 
@@ -180,7 +181,7 @@ bool registry_wait_out_limit(const struct registry *r, const struct http_head *h
 	if (h->status != 429 || attempt + 1 >= REGISTRY_TRIES)
 		return false;
 	if (clock_parse_http_date(retry_after, &until_ns))
-		seconds = until_ns / 1000000000 - clock_wall_ns() / 1000000000;
+		seconds = until_ns / NS_PER_SECOND - clock_wall_ns() / NS_PER_SECOND;
 	else if (!str_to_i64(retry_after, &seconds))
 		seconds = -1;
 	if (seconds > RETRY_AFTER_MAX_S)

@@ -74,7 +74,7 @@ bool manta_is_signed_url(struct req *r)
 
 int manta_authenticate(struct req *r, struct err *e)
 {
-	int64_t now = agreed_request_ns() / 1000000000;
+	int64_t now = agreed_request_ns() / NS_PER_SECOND;
 	bool by_url = manta_is_signed_url(r);
 	struct manta_signature s;
 
@@ -94,7 +94,7 @@ int manta_authenticate(struct req *r, struct err *e)
 
 static bool is_public(struct req *r, const struct object_path *p)
 {
-	struct str key = key_make(&r->arena, "a", p->login);
+	struct str key = key_make(&r->arena, KEY_ACCOUNT, p->login);
 	struct account owner = { 0 };
 	struct err ignored;
 

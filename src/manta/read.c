@@ -38,7 +38,7 @@ static long long durability(struct objects o, const struct object *obj)
 	if (obj->blob.n)
 		have = object_holders(o, obj).n;
 	else if (view_begin(o.api->view, &t, &ignored) == 0)
-		have = view_count(&t, STR("d/"));
+		have = view_count(&t, STR(KEY_NODE "/"));
 	return (int64_t)have < obj->copies ? (int64_t)have : obj->copies;
 }
 
@@ -149,7 +149,7 @@ static bool is_unmodified(struct req *r, const struct object *obj)
 	if (etags.n)
 		return etag_matches(etags, obj->id);
 	return clock_parse_http_date(req_header(r, "If-Modified-Since"), &since) &&
-	       obj->mtime.ns / 1000000000 <= since / 1000000000;
+	       obj->mtime.ns / NS_PER_SECOND <= since / NS_PER_SECOND;
 }
 
 static struct str range_of(struct req *r, const struct object *obj)

@@ -1,6 +1,8 @@
 /* See initial_files.h. */
 #include "model/initial_files.h"
 
+#include "model/keys.h"
+
 const struct field initial_chunk_fields[] = {
 	FIELD(1, initial_chunk, id, "id", 0),
 	FIELD(2, initial_chunk, node, "node", 0),
@@ -18,8 +20,8 @@ const struct field initial_chunk_fields[] = {
 struct str initial_chunk_key(struct arena *a, const struct container *c, struct str archive,
                              int64_t index)
 {
-	return arena_printf(a, "f/%.*s/%.*s/%.*s/%lld", STR_ARG(c->account), STR_ARG(c->id),
-	                    STR_ARG(archive), (long long)index);
+	return arena_printf(a, KEY_INITIAL_FILES "/%.*s/%.*s/%.*s/%lld", STR_ARG(c->account),
+	                    STR_ARG(c->id), STR_ARG(archive), (long long)index);
 }
 
 static bool is_within(struct str path, struct str dir)

@@ -4,6 +4,7 @@
 #ifndef MODEL_MIRROR_H
 #define MODEL_MIRROR_H
 
+#include "base/clock.h"
 #include "model/image.h"
 #include "model/mirror_ports.h"
 
@@ -14,8 +15,8 @@
 
 #define MIRROR_SIZE_MIN    (INT64_C(16) << 20)
 #define MIRRORS_OF_ACCOUNT 64
-#define MIRROR_APART_NS    (INT64_C(600) * 1000000000) /* then another node becomes the standby */
-#define MIRROR_RETRY_NS    (INT64_C(60) * 1000000000)
+#define MIRROR_APART_NS    (10 * NS_PER_MINUTE) /* then another node becomes the standby */
+#define MIRROR_RETRY_NS    NS_PER_MINUTE
 
 struct volume_mirror {
 	struct str account, volume;

@@ -4,9 +4,6 @@
 
 #include <errno.h>
 
-#define SECOND_NS INT64_C(1000000000)
-#define DAY_NS    (86400 * SECOND_NS)
-
 const struct field snapshot_plan_fields[] = {
 	FIELD(1, snapshot_plan, account, "account", 0),
 	FIELD(2, snapshot_plan, volume, "volume", 0),
@@ -35,7 +32,7 @@ const struct field volume_snapshot_fields[] = {
 
 static bool interval_parse(struct str text, int64_t *ns)
 {
-	return clock_parse_span(text, ns) && *ns >= SECOND_NS && *ns <= 366 * DAY_NS;
+	return clock_parse_span(text, ns) && *ns >= NS_PER_SECOND && *ns <= 366 * NS_PER_DAY;
 }
 
 int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedule *out,

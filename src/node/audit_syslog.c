@@ -158,7 +158,7 @@ static bool read_setting(struct arena *a, struct cluster *dc, struct node *self)
 
 	return view_begin(keeper.n->view, &t, NULL) == 0 && view_cluster(&t, a, dc, NULL) == 1 &&
 	       (!dc->audit_syslog.url.n ||
-	        view_get(&t, a, key_make(a, "d", keeper.n->id), node_fields, self, NULL) == 1);
+	        view_get(&t, a, key_make(a, KEY_NODE, keeper.n->id), node_fields, self, NULL) == 1);
 }
 
 static void look(struct loop_timer *timer)

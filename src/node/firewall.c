@@ -94,7 +94,7 @@ static int read_account(struct node_role *n, struct view_txn *t, struct arena *a
 
 	if (view_list(t, a, key_prefix(a, KEY_FWRULE, account), fwrule_fields, sizeof *rules.v,
 	              &rules, e) ||
-	    view_scan(t, &s, key_prefix(a, "c", account), e))
+	    view_scan(t, &s, key_prefix(a, KEY_CONTAINER, account), e))
 		return -1;
 	fw_compiler_init(c, rules);
 	while (rc == 0 && view_next(&s, &key, &val)) {
@@ -119,7 +119,7 @@ static int read_relays(struct view_txn *t, struct arena *a, struct str network, 
 	struct str key, val, address;
 	struct view_scan s;
 
-	if (view_scan(t, &s, key_prefix(a, "Z", network), e))
+	if (view_scan(t, &s, key_prefix(a, KEY_NODE_ADDRESS, network), e))
 		return -1;
 	while (view_next(&s, &key, &val))
 		while (str_next(&val, ' ', &address))
@@ -154,7 +154,7 @@ static void update_networks(struct node_role *n, struct view_txn *t, struct str 
 {
 	auto_arena a = ARENA_INIT;
 	auto_fw_compiler c = { 0 };
-	struct str prefix = key_prefix(&a, "N", account), key, val;
+	struct str prefix = key_prefix(&a, KEY_NETWORK, account), key, val;
 	struct map before = tenant->loaded;
 	bool unread = has_guarded(t, account);
 	struct view_scan s;

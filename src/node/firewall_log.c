@@ -77,8 +77,8 @@ int op_firewall_log(struct ipc_req *r, void *in, struct err *e)
 	if (view_begin(n->view, &t, e) ||
 	    view_list(&t, a, key_make(a, KEY_FWRULE, q->account, q->rule.n ? q->rule : STR("")),
 	              fwrule_fields, sizeof *rules.v, &rules, e) ||
-	    view_list(&t, a, key_prefix(a, "N", q->account), network_fields, sizeof *networks.v,
-	              &networks, e))
+	    view_list(&t, a, key_prefix(a, KEY_NETWORK, q->account), network_fields,
+	              sizeof *networks.v, &networks, e))
 		return -1;
 	for (size_t i = 0; i < networks.n; i++)
 		if (overlay_network_has(n->overlay, networks.v[i].id) &&

@@ -47,7 +47,8 @@ static bool is_served(struct view_txn *t, struct arena *a, const struct pool *p)
 		size_t n;
 	} links = { 0 };
 
-	view_list(t, a, key_prefix(a, "J", p->id), pool_link_fields, sizeof *links.v, &links, NULL);
+	view_list(t, a, key_prefix(a, KEY_POOL_LINK, p->id), pool_link_fields, sizeof *links.v,
+	          &links, NULL);
 	for (size_t i = 0; i < links.n; i++)
 		if (!links.v[i].problem.n)
 			return true;
@@ -59,7 +60,7 @@ int lans_load(struct node_role *n, struct lans *s, struct view_txn *t, struct er
 	auto_arena a = ARENA_INIT;
 	struct pools all = { 0 };
 
-	if (t && view_list(t, &a, STR("I/"), pool_fields, sizeof *all.v, &all, e))
+	if (t && view_list(t, &a, STR(KEY_POOL "/"), pool_fields, sizeof *all.v, &all, e))
 		return -1;
 	drop_removed(s, &all);
 	for (size_t i = 0; i < all.n; i++) {
@@ -75,7 +76,7 @@ bool lan_is_foreign(struct view_txn *t, const struct served_pool *p, struct ip i
 {
 	auto_arena a = ARENA_INIT;
 	char text[IP_TEXT_MAX];
-	struct str key = key_make(&a, "j", p->pool.id, ip_format(ip, text)), val;
+	struct str key = key_make(&a, KEY_FOREIGN_ADDRESS, p->pool.id, ip_format(ip, text)), val;
 
 	return view_get_raw(t, &a, key, &val, NULL) == 1;
 }
@@ -117,7 +118,8 @@ static void report_link(struct node_role *n, struct lans *s, struct view_txn *t,
 		r.link.problem = str_of(p->problem.msg);
 	else
 		r.link.interface = str_of(p->lan.link.name);
-	view_get(t, &a, key_make(&a, "J", p->pool.id, n->id), pool_link_fields, &told, NULL);
+	view_get(t, &a, key_make(&a, KEY_POOL_LINK, p->pool.id, n->id), pool_link_fields, &told,
+	         NULL);
 	if (!str_eq(told.problem, r.link.problem) || !str_eq(told.interface, r.link.interface))
 		report(n, s, &r);
 	p->foreign.n = 0;

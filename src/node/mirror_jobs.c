@@ -180,7 +180,7 @@ void mirror_files_sweep(struct node_role *n, struct view_txn *t, const struct st
 	}
 	view_scan_end(&s);
 	orphans = arena_printf(&a, "fs/orphans/%lld/mirrors",
-	                       (long long)(clock_wall_ns() / 1000000000))
+	                       (long long)(clock_wall_ns() / NS_PER_SECOND))
 	                  .p;
 	path_list(&a, n->rt.data, MIRRORS_DIR, &ids, NULL);
 	for (size_t i = 0; i < ids.n; i++)

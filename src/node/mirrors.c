@@ -352,9 +352,9 @@ static int read_records(struct view_txn *t, struct arena *a, struct sight *v, st
 	struct str id = str_eq(m->home, mirrors.n->id) ? m->standby : m->home;
 	struct node other = { 0 };
 
-	if (view_get(t, a, key_make(a, "v", m->account, m->volume), volume_fields, &v->volume, e) <
-	            0 ||
-	    view_get(t, a, key_make(a, "d", id), node_fields, &other, e) < 0)
+	if (view_get(t, a, key_make(a, KEY_VOLUME, m->account, m->volume), volume_fields,
+	             &v->volume, e) < 0 ||
+	    view_get(t, a, key_make(a, KEY_NODE, id), node_fields, &other, e) < 0)
 		return -1;
 	v->peers.port = (uint16_t)(MIRROR_PORT_FIRST + m->slot);
 	address_ip(mirrors.n->address, &v->peers.self);

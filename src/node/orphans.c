@@ -38,10 +38,10 @@ static int rescue_container(struct rescue *r, struct str id, struct err *e)
 {
 	struct container c = { 0 };
 	struct str account;
-	int found = view_get_raw(r->t, r->a, key_make(r->a, "C", id), &account, e);
+	int found = view_get_raw(r->t, r->a, key_make(r->a, KEY_CONTAINER_OWNER, id), &account, e);
 
 	if (found == 1)
-		found = view_get(r->t, r->a, key_make(r->a, "c", account, id),
+		found = view_get(r->t, r->a, key_make(r->a, KEY_CONTAINER, account, id),
 		                 container_place_fields, &c, e);
 	if (found < 0)
 		return -1;
@@ -61,7 +61,8 @@ static int rescue_volume(struct rescue *r, struct str account, struct str name, 
 	struct volume v = { 0 };
 	int orphan = 1;
 
-	if (view_get(r->t, r->a, key_make(r->a, "v", account, name), volume_fields, &v, e) < 0)
+	if (view_get(r->t, r->a, key_make(r->a, KEY_VOLUME, account, name), volume_fields, &v, e) <
+	    0)
 		return -1;
 	if (str_eq(v.node, r->n->id))
 		orphan = runtime_volume_is_stale(&r->n->rt, account, name, v.created.ns, e);
@@ -73,7 +74,7 @@ static int rescue_volume(struct rescue *r, struct str account, struct str name, 
 int orphans_rescue(struct node_role *n, struct view_txn *t, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct rescue r = { n, t, &a, clock_wall_ns() / 1000000000 };
+	struct rescue r = { n, t, &a, clock_wall_ns() / NS_PER_SECOND };
 	struct strs ids = { 0 }, accounts, names;
 
 	if (faccessat(n->rt.data, ORPHANS_MARKER, F_OK, 0))
@@ -100,7 +101,7 @@ int orphans_keep_volume(struct node_role *n, struct view_txn *t, struct str acco
                         struct str name, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct rescue r = { n, t, &a, clock_wall_ns() / 1000000000 };
+	struct rescue r = { n, t, &a, clock_wall_ns() / NS_PER_SECOND };
 	struct str value;
 	int found = view_get_raw(t, &a, key_make(&a, KEY_ORPHAN, n->id, account, name), &value, e);
 
@@ -113,7 +114,7 @@ int orphans_keep_volume(struct node_role *n, struct view_txn *t, struct str acco
 int orphans_set_aside(struct node_role *n, struct str account, struct str name, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct rescue r = { n, NULL, &a, clock_wall_ns() / 1000000000 };
+	struct rescue r = { n, NULL, &a, clock_wall_ns() / NS_PER_SECOND };
 
 	return keep_volume(&r, account, name, e);
 }

@@ -82,8 +82,8 @@ static int pull(struct repull *p, struct view_txn *t, struct err *e)
 		.ctx = p,
 	};
 
-	if (view_get(t, a, key_make(a, "i", call.account, p->tag.image_id), image_files_fields,
-	             &image, e) < 0)
+	if (view_get(t, a, key_make(a, KEY_IMAGE, call.account, p->tag.image_id),
+	             image_files_fields, &image, e) < 0)
 		return -1;
 	if (image.os.n && image.architecture.n)
 		call.platform = arena_printf(a, "%.*s/%.*s%s%.*s", STR_ARG(image.os),
@@ -103,7 +103,8 @@ static bool advance(struct repull *p, struct view_txn *t)
 	struct str key, val;
 	bool found = false;
 
-	if (view_begin(p->n->view, t, NULL) || view_scan_from(t, &scan, STR("t/"), p->key, NULL)) {
+	if (view_begin(p->n->view, t, NULL) ||
+	    view_scan_from(t, &scan, STR(KEY_IMAGE_TAG "/"), p->key, NULL)) {
 		p->failed = true;
 		return false;
 	}
@@ -135,7 +136,7 @@ static void step(struct loop_timer *timer)
 			finished(p, &e, STR_NONE);
 	} else if (p->failed) {
 		p->failed = false;
-		p->key = STR("t/");
+		p->key = STR(KEY_IMAGE_TAG "/");
 		loop_after(&p->n->loop, timer, p->retry_ms);
 		p->retry_ms = backoff(p->retry_ms, 1, RETRY_MAX_MS);
 	} else {
@@ -148,8 +149,9 @@ void repull_start(struct node_role *n)
 {
 	struct repull *p = or_die(malloc(sizeof *p));
 
-	*p = (struct repull){
-		.timer.fire = step, .n = n, .key = STR("t/"), .retry_ms = RETRY_FIRST_MS
-	};
+	*p = (struct repull){ .timer.fire = step,
+		              .n = n,
+		              .key = STR(KEY_IMAGE_TAG "/"),
+		              .retry_ms = RETRY_FIRST_MS };
 	loop_after(&n->loop, &p->timer, 0);
 }

@@ -228,9 +228,9 @@ static int reseal_check(struct view_txn *t, struct arena *a, const struct reseal
 	struct node node = { 0 };
 	struct strs keys = { 0 };
 
-	if (view_get(t, a, key_make(a, "c", q->account, q->container), container_fields, &c, e) <
-	            0 ||
-	    view_get(t, a, key_make(a, "d", c.node), node_fields, &node, e) < 0 ||
+	if (view_get(t, a, key_make(a, KEY_CONTAINER, q->account, q->container), container_fields,
+	             &c, e) < 0 ||
+	    view_get(t, a, key_make(a, KEY_NODE, c.node), node_fields, &node, e) < 0 ||
 	    keys_of(t, a, &c, &keys, e))
 		return -1;
 	if (q->point.n != SEAL_POINT || !strs_has(&keys, q->key) ||

@@ -23,7 +23,7 @@
 static int volume_get(struct view_txn *t, struct arena *a, struct str account, struct str name,
                       struct volume *v, struct err *e)
 {
-	struct str key = key_make(a, "v", account, name);
+	struct str key = key_make(a, KEY_VOLUME, account, name);
 
 	return view_get(t, a, key, volume_fields, v, e) < 0 ? -1 : 0;
 }
@@ -41,7 +41,7 @@ static int home_check(struct node_role *n, struct view_txn *t, struct str name, 
 		               "volume %.*s was removed with its node; restore it from a snapshot, "
 		               "or create the container again",
 		               STR_ARG(name));
-	if (view_get(t, &a, key_make(&a, "d", home), node_fields, &node, e) < 0)
+	if (view_get(t, &a, key_make(&a, KEY_NODE, home), node_fields, &node, e) < 0)
 		return -1;
 	if (str_is(node.state, "lost"))
 		return err_set(e, EAGAIN, "volume %.*s is on node %.*s, which is lost",

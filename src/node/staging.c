@@ -15,7 +15,7 @@
 #include <stdio.h>
 #include <sys/file.h>
 
-#define REPLACED_KEEP_NS (INT64_C(86400) * 1000000000)
+#define REPLACED_KEEP_NS NS_PER_DAY
 
 struct tree_paths tree_paths_of(struct arena *a, enum tree_kind kind, struct str account,
                                 struct str id, struct str name)

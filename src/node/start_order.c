@@ -12,7 +12,7 @@
 
 #define POLL_MS 100
 /* From its stop. It covers the first health check at the default interval, and breaks cycles. */
-#define WAIT_MAX_NS (INT64_C(45) * 1000000000)
+#define WAIT_MAX_NS (45 * NS_PER_SECOND)
 
 static struct str label(const struct container *c, const char *name)
 {
@@ -41,7 +41,7 @@ static bool waits_for_member(struct view_txn *t, const struct container *c,
 {
 	for (size_t i = 0; i < m->containers.n; i++) {
 		auto_arena a = ARENA_INIT;
-		struct str key = key_make(&a, "c", c->account, m->containers.v[i].key);
+		struct str key = key_make(&a, KEY_CONTAINER, c->account, m->containers.v[i].key);
 		struct container other = { 0 };
 
 		if (view_get(t, &a, key, container_fields, &other, NULL) == 1 &&

@@ -64,7 +64,7 @@ static _Noreturn void worker(struct runtime *rt, struct str account, int files, 
 int node_volume_open(struct node_role *n, struct arena *a, const struct volume_call *q,
                      struct err *e)
 {
-	struct str key = key_make(a, "v", q->account, q->name);
+	struct str key = key_make(a, KEY_VOLUME, q->account, q->name);
 	auto_view t = { 0 };
 	struct volume v = { 0 };
 

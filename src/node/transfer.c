@@ -69,7 +69,7 @@ static int add_volume(struct transfer *t, struct str name, struct str home, int6
 {
 	struct volume v = { 0 };
 
-	if (load(t, "v", name, volume_fields, &v, e))
+	if (load(t, KEY_VOLUME, name, volume_fields, &v, e))
 		return -1;
 	if (!str_eq(v.node, home) || v.created.ns != created_ns ||
 	    str_is(v.hold, HOLD_RESTORE) != (t->call->kind == TRANSFER_RESTORE))
@@ -86,7 +86,7 @@ static int add_container(struct transfer *t, struct str id, struct err *e)
 {
 	struct container c = { 0 };
 
-	if (load(t, "c", id, container_fields, &c, e))
+	if (load(t, KEY_CONTAINER, id, container_fields, &c, e))
 		return -1;
 	if (!str_eq(c.node, t->migration.source))
 		return outdated(e);
@@ -127,7 +127,7 @@ static int add_restore(struct transfer *t, struct err *e)
 	struct volume v = { 0 };
 
 	if (load(t, KEY_RESTORE, t->call->volume, volume_restore_fields, r, e) ||
-	    load(t, "v", r->volume, volume_fields, &v, e))
+	    load(t, KEY_VOLUME, r->volume, volume_fields, &v, e))
 		return -1;
 	if (r->created.ns != t->call->version || !restore_is_running(r) || r->installed)
 		return outdated(e);
@@ -148,7 +148,7 @@ static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct tr
 	if (!t->n->settled)
 		return err_set(e, EAGAIN, "the node is starting");
 	if (view_begin(t->n->view, &t->txn, e) ||
-	    load(t, "a", STR_NONE, account_fields, &t->account, e))
+	    load(t, KEY_ACCOUNT, STR_NONE, account_fields, &t->account, e))
 		return -1;
 	life_events(t->n, &t->txn);
 	if (call->kind == TRANSFER_MIGRATION)
@@ -273,7 +273,8 @@ bool transfer_holds(struct node_role *n, struct str account, struct str id)
 	auto_view t = { 0 };
 
 	return view_begin(n->view, &t, NULL) ||
-	       view_get(&t, &a, key_make(&a, "c", account, id), container_fields, &c, NULL) < 0 ||
+	       view_get(&t, &a, key_make(&a, KEY_CONTAINER, account, id), container_fields, &c,
+	                NULL) < 0 ||
 	       c.held;
 }
 
@@ -305,7 +306,7 @@ int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
 		struct container remote = { 0 }; /* needs its server until it has stopped */
 
 		if (!str_eq(stops.v[i].val, t.migration.source) &&
-		    load(&t, "c", id, container_fields, &remote, e))
+		    load(&t, KEY_CONTAINER, id, container_fields, &remote, e))
 			return -1;
 		if ((l && (l->phase != IDLE || l->in_flight)) || container_is_running(&remote) ||
 		    snapshots_busy(id))
@@ -344,7 +345,7 @@ static int install(struct transfer *t, const struct member *m, struct err *e)
 	    orphans_keep_volume(t->n, &t->txn, t->call->account, m->name, e))
 		return -1;
 	if (m->kind == TREE_CONTAINER &&
-	    view_get_raw(&t->txn, t->a, key_make(t->a, "w", t->n->id, m->name), &eviction, e))
+	    view_get_raw(&t->txn, t->a, key_make(t->a, KEY_WORK, t->n->id, m->name), &eviction, e))
 		return err_set(e, EAGAIN, "the target is still removing an earlier copy");
 	if (staging_install(t->n, &m->paths, e))
 		return -1;

@@ -48,11 +48,11 @@ struct str vm_accelerator(void)
 static int vmm_image(struct view_txn *t, struct arena *a, struct image *out, struct err *e)
 {
 	struct image_tag tag = { 0 };
-	int found =
-		view_get(t, a, STR("t/" OPERATOR_ACCOUNT "/" VMM_IMAGE), image_tag_fields, &tag, e);
+	int found = view_get(t, a, STR(KEY_IMAGE_TAG "/" OPERATOR_ACCOUNT "/" VMM_IMAGE),
+	                     image_tag_fields, &tag, e);
 
 	if (found == 1)
-		found = view_get(t, a, key_make(a, "i", STR(OPERATOR_ACCOUNT), tag.image_id),
+		found = view_get(t, a, key_make(a, KEY_IMAGE, STR(OPERATOR_ACCOUNT), tag.image_id),
 		                 image_fields, out, e);
 	return found == 1 ? 0 : found < 0 ? -1 : err_set(e, ENOTSUP, VMM_MISSING);
 }
@@ -120,10 +120,10 @@ static int describe(struct view_txn *t, struct arena *a, const struct container 
 		size_t n;
 	} keys = { 0 };
 
-	if (view_get(t, a, key_make(a, "l", c->account, c->id), instance_fields, &instance, e) <
-	            0 ||
-	    view_list(t, a, key_prefix(a, "k", c->account), account_key_fields, sizeof *keys.v,
-	              &keys, e))
+	if (view_get(t, a, key_make(a, KEY_INSTANCE, c->account, c->id), instance_fields, &instance,
+	             e) < 0 ||
+	    view_list(t, a, key_prefix(a, KEY_ACCOUNT_KEY, c->account), account_key_fields,
+	              sizeof *keys.v, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++)
 		strs_add(a, &config.keys, keys.v[i].line);

@@ -50,7 +50,7 @@ static int list_peers(struct node_role *n, struct view_txn *t, struct arena *a, 
 		size_t n;
 	} nodes = { 0 };
 
-	if (view_list(t, a, STR("d/"), peer_address_fields, sizeof(*nodes.v), &nodes, e))
+	if (view_list(t, a, STR(KEY_NODE "/"), peer_address_fields, sizeof(*nodes.v), &nodes, e))
 		return -1;
 	for (size_t i = 0; i < nodes.n; i++)
 		if (!str_eq(nodes.v[i].id, n->id))

@@ -23,7 +23,7 @@ static bool applies(const struct lifecycle_rule *r, struct str key, const struct
 
 static int64_t days_after(struct field_time event, int64_t days)
 {
-	return days ? (event.ns / DAY_NS + days + 1) * DAY_NS : 0;
+	return days ? (event.ns / NS_PER_DAY + days + 1) * NS_PER_DAY : 0;
 }
 
 static bool has_come(int64_t ns, int64_t now_ns)

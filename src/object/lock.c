@@ -40,5 +40,5 @@ void lock_apply_default(struct object_lock *l, const struct bucket_versioning *b
 		return;
 	l->mode = b->mode;
 	/* In milliseconds, as it is shown, so that a client that sends it back shortens nothing. */
-	l->until.ns = now_ns - now_ns % 1000000 + days * DAY_NS;
+	l->until.ns = now_ns - now_ns % 1000000 + days * NS_PER_DAY;
 }

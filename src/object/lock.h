@@ -2,9 +2,9 @@
 #ifndef OBJECT_LOCK_H
 #define OBJECT_LOCK_H
 
+#include "base/clock.h"
 #include "model/object.h"
 
-#define DAY_NS         (INT64_C(86400) * 1000000000)
 #define LOCK_YEARS_MAX 100
 
 /* EPERM while the version may not be destroyed. `bypass` overrides governance mode. */

@@ -1,6 +1,8 @@
 /* See path.h. */
 #include "object/path.h"
 
+#include "base/clock.h"
+
 #include <errno.h>
 
 const char *const object_tops[OBJECT_TOPS] = { "jobs", "public", "reports", "stor", "uploads" };
@@ -96,7 +98,7 @@ int object_conditions_check(const struct object_conditions *c, const struct obje
 	if (c->none_match.n && etag_matches(c->none_match, current->id))
 		return err_set(e, ESTALE, "if-none-match matches the current etag");
 	if (!c->match.n && c->unmodified_since.ns &&
-	    current->mtime.ns / 1000000000 > c->unmodified_since.ns / 1000000000)
+	    current->mtime.ns / NS_PER_SECOND > c->unmodified_since.ns / NS_PER_SECOND)
 		return err_set(e, ESTALE, "it was modified after if-unmodified-since");
 	return 0;
 }

@@ -74,7 +74,7 @@ int s3_client_init(struct s3_client *c, struct arena *a, const struct bucket *b,
 static struct str time_now(struct arena *a)
 {
 	char text[RFC3339_MAX], *out = arena_alloc(a, RFC3339_MAX);
-	struct str full = clock_rfc3339(clock_wall_ns() / 1000000000 * 1000000000, text);
+	struct str full = clock_rfc3339(clock_wall_ns() / NS_PER_SECOND * NS_PER_SECOND, text);
 
 	for (size_t i = 0, n = 0; i < full.n; i++)
 		if (full.p[i] != '-' && full.p[i] != ':')

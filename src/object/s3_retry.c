@@ -39,7 +39,7 @@ int s3_retry_after(struct str header, int64_t wall_ns)
 	int64_t seconds, ns;
 
 	if (clock_parse_http_date(header, &ns))
-		seconds = ns / 1000000000 - wall_ns / 1000000000;
+		seconds = ns / NS_PER_SECOND - wall_ns / NS_PER_SECOND;
 	else if (!str_to_i64(header, &seconds))
 		return 0;
 	return (int)MIN(MAX(seconds, 0), 86400) * 1000;

@@ -33,7 +33,7 @@ struct str garbage_key(struct arena *a, struct str holder, struct str id)
 
 static int account_get(struct object_tree t, struct str login, struct account *out, struct err *e)
 {
-	struct str key = key_make(t.a, "a", login);
+	struct str key = key_make(t.a, KEY_ACCOUNT, login);
 	int found = t.get(t.txn, t.a, key, account_fields, out, e);
 
 	if (!found)

@@ -1,5 +1,6 @@
 #include "os/flow_cache.h"
 
+#include "base/clock.h"
 #include "os/bpf.h"
 
 #include <arpa/inet.h>
@@ -11,7 +12,7 @@
 
 #define FLOWS       65536 /* a connection takes two in each namespace */
 #define WARM_UP     64    /* packets; conntrack sees all of a short connection */
-#define LIFETIME_NS 1000000000
+#define LIFETIME_NS NS_PER_SECOND
 #define PAUSE_NS    100000 /* after which a link's queue has passed a packet on */
 #define SENDERS     65003  /* a prime */
 

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/ip.h"
 
-#define NS_PER_S  1000000000
 #define S_PER_DAY 86400
 
 enum type { STRING, IP, NUMBER, DATE, DAY, TIME, TYPES };
@@ -64,13 +63,13 @@ static bool number_parse(enum type type, struct str s, int64_t *n)
 /* A date without a time stands for the whole day. */
 static int64_t clock_as(enum type type, int64_t now_ns, struct str compared_with)
 {
-	int64_t s = now_ns / NS_PER_S;
+	int64_t s = now_ns / NS_PER_SECOND;
 
 	if (type == DAY)
 		return (s / S_PER_DAY + 3) % 7 + 1; /* 1970 began on a Thursday */
 	if (type == TIME)
-		return s % S_PER_DAY * NS_PER_S;
-	return (compared_with.n == 10 ? s - s % S_PER_DAY : s) * NS_PER_S;
+		return s % S_PER_DAY * NS_PER_SECOND;
+	return (compared_with.n == 10 ? s - s % S_PER_DAY : s) * NS_PER_SECOND;
 }
 
 static bool fact_find(struct rule_reader *r, struct str name, struct fact *out)

@@ -7,6 +7,7 @@
 #include "cluster/lineage.h"
 #include "codec/rec.h"
 #include "model/account.h"
+#include "model/keys.h"
 #include "model/serial.h"
 #include "os/path.h"
 #include "store/commands.h"
@@ -65,8 +66,8 @@ static int read_members(struct recovery *r, struct str conf, struct err *e)
 	size_t n;
 
 	if (engine_conf_decode(conf, a, &servers, &n, e) || txn_begin(&t, &r->db, e) ||
-	    txn_get(&t, a, STR("m/cluster"), cluster_fields, &r->cluster, e) < 0 ||
-	    txn_keys(&t, a, STR("d/"), SIZE_MAX, &keys, e))
+	    txn_get(&t, a, STR(KEY_CLUSTER), cluster_fields, &r->cluster, e) < 0 ||
+	    txn_keys(&t, a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < n; i++)
 		r->voters += servers[i].voter;
@@ -143,8 +144,8 @@ static int first_revision(struct recovery *r, struct err *e)
 
 	r->cluster.generation = rand_hex(&r->arena, 32);
 	r->cluster.serial_base += SERIAL_RECOVERY_STEP;
-	if (txn_begin(&t, &r->db, e) || txn_del_all(&t, STR("T/"), e) ||
-	    txn_put(&t, STR("m/cluster"), cluster_fields, &r->cluster, e))
+	if (txn_begin(&t, &r->db, e) || txn_del_all(&t, STR(KEY_JOIN_TOKEN "/"), e) ||
+	    txn_put(&t, STR(KEY_CLUSTER), cluster_fields, &r->cluster, e))
 		return -1;
 	for (const struct recovery_node *n = r->nodes; n < r->nodes + r->n_nodes; n++)
 		if ((n == r->self || !n->reachable) &&

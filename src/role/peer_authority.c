@@ -78,8 +78,8 @@ bool peer_is_behind(struct view_txn *t, struct str id)
 	if (authority_read(t, &a, &now, NULL) ||
 	    !(str_eq(now.fingerprint, fingerprint) || strs_has(&now.former, fingerprint)))
 		return false;
-	if (view_get(t, &a, key_make(&a, "d", id), node_fields, &n, NULL) != 1 &&
-	    view_get(t, &a, key_make(&a, "D", id), node_fields, &n, NULL) != 1)
+	if (view_get(t, &a, key_make(&a, KEY_NODE, id), node_fields, &n, NULL) != 1 &&
+	    view_get(t, &a, key_make(&a, KEY_LEAVING_NODE, id), node_fields, &n, NULL) != 1)
 		return false;
 	return !str_eq(n.authority, now.fingerprint);
 }

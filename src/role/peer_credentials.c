@@ -65,7 +65,7 @@ bool peer_is_manager(const struct peer *p, const struct member *m, const struct 
 /* Half of its time is over, or it was made while the clocks were ahead. */
 static bool certificate_is_old(void)
 {
-	int64_t now = clock_wall_ns() / 1000000000;
+	int64_t now = clock_wall_ns() / NS_PER_SECOND;
 
 	return now < own.not_before ||
 	       (now > own.not_before / 2 + own.not_after / 2 && own.not_after < ca.not_after);
@@ -178,7 +178,7 @@ void peer_credentials_renew(struct peer *p)
 	bool rotated;
 
 	if (view_begin(p->view, &t, &e) ||
-	    view_get(&t, &a, key_make(&a, "d", p->node_id), node_fields, &self, &e) != 1)
+	    view_get(&t, &a, key_make(&a, KEY_NODE, p->node_id), node_fields, &self, &e) != 1)
 		return;
 	rotated = peer_own_ca_is_former(&t);
 	view_end(&t);

@@ -19,9 +19,10 @@ static bool is_accepted(struct peer *p, struct arena *a, const struct node *n)
 
 	if (view_begin(p->view, &t, &e))
 		return false;
-	if (view_get(&t, a, key_make(a, "d", n->id), node_fields, &member, &e) == 1)
+	if (view_get(&t, a, key_make(a, KEY_NODE, n->id), node_fields, &member, &e) == 1)
 		return str_eq(member.key, n->key); /* it missed the response */
-	return view_get(&t, a, key_make(a, "T", n->key), join_token_fields, &token, &e) == 1 &&
+	return view_get(&t, a, key_make(a, KEY_JOIN_TOKEN, n->key), join_token_fields, &token,
+	                &e) == 1 &&
 	       !token.used.ns && token.expires.ns > agreed_now_ns();
 }
 

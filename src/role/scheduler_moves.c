@@ -21,8 +21,9 @@ static void consider(struct pass *p, const struct departure *d, struct str id)
 	int64_t silent_ms = 0;
 	struct str account;
 
-	if (view_get_raw(p->t, &a, key_make(&a, "C", id), &account, NULL) != 1 ||
-	    view_get(p->t, &a, key_make(&a, "c", account, id), container_fields, &c, NULL) != 1 ||
+	if (view_get_raw(p->t, &a, key_make(&a, KEY_CONTAINER_OWNER, id), &account, NULL) != 1 ||
+	    view_get(p->t, &a, key_make(&a, KEY_CONTAINER, account, id), container_fields, &c,
+	             NULL) != 1 ||
 	    !str_eq(c.node, d->node->id) || !(container_moves(&c) || task_is_active(&c)))
 		return;
 	if (d->verdict.replace) {
@@ -47,7 +48,7 @@ static int consider_node(struct pass *p, const struct departure *d, struct err *
 	struct view_scan scan;
 	struct str key, id;
 
-	if (view_scan(p->t, &scan, key_prefix(p->a, "u", d->node->id), e))
+	if (view_scan(p->t, &scan, key_prefix(p->a, KEY_UID_RANGE, d->node->id), e))
 		return -1;
 	while (view_next(&scan, &key, &id))
 		consider(p, d, id);

@@ -87,7 +87,7 @@ static void offer(struct service_driver *d, struct view_txn *t, struct arena *a,
 	}
 	turn->busy = true;
 	turn->sent_ms = clock_mono_ms();
-	copies = view_count(t, key_prefix(a, KEY_TASK, name)) * view_count(t, STR("d/"));
+	copies = view_count(t, key_prefix(a, KEY_TASK, name)) * view_count(t, STR(KEY_NODE "/"));
 	turn->next_ms = turn->sent_ms + (int64_t)MIN(copies / COPIES_PER_MS, INTERVAL_MAX_MS);
 	memcpy(turn->last, service.id.p, SERVICE_ID_LENGTH);
 	map_del(&d->unswept, name);
@@ -152,7 +152,7 @@ static void nodes_look(struct service_driver *d)
 	if (view_begin(d->view, &t, NULL))
 		return;
 	sha256_init(&hash);
-	keys_each(&t, STR("d/"), &hash, NULL);
+	keys_each(&t, STR(KEY_NODE "/"), &hash, NULL);
 	sha256_end(&hash, now);
 	if (memcmp(now, d->nodes_seen, sizeof now) != 0)
 		keys_each(&t, STR(KEY_SERVICE "/"), NULL, &d->unswept);

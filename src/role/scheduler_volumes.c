@@ -11,7 +11,7 @@
 
 #include <stdlib.h>
 
-#define RETRY_NS (INT64_C(60) * 1000000000)
+#define RETRY_NS NS_PER_MINUTE
 #define PASS_MAX 256
 
 struct usage {
@@ -49,7 +49,7 @@ static void find_candidates(struct view_txn *t, struct arena *a, struct str node
 	struct view_scan s;
 	struct str key, val;
 
-	if (view_scan(t, &s, STR("v/"), NULL))
+	if (view_scan(t, &s, STR(KEY_VOLUME "/"), NULL))
 		return;
 	while (view_next(&s, &key, &val)) {
 		auto_arena one = ARENA_INIT;
@@ -61,7 +61,7 @@ static void find_candidates(struct view_txn *t, struct arena *a, struct str node
 			continue;
 		u = arena_new(a, struct usage);
 		rec_copy(a, volume_fields, &u->volume, &v);
-		map_put(out, str_drop(key, strlen("v/")), u);
+		map_put(out, str_drop(key, strlen(KEY_VOLUME "/")), u);
 	}
 	view_scan_end(&s);
 }
@@ -72,7 +72,7 @@ static void find_users(struct view_txn *t, const struct map *candidates,
 	struct view_scan s;
 	struct str key, val;
 
-	if (view_scan(t, &s, STR("c/"), NULL))
+	if (view_scan(t, &s, STR(KEY_CONTAINER "/"), NULL))
 		return;
 	while (view_next(&s, &key, &val)) {
 		auto_arena a = ARENA_INIT;

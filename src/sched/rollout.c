@@ -459,7 +459,7 @@ static void fall_back(struct plan *p, const struct slot *slot, struct task *t)
 	t->template = former;
 	t->unfit = false;
 	t->refusals = 0;
-	t->not_before.ns = p->now + MAX(p->s->spec.restart.delay_ns, ROLLOUT_SECOND / 10);
+	t->not_before.ns = p->now + MAX(p->s->spec.restart.delay_ns, NS_PER_SECOND / 10);
 }
 
 static bool is_standing_in(const struct plan *p, const struct task *t)
@@ -532,7 +532,7 @@ static void restart(struct plan *p, struct slot *slot)
 	t = add(p, slot, template_in_use(p, slot));
 	t->attempt = attempts + !orphaned;
 	t->first_failure.ns = recent ? last->first_failure.ns : p->now;
-	t->not_before.ns = orphaned ? 0 : p->now + MAX(how->delay_ns, ROLLOUT_SECOND / 10);
+	t->not_before.ns = orphaned ? 0 : p->now + MAX(how->delay_ns, NS_PER_SECOND / 10);
 }
 
 static bool is_vacant(const struct plan *p, const struct slot *slot)
@@ -587,7 +587,7 @@ static bool replace(struct plan *p, struct slot *slot)
 	again = has_failed(p, last) && last->state != TASK_ORPHANED &&
 	        (is_of_update(p, last) || !is_stale(p, t));
 	if (again &&
-	    !has_come(p, last->changed.ns + MAX(p->s->spec.restart.delay_ns, ROLLOUT_SECOND)))
+	    !has_come(p, last->changed.ns + MAX(p->s->spec.restart.delay_ns, NS_PER_SECOND)))
 		return false;
 	add(p, slot, is_paused(p) ? t->template : p->s->spec.template)->attempt =
 		again ? last->attempt + 1 : 0;

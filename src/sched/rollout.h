@@ -6,16 +6,16 @@
 #ifndef SCHED_ROLLOUT_H
 #define SCHED_ROLLOUT_H
 
+#include "base/clock.h"
 #include "model/service.h"
 
-#define ROLLOUT_SECOND INT64_C(1000000000)
 /* A task without a health check whose port stays closed is ready after this. If another task's port
  * is open, it is waited for without a limit, since it may be migrating a database. */
-#define PROBE_PATIENCE_NS (5 * ROLLOUT_SECOND)
+#define PROBE_PATIENCE_NS (5 * NS_PER_SECOND)
 #define UNFIT_PATIENCE_NS \
-	(15 * ROLLOUT_SECOND)                /* then a version that no node takes is rolled back */
-#define RETRY_MAX_NS   (10 * ROLLOUT_SECOND) /* between attempts to find room for a task */
-#define RELEASE_MIN_NS (2 * ROLLOUT_SECOND)  /* that the nodes get, whatever the grace period */
+	(15 * NS_PER_SECOND)                /* then a version that no node takes is rolled back */
+#define RETRY_MAX_NS   (10 * NS_PER_SECOND) /* between attempts to find room for a task */
+#define RELEASE_MIN_NS (2 * NS_PER_SECOND)  /* that the nodes get, whatever the grace period */
 
 struct rollout_node {
 	struct str id;

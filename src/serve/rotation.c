@@ -42,7 +42,7 @@ int serve_authority_make(struct ipc_req *r, void *in, struct err *e)
 		               "this node has not got the data center's CA yet; try again");
 	if (ca_file_read(a, &s->data, &ours, e) ||
 	    ca_bundle_next(a, ours.bundle.key, ours.bundle.certificates, str_of(s->o.datacenter),
-	                   q->number, clock_wall_ns() / 1000000000, &next, e))
+	                   q->number, clock_wall_ns() / NS_PER_SECOND, &next, e))
 		return -1;
 	keys.text = arena_printf(a, "%.*s%.*s%.*s", STR_ARG(next.key), STR_ARG(next.former_key),
 	                         STR_ARG(next.former_certificate));

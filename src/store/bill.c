@@ -54,7 +54,7 @@ static int tally_read(struct reader *r, struct str key, struct str val, struct t
 	if (found)
 		return found < 0 ? -1 : 0;
 	if (rec_decode(&r->scratch, val, container_fields, &c, e) ||
-	    lookup(r, "a", c.account, account_fields, &owner, e) < 0)
+	    lookup(r, KEY_ACCOUNT, c.account, account_fields, &owner, e) < 0)
 		return -1;
 	*out = tally_of(&c, owner.id);
 	return 0;
@@ -71,7 +71,7 @@ static int visit_container(struct reader *r, struct str key, struct str val, str
 	struct tally t = { 0 };
 
 	if (tally_read(r, key, val, &t, e) ||
-	    lookup(r, "R", t.node, node_room_fields, &room, e) < 0)
+	    lookup(r, KEY_ROOM, t.node, node_room_fields, &room, e) < 0)
 		return -1;
 	if (room.lost)
 		x.lost = (struct outage){ t.node, room.lost_since, { INT64_MAX } };
@@ -127,7 +127,7 @@ static int scan_stored(struct reader *r, struct err *e)
 static int account_read(struct reader *r, struct err *e)
 {
 	struct arena *a = r->statement.a;
-	struct str login = r->q->login, key = key_make(a, "a", login);
+	struct str login = r->q->login, key = key_make(a, KEY_ACCOUNT, login);
 
 	if (account_login_check(login, e) ||
 	    view_get(r->t, a, key, account_fields, &r->account, e) < 0)
@@ -151,7 +151,7 @@ int bill_read(struct view_txn *t, struct arena *a, const struct bill_query *q, s
 	              &s->prices, e))
 		return -1;
 	failed = scan(&r, KEY_CHARGE, day_format(a, q->period.from), visit_charge, e) ||
-	         scan(&r, "c", STR(""), visit_container, e) || scan_stored(&r, e) ||
+	         scan(&r, KEY_CONTAINER, STR(""), visit_container, e) || scan_stored(&r, e) ||
 	         statement_finish(s, out, e);
 	statement_release(s);
 	arena_release(&r.scratch);

@@ -22,7 +22,7 @@ static int port_check_nodes(struct command_env *c, int64_t port, struct err *e)
 {
 	struct strs keys = { 0 };
 
-	if (txn_keys(c->t, c->a, STR("d/"), SIZE_MAX, &keys, e))
+	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++) {
 		struct node n = { 0 };
@@ -46,7 +46,8 @@ static int cloudapi_port_check(struct command_env *c, int64_t port, struct err *
 		return err_set(e, EPERM,
 		               "cloudapi-port needs this release of triton on every node; finish "
 		               "the upgrade");
-	if (txn_keys(c->t, c->a, arena_printf(c->a, "P/tcp/%d/", (int)port), 1, &published, e))
+	if (txn_keys(c->t, c->a, arena_printf(c->a, KEY_PORT "/tcp/%d/", (int)port), 1, &published,
+	             e))
 		return -1;
 	if (published.n)
 		return err_set(e, EBUSY, "a container publishes port %d; stop it or choose another",
@@ -91,13 +92,14 @@ COMMAND(cmd_image_holdings)
 	const struct image_holdings *q = in;
 
 	(void)result;
-	if (!txn_has(c->t, key_make(c->a, "d", c->node)))
+	if (!txn_has(c->t, key_make(c->a, KEY_NODE, c->node)))
 		return err_set(e, ENOENT, "No such node: %.*s", STR_ARG(c->node));
 	for (size_t i = 0; i < q->added.n; i++)
-		if (txn_put_raw(c->t, key_make(c->a, "H", c->node, q->added.v[i]), STR(""), e))
+		if (txn_put_raw(c->t, key_make(c->a, KEY_IMAGE_COPY, c->node, q->added.v[i]),
+		                STR(""), e))
 			return -1;
 	for (size_t i = 0; i < q->removed.n; i++)
-		if (txn_del(c->t, key_make(c->a, "H", c->node, q->removed.v[i]), e))
+		if (txn_del(c->t, key_make(c->a, KEY_IMAGE_COPY, c->node, q->removed.v[i]), e))
 			return -1;
 	return 0;
 }
@@ -128,7 +130,7 @@ static void take_addresses(struct endpoints_settings *from, struct endpoints_set
 
 int stale_addresses_retain(struct command_env *c, struct container *ct, struct err *e)
 {
-	struct str key = key_make(c->a, "O", ct->node, ct->id);
+	struct str key = key_make(c->a, KEY_STALE_INSTANCE, ct->node, ct->id);
 	struct stale_instance earlier = { 0 }, all = { 0 };
 
 	if (!records_known(c, RECORDS_FAILOVER))
@@ -145,7 +147,7 @@ int stale_addresses_retain(struct command_env *c, struct container *ct, struct e
 
 int stale_addresses_release(struct command_env *c, struct str node, struct str id, struct err *e)
 {
-	struct str key = key_make(c->a, "O", node, id);
+	struct str key = key_make(c->a, KEY_STALE_INSTANCE, node, id);
 	struct stale_instance stale = { 0 };
 	int found = txn_get(c->t, c->a, key, stale_instance_fields, &stale, e);
 
@@ -159,12 +161,12 @@ int stale_addresses_release(struct command_env *c, struct str node, struct str i
 
 int failover_forget_node(struct command_env *c, struct str node, struct err *e)
 {
-	struct str prefix = key_prefix(c->a, "O", node);
+	struct str prefix = key_prefix(c->a, KEY_STALE_INSTANCE, node);
 	struct strs stale = { 0 }, images = { 0 };
 	size_t until = txn_set(c->t).n + (256 << 10);
 
 	if (txn_keys(c->t, c->a, prefix, FORGET_KEYS, &stale, e) ||
-	    txn_keys(c->t, c->a, key_prefix(c->a, "H", node), FORGET_KEYS, &images, e))
+	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_IMAGE_COPY, node), FORGET_KEYS, &images, e))
 		return -1;
 	for (size_t i = 0; i < stale.n; i++) {
 		if (txn_set(c->t).n >= until)

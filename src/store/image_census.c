@@ -34,7 +34,7 @@ static int want_tagged(struct view_txn *t, const struct map *index, struct err *
 	struct view_scan scan;
 	struct str key, val;
 
-	if (view_scan(t, &scan, STR("t/"), e))
+	if (view_scan(t, &scan, STR(KEY_IMAGE_TAG "/"), e))
 		return -1;
 	while (view_next(&scan, &key, &val)) {
 		auto_arena a = ARENA_INIT;
@@ -58,7 +58,7 @@ static int want_used(struct view_txn *t, const struct map *index, struct str acc
 		return -1;
 	for (size_t i = 0; i < needed.n; i++)
 		set_wanted(index, name_of(&keys, account, needed.v[i].key), true);
-	if (view_scan(t, &scan, key_prefix(&keys, "c", account), e))
+	if (view_scan(t, &scan, key_prefix(&keys, KEY_CONTAINER, account), e))
 		return -1;
 	while (view_next(&scan, &key, &val)) {
 		auto_arena a = ARENA_INIT;
@@ -101,7 +101,7 @@ static int find_wanted(struct view_txn *t, struct arena *a, const struct image_c
 static int count_copies(struct view_txn *t, struct arena *a, struct str node,
                         const struct map *index, struct err *e)
 {
-	struct str prefix = key_prefix(a, "H", node), key, val;
+	struct str prefix = key_prefix(a, KEY_IMAGE_COPY, node), key, val;
 	struct view_scan scan;
 
 	if (view_scan(t, &scan, prefix, e))
@@ -126,8 +126,8 @@ int image_census_take(struct view_txn *t, struct arena *a, struct image_census *
 
 	*out = (struct image_census){ 0 };
 	if (view_cluster(t, a, &dc, e) < 0 || view_nodes(t, a, &out->nodes, e) ||
-	    view_list(t, a, STR("i/"), census_image_fields, sizeof(*out->images.v), &out->images,
-	              e))
+	    view_list(t, a, STR(KEY_IMAGE "/"), census_image_fields, sizeof(*out->images.v),
+	              &out->images, e))
 		return -1;
 	out->tracked = dc.records >= RECORDS_FAILOVER;
 	for (size_t i = 0; i < out->images.n; i++) {

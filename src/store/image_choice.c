@@ -21,7 +21,7 @@ static struct str architecture_of(struct command_env *c, struct str node)
 {
 	struct str record;
 
-	if (!node.n || txn_get_raw(c->t, key_make(c->a, "d", node), &record, NULL) != 1)
+	if (!node.n || txn_get_raw(c->t, key_make(c->a, KEY_NODE, node), &record, NULL) != 1)
 		return STR_NONE;
 	return architecture_in(c->a, record);
 }
@@ -47,7 +47,7 @@ static int image_load(struct command_env *c, const struct container *ct, struct 
                       const struct field *fields, struct image *out, struct err *e)
 {
 	struct str record;
-	int found = txn_get_raw(c->t, key_make(c->a, "i", ct->account, id), &record, e);
+	int found = txn_get_raw(c->t, key_make(c->a, KEY_IMAGE, ct->account, id), &record, e);
 
 	if (found <= 0)
 		return found;
@@ -126,7 +126,7 @@ int image_choice_load(struct command_env *c, const struct container *ct, struct 
 		return 0;
 	/* Whoever takes an image that no node runs may want only its files, or have an emulator. */
 	native.architecture = out->v->architecture;
-	if (txn_scan(c->t, STR("d/"), STR_NONE, native_one, &native, e) < 0)
+	if (txn_scan(c->t, STR(KEY_NODE "/"), STR_NONE, native_one, &native, e) < 0)
 		return -1;
 	out->anywhere = !native.found;
 	return 0;

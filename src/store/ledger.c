@@ -28,8 +28,8 @@ int billing_save(struct command_env *c, const struct billing *b, struct err *e)
 static int first_tally(struct command_env *c, const struct container *ct, struct tally *out,
                        struct err *e)
 {
-	struct str owner_key = key_make(c->a, "a", ct->account);
-	struct str key = key_make(c->a, "c", ct->account, ct->id);
+	struct str owner_key = key_make(c->a, KEY_ACCOUNT, ct->account);
+	struct str key = key_make(c->a, KEY_CONTAINER, ct->account, ct->id);
 	struct container before = { 0 };
 	struct account owner = { 0 };
 	struct billing b;
@@ -63,7 +63,7 @@ static int entry_load(struct command_env *c, const struct container *ct, struct 
 static int entry_update(struct command_env *c, const struct container *ct, struct entry *en,
                         struct err *e)
 {
-	struct str node = en->tally.node, key = key_make(c->a, "R", node);
+	struct str node = en->tally.node, key = key_make(c->a, KEY_ROOM, node);
 	struct node_room room = { 0 };
 
 	if (billing_load(c, &en->billing, e) ||

@@ -106,7 +106,7 @@ static int add_users(struct command_env *c, struct migration *m, const struct us
 {
 	for (; u; u = u->next)
 		if (!pairs_get(&m->containers, u->id) &&
-		    txn_has(c->t, key_make(c->a, "c", m->account, u->id)) &&
+		    txn_has(c->t, key_make(c->a, KEY_CONTAINER, m->account, u->id)) &&
 		    add_member(c, &m->containers, arena_str(c->a, u->id), STR_NONE, e))
 			return -1;
 	return 0;
@@ -199,7 +199,8 @@ int group_collect(struct command_env *c, struct migration *m, struct err *e)
 
 	m->volumes = m->containers = (struct pairs){ 0 };
 	m->bystanders = (struct strs){ 0 };
-	rc = txn_scan(c->t, key_prefix(c->a, "c", m->account), STR_NONE, ties_add, &t, e) ||
+	rc = txn_scan(c->t, key_prefix(c->a, KEY_CONTAINER, m->account), STR_NONE, ties_add, &t,
+	              e) ||
 	     add_needed(c, m, &t, first, e);
 	for (size_t i = 0; !rc && i < m->containers.n; i++)
 		rc = follow_ties(c, m, &t, i, e);
@@ -280,8 +281,8 @@ static int rebook(struct command_env *c, struct migration *m, struct containers 
 		if (place_book(c, ct, -1, e) || free_slot(c, ct, e))
 			return -1;
 		ct->node = m->target;
-		if (txn_put(c->t, key_make(c->a, "c", ct->account, ct->id), container_fields, ct,
-		            e))
+		if (txn_put(c->t, key_make(c->a, KEY_CONTAINER, ct->account, ct->id),
+		            container_fields, ct, e))
 			return -1;
 	}
 	for (struct container *ct = movers->v; ct < movers->v + movers->n; ct++)
@@ -344,7 +345,8 @@ int group_choose_target(struct command_env *c, struct migration *m, struct err *
 	m->target = mirrors_move_target(c, m);
 	if (m->target.n)
 		return group_check_target(c, m, e);
-	if (movers_load(c, m, &movers, e) || txn_keys(c->t, c->a, STR("F/"), SIZE_MAX, &open, e) ||
+	if (movers_load(c, m, &movers, e) ||
+	    txn_keys(c->t, c->a, STR(KEY_ROOM_ORDER "/"), SIZE_MAX, &open, e) ||
 	    meeting_nodes(c, m, &meet, e))
 		return -1;
 	for (size_t i = 0; i < meet.n && i < CANDIDATES_MAX; i++) {
@@ -371,9 +373,9 @@ int group_choose_target(struct command_env *c, struct migration *m, struct err *
 /* Tells a node to drop what it has of a container that is not placed there. */
 static int evict(struct command_env *c, struct str node, struct str id, struct err *e)
 {
-	if (!txn_has(c->t, key_make(c->a, "d", node)))
+	if (!txn_has(c->t, key_make(c->a, KEY_NODE, node)))
 		return 0;
-	return txn_put_raw(c->t, key_make(c->a, "w", node, id), c->account, e);
+	return txn_put_raw(c->t, key_make(c->a, KEY_WORK, node, id), c->account, e);
 }
 
 void container_set_held(struct container *ct, bool held)

@@ -14,7 +14,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#define REPLACEMENT_NS (60 * NS_PER_SECOND)
+#define REPLACEMENT_NS NS_PER_MINUTE
 
 /* --- who restarts --- */
 

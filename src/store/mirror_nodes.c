@@ -42,14 +42,14 @@ int mirrors_load(struct command_env *c, struct volume_mirrors *all, struct err *
 
 static int nodes_load(struct command_env *c, struct nodes *all, struct err *e)
 {
-	return load_list(c, STR("d/"), node_fields, sizeof *all->v, all, e);
+	return load_list(c, STR(KEY_NODE "/"), node_fields, sizeof *all->v, all, e);
 }
 
 static struct node node_of(struct command_env *c, struct str id)
 {
 	struct node n = { 0 };
 
-	txn_get(c->t, c->a, key_make(c->a, "d", id), node_fields, &n, NULL);
+	txn_get(c->t, c->a, key_make(c->a, KEY_NODE, id), node_fields, &n, NULL);
 	return n;
 }
 
@@ -233,8 +233,9 @@ static int choose_slot(struct command_env *c, const struct volume_mirrors *all,
 	for (const struct volume_mirror *o = all->v; o < all->v + all->n; o++)
 		users[o->slot % MIRROR_SLOTS] += has_copy(o, m->home) ? all->n + 1 : 1;
 	for (int slot = 0; slot < MIRROR_SLOTS && least; slot++) {
-		if (txn_keys(c->t, c->a, arena_printf(c->a, "P/tcp/%d/", MIRROR_PORT_FIRST + slot),
-		             1, &published, e))
+		if (txn_keys(c->t, c->a,
+		             arena_printf(c->a, KEY_PORT "/tcp/%d/", MIRROR_PORT_FIRST + slot), 1,
+		             &published, e))
 			return -1;
 		if (!published.n && users[slot] < least) {
 			m->slot = slot;

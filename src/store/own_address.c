@@ -18,18 +18,18 @@ static struct str text_of(struct command_env *c, struct ip ip)
 
 static struct str holder_key(struct command_env *c, const struct pool *p, struct str ip)
 {
-	return key_make(c->a, "A", p->id, ip);
+	return key_make(c->a, KEY_ADDRESS, p->id, ip);
 }
 
 /* Below it, for each released address: the service_identity() of its last holder. */
 static struct str last_holders(struct command_env *c, const struct pool *p)
 {
-	return key_prefix(c->a, "q", p->id, STR("last"));
+	return key_prefix(c->a, KEY_ADDRESS_REST, p->id, STR("last"));
 }
 
 static struct str last_key(struct command_env *c, const struct pool *p, struct str ip)
 {
-	return key_make(c->a, "q", p->id, STR("last"), ip);
+	return key_make(c->a, KEY_ADDRESS_REST, p->id, STR("last"), ip);
 }
 
 static int hold(struct command_env *c, const struct pool *p, struct str ip, struct str id,
@@ -42,7 +42,7 @@ static int hold(struct command_env *c, const struct pool *p, struct str ip, stru
 
 static bool is_foreign(struct command_env *c, const struct pool *p, struct str ip)
 {
-	return txn_has(c->t, key_make(c->a, "j", p->id, ip));
+	return txn_has(c->t, key_make(c->a, KEY_FOREIGN_ADDRESS, p->id, ip));
 }
 
 int own_address_holder(struct command_env *c, const struct pool *p, struct str ip,
@@ -54,10 +54,11 @@ int own_address_holder(struct command_env *c, const struct pool *p, struct str i
 	if (found == 1 && str_starts(id, STR(SERVICE_HOLDER)))
 		return 1;
 	if (found == 1)
-		found = txn_get_raw(c->t, key_make(c->a, "C", id), &account, e);
+		found = txn_get_raw(c->t, key_make(c->a, KEY_CONTAINER_OWNER, id), &account, e);
 	if (found != 1)
 		return found;
-	return txn_get(c->t, c->a, key_make(c->a, "c", account, id), container_fields, out, e);
+	return txn_get(c->t, c->a, key_make(c->a, KEY_CONTAINER, account, id), container_fields,
+	               out, e);
 }
 
 static void set_address(struct command_env *c, struct container *ct, const struct pool_range r[2],
@@ -71,7 +72,7 @@ static void set_address(struct command_env *c, struct container *ct, const struc
 static int take_next(struct command_env *c, const struct pool *p, struct container *ct,
                      struct err *e)
 {
-	struct str cursor = key_make(c->a, "q", p->id, STR("next")), text;
+	struct str cursor = key_make(c->a, KEY_ADDRESS_REST, p->id, STR("next")), text;
 	struct pool_range r[2];
 	uint32_t foreign = 0;
 	uint64_t next = 0;
@@ -198,7 +199,8 @@ static int check_limit_on_leaving(struct command_env *c, const struct container 
 	struct str sharer;
 
 	if (find_sharer(c, ct, &sharer, e) ||
-	    txn_get(c->t, c->a, key_make(c->a, "a", ct->account), account_fields, &account, e) < 0)
+	    txn_get(c->t, c->a, key_make(c->a, KEY_ACCOUNT, ct->account), account_fields, &account,
+	            e) < 0)
 		return -1;
 	if (!sharer.n || !account.limits.addresses)
 		return 0;

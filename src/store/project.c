@@ -36,8 +36,8 @@ static int project_of(struct command_env *c, const struct container *ct, struct 
 
 		if (!str_is(m->type, "volume") || !m->name.n)
 			continue;
-		if (txn_get(c->t, c->a, key_make(c->a, "v", ct->account, m->name), volume_fields,
-		            &v, e) < 0)
+		if (txn_get(c->t, c->a, key_make(c->a, KEY_VOLUME, ct->account, m->name),
+		            volume_fields, &v, e) < 0)
 			return -1;
 		*project = project_label(&v.labels);
 		if (project->n)
@@ -80,7 +80,7 @@ static int visit_container(void *ctx, struct str key, struct str val)
 static int add_tree_node(struct command_env *c, struct str account, struct strs *nodes,
                          struct err *e)
 {
-	struct str key = key_make(c->a, "v", account, STR(BIND_TREE));
+	struct str key = key_make(c->a, KEY_VOLUME, account, STR(BIND_TREE));
 	struct volume tree = { 0 };
 
 	if (txn_get(c->t, c->a, key, volume_fields, &tree, e) < 0)
@@ -100,8 +100,8 @@ int project_volume_nodes(struct command_env *c, const struct container *ct, stru
 		return -1;
 	if (!s.project.n)
 		return 0;
-	volumes = key_prefix(c->a, "v", ct->account);
-	containers = key_prefix(c->a, "c", ct->account);
+	volumes = key_prefix(c->a, KEY_VOLUME, ct->account);
+	containers = key_prefix(c->a, KEY_CONTAINER, ct->account);
 	if (txn_scan(c->t, volumes, STR_NONE, visit_volume, &s, e) < 0)
 		return -1;
 	if (txn_scan(c->t, containers, STR_NONE, visit_container, &s, e) < 0)

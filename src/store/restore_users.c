@@ -81,7 +81,8 @@ static int collect(struct command_env *c, struct volume_restore *r, struct users
 	*all = (struct users){ .c = c, .r = r, .e = e };
 	do {
 		all->found = (struct strs){ 0 };
-		if (txn_scan(c->t, key_prefix(c->a, "c", r->account), STR_NONE, consider, all, e))
+		if (txn_scan(c->t, key_prefix(c->a, KEY_CONTAINER, r->account), STR_NONE, consider,
+		             all, e))
 			return -1;
 		if (all->n + all->found.n > MIGRATION_MEMBERS_MAX)
 			return err_set(

@@ -94,7 +94,8 @@ static int mark_cluster(struct arena *a, struct str *val, struct str node, int64
 	if (rec_decode(a, *val, cluster_fields, &dc, e))
 		return -1;
 	dc.generation = node;
-	dc.serial_base += serial_restore_step(clock_wall_ns() / 1000000000 - made_ns / 1000000000);
+	dc.serial_base +=
+		serial_restore_step(clock_wall_ns() / NS_PER_SECOND - made_ns / NS_PER_SECOND);
 	*val = rec_encode_arena(a, cluster_fields, &dc);
 	return 0;
 }
@@ -116,11 +117,12 @@ static int mark_backup(struct arena *a, struct str *val, struct str data, struct
 int restored_mark(struct arena *a, struct str key, struct str *val, struct str node,
                   int64_t made_ns, struct str data, struct err *e)
 {
-	if ((str_starts(key, STR("i/")) && mark_image(a, val, node, e)) ||
-	    (str_is(key, "m/cluster") && mark_cluster(a, val, node, made_ns, e)) ||
+	if ((str_starts(key, STR(KEY_IMAGE "/")) && mark_image(a, val, node, e)) ||
+	    (str_is(key, KEY_CLUSTER) && mark_cluster(a, val, node, made_ns, e)) ||
 	    (str_is(key, KEY_BACKUP) && mark_backup(a, val, data, e)) ||
-	    (str_starts(key, STR("v/")) && mark_volume(a, val, e)) ||
-	    (str_starts(key, STR("c/")) && mark_container(a, val, made_ns, data.n > 0, e)))
+	    (str_starts(key, STR(KEY_VOLUME "/")) && mark_volume(a, val, e)) ||
+	    (str_starts(key, STR(KEY_CONTAINER "/")) &&
+	     mark_container(a, val, made_ns, data.n > 0, e)))
 		return err_wrap(e, "%.*s", STR_ARG(key));
 	return 0;
 }
@@ -130,7 +132,7 @@ struct str restored_image_node(struct view_txn *t, struct arena *a, struct str a
 {
 	struct on_node image = { 0 };
 
-	view_get(t, a, key_make(a, "i", account, id), image_node_fields, &image, NULL);
+	view_get(t, a, key_make(a, KEY_IMAGE, account, id), image_node_fields, &image, NULL);
 	return image.node;
 }
 
@@ -162,9 +164,9 @@ int restored_count(struct view_txn *t, struct status *s, struct err *e)
 		strs_add(&a, &gone, s->nodes.v[i].id);
 		s->no_content.containers += s->nodes.v[i].containers;
 	}
-	if (view_list(t, &a, STR("i/"), image_node_fields, sizeof *images.v, &images, e) ||
-	    (gone.n &&
-	     view_list(t, &a, STR("v/"), volume_node_fields, sizeof *volumes.v, &volumes, e)))
+	if (view_list(t, &a, STR(KEY_IMAGE "/"), image_node_fields, sizeof *images.v, &images, e) ||
+	    (gone.n && view_list(t, &a, STR(KEY_VOLUME "/"), volume_node_fields, sizeof *volumes.v,
+	                         &volumes, e)))
 		return -1;
 	for (size_t i = 0; i < images.n; i++)
 		s->no_content.images += images.v[i].node.n > 0;

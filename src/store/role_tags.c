@@ -10,12 +10,18 @@
 static const struct kind {
 	const char *event_type, *collection, *key;
 } kinds[] = {
-	{ "container", "machines", "c" },       { "image", "images", "i" },
-	{ "network", "networks", "N" },         { "volume", "volumes", "v" },
-	{ "service", "services", KEY_SERVICE }, { "fwrule", "fwrules", KEY_FWRULE },
-	{ "secret", "secrets", KEY_SECRET },    { "config", "configs", KEY_SECRET },
-	{ KEY_USER, "users", KEY_USER },        { KEY_ROLE, "roles", KEY_ROLE },
-	{ KEY_POLICY, "policies", KEY_POLICY }, { NULL, NULL, NULL },
+	{ "container", "machines", KEY_CONTAINER },
+	{ "image", "images", KEY_IMAGE },
+	{ "network", "networks", KEY_NETWORK },
+	{ "volume", "volumes", KEY_VOLUME },
+	{ "service", "services", KEY_SERVICE },
+	{ "fwrule", "fwrules", KEY_FWRULE },
+	{ "secret", "secrets", KEY_SECRET },
+	{ "config", "configs", KEY_SECRET },
+	{ KEY_USER, "users", KEY_USER },
+	{ KEY_ROLE, "roles", KEY_ROLE },
+	{ KEY_POLICY, "policies", KEY_POLICY },
+	{ NULL, NULL, NULL },
 };
 
 static int save(struct command_env *c, struct str account, const struct role_tags *tags,

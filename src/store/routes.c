@@ -56,7 +56,7 @@ bool door_address_is_pooled(struct view_txn *t, struct str address)
 	struct ip ip;
 
 	if (!ip_parse(address, &ip) ||
-	    view_list(t, &a, STR("I/"), pool_fields, sizeof *all.v, &all, NULL))
+	    view_list(t, &a, STR(KEY_POOL "/"), pool_fields, sizeof *all.v, &all, NULL))
 		return false;
 	for (size_t i = 0; i < all.n; i++)
 		if (pool_parse(&all.v[i], range, NULL) == 0 && pool_range_index(&range[0], ip) >= 0)

@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "model/door.h"
 #include "model/initial_files.h"
+#include "model/keys.h"
 #include "model/sealed_credential.h"
 #include "model/secret.h"
 
@@ -21,7 +22,7 @@ static const struct kind {
 } kinds[] = {
 	KIND(KEY_SECRET_DATA "/", secret_data, bytes),
 	KIND(KEY_SECRET "/", secret, fingerprint),
-	KIND("f/", initial_chunk, data),
+	KIND(KEY_INITIAL_FILES "/", initial_chunk, data),
 	KIND(KEY_ACCESSKEY "/", accesskey, sealed),
 	KIND(KEY_BUCKET "/", bucket, sealed),
 	KIND(KEY_DOOR, door, account_key),

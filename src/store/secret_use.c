@@ -8,7 +8,7 @@
 #include <errno.h>
 
 /* `docker stack deploy` sends the services after their secrets. One rollout does for both. */
-#define SETTLE_NS ROLLOUT_SECOND
+#define SETTLE_NS NS_PER_SECOND
 
 int secret_load(struct command_env *c, struct str id, struct secret *out, struct err *e)
 {

@@ -100,8 +100,8 @@ int service_copies(struct command_env *c, const struct container *ct, struct ser
 	*out = (struct service_copies){ 0 };
 	if (!read_labels(ct, &s.labels))
 		return 0;
-	if (txn_scan(c->t, key_prefix(c->a, "c", ct->account), STR_NONE, visit_container, &s, e) <
-	    0)
+	if (txn_scan(c->t, key_prefix(c->a, KEY_CONTAINER, ct->account), STR_NONE, visit_container,
+	             &s, e) < 0)
 		return -1;
 	if (out->n)
 		qsort(out->v, out->n, sizeof *out->v, by_number_newest_first);

@@ -85,7 +85,7 @@ static int own_release(struct command_env *c, const struct own_address *own, str
 		return 0;
 	if (pool_load(c, own->pool, &p, e))
 		return -1;
-	return txn_del(c->t, key_make(c->a, "A", p.id, own->ip), e);
+	return txn_del(c->t, key_make(c->a, KEY_ADDRESS, p.id, own->ip), e);
 }
 
 static int own_take(struct command_env *c, struct service_endpoint *now, struct err *e)
@@ -101,7 +101,7 @@ static int own_take(struct command_env *c, struct service_endpoint *now, struct 
 		               STR_ARG(now->account), STR_ARG(str_head(own->pool, 64)));
 	if (!own->ip.n)
 		return pool_take_next(c, &p, service_holder(c->a, now), &own->ip, e);
-	key = key_make(c->a, "A", p.id, own->ip);
+	key = key_make(c->a, KEY_ADDRESS, p.id, own->ip);
 	if (txn_has(c->t, key))
 		return err_set(e, EBUSY,
 		               "address %.*s is already in use; leave out " LABEL_ADDRESS
@@ -170,7 +170,7 @@ static bool is_taken(struct command_env *c, const struct service_endpoint *was,
 	if (!port_is_on_nodes(now, p) || is_among(was, p, true))
 		return false;
 	return txn_keys(c->t, c->a,
-	                arena_printf(c->a, "P/%.*s/%lld/", STR_ARG(p->asked.protocol),
+	                arena_printf(c->a, KEY_PORT "/%.*s/%lld/", STR_ARG(p->asked.protocol),
 	                             (long long)p->number),
 	                1, &holders, NULL) ||
 	       holders.n;
@@ -180,7 +180,7 @@ static int listeners_check(struct command_env *c, const struct endpoint_port *p,
 {
 	struct strs keys = { 0 };
 
-	if (txn_keys(c->t, c->a, STR("d/"), SIZE_MAX, &keys, e))
+	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++) {
 		struct node n = { 0 };

@@ -16,7 +16,7 @@ static int values_of(struct command_env *c, const struct service *s, const struc
 	struct node node = { 0 };
 
 	if (node_id.n &&
-	    txn_get(c->t, c->a, key_make(c->a, "d", node_id), node_fields, &node, e) < 0)
+	    txn_get(c->t, c->a, key_make(c->a, KEY_NODE, node_id), node_fields, &node, e) < 0)
 		return -1;
 	*v = (struct placeholder_values){
 		.service_id = s->id,
@@ -82,7 +82,8 @@ static int complete(struct command_env *c, const struct service *s, const struct
 	ct->config.hostname = str_head(placeholders_expand(c->a, ct->config.hostname, &v), 64);
 	for (size_t i = 0; i < ct->config.env.n; i++)
 		ct->config.env.v[i] = placeholders_expand(c->a, ct->config.env.v[i], &v);
-	return txn_put(c->t, key_make(c->a, "c", ct->account, ct->id), container_fields, ct, e);
+	return txn_put(c->t, key_make(c->a, KEY_CONTAINER, ct->account, ct->id), container_fields,
+	               ct, e);
 }
 
 void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
@@ -190,7 +191,7 @@ static int refuse(struct command_env *c, const struct rollout *r, const struct r
 	/* The image of a version before the previous one may have been pruned. */
 	if (why->code == ENOENT && !str_eq(t->template, r->service->spec.template))
 		t->error = arena_printf(c->a, "%s; deploy a version that works", why->msg);
-	t->not_before.ns = c->now_ns + MIN(t->refusals * ROLLOUT_SECOND, RETRY_MAX_NS);
+	t->not_before.ns = c->now_ns + MIN(t->refusals * NS_PER_SECOND, RETRY_MAX_NS);
 	t->awaits = awaited_volume(c, r->service, t);
 	former.template = step->former;
 	rc = step->former.n ? attempt(c, r, &former, true, step->replaces, why, e) : 0;

@@ -92,7 +92,7 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 	struct rules rules;
 	bool runs_somewhere = false;
 
-	if (txn_scan(c->t, STR("d/"), STR_NONE, read_one, &all, e) ||
+	if (txn_scan(c->t, STR(KEY_NODE "/"), STR_NONE, read_one, &all, e) ||
 	    txn_get(c->t, c->a, task_template_key(c->a, r->service, r->service->spec.template),
 	            task_template_fields, &template, e) < 0 ||
 	    rules_of(c->a, &template.container.config.labels, LABEL_CONSTRAINTS, &rules, e))

@@ -50,7 +50,7 @@ int volume_terms_admit(struct command_env *c, const struct volume *v, const stru
 	if (networks_holder(c, ct, &holder, e))
 		return -1;
 	for (size_t i = 0; i < v->networks.n; i++) {
-		struct str key = key_make(c->a, "N", v->account, v->networks.v[i]);
+		struct str key = key_make(c->a, KEY_NETWORK, v->account, v->networks.v[i]);
 		struct network n = { 0 };
 		int found = txn_get(c->t, c->a, key, network_fields, &n, e);
 

@@ -50,7 +50,8 @@ int volume_user_nodes(struct command_env *c, const struct container *ct, struct 
 {
 	struct user_scan s = { .a = c->a, .ct = ct, .running = *nodes };
 
-	if (txn_scan(c->t, key_prefix(c->a, "c", ct->account), STR_NONE, visit, &s, e) < 0)
+	if (txn_scan(c->t, key_prefix(c->a, KEY_CONTAINER, ct->account), STR_NONE, visit, &s, e) <
+	    0)
 		return -1;
 	*nodes = s.running;
 	for (size_t i = 0; i < s.stopped.n; i++)

@@ -2,6 +2,7 @@
  * that is WORKER_MAY and has no rule here confines itself to c->node. */
 #include "store/worker_commands.h"
 
+#include "base/clock.h"
 #include "base/ip.h"
 #include "codec/rec.h"
 #include "model/failover.h"
@@ -14,8 +15,8 @@
 
 #include <errno.h>
 
-#define PERMIT_NS   (INT64_C(6) * 3600 * 1000000000) /* as long as a commit may take */
-#define PERMITS_MAX 64                               /* of an account on a node; the oldest go */
+#define PERMIT_NS   (6 * NS_PER_HOUR) /* as long as a commit may take */
+#define PERMITS_MAX 64                /* of an account on a node; the oldest go */
 
 static const struct field role_fields[] = { FIELD(95, node, worker, "worker", 0), FIELD_END };
 
@@ -25,8 +26,8 @@ static bool is_worker(struct command_env *c, struct str id)
 	struct node n = { 0 };
 	struct str val;
 
-	if (txn_get_raw(c->t, key_make(c->a, "d", id), &val, NULL) != 1 &&
-	    txn_get_raw(c->t, key_make(c->a, "D", id), &val, NULL) != 1)
+	if (txn_get_raw(c->t, key_make(c->a, KEY_NODE, id), &val, NULL) != 1 &&
+	    txn_get_raw(c->t, key_make(c->a, KEY_LEAVING_NODE, id), &val, NULL) != 1)
 		return false;
 	return rec_decode_one(c->a, val, role_fields, &n, NULL) == 0 && n.worker;
 }
@@ -37,7 +38,8 @@ static bool is_worker(struct command_env *c, struct str id)
 static int owns(struct command_env *c, struct str account, struct str id, struct container *ct,
                 struct err *e)
 {
-	int found = txn_get(c->t, c->a, key_make(c->a, "c", account, id), container_fields, ct, e);
+	int found = txn_get(c->t, c->a, key_make(c->a, KEY_CONTAINER, account, id),
+	                    container_fields, ct, e);
 
 	return found < 0 ? -1 : !found || str_eq(ct->node, c->node);
 }
@@ -58,7 +60,8 @@ static int own_exec(struct command_env *c, void *in, struct err *e)
 {
 	const struct exec *q = in;
 	struct exec x = { 0 };
-	int found = txn_get(c->t, c->a, key_make(c->a, "x", q->account, q->id), exec_fields, &x, e);
+	int found = txn_get(c->t, c->a, key_make(c->a, KEY_EXEC, q->account, q->id), exec_fields,
+	                    &x, e);
 
 	if (found <= 0)
 		return found ? -1 : 1;
@@ -129,7 +132,7 @@ static int permitted_commit(struct command_env *c, void *in, struct err *e)
 	struct strs keys;
 
 	if (!str_is(q->action, "commit") || q->refs.n > 1 ||
-	    txn_has(c->t, key_make(c->a, "i", c->account, q->image.id)))
+	    txn_has(c->t, key_make(c->a, KEY_IMAGE, c->account, q->image.id)))
 		return 0;
 	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_COMMIT_PERMIT, c->node, c->account), SIZE_MAX,
 	             &keys, e))
@@ -154,7 +157,7 @@ static int existing_images(struct command_env *c, void *in, struct err *e)
 
 	(void)e;
 	for (size_t i = 0; i < added->n; i++)
-		if (txn_has(c->t, key_make(c->a, "i", added->v[i])))
+		if (txn_has(c->t, key_make(c->a, KEY_IMAGE, added->v[i])))
 			added->v[kept++] = added->v[i];
 	added->n = kept;
 	return 1;
@@ -187,7 +190,7 @@ static int may_claim(struct command_env *c, struct str id, struct err *e)
 		return 1;
 	for (size_t i = 0; i < b.copies.holders.n; i++) {
 		struct node n = { 0 };
-		int found = txn_get(c->t, c->a, key_make(c->a, "d", b.copies.holders.v[i]),
+		int found = txn_get(c->t, c->a, key_make(c->a, KEY_NODE, b.copies.holders.v[i]),
 		                    node_fields, &n, e);
 
 		if (found < 0 || holder_is_bucket(b.copies.holders.v[i]))
@@ -261,7 +264,7 @@ static int own_record(struct command_env *c, void *in, struct err *e)
 		    !str_starts(host, STR("127.")) && str_eq(host, host_of(m->address)))
 			return err_set(e, EAGAIN, "%.*s is the address of manager %.*s",
 			               STR_ARG(host), STR_ARG(m->name));
-	return txn_has(c->t, key_make(c->a, "d", c->node));
+	return txn_has(c->t, key_make(c->a, KEY_NODE, c->node));
 }
 
 bool sender_acts_for(struct command_env *c, struct str node)
@@ -289,7 +292,7 @@ static int hosted_usage(struct command_env *c, void *in, struct err *e)
 	(void)e;
 	for (const struct usage_row *row = rows->v; row < rows->v + rows->n; row++)
 		if (txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, row->account)) ||
-		    txn_has(c->t, key_make(c->a, "S", row->account, c->node)))
+		    txn_has(c->t, key_make(c->a, KEY_SPREAD, row->account, c->node)))
 			rows->v[kept++] = *row;
 	rows->n = kept;
 	return 1;

@@ -26,7 +26,8 @@ static bool get(const struct check *k, const char *prefix, struct str account, s
 
 static bool hosts(const struct check *k, struct str account, struct str id, struct container *c)
 {
-	return get(k, "c", account, id, container_brief_fields, c) && str_eq(c->node, k->worker);
+	return get(k, KEY_CONTAINER, account, id, container_brief_fields, c) &&
+	       str_eq(c->node, k->worker);
 }
 
 /* --- images --- */
@@ -45,7 +46,7 @@ static bool runs_image(const struct check *k, struct str account, struct str ima
 	struct str key, val;
 	bool found = false;
 
-	if (view_scan(k->t, &s, key_prefix(k->a, "c", account), NULL))
+	if (view_scan(k->t, &s, key_prefix(k->a, KEY_CONTAINER, account), NULL))
 		return false;
 	while (!found && view_next(&s, &key, &val)) {
 		auto_arena a = ARENA_INIT;
@@ -74,8 +75,8 @@ static bool moves_image(const struct check *k, struct str source, struct str tar
 		for (size_t i = 0; i < m->containers.n; i++) {
 			struct container c = { 0 };
 
-			if (get(k, "c", account, m->containers.v[i].key, container_brief_fields,
-			        &c) &&
+			if (get(k, KEY_CONTAINER, account, m->containers.v[i].key,
+			        container_brief_fields, &c) &&
 			    str_eq(c.node, m->source) && uses_image(&c, image))
 				return true;
 		}
@@ -89,7 +90,7 @@ static bool keeps_copy(const struct check *k, struct str account, struct str ima
 	struct nodes all = { 0 };
 	struct image found = { 0 };
 
-	return get(k, "i", account, image, image_size_fields, &found) &&
+	return get(k, KEY_IMAGE, account, image, image_size_fields, &found) &&
 	       view_nodes(k->t, k->a, &all, NULL) == 0 &&
 	       copies_keeps(all.v, all.n, image, STR_NONE, k->worker);
 }
@@ -99,7 +100,7 @@ static bool is_vmm(const struct check *k, struct str account, struct str image)
 	struct image_tag tag = { 0 };
 
 	return str_is(account, OPERATOR_ACCOUNT) &&
-	       get(k, "t", account, STR(VMM_IMAGE), image_tag_fields, &tag) &&
+	       get(k, KEY_IMAGE_TAG, account, STR(VMM_IMAGE), image_tag_fields, &tag) &&
 	       str_eq(tag.image_id, image);
 }
 

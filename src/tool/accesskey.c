@@ -62,7 +62,7 @@ static int list(struct admin *c, char **word, struct err *e)
 		table_cell(&t, all.v[i].id);
 		table_cell(&t, all.v[i].user);
 		table_cell(&t, table_span(&c->arena,
-		                          (clock_wall_ns() - all.v[i].created.ns) / 1000000000));
+		                          (clock_wall_ns() - all.v[i].created.ns) / NS_PER_SECOND));
 		table_cell(&t, all.v[i].description);
 	}
 	if (c->json)

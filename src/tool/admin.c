@@ -83,7 +83,7 @@ int admin_finish(struct admin *c, const char *command, int rc, const struct err 
 
 static int unreachable(struct admin *c, const struct err *why, struct err *e)
 {
-	if (c->as && strstr(why->msg, "known authority"))
+	if (c->as && strstr(why->msg, TLS_UNKNOWN_CA))
 		return err_set(e, why->code, "%s (account %s; if the CA has been rotated, run `triton setup` with the new fingerprint)", why->msg, c->as);
 	if (c->as)
 		return err_set(e, why->code, "%s (account %s; if that node is down, run `triton setup` with another node's URL)", why->msg, c->as);

@@ -70,7 +70,7 @@ static void print_routes(struct admin *c, const struct door_status *s)
 	struct table t = table_make(&c->arena, "NAME|ACCOUNT|READY|CERTIFICATE|PROBLEM");
 
 	for (const struct route_status *r = s->routes.v; r < s->routes.v + s->routes.n; r++) {
-		int64_t left_s = (r->expires.ns - clock_wall_ns()) / 1000000000;
+		int64_t left_s = (r->expires.ns - clock_wall_ns()) / NS_PER_SECOND;
 
 		table_cell(&t, r->name);
 		table_cell(&t, r->account.n ? r->account : STR("(the APIs)"));

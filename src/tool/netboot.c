@@ -46,7 +46,7 @@ static int prepare(struct netboot *n, struct system_request *q, struct err *e)
 	int64_t ns;
 
 	n->span = n->span ?: "1h";
-	if (!clock_parse_span(str_of(n->span), &ns) || (q->seconds = ns / 1000000000) < 1 ||
+	if (!clock_parse_span(str_of(n->span), &ns) || (q->seconds = ns / NS_PER_SECOND) < 1 ||
 	    q->seconds > 86400)
 		return err_set(e, EINVAL, "--for %s: give a time from 1s to 24h, such as 30m",
 		               n->span);

@@ -89,7 +89,7 @@ static const char *default_name(struct arena *a, const struct node *n)
 	struct str name = str_is_name(n->name, 1, 64) ? n->name : STR("node");
 
 	return arena_printf(a, "triton-report-%.*s-%lld.txt", STR_ARG(name),
-	                    (long long)(clock_wall_ns() / 1000000000))
+	                    (long long)(clock_wall_ns() / NS_PER_SECOND))
 	        .p;
 }
 

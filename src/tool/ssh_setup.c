@@ -122,7 +122,7 @@ int ssh_setup(const struct access *access, struct str account, struct agent *age
 		return -1;
 	signer = agent_signer(agent);
 	privkey_generate_p256(&a, &fresh);
-	if (x509_make_client(&a, p.account, &fresh.pub, &signer, clock_wall_ns() / 1000000000,
+	if (x509_make_client(&a, p.account, &fresh.pub, &signer, clock_wall_ns() / NS_PER_SECOND,
 	                     CERTIFICATE_DAYS, &der, e))
 		return -1;
 	rc = privkey_ec_pem(&fresh, &key, e);

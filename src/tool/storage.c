@@ -116,7 +116,7 @@ static int storage_status(struct admin *c, char **word, struct err *e)
 
 static int seconds_read(char **word, int64_t *out, struct err *e)
 {
-	if (!clock_parse_span(str_of(word[1]), out) || (*out /= 1000000000) < 1)
+	if (!clock_parse_span(str_of(word[1]), out) || (*out /= NS_PER_SECOND) < 1)
 		return err_set(e, EINVAL, "%s takes a time of 1s or more, such as 10m or 24h",
 		               word[0]);
 	return 0;

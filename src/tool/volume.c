@@ -124,7 +124,7 @@ static struct str time_text(struct arena *a, struct field_time t)
 {
 	char text[RFC3339_MAX];
 
-	return t.ns ? arena_str(a, clock_rfc3339(t.ns - t.ns % 1000000000, text)) : STR("");
+	return t.ns ? arena_str(a, clock_rfc3339(t.ns - t.ns % NS_PER_SECOND, text)) : STR("");
 }
 
 static struct table table_of(struct admin *c, const char *columns)
@@ -596,7 +596,7 @@ static int await_restore(struct admin *c, struct str path, struct volume_restore
 
 static void print_restore(struct arena *a, const struct volume_restore *r)
 {
-	int64_t age_s = (r->finished.ns - r->taken.ns) / 1000000000;
+	int64_t age_s = (r->finished.ns - r->taken.ns) / NS_PER_SECOND;
 
 	printf("Restored %.*s on node %.*s from %.*s.\n", STR_ARG(r->volume),
 	       STR_ARG(r->target_name), STR_ARG(table_clean(a, r->snapshot)));

@@ -75,7 +75,7 @@ static int write_target(struct req *r, struct buf *out, struct err *e)
 	if (api_view(r, &t, e))
 		return -1;
 	if (who(r)->operator_ && str_is_hex(id, 32) &&
-	    view_get_raw(&t, &r->arena, key_make(&r->arena, "d", id), &record, e) == 1) {
+	    view_get_raw(&t, &r->arena, key_make(&r->arena, KEY_NODE, id), &record, e) == 1) {
 		view_end(&t);
 		return metrics_of_node(r, id, out, e);
 	}

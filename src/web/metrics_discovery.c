@@ -51,7 +51,7 @@ int metrics_discover_containers(struct req *r, struct err *e)
 	struct containers all = { 0 };
 	const char *separator = "";
 
-	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, "c", who(r)->login),
+	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, KEY_CONTAINER, who(r)->login),
 	                                    container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
 	view_end(&t);

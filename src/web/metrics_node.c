@@ -58,8 +58,8 @@ static int write_reserved(struct req *r, struct str id, struct buf *out, struct 
 	struct node_room room = { 0 };
 	struct metric_family f;
 
-	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, key_make(&r->arena, "R", id), node_room_fields, &room, e) < 0)
+	if (api_view(r, &t, e) || view_get(&t, &r->arena, key_make(&r->arena, KEY_ROOM, id),
+	                                   node_room_fields, &room, e) < 0)
 		return -1;
 	f = metric_family(out, "triton_node_promised_bytes", "gauge",
 	                  "Reserved for containers of a stated size.");
@@ -126,7 +126,8 @@ static int write_containers(struct req *r, struct view_txn *t, struct buf *out, 
 	struct metric_family f =
 		metric_family(out, "triton_containers", "gauge", "Containers of all accounts.");
 
-	if (view_list(t, &r->arena, STR("c/"), container_brief_fields, sizeof *all.v, &all, e))
+	if (view_list(t, &r->arena, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof *all.v,
+	              &all, e))
 		return -1;
 	for (int64_t status = STATUS_CREATED; status <= STATUS_DEAD; status++) {
 		int64_t count = 0;
@@ -158,7 +159,7 @@ static int write_routes(struct req *r, struct view_txn *t, struct buf *out, stru
 		if (route->served && !route->secret.n)
 			metric_sample(
 				f, LABELS({ "host", route->name }, { "account", route->account }),
-				route->certificate.expires.ns / 1000000000);
+				route->certificate.expires.ns / NS_PER_SECOND);
 	return 0;
 }
 
@@ -190,7 +191,7 @@ static int write_datacenter(struct req *r, struct buf *out, struct err *e)
 	if (view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &backup, e) == 1)
 		metric_gauge(out, "triton_backup_last_good_timestamp_seconds",
 		             "When the last complete backup with data began; 0 if none was.",
-		             backup.last_good.ns / 1000000000);
+		             backup.last_good.ns / NS_PER_SECOND);
 	return 0;
 }
 

@@ -41,7 +41,7 @@ int job_package(struct req *r, const struct job_phase *p, struct str *name, stru
 	if (!p->memory && !p->disk)
 		return 0;
 	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR("p/"), package_fields, sizeof(*best), &all, e))
+	    view_list(&t, &r->arena, STR(KEY_PACKAGE "/"), package_fields, sizeof(*best), &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct package *one = (struct package *)all.v + i;
@@ -131,7 +131,8 @@ static int create(struct job_worker *w, const struct job_phase *p, struct contai
 
 static bool others_will_make_room(struct req *r)
 {
-	struct str prefix = key_make(&r->arena, "n", who(r)->login, STR(JOB_CONTAINER_PREFIX));
+	struct str prefix =
+		key_make(&r->arena, KEY_CONTAINER_NAME, who(r)->login, STR(JOB_CONTAINER_PREFIX));
 	auto_view t = { 0 };
 
 	return api_view(r, &t, NULL) == 0 && view_count(&t, prefix);

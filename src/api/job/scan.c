@@ -21,12 +21,13 @@ static const struct task_limits cleanup_limits = { WORKERS_MAX + JOBS_PER_ACCOUN
 bool job_queue_is_ours(struct api *api, struct view_txn *t, struct str queue)
 {
 	auto_arena a = ARENA_INIT;
-	struct str starts[] = { key_make(&a, "d", str_head(queue, JOB_NODE_DIGITS)), STR("d/") };
+	struct str starts[] = { key_make(&a, KEY_NODE, str_head(queue, JOB_NODE_DIGITS)),
+		                STR(KEY_NODE "/") };
 	struct str key, val, owner = STR_NONE;
 	struct view_scan s;
 
 	for (size_t i = 0; i < 2 && !owner.n; i++) {
-		if (view_scan_from(t, &s, STR("d/"), starts[i], NULL))
+		if (view_scan_from(t, &s, STR(KEY_NODE "/"), starts[i], NULL))
 			return false;
 		while (!owner.n && view_next(&s, &key, &val)) {
 			struct node n = { 0 };
@@ -66,8 +67,8 @@ static void scan_queues(struct api *api, struct view_txn *t, const struct job *j
 static bool scan_containers(struct api *api, struct view_txn *t, struct str login, struct str id)
 {
 	auto_arena a = ARENA_INIT;
-	struct str key = arena_printf(&a, "n/%.*s/" JOB_CONTAINER_PREFIX "%.*s", STR_ARG(login),
-	                              STR_ARG(id)),
+	struct str key = arena_printf(&a, KEY_CONTAINER_NAME "/%.*s/" JOB_CONTAINER_PREFIX "%.*s",
+	                              STR_ARG(login), STR_ARG(id)),
 		   val;
 	struct view_scan s;
 	bool any = false;
@@ -78,7 +79,8 @@ static bool scan_containers(struct api *api, struct view_txn *t, struct str logi
 		struct container c = { 0 };
 		struct str rest;
 
-		view_get(t, &a, key_make(&a, "c", login, val), container_fields, &c, NULL);
+		view_get(t, &a, key_make(&a, KEY_CONTAINER, login, val), container_fields, &c,
+		         NULL);
 		rest = str_drop(c.name, STR(JOB_CONTAINER_PREFIX).n + JOB_ID_LENGTH + 1);
 		if (!rest.n || !pairs_get(&c.config.labels, STR(LABEL_JOB)))
 			continue;
@@ -96,7 +98,7 @@ static void sweep(struct api *api, struct view_txn *t)
 	struct view_scan s;
 	struct str key, val;
 
-	if (clock_mono_ms() < next_ms || view_scan(t, &s, STR("a/"), NULL))
+	if (clock_mono_ms() < next_ms || view_scan(t, &s, STR(KEY_ACCOUNT "/"), NULL))
 		return;
 	next_ms = clock_mono_ms() + SWEEP_MS;
 	while (view_next(&s, &key, &val))

@@ -34,7 +34,7 @@ struct object_reader *blob_backup_open(struct objects o, struct str id, int64_t 
 		/* As suspects, whose failures are not reported. */
 		b = (struct blob){ .size = size, .copies.wanted = 1 };
 		if (e->code != ENOENT ||
-		    add_former_holders(o, STR("d/"), id, &b.copies.suspects, e) ||
+		    add_former_holders(o, STR(KEY_NODE "/"), id, &b.copies.suspects, e) ||
 		    add_former_holders(o, STR(KEY_BUCKET "/"), id, &b.copies.suspects, e))
 			return NULL;
 	}
@@ -52,7 +52,7 @@ static bool is_readable(struct objects o, struct str id, const struct blob *b)
 		struct str holder = b->copies.holders.v[i];
 		struct node n = { 0 };
 
-		storage_get(o, key_make(o.a, "d", holder), node_fields, &n, &ignored);
+		storage_get(o, key_make(o.a, KEY_NODE, holder), node_fields, &n, &ignored);
 		if ((n.server || holder_is_bucket(holder)) &&
 		    blob_label_read(o, holder, id, &label, &ignored) == 0)
 			return true;

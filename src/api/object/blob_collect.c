@@ -36,7 +36,7 @@ static int garbage_due(struct objects o, struct str holder, struct str first, in
                        struct strs *ids, struct err *e)
 {
 	struct str prefix = garbage_key(o.a, holder, STR("")), key, val;
-	int64_t before_ns = agreed_known_ns() - grace_s * 1000000000;
+	int64_t before_ns = agreed_known_ns() - grace_s * NS_PER_SECOND;
 	auto_view t = { 0 };
 	struct str start = garbage_key(o.a, holder, first);
 	struct backup_status backup = { 0 };
@@ -153,7 +153,7 @@ static bool in_use(struct objects o, struct storage *settings, struct err *e)
 	struct cluster dc = { 0 };
 
 	return storage_get(o, STR(KEY_STORAGE), storage_fields, settings, e) == 1 ||
-	       (storage_get(o, STR("m/cluster"), cluster_fields, &dc, e) == 1 && dc.generation.n &&
+	       (storage_get(o, STR(KEY_CLUSTER), cluster_fields, &dc, e) == 1 && dc.generation.n &&
 	        dc.records >= RECORDS_OBJECTS);
 }
 

@@ -15,7 +15,7 @@
 #define FAILED_MS     10000
 #define SPACE_MS      60000
 #define INVENTORY_MS  3600000
-#define SHARD_NS      (INT64_C(14) * 86400 * 1000000000 / BLOB_SHARDS)
+#define SHARD_NS      (14 * NS_PER_DAY / BLOB_SHARDS)
 #define VERIFY_STEP   (128 * BLOB_BLOCK)
 #define ORPHAN_GRACES 5 /* a younger file may be waiting for its commit */
 
@@ -67,7 +67,8 @@ static struct str found_path(struct objects o, const struct blob_label *label, s
 
 	if ((object_path_parse(o.a, label->path, &p, &ignored) == 0 ||
 	     key_path_split(o.a, label->path, &p, &key, &ignored) == 0) &&
-	    storage_get(o, key_make(o.a, "a", p.login), account_fields, &owner, &ignored) == 1 &&
+	    storage_get(o, key_make(o.a, KEY_ACCOUNT, p.login), account_fields, &owner, &ignored) ==
+	            1 &&
 	    str_eq(owner.id, label->account_id)) {
 		login = p.login;
 		rest = str_drop(p.text, login.n + 1);

@@ -40,7 +40,7 @@ static int holder_read(struct view_txn *t, struct arena *a, const struct storage
                        struct holder *h, struct err *e)
 {
 	struct str disk_key = key_make(a, KEY_DISK, h->id);
-	struct str room_key = key_make(a, "R", h->id);
+	struct str room_key = key_make(a, KEY_ROOM, h->id);
 	struct blob_disk disk = { 0 };
 	struct node_room room = { 0 };
 	int reported = view_get(t, a, disk_key, blob_disk_fields, &disk, e);
@@ -49,7 +49,7 @@ static int holder_read(struct view_txn *t, struct arena *a, const struct storage
 		return -1;
 	if (reported)
 		h->free = disk.free;
-	h->overdue = !h->up && (agreed_known_ns() - room.lost_since.ns) / 1000000000 >=
+	h->overdue = !h->up && (agreed_known_ns() - room.lost_since.ns) / NS_PER_SECOND >=
 	                               settings->repair_after_s;
 	h->failing |= holder_is_failing(h->id);
 	return 0;
@@ -129,7 +129,7 @@ int storage_check_upgraded(struct objects o, struct err *e)
 {
 	struct cluster dc = { 0 };
 
-	if (storage_get(o, STR("m/cluster"), cluster_fields, &dc, e) < 0)
+	if (storage_get(o, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
 		return -1;
 	if (dc.records < RECORDS_OBJECTS)
 		return err_set(e, ENOTSUP,

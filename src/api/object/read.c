@@ -72,7 +72,7 @@ enum distance { LOCAL, REMOTE, DOUBTFUL, DISTANCES };
 
 static enum distance distance_of(struct objects o, struct str holder)
 {
-	struct str key = key_make(o.a, "d", holder);
+	struct str key = key_make(o.a, KEY_NODE, holder);
 	struct node n = { 0 };
 	struct err ignored;
 

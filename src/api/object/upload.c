@@ -171,7 +171,7 @@ static int commit(struct objects o, struct object_change *in, enum upload_sum su
 		return commit_again(o, &upload, out, e);
 	parts = arena_array(o.a, in->parts.n, sizeof(*parts));
 	if (find_parts(o, in, parts, e) ||
-	    storage_get(o, STR("m/cluster"), cluster_fields, &dc, e) < 0)
+	    storage_get(o, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
 		return -1;
 	if (sum == UPLOAD_SUM_PARTS && !upload.md5.n && dc.records >= RECORDS_PARTS_ETAG)
 		in->object.parts_etag = sum_parts(o.a, parts, in->parts.n);

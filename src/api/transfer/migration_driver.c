@@ -20,8 +20,8 @@
 #define WAITING_POLL_MS  200
 #define CATCH_UP_MS      5000 /* between passes while tasks are being replaced */
 #define MIRROR_POLL_MS   100
-#define RETAIN_NS        (INT64_C(86400) * 1000000000)
-#define RETAIN_MIN_NS    (INT64_C(60) * 1000000000) /* for clients to read the outcome */
+#define RETAIN_NS        NS_PER_DAY
+#define RETAIN_MIN_NS    NS_PER_MINUTE /* for clients to read the outcome */
 
 struct driver {
 	struct transfer transfer; /* first: see report() */
@@ -318,13 +318,13 @@ static bool has_expired(struct view_txn *t, struct arena *a, const struct migrat
 	struct node target = { 0 };
 
 	if (m->switched &&
-	    (view_get(t, a, key_make(a, "d", m->target), node_fields, &target, NULL) != 1 ||
+	    (view_get(t, a, key_make(a, KEY_NODE, m->target), node_fields, &target, NULL) != 1 ||
 	     node_is_lost(&target)))
 		return false;
 	return agreed_known_ns() - m->finished.ns > RETAIN_NS ||
 	       (m->switched && agreed_known_ns() - m->finished.ns > RETAIN_MIN_NS &&
-	        !has_key(t, a, "v", m->account, &m->volumes) &&
-	        !has_key(t, a, "c", m->account, &m->containers));
+	        !has_key(t, a, KEY_VOLUME, m->account, &m->volumes) &&
+	        !has_key(t, a, KEY_CONTAINER, m->account, &m->containers));
 }
 
 void migrations_scan(struct api *api, struct view_txn *t)

@@ -64,7 +64,7 @@ static int reread(struct req *r, struct arena *a, struct migration *m, struct er
 	found = api_view(r, &t, e) ? -1 : view_get(&t, a, key, migration_fields, m, e);
 	if (found <= 0)
 		return found ? -1 : err_set(e, ENOENT, "the move is no longer on record");
-	if (view_get(&t, a, key_make(a, "d", m->source), node_fields, &source, e) < 0)
+	if (view_get(&t, a, key_make(a, KEY_NODE, m->source), node_fields, &source, e) < 0)
 		return -1;
 	if (node_is_lost(&source) && str_is(m->state, "running"))
 		return err_set(e, EAGAIN, "node %.*s is lost; %s", STR_ARG(source.name),

@@ -316,8 +316,8 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 		struct volume v = { 0 };
 
 		if (rec_decode(&one, val, snapshot_plan_fields, &plan, NULL) ||
-		    view_get(t, &one, key_make(&one, "v", plan.account, plan.volume), volume_fields,
-		             &v, NULL) != 1 ||
+		    view_get(t, &one, key_make(&one, KEY_VOLUME, plan.account, plan.volume),
+		             volume_fields, &v, NULL) != 1 ||
 		    !is_due(t, &plan, &v) || v.hold.n || !task_node_is_ours(api, t, v.node))
 			continue;
 		due = arena_more(&a, due, count, sizeof *due);

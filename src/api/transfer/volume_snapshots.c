@@ -21,7 +21,7 @@ struct str volume_snapshot_timestamp(struct arena *a, int64_t ns)
 {
 	struct tm t;
 
-	gmtime_r(&(time_t){ ns / 1000000000 }, &t);
+	gmtime_r(&(time_t){ ns / NS_PER_SECOND }, &t);
 	return arena_printf(a, "%d%02d%02d-%02d%02d%02d.%03d", t.tm_year + 1900, t.tm_mon + 1,
 	                    t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec, (int)(ns / 1000000 % 1000));
 }

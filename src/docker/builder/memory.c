@@ -45,13 +45,15 @@ static int measure(struct build *b, struct headroom *h, struct err *e)
 	bool failed;
 
 	r.arena = ARENA_INIT;
-	failed = api_view(&r, &t, e) ||
-	         view_get(&t, a, key_make(a, "R", api_of(&r)->node_id), node_room_fields, &room,
-	                  e) < 0 ||
-	         view_get(&t, a, key_make(a, "a", login), account_fields, &account, e) < 0 ||
-	         (account.limits.memory &&
-	          (holdings_read_kinds(&r, &t, login, HOLDINGS_MEMORY_KINDS, &held, e) ||
-	           view_list(&t, a, STR("p/"), package_fields, sizeof(*packages.v), &packages, e)));
+	failed =
+		api_view(&r, &t, e) ||
+		view_get(&t, a, key_make(a, KEY_ROOM, api_of(&r)->node_id), node_room_fields, &room,
+	                 e) < 0 ||
+		view_get(&t, a, key_make(a, KEY_ACCOUNT, login), account_fields, &account, e) < 0 ||
+		(account.limits.memory &&
+	         (holdings_read_kinds(&r, &t, login, HOLDINGS_MEMORY_KINDS, &held, e) ||
+	          view_list(&t, a, STR(KEY_PACKAGE "/"), package_fields, sizeof(*packages.v),
+	                    &packages, e)));
 	h->node = room.has.memory - room.has.memory / SYSTEM_PART - room.kept.memory -
 	          room.elastic.memory / PLACE_ELASTIC;
 	h->account = account.limits.memory ? account.limits.memory - held.memory : INT64_MAX;

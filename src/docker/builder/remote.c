@@ -51,7 +51,7 @@ static int write_archive(void *ctx, int tar, struct err *e)
 	if (fstat(d->fd, &st))
 		return err_sys(e, "read the download");
 	entry.size = st.st_size;
-	entry.mtime_ns = st.st_mtim.tv_sec * INT64_C(1000000000);
+	entry.mtime_ns = st.st_mtim.tv_sec * NS_PER_SECOND;
 	tar_writer_init(&w, tar_writer_to_fd, &tar);
 	if (d->name.n && tar_write_header(&w, &entry, e))
 		return -1;

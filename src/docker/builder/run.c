@@ -145,8 +145,8 @@ static int run_to_the_end(struct run *run, struct err *e)
 	    start(run, e) || pass_output(run, fd, e) || record_wait(b->r, c, has_exited, e) ||
 	    api_view(b->r, &t, e))
 		return -1;
-	if (view_get(&t, b->a, key_make(b->a, "c", c->account, c->id), container_fields, &end, e) !=
-	    1)
+	if (view_get(&t, b->a, key_make(b->a, KEY_CONTAINER, c->account, c->id), container_fields,
+	             &end, e) != 1)
 		return err_set(e, ENOENT, "container %.*s was removed while it ran",
 		               STR_ARG(str_head(c->id, 12)));
 	run->c = end;

@@ -7,7 +7,7 @@
 #include <errno.h>
 
 #define EPOCH     "SOURCE_DATE_EPOCH"
-#define EPOCH_MAX (INT64_MAX / 1000000000)
+#define EPOCH_MAX (INT64_MAX / NS_PER_SECOND)
 
 bool build_is_foreign(struct build *b, struct str platform)
 {
@@ -36,7 +36,7 @@ static int epoch_of(struct build *b, int64_t *ns, struct err *e)
 			"invalid " EPOCH
 			" %.*s: it takes seconds since 1970, as from git log -1 --format=%%ct",
 			STR_ARG(str_head(*text, 40)));
-	*ns = seconds ? seconds * 1000000000 : 1; /* a time of 0 stands for none */
+	*ns = seconds ? seconds * NS_PER_SECOND : 1; /* a time of 0 stands for none */
 	return 0;
 }
 

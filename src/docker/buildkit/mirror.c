@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 /* What is kept. No quota counts it, so it is little. */
-#define IDLE_NS       (2 * 3600 * INT64_C(1000000000))
+#define IDLE_NS       (2 * NS_PER_HOUR)
 #define ACCOUNT_COUNT 32
 #define ACCOUNT_BYTES (INT64_C(2) << 30)
 #define NODE_COUNT    256

@@ -91,9 +91,9 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 
 	if (service_images_view(t, all->a, who(r)->login, &needed, e))
 		return -1;
-	if (view_list(t, all->a, key_prefix(all->a, "i", who(r)->login), image_fields,
+	if (view_list(t, all->a, key_prefix(all->a, KEY_IMAGE, who(r)->login), image_fields,
 	              sizeof(*images.v), &images, e) ||
-	    view_list(t, all->a, key_prefix(all->a, "t", who(r)->login), image_tag_fields,
+	    view_list(t, all->a, key_prefix(all->a, KEY_IMAGE_TAG, who(r)->login), image_tag_fields,
 	              sizeof(*tags.v), &tags, e) ||
 	    containers_read(r, t, &containers, e))
 		return -1;

@@ -74,7 +74,7 @@ bool s3_is_meant(struct req *r)
 	if (!first.n || first.n > OBJECT_NAME_MAX)
 		return false;
 	is_bucket = record_exists(r, s3_name_key(&r->arena, first));
-	is_login = record_exists(r, key_make(&r->arena, "a", first));
+	is_login = record_exists(r, key_make(&r->arena, KEY_ACCOUNT, first));
 	return is_bucket == is_login ? !is_top : is_bucket;
 }
 
@@ -129,8 +129,8 @@ int s3_bucket_find(struct s3 *s, struct str caller, struct err *e)
 		return -1;
 	found = view_get_raw(&t, s->o.a, s3_name_key(s->o.a, s->bucket), &login, e);
 	if (found > 0)
-		found = view_get(&t, s->o.a, key_make(s->o.a, "a", login), account_fields, &owner,
-		                 e);
+		found = view_get(&t, s->o.a, key_make(s->o.a, KEY_ACCOUNT, login), account_fields,
+		                 &owner, e);
 	view_end(&t);
 	if (found <= 0 || owner.disabled)
 		return found < 0 ? -1 : 0;

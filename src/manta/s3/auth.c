@@ -37,7 +37,7 @@ static int form_signature_read(struct s3 *s, struct err *e)
 int s3_signature_read(struct s3 *s, struct err *e)
 {
 	struct str header = req_header(s->r, "Authorization");
-	int64_t now_s = agreed_request_ns() / 1000000000;
+	int64_t now_s = agreed_request_ns() / NS_PER_SECOND;
 	struct sigv4_request q = request_of(s);
 	int rc;
 

@@ -16,7 +16,7 @@ static int source_check(struct s3 *s, struct object source, struct err *e)
 	if (clock_parse_http_date(req_header(s->r, "x-amz-copy-source-if-unmodified-since"), &ns))
 		c.unmodified_since.ns = ns ?: 1;
 	if (clock_parse_http_date(req_header(s->r, "x-amz-copy-source-if-modified-since"), &ns) &&
-	    source.mtime.ns / 1000000000 <= ns / 1000000000)
+	    source.mtime.ns / NS_PER_SECOND <= ns / NS_PER_SECOND)
 		return err_set(e, ESTALE, "the source was not modified since then");
 	source.id = s3_etag(s, &source);
 	return object_conditions_check(&c, &source, e);

@@ -164,7 +164,7 @@ static int expiration_read(const struct element *rule, struct lifecycle_rule *r,
 	    text_read(&x, "ExpiredObjectDeleteMarker", &markers, e))
 		return -1;
 	if (date.p && (str_find(date, 'T') < 0 || !clock_parse(date, &r->date.ns) ||
-	               r->date.ns <= 0 || r->date.ns % DAY_NS))
+	               r->date.ns <= 0 || r->date.ns % NS_PER_DAY))
 		return err_set(e, EINVAL,
 		               "Date must be a midnight in UTC between 1971 and 2261, in ISO 8601");
 	r->markers = str_is(markers, "true");

@@ -52,9 +52,9 @@ static int account_find(struct view_txn *t, struct arena *a, struct str ref, str
 {
 	struct view_scan scan;
 	struct str key, record;
-	int rc = view_get(t, a, key_make(a, "a", ref), account_fields, out, e);
+	int rc = view_get(t, a, key_make(a, KEY_ACCOUNT, ref), account_fields, out, e);
 
-	if (rc || view_scan_from(t, &scan, STR("a/"), STR("a/"), e))
+	if (rc || view_scan_from(t, &scan, STR(KEY_ACCOUNT "/"), STR(KEY_ACCOUNT "/"), e))
 		return rc > 0 ? 0 : -1;
 	while (!rc && !out->id.n && view_next(&scan, &key, &record)) {
 		if (str_find_str(record, ref) >= 0)

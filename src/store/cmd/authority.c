@@ -19,7 +19,8 @@ static int keys_put(struct command_env *c, const struct pairs *keys, struct err 
 		return -1;
 	for (const struct pair *p = keys->v; p < keys->v + keys->n; p++) {
 		struct node n = { 0 };
-		int found = txn_get(c->t, c->a, key_make(c->a, "d", p->key), node_fields, &n, e);
+		int found =
+			txn_get(c->t, c->a, key_make(c->a, KEY_NODE, p->key), node_fields, &n, e);
 
 		if (found < 0)
 			return -1;
@@ -61,7 +62,7 @@ COMMAND(cmd_authority_rotate)
 	return keys_put(c, &q->keys, e)
 	               ?: txn_put_raw(c->t, STR(KEY_AUTHORITY_CERTIFICATES), q->certificates, e)
 	               ?: txn_put(c->t, STR(KEY_AUTHORITY), authority_fields, &next, e)
-	               ?: txn_del_all(c->t, STR("T/"), e); /* they name the former CA */
+	               ?: txn_del_all(c->t, STR(KEY_JOIN_TOKEN "/"), e); /* they name the former CA */
 }
 
 COMMAND(cmd_authority_reseal)

@@ -1,6 +1,7 @@
 /* The record of backups with data (model/backup.h). */
 #include "model/backup.h"
 
+#include "base/clock.h"
 #include "base/version.h"
 #include "codec/rec.h"
 #include "store/cmd.h"
@@ -28,7 +29,7 @@ static int lease(struct command_env *c, struct backup_status *s, struct backup_r
 	if (s->runs.n >= BACKUP_RUNS_MAX)
 		return err_set(e, EBUSY, "%d backups are running; try again in %d minutes",
 		               BACKUP_RUNS_MAX, BACKUP_LEASE_S / 60);
-	run.expires.ns = c->now_ns + BACKUP_LEASE_S * INT64_C(1000000000);
+	run.expires.ns = c->now_ns + BACKUP_LEASE_S * NS_PER_SECOND;
 	ARENA_APPEND(c->a, &s->runs, run);
 	return 0;
 }

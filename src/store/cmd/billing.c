@@ -35,7 +35,7 @@ static int history_load(struct command_env *c, struct str key, struct price_hist
 	if (str_is_name(h->package, 1, 64)) {
 		int found = txn_get(c->t, c->a, key, price_history_fields, h, e);
 
-		if (found || txn_has(c->t, key_make(c->a, "p", h->package)))
+		if (found || txn_has(c->t, key_make(c->a, KEY_PACKAGE, h->package)))
 			return found < 0 ? -1 : 0;
 	}
 	return err_set(e, ENOENT, "no package %.*s; `triton package list` shows all",

@@ -2,6 +2,7 @@
  * the leader writes those, so no stale replica and no wrong clock can lose a copy. */
 #include "store/cmd/object.h"
 
+#include "base/clock.h"
 #include "codec/pubkey.h"
 #include "codec/rec.h"
 #include "object/placement.h"
@@ -41,7 +42,7 @@ int blob_save(struct command_env *c, struct str id, const struct blob *b, struct
 
 static bool holder_exists(struct command_env *c, struct str id)
 {
-	return txn_has(c->t, key_make(c->a, holder_is_bucket(id) ? KEY_BUCKET : "d", id));
+	return txn_has(c->t, key_make(c->a, holder_is_bucket(id) ? KEY_BUCKET : KEY_NODE, id));
 }
 
 static int holders_load(struct command_env *c, struct holders *out, struct err *e)
@@ -49,7 +50,7 @@ static int holders_load(struct command_env *c, struct holders *out, struct err *
 	struct strs keys;
 
 	*out = (struct holders){ 0 };
-	if (txn_keys(c->t, c->a, STR("d/"), SIZE_MAX, &keys, e))
+	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++) {
 		struct node n = { 0 };
@@ -168,7 +169,7 @@ int blob_release(struct edit *x, struct str id, struct err *e)
 	if (storage_load(c, &all, e))
 		return -1;
 	x->objects -= (int64_t)b.parts.n - 1;
-	due = c->now_ns + all.grace_s * PARTS_GRACES * 1000000000;
+	due = c->now_ns + all.grace_s * PARTS_GRACES * NS_PER_SECOND;
 	return txn_put_raw(c->t, expiry_key(c->a, due, id), STR(""), e);
 }
 

@@ -1,5 +1,6 @@
 /* Commands of the door: its settings, accounts' domains, and orders of certificates. */
 #include "base/backoff.h"
+#include "base/clock.h"
 #include "base/domain.h"
 #include "codec/x509.h"
 #include "store/backend.h"
@@ -8,16 +9,13 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define SECOND INT64_C(1000000000)
-#define HOUR   (3600 * SECOND)
-#define DAY    (24 * HOUR)
-
 /* A public CA's limits are shared by all accounts. An account gets one order an hour for names
  * without a certificate, and may save up. */
-#define ORDER_BURST  30
-#define RETRY_FIRST  (2 * 60 * SECOND) /* doubles with each attempt; longer than an order takes */
-#define RETRY_MAX    DAY
-#define FORGET_AFTER (7 * DAY)
+#define ORDER_BURST 30
+/* doubles with each attempt; longer than an order takes */
+#define RETRY_FIRST  (2 * NS_PER_MINUTE)
+#define RETRY_MAX    NS_PER_DAY
+#define FORGET_AFTER (7 * NS_PER_DAY)
 #define ERROR_MAX    240
 
 static int require_upgrade(struct command_env *c, struct err *e)
@@ -57,7 +55,7 @@ static int domain_add(struct command_env *c, const struct domain_change *in, str
 	struct door door = { 0 };
 	struct strs own;
 
-	if (!txn_has(c->t, key_make(c->a, "a", in->account)))
+	if (!txn_has(c->t, key_make(c->a, KEY_ACCOUNT, in->account)))
 		return err_set(e, ENOENT, "no such account: %.*s", STR_ARG(in->account));
 	if (txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, e) < 0 ||
 	    domain_is_free(c, in->account, in->domain, e) ||
@@ -100,7 +98,8 @@ static int ports_are_free(struct command_env *c, struct err *e)
 	struct strs keys;
 
 	for (size_t i = 0; i < sizeof ports / sizeof *ports; i++) {
-		if (txn_keys(c->t, c->a, arena_printf(c->a, "P/tcp/%d/", ports[i]), 1, &keys, e))
+		if (txn_keys(c->t, c->a, arena_printf(c->a, KEY_PORT "/tcp/%d/", ports[i]), 1,
+		             &keys, e))
 			return -1;
 		if (keys.n && txn_get_raw(c->t, keys.v[0], &holder, e) == 1)
 			return err_set(e, EBUSY,
@@ -169,10 +168,10 @@ static int allowance_take(struct command_env *c, struct str account, struct cert
 
 	if (txn_get_raw(c->t, key, &text, NULL) == 1)
 		str_to_i64(text, &full);
-	full = MAX(full, c->now_ns) + HOUR;
-	if (full - c->now_ns <= ORDER_BURST * HOUR)
+	full = MAX(full, c->now_ns) + NS_PER_HOUR;
+	if (full - c->now_ns <= ORDER_BURST * NS_PER_HOUR)
 		return txn_put_raw(c->t, key, arena_printf(c->a, "%lld", (long long)full), e) ?: 1;
-	cert->next_order.ns = full - ORDER_BURST * HOUR;
+	cert->next_order.ns = full - ORDER_BURST * NS_PER_HOUR;
 	cert->error = STR("the account has used up its orders, and gets one more each hour");
 	return 0;
 }
@@ -229,15 +228,16 @@ static void certificate_take(struct command_env *c, const struct door_report *re
 		return;
 	}
 	if (!strs_has(&leaf.dns, cert->name) || leaf.not_before < 0 ||
-	    leaf.not_after > INT64_MAX / SECOND || leaf.not_after * SECOND <= c->now_ns ||
-	    leaf.not_before > leaf.not_after) {
+	    leaf.not_after > INT64_MAX / NS_PER_SECOND ||
+	    leaf.not_after * NS_PER_SECOND <= c->now_ns || leaf.not_before > leaf.not_after) {
 		cert->error = STR("the CA's certificate is for another name or time");
 		return;
 	}
 	cert->chain = report->chain;
 	cert->key = report->key;
-	cert->expires.ns = leaf.not_after * SECOND;
-	cert->next_order.ns = (leaf.not_after - (leaf.not_after - leaf.not_before) / 3) * SECOND;
+	cert->expires.ns = leaf.not_after * NS_PER_SECOND;
+	cert->next_order.ns =
+		(leaf.not_after - (leaf.not_after - leaf.not_before) / 3) * NS_PER_SECOND;
 	cert->next_order.ns = MAX(cert->next_order.ns, c->now_ns + RETRY_FIRST);
 	cert->attempts = 0;
 }

@@ -72,7 +72,7 @@ static int usage_update(struct edit *x, bool last, struct err *e)
 {
 	struct command_env *c = x->c;
 	struct str key = key_make(c->a, KEY_STORED, x->login);
-	struct str owner_key = key_make(c->a, "a", x->login);
+	struct str owner_key = key_make(c->a, KEY_ACCOUNT, x->login);
 	struct object_usage u = { 0 };
 	struct account owner = { 0 };
 	struct stored_charges due;

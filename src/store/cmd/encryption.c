@@ -93,7 +93,7 @@ static int check_key(struct command_env *c, struct str key, struct err *e)
 COMMAND(cmd_tunnel_report)
 {
 	const struct tunnel_report *r = in;
-	struct str key = key_make(c->a, "d", c->node);
+	struct str key = key_make(c->a, KEY_NODE, c->node);
 	struct node n = { 0 };
 	int found = txn_get(c->t, c->a, key, node_fields, &n, e);
 	bool rekeyed = !str_eq(n.tunnel.key, r->key);

@@ -37,7 +37,8 @@ static int is_in_vlan(void *id, struct str key, struct str val)
 COMMAND(cmd_vlan_remove)
 {
 	int64_t id = ((struct fabric_vlan *)in)->id;
-	int used = txn_scan(c->t, key_prefix(c->a, "N", c->account), STR_NONE, is_in_vlan, &id, e);
+	int used = txn_scan(c->t, key_prefix(c->a, KEY_NETWORK, c->account), STR_NONE, is_in_vlan,
+	                    &id, e);
 
 	(void)result;
 	if (used < 0 || vlan_check(c, id, e))
@@ -104,5 +105,5 @@ COMMAND(cmd_address_reserve)
 		return err_set(e, EPERM, "network %.*s already has %d reserved addresses",
 		               STR_ARG(n.name), RESERVATIONS_MAX);
 	n.reserved = kept;
-	return txn_put(c->t, key_make(c->a, "N", n.account, n.id), network_fields, &n, e);
+	return txn_put(c->t, key_make(c->a, KEY_NETWORK, n.account, n.id), network_fields, &n, e);
 }

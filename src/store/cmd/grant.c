@@ -10,7 +10,7 @@
 
 static struct str account_key(struct command_env *c, struct str login)
 {
-	return key_make(c->a, "a", login);
+	return key_make(c->a, KEY_ACCOUNT, login);
 }
 
 int grant_check(struct command_env *c, const struct container *ct, struct err *e)
@@ -64,8 +64,8 @@ COMMAND(cmd_account_grant)
 	a.net_admin = q->allow;
 	if (found < 0 || txn_put(c->t, account_key(c, a.login), account_fields, &a, e))
 		return -1;
-	if (!q->allow &&
-	    txn_scan(c->t, key_prefix(c->a, "c", a.login), STR_NONE, add_holder, &holders, e) < 0)
+	if (!q->allow && txn_scan(c->t, key_prefix(c->a, KEY_CONTAINER, a.login), STR_NONE,
+	                          add_holder, &holders, e) < 0)
 		return -1;
 	*result = rec_encode_arena(c->a, grant_change_fields, q);
 	return 0;

@@ -10,7 +10,7 @@
 
 static struct str record_key(struct command_env *c, const struct container *ct)
 {
-	return key_make(c->a, "l", ct->account, ct->id);
+	return key_make(c->a, KEY_INSTANCE, ct->account, ct->id);
 }
 
 static int load(struct command_env *c, struct str id, struct container *ct, struct instance *i,
@@ -265,11 +265,11 @@ int instance_forget(struct command_env *c, const struct container *ct, struct er
 
 	if (!txn_has(c->t, record_key(c, ct)))
 		return 0;
-	if (txn_scan(c->t, key_prefix(c->a, "L", ct->account), STR_NONE, tombstone_count, &all, e) <
-	            0 ||
+	if (txn_scan(c->t, key_prefix(c->a, KEY_TOMBSTONE, ct->account), STR_NONE, tombstone_count,
+	             &all, e) < 0 ||
 	    (all.n >= TOMBSTONES_MAX && txn_del(c->t, all.oldest, e)) ||
 	    txn_del(c->t, record_key(c, ct), e))
 		return -1;
-	return txn_put(c->t, key_make(c->a, "L", ct->account, ct->id), container_fields, &tombstone,
-	               e);
+	return txn_put(c->t, key_make(c->a, KEY_TOMBSTONE, ct->account, ct->id), container_fields,
+	               &tombstone, e);
 }

@@ -34,7 +34,7 @@ static int nodes_load(struct progress *p, struct err *e)
 {
 	struct strs keys;
 
-	if (txn_keys(p->c->t, p->c->a, STR("d/"), SIZE_MAX, &keys, e))
+	if (txn_keys(p->c->t, p->c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
 		return -1;
 	p->nodes = arena_new_n(p->c->a, struct node, keys.n + 1);
 	for (size_t i = 0; i < keys.n; i++) {

@@ -15,14 +15,16 @@ static int target_find(struct command_env *c, struct arena *a, const struct cont
 
 	link_cut(link, &name, &alias);
 	bound = pairs_get(&ct->link_ids, alias);
-	if (bound && txn_has(c->t, key_make(a, "c", ct->account, *bound))) {
+	if (bound && txn_has(c->t, key_make(a, KEY_CONTAINER, ct->account, *bound))) {
 		id = *bound;
 	} else {
-		found = txn_get_raw(c->t, key_make(a, "n", ct->account, name), &id, e);
+		found = txn_get_raw(c->t, key_make(a, KEY_CONTAINER_NAME, ct->account, name), &id,
+		                    e);
 		if (found <= 0)
 			return found;
 	}
-	return txn_get(c->t, a, key_make(a, "c", ct->account, id), container_fields, out, e);
+	return txn_get(c->t, a, key_make(a, KEY_CONTAINER, ct->account, id), container_fields, out,
+	               e);
 }
 
 static int link_ready(struct command_env *c, struct container *ct, struct str link, struct err *e)

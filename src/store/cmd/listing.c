@@ -12,7 +12,8 @@ static struct str own_key(struct command_env *c, const char *kind, struct str na
 static int tag_add(struct command_env *c, const struct listing *l, struct err *e)
 {
 	struct image_tag tag = { 0 };
-	int found = txn_get(c->t, c->a, own_key(c, "t", l->ref), image_tag_fields, &tag, e);
+	int found =
+		txn_get(c->t, c->a, own_key(c, KEY_IMAGE_TAG, l->ref), image_tag_fields, &tag, e);
 	struct str unused;
 
 	if (found < 0)
@@ -28,9 +29,10 @@ static int tag_remove(struct command_env *c, struct str ref, struct str image_id
 {
 	struct image_tag tag = { 0 };
 
-	if (txn_get(c->t, c->a, own_key(c, "t", ref), image_tag_fields, &tag, e) < 0)
+	if (txn_get(c->t, c->a, own_key(c, KEY_IMAGE_TAG, ref), image_tag_fields, &tag, e) < 0)
 		return -1;
-	return str_eq(tag.image_id, image_id) ? txn_del(c->t, own_key(c, "t", ref), e) : 0;
+	return str_eq(tag.image_id, image_id) ? txn_del(c->t, own_key(c, KEY_IMAGE_TAG, ref), e)
+	                                      : 0;
 }
 
 static int save(struct command_env *c, struct listing *l, struct err *e)
@@ -56,7 +58,7 @@ COMMAND(cmd_listing_put)
 	struct listing *l = &q->listing, old = { 0 };
 
 	(void)result;
-	if (!txn_has(c->t, own_key(c, "i", l->image_id)))
+	if (!txn_has(c->t, own_key(c, KEY_IMAGE, l->image_id)))
 		return err_set(e, ENOENT, "No such image: %.*s",
 		               STR_ARG(str_head(l->image_id, 80)));
 	if (txn_get(c->t, c->a, own_key(c, KEY_LISTING, l->image_id), listing_fields, &old, e) <
@@ -91,11 +93,11 @@ COMMAND(cmd_listing_unpublish)
 /* Only the record is copied: nodes keep a layer once, for all accounts that have it. */
 static int image_copy(struct command_env *c, const struct listing *l, struct err *e)
 {
-	struct str key = own_key(c, "i", l->image_id), unused;
+	struct str key = own_key(c, KEY_IMAGE, l->image_id), unused;
 	struct container_event event = { .id = l->image_id, .action = STR("import") };
 	struct image image = { 0 };
-	int found = txn_get(c->t, c->a, key_make(c->a, "i", l->account, l->image_id), image_fields,
-	                    &image, e);
+	int found = txn_get(c->t, c->a, key_make(c->a, KEY_IMAGE, l->account, l->image_id),
+	                    image_fields, &image, e);
 
 	if (found <= 0)
 		return found ? -1 : err_set(e, ENOENT, "No such image: %.*s", STR_ARG(l->ref));
@@ -115,7 +117,8 @@ COMMAND(cmd_image_clone)
 	struct listing l = { 0 };
 
 	(void)result;
-	if (txn_get(c->t, c->a, own_key(c, "a", STR_NONE), account_fields, &caller, e) < 0 ||
+	if (txn_get(c->t, c->a, own_key(c, KEY_ACCOUNT, STR_NONE), account_fields, &caller, e) <
+	            0 ||
 	    txn_get(c->t, c->a, key_make(c->a, KEY_LISTING, q->owner, q->image_id), listing_fields,
 	            &l, e) < 0)
 		return -1;

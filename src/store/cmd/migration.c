@@ -134,7 +134,7 @@ static int find_source(struct command_env *c, struct migration *m, struct err *e
 		return -1;
 	m->name = m->volume.n ? v.name : ct.name;
 	m->source = m->volume.n ? v.node : ct.node;
-	if (txn_get(c->t, c->a, key_make(c->a, "d", m->source), node_fields, &source, e) < 0)
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m->source), node_fields, &source, e) < 0)
 		return -1;
 	m->source_name = source.name;
 	if (str_is(source.state, "lost"))

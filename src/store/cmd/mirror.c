@@ -215,7 +215,7 @@ COMMAND(cmd_mirror_tend)
 
 	(void)result;
 	if (load(c, q, &m, e) ||
-	    txn_get(c->t, c->a, key_make(c->a, "d", m.home), node_fields, &home, e) < 0)
+	    txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m.home), node_fields, &home, e) < 0)
 		return err_set(e, EALREADY, "the volume is gone");
 	switch (mirror_chore(&m, &home, c->now_ns)) {
 	case CHORE_NONE:

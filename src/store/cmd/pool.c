@@ -9,7 +9,7 @@
 
 static struct str pool_key(struct command_env *c, struct str name)
 {
-	return key_make(c->a, "I", str_head(name, 65));
+	return key_make(c->a, KEY_POOL, str_head(name, 65));
 }
 
 int pool_load(struct command_env *c, struct str name, struct pool *out, struct err *e)
@@ -26,7 +26,7 @@ int pools_load(struct command_env *c, struct pools *out, struct err *e)
 {
 	struct strs keys = { 0 };
 
-	if (txn_keys(c->t, c->a, STR("I/"), POOLS_MAX, &keys, e))
+	if (txn_keys(c->t, c->a, STR(KEY_POOL "/"), POOLS_MAX, &keys, e))
 		return -1;
 	*out = (struct pools){ arena_new_n(c->a, struct pool, keys.n), keys.n };
 	for (size_t i = 0; i < keys.n; i++)
@@ -37,7 +37,7 @@ int pools_load(struct command_env *c, struct pools *out, struct err *e)
 
 bool pool_reaches(struct command_env *c, const struct pool *p, struct str node)
 {
-	struct str key = key_make(c->a, "J", p->id, node);
+	struct str key = key_make(c->a, KEY_POOL_LINK, p->id, node);
 	struct pool_link link = { 0 };
 
 	return txn_get(c->t, c->a, key, pool_link_fields, &link, NULL) == 1 && !link.problem.n;
@@ -50,7 +50,7 @@ int pools_forget_node(struct command_env *c, struct str node, struct err *e)
 	if (pools_load(c, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
-		if (txn_del(c->t, key_make(c->a, "J", all.v[i].id, node), e))
+		if (txn_del(c->t, key_make(c->a, KEY_POOL_LINK, all.v[i].id, node), e))
 			return -1;
 	return 0;
 }
@@ -82,7 +82,7 @@ static int check_nodes(struct command_env *c, const struct pool_range r[2], stru
 {
 	struct strs keys = { 0 };
 
-	if (txn_keys(c->t, c->a, STR("d/"), SIZE_MAX, &keys, e))
+	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++) {
 		struct node n = { 0 };
@@ -121,7 +121,7 @@ COMMAND(cmd_pool_add)
 	for (size_t i = 0; i < p->accounts.n; i++) {
 		struct str login = str_head(p->accounts.v[i], 64);
 
-		if (!txn_has(c->t, key_make(c->a, "a", login)))
+		if (!txn_has(c->t, key_make(c->a, KEY_ACCOUNT, login)))
 			return err_set(e, ENOENT, "no account %.*s; add it first", STR_ARG(login));
 	}
 	if (check_overlap(&all, r, e) || check_nodes(c, r, e))
@@ -158,7 +158,7 @@ COMMAND(cmd_pool_remove)
 
 	(void)result;
 	if (operators_only(c, e) || pool_load(c, users.pool, &p, e) ||
-	    txn_scan(c->t, STR("c/"), STR_NONE, count_user, &users, e) < 0)
+	    txn_scan(c->t, STR(KEY_CONTAINER "/"), STR_NONE, count_user, &users, e) < 0)
 		return -1;
 	if (users.count)
 		return err_set(e, EBUSY,
@@ -166,7 +166,7 @@ COMMAND(cmd_pool_remove)
 		               "`triton network show %.*s`",
 		               STR_ARG(p.name), users.count, users.count > 1 ? "s" : "",
 		               STR_ARG(p.name));
-	if (txn_keys(c->t, c->a, key_prefix(c->a, "A", p.id), 1, &held, e))
+	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_ADDRESS, p.id), 1, &held, e))
 		return -1;
 	if (held.n)
 		return err_set(e, EBUSY,
@@ -181,7 +181,7 @@ COMMAND(cmd_pool_remove)
 static int mark_foreign(struct command_env *c, const struct pool *p, struct str ip, struct str mac,
                         struct err *e)
 {
-	struct str key = key_make(c->a, "j", p->id, ip);
+	struct str key = key_make(c->a, KEY_FOREIGN_ADDRESS, p->id, ip);
 	struct container holder = { 0 };
 
 	if (!mac.n)
@@ -213,5 +213,6 @@ COMMAND(cmd_pool_report)
 			return -1;
 	if (!str_eq(q->link.node, c->node))
 		return 0;
-	return txn_put(c->t, key_make(c->a, "J", p.id, c->node), pool_link_fields, &q->link, e);
+	return txn_put(c->t, key_make(c->a, KEY_POOL_LINK, p.id, c->node), pool_link_fields,
+	               &q->link, e);
 }

@@ -242,7 +242,7 @@ COMMAND(cmd_user_key_add)
 	(void)result;
 	if (entry_load(c, KEY_USER, k->user, &user, e) || keys_read(c, &all, e))
 		return -1;
-	if (txn_has(c->t, key) || txn_has(c->t, key_of(c, "k", k->fingerprint)))
+	if (txn_has(c->t, key) || txn_has(c->t, key_of(c, KEY_ACCOUNT_KEY, k->fingerprint)))
 		return err_set(
 			e, EEXIST,
 			"the account or one of its users already has this key; each needs its own");

@@ -38,7 +38,7 @@ static void end(struct command_env *c, struct volume_restore *r, struct str erro
 
 static int node_get(struct command_env *c, struct str id, struct node *n, struct err *e)
 {
-	return txn_get(c->t, c->a, key_make(c->a, "d", id), node_fields, n, e);
+	return txn_get(c->t, c->a, key_make(c->a, KEY_NODE, id), node_fields, n, e);
 }
 
 static int check_volume(struct command_env *c, const struct volume *v, struct err *e)

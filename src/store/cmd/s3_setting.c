@@ -13,9 +13,9 @@ static int name_claim(struct edit *x, const struct s3_setting *q, struct str old
 	if (!q->value.n)
 		return old.n ? txn_del(x->c->t, key, e) : 0;
 	/* /LOGIN/public is an address too. */
-	if (!old.n &&
-	    (txn_has(x->c->t, key) ||
-	     (!str_eq(q->bucket, x->login) && txn_has(x->c->t, key_make(x->c->a, "a", q->bucket)))))
+	if (!old.n && (txn_has(x->c->t, key) ||
+	               (!str_eq(q->bucket, x->login) &&
+	                txn_has(x->c->t, key_make(x->c->a, KEY_ACCOUNT, q->bucket)))))
 		return err_set(e, EADDRINUSE,
 		               "the name %.*s is taken in this data center; share a bucket of "
 		               "another name",

@@ -215,7 +215,7 @@ static int spec_check(struct command_env *c, const struct service *s, struct err
 	if (txn_get(c->t, c->a, task_template_key(c->a, s, s->spec.template), task_template_fields,
 	            &template, e) < 0)
 		return -1;
-	if (!txn_has(c->t, key_make(c->a, "i", c->account, template.container.image_id)))
+	if (!txn_has(c->t, key_make(c->a, KEY_IMAGE, c->account, template.container.image_id)))
 		return err_set(e, EINVAL,
 		               "the image %.*s has been removed; update the service with --force",
 		               STR_ARG(template.container.config.image));
@@ -229,7 +229,8 @@ static int endpoint_claim(struct command_env *c, const struct service *s, struct
 	struct account account = { 0 };
 	struct limits before, after;
 
-	if (txn_get(c->t, c->a, key_make(c->a, "a", s->account), account_fields, &account, e) < 0)
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_ACCOUNT, s->account), account_fields, &account,
+	            e) < 0)
 		return -1;
 	if (!account.limits.addresses)
 		return service_endpoint_claim(c, s, e);

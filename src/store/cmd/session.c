@@ -1,9 +1,8 @@
 #include "model/session.h"
+#include "base/clock.h"
 #include "store/cmd.h"
 
 #include <errno.h>
-
-#define SECOND_NS INT64_C(1000000000)
 
 static struct str record_key(struct command_env *c, struct str hash)
 {
@@ -56,7 +55,7 @@ static int save(struct command_env *c, struct str hash, struct portal_session s,
 	if (!str_is_hex(hash, 64))
 		return err_set(e, EINVAL, "a session is named by the SHA-256 of its secret");
 	s.created.ns = c->now_ns;
-	s.expires.ns = c->now_ns + seconds * SECOND_NS;
+	s.expires.ns = c->now_ns + seconds * NS_PER_SECOND;
 	return txn_put(c->t, record_key(c, hash), portal_session_fields, &s, e);
 }
 

@@ -1,14 +1,15 @@
 /* Multipart uploads, and what expires: uploads, and the parts of deleted objects. */
 #include "store/cmd/object.h"
 
+#include "base/clock.h"
 #include "base/map.h"
 #include "base/version.h"
 #include "codec/rec.h"
 
 #include <errno.h>
 
-#define OPEN_NS  (INT64_C(7) * 86400 * 1000000000)
-#define ENDED_NS (INT64_C(600) * 1000000000) /* for a client that repeats its commit */
+#define OPEN_NS  (7 * NS_PER_DAY)
+#define ENDED_NS (10 * NS_PER_MINUTE) /* for a client that repeats its commit */
 
 struct str expiry_key(struct arena *a, int64_t ns, struct str id)
 {

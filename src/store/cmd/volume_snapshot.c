@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define RETRY_NS (INT64_C(300) * 1000000000)
+#define RETRY_NS (5 * NS_PER_MINUTE)
 
 static struct str key_of(struct command_env *c, const struct volume *v)
 {

@@ -14,9 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define SECOND_NS INT64_C(1000000000)
-#define RETRY_NS  (900 * SECOND_NS)
-#define STALL_MS  (BACKUP_LEASE_S * 1000 / 2) /* a node may have to fetch an image first */
+#define RETRY_NS (15 * NS_PER_MINUTE)
+#define STALL_MS (BACKUP_LEASE_S * 1000 / 2) /* a node may have to fetch an image first */
 
 static const struct field totals_fields[] = {
 	FIELD(0, backup_totals, name, "name", 0),
@@ -114,8 +113,8 @@ static int save_command(struct backup_command *c, int words)
 		return usage("backup", "--data takes neither a file nor --backup");
 	if (c->keep && (!str_to_i64(str_of(c->keep), &keep) || keep < 1))
 		return usage("backup", "--keep takes a number from 1 on");
-	if (c->every && (!clock_parse_span(str_of(c->every), &every_ns) || every_ns < SECOND_NS ||
-	                 every_ns > SECOND_NS * 366 * 86400))
+	if (c->every && (!clock_parse_span(str_of(c->every), &every_ns) ||
+	                 every_ns < NS_PER_SECOND || every_ns > NS_PER_SECOND * 366 * 86400))
 		return usage("backup", "--every takes an interval from 1s to 366d, such as 24h");
 	if (prepare(c, c->dest, &repo, &e) || admin_choose(&c->admin, &e))
 		return finish(&c->admin, "backup", -1, &e);

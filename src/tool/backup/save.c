@@ -69,14 +69,14 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 	struct cluster cluster = { 0 };
 	struct volume volume = { 0 };
 
-	if (str_starts(key, STR("i/"))) {
+	if (str_starts(key, STR(KEY_IMAGE "/"))) {
 		strs_add(&s->a, &s->images, arena_str(&s->a, str_drop(key, 2)));
-	} else if (str_starts(key, STR("v/"))) {
+	} else if (str_starts(key, STR(KEY_VOLUME "/"))) {
 		if (rec_decode(&a, val, volume_fields, &volume, e))
 			return -1;
 		if (volume.node.n && !pairs_get(&volume.options, STR("type")))
 			strs_add(&s->a, &s->volumes, arena_str(&s->a, str_drop(key, 2)));
-	} else if (str_is(key, "m/cluster")) {
+	} else if (str_is(key, KEY_CLUSTER)) {
 		if (rec_decode(&a, val, cluster_fields, &cluster, e))
 			return -1;
 		s->stored.datacenter = arena_str(&s->a, cluster.name);

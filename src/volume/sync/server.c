@@ -1,6 +1,7 @@
 /* See sync_server.h. */
 #include "volume/sync/server.h"
 
+#include "base/clock.h"
 #include "os/path.h"
 #include "volume/sync/walk.h"
 
@@ -12,7 +13,6 @@
 /* Tells what a sync made from what containers made. A link cannot have it; its directory does. */
 #define MARK       "user.triton.synced"
 #define OPEN_FLAGS (O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC)
-#define NS_PER_S   1000000000
 
 struct session {
 	int tree;
@@ -74,11 +74,12 @@ static int set_attributes(int fd, const struct sync_message *m, bool is_new, str
 
 static int set_mtime(int fd, int64_t ns)
 {
-	struct timespec times[2] = { { .tv_nsec = UTIME_OMIT }, { ns / NS_PER_S, ns % NS_PER_S } };
+	struct timespec times[2] = { { .tv_nsec = UTIME_OMIT },
+		                     { ns / NS_PER_SECOND, ns % NS_PER_SECOND } };
 
 	if (times[1].tv_nsec < 0) {
 		times[1].tv_sec--;
-		times[1].tv_nsec += NS_PER_S;
+		times[1].tv_nsec += NS_PER_SECOND;
 	}
 	return futimens(fd, times);
 }

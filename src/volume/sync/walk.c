@@ -1,6 +1,7 @@
 /* See sync_walk.h. */
 #include "volume/sync/walk.h"
 
+#include "base/clock.h"
 #include "base/pattern.h"
 #include "os/path.h"
 
@@ -33,7 +34,7 @@ static int report(const struct sync_walk *w, int dir, const char *name, struct s
 		.uid = st->st_uid,
 		.gid = st->st_gid,
 		.size = S_ISREG(st->st_mode) ? st->st_size : 0,
-		.mtime_ns = (int64_t)((uint64_t)st->st_mtim.tv_sec * 1000000000 +
+		.mtime_ns = (int64_t)((uint64_t)st->st_mtim.tv_sec * NS_PER_SECOND +
 		                      (uint64_t)st->st_mtim.tv_nsec),
 	};
 

@@ -2,7 +2,7 @@
 
 #include "unit/test.h"
 
-#define S     ROLLOUT_SECOND
+#define S     NS_PER_SECOND
 #define TICK  (S / 4)
 #define NODES 3
 

@@ -295,7 +295,7 @@ static bool expires(int days, const char *key, struct str version)
 {
 	struct pair one = { str_of(key), version };
 
-	f.now_ns += days * DAY_NS;
+	f.now_ns += days * NS_PER_DAY;
 	REQUIRE_OK(RUN(&f, CMD_LIFECYCLE_EXPIRE, lifecycle_batch, { STR(BUCKET), { &one, 1 } }),
 	           f.e);
 	return content(key, version, true) < 0;
@@ -320,7 +320,7 @@ TEST(the_leader_expires_only_what_the_rules_say)
 	REQUIRE_OK(configure((struct bucket_versioning){ .status = VERSIONING_ENABLED }), f.e);
 	set_rule((struct lifecycle_rule){ .noncurrent_days = 5, .keep = 1, .markers = true });
 	v[0] = put("k");
-	f.now_ns += 100 * DAY_NS; /* days count from when it is superseded */
+	f.now_ns += 100 * NS_PER_DAY; /* days count from when it is superseded */
 	for (int i = 1; i < 3; i++)
 		v[i] = put("k");
 	CHECK(!expires(5, "k", v[0]) && expires(1, "k", v[0]));
@@ -333,7 +333,7 @@ TEST(the_leader_expires_only_what_the_rules_say)
 
 	v[0] = put("k"); /* becomes current again between the search and the command */
 	v[1] = put("k");
-	f.now_ns += 9 * DAY_NS;
+	f.now_ns += 9 * NS_PER_DAY;
 	REQUIRE_OK(change(CMD_OBJECT_REMOVE, at("k", v[1])), f.e);
 	CHECK(!expires(0, "k", v[0]));
 	set_rule((struct lifecycle_rule){ .days = 1 });
@@ -402,7 +402,7 @@ TEST(no_command_of_a_tenant_destroys_a_locked_version)
 	CHECK(!expires(2, "k", kept));
 	CHECK_ERR(destroy(kept, true), f.e, "legal hold");
 	REQUIRE_OK(set_lock(kept, (struct object_lock){ .hold = HOLD_OFF }, false), f.e);
-	lock.until.ns = f.now_ns + DAY_NS;
+	lock.until.ns = f.now_ns + NS_PER_DAY;
 	REQUIRE_OK(set_lock(kept, lock, false), f.e);
 	CHECK_ERR(destroy(kept, false), f.e, "governance");
 	CHECK_OK(destroy(kept, true), f.e);
