@@ -7,7 +7,7 @@
 #include "codec/json.h"
 #include "codec/text.h"
 #include "model/admin.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/waiting.h"
 
 #include <errno.h>
@@ -98,7 +98,7 @@ static int role_read(struct req *r, struct view_txn *t, struct waiting *w, struc
 
 	if (admin_node_find(r, t, w->name, &n, e))
 		return -1;
-	w->role = node_role_name(&n);
+	w->role = node_kind_name(&n);
 	return 0;
 }
 

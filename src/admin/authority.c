@@ -7,7 +7,7 @@
 #include "codec/pem.h"
 #include "codec/seal.h"
 #include "codec/x509.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "store/sealed.h"
 
 #include <errno.h>

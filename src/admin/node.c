@@ -7,7 +7,7 @@
 #include "base/version.h"
 #include "codec/json.h"
 #include "model/admin.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@
 static int details(struct req *r, struct view_txn *t, struct node *n, struct node_detail *d, struct err *e)
 {
 	d->node = *n;
-	d->role = node_role_name(n);
+	d->role = node_kind_name(n);
 	return view_get(t, &r->arena, key_make(&r->arena, "R", n->id, STR_NONE, STR_NONE), node_room_fields, &d->room, e) < 0 ? -1 : 0;
 }
 
@@ -114,9 +114,9 @@ static int role_set(struct req *r, bool worker, struct err *e)
 	    view_list(&t, &r->arena, STR("d/"), node_fields, sizeof(*all.v), &all, e))
 		return -1;
 	view_end(&t);
-	if (api_command(r, CMD_NODE_ROLE, node_role_change_fields, &(struct node_role_change){ n.id, worker }, node_fields, &changed, e))
+	if (api_command(r, CMD_NODE_KIND, node_kind_change_fields, &(struct node_kind_change){ n.id, worker }, node_fields, &changed, e))
 		return -1;
-	out = (struct role_answer){ n.id, n.name, node_role_name(&changed), !worker, str_eq(n.id, api_of(r)->node_id) };
+	out = (struct role_answer){ n.id, n.name, node_kind_name(&changed), !worker, str_eq(n.id, api_of(r)->node_id) };
 	for (size_t i = 0; i < all.n; i++)
 		out.managers += !all.v[i].worker && !str_eq(all.v[i].id, n.id);
 	return reply(r, 200, role_answer_fields, &out, e);

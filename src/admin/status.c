@@ -2,7 +2,7 @@
  * node reports now. With ?local=1 no other node is asked, so a dead one causes no delay. */
 #include "admin/admin.h"
 
-#include "api/mirrors.h"
+#include "api/drbd_volumes.h"
 #include "api/object/objects.h"
 #include "api/problems.h"
 #include "base/clock.h"
@@ -11,7 +11,7 @@
 #include "model/check.h"
 #include "model/encryption.h"
 #include "model/failover.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/shutdown.h"
 #include "store/image_census.h"
 #include "store/restored.h"
@@ -78,7 +78,7 @@ static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struc
 			.state = n->state.n ? n->state : STR("up"),
 			.planned = n->shutdown ? node_state_name(n) : STR_NONE,
 			.availability = n->availability.n ? n->availability : STR("active"),
-			.role = node_role_name(n),
+			.role = node_kind_name(n),
 			.stale = true,
 		};
 		count_containers(&s->nodes.v[i], &all);
@@ -199,7 +199,7 @@ int admin_status(struct req *r, struct err *e)
 
 	if (api_view(r, &t, e) || read_nodes(r, &t, &s, e) ||
 	    image_census_take(&t, &r->arena, &census, e) || restored_count(&t, &s, e) ||
-	    storage_health_read(&t, &s.storage, e) || mirror_census_take(&t, &s.mirrors, e) ||
+	    storage_health_read(&t, &s.storage, e) || drbd_volume_census_take(&t, &s.mirrors, e) ||
 	    authority_read(&t, &r->arena, &authority, e) ||
 	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &s.backup, e) < 0 ||
 	    view_cluster(&t, &r->arena, &cluster, e) < 0)

@@ -1,7 +1,7 @@
 #include "admin/volumes.h"
 
 #include "admin/admin.h"
-#include "api/mirrors.h"
+#include "api/drbd_volumes.h"
 #include "api/object/blobs.h"
 #include "api/sizes.h"
 #include "api/transfer/migrations.h"
@@ -108,13 +108,13 @@ int admin_volumes(struct req *r, struct err *e)
 		                                                 : "restoring";
 		struct snapshot_plan plan = { 0 };
 		struct volume_restore restore = { 0 };
-		struct mirror_summary mirror;
+		struct drbd_volume_summary mirror;
 		struct site site = { 0 };
 
 		if (node_is_lost(n) && n->server &&
 		    site_read(object_tree_of(&t, &r->arena), v->account, v->name, &site, e))
 			return -1;
-		if (mirror_summarize(&t, &r->arena, v, &mirror, e) ||
+		if (drbd_volume_summarize(&t, &r->arena, v, &mirror, e) ||
 		    view_get(&t, &r->arena, key_make(&r->arena, KEY_RESTORE, v->account, v->name),
 		             volume_restore_fields, &restore, e) < 0 ||
 		    view_get(&t, &r->arena,

@@ -4,7 +4,7 @@
 #include "api/container_files.h"
 #include "api/create.h"
 #include "model/instance.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/vm.h"
 
 #include <errno.h>

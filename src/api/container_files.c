@@ -3,7 +3,7 @@
 
 #include "base/budget.h"
 #include "base/clock.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 
 #include <errno.h>
 
@@ -33,14 +33,14 @@ static int look_inside(struct req *r, const struct container *c, struct err *e)
 }
 
 /* A new volume with two copies gets its file system after the container is created. */
-static void await_mirrors(struct req *r, const struct container *c)
+static void await_drbd_volumes(struct req *r, const struct container *c)
 {
 	int64_t until_ms = clock_mono_ms() + MOUNT_TIMEOUT_MS;
 	bool any = false;
 	struct err why;
 
 	for (size_t i = 0; i < c->mounts.n; i++)
-		any |= volume_is_mirrored(&c->mounts.v[i].options);
+		any |= volume_has_two_copies(&c->mounts.v[i].options);
 	while (any && look_inside(r, c, &why) && why.code == EAGAIN && clock_mono_ms() < until_ms) {
 		budget_rest();
 		clock_sleep_ms(MOUNT_POLL_MS);
@@ -56,7 +56,7 @@ int container_fetch_images(struct req *r, const struct container *c, struct err 
 			return -1;
 	if (fetch_image(r, c, c->image_id, e))
 		return -1;
-	await_mirrors(r, c);
+	await_drbd_volumes(r, c);
 	return 0;
 }
 

@@ -128,7 +128,7 @@ static bool scan_plain(struct api *api, struct view_txn *t, struct str prefix)
 
 		if (credential_decode(&a, key, val, &it, NULL) || !it.secret->n)
 			continue;
-		task_run(api, seal_task, STR(OPERATOR_ACCOUNT), key);
+		background_run(api, seal_task, STR(OPERATOR_ACCOUNT), key);
 		any = true;
 	}
 	view_scan_end(&s);

@@ -2,7 +2,7 @@
 #ifndef API_CREDENTIALS_H
 #define API_CREDENTIALS_H
 
-#include "api/tasks.h"
+#include "api/background.h"
 #include "model/sealed_credential.h"
 
 /* Replaces `secret` by `sealed`, once every node can read that. */
@@ -13,6 +13,6 @@ int credential_seal(struct req *r, struct str *secret, struct str *sealed, struc
 int credential_open(struct api *api, struct arena *a, struct str key, struct str sealed,
                     struct str *secret, struct err *e);
 
-task_scan_fn credentials_scan; /* seals those from before an upgrade */
+background_scan_fn credentials_scan; /* seals those from before an upgrade */
 
 #endif

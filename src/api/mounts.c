@@ -7,7 +7,7 @@
 #include "api/create.h"
 #include "image/change.h"
 #include "model/binds.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 #include "model/share.h"
 #include "os/ns.h"
 
@@ -195,7 +195,7 @@ static int volume_plan(struct arena *a, const struct mount_request *q, struct mo
 	if (!volume_driver_known(o.driver.name))
 		return err_set(e, EINVAL, "error looking up volume plugin %.*s: plugin \"%.*s\" not found", STR_ARG(str_head(o.driver.name, 40)),
 			       STR_ARG(str_head(o.driver.name, 40)));
-	mirror_options_split(a, &o.driver.options);
+	drbd_volume_options_split(a, &o.driver.options);
 	if (volume_options_check(a, &o.driver.options, &m->tmpfs_size, &m->tmpfs_mode, e))
 		return -1;
 	if (o.subpath.n && !q->source.n)

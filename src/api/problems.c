@@ -301,7 +301,7 @@ static int check_task_data(struct survey *s, struct arena *a, struct str record,
 	for (const struct site *at = sites.v; at < sites.v + c.mounts.n; at++)
 		if (str_eq(at->volume.node, s->d->node.id) && !at->volume.anonymous &&
 		    !volume_type_of(&at->volume.options).n &&
-		    !volume_is_mirrored(&at->volume.options))
+		    !volume_has_two_copies(&at->volume.options))
 			return err_set(e, EBUSY,
 			               "task %.*s of account %.*s would start again on an empty "
 			               "volume, which takes --force: %s",

@@ -2,7 +2,7 @@
 #include "base/size.h"
 #include "api/ports.h"
 #include "base/ip.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 #include "model/share.h"
 #include "model/volume_snapshot.h"
 
@@ -108,7 +108,7 @@ int volume_options_check(struct arena *a, const struct pairs *options, int64_t *
 		return err_set(e, EINVAL, "size is for volumes without a type; a tmpfs has it in its options (o=size=...)");
 	if (limit.n && (size_parse(limit, size, e) || *size < 1 << 20))
 		return err_set(e, EINVAL, "invalid size of a volume: %.*s (at least 1m)", STR_ARG(str_head(limit, 40)));
-	if (mirror_options_check(options, *size, e))
+	if (drbd_volume_options_check(options, *size, e))
 		return -1;
 	if (volume_is_nfs(options))
 		return nfs_options_check(a, o, device, e);

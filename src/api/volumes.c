@@ -5,7 +5,7 @@
 #include "api/users.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 
 #include <errno.h>
 
@@ -59,7 +59,7 @@ int api_volume_find(struct req *r, struct str name, struct volume *v, struct err
 
 int api_volume_create(struct req *r, struct volume *in, struct volume *out, struct err *e)
 {
-	mirror_options_split(&r->arena, &in->options);
+	drbd_volume_options_split(&r->arena, &in->options);
 	if (volume_options_check(&r->arena, &in->options, &in->size, &in->mode, e))
 		return -1;
 	if (volume_is_host_path(&in->options) && !who(r)->operator_)
@@ -70,7 +70,7 @@ int api_volume_create(struct req *r, struct volume *in, struct volume *out, stru
 		return -1;
 	if (pairs_get(&in->options, STR("failover")) && records_need(r, RECORDS_RESTORE, "the option failover", e))
 		return -1;
-	if (volume_is_mirrored(&in->options) && records_need(r, RECORDS_MIRRORS, "the option copies", e))
+	if (volume_has_two_copies(&in->options) && records_need(r, RECORDS_DRBD_VOLUMES, "the option copies", e))
 		return -1;
 	if (pairs_get(&in->options, STR("from")))
 		return api_volume_restore(r, in, out, e);

@@ -38,7 +38,7 @@ enum {
 	RECORDS_SERVICES = 9,                         /* services and their tasks (model/service.h) */
 	RECORDS_SECRETS = 9,                          /* secrets and configs (model/secret.h) */
 	RECORDS_BACKUP = 9,                           /* backups with data (model/backup.h): older nodes would collect blobs that one needs */
-	RECORDS_WORKERS = 9,                          /* nodes that are workers (model/node_role.h): older nodes would obey them */
+	RECORDS_WORKERS = 9,                          /* nodes that are workers (model/node_kind.h): older nodes would obey them */
 	RECORDS_AUDIT = 9,                            /* OP_AUDIT and the setting audit-syslog: older nodes keep no audit log */
 	RECORDS_ROTATION = 9,                         /* keys authority/ (model/authority.h): older nodes would keep the former CA */
 	RECORDS_VM = 8,                               /* containers that are virtual machines */
@@ -55,7 +55,7 @@ enum {
 	RECORDS_RESTORE = 9,                          /* restores in place and failover=snapshot (model/volume_restore.h) */
 	RECORDS_ENCRYPTION = 9,                       /* WireGuard between nodes (model/encryption.h): older nodes would send clear text */
 	RECORDS_ALTERNATES = 9,                       /* an image's alternates: older leaders would prune them */
-	RECORDS_MIRRORS = 9,                          /* volumes with two copies (model/mirror.h) */
+	RECORDS_DRBD_VOLUMES = 9,                          /* volumes with two copies (model/drbd_volume.h) */
 	RECORDS_NFS_FAILOVER = 9,                     /* older nodes would not stop a container with NFS volumes when their lease ends */
 	RECORDS_SHUTDOWN = 10,                        /* a node says that it shuts down: older leaders would fail over to older data */
 	RECORDS_REACH = 10,                           /* tasks follow data that any node can reach: older nodes would not report them alive */

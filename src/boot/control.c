@@ -7,7 +7,7 @@
 #include "boot/files.h"
 #include "boot/install.h"
 #include "boot/loader.h"
-#include "boot/mirror.h"
+#include "boot/raid.h"
 #include "boot/services.h"
 #include "boot/slot.h"
 #include "model/system.h"
@@ -146,7 +146,7 @@ static int perform(struct arena *a, int client, struct system_reply *reply, stru
 		reply->recovery_key = str_of(file_value(a, RECOVERY_KEY));
 		return reply->recovery_key.n ? 0 : err_set(e, ENOTSUP, "its data is not encrypted");
 	case SYSTEM_REPLACE_DISK:
-		if (begin_change(e) || mirror_replace(a, arena_cstr(a, q.disk), q.erase, e))
+		if (begin_change(e) || raid_replace(a, arena_cstr(a, q.disk), q.erase, e))
 			return -1;
 		/* fall through */
 	case SYSTEM_DISKS:

@@ -5,7 +5,7 @@
 #include "boot/console.h"
 #include "boot/crypt.h"
 #include "boot/files.h"
-#include "boot/mirror.h"
+#include "boot/raid.h"
 #include "boot/slot.h"
 
 #include <errno.h>
@@ -129,17 +129,18 @@ static int format(struct arena *a, struct strs disks, bool encrypt, struct err *
 
 	if (mirror &&
 	    (RUN(a, e, "modprobe", "raid1") ||
-	     RUN(a, e, "mdadm", "--create", MIRROR, "--run", "--level=1", "--raid-devices=2",
+	     RUN(a, e, "mdadm", "--create", RAID_DEVICE, "--run", "--level=1", "--raid-devices=2",
 	         "--metadata=1.2", "--assume-clean", "--bitmap=internal", "--homehost=any", first,
 	         partition_path(a, disks.v[1].p, PART_DATA))))
 		return -1;
 
-	const char *device = mirror ? MIRROR : first;
+	const char *device = mirror ? RAID_DEVICE : first;
 	int rc = (encrypt && crypt_format(a, device, e)) ||
 	         RUN(a, e, "mke2fs", "-qF", "-t", "ext4", "-O", "project,quota", "-E",
 	             "quotatype=prjquota", "-m", "0", encrypt ? CRYPT_DEVICE : device);
 
-	return crypt_close(a, e) || (mirror && RUN(a, e, "mdadm", "--stop", MIRROR)) || rc ? -1 : 0;
+	return crypt_close(a, e) || (mirror && RUN(a, e, "mdadm", "--stop", RAID_DEVICE)) || rc ? -1
+	                                                                                        : 0;
 }
 
 int install_disks(struct arena *a, struct disk_choice disks, int image, bool encrypt, struct err *e)
@@ -163,11 +164,12 @@ int install_disks(struct arena *a, struct disk_choice disks, int image, bool enc
 int install_mount(struct arena *a, struct disk_choice disks, struct err *e)
 {
 	bool mirror = *disks.v[0]->array;
-	const char *raw = mirror ? MIRROR : partition_path(a, disks.v[0]->name, PART_DATA), *device;
+	const char *raw = mirror ? RAID_DEVICE : partition_path(a, disks.v[0]->name, PART_DATA),
+		   *device;
 
 	if (file_exists(SYSTEM_DIR))
 		return crypt_add_recovery(a, raw, e);
-	if ((mirror && !file_exists(CRYPT_DEVICE) && mirror_assemble(a, disks, e)) ||
+	if ((mirror && !file_exists(CRYPT_DEVICE) && raid_assemble(a, disks, e)) ||
 	    !(device = crypt_open(a, raw, e)))
 		return -1;
 

@@ -6,7 +6,7 @@
 #include "boot/efi.h"
 #include "boot/files.h"
 #include "boot/install.h"
-#include "boot/mirror.h"
+#include "boot/raid.h"
 #include "boot/slot.h"
 
 #include <errno.h>

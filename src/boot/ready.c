@@ -9,7 +9,7 @@
 #include "boot/files.h"
 #include "boot/install.h"
 #include "boot/loader.h"
-#include "boot/mirror.h"
+#include "boot/raid.h"
 #include "boot/services.h"
 #include "boot/stick.h"
 #include "model/system.h"

@@ -10,7 +10,7 @@
 #include "boot/files.h"
 #include "boot/install.h"
 #include "boot/loader.h"
-#include "boot/mirror.h"
+#include "boot/raid.h"
 #include "boot/services.h"
 #include "boot/slot.h"
 #include "boot/stick.h"
@@ -62,7 +62,7 @@ static bool is_complete(struct disk_choice data)
 static int await_other_half(struct arena *a, struct setup *s, struct err *e)
 {
 	if (file_exists(SYSTEM_DIR) || s->data.n != 1 || !*s->data.v[0]->array ||
-	    mirror_ran_alone(a, s->data.v[0]))
+	    raid_ran_alone(a, s->data.v[0]))
 		return 0;
 	console_say("Waiting for the other disk of the mirror");
 	for (int64_t end = clock_mono_ms() + OTHER_HALF_MS;

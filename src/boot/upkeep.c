@@ -5,7 +5,7 @@
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/files.h"
-#include "boot/mirror.h"
+#include "boot/raid.h"
 #include "boot/services.h"
 
 #include <stdlib.h>
@@ -63,7 +63,7 @@ static int on_devices_changed(struct arena *a, struct err *e)
 
 	if (lock < 0)
 		return -1;
-	RUN(a, NULL, "mdadm", MIRROR, "--fail", "detached", "--remove", "detached");
+	RUN(a, NULL, "mdadm", RAID_DEVICE, "--fail", "detached", "--remove", "detached");
 
 	struct raid_members members = data_health(a).members;
 
@@ -71,7 +71,7 @@ static int on_devices_changed(struct arena *a, struct err *e)
 		if (!strs_has(&tried, disk_attachment(a, m->disk.p)))
 			strs_add(a, &tried, disk_attachment(a, m->disk.p));
 
-	int rc = installed_disks(a).n == 1 ? mirror_rejoin(a, &tried, e) : 0;
+	int rc = installed_disks(a).n == 1 ? raid_rejoin(a, &tried, e) : 0;
 
 	return file_store(TRIED_FILE, strs_join(a, &tried, ' '), e) ? -1 : rc;
 }

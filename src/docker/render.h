@@ -3,7 +3,7 @@
 #ifndef DOCKER_RENDER_H
 #define DOCKER_RENDER_H
 
-#include "api/mirrors.h"
+#include "api/drbd_volumes.h"
 #include "model/network_ids.h"
 #include "api/api.h"
 #include "model/account.h"
@@ -19,7 +19,7 @@ struct render_env {
 	struct pairs  link_names;                     /* in lists: container id -> "/web/db", for each link to it */
 	struct { struct raw rw, root; } size;         /* bytes of the writable layer, and with the image; "" where nobody asked */
 	struct raw    usage;                          /* of a volume, for `system df`; "" elsewhere */
-	struct mirror_summary mirror;                 /* of the inspected volume */
+	struct drbd_volume_summary mirror;                 /* of the inspected volume */
 	struct health health;                         /* the inspected one's; status "": nothing is checked */
 	const struct node *node;                      /* where the container is; NULL: not known */
 	bool          names_in_aliases;               /* its short id and host name, too: before API 1.45 */

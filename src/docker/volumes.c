@@ -84,7 +84,7 @@ int volume_inspect(struct req *r, struct err *e)
 	struct volume v = { 0 };
 	auto_view t = { 0 };
 
-	if (api_volume_find(r, req_var(r, "name"), &v, e) || api_view(r, &t, e) || mirror_summarize(&t, &r->arena, &v, &env.mirror, e))
+	if (api_volume_find(r, req_var(r, "name"), &v, e) || api_view(r, &t, e) || drbd_volume_summarize(&t, &r->arena, &v, &env.mirror, e))
 		return -1;
 	view_end(&t);
 	render_volume(&env, &b, &v);

@@ -137,7 +137,7 @@ const struct field status_fields[] = {
 	FIELD(91, status, encryption, "encryption", 0),
 	FIELD(92, status, encryption_problems, "encryption_problems", FIELD_OMIT_EMPTY),
 	FIELD(31, status, images_short_of_copies, "images_short_of_copies", 0),
-	FIELD_OBJ(81, status, mirrors, "mirrors", 0, mirror_census_fields),
+	FIELD_OBJ(81, status, mirrors, "mirrors", 0, drbd_volume_census_fields),
 	FIELD_OBJ(160, status, storage, "storage", 0, storage_health_fields),
 	FIELD_OBJ(252, status, backup, "backup", 0, backup_status_fields),
 	FIELD(102, status, rotating, "rotating", FIELD_OMIT_EMPTY),

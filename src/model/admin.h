@@ -7,7 +7,7 @@
 #include "model/backup.h"
 #include "model/disks.h"
 #include "model/image.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 #include "model/object.h"
 #include "model/op.h"
 #include "model/room.h"
@@ -74,7 +74,7 @@ struct status {
 	struct str on_partition, encryption;
 	struct pairs encryption_problems;             /* by node */
 	int64_t images_short_of_copies;
-	struct mirror_census mirrors;
+	struct drbd_volume_census mirrors;
 	struct storage_health storage;
 	struct backup_status backup;
 	struct str problem;

@@ -27,8 +27,8 @@
 #include "model/lifecycle.h"
 #include "model/listing.h"
 #include "model/migration.h"
-#include "model/node_role.h"
-#include "model/mirror.h"
+#include "model/node_kind.h"
+#include "model/drbd_volume.h"
 #include "model/object.h"
 #include "model/s3_setting.h"
 #include "model/pool.h"
@@ -235,8 +235,8 @@ DECLARE(CMD_SESSION_END, 182, "session.end", session_change, cmd_session_end, 0)
 DECLARE(CMD_NODE_UPDATE, 34, "node.update", node_update, cmd_node_update, 0)
 /* node_update with only the id -> removal. EBUSY while it has containers and is not lost, unless force. It stays linked until it is out of the log */
 DECLARE(CMD_NODE_REMOVE, 35, "node.remove", node_update, cmd_node_remove, 0)
-/* node_role_change -> node. Operators. EBUSY: no other manager is up */
-DECLARE(CMD_NODE_ROLE, 95, "node.role", node_role_change, cmd_node_role, 0)
+/* node_kind_change -> node. Operators. EBUSY: no other manager is up */
+DECLARE(CMD_NODE_KIND, 95, "node.role", node_kind_change, cmd_node_kind, 0)
 /* commit_permit with container and ref: its worker may record that image */
 DECLARE(CMD_COMMIT_PERMIT, 96, "commit.permit", commit_permit, cmd_commit_permit, 0)
 /* node_update: state, from the scheduler: "lost" or "up" */
@@ -285,14 +285,14 @@ DECLARE(CMD_VOLUME_RESTORED, 196, "volume.restored", volume, cmd_volume_restored
 DECLARE(CMD_RESTORE_BEGIN, 208, "restore.begin", volume_restore, cmd_restore_begin, TAKES)
 /* restore_step -> volume_restore, from its target. ESTALE: given up. EINPROGRESS: too early for the switch */
 DECLARE(CMD_RESTORE_STEP, 209, "restore.step", restore_step, cmd_restore_step, 0)
-/* mirror_step -> mirror, from its home or standby (sched/mirror.h). ESTALE: the record has changed since */
-DECLARE(CMD_MIRROR_STEP, 81, "mirror.step", mirror_step, cmd_mirror_step, FROM_NODE | WORKER_MAY)
-/* mirror_step, from the scheduler: the standby of a lost home takes over, with the containers. EALREADY, EAGAIN: not now */
-DECLARE(CMD_MIRROR_PROMOTE, 82, "mirror.promote", mirror_step, cmd_mirror_promote, FROM_NODE | MANAGERS_ONLY)
-/* mirror_step, from the scheduler: does what mirror_chore() says. EALREADY: nothing */
-DECLARE(CMD_MIRROR_TEND, 83, "mirror.tend", mirror_step, cmd_mirror_tend, FROM_NODE | MANAGERS_ONLY)
+/* drbd_volume_step -> mirror, from its home or standby (sched/drbd_volume.h). ESTALE: the record has changed since */
+DECLARE(CMD_DRBD_VOLUME_STEP, 81, "mirror.step", drbd_volume_step, cmd_drbd_volume_step, FROM_NODE | WORKER_MAY)
+/* drbd_volume_step, from the scheduler: the standby of a lost home takes over, with the containers. EALREADY, EAGAIN: not now */
+DECLARE(CMD_DRBD_VOLUME_PROMOTE, 82, "mirror.promote", drbd_volume_step, cmd_drbd_volume_promote, FROM_NODE | MANAGERS_ONLY)
+/* drbd_volume_step, from the scheduler: does what drbd_volume_chore() says. EALREADY: nothing */
+DECLARE(CMD_DRBD_VOLUME_TEND, 83, "mirror.tend", drbd_volume_step, cmd_drbd_volume_tend, FROM_NODE | MANAGERS_ONLY)
 /* by_id of a mirror, from a node: its key unmirror/ has been dealt with */
-DECLARE(CMD_MIRROR_DISCARDED, 84, "mirror.discarded", by_id, cmd_mirror_discarded, FROM_NODE | WORKER_MAY)
+DECLARE(CMD_DRBD_VOLUME_DISCARDED, 84, "mirror.discarded", by_id, cmd_drbd_volume_discarded, FROM_NODE | WORKER_MAY)
 /* migration_begin -> migration (model/migration.h) */
 DECLARE(CMD_MIGRATION_BEGIN, 191, "migration.begin", migration_begin, cmd_migration_begin, 0)
 /* migration_step -> migration */

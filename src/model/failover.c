@@ -1,7 +1,7 @@
 #include "model/failover.h"
 
 #include "base/version.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 #include "model/share.h"
 
 #include <errno.h>
@@ -67,7 +67,7 @@ bool container_is_replaceable(const struct container *c)
 {
 	return container_moves(c) ||
 	       (c->want == WANT_RUNNING &&
-	        (has_volume(c, volume_fails_over) || has_volume(c, volume_is_mirrored)));
+	        (has_volume(c, volume_fails_over) || has_volume(c, volume_has_two_copies)));
 }
 
 bool container_has_nfs(const struct container *c)

@@ -126,10 +126,10 @@ struct node {
 	int64_t    memory_reserve;                    /* of `memory`: for the kernel and triton, never for containers */
 	int64_t    mtu;                               /* the largest that its containers can have; 0: an older build, which has 1450 */
 	struct str accelerator;                       /* for VMs: "kvm", "emulated" or "" */
-	bool       worker, runs_as_worker;            /* what it is to be, and what it is (model/node_role.h) */
+	bool       worker, runs_as_worker;            /* what it is to be, and what it is (model/node_kind.h) */
 	struct str point, authority;                  /* its public key; the fingerprint of the CA that it has (model/authority.h) */
 	bool       has_former_key;                    /* of the CA before that */
-	struct str drbd;                              /* DRBD_READY (model/mirror.h), or what it lacks for that */
+	struct str drbd;                              /* DRBD_READY (model/drbd_volume.h), or what it lacks for that */
 	struct str wireguard;                         /* WIREGUARD_READY (model/encryption.h), or what it lacks for that */
 	struct tunnel_report tunnel;
 	struct pairs listeners;                       /* model/listeners.h */

@@ -16,10 +16,10 @@
 #include "model/instance.h"
 #include "model/job.h"
 #include "model/migration.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 #include "model/object.h"
 #include "model/listing.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/pool.h"
 #include "model/rbac.h"
 #include "model/room.h"
@@ -74,8 +74,8 @@ const struct key_kind key_kinds[] = {
 	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration), 0 },
 	{ KEY_SNAPSHOT_PLAN "/", "snapshot-plan", snapshot_plan_fields, sizeof(struct snapshot_plan), 0 },
 	{ KEY_RESTORE "/", "restore", volume_restore_fields, sizeof(struct volume_restore), 0 },
-	{ KEY_MIRROR "/", "mirror", mirror_public_fields, sizeof(struct volume_mirror), KIND_NOT_RESTORED },
-	{ KEY_UNMIRROR "/", "discarded-copy", NULL, 0, KIND_NOT_RESTORED },
+	{ KEY_DRBD_VOLUME "/", "mirror", drbd_volume_public_fields, sizeof(struct drbd_volume), KIND_NOT_RESTORED },
+	{ KEY_DRBD_DISCARD "/", "discarded-copy", NULL, 0, KIND_NOT_RESTORED },
 	{ KEY_ABSENCE "/", "absence", NULL, 0, KIND_NOT_RESTORED },
 	{ KEY_HANDOVER "/", "volume-handover", volume_handover_fields, sizeof(struct volume_handover), KIND_NOT_RESTORED },
 	{ KEY_ORPHAN "/", "orphan", NULL, 0, 0 },

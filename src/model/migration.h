@@ -105,10 +105,11 @@ struct volume_home {
 	struct str name, node, state;
 	struct field_time next_snapshot;
 	struct str snapshot_error, account;
-	struct str last_restore;                  /* for people */
-	struct str standby, copies, copies_error; /* with copies=2: a node's name; mirror_state() */
-	struct str problem;                       /* while its home is down: cause and remedy */
-	bool no_content;                          /* since the data center was restored */
+	struct str last_restore; /* for people */
+				 /* with copies=2: a node's name; drbd_volume_state() */
+	struct str standby, copies, copies_error;
+	struct str problem; /* while its home is down: cause and remedy */
+	bool no_content;    /* since the data center was restored */
 };
 extern const struct field volume_home_fields[];
 

@@ -35,7 +35,7 @@ enum op {
 	OP_REMOTE       = 72,  /* api, node -> peer: remote_call (fds of the operation) -> the answer of the other node's role (its fds) */
 
 	/* worker -> manager, by OP_REMOTE */
-	OP_RESEAL       = 96,  /* to the node role: reseal_call (model/node_role.h) -> secret_data, sealed for the worker */
+	OP_RESEAL       = 96,  /* to the node role: reseal_call (model/node_kind.h) -> secret_data, sealed for the worker */
 	OP_GUEST_DOCKER = 97,  /* to the api role: stream_call with id and account (fd: a connection to that container's Docker socket) */
 
 	/* for operators */

@@ -4,7 +4,7 @@
 #include "codec/ca_bundle.h"
 #include "codec/hex.h"
 #include "codec/privkey_parts.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "os/fd.h"
 #include "os/path.h"
 

@@ -1,6 +1,6 @@
 /* The life of containers on this node: what the records want is compared with what runs, and one step at a time is done
  * about it. Nothing is remembered that could not be found again. */
-#include "node/mirrors.h"
+#include "node/drbd_volumes.h"
 #include "node/node.h"
 #include "node/balance.h"
 #include "node/cpusets.h"
@@ -603,7 +603,7 @@ void life_scan(struct node_role *n)
 	firewall_sync(n, &t);
 	watchdog_sync(n, &t);
 	cloudapi_port_sync(n, &t);
-	mirrors_sync(n, &t);
+	drbd_volumes_sync(n, &t);
 	if (view_scan(&t, &s, key_prefix(&a, "w", n->id, STR_NONE), &e))
 		return;
 	while (view_next(&s, &key, &val))

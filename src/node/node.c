@@ -1,5 +1,5 @@
 #include "base/agreed_time.h"
-#include "node/mirrors.h"
+#include "node/drbd_volumes.h"
 #include "node/audit.h"
 #include "node/authority.h"
 #include "node/eviction.h"
@@ -13,7 +13,7 @@
 #include "codec/rec.h"
 #include "image/egress.h"
 #include "ipc/spawn.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "node/dns.h"
 #include "node/encryption.h"
 #include "node/firewall.h"
@@ -178,7 +178,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 	statvfs(n->data_path, &fs);
 	in = (struct node){ .id = n->id, .name = n->name, .hostname = str_of(u.nodename), .kernel = str_of(u.release), .os = pretty_os(&a),
 		.arch = str_of(u.machine), .version = str_of(triton_version), .address = n->address, .other_ips = ips, .listeners = n->listeners,
-		.accelerator = vm_accelerator(), .drbd = mirrors_capability(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
+		.accelerator = vm_accelerator(), .drbd = drbd_volumes_capability(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	in.runs_as_worker = n->worker;
 	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */

@@ -53,7 +53,7 @@ struct node_role {
 	char             copied_for[80];              /* the account whose image was the last to be copied here */
 	int64_t          copies_cpu_ms;               /* that the last look for one took */
 	bool             holdings_in_flight;          /* a CMD_IMAGE_HOLDINGS */
-	bool             worker;                      /* this node runs as one (model/node_role.h) */
+	bool             worker;                      /* this node runs as one (model/node_kind.h) */
 	bool             fetch_failed;                /* the last one did */
 	struct { pid_t child; int64_t doing, done, began_ms; struct loop_timer rest; } udp; /* net_udp(); of overlay_udp_changes() */
 	struct { int64_t until_ms; int fd; struct loop_timer timer; } lease; /* clock_boot_ms; its file */

@@ -9,7 +9,7 @@
 #include "image/egress.h"
 #include "ipc/rundir.h"
 #include "model/authority.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/sealed_credential.h"
 #include "node/audit.h"
 #include "node/authority.h"

@@ -2,7 +2,7 @@
 #include "node/ops.h"
 
 #include "node/build.h"
-#include "node/mirrors.h"
+#include "node/drbd_volumes.h"
 #include "node/shares.h"
 #include "os/fd.h"
 #include "runtime/archive.h"
@@ -26,7 +26,7 @@ int node_files_of(struct ipc_req *r, struct str account, struct str id, struct r
 		c.host.network_mode = STR("none");    /* files only: nobody is joined */
 	spec_make(r->arena, &c, s);
 	build_inputs_add(r->arena, s);
-	if (mirrors_check_container(n, &t, &c, e) || shares_spec(n, &t, r->arena, &c, s, e) || runtime_create(&n->rt, id, s->disk, e))
+	if (drbd_volumes_check_container(n, &t, &c, e) || shares_spec(n, &t, r->arena, &c, s, e) || runtime_create(&n->rt, id, s->disk, e))
 		return -1;
 	for (size_t i = 0; i < s->mounts.n; i++) {
 		const struct runtime_mount *m = &s->mounts.v[i];

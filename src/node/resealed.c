@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/initial_files.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/secret.h"
 #include "node/authority.h"
 #include "os/fd.h"

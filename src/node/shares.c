@@ -4,8 +4,8 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "codec/rec.h"
+#include "model/drbd_volume.h"
 #include "model/keys.h"
-#include "model/mirror.h"
 #include "model/reach.h"
 #include "model/volume_restore.h"
 #include "node/sync.h"
@@ -81,7 +81,7 @@ int shares_spec(struct node_role *n, struct view_txn *t, struct arena *a, const 
 			m->created_ns = v.created.ns;
 		if (str_is(v.driver, DRIVER_SHARED) && !n->rt.quotas) /* like a package's disk */
 			m->tmpfs_size = 0;
-		if (volume_is_mirrored(&v.options)) /* its file system has that size */
+		if (volume_has_two_copies(&v.options)) /* its file system has that size */
 			m->tmpfs_size = 0;
 		if (str_eq(v.node, n->id))
 			continue;

@@ -6,11 +6,11 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/door.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/shutdown.h"
+#include "node/drbd_volumes.h"
 #include "node/encryption.h"
 #include "node/interrupted.h"
-#include "node/mirrors.h"
 #include "node/shares.h"
 #include "sched/watch.h"
 
@@ -145,7 +145,7 @@ static const struct step {
 	{ "stop containers", 57, SHUTDOWN_LOCAL, stop_writers },
 	{ "record their exits", 3, SHUTDOWN_LOCAL, exits_are_recorded },
 	{ "take last snapshots", 50, SHUTDOWN_SNAPSHOT, NULL },
-	{ "close volumes with two copies", 16, SHUTDOWN_LOCAL, mirrors_close },
+	{ "close volumes with two copies", 16, SHUTDOWN_LOCAL, drbd_volumes_close },
 	{ "leave", 5, SHUTDOWN_LEAVE, NULL },
 };
 #define STEP_COUNT (sizeof steps / sizeof *steps)

@@ -1,6 +1,6 @@
 /* The start of a container: what it needs is looked for here, then a child, which becomes its shim, makes it. What becomes of that it tells
  * as an event (node/life.c). */
-#include "node/mirrors.h"
+#include "node/drbd_volumes.h"
 #include "node/node.h"
 #include "node/build.h"
 #include "node/cpusets.h"
@@ -148,7 +148,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	if (container_is_vm(c) && vm_spec(n, t, a, c, s, e))
 		return -1;
 	build_inputs_add(a, s);
-	if (shares_check(n, t, c, e) || mirrors_check_container(n, t, c, e) || shares_spec(n, t, a, c, s, e))
+	if (shares_check(n, t, c, e) || drbd_volumes_check_container(n, t, c, e) || shares_spec(n, t, a, c, s, e))
 		return -1;
 	files_as_ours(n, a, &s->ulimits);
 	cpusets_assign(n, a, c, s);
@@ -211,7 +211,7 @@ void start_begin(struct local *l, struct view_txn *t)
 		loop_after(&l->n->loop, &l->start_timer, IMAGE_AGAIN_MS); /* nobody asked for this start, so nobody would ask again */
 		return;
 	}
-	if (have == 0 && mirrors_check_container(l->n, t, &l->rec, &e) && (e.code == EAGAIN || l->rec.started.ns))
+	if (have == 0 && drbd_volumes_check_container(l->n, t, &l->rec, &e) && (e.code == EAGAIN || l->rec.started.ns))
 		return;                               /* until its volume is mounted; only a first start fails instead */
 	if (have == 0 && net_ports_later(l))
 		return;

@@ -5,7 +5,7 @@
 #include "image/unpack.h"
 #include "ipc/sandbox.h"
 #include "node/child.h"
-#include "node/mirrors.h"
+#include "node/drbd_volumes.h"
 #include "node/node.h"
 #include "node/transfer.h"
 #include "os/caps.h"
@@ -76,7 +76,7 @@ int node_volume_open(struct node_role *n, struct arena *a, const struct volume_c
 	if (v.hold.n)
 		return err_set(e, EAGAIN, "the files are being moved or restored; try again");
 	life_events(n, &t);
-	if (mirrors_check(n, &t, q->account, q->name, e) ||
+	if (drbd_volumes_check(n, &t, q->account, q->name, e) ||
 	    runtime_volume_create(&n->rt, q->account, q->name, v.created.ns, volume_quota(&v), e))
 		return -1;
 	return runtime_volume_open(&n->rt, q->account, q->name, e);

@@ -4,7 +4,7 @@
 
 #include "model/volume_restore.h"
 #include "node/child.h"
-#include "node/mirrors.h"
+#include "node/drbd_volumes.h"
 #include "node/orphans.h"
 #include "node/shares.h"
 #include "node/snapshots.h"
@@ -74,9 +74,10 @@ static int add_volume(struct transfer *t, struct str name, struct str home, int6
 	if (!str_eq(v.node, home) || v.created.ns != created_ns ||
 	    str_is(v.hold, HOLD_RESTORE) != (t->call->kind == TRANSFER_RESTORE))
 		return outdated(e);
-	if (t->call->kind == TRANSFER_MIGRATION && mirrors_has(&t->txn, v.account, name))
+	if (t->call->kind == TRANSFER_MIGRATION && drbd_volumes_has(&t->txn, v.account, name))
 		return 0; /* the target has its files */
-	if (t->call->kind == TRANSFER_CLONE && mirrors_check(t->n, &t->txn, v.account, name, e))
+	if (t->call->kind == TRANSFER_CLONE &&
+	    drbd_volumes_check(t->n, &t->txn, v.account, name, e))
 		return -1;
 	add(t, TREE_VOLUME, name, volume_quota(&v), created_ns);
 	return 0;
@@ -317,7 +318,7 @@ int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
 		return err_set(e, EINPROGRESS, "a sync has not ended");
 	if (!shares_stop(t.n, &t.migration))
 		return err_set(e, EINPROGRESS, "a volume's server has not ended");
-	if (!mirrors_release(&t.migration))
+	if (!drbd_volumes_release(&t.migration))
 		return err_set(e, EINPROGRESS, "a volume is still mounted");
 	return 0;
 }

@@ -1,7 +1,7 @@
 /* See placement.h. */
 #include "object/placement.h"
 
-#include "model/node_role.h"
+#include "model/node_kind.h"
 
 struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n)
 {

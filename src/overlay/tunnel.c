@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
-#include "model/mirror_ports.h"
+#include "model/drbd_ports.h"
 #include "os/netns.h"
 #include "overlay/state.h"
 
@@ -100,7 +100,7 @@ static void guard_rules(struct nft *n, const struct tunnel_plan *p, struct tunne
 	}
 	rule(n, "input",
 	     (struct port_match){ .proto = IPPROTO_TCP,
-	                          .to = { MIRROR_PORT_FIRST, MIRROR_PORT_LAST } });
+	                          .to = { DRBD_PORT_FIRST, DRBD_PORT_LAST } });
 	nft_saddr_in(n, NFT_IS, NODES);
 	drop(n);
 

@@ -1,7 +1,7 @@
 #include "overlay/tunnel_plan.h"
 
 #include "codec/hex.h"
-#include "model/mirror_ports.h"
+#include "model/drbd_ports.h"
 #include "overlay/plan.h"
 
 #include <netinet/in.h>
@@ -81,7 +81,7 @@ static void heartbeats_add(struct arena *a, struct tunnel_flows *all, uint16_t o
 
 struct tunnel_flows tunnel_flows(struct arena *a, const struct tunnel_plan *p)
 {
-	const struct port_range drbd = { MIRROR_PORT_FIRST, MIRROR_PORT_LAST };
+	const struct port_range drbd = { DRBD_PORT_FIRST, DRBD_PORT_LAST };
 	const struct port_range vxlan = { VXLAN_PORT, VXLAN_PORT };
 	struct tunnel_flows all = { 0 };
 

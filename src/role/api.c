@@ -8,7 +8,7 @@
 #include "api/object/transfer.h"
 #include "api/revocation.h"
 #include "api/job/jobs.h"
-#include "api/tasks.h"
+#include "api/background.h"
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshots.h"
@@ -26,7 +26,7 @@
 #include "ipc/spawn.h"
 #include "manta/manta.h"
 #include "manta/s3/s3.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "role/confine.h"
 #include "role/front.h"
 #include "web/certificate.h"
@@ -125,8 +125,8 @@ static struct tls_identity *cloudapi_identity(struct api *api, struct arena *a, 
 	return tls;
 }
 
-static task_scan_fn *const scanners[] = { jobs_scan, migrations_scan, restores_scan, volume_snapshots_scan, door_certificate_scan, credentials_scan, NULL };
-static task_scan_fn *const worker_scanners[] = { migrations_scan, NULL };
+static background_scan_fn *const scanners[] = { jobs_scan, migrations_scan, restores_scan, volume_snapshots_scan, door_certificate_scan, credentials_scan, NULL };
+static background_scan_fn *const worker_scanners[] = { migrations_scan, NULL };
 
 static int listeners(struct server *s, struct api *api, const struct tls_identity *tls, const struct tls_identity *cloud_tls,
 		     const struct tls_identity *store_tls, struct err *e)
@@ -225,7 +225,7 @@ static int api_start(struct api *api, char **argv, struct server **server, struc
 		return -1;
 	ipc_client_arm(serve, spawn_fd("serve", 0));
 	audit_writer_start(serve);
-	if (tasks_start(api, api->worker ? worker_scanners : scanners, e) || revocation_start(api, *server, e))
+	if (background_start(api, api->worker ? worker_scanners : scanners, e) || revocation_start(api, *server, e))
 		return -1;
 	return ipc_client_event(serve, OP_READY, NULL, NULL, NULL, 0, e);
 }

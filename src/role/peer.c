@@ -19,7 +19,7 @@
 #include "model/check.h"
 #include "model/join.h"
 #include "model/keys.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "role/confine.h"
 #include "role/front.h"
 

@@ -14,7 +14,7 @@
 #include "codec/x509.h"
 #include "model/join.h"
 #include "model/keys.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 
 #include <errno.h>
 

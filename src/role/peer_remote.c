@@ -10,7 +10,7 @@
 #include "codec/rec.h"
 #include "http/relay.h"
 #include "model/keys.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "store/worker_requests.h"
 
 #include <errno.h>

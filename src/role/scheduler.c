@@ -16,7 +16,7 @@
 #include "role/scheduler_volumes.h"
 #include "role/scheduler_services.h"
 #include "sched/liveness.h"
-#include "sched/mirror.h"
+#include "sched/drbd_volume.h"
 #include "sched/moves.h"
 #include "sched/watch.h"
 #include "store/view.h"
@@ -175,30 +175,30 @@ static void fail_over_volumes(struct scheduler *s, struct view_txn *t, struct ar
 
 static void fail_over_mirrors(struct scheduler *s, struct view_txn *t, struct arena *a, const struct departure *d)
 {
-	struct volume_mirrors all = mirrors_to_promote(t, a, d->node->id, &s->liveness);
+	struct drbd_volumes all = drbd_volumes_to_promote(t, a, d->node->id, &s->liveness);
 
-	for (const struct volume_mirror *m = all.v; m < all.v + all.n; m++) {
-		struct mirror_step q = mirror_step_of(m, MIRROR_PROMOTE);
+	for (const struct drbd_volume *m = all.v; m < all.v + all.n; m++) {
+		struct drbd_volume_step q = drbd_volume_step_of(m, DRBD_VOLUME_PROMOTE);
 
 		q.lease_over = d->verdict.leave;
-		order(s, d->node, q.lease_over ? WATCH_MOVE_MS : WATCH_REPLACE_MS, m->account, CMD_MIRROR_PROMOTE, m->volume, mirror_step_fields, &q);
+		order(s, d->node, q.lease_over ? WATCH_MOVE_MS : WATCH_REPLACE_MS, m->account, CMD_DRBD_VOLUME_PROMOTE, m->volume, drbd_volume_step_fields, &q);
 	}
 }
 
 static void tend_mirrors(struct scheduler *s, struct view_txn *t, struct arena *a, const struct nodes *nodes, const struct departures *lost)
 {
-	struct volume_mirrors all = { 0 };
+	struct drbd_volumes all = { 0 };
 
 	s->next_mirror_pass = clock_mono_ms() + PASS_MS;
 	for (size_t i = 0; i < lost->n; i++)
 		fail_over_mirrors(s, t, a, &lost->v[i]);
-	view_list(t, a, STR(KEY_MIRROR "/"), mirror_public_fields, sizeof *all.v, &all, NULL);
-	for (const struct volume_mirror *m = all.v; m < all.v + all.n; m++)
+	view_list(t, a, STR(KEY_DRBD_VOLUME "/"), drbd_volume_public_fields, sizeof *all.v, &all, NULL);
+	for (const struct drbd_volume *m = all.v; m < all.v + all.n; m++)
 		for (const struct node *n = nodes->v; n < nodes->v + nodes->n; n++)
-			if (str_eq(n->id, m->home) && mirror_chore(m, n, agreed_now_ns())) {
-				struct mirror_step q = mirror_step_of(m, MIRROR_REPORT);
+			if (str_eq(n->id, m->home) && drbd_volume_chore(m, n, agreed_now_ns())) {
+				struct drbd_volume_step q = drbd_volume_step_of(m, DRBD_VOLUME_REPORT);
 
-				order(s, n, 0, m->account, CMD_MIRROR_TEND, m->volume, mirror_step_fields, &q);
+				order(s, n, 0, m->account, CMD_DRBD_VOLUME_TEND, m->volume, drbd_volume_step_fields, &q);
 			}
 }
 

@@ -144,19 +144,20 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
 	return out;
 }
 
-struct volume_mirrors mirrors_to_promote(struct view_txn *t, struct arena *a, struct str node,
-                                         const struct liveness *liveness)
+struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a, struct str node,
+                                            const struct liveness *liveness)
 {
-	struct volume_mirrors all = { 0 };
+	struct drbd_volumes all = { 0 };
 	struct map candidates = { 0 };
 	struct usage *usages;
 	size_t n = 0;
 
-	if (view_list(t, a, STR(KEY_MIRROR "/"), mirror_public_fields, sizeof *all.v, &all, NULL))
-		return (struct volume_mirrors){ 0 };
+	if (view_list(t, a, STR(KEY_DRBD_VOLUME "/"), drbd_volume_public_fields, sizeof *all.v,
+	              &all, NULL))
+		return (struct drbd_volumes){ 0 };
 	usages = arena_new_n(a, struct usage, all.n);
 	for (size_t i = 0; i < all.n; i++) {
-		const struct volume_mirror *m = &all.v[i];
+		const struct drbd_volume *m = &all.v[i];
 
 		if (!m->in_sync || !str_eq(m->home, node))
 			continue;
@@ -169,5 +170,5 @@ struct volume_mirrors mirrors_to_promote(struct view_txn *t, struct arena *a, st
 	for (size_t i = 0; i < all.n; i++)
 		if (usages[i].volume.node.n && !usages[i].alive)
 			all.v[n++] = all.v[i];
-	return (struct volume_mirrors){ all.v, n };
+	return (struct drbd_volumes){ all.v, n };
 }

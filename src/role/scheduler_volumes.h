@@ -2,7 +2,7 @@
 #ifndef ROLE_SCHEDULER_VOLUMES_H
 #define ROLE_SCHEDULER_VOLUMES_H
 
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 #include "model/volume_restore.h"
 #include "sched/liveness.h"
 #include "store/view.h"
@@ -13,7 +13,7 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
                                             const struct liveness *liveness);
 
 /* The mirrors of a lost home that are in sync, unless a container there still has a heartbeat. */
-struct volume_mirrors mirrors_to_promote(struct view_txn *t, struct arena *a, struct str node,
-                                         const struct liveness *liveness);
+struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a, struct str node,
+                                            const struct liveness *liveness);
 
 #endif

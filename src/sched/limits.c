@@ -2,7 +2,7 @@
 
 #include "codec/rec.h"
 #include "model/image.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 #include "model/service_endpoint.h"
 
 #include <errno.h>
@@ -65,7 +65,7 @@ static int volume_count(struct holdings *h, int sign, struct arena *a, struct st
 	if (rec_decode(a, record, volume_size_fields, &v, e))
 		return -1;
 	add(&h->disk, sign, volume_quota(&v));
-	if (volume_is_mirrored(&v.options))
+	if (volume_has_two_copies(&v.options))
 		add(&h->disk, sign, volume_quota(&v));
 	return 0;
 }

@@ -1,7 +1,7 @@
 #include "sched/rules.h"
 
 #include "codec/json.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/vm.h"
 
 #include <errno.h>

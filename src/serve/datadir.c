@@ -9,7 +9,7 @@
 #include "codec/x509.h"
 #include "model/authority.h"
 #include "model/join.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "os/path.h"
 #include "serve/ca_files.h"
 #include "serve/worker_files.h"

@@ -3,7 +3,7 @@
 
 #include "base/fd.h"
 #include "model/authority.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "serve/ca_files.h"

@@ -3,7 +3,7 @@
 #include "store/backend.h"
 #include "store/cmd.h"
 #include "os/ns.h"
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 #include "store/pool.h"
 
 #include <errno.h>
@@ -146,7 +146,7 @@ static bool port_taken(struct command_env *c, const struct published_port *p, st
 	struct str prefix = arena_printf(c->a, "P/%.*s/%lld/", STR_ARG(p->proto), (long long)p->host_port);
 	struct clash k = { .prefix = prefix.n, .id = id, .mine = any_address(p->host_ip) ? STR("0.0.0.0") : p->host_ip };
 
-	return door_port_check(c, p->proto, p->host_port, NULL) || mirror_port_check(c, p->proto, p->host_port, NULL) ||
+	return door_port_check(c, p->proto, p->host_port, NULL) || drbd_port_check(c, p->proto, p->host_port, NULL) ||
 	       txn_scan(c->t, prefix, STR_NONE, clash_one, &k, NULL) != 0;
 }
 
@@ -228,7 +228,7 @@ static int take_ports(struct command_env *c, struct container *ct, enum port_cho
 			p->ephemeral = true;
 			if ((p->first ? pick_from : pick_port)(c, p, str_is(p->host_ip, "::") ? ct->id : STR_NONE, e)) /* [::] may share with 0.0.0.0 */
 				return -1;
-		} else if (door_port_check(c, p->proto, p->host_port, e) || mirror_port_check(c, p->proto, p->host_port, e)) {
+		} else if (door_port_check(c, p->proto, p->host_port, e) || drbd_port_check(c, p->proto, p->host_port, e)) {
 			return -1;
 		} else if (port_taken(c, p, ct->id)) {
 			return err_set(e, EBUSY, "driver failed programming external connectivity on endpoint %.*s: "

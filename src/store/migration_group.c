@@ -9,7 +9,7 @@
 #include "model/reach.h"
 #include "model/share.h"
 #include "sched/rules.h"
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 #include "store/service.h"
 
 #include <errno.h>
@@ -274,7 +274,7 @@ static int rebook(struct command_env *c, struct migration *m, struct containers 
 {
 	struct str there = arena_printf(c->a, "node==%.*s", STR_ARG(m->target));
 
-	if (node_check_open(c, m->target, &m->target_name, e) || mirrors_move_check(c, m, e) ||
+	if (node_check_open(c, m->target, &m->target_name, e) || drbd_volumes_move_check(c, m, e) ||
 	    movers_load(c, m, movers, e))
 		return -1;
 	for (struct container *ct = movers->v; ct < movers->v + movers->n; ct++) {
@@ -342,7 +342,7 @@ int group_choose_target(struct command_env *c, struct migration *m, struct err *
 	struct containers movers;
 	struct strs meet = { 0 }, open; /* the fullest first */
 
-	m->target = mirrors_move_target(c, m);
+	m->target = drbd_volumes_move_target(c, m);
 	if (m->target.n)
 		return group_check_target(c, m, e);
 	if (movers_load(c, m, &movers, e) ||
@@ -457,7 +457,7 @@ int group_switch(struct command_env *c, struct migration *m, struct err *e)
 		struct volume v = { 0 };
 
 		moved.id = m->volumes.v[i].key;
-		if (volume_load(c, moved.id, &v, e) || mirror_move_switch(c, &v, m->target, e))
+		if (volume_load(c, moved.id, &v, e) || drbd_volume_move_switch(c, &v, m->target, e))
 			return -1;
 		v.node = m->target;
 		if (volume_save(c, &v, e) || event_put(c, &moved, e))

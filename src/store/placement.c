@@ -12,7 +12,7 @@
 #include "store/cmd.h"
 #include "store/image_choice.h"
 #include "store/ledger.h"
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 #include "store/pool.h"
 #include "store/project.h"
 #include "store/service.h"
@@ -292,9 +292,9 @@ static int pins(struct search *s, const struct container *ct, struct err *e)
 			continue;
 		if (!v.name.n)
 			v = (struct volume){ .account = ct->account, .driver = m->driver, .options = m->options, .size = m->tmpfs_size };
-		if (!v.node.n && mirror_check_new(c, &v, e))
+		if (!v.node.n && drbd_volume_check_new(c, &v, e))
 			return -1;
-		s->needs_drbd |= !v.node.n && volume_is_mirrored(&v.options);
+		s->needs_drbd |= !v.node.n && volume_has_two_copies(&v.options);
 		s->drawn |= m->name.n && !mount_is_shared(m, v.driver);
 		if (v.node.n)
 			strs_add(c->a, mount_is_shared(m, v.driver) ? &s->shared_homes : &s->homes, v.node);

@@ -5,9 +5,9 @@
 #include "model/reach.h"
 #include "model/share.h"
 #include "sched/watch.h"
+#include "store/drbd_volume.h"
 #include "store/failover.h"
 #include "store/migration.h"
-#include "store/mirror.h"
 #include "store/task.h"
 #include "store/task_volumes.h"
 
@@ -147,7 +147,7 @@ static struct str volume_obstacle(const struct users *all, const struct containe
 		if (other_volume(all, &ct->mounts.v[i], &v) && place_lost(all->c, v.node) &&
 		    !starts_empty(all, ct, &v) &&
 		    !(eventually && (!all->r->failover || volume_fails_over(&v.options) ||
-		                     mirror_can_follow(all->c, &v, all->r->target))))
+		                     drbd_volume_can_follow(all->c, &v, all->r->target))))
 			return arena_printf(all->c->a, "its volume %.*s is not restored",
 			                    STR_ARG(v.name));
 	return STR_NONE;
@@ -278,7 +278,7 @@ int restore_choose_target(struct command_env *c, struct volume_restore *r, struc
 	m = group_from(&all, r->source);
 	m.target = node_of_siblings(&all);
 	if (!m.target.n)
-		m.target = mirror_restore_target(c, r->volume);
+		m.target = drbd_volume_restore_target(c, r->volume);
 	if ((!m.target.n || group_check_target(c, &m, e)) && group_choose_target(c, &m, e))
 		return -1;
 	r->target = m.target;

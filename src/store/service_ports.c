@@ -5,7 +5,7 @@
 #include "codec/rec.h"
 #include "model/listeners.h"
 #include "store/backend.h"
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 #include "store/pool.h"
 
 #include <errno.h>
@@ -242,7 +242,7 @@ static int numbers_give(struct command_env *c, const struct service *s,
 			return -1;
 		if (port_is_on_nodes(now, p) &&
 		    (door_port_check(c, p->asked.protocol, p->number, e) ||
-		     mirror_port_check(c, p->asked.protocol, p->number, e)))
+		     drbd_port_check(c, p->asked.protocol, p->number, e)))
 			return -1;
 		if (is_taken(c, was, now, p))
 			return err_set(

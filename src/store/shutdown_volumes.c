@@ -2,8 +2,8 @@
 #include "store/shutdown.h"
 
 #include "codec/rec.h"
+#include "model/drbd_volume.h"
 #include "model/failover.h"
-#include "model/mirror.h"
 #include "model/share.h"
 #include "model/volume_snapshot.h"
 #include "store/migration.h"
@@ -55,7 +55,7 @@ static bool should_move(const struct handover *h)
 {
 	const struct pairs *options = &h->volume.options;
 
-	return h->has_remote_users || volume_is_mirrored(options) ||
+	return h->has_remote_users || volume_has_two_copies(options) ||
 	       (h->has_users && volume_fails_over(options));
 }
 

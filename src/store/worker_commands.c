@@ -8,7 +8,7 @@
 #include "model/failover.h"
 #include "model/instance.h"
 #include "model/migration.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/usage.h"
 #include "object/path.h"
 #include "store/cmd/object.h"

@@ -4,7 +4,7 @@
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "model/migration.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/op.h"
 #include "model/share.h"
 #include "model/vm.h"

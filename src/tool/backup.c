@@ -10,7 +10,7 @@
 #include "codec/hex.h"
 #include "codec/json.h"
 #include "codec/seal.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "portable/client.h"

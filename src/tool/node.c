@@ -9,7 +9,7 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "model/admin.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/shutdown.h"
 #include "model/waiting.h"
 #include "tool/volume.h"
@@ -90,7 +90,7 @@ static int node_list(struct admin *c, char **word, struct err *e)
 		table_cell(&t, table_size(&c->arena, n->memory));
 		table_cell(&t, table_size(&c->arena, r->kept.memory + r->elastic.memory));
 		table_cell(&t, n->address);
-		table_cell(&t, node_role_name(n));
+		table_cell(&t, node_kind_name(n));
 		table_cell(&t, labels_of(c, n));
 	}
 	table_print(&t, stdout);
@@ -113,7 +113,7 @@ static int node_show(struct admin *c, char **word, struct err *e)
 		return -1;
 	printf("Node          %.*s (%.*s, %.*s)\nId            %.*s\n", STR_ARG(table_clean(a, d.node.name)), STR_ARG(node_state_name(&d.node)),
 	       STR_ARG(availability_of(&d.node)), STR_ARG(d.node.id));
-	printf("Role          %.*s\n", STR_ARG(node_role_name(&d.node)));
+	printf("Role          %.*s\n", STR_ARG(node_kind_name(&d.node)));
 	if (d.node.hostname.n && !str_eq(d.node.hostname, d.node.name))
 		printf("Host          %.*s\n", STR_ARG(table_clean(a, d.node.hostname)));
 	if (d.node.address.n)

@@ -7,7 +7,7 @@
 #include "http/dial.h"
 #include "http/tls.h"
 #include "model/admin.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "os/path.h"
 #include "replica/recovery.h"
 #include "tool/table.h"

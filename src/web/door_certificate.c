@@ -66,7 +66,7 @@ void door_certificate_scan(struct api *api, struct view_txn *t)
 	    version_of(&cert) == installed)
 		return;
 	if (cert.chain.n)
-		task_run(api, fetch, STR(OPERATOR_ACCOUNT), STR("certificate"));
+		background_run(api, fetch, STR(OPERATOR_ACCOUNT), STR("certificate"));
 	else
 		install(&cert, NULL);
 }

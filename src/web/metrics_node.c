@@ -1,7 +1,7 @@
 /* Metrics of a node and of the data center. A role that does not answer costs only its own. */
 #include "web/metrics.h"
 
-#include "api/mirrors.h"
+#include "api/drbd_volumes.h"
 #include "api/object/objects.h"
 #include "base/version.h"
 #include "codec/exposition.h"
@@ -169,12 +169,12 @@ static int write_datacenter(struct req *r, struct buf *out, struct err *e)
 	struct image_census census;
 	struct storage_health storage = { 0 };
 	struct backup_status backup = { 0 };
-	struct mirror_census mirrors;
+	struct drbd_volume_census mirrors;
 	struct metric_family f;
 
 	if (api_view(r, &t, e) || image_census_take(&t, &r->arena, &census, e) ||
 	    storage_health_read(&t, &storage, e) || write_containers(r, &t, out, e) ||
-	    write_routes(r, &t, out, e) || mirror_census_take(&t, &mirrors, e))
+	    write_routes(r, &t, out, e) || drbd_volume_census_take(&t, &mirrors, e))
 		return -1;
 	f = metric_family(out, "triton_node_up", "gauge",
 	                  "0 once the leader has declared it lost.");

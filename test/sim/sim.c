@@ -5,7 +5,7 @@
 #include "base/version.h"
 #include "cluster/engine_parts.h"
 #include "replica/parts.h"
-#include "sim/mirror.h"
+#include "sim/drbd_volume.h"
 #include "sim/year.h"
 
 #include <dirent.h>
@@ -237,7 +237,7 @@ static pid_t begin_seed(uint64_t seed)
 	signal(SIGABRT, on_abort);
 	signal(SIGSEGV, on_abort);
 	alarm(120);
-	passed = seed >= YEAR_SEEDS ? year_run_seed(seed) : seed >= MIRROR_SEEDS ? mirror_run_seed(seed) : run_seed(seed);
+	passed = seed >= YEAR_SEEDS ? year_run_seed(seed) : seed >= DRBD_VOLUME_SEEDS ? drbd_volume_run_seed(seed) : run_seed(seed);
 	fflush(stdout);
 	_exit(!passed);
 }

@@ -2,19 +2,19 @@
  * queue or a container of that name, so whatever a crash leaves behind is finished or removed. */
 #include "api/job/jobs.h"
 
-#include "api/tasks.h"
+#include "api/background.h"
 #include "base/clock.h"
 #include "codec/rec.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 
 #define WORKERS_MAX         256
 #define WORKERS_PER_ACCOUNT 32
 #define SWEEP_MS            30000 /* between searches for containers that have outlived their job */
 
-static const struct task_limits limits = { WORKERS_MAX, WORKERS_PER_ACCOUNT };
+static const struct background_limits limits = { WORKERS_MAX, WORKERS_PER_ACCOUNT };
 /* Higher, since all other workers may be waiting for the room that a leftover container takes. */
-static const struct task_limits cleanup_limits = { WORKERS_MAX + JOBS_PER_ACCOUNT,
-	                                           JOBS_PER_ACCOUNT };
+static const struct background_limits cleanup_limits = { WORKERS_MAX + JOBS_PER_ACCOUNT,
+	                                                 JOBS_PER_ACCOUNT };
 
 /* The next live manager in the ring of ids stands in for a node that is lost, removed or a worker.
  */
@@ -58,7 +58,7 @@ static void scan_queues(struct api *api, struct view_txn *t, const struct job *j
 		name = arena_printf(&a, JOB_CONTAINER_PREFIX "%.*s-%.*s", STR_ARG(j->id),
 		                    STR_ARG(queue));
 		if (job_queue_is_ours(api, t, queue))
-			task_run_within(api, job_work, j->account, name, limits);
+			background_run_within(api, job_work, j->account, name, limits);
 		from = arena_printf(&a, "%s%.*s/~", prefix.p, STR_ARG(queue));
 	}
 }
@@ -86,7 +86,7 @@ static bool scan_containers(struct api *api, struct view_txn *t, struct str logi
 			continue;
 		any = true;
 		if (job_queue_is_ours(api, t, rest))
-			task_run_within(api, job_work, login, c.name, cleanup_limits);
+			background_run_within(api, job_work, login, c.name, cleanup_limits);
 	}
 	view_scan_end(&s);
 	return any;
@@ -124,7 +124,7 @@ void jobs_scan(struct api *api, struct view_txn *t)
 			scan_queues(api, t, &j);
 		else if (!scan_containers(api, t, j.account, j.id) &&
 		         job_queue_is_ours(api, t, j.home))
-			task_run_within(api, job_archive, j.account, j.id, cleanup_limits);
+			background_run_within(api, job_archive, j.account, j.id, cleanup_limits);
 	}
 	view_scan_end(&s);
 }

@@ -2,26 +2,26 @@
  * fences the old one, lets the containers run again, and reuses what the target already has. */
 #include "api/transfer/migrations.h"
 
-#include "api/tasks.h"
+#include "api/background.h"
 #include "api/transfer/transfer.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 
 #include <errno.h>
 
-#define ATTEMPTS_MAX     8
-#define RETRY_FIRST_MS   250 /* doubles */
-#define STOPPED_STALL_MS 60000
-#define START_MS         60000
-#define POLL_MS          10
-#define WAITING_POLL_MS  200
-#define CATCH_UP_MS      5000 /* between passes while tasks are being replaced */
-#define MIRROR_POLL_MS   100
-#define RETAIN_NS        NS_PER_DAY
-#define RETAIN_MIN_NS    NS_PER_MINUTE /* for clients to read the outcome */
+#define ATTEMPTS_MAX        8
+#define RETRY_FIRST_MS      250 /* doubles */
+#define STOPPED_STALL_MS    60000
+#define START_MS            60000
+#define POLL_MS             10
+#define WAITING_POLL_MS     200
+#define CATCH_UP_MS         5000 /* between passes while tasks are being replaced */
+#define DRBD_VOLUME_POLL_MS 100
+#define RETAIN_NS           NS_PER_DAY
+#define RETAIN_MIN_NS       NS_PER_MINUTE /* for clients to read the outcome */
 
 struct driver {
 	struct transfer transfer; /* first: see report() */
@@ -103,7 +103,7 @@ static int fetch_images(struct driver *d, struct err *e)
 }
 
 /* 1 while the target's copy of a volume with two copies is not current. */
-static int mirrors_lag(struct driver *d, struct err *e)
+static int drbd_volumes_lag(struct driver *d, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
@@ -111,10 +111,10 @@ static int mirrors_lag(struct driver *d, struct err *e)
 	if (api_view(d->r, &t, e))
 		return -1;
 	for (size_t i = 0; i < d->m.volumes.n; i++) {
-		struct volume_mirror m = { 0 };
+		struct drbd_volume m = { 0 };
 
-		if (view_get(&t, &a, mirror_key(&a, d->m.account, d->m.volumes.v[i].key),
-		             mirror_public_fields, &m, e) < 0)
+		if (view_get(&t, &a, drbd_volume_key(&a, d->m.account, d->m.volumes.v[i].key),
+		             drbd_volume_public_fields, &m, e) < 0)
 			return -1;
 		if (!m.id.n || m.in_sync)
 			continue;
@@ -129,14 +129,14 @@ static int mirrors_lag(struct driver *d, struct err *e)
 	return 0;
 }
 
-static int await_mirrors(struct driver *d, struct err *e)
+static int await_drbd_volumes(struct driver *d, struct err *e)
 {
 	int lag;
 
-	while ((lag = mirrors_lag(d, e)) > 0) {
+	while ((lag = drbd_volumes_lag(d, e)) > 0) {
 		if (transfer_tick(&d->transfer, e))
 			return -1;
-		clock_sleep_ms(MIRROR_POLL_MS);
+		clock_sleep_ms(DRBD_VOLUME_POLL_MS);
 	}
 	return lag;
 }
@@ -239,7 +239,8 @@ static int copy(struct driver *d, struct err *e)
 		return -1;
 	while (str_is(d->m.state, "running")) {
 		if (!synced && !str_is(d->m.phase, "begin")) {
-			if (await_mirrors(d, e) || transfer_converge(&d->transfer, &d->sent, e))
+			if (await_drbd_volumes(d, e) ||
+			    transfer_converge(&d->transfer, &d->sent, e))
 				return -1;
 			synced = true;
 		}
@@ -344,9 +345,9 @@ void migrations_scan(struct api *api, struct view_txn *t)
 		    rec_decode(&a, val, migration_fields, &m, NULL))
 			continue;
 		if (str_is(m.state, "running"))
-			task_run(api, drive, m.account, m.id);
+			background_run(api, drive, m.account, m.id);
 		else if (!migration_is_pending(&m) && has_expired(t, &a, &m))
-			task_run(api, expire, m.account, m.id);
+			background_run(api, expire, m.account, m.id);
 	}
 	view_scan_end(&s);
 }

@@ -2,8 +2,8 @@
  * interruption it unpacks the snapshot again; every step can be repeated. */
 #include "api/transfer/restores.h"
 
+#include "api/background.h"
 #include "api/sizes.h"
-#include "api/tasks.h"
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
@@ -163,7 +163,7 @@ static bool is_ours(struct req *r, struct str node)
 	auto_view t = { 0 };
 	struct err e;
 
-	return api_view(r, &t, &e) == 0 && task_node_is_ours(api_of(r), &t, node);
+	return api_view(r, &t, &e) == 0 && background_node_is_ours(api_of(r), &t, node);
 }
 
 static void drive(struct req *r, struct str volume)
@@ -202,8 +202,8 @@ void restores_scan(struct api *api, struct view_txn *t)
 		auto_arena a = ARENA_INIT;
 
 		if (rec_decode(&a, val, volume_restore_fields, &it, NULL) == 0 &&
-		    restore_is_running(&it) && task_node_is_ours(api, t, it.target))
-			task_run(api, drive, it.account, it.volume);
+		    restore_is_running(&it) && background_node_is_ours(api, t, it.target))
+			background_run(api, drive, it.account, it.volume);
 	}
 	view_scan_end(&s);
 }

@@ -5,7 +5,7 @@
 #include "api/transfer/volume_archive.h"
 #include "base/budget.h"
 #include "base/rand.h"
-#include "model/mirror.h"
+#include "model/drbd_volume.h"
 
 #include <errno.h>
 #include <sys/socket.h>
@@ -28,13 +28,13 @@ static int choose_node(struct req *r, struct volume *v, struct err *e)
 
 		if (node_is_lost(n) || node_is_leaving(n))
 			continue;
-		if (v->node.n && volume_is_mirrored(&v->options) && !str_is(n->drbd, DRBD_READY))
+		if (v->node.n && volume_has_two_copies(&v->options) && !str_is(n->drbd, DRBD_READY))
 			continue;
 		if (named ? str_eq(*named, n->name) || str_eq(*named, n->id)
 		          : !v->node.n || lacks_drbd || str_eq(n->id, api_of(r)->node_id)) {
 			v->node = n->id;
 			lacks_drbd =
-				volume_is_mirrored(&v->options) && !str_is(n->drbd, DRBD_READY);
+				volume_has_two_copies(&v->options) && !str_is(n->drbd, DRBD_READY);
 		}
 	}
 	if (!v->node.n && named)

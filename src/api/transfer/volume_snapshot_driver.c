@@ -3,7 +3,7 @@
  * the clone goes to the object store. */
 #include "api/transfer/volume_snapshots.h"
 
-#include "api/tasks.h"
+#include "api/background.h"
 #include "api/transfer/freezer.h"
 #include "api/transfer/restores.h"
 #include "api/transfer/transfer.h"
@@ -318,7 +318,7 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 		if (rec_decode(&one, val, snapshot_plan_fields, &plan, NULL) ||
 		    view_get(t, &one, key_make(&one, KEY_VOLUME, plan.account, plan.volume),
 		             volume_fields, &v, NULL) != 1 ||
-		    !is_due(t, &plan, &v) || v.hold.n || !task_node_is_ours(api, t, v.node))
+		    !is_due(t, &plan, &v) || v.hold.n || !background_node_is_ours(api, t, v.node))
 			continue;
 		due = arena_more(&a, due, count, sizeof *due);
 		due[count++] = (struct candidate){ plan.account, plan.volume,
@@ -328,5 +328,5 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 	if (count)
 		qsort(due, count, sizeof *due, by_due);
 	for (size_t i = 0; i < count; i++)
-		task_run(api, take, due[i].account, due[i].volume);
+		background_run(api, take, due[i].account, due[i].volume);
 }

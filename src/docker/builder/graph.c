@@ -297,7 +297,7 @@ int build_graph_run(struct build *b, struct build_exit *x, struct err *e)
 {
 	struct graph g = { .main = b,
 		           .reply_lock = PTHREAD_MUTEX_INITIALIZER,
-		           .mirrors_lock = PTHREAD_MUTEX_INITIALIZER,
+		           .context_caches_lock = PTHREAD_MUTEX_INITIALIZER,
 		           .lock = PTHREAD_MUTEX_INITIALIZER,
 		           .changed = PTHREAD_COND_INITIALIZER };
 	bool failed = task_init(&g.task, b->r, e) || graph_plan(&g, e) || rehearse(&g, e) ||

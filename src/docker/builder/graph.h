@@ -36,8 +36,8 @@ struct graph {
 	struct pairs imported; /* of the inline cache: read, digest */
 
 	pthread_mutex_t reply_lock;
-	pthread_mutex_t mirrors_lock;
-	struct graph_mirror *mirrors;
+	pthread_mutex_t context_caches_lock;
+	struct graph_context_cache *context_caches;
 	struct graph_remote *remotes;
 
 	pthread_mutex_t lock;

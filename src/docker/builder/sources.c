@@ -6,24 +6,24 @@
 #include "codec/sha256.h"
 #include "codec/text.h"
 #include "docker/builder/scratch.h"
-#include "docker/buildkit/mirror.h"
+#include "docker/buildkit/context_cache.h"
 #include "image/reference.h"
 
 #include <ctype.h>
 #include <errno.h>
 #include <unistd.h>
 
-#define SELECTION_MAX 200 /* paths; with more the whole directory is fetched */
-#define MIRRORS_MAX   64  /* of one build */
-#define DIGESTS_MAX   8192
+#define SELECTION_MAX      200 /* paths; with more the whole directory is fetched */
+#define CONTEXT_CACHES_MAX 64  /* of one build */
+#define DIGESTS_MAX        8192
 
 /* --- the client's directories --- */
 
-struct graph_mirror {
-	struct graph_mirror *next;
+struct graph_context_cache {
+	struct graph_context_cache *next;
 	struct str name;
 	struct strs paths; /* none: all */
-	struct mirror *mirror;
+	struct context_cache *context_cache;
 };
 
 struct str build_source_path(struct arena *a, struct str path)
@@ -64,7 +64,7 @@ static struct strs selection_of(struct build *b, struct str name, const struct s
 	return some;
 }
 
-static bool covers(const struct graph_mirror *m, struct str name, const struct strs *paths)
+static bool covers(const struct graph_context_cache *m, struct str name, const struct strs *paths)
 {
 	for (size_t i = 0; m->paths.n && i < paths->n; i++)
 		if (!strs_has(&m->paths, paths->v[i]))
@@ -79,7 +79,7 @@ struct session *build_session_for(struct build *b, struct str dir, struct err *e
 	return session_get(b->r, id ? *id : b->session_id, e);
 }
 
-static int fetch(struct build *b, struct str dir, struct graph_mirror *m, struct vertex *v,
+static int fetch(struct build *b, struct str dir, struct graph_context_cache *m, struct vertex *v,
                  struct err *e)
 {
 	struct str ignore = m->name.n ? STR_NONE : b->ignore, file = STR(".dockerignore");
@@ -92,45 +92,45 @@ static int fetch(struct build *b, struct str dir, struct graph_mirror *m, struct
 		return err_set(e, EFBIG, ".dockerignore is larger than %d bytes", IGNORE_MAX);
 	if (text_decode(b->a, ignore, &ignore, e))
 		return err_wrap(e, ".dockerignore");
-	m->mirror = mirror_get(b->r, s, dir, &m->paths, ignore, v, e);
-	return m->mirror ? 0 : -1;
+	m->context_cache = context_cache_get(b->r, s, dir, &m->paths, ignore, v, e);
+	return m->context_cache ? 0 : -1;
 }
 
-static struct mirror *mirror_for(struct build *b, struct str name, struct str dir,
-                                 const struct strs *paths, struct err *e)
+static struct context_cache *context_cache_for(struct build *b, struct str name, struct str dir,
+                                               const struct strs *paths, struct err *e)
 {
 	struct vertex v = { 0 };
-	struct graph_mirror *m;
+	struct graph_context_cache *m;
 	size_t n = 0;
 
-	for (m = b->graph->mirrors; m; m = m->next, n++)
+	for (m = b->graph->context_caches; m; m = m->next, n++)
 		if (covers(m, name, paths))
-			return m->mirror;
-	if (n == MIRRORS_MAX)
+			return m->context_cache;
+	if (n == CONTEXT_CACHES_MAX)
 		return err_set_null(e, EINVAL, "the build uses too many contexts");
-	m = arena_new(b->a, struct graph_mirror);
-	*m = (struct graph_mirror){ .next = b->graph->mirrors, .name = name };
-	if (n < MIRRORS_MAX / 8)
+	m = arena_new(b->a, struct graph_context_cache);
+	*m = (struct graph_context_cache){ .next = b->graph->context_caches, .name = name };
+	if (n < CONTEXT_CACHES_MAX / 8)
 		m->paths = selection_of(b, name, paths);
 	vertex_begin(&v, b->status, b->a,
 	             name.n ? arena_printf(b->a, "[context %.*s] load from client", STR_ARG(name))
 	                    : STR("[internal] load build context"));
 	if (vertex_end(&v, fetch(b, dir, m, &v, e), e))
 		return NULL;
-	b->graph->mirrors = m;
-	return m->mirror;
+	b->graph->context_caches = m;
+	return m->context_cache;
 }
 
 /* The Dockerfile knows it by `name`, and the client by `dir`. */
 static int source_local(struct build *b, struct str name, struct str dir, const struct strs *paths,
                         struct build_source *out, struct err *e)
 {
-	const struct mirror *m;
+	const struct context_cache *m;
 
 	budget_rest();
-	pthread_mutex_lock(&b->graph->mirrors_lock);
-	m = mirror_for(b, name, dir, paths, e);
-	pthread_mutex_unlock(&b->graph->mirrors_lock);
+	pthread_mutex_lock(&b->graph->context_caches_lock);
+	m = context_cache_for(b, name, dir, paths, e);
+	pthread_mutex_unlock(&b->graph->context_caches_lock);
 	if (!m)
 		return -1;
 	out->root = m->root;
@@ -182,7 +182,7 @@ static struct graph_remote *remote_for(struct build *b, const struct remote *fro
 	for (r = b->graph->remotes; r; r = r->next, n++)
 		if (str_eq(r->key, key))
 			return r;
-	if (n == MIRRORS_MAX)
+	if (n == CONTEXT_CACHES_MAX)
 		return err_set_null(e, EINVAL, "the build uses too many contexts");
 	r = arena_new(b->a, struct graph_remote);
 	*r = (struct graph_remote){ .next = b->graph->remotes, .key = key };
@@ -195,9 +195,9 @@ int build_source_remote(struct build *b, const struct remote *from, struct build
 	const struct graph_remote *r;
 
 	budget_rest();
-	pthread_mutex_lock(&b->graph->mirrors_lock);
+	pthread_mutex_lock(&b->graph->context_caches_lock);
 	r = remote_for(b, from, e);
-	pthread_mutex_unlock(&b->graph->mirrors_lock);
+	pthread_mutex_unlock(&b->graph->context_caches_lock);
 	if (!r)
 		return -1;
 	out->root = out->version = r->root;
@@ -208,8 +208,8 @@ void sources_release(struct graph *g)
 {
 	for (const struct graph_remote *r = g->remotes; r; r = r->next)
 		close(r->guard);
-	for (const struct graph_mirror *m = g->mirrors; m; m = m->next)
-		mirror_put(m->mirror);
+	for (const struct graph_context_cache *m = g->context_caches; m; m = m->next)
+		context_cache_put(m->context_cache);
 }
 
 /* --- names --- */

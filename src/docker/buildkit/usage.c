@@ -8,7 +8,7 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "codec/json.h"
-#include "docker/buildkit/mirror.h"
+#include "docker/buildkit/context_cache.h"
 #include "model/listing.h"
 #include "store/service_images.h"
 
@@ -125,7 +125,7 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 	return 0;
 }
 
-static bool add_context(void *ctx, const struct mirror *m)
+static bool add_context(void *ctx, const struct context_cache *m)
 {
 	struct records *all = ctx;
 
@@ -170,7 +170,7 @@ static int records_read(struct req *r, struct records *all, struct err *e)
 			                     .size = size > 0 ? size : 0,
 			                     .in_use = users_of_volume(&users, v->name) });
 	}
-	mirrors_visit(who(r)->login, add_context, all);
+	context_caches_visit(who(r)->login, add_context, all);
 	qsort(all->v, all->n, sizeof(*all->v), newest_first);
 	return 0;
 }
@@ -252,7 +252,7 @@ int build_cache_usage(struct req *r, struct buf *b, struct err *e)
 
 /* --- pruning --- */
 
-static bool has_root(void *root, const struct mirror *m)
+static bool has_root(void *root, const struct context_cache *m)
 {
 	return str_eq(*(struct str *)root, m->root);
 }
@@ -283,7 +283,7 @@ static int record_remove(struct req *r, struct record *one, struct err *e)
 		rc = api_command(r, CMD_VOLUME_REMOVE, by_name_fields,
 		                 &(struct by_name){ one->object }, NULL, NULL, e);
 	else
-		mirrors_visit(who(r)->login, has_root, &one->object);
+		context_caches_visit(who(r)->login, has_root, &one->object);
 	if (rc == 0)
 		return 1;
 	return e->code == EBUSY || e->code == ENOENT ? 0 : -1;

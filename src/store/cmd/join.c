@@ -4,7 +4,7 @@
 #include "base/version.h"
 #include "codec/pubkey.h"
 #include "codec/rec.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "store/cmd/encryption.h"
 #include "store/cmd/join.h"
 

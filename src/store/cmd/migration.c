@@ -3,7 +3,7 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 
 #include <errno.h>
 
@@ -237,7 +237,7 @@ static int check_members(struct command_env *c, struct migration *m, struct err 
 static int step_attempt(struct command_env *c, struct migration *m, struct err *e)
 {
 	if (!m->switched && (group_hold(c, m, false, e) || claim_members(c, m, e) ||
-	                     find_target(c, m, e) || mirrors_move_prepare(c, m, e)))
+	                     find_target(c, m, e) || drbd_volumes_move_prepare(c, m, e)))
 		return -1;
 	if (!m->switched)
 		m->restarts = (struct pairs){ 0 };

@@ -3,14 +3,14 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/authority.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/service.h"
 #include "store/cmd/encryption.h"
 #include "store/cmd/join.h"
 #include "store/cmd/object.h"
 #include "store/failover.h"
 #include "store/migration.h"
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 #include "store/restore.h"
 #include "store/pool.h"
 #include "store/shutdown.h"
@@ -112,9 +112,9 @@ static int other_manager_check(struct command_env *c, const struct node *n, stru
 	return err_set(e, EBUSY, "node %.*s is the last manager that is up; promote another node first", STR_ARG(n->name));
 }
 
-COMMAND(cmd_node_role)
+COMMAND(cmd_node_kind)
 {
-	const struct node_role_change *q = in;
+	const struct node_kind_change *q = in;
 	struct node n = { 0 };
 
 	if (operators_only(c, e) || node_load(c, q->id, &n, e))
@@ -197,7 +197,7 @@ COMMAND(cmd_node_remove)
 	struct node n = { 0 };
 	int more;
 
-	if (operators_only(c, e) || node_load(c, q->id, &n, e) || mirrors_forget_node(c, n.id, q->force || str_is(n.state, "lost"), e) ||
+	if (operators_only(c, e) || node_load(c, q->id, &n, e) || drbd_volumes_forget_node(c, n.id, q->force || str_is(n.state, "lost"), e) ||
 	    containers_on(c, n.id, &all, e) ||
 	    txn_scan(c->t, STR("v/"), STR_NONE, volume_one, &v, e) < 0)
 		return -1;
@@ -225,7 +225,7 @@ COMMAND(cmd_node_remove)
 	return txn_del_all(c->t, key_prefix(c->a, "w", n.id, STR_NONE), e) ||
 	       txn_del_all(c->t, key_prefix(c->a, KEY_HOSTED, n.id, STR_NONE), e) ||
 	       txn_del_all(c->t, key_prefix(c->a, KEY_COMMIT_PERMIT, n.id, STR_NONE), e) ||
-	       txn_del_all(c->t, key_prefix(c->a, KEY_UNMIRROR, n.id, STR_NONE), e) ||
+	       txn_del_all(c->t, key_prefix(c->a, KEY_DRBD_DISCARD, n.id, STR_NONE), e) ||
 	       migrations_forget_node(c, n.id, e) || network_forget_node(c, n.id, e) || pools_forget_node(c, n.id, e) || place_node_removed(c, n.id, e) ||
 	       txn_del(c->t, key_make(c->a, KEY_AUTHORITY_KEYS, n.id, STR_NONE, STR_NONE), e) ||
 	       txn_del(c->t, key_make(c->a, KEY_TASK_RELEASE, n.id, STR_NONE, STR_NONE), e) ||

@@ -4,8 +4,8 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "store/cmd/volume_snapshot.h"
+#include "store/drbd_volume.h"
 #include "store/migration.h"
-#include "store/mirror.h"
 #include "store/restored.h"
 #include "store/shutdown.h"
 #include "store/worker_commands.h"
@@ -169,8 +169,9 @@ static int step_release(struct command_env *c, struct volume_restore *r, struct 
 	r->installed = true;
 	r->origin = r->snapshot;
 	r->origin_installed.ns = c->now_ns;
-	return volume_save(c, &v, e) || mirror_refill(c, &v, e) ? -1
-	                                                        : restore_release_users(c, r, e);
+	return volume_save(c, &v, e) || drbd_volume_refill(c, &v, e)
+	               ? -1
+	               : restore_release_users(c, r, e);
 }
 
 static int step(struct command_env *c, struct volume_restore *r, const struct restore_step *q,

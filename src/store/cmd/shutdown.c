@@ -3,7 +3,7 @@
 
 #include "base/map.h"
 #include "codec/rec.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "store/task.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 #include "model/share.h"
 #include "store/cmd/volume_snapshot.h"
 #include "store/migration.h"
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 #include "store/restore.h"
 #include "store/volume_terms.h"
 
@@ -103,12 +103,12 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 			v->options.n = 0;
 		if (volume_check_not_held(&old, e) || snapshot_plan_check_existing(&old, v, e))
 			return -1;
-		if (volume_is_mirrored(&v->options) && (!volume_is_mirrored(&old.options) || old.size != v->size))
+		if (volume_has_two_copies(&v->options) && (!volume_has_two_copies(&old.options) || old.size != v->size))
 			return err_set(e, EEXIST, "volume %.*s exists without two copies of this size; take a snapshot, and create a volume from it with -o copies=2,size=SIZE,from=SNAPSHOT",
 			               STR_ARG(old.name));
 		if (!old.node.n && !volume_is_nfs(&old.options)) { /* made by `volume create`: its first container decides where it is */
 			old.node = v->node;
-			if (mirror_create(c, &old, e))
+			if (drbd_volume_create(c, &old, e))
 				return -1;
 		}
 		if (old.disk < v->disk)
@@ -124,7 +124,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 		v->node = STR_NONE;
 	if (!v->driver.n)
 		v->driver = STR("local");
-	if (volume_terms_apply(c, v, e) || mirror_check_new(c, v, e) || mirror_create(c, v, e))
+	if (volume_terms_apply(c, v, e) || drbd_volume_check_new(c, v, e) || drbd_volume_create(c, v, e))
 		return -1;
 	return txn_put(c->t, key, volume_fields, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }
@@ -144,7 +144,7 @@ int volume_rehome(struct command_env *c, struct volume *v, struct str node, stru
 	if (moves && leave_home(c, v, e))
 		return -1;
 	v->node = node;
-	if (moves && mirror_rehome(c, v, e))
+	if (moves && drbd_volume_rehome(c, v, e))
 		return -1;
 	return volume_save(c, v, e);
 }
@@ -157,7 +157,7 @@ int volume_drop(struct command_env *c, struct str account, struct str name, stru
 
 	if (rc <= 0)
 		return rc;
-	return leave_home(c, &v, e) || mirror_drop(c, &v, e) || txn_del(c->t, key, e) || restore_forget(c, &v, e) || snapshot_plan_drop(c, &v, e) || volume_event(c, &v, "destroy", e) ? -1 : 0;
+	return leave_home(c, &v, e) || drbd_volume_drop(c, &v, e) || txn_del(c->t, key, e) || restore_forget(c, &v, e) || snapshot_plan_drop(c, &v, e) || volume_event(c, &v, "destroy", e) ? -1 : 0;
 }
 
 COMMAND(cmd_volume_create)

@@ -1,9 +1,9 @@
 #include "store/cmd/volume_snapshot.h"
 
 #include "codec/rec.h"
+#include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/instance.h"
-#include "model/mirror.h"
 #include "store/migration.h"
 #include "store/worker_commands.h"
 
@@ -201,7 +201,7 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 		return 0;
 	if (pairs_get(&options, STR("type")))
 		return err_set(e, EINVAL, "only volumes without a type have snapshots");
-	if (check_upgraded(c, e) || mirror_options_check(&options, v->size, e))
+	if (check_upgraded(c, e) || drbd_volume_options_check(&options, v->size, e))
 		return -1;
 	v->options = options;
 	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });

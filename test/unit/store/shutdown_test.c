@@ -1,7 +1,7 @@
 #include "store/shutdown.h"
 
 #include "model/migration.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "model/volume_snapshot.h"
 #include "unit/store/fixture.h"
 
@@ -171,7 +171,7 @@ TEST(a_worker_has_its_volume_moved_and_speaks_only_for_itself)
 {
 	begin(RECORDS_SHUTDOWN);
 	f.node = others[0];
-	REQUIRE_OK(RUN(&f, CMD_NODE_ROLE, node_role_change, { db.node, true }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_KIND, node_kind_change, { db.node, true }), f.e);
 	CHECK(reach_stage(SHUTDOWN_MOVE) == 1);
 	CHECK(fixture_count(&f, KEY_MIGRATION "/") == 1 && fixture_count(&f, KEY_ABSENCE "/") == 1);
 	boot(db.node, RECORDS_SHUTDOWN);

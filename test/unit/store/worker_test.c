@@ -47,7 +47,7 @@ static int set_role(const char *id, bool worker)
 
 	f.node = STR("node1");
 	f.operator_ = true;
-	rc = RUN(&f, CMD_NODE_ROLE, node_role_change, { str_of(id), worker });
+	rc = RUN(&f, CMD_NODE_KIND, node_kind_change, { str_of(id), worker });
 	f.node = sender;
 	return rc;
 }
@@ -145,7 +145,7 @@ TEST(a_worker_may_send_only_these_commands)
 		CMD_NODE_REPORT,
 		CMD_TASK_LISTENS,
 		CMD_MIGRATION_STEP,
-		CMD_MIRROR_STEP,
+		CMD_DRBD_VOLUME_STEP,
 		/* they write under the sender's id */
 		CMD_NODE_SHUTDOWN,
 		CMD_TASK_RELEASE,
@@ -154,7 +154,7 @@ TEST(a_worker_may_send_only_these_commands)
 		CMD_BLOB_DISK,
 		CMD_POOL_REPORT,
 		CMD_TUNNEL_REPORT,
-		CMD_MIRROR_DISCARDED,
+		CMD_DRBD_VOLUME_DISCARDED,
 	};
 
 	begin();

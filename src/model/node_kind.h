@@ -8,8 +8,8 @@
  *
  *     hosted/<node>/<account>            (empty) that worker has had a container of the account
  *     commit/<node>/<account>/<order>    struct commit_permit */
-#ifndef MODEL_NODE_ROLE_H
-#define MODEL_NODE_ROLE_H
+#ifndef MODEL_NODE_KIND_H
+#define MODEL_NODE_KIND_H
 
 #include "model/image.h"
 
@@ -28,7 +28,7 @@ static inline bool node_is_manager(const struct node *n)
 }
 
 /* "manager", "worker", "promoting" or "demoting". */
-struct str node_role_name(const struct node *n);
+struct str node_kind_name(const struct node *n);
 
 /* Does this machine run as a worker? Blocks on the disk. */
 bool data_dir_is_workers(int data_dir);
@@ -37,11 +37,11 @@ bool data_dir_is_workers(int data_dir);
  * manager in the ring of ids that is not lost. Empty if there is none. */
 struct str node_deputy(const struct nodes *all, struct str id);
 
-struct node_role_change {
+struct node_kind_change {
 	struct str id;
 	bool worker;
 };
-extern const struct field node_role_change_fields[];
+extern const struct field node_kind_change_fields[];
 
 /* A client has asked for a commit of this container, so its worker may record one image. */
 struct commit_permit {

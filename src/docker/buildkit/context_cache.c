@@ -1,4 +1,4 @@
-#include "docker/buildkit/mirror.h"
+#include "docker/buildkit/context_cache.h"
 
 #include "base/agreed_time.h"
 #include "base/clock.h"
@@ -23,7 +23,7 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct list idle = { &idle, &idle }; /* the most recent first */
 static bool sweeping;
 
-static void mirror_free(struct mirror *m)
+static void context_cache_free(struct context_cache *m)
 {
 	list_remove(&m->link);
 	fd_close(&m->guard);
@@ -31,10 +31,10 @@ static void mirror_free(struct mirror *m)
 	free(m);
 }
 
-/* --- idle mirrors --- */
+/* --- idle caches --- */
 
 /* The guard also breaks when the node role restarts, which removes all roots. */
-static bool is_expired(const struct mirror *m)
+static bool is_expired(const struct context_cache *m)
 {
 	return agreed_now_ns() - m->used_ns > IDLE_NS ||
 	       poll(&(struct pollfd){ .fd = m->guard }, 1, 0) > 0;
@@ -49,14 +49,14 @@ static void trim(struct str account)
 
 	list_each(pos, next, &idle)
 	{
-		struct mirror *m = list_entry(pos, struct mirror, link);
+		struct context_cache *m = list_entry(pos, struct context_cache, link);
 		bool own = str_eq(m->account, account);
 		int64_t size = m->bytes + (int64_t)m->files.n * BLOCK;
 
 		if (is_expired(m) || count == NODE_COUNT || bytes + size > NODE_BYTES ||
 		    memory + m->arena.total > NODE_MEMORY ||
 		    (own && (own_count == ACCOUNT_COUNT || own_bytes + size > ACCOUNT_BYTES))) {
-			mirror_free(m);
+			context_cache_free(m);
 			continue;
 		}
 		count++;
@@ -79,7 +79,7 @@ static void *sweep(void *unused)
 	return unused;
 }
 
-void mirror_put(struct mirror *m)
+void context_cache_put(struct context_cache *m)
 {
 	auto_arena a = ARENA_INIT;
 	pthread_t thread;
@@ -93,15 +93,15 @@ void mirror_put(struct mirror *m)
 	pthread_mutex_unlock(&lock);
 }
 
-static struct mirror *take_idle(const struct mirror *like)
+static struct context_cache *take_idle(const struct context_cache *like)
 {
-	struct mirror *found = NULL;
+	struct context_cache *found = NULL;
 	struct list *pos, *next;
 
 	pthread_mutex_lock(&lock);
 	list_each(pos, next, &idle)
 	{
-		struct mirror *m = list_entry(pos, struct mirror, link);
+		struct context_cache *m = list_entry(pos, struct context_cache, link);
 
 		if (str_eq(m->account, like->account) && str_eq(m->key, like->key) &&
 		    !is_expired(m)) {
@@ -114,17 +114,18 @@ static struct mirror *take_idle(const struct mirror *like)
 	return found;
 }
 
-void mirrors_visit(struct str account, bool (*visit)(void *ctx, const struct mirror *m), void *ctx)
+void context_caches_visit(struct str account,
+                          bool (*visit)(void *ctx, const struct context_cache *m), void *ctx)
 {
 	struct list *pos, *next;
 
 	pthread_mutex_lock(&lock);
 	list_each(pos, next, &idle)
 	{
-		struct mirror *m = list_entry(pos, struct mirror, link);
+		struct context_cache *m = list_entry(pos, struct context_cache, link);
 
 		if (str_eq(m->account, account) && visit(ctx, m))
-			mirror_free(m);
+			context_cache_free(m);
 	}
 	pthread_mutex_unlock(&lock);
 }
@@ -230,8 +231,8 @@ static int write_changes(void *ctx, int tar, struct err *e)
 }
 
 /* `m` has the new listing, and takes over the root of `old`, if there is one. */
-static int update(struct req *r, struct mirror *m, struct mirror *old, struct update *u,
-                  struct err *e)
+static int update(struct req *r, struct context_cache *m, struct context_cache *old,
+                  struct update *u, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 
@@ -250,14 +251,14 @@ static int update(struct req *r, struct mirror *m, struct mirror *old, struct up
 	return filesync_end(u->call, e);
 }
 
-struct mirror *mirror_get(struct req *r, struct session *s, struct str name,
-                          const struct strs *paths, struct str ignore, struct vertex *progress,
-                          struct err *e)
+struct context_cache *context_cache_get(struct req *r, struct session *s, struct str name,
+                                        const struct strs *paths, struct str ignore,
+                                        struct vertex *progress, struct err *e)
 {
 	auto_call c = filesync_begin(s->grpc, name, paths, ignore);
 	struct update u = { .call = c, .progress = progress, .out = BUF_INIT(SIZE_MAX / 4) };
 	struct str selection = strs_join(&r->arena, paths, '\n');
-	struct mirror *m = calloc(1, sizeof(*m)), *old;
+	struct context_cache *m = calloc(1, sizeof(*m)), *old;
 	bool failed;
 
 	if (!m)
@@ -273,9 +274,9 @@ struct mirror *mirror_get(struct req *r, struct session *s, struct str name,
 	failed = filesync_list(c, &m->arena, &m->files, e) || update(r, m, old, &u, e);
 	buf_release(&u.out);
 	if (old)
-		mirror_free(old);
+		context_cache_free(old);
 	if (!failed)
 		return m;
-	mirror_free(m);
+	context_cache_free(m);
 	return NULL;
 }

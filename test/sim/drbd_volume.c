@@ -1,7 +1,7 @@
-/* See mirror.h. */
-#include "sim/mirror.h"
+/* See drbd_volume.h. */
+#include "sim/drbd_volume.h"
 
-#include "sched/mirror.h"
+#include "sched/drbd_volume.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,17 +29,17 @@ struct host {
 	int peer, session; /* a session ends at each side by itself */
 	int pending;       /* a write that waits for the peer; 0: none */
 	bool in_flight;    /* the local disk has not completed that write */
-	enum mirror_action device_job, fs_job;
+	enum drbd_volume_action device_job, fs_job;
 	int job_peer;
 	/* the node role */
 	int life;
 	bool settled, saying, claiming, made, flushed;
-	struct volume_mirror view;
+	struct drbd_volume view;
 	int64_t seen, claimed;
 };
 
 struct letter {
-	struct mirror_step step;
+	struct drbd_volume_step step;
 	int from, life;
 	bool answered;
 	int64_t generation; /* of the answer; 0: refused */
@@ -50,7 +50,7 @@ static const struct str names[HOSTS] = { { "a", 1 }, { "b", 1 }, { "c", 1 } };
 static struct {
 	uint64_t seed, random;
 	bool trace, failed, removed;
-	struct volume_mirror record;
+	struct drbd_volume record;
 	struct host hosts[HOSTS];
 	struct letter mail[MAIL_MAX];
 	size_t letters;
@@ -272,11 +272,11 @@ static void run_fs_job(struct host *h)
 
 /* --- the node role --- */
 
-static void say(struct host *h, enum mirror_verb verb)
+static void say(struct host *h, enum drbd_volume_verb verb)
 {
 	if (w.letters == MAIL_MAX)
 		return;
-	w.mail[w.letters++] = (struct letter){ .step = mirror_step_of(&h->view, verb),
+	w.mail[w.letters++] = (struct letter){ .step = drbd_volume_step_of(&h->view, verb),
 		                               .from = (int)(h - w.hosts),
 		                               .life = h->life };
 	h->saying = true;
@@ -288,7 +288,7 @@ static void look(struct host *h)
 	struct str self = names[h - w.hosts];
 	bool home = str_eq(h->view.home, self);
 	int other = index_of(home ? h->view.standby : h->view.home);
-	struct mirror_facts f = {
+	struct drbd_volume_facts f = {
 		.record = !w.removed && (home || str_eq(h->view.standby, self)) ? &h->view : NULL,
 		.removed = w.removed,
 		.flushed = h->flushed,
@@ -301,15 +301,15 @@ static void look(struct host *h)
 		.made = h->made,
 		.fs_busy = h->fs_job != DO_NOTHING,
 	};
-	enum mirror_action action;
+	enum drbd_volume_action action;
 
 	if (h->saying || h->device_job || h->view.generation < h->seen)
 		return;
-	action = mirror_plan(&f);
+	action = drbd_volume_plan(&f);
 	if (action)
 		trace(h, "plans", (int)action);
 	h->job_peer = other;
-	h->claiming = action == DO_SAY_ALONE && mirror_may_claim(&f);
+	h->claiming = action == DO_SAY_ALONE && drbd_volume_may_claim(&f);
 	if (action == DO_ATTACH)
 		h->claimed = 0;
 	if (action >= DO_FORMAT)
@@ -317,7 +317,7 @@ static void look(struct host *h)
 	else if (action >= DO_ATTACH)
 		h->device_job = action;
 	else if (action)
-		say(h, mirror_verb_of(action));
+		say(h, drbd_volume_verb_of(action));
 	else if (!f.record && !h->device.exists)
 		h->consistent = false; /* its copy is deleted */
 }
@@ -328,7 +328,7 @@ static void deliver(struct letter *l)
 	struct host *h = &w.hosts[l->from];
 
 	if (!l->answered) {
-		if (mirror_decide(&w.record, names[l->from], &l->step, NULL) == 0)
+		if (drbd_volume_decide(&w.record, names[l->from], &l->step, NULL) == 0)
 			l->generation = w.record.generation;
 		trace(h, l->generation ? "has said" : "is refused", (int)l->step.verb);
 		l->answered = true;
@@ -424,12 +424,12 @@ static void fail_disk(struct host *h)
 static void fault(void)
 {
 	struct host *h = &w.hosts[roll(HOSTS)];
-	struct mirror_step promote = mirror_step_of(&w.record, MIRROR_PROMOTE);
+	struct drbd_volume_step promote = drbd_volume_step_of(&w.record, DRBD_VOLUME_PROMOTE);
 	int what = roll(16);
 
 	trace(h, "fault", what);
 	if (what < 4)
-		mirror_decide(&w.record, STR("leader"), &promote, NULL);
+		drbd_volume_decide(&w.record, STR("leader"), &promote, NULL);
 	else if (what < 7)
 		h->cut = true;
 	else if (what < 11)
@@ -488,13 +488,13 @@ static void remove_while_busy(void)
 	require(is_gone(), "a removed volume keeps a device");
 }
 
-bool mirror_run_seed(uint64_t seed)
+bool drbd_volume_run_seed(uint64_t seed)
 {
 	int calm;
 
 	w.seed = w.random = seed;
 	w.trace = getenv("TRACE") != NULL;
-	w.record = (struct volume_mirror){ .home = names[0], .standby = names[1], .generation = 1 };
+	w.record = (struct drbd_volume){ .home = names[0], .standby = names[1], .generation = 1 };
 	calm = 20 << roll(5);
 	for (int i = 0; i < FAULTY_STEPS && !w.failed; i++) {
 		if (roll(calm))

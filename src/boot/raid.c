@@ -1,4 +1,4 @@
-#include "boot/mirror.h"
+#include "boot/raid.h"
 
 #include "base/fd.h"
 #include "boot/command.h"
@@ -22,11 +22,11 @@ static const char *half_of(struct arena *a, const struct disk *d)
 }
 
 /* mdadm takes the halves that are current, and leaves the others alone. */
-int mirror_assemble(struct arena *a, struct disk_choice disks, struct err *e)
+int raid_assemble(struct arena *a, struct disk_choice disks, struct err *e)
 {
-	struct strs words = conf_split(a, "mdadm --assemble --run " MIRROR, " ");
+	struct strs words = conf_split(a, "mdadm --assemble --run " RAID_DEVICE, " ");
 
-	RUN(a, NULL, "mdadm", "--stop", MIRROR); /* of an attempt that failed */
+	RUN(a, NULL, "mdadm", "--stop", RAID_DEVICE); /* of an attempt that failed */
 	for (size_t i = 0; i < disks.n; i++) {
 		if (disks.v[i]->content == DISK_UNFINISHED && install_commit(a, disks.v[i], e))
 			return -1;
@@ -38,7 +38,7 @@ int mirror_assemble(struct arena *a, struct disk_choice disks, struct err *e)
 	               : 0;
 }
 
-bool mirror_ran_alone(struct arena *a, const struct disk *d)
+bool raid_ran_alone(struct arena *a, const struct disk *d)
 {
 	const char *examined;
 
@@ -92,16 +92,16 @@ static bool is_half(const struct disk *d, const struct disk *survivor)
 static int take_back(struct arena *a, const struct disk *d, const struct disk *survivor,
                      struct err *e)
 {
-	RUN(a, NULL, "mdadm", MIRROR, "--remove", "failed");
+	RUN(a, NULL, "mdadm", RAID_DEVICE, "--remove", "failed");
 	if (loader_follow(a, survivor->name, d->name, file_value(a, SLOT_FILE), e) ||
-	    (RUN(a, NULL, "mdadm", MIRROR, "--re-add", half_of(a, d)) &&
-	     RUN(a, e, "mdadm", MIRROR, "--add", half_of(a, d))))
+	    (RUN(a, NULL, "mdadm", RAID_DEVICE, "--re-add", half_of(a, d)) &&
+	     RUN(a, e, "mdadm", RAID_DEVICE, "--add", half_of(a, d))))
 		return err_wrap(e, "take disk %s back into the mirror", disk_id(d));
 	console_say("Disk %s is back in the mirror", disk_id(d));
 	return loader_maintain(a, e);
 }
 
-int mirror_rejoin(struct arena *a, struct strs *tried, struct err *e)
+int raid_rejoin(struct arena *a, struct strs *tried, struct err *e)
 {
 	struct strs members = installed_disks(a);
 	struct disks all = disks_scan(a);
@@ -112,7 +112,7 @@ int mirror_rejoin(struct arena *a, struct strs *tried, struct err *e)
 		    strs_has(tried, disk_attachment(a, d->name)))
 			continue;
 		strs_add(a, tried, disk_attachment(a, d->name));
-		if (!mirror_ran_alone(a, d))
+		if (!raid_ran_alone(a, d))
 			return take_back(a, d, survivor, e);
 		console_say(
 			"Warning: disk %s was in use without the mirror's other half, and may have "
@@ -127,17 +127,17 @@ int mirror_rejoin(struct arena *a, struct strs *tried, struct err *e)
 static int build_half(struct arena *a, const struct disk *d, const struct disk *survivor,
                       struct err *e)
 {
-	RUN(a, NULL, "mdadm", MIRROR, "--remove", "failed");
+	RUN(a, NULL, "mdadm", RAID_DEVICE, "--remove", "failed");
 	return install_partition(a, d, e) ||
 	                       loader_follow(a, survivor->name, d->name, file_value(a, SLOT_FILE),
 	                                     e) ||
-	                       RUN(a, e, "mdadm", MIRROR, "--add", half_of(a, d)) ||
+	                       RUN(a, e, "mdadm", RAID_DEVICE, "--add", half_of(a, d)) ||
 	                       install_commit(a, d, e) || loader_maintain(a, e)
 	               ? -1
 	               : 0;
 }
 
-int mirror_replace(struct arena *a, const char *id, bool erase, struct err *e)
+int raid_replace(struct arena *a, const char *id, bool erase, struct err *e)
 {
 	struct strs members = installed_disks(a);
 
@@ -176,7 +176,7 @@ static struct str use_of(struct arena *a, const struct disk *d, const struct dis
 	if (d == survivor)
 		return STR("active");
 	if (is_half(d, survivor))
-		return mirror_ran_alone(a, d) ? STR("diverged") : STR("outdated");
+		return raid_ran_alone(a, d) ? STR("diverged") : STR("outdated");
 	return str_of(contents[d->content]);
 }
 

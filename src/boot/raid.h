@@ -1,17 +1,17 @@
 /* The md mirror of a node's data partition. A half's slot and loader are brought up to date before
  * it goes back into the array, so each member of the array boots the right system. */
-#ifndef BOOT_MIRROR_H
-#define BOOT_MIRROR_H
+#ifndef BOOT_RAID_H
+#define BOOT_RAID_H
 
 #include "boot/disks.h"
 #include "model/disks.h"
 
-#define MIRROR "/dev/md0"
+#define RAID_DEVICE "/dev/md0"
 
-int mirror_assemble(struct arena *a, struct disk_choice disks, struct err *e);
+int raid_assemble(struct arena *a, struct disk_choice disks, struct err *e);
 
 /* Whether this half was last in use without the other. */
-bool mirror_ran_alone(struct arena *a, const struct disk *d);
+bool raid_ran_alone(struct arena *a, const struct disk *d);
 
 /* Of the mounted data partition, with or without a mirror. */
 struct disk_health data_health(struct arena *a);
@@ -22,13 +22,13 @@ struct strs installed_disks(struct arena *a);
 
 /* Takes back a half that has returned, unless it has data of its own or is in `tried`, which holds
  * the disk_attachment() of disks and gains this one. */
-int mirror_rejoin(struct arena *a, struct strs *tried, struct err *e);
+int raid_rejoin(struct arena *a, struct strs *tried, struct err *e);
 
 /* Changes when a disk is plugged in again. */
 struct str disk_attachment(struct arena *a, const char *disk);
 
 /* Overwrites the disk `id`, and starts to rebuild the mirror on it. */
-int mirror_replace(struct arena *a, const char *id, bool erase, struct err *e);
+int raid_replace(struct arena *a, const char *id, bool erase, struct err *e);
 
 struct machine_disks machine_disks(struct arena *a);
 

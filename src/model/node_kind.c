@@ -1,11 +1,11 @@
-/* See node_role.h. */
-#include "model/node_role.h"
+/* See model/node_kind.h. */
+#include "model/node_kind.h"
 
 #include <unistd.h>
 
-const struct field node_role_change_fields[] = {
-	FIELD(1, node_role_change, id, "id", 0),
-	FIELD(2, node_role_change, worker, "worker", 0),
+const struct field node_kind_change_fields[] = {
+	FIELD(1, node_kind_change, id, "id", 0),
+	FIELD(2, node_kind_change, worker, "worker", 0),
 	FIELD_END,
 };
 
@@ -24,7 +24,7 @@ const struct field reseal_call_fields[] = {
 	FIELD_END,
 };
 
-struct str node_role_name(const struct node *n)
+struct str node_kind_name(const struct node *n)
 {
 	if (n->worker)
 		return n->runs_as_worker ? STR("worker") : STR("demoting");

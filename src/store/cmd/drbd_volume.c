@@ -1,8 +1,8 @@
 /* The steps of a volume with two copies, and the ways in which its home changes. */
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 
 #include "codec/rec.h"
-#include "sched/mirror.h"
+#include "sched/drbd_volume.h"
 #include "store/cmd/volume_snapshot.h"
 #include "store/migration.h"
 #include "store/restore.h"
@@ -10,10 +10,10 @@
 
 #include <errno.h>
 
-static int load(struct command_env *c, const struct mirror_step *q, struct volume_mirror *m,
+static int load(struct command_env *c, const struct drbd_volume_step *q, struct drbd_volume *m,
                 struct err *e)
 {
-	if (mirror_load(c, c->account, q->volume, m, e) < 0)
+	if (drbd_volume_load(c, c->account, q->volume, m, e) < 0)
 		return -1;
 	if (!m->id.n || !str_eq(m->id, q->id))
 		return err_set(e, ESTALE, "volume %.*s was removed or restored meanwhile",
@@ -21,23 +21,23 @@ static int load(struct command_env *c, const struct mirror_step *q, struct volum
 	return 0;
 }
 
-static int swap(struct command_env *c, struct volume_mirror *m, const struct mirror_step *q,
+static int swap(struct command_env *c, struct drbd_volume *m, const struct drbd_volume_step *q,
                 struct err *e)
 {
-	if (mirror_decide(m, c->node, q, e))
+	if (drbd_volume_decide(m, c->node, q, e))
 		return -1;
 	m->standby_error = m->home_error;
 	m->home_error = m->stuck = STR_NONE;
 	m->apart.ns = c->now_ns;
 	m->tried.ns = 0;
-	return mirror_save(c, m, e);
+	return drbd_volume_save(c, m, e);
 }
 
 /* --- failover --- */
 
-static bool standby_would_decline(const struct volume_mirror *m)
+static bool standby_would_decline(const struct drbd_volume *m)
 {
-	return m->standby_restarted && !mirror_is_offered(m);
+	return m->standby_restarted && !drbd_volume_is_offered(m);
 }
 
 static int wait_for_writer(struct command_env *c, struct str id, struct err *e)
@@ -53,16 +53,16 @@ static int wait_for_writer(struct command_env *c, struct str id, struct err *e)
 		STR_ARG(n.name), STR_ARG(n.name));
 }
 
-bool mirror_can_follow(struct command_env *c, const struct volume *v, struct str node)
+bool drbd_volume_can_follow(struct command_env *c, const struct volume *v, struct str node)
 {
-	struct volume_mirror m;
+	struct drbd_volume m;
 
-	return mirror_load(c, v->account, v->name, &m, NULL) == 1 && m.in_sync &&
+	return drbd_volume_load(c, v->account, v->name, &m, NULL) == 1 && m.in_sync &&
 	       str_eq(m.standby, node) && !standby_would_decline(&m);
 }
 
 /* The containers follow as they do a restore from a lost node, but need not wait for files. */
-static struct volume_restore users_of(const struct volume_mirror *m)
+static struct volume_restore users_of(const struct drbd_volume *m)
 {
 	return (struct volume_restore){ .account = m->account,
 		                        .volume = m->volume,
@@ -72,8 +72,8 @@ static struct volume_restore users_of(const struct volume_mirror *m)
 		                        .failover = true };
 }
 
-static int change_home(struct command_env *c, struct volume_mirror *m, const struct mirror_step *q,
-                       struct err *e)
+static int change_home(struct command_env *c, struct drbd_volume *m,
+                       const struct drbd_volume_step *q, struct err *e)
 {
 	struct pair route[] = { { STR("from"), m->home }, { STR("to"), m->standby } };
 	struct volume v = { 0 };
@@ -93,26 +93,26 @@ static int change_home(struct command_env *c, struct volume_mirror *m, const str
 	                 e);
 }
 
-static int fail_over(struct command_env *c, struct volume_mirror *m, const struct mirror_step *q,
+static int fail_over(struct command_env *c, struct drbd_volume *m, const struct drbd_volume_step *q,
                      struct err *e)
 {
 	struct volume_restore r = users_of(m);
 
-	if (q->verb == MIRROR_PROMOTE && standby_would_decline(m))
+	if (q->verb == DRBD_VOLUME_PROMOTE && standby_would_decline(m))
 		return wait_for_writer(c, m->home, e);
-	if (q->verb == MIRROR_DECLINE && place_lost(c, m->standby))
+	if (q->verb == DRBD_VOLUME_DECLINE && place_lost(c, m->standby))
 		return wait_for_writer(c, m->standby, e);
 	if (node_check_open(c, m->standby, &r.target_name, e))
 		return err_wrap(e, "the standby");
-	if ((q->verb == MIRROR_PROMOTE && restore_check_failover(c, &r, q->lease_over, e)) ||
+	if ((q->verb == DRBD_VOLUME_PROMOTE && restore_check_failover(c, &r, q->lease_over, e)) ||
 	    change_home(c, m, q, e) || restore_hold_users(c, &r, e))
 		return -1;
 	return restore_release_users(c, &r, e);
 }
 
 /* Undoes a failover that is refused, and records the cause for the owner. EAGAIN: no news. */
-static int try_fail_over(struct command_env *c, const struct volume_mirror *before,
-                         const struct mirror_step *q, struct volume_mirror *m, struct err *e)
+static int try_fail_over(struct command_env *c, const struct drbd_volume *before,
+                         const struct drbd_volume_step *q, struct drbd_volume *m, struct err *e)
 {
 	struct txn_mark mark = txn_mark(c->t);
 	int64_t events = *c->event_n;
@@ -128,26 +128,26 @@ static int try_fail_over(struct command_env *c, const struct volume_mirror *befo
 	*m = *before;
 	m->stuck = arena_str(c->a, str_of(why.msg));
 	*c->event_n = events;
-	return txn_undo(c->t, mark, e) ? -1 : mirror_save(c, m, e);
+	return txn_undo(c->t, mark, e) ? -1 : drbd_volume_save(c, m, e);
 }
 
-COMMAND(cmd_mirror_promote)
+COMMAND(cmd_drbd_volume_promote)
 {
-	struct mirror_step *q = in;
-	struct volume_mirror m;
+	struct drbd_volume_step *q = in;
+	struct drbd_volume m;
 
 	(void)result;
-	q->verb = MIRROR_PROMOTE;
+	q->verb = DRBD_VOLUME_PROMOTE;
 	if (load(c, q, &m, e) || q->generation != m.generation || !m.in_sync ||
 	    !place_lost(c, m.home))
 		return err_set(e, EALREADY, "volume %.*s stays where it is",
 		               STR_ARG(str_head(q->volume, 255)));
-	return try_fail_over(c, &m, q, &(struct volume_mirror){ 0 }, e);
+	return try_fail_over(c, &m, q, &(struct drbd_volume){ 0 }, e);
 }
 
 /* --- what the two nodes say --- */
 
-static int report(struct command_env *c, struct volume_mirror *m, const struct mirror_step *q,
+static int report(struct command_env *c, struct drbd_volume *m, const struct drbd_volume_step *q,
                   struct err *e)
 {
 	struct str error = str_head(q->error, ERR_MSG_MAX);
@@ -161,63 +161,63 @@ static int report(struct command_env *c, struct volume_mirror *m, const struct m
 		m->percent = q->percent;
 		m->apart.ns = !q->apart ? 0 : m->apart.ns ?: c->now_ns;
 	}
-	return mirror_save(c, m, e);
+	return drbd_volume_save(c, m, e);
 }
 
-static int step(struct command_env *c, struct volume_mirror *m, const struct mirror_step *q,
+static int step(struct command_env *c, struct drbd_volume *m, const struct drbd_volume_step *q,
                 struct err *e)
 {
-	struct volume_mirror before = *m;
+	struct drbd_volume before = *m;
 
 	if (!str_eq(c->node, m->home) && !str_eq(c->node, m->standby))
 		return err_set(e, ESTALE, "this node has no copy of volume %.*s",
 		               STR_ARG(m->volume));
-	if (q->verb == MIRROR_REPORT)
+	if (q->verb == DRBD_VOLUME_REPORT)
 		return report(c, m, q, e);
-	if (q->verb == MIRROR_YIELD || q->verb == MIRROR_DECLINE)
+	if (q->verb == DRBD_VOLUME_YIELD || q->verb == DRBD_VOLUME_DECLINE)
 		return try_fail_over(c, &before, q, m, e);
-	if (q->verb == MIRROR_PROMOTE)
+	if (q->verb == DRBD_VOLUME_PROMOTE)
 		return err_set(e, EINVAL, "a node cannot promote a standby");
-	if (mirror_decide(m, c->node, q, e))
+	if (drbd_volume_decide(m, c->node, q, e))
 		return -1;
 	m->apart.ns = m->in_sync ? 0 : c->now_ns;
 	m->stuck = STR_NONE;
-	return mirror_save(c, m, e);
+	return drbd_volume_save(c, m, e);
 }
 
-COMMAND(cmd_mirror_step)
+COMMAND(cmd_drbd_volume_step)
 {
-	struct volume_mirror m;
+	struct drbd_volume m;
 
 	if (load(c, in, &m, e) || step(c, &m, in, e))
 		return -1;
-	*result = rec_encode_arena(c->a, mirror_public_fields, &m);
+	*result = rec_encode_arena(c->a, drbd_volume_public_fields, &m);
 	return 0;
 }
 
-COMMAND(cmd_mirror_discarded)
+COMMAND(cmd_drbd_volume_discarded)
 {
 	const struct by_id *q = in;
 
 	(void)result;
-	return txn_del(c->t, key_make(c->a, KEY_UNMIRROR, c->node, q->id), e);
+	return txn_del(c->t, key_make(c->a, KEY_DRBD_DISCARD, c->node, q->id), e);
 }
 
 /* --- drains and new standbys --- */
 
-COMMAND(cmd_mirror_tend)
+COMMAND(cmd_drbd_volume_tend)
 {
-	const struct mirror_step *q = in;
+	const struct drbd_volume_step *q = in;
 	struct migration_begin move = { .volume = q->volume, .automatic = true };
 	struct node home = { 0 };
-	struct volume_mirror m;
+	struct drbd_volume m;
 	struct err why;
 
 	(void)result;
 	if (load(c, q, &m, e) ||
 	    txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m.home), node_fields, &home, e) < 0)
 		return err_set(e, EALREADY, "the volume is gone");
-	switch (mirror_chore(&m, &home, c->now_ns)) {
+	switch (drbd_volume_chore(&m, &home, c->now_ns)) {
 	case CHORE_NONE:
 		return err_set(e, EALREADY, "volume %.*s needs nothing", STR_ARG(m.volume));
 	case CHORE_LEAVE:
@@ -227,33 +227,33 @@ COMMAND(cmd_mirror_tend)
 		                  : STR_NONE;
 		break;
 	case CHORE_NEW_STANDBY:
-		if (mirror_replace_standby(c, &m, e) && e->code != ENOSPC)
+		if (drbd_volume_replace_standby(c, &m, e) && e->code != ENOSPC)
 			return -1;
 		break;
 	}
 	m.tried.ns = c->now_ns;
-	return mirror_save(c, &m, e);
+	return drbd_volume_save(c, &m, e);
 }
 
-int mirror_refill(struct command_env *c, const struct volume *v, struct err *e)
+int drbd_volume_refill(struct command_env *c, const struct volume *v, struct err *e)
 {
-	struct volume_mirror m;
-	int found = mirror_load(c, v->account, v->name, &m, e);
+	struct drbd_volume m;
+	int found = drbd_volume_load(c, v->account, v->name, &m, e);
 
 	if (found <= 0)
 		return found;
 	m.generation++;
 	m.formatted = m.in_sync = false;
 	m.apart.ns = c->now_ns;
-	return mirror_save(c, &m, e);
+	return drbd_volume_save(c, &m, e);
 }
 
 /* The data is worth more than its containers, which go with the node if they cannot follow. */
-static int rescue(struct command_env *c, struct volume_mirror *m, struct err *e)
+static int rescue(struct command_env *c, struct drbd_volume *m, struct err *e)
 {
-	struct mirror_step q = mirror_step_of(m, MIRROR_PROMOTE);
+	struct drbd_volume_step q = drbd_volume_step_of(m, DRBD_VOLUME_PROMOTE);
 	struct command_env owner = *c;
-	struct volume_mirror before = *m;
+	struct drbd_volume before = *m;
 
 	owner.account = m->account;
 	q.lease_over = true;
@@ -266,17 +266,17 @@ static int rescue(struct command_env *c, struct volume_mirror *m, struct err *e)
 	return change_home(&owner, m, &q, e);
 }
 
-int mirrors_forget_node(struct command_env *c, struct str node, bool hand_over, struct err *e)
+int drbd_volumes_forget_node(struct command_env *c, struct str node, bool hand_over, struct err *e)
 {
-	struct volume_mirrors all;
+	struct drbd_volumes all;
 
-	if (mirrors_load(c, &all, e))
+	if (drbd_volumes_load(c, &all, e))
 		return -1;
-	for (struct volume_mirror *m = all.v; m < all.v + all.n; m++) {
+	for (struct drbd_volume *m = all.v; m < all.v + all.n; m++) {
 		if (hand_over && str_eq(m->home, node) && m->in_sync && rescue(c, m, e))
 			return err_wrap(e, "volume %.*s", STR_ARG(m->volume));
 		if (str_eq(m->standby, node) &&
-		    (mirror_set_standby(c, m, STR_NONE, e) || mirror_save(c, m, e)))
+		    (drbd_volume_set_standby(c, m, STR_NONE, e) || drbd_volume_save(c, m, e)))
 			return -1;
 	}
 	return 0;
@@ -284,23 +284,23 @@ int mirrors_forget_node(struct command_env *c, struct str node, bool hand_over, 
 
 /* --- moves --- */
 
-struct str mirrors_move_target(struct command_env *c, const struct migration *move)
+struct str drbd_volumes_move_target(struct command_env *c, const struct migration *move)
 {
-	struct volume_mirror m;
+	struct drbd_volume m;
 
 	for (size_t i = 0; i < move->volumes.n; i++)
-		if (mirror_load(c, move->account, move->volumes.v[i].key, &m, NULL) == 1)
+		if (drbd_volume_load(c, move->account, move->volumes.v[i].key, &m, NULL) == 1)
 			return m.standby;
 	return STR_NONE;
 }
 
 /* A third node must become the standby first. That leaves one copy for a while, so it has to be
  * named by a person. */
-int mirrors_move_check(struct command_env *c, const struct migration *move, struct err *e)
+int drbd_volumes_move_check(struct command_env *c, const struct migration *move, struct err *e)
 {
 	for (size_t i = 0; i < move->volumes.n; i++) {
-		struct volume_mirror m;
-		int found = mirror_load(c, move->account, move->volumes.v[i].key, &m, e);
+		struct drbd_volume m;
+		int found = drbd_volume_load(c, move->account, move->volumes.v[i].key, &m, e);
 
 		if (found < 0)
 			return -1;
@@ -312,40 +312,40 @@ int mirrors_move_check(struct command_env *c, const struct migration *move, stru
 				"volume %.*s has no copy on node %.*s; name a node to get one "
 				"there",
 				STR_ARG(m.volume), STR_ARG(move->target_name));
-		if (mirror_check_standby(c, &m, move->target, e))
+		if (drbd_volume_check_standby(c, &m, move->target, e))
 			return -1;
 	}
 	return 0;
 }
 
-int mirrors_move_prepare(struct command_env *c, const struct migration *move, struct err *e)
+int drbd_volumes_move_prepare(struct command_env *c, const struct migration *move, struct err *e)
 {
 	for (size_t i = 0; i < move->volumes.n; i++) {
-		struct volume_mirror m;
-		int found = mirror_load(c, move->account, move->volumes.v[i].key, &m, e);
+		struct drbd_volume m;
+		int found = drbd_volume_load(c, move->account, move->volumes.v[i].key, &m, e);
 
-		if (found < 0 ||
-		    (found && !str_eq(m.standby, move->target) &&
-		     (mirror_set_standby(c, &m, move->target, e) || mirror_save(c, &m, e))))
+		if (found < 0 || (found && !str_eq(m.standby, move->target) &&
+		                  (drbd_volume_set_standby(c, &m, move->target, e) ||
+		                   drbd_volume_save(c, &m, e))))
 			return -1;
 	}
 	return 0;
 }
 
-int mirror_move_switch(struct command_env *c, const struct volume *v, struct str target,
-                       struct err *e)
+int drbd_volume_move_switch(struct command_env *c, const struct volume *v, struct str target,
+                            struct err *e)
 {
 	struct volume placed = *v;
-	struct mirror_step q;
-	struct volume_mirror m;
-	int found = mirror_load(c, v->account, v->name, &m, e);
+	struct drbd_volume_step q;
+	struct drbd_volume m;
+	int found = drbd_volume_load(c, v->account, v->name, &m, e);
 
 	placed.node = target;
 	if (found <= 0)
-		return found || v->node.n ? found : mirror_create(c, &placed, e);
-	if (!mirror_can_follow(c, v, target))
+		return found || v->node.n ? found : drbd_volume_create(c, &placed, e);
+	if (!drbd_volume_can_follow(c, v, target))
 		return err_set(e, EAGAIN, "the second copy of volume %.*s is not in sync",
 		               STR_ARG(v->name));
-	q = mirror_step_of(&m, MIRROR_PROMOTE);
+	q = drbd_volume_step_of(&m, DRBD_VOLUME_PROMOTE);
 	return swap(c, &m, &q, e);
 }

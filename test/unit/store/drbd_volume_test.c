@@ -1,4 +1,4 @@
-#include "store/mirror.h"
+#include "store/drbd_volume.h"
 
 #include "codec/rec.h"
 #include "model/failover.h"
@@ -41,33 +41,33 @@ static int create(const char *name, bool mirrored)
 	return fixture_run(&f, CMD_VOLUME_CREATE, volume_fields, &v, NULL, NULL);
 }
 
-static struct volume_mirror mirror(const char *name)
+static struct drbd_volume mirror(const char *name)
 {
-	struct volume_mirror m = { 0 };
+	struct drbd_volume m = { 0 };
 
-	fixture_get(&f, mirror_key(&f.a, f.account, str_of(name)), mirror_fields, &m);
+	fixture_get(&f, drbd_volume_key(&f.a, f.account, str_of(name)), drbd_volume_fields, &m);
 	return m;
 }
 
 /* 0 or the error's code. */
-static int send_step(int cmd, struct mirror_step q)
+static int send_step(int cmd, struct drbd_volume_step q)
 {
-	return fixture_run(&f, cmd, mirror_step_fields, &q, NULL, NULL) ? f.e.code : 0;
+	return fixture_run(&f, cmd, drbd_volume_step_fields, &q, NULL, NULL) ? f.e.code : 0;
 }
 
-static int home_says(const char *name, enum mirror_verb verb)
+static int home_says(const char *name, enum drbd_volume_verb verb)
 {
-	struct volume_mirror m = mirror(name);
+	struct drbd_volume m = mirror(name);
 
 	f.node = m.home;
-	return send_step(CMD_MIRROR_STEP, mirror_step_of(&m, verb));
+	return send_step(CMD_DRBD_VOLUME_STEP, drbd_volume_step_of(&m, verb));
 }
 
 static int leader_sends(int cmd, const char *name)
 {
-	struct volume_mirror m = mirror(name);
+	struct drbd_volume m = mirror(name);
 
-	return send_step(cmd, mirror_step_of(&m, MIRROR_PROMOTE));
+	return send_step(cmd, drbd_volume_step_of(&m, DRBD_VOLUME_PROMOTE));
 }
 
 /* It runs with "aa", which is in sync, and with `second` if that is given. */
@@ -90,7 +90,7 @@ static struct container run(const char *second, const char *on_partition)
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { c.id }), f.e);
 	f.node = c.node;
 	fixture_started(&f, c.id);
-	REQUIRE(!home_says("aa", MIRROR_FORMATTED) && !home_says("aa", MIRROR_IN_SYNC));
+	REQUIRE(!home_says("aa", DRBD_VOLUME_FORMATTED) && !home_says("aa", DRBD_VOLUME_IN_SYNC));
 	return fixture_container(&f, c.id);
 }
 
@@ -112,15 +112,15 @@ TEST(options_are_split_and_checked)
 	struct err e;
 
 	pairs_add(&a, &o, STR("size"), STR("20g,copies=2"));
-	mirror_options_split(&a, &o);
-	CHECK(volume_is_mirrored(&o) && str_is(*pairs_get(&o, STR("size")), "20g"));
-	CHECK_OK(mirror_options_check(&o, 1 << 30, &e), e);
-	CHECK_ERR(mirror_options_check(&o, 0, &e), e, "needs a size");
+	drbd_volume_options_split(&a, &o);
+	CHECK(volume_has_two_copies(&o) && str_is(*pairs_get(&o, STR("size")), "20g"));
+	CHECK_OK(drbd_volume_options_check(&o, 1 << 30, &e), e);
+	CHECK_ERR(drbd_volume_options_check(&o, 0, &e), e, "needs a size");
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
 		o = (struct pairs){ 0 };
 		pairs_add(&a, &o, STR("copies"), str_of(bad[i][0]));
-		mirror_options_split(&a, &o);
-		CHECK_ERR(mirror_options_check(&o, 1 << 30, &e), e, bad[i][1]);
+		drbd_volume_options_split(&a, &o);
+		CHECK_ERR(drbd_volume_options_check(&o, 1 << 30, &e), e, bad[i][1]);
 	}
 }
 
@@ -142,7 +142,7 @@ TEST(both_copies_are_on_nodes_with_drbd_and_count)
 {
 	struct holdings held = { 0 };
 	struct volume v = { 0 };
-	struct volume_mirror m;
+	struct drbd_volume m;
 
 	open_datacenter(4, 2);
 	run(NULL, NULL);
@@ -158,7 +158,7 @@ TEST(both_copies_are_on_nodes_with_drbd_and_count)
 
 TEST(a_container_fails_over_with_its_last_volume_and_the_old_home_is_refused)
 {
-	struct volume_mirror before;
+	struct drbd_volume before;
 	struct container c;
 
 	open_datacenter(4, 4);
@@ -166,70 +166,72 @@ TEST(a_container_fails_over_with_its_last_volume_and_the_old_home_is_refused)
 	c = run("bb", NULL);
 	before = mirror("aa");
 	CHECK(str_eq(before.standby, mirror("bb").standby) && before.slot != mirror("bb").slot);
-	CHECK_INT(leader_sends(CMD_MIRROR_PROMOTE, "aa"), EALREADY);
+	CHECK_INT(leader_sends(CMD_DRBD_VOLUME_PROMOTE, "aa"), EALREADY);
 	lose(c.node);
-	CHECK_INT(leader_sends(CMD_MIRROR_PROMOTE, "bb"), EALREADY);
-	CHECK_INT(leader_sends(CMD_MIRROR_PROMOTE, "aa"), 0);
+	CHECK_INT(leader_sends(CMD_DRBD_VOLUME_PROMOTE, "bb"), EALREADY);
+	CHECK_INT(leader_sends(CMD_DRBD_VOLUME_PROMOTE, "aa"), 0);
 	CHECK(str_eq(mirror("aa").home, c.node) && mirror("aa").stuck.n);
-	REQUIRE(!home_says("bb", MIRROR_FORMATTED) && !home_says("bb", MIRROR_IN_SYNC));
-	CHECK(!leader_sends(CMD_MIRROR_PROMOTE, "aa") && !leader_sends(CMD_MIRROR_PROMOTE, "bb"));
+	REQUIRE(!home_says("bb", DRBD_VOLUME_FORMATTED) && !home_says("bb", DRBD_VOLUME_IN_SYNC));
+	CHECK(!leader_sends(CMD_DRBD_VOLUME_PROMOTE, "aa") &&
+	      !leader_sends(CMD_DRBD_VOLUME_PROMOTE, "bb"));
 	c = fixture_container(&f, c.id);
 	CHECK(str_eq(c.node, before.standby) && !c.held && c.start_gen > c.gen);
 	CHECK_INT(fixture_count(&f, "orphan/"), 0);
 	f.node = before.home;
-	CHECK_INT(send_step(CMD_MIRROR_STEP, mirror_step_of(&before, MIRROR_ALONE)), ESTALE);
+	CHECK_INT(send_step(CMD_DRBD_VOLUME_STEP, drbd_volume_step_of(&before, DRBD_VOLUME_ALONE)),
+	          ESTALE);
 	fixture_close(&f);
 }
 
 TEST(a_fenced_container_waits_for_the_lease)
 {
-	struct volume_mirror m;
-	struct mirror_step q;
+	struct drbd_volume m;
+	struct drbd_volume_step q;
 
 	open_datacenter(3, 3);
 	lose(run(NULL, "stop").node);
 	m = mirror("aa");
-	q = mirror_step_of(&m, MIRROR_PROMOTE);
-	CHECK_INT(send_step(CMD_MIRROR_PROMOTE, q), EAGAIN);
+	q = drbd_volume_step_of(&m, DRBD_VOLUME_PROMOTE);
+	CHECK_INT(send_step(CMD_DRBD_VOLUME_PROMOTE, q), EAGAIN);
 	q.lease_over = true;
-	CHECK(send_step(CMD_MIRROR_PROMOTE, q) == 0 && str_eq(mirror("aa").home, m.standby));
+	CHECK(send_step(CMD_DRBD_VOLUME_PROMOTE, q) == 0 && str_eq(mirror("aa").home, m.standby));
 	fixture_close(&f);
 }
 
 TEST(a_home_with_a_failed_disk_yields)
 {
-	struct volume_mirror m;
+	struct drbd_volume m;
 	struct container c;
 
 	open_datacenter(3, 3);
 	c = run(NULL, NULL);
 	m = mirror("aa");
-	CHECK_INT(home_says("aa", MIRROR_YIELD), 0);
+	CHECK_INT(home_says("aa", DRBD_VOLUME_YIELD), 0);
 	CHECK(str_eq(fixture_container(&f, c.id).node, m.standby) && !mirror("aa").in_sync);
 	fixture_close(&f);
 }
 
 TEST(a_standby_is_replaced_after_ten_minutes_apart)
 {
-	struct volume_mirror m;
+	struct drbd_volume m;
 
 	open_datacenter(3, 3);
 	run(NULL, NULL);
 	m = mirror("aa");
 	lose(m.standby);
-	CHECK_INT(home_says("aa", MIRROR_ALONE), 0);
-	f.now_ns += MIRROR_APART_NS / 10 * 9;
-	CHECK_INT(leader_sends(CMD_MIRROR_TEND, "aa"), EALREADY);
-	f.now_ns += MIRROR_APART_NS / 10;
-	CHECK_INT(leader_sends(CMD_MIRROR_TEND, "aa"), 0);
+	CHECK_INT(home_says("aa", DRBD_VOLUME_ALONE), 0);
+	f.now_ns += DRBD_VOLUME_APART_NS / 10 * 9;
+	CHECK_INT(leader_sends(CMD_DRBD_VOLUME_TEND, "aa"), EALREADY);
+	f.now_ns += DRBD_VOLUME_APART_NS / 10;
+	CHECK_INT(leader_sends(CMD_DRBD_VOLUME_TEND, "aa"), 0);
 	CHECK(!str_eq(mirror("aa").standby, m.standby) && !str_eq(mirror("aa").standby, m.home));
-	CHECK(fixture_has(&f, key_make(&f.a, KEY_UNMIRROR, m.standby, m.id, STR_NONE)));
+	CHECK(fixture_has(&f, key_make(&f.a, KEY_DRBD_DISCARD, m.standby, m.id, STR_NONE)));
 	fixture_close(&f);
 }
 
 TEST(a_drain_begins_a_move_to_the_standby)
 {
-	struct volume_mirror m;
+	struct drbd_volume m;
 
 	open_datacenter(4, 4);
 	run(NULL, NULL);
@@ -237,7 +239,7 @@ TEST(a_drain_begins_a_move_to_the_standby)
 	REQUIRE_OK(RUN(&f, CMD_NODE_UPDATE, node_update,
 	               { .id = m.home, .availability = STR("drain") }),
 	           f.e);
-	CHECK_INT(leader_sends(CMD_MIRROR_TEND, "aa"), 0);
+	CHECK_INT(leader_sends(CMD_DRBD_VOLUME_TEND, "aa"), 0);
 	CHECK_ERR(RUN(&f, CMD_MIGRATION_BEGIN, migration_begin, { .volume = STR("aa") }), f.e,
 	          arena_printf(&f.a, "already moving to node %.*s", STR_ARG(m.standby)).p);
 	fixture_close(&f);
@@ -245,7 +247,7 @@ TEST(a_drain_begins_a_move_to_the_standby)
 
 TEST(removing_the_home_keeps_the_volume)
 {
-	struct volume_mirror m;
+	struct drbd_volume m;
 	struct container c;
 
 	open_datacenter(3, 3);
@@ -255,15 +257,15 @@ TEST(removing_the_home_keeps_the_volume)
 	CHECK_ERR(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = m.home }), f.e, "drain it");
 	REQUIRE_OK(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = m.home, .force = true }), f.e);
 	CHECK(str_eq(fixture_container(&f, c.id).node, m.standby) && !mirror("aa").standby.n);
-	CHECK(leader_sends(CMD_MIRROR_TEND, "aa") == 0 && mirror("aa").standby.n);
-	CHECK_INT(fixture_count(&f, KEY_UNMIRROR), 0);
+	CHECK(leader_sends(CMD_DRBD_VOLUME_TEND, "aa") == 0 && mirror("aa").standby.n);
+	CHECK_INT(fixture_count(&f, KEY_DRBD_DISCARD), 0);
 	fixture_close(&f);
 }
 
 TEST(a_restore_from_a_lost_home_makes_new_copies_and_deletes_no_old_one)
 {
 	struct volume_restore q = { .volume = STR("aa"), .snapshot = STR("aa@x") }, r = { 0 };
-	struct volume_mirror m;
+	struct drbd_volume m;
 
 	open_datacenter(4, 3);
 	run(NULL, NULL);
@@ -278,7 +280,7 @@ TEST(a_restore_from_a_lost_home_makes_new_copies_and_deletes_no_old_one)
 	           f.e);
 	CHECK(str_eq(mirror("aa").home, r.target) && !str_eq(mirror("aa").id, m.id));
 	CHECK(mirror("aa").standby.n && !mirror("aa").formatted);
-	CHECK_INT(fixture_count(&f, KEY_UNMIRROR), 0);
+	CHECK_INT(fixture_count(&f, KEY_DRBD_DISCARD), 0);
 	fixture_close(&f);
 }
 
@@ -295,43 +297,43 @@ static bool waits_for(struct str node)
 
 TEST(a_standby_that_has_restarted_takes_over_only_when_the_home_is_removed)
 {
-	struct volume_mirror m;
-	struct mirror_step q;
+	struct drbd_volume m;
+	struct drbd_volume_step q;
 	struct container c;
 
 	open_datacenter(3, 3);
 	c = run(NULL, NULL);
 	m = mirror("aa");
 	lose(m.home);
-	q = mirror_step_of(&m, MIRROR_REPORT);
+	q = drbd_volume_step_of(&m, DRBD_VOLUME_REPORT);
 	q.restarted = true;
 	f.node = m.standby;
-	CHECK_INT(send_step(CMD_MIRROR_STEP, q), 0);
-	CHECK_INT(leader_sends(CMD_MIRROR_PROMOTE, "aa"), 0);
+	CHECK_INT(send_step(CMD_DRBD_VOLUME_STEP, q), 0);
+	CHECK_INT(leader_sends(CMD_DRBD_VOLUME_PROMOTE, "aa"), 0);
 	CHECK(str_eq(mirror("aa").home, m.home) && waits_for(m.home));
 	REQUIRE_OK(RUN(&f, CMD_NODE_REMOVE, node_update, { .id = m.home, .force = true }), f.e);
 	CHECK_STR(fixture_container(&f, c.id).node, m.standby);
-	CHECK_INT(home_says("aa", MIRROR_ALONE), 0);
+	CHECK_INT(home_says("aa", DRBD_VOLUME_ALONE), 0);
 	fixture_close(&f);
 }
 
 TEST(a_standby_that_is_promoted_before_it_reports_its_restart_gives_the_volume_back)
 {
-	struct volume_mirror m;
+	struct drbd_volume m;
 	struct container c;
 
 	open_datacenter(3, 3);
 	c = run(NULL, NULL);
 	m = mirror("aa");
 	lose(m.home);
-	CHECK_INT(leader_sends(CMD_MIRROR_PROMOTE, "aa"), 0);
-	CHECK_INT(home_says("aa", MIRROR_DECLINE), 0);
+	CHECK_INT(leader_sends(CMD_DRBD_VOLUME_PROMOTE, "aa"), 0);
+	CHECK_INT(home_says("aa", DRBD_VOLUME_DECLINE), 0);
 	CHECK(str_eq(mirror("aa").home, m.standby) && waits_for(m.home));
 	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = m.home, .state = STR("up") }), f.e);
-	CHECK_INT(home_says("aa", MIRROR_DECLINE), 0);
+	CHECK_INT(home_says("aa", DRBD_VOLUME_DECLINE), 0);
 	c = fixture_container(&f, c.id);
 	CHECK(str_eq(mirror("aa").home, m.home) && str_eq(c.node, m.home) &&
 	      c.want == WANT_RUNNING);
-	CHECK_INT(home_says("aa", MIRROR_DECLINE), ESTALE);
+	CHECK_INT(home_says("aa", DRBD_VOLUME_DECLINE), ESTALE);
 	fixture_close(&f);
 }

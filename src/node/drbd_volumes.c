@@ -1,5 +1,5 @@
-/* See mirrors.h. */
-#include "node/mirrors.h"
+/* See drbd_volumes.h. */
+#include "node/drbd_volumes.h"
 
 #include "base/backoff.h"
 #include "base/clock.h"
@@ -30,7 +30,7 @@ struct lane {
 	struct loop_watch child; /* fd -1: none */
 	struct slot *slot;
 	const char *lock;
-	enum mirror_action action, failed;
+	enum drbd_volume_action action, failed;
 	int failures;
 	int64_t retry_ms; /* before that, `failed` is not repeated */
 	struct err error;
@@ -38,13 +38,14 @@ struct lane {
 
 struct slot {
 	int number, run;
-	char id[33]; /* of the mirror that has the device, or is to get it */
+	char id[33]; /* of the DRBD volume that has the device, or is to get it */
 	struct arena arena;
 	struct str account, volume; /* as last known */
 	struct lane device, fs;
 	bool saying, reporting; /* a command is on its way */
 	bool claiming;
-	int64_t seen, claimed; /* generations: the newest in an answer; that of our MIRROR_ALONE */
+	/* generations: the newest in an answer; that of our DRBD_VOLUME_ALONE */
+	int64_t seen, claimed;
 	int64_t say_ms, report_ms;
 	int64_t give_up_ms; /* frozen during a shutdown: from then on it is taken down */
 	bool looked_at, release, released, made, flushed, ready;
@@ -52,35 +53,35 @@ struct slot {
 
 /* A slot's part of one look at the state and the kernel. */
 struct sight {
-	const struct volume_mirror *wanted; /* by the state, in this slot */
+	const struct drbd_volume *wanted; /* by the state, in this slot */
 	struct volume volume;
 	struct drbd_peers peers;
 	struct drbd_status device;
-	struct mirror_facts facts;
+	struct drbd_volume_facts facts;
 };
 
 static struct {
 	struct node_role *n;
 	struct loop_timer timer;
-	struct slot *slots[MIRROR_SLOTS];
+	struct slot *slots[DRBD_VOLUME_SLOTS];
 	size_t count;
-	struct drbd_peers guarded[MIRROR_SLOTS];
+	struct drbd_peers guarded[DRBD_VOLUME_SLOTS];
 	int64_t close_by_ms;
 } mirrors;
 
-struct str mirrors_capability(void)
+struct str drbd_volumes_capability(void)
 {
 	static struct err lack;
 	static int probed;
 
 	if (!probed)
-		probed = drbd_probe(MIRROR_PORT_FIRST, MIRROR_PORT_LAST, &lack) ?: 1;
+		probed = drbd_probe(DRBD_PORT_FIRST, DRBD_PORT_LAST, &lack) ?: 1;
 	return probed > 0 ? STR(DRBD_READY) : str_of(lack.msg);
 }
 
 static int minor_of(const struct slot *s)
 {
-	return MIRROR_PORT_FIRST + s->number;
+	return DRBD_PORT_FIRST + s->number;
 }
 
 static void look_within(int64_t ms)
@@ -128,7 +129,7 @@ static void slot_free(struct slot *s)
 
 static struct slot *slot_of(struct str account, struct str volume)
 {
-	for (int i = 0; mirrors.count && i < MIRROR_SLOTS; i++) {
+	for (int i = 0; mirrors.count && i < DRBD_VOLUME_SLOTS; i++) {
 		struct slot *s = mirrors.slots[i];
 
 		if (s && str_eq(s->account, account) && str_eq(s->volume, volume))
@@ -153,7 +154,7 @@ static bool lane_is_busy(const struct lane *l)
 	return lock < 0;
 }
 
-static void lane_failed(struct lane *l, enum mirror_action action, const struct err *e)
+static void lane_failed(struct lane *l, enum drbd_volume_action action, const struct err *e)
 {
 	if (l->failed != action)
 		l->failures = 0;
@@ -184,21 +185,21 @@ static void job_ended(struct loop_watch *w, uint32_t events)
 	look_within(0);
 }
 
-static _Noreturn void job_child(const struct mirror_job *j, int lock, int say)
+static _Noreturn void job_child(const struct drbd_volume_job *j, int lock, int say)
 {
 	struct runtime *rt = &mirrors.n->rt;
 	struct err e = { 0 };
 
 	proc_reset_signals();
 	fd_close_others((int[]){ rt->data, j->run, lock, say }, 4);
-	if (mirror_job_run(rt, j, &e) == 0)
+	if (drbd_volume_job_run(rt, j, &e) == 0)
 		e.code = 0;
 	close(lock);
 	send(say, &e, sizeof e, MSG_NOSIGNAL);
 	_exit(0);
 }
 
-static void job_start(struct lane *l, const struct mirror_job *j)
+static void job_start(struct lane *l, const struct drbd_volume_job *j)
 {
 	auto_fd lock = lane_lock(l), theirs = -1;
 	int pair[2];
@@ -241,11 +242,11 @@ static int kill_users(const struct slot *s, struct err *e)
 static void said(void *ctx, const struct err *e, struct str payload)
 {
 	auto_arena a = ARENA_INIT;
-	struct volume_mirror m = { 0 };
+	struct drbd_volume m = { 0 };
 	struct slot *s = ctx;
 
 	s->saying = false;
-	if (!e && rec_decode(&a, payload, mirror_public_fields, &m, NULL) == 0) {
+	if (!e && rec_decode(&a, payload, drbd_volume_public_fields, &m, NULL) == 0) {
 		s->seen = m.generation;
 		s->claimed = s->claiming ? m.generation : 0;
 		log_info("the copies of a volume have changed", L("account", m.account),
@@ -255,30 +256,31 @@ static void said(void *ctx, const struct err *e, struct str payload)
 	look_within(0);
 }
 
-static void say(struct slot *s, const struct mirror_facts *f, enum mirror_verb verb)
+static void say(struct slot *s, const struct drbd_volume_facts *f, enum drbd_volume_verb verb)
 {
-	const struct volume_mirror *m = f->record;
-	struct mirror_step q = mirror_step_of(m, verb);
+	const struct drbd_volume *m = f->record;
+	struct drbd_volume_step q = drbd_volume_step_of(m, verb);
 
 	if (clock_mono_ms() < s->say_ms)
 		return;
 	s->saying = true;
-	s->claiming = verb == MIRROR_ALONE && mirror_may_claim(f);
+	s->claiming = verb == DRBD_VOLUME_ALONE && drbd_volume_may_claim(f);
 	s->claimed = 0;
-	node_command(mirrors.n, m->account, CMD_MIRROR_STEP, mirror_step_fields, &q, said, s);
+	node_command(mirrors.n, m->account, CMD_DRBD_VOLUME_STEP, drbd_volume_step_fields, &q, said,
+	             s);
 }
 
-static void act(struct slot *s, const struct sight *v, enum mirror_action action)
+static void act(struct slot *s, const struct sight *v, enum drbd_volume_action action)
 {
-	struct mirror_job j = { action,          minor_of(s),          s->run,
-		                v->facts.record, v->volume.created.ns, v->peers };
+	struct drbd_volume_job j = { action,          minor_of(s),          s->run,
+		                     v->facts.record, v->volume.created.ns, v->peers };
 	struct lane *l = action >= DO_FORMAT ? &s->fs : &s->device;
 	struct err e;
 
 	if (action == DO_ATTACH)
 		s->claimed = 0;
 	if (action < DO_ATTACH)
-		say(s, &v->facts, mirror_verb_of(action));
+		say(s, &v->facts, drbd_volume_verb_of(action));
 	else if (l->failures && l->failed == action && clock_mono_ms() < l->retry_ms)
 		return;
 	else if (action == DO_ABORT && v->facts.device.frozen && kill_users(s, &e))
@@ -289,11 +291,11 @@ static void act(struct slot *s, const struct sight *v, enum mirror_action action
 
 /* --- reports --- */
 
-static struct str trouble_of(const struct slot *s, const struct mirror_facts *f)
+static struct str trouble_of(const struct slot *s, const struct drbd_volume_facts *f)
 {
-	if (mirror_disk_failed(f))
+	if (drbd_volume_disk_failed(f))
 		return STR("its disk has failed");
-	if (f->is_home && f->device.exists && f->attached && !mirror_disk_is_usable(f))
+	if (f->is_home && f->device.exists && f->attached && !drbd_volume_disk_is_usable(f))
 		return STR("its copy is missing or incomplete; restore a snapshot");
 	if (s->fs.failures)
 		return str_of(s->fs.error.msg);
@@ -307,16 +309,16 @@ static void reported(void *ctx, const struct err *e, struct str payload)
 	((struct slot *)ctx)->reporting = false;
 }
 
-static void report(struct slot *s, const struct mirror_facts *f)
+static void report(struct slot *s, const struct drbd_volume_facts *f)
 {
-	const struct volume_mirror *m = f->record;
-	struct mirror_step q = mirror_step_of(m, MIRROR_REPORT);
+	const struct drbd_volume *m = f->record;
+	struct drbd_volume_step q = drbd_volume_step_of(m, DRBD_VOLUME_REPORT);
 	bool news;
 
 	q.error = trouble_of(s, f);
 	q.apart = f->device.link < DRBD_RESYNC || f->device.peer_disk == DRBD_DISKLESS;
 	q.percent = q.apart ? 0 : 100 - f->device.unsynced / (m->size / 100);
-	q.restarted = mirror_has_restarted(f);
+	q.restarted = drbd_volume_has_restarted(f);
 	news = !str_eq(q.error, f->is_home ? m->home_error : m->standby_error);
 	if (f->is_home && !m->in_sync)
 		news |= q.apart != !!m->apart.ns || q.percent != m->percent;
@@ -326,7 +328,8 @@ static void report(struct slot *s, const struct mirror_facts *f)
 		return;
 	s->reporting = true;
 	s->report_ms = clock_mono_ms() + REPORT_MS;
-	node_command(mirrors.n, m->account, CMD_MIRROR_STEP, mirror_step_fields, &q, reported, s);
+	node_command(mirrors.n, m->account, CMD_DRBD_VOLUME_STEP, drbd_volume_step_fields, &q,
+	             reported, s);
 }
 
 /* --- looking --- */
@@ -348,7 +351,7 @@ static bool peers_eq(const struct drbd_peers *a, const struct drbd_peers *b)
 
 static int read_records(struct view_txn *t, struct arena *a, struct sight *v, struct err *e)
 {
-	const struct volume_mirror *m = v->wanted;
+	const struct drbd_volume *m = v->wanted;
 	struct str id = str_eq(m->home, mirrors.n->id) ? m->standby : m->home;
 	struct node other = { 0 };
 
@@ -356,7 +359,7 @@ static int read_records(struct view_txn *t, struct arena *a, struct sight *v, st
 	             &v->volume, e) < 0 ||
 	    view_get(t, a, key_make(a, KEY_NODE, id), node_fields, &other, e) < 0)
 		return -1;
-	v->peers.port = (uint16_t)(MIRROR_PORT_FIRST + m->slot);
+	v->peers.port = (uint16_t)(DRBD_PORT_FIRST + m->slot);
 	address_ip(mirrors.n->address, &v->peers.self);
 	address_ip(other.address, &v->peers.other);
 	return 0;
@@ -364,8 +367,7 @@ static int read_records(struct view_txn *t, struct arena *a, struct sight *v, st
 
 static void observe(struct slot *s, struct arena *a, struct sight *v, struct drbd_status device)
 {
-	const struct volume_mirror *m =
-		v->wanted && str_is(v->wanted->id, s->id) ? v->wanted : NULL;
+	const struct drbd_volume *m = v->wanted && str_is(v->wanted->id, s->id) ? v->wanted : NULL;
 	struct drbd_peers linked;
 
 	if (m && !s->volume.n) {
@@ -375,12 +377,13 @@ static void observe(struct slot *s, struct arena *a, struct sight *v, struct drb
 	s->looked_at = true;
 	s->release &= v->volume.hold.n > 0;
 	s->made &= m && !m->formatted && !v->volume.hold.n;
-	v->facts = (struct mirror_facts){
+	v->facts = (struct drbd_volume_facts){
 		.record = m,
 		.is_home = m && str_eq(m->home, mirrors.n->id),
 		.device = device,
 		.attached = faccessat(s->run, "attached", F_OK, 0) == 0,
-		.right_peer = mirror_peers_read(s->run, &linked) && peers_eq(&linked, &v->peers),
+		.right_peer =
+			drbd_volume_peers_read(s->run, &linked) && peers_eq(&linked, &v->peers),
 		.claimed = m && m->generation == s->claimed,
 		.held = v->volume.hold.n > 0,
 		.release = s->release,
@@ -408,8 +411,8 @@ static bool gives_up(struct slot *s, struct drbd_status device)
 
 static void step(struct slot *s, struct arena *a, struct sight *v, struct drbd_status device)
 {
-	const struct mirror_facts *f = &v->facts;
-	enum mirror_action action;
+	const struct drbd_volume_facts *f = &v->facts;
+	enum drbd_volume_action action;
 	bool was_ready = s->ready;
 
 	if (!s->id[0] && !device.exists && v->wanted)
@@ -425,7 +428,8 @@ static void step(struct slot *s, struct arena *a, struct sight *v, struct drbd_s
 		return;
 	if (f->record)
 		report(s, f);
-	action = s->id[0] ? mirror_plan(f) : DO_NOTHING; /* else the device is somebody else's */
+	/* else the device is somebody else's */
+	action = s->id[0] ? drbd_volume_plan(f) : DO_NOTHING;
 	if (action)
 		act(s, v, action);
 	else if ((!f->record || f->closing) && (!device.exists || !s->id[0]) && !f->fs_busy &&
@@ -438,23 +442,23 @@ static void step(struct slot *s, struct arena *a, struct sight *v, struct drbd_s
 static int guard_ports(const struct sight *sights, struct err *e)
 {
 	bool changed = false;
-	struct drbd_peers all[MIRROR_SLOTS];
+	struct drbd_peers all[DRBD_VOLUME_SLOTS];
 
-	for (int i = 0; i < MIRROR_SLOTS; i++) {
+	for (int i = 0; i < DRBD_VOLUME_SLOTS; i++) {
 		all[i] = mirrors.slots[i] ? sights[i].peers : (struct drbd_peers){ 0 };
 		changed |= !peers_eq(&all[i], &mirrors.guarded[i]);
 	}
-	if (changed && mirror_ports_guard(mirrors.n->rt.cgroups.instance, all, MIRROR_SLOTS, e))
+	if (changed && drbd_ports_guard(mirrors.n->rt.cgroups.instance, all, DRBD_VOLUME_SLOTS, e))
 		return -1;
 	memcpy(mirrors.guarded, all, sizeof all);
 	return 0;
 }
 
 /* Not a copy that was replaced, or given up with its lost node: that may still have users. */
-static bool is_removed(struct view_txn *t, struct arena *a, const struct volume_mirrors *all,
+static bool is_removed(struct view_txn *t, struct arena *a, const struct drbd_volumes *all,
                        struct str id)
 {
-	struct str key = key_make(a, KEY_UNMIRROR, mirrors.n->id, id);
+	struct str key = key_make(a, KEY_DRBD_DISCARD, mirrors.n->id, id);
 
 	if (view_get_raw(t, a, key, &(struct str){ 0 }, NULL) != 1)
 		return false;
@@ -470,24 +474,24 @@ static int resyncs_ahead(const struct sight *sights, const struct sight *v)
 
 	if (!v->wanted || v->device.link != DRBD_RESYNC)
 		return 0;
-	for (const struct sight *o = sights; o < sights + MIRROR_SLOTS; o++)
-		count += o->wanted && mirror_resync_is_ahead(o->wanted, &o->device, v->wanted);
+	for (const struct sight *o = sights; o < sights + DRBD_VOLUME_SLOTS; o++)
+		count += o->wanted && drbd_volume_resync_is_ahead(o->wanted, &o->device, v->wanted);
 	return count;
 }
 
 /* The order matters: first the state, then whether a child is at work, then the kernel. */
 static int look_at_all(struct view_txn *t, struct arena *a, struct err *e)
 {
-	struct sight *sights = arena_new_n(a, struct sight, MIRROR_SLOTS);
-	bool idle[MIRROR_SLOTS] = { 0 };
-	struct volume_mirrors all = { 0 };
+	struct sight *sights = arena_new_n(a, struct sight, DRBD_VOLUME_SLOTS);
+	bool idle[DRBD_VOLUME_SLOTS] = { 0 };
+	struct drbd_volumes all = { 0 };
 	struct strs in_use = { 0 };
 	struct str proc, self = mirrors.n->id;
 
-	if (view_list(t, a, STR(KEY_MIRROR "/"), mirror_fields, sizeof *all.v, &all, e))
+	if (view_list(t, a, STR(KEY_DRBD_VOLUME "/"), drbd_volume_fields, sizeof *all.v, &all, e))
 		return -1;
-	for (const struct volume_mirror *m = all.v; m < all.v + all.n; m++) {
-		int i = (int)((uint64_t)m->slot % MIRROR_SLOTS);
+	for (const struct drbd_volume *m = all.v; m < all.v + all.n; m++) {
+		int i = (int)((uint64_t)m->slot % DRBD_VOLUME_SLOTS);
 
 		if (!str_eq(m->home, self) && !str_eq(m->standby, self))
 			continue;
@@ -497,7 +501,7 @@ static int look_at_all(struct view_txn *t, struct arena *a, struct err *e)
 		    (!mirrors.slots[i] && !mirrors.close_by_ms && !slot_open(i, e)))
 			return -1;
 	}
-	for (int i = 0; i < MIRROR_SLOTS; i++) {
+	for (int i = 0; i < DRBD_VOLUME_SLOTS; i++) {
 		struct slot *s = mirrors.slots[i];
 
 		if (!s)
@@ -509,15 +513,15 @@ static int look_at_all(struct view_txn *t, struct arena *a, struct err *e)
 	}
 	if (drbd_proc_read(a, &proc, e) || guard_ports(sights, e))
 		return -1;
-	for (int i = 0; i < MIRROR_SLOTS; i++)
+	for (int i = 0; i < DRBD_VOLUME_SLOTS; i++)
 		if (mirrors.slots[i])
-			sights[i].device = drbd_status(proc, MIRROR_PORT_FIRST + i);
-	for (int i = 0; i < MIRROR_SLOTS; i++) {
+			sights[i].device = drbd_status(proc, DRBD_PORT_FIRST + i);
+	for (int i = 0; i < DRBD_VOLUME_SLOTS; i++) {
 		sights[i].facts.resyncs_ahead = resyncs_ahead(sights, &sights[i]);
 		if (idle[i])
 			step(mirrors.slots[i], a, &sights[i], sights[i].device);
 	}
-	mirror_files_sweep(mirrors.n, t, &in_use);
+	drbd_volume_files_sweep(mirrors.n, t, &in_use);
 	return 0;
 }
 
@@ -545,41 +549,43 @@ static void begin(struct node_role *n)
 	mirrors.timer.fire = look;
 	path_list(&a, n->rt.run, "mirrors", &names, NULL);
 	for (size_t i = 0; i < names.n; i++)
-		if (str_to_i64(names.v[i], &number) && number >= 0 && number < MIRROR_SLOTS)
+		if (str_to_i64(names.v[i], &number) && number >= 0 && number < DRBD_VOLUME_SLOTS)
 			slot_open((int)number, NULL);
 	look_within(0);
 }
 
-void mirrors_sync(struct node_role *n, struct view_txn *t)
+void drbd_volumes_sync(struct node_role *n, struct view_txn *t)
 {
 	if (!n->settled) /* its view may be from before a promotion */
 		return;
 	if (!mirrors.n)
 		begin(n);
-	if (mirrors.count || view_count(t, STR(KEY_MIRROR "/")) ||
-	    view_count(t, STR(KEY_UNMIRROR "/")))
+	if (mirrors.count || view_count(t, STR(KEY_DRBD_VOLUME "/")) ||
+	    view_count(t, STR(KEY_DRBD_DISCARD "/")))
 		look_within(SOON_MS);
 }
 
 /* --- for the rest of the role --- */
 
-bool mirrors_has(struct view_txn *t, struct str account, struct str volume)
+bool drbd_volumes_has(struct view_txn *t, struct str account, struct str volume)
 {
 	auto_arena a = ARENA_INIT;
 
-	return view_get_raw(t, &a, mirror_key(&a, account, volume), &(struct str){ 0 }, NULL) != 0;
+	return view_get_raw(t, &a, drbd_volume_key(&a, account, volume), &(struct str){ 0 },
+	                    NULL) != 0;
 }
 
-int mirrors_check(struct node_role *n, struct view_txn *t, struct str account, struct str volume,
-                  struct err *e)
+int drbd_volumes_check(struct node_role *n, struct view_txn *t, struct str account,
+                       struct str volume, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct volume_mirror m = { 0 };
+	struct drbd_volume m = { 0 };
 	const struct slot *s;
 
-	if (view_get(t, &a, mirror_key(&a, account, volume), mirror_public_fields, &m, e) < 0)
+	if (view_get(t, &a, drbd_volume_key(&a, account, volume), drbd_volume_public_fields, &m,
+	             e) < 0)
 		return -1;
-	s = mirrors.slots[(uint64_t)m.slot % MIRROR_SLOTS];
+	s = mirrors.slots[(uint64_t)m.slot % DRBD_VOLUME_SLOTS];
 	if (!str_eq(m.home, n->id) || (s && s->ready && str_is(m.id, s->id) && m.formatted &&
 	                               !s->release && is_mounted(s, &a)))
 		return 0;
@@ -590,20 +596,21 @@ int mirrors_check(struct node_role *n, struct view_txn *t, struct str account, s
 	               STR_ARG(volume));
 }
 
-int mirrors_check_container(struct node_role *n, struct view_txn *t, const struct container *c,
-                            struct err *e)
+int drbd_volumes_check_container(struct node_role *n, struct view_txn *t, const struct container *c,
+                                 struct err *e)
 {
 	for (const struct mount_point *m = c->mounts.v; m < c->mounts.v + c->mounts.n; m++)
-		if (volume_is_mirrored(&m->options) && mirrors_check(n, t, c->account, m->name, e))
+		if (volume_has_two_copies(&m->options) &&
+		    drbd_volumes_check(n, t, c->account, m->name, e))
 			return -1;
 	return 0;
 }
 
-bool mirrors_release(const struct migration *m)
+bool drbd_volumes_release(const struct migration *m)
 {
 	bool done = true;
 
-	for (int i = 0; i < MIRROR_SLOTS; i++) /* not looked at since this role has started */
+	for (int i = 0; i < DRBD_VOLUME_SLOTS; i++) /* not looked at since this role has started */
 		done &= !mirrors.slots[i] || mirrors.slots[i]->looked_at;
 	done &= mirrors.n != NULL;
 	for (size_t i = 0; i < m->volumes.n; i++) {
@@ -619,7 +626,7 @@ bool mirrors_release(const struct migration *m)
 	return done;
 }
 
-bool mirrors_close(struct node_role *n)
+bool drbd_volumes_close(struct node_role *n)
 {
 	if (!mirrors.count)
 		return true;

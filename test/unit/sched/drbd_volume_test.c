@@ -1,5 +1,5 @@
-/* The resyncs of many volumes. test/sim/mirror.c has the life of one. */
-#include "sched/mirror.h"
+/* The resyncs of many volumes. test/sim/drbd_volume.c has the life of one. */
+#include "sched/drbd_volume.h"
 
 #include "unit/test.h"
 
@@ -7,7 +7,7 @@
 #define VOLUMES 12
 
 static struct pairing {
-	struct volume_mirror record;
+	struct drbd_volume record;
 	int nodes[2]; /* the home, the standby */
 	bool paused[2];
 } all[VOLUMES];
@@ -28,22 +28,23 @@ static struct drbd_status device_of(const struct pairing *p, int side)
 /* Returns whether the node did anything. */
 static bool look(struct pairing *p, int side)
 {
-	struct mirror_facts f = { .record = &p->record,
-		                  .is_home = side == 0,
-		                  .device = device_of(p, side),
-		                  .attached = true,
-		                  .right_peer = true,
-		                  .mounted = side == 0 };
-	enum mirror_action action;
+	struct drbd_volume_facts f = { .record = &p->record,
+		                       .is_home = side == 0,
+		                       .device = device_of(p, side),
+		                       .attached = true,
+		                       .right_peer = true,
+		                       .mounted = side == 0 };
+	enum drbd_volume_action action;
 
 	for (const struct pairing *o = all; o < all + VOLUMES; o++) {
 		int its_side = o->nodes[1] == p->nodes[side];
 		struct drbd_status device = device_of(o, its_side);
 
 		if (o->nodes[its_side] == p->nodes[side])
-			f.resyncs_ahead += mirror_resync_is_ahead(&o->record, &device, &p->record);
+			f.resyncs_ahead +=
+				drbd_volume_resync_is_ahead(&o->record, &device, &p->record);
 	}
-	action = mirror_plan(&f);
+	action = drbd_volume_plan(&f);
 	if (!action)
 		return false;
 	REQUIRE(action == (p->paused[side] ? DO_RESUME_SYNC : DO_PAUSE_SYNC));
@@ -87,7 +88,7 @@ TEST(a_node_runs_two_resyncs_at_most_and_all_of_them_end)
 			all[i] = (struct pairing){
 				.record = { .id = str_make(&"abcdefghijkl"[i], 1),
 				            .formatted = true,
-				            .size = MIRROR_SIZE_MIN << test_rand() % 3 },
+				            .size = DRBD_VOLUME_SIZE_MIN << test_rand() % 3 },
 				.nodes = { home,
 				           (home + 1 + (int)(test_rand() % (NODES - 1))) % NODES },
 			};

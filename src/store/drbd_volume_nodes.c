@@ -1,5 +1,5 @@
-/* Which nodes and which slot a volume with two copies gets. See mirror.h. */
-#include "store/mirror.h"
+/* Which nodes and which slot a volume with two copies gets. See drbd_volume.h. */
+#include "store/drbd_volume.h"
 
 #include "store/migration.h"
 
@@ -7,16 +7,18 @@
 
 #define NODES_MIN 3 /* two alone lose their quorum with either */
 
-int mirror_load(struct command_env *c, struct str account, struct str volume,
-                struct volume_mirror *m, struct err *e)
+int drbd_volume_load(struct command_env *c, struct str account, struct str volume,
+                     struct drbd_volume *m, struct err *e)
 {
-	*m = (struct volume_mirror){ 0 };
-	return txn_get(c->t, c->a, mirror_key(c->a, account, volume), mirror_fields, m, e);
+	*m = (struct drbd_volume){ 0 };
+	return txn_get(c->t, c->a, drbd_volume_key(c->a, account, volume), drbd_volume_fields, m,
+	               e);
 }
 
-int mirror_save(struct command_env *c, const struct volume_mirror *m, struct err *e)
+int drbd_volume_save(struct command_env *c, const struct drbd_volume *m, struct err *e)
 {
-	return txn_put(c->t, mirror_key(c->a, m->account, m->volume), mirror_fields, m, e);
+	return txn_put(c->t, drbd_volume_key(c->a, m->account, m->volume), drbd_volume_fields, m,
+	               e);
 }
 
 static int load_list(struct command_env *c, struct str prefix, const struct field *f, size_t size,
@@ -35,9 +37,9 @@ static int load_list(struct command_env *c, struct str prefix, const struct fiel
 	return 0;
 }
 
-int mirrors_load(struct command_env *c, struct volume_mirrors *all, struct err *e)
+int drbd_volumes_load(struct command_env *c, struct drbd_volumes *all, struct err *e)
 {
-	return load_list(c, STR(KEY_MIRROR "/"), mirror_fields, sizeof *all->v, all, e);
+	return load_list(c, STR(KEY_DRBD_VOLUME "/"), drbd_volume_fields, sizeof *all->v, all, e);
 }
 
 static int nodes_load(struct command_env *c, struct nodes *all, struct err *e)
@@ -66,20 +68,21 @@ static int check_drbd(const struct node *n, struct err *e)
 	               STR_ARG(n->drbd.n ? n->drbd : STR("it has not said whether it has DRBD")));
 }
 
-int mirror_check_new(struct command_env *c, const struct volume *v, struct err *e)
+int drbd_volume_check_new(struct command_env *c, const struct volume *v, struct err *e)
 {
 	size_t ready = 0, large = 0;
 	struct strs own;
 	struct nodes all;
 
-	if (!volume_is_mirrored(&v->options))
+	if (!volume_has_two_copies(&v->options))
 		return 0;
-	if (!records_known(c, RECORDS_MIRRORS))
+	if (!records_known(c, RECORDS_DRBD_VOLUMES))
 		return err_set(e, EPERM,
 		               "copies=2 needs this release of triton on every node; finish the "
 		               "upgrade");
-	if (nodes_load(c, &all, e) || txn_keys(c->t, c->a, key_prefix(c->a, KEY_MIRROR, v->account),
-	                                       MIRRORS_OF_ACCOUNT, &own, e))
+	if (nodes_load(c, &all, e) ||
+	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_DRBD_VOLUME, v->account),
+	             DRBD_VOLUMES_OF_ACCOUNT, &own, e))
 		return -1;
 	if (all.n < NODES_MIN)
 		return err_set(
@@ -99,45 +102,45 @@ int mirror_check_new(struct command_env *c, const struct volume *v, struct err *
 	if (large < 2)
 		return err_set(e, EINVAL, "no two nodes with DRBD have a disk of %lld MiB",
 		               (long long)(v->size >> 20));
-	if (own.n == MIRRORS_OF_ACCOUNT && !c->operator_)
+	if (own.n == DRBD_VOLUMES_OF_ACCOUNT && !c->operator_)
 		return err_set(e, EPERM, "account %.*s has %d volumes with two copies; remove one",
-		               STR_ARG(v->account), MIRRORS_OF_ACCOUNT);
+		               STR_ARG(v->account), DRBD_VOLUMES_OF_ACCOUNT);
 	return 0;
 }
 
 /* --- the standby --- */
 
-static bool has_copy(const struct volume_mirror *m, struct str node)
+static bool has_copy(const struct drbd_volume *m, struct str node)
 {
 	return str_eq(m->home, node) || str_eq(m->standby, node);
 }
 
-static struct str discard_key(struct command_env *c, const struct volume_mirror *m, struct str node)
+static struct str discard_key(struct command_env *c, const struct drbd_volume *m, struct str node)
 {
-	return key_make(c->a, KEY_UNMIRROR, node, m->id);
+	return key_make(c->a, KEY_DRBD_DISCARD, node, m->id);
 }
 
-static int discard(struct command_env *c, const struct volume_mirror *m, struct str node,
+static int discard(struct command_env *c, const struct drbd_volume *m, struct str node,
                    struct err *e)
 {
 	return node_of(c, node).id.n ? txn_put_raw(c->t, discard_key(c, m, node), STR(""), e) : 0;
 }
 
 /* `left`: bytes of its disk that no copy would take. */
-static int check_node(struct command_env *c, const struct volume_mirrors *all,
-                      const struct volume_mirror *m, const struct node *n, int64_t *left,
+static int check_node(struct command_env *c, const struct drbd_volumes *all,
+                      const struct drbd_volume *m, const struct node *n, int64_t *left,
                       struct err *e)
 {
 	if (node_check_open(c, n->id, &(struct str){ 0 }, e) || check_drbd(n, e))
 		return -1;
 	*left = n->disk - m->size;
-	for (const struct volume_mirror *o = all->v; o < all->v + all->n; o++) {
+	for (const struct drbd_volume *o = all->v; o < all->v + all->n; o++) {
 		if (!has_copy(o, n->id) || str_eq(o->id, m->id))
 			continue;
 		*left -= o->size;
 		if (o->slot == m->slot)
 			return err_set(e, ENOSPC, "node %.*s uses port %lld for another volume",
-			               STR_ARG(n->name), MIRROR_PORT_FIRST + (long long)m->slot);
+			               STR_ARG(n->name), DRBD_PORT_FIRST + (long long)m->slot);
 	}
 	if (*left <= 0)
 		return err_set(e, ENOSPC, "node %.*s has no room for a copy of %lld MiB",
@@ -148,17 +151,17 @@ static int check_node(struct command_env *c, const struct volume_mirrors *all,
 	return 0;
 }
 
-int mirror_check_standby(struct command_env *c, const struct volume_mirror *m, struct str node,
-                         struct err *e)
+int drbd_volume_check_standby(struct command_env *c, const struct drbd_volume *m, struct str node,
+                              struct err *e)
 {
 	struct node n = node_of(c, node);
-	struct volume_mirrors all;
+	struct drbd_volumes all;
 
-	return mirrors_load(c, &all, e) ? -1 : check_node(c, &all, m, &n, &(int64_t){ 0 }, e);
+	return drbd_volumes_load(c, &all, e) ? -1 : check_node(c, &all, m, &n, &(int64_t){ 0 }, e);
 }
 
-int mirror_set_standby(struct command_env *c, struct volume_mirror *m, struct str node,
-                       struct err *e)
+int drbd_volume_set_standby(struct command_env *c, struct drbd_volume *m, struct str node,
+                            struct err *e)
 {
 	if (m->standby.n && discard(c, m, m->standby, e))
 		return -1;
@@ -171,24 +174,24 @@ int mirror_set_standby(struct command_env *c, struct volume_mirror *m, struct st
 }
 
 /* A container fails over only if all its volumes have the same standby. */
-static bool stands_by_for_sibling(const struct volume_mirrors *all, const struct volume_mirror *m,
+static bool stands_by_for_sibling(const struct drbd_volumes *all, const struct drbd_volume *m,
                                   struct str node)
 {
-	for (const struct volume_mirror *o = all->v; o < all->v + all->n; o++)
+	for (const struct drbd_volume *o = all->v; o < all->v + all->n; o++)
 		if (str_eq(o->account, m->account) && str_eq(o->home, m->home) &&
 		    str_eq(o->standby, node))
 			return true;
 	return false;
 }
 
-int mirror_replace_standby(struct command_env *c, struct volume_mirror *m, struct err *e)
+int drbd_volume_replace_standby(struct command_env *c, struct drbd_volume *m, struct err *e)
 {
 	struct str best = STR_NONE;
 	int64_t most = 0, left;
-	struct volume_mirrors all;
+	struct drbd_volumes all;
 	struct nodes nodes;
 
-	if (mirrors_load(c, &all, e) || nodes_load(c, &nodes, e))
+	if (drbd_volumes_load(c, &all, e) || nodes_load(c, &nodes, e))
 		return -1;
 	err_set(e, ENOSPC, "there is no other node");
 	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++) {
@@ -201,21 +204,21 @@ int mirror_replace_standby(struct command_env *c, struct volume_mirror *m, struc
 			most = left;
 		}
 	}
-	return best.n ? mirror_set_standby(c, m, best, e) : -1;
+	return best.n ? drbd_volume_set_standby(c, m, best, e) : -1;
 }
 
 /* --- ports --- */
 
-int mirror_port_check(struct command_env *c, struct str proto, int64_t port, struct err *e)
+int drbd_port_check(struct command_env *c, struct str proto, int64_t port, struct err *e)
 {
-	struct volume_mirrors all;
+	struct drbd_volumes all;
 
-	if (!str_is(proto, "tcp") || port < MIRROR_PORT_FIRST || port > MIRROR_PORT_LAST)
+	if (!str_is(proto, "tcp") || port < DRBD_PORT_FIRST || port > DRBD_PORT_LAST)
 		return 0;
-	if (mirrors_load(c, &all, e))
+	if (drbd_volumes_load(c, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
-		if (MIRROR_PORT_FIRST + all.v[i].slot == port)
+		if (DRBD_PORT_FIRST + all.v[i].slot == port)
 			return err_set(
 				e, EBUSY,
 				"port %lld is used by a volume with two copies; choose another",
@@ -224,17 +227,17 @@ int mirror_port_check(struct command_env *c, struct str proto, int64_t port, str
 }
 
 /* The one that is used least, so that most nodes can be the standby. */
-static int choose_slot(struct command_env *c, const struct volume_mirrors *all,
-                       struct volume_mirror *m, struct err *e)
+static int choose_slot(struct command_env *c, const struct drbd_volumes *all, struct drbd_volume *m,
+                       struct err *e)
 {
-	size_t users[MIRROR_SLOTS] = { 0 }, least = all->n + 1;
+	size_t users[DRBD_VOLUME_SLOTS] = { 0 }, least = all->n + 1;
 	struct strs published;
 
-	for (const struct volume_mirror *o = all->v; o < all->v + all->n; o++)
-		users[o->slot % MIRROR_SLOTS] += has_copy(o, m->home) ? all->n + 1 : 1;
-	for (int slot = 0; slot < MIRROR_SLOTS && least; slot++) {
+	for (const struct drbd_volume *o = all->v; o < all->v + all->n; o++)
+		users[o->slot % DRBD_VOLUME_SLOTS] += has_copy(o, m->home) ? all->n + 1 : 1;
+	for (int slot = 0; slot < DRBD_VOLUME_SLOTS && least; slot++) {
 		if (txn_keys(c->t, c->a,
-		             arena_printf(c->a, KEY_PORT "/tcp/%d/", MIRROR_PORT_FIRST + slot), 1,
+		             arena_printf(c->a, KEY_PORT "/tcp/%d/", DRBD_PORT_FIRST + slot), 1,
 		             &published, e))
 			return -1;
 		if (!published.n && users[slot] < least) {
@@ -244,16 +247,16 @@ static int choose_slot(struct command_env *c, const struct volume_mirrors *all,
 	}
 	return least <= all->n ? 0
 	                       : err_set(e, ENOSPC, "its node has no free port from %d to %d",
-	                                 MIRROR_PORT_FIRST, MIRROR_PORT_LAST);
+	                                 DRBD_PORT_FIRST, DRBD_PORT_LAST);
 }
 
 /* --- beginning and end --- */
 
 /* ENOSPC may leave `m` with a home and no standby. */
-static int place(struct command_env *c, const struct volume *v, struct volume_mirror *m,
+static int place(struct command_env *c, const struct volume *v, struct drbd_volume *m,
                  struct err *e)
 {
-	struct volume_mirror fresh = {
+	struct drbd_volume fresh = {
 		.account = v->account,
 		.volume = v->name,
 		.id = str_head(alloc_id(c), 32),
@@ -264,55 +267,55 @@ static int place(struct command_env *c, const struct volume *v, struct volume_mi
 		.apart.ns = c->now_ns,
 	};
 	struct node home = node_of(c, v->node);
-	struct volume_mirrors all;
+	struct drbd_volumes all;
 
-	if (mirrors_load(c, &all, e) || choose_slot(c, &all, &fresh, e) ||
+	if (drbd_volumes_load(c, &all, e) || choose_slot(c, &all, &fresh, e) ||
 	    check_node(c, &all, &fresh, &home, &(int64_t){ 0 }, e))
 		return -1;
 	*m = fresh;
-	return mirror_replace_standby(c, m, e);
+	return drbd_volume_replace_standby(c, m, e);
 }
 
-int mirror_create(struct command_env *c, const struct volume *v, struct err *e)
+int drbd_volume_create(struct command_env *c, const struct volume *v, struct err *e)
 {
-	struct volume_mirror m = { 0 };
+	struct drbd_volume m = { 0 };
 
-	if (!volume_is_mirrored(&v->options) || !v->node.n)
+	if (!volume_has_two_copies(&v->options) || !v->node.n)
 		return 0;
-	if (mirror_check_new(c, v, e) || place(c, v, &m, e))
+	if (drbd_volume_check_new(c, v, e) || place(c, v, &m, e))
 		return err_wrap(e, "volume %.*s cannot have two copies", STR_ARG(v->name));
-	return mirror_save(c, &m, e);
+	return drbd_volume_save(c, &m, e);
 }
 
-int mirror_drop(struct command_env *c, const struct volume *v, struct err *e)
+int drbd_volume_drop(struct command_env *c, const struct volume *v, struct err *e)
 {
-	struct volume_mirror m;
-	int found = mirror_load(c, v->account, v->name, &m, e);
+	struct drbd_volume m;
+	int found = drbd_volume_load(c, v->account, v->name, &m, e);
 
 	if (found <= 0)
 		return found;
 	if (!place_lost(c, m.home) && (discard(c, &m, m.home, e) || discard(c, &m, m.standby, e)))
 		return -1;
-	return txn_del(c->t, mirror_key(c->a, v->account, v->name), e);
+	return txn_del(c->t, drbd_volume_key(c->a, v->account, v->name), e);
 }
 
-int mirror_rehome(struct command_env *c, const struct volume *v, struct err *e)
+int drbd_volume_rehome(struct command_env *c, const struct volume *v, struct err *e)
 {
-	struct volume_mirror m = { 0 };
+	struct drbd_volume m = { 0 };
 
-	if (!volume_is_mirrored(&v->options))
+	if (!volume_has_two_copies(&v->options))
 		return 0;
-	if (mirror_drop(c, v, e) || (place(c, v, &m, e) && e->code != ENOSPC))
+	if (drbd_volume_drop(c, v, e) || (place(c, v, &m, e) && e->code != ENOSPC))
 		return -1;
-	return m.id.n ? mirror_save(c, &m, e) : 0;
+	return m.id.n ? drbd_volume_save(c, &m, e) : 0;
 }
 
-struct str mirror_restore_target(struct command_env *c, struct str volume)
+struct str drbd_volume_restore_target(struct command_env *c, struct str volume)
 {
 	struct volume v = { 0 };
 	struct nodes all;
 
-	if (volume_load(c, volume, &v, NULL) || !volume_is_mirrored(&v.options) ||
+	if (volume_load(c, volume, &v, NULL) || !volume_has_two_copies(&v.options) ||
 	    nodes_load(c, &all, NULL))
 		return STR_NONE;
 	for (const struct node *n = all.v; n < all.v + all.n; n++)

@@ -1,21 +1,21 @@
-#include "api/tasks.h"
+#include "api/background.h"
 
 #include "base/clock.h"
-#include "model/node_role.h"
+#include "model/node_kind.h"
 #include "os/proc.h"
 
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define TASKS_MAX         4 /* of each kind */
-#define TASKS_PER_ACCOUNT 2
-#define SCAN_MIN_MS       100
-#define SCAN_IDLE_MS      5000
+#define THREADS_MAX         4 /* of each kind */
+#define THREADS_PER_ACCOUNT 2
+#define SCAN_MIN_MS         100
+#define SCAN_IDLE_MS        5000
 
-struct task {
-	struct task *next;
+struct thread {
+	struct thread *next;
 	atomic_bool ended;
-	task_fn *fn;
+	background_fn *fn;
 	struct str id;
 	struct arena names;
 	struct listener listener;
@@ -23,12 +23,12 @@ struct task {
 	struct req req;
 };
 
-static task_scan_fn *const *all_scanners;
-static struct task *tasks; /* only the scanning thread touches the list */
+static background_scan_fn *const *all_scanners;
+static struct thread *threads; /* only the scanning thread touches the list */
 
-static void *task_main(void *arg)
+static void *thread_main(void *arg)
 {
-	struct task *t = arg;
+	struct thread *t = arg;
 	struct err e;
 
 	if (api_fresh(t->listener.ctx, &t->req.arena, &e) == 0)
@@ -39,20 +39,20 @@ static void *task_main(void *arg)
 	return NULL;
 }
 
-void task_run(struct api *api, task_fn *fn, struct str account, struct str id)
+void background_run(struct api *api, background_fn *fn, struct str account, struct str id)
 {
-	const struct task_limits limits = { TASKS_MAX, TASKS_PER_ACCOUNT };
+	const struct background_limits limits = { THREADS_MAX, THREADS_PER_ACCOUNT };
 
-	task_run_within(api, fn, account, id, limits);
+	background_run_within(api, fn, account, id, limits);
 }
 
-void task_run_within(struct api *api, task_fn *fn, struct str account, struct str id,
-                     struct task_limits limits)
+void background_run_within(struct api *api, background_fn *fn, struct str account, struct str id,
+                           struct background_limits limits)
 {
 	size_t all = 0, own = 0;
-	struct task *t;
+	struct thread *t;
 
-	for (t = tasks; t; t = t->next) {
+	for (t = threads; t; t = t->next) {
 		bool same_account = t->fn == fn && str_eq(t->caller.login, account);
 
 		all += t->fn == fn;
@@ -62,16 +62,16 @@ void task_run_within(struct api *api, task_fn *fn, struct str account, struct st
 			return;
 	}
 	t = or_die(malloc(sizeof *t));
-	*t = (struct task){ .next = tasks, .fn = fn, .listener.ctx = api };
+	*t = (struct thread){ .next = threads, .fn = fn, .listener.ctx = api };
 	t->req = (struct req){ .listener = &t->listener, .principal = &t->caller };
 	t->id = arena_str(&t->names, id);
 	t->caller.login = arena_str(&t->names, account);
-	tasks = t;
-	if (proc_thread(task_main, t))
+	threads = t;
+	if (proc_thread(thread_main, t))
 		t->ended = true;
 }
 
-bool task_node_is_ours(const struct api *api, struct view_txn *t, struct str node)
+bool background_node_is_ours(const struct api *api, struct view_txn *t, struct str node)
 {
 	auto_arena a = ARENA_INIT;
 	struct nodes all = { 0 };
@@ -86,8 +86,8 @@ bool task_node_is_ours(const struct api *api, struct view_txn *t, struct str nod
 
 static void reap(void)
 {
-	for (struct task **at = &tasks; *at;) {
-		struct task *t = *at;
+	for (struct thread **at = &threads; *at;) {
+		struct thread *t = *at;
 
 		if (!t->ended) {
 			at = &t->next;
@@ -111,18 +111,18 @@ static void *scan_main(void *arg)
 
 		reap();
 		if (view_begin(api->view, &t, &e) == 0)
-			for (task_scan_fn *const *scan = all_scanners; *scan; scan++)
+			for (background_scan_fn *const *scan = all_scanners; *scan; scan++)
 				(*scan)(api, &t);
 		view_end(&t);
 		clock_sleep_ms(SCAN_MIN_MS +
 		               (int)MIN(20 * (clock_mono_ms() - began_ms), SCAN_IDLE_MS));
-		if (!tasks)
+		if (!threads)
 			view_wait(api->view, seen + 1, SCAN_IDLE_MS);
 	}
 	return NULL;
 }
 
-int tasks_start(struct api *api, task_scan_fn *const *scanners, struct err *e)
+int background_start(struct api *api, background_scan_fn *const *scanners, struct err *e)
 {
 	all_scanners = scanners;
 	return proc_thread(scan_main, api) ? err_sys(e, "start a thread") : 0;

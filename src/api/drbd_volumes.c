@@ -1,4 +1,4 @@
-#include "api/mirrors.h"
+#include "api/drbd_volumes.h"
 
 #include "model/keys.h"
 
@@ -11,20 +11,20 @@ static struct node node_of(struct view_txn *t, struct arena *a, struct str id)
 }
 
 /* Without both nodes there are not two current copies, whatever the record allows. */
-static bool has_both(struct view_txn *t, struct arena *a, const struct volume_mirror *m)
+static bool has_both(struct view_txn *t, struct arena *a, const struct drbd_volume *m)
 {
 	return !str_is(node_of(t, a, m->home).state, "lost") &&
 	       !str_is(node_of(t, a, m->standby).state, "lost");
 }
 
-static struct str error_of(struct arena *a, const struct volume_mirror *m, const struct node *home,
+static struct str error_of(struct arena *a, const struct drbd_volume *m, const struct node *home,
                            const struct node *standby)
 {
 	bool lost = str_is(home->state, "lost");
 
 	if (lost && !m->in_sync)
 		return STR("the standby lacks writes; wait for the home, or restore a snapshot");
-	if (m->stuck.n && !lost && mirror_is_offered(m))
+	if (m->stuck.n && !lost && drbd_volume_is_offered(m))
 		return m->stuck;
 	if (m->stuck.n && (lost || m->home_error.n || node_is_leaving(home)))
 		return arena_printf(a, "it stays on %.*s: %.*s", STR_ARG(home->name),
@@ -37,40 +37,42 @@ static struct str error_of(struct arena *a, const struct volume_mirror *m, const
 	return m->standby.n ? STR_NONE : STR("no other active node has DRBD and room");
 }
 
-int mirror_summarize(struct view_txn *t, struct arena *a, const struct volume *v,
-                     struct mirror_summary *out, struct err *e)
+int drbd_volume_summarize(struct view_txn *t, struct arena *a, const struct volume *v,
+                          struct drbd_volume_summary *out, struct err *e)
 {
 	struct node home, standby;
-	struct volume_mirror m = { 0 };
+	struct drbd_volume m = { 0 };
 
-	*out = (struct mirror_summary){ 0 };
-	if (!volume_is_mirrored(&v->options))
+	*out = (struct drbd_volume_summary){ 0 };
+	if (!volume_has_two_copies(&v->options))
 		return 0;
-	if (view_get(t, a, mirror_key(a, v->account, v->name), mirror_public_fields, &m, e) < 0)
+	if (view_get(t, a, drbd_volume_key(a, v->account, v->name), drbd_volume_public_fields, &m,
+	             e) < 0)
 		return -1;
 	home = node_of(t, a, v->node);
 	standby = node_of(t, a, m.standby);
-	*out = (struct mirror_summary){ home.name, standby.name, STR("alone"), STR_NONE };
+	*out = (struct drbd_volume_summary){ home.name, standby.name, STR("alone"), STR_NONE };
 	if (!v->node.n) {
 		out->copies = STR("not used yet");
 	} else if (!m.id.n) {
 		out->error = STR("it was restored where DRBD is missing; create a volume from a "
 		                 "snapshot of it");
 	} else {
-		out->copies = has_both(t, a, &m) ? mirror_state(a, &m) : out->copies;
+		out->copies = has_both(t, a, &m) ? drbd_volume_state(a, &m) : out->copies;
 		out->error = error_of(a, &m, &home, &standby);
 	}
 	return 0;
 }
 
-int mirror_census_take(struct view_txn *t, struct mirror_census *out, struct err *e)
+int drbd_volume_census_take(struct view_txn *t, struct drbd_volume_census *out, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct volume_mirrors all = { 0 };
+	struct drbd_volumes all = { 0 };
 
-	if (view_list(t, &a, STR(KEY_MIRROR "/"), mirror_public_fields, sizeof *all.v, &all, e))
+	if (view_list(t, &a, STR(KEY_DRBD_VOLUME "/"), drbd_volume_public_fields, sizeof *all.v,
+	              &all, e))
 		return -1;
-	*out = (struct mirror_census){ .volumes = (int64_t)all.n };
+	*out = (struct drbd_volume_census){ .volumes = (int64_t)all.n };
 	for (size_t i = 0; i < all.n; i++)
 		out->degraded += !all.v[i].in_sync || !has_both(t, &a, &all.v[i]);
 	return 0;

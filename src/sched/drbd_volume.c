@@ -1,63 +1,63 @@
-#include "sched/mirror.h"
+#include "sched/drbd_volume.h"
 
 #include <errno.h>
 
 /* --- the arbiter --- */
 
-static bool is_allowed(const struct volume_mirror *m, struct str node, enum mirror_verb verb)
+static bool is_allowed(const struct drbd_volume *m, struct str node, enum drbd_volume_verb verb)
 {
 	bool from_home = str_eq(node, m->home);
 
 	switch (verb) {
-	case MIRROR_ALONE:
+	case DRBD_VOLUME_ALONE:
 		return from_home || str_eq(node, m->standby);
-	case MIRROR_IN_SYNC:
+	case DRBD_VOLUME_IN_SYNC:
 		return from_home && m->standby.n && m->formatted;
-	case MIRROR_FORMATTED:
+	case DRBD_VOLUME_FORMATTED:
 		return from_home;
-	case MIRROR_YIELD:
+	case DRBD_VOLUME_YIELD:
 		return from_home && m->in_sync;
-	case MIRROR_PROMOTE:
+	case DRBD_VOLUME_PROMOTE:
 		return m->in_sync;
-	case MIRROR_DECLINE:
-		return from_home && mirror_is_offered(m);
+	case DRBD_VOLUME_DECLINE:
+		return from_home && drbd_volume_is_offered(m);
 	default:
 		return false;
 	}
 }
 
-int mirror_decide(struct volume_mirror *m, struct str node, const struct mirror_step *q,
-                  struct err *e)
+int drbd_volume_decide(struct drbd_volume *m, struct str node, const struct drbd_volume_step *q,
+                       struct err *e)
 {
-	bool hands_over = q->verb == MIRROR_PROMOTE || q->verb == MIRROR_DECLINE;
-	bool offers = hands_over && !mirror_is_offered(m);
+	bool hands_over = q->verb == DRBD_VOLUME_PROMOTE || q->verb == DRBD_VOLUME_DECLINE;
+	bool offers = hands_over && !drbd_volume_is_offered(m);
 	struct str home = m->home;
 
 	if (q->generation != m->generation || !is_allowed(m, node, q->verb))
 		return err_set(e, ESTALE, "the copies of volume %.*s have changed meanwhile",
 		               STR_ARG(m->volume));
 	m->generation++;
-	m->formatted |= q->verb == MIRROR_FORMATTED;
-	m->in_sync = q->verb == MIRROR_IN_SYNC || hands_over;
+	m->formatted |= q->verb == DRBD_VOLUME_FORMATTED;
+	m->in_sync = q->verb == DRBD_VOLUME_IN_SYNC || hands_over;
 	m->promoted = offers ? m->generation : 0;
 	m->standby_restarted = false;
-	if (hands_over || q->verb == MIRROR_YIELD) {
+	if (hands_over || q->verb == DRBD_VOLUME_YIELD) {
 		m->home = m->standby;
 		m->standby = home;
 	}
 	return 0;
 }
 
-enum mirror_chore mirror_chore(const struct volume_mirror *m, const struct node *home,
-                               int64_t now_ns)
+enum drbd_volume_chore drbd_volume_chore(const struct drbd_volume *m, const struct node *home,
+                                         int64_t now_ns)
 {
-	if (str_is(home->state, "lost") || now_ns < m->tried.ns + MIRROR_RETRY_NS)
+	if (str_is(home->state, "lost") || now_ns < m->tried.ns + DRBD_VOLUME_RETRY_NS)
 		return CHORE_NONE;
 	if (m->in_sync)
 		return node_is_leaving(home) ? CHORE_LEAVE : CHORE_NONE;
 	if (m->home_error.n) /* the standby's old copy may be all that is left */
 		return CHORE_NONE;
-	return !m->standby.n || (m->apart.ns && now_ns >= m->apart.ns + MIRROR_APART_NS)
+	return !m->standby.n || (m->apart.ns && now_ns >= m->apart.ns + DRBD_VOLUME_APART_NS)
 	               ? CHORE_NEW_STANDBY
 	               : CHORE_NONE;
 }
@@ -65,33 +65,33 @@ enum mirror_chore mirror_chore(const struct volume_mirror *m, const struct node 
 /* --- a node --- */
 
 /* DRBD attaches a disk as consistent, and calls it up to date once it has met its peer. */
-bool mirror_has_restarted(const struct mirror_facts *f)
+bool drbd_volume_has_restarted(const struct drbd_volume_facts *f)
 {
 	return f->device.disk == DRBD_CONSISTENT;
 }
 
-bool mirror_disk_failed(const struct mirror_facts *f)
+bool drbd_volume_disk_failed(const struct drbd_volume_facts *f)
 {
 	return f->device.exists && f->attached && f->device.disk == DRBD_DISKLESS;
 }
 
-bool mirror_disk_is_usable(const struct mirror_facts *f)
+bool drbd_volume_disk_is_usable(const struct drbd_volume_facts *f)
 {
 	return f->device.disk >= (f->record->formatted ? DRBD_CONSISTENT : DRBD_STALE);
 }
 
-bool mirror_may_claim(const struct mirror_facts *f)
+bool drbd_volume_may_claim(const struct drbd_volume_facts *f)
 {
-	return f->is_home || mirror_disk_failed(f);
+	return f->is_home || drbd_volume_disk_failed(f);
 }
 
-static int64_t left_to_resync(const struct volume_mirror *m)
+static int64_t left_to_resync(const struct drbd_volume *m)
 {
 	return m->percent < 0 || m->percent > 100 ? m->size : m->size / 100 * (100 - m->percent);
 }
 
-bool mirror_resync_is_ahead(const struct volume_mirror *other, const struct drbd_status *its_device,
-                            const struct volume_mirror *m)
+bool drbd_volume_resync_is_ahead(const struct drbd_volume *other,
+                                 const struct drbd_status *its_device, const struct drbd_volume *m)
 {
 	int64_t theirs = left_to_resync(other), ours = left_to_resync(m);
 
@@ -100,9 +100,9 @@ bool mirror_resync_is_ahead(const struct volume_mirror *other, const struct drbd
 	return theirs != ours ? theirs < ours : str_cmp(other->id, m->id) < 0;
 }
 
-static enum mirror_action pace_resync(const struct mirror_facts *f)
+static enum drbd_volume_action pace_resync(const struct drbd_volume_facts *f)
 {
-	bool waits = f->device.link == DRBD_RESYNC && f->resyncs_ahead >= MIRROR_RESYNCS_MAX;
+	bool waits = f->device.link == DRBD_RESYNC && f->resyncs_ahead >= DRBD_VOLUME_RESYNCS_MAX;
 
 	if (f->device.link < DRBD_RESYNC || waits == f->device.paused)
 		return DO_NOTHING;
@@ -110,10 +110,10 @@ static enum mirror_action pace_resync(const struct mirror_facts *f)
 }
 
 /* The link goes first, so that the device cannot freeze while it is unmounted. */
-static enum mirror_action take_down(const struct mirror_facts *f)
+static enum drbd_volume_action take_down(const struct drbd_volume_facts *f)
 {
 	const struct drbd_status *d = &f->device;
-	enum mirror_action down = f->fs_busy ? DO_NOTHING : DO_DOWN;
+	enum drbd_volume_action down = f->fs_busy ? DO_NOTHING : DO_DOWN;
 
 	if (!d->exists)
 		return DO_NOTHING;
@@ -126,7 +126,7 @@ static enum mirror_action take_down(const struct mirror_facts *f)
 	return down;
 }
 
-static enum mirror_action keep_linked(const struct mirror_facts *f)
+static enum drbd_volume_action keep_linked(const struct drbd_volume_facts *f)
 {
 	if (f->device.link == DRBD_STANDALONE)
 		return f->record->standby.n ? DO_CONNECT : DO_NOTHING;
@@ -135,9 +135,9 @@ static enum mirror_action keep_linked(const struct mirror_facts *f)
 
 /* A failed disk freezes nothing, and may look good when it is attached again. The link goes first:
  * a home that has not heard of the failure could set in_sync again, and then write on. */
-static enum mirror_action plan_standby(const struct mirror_facts *f)
+static enum drbd_volume_action plan_standby(const struct drbd_volume_facts *f)
 {
-	if (mirror_disk_failed(f))
+	if (drbd_volume_disk_failed(f))
 		return f->claimed || f->device.link != DRBD_STANDALONE ? take_down(f)
 		                                                       : DO_SAY_ALONE;
 	if (f->device.primary || f->closing)
@@ -147,7 +147,7 @@ static enum mirror_action plan_standby(const struct mirror_facts *f)
 	return keep_linked(f);
 }
 
-static enum mirror_action plan_files(const struct mirror_facts *f)
+static enum drbd_volume_action plan_files(const struct drbd_volume_facts *f)
 {
 	if (f->fs_busy)
 		return DO_NOTHING;
@@ -162,7 +162,7 @@ static enum mirror_action plan_files(const struct mirror_facts *f)
 	return f->made ? DO_SAY_FORMATTED : f->claimed ? DO_FORMAT : DO_SAY_ALONE;
 }
 
-static enum mirror_action plan_primary(const struct mirror_facts *f)
+static enum drbd_volume_action plan_primary(const struct drbd_volume_facts *f)
 {
 	const struct drbd_status *d = &f->device;
 	bool synced = d->link == DRBD_CONNECTED && d->peer_disk == DRBD_UP_TO_DATE && f->right_peer;
@@ -178,9 +178,9 @@ static enum mirror_action plan_primary(const struct mirror_facts *f)
 
 /* Disconnecting first freezes a former home that still runs. Only a primary connects again, so it
  * is never the home's writes that DRBD drops. */
-static enum mirror_action plan_home(const struct mirror_facts *f)
+static enum drbd_volume_action plan_home(const struct drbd_volume_facts *f)
 {
-	if (!mirror_disk_is_usable(f))
+	if (!drbd_volume_disk_is_usable(f))
 		return f->record->in_sync ? DO_SAY_YIELD : DO_NOTHING;
 	if (f->device.primary)
 		return plan_primary(f);
@@ -188,7 +188,7 @@ static enum mirror_action plan_home(const struct mirror_facts *f)
 		return take_down(f);
 	if (f->held)
 		return DO_NOTHING;
-	if (mirror_is_offered(f->record) && mirror_has_restarted(f))
+	if (drbd_volume_is_offered(f->record) && drbd_volume_has_restarted(f))
 		return DO_SAY_DECLINE;
 	if (f->device.link != DRBD_STANDALONE)
 		return DO_DISCONNECT;
@@ -197,18 +197,18 @@ static enum mirror_action plan_home(const struct mirror_facts *f)
 	return f->claimed ? DO_PRIMARY : DO_SAY_ALONE;
 }
 
-enum mirror_verb mirror_verb_of(enum mirror_action say)
+enum drbd_volume_verb drbd_volume_verb_of(enum drbd_volume_action say)
 {
-	static const enum mirror_verb verbs[DO_ATTACH] = {
-		[DO_SAY_ALONE] = MIRROR_ALONE,         [DO_SAY_IN_SYNC] = MIRROR_IN_SYNC,
-		[DO_SAY_FORMATTED] = MIRROR_FORMATTED, [DO_SAY_YIELD] = MIRROR_YIELD,
-		[DO_SAY_DECLINE] = MIRROR_DECLINE,
+	static const enum drbd_volume_verb verbs[DO_ATTACH] = {
+		[DO_SAY_ALONE] = DRBD_VOLUME_ALONE,         [DO_SAY_IN_SYNC] = DRBD_VOLUME_IN_SYNC,
+		[DO_SAY_FORMATTED] = DRBD_VOLUME_FORMATTED, [DO_SAY_YIELD] = DRBD_VOLUME_YIELD,
+		[DO_SAY_DECLINE] = DRBD_VOLUME_DECLINE,
 	};
 
 	return verbs[say];
 }
 
-enum mirror_action mirror_plan(const struct mirror_facts *f)
+enum drbd_volume_action drbd_volume_plan(const struct drbd_volume_facts *f)
 {
 	if (!f->record || (f->device.exists && !f->attached))
 		return take_down(f);

@@ -1,5 +1,5 @@
-/* What mirrors.c has done to devices, files and ports. */
-#include "node/mirrors.h"
+/* What drbd_volumes.c has done to devices, files and ports. */
+#include "node/drbd_volumes.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -19,17 +19,17 @@ static int forget(int run, const char *name, struct err *e)
 	                                                 : 0;
 }
 
-static int attach(struct runtime *rt, const struct mirror_job *j, struct err *e)
+static int attach(struct runtime *rt, const struct drbd_volume_job *j, struct err *e)
 {
-	const struct volume_mirror *m = j->record;
+	const struct drbd_volume *m = j->record;
 	auto_arena a = ARENA_INIT;
-	const char *path = arena_printf(&a, MIRRORS_DIR "/%.*s", STR_ARG(m->id)).p;
+	const char *path = arena_printf(&a, DRBD_VOLUMES_DIR "/%.*s", STR_ARG(m->id)).p;
 	struct str name = arena_printf(&a, "%.*s/%.*s\n", STR_ARG(m->account), STR_ARG(m->volume));
 	auto_fd made = path_mkdirs(rt->data, path, 0700, e);
 	auto_fd dir = made < 0 ? -1 : path_open(made, ".", O_RDONLY | O_DIRECTORY, 0, e);
 	bool direct;
 
-	if (dir < 0 || drbd_probe(MIRROR_PORT_FIRST, MIRROR_PORT_LAST, e) ||
+	if (dir < 0 || drbd_probe(DRBD_PORT_FIRST, DRBD_PORT_LAST, e) ||
 	    forget(j->run, "attached", e) || path_write(j->run, "id", m->id, 0600, false, e))
 		return -1;
 	path_write(dir, "volume", name, 0600, false, NULL); /* the disk may be full */
@@ -41,10 +41,11 @@ static int attach(struct runtime *rt, const struct mirror_job *j, struct err *e)
 	return path_write(j->run, "attached", STR(""), 0600, false, e);
 }
 
-static int flush(struct runtime *rt, const struct mirror_job *j, struct err *e)
+static int flush(struct runtime *rt, const struct drbd_volume_job *j, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	const char *path = arena_printf(&a, MIRRORS_DIR "/%.*s/data", STR_ARG(j->record->id)).p;
+	const char *path =
+		arena_printf(&a, DRBD_VOLUMES_DIR "/%.*s/data", STR_ARG(j->record->id)).p;
 	auto_fd data = path_open(rt->data, path, O_RDONLY, 0, e);
 
 	if (data < 0)
@@ -52,14 +53,14 @@ static int flush(struct runtime *rt, const struct mirror_job *j, struct err *e)
 	return fsync(data) ? err_sys(e, "flush %s", path) : 0;
 }
 
-bool mirror_peers_read(int run, struct drbd_peers *out)
+bool drbd_volume_peers_read(int run, struct drbd_peers *out)
 {
 	auto_fd fd = openat(run, "peers", O_RDONLY | O_CLOEXEC);
 
 	return fd >= 0 && read(fd, out, sizeof *out) == sizeof *out;
 }
 
-static int link_up(const struct mirror_job *j, struct err *e)
+static int link_up(const struct drbd_volume_job *j, struct err *e)
 {
 	if (!j->peers.self.family || j->peers.self.family != j->peers.other.family)
 		return err_set(e, EINVAL, "both nodes need a --peer address of one IP version");
@@ -68,18 +69,19 @@ static int link_up(const struct mirror_job *j, struct err *e)
 	return drbd_connect(j->minor, &j->peers, j->record->secret, e);
 }
 
-static int link_down(const struct mirror_job *j, struct err *e)
+static int link_down(const struct drbd_volume_job *j, struct err *e)
 {
 	struct drbd_peers old;
 
-	return mirror_peers_read(j->run, &old) ? drbd_disconnect(&old, e)
-	                                       : err_set(e, EIO, "the device's peer is not known");
+	return drbd_volume_peers_read(j->run, &old)
+	               ? drbd_disconnect(&old, e)
+	               : err_set(e, EIO, "the device's peer is not known");
 }
 
 /* A restore has left its files in the volume's directory; otherwise that is empty. */
-static int format(struct runtime *rt, const struct mirror_job *j, struct err *e)
+static int format(struct runtime *rt, const struct drbd_volume_job *j, struct err *e)
 {
-	const struct volume_mirror *m = j->record;
+	const struct drbd_volume *m = j->record;
 	auto_fd files = runtime_volume_create(rt, m->account, m->volume, j->created_ns, 0, e)
 	                        ? -1
 	                        : runtime_volume_open(rt, m->account, m->volume, e);
@@ -87,9 +89,9 @@ static int format(struct runtime *rt, const struct mirror_job *j, struct err *e)
 	return files < 0 ? -1 : drbd_format(j->minor, files, e);
 }
 
-static int mount_volume(struct runtime *rt, const struct mirror_job *j, struct err *e)
+static int mount_volume(struct runtime *rt, const struct drbd_volume_job *j, struct err *e)
 {
-	const struct volume_mirror *m = j->record;
+	const struct drbd_volume *m = j->record;
 	auto_fd target = -1;
 
 	if (runtime_volume_remove(rt, m->account, m->volume, e) ||
@@ -99,7 +101,7 @@ static int mount_volume(struct runtime *rt, const struct mirror_job *j, struct e
 	return target < 0 ? -1 : drbd_mount(j->minor, target, "", e);
 }
 
-int mirror_job_run(struct runtime *rt, const struct mirror_job *j, struct err *e)
+int drbd_volume_job_run(struct runtime *rt, const struct drbd_volume_job *j, struct err *e)
 {
 	switch (j->action) {
 	case DO_ATTACH:
@@ -140,7 +142,7 @@ int mirror_job_run(struct runtime *rt, const struct mirror_job *j, struct err *e
 static int move_copy(struct node_role *n, struct arena *a, struct str id, const char *to,
                      struct err *e)
 {
-	const char *from = arena_printf(a, MIRRORS_DIR "/%.*s", STR_ARG(id)).p;
+	const char *from = arena_printf(a, DRBD_VOLUMES_DIR "/%.*s", STR_ARG(id)).p;
 	auto_fd dir = path_mkdirs(n->rt.data, to, 0700, e);
 
 	if (dir < 0)
@@ -157,11 +159,11 @@ static void discarded(void *telling, const struct err *e, struct str payload)
 	--*(size_t *)telling;
 }
 
-void mirror_files_sweep(struct node_role *n, struct view_txn *t, const struct strs *in_use)
+void drbd_volume_files_sweep(struct node_role *n, struct view_txn *t, const struct strs *in_use)
 {
 	static size_t telling;
 	auto_arena a = ARENA_INIT;
-	struct str prefix = key_prefix(&a, KEY_UNMIRROR, n->id), key, val;
+	struct str prefix = key_prefix(&a, KEY_DRBD_DISCARD, n->id), key, val;
 	const char *orphans;
 	struct view_scan s;
 	struct strs ids;
@@ -175,14 +177,14 @@ void mirror_files_sweep(struct node_role *n, struct view_txn *t, const struct st
 		if (strs_has(in_use, q.id) || move_copy(n, &a, q.id, "fs/trash", &e))
 			continue;
 		telling++;
-		node_command(n, STR(OPERATOR_ACCOUNT), CMD_MIRROR_DISCARDED, by_id_fields, &q,
+		node_command(n, STR(OPERATOR_ACCOUNT), CMD_DRBD_VOLUME_DISCARDED, by_id_fields, &q,
 		             discarded, &telling);
 	}
 	view_scan_end(&s);
 	orphans = arena_printf(&a, "fs/orphans/%lld/mirrors",
 	                       (long long)(clock_wall_ns() / NS_PER_SECOND))
 	                  .p;
-	path_list(&a, n->rt.data, MIRRORS_DIR, &ids, NULL);
+	path_list(&a, n->rt.data, DRBD_VOLUMES_DIR, &ids, NULL);
 	for (size_t i = 0; i < ids.n; i++)
 		if (!strs_has(in_use, ids.v[i]) && move_copy(n, &a, ids.v[i], orphans, &e) == 0)
 			log_warn("a copy that the state does not place on this node was set aside",
@@ -200,7 +202,7 @@ static void guard_port(struct nft *nft, const struct drbd_peers *p, uint8_t fami
 	nft_verdict(nft, NFT_DROP);
 }
 
-int mirror_ports_guard(const char *instance, const struct drbd_peers *all, size_t n, struct err *e)
+int drbd_ports_guard(const char *instance, const struct drbd_peers *all, size_t n, struct err *e)
 {
 	auto_nft nft = NFT_INIT;
 	char table[32];
