@@ -10,6 +10,7 @@
 #include "ipc/call.h"
 #include "model/keys.h"
 #include "model/op.h"
+#include "model/package.h"
 #include "policy/policy.h"
 #include "store/view.h"
 

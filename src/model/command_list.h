@@ -30,6 +30,7 @@
 #include "model/node_kind.h"
 #include "model/drbd_volume.h"
 #include "model/object.h"
+#include "model/package.h"
 #include "model/s3_setting.h"
 #include "model/pool.h"
 #include "model/rbac.h"

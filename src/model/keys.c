@@ -20,6 +20,7 @@
 #include "model/object.h"
 #include "model/listing.h"
 #include "model/node_kind.h"
+#include "model/package.h"
 #include "model/pool.h"
 #include "model/rbac.h"
 #include "model/room.h"

@@ -1,6 +1,6 @@
 /* Calls to shims, answered when they are: a shim that is starved of CPU, stopped, or waits for an exec to begin holds up its own
  * container only, never the node's one thread. Each call has a connection of its own, so the shim hears them in order of connecting. */
-#include "node/node.h"
+#include "node/ask.h"
 
 #include "os/fd.h"
 

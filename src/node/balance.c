@@ -6,6 +6,10 @@
 #include "model/service_endpoint.h"
 #include "node/addresses.h"
 #include "node/firewall.h"
+#include "node/net.h"
+#include "node/remotes.h"
+#include "node/report.h"
+#include "node/watchdog.h"
 #include "overlay/balance.h"
 
 #include <errno.h>

@@ -6,6 +6,8 @@
 #include "codec/rec.h"
 #include "codec/sha256.h"
 #include "image/unpack.h"
+#include "node/handlers.h"
+#include "node/report.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"

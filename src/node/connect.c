@@ -1,10 +1,14 @@
 /* `docker network connect` and `disconnect` of a container that runs. A child does it: each link that goes takes 20 ms, and hosts and resolv.conf are
  * the container's, too, which may hold up for long who opens them (a lease, fcntl(2)) or writes to them (a write of its own that waits for memory or
  * a disk). So the child says how the links went, and its files are waited for a moment only. */
-#include "node/node.h"
+#include "node/connect.h"
 
 #include "base/log.h"
+#include "node/etc.h"
 #include "node/firewall.h"
+#include "node/net.h"
+#include "node/remotes.h"
+#include "node/report.h"
 #include "os/fd.h"
 #include "os/ns.h"
 

@@ -1,11 +1,13 @@
 /* Every image is kept on two nodes (sched/copies.h), so that failover needs no registry. Each node records which images it holds. One that should
  * have a copy and does not takes it from a node that has it, one after the other. */
-#include "node/node.h"
+#include "node/copies.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/rand.h"
 #include "model/failover.h"
+#include "node/fetch.h"
+#include "node/report.h"
 #include "sched/copies.h"
 #include "store/image_census.h"
 

@@ -3,7 +3,7 @@
  * loopback and neighbours, and no service of a node. */
 #include "node/dns.h"
 
-#include "node/node.h"
+#include "node/life.h"
 #include "os/fd.h"
 #include "os/netns.h"
 #include "os/ns.h"

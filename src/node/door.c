@@ -9,6 +9,9 @@
 #include "codec/rec.h"
 #include "door/listen.h"
 #include "node/door_plan.h"
+#include "node/life.h"
+#include "node/remotes.h"
+#include "node/report.h"
 #include "os/netns.h"
 #include "os/ns.h"
 

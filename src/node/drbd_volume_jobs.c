@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/report.h"
 #include "os/nft.h"
 #include "os/path.h"
 

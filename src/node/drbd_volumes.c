@@ -5,6 +5,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
+#include "node/remotes.h"
+#include "node/report.h"
 #include "node/shares.h"
 #include "node/transfer.h"
 #include "os/path.h"

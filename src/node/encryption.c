@@ -6,6 +6,9 @@
 #include "codec/hex.h"
 #include "model/ifname.h"
 #include "model/vm.h"
+#include "node/life.h"
+#include "node/net.h"
+#include "node/report.h"
 #include "os/ns.h"
 #include "overlay/tunnel.h"
 

@@ -1,5 +1,5 @@
 /* Files that every container has of us: hosts, resolv.conf, hostname. */
-#include "node/node.h"
+#include "node/etc.h"
 
 #include "model/link.h"
 #include "os/fd.h"

@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "model/oom.h"
 #include "node/child.h"
+#include "node/stop.h"
 #include "os/fd.h"
 #include "os/machine.h"
 #include "os/proc.h"

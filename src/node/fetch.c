@@ -1,9 +1,11 @@
 /* Images that are needed here and not on this node: they come from a node that has them, as `docker save` writes and `docker
  * load` reads them, so every layer is checked against the image's digests by the unprivileged process that unpacks it. */
-#include "node/node.h"
+#include "node/fetch.h"
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/copies.h"
+#include "node/handlers.h"
 
 #include <errno.h>
 #include <stdlib.h>

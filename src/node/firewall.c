@@ -4,6 +4,8 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "model/service_endpoint.h"
+#include "node/net.h"
+#include "node/stop.h"
 #include "overlay/firewall.h"
 
 #include <errno.h>

@@ -2,6 +2,8 @@
 #include "node/guest_sockets.h"
 
 #include "base/log.h"
+#include "node/ask.h"
+#include "node/spec.h"
 
 #include <sys/socket.h>
 #include <unistd.h>

@@ -10,6 +10,8 @@
 #include "image/reference.h"
 #include "image/save.h"
 #include "model/architecture.h"
+#include "node/handlers.h"
+#include "node/report.h"
 #include "node/vm.h"
 #include "node/thaw.h"
 #include "os/errand.h"

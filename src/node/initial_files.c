@@ -4,6 +4,7 @@
 #include "model/initial_files.h"
 #include "model/secrets_key.h"
 #include "node/resealed.h"
+#include "node/spec.h"
 #include "os/fd.h"
 #include "runtime/archive.h"
 

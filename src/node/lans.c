@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
+#include "node/report.h"
 
 #include <stdlib.h>
 

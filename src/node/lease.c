@@ -2,10 +2,12 @@
  * leader to "do you still lead?" is good for LEASE_MS from when the question was sent. When it is over the node stops
  * what is fenced (model/failover.h). Its end lies in a file of the run directory, by the clock that goes on while a machine sleeps, so that a node role that
  * is started again while the leader cannot be reached keeps it, too, and the watchdog knows it. */
-#include "node/node.h"
+#include "node/lease.h"
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/stop.h"
+#include "node/watchdog.h"
 #include "os/fd.h"
 #include "runtime/watchlist.h"
 #include "sched/watch.h"

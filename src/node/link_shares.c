@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/remotes.h"
 #include "os/link_load.h"
 #include "overlay/fast_path.h"
 #include "overlay/link_shares.h"

@@ -10,6 +10,7 @@
 #include "image/address.h"
 #include "ipc/sandbox.h"
 #include "model/logdest.h"
+#include "node/life.h"
 #include "node/logs.h"
 #include "os/errand.h"
 #include "os/fd.h"

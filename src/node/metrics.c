@@ -2,6 +2,7 @@
 
 #include "base/fd.h"
 #include "model/metrics.h"
+#include "node/life.h"
 #include "os/path.h"
 #include "os/quota.h"
 

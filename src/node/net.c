@@ -1,5 +1,5 @@
 /* Networks of this node's containers: made when a container needs them, wired in the operation child. */
-#include "node/node.h"
+#include "node/net.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -8,6 +8,8 @@
 #include "node/addresses.h"
 #include "node/balance.h"
 #include "node/door.h"
+#include "node/remotes.h"
+#include "node/report.h"
 #include "node/vm.h"
 #include "model/ifname.h"
 #include "os/fd.h"

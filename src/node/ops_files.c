@@ -3,7 +3,10 @@
 
 #include "node/build.h"
 #include "node/drbd_volumes.h"
+#include "node/handlers.h"
+#include "node/life.h"
 #include "node/shares.h"
+#include "node/spec.h"
 #include "os/fd.h"
 #include "runtime/archive.h"
 #include "runtime/sizes.h"

@@ -3,6 +3,9 @@
 
 #include "codec/json.h"
 #include "ipc/sandbox.h"
+#include "node/handlers.h"
+#include "node/life.h"
+#include "node/recover.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "runtime/logs.h"

@@ -1,6 +1,7 @@
 /* `docker update` of a running container: gives its cgroup the limits of the record. */
 #include "node/ops.h"
 
+#include "node/life.h"
 #include "os/fd.h"
 
 #include <errno.h>

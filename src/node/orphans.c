@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "node/report.h"
 #include "node/transfer.h"
 #include "os/path.h"
 

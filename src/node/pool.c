@@ -1,7 +1,7 @@
 /* Zygotes at hand for the next starts. What is taken is replaced a moment later, one at a time, so that a burst of starts is not
  * held up by its own replacements. A start that finds none has one forked: born of the nursery, a container's shim and agent are less
  * than half as large as those that a fork of this role would leave. */
-#include "node/node.h"
+#include "node/pool.h"
 
 #include "base/log.h"
 

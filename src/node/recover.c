@@ -1,11 +1,14 @@
 /* What a node role finds when it starts: shims that live on, records of containers that ran, files that nobody knows any more. */
-#include "node/node.h"
+#include "node/recover.h"
 
 #include "base/log.h"
 #include "codec/rec.h"
 #include "node/addresses.h"
 #include "node/balance.h"
+#include "node/life.h"
+#include "node/net.h"
 #include "node/orphans.h"
+#include "node/report.h"
 #include "node/repull.h"
 #include "node/transfer.h"
 #include "os/fd.h"

@@ -1,12 +1,14 @@
 /* What a node does about containers and ports on other nodes, and whose turn it is: that, and the making of networks, are shared out among accounts
  * (docs/limits.md, "Fair shares"). */
-#include "node/node.h"
+#include "node/remotes.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/sha256.h"
 #include "image/address.h"
 #include "node/firewall.h"
+#include "node/net.h"
+#include "node/report.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,9 +1,10 @@
 /* Telling the state what became of containers. A report is sent until the state role has acknowledged it: over restarts of
  * that role, in order for each container. Reports are idempotent. */
-#include "node/node.h"
+#include "node/report.h"
 
 #include "base/log.h"
 #include "codec/rec.h"
+#include "node/life.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -3,7 +3,9 @@
 #include "base/backoff.h"
 #include "base/log.h"
 #include "codec/rec.h"
-#include "node/node.h"
+#include "node/handlers.h"
+#include "node/remotes.h"
+#include "node/report.h"
 #include "store/restored.h"
 
 #include <errno.h>

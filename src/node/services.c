@@ -7,6 +7,8 @@
 #include "model/service.h"
 #include "node/balance.h"
 #include "node/door.h"
+#include "node/life.h"
+#include "node/report.h"
 #include "os/netns.h"
 #include "os/ns.h"
 

@@ -11,7 +11,11 @@
 #include "node/drbd_volumes.h"
 #include "node/encryption.h"
 #include "node/interrupted.h"
+#include "node/life.h"
+#include "node/recover.h"
+#include "node/report.h"
 #include "node/shares.h"
+#include "node/stop.h"
 #include "sched/watch.h"
 
 #include <sys/param.h>

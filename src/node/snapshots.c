@@ -2,6 +2,8 @@
 #include "node/snapshots.h"
 
 #include "node/child.h"
+#include "node/handlers.h"
+#include "node/report.h"
 #include "node/thaw.h"
 #include "node/transfer.h"
 #include "os/fd.h"

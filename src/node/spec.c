@@ -1,12 +1,15 @@
 /* From a container's record to what the runtime starts. */
-#include "node/node.h"
+#include "node/spec.h"
 #include "node/secrets.h"
 
 #include "base/size.h"
 #include "codec/sha256.h"
 #include "model/oom.h"
+#include "model/package.h"
 #include "model/share.h"
 #include "model/vm.h"
+#include "node/etc.h"
+#include "node/life.h"
 #include "os/caps.h"
 #include "os/ns.h"
 #include "runtime/guest.h"

@@ -1,7 +1,7 @@
 /* The start of a container: what it needs is looked for here, then a child, which becomes its shim, makes it. What becomes of that it tells
  * as an event (node/life.c). */
 #include "node/drbd_volumes.h"
-#include "node/node.h"
+#include "node/start.h"
 #include "node/build.h"
 #include "node/cpusets.h"
 
@@ -10,16 +10,24 @@
 #include "base/version.h"
 #include "model/failover.h"
 #include "model/grant.h"
+#include "node/fetch.h"
 #include "node/firewall.h"
 #include "node/addresses.h"
 #include "node/initial_files.h"
 #include "node/interrupted.h"
+#include "node/life.h"
+#include "node/net.h"
+#include "node/pool.h"
+#include "node/remotes.h"
+#include "node/report.h"
 #include "node/resealed.h"
 #include "node/secrets.h"
 #include "node/shares.h"
 #include "node/snapshots.h"
+#include "node/spec.h"
 #include "node/transfer.h"
 #include "node/vm.h"
+#include "node/watchdog.h"
 #include "os/fd.h"
 #include "store/restored.h"
 

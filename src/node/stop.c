@@ -1,12 +1,15 @@
 /* Stopping and signalling containers: docker stop, kill, pause, and when they all have to go. Their shims are told; one that does not
  * listen keeps no container alive. */
-#include "node/node.h"
+#include "node/stop.h"
 
 #include "base/clock.h"
 #include "base/log.h"
 #include "model/failover.h"
 #include "model/vm.h"
 #include "node/door.h"
+#include "node/life.h"
+#include "node/recover.h"
+#include "node/report.h"
 #include "node/thaw.h"
 #include "runtime/guest.h"
 #include "sched/watch.h"

@@ -4,6 +4,12 @@
 
 #include "codec/rec.h"
 #include "image/change.h"
+#include "node/handlers.h"
+#include "node/life.h"
+#include "node/recover.h"
+#include "node/report.h"
+#include "node/spec.h"
+#include "node/start.h"
 #include "os/caps.h"
 #include "os/fd.h"
 #include "runtime/logs.h"

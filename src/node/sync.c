@@ -6,7 +6,7 @@
 #include "ipc/sandbox.h"
 #include "node/child.h"
 #include "node/drbd_volumes.h"
-#include "node/node.h"
+#include "node/life.h"
 #include "node/transfer.h"
 #include "os/caps.h"
 #include "os/errand.h"

@@ -5,6 +5,7 @@
 #include "model/volume_restore.h"
 #include "node/child.h"
 #include "node/drbd_volumes.h"
+#include "node/life.h"
 #include "node/orphans.h"
 #include "node/shares.h"
 #include "node/snapshots.h"

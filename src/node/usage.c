@@ -5,6 +5,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
+#include "node/report.h"
+#include "node/usage.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "store/db.h"

@@ -4,6 +4,7 @@
 #include "codec/json.h"
 #include "codec/sha256.h"
 #include "model/instance.h"
+#include "node/fetch.h"
 #include "os/path.h"
 #include "os/tap.h"
 

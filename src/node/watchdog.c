@@ -1,6 +1,6 @@
 /* The node role's side of the watchdog (role/watchdog.h): keeps its list current and the process
  * running. A data center of one node needs neither. */
-#include "node/node.h"
+#include "node/watchdog.h"
 
 #include "base/log.h"
 #include "codec/rec.h"

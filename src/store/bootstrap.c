@@ -3,6 +3,7 @@
 #include "store/cmd.h"
 
 #include "model/encryption.h"
+#include "model/package.h"
 
 #include "codec/rec.h"
 

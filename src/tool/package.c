@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/billing.h"
+#include "model/package.h"
 
 #include <errno.h>
 #include <stdlib.h>

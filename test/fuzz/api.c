@@ -5,9 +5,9 @@
 
 #include "codec/json.h"
 #include "model/failover.h"
+#include "node/spec.h"
 #include "os/caps.h"
 #include "dns/names.h"
-#include "node/node.h"
 
 #include <errno.h>
 

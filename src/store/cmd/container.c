@@ -1,5 +1,6 @@
 /* Containers: loading, saving, and `create`: everything that is decided about one before it runs. */
 #include "codec/rec.h"
+#include "model/package.h"
 #include "model/share.h"
 #include "model/vm.h"
 #include "store/backend.h"

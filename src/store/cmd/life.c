@@ -1,6 +1,7 @@
 /* What is wanted of a container after it was created: start, stop, kill, remove... These write wishes; the node makes
  * them so and reports (cmd/node.c). */
 #include "codec/rec.h"
+#include "model/package.h"
 #include "store/cmd/grant.h"
 #include "store/cmd/instance.h"
 #include "store/failover.h"

@@ -1,5 +1,6 @@
 /* Packages: the sizes that containers can have. A container has its figures in its own record, so nothing here changes one. */
 #include "codec/rec.h"
+#include "model/package.h"
 #include "store/cmd.h"
 
 #include <errno.h>

@@ -1,5 +1,7 @@
 #include "unit/store/fixture.h"
 
+#include "model/package.h"
+
 #include <errno.h>
 
 static struct fixture f;

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/instance.h"
+#include "model/package.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -2,6 +2,7 @@
 #include "store/ledger.h"
 
 #include "codec/json.h"
+#include "model/package.h"
 #include "store/bill.h"
 #include "unit/store/fixture.h"
 
