@@ -1,4 +1,3 @@
-/* See accesskeys.h. */
 #include "admin/accesskeys.h"
 
 #include "admin/admin.h"

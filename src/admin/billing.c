@@ -1,4 +1,3 @@
-/* See billing.h. */
 #include "admin/billing.h"
 
 #include "api/bill.h"

@@ -1,4 +1,3 @@
-/* See images.h. */
 #include "admin/images.h"
 
 #include "api/catalog.h"

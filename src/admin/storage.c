@@ -1,4 +1,3 @@
-/* See storage.h. */
 #include "admin/storage.h"
 
 #include "api/credentials.h"

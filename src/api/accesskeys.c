@@ -1,4 +1,3 @@
-/* See accesskeys.h. */
 #include "api/accesskeys.h"
 
 #include "api/access.h"

@@ -1,4 +1,3 @@
-/* See alternates.h. */
 #include "api/alternates.h"
 
 #include "image/manifest.h"

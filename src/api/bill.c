@@ -1,4 +1,3 @@
-/* See bill.h. */
 #include "api/bill.h"
 
 #include "base/agreed_time.h"

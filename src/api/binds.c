@@ -1,4 +1,3 @@
-/* See binds.h. */
 #include "api/binds.h"
 
 #include "api/access.h"

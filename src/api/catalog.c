@@ -1,4 +1,3 @@
-/* See catalog.h. */
 #include "api/catalog.h"
 
 #include "codec/rec.h"

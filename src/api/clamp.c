@@ -1,4 +1,3 @@
-/* See clamp.h. */
 #include "api/clamp.h"
 
 #include "api/api.h"

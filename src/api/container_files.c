@@ -1,4 +1,3 @@
-/* See container_files.h. */
 #include "api/container_files.h"
 
 #include "base/budget.h"

@@ -1,4 +1,3 @@
-/* See credentials.h. */
 #include "api/credentials.h"
 
 #include "base/clock.h"

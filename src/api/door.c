@@ -1,4 +1,3 @@
-/* See door.h. */
 #include "api/door.h"
 
 #include "api/resource.h"

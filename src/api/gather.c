@@ -1,4 +1,3 @@
-/* See gather.h. */
 #include "api/gather.h"
 
 #include "api/served.h"

@@ -1,4 +1,3 @@
-/* See initial_files.h. */
 #include "api/initial_files.h"
 
 #include "base/log.h"

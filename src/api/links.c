@@ -1,4 +1,3 @@
-/* See links.h. */
 #include "api/links.h"
 
 #include "base/version.h"

@@ -1,4 +1,3 @@
-/* See problems.h. */
 #include "api/problems.h"
 
 #include "api/object/blobs.h"

@@ -1,4 +1,3 @@
-/* See resource.h. */
 #include "api/resource.h"
 
 #include "api/firewall.h"

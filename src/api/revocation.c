@@ -1,4 +1,3 @@
-/* See revocation.h. */
 #include "api/revocation.h"
 
 #include "api/access.h"

@@ -1,4 +1,3 @@
-/* See secret_files.h. */
 #include "api/secret_files.h"
 
 #include "api/task_spec.h"

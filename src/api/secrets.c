@@ -1,4 +1,3 @@
-/* See secrets.h. */
 #include "api/secrets.h"
 
 #include "api/resource.h"

@@ -1,4 +1,3 @@
-/* See served.h. */
 #include "api/served.h"
 
 #include "model/reach.h"

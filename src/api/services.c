@@ -1,4 +1,3 @@
-/* See services.h. */
 #include "api/services.h"
 
 #include "api/resource.h"

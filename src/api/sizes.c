@@ -1,4 +1,3 @@
-/* See sizes.h. */
 #include "api/sizes.h"
 
 #include "base/budget.h"

@@ -1,4 +1,3 @@
-/* See task_spec.h. */
 #include "api/task_spec.h"
 
 #include "base/clock.h"

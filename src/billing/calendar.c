@@ -1,7 +1,4 @@
-/* See calendar.h. */
 #include "billing/calendar.h"
-
-#include "base/clock.h"
 
 #include <errno.h>
 #include <time.h>

@@ -1,4 +1,3 @@
-/* See money.h. */
 #include "billing/money.h"
 
 #include "billing/calendar.h"

@@ -1,4 +1,3 @@
-/* See statement.h. */
 #include "billing/statement.h"
 
 #include "billing/money.h"

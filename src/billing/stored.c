@@ -1,4 +1,3 @@
-/* See stored.h. */
 #include "billing/stored.h"
 
 #include "base/clock.h"

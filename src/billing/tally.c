@@ -1,4 +1,3 @@
-/* See tally.h. */
 #include "billing/tally.h"
 
 #include "billing/calendar.h"

@@ -1,4 +1,3 @@
-/* See accesskeys.h. */
 #include "cloud/accesskeys.h"
 
 #include "api/accesskeys.h"

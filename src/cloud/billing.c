@@ -1,4 +1,3 @@
-/* See billing.h. */
 #include "cloud/billing.h"
 
 #include "admin/admin.h"

@@ -10,7 +10,6 @@
 #include "store/event.h"
 
 #include <errno.h>
-#include <poll.h>
 
 #define SUBSCRIPTION_MAX (64 << 10)
 #define BATCH_BYTES      (256 << 10)

@@ -1,4 +1,3 @@
-/* See fabrics.h. */
 #include "cloud/fabrics.h"
 
 #include "base/ip.h"

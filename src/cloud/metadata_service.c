@@ -1,4 +1,3 @@
-/* See metadata_service.h. */
 #include "cloud/metadata_service.h"
 
 #include "base/clock.h"

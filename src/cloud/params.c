@@ -1,4 +1,3 @@
-/* See params.h. */
 #include "cloud/params.h"
 
 #include "codec/json.h"

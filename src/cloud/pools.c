@@ -1,4 +1,3 @@
-/* See pools.h. */
 #include "cloud/pools.h"
 
 int cloud_pools_read(struct req *r, struct pools *out, struct err *e)

@@ -1,10 +1,8 @@
-/* See volumes.h. */
 #include "cloud/volumes.h"
 
 #include "base/map.h"
 #include "base/rand.h"
 #include "base/version.h"
-#include "cloud/machine.h"
 #include "cloud/migrations.h"
 #include "codec/sha256.h"
 #include "codec/uuid.h"

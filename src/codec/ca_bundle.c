@@ -1,4 +1,3 @@
-/* See ca_bundle.h. */
 #include "codec/ca_bundle.h"
 
 #include "codec/pem.h"

@@ -1,4 +1,3 @@
-/* See csv.h. */
 #include "codec/csv.h"
 
 static bool contains_any(struct str text, const char *set)

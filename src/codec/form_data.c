@@ -1,4 +1,3 @@
-/* See form_data.h. */
 #include "codec/form_data.h"
 
 #include <errno.h>

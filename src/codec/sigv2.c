@@ -1,4 +1,3 @@
-/* See sigv2.h. */
 #include "codec/sigv2.h"
 
 #include "base/buf.h"

@@ -1,4 +1,3 @@
-/* See sigv4.h. */
 #include "codec/sigv4.h"
 
 #include "base/buf.h"

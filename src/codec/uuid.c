@@ -1,4 +1,3 @@
-/* See uuid.h. */
 #include "codec/uuid.h"
 
 #include <ctype.h>

@@ -1,4 +1,3 @@
-/* See xml.h. */
 #include "codec/xml.h"
 
 #include <ctype.h>

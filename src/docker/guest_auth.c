@@ -1,4 +1,3 @@
-/* See guest_auth.h. */
 #include "docker/guest_auth.h"
 
 #include "api/access.h"

@@ -1,4 +1,3 @@
-/* See sync.h. */
 #include "docker/sync.h"
 
 #include "api/binds.h"

@@ -1,4 +1,3 @@
-/* See acme.h. */
 #include "door/acme.h"
 
 #include "codec/json.h"

@@ -1,4 +1,3 @@
-/* See agent.h. */
 #include "door/agent.h"
 
 #include "base/clock.h"

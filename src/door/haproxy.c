@@ -1,4 +1,3 @@
-/* See haproxy.h. */
 #include "door/haproxy.h"
 
 #include "base/clock.h"

@@ -1,4 +1,3 @@
-/* See listen.h. */
 #include "door/listen.h"
 
 #include "base/fd.h"

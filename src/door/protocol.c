@@ -1,4 +1,3 @@
-/* See protocol.h. */
 #include "door/protocol.h"
 
 static const struct field door_server_fields[] = {

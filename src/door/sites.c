@@ -1,4 +1,3 @@
-/* See sites.h. */
 #include "door/sites.h"
 
 #include "base/map.h"

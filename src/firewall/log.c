@@ -1,4 +1,3 @@
-/* See log.h. */
 #include "firewall/log.h"
 
 #include <stdlib.h>

@@ -5,7 +5,6 @@
 #include "base/clock.h"
 #include "codec/base64.h"
 
-#include <ctype.h>
 #include <errno.h>
 
 static bool is_cors(struct str name)

@@ -1,4 +1,3 @@
-/* See job_parse.h. */
 #include "manta/job_parse.h"
 
 #include "base/budget.h"

@@ -1,4 +1,3 @@
-/* See signature.h. */
 #include "manta/signature.h"
 
 #include <ctype.h>

@@ -1,4 +1,3 @@
-/* See accesskey.h. */
 #include "model/accesskey.h"
 
 #include "model/keys.h"

@@ -1,4 +1,3 @@
-/* See architecture.h. */
 #include "model/architecture.h"
 
 struct str architecture_name(struct str s)

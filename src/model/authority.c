@@ -1,4 +1,3 @@
-/* See authority.h. */
 #include "model/authority.h"
 
 const struct field authority_fields[] = {

@@ -1,4 +1,3 @@
-/* See billing.h. */
 #include "model/billing.h"
 
 static const struct field bill_item_fields[] = {

@@ -1,4 +1,3 @@
-/* See bucket.h. */
 #include "model/bucket.h"
 
 const struct field bucket_fields[] = {

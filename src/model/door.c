@@ -1,4 +1,3 @@
-/* See door.h. */
 #include "model/door.h"
 
 #include "model/command.h"

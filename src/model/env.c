@@ -1,4 +1,3 @@
-/* See env.h. */
 #include "model/env.h"
 
 #include "base/map.h"

@@ -1,4 +1,3 @@
-/* See fabric.h. */
 #include "model/fabric.h"
 
 const struct field fabric_vlan_fields[] = {

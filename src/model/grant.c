@@ -1,4 +1,3 @@
-/* See grant.h. */
 #include "model/grant.h"
 
 #include <errno.h>

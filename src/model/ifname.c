@@ -1,4 +1,3 @@
-/* See ifname.h. */
 #include "model/ifname.h"
 
 #include <errno.h>

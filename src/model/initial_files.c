@@ -1,4 +1,3 @@
-/* See initial_files.h. */
 #include "model/initial_files.h"
 
 #include "model/keys.h"

@@ -1,4 +1,3 @@
-/* See instance.h. */
 #include "model/instance.h"
 
 #include "codec/json.h"

@@ -1,4 +1,3 @@
-/* See lifecycle.h. */
 #include "model/lifecycle.h"
 
 static const struct field lifecycle_rule_fields[] = {

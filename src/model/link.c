@@ -1,4 +1,3 @@
-/* See link.h. */
 #include "model/link.h"
 
 #include <ctype.h>

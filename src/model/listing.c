@@ -1,4 +1,3 @@
-/* See listing.h. */
 #include "model/listing.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See model/node_kind.h. */
 #include "model/node_kind.h"
 
 #include <unistd.h>

@@ -1,4 +1,3 @@
-/* See object.h. */
 #include "model/object.h"
 
 static const struct field object_meta_fields[] = {

@@ -1,4 +1,3 @@
-/* See placeholder.h. */
 #include "model/placeholder.h"
 
 #include <errno.h>

@@ -1,4 +1,3 @@
-/* See rbac.h. */
 #include "model/rbac.h"
 
 #include <errno.h>

@@ -1,4 +1,3 @@
-/* See reach.h. */
 #include "model/reach.h"
 
 #include "base/version.h"

@@ -1,4 +1,3 @@
-/* See s3_setting.h. */
 #include "model/s3_setting.h"
 
 #include "model/keys.h"

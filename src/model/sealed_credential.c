@@ -1,4 +1,3 @@
-/* See sealed_credential.h. */
 #include "model/sealed_credential.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See secret.h. */
 #include "model/secret.h"
 
 #include "model/container.h"

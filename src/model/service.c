@@ -1,4 +1,3 @@
-/* See service.h. */
 #include "model/service.h"
 
 #include "model/keys.h"

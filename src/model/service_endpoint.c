@@ -1,4 +1,3 @@
-/* See service_endpoint.h. */
 #include "model/service_endpoint.h"
 
 #include "model/keys.h"

@@ -1,4 +1,3 @@
-/* See shutdown.h. */
 #include "model/shutdown.h"
 
 const struct field shutdown_progress_fields[] = {

@@ -1,4 +1,3 @@
-/* See storage_report.h. */
 #include "model/storage_report.h"
 
 static const struct field storage_node_fields[] = {

@@ -1,4 +1,3 @@
-/* See authority.h. */
 #include "node/authority.h"
 
 #include "base/clock.h"

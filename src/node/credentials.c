@@ -1,4 +1,3 @@
-/* See credentials.h. */
 #include "node/credentials.h"
 
 #include "model/sealed_credential.h"

@@ -1,4 +1,3 @@
-/* See door.h. */
 #include "node/door.h"
 
 #include "base/agreed_time.h"
@@ -17,7 +16,6 @@
 
 #include <errno.h>
 #include <netinet/in.h>
-#include <stdlib.h>
 #include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/un.h>

@@ -1,4 +1,3 @@
-/* See door_plan.h. */
 #include "node/door_plan.h"
 
 #include "base/log.h"

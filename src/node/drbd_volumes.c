@@ -1,4 +1,3 @@
-/* See drbd_volumes.h. */
 #include "node/drbd_volumes.h"
 
 #include "base/backoff.h"

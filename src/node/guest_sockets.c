@@ -1,4 +1,3 @@
-/* See guest_sockets.h. */
 #include "node/guest_sockets.h"
 
 #include "base/log.h"

@@ -1,4 +1,3 @@
-/* See interrupted.h. */
 #include "node/interrupted.h"
 
 #include "base/log.h"

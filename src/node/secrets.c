@@ -1,4 +1,3 @@
-/* See secrets.h. */
 #include "node/secrets.h"
 
 #include "node/resealed.h"

@@ -1,4 +1,3 @@
-/* See services.h. */
 #include "node/services.h"
 
 #include "base/clock.h"

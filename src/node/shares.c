@@ -1,4 +1,3 @@
-/* See shares.h. */
 #include "node/shares.h"
 
 #include "base/log.h"
@@ -10,7 +9,6 @@
 #include "model/volume_restore.h"
 #include "node/sync.h"
 #include "os/path.h"
-#include "volume/share/share.h"
 
 #include <errno.h>
 #include <signal.h>

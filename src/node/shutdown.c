@@ -1,4 +1,3 @@
-/* See shutdown.h. */
 #include "node/shutdown.h"
 
 #include "base/clock.h"

@@ -1,4 +1,3 @@
-/* See snapshots.h. */
 #include "node/snapshots.h"
 
 #include "node/child.h"

@@ -1,4 +1,3 @@
-/* See sync.h. */
 #include "node/sync.h"
 
 #include "base/log.h"

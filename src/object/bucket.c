@@ -1,4 +1,3 @@
-/* See bucket.h. */
 #include "object/bucket.h"
 
 #include "base/log.h"

@@ -1,4 +1,3 @@
-/* See checksum.h. */
 #include "object/checksum.h"
 
 #include "cluster/crc32c.h"

@@ -1,4 +1,3 @@
-/* See disk.h. */
 #include "object/disk.h"
 
 #include "base/dir.h"

@@ -1,4 +1,3 @@
-/* See flat.h. */
 #include "object/flat.h"
 
 #include "codec/pubkey.h"

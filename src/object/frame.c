@@ -1,4 +1,3 @@
-/* See frame.h. */
 #include "object/frame.h"
 
 #include "cluster/crc32c.h"

@@ -1,4 +1,3 @@
-/* See keys.h. */
 #include "object/keys.h"
 
 #include <errno.h>

@@ -1,4 +1,3 @@
-/* See lifecycle.h. */
 #include "object/lifecycle.h"
 
 #include "object/lock.h"

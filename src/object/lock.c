@@ -1,7 +1,4 @@
-/* See lock.h. */
 #include "object/lock.h"
-
-#include "base/clock.h"
 
 #include <errno.h>
 

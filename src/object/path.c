@@ -1,4 +1,3 @@
-/* See path.h. */
 #include "object/path.h"
 
 #include "base/clock.h"

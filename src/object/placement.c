@@ -1,4 +1,3 @@
-/* See placement.h. */
 #include "object/placement.h"
 
 #include "model/node_kind.h"

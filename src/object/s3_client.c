@@ -1,4 +1,3 @@
-/* See s3_client.h. */
 #include "object/s3_client.h"
 
 #include "base/clock.h"

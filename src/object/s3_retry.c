@@ -1,4 +1,3 @@
-/* See s3_retry.h. */
 #include "object/s3_retry.h"
 
 #include "base/backoff.h"

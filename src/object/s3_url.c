@@ -1,4 +1,3 @@
-/* See s3_url.h. */
 #include "object/s3_url.h"
 
 #include "http/client.h"

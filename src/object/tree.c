@@ -1,4 +1,3 @@
-/* See tree.h. */
 #include "object/tree.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See cgroup_delegate.h. */
 #include "os/cgroup_delegate.h"
 
 #include "os/path.h"

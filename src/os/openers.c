@@ -1,4 +1,3 @@
-/* See openers.h. */
 #include "os/openers.h"
 
 #include "os/fd.h"

@@ -6,7 +6,6 @@
 #include "os/proc.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <sys/socket.h>
 
 static int start(struct arp_reader *r, struct arena *a, int packets, struct err *e)

@@ -1,9 +1,7 @@
-/* See bucket_policy.h. */
 #include "policy/bucket_policy.h"
 
 #include "codec/json.h"
 
-#include <ctype.h>
 #include <errno.h>
 
 #define S3_ARN  "arn:aws:s3:::"

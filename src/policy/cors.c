@@ -1,4 +1,3 @@
-/* See cors.h. */
 #include "policy/cors.h"
 
 #include "codec/xml.h"

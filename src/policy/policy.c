@@ -1,4 +1,3 @@
-/* See policy.h. */
 #include "policy/reader.h"
 
 #include <ctype.h>

@@ -1,4 +1,3 @@
-/* See post_policy.h. */
 #include "policy/post_policy.h"
 
 #include "base/clock.h"

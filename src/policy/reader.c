@@ -1,4 +1,3 @@
-/* See reader.h. */
 #include "policy/reader.h"
 
 #include "base/regex.h"

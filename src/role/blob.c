@@ -1,4 +1,3 @@
-/* See blob.h. */
 #include "role/blob.h"
 
 #include "base/dir.h"

@@ -1,4 +1,3 @@
-/* See guest_sockets.h. */
 #include "role/guest_sockets.h"
 
 #include "admin/admin.h"

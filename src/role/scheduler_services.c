@@ -1,4 +1,3 @@
-/* See scheduler_services.h. */
 #include "role/scheduler_services.h"
 
 #include "base/agreed_time.h"

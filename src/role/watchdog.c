@@ -6,7 +6,6 @@
 #include "codec/rec.h"
 #include "model/failover.h"
 #include "os/cgroup.h"
-#include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
 #include "role/watchdog_addresses.h"

@@ -1,4 +1,3 @@
-/* See guest.h. */
 #include "runtime/guest.h"
 
 #include "guest/guest.h"

@@ -1,4 +1,3 @@
-/* See guest_socket.h. */
 #include "runtime/guest_socket.h"
 
 #include "os/path.h"

@@ -1,4 +1,3 @@
-/* See ps_args.h. */
 #include "runtime/ps_args.h"
 
 #include <errno.h>

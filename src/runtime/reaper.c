@@ -1,4 +1,3 @@
-/* See reaper.h. */
 #include "runtime/reaper.h"
 
 #include "os/mount.h"

@@ -11,7 +11,6 @@
 #include <errno.h>
 #include <linux/close_range.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>

@@ -1,4 +1,3 @@
-/* See secrets.h. */
 #include "runtime/secrets.h"
 
 #include "base/fd.h"

@@ -1,4 +1,3 @@
-/* See sizes.h. */
 #include "runtime/sizes.h"
 
 #include "base/log.h"

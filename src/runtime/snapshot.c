@@ -1,4 +1,3 @@
-/* See snapshot.h. */
 #include "runtime/snapshot.h"
 
 #include "os/errand.h"

@@ -1,4 +1,3 @@
-/* See timezone.h. */
 #include "runtime/timezone.h"
 
 #include "os/fd.h"

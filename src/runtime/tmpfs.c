@@ -1,4 +1,3 @@
-/* See tmpfs.h. */
 #include "runtime/tmpfs.h"
 
 #include "os/machine.h"

@@ -1,4 +1,3 @@
-/* See rollout.h. */
 #include "sched/rollout.h"
 
 #include <stdlib.h>

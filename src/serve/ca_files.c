@@ -1,4 +1,3 @@
-/* See ca_files.h. */
 #include "serve/ca_files.h"
 
 #include "base/fd.h"

@@ -1,4 +1,3 @@
-/* See worker_files.h. */
 #include "serve/worker_files.h"
 
 #include "base/fd.h"

@@ -1,4 +1,3 @@
-/* See backend.h. */
 #include "store/backend.h"
 
 #include "codec/rec.h"

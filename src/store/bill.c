@@ -1,4 +1,3 @@
-/* See bill.h. */
 #include "store/bill.h"
 
 #include "billing/statement.h"

@@ -1,4 +1,3 @@
-/* See image_choice.h. */
 #include "store/image_choice.h"
 
 #include "base/map.h"

@@ -1,4 +1,3 @@
-/* See ledger.h. */
 #include "store/ledger.h"
 
 #include "billing/calendar.h"

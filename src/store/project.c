@@ -1,4 +1,3 @@
-/* See project.h. */
 #include "store/project.h"
 
 #include "codec/rec.h"

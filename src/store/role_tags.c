@@ -1,4 +1,3 @@
-/* See cmd_rbac.h. */
 #include "store/cmd/rbac.h"
 
 #include "model/firewall.h"

@@ -1,4 +1,3 @@
-/* See routes.h. */
 #include "store/routes.h"
 
 #include "base/map.h"

@@ -1,4 +1,3 @@
-/* See sealed.h. */
 #include "store/sealed.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See secret.h. */
 #include "store/secret.h"
 
 #include "model/keys.h"

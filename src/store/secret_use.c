@@ -1,4 +1,3 @@
-/* See secret_use.h. */
 #include "store/secret_use.h"
 
 #include "base/map.h"

@@ -1,4 +1,3 @@
-/* See service.h. */
 #include "store/service.h"
 
 #include "codec/pubkey.h"

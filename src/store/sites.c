@@ -1,4 +1,3 @@
-/* See sites.h. */
 #include "store/sites.h"
 
 #include "model/keys.h"

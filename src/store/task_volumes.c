@@ -1,4 +1,3 @@
-/* See task_volumes.h. */
 #include "store/task_volumes.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See volume_terms.h. */
 #include "store/volume_terms.h"
 
 #include "base/version.h"

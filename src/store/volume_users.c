@@ -1,4 +1,3 @@
-/* See volume_users.h. */
 #include "store/volume_users.h"
 
 #include "codec/rec.h"

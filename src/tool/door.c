@@ -1,4 +1,3 @@
-/* See door.h. */
 #include "tool/door.h"
 
 #include "base/clock.h"

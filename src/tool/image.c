@@ -1,4 +1,3 @@
-/* See image.h. */
 #include "tool/image.h"
 
 #include "codec/json.h"

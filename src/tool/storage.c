@@ -1,4 +1,3 @@
-/* See storage.h. */
 #include "tool/storage.h"
 
 #include "base/clock.h"

@@ -1,4 +1,3 @@
-/* See sync.h. */
 #include "tool/sync.h"
 
 #include "image/change.h"

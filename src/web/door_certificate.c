@@ -1,4 +1,3 @@
-/* See door_certificate.h. */
 #include "web/door_certificate.h"
 
 #include "base/clock.h"

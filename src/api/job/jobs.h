@@ -35,13 +35,13 @@ int job_report_write(struct objects o, const struct job *j, const struct job_rep
                      struct buf *b, struct err *e);
 void job_archive(struct req *r, struct str id); /* a background task */
 
-/* --- finding work (job_scan.c) --- */
+/* --- finding work (scan.c) --- */
 
 void jobs_scan(struct api *api, struct view_txn *t);
 /* Does this node do the work of the node whose id `queue` starts with? */
 bool job_queue_is_ours(struct api *api, struct view_txn *t, struct str queue);
 
-/* --- a queue's tasks (job_worker.c) --- */
+/* --- a queue's tasks (worker.c) --- */
 
 struct job_worker {
 	struct req *r; /* its arena lasts for one task */
@@ -57,7 +57,7 @@ void job_work(struct req *r, struct str container_name); /* a background task */
 /* ECANCELED if the job has ended or the queue is another node's now. */
 int job_worker_check(struct job_worker *w, struct err *e);
 
-/* --- msplit (job_split.c) --- */
+/* --- msplit (split.c) --- */
 
 struct job_range {
 	int64_t offset, length;
@@ -68,7 +68,7 @@ const char *job_split_installer(struct arena *a, int64_t reducers); /* a script 
 int job_split_find(struct source from, int64_t size, int64_t reducers, int64_t reducer,
                    struct job_range *out, struct err *e);
 
-/* --- a queue's container (job_container.c) --- */
+/* --- a queue's container (container.c) --- */
 
 /* The smallest package for the phase; empty if it asks for no size. EINVAL. */
 int job_package(struct req *r, const struct job_phase *p, struct str *name, struct err *e);

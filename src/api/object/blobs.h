@@ -55,7 +55,7 @@ int blob_writer_seal(struct blob_writer *w, const struct blob_label *label, stru
 void blob_writer_close(struct blob_writer *w);
 #define auto_writer __attribute__((cleanup(blob_writer_close))) struct blob_writer
 
-/* Around the writing of a small blob. Leaving may wait for others (object_batch.c). */
+/* Around the writing of a small blob. Leaving may wait for others (batch.c). */
 void object_batch_enter(void), object_batch_leave(void);
 
 /* All of a blob, from the copies that `b` names if its record is gone (read.c). */

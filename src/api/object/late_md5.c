@@ -1,4 +1,3 @@
-/* See late_md5.h. */
 #include "api/object/late_md5.h"
 
 #include "base/budget.h"

@@ -47,7 +47,7 @@ int object_command(struct objects o, int cmd, const struct object_change *in, st
  * entry, and so on every node, or the object is lost. */
 struct strs object_holders(struct objects o, const struct object *obj);
 
-/* --- writing (object_write.c) --- */
+/* --- writing (write.c) --- */
 
 struct object_write {
 	struct str path;
@@ -75,7 +75,7 @@ int object_put(struct objects o, const struct object_write *w, struct source fro
 int object_stage(struct objects o, const struct object_write *w, struct source from,
                  struct object_change *out, struct err *e);
 
-/* --- reading (object_read.c) --- */
+/* --- reading (read.c) --- */
 
 struct object_reader;
 
@@ -94,7 +94,7 @@ struct source object_source(struct object_reader *r);
 void object_close(struct object_reader **r); /* fine with a NULL in it */
 #define auto_reader __attribute__((cleanup(object_close))) struct object_reader
 
-/* --- multipart uploads (object_upload.c) ---
+/* --- multipart uploads (upload.c) ---
  * An upload is the directory upload_path(). Write a part with object_put() to DIRECTORY/NUMBER (0
  * to 10000), and list the parts with object_list(). */
 

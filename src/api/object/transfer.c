@@ -1,4 +1,3 @@
-/* See transfer.h. */
 #include "api/object/transfer.h"
 
 #include "base/arena.h"

@@ -1,4 +1,3 @@
-/* See freezer.h. */
 #include "api/transfer/freezer.h"
 
 #include "base/clock.h"

@@ -5,7 +5,6 @@
 #include "manta/s3/web.h"
 
 #include "api/object/blobs.h"
-#include "base/ip.h"
 #include "model/listeners.h"
 
 #include <errno.h>

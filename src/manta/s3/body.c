@@ -1,4 +1,3 @@
-/* See body.h. */
 #include "manta/s3/body.h"
 
 #include <ctype.h>

@@ -1,4 +1,3 @@
-/* See lifecycle_xml.h. */
 #include "manta/s3/lifecycle_xml.h"
 
 #include "base/clock.h"

@@ -86,7 +86,7 @@ int s3_bucket_check(struct s3 *s, struct err *e); /* ESRCH unless it exists */
 int s3_fail(struct s3 *s, const char *code, int error, const char *message, struct err *e);
 void s3_put_error(struct s3 *s, const struct err *e);
 
-/* s3_list.c */
+/* list.c */
 s3_operation s3_list_buckets, s3_list_objects;
 int s3_parent_authorize(struct s3 *s, struct str key, struct err *e);
 int s3_page_size(struct s3 *s, const char *parameter, int64_t *out, struct err *e);
@@ -95,7 +95,7 @@ void s3_put_version(struct s3 *s, const struct object *obj);
 void s3_put_truncated(struct s3 *s, bool truncated);
 struct str s3_etag(struct s3 *s, const struct object *obj); /* without quotes */
 
-/* s3_object.c */
+/* object.c */
 s3_operation s3_bucket_create, s3_bucket_delete, s3_get, s3_put;
 /* The object that the request names. */
 int s3_object_find(struct s3 *s, struct object *out, struct err *e);
@@ -117,7 +117,7 @@ s3_operation s3_copy;
 /* Finds and authorizes what x-amz-copy-source names. `from` becomes a request for that. */
 int s3_copy_source(struct s3 *s, struct s3 *from, struct object *out, struct err *e);
 
-/* s3_upload.c */
+/* upload.c */
 s3_operation s3_upload_begin, s3_upload_part, s3_upload_copy, s3_upload_commit, s3_upload_abort,
 	s3_list_parts, s3_list_uploads;
 

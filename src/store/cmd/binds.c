@@ -1,4 +1,3 @@
-/* See cmd_binds.h. */
 #include "store/cmd.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See cmd_fabric.h. */
 #include "store/cmd/fabric.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See grant.h. */
 #include "store/cmd/grant.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See cmd_instance.h. */
 #include "store/cmd/instance.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See cmd_link.h. */
 #include "store/cmd/link.h"
 
 #include "model/link.h"

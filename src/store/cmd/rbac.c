@@ -1,4 +1,4 @@
-/* See cmd_rbac.h. Membership is stored with the user, so a request reads only its own roles. */
+/* See rbac.h. Membership is stored with the user, so a request reads only its own roles. */
 #include "store/cmd/rbac.h"
 
 #include "codec/rec.h"

@@ -80,7 +80,7 @@ static inline int share_fail(int code)
 	return -1;
 }
 
-/* share_server.c */
+/* server.c */
 int share_handle(struct share_server *s, uint32_t session, struct str frame); /* -1: malformed */
 void share_reply(struct share_server *s, uint64_t unique, ssize_t result);
 void share_send(struct share_server *s, const void *p, size_t n); /* from any thread */
@@ -90,7 +90,7 @@ void share_session_end(struct share_server *s); /* closes all files and releases
 uint64_t share_node_id(int fd);                 /* 0: failed */
 void share_link_name(int fd, char out[12]);
 
-/* share_tree.c */
+/* tree.c */
 ssize_t share_entry(struct share_request *r, int fd); /* takes `fd`, which may be -1 */
 /* At most two for a request, and one with a handle: that sends a small file along. */
 void share_hint(struct share_server *s, uint64_t node, int fd, uint64_t handle);
@@ -100,7 +100,7 @@ share_op share_lookup, share_getattr, share_setattr, share_readlink, share_symli
 	share_mkdir, share_remove, share_rename, share_link, share_statfs, share_getxattr,
 	share_setxattr, share_removexattr;
 
-/* share_files.c */
+/* files.c */
 int share_reopen(int fd, uint32_t flags); /* only regular files and directories */
 int share_file_free(struct share_file *f);
 struct str share_listing_save(struct share_file *f);
@@ -118,7 +118,7 @@ void share_mappings_mute(struct share_server *s, bool mute);
 uint32_t share_mapping_save(struct share_server *s, const struct share_file *f);
 int share_mapping_restore(struct share_server *s, struct share_file *f, uint32_t saved);
 
-/* share_locks.c */
+/* locks.c */
 share_op share_getlk, share_setlk, share_flush, share_interrupt;
 void share_locks_retry(struct share_server *s);
 void share_locks_release(struct share_server *s, const uint64_t *handle); /* NULL: of all */

@@ -114,7 +114,7 @@ typedef int share_dial_fn(const void *ctx, const struct share_keys *keys, struct
 /* Forwards from `fuse` until it is unmounted; then the process must exit. */
 void share_forward(int fuse, share_dial_fn *dial, const void *ctx);
 
-/* --- share_hints.c: the client's latest hints about a directory and about another file --- */
+/* --- hints.c: the client's latest hints about a directory and about another file --- */
 
 struct share_hints {
 	struct share_hint dir, file;
@@ -131,7 +131,7 @@ void share_hints_expire(struct share_hints *h, const struct fuse_in_header *answ
 ssize_t share_hint_answer(struct share_hints *h, const struct fuse_in_header *request,
                           const void *body, int64_t now_ms, const void **answer);
 
-/* --- share_behind.c: files with write-behind, by node. Errors are negative --- */
+/* --- behind.c: files with write-behind, by node. Errors are negative --- */
 
 bool share_behind_allows(const struct map *files, uint64_t node, const struct fuse_write_in *in);
 void share_behind_permit(struct map *files, uint64_t node, uint64_t handle, bool allowed);
@@ -139,7 +139,7 @@ void share_behind_fail(struct map *files, uint64_t node, int error);
 int share_behind_error(const struct map *files, const struct fuse_in_header *h); /* to report */
 void share_behind_release(struct map *files, uint64_t node, uint64_t handle);
 
-/* --- share_names.c: where the client last saw each node that the kernel knows --- */
+/* --- names.c: where the client last saw each node that the kernel knows --- */
 
 struct share_name {
 	uint64_t parent, lookups;

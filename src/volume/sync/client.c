@@ -1,4 +1,3 @@
-/* See sync_client.h. */
 #include "volume/sync/client.h"
 
 #include "os/path.h"

@@ -1,4 +1,3 @@
-/* See sync_protocol.h. */
 #include "volume/sync/protocol.h"
 
 #include "codec/rec.h"

@@ -1,4 +1,3 @@
-/* See sync_server.h. */
 #include "volume/sync/server.h"
 
 #include "base/clock.h"

@@ -1,4 +1,3 @@
-/* See sync_walk.h. */
 #include "volume/sync/walk.h"
 
 #include "base/clock.h"
