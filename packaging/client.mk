@@ -8,8 +8,9 @@ ZIG_VERSION  := 0.15.2
 CLIENT_SRC := triton.c $(filter-out \
 	$(patsubst %,src/%.c,base/relro tool/recover tool/ssh tool/ssh_setup tool/storage_adopt), \
 	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* tool/* tool/backup/status \
-	$(addprefix codec/,base64 bearkey ca_bundle csv der field hex httpsig json* keyfile logline pem \
-		privkey* pubkey rec rsa_pss seal sha256 source sshwire text uuid x509*) \
+	$(addprefix codec/,base64 csv field hex json* logline rec source text uuid) \
+	$(addprefix codec/crypto/,bearkey ca_bundle der httpsig keyfile pem privkey* \
+		pubkey rsa_pss seal sha256 sshwire x509*) \
 	$(addprefix http/,client conn dial parse resolve_host tls* url) \
 	$(addprefix model/,accesskey account admin audit_syslog authority backup billing bucket container \
 		disks door encryption failover firewall grant image listing logdest migration drbd_volume \

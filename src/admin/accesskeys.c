@@ -1,7 +1,7 @@
 #include "admin/accesskeys.h"
 
 #include "admin/admin.h"
-#include "api/accesskeys.h"
+#include "api/auth/accesskeys.h"
 #include "codec/json.h"
 
 #include <errno.h>

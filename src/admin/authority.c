@@ -4,9 +4,9 @@
 
 #include "base/clock.h"
 #include "base/version.h"
-#include "codec/pem.h"
-#include "codec/seal.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/seal.h"
+#include "codec/crypto/x509.h"
 #include "model/node_kind.h"
 #include "store/sealed.h"
 

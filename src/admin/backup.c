@@ -5,8 +5,8 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
+#include "codec/crypto/seal.h"
 #include "codec/hex.h"
-#include "codec/seal.h"
 #include "store/backup.h"
 
 #include <errno.h>

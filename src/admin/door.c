@@ -3,15 +3,15 @@
 #include "admin/door.h"
 
 #include "api/network_request.h"
-#include "api/services.h"
+#include "api/service/services.h"
 #include "base/ip.h"
 #include "base/version.h"
 #include "codec/base64.h"
+#include "codec/crypto/sha256.h"
+#include "codec/crypto/x509.h"
 #include "codec/json_format.h"
-#include "codec/sha256.h"
-#include "codec/x509.h"
 #include "model/secrets_key.h"
-#include "store/routes.h"
+#include "store/service/routes.h"
 
 #include <errno.h>
 

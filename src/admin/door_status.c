@@ -1,9 +1,9 @@
 /* GET /triton/v1/door: an account sees its own routes, an operator all of them and the nodes. */
 #include "admin/door.h"
 
-#include "api/services.h"
+#include "api/service/services.h"
 #include "model/secret.h"
-#include "store/routes.h"
+#include "store/service/routes.h"
 
 static struct str certificate_problem(const struct door *door, const struct certificate *cert)
 {

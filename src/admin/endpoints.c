@@ -12,7 +12,7 @@
 #include "admin/storage.h"
 #include "admin/system.h"
 #include "admin/volumes.h"
-#include "api/access.h"
+#include "api/auth/access.h"
 
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */
 const struct endpoint admin_endpoints[] = {

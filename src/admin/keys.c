@@ -3,8 +3,8 @@
 
 #include "base/agreed_time.h"
 #include "base/clock.h"
+#include "codec/crypto/keyfile.h"
 #include "codec/json.h"
-#include "codec/keyfile.h"
 
 #include <errno.h>
 

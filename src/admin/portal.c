@@ -1,7 +1,7 @@
 /* POST and DELETE /triton/v1/portal, and CloudAPI's POST /:account/portal. */
 #include "admin/portal.h"
 
-#include "api/session.h"
+#include "api/auth/session.h"
 #include "base/ip.h"
 
 /* The name by which the client reached this node works from where its browser is. */

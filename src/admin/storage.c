@@ -1,6 +1,6 @@
 #include "admin/storage.h"
 
-#include "api/credentials.h"
+#include "api/auth/credentials.h"
 #include "api/object/blobs.h"
 #include "codec/json.h"
 #include "model/admin.h"

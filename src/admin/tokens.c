@@ -5,8 +5,8 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
-#include "codec/pubkey.h"
-#include "codec/x509.h"
+#include "codec/crypto/pubkey.h"
+#include "codec/crypto/x509.h"
 #include "model/admin.h"
 #include "model/token.h"
 

@@ -1,7 +1,7 @@
 #include "api/api.h"
 
 #include "api/audit.h"
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "api/sizes.h"
 #include "base/budget.h"
 #include "base/clock.h"

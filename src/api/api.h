@@ -4,7 +4,7 @@
 #define DOCKER_API_H
 
 #include "api/answers.h"
-#include "api/replay.h"
+#include "api/auth/replay.h"
 #include "http/pump.h"
 #include "http/server.h"
 #include "ipc/call.h"
@@ -46,12 +46,12 @@ struct principal {
 	bool       operator_, local;                  /* local: root on the unix socket */
 	bool       stale;                             /* local or STALE_OK: no quorum confirmed what this request reads */
 	const struct account *account;                /* NULL on the local socket */
-	struct str user, user_id;                     /* empty: the account itself (api/access.h) */
+	struct str user, user_id;                     /* empty: the account itself (api/auth/access.h) */
 	struct str session;                           /* key of a portal session's record, if that was the proof */
 	struct policy_roles roles;                    /* the user's active ones */
 	struct pairs pinned;                          /* container references that were authorized, and the ids that they meant then */
 	struct str access_key;                        /* id of an S3 key, if that was the proof */
-	struct tag_uses { struct tag_use *v; size_t n; } tags_used; /* api/revocation.h */
+	struct tag_uses { struct tag_use *v; size_t n; } tags_used; /* api/auth/revocation.h */
 };
 
 struct containers { struct container *v; size_t n; };

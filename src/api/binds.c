@@ -1,6 +1,6 @@
 #include "api/binds.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "api/create.h"
 #include "base/budget.h"
 #include "base/version.h"

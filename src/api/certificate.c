@@ -1,9 +1,9 @@
 /* The caller behind a TLS client certificate. */
-#include "api/access.h"
+#include "api/auth/access.h"
 
 #include "base/clock.h"
 #include "base/map.h"
-#include "codec/clientcert.h"
+#include "codec/crypto/clientcert.h"
 
 #include <errno.h>
 #include <pthread.h>

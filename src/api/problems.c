@@ -1,7 +1,7 @@
 #include "api/problems.h"
 
 #include "api/object/blobs.h"
-#include "api/services.h"
+#include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/rec.h"

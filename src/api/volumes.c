@@ -2,7 +2,7 @@
 #include "api/api.h"
 
 #include "api/ports.h"
-#include "api/users.h"
+#include "api/auth/users.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
 #include "model/drbd_volume.h"

@@ -1,4 +1,4 @@
-/* Metering: from counters to what a minute's records say and what accounts are charged for. Pure; node/meter.c gives it the time, the
+/* Metering: from counters to what a minute's records say and what accounts are charged for. Pure; node/telemetry/meter.c gives it the time, the
  * figures and what was written down the last time, and writes down what comes out.
  *
  * A record covers the time since the one before it (`to` of struct meter_last), whatever that is: a minute, or longer when nobody

@@ -1,9 +1,9 @@
 #include "boot/conf.h"
 
 #include "base/ip.h"
+#include "codec/crypto/keyfile.h"
+#include "codec/crypto/sha256.h"
 #include "codec/hex.h"
-#include "codec/keyfile.h"
-#include "codec/sha256.h"
 #include "codec/text.h"
 #include "model/account.h"
 #include "model/image.h"

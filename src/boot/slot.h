@@ -3,7 +3,7 @@
 #ifndef BOOT_SLOT_H
 #define BOOT_SLOT_H
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #define GRUBENV_BYTES 1024
 

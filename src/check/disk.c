@@ -3,7 +3,7 @@
 
 #include "base/rand.h"
 #include "model/container.h"
-#include "os/io_shares.h"
+#include "os/cgroup/io_shares.h"
 #include "os/mount.h"
 #include "os/ns.h"
 #include "os/path.h"

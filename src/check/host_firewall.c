@@ -1,8 +1,8 @@
 #include "check/host_firewall.h"
 
 #include "os/fd.h"
-#include "os/netns.h"
-#include "os/nft.h"
+#include "os/net/netns.h"
+#include "os/net/nft.h"
 #include "overlay/plan.h"
 
 #include <errno.h>

@@ -6,7 +6,7 @@
 
 #include "check/check.h"
 #include "model/listeners.h"
-#include "os/host_filter.h"
+#include "os/net/host_filter.h"
 
 #define HOST_FIREWALL_OWN  "triton"       /* how the names of our tables begin */
 #define HOST_FIREWALL_LINK "check-triton" /* stands for the LAN during a test */

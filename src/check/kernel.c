@@ -2,7 +2,7 @@
 #include "check/check.h"
 
 #include "model/encryption.h"
-#include "os/cgroup.h"
+#include "os/cgroup/cgroup.h"
 #include "os/fd.h"
 #include "os/seccomp_notify.h"
 #include "overlay/rules.h"

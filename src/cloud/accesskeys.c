@@ -1,6 +1,6 @@
 #include "cloud/accesskeys.h"
 
-#include "api/accesskeys.h"
+#include "api/auth/accesskeys.h"
 #include "cloud/params.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 #include "cloud/machine.h"
 
 #include "base/clock.h"
-#include "codec/httpsig.h"
+#include "codec/crypto/httpsig.h"
 
 #define POSTDATE_NS (3 * NS_PER_SECOND)
 

@@ -2,13 +2,13 @@
  * accounts and keys exist; the reason goes to the log. */
 #include "cloud/cloud.h"
 
-#include "api/revocation.h"
-#include "api/session.h"
+#include "api/auth/revocation.h"
+#include "api/auth/session.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "cloud/rbac.h"
-#include "codec/httpsig.h"
+#include "codec/crypto/httpsig.h"
 #include "model/keys.h"
 
 #include <errno.h>

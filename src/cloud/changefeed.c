@@ -1,7 +1,7 @@
 /* GET /:account/changefeed: the account's container events, as messages on a WebSocket. */
 #include "cloud/machine.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "base/budget.h"
 #include "codec/json.h"
 #include "codec/rec.h"

@@ -1,5 +1,5 @@
 /* CloudAPI: a second view of the accounts, containers, images and networks of the Docker API. Requests are signed with
- * the account's SSH keys (codec/httpsig.h). Bodies, headers and error codes are the original's (CloudAPI 7 to 9), so that its
+ * the account's SSH keys (codec/crypto/httpsig.h). Bodies, headers and error codes are the original's (CloudAPI 7 to 9), so that its
  * clients work. A listener's functions and endpoints. */
 #ifndef CLOUD_CLOUD_H
 #define CLOUD_CLOUD_H

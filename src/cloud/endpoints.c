@@ -1,7 +1,7 @@
 #include "cloud/cloud.h"
 
 #include "admin/portal.h"
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "cloud/accesskeys.h"

@@ -1,10 +1,10 @@
 /* ExportImage: the archive of `docker save`, and CloudAPI's manifest, become objects. */
 #include "cloud/machine.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "api/object/objects.h"
 #include "base/fd.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 
 #include <errno.h>

@@ -3,8 +3,8 @@
 
 #include "api/catalog.h"
 #include "base/map.h"
+#include "codec/crypto/sha256.h"
 #include "codec/json.h"
-#include "codec/sha256.h"
 #include "model/vm.h"
 
 #include <errno.h>

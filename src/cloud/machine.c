@@ -2,8 +2,8 @@
 #include "cloud/machine.h"
 
 #include "base/clock.h"
+#include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
-#include "codec/sha256.h"
 #include "model/cns.h"
 #include "model/firewall.h"
 #include "model/pool.h"

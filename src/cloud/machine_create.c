@@ -1,7 +1,7 @@
 /* POST /:account/machines: translates CloudAPI's parameters into a request for a container. */
 #include "cloud/machine.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "api/create.h"
 #include "base/version.h"
 #include "cloud/migrations.h"

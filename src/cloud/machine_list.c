@@ -1,8 +1,8 @@
 /* GET /:account/machines: filters and pages, oldest first. */
 #include "cloud/machine.h"
 
+#include "codec/crypto/sha256.h"
 #include "codec/rec.h"
-#include "codec/sha256.h"
 #include "model/vm.h"
 
 #include <stdlib.h>

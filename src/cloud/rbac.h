@@ -2,7 +2,7 @@
 #ifndef CLOUD_RBAC_H
 #define CLOUD_RBAC_H
 
-#include "api/resource.h"
+#include "api/auth/resource.h"
 #include "cloud/machine.h"
 
 /* A PUT without a route sets the role tags of its path: gives the request that route. */

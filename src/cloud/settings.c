@@ -2,8 +2,8 @@
 #include "cloud/machine.h"
 
 #include "cloud/rbac.h"
+#include "codec/crypto/keyfile.h"
 #include "codec/json_format.h"
-#include "codec/keyfile.h"
 
 #include <errno.h>
 

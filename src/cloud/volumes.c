@@ -4,7 +4,7 @@
 #include "base/rand.h"
 #include "base/version.h"
 #include "cloud/migrations.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/uuid.h"
 #include "model/share.h"
 #include "sched/rules.h"

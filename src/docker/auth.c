@@ -1,9 +1,9 @@
 /* Who is calling the Docker API: an account by its client certificate, or root on the local socket. */
 #include "docker/docker.h"
 
-#include "api/access.h"
-#include "api/revocation.h"
-#include "api/session.h"
+#include "api/auth/access.h"
+#include "api/auth/revocation.h"
+#include "api/auth/session.h"
 #include "base/log.h"
 #include "base/version.h"
 

@@ -1,7 +1,7 @@
 /* Which object a request of the Docker API acts on, so that a user's rules can decide. */
 #include "docker/docker.h"
 
-#include "api/resource.h"
+#include "api/auth/resource.h"
 
 enum source { NO_OBJECT, PATH, EXEC, QUERY, BODY };
 

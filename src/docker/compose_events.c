@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "store/project.h"
-#include "store/service.h"
+#include "store/service/service.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
 #include "api/served.h"
-#include "api/resource.h"
+#include "api/auth/resource.h"
 #include "base/agreed_time.h"
 #include "docker/docker.h"
 #include "api/links.h"

@@ -1,6 +1,6 @@
 /* The doors of the Docker API, one line each, with the options of the query that the handler sees.
  * `make api-table` writes this into docs/api.md. */
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "docker/backup.h"
 #include "docker/docker.h"
 #include "docker/swarm.h"

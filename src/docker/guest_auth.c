@@ -1,7 +1,7 @@
 #include "docker/guest_auth.h"
 
-#include "api/access.h"
-#include "api/revocation.h"
+#include "api/auth/access.h"
+#include "api/auth/revocation.h"
 #include "docker/docker.h"
 
 #include <errno.h>

@@ -4,8 +4,8 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/pattern.h"
-#include "api/users.h"
-#include "store/service_images.h"
+#include "api/auth/users.h"
+#include "store/service/images.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,5 +1,5 @@
 /* Networks of an account. */
-#include "api/resource.h"
+#include "api/auth/resource.h"
 #include "docker/docker.h"
 #include "docker/bodies.h"
 

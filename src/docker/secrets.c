@@ -1,8 +1,8 @@
-/* /secrets and /configs: the wire format. The operations are in api/secrets.c. */
+/* /secrets and /configs: the wire format. The operations are in api/service/secrets.c. */
 #include "docker/swarm.h"
 
-#include "api/resource.h"
-#include "api/secrets.h"
+#include "api/auth/resource.h"
+#include "api/service/secrets.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 

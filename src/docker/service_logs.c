@@ -1,7 +1,7 @@
 /* The logs of a service or a task: those of its containers, merged, one line a frame. */
 #include "docker/swarm.h"
 
-#include "api/resource.h"
+#include "api/auth/resource.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/map.h"

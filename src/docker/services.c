@@ -1,4 +1,4 @@
-/* /services: the wire format. The operations are in api/services.c. */
+/* /services: the wire format. The operations are in api/service/services.c. */
 #include "docker/swarm.h"
 
 #include "codec/json_format.h"

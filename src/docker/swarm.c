@@ -3,8 +3,8 @@
 
 #include "base/ip.h"
 #include "base/version.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/json_format.h"
-#include "codec/pubkey.h"
 #include "codec/rec.h"
 #include "model/shutdown.h"
 

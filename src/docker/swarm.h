@@ -2,7 +2,7 @@
 #ifndef DOCKER_SWARM_H
 #define DOCKER_SWARM_H
 
-#include "api/services.h"
+#include "api/service/services.h"
 #include "docker/docker.h"
 
 endpoint_fn services_get, service_inspect, service_create, service_update, service_remove;

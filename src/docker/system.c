@@ -9,7 +9,7 @@
 #include "docker/compose_events.h"
 #include "docker/registry_info.h"
 #include "api/sizes.h"
-#include "api/users.h"
+#include "api/auth/users.h"
 #include "model/shutdown.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* /tasks: the wire format. */
 #include "docker/swarm.h"
 
+#include "api/auth/resource.h"
 #include "api/problems.h"
-#include "api/resource.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
 

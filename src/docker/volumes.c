@@ -1,11 +1,11 @@
 /* Volumes of an account. */
-#include "api/resource.h"
+#include "api/auth/resource.h"
 #include "docker/docker.h"
 #include "docker/bodies.h"
 
 #include "base/clock.h"
 #include "codec/json.h"
-#include "api/users.h"
+#include "api/auth/users.h"
 #include "model/binds.h"
 #include "model/share.h"
 

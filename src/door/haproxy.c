@@ -1,8 +1,8 @@
 #include "door/haproxy.h"
 
 #include "base/clock.h"
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 #include "os/path.h"
 #include "os/subprocess.h"
 

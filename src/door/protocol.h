@@ -1,5 +1,5 @@
-/* Between a node role (node/door.c) and the agent in a door's container (door/agent.c). They may be
- * of different releases.
+/* Between a node role (node/net/door.c) and the agent in a door's container (door/agent.c). They
+ * may be of different releases.
  *
  * The node connects to an abstract socket in the container's network namespace. The agent sends a
  * door_state at once, after each plan, and when it has news; the node sends a door_plan once the

@@ -1,8 +1,8 @@
 #include "door/sites.h"
 
 #include "base/map.h"
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "firewall/compile.h"
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "firewall/log.h"
 #include "firewall/select.h"
 

@@ -35,7 +35,7 @@ struct endpoint {
 	endpoint_fn *fn;
 	unsigned     flags;                           /* the listener's own meaning */
 	const char  *options;                         /* of the query: all that the handler can see ("all limit"); others are dropped */
-	const char  *action;                          /* that a user needs a rule for (api/access.h); NULL: closed to users */
+	const char  *action;                          /* that a user needs a rule for (api/auth/access.h); NULL: closed to users */
 };
 
 struct req {

@@ -1,6 +1,6 @@
 /* TLS 1.2 by BearSSL for both sides of a connection (dependencies.md has the traps). The server asks for a client certificate
  * with an empty list of authorities and only captures it: who it stands for is decided afterwards
- * (codec/clientcert.h). Blocking handshake under the connection's timeout. */
+ * (codec/crypto/clientcert.h). Blocking handshake under the connection's timeout. */
 #ifndef HTTP_TLS_H
 #define HTTP_TLS_H
 
@@ -29,7 +29,7 @@ struct conn *tls_accept(int fd, const struct tls_identity *id, int timeout_ms, s
 struct tls_trust {                                    /* one of these holds */
 	struct str ca_pem;                            /* trusted authorities, PEM (a whole bundle is fine) */
 	struct str pin;                               /* "sha256:<hex>" of a certificate in the chain, or of its issuing CA certificate sent along */
-	bool       successors;                        /* with one CA in ca_pem: also one that has followed it (codec/ca_bundle.h) */
+	bool       successors;                        /* with one CA in ca_pem: also one that has followed it (codec/crypto/ca_bundle.h) */
 	bool       insecure;                          /* accept anything: to look at the chain (conn->cert is the leaf then) */
 };
 

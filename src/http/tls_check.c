@@ -2,7 +2,7 @@
 #include "http/tls_private.h"
 
 #include "base/clock.h"
-#include "codec/ca_bundle.h"
+#include "codec/crypto/ca_bundle.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

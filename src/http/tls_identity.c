@@ -2,8 +2,8 @@
 #include "http/tls_private.h"
 
 #include "base/clock.h"
-#include "codec/bearkey.h"
-#include "codec/pem.h"
+#include "codec/crypto/bearkey.h"
+#include "codec/crypto/pem.h"
 
 #include <errno.h>
 #include <stdlib.h>

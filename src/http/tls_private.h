@@ -2,8 +2,8 @@
 #ifndef HTTP_TLS_PRIVATE_H
 #define HTTP_TLS_PRIVATE_H
 
-#include "codec/privkey.h"
-#include "codec/x509_path.h"
+#include "codec/crypto/privkey.h"
+#include "codec/crypto/x509_path.h"
 #include "http/tls.h"
 
 #include <bearssl.h>
@@ -13,7 +13,7 @@
 #define TLS_CHAIN_CERTS 10
 
 /* Server side: takes the first certificate, and believes nothing but the key in it: the engine then checks that the client has
- * the other half (CertificateVerify). Whom it stands for is asked later (codec/clientcert.h). */
+ * the other half (CertificateVerify). Whom it stands for is asked later (codec/crypto/clientcert.h). */
 struct tls_capture {
 	const br_x509_class *vtable;
 	br_x509_decoder_context decoder;

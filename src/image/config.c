@@ -2,7 +2,7 @@
 #include "image/manifest.h"
 
 #include "codec/json.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <errno.h>
 

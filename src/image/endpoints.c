@@ -3,7 +3,7 @@
 #include "image/pull.h"
 
 #include "base/log.h"
-#include "codec/pem.h"
+#include "codec/crypto/pem.h"
 #include "codec/text.h"
 #include "image/registry.h"
 #include "os/path.h"

@@ -18,7 +18,7 @@
 
 #include "model/command.h"
 #include "model/op.h"
-#include "os/cgroup.h"
+#include "os/cgroup/cgroup.h"
 
 #include <sys/types.h>
 

@@ -2,7 +2,7 @@
 #include "image/pull.h"
 
 #include "base/clock.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 #include "image/change.h"
 #include "image/import_disk.h"

@@ -4,7 +4,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 struct layer_note {                                   /* the file beside a layer */
 	int64_t size;

@@ -5,7 +5,7 @@
 #include "base/map.h"
 #include "codec/inflate.h"
 #include "codec/json.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 #include "image/reference.h"
 #include "image/tree.h"

@@ -3,7 +3,7 @@
 #include "image/pull.h"
 
 #include "codec/json.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "image/lookup.h"
 #include "image/registry_private.h"
 

@@ -1,7 +1,7 @@
 #include "image/progress.h"
 
 #include "codec/json.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "os/fd.h"
 
 #include <poll.h>

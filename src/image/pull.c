@@ -1,6 +1,6 @@
 #include "image/pull.h"
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "image/crew.h"
 #include "os/path.h"
 

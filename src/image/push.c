@@ -4,7 +4,7 @@
 #include "image/pull.h"
 
 #include "codec/deflate.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "image/crew.h"
 #include "os/path.h"
 

@@ -1,7 +1,7 @@
 /* See reference.h. The grammar is that of the distribution project's reference documentation. */
 #include "image/reference.h"
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 
 #include "base/clock.h"
 #include "codec/json.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "os/fd.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
  * An upload's place is named by the registry: on itself it gets our credentials, elsewhere none. */
 #include "image/registry_private.h"
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <errno.h>
 #include <unistd.h>

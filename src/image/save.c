@@ -2,7 +2,7 @@
 
 #include "base/map.h"
 #include "codec/json.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 #include "image/manifest.h"
 #include "image/reference.h"

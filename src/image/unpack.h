@@ -10,7 +10,7 @@
 #define IMAGE_UNPACK_H
 
 #include "base/err.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <stdint.h>
 

@@ -2,12 +2,12 @@
  * equal signatures: CloudAPI's replay table cannot be used, and a cache of verified ones can. */
 #include "manta/manta.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
+#include "api/auth/revocation.h"
 #include "api/object/blobs.h"
-#include "api/revocation.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "manta/signature.h"
 
 #include <errno.h>

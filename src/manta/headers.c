@@ -1,7 +1,7 @@
 /* Between HTTP headers and an object's metadata. */
 #include "manta/manta.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "base/clock.h"
 #include "codec/base64.h"
 

@@ -1,7 +1,7 @@
 /* /LOGIN/jobs and /LOGIN/jobs/ID/live. */
 #include "manta/jobs.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "api/object/blobs.h"
 #include "base/budget.h"
 #include "base/ip.h"

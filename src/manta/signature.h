@@ -2,7 +2,7 @@
 #ifndef MANTA_SIGNATURE_H
 #define MANTA_SIGNATURE_H
 
-#include "codec/httpsig.h"
+#include "codec/crypto/httpsig.h"
 #include "http/parse.h"
 
 struct manta_signature {

@@ -58,7 +58,7 @@ struct node_status {                                  /* sizes in bytes; given: 
 	int64_t cpus, memory, memory_free, disk, disk_free, containers, running, memory_given, cpu_given_nano, server;
 	struct disk_health disks;                     /* below the data directory */
 	bool quotas;
-	struct str io_controller, io_problem;         /* os/io_shares.h; empty: not known */
+	struct str io_controller, io_problem;         /* os/cgroup/io_shares.h; empty: not known */
 	struct strs warnings;                         /* what an operator should mend on its machine */
 	bool stale;                                   /* it did not report just now: what is free is unknown */
 	struct str problem;                           /* why it did not */

@@ -2,8 +2,9 @@
  * center that has its first CA has none of these records. Plain data; nothing blocks.
  *
  *     authority/current         struct authority
- *     authority/certificates    (PEM) the CA's, then its cross-certificates (codec/ca_bundle.h)
- *     authority/keys/<node>     its key and the former CA, sealed for that manager's own key
+ *     authority/certificates    (PEM) the CA's, then its cross-certificates
+ * (codec/crypto/ca_bundle.h) authority/keys/<node>     its key and the former CA, sealed for that
+ * manager's own key
  *
  * One command writes them all, so a manager that has applied it can open whatever comes after it
  * in the log, whichever nodes have failed since. */

@@ -71,7 +71,7 @@ struct route_request {
 	struct str secret; /* its name; empty: ACME */
 };
 
-/* Follows its container (store/backend.h). */
+/* Follows its container (store/service/backend.h). */
 struct door_backend {
 	struct str container, account, node;
 	struct route_request route;

@@ -1,4 +1,4 @@
-/* Health checks: what the last probes said and what follows from it. The shim of a container runs them (runtime/shim_health.c); the
+/* Health checks: what the last probes said and what follows from it. The shim of a container runs them (runtime/shim/health.c); the
  * state has the status in the container's record and the results of its last change in a record of their own. Pure. */
 #ifndef MODEL_HEALTH_H
 #define MODEL_HEALTH_H

@@ -29,7 +29,7 @@
 #define KEY_ADDRESS_REST    "q" /* /<network id>/<ip>: when it was given back (decimal ns): for a minute others are given first */
 #define KEY_STALE_INSTANCE  "O" /* /<node>/<container id>: struct stale_instance: addresses that stay allocated while it may still run on that lost node */
 #define KEY_POOL            "I" /* /<name>: struct pool. Its IPv4 addresses in use are A/<pool id>/<ip>; q/<pool id>/next is the index to try next; q/<pool
-                                 * id>/last/<ip> says which copy of a Compose service released it (store/service.h) */
+                                 * id>/last/<ip> says which copy of a Compose service released it (store/service/service.h) */
 #define KEY_POOL_LINK       "J" /* /<pool id>/<node id>: struct pool_link */
 #define KEY_FOREIGN_ADDRESS "j" /* /<pool id>/<ip>: MAC (text) of another machine on the LAN that has this address */
 #define KEY_MAC             "M" /* /<network id>/<mac>: container id (raw bytes): MAC in use */

@@ -158,7 +158,7 @@ static int one(const struct pair *o, struct log_dest *d, struct err *e)
 	if (str_is(o->key, "compress") || str_is(o->key, "fluentd-async"))
 		return is_bool(o, &given, e);
 	if (str_starts(o->key, STR("fluentd-")) || str_starts(o->key, STR("gelf-")))
-		return o->val.n && o->val.p[0] >= '0' && o->val.p[0] <= '9' ? 0 : bad(o, "is no number", e); /* of tries and times: node/logs.c has its own */
+		return o->val.n && o->val.p[0] >= '0' && o->val.p[0] <= '9' ? 0 : bad(o, "is no number", e); /* of tries and times: node/telemetry/logs.c has its own */
 	return 0;                                     /* sizes: checked with the file's limits */
 }
 

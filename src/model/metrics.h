@@ -6,7 +6,7 @@
 #include "model/usage.h"
 
 /* A container's plain metrics: X(tag, C type, member, Prometheus type, name, help).
- * node/metrics.c fills them in. A gauge that is negative is unknown, and left out. */
+ * node/telemetry/metrics.c fills them in. A gauge that is negative is unknown, and left out. */
 /* clang-format off */
 #define CONTAINER_METRICS(X) \
 	X(1, uint64_t, cpu_user_ns, counter, "cpu_user_usage", "User CPU time in nanoseconds.") \

@@ -81,7 +81,7 @@ enum op {
 	OP_TRANSFER_STOPPED = 192, /* transfer_call. EINPROGRESS while one of the migration's containers runs on this node */
 	OP_TRANSFER_MOUNTS  = 112, /* transfer_call -> served_mounts, on the source. EINPROGRESS during a volume's grace period */
 	OP_TRANSFER_INSTALL = 193, /* transfer_call -> (fd: 'y' when the received trees are durably in place) */
-	OP_VOLUME_FREEZE    = 194, /* volume_call -> (fd: see node/freeze.c) */
+	OP_VOLUME_FREEZE    = 194, /* volume_call -> (fd: see node/volume/freeze.c) */
 	OP_SHARE        = 230, /* a mount's client -> node, and on by OP_REMOTE: share_call -> (fd: a stream of volume/share/share.h) */
 	OP_SIZES        = 67,  /* sizes_call -> (fd: a line for each name: its bytes, or -1) */
 	OP_EXPORT       = 35,  /* by_id -> (fd: tar) */
@@ -225,7 +225,7 @@ extern const struct field stats_reply_fields[];
 struct node_info {
 	struct str kernel, os, arch, cgroup_version;
 	int64_t cpus, memory, memory_free, disk, disk_free;
-	struct str io_controller, io_problem;         /* os/io_shares.h */
+	struct str io_controller, io_problem;         /* os/cgroup/io_shares.h */
 	struct disk_health disks;
 	bool quotas, no_soft_limit, shares_tmpfs;
 	struct pairs ulimit_max;                      /* see runtime_ulimit_max() */

@@ -1,6 +1,6 @@
 #include "model/package.h"
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/uuid.h"
 
 #include <errno.h>

@@ -1,9 +1,9 @@
 /* See secrets_key.h. The labels of the derivation are part of the stored format. */
 #include "model/secrets_key.h"
 
-#include "codec/ca_bundle.h"
+#include "codec/crypto/ca_bundle.h"
+#include "codec/crypto/privkey_parts.h"
 #include "codec/hex.h"
-#include "codec/privkey_parts.h"
 #include "model/node_kind.h"
 #include "os/fd.h"
 #include "os/path.h"

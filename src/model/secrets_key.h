@@ -7,7 +7,7 @@
 #ifndef MODEL_SECRETS_KEY_H
 #define MODEL_SECRETS_KEY_H
 
-#include "codec/seal.h"
+#include "codec/crypto/seal.h"
 
 struct sealer { /* plain bytes: serve hands it over as a file */
 	char point[SEAL_POINT];

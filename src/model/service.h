@@ -9,9 +9,9 @@
  *     swarm/<account>                            (empty) the account ran `docker swarm init`
  *
  * The API checks a spec once, with the caller's rights, and stores the container that it describes
- * as a template (api/service_spec.c). From then on the leader does everything: the scheduler role
+ * as a template (api/service/spec.c). From then on the leader does everything: the scheduler role
  * sends CMD_SERVICE_STEP for each service that is due, and that command runs the planner
- * (sched/rollout.h) and carries out its plan in one transaction (store/task.c).
+ * (sched/rollout.h) and carries out its plan in one transaction (store/service/task.c).
  *
  * A task runs as an ordinary container, whose `task` member names it. The task's own record also
  * covers the time before there is room for a container, and the time after that is gone.

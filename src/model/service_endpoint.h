@@ -3,9 +3,9 @@
  *     E/<account>/<service>    struct service_endpoint
  *     m/endpoints              the revision (decimal) at which any of them changed last
  *
- * The leader writes it with each step of the service (store/service_endpoint.c). It is all that
- * nodes read to balance (node/balance.c). Its addresses and ports have the usual keys, A/, M/ and
- * P/, with the holder "service:<account>/<name>". */
+ * The leader writes it with each step of the service (store/service/endpoint.c). It is all that
+ * nodes read to balance (node/net/balance.c). Its addresses and ports have the usual keys, A/, M/
+ * and P/, with the holder "service:<account>/<name>". */
 #ifndef MODEL_SERVICE_ENDPOINT_H
 #define MODEL_SERVICE_ENDPOINT_H
 

@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "codec/ca_bundle.h"
+#include "codec/crypto/ca_bundle.h"
 #include "model/secret.h"
 #include "os/path.h"
 #include "store/sealed.h"

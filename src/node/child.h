@@ -2,7 +2,7 @@
 #ifndef NODE_CHILD_H
 #define NODE_CHILD_H
 
-#include "os/cgroup.h"
+#include "os/cgroup/cgroup.h"
 
 #include <sys/socket.h>
 

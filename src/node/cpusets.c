@@ -2,9 +2,9 @@
 
 #include "base/clock.h"
 #include "model/vm.h"
-#include "node/build.h"
 #include "node/child.h"
-#include "os/cpuset.h"
+#include "node/image/build.h"
+#include "os/cgroup/cpuset.h"
 #include "os/fd.h"
 #include "os/machine.h"
 #include "os/proc.h"

@@ -4,7 +4,7 @@
 
 #include "node/node.h"
 
-/* node/ops.c, node/streams.c, node/images.c, node/build.c */
+/* node/ops.c, node/streams.c, node/image/images.c, node/image/build.c */
 extern const struct ipc_op node_api_ops[];
 ipc_whose_fn node_call_owner;                         /* how long one of those takes is often for its account to say */
 /* The record of a container of this account on this node. ENOENT. */

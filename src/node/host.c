@@ -4,10 +4,10 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "check/host_firewall.h"
-#include "node/addresses.h"
 #include "node/child.h"
+#include "node/net/addresses.h"
 #include "os/fd.h"
-#include "os/net_events.h"
+#include "os/net/events.h"
 #include "os/path.h"
 
 #include <errno.h>

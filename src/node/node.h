@@ -16,7 +16,7 @@
 #include "model/op.h"
 #include "overlay/apply.h"
 #include "runtime/runtime.h"
-#include "runtime/shim_call.h"
+#include "runtime/shim/call.h"
 #include "store/view.h"
 
 #include <sys/resource.h>
@@ -41,7 +41,7 @@ struct node_role {
 	unsigned char   far_seen[32];                 /* digest of the ports in use that far_ports was made of */
 	struct map      far_changed;                  /* containers and accounts whose ports, if they have any, are to be looked at */
 	struct share    far_share;
-	struct map      turns;                        /* account -> struct turns (node/remotes.c) */
+	struct map      turns;                        /* account -> struct turns (node/net/remotes.c) */
 	struct list     workers;                      /* children at the files of builds */
 	struct list     fetches;                      /* images on their way from other nodes */
 	struct list     reports;                      /* struct report not yet acknowledged by the state role */
@@ -59,7 +59,7 @@ struct node_role {
 	struct { int64_t until_ms; int fd; struct loop_timer timer; } lease; /* clock_boot_ms; its file */
 	struct { int pidfd; bool dirty; } watchdog;   /* dirty: its list may be out of date */
 	struct cluster  policy;                       /* only `records` and `on_partition`, as of the last watchdog_sync() */
-	struct {                                      /* node/usage.c */
+	struct {                                      /* node/telemetry/usage.c */
 		struct loop_timer timer;
 		struct loop_watch said;               /* the child that writes records; fd -1: none */
 		int     dir, file;                    /* usage; the journal, -1 before its first frame */
@@ -150,7 +150,7 @@ struct local {
 	int64_t        busy_port, busy_ports;         /* before a start: the last random host port reported as in use, and how many were */
 	struct list    syncs;                         /* exec_inspect waits for exec reports */
 	struct list    asks;                          /* its shim has not answered yet (node/ask.c) */
-	struct connecting *connecting;                /* a child changes its networks (node/connect.c); or NULL */
+	struct connecting *connecting;                /* a child changes its networks (node/net/connect.c); or NULL */
 	struct unpack_progress unpack;
 	struct eviction_cause evicted;                /* all 0 unless this run was killed for that */
 	int            execs_in_flight;
@@ -166,7 +166,7 @@ struct sync_wait {
 /* node.c */
 void scan_within(struct node_role *n, int64_t ms);    /* a look at all that is to be done; one that is due sooner will do */
 
-/* node/logs.c: the log of a container that runs goes to its syslog, gelf or fluentd, if it has one. */
+/* node/telemetry/logs.c: the log of a container that runs goes to its syslog, gelf or fluentd, if it has one. */
 void logs_forward(struct local *l);
 
 int role_node(int argc, char **argv);

@@ -1,11 +1,11 @@
 /* A container's files: cp, diff, export and sizes. */
 #include "node/ops.h"
 
-#include "node/build.h"
-#include "node/drbd_volumes.h"
+#include "node/image/build.h"
+#include "node/volume/drbd_volumes.h"
 #include "node/handlers.h"
 #include "node/life.h"
-#include "node/shares.h"
+#include "node/volume/shares.h"
 #include "node/spec.h"
 #include "os/fd.h"
 #include "runtime/archive.h"

@@ -4,11 +4,11 @@
 #include "base/fd.h"
 #include "base/ip.h"
 #include "model/service.h"
-#include "node/balance.h"
-#include "node/door.h"
 #include "node/life.h"
+#include "node/net/balance.h"
+#include "node/net/door.h"
 #include "node/report.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "os/ns.h"
 
 #include <netinet/in.h>

@@ -7,14 +7,14 @@
 #include "model/door.h"
 #include "model/node_kind.h"
 #include "model/shutdown.h"
-#include "node/drbd_volumes.h"
-#include "node/encryption.h"
 #include "node/interrupted.h"
 #include "node/life.h"
+#include "node/net/encryption.h"
 #include "node/recover.h"
 #include "node/report.h"
-#include "node/shares.h"
 #include "node/stop.h"
+#include "node/volume/drbd_volumes.h"
+#include "node/volume/shares.h"
 #include "sched/watch.h"
 
 #include <sys/param.h>

@@ -4,7 +4,7 @@
 #include "node/handlers.h"
 #include "node/report.h"
 #include "node/thaw.h"
-#include "node/transfer.h"
+#include "node/volume/transfer.h"
 #include "os/fd.h"
 #include "os/proc.h"
 #include "runtime/snapshot.h"

@@ -1,6 +1,6 @@
 /* After a migration, Compose services start in the order of their depends_on. Otherwise one that
  * exits without its database, and has no restart policy, would not survive a drain. */
-#include "node/transfer.h"
+#include "node/volume/transfer.h"
 
 #include "base/clock.h"
 #include "store/project.h"

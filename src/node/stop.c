@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "model/failover.h"
 #include "model/vm.h"
-#include "node/door.h"
+#include "node/net/door.h"
 #include "node/life.h"
 #include "node/recover.h"
 #include "node/report.h"

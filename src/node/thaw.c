@@ -3,7 +3,7 @@
 #include "base/log.h"
 #include "node/child.h"
 #include "node/report.h"
-#include "node/transfer.h"
+#include "node/volume/transfer.h"
 #include "os/path.h"
 #include "os/proc.h"
 

@@ -1,12 +1,12 @@
 #include "node/vm.h"
 
 #include "base/fd.h"
+#include "codec/crypto/sha256.h"
 #include "codec/json.h"
-#include "codec/sha256.h"
 #include "model/instance.h"
-#include "node/fetch.h"
+#include "node/image/fetch.h"
+#include "os/net/tap.h"
 #include "os/path.h"
-#include "os/tap.h"
 
 #include <errno.h>
 #include <fcntl.h>

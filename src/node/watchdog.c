@@ -6,7 +6,7 @@
 #include "codec/rec.h"
 #include "ipc/spawn.h"
 #include "model/failover.h"
-#include "node/addresses.h"
+#include "node/net/addresses.h"
 #include "os/path.h"
 #include "runtime/watchlist.h"
 

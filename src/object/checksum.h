@@ -7,7 +7,7 @@
 #define OBJECT_CHECKSUM_H
 
 #include "base/arena.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #define CHECKSUM_COMPOSITE   "COMPOSITE"
 #define CHECKSUM_FULL_OBJECT "FULL_OBJECT"

@@ -1,6 +1,6 @@
 #include "object/flat.h"
 
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 
 #define HASH_DIGITS 40
 

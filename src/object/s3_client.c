@@ -3,8 +3,8 @@
 #include "base/clock.h"
 #include "base/rand.h"
 #include "codec/base64.h"
-#include "codec/sha256.h"
-#include "codec/sigv4.h"
+#include "codec/crypto/sha256.h"
+#include "codec/crypto/sigv4.h"
 #include "codec/xml.h"
 
 #include <bearssl_hash.h>

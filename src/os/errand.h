@@ -4,7 +4,7 @@
 #ifndef OS_ERRAND_H
 #define OS_ERRAND_H
 
-#include "os/cgroup.h"
+#include "os/cgroup/cgroup.h"
 
 #define ERRANDS_MAX 4096                              /* of one account on one node */
 

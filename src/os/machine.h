@@ -2,7 +2,7 @@
 #ifndef OS_MACHINE_H
 #define OS_MACHINE_H
 
-#include "os/cpuset.h"
+#include "os/cgroup/cpuset.h"
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -47,7 +47,7 @@ struct seccomp_policy {
 int seccomp_compile_abis(struct arena *a, const struct seccomp_policy *policies, size_t nabis, struct sock_fprog *out, struct err *e);
 
 /* What Docker 28's default profile allows to a container with these capabilities, without AF_ALG; anything else fails with EPERM.
- * The arguments of socketcall(2) are in memory, so they are checked by runtime/socketcall.h. */
+ * The arguments of socketcall(2) are in memory, so they are checked by runtime/shim/socketcall.h. */
 int seccomp_container_program(struct arena *a, uint64_t caps, struct sock_fprog *out, struct err *e);
 /* The same, but the rules of `first` come before each rule that allows their call whatever its arguments. They can allow nothing more. */
 int seccomp_container_program_with(struct arena *a, uint64_t caps, const struct seccomp_policy first[ABI_COUNT], struct sock_fprog *out,

@@ -2,7 +2,7 @@
 #ifndef OS_TOPOLOGY_H
 #define OS_TOPOLOGY_H
 
-#include "os/cpuset.h"
+#include "os/cgroup/cpuset.h"
 
 #include <stdint.h>
 

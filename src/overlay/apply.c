@@ -1,7 +1,7 @@
 #include "overlay/apply.h"
 #include "base/fd.h"
 #include "model/encryption.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "os/path.h"
 #include "os/tunable.h"
 #include "overlay/balance.h"

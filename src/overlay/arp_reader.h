@@ -5,7 +5,7 @@
 #define OVERLAY_ARP_READER_H
 
 #include "ipc/spawn.h"
-#include "os/arp.h"
+#include "os/net/arp.h"
 
 #define ARP_EVENTS_MAX 2048 /* in one reply */
 

@@ -2,7 +2,7 @@
  * entry, one adds the sender's element, one sets up the container's side. */
 #include "base/fd.h"
 #include "base/rand.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/leaf.h"
 #include "overlay/state.h"

@@ -1,9 +1,9 @@
 #include "overlay/balance.h"
 
 #include "base/rand.h"
-#include "os/bridge_filter.h"
-#include "os/conntrack.h"
-#include "os/nft_balance.h"
+#include "os/net/bridge_filter.h"
+#include "os/net/conntrack.h"
+#include "os/net/nft_balance.h"
 #include "overlay/draw.h"
 #include "overlay/state.h"
 

@@ -3,7 +3,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "os/machine.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "os/tunable.h"
 #include "overlay/state.h"
 

@@ -1,10 +1,10 @@
-/* The flow cache (os/flow_cache.h) in two places: in a network, on its uplink and container ports;
- * and with overlay_config.cache_node in the node's namespace, between uplinks and LAN links. It is
- * optional: a kernel or a link without it takes every packet the ordinary way. */
+/* The flow cache (os/net/flow_cache.h) in two places: in a network, on its uplink and container
+ * ports; and with overlay_config.cache_node in the node's namespace, between uplinks and LAN links.
+ * It is optional: a kernel or a link without it takes every packet the ordinary way. */
 #ifndef OVERLAY_FAST_PATH_H
 #define OVERLAY_FAST_PATH_H
 
-#include "os/netlink.h"
+#include "os/net/netlink.h"
 #include "overlay/apply.h"
 
 struct net;

@@ -2,7 +2,7 @@
 
 #include "firewall/log.h"
 #include "firewall/rule.h"
-#include "os/bridge_filter.h"
+#include "os/net/bridge_filter.h"
 #include "overlay/balance.h"
 #include "overlay/state.h"
 

@@ -4,7 +4,7 @@
 #define OVERLAY_FIREWALL_H
 
 #include "firewall/compile.h"
-#include "os/nft_flows.h"
+#include "os/net/nft_flows.h"
 #include "overlay/apply.h"
 
 /* Conntrack mark: a rule allows this connection, so the network's own table lets it in. */

@@ -1,8 +1,8 @@
 /* The node's table of connections is everybody's, its own as well, and one that is established stays there for five days without a packet. When
  * it is nearly full, the containers' closed connections go. If those are few, the account that has most of it loses what it has. */
 #include "base/fd.h"
-#include "os/conntrack.h"
-#include "os/netns.h"
+#include "os/net/conntrack.h"
+#include "os/net/netns.h"
 #include "overlay/state.h"
 
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 #include "overlay/lan.h"
 
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "overlay/state.h"
 
 #include <errno.h>

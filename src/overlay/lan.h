@@ -5,7 +5,7 @@
 #define OVERLAY_LAN_H
 
 #include "model/pool.h"
-#include "os/netlink.h"
+#include "os/net/netlink.h"
 #include "overlay/apply.h"
 
 struct lan {

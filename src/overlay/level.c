@@ -1,6 +1,6 @@
 /* Lists that are given whole each time: published ports, the other nodes; and the broom. */
 #include "base/map.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/state.h"
 

@@ -1,6 +1,6 @@
 #include "overlay/link_shares.h"
 
-#include "os/tc.h"
+#include "os/net/tc.h"
 
 #define BUSY_PERCENT 70
 #define CALM_MS      30000

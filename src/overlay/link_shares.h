@@ -4,7 +4,7 @@
 #define OVERLAY_LINK_SHARES_H
 
 #include "base/map.h"
-#include "os/netlink.h"
+#include "os/net/netlink.h"
 
 struct link_sender {
 	uint16_t id;    /* fast_path_sender() */

@@ -1,6 +1,6 @@
 #include "overlay/nat_ports.h"
 
-#include "os/conntrack.h"
+#include "os/net/conntrack.h"
 #include "overlay/state.h"
 
 /* Without gaps: its bytes are a key. */

@@ -1,5 +1,5 @@
 /* One network's namespace: links, addresses, sysctls, tables. Every step looks first, so that it also repairs. */
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/relay.h"
 #include "overlay/state.h"

@@ -1,7 +1,7 @@
 /* The IPv6 side of a node and of its networks with IPv6; one without has none of this, and no IPv6 on any link. Addresses are given by the
  * leader or follow from others, so nobody is asked whether somebody has them already (no duplicate address detection): they work at once. */
 #include "base/fd.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "overlay/state.h"
 
 #include <dirent.h>

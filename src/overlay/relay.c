@@ -1,6 +1,6 @@
 #include "overlay/relay.h"
 
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "overlay/firewall.h"
 #include "overlay/leaf.h"
 #include "overlay/state.h"

@@ -11,7 +11,7 @@
 #ifndef OVERLAY_RELAY_H
 #define OVERLAY_RELAY_H
 
-#include "os/nft.h"
+#include "os/net/nft.h"
 #include "overlay/plan.h"
 
 #define RELAY_NODES "relays" /* in the bridge table: the MACs of the other nodes */

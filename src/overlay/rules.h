@@ -4,7 +4,7 @@
 #define OVERLAY_RULES_H
 
 #include "model/listeners.h"
-#include "os/nft.h"
+#include "os/net/nft.h"
 #include "overlay/plan.h"
 
 /* In the node's tables, one for each family. */

@@ -2,10 +2,10 @@
 #ifndef OVERLAY_STATE_H
 #define OVERLAY_STATE_H
 
-#include "os/flow_cache.h"
-#include "os/netlink.h"
-#include "os/nft.h"
-#include "os/tc.h"
+#include "os/net/flow_cache.h"
+#include "os/net/netlink.h"
+#include "os/net/nft.h"
+#include "os/net/tc.h"
 #include "overlay/apply.h"
 #include "overlay/remote_index.h"
 #include "overlay/rules.h"

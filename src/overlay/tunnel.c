@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "model/drbd_ports.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "overlay/state.h"
 
 #include <errno.h>

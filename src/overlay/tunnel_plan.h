@@ -4,7 +4,7 @@
 
 #include "base/map.h"
 #include "model/encryption.h"
-#include "os/wireguard.h"
+#include "os/net/wireguard.h"
 
 struct tunnel_peer {
 	struct wireguard_peer wireguard;

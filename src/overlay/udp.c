@@ -1,9 +1,9 @@
 /* UDP flows that published ports have left behind. The table of connections is everybody's: a flow that goes where it should is never touched, since
  * an answer that is on its way would not find back. */
 #include "base/fd.h"
-#include "os/conntrack.h"
+#include "os/net/conntrack.h"
 #include "os/machine.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "overlay/balance.h"
 #include "overlay/state.h"
 

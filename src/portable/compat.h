@@ -35,7 +35,7 @@ int missing_on_macos(int unused, ...);
 #define pthread_condattr_setclock(...) missing_on_macos(0, __VA_ARGS__)
 #define strverscmp(...)                missing_on_macos(0, __VA_ARGS__)
 
-/* codec/seal.c has a function of this name, and does not expect <unistd.h>. */
+/* codec/crypto/seal.c has a function of this name, and does not expect <unistd.h>. */
 #define crypt seal_crypt
 
 #ifdef __APPLE__

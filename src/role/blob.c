@@ -7,7 +7,7 @@
 #include "ipc/spawn.h"
 #include "object/disk.h"
 #include "role/confine.h"
-#include "role/peer.h"
+#include "role/peer/peer.h"
 
 #include <fcntl.h>
 #include <signal.h>

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "model/failover.h"
-#include "os/cgroup.h"
+#include "os/cgroup/cgroup.h"
 #include "os/path.h"
 #include "os/proc.h"
 #include "role/watchdog_addresses.h"

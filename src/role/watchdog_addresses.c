@@ -2,7 +2,7 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
-#include "os/arp.h"
+#include "os/net/arp.h"
 
 #define PROBE_MS 3000
 

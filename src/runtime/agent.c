@@ -7,8 +7,8 @@
 #include "os/proc.h"
 #include "os/timens.h"
 #include "runtime/held.h"
-#include "runtime/shim_call.h"
-#include "runtime/socketcall.h"
+#include "runtime/shim/call.h"
+#include "runtime/shim/socketcall.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,7 +2,7 @@
 
 #include "base/log.h"
 #include "base/rand.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/mount.h"

@@ -5,7 +5,7 @@
 #include "base/chmod.h"
 #include "base/pattern.h"
 #include "codec/inflate.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 #include "os/fd.h"
 #include "os/path.h"

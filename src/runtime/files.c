@@ -1,10 +1,10 @@
 /* The data directory's container side: opening, creating, removing; the exit record. */
 #include "runtime/held.h"
 #include "codec/rec.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "os/path.h"
 #include "os/quota.h"
-#include "runtime/shim_call.h"
+#include "runtime/shim/call.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -7,7 +7,7 @@
 #include "os/fd.h"
 #include "os/path.h"
 #include "runtime/jsonlog.h"
-#include "runtime/shim_call.h"
+#include "runtime/shim/call.h"
 
 #include <errno.h>
 #include <fcntl.h>

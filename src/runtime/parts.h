@@ -5,7 +5,7 @@
 
 #include "runtime/runtime.h"
 #include "runtime/guest_socket.h"
-#include "runtime/procview.h"
+#include "runtime/shim/procview.h"
 #include "runtime/tmpfs.h"
 
 #include <sys/types.h>

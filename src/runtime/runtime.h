@@ -16,7 +16,7 @@
 #include "model/health.h"
 #include "model/seccomp.h"
 #include "model/usage.h"
-#include "os/cgroup.h"
+#include "os/cgroup/cgroup.h"
 
 #include <sys/types.h>
 
@@ -205,7 +205,7 @@ int runtime_event_recv(struct arena *a, int fd, struct runtime_event *ev, struct
 /* The exit record "<data>/containers/<id>/exit", an EVENT_EXIT. ENOENT: none. Removed by the next start. */
 int runtime_exit_read(struct arena *a, struct runtime *rt, struct str id, struct runtime_event *ev, struct err *e);
 
-/* --- a running container, through its shim (shim_call.h) --------------------------------------------- */
+/* --- a running container, through its shim (runtime/shim/call.h) --------------------------------------------- */
 
 int runtime_list(struct arena *a, struct runtime *rt, struct strs *ids, struct err *e); /* that have files or a socket here; one may come twice */
 int shim_list(struct arena *a, struct runtime *rt, struct strs *ids, struct err *e);

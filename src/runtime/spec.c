@@ -1,6 +1,6 @@
 /* The field tables of runtime.h: how specs, calls and events travel between node and shim, also across versions. */
 #include "runtime/runtime.h"
-#include "runtime/shim_call.h"
+#include "runtime/shim/call.h"
 
 static const struct field mount_fields[] = {
 	FIELD(1, runtime_mount, kind, "Kind", 0),

@@ -4,7 +4,7 @@
 #include "runtime/secrets.h"
 #include "runtime/held.h"
 #include "base/clock.h"
-#include "os/cgroup_delegate.h"
+#include "os/cgroup/delegate.h"
 #include "os/mount.h"
 #include "os/ns.h"
 #include "os/path.h"

@@ -1,6 +1,6 @@
 #include "sched/copies.h"
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 #include "serve/address.h"
 
-#include "os/netlink.h"
+#include "os/net/netlink.h"
 #include "os/path.h"
 
 #include <netinet/in.h>

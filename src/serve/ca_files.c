@@ -1,7 +1,7 @@
 #include "serve/ca_files.h"
 
 #include "base/fd.h"
-#include "codec/seal.h"
+#include "codec/crypto/seal.h"
 #include "os/path.h"
 
 #include <errno.h>

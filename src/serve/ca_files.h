@@ -1,9 +1,9 @@
-/* A manager's ca/key.pem (codec/ca_bundle.h). Each change is one rename, and datadir_certificates()
- * then derives all other files from it. Blocks on the disk. */
+/* A manager's ca/key.pem (codec/crypto/ca_bundle.h). Each change is one rename, and
+ * datadir_certificates() then derives all other files from it. Blocks on the disk. */
 #ifndef SERVE_CA_FILES_H
 #define SERVE_CA_FILES_H
 
-#include "codec/ca_bundle.h"
+#include "codec/crypto/ca_bundle.h"
 #include "serve/datadir.h"
 
 #include <sys/types.h>

@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "codec/seal.h"
+#include "codec/crypto/seal.h"
 #include "model/join.h"
 #include "model/op.h"
 #include "serve/ca_files.h"

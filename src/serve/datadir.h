@@ -4,7 +4,7 @@
  *
  *   <data>/lock                 held by serve: one instance for a directory
  *   <data>/node                 node id, one line
- *   <data>/ca/{key,cert}.pem    the authority; the key is root's alone, and decides after a rotation (codec/ca_bundle.h)
+ *   <data>/ca/{key,cert}.pem    the authority; the key is root's alone, and decides after a rotation (codec/crypto/ca_bundle.h)
  *   <data>/ca/former.pem        during a rotation (model/authority.h)
  *   <data>/tls/{key,cert}.pem   what the Docker API and CloudAPI present
  *   <data>/peer/{key,cert}.pem  what this node shows to the other nodes, who know its key
@@ -18,7 +18,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "codec/privkey.h"
+#include "codec/crypto/privkey.h"
 
 struct datadir {
 	int         fd;                               /* the directory itself */
@@ -67,7 +67,7 @@ int datadir_adopt(struct arena *a, struct datadir *d, const struct datadir_adopt
 /* Write `joined`: from then on this node never founds a data center, even with an empty log. */
 int datadir_set_joined(struct arena *a, struct datadir *d, int64_t server, struct str datacenter, struct str suffix, struct err *e);
 
-/* The authority's private key, for the owner of `point` only (codec/seal.h). */
+/* The authority's private key, for the owner of `point` only (codec/crypto/seal.h). */
 int datadir_seal_authority(struct arena *a, struct datadir *d, struct str point, struct str *sealed, struct err *e);
 
 /* A certificate for the worker `id` that owns `point`, followed by the CA's; PEM. */

@@ -1,6 +1,6 @@
 /* Joining a data center, the side of the new machine. `serve` starts a child that is nobody and may only use the network; the
  * child asks the peer role of a node (POST /join over TLS whose authority the token pins) and hands back what it heard. The
- * authority's key comes sealed for this machine's key (codec/seal.h), so neither the child nor the other side's peer
+ * authority's key comes sealed for this machine's key (codec/crypto/seal.h), so neither the child nor the other side's peer
  * role ever sees it. */
 #ifndef ROLE_JOIN_H
 #define ROLE_JOIN_H

@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/kmsg.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 #include "os/path.h"
 #include "os/tunable.h"
 

@@ -25,7 +25,7 @@ struct serve_options {
 	int64_t     uid_base;                         /* first of the roles' users: api, peer, state, scheduler, pull, dns, blob */
 	int64_t     usage_days;                       /* that records of usage are kept */
 	bool        stop_containers;                  /* at SIGTERM */
-	int64_t     link_speed;                       /* Mbit/s; 0: as the drivers say (node/link_shares.h) */
+	int64_t     link_speed;                       /* Mbit/s; 0: as the drivers say (node/net/link_shares.h) */
 	int64_t     low_memory;                       /* bytes; -1: the default (node/eviction.h) */
 	bool        no_tuning;                        /* serve/tuning.h */
 	bool        no_check;                         /* serve/check.h */

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "cluster/lineage.h"
 #include "model/join.h"
-#include "node/orphans.h"
+#include "node/volume/orphans.h"
 #include "os/path.h"
 
 #include <errno.h>

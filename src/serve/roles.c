@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "codec/rec.h"
-#include "codec/seal.h"
+#include "codec/crypto/seal.h"
 #include "image/egress.h"
 #include "ipc/spawn.h"
 #include "model/authority.h"

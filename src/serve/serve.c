@@ -4,7 +4,7 @@
 #include "base/ip.h"
 #include "base/log.h"
 #include "base/version.h"
-#include "os/cgroup.h"
+#include "os/cgroup/cgroup.h"
 #include "os/errand.h"
 #include "os/path.h"
 #include "serve/check.h"

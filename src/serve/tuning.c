@@ -1,10 +1,10 @@
 #include "serve/tuning.h"
 
 #include "base/log.h"
-#include "os/cgroup.h"
-#include "os/conntrack_size.h"
-#include "os/io_shares.h"
-#include "os/netns.h"
+#include "os/cgroup/cgroup.h"
+#include "os/cgroup/io_shares.h"
+#include "os/net/conntrack_size.h"
+#include "os/net/netns.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,6 @@
 /* Decisions that must be unique: ids, names, uid ranges, ports. Each leaves a key behind, so a second
  * holder is impossible. */
-#include "store/backend.h"
+#include "store/service/backend.h"
 #include "store/cmd.h"
 #include "os/ns.h"
 #include "store/drbd_volume.h"

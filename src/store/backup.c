@@ -1,8 +1,8 @@
 #include "store/backup.h"
 
 #include "codec/rec.h"
-#include "codec/sshwire.h"
-#include "codec/x509.h"
+#include "codec/crypto/sshwire.h"
+#include "codec/crypto/x509.h"
 #include "model/image.h"
 #include "model/keys.h"
 #include "model/room.h"

@@ -22,7 +22,7 @@ extern const struct field backup_head_fields[];
 /* To a new file at `path`, durable; format, datacenter and suffix are filled in (in `a`). Errors: EEXIST. */
 int backup_write(struct view_txn *t, const char *path, struct arena *a, struct backup_head *h, int64_t *revision, struct err *e);
 
-/* A backup on its way to a remote operator. Its head has the CA's key sealed (codec/seal.h). */
+/* A backup on its way to a remote operator. Its head has the CA's key sealed (codec/crypto/seal.h). */
 #define BACKUP_EXPORT_MAX (1 << 30)
 struct backup_export { struct backup_head head; int64_t revision; struct str records; };
 

@@ -22,7 +22,7 @@ struct command_env {
 	uint64_t    (*random)(void *ctx);             /* so that a simulation can replay */
 	void         *random_ctx;
 	struct strs   roles;                          /* ids of the calling user's active roles */
-	const struct task_placement *placement;       /* while a task's container is created (store/task.h) */
+	const struct task_placement *placement;       /* while a task's container is created (store/service/task.h) */
 };
 
 /* `in` is the decoded payload. Returns 0 and `*result` (a record, may stay empty; lives in c->a), or -1. */

@@ -1,8 +1,8 @@
 #include "store/failover.h"
 
 #include "store/cmd/encryption.h"
+#include "store/service/task.h"
 #include "store/sites.h"
-#include "store/task.h"
 
 #include "model/listeners.h"
 

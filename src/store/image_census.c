@@ -5,7 +5,7 @@
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "sched/copies.h"
-#include "store/service_images.h"
+#include "store/service/images.h"
 
 /* A subset of image_fields. */
 static const struct field census_image_fields[] = {

@@ -10,7 +10,7 @@
 #include "model/share.h"
 #include "sched/rules.h"
 #include "store/drbd_volume.h"
-#include "store/service.h"
+#include "store/service/service.h"
 
 #include <errno.h>
 

@@ -8,8 +8,8 @@
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "model/reach.h"
-#include "store/task.h"
-#include "store/task_volumes.h"
+#include "store/service/task.h"
+#include "store/service/task_volumes.h"
 
 #include <errno.h>
 #include <stdlib.h>

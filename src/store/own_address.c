@@ -5,7 +5,7 @@
 #include "model/service_endpoint.h"
 #include "sched/limits.h"
 #include "store/books.h"
-#include "store/service.h"
+#include "store/service/service.h"
 
 #include <errno.h>
 

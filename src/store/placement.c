@@ -15,9 +15,9 @@
 #include "store/drbd_volume.h"
 #include "store/pool.h"
 #include "store/project.h"
-#include "store/service.h"
+#include "store/service/service.h"
 #include "store/sites.h"
-#include "store/task.h"
+#include "store/service/task.h"
 #include "store/volume_users.h"
 #include "store/worker_commands.h"
 

@@ -8,8 +8,8 @@
 #include "store/drbd_volume.h"
 #include "store/failover.h"
 #include "store/migration.h"
-#include "store/task.h"
-#include "store/task_volumes.h"
+#include "store/service/task.h"
+#include "store/service/task_volumes.h"
 
 #include <errno.h>
 

@@ -1,7 +1,7 @@
 #include "store/secret_use.h"
 
 #include "base/map.h"
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 
 #include <errno.h>

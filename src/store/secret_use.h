@@ -6,7 +6,7 @@
 #define STORE_SECRET_USE_H
 
 #include "model/secret.h"
-#include "store/task.h"
+#include "store/service/task.h"
 
 static inline bool template_has_secrets(struct str hash)
 {

@@ -7,7 +7,7 @@
 #include "model/share.h"
 #include "model/volume_snapshot.h"
 #include "store/migration.h"
-#include "store/task.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 

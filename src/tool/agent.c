@@ -1,7 +1,7 @@
 #include "tool/agent.h"
 
-#include "codec/der.h"
-#include "codec/sshwire.h"
+#include "codec/crypto/der.h"
+#include "codec/crypto/sshwire.h"
 #include "os/fd.h"
 
 #include <errno.h>

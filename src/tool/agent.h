@@ -3,7 +3,7 @@
 #ifndef TOOL_AGENT_H
 #define TOOL_AGENT_H
 
-#include "codec/privkey.h"
+#include "codec/crypto/privkey.h"
 
 struct agent {
 	int           fd;                             /* -1: not connected */

@@ -9,7 +9,7 @@
 #include "base/version.h"
 #include "codec/hex.h"
 #include "codec/json.h"
-#include "codec/seal.h"
+#include "codec/crypto/seal.h"
 #include "model/node_kind.h"
 #include "os/fd.h"
 #include "os/path.h"

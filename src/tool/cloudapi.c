@@ -2,13 +2,13 @@
 
 #include "base/clock.h"
 #include "base/rand.h"
-#include "codec/httpsig.h"
-#include "codec/ca_bundle.h"
+#include "codec/crypto/httpsig.h"
+#include "codec/crypto/ca_bundle.h"
 #include "codec/json.h"
-#include "codec/pem.h"
-#include "codec/sha256.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/sha256.h"
 #include "codec/text.h"
-#include "codec/x509.h"
+#include "codec/crypto/x509.h"
 
 #include <errno.h>
 

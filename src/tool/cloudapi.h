@@ -3,7 +3,7 @@
 #define TOOL_CLOUDAPI_H
 
 #include "codec/field.h"
-#include "codec/privkey.h"
+#include "codec/crypto/privkey.h"
 #include "http/client.h"
 
 #define CLOUDAPI_PORT 8443

@@ -1,7 +1,7 @@
 #include "tool/image.h"
 
+#include "codec/crypto/sha256.h"
 #include "codec/json.h"
-#include "codec/sha256.h"
 #include "model/listing.h"
 #include "tool/admin.h"
 #include "tool/table.h"

@@ -5,7 +5,7 @@
 #include "tool/table.h"
 
 #include "codec/json.h"
-#include "codec/keyfile.h"
+#include "codec/crypto/keyfile.h"
 #include "codec/text.h"
 #include "model/admin.h"
 

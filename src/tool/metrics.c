@@ -1,7 +1,7 @@
 #include "tool/metrics.h"
 
 #include "base/fd.h"
-#include "codec/x509.h"
+#include "codec/crypto/x509.h"
 #include "os/path.h"
 #include "portable/embed.h"
 #include "tool/admin.h"

@@ -1,7 +1,7 @@
 #include "tool/profile.h"
 
 #include "codec/json.h"
-#include "codec/privkey.h"
+#include "codec/crypto/privkey.h"
 #include "http/tls.h"
 #include "model/account.h"
 #include "os/fd.h"

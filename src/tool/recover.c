@@ -2,8 +2,8 @@
 
 #include "base/ip.h"
 #include "cluster/lineage.h"
-#include "codec/sha256.h"
-#include "codec/x509.h"
+#include "codec/crypto/sha256.h"
+#include "codec/crypto/x509.h"
 #include "http/dial.h"
 #include "http/tls.h"
 #include "model/admin.h"

@@ -5,9 +5,9 @@
 
 #include "base/clock.h"
 #include "base/ip.h"
-#include "codec/ca_bundle.h"
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/ca_bundle.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 #include "model/account.h"
 #include "tool/setup.h"
 

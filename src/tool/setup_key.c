@@ -1,6 +1,6 @@
 #include "tool/setup_key.h"
 
-#include "codec/keyfile.h"
+#include "codec/crypto/keyfile.h"
 #include "codec/text.h"
 #include "os/fd.h"
 #include "tool/tty.h"

@@ -3,8 +3,8 @@
 #include "tool/ssh.h"
 
 #include "base/clock.h"
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 #include "tool/profile.h"
 
 #include <errno.h>

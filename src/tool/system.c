@@ -3,8 +3,8 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
+#include "codec/crypto/sha256.h"
 #include "codec/json.h"
-#include "codec/sha256.h"
 #include "model/admin.h"
 #include "model/system.h"
 

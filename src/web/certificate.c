@@ -1,7 +1,7 @@
 #include "web/certificate.h"
 
 #include "base/ip.h"
-#include "codec/x509.h"
+#include "codec/crypto/x509.h"
 #include "http/tls.h"
 #include "os/fd.h"
 

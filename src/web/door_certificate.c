@@ -2,8 +2,8 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "codec/privkey.h"
-#include "store/routes.h"
+#include "codec/crypto/privkey.h"
+#include "store/service/routes.h"
 
 #define RETRY_MS 1000
 

@@ -2,7 +2,7 @@
 #ifndef WEB_METRICS_H
 #define WEB_METRICS_H
 
-#include "api/resource.h"
+#include "api/auth/resource.h"
 
 #define METRICS_BODY_MAX (32 << 20)
 #define METRICS_CALL_MS  2000 /* several calls must fit into a scrape's timeout of 10 s */

@@ -1,8 +1,8 @@
 /* Service discovery: triton_sd_configs for containers and nodes, http_sd_configs for nodes. */
 #include "web/metrics.h"
 
+#include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
-#include "codec/sha256.h"
 #include "codec/uuid.h"
 #include "model/cns.h"
 #include "model/vm.h"

@@ -11,7 +11,7 @@
 #include "model/metrics.h"
 #include "model/room.h"
 #include "store/image_census.h"
-#include "store/routes.h"
+#include "store/service/routes.h"
 
 #define KIND(name) LABELS({ "kind", STR(name) })
 

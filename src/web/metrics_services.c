@@ -1,7 +1,7 @@
 /* Metrics of services: the caller's, or for an operator those of all accounts. */
 #include "web/metrics.h"
 
-#include "api/services.h"
+#include "api/service/services.h"
 #include "codec/exposition.h"
 
 #define LABEL_STACK "com.docker.stack.namespace"

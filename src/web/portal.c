@@ -1,7 +1,7 @@
 #include "web/portal.h"
 
-#include "api/revocation.h"
-#include "api/session.h"
+#include "api/auth/revocation.h"
+#include "api/auth/session.h"
 #include "codec/json.h"
 
 #define LOGIN_MAX 1024

@@ -160,7 +160,7 @@ static void remove_her(void)
 	happens(STR("active"));
 }
 
-/* As the nodes do at their next sweep (node/copies.c): they report that her images are gone. */
+/* As the nodes do at their next sweep (node/image/copies.c): they report that her images are gone. */
 static void sweep_image_copies(void)
 {
 	struct pairs now = dc_state(&dc.a);
@@ -171,7 +171,7 @@ static void sweep_image_copies(void)
 			DC_COMMAND(node, "", CMD_IMAGE_HOLDINGS, image_holdings, { .removed = { &image, 1 } });
 }
 
-/* Likewise (node/orphans.c), for her volumes that were removed while their node was lost. */
+/* Likewise (node/volume/orphans.c), for her volumes that were removed while their node was lost. */
 static void sweep_orphans(void)
 {
 	struct pairs now = dc_state(&dc.a);

@@ -2,7 +2,7 @@
  * CA whose key the fuzzer does not have. */
 #include "fuzz/parts/fuzz.h"
 
-#include "codec/ca_bundle.h"
+#include "codec/crypto/ca_bundle.h"
 
 #define NOW 1800000000
 

@@ -1,5 +1,5 @@
 /* Lists of CPUs: what is parsed survives formatting and parsing again. */
-#include "os/cpuset.h"
+#include "os/cgroup/cpuset.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* Any bytes as an Authorization header; a header that was read must give a signing string or a sentence. */
-#include "codec/httpsig.h"
+#include "codec/crypto/httpsig.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 

@@ -1,5 +1,5 @@
 /* Any bytes as a text file, a pasted value and a file of public keys. */
-#include "codec/keyfile.h"
+#include "codec/crypto/keyfile.h"
 #include "codec/text.h"
 
 #include <stdlib.h>

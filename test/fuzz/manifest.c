@@ -1,5 +1,5 @@
 /* Any bytes as a manifest or index, as an image configuration, and as a change: what is accepted keeps its promises. */
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "image/change.h"
 #include "image/manifest.h"
 

@@ -1,7 +1,7 @@
 /* Any bytes as the JSON of an address pool, and as an ARP packet. */
 #include "model/pool.h"
 #include "codec/json.h"
-#include "os/arp.h"
+#include "os/net/arp.h"
 
 #include <stdlib.h>
 

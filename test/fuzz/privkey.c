@@ -1,9 +1,9 @@
 /* Any bytes as a private key file; and, since few changes of base64 mean anything, as what is in one: then the first byte is its label's number. */
 #include "fuzz/parts/fuzz.h"
 
-#include "codec/der.h"
-#include "codec/pem.h"
-#include "codec/privkey.h"
+#include "codec/crypto/der.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/privkey.h"
 
 /* Deriving keys is slow on purpose: no bcrypt, and few rounds of PBKDF2. */
 int __wrap_bcrypt_pbkdf(const char *pass, size_t pass_n, const uint8_t *salt, size_t salt_n, uint8_t *key, size_t n, unsigned rounds)

@@ -1,5 +1,5 @@
 /* Any bytes as an OpenSSH line, blob or SubjectPublicKeyInfo; a key that was read must be written and read as the same. */
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n);
 

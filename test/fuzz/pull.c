@@ -6,7 +6,7 @@
 #include "fuzz/parts/script.h"
 
 #include "codec/json.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 #include "image/crew.h"
 #include "image/pull.h"

@@ -1,8 +1,8 @@
 /* The same bytes as a bucket's policy, a form's policy, CORS rules, a form's body and a request
  * that is signed with version 2. Formatted rules parse again, and a form yields no more than it
  * holds. */
+#include "codec/crypto/sigv2.h"
 #include "codec/form_data.h"
-#include "codec/sigv2.h"
 #include "http/parse.h"
 #include "policy/bucket_policy.h"
 #include "policy/cors.h"

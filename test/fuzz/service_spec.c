@@ -1,5 +1,5 @@
 /* Any bytes as the spec of a service. What is stored for clients must decode to the same again. */
-#include "api/service_spec.h"
+#include "api/service/spec.h"
 
 #include "codec/json.h"
 #include "model/placeholder.h"

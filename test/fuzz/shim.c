@@ -3,7 +3,7 @@
  * It must come to rest between steps, give each client that stays all output in order and each process its input, end, and leave nothing open. */
 #include "fuzz/parts/fuzz.h"
 
-#include "runtime/shim.h"
+#include "runtime/shim/shim.h"
 
 #include <ctype.h>
 #include <errno.h>

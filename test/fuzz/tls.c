@@ -4,8 +4,8 @@
 #include "fuzz/parts/fuzz.h"
 
 #include "base/poison.h"
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 #include "http/tls_private.h"
 
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* Any bytes as a certificate, then as a client's: what was read must be within its input's copy and consistent. */
 #include "fuzz/parts/fuzz.h"
 
-#include "codec/clientcert.h"
-#include "codec/x509_path.h"
+#include "codec/crypto/clientcert.h"
+#include "codec/crypto/x509_path.h"
 
 #include <bearssl.h>
 

@@ -2,7 +2,7 @@
 #include "sim/world.h"
 
 #include "cluster/engine_parts.h"
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "model/command.h"
 #include "replica/parts.h"

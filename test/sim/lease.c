@@ -1,4 +1,4 @@
-/* Leases, as the node role and the scheduler have them (node/lease.c, role/scheduler.c): each machine runs something, as long as a
+/* Leases, as the node role and the scheduler have them (node/lease.c, role/scheduler/scheduler.c): each machine runs something, as long as a
  * leader has answered it; who has been silent for long enough loses that to another. By each one's own clock, which may be too fast or
  * too slow. What was taken from machine i is written down as a volume "m<i>-<n>": the n-th thing that it ran is elsewhere from then on.
  * With on-partition stop nothing may ever run twice; the watchdog ends it with the lease also when the process is dead. With keep, which every third

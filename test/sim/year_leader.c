@@ -1,12 +1,12 @@
-/* The wiring of role/scheduler.c. As there, a service gets a step only when it is due or a node has
- * changed, so a missing wakeup leaves it stuck. */
+/* The wiring of role/scheduler/scheduler.c. As there, a service gets a step only when it is due or
+ * a node has changed, so a missing wakeup leaves it stuck. */
 #include "sim/year.h"
 
 #include "base/clock.h"
 #include "model/shutdown.h"
-#include "role/scheduler_moves.h"
-#include "role/scheduler_services.h"
-#include "role/scheduler_volumes.h"
+#include "role/scheduler/moves.h"
+#include "role/scheduler/services.h"
+#include "role/scheduler/volumes.h"
 
 #include <stdlib.h>
 

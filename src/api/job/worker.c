@@ -1,7 +1,7 @@
 /* Working off one queue of a job, a task at a time. */
 #include "api/job/jobs.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "api/object/blobs.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"

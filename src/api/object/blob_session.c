@@ -1,7 +1,7 @@
 /* The pool of sessions with holders. A new one to another node costs a TLS handshake. */
 #include "api/object/blobs.h"
 
-#include "api/credentials.h"
+#include "api/auth/credentials.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/map.h"

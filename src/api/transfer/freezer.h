@@ -1,5 +1,6 @@
-/* Freezes the writers of a volume on all nodes (node/freeze.c). A node that does not freeze its own
- * promptly is left out, so that one mount's trouble does not keep the other users frozen. */
+/* Freezes the writers of a volume on all nodes (node/volume/freeze.c). A node that does not freeze
+ * its own promptly is left out, so that one mount's trouble does not keep the other users frozen.
+ */
 #ifndef API_FREEZER_H
 #define API_FREEZER_H
 

@@ -3,7 +3,7 @@
 #include "docker/builder/graph.h"
 
 #include "codec/rec.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <errno.h>
 

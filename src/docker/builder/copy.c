@@ -3,7 +3,7 @@
 
 #include "base/chmod.h"
 #include "base/fd.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <ctype.h>
 #include <errno.h>

@@ -2,7 +2,7 @@
 #include "docker/builder/build.h"
 
 #include "base/fd.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "docker/builder/scratch.h"
 #include "http/client.h"
 #include "os/fd.h"

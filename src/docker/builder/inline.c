@@ -7,7 +7,7 @@
  * it is not cached. */
 #include "docker/builder/graph.h"
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -4,7 +4,7 @@
 #include "base/cond.h"
 #include "base/fd.h"
 #include "base/map.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -2,8 +2,8 @@
 #include "docker/builder/graph.h"
 
 #include "base/budget.h"
+#include "codec/crypto/sha256.h"
 #include "codec/rec.h"
-#include "codec/sha256.h"
 #include "codec/text.h"
 #include "docker/builder/scratch.h"
 #include "docker/buildkit/context_cache.h"

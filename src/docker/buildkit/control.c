@@ -11,7 +11,7 @@
 #include "base/budget.h"
 #include "base/cond.h"
 #include "base/map.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "docker/builder/task.h"
 
 #include <errno.h>

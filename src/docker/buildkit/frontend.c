@@ -1,6 +1,6 @@
 #include "docker/buildkit/buildkit.h"
 
-#include "api/resource.h"
+#include "api/auth/resource.h"
 #include "base/fd.h"
 #include "codec/json.h"
 #include "docker/builder/scratch.h"

@@ -1,7 +1,7 @@
 #include "docker/buildkit/messages.h"
 
 #include "base/version.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "image/manifest.h"
 
 #include <errno.h>

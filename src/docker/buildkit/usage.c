@@ -3,14 +3,14 @@
  */
 #include "docker/buildkit/buildkit.h"
 
-#include "api/users.h"
+#include "api/auth/users.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "codec/json.h"
 #include "docker/buildkit/context_cache.h"
 #include "model/listing.h"
-#include "store/service_images.h"
+#include "store/service/images.h"
 
 #include <errno.h>
 #include <stdlib.h>

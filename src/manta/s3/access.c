@@ -2,7 +2,7 @@
  * do everything, and its users what their roles allow. Anybody else needs the policy or an ACL. */
 #include "manta/s3/web.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/ip.h"

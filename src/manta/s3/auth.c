@@ -1,9 +1,9 @@
 /* Who signed an S3 request? The signature is of version 2 or 4, in a header, the URL or a form. */
 #include "manta/s3/web.h"
 
-#include "api/access.h"
-#include "api/credentials.h"
-#include "api/revocation.h"
+#include "api/auth/access.h"
+#include "api/auth/credentials.h"
+#include "api/auth/revocation.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "model/accesskey.h"

@@ -2,7 +2,7 @@
 #ifndef MANTA_S3_BODY_H
 #define MANTA_S3_BODY_H
 
-#include "codec/sigv4.h"
+#include "codec/crypto/sigv4.h"
 #include "codec/source.h"
 #include "http/parse.h"
 #include "object/checksum.h"

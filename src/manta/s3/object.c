@@ -1,7 +1,7 @@
 /* S3's operations on one bucket or object. */
 #include "manta/s3/web.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "base/version.h"
 #include "codec/base64.h"
 #include "manta/s3/body.h"

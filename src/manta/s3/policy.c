@@ -1,7 +1,7 @@
 /* ?policy and ?publicAccessBlock of a bucket. */
 #include "manta/s3/web.h"
 
-#include "api/access.h"
+#include "api/auth/access.h"
 #include "codec/rec.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 #ifndef MANTA_S3_H
 #define MANTA_S3_H
 
-#include "codec/sigv2.h"
+#include "codec/crypto/sigv2.h"
 #include "codec/xml.h"
 #include "manta/manta.h"
 #include "model/s3_setting.h"

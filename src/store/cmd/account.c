@@ -8,7 +8,7 @@
 #include "store/cmd/job.h"
 #include "store/cmd/object.h"
 #include "store/cmd/rbac.h"
-#include "store/task.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 

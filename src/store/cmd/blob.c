@@ -3,7 +3,7 @@
 #include "store/cmd/object.h"
 
 #include "base/clock.h"
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "object/placement.h"
 

@@ -3,13 +3,13 @@
 #include "model/package.h"
 #include "model/share.h"
 #include "model/vm.h"
-#include "store/backend.h"
+#include "store/service/backend.h"
 #include "store/cmd.h"
 #include "store/cmd/firewall.h"
 #include "store/failover.h"
 #include "store/ledger.h"
 #include "store/pool.h"
-#include "store/task.h"
+#include "store/service/task.h"
 #include "store/volume_terms.h"
 
 #include <errno.h>

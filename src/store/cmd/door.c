@@ -2,9 +2,9 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/domain.h"
-#include "codec/x509.h"
-#include "store/backend.h"
+#include "codec/crypto/x509.h"
 #include "store/cmd.h"
+#include "store/service/backend.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -6,7 +6,7 @@
 #include "store/cmd/volume_snapshot.h"
 #include "store/migration.h"
 #include "store/restore.h"
-#include "store/task.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 

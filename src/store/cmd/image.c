@@ -4,7 +4,7 @@
 #include "model/listing.h"
 #include "model/vm.h"
 #include "store/cmd.h"
-#include "store/service_images.h"
+#include "store/service/images.h"
 
 #include <errno.h>
 
@@ -112,7 +112,7 @@ static int note_push(struct command_env *c, const struct image_put *q, struct er
 	return q->refs.n ? image_event(c, "push", q->refs.v[0], repository(q->refs.v[0]), &im.config.labels, e) : 0;
 }
 
-/* At once, or two other nodes would fetch it. A single node does not track its copies (node/copies.c). */
+/* At once, or two other nodes would fetch it. A single node does not track its copies (node/image/copies.c). */
 static int note_first_copy(struct command_env *c, struct str id, struct err *e)
 {
 	struct strs nodes = { 0 };

@@ -2,7 +2,7 @@
 #include "store/cmd.h"
 
 #include "base/version.h"
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
 #include "store/cmd/encryption.h"

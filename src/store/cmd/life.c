@@ -7,7 +7,7 @@
 #include "store/failover.h"
 #include "store/pool.h"
 #include "store/sites.h"
-#include "store/task.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 

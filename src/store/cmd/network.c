@@ -4,7 +4,7 @@
 #include "codec/rec.h"
 #include "store/cmd.h"
 #include "store/cmd/fabric.h"
-#include "store/task.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 

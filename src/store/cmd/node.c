@@ -4,13 +4,13 @@
 #include "codec/rec.h"
 #include "model/encryption.h"
 #include "model/listeners.h"
-#include "store/backend.h"
+#include "store/service/backend.h"
 #include "store/cmd/firewall.h"
 #include "store/cmd/instance.h"
 #include "store/failover.h"
 #include "store/ledger.h"
 #include "store/shutdown.h"
-#include "store/task.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 

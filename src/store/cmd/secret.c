@@ -1,7 +1,7 @@
 /* Commands on secrets and configs. What follows for services is in store/secret_use.c. */
 #include "codec/rec.h"
-#include "store/backend.h"
 #include "store/secret_use.h"
+#include "store/service/backend.h"
 
 #include <errno.h>
 

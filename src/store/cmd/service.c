@@ -1,11 +1,11 @@
-/* Commands on services. What follows from them is in store/task_step.c. */
+/* Commands on services. What follows from them is in store/service/task_step.c. */
 #include "codec/rec.h"
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/secret_use.h"
-#include "store/service_endpoint.h"
-#include "store/service_volumes.h"
-#include "store/task.h"
+#include "store/service/endpoint.h"
+#include "store/service/task.h"
+#include "store/service/volumes.h"
 
 #include <errno.h>
 

@@ -4,7 +4,7 @@
 #include "base/map.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
-#include "store/task.h"
+#include "store/service/task.h"
 
 #include <errno.h>
 

@@ -99,7 +99,7 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	if (rc < 0)
 		return -1;
 	if (rc) {
-		if (c->placement)             /* a task takes the volume as it is (store/service_volumes.h) */
+		if (c->placement)             /* a task takes the volume as it is (store/service/volumes.h) */
 			v->options.n = 0;
 		if (volume_check_not_held(&old, e) || snapshot_plan_check_existing(&old, v, e))
 			return -1;

@@ -3,7 +3,7 @@
 #ifndef VOLUME_COPY_INDEX_H
 #define VOLUME_COPY_INDEX_H
 
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "volume/copy/stream.h"
 
 #include <time.h>

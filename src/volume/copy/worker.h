@@ -3,7 +3,7 @@
 #ifndef VOLUME_COPY_WORKER_H
 #define VOLUME_COPY_WORKER_H
 
-#include "os/cgroup.h"
+#include "os/cgroup/cgroup.h"
 #include "volume/copy/copy.h"
 
 /* A sender's control socket (SOCK_SEQPACKET, within one node) carries orders of one byte, and

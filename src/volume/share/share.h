@@ -25,7 +25,7 @@
  *                   the checkpoint and sends a struct share_welcome; an older one says ENOSYS
  *   SHARE_RESOLVE   file handles (or 0), each with a path: a struct share_identity for each
  *   SHARE_PROCEED   has no reply. The server waits for the end of the grace period, in which the
- *                   volume's other sessions get their locks back (node/share_handover.c) */
+ *                   volume's other sessions get their locks back (node/volume/share_handover.c) */
 #ifndef VOLUME_SHARE_H
 #define VOLUME_SHARE_H
 

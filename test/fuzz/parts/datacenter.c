@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/version.h"
 #include "cloud/cloud.h"
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "fuzz/parts/script.h"
 #include "http/private.h"

@@ -2,7 +2,7 @@
 #include "sim/large/large.h"
 
 #include "base/version.h"
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "model/room.h"

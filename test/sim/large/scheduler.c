@@ -1,7 +1,8 @@
-/* The loop of role/scheduler.c in virtual time, around its own verdicts and choice of moves. */
+/* The loop of role/scheduler/scheduler.c in virtual time, around its own verdicts and choice of
+ * moves. */
 #include "sim/large/large.h"
 
-#include "role/scheduler_moves.h"
+#include "role/scheduler/moves.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* From plans to HAProxy's commands, and the labels that plans are made of. */
 #include "door/sites.h"
 
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 #include "unit/test.h"
 
 #include <errno.h>

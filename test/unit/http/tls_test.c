@@ -2,8 +2,8 @@
 #include "world.h"
 
 #include "base/clock.h"
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 #include "http/tls_private.h"
 
 #include <errno.h>

@@ -2,8 +2,8 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 
 #include <arpa/inet.h>
 #include <dirent.h>

@@ -5,7 +5,7 @@
 #include "image/host.h"
 
 #include "base/buf.h"
-#include "codec/sha256.h"
+#include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 #include "image/manifest.h"
 #include "ipc/spawn.h"

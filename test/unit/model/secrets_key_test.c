@@ -1,7 +1,7 @@
 #include "model/secrets_key.h"
 
+#include "codec/crypto/privkey_parts.h"
 #include "codec/hex.h"
-#include "codec/privkey_parts.h"
 #include "unit/test.h"
 
 static void derive(struct arena *a, const char *scalar, struct secrets_key *out)

@@ -1,7 +1,7 @@
 /* On a directory that plays /sys and /proc. The kernel's part, showing a value in its own words
  * after a write, is played by the tests. */
-#include "os/conntrack_size.h"
-#include "os/io_shares.h"
+#include "os/cgroup/io_shares.h"
+#include "os/net/conntrack_size.h"
 #include "os/path.h"
 #include "os/topology.h"
 

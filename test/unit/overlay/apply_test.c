@@ -4,9 +4,9 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
-#include "os/conntrack.h"
-#include "os/netlink.h"
-#include "os/netns.h"
+#include "os/net/conntrack.h"
+#include "os/net/netlink.h"
+#include "os/net/netns.h"
 #include "overlay/rules.h"
 
 #include <arpa/inet.h>

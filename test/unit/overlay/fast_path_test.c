@@ -2,8 +2,8 @@
 #include "unit/overlay/nets.h"
 
 #include "base/fd.h"
-#include "os/netns.h"
-#include "os/nft.h"
+#include "os/net/netns.h"
+#include "os/net/nft.h"
 #include "os/tunable.h"
 #include "overlay/own.h"
 

@@ -1,8 +1,8 @@
 #include "unit/overlay/nets.h"
 
 #include "base/fd.h"
-#include "os/netlink.h"
-#include "os/netns.h"
+#include "os/net/netlink.h"
+#include "os/net/netns.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -2,8 +2,8 @@
 #include "unit/overlay/nets.h"
 
 #include "base/fd.h"
-#include "os/link_load.h"
-#include "os/netns.h"
+#include "os/net/link_load.h"
+#include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/link_shares.h"
 #include "overlay/nat_ports.h"

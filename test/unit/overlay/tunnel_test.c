@@ -4,7 +4,7 @@
 #include "unit/overlay/nets.h"
 
 #include "base/fd.h"
-#include "os/netns.h"
+#include "os/net/netns.h"
 
 #include <poll.h>
 #include <stdlib.h>

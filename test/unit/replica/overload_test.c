@@ -1,7 +1,7 @@
 /* Replicas that are slow but alive, in virtual time: late messages, pauses, a source that stalls.
  */
 #include "base/version.h"
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "replica/parts.h"
 #include "sched/watch.h"

@@ -3,7 +3,7 @@
 #define UNIT_RUNTIME_BOX_H
 
 #include "runtime/runtime.h"
-#include "runtime/shim_call.h"
+#include "runtime/shim/call.h"
 #include "unit/test.h"
 
 struct box {

@@ -2,8 +2,8 @@
 #include "serve/datadir.h"
 
 #include "base/clock.h"
-#include "codec/pem.h"
-#include "codec/x509.h"
+#include "codec/crypto/pem.h"
+#include "codec/crypto/x509.h"
 #include "os/path.h"
 #include "unit/test.h"
 

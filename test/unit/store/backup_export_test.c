@@ -1,7 +1,7 @@
 #include "store/backup.h"
 
+#include "codec/crypto/sshwire.h"
 #include "codec/rec.h"
-#include "codec/sshwire.h"
 #include "unit/test.h"
 
 TEST(no_truncated_export_is_accepted)

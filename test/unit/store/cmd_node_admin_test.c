@@ -3,7 +3,7 @@
 #include "sched/place.h"
 #include "unit/store/fixture.h"
 
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 
 #include <errno.h>
 

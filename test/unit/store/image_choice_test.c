@@ -3,7 +3,7 @@
 
 #include "model/migration.h"
 #include "sched/rules.h"
-#include "store/task.h"
+#include "store/service/task.h"
 #include "unit/store/fixture.h"
 
 static struct fixture f;

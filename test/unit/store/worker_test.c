@@ -5,7 +5,7 @@
 #include "unit/store/fixture.h"
 
 #include "base/version.h"
-#include "codec/pubkey.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "model/op.h"
 #include "model/share.h"

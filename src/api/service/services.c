@@ -1,0 +1,405 @@
+#include "api/service/services.h"
+
+#include "api/auth/resource.h"
+#include "api/service/image.h"
+#include "api/service/secrets.h"
+#include "base/map.h"
+#include "base/rand.h"
+#include "base/version.h"
+#include "codec/crypto/pubkey.h"
+#include "codec/rec.h"
+#include "model/binds.h"
+#include "model/door.h"
+#include "model/network_ids.h"
+#include "model/placeholder.h"
+
+#include <errno.h>
+
+#define SHOWN(s) STR_ARG(str_head(s, 100))
+
+/* --- reading --- */
+
+int services_read(struct req *r, struct view_txn *t, struct services *out, struct err *e)
+{
+	size_t kept = 0;
+
+	*out = (struct services){ 0 };
+	if (view_list(t, &r->arena, key_prefix(&r->arena, KEY_SERVICE, who(r)->login),
+	              service_fields, sizeof *out->v, out, e))
+		return -1;
+	for (size_t i = 0; i < out->n; i++)
+		if (!out->v[i].removed)
+			out->v[kept++] = out->v[i];
+	out->n = kept;
+	return 0;
+}
+
+int service_find(struct req *r, struct view_txn *t, struct str ref, struct service *out,
+                 struct err *e)
+{
+	struct services all;
+	size_t matches = 0;
+
+	*out = (struct service){ 0 };
+	if (ref.n == SERVICE_ID_LENGTH &&
+	    view_get(t, &r->arena, service_key(&r->arena, who(r)->login, ref), service_fields, out,
+	             NULL) == 1 &&
+	    !out->removed)
+		return 0;
+	if (services_read(r, t, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n && ref.n; i++) {
+		bool named = str_eq(all.v[i].spec.name, ref);
+
+		if (named || str_starts(all.v[i].id, ref)) {
+			*out = all.v[i];
+			matches++;
+		}
+		if (named)
+			return 0;
+	}
+	if (matches > 1)
+		return err_set(e, EINVAL, "service %.*s is ambiguous (%zu matches found)",
+		               SHOWN(ref), matches);
+	return matches ? 0 : err_set(e, ENOENT, "service %.*s not found", SHOWN(ref));
+}
+
+int service_tasks(struct arena *a, struct view_txn *t, const struct service *s, struct tasks *out,
+                  struct err *e)
+{
+	*out = (struct tasks){ 0 };
+	return view_list(t, a, key_prefix(a, KEY_TASK, s->account, s->id), task_fields,
+	                 sizeof *out->v, out, e);
+}
+
+int task_find(struct req *r, struct view_txn *t, struct str ref, struct service *s,
+              struct task *out, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct services all = { 0 };
+	size_t matches = 0;
+
+	if (ref.n && ref.n <= SERVICE_ID_LENGTH && services_read(r, t, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		struct tasks found = { 0 };
+
+		if (view_list(t, a, task_key(a, who(r)->login, all.v[i].id, ref), task_fields,
+		              sizeof *found.v, &found, e))
+			return -1;
+		matches += found.n;
+		if (found.n) {
+			*s = all.v[i];
+			*out = found.v[0];
+		}
+	}
+	if (matches > 1)
+		return err_set(e, EINVAL, "task %.*s is ambiguous (%zu matches found)", SHOWN(ref),
+		               matches);
+	return matches ? 0 : err_set(e, ENOENT, "task %.*s not found", SHOWN(ref));
+}
+
+struct service_counts service_count(const struct service *s, const struct tasks *tasks)
+{
+	struct service_counts n = { .desired = s->spec.replicas };
+	struct map nodes = { 0 };
+
+	for (size_t i = 0; i < tasks->n; i++) {
+		const struct task *t = &tasks->v[i];
+
+		if (t->iteration != s->iteration || t->goal != GOAL_RUN)
+			continue;
+		n.running += mode_is_job(s->spec.mode) ? t->state == TASK_RUNNING : t->serving;
+		n.completed += mode_is_job(s->spec.mode) && t->state == TASK_COMPLETE;
+		if (mode_is_global(s->spec.mode) && !task_has_ended(t))
+			map_put(&nodes, t->node, &nodes);
+	}
+	if (mode_is_global(s->spec.mode))
+		n.desired = (int64_t)nodes.n;
+	map_release(&nodes);
+	return n;
+}
+
+/* --- from a request to a template --- */
+
+/* Earlier releases stored the name of the host's network, so clients return that. */
+static bool names_network(struct arena *a, const struct service *s, struct str name)
+{
+	struct service_request was;
+	struct err ignored;
+
+	return s && service_decode(a, s->spec.json.json, &was, &ignored) == 0 && was.networks.n &&
+	       str_eq(was.networks.v[0].target, name);
+}
+
+/* `*by_name`: one was not given by its id, which marks a stack file. */
+static int networks_resolve(struct req *r, const struct service *old, struct service_request *q,
+                            bool *by_name, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct endpoint_configs *endpoints = &q->create.net.endpoints;
+	auto_view t = { 0 };
+	struct networks all = { 0 };
+
+	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, KEY_NETWORK, who(r)->login),
+	                                    network_fields, sizeof *all.v, &all, e))
+		return -1;
+	endpoints->v = arena_new_n(a, struct endpoint_config, q->networks.n);
+	q->spec.networks.v = arena_new_n(a, struct service_network, q->networks.n);
+	for (size_t i = 0; i < q->networks.n; i++) {
+		struct network_attachment *on = &q->networks.v[i];
+		struct str name = str_is(on->target, NETWORK_ID_HOST)   ? STR("host")
+		                  : str_is(on->target, NETWORK_ID_NONE) ? STR("none")
+		                                                        : on->target;
+		const struct network *n = NULL;
+
+		if (!str_is(name, "host") && !str_is(name, "none") &&
+		    !(n = network_pick(&all, name, e)))
+			return -1;
+		if (n) {
+			*by_name |= !str_eq(on->target, n->id);
+			name = on->target = n->id;
+		} else if (str_eq(on->target, name)) {
+			*by_name |= !names_network(a, old, name);
+			on->target =
+				str_is(name, "host") ? STR(NETWORK_ID_HOST) : STR(NETWORK_ID_NONE);
+		}
+		for (size_t k = 0; k < i; k++)
+			if (str_eq(endpoints->v[k].key, name))
+				return err_set(e, EINVAL, "network %.*s is given twice",
+				               SHOWN(name));
+		endpoints->v[endpoints->n++] = (struct endpoint_config){
+			.key = name,
+			.aliases = n && !n->builtin ? on->aliases : (struct strs){ 0 },
+			.driver_opts = on->driver_opts,
+		};
+		if (n && !n->builtin)
+			q->spec.networks.v[q->spec.networks.n++] =
+				(struct service_network){ n->id, on->aliases };
+	}
+	if (endpoints->n)
+		q->create.host.network_mode = endpoints->v[0].key;
+	return 0;
+}
+
+static struct str placeholders_as(struct arena *a, struct str text, struct str each)
+{
+	const struct placeholder_values v = {
+		each, each, each, each, each, each, each, each, each
+	};
+
+	return placeholders_expand(a, text, &v);
+}
+
+/* A user needs the right to every volume that a name with placeholders can come to mean. */
+static int volumes_authorize(struct req *r, struct str source, struct err *e)
+{
+	struct str glob = placeholders_as(&r->arena, source, STR("*"));
+	struct mount_point mount = { .type = STR("volume") };
+	struct volumes all = { 0 };
+	auto_view t = { 0 };
+
+	if (str_eq(glob, source))
+		return 0;
+	if (str_glob(glob, STR(BIND_TREE)))
+		return err_set(e, EINVAL,
+		               "the volume name %.*s could mean " BIND_TREE "; give it a prefix",
+		               SHOWN(source));
+	if (who(r)->user.n && (api_view(r, &t, e) || volumes_read(r, &t, &all, e)))
+		return -1;
+	view_end(&t);
+	for (size_t i = 0; i < all.n; i++) {
+		mount.name = all.v[i].name;
+		if (str_glob(glob, mount.name) &&
+		    create_authorize(r, &(struct container){ .mounts = { &mount, 1 } }, e))
+			return -1;
+	}
+	return 0;
+}
+
+/* A shorter schedule deletes snapshots, so it takes the right to delete the volume. */
+static bool may_delete_volumes(struct req *r, const struct mount_points *mounts)
+{
+	struct volumes all = { 0 };
+	auto_view t = { 0 };
+	struct err e;
+
+	if (api_view(r, &t, &e) || volumes_read(r, &t, &all, &e))
+		return false;
+	view_end(&t);
+	for (size_t i = 0; i < mounts->n; i++) {
+		struct str glob = placeholders_as(&r->arena, mounts->v[i].name, STR("*"));
+
+		for (size_t k = 0; k < all.n && !mount_in_tree(&mounts->v[i]); k++)
+			if (str_glob(glob, all.v[k].name) &&
+			    !resource_allows(r, "deletevolume", "volumes", all.v[k].name))
+				return false;
+	}
+	return true;
+}
+
+/* The checks see a word in place of each placeholder, and the template gets them back. */
+static int container_plan(struct req *r, struct service_request *q, struct container *out,
+                          struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct mount_requests given = q->create.host.mounts, *checked = &q->create.host.mounts;
+	const struct placeholder_values known = { .service_name = q->spec.name };
+	struct str hostname = q->create.config.hostname, word = rand_hex(a, 8);
+	struct container_create plan;
+
+	checked->v = arena_new_n(a, struct mount_request, given.n);
+	for (size_t i = 0; i < given.n; i++) {
+		given.v[i].source = placeholders_expand(a, given.v[i].source, &known);
+		checked->v[i] = given.v[i];
+		checked->v[i].source = placeholders_as(a, given.v[i].source, word);
+		if (volumes_authorize(r, given.v[i].source, e))
+			return -1;
+	}
+	q->create.config.hostname = placeholders_as(a, hostname, STR("x"));
+	if (api_container_plan(r, STR_NONE, STR_NONE, &q->create, &plan, e))
+		return -1;
+	*out = plan.c;
+	for (size_t i = 0; i < out->mounts.n; i++)
+		for (size_t k = 0; k < given.n && out->mounts.v[i].name.n; k++)
+			if (str_eq(out->mounts.v[i].name, checked->v[k].source))
+				out->mounts.v[i].name = given.v[k].source;
+	out->config.hostname = hostname;
+	out->host.mounts = given;
+	return 0;
+}
+
+/* The port that shows when a task without a health check is ready. */
+static int64_t probe_port(struct arena *a, const struct service_spec *spec,
+                          const struct container *c)
+{
+	struct route_request route;
+
+	if (!mode_is_job(spec->mode) && route_request_parse(a, &c->config, &route, NULL) == 0 &&
+	    route.names.n)
+		return route.port;
+	for (size_t i = 0; i < spec->ports.n && !mode_is_job(spec->mode); i++)
+		if (str_is(spec->ports.v[i].protocol, "tcp"))
+			return spec->ports.v[i].target;
+	return 0;
+}
+
+static void shared_volumes_warn(struct arena *a, struct service_request *q,
+                                const struct container *c)
+{
+	for (size_t i = 0; i < c->mounts.n; i++) {
+		const struct mount_point *m = &c->mounts.v[i];
+
+		if (str_is(m->type, "volume") && m->name.n && m->rw && !mount_in_tree(m) &&
+		    str_find(m->name, '{') < 0 &&
+		    (q->spec.replicas > 1 || mode_is_global(q->spec.mode)))
+			strs_add(a, &q->create.warnings,
+			         arena_printf(a,
+			                      "All tasks share the volume %.*s, on whichever node; "
+			                      "for one "
+			                      "each, put {{.Task.Slot}} into its name",
+			                      SHOWN(m->name)));
+	}
+}
+
+/* Whatever is in the container's record rolls the service when it changes. */
+static struct str template_hash(struct arena *a, const struct container *c, int64_t force)
+{
+	struct str digest = hash_sha256_hex(a, rec_encode_arena(a, container_fields, c));
+
+	return arena_printf(a, "%.32s-%lld", digest.p, (long long)force);
+}
+
+/* Stack files often ask for workers, and a small data center has only managers. */
+static int role_constraint_relax(struct req *r, struct service_request *q, struct err *e)
+{
+	struct strs *env = &q->create.config.env, kept = { 0 };
+	struct nodes all = { 0 };
+	auto_view t = { 0 };
+
+	if (!strs_has(env, STR(ONLY_WORKERS)))
+		return 0;
+	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		if (all.v[i].worker)
+			return 0;
+	for (size_t i = 0; i < env->n; i++)
+		if (!str_is(env->v[i], ONLY_WORKERS))
+			strs_add(&r->arena, &kept, env->v[i]);
+	*env = kept;
+	strs_add(&r->arena, &q->create.warnings,
+	         STR("The constraint node.role==worker excludes no node: there are only managers"));
+	return 0;
+}
+
+int api_service_put(struct req *r, const struct service *old, int64_t version,
+                    struct service_request *q, struct pull_call *pull, struct str *id,
+                    struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct service_put put = { .id = old ? old->id : STR_NONE, .version = version };
+	struct container *c = &put.template.container;
+	struct str image = q->create.config.image, image_id;
+	struct service_stored done = { 0 };
+	bool by_name = false;
+
+	if (!q->spec.name.n)
+		q->spec.name =
+			old ? old->spec.name : arena_printf(a, "service_%s", rand_hex(a, 8).p);
+	if (records_need(r, RECORDS_SERVICES, "a service", e) ||
+	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
+	    networks_resolve(r, old, q, &by_name, e) || role_constraint_relax(r, q, e))
+		return -1;
+	if (service_image_resolve(r, old, q, by_name, pull, &image_id, e))
+		return -1;
+	q->create.config.image = image_id;
+	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
+	if (container_plan(r, q, c, e) || secret_files_plan(r, q, c, e))
+		return -1;
+	c->config.image = image;
+	c->task.probe_port = probe_port(a, &q->spec, c);
+	shared_volumes_warn(a, q, c);
+	put.template.json = service_encode(a, q);
+	put.template.hash = q->spec.template = template_hash(a, c, q->force);
+	put.spec = q->spec;
+	put.keep_revisions = old && !by_name;
+	put.keep_schedules = who(r)->user.n && !may_delete_volumes(r, &c->mounts);
+	if (api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, service_stored_fields, &done,
+	                e))
+		return -1;
+	for (size_t i = 0; i < done.warnings.n; i++)
+		strs_add(a, &q->create.warnings, done.warnings.v[i]);
+	*id = done.id;
+	return 0;
+}
+
+int api_service_rollback(struct req *r, const struct service *s, int64_t version, struct err *e)
+{
+	const struct service_put put = { .id = s->id, .version = version, .rollback = true };
+
+	return api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, NULL, NULL, e);
+}
+
+/* `docker stack rm` removes the networks straight afterwards. */
+int api_service_remove(struct req *r, const struct service *s, struct err *e)
+{
+	struct str key = service_key(&r->arena, s->account, s->id);
+
+	if (api_command(r, CMD_SERVICE_REMOVE, by_id_fields, &(struct by_id){ s->id }, NULL, NULL,
+	                e))
+		return -1;
+	for (;;) {
+		auto_view t = { 0 };
+		int64_t seen;
+
+		if (api_view(r, &t, e))
+			return -1;
+		if (!view_count(&t, key))
+			return 0;
+		seen = view_revision(&t);
+		view_end(&t);
+		if (api_wait(r, seen, e))
+			return -1;
+	}
+}

@@ -1,0 +1,34 @@
+/* Operations on the caller's services, for every API. */
+#ifndef API_SERVICE_SERVICES_H
+#define API_SERVICE_SERVICES_H
+
+#include "api/api.h"
+#include "api/service/spec.h"
+
+/* Those that are not being removed, by id. */
+int services_read(struct req *r, struct view_txn *t, struct services *out, struct err *e);
+/* By id, name or a prefix of the id. ENOENT; EINVAL if that is ambiguous. */
+int service_find(struct req *r, struct view_txn *t, struct str ref, struct service *out,
+                 struct err *e);
+int service_tasks(struct arena *a, struct view_txn *t, const struct service *s, struct tasks *out,
+                  struct err *e);
+/* By id or a prefix of it, with its service. Errors as service_find(). */
+int task_find(struct req *r, struct view_txn *t, struct str ref, struct service *s,
+              struct task *out, struct err *e);
+
+struct service_counts {
+	int64_t running, desired, completed;
+};
+struct service_counts service_count(const struct service *s, const struct tasks *tasks);
+
+/* Creates a service, or updates `old`, of which the client has read `version`. An image that the
+ * account lacks is pulled with the credentials in `pull`. Adds to q->create.warnings. Blocks until
+ * the spec is stored, not until its tasks run. */
+int api_service_put(struct req *r, const struct service *old, int64_t version,
+                    struct service_request *q, struct pull_call *pull, struct str *id,
+                    struct err *e);
+int api_service_rollback(struct req *r, const struct service *s, int64_t version, struct err *e);
+int api_service_remove(struct req *r, const struct service *s,
+                       struct err *e); /* until it is gone */
+
+#endif

@@ -1,0 +1,44 @@
+/* Docker's ServiceSpec: from JSON to a service's record and the request for its containers, and
+ * back. What is not supported is refused by name. Pure; api/service/services.c looks up what a spec
+ * names.
+ */
+#ifndef API_SERVICE_SPEC_H
+#define API_SERVICE_SPEC_H
+
+#include "api/create.h"
+#include "model/service.h"
+
+struct network_attachment {
+	struct str target; /* a name or an id */
+	struct strs aliases;
+	struct pairs driver_opts;
+};
+struct network_attachments {
+	struct network_attachment *v;
+	size_t n;
+};
+
+/* What a constraint on node.role becomes in the environment of `create`. */
+#define ONLY_MANAGERS "constraint:node.role==manager"
+#define ONLY_WORKERS  "constraint:node.role==worker"
+
+struct service_request {
+	struct service_spec spec;     /* but for json, template and networks */
+	struct create_request create; /* but for its networks; with placeholders */
+	struct network_attachments networks;
+	int64_t force;                               /* ForceUpdate */
+	struct raw secrets, configs;                 /* of the ContainerSpec */
+	struct raw task, update, rollback, endpoint; /* as sent */
+};
+
+/* EINVAL, ENOTSUP; EFBIG beyond SERVICE_SPEC_MAX. An empty name stays empty. */
+int service_decode(struct arena *a, struct str body, struct service_request *out, struct err *e);
+
+/* Sets q->spec.json, with the counts and network ids that clients expect back, and returns the
+ * TaskSpec in it. */
+struct raw service_encode(struct arena *a, struct service_request *q);
+
+/* spec->json with the policies that apply where it names none. */
+struct raw service_with_defaults(struct arena *a, const struct service_spec *spec);
+
+#endif

@@ -1,0 +1,231 @@
+/* Keeps the mounts and secrets of a RUN step in memory until the builder closes its guard. */
+#include "node/image/build.h"
+
+#include "codec/rec.h"
+#include "image/change.h"
+#include "os/fd.h"
+#include "os/proc.h"
+#include "runtime/build.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#define NODE_GIT "/usr/bin/git"
+
+/* What git, ssh and a shell need. /usr/local and the rest of /etc may hold the operator's own. */
+static const char *const git_paths[] = {
+	"/bin",
+	"/lib",
+	"/lib64",
+	"/usr/bin",
+	"/usr/lib",
+	"/usr/lib64",
+	"/usr/libexec",
+	"/usr/share/git-core",
+	"/etc/ssl/certs/ca-certificates.crt",
+};
+#define GIT_PATHS (sizeof(git_paths) / sizeof(*git_paths))
+
+struct step {
+	struct node_role *n;
+	struct arena arena;
+	struct runtime_spec extra; /* id, account, and what build_inputs_add() takes */
+	bool all_cpus;
+	struct loop_watch guard;
+};
+
+static struct map steps; /* by container id */
+
+static void wipe(struct str s)
+{
+	if (s.n)
+		explicit_bzero((void *)s.p, s.n);
+}
+
+static void step_free(struct step *step)
+{
+	for (size_t i = 0; i < step->extra.mounts.n; i++)
+		wipe(step->extra.mounts.v[i].data);
+	for (size_t i = 0; i < step->extra.env.n; i++)
+		wipe(step->extra.env.v[i]);
+	close(step->guard.fd);
+	arena_release(&step->arena);
+	free(step);
+}
+
+static void step_over(struct loop_watch *w, uint32_t events)
+{
+	struct step *step = list_entry(w, struct step, guard);
+
+	(void)events;
+	loop_remove(&step->n->loop, w);
+	map_del(&steps, step->extra.id);
+	step_free(step);
+}
+
+static int step_keep(struct ipc_req *r, const struct runtime_spec *extra, bool all_cpus,
+                     struct err *e)
+{
+	struct step *step = or_die(calloc(1, sizeof(*step)));
+
+	step->n = r->ctx;
+	step->all_cpus = all_cpus;
+	step->guard = (struct loop_watch){ .fd = ipc_msg_take(r->msg, 0), .ready = step_over };
+	rec_copy(&step->arena, runtime_spec_fields, &step->extra, extra);
+	if (loop_add(&step->n->loop, &step->guard, EPOLLIN, e)) {
+		step_free(step);
+		return -1;
+	}
+	map_put(&steps, extra->id, step);
+	return 0;
+}
+
+struct sockets {
+	int fds[STEP_SOCKETS_MAX];
+	size_t n;
+};
+
+static int mount_of(struct ipc_req *r, const struct step_inputs *q, const struct step_mount *m,
+                    struct runtime_mount *out, struct sockets *sockets, struct err *e)
+{
+	struct node_role *n = r->ctx;
+	int fd;
+
+	*out = (struct runtime_mount){ .target = m->target,
+		                       .source = m->source,
+		                       .subpath = m->path,
+		                       .read_only = true,
+		                       .discard_writes = m->writable,
+		                       .data = m->data,
+		                       .uid = m->uid,
+		                       .gid = m->gid,
+		                       .mode = m->mode & 07777 };
+	switch (m->kind) {
+	case STEP_CONTEXT:
+		out->kind = MOUNT_BUILD_CONTEXT;
+		return 0;
+	case STEP_IMAGE:
+		out->kind = MOUNT_IMAGE;
+		return build_layers_of(r, q->account, m->source, &out->layers, e);
+	case STEP_SECRET:
+		out->kind = MOUNT_SECRET;
+		return 0;
+	case STEP_OWNER:
+		out->set_owner = true;
+		return 0;
+	case STEP_SOCKET:
+		if (sockets->n == STEP_SOCKETS_MAX)
+			return err_set(e, EINVAL, "a step can have at most %d ssh mounts",
+			               STEP_SOCKETS_MAX);
+		out->kind = MOUNT_BUILD_SOCKET;
+		out->source = q->build;
+		fd = build_socket_new(&n->rt, r->arena, out, e);
+		if (fd < 0)
+			return -1;
+		sockets->fds[sockets->n++] = fd;
+		return 0;
+	}
+	return err_set(e, EBADMSG, "unknown kind of mount");
+}
+
+static struct runtime_mount *one_more(struct arena *a, struct runtime_mounts *mounts)
+{
+	mounts->v = arena_more(a, mounts->v, mounts->n, sizeof(*mounts->v));
+	return &mounts->v[mounts->n++];
+}
+
+static int add_node_git(struct arena *a, struct runtime_mounts *mounts, struct err *e)
+{
+	if (access(NODE_GIT, X_OK))
+		return err_set(e, ENOPKG, "this node has no " NODE_GIT);
+	for (size_t i = 0; i < GIT_PATHS; i++)
+		if (access(git_paths[i], F_OK) == 0)
+			*one_more(a, mounts) =
+				(struct runtime_mount){ .kind = MOUNT_BUILD_PROGRAMS,
+				                        .source = str_of(git_paths[i]),
+				                        .target = str_of(git_paths[i]),
+				                        .read_only = true };
+	return 0;
+}
+
+int op_build_inputs(struct ipc_req *r, void *in, struct err *e)
+{
+	const struct step_inputs *q = in;
+	struct runtime_spec extra = { .id = q->container,
+		                      .account = q->account,
+		                      .env = q->env,
+		                      .memory = q->memory,
+		                      .hide_mount_points = q->has_mounts };
+	struct sockets sockets = { 0 };
+	int rc = 0;
+
+	if (map_get(&steps, q->container))
+		return err_set(e, EEXIST, "the step already has its mounts");
+	for (size_t i = 0; rc == 0 && i < q->mounts.n; i++)
+		rc = q->mounts.v[i].kind == STEP_NODE_GIT
+		             ? add_node_git(r->arena, &extra.mounts, e)
+		             : mount_of(r, q, &q->mounts.v[i], one_more(r->arena, &extra.mounts),
+		                        &sockets, e);
+	if (rc == 0)
+		rc = step_keep(r, &extra, q->all_cpus, e)
+		             ? -1
+		             : ipc_reply(r, NULL, NULL, sockets.fds, sockets.n);
+	while (sockets.n)
+		close(sockets.fds[--sockets.n]);
+	return rc;
+}
+
+static void set_owner(struct runtime_mounts *mounts, const struct runtime_mount *owner)
+{
+	for (struct runtime_mount *m = mounts->v; m < mounts->v + mounts->n; m++) {
+		if (m->kind != MOUNT_VOLUME || !str_eq(m->target, owner->target))
+			continue;
+		m->set_owner = true;
+		m->uid = owner->uid;
+		m->gid = owner->gid;
+		m->mode = owner->mode;
+	}
+}
+
+bool build_step_has_all_cpus(struct str container)
+{
+	const struct step *step = map_get(&steps, container);
+
+	return step && step->all_cpus;
+}
+
+void build_inputs_add(struct arena *a, struct runtime_spec *s)
+{
+	const struct step *step = map_get(&steps, s->id);
+	struct runtime_spec extra = { 0 };
+	struct runtime_mounts all = { 0 };
+
+	if (!step || !str_eq(step->extra.account, s->account))
+		return;
+	if (step->extra.memory > s->memory) {
+		s->memory = step->extra.memory;
+		s->oom_score_adj = PROC_OOM_FIRST; /* nothing is reserved for it */
+	}
+	if (step->all_cpus)
+		s->cpu_quota_us = 0;
+	if (!step->extra.hide_mount_points)
+		return;
+	rec_copy(a, runtime_spec_fields, &extra, &step->extra);
+	all.v = arena_new_n(a, struct runtime_mount, extra.mounts.n + s->mounts.n);
+	/* These come first: a new cache volume is filled from what is mounted beneath it. */
+	for (size_t i = 0; i < extra.mounts.n; i++)
+		if (extra.mounts.v[i].set_owner)
+			set_owner(&s->mounts, &extra.mounts.v[i]);
+		else
+			all.v[all.n++] = extra.mounts.v[i];
+	for (size_t i = 0; i < s->mounts.n; i++) {
+		struct runtime_mount *m = &all.v[all.n++];
+
+		*m = s->mounts.v[i];
+		m->seeded = m->kind == MOUNT_VOLUME && !m->no_copy;
+		m->no_copy = true;
+	}
+	s->mounts = all;
+	s->env = env_merge(a, &s->env, &extra.env);
+	s->hide_mount_points = true;
+}

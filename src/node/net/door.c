@@ -1,0 +1,473 @@
+#include "node/net/door.h"
+
+#include "base/agreed_time.h"
+#include "base/clock.h"
+#include "base/fd.h"
+#include "base/log.h"
+#include "codec/crypto/privkey.h"
+#include "codec/rec.h"
+#include "door/listen.h"
+#include "node/life.h"
+#include "node/net/door_plan.h"
+#include "node/net/remotes.h"
+#include "node/report.h"
+#include "os/net/netns.h"
+#include "os/ns.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <sys/param.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+
+#define CONNECT_MS    20
+#define REACH_MS      100
+#define RETRY_MS      1000
+#define ORDER_LOOK_MS 600000 /* the wall clock may be set meanwhile */
+#define LINKS_MAX     4      /* more than one only during an update */
+
+struct door_link {
+	struct node_role *n;
+	char container[65];      /* empty: unused */
+	struct loop_watch watch; /* fd -1: not connected */
+	int64_t pause_ms, connect_ms;
+	bool seen;     /* its container still runs */
+	bool floating; /* it listens on its own address */
+	bool greeted, waiting,
+		stale; /* waiting: for the answer to a plan; stale: it needs another */
+	bool serving, ordering;
+	bool stopping;      /* it finishes its requests, and follows no more plans */
+	signal_fn *deliver; /* set while its stop signal waits for the ports to close */
+	struct map sent, draining;
+};
+
+static struct {
+	struct door_link links[LINKS_MAX];
+	size_t count;
+	int listeners[DOOR_LISTENERS];
+	bool listening, complained;
+	struct loop_timer closing;
+
+	bool dirty;
+	int64_t changed;    /* KEY_DOOR_CHANGED, as of `routes` */
+	struct arena arena; /* of all below */
+	struct routes routes;
+	struct ip source; /* of the door's connections, as this node sees them */
+	struct overlay_port *ports;
+	size_t port_count;
+	struct map open; /* ids of the backends that have a port */
+	struct door_order next;
+	int64_t next_ns;
+
+	bool claiming;
+	int64_t claim_ms;  /* not before */
+	char claimed[254]; /* the name that this node asks for, or may order */
+} self;
+
+/* The link in use after `k`, or with NULL the first. */
+static struct door_link *link_next(struct door_link *k)
+{
+	for (k = k ? k + 1 : self.links; k < self.links + LINKS_MAX; k++)
+		if (k->container[0])
+			return k;
+	return NULL;
+}
+
+static void reported(void *ctx, const struct err *e, struct str payload)
+{
+	(void)ctx;
+	(void)payload;
+	if (e)
+		log_failed("a report of the door was not recorded", e);
+}
+
+static void report(struct node_role *n, const struct door_report *r)
+{
+	node_command(n, STR(OPERATOR_ACCOUNT), CMD_DOOR_REPORT, door_report_fields, r, reported,
+	             NULL);
+}
+
+/* --- links to the doors of this node --- */
+
+static void link_close(struct door_link *k)
+{
+	if (k->watch.fd >= 0)
+		loop_remove(&k->n->loop, &k->watch);
+	fd_close(&k->watch.fd);
+	map_release(&k->sent);
+	map_release(&k->draining);
+	k->greeted = k->waiting = k->serving = k->ordering = false;
+	k->stale = true;
+}
+
+static void state_take(struct door_link *k, struct ipc_msg *m, const struct door_state *state)
+{
+	if (!k->greeted && !self.listening && m->nfds == DOOR_LISTENERS &&
+	    door_listen_resume(m->fds)) {
+		for (size_t i = 0; i < DOOR_LISTENERS; i++)
+			self.listeners[i] = ipc_msg_take(m, i);
+		self.listening = true;
+	}
+	k->greeted = true;
+	k->waiting &= !state->planned;
+	k->serving = state->serving;
+	k->ordering = state->ordering;
+	map_release(&k->draining);
+	for (size_t i = 0; i < state->draining.n; i++)
+		map_put(&k->draining, state->draining.v[i], k);
+	for (size_t i = 0; i < MIN(state->reports.n, DOOR_NAMES_MAX); i++)
+		report(k->n, &state->reports.v[i]);
+}
+
+static void link_readable(struct loop_watch *w, uint32_t events)
+{
+	struct door_link *k = (struct door_link *)((char *)w - offsetof(struct door_link, watch));
+	struct door_state state = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct ipc_msg m = { 0 };
+	struct err e;
+
+	(void)events;
+	if (ipc_recv(w->fd, &a, &m, 0, &e) == 1 &&
+	    rec_decode(&a, m.body, door_state_fields, &state, &e) == 0)
+		state_take(k, &m, &state);
+	else
+		link_close(k);
+	ipc_msg_close(&m);
+	scan_within(k->n, 0);
+}
+
+static void link_connect(struct door_link *k, struct local *l)
+{
+	static const struct sockaddr_un to = { AF_UNIX, DOOR_SOCKET };
+	int64_t now = clock_mono_ms();
+	auto_fd netns = -1;
+	struct err e;
+
+	if (now >= k->connect_ms) {
+		k->pause_ms = MIN(k->pause_ms + CONNECT_MS, RETRY_MS);
+		k->connect_ms = now + k->pause_ms;
+		netns = ns_open((pid_t)l->pid, "net", NULL);
+	}
+	if (netns >= 0 && life_init(l)) /* after the open: the pid may have been reused */
+		k->watch.fd = netns_socket(netns, AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, NULL);
+	if (k->watch.fd >= 0 &&
+	    connect(k->watch.fd, (const struct sockaddr *)&to, sizeof to) == 0 &&
+	    loop_add(&k->n->loop, &k->watch, EPOLLIN, &e) == 0)
+		return;
+	fd_close(&k->watch.fd);
+	scan_within(k->n, k->connect_ms - now);
+}
+
+static struct door_link *link_of(struct local *l)
+{
+	struct door_link *unused = NULL;
+
+	for (struct door_link *k = self.links; k < self.links + LINKS_MAX; k++) {
+		if (str_is(l->id, k->container))
+			return k;
+		unused = k->container[0] ? unused : k;
+	}
+	if (!unused)
+		return NULL;
+	*unused = (struct door_link){ .n = l->n,
+		                      .watch = { -1, link_readable, false },
+		                      .stale = true,
+		                      .floating = l->rec.own.ip.n != 0 };
+	memcpy(unused->container, l->id.p, MIN(l->id.n, sizeof unused->container - 1));
+	self.count++;
+	return unused;
+}
+
+static bool is_door(const struct local *l)
+{
+	return l->phase == RUNNING && container_is_door(&l->rec) && container_gateway(&l->rec);
+}
+
+/* --- closing the node's ports --- */
+
+static bool any_door_stays(void)
+{
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
+		if (!k->stopping && !k->floating)
+			return true;
+	return false;
+}
+
+static void listeners_close(void)
+{
+	for (size_t i = 0; self.listening && i < DOOR_LISTENERS; i++)
+		fd_close(&self.listeners[i]);
+	self.listening = false;
+}
+
+static void handshakes_over(struct loop_timer *timer)
+{
+	if (self.listening && any_door_stays()) {
+		door_listen_resume(self.listeners);
+	} else if (self.listening && !door_listen_shut(self.listeners)) {
+		loop_after(&link_next(NULL)->n->loop, timer, DOOR_HANDSHAKE_MS);
+		return;
+	} else {
+		listeners_close();
+	}
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k)) {
+		struct local *l = map_get(&k->n->locals, str_of(k->container));
+
+		if (k->deliver && l && l->phase == RUNNING && l->stop_sent)
+			k->deliver(l, l->stop_signal);
+		k->deliver = NULL;
+	}
+}
+
+bool door_defers_stop(struct local *l, signal_fn *deliver)
+{
+	struct door_link *k = is_door(l) ? link_of(l) : NULL;
+
+	if (!k)
+		return false;
+	k->stopping = true;
+	if (k->floating || any_door_stays())
+		return false;
+	if (self.listening)
+		door_listen_pause(self.listeners);
+	k->deliver = deliver;
+	self.closing.fire = handshakes_over;
+	loop_after(&l->n->loop, &self.closing, DOOR_HANDSHAKE_MS);
+	return true;
+}
+
+/* --- the way to the backends --- */
+
+/* Returns the address that the doors connect from; family 0 if there is none. */
+static struct ip links_follow(struct node_role *n)
+{
+	struct ip source = { 0 };
+	struct str id;
+	void *each;
+
+	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
+		struct local *l = each;
+		struct door_link *k = is_door(l) ? link_of(l) : NULL;
+
+		if (!k)
+			continue;
+		k->seen = true;
+		k->stopping = l->stop_sent;
+		if (k->watch.fd < 0)
+			link_connect(k, l);
+		if (!ip_parse(l->rec.own.ip, &source))
+			source = overlay_uplink_address(n->overlay,
+			                                container_gateway(&l->rec)->network_id);
+	}
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k)) {
+		if (!k->seen) {
+			link_close(k);
+			k->container[0] = 0;
+			self.count--;
+		}
+		k->seen = false;
+	}
+	if (!self.count)
+		listeners_close();
+	return source;
+}
+
+static bool reach(struct node_role *n, struct view_txn *t, const struct door_backend *b)
+{
+	struct endpoint_settings on = { .network_id = b->network, .ip = b->ip };
+	struct container c = { .id = b->container, .account = b->account, .endpoints = { &on, 1 } };
+
+	return net_reach(n, t, &c, &(struct err){ 0 }) > 0;
+}
+
+static void port_open(struct node_role *n, struct view_txn *t, const struct door_backend *b,
+                      struct map *reached)
+{
+	struct overlay_port port = { b->network, IPPROTO_TCP, self.source, (uint16_t)b->door_port,
+		                     .port = (uint16_t)b->route.port };
+
+	if (!ip_parse(b->ip, &port.ip))
+		return;
+	if (!str_eq(b->node, n->id) && !map_count(reached, b->network))
+		map_count_set(reached, b->network, 1 + reach(n, t, b));
+	if (!str_eq(b->node, n->id) && map_count(reached, b->network) == 1) {
+		self.dirty = true;
+		scan_within(n, REACH_MS);
+		return;
+	}
+	self.ports[self.port_count++] = port;
+	map_put(&self.open, b->container, n);
+}
+
+static void routes_refresh(struct node_role *n, struct view_txn *t)
+{
+	struct map reached = { 0 };
+	struct arena a = ARENA_INIT;
+	struct routes routes = { 0 };
+	struct err e;
+
+	self.dirty = self.source.family && routes_read(t, &a, &routes, &e);
+	if (self.dirty) {
+		log_failed("the door's routes cannot be read", &e);
+		arena_release(&a);
+		return;
+	}
+	arena_release(&self.arena);
+	map_release(&self.open);
+	self.arena = a;
+	self.routes = routes;
+	self.ports = arena_new_n(&self.arena, struct overlay_port, routes.backends.n);
+	self.port_count = 0;
+	for (size_t i = 0; i < routes.backends.n; i++)
+		port_open(n, t, &routes.backends.v[i], &reached);
+	map_release(&reached);
+	self.next_ns = door_next_order(t, &self.arena, &routes, &self.next);
+	self.complained = false; /* `door enable` clears the complaint */
+	n->ports_dirty = true;
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
+		k->stale = true;
+}
+
+void door_event(const struct event *ev)
+{
+	self.dirty |= self.count && (str_is(ev->type, "node") || str_is(ev->type, "secret"));
+}
+
+void door_prepare(struct node_role *n, struct view_txn *t)
+{
+	int64_t changed = view_get_number(t, STR(KEY_DOOR_CHANGED));
+	struct ip source;
+
+	if (!changed || !n->overlay)
+		return;
+	source = links_follow(n);
+	if (source.family == self.source.family &&
+	    (!source.family ||
+	     (ip_eq(source, self.source) && changed == self.changed && !self.dirty)))
+		return;
+	self.source = source;
+	self.changed = changed;
+	routes_refresh(n, t);
+}
+
+size_t door_ports(const struct overlay_port **out)
+{
+	*out = self.ports;
+	return self.port_count;
+}
+
+/* --- plans and orders --- */
+
+/* A door that ran before this process did may still return the sockets. */
+static bool listeners_ready(struct node_role *n)
+{
+	struct err e = { 0 };
+
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
+		if (!self.listening && !k->greeted)
+			return false;
+	if (self.listening)
+		return true;
+	self.listening = door_listen(self.listeners, &e) == 0;
+	if (self.listening || !self.complained)
+		report(n, &(struct door_report){ .subject = ABOUT_NODE, .error = str_of(e.msg) });
+	self.complained = !self.listening;
+	if (!self.listening)
+		scan_within(n, RETRY_MS);
+	return self.listening;
+}
+
+static void plan_send(struct door_link *k, struct view_txn *t, bool with_order)
+{
+	struct ipc_msg m = { .kind = IPC_EVENT, .nfds = k->floating ? 0 : DOOR_LISTENERS };
+	auto_arena a = ARENA_INIT;
+	struct buf body = BUF_INIT(IPC_BODY_MAX);
+	struct door_plan plan;
+	struct err e;
+
+	door_plan_make(k->n, t, &a, &self.routes, &self.open, &k->sent, &plan);
+	if (with_order &&
+	    door_plan_order(k->n, &a, &self.routes.door, str_of(self.claimed), &plan, &e))
+		log_failed("no certificate can be ordered", &e);
+	buf_reserve(&body, IPC_BODY_MAX / 2); /* growing would leave copies of keys behind */
+	rec_encode(&body, door_plan_fields, &plan);
+	m.body = buf_as_str(&body);
+	memcpy(m.fds, self.listeners, sizeof self.listeners);
+	k->stale = plan.partial;
+	k->waiting = true;
+	if (buf_ok(&body) ? ipc_send(k->watch.fd, &m, 0, &e)
+	                  : err_set(&e, EMSGSIZE, "too many routes")) {
+		log_failed("the door did not get its routes", &e);
+		link_close(k);
+		scan_within(k->n, RETRY_MS);
+	}
+	door_plan_wipe(&plan);
+	buf_wipe(&body);
+}
+
+static void claim_answered(void *ctx, const struct err *e, struct str payload)
+{
+	self.claiming = false;
+	if (e || !payload.n) {
+		self.claimed[0] = 0;
+		self.claim_ms = clock_mono_ms() + RETRY_MS;
+	}
+	scan_within(ctx, 0);
+}
+
+/* Every node with an idle door asks for the order that is due, and the leader gives it to one. */
+static void claim(struct node_role *n)
+{
+	int64_t wait_ms =
+		MAX((self.next_ns - agreed_now_ns()) / 1000000, self.claim_ms - clock_mono_ms());
+
+	if (self.claimed[0] || self.next_ns == INT64_MAX || !self.routes.door.enabled)
+		return;
+	if (wait_ms > 0) {
+		scan_within(n, MIN(wait_ms, ORDER_LOOK_MS));
+		return;
+	}
+	self.claiming = true;
+	memcpy(self.claimed, self.next.name.p, self.next.name.n);
+	self.claimed[self.next.name.n] = 0;
+	node_command(n, STR(OPERATOR_ACCOUNT), CMD_DOOR_ORDER, door_order_fields, &self.next,
+	             claim_answered, n);
+}
+
+void door_sync(struct node_role *n)
+{
+	auto_view t = { 0 };
+
+	if (!self.source.family || n->ports_dirty || view_begin(n->view, &t, NULL))
+		return;
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k)) {
+		bool idle = k->serving && !k->ordering,
+		     order = idle && self.claimed[0] && !self.claiming;
+
+		if (!k->greeted || k->waiting || k->stopping ||
+		    (!k->floating && !listeners_ready(n)))
+			continue;
+		if (k->stale || order)
+			plan_send(k, &t, order);
+		else if (idle)
+			claim(n);
+		if (order)
+			self.claimed[0] = 0;
+	}
+}
+
+bool door_leads_to(struct view_txn *t, struct str container)
+{
+	auto_arena a = ARENA_INIT;
+	struct door_backend b = { 0 };
+
+	if (!self.count ||
+	    view_get(t, &a, door_backend_key(&a, container), door_backend_fields, &b, NULL) != 1)
+		return false;
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
+		if (!k->greeted || k->waiting || k->stopping || (k->serving && k->stale) ||
+		    map_get(&k->draining, arena_printf(&a, "%d", (int)b.door_port)))
+			return true;
+	return false;
+}

@@ -1,0 +1,189 @@
+#include "node/net/door_plan.h"
+
+#include "base/log.h"
+#include "model/secret.h"
+#include "node/authority.h"
+#include "node/net/door.h"
+
+#include <errno.h>
+
+#define CERTIFICATES_PER_PLAN 16 /* opening one takes 2 ms */
+#define SECRET_MAX            (32 << 10)
+
+/* Root opens it, but leaves reading it to others. */
+static int unseal_pem(struct node_role *n, struct arena *a, struct str chain, struct str sealed,
+                      struct str *out, struct err *e)
+{
+	auto_secrets_key key = { 0 };
+	struct str plain;
+	char *both;
+
+	if (secrets_key_load(a, n->rt.data, &key, e) || secret_open(a, &key, sealed, &plain, e))
+		return -1;
+	both = arena_alloc(a, chain.n + plain.n + 1);
+	bytes_copy(both, chain.p, chain.n);
+	both[chain.n] = '\n';
+	bytes_copy(both + chain.n + 1, plain.p, plain.n);
+	secret_wipe((char *)plain.p, plain.n);
+	*out = str_make(both, chain.n + plain.n + 1);
+	return 0;
+}
+
+/* Where a site's certificate is: in a secret's record, or in the route. */
+struct source {
+	struct str version, secret_key;
+};
+
+static struct source source_of(struct view_txn *t, struct arena *a, const struct route *route)
+{
+	const struct certificate *cert = &route->certificate;
+	struct source out = { 0 };
+	struct secret secret;
+
+	if (!route->secret.n && cert->chain.n)
+		out.version = str_head(hash_sha256_hex(a, cert->chain), 16);
+	else if (route->secret.n && route_secret(t, a, route, &secret))
+		out.version = out.secret_key =
+			secret_data_key(a, secret.account, secret.id, secret.revision);
+	return out;
+}
+
+static struct str pem_of(struct node_role *n, struct view_txn *t, struct arena *a,
+                         const struct route *route, struct str secret_key)
+{
+	struct secret_data data = { route->certificate.key };
+	struct str pem = arena_str(a, STR("unreadable")); /* the door reports that */
+	struct err e;
+
+	if ((secret_key.n && view_get(t, a, secret_key, secret_data_fields, &data, &e) < 0) ||
+	    (data.bytes.n <= SECRET_MAX &&
+	     unseal_pem(n, a, secret_key.n ? STR_NONE : route->certificate.chain, data.bytes, &pem,
+	                &e)))
+		log_failed("a certificate cannot be opened", &e, L("name", route->name));
+	return pem;
+}
+
+static void servers_of(struct arena *a, const struct route *route, const struct map *open,
+                       struct door_site *site)
+{
+	site->servers.v = arena_new_n(a, struct door_server, route->backends.n);
+	for (size_t i = 0; i < route->backends.n; i++) {
+		const struct door_backend *b = route->backends.v[i];
+
+		if (b->ready && map_get(open, b->container))
+			site->servers.v[site->servers.n++] =
+				(struct door_server){ b->door_port, b->route.h2c };
+	}
+}
+
+void door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
+                    const struct routes *routes, const struct map *open, struct map *sent,
+                    struct door_plan *out)
+{
+	struct map held = { 0 };
+	bool behind = authority_is_behind(t); /* then this role is about to restart */
+	int opened = 0;
+
+	*out = (struct door_plan){ .thumbprint = routes->door.thumbprint };
+	out->sites.v = arena_new_n(a, struct door_site, routes->n);
+	for (const struct route *route = routes->v; route < routes->v + routes->n; route++) {
+		struct door_site *site = &out->sites.v[out->sites.n];
+		struct source from;
+		struct str which;
+
+		if (!route->served)
+			continue;
+		from = source_of(t, a, route);
+		*site = (struct door_site){ .name = route->name,
+			                    .version = from.version,
+			                    .from_secret = from.secret_key.n != 0 };
+		out->sites.n++;
+		servers_of(a, route, open, site);
+		which = key_make(a, "", route->name, from.version);
+		if (from.version.n && !map_get(sent, which)) {
+			if (behind || opened++ >= CERTIFICATES_PER_PLAN)
+				continue;
+			site->pem = pem_of(n, t, a, route, from.secret_key);
+		}
+		map_put(&held, which, n);
+	}
+	out->partial = opened > CERTIFICATES_PER_PLAN;
+	map_release(sent);
+	*sent = held;
+}
+
+int door_plan_order(struct node_role *n, struct arena *a, const struct door *door, struct str name,
+                    struct door_plan *plan, struct err *e)
+{
+	struct acme_order order = {
+		.name = name, .directory = door->acme, .ca = door->acme_ca, .email = door->email
+	};
+	auto_secrets_key key = { 0 };
+
+	if (secrets_key_load(a, n->rt.data, &key, e) ||
+	    secret_open(a, &key, door->account_key, &order.account_key, e))
+		return -1;
+	order.seal_for = arena_str(a, str_make(key.sealer.point, SEAL_POINT));
+	plan->order = order;
+	return 0;
+}
+
+void door_plan_wipe(struct door_plan *plan)
+{
+	for (size_t i = 0; i < plan->sites.n; i++)
+		secret_wipe((char *)plan->sites.v[i].pem.p, plan->sites.v[i].pem.n);
+	secret_wipe((char *)plan->order.account_key.p, plan->order.account_key.n);
+}
+
+static bool needs_certificate(const struct route *route)
+{
+	for (size_t i = 0; i < route->backends.n; i++)
+		if (backend_needs_certificate(route->backends.v[i]))
+			return true;
+	return false;
+}
+
+int64_t door_next_order(struct view_txn *t, struct arena *a, const struct routes *routes,
+                        struct door_order *out)
+{
+	struct certificate of_api = { 0 };
+	int64_t first = INT64_MAX;
+
+	if (!routes->door.acme.n)
+		return first;
+	if (routes->door.api_name.n && view_get(t, a, certificate_key(a, routes->door.api_name),
+	                                        certificate_fields, &of_api, NULL) >= 0) {
+		first = of_api.next_order.ns;
+		*out = (struct door_order){ routes->door.api_name, STR(OPERATOR_ACCOUNT) };
+	}
+	for (const struct route *route = routes->v; route < routes->v + routes->n; route++)
+		if (route->served && !route->secret.n && route->certificate.next_order.ns < first &&
+		    needs_certificate(route)) {
+			first = route->certificate.next_order.ns;
+			*out = (struct door_order){ route->name, route->account };
+		}
+	return first;
+}
+
+/* The api role gets this one key and no other. */
+int op_door_api_certificate(struct ipc_req *r, void *in, struct err *e)
+{
+	struct node_role *n = r->ctx;
+	struct certificate cert = { 0 };
+	auto_view t = { 0 };
+	struct door door;
+	int rc;
+
+	(void)in;
+	if (view_begin(n->view, &t, e) || door_read(&t, r->arena, &door, e) ||
+	    view_get(&t, r->arena, certificate_key(r->arena, door.api_name), certificate_fields,
+	             &cert, e) < 0)
+		return -1;
+	if (!door.api_name.n || !cert.chain.n)
+		return err_set(e, ENOENT, "the APIs have no certificate from the door");
+	if (unseal_pem(n, r->arena, STR_NONE, cert.key, &cert.key, e))
+		return -1;
+	rc = ipc_reply(r, certificate_fields, &cert, NULL, 0);
+	secret_wipe((char *)cert.key.p, cert.key.n);
+	return rc;
+}

@@ -1,0 +1,23 @@
+/* From the routes in the state to a plan for one door. Private to the node role's door files. */
+#ifndef NODE_NET_DOOR_PLAN_H
+#define NODE_NET_DOOR_PLAN_H
+
+#include "base/map.h"
+#include "door/protocol.h"
+#include "node/node.h"
+#include "store/service/routes.h"
+
+/* `open` has the ids of the backends that this node can reach. `sent` has the certificates that
+ * the door holds, and is brought up to date. Call door_plan_wipe() afterwards. */
+void door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
+                    const struct routes *routes, const struct map *open, struct map *sent,
+                    struct door_plan *out);
+int door_plan_order(struct node_role *n, struct arena *a, const struct door *door, struct str name,
+                    struct door_plan *plan, struct err *e);
+void door_plan_wipe(struct door_plan *plan);
+
+/* The certificate whose order is due first, and when: wall clock ns, INT64_MAX if none is. */
+int64_t door_next_order(struct view_txn *t, struct arena *a, const struct routes *routes,
+                        struct door_order *out);
+
+#endif

@@ -1,0 +1,166 @@
+/* Files that every container has of us: hosts, resolv.conf, hostname. */
+#include "node/net/etc.h"
+
+#include "model/link.h"
+#include "os/fd.h"
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* The machine's own; often a link. */
+static void machine_file(const char *path, struct buf *b)
+{
+	char text[64 << 10];
+	auto_fd fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n = fd < 0 ? -1 : fd_read_full(fd, text, sizeof(text));
+
+	if (n > 0)
+		buf_add(b, text, (size_t)n);
+	if (n > 0 && text[n - 1] != '\n')
+		buf_char(b, '\n');
+}
+
+static int by_slot(const void *a, const void *b)
+{
+	int64_t x = ((const struct endpoint_settings *)a)->slot, y = ((const struct endpoint_settings *)b)->slot;
+
+	return (x > y) - (x < y);
+}
+
+static void etc_hosts(struct arena *a, const struct container *c, struct runtime_spec *s)
+{
+	struct endpoints_settings l = { arena_new_n(a, struct endpoint_settings, c->endpoints.n + 1), c->endpoints.n };
+	struct str domain = c->config.domainname, full = s->hostname, first, rest;
+	struct buf b = BUF_INIT(1 << 20);
+
+	/* With its domain and without, wherever the client said it: programs look up what hostname(1) says. */
+	if (domain.n)
+		full = arena_printf(a, "%.*s.%.*s", STR_ARG(full), STR_ARG(domain));
+	if (str_cut(full, '.', &first, &rest))
+		full = arena_printf(a, "%.*s %.*s", STR_ARG(full), STR_ARG(first));
+	if (str_is(c->host.network_mode, "host"))     /* whose name it has */
+		machine_file("/etc/hosts", &b);
+	else
+		buf_puts(&b, "127.0.0.1\tlocalhost\n::1\tlocalhost ip6-localhost ip6-loopback\nfe00::\tip6-localnet\n"
+			     "ff00::\tip6-mcastprefix\nff02::1\tip6-allnodes\nff02::2\tip6-allrouters\n");
+	for (size_t i = 0; i < c->host.extra_hosts.n; i++) {
+		struct str name, ip;
+
+		if (!str_cut(c->host.extra_hosts.v[i], ':', &name, &ip))
+			str_cut(c->host.extra_hosts.v[i], '=', &name, &ip);
+		if (str_is(ip, "host-gateway"))
+			ip = c->endpoints.n ? container_resolver(c)->gateway : STR("127.0.0.1");
+		buf_printf(&b, "%.*s\t%.*s\n", STR_ARG(ip), STR_ARG(name));
+	}
+	for (size_t i = 0; i < c->link_hosts.n; i++)
+		buf_printf(&b, "%.*s\n", STR_ARG(c->link_hosts.v[i].val));
+	if (l.n)
+		memcpy(l.v, c->endpoints.v, l.n * sizeof *l.v);
+	qsort(l.v, l.n, sizeof *l.v, by_slot);
+	for (size_t i = 0; i < 2 * l.n; i++) {
+		struct str ip = i % 2 ? l.v[i / 2].ip6 : l.v[i / 2].ip;
+
+		if (ip.n)
+			buf_printf(&b, "%.*s\t%.*s\n", STR_ARG(ip), STR_ARG(full));
+	}
+	s->etc_hosts = arena_str(a, buf_as_str(&b));
+	buf_release(&b);
+	s->etc_hostname = arena_printf(a, "%.*s\n", STR_ARG(s->hostname));
+}
+
+/* resolv.conf(5): what the last line "search" or "domain" says. */
+static struct str search_of(struct str conf)
+{
+	struct str line, word, list = STR_NONE;
+
+	while (str_next(&conf, '\n', &line))
+		for (size_t i = 0; i < line.n; i++)
+			if (line.p[i] == ' ' || line.p[i] == '\t') {
+				word = str_head(line, i);
+				if (str_is(word, "search") || str_is(word, "domain"))
+					list = str_trim(str_drop(line, i));
+				break;
+			}
+	return list;
+}
+
+/* Names are completed as on the machine, but only those that nobody here has: "ndots:0" asks for them as they are first. */
+static void machine_search(const struct container *c, struct buf *b)
+{
+	struct buf conf = BUF_INIT(64 << 10);
+	struct str list;
+	bool ndots = false;
+
+	machine_file("/etc/resolv.conf", &conf);
+	list = search_of(buf_as_str(&conf));
+	for (size_t i = 0; i < c->host.dns_options.n; i++)
+		ndots = ndots || str_starts(c->host.dns_options.v[i], STR("ndots:"));
+	if (list.n)
+		buf_printf(b, "search %.*s\n%s", STR_ARG(list), ndots ? "" : "options ndots:0\n");
+	buf_release(&conf);
+}
+
+static void etc_resolv(struct arena *a, const struct container *c, struct runtime_spec *s)
+{
+	struct buf b = BUF_INIT(64 << 10);
+
+	if (c->host.dns_search.n) {
+		buf_puts(&b, "search");
+		for (size_t i = 0; i < c->host.dns_search.n; i++)
+			buf_printf(&b, " %.*s", STR_ARG(c->host.dns_search.v[i]));
+		buf_char(&b, '\n');
+	} else if (c->endpoints.n) {
+		machine_search(c, &b);
+	}
+	if (container_has_user_network(c) || (c->endpoints.n && !c->host.dns.n)) { /* the dns role forwards to --dns */
+		buf_printf(&b, "nameserver %.*s\n", STR_ARG(container_resolver(c)->gateway));
+	} else if (c->host.dns.n) {
+		for (size_t i = 0; i < c->host.dns.n; i++)
+			buf_printf(&b, "nameserver %.*s\n", STR_ARG(c->host.dns.v[i]));
+	} else {                                      /* for network host and none */
+		machine_file("/etc/resolv.conf", &b);
+	}
+	if (c->host.dns_options.n) {
+		buf_puts(&b, "options");
+		for (size_t i = 0; i < c->host.dns_options.n; i++)
+			buf_printf(&b, " %.*s", STR_ARG(c->host.dns_options.v[i]));
+		buf_char(&b, '\n');
+	}
+	s->etc_resolv = arena_str(a, buf_as_str(&b));
+	buf_release(&b);
+}
+
+void etc_make(struct arena *a, const struct container *c, struct runtime_spec *s)
+{
+	etc_hosts(a, c, s);
+	etc_resolv(a, c, s);
+}
+
+/* The endpoints that the files were made for: those joined, with those that leave now. */
+static struct container before(struct arena *a, const struct container *c)
+{
+	struct container old = *c;
+
+	old.endpoints = (struct endpoints_settings){ arena_new_n(a, struct endpoint_settings, c->endpoints.n + c->leaving.n + 1), 0 };
+	for (size_t i = 0; i < c->endpoints.n; i++)
+		if (c->endpoints.v[i].joined)
+			old.endpoints.v[old.endpoints.n++] = c->endpoints.v[i];
+	for (size_t i = 0; i < c->leaving.n; i++)
+		if (c->leaving.v[i].joined)
+			old.endpoints.v[old.endpoints.n++] = c->leaving.v[i];
+	return old;
+}
+
+int etc_change(struct node_role *n, const struct container *c, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct container was = before(&a, c), is = *c;
+	struct runtime_spec old = { .hostname = c->config.hostname }, now = { .hostname = c->config.hostname };
+
+	etc_make(&a, &was, &old);
+	is.link_hosts = links_remaining(&a, c, c->link_hosts);
+	etc_make(&a, &is, &now);
+	return runtime_file_change(&n->rt, c->id, "hosts", old.etc_hosts, now.etc_hosts, e) ||
+	       runtime_file_change(&n->rt, c->id, "resolv.conf", old.etc_resolv, now.etc_resolv, e) ? -1 : 0;
+}

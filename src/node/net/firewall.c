@@ -1,0 +1,310 @@
+#include "node/net/firewall.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "codec/rec.h"
+#include "model/service_endpoint.h"
+#include "node/net/net.h"
+#include "node/stop.h"
+#include "overlay/firewall.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+struct tenant {
+	bool dirty;
+	int64_t revision;    /* of the last update */
+	struct map networks; /* the ids that it has seen */
+	struct map loaded;   /* a network's id followed by the digest of its filter */
+	struct err error;    /* its result; code 0: success */
+	struct share share;
+};
+
+static struct map tenants; /* by login */
+static bool swept;
+
+static bool has_guarded(struct view_txn *t, struct str account)
+{
+	auto_arena a = ARENA_INIT;
+	struct view_scan s;
+	struct str key, val;
+	bool found;
+
+	if (view_scan(t, &s, key_prefix(&a, KEY_GUARDED, account), NULL))
+		return true;
+	found = view_next(&s, &key, &val);
+	view_scan_end(&s);
+	return found;
+}
+
+/* An error counts as yes. */
+static bool is_guarded(struct view_txn *t, struct str account, struct str id)
+{
+	auto_arena a = ARENA_INIT;
+	struct str val;
+
+	return view_get_raw(t, &a, key_make(&a, KEY_GUARDED, account, id), &val, NULL) != 0;
+}
+
+/* NULL: it neither has nor needs a firewall here. */
+static struct tenant *tenant_of(struct view_txn *t, struct str account, bool always)
+{
+	struct tenant *tenant = map_get(&tenants, account);
+
+	if (tenant || !(always || has_guarded(t, account)))
+		return tenant;
+	tenant = or_die(calloc(1, sizeof *tenant));
+	map_put(&tenants, account, tenant);
+	return tenant;
+}
+
+/* A task's published ports are its service's. `known`: service id -> struct published_ports. */
+static int read_task_ports(struct view_txn *t, struct arena *a, struct str account,
+                           struct map *known, struct container *ct, struct err *e)
+{
+	struct published_ports *ports = map_get(known, ct->task.service);
+	struct service_endpoint s = { 0 };
+
+	if (!ports) {
+		if (view_get(t, a, service_endpoint_key(a, account, ct->task.service),
+		             service_endpoint_brief_fields, &s, e) < 0)
+			return -1;
+		ports = arena_new(a, struct published_ports);
+		ports->v = arena_new_n(a, struct published_port, 2 * s.ports.n);
+		map_put(known, ct->task.service, ports);
+	}
+	for (size_t i = 0; i < s.ports.n; i++) {
+		struct published_port p = { .proto = s.ports.v[i].asked.protocol };
+
+		p.container_port = s.ports.v[i].asked.target;
+		ports->v[ports->n++] = p;
+		p.container_port = s.ports.v[i].former_target;
+		ports->v[ports->n++] = p;
+	}
+	ct->ports = *ports;
+	return 0;
+}
+
+static int read_account(struct node_role *n, struct view_txn *t, struct arena *a,
+                        struct str account, struct fw_compiler *c, struct err *e)
+{
+	struct fwrules rules = { 0 };
+	struct map services = { 0 };
+	struct view_scan s;
+	struct str key, val;
+	int rc = 0;
+
+	if (view_list(t, a, key_prefix(a, KEY_FWRULE, account), fwrule_fields, sizeof *rules.v,
+	              &rules, e) ||
+	    view_scan(t, &s, key_prefix(a, KEY_CONTAINER, account), e))
+		return -1;
+	fw_compiler_init(c, rules);
+	while (rc == 0 && view_next(&s, &key, &val)) {
+		auto_arena scratch = ARENA_INIT;
+		struct container ct = { 0 };
+
+		rc = rec_decode(&scratch, val, container_firewall_fields, &ct, e);
+		if (rc == 0 && ct.task.id.n)
+			rc = read_task_ports(t, a, account, &services, &ct, e);
+		if (rc == 0)
+			fw_compiler_add(c, &ct, is_guarded(t, account, ct.id),
+			                str_eq(ct.node, n->id));
+	}
+	view_scan_end(&s);
+	map_release(&services);
+	return rc;
+}
+
+static int read_relays(struct view_txn *t, struct arena *a, struct str network, struct strs *out,
+                       struct err *e)
+{
+	struct str key, val, address;
+	struct view_scan s;
+
+	if (view_scan(t, &s, key_prefix(a, KEY_NODE_ADDRESS, network), e))
+		return -1;
+	while (view_next(&s, &key, &val))
+		while (str_next(&val, ' ', &address))
+			strs_add(a, out, address);
+	view_scan_end(&s);
+	return 0;
+}
+
+static int update_network(struct node_role *n, struct view_txn *t, struct fw_compiler *c,
+                          struct str id, const struct map *before, struct tenant *tenant)
+{
+	auto_arena a = ARENA_INIT;
+	auto_buf key = BUF_INIT(1024);
+	struct err *e = &tenant->error;
+	struct strs relays = { 0 };
+	struct fw_filter f;
+
+	map_put(&tenant->networks, id, tenant);
+	if (read_relays(t, &a, id, &relays, e) || fw_compile(c, &a, id, relays, &f, e))
+		return -1;
+	buf_str(&key, id);
+	buf_add(&key, f.digest, sizeof f.digest);
+	if (overlay_firewall_set(n->overlay, id, &f, map_get(before, buf_as_str(&key)), e))
+		return -1;
+	map_put(&tenant->loaded, buf_as_str(&key), tenant);
+	return 0;
+}
+
+/* A network that fails keeps its old rules and holds up no other. */
+static void update_networks(struct node_role *n, struct view_txn *t, struct str account,
+                            struct tenant *tenant)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fw_compiler c = { 0 };
+	struct str prefix = key_prefix(&a, KEY_NETWORK, account), key, val;
+	struct map before = tenant->loaded;
+	bool unread = has_guarded(t, account);
+	struct view_scan s;
+
+	if (view_scan(t, &s, prefix, &tenant->error))
+		return;
+	tenant->loaded = (struct map){ 0 };
+	map_release(&tenant->networks);
+	while (view_next(&s, &key, &val)) {
+		struct str id = str_drop(key, prefix.n);
+
+		if (!overlay_network_has(n->overlay, id))
+			continue;
+		if (unread && read_account(n, t, &a, account, &c, &tenant->error))
+			break;
+		unread = false;
+		update_network(n, t, &c, id, &before, tenant);
+	}
+	view_scan_end(&s);
+	map_release(&before);
+}
+
+/* Their firewall was turned on while they ran. */
+static void stop_unprotected(struct node_role *n, struct view_txn *t, struct str account)
+{
+	struct str id;
+	void *each;
+
+	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
+		struct local *l = each;
+
+		if (l->phase != RUNNING || l->stop_sent || !is_guarded(t, account, id))
+			continue;
+		log_warn("stopping a container whose firewall cannot work", L("id", id));
+		stop_begin(l, stop_all_grace(l));
+	}
+}
+
+static void update(struct node_role *n, struct view_txn *t, struct str account,
+                   struct tenant *tenant)
+{
+	int64_t began = clock_cpu_ms();
+	int previous = tenant->error.code;
+
+	tenant->error.code = 0;
+	tenant->dirty = false;
+	tenant->revision = view_revision(t);
+	update_networks(n, t, account, tenant);
+	if (tenant->error.code && tenant->error.code != previous)
+		log_failed("firewall rules could not be applied", &tenant->error,
+		           L("account", account));
+	if (tenant->error.code == ENOSYS)
+		stop_unprotected(n, t, account);
+	share_take(&tenant->share, clock_cpu_ms() - began, clock_mono_ms());
+}
+
+static bool must_wait(struct node_role *n, const struct tenant *tenant)
+{
+	int64_t wait = share_next_ms(&tenant->share) - clock_mono_ms();
+
+	if (wait > 0)
+		scan_within(n, wait);
+	return wait > 0;
+}
+
+void firewall_event(struct view_txn *t, const struct event *ev)
+{
+	struct str account = ev->account.n ? ev->account : ev->from; /* as in net_event() */
+	struct tenant *tenant;
+
+	if (!account.n || str_is(ev->type, "image") || str_is(ev->type, "volume") ||
+	    str_starts(ev->action, STR("exec_")))
+		return;
+	tenant = tenant_of(t, account, false);
+	if (tenant)
+		tenant->dirty = true;
+}
+
+/* The first time, any network may have a table that an earlier process left. */
+void firewall_sweep(struct node_role *n, struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct pairs owners;
+
+	if (!n->settled || net_owners(n, t, &a, &owners))
+		return;
+	for (size_t i = 0; i < owners.n; i++) {
+		struct tenant *tenant = tenant_of(t, owners.v[i].val, !swept);
+
+		if (tenant) {
+			tenant->dirty = true;
+			scan_within(n, 0);
+		}
+	}
+	swept = true;
+}
+
+void firewall_sync(struct node_role *n, struct view_txn *t)
+{
+	struct str account;
+	void *each;
+
+	if (!swept)
+		firewall_sweep(n, t);
+	for (size_t at = 0; map_next(&tenants, &at, &account, &each);) {
+		struct tenant *tenant = each;
+
+		if (!tenant->dirty || must_wait(n, tenant))
+			continue;
+		update(n, t, account, tenant);
+		if (tenant->error.code || has_guarded(t, account))
+			continue;
+		map_release(&tenant->networks);
+		map_release(&tenant->loaded);
+		free(map_del(&tenants, account));
+	}
+}
+
+bool firewall_later(struct node_role *n, struct view_txn *t, struct str account)
+{
+	const struct tenant *tenant = map_get(&tenants, account);
+
+	return tenant && tenant->revision != view_revision(t) && must_wait(n, tenant);
+}
+
+/* A start can assign addresses without an event, so for a local container any revision counts. */
+static bool is_current(struct node_role *n, struct view_txn *t, const struct tenant *tenant,
+                       const struct container *c)
+{
+	for (size_t i = 0; i < c->endpoints.n; i++) {
+		struct str id = c->endpoints.v[i].network_id;
+
+		if (!map_get(&tenant->networks, id) && overlay_network_has(n->overlay, id))
+			return false;
+	}
+	return tenant->revision == view_revision(t) || (!tenant->dirty && !str_eq(c->node, n->id));
+}
+
+int firewall_prepare(struct node_role *n, struct view_txn *t, const struct container *c,
+                     struct err *e)
+{
+	struct tenant *tenant = tenant_of(t, c->account, false);
+
+	if (!tenant)
+		return 0;
+	if (!is_current(n, t, tenant, c))
+		update(n, t, c->account, tenant);
+	if (!tenant->error.code || !is_guarded(t, c->account, c->id))
+		return 0;
+	return err_set(e, EIO, "firewall: %s", tenant->error.msg);
+}

@@ -1,0 +1,101 @@
+#include "node/volume/sync.h"
+
+#include "base/log.h"
+#include "image/unpack.h"
+#include "ipc/sandbox.h"
+#include "node/child.h"
+#include "node/life.h"
+#include "node/volume/drbd_volumes.h"
+#include "node/volume/transfer.h"
+#include "os/caps.h"
+#include "os/errand.h"
+#include "os/mount.h"
+#include "os/ns.h"
+#include "os/path.h"
+#include "volume/sync/server.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sched.h>
+#include <signal.h>
+#include <sys/prctl.h>
+
+/* Becomes root of a new user namespace whose only file system is the volume, and returns that. */
+static int confine_to(int files, struct err *e)
+{
+	static const char *const calls[] = { "@base", "@files", "fsetxattr", "fgetxattr", NULL };
+	const struct sandbox box = {
+		.caps = CAP_BIT(CHOWN) | CAP_BIT(DAC_OVERRIDE) | CAP_BIT(FOWNER),
+		.syscalls = calls,
+	};
+	auto_fd userns = ns_user_new(UNPACK_ID_FIRST, UID_RANGE, e);
+	auto_fd tree = userns < 0 ? -1 : mount_clone(files, "", false, e);
+
+	close(files);
+	if (tree < 0 || mount_set(tree, MOUNT_NODEV | MOUNT_NOSUID, false, userns, e))
+		return -1;
+	if (fchdir(tree) || chroot("."))
+		return err_sys(e, "enter the volume");
+	if (ns_enter(userns, CLONE_NEWUSER, e))
+		return -1;
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	umask(022);
+	return sandbox_enter(&box, e) ? -1 : fd_take(&tree);
+}
+
+static _Noreturn void worker(struct runtime *rt, struct str account, int files, int client)
+{
+	struct sync_stream stream = sync_stream_of_fd(&client);
+	struct err e = { 0 };
+	int tree = -1;
+
+	if (errand_begin(&rt->cgroups, account, "triton-sync", (int[]){ files, client }, 2, &e) ==
+	    0)
+		tree = confine_to(files, &e);
+	if (tree < 0)
+		log_failed("a sync could not start", &e, L("account", account));
+	else if (sync_serve(tree, &stream, &e) == 0)
+		_exit(0);
+	sync_send(&stream, &(struct sync_message){ .kind = SYNC_END, .data = str_of(e.msg) }, NULL);
+	_exit(1);
+}
+
+int node_volume_open(struct node_role *n, struct arena *a, const struct volume_call *q,
+                     struct err *e)
+{
+	struct str key = key_make(a, KEY_VOLUME, q->account, q->name);
+	auto_view t = { 0 };
+	struct volume v = { 0 };
+
+	if (view_begin(n->view, &t, e) || view_get(&t, a, key, volume_fields, &v, e) < 0)
+		return -1;
+	if (!str_eq(v.node, n->id))
+		return err_set(e, EAGAIN, "volume %.*s has moved or was removed; try again",
+		               STR_ARG(q->name));
+	if (v.hold.n)
+		return err_set(e, EAGAIN, "the files are being moved or restored; try again");
+	life_events(n, &t);
+	if (drbd_volumes_check(n, &t, q->account, q->name, e) ||
+	    runtime_volume_create(&n->rt, q->account, q->name, v.created.ns, volume_quota(&v), e))
+		return -1;
+	return runtime_volume_open(&n->rt, q->account, q->name, e);
+}
+
+int op_sync(struct ipc_req *r, void *in, struct err *e)
+{
+	struct node_role *n = r->ctx;
+	const struct volume_call *q = in;
+	auto_fd files = node_volume_open(n, r->arena, q, e);
+	struct node_child child = { .keep = { files },
+		                    .cgroups = &n->rt.cgroups,
+		                    .channel = SOCK_STREAM };
+	auto_fd end = -1;
+	pid_t pid = files < 0 ? -1 : node_fork(child, &end, e);
+
+	if (pid < 0)
+		return -1;
+	if (pid == 0)
+		worker(&n->rt, q->account, files, end);
+	writers_add(q, pid);
+	return ipc_reply(r, NULL, NULL, &end, 1);
+}

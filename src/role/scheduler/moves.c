@@ -1,0 +1,81 @@
+#include "role/scheduler/moves.h"
+
+#include "base/log.h"
+#include "model/failover.h"
+#include "model/keys.h"
+#include "model/reach.h"
+
+struct pass {
+	struct view_txn *t;
+	struct arena *a;
+	struct cluster dc;
+	const struct liveness *liveness;
+	int64_t now_ms;
+	struct move_list moves;
+};
+
+static void consider(struct pass *p, const struct departure *d, struct str id)
+{
+	auto_arena a = ARENA_INIT;
+	struct container c = { 0 };
+	int64_t silent_ms = 0;
+	struct str account;
+
+	if (view_get_raw(p->t, &a, key_make(&a, KEY_CONTAINER_OWNER, id), &account, NULL) != 1 ||
+	    view_get(p->t, &a, key_make(&a, KEY_CONTAINER, account, id), container_fields, &c,
+	             NULL) != 1 ||
+	    !str_eq(c.node, d->node->id) || !(container_moves(&c) || task_is_active(&c)))
+		return;
+	if (d->verdict.replace) {
+		bool fenced = container_is_fenced(&c, &p->dc) || !container_moves(&c);
+
+		if ((fenced && !d->verdict.leave) || liveness_may_run(p->liveness, id, p->now_ms))
+			return;
+		silent_ms = fenced ? WATCH_MOVE_MS : WATCH_REPLACE_MS;
+	} else if (c.move || c.task.id.n) { /* the planner moves tasks */
+		return;
+	}
+	ARENA_APPEND(p->a, &p->moves,
+	             (struct move){ .id = arena_str(p->a, id),
+	                            .account = arena_str(p->a, account),
+	                            .from = d->node,
+	                            .silent_ms = silent_ms });
+}
+
+/* Each container has a range of user ids on its node, so those keys are an index by node. */
+static int consider_node(struct pass *p, const struct departure *d, struct err *e)
+{
+	struct view_scan scan;
+	struct str key, id;
+
+	if (view_scan(p->t, &scan, key_prefix(p->a, KEY_UID_RANGE, d->node->id), e))
+		return -1;
+	while (view_next(&scan, &key, &id))
+		consider(p, d, id);
+	view_scan_end(&scan);
+	return 0;
+}
+
+struct move_list containers_to_move(struct view_txn *t, struct arena *a,
+                                    const struct departures *nodes, const struct liveness *liveness,
+                                    int64_t now_ms)
+{
+	struct pass p = { .t = t, .a = a, .liveness = liveness, .now_ms = now_ms };
+	struct err e;
+	int rc = view_cluster(t, a, &p.dc, &e);
+
+	for (size_t i = 0; rc >= 0 && i < nodes->n; i++)
+		rc = consider_node(&p, &nodes->v[i], &e);
+	if (rc < 0)
+		log_failed("the state cannot be read", &e);
+	return p.moves;
+}
+
+struct container_move move_command(const struct move *m)
+{
+	return (struct container_move){ .id = m->id,
+		                        .account = m->account,
+		                        .node = m->from->id,
+		                        .lost = m->silent_ms > 0,
+		                        .leased = m->silent_ms == WATCH_REPLACE_MS };
+}

@@ -1,0 +1,174 @@
+#include "role/scheduler/volumes.h"
+
+#include "base/agreed_time.h"
+#include "base/clock.h"
+#include "codec/rec.h"
+#include "model/backup.h"
+#include "model/failover.h"
+#include "model/keys.h"
+#include "model/service.h"
+#include "store/restored.h"
+
+#include <stdlib.h>
+
+#define RETRY_NS NS_PER_MINUTE
+#define PASS_MAX 256
+
+struct usage {
+	struct volume volume;
+	bool wanted, alive;
+};
+
+/* `triton restore --data` brings the volume back, after the images that its containers need. */
+static bool awaits_backup(struct view_txn *t, struct arena *a, const struct volume *v)
+{
+	struct backup_status backup = { 0 };
+
+	view_get(t, a, STR(KEY_BACKUP), backup_status_fields, &backup, NULL);
+	return backup.restoring.n && pairs_get(&v->labels, STR(LABEL_CONTENT));
+}
+
+static bool must_wait(struct view_txn *t, struct arena *a, const struct volume *v)
+{
+	struct volume_restore last = { 0 };
+
+	if (view_get(t, a, key_make(a, KEY_RESTORE, v->account, v->name), volume_restore_fields,
+	             &last, NULL) < 0)
+		return true;
+	if (awaits_backup(t, a, v))
+		return true;
+	if (restore_is_running(&last))
+		return !last.switched;
+	return last.failover && !last.installed &&
+	       llabs(agreed_now_ns() - last.finished.ns) < RETRY_NS;
+}
+
+/* account/name -> struct usage */
+static void find_candidates(struct view_txn *t, struct arena *a, struct str node, struct map *out)
+{
+	struct view_scan s;
+	struct str key, val;
+
+	if (view_scan(t, &s, STR(KEY_VOLUME "/"), NULL))
+		return;
+	while (view_next(&s, &key, &val)) {
+		auto_arena one = ARENA_INIT;
+		struct volume v = { 0 };
+		struct usage *u;
+
+		if (rec_decode(&one, val, volume_fields, &v, NULL) || !str_eq(v.node, node) ||
+		    !volume_fails_over(&v.options) || must_wait(t, &one, &v))
+			continue;
+		u = arena_new(a, struct usage);
+		rec_copy(a, volume_fields, &u->volume, &v);
+		map_put(out, str_drop(key, strlen(KEY_VOLUME "/")), u);
+	}
+	view_scan_end(&s);
+}
+
+static void find_users(struct view_txn *t, const struct map *candidates,
+                       const struct liveness *liveness)
+{
+	struct view_scan s;
+	struct str key, val;
+
+	if (view_scan(t, &s, STR(KEY_CONTAINER "/"), NULL))
+		return;
+	while (view_next(&s, &key, &val)) {
+		auto_arena a = ARENA_INIT;
+		struct container c = { 0 };
+
+		if (rec_decode(&a, val, container_fields, &c, NULL) || c.want != WANT_RUNNING)
+			continue;
+		for (size_t i = 0; i < c.mounts.n; i++) {
+			struct usage *u =
+				map_get(candidates, key_make(&a, arena_cstr(&a, c.account),
+			                                     c.mounts.v[i].name));
+
+			if (!u)
+				continue;
+			u->wanted = true;
+			u->alive |= str_eq(c.node, u->volume.node) &&
+			            liveness_may_run(liveness, c.id, clock_mono_ms());
+		}
+	}
+	view_scan_end(&s);
+}
+
+/* A task that has no container yet wants its volume, too. */
+static void find_pending_tasks(struct view_txn *t, const struct map *candidates)
+{
+	struct view_scan s;
+	struct str key, val;
+
+	if (!candidates->n || view_scan(t, &s, STR(KEY_TASK "/"), NULL))
+		return;
+	while (view_next(&s, &key, &val)) {
+		auto_arena a = ARENA_INIT;
+		struct task task = { 0 };
+		struct usage *u;
+
+		if (rec_decode(&a, val, task_fields, &task, NULL) || !task.awaits.n)
+			continue;
+		u = map_get(candidates, key_make(&a, arena_cstr(&a, task.account), task.awaits));
+		if (u)
+			u->wanted = true;
+	}
+	view_scan_end(&s);
+}
+
+struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a, struct str node,
+                                            const struct liveness *liveness)
+{
+	struct volume_restores out = { 0 };
+	struct map candidates = { 0 };
+	struct str key;
+	void *each;
+
+	find_candidates(t, a, node, &candidates);
+	if (candidates.n)
+		find_users(t, &candidates, liveness);
+	find_pending_tasks(t, &candidates);
+	for (size_t at = 0; out.n < PASS_MAX && map_next(&candidates, &at, &key, &each);) {
+		const struct usage *u = each;
+
+		if (!u->wanted || u->alive)
+			continue;
+		ARENA_APPEND(a, &out,
+		             (struct volume_restore){ .account = u->volume.account,
+		                                      .volume = u->volume.name,
+		                                      .source = node,
+		                                      .failover = true });
+	}
+	map_release(&candidates);
+	return out;
+}
+
+struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a, struct str node,
+                                            const struct liveness *liveness)
+{
+	struct drbd_volumes all = { 0 };
+	struct map candidates = { 0 };
+	struct usage *usages;
+	size_t n = 0;
+
+	if (view_list(t, a, STR(KEY_DRBD_VOLUME "/"), drbd_volume_public_fields, sizeof *all.v,
+	              &all, NULL))
+		return (struct drbd_volumes){ 0 };
+	usages = arena_new_n(a, struct usage, all.n);
+	for (size_t i = 0; i < all.n; i++) {
+		const struct drbd_volume *m = &all.v[i];
+
+		if (!m->in_sync || !str_eq(m->home, node))
+			continue;
+		usages[i].volume.node = node;
+		map_put(&candidates, key_make(a, arena_cstr(a, m->account), m->volume), &usages[i]);
+	}
+	if (candidates.n)
+		find_users(t, &candidates, liveness);
+	map_release(&candidates);
+	for (size_t i = 0; i < all.n; i++)
+		if (usages[i].volume.node.n && !usages[i].alive)
+			all.v[n++] = all.v[i];
+	return (struct drbd_volumes){ all.v, n };
+}

@@ -1,0 +1,190 @@
+#include "runtime/shim/socketcall.h"
+
+#include "os/caps.h"
+#include "os/fd.h"
+#include "os/path.h"
+
+#include <errno.h>
+#include <linux/net.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+
+#define STATUS_MAX (16 << 10)
+
+struct reply {
+	int error;
+	int fds[2];
+	size_t nfds;
+};
+
+static void reply_release(struct reply *r)
+{
+	while (r->nfds)
+		close(r->fds[--r->nfds]);
+}
+
+/* --- the shim --- */
+
+static bool has_net_raw(int proc, pid_t tid)
+{
+	auto_arena a = ARENA_INIT;
+	struct str status, line;
+
+	if (path_read(&a, proc, arena_printf(&a, "%d/status", tid).p, STATUS_MAX, &status, NULL))
+		return false;
+	while (str_next(&status, '\n', &line))
+		if (str_starts(line, STR("CapEff:")))
+			return strtoull(arena_cstr(&a, str_drop(line, 7)), NULL, 16) &
+			       CAP_BIT(NET_RAW);
+	return false;
+}
+
+static struct reply ask_agent(int relay, const struct socketcall *call, int sock)
+{
+	const struct reply failed = { .error = ENOBUFS };
+	struct reply r = { .nfds = 2 };
+	auto_fd ours = -1, theirs = -1;
+	int pair[2];
+
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
+		return failed;
+	ours = pair[0];
+	theirs = pair[1];
+	if (fd_send(ours, call, sizeof *call, &sock, sock >= 0, NULL) ||
+	    fd_send(relay, "", 1, &theirs, 1, NULL))
+		return failed;
+	fd_close(&theirs);
+	if (fd_recv(ours, &r.error, sizeof r.error, r.fds, &r.nfds, NULL) <= 0)
+		return failed;
+	/* Wait until the agent has closed its copies, so that the caller's close(2) frees the port.
+	 */
+	fd_read_full(ours, &(char){ 0 }, 1);
+	return r;
+}
+
+/* Returns 0 or an errno. */
+static int set_option(int proc, int listener, const struct seccomp_call *c, struct socketcall *call,
+                      int relay)
+{
+	auto_fd sock = seccomp_call_fd(proc, listener, c);
+	struct reply r;
+
+	if (sock < 0)
+		return EBADF;
+	if (c->room > sizeof call->value)
+		return EINVAL;
+	if (!seccomp_call_read(proc, listener, c, call->value, c->room))
+		return EFAULT;
+	r = ask_agent(relay, call, sock);
+	reply_release(&r);
+	return r.error;
+}
+
+/* Returns 0 with the caller's new descriptors in `theirs`, or an errno. */
+static int make_sockets(int proc, int listener, const struct seccomp_call *c,
+                        const struct socketcall *call, int relay, int theirs[2])
+{
+	auto_arena a = ARENA_INIT;
+	struct stat caller;
+	struct reply r;
+
+	if (fstatat(proc, arena_printf(&a, "%d", c->tid).p, &caller, 0))
+		return errno;
+	r = ask_agent(relay, call, -1);
+	for (size_t i = 0; i < r.nfds && !r.error; i++) {
+		if (fchown(r.fds[i], caller.st_uid, caller.st_gid)) /* SO_REUSEPORT goes by owner */
+			theirs[i] = -errno;
+		else
+			theirs[i] = seccomp_call_add_fd(listener, c, r.fds[i],
+			                                call->args[1] & SOCK_CLOEXEC);
+		if (theirs[i] < 0)
+			r.error = -theirs[i];
+	}
+	reply_release(&r);
+	return r.error;
+}
+
+void socketcall_forward(int proc, int listener, const struct seccomp_call *direct,
+                        struct socketcall *call, int relay)
+{
+	int fds[2] = { 0 }, error;
+
+	call->net_raw = has_net_raw(proc, direct->tid);
+	if (call->subcall == SYS_SETSOCKOPT)
+		error = set_option(proc, listener, direct, call, relay);
+	else
+		error = make_sockets(proc, listener, direct, call, relay, fds);
+	if (!error && call->subcall == SYS_SOCKETPAIR)
+		seccomp_call_answer(proc, listener, direct, fds, sizeof fds, 0);
+	else
+		seccomp_call_answer(proc, listener, direct, NULL, 0, error ? -error : fds[0]);
+}
+
+/* --- the agent --- */
+
+/* Through the 32-bit entry, so that the kernel reads the value in its 32-bit layout. A pointer in
+ * the value leads nowhere: this program is position independent and has nothing else below 4 GiB.
+ * Returns 0 or an errno. */
+static int setsockopt_i386(int sock, const struct socketcall *call)
+{
+#ifdef __x86_64__
+	void *low = mmap(NULL, sizeof call->value, PROT_READ | PROT_WRITE,
+	                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_32BIT, -1, 0);
+	int rc;
+
+	if (low == MAP_FAILED)
+		return ENOMEM;
+	memcpy(low, call->value, sizeof call->value);
+	__asm__ volatile("int $0x80"
+	                 : "=a"(rc)
+	                 : "a"(call->nr), "b"(sock), "c"(call->args[1]), "d"(call->args[2]),
+	                   "S"(call->args[3] ? low : NULL), "D"(call->args[4])
+	                 : "memory", "r8", "r9", "r10", "r11");
+	munmap(low, sizeof call->value);
+	return -rc;
+#else
+	(void)sock;
+	(void)call;
+	return ENOSYS; /* 32-bit arm has no socketcall */
+#endif
+}
+
+static struct reply perform(const struct socketcall *call, int sock)
+{
+	int family = (int)call->args[0], type = (int)call->args[1], protocol = (int)call->args[2];
+	struct reply r = { 0 };
+
+	if (call->subcall == SYS_SETSOCKOPT)
+		return (struct reply){ .error = setsockopt_i386(sock, call) };
+	if (call->subcall == SYS_SOCKETPAIR) {
+		r.nfds = socketpair(family, type, protocol, r.fds) ? 0 : 2;
+	} else {
+		r.fds[0] = socket(family, type, protocol);
+		r.nfds = r.fds[0] >= 0;
+	}
+	r.error = r.nfds ? 0 : errno;
+	return r;
+}
+
+void socketcall_serve(int conn)
+{
+	struct socketcall call;
+	struct caps own, lowered;
+	struct reply r;
+	auto_fd sock = -1;
+	size_t nfds = 1;
+
+	if (fd_recv(conn, &call, sizeof call, &sock, &nfds, NULL) != sizeof call ||
+	    caps_get(&own, NULL))
+		return;
+	lowered = own;
+	lowered.effective &= call.net_raw ? CAP_BIT(NET_RAW) : 0;
+	r = caps_set(&lowered, NULL) ? (struct reply){ .error = ENOBUFS } : perform(&call, sock);
+	if (caps_set(&own, NULL))
+		_exit(1); /* it could start no exec; the node replaces it */
+	fd_close(&sock);
+	fd_send(conn, &r.error, sizeof r.error, r.fds, r.nfds, NULL);
+	reply_release(&r);
+}

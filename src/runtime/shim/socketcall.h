@@ -1,0 +1,33 @@
+/* socketcall(2), through which glibc on i386 makes every socket call. Its arguments are in the
+ * caller's memory, where another thread can change them after the shim has checked them. So the
+ * three calls that we restrict (socket, socketpair, setsockopt) are never continued: the exec agent
+ * makes the direct call with a copy of the arguments. It is in the container's namespaces and
+ * cgroups, and uses no capability that the caller lacks.
+ *
+ * Two differences remain: an option whose value holds a pointer (SO_ATTACH_FILTER) fails with
+ * EFAULT, and SO_PEERCRED of a socket pair names the agent. */
+#ifndef RUNTIME_SHIM_SOCKETCALL_H
+#define RUNTIME_SHIM_SOCKETCALL_H
+
+#include "os/seccomp_notify.h"
+
+#define SOCKETCALL_VALUE_MAX 1024 /* bytes of an option's value; EINVAL above that */
+
+struct socketcall {
+	int subcall; /* SYS_SOCKET, SYS_SOCKETPAIR or SYS_SETSOCKOPT */
+	int nr;      /* of the direct call */
+	uint32_t args[SOCKETCALL_ARGS];
+	bool net_raw; /* the caller has CAP_NET_RAW */
+	char value[SOCKETCALL_VALUE_MAX];
+};
+
+/* In the shim: has the agent make the call, and answers the caller. `direct` and the first three
+ * members of `call` are from seccomp_call_unpack(). A descriptor sent to `relay` must reach
+ * socketcall_serve() or be closed. Blocks. */
+void socketcall_forward(int proc, int listener, const struct seccomp_call *direct,
+                        struct socketcall *call, int relay);
+
+/* In an agent that has entered its container: serves the one request that is waiting on `conn`. */
+void socketcall_serve(int conn);
+
+#endif

@@ -1,0 +1,25 @@
+/* Keeps the door's record of a container (struct door_backend, model/door.h) in step with it. */
+#ifndef STORE_SERVICE_BACKEND_H
+#define STORE_SERVICE_BACKEND_H
+
+#include "model/door.h"
+#include "store/commands.h"
+
+int door_backend_save(struct command_env *c, const struct container *ct, struct err *e);
+int door_backend_forget(struct command_env *c, const struct container *ct, struct err *e);
+
+/* Gives each version of a service that is meant to run a backend without a container, under
+ * backend/<service>/<template>. It is never ready, and keeps the names while no task has them. */
+struct rollout;
+int door_service_follow(struct command_env *c, const struct rollout *r, struct err *e);
+
+/* EINVAL if a service or a running container of the caller has its certificate from this secret. */
+int door_secret_check_unused(struct command_env *c, struct str name, struct err *e);
+
+/* Tells the nodes that the routes may have changed. */
+int door_touch(struct command_env *c, struct err *e);
+
+/* EBUSY if the door listens on this port of every node. */
+int door_port_check(struct command_env *c, struct str proto, int64_t port, struct err *e);
+
+#endif

@@ -1,0 +1,252 @@
+/* A service's address in each of its networks, and what is behind it. See service_endpoint.h. */
+#include "store/service/endpoint.h"
+
+#include "store/pool.h"
+
+#include <errno.h>
+
+struct str service_holder(struct arena *a, const struct service_endpoint *s)
+{
+	return arena_printf(a, SERVICE_HOLDER "%.*s/%.*s", STR_ARG(s->account), STR_ARG(s->name));
+}
+
+static int load(struct command_env *c, const struct service *s, struct service_endpoint *out,
+                struct err *e)
+{
+	*out = (struct service_endpoint){ 0 };
+	return txn_get(c->t, c->a, service_endpoint_key(c->a, s->account, s->id),
+	               service_endpoint_fields, out, e);
+}
+
+/* `now` NULL: the record goes. */
+static int save(struct command_env *c, const struct service *s, const struct service_endpoint *now,
+                struct err *e)
+{
+	struct str key = service_endpoint_key(c->a, s->account, s->id);
+	size_t written = txn_set(c->t).n;
+
+	if (now ? txn_put(c->t, key, service_endpoint_fields, now, e) : txn_del(c->t, key, e))
+		return -1;
+	if (txn_set(c->t).n == written)
+		return 0;
+	return txn_put_raw(c->t, STR(KEY_ENDPOINTS_CHANGED),
+	                   arena_printf(c->a, "%lld", (long long)c->revision), e);
+}
+
+static const struct endpoint_settings *on_network(struct endpoints_settings all, struct str id)
+{
+	return container_endpoint(&(struct container){ .endpoints = all }, id);
+}
+
+/* --- addresses in its networks --- */
+
+static int vip_claim(struct command_env *c, const struct network *net, struct strs aliases,
+                     struct service_endpoint *now, struct err *e)
+{
+	struct endpoint_settings *had = (void *)on_network(now->vips, net->id);
+	struct endpoint_settings vip = { .network_id = net->id, .aliases = aliases };
+
+	if (had) {
+		had->aliases = aliases;
+		return 0;
+	}
+	if (alloc_address(c, net, service_holder(c->a, now), &vip, e))
+		return -1;
+	ARENA_APPEND(c->a, &now->vips, vip);
+	return 0;
+}
+
+/* Completes the template's endpoints as far as container_gateway() needs them. */
+static int vips_claim(struct command_env *c, const struct service *s, struct container *template,
+                      struct service_endpoint *now, struct err *e)
+{
+	for (size_t i = 0; i < template->endpoints.n; i++) {
+		struct endpoint_settings *ep = &template->endpoints.v[i];
+		struct network net = { 0 };
+
+		if (network_find(c, s->account, ep->network, &net, e) ||
+		    (!s->spec.dnsrr && vip_claim(c, &net, ep->aliases, now, e)))
+			return -1;
+		ep->network = net.name;
+		ep->network_id = net.id;
+		ep->internal = net.internal;
+		ep->gateway = net.gateway;
+		ep->gateway6 = str_starts(net.gateway6, STR("fe80:")) ? STR_NONE : net.gateway6;
+	}
+	return 0;
+}
+
+static bool leads_into(const struct service_endpoint *now, struct str network)
+{
+	for (size_t i = 0; i < now->backends.n; i++)
+		if (on_network(now->backends.v[i].endpoints, network))
+			return true;
+	return false;
+}
+
+/* An address that the spec has no use for stays as long as a task serves behind it. */
+static int vips_release(struct command_env *c, struct endpoints_settings wanted,
+                        struct service_endpoint *now, struct err *e)
+{
+	struct endpoints_settings all = now->vips;
+
+	now->vips = (struct endpoints_settings){ 0 };
+	for (size_t i = 0; i < all.n; i++)
+		if (on_network(wanted, all.v[i].network_id) ||
+		    (wanted.n && leads_into(now, all.v[i].network_id)))
+			ARENA_APPEND(c->a, &now->vips, all.v[i]);
+		else if (free_address(c, &all.v[i], service_holder(c->a, now), e))
+			return -1;
+	return 0;
+}
+
+/* --- tasks --- */
+
+static bool enters_by(const struct task *t, struct str network)
+{
+	const struct endpoint_settings *gateway =
+		container_gateway(&(struct container){ .endpoints = t->endpoints });
+
+	return t->serving && gateway && str_eq(gateway->network_id, network);
+}
+
+static bool any_enters_by(const struct tasks *tasks, struct str network)
+{
+	for (size_t i = 0; i < tasks->n; i++)
+		if (enters_by(&tasks->v[i], network))
+			return true;
+	return false;
+}
+
+static void backends_list(struct arena *a, const struct rollout *r, struct service_endpoint *now)
+{
+	now->backends.v = arena_new_n(a, struct backend, r->tasks.n);
+	now->backends.n = 0;
+	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
+		struct backend b = {
+			.container = t->container,
+			.node = t->node,
+			.enters = enters_by(t, now->entry.network_id),
+			.former = !str_eq(t->template, r->service->spec.template),
+		};
+
+		if (!t->serving)
+			continue;
+		for (size_t k = 0; k < t->endpoints.n; k++)
+			ARENA_APPEND(a, &b.endpoints,
+			             (struct endpoint_settings){
+					     .network_id = t->endpoints.v[k].network_id,
+					     .ip = t->endpoints.v[k].ip,
+					     .ip6 = t->endpoints.v[k].ip6,
+				     });
+		now->backends.v[now->backends.n++] = b;
+	}
+}
+
+/* --- the pool address --- */
+
+/* A move ends the open connections, so the address stays while its node is as good as any. */
+static int announcer_choose(struct command_env *c, const struct rollout *r,
+                            struct service_endpoint *now, struct err *e)
+{
+	struct str best = STR_NONE;
+	struct pool pool = { 0 };
+	int best_score = 0;
+
+	if (now->own.ip.n && pool_load(c, now->own.pool, &pool, e))
+		return -1;
+	for (size_t i = 0; now->own.ip.n && i < r->node_count; i++) {
+		const struct rollout_node *n = &r->nodes[i];
+		bool has_task = false;
+		int score;
+
+		if (n->lost || !pool_reaches(c, &pool, n->id))
+			continue;
+		for (size_t k = 0; k < r->tasks.n; k++)
+			has_task |= str_eq(r->tasks.v[k].node, n->id);
+		score = 1 + 8 * !n->drained + 4 * str_eq(n->id, now->announcer) + 2 * has_task;
+		if (score > best_score) {
+			best = n->id;
+			best_score = score;
+		}
+	}
+	if (!str_eq(best, now->announcer) || (best.n && !now->own.epoch))
+		now->own.epoch = c->revision;
+	now->announcer = best;
+	return 0;
+}
+
+/* --- the whole --- */
+
+/* `wanted`: the networks in which the spec has an address. */
+static int claim(struct command_env *c, const struct service *s, struct service_endpoint *now,
+                 struct endpoints_settings *wanted, struct err *e)
+{
+	const struct endpoint_settings *gateway;
+	struct task_template template = { 0 };
+	struct service_endpoint was;
+
+	if (load(c, s, &was, e) < 0 || load(c, s, now, e) < 0 ||
+	    txn_get(c->t, c->a, task_template_key(c->a, s, s->spec.template), task_template_fields,
+	            &template, e) < 0)
+		return -1;
+	now->account = s->account;
+	now->name = s->spec.name;
+	if (vips_claim(c, s, &template.container, now, e))
+		return -1;
+	*wanted = s->spec.dnsrr ? (struct endpoints_settings){ 0 } : template.container.endpoints;
+	gateway = container_gateway(&template.container);
+	if (s->spec.ports.n && !gateway)
+		return err_set(e, EINVAL,
+		               "service %.*s cannot publish ports: it needs a network that is not "
+		               "internal, host or none",
+		               STR_ARG(s->spec.name));
+	now->entry = (struct endpoint_settings){ 0 };
+	if (s->spec.ports.n)
+		now->entry = (struct endpoint_settings){ .network_id = gateway->network_id,
+			                                 .gateway = gateway->gateway,
+			                                 .gateway6 = gateway->gateway6 };
+	return service_ports_claim(c, s, &template.container.config.labels, &was, now, e);
+}
+
+int service_endpoint_claim(struct command_env *c, const struct service *s, struct err *e)
+{
+	struct service_endpoint was, now;
+	struct endpoints_settings wanted;
+
+	if (load(c, s, &was, e) < 0 || claim(c, s, &now, &wanted, e))
+		return -1;
+	now.entry = was.entry; /* it changes with the tasks */
+	return save(c, s, &now, e);
+}
+
+int service_endpoint_follow(struct command_env *c, const struct rollout *r, struct err *e)
+{
+	const struct service *s = r->service;
+	struct txn_mark mark = txn_mark(c->t);
+	struct endpoints_settings wanted = { 0 };
+	struct service_endpoint was, now;
+	int found = load(c, s, &was, e);
+	struct err refusal;
+
+	if (found <= 0)
+		return found;
+	if (s->removed) {
+		if (service_ports_release(c, &was, e) || vips_release(c, wanted, &was, e))
+			return -1;
+		return save(c, s, NULL, e);
+	}
+	if (claim(c, s, &now, &wanted, &refusal)) {
+		if (txn_undo(c->t, mark, e))
+			return -1;
+		now = was;
+		wanted = was.vips;
+	}
+	if (now.ports.n && !any_enters_by(&r->tasks, now.entry.network_id) &&
+	    any_enters_by(&r->tasks, was.entry.network_id))
+		now.entry = was.entry;
+	backends_list(c->a, r, &now);
+	if (vips_release(c, wanted, &now, e) || announcer_choose(c, r, &now, e))
+		return -1;
+	return save(c, s, &now, e);
+}

@@ -1,0 +1,26 @@
+/* The addresses and ports of a service in the leader's transaction (model/service_endpoint.h).
+ * Private to store/. */
+#ifndef STORE_SERVICE_ENDPOINT_H
+#define STORE_SERVICE_ENDPOINT_H
+
+#include "model/service_endpoint.h"
+#include "sched/rollout.h"
+#include "store/cmd.h"
+
+/* Takes what the spec asks for and gives back the rest. EBUSY, ENOSPC and EINVAL say what cannot be
+ * had. */
+int service_endpoint_claim(struct command_env *c, const struct service *s, struct err *e);
+
+/* After a plan: the tasks in rotation, and the node that answers for the pool address. If the
+ * planner has rolled back to ports that were taken meanwhile, the service keeps those it has. */
+int service_endpoint_follow(struct command_env *c, const struct rollout *r, struct err *e);
+
+/* store/service/ports.c. `was` is what the service holds; `now` gets what it holds afterwards. */
+int service_ports_claim(struct command_env *c, const struct service *s,
+                        const struct pairs *container_labels, const struct service_endpoint *was,
+                        struct service_endpoint *now, struct err *e);
+int service_ports_release(struct command_env *c, const struct service_endpoint *was, struct err *e);
+
+struct str service_holder(struct arena *a, const struct service_endpoint *s);
+
+#endif

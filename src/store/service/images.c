@@ -1,0 +1,79 @@
+#include "store/service/images.h"
+
+#include "codec/rec.h"
+#include "model/keys.h"
+#include "model/service.h"
+
+/* A subset of task_template_fields. */
+static const struct field template_image_fields[] = {
+	FIELD_OBJ(3, task_template, container, "container", 0, container_held_fields),
+	FIELD_END,
+};
+
+struct scan {
+	struct txn *txn; /* or else `view` */
+	struct view_txn *view;
+	struct arena *a;
+	struct pairs *out;
+	struct err *e;
+};
+
+static void add_image(struct scan *scan, const struct service *s, struct str id)
+{
+	if (id.n)
+		pairs_add(scan->a, scan->out, arena_str(scan->a, id),
+		          arena_str(scan->a, s->spec.name));
+}
+
+static int add_template(struct scan *scan, const struct service *s, struct str hash)
+{
+	auto_arena a = ARENA_INIT;
+	struct str key = task_template_key(&a, s, hash);
+	struct task_template t = { 0 };
+	int found = scan->txn ? txn_get(scan->txn, &a, key, template_image_fields, &t, scan->e)
+	                      : view_get(scan->view, &a, key, template_image_fields, &t, scan->e);
+
+	add_image(scan, s, t.container.image_id);
+	for (size_t i = 0; i < t.container.mounts.n; i++)
+		add_image(scan, s, t.container.mounts.v[i].image_id);
+	return found < 0 ? -1 : 0;
+}
+
+static int add_service(void *ctx, struct str key, struct str val)
+{
+	struct scan *scan = ctx;
+	auto_arena a = ARENA_INIT;
+	struct service s = { 0 };
+
+	(void)key;
+	if (rec_decode(&a, val, service_fields, &s, scan->e))
+		return -1;
+	if (s.removed)
+		return 0;
+	return add_template(scan, &s, s.spec.template)
+	               ?: add_template(scan, &s, s.previous.template);
+}
+
+int service_images_txn(struct txn *t, struct arena *a, struct str account, struct pairs *out,
+                       struct err *e)
+{
+	struct scan scan = { .txn = t, .a = a, .out = out, .e = e };
+
+	return txn_scan(t, key_prefix(a, KEY_SERVICE, account), STR_NONE, add_service, &scan, e);
+}
+
+int service_images_view(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
+                        struct err *e)
+{
+	struct scan scan = { .view = t, .a = a, .out = out, .e = e };
+	struct view_scan cursor;
+	struct str key, val;
+	int rc = 0;
+
+	if (view_scan(t, &cursor, key_prefix(a, KEY_SERVICE, account), e))
+		return -1;
+	while (!rc && view_next(&cursor, &key, &val))
+		rc = add_service(&scan, key, val);
+	view_scan_end(&cursor);
+	return rc;
+}

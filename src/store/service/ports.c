@@ -1,0 +1,317 @@
+/* A service's published ports: on the nodes, or on one address of a pool. See service_endpoint.h.
+ */
+#include "store/service/endpoint.h"
+
+#include "codec/rec.h"
+#include "model/listeners.h"
+#include "store/drbd_volume.h"
+#include "store/pool.h"
+#include "store/service/backend.h"
+
+#include <errno.h>
+
+#define CHOSEN_FIRST  30000 /* Swarm's range, below that of containers */
+#define CHOSEN_LAST   32767
+#define PORTS_ACCOUNT 1024 /* of all its services */
+
+/* --- the pool address --- */
+
+static bool has_ingress(const struct service_ports *ports)
+{
+	for (size_t i = 0; i < ports->n; i++)
+		if (port_is_ingress(&ports->v[i]))
+			return true;
+	return false;
+}
+
+static bool had_ingress(const struct service_endpoint *was)
+{
+	for (size_t i = 0; i < was->ports.n; i++)
+		if (port_is_ingress(&was->ports.v[i].asked))
+			return true;
+	return false;
+}
+
+static bool is_in_pool(const struct pool *p, struct str text)
+{
+	struct pool_range r[2];
+	struct err ignored;
+	struct ip ip;
+
+	return ip_parse(text, &ip) && ip.family == 4 && pool_parse(p, r, &ignored) == 0 &&
+	       pool_range_index(&r[0], ip) >= 0;
+}
+
+/* The pool, and the address if the service names one. Without labels it stays as it is, also when
+ * a pool has been added since. */
+static int own_wanted(struct command_env *c, const struct service *s,
+                      const struct pairs *container_labels, const struct service_endpoint *was,
+                      struct own_address *out, struct err *e)
+{
+	const struct str *address = pairs_get(&s->spec.labels, STR(LABEL_ADDRESS));
+	const struct str *pool = pairs_get(&s->spec.labels, STR(LABEL_POOL))
+	                                 ?: pairs_get(container_labels, STR(LABEL_POOL));
+	const struct pool *usual;
+	struct pools all;
+
+	if (!has_ingress(&s->spec.ports))
+		return 0;
+	if (pools_load(c, &all, e))
+		return -1;
+	usual = pool_default(&all, s->account);
+	for (size_t i = 0; address && i < all.n; i++)
+		if (is_in_pool(&all.v[i], *address))
+			*out = (struct own_address){ .pool = all.v[i].name, .ip = *address };
+	if (address && (!out->pool.n || (pool && !str_eq(*pool, out->pool))))
+		return err_set(e, EINVAL, LABEL_ADDRESS "=%.*s is no IPv4 address of %s",
+		               STR_ARG(str_head(*address, 64)),
+		               pool ? "the pool that " LABEL_POOL " names" : "an address pool");
+	if (address || !all.n)
+		return 0;
+	if (pool)
+		out->pool = str_is(*pool, "none") ? STR_NONE : *pool;
+	else if (had_ingress(was))
+		out->pool = was->own.pool;
+	else if (usual)
+		out->pool = usual->name;
+	return 0;
+}
+
+static int own_release(struct command_env *c, const struct own_address *own, struct err *e)
+{
+	struct pool p = { 0 };
+
+	if (!own->ip.n)
+		return 0;
+	if (pool_load(c, own->pool, &p, e))
+		return -1;
+	return txn_del(c->t, key_make(c->a, KEY_ADDRESS, p.id, own->ip), e);
+}
+
+static int own_take(struct command_env *c, struct service_endpoint *now, struct err *e)
+{
+	struct own_address *own = &now->own;
+	struct pool p = { 0 };
+	struct str key;
+
+	if (pool_load(c, own->pool, &p, e) && e->code != ENOENT)
+		return -1;
+	if (!p.id.n || !pool_admits(&p, now->account))
+		return err_set(e, EINVAL, "account %.*s has no address pool %.*s; ask an operator",
+		               STR_ARG(now->account), STR_ARG(str_head(own->pool, 64)));
+	if (!own->ip.n)
+		return pool_take_next(c, &p, service_holder(c->a, now), &own->ip, e);
+	key = key_make(c->a, KEY_ADDRESS, p.id, own->ip);
+	if (txn_has(c->t, key))
+		return err_set(e, EBUSY,
+		               "address %.*s is already in use; leave out " LABEL_ADDRESS
+		               " to get a free one",
+		               STR_ARG(own->ip));
+	return txn_put_raw(c->t, key, service_holder(c->a, now), e);
+}
+
+/* Its clients would be looked for on that network, not behind the gateway. */
+static int own_check_subnet(struct command_env *c, const struct service_endpoint *now,
+                            struct err *e)
+{
+	struct network net = { 0 };
+	struct cidr subnet;
+	struct ip ip;
+
+	if (!ip_parse(now->own.ip, &ip))
+		return 0;
+	if (network_find(c, now->account, now->entry.network_id, &net, e))
+		return -1;
+	if (!cidr_parse(net.subnet, &subnet) || !cidr_has(subnet, ip))
+		return 0;
+	return err_set(
+		e, EBUSY,
+		"network %.*s overlaps address pool %.*s; use a network with another --subnet",
+		STR_ARG(net.name), STR_ARG(now->own.pool));
+}
+
+static int own_claim(struct command_env *c, struct own_address wanted, struct service_endpoint *now,
+                     struct err *e)
+{
+	if (str_eq(wanted.pool, now->own.pool) && (!wanted.ip.n || str_eq(wanted.ip, now->own.ip)))
+		return 0;
+	if (own_release(c, &now->own, e))
+		return -1;
+	now->own = wanted;
+	return wanted.pool.n ? own_take(c, now, e) : 0;
+}
+
+/* --- ports --- */
+
+static struct str port_key(struct command_env *c, const struct endpoint_port *p)
+{
+	return published_key(c->a, &(struct published_port){ .proto = p->asked.protocol,
+	                                                     .host_port = p->number });
+}
+
+static bool is_among(const struct service_endpoint *s, const struct endpoint_port *p, bool on_nodes)
+{
+	for (const struct endpoint_port *q = s->ports.v; q < s->ports.v + s->ports.n; q++)
+		if (q != p && q->number == p->number &&
+		    str_eq(q->asked.protocol, p->asked.protocol) &&
+		    port_is_on_nodes(s, q) == on_nodes)
+			return true;
+	return false;
+}
+
+/* A key of the service's own does not count. */
+static bool is_taken(struct command_env *c, const struct service_endpoint *was,
+                     const struct service_endpoint *now, const struct endpoint_port *p)
+{
+	struct strs holders = { 0 };
+
+	if (is_among(now, p, true) || is_among(now, p, false))
+		return true;
+	if (!port_is_on_nodes(now, p) || is_among(was, p, true))
+		return false;
+	return txn_keys(c->t, c->a,
+	                arena_printf(c->a, KEY_PORT "/%.*s/%lld/", STR_ARG(p->asked.protocol),
+	                             (long long)p->number),
+	                1, &holders, NULL) ||
+	       holders.n;
+}
+
+static int listeners_check(struct command_env *c, const struct endpoint_port *p, struct err *e)
+{
+	struct strs keys = { 0 };
+
+	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++) {
+		struct node n = { 0 };
+
+		if (txn_get(c->t, c->a, keys.v[i], node_fields, &n, e) < 0)
+			return -1;
+		if (listeners_check_port(&n.listeners, p->asked.protocol, p->number, e)) {
+			e->code = EBUSY;
+			return -1;
+		}
+	}
+	return 0;
+}
+
+/* It keeps the number that it has. On a pool address a new one is the task's, if that is free. */
+static int number_choose(struct command_env *c, const struct service_endpoint *was,
+                         const struct service_endpoint *now, struct endpoint_port *p, struct err *e)
+{
+	for (const struct endpoint_port *q = was->ports.v; q < was->ports.v + was->ports.n; q++) {
+		p->number = q->number;
+		if (!q->asked.published && q->asked.target == p->asked.target &&
+		    str_eq(q->asked.protocol, p->asked.protocol) && !is_taken(c, was, now, p))
+			return 0;
+	}
+	p->number = p->asked.target;
+	if (!port_is_on_nodes(now, p) && !is_taken(c, was, now, p))
+		return 0;
+	for (p->number = CHOSEN_FIRST; p->number <= CHOSEN_LAST; p->number++)
+		if (!is_taken(c, was, now, p))
+			return 0;
+	return err_set(e, EBUSY, "all ports from %d to %d are in use; name one to publish",
+	               CHOSEN_FIRST, CHOSEN_LAST);
+}
+
+static int64_t former_target(const struct service *s, const struct service_port *p)
+{
+	const struct service_ports *before = &s->previous.ports;
+
+	for (size_t i = 0; p->published && i < before->n; i++)
+		if (before->v[i].published == p->published &&
+		    str_eq(before->v[i].protocol, p->protocol))
+			return before->v[i].target;
+	return p->target;
+}
+
+static int numbers_give(struct command_env *c, const struct service *s,
+                        const struct service_endpoint *was, struct service_endpoint *now,
+                        struct err *e)
+{
+	const struct service_ports *asked = &s->spec.ports;
+
+	now->ports.v = arena_new_n(c->a, struct endpoint_port, asked->n);
+	now->ports.n = asked->n;
+	for (size_t i = 0; i < asked->n; i++)
+		now->ports.v[i] = (struct endpoint_port){ asked->v[i], asked->v[i].published,
+			                                  former_target(s, &asked->v[i]) };
+	for (struct endpoint_port *p = now->ports.v; p < now->ports.v + asked->n; p++) {
+		if (!p->asked.published && number_choose(c, was, now, p, e))
+			return -1;
+		if (port_is_on_nodes(now, p) &&
+		    (door_port_check(c, p->asked.protocol, p->number, e) ||
+		     drbd_port_check(c, p->asked.protocol, p->number, e)))
+			return -1;
+		if (is_taken(c, was, now, p))
+			return err_set(
+				e, EBUSY,
+				"port %lld/%.*s is already in use; choose another, or ask for an "
+				"address pool (triton network add)",
+				(long long)p->number, STR_ARG(p->asked.protocol));
+	}
+	return 0;
+}
+
+static int count_ports(void *ctx, struct str key, struct str val)
+{
+	auto_arena a = ARENA_INIT;
+	struct service_endpoint s = { 0 };
+
+	(void)key;
+	if (rec_decode(&a, val, service_endpoint_brief_fields, &s, NULL) == 0)
+		*(size_t *)ctx += s.ports.n;
+	return 0;
+}
+
+/* Each port takes entries in the kernel of every node. */
+static int limit_check(struct command_env *c, const struct service_endpoint *was,
+                       const struct service_endpoint *now, struct err *e)
+{
+	size_t count = now->ports.n - was->ports.n;
+
+	if (now->ports.n <= was->ports.n)
+		return 0;
+	if (txn_scan(c->t, key_prefix(c->a, KEY_ENDPOINT, now->account), STR_NONE, count_ports,
+	             &count, e))
+		return -1;
+	if (count <= PORTS_ACCOUNT)
+		return 0;
+	return err_set(e, EBUSY, "the services of account %.*s would publish %zu ports, at most %d",
+	               STR_ARG(now->account), count, PORTS_ACCOUNT);
+}
+
+static int keys_follow(struct command_env *c, const struct service_endpoint *was,
+                       const struct service_endpoint *now, struct err *e)
+{
+	for (const struct endpoint_port *p = was->ports.v; p < was->ports.v + was->ports.n; p++)
+		if (port_is_on_nodes(was, p) && !is_among(now, p, true) &&
+		    txn_del(c->t, port_key(c, p), e))
+			return -1;
+	for (const struct endpoint_port *p = now->ports.v; p < now->ports.v + now->ports.n; p++)
+		if (port_is_on_nodes(now, p) && !is_among(was, p, true) &&
+		    (listeners_check(c, p, e) ||
+		     txn_put_raw(c->t, port_key(c, p), service_holder(c->a, now), e)))
+			return -1;
+	return 0;
+}
+
+int service_ports_claim(struct command_env *c, const struct service *s,
+                        const struct pairs *container_labels, const struct service_endpoint *was,
+                        struct service_endpoint *now, struct err *e)
+{
+	struct own_address own = { 0 };
+
+	if (own_wanted(c, s, container_labels, was, &own, e) || own_claim(c, own, now, e) ||
+	    own_check_subnet(c, now, e) || numbers_give(c, s, was, now, e) ||
+	    limit_check(c, was, now, e))
+		return -1;
+	return keys_follow(c, was, now, e);
+}
+
+int service_ports_release(struct command_env *c, const struct service_endpoint *was, struct err *e)
+{
+	return own_release(c, &was->own, e)
+	               ?: keys_follow(c, was, &(struct service_endpoint){ 0 }, e);
+}

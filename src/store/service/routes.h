@@ -1,0 +1,63 @@
+/* The door's routes, as they follow from backends, domains and certificates (model/door.h). Reads
+ * the view; everything returned lives in the arena. */
+#ifndef STORE_SERVICE_ROUTES_H
+#define STORE_SERVICE_ROUTES_H
+
+#include "model/door.h"
+#include "store/view.h"
+
+struct door_backends {
+	struct door_backend *v;
+	size_t n;
+};
+
+/* A service's own backend (store/service/backend.h) always needs one, and a container's while it
+ * runs. */
+static inline bool backend_needs_certificate(const struct door_backend *b)
+{
+	return !b->container.n || b->ip.n;
+}
+
+struct route {
+	struct str name, account;
+	struct str secret; /* of a backend that names one, a ready one if possible */
+	struct {
+		const struct door_backend **v;
+		size_t n;
+	} backends;
+	bool owned;  /* false: its account has lost the domain */
+	bool served; /* owned, and within its account's limit */
+	struct certificate certificate;
+};
+
+struct routes {
+	struct door door;
+	struct door_backends backends; /* those of lost nodes are not ready */
+	struct route *v;               /* by name */
+	size_t n;
+};
+
+int door_read(struct view_txn *t, struct arena *a, struct door *out, struct err *e);
+int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct err *e);
+
+/* Sets `served`. The API checks the limit too, but cannot see the names of tasks that start later.
+ */
+void routes_admit(struct routes *all);
+
+int64_t route_ready(const struct route *route); /* how many of its backends */
+
+bool name_is_owned(struct view_txn *t, const struct door *door, struct str account,
+                   struct str name);
+
+/* Domain -> account, of one account or, if that is empty, of all. */
+int domains_read(struct view_txn *t, struct arena *a, struct str account, struct pairs *out,
+                 struct err *e);
+
+bool door_address_is_pooled(struct view_txn *t, struct str address);
+
+/* The account's secret with this name, or false. */
+struct secret;
+bool route_secret(struct view_txn *t, struct arena *a, const struct route *route,
+                  struct secret *out);
+
+#endif

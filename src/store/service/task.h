@@ -1,0 +1,69 @@
+/* Tasks in the leader's transaction: their records follow their containers (task.c), and the
+ * planner's steps are carried out (task_step.c, task_launch.c). Private to store/. */
+#ifndef STORE_SERVICE_TASK_H
+#define STORE_SERVICE_TASK_H
+
+#include "sched/rollout.h"
+#include "store/cmd.h"
+
+/* What placement has to know of a new task's service. */
+struct task_placement {
+	struct str node;    /* of a global task */
+	struct strs copies; /* the node of each task in another slot */
+	struct strs full;   /* nodes that have as many as the service allows */
+};
+
+/* The container `gone` does not count. */
+void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
+                       struct str gone, struct task_placement *out);
+/* Finds the full nodes for a task's existing container, which follows its volume. */
+int task_full_nodes(struct command_env *c, const struct container *ct, struct strs *full,
+                    struct err *e);
+
+struct str alloc_service_id(struct command_env *c); /* also for tasks */
+
+int service_load(struct command_env *c, struct str id, struct service *out, struct err *e);
+/* Plans, saves the service and takes the next steps. Every change of a service passes here, also
+ * the planner's own rollback. EINPROGRESS as command_run(). */
+int service_advance(struct command_env *c, struct service *s, struct err *e);
+/* The record, templates and all else of a removed service go; it has no task left. */
+int service_forget(struct command_env *c, const struct service *s, struct err *e);
+int service_event(struct command_env *c, const struct service *s, const char *action,
+                  struct err *e);
+/* `due_ns` 0: never. */
+int service_due(struct command_env *c, struct str account, struct str id, int64_t due_ns,
+                struct err *e);
+/* EPERM if a service of the network's account is on it. */
+int services_check_network(struct command_env *c, const struct network *n, struct err *e);
+/* EBUSY while the account has a service. */
+int services_forget_account(struct command_env *c, struct str login, struct err *e);
+
+int task_save(struct command_env *c, const struct task *t, struct err *e);
+/* Returns whether no node that is up still has a connection to a task that has left the rotation.
+ */
+bool task_is_released_by_all(struct command_env *c, const struct task *t);
+typedef bool task_test_fn(const struct task *t);
+bool task_has_sibling(struct command_env *c, const struct task *t, task_test_fn *test);
+/* Takes a task out of the rotation until its container has stopped. */
+int task_withdraw(struct command_env *c, struct task *t, struct err *e);
+bool task_has_requests(struct command_env *c, const struct task *t); /* after task_withdraw() */
+/* After its next start, the container's port must open before it serves. The caller saves it. */
+int task_probe_again(struct command_env *c, struct container *ct, struct err *e);
+/* Both do nothing for a container that is no task. */
+int task_container_changed(struct command_env *c, const struct container *ct, struct err *e);
+int task_container_removed(struct command_env *c, const struct container *ct, struct err *e);
+bool task_awaits_volume(struct command_env *c, struct str account, struct str volume);
+/* EBUSY, naming `what`, for a task's container. */
+int task_refuse(const struct container *ct, const char *what, struct err *e);
+/* Failover of a task: its container is removed, and the planner fills the slot. */
+int task_abandon(struct command_env *c, const struct container *ct, struct err *e);
+
+/* A refusal is no error: it is noted in the task, with the time of the next attempt. */
+int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
+                struct err *e);
+
+/* Runs another command inside this one, with its checks and its undo. */
+int command_nest(struct command_env *c, int cmd, const struct field *f, const void *in,
+                 struct str *result, struct err *e);
+
+#endif

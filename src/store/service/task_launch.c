@@ -1,0 +1,219 @@
+/* From a pending task to a container that starts. See task.h. */
+#include "store/service/task.h"
+
+#include "base/map.h"
+#include "codec/rec.h"
+#include "model/placeholder.h"
+#include "model/rbac.h"
+#include "store/sites.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+static int values_of(struct command_env *c, const struct service *s, const struct task *t,
+                     struct str node_id, struct placeholder_values *v, struct err *e)
+{
+	struct node node = { 0 };
+
+	if (node_id.n &&
+	    txn_get(c->t, c->a, key_make(c->a, KEY_NODE, node_id), node_fields, &node, e) < 0)
+		return -1;
+	*v = (struct placeholder_values){
+		.service_id = s->id,
+		.service_name = s->spec.name,
+		.task_id = t->id,
+		.task_name = task_name(c->a, s, t),
+		.task_slot = mode_is_global(s->spec.mode)
+		                     ? t->node
+		                     : arena_printf(c->a, "%lld", (long long)t->slot),
+		.node_id = node.id,
+		.node_hostname = node.name,
+		.node_os = STR("linux"),
+		.node_architecture = node.arch,
+	};
+	return 0;
+}
+
+/* Placement needs the names of the volumes. */
+static int prepare(struct command_env *c, const struct service *s, const struct task *t,
+                   struct container_create *out, struct err *e)
+{
+	struct task_template template = { 0 };
+	struct container *ct = &out->c;
+	struct placeholder_values v;
+	int found = txn_get(c->t, c->a, task_template_key(c->a, s, t->template),
+	                    task_template_fields, &template, e);
+
+	if (found <= 0 || values_of(c, s, t, t->node, &v, e))
+		return found ? -1 : err_set(e, ENOENT, "the task's template is gone");
+	*out = (struct container_create){ template.container, v.task_name };
+	ct->task.service = s->id;
+	ct->task.id = t->id;
+	pairs_set(c->a, &ct->config.labels, STR(LABEL_SERVICE_ID), s->id);
+	pairs_set(c->a, &ct->config.labels, STR(LABEL_SERVICE_NAME), s->spec.name);
+	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK), STR(""));
+	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK_ID), t->id);
+	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK_NAME), v.task_name);
+	for (size_t i = 0; i < ct->host.mounts.n; i++)
+		if (str_is(ct->host.mounts.v[i].type, "volume"))
+			ct->host.mounts.v[i].source =
+				placeholders_expand(c->a, ct->host.mounts.v[i].source, &v);
+	for (size_t i = 0; i < ct->mounts.n; i++) {
+		struct mount_point *m = &ct->mounts.v[i];
+
+		if (!str_is(m->type, "volume") || !m->name.n)
+			continue;
+		m->name = placeholders_expand(c->a, m->name, &v);
+		if (volume_name_check(m->name, e))
+			return -1;
+	}
+	return 0;
+}
+
+/* What can be said only once the node is chosen. */
+static int complete(struct command_env *c, const struct service *s, const struct task *t,
+                    struct container *ct, struct err *e)
+{
+	struct placeholder_values v;
+
+	if (values_of(c, s, t, ct->node, &v, e))
+		return -1;
+	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK_NODE), ct->node);
+	ct->config.hostname = str_head(placeholders_expand(c->a, ct->config.hostname, &v), 64);
+	for (size_t i = 0; i < ct->config.env.n; i++)
+		ct->config.env.v[i] = placeholders_expand(c->a, ct->config.env.v[i], &v);
+	return txn_put(c->t, key_make(c->a, KEY_CONTAINER, ct->account, ct->id), container_fields,
+	               ct, e);
+}
+
+void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
+                       struct str gone, struct task_placement *out)
+{
+	struct map counts = { 0 };
+
+	*out = (struct task_placement){ .node = t->node };
+	for (size_t i = 0; i < r->tasks.n && !t->node.n; i++) {
+		const struct task *other = &r->tasks.v[i];
+		size_t there;
+
+		if (!other->container.n || task_has_ended(other) || str_eq(other->container, gone))
+			continue;
+		if (other->slot != t->slot && other->goal == GOAL_RUN)
+			strs_add(a, &out->copies, other->node);
+		there = map_count(&counts, other->node) + 1;
+		map_count_set(&counts, other->node, there);
+		if ((int64_t)there == r->service->spec.max_per_node)
+			strs_add(a, &out->full, other->node);
+	}
+	map_release(&counts);
+}
+
+/* On failure the caller undoes what was written. `t` is the task as it is afterwards. */
+static int start(struct command_env *c, const struct rollout *r, struct task *t, struct str gone,
+                 struct err *e)
+{
+	struct command_env inner = *c;
+	struct task_placement placement;
+	struct container_create create;
+	struct container ct = { 0 };
+	struct role_tags tags = { 0 };
+	struct str created;
+
+	if (txn_get(c->t, c->a, role_tags_key(c->a, t->account, STR("services"), t->service),
+	            role_tags_fields, &tags, e) < 0)
+		return -1;
+	task_placement_of(c->a, r, t, gone, &placement);
+	inner.placement = &placement;
+	inner.roles = tags.roles;
+	if (prepare(c, r->service, t, &create, e) ||
+	    command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, &created,
+	                 e) ||
+	    rec_decode(c->a, created, container_fields, &ct, e) ||
+	    complete(c, r->service, t, &ct, e))
+		return -1;
+	t->container = ct.id;
+	t->node = ct.node;
+	t->probed = ct.task.probe_port != 0;
+	ct.want = WANT_RUNNING; /* as it is about to be */
+	t->anchored = !container_moves(&ct);
+	if (task_save(c, t, e))
+		return -1;
+	return command_nest(c, CMD_CONTAINER_START, by_id_fields, &(struct by_id){ ct.id }, NULL,
+	                    e);
+}
+
+/* Returns 1 if the task has started, and 0 if it was refused. With `trial` nothing is kept, and the
+ * container `gone` is taken to be removed. */
+static int attempt(struct command_env *c, const struct rollout *r, struct task *t, bool trial,
+                   struct str gone, struct err *why, struct err *e)
+{
+	struct txn_mark mark = txn_mark(c->t);
+	int64_t events = *c->event_n;
+	struct container old = { 0 };
+	struct task started = *t;
+	bool works = !(gone.n &&
+	               (container_load(c, gone, &old, why) || container_forget(c, &old, why))) &&
+	             start(c, r, &started, gone, why) == 0;
+
+	if (works && !trial) {
+		*t = started;
+		return 1;
+	}
+	if (!works && (why->code == EINPROGRESS || c->t->broken))
+		return err_set(e, why->code, "%s", why->msg);
+	*c->event_n = events;
+	return txn_undo(c->t, mark, e) ? -1 : works;
+}
+
+static struct str awaited_volume(struct command_env *c, const struct service *s,
+                                 const struct task *t)
+{
+	struct container_create create;
+	struct reach reach;
+	struct err ignored;
+
+	if (prepare(c, s, t, &create, &ignored))
+		return STR_NONE;
+	create.c.account = s->account;
+	if (reach_read(command_state(c), &create.c, REACH_ELSEWHERE, &reach, &ignored))
+		return STR_NONE;
+	return reach.home_is_down ? reach.site->volume.name : STR_NONE;
+}
+
+static int refuse(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
+                  struct err *why, struct err *e)
+{
+	struct task *t = &r->tasks.v[step->task], former = *t;
+	int rc;
+
+	t->refusals++;
+	t->error = arena_str(c->a, str_of(why->msg));
+	/* The image of a version before the previous one may have been pruned. */
+	if (why->code == ENOENT && !str_eq(t->template, r->service->spec.template))
+		t->error = arena_printf(c->a, "%s; deploy a version that works", why->msg);
+	t->not_before.ns = c->now_ns + MIN(t->refusals * NS_PER_SECOND, RETRY_MAX_NS);
+	t->awaits = awaited_volume(c, r->service, t);
+	former.template = step->former;
+	rc = step->former.n ? attempt(c, r, &former, true, step->replaces, why, e) : 0;
+	t->unfit = rc > 0;
+	return rc < 0 ? -1 : 0;
+}
+
+int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
+                struct err *e)
+{
+	struct task *t = &r->tasks.v[step->task];
+	struct err why = { 0 };
+	int rc;
+
+	t->unfit = false;
+	t->awaits = t->error = STR_NONE;
+	rc = step->may_start ? attempt(c, r, t, false, STR_NONE, &why, e) : 0;
+	if (rc)
+		return rc < 0 ? -1 : 0;
+	rc = step->replaces.n ? attempt(c, r, t, true, step->replaces, &why, e) : 0;
+	t->fits = rc > 0;
+	if (rc < 0 || (!t->fits && refuse(c, r, step, &why, e)))
+		return -1;
+	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
+}

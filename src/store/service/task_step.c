@@ -1,0 +1,335 @@
+/* One round of a service: read, plan, save, and carry out the steps. See task.h. */
+#include "store/service/task.h"
+
+#include "codec/rec.h"
+#include "model/keys.h"
+#include "sched/rules.h"
+#include "store/image_choice.h"
+#include "store/ledger.h"
+#include "store/pool.h"
+#include "store/secret_use.h"
+#include "store/service/backend.h"
+#include "store/service/endpoint.h"
+#include "store/sites.h"
+
+#include <errno.h>
+
+/* Others wait for the leader meanwhile, so the rest is left to the next round. */
+#define LAUNCHES_MAX 32
+#define ROUND_BYTES  (1 << 20)
+
+struct reading {
+	struct arena *a;
+	const struct field *fields;
+	size_t size;
+	struct field_list list;
+	struct err *e;
+};
+
+static int read_one(void *ctx, struct str key, struct str val)
+{
+	struct reading *r = ctx;
+	void *one;
+
+	(void)key;
+	r->list.v = arena_more(r->a, r->list.v, r->list.n, r->size);
+	one = memset((char *)r->list.v + r->list.n++ * r->size, 0, r->size);
+	return rec_decode(r->a, arena_str(r->a, val), r->fields, one, r->e);
+}
+
+static int tasks_read(struct command_env *c, struct rollout *r, struct err *e)
+{
+	struct reading all = {
+		.a = c->a, .fields = task_fields, .size = sizeof(struct task), .e = e
+	};
+
+	if (txn_scan(c->t, key_prefix(c->a, KEY_TASK, r->service->account, r->service->id),
+	             STR_NONE, read_one, &all, e))
+		return -1;
+	r->tasks = (struct tasks){ all.list.v, all.list.n };
+	return 0;
+}
+
+int task_full_nodes(struct command_env *c, const struct container *ct, struct strs *full,
+                    struct err *e)
+{
+	struct service s = { 0 };
+	struct rollout r = { .service = &s };
+	struct task_placement placement;
+
+	if (txn_get(c->t, c->a, service_key(c->a, ct->account, ct->task.service), service_fields,
+	            &s, e) < 0)
+		return -1;
+	if (mode_is_global(s.spec.mode))
+		s.spec.max_per_node = 1;
+	if (!s.spec.max_per_node || ct->want != WANT_RUNNING)
+		return 0;
+	if (tasks_read(c, &r, e))
+		return -1;
+	/* A move that is being tried has changed the containers' records, but not the tasks'. */
+	for (struct task *t = r.tasks.v; t < r.tasks.v + r.tasks.n; t++) {
+		struct str key = key_make(c->a, KEY_CONTAINER, t->account, t->container);
+		struct container other = { 0 };
+
+		if (t->container.n &&
+		    txn_get(c->t, c->a, key, container_place_fields, &other, e) < 0)
+			return -1;
+		t->node = other.node;
+	}
+	task_placement_of(c->a, &r, &(struct task){ 0 }, ct->id, &placement);
+	*full = placement.full;
+	return 0;
+}
+
+static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
+{
+	struct reading all = {
+		.a = c->a, .fields = node_fields, .size = sizeof(struct node), .e = e
+	};
+	struct task_template template = { 0 };
+	struct rollout_node *nodes;
+	struct image_choice images;
+	struct rules rules;
+	bool runs_somewhere = false;
+
+	if (txn_scan(c->t, STR(KEY_NODE "/"), STR_NONE, read_one, &all, e) ||
+	    txn_get(c->t, c->a, task_template_key(c->a, r->service, r->service->spec.template),
+	            task_template_fields, &template, e) < 0 ||
+	    rules_of(c->a, &template.container.config.labels, LABEL_CONSTRAINTS, &rules, e))
+		return -1;
+	template.container.account = r->service->account;
+	if (image_choice_load(c, &template.container, &images, e))
+		return -1;
+	r->nodes = nodes = arena_new_n(c->a, struct rollout_node, all.list.n);
+	r->node_count = all.list.n;
+	for (size_t i = 0; i < all.list.n; i++) {
+		const struct node *n = (const struct node *)all.list.v + i;
+
+		nodes[i] = (struct rollout_node){
+			.id = n->id,
+			.lost = str_is(n->state, "lost"),
+			.drained = node_is_leaving(n),
+			.returns = !str_is(n->availability, "drain"),
+		};
+		for (size_t k = 0; k < rules.n; k++)
+			nodes[i].excluded |= !rules.v[k].soft && !rule_meets(&rules.v[k], n);
+		runs_somewhere = runs_somewhere ||
+		                 (!nodes[i].excluded && image_choice_for(c, &images, n->id));
+	}
+	/* Otherwise a global service gets pending tasks, which say why. */
+	for (size_t i = 0;
+	     runs_somewhere && mode_is_global(r->service->spec.mode) && i < all.list.n; i++)
+		nodes[i].excluded |= !image_choice_for(c, &images, nodes[i].id);
+	return 0;
+}
+
+/* Volumes move, so what keeps a task on a drained node is found out in each round. */
+static int anchors_read(struct command_env *c, struct rollout *r, struct err *e)
+{
+	struct strs drained = { 0 };
+
+	for (size_t i = 0; i < r->node_count; i++)
+		if (r->nodes[i].drained)
+			strs_add(c->a, &drained, r->nodes[i].id);
+	for (struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
+		struct container ct = { 0 };
+		struct reach reach;
+
+		if (!t->container.n || !strs_has(&drained, t->node))
+			continue;
+		if (container_load(c, t->container, &ct, e) ||
+		    reach_read(command_state(c), &ct, REACH_ELSEWHERE, &reach, e))
+			return -1;
+		t->anchored = reach.cost != REACH_FREE;
+	}
+	return 0;
+}
+
+/* The revision; 0: it does not drain. */
+static int64_t draining_since(struct command_env *c, const struct task *t)
+{
+	int64_t since = 0;
+	struct str val;
+
+	if (t->draining.ns && !t->signalled &&
+	    txn_get_raw(c->t, key_make(c->a, KEY_TASK_DRAINING, t->account, t->service, t->id),
+	                &val, NULL) == 1)
+		str_to_i64(val, &since);
+	return since;
+}
+
+static int releases_read(struct command_env *c, struct rollout *r, struct err *e)
+{
+	struct task_release *of = arena_new_n(c->a, struct task_release, r->node_count);
+
+	for (size_t i = 0; i < r->node_count; i++)
+		if (txn_get(c->t, c->a, key_make(c->a, KEY_TASK_RELEASE, r->nodes[i].id),
+		            task_release_fields, &of[i], e) < 0)
+			return -1;
+	for (struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
+		int64_t since = draining_since(c, t);
+
+		for (size_t i = 0; since && i < r->node_count; i++)
+			if (task_is_released(&of[i], t->id, since))
+				strs_add(c->a, &t->released_by, r->nodes[i].id);
+	}
+	return 0;
+}
+
+bool task_is_released_by_all(struct command_env *c, const struct task *t)
+{
+	int64_t since = draining_since(c, t);
+	struct strs nodes = { 0 };
+
+	if (since && txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &nodes, NULL))
+		return false;
+	for (size_t i = 0; i < nodes.n; i++) {
+		struct str id = str_drop(nodes.v[i], sizeof KEY_NODE);
+		struct task_release of = { 0 };
+
+		txn_get(c->t, c->a, key_make(c->a, KEY_TASK_RELEASE, id), task_release_fields, &of,
+		        NULL);
+		if (!task_is_released(&of, t->id, since) && !place_lost(c, id))
+			return false;
+	}
+	return true;
+}
+
+static int rotate(struct command_env *c, const struct task *t, struct err *e)
+{
+	struct container ct = { 0 };
+
+	if (!t->container.n)
+		return 0;
+	if (container_load(c, t->container, &ct, e))
+		return -1;
+	ct.task.serving = t->serving;
+	return container_save(c, &ct, e)
+	               ?: event_container(c, &ct, t->serving ? "serving" : "draining", NULL, e);
+}
+
+static int tasks_save(struct command_env *c, const struct rollout *r, const bool *served,
+                      struct err *e)
+{
+	for (size_t i = 0; i < r->tasks.n; i++) {
+		struct task *t = &r->tasks.v[i];
+		bool was = t->id.n && served[i];
+
+		if (!t->id.n)
+			t->id = alloc_service_id(c);
+		if (task_save(c, t, e) || (t->serving != was && rotate(c, t, e)))
+			return -1;
+	}
+	return 0;
+}
+
+static int stop(struct command_env *c, struct task *t, struct err *e)
+{
+	const struct container_stop stop = { .id = t->container };
+	struct err why;
+
+	t->signalled = true;
+	if (task_save(c, t, e))
+		return -1;
+	if (command_nest(c, CMD_CONTAINER_STOP, container_stop_fields, &stop, NULL, &why) == 0 ||
+	    why.code == EALREADY)
+		return 0;
+	return err_set(e, why.code, "%s", why.msg);
+}
+
+static int retire(struct command_env *c, struct task *t, struct container *ct, struct err *e)
+{
+	t->retired = true;
+	t->endpoints.n = 0;
+	for (size_t i = 0; i < ct->endpoints.n; i++)
+		if (free_address(c, &ct->endpoints.v[i], ct->id, e))
+			return -1;
+	if (task_save(c, t, e) || own_address_release(c, ct, e) || place_book(c, ct, -1, e) ||
+	    ledger_container_removed(c, ct, e))
+		return -1;
+	ct->endpoints.n = 0;
+	ct->own = (struct own_address){ 0 };
+	ct->task.retired = true;
+	return container_save(c, ct, e);
+}
+
+static int step_take(struct command_env *c, const struct rollout *r,
+                     const struct rollout_step *step, struct err *e)
+{
+	struct task *t = &r->tasks.v[step->task];
+	struct container ct = { 0 };
+
+	if (step->kind == STEP_LAUNCH)
+		return task_launch(c, r, step, e);
+	if (step->kind == STEP_STOP)
+		return stop(c, t, e);
+	if (step->kind == STEP_DROP)
+		return txn_del(c->t, task_key(c->a, t->account, t->service, t->id), e);
+	if (container_load(c, t->container, &ct, e))
+		return -1;
+	if (step->kind == STEP_RETIRE)
+		return retire(c, t, &ct, e);
+	return ct.want == WANT_REMOVED && !place_lost(c, ct.node) ? 0 : task_abandon(c, &ct, e);
+}
+
+static int steps_take(struct command_env *c, const struct rollout *r, struct err *e)
+{
+	size_t until = txn_set(c->t).n + ROUND_BYTES, launches = 0;
+
+	for (size_t i = 0; i < r->step_count; i++) {
+		launches += r->steps[i].kind == STEP_LAUNCH;
+		if (launches > LAUNCHES_MAX || txn_set(c->t).n > until)
+			return service_due(c, r->service->account, r->service->id, c->now_ns, e);
+		if (step_take(c, r, &r->steps[i], e))
+			return -1;
+	}
+	return 0;
+}
+
+static int templates_prune(struct command_env *c, const struct rollout *r, struct err *e)
+{
+	const struct service *s = r->service;
+	struct str prefix = key_prefix(c->a, KEY_TASK_TEMPLATE, s->account, s->id);
+	struct strs keys;
+
+	if (txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++) {
+		struct str hash = str_drop(keys.v[i], prefix.n);
+		bool used = str_eq(hash, s->spec.template) || str_eq(hash, s->previous.template);
+
+		for (size_t k = 0; !used && k < r->tasks.n; k++)
+			used = str_eq(hash, r->tasks.v[k].template);
+		if (!used && (txn_del(c->t, keys.v[i], e) ||
+		              (template_has_secrets(hash) && secrets_collect(c, e))))
+			return -1;
+	}
+	return 0;
+}
+
+int service_advance(struct command_env *c, struct service *s, struct err *e)
+{
+	struct rollout r = { .service = s, .now_ns = c->now_ns };
+	int64_t state = s->status.state;
+	struct strs left;
+	bool *served;
+
+	if (tasks_read(c, &r, e) || nodes_read(c, &r, e) || releases_read(c, &r, e))
+		return -1;
+	if (anchors_read(c, &r, e))
+		return -1;
+	served = arena_new_n(c->a, bool, r.tasks.n);
+	for (size_t i = 0; i < r.tasks.n; i++)
+		served[i] = r.tasks.v[i].serving;
+	rollout_plan(c->a, &r);
+	if (door_service_follow(c, &r, e))
+		return -1;
+	if (txn_put(c->t, service_key(c->a, s->account, s->id), service_fields, s, e) ||
+	    (s->status.state != state && !s->removed && service_event(c, s, "update", e)) ||
+	    service_due(c, s->account, s->id, r.due_ns, e) || tasks_save(c, &r, served, e) ||
+	    service_endpoint_follow(c, &r, e) || steps_take(c, &r, e) ||
+	    templates_prune(c, &r, e) ||
+	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_TASK, s->account, s->id), 1, &left, e))
+		return -1;
+	return s->removed && !left.n ? service_forget(c, s, e) : 0;
+}

@@ -1,0 +1,241 @@
+#include "store/service/task.h"
+
+#include "model/billing.h"
+#include "model/failover.h"
+#include "model/room.h"
+#include "unit/store/fixture.h"
+
+static struct fixture f;
+static struct service_put put;
+
+static void open_datacenter(int64_t records)
+{
+	fixture_open(&f);
+	for (int i = 1; i <= 2; i++) {
+		f.node = arena_printf(&f.a, "node%d", i);
+		REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
+		               { .id = f.node,
+		                 .name = f.node,
+		                 .cpus = 8,
+		                 .memory = 8LL << 30,
+		                 .disk = 800LL << 30,
+		                 .records = records }),
+		           f.e);
+	}
+	put.spec = (struct service_spec){ .name = STR("web"),
+		                          .replicas = 1,
+		                          .template = STR("one"),
+		                          .restart.condition = RESTART_NONE };
+	put.template.container.image_id = f.image_id;
+}
+
+static int deploy(void)
+{
+	struct by_id done = { 0 };
+
+	if (fixture_run(&f, CMD_SERVICE_PUT, service_put_fields, &put, by_id_fields, &done))
+		return -1;
+	put.id = done.id;
+	put.version++;
+	return 0;
+}
+
+static void step(void)
+{
+	REQUIRE_OK(RUN(&f, CMD_SERVICE_STEP, by_id, { put.id }), f.e);
+}
+
+static struct task task_with(int64_t serial)
+{
+	struct task t = { 0 };
+	struct strs keys;
+	struct txn txn;
+
+	REQUIRE_OK(txn_begin(&txn, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_keys(&txn, &f.a, STR(KEY_TASK "/"), SIZE_MAX, &keys, &f.e), f.e);
+	txn_abort(&txn);
+	for (size_t i = 0; i < keys.n && t.serial != serial; i++) {
+		t = (struct task){ 0 };
+		fixture_get(&f, keys.v[i], task_fields, &t);
+	}
+	REQUIRE(t.serial == serial);
+	return t;
+}
+
+static struct task started(int64_t serial)
+{
+	f.node = task_with(serial).node;
+	fixture_started(&f, task_with(serial).container);
+	step();
+	return task_with(serial);
+}
+
+static int64_t booked(struct str node)
+{
+	struct node_room room = { 0 };
+
+	fixture_get(&f, key_make(&f.a, "R", node, STR_NONE, STR_NONE), node_room_fields, &room);
+	return room.containers;
+}
+
+TEST(services_wait_for_the_upgrade)
+{
+	open_datacenter(RECORDS_SERVICES - 1);
+	CHECK_ERR(deploy(), f.e, "finish the upgrade");
+}
+
+TEST(an_update_of_an_older_version_is_refused)
+{
+	open_datacenter(RECORDS_SERVICES);
+	REQUIRE_OK(deploy(), f.e);
+	put.version = 0;
+	CHECK_ERR(deploy(), f.e, "out of sequence");
+}
+
+TEST(an_ended_task_keeps_its_container_but_no_room_address_or_tally)
+{
+	struct task t;
+
+	open_datacenter(RECORDS_SERVICES);
+	REQUIRE_OK(deploy(), f.e);
+	t = started(1);
+	CHECK(t.serving && fixture_event(&f, "serving"));
+	CHECK_INT(booked(t.node) + fixture_count(&f, "A/") + fixture_count(&f, KEY_TALLY), 3);
+	fixture_exited(&f, t.container, 1);
+	step();
+	CHECK(fixture_container(&f, t.container).task.retired);
+	CHECK_INT(booked(t.node) + fixture_count(&f, "A/") + fixture_count(&f, KEY_TALLY), 0);
+	CHECK_ERR(RUN(&f, CMD_CONTAINER_START, by_id, { t.container }), f.e, "task of a service");
+
+	REQUIRE_OK(RUN(&f, CMD_SERVICE_REMOVE, by_id, { put.id }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report, { .id = t.container, .removed = true }),
+	           f.e);
+	step();
+	CHECK_INT(booked(t.node), 0);
+	CHECK_INT(fixture_count(&f, KEY_SERVICE "/") + fixture_count(&f, KEY_TASK_TEMPLATE "/") +
+	                  fixture_count(&f, KEY_SERVICE_DUE "/"),
+	          0);
+}
+
+TEST(max_replicas_holds_during_an_update)
+{
+	struct task old;
+
+	open_datacenter(RECORDS_SERVICES);
+	put.spec.replicas = 3;
+	put.spec.max_per_node = 1;
+	put.spec.update = (struct update_policy){ .parallelism = 1, .start_first = true };
+	REQUIRE_OK(deploy(), f.e);
+	CHECK(strstr(arena_cstr(&f.a, task_with(3).error), "2 have the most replicas"));
+	old = started(1);
+	started(2);
+	put.spec.replicas = 2;
+	put.spec.template = STR("two");
+	REQUIRE_OK(deploy(), f.e);
+	CHECK(task_with(4).fits && !task_with(4).container.n);
+	CHECK_INT(booked(STR("node1")) + booked(STR("node2")), 2);
+
+	step();
+	for (int i = 1; i <= 2; i++) {
+		f.node = arena_printf(&f.a, "node%d", i);
+		REQUIRE_OK(RUN(&f, CMD_TASK_RELEASE, task_release, { .revision = 1 }), f.e);
+		step();
+		REQUIRE_OK(RUN(&f, CMD_TASK_RELEASE, task_release, { INT64_MAX, { &old.id, 1 } }),
+		           f.e);
+		step();
+		CHECK(!task_with(1).serving && !task_with(1).signalled);
+		REQUIRE_OK(RUN(&f, CMD_TASK_RELEASE, task_release, { .revision = INT64_MAX }), f.e);
+		step();
+	}
+	CHECK_INT(fixture_container(&f, old.container).want, WANT_STOPPED);
+	f.node = old.node;
+	fixture_exited(&f, old.container, 0);
+	step();
+	CHECK_STR(task_with(4).node, old.node);
+}
+
+TEST(a_task_with_a_named_volume_waits_for_its_lost_node)
+{
+	struct mount_point mount = { .type = STR("volume"), .name = STR("data-{{.Task.Slot}}") };
+	struct task t;
+
+	open_datacenter(RECORDS_SERVICES);
+	put.template.container.mounts = (struct mount_points){ &mount, 1 };
+	REQUIRE_OK(deploy(), f.e);
+	t = started(1);
+	CHECK(fixture_has(&f, STR("v/alice/data-1")));
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = t.node, .state = STR("lost") }),
+	           f.e);
+	CHECK_ERR(RUN(&f, CMD_CONTAINER_MOVE, container_move,
+	              { t.container, t.account, t.node, true, false }),
+	          f.e, "cannot move");
+	step();
+	CHECK(!task_with(1).serving);
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = t.node, .state = STR("up") }), f.e);
+	step();
+	CHECK(task_with(1).serving);
+	CHECK_INT(fixture_count(&f, KEY_TASK "/"), 1);
+}
+
+static int deploy_schedule(const char *interval)
+{
+	static struct mount_point m;
+
+	m = (struct mount_point){ .type = STR("volume"),
+		                  .name = STR("data"),
+		                  .destination = STR("/d") };
+	pairs_set(&f.a, &m.options, STR("snapshot"), str_of(interval));
+	put.template.container.mounts = (struct mount_points){ &m, 1 };
+	put.spec.template = str_of(interval);
+	return deploy();
+}
+
+static int set_failover(const char *value)
+{
+	struct pair option = { STR("failover"), str_of(value) };
+
+	return RUN(&f, CMD_VOLUME_SET, volume, { .name = STR("data"), .options = { &option, 1 } });
+}
+
+TEST(a_change_of_schedule_waits_for_the_upgrade)
+{
+	open_datacenter(RECORDS_SCHEDULES - 1);
+	REQUIRE_OK(deploy_schedule("1h"), f.e);
+	CHECK_ERR(deploy_schedule("15m"), f.e, "finish the upgrade");
+	REQUIRE_OK(deploy_schedule("60m"), f.e);
+}
+
+TEST(a_change_of_schedule_takes_a_right_and_reaches_running_containers)
+{
+	struct task t;
+
+	open_datacenter(RECORDS_SCHEDULES);
+	put.keep_schedules = true;
+	REQUIRE_OK(deploy_schedule("1h"), f.e);
+	t = started(1);
+	CHECK_ERR(deploy_schedule("1s"), f.e, "deletevolume");
+	REQUIRE_OK(set_failover("snapshot"), f.e);
+	CHECK(volume_fails_over(&fixture_container(&f, t.container).mounts.v[0].options));
+	REQUIRE_OK(set_failover("off"), f.e);
+	CHECK(!volume_fails_over(&fixture_container(&f, t.container).mounts.v[0].options));
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = t.node, .state = STR("lost") }),
+	           f.e);
+	CHECK_ERR(set_failover("snapshot"), f.e, "too late");
+}
+
+TEST(a_second_deploy_of_the_same_version_does_not_stall_its_trial)
+{
+	open_datacenter(RECORDS_SERVICES);
+	put.spec.update = (struct update_policy){ .start_first = true, .monitor_ns = 5000000000 };
+	REQUIRE_OK(deploy(), f.e);
+	started(1);
+	put.spec.template = STR("two");
+	REQUIRE_OK(deploy(), f.e);
+	started(2);
+	REQUIRE_OK(deploy(), f.e);
+	step();
+	CHECK(task_with(1).serving);
+	f.now_ns += put.spec.update.monitor_ns;
+	step();
+	CHECK(!task_with(1).serving && task_with(2).serving);
+}
