@@ -208,7 +208,8 @@ def leftovers(world, node):
 
 
 def nothing_is_left(world):
-    keys = [json.loads(line)["key"] for line in ask("operator state dump --json").splitlines()]
+    # Records have random bytes, and splitlines() would break at a U+0085 among them.
+    keys = [json.loads(line)["key"] for line in ask("operator state dump --json").split("\n")[:-1]]
     left = [key for key in keys if re.match("(c|v|O|service|template|task|snapplan)/", key)]
     left += [str(thing) for node in world.nodes for thing in leftovers(world, node)]
     require(not left, TRUTH, "these are left:\n  " + "\n  ".join(left))
