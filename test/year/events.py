@@ -371,6 +371,7 @@ def amid_deploy(world, rng):
     service = pick(rng, [service for service in world.services if not service.one_per_node])
     allow_gaps(world, [service])
     service.build()
+    eventually(lambda: checks.nodes_agree(world))  # until then only one node has the image
     service.deploy()
     rng.choice([drain, drain_with_data, reboot, rotation, power_cut, partition])(world, rng)
 
