@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/param.h>
@@ -22,6 +23,9 @@
 #define OUTPUT_MAX   (64 << 20)
 #define ERRORS_MAX   4096
 #define STOP_WAIT_MS 5000
+#define POLL_MS      20
+#define RETRIES_MAX  2 /* of a listing; restic 0.18 would go on for 15 minutes */
+#define RETRYING     "retrying after"
 
 static const char *s3_location(struct arena *a, struct str path)
 {
@@ -120,11 +124,59 @@ static int explain(struct restic *r, struct err *e)
 	return err_set(e, ECOMM, "%s: restic: %.*s", r->dest, STR_ARG(table_clean(r->a, said)));
 }
 
+/* Leaves the child to be reaped. */
+static bool is_running(const struct restic *r)
+{
+	siginfo_t info = { 0 };
+
+	return waitid(P_PID, (id_t)r->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 && !info.si_pid;
+}
+
+/* Returns how many retries the child has reported lately, and the last one's cause. */
+static size_t count_retries(struct restic *r, struct str *cause)
+{
+	struct str rest = tail_of(r, r->errors, ERRORS_MAX), line, pause;
+	size_t count = 0;
+
+	while (str_next(&rest, '\n', &line)) {
+		ptrdiff_t at = str_find_str(line, STR(RETRYING));
+
+		count += at >= 0 && str_cut(str_drop(line, (size_t)at), ':', &pause, cause);
+	}
+	*cause = table_clean(r->a, str_trim(*cause));
+	return count;
+}
+
+/* Waits for the child's end, and tells the user of its retries. Fails if there are `limit` of them;
+ * the child then still runs. */
+static int watch(struct restic *r, size_t limit, struct err *e)
+{
+	for (off_t seen = 0; is_running(r); clock_sleep_ms(POLL_MS)) {
+		struct str cause = STR_NONE;
+		struct stat st;
+		size_t count;
+
+		if (fstat(r->errors, &st) || st.st_size == seen)
+			continue;
+		seen = st.st_size;
+		count = count_retries(r, &cause);
+		if (count >= limit && str_contains(cause, "bucket") &&
+		    str_contains(cause, "does not exist"))
+			return err_set(e, ENOENT, "there are no backups in %s", r->dest);
+		if (count >= limit)
+			return err_set(e, ECOMM, "%s: restic: %.*s", r->dest, STR_ARG(cause));
+		if (count)
+			fprintf(stderr, "%s: restic tries again: %.*s\n", r->dest, STR_ARG(cause));
+	}
+	return 0;
+}
+
 static int finish(struct restic *r, struct err *e)
 {
 	int status;
 
 	fd_close(&r->stream);
+	watch(r, SIZE_MAX, NULL);
 	status = subprocess_wait(r->pid);
 	r->pid = 0;
 	return status ? explain(r, e) : 0;
@@ -139,7 +191,6 @@ void restic_abort(struct restic *r, struct err *e)
 {
 	struct pollfd stream = { r->stream, POLLRDHUP, 0 };
 	int64_t until_ms = clock_mono_ms() + STOP_WAIT_MS;
-	siginfo_t info = { 0 };
 
 	if (r->pid <= 0)
 		return;
@@ -149,11 +200,10 @@ void restic_abort(struct restic *r, struct err *e)
 	}
 	/* The stream stays open until it is gone: its end would complete the backup. */
 	kill(r->pid, SIGINT);
-	while (waitid(P_PID, (id_t)r->pid, &info, WEXITED | WNOHANG | WNOWAIT) == 0 &&
-	       !info.si_pid) {
+	while (is_running(r)) {
 		if (clock_mono_ms() > until_ms)
 			kill(r->pid, SIGKILL);
-		clock_sleep_ms(20);
+		clock_sleep_ms(POLL_MS);
 	}
 	finish(r, NULL);
 }
@@ -179,6 +229,18 @@ static struct str tag_value(const struct listed *l, const char *prefix)
 	return STR_NONE;
 }
 
+/* A mark names its backup as restic's summary did, which may be by the start of the id. */
+static struct str find_mark(const struct listed *all, size_t count, struct str id)
+{
+	for (size_t i = 0; i < count; i++) {
+		struct str marked = tag_value(&all[i], "completes=");
+
+		if (marked.n && str_starts(id, marked) && str_is_hex(all[i].id, 64))
+			return all[i].id;
+	}
+	return STR_NONE;
+}
+
 static int by_name(const void *a, const void *b)
 {
 	return str_cmp(((const struct stored_backup *)a)->name,
@@ -193,9 +255,14 @@ int restic_list(struct restic *r, struct stored_backups *out, struct err *e)
 	} all = { 0 };
 
 	*out = (struct stored_backups){ 0 };
-	if (run(r, ARGV("snapshots", "--no-lock", "--json", "--tag", "triton"), e) ||
-	    json_decode_list(r->a, tail_of(r, r->output, OUTPUT_MAX), listed_fields, sizeof *all.v,
-	                     &all, e))
+	if (start(r, ARGV("snapshots", "--no-lock", "--json", "--tag", "triton"), DEV_NULL, -1, e))
+		return -1;
+	if (watch(r, RETRIES_MAX, e)) {
+		restic_abort(r, NULL);
+		return -1;
+	}
+	if (finish(r, e) || json_decode_list(r->a, tail_of(r, r->output, OUTPUT_MAX), listed_fields,
+	                                     sizeof *all.v, &all, e))
 		return -1;
 	out->v = arena_new_n(r->a, struct stored_backup, all.n);
 	for (size_t i = 0; i < all.n; i++) {
@@ -204,9 +271,10 @@ int restic_list(struct restic *r, struct stored_backups *out, struct err *e)
 			.name = tag_value(&all.v[i], "name="),
 			.datacenter = tag_value(&all.v[i], "datacenter="),
 			.cluster = tag_value(&all.v[i], "cluster="),
-			.complete = strs_has(&all.v[i].tags, STR("complete")),
+			.mark = find_mark(all.v, all.n, all.v[i].id),
 		};
 
+		b.complete = b.mark.n || strs_has(&all.v[i].tags, STR("complete"));
 		if (str_is_hex(b.id, 64) && str_is_name(b.name, 1, 64))
 			out->v[out->n++] = b;
 	}
@@ -239,16 +307,19 @@ int restic_prune(struct restic *r, struct str cluster, int64_t keep, struct err 
 
 	if (restic_list(r, &all, e))
 		return -1;
-	args = arena_new_n(r->a, const char *, all.n + 3);
+	args = arena_new_n(r->a, const char *, 2 * all.n + 3);
 	args[0] = "forget";
 	args[1] = "--prune";
 	for (size_t i = all.n; i-- > 0;) {
 		if (!str_eq(all.v[i].cluster, cluster))
 			continue;
-		if (keep)
+		if (keep) {
 			keep -= all.v[i].complete;
-		else
-			args[n++] = arena_cstr(r->a, all.v[i].id);
+			continue;
+		}
+		args[n++] = arena_cstr(r->a, all.v[i].id);
+		if (all.v[i].mark.n)
+			args[n++] = arena_cstr(r->a, all.v[i].mark);
 	}
 	return n > 2 && (run(r, ARGV("unlock"), e) || run(r, args, e)) ? -1 : 0;
 }
@@ -302,10 +373,24 @@ int restic_write_end(struct restic *r, struct stored_backup *b, int64_t *added, 
 	return 0;
 }
 
-/* The lock would be exclusive, and so fail beside another backup. */
+/* From 0.17 on, `tag` takes the exclusive lock despite --no-lock, and so fails beside any other
+ * restic. A tiny snapshot is the mark then. Its date keeps it from being restic's `latest`. */
 int restic_mark_complete(struct restic *r, const struct stored_backup *b, struct err *e)
 {
-	return run(r, ARGV("tag", "--no-lock", "--add", "complete", arena_cstr(r->a, b->id)), e);
+	struct str tags = arena_printf(r->a, "triton,completes=%.*s", STR_ARG(b->id));
+	auto_fd content = -1;
+
+	if (run(r, ARGV("tag", "--no-lock", "--add", "complete", arena_cstr(r->a, b->id)), e) == 0)
+		return 0;
+	content = memfd_create("mark", MFD_CLOEXEC);
+	if (content < 0 || pwrite(content, b->id.p, b->id.n, 0) < 0)
+		return err_sys(e, "write the backup's mark");
+	if (start(r,
+	          ARGV("backup", "--quiet", "--stdin", "--stdin-filename", "complete", "--time",
+	               "2000-01-01 00:00:00", "--tag", tags.p),
+	          content, -1, e))
+		return -1;
+	return finish(r, e);
 }
 
 int restic_read_begin(struct restic *r, const struct stored_backup *b, struct err *e)

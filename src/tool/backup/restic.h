@@ -17,6 +17,7 @@ struct restic {
 struct stored_backup {
 	struct str id;                        /* restic's */
 	struct str name, datacenter, cluster; /* cluster: the data center's UUID */
+	struct str mark; /* the id of a snapshot that says that it is complete */
 	bool complete;
 };
 

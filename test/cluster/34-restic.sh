@@ -1,0 +1,43 @@
+# shellcheck shell=bash
+# nodes 1
+# Backups with Debian 12's restic and with 0.18, whose locks and retries differ.
+# shellcheck source=/dev/null
+. "$ROOT/test/cluster/lib/s3.sh"
+
+refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
+in_dest() { restic --no-cache --repo dest --password-file key "$@"; }
+
+scenario() {
+	local remote other
+	s3_begin
+	echo secret >key
+	admin backup --key key --data dest
+	mkfifo input
+	in_dest backup --stdin <input &
+	other=$!
+	exec 7>input
+	until_ok 20 compgen -G 'dest/locks/*'
+	admin backup --key key --data dest
+	is "$(admin backup --key key list dest --json | jq -c '[.[].complete]')" "[true,true]"
+	echo end >&7
+	exec 7>&-
+	wait $other
+	admin backup --key key --data dest --keep 1
+	is "$(in_dest snapshots --json --tag triton | jq length)" 1
+
+	remote=(AWS_ENDPOINT_URL="$S3_URL" timeout 60 "$TRITON" backup --key key)
+	has "$(refusal s3_client env AWS_SECRET_ACCESS_KEY=wrong "${remote[@]}" list s3://offsite/dc1)" signature
+	has "$(refusal s3_client env "${remote[@]}" list s3://offsite/dc1)" "there are no backups"
+}
+
+test_a_foreign_lock_and_a_wrong_bucket_with_0_18() {
+	[ -x "$ROOT/build/cache/restic/bin/restic" ] || skip "restic 0.18 needs micromamba"
+	PATH=$ROOT/build/cache/restic/bin:$PATH
+	scenario
+}
+
+test_a_foreign_lock_and_a_wrong_bucket_with_debians() {
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	[ "${TEST_LONG:-}" ] || skip "only with TEST_LONG"
+	scenario
+}
