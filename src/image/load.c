@@ -188,24 +188,24 @@ static int member_text(const struct load *l, struct str name, const struct spool
 
 /* ---- one image ---- */
 
-/* As in Docker, the archive need not hold a layer that the account has on this node. */
 static int load_layer(struct load *l, struct str name, struct str diff_id, struct layer_reply *out, struct err *e)
 {
 	struct pull *p = l->p;
 	auto_arena a = ARENA_INIT;
 	struct layer_reply *done = map_get(&l->layers, diff_id), reply = { 0 };
 	struct str id = digest_short(diff_id);
-	const struct spooled *s;
+	const struct spooled *s = member(l, name, e);
 
+	if (!s && !p->start.call.partial)
+		return -1;
 	if (done) {
 		*out = *done;
 		return 0;
 	}
 	if (pull_ask_layer(p, &a, diff_id, &reply, e))
 		return -1;
-	s = member(l, name, reply.have ? NULL : e);
 	if (!s && !reply.have)
-		return -1;
+		return err_set(e, ENOENT, "layer %.*s is neither in the archive nor on this node", STR_ARG(id));
 	if (s && (!reply.have || s->unpacked)) {
 		char *hex = arena_cstr(&a, digest_hex(s->digest));
 

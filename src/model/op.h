@@ -174,6 +174,7 @@ struct pull_call {
 	struct str message; struct strs changes;      /* import; message: commit as well */
 	struct str url;                               /* import: download the archive from there */
 	bool       quiet;                             /* load: only the end is told; commit: no event */
+	bool       partial;                           /* load: the archive may leave out layers that the account has on this node */
 	int64_t    limit;                             /* search: results at most */
 	struct str container, created_by;             /* commit: whose changes become a layer ("": none do); for the history */
 	struct image base;                            /* commit: the image below with the new config and author; id "" is scratch */

@@ -85,7 +85,7 @@ static void loaded(void *ctx, struct image_op *op, const struct image_result *re
 static void sent(void *ctx, struct arena *a, struct ipc_msg *m, const struct err *why)
 {
 	struct fetch *f = ctx;
-	struct pull_call call = { .account = f->account, .quiet = true };
+	struct pull_call call = { .account = f->account, .quiet = true, .partial = true };
 	struct image_job job = { .kind = IMAGE_LOAD, .call = &call, .progress = -1, .owned = &f->present, .done = loaded, .ctx = f };
 	struct err e;
 
