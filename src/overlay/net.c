@@ -160,6 +160,8 @@ static int sysctls(struct err *e)
 		{ "bridge/bridge-nf-call-iptables", "0", 1 },  /* only there when br_netfilter is */
 		{ "bridge/bridge-nf-call-ip6tables", "0", 1 },
 		{ "bridge/bridge-nf-call-arptables", "0", 1 },
+		/* An unanswered SYN ties its source port to the container that it was sent to, by default for two minutes after that is gone. */
+		{ "netfilter/nf_conntrack_tcp_timeout_syn_sent", "10", 1 },
 	};
 	size_t i;
 
