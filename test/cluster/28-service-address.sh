@@ -75,6 +75,18 @@ test_no_connection_fails_during_an_update_and_a_drain() {
 	is "$(operator state dump --json | grep -E '"key":"(E|P)/|service:ann')" ""
 }
 
+test_a_source_port_that_led_to_a_lost_task_works_again() {
+	local from_one_port=(on 6 curl -sSf -m 4 --local-port 20000 10.77.0.1:8080)
+	addresses_begin
+	site web --network net -p 8080:80 --constraint 'node.hostname==~n3'
+	until_ok 10 on 6 curl -sf -m 1 10.77.0.1:8080
+	link_down 3
+	! "${from_one_port[@]}" || fail "a task that is cut off has answered"
+	until_ok 30 on 6 curl -sf -m 1 10.77.0.1:8080
+	until_ok 5 "${from_one_port[@]}" || "${from_one_port[@]}"
+}
+
+# This comes last, because its pool stays and takes all published ports.
 test_the_pool_address_outlives_its_node() {
 	local address=10.77.0.150 first next load
 	addresses_begin
@@ -109,15 +121,4 @@ test_the_pool_address_outlives_its_node() {
 	link set $next 1 cut=1 && link set 1 $next cut=1
 	until_is 40 "$first" answering $address
 	until_is 30 "3 10.77.0.6" survey "$LAPTOP" $address
-}
-
-test_a_source_port_that_led_to_a_lost_task_works_again() {
-	local from_one_port=(on 6 curl -sSf -m 4 --local-port 20000 10.77.0.1:8080)
-	addresses_begin
-	site web --network net -p 8080:80 --constraint 'node.hostname==~n3'
-	until_ok 10 on 6 curl -sf -m 1 10.77.0.1:8080
-	link_down 3
-	! "${from_one_port[@]}" || fail "a task that is cut off has answered"
-	until_ok 30 on 6 curl -sf -m 1 10.77.0.1:8080
-	until_ok 5 "${from_one_port[@]}" || "${from_one_port[@]}"
 }
