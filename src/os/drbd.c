@@ -382,26 +382,18 @@ static int ext4_open(int minor, struct err *e)
 }
 
 /* Without lost+found: a new volume must be empty, for the image's files and for initdb. */
-int drbd_format(int minor, int files, struct err *e)
+int drbd_format(int minor, struct err *e)
 {
 	struct names n = names_of(minor);
-	auto_fd fs = -1, root = -1;
-	struct stat st;
+	auto_fd fs = -1;
 
-	if (fstat(files, &st) || fchdir(files))
-		return err_sys(e, "enter the volume");
 	if (RUN(e, "mke2fs", "-q", "-F", "-t", "ext4", "-T", "default", "-b", "4096", "-m", "0",
-	        "-E", "nodiscard", "-d", ".", n.device))
+	        "-E", "nodiscard", n.device))
 		return -1;
 	fs = ext4_open(minor, e);
-	root = fs < 0 ? -1 : path_open(fs, ".", O_RDONLY | O_DIRECTORY, 0, e);
-	if (root < 0)
-		return -1;
-	if (faccessat(files, "lost+found", F_OK, AT_SYMLINK_NOFOLLOW))
-		unlinkat(root, "lost+found", AT_REMOVEDIR);
-	if (fchown(root, st.st_uid, st.st_gid) || fchmod(root, st.st_mode & 07777) || syncfs(root))
+	if (fs >= 0 && unlinkat(fs, "lost+found", AT_REMOVEDIR))
 		return err_sys(e, "write the new file system");
-	return 0;
+	return fd_take(&fs);
 }
 
 int drbd_mount(int minor, int dir, const char *name, struct err *e)

@@ -57,7 +57,7 @@ int drbd_down(int minor, struct err *e);
 
 /* --- the ext4 on it --- */
 
-int drbd_format(int minor, int files, struct err *e); /* with a copy of the directory `files` */
+int drbd_format(int minor, struct err *e); /* returns a detached mount of the empty file system */
 int drbd_mount(int minor, int dir, const char *name, struct err *e);
 /* Resumes the device and shuts the file system down, which fails all further I/O. A write that is
  * frozen may still succeed, though the peer lacks it. */

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "node/report.h"
+#include "node/volume/fill.h"
 #include "os/net/nft.h"
 #include "os/path.h"
 
@@ -83,11 +84,18 @@ static int link_down(const struct drbd_volume_job *j, struct err *e)
 static int format(struct runtime *rt, const struct drbd_volume_job *j, struct err *e)
 {
 	const struct drbd_volume *m = j->record;
-	auto_fd files = runtime_volume_create(rt, m->account, m->volume, j->created_ns, 0, e)
-	                        ? -1
-	                        : runtime_volume_open(rt, m->account, m->volume, e);
+	const struct copy_worker who = { .dir = rt->data,
+		                         .cgroups = &rt->cgroups,
+		                         .account = m->account,
+		                         .uid = j->copy_uid,
+		                         .operator_ = j->operator_ };
+	auto_arena a = ARENA_INIT;
+	struct str files = key_make(&a, "fs/volumes", m->account, m->volume, STR("_data"));
+	auto_fd fs = runtime_volume_create(rt, m->account, m->volume, j->created_ns, 0, e)
+	                     ? -1
+	                     : drbd_format(j->minor, e);
 
-	return files < 0 ? -1 : drbd_format(j->minor, files, e);
+	return fs < 0 ? -1 : fill_file_system(&who, files.p, &fs, DRBD_VOLUMES_DIR, e);
 }
 
 static int mount_volume(struct runtime *rt, const struct drbd_volume_job *j, struct err *e)

@@ -56,6 +56,7 @@ struct slot {
 struct sight {
 	const struct drbd_volume *wanted; /* by the state, in this slot */
 	struct volume volume;
+	struct account owner;
 	struct drbd_peers peers;
 	struct drbd_status device;
 	struct drbd_volume_facts facts;
@@ -192,7 +193,7 @@ static _Noreturn void job_child(const struct drbd_volume_job *j, int lock, int s
 	struct err e = { 0 };
 
 	proc_reset_signals();
-	fd_close_others((int[]){ rt->data, j->run, lock, say }, 4);
+	cgroups_close_others(&rt->cgroups, (int[]){ rt->data, j->run, lock, say }, 4);
 	if (drbd_volume_job_run(rt, j, &e) == 0)
 		e.code = 0;
 	close(lock);
@@ -273,8 +274,14 @@ static void say(struct slot *s, const struct drbd_volume_facts *f, enum drbd_vol
 
 static void act(struct slot *s, const struct sight *v, enum drbd_volume_action action)
 {
-	struct drbd_volume_job j = { action,          minor_of(s),          s->run,
-		                     v->facts.record, v->volume.created.ns, v->peers };
+	struct drbd_volume_job j = { action,
+		                     minor_of(s),
+		                     s->run,
+		                     v->facts.record,
+		                     v->volume.created.ns,
+		                     v->peers,
+		                     mirrors.n->sender_uid,
+		                     v->owner.operator_ };
 	struct lane *l = action >= DO_FORMAT ? &s->fs : &s->device;
 	struct err e;
 
@@ -358,6 +365,8 @@ static int read_records(struct view_txn *t, struct arena *a, struct sight *v, st
 
 	if (view_get(t, a, key_make(a, KEY_VOLUME, m->account, m->volume), volume_fields,
 	             &v->volume, e) < 0 ||
+	    view_get(t, a, key_make(a, KEY_ACCOUNT, m->account), account_fields, &v->owner, e) <
+	            0 ||
 	    view_get(t, a, key_make(a, KEY_NODE, id), node_fields, &other, e) < 0)
 		return -1;
 	v->peers.port = (uint16_t)(DRBD_PORT_FIRST + m->slot);

@@ -40,6 +40,8 @@ struct drbd_volume_job {
 	const struct drbd_volume *record; /* NULL for what takes a device down */
 	int64_t created_ns;               /* of the volume */
 	struct drbd_peers peers;
+	uid_t copy_uid; /* for DO_FORMAT, as in struct copy_worker */
+	bool operator_;
 };
 /* blocks */
 int drbd_volume_job_run(struct runtime *rt, const struct drbd_volume_job *j, struct err *e);

@@ -34,6 +34,8 @@ static int check_room(const struct receiver *r, int64_t bytes, int64_t inodes, s
 	struct statvfs fs;
 	int64_t spare;
 
+	if (r->copy->disk_fd < 0) /* the trees have a disk to themselves */
+		return 0;
 	if (fstatvfs(r->copy->disk_fd, &fs))
 		return err_sys(e, "look at the disk");
 	spare = (int64_t)(fs.f_bavail * fs.f_frsize -
