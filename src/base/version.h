@@ -37,6 +37,7 @@ enum {
 	RECORDS_CLIENT_ADDRESS = 9,                   /* forwarded ports keep the client's address: older nodes would not hand replies back */
 	RECORDS_SERVICES = 9,                         /* services and their tasks (model/service.h) */
 	RECORDS_SECRETS = 9,                          /* secrets and configs (model/secret.h) */
+	RECORDS_STACKS = 10,                          /* templates, placement preferences, node.ip, shared host ports: older nodes would not heed them */
 	RECORDS_BACKUP = 9,                           /* backups with data (model/backup.h): older nodes would collect blobs that one needs */
 	RECORDS_WORKERS = 9,                          /* nodes that are workers (model/node_kind.h): older nodes would obey them */
 	RECORDS_AUDIT = 9,                            /* OP_AUDIT and the setting audit-syslog: older nodes keep no audit log */

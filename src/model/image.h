@@ -85,6 +85,7 @@ struct network {
 	struct strs  resolvers;
 	bool         subnet_given;                    /* by the client: only then it may ask for addresses */
 	bool         attachable;                      /* shown; every network is */
+	bool         swarm_scope;                     /* --scope swarm, which is only shown as well */
 	struct pairs labels, options;
 	bool         ipv6;                            /* it has what follows */
 	struct str   subnet6, gateway6, ip_range6;    /* as those of IPv4 */
@@ -130,6 +131,7 @@ struct node {
 	struct str point, authority;                  /* its public key; the fingerprint of the CA that it has (model/authority.h) */
 	bool       has_former_key;                    /* of the CA before that */
 	struct str drbd;                              /* DRBD_READY (model/drbd_volume.h), or what it lacks for that */
+	bool       encrypted_disk;                    /* its data directory is on dm-crypt */
 	struct str wireguard;                         /* WIREGUARD_READY (model/encryption.h), or what it lacks for that */
 	struct tunnel_report tunnel;
 	struct pairs listeners;                       /* model/listeners.h */

@@ -131,6 +131,7 @@ const struct field storage_fields[] = {
 	FIELD(7, storage, scrubs, "scrubs", 0),
 	FIELD(125, storage, lifecycles, "lifecycles", FIELD_OMIT_EMPTY),
 	FIELD(210, storage, bucket, "bucket", FIELD_OMIT_EMPTY),
+	FIELD(154, storage, encrypted_disks, "encrypted_disks", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(storage, unknown),
 	FIELD_END,
 };

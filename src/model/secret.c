@@ -17,6 +17,7 @@ const struct field secret_fields[] = {
 	FIELD(9, secret, created, "created", 0),
 	FIELD(10, secret, updated, "updated", 0),
 	FIELD(11, secret, size, "size", FIELD_SECRET),
+	FIELD(12, secret, is_template, "is_template", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(secret, unknown),
 	FIELD_END,
 };
@@ -46,6 +47,7 @@ const struct field secret_put_fields[] = {
 	FIELD(5, secret_put, labels, "labels", 0),
 	FIELD(6, secret_put, bytes, "bytes", FIELD_SECRET),
 	FIELD(7, secret_put, fingerprint, "fingerprint", FIELD_SECRET),
+	FIELD(8, secret_put, is_template, "is_template", 0),
 	FIELD_END,
 };
 

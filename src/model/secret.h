@@ -16,6 +16,7 @@
 #define KEY_SECRET_DATA "secret-data"
 
 #define SECRET_BYTES_MAX (500 << 10)
+#define CONFIG_BYTES_MAX (1000 << 10)
 #define SECRET_NAME_MAX  64
 
 /* Secrets and configs count together. */
@@ -27,6 +28,7 @@
 struct secret {
 	struct str id, account, name; /* a secret and a config may have the same name */
 	bool is_config;
+	bool is_template; /* for good (model/template.h) */
 	struct pairs labels;
 	int64_t version;  /* grows with each update */
 	int64_t revision; /* grows when the bytes change */
@@ -50,7 +52,7 @@ struct secret_put {
 	struct str id;   /* empty: create */
 	int64_t version; /* that the client has read */
 	struct str name;
-	bool is_config;
+	bool is_config, is_template;
 	struct pairs labels;
 	struct str bytes, fingerprint; /* as they are stored; empty: they stay */
 };
@@ -61,6 +63,11 @@ bool secret_name_is_valid(struct str name);
 static inline const char *secret_noun(bool is_config)
 {
 	return is_config ? "config" : "secret";
+}
+
+static inline int secret_bytes_max(bool is_config)
+{
+	return is_config ? CONFIG_BYTES_MAX : SECRET_BYTES_MAX;
 }
 
 /* Of its fingerprint. */

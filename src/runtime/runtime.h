@@ -72,6 +72,7 @@ struct runtime_mount {
 	int64_t     created_ns;                       /* volume: see runtime_volume_create() */
 	struct str  data;                             /* of a secret */
 	bool        sealed;                           /* `data` is (runtime/secrets.h) */
+	bool        is_template;                      /* `data` is rendered before the start (runtime/secrets.h) */
 	/* mostly of a build's RUN step (build_mounts.c) */
 	uint32_t    uid, gid, mode;                   /* of a secret, a socket, or with set_owner a volume */
 	bool        seeded;                           /* an empty volume is filled from the mount beneath it */
@@ -106,6 +107,7 @@ struct runtime_spec {
 	bool        tty, stdin_open, stdin_once;
 	int64_t     rows, cols;                       /* first size of the terminal, 0: leave */
 	struct runtime_mounts mounts;
+	struct pairs template_fields, service_labels; /* for mounts that are templates (model/template.h) */
 	bool        hide_mount_points;                /* from its layer */
 	int64_t     shm_size;                         /* bytes; 0 is 64 MiB */
 	bool        read_only;

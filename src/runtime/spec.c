@@ -26,6 +26,7 @@ static const struct field mount_fields[] = {
 	FIELD(145, runtime_mount, discard_writes, "DiscardWrites", 0),
 	FIELD(146, runtime_mount, seeded, "Seeded", 0),
 	FIELD(244, runtime_mount, sealed, "Sealed", 0),
+	FIELD(154, runtime_mount, is_template, "IsTemplate", 0),
 	FIELD_END
 };
 
@@ -60,6 +61,7 @@ const struct field runtime_spec_fields[] = {
 	SPEC(9, groups), SPEC(10, hostname), SPEC(11, domainname), SPEC(12, tty), SPEC(13, stdin_open), SPEC(14, stdin_once),
 	SPEC(15, rows), SPEC(16, cols),
 	FIELD_LIST(17, runtime_spec, mounts, "mounts", 0, mount_fields, struct runtime_mount),
+	SPEC(154, template_fields), SPEC(155, service_labels),
 	SPEC(18, shm_size), SPEC(19, read_only), SPEC(20, caps), SPEC(21, seccomp), SPEC(22, no_new_privs), SPEC(23, privileged),
 	SPEC(25, masked_paths), SPEC(26, readonly_paths), SPEC(27, sysctls),
 	FIELD_LIST(28, runtime_spec, ulimits, "ulimits", 0, ulimit_fields, struct runtime_ulimit),
