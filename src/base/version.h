@@ -60,6 +60,7 @@ enum {
 	RECORDS_NFS_FAILOVER = 9,                     /* older nodes would not stop a container with NFS volumes when their lease ends */
 	RECORDS_SHUTDOWN = 10,                        /* a node says that it shuts down: older leaders would fail over to older data */
 	RECORDS_REACH = 10,                           /* tasks follow data that any node can reach: older nodes would not report them alive */
+	RECORDS_PACKS = 10,                           /* snapshots that share packs (model/object.h): older nodes would delete shared ones */
 	RECORDS_HANDOVER = 10,                        /* a shared volume moves under its users: older nodes would keep the former home */
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */

@@ -87,6 +87,7 @@ const struct field transfer_call_fields[] = {
 	FIELD(3, transfer_call, id, "id", 0),
 	FIELD(4, transfer_call, version, "version", 0),
 	FIELD(5, transfer_call, volume, "volume", 0),
+	FIELD(6, transfer_call, reuse, "reuse", 0),
 	FIELD_END,
 };
 

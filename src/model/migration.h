@@ -124,6 +124,8 @@ enum transfer_kind {
 	TRANSFER_ARCHIVE, /* that directory into a stream */
 	TRANSFER_RESTORE, /* such a stream into a new volume */
 	TRANSFER_REPLACE, /* or in the place of a volume's files (model/volume_restore.h) */
+	TRANSFER_PACK,    /* a volume into a manifest and packs (api/transfer/packing.h) */
+	TRANSFER_PACK_CONTAINER, /* likewise a container's files; `volume` is its id */
 };
 
 struct transfer_call {
@@ -133,6 +135,7 @@ struct transfer_call {
 	int64_t version; /* the migration's attempt, or when the volume or its restore was created
 	                  */
 	struct str volume;
+	bool reuse; /* the staging directory may hold an earlier snapshot, which is then patched */
 };
 extern const struct field transfer_call_fields[];
 

@@ -74,6 +74,7 @@ static const struct field blob_part_fields[] = {
 	FIELD(1, blob_part, id, "id", 0),
 	FIELD(2, blob_part, size, "size", 0),
 	FIELD(3, blob_part, checksum, "checksum", FIELD_OMIT_EMPTY),
+	FIELD(4, blob_part, pack, "pack", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -83,6 +84,7 @@ const struct field blob_fields[] = {
 	FIELD(3, blob, charged, "charged", 0),
 	FIELD_OBJ(4, blob, copies, "copies", 0, blob_copies_fields),
 	FIELD_LIST(5, blob, parts, "parts", 0, blob_part_fields, struct blob_part),
+	FIELD(6, blob, packed, "packed", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(blob, unknown),
 	FIELD_END,
 };
@@ -164,6 +166,7 @@ const struct field object_change_fields[] = {
 	FIELD(9, object_change, sealed, "sealed", 0),
 	FIELD(10, object_change, parts, "parts", 0),
 	FIELD(11, object_change, abort, "abort", 0),
+	FIELD_LIST(12, object_change, packed, "packed", 0, blob_part_fields, struct blob_part),
 	FIELD(125, object_change, flat, "flat", 0),
 	FIELD(126, object_change, version, "version", 0),
 	FIELD(127, object_change, source_version, "source_version", 0),

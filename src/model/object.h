@@ -124,6 +124,7 @@ struct blob_part {
 	struct str id;
 	int64_t size;
 	struct str checksum; /* as in struct object */
+	uint64_t pack;       /* its id in a manifest; 0: it is no pack */
 };
 
 struct blob_parts {
@@ -131,12 +132,15 @@ struct blob_parts {
 	size_t n;
 };
 
-/* Has either copies, or parts, which are blobs with copies. */
+/* Has either copies, or parts, which are blobs with copies. The parts of a `packed` blob are a
+ * manifest (volume/copy/manifest.h) and then its packs, which other packed blobs of the account may
+ * link to as well. It reads as an archive, and its parts bear the charge. */
 struct blob {
 	int64_t size, links;
 	int64_t charged; /* bytes, against the quota and on the bill */
 	struct blob_copies copies;
 	struct blob_parts parts;
+	bool packed;
 	struct str unknown;
 };
 
@@ -220,6 +224,9 @@ struct object_change {
 	int64_t sealed;      /* _PUT: a revision from before its files got their names */
 	struct strs parts;   /* _END: etags */
 	bool abort;          /* _END */
+	/* _END: the parts of a packed blob, named by their etags, or by the ids of blobs that are
+	 * parts of `source`. object.size is that of the archive. */
+	struct blob_parts packed;
 };
 
 enum blob_verb {

@@ -91,7 +91,7 @@ static int unpack(struct driver *d, struct err *e)
 		return -1;
 	d->transfer = transfer_of(d->r, (struct transfer_call){ TRANSFER_REPLACE, it->account,
 	                                                        rand_hex(&d->record, 32),
-	                                                        it->created.ns, it->volume });
+	                                                        it->created.ns, it->volume, false });
 	d->transfer.tick = report;
 	return volume_archive_unpack(&d->transfer, it->target, &archive, e);
 }

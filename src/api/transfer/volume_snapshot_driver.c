@@ -198,7 +198,7 @@ static int attempt(struct taker *k, struct err *e)
 		return -1;
 	k->status.storing = k->archived = false;
 	k->transfer = transfer_of(k->r, (struct transfer_call){ TRANSFER_CLONE, v->account, id,
-	                                                        v->created.ns, v->name });
+	                                                        v->created.ns, v->name, false });
 	k->transfer.tick = report;
 	k->transfer.source = v->node;
 	rc = transfer_open(&k->transfer, v->node, e) ||

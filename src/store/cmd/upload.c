@@ -94,7 +94,7 @@ static int join_parts(struct edit *x, struct map *parts, const struct strs *etag
 		if (blob_load(c, part->blob, &b, e))
 			return -1;
 		whole.parts.v[whole.parts.n++] =
-			(struct blob_part){ part->blob, b.size, part->checksum };
+			(struct blob_part){ part->blob, b.size, part->checksum, 0 };
 		whole.size += b.size;
 		whole.charged += b.charged;
 	}

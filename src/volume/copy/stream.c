@@ -24,6 +24,7 @@ const struct field copy_frame_fields[] = {
 	FIELD(13, copy_frame, atime_s, "atime_s", 0),
 	FIELD(14, copy_frame, atime_ns, "atime_ns", 0),
 	FIELD(15, copy_frame, xattrs, "xattrs", 0),
+	FIELD(16, copy_frame, stamp, "stamp", 0),
 	FIELD_END,
 };
 
@@ -73,6 +74,19 @@ int copy_stream_send(struct copy_stream *s, const struct copy_frame *f, struct e
 	return copy_stream_put(s, f, e) ? -1 : copy_stream_flush(s, e);
 }
 
+size_t copy_frame_size(const struct copy_frame *f)
+{
+	auto_buf head = BUF_INIT(2 * COPY_FRAME_MAX);
+	struct copy_frame bare = *f;
+	size_t size = 4 + f->data.n + (f->data.n > 0);
+
+	for (size_t length = f->data.n; length; length >>= 7)
+		size++;
+	bare.data = STR_NONE;
+	rec_encode(&head, copy_frame_fields, &bare);
+	return size + head.n;
+}
+
 static int take(struct copy_stream *s, size_t n, struct str *out, struct err *e)
 {
 	if (s->consumed && s->in.n - s->consumed < n) {
@@ -81,10 +95,13 @@ static int take(struct copy_stream *s, size_t n, struct str *out, struct err *e)
 	}
 	while (s->in.n - s->consumed < n) {
 		size_t room = n - s->in.n + CHUNK;
-		ssize_t got = read(s->fd, buf_reserve(&s->in, room), room);
+		void *to = buf_reserve(&s->in, room);
+		ssize_t got = s->from.read ? source_read(s->from, to, room, e) : read(s->fd, to, room);
 
 		if (got > 0)
 			s->in.n += (size_t)got;
+		else if (got < 0 && s->from.read)
+			return -1;
 		else if (got == 0 || errno != EINTR)
 			return interrupted(e);
 	}

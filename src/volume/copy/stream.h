@@ -4,6 +4,7 @@
 #define VOLUME_COPY_STREAM_H
 
 #include "codec/field.h"
+#include "codec/source.h"
 
 #define COPY_FRAME_MAX (1u << 20)
 #define COPY_PATH_MAX  4095
@@ -29,6 +30,10 @@ enum copy_frame_type {
 	COPY_VERIFIED = 14, /* data: the digest */
 	COPY_BUSY = 15,     /* it is still reading */
 	COPY_ERROR = 16,    /* count: errno; data: the message */
+	/* see volume/copy/manifest.h and volume/copy/pack.h */
+	COPY_ENTRY = 17,
+	COPY_PACK = 18,
+	COPY_PASS = 19,
 };
 
 struct copy_frame {
@@ -39,11 +44,13 @@ struct copy_frame {
 	uint64_t rdev;
 	int64_t mtime_s, mtime_ns, atime_s, atime_ns;
 	struct pairs xattrs;
+	struct str stamp; /* the file is unchanged while it has this inode number and ctime */
 };
 extern const struct field copy_frame_fields[];
 
 struct copy_stream {
-	int fd; /* borrowed */
+	int fd;             /* borrowed */
+	struct source from; /* if it has a read function, that is read instead */
 	struct buf in, out;
 	size_t consumed;
 	struct arena arena;
@@ -54,6 +61,7 @@ void copy_stream_release(struct copy_stream *s);
 int copy_stream_put(struct copy_stream *s, const struct copy_frame *f, struct err *e);
 int copy_stream_flush(struct copy_stream *s, struct err *e);
 int copy_stream_send(struct copy_stream *s, const struct copy_frame *f, struct err *e); /* both */
+size_t copy_frame_size(const struct copy_frame *f); /* in a stream; data.p is not read */
 /* `f` is valid until the next call. ECONNRESET at the end; COPY_ERROR becomes the error. */
 int copy_stream_get(struct copy_stream *s, struct copy_frame *f, struct err *e);
 
