@@ -83,6 +83,7 @@ static const struct applet applets[] = {
 	{ "fwrule",  tool_fwrule,  "firewall rules for your containers", fwrule_usage, fwrule_options, false },
 	{ "door",    tool_door,    "HTTPS for your containers: routes and certificates", door_usage, door_options, false },
 	{ "accesskey", tool_accesskey, "keys for S3 clients", accesskey_usage, accesskey_options, false },
+	{ "status",  tool_status,  "what is wrong; for operators also nodes and processes", status_usage, status_options, false },
 	{ "metrics", tool_metrics, "set up Prometheus", metrics_usage, metrics_options, false },
 	{ "bill",    tool_bill,    "what containers cost, by the minute", bill_usage, bill_options, false },
 	{ "audit",   tool_audit,   "who did what, and who was refused", audit_usage, audit_options, false },
@@ -90,7 +91,6 @@ static const struct applet applets[] = {
 	{ "help",    help,         "this list, or all about one command", "usage: triton help [COMMAND]\n", NULL, false },
 
 	APPLET_GROUP("For operators, on a node or after `triton setup`"),
-	{ "status",  tool_status,  "nodes, state and processes of this instance", status_usage, status_options, false },
 	{ "log",     tool_log,     "the log of a node", log_usage, log_options, false },
 	{ "account", tool_account, "add, list, disable and remove accounts", account_usage, account_options, false },
 	{ "key",     tool_key,     "the SSH public keys of accounts", key_usage, key_options, false },

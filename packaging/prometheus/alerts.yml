@@ -83,6 +83,17 @@ groups:
 
   - name: triton-services
     rules:
+      # These are the problems of `triton status` that no other rule covers.
+      - alert: TritonProblem
+        expr: >-
+          triton_problem{severity!="notice",
+          type!~"node|disk|raid|filesystem|ca|service|objects|images"}
+        for: 5m
+        annotations:
+          summary: >-
+            The {{ $labels.kind }} {{ $labels.name }} has a problem of type {{ $labels.type }}.
+            Run triton status.
+
       - alert: TritonServiceShortOfTasks
         expr: >-
           triton_service_tasks{state="running"} < ignoring (state)

@@ -111,6 +111,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/prices",                     admin_price_set,       ADMIN, "" },
 	{ PUT,    "/triton/v1/currency",                   admin_currency_set,    ADMIN, "code" },
 	{ GET,    "/triton/v1/status",                     admin_status,          ADMIN | STALE_OK, "local" },
+	{ GET,    "/triton/v1/problems",                   admin_problems,        0, "own", ANY_USER },
 	{ GET,    "/triton/v1/roles",                      admin_roles,           ADMIN | STALE_OK, "node" },
 	{ GET,    "/triton/v1/machine",                    admin_machine,         ADMIN | STALE_OK, "node" },
 	{ GET,    "/triton/v1/log",                        admin_log,             ADMIN | STALE_OK, "node follow tail" },

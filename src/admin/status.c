@@ -1,34 +1,15 @@
 /* GET /triton/v1/status: the replicated state's view of the data center, checked against what each
- * node reports now. With ?local=1 no other node is asked, so a dead one causes no delay. */
+ * node reports now. With ?local=1 no other node is asked, so a dead one causes no delay.
+ * GET /triton/v1/problems has only the problems, and is for every account. */
 #include "admin/admin.h"
 
 #include "api/drbd_volumes.h"
-#include "api/object/objects.h"
-#include "api/problems.h"
+#include "api/problem/list.h"
+#include "api/problem/survey.h"
 #include "base/clock.h"
-#include "codec/rec.h"
-#include "model/admin.h"
-#include "model/check.h"
-#include "model/encryption.h"
 #include "model/failover.h"
-#include "model/node_kind.h"
-#include "model/shutdown.h"
-#include "store/image_census.h"
 #include "store/restored.h"
 #include "store/sealed.h"
-
-#include <errno.h>
-#include <pthread.h>
-#include <stdlib.h>
-
-#define PROBE_MS      2000
-#define PROBE_THREADS 128
-
-static int compare_names(const void *a, const void *b)
-{
-	return node_name_compare(((const struct node_status *)a)->name,
-	                         ((const struct node_status *)b)->name);
-}
 
 static void count_containers(struct node_status *node, const struct containers *all)
 {
@@ -47,135 +28,40 @@ static void count_containers(struct node_status *node, const struct containers *
 	}
 }
 
-static int read_nodes(struct req *r, struct view_txn *t, struct status *s, struct err *e)
+static int read_containers(struct req *r, struct view_txn *t, struct status *s, struct err *e)
 {
-	struct arena *a = &r->arena;
-	struct nodes nodes = { 0 };
 	struct containers all = { 0 };
-	struct cluster dc = { 0 };
 
-	if (view_nodes(t, a, &nodes, e) ||
-	    view_list(t, a, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof(*all.v), &all,
-	              e) ||
-	    view_cluster(t, a, &dc, e) < 0)
+	if (view_list(t, &r->arena, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof(*all.v),
+	              &all, e))
 		return -1;
-	s->encryption = encryption_state(&dc);
-	s->encryption_problems = encryption_problems(a, &dc, &nodes);
-	s->nodes = (struct node_statuses){ arena_new_n(a, struct node_status, nodes.n), nodes.n };
-	for (size_t i = 0; i < nodes.n; i++) {
-		const struct node *n = &nodes.v[i];
-
-		s->nodes.v[i] = (struct node_status){
-			.id = n->id,
-			.name = n->name,
-			.kernel = n->kernel,
-			.os = n->os,
-			.arch = n->arch,
-			.cpus = n->cpus,
-			.memory = n->memory,
-			.disk = n->disk,
-			.server = n->server,
-			.state = n->state.n ? n->state : STR("up"),
-			.planned = n->shutdown ? node_state_name(n) : STR_NONE,
-			.availability = n->availability.n ? n->availability : STR("active"),
-			.role = node_kind_name(n),
-			.stale = true,
-		};
+	for (size_t i = 0; i < s->nodes.n; i++)
 		count_containers(&s->nodes.v[i], &all);
-	}
-	if (nodes.n)
-		qsort(s->nodes.v, nodes.n, sizeof(*s->nodes.v), compare_names);
 	return 0;
 }
 
-struct probe {
-	struct req *r;
-	struct node_status *node;
-	struct arena arena; /* the request's is not thread safe */
-	struct node_info info;
-	struct err err;
-	int64_t answered_ns;
-	pthread_t thread;
-	bool threaded, answered;
-};
-
-static void *probe_run(void *arg)
+/* Two keys of the JSON repeat parts of the list: `service_problems`, and the nodes' `warnings`. */
+static void copy_problems(struct arena *a, struct status *s)
 {
-	struct probe *p = arg;
-	struct ipc_call call = { .op = OP_NODE_INFO,
-		                 .out_fields = node_info_fields,
-		                 .out = &p->info,
-		                 .timeout_ms = PROBE_MS };
-
-	p->answered = api_ask(p->r, &p->arena, p->node->id, &call, &p->err) == 0;
-	p->answered_ns = clock_wall_ns();
-	return NULL;
-}
-
-static void add_warnings(struct arena *a, const struct probe *p)
-{
-	long long ahead_s = p->info.now.ns / NS_PER_SECOND - p->answered_ns / NS_PER_SECOND;
-
-	for (size_t i = 0; i < p->info.warnings.n; i++)
-		strs_add(a, &p->node->warnings, arena_str(a, p->info.warnings.v[i]));
-	if (p->info.now.ns && llabs(ahead_s) > CLOCK_APART_S)
-		strs_add(a, &p->node->warnings,
-		         arena_printf(a,
-		                      "its clock is %lld s %s that of the node that you asked; "
-		                      "remedy: timedatectl set-ntp true",
-		                      llabs(ahead_s), ahead_s > 0 ? "ahead of" : "behind"));
-}
-
-static void probe_finish(struct probe *p)
-{
-	struct node_status *node = p->node;
-
-	if (p->threaded)
-		pthread_join(p->thread, NULL);
-	else
-		probe_run(p);
-	if (p->answered) {
-		node->stale = false;
-		node->memory = p->info.memory;
-		node->memory_free = p->info.memory_free;
-		node->disk = p->info.disk;
-		node->disk_free = p->info.disk_free;
-		rec_copy(&p->r->arena, disk_health_fields, &node->disks, &p->info.disks);
-		node->cgroup = arena_str(&p->r->arena, p->info.cgroup_version);
-		node->quotas = p->info.quotas;
-		node->io_controller = arena_str(&p->r->arena, p->info.io_controller);
-		node->io_problem = arena_str(&p->r->arena, p->info.io_problem);
-		add_warnings(&p->r->arena, p);
-	} else {
-		node->problem = p->err.code == ETIMEDOUT
-		                        ? STR("it does not respond")
-		                        : arena_str(&p->r->arena, str_of(p->err.msg));
-		if (str_is(node->state, "up"))
-			node->state = STR("unreachable");
+	for (const struct problem *p = s->problems.v; p < s->problems.v + s->problems.n; p++) {
+		if (str_is(p->type, "service") && str_is(p->kind, "service"))
+			ARENA_APPEND(a, &s->services, *p);
+		for (size_t i = 0; str_is(p->type, "clock") && i < s->nodes.n; i++)
+			if (str_eq(s->nodes.v[i].name, p->name))
+				strs_add(a, &s->nodes.v[i].warnings, p->text);
 	}
-	arena_release(&p->arena);
 }
 
-/* In parallel: each node that is down takes the whole timeout. */
-static void probe_nodes(struct req *r, struct node_statuses *nodes)
+int admin_problems(struct req *r, struct err *e)
 {
-	struct probe *probes = arena_new_n(&r->arena, struct probe, nodes->n);
-	bool local = req_query_bool(r, "local");
-	size_t started = 0, finished = 0;
+	struct problem_list out = { .datacenter = api_of(r)->datacenter,
+		                    .account = who(r)->login,
+		                    .operator_ = who(r)->operator_ };
 
-	for (size_t i = 0; i < nodes->n; i++) {
-		struct probe *p = &probes[started];
-		bool self = str_eq(nodes->v[i].id, api_of(r)->node_id);
-
-		if (!self && (local || !nodes->v[i].server)) /* no server id: a node of a backup */
-			continue;
-		if (started++ - finished == PROBE_THREADS)
-			probe_finish(&probes[finished++]);
-		*p = (struct probe){ .r = r, .node = &nodes->v[i] };
-		p->threaded = !self && pthread_create(&p->thread, NULL, probe_run, p) == 0;
-	}
-	while (finished < started)
-		probe_finish(&probes[finished++]);
+	if (req_query_bool(r, "own") ? problems_read_own(r, &out.problems, e)
+	                             : problems_read(r, NULL, &out.problems, e))
+		return -1;
+	return reply(r, 200, problem_list_fields, &out, e);
 }
 
 int admin_status(struct req *r, struct err *e)
@@ -189,30 +75,26 @@ int admin_status(struct req *r, struct err *e)
 		.quorum = !who(r)->stale,
 	};
 	struct cluster cluster = { 0 };
-	struct image_census census;
 	struct authority authority;
 	struct ipc_call call = { .op = OP_STATE_STATUS,
 		                 .out_fields = state_status_fields,
 		                 .out = &s.state,
-		                 .timeout_ms = PROBE_MS };
+		                 .timeout_ms = SURVEY_WAIT_MS };
 	struct err problem = { 0 };
 
-	if (api_view(r, &t, e) || read_nodes(r, &t, &s, e) ||
-	    image_census_take(&t, &r->arena, &census, e) || restored_count(&t, &s, e) ||
-	    storage_health_read(&t, &s.storage, e) || drbd_volume_census_take(&t, &s.mirrors, e) ||
+	if (status_survey(r, req_query_bool(r, "local") ? ASK_THIS_NODE : ASK_ALL_NODES, &s, e) ||
+	    problems_read(r, &s, &s.problems, e) || api_view(r, &t, e) ||
+	    read_containers(r, &t, &s, e) || restored_count(&t, &s, e) ||
+	    drbd_volume_census_take(&t, &s.mirrors, e) ||
 	    authority_read(&t, &r->arena, &authority, e) ||
-	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &s.backup, e) < 0 ||
 	    view_cluster(&t, &r->arena, &cluster, e) < 0)
-		return -1;
-	if (service_problems(&t, &r->arena, &s.services, e))
 		return -1;
 	s.accounts = (int64_t)view_count(&t, STR(KEY_ACCOUNT "/"));
 	s.rotating = authority.unfinished;
 	s.records = cluster.records;
 	s.on_partition = on_partition_default(&cluster);
-	s.images_short_of_copies = image_census_short(&census);
 	view_end(&t);
-	probe_nodes(r, &s.nodes);
+	copy_problems(&r->arena, &s);
 	if (ipc_call(api->state, &r->arena, &call, &problem))
 		s.problem = str_of(problem.msg);
 	else if (s.state.removed)

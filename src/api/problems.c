@@ -1,6 +1,7 @@
 #include "api/problems.h"
 
 #include "api/object/blobs.h"
+#include "api/problem/list.h"
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
@@ -11,8 +12,12 @@
 #include "store/sites.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define REFUSALS_PASSING 2 /* so many may be due to a volume that is just switching nodes */
+#define LOOP_FAILURES    3 /* of one slot, within LOOP_NS */
+#define LOOP_NS          (5 * NS_PER_MINUTE)
+#define STUCK_NS         (5 * NS_PER_MINUTE) /* without a change to any task */
 
 static void problem_add(struct arena *a, struct problems *all, struct problem p)
 {
@@ -125,64 +130,86 @@ static bool holds_up_update(const struct service *s, const struct task *failed)
 	return rolling && failed->attempt && failed->serial >= s->status.first_serial;
 }
 
-/* Finds what is wrong with one service; `text` stays empty if nothing is. */
-static int service_diagnose(struct view_txn *t, struct arena *a, const struct service *s,
-                            struct str *text, struct err *e)
+/* A task that crashes again and again may well be running at this moment. */
+static bool is_crash_loop(const struct service *s, const struct tasks *all,
+                          const struct task *failed, int64_t now_ns)
 {
+	int failures = 0;
+
+	for (const struct task *t = all->v; t < all->v + all->n; t++)
+		failures += t->state == TASK_FAILED && now_ns - t->changed.ns < LOOP_NS &&
+		            t->slot == failed->slot && (t->slot || str_eq(t->node, failed->node)) &&
+		            str_eq(t->template, s->spec.template);
+	return failures >= LOOP_FAILURES;
+}
+
+/* The cause for a service that is short of tasks, although none of them has an error. */
+static struct str stuck_cause(struct problem_search *q, const struct service *s,
+                              const struct tasks *all)
+{
+	int64_t changed_ns = s->updated.ns;
+
+	for (size_t i = 0; i < all->n; i++)
+		changed_ns = MAX(changed_ns, all->v[i].changed.ns);
+	if (q->now_ns - changed_ns < STUCK_NS)
+		return STR_NONE;
+	return arena_printf(
+		q->a, "nothing has changed for %lld minutes; see `docker service ps %.*s`",
+		(long long)((q->now_ns - changed_ns) / NS_PER_MINUTE), STR_ARG(s->spec.name));
+}
+
+static int check_service(struct problem_search *q, const void *record, struct err *e)
+{
+	const struct service *s = record;
+	struct problem p = { .account = s->account, .kind = STR("service"), .name = s->spec.name };
+	bool paused = s->status.state == UPDATE_PAUSED || s->status.state == ROLLBACK_PAUSED;
+	bool is_job = mode_is_job(s->spec.mode), is_short, loops;
 	const struct task *failed = NULL;
 	struct str cause = STR_NONE;
+	struct arena *a = q->a;
 	struct service_counts n;
 	struct tasks all;
 
-	if (service_tasks(a, t, s, &all, e))
+	if (s->removed)
+		return 0;
+	if (service_tasks(a, q->t, s, &all, e))
 		return -1;
 	n = service_count(s, &all);
 	for (struct task *task = all.v; task < all.v + all.n && !cause.n; task++) {
 		bool ended = task_has_ended(task);
 
-		if (task_diagnose(t, a, task, e))
+		if (task_diagnose(q->t, a, task, e))
 			return -1;
 		if (!ended)
 			cause = task->error;
 		else if (task->error.n && (!failed || task->serial > failed->serial))
 			failed = task;
 	}
-	if (!cause.n && (s->status.state == UPDATE_PAUSED || s->status.state == ROLLBACK_PAUSED))
+	is_short = !is_job && n.running < n.desired;
+	loops = failed && n.desired && is_crash_loop(s, &all, failed, q->now_ns);
+	if (!cause.n && paused)
 		cause = arena_printf(a, "%.*s; deploy a version that works",
 		                     STR_ARG(s->status.message));
-	if (!cause.n && failed && (n.running < n.desired || holds_up_update(s, failed)) &&
-	    !mode_is_job(s->spec.mode))
-		cause = arena_printf(a, "%.*s; see `docker service logs %.*s`",
-		                     STR_ARG(failed->error), STR_ARG(s->spec.name));
-	if (cause.n)
-		*text = arena_printf(a, "%lld of %lld tasks run: %.*s", (long long)n.running,
-		                     (long long)n.desired, STR_ARG(cause));
+	if (!cause.n && failed && !is_job && (is_short || loops || holds_up_update(s, failed)))
+		cause = arena_printf(a, "%s%.*s; see `docker service logs %.*s`",
+		                     loops ? "it is in a crash loop: " : "", STR_ARG(failed->error),
+		                     STR_ARG(s->spec.name));
+	if (!cause.n && is_short)
+		cause = stuck_cause(q, s, &all);
+	if (!cause.n)
+		return 0;
+	p.level = is_short && !n.running ? PROBLEM_CRITICAL : PROBLEM_WARNING;
+	p.wait = paused ? WAIT_NONE : WAIT_USUAL;
+	p.text = arena_printf(a, "%lld of %lld tasks run: %.*s", (long long)n.running,
+	                      (long long)n.desired, STR_ARG(cause));
+	problem_report(q, p);
 	return 0;
 }
 
-int service_problems(struct view_txn *t, struct arena *a, struct problems *out, struct err *e)
+int find_service_problems(struct problem_search *s, struct err *e)
 {
-	struct view_scan scan;
-	struct str key, val;
-	int rc = 0;
-
-	if (view_scan(t, &scan, STR(KEY_SERVICE "/"), e))
-		return -1;
-	while (!rc && out->n < PROBLEMS_MAX && view_next(&scan, &key, &val)) {
-		auto_arena one = ARENA_INIT;
-		struct str text = STR_NONE;
-		struct service s = { 0 };
-
-		rc = rec_decode(&one, val, service_fields, &s, e);
-		if (!rc && !s.removed)
-			rc = service_diagnose(t, &one, &s, &text, e);
-		if (text.n)
-			problem_add(
-				a, out,
-				(struct problem){ s.account, STR("service"), s.spec.name, text });
-	}
-	view_scan_end(&scan);
-	return rc;
+	return problem_each(s, KEY_SERVICE, service_fields, sizeof(struct service), check_service,
+	                    e);
 }
 
 /* --- nodes --- */
@@ -249,8 +276,10 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 	if (rec_decode(a, record, container_fields, &c, e) ||
 	    reach_read(object_tree_of(s->t, a), &c, REACH_ELSEWHERE, &reach, e))
 		return -1;
-	p = (struct problem){ c.account, c.task.id.n ? STR("task") : STR("container"), c.name,
-		              reach_explain(a, &reach) };
+	p = (struct problem){ .account = c.account,
+		              .kind = c.task.id.n ? STR("task") : STR("container"),
+		              .name = c.name,
+		              .text = reach_explain(a, &reach) };
 	if (!p.text.n && task_is_active(&c) && replacement_diagnose(s->t, a, &c, &p.text, e))
 		return -1;
 	if (p.text.n &&
@@ -272,8 +301,11 @@ static int survey_volume(struct survey *s, struct arena *a, struct str record, s
 		return -1;
 	if (str_eq(v.node, s->d->node.id) && !v.anonymous)
 		problem_add(s->a, &s->d->staying,
-		            (struct problem){ v.account, STR("volume"), v.name,
-		                              STR("its files are there; drain with --move-data") });
+		            (struct problem){
+				    .account = v.account,
+				    .kind = STR("volume"),
+				    .name = v.name,
+				    .text = STR("its files are there; drain with --move-data") });
 	return 0;
 }
 

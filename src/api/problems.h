@@ -7,14 +7,9 @@
 #include "model/service.h"
 #include "store/view.h"
 
-#define PROBLEMS_MAX 200 /* in one list; further ones are left out */
-
 /* Gives a copy of a task the state and the error that its owner is to see. Its record holds only
  * what its node reported last. */
 int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct err *e);
-
-/* Lists the services of all accounts that are short of tasks or cannot finish an update. */
-int service_problems(struct view_txn *t, struct arena *a, struct problems *out, struct err *e);
 
 /* Fills `staying` and `leaving` of a drained node. */
 int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, struct err *e);

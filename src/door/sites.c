@@ -1,5 +1,6 @@
 #include "door/sites.h"
 
+#include "base/clock.h"
 #include "base/map.h"
 #include "codec/crypto/pem.h"
 #include "codec/crypto/x509.h"
@@ -87,12 +88,26 @@ int site_pem_clean(struct arena *a, struct str name, struct str text, struct buf
 }
 
 static void report(struct arena *a, struct door_reports *to, const struct site *site,
-                   const char *error)
+                   const char *error, int64_t expires_ns)
 {
 	ARENA_APPEND(a, to,
 	             (struct door_report){ .subject = ABOUT_SECRET,
 	                                   .name = arena_str(a, str_of(site->name)),
-	                                   .error = arena_str(a, str_of(error)) });
+	                                   .error = arena_str(a, str_of(error)),
+	                                   .expires.ns = expires_ns });
+}
+
+/* Of the first certificate; 0 if that cannot be read, or is valid for centuries. */
+static int64_t expiry_ns(struct arena *a, struct str pem)
+{
+	struct x509 leaf;
+	struct str der;
+	struct err e;
+
+	if (x509_from_pem(a, pem, &der, &e) || x509_parse(a, der, &leaf, &e) ||
+	    leaf.not_after < 0 || leaf.not_after > INT64_MAX / NS_PER_SECOND)
+		return 0;
+	return leaf.not_after * NS_PER_SECOND;
 }
 
 /* The list names the one host that the certificate serves, whatever other names it has. A failure
@@ -137,7 +152,7 @@ void sites_load_certificates(struct sites *s, struct arena *a, struct door_repor
 		struct err why;
 
 		if (site->pem.n && certificate_load(s, site, &why))
-			report(a, reports, site, why.msg);
+			report(a, reports, site, why.msg, 0);
 		buf_wipe(&site->pem);
 	}
 }
@@ -150,13 +165,13 @@ static void certificate_take(struct arena *a, struct site *site, const struct do
 
 	if (site_pem_clean(a, want->name, want->pem, &pem, &why)) {
 		buf_wipe(&pem);
-		report(a, reports, site, why.msg);
+		report(a, reports, site, why.msg, 0);
 		return;
 	}
 	buf_wipe(&site->pem);
 	site->pem = pem;
 	if (want->from_secret)
-		report(a, reports, site, "");
+		report(a, reports, site, "", expiry_ns(a, buf_as_str(&pem)));
 }
 
 /* --- servers --- */

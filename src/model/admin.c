@@ -46,13 +46,6 @@ const struct field package_request_fields[] = {
 	FIELD_END
 };
 
-const struct field problem_fields[] = {
-	FIELD(1, problem, account, "account", 0),
-	FIELD(2, problem, kind,    "kind",    0),
-	FIELD(3, problem, name,    "name",    0),
-	FIELD(4, problem, text,    "text",    FIELD_OMIT_EMPTY),
-	FIELD_END
-};
 const struct field node_detail_fields[] = {
 	FIELD_OBJ(1, node_detail, node, "node", 0, node_fields),
 	FIELD_OBJ(2, node_detail, room, "room", 0, node_room_fields),
@@ -142,6 +135,7 @@ const struct field status_fields[] = {
 	FIELD_OBJ(252, status, backup, "backup", 0, backup_status_fields),
 	FIELD(102, status, rotating, "rotating", FIELD_OMIT_EMPTY),
 	FIELD_LIST(32, status, services, "service_problems", FIELD_OMIT_EMPTY, problem_fields, struct problem),
+	FIELD_LIST(175, status, problems, "problems", 0, problem_fields, struct problem),
 	FIELD(7, status, problem,    "problem",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };

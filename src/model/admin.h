@@ -10,6 +10,7 @@
 #include "model/drbd_volume.h"
 #include "model/object.h"
 #include "model/op.h"
+#include "model/problem.h"
 #include "model/room.h"
 
 struct accounts { struct account *v; size_t n; };
@@ -28,10 +29,6 @@ extern const struct field account_detail_fields[];
 
 struct package_request { struct str name, memory, swap, cpus, disk, pids, io_weight; }; /* as a person writes them: "4g", "1.5" */
 extern const struct field package_request_fields[];
-
-struct problem { struct str account, kind, name, text; }; /* kind: "service", "task", "container" or "volume"; text: cause and remedy */
-struct problems { struct problem *v; size_t n; };
-extern const struct field problem_fields[];
 
 struct node_detail {
 	struct node node;
@@ -60,6 +57,7 @@ struct node_status {                                  /* sizes in bytes; given: 
 	bool quotas;
 	struct str io_controller, io_problem;         /* os/cgroup/io_shares.h; empty: not known */
 	struct strs warnings;                         /* what an operator should mend on its machine */
+	int64_t clock_ahead_s;                        /* of the agreed time */
 	bool stale;                                   /* it did not report just now: what is free is unknown */
 	struct str problem;                           /* why it did not */
 };
@@ -78,7 +76,7 @@ struct status {
 	struct storage_health storage;
 	struct backup_status backup;
 	struct str problem;
-	struct problems services;
+	struct problems problems, services;           /* services: those of the type "service" */
 	bool rotating;                                /* a rotation of the CA is unfinished */
 	bool quorum;                                  /* false: all that comes from the replicated state may be stale */
 };

@@ -55,6 +55,7 @@ const struct field certificate_fields[] = {
 	FIELD(7, certificate, ordered_by, "ordered_by", 0),
 	FIELD(8, certificate, error, "error", 0),
 	FIELD(9, certificate, secret_error, "secret_error", 0),
+	FIELD(175, certificate, secret_expires, "secret_expires", 0),
 	FIELD_KEEP_UNKNOWN(certificate, unknown),
 	FIELD_END,
 };
@@ -73,9 +74,13 @@ const struct field door_order_fields[] = {
 };
 
 const struct field door_report_fields[] = {
-	FIELD(1, door_report, subject, "subject", 0),    FIELD(2, door_report, name, "name", 0),
-	FIELD(3, door_report, error, "error", 0),        FIELD(4, door_report, chain, "chain", 0),
-	FIELD(5, door_report, key, "key", FIELD_SECRET), FIELD_END,
+	FIELD(1, door_report, subject, "subject", 0),
+	FIELD(2, door_report, name, "name", 0),
+	FIELD(3, door_report, error, "error", 0),
+	FIELD(4, door_report, chain, "chain", 0),
+	FIELD(5, door_report, key, "key", FIELD_SECRET),
+	FIELD(175, door_report, expires, "expires", 0),
+	FIELD_END,
 };
 
 const struct field door_request_fields[] = {

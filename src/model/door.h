@@ -92,6 +92,7 @@ struct certificate {
 	struct str ordered_by;   /* the node whose order is under way */
 	struct str error;        /* of the last order */
 	struct str secret_error; /* why the name's secret cannot be used */
+	struct field_time secret_expires;
 	struct str unknown;
 };
 extern const struct field certificate_fields[];
@@ -128,7 +129,8 @@ enum door_subject { ABOUT_ORDER, ABOUT_SECRET, ABOUT_NODE };
 struct door_report {
 	int64_t subject;
 	struct str name, error;
-	struct str chain, key; /* of an order that succeeded; the key is sealed */
+	struct str chain, key;     /* of an order that succeeded; the key is sealed */
+	struct field_time expires; /* of a secret's certificate */
 };
 extern const struct field door_report_fields[];
 

@@ -76,34 +76,3 @@ int node_disk(struct admin *c, char **word, struct err *e)
 	               ? -1
 	               : disks_print(c, answer, e);
 }
-
-static void warn(struct arena *a, const struct node_status *n)
-{
-	const struct disk_health *h = &n->disks;
-	const char *name = arena_cstr(a, table_clean(a, n->name));
-	bool bare = str_starts(n->os, STR(SYSTEM_OS));
-
-	if (str_is(h->raid, "rebuilding"))
-		printf("Disks        node %s: its RAID is rebuilding, %lld %% done\n", name,
-		       (long long)h->percent);
-	if (str_is(h->raid, "degraded"))
-		printf("Disks        node %s: its RAID is DEGRADED, with %lld of %lld disks (%s)\n",
-		       name, (long long)h->active, (long long)h->wanted,
-		       bare ? arena_printf(a, "`triton node disk list %s`", name).p
-		            : "see /proc/mdstat there");
-	if (h->errors)
-		printf("Disks        node %s: its file system is DAMAGED (%s)\n", name,
-		       bare ? "it reboots to repair it" : "unmount it and run e2fsck");
-}
-
-void disks_status_print(struct arena *a, const struct node_statuses *nodes)
-{
-	size_t well = 0;
-
-	for (size_t i = 0; i < nodes->n; i++)
-		well += str_is(nodes->v[i].disks.raid, "ok");
-	if (well)
-		printf("Disks        RAID complete on %zu of %zu nodes\n", well, nodes->n);
-	for (size_t i = 0; i < nodes->n; i++)
-		warn(a, &nodes->v[i]);
-}

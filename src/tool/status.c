@@ -3,7 +3,6 @@
 #include "tool/admin.h"
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
-#include "tool/disks.h"
 #include "tool/io_weights.h"
 #include "tool/table.h"
 
@@ -19,7 +18,8 @@
 const char status_usage[] =
 	"usage: triton status [--node NODE]\n"
 	"\n"
-	"The data center, its nodes with what is used and free, the state, and the processes of this instance.\n"
+	"What is wrong, with its cause and remedy. An account sees the problems of its services, volumes and\n"
+	"certificates. An operator sees all, and also the nodes, the state, and the processes of this instance.\n"
 	"Exits with 1 if this node has no quorum or one of its roles does not respond.\n";
 
 struct status_command { struct admin admin; const char *node; };
@@ -89,13 +89,23 @@ static void nodes_print(struct admin *c, const struct status *s)
 			    !n->cgroup.n ? "" : n->quotas ? ", disk quotas" : ", no disk quotas");
 	}
 	table_print(&t, stdout);
-	for (size_t i = 0; i < s->nodes.n; i++)
-		if (s->nodes.v[i].problem.n)
-			printf("Node %.*s: %.*s\n", STR_ARG(table_clean(a, s->nodes.v[i].name)), STR_ARG(table_clean(a, s->nodes.v[i].problem)));
-	for (const struct node_status *n = s->nodes.v; n < s->nodes.v + s->nodes.n; n++)
-		for (size_t i = 0; i < n->warnings.n; i++)
-			printf("Node %.*s: %.*s\n", STR_ARG(table_clean(a, n->name)), STR_ARG(table_clean(a, n->warnings.v[i])));
 	io_weights_warn(a, &s->nodes, stdout);
+}
+
+static void raid_print(const struct node_statuses *nodes)
+{
+	size_t well = 0;
+
+	for (size_t i = 0; i < nodes->n; i++)
+		well += str_is(nodes->v[i].disks.raid, "ok");
+	if (well)
+		printf("Disks        RAID complete on %zu of %zu nodes\n", well, nodes->n);
+}
+
+static void problems_print(struct arena *a, const struct problems *all)
+{
+	for (const struct problem *p = all->v; p < all->v + all->n; p++)
+		admin_puts(table_clean(a, arena_printf(a, "%-12.*s %s: %.*s", STR_ARG(p->severity), problem_subject(a, p).p, STR_ARG(p->text))));
 }
 
 static void status_print(struct admin *c, const struct status *s)
@@ -122,29 +132,25 @@ static void status_print(struct admin *c, const struct status *s)
 		       str_is(s->on_partition, "keep") ? "keeps its containers running" : "stops its reschedulable containers (`triton help datacenter`)");
 	if (s->encryption.n)
 		printf("Encryption   %.*s\n", STR_ARG(s->encryption));
-	for (const struct pair *p = s->encryption_problems.v; p < s->encryption_problems.v + s->encryption_problems.n; p++)
-		printf("             node %.*s: %.*s\n", STR_ARG(table_clean(&c->arena, p->key)), STR_ARG(table_clean(&c->arena, p->val)));
-	if (s->images_short_of_copies)
-		printf("Images       %lld short of copies (on fewer than two active nodes)\n", (long long)s->images_short_of_copies);
 	if (s->mirrors.degraded)
 		printf("Mirrors      %lld of %lld with only one current copy (`triton volume list --all`)\n", (long long)s->mirrors.degraded, (long long)s->mirrors.volumes);
 	else if (s->mirrors.volumes)
 		printf("Mirrors      %lld, all in sync\n", (long long)s->mirrors.volumes);
-	disks_status_print(&c->arena, &s->nodes);
+	raid_print(&s->nodes);
 	if (s->storage.objects)
 		storage_health_print(&c->arena, &s->storage);
-	backup_status_print(&c->arena, &s->backup);
+	backup_status_print(&c->arena, &(struct backup_status){ .last_good = s->backup.last_good, .runs = s->backup.runs }); /* its errors are problems */
 	if (s->rotating)
 		printf("CA           a rotation is unfinished; `triton datacenter rotate` goes on with it\n");
 	if (s->problem.n)
 		printf("Problem      %.*s\n", STR_ARG(s->problem));
-	for (const struct problem *p = s->services.v; p < s->services.v + s->services.n; p++)
-		printf("Service      %.*s\n", STR_ARG(table_clean(&c->arena, arena_printf(&c->arena, "%.*s of account %.*s: %.*s", STR_ARG(p->name),
-		       STR_ARG(p->account), STR_ARG(p->text)))));
 	if (s->no_content.images || s->no_content.volumes || s->no_content.containers)
 		printf("No content   images: %lld, volumes: %lld, containers: %lld; their files were not in the backup\n"
 		       "             (`docker images` and `docker volume ls` list them with -f label=" LABEL_CONTENT "=missing)\n",
 		       (long long)s->no_content.images, (long long)s->no_content.volumes, (long long)s->no_content.containers);
+	if (s->problems.n)
+		putchar('\n');
+	problems_print(&c->arena, &s->problems);
 	putchar('\n');
 	nodes_print(c, s);
 	putchar('\n');
@@ -163,6 +169,43 @@ static void json_print(struct str answer, const struct role_lines *roles)
 	admin_puts(buf_as_str(&b));
 }
 
+/* An earlier release has no list, but has parts of it under other keys. */
+static void problems_of_old_release(struct arena *a, struct status *s)
+{
+	for (const struct node_status *n = s->nodes.v; n < s->nodes.v + s->nodes.n; n++) {
+		struct strs texts = n->warnings;
+
+		if (n->problem.n)
+			texts = (struct strs){ (struct str *)&n->problem, 1 };
+		for (size_t i = 0; i < texts.n; i++)
+			ARENA_APPEND(a, &s->problems, (struct problem){ .kind = STR("node"), .name = n->name, .text = texts.v[i] });
+	}
+	for (size_t i = 0; i < s->services.n; i++)
+		ARENA_APPEND(a, &s->problems, s->services.v[i]);
+	ARENA_APPEND(a, &s->problems, (struct problem){ .kind = STR("status"), .text = STR("this node runs an older release; more problems may show with --json") });
+}
+
+/* Returns false for an operator, and after an error, which the request for the whole status meets again. */
+static bool account_show(struct admin *c)
+{
+	struct problem_list own = { 0 };
+	struct str answer;
+	struct err e;
+
+	if (admin_call(c, "GET", STR("/triton/v1/problems?own=1"), STR_NONE, &answer, &e) ||
+	    json_decode(&c->arena, answer, problem_list_fields, &own, &e) || own.operator_)
+		return false;
+	if (c->json) {
+		admin_puts(answer);
+		return true;
+	}
+	printf("Data center  %.*s\nAccount      %.*s\n\n", STR_ARG(table_clean(&c->arena, own.datacenter)), STR_ARG(table_clean(&c->arena, own.account)));
+	problems_print(&c->arena, &own.problems);
+	if (!own.problems.n)
+		puts("No problems.");
+	return true;
+}
+
 static int status_show(struct admin *c, const char *node, struct err *e)
 {
 	struct role_lines roles = { 0 };
@@ -177,6 +220,8 @@ static int status_show(struct admin *c, const char *node, struct err *e)
 	s.quorum = !c->old;                           /* an older serve says it in a header only */
 	if (rc == 0)
 		rc = json_decode(&c->arena, answer, status_fields, &s, e);
+	if (rc == 0 && !str_contains(answer, "\"problems\":"))
+		problems_of_old_release(&c->arena, &s);
 	if (!here)
 		have_roles = roles_fetch(c, node, &roles, &no_roles) == 0;
 	if (c->json) {
@@ -205,6 +250,8 @@ int tool_status(int argc, char **argv)
 		fprintf(stderr, "triton status: %s\n", e.msg);
 		return 2;
 	}
-	rc = admin_choose(&c.admin, &e) || status_show(&c.admin, c.node, &e);
+	rc = admin_choose(&c.admin, &e);
+	if (rc == 0 && !(c.admin.as && !c.node && account_show(&c.admin)))
+		rc = status_show(&c.admin, c.node, &e);
 	return admin_finish(&c.admin, "status", rc, &e);
 }

@@ -1,6 +1,7 @@
-/* Metrics of services: the caller's, or for an operator those of all accounts. */
+/* Metrics of services and of problems: the caller's, or for an operator those of all accounts. */
 #include "web/metrics.h"
 
+#include "api/problem/list.h"
 #include "api/service/services.h"
 #include "codec/exposition.h"
 
@@ -86,6 +87,23 @@ static void write_tasks(struct metric_family f, const struct rows *rows, bool of
 	}
 }
 
+static int write_problems(struct req *r, struct buf *out, struct err *e)
+{
+	struct metric_family f = metric_family(out, "triton_problem", "gauge",
+	                                       "1 for each problem that triton status lists.");
+	struct problems all;
+
+	if (problems_read(r, NULL, &all, e))
+		return -1;
+	for (const struct problem *p = all.v; p < all.v + all.n; p++)
+		metric_sample(f,
+		              LABELS({ "type", p->type }, { "severity", p->severity },
+		                     { "account", p->account }, { "kind", p->kind },
+		                     { "name", p->name }),
+		              1);
+	return 0;
+}
+
 int metrics_of_services(struct req *r, struct buf *out, struct err *e)
 {
 	struct metric_family f;
@@ -107,5 +125,5 @@ int metrics_of_services(struct req *r, struct buf *out, struct err *e)
 		if (s->status.state)
 			sample(f, s, update_state_name(s->status.state), 1);
 	}
-	return 0;
+	return write_problems(r, out, e);
 }

@@ -130,6 +130,7 @@ test_prometheus_scrapes_three_nodes_and_raises_alerts() {
 	until_is 20 1 promql 'sum(triton_state_leader)'
 	until_is 20 1 promql 'triton_containers{state="running"}'
 	until_ok 20 has_samples 'ALERTS{alertname="TritonServiceShortOfTasks",service="nowhere"}'
+	until_ok 20 has_samples 'triton_problem{type="service",severity="critical",account="boss",name="nowhere"}'
 	while read -r expression; do
 		until_ok 20 has_samples "${expression//\$__rate_interval/1m}"
 	done < <(jq -r '.panels[].targets[].expr' "$dir/grafana-dashboard.json")

@@ -23,7 +23,7 @@ test_remote_output_equals_local_output() {
 test_every_operator_route_rejects_tenants() {
 	local method path n=0
 	while read -r method path; do
-		[[ "$method $path" =~ /v1/(accesskeys|portal|volumes|moves|snapshots)|^GET\ /triton/v1/(audit|bill|door|prices)$ ]] || # for tenants too
+		[[ "$method $path" =~ /v1/(accesskeys|portal|volumes|moves|snapshots)|^GET\ /triton/v1/(audit|bill|door|prices|problems)$ ]] || # for tenants too
 			is "$(api_status "$method" "$path")" 403 "$method $path"
 		is "$(curl -s --cacert "$DATA/ca/cert.pem" -o /dev/null -w '%{http_code}' \
 			-X "$method" "https://$DOCKER_ADDR$path")" 401 "$method $path"
@@ -32,7 +32,7 @@ test_every_operator_route_rejects_tenants() {
 		sed 's/{[^}]*}/me/g; /firewall/d')
 	is $n "$(cat src/{admin,docker}/endpoints.c | grep -cP '"/triton/v1/(?!firewall)')" "routes walked"
 	[ $n -gt 90 ] || fail "only $n routes were found: has their table moved?"
-	refused "account me is not an operator" "$TRITON" status --as me
+	refused "account me is not an operator" "$TRITON" node list --as me
 }
 
 test_the_only_profile_is_the_default() {

@@ -76,7 +76,7 @@ withBrowser({ viewport: DESKTOP }, async (tab) => {
   await shoot('node', 'rack/n2');
   await shoot('account', 'accounts/research');
   killNode(3);
-  await shoot('node-down', 'rack', () => tab.sees('.notice', 'node down'));
+  await shoot('node-down', 'rack', () => tab.sees('.notice', 'Node n3'));
   killNode(2);
   await shoot('no-quorum', 'instances', () => tab.sees('.notice', 'No quorum'));
   await shoot('no-quorum-rack', 'rack');

@@ -2,7 +2,7 @@
  * does exactly what it says, until every service is whole. */
 #include "sim/year.h"
 
-#include "api/problems.h"
+#include "api/problem/list.h"
 #include "sched/rules.h"
 
 #include <stdlib.h>
@@ -161,12 +161,13 @@ static struct app *settle(void)
 
 static struct str explanation_of(const struct app *app)
 {
-	struct problems all = { 0 };
 	auto_view t = { 0 };
+	/* At time 0 no service counts as merely stuck, so each needs a real explanation. */
+	struct problem_search s = { .t = &t, .a = &year.lasting, .lasting = &year.lasting };
 
-	if (view_begin(year.view, &t, NULL) || service_problems(&t, &year.lasting, &all, NULL))
+	if (view_begin(year.view, &t, NULL) || find_service_problems(&s, NULL))
 		abort();
-	EACH_IN (p, all) {
+	EACH_IN (p, s.found) {
 		if (str_eq(p->name, app->name))
 			return p->text;
 	}

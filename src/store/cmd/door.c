@@ -13,10 +13,11 @@
  * without a certificate, and may save up. */
 #define ORDER_BURST 30
 /* doubles with each attempt; longer than an order takes */
-#define RETRY_FIRST  (2 * NS_PER_MINUTE)
-#define RETRY_MAX    NS_PER_DAY
-#define FORGET_AFTER (7 * NS_PER_DAY)
-#define ERROR_MAX    240
+#define RETRY_FIRST         (2 * NS_PER_MINUTE)
+#define RETRY_MAX           NS_PER_DAY
+#define FORGET_AFTER        (7 * NS_PER_DAY)
+#define FORGET_SECRET_AFTER (90 * NS_PER_DAY) /* it is reported as expired for so long */
+#define ERROR_MAX           240
 
 static int require_upgrade(struct command_env *c, struct err *e)
 {
@@ -125,6 +126,7 @@ static int certificates_review(struct command_env *c, bool retry, bool all, stru
 		int rc = txn_get(c->t, &a, keys.v[i], certificate_fields, &cert, e) < 0;
 
 		if (!rc && !cert.secret_error.n &&
+		    cert.secret_expires.ns < c->now_ns - FORGET_SECRET_AFTER &&
 		    MAX(cert.expires.ns, cert.next_order.ns) + FORGET_AFTER < c->now_ns) {
 			rc = txn_del(c->t, keys.v[i], e);
 		} else if (!rc && (all || (retry && cert.attempts))) {
@@ -255,9 +257,11 @@ COMMAND(cmd_door_report)
 	if (certificate_load(c, report->name, &cert, e))
 		return -1;
 	if (report->subject == ABOUT_SECRET) {
-		if (str_eq(cert.secret_error, error))
+		if (str_eq(cert.secret_error, error) &&
+		    cert.secret_expires.ns == report->expires.ns)
 			return 0;
 		cert.secret_error = error;
+		cert.secret_expires = report->expires;
 		return certificate_save(c, &cert, e);
 	}
 	if (!str_eq(cert.ordered_by, c->node) || report->chain.n > DOOR_PEM_MAX ||

@@ -120,13 +120,12 @@ interface NodeStatus {
 
 interface MachineDisk { id: string; name: string; model: string; bytes: number; use: string }
 
+interface Problem { severity: string; kind: string; name: string; account: string; text: string }
+
 interface Status {
   quorum: boolean; datacenter: string; accounts: number; nodes: NodeStatus[];
   state: { leader_server: number; voters: number };
-  images_short_of_copies: number;
-  service_problems?: { account: string; name: string; text: string }[];
-  mirrors: { volumes: number; degraded: number };
-  storage: { degraded: number; unavailable: number; lost: number };
+  problems: Problem[];
 }
 
 interface Placement {

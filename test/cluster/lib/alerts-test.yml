@@ -21,11 +21,13 @@ tests:
       - { series: 'triton_service_tasks{service="off",state="desired"}', values: 0+0x60 }
       - { series: 'triton_service_tasks{service="off",state="running"}', values: 0+0x60 }
       - { series: 'triton_service_update{state="paused"}', values: _x11 1+0x50 }
+      - { series: 'triton_problem{type="clock",severity="warning"}', values: _x11 1+0x50 }
+      - { series: 'triton_problem{type="other",severity="notice"}', values: 1+0x60 }
     promql_expr_test:
       - { expr: ALERTS, eval_time: 10m, exp_samples: [] }
       - expr: count(count by (alertname) (ALERTS{alertstate="firing"}))
         eval_time: 50m
-        exp_samples: [{ labels: '{}', value: 13 }]
+        exp_samples: [{ labels: '{}', value: 14 }]
   - interval: 1h
     input_series:
       - { series: triton_backup_last_good_timestamp_seconds, values: 0+0x50 }

@@ -5,18 +5,9 @@ import { h } from '../lib.js';
 import { useLoad } from '../load.js';
 import { table } from '../table.js';
 import { bytes, flags, sh } from '../text.js';
-import { badge, card, loaded, mono, notice } from '../ui.js';
+import { badge, card, loaded, mono } from '../ui.js';
 
 const SCAN_MS = 60_000; // a scan reads every disk, and so wakes it
-
-/** @param {NodeStatus} node */
-export const diskProblems = ({ name, disks }) => disks && [
-  disks.raid === 'degraded' && notice('bad', `The RAID of ${name} is degraded:`,
-    `${disks.active} of ${disks.wanted} disks work.`),
-  disks.raid === 'rebuilding' && notice('warn', `The RAID of ${name} is rebuilding:`,
-    `${disks.percent} % done.`),
-  disks.errors > 0 && notice('bad', `The file system of ${name} is damaged:`, 'it needs a check.'),
-];
 
 /** @param {NodeStatus} node @param {MachineDisk} disk */
 const replaceButton = (node, disk) => actionButton('Use', {

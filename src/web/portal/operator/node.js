@@ -3,12 +3,13 @@ import { actionButton } from '../action.js';
 import { ADMIN, get, post, remove, upload } from '../api.js';
 import { html } from '../lib.js';
 import { useGet } from '../load.js';
+import { problemList } from '../problems.js';
 import { table } from '../table.js';
 import { bytes, flags, number, sh, shortId } from '../text.js';
 import {
   badge, card, chips, empty, facts, heading, href, link, loaded, meter, mono, muted, time,
 } from '../ui.js';
-import { diskProblems, disksCard } from './disks.js';
+import { disksCard } from './disks.js';
 
 const POLL_MS = 2000;
 const RETURN_MINUTES = 30;
@@ -153,7 +154,7 @@ export function NodePage({ id, session, status, placements }) {
   return html`
     ${heading([node.name, nodeBadges(status, node)],
       [link('Rack', 'rack'), ' / ', mono(shortId(node.id))], nodeButtons(node))}
-    ${diskProblems(node)}
+    ${problemList(status.problems.filter((p) => p.kind === 'node' && p.name === node.name))}
     ${card('Capacity', capacity(node))}
     ${disksCard(node)}
     ${card('Machine', facts({

@@ -3,10 +3,10 @@ import { actionButton } from '../action.js';
 import { ADMIN, post, segment } from '../api.js';
 import { h, html } from '../lib.js';
 import { useGet } from '../load.js';
+import { problemList } from '../problems.js';
 import { table } from '../table.js';
 import { bytes, count, number, sh, sum } from '../text.js';
-import { card, command, heading, link, loaded, muted, notice, tiles, tone } from '../ui.js';
-import { diskProblems } from './disks.js';
+import { card, command, heading, link, loaded, muted, tiles, tone } from '../ui.js';
 import { NodePage, capacity, nodeBadges, placementTable, stateOn } from './node.js';
 
 const CELLS_MAX = 200;
@@ -44,29 +44,6 @@ function Waiting() {
 }
 
 /** @param {Status} status */
-function problems(status) {
-  const down = status.nodes.filter((n) => n.state !== 'up');
-  const { degraded, unavailable, lost } = status.storage;
-  return [
-    down.length > 0 && notice('bad', `${count(down.length, 'node')} down:`,
-      down.map((n) => n.name).join(', ')),
-    status.nodes.map(diskProblems),
-    status.service_problems?.map((p) => notice('bad', `Service ${p.account}/${p.name}:`, p.text)),
-    status.images_short_of_copies > 0 && notice('warn',
-      `${count(status.images_short_of_copies, 'image')} short of copies:`,
-      'on fewer than two active nodes.'),
-    status.mirrors.degraded > 0 && notice('warn',
-      `${count(status.mirrors.degraded, 'volume')} short of copies:`,
-      'only one of the two is current.'),
-    degraded > 0 && notice('warn', `${count(degraded, 'object')} short of copies:`,
-      'repair is automatic while enough nodes have room.'),
-    unavailable > 0 && notice('bad', `${count(unavailable, 'object')} unavailable:`,
-      'all copies are on nodes that are down.'),
-    lost > 0 && notice('bad', `${count(lost, 'object')} lost:`, 'no copy is left.'),
-  ];
-}
-
-/** @param {Status} status */
 function summary({ nodes, state, quorum, accounts }) {
   const up = nodes.filter((n) => !n.stale);
   return tiles(
@@ -97,7 +74,7 @@ export default function Rack({ session, path: [id] }) {
     heading('Rack', `Health and capacity of data center ${session.datacenter}.`,
       actionButton('Add node', TOKEN, 'primary')),
     loaded(current, (status) => html`
-      ${problems(status)}${summary(status)}${h(Waiting, {})}
+      ${problemList(status.problems)}${summary(status)}${h(Waiting, {})}
       <div class="nodes">${status.nodes.map((node) =>
         nodeCard(status, node, placements.data?.filter((p) => p.node === node.id) ?? []))}
       </div>

@@ -4,7 +4,9 @@ import { imageName, kindBadge, kindOf, listImages, stateOf } from '../catalog.js
 import { lifecycleButtons } from '../instance/actions.js';
 import { createAction } from '../instance/create.js';
 import { useMachines } from '../instance/feed.js';
+import { h } from '../lib.js';
 import { useLoad } from '../load.js';
+import { OwnProblems } from '../problems.js';
 import { table } from '../table.js';
 import { MIB, bytes, number, shortId, sum } from '../text.js';
 import {
@@ -35,6 +37,7 @@ export default function Instances() {
   return [
     heading('Instances', 'Your containers and VMs on all nodes, live.',
       actionButton('Create instance', createAction, 'primary')),
+    h(OwnProblems, {}),
     machines.data?.length ? summary(machines.data) : null,
     card('', loaded(machines, (rows) => table({
       rows,

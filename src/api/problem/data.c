@@ -1,0 +1,141 @@
+/* Data with too few copies, or with copies that are too old. */
+#include "api/problem/list.h"
+
+#include "api/drbd_volumes.h"
+#include "model/volume_snapshot.h"
+
+#include <sys/param.h>
+
+#define SNAPSHOT_LATE_NS (15 * NS_PER_MINUTE) /* or its interval, if that is longer */
+#define BACKUP_OLD_NS    (36 * NS_PER_HOUR)
+
+static int volume_get(struct problem_search *s, struct str account, struct str name,
+                      struct volume *v, struct err *e)
+{
+	return view_get(s->t, s->a, key_make(s->a, KEY_VOLUME, account, name), volume_fields, v, e);
+}
+
+static int check_copies(struct problem_search *s, const void *record, struct err *e)
+{
+	const struct drbd_volume *m = record;
+	struct problem p = { .account = m->account, .kind = STR("volume"), .name = m->volume };
+	struct drbd_volume_summary copies;
+	struct volume v = { 0 };
+
+	if (volume_get(s, m->account, m->volume, &v, e) < 0 ||
+	    drbd_volume_summarize(s->t, s->a, &v, &copies, e))
+		return -1;
+	if (!copies.copies.n || str_is(copies.copies, "in sync"))
+		return 0;
+	p.wait = str_is(copies.copies, "alone") ? WAIT_USUAL : WAIT_LONG;
+	p.text = arena_printf(s->a, "it has only one current copy (%.*s): %s",
+	                      STR_ARG(copies.copies),
+	                      copies.error.n ? arena_cstr(s->a, copies.error)
+	                                     : "it catches up while both of its nodes are up");
+	problem_report(s, p);
+	return 0;
+}
+
+int find_single_copies(struct problem_search *s, struct err *e)
+{
+	return problem_each(s, KEY_DRBD_VOLUME, drbd_volume_public_fields,
+	                    sizeof(struct drbd_volume), check_copies, e);
+}
+
+static int check_snapshots(struct problem_search *s, const void *record, struct err *e)
+{
+	const struct snapshot_plan *plan = record;
+	struct problem p = { .account = plan->account,
+		             .kind = STR("volume"),
+		             .name = plan->volume };
+	int64_t late_ns = s->now_ns - plan->due.ns;
+	struct snapshot_schedule schedule;
+	struct volume v = { 0 };
+	struct err invalid;
+
+	if (!plan->due.ns)
+		return 0;
+	if (volume_get(s, plan->account, plan->volume, &v, e) < 0)
+		return -1;
+	if (!v.node.n || snapshot_schedule_parse(&v.options, &schedule, &invalid))
+		return 0;
+	if (plan->schedule_error.n)
+		p.text =
+			arena_printf(s->a,
+		                     "its last scheduled snapshot failed: %.*s; try `triton volume "
+		                     "snapshot %.*s`",
+		                     STR_ARG(plan->schedule_error), STR_ARG(v.name));
+	else if (late_ns > MAX(schedule.interval_ns, SNAPSHOT_LATE_NS))
+		p.text =
+			arena_printf(s->a,
+		                     "its scheduled snapshot is %lld minutes late; see whether its "
+		                     "node is up with `triton volume list`",
+		                     (long long)(late_ns / NS_PER_MINUTE));
+	if (p.text.n)
+		problem_report(s, p);
+	return 0;
+}
+
+int find_old_snapshots(struct problem_search *s, struct err *e)
+{
+	return problem_each(s, KEY_SNAPSHOT_PLAN, snapshot_plan_fields,
+	                    sizeof(struct snapshot_plan), check_snapshots, e);
+}
+
+int find_backup_problems(struct problem_search *s, struct err *e)
+{
+	const struct backup_status *b = &s->dc->backup;
+	struct problem p = { .kind = STR("backup") };
+
+	(void)e;
+	if (b->restoring.n) {
+		p.wait = WAIT_LONG;
+		p.text = STR("its data is not restored yet: run `triton restore --data`");
+	} else if (b->error.n) {
+		p.wait = WAIT_NONE;
+		p.text = arena_printf(s->a,
+		                      "the last one failed: %.*s; repeat `triton backup --data`",
+		                      STR_ARG(b->error));
+	} else if (b->last_good.ns && s->now_ns - b->last_good.ns > BACKUP_OLD_NS) {
+		p.text = arena_printf(
+			s->a, "none has succeeded for %lld hours; run `triton backup --data`",
+			(long long)((s->now_ns - b->last_good.ns) / NS_PER_HOUR));
+	}
+	if (p.text.n)
+		problem_report(s, p);
+	return 0;
+}
+
+int find_object_problems(struct problem_search *s, struct err *e)
+{
+	const struct storage_health *h = &s->dc->storage;
+	bool unreadable = h->lost || h->unavailable;
+	struct problem p = { .kind = STR("objects"),
+		             .level = unreadable ? PROBLEM_CRITICAL : PROBLEM_WARNING,
+		             .wait = unreadable ? WAIT_USUAL : WAIT_LONG };
+
+	(void)e;
+	if (!unreadable && !h->degraded)
+		return 0;
+	p.text = arena_printf(
+		s->a,
+		"%lld short of copies, %lld unavailable, %lld lost; repair needs nodes "
+		"that are up and have room (`triton storage check --all`)",
+		(long long)h->degraded, (long long)h->unavailable, (long long)h->lost);
+	problem_report(s, p);
+	return 0;
+}
+
+int find_image_problems(struct problem_search *s, struct err *e)
+{
+	struct problem p = { .kind = STR("images"), .wait = WAIT_LONG };
+
+	(void)e;
+	if (!s->dc->images_short_of_copies)
+		return 0;
+	p.text =
+		arena_printf(s->a, "%lld short of copies; copying needs two active nodes with room",
+	                     (long long)s->dc->images_short_of_copies);
+	problem_report(s, p);
+	return 0;
+}

@@ -1,0 +1,129 @@
+/* Problems of certificates, and of the door that serves them. */
+#include "api/problem/list.h"
+
+#include "model/secret.h"
+#include "store/service/routes.h"
+
+#define RENEWAL_LATE_NS    NS_PER_HOUR
+#define SECRET_WARNING_NS  (14 * NS_PER_DAY)
+#define EXPIRY_CRITICAL_NS (3 * NS_PER_DAY)
+#define CA_WARNING_NS      (30 * NS_PER_DAY)
+
+static void report_expiry(struct problem_search *s, struct problem p, int64_t expires_ns,
+                          struct str remedy)
+{
+	char date[RFC3339_MAX];
+
+	if (expires_ns - s->now_ns < EXPIRY_CRITICAL_NS)
+		p.level = PROBLEM_CRITICAL;
+	p.text = arena_printf(
+		s->a, "it %s on %.*s; %.*s", expires_ns < s->now_ns ? "expired" : "expires",
+		STR_ARG(str_head(clock_rfc3339(expires_ns, date), 10)), STR_ARG(remedy));
+	problem_report(s, p);
+}
+
+static void check_acme(struct problem_search *s, const struct door *door, struct problem p,
+                       const struct certificate *cert)
+{
+	/* An order counts as an attempt while it runs. A second one means that the first failed. */
+	bool failing = cert->error.n || cert->attempts > 1;
+	struct str cause = cert->error.n ? cert->error : STR("no door has completed an order");
+	struct str remedy = arena_printf(s->a, "%.*s; check the name's DNS records and port 80",
+	                                 STR_ARG(cause));
+
+	if (!door->acme.n)
+		remedy = STR("ACME is off; name a secret in " LABEL_HTTP_CERTIFICATE);
+	if (cert->chain.n && (failing || s->now_ns > cert->next_order.ns + RENEWAL_LATE_NS)) {
+		report_expiry(s, p, cert->expires.ns,
+		              arena_printf(s->a, "its renewal is overdue: %.*s", STR_ARG(remedy)));
+	} else if (!cert->chain.n && (failing || !door->acme.n)) {
+		p.text = arena_printf(s->a, "there is none yet: %.*s", STR_ARG(remedy));
+		problem_report(s, p);
+	}
+}
+
+static void check_secret(struct problem_search *s, struct problem p, const struct route *route)
+{
+	const struct certificate *cert = &route->certificate;
+	bool exists = route_secret(s->t, s->a, route, &(struct secret){ 0 });
+	struct str remedy = arena_printf(s->a, "put a new certificate into secret %.*s",
+	                                 STR_ARG(route->secret));
+
+	if (!exists || cert->secret_error.n) {
+		p.text = arena_printf(
+			s->a, "%.*s; %.*s",
+			STR_ARG((exists ? cert->secret_error : STR("its secret is missing"))),
+			STR_ARG(remedy));
+		problem_report(s, p);
+	} else if (cert->secret_expires.ns &&
+	           cert->secret_expires.ns - s->now_ns < SECRET_WARNING_NS) {
+		report_expiry(s, p, cert->secret_expires.ns, remedy);
+	}
+}
+
+static bool needs_certificate(const struct route *route)
+{
+	for (size_t i = 0; route->served && i < route->backends.n; i++)
+		if (backend_needs_certificate(route->backends.v[i]))
+			return true;
+	return false;
+}
+
+int find_certificate_problems(struct problem_search *s, struct err *e)
+{
+	struct problem p = { .kind = STR("certificate") };
+	struct certificate of_api = { 0 };
+	struct routes all = { 0 };
+
+	if (door_read(s->t, s->a, &all.door, e) < 0)
+		return -1;
+	if (!all.door.enabled)
+		return 0;
+	if (routes_read(s->t, s->a, &all, e))
+		return -1;
+	for (const struct route *route = all.v; route < all.v + all.n; route++) {
+		p.account = route->account;
+		p.name = route->name;
+		if (needs_certificate(route) && route->secret.n)
+			check_secret(s, p, route);
+		else if (needs_certificate(route))
+			check_acme(s, &all.door, p, &route->certificate);
+	}
+	if (!all.door.api_name.n)
+		return 0;
+	if (view_get(s->t, s->a, certificate_key(s->a, all.door.api_name), certificate_fields,
+	             &of_api, e) < 0)
+		return -1;
+	check_acme(s, &all.door, (struct problem){ .kind = p.kind, .name = all.door.api_name },
+	           &of_api);
+	return 0;
+}
+
+int find_closed_doors(struct problem_search *s, struct err *e)
+{
+	for (size_t i = 0; i < s->dc->nodes.n; i++) {
+		const struct node_status *n = &s->dc->nodes.v[i];
+		struct problem p = { .kind = STR("node"), .name = n->name };
+
+		if (view_get_raw(s->t, s->a, key_make(s->a, KEY_DOOR_PROBLEM, n->id), &p.text, e) <
+		    0)
+			return -1;
+		if (!p.text.n)
+			continue;
+		p.text = arena_printf(s->a, "the door does not start there: %.*s", STR_ARG(p.text));
+		problem_report(s, p);
+	}
+	return 0;
+}
+
+int find_expiring_ca(struct problem_search *s, struct err *e)
+{
+	int64_t expires_s = s->api->ca_expires;
+
+	(void)e;
+	if (expires_s && expires_s < (s->now_ns + CA_WARNING_NS) / NS_PER_SECOND)
+		report_expiry(
+			s, (struct problem){ .kind = STR("certificate"), .name = STR("authority") },
+			expires_s * NS_PER_SECOND, STR("run `triton datacenter rotate`"));
+	return 0;
+}

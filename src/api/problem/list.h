@@ -1,0 +1,55 @@
+/* The one list of problems, which `triton status`, the portal, the metrics and the alerts all read.
+ * It is computed for each reader and never stored. To add a type of problem, write a finder,
+ * declare it below, and give it a row in list.c and one in docs/alerts.md. */
+#ifndef API_PROBLEM_LIST_H
+#define API_PROBLEM_LIST_H
+
+#include "api/api.h"
+#include "model/admin.h"
+
+#define PROBLEMS_MAX     200  /* of one type; further ones are only counted */
+#define PROBLEM_TEXT_MAX 2000 /* bytes */
+
+struct problem_search {
+	struct view_txn *t;
+	struct arena *a;         /* for temporary values */
+	struct str account;      /* empty: all accounts */
+	int64_t now_ns;          /* the agreed time */
+	const struct status *dc; /* from status_survey(); NULL unless all accounts are searched */
+	const struct api *api;
+	/* private */
+	struct arena *lasting;
+	struct problems found;
+	size_t count;
+};
+
+/* Calls problem_report() for what it finds, at most once for an object. Must not block. */
+typedef int problem_finder(struct problem_search *s, struct err *e);
+
+/* Copies `p`, and fills in its type and severity. Drops it if it is another account's. */
+void problem_report(struct problem_search *s, struct problem p);
+
+/* Visits the searched accounts' records below `key`, such as KEY_VOLUME. A record, and whatever its
+ * visit allocates from s->a, lasts only for that visit. */
+typedef int problem_visit(struct problem_search *s, const void *record, struct err *e);
+int problem_each(struct problem_search *s, const char *key, const struct field *f, size_t size,
+                 problem_visit *visit, struct err *e);
+
+/* api/problems.c */
+problem_finder find_service_problems;
+/* nodes.c */
+problem_finder find_nodes_down, find_full_disks, find_raid_problems, find_damaged_filesystems,
+	find_host_problems, find_wrong_clocks, find_encryption_problems;
+/* data.c */
+problem_finder find_single_copies, find_old_snapshots, find_backup_problems, find_object_problems,
+	find_image_problems;
+/* door.c */
+problem_finder find_certificate_problems, find_closed_doors, find_expiring_ca;
+
+/* The problems that the caller may see, the worst first. For an operator, `dc` is the result of
+ * status_survey(), or NULL to have one made, which blocks. Call it without an open view. */
+int problems_read(struct req *r, const struct status *dc, struct problems *out, struct err *e);
+/* Those of the caller's own account, also for an operator. */
+int problems_read_own(struct req *r, struct problems *out, struct err *e);
+
+#endif

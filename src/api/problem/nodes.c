@@ -1,0 +1,135 @@
+/* Problems of nodes and their machines. */
+#include "api/problem/list.h"
+
+#include "model/check.h"
+#include "model/system.h"
+
+#include <stdlib.h>
+
+#define DISK_WARNING_PERCENT  15 /* free */
+#define DISK_CRITICAL_PERCENT 5
+
+/* Fills in the text of `p` if the node has that problem. */
+typedef void node_check(struct arena *a, const struct node_status *n, struct problem *p);
+
+static int each_node(struct problem_search *s, node_check *check)
+{
+	for (size_t i = 0; i < s->dc->nodes.n; i++) {
+		const struct node_status *n = &s->dc->nodes.v[i];
+		struct problem p = { .kind = STR("node"), .name = n->name };
+
+		check(s->a, n, &p);
+		if (p.text.n)
+			problem_report(s, p);
+	}
+	return 0;
+}
+
+#define NODE_FINDER(name, check)                          \
+	int name(struct problem_search *s, struct err *e) \
+	{                                                 \
+		(void)e;                                  \
+		return each_node(s, check);               \
+	}
+
+static void check_down(struct arena *a, const struct node_status *n, struct problem *p)
+{
+	if (str_is(n->state, "up"))
+		return;
+	if (n->planned.n) {
+		p->wait = WAIT_LONG;
+		p->text = arena_printf(a, "it is %.*s; start it, or run `triton node remove %.*s`",
+		                       STR_ARG(n->planned), STR_ARG(n->name));
+	} else if (str_is(n->state, "lost")) {
+		p->level = PROBLEM_CRITICAL;
+		p->text = arena_printf(
+			a,
+			"%.*s%sit is lost; bring it back, or run `triton node remove "
+			"%.*s` if it is gone for good",
+			STR_ARG(n->problem), n->problem.n ? "; " : "", STR_ARG(n->name));
+	} else {
+		p->text = arena_printf(a, "%.*s; check its network, and `triton log` on that node",
+		                       STR_ARG(n->problem));
+	}
+}
+NODE_FINDER(find_nodes_down, check_down)
+
+static void check_disk(struct arena *a, const struct node_status *n, struct problem *p)
+{
+	int64_t percent = n->stale || n->disk < 100 ? 100 : n->disk_free / (n->disk / 100);
+
+	if (percent >= DISK_WARNING_PERCENT)
+		return;
+	p->level = percent < DISK_CRITICAL_PERCENT ? PROBLEM_CRITICAL : PROBLEM_WARNING;
+	p->text = arena_printf(a,
+	                       "its disk has %lld %% left (%lld MiB); remove images or volumes, or "
+	                       "move some with `triton volume move`",
+	                       (long long)percent, (long long)(n->disk_free >> 20));
+}
+NODE_FINDER(find_full_disks, check_disk)
+
+static bool is_bare(const struct node_status *n)
+{
+	return str_starts(n->os, STR(SYSTEM_OS));
+}
+
+static void check_raid(struct arena *a, const struct node_status *n, struct problem *p)
+{
+	if (str_is(n->disks.raid, "rebuilding")) {
+		p->wait = WAIT_LONG;
+		p->text = arena_printf(a, "its RAID is rebuilding, %lld %% done; wait for it",
+		                       (long long)n->disks.percent);
+	} else if (str_is(n->disks.raid, "degraded")) {
+		p->level = PROBLEM_CRITICAL;
+		p->text = arena_printf(
+			a, "its RAID is DEGRADED, with %lld of %lld disks; replace one (%s)",
+			(long long)n->disks.active, (long long)n->disks.wanted,
+			is_bare(n)
+				? arena_printf(a, "`triton node disk list %.*s`", STR_ARG(n->name))
+					  .p
+				: "see /proc/mdstat there");
+	}
+}
+NODE_FINDER(find_raid_problems, check_raid)
+
+static void check_filesystem(struct arena *a, const struct node_status *n, struct problem *p)
+{
+	p->level = PROBLEM_CRITICAL;
+	p->wait = WAIT_NONE;
+	if (n->disks.errors)
+		p->text = arena_printf(a, "its file system is DAMAGED; %s",
+		                       is_bare(n) ? "it reboots to repair it"
+		                                  : "unmount it and run e2fsck");
+}
+NODE_FINDER(find_damaged_filesystems, check_filesystem)
+
+static void check_host(struct arena *a, const struct node_status *n, struct problem *p)
+{
+	p->level = PROBLEM_CRITICAL;
+	for (size_t i = 0; i < n->warnings.n; i++)
+		p->text = arena_printf(a, "%.*s%s%.*s", STR_ARG(p->text), i ? "; also, " : "",
+		                       STR_ARG(n->warnings.v[i]));
+}
+NODE_FINDER(find_host_problems, check_host)
+
+static void check_clock(struct arena *a, const struct node_status *n, struct problem *p)
+{
+	if (llabs(n->clock_ahead_s) > CLOCK_APART_S)
+		p->text = arena_printf(a,
+		                       "its clock is %lld s %s the data center's time; remedy: "
+		                       "timedatectl set-ntp true",
+		                       llabs(n->clock_ahead_s),
+		                       n->clock_ahead_s > 0 ? "ahead of" : "behind");
+}
+NODE_FINDER(find_wrong_clocks, check_clock)
+
+int find_encryption_problems(struct problem_search *s, struct err *e)
+{
+	const struct pairs *all = &s->dc->encryption_problems;
+
+	(void)e;
+	for (const struct pair *p = all->v; p < all->v + all->n; p++)
+		problem_report(
+			s, (struct problem){ .kind = STR("node"), .name = p->key, .text = p->val });
+	return 0;
+}

@@ -1,0 +1,38 @@
+#include "model/problem.h"
+
+#include <ctype.h>
+
+const struct field problem_fields[] = {
+	FIELD(1, problem, account, "account", 0),
+	FIELD(2, problem, kind, "kind", 0),
+	FIELD(3, problem, name, "name", 0),
+	FIELD(4, problem, text, "text", FIELD_OMIT_EMPTY),
+	FIELD(5, problem, type, "type", FIELD_OMIT_EMPTY),
+	FIELD(6, problem, severity, "severity", FIELD_OMIT_EMPTY),
+	FIELD(7, problem, level, "level", FIELD_NO_JSON),
+	FIELD(8, problem, wait, "wait", FIELD_NO_JSON),
+	FIELD_END,
+};
+
+const struct field problem_list_fields[] = {
+	FIELD(0, problem_list, datacenter, "datacenter", 0),
+	FIELD(0, problem_list, account, "account", 0),
+	FIELD(0, problem_list, operator_, "operator", 0),
+	FIELD_LIST(0, problem_list, problems, "problems", 0, problem_fields, struct problem),
+	FIELD_END,
+};
+
+struct str problem_severity(int64_t level)
+{
+	if (level == PROBLEM_NOTICE)
+		return STR("notice");
+	return level == PROBLEM_WARNING ? STR("warning") : STR("critical");
+}
+
+struct str problem_subject(struct arena *a, const struct problem *p)
+{
+	return arena_printf(a, "%c%.*s%s%.*s%s%.*s",
+	                    p->kind.n ? toupper((unsigned char)*p->kind.p) : '?',
+	                    STR_ARG(str_drop(p->kind, 1)), p->name.n ? " " : "", STR_ARG(p->name),
+	                    p->account.n ? " of account " : "", STR_ARG(p->account));
+}

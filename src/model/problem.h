@@ -1,0 +1,47 @@
+/* Something that is wrong, as `triton status`, the portal, the metrics and the alerts show it
+ * (api/problem/list.h). Plain data. */
+#ifndef MODEL_PROBLEM_H
+#define MODEL_PROBLEM_H
+
+#include "base/arena.h"
+#include "codec/field.h"
+
+/* These numbers are stored. A notice is shown, but never sent to a receiver of alerts. */
+enum problem_level { PROBLEM_NOTICE = -1, PROBLEM_WARNING, PROBLEM_CRITICAL };
+
+/* How long a problem must last before it is sent. */
+enum problem_wait {
+	WAIT_USUAL,
+	WAIT_NONE, /* it does not end by itself */
+	WAIT_LONG, /* it is planned, or is being repaired */
+};
+
+#define PROBLEM_NODE_DOWN "node" /* a type; the node's other problems are unknown meanwhile */
+#define PROBLEM_LEFT_OUT  "list" /* a kind; it stands for further problems of its type */
+
+/* The type and the object identify it. Its text may change while it lasts. */
+struct problem {
+	struct str account;    /* empty: it concerns operators only */
+	struct str kind, name; /* of the object, such as "service"; the name may be empty */
+	struct str text;       /* the cause and the remedy */
+	struct str type, severity;
+	int64_t level, wait;
+};
+struct problems {
+	struct problem *v;
+	size_t n;
+};
+extern const struct field problem_fields[];
+
+struct problem_list {
+	struct str datacenter, account;
+	bool operator_;
+	struct problems problems;
+};
+extern const struct field problem_list_fields[];
+
+struct str problem_severity(int64_t level);
+/* "Service web of account ann" */
+struct str problem_subject(struct arena *a, const struct problem *p);
+
+#endif
