@@ -183,6 +183,13 @@ $B/obj/src/web/assets.o $A/obj/src/web/assets.o: build/portal.pack
 # A compiler cache does not see what .incbin reads.
 $B/obj/src/web/assets.o: private FLAGS += -DEMBEDDED_SUM=$(firstword $(shell cksum build/portal.pack))
 
+build/zones/zones.inc: packaging/zones /usr/share/zoneinfo/tzdata.zi
+	@mkdir -p $(@D)
+	@packaging/zones >$@
+
+$B/obj/src/sched/time_zone.o $A/obj/src/sched/time_zone.o: build/zones/zones.inc
+%/src/sched/time_zone.o: private FLAGS += -Ibuild/zones
+
 build/notices.txt: vendor/notices vendor/NOTICES.md vendor/raft-edits build/npm/.made | $(VENDOR)
 	@vendor/notices >$@
 

@@ -1,6 +1,7 @@
 /* /services: the wire format. The operations are in api/service/services.c. */
 #include "docker/swarm.h"
 
+#include "base/clock.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
 
@@ -22,11 +23,12 @@ static const struct field status_json_fields[] = {
 
 struct job_json {
 	struct raw iteration;
-	struct field_time executed;
+	struct field_time executed, next;
 };
 static const struct field job_json_fields[] = {
 	FIELD(0, job_json, iteration, "JobIteration", 0),
 	FIELD(0, job_json, executed, "LastExecution", 0),
+	FIELD(0, job_json, next, "NextExecution", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -126,6 +128,22 @@ static int endpoint_fill(struct arena *a, struct view_txn *t, const struct servi
 	return 0;
 }
 
+/* Unless an update is complete, the docker command waits for the job's next run. */
+static struct status_json schedule_status(struct arena *a, const struct service *s)
+{
+	char next[RFC3339_MAX], last[RFC3339_MAX];
+	struct str text =
+		arena_printf(a, "next run at %.*s", STR_ARG(clock_rfc3339(s->run.next.ns, next)));
+
+	if (s->run.state)
+		text = arena_printf(a, "%s; last run at %.*s: %s", text.p,
+		                    STR_ARG(clock_rfc3339(
+					    s->run.began.ns / NS_PER_SECOND * NS_PER_SECOND, last)),
+		                    run_state_name(s->run.state));
+	return (struct status_json){ str_of(update_state_name(UPDATE_COMPLETED)), text, s->updated,
+		                     s->updated };
+}
+
 static struct service_json service_json_of(struct arena *a, const struct service *s)
 {
 	struct service_json j = {
@@ -141,7 +159,11 @@ static struct service_json service_json_of(struct arena *a, const struct service
 	};
 
 	if (mode_is_job(s->spec.mode))
-		j.job = (struct job_json){ swarm_version(a, s->iteration), s->updated };
+		j.job = (struct job_json){ swarm_version(a, s->iteration),
+			                   s->spec.schedule.n ? s->run.began : s->updated,
+			                   s->run.next };
+	if (s->spec.schedule.n)
+		j.status = schedule_status(a, s);
 	return j;
 }
 

@@ -52,6 +52,8 @@ const struct field service_spec_fields[] = {
 	FIELD_LIST(14, service_spec, ports, "ports", 0, service_port_fields, struct service_port),
 	FIELD_LIST(15, service_spec, networks, "networks", 0, service_network_fields,
 	           struct service_network),
+	FIELD(147, service_spec, schedule, "schedule", FIELD_OMIT_EMPTY),
+	FIELD(148, service_spec, zone, "zone", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(service_spec, unknown),
 	FIELD_END,
 };
@@ -68,6 +70,12 @@ static const struct field update_status_fields[] = {
 	FIELD_END,
 };
 
+static const struct field job_run_fields[] = {
+	FIELD(1, job_run, state, "state", 0), FIELD(2, job_run, began, "began", 0),
+	FIELD(3, job_run, ended, "ended", 0), FIELD(4, job_run, next, "next", 0),
+	FIELD(5, job_run, error, "error", 0), FIELD_END,
+};
+
 const struct field service_fields[] = {
 	FIELD(1, service, id, "id", 0),
 	FIELD(2, service, account, "account", 0),
@@ -80,6 +88,7 @@ const struct field service_fields[] = {
 	FIELD(9, service, iteration, "iteration", 0),
 	FIELD(10, service, serial, "serial", 0),
 	FIELD(11, service, removed, "removed", 0),
+	FIELD_OBJ(147, service, run, "run", FIELD_OMIT_EMPTY, job_run_fields),
 	FIELD_KEEP_UNKNOWN(service, unknown),
 	FIELD_END,
 };
@@ -176,6 +185,14 @@ const char *update_state_name(int64_t state)
 	};
 
 	return state >= 0 && state <= ROLLBACK_COMPLETED ? names[state] : "";
+}
+
+const char *run_state_name(int64_t state)
+{
+	static const char *const names[] = { "scheduled", "running", "failing", "succeeded",
+		                             "failed" };
+
+	return state >= 0 && state <= RUN_FAILED ? names[state] : "";
 }
 
 const char *task_state_name(int64_t state)

@@ -43,6 +43,9 @@
 #define LABEL_TASK_NAME    "com.docker.swarm.task.name"
 #define LABEL_TASK_NODE    "com.docker.swarm.node.id"
 
+#define LABEL_SCHEDULE      "triton.schedule" /* of a job: see sched/cron.h */
+#define LABEL_SCHEDULE_ZONE "triton.schedule.zone"
+
 #define SERVICES_PER_ACCOUNT 256
 #define SERVICE_REPLICAS_MAX 1000
 #define SERVICE_SPEC_MAX     (128 << 10) /* bytes of JSON */
@@ -103,7 +106,8 @@ struct service_spec {
 	bool dnsrr;       /* it has no address of its own */
 	struct service_ports ports;
 	struct service_networks
-		networks; /* empty: the default bridge, the host's network or none */
+		networks;          /* empty: the default bridge, the host's network or none */
+	struct str schedule, zone; /* of a job; without a schedule, each update runs it */
 	struct str unknown;
 };
 extern const struct field service_spec_fields[];
@@ -129,13 +133,36 @@ struct update_status {
 	bool for_secret;      /* new bytes of a secret or config began it */
 };
 
+enum run_state {
+	RUN_NONE, /* its schedule has not begun one yet */
+	RUN_ACTIVE,
+	RUN_FAILING, /* it goes on, but a task fails again and again */
+	RUN_SUCCEEDED,
+	RUN_FAILED,
+};
+const char *run_state_name(int64_t state);
+
+/* The latest run of a job (sched/job_run.h). */
+struct job_run {
+	int64_t state;
+	struct field_time began, ended;
+	struct field_time next; /* by its schedule */
+	struct str error; /* of a failed or failing run; it stays until a later one succeeds */
+};
+
+static inline bool job_run_is_open(const struct job_run *run)
+{
+	return run->state == RUN_ACTIVE || run->state == RUN_FAILING;
+}
+
 struct service {
 	struct str id, account;
 	int64_t version; /* grows with each change of `spec` */
 	struct field_time created, updated;
 	struct service_spec spec, previous; /* previous.name is empty if there is none */
 	struct update_status status;
-	int64_t iteration; /* of a job: each update runs it again */
+	struct job_run run;
+	int64_t iteration; /* of a job: counts its runs */
 	int64_t serial;    /* of its newest task */
 	bool removed;      /* clients see it no more; the record goes with its last task */
 	struct str unknown;

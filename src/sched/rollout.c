@@ -1,5 +1,7 @@
 #include "sched/rollout.h"
 
+#include "sched/job_run.h"
+
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -88,9 +90,12 @@ static bool is_live(const struct task *t)
 	return t->state != TASK_PENDING && !task_has_ended(t);
 }
 
+/* A deploy neither interrupts nor repeats what a scheduled job has started. */
 static bool is_current(const struct plan *p, const struct task *t)
 {
-	return str_eq(t->template, p->s->spec.template) && t->iteration == p->s->iteration;
+	return t->iteration == p->s->iteration &&
+	       (str_eq(t->template, p->s->spec.template) ||
+	        (p->s->spec.schedule.n && t->state != TASK_PENDING));
 }
 
 /* A paused update leaves each slot with the version that it has. */
@@ -536,7 +541,8 @@ static void restart(struct plan *p, struct slot *slot)
 
 static bool is_vacant(const struct plan *p, const struct slot *slot)
 {
-	return slot->needed && !wanted(slot, 0) && !is_lost(p, slot->node);
+	return slot->needed && !wanted(slot, 0) && !is_lost(p, slot->node) &&
+	       !job_is_between_runs(p->s);
 }
 
 /* Restarts come first: in a job they keep their place among those that may run at once. */
@@ -685,6 +691,17 @@ static void slot_steps(struct plan *p, const struct slot *slot)
 	}
 }
 
+static void runs_plan(struct plan *p)
+{
+	struct task **newest = arena_new_n(p->a, struct task *, p->slot_count);
+	size_t n = 0;
+
+	for (size_t i = 0; i < p->slot_count; i++)
+		if (p->slots[i].needed && p->slots[i].count)
+			newest[n++] = p->slots[i].tasks[0];
+	job_plan(p->a, p->r, newest, n);
+}
+
 void rollout_plan(struct arena *a, struct rollout *r)
 {
 	struct plan p = { .a = a, .r = r, .s = r->service, .now = r->now_ns };
@@ -713,4 +730,6 @@ void rollout_plan(struct arena *a, struct rollout *r)
 	update_finish(&p);
 	for (size_t i = 0; i < p.slot_count; i++)
 		slot_steps(&p, &p.slots[i]);
+	if (is_job(&p) && !p.s->removed)
+		runs_plan(&p);
 }

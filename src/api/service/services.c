@@ -12,6 +12,8 @@
 #include "model/door.h"
 #include "model/network_ids.h"
 #include "model/placeholder.h"
+#include "sched/cron.h"
+#include "sched/job_run.h"
 
 #include <errno.h>
 
@@ -116,6 +118,8 @@ struct service_counts service_count(const struct service *s, const struct tasks 
 	}
 	if (mode_is_global(s->spec.mode))
 		n.desired = (int64_t)nodes.n;
+	if (job_is_between_runs(s))
+		n.desired = 0;
 	map_release(&nodes);
 	return n;
 }
@@ -333,6 +337,32 @@ static int role_constraint_relax(struct req *r, struct service_request *q, struc
 	return 0;
 }
 
+/* In a stack file the labels are easily put on the container, so they count there too. */
+static int schedule_read(struct req *r, struct service_request *q, struct err *e)
+{
+	const struct pairs *own = &q->spec.labels, *tasks = &q->create.config.labels;
+	const struct str *text =
+		pairs_get(own, STR(LABEL_SCHEDULE)) ?: pairs_get(tasks, STR(LABEL_SCHEDULE));
+	const struct str *zone = pairs_get(own, STR(LABEL_SCHEDULE_ZONE))
+	                                 ?: pairs_get(tasks, STR(LABEL_SCHEDULE_ZONE));
+	struct cron cron;
+
+	if (!text)
+		return zone ? err_set(e, EINVAL,
+		                      "label " LABEL_SCHEDULE_ZONE " needs " LABEL_SCHEDULE)
+		            : 0;
+	if (!mode_is_job(q->spec.mode))
+		return err_set(e, EINVAL,
+		               "label " LABEL_SCHEDULE
+		               " needs the mode replicated-job or global-job");
+	q->spec.schedule = *text;
+	q->spec.zone = zone ? *zone : STR_NONE;
+	if (cron_parse(q->spec.schedule, q->spec.zone, &cron, e))
+		return err_wrap(e, "label " LABEL_SCHEDULE "=\"%.*s\"",
+		                STR_ARG(str_head(*text, 40)));
+	return records_need(r, RECORDS_JOB_SCHEDULES, "label " LABEL_SCHEDULE, e);
+}
+
 int api_service_put(struct req *r, const struct service *old, int64_t version,
                     struct service_request *q, struct pull_call *pull, struct str *id,
                     struct err *e)
@@ -347,7 +377,7 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 	if (!q->spec.name.n)
 		q->spec.name =
 			old ? old->spec.name : arena_printf(a, "service_%s", rand_hex(a, 8).p);
-	if (records_need(r, RECORDS_SERVICES, "a service", e) ||
+	if (records_need(r, RECORDS_SERVICES, "a service", e) || schedule_read(r, q, e) ||
 	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
 	    networks_resolve(r, old, q, &by_name, e) || role_constraint_relax(r, q, e))
 		return -1;

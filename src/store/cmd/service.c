@@ -1,5 +1,6 @@
 /* Commands on services. What follows from them is in store/service/task_step.c. */
 #include "codec/rec.h"
+#include "sched/job_run.h"
 #include "sched/limits.h"
 #include "store/books.h"
 #include "store/secret_use.h"
@@ -255,7 +256,8 @@ COMMAND(cmd_service_put)
 		return -1;
 	s.version++;
 	s.updated.ns = c->now_ns;
-	s.iteration += mode_is_job(s.spec.mode);
+	if (mode_is_job(s.spec.mode))
+		job_deployed(&s, c->now_ns);
 	if (!q->rollback && txn_put(c->t, task_template_key(c->a, &s, s.spec.template),
 	                            task_template_fields, &q->template, e))
 		return -1;

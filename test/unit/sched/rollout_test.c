@@ -1,5 +1,6 @@
 #include "sched/rollout.h"
 
+#include "sched/job_run.h"
 #include "unit/test.h"
 
 #define S     NS_PER_SECOND
@@ -176,7 +177,8 @@ static void deploy(const char *template)
 	w.s.previous = w.s.spec;
 	w.s.spec.template = str_of(template);
 	w.s.status = (struct update_status){ 0 };
-	w.s.iteration += mode_is_job(w.s.spec.mode);
+	if (mode_is_job(w.s.spec.mode))
+		job_deployed(&w.s, w.now);
 	w.changed = true;
 	w.fewest_serving = serving();
 	w.most_live = w.launches = 0;
@@ -463,4 +465,146 @@ TEST(whatever_happens_a_slot_is_never_doubled_and_the_service_converges)
 		CHECK_INT(w.tasks.n, 0);
 	}
 	arena_release(&w.a);
+}
+
+/* --- runs of jobs --- */
+
+/* The time is then 40 s past a minute. */
+static void begin_scheduled(enum service_mode mode, int replicas, const char *schedule)
+{
+	begin(mode, replicas, false);
+	w.s = (struct service){ .spec = w.s.spec };
+	w.s.spec.schedule = str_of(schedule);
+}
+
+static void time_set(int64_t now)
+{
+	w.now = now;
+	w.changed = true; /* as the scheduler role does */
+}
+
+TEST(a_scheduled_job_runs_at_its_times_and_not_at_a_deploy)
+{
+	begin_scheduled(MODE_REPLICATED_JOB, 3, "* * * * *");
+	run(20);
+	CHECK_INT(w.launches, 0);
+	CHECK_INT(w.s.run.next.ns, 1020 * S);
+	run(1);
+	CHECK_INT(live("one"), 2);
+	deploy("two");
+	run(50);
+	CHECK_INT(w.launches, 1);
+	CHECK_INT(w.s.run.state, RUN_SUCCEEDED);
+	deploy("one");
+	run(9);
+	CHECK_INT(w.launches, 0);
+	run(10);
+	CHECK_INT(w.launches, 3);
+	CHECK_INT(w.s.run.began.ns, 1080 * S);
+}
+
+TEST(a_node_that_comes_between_runs_waits_for_the_next)
+{
+	begin_scheduled(MODE_GLOBAL_JOB, 0, "* * * * *");
+	w.nodes[2].drained = true;
+	run(30);
+	w.nodes[2].drained = false;
+	w.changed = true;
+	run(30);
+	CHECK_INT(w.launches, 2);
+	run(30);
+	CHECK_INT(w.launches, 5);
+}
+
+TEST(a_wrong_time_costs_one_run_and_a_small_step_back_none)
+{
+	begin_scheduled(MODE_REPLICATED_JOB, 1, "17 0 * * *");
+	run(30);
+	time_set(900 * S);
+	run(200);
+	CHECK_INT(w.launches, 1);
+	time_set(400 * NS_PER_DAY + NS_PER_HOUR);
+	run(10);
+	CHECK_INT(w.launches, 2);
+	time_set(2000 * S);
+	run(10);
+	CHECK_INT(w.launches, 2);
+	CHECK_INT(w.s.run.next.ns, NS_PER_DAY + 1020 * S);
+}
+
+TEST(a_failure_is_remembered_until_a_run_succeeds)
+{
+	begin_scheduled(MODE_REPLICATED_JOB, 1, "* * * * *");
+	deploy("bad");
+	run(22);
+	CHECK(w.s.run.state == RUN_ACTIVE && !w.s.run.error.n);
+	run(20);
+	CHECK(w.s.run.state == RUN_FAILING && w.s.run.error.n);
+	run(40);
+	CHECK_INT(w.s.iteration, 2);
+	CHECK(w.s.run.state == RUN_ACTIVE && w.s.run.error.n);
+	w.s.spec.restart.condition = RESTART_NONE;
+	run(10);
+	CHECK_INT(w.s.run.state, RUN_FAILED);
+	deploy("one");
+	run(10);
+	CHECK_INT(w.launches, 0);
+	run(50);
+	CHECK(w.s.run.state == RUN_SUCCEEDED && !w.s.run.error.n);
+}
+
+/* A second passes. No minute has a second run, and no run has a task beside one of another. */
+static void run_checked(int64_t *last_minute)
+{
+	int64_t iteration = w.s.iteration, oldest = INT64_MAX, newest = 0;
+
+	run(1);
+	if (w.s.iteration != iteration) {
+		CHECK_INT(w.s.iteration, iteration + 1);
+		CHECK(w.s.run.began.ns / NS_PER_MINUTE > *last_minute);
+		*last_minute = w.s.run.began.ns / NS_PER_MINUTE;
+	}
+	EACH(t) if (is_live(t))
+	{
+		oldest = t->iteration < oldest ? t->iteration : oldest;
+		newest = t->iteration > newest ? t->iteration : newest;
+	}
+	CHECK(newest <= oldest);
+}
+
+TEST(whatever_happens_scheduled_runs_neither_repeat_nor_overlap_nor_stop)
+{
+	static const char *const templates[] = { "one", "two", "bad", "late", "huge" };
+
+	for (uint64_t seed = 1; seed <= 60; seed++) {
+		int64_t last_minute = 0, iteration;
+
+		begin_scheduled(seed % 3 ? MODE_REPLICATED_JOB : MODE_GLOBAL_JOB, 3, "* * * * *");
+		w.seed = seed;
+		roll(0);
+		for (int i = 0; i < 600; i++) {
+			struct rollout_node *n = &w.nodes[roll(NODES)];
+			uint64_t event = roll(100);
+
+			n->lost ^= event == 0;
+			n->drained ^= event == 1;
+			w.changed |= event < 5; /* also a new leader, which plans again */
+			if (event == 5)
+				deploy(templates[roll(5)]);
+			if (event == 6)
+				time_set(w.now + ((int64_t)roll(300) - 100) * S);
+			run_checked(&last_minute);
+		}
+		for (int i = 0; i < NODES; i++)
+			w.nodes[i].lost = w.nodes[i].drained = false;
+		deploy("one");
+		run(400);
+		run((int)(90 - w.now / S % 60));
+		iteration = w.s.iteration;
+		w.launches = 0;
+		run(120);
+		CHECK_INT(w.s.iteration, iteration + 2);
+		CHECK_INT(w.launches, 6);
+		CHECK_INT(w.s.run.state, RUN_SUCCEEDED);
+	}
 }
