@@ -3,6 +3,7 @@
 #include "api/ports.h"
 #include "base/ip.h"
 #include "model/drbd_volume.h"
+#include "model/node_volume.h"
 #include "model/share.h"
 #include "model/volume_snapshot.h"
 
@@ -86,7 +87,7 @@ static int snapshot_options_check(const struct pairs *options, struct err *e)
 
 int volume_options_check(struct arena *a, const struct pairs *options, int64_t *size, int64_t *mode, struct err *e)
 {
-	static const char *const known[] = { "type", "o", "device", "size", "snapshot", "keep", "from", "failover", "node", "copies", NULL };
+	static const char *const known[] = { "type", "o", "device", "size", "snapshot", "keep", "from", "failover", "node", "copies", "scope", NULL };
 	struct str type = option(options, "type"), o = option(options, "o"), device = option(options, "device"), limit = option(options, "size");
 	struct mount_point m = { 0 };
 	struct mount_points one = { arena_new_n(a, struct mount_point, 128), 0 };
@@ -100,7 +101,7 @@ int volume_options_check(struct arena *a, const struct pairs *options, int64_t *
 			return err_set(e, EINVAL, "invalid option: \"%.*s\"", STR_ARG(str_head(options->v[i].key, 40)));
 	}
 	*size = *mode = 0;
-	if (snapshot_options_check(options, e))
+	if (snapshot_options_check(options, e) || volume_scope_check(options, e))
 		return -1;
 	if (!type.n && (o.n || device.n))
 		return err_set(e, EINVAL, "missing required option: \"type\"");

@@ -8,6 +8,7 @@
 #include "base/map.h"
 #include "codec/rec.h"
 #include "image/reference.h"
+#include "model/node_volume.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -85,7 +86,8 @@ static bool volume_matches(const struct filters *f, const struct container *c)
 	const struct strs *want = filters_get(f, "volume");
 
 	for (size_t i = 0; want && i < c->mounts.n; i++)
-		if (strs_has(want, c->mounts.v[i].name) || strs_has(want, c->mounts.v[i].destination))
+		if (strs_has(want, c->mounts.v[i].name) || strs_has(want, mount_volume_name(&c->mounts.v[i])) ||
+		    strs_has(want, c->mounts.v[i].destination))
 			return true;
 	return !want;
 }

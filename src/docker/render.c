@@ -8,6 +8,7 @@
 #include "api/create.h"
 #include "docker/docker.h"
 #include "model/binds.h"
+#include "model/node_volume.h"
 #include "model/oom.h"
 
 #define SECOND 1000000000ll
@@ -282,8 +283,10 @@ static struct mount_points mounts_of(struct render_env *env, const struct contai
 			m.type = STR("bind");
 			m.name = m.driver = STR_NONE;
 		}
-		if (str_is(m.type, "volume"))
+		if (str_is(m.type, "volume")) {
 			m.source = volume_mountpoint(env, c->account, m.name);
+			m.name = mount_volume_name(&c->mounts.v[i]);
+		}
 		out.v[out.n++] = m;
 	}
 	return out;

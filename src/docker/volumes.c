@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "api/auth/users.h"
 #include "model/binds.h"
+#include "model/node_volume.h"
 #include "model/share.h"
 
 #include <errno.h>
@@ -34,6 +35,8 @@ int volume_list(struct req *r, struct err *e)
 	for (size_t i = 0; i < all.n; i++) {
 		const struct volume *v = &all.v[i];
 
+		if (volume_is_node_volume(&v->options)) /* Docker's clients know one name for all of them */
+			continue;
 		if (!patterns_match(&names, v->name) || !filters_match(&f, "driver", v->driver) || !filters_match_labels(&f, &v->labels) ||
 		    (given && dangling == (users_of_volume(&users, v->name) > 0)))
 			continue;
@@ -111,6 +114,19 @@ static const struct field volumes_pruned_fields[] = {
 	FIELD_END
 };
 
+static int64_t bytes_with_node_volumes(struct req *r, const struct volume *v, const struct volumes *all)
+{
+	int64_t sum = volume_bytes(r, v);
+
+	for (size_t i = 0; i < all->n && volume_has_node_scope(&v->options); i++) {
+		const struct str *of = pairs_get(&all->v[i].options, STR(OPTION_NODE_VOLUME_OF));
+		int64_t bytes = of && str_eq(*of, v->name) ? volume_bytes(r, &all->v[i]) : 0;
+
+		sum += bytes > 0 ? bytes : 0;
+	}
+	return sum;
+}
+
 int volume_prune(struct req *r, struct err *e)
 {
 	static const char *const allowed[] = { "all", "label", "label!", NULL };
@@ -137,7 +153,9 @@ int volume_prune(struct req *r, struct err *e)
 			continue;
 		if (str_is(v->name, BIND_TREE))       /* no prune of Docker deletes the source of a bind */
 			continue;
-		bytes = volume_bytes(r, v);
+		if (volume_is_node_volume(&v->options)) /* it goes with the volume that it belongs to */
+			continue;
+		bytes = bytes_with_node_volumes(r, v, &all);
 		if (api_command(r, CMD_VOLUME_REMOVE, by_name_fields, &(struct by_name){ v->name }, NULL, NULL, &ignored))
 			continue;
 		strs_add(&r->arena, &out.names, v->name);

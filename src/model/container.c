@@ -414,6 +414,8 @@ static const struct field endpoint_held_fields[] = { FIELD(2, endpoint_settings,
 static const struct field mount_held_fields[] = {
 	FIELD(1,  mount_point, type,     "Type",     0),
 	FIELD(2,  mount_point, name,     "Name",     0),
+	FIELD(3,  mount_point, source,   "Source",   0),
+	FIELD(18, mount_point, options,  "options",  0),
 	FIELD(19, mount_point, image_id, "image_id", 0),
 	FIELD_END
 };

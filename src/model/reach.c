@@ -3,6 +3,7 @@
 #include "base/version.h"
 #include "model/binds.h"
 #include "model/failover.h"
+#include "model/node_volume.h"
 #include "model/share.h"
 #include "model/vm.h"
 
@@ -37,7 +38,9 @@ static struct reach volume_tie(const struct mount_point *m, const struct volume 
 		return (struct reach){ 0 };
 	if (mount_in_tree(m))
 		return tie(REACH_MOVE, "it has a bind of ", m->source);
-	return tie(m->subpath.n ? REACH_MOVE : REACH_SERVED, "it uses the volume ", m->name);
+	if (m->subpath.n || volume_is_node_volume(&v->options))
+		return tie(REACH_MOVE, "it uses the volume ", m->name);
+	return tie(REACH_SERVED, "it uses the volume ", m->name);
 }
 
 static struct reach site_tie(const struct container *c, const struct mount_point *m,

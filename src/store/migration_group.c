@@ -10,6 +10,7 @@
 #include "model/share.h"
 #include "sched/rules.h"
 #include "store/drbd_volume.h"
+#include "store/node_volume.h"
 #include "store/service/service.h"
 
 #include <errno.h>
@@ -275,8 +276,11 @@ static int rebook(struct command_env *c, struct migration *m, struct containers 
 	struct str there = arena_printf(c->a, "node==%.*s", STR_ARG(m->target));
 
 	if (node_check_open(c, m->target, &m->target_name, e) || drbd_volumes_move_check(c, m, e) ||
-	    movers_load(c, m, movers, e))
+	    movers_load(c, m, movers, e) || node_volume_check_arrival(c, m->volume, m->target, e))
 		return -1;
+	for (size_t i = 0; i < m->volumes.n; i++)
+		if (node_volume_check_arrival(c, m->volumes.v[i].key, m->target, e))
+			return -1;
 	for (struct container *ct = movers->v; ct < movers->v + movers->n; ct++) {
 		if (place_book(c, ct, -1, e) || free_slot(c, ct, e))
 			return -1;

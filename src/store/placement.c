@@ -13,6 +13,7 @@
 #include "store/image_choice.h"
 #include "store/ledger.h"
 #include "store/drbd_volume.h"
+#include "store/node_volume.h"
 #include "store/pool.h"
 #include "store/project.h"
 #include "store/service/service.h"
@@ -221,6 +222,7 @@ struct search {
 	bool                needs_drbd;               /* it will be the home of a volume with two copies */
 	struct strs         homes;                    /* of its volumes; with may_serve, after the nodes of their users */
 	struct strs         shared_homes;             /* of those that are shared instead: they draw only a container without copies */
+	struct strs         used_before;              /* nodes that have files of its volumes with scope=node */
 	bool                drawn;                    /* it has a named volume that is not shared, which counts for more than spreading */
 	struct strs         full;                     /* nodes with as many of its service's tasks as that allows */
 	struct str          closed;                   /* after a refusal: a drained or lost node that would take it otherwise */
@@ -287,6 +289,7 @@ static int pins(struct search *s, const struct container *ct, struct err *e)
 	for (size_t i = 0; i < ct->mounts.n; i++) {
 		const struct mount_point *m = &ct->mounts.v[i];
 		struct volume v = sites.v[i].volume;
+		struct node_volumes each;
 
 		if (!str_is(m->type, "volume"))
 			continue;
@@ -294,6 +297,10 @@ static int pins(struct search *s, const struct container *ct, struct err *e)
 			v = (struct volume){ .account = ct->account, .driver = m->driver, .options = m->options, .size = m->tmpfs_size };
 		if (!v.node.n && drbd_volume_check_new(c, &v, e))
 			return -1;
+		if (node_volumes_of(c, &sites.v[i].volume, &each, e))
+			return -1;
+		for (size_t k = 0; k < each.n; k++)
+			strs_add(c->a, &s->used_before, each.v[k].node);
 		s->needs_drbd |= !v.node.n && volume_has_two_copies(&v.options);
 		s->drawn |= m->name.n && !mount_is_shared(m, v.driver);
 		if (v.node.n)
@@ -555,6 +562,9 @@ static int apply_preferences(struct search *s, const struct container *ct, struc
 		return -1;
 	for (size_t i = 0; i < s->shared_homes.n && !copies.n; i++)
 		strs_add(s->c->a, &s->homes, s->shared_homes.v[i]);
+	for (size_t i = 0; i < s->used_before.n; i++)
+		if (!strs_has(&copies, s->used_before.v[i]))
+			strs_add(s->c->a, &s->homes, s->used_before.v[i]);
 	if ((!copies.n || s->drawn) && offer_project_nodes(s, ct, e))
 		return -1;
 	if (copies.n && !s->choice.found) {
@@ -574,6 +584,8 @@ static int add_remedy(struct search *s, struct err *e)
 	if (s->closed.n && txn_get(s->c->t, a, key_make(a, KEY_NODE, s->closed, STR_NONE, STR_NONE), node_fields, &n, NULL) == 1)
 		remedy = n.shutdown || str_is(n.state, "lost") ? arena_printf(a, "bring node %.*s back", STR_ARG(n.name)) :
 			 arena_printf(a, "an operator can end a drain with `triton node activate %.*s`", STR_ARG(n.name));
+	else if (s->tie.site && volume_is_node_volume(&s->tie.site->volume.options))
+		remedy = reach_explain(a, &s->tie);
 	else if (s->tie.site)
 		remedy = arena_printf(a, "%s%.*s, which only node %.*s can reach; use a read-only bind or a " DRIVER_SHARED " volume", s->tie.cause,
 		                      STR_ARG(str_head(s->tie.object, 100)), STR_ARG(s->tie.site->home.name));

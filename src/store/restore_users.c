@@ -202,6 +202,7 @@ static struct migration group_from(const struct users *all, struct str node)
 {
 	struct migration m = { .account = all->r->account,
 		               .name = all->r->volume,
+		               .volume = all->r->volume,
 		               .source = node,
 		               .target = all->r->target };
 

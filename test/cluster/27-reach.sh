@@ -1,35 +1,11 @@
 # shellcheck shell=bash
 # A task runs wherever its data can be reached, and the commands say so when it cannot.
 
-ann() { as ann "$@"; }
-operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
-laptop() { on 1 env HOME="$C/laptop" timeout 120 "$TRITON" "$@" --as ann; }
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
-tasks() { ann service ps --no-trunc -f desired-state=running --format '{{.Node}} {{.CurrentState}} {{.Error}}' "$1"; }
-nodes_of() { tasks "$1" | awk '$2 == "Running" { print $1 }' | sort | xargs; }
-task_on() { ann ps --filter "label=com.docker.swarm.service.name=$1" --format '{{.ID}} {{.Label "com.triton.node"}}' | awk -v n="$2" '$2 == n { print $1; exit }'; }
-says() { "${@:2}" 2>&1 | grep -qE -- "$1"; } # PATTERN COMMAND...
-service() { # NAME FLAG...
-	ann service create -d --no-resolve-image --name "$1" --init --restart-delay 100ms "${@:2}" bb:1 sleep 1000 >/dev/null
-}
-volume_on() { # NODE NAME FLAG...: with the file /file
-	ann volume create "${@:3}" "$2"
-	ann run --rm -e "constraint:node==$1" -v "$2:/d" bb:1 sh -c "echo $2 >/d/file"
-}
-
-reach_begin() {
-	trap 'link clear; for id in $(ann service ls -q); do ann service rm "$id"; done; ann volume prune -af' EXIT
-	[ ! -e "$A/ann" ] || return 0
-	accounts_begin
-	account ann
-	install -D -m 600 "$A/ann/key.pem" "$C/laptop/.ssh/id_ecdsa"
-	cp "$A/ann/line" "$C/laptop/.ssh/id_ecdsa.pub"
-	on 1 env HOME="$C/laptop" "$TRITON" setup -q -y -k "$C/laptop/.ssh/id_ecdsa" https://10.77.0.1:8443
-}
+. test/cluster/lib/tenant.sh
 
 test_binds_work_on_every_node() {
 	local node task
-	reach_begin
+	tenant_begin
 	mkdir -p "$C/project/conf"
 	echo info >"$C/project/conf/level"
 	echo private >"$C/project/other"
@@ -59,7 +35,7 @@ test_binds_work_on_every_node() {
 }
 
 test_users_of_a_shared_volume_are_spread_and_drained() {
-	reach_begin
+	tenant_begin
 	volume_on n1 uploads -d tritonnfs
 	service web --replicas 3 --mount src=uploads,dst=/d --mount dst=/scratch --update-monitor 100ms
 	service apart --replicas 3 --replicas-max-per-node 1 --mount src=uploads,dst=/d
@@ -80,7 +56,7 @@ test_users_of_a_shared_volume_are_spread_and_drained() {
 
 test_tasks_stay_with_a_local_volume_on_a_drained_node() {
 	local first
-	reach_begin
+	tenant_begin
 	volume_on n2 tables
 	service db --mount src=tables,dst=/d --update-monitor 100ms --update-order start-first
 	until_is 20 n2 nodes_of db
@@ -98,7 +74,7 @@ test_tasks_stay_with_a_local_volume_on_a_drained_node() {
 
 test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
 	local remedy='volume pgdata is on node n3, which is lost.*`triton volume restore pgdata`'
-	reach_begin
+	tenant_begin
 	volume_on n1 files -d tritonnfs
 	volume_on n3 pgdata
 	volume_on n3 media -d tritonnfs -o snapshot=1h -o failover=snapshot
@@ -130,7 +106,7 @@ test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
 
 test_a_spec_that_no_node_takes_keeps_nothing_from_running() {
 	local first
-	reach_begin
+	tenant_begin
 	service db --mount src=rows,dst=/d --update-monitor 100ms
 	until_ok 20 says n nodes_of db
 	first=$(task_on db "$(nodes_of db)")

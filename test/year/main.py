@@ -3,6 +3,8 @@ import os
 import shutil
 import sys
 import time
+from importlib import import_module
+from pathlib import Path
 from random import Random
 
 import checks
@@ -120,6 +122,8 @@ def verdict(world, again, finished):
 
 
 def main():
+    for module in sorted(Path(__file__).parent.glob("events_*.py")):
+        import_module(module.stem)
     kinds = words("SERVICES", KINDS) or KINDS
     events = words("EVENTS", EVENTS) or drawn_events(words("ONLY", EVENTS) or list(EVENTS))
     world, played, finished = World(), [], False

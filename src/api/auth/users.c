@@ -1,5 +1,7 @@
 #include "api/auth/users.h"
 
+#include "model/node_volume.h"
+
 struct tally { int64_t n; size_t last; };             /* last: the container that was counted, from 1 */
 
 void users_release(struct users *u)
@@ -28,10 +30,12 @@ void users_count(struct users *u, const struct containers *all)
 		if (c->named_image.n)
 			add(u, &u->images, c->named_image, i + 1);
 		for (const struct mount_point *m = c->mounts.v; m && m < c->mounts.v + c->mounts.n; m++)
-			if (str_is(m->type, "volume"))
+			if (str_is(m->type, "volume")) {
 				add(u, &u->volumes, m->name, i + 1);
-			else if (m->image_id.n)
+				add(u, &u->volumes, mount_volume_name(m), i + 1);
+			} else if (m->image_id.n) {
 				add(u, &u->images, m->image_id, i + 1);
+			}
 	}
 }
 

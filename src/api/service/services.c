@@ -11,6 +11,7 @@
 #include "model/binds.h"
 #include "model/door.h"
 #include "model/network_ids.h"
+#include "model/node_volume.h"
 #include "model/placeholder.h"
 #include "sched/cron.h"
 #include "sched/job_run.h"
@@ -288,21 +289,32 @@ static int64_t probe_port(struct arena *a, const struct service_spec *spec,
 	return 0;
 }
 
-static void shared_volumes_warn(struct arena *a, struct service_request *q,
-                                const struct container *c)
+static bool has_node_scope(struct req *r, const struct mount_point *m)
 {
+	struct volume v = { 0 };
+	struct err none;
+
+	return volume_has_node_scope(api_volume_find(r, m->name, &v, &none) ? &m->options
+	                                                                    : &v.options);
+}
+
+static void shared_volumes_warn(struct req *r, struct service_request *q, const struct container *c)
+{
+	struct arena *a = &r->arena;
+
 	for (size_t i = 0; i < c->mounts.n; i++) {
 		const struct mount_point *m = &c->mounts.v[i];
 
 		if (str_is(m->type, "volume") && m->name.n && m->rw && !mount_in_tree(m) &&
 		    str_find(m->name, '{') < 0 &&
-		    (q->spec.replicas > 1 || mode_is_global(q->spec.mode)))
-			strs_add(a, &q->create.warnings,
-			         arena_printf(a,
-			                      "All tasks share the volume %.*s, on whichever node; "
-			                      "for one "
-			                      "each, put {{.Task.Slot}} into its name",
-			                      SHOWN(m->name)));
+		    (q->spec.replicas > 1 || mode_is_global(q->spec.mode)) && !has_node_scope(r, m))
+			strs_add(
+				a, &q->create.warnings,
+				arena_printf(a,
+			                     "All tasks share the volume %.*s, on whichever node; "
+			                     "for one on each node, give it the option scope=node; "
+			                     "for one each, put {{.Task.Slot}} into its name",
+			                     SHOWN(m->name)));
 	}
 }
 
@@ -389,7 +401,7 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 		return -1;
 	c->config.image = image;
 	c->task.probe_port = probe_port(a, &q->spec, c);
-	shared_volumes_warn(a, q, c);
+	shared_volumes_warn(r, q, c);
 	put.template.json = service_encode(a, q);
 	put.template.hash = q->spec.template = template_hash(a, c, q->force);
 	put.spec = q->spec;

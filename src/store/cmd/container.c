@@ -8,6 +8,7 @@
 #include "store/cmd/firewall.h"
 #include "store/failover.h"
 #include "store/ledger.h"
+#include "store/node_volume.h"
 #include "store/pool.h"
 #include "store/service/task.h"
 #include "store/volume_terms.h"
@@ -271,7 +272,7 @@ static int decide_volumes(struct command_env *c, struct container *ct, struct er
 		v.anonymous = m->anonymous;
 		if (str_is(m->driver, DRIVER_SHARED) || (str_is(ct->host.volume_driver, DRIVER_SHARED) && !m->options.n && !m->subpath.n))
 			v.driver = STR(DRIVER_SHARED);
-		if (volume_ensure(c, &v, e) || volume_terms_admit(c, &v, ct, e))
+		if (volume_ensure(c, &v, e) || node_volume_ensure(c, ct, m, &v, e) || volume_terms_admit(c, &v, ct, e))
 			return -1;
 		m->driver = v.driver;
 		m->options = v.options;

@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "store/drbd_volume.h"
+#include "store/node_volume.h"
 
 #include <errno.h>
 
@@ -131,6 +132,8 @@ static int find_source(struct command_env *c, struct migration *m, struct err *e
 
 	if (m->volume.n ? volume_load(c, m->volume, &v, e)
 	                : container_load(c, m->container, &ct, e))
+		return -1;
+	if (volume_check_single(&v, e))
 		return -1;
 	m->name = m->volume.n ? v.name : ct.name;
 	m->source = m->volume.n ? v.node : ct.node;

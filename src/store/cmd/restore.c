@@ -6,6 +6,7 @@
 #include "store/cmd/volume_snapshot.h"
 #include "store/drbd_volume.h"
 #include "store/migration.h"
+#include "store/node_volume.h"
 #include "store/restored.h"
 #include "store/shutdown.h"
 #include "store/worker_commands.h"
@@ -49,7 +50,7 @@ static int check_volume(struct command_env *c, const struct volume *v, struct er
 		               STR_ARG(v->name));
 	if (str_is(v->hold, HOLD_RESTORE))
 		return volume_check_not_held(v, e);
-	return migrations_make_way(c, v->name, e);
+	return volume_check_single(v, e) ? -1 : migrations_make_way(c, v->name, e);
 }
 
 /* What an earlier restore leaves to this one. */

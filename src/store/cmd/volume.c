@@ -4,6 +4,7 @@
 #include "store/cmd/volume_snapshot.h"
 #include "store/migration.h"
 #include "store/drbd_volume.h"
+#include "store/node_volume.h"
 #include "store/restore.h"
 #include "store/volume_terms.h"
 
@@ -87,6 +88,11 @@ int node_check_open(struct command_env *c, struct str id, struct str *name, stru
 	return 0;
 }
 
+static bool has_home(const struct volume *v)
+{
+	return !volume_is_nfs(&v->options) && !volume_has_node_scope(&v->options);
+}
+
 int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 {
 	struct str key = key_make(c->a, "v", v->account, v->name, STR_NONE);
@@ -106,7 +112,9 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 		if (volume_has_two_copies(&v->options) && (!volume_has_two_copies(&old.options) || old.size != v->size))
 			return err_set(e, EEXIST, "volume %.*s exists without two copies of this size; take a snapshot, and create a volume from it with -o copies=2,size=SIZE,from=SNAPSHOT",
 			               STR_ARG(old.name));
-		if (!old.node.n && !volume_is_nfs(&old.options)) { /* made by `volume create`: its first container decides where it is */
+		if (volume_has_node_scope(&v->options) && !volume_has_node_scope(&old.options))
+			return err_set(e, EEXIST, "volume %.*s exists without scope=node; remove it, or choose another name", STR_ARG(old.name));
+		if (!old.node.n && has_home(&old)) { /* made by `volume create`: its first container decides where it is */
 			old.node = v->node;
 			if (drbd_volume_create(c, &old, e))
 				return -1;
@@ -120,11 +128,11 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 		return -1;
 	if (event_time(c, &v->created.ns, e))         /* by this a node tells its files from those of an earlier one of the name */
 		return -1;
-	if (volume_is_nfs(&v->options))
+	if (!has_home(v))
 		v->node = STR_NONE;
 	if (!v->driver.n)
 		v->driver = STR("local");
-	if (volume_terms_apply(c, v, e) || drbd_volume_check_new(c, v, e) || drbd_volume_create(c, v, e))
+	if (volume_scope_admit(c, v, e) || volume_terms_apply(c, v, e) || drbd_volume_check_new(c, v, e) || drbd_volume_create(c, v, e))
 		return -1;
 	return txn_put(c->t, key, volume_fields, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }
@@ -141,7 +149,7 @@ int volume_rehome(struct command_env *c, struct volume *v, struct str node, stru
 {
 	bool moves = !str_eq(v->node, node);
 
-	if (moves && leave_home(c, v, e))
+	if (moves && (node_volume_check_arrival(c, v->name, node, e) || leave_home(c, v, e)))
 		return -1;
 	v->node = node;
 	if (moves && drbd_volume_rehome(c, v, e))
@@ -186,22 +194,32 @@ COMMAND(cmd_volume_create)
 
 static int does_not_mount(void *ctx, const struct container *ct, struct err *e)
 {
-	const struct str *name = ctx;
+	const struct strs *names = ctx;
 
 	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (str_is(ct->mounts.v[i].type, "volume") && str_eq(ct->mounts.v[i].name, *name))
-			return err_set(e, EBUSY, "remove %.*s: volume is in use - [%.*s]", STR_ARG(*name), STR_ARG(ct->id));
+		if (str_is(ct->mounts.v[i].type, "volume") && strs_has(names, ct->mounts.v[i].name))
+			return err_set(e, EBUSY, "remove %.*s: volume is in use - [%.*s]", STR_ARG(ct->mounts.v[i].name), STR_ARG(ct->id));
 	return 0;
 }
 
 COMMAND(cmd_volume_remove)
 {
-	struct str name = ((struct by_name *)in)->name;
+	struct node_volumes all;
+	struct volume v = { 0 };
+	struct strs names = { 0 };
 
 	(void)result;
-	if (!txn_has(c->t, key_make(c->a, "v", c->account, name, STR_NONE)))
-		return err_set(e, ENOENT, "get %.*s: no such volume", STR_ARG(str_head(name, 255)));
-	return containers_each(c, c->account, does_not_mount, &name, e) || volume_drop(c, c->account, name, e) ? -1 : 0;
+	if (volume_load(c, ((struct by_name *)in)->name, &v, e) || node_volumes_of(c, &v, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++)
+		strs_add(c->a, &names, all.v[i].name);
+	strs_add(c->a, &names, v.name);
+	if (containers_each(c, c->account, does_not_mount, &names, e))
+		return -1;
+	for (size_t i = 0; i < names.n; i++)
+		if (volume_drop(c, c->account, names.v[i], e))
+			return -1;
+	return 0;
 }
 
 COMMAND(cmd_volume_set_aside)

@@ -5,6 +5,7 @@
 #include "model/failover.h"
 #include "model/instance.h"
 #include "store/migration.h"
+#include "store/node_volume.h"
 #include "store/worker_commands.h"
 
 #include <errno.h>
@@ -187,6 +188,23 @@ static int mounts_update(struct command_env *c, const struct volume *v, struct e
 	return 0;
 }
 
+/* The schedule of a volume with scope=node is that of each node's volume. */
+static int node_volumes_follow(struct command_env *c, const struct volume *v, struct err *e)
+{
+	struct node_volumes all;
+
+	if (node_volumes_of(c, v, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n; i++) {
+		struct pairs options =
+			snapshot_options_replace(c->a, &all.v[i].options, &v->options);
+
+		if (snapshot_schedule_set(c, &all.v[i], options, e) < 0)
+			return -1;
+	}
+	return 0;
+}
+
 int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs options,
                           struct err *e)
 {
@@ -201,13 +219,16 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 		return 0;
 	if (pairs_get(&options, STR("type")))
 		return err_set(e, EINVAL, "only volumes without a type have snapshots");
-	if (check_upgraded(c, e) || drbd_volume_options_check(&options, v->size, e))
+	if (check_upgraded(c, e) || drbd_volume_options_check(&options, v->size, e) ||
+	    volume_scope_check(&options, e))
 		return -1;
 	v->options = options;
 	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
 	if (volume_save(c, v, e) || plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
 		return -1;
 	if (has.failover != wants.failover && mounts_update(c, v, e))
+		return -1;
+	if (node_volumes_follow(c, v, e))
 		return -1;
 	return event_add(c, "volume", "update", v->name, STR_NONE, &options, e) ? -1 : 1;
 }
@@ -239,7 +260,8 @@ COMMAND(cmd_volume_snapshot)
 	struct snapshot_plan plan;
 	struct volume v = { 0 };
 
-	if (load(c, q->volume, &v, &plan, e) || volume_check_not_held(&v, e))
+	if (load(c, q->volume, &v, &plan, e) || volume_check_not_held(&v, e) ||
+	    volume_check_single(&v, e))
 		return -1;
 	if (pairs_get(&v.options, STR("type")))
 		return err_set(e, EINVAL,

@@ -1,4 +1,5 @@
 /* From a pending task to a container that starts. See task.h. */
+#include "store/node_volume.h"
 #include "store/service/task.h"
 
 #include "base/map.h"
@@ -34,9 +35,10 @@ static int values_of(struct command_env *c, const struct service *s, const struc
 	return 0;
 }
 
-/* Placement needs the names of the volumes. */
+/* Placement needs the names of the volumes. A slot keeps the node volumes that it had. */
 static int prepare(struct command_env *c, const struct service *s, const struct task *t,
-                   struct container_create *out, struct err *e)
+                   const struct task_placement *placement, struct container_create *out,
+                   struct err *e)
 {
 	struct task_template template = { 0 };
 	struct container *ct = &out->c;
@@ -67,7 +69,7 @@ static int prepare(struct command_env *c, const struct service *s, const struct 
 		if (volume_name_check(m->name, e))
 			return -1;
 	}
-	return 0;
+	return node_volumes_keep(c, &ct->mounts, placement->previous, e);
 }
 
 /* What can be said only once the node is chosen. */
@@ -90,12 +92,17 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
                        struct str gone, struct task_placement *out)
 {
 	struct map counts = { 0 };
+	int64_t previous = -1; /* the serial of the slot's last task that had a node */
 
 	*out = (struct task_placement){ .node = t->node };
 	for (size_t i = 0; i < r->tasks.n && !t->node.n; i++) {
 		const struct task *other = &r->tasks.v[i];
 		size_t there;
 
+		if (other->slot == t->slot && other->node.n && other->serial > previous) {
+			previous = other->serial;
+			out->previous = other->node;
+		}
 		if (!other->container.n || task_has_ended(other) || str_eq(other->container, gone))
 			continue;
 		if (other->slot != t->slot && other->goal == GOAL_RUN)
@@ -105,6 +112,8 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 		if ((int64_t)there == r->service->spec.max_per_node)
 			strs_add(a, &out->full, other->node);
 	}
+	if (strs_has(&out->copies, out->previous))
+		out->previous = STR_NONE;
 	map_release(&counts);
 }
 
@@ -125,7 +134,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	task_placement_of(c->a, r, t, gone, &placement);
 	inner.placement = &placement;
 	inner.roles = tags.roles;
-	if (prepare(c, r->service, t, &create, e) ||
+	if (prepare(c, r->service, t, &placement, &create, e) ||
 	    command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, &created,
 	                 e) ||
 	    rec_decode(c->a, created, container_fields, &ct, e) ||
@@ -165,14 +174,17 @@ static int attempt(struct command_env *c, const struct rollout *r, struct task *
 	return txn_undo(c->t, mark, e) ? -1 : works;
 }
 
-static struct str awaited_volume(struct command_env *c, const struct service *s,
+static struct str awaited_volume(struct command_env *c, const struct rollout *r,
                                  const struct task *t)
 {
+	const struct service *s = r->service;
+	struct task_placement placement;
 	struct container_create create;
 	struct reach reach;
 	struct err ignored;
 
-	if (prepare(c, s, t, &create, &ignored))
+	task_placement_of(c->a, r, t, STR_NONE, &placement);
+	if (prepare(c, s, t, &placement, &create, &ignored))
 		return STR_NONE;
 	create.c.account = s->account;
 	if (reach_read(command_state(c), &create.c, REACH_ELSEWHERE, &reach, &ignored))
@@ -192,7 +204,7 @@ static int refuse(struct command_env *c, const struct rollout *r, const struct r
 	if (why->code == ENOENT && !str_eq(t->template, r->service->spec.template))
 		t->error = arena_printf(c->a, "%s; deploy a version that works", why->msg);
 	t->not_before.ns = c->now_ns + MIN(t->refusals * NS_PER_SECOND, RETRY_MAX_NS);
-	t->awaits = awaited_volume(c, r->service, t);
+	t->awaits = awaited_volume(c, r, t);
 	former.template = step->former;
 	rc = step->former.n ? attempt(c, r, &former, true, step->replaces, why, e) : 0;
 	t->unfit = rc > 0;

@@ -80,7 +80,7 @@ static struct str fixed_option(struct arena *a, const struct volume *v, struct s
 static int fixed_options_check(const struct volume *v, const struct volume *before,
                                const struct volume *after, struct err *e)
 {
-	struct str keys = STR("driver type o device copies size"), key;
+	struct str keys = STR("driver type o device copies size scope"), key;
 	auto_arena a = ARENA_INIT;
 
 	while (str_next(&keys, ' ', &key)) {
