@@ -70,6 +70,21 @@ test_a_replica_stays_with_its_files() {
 	has "$(homes rows)" "rows.$first-2@$first"
 }
 
+test_a_replica_waits_for_the_files_on_its_lost_node() {
+	tenant_begin
+	ann volume create -o scope=node queue
+	ann run --rm -e constraint:node==n3 -v queue:/d bb:1 sh -c 'echo first >/d/marks'
+	marked_service db --mount src=queue,dst=/d
+	until_is 20 "first n3" marks db n3
+	link_down 3
+	until_ok 20 says "Pending.*volume queue.n3 is on node n3, which is lost" tasks db
+	ann rm -f "$(ann ps -aq -f volume=queue.n3)"
+	until_ok 20 says "^ Pending.*volume queue.n3 is on node n3, which is lost" tasks db
+	ann volume rm queue.n3
+	until_ok 20 says '^n[12]$' nodes_of db
+	until_is 5 "$(nodes_of db)" marks db "$(nodes_of db)"
+}
+
 test_what_cannot_be_on_each_node_is_refused() {
 	tenant_begin
 	ann volume create plain
