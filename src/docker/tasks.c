@@ -137,8 +137,6 @@ static int render_task(struct view_txn *t, const struct service *s, const struct
 	j.status.error = seen.error;
 	if (!seen.error.n && task_shared_writes(t, &a, task, &j.status.error, e))
 		return -1;
-	if (!seen.error.n && j.status.error.n)
-		j.status.error = arena_printf(&a, "%s; " SHARED_WRITES_REMEDY, j.status.error.p);
 	if (view_get(t, &a, task_template_key(&a, s, task->template), only_json, &template, e) < 0)
 		return -1;
 	if (task->serving && view_get(t, &a, service_endpoint_key(&a, s->account, s->id),

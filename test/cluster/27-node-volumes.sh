@@ -107,4 +107,6 @@ test_tasks_that_share_a_local_volume_are_pointed_out() {
 	service writer --mode global --mount src=logs,dst=/d
 	until_is 20 "n1 n2 n3" nodes_of writer
 	says "^n2 Running.*$advice" tasks writer
+	says "writer of account ann.*$advice" operator status
+	says "writer.*$advice" laptop status
 }

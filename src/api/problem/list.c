@@ -23,6 +23,7 @@ static const struct problem_type {
 	{ "door", find_closed_doors, OPERATORS },
 	{ "ca", find_expiring_ca, OPERATORS },
 	{ "service", find_service_problems, ACCOUNTS },
+	{ "shared-writes", find_shared_writes, ACCOUNTS },
 	{ "certificate", find_certificate_problems, ACCOUNTS },
 	{ "copies", find_single_copies, ACCOUNTS },
 	{ "snapshot", find_old_snapshots, ACCOUNTS },

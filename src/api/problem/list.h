@@ -43,6 +43,8 @@ problem_finder find_nodes_down, find_full_disks, find_raid_problems, find_damage
 /* data.c */
 problem_finder find_single_copies, find_old_snapshots, find_backup_problems, find_object_problems,
 	find_image_problems;
+/* shared_writes.c */
+problem_finder find_shared_writes;
 /* door.c */
 problem_finder find_certificate_problems, find_closed_doors, find_expiring_ca;
 

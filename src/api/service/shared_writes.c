@@ -56,7 +56,7 @@ static int is_written_elsewhere(struct view_txn *t, struct arena *a, const struc
 }
 
 int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *task,
-                       struct str *cause, struct err *e)
+                       struct str *notice, struct err *e)
 {
 	struct mount_points mounts;
 
@@ -74,8 +74,12 @@ int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *t
 			return -1;
 		found = str_eq(v.node, task->node) ? 0 : is_written_elsewhere(t, a, task, name, e);
 		if (found > 0)
-			*cause = arena_printf(a, "tasks on several nodes write to the volume %.*s",
-			                      STR_ARG(name));
+			*notice = arena_printf(
+				a,
+				"tasks on several nodes write to the volume %.*s; for a volume on "
+			        "each node, use one with the option scope=node; to share one on "
+			        "purpose, use the driver " DRIVER_SHARED,
+				STR_ARG(name));
 		if (found)
 			return found < 0 ? -1 : 0;
 	}

@@ -6,13 +6,9 @@
 #include "model/service.h"
 #include "store/view.h"
 
-#define SHARED_WRITES_REMEDY                                                                 \
-	"for a volume on each node, create one with the option scope=node; to share one on " \
-	"purpose, give it the driver tritonnfs"
-
-/* Sets `cause` if the task writes over the network to a `local` volume that a task on another node
- * writes to as well. Otherwise it stays as it is. */
+/* If the task writes over the network to a `local` volume that a task on another node writes to as
+ * well, sets `notice` to that cause and its remedies. */
 int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *task,
-                       struct str *cause, struct err *e);
+                       struct str *notice, struct err *e);
 
 #endif
