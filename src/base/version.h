@@ -64,6 +64,7 @@ enum {
 	RECORDS_REACH = 10,                           /* tasks follow data that any node can reach: older nodes would not report them alive */
 	RECORDS_PACKS = 10,                           /* snapshots that share packs (model/object.h): older nodes would delete shared ones */
 	RECORDS_HANDOVER = 10,                        /* a shared volume moves under its users: older nodes would keep the former home */
+	RECORDS_KEPT_LOGS = 10,                       /* keys log/ (model/kept_log.h): older nodes would not send a task's log */
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
 };

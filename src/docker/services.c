@@ -241,6 +241,7 @@ int service_inspect(struct req *r, struct err *e)
 	if (endpoint_fill(&r->arena, &t, &s, &j.endpoint, e))
 		return -1;
 	view_end(&t);
+	j.status.message = update_message_with_lines(r, &s);
 	if (req_query_bool(r, "insertDefaults"))
 		j.spec = service_with_defaults(&r->arena, &s.spec);
 	return reply(r, 200, service_json_fields, &j, e);
