@@ -1,5 +1,6 @@
 /* The logs of a service or a task, merged, one line a frame. A task's lines come from its node if
- * that still has all of them. Otherwise the kept ones come first, and the node's go on from there. */
+ * that still has all of them. Otherwise the kept ones come first, and the node's go on from there.
+ */
 #include "docker/swarm.h"
 
 #include "api/auth/resource.h"
@@ -38,9 +39,9 @@ struct reading {
 	struct log_want want; /* first: the search casts it */
 	enum { FROM_NODE, FROM_STORE, ONLY_STORE, OPENED } stage;
 	struct task_cursor cursor; /* zeroed if none of its lines are kept */
-	int64_t tail;             /* of the node's lines */
-	int64_t listed;           /* the last look that found it */
-	struct str trouble;       /* why its node cannot be read */
+	int64_t tail;              /* of the node's lines */
+	int64_t listed;            /* the last look that found it */
+	struct str trouble;        /* why its node cannot be read */
 };
 
 struct merge {
@@ -84,7 +85,8 @@ static void quote_add(struct merge *m, struct str text)
 		n--;
 	buf_puts(&m->out, m->out.n ? " | " : "");
 	for (size_t i = 0; i < n; i++)
-		buf_char(&m->out, (unsigned char)text.p[i] < ' ' || text.p[i] == 0x7f ? ' ' : text.p[i]);
+		buf_char(&m->out,
+		         (unsigned char)text.p[i] < ' ' || text.p[i] == 0x7f ? ' ' : text.p[i]);
 }
 
 static void frame_add(struct merge *m, struct str details, char stream, struct str time,
@@ -117,7 +119,8 @@ static struct str details_of(char room[DETAILS_MAX], const struct log_part *of, 
 	char former[64] = "";
 
 	if (!listed)
-		snprintf(former, sizeof former, "%.*s.%lld.", STR_ARG(of->service), (long long)of->slot);
+		snprintf(former, sizeof former, "%.*s.%lld.", STR_ARG(of->service),
+		         (long long)of->slot);
 	snprintf(room, DETAILS_MAX,
 	         LABEL_TASK_NODE "=%.*s," LABEL_SERVICE_ID "=%.*s," LABEL_TASK_ID "=%s%.*s ",
 	         STR_ARG(of->node), STR_ARG(of->service), former, STR_ARG(of->task));
@@ -165,8 +168,8 @@ static int kept_line(struct log_search *s, const struct log_part *part,
 	    line->time_ns < m->call.since_ns || !matches(m->match, line->text))
 		return 0;
 	of = map_get(&s->tasks, part->task);
-	frame_add(m, details_of(details, part, of && of->listed == m->looks), line->is_stderr ? 2 : 1,
-	          stamp(m, line->time_ns, time), line->text);
+	frame_add(m, details_of(details, part, of && of->listed == m->looks),
+	          line->is_stderr ? 2 : 1, stamp(m, line->time_ns, time), line->text);
 	return m->out.n > FLUSH_BYTES ? flush(m, e) : 0;
 }
 
@@ -189,7 +192,8 @@ static int64_t frames_take(struct merge *m, struct feed *from)
 		if (m && m->call.timestamps)
 			time.n = (size_t)(str_find(line, ' ') + 1);
 		if (m && matches(m->match, str_drop(line, time.n)))
-			frame_add(m, str_of(from->details), rest.p[0], time, str_drop(line, time.n));
+			frame_add(m, str_of(from->details), rest.p[0], time,
+			          str_drop(line, time.n));
 		rest = str_drop(rest, 8 + size);
 	}
 	buf_consume(&from->unread, from->unread.n - rest.n);
@@ -229,12 +233,14 @@ static int pass(struct merge *m, struct err *e)
 }
 
 /* Returns a descriptor. Without a position, a node of an earlier release can answer too. */
-static int node_ask(struct merge *m, const struct task *t, struct logs_from_call call, struct err *e)
+static int node_ask(struct merge *m, const struct task *t, struct logs_from_call call,
+                    struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	int fd = -1;
 	struct ipc_call ask = { .op = call.from.file ? OP_LOGS_FROM : OP_LOGS,
-		                .in_fields = call.from.file ? logs_from_call_fields : logs_call_fields,
+		                .in_fields =
+		                        call.from.file ? logs_from_call_fields : logs_call_fields,
 		                .in = &call,
 		                .out_fds = &fd,
 		                .out_fds_max = 1,
@@ -353,10 +359,12 @@ static int readings_update(struct merge *m, struct arena *a, struct tasks *tasks
 	struct reading *of;
 	size_t n = 0;
 	struct str id;
-	int rc = log_segment_find((struct objects){ api_of(m->r), a }, s->account, 0, false, &kept, e);
+	int rc = log_segment_find((struct objects){ api_of(m->r), a }, s->account, 0, false, &kept,
+	                          e);
 	bool more;
 
-	if (rc < 0 || api_view(m->r, &t, e) || (who(m->r)->user.n && api_reauthenticate(m->r, &t, e)) ||
+	if (rc < 0 || api_view(m->r, &t, e) ||
+	    (who(m->r)->user.n && api_reauthenticate(m->r, &t, e)) ||
 	    service_tasks(a, &t, &m->service, tasks, e) ||
 	    view_get(&t, a, key_make(a, KEY_KEPT_LOG, s->account), kept_log_fields, &log, e) < 0)
 		return -1;
@@ -483,7 +491,8 @@ static int options_read(struct merge *m, struct view_txn *t, struct err *e)
 		return err_set(e, EINVAL, "invalid value for \"since\": %.*s",
 		               STR_ARG(str_head(since, 40)));
 	if (m->match.n > MATCH_MAX)
-		return err_set(e, EINVAL, "the text to search for has more than %d bytes", MATCH_MAX);
+		return err_set(e, EINVAL, "the text to search for has more than %d bytes",
+		               MATCH_MAX);
 	if (!m->call.stdout_ && !m->call.stderr_)
 		return err_set(e, EINVAL, "Bad parameters: you must choose at least one stream");
 	if (m->call.follow && !m->search.only.n && s->spec.replicas > FOLLOWED_MAX)
@@ -517,8 +526,9 @@ static int logs(struct req *r, bool of_task, struct err *e)
 	view_end(&t);
 	failed = resource_authorize(r, "getservicelogs", STR("services"), m->service.id, e) ||
 	         reply_begin(r, 200,
-	                     m->raw || api_before(r, 42) ? "application/vnd.docker.raw-stream"
-	                                                 : "application/vnd.docker.multiplexed-stream",
+	                     m->raw || api_before(r, 42)
+	                             ? "application/vnd.docker.raw-stream"
+	                             : "application/vnd.docker.multiplexed-stream",
 	                     e) ||
 	         merge_run(m, e) || (m->out.n && flush(m, e));
 	buf_release(&m->out);

@@ -2,8 +2,8 @@
  *
  *     log/account/<login>                        struct kept_log
  *     log/segment/<login>/<end, 20 digits>       struct log_segment
- *     log/cursor/<login>/<service>/<task>        struct task_cursor, for as long as the task's record
- *     log/due/<login>/<service>/<task>           since when (ns) its removal waits for its log
+ *     log/cursor/<login>/<service>/<task>        struct task_cursor, for as long as the task's
+ * record log/due/<login>/<service>/<task>           since when (ns) its removal waits for its log
  *
  * All that an account's tasks write is one stream of parts that only grows at its end. Segments
  * hold the stream in blobs that have no name, so no quota, bill or object API sees them. One
@@ -108,7 +108,7 @@ struct log_retention {
 	struct field_time since;
 };
 
-extern const struct field kept_log_fields[], log_retention_fields[], log_segment_fields[], task_cursor_fields[],
-	logs_from_call_fields[], log_keep_fields[];
+extern const struct field kept_log_fields[], log_retention_fields[], log_segment_fields[],
+	task_cursor_fields[], logs_from_call_fields[], log_keep_fields[];
 
 #endif

@@ -77,7 +77,8 @@ static int part_send(struct packer *p, struct err *e)
 	/* A log of one file is emptied when it is full. */
 	if (p->part.lines && !log_file_has(p->file, p->part.next))
 		return err_set(e, ESTALE, "the log was rotated meanwhile");
-	p->part.packed = p->part.lines ? log_lines_pack(buf_as_str(&p->block), p->packed) : STR_NONE;
+	p->part.packed =
+		p->part.lines ? log_lines_pack(buf_as_str(&p->block), p->packed) : STR_NONE;
 	log_part_add(&b, &p->part);
 	p->part = (struct log_part){ .next = p->part.next };
 	p->block.n = 0;

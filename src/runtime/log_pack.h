@@ -4,7 +4,8 @@
 
 #include "model/kept_log.h"
 
-#define LOG_GAP "triton: lines are missing here, because the log was rotated before they were read\n"
+#define LOG_GAP \
+	"triton: lines are missing here, because the log was rotated before they were read\n"
 
 bool log_file_has(int fd, struct log_position at);
 

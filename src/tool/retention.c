@@ -34,9 +34,9 @@ static int call(struct admin *c, const char *method, const char *size, struct er
 	table_cellf(&t, "%lld", (long long)is.days);
 	table_cell(&t, table_size(&c->arena, is.size));
 	table_cell(&t, table_size(&c->arena, is.used));
-	table_cell(&t, is.since.ns
-	                       ? table_span(&c->arena, (clock_wall_ns() - is.since.ns) / NS_PER_SECOND)
-	                       : STR_NONE);
+	table_cell(&t, is.since.ns ? table_span(&c->arena,
+	                                        (clock_wall_ns() - is.since.ns) / NS_PER_SECOND)
+	                           : STR_NONE);
 	if (c->json)
 		admin_puts(body);
 	else

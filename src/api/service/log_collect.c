@@ -16,11 +16,11 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define PERIOD_MS   30000
-#define RETRY_MS    3000
-#define ANSWER_MS   5000
-#define BATCH_BYTES (2 << 20)
-#define BATCH_TASKS 1000
+#define PERIOD_MS    30000
+#define RETRY_MS     3000
+#define ANSWER_MS    5000
+#define BATCH_BYTES  (2 << 20)
+#define BATCH_TASKS  1000
 #define APPEND_TRIES 3
 
 /* A segment is written again with the new parts until it has this size or age. That bounds the
@@ -112,8 +112,8 @@ static struct str base_read(struct objects o, struct log_keep *q)
 		return STR_NONE;
 	reader = log_segment_open(o, STR_NONE, &s, s.start, s.end, &ignored);
 	bytes = arena_alloc(o.a, (size_t)(s.end - s.start));
-	if (!reader || source_read_full(object_source(reader), bytes, (size_t)(s.end - s.start),
-	                                &ignored) < 0)
+	if (!reader ||
+	    source_read_full(object_source(reader), bytes, (size_t)(s.end - s.start), &ignored) < 0)
 		return STR_NONE;
 	q->base = s.end;
 	return str_make(bytes, (size_t)(s.end - s.start));
@@ -132,7 +132,8 @@ static int append(struct round *c, bool extend, struct err *e)
 	if (holders_open(&w, &label, e))
 		return -1;
 	while (rest.n) {
-		struct str old = str_head(base, BLOB_BLOCK), new = str_head(rest, BLOB_BLOCK - old.n);
+		struct str old = str_head(base, BLOB_BLOCK),
+			   new = str_head(rest, BLOB_BLOCK - old.n);
 
 		bytes_copy(blob_writer_block(&w), old.p, old.n);
 		bytes_copy(blob_writer_block(&w) + old.n, new.p, new.n);
@@ -225,7 +226,8 @@ static int task_collect(struct round *c, const struct task *t, struct err *e)
 	part.last = api_ask(c->r, &a, t->node, &ask, &why) == 0 && fd < 0;
 	while (fd >= 0 && !part.last) {
 		arena_release(&a);
-		if (log_part_read(&a, (struct source){ read_in_time, &fd }, &c->room, &part, &why) <= 0)
+		if (log_part_read(&a, (struct source){ read_in_time, &fd }, &c->room, &part,
+		                  &why) <= 0)
 			break;
 		if (part.lines)
 			part_add(c, t, &p, part);
@@ -262,7 +264,8 @@ static int tasks_list(struct api *api, struct view_txn *t, struct arena *a, cons
 		if (!task.container.n || !task.started.ns)
 			continue;
 		if (!map_count(&ours, task.node))
-			map_count_set(&ours, task.node, 1u + background_node_is_ours(api, t, task.node));
+			map_count_set(&ours, task.node,
+			              1u + background_node_is_ours(api, t, task.node));
 		if (map_count(&ours, task.node) == 1)
 			continue;
 		out->v = arena_more(a, out->v, out->n, sizeof task);

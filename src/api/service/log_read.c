@@ -18,8 +18,8 @@ struct pass {
 	char *block;
 };
 
-static int segment_seek(struct objects o, struct view_txn *t, struct str login, int64_t end, bool down,
-                        struct log_segment *out, struct err *e)
+static int segment_seek(struct objects o, struct view_txn *t, struct str login, int64_t end,
+                        bool down, struct log_segment *out, struct err *e)
 {
 	struct view_scan scan;
 	struct str key, val;
@@ -146,7 +146,8 @@ static int pass_run(struct pass *p, struct err *e)
 		auto_arena a = ARENA_INIT;
 		struct objects o = { p->api, &a };
 		struct log_segment seg;
-		int rc = log_segment_find(o, p->s->account, p->counting ? to : from, p->counting, &seg, e);
+		int rc = log_segment_find(o, p->s->account, p->counting ? to : from, p->counting,
+		                          &seg, e);
 
 		if (rc <= 0 || seg.end <= from || seg.start >= to)
 			return MIN(rc, 0);

@@ -177,14 +177,15 @@ int kept_log_await(struct command_env *c, const struct service *s, const struct 
 	step_ns = number_at(c, key_make(c->a, KEY_SERVICE_DUE, t->account, t->service), INT64_MAX);
 	if (txn_put_raw(c->t, due, arena_printf(c->a, "%lld", (long long)since_ns), e))
 		return -1;
-	return service_due(c, t->account, t->service, MIN(step_ns ?: 1, since_ns + AWAIT_NS), e) ?: 1;
+	return service_due(c, t->account, t->service, MIN(step_ns ?: 1, since_ns + AWAIT_NS), e)
+	               ?: 1;
 }
 
 int kept_log_forget_task(struct command_env *c, const struct task *t, struct err *e)
 {
 	return txn_del(c->t, key_make(c->a, KEY_LOG_DUE, t->account, t->service, t->id), e)
-	               ?: txn_del(c->t, key_make(c->a, KEY_LOG_CURSOR, t->account, t->service, t->id),
-	                          e);
+	               ?: txn_del(c->t,
+	                          key_make(c->a, KEY_LOG_CURSOR, t->account, t->service, t->id), e);
 }
 
 int kept_log_forget_account(struct command_env *c, struct str login, struct err *e)
