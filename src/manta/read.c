@@ -1,6 +1,7 @@
 /* GET and HEAD of objects and directories. */
 #include "manta/manta.h"
 
+#include "api/object/archive.h"
 #include "api/object/late_md5.h"
 #include "base/clock.h"
 #include "codec/base64.h"
@@ -117,7 +118,8 @@ static bool is_owner(struct manta *m)
 static void request_md5s(struct manta *m, const struct object_page *page)
 {
 	for (size_t i = 0; i < page->n; i++)
-		if (late_md5_is_due(&page->v[i]) && is_owner(m))
+		if (late_md5_is_due(&page->v[i]) && is_owner(m) &&
+		    !object_is_packed(m->o, &page->v[i]))
 			late_md5_request(m->o.api,
 			                 arena_printf(m->o.a, "%.*s/%.*s", STR_ARG(m->path.text),
 			                              STR_ARG(page->v[i].name)));
@@ -263,14 +265,14 @@ static int report_missing(struct manta *m, struct err *e)
 
 /* Manta's tools expect an MD5, which an object that S3 joined from parts lacks at first. HEAD is
  * how they ask for it, so that waits at any size. A failure is no error: an unreadable object must
- * still answer HEAD. */
+ * still answer HEAD. Snapshots are many and may be large, so only a download pays for theirs. */
 static void md5_supply(struct manta *m, struct object *obj)
 {
 	if (!late_md5_is_due(obj) || !is_owner(m) || req_header(m->r, "Range").n)
 		return;
-	if (manta_method_is(m, "HEAD") || obj->size <= LATE_MD5_MAX)
+	if (obj->size <= LATE_MD5_MAX || (manta_method_is(m, "HEAD") && !object_is_packed(m->o, obj)))
 		late_md5_await(m->o, m->path.text, obj);
-	else
+	else if (!manta_method_is(m, "HEAD"))
 		late_md5_request(m->o.api, m->path.text);
 }
 

@@ -225,7 +225,7 @@ struct object_change {
 	struct strs parts;   /* _END: etags */
 	bool abort;          /* _END */
 	/* _END: the parts of a packed blob, named by their etags, or by the ids of blobs that are
-	 * parts of `source`. object.size is that of the archive. */
+	 * parts of `source`. `object` has the size and the metadata. */
 	struct blob_parts packed;
 };
 

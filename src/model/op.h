@@ -77,7 +77,7 @@ enum op {
 	OP_CHANGES      = 34,  /* by_id -> (fd: JSON) */
 	OP_SIZE         = 42,  /* by_id -> (fd: a number, the bytes of the writable layer) */
 	OP_VOLUME_SIZE  = 66,  /* volume_call -> (fd: a number, the bytes of its files) */
-	OP_TRANSFER_RECEIVE = 190, /* transfer_call -> (fd: the stream of volume/copy/copy.h) */
+	OP_TRANSFER_RECEIVE = 190, /* transfer_call -> (fd: the stream of volume/copy/copy.h, or of volume/copy/pack.h) */
 	OP_TRANSFER_SEND    = 191, /* transfer_call (fd: that stream) -> (fd: the control socket of volume/copy/worker.h) */
 	OP_TRANSFER_STOPPED = 192, /* transfer_call. EINPROGRESS while one of the migration's containers runs on this node */
 	OP_TRANSFER_MOUNTS  = 112, /* transfer_call -> served_mounts, on the source. EINPROGRESS during a volume's grace period */

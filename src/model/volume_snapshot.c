@@ -27,6 +27,7 @@ const struct field volume_snapshot_fields[] = {
 	FIELD(4, volume_snapshot, created, "created", 0),
 	FIELD(5, volume_snapshot, size, "size", 0),
 	FIELD(6, volume_snapshot, schedule, "schedule", FIELD_NO_JSON),
+	FIELD(7, volume_snapshot, added, "added", 0),
 	FIELD_END,
 };
 

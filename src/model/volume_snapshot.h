@@ -55,7 +55,7 @@ extern const struct field snapshot_plan_fields[];
 struct volume_snapshot {
 	struct str volume, name, path;
 	struct field_time created;
-	int64_t size;
+	int64_t size, added; /* of the archive; what it did not share when it was taken */
 	struct str schedule; /* the creation time of the volume whose schedule took it */
 	int64_t order;       /* `created`, or later if the time had been set back */
 };

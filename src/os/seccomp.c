@@ -376,6 +376,7 @@ static const struct seccomp_cond no_families[] = {
 };
 static const struct seccomp_cond no_namespaces = { 0, SECCOMP_MASKED_EQ, 0, NAMESPACES };
 static const struct seccomp_cond only_threads = { 0, SECCOMP_MASKED_EQ, CLONE_THREAD, CLONE_THREAD | NAMESPACES };
+static const struct seccomp_cond only_reflinks = { 1, SECCOMP_MASKED_EQ, 0x4020940d /* FICLONERANGE */, 0xffffffff };
 
 /* Namespaces only with CAP_SYS_ADMIN; clone3 hides its flags behind a pointer, so programs are sent back to clone. */
 static void add_special(struct rules *l, enum seccomp_abi abi, uint64_t caps)
@@ -452,6 +453,10 @@ int seccomp_names_program(struct arena *a, const char *const *names, uint32_t ot
 	for (; *names; names++) {
 		if (strcmp(*names, "thread-clone") == 0) {
 			add_if(&l, SYS_clone, &only_threads, SECCOMP_RET_ALLOW);
+			continue;
+		}
+		if (strcmp(*names, "ioctl-clone") == 0) {
+			add_if(&l, SYS_ioctl, &only_reflinks, SECCOMP_RET_ALLOW);
 			continue;
 		}
 		nr = syscall_number(str_of(*names));

@@ -54,7 +54,7 @@ int seccomp_container_program_with(struct arena *a, uint64_t caps, const struct 
                                    struct err *e);
 
 /* An allow-list by names, NULL-terminated; names that this architecture does not have are skipped. "thread-clone" is clone for
- * threads only, no processes or namespaces. EINVAL for a name that no architecture has. */
+ * threads only, no processes or namespaces; "ioctl-clone" is ioctl for FICLONERANGE only. EINVAL for a name that no architecture has. */
 int seccomp_names_program(struct arena *a, const char *const *names, uint32_t otherwise, struct sock_fprog *out, struct err *e);
 
 /* `flags`: SECCOMP_FILTER_FLAG_..., 0 for this thread only, TSYNC for all. Needs no_new_privs or CAP_SYS_ADMIN in the user

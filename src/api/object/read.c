@@ -1,6 +1,7 @@
 /* Reading an object, block by block, from whichever copy has that block intact. */
 #include "api/object/blobs.h"
 
+#include "api/object/archive.h"
 #include "api/object/transfer.h"
 #include "object/bucket.h"
 #include "os/fd.h"
@@ -18,6 +19,7 @@ struct object_reader {
 	struct blob_session session;
 	struct arena a;            /* of this part */
 	struct blob_copies copies; /* as last seen: files outlive the record by a grace period */
+	struct archive *packed;    /* instead of the parts; `at` is what it has yet to pass over */
 };
 
 /* Where the range ends within the current part. */
@@ -124,6 +126,15 @@ static int read_from_any(struct object_reader *r, struct err *e)
 	return err_set(e, EAGAIN, "no intact copy of the object can be read: %s", why.msg);
 }
 
+static int fetch_packed(struct object_reader *r, struct err *e)
+{
+	if (archive_bytes(r->packed, &r->at, &r->ready, e))
+		return -1;
+	r->ready = str_head(r->ready, (size_t)r->left);
+	r->left -= (int64_t)r->ready.n;
+	return r->ready.n ? 0 : err_set(e, EBADMSG, "the snapshot is shorter than its size");
+}
+
 /* Fills r->ready, unless the range has ended. */
 static int fetch(struct object_reader *r, struct err *e)
 {
@@ -131,6 +142,8 @@ static int fetch(struct object_reader *r, struct err *e)
 
 	if (r->ready.n || !r->left)
 		return 0;
+	if (r->packed)
+		return fetch_packed(r, e);
 	while (r->parts.n && r->at >= r->parts.v->size) {
 		r->at -= r->parts.v->size;
 		r->skipped = r->at > 0;
@@ -166,7 +179,9 @@ static struct object_reader *open_blob(struct objects o, struct transfer transfe
 		.skipped = offset > 0,
 		.copies = b.copies,
 	};
-	if (fetch(r, e))
+	if (b.packed)
+		r->packed = archive_open(o, STR_NONE, &(struct object){ .blob = id }, STR_NONE, e);
+	if ((b.packed && !r->packed) || fetch(r, e))
 		object_close(&r);
 	return r;
 }
@@ -241,6 +256,7 @@ void object_close(struct object_reader **r)
 	if (!*r)
 		return;
 	blob_session_close(&(*r)->session);
+	archive_close(&(*r)->packed);
 	arena_release(&(*r)->a);
 	transfer_end(&(*r)->transfer);
 	*r = NULL;

@@ -118,7 +118,7 @@ static int node_open(struct req *r, struct frozen_node *n, const struct volume *
 	              &(size_t){ 1 }, ms, e);
 }
 
-int freezer_apply(struct freezer *f, struct req *r, const struct volume *v, struct err *e)
+static int freezer_apply(struct freezer *f, struct req *r, const struct volume *v, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct err ignored;
@@ -146,7 +146,8 @@ int freezer_apply(struct freezer *f, struct req *r, const struct volume *v, stru
 	return 0;
 }
 
-bool freezer_end(struct freezer *f, struct arena *a)
+/* Thaws them, also after an error. Returns whether they had stayed frozen. */
+static bool freezer_end(struct freezer *f, struct arena *a)
 {
 	bool stayed = true;
 
@@ -159,4 +160,43 @@ bool freezer_end(struct freezer *f, struct arena *a)
 		fd_close(&f->nodes[f->count - 1].fd);
 	}
 	return stayed;
+}
+
+/* A container that could not be frozen may still reach the volume. Then the copy is of one instant
+ * only if a further pass finds no change. */
+static int last_pass(const struct freezer *f, const struct transfer *t, freezer_pass_fn *pass,
+                     void *ctx, struct err *e)
+{
+	unsigned char digest[COPY_DIGEST];
+
+	if (pass(ctx, e))
+		return -1;
+	memcpy(digest, t->status.digest, COPY_DIGEST);
+	if (f->unfrozen.n && pass(ctx, e))
+		return -1;
+	if (memcmp(digest, t->status.digest, COPY_DIGEST) != 0)
+		return err_set(e, EAGAIN,
+		               "the volume keeps changing, and %.*s; wait for the node, or remove "
+		               "the container with `docker rm -f`",
+		               STR_ARG(f->unfrozen));
+	return 0;
+}
+
+int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, void *ctx,
+                int64_t *frozen_ms, struct err *e)
+{
+	const struct volume v = { .account = t->call.account,
+		                  .name = t->call.volume,
+		                  .node = t->source };
+	int rc = freezer_apply(f, t->r, &v, e) || last_pass(f, t, pass, ctx, e) ? -1 : 0;
+
+	*frozen_ms = clock_mono_ms() - f->began_ms;
+	if (!freezer_end(f, &t->r->arena) && !rc)
+		rc = *frozen_ms < FREEZE_MAX_MS
+		             ? err_set(e, EAGAIN, "a container was thawed during the snapshot")
+		             : err_set(e, EBUSY,
+		                       "the last changes took more than %d s to copy; stop the "
+		                       "volume's containers first",
+		                       FREEZE_MAX_MS / 1000);
+	return rc;
 }

@@ -4,7 +4,7 @@
 #ifndef API_FREEZER_H
 #define API_FREEZER_H
 
-#include "api/api.h"
+#include "api/transfer/transfer.h"
 
 struct freezer {
 	struct frozen_node *nodes;
@@ -13,8 +13,9 @@ struct freezer {
 	struct str unfrozen; /* for people: a user that may still write, and why */
 };
 
-int freezer_apply(struct freezer *f, struct req *r, const struct volume *v, struct err *e);
-/* Thaws them, also after an error. Returns whether they had stayed frozen. */
-bool freezer_end(struct freezer *f, struct arena *a);
+/* Runs `pass`, which sets t->status.digest, while the writers of the transfer's files are frozen. */
+typedef int freezer_pass_fn(void *ctx, struct err *e);
+int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, void *ctx,
+                int64_t *frozen_ms, struct err *e);
 
 #endif

@@ -75,7 +75,7 @@ int transfer_tick(struct transfer *t, struct err *e)
 	return t->tick(t, e);
 }
 
-static int await(struct transfer *t, int fd, struct err *e)
+int transfer_await(struct transfer *t, int fd, struct err *e)
 {
 	int64_t until = clock_mono_ms() + t->stall_ms;
 
@@ -88,17 +88,50 @@ static int await(struct transfer *t, int fd, struct err *e)
 	return err_set(e, ETIMEDOUT, "the copy made no progress for %d s", t->stall_ms / 1000);
 }
 
+int transfer_was_killed(struct err *e)
+{
+	return err_set(e, ECONNRESET,
+	               "the process that copies the files was killed, perhaps for lack of memory");
+}
+
+int transfer_send(struct transfer *t, struct str bytes, struct err *e)
+{
+	int64_t until_ms = clock_mono_ms() + t->stall_ms;
+
+	budget_rest();
+	while (bytes.n) {
+		ssize_t sent = send(t->stream, bytes.p, bytes.n, MSG_NOSIGNAL | MSG_DONTWAIT);
+
+		if (sent < 0 && errno != EAGAIN)
+			return 1;
+		if (sent < 0 && clock_mono_ms() > until_ms)
+			return err_set(e, ETIMEDOUT, "the node takes no more data");
+		if (sent < 0)
+			poll(&(struct pollfd){ .fd = t->stream, .events = POLLOUT }, 1, TICK_MS);
+		else
+			bytes = str_drop(bytes, (size_t)sent);
+		if (transfer_tick(t, e))
+			return -1;
+	}
+	return 0;
+}
+
+int transfer_send_frame(struct transfer *t, const struct copy_frame *f, struct err *e)
+{
+	auto_buf bytes = BUF_INIT(2 * COPY_FRAME_MAX);
+
+	return copy_frame_encode(&bytes, f, e) ?: transfer_send(t, buf_as_str(&bytes), e);
+}
+
 int transfer_wait(struct transfer *t, struct err *e)
 {
 	struct copy_status *s = &t->status;
 
 	do {
-		if (await(t, t->control, e))
+		if (transfer_await(t, t->control, e))
 			return -1;
 		if (recv(t->control, s, sizeof *s, MSG_WAITALL) != sizeof *s)
-			return err_set(e, ECONNRESET,
-			               "the process that copies the files was killed, perhaps for "
-			               "lack of memory");
+			return transfer_was_killed(e);
 	} while (!s->finished);
 	return s->err.code ? err_set(e, s->err.code, "%.*s", ERR_MSG_MAX - 1, s->err.msg) : 0;
 }
@@ -116,21 +149,21 @@ int transfer_pass(struct transfer *t, enum copy_order order, struct err *e)
 	return transfer_wait(t, e);
 }
 
+bool transfer_goes_on(struct convergence *c)
+{
+	int64_t took_ms = clock_mono_ms() - c->began_ms;
+	bool gains = c->passes < 2 || took_ms <= c->took_ms / 4 * 3;
+
+	c->began_ms += took_ms;
+	c->took_ms = took_ms;
+	return !c->passes++ || (c->passes <= PASSES_MAX && took_ms >= SHORT_PASS_MS && gains);
+}
+
 int transfer_converge(struct transfer *t, int64_t *sent, struct err *e)
 {
-	int64_t before_ms = INT64_MAX;
-
-	for (int i = 0; i < PASSES_MAX; i++) {
-		int64_t began_ms = clock_mono_ms(), took_ms;
-
+	for (struct convergence c = { 0 }; transfer_goes_on(&c); *sent += t->status.progress.sent)
 		if (transfer_pass(t, COPY_ORDER_PASS, e))
 			return -1;
-		*sent += t->status.progress.sent;
-		took_ms = clock_mono_ms() - began_ms;
-		if (took_ms < SHORT_PASS_MS || took_ms > before_ms / 4 * 3)
-			break;
-		before_ms = took_ms;
-	}
 	return 0;
 }
 
@@ -145,7 +178,7 @@ int transfer_install(struct transfer *t, struct str node, struct err *e)
 {
 	auto_fd synced = -1;
 
-	if (ask(t, node, OP_TRANSFER_INSTALL, -1, &synced, e) || await(t, synced, e))
+	if (ask(t, node, OP_TRANSFER_INSTALL, -1, &synced, e) || transfer_await(t, synced, e))
 		return -1;
 	return transfer_read_byte(synced, 0) == 'y'
 	               ? 0

@@ -32,8 +32,19 @@ int transfer_wait(struct transfer *t, struct err *e); /* for a `finished` status
 int transfer_open(struct transfer *t, struct str target, struct err *e); /* all three */
 int transfer_tick(struct transfer *t, struct err *e); /* t->tick, if that is due */
 int transfer_pass(struct transfer *t, enum copy_order order, struct err *e);
-/* Passes until one is short, or no shorter than the one before. Adds to *sent. */
-int transfer_converge(struct transfer *t, int64_t *sent, struct err *e);
+int transfer_await(struct transfer *t, int fd, struct err *e); /* input, with ticks */
+/* To t->stream. 1: the worker has stopped reading, and its answer says why. */
+int transfer_send(struct transfer *t, struct str bytes, struct err *e);
+int transfer_send_frame(struct transfer *t, const struct copy_frame *f, struct err *e);
+int transfer_was_killed(struct err *e);
+
+struct convergence {
+	int passes;
+	int64_t began_ms, took_ms;
+};
+/* Before each pass. They go on until one is short, or no shorter than the one before. */
+bool transfer_goes_on(struct convergence *c);
+int transfer_converge(struct transfer *t, int64_t *sent, struct err *e); /* adds to *sent */
 /* Puts the receiver's trees in place, durably. */
 int transfer_install(struct transfer *t, struct str node, struct err *e);
 

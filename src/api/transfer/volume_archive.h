@@ -6,7 +6,8 @@
 #include "api/transfer/transfer.h"
 
 int64_t volume_archive_quota(const struct object *archive);
-/* Into a staging directory of `node`, which lasts until `t` is closed. Returns when verified. */
+/* Into a staging directory of `node`, which lasts until `t` is closed. Returns when verified.
+ * With t->call.reuse, a directory that holds another snapshot gets only the differences. */
 int volume_archive_unpack(struct transfer *t, struct str node, const struct object *archive,
                           struct err *e);
 

@@ -2,8 +2,8 @@
  * are taken, and is held until its files are verified and in place. */
 #include "api/transfer/volume_snapshots.h"
 
+#include "api/object/archive.h"
 #include "api/transfer/volume_archive.h"
-#include "base/budget.h"
 #include "base/rand.h"
 #include "model/drbd_volume.h"
 
@@ -54,40 +54,55 @@ int64_t volume_archive_quota(const struct object *o)
 	return 2 * o->size + (INT64_C(25) << 30);
 }
 
-/* A receiver that stops reading has its reason, which await_verdict() gets. */
-static int send_archive(struct transfer *t, const struct object *o, struct err *e)
+/* Each send returns 1 if the receiver has stopped reading, whose answer then says why. */
+static int send_plain(struct transfer *t, const struct object *o, struct err *e)
 {
-	struct req *r = t->r;
-	auto_reader *reader = object_open(OBJECTS_OF(r), who(r)->login, o, 0, o->size, e);
+	auto_reader *reader = object_open(OBJECTS_OF(t->r), who(t->r)->login, o, 0, o->size, e);
 	struct str bytes;
-	int more = -1;
+	int rc = reader ? 0 : -1;
 
-	while (reader && (more = object_next(reader, &bytes, e)) == 1) {
-		t->status.progress.total = o->size;
+	while (!rc && (rc = object_next(reader, &bytes, e)) == 1) {
 		t->status.progress.done += (int64_t)bytes.n;
-		if (transfer_tick(t, e))
-			return -1;
-		budget_rest();
-		for (ssize_t sent; bytes.n; bytes = str_drop(bytes, (size_t)sent)) {
-			sent = send(t->stream, bytes.p, bytes.n, MSG_NOSIGNAL);
-			if (sent < 0)
-				return errno == EAGAIN ? err_set(e, ETIMEDOUT,
-				                                 "the node takes no more data")
-				                       : 0;
-		}
+		rc = transfer_send(t, bytes, e);
 	}
-	return more;
+	return rc;
 }
 
-static int await_verdict(int stream, struct err *e)
+/* `held`: the receiver's note, which is the id of a packed blob (volume/copy/copy.h). */
+static int send_packed(struct transfer *t, const struct object *o, struct str held, struct err *e)
 {
-	struct copy_stream answers = copy_stream_of(stream);
+	struct objects objects = OBJECTS_OF(t->r);
+	auto_archive *from = held.n ? archive_open(objects, who(t->r)->login, o, held, e) : NULL;
+	struct copy_frame f;
+	struct str bytes;
+	int rc;
+
+	if (!from) {
+		held = STR_NONE;
+		from = archive_open(objects, who(t->r)->login, o, held, e);
+	}
+	if (!from || archive_next(from, &f, e))
+		return -1;
+	f.path = t->call.reuse ? o->blob : STR_NONE;
+	f.data = held;
+	rc = transfer_send_frame(t, &f, e);
+	while (!rc && (rc = archive_bytes(from, &(int64_t){ 0 }, &bytes, e)) == 0 && bytes.n) {
+		t->status.progress.done += (int64_t)bytes.n;
+		rc = transfer_send(t, bytes, e);
+	}
+	return rc;
+}
+
+/* `out` gets the data of the next COPY_VERIFIED. */
+static int await_answer(struct transfer *t, struct str *out, struct err *e)
+{
+	struct copy_stream answers = copy_stream_of(t->stream);
 	struct copy_frame f = { 0 };
 	int rc = 0;
 
-	shutdown(stream, SHUT_WR);
 	while (!rc && f.type != COPY_VERIFIED)
 		rc = copy_stream_get(&answers, &f, e);
+	*out = arena_str(&t->r->arena, f.data);
 	copy_stream_release(&answers);
 	return rc;
 }
@@ -96,12 +111,21 @@ int volume_archive_unpack(struct transfer *t, struct str node, const struct obje
                           struct err *e)
 {
 	const struct timeval stall = { .tv_sec = TRANSFER_STALL_MS / 1000 };
+	struct str held = STR_NONE;
 
 	if (transfer_start_receiver(t, node, e))
 		return -1;
-	setsockopt(t->stream, SOL_SOCKET, SO_SNDTIMEO, &stall, sizeof stall);
 	setsockopt(t->stream, SOL_SOCKET, SO_RCVTIMEO, &stall, sizeof stall);
-	return send_archive(t, archive, e) ? -1 : await_verdict(t->stream, e);
+	if (t->call.reuse && await_answer(t, &held, e))
+		return -1;
+	if (held.n && str_eq(held, archive->blob))
+		return 0;
+	t->status.progress.total = archive->size;
+	if ((object_is_packed(OBJECTS_OF(t->r), archive) ? send_packed(t, archive, held, e)
+	                                                 : send_plain(t, archive, e)) < 0)
+		return -1;
+	shutdown(t->stream, SHUT_WR);
+	return await_answer(t, &held, e);
 }
 
 static int fill(struct req *r, const struct volume *v, const struct object *o, struct err *e)

@@ -1,12 +1,9 @@
-/* Takes the snapshots of this node's volumes, and of the workers whose deputy it is. The volume is
- * cloned while it is in use; its writers are frozen only for the last changes, and run again before
- * the clone goes to the object store. */
+/* Takes the snapshots of this node's volumes, and of the workers whose deputy it is. */
 #include "api/transfer/volume_snapshots.h"
 
 #include "api/background.h"
-#include "api/transfer/freezer.h"
 #include "api/transfer/restores.h"
-#include "api/transfer/transfer.h"
+#include "api/transfer/volume_snapshot_store.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -23,12 +20,12 @@
 #define ATTEMPTS_MAX 3
 
 struct taker {
-	struct transfer transfer; /* first: see report() */
+	struct snapshot_store store; /* first: see report() */
 	struct req *r;
 	struct volume volume;
 	struct snapshot_plan status;   /* as CMD_VOLUME_SNAPSHOT_REPORT takes it */
 	struct volume_restore restore; /* the last one before the attempt */
-	struct freezer freezer;
+	/* For a full copy. */
 	int archive;
 	bool archived;
 	unsigned char digest[COPY_DIGEST]; /* of the volume while it was frozen */
@@ -45,49 +42,14 @@ static int report(struct transfer *t, struct err *e)
 {
 	struct taker *k = (struct taker *)t;
 
-	if (!k->status.storing) {
+	if (t->call.kind != TRANSFER_ARCHIVE) {
 		k->status.bytes_total = t->status.progress.total;
 		k->status.bytes_done = t->status.progress.done;
 	}
-	return !k->status.due.ns && !k->freezer.count && status_send(k, e) && e->code != EAGAIN ? -1
-	                                                                                        : 0;
+	if (k->status.due.ns || k->store.packing.freezer.count)
+		return 0;
+	return status_send(k, e) && e->code != EAGAIN ? -1 : 0;
 }
-
-/* --- the clone --- */
-
-/* A container that could not be frozen may still reach the volume. Then the clone is of
- * one instant only if a further pass finds no change. */
-static int last_pass(struct taker *k, struct err *e)
-{
-	if (transfer_pass(&k->transfer, COPY_ORDER_LAST, e))
-		return -1;
-	memcpy(k->digest, k->transfer.status.digest, COPY_DIGEST);
-	if (k->freezer.unfrozen.n && transfer_pass(&k->transfer, COPY_ORDER_LAST, e))
-		return -1;
-	if (memcmp(k->digest, k->transfer.status.digest, COPY_DIGEST) != 0)
-		return err_set(e, EAGAIN,
-		               "the volume keeps changing, and %.*s; wait for the node, or remove "
-		               "the container with `docker rm -f`",
-		               STR_ARG(k->freezer.unfrozen));
-	return 0;
-}
-
-static int clone_rest(struct taker *k, struct err *e)
-{
-	int rc = freezer_apply(&k->freezer, k->r, &k->volume, e) || last_pass(k, e) ? -1 : 0;
-
-	k->status.frozen_ms = clock_mono_ms() - k->freezer.began_ms;
-	if (!freezer_end(&k->freezer, &k->r->arena) && !rc)
-		rc = k->status.frozen_ms < FREEZE_MAX_MS
-		             ? err_set(e, EAGAIN, "a container was thawed during the snapshot")
-		             : err_set(e, EBUSY,
-		                       "the last changes took more than %d s to copy; stop the "
-		                       "volume's containers first",
-		                       FREEZE_MAX_MS / 1000);
-	return rc;
-}
-
-/* --- the object --- */
 
 static bool is_scheduled(const struct taker *k)
 {
@@ -101,8 +63,9 @@ static int last_restore(struct taker *k, struct volume_restore *out, struct err 
 
 /* A snapshot is dated by the end of its upload. One of files that a restore has discarded meanwhile
  * would pass for the latest, and a failover would bring them back. */
-static int check_not_restored(struct taker *k, struct err *e)
+static int check_not_restored(struct snapshot_store *s, struct err *e)
 {
+	struct taker *k = (struct taker *)s;
 	struct volume_restore now;
 
 	if (api_fresh(api_of(k->r), &k->r->arena, e) || last_restore(k, &now, e))
@@ -112,100 +75,126 @@ static int check_not_restored(struct taker *k, struct err *e)
 	return 0;
 }
 
+/* --- until all nodes know packs: a clone on the home, and from that a full copy --- */
+
 /* The end of the pipe is the end of the archive only if the worker says so. */
-static ssize_t archive_read(void *ctx, void *p, size_t n, struct err *e)
+static ssize_t clone_read(void *ctx, void *p, size_t n, struct err *e)
 {
 	struct taker *k = ctx;
+	struct transfer *t = &k->store.packing.transfer;
 	ssize_t got = source_read(source_of_fd(&k->archive), p, n, e);
 
 	if (got == 0 && !k->archived) {
-		if (transfer_wait(&k->transfer, e) || check_not_restored(k, e))
+		if (transfer_wait(t, e) || check_not_restored(&k->store, e))
 			return -1;
-		if (memcmp(k->digest, k->transfer.status.digest, COPY_DIGEST) != 0)
+		if (memcmp(k->digest, t->status.digest, COPY_DIGEST) != 0)
 			return err_set(e, EILSEQ, "the clone changed while it was stored");
 		k->archived = true;
 	}
 	if (got <= 0)
 		return got;
 	k->status.bytes_done += got;
-	return transfer_tick(&k->transfer, e) ? -1 : got;
-}
-
-/* The date of the latest thing that this snapshot follows. The time may have been set back since.
- */
-static int64_t predecessor_ns(struct taker *k)
-{
-	struct str ref = arena_printf(&k->r->arena, "%.*s@latest", STR_ARG(k->volume.name));
-	int64_t files_ns = MAX(k->volume.created.ns, k->restore.origin_installed.ns);
-	struct volume_snapshot latest;
-	struct err none;
-
-	api_volume_snapshot_find(k->r, ref, &latest, &none);
-	return MAX(latest.order, files_ns);
+	return transfer_tick(t, e) ? -1 : got;
 }
 
 /* The receiver stays connected: it keeps the clone from being swept. */
-static int store(struct taker *k, struct str path, struct err *e)
+static int clone_store(struct taker *k, struct transfer *t, struct err *e)
 {
-	struct arena *a = &k->r->arena;
-	struct pair headers[] = {
-		{ STR(SNAPSHOT_AFTER_HEADER),
-		  arena_printf(a, "%lld", (long long)predecessor_ns(k)) },
-		{ STR(SNAPSHOT_QUOTA_HEADER),
-		  arena_printf(a, "%lld", (long long)volume_quota(&k->volume)) },
-		{ STR(SNAPSHOT_SCHEDULE_HEADER),
-		  arena_printf(a, "%lld", (long long)k->volume.created.ns) },
-	};
-	const struct object_write w = {
-		.path = path,
-		.meta = { .type = STR("application/vnd.triton.volume.v1"),
-		          .headers = { headers, is_scheduled(k) ? 3 : 2 } },
-		.conditions.none_match = STR("*"),
-		.size = -1,
-		.parents = true,
-	};
-	auto_fd first_sender = fd_take(&k->transfer.control);
+	auto_fd first_sender = fd_take(&t->control);
 	int ends[2], rc;
 
+	memcpy(k->digest, t->status.digest, COPY_DIGEST);
 	k->status.storing = true;
-	k->status.bytes_total = k->transfer.status.progress.total;
+	k->status.bytes_total = t->status.progress.total;
 	k->status.bytes_done = 0;
-	k->transfer.call.kind = TRANSFER_ARCHIVE;
-	if (str_eq(k->volume.node,
-	           api_of(k->r)->node_id)) /* a relay would pass its end on to the receiver */
+	t->call.kind = TRANSFER_ARCHIVE;
+	/* A relay would pass its end on to the receiver. */
+	if (str_eq(k->volume.node, api_of(k->r)->node_id))
 		fd_close(&first_sender);
 	if (fd_pipe_wide(ends, e))
 		return -1;
 	k->archive = ends[0];
-	rc = transfer_start_sender(&k->transfer, ends[1], e);
+	rc = transfer_start_sender(t, ends[1], e);
 	close(ends[1]);
-	rc = rc || object_put(OBJECTS_OF(k->r), &w, (struct source){ archive_read, k }, NULL, e);
+	rc = rc || object_put(OBJECTS_OF(k->r), &k->store.write, (struct source){ clone_read, k },
+	                      NULL, e);
 	close(ends[0]);
 	return rc ? -1 : 0;
 }
 
+static int clone_rest(void *transfer, struct err *e)
+{
+	return transfer_pass(transfer, COPY_ORDER_LAST, e);
+}
+
+static int take_full_copy(struct taker *k, struct err *e)
+{
+	struct packing *p = &k->store.packing;
+	struct transfer *t = &p->transfer;
+	int rc;
+
+	k->status.storing = k->archived = false;
+	t->call.kind = TRANSFER_CLONE;
+	rc = transfer_open(t, t->source, e) || transfer_converge(t, &(int64_t){ 0 }, e) ||
+	     freezer_run(&p->freezer, t, clone_rest, t, &p->frozen_ms, e) || clone_store(k, t, e);
+	transfer_close(t);
+	return rc ? -1 : 0;
+}
+
+/* --- one snapshot --- */
+
+/* It sorts behind the latest thing that it follows: the time may have been set back since. */
+static struct object_meta meta_of(struct taker *k, const struct volume_snapshot *latest)
+{
+	int64_t files_ns = MAX(k->volume.created.ns, k->restore.origin_installed.ns);
+	struct object_meta meta = { .type = STR("application/vnd.triton.volume.v1") };
+	struct arena *a = &k->r->arena;
+
+	pairs_add(a, &meta.headers, STR(SNAPSHOT_AFTER_HEADER),
+	          arena_printf(a, "%lld", (long long)MAX(latest->order, files_ns)));
+	pairs_add(a, &meta.headers, STR(SNAPSHOT_QUOTA_HEADER),
+	          arena_printf(a, "%lld", (long long)volume_quota(&k->volume)));
+	if (is_scheduled(k))
+		pairs_add(a, &meta.headers, STR(SNAPSHOT_SCHEDULE_HEADER),
+		          arena_printf(a, "%lld", (long long)k->volume.created.ns));
+	return meta;
+}
+
 static int attempt(struct taker *k, struct err *e)
 {
-	struct str id = rand_hex(&k->r->arena, 32);
 	const struct volume *v = &k->volume;
+	const struct transfer_call call = { TRANSFER_PACK, v->account, rand_hex(&k->r->arena, 32),
+		                            v->created.ns, v->name,    false };
 	struct str path = volume_snapshot_path(k->r, v->name, k->status.name);
+	struct volume_snapshot latest;
 	struct object stored;
+	struct err none;
 	int rc;
 
 	if (object_stat(OBJECTS_OF(k->r), path, &stored, e) == 0)
 		return 0; /* by an attempt that could not report it */
 	if (last_restore(k, &k->restore, e))
 		return -1;
-	k->status.storing = k->archived = false;
-	k->transfer = transfer_of(k->r, (struct transfer_call){ TRANSFER_CLONE, v->account, id,
-	                                                        v->created.ns, v->name, false });
-	k->transfer.tick = report;
-	k->transfer.source = v->node;
-	rc = transfer_open(&k->transfer, v->node, e) ||
-	     transfer_converge(&k->transfer, &(int64_t){ 0 }, e) || clone_rest(k, e) ||
-	     store(k, path, e);
-	transfer_close(&k->transfer);
-	return rc ? -1 : 0;
+	api_volume_snapshot_find(k->r, arena_printf(&k->r->arena, "%.*s@latest", STR_ARG(v->name)),
+	                         &latest, &none);
+	k->store = (struct snapshot_store){
+		.packing.transfer = transfer_of(k->r, call),
+		.write = { .path = path,
+		           .meta = meta_of(k, &latest),
+		           .conditions.none_match = STR("*"),
+		           .size = -1,
+		           .parents = true },
+		.previous = latest.path,
+		.leaving = str_starts(k->status.name, STR(SNAPSHOT_SHUTDOWN_PREFIX)),
+		.confirm = check_not_restored,
+	};
+	k->store.packing.transfer.tick = report;
+	k->store.packing.transfer.source = v->node;
+	k->status.storing = true;
+	rc = records_need(k->r, RECORDS_PACKS, "packs", &none) ? take_full_copy(k, e)
+	                                                       : snapshot_store_run(&k->store, e);
+	k->status.frozen_ms = k->store.packing.frozen_ms;
+	return rc;
 }
 
 /* Only this volume's own: an empty successor of the same name must not push out the good ones. */

@@ -14,7 +14,7 @@ static int parts_read(struct s3 *s, const struct object *obj, struct blob_parts 
 
 	if (obj->parts_etag.n && obj->blob.n && blob_get(s->o, obj->blob, &b, e))
 		return -1;
-	*out = b.parts;
+	*out = b.packed ? (struct blob_parts){ 0 } : b.parts;
 	return 0;
 }
 

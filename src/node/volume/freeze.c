@@ -23,6 +23,7 @@ struct freeze {
 
 static struct list freezes = { &freezes, &freezes };
 
+/* The id of a container stands for that container's own files. */
 static bool writes(const struct freeze *f, const struct local *l)
 {
 	for (size_t i = 0; str_eq(l->account, f->account) && i < l->rec.mounts.n; i++) {
@@ -31,7 +32,7 @@ static bool writes(const struct freeze *f, const struct local *l)
 		if (m->rw && str_is(m->type, "volume") && str_eq(m->name, f->volume))
 			return true;
 	}
-	return false;
+	return str_eq(l->account, f->account) && str_eq(l->id, f->volume);
 }
 
 static struct local *next_writer(const struct freeze *f, size_t *at)

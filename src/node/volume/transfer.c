@@ -11,6 +11,7 @@
 #include "node/volume/shares.h"
 #include "os/path.h"
 #include "os/proc.h"
+#include "store/db.h"
 #include "volume/copy/worker.h"
 
 #include <errno.h>
@@ -77,7 +78,7 @@ static int add_volume(struct transfer *t, struct str name, struct str home, int6
 		return outdated(e);
 	if (t->call->kind == TRANSFER_MIGRATION && drbd_volumes_has(&t->txn, v.account, name))
 		return 0; /* the target has its files */
-	if (t->call->kind == TRANSFER_CLONE &&
+	if ((t->call->kind == TRANSFER_CLONE || t->call->kind == TRANSFER_PACK) &&
 	    drbd_volumes_check(t->n, &t->txn, v.account, name, e))
 		return -1;
 	add(t, TREE_VOLUME, name, volume_quota(&v), created_ns);
@@ -94,6 +95,15 @@ static int add_container(struct transfer *t, struct str id, struct err *e)
 		return outdated(e);
 	add(t, TREE_CONTAINER, id, MAX(c.resources.disk, c.disk_most), 0);
 	add(t, TREE_LOG, id, 0, 0);
+	return 0;
+}
+
+static int add_container_files(struct transfer *t, struct str id, struct err *e)
+{
+	t->migration.source = t->n->id;
+	if (add_container(t, id, e))
+		return -1;
+	t->count = 1; /* without its log */
 	return 0;
 }
 
@@ -157,6 +167,8 @@ static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct tr
 		return add_migration(t, e);
 	if (call->kind == TRANSFER_REPLACE)
 		return add_restore(t, e);
+	if (call->kind == TRANSFER_PACK_CONTAINER)
+		return add_container_files(t, call->volume, e);
 	return add_volume(t, call->volume, t->n->id, call->version, e);
 }
 
@@ -240,15 +252,35 @@ static int staging_ensure(struct transfer *t, const struct member *m, struct err
 	return 0;
 }
 
+static int packer_start(struct transfer *t, int stream, struct err *e)
+{
+	struct copy_worker w = worker_of(t, false, stream);
+	char boot_id[64];
+
+	if (db_boot_id(boot_id, e) || home_ensure(t, t->members, e))
+		return -1;
+	w.packs = true;
+	w.scratch.boot_id = str_of(boot_id);
+	return copy_worker_start(&w, e) < 0 ? -1 : 0;
+}
+
+/* It lies beside the files, so that it goes wherever they go. */
+static const char *note_path(struct transfer *t, const struct member *m)
+{
+	return arena_printf(t->a, "%s/%s/snapshot", m->paths.staging, m->paths.name).p;
+}
+
 int op_transfer_receive(struct ipc_req *r, void *in, struct err *e)
 {
-	auto_fd stream = -1, theirs = -1, lock = -1;
+	auto_fd stream = -1, theirs = -1, lock = -1, note = -1;
 	auto_transfer t = { 0 };
 	struct copy_worker w;
 	pid_t pid;
 
 	if (transfer_begin(&t, r, in, e) || fd_socket_pair(SOCK_STREAM, &stream, &theirs, e))
 		return -1;
+	if (t.call->kind == TRANSFER_PACK || t.call->kind == TRANSFER_PACK_CONTAINER)
+		return packer_start(&t, stream, e) ?: ipc_reply(r, NULL, NULL, &theirs, 1);
 	if (staging_kill_holder(t.n, t.call->id))
 		return err_set(e, EINPROGRESS, "an earlier copy has not ended yet");
 	lock = staging_lock(t.n, t.call->id, e);
@@ -259,6 +291,11 @@ int op_transfer_receive(struct ipc_req *r, void *in, struct err *e)
 			return -1;
 	w = worker_of(&t, true, stream);
 	w.copy.disk_fd = lock;
+	w.copy.has_note = t.call->reuse && w.copy.archive;
+	if (w.copy.has_note &&
+	    (note = path_open(t.n->rt.data, note_path(&t, t.members), O_RDWR | O_CREAT, 0600, e)) < 0)
+		return -1;
+	w.copy.note_fd = note;
 	pid = copy_worker_start(&w, e);
 	if (pid < 0)
 		return -1;
@@ -349,6 +386,8 @@ static int install(struct transfer *t, const struct member *m, struct err *e)
 	if (m->kind == TREE_CONTAINER &&
 	    view_get_raw(&t->txn, t->a, key_make(t->a, KEY_WORK, t->n->id, m->name), &eviction, e))
 		return err_set(e, EAGAIN, "the target is still removing an earlier copy");
+	if (m->kind == TREE_VOLUME)
+		unlinkat(t->n->rt.data, note_path(t, m), 0);
 	if (staging_install(t->n, &m->paths, e))
 		return -1;
 	return m->kind == TREE_VOLUME ? home_ensure(t, m, e) : 0;

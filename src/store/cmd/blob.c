@@ -152,6 +152,29 @@ static int blob_delete(struct command_env *c, struct str id, const struct blob *
 	return group_count(c, id, b, -1, e) ? -1 : txn_del(c->t, blob_key(c->a, id), e);
 }
 
+/* Leaves in `whole` the parts that nothing else links to, and refunds them. A pack counts as an
+ * object. */
+static int packed_release(struct edit *x, struct str id, struct blob *whole, struct err *e)
+{
+	size_t unshared = 0;
+	struct blob b;
+
+	for (size_t i = 0; i < whole->parts.n; i++) {
+		struct blob_part part = whole->parts.v[i];
+
+		if (blob_load(x->c, part.id, &b, e))
+			return -1;
+		if (--b.links == 0) {
+			x->bytes -= b.charged;
+			whole->parts.v[unshared++] = part;
+		}
+		if (blob_save(x->c, part.id, &b, e))
+			return -1;
+	}
+	whole->parts.n = unshared;
+	return blob_save(x->c, id, whole, e);
+}
+
 int blob_release(struct edit *x, struct str id, struct err *e)
 {
 	struct command_env *c = x->c;
@@ -166,7 +189,7 @@ int blob_release(struct edit *x, struct str id, struct err *e)
 	x->bytes -= b.charged;
 	if (!b.parts.n)
 		return blob_delete(c, id, &b, e);
-	if (storage_load(c, &all, e))
+	if ((b.packed && packed_release(x, id, &b, e)) || storage_load(c, &all, e))
 		return -1;
 	x->objects -= (int64_t)b.parts.n - 1;
 	due = c->now_ns + all.grace_s * PARTS_GRACES * NS_PER_SECOND;

@@ -106,11 +106,60 @@ static int join_parts(struct edit *x, struct map *parts, const struct strs *etag
 	return blob_save(c, obj->blob, &whole, e);
 }
 
+/* The parts of the packed blob at q->source, if that is the account's. */
+static struct blob_parts parts_shareable(struct edit *x, const struct object_change *q)
+{
+	const struct object *source;
+	struct object_walk w;
+	struct err ignored;
+	struct blob b;
+
+	source = q->source.n ? object_find(x->tree, q->source, &w, &ignored) : NULL;
+	if (!source || !str_eq(w.path.login, x->login) || !source->blob.n ||
+	    blob_load(x->c, source->blob, &b, &ignored) || !b.packed)
+		return (struct blob_parts){ 0 };
+	return b.parts;
+}
+
+/* Makes a packed blob of q->packed. The upload's parts keep their one link, and others gain one. */
+static int join_packed(struct edit *x, struct map *parts, struct object_change *q, int64_t size,
+                       struct err *e)
+{
+	struct blob whole = { .size = size, .links = 1, .parts = q->packed, .packed = true };
+	__attribute__((cleanup(map_release))) struct map shareable = { 0 };
+	struct blob_parts before = parts_shareable(x, q);
+	struct command_env *c = x->c;
+
+	if (!records_known(c, RECORDS_PACKS) || size < 0)
+		return err_set(e, EINVAL, "snapshots share packs only when every node is upgraded");
+	for (size_t i = 1; i < before.n; i++)
+		map_put(&shareable, before.v[i].id, &before.v[i]);
+	for (struct blob_part *it = whole.parts.v; it < whole.parts.v + whole.parts.n; it++) {
+		const struct object *own = map_del(parts, it->id);
+		struct blob b;
+
+		if (!own && (it == whole.parts.v || !map_del(&shareable, it->id)))
+			return err_set(e, ENOLINK, "a part is neither in the upload nor in its source");
+		it->id = own ? own->blob : it->id;
+		if (blob_load(c, it->id, &b, e))
+			return -1;
+		it->size = b.size;
+		b.links += !own;
+		x->objects += own && it != whole.parts.v;
+		if (!own && blob_save(c, it->id, &b, e))
+			return -1;
+	}
+	q->object.blob = str_head(alloc_id(c), BLOB_ID_DIGITS);
+	q->object.size = size;
+	return blob_save(c, q->object.blob, &whole, e);
+}
+
 static int commit(struct edit *x, const struct object *upload, struct map *parts,
                   struct object_change *q, struct err *e)
 {
 	struct object *obj = &q->object;
 	size_t before = parts->n;
+	int64_t size = obj->size;
 	struct object_walk w;
 
 	*obj = (struct object){
@@ -119,12 +168,12 @@ static int commit(struct edit *x, const struct object *upload, struct map *parts
 		.parts_etag = records_known(x->c, RECORDS_PARTS_ETAG) ? obj->parts_etag : STR_NONE,
 		.checksum = obj->checksum,
 		.copies = upload->copies,
-		.meta = upload->meta,
+		.meta = q->packed.n ? obj->meta : upload->meta,
 		.lock = upload->lock,
 	};
-	if (join_parts(x, parts, &q->parts, obj, e))
+	if (q->packed.n ? join_packed(x, parts, q, size, e) : join_parts(x, parts, &q->parts, obj, e))
 		return -1;
-	if (before - parts->n != q->parts.n)
+	if (!q->packed.n && before - parts->n != q->parts.n)
 		return err_set(e, EDOM, "a part was replaced, or is listed twice");
 	if (obj->size > OBJECT_SIZE_MAX)
 		return err_set(e, EFBIG, "an object has at most %d TiB",

@@ -99,6 +99,28 @@ int copy_send_pass(struct copy *c, bool last, struct err *e)
 	return 0;
 }
 
+void copy_send_error(struct copy *c, const struct err *e)
+{
+	const struct copy_frame f = { .type = COPY_ERROR, .count = e->code, .data = str_of(e->msg) };
+
+	copy_stream_send(&c->stream, &f, NULL);
+}
+
+int copy_discard(struct copy *c, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+
+	for (size_t i = 0; i < c->count; i++) {
+		if (path_list(&a, c->trees[i].write_fd, ".", &names, e))
+			return -1;
+		for (size_t k = 0; k < names.n; k++)
+			if (path_remove_tree(c->trees[i].write_fd, names.v[k].p, e))
+				return -1;
+	}
+	return 0;
+}
+
 void copy_release(struct copy *c)
 {
 	for (size_t i = 0; i < c->count; i++)

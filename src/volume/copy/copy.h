@@ -31,6 +31,12 @@ struct copy {
 	struct copy_stream stream;
 	int disk_fd;  /* the receiver's: any file on the trees' disk that is outside their quotas */
 	bool archive; /* the sender hears no answers; the receiver gives only the digest */
+	/* A receiver of an archive that has a note starts by sending it as a COPY_VERIFIED. The note
+	 * names the archive that the tree holds, and is empty if that is not known. The COPY_BEGIN
+	 * has the next note as `path`. If it has the current one as `data`, the archive is a patch
+	 * (volume/copy/expand.h), whose result is not read back. Otherwise the tree is emptied. */
+	bool has_note;
+	int note_fd;
 	bool temporary;                               /* the receiver need not sync */
 	int (*report)(struct copy *c, struct err *e); /* a few times a second; may be NULL */
 	struct copy_progress progress;
@@ -44,6 +50,8 @@ int copy_send_pass(struct copy *c, bool last, struct err *e);
 /* Until the stream or the archive ends. The stream is not trusted. An error is also sent to the
  * sender. */
 int copy_receive(struct copy *c, struct err *e);
+void copy_send_error(struct copy *c, const struct err *e);
+int copy_discard(struct copy *c, struct err *e); /* empties the receiver's trees */
 void copy_release(struct copy *c);
 
 #endif

@@ -33,6 +33,8 @@ struct copy_node {
 	size_t nchildren, nblocks;
 };
 
+void copy_hash(struct str bytes, unsigned char out[COPY_HASH]); /* manifest.c */
+
 void copy_node_clear(struct copy_node *n); /* frees all but its name */
 void copy_node_release(struct copy_node *n);
 struct copy_node *copy_node_add_child(struct copy_node *n); /* zeroed; may move the others */

@@ -54,6 +54,10 @@ int manifest_begin_blocks(struct manifest_reader *m, struct err *e);
 int manifest_next_block(struct manifest_reader *m, struct manifest_block *out, struct err *e);
 int manifest_skip(struct manifest_reader *m, struct err *e); /* an entry and all below it */
 bool manifest_is_at(const struct manifest_reader *m, int64_t depth); /* an entry of that depth */
+int manifest_malformed(struct err *e);
+
+/* The COPY_ATTRS, COPY_SPECIAL or COPY_LINK of an entry, without a path. */
+struct copy_frame manifest_attrs(const struct copy_frame *entry);
 
 /* The bytes that a pack has of a block, in a file of `size` bytes. */
 int64_t manifest_block_bytes(const struct manifest_block *b, int64_t size);

@@ -11,6 +11,7 @@
 #define CHECK_BYTES (8 << 20) /* between two looks at the free space */
 #define DIRTY_BYTES (8 << 20) /* of a file, before their writeback starts */
 #define FSYNC_MAX   64        /* inodes; for more, one syncfs(2) is faster */
+#define NOTE_MAX    64
 
 /* As for images: a twentieth of the disk, up to these amounts, is left to what runs on the node. */
 #define RESERVE_BYTES  (UINT64_C(4) << 30)
@@ -27,16 +28,19 @@ struct receiver {
 	int64_t dirty; /* bytes of `file` whose writeback has not been started */
 	bool begun;
 	bool synced; /* what an earlier receiver left is on disk */
+	bool patching;
+	char note[NOTE_MAX];
+	size_t note_length;
 };
 
-static int check_room(const struct receiver *r, int64_t bytes, int64_t inodes, struct err *e)
+int copy_check_room(const struct copy *c, int64_t bytes, int64_t inodes, struct err *e)
 {
 	struct statvfs fs;
 	int64_t spare;
 
-	if (r->copy->disk_fd < 0) /* the trees have a disk to themselves */
+	if (c->disk_fd < 0) /* the trees have a disk to themselves */
 		return 0;
-	if (fstatvfs(r->copy->disk_fd, &fs))
+	if (fstatvfs(c->disk_fd, &fs))
 		return err_sys(e, "look at the disk");
 	spare = (int64_t)(fs.f_bavail * fs.f_frsize -
 	                  MIN(fs.f_blocks * fs.f_frsize / 20, RESERVE_BYTES));
@@ -205,13 +209,48 @@ static int send_digest(struct copy *c, struct err *e)
 	return copy_stream_send(&c->stream, &f, e);
 }
 
+static int note_send(struct receiver *r, struct err *e)
+{
+	ssize_t n = pread(r->copy->note_fd, r->note, NOTE_MAX, 0);
+	struct copy_frame f = { .type = COPY_VERIFIED };
+
+	r->note_length = n > 0 ? (size_t)n : 0;
+	f.data = str_make(r->note, r->note_length);
+	return copy_stream_send(&r->copy->stream, &f, e);
+}
+
+static int note_write(struct receiver *r, size_t length, struct err *e)
+{
+	int fd = r->copy->note_fd;
+
+	if (ftruncate(fd, 0) || pwrite(fd, r->note, length, 0) != (ssize_t)length || fsync(fd))
+		return err_sys(e, "note which snapshot the copy holds");
+	return 0;
+}
+
+/* The tree has no note while it changes. */
+static int note_begin(struct receiver *r, const struct copy_frame *f, struct err *e)
+{
+	r->patching = f->data.n > 0;
+	if (f->path.n > NOTE_MAX ||
+	    (r->patching && !str_eq(f->data, str_make(r->note, r->note_length))))
+		return err_set(e, EBADMSG, "the changes are to another snapshot");
+	r->note_length = f->path.n;
+	bytes_copy(r->note, f->path.p, f->path.n);
+	return note_write(r, 0, e) || (!r->patching && copy_discard(r->copy, e)) ? -1 : 0;
+}
+
 static int on_begin(struct receiver *r, const struct copy_frame *f, struct err *e)
 {
 	struct copy_frame have = { 0 };
 	struct copy *c = r->copy;
 
+	if (c->has_note && note_begin(r, f, e))
+		return -1;
+	if (r->patching)
+		return 0;
 	if (copy_measure(c, &have, e) ||
-	    check_room(r, f->size - have.size, f->count - have.count, e))
+	    copy_check_room(r->copy, f->size - have.size, f->count - have.count, e))
 		return -1;
 	if (c->archive)
 		return 0;
@@ -230,13 +269,16 @@ static int on_end(struct receiver *r, const struct copy_frame *f, struct err *e)
 	struct copy_scan_options options = { .touched = &r->touched };
 
 	options.sync = r->synced && r->touched.n <= FSYNC_MAX;
-	if (copy_scan(r->copy, options, e))
+	if (!r->patching && copy_scan(r->copy, options, e))
 		return -1;
-	if (r->copy->archive && !str_eq(f->data, str_make(r->copy->digest, COPY_DIGEST)))
+	if (r->copy->archive && !r->patching &&
+	    !str_eq(f->data, str_make(r->copy->digest, COPY_DIGEST)))
 		return err_set(e, EBADMSG,
 		               "the restored files do not match the archive's checksum");
 	if (r->copy->count && !r->copy->temporary && !options.sync && syncfs(r->root))
 		return err_sys(e, "sync the copy");
+	if (r->copy->has_note && note_write(r, r->note_length, e))
+		return -1;
 	r->synced = !r->copy->temporary;
 	map_release(&r->touched);
 	return send_digest(r->copy, e);
@@ -263,7 +305,7 @@ static int apply(struct receiver *r, const struct copy_frame *f, struct err *e)
 	if (r->unchecked < CHECK_BYTES)
 		return 0;
 	r->unchecked = 0;
-	return check_room(r, 0, 0, e);
+	return copy_check_room(r->copy, 0, 0, e);
 }
 
 static int report_busy(struct copy *c, struct err *e)
@@ -284,6 +326,8 @@ int copy_receive(struct copy *c, struct err *e)
 	int rc;
 
 	c->report = report_busy;
+	if (c->has_note && note_send(&r, e))
+		return -1;
 	do
 		rc = copy_stream_get(&c->stream, &f, e) || apply(&r, &f, e);
 	while (!rc && !(c->archive && f.type == COPY_END));
@@ -295,7 +339,6 @@ int copy_receive(struct copy *c, struct err *e)
 		e->code = EBADMSG;
 		err_wrap(e, "the archive is damaged or incomplete");
 	}
-	f = (struct copy_frame){ .type = COPY_ERROR, .count = e->code, .data = str_of(e->msg) };
-	copy_stream_send(&c->stream, &f, NULL);
+	copy_send_error(c, e);
 	return -1;
 }

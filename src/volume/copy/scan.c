@@ -11,8 +11,6 @@
 #include <fcntl.h>
 #include <sys/param.h>
 
-#define VANISHED 1 /* beside 0 and -1: removed or replaced since it was listed */
-
 struct first_link {
 	struct str path;
 	bool created;
@@ -41,17 +39,6 @@ static int emit(struct scan *s, struct copy_frame f, struct err *e)
 	return copy_stream_put(&s->copy->stream, &f, e);
 }
 
-static void hash(struct str bytes, unsigned char out[COPY_HASH])
-{
-	unsigned char full[32];
-	struct sha256 sum;
-
-	sha256_init(&sum);
-	sha256_add(&sum, bytes.p, bytes.n);
-	sha256_end(&sum, full);
-	memcpy(out, full, COPY_HASH);
-}
-
 static bool same_time(struct timespec a, struct timespec b)
 {
 	return a.tv_sec == b.tv_sec && a.tv_nsec == b.tv_nsec;
@@ -64,7 +51,7 @@ static bool attrs_update(struct scan *s, struct copy_node *n, struct copy_frame 
 
 	n->atime = (struct timespec){ f.atime_s, f.atime_ns };
 	f.atime_s = f.atime_ns = 0;
-	hash(rec_encode_arena(&s->scratch, copy_frame_fields, &f), n->attrs);
+	copy_hash(rec_encode_arena(&s->scratch, copy_frame_fields, &f), n->attrs);
 	return memcmp(old.attrs, n->attrs, COPY_HASH) != 0 || !same_time(old.atime, n->atime);
 }
 
@@ -171,7 +158,7 @@ static int block_read(struct scan *s, struct contents *c, struct copy_block *b, 
 			return -1;
 	}
 	if (s->block[0] || memcmp(s->block, s->block + 1, (size_t)length - 1) != 0)
-		hash(str_make(s->block, (size_t)length), b->hash);
+		copy_hash(str_make(s->block, (size_t)length), b->hash);
 	return 0;
 }
 
@@ -258,8 +245,7 @@ static bool contents_known(const struct scan *s, const struct copy_node *n, cons
 	return touch ? touch == COPY_TOUCHED_ATTRS : same_time(n->ctime, st->st_ctim);
 }
 
-/* Opens what `st` describes, and refreshes `st`. */
-static int reopen(int dir, const char *name, struct stat *st, int *fd, struct err *e)
+int copy_reopen(int dir, const char *name, struct stat *st, int *fd, struct err *e)
 {
 	const struct stat listed = *st;
 
@@ -281,7 +267,7 @@ static int scan_file(struct scan *s, struct copy_node *n, int dir, struct stat *
 		s->copy->progress.done += MIN(st->st_size, st->st_blocks * 512);
 	if (known && !touch_of(s, st) && same_time(n->atime, st->st_atim))
 		return 0;
-	rc = reopen(dir, n->name, st, &fd, e);
+	rc = copy_reopen(dir, n->name, st, &fd, e);
 	if (rc)
 		return rc;
 	if (n->kind != COPY_IS_FILE && replace(s, n, COPY_IS_FILE, e))
@@ -368,7 +354,7 @@ static int scan_entry(struct scan *s, struct copy_node *n, int dir, struct err *
 		return errno == ENOENT ? VANISHED : err_sys(e, "stat");
 	if (!S_ISDIR(st.st_mode))
 		return scan_leaf(s, n, dir, &st, e);
-	rc = reopen(dir, n->name, &st, &fd, e);
+	rc = copy_reopen(dir, n->name, &st, &fd, e);
 	if (rc)
 		return rc;
 	if (n->kind != COPY_IS_DIR && (replace(s, n, COPY_IS_DIR, e) ||

@@ -55,17 +55,24 @@ int copy_stream_flush(struct copy_stream *s, struct err *e)
 	return 0;
 }
 
-int copy_stream_put(struct copy_stream *s, const struct copy_frame *f, struct err *e)
+int copy_frame_encode(struct buf *out, const struct copy_frame *f, struct err *e)
 {
-	size_t start = s->out.n + 4;
+	size_t start = out->n + 4;
 	uint32_t length;
 
-	buf_be32(&s->out, 0);
-	rec_encode(&s->out, copy_frame_fields, f);
-	if (!buf_ok(&s->out) || s->out.n - start > COPY_FRAME_MAX)
+	buf_be32(out, 0);
+	rec_encode(out, copy_frame_fields, f);
+	if (!buf_ok(out) || out->n - start > COPY_FRAME_MAX)
 		return err_set(e, E2BIG, "more than 1 MiB of extended attributes");
-	length = htonl((uint32_t)(s->out.n - start));
-	memcpy(s->out.p + start - 4, &length, 4);
+	length = htonl((uint32_t)(out->n - start));
+	memcpy(out->p + start - 4, &length, 4);
+	return 0;
+}
+
+int copy_stream_put(struct copy_stream *s, const struct copy_frame *f, struct err *e)
+{
+	if (copy_frame_encode(&s->out, f, e))
+		return -1;
 	return s->out.n >= CHUNK ? copy_stream_flush(s, e) : 0;
 }
 

@@ -61,6 +61,7 @@ void copy_stream_release(struct copy_stream *s);
 int copy_stream_put(struct copy_stream *s, const struct copy_frame *f, struct err *e);
 int copy_stream_flush(struct copy_stream *s, struct err *e);
 int copy_stream_send(struct copy_stream *s, const struct copy_frame *f, struct err *e); /* both */
+int copy_frame_encode(struct buf *out, const struct copy_frame *f, struct err *e); /* appends */
 size_t copy_frame_size(const struct copy_frame *f); /* in a stream; data.p is not read */
 /* `f` is valid until the next call. ECONNRESET at the end; COPY_ERROR becomes the error. */
 int copy_stream_get(struct copy_stream *s, struct copy_frame *f, struct err *e);

@@ -32,7 +32,9 @@ static const char *const calls[] = {
 	"llistxattr",    "fgetxattr",
 	"lgetxattr",     "fsetxattr",
 	"lsetxattr",     "fremovexattr",
-	"lremovexattr",  NULL,
+	"lremovexattr",  "pread64",
+	"pwrite64",      "ioctl-clone",
+	NULL,
 };
 
 /* The mount's own descriptor stays open: closing it would unmount it. */
@@ -47,10 +49,24 @@ static int tree_open(int dir, const char *path, unsigned flags, struct err *e)
 	return path_open(mount, ".", O_RDONLY | O_DIRECTORY, 0, e);
 }
 
+/* Without names, so that nothing is left of them however the process ends. */
+static int scratch_open(struct copy_worker *w, struct err *e)
+{
+	struct pack_scratch *s = &w->scratch;
+	int *const fds[] = { &s->manifests[0], &s->manifests[1], &s->spool, &s->clones };
+
+	for (size_t i = 0; i < sizeof fds / sizeof *fds; i++)
+		if ((*fds[i] = openat(w->dir, "fs", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600)) < 0)
+			return err_sys(e, "create a temporary file on the volume's node");
+	return 0;
+}
+
 static int confine_worker(struct copy_worker *w, struct err *e)
 {
-	const int keep[] = { w->dir, w->copy.stream.fd,
-		             w->control < 0 ? w->copy.disk_fd : w->control };
+	const bool receives = w->control < 0 && !w->packs;
+	const int keep[] = { w->dir, w->copy.stream.fd, receives ? w->copy.disk_fd : w->control,
+		             w->copy.note_fd };
+	const size_t nkeep = w->packs ? 2 : w->copy.has_note ? 4 : 3;
 	struct sandbox box = {
 		.uid = w->uid,
 		.gid = w->uid,
@@ -61,7 +77,8 @@ static int confine_worker(struct copy_worker *w, struct err *e)
 		.syscalls = calls,
 	};
 
-	if (errand_begin(w->cgroups, w->account, "triton-copy", keep, 3, e))
+	if (errand_begin(w->cgroups, w->account, "triton-copy", keep, nkeep, e) ||
+	    (w->packs && scratch_open(w, e)))
 		return -1;
 	signal(SIGPIPE, SIG_IGN);
 	for (size_t i = 0; i < w->copy.count; i++) {
@@ -69,14 +86,14 @@ static int confine_worker(struct copy_worker *w, struct err *e)
 
 		t->read_fd = tree_open(w->dir, w->paths.v[i].p, MOUNT_RO, e);
 		t->write_fd =
-			w->control < 0 ? tree_open(w->dir, w->paths.v[i].p, 0, e) : t->read_fd;
+			receives ? tree_open(w->dir, w->paths.v[i].p, 0, e) : t->read_fd;
 		if (t->read_fd < 0 || t->write_fd < 0)
 			return -1;
 	}
 	fd_close(&w->dir);
-	if (w->control < 0)
+	if (receives)
 		box.caps |= CAP_BIT(CHOWN) | CAP_BIT(FOWNER) | CAP_BIT(FSETID) | CAP_BIT(SETFCAP);
-	if (w->control < 0 && (!w->copy.archive || w->operator_)) /* anybody can forge an archive */
+	if (receives && (!w->copy.archive || w->operator_)) /* anybody can forge an archive */
 		box.caps |= CAP_BIT(MKNOD);
 	return sandbox_enter(&box, e);
 }
@@ -130,35 +147,30 @@ static void await_hangup(int fd)
 	poll(&(struct pollfd){ .fd = fd }, 1, -1);
 }
 
-/* At once and at the account's cost: frequent snapshots would outrun the node's sweep. */
-static void discard(struct copy *c)
-{
-	auto_arena a = ARENA_INIT;
-	struct strs names;
-
-	fd_close(&c->stream.fd);
-	for (size_t i = 0; i < c->count; i++) {
-		path_list(&a, c->trees[i].write_fd, ".", &names, NULL);
-		for (size_t k = 0; k < names.n; k++)
-			path_remove_tree(c->trees[i].write_fd, names.v[k].p, NULL);
-	}
-}
-
 static void run_receiver(struct copy_worker *w)
 {
-	struct copy_frame refusal = { .type = COPY_ERROR };
 	struct err e;
 
-	if (confine_worker(w, &e) == 0) {
-		if (copy_receive(&w->copy, &e) == 0 && w->copy.archive)
-			await_hangup(w->copy.stream.fd);
-		if (w->copy.temporary)
-			discard(&w->copy);
+	if (confine_worker(w, &e)) {
+		copy_send_error(&w->copy, &e);
 		return;
 	}
-	refusal.count = e.code;
-	refusal.data = str_of(e.msg);
-	copy_stream_send(&w->copy.stream, &refusal, NULL);
+	if (copy_receive(&w->copy, &e) == 0 && w->copy.archive)
+		await_hangup(w->copy.stream.fd);
+	fd_close(&w->copy.stream.fd);
+	/* At once and at the account's cost: frequent snapshots would outrun the node's sweep. */
+	if (w->copy.temporary)
+		copy_discard(&w->copy, NULL);
+}
+
+static void run_packer(struct copy_worker *w)
+{
+	struct err e;
+
+	if (confine_worker(w, &e))
+		copy_send_error(&w->copy, &e);
+	else
+		copy_pack(&w->copy, &w->scratch, &e);
 }
 
 pid_t copy_worker_start(const struct copy_worker *w, struct err *e)
@@ -168,7 +180,9 @@ pid_t copy_worker_start(const struct copy_worker *w, struct err *e)
 
 	if (pid)
 		return pid;
-	if (own.control < 0)
+	if (own.packs)
+		run_packer(&own);
+	else if (own.control < 0)
 		run_receiver(&own);
 	else
 		run_sender(&own);

@@ -4,7 +4,7 @@
 #define VOLUME_COPY_WORKER_H
 
 #include "os/cgroup/cgroup.h"
-#include "volume/copy/copy.h"
+#include "volume/copy/pack.h"
 
 /* A sender's control socket (SOCK_SEQPACKET, within one node) carries orders of one byte, and
  * statuses back. The first `finished` status is that of copy_send_begin(), or of the whole archive.
@@ -23,6 +23,8 @@ struct copy_worker {
 	int dir;           /* what `paths` are relative to */
 	struct strs paths; /* of the trees */
 	int control;       /* -1: it is the receiver */
+	bool packs;        /* it is neither, but runs copy_pack() */
+	struct pack_scratch scratch; /* without the descriptors */
 	const struct cgroups *cgroups;
 	struct str account;
 	uid_t uid;

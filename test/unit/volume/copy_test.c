@@ -1,12 +1,15 @@
 #include "unit/test.h"
 
 #include "base/clock.h"
+#include "base/map.h"
 #include "os/path.h"
-#include "volume/copy/copy.h"
+#include "volume/copy/expand.h"
+#include "volume/copy/pack.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -231,4 +234,300 @@ TEST(a_session_without_trees_succeeds_and_takes_no_files)
 	REQUIRE_OK(copy_stream_send(&sender.stream, &stray, &e), e);
 	wait(NULL);
 	CHECK(copy_stream_get(&sender.stream, &(struct copy_frame){ 0 }, &e) && e.code == EBADMSG);
+}
+
+/* --- manifests and packs --- */
+
+struct snapshot {
+	struct str manifest, packs; /* the latter as struct pack */
+	int64_t size, stored, read, passes;
+	bool unchanged;
+};
+
+static struct map packs;              /* id -> struct buf */
+static void (*between_passes)(void); /* may be NULL */
+
+static int scratch_file(void)
+{
+	return open(test_dir(), O_TMPFILE | O_RDWR, 0600);
+}
+
+static int64_t bytes_read_by(pid_t pid)
+{
+	struct str text;
+
+	REQUIRE_OK(path_read(&arena, open("/proc", O_PATH), arena_printf(&arena, "%d/io", pid).p, 4096,
+	                     &text, &e),
+	           e);
+	return atoll(text.p + strlen("rchar: "));
+}
+
+/* Returns the count of the frame that ends the answer. */
+static int64_t order(struct copy_stream *s, enum pack_order what, struct snapshot *out)
+{
+	struct copy_frame f = { .type = COPY_PASS, .count = what };
+
+	REQUIRE_OK(copy_stream_send(s, &f, &e), e);
+	for (;;) {
+		struct buf *pack;
+		uint64_t id;
+
+		REQUIRE_OK(copy_stream_get(s, &f, &e), e);
+		if (f.type == COPY_VERIFIED)
+			return f.count;
+		if (f.type == COPY_BLOCKS)
+			out->packs = arena_str(&arena, f.data);
+		if (f.type == COPY_END) {
+			out->size = f.size;
+			out->unchanged = !f.count;
+		}
+		if (f.type != COPY_PACK)
+			continue;
+		REQUIRE(what == PACK_LIVE || what == PACK_FINISH);
+		id = f.rdev;
+		pack = arena_new(&arena, struct buf);
+		for (*pack = BUF_INIT((size_t)f.size); pack->n < pack->max; buf_str(pack, f.data))
+			REQUIRE(!copy_stream_get(s, &f, &e) && f.type == COPY_DATA);
+		map_put(&packs, str_make(&id, sizeof id), pack);
+		out->stored += id ? (int64_t)pack->n : 0;
+		out->manifest = buf_as_str(pack);
+		if (!id)
+			return 0;
+	}
+}
+
+static struct snapshot snapshot_after(struct snapshot previous)
+{
+	struct snapshot s = { .passes = 1 };
+	struct copy_stream stream;
+	int pair[2];
+	pid_t pid;
+
+	from = directory("from");
+	REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
+	if ((pid = fork()) == 0) {
+		const struct pack_scratch files = {
+			{ scratch_file(), scratch_file() }, scratch_file(), scratch_file(), STR("boot")
+		};
+		struct copy c = { &(struct copy_tree){ .read_fd = from }, 1, copy_stream_of(pair[1]),
+			          .archive = true };
+
+		close(pair[0]);
+		_exit(copy_pack(&c, &files, &e) != 0);
+	}
+	close(pair[1]);
+	stream = copy_stream_of(pair[0]);
+	copy_stream_put(&stream, &(struct copy_frame){ COPY_BLOCKS, .data = previous.packs }, &e);
+	copy_stream_put(&stream, &(struct copy_frame){ COPY_DATA, .data = previous.manifest }, &e);
+	if (order(&stream, PACK_LIVE, &s)) {
+		if (between_passes)
+			between_passes();
+		order(&stream, PACK_FROZEN, &s);
+		s.passes++;
+	}
+	s.read = bytes_read_by(pid);
+	order(&stream, PACK_FINISH, &s);
+	close(pair[0]);
+	copy_stream_release(&stream);
+	waitpid(pid, NULL, 0);
+	return s;
+}
+
+static int read_pack(void *snapshot, uint64_t id, int64_t at, void *p, size_t n, struct err *err)
+{
+	const struct buf *pack = map_get(&packs, str_make(&id, sizeof id));
+	const struct snapshot *s = snapshot;
+
+	if (!pack || str_find_str(s->packs, str_make(&id, sizeof id)) < 0 || (size_t)at + n > pack->n)
+		return err_set(err, ENOENT, "no such pack");
+	memcpy(p, pack->p + at, n);
+	return 0;
+}
+
+/* Into a file. With a base, it is a patch that has the notes "a". Returns -1 with `e`. */
+static int expand(struct snapshot *s, const struct snapshot *base, int64_t *data)
+{
+	struct source_slice now = { s->manifest.p, s->manifest.n, 0 }, before = { 0 };
+	struct copy_stream out = copy_stream_of(scratch_file());
+	struct copy_frame f = { 0 };
+	struct expander *x;
+	int rc = 0;
+
+	if (base)
+		before = (struct source_slice){ base->manifest.p, base->manifest.n, 0 };
+	x = expander_new(source_of_slice(&now), base ? source_of_slice(&before) : (struct source){ 0 });
+	for (*data = 0; !rc && f.type != COPY_END;) {
+		rc = expander_next(x, &f, &e) ||
+		     (f.type == COPY_DATA && expander_load(x, &f, read_pack, s, &e));
+		*data += f.type == COPY_DATA ? (int64_t)f.data.n : 0;
+		if (f.type == COPY_BEGIN && base)
+			f.path = f.data = STR("a");
+		rc = rc || copy_stream_send(&out, &f, &e);
+	}
+	expander_free(x);
+	copy_stream_release(&out);
+	if (rc)
+		fd_close(&out.fd);
+	return out.fd;
+}
+
+/* To the directory "to", which is emptied first unless it is a patch. Returns the bytes of files. */
+static int64_t unpack(struct snapshot *s, const struct snapshot *base)
+{
+	struct copy_tree target = { 0 };
+	struct copy c = { &target, 1, .archive = true, .temporary = true, .has_note = true };
+	auto_fd note = scratch_file(), answers = scratch_file();
+	int64_t data;
+	auto_fd archive = expand(s, base, &data);
+
+	REQUIRE_OK(archive, e);
+	REQUIRE(write(note, "a", 1) == 1 && (base || lseek(archive, 0, SEEK_CUR) == s->size));
+	lseek(archive, 0, SEEK_SET);
+	target.read_fd = target.write_fd = c.disk_fd = to = directory("to");
+	c.note_fd = note;
+	c.stream = copy_stream_of(answers);
+	c.stream.from = source_of_fd(&archive);
+	REQUIRE_OK(copy_receive(&c, &e), e);
+	copy_release(&c);
+	compare(".");
+	return data;
+}
+
+static void change_a_few(void)
+{
+	for (int i = 0; i < 3; i++)
+		change_something();
+}
+
+static void await_rest(void)
+{
+	clock_sleep_ms(1050);
+}
+
+static void fill(const char *name, int64_t offset, int64_t bytes)
+{
+	auto_fd fd = openat(directory("from"), name, O_WRONLY | O_CREAT, 0600);
+	uint64_t *words = arena_new_n(&arena, uint64_t, (size_t)bytes / 8 + 1);
+
+	for (int64_t i = 0; i <= bytes / 8; i++)
+		words[i] = test_rand();
+	REQUIRE(pwrite(fd, words, (size_t)bytes, offset) == bytes);
+}
+
+TEST_LIMIT(snapshots_and_their_patches_follow_random_changes, 120)
+{
+	struct snapshot s = { 0 }, held = { 0 };
+
+	from = directory("from");
+	for (int round = 0; round < 100; round++) {
+		change_a_few();
+		change_a_few();
+		if (round % 40 == 30)
+			await_rest();
+		between_passes = round % 2 ? change_a_few : NULL;
+		s = snapshot_after(s);
+		if (round % 3 == 1)
+			continue;
+		unpack(&s, round % 6 ? &held : NULL);
+		held = s;
+	}
+}
+
+TEST(a_snapshot_reads_and_stores_only_what_has_changed)
+{
+	struct snapshot first, s;
+	char *map;
+
+	fill("db", 0, 8 * COPY_BLOCK);
+	fill("log", 0, 4 * COPY_BLOCK + 1);
+	map = mmap(NULL, 8 * COPY_BLOCK, PROT_READ | PROT_WRITE, MAP_SHARED,
+	           openat(directory("from"), "db", O_RDWR), 0);
+	map[0] ^= 1; /* the page is dirty, so the next store leaves the ctime alone */
+	await_rest();
+	first = snapshot_after((struct snapshot){ 0 });
+	CHECK_INT(first.stored, 12 * COPY_BLOCK + 1);
+	unpack(&first, NULL);
+
+	s = snapshot_after(first);
+	CHECK(s.passes == 1 && s.stored == 0 && s.read < 8192);
+
+	map[0] ^= 2;
+	s = snapshot_after(s);
+	CHECK(!s.unchanged && s.stored == COPY_BLOCK);
+	CHECK_INT(unpack(&s, &first), COPY_BLOCK);
+
+	REQUIRE(renameat(from, "log", from, "log.1") == 0);
+	s = snapshot_after(s);
+	CHECK_INT(s.stored, 0);
+	unpack(&s, NULL);
+}
+
+TEST(a_snapshot_does_not_rely_on_lost_packs_or_a_damaged_manifest)
+{
+	struct snapshot s;
+
+	fill("file", 0, 2 * COPY_BLOCK);
+	await_rest();
+	s = snapshot_after((struct snapshot){ 0 });
+	s.packs = STR_NONE;
+	s = snapshot_after(s);
+	CHECK(!s.unchanged && s.stored == 2 * COPY_BLOCK);
+	s.manifest.n -= 5;
+	s = snapshot_after(s);
+	CHECK(!s.unchanged && s.stored == 2 * COPY_BLOCK);
+	unpack(&s, NULL);
+	((struct buf *)map_get(&packs, str_head(s.packs, 8)))->p[COPY_BLOCK] ^= 1;
+	CHECK_ERR(expand(&s, NULL, &(int64_t){ 0 }), e, "does not match its checksum");
+	for (s.manifest.n--; s.manifest.n > 7; s.manifest.n -= 7)
+		CHECK_INT(expand(&s, NULL, &(int64_t){ 0 }), -1);
+}
+
+TEST_LIMIT(packs_stay_few_and_mostly_alive, 120)
+{
+	struct snapshot s = { 0 };
+
+	for (int round = 0; round < 90; round++) {
+		const struct pack *used;
+		int64_t size = 0;
+
+		if (round < 6) /* each round leaves one more block of its pack alive */
+			fill("db", round * COPY_BLOCK, (6 - round) * COPY_BLOCK);
+		else
+			fill(arena_printf(&arena, "%d", round).p, 0, 8);
+		s = snapshot_after(s);
+		used = arena_array(&arena, s.packs.n, 1);
+		memcpy((void *)used, s.packs.p, s.packs.n);
+		for (size_t i = 0; i < s.packs.n / sizeof *used; i++)
+			size += used[i].size;
+		CHECK(s.packs.n / sizeof *used <= 66);
+		CHECK(size <= (round < 7 ? 18 : 12) * COPY_BLOCK + 1000);
+	}
+	unpack(&s, NULL);
+}
+
+/* A stored snapshot has the size and MD5 of what its manifest expanded to when it was taken. */
+TEST(a_manifest_expands_to_the_same_bytes_in_every_release)
+{
+	const struct manifest_block zeros = { .offset = COPY_BLOCK, .pages = 5 };
+	const struct copy_frame frames[] = {
+		{ COPY_BEGIN, .size = 8192, .count = 3, .data = STR("origin") },
+		{ COPY_ENTRY, .mode = S_IFDIR | 0755, .mtime_s = 1 },
+		{ COPY_ENTRY, STR("a"), .count = 1, .mode = S_IFREG | 0600, .size = COPY_BLOCK + 8200,
+		  .uid = 2, .stamp = STR("stamp"),
+		  .xattrs = { &(struct pair){ STR("user.k"), STR("v") }, 1 } },
+		{ COPY_BLOCKS, .data = str_make(&zeros, sizeof zeros) },
+		{ COPY_ENTRY, STR("b"), STR("./a"), .count = 1 },
+		{ COPY_ENTRY, STR("c"), STR("target"), .count = 1, .mode = S_IFLNK | 0777 },
+		{ COPY_END, .data = STR("digest") },
+	};
+	auto_buf manifest = BUF_INIT(4096);
+	char archive[8192];
+	ssize_t n;
+
+	for (size_t i = 0; i < sizeof frames / sizeof *frames; i++)
+		REQUIRE_OK(copy_frame_encode(&manifest, &frames[i], &e), e);
+	n = pread(expand(&(struct snapshot){ .manifest = buf_as_str(&manifest) }, NULL, &(int64_t){ 0 }),
+	          archive, sizeof archive, 0);
+	REQUIRE(n > 4104);
+	CHECK_STR(str_head(sha256_hex(&arena, str_make(archive, (size_t)n)), 16), "ee7b181543975baf");
 }

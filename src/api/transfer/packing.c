@@ -1,0 +1,166 @@
+/* The caller's side of volume/copy/pack.h. */
+#include "api/transfer/packing.h"
+
+#include "base/clock.h"
+#include "model/keys.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+struct run {
+	struct packing *p;
+	struct copy_stream stream;
+	int64_t left;     /* of the pack that is being stored */
+	struct str ready; /* of that pack */
+};
+
+static ssize_t stream_read(void *transfer, void *p, size_t n, struct err *e)
+{
+	struct transfer *t = transfer;
+	ssize_t got = transfer_await(t, t->stream, e) ? -1 : 0;
+
+	if (!got && (got = read(t->stream, p, n)) <= 0)
+		return transfer_was_killed(e);
+	return got;
+}
+
+static int confused(struct err *e)
+{
+	return err_set(e, EPROTO, "the process that copies the files sent something unexpected");
+}
+
+static ssize_t pack_read(void *ctx, void *p, size_t n, struct err *e)
+{
+	struct run *run = ctx;
+	struct copy_frame f;
+
+	if (!run->ready.n && run->left) {
+		if (copy_stream_get(&run->stream, &f, e))
+			return -1;
+		if (f.type != COPY_DATA || !f.data.n || (int64_t)f.data.n > run->left)
+			return confused(e);
+		run->ready = f.data;
+		run->left -= (int64_t)f.data.n;
+	}
+	n = str_head(run->ready, n).n;
+	bytes_copy(p, run->ready.p, n);
+	run->ready = str_drop(run->ready, n);
+	return (ssize_t)n;
+}
+
+/* Files that were being deleted make a snapshot that looks whole. */
+static int check_still_there(const struct transfer *t, struct err *e)
+{
+	bool is_volume = t->call.kind == TRANSFER_PACK;
+	auto_arena a = ARENA_INIT;
+	struct str key =
+		key_make(&a, is_volume ? KEY_VOLUME : KEY_CONTAINER, t->call.account, t->call.volume);
+	struct container c = { 0 };
+	struct volume v = { 0 };
+	auto_view view = { 0 };
+
+	if (api_fresh(api_of(t->r), &a, e) || api_view(t->r, &view, e) ||
+	    (is_volume ? view_get(&view, &a, key, volume_fields, &v, e)
+	               : view_get(&view, &a, key, container_brief_fields, &c, e)) < 0)
+		return -1;
+	if (!str_eq(is_volume ? v.node : c.node, t->source) ||
+	    (is_volume && v.created.ns != t->call.version))
+		return err_set(e, EAGAIN, "the files were moved or removed meanwhile");
+	return 0;
+}
+
+static int on_frame(struct run *run, const struct copy_frame *f, struct err *e)
+{
+	struct packing *p = run->p;
+
+	if (f->type == COPY_BUSY) {
+		p->transfer.status.progress = (struct copy_progress){ f->size, f->offset, 0 };
+	} else if (f->type == COPY_VERIFIED && f->data.n == COPY_DIGEST) {
+		memcpy(p->transfer.status.digest, f->data.p, COPY_DIGEST);
+	} else if (f->type == COPY_BLOCKS && !p->used.v) {
+		p->used.n = f->data.n / sizeof *p->used.v;
+		p->used.v = arena_new_n(&p->transfer.r->arena, struct pack, p->used.n + 1);
+		bytes_copy((char *)p->used.v, f->data.p, p->used.n * sizeof *p->used.v);
+	} else if (f->type == COPY_END) {
+		p->archive_size = f->size;
+		p->unchanged = !f->count;
+		return check_still_there(&p->transfer, e);
+	} else if (f->type == COPY_PACK && f->size > 0 && !p->freezer.count &&
+	           !f->rdev == (p->archive_size > 0)) {
+		run->left = f->size;
+		return p->store(p, (struct pack){ f->rdev, f->size }, (struct source){ pack_read, run },
+		                e);
+	} else {
+		return confused(e);
+	}
+	return 0;
+}
+
+/* Returns whether anything may have changed, or -1. */
+static int order(struct run *run, enum pack_order order, struct err *e)
+{
+	struct copy_frame f = { .type = COPY_PASS, .count = order };
+
+	if (transfer_send_frame(&run->p->transfer, &f, e) < 0)
+		return -1;
+	do
+		if (copy_stream_get(&run->stream, &f, e) || on_frame(run, &f, e))
+			return -1;
+	while (order == PACK_FINISH ? f.type != COPY_PACK || f.rdev : f.type != COPY_VERIFIED);
+	return f.count > 0;
+}
+
+static int previous_send(struct packing *p, struct err *e)
+{
+	struct copy_frame f = { .type = COPY_BLOCKS };
+	char piece[32 << 10];
+	struct err ignored;
+	ssize_t n;
+	int rc;
+
+	f.data = str_make(p->available.v, p->available.n * sizeof *p->available.v);
+	rc = transfer_send_frame(&p->transfer, &f, e);
+	while (!rc && p->previous.read &&
+	       (n = source_read(p->previous, piece, sizeof piece, &ignored)) > 0) {
+		f = (struct copy_frame){ .type = COPY_DATA, .data = str_make(piece, (size_t)n) };
+		rc = transfer_send_frame(&p->transfer, &f, e);
+	}
+	return rc < 0 ? -1 : 0;
+}
+
+/* Returns whether the last pass has found changes, or -1. */
+static int converge(struct run *run, struct err *e)
+{
+	int changed = 1;
+
+	for (struct convergence c = { 0 }; changed > 0 && transfer_goes_on(&c);)
+		changed = order(run, PACK_LIVE, e);
+	return changed;
+}
+
+static int frozen_pass(void *ctx, struct err *e)
+{
+	struct run *run = ctx;
+
+	return order(run, run->p->freezer.unfrozen.n ? PACK_FROZEN_READ : PACK_FROZEN, e) < 0 ? -1 : 0;
+}
+
+int packing_run(struct packing *p, struct err *e)
+{
+	struct transfer *t = &p->transfer;
+	struct run run = { .p = p, .stream = copy_stream_of(-1) };
+	int rc;
+
+	run.stream.from = (struct source){ stream_read, t };
+	t->source = t->source.n ? t->source : api_of(t->r)->node_id;
+	p->used = (struct packs){ 0 };
+	p->archive_size = p->frozen_ms = 0;
+	rc = transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? -1 : converge(&run, e);
+	if (rc > 0)
+		rc = freezer_run(&p->freezer, t, frozen_pass, &run, &p->frozen_ms, e);
+	if (rc == 0)
+		rc = order(&run, PACK_FINISH, e);
+	copy_stream_release(&run.stream);
+	transfer_close(t);
+	return rc < 0 ? -1 : 0;
+}

@@ -1,0 +1,418 @@
+#include "volume/copy/packer.h"
+
+#include "base/rand.h"
+#include "codec/rec.h"
+#include "os/fd.h"
+#include "volume/copy/expand.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#define PACK_BYTES_MIN  (INT64_C(32) << 20)
+#define PACKS_PER_TREE  256
+#define SMALL_PACKS_MAX 64
+#define BLOCKS_BYTES    (1024 * sizeof(struct manifest_block)) /* in one frame */
+#define ROOM_STEP       (8 << 20)                              /* between looks at the free space */
+#define KNOWN_SLOTS     (1 << 18)
+#define KNOWN_PROBES    8
+
+struct pack_use {
+	struct pack pack;
+	int64_t live; /* bytes that the manifest refers to */
+	bool retired; /* its live blocks are stored again */
+};
+
+static struct pack_use *use_of(const struct packer *p, uint64_t id)
+{
+	return map_get(&p->packs, str_make(&id, sizeof id));
+}
+
+static struct pack_use *use_next(const struct packer *p, size_t *at)
+{
+	struct str id;
+	void *use;
+
+	return map_next(&p->packs, at, &id, &use) ? use : NULL;
+}
+
+static struct pack_use *use_add(struct packer *p, struct pack pack)
+{
+	struct pack_use *use = arena_new(&p->arena, struct pack_use);
+
+	use->pack = pack;
+	map_put(&p->packs, str_make(&pack.id, sizeof pack.id), use);
+	return use;
+}
+
+static int scratch_failed(struct err *e)
+{
+	return err_sys(e, "use a temporary file on the volume's node");
+}
+
+static int scratch_empty(int fd, struct err *e)
+{
+	return ftruncate(fd, 0) || lseek(fd, 0, SEEK_SET) ? scratch_failed(e) : 0;
+}
+
+/* --- packs --- */
+
+/* Sends `head`, and then `fd` from `from` to its end, as one pack. */
+static int send_file(struct packer *p, uint64_t id, struct str head, int fd, int64_t from,
+                     struct err *e)
+{
+	struct copy_frame f = { .type = COPY_PACK, .rdev = id };
+	struct copy_stream *s = &p->copy->stream;
+	ssize_t n = 0;
+
+	f.size = (int64_t)head.n + lseek(fd, 0, SEEK_END) - from;
+	if (copy_stream_put(s, &f, e))
+		return -1;
+	f = (struct copy_frame){ .type = COPY_DATA, .data = head };
+	do {
+		if (f.data.n && copy_stream_put(s, &f, e))
+			return -1;
+		n = pread(fd, p->block, COPY_BLOCK, from += n);
+		f.data = str_make(p->block, (size_t)n);
+	} while (n > 0);
+	return n ? scratch_failed(e) : copy_stream_flush(s, e);
+}
+
+static int pack_send(struct packer *p, struct err *e)
+{
+	const struct pack_use *open = p->open;
+
+	p->open = NULL;
+	if (open && send_file(p, open->pack.id, STR_NONE, p->files.spool, 0, e))
+		return -1;
+	return scratch_empty(p->files.spool, e);
+}
+
+bool packer_can_keep(const struct packer *p, const struct manifest_block *b)
+{
+	const struct pack_use *use = use_of(p, b->pack);
+
+	return !b->pack || (use && !use->retired);
+}
+
+/* The slot with that hash, or else an empty one, or NULL. */
+static struct manifest_block *known_slot(const struct packer *p, const struct manifest_block *b)
+{
+	uint32_t first;
+
+	memcpy(&first, b->hash, sizeof first);
+	for (uint32_t i = 0; p->known && i < KNOWN_PROBES; i++) {
+		struct manifest_block *slot = &p->known[(first + i) % KNOWN_SLOTS];
+
+		if (!slot->pack || memcmp(slot->hash, b->hash, COPY_HASH) == 0)
+			return slot;
+	}
+	return NULL;
+}
+
+/* A file that was renamed or copied is found by the hashes of its blocks. */
+int packer_place(struct packer *p, struct manifest_block *b, struct err *e)
+{
+	const struct manifest_block *twin = known_slot(p, b);
+	struct pack *pack;
+
+	if (twin && twin->pack && packer_can_keep(p, twin)) {
+		b->pages = twin->pages;
+		b->pack = twin->pack;
+		b->at = twin->at;
+		return 0;
+	}
+	p->open = p->open ?: use_add(p, (struct pack){ .id = rand_u64() | 1 });
+	pack = &p->open->pack;
+	b->pack = pack->id;
+	b->at = pack->size;
+	for (int64_t start = 0, end; manifest_block_run(b, p->size, &start, &end); start = end) {
+		if (fd_write_all(p->files.spool, p->block + start, (size_t)(end - start)))
+			return scratch_failed(e);
+		pack->size += end - start;
+	}
+	if (b->at / ROOM_STEP != pack->size / ROOM_STEP && copy_check_room(p->copy, 0, 0, e))
+		return -1;
+	if (pack->size < p->pack_bytes || p->order == PACK_FROZEN || p->order == PACK_FROZEN_READ)
+		return 0;
+	return pack_send(p, e);
+}
+
+/* Bounds the packs of a manifest: their number, and their size to twice what it uses of them. */
+static void packs_retire(struct packer *p)
+{
+	int64_t live = 0, stored = 0, small = 0;
+	struct pack_use *use;
+
+	for (size_t at = 0; (use = use_next(p, &at));) {
+		live += use->live;
+		stored += use->live ? use->pack.size : 0;
+		small += use->live && use->live < p->pack_bytes / 8;
+	}
+	for (size_t at = 0; (use = use_next(p, &at));)
+		use->retired = (stored > live + live / 2 && use->live < use->pack.size / 2) ||
+		               (small > SMALL_PACKS_MAX && use->live < p->pack_bytes / 8);
+}
+
+/* --- manifests --- */
+
+/* A stream takes any failure to write for a hang-up. */
+static int out_put(struct packer *p, const struct copy_frame *f, struct err *e)
+{
+	if (copy_stream_put(&p->out, f, e) || (f->type == COPY_END && copy_stream_flush(&p->out, e)))
+		return e->code == ECONNRESET ? scratch_failed(e) : -1;
+	return 0;
+}
+
+static int blocks_flush(struct packer *p, struct err *e)
+{
+	const struct copy_frame f = { .type = COPY_BLOCKS, .data = buf_as_str(&p->blocks) };
+
+	p->blocks.n = 0;
+	return f.data.n ? out_put(p, &f, e) : 0;
+}
+
+/* The digest is that of copy_index_hash(). */
+static int entries_close(struct packer *p, int64_t next_depth, struct err *e)
+{
+	if (p->depth >= 0)
+		sha256_add(&p->digest, &(int64_t){ -1 }, sizeof(int64_t));
+	for (; p->depth >= next_depth; p->depth--)
+		sha256_add(&p->digest, "", 1);
+	p->depth = next_depth;
+	return blocks_flush(p, e);
+}
+
+int packer_put_entry(struct packer *p, const struct copy_frame *entry, struct err *e)
+{
+	struct copy_frame f = manifest_attrs(entry);
+	int64_t head[] = { f.type == COPY_LINK ? COPY_IS_LINK : COPY_IS_SPECIAL, entry->size };
+	unsigned char hash[COPY_HASH];
+
+	if (entries_close(p, entry->count, e))
+		return -1;
+	if (f.type == COPY_ATTRS)
+		head[0] = S_ISDIR(f.mode) ? COPY_IS_DIR : COPY_IS_FILE;
+	f.atime_s = f.atime_ns = 0;
+	copy_hash(rec_encode_arena(&p->scratch, copy_frame_fields, &f), hash);
+	if (entry->count) {
+		sha256_add(&p->digest, entry->path.p, entry->path.n);
+		sha256_add(&p->digest, "", 1);
+	}
+	sha256_add(&p->digest, head, sizeof head);
+	sha256_add(&p->digest, hash, sizeof hash);
+	p->size = entry->size;
+	p->inodes += f.type != COPY_LINK;
+	return out_put(p, entry, e);
+}
+
+int packer_put_block(struct packer *p, const struct manifest_block *b, struct err *e)
+{
+	struct manifest_block *slot = !p->order && b->pack ? known_slot(p, b) : NULL;
+	int64_t bytes = manifest_block_bytes(b, p->size);
+	struct pack_use *use = use_of(p, b->pack);
+
+	if (slot)
+		*slot = *b;
+	if (use)
+		use->live += bytes;
+	if (b->pack) {
+		sha256_add(&p->digest, &b->offset, sizeof b->offset);
+		sha256_add(&p->digest, b->hash, COPY_HASH);
+	}
+	p->bytes += roundup(bytes, MANIFEST_PAGE);
+	buf_add(&p->blocks, b, sizeof *b);
+	return p->blocks.n == BLOCKS_BYTES ? blocks_flush(p, e) : 0;
+}
+
+static struct source newest_manifest(const struct packer *p)
+{
+	lseek(p->files.manifests[0], 0, SEEK_SET);
+	return source_of_fd(&p->files.manifests[0]);
+}
+
+static int old_open(struct packer *p, struct err *e)
+{
+	copy_stream_release(&p->old.stream);
+	p->old = (struct manifest_reader){ .frame.type = COPY_END };
+	if (lseek(p->files.manifests[0], 0, SEEK_END) == 0)
+		return 0;
+	if (manifest_open(&p->old, newest_manifest(p), e))
+		return -1;
+	if (!p->order)
+		p->stamps_hold = str_eq(p->old.frame.data, p->origin);
+	return manifest_next_entry(&p->old, e);
+}
+
+/* Makes the next manifest from the newest. Its COPY_BEGIN is empty, until it is sent. */
+static int pass(struct packer *p, int (*fill)(struct packer *, struct err *), struct err *e)
+{
+	const struct copy_frame end = { .type = COPY_END,
+		                        .data = str_make(p->copy->digest, COPY_DIGEST) };
+	struct pack_use *use;
+
+	for (size_t at = 0; (use = use_next(p, &at));)
+		use->live = 0;
+	p->changes = p->bytes = p->inodes = p->copy->progress.done = 0;
+	p->blocks.n = p->out.out.n = 0;
+	p->depth = -1;
+	p->out.fd = p->files.manifests[1];
+	sha256_init(&p->digest);
+	if (scratch_empty(p->out.fd, e) || old_open(p, e) ||
+	    out_put(p, &(struct copy_frame){ .type = COPY_BEGIN }, e) || fill(p, e) ||
+	    entries_close(p, 0, e))
+		return -1;
+	sha256_end(&p->digest, p->copy->digest);
+	p->files.manifests[1] = p->files.manifests[0];
+	p->files.manifests[0] = p->out.fd;
+	p->copy->progress.total = p->bytes;
+	return out_put(p, &end, e);
+}
+
+/* --- the orders --- */
+
+static int previous_receive(struct packer *p, struct copy_frame *f, struct err *e)
+{
+	struct pack pack;
+
+	while (f->type != COPY_PASS) {
+		if (copy_stream_get(&p->copy->stream, f, e))
+			return -1;
+		if (f->type == COPY_DATA && fd_write_all(p->files.manifests[0], f->data.p, f->data.n))
+			return scratch_failed(e);
+		for (size_t at = 0; f->type == COPY_BLOCKS && at + sizeof pack <= f->data.n;
+		     at += sizeof pack) {
+			memcpy(&pack, f->data.p + at, sizeof pack);
+			use_add(p, pack);
+		}
+	}
+	return 0;
+}
+
+static int previous_load(struct packer *p, struct err *e)
+{
+	p->known = or_die(calloc(KNOWN_SLOTS, sizeof *p->known));
+	if (pass(p, packer_rewrite, e) || !p->inodes) {
+		free(p->known);
+		p->known = NULL;
+		p->copy->progress.total = 0;
+		if (scratch_empty(p->files.manifests[0], e) ||
+		    copy_measure(p->copy, &(struct copy_frame){ 0 }, e))
+			return -1;
+	}
+	p->pack_bytes = MAX(PACK_BYTES_MIN, p->copy->progress.total / PACKS_PER_TREE);
+	packs_retire(p);
+	return 0;
+}
+
+/* Also proves that the manifest can be expanded, and that every block has a pack. */
+static int archive_measure(struct packer *p, const struct copy_frame *begin, int64_t *size,
+                           struct err *e)
+{
+	struct expander *x = expander_new(newest_manifest(p), (struct source){ 0 });
+	struct copy_frame f = { 0 };
+	uint64_t pack;
+	int64_t at;
+	int rc = 0;
+
+	while (!rc && f.type != COPY_END) {
+		rc = expander_next(x, &f, e) || copy_report(p->copy, e);
+		expander_place(x, &pack, &at);
+		if (!rc && pack && !use_of(p, pack))
+			rc = err_set(e, EAGAIN, "a file changed while its blocks were stored again");
+		if (!rc)
+			*size += (int64_t)copy_frame_size(f.type == COPY_BEGIN ? begin : &f);
+	}
+	expander_free(x);
+	return rc ? -1 : 0;
+}
+
+static int finish(struct packer *p, struct err *e)
+{
+	struct copy_frame begin = { .type = COPY_BEGIN }, end = { .type = COPY_END };
+	int64_t body_at = (int64_t)copy_frame_size(&begin);
+	auto_buf used = BUF_INIT(PACKS_MAX * sizeof(struct pack));
+	struct copy_stream *s = &p->copy->stream;
+	struct pack_use *use;
+
+	if ((p->holds_clones && pass(p, packer_rewrite, e)) || pack_send(p, e))
+		return -1;
+	for (size_t at = 0; (use = use_next(p, &at));)
+		if (use->live)
+			buf_add(&used, &use->pack, sizeof use->pack);
+	if (!buf_ok(&used))
+		return err_set(e, EFBIG, "the files need more than %d packs", PACKS_MAX);
+	begin.size = p->bytes;
+	begin.count = p->inodes;
+	end.count = p->differs;
+	if (archive_measure(p, &begin, &end.size, e))
+		return -1;
+	begin.data = p->origin;
+	if (copy_stream_put(s, &(struct copy_frame){ .type = COPY_BLOCKS, .data = buf_as_str(&used) },
+	                    e) ||
+	    copy_stream_put(s, &end, e) || copy_stream_put(&p->out, &begin, e))
+		return -1;
+	return send_file(p, 0, buf_as_str(&p->out.out), p->files.manifests[0], body_at, e);
+}
+
+static int obey(struct packer *p, struct err *e)
+{
+	struct copy_stream *s = &p->copy->stream;
+	struct copy_frame f = { 0 };
+
+	if (previous_receive(p, &f, e) || previous_load(p, e))
+		return -1;
+	for (; (p->order = (enum pack_order)f.count) != PACK_FINISH; p->passes++) {
+		if (pass(p, packer_walk, e))
+			return -1;
+		p->stamps_hold = true;
+		p->differs |= p->changes > 0;
+		f = (struct copy_frame){ .type = COPY_VERIFIED,
+			                 .count = p->changes,
+			                 .data = str_make(p->copy->digest, COPY_DIGEST) };
+		if (copy_stream_send(s, &f, e) || copy_stream_get(s, &f, e))
+			return -1;
+	}
+	return finish(p, e);
+}
+
+static int report_busy(struct copy *c, struct err *e)
+{
+	const struct copy_frame f = { .type = COPY_BUSY,
+		                      .size = MAX(c->progress.total, c->progress.done),
+		                      .offset = c->progress.done };
+
+	return copy_stream_send(&c->stream, &f, e);
+}
+
+/* After a power failure, a file may lack data that its ctime vouches for. So stamps hold only
+ * within one boot. */
+int copy_pack(struct copy *c, const struct pack_scratch *scratch, struct err *e)
+{
+	struct packer p = { .copy = c,
+		            .files = *scratch,
+		            .path = BUF_INIT(COPY_PATH_MAX),
+		            .out = copy_stream_of(-1),
+		            .blocks = BUF_INIT(BLOCKS_BYTES) };
+	struct stat root = { 0 };
+	int rc;
+
+	fstat(c->trees->read_fd, &root);
+	p.origin = arena_printf(&p.arena, "%.*s %llx", STR_ARG(scratch->boot_id),
+	                        (unsigned long long)root.st_dev);
+	p.block = arena_alloc(&p.arena, COPY_BLOCK);
+	c->disk_fd = scratch->spool;
+	c->report = report_busy;
+	rc = obey(&p, e);
+	if (rc)
+		copy_send_error(c, e);
+	copy_stream_release(&p.old.stream);
+	copy_stream_release(&p.out);
+	buf_release(&p.path);
+	buf_release(&p.blocks);
+	map_release(&p.packs);
+	arena_release(&p.scratch);
+	arena_release(&p.arena);
+	free(p.known);
+	return rc;
+}

@@ -1,0 +1,43 @@
+/* Turns a tree into a manifest and packs (volume/copy/manifest.h), on the orders that come over the
+ * copy's stream. Each pass merges the tree with the manifest of the pass before, so memory grows
+ * only with the largest directory and with the number of hard links.
+ *
+ * The caller sends:
+ *   COPY_BLOCKS    data: struct pack, for those that the previous manifest may go on using
+ *   COPY_DATA      the previous manifest, in pieces; it is ignored if it is not whole
+ *   COPY_PASS      count: enum pack_order
+ *
+ * It receives:
+ *   COPY_BUSY      size, offset: bytes of files, in all and so far
+ *   COPY_PACK      rdev: its id; size. So many bytes follow as COPY_DATA
+ *   COPY_VERIFIED  ends a pass. data: the digest; count: 0 if nothing can have changed since the
+ *                  pass before, so that the manifest is of one instant without any freeze
+ *
+ * PACK_FINISH is answered with the last packs, COPY_BLOCKS with the packs in use, COPY_END (size:
+ * of the archive; count: 0 if the manifest is the previous one), and the manifest as pack 0. */
+#ifndef VOLUME_COPY_PACK_H
+#define VOLUME_COPY_PACK_H
+
+#include "volume/copy/copy.h"
+#include "volume/copy/manifest.h"
+
+#define PACKS_MAX 8192 /* of one manifest; about a quarter of that is reached */
+
+enum pack_order {
+	PACK_LIVE = 1,
+	/* These two send no pack, so they never wait for the network. The first clones the files that
+	 * have changed, where it can, and leaves them for PACK_FINISH to read. Its digest is void. */
+	PACK_FROZEN,
+	PACK_FROZEN_READ,
+	PACK_FINISH,
+};
+
+struct pack_scratch {
+	int manifests[2], spool, clones; /* empty files on the node's disk */
+	struct str boot_id;
+};
+
+/* Of c->trees[0]. An error is also sent to the caller. */
+int copy_pack(struct copy *c, const struct pack_scratch *scratch, struct err *e);
+
+#endif

@@ -1,0 +1,397 @@
+/* One pass of volume/copy/pack.h over a tree that may be changing. An entry gets a stamp only if
+ * every later change must alter its ctime, and it is not read again while it has that stamp. */
+#include "volume/copy/packer.h"
+
+#include "base/clock.h"
+#include "os/path.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
+#include <poll.h>
+#include <sys/ioctl.h>
+#include <sys/param.h>
+#include <sys/statfs.h>
+
+#define LARGE_BYTES (1 << 20)  /* a smaller file is read sooner than cloned */
+#define WAIT_BYTES  (16 << 20) /* a larger one is waited for, rather than read twice */
+#define WAIT_MS     50
+
+struct stamp {
+	int64_t inode, ctime_s, ctime_ns;
+};
+
+static struct stamp stamp_of(const struct stat *st)
+{
+	return (struct stamp){ (int64_t)st->st_ino, st->st_ctim.tv_sec, st->st_ctim.tv_nsec };
+}
+
+/* Timestamps are coarse, and an asynchronous write sets them when it begins. */
+static bool is_at_rest(const struct stat *st)
+{
+	double age_s =
+		(double)(clock_wall_ns() - st->st_ctim.tv_nsec) / 1e9 - (double)st->st_ctim.tv_sec;
+
+	return age_s > (st->st_ctim.tv_nsec ? 1 : 3);
+}
+
+/* --- contents --- */
+
+struct contents {
+	int fd;
+	int64_t base;       /* where the file begins in `fd` */
+	int64_t start, end; /* the next extent; it starts at the file's size after the last */
+};
+
+static int extent_find(struct packer *p, struct contents *c, int64_t from, struct err *e)
+{
+	int64_t start = from < p->size ? lseek(c->fd, c->base + from, SEEK_DATA) : 0;
+	int64_t end = from < p->size && start >= 0 ? lseek(c->fd, start, SEEK_HOLE) : start;
+
+	if (end < 0 && errno != ENXIO)
+		return err_sys(e, "look for holes");
+	c->start = end > 0 ? MIN(start - c->base, p->size) : p->size;
+	c->end = end > 0 ? MIN(end - c->base, p->size) : p->size;
+	return 0;
+}
+
+/* Reads the block at b->offset, and places it unless `old` has the same bytes. */
+static int block_read(struct packer *p, struct contents *c, struct manifest_block *b,
+                      const struct manifest_block *old, struct err *e)
+{
+	int64_t length = MIN(COPY_BLOCK, p->size - b->offset), limit = b->offset + length;
+
+	memset(p->block, 0, (size_t)length);
+	while (c->start < limit) {
+		int64_t from = c->start - b->offset, to = MIN(c->end, limit) - b->offset;
+
+		if (lseek(c->fd, c->base + c->start, SEEK_SET) < 0 ||
+		    fd_read_full(c->fd, p->block + from, (size_t)(to - from)) < 0)
+			return err_sys(e, "read");
+		for (int64_t page = from / MANIFEST_PAGE; page * MANIFEST_PAGE < to; page++)
+			b->pages |= UINT64_C(1) << page;
+		c->start = b->offset + to;
+		if (c->start >= c->end && extent_find(p, c, c->start, e))
+			return -1;
+	}
+	if (!p->block[0] && memcmp(p->block, p->block + 1, (size_t)length - 1) == 0)
+		return 0;
+	copy_hash(str_make(p->block, (size_t)length), b->hash);
+	if (old->offset != b->offset || memcmp(old->hash, b->hash, COPY_HASH) != 0 ||
+	    !packer_can_keep(p, old))
+		return packer_place(p, b, e);
+	*b = *old;
+	return 0;
+}
+
+static int block_put(struct packer *p, const struct manifest_block *b, struct err *e)
+{
+	p->copy->progress.done = p->bytes;
+	return packer_put_block(p, b, e) ?: copy_report(p->copy, e);
+}
+
+/* `had`: p->old is at the entry of this file. */
+static int blocks_read(struct packer *p, struct contents c, bool had, struct err *e)
+{
+	struct manifest_block old = { .offset = -1 };
+	int more = had;
+
+	if ((had && manifest_begin_blocks(&p->old, e)) || extent_find(p, &c, 0, e))
+		return -1;
+	while (c.start < p->size) {
+		struct manifest_block b = { .offset = c.start - c.start % COPY_BLOCK };
+
+		while (more > 0 && old.offset < b.offset)
+			more = manifest_next_block(&p->old, &old, e);
+		if (more < 0 || block_read(p, &c, &b, &old, e) || block_put(p, &b, e))
+			return -1;
+	}
+	while (more > 0)
+		more = manifest_next_block(&p->old, &old, e);
+	return more;
+}
+
+/* With a `name`, those whose packs are gone or retired are read from that file again. If it has
+ * changed meanwhile, the next pass sees that. */
+static int blocks_keep(struct packer *p, int dir, const char *name, struct err *e)
+{
+	struct manifest_block old;
+	auto_fd fd = -1;
+	struct stat st = { .st_mode = S_IFREG };
+	int more = manifest_begin_blocks(&p->old, e);
+
+	while (more >= 0 && (more = manifest_next_block(&p->old, &old, e)) > 0) {
+		struct manifest_block b = old;
+
+		if (name && !packer_can_keep(p, &old) && old.offset < p->size) {
+			int rc = fd < 0 ? copy_reopen(dir, name, &st, &fd, e) : 0;
+			struct contents c = { .fd = fd };
+
+			p->changes++;
+			b = (struct manifest_block){ .offset = old.offset };
+			if (rc == VANISHED)
+				name = NULL;
+			else if (rc || extent_find(p, &c, b.offset, e) || block_read(p, &c, &b, &old, e))
+				return -1;
+		}
+		if (block_put(p, &b, e))
+			return -1;
+	}
+	return more;
+}
+
+/* --- regular files --- */
+
+/* Appends the file, or so much of it, to the clones. Returns its place there, or 0. */
+static int64_t clone_add(struct packer *p, int fd, int64_t length)
+{
+	int64_t at = (lseek(p->files.clones, 0, SEEK_END) / COPY_BLOCK + 1) * COPY_BLOCK;
+	struct file_clone_range range = { fd, 0, (uint64_t)length, (uint64_t)at };
+
+	return ioctl(p->files.clones, (int)FICLONERANGE, &range) ? 0 : at;
+}
+
+/* A store into a shared mapping alters the ctime only if the page is clean. */
+static bool write_back(int fd)
+{
+	const unsigned all =
+		SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
+	struct statfs fs;
+
+	return fstatfs(fd, &fs) == 0 && fs.f_type != TMPFS_MAGIC && fs.f_type != RAMFS_MAGIC &&
+	       sync_file_range(fd, 0, 0, all) == 0;
+}
+
+/* Once in a run, and only for as long as the file does not change. */
+static void await_rest(struct packer *p, int fd, struct stat *st)
+{
+	const struct stamp first = stamp_of(st);
+	struct stamp now = first;
+
+	p->waited = true;
+	for (int ms = 0; ms <= 1000 && !is_at_rest(st) && !memcmp(&now, &first, sizeof now);
+	     ms += WAIT_MS) {
+		poll(NULL, 0, WAIT_MS);
+		fstat(fd, st);
+		now = stamp_of(st);
+	}
+}
+
+/* A large file that is in use must be dealt with during the freeze anyway. If it can be cloned
+ * then, its writeback is done now. If not, one reading now leaves less to put aside then. */
+static bool is_left_for_freeze(struct packer *p, int fd, const struct stat *st)
+{
+	if (st->st_size <= LARGE_BYTES || is_at_rest(st))
+		return false;
+	if (!clone_add(p, fd, COPY_BLOCK) || ftruncate(p->files.clones, 0))
+		return p->passes > 0;
+	write_back(fd);
+	return true;
+}
+
+static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat *st, bool had,
+                    struct err *e)
+{
+	bool live = p->order == PACK_LIVE, postponed;
+	struct stamp stamp;
+
+	if (live && !p->waited && st->st_size > WAIT_BYTES && !is_at_rest(st))
+		await_rest(p, fd, st);
+	stamp = stamp_of(st);
+	if (is_at_rest(st))
+		f->stamp = str_make(&stamp, sizeof stamp);
+	if (p->order == PACK_FROZEN && st->st_size > LARGE_BYTES)
+		f->offset = clone_add(p, fd, 0);
+	p->holds_clones |= f->offset > 0;
+	postponed = f->offset || (live && !f->stamp.n && is_left_for_freeze(p, fd, st));
+	if (f->stamp.n && !f->offset && !(live && write_back(fd)))
+		f->stamp = STR_NONE;
+	f->size = st->st_size;
+	if (copy_attrs_read(&p->scratch, (struct copy_inode){ fd, "" }, st, f, e) ||
+	    packer_put_entry(p, f, e))
+		return -1;
+	if (postponed)
+		return had ? blocks_keep(p, -1, NULL, e) : 0;
+	return blocks_read(p, (struct contents){ .fd = fd }, had, e);
+}
+
+/* --- entries --- */
+
+static int put_children(struct packer *p, int fd, int64_t depth, struct err *e);
+
+/* The entry that p->old is at, if the file still has its stamp. Only the access time may differ. */
+static bool recall(struct packer *p, const struct stat *st, struct copy_frame *f)
+{
+	const struct copy_frame *old = &p->old.frame;
+	const struct stamp stamp = stamp_of(st);
+
+	if (!p->stamps_hold || !str_eq(old->stamp, str_make(&stamp, sizeof stamp)) ||
+	    old->mode != st->st_mode || (S_ISREG(st->st_mode) && old->size != st->st_size))
+		return false;
+	*f = *old;
+	f->atime_s = st->st_atim.tv_sec;
+	f->atime_ns = st->st_atim.tv_nsec;
+	p->differs |= f->atime_s != old->atime_s || f->atime_ns != old->atime_ns;
+	return true;
+}
+
+/* Of a directory, or with `fd` -1 of a special file. */
+static int describe(struct packer *p, struct copy_frame *f, int dir, int fd, const struct stat *st,
+                    struct err *e)
+{
+	const struct stamp stamp = stamp_of(st);
+	const char *name = f->path.p;
+	ssize_t length;
+
+	if (is_at_rest(st))
+		f->stamp = arena_str(&p->scratch, str_make(&stamp, sizeof stamp));
+	length = S_ISLNK(st->st_mode) ? readlinkat(dir, name, p->block, COPY_BLOCK) : 0;
+	if (length < 0)
+		return errno == ENOENT || errno == EINVAL ? VANISHED : err_sys(e, "read the link");
+	f->data = str_make(p->block, (size_t)length);
+	if (fd < 0 && fchdir(dir))
+		return err_sys(e, "enter its directory");
+	if (copy_attrs_read(&p->scratch, (struct copy_inode){ fd, name }, st, f, e))
+		return e->code == ENOENT ? VANISHED : -1;
+	return 0;
+}
+
+/* Puts an entry and all below it. `had`: p->old is at an entry of that name; unless this one has
+ * vanished, p->old passes that. */
+static int put_inode(struct packer *p, struct copy_frame f, int dir, struct stat *st, bool had,
+                     struct err *e)
+{
+	const char *name = f.count ? f.path.p : ".";
+	bool is_dir = S_ISDIR(st->st_mode), is_file = S_ISREG(st->st_mode);
+	bool alike = had && (p->old.frame.mode & S_IFMT) == (st->st_mode & S_IFMT);
+	bool known = alike && recall(p, st, &f);
+	auto_fd fd = -1;
+	int rc = is_dir || (is_file && !known) ? copy_reopen(dir, name, st, &fd, e) : 0;
+
+	p->changes += !known;
+	if (!rc && !known && !is_file)
+		rc = describe(p, &f, dir, fd, st, e);
+	if (rc || (had && !alike && manifest_skip(&p->old, e)))
+		return rc ?: -1;
+	if (is_file && !known)
+		return put_file(p, &f, fd, st, alike, e);
+	if (packer_put_entry(p, &f, e))
+		return -1;
+	if (is_file)
+		return blocks_keep(p, dir, name, e);
+	if (alike && manifest_next_entry(&p->old, e))
+		return -1;
+	return is_dir ? put_children(p, fd, f.count + 1, e) : 0;
+}
+
+static int put_name(struct packer *p, struct copy_frame f, int dir, struct err *e)
+{
+	bool had = manifest_is_at(&p->old, f.count) && str_eq(p->old.frame.path, f.path);
+	struct stat st;
+	bool linked;
+	uint64_t id[2];
+	char *first;
+	int rc;
+
+	if (fstatat(dir, f.path.p, &st, AT_SYMLINK_NOFOLLOW))
+		return errno == ENOENT ? VANISHED : err_sys(e, "stat");
+	id[0] = st.st_dev;
+	id[1] = st.st_ino;
+	linked = st.st_nlink > 1 && !S_ISDIR(st.st_mode);
+	first = linked ? map_get(&p->links, str_make(id, sizeof id)) : NULL;
+	if (first) {
+		f.data = str_of(first);
+		p->changes += !had || p->old.frame.mode || !str_eq(p->old.frame.data, f.data);
+		return had && manifest_skip(&p->old, e) ? -1 : packer_put_entry(p, &f, e);
+	}
+	rc = put_inode(p, f, dir, &st, had, e);
+	if (!rc && linked)
+		map_put(&p->links, str_make(id, sizeof id),
+		        (char *)arena_str(&p->first_paths, buf_as_str(&p->path)).p);
+	return rc;
+}
+
+/* Passes the old entries of a directory that come before `name`, or without one all. */
+static int skip_removed(struct packer *p, int64_t depth, const struct str *name, struct err *e)
+{
+	for (; manifest_is_at(&p->old, depth) && (!name || str_cmp(p->old.frame.path, *name) < 0);
+	     p->changes++)
+		if (manifest_skip(&p->old, e))
+			return -1;
+	return 0;
+}
+
+/* After an error p->path stays that of the culprit. */
+static int put_children(struct packer *p, int fd, int64_t depth, struct err *e)
+{
+	size_t parent = p->path.n;
+	auto_arena a = ARENA_INIT;
+	struct strs names;
+
+	if (path_list(&a, fd, ".", &names, e) && e->code != ENOENT)
+		return -1;
+	for (const struct str *name = names.v; name < names.v + names.n; name++) {
+		const struct copy_frame f = { .type = COPY_ENTRY, .count = depth, .path = *name };
+		int rc;
+
+		if (depth == 1 && strs_has(&p->copy->trees->skip, *name))
+			continue;
+		arena_reset(&p->scratch, COPY_BLOCK);
+		buf_char(&p->path, '/');
+		buf_str(&p->path, *name);
+		if (!buf_ok(&p->path))
+			return err_set(e, ENAMETOOLONG, "a path is longer than %d bytes",
+			               COPY_PATH_MAX);
+		rc = skip_removed(p, depth, name, e) ?: put_name(p, f, fd, e);
+		if (rc < 0 || copy_report(p->copy, e))
+			return -1;
+		p->changes += rc == VANISHED;
+		p->path.n = parent;
+	}
+	return skip_removed(p, depth, NULL, e);
+}
+
+int packer_walk(struct packer *p, struct err *e)
+{
+	const struct copy_frame root = { .type = COPY_ENTRY };
+	int fd = p->copy->trees->read_fd, rc;
+	struct stat st;
+
+	p->path.n = 0;
+	buf_char(&p->path, '.');
+	rc = fstat(fd, &st) ? err_sys(e, "stat")
+	                    : put_inode(p, root, fd, &st, manifest_is_at(&p->old, 0), e);
+	map_release(&p->links);
+	arena_release(&p->first_paths);
+	if (rc == VANISHED)
+		return err_set(e, ENOENT, "the files were removed");
+	if (rc && e->code != ECONNRESET)
+		err_wrap(e, "%s", path_printable(&p->scratch, str_make(p->path.p, p->path.n)).p);
+	return rc;
+}
+
+/* A clone goes as soon as it is read: until then, each write to its file is a copy on write. */
+int packer_rewrite(struct packer *p, struct err *e)
+{
+	while (p->old.frame.type == COPY_ENTRY) {
+		const struct contents clone = { .fd = p->files.clones, .base = p->old.frame.offset };
+		struct copy_frame f = p->old.frame;
+		int rc;
+
+		f.offset = 0;
+		arena_reset(&p->scratch, COPY_BLOCK);
+		if (packer_put_entry(p, &f, e) || copy_report(p->copy, e))
+			return -1;
+		if (!S_ISREG(f.mode))
+			rc = manifest_next_entry(&p->old, e);
+		else if (!clone.base || !p->holds_clones)
+			rc = blocks_keep(p, -1, NULL, e);
+		else if ((rc = blocks_read(p, clone, true, e)) == 0)
+			fallocate(clone.fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, clone.base,
+			          roundup(f.size, COPY_BLOCK));
+		if (rc)
+			return -1;
+	}
+	return 0;
+}

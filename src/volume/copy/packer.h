@@ -1,0 +1,49 @@
+/* Shared by pack.c, which writes manifests and packs, and pack_walk.c, which reads the tree. */
+#ifndef VOLUME_COPY_PACKER_H
+#define VOLUME_COPY_PACKER_H
+
+#include "volume/copy/pack.h"
+#include "volume/copy/parts.h"
+
+struct packer {
+	struct copy *copy;
+	struct pack_scratch files; /* manifests[0] is read, and [1] is written */
+	struct arena arena, scratch;
+	struct str origin;
+	char *block;
+	enum pack_order order;
+	int64_t passes;
+
+	struct manifest_reader old;
+	bool stamps_hold; /* those of `old` */
+	struct buf path;
+	struct map links; /* device and inode -> the first path */
+	struct arena first_paths;
+	int64_t changes;  /* in this pass: entries that have changed, or may have */
+	bool differs;     /* from the previous manifest */
+	bool waited, holds_clones;
+
+	struct copy_stream out;
+	struct buf blocks;   /* of the last entry, not written yet */
+	int64_t depth, size; /* of that entry */
+	struct sha256 digest;
+	int64_t bytes, inodes; /* that the tree needs */
+
+	struct map packs; /* id -> struct pack_use */
+	struct pack_use *open;
+	int64_t pack_bytes;           /* at which the open one is sent */
+	struct manifest_block *known; /* a hash table of the previous manifest's blocks */
+};
+
+int packer_put_entry(struct packer *p, const struct copy_frame *entry, struct err *e);
+int packer_put_block(struct packer *p, const struct manifest_block *b, struct err *e);
+/* Whether the next manifest may refer to that block's place. */
+bool packer_can_keep(const struct packer *p, const struct manifest_block *b);
+/* Sets the place of `b`, whose bytes are in p->block. */
+int packer_place(struct packer *p, struct manifest_block *b, struct err *e);
+
+/* Both read p->old to its end, and put all entries. */
+int packer_walk(struct packer *p, struct err *e);
+int packer_rewrite(struct packer *p, struct err *e); /* without the tree; it reads the clones */
+
+#endif
