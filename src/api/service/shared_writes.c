@@ -77,8 +77,8 @@ int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *t
 			*notice = arena_printf(
 				a,
 				"tasks on several nodes write to the volume %.*s; for a volume on "
-			        "each node, use one with the option scope=node; to share one on "
-			        "purpose, use the driver " DRIVER_SHARED,
+				"each node, use one with the option scope=node; to share one on "
+				"purpose, use the driver " DRIVER_SHARED,
 				STR_ARG(name));
 		if (found)
 			return found < 0 ? -1 : 0;
