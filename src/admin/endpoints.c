@@ -1,6 +1,7 @@
 /* The routes below /triton/v1. A listener serves them beside the Docker API. */
 #include "admin/accesskeys.h"
 #include "admin/admin.h"
+#include "admin/alerts.h"
 #include "admin/audit.h"
 #include "admin/backup_data.h"
 #include "admin/billing.h"
@@ -115,6 +116,11 @@ const struct endpoint admin_endpoints[] = {
 	{ PUT,    "/triton/v1/currency",                   admin_currency_set,    ADMIN, "code" },
 	{ GET,    "/triton/v1/status",                     admin_status,          ADMIN | STALE_OK, "local" },
 	{ GET,    "/triton/v1/problems",                   admin_problems,        0, "own", ANY_USER },
+	{ GET,    "/triton/v1/alerts",                     admin_alerts,          0, "account", "listalerts" },
+	{ POST,   "/triton/v1/alerts",                     admin_alert_add,       0, "account", "createalert" },
+	{ DELETE, "/triton/v1/alerts/{name}",              admin_alert_remove,    0, "account", "deletealert" },
+	{ POST,   "/triton/v1/alerts/{name}/test",         admin_alert_test,      0, "account", "testalert" },
+	{ POST,   "/triton/v1/silences",                   admin_alert_silence,   0, "account", "silencealert" },
 	{ GET,    "/triton/v1/roles",                      admin_roles,           ADMIN | STALE_OK, "node" },
 	{ GET,    "/triton/v1/machine",                    admin_machine,         ADMIN | STALE_OK, "node" },
 	{ GET,    "/triton/v1/log",                        admin_log,             ADMIN | STALE_OK, "node follow tail" },

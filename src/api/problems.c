@@ -212,6 +212,26 @@ int find_service_problems(struct problem_search *s, struct err *e)
 	                    e);
 }
 
+static int check_job(struct problem_search *q, const void *record, struct err *e)
+{
+	const struct service *s = record;
+	struct problem p = { .account = s->account, .kind = STR("service"), .name = s->spec.name };
+
+	(void)e;
+	if (s->removed || !s->run.error.n)
+		return 0;
+	p.wait = s->run.state == RUN_FAILED ? WAIT_NONE : WAIT_USUAL;
+	p.text = arena_printf(q->a, "the job has failed: %.*s; see `docker service logs %.*s`",
+	                      STR_ARG(s->run.error), STR_ARG(s->spec.name));
+	problem_report(q, p);
+	return 0;
+}
+
+int find_failed_jobs(struct problem_search *s, struct err *e)
+{
+	return problem_each(s, KEY_SERVICE, service_fields, sizeof(struct service), check_job, e);
+}
+
 /* --- nodes --- */
 
 struct survey {

@@ -61,6 +61,7 @@ enum {
 	RECORDS_NFS_FAILOVER = 9,                     /* older nodes would not stop a container with NFS volumes when their lease ends */
 	RECORDS_SHUTDOWN = 10,                        /* a node says that it shuts down: older leaders would fail over to older data */
 	RECORDS_NODE_VOLUMES = 10,                    /* volumes with scope=node: older leaders would give one a home */
+	RECORDS_ALERTS = 10,                          /* receivers of alerts (model/alert.h): older leaders would send none */
 	RECORDS_REACH = 10,                           /* tasks follow data that any node can reach: older nodes would not report them alive */
 	RECORDS_PACKS = 10,                           /* snapshots that share packs (model/object.h): older nodes would delete shared ones */
 	RECORDS_HANDOVER = 10,                        /* a shared volume moves under its users: older nodes would keep the former home */

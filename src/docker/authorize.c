@@ -32,6 +32,8 @@ static const struct target {
 	{ "*/containers/*", "machines", PATH },
 	{ "/triton/v1/firewall/rules*", "fwrules", PATH },
 	{ "/triton/v1/firewall/log", "fwrules", NO_OBJECT },
+	{ "/triton/v1/alerts*", "alerts", NO_OBJECT },
+	{ "/triton/v1/silences", "alerts", NO_OBJECT },
 	{ "/triton/v1/bill", "statements", NO_OBJECT },
 	{ "/triton/v1/accesskeys*", "accesskeys", PATH },
 	{ "*", "machines", NO_OBJECT },

@@ -36,7 +36,7 @@ struct image_host_config {
 };
 
 enum image_job_kind { IMAGE_PULL = 1, IMAGE_LOAD, IMAGE_IMPORT, IMAGE_COMMIT, IMAGE_LOGIN, IMAGE_PUSH, IMAGE_SEARCH, IMAGE_DESCRIBE,
-	IMAGE_FETCH };
+	IMAGE_FETCH, IMAGE_WEBHOOK };
 
 bool image_job_brings(enum image_job_kind kind);      /* layers to this node, perhaps */
 

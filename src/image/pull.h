@@ -45,6 +45,7 @@ int pull_commit(struct pull *p, struct last_lines *last, struct err *e);
 int pull_push(struct pull *p, struct last_lines *last, struct err *e);
 int pull_search(struct pull *p, struct last_lines *last, struct err *e);
 int pull_describe(struct pull *p, struct last_lines *last, struct err *e);
+int pull_webhook(struct pull *p, struct last_lines *last, struct err *e); /* as OP_ALERT_POST */
 int pull_fetch(struct pull *p, struct last_lines *last, struct err *e); /* call.ref: a URL, call.message: the file's name; an archive to `input` */
 int pull_login(struct pull *p, struct last_lines *last, struct err *e);
 

@@ -9,6 +9,7 @@
 #ifndef DECLARE
 #include "model/accesskey.h"
 #include "model/account.h"
+#include "model/alert.h"
 #include "model/authority.h"
 #include "model/backup.h"
 #include "model/billing.h"
@@ -74,6 +75,14 @@ DECLARE(CMD_RBAC_REMOVE, 111, "rbac.remove", rbac_change, cmd_rbac_remove, 0)
 DECLARE(CMD_USER_KEY_ADD, 112, "user_key.add", account_key, cmd_user_key_add, 0)
 /* account_key with user and fingerprint */
 DECLARE(CMD_USER_KEY_REMOVE, 113, "user_key.remove", account_key, cmd_user_key_remove, 0)
+/* alert_receiver -> the same, completed. EEXIST */
+DECLARE(CMD_ALERT_ADD, 175, "alert.add", alert_receiver, cmd_alert_add, 0)
+/* by_name */
+DECLARE(CMD_ALERT_REMOVE, 176, "alert.remove", by_name, cmd_alert_remove, 0)
+/* alert_report: the outcome of a message */
+DECLARE(CMD_ALERT_REPORT, 177, "alert.report", alert_report, cmd_alert_report, 0)
+/* alert_silence -> the same, completed */
+DECLARE(CMD_ALERT_SILENCE, 178, "alert.silence", alert_silence, cmd_alert_silence, 0)
 /* accesskey */
 DECLARE(CMD_ACCESSKEY_ADD, 210, "accesskey.add", accesskey, cmd_accesskey_add, 0)
 /* accesskey with id */

@@ -2,6 +2,7 @@
 
 #include "model/accesskey.h"
 #include "model/account.h"
+#include "model/alert.h"
 #include "model/authority.h"
 #include "model/backup.h"
 #include "model/billing.h"
@@ -44,6 +45,9 @@ const struct key_kind key_kinds[] = {
 	{ KEY_POLICY "/", "policy", rbac_entry_fields, sizeof(struct rbac_entry), KIND_OF_ACCOUNT },
 	{ KEY_USER_KEY "/", "user-key", account_key_fields, sizeof(struct account_key), KIND_OF_ACCOUNT },
 	{ KEY_ACCESSKEY "/", "access-key", accesskey_public_fields, sizeof(struct accesskey), KIND_OF_ACCOUNT },
+	{ KEY_ALERT_RECEIVER "/", "alert-receiver", alert_receiver_fields, sizeof(struct alert_receiver), KIND_OF_ACCOUNT },
+	{ KEY_ALERT_REPORT "/", "alert-report", alert_report_fields, sizeof(struct alert_report), KIND_OF_ACCOUNT },
+	{ KEY_ALERT_SILENCE "/", "alert-silence", alert_silence_fields, sizeof(struct alert_silence), KIND_OF_ACCOUNT },
 	{ KEY_SECRET "/", "secret", secret_fields, sizeof(struct secret), KIND_OF_ACCOUNT },
 	{ KEY_SECRET_DATA "/", "secret-data", secret_data_fields, sizeof(struct secret_data), KIND_OF_ACCOUNT },
 	{ KEY_ROLE_TAGS "/", "role-tags", role_tags_fields, sizeof(struct role_tags), KIND_OF_ACCOUNT },

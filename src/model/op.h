@@ -70,6 +70,7 @@ enum op {
 	OP_IMPORT       = 32,  /* pull_call (fds: tar, progress) */
 	OP_COMMIT       = 41,  /* pull_call (fd: progress, whose last status is the new id) */
 	OP_LOGIN        = 43,  /* pull_call, ref: the registry's host (fd: progress) */
+	OP_ALERT_POST   = 134, /* pull_call, ref: a URL, message: JSON to post there, or none for a GET (fd: progress) */
 	OP_PUSH         = 47,  /* pull_call, ref with a tag, or without one for all tags (fd: progress) */
 	OP_SEARCH       = 48,  /* pull_call, ref: the registry's host, message: the term, limit (fd: progress, whose last status is JSON) */
 	OP_DESCRIBE     = 49,  /* pull_call (fd: progress, whose last status is the distribution endpoint's JSON) */

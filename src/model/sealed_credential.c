@@ -1,6 +1,7 @@
 #include "model/sealed_credential.h"
 
 #include "codec/rec.h"
+#include "model/alert.h"
 
 #include <errno.h>
 
@@ -15,10 +16,14 @@ int credential_decode(struct arena *a, struct str key, struct str val,
 {
 	struct accesskey *k = arena_new(a, struct accesskey);
 	struct bucket *b = arena_new(a, struct bucket);
+	struct alert_receiver *to = arena_new(a, struct alert_receiver);
 
 	*out = (struct credential_record){ accesskey_fields, k, &k->secret, &k->sealed };
 	if (str_starts(key, STR(KEY_BUCKET "/")))
 		*out = (struct credential_record){ bucket_fields, b, &b->secret, &b->sealed };
+	else if (str_starts(key, STR(KEY_ALERT_RECEIVER "/")))
+		*out = (struct credential_record){ alert_receiver_fields, to, &to->url,
+			                           &to->sealed };
 	else if (!str_starts(key, STR(KEY_ACCESSKEY "/")))
 		return err_set(e, EINVAL, "this record holds no credential");
 	return rec_decode(a, val, out->fields, out->record, e);

@@ -160,6 +160,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_BUILD_COPY,   CLIENTS, build_copy_fields,   sizeof(struct build_copy),   op_build_copy },
 	{ OP_BUILD_INPUTS, ROLE_API, step_inputs_fields, sizeof(struct step_inputs),  op_build_inputs },
 	{ OP_BUILD_EXPORT, ROLE_API, build_copy_fields,  sizeof(struct build_copy),   op_build_export },
+	{ OP_ALERT_POST,   CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_alert_post },
 	{ OP_LOGIN,        CLIENTS, pull_call_fields,    sizeof(struct pull_call),    op_login },
 	{ OP_CHANGES,      CLIENTS, by_id_fields,        sizeof(struct by_id),        op_changes },
 	{ OP_SIZE,         CLIENTS, by_id_fields,        sizeof(struct by_id),        op_size },

@@ -1,6 +1,7 @@
 #include "store/sealed.h"
 
 #include "codec/rec.h"
+#include "model/alert.h"
 #include "model/door.h"
 #include "model/initial_files.h"
 #include "model/keys.h"
@@ -24,6 +25,7 @@ static const struct kind {
 	KIND(KEY_INITIAL_FILES "/", initial_chunk, data),
 	KIND(KEY_ACCESSKEY "/", accesskey, sealed),
 	KIND(KEY_BUCKET "/", bucket, sealed),
+	KIND(KEY_ALERT_RECEIVER "/", alert_receiver, sealed),
 	KIND(KEY_DOOR, door, account_key),
 	KIND(KEY_CERTIFICATE "/", certificate, key),
 	{ 0 },

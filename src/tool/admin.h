@@ -26,6 +26,7 @@ struct admin {                                        /* zeroed */
 	struct { const char *stopped, *from; } price; /* of a package */
 	struct { const char *containers, *memory, *disk, *addresses, *storage, *objects; } limits; /* of an account */
 	struct { const char *domain, *address, *email, *acme, *acme_ca; } door;
+	struct { const char *name, *after, *every; bool heartbeat; } alert;
 	struct arena arena;                           /* until the process ends */
 	struct http_client http;
 	struct tls_identity *identity;
@@ -56,6 +57,7 @@ enum admin_flag {
 	ADMIN_TAKES_PRICE = 128,
 	ADMIN_TAKES_LOG = 1 << 15,
 	ADMIN_TAKES_DOOR = 1 << 23,
+	ADMIN_TAKES_RECEIVER = 1 << 27,
 	ADMIN_TAKES_KEEP_OLD = 1 << 14,
 	ADMIN_TAKES_ROLE = 1 << 12,
 };

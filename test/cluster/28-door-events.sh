@@ -57,6 +57,7 @@ test_a_service_without_a_ready_task_keeps_its_name() {
 	site idle --replicas 0
 	site pending --constraint node.hostname==nowhere
 	until_is 20 crashed get 1 crashed.example.test
+	until_ok 10 eval 'operator status | grep "^critical .*idle.example.test of account ann: it expires on .* secret tls"'
 	as ann kill "$(container_of crashed)"
 	until_is 10 "crashed.example.test 0/0 idle.example.test 0/0 pending.example.test 0/0" routes
 	for name in crashed idle pending; do until_is 10 503 status_of 2 $name.example.test; done
@@ -126,4 +127,13 @@ test_a_door_that_stops_finishes_its_requests() {
 	wait $!
 	clients_saw "10.77.0.2:200 refused"
 	as ann service rm files near
+}
+
+test_an_overdue_renewal_is_a_problem() {
+	LIFE=170 DOOR=1 door_begin
+	as ann run -d --name renewed --network net -l triton.http.port=8080 -l triton.http.host=renewed.example.test bb:1 sh -c "$SITE" up
+	ROOTS=$C/issuer.crt until_is 30 up get 1 renewed.example.test
+	is "$(operator status --json | jq -c '[.problems[] | select(.name == "renewed.example.test")]')" "[]"
+	laptop_jobs_end && : >"$C/laptop.pids"
+	until_ok 90 eval 'operator status | grep "renewed.example.test of account ann: it expire.*its renewal is overdue"'
 }

@@ -23,6 +23,7 @@ static const struct problem_type {
 	{ "door", find_closed_doors, OPERATORS },
 	{ "ca", find_expiring_ca, OPERATORS },
 	{ "service", find_service_problems, ACCOUNTS },
+	{ "job", find_failed_jobs, ACCOUNTS },
 	{ "shared-writes", find_shared_writes, ACCOUNTS },
 	{ "certificate", find_certificate_problems, ACCOUNTS },
 	{ "copies", find_single_copies, ACCOUNTS },
@@ -30,6 +31,7 @@ static const struct problem_type {
 	{ "backup", find_backup_problems, OPERATORS },
 	{ "objects", find_object_problems, OPERATORS },
 	{ "images", find_image_problems, OPERATORS },
+	{ "receiver", find_failing_receivers, ACCOUNTS },
 	{ 0 },
 };
 
@@ -101,6 +103,8 @@ static bool is_visible(struct req *r, const struct problem *p)
 		return resource_allows(r, "getservice", "services", p->name);
 	if (str_is(p->kind, "volume"))
 		return resource_allows(r, "getvolume", "volumes", p->name);
+	if (str_is(p->kind, "receiver"))
+		return resource_allows(r, "listalerts", "alerts", STR_NONE);
 	return resource_allows(r, "listmachines", "machines", STR_NONE);
 }
 

@@ -36,13 +36,15 @@ int problem_each(struct problem_search *s, const char *key, const struct field *
                  problem_visit *visit, struct err *e);
 
 /* api/problems.c */
-problem_finder find_service_problems;
+problem_finder find_service_problems, find_failed_jobs;
 /* nodes.c */
 problem_finder find_nodes_down, find_full_disks, find_raid_problems, find_damaged_filesystems,
 	find_host_problems, find_wrong_clocks, find_encryption_problems;
 /* data.c */
 problem_finder find_single_copies, find_old_snapshots, find_backup_problems, find_object_problems,
 	find_image_problems;
+/* alerts.c */
+problem_finder find_failing_receivers;
 /* shared_writes.c */
 problem_finder find_shared_writes;
 /* door.c */

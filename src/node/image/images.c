@@ -365,6 +365,11 @@ int op_login(struct ipc_req *r, void *in, struct err *e)
 	return start(r, IMAGE_LOGIN, in, -1, passed(r, 0), e);
 }
 
+int op_alert_post(struct ipc_req *r, void *in, struct err *e)
+{
+	return start(r, IMAGE_WEBHOOK, in, -1, passed(r, 0), e);
+}
+
 int op_build_fetch(struct ipc_req *r, void *in, struct err *e)
 {
 	return start(r, IMAGE_FETCH, in, passed(r, 0), passed(r, 1), e);

@@ -17,7 +17,7 @@ door_image() { # prints its path
 }
 
 self_signed() { # FILE NAME [SUBJECT-ALT-NAME]: writes FILE.crt and FILE.key
-	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj "/CN=$2" \
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days "${DAYS:-2}" -subj "/CN=$2" \
 		-addext "subjectAltName=${3:-DNS:$2}" -keyout "$1.key" -out "$1.crt" 2>/dev/null
 }
 
@@ -31,7 +31,8 @@ pebble_start() { # ADDRESS of the door. Writes $C/issuer.crt, the root of what i
 	[ -e "$C/pebble.crt" ] || self_signed "$C/pebble" pebble IP:10.77.0.9
 	cat >"$C/pebble.json" <<-END
 		{"pebble": {"listenAddress": "10.77.0.9:14000", "managementListenAddress": "127.0.0.1:15000",
-		 "certificate": "$C/pebble.crt", "privateKey": "$C/pebble.key", "httpPort": 80, "tlsPort": 443}}
+		 "certificate": "$C/pebble.crt", "privateKey": "$C/pebble.key", "httpPort": 80,
+		 "certificateValidityPeriod": ${LIFE:-157766400}, "tlsPort": 443}}
 	END
 	laptop_job pebble-challtestsrv -dns01 127.0.0.1:8053 -http01 '' -https01 '' -tlsalpn01 '' \
 		-management 127.0.0.1:8055 -defaultIPv4 "$1" -defaultIPv6 ''

@@ -1,0 +1,206 @@
+#include "tool/alert.h"
+
+#include "codec/json.h"
+#include "model/alert.h"
+#include "tool/admin.h"
+#include "tool/table.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+#define ROUTE "/triton/v1/alerts"
+
+const char alert_usage[] =
+	"usage: triton alert add URL [--name NAME] [--after TIME]\n"
+	"       triton alert add --heartbeat URL [--name NAME] [--every TIME]\n"
+	"       triton alert list\n"
+	"       triton alert remove NAME\n"
+	"       triton alert test [NAME]\n"
+	"       triton alert silence NAME TIME\n"
+	"\n"
+	"Sends the problems of `triton status` to a webhook of Slack, Mattermost,\n"
+	"Discord, ntfy or your own: once when a problem has lasted, and once when it\n"
+	"ends. The URL - is read from standard input. `silence` takes the name of a\n"
+	"receiver, of an object such as a node or a service, or of a type of problem,\n"
+	"and a time such as 2h, or off.\n";
+
+const struct option alert_options[] = {
+	OPTION_VALUE(admin, alert.name, "name", 0, "NAME",
+	             "add: the receiver's name (default: the URL's host)"),
+	OPTION_VALUE(admin, alert.after, "after", 0, "TIME",
+	             "add: how long a problem must last (default 1m)"),
+	OPTION_SWITCH(admin, alert.heartbeat, "heartbeat", 0,
+	              "add: call the URL while the data center has a quorum"),
+	OPTION_VALUE(admin, alert.every, "every", 0, "TIME",
+	             "add: the time between heartbeats (default 1m)"),
+	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
+	ADMIN_OPTIONS,
+	OPTION_END,
+};
+
+/* `in` is sent as JSON if there is one, and replaced by the answer. */
+static int call(struct admin *c, const char *method, struct str path, const struct field *f,
+                void *in, struct str *answer, struct err *e)
+{
+	struct str target =
+		admin_path(c, arena_printf(&c->arena, "%s?account=", path.p).p, c->owner, "");
+	auto_buf body = BUF_INIT(8 * ALERT_URL_MAX);
+
+	if (in)
+		json_encode(&body, f, in);
+	if (!buf_ok(&body))
+		return err_set(e, E2BIG, "the URL or the name is too long");
+	if (admin_call(c, method, target, buf_as_str(&body), answer, e))
+		return -1;
+	return in ? json_decode(&c->arena, *answer, f, in, e) : 0;
+}
+
+static int seconds_parse(const char *text, int64_t *seconds, struct err *e)
+{
+	int64_t ns;
+
+	if (!clock_parse_span(str_of(text), &ns) || ns < NS_PER_SECOND)
+		return err_set(e, EINVAL, "\"%.40s\" is not a time such as 30s, 2h or 1d", text);
+	*seconds = ns / NS_PER_SECOND;
+	return 0;
+}
+
+static int add(struct admin *c, char **word, struct err *e)
+{
+	struct alert_receiver to = { .name = str_of(c->alert.name),
+		                     .url = str_of(word[0]),
+		                     .heartbeat = c->alert.heartbeat };
+	const char *period = to.heartbeat ? c->alert.every : c->alert.after;
+	struct str answer;
+
+	if (to.heartbeat ? c->alert.after : c->alert.every)
+		return err_set(e, EINVAL,
+		               "a heartbeat takes --every, and other receivers take --after");
+	if ((period && seconds_parse(period, &to.period_s, e)) ||
+	    (str_is(to.url, "-") && admin_file(c, "-", 2 * ALERT_URL_MAX, &to.url, e)))
+		return -1;
+	while (str_ends(to.url, STR("\n")) || str_ends(to.url, STR("\r")))
+		to.url.n--;
+	if (call(c, "POST", STR(ROUTE), alert_receiver_fields, &to, &answer, e))
+		return -1;
+	admin_puts(
+		c->json ? answer
+			: table_clean(&c->arena, arena_printf(&c->arena,
+	                                                      "Added receiver %.*s. Try it with "
+	                                                      "`triton alert test %.*s`.",
+	                                                      STR_ARG(to.name), STR_ARG(to.name))));
+	return 0;
+}
+
+static int list_fetch(struct admin *c, struct alert_list *out, struct str *answer, struct err *e)
+{
+	return call(c, "GET", STR(ROUTE), NULL, NULL, answer, e)
+	               ?: json_decode(&c->arena, *answer, alert_list_fields, out, e);
+}
+
+static struct str span(struct admin *c, int64_t ns)
+{
+	return table_span(&c->arena, MAX(ns, 0) / NS_PER_SECOND);
+}
+
+static int list(struct admin *c, char **word, struct err *e)
+{
+	struct table t = table_make(&c->arena, "NAME|HOST|SENDS|>OPEN|LAST MESSAGE|ERROR");
+	struct alert_list all = { 0 };
+	struct str answer;
+
+	(void)word;
+	if (list_fetch(c, &all, &answer, e))
+		return -1;
+	if (c->json)
+		return admin_puts(answer), 0;
+	for (size_t i = 0; i < all.receivers.n; i++) {
+		const struct alert_receiver *to = &all.receivers.v[i];
+
+		table_cell(&t, to->name);
+		table_cell(&t, to->host);
+		table_cellf(&t, "%s %s", to->heartbeat ? "a heartbeat every" : "problems after",
+		            table_span(&c->arena, to->period_s).p);
+		table_cellf(&t, "%lld", (long long)to->open);
+		table_cellf(&t, "%s%s",
+		            to->sent.ns ? span(c, clock_wall_ns() - to->sent.ns).p : "-",
+		            to->sent.ns ? " ago" : "");
+		table_cell(&t, to->error);
+	}
+	table_print(&t, stdout);
+	for (const struct alert_silence *s = all.silences.v; s < all.silences.v + all.silences.n;
+	     s++)
+		printf("%.*s is silenced for another %s.\n",
+		       STR_ARG(table_clean(&c->arena, s->name)),
+		       span(c, s->until.ns - clock_wall_ns()).p);
+	return 0;
+}
+
+static int remove_receiver(struct admin *c, char **word, struct err *e)
+{
+	return call(c, "DELETE", admin_path(c, ROUTE "/", word[0], ""), NULL, NULL,
+	            &(struct str){ 0 }, e);
+}
+
+static int test(struct admin *c, char **word, struct err *e)
+{
+	struct alert_list all = { 0 }, tested = { 0 };
+	struct str answer;
+	size_t failures = 0;
+
+	if (list_fetch(c, &all, &answer, e))
+		return -1;
+	for (struct alert_receiver *to = all.receivers.v; to < all.receivers.v + all.receivers.n;
+	     to++) {
+		struct str path =
+			admin_path(c, ROUTE "/", arena_cstr(&c->arena, to->name), "/test");
+		struct err why = { 0 };
+
+		if (word[0] && !str_is(to->name, word[0]))
+			continue;
+		failures += call(c, "POST", path, NULL, NULL, &answer, &why) != 0;
+		to->error = arena_str(&c->arena, str_of(why.msg));
+		ARENA_APPEND(&c->arena, &tested.receivers, *to);
+		if (!c->json)
+			admin_puts(table_clean(
+				&c->arena, arena_printf(&c->arena, "%.*s: %s", STR_ARG(to->name),
+			                                why.code ? why.msg : "delivered")));
+	}
+	if (!tested.receivers.n)
+		return err_set(e, ENOENT,
+		               "there is no %sreceiver; add one with `triton alert add URL`",
+		               word[0] ? "such " : "");
+	if (c->json)
+		admin_print_json(alert_list_fields, &tested);
+	return failures ? err_set(e, EIO, "%zu of %zu failed", failures, tested.receivers.n) : 0;
+}
+
+static int silence(struct admin *c, char **word, struct err *e)
+{
+	struct alert_silence s = { .name = str_of(word[0]) };
+	struct str answer;
+
+	if ((strcmp(word[1], "off") && seconds_parse(word[1], &s.seconds, e)) ||
+	    call(c, "POST", STR("/triton/v1/silences"), alert_silence_fields, &s, &answer, e))
+		return -1;
+	if (c->json)
+		admin_puts(answer);
+	else if (s.seconds)
+		printf("Receivers, objects and types named %s are silent for %s.\n", word[0],
+		       table_span(&c->arena, s.seconds).p);
+	return 0;
+}
+
+int tool_alert(int argc, char **argv)
+{
+	static const struct admin_verb verbs[] = {
+		{ "add", 1, add, ADMIN_TAKES_RECEIVER },
+		{ "list", 0, list, 0 },
+		{ "remove", 1, remove_receiver, 0 },
+		{ "test", 0, test, ADMIN_OPTIONAL_WORD },
+		{ "silence", 2, silence, 0 },
+		{ 0 },
+	};
+
+	return admin_verbs("alert", alert_options, verbs, argc, argv);
+}
