@@ -221,7 +221,7 @@ async function operateService(tab) {
   match(ann('service', 'logs', '--raw', 'api'), /^sécret$/m);
   await tab.find('input[name=match]').fill('CRET');
   await tab.find('button', 'Search').click();
-  await tab.sees('p', 'Matching lines');
+  await tab.sees('.toolbar', 'Matching lines');
   await tab.sees('.log', 'sécret');
   await tab.act('Delete');
   await tab.sees('h3', 'No services yet');

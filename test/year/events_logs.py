@@ -43,8 +43,9 @@ def keep_logs(world, rng):
         raise events.NotNow
     fault = rng.choice([events.drain, events.reboot, events.power_cut, events.partition])
     run("build_image localhost/counter:1 1")
+    run("docker network create counter")
     run("docker service create --detach --no-resolve-image --name counter --mode global --init "
-        "--update-monitor 100ms --log-driver json-file --log-opt max-size=10k --log-opt max-file=50 "
+        "--network counter --log-driver json-file --log-opt max-size=10k --log-opt max-file=50 "
         f"localhost/counter:1 sh -c '{COUNT}'")
     written = eventually(lambda: all_have_begun(len(world.nodes)))
     eventually(lambda: is_kept(written), 60)
@@ -53,4 +54,4 @@ def keep_logs(world, rng):
     now = counts()
     require(all(now.get(task, 0) >= count for task, count in written.items()), WRITES,
             f"the lines {written} were kept, but now there are {now}")
-    run("docker service rm counter")
+    run("docker service rm counter; docker network rm counter")

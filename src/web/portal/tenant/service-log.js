@@ -73,13 +73,14 @@ export function ServiceLog({ service }) {
   };
   const read = sh`docker service logs -t --since ${`${search.hours}h`} ${service.Spec.Name}`;
   return [
-    card('Log', html`<form class="toolbar" role="search" onSubmit=${submit}>
-        <input type="search" name="match" maxlength="64" placeholder="Text to find" aria-label="Text to find" />
-        <select name="period" aria-label="Period">${Object.keys(HOURS).reverse().map((name) =>
-    html`<option>${name}</option>`)}</select>
-        <button>Search</button></form>`,
-    loaded(found, (data) => html`<p>${muted(summary(data, search.match))}</p>${data.count > 0 &&
-      html`<div class="screen log" role="log" tabindex="0" ref=${screen}>${data.lines.map(row)}</div>`}`)),
+    card('Log', loaded(found, (data) => html`<div class="toolbar">${muted(summary(data, search.match))}</div>
+      ${data.count > 0 &&
+        html`<div class="screen log" role="log" tabindex="0" ref=${screen}>${data.lines.map(row)}</div>`}`),
+    html`<form class="actions" role="search" onSubmit=${submit}>
+      <input type="search" name="match" maxlength="64" placeholder="Text to find" aria-label="Text to find" />
+      <select name="period" aria-label="Period">
+        ${Object.keys(HOURS).reverse().map((name) => html`<option>${name}</option>`)}</select>
+      <button>Search</button></form>`),
     command(search.match ? `${read} 2>&1 | ${sh`grep -iF -e ${search.match}`}` : read),
   ];
 }
