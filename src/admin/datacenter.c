@@ -31,6 +31,8 @@ static int list_pending(struct req *r, const struct cluster *dc, struct datacent
 		if (port && out->cloudapi_port && port != out->cloudapi_port)
 			strs_add(&r->arena, &out->pending, nodes.v[i].name);
 	}
+	view_get_raw(&t, &r->arena, STR(KEY_REBALANCE), &out->rebalance, NULL);
+	out->rebalance = str_is(out->rebalance, "off") ? STR("off") : STR("on");
 	out->encryption_problems = encryption_problems(&r->arena, dc, &nodes);
 	return 0;
 }
@@ -60,7 +62,8 @@ int admin_datacenter_set(struct req *r, struct err *e)
 		return -1;
 	/* An older leader would only say "unknown command", or skip the port. */
 	if (dc.records < (in.cloudapi_port ? RECORDS_CLOUDAPI_PORT : RECORDS_FAILOVER) ||
-	    (in.encryption.n && dc.records < RECORDS_ENCRYPTION))
+	    (in.encryption.n && dc.records < RECORDS_ENCRYPTION) ||
+	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))
 		return err_set(e, EPERM,
 		               "a node runs an older release of triton; finish the upgrade");
 	if (api_command(r, CMD_DATACENTER_SET, datacenter_settings_fields, &in, NULL, NULL, e))

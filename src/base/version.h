@@ -66,6 +66,8 @@ enum {
 	RECORDS_PACKS = 10,                           /* snapshots that share packs (model/object.h): older nodes would delete shared ones */
 	RECORDS_HANDOVER = 10,                        /* a shared volume moves under its users: older nodes would keep the former home */
 	RECORDS_KEPT_LOGS = 10,                       /* keys log/ (model/kept_log.h): older nodes would not send a task's log */
+	RECORDS_REBALANCE = 10,                       /* key m/rebalance, tasks that spread: older leaders would drop those */
+	RECORDS_TIDY = 10,                            /* CMD_NODE_TIDY */
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
 };

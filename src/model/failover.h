@@ -27,6 +27,9 @@ bool container_is_fenced(const struct container *c, const struct cluster *dc);
 /* Whether it was rescheduled and has not run on its new node yet. */
 bool container_is_rescheduled(const struct container *c);
 
+#define KEY_REBALANCE \
+	"m/rebalance" /* "off", or when a node last began to take tasks (decimal ns) */
+
 struct datacenter_settings {
 	struct str on_partition; /* to set, "": as it is */
 	struct str audit_syslog; /* shown; CMD_AUDIT_SYSLOG sets it */
@@ -34,6 +37,7 @@ struct datacenter_settings {
 	struct strs pending;     /* shown: the nodes whose CloudAPI is not on that port yet */
 	struct str encryption;   /* to set: "on", "off" or ""; shown: encryption_state() */
 	struct pairs encryption_problems; /* shown, by node */
+	struct str rebalance;             /* "on" or "off"; to set, "": as it is */
 };
 extern const struct field datacenter_settings_fields[];
 

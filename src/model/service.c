@@ -139,6 +139,7 @@ const struct field task_fields[] = {
 	FIELD(35, task, anchored, "anchored", 0),
 	FIELD(36, task, awaits, "awaits", FIELD_OMIT_EMPTY),
 	FIELD(37, task, unfit, "unfit", FIELD_OMIT_EMPTY),
+	FIELD(186, task, spreads, "spreads", FIELD_OMIT_EMPTY),
 	FIELD(38, task, stands_in, "stands_in", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(task, unknown),
 	FIELD_END,

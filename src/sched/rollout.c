@@ -444,7 +444,8 @@ static void hand_over(struct plan *p, struct task *next, struct task *old)
 	bool on_trial = !same && !p->s->status.proven && (is_rolling(p) || is_paused(p));
 
 	if (is_stale(p, next) || (on_trial && is_paused(p)) ||
-	    (same && next->state == TASK_PENDING && !is_misplaced(p, old)))
+	    (same && next->state == TASK_PENDING && !is_misplaced(p, old) &&
+	     (!next->spreads || next->refusals)))
 		dismiss(p, next, GOAL_SHUTDOWN);
 	else if (next->state == TASK_PENDING ? next->fits
 	                                     : (next->serving && !on_trial) || is_job(p))

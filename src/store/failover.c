@@ -1,6 +1,7 @@
 #include "store/failover.h"
 
 #include "store/cmd/encryption.h"
+#include "store/service/rebalance.h"
 #include "store/service/task.h"
 #include "store/sites.h"
 
@@ -62,9 +63,9 @@ COMMAND(cmd_datacenter_set)
 
 	(void)result;
 	if (operators_only(c, e) || (q->encryption.n && encryption_set(c, q->encryption, e)) ||
-	    cluster_load(c, &dc, e))
+	    (q->rebalance.n && rebalance_set(c, q->rebalance, e)) || cluster_load(c, &dc, e))
 		return -1;
-	if ((q->on_partition.n || !(q->cloudapi_port || q->encryption.n)) &&
+	if ((q->on_partition.n || !(q->cloudapi_port || q->encryption.n || q->rebalance.n)) &&
 	    on_partition_check("on-partition", q->on_partition, e))
 		return -1;
 	if (q->cloudapi_port && q->cloudapi_port != dc.cloudapi_port) {

@@ -16,6 +16,7 @@
 #include "store/node_volume.h"
 #include "store/pool.h"
 #include "store/project.h"
+#include "store/service/rebalance.h"
 #include "store/service/service.h"
 #include "store/sites.h"
 #include "store/service/task.h"
@@ -55,6 +56,8 @@ static int room_save(struct command_env *c, const struct node_room *before, cons
 	struct str is = room_open(n) ? order_key(c, n) : STR_NONE;
 
 	if (!str_eq(was, is) && ((was.n && txn_del(c->t, was, e)) || (is.n && txn_put_raw(c->t, is, STR(""), e))))
+		return -1;
+	if (!was.n && is.n && rebalance_node_opened(c, e))
 		return -1;
 	return txn_put(c->t, room_key(c, n->node), node_room_fields, n, e);
 }

@@ -21,6 +21,7 @@ const char datacenter_usage[] =
 	"usage: triton datacenter show\n"
 	"       triton datacenter set on-partition keep|stop\n"
 	"       triton datacenter set encryption on|off\n"
+	"       triton datacenter set rebalance on|off\n"
 	"       triton datacenter set cloudapi-port PORT\n"
 	"       triton datacenter set audit-syslog tcp://HOST[:PORT]|udp://HOST[:PORT]|none\n"
 	"       triton datacenter set certificate NAME|none\n"
@@ -34,6 +35,9 @@ const char datacenter_usage[] =
 	"encryption: WireGuard carries container traffic, heartbeats and DRBD between nodes, on\n"
 	"the UDP port after that of --peer (2378). Connections stay open. The command waits\n"
 	"for all nodes that are up, and fails if one has a problem.\n"
+	"\n"
+	"rebalance: when a node returns or joins, crowded services spread to it, one task at a\n"
+	"time and by the steps of an update. It is on by default.\n"
 	"\n"
 	"cloudapi-port: moves CloudAPI and the portal on all nodes, which frees 8443 for\n"
 	"containers. It overrides the port of `serve --cloudapi`. Each node's API restarts,\n"
@@ -94,6 +98,8 @@ static void print(struct admin *c, const struct shown *now)
 		printf("              node %.*s: %.*s\n", STR_ARG(table_clean(&c->arena, p->key)),
 		       STR_ARG(table_clean(&c->arena, p->val)));
 	}
+	if (now->is.rebalance.n)
+		printf("rebalance     %.*s\n", STR_ARG(now->is.rebalance));
 	if (now->is.cloudapi_port)
 		printf("cloudapi-port %d\n", (int)now->is.cloudapi_port);
 	if (now->is.pending.n)
@@ -123,10 +129,14 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 		in->encryption = str_of(word[1]);
 		return encryption_value_check(in->encryption, e);
 	}
+	if (strcmp(word[0], "rebalance") == 0) {
+		in->rebalance = str_of(word[1]);
+		return in->rebalance.n ? 0 : err_set(e, EINVAL, "rebalance is on or off");
+	}
 	if (strcmp(word[0], "cloudapi-port") != 0)
 		return err_set(e, EINVAL,
 		               "there is no setting \"%.40s\"; use on-partition, encryption, "
-		               "cloudapi-port, audit-syslog or certificate",
+		               "rebalance, cloudapi-port, audit-syslog or certificate",
 		               word[0]);
 	if (!str_to_i64(str_of(word[1]), &in->cloudapi_port) || in->cloudapi_port < 1 ||
 	    in->cloudapi_port > UINT16_MAX)

@@ -233,6 +233,8 @@ bool year_run_seed(uint64_t seed)
 	}
 	faults_end();
 	check_recovery();
+	if (seed % 4 == 0)
+		check_rebalancing();
 	check_removal();
 	return !year.failed;
 }

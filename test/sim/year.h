@@ -132,6 +132,7 @@ bool operator_activates(struct str node);
 
 void check_tasks(void);
 void check_recovery(void);
+void check_rebalancing(void);
 void check_removal(void);
 
 #endif

@@ -283,6 +283,68 @@ void check_recovery(void)
 	}
 }
 
+static int64_t serving_on(const struct service *s, const struct host *h)
+{
+	struct tasks all = tasks_of(s);
+	int64_t count = 0;
+
+	EACH_IN (t, all) {
+		count += t->serving && (!h || str_eq(t->node, h->id));
+	}
+	return count;
+}
+
+static void check_spread(const struct app *app, int64_t serial)
+{
+	struct service s = service_of(app);
+	int64_t moves = s.serial - serial, most = 0, least = INT64_MAX;
+	bool stays =
+		app->storage == LOCAL || app->storage == FAILOVER || app->storage == BIND_WRITE;
+	struct nodes all;
+
+	READ_ALL(KEY_NODE, node, all);
+	EACH_IN (n, all) {
+		int64_t count = serving_on(&s, host_named(n->id));
+
+		most = count > most ? count : most;
+		if (host_is_reachable(host_named(n->id)) && !node_is_leaving(n) && count < least)
+			least = count;
+	}
+	year_trace("%s has moved %d tasks", app->name.p, (int)moves);
+	if (moves > (stays ? 0 : s.spec.replicas))
+		year_fail("%s has moved %d tasks", app->name.p, (int)moves);
+	if (!stays && !app->pinned && most - least > 1 && s.status.state != UPDATE_PAUSED &&
+	    s.status.state != ROLLBACK_PAUSED && s.spec.restart.condition != RESTART_NONE)
+		year_fail("%s stays crowded", app->name.p);
+}
+
+/* A node joins. Services spread to it without a gap, unless their data holds them. */
+void check_rebalancing(void)
+{
+	int64_t serials[APPS_MAX] = { 0 };
+
+	if (year.failed || year.host_count == HOSTS_MAX || settle())
+		return;
+	for (int i = 0; i < 2 * SETTLE_TICKS; i++) { /* the first half ends the moves under way */
+		if (i == SETTLE_TICKS)
+			host_join();
+		year_tick();
+		EACH_APP (app) {
+			struct service s = service_of(app);
+
+			if (i <= SETTLE_TICKS)
+				serials[app - year.apps] = s.serial;
+			if (s.spec.mode == MODE_REPLICATED &&
+			    serving_on(&s, NULL) < s.spec.replicas - !s.spec.update.start_first)
+				year_fail("%s is short of tasks while it spreads", app->name.p);
+		}
+	}
+	EACH_APP (app) {
+		if (app->spec.mode == MODE_REPLICATED)
+			check_spread(app, serials[app - year.apps]);
+	}
+}
+
 static size_t leftovers(void)
 {
 	return year_scan(STR(KEY_SERVICE "/")).n + year_scan(STR(KEY_CONTAINER "/")).n +

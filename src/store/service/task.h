@@ -63,6 +63,10 @@ int task_abandon(struct command_env *c, const struct container *ct, struct err *
 int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
                 struct err *e);
 
+/* Sets `node` to where a task would start that replaces `t`, if it would. It changes nothing. */
+int task_replacement_node(struct command_env *c, const struct rollout *r, const struct task *t,
+                          struct str *node, struct err *e);
+
 /* Runs another command inside this one, with its checks and its undo. */
 int command_nest(struct command_env *c, int cmd, const struct field *f, const void *in,
                  struct str *result, struct err *e);

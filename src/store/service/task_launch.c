@@ -211,6 +211,24 @@ static int refuse(struct command_env *c, const struct rollout *r, const struct r
 	return rc < 0 ? -1 : 0;
 }
 
+int task_replacement_node(struct command_env *c, const struct rollout *r, const struct task *t,
+                          struct str *node, struct err *e)
+{
+	struct task next = { .id = alloc_service_id(c),
+		             .service = t->service,
+		             .account = t->account,
+		             .slot = t->slot,
+		             .template = t->template };
+	struct txn_mark mark = txn_mark(c->t);
+	int64_t events = *c->event_n;
+	struct err why;
+	int rc = attempt(c, r, &next, false, t->container, &why, e);
+
+	*node = next.node;
+	*c->event_n = events;
+	return rc < 0 ? -1 : txn_undo(c->t, mark, e);
+}
+
 int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
                 struct err *e)
 {

@@ -11,6 +11,7 @@
 #include "store/secret_use.h"
 #include "store/service/backend.h"
 #include "store/service/endpoint.h"
+#include "store/service/rebalance.h"
 #include "store/sites.h"
 
 #include <errno.h>
@@ -328,7 +329,7 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	for (size_t i = 0; i < r.tasks.n; i++)
 		served[i] = r.tasks.v[i].serving;
 	rollout_plan(c->a, &r);
-	if (door_service_follow(c, &r, e))
+	if (service_rebalance(c, &r, e) || door_service_follow(c, &r, e))
 		return -1;
 	if (txn_put(c->t, service_key(c->a, s->account, s->id), service_fields, s, e) ||
 	    (s->status.state != state && !s->removed && service_event(c, s, "update", e)) ||

@@ -1,6 +1,7 @@
 #include "sched/rollout.h"
 
 #include "sched/job_run.h"
+#include "sched/rebalance.h"
 #include "unit/test.h"
 
 #define S     NS_PER_SECOND
@@ -19,6 +20,9 @@ static struct {
 	bool changed, unreleased;
 	int fewest_serving, most_live, launches;
 	uint64_t seed;
+	int64_t opened;                    /* when a node returned; 0: nothing is rebalanced */
+	bool spreads, erratic;             /* placement takes the emptiest node, or any */
+	const struct rollout_node *broken; /* tasks fail there */
 } w;
 
 /* NOLINTNEXTLINE(bugprone-macro-parentheses): it declares its argument */
@@ -57,9 +61,38 @@ static void set_state(struct task *t, enum task_state state)
 	w.changed = true;
 }
 
+static int tasks_on(const struct rollout_node *n, int64_t except_slot)
+{
+	int count = 0;
+
+	EACH(t) count += is_live(t) && t->slot != except_slot && node_of(t) == n;
+	return count;
+}
+
+static struct str spread_node(int64_t slot)
+{
+	const struct rollout_node *best = NULL;
+
+	w.seed = w.seed * 6364136223846793005u + 1;
+	if (w.erratic)
+		return w.nodes[(w.seed >> 33) % NODES].id;
+	for (const struct rollout_node *n = w.nodes; n < w.nodes + NODES; n++)
+		if (!n->drained && (!best || tasks_on(n, slot) < tasks_on(best, slot)))
+			best = n;
+	return best ? best->id : STR_NONE;
+}
+
+static int trial(void *ctx, const struct rollout *r, const struct task *t, struct str *node,
+                 struct err *e)
+{
+	(void)ctx, (void)r, (void)e;
+	*node = spread_node(t->slot);
+	return 0;
+}
+
 static void launch(struct task *t, const struct rollout_step *step)
 {
-	struct str node = t->node;
+	struct str node = w.spreads ? spread_node(t->slot) : t->node;
 	bool possible;
 
 	for (int i = 0; i < NODES && !node.n; i++) {
@@ -110,6 +143,8 @@ static void plan(void)
 		return;
 	w.changed = false;
 	rollout_plan(&w.a, &r);
+	if (w.opened)
+		rebalance_plan(&w.a, &r, w.opened, trial, NULL, NULL);
 	w.tasks = r.tasks;
 	w.due = r.due_ns;
 	EACH(t) t->id = t->id.n ? t->id : arena_printf(&w.a, "t%lld", (long long)t->serial);
@@ -134,7 +169,9 @@ static void node_act(struct task *t)
 	} else if (str_is(t->template, "rejected")) {
 		set_state(t, TASK_REJECTED);
 	} else if (t->state == TASK_PREPARING) {
-		set_state(t, str_is(t->template, "bad") ? TASK_FAILED : TASK_STARTING);
+		bool fails = str_is(t->template, "bad") || node_of(t) == w.broken;
+
+		set_state(t, fails ? TASK_FAILED : TASK_STARTING);
 		t->started.ns = w.now;
 		t->health = str_is(t->template, "sick") ? HEALTH_BAD : HEALTH_UNCHECKED;
 	} else if ((job || str_is(t->template, "late")) && w.now >= t->started.ns + S) {
@@ -607,4 +644,104 @@ TEST(whatever_happens_scheduled_runs_neither_repeat_nor_overlap_nor_stop)
 		CHECK_INT(w.launches, 6);
 		CHECK_INT(w.s.run.state, RUN_SUCCEEDED);
 	}
+}
+
+/* --- rebalancing --- */
+
+static void node_opens(int i)
+{
+	w.nodes[i].drained = false;
+	w.opened = w.now;
+	w.changed = true;
+	w.fewest_serving = serving();
+	w.most_live = w.launches = 0;
+}
+
+/* All replicas run on the first `open` nodes. */
+static void begin_crowded(int replicas, bool start_first, int open)
+{
+	begin(MODE_REPLICATED, 0, start_first);
+	for (int i = open; i < NODES; i++)
+		w.nodes[i].drained = true;
+	w.spreads = w.changed = true;
+	w.s.spec.replicas = replicas;
+	run(5);
+}
+
+static int unevenness(void)
+{
+	int most = 0, least = INT32_MAX;
+
+	for (int i = 0; i < NODES; i++) {
+		int n = tasks_on(&w.nodes[i], -1);
+
+		most = n > most ? n : most;
+		least = n < least && !w.nodes[i].drained ? n : least;
+	}
+	return most - least;
+}
+
+TEST(a_crowded_service_spreads_with_the_fewest_moves_and_one_at_a_time)
+{
+	for (int seed = 0; seed < 40; seed++) {
+		int replicas = 1 + seed / 4, start_first = seed % 2, open = 1 + seed / 2 % 2,
+		    moves = 0;
+
+		begin_crowded(replicas, start_first, open);
+		node_opens(open);
+		run(29);
+		CHECK_INT(w.launches, 0);
+		run(120);
+		moves = replicas / (open + 1);
+		CHECK_INT(w.launches, moves);
+		CHECK(unevenness() <= 1);
+		CHECK_INT(w.fewest_serving, replicas - (moves && !start_first));
+		CHECK_INT(w.most_live, replicas + (moves && start_first));
+		CHECK_INT(w.due, 0);
+	}
+}
+
+TEST(wherever_placement_puts_them_no_slot_moves_twice_for_one_node)
+{
+	for (uint64_t seed = 1; seed <= 100; seed++) {
+		int replicas = 2 + (int)(seed % 7);
+
+		begin_crowded(replicas, seed % 2, 1);
+		w.seed = seed;
+		w.erratic = true;
+		node_opens(1);
+		node_opens(2);
+		for (int i = 0; i < 300; i++) {
+			w.changed = true;
+			run(1);
+		}
+		CHECK(w.launches <= replicas && w.fewest_serving >= replicas - 1 + (int)(seed % 2));
+		CHECK_INT(serving(), replicas);
+	}
+}
+
+TEST(tasks_with_local_data_and_paused_updates_stay)
+{
+	begin_crowded(4, true, 1);
+	EACH(t) t->anchored = true;
+	node_opens(1);
+	run(100);
+	CHECK_INT(w.launches, 0);
+
+	begin_crowded(4, true, 1);
+	deploy("bad");
+	run(20);
+	node_opens(1);
+	run(100);
+	CHECK_INT(w.launches, 0);
+}
+
+TEST(a_node_on_which_a_task_fails_is_not_tried_again)
+{
+	begin_crowded(4, true, 1);
+	w.broken = &w.nodes[1];
+	node_opens(1);
+	run(300);
+	CHECK_INT(w.launches, 1);
+	CHECK_INT(w.fewest_serving, 4);
 }
