@@ -16,6 +16,10 @@ enum step_mount_kind {
 	STEP_NODE_GIT,    /* the node's git with what it needs, at their own paths. ENOPKG: none */
 };
 
+#define MODERN_COMMENT     "buildkit.dockerfile.v0" /* in the history, of a modern build's steps */
+#define LABEL_BUILD_CACHE  "com.triton.build.cache" /* of a cache mount's volume: its id */
+#define BUILD_CACHE_PREFIX "build-cache-"           /* of that volume's name */
+
 struct step_mount {
 	uint32_t kind;
 	struct str target, source, path, data;

@@ -40,6 +40,7 @@
 #include "model/secret.h"
 #include "model/service.h"
 #include "model/session.h"
+#include "model/tidy.h"
 #include "model/usage.h"
 #include "model/vm.h"
 #include "model/volume_snapshot.h"
@@ -208,6 +209,8 @@ DECLARE(CMD_EXEC_REPORT, 21, "exec.report", exec, cmd_exec_report, FROM_NODE | W
 DECLARE(CMD_NODE_REPORT, 30, "node.report", node_report, cmd_node_report, FROM_NODE | WORKER_MAY)
 /* node: at each start of the node role, and when the machine's addresses change; seen=now */
 DECLARE(CMD_NODE_REGISTER, 31, "node.register", node, cmd_node_register, FROM_NODE | WORKER_MAY)
+/* tidy -> tidy, from a node that is short of disk space, with the account whose things may go */
+DECLARE(CMD_NODE_TIDY, 188, "node.tidy", tidy, cmd_node_tidy, FROM_NODE | WORKER_MAY)
 /* tunnel_report, of the sending node. May take encryption to its next stage. EEXIST: another node has that key */
 DECLARE(CMD_TUNNEL_REPORT, 91, "tunnel.report", tunnel_report, cmd_tunnel_report, FROM_NODE | WORKER_MAY)
 

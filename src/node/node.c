@@ -14,6 +14,7 @@
 #include "ipc/spawn.h"
 #include "model/node_kind.h"
 #include "node/image/copies.h"
+#include "node/image/tidy.h"
 #include "node/net/dns.h"
 #include "node/net/encryption.h"
 #include "node/net/firewall.h"
@@ -372,6 +373,7 @@ static void sweep(struct loop_timer *t)
 		firewall_sweep(n, &now);
 		balance_sweep(n);
 		copies_sweep(n, &now);
+		tidy_sweep(n, &now);
 		ips_look(n, &now);
 		net_sweep(n, &now);                   /* those of an account that was removed */
 		if (n->dns_dirty || n->far_again || overlay_remotes_lost(n->overlay)) {

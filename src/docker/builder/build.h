@@ -5,6 +5,7 @@
 #ifndef DOCKER_BUILD_H
 #define DOCKER_BUILD_H
 
+#include "model/build.h"
 #include "docker/buildkit/session.h"
 #include "docker/buildkit/status.h"
 #include "docker/docker.h"
@@ -15,9 +16,7 @@
 
 #define IGNORE_MAX        (64 << 10)
 #define STAGES_MAX        1000
-#define MODERN_COMMENT    "buildkit.dockerfile.v0"    /* in the history, of the steps of a modern build */
 #define ARG_MEMORY        "TRITON_BUILD_MEMORY"       /* a build argument in place of -m, which some clients drop */
-#define LABEL_BUILD_CACHE "com.triton.build.cache"    /* of the volume behind a cache mount: its id */
 
 struct build_stage {
 	struct str   name;                            /* lower case, or "" */

@@ -89,7 +89,7 @@ static void plan_cache(struct build *b, struct run_mounts *all, const struct run
 		                        .destination = m->target,
 		                        .rw = !m->read_only,
 		                        .no_copy = !seed.n };
-	volume->name = arena_printf(b->a, "build-cache-%.25s", sha256_hex(b->a, identity).p);
+	volume->name = arena_printf(b->a, BUILD_CACHE_PREFIX "%.25s", sha256_hex(b->a, identity).p);
 	pairs_set(b->a, &volume->labels, STR(LABEL_BUILD_CACHE), m->id);
 	if (m->exclusive)
 		strs_add(b->a, &all->exclusive, volume->name);

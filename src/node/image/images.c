@@ -11,6 +11,7 @@
 #include "image/save.h"
 #include "model/architecture.h"
 #include "node/handlers.h"
+#include "node/image/tidy.h"
 #include "node/report.h"
 #include "node/vm.h"
 #include "node/thaw.h"
@@ -42,13 +43,14 @@ struct images { struct image *v; size_t n; };
 
 /* Of each container of the data center no more than this: there may be a hundred thousand. */
 struct mount_layers { struct strs layers; };
-struct layered { struct strs layers; struct { struct mount_layers *v; size_t n; } mounts; };
+struct layered { struct str node; struct strs layers; struct { struct mount_layers *v; size_t n; } mounts; };
 
 static const struct field mount_layers_fields[] = {   /* of mount_point_fields */
 	FIELD(20, mount_layers, layers, "layers", FIELD_NO_JSON),
 	FIELD_END
 };
 static const struct field layered_fields[] = {        /* of container_fields */
+	FIELD(4, layered, node, "node", 0),
 	FIELD(9, layered, layers, "layers", 0),
 	FIELD_LIST(15, layered, mounts, "mounts", 0, mount_layers_fields, struct mount_layers),
 	FIELD_END
@@ -138,8 +140,8 @@ static void use(struct digests *d, const struct str *v, size_t n)
 		}
 }
 
-/* Of the images below `prefix`; `blobs` may be NULL. One at a time: an account may have a quarter of a gigabyte of them. */
-static int images_use(struct view_txn *t, struct str prefix, struct digests *layers, struct digests *blobs, struct err *e)
+/* Of the images below `prefix`; `except` and `blobs` may be NULL. One at a time: an account may have a quarter of a gigabyte of them. */
+static int images_use(struct view_txn *t, struct str prefix, const struct map *except, struct digests *layers, struct digests *blobs, struct err *e)
 {
 	struct view_scan s;
 	struct str key, val;
@@ -151,6 +153,8 @@ static int images_use(struct view_txn *t, struct str prefix, struct digests *lay
 		auto_arena one = ARENA_INIT;
 		struct image i = { 0 };
 
+		if (except && map_get(except, key))
+			continue;
 		rc = rec_decode(&one, val, image_files_fields, &i, e) ? err_wrap(e, "%.*s", STR_ARG(key)) : 0;
 		use(layers, i.layers.v, i.layers.n);
 		if (blobs) {
@@ -169,7 +173,7 @@ static int owned(struct node_role *n, struct arena *a, const struct pull_call *c
 	auto_digests its = { .a = a };
 	struct image_tag tag = { 0 };
 
-	if (view_begin(n->view, &t, e) || images_use(&t, key_prefix(a, "i", call->account, STR_NONE), &its, NULL, e))
+	if (view_begin(n->view, &t, e) || images_use(&t, key_prefix(a, "i", call->account, STR_NONE), NULL, &its, NULL, e))
 		return -1;
 	*layers = its.all;
 	if (call->ref.n && view_get(&t, a, key_make(a, "t", call->account, call->ref, STR_NONE), image_tag_fields, &tag, e) == 1)
@@ -518,6 +522,11 @@ int op_save(struct ipc_req *r, void *in, struct err *e)
 
 void images_sweep(struct node_role *n)
 {
+	images_sweep_without(n, NULL);
+}
+
+void images_sweep_without(struct node_role *n, const struct map *elsewhere)
+{
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
 	struct { struct layered *v; size_t n; } containers = { 0 };
@@ -529,9 +538,9 @@ void images_sweep(struct node_role *n)
 
 	/* Before this node has registered the view may be of long ago, or empty: everything would go that it does not know. Waiting until nothing
 	 * is under way could take for ever: one slow client is enough, or many. */
-	if (!n->registered || !n->images_dirty || (busy && clock_mono_ms() < n->images_next_ms) || view_begin(n->view, &t, &e))
+	if (!n->registered || (!elsewhere && (!n->images_dirty || (busy && clock_mono_ms() < n->images_next_ms))) || view_begin(n->view, &t, &e))
 		return;
-	if (images_use(&t, STR("i/"), &layers, &blobs, &e) || vm_pinned_layers(n, &a, &pinned, &e) ||
+	if (images_use(&t, STR("i/"), elsewhere, &layers, &blobs, &e) || vm_pinned_layers(n, &a, &pinned, &e) ||
 	    view_list(&t, &a, STR("c/"), layered_fields, sizeof(*containers.v), &containers, &e)) {
 		log_failed("images cannot be read", &e);
 		return;
@@ -540,6 +549,8 @@ void images_sweep(struct node_role *n)
 	for (size_t i = 0; i < containers.n; i++) {
 		const struct layered *c = &containers.v[i];
 
+		if (elsewhere && !str_eq(c->node, n->id))
+			continue;
 		use(&layers, c->layers.v, c->layers.n);
 		for (size_t m = 0; m < c->mounts.n; m++)
 			use(&layers, c->mounts.v[m].layers.v, c->mounts.v[m].layers.n);

@@ -3,7 +3,7 @@
 #include "codec/rec.h"
 #include "model/listing.h"
 #include "model/vm.h"
-#include "store/cmd.h"
+#include "store/cmd/image.h"
 #include "store/service/images.h"
 
 #include <errno.h>
@@ -534,6 +534,25 @@ static int prune(struct family *f, const struct image_prune *q, struct err *e)
 			return -1;
 	}
 	return 0;
+}
+
+int images_delete_unneeded(struct command_env *c, const struct strs *ids, image_agree_fn *agrees, void *ctx, struct err *e)
+{
+	struct family f = { .c = c };
+	int rc = family_load(&f, e);
+
+	for (size_t i = 0; i < ids->n; i++)
+		for (struct str id = ids->v[i]; rc == 0 && !is_full(&f) && prunable(kept_of(&f, id), true) && !is_pinned(&f, id); id = kept_of(&f, id)->parent) {
+			struct strs refs = { 0 };
+
+			for (const struct ref *r = kept_of(&f, id)->refs; r; r = r->next)
+				strs_add(c->a, &refs, r->name);
+			if (!agrees(ctx, id, &refs))
+				break;
+			rc = delete_with_tags(&f, id, false, e);
+		}
+	map_release(&f.images);
+	return rc;
 }
 
 COMMAND(cmd_image_prune)

@@ -1,0 +1,24 @@
+/* What a node gives up when its disk runs short. The node asks (node/image/tidy.c) and the leader
+ * decides (store/cmd/tidy.c), so two nodes never both count on the other's copy. */
+#ifndef MODEL_TIDY_H
+#define MODEL_TIDY_H
+
+#include "codec/field.h"
+
+enum tidy_stage {
+	TIDY_COPIES, /* of images that two other nodes have */
+	TIDY_CACHE,  /* of builds */
+	TIDY_PULLED, /* images that a registry has, and nothing uses */
+	TIDY_STAGES,
+};
+
+/* CMD_NODE_TIDY, for one account. In the result, both numbers say what was given up. */
+struct tidy {
+	int64_t stage;
+	int64_t bytes; /* it stops at so many, counting shared layers for each image */
+	int64_t count;
+	bool building; /* a build runs on the node */
+};
+extern const struct field tidy_fields[];
+
+#endif

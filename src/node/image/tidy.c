@@ -1,0 +1,153 @@
+/* A round asks the leader about one account after the other, stage by stage. It ends with the first
+ * stage that frees anything, so that the next round measures the disk again before it takes more.
+ */
+#include "node/image/tidy.h"
+
+#include "base/backoff.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "base/version.h"
+#include "codec/rec.h"
+#include "model/build.h"
+#include "model/tidy.h"
+#include "node/report.h"
+#include "sched/copies.h"
+#include "store/image_census.h"
+
+#include <sys/statvfs.h>
+
+#define BEGIN_PART  6 /* of the disk is free: just before `triton status` warns */
+#define GOAL_PART   5
+#define REST_MS     5000 /* for the files to go; it doubles while the rounds free nothing */
+#define REST_MAX_MS 30000
+
+static struct {
+	struct arena arena;
+	struct strs accounts; /* empty between rounds */
+	size_t next;
+	struct tidy ask;
+	int64_t count, rest_ms, rested_ms;
+} self;
+
+static int64_t bytes_lacking(const struct node_role *n)
+{
+	struct statvfs fs;
+
+	if (fstatvfs(n->rt.data, &fs) || fs.f_bavail >= fs.f_blocks / BEGIN_PART)
+		return 0;
+	return (int64_t)((fs.f_blocks / GOAL_PART - fs.f_bavail) * fs.f_frsize);
+}
+
+/* An image that is not recorded here may be about to be, so its files stay unless it has its two
+ * copies. Without its configuration, this node has only layers that it shares with another. */
+static void files_delete(struct node_role *n)
+{
+	struct map elsewhere = { 0 };
+	struct image_census census;
+	auto_arena a = ARENA_INIT;
+	auto_view t = { 0 };
+
+	if (n->holdings_in_flight || view_begin(n->view, &t, NULL) ||
+	    image_census_take(&t, &a, &census, NULL))
+		return;
+	for (const struct census_image *m = census.images.v; m < census.images.v + census.images.n;
+	     m++) {
+		size_t enough =
+			image_blobs_have(n->rt.data, &(struct image){ .id = m->id }) ? COPIES : 1;
+
+		if (m->copies >= enough &&
+		    !view_count(&t, key_make(&a, KEY_IMAGE_COPY, n->id, m->account, m->id)))
+			map_put(&elsewhere, key_make(&a, KEY_IMAGE, m->account, m->id), n);
+	}
+	view_end(&t);
+	images_sweep_without(n, &elsewhere);
+	map_release(&elsewhere);
+}
+
+static void round_end(struct node_role *n)
+{
+	static const char *const what[] = { "surplus copies of images", "build cache",
+		                            "pulled images" };
+
+	if (self.count)
+		log_info("the disk is short of space, so the node has deleted what it can do "
+		         "without",
+		         L("what", what[self.ask.stage]), L("count", self.count));
+	self.rest_ms =
+		self.count || !self.rest_ms ? REST_MS : backoff(self.rest_ms, 1, REST_MAX_MS);
+	self.rested_ms = clock_mono_ms() + self.rest_ms;
+	self.accounts = (struct strs){ 0 };
+	arena_release(&self.arena);
+	files_delete(n);
+	if (self.count)
+		loop_after(&n->loop, &n->sweep, 0); /* which empties the trash */
+}
+
+/* An account that fails, because it was removed for example, does not hold up the others. */
+static void ask_next(void *ctx, const struct err *e, struct str payload)
+{
+	struct node_role *n = ctx;
+	struct tidy done = { 0 };
+
+	if (!e)
+		rec_decode(&self.arena, payload, tidy_fields, &done, NULL);
+	self.count += done.count;
+	self.ask.bytes -= done.bytes;
+	if (done.count && self.ask.stage == TIDY_COPIES)
+		files_delete(n); /* before the node records them as its copies again */
+	if (self.next == self.accounts.n && !self.count && self.ask.stage + 1 < TIDY_STAGES) {
+		self.ask.stage++;
+		self.next = 0;
+	}
+	if (self.next == self.accounts.n || self.ask.bytes <= 0)
+		round_end(n);
+	else
+		node_command(n, self.accounts.v[self.next++], CMD_NODE_TIDY, tidy_fields, &self.ask,
+		             ask_next, n);
+}
+
+static bool has_something(struct node_role *n, struct view_txn *t, struct str login)
+{
+	auto_arena a = ARENA_INIT;
+
+	return view_count(t, n->alone ? key_prefix(&a, KEY_IMAGE, login)
+	                              : key_prefix(&a, KEY_IMAGE_COPY, n->id, login)) ||
+	       view_count(t, key_make(&a, KEY_VOLUME, login, STR(BUILD_CACHE_PREFIX)));
+}
+
+static bool is_building(struct node_role *n)
+{
+	struct str id;
+	void *each;
+
+	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);)
+		if (pairs_get(&((struct local *)each)->rec.config.labels, STR(LABEL_BUILD)))
+			return true;
+	return !list_empty(&n->workers);
+}
+
+void tidy_sweep(struct node_role *n, struct view_txn *t)
+{
+	int64_t bytes = bytes_lacking(n);
+	auto_arena a = ARENA_INIT;
+	struct cluster dc = { 0 };
+	struct view_scan scan;
+	struct str key, val;
+
+	if (!bytes)
+		self.rest_ms = self.rested_ms = 0;
+	if (!bytes || self.accounts.n || clock_mono_ms() < self.rested_ms ||
+	    view_cluster(t, &a, &dc, NULL) != 1 || dc.records < RECORDS_TIDY ||
+	    view_scan(t, &scan, STR(KEY_ACCOUNT "/"), NULL))
+		return;
+	while (view_next(&scan, &key, &val))
+		if (has_something(n, t, str_drop(key, sizeof KEY_ACCOUNT)))
+			strs_add(&self.arena, &self.accounts,
+			         arena_str(&self.arena, str_drop(key, sizeof KEY_ACCOUNT)));
+	view_scan_end(&scan);
+	self.ask = (struct tidy){ .bytes = bytes, .building = is_building(n) };
+	self.count = 0;
+	self.next = 0;
+	if (self.accounts.n)
+		ask_next(n, NULL, STR_NONE);
+}

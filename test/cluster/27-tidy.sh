@@ -1,0 +1,97 @@
+# shellcheck shell=bash
+# nodes 0
+# A node that makes room on its disk, and services that spread to a node that is back.
+# shellcheck disable=SC1091
+. test/cluster/lib/tenant.sh
+# shellcheck disable=SC1091
+. test/cluster/lib/registry.sh
+
+tidy_begin() { # the third node is a worker with a disk of its own
+	if [ ! -e "$C/3" ]; then
+		[ -e /dev/loop-control ] || skip "there are no loop devices"
+		NODES=2 cluster_create
+		place_create 3
+		mkdir -p "$C/3/data"
+		mke2fs -q -t ext4 -m 0 -N 65536 -J size=16 -O sparse_super2,^resize_inode "$C/3/disk" 128G
+		mount -o loop,noinit_itable,nobarrier "$C/3/disk" "$C/3/data"
+		rm -d "$C/3/disk" "$C/3/data/lost+found"
+		serve_start 3 --join 10.77.0.1:2377 --token "$(token 1 --worker)"
+	fi
+	tenant_begin
+}
+
+image_with() { # TAG: busybox and a file of that name
+	mkdir -p "$C/root/bin"
+	cp "$(command -v busybox)" "$C/root/bin/"
+	echo "$1" >"$C/root/name"
+	tar -C "$C/root" -c . | ann import - "$1"
+}
+run_on() { ann run --rm -e "constraint:node==$1" "$2" /bin/busybox cat /name; } # NODE IMAGE
+is_on() { [ -e "$C/$1/data/fs/layers/$(ann inspect -f '{{index .RootFS.Layers 0}}' "$2" | cut -d: -f2)" ]; }
+copies() { operator state dump --json H/ | grep -c "ann/$(ann inspect -f '{{.Id}}' "$1")"; }
+after_sweep() { sweep_now && "$@"; }
+
+test_a_node_that_is_short_of_space_gives_up_surplus_copies_only() {
+	local image
+	tidy_begin
+	for image in spare used; do
+		image_with $image
+		is "$(run_on n2 $image) $(run_on n3 $image)" "$image $image"
+		until_is 20 3 after_sweep copies $image
+	done
+	ann create --name user -e constraint:node==n3 used /bin/busybox cat /name
+	ann create --name other -e constraint:node==n2 spare /bin/busybox true
+	ann commit user made
+	until_is 20 2 after_sweep copies made
+	is_on 3 spare
+
+	fallocate -l 112G "$C/3/data/ballast"
+	until_ok 30 eval '! after_sweep is_on 3 spare'
+	is "$(copies spare) $(copies used) $(copies made)" "2 3 2"
+	is "$(ann start -a user) $(run_on n3 made)" "used used"
+	has "$(cat "$C/3/serve.err")" "surplus copies of images"
+	is "$(run_on n3 spare)" spare "it comes back when it is needed"
+	rm "$C/3/data/ballast"
+	ann rm user other
+}
+
+test_unused_pulled_images_and_build_cache_go_after_a_minute() {
+	tidy_begin
+	registry_on_node_1
+	operator node promote n3
+	image_with 127.0.0.1:5000/far
+	ann push -q 127.0.0.1:5000/far
+	ann rmi 127.0.0.1:5000/far
+	ann pull -q 127.0.0.1:5000/far
+	run_on n3 127.0.0.1:5000/far
+	operator node drain n2 # so that the copy is no surplus
+	printf 'FROM bb:1\nRUN --mount=type=cache,target=/c echo >/c/file\nRUN echo >/file\n' |
+		docker_at 3 build -q -
+	is "$(docker_at 3 volume ls -qf name=build-cache | wc -l) $(docker_at 3 images -qf dangling=true | wc -l)" "1 1"
+	fallocate -l 112G "$C/3/data/ballast"
+	until_is 90 "" eval 'docker_at 3 volume ls -qf name=build-cache; docker_at 3 images -qf dangling=true; ann images -q 127.0.0.1:5000/far'
+	is "$(run_on n1 127.0.0.1:5000/far) $(ann images -q bb:1 | wc -l)" "127.0.0.1:5000/far 1"
+	rm "$C/3/data/ballast"
+	operator node activate n2
+}
+
+test_a_crowded_service_spreads_unless_that_is_turned_off() {
+	local before
+	tidy_begin
+	has "$(refusal operator datacenter set rebalance maybe)" "on or off"
+	has "$(operator datacenter set rebalance off)" "rebalance     off"
+	operator node drain n2
+	operator node drain n3
+	service web --replicas 3 --update-monitor 100ms --update-order start-first
+	service queue --replicas 3 --update-monitor 100ms --update-order stop-first
+	service scratch --replicas 3 --mount dst=/anonymous
+	service db --replicas 3 --mount src=db,dst=/db
+	until_is 30 "n1 n1 n1 n1 n1 n1 n1 n1 n1 n1 n1 n1" eval 'for s in web queue scratch db; do nodes_of $s; done | xargs'
+	before=$(ann service ps -q scratch db | sort)
+	operator node activate n2
+	operator node activate n3
+	is "$(operator state dump --json m/rebalance | jq -r .value)" off
+	has "$(operator datacenter set rebalance on)" "rebalance     on"
+	until_is 60 "n1 n2 n3 n1 n2 n3" eval 'echo $(nodes_of web) $(nodes_of queue)'
+	is "$(ann service ps -q web queue | wc -l) $(ann service ps -q scratch db | sort)" "10 $before"
+}
