@@ -23,7 +23,7 @@
 #define CLOCK_FILE    INIT_DIR "/clock"    /* setting the time was tried */
 #define URL_FILE      INIT_DIR "/url"      /* for `triton setup`, once serve is ready */
 #define TRIAL_FILE    INIT_DIR "/trial"    /* exists until a new system is confirmed */
-#define REPAIRED_FILE INIT_DIR "/repaired" /* e2fsck changed the file system at this boot */
+#define REPAIRED_FILE INIT_DIR "/repaired" /* this boot has repaired the file system */
 #define READY_FILE    INIT_DIR "/ready"
 
 #define STORED_CONF    SYSTEM_DIR "/triton.conf"

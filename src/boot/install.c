@@ -4,6 +4,7 @@
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/crypt.h"
+#include "boot/data_fs.h"
 #include "boot/files.h"
 #include "boot/raid.h"
 #include "boot/slot.h"
@@ -14,8 +15,7 @@
 #include <sys/mount.h>
 #include <sys/stat.h>
 
-#define MIB                (1 << 20)
-#define E2FSCK_UNCORRECTED 4 /* exit status */
+#define MIB (1 << 20)
 
 /* The core of GRUB starts where it does on the stick: the boot sector has that place in it.
  * packaging/usb/image gives the reason for first-lba. */
@@ -121,7 +121,7 @@ int install_commit(struct arena *a, const struct disk *d, struct err *e)
 	                                                                                        : 0;
 }
 
-/* A new mirror needs no first copy: ext4 reads no block that it has not written. */
+/* A new mirror needs no first copy: XFS reads no block that it has not written. */
 static int format(struct arena *a, struct strs disks, bool encrypt, struct err *e)
 {
 	const char *first = partition_path(a, disks.v[0].p, PART_DATA);
@@ -136,8 +136,7 @@ static int format(struct arena *a, struct strs disks, bool encrypt, struct err *
 
 	const char *device = mirror ? RAID_DEVICE : first;
 	int rc = (encrypt && crypt_format(a, device, e)) ||
-	         RUN(a, e, "mke2fs", "-qF", "-t", "ext4", "-O", "project,quota", "-E",
-	             "quotatype=prjquota", "-m", "0", encrypt ? CRYPT_DEVICE : device);
+	         data_fs_format(a, encrypt ? CRYPT_DEVICE : device, e);
 
 	return crypt_close(a, e) || (mirror && RUN(a, e, "mdadm", "--stop", RAID_DEVICE)) || rc ? -1
 	                                                                                        : 0;
@@ -166,22 +165,17 @@ int install_mount(struct arena *a, struct disk_choice disks, struct err *e)
 	bool mirror = *disks.v[0]->array;
 	const char *raw = mirror ? RAID_DEVICE : partition_path(a, disks.v[0]->name, PART_DATA),
 		   *device;
+	struct strs names = { 0 };
 
 	if (file_exists(SYSTEM_DIR))
 		return crypt_add_recovery(a, raw, e);
 	if ((mirror && !file_exists(CRYPT_DEVICE) && raid_assemble(a, disks, e)) ||
 	    !(device = crypt_open(a, raw, e)))
 		return -1;
-
-	int status = RUN(a, e, "e2fsck", "-p", device);
-
-	if (status < 0 || status >= E2FSCK_UNCORRECTED)
-		return err_wrap(e, "choose the rescue shell in the boot menu and run e2fsck %s",
-		                device);
-	if (status && file_store(REPAIRED_FILE, STR(""), e))
+	for (size_t i = 0; i < disks.n; i++)
+		strs_add(a, &names, str_of(disks.v[i]->name));
+	if (data_fs_mount(a, device, names, e))
 		return -1;
-	if (mount(device, DATA_DIR, "ext4", MS_NOATIME, "prjquota,errors=remount-ro"))
-		return err_sys(e, "mount %s", device);
 	if (chmod(DATA_DIR, 0711) || (mkdir(SYSTEM_DIR, 0711) && errno != EEXIST))
 		return err_sys(e, "create " SYSTEM_DIR);
 	return crypt_add_recovery(a, raw, e);

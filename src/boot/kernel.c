@@ -32,7 +32,7 @@ static void preload_modules(struct arena *a)
 {
 	if (!*kernel_option(a, "triton.slot"))
 		RUN(a, NULL, "modprobe", "-qa", "vfat", "nls_cp437", "nls_ascii");
-	RUN(a, NULL, "modprobe", "-qa", "ext4", "quota_v2", "nft_chain_nat", "nft_fib_ipv4",
+	RUN(a, NULL, "modprobe", "-qa", "xfs", "ext4", "quota_v2", "nft_chain_nat", "nft_fib_ipv4",
 	    "nft_nat", "nft_masq", "nft_ct", "nft_limit", "nft_reject_ipv4",
 	    "nf_conntrack_netlink");
 }

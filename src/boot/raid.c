@@ -48,11 +48,9 @@ bool raid_ran_alone(struct arena *a, const struct disk *d)
 
 struct disk_health data_health(struct arena *a)
 {
-	auto_fd root = open("/", O_PATH | O_CLOEXEC);
-	struct stat data = { 0 };
+	auto_fd data = open(DATA_DIR, O_PATH | O_CLOEXEC);
 
-	stat(DATA_DIR, &data);
-	return disk_health_read(a, root, data.st_dev);
+	return disk_health_of(a, data);
 }
 
 struct strs installed_disks(struct arena *a)

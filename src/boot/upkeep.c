@@ -4,10 +4,12 @@
 #include "base/fd.h"
 #include "boot/command.h"
 #include "boot/console.h"
+#include "boot/data_fs.h"
 #include "boot/files.h"
 #include "boot/raid.h"
 #include "boot/services.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 
 #define LOOK_MS    3000
@@ -27,9 +29,10 @@ static void show(const struct disk_health *h)
 		console_status("mirror", "The mirror is complete");
 }
 
-/* ext4 has stopped writing (errors=remount-ro), and e2fsck runs at boot. */
-static void on_damage(void)
+/* A file system can only be repaired while it is not mounted. */
+static void on_damage(struct arena *a)
 {
+	data_fs_request_repair(a, installed_disks(a));
 	console_status("damage",
 	               "Error: the file system is damaged; the machine will reboot to repair it");
 	do
@@ -78,13 +81,16 @@ static int on_devices_changed(struct arena *a, struct err *e)
 
 int disks_service(struct arena *a, struct err *e)
 {
+	auto_fd kmsg = open("/dev/kmsg", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	lseek(kmsg, 0, SEEK_END); /* past the damage that this boot has repaired */
 	for (struct str known = STR("");; clock_sleep_ms(LOOK_MS)) {
 		auto_arena scratch = ARENA_INIT;
 		struct disk_health h = data_health(&scratch);
 
 		show(&h);
-		if (h.errors)
-			on_damage();
+		if (h.errors || data_fs_damage_logged(&scratch, kmsg))
+			on_damage(&scratch);
 		if (!h.raid.n || !file_exists(READY_FILE) || str_eq(block_devices(&scratch), known))
 			continue;
 		disks_settle(1000);

@@ -20,6 +20,7 @@ void check_fuse(struct checker *c);
 /* `path`: the data directory. If it does not exist yet, its nearest ancestor stands in. */
 void check_file_system(struct checker *c, const char *path);
 void check_quotas(struct checker *c, const char *path);
+void check_clones(struct checker *c, const char *path);
 void check_io_controller(struct checker *c, const char *path);
 
 struct str finding_text(struct arena *a, const struct finding *f); /* its detail and remedy */

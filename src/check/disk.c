@@ -12,8 +12,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/fs.h>
 #include <linux/magic.h>
 #include <sched.h>
+#include <sys/ioctl.h>
 #include <sys/statfs.h>
 
 #define DIRECTORY (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -108,6 +110,23 @@ void check_quotas(struct checker *c, const char *path)
 			 "-o prjquota";
 	check_add(c, "quotas", CHECK_WARNING, remedy,
 	          "no project quotas: a container can fill the disk");
+}
+
+/* A file system that cannot clone says so before it looks at the files, which may thus be empty. */
+void check_clones(struct checker *c, const char *path)
+{
+	auto_fd dir = open_nearest(c->a, path);
+	auto_fd from = openat(dir, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+	auto_fd to = openat(dir, ".", O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+
+	if (ioctl(to, (int)FICLONE, from) == 0)
+		check_add(c, "clones", CHECK_PASSED, NULL,
+		          "the file system clones files for snapshots");
+	else
+		check_add(c, "clones", CHECK_WARNING,
+		          "put --data-dir on XFS, made with mkfs.xfs -m reflink=1",
+		          "the file system cannot clone files: a snapshot pauses a large, busy "
+		          "database for long");
 }
 
 /* Changing a disk's scheduler stalls its I/O, so this one is not tried. */

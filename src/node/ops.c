@@ -115,7 +115,7 @@ static int op_info(struct ipc_req *r, void *in, struct err *e)
 		.memory_free = machine_memory_available(), .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize,
 		.disk_free = (int64_t)fs.f_bavail * (int64_t)fs.f_frsize, .quotas = n->rt.quotas, .no_soft_limit = n->rt.cgroups.no_soft_limit };
 	fstat(n->rt.data, &data);
-	out.disks = disk_health_read(r->arena, root, data.st_dev);
+	out.disks = disk_health_of(r->arena, n->rt.data);
 	io = io_shares_read(r->arena, root, data.st_dev);
 	out.io_controller = io.controller;
 	out.io_problem = io.problem;

@@ -5,7 +5,10 @@
 #include "os/path.h"
 #include "os/tunable.h"
 
+#include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
+#include <sys/statfs.h>
 #include <sys/sysmacros.h>
 
 #define DEPTH_MAX 8 /* of stacked devices */
@@ -130,5 +133,21 @@ struct disk_health disk_health_read(struct arena *a, int root, dev_t dev)
 	h.errors =
 		number(a, root,
 	               arena_printf(a, "sys/fs/ext4/%s/errors_count", device_name(a, device).p).p);
+	return h;
+}
+
+/* XFS counts no errors. After one that it cannot go on with it shuts down, and stat(2) fails. The
+ * id of the file system then still names its device. */
+struct disk_health disk_health_of(struct arena *a, int dir)
+{
+	auto_fd root = open("/", O_PATH | O_CLOEXEC);
+	struct stat st = { 0 };
+	struct statfs fs;
+	bool shut_down = fstat(dir, &st) && errno == EIO && fstatfs(dir, &fs) == 0 &&
+	                 fs.f_type == XFS_SUPER_MAGIC;
+	struct disk_health h =
+		disk_health_read(a, root, shut_down ? (unsigned)fs.f_fsid.__val[0] : st.st_dev);
+
+	h.errors += shut_down;
 	return h;
 }

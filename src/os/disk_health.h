@@ -1,5 +1,5 @@
-/* What the kernel knows of the health of a file system and of the md array below it. Reads only
- * sysfs, so a disk that hangs does not block it. */
+/* What the kernel knows of the health of a file system and of the md array below it. Reads no
+ * disk, so one that hangs does not block it. */
 #ifndef OS_DISK_HEALTH_H
 #define OS_DISK_HEALTH_H
 
@@ -22,12 +22,13 @@ struct disk_health {
 	int64_t wanted, active; /* members */
 	int64_t percent;        /* of a rebuild */
 	struct raid_members members;
-	int64_t errors; /* that ext4 has met since its last check */
+	int64_t errors; /* that ext4 has met since its last check; 1 if XFS has shut down */
 };
 
 /* `root` is "/" or a directory that plays it. `dev` is the file system's device; the array may lie
  * below partitions and the device mapper. Of several arrays, the worst counts. Strings end with
  * NUL. */
 struct disk_health disk_health_read(struct arena *a, int root, dev_t dev);
+struct disk_health disk_health_of(struct arena *a, int dir); /* of the file system that has `dir` */
 
 #endif

@@ -163,6 +163,7 @@ static void check_all(struct checker *c, struct serve *s)
 	serve_home_find(s);
 	check_essentials(c, &s->o);
 	check_quotas(c, s->o.data_dir);
+	check_clones(c, s->o.data_dir);
 	check_io_controller(c, s->o.data_dir);
 	check_fuse(c);
 	listens = check_ports(c, s);

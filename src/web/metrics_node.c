@@ -38,7 +38,8 @@ static int write_machine(struct req *r, struct str id, struct buf *out, struct e
 	metric_sample(f, KIND("total"), info.disk);
 	metric_sample(f, KIND("available"), info.disk_free);
 	metric_gauge(out, "triton_node_filesystem_errors",
-	             "Errors that ext4 has met since its last check.", info.disks.errors);
+	             "Errors that ext4 has met since its last check; 1 if XFS has shut down.",
+	             info.disks.errors);
 	if (info.disks.raid.n) {
 		f = metric_family(out, "triton_node_raid_disks", "gauge",
 		                  "Disks of the md array below the data directory.");

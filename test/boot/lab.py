@@ -99,6 +99,24 @@ def attach_to_windows(image, size):
         write_header(last, 1, last - 32)
 
 
+def damage_a_directory(on_node, *disks):
+    """Makes one on the node's XFS, spoils its block on the disks, and has the node read that."""
+    def spoil(path):
+        with open(path, "r+b", buffering=0) as disk, contextlib.suppress(OSError):  # no more data
+            while True:
+                at = disk.seek(disk.tell(), os.SEEK_DATA)
+                block = disk.read(4096)
+                if block.startswith(b"XDB3") and b"victim-99" in block:
+                    return os.pwrite(disk.fileno(), b"spoilt", at + 4000)
+        return 0
+
+    sh(f"{on_node} 'cd /var/lib/triton; mkdir victim; touch $(seq 99"
+       " | sed s,^,victim/victim-,); fsfreeze --freeze .; fsfreeze --unfreeze .'")
+    assert all([spoil(disk) for disk in disks])
+    eventually(f"{on_node} 'echo 3 >/proc/sys/vm/drop_caches; ls -l /var/lib/triton/victim; dmesg'",
+               "run xfs_repair")
+
+
 def active_flag(disk):
     with open(disk, "rb") as file:
         return file.read(512)[446]

@@ -13,12 +13,28 @@ test_this_machine_passes_and_stays_as_it_was() {
 	before=$(ip -o link | cut -d: -f2; nft list tables)
 	exits 0 check --json
 	is "$(jq -r '.ok, .checks[].name' <<<"$out" | xargs)" \
-		"true kernel cgroups network file-system quotas io-controller fuse ports address host-firewall clock kvm"
+		"true kernel cgroups network file-system quotas clones io-controller fuse ports address host-firewall clock kvm"
 	is "$(finding address .detail <<<"$out")" "other nodes will use 192.0.2.1:23772"
 	is "$(ls -A "$TMP")" ""
 	is "$(ip -o link | cut -d: -f2; nft list tables)" "$before"
 	exits 0 "$TRITON" check --data-dir "$DATA" --run-dir "$RUN" --docker "$DOCKER_ADDR"
 	has "$out" "a node runs here*This machine can be a node."
+}
+
+test_it_says_whether_files_can_be_cloned() {
+	local made verdicts=()
+	mkdir "$TMP/data"
+	truncate -s 400M "$TMP/disk"
+	for made in "xfs -f" "xfs -f -m reflink=0" "ext4 -F"; do
+		# shellcheck disable=SC2086
+		mkfs -t $made -q "$TMP/disk" 2>/dev/null || skip "mkfs -t $made fails"
+		# shellcheck disable=SC2016
+		out=$(unshare -m sh -c 'mount -o loop "$0/disk" "$0/data" && { "$@" || :; }' "$TMP" \
+			"$TRITON" check "${spare[@]}" --json) || skip "$made cannot be mounted here"
+		verdicts+=("$(finding clones .result <<<"$out")")
+	done
+	is "${verdicts[*]}" "ok warning warning"
+	has "$(finding clones .remedy <<<"$out")" "reflink=1"
 }
 
 test_failures_name_their_remedy() {

@@ -300,6 +300,21 @@ test_a_file_system_that_turns_read_only_c11() {
 	small_forget
 }
 
+# limit test_an_xfs_that_shuts_down_is_reported 60
+test_an_xfs_that_shuts_down_is_reported() {
+	fs=xfs mount_flags=noatime
+	small_start
+	is "$("$TRITON" status --json --run-dir "$run" | jq '.nodes[0].disks.errors // 0')" 0
+	xfs_io -x -c shutdown "$disk"
+	has "$("$TRITON" status --run-dir "$run" 2>&1)" "DAMAGED*xfs_repair"
+	has "$("$TRITON" status --run-dir "$run" 2>&1)" "the data directory has become read-only or unreadable"
+	refused "" small volume create more
+	kill -TERM $serve
+	wait $serve || true
+	serve=
+	small_forget
+}
+
 # The power goes, and comes again: nothing runs, the run directory is empty, the boot id is not the one that was written down.
 reboot() { # COMMAND...: what is done before it comes again
 	kill -KILL $serve

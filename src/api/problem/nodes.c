@@ -99,7 +99,7 @@ static void check_filesystem(struct arena *a, const struct node_status *n, struc
 	if (n->disks.errors)
 		p->text = arena_printf(a, "its file system is DAMAGED; %s",
 		                       is_bare(n) ? "it reboots to repair it"
-		                                  : "unmount it and run e2fsck");
+		                                  : "unmount it and run e2fsck or xfs_repair");
 }
 NODE_FINDER(find_damaged_filesystems, check_filesystem)
 
