@@ -10,6 +10,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/file.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -72,6 +74,7 @@ static int check_id(struct str id, struct err *e)
 }
 
 #define BYTES_PER_FILE 16384
+#define LOAN           (4 << 20)
 
 /* The tree of `path` may hold `disk` bytes; never less than before with `grow`. */
 static int limit_disk(struct runtime *rt, const char *path, int64_t disk, bool grow, struct err *e)
@@ -121,6 +124,19 @@ int runtime_create(struct runtime *rt, struct str id, int64_t disk, struct err *
 			return err_sys(e, "make %s", path);
 	}
 	return 0;
+}
+
+bool runtime_disk_lend(struct runtime *rt, struct str id)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fd dir = !rt->quotas ? -1 : path_open(rt->data, arena_printf(&a, "fs/containers/%.*s", STR_ARG(id)).p, O_RDONLY | O_DIRECTORY, 0, NULL);
+	int64_t used, disk;
+	struct statvfs left;                          /* of the project */
+
+	if (fstatvfs(dir, &left) || (left.f_bavail * left.f_frsize >= LOAN && left.f_ffree >= LOAN / BYTES_PER_FILE))
+		return false;
+	quota_usage_of(dir, &used, &disk);
+	return disk && quota_limit_tree(dir, MAX(used, disk) + LOAN, (MAX(used, disk) + LOAN) / BYTES_PER_FILE, NULL) == 0;
 }
 
 int runtime_disk_grow(struct runtime *rt, struct str id, int64_t disk, struct err *e)

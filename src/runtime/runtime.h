@@ -257,6 +257,8 @@ void net_dev_parse(struct arena *a, struct str text, struct net_stats_list *out)
  * limit. Such a disk has room for a file every 16 KiB, as mke2fs makes them. */
 int runtime_create(struct runtime *rt, struct str id, int64_t disk, struct err *e);
 int runtime_disk_grow(struct runtime *rt, struct str id, int64_t disk, struct err *e); /* of one that runs: never less than before */
+/* Gives a disk that is nearly full the room that a start takes, until the next runtime_create(): XFS holds root to quotas too. True: it did. */
+bool runtime_disk_lend(struct runtime *rt, struct str id);
 int runtime_limit_tree(struct runtime *rt, const char *path, int64_t disk, struct err *e); /* the same for any directory below the data directory */
 /* Kill what is left, remove cgroup, files (put aside, deleted by runtime_empty_trash). Absent is success. */
 int runtime_remove(struct runtime *rt, struct str id, struct err *e);

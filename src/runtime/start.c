@@ -351,6 +351,7 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 	struct err network;
 	int master = -1, n, unwired;
 	size_t nfds = 1;
+	bool lent;
 
 	close(b->inside.sync);
 	b->inside.sync = -1;
@@ -361,6 +362,7 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 		return -1;
 	if (b->s->is_system && cgroup_delegate(&b->rt->cgroups, b->id, b->pid, (uid_t)b->s->uid_first, e))
 		return -1;
+	lent = runtime_disk_lend(b->rt, b->s->id);
 	if (send_mounts(b, e))
 		return -1;
 	unwired = attach_network(b, &network);
@@ -372,6 +374,8 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 		return -1;
 	}
 	if (n < 0 || joined_check(b, e) || (b->mounts = ns_open(b->pid, "mnt", e)) < 0)
+		return -1;
+	if (lent && runtime_create(b->rt, b->s->id, b->s->disk, e))
 		return -1;
 	fd_close(&b->volumes);
 	if (b->s->tty) {
