@@ -6,6 +6,7 @@
 #include "api/sizes.h"
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
+#include "api/transfer/standbys.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
 #include "codec/json.h"
@@ -135,6 +136,8 @@ int admin_volumes(struct req *r, struct err *e)
 			.next_snapshot = plan.due,
 			.snapshot_error = plan.schedule_error,
 		};
+		if (standby_summarize(&t, &r->arena, &homes.v[i], e))
+			return -1;
 	}
 	view_end(&t);
 	return reply_list(r, volume_home_fields, sizeof *homes.v, &homes, e);

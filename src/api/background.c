@@ -71,6 +71,14 @@ void background_run_within(struct api *api, background_fn *fn, struct str accoun
 		t->ended = true;
 }
 
+bool background_is_running(background_fn *fn, struct str account, struct str id)
+{
+	for (const struct thread *t = threads; t; t = t->next)
+		if (t->fn == fn && str_eq(t->caller.login, account) && str_eq(t->id, id))
+			return true;
+	return false;
+}
+
 bool background_node_is_ours(const struct api *api, struct view_txn *t, struct str node)
 {
 	auto_arena a = ARENA_INIT;

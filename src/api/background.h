@@ -20,6 +20,7 @@ struct background_limits {
 };
 void background_run_within(struct api *api, background_fn *fn, struct str account, struct str id,
                            struct background_limits limits);
+bool background_is_running(background_fn *fn, struct str account, struct str id); /* for scanners */
 
 /* Is that node this one, or a worker that is up and whose deputy this one is? */
 bool background_node_is_ours(const struct api *api, struct view_txn *t, struct str node);

@@ -68,6 +68,7 @@ enum {
 	RECORDS_KEPT_LOGS = 10,                       /* keys log/ (model/kept_log.h): older nodes would not send a task's log */
 	RECORDS_REBALANCE = 10,                       /* key m/rebalance, tasks that spread: older leaders would drop those */
 	RECORDS_TIDY = 10,                            /* CMD_NODE_TIDY */
+	RECORDS_STANDBY = 10,                         /* keys standby/ (model/volume_standby.h): older nodes would delete the copy */
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
 };

@@ -35,6 +35,7 @@
 #include "model/usage.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
+#include "model/volume_standby.h"
 
 const struct key_kind key_kinds[] = {
 	{ "a/", "account",         account_fields,     sizeof(struct account), 0 },
@@ -84,6 +85,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration), 0 },
 	{ KEY_SNAPSHOT_PLAN "/", "snapshot-plan", snapshot_plan_fields, sizeof(struct snapshot_plan), 0 },
 	{ KEY_RESTORE "/", "restore", volume_restore_fields, sizeof(struct volume_restore), 0 },
+	{ KEY_STANDBY "/", "standby", volume_standby_fields, sizeof(struct volume_standby), KIND_NOT_RESTORED },
 	{ KEY_DRBD_VOLUME "/", "mirror", drbd_volume_public_fields, sizeof(struct drbd_volume), KIND_NOT_RESTORED },
 	{ KEY_DRBD_DISCARD "/", "discarded-copy", NULL, 0, KIND_NOT_RESTORED },
 	{ KEY_ABSENCE "/", "absence", NULL, 0, KIND_NOT_RESTORED },

@@ -120,6 +120,7 @@ const struct field volume_home_fields[] = {
 	FIELD(81, volume_home, standby, "standby", FIELD_OMIT_EMPTY),
 	FIELD(82, volume_home, copies, "copies", FIELD_OMIT_EMPTY),
 	FIELD(83, volume_home, copies_error, "copies_error", FIELD_OMIT_EMPTY),
+	FIELD(84, volume_home, standby_snapshot, "standby_snapshot", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

@@ -106,8 +106,9 @@ struct volume_home {
 	struct field_time next_snapshot;
 	struct str snapshot_error, account;
 	struct str last_restore; /* for people */
-				 /* with copies=2: a node's name; drbd_volume_state() */
+	/* With copies=2 or failover=snapshot: a node's name, and the state of its copy. */
 	struct str standby, copies, copies_error;
+	struct str standby_snapshot;
 	struct str problem; /* while its home is down: cause and remedy */
 	bool no_content;    /* since the data center was restored */
 };
@@ -120,12 +121,13 @@ struct volume_homes {
 
 enum transfer_kind {
 	TRANSFER_MIGRATION,
-	TRANSFER_CLONE,   /* a volume into a staging directory on its own node */
-	TRANSFER_ARCHIVE, /* that directory into a stream */
-	TRANSFER_RESTORE, /* such a stream into a new volume */
-	TRANSFER_REPLACE, /* or in the place of a volume's files (model/volume_restore.h) */
-	TRANSFER_PACK,    /* a volume into a manifest and packs (api/transfer/packing.h) */
+	TRANSFER_CLONE,          /* a volume into a staging directory on its own node */
+	TRANSFER_ARCHIVE,        /* that directory into a stream */
+	TRANSFER_RESTORE,        /* such a stream into a new volume */
+	TRANSFER_REPLACE,        /* or in the place of a volume's files (model/volume_restore.h) */
+	TRANSFER_PACK,           /* a volume into a manifest and packs (api/transfer/packing.h) */
 	TRANSFER_PACK_CONTAINER, /* likewise a container's files; `volume` is its id */
+	TRANSFER_STANDBY, /* a snapshot into the directory of a standby (model/volume_standby.h) */
 };
 
 struct transfer_call {

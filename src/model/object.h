@@ -183,7 +183,8 @@ struct storage {
 	int64_t scrubs;         /* how often a scrub was requested */
 	int64_t lifecycles;     /* how often lifecycle rules were set */
 	struct str bucket;      /* the holder of new blobs; empty: the nodes */
-	struct str encrypted_disks; /* "yes": an operator has declared that all are; "no" or empty */
+	struct str
+		encrypted_disks; /* "yes": an operator has declared that all are; "no" or empty */
 	struct str unknown;
 };
 #define STORAGE_DEFAULTS                          \

@@ -27,6 +27,7 @@ const struct field volume_restore_fields[] = {
 	FIELD(24, volume_restore, bytes_done, "bytes_done", 0),
 	FIELD(25, volume_restore, created, "created", 0),
 	FIELD(26, volume_restore, finished, "finished", 0),
+	FIELD(27, volume_restore, staging, "staging", FIELD_NO_JSON),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,
 };

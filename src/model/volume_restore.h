@@ -1,7 +1,7 @@
 /* A restore replaces the files of an existing volume with those of a snapshot. The api role of the
  * target drives it (api/transfer/restore_driver.c):
  *
- *   begin    chooses the target: the volume's home, unless that is lost
+ *   begin    chooses the target: the volume's home, unless that is lost; then its standby
  *            the snapshot is unpacked and verified beside the volume; nothing else changes
  *   switch   holds the volume and its containers, and takes them from lost nodes
  *            the containers stop, and the new files take the place of the old
@@ -31,7 +31,8 @@ struct volume_restore {
 	struct pairs containers; /* those that it holds: id -> node */
 	int64_t restarted;
 	struct strs notes;
-	struct str kept;   /* the staging directory of the old files, if source is target */
+	struct str kept;    /* the staging directory of the old files, if source is target */
+	struct str staging; /* that of the volume's standby, if that is the target */
 	struct str origin; /* the snapshot that was last put in place, by this restore or another */
 	struct field_time origin_installed;
 	int64_t disk; /* for a volume that has no quota yet */

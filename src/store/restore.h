@@ -2,7 +2,9 @@
 #ifndef STORE_RESTORE_H
 #define STORE_RESTORE_H
 
+#include "model/migration.h"
 #include "model/volume_restore.h"
+#include "model/volume_standby.h"
 #include "store/cmd.h"
 
 int restore_load(struct command_env *c, struct str volume, struct volume_restore *r,
@@ -16,6 +18,10 @@ int restores_node_lost(struct command_env *c, struct str node, struct err *e);
 
 /* For a volume whose home is lost, or that has none. ENOSPC. */
 int restore_choose_target(struct command_env *c, struct volume_restore *r, struct err *e);
+/* The containers that a failover from s->home would move. `partner` is the node that one of their
+ * other volumes would draw them to, or "". */
+int restore_foresee(struct command_env *c, const struct volume_standby *s, struct migration *m,
+                    struct str *partner, struct err *e);
 /* For a failover to r->target. EBUSY: it would bring none of them back. EAGAIN: one is fenced. */
 int restore_check_failover(struct command_env *c, struct volume_restore *r, bool lease_over,
                            struct err *e);
@@ -24,6 +30,13 @@ int restore_check_failover(struct command_env *c, struct volume_restore *r, bool
 int restore_hold_users(struct command_env *c, struct volume_restore *r, struct err *e);
 /* Of those that no other volume holds. */
 int restore_release_users(struct command_env *c, const struct volume_restore *r, struct err *e);
+
+/* --- the standby of a volume with failover=snapshot (cmd/standby.c) --- */
+
+int standby_load(struct command_env *c, struct str volume, struct volume_standby *s,
+                 struct err *e); /* 1: found */
+/* The volume's newest snapshot or its options may have changed. */
+int standby_refresh(struct command_env *c, struct str volume, struct err *e);
 
 /* cmd/volume.c: saves it with a new home. A lost home sets its files aside when it is back. */
 int volume_rehome(struct command_env *c, struct volume *v, struct str node, struct err *e);

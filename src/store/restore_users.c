@@ -265,25 +265,71 @@ int restore_check_failover(struct command_env *c, struct volume_restore *r, bool
 	return all.n ? check_benefit(&all, e) : 0;
 }
 
-/* It must have room also for those that wait for another volume. */
+/* Of two volumes that have chosen already, the one with the first name keeps its standby. */
+static struct str partner_of(const struct users *all, const struct volume_standby *own,
+                             const struct volume *v)
+{
+	struct volume_standby s;
+	struct drbd_volume mirror;
+
+	if (!str_eq(v->node, own->home))
+		return v->node;
+	if (drbd_volume_load(all->c, v->account, v->name, &mirror, NULL) == 1)
+		return mirror.standby;
+	standby_load(all->c, v->name, &s, NULL);
+	return !own->node.n || str_cmp(v->name, own->volume) < 0 ? s.node : STR_NONE;
+}
+
+int restore_foresee(struct command_env *c, const struct volume_standby *s, struct migration *m,
+                    struct str *partner, struct err *e)
+{
+	struct volume_restore r = { .account = s->account,
+		                    .volume = s->volume,
+		                    .source = s->home,
+		                    .source_lost = true,
+		                    .failover = true };
+	struct users all;
+	struct volume v;
+
+	if (collect(c, &r, &all, e))
+		return -1;
+	find_obstacles(&all, true);
+	*m = group_from(&all, r.source);
+	*partner = STR_NONE;
+	for (const struct user *u = all.v; u < all.v + all.n; u++)
+		for (size_t i = 0; u->lost && !partner->n && i < u->ct.mounts.n; i++)
+			if (other_volume(&all, &u->ct.mounts.v[i], &v))
+				*partner = partner_of(&all, s, &v);
+	return 0;
+}
+
+static bool can_take(struct command_env *c, struct migration *m, struct str node)
+{
+	m->target = node;
+	return node.n && group_check_target(c, m, &(struct err){ 0 }) == 0;
+}
+
+/* It must have room also for those that wait for another volume. A standby whose last update has
+ * failed is no better than any other node. */
 int restore_choose_target(struct command_env *c, struct volume_restore *r, struct err *e)
 {
+	struct volume_standby standby;
 	struct migration m;
 	struct users all;
 
-	if (collect(c, r, &all, e))
+	if (collect(c, r, &all, e) || standby_load(c, r->volume, &standby, e) < 0)
 		return -1;
 	find_obstacles(&all, true);
 	if (r->failover && check_benefit(&all, e))
 		return -1;
 	m = group_from(&all, r->source);
-	m.target = node_of_siblings(&all);
-	if (!m.target.n)
-		m.target = drbd_volume_restore_target(c, r->volume);
-	if ((!m.target.n || group_check_target(c, &m, e)) && group_choose_target(c, &m, e))
+	if (!can_take(c, &m, node_of_siblings(&all)) &&
+	    !can_take(c, &m, drbd_volume_restore_target(c, r->volume)) &&
+	    (standby.error.n || !can_take(c, &m, standby.node)) && group_choose_target(c, &m, e))
 		return -1;
 	r->target = m.target;
 	r->target_name = m.target_name;
+	r->staging = str_eq(r->target, standby.node) ? standby.id : STR_NONE;
 	return 0;
 }
 

@@ -210,7 +210,7 @@ def leftovers(world, node):
 def nothing_is_left(world):
     # Records have random bytes, and splitlines() would break at a U+0085 among them.
     keys = [json.loads(line)["key"] for line in ask("operator state dump --json").split("\n")[:-1]]
-    left = [key for key in keys if re.match("(c|v|O|service|template|task|snapplan)/", key)]
+    left = [key for key in keys if re.match("(c|v|O|service|template|task|snapplan|standby)/", key)]
     left += [str(thing) for node in world.nodes for thing in leftovers(world, node)]
     require(not left, TRUTH, "these are left:\n  " + "\n  ".join(left))
 

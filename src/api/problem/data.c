@@ -3,6 +3,7 @@
 
 #include "api/drbd_volumes.h"
 #include "model/volume_snapshot.h"
+#include "model/volume_standby.h"
 
 #include <sys/param.h>
 
@@ -80,6 +81,27 @@ int find_old_snapshots(struct problem_search *s, struct err *e)
 {
 	return problem_each(s, KEY_SNAPSHOT_PLAN, snapshot_plan_fields,
 	                    sizeof(struct snapshot_plan), check_snapshots, e);
+}
+
+static int check_standby(struct problem_search *s, const void *record, struct err *e)
+{
+	const struct volume_standby *it = record;
+	struct problem p = { .account = it->account, .kind = STR("volume"), .name = it->volume };
+
+	(void)e;
+	p.text = arena_printf(s->a,
+	                      "its standby cannot unpack the newest snapshot, so a failover may "
+	                      "fail too: %.*s; remove the cause, and take a new snapshot",
+	                      STR_ARG(it->error));
+	if (it->error.n)
+		problem_report(s, p);
+	return 0;
+}
+
+int find_failing_standbys(struct problem_search *s, struct err *e)
+{
+	return problem_each(s, KEY_STANDBY, volume_standby_fields, sizeof(struct volume_standby),
+	                    check_standby, e);
 }
 
 int find_backup_problems(struct problem_search *s, struct err *e)

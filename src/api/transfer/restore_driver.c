@@ -4,6 +4,7 @@
 
 #include "api/background.h"
 #include "api/sizes.h"
+#include "api/transfer/standbys.h"
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
@@ -56,24 +57,13 @@ static int report(struct transfer *t, struct err *e)
 	return step((struct driver *)t, "progress", NULL, e) && e->code != EAGAIN ? -1 : 0;
 }
 
-/* The newest of the files that the volume has now: not a snapshot of an earlier volume of this
- * name, nor of what an earlier restore has discarded. */
 static int choose_snapshot(struct driver *d, struct err *e)
 {
 	struct volume_restore *it = &d->restore;
-	struct str ref = arena_printf(&d->record, "%.*s@latest", STR_ARG(it->volume));
 	struct volume_snapshot s;
-	struct volume v = { 0 };
 
-	if (api_volume_find(d->r, it->volume, &v, e) ||
-	    (api_volume_snapshot_find(d->r, ref, &s, e) && e->code != ENOENT))
+	if (api_restore_newest(d->r, it->volume, &s, e))
 		return -1;
-	if (it->origin.n && s.order < it->origin_installed.ns) {
-		if (api_volume_snapshot_find(d->r, it->origin, &s, e))
-			return -1;
-	} else if (s.order < v.created.ns) {
-		return err_set(e, ENOENT, "no snapshot was taken since the volume was created");
-	}
 	it->snapshot = arena_printf(&d->record, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));
 	it->taken = s.created;
 	return 0;
@@ -89,9 +79,14 @@ static int unpack(struct driver *d, struct err *e)
 	    api_volume_snapshot_find(d->r, it->snapshot, &s, e) ||
 	    object_stat(OBJECTS_OF(d->r), s.path, &archive, e))
 		return -1;
-	d->transfer = transfer_of(d->r, (struct transfer_call){ TRANSFER_REPLACE, it->account,
-	                                                        rand_hex(&d->record, 32),
-	                                                        it->created.ns, it->volume, false });
+	d->transfer =
+		transfer_of(d->r, (struct transfer_call){ TRANSFER_REPLACE, it->account,
+	                                                  rand_hex(&d->record, 32), it->created.ns,
+	                                                  it->volume, false });
+	if (it->staging.n) {
+		d->transfer.call.id = it->staging;
+		d->transfer.call.reuse = true;
+	}
 	d->transfer.tick = report;
 	return volume_archive_unpack(&d->transfer, it->target, &archive, e);
 }
@@ -190,6 +185,7 @@ static void drive(struct req *r, struct str volume)
 	arena_release(&d.record);
 }
 
+/* An update of the standby is waited for: if it were cut short, all would be unpacked again. */
 void restores_scan(struct api *api, struct view_txn *t)
 {
 	struct view_scan s;
@@ -202,7 +198,8 @@ void restores_scan(struct api *api, struct view_txn *t)
 		auto_arena a = ARENA_INIT;
 
 		if (rec_decode(&a, val, volume_restore_fields, &it, NULL) == 0 &&
-		    restore_is_running(&it) && background_node_is_ours(api, t, it.target))
+		    restore_is_running(&it) && background_node_is_ours(api, t, it.target) &&
+		    !(it.staging.n && standby_is_updating(it.account, it.volume)))
 			background_run(api, drive, it.account, it.volume);
 	}
 	view_scan_end(&s);

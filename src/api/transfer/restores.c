@@ -41,3 +41,20 @@ int api_restore_find(struct req *r, struct str volume, struct volume_restore *ou
 		return err_set(e, ENOENT, "volume %.*s has not been restored", STR_ARG(volume));
 	return found < 0 ? -1 : 0;
 }
+
+int api_restore_newest(struct req *r, struct str volume, struct volume_snapshot *out, struct err *e)
+{
+	struct str ref = arena_printf(&r->arena, "%.*s@latest", STR_ARG(volume));
+	struct volume_restore last;
+	struct volume v = { 0 };
+
+	if (api_volume_find(r, volume, &v, e) ||
+	    (api_restore_find(r, volume, &last, e) && e->code != ENOENT) ||
+	    (api_volume_snapshot_find(r, ref, out, e) && e->code != ENOENT))
+		return -1;
+	if (last.origin.n && out->order < last.origin_installed.ns)
+		return api_volume_snapshot_find(r, last.origin, out, e);
+	if (out->order < v.created.ns)
+		return err_set(e, ENOENT, "no snapshot was taken since the volume was created");
+	return 0;
+}

@@ -131,7 +131,7 @@ int volume_archive_unpack(struct transfer *t, struct str node, const struct obje
 static int fill(struct req *r, const struct volume *v, const struct object *o, struct err *e)
 {
 	const struct transfer_call call = { TRANSFER_RESTORE, v->account, rand_hex(&r->arena, 32),
-		                            v->created.ns, v->name, false };
+		                            v->created.ns,    v->name,    false };
 	auto_transfer t = transfer_of(r, call);
 
 	return volume_archive_unpack(&t, v->node, o, e) ? -1 : transfer_install(&t, v->node, e);

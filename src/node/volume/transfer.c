@@ -3,6 +3,7 @@
 #include "node/volume/transfer.h"
 
 #include "model/volume_restore.h"
+#include "model/volume_standby.h"
 #include "node/child.h"
 #include "node/life.h"
 #include "node/snapshots.h"
@@ -151,6 +152,25 @@ static int add_restore(struct transfer *t, struct err *e)
 	return 0;
 }
 
+/* Once a restore runs, the directory is its own: an update could change what it has verified. */
+static int add_standby(struct transfer *t, struct err *e)
+{
+	struct str name = t->call->volume;
+	struct volume_standby s = { 0 };
+	struct volume v = { 0 };
+
+	if (load(t, KEY_STANDBY, name, volume_standby_fields, &s, e) ||
+	    load(t, KEY_VOLUME, name, volume_fields, &v, e) ||
+	    view_get(&t->txn, t->a, key_make(t->a, KEY_RESTORE, v.account, name),
+	             volume_restore_fields, &t->restore, e) < 0)
+		return -1;
+	if (!str_eq(s.node, t->n->id) || !str_eq(s.id, t->call->id) ||
+	    restore_is_running(&t->restore))
+		return outdated(e);
+	add(t, TREE_VOLUME, name, volume_quota(&v), v.created.ns);
+	return 0;
+}
+
 static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct transfer_call *call,
                           struct err *e)
 {
@@ -169,6 +189,8 @@ static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct tr
 		return add_restore(t, e);
 	if (call->kind == TRANSFER_PACK_CONTAINER)
 		return add_container_files(t, call->volume, e);
+	if (call->kind == TRANSFER_STANDBY)
+		return add_standby(t, e);
 	return add_volume(t, call->volume, t->n->id, call->version, e);
 }
 
@@ -292,8 +314,8 @@ int op_transfer_receive(struct ipc_req *r, void *in, struct err *e)
 	w = worker_of(&t, true, stream);
 	w.copy.disk_fd = lock;
 	w.copy.has_note = t.call->reuse && w.copy.archive;
-	if (w.copy.has_note &&
-	    (note = path_open(t.n->rt.data, note_path(&t, t.members), O_RDWR | O_CREAT, 0600, e)) < 0)
+	if (w.copy.has_note && (note = path_open(t.n->rt.data, note_path(&t, t.members),
+	                                         O_RDWR | O_CREAT, 0600, e)) < 0)
 		return -1;
 	w.copy.note_fd = note;
 	pid = copy_worker_start(&w, e);

@@ -2,7 +2,7 @@
  *
  * A copy grows in fs/moves/<id>/{volumes,containers,logs,checkpoints}/<name>, and is renamed into
  * place once it is verified. After a migration the source keeps its old trees under the same names,
- * and so does a home whose volume was restored in place. */
+ * and so does a home whose volume was restored in place. A standby keeps its copy there too. */
 #ifndef NODE_VOLUME_TRANSFER_H
 #define NODE_VOLUME_TRANSFER_H
 

@@ -40,7 +40,7 @@ struct scheduler {
 	struct loop_watch signals, heartbeats;
 	struct liveness   liveness;
 	struct loop_timer look;
-	int64_t           next_pass, next_volume_pass, next_mirror_pass; /* mono_ms */
+	int64_t           next_pass, next_volume_pass, next_mirror_pass, next_standby_pass; /* mono_ms */
 	size_t            leaving;                    /* verdicts `leave` and `replace` at the last look */
 	size_t            lost;                       /* the same, of lost nodes with or without containers */
 	struct moves      moves;
@@ -202,6 +202,15 @@ static void tend_mirrors(struct scheduler *s, struct view_txn *t, struct arena *
 			}
 }
 
+static void review_standbys(struct scheduler *s, struct view_txn *t, struct arena *a)
+{
+	struct volume_standbys all = standbys_to_review(t, a);
+
+	s->next_standby_pass = clock_mono_ms() + PASS_MS;
+	for (const struct volume_standby *it = all.v; it < all.v + all.n; it++)
+		order(s, &(struct node){ 0 }, 0, it->account, CMD_STANDBY_REVIEW, it->volume, by_name_fields, &(struct by_name){ it->volume });
+}
+
 static bool has_containers(struct view_txn *t, struct arena *a, struct str node)
 {
 	struct node_room r = { 0 };
@@ -291,6 +300,8 @@ static void judge(struct scheduler *s, struct arena *a, const struct peers *p)
 	if (lost_verdicts > s->lost || now >= s->next_mirror_pass)
 		tend_mirrors(s, &t, a, &all, &lost);
 	s->lost = lost_verdicts;
+	if (now >= s->next_standby_pass)
+		review_standbys(s, &t, a);
 	end_absences(s, &t, a, &all, p);
 }
 

@@ -144,6 +144,27 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
 	return out;
 }
 
+struct volume_standbys standbys_to_review(struct view_txn *t, struct arena *a)
+{
+	struct volume_standbys all = { 0 }, out = { 0 };
+
+	if (view_list(t, a, STR(KEY_STANDBY "/"), volume_standby_fields, sizeof *all.v, &all, NULL))
+		return out;
+	for (const struct volume_standby *s = all.v; s < all.v + all.n; s++) {
+		struct node home = { 0 }, node = { 0 };
+		auto_arena one = ARENA_INIT;
+		struct volume v = { 0 };
+
+		view_get(t, &one, key_make(&one, KEY_VOLUME, s->account, s->volume), volume_fields,
+		         &v, NULL);
+		view_get(t, &one, key_make(&one, KEY_NODE, v.node), node_fields, &home, NULL);
+		view_get(t, &one, key_make(&one, KEY_NODE, s->node), node_fields, &node, NULL);
+		if (!str_is(home.state, "lost") && standby_is_unsettled(s, v.node, &node))
+			ARENA_APPEND(a, &out, *s);
+	}
+	return out;
+}
+
 struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a, struct str node,
                                             const struct liveness *liveness)
 {

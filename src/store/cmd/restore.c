@@ -205,7 +205,9 @@ COMMAND(cmd_restore_step)
 	}
 	r.bytes_total = q->bytes_total;
 	r.bytes_done = q->bytes_done;
-	return step(c, &r, q, e) ? -1 : save(c, &r, result, e);
+	if (step(c, &r, q, e) || save(c, &r, result, e))
+		return -1;
+	return restore_is_running(&r) ? 0 : standby_refresh(c, r.volume, e);
 }
 
 /* --- for other commands --- */
@@ -217,6 +219,8 @@ int restore_forget(struct command_env *c, const struct volume *v, struct err *e)
 	int found;
 
 	owner.account = v->account;
+	if (txn_del(c->t, key_make(c->a, KEY_STANDBY, v->account, v->name), e))
+		return -1;
 	found = restore_load(&owner, v->name, &r, e);
 	if (found <= 0)
 		return found;

@@ -6,6 +6,7 @@
 #include "model/instance.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
+#include "store/restore.h"
 #include "store/worker_commands.h"
 
 #include <errno.h>
@@ -226,7 +227,8 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
 	if (volume_save(c, v, e) || plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
 		return -1;
-	if (has.failover != wants.failover && mounts_update(c, v, e))
+	if (has.failover != wants.failover &&
+	    (mounts_update(c, v, e) || standby_refresh(c, v->name, e)))
 		return -1;
 	if (node_volumes_follow(c, v, e))
 		return -1;
@@ -328,6 +330,8 @@ COMMAND(cmd_volume_snapshot_report)
 		plan.bytes_done = q->bytes_done;
 		plan.frozen_ms = q->frozen_ms;
 	}
+	if (!q->pending && standby_refresh(c, v.name, e))
+		return -1;
 	return txn_put(c->t, key_of(c, &v), snapshot_plan_fields, &plan, e);
 }
 

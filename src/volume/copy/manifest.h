@@ -52,7 +52,7 @@ int manifest_next_entry(struct manifest_reader *m, struct err *e);
  * has arrived at the next entry. */
 int manifest_begin_blocks(struct manifest_reader *m, struct err *e);
 int manifest_next_block(struct manifest_reader *m, struct manifest_block *out, struct err *e);
-int manifest_skip(struct manifest_reader *m, struct err *e); /* an entry and all below it */
+int manifest_skip(struct manifest_reader *m, struct err *e);         /* an entry and all below it */
 bool manifest_is_at(const struct manifest_reader *m, int64_t depth); /* an entry of that depth */
 int manifest_malformed(struct err *e);
 

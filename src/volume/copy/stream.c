@@ -103,7 +103,8 @@ static int take(struct copy_stream *s, size_t n, struct str *out, struct err *e)
 	while (s->in.n - s->consumed < n) {
 		size_t room = n - s->in.n + CHUNK;
 		void *to = buf_reserve(&s->in, room);
-		ssize_t got = s->from.read ? source_read(s->from, to, room, e) : read(s->fd, to, room);
+		ssize_t got =
+			s->from.read ? source_read(s->from, to, room, e) : read(s->fd, to, room);
 
 		if (got > 0)
 			s->in.n += (size_t)got;

@@ -65,6 +65,10 @@ const movesCard = (rows) => rows.length > 0 && card('Moves', table({
   empty: null,
 }));
 
+/** @param {Values} home */
+const standbyText = (home) =>
+  [home.standby, home.copies, home.copies_error].filter(Boolean).join(': ');
+
 export default function Volumes() {
   /** @type {Load<{Volumes: Volume[] | null}>} */
   const volumes = useGet(`${DOCKER}/volumes`);
@@ -83,6 +87,7 @@ export default function Volumes() {
         ['Name', (v) => v.Name],
         ['State', (v) => v.home?.state, (v) => v.home && badge(v.home.state)],
         ['Node', (v) => v.home?.node],
+        ['Standby', (v) => v.home?.copies && standbyText(v.home)],
         ['Driver', (v) => v.Driver],
         usedBy,
         ['Created', (v) => Date.parse(v.CreatedAt), (v) => time(v.CreatedAt)],

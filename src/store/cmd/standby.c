@@ -1,0 +1,195 @@
+/* Which node is a volume's standby, and what that has reported. See store/restore.h. */
+#include "store/restore.h"
+
+#include "base/backoff.h"
+#include "base/map.h"
+#include "base/version.h"
+#include "codec/rec.h"
+#include "model/failover.h"
+#include "store/migration.h"
+#include "store/worker_commands.h"
+
+#include <errno.h>
+
+#define CANDIDATES_MAX 16 /* nodes that are tried with the volume's containers */
+#define RETRY_FIRST_NS NS_PER_SECOND
+
+static struct str key_of(struct command_env *c, struct str volume)
+{
+	return key_make(c->a, KEY_STANDBY, c->account, volume);
+}
+
+int standby_load(struct command_env *c, struct str volume, struct volume_standby *s, struct err *e)
+{
+	*s = (struct volume_standby){ .account = c->account, .volume = volume };
+	return txn_get(c->t, c->a, key_of(c, volume), volume_standby_fields, s, e);
+}
+
+static int save(struct command_env *c, const struct volume_standby *s, struct err *e)
+{
+	return txn_put(c->t, key_of(c, s->volume), volume_standby_fields, s, e);
+}
+
+/* The former node deletes its copy, because no record names that directory any more. */
+static void assign(struct command_env *c, struct volume_standby *s, struct str node)
+{
+	*s = (struct volume_standby){ .account = s->account,
+		                      .volume = s->volume,
+		                      .home = s->home,
+		                      .node = node,
+		                      .id = node.n ? str_head(alloc_id(c), 32) : STR_NONE,
+		                      .wanted = 1,
+		                      .full = s->full,
+		                      .full_since = s->full_since };
+}
+
+/* --- the choice --- */
+
+static int count_standby(void *load, struct str key, struct str val)
+{
+	struct volume_standby s = { 0 };
+	auto_arena a = ARENA_INIT;
+
+	(void)key;
+	if (rec_decode(&a, val, volume_standby_fields, &s, NULL) == 0 && s.node.n)
+		map_count_set(load, s.node, map_count(load, s.node) + 1);
+	return 0;
+}
+
+static int check_node(struct command_env *c, const struct volume_standby *s, struct migration *m,
+                      struct str node, struct err *e)
+{
+	m->target = node;
+	if (str_eq(node, s->home) || strs_has(&s->full, node))
+		return err_set(e, ENOSPC, "no other node has room on its disk");
+	return group_check_target(c, m, e);
+}
+
+/* The least loaded one that could run the containers. Leaves it in m->target. */
+static int choose_node(struct command_env *c, const struct volume_standby *s, struct migration *m,
+                       struct err *e)
+{
+	struct nodes all = { 0 };
+	struct map load = { 0 };
+	int rc = -1;
+
+	if (nodes_list(c, &all, e) ||
+	    txn_scan(c->t, STR(KEY_STANDBY "/"), STR_NONE, count_standby, &load, e))
+		return -1;
+	err_set(e, ENOSPC, "there is no other active node");
+	for (int tried = 0; rc && tried < CANDIDATES_MAX; tried++) {
+		struct node *best = NULL;
+
+		for (struct node *n = all.v; n < all.v + all.n; n++)
+			if (n->id.n && !str_eq(n->id, s->home) && !str_is(n->state, "lost") &&
+			    !node_is_leaving(n) &&
+			    (!best || map_count(&load, n->id) < map_count(&load, best->id)))
+				best = n;
+		if (!best)
+			break;
+		rc = check_node(c, s, m, best->id, e);
+		best->id = STR_NONE;
+	}
+	map_release(&load);
+	return rc;
+}
+
+/* A node that is down for a reboot is worth waiting for: another would have to unpack it all. */
+static bool is_expected_back(struct command_env *c, struct volume_standby *s, const struct node *n)
+{
+	if ((!str_is(n->state, "lost") && !n->shutdown) || str_is(n->availability, "drain"))
+		s->absent.ns = 0;
+	else if (!s->absent.ns)
+		s->absent.ns = c->now_ns;
+	return s->absent.ns && c->now_ns - s->absent.ns < STANDBY_PATIENCE_NS;
+}
+
+/* A node that cannot take the containers just now stays the standby until a better one is found. */
+static int place(struct command_env *c, struct volume_standby *s, struct err *e)
+{
+	struct node n = { 0 };
+	struct migration m;
+	struct str partner;
+	struct err why;
+
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, s->node), node_fields, &n, e) < 0)
+		return -1;
+	s->problem = STR_NONE;
+	if (s->node.n && (!n.id.n || str_eq(n.id, s->home)))
+		assign(c, s, STR_NONE);
+	if (s->node.n && is_expected_back(c, s, &n))
+		return 0;
+	if (c->now_ns - s->full_since.ns >= STANDBY_PATIENCE_NS)
+		s->full.n = 0;
+	if (restore_foresee(c, s, &m, &partner, &why) ||
+	    ((!partner.n || check_node(c, s, &m, partner, &why)) &&
+	     (!s->node.n || check_node(c, s, &m, s->node, &why)) && choose_node(c, s, &m, &why)))
+		s->problem = arena_str(c->a, str_of(why.msg));
+	else if (!str_eq(m.target, s->node))
+		assign(c, s, m.target);
+	return 0;
+}
+
+/* While the home is lost or a restore runs, the standby must stay where a restore expects it. */
+static int review(struct command_env *c, struct str volume, bool update, struct err *e)
+{
+	struct volume_restore restore = { 0 };
+	struct volume_standby s;
+	struct volume v = { 0 };
+
+	if (volume_load(c, volume, &v, e) || restore_load(c, volume, &restore, e) < 0 ||
+	    standby_load(c, volume, &s, e) < 0)
+		return -1;
+	if (!volume_fails_over(&v.options) || !v.node.n || !records_known(c, RECORDS_STANDBY))
+		return txn_del(c->t, key_of(c, volume), e);
+	s.wanted += update;
+	if (!place_lost(c, v.node) && !restore_is_running(&restore)) {
+		s.home = v.node;
+		if (place(c, &s, e))
+			return -1;
+	}
+	return save(c, &s, e);
+}
+
+int standby_refresh(struct command_env *c, struct str volume, struct err *e)
+{
+	return review(c, volume, true, e);
+}
+
+COMMAND(cmd_standby_review)
+{
+	(void)result;
+	return review(c, ((const struct by_name *)in)->name, false, e);
+}
+
+/* --- updates --- */
+
+COMMAND(cmd_standby_report)
+{
+	const struct standby_report *q = in;
+	struct volume_standby s;
+
+	(void)result;
+	if (standby_load(c, q->volume, &s, e) < 0)
+		return -1;
+	if (!s.node.n || !str_eq(s.id, q->id) || !sender_acts_for(c, s.node))
+		return err_set(e, ESTALE, "the node is no longer the volume's standby");
+	if (q->full && !s.snapshot.n) { /* a patch can need more room than the whole */
+		strs_add(c->a, &s.full, s.node);
+		s.full_since.ns = c->now_ns;
+		assign(c, &s, STR_NONE);
+		return save(c, &s, e) ? -1 : review(c, q->volume, false, e);
+	}
+	if (q->error.n) {
+		s.snapshot = STR_NONE;
+		s.error = str_head(q->error, ERR_MSG_MAX);
+		s.retry.ns = c->now_ns + backoff(RETRY_FIRST_NS, s.failures++, STANDBY_PATIENCE_NS);
+	} else if (!q->fetching.n) {
+		s.snapshot = s.fetching;
+		s.done = q->done;
+		s.error = STR_NONE;
+		s.failures = s.retry.ns = 0;
+	}
+	s.fetching = q->fetching;
+	return save(c, &s, e);
+}
