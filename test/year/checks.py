@@ -5,6 +5,7 @@ import re
 import time
 from pathlib import Path
 
+import alerts
 import history
 from shell import (PATIENCE, TASKS, TRUTH, Finding, ask, ask_docker, ask_triton, attempt,
                    eventually, execute, report, require, run)
@@ -183,6 +184,7 @@ def settle(world):
         if finding.check != TASKS or not [s for s in world.services if follow_remedy(world, s)]:
             raise
         eventually(lambda: is_healthy(world))
+    alerts.settle(world)
     world.end_event()
     for client in world.clients.values():
         history.check_writes(world, client)

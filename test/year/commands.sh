@@ -26,7 +26,7 @@ open_account() {
 	operator account add ann --key id.pub
 	operator account domain add ann year.test
 	connect 1
-	self_signed door '*.year.test'
+	DAYS=90 self_signed door '*.year.test'
 	cat door.key door.crt | docker secret create tls -
 	openssl rand -hex 32 >backup.key
 }

@@ -7,6 +7,7 @@ each event. One that does not fit the present world raises NotNow before it chan
 import copy
 import time
 
+import alerts
 import checks
 import history
 from services import INTERVALS, serial
@@ -73,6 +74,7 @@ def broken_deploy(world, rng):
     broken, before = copy.copy(service), checks.updates([service])[0]
     broken.image = f"localhost/{service.kind}:broken"
     allow_gaps(world, [service])
+    alerts.allow()
     run(f"build_image {broken.image} broken")
     broken.deploy()
     outcome = "paused" if service.on_failure == "pause" else "rollback_completed"
@@ -336,6 +338,7 @@ def lose_node(world, rng, fault, repair):
     else:
         eventually(lambda: checks.is_lost(node))
         live_without(world, rng, node, residents)
+        alerts.wait_for("node", node)
     run(f"{repair} {node.number}")
     node.down = False
 
@@ -360,10 +363,21 @@ def new_address(world, rng):
     run(f"node_stop {number}; set_address {number} {node.address}; start_triton {number}")
 
 
+def endure(rng, problem, node):
+    """Lets a fault last for a while. One that outlasts the alert's wait must be alerted."""
+    seconds = rng.randint(5, 15)
+    alerts.allow()
+    run(f"sleep {seconds}")
+    if seconds >= alerts.AFTER_SECONDS:
+        alerts.wait_for(problem, node)
+
+
 @event
 def wrong_clock(world, rng):
-    number, offset = pick_node(world, rng).number, rng.choice([86400, 86400, 3600, -3600])
-    run(f"clock_set {number} {offset} 1000; sleep {rng.randint(5, 15)}; clock_set {number} 0 1000")
+    node, offset = pick_node(world, rng), rng.choice([86400, 86400, 3600, -3600])
+    run(f"clock_set {node.number} {offset} 1000")
+    endure(rng, "clock", node)
+    run(f"clock_set {node.number} 0 1000")
 
 
 @event
@@ -380,4 +394,6 @@ def amid_deploy(world, rng):
 def full_disk(world, rng):
     node = pick_node(world, rng)
     world.allow_outage(world.with_data_on(node))
-    run(f"fill_disk {node.number}; sleep {rng.randint(5, 15)}; free_disk {node.number}")
+    run(f"fill_disk {node.number}")
+    endure(rng, "disk", node)
+    run(f"free_disk {node.number}")

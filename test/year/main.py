@@ -7,6 +7,7 @@ from importlib import import_module
 from pathlib import Path
 from random import Random
 
+import alerts
 import checks
 import evidence
 import history
@@ -67,6 +68,7 @@ def begin(world, kinds):
         create(world, [s for s in services if not (s.volume and (s.is_global or s.one_per_node))])
         say("== upgrade")
         upgrade(world, Random(f"{SEED} upgrade"))
+    alerts.begin()
     services = [service for service in services if service not in world.services]
     create(world, services)
     for service in services:
