@@ -523,3 +523,11 @@ test_client_with_buildkit_built_in() {
 	build -o ../local - < <(tar -c .)
 	is "$(cat ../local/f)" old
 }
+
+# As dockerode sends it over TLS, where it cannot serve the session.
+test_a_build_with_its_context_in_the_body_needs_no_session() {
+	use_classic
+	printf 'FROM busybox\nRUN touch /built\n' >Dockerfile
+	tar -c Dockerfile | api POST '/build?version=2&t=bk-alone&session=never' --data-binary @-
+	docker run --rm bk-alone ls /built
+}

@@ -14,8 +14,9 @@
 
 #include <errno.h>
 
-#define UPLOAD  "upload-request"
-#define JOIN_MS 30000
+#define UPLOAD              "upload-request"
+#define JOIN_MS             30000
+#define OPTIONAL_SESSION_MS 3000
 
 struct legacy {
 	struct task task;
@@ -87,14 +88,26 @@ static int await_upload(struct legacy *l, struct err *e)
 	return uploaded ? 0 : err_set(e, ECANCELED, "the build context did not arrive");
 }
 
+/* Libraries send the context as the body. They name no session, or one that may never connect, as
+ * dockerode does over TLS; the build then goes on without it. */
+static int session_attach(struct build *b, struct err *e)
+{
+	if (b->session_id.n && req_query(b->r, "remote").n)
+		return (b->session = session_get(b->r, b->session_id, e)) ? 0 : -1;
+	if (b->session_id.n &&
+	    !(b->session = session_get_within(b->r, b->session_id, OPTIONAL_SESSION_MS, e)))
+		b->session_id = STR_NONE;
+	return 0;
+}
+
 static void run(void *arg)
 {
 	struct legacy *l = arg;
 	struct err *e = &l->err;
-	struct str id = l->b.session_id; /* libraries send the context as the body, without one */
-	auto_session s = l->b.session = id.n ? session_get(l->b.r, id, e) : NULL;
+	int unattached = session_attach(&l->b, e);
+	auto_session s = l->b.session;
 
-	l->rc = (id.n && !s) || await_upload(l, e) || frontend_build(&l->b, e) ||
+	l->rc = unattached || await_upload(l, e) || frontend_build(&l->b, e) ||
 	        exporters_run(&l->b, &l->exporters, &l->response, e);
 	status_end(&l->status);
 }

@@ -86,7 +86,12 @@ int session_tunnel(struct req *r, struct grpc_call *c, struct err *e)
 
 struct session *session_get(struct req *r, struct str id, struct err *e)
 {
-	const int64_t until = clock_mono_ms() + CONNECT_MS;
+	return session_get_within(r, id, CONNECT_MS, e);
+}
+
+struct session *session_get_within(struct req *r, struct str id, int64_t wait_ms, struct err *e)
+{
+	const int64_t until = clock_mono_ms() + wait_ms;
 	struct str key = buildkit_key(r, id);
 	struct session *s;
 

@@ -20,6 +20,7 @@ struct session {
 
 /* Waits a while for it to connect. It stays valid until session_put(). */
 struct session *session_get(struct req *r, struct str id, struct err *e);
+struct session *session_get_within(struct req *r, struct str id, int64_t wait_ms, struct err *e);
 void session_put(struct session **s); /* NULL is fine */
 #define auto_session __attribute__((cleanup(session_put))) struct session *
 
