@@ -2,6 +2,7 @@
 
 #include "api/auth/credentials.h"
 #include "api/object/blobs.h"
+#include "base/version.h"
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/storage_report.h"
@@ -97,6 +98,7 @@ int admin_storage_set(struct req *r, struct err *e)
 	struct storage in = { 0 };
 
 	if (req_json(r, storage_fields, &in, e) || storage_check_upgraded(OBJECTS_OF(r), e) ||
+	    (in.encrypted_disks.n && records_need(r, RECORDS_STACKS, "encrypted-disks", e)) ||
 	    api_command(r, CMD_STORAGE_SET, storage_fields, &in, NULL, NULL, e))
 		return -1;
 	return admin_storage_show(r, e);

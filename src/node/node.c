@@ -36,6 +36,7 @@
 #include "node/volume/transfer.h"
 #include "node/telemetry/usage.h"
 #include "node/vm.h"
+#include "os/disk_health.h"
 #include "os/apparmor.h"
 #include "os/errand.h"
 #include "os/fd.h"
@@ -51,6 +52,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysinfo.h>
 #include <sys/utsname.h>
@@ -172,6 +174,14 @@ static int other_ips(struct node_role *n, struct arena *a, struct strs *out, str
 	return 0;
 }
 
+static bool data_is_encrypted(const struct node_role *n, struct arena *a)
+{
+	auto_fd root = open("/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+	struct stat st;
+
+	return stat(n->data_path, &st) == 0 && disk_is_encrypted(a, root, st.st_dev);
+}
+
 /* Who we are. */
 static void describe(struct node_role *n, struct strs ips, command_done_fn *done)
 {
@@ -191,6 +201,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 		.accelerator = vm_accelerator(), .drbd = drbd_volumes_capability(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	in.runs_as_worker = n->worker;
+	in.encrypted_disk = data_is_encrypted(n, &a);
 	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */
 	authority_describe(&in);
 	in.memory_reserve = place_memory_reserve(in.memory);

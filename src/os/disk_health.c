@@ -151,3 +151,32 @@ struct disk_health disk_health_of(struct arena *a, int dir)
 	h.errors += shut_down;
 	return h;
 }
+
+/* cryptsetup also makes devices that only verify, such as CRYPT-VERITY and CRYPT-INTEGRITY. */
+static bool is_encrypted(struct arena *a, int device, int depth)
+{
+	auto_fd disk = whole_disk(device);
+	struct str uuid = tunable_read(a, disk, "dm/uuid");
+	struct strs slaves = { 0 };
+	struct err ignored;
+
+	if (str_starts(uuid, STR("CRYPT-LUKS")) || str_starts(uuid, STR("CRYPT-PLAIN")))
+		return true;
+	if (depth < DEPTH_MAX)
+		path_list(a, disk, "slaves", &slaves, &ignored);
+	for (size_t i = 0; i < slaves.n; i++) {
+		auto_fd slave = open_below(a, disk, "slaves", slaves.v[i]);
+
+		if (!is_encrypted(a, slave, depth + 1))
+			return false;
+	}
+	return slaves.n > 0;
+}
+
+bool disk_is_encrypted(struct arena *a, int root, dev_t dev)
+{
+	auto_fd device = open_below(a, root, "sys/dev/block",
+	                            arena_printf(a, "%u:%u", major(dev), minor(dev)));
+
+	return device >= 0 && is_encrypted(a, device, 0);
+}

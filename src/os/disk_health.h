@@ -31,4 +31,7 @@ struct disk_health {
 struct disk_health disk_health_read(struct arena *a, int root, dev_t dev);
 struct disk_health disk_health_of(struct arena *a, int dir); /* of the file system that has `dir` */
 
+/* Is that device one of dm-crypt, or does it lie only on such devices? */
+bool disk_is_encrypted(struct arena *a, int root, dev_t dev);
+
 #endif

@@ -23,6 +23,8 @@ const char storage_usage[] =
 	"\n"
 	"Settings, with their defaults:\n"
 	"  ceiling 3000000    objects and directories in the data center\n"
+	"  encrypted-disks no yes declares that all disks with objects are encrypted, so\n"
+	"                     that S3 accepts AES256; dm-crypt is recognized without it\n"
 	"  grace 1m           until the space of a deleted object is freed\n"
 	"  repair-after 10m   until the copies of a lost node are made again\n"
 	"  repair-rate 100m   bytes per second that a node repairs, and that it scrubs\n"
@@ -90,9 +92,10 @@ static int show(struct admin *c, const struct storage *change, struct err *e)
 			       "and "
 			       "ExpiredObjectDeleteMarker.\n");
 	}
-	printf("Settings     ceiling %lld, grace %s, repair-after %s, repair-rate %s\n\n",
+	printf("Settings     ceiling %lld, grace %s, repair-after %s, repair-rate %s%s\n\n",
 	       (long long)r.settings.ceiling, table_span(a, r.settings.grace_s).p,
-	       table_span(a, r.settings.repair_after_s).p, table_size(a, r.settings.repair_rate).p);
+	       table_span(a, r.settings.repair_after_s).p, table_size(a, r.settings.repair_rate).p,
+	       str_is(r.settings.encrypted_disks, "yes") ? ", encrypted-disks yes" : "");
 	for (size_t i = 0; i < r.nodes.n; i++) {
 		const struct storage_node *n = &r.nodes.v[i];
 
@@ -129,6 +132,10 @@ static int setting_read(char **word, struct storage *s, struct err *e)
 		return seconds_read(word, &s->grace_s, e);
 	if (str_is(name, "repair-after"))
 		return seconds_read(word, &s->repair_after_s, e);
+	if (str_is(name, "encrypted-disks")) {
+		s->encrypted_disks = value;
+		return value.n ? 0 : err_set(e, EINVAL, "encrypted-disks takes yes or no");
+	}
 	if (str_is(name, "ceiling")) {
 		if (!str_to_i64(value, &s->ceiling) || s->ceiling < 1)
 			return err_set(e, EINVAL, "ceiling takes a number above 0");

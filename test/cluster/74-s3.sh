@@ -261,3 +261,28 @@ test_a_key_has_its_owners_rights_until_it_is_removed() {
 	manta_begin # another account with the same login
 	is "$(s3_curl /)" "InvalidAccessKeyId 403"
 }
+
+test_aes256_is_accepted_on_encrypted_disks() {
+	local ask='x-amz-server-side-encryption: AES256'
+	local rule='<ServerSideEncryptionConfiguration><Rule><ApplyServerSideEncryptionByDefault><SSEAlgorithm>AES256</SSEAlgorithm></ApplyServerSideEncryptionByDefault></Rule></ServerSideEncryptionConfiguration>'
+	s3_begin
+	echo state >state
+	is "$(s3_curl /sealed -X PUT)" 200
+	if ! lsblk -sno TYPE "$(findmnt -no SOURCE -T "$C")" 2>/dev/null | grep -q crypt; then
+		is "$(s3_curl /sealed/state -T state -H "$ask")" "NotImplemented 501"
+		is "$(s3_curl '/sealed?encryption=' -X PUT -d "$rule")" "NotImplemented 501"
+	fi
+	has "$(admin storage set encrypted-disks maybe 2>&1 || true)" "takes yes or no"
+	has "$(admin storage set encrypted-disks yes)" "encrypted-disks yes"
+	has "$(s3_curl /sealed/state -T state -H "$ask" -D -)" "$ask"
+	has "$(s3_curl /sealed/state -I)" "$ask"
+	is "$(s3_curl /sealed/state -T state -H "${ask/AES256/aws:kms}")" "NotImplemented 501"
+	is "$(s3_curl '/sealed?encryption=' -X PUT -d "$rule")" 200
+	has "$(s3_curl '/sealed?encryption=')" "<SSEAlgorithm>AES256<"
+	admin storage set encrypted-disks no
+
+	has "$(s3_curl '/sealed?continuation-token=61&list-type=2&start-after=b')" \
+		"<ContinuationToken>61</ContinuationToken><StartAfter>b</StartAfter>"
+	s3_curl '/sealed/big?uploads=' -X POST -H 'Content-Length: 0'
+	has "$(s3_curl '/sealed?uploads=')" "<Initiator><ID>"
+}

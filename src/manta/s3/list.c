@@ -230,10 +230,12 @@ static int put_page(struct s3 *s, struct listing *l, struct err *e)
 
 static void put_markers(struct s3 *s, const struct listing *l, struct str token, bool v2)
 {
+	struct str given = req_query(s->r, v2 ? "start-after" : "marker");
+
 	if (token.n)
 		xml_put(s->xml, "ContinuationToken", token);
-	else if (!v2 || l->marker.n)
-		s3_put_key(s, v2 ? "StartAfter" : "Marker", l->marker);
+	if (!v2 || given.n)
+		s3_put_key(s, v2 ? "StartAfter" : "Marker", given);
 	if (v2)
 		xml_put_number(s->xml, "KeyCount", l->count);
 	if (l->truncated && v2)
@@ -248,6 +250,8 @@ int s3_list_objects(struct s3 *s, struct err *e)
 	struct str token = req_query(s->r, "continuation-token");
 	struct listing l = { .marker = req_query(s->r, v2 ? "start-after" : "marker") };
 
+	if (str_has_nul(l.marker))
+		return err_set(e, EINVAL, "a prefix or marker has no NUL");
 	if (token.n && (!hex_decode(s->o.a, token, &l.marker) || str_has_nul(l.marker)))
 		return err_set(e, EINVAL, "the continuation token is invalid");
 	if (put_page(s, &l, e))

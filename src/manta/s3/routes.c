@@ -13,7 +13,7 @@
 	"checksum-crc64nvme checksum-sha1 checksum-sha256"
 #define NEW_OBJECT                                                                         \
 	"meta-* acl tagging storage-class object-lock-mode object-lock-retain-until-date " \
-	"object-lock-legal-hold "
+	"object-lock-legal-hold server-side-encryption "
 #define BYPASS "bypass-governance-retention"
 #define SOURCE                                                           \
 	"copy-source copy-source-if-match copy-source-if-none-match "    \
@@ -88,6 +88,13 @@ static const struct s3_route routes[] = {
 	  .action = "putbuckettagging" },
 	{ S3_BUCKET, "DELETE", "tagging", s3_tags_delete, "PutBucketTagging",
 	  .action = "putbuckettagging" },
+	{ S3_BUCKET, "GET", "encryption", s3_encryption_get, "GetEncryptionConfiguration",
+	  S3_ANY_USER, .result = "ServerSideEncryptionConfiguration",
+	  .missing = "ServerSideEncryptionConfigurationNotFoundError" },
+	{ S3_BUCKET, "PUT", "encryption", s3_encryption_put, "PutEncryptionConfiguration",
+	  .action = "putdirectory" },
+	{ S3_BUCKET, "DELETE", "encryption", NULL, "PutEncryptionConfiguration",
+	  .action = "putdirectory" },
 
 	/* What no bucket can have. Tools ask for all of it when they describe one. */
 	{ S3_BUCKET, "GET", "accelerate", NULL, "GetAccelerateConfiguration", S3_ANY_USER,
@@ -98,8 +105,6 @@ static const struct s3_route routes[] = {
 	  .result = "NotificationConfiguration" },
 	{ S3_BUCKET, "GET", "requestPayment", s3_payer_get, "GetBucketRequestPayment", S3_ANY_USER,
 	  .result = "RequestPaymentConfiguration" },
-	{ S3_BUCKET, "GET", "encryption", s3_setting_absent, "GetEncryptionConfiguration",
-	  S3_ANY_USER, .missing = "ServerSideEncryptionConfigurationNotFoundError" },
 	{ S3_BUCKET, "GET", "ownershipControls", s3_setting_absent, "GetBucketOwnershipControls",
 	  S3_ANY_USER, .missing = "OwnershipControlsNotFoundError" },
 	{ S3_BUCKET, "GET", "replication", s3_setting_absent, "GetReplicationConfiguration",

@@ -169,7 +169,7 @@ static int dispatch(struct s3 *s, struct err *e)
 	if (r->status)
 		return 0;
 	route = s->route = s3_route_find(s, e);
-	if (!route || admit(s, e))
+	if (!route || admit(s, e) || s3_encryption_apply(s, e))
 		return -1;
 	if (route->result)
 		buf_printf(s->xml, S3_XML_HEAD "<%s xmlns=\"" XML_SPACE "\">", route->result);

@@ -202,6 +202,15 @@ int s3_upload_abort(struct s3 *s, struct err *e)
 	return upload_find(s, true, &upload, e) ?: upload_abort(s->o, directory_of(s, &upload), e);
 }
 
+/* The account stands for whichever of its users began the upload. */
+static void put_owners(struct s3 *s)
+{
+	buf_puts(s->xml, "<Initiator>");
+	s3_put_account(s);
+	buf_puts(s->xml, "</Initiator>");
+	s3_put_owner(s);
+}
+
 int s3_list_parts(struct s3 *s, struct err *e)
 {
 	int64_t last = part_number(req_query(s->r, "part-number-marker")), room, n;
@@ -216,7 +225,7 @@ int s3_list_parts(struct s3 *s, struct err *e)
 	xml_put_number(s->xml, "PartNumberMarker", last);
 	xml_put_number(s->xml, "MaxParts", room);
 	xml_put(s->xml, "StorageClass", STR("STANDARD"));
-	s3_put_owner(s);
+	put_owners(s);
 	s3_put_algorithm(s, upload.checksum);
 	for (n = last + 1; n <= UPLOAD_PARTS_MAX; n++) {
 		if (!parts[n])
@@ -295,7 +304,7 @@ int s3_list_uploads(struct s3 *s, struct err *e)
 		xml_put(s->xml, "UploadId", all.v[i].id);
 		xml_put(s->xml, "Initiated", manta_time(s->o.a, all.v[i].mtime.ns));
 		xml_put(s->xml, "StorageClass", STR("STANDARD"));
-		s3_put_owner(s);
+		put_owners(s);
 		s3_put_algorithm(s, all.v[i].checksum);
 		buf_puts(s->xml, "</Upload>");
 		if (i + 1 == (size_t)limit) {

@@ -45,6 +45,11 @@ int s3_acl_recheck(struct s3 *s, const struct object *obj, struct err *e);
 int s3_acl_parse(struct str text, struct str *out, struct err *e); /* into what is stored */
 int s3_acl_prepare(struct s3 *s, struct str acl, struct err *e);   /* before it is stored */
 
+/* encryption.c */
+s3_operation s3_encryption_get, s3_encryption_put;
+int s3_encryption_apply(struct s3 *s,
+                        struct err *e); /* checks the request's header, and answers it */
+
 /* tags.c */
 s3_operation s3_tags_get, s3_tags_put, s3_tags_delete;
 int s3_tags_of_request(struct s3 *s, struct pairs *out, struct err *e);

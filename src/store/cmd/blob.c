@@ -308,6 +308,11 @@ COMMAND(cmd_storage_set)
 	if (q->ceiling < 0 || q->repair_rate < 0 || q->grace_s < 0 || q->repair_after_s < 0 ||
 	    q->grace_s > SETTING_MAX_S || q->repair_after_s > SETTING_MAX_S)
 		return err_set(e, EINVAL, "a setting is positive, and a time is at most a year");
+	if (q->encrypted_disks.n && !str_is(q->encrypted_disks, "yes") &&
+	    !str_is(q->encrypted_disks, "no"))
+		return err_set(e, EINVAL, "encrypted-disks takes yes or no");
+	if (q->encrypted_disks.n)
+		s.encrypted_disks = q->encrypted_disks;
 	s.ceiling = q->ceiling ?: s.ceiling;
 	s.grace_s = q->grace_s ?: s.grace_s;
 	s.repair_after_s = q->repair_after_s ?: s.repair_after_s;

@@ -74,3 +74,18 @@ TEST(a_mirror_below_the_device_mapper_is_followed_through_a_failure)
 	put("sys/fs/ext4/dm-0", "errors_count", "3");
 	CHECK_STR(health(), "degraded 1/2 0% 3 sda:active :failed");
 }
+
+TEST(a_volume_is_encrypted_if_all_devices_below_it_are)
+{
+	root = open(test_dir(), O_PATH);
+	CHECK(!disk_is_encrypted(&a, root, makedev(253, 0)));
+	link_to("sys/dev/block", "253:0", "dm-0");
+	put("dm-0/dm", "uuid", "LVM-abc");
+	CHECK(!disk_is_encrypted(&a, root, makedev(253, 0)));
+	link_to("dm-0/slaves", "dm-1", "dm-1");
+	put("dm-1/dm", "uuid", "CRYPT-LUKS2-0123-data");
+	CHECK(disk_is_encrypted(&a, root, makedev(253, 0)));
+	link_to("dm-0/slaves", "dm-2", "dm-2");
+	put("dm-2/dm", "uuid", "CRYPT-INTEGRITY-0123-more");
+	CHECK(!disk_is_encrypted(&a, root, makedev(253, 0)));
+}
