@@ -102,7 +102,8 @@ static int option_check(struct str key, struct str val, struct err *e)
 	if (str_is(key, NETWORK_MTU))
 		return str_to_i64(val, &mtu) && mtu >= 576 && mtu <= 65535 ? 0 :
 		       err_set(e, EINVAL, "invalid value for %s: %.*s: it must be 576 or more", NETWORK_MTU, SHOWN(val));
-	if (str_is(key, "com.docker.network.bridge.name") || str_is(key, "com.docker.network.container_iface_prefix"))
+	if (str_is(key, "com.docker.network.bridge.name") || str_is(key, "com.docker.network.container_iface_prefix") ||
+	    str_is(key, NETWORK_ENCRYPTED))
 		return 0;
 	return err_set(e, ENOTSUP, "the network option %.*s=%.*s is not supported", SHOWN(key), SHOWN(val));
 }
@@ -128,8 +129,8 @@ int network_request_check(const struct network_request *q, struct err *e)
 		return err_set(e, ENOTSUP, "--ipv4=false is not supported: every network has IPv4");
 	if (q->ingress || q->config_only || (raw_given(from) && !str_is(from.json, "{\"Network\":\"\"}")))
 		return err_set(e, ENOTSUP, "--ingress, --config-only and --config-from are not supported");
-	if (q->scope.n && !str_is(q->scope, "local"))
-		return err_set(e, ENOTSUP, "--scope %.*s is not supported: every network reaches all nodes", SHOWN(q->scope));
+	if (q->scope.n && !str_is(q->scope, "local") && !str_is(q->scope, "swarm"))
+		return err_set(e, ENOTSUP, "--scope %.*s is not supported: use local or swarm", SHOWN(q->scope));
 	if (q->ipam.driver.n && !str_is(q->ipam.driver, "default"))
 		return err_set(e, EINVAL, "could not find plugin %.*s in v1 plugin registry: plugin not found", SHOWN(q->ipam.driver));
 	if (ipam_options_check(q->ipam.options, e))
@@ -154,7 +155,7 @@ int network_request_check(const struct network_request *q, struct err *e)
 struct network network_request_plan(const struct network_request *q)
 {
 	struct network in = { .name = q->name, .driver = str_is(q->driver, "default") ? STR_NONE : q->driver, .internal = q->internal,
-		.attachable = q->attachable, .ipv6 = wants_ipv6(q), .labels = q->labels, .options = q->options,
+		.attachable = q->attachable, .swarm_scope = str_is(q->scope, "swarm"), .ipv6 = wants_ipv6(q), .labels = q->labels, .options = q->options,
 		.ipam_options.json = q->ipam.options.json.n ? q->ipam.options.json : STR("null") };
 
 	for (size_t i = 0; i < q->ipam.config.n; i++) {

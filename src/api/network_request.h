@@ -4,6 +4,8 @@
 
 #include "model/command.h"
 
+#define NETWORK_ENCRYPTED "encrypted"                 /* an option; api_network_create() sees whether it holds */
+
 struct pool { struct str subnet, range, gateway; struct pairs aux; };
 struct pools { struct pool *v; size_t n; };
 struct ipam { struct str driver; struct raw options; struct pools config; }; /* options: null and {} differ */

@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "overlay/plan.h"
 #include "overlay/tunnel_plan.h"
+#include "model/encryption.h"
 #include "model/ifname.h"
 
 #include <errno.h>
@@ -100,15 +101,34 @@ static int mtu_check(struct req *r, struct network_request *q, struct err *e)
 	return 0;
 }
 
+/* The nodes encrypt the traffic of all networks, or of none. */
+static int encryption_check(struct req *r, const struct network_request *q, struct err *e)
+{
+	const struct str *option = pairs_get(&q->options, STR(NETWORK_ENCRYPTED));
+	struct cluster dc = { 0 };
+	auto_view t = { 0 };
+
+	if (!option || str_eq_nocase(*option, STR("false")))
+		return 0;
+	if (api_view(r, &t, e) || view_cluster(&t, &r->arena, &dc, e) < 0)
+		return -1;
+	if (dc.encrypt && dc.encryption_stage == ENCRYPTION_ENFORCED)
+		return 0;
+	return err_set(e, ENOTSUP, "network %.*s asks to be encrypted, but encryption between the nodes is %.*s; an operator turns it on with "
+		       "`triton datacenter set encryption on`", SHOWN(q->name), STR_ARG(encryption_state(&dc)));
+}
+
 int api_network_create(struct req *r, struct network_request *q, struct network *out, struct err *e)
 {
 	struct network in;
 
-	if (network_request_check(q, e) || mtu_check(r, q, e))
+	if (network_request_check(q, e) || mtu_check(r, q, e) || encryption_check(r, q, e))
 		return -1;
 	in = network_request_plan(q);
 	if (in.subnet6.n && !in.ipv6)
 		strs_add(&r->arena, &q->warnings, STR("The IPv6 subnet is not used without --ipv6 (enable_ipv6)."));
+	if (in.swarm_scope && records_need(r, RECORDS_STACKS, "--scope swarm", e))
+		return -1;
 	if (in.ipv6 && records_need(r, RECORDS_IPV6, "--ipv6", e))
 		return -1;
 	return api_command(r, CMD_NETWORK_CREATE, network_fields, &in, network_fields, out, e);

@@ -7,6 +7,8 @@
 #include "codec/json.h"
 #include "api/create.h"
 #include "api/network_request.h"
+#include "api/service/services.h"
+#include "model/service_endpoint.h"
 
 #include <errno.h>
 #include <string.h>
@@ -29,9 +31,32 @@ static void pseudo_networks(struct req *r, struct networks *all)
 	*all = out;
 }
 
+/* In Swarm a service is on no other networks, and Traefik looks for it on no others. */
+static int scopes_widen(struct req *r, struct view_txn *t, struct networks *all, struct err *e)
+{
+	struct services services;
+
+	if (services_read(r, t, &services, e))
+		return -1;
+	for (const struct service *s = services.v; s < services.v + services.n; s++) {
+		struct service_endpoint ep = { 0 };
+
+		if (view_get(t, &r->arena, service_endpoint_key(&r->arena, s->account, s->id), service_endpoint_brief_fields, &ep, e) < 0)
+			return -1;
+		for (struct network *n = all->v; n < all->v + all->n; n++) {
+			for (size_t i = 0; i < ep.vips.n; i++)        /* also on the default network */
+				n->swarm_scope |= str_eq(ep.vips.v[i].network_id, n->id);
+			for (size_t i = 0; i < s->spec.networks.n; i++) /* also without an address */
+				n->swarm_scope |= str_eq(s->spec.networks.v[i].id, n->id);
+		}
+	}
+	return 0;
+}
+
 static int networks_read(struct req *r, struct view_txn *t, struct networks *all, struct err *e)
 {
-	if (view_list(t, &r->arena, key_prefix(&r->arena, "N", who(r)->login, STR_NONE), network_fields, sizeof(*all->v), all, e))
+	if (view_list(t, &r->arena, key_prefix(&r->arena, "N", who(r)->login, STR_NONE), network_fields, sizeof(*all->v), all, e) ||
+	    scopes_widen(r, t, all, e))
 		return -1;
 	pseudo_networks(r, all);
 	return 0;

@@ -79,7 +79,7 @@ static void network_attached(struct render_env *env, const struct network *n, co
 /* `docker stack deploy` takes only such a network as an external one. */
 struct str network_scope(const struct network *n)
 {
-	return str_is(n->driver, "overlay") ? STR("swarm") : STR("local");
+	return n->swarm_scope || str_is(n->driver, "overlay") ? STR("swarm") : STR("local");
 }
 
 void render_network(struct render_env *env, struct buf *b, const struct network *n, const struct containers *on_it)

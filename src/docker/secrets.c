@@ -4,7 +4,7 @@
 #include "api/auth/resource.h"
 #include "api/service/secrets.h"
 #include "codec/base64.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 
 #include <errno.h>
 
@@ -57,6 +57,8 @@ static int render(struct view_txn *t, const struct secret *s, bool with_data, st
 	};
 	struct str bytes;
 
+	if (s->is_template)
+		j.spec.templating.json = json_format(&a, "{'Name':'golang'}");
 	if (with_data) {
 		if (secret_read(t, &a, s->account, s->id, s->revision, &bytes, e))
 			return -1;
@@ -121,11 +123,18 @@ static int put_spec(struct req *r, struct secret_put *put, struct str *id, struc
 	const char *noun = secret_noun(put->is_config);
 	struct spec_json j = { .name = put->name };
 	struct str plain = STR_NONE;
+	struct spec_json language = { 0 };
 
-	if (req_json(r, spec_json_fields, &j, e))
+	if (req_json(r, spec_json_fields, &j, e) ||
+	    (raw_given(j.templating) &&
+	     json_decode(&r->arena, j.templating.json, spec_json_fields, &language, e)))
 		return -1;
-	if (raw_given(j.driver) || raw_given(j.templating))
-		return err_set(e, ENOTSUP, "drivers and templates of %ss are not supported", noun);
+	if (raw_given(j.driver))
+		return err_set(e, ENOTSUP, "drivers of %ss are not supported", noun);
+	if (language.name.n && !str_is(language.name, "golang"))
+		return err_set(e, EINVAL, "the only template driver is golang");
+	if (j.data.n || language.name.n) /* an update of the labels need not repeat it */
+		put->is_template = language.name.n;
 	if (j.data.n && !base64_decode_lines(&r->arena, j.data, &plain))
 		return err_set(e, EINVAL, "the Data of a %s must be base64", noun);
 	put->name = j.name;
@@ -151,7 +160,9 @@ int secret_update(struct req *r, struct err *e)
 	if (secret_of(r, &t, &s, e))
 		return -1;
 	view_end(&t);
-	put = (struct secret_put){ .id = s.id, .name = s.name, .is_config = s.is_config };
+	put = (struct secret_put){
+		.id = s.id, .name = s.name, .is_config = s.is_config, .is_template = s.is_template
+	};
 	if (req_query_i64(r, "version", -1, &put.version, e))
 		return -1;
 	if (put.version < 0)

@@ -151,8 +151,8 @@ static struct service_json service_json_of(struct arena *a, const struct service
 		.version = swarm_version(a, s->version),
 		.created = s->created,
 		.updated = s->updated,
-		.spec = s->spec.json,
-		.previous = s->previous.json,
+		.spec = service_read_back(a, &s->spec, false),
+		.previous = service_read_back(a, &s->previous, false),
 		.endpoint = endpoint_of(a, s),
 		.status = { str_of(update_state_name(s->status.state)), s->status.message,
 		            s->status.started, s->status.completed },
@@ -243,7 +243,7 @@ int service_inspect(struct req *r, struct err *e)
 	view_end(&t);
 	j.status.message = update_message_with_lines(r, &s);
 	if (req_query_bool(r, "insertDefaults"))
-		j.spec = service_with_defaults(&r->arena, &s.spec);
+		j.spec = service_read_back(&r->arena, &s.spec, true);
 	return reply(r, 200, service_json_fields, &j, e);
 }
 

@@ -6,11 +6,14 @@
 #include "codec/crypto/pubkey.h"
 #include "codec/json_format.h"
 #include "codec/rec.h"
+#include "model/encryption.h"
+#include "model/node_kind.h"
 #include "model/shutdown.h"
 
 #include <errno.h>
 
-#define LIST_MAX (64 << 20)
+#define LIST_MAX  (64 << 20)
+#define STATUS_MS 2000
 
 /* --- the swarm --- */
 
@@ -27,14 +30,72 @@ static bool has_key(struct view_txn *t, struct str prefix)
 	return found;
 }
 
+/* HOST:PORT, with the port of the peers, which a single node lacks. */
+static struct str manager_address(struct req *r, const struct node *n)
+{
+	struct str host, port = STR("2377");
+
+	if (who(r)->operator_ && n->address.n)
+		return n->address;
+	if (n->address.n)
+		host_port_cut(n->address, &host, &port);
+	host = node_host(n);
+	return arena_printf(&r->arena, str_find(host, ':') < 0 ? "%.*s:%.*s" : "[%.*s]:%.*s",
+	                    STR_ARG(host), STR_ARG(port));
+}
+
+struct cluster_json {
+	struct str id;
+	struct raw version, spec, tls, pools, tokens;
+	struct field_time created;
+	bool rotating;
+	int64_t subnet_size, data_port;
+};
+static const struct field cluster_json_fields[] = {
+	FIELD(0, cluster_json, id, "ID", 0),
+	FIELD(0, cluster_json, version, "Version", 0),
+	FIELD(0, cluster_json, created, "CreatedAt", 0),
+	FIELD(0, cluster_json, created, "UpdatedAt", 0),
+	FIELD(0, cluster_json, spec, "Spec", 0),
+	FIELD(0, cluster_json, tls, "TLSInfo", 0),
+	FIELD(0, cluster_json, rotating, "RootRotationInProgress", 0),
+	FIELD(0, cluster_json, pools, "DefaultAddrPool", 0),
+	FIELD(0, cluster_json, subnet_size, "SubnetSize", 0),
+	FIELD(0, cluster_json, data_port, "DataPathPort", 0),
+	FIELD(0, cluster_json, tokens, "JoinTokens", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+/* Clients expect each part of the spec. Those for which there is no setting here are empty. */
+static struct cluster_json cluster_json_of(struct arena *a, const struct cluster *dc)
+{
+	return (struct cluster_json){
+		.id = dc->id,
+		.version = swarm_version(a, 1),
+		.created = dc->created,
+		.spec.json = json_format(a,
+		                         "{'Name':'default','Labels':{},'Orchestration':{'"
+		                         "TaskHistoryRetentionLimit':%d},"
+		                         "'Raft':{'ElectionTick':0,'HeartbeatTick':0},'Dispatcher':"
+		                         "{},'CAConfig':{},'TaskDefaults':{},"
+		                         "'EncryptionConfig':{'AutoLockManagers':false}}",
+		                         TASK_HISTORY),
+		.tls.json = STR("{}"),
+		.pools.json = STR("null"),
+		.data_port = VXLAN_PORT,
+	};
+}
+
 /* Compose and Portainer behave differently in an active swarm, so an account has to opt in. */
 struct raw swarm_info(struct req *r, struct view_txn *t)
 {
 	struct arena *a = &r->arena;
 	struct cluster dc = { 0 };
 	struct nodes all = { 0 };
-	size_t managers = 0;
-	struct str flag;
+	auto_buf cluster = BUF_INIT(LIST_MAX);
+	struct strs managers = { 0 };
+	struct str flag, own = STR("");
+	struct cluster_json j;
 
 	if (!has_key(t, key_prefix(a, KEY_SERVICE, who(r)->login)) &&
 	    view_get_raw(t, a, key_make(a, KEY_SWARM, who(r)->login), &flag, NULL) != 1)
@@ -43,33 +104,38 @@ struct raw swarm_info(struct req *r, struct view_txn *t)
 			   "'ControlAvailable':true,'Error':'','RemoteManagers':null}") };
 	view_cluster(t, a, &dc, NULL);
 	view_nodes(t, a, &all, NULL);
-	for (size_t i = 0; i < all.n; i++)
-		managers += !all.v[i].worker;
+	for (const struct node *n = all.v; n < all.v + all.n; n++) {
+		if (str_eq(n->id, api_of(r)->node_id))
+			own = node_host(n);
+		if (!n->worker)
+			strs_add(a, &managers,
+			         json_format(a, "{'NodeID':'%.*s','Addr':'%s'}", STR_ARG(n->id),
+			                     arena_cstr(a, manager_address(r, n))));
+	}
+	j = cluster_json_of(a, &dc);
+	json_encode(&cluster, cluster_json_fields, &j);
+	flag = strs_join(a, &managers, ',');
 	return (struct raw){ json_format(
 		a,
-		"{'NodeID':'%.*s','NodeAddr':'','LocalNodeState':'active',"
-		"'ControlAvailable':true,'Error':'','RemoteManagers':null,'Nodes':%zu,"
-		"'Managers':%zu,'Cluster':{'ID':'%.*s','Spec':{'Name':'default',"
-		"'Orchestration':{'TaskHistoryRetentionLimit':%d}}}}",
-		STR_ARG(api_of(r)->node_id), all.n, managers, STR_ARG(dc.id), TASK_HISTORY) };
+		"{'NodeID':'%.*s','NodeAddr':'%.*s','LocalNodeState':'active',"
+		"'ControlAvailable':true,'Error':'','RemoteManagers':[%.*s],'Nodes':%zu,"
+		"'Managers':%zu,'Cluster':%.*s}",
+		STR_ARG(api_of(r)->node_id), STR_ARG(own), STR_ARG(flag), all.n, managers.n,
+		STR_ARG(buf_as_str(&cluster))) };
 }
 
 int swarm_inspect(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	struct cluster dc = { 0 };
+	struct cluster_json j;
 
 	if (api_view(r, &t, e) || view_cluster(&t, &r->arena, &dc, e) < 0)
 		return -1;
 	view_end(&t);
-	return reply_text(
-		r, 200, "application/json",
-		json_format(&r->arena,
-	                    "{'ID':'%.*s','Version':{'Index':1},'Spec':{'Name':'default',"
-	                    "'Labels':{},'Orchestration':{'TaskHistoryRetentionLimit':%d}},"
-	                    "'JoinTokens':{'Worker':'','Manager':''}}\n",
-	                    STR_ARG(dc.id), TASK_HISTORY),
-		e);
+	j = cluster_json_of(&r->arena, &dc);
+	j.tokens.json = json_format(&r->arena, "{'Worker':'','Manager':''}");
+	return reply(r, 200, cluster_json_fields, &j, e);
 }
 
 static int swarm_set(struct req *r, bool active, struct str answer, struct err *e)
@@ -118,10 +184,11 @@ struct node_json {
 		struct node_platform {
 			struct str architecture, os;
 		} platform;
-		struct raw resources, engine;
+		struct raw resources, engine, tls;
 	} description;
 	struct node_status {
 		struct str state, address, message;
+		bool leader;
 	} status, manager;
 };
 
@@ -134,8 +201,9 @@ static const struct field platform_fields[] = {
 static const struct field description_fields[] = {
 	FIELD(0, node_description, hostname, "Hostname", 0),
 	FIELD_OBJ(0, node_description, platform, "Platform", 0, platform_fields),
-	FIELD(0, node_description, resources, "Resources", FIELD_OMIT_EMPTY),
+	FIELD(0, node_description, resources, "Resources", 0),
 	FIELD(0, node_description, engine, "Engine", 0),
+	FIELD(0, node_description, tls, "TLSInfo", 0),
 	FIELD_END,
 };
 
@@ -147,6 +215,7 @@ static const struct field status_fields[] = {
 };
 
 static const struct field manager_fields[] = {
+	FIELD(0, node_status, leader, "Leader", FIELD_OMIT_EMPTY),
 	FIELD(0, node_status, state, "Reachability", 0),
 	FIELD(0, node_status, address, "Addr", FIELD_OMIT_EMPTY),
 	FIELD_END,
@@ -182,8 +251,20 @@ static int64_t version_of(struct arena *a, const struct node *n)
 	return version;
 }
 
-/* Addresses and sizes are for operators. */
-static void render_node(struct req *r, const struct node *n, struct buf *b)
+/* Its id in the Raft configuration; 0 if none is known. */
+static int64_t leader_server(struct req *r)
+{
+	struct state_status status = { 0 };
+	struct ipc_call call = { .op = OP_STATE_STATUS,
+		                 .out_fields = state_status_fields,
+		                 .out = &status,
+		                 .timeout_ms = STATUS_MS };
+	struct err ignored;
+
+	return ipc_call(api_of(r)->state, &r->arena, &call, &ignored) ? 0 : status.leader_server;
+}
+
+static void render_node(struct req *r, const struct node *n, int64_t leader, struct buf *b)
 {
 	struct arena *a = &r->arena;
 	struct node_json j = {
@@ -194,21 +275,21 @@ static void render_node(struct req *r, const struct node *n, struct buf *b)
 		.spec = spec_of(n),
 		.description = { .hostname = n->name,
 		                 .platform = { n->arch, STR("linux") },
-		                 .engine.json =
-		                         json_format(a, "{'EngineVersion':'%s'}", ENGINE_VERSION) },
-		.status.state = node_is_lost(n) ? STR("down") : STR("ready"),
-		.status.message = n->shutdown ? node_state_name(n) : STR_NONE,
-		.manager.state = node_is_lost(n) ? STR("unreachable") : STR("reachable"),
+		                 .tls.json = STR("{}") },
+		.status = { node_is_lost(n) ? STR("down") : STR("ready"), node_host(n),
+		            n->shutdown ? node_state_name(n) : STR_NONE },
+		.manager = { node_is_lost(n) ? STR("unreachable") : STR("reachable"),
+		             manager_address(r, n), .leader = leader && n->server == leader },
 	};
-	struct str port;
 
-	if (who(r)->operator_) {
-		j.description.resources.json =
-			json_format(a, "{'NanoCPUs':%lld,'MemoryBytes':%lld}",
-		                    (long long)n->cpus * 1000000000, (long long)n->memory);
-		j.manager.address = n->address;
-		host_port_cut(n->address, &j.status.address, &port);
-	}
+	j.description.resources.json =
+		json_format(a, "{'NanoCPUs':%lld,'MemoryBytes':%lld}",
+	                    (long long)n->cpus * 1000000000, (long long)n->memory);
+	j.description.engine.json = json_format(
+		a,
+		"{'EngineVersion':'%s','Plugins':[{'Type':'Network','Name':'bridge'},"
+		"{'Type':'Network','Name':'overlay'},{'Type':'Volume','Name':'local'}]}",
+		ENGINE_VERSION);
 	if (n->worker)
 		j.manager = (struct node_status){ 0 };
 	json_encode(b, node_json_fields, &j);
@@ -236,6 +317,7 @@ int swarm_nodes_get(struct req *r, struct err *e)
 	static const char *const allowed[] = { "id",         "label", "membership", "name",
 		                               "node.label", "role",  NULL };
 	auto_buf b = BUF_INIT(LIST_MAX);
+	int64_t leader = leader_server(r);
 	struct filters f;
 	struct nodes all;
 
@@ -253,7 +335,7 @@ int swarm_nodes_get(struct req *r, struct err *e)
 			continue;
 		if (b.n > 1)
 			buf_char(&b, ',');
-		render_node(r, n, &b);
+		render_node(r, n, leader, &b);
 	}
 	buf_char(&b, ']');
 	return reply_json(r, 200, &b, e);
@@ -287,7 +369,7 @@ int swarm_node_inspect(struct req *r, struct err *e)
 
 	if (!n)
 		return -1;
-	render_node(r, n, &b);
+	render_node(r, n, leader_server(r), &b);
 	return reply_json(r, 200, &b, e);
 }
 

@@ -1,5 +1,7 @@
 #include "model/node_kind.h"
 
+#include "base/ip.h"
+
 #include <unistd.h>
 
 const struct field node_kind_change_fields[] = {
@@ -48,4 +50,18 @@ struct str node_deputy(const struct nodes *all, struct str id)
 			first = n->id;
 	}
 	return first;
+}
+
+struct str node_host(const struct node *n)
+{
+	struct str host, rest;
+	struct ip ip;
+
+	str_cut(pairs_value(&n->labels, "triton.cns.address"), ',', &host, &rest);
+	if (ip_parse(str_trim(host), &ip))
+		return str_trim(host);
+	if (host_port_cut(n->address, &host, &rest) && host.n && !str_starts(host, STR("127.")) &&
+	    !str_is(host, "::1"))
+		return host;
+	return n->other_ips.n ? n->other_ips.v[0] : STR("127.0.0.1");
 }

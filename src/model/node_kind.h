@@ -37,6 +37,10 @@ bool data_dir_is_workers(int data_dir);
  * manager in the ring of ids that is not lost. Empty if there is none. */
 struct str node_deputy(const struct nodes *all, struct str id);
 
+/* The address at which clients reach its published ports, as text: that of its label
+ * triton.cns.address, or its --peer address, or another of the machine's. */
+struct str node_host(const struct node *n);
+
 struct node_kind_change {
 	struct str id;
 	bool worker;

@@ -1,6 +1,7 @@
 #include "model/placeholder.h"
 
-#include <errno.h>
+#include "model/image.h"
+#include "model/service.h"
 
 static const struct known {
 	const char *name;
@@ -42,18 +43,47 @@ static const struct known *find(struct str whole)
 	return NULL;
 }
 
-int placeholders_check(struct str text, struct err *e)
+struct placeholder_values placeholder_values_of(struct arena *a, const struct service *s,
+                                                const struct task *t, const struct node *n)
+{
+	return (struct placeholder_values){
+		.service_id = s->id,
+		.service_name = s->spec.name,
+		.task_id = t->id,
+		.task_name = task_name(a, s, t),
+		.task_slot = mode_is_global(s->spec.mode)
+		                     ? t->node
+		                     : arena_printf(a, "%lld", (long long)t->slot),
+		.node_id = n->id,
+		.node_hostname = n->name,
+		.node_os = STR("linux"),
+		.node_architecture = n->arch,
+	};
+}
+
+struct pairs placeholder_fields(struct arena *a, const struct placeholder_values *v)
+{
+	static const struct placeholder_values none;
+	struct pairs fields = { 0 };
+
+	v = v ?: &none;
+	for (const struct known *k = known; k < known + sizeof known / sizeof *known; k++) {
+		const struct str *value = (const void *)((const char *)v + k->offset);
+
+		pairs_add(a, &fields, str_of(k->name),
+		          value->p ? *value : arena_printf(a, "{{%s}}", k->name));
+	}
+	return fields;
+}
+
+bool placeholders_are_plain(struct str text)
 {
 	struct str before, whole;
 
 	while (next(&text, &before, &whole))
 		if (!find(whole))
-			return err_set(
-				e, ENOTSUP,
-				"the placeholder %.*s is not supported; use the plain fields of "
-				".Service, .Node and .Task, such as {{.Task.Slot}}",
-				STR_ARG(str_head(whole, 60)));
-	return 0;
+			return false;
+	return true;
 }
 
 struct str placeholders_expand(struct arena *a, struct str text, const struct placeholder_values *v)

@@ -1,7 +1,11 @@
 #include "node/secrets.h"
 
+#include "model/placeholder.h"
+#include "model/service.h"
 #include "node/resealed.h"
 #include "store/secret.h"
+
+#include <errno.h>
 
 void secret_mounts_add(struct arena *a, const struct container *c, struct runtime_spec *s)
 {
@@ -24,6 +28,28 @@ void secret_mounts_add(struct arena *a, const struct container *c, struct runtim
 	s->mounts = all;
 }
 
+static int template_context_fill(struct view_txn *t, struct arena *a, const struct container *c,
+                                 struct runtime_spec *s, struct err *e)
+{
+	struct placeholder_values values;
+	struct service service = { 0 };
+	struct task task = { 0 };
+	struct node node = { 0 };
+
+	if (view_get(t, a, service_key(a, c->account, c->task.service), service_fields, &service,
+	             e) < 0 ||
+	    view_get(t, a, task_key(a, c->account, c->task.service, c->task.id), task_fields, &task,
+	             e) < 0 ||
+	    view_get(t, a, key_make(a, KEY_NODE, c->node), node_fields, &node, e) < 0)
+		return -1;
+	if (!task.id.n)
+		return err_set(e, ENOENT, "the task has been removed");
+	values = placeholder_values_of(a, &service, &task, &node);
+	s->template_fields = placeholder_fields(a, &values);
+	s->service_labels = service.spec.labels;
+	return 0;
+}
+
 int secret_mounts_fill(const struct node_role *n, struct view_txn *t, struct arena *a,
                        const struct container *c, struct runtime_spec *s, struct err *e)
 {
@@ -31,6 +57,7 @@ int secret_mounts_fill(const struct node_role *n, struct view_txn *t, struct are
 
 	for (size_t i = 0; i < c->secrets.n; i++, m++) {
 		const struct secret_file *f = &c->secrets.v[i];
+		struct secret record = { 0 };
 
 		while (m->kind != MOUNT_SECRET)
 			m++;
@@ -39,7 +66,13 @@ int secret_mounts_fill(const struct node_role *n, struct view_txn *t, struct are
 		     resealed_take(n, a, secret_data_key(a, c->account, f->id, f->revision),
 		                   &m->data, e)))
 			return err_wrap(e, "%s %.*s", secret_noun(f->is_config), STR_ARG(f->name));
+		if (view_get(t, a, secret_key(a, c->account, f->id), secret_fields, &record, e) <
+		            0 ||
+		    (record.is_template && !s->template_fields.n &&
+		     template_context_fill(t, a, c, s, e)))
+			return -1;
 		m->sealed = !f->is_config;
+		m->is_template = record.is_template;
 	}
 	return 0;
 }

@@ -1,13 +1,12 @@
-/* The plain text of a spec's sealed mounts, for as long as its start takes. */
+/* The plain text of a spec's sealed mounts and templates, for as long as its start takes. */
 #ifndef RUNTIME_SECRETS_H
 #define RUNTIME_SECRETS_H
 
 #include "runtime/runtime.h"
 
-/* A shared mapping, so that closing it also takes the text from the processes forked meanwhile. */
+/* Shared mappings, so that closing them also takes the text from the processes forked meanwhile. */
 struct opened_secrets {
-	char *p;
-	size_t n;
+	struct str unsealed, rendered;
 };
 
 /* Afterwards the `data` of each mount is plain. Blocks for about 2 ms a secret. */

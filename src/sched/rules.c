@@ -1,5 +1,6 @@
 #include "sched/rules.h"
 
+#include "base/ip.h"
 #include "codec/json.h"
 #include "model/node_kind.h"
 #include "model/vm.h"
@@ -95,6 +96,15 @@ int rules_of(struct arena *a, const struct pairs *labels, const char *label, str
 	return 0;
 }
 
+int constraints_of(struct arena *a, const struct container *c, struct rules *out, struct err *e)
+{
+	if (rules_of(a, &c->config.labels, LABEL_CONSTRAINTS, out, e))
+		return -1;
+	for (size_t i = 0; i < out->n; i++)
+		out->v[i].nocase = c->task.service.n != 0;
+	return 0;
+}
+
 int rules_spent(const struct rules *l, const char *label, struct err *e)
 {
 	if (!l->n || *l->v[0].work >= 0)
@@ -146,10 +156,18 @@ static bool affords(const struct rule *r, size_t work)
 static bool value_is(const struct rule *r, struct str s)
 {
 	if (!r->regex && !r->glob)
-		return str_eq(r->value, s);
+		return r->nocase ? str_eq_nocase(r->value, s) : str_eq(r->value, s);
 	if (!affords(r, r->value.n * s.n))
 		return false;
 	return r->regex ? regex_search(r->regex, s) : str_glob(r->value, s);
+}
+
+static bool address_is(const struct rule *r, const struct node *n)
+{
+	struct cidr subnet;
+	struct ip ip;
+
+	return cidr_or_ip_parse(r->value, &subnet) && ip_parse(node_host(n), &ip) && cidr_has(subnet, ip);
 }
 
 bool rule_meets(const struct rule *r, const struct node *n)
@@ -161,6 +179,8 @@ bool rule_meets(const struct rule *r, const struct node *n)
 		is = value_is(r, n->id) || value_is(r, n->name);
 	else if (str_is(r->key, "node.role"))
 		is = value_is(r, node_is_manager(n) ? STR("manager") : STR("worker"));
+	else if (str_is(r->key, "node.ip"))
+		is = address_is(r, n);
 	else if (str_is(r->key, "kernelversion"))
 		is = value_is(r, n->kernel);
 	else if (str_is(r->key, "operatingsystem"))

@@ -4,7 +4,7 @@
  *     docker run --label 'com.docker.swarm.constraints=["node==n1"]' --label 'com.docker.swarm.affinities=["image==~redis"]' ...
  *
  * KEY==VALUE or KEY!=VALUE; a ~ after the operator makes it soft: a preference. VALUE is exact, with * and ? a glob, between
- * slashes a regular expression (regex.h). Keys of constraints: node (id or name), node.role, a label of the node, kernelversion,
+ * slashes a regular expression (regex.h). Keys of constraints: node (id or name), node.role, node.ip, a label of the node, kernelversion,
  * operatingsystem, architecture. Keys of affinities: container (id, a prefix of it, or name), image, or a label of a
  * container. Only the account's own containers count. Pure; results live in the arena. */
 #ifndef SCHED_RULES_H
@@ -21,7 +21,7 @@
 struct rule {
 	struct str    text, key, value;
 	bool          not_, soft;
-	bool          glob;
+	bool          glob, nocase;                   /* nocase: of an exact value */
 	struct regex *regex;                          /* NULL: exact or glob */
 	int64_t      *work;                           /* what it may do yet, shared by a list's; NULL: as much as they like */
 };
@@ -32,6 +32,9 @@ int rule_parse(struct arena *a, struct str text, struct rule *out, struct err *e
 
 /* Of the labels above; absent ones are no rules. EINVAL: not a JSON list of strings, too many, a bad rule. */
 int rules_of(struct arena *a, const struct pairs *labels, const char *label, struct rules *out, struct err *e);
+
+/* The constraints of a container. Those of a task ignore the case of values, as in Swarm. */
+int constraints_of(struct arena *a, const struct container *c, struct rules *out, struct err *e);
 
 /* Move `constraint:` and `affinity:` entries from the environment to the labels, and check all of them. */
 int rules_take(struct arena *a, struct container_config *c, struct err *e);

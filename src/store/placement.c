@@ -9,6 +9,7 @@
 #include "model/share.h"
 #include "sched/place.h"
 #include "sched/rules.h"
+#include "sched/spread.h"
 #include "store/cmd.h"
 #include "store/image_choice.h"
 #include "store/ledger.h"
@@ -16,6 +17,7 @@
 #include "store/node_volume.h"
 #include "store/pool.h"
 #include "store/project.h"
+#include "store/service/endpoint.h"
 #include "store/service/rebalance.h"
 #include "store/service/service.h"
 #include "store/sites.h"
@@ -228,6 +230,7 @@ struct search {
 	struct strs         used_before;              /* nodes that have files of its volumes with scope=node */
 	bool                drawn;                    /* it has a named volume that is not shared, which counts for more than spreading */
 	struct strs         full;                     /* nodes with as many of its service's tasks as that allows */
+	struct strs         port_taken;               /* nodes where another service has one of its service's host ports */
 	struct str          closed;                   /* after a refusal: a drained or lost node that would take it otherwise */
 	const struct container *replaced;             /* it comes from a lost node; else NULL */
 	struct pool         pool;                     /* of its own address, if it has one */
@@ -239,6 +242,7 @@ struct search {
 	struct sibling     *siblings;                 /* sorted by node */
 	size_t              nsiblings;
 	struct strs         copies;                   /* the node of each other copy of its Compose service */
+	struct spread       spread;                   /* those copies by the labels of their nodes */
 	struct place_choice choice;
 	struct place_tally  tally;
 	bool                in_full;                  /* this walk meets those that take it in full */
@@ -430,6 +434,8 @@ static enum place_why why(struct search *s, const struct node_room *n, int64_t *
 		return PLACE_CONSTRAINT;
 	if (strs_has(&s->full, n->node))
 		return PLACE_REPLICAS;
+	if (strs_has(&s->port_taken, n->node))
+		return PLACE_PORT;
 	if (s->pool.id.n && !pool_reaches(s->c, &s->pool, n->node))
 		return PLACE_POOL;
 	rules = by_rules(s, n->node, liking);
@@ -445,14 +451,26 @@ static bool starts_sooner(struct search *s, const struct node_room *n)
 	       txn_has(s->c->t, key_make(s->c->a, "H", n->node, s->replaced->account, image_choice_for(s->c, &s->images, n->node)->id));
 }
 
+/* They are read only for a container with placement preferences. */
+static struct pairs spread_labels(struct search *s, struct arena *a, struct str node)
+{
+	struct node n = { 0 };
+
+	if (s->spread.labels.n && txn_get(s->c->t, a, key_make(a, KEY_NODE, node, STR_NONE, STR_NONE), node_fields, &n, s->e) < 0)
+		s->failed = true;
+	return n.labels;
+}
+
 /* One soft rule outweighs any number of copies of the service, and one copy outweighs the image. */
 static int64_t score(struct search *s, const struct node_room *n, int64_t liking)
 {
-	int64_t copies = 0;
+	auto_arena a = ARENA_INIT;
+	struct pairs labels = spread_labels(s, &a, n->node);
+	size_t copies = 0;
 
 	for (size_t i = 0; i < s->copies.n; i++)
 		copies += str_eq(s->copies.v[i], n->node);
-	return 2 * (liking * ((int64_t)s->copies.n + 1) - copies) + starts_sooner(s, n);
+	return 2 * (liking * SPREAD_CROWDING_LIMIT - spread_crowding(&s->spread, &labels, copies)) + starts_sooner(s, n);
 }
 
 static int offer(struct search *s, struct str id)
@@ -561,7 +579,8 @@ static int apply_preferences(struct search *s, const struct container *ct, struc
 	} else if (ct->task.id.n && task_full_nodes(s->c, ct, &s->full, e)) {
 		return -1;
 	}
-	if (service_nodes(s->c, ct, &copies, e))
+	if (service_nodes(s->c, ct, &copies, e) ||
+	    (ct->task.service.n && service_ports_taken_on(s->c, ct->account, ct->task.service, &s->port_taken, e)))
 		return -1;
 	for (size_t i = 0; i < s->shared_homes.n && !copies.n; i++)
 		strs_add(s->c->a, &s->homes, s->shared_homes.v[i]);
@@ -572,9 +591,21 @@ static int apply_preferences(struct search *s, const struct container *ct, struc
 		return -1;
 	if (copies.n && !s->choice.found) {
 		s->copies = copies;
+		s->spread.labels = pairs_value(&ct->config.labels, LABEL_SPREAD);
 		s->choice.liking_counts = true;
 	}
-	return 0;
+	for (size_t i = 0; s->spread.labels.n && i < copies.n; i++) {
+		auto_arena a = ARENA_INIT;
+		struct pairs labels = spread_labels(s, &a, copies.v[i]);
+
+		spread_add(&s->spread, &labels);
+	}
+	return s->failed ? -1 : 0;
+}
+
+static void search_release(struct search *s)
+{
+	map_release(&s->spread.copies);
 }
 
 /* Adds to the refusal of a task what would let it run. */
@@ -597,11 +628,11 @@ static int add_remedy(struct search *s, struct err *e)
 
 static int choose(struct command_env *c, struct container *ct, bool may_serve, struct err *e)
 {
-	struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .may_serve = may_serve, .e = e };
+	__attribute__((cleanup(search_release))) struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .may_serve = may_serve, .e = e };
 
 	if ((ct->own.pool.n && pool_load(c, ct->own.pool, &s.pool, e)) || image_choice_load(c, ct, &s.images, e))
 		return -1;
-	if (pins(&s, ct, e) || rules_of(c->a, &ct->config.labels, LABEL_CONSTRAINTS, &s.constraints, e) || affinities(&s, ct, e) ||
+	if (pins(&s, ct, e) || constraints_of(c->a, ct, &s.constraints, e) || affinities(&s, ct, e) ||
 	    txn_scan(c->t, key_prefix(c->a, "S", ct->account, STR_NONE), STR_NONE, sibling_one, &s, e) < 0)
 		return -1;
 	for (size_t i = 0; i < s.constraints.n; i++)

@@ -55,10 +55,11 @@ containers_work() {
 
 secrets_are_sealed_again() {
 	echo whisper | ann secret create word -
+	printf '{{.Node.Hostname}} {{secret "word"}}' | ann secret create --template-driver golang greeting -
 	ann service create -q --no-resolve-image --name each --mode global-job --constraint node.role==worker \
-		--secret word bb:1 cat /run/secrets/word
-	is "$(ann service logs --raw each | xargs)" "whisper whisper"
-	is "$(ann node ls --format '{{.Hostname}}={{.ManagerStatus}}' | sort | xargs)" "n1=Reachable n2= n3="
+		--secret word --secret greeting bb:1 cat /run/secrets/greeting
+	is "$(ann service logs --raw each | sort | xargs)" "n2 whisper n3 whisper"
+	is "$(ann node ls --format '{{.Hostname}}={{.ManagerStatus}}' | sort | xargs)" "n1=Leader n2= n3="
 	ann service rm each
 }
 

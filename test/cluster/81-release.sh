@@ -30,6 +30,13 @@ worker_and_stack_return() {
 	stack_is_served
 }
 
+the_same_stack_file_changes_nothing() {
+	local before
+	before=$(client ann docker service inspect shop_{front,store})
+	stack_deploy
+	diff <(echo "$before") <(client ann docker service inspect shop_{front,store})
+}
+
 data_directory_opens() { # COMMIT
 	unpack "$1" && fixture_serve
 	since_bca0cb5 worker_and_stack_return
@@ -64,6 +71,7 @@ test_the_backup_of_cdd0c31_opens_whole() {
 
 test_the_data_and_interface_of_bca0cb5_are_whole() {
 	data_directory_opens bca0cb5
+	the_same_stack_file_changes_nothing
 	diff "$FIXTURES/objects" <(object_contents)
 }
 

@@ -21,14 +21,9 @@ site() { # NAME [CURL FLAG...]: the certificate may have expired, so site_conten
 
 door_open() { admin system add "$(door_image)" && admin door enable "$@"; }
 
-populate_stack() {
-	mkdir -p "$C/site/data"
-	musl-gcc -static -Os -s -o "$C/site/site" test/compat/site.c
-	tar -C "$C/site" -c . | client ann docker import - site
+stack_deploy() {
 	echo "in the secret" >"$C/word"
 	echo "in the config" >"$C/settings"
-	echo "in the shared volume" >"$C/row"
-	admin account domain add ann example.test
 	client ann docker stack deploy --detach --resolve-image never -c - shop <<END
 version: "3.8"
 services:
@@ -55,6 +50,15 @@ volumes: {rows: {driver: tritonnfs}}
 secrets: {word: {file: $C/word}}
 configs: {settings: {file: $C/settings}}
 END
+}
+
+populate_stack() {
+	mkdir -p "$C/site/data"
+	musl-gcc -static -Os -s -o "$C/site/site" test/compat/site.c
+	tar -C "$C/site" -c . | client ann docker import - site
+	echo "in the shared volume" >"$C/row"
+	admin account domain add ann example.test
+	stack_deploy
 	until_ok 20 task_of store
 	client ann docker cp "$C/row" "$(task_of store):/data/"
 }

@@ -126,7 +126,7 @@ test_options_of_networks() {
 	is "$(docker network ls -q -f name=^net)" ""
 	docker network rm optnet >/dev/null
 	docker network rm --force optnet
-	for option in "--config-only" "--config-from x" "--scope swarm" "--ipv4=false" "--ingress"; do
+	for option in "--config-only" "--config-from x" "--scope global" "--ipv4=false" "--ingress"; do
 		refused " supported" docker network create $option refused
 	done
 	refused "could not find plugin nosuch" docker network create --ipam-driver nosuch refused

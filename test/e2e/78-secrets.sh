@@ -69,7 +69,7 @@ test_a_secret_is_a_file_in_memory_and_nowhere_else() {
 	echo >>"$TMP/large"
 	refused "1 to 512000" docker secret create larger "$TMP/large"
 	refused "invalid secret name" docker secret create a/b README.md
-	refused "not supported" docker config create --template-driver golang template README.md
+	refused "only template driver" docker config create --template-driver jinja template README.md
 	refused "a mount's too" service_run --secret large --mount type=tmpfs,dst=/run/secrets/large busybox true
 	refused "at most 2 MiB" service_run --secret=src=large,target={1,2,3,4,5} busybox true
 	docker service rm app
@@ -144,6 +144,16 @@ test_a_user_needs_a_right_to_use_a_secret() {
 	signed_request POST /policies/ci '{"rules":["CAN *machine* *","CAN *service *","CAN list* *","CAN usesecret /me/secrets/ours"]}'
 	"${user[@]}" "${create[@]}" --secret ours busybox true
 	refused "may not usesecret" "${user[@]}" "${create[@]}" --secret theirs busybox true
+	echo '{{.Task.Slot}}' | docker config create --template-driver golang page -
+	docker "${create[@]}" --config page --secret ours busybox true
+	signed_request POST /policies/ci '{"rules":["CAN *machine* *","CAN *service* *","CAN list* *","CAN usesecret /me/secrets/ours"]}'
+	rewrite_page() {
+		echo '{"version": "3.8", "configs": {"page": {"name": "page", "file": "README.md", "template_driver": "golang"}}}' |
+			"${user[@]}" stack deploy -d -c - pages
+	}
+	rewrite_page
+	docker "${create[@]}" --config page --secret theirs busybox true
+	refused "may not usesecret" rewrite_page
 	"$TRITON" account domain add me example.test --run-dir "$RUN"
 	create+=(-l triton.http.host=example.test)
 	"${user[@]}" "${create[@]}" -l triton.http.certificate=ours busybox true

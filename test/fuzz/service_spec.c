@@ -19,7 +19,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	if (service_decode(&a, str_make(p, n), &q, &e))
 		return 0;
 	service_encode(&a, &q);
-	if (json_check(service_with_defaults(&a, &q.spec).json, &e))
+	if (json_check(service_read_back(&a, &q.spec, true).json, &e))
 		abort();
 	if (q.spec.json.json.n <= SERVICE_SPEC_MAX &&
 	    (service_decode(&a, q.spec.json.json, &again, &e) || again.spec.mode != q.spec.mode ||

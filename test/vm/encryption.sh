@@ -310,3 +310,11 @@ test_a_node_that_stops_leaves_nothing() {
 	until_ok 20 test ! -e "/proc/$pid"
 	is "$(on 2 ip -o link show type wireguard; on 2 ip rule show priority 74; on 2 nft list tables)" ""
 }
+
+test_an_encrypted_network_is_accepted_while_the_nodes_encrypt() {
+	rack
+	docker_at 1 network create -d overlay -o encrypted safe
+	docker_at 1 network rm safe
+	switch off
+	has "$(docker_at 1 network create -d overlay -o encrypted safe 2>&1 || true)" "set encryption on"
+}

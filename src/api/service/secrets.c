@@ -3,6 +3,7 @@
 #include "api/auth/resource.h"
 #include "api/service/secret_files.h"
 #include "base/version.h"
+#include "model/template.h"
 
 #include <errno.h>
 
@@ -22,10 +23,56 @@ static int bytes_prepare(struct req *r, struct secret_put *put, struct str plain
 	return rc;
 }
 
+static int file_authorize(struct req *r, const struct secret_file *f, struct err *e)
+{
+	return resource_authorize(r, f->is_config ? "getserviceconfig" : "usesecret",
+	                          str_of(secret_collection(f->is_config)), f->id, e);
+}
+
+/* A new text of a template can print every file of the services that have it, so a user needs the
+ * same rights to those as for an update of these services. */
+static int neighbours_authorize(struct req *r, struct str id, struct err *e)
+{
+	struct {
+		struct task_template *v;
+		size_t n;
+	} all = { 0 };
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) ||
+	    view_list(&t, &r->arena, key_prefix(&r->arena, KEY_TASK_TEMPLATE, who(r)->login),
+	              task_template_fields, sizeof *all.v, &all, e))
+		return -1;
+	view_end(&t);
+	for (size_t i = 0; i < all.n; i++) {
+		const struct secret_files *files = &all.v[i].container.secrets;
+		bool has_it = false;
+
+		for (size_t k = 0; k < files->n; k++)
+			has_it |= str_eq(files->v[k].id, id);
+		for (size_t k = 0; has_it && k < files->n; k++)
+			if (!str_eq(files->v[k].id, id) && file_authorize(r, &files->v[k], e) &&
+			    e->code != ENOENT)
+				return -1;
+	}
+	return 0;
+}
+
+static int template_prepare(struct req *r, const struct secret_put *put, struct str plain,
+                            struct err *e)
+{
+	if (template_check_file(plain, e))
+		return err_wrap(e, "%s %.*s", secret_noun(put->is_config), STR_ARG(put->name));
+	if (records_need(r, RECORDS_STACKS, "a template", e))
+		return -1;
+	return put->id.n && who(r)->user.n ? neighbours_authorize(r, put->id, e) : 0;
+}
+
 int api_secret_put(struct req *r, struct secret_put *put, struct str plain, struct str *id,
                    struct err *e)
 {
 	const char *noun = secret_noun(put->is_config);
+	int most = secret_bytes_max(put->is_config);
 	struct by_id done = { 0 };
 
 	if (!secret_name_is_valid(put->name))
@@ -34,9 +81,13 @@ int api_secret_put(struct req *r, struct secret_put *put, struct str plain, stru
 			"invalid %s name \"%.*s\": use up to %d letters, digits, \"-\", \"_\" "
 			"and \".\", with a letter or digit at each end",
 			noun, STR_ARG(str_head(put->name, SECRET_NAME_MAX)), SECRET_NAME_MAX);
-	if (plain.n > SECRET_BYTES_MAX || (!plain.n && !put->id.n))
+	if (plain.n > (size_t)most || (!plain.n && !put->id.n))
 		return err_set(e, EINVAL, "%s %.*s has %zu bytes; it must have 1 to %d", noun,
-		               STR_ARG(put->name), plain.n, SECRET_BYTES_MAX);
+		               STR_ARG(put->name), plain.n, most);
+	if ((plain.n > SECRET_BYTES_MAX &&
+	     records_need(r, RECORDS_STACKS, "so large a config", e)) ||
+	    (plain.n && put->is_template && template_prepare(r, put, plain, e)))
+		return -1;
 	if (records_need(r, RECORDS_SECRETS, put->is_config ? "a config" : "a secret", e) ||
 	    (plain.n && bytes_prepare(r, put, plain, e)) ||
 	    api_command(r, CMD_SECRET_PUT, secret_put_fields, put, by_id_fields, &done, e))
@@ -72,8 +123,7 @@ static int file_resolve(struct req *r, struct secret_file *f, struct err *e)
 	view_end(&t);
 	f->id = s.id;
 	f->name = s.name;
-	return resource_authorize(r, f->is_config ? "getserviceconfig" : "usesecret",
-	                          str_of(secret_collection(f->is_config)), s.id, e);
+	return file_authorize(r, f, e);
 }
 
 int secret_files_plan(struct req *r, const struct service_request *q, struct container *c,

@@ -281,7 +281,7 @@ static int container_plan(struct req *r, struct service_request *q, struct conta
 		if (volumes_authorize(r, given.v[i].source, e))
 			return -1;
 	}
-	q->create.config.hostname = placeholders_as(a, hostname, STR("x"));
+	q->create.config.hostname = q->hostname;
 	if (api_container_plan(r, STR_NONE, STR_NONE, &q->create, &plan, e))
 		return -1;
 	*out = plan.c;
@@ -410,6 +410,7 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 		q->spec.name =
 			old ? old->spec.name : arena_printf(a, "service_%s", rand_hex(a, 8).p);
 	if (records_need(r, RECORDS_SERVICES, "a service", e) || schedule_read(r, q, e) ||
+	    (q->novelty && records_need(r, RECORDS_STACKS, q->novelty, e)) ||
 	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
 	    networks_resolve(r, old, q, &by_name, e) || role_constraint_relax(r, q, e))
 		return -1;

@@ -11,6 +11,8 @@
 #define DEFAULT_NS INT64_C(5000000000) /* of the monitor period and the restart delay */
 #define PORTS_MAX  128
 
+#define ORDER_IS_DEFAULT "OrderIsDefault" /* see policy_defaults() */
+
 struct spec_json {
 	struct str name;
 	struct pairs labels;
@@ -34,6 +36,14 @@ static const struct field attachment_fields[] = {
 	FIELD(0, network_attachment, driver_opts, "DriverOpts", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
+
+static struct raw encoded(struct arena *a, const struct field *f, const void *in)
+{
+	auto_buf b = BUF_INIT(SIZE_MAX);
+
+	json_encode(&b, f, in);
+	return (struct raw){ arena_str(a, buf_as_str(&b)) };
+}
 
 /* The index of `word` in `words`, which ends with NULL; 0 for an empty one. */
 static int choice(const char *what, struct str word, const char *const *words, int64_t *out,
@@ -115,24 +125,26 @@ static const char *const orders[] = { "stop-first", "start-first", NULL };
 struct policy_json {
 	struct update_policy policy;
 	struct str action, order;
+	bool order_is_default;
 };
 static const struct field policy_fields[] = {
 	FIELD(0, policy_json, policy.parallelism, "Parallelism", 0),
 	FIELD(0, policy_json, policy.delay_ns, "Delay", FIELD_OMIT_EMPTY),
-	FIELD(0, policy_json, action, "FailureAction", 0),
-	FIELD(0, policy_json, policy.monitor_ns, "Monitor", 0),
+	FIELD(0, policy_json, action, "FailureAction", FIELD_OMIT_EMPTY),
+	FIELD(0, policy_json, policy.monitor_ns, "Monitor", FIELD_OMIT_EMPTY),
 	FIELD(0, policy_json, policy.max_failure_ratio, "MaxFailureRatio", 0),
-	FIELD(0, policy_json, order, "Order", 0),
+	FIELD(0, policy_json, order, "Order", FIELD_OMIT_EMPTY),
+	FIELD(0, policy_json, order_is_default, ORDER_IS_DEFAULT, FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
-static int policy_decode(struct arena *a, struct raw json, bool may_overlap,
+static int policy_decode(struct arena *a, struct raw *json, bool may_overlap,
                          struct update_policy *out, struct err *e)
 {
 	struct policy_json j = { .policy.parallelism = 1 };
 	int64_t order;
 
-	if (spec_part_decode(a, json, policy_fields, &j, e) ||
+	if (spec_part_decode(a, *json, policy_fields, &j, e) ||
 	    choice("failure action", j.action, actions, &j.policy.failure_action, e) ||
 	    choice("order", j.order, orders, &order, e) ||
 	    spec_span_check("Delay", j.policy.delay_ns, e) ||
@@ -142,25 +154,15 @@ static int policy_decode(struct arena *a, struct raw json, bool may_overlap,
 		return err_set(e, EINVAL, "Parallelism cannot be negative");
 	if (!(j.policy.max_failure_ratio >= 0 && j.policy.max_failure_ratio <= 1))
 		return err_set(e, EINVAL, "MaxFailureRatio must be between 0 and 1");
+	if (j.order_is_default) {
+		j.order = order ? STR_NONE : j.order; /* unless the client has changed it */
+		j.order_is_default = false;
+		*json = encoded(a, policy_fields, &j);
+	}
 	*out = j.policy;
 	out->monitor_ns = out->monitor_ns ?: DEFAULT_NS;
 	out->start_first = j.order.n ? order : may_overlap;
 	return 0;
-}
-
-static struct raw encoded(struct arena *a, const struct field *f, const void *in)
-{
-	auto_buf b = BUF_INIT(SIZE_MAX);
-
-	json_encode(&b, f, in);
-	return (struct raw){ arena_str(a, buf_as_str(&b)) };
-}
-
-static struct raw policy_encode(struct arena *a, const struct update_policy *p)
-{
-	return encoded(a, policy_fields,
-	               &(struct policy_json){ *p, str_of(actions[p->failure_action]),
-	                                      str_of(orders[p->start_first]) });
 }
 
 struct restart_json {
@@ -301,9 +303,9 @@ int service_decode(struct arena *a, struct str body, struct service_request *q, 
 	if (raw_given(networks) && json_decode_list(a, networks.json, attachment_fields,
 	                                            sizeof *q->networks.v, &q->networks, e))
 		return -1;
-	if (policy_decode(a, j.update, may_overlap(q), &q->spec.update, e))
+	if (policy_decode(a, &q->update, may_overlap(q), &q->spec.update, e))
 		return err_wrap(e, "UpdateConfig");
-	if (policy_decode(a, j.rollback, may_overlap(q), &q->spec.rollback, e))
+	if (policy_decode(a, &q->rollback, may_overlap(q), &q->spec.rollback, e))
 		return err_wrap(e, "RollbackConfig");
 	if (q->spec.rollback.failure_action == ON_FAILURE_ROLLBACK)
 		return err_set(e, EINVAL,
@@ -344,13 +346,99 @@ struct raw service_encode(struct arena *a, struct service_request *q)
 	return j.task;
 }
 
-struct raw service_with_defaults(struct arena *a, const struct service_spec *spec)
+/* --- reading back --- */
+
+static struct pairs members_of(struct arena *a, struct str object)
 {
+	struct json_reader r = json_reader_of(a, object);
+	struct pairs all = { 0 };
+	struct str name, value;
+
+	json_enter_object(&r);
+	while (json_next_member(&r, &name) && json_read_raw(&r, &value))
+		pairs_add(a, &all, name, value);
+	return all;
+}
+
+/* Gives `object` the members of `defaults` that it lacks, and leaves out what is null or an empty
+ * list of networks, as Swarm does. An object that is missing is added only with `whole`. */
+static struct str filled(struct arena *a, struct str object, struct str defaults, bool whole)
+{
+	struct pairs all = members_of(a, object), usual = members_of(a, defaults);
+	auto_buf b = BUF_INIT(SIZE_MAX);
+
+	for (const struct pair *d = usual.v; d < usual.v + usual.n; d++) {
+		struct str fallback = whole || d->val.p[0] != '{' ? d->val : STR("null");
+		struct pair *m = NULL;
+
+		for (size_t i = 0; i < all.n; i++)
+			if (str_eq_nocase(all.v[i].key, d->key))
+				m = &all.v[i];
+		if (!m)
+			pairs_add(a, &all, d->key, fallback);
+		else if (str_is(m->val, "null") || str_is(m->val, "\"\""))
+			m->val = fallback;
+		else if (m->val.p[0] == '{' && d->val.p[0] == '{')
+			m->val = filled(a, m->val, d->val, whole);
+	}
+	for (const struct pair *m = all.v; m < all.v + all.n; m++) {
+		if (str_is(m->val, "null") ||
+		    (str_is(m->key, "Networks") && !raw_given((struct raw){ m->val })))
+			continue;
+		buf_puts(&b, b.n ? "," : "");
+		json_quote(&b, m->key);
+		buf_printf(&b, ":%.*s", STR_ARG(m->val));
+	}
+	return arena_printf(a, "{%.*s}", STR_ARG(buf_as_str(&b)));
+}
+
+/* Clients write back what they read, and the default start-first must not stay when the service
+ * gets a volume. So it is shown only with insertDefaults, and with a mark that policy_decode()
+ * heeds. */
+static struct str policy_defaults(struct arena *a, const struct update_policy *p, struct raw given,
+                                  bool inserted)
+{
+	const char *order = "\"stop-first\"";
+	struct policy_json j = { 0 };
+
+	spec_part_decode(a, given, policy_fields, &j, NULL);
+	if (p->start_first)
+		order = inserted && !j.order.n ? "\"start-first\",\"" ORDER_IS_DEFAULT "\":true"
+		                               : "null";
+	return json_format(a,
+	                   "{'Parallelism':1,'FailureAction':'pause','MaxFailureRatio':0,"
+	                   "'Monitor':%s,'Order':%s}",
+	                   inserted ? arena_printf(a, "%lld", (long long)DEFAULT_NS).p : "null",
+	                   order);
+}
+
+struct raw service_read_back(struct arena *a, const struct service_spec *spec, bool inserted)
+{
+	struct str json = spec->json.json;
 	struct spec_json j = { 0 };
 
-	if (json_decode(a, spec->json.json, spec_json_fields, &j, NULL) || mode_is_job(spec->mode))
+	if (json_decode(a, json, spec_json_fields, &j, NULL))
 		return spec->json;
-	j.update = policy_encode(a, &spec->update);
-	j.rollback = policy_encode(a, &spec->rollback);
-	return encoded(a, spec_json_fields, &j);
+	if (inserted)
+		json = filled(
+			a, json,
+			json_format(a,
+		                    "{'TaskTemplate':{'ContainerSpec':{'StopGracePeriod':%lld,"
+		                    "'DNSConfig':{}},'Resources':{},'Placement':{},"
+		                    "'RestartPolicy':{'Delay':%lld}}}",
+		                    (long long)TASK_GRACE_NS, (long long)DEFAULT_NS),
+			true);
+	if (inserted && !mode_is_job(spec->mode))
+		json = filled(a, json, json_format(a, "{'UpdateConfig':{},'RollbackConfig':{}}"),
+		              true);
+	return (struct raw){ filled(
+		a, json,
+		json_format(
+			a,
+			"{'TaskTemplate':{'ContainerSpec':{},'ForceUpdate':0,'Runtime':'container',"
+			"'RestartPolicy':{'Condition':'any','MaxAttempts':0}},"
+			"'UpdateConfig':%.*s,'RollbackConfig':%.*s}",
+			STR_ARG(policy_defaults(a, &spec->update, j.update, inserted)),
+			STR_ARG(policy_defaults(a, &spec->rollback, j.rollback, inserted))),
+		false) };
 }

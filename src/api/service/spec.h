@@ -6,6 +6,7 @@
 #define API_SERVICE_SPEC_H
 
 #include "api/create.h"
+#include "base/clock.h"
 #include "model/service.h"
 
 struct network_attachment {
@@ -22,6 +23,8 @@ struct network_attachments {
 #define ONLY_MANAGERS "constraint:node.role==manager"
 #define ONLY_WORKERS  "constraint:node.role==worker"
 
+#define TASK_GRACE_NS (10 * NS_PER_SECOND) /* the default */
+
 struct service_request {
 	struct service_spec spec;     /* but for json, template and networks */
 	struct create_request create; /* but for its networks; with placeholders */
@@ -29,6 +32,8 @@ struct service_request {
 	int64_t force;                               /* ForceUpdate */
 	struct raw secrets, configs;                 /* of the ContainerSpec */
 	struct raw task, update, rollback, endpoint; /* as sent */
+	struct str hostname;                         /* as some task could have it */
+	const char *novelty;                         /* a part that needs RECORDS_STACKS, or NULL */
 };
 
 /* EINVAL, ENOTSUP; EFBIG beyond SERVICE_SPEC_MAX. An empty name stays empty. */
@@ -38,7 +43,8 @@ int service_decode(struct arena *a, struct str body, struct service_request *out
  * TaskSpec in it. */
 struct raw service_encode(struct arena *a, struct service_request *q);
 
-/* spec->json with the policies that apply where it names none. */
-struct raw service_with_defaults(struct arena *a, const struct service_spec *spec);
+/* spec->json as Swarm returns it, which decodes to the same service. `inserted`: as with
+ * insertDefaults. */
+struct raw service_read_back(struct arena *a, const struct service_spec *spec, bool inserted);
 
 #endif

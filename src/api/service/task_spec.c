@@ -1,16 +1,17 @@
 #include "api/service/task_spec.h"
 
 #include "base/clock.h"
+#include "base/ip.h"
 #include "codec/base64.h"
 #include "codec/json_format.h"
-#include "model/placeholder.h"
+#include "model/template.h"
 #include "sched/rules.h"
+#include "sched/spread.h"
 
 #include <errno.h>
 
 #define SHOWN(s)       STR_ARG(str_head(s, 100))
 #define SPAN_MAX_DAYS  3650
-#define GRACE_S        10
 #define DEFAULT_MEMORY (INT64_C(1) << 30) /* of PACKAGE_DEFAULT */
 
 bool spec_part_is_set(struct raw part)
@@ -38,6 +39,8 @@ struct task_json {
 	struct raw container, resources, placement, log, plugin, attachment;
 	struct str runtime;
 	int64_t force;
+	struct template_context context;
+	const char *novelty;
 
 	struct raw health, dns, privileges, mounts, ulimits, secrets, configs;
 	struct strs hosts;
@@ -220,7 +223,7 @@ static int mounts_decode(struct arena *a, struct task_json *j, bool global, stru
 	if (json_decode(a, both, host_config_fields, &j->create.host, e))
 		return -1;
 	for (size_t i = 0; i < j->create.host.mounts.n; i++) {
-		const struct mount_request *m = &j->create.host.mounts.v[i];
+		struct mount_request *m = &j->create.host.mounts.v[i];
 
 		if (str_is(m->type, "cluster"))
 			return unsupported("cluster volumes are", e);
@@ -228,13 +231,28 @@ static int mounts_decode(struct arena *a, struct task_json *j, bool global, stru
 		    (!str_is(m->type, "volume") && str_contains(m->source, "{{")))
 			return unsupported("in a mount, placeholders outside a volume's name are",
 			                   e);
+		/* Only plain fields remain, so that it is known which volumes a name can mean. */
+		if (!placeholders_are_plain(m->source) &&
+		    template_render(a, &m->source, &j->context, e))
+			return err_wrap(e, "the volume of %.*s", SHOWN(m->target));
+		if (!placeholders_are_plain(m->source))
+			return unsupported("in a volume's name, a template within a value is", e);
 		if (!global && str_contains(m->source, ".Node."))
 			return unsupported("in a replicated service, .Node in a volume's name is",
 			                   e);
-		if (placeholders_check(m->source, e))
-			return -1;
 	}
 	return 0;
+}
+
+/* NAME of "node.labels.NAME". A node has no labels of its engine besides. */
+static struct str label_of(struct str key)
+{
+	static const struct str prefixes[] = { STR("node.labels."), STR("engine.labels.") };
+
+	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
+		if (str_eq_nocase(str_head(key, prefixes[i].n), prefixes[i]))
+			return str_drop(key, prefixes[i].n);
+	return STR_NONE;
 }
 
 /* Swarm's constraint as one of sched/rules.h; nothing if every node meets it. */
@@ -244,8 +262,10 @@ static int constraint_convert(struct arena *a, struct task_json *j, struct str t
 		{ STR("node.id"), STR("node") },
 		{ STR("node.hostname"), STR("node") },
 		{ STR("node.platform.arch"), STR("architecture") },
+		{ STR("node.ip"), STR("node.ip") },
 	};
-	struct str key = STR_NONE;
+	struct cidr subnet;
+	struct str key;
 	struct rule r;
 
 	if (rule_parse(a, text, &r, e))
@@ -262,20 +282,69 @@ static int constraint_convert(struct arena *a, struct task_json *j, struct str t
 		               ? 0
 		               : err_set(e, EINVAL, "no node meets \"%.*s\": all run Linux",
 		                         SHOWN(text));
+	key = label_of(r.key);
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
 		if (str_eq_nocase(r.key, keys[i].key))
 			key = keys[i].val;
-	if (str_starts(r.key, STR("node.labels.")) || str_starts(r.key, STR("engine.labels.")))
-		key = str_drop(r.key, (size_t)str_find_str(r.key, STR(".labels.")) + 8);
+	if (str_eq_nocase(r.key, STR("node.ip"))) {
+		if (!cidr_or_ip_parse(r.value, &subnet))
+			return err_set(e, EINVAL,
+			               "invalid constraint \"%.*s\": give an address or a subnet",
+			               SHOWN(text));
+		j->novelty = "a constraint on node.ip";
+	}
 	if (!key.n)
-		return err_set(
-			e, EINVAL,
-			"invalid constraint \"%.*s\": use node.id, node.hostname, node.role, "
-			"node.platform.os, node.platform.arch or node.labels.NAME",
-			SHOWN(text));
+		return err_set(e, EINVAL,
+		               "invalid constraint \"%.*s\": use node.id, node.hostname, node.ip, "
+		               "node.role, "
+		               "node.platform.os, node.platform.arch or node.labels.NAME",
+		               SHOWN(text));
 	strs_add(a, &j->create.config.env, /* rules_take() finds it there */
 	         arena_printf(a, "constraint:%.*s%s%s%.*s", STR_ARG(key),
 	                      r.not_ ? "!=" : "==", r.soft ? "~" : "", STR_ARG(r.value)));
+	return 0;
+}
+
+struct preference {
+	struct raw spread;
+	struct str descriptor;
+};
+
+static int preferences_decode(struct arena *a, struct task_json *j, struct err *e)
+{
+	static const struct field outer[] = { FIELD(0, preference, spread, "Spread", 0),
+		                              FIELD_END };
+	static const struct field inner[] = {
+		FIELD(0, preference, descriptor, "SpreadDescriptor", 0),
+		FIELD_END,
+	};
+	struct {
+		struct preference *v;
+		size_t n;
+	} all = { 0 };
+	struct strs labels = { 0 };
+
+	if (json_decode_list(a, j->preferences.json, outer, sizeof *all.v, &all, e))
+		return -1;
+	if (all.n > SPREAD_LEVELS_MAX)
+		return err_set(e, EINVAL, "a service has at most %d placement preferences",
+		               SPREAD_LEVELS_MAX);
+	for (struct preference *p = all.v; p < all.v + all.n; p++) {
+		if (spec_part_decode(a, p->spread, inner, p, e))
+			return -1;
+		if (label_of(p->descriptor).n && str_find(p->descriptor, ',') < 0)
+			strs_add(a, &labels, label_of(p->descriptor));
+		else /* Swarm accepts these too, and files have them */
+			strs_add(a, &j->create.warnings,
+			         arena_printf(a,
+			                      "The preference spread=%.*s has no effect; use "
+			                      "node.labels.NAME",
+			                      SHOWN(p->descriptor)));
+	}
+	if (!labels.n)
+		return 0;
+	pairs_set(a, &j->create.config.labels, STR(LABEL_SPREAD), strs_join(a, &labels, ','));
+	j->novelty = "a placement preference";
 	return 0;
 }
 
@@ -291,10 +360,8 @@ static int placement_decode(struct arena *a, struct task_json *j, struct err *e)
 
 	if (spec_part_decode(a, j->placement, fields, j, e))
 		return -1;
-	if (raw_given(j->preferences))
-		return err_set(
-			e, ENOTSUP,
-			"placement preferences are not supported; tasks are spread over all nodes");
+	if (raw_given(j->preferences) && preferences_decode(a, j, e))
+		return -1;
 	if (j->max_replicas < 0)
 		return err_set(e, EINVAL, "MaxReplicas cannot be negative");
 	for (size_t i = 0; i < j->constraints.n; i++)
@@ -309,37 +376,60 @@ static int container_decode(struct arena *a, struct task_json *j, struct err *e)
 
 	if (spec_part_decode(a, j->container, container_json_fields, j, e) ||
 	    spec_part_decode(a, j->dns, dns_fields, j, e) || hosts_convert(a, j, e) ||
-	    privileges_decode(a, j, e) || spec_span_check("StopGracePeriod", j->grace_ns, e) ||
-	    placeholders_check(config->hostname, e))
+	    privileges_decode(a, j, e) || spec_span_check("StopGracePeriod", j->grace_ns, e))
 		return -1;
 	if (!config->image.n)
 		return err_set(e, EINVAL,
 		               "a service needs an image: give TaskTemplate.ContainerSpec.Image");
-	for (size_t i = 0; i < config->env.n; i++)
-		if (placeholders_check(config->env.v[i], e))
-			return -1;
 	config->stop_timeout_json.json = arena_printf(
 		a, "%lld", (long long)((j->grace_ns + NS_PER_SECOND - 1) / NS_PER_SECOND));
+	return 0;
+}
+
+/* They are tried with a word for each field, so that a mistake fails the request, not the tasks. */
+static int templates_try(struct arena *a, struct task_json *j, struct str *hostname, struct err *e)
+{
+	struct container_config sample = j->create.config;
+	struct template_context c = { .labels = j->context.labels, .work = TEMPLATE_SPEC_WORK };
+	bool plain = placeholders_are_plain(sample.hostname);
+
+	for (size_t i = 0; i < j->context.fields.n; i++)
+		pairs_add(a, &c.fields, j->context.fields.v[i].key, STR("x"));
+	for (size_t i = 0; i < sample.env.n; i++)
+		plain = plain && placeholders_are_plain(sample.env.v[i]);
+	if (!plain)
+		j->novelty = "a template with more than plain fields";
+	if (template_render_config(a, &sample, &c, e))
+		return -1;
+	*hostname = str_contains(j->create.config.hostname, "{{") ? sample.hostname
+	                                                          : j->create.config.hostname;
 	return 0;
 }
 
 int task_spec_decode(struct arena *a, struct service_request *q, struct task_spec_parts *parts,
                      struct err *e)
 {
-	struct task_json j = { .grace_ns = GRACE_S * NS_PER_SECOND };
+	struct task_json j = {
+		.grace_ns = TASK_GRACE_NS,
+		.context = { .fields = placeholder_fields(a, NULL),
+		             .labels = q->spec.labels,
+		             .work = TEMPLATE_SPEC_WORK,
+		             .unplaced = true },
+	};
 
 	if (spec_part_decode(a, q->task, task_json_fields, &j, e))
 		return -1;
 	if ((j.runtime.n && !str_is(j.runtime, "container")) || raw_given(j.plugin) ||
 	    raw_given(j.attachment))
 		return unsupported("tasks that are plugins or network attachments are", e);
-	if (container_decode(a, &j, e) || mounts_decode(a, &j, mode_is_global(q->spec.mode), e) ||
-	    resources_decode(a, &j, e) || placement_decode(a, &j, e) ||
-	    spec_part_decode(a, j.log, log_fields, &j, e))
+	if (container_decode(a, &j, e) || templates_try(a, &j, &q->hostname, e) ||
+	    mounts_decode(a, &j, mode_is_global(q->spec.mode), e) || resources_decode(a, &j, e) ||
+	    placement_decode(a, &j, e) || spec_part_decode(a, j.log, log_fields, &j, e))
 		return -1;
 	*parts = j.parts;
 	q->create = j.create;
 	q->force = j.force;
+	q->novelty = j.novelty;
 	q->secrets = j.secrets;
 	q->configs = j.configs;
 	q->spec.grace_ns = j.grace_ns;

@@ -60,6 +60,7 @@ static int create(struct command_env *c, const struct secret_put *q, struct secr
 		.account = c->account,
 		.name = q->name,
 		.is_config = q->is_config,
+		.is_template = q->is_template,
 		.created = { c->now_ns },
 	};
 	return 0;
@@ -73,6 +74,10 @@ static int update(struct command_env *c, const struct secret_put *q, struct secr
 	if (!str_eq(q->name, s->name) || q->is_config != s->is_config)
 		return err_set(e, EINVAL, "%s %.*s cannot be renamed", secret_noun(s->is_config),
 		               STR_ARG(s->name));
+	if ((q->bytes.n || q->is_template) && q->is_template != s->is_template)
+		return err_set(e, EINVAL,
+		               "the template driver of %s %.*s cannot change; use a new name",
+		               secret_noun(s->is_config), STR_ARG(s->name));
 	if (q->version != s->version)
 		return err_set(e, EBUSY, "update out of sequence: %s %.*s has changed; try again",
 		               secret_noun(s->is_config), STR_ARG(s->name));
@@ -85,7 +90,7 @@ static int revision_add(struct command_env *c, const struct secret_put *q, struc
 	s->revision++;
 	s->fingerprint = q->fingerprint;
 	s->size = (int64_t)(s->is_config ? q->bytes.n : sealed_size(q->bytes));
-	if (s->size <= 0 || s->size > SECRET_BYTES_MAX)
+	if (s->size <= 0 || s->size > secret_bytes_max(s->is_config))
 		return err_set(e, EINVAL, "malformed data of a %s", secret_noun(s->is_config));
 	return txn_put(c->t, secret_data_key(c->a, s->account, s->id, s->revision),
 	               secret_data_fields, &(struct secret_data){ q->bytes }, e);

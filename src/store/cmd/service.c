@@ -164,6 +164,18 @@ static int advance(struct command_env *c, struct service *s, struct err *e)
 	return s->version == version ? 0 : volumes_follow(c, &change, e);
 }
 
+/* Then the version stays, and so does the spec to which a rollback returns. A job without a
+ * schedule runs again, and an update that has paused or rolled back is judged anew. */
+static bool changes_nothing(struct command_env *c, const struct service *s,
+                            const struct service_put *q)
+{
+	return !q->rollback && (!mode_is_job(s->spec.mode) || s->spec.schedule.n) &&
+	       (s->status.state == UPDATE_NONE || s->status.state == UPDATE_COMPLETED) &&
+	       str_eq(rec_encode_arena(c->a, service_spec_fields, &s->spec),
+	              rec_encode_arena(c->a, service_spec_fields, &q->spec));
+}
+
+/* Returns 1 if the service is as it was. */
 static int update(struct command_env *c, const struct service_put *q, struct service *s,
                   struct mount_points *before, struct err *e)
 {
@@ -185,6 +197,8 @@ static int update(struct command_env *c, const struct service_put *q, struct ser
 		return err_set(e, ENOTSUP, "renaming services is not supported");
 	if (next.mode != s->spec.mode)
 		return err_set(e, ENOTSUP, "service mode change is not allowed");
+	if (changes_nothing(c, s, q))
+		return 1;
 	if (!q->rollback && service_rolls_for_secret(s)) {
 		secret_rollout_continue(c, s, &next);
 		return 0;
@@ -246,17 +260,22 @@ COMMAND(cmd_service_put)
 	const struct service_put *q = in;
 	struct service s = { 0 };
 	struct spec_change change = { .service = &s, .request = q->rollback ? NULL : q };
+	int same;
 
 	if (!records_known(c, RECORDS_SERVICES))
 		return err_set(
 			e, EPERM,
 			"services need this release of triton on every node; finish the upgrade");
-	if (secrets_pin(c, in, e) ||
-	    (q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e)))
+	if (secrets_pin(c, in, e))
 		return -1;
-	s.version++;
-	s.updated.ns = c->now_ns;
-	if (mode_is_job(s.spec.mode))
+	same = q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e);
+	if (same < 0)
+		return -1;
+	if (!same) {
+		s.version++;
+		s.updated.ns = c->now_ns;
+	}
+	if (!same && mode_is_job(s.spec.mode))
 		job_deployed(&s, c->now_ns);
 	if (!q->rollback && txn_put(c->t, task_template_key(c->a, &s, s.spec.template),
 	                            task_template_fields, &q->template, e))
@@ -266,7 +285,7 @@ COMMAND(cmd_service_put)
 	*result = rec_encode_arena(c->a, service_stored_fields,
 	                           &(struct service_stored){ s.id, change.warnings });
 	if (spec_check(c, &s, e) || endpoint_claim(c, &s, e) ||
-	    service_event(c, &s, q->id.n ? "update" : "create", e))
+	    (!same && service_event(c, &s, q->id.n ? "update" : "create", e)))
 		return -1;
 	return advance(c, &s, e);
 }

@@ -20,6 +20,9 @@ int service_ports_claim(struct command_env *c, const struct service *s,
                         const struct pairs *container_labels, const struct service_endpoint *was,
                         struct service_endpoint *now, struct err *e);
 int service_ports_release(struct command_env *c, const struct service_endpoint *was, struct err *e);
+/* The nodes on which another service has a task, and so uses a port that both have in host mode. */
+int service_ports_taken_on(struct command_env *c, struct str account, struct str service,
+                           struct strs *nodes, struct err *e);
 
 struct str service_holder(struct arena *a, const struct service_endpoint *s);
 

@@ -2,6 +2,7 @@
  */
 #include "store/service/endpoint.h"
 
+#include "base/version.h"
 #include "codec/rec.h"
 #include "model/listeners.h"
 #include "store/drbd_volume.h"
@@ -159,7 +160,117 @@ static bool is_among(const struct service_endpoint *s, const struct endpoint_por
 	return false;
 }
 
-/* A key of the service's own does not count. */
+/* --- host ports that several services have --- */
+
+/* Services of one account may have the same port in host mode; their tasks then keep to different
+ * nodes. The port's key names any one of them. */
+struct sharers {
+	struct command_env *c;
+	const struct service_endpoint *own;
+	const struct endpoint_port *port; /* NULL: any of `own` */
+	struct strs ids;
+	struct str holder;
+};
+
+static bool has_in_host_mode(const struct service_endpoint *s, const struct endpoint_port *p)
+{
+	for (const struct endpoint_port *q = s->ports.v; q < s->ports.v + s->ports.n; q++)
+		if (!port_is_ingress(&q->asked) && q->number == p->number &&
+		    str_eq(q->asked.protocol, p->asked.protocol))
+			return true;
+	return false;
+}
+
+static int sharer_add(void *ctx, struct str key, struct str val)
+{
+	struct sharers *s = ctx;
+	auto_arena a = ARENA_INIT;
+	struct service_endpoint other = { .account = s->own->account };
+	bool shares = false;
+
+	if (rec_decode(&a, val, service_endpoint_brief_fields, &other, NULL) ||
+	    str_eq(other.name, s->own->name))
+		return 0;
+	for (size_t i = 0; !s->port && i < other.ports.n; i++)
+		shares |= !port_is_ingress(&other.ports.v[i].asked) &&
+		          has_in_host_mode(s->own, &other.ports.v[i]);
+	if (shares || (s->port && has_in_host_mode(&other, s->port))) {
+		strs_add(s->c->a, &s->ids,
+		         arena_str(s->c->a, str_drop(key, (size_t)str_rfind(key, '/') + 1)));
+		s->holder = service_holder(s->c->a, &other);
+	}
+	return 0;
+}
+
+static struct sharers sharers_of(struct command_env *c, const struct service_endpoint *own,
+                                 const struct endpoint_port *port)
+{
+	struct sharers s = { .c = c, .own = own, .port = port };
+
+	txn_scan(c->t, key_prefix(c->a, KEY_ENDPOINT, own->account), STR_NONE, sharer_add, &s,
+	         NULL);
+	return s;
+}
+
+static int task_nodes_add(struct command_env *c, struct str account, struct strs services,
+                          struct strs *nodes, struct err *e)
+{
+	for (size_t i = 0; i < services.n; i++) {
+		struct strs keys;
+
+		if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_TASK, account, services.v[i]),
+		             SIZE_MAX, &keys, e))
+			return -1;
+		for (size_t k = 0; k < keys.n; k++) {
+			auto_arena a = ARENA_INIT;
+			struct task t = { 0 };
+
+			if (txn_get(c->t, &a, keys.v[k], task_fields, &t, e) < 0)
+				return -1;
+			if (t.container.n && !task_has_ended(&t))
+				strs_add(c->a, nodes, arena_str(c->a, t.node));
+		}
+	}
+	return 0;
+}
+
+int service_ports_taken_on(struct command_env *c, struct str account, struct str service,
+                           struct strs *nodes, struct err *e)
+{
+	struct service_endpoint own = { .account = account };
+
+	if (txn_get(c->t, c->a, service_endpoint_key(c->a, account, service),
+	            service_endpoint_brief_fields, &own, e) < 0)
+		return -1;
+	if (!service_endpoint_ports(c->a, &own, true).n)
+		return 0;
+	return task_nodes_add(c, account, sharers_of(c, &own, NULL).ids, nodes, e);
+}
+
+/* A new port opens at once at the tasks that run. */
+static int sharing_check(struct command_env *c, const struct service *s,
+                         const struct service_endpoint *now, const struct endpoint_port *p,
+                         struct err *e)
+{
+	struct strs theirs = { 0 }, ours = { 0 };
+	struct str id = s->id;
+
+	if (task_nodes_add(c, s->account, sharers_of(c, now, p).ids, &theirs, e) ||
+	    (theirs.n && task_nodes_add(c, s->account, (struct strs){ &id, 1 }, &ours, e)))
+		return -1;
+	for (size_t i = 0; i < ours.n; i++)
+		if (strs_has(&theirs, ours.v[i]))
+			return err_set(
+				e, EBUSY,
+				"port %lld/%.*s is already in use on a node of this service; "
+				"first keep the two services apart with constraints",
+				(long long)p->number, STR_ARG(p->asked.protocol));
+	return 0;
+}
+
+/* --- numbers --- */
+
+/* A key of the service's own does not count, unless it shares that. */
 static bool is_taken(struct command_env *c, const struct service_endpoint *was,
                      const struct service_endpoint *now, const struct endpoint_port *p)
 {
@@ -167,7 +278,13 @@ static bool is_taken(struct command_env *c, const struct service_endpoint *was,
 
 	if (is_among(now, p, true) || is_among(now, p, false))
 		return true;
-	if (!port_is_on_nodes(now, p) || is_among(was, p, true))
+	if (!port_is_on_nodes(now, p))
+		return false;
+	if (is_among(was, p, true))
+		return port_is_ingress(&p->asked) && has_in_host_mode(was, p) &&
+		       sharers_of(c, now, p).ids.n;
+	if (!port_is_ingress(&p->asked) && p->asked.published && records_known(c, RECORDS_STACKS) &&
+	    sharers_of(c, now, p).ids.n)
 		return false;
 	return txn_keys(c->t, c->a,
 	                arena_printf(c->a, KEY_PORT "/%.*s/%lld/", STR_ARG(p->asked.protocol),
@@ -250,6 +367,9 @@ static int numbers_give(struct command_env *c, const struct service *s,
 				"port %lld/%.*s is already in use; choose another, or ask for an "
 				"address pool (triton network add)",
 				(long long)p->number, STR_ARG(p->asked.protocol));
+		if (!port_is_ingress(&p->asked) && !has_in_host_mode(was, p) &&
+		    sharing_check(c, s, now, p, e))
+			return -1;
 	}
 	return 0;
 }
@@ -285,10 +405,16 @@ static int limit_check(struct command_env *c, const struct service_endpoint *was
 static int keys_follow(struct command_env *c, const struct service_endpoint *was,
                        const struct service_endpoint *now, struct err *e)
 {
-	for (const struct endpoint_port *p = was->ports.v; p < was->ports.v + was->ports.n; p++)
-		if (port_is_on_nodes(was, p) && !is_among(now, p, true) &&
-		    txn_del(c->t, port_key(c, p), e))
+	for (const struct endpoint_port *p = was->ports.v; p < was->ports.v + was->ports.n; p++) {
+		struct str heir;
+
+		if (!port_is_on_nodes(was, p) || is_among(now, p, true))
+			continue;
+		heir = sharers_of(c, was, p).holder;
+		if (heir.n ? txn_put_raw(c->t, port_key(c, p), heir, e)
+		           : txn_del(c->t, port_key(c, p), e))
 			return -1;
+	}
 	for (const struct endpoint_port *p = now->ports.v; p < now->ports.v + now->ports.n; p++)
 		if (port_is_on_nodes(now, p) && !is_among(was, p, true) &&
 		    (listeners_check(c, p, e) ||

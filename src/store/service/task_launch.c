@@ -4,8 +4,8 @@
 
 #include "base/map.h"
 #include "codec/rec.h"
-#include "model/placeholder.h"
 #include "model/rbac.h"
+#include "model/template.h"
 #include "store/sites.h"
 
 #include <errno.h>
@@ -19,19 +19,7 @@ static int values_of(struct command_env *c, const struct service *s, const struc
 	if (node_id.n &&
 	    txn_get(c->t, c->a, key_make(c->a, KEY_NODE, node_id), node_fields, &node, e) < 0)
 		return -1;
-	*v = (struct placeholder_values){
-		.service_id = s->id,
-		.service_name = s->spec.name,
-		.task_id = t->id,
-		.task_name = task_name(c->a, s, t),
-		.task_slot = mode_is_global(s->spec.mode)
-		                     ? t->node
-		                     : arena_printf(c->a, "%lld", (long long)t->slot),
-		.node_id = node.id,
-		.node_hostname = node.name,
-		.node_os = STR("linux"),
-		.node_architecture = node.arch,
-	};
+	*v = placeholder_values_of(c->a, s, t, &node);
 	return 0;
 }
 
@@ -76,14 +64,15 @@ static int prepare(struct command_env *c, const struct service *s, const struct 
 static int complete(struct command_env *c, const struct service *s, const struct task *t,
                     struct container *ct, struct err *e)
 {
+	struct template_context context = { .labels = s->spec.labels, .work = TEMPLATE_SPEC_WORK };
 	struct placeholder_values v;
 
 	if (values_of(c, s, t, ct->node, &v, e))
 		return -1;
 	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK_NODE), ct->node);
-	ct->config.hostname = str_head(placeholders_expand(c->a, ct->config.hostname, &v), 64);
-	for (size_t i = 0; i < ct->config.env.n; i++)
-		ct->config.env.v[i] = placeholders_expand(c->a, ct->config.env.v[i], &v);
+	context.fields = placeholder_fields(c->a, &v);
+	if (template_render_config(c->a, &ct->config, &context, e))
+		return -1;
 	return txn_put(c->t, key_make(c->a, KEY_CONTAINER, ct->account, ct->id), container_fields,
 	               ct, e);
 }

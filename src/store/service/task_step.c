@@ -96,11 +96,12 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 
 	if (txn_scan(c->t, STR(KEY_NODE "/"), STR_NONE, read_one, &all, e) ||
 	    txn_get(c->t, c->a, task_template_key(c->a, r->service, r->service->spec.template),
-	            task_template_fields, &template, e) < 0 ||
-	    rules_of(c->a, &template.container.config.labels, LABEL_CONSTRAINTS, &rules, e))
+	            task_template_fields, &template, e) < 0)
 		return -1;
 	template.container.account = r->service->account;
-	if (image_choice_load(c, &template.container, &images, e))
+	template.container.task.service = r->service->id;
+	if (constraints_of(c->a, &template.container, &rules, e) ||
+	    image_choice_load(c, &template.container, &images, e))
 		return -1;
 	r->nodes = nodes = arena_new_n(c->a, struct rollout_node, all.list.n);
 	r->node_count = all.list.n;

@@ -42,7 +42,7 @@ TEST(what_is_not_there_is_refused_by_name)
 		{ "{\"EnableIPv4\":false}", "--ipv4=false", ENOTSUP },
 		{ "{\"Ingress\":true}", "--ingress", ENOTSUP },
 		{ "{\"ConfigFrom\":{\"Network\":\"x\"}}", "--config-from", ENOTSUP },
-		{ "{\"Scope\":\"swarm\"}", "--scope swarm", ENOTSUP },
+		{ "{\"Scope\":\"global\"}", "--scope global", ENOTSUP },
 		{ "{\"IPAM\":{\"Driver\":\"dhcp\"}}", "dhcp", EINVAL },
 		{ "{\"IPAM\":{\"Options\":{\"k\":1}}}", "IPAM options", EINVAL },
 		{ "{\"IPAM\":{\"Config\":[{\"Gateway\":\"10.0.0.1\"}]}}", "needs a subnet", EINVAL },

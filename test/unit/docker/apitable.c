@@ -122,7 +122,7 @@ static const struct note notes[] = {
 
 	{ "POST /networks/create", "CheckDuplicate", ABSENT, "names are unique", NULL },
 	{ "POST /networks/create", "Attachable", HARMLESS, "shown; every network is", NULL },
-	{ "POST /networks/create", "Scope",      REFUSED, "but `local`: every network reaches all nodes", "\"swarm\"" },
+	{ "POST /networks/create", "Scope",      REFUSED, "but `local` and `swarm`: every network reaches all nodes", "\"global\"" },
 	{ "POST /networks/create", "IPAM.Driver",  REFUSED, "but `default`", "\"dhcp\"" },
 	{ "POST /networks/create", "IPAM.Options", HARMLESS, "shown; they are for IPAM plugins", NULL },
 	{ "POST /networks/create", "Ingress",    REFUSED, "for swarm mode", "true" },

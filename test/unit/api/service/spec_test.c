@@ -82,7 +82,12 @@ TEST(what_is_wrong_or_not_supported_is_named)
 		{ "", "", "\"Mounts\":[{\"Type\":\"cluster\"}],", "cluster volumes" },
 		{ "", "", "\"Mounts\":[{\"Type\":\"bind\",\"Source\":\"/{{.Task.ID}}\"}],",
 		  "placeholders" },
-		{ "", "", "\"Env\":[\"A={{index .Service.Labels 1}}\"],", "{{index" },
+		{ "", "", "\"Env\":[\"A={{.Task.Age}}\"],", "variable A: line 1" },
+		{ "", "", "\"Env\":[\"A={{secret `a`}}\"],", "only in a secret or config" },
+		{ "", "", "\"Mounts\":[{\"Type\":\"volume\",\"Source\":\"{{or .Task.Slot 1}}\"}],",
+		  "only be printed" },
+		{ "", "\"Placement\":{\"Constraints\":[\"node.ip==n1\"]},", "", "or a subnet" },
+		{ "", "\"Placement\":{\"Preferences\":[{},{},{},{},{}]},", "", "at most 4" },
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
@@ -96,4 +101,52 @@ TEST(placeholders_without_a_value_stay)
 
 	CHECK_STR(placeholders_expand(&a, STR("a{{ .Task.Slot }}{{.Node.ID}}{{x}}{{"), &v),
 	          "a2{{.Node.ID}}{{x}}{{");
+}
+
+TEST(only_plain_fields_remain_in_the_name_of_a_volume)
+{
+	REQUIRE_OK(decode("\"Labels\":{\"stack\":\"shop\"},", "",
+	                  "\"Mounts\":[{\"Type\":\"volume\",\"Source\":"
+	                  "\"{{index .Service.Labels `stack` | printf `%s_%s` .Task.Slot}}\"}],"),
+	           e);
+	CHECK_STR(q.create.host.mounts.v[0].source, "{{.Task.Slot}}_shop");
+}
+
+static const char *read_back(bool inserted)
+{
+	service_encode(&a, &q);
+	return service_read_back(&a, &q.spec, inserted).json.p;
+}
+
+TEST(a_spec_reads_back_with_the_defaults_of_swarm)
+{
+	REQUIRE_OK(
+		decode("\"UpdateConfig\":{},",
+	               "\"RestartPolicy\":{\"Condition\":\"\"},\"Networks\":[],\"LogDriver\":null,",
+	               "\"Env\":null,"),
+		e);
+	CHECK(strstr(read_back(false), "{\"Condition\":\"any\",\"MaxAttempts\":0}"));
+	CHECK(strstr(read_back(false), "{\"Image\":\"x\"},\"ForceUpdate\":0,\"Runtime\":"));
+	CHECK(!strstr(read_back(false), "Networks") && !strstr(read_back(false), "null"));
+	CHECK(strstr(read_back(false), "\"UpdateConfig\":{\"Parallelism\":1,\"FailureAction\":"
+	                               "\"pause\",\"MaxFailureRatio\":0}"));
+	CHECK(!strstr(read_back(false), "RollbackConfig"));
+	CHECK(strstr(read_back(true), "\"StopGracePeriod\":10000000000"));
+}
+
+TEST(the_default_order_does_not_stay_when_a_client_writes_it_back)
+{
+	struct service_request first;
+
+	REQUIRE_OK(decode("", "", ""), e);
+	first = q;
+	CHECK(strstr(read_back(true), "\"Order\":\"start-first\""));
+	REQUIRE_OK(service_decode(&a, str_of(read_back(true)), &q, &e), e);
+	CHECK(!strstr(read_back(false), "Order"));
+	CHECK(q.spec.update.start_first && q.spec.grace_ns == first.spec.grace_ns &&
+	      q.spec.update.monitor_ns == first.spec.update.monitor_ns &&
+	      q.spec.restart.delay_ns == first.spec.restart.delay_ns);
+	REQUIRE_OK(decode("\"UpdateConfig\":{\"Order\":\"start-first\"},", "", ""), e);
+	REQUIRE_OK(service_decode(&a, str_of(read_back(true)), &q, &e), e);
+	CHECK(strstr(read_back(false), "\"Order\":\"start-first\""));
 }
