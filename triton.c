@@ -35,6 +35,7 @@
 #include "tool/image.h"
 #include "tool/portal.h"
 #include "tool/recover.h"
+#include "tool/service.h"
 #include "tool/ssh.h"
 #include "tool/storage.h"
 #include "tool/sync.h"
@@ -81,6 +82,7 @@ static const struct applet applets[] = {
 	{ "portal",  tool_portal,  "sign in to the web portal", portal_usage, portal_options, false },
 	{ "sync",    tool_sync,    "copy local files to where your bind mounts find them", sync_usage, sync_options, false },
 	{ "bind",    tool_bind,    "list and remove the files behind your bind mounts", bind_usage, bind_options, false },
+	{ "service", tool_service, "run a command beside a service, and wait for a deploy", service_usage, service_options, false },
 	{ "volume",  tool_volume,  "move volumes between nodes, and take snapshots", volume_usage, volume_options, false },
 	{ "fwrule",  tool_fwrule,  "firewall rules for your containers", fwrule_usage, fwrule_options, false },
 	{ "door",    tool_door,    "HTTPS for your containers: routes and certificates", door_usage, door_options, false },

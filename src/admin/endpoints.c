@@ -11,6 +11,7 @@
 #include "admin/pools.h"
 #include "admin/portal.h"
 #include "admin/retention.h"
+#include "admin/services.h"
 #include "admin/storage.h"
 #include "admin/system.h"
 #include "admin/volumes.h"
@@ -46,14 +47,16 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/firewall/containers",        admin_guarded,         0, "account rule", "listmachines" },
 	{ PUT,    "/triton/v1/firewall/containers/{id}",   admin_guard,           0, "account", "enablemachinefirewall" },
 	{ DELETE, "/triton/v1/firewall/containers/{id}",   admin_guard,           0, "account", "disablemachinefirewall" },
+	{ GET,    "/triton/v1/services",                   admin_services,        0, "name", "listservices" },
+	{ POST,   "/triton/v1/services/{id}/run",          admin_service_run,     0, "", "updateservice" },
 	{ GET,    "/triton/v1/waiting",                    admin_waiting,         ADMIN, "" },
 	{ POST,   "/triton/v1/waiting/{code}",             admin_accept,          ADMIN, "role" },
 	{ POST,   "/triton/v1/tokens",                     admin_token_add,       ADMIN, "" },
 	{ GET,    "/triton/v1/volumes",                    admin_volumes,         0, "account all", "listvolumes" },
 	{ POST,   "/triton/v1/volumes/{name}/move",        admin_volume_move,     0, "account node" },
 	{ POST,   "/triton/v1/volumes/{name}/schedule",    admin_volume_set,      0, "account snapshot keep failover" },
-	{ POST,   "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot, 0, "account name" },
-	{ GET,    "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot_status, 0, "account" },
+	{ POST,   "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot, 0, "account name", "createvolumesnapshot" },
+	{ GET,    "/triton/v1/volumes/{name}/snapshot",    admin_volume_snapshot_status, 0, "account", "createvolumesnapshot" },
 	{ POST,   "/triton/v1/volumes/{name}/restore",     admin_volume_restore,  0, "account snapshot" },
 	{ GET,    "/triton/v1/volumes/{name}/restore",     admin_volume_restore_status, 0, "account" },
 	{ GET,    "/triton/v1/snapshots",                  admin_volume_snapshots, 0, "account volume" },

@@ -37,6 +37,7 @@ enum {
 	RECORDS_CLIENT_ADDRESS = 9,                   /* forwarded ports keep the client's address: older nodes would not hand replies back */
 	RECORDS_SERVICES = 9,                         /* services and their tasks (model/service.h) */
 	RECORDS_JOB_SCHEDULES = 10,                   /* jobs with a schedule: older leaders would run them at once, and only then */
+	RECORDS_SERVICE_RUN = 10,                     /* CMD_SERVICE_RUN, which older leaders do not know */
 	RECORDS_SECRETS = 9,                          /* secrets and configs (model/secret.h) */
 	RECORDS_STACKS = 10,                          /* templates, placement preferences, node.ip, shared host ports: older nodes would not heed them */
 	RECORDS_BACKUP = 9,                           /* backups with data (model/backup.h): older nodes would collect blobs that one needs */

@@ -24,7 +24,7 @@ static const struct target {
 	{ "/distribution/*", "images", NO_OBJECT },
 	{ "/networks/*connect", "machines", BODY },
 	{ "/networks*", "networks", PATH },
-	{ "/services*", "services", PATH },
+	{ "*/services*", "services", PATH },
 	{ "/secrets*", "secrets", PATH },
 	{ "/configs*", "configs", PATH },
 	{ "/tasks*", "services", NO_OBJECT },

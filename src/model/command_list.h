@@ -230,6 +230,10 @@ DECLARE(CMD_SERVICE_PUT, 224, "service.put", service_put, cmd_service_put, MAKES
 DECLARE(CMD_SERVICE_REMOVE, 225, "service.remove", by_id, cmd_service_remove, 0)
 /* by_id, from the scheduler: plans and takes the next steps. Harmless at any time */
 DECLARE(CMD_SERVICE_STEP, 226, "service.step", by_id, cmd_service_step, FROM_NODE | MANAGERS_ONLY)
+/* service_put -> container: creates template.container, for one run beside the service. EBUSY: the version is not the newest */
+DECLARE(CMD_SERVICE_RUN, 147, "service.run", service_put, cmd_service_run, MAKES)
+/* by_id: the next run of a job with a schedule is due now */
+DECLARE(CMD_SERVICE_TRIGGER, 148, "service.trigger", by_id, cmd_service_trigger, 0)
 /* task_release: nothing on the sending node leads to these draining tasks any more */
 DECLARE(CMD_TASK_RELEASE, 227, "task.release", task_release, cmd_task_release, FROM_NODE | WORKER_MAY)
 /* by_id of a container, from its node: its probe port accepts connections */

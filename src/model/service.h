@@ -38,6 +38,7 @@
 
 #define LABEL_SERVICE_ID   "com.docker.swarm.service.id"
 #define LABEL_SERVICE_NAME "com.docker.swarm.service.name"
+#define LABEL_STACK        "com.docker.stack.namespace"
 #define LABEL_TASK         "com.docker.swarm.task"
 #define LABEL_TASK_ID      "com.docker.swarm.task.id"
 #define LABEL_TASK_NAME    "com.docker.swarm.task.name"

@@ -1,8 +1,17 @@
 #include "tool/table.h"
 
+#include "base/clock.h"
+
 static bool is_control(unsigned char c)
 {
 	return c < 0x20 || c == 0x7f;
+}
+
+struct str table_time(struct arena *a, int64_t wall_ns)
+{
+	char text[RFC3339_MAX];
+
+	return wall_ns ? arena_str(a, clock_rfc3339(wall_ns - wall_ns % NS_PER_SECOND, text)) : STR("");
 }
 
 struct str table_clean(struct arena *a, struct str text)

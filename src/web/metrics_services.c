@@ -5,8 +5,6 @@
 #include "api/service/services.h"
 #include "codec/exposition.h"
 
-#define LABEL_STACK "com.docker.stack.namespace"
-
 struct row {
 	const struct service *service;
 	struct service_counts counts;

@@ -395,15 +395,12 @@ static int schedule_read(struct req *r, struct service_request *q, struct err *e
 	return records_need(r, RECORDS_JOB_SCHEDULES, "label " LABEL_SCHEDULE, e);
 }
 
-int api_service_put(struct req *r, const struct service *old, int64_t version,
-                    struct service_request *q, struct pull_call *pull, struct str *id,
-                    struct err *e)
+int api_service_plan(struct req *r, const struct service *old, struct service_request *q,
+                     struct pull_call *pull, struct service_put *put, struct err *e)
 {
 	struct arena *a = &r->arena;
-	struct service_put put = { .id = old ? old->id : STR_NONE, .version = version };
-	struct container *c = &put.template.container;
+	struct container *c = &put->template.container;
 	struct str image = q->create.config.image, image_id;
-	struct service_stored done = { 0 };
 	bool by_name = false;
 
 	if (!q->spec.name.n)
@@ -421,12 +418,27 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 	if (container_plan(r, q, c, e) || secret_files_plan(r, q, c, e))
 		return -1;
 	c->config.image = image;
+	put->id = old ? old->id : STR_NONE;
+	put->keep_revisions = old && !by_name;
+	return 0;
+}
+
+int api_service_put(struct req *r, const struct service *old, int64_t version,
+                    struct service_request *q, struct pull_call *pull, struct str *id,
+                    struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct service_put put = { .version = version };
+	struct container *c = &put.template.container;
+	struct service_stored done = { 0 };
+
+	if (api_service_plan(r, old, q, pull, &put, e))
+		return -1;
 	c->task.probe_port = probe_port(a, &q->spec, c);
 	shared_volumes_warn(r, q, c);
 	put.template.json = service_encode(a, q);
 	put.template.hash = q->spec.template = template_hash(a, c, q->force);
 	put.spec = q->spec;
-	put.keep_revisions = old && !by_name;
 	put.keep_schedules = who(r)->user.n && !may_delete_volumes(r, &c->mounts);
 	if (api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, service_stored_fields, &done,
 	                e))

@@ -27,6 +27,9 @@ struct service_counts service_count(const struct service *s, const struct tasks 
 int api_service_put(struct req *r, const struct service *old, int64_t version,
                     struct service_request *q, struct pull_call *pull, struct str *id,
                     struct err *e);
+/* Its first half: all checks, the image, and put->template.container. Stores no service. */
+int api_service_plan(struct req *r, const struct service *old, struct service_request *q,
+                     struct pull_call *pull, struct service_put *put, struct err *e);
 int api_service_rollback(struct req *r, const struct service *s, int64_t version, struct err *e);
 int api_service_remove(struct req *r, const struct service *s,
                        struct err *e); /* until it is gone */

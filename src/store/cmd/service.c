@@ -312,6 +312,18 @@ COMMAND(cmd_service_step)
 	return service_load(c, ((struct by_id *)in)->id, &s, e) ?: advance(c, &s, e);
 }
 
+COMMAND(cmd_service_trigger)
+{
+	struct service s = { 0 };
+
+	(void)result;
+	if (service_load(c, ((struct by_id *)in)->id, &s, e))
+		return -1;
+	if (s.spec.schedule.n)
+		s.run.next.ns = c->now_ns;
+	return advance(c, &s, e);
+}
+
 COMMAND(cmd_swarm_set)
 {
 	struct str key = key_make(c->a, KEY_SWARM, c->account);

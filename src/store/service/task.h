@@ -21,6 +21,10 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 int task_full_nodes(struct command_env *c, const struct container *ct, struct strs *full,
                     struct err *e);
 
+/* Gives `t` the service's first slot, and places a container that runs beside that slot's task. */
+int service_first_slot(struct command_env *c, struct service *s, struct task *t,
+                       struct task_placement *out, struct err *e);
+
 struct str alloc_service_id(struct command_env *c); /* also for tasks */
 
 int service_load(struct command_env *c, struct str id, struct service *out, struct err *e);

@@ -1,11 +1,11 @@
 /* From a pending task to a container that starts. See task.h. */
-#include "store/node_volume.h"
 #include "store/service/task.h"
 
 #include "base/map.h"
 #include "codec/rec.h"
 #include "model/rbac.h"
 #include "model/template.h"
+#include "store/node_volume.h"
 #include "store/sites.h"
 
 #include <errno.h>
@@ -24,6 +24,25 @@ static int values_of(struct command_env *c, const struct service *s, const struc
 }
 
 /* Placement needs the names of the volumes. A slot keeps the node volumes that it had. */
+static int volumes_name(struct command_env *c, const struct placeholder_values *v,
+                        const struct task_placement *placement, struct container *ct, struct err *e)
+{
+	for (size_t i = 0; i < ct->host.mounts.n; i++)
+		if (str_is(ct->host.mounts.v[i].type, "volume"))
+			ct->host.mounts.v[i].source =
+				placeholders_expand(c->a, ct->host.mounts.v[i].source, v);
+	for (size_t i = 0; i < ct->mounts.n; i++) {
+		struct mount_point *m = &ct->mounts.v[i];
+
+		if (!str_is(m->type, "volume") || !m->name.n)
+			continue;
+		m->name = placeholders_expand(c->a, m->name, v);
+		if (volume_name_check(m->name, e))
+			return -1;
+	}
+	return node_volumes_keep(c, &ct->mounts, placement->previous, e);
+}
+
 static int prepare(struct command_env *c, const struct service *s, const struct task *t,
                    const struct task_placement *placement, struct container_create *out,
                    struct err *e)
@@ -44,20 +63,7 @@ static int prepare(struct command_env *c, const struct service *s, const struct 
 	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK), STR(""));
 	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK_ID), t->id);
 	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK_NAME), v.task_name);
-	for (size_t i = 0; i < ct->host.mounts.n; i++)
-		if (str_is(ct->host.mounts.v[i].type, "volume"))
-			ct->host.mounts.v[i].source =
-				placeholders_expand(c->a, ct->host.mounts.v[i].source, &v);
-	for (size_t i = 0; i < ct->mounts.n; i++) {
-		struct mount_point *m = &ct->mounts.v[i];
-
-		if (!str_is(m->type, "volume") || !m->name.n)
-			continue;
-		m->name = placeholders_expand(c->a, m->name, &v);
-		if (volume_name_check(m->name, e))
-			return -1;
-	}
-	return node_volumes_keep(c, &ct->mounts, placement->previous, e);
+	return volumes_name(c, &v, placement, ct, e);
 }
 
 /* What can be said only once the node is chosen. */
@@ -235,4 +241,37 @@ int task_launch(struct command_env *c, const struct rollout *r, const struct rol
 	if (rc < 0 || (!t->fits && refuse(c, r, step, &why, e)))
 		return -1;
 	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
+}
+
+/* The container is no task, so the planner leaves it alone. It takes the names of the first slot,
+ * and the revisions of the secrets that the service has. */
+COMMAND(cmd_service_run)
+{
+	const struct service_put *q = in;
+	struct container_create create = { .c = q->template.container };
+	struct task t = { .id = alloc_service_id(c) };
+	struct task_placement placement = { 0 };
+	struct task_template template = { 0 };
+	struct command_env inner = *c;
+	struct placeholder_values v;
+	struct container ct = { 0 };
+	struct service s = { 0 };
+
+	if (service_load(c, q->id, &s, e) ||
+	    txn_get(c->t, c->a, task_template_key(c->a, &s, s.spec.template), task_template_fields,
+	            &template, e) < 0)
+		return -1;
+	if (s.version != q->version)
+		return err_set(e, EBUSY, "service %.*s has just changed; try again", STR_ARG(s.spec.name));
+	if (service_first_slot(c, &s, &t, &placement, e) || values_of(c, &s, &t, t.node, &v, e) ||
+	    volumes_name(c, &v, &placement, &create.c, e))
+		return -1;
+	inner.placement = &placement;
+	create.name = arena_printf(c->a, "%.*s.run.%.*s", STR_ARG(s.spec.name), STR_ARG(t.id));
+	create.c.secrets = template.container.secrets;
+	pairs_set(c->a, &create.c.config.labels, STR(LABEL_SERVICE_NAME), s.spec.name);
+	if (command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, result, e) ||
+	    rec_decode(c->a, *result, container_fields, &ct, e))
+		return -1;
+	return complete(c, &s, &t, &ct, e);
 }

@@ -126,6 +126,26 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 	return 0;
 }
 
+int service_first_slot(struct command_env *c, struct service *s, struct task *t,
+                       struct task_placement *out, struct err *e)
+{
+	bool global = mode_is_global(s->spec.mode);
+	struct rollout r = { .service = s };
+
+	if (global ? nodes_read(c, &r, e) : tasks_read(c, &r, e))
+		return -1;
+	for (size_t i = 0; i < r.node_count && !t->node.n; i++)
+		if (!r.nodes[i].lost && !r.nodes[i].drained && !r.nodes[i].excluded)
+			t->node = r.nodes[i].id;
+	if (global && !t->node.n)
+		return err_set(e, EBUSY, "no node that is up meets the constraints of service %.*s",
+		               STR_ARG(s->spec.name));
+	t->slot = s->spec.mode == MODE_REPLICATED;
+	task_placement_of(c->a, &r, t, STR_NONE, out);
+	out->copies.n = out->full.n = 0;
+	return 0;
+}
+
 /* Volumes move, so what keeps a task on a drained node is found out in each round. */
 static int anchors_read(struct command_env *c, struct rollout *r, struct err *e)
 {

@@ -1,0 +1,103 @@
+#include "admin/services.h"
+
+#include "api/service/progress.h"
+#include "api/service/services.h"
+#include "base/version.h"
+#include "codec/json.h"
+#include "model/door.h"
+
+#include <errno.h>
+
+static int services_named(struct req *r, struct view_txn *t, struct str name, struct services *out,
+                          struct err *e)
+{
+	size_t kept = 0;
+
+	if (services_read(r, t, out, e))
+		return -1;
+	for (size_t i = 0; i < out->n; i++)
+		if (!name.n || str_eq(out->v[i].spec.name, name) ||
+		    str_eq(pairs_value(&out->v[i].spec.labels, LABEL_STACK), name))
+			out->v[kept++] = out->v[i];
+	out->n = kept;
+	if (kept || !name.n)
+		return 0;
+	*out = (struct services){ arena_new(&r->arena, struct service), 1 };
+	if (name.n == SERVICE_ID_LENGTH && service_find(r, t, name, out->v, e) == 0)
+		return 0;
+	return err_set(e, ENOENT, "there is no service or stack %.*s; see `triton service list`",
+	               STR_ARG(str_head(name, 100)));
+}
+
+int admin_services(struct req *r, struct err *e)
+{
+	struct service_progresses list = { 0 };
+	auto_view t = { 0 };
+	struct services all;
+	struct buf *b;
+
+	if (api_view(r, &t, e) || services_named(r, &t, req_query(r, "name"), &all, e))
+		return -1;
+	list.v = arena_new_n(&r->arena, struct service_progress, all.n);
+	for (; list.n < all.n; list.n++)
+		if (service_progress_read(&t, &r->arena, &all.v[list.n], &list.v[list.n], e))
+			return -1;
+	view_end(&t);
+	qsort(list.v, list.n, sizeof *list.v, str_order); /* The name is their first member. */
+	b = reply_buf(r, 16 << 20);
+	json_encode_list(b, service_progress_fields, sizeof *list.v, &list);
+	return reply_json(r, 200, b, e);
+}
+
+/* None of the service's traffic may reach the container. */
+static void make_one_off(struct container *c)
+{
+	struct pairs *labels = &c->config.labels;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < labels->n; i++)
+		if (!str_starts(labels->v[i].key, STR(LABEL_HTTP)) &&
+		    !str_starts(labels->v[i].key, STR("triton.cns.")) &&
+		    !str_starts(labels->v[i].key, STR("triton.network.")))
+			labels->v[kept++] = labels->v[i];
+	labels->n = kept;
+	for (size_t i = 0; i < c->endpoints.n; i++)
+		c->endpoints.v[i].aliases.n = 0;
+	c->config.healthcheck = (struct healthcheck){ 0 };
+	c->config.attach_stdout = c->config.attach_stderr = true;
+	c->config.attach_stdin = c->config.stdin_once = c->config.open_stdin;
+	c->host.auto_remove = true;
+}
+
+int admin_service_run(struct req *r, struct err *e)
+{
+	struct one_off_request in = { 0 };
+	struct service_put put = { 0 };
+	struct container made = { 0 };
+	struct service_request q;
+	auto_view t = { 0 };
+	struct service s;
+
+	if (req_json(r, one_off_request_fields, &in, e) ||
+	    records_need(r, RECORDS_SERVICE_RUN, "`triton service run`", e) || api_view(r, &t, e) ||
+	    service_find(r, &t, req_var(r, "id"), &s, e) ||
+	    service_decode(&r->arena, s.spec.json.json, &q, e))
+		return -1;
+	view_end(&t);
+	if (in.image.n)
+		q.create.config.image = in.image;
+	if (in.command.n)
+		q.create.config.cmd = in.command;
+	q.force += in.image.n != 0; /* It is resolved anew, also under the same name. */
+	q.create.config.tty = in.tty;
+	q.create.config.open_stdin = in.interactive;
+	q.create.warnings.n = 0; /* The deploy has shown those. */
+	if (api_service_plan(r, &s, &q, &(struct pull_call){ 0 }, &put, e))
+		return -1;
+	put.version = s.version;
+	make_one_off(&put.template.container);
+	if (api_command(r, CMD_SERVICE_RUN, service_put_fields, &put, container_fields, &made, e))
+		return -1;
+	return reply(r, 201, one_off_created_fields,
+	             &(struct one_off_created){ made.id, q.create.warnings }, e);
+}

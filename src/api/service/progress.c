@@ -1,0 +1,103 @@
+#include "api/service/progress.h"
+
+#include "api/problems.h"
+#include "api/service/services.h"
+#include "base/agreed_time.h"
+#include "sched/job_run.h"
+
+/* What the tasks of a service show. */
+struct survey {
+	struct service_counts counts;
+	struct str obstacle, failure; /* of a task that waits; of the newest that has failed */
+	bool moving, crashing;
+};
+
+static int survey(struct view_txn *t, struct arena *a, const struct service *s, struct survey *out,
+                  struct err *e)
+{
+	auto_arena scratch = ARENA_INIT;
+	int64_t proven_ns = agreed_now_ns() - s->spec.update.monitor_ns, failed = 0;
+	struct str failure = STR_NONE, obstacle = STR_NONE;
+	struct tasks all;
+
+	if (service_tasks(&scratch, t, s, &all, e))
+		return -1;
+	*out = (struct survey){ .counts = service_count(s, &all) };
+	for (struct task *task = all.v; task < all.v + all.n; task++) {
+		if (task_has_ended(task) && task->error.n && task->serial > failed) {
+			failed = task->serial;
+			failure = task->error;
+		}
+		if (task_has_ended(task) || task->goal != GOAL_RUN)
+			continue;
+		out->moving |= !task->serving || task->ready.ns > proven_ns;
+		out->crashing |= task->state == TASK_PENDING && task->attempt >= FAILING_ATTEMPTS &&
+		                 !s->spec.restart.max_attempts;
+		if (task_diagnose(t, &scratch, task, e))
+			return -1;
+		obstacle = obstacle.n ? obstacle : task->error;
+	}
+	out->failure = arena_str(a, failure);
+	out->obstacle = arena_str(a, obstacle);
+	return 0;
+}
+
+static void describe_job(const struct service *s, const struct survey *seen,
+                         struct service_progress *p)
+{
+	/* A job of an earlier release has no state until its next step. */
+	int64_t state = s->run.state || s->spec.schedule.n ? s->run.state : RUN_ACTIVE;
+
+	p->state = str_of(run_state_name(state));
+	p->settled = state != RUN_ACTIVE;
+	p->failed = state == RUN_FAILING || state == RUN_FAILED;
+	p->message = p->failed ? s->run.error : seen->obstacle;
+	p->last_run = s->run.began;
+	p->next_run.ns = s->spec.schedule.n ? s->run.next.ns : 0;
+}
+
+/* With `due`, the planner may yet replace a task that has ended. */
+static void describe_service(struct arena *a, const struct service *s, const struct survey *seen,
+                             bool due, struct service_progress *p)
+{
+	int64_t update = s->status.state;
+	bool rolling = update == UPDATE_RUNNING || update == ROLLBACK_RUNNING;
+	bool lacking = seen->counts.running < seen->counts.desired;
+	struct str cause = seen->obstacle;
+
+	if (!rolling && update != UPDATE_NONE && update != UPDATE_COMPLETED) {
+		p->state = str_of(update_state_name(update));
+		p->message = s->status.message;
+		p->settled = p->failed = true;
+		return;
+	}
+	p->failed = seen->crashing || (lacking && !rolling && !seen->moving && !due);
+	p->settled = p->failed || !(rolling || lacking || seen->moving);
+	p->state = str_of(p->failed    ? "failed"
+	                  : rolling    ? update_state_name(update)
+	                  : p->settled ? "running"
+	                               : "starting");
+	if (p->failed)
+		cause = seen->failure;
+	p->message = arena_printf(a, "%lld of %lld tasks run%s%.*s", (long long)seen->counts.running,
+	                          (long long)seen->counts.desired, cause.n ? ": " : "", STR_ARG(cause));
+}
+
+int service_progress_read(struct view_txn *t, struct arena *a, const struct service *s,
+                          struct service_progress *out, struct err *e)
+{
+	bool due = view_count(t, key_make(a, KEY_SERVICE_DUE, s->account, s->id)) != 0;
+	struct survey seen;
+
+	*out = (struct service_progress){ .name = s->spec.name,
+		                          .stack = pairs_value(&s->spec.labels, LABEL_STACK),
+		                          .schedule = s->spec.schedule,
+		                          .zone = s->spec.zone };
+	if (survey(t, a, s, &seen, e))
+		return -1;
+	if (mode_is_job(s->spec.mode))
+		describe_job(s, &seen, out);
+	else
+		describe_service(a, s, &seen, due, out);
+	return 0;
+}

@@ -1,0 +1,36 @@
+/* How far a service has come, as GET /triton/v1/services shows it. Plain data. */
+#ifndef MODEL_SERVICE_PROGRESS_H
+#define MODEL_SERVICE_PROGRESS_H
+
+#include "codec/field.h"
+
+struct service_progress {
+	struct str name, stack;
+	struct str state, message;
+	bool settled; /* there is nothing more to wait for */
+	bool failed;
+	struct str schedule, zone;
+	struct field_time last_run, next_run;
+};
+extern const struct field service_progress_fields[];
+
+struct service_progresses {
+	struct service_progress *v;
+	size_t n;
+};
+
+/* The body of POST /triton/v1/services/{id}/run. Empty members leave the service's. */
+struct one_off_request {
+	struct str image;
+	struct strs command;
+	bool interactive, tty;
+};
+extern const struct field one_off_request_fields[];
+
+struct one_off_created {
+	struct str id; /* of a container that has not started, and is removed when it exits */
+	struct strs warnings;
+};
+extern const struct field one_off_created_fields[];
+
+#endif

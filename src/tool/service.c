@@ -1,0 +1,216 @@
+#include "tool/service.h"
+
+#include "base/clock.h"
+#include "codec/json.h"
+#include "model/service_progress.h"
+#include "tool/attach.h"
+#include "tool/table.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+#define SERVICES      "/triton/v1/services"
+#define POLL_MS       250
+#define OUTAGE_MS     60000 /* A wait outlasts an election, or the restart of the node. */
+#define EXIT_NOT_RUN  125   /* as in docker run */
+
+struct service_command {
+	struct admin admin;
+	const char *image, *timeout;
+	bool interactive, tty;
+};
+
+const char service_usage[] =
+	"usage: triton service list [NAME]\n"
+	"       triton service run SERVICE [--image IMAGE] [-it] [-- COMMAND...]\n"
+	"       triton service wait NAME [--timeout SPAN]\n"
+	"\n"
+	"NAME is a service or a stack. `list` shows how each stands, and when jobs run.\n"
+	"\n"
+	"`run` runs one container with the service's environment, secrets, networks and volumes.\n"
+	"It exits with the command's status, or with 125 if that could not be run.\n"
+	"\n"
+	"`wait` returns when a deploy has come to its end. It exits with 1 after a rollback, a paused\n"
+	"update or a failed job, and if a task keeps failing.\n";
+
+const struct option service_options[] = {
+	OPTION_VALUE(service_command, image, "image", 0, "IMAGE", "run: use this image, not the service's"),
+	OPTION_SWITCH(service_command, interactive, "interactive", 'i', "run: pass the standard input on"),
+	OPTION_SWITCH(service_command, tty, "tty", 't', "run: give the command a terminal"),
+	OPTION_VALUE(service_command, timeout, "timeout", 0, "SPAN", "wait: fail after so long, such as 10m (default: never)"),
+	ADMIN_TARGET_OPTIONS(service_command),
+	OPTION_SWITCH(service_command, admin.json, "json", 0, "list, wait: print JSON"),
+	OPTION_END,
+};
+
+struct shown {
+	struct service_progresses all;
+	struct str json;
+};
+
+static int fetch(struct admin *c, struct arena *a, struct str path, struct shown *out, struct err *e)
+{
+	*out = (struct shown){ 0 };
+	if (admin_open(c, "GET", path, STR_NONE, e) || http_body(&c->http, a, 16 << 20, &out->json, e))
+		return -1;
+	return json_decode_list(a, out->json, service_progress_fields, sizeof *out->all.v, &out->all, e);
+}
+
+static int list(struct admin *c, const char *name, struct err *e)
+{
+	struct table t = table_make(&c->arena, "SERVICE|STATE|SCHEDULE|LAST RUN|NEXT RUN|DETAILS");
+	struct shown now;
+
+	if (fetch(c, &c->arena, admin_path(c, SERVICES "?name=", name, ""), &now, e))
+		return -1;
+	for (const struct service_progress *p = now.all.v; p < now.all.v + now.all.n; p++) {
+		table_cell(&t, p->name);
+		table_cell(&t, p->state);
+		table_cell(&t, str_trim(arena_printf(&c->arena, "%.*s %.*s", STR_ARG(p->schedule), STR_ARG(p->zone))));
+		table_cell(&t, table_time(&c->arena, p->last_run.ns));
+		table_cell(&t, table_time(&c->arena, p->next_run.ns));
+		table_cell(&t, p->message);
+	}
+	if (c->json)
+		admin_puts(now.json);
+	else
+		table_print(&t, stdout);
+	return 0;
+}
+
+/* --- wait --- */
+
+static struct str line_of(struct arena *a, const struct service_progress *p)
+{
+	return table_clean(a, arena_printf(a, "%.*s: %.*s%s%.*s", STR_ARG(p->name), STR_ARG(p->state),
+	                                   p->message.n ? ": " : "", STR_ARG(p->message)));
+}
+
+/* Prints what is not in `said` yet. Returns the first service that has not settled, else one that
+ * has failed, else NULL. The scheduled jobs of a stack are no part of its deploy. */
+static const struct service_progress *report(struct admin *c, struct arena *a, const char *name,
+                                             const struct shown *now, struct pairs *said)
+{
+	const struct service_progress *busy = NULL, *failed = NULL;
+
+	for (const struct service_progress *p = now->all.v; p < now->all.v + now->all.n; p++) {
+		const struct str *before = pairs_get(said, p->name);
+		struct str line = line_of(a, p);
+
+		if (p->schedule.n && str_is(p->stack, name))
+			continue;
+		if (!c->json && !(before && str_eq(*before, line))) {
+			admin_puts(line);
+			pairs_set(&c->arena, said, arena_str(&c->arena, p->name), arena_str(&c->arena, line));
+		}
+		busy = busy || p->settled ? busy : p;
+		failed = failed || !p->failed ? failed : p;
+	}
+	fflush(stdout);
+	return busy ?: failed;
+}
+
+static int await(struct admin *c, const char *name, int64_t timeout_ns, struct err *e)
+{
+	struct str path = admin_path(c, SERVICES "?name=", name, "");
+	int64_t began_ms = clock_mono_ms(), answered_ms = 0;
+	struct pairs said = { 0 };
+
+	for (;; clock_sleep_ms(POLL_MS)) {
+		bool late = timeout_ns && clock_mono_ms() - began_ms >= timeout_ns / NS_PER_MS;
+		auto_arena a = ARENA_INIT;
+		const struct service_progress *p;
+		struct shown now;
+
+		if (fetch(c, &a, path, &now, e)) {
+			if (late || e->code == EIO || !answered_ms || clock_mono_ms() > answered_ms + OUTAGE_MS)
+				return -1;
+			http_client_release(&c->http);
+			continue;
+		}
+		answered_ms = clock_mono_ms();
+		p = report(c, &a, name, &now, &said);
+		if (p && !p->settled && !late)
+			continue;
+		if (c->json)
+			admin_puts(now.json);
+		if (p && !p->settled)
+			return err_set(e, ETIMEDOUT, "the time is up; %.*s", STR_ARG(line_of(&a, p)));
+		return p ? err_set(e, EIO, "see `docker service logs %.*s`; %.*s",
+		                   STR_ARG(table_clean(&a, p->name)), STR_ARG(line_of(&a, p)))
+		         : 0;
+	}
+}
+
+/* --- run --- */
+
+static int run(struct service_command *o, int words, char **word, struct err *e)
+{
+	struct one_off_request in = { str_of(o->image), .interactive = o->interactive, .tty = o->tty };
+	struct one_off_created made = { 0 };
+	auto_buf body = BUF_INIT(1 << 20);
+	struct admin *c = &o->admin;
+	struct str answer;
+
+	if (in.tty && in.interactive && !isatty(STDIN_FILENO))
+		return err_set(e, ENOTTY, "the standard input is no terminal; leave out -t");
+	for (int i = 1; i < words; i++)
+		strs_add(&c->arena, &in.command, str_of(word[i]));
+	json_encode(&body, one_off_request_fields, &in);
+	c->http.stall_ms = -1; /* The image may have to be pulled. */
+	if (admin_call(c, "POST", admin_path(c, SERVICES "/", word[0], "/run"), buf_as_str(&body), &answer, e) ||
+	    json_decode(&c->arena, answer, one_off_created_fields, &made, e))
+		return -1;
+	for (size_t i = 0; i < made.warnings.n; i++)
+		fprintf(stderr, "warning: %.*s\n", STR_ARG(table_clean(&c->arena, made.warnings.v[i])));
+	return attach_run(c, arena_str(&c->arena, made.id), in.interactive, in.tty, e);
+}
+
+/* Returns what is wrong with the command line, or NULL. */
+static const char *misuse(const struct service_command *o, int words, struct str verb, int64_t *timeout_ns)
+{
+	bool runs = str_is(verb, "run"), waits = str_is(verb, "wait");
+
+	if (!runs && !waits && !str_is(verb, "list") && !str_is(verb, "ls"))
+		return "give list, run or wait";
+	if ((runs || waits) && words < 2)
+		return "the name is missing";
+	if (!runs && words > 2)
+		return "it takes one name";
+	if (runs ? o->admin.json : o->image || o->interactive || o->tty)
+		return "--image, -i and -t go with run, and --json with the others";
+	if (o->timeout && (!waits || !clock_parse_span(str_of(o->timeout), timeout_ns) || *timeout_ns <= 0))
+		return "--timeout goes with wait, and takes a span such as 10m";
+	return NULL;
+}
+
+int tool_service(int argc, char **argv)
+{
+	struct service_command o = { .admin = ADMIN_INIT };
+	int64_t timeout_ns = 0;
+	struct err e = { 0 };
+	const char *wrong;
+	int words, rc;
+
+	/* The parser knows no combined letters. */
+	for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++)
+		if (strcmp(argv[i], "-it") == 0 || strcmp(argv[i], "-ti") == 0) {
+			argv[i] = "-i";
+			o.tty = true;
+		}
+	words = options_parse(service_options, "service", argc, argv, &o, &e);
+	wrong = words < 0 ? e.msg : misuse(&o, words, str_of(words ? argv[1] : ""), &timeout_ns);
+	if (wrong) {
+		fprintf(stderr, "triton service: %s%s\n", wrong,
+		        words < 0 ? "" : "; `triton help service` shows how");
+		return 2;
+	}
+	if (strcmp(argv[1], "run") == 0) {
+		rc = run(&o, words - 1, argv + 2, &e);
+		admin_finish(&o.admin, "service", rc < 0, &e);
+		return rc < 0 ? EXIT_NOT_RUN : rc;
+	}
+	rc = strcmp(argv[1], "wait") == 0 ? await(&o.admin, argv[2], timeout_ns, &e)
+	                                  : list(&o.admin, words > 1 ? argv[2] : "", &e);
+	return admin_finish(&o.admin, "service", rc, &e);
+}
