@@ -412,13 +412,21 @@ door: ## install what is missing, build, write build/triton-door.tar.gz: HAProxy
 	@packaging/door >build/triton-door.tar && gzip -f build/triton-door.tar
 	@echo "Install it with: triton system add build/triton-door.tar.gz"
 
+.PHONY: backup
+backup: ## install what is missing, write build/triton-backup.tar.gz: restic, for scheduled backups
+	@packaging/deps backup
+	@mkdir -p build
+	@packaging/backup >build/triton-backup.tar && gzip -f build/triton-backup.tar
+	@echo "Install it with: triton system add build/triton-backup.tar.gz"
+
 .PHONY: usb iso usb-sources
 USB_VMM ?= build/triton-vmm.tar.gz
 USB_DOOR ?= build/triton-door.tar.gz
-usb: $(if $(USB_VMM),vmm) $(if $(USB_DOOR),door) ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
+USB_BACKUP ?= build/triton-backup.tar.gz
+usb: $(if $(USB_VMM),vmm) $(if $(USB_DOOR),door) $(if $(USB_BACKUP),backup) ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
 	@packaging/deps build usb
 	@+$(MAKE) --no-print-directory $(JOBS) all
-	@USB_VMM=$(USB_VMM) USB_DOOR=$(USB_DOOR) packaging/usb/image
+	@USB_VMM=$(USB_VMM) USB_DOOR=$(USB_DOOR) USB_BACKUP=$(USB_BACKUP) packaging/usb/image
 
 iso: usb ## also write build/triton.iso, with the files in ISO_FILES (triton.conf, keys)
 	@packaging/usb/iso build $(ISO_FILES)

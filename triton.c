@@ -27,6 +27,7 @@
 #include "tool/retention.h"
 #include "tool/applet.h"
 #include "tool/audit.h"
+#include "tool/backup/schedule.h"
 #include "tool/bill.h"
 #include "tool/commands.h"
 #include "tool/door.h"
@@ -109,7 +110,7 @@ static const struct applet applets[] = {
 	{ "usage",   tool_usage,   "what accounts used, to look at or to bill from", usage_usage, usage_options, false },
 	{ "storage", tool_storage, "the object store: health, scrub, settings", storage_usage, storage_options, false },
 	{ "image",   tool_image,   "the images that every account can create instances from", image_usage, image_options, false },
-	{ "system",  tool_system,  "install qemu for virtual machines, or the door", system_usage, system_options, false },
+	{ "system",  tool_system,  "install qemu for virtual machines, the door, or restic for backups", system_usage, system_options, false },
 	{ "netboot", tool_netboot, "install further machines over the network", netboot_usage, netboot_options, false },
 	{ "backup",  tool_backup,  "save the data center, with or without its data", backup_usage, backup_options, false },
 	{ "state",   state,        "print the replicated state", state_usage, state_options, false },
@@ -129,6 +130,7 @@ static const struct applet applets[] = {
 	{ "vmm",     vmm_main,     "the first process of a VM's container", NULL, NULL, true },
 	{ "door-agent", door_agent_main, "the first process of the door's container", NULL, NULL, true },
 	{ "door-hook", acme_hook_main, "the hook of the door's ACME client", NULL, NULL, true },
+	{ "backup-agent", backup_agent_main, "the command of a scheduled backup's container", NULL, NULL, true },
 	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },
 	{ "peer",    role_peer,    "a role: links to the other nodes", NULL, NULL, true },
 	{ "blob",    role_blob,    "a role: the files of the object store", NULL, NULL, true },

@@ -199,6 +199,10 @@ int binds_prepare(struct req *r, struct container *c, struct strs *warnings, str
 	for (size_t i = 0; i < c->mounts.n; i++) {
 		struct mount_point *m = &c->mounts.v[i];
 
+		if (str_is(m->type, "bind") && str_is(who(r)->login, OPERATOR_ACCOUNT))
+			m->type = str_is(m->source, BIND_OPERATOR_SOCKET) ? STR("socket")
+			          : str_is(m->source, BIND_PROGRAM)       ? STR("program")
+			                                                  : m->type;
 		uses_tree |= mount_in_tree(m);
 		if (str_is(m->type, "socket")) /* also one from --volumes-from */
 			m->name = who(r)->user_id;

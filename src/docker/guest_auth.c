@@ -3,6 +3,7 @@
 #include "api/auth/access.h"
 #include "api/auth/revocation.h"
 #include "docker/docker.h"
+#include "model/binds.h"
 
 #include <errno.h>
 
@@ -35,7 +36,7 @@ static int by_container(struct req *r, struct principal *p, struct err *e)
 	creator.user = mount->name;
 	if (api_authenticate(&t, a, &creator, p, e))
 		return -1;
-	p->operator_ = false;
+	p->operator_ = mount_is_operator_socket(mount) && str_is(c.account, OPERATOR_ACCOUNT);
 	if (!str_eq(p->user_id, creator.user)) /* another user is named like that id */
 		return err_set(e, EACCES, "the user who created this container was removed");
 	return 0;
@@ -48,10 +49,10 @@ int authorize_guest(struct req *r, struct err *e)
 	r->principal = p;
 	if (r->endpoint && r->endpoint->flags & PUBLIC)
 		return version_check(r, e);
-	if (str_starts(r->endpoint ? str_of(r->endpoint->path) : STR_NONE, STR("/triton/")) ||
-	    (r->endpoint && r->endpoint->flags & ADMIN))
-		return err_set(e, EPERM, "a container's socket serves only the Docker API");
 	if (api_fresh(api_of(r), &r->arena, e) || by_container(r, p, e) || version_check(r, e))
 		return -1;
+	if (!p->operator_ && r->endpoint &&
+	    (str_starts(str_of(r->endpoint->path), STR("/triton/")) || r->endpoint->flags & ADMIN))
+		return err_set(e, EPERM, "a container's socket serves only the Docker API");
 	return api_admit(r, e) ? -1 : docker_authorize_user(r, e);
 }

@@ -3,7 +3,12 @@
  *
  *   "volume"    the path `subpath` in the account's tree, which is the volume BIND_TREE
  *   "socket"    the Docker API; `name` identifies the user whose rights it has, if any
- *   "timezone"  a private copy of /etc/localtime or /etc/timezone */
+ *   "timezone"  a private copy of /etc/localtime or /etc/timezone
+ *
+ * The account `operator` has two more, for the data center's own backups:
+ *
+ *   "socket"    with the source BIND_OPERATOR_SOCKET: all routes, with an operator's rights
+ *   "program"   a private copy of the node's triton, so that it is never of an earlier release */
 #ifndef MODEL_BINDS_H
 #define MODEL_BINDS_H
 
@@ -16,6 +21,14 @@
 #define BIND_TREE_ABSENT "has not bound or synced any path yet"
 #define BIND_REMEDY      "if it is on your machine, copy it with `triton sync PATH`"
 
+#define BIND_OPERATOR_SOCKET "/proc/triton/operator.sock"
+#define BIND_PROGRAM         "/proc/triton/program"
+
+static inline bool mount_is_operator_socket(const struct mount_point *m)
+{
+	return str_is(m->type, "socket") && str_is(m->source, BIND_OPERATOR_SOCKET);
+}
+
 static inline bool mount_in_tree(const struct mount_point *m)
 {
 	return str_is(m->type, "volume") && str_is(m->name, BIND_TREE) && m->source.n;
@@ -24,7 +37,8 @@ static inline bool mount_in_tree(const struct mount_point *m)
 /* Made anew at each start, on whichever node. */
 static inline bool mount_is_generated(const struct mount_point *m)
 {
-	return str_is(m->type, "socket") || str_is(m->type, "timezone");
+	return str_is(m->type, "socket") || str_is(m->type, "timezone") ||
+	       str_is(m->type, "program");
 }
 
 #endif

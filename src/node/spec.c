@@ -161,6 +161,9 @@ static void mounts(struct arena *a, const struct container *c, struct runtime_sp
 		} else if (str_is(m->type, "timezone")) {
 			o->kind = MOUNT_TIMEZONE;
 			o->source = m->source;
+		} else if (str_is(m->type, "program")) {
+			o->kind = MOUNT_PROGRAM;
+			o->source = m->source;
 		} else if (str_is(m->type, "bind")) {
 			o->kind = MOUNT_BIND;
 			o->source = m->source;

@@ -17,6 +17,7 @@
 #include <sched.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
@@ -139,6 +140,24 @@ static int add_file(struct birth *b, const char *name, struct str text, int user
 	return add_fd(mapped_clone(d, name, userns, e), fds, n);
 }
 
+/* A copy, because an upgrade may have deleted the file, which can then not be mounted. */
+static int add_program(struct birth *b, int userns, int *fds, size_t *n, struct err *e)
+{
+	auto_fd dir = path_open(b->rt->data, arena_printf(b->arena, "fs/containers/%s", b->id).p, O_PATH | O_DIRECTORY, 0, e);
+	auto_fd self = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+	struct stat st;
+	void *bytes;
+	int rc;
+
+	if (dir < 0)
+		return -1;
+	if (self < 0 || fstat(self, &st) || (bytes = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, self, 0)) == MAP_FAILED)
+		return err_sys(e, "read this program");
+	rc = path_write(dir, "program", str_make(bytes, (size_t)st.st_size), 0755, false, e);
+	munmap(bytes, (size_t)st.st_size);
+	return rc ? -1 : add_fd(mapped_clone(dir, "program", userns, e), fds, n);
+}
+
 static _Noreturn void shm_child(int64_t pid, int sock)
 {
 	struct err e = { 0 };
@@ -210,6 +229,8 @@ static int add_mount(struct birth *b, const struct runtime_mount *m, int userns,
 		return add_fd(guest_socket_mount(b->rt, b->arena, b->s->id, m->source, userns, &b->sockets, e), fds, n);
 	if (m->kind == MOUNT_TIMEZONE)
 		return add_file(b, arena_printf(b->arena, "timezone-%zu", *n).p, timezone_file(b->arena, m->source), userns, fds, n, e);
+	if (m->kind == MOUNT_PROGRAM)
+		return add_program(b, userns, fds, n, e);
 	if (m->kind == MOUNT_TMPFS) {
 		str_cut(m->source, '/', &account, &name);
 		if (runtime_volume_create(b->rt, account, name, m->created_ns, 0, e) ||

@@ -2,6 +2,7 @@
 #include "store/worker_requests.h"
 
 #include "codec/rec.h"
+#include "model/binds.h"
 #include "model/keys.h"
 #include "model/migration.h"
 #include "model/node_kind.h"
@@ -171,7 +172,7 @@ static bool hosts_socket(const struct check *k, const void *in)
 		return false;
 	for (size_t i = 0; i < c.mounts.n; i++)
 		if (str_is(c.mounts.v[i].type, "socket"))
-			return true;
+			return !mount_is_operator_socket(&c.mounts.v[i]);
 	return false;
 }
 

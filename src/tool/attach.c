@@ -10,9 +10,9 @@
 #include <termios.h>
 #include <unistd.h>
 
-#define CHUNK       (16 << 10)
-#define FRAME_HEAD  8
-#define SIGNAL_MS   200 /* A signal may come just before poll(). */
+#define CHUNK      (16 << 10)
+#define FRAME_HEAD 8
+#define SIGNAL_MS  200 /* A signal may come just before poll(). */
 
 struct attachment {
 	struct admin *c;
@@ -44,7 +44,8 @@ static void note_signal(int sig)
 static int post(struct admin *c, struct str id, const char *verb, struct err *e)
 {
 	http_client_release(&c->http); /* It may have been idle for long. */
-	return admin_open(c, "POST", arena_printf(&c->arena, "/containers/%.*s/%s", STR_ARG(id), verb),
+	return admin_open(c, "POST",
+	                  arena_printf(&c->arena, "/containers/%.*s/%s", STR_ARG(id), verb),
 	                  STR_NONE, e);
 }
 
@@ -56,12 +57,14 @@ static void signals_follow(struct attachment *at)
 	if (resized && at->tty && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0) {
 		resized = 0;
 		post(at->c, at->id,
-		     arena_printf(&at->c->arena, "resize?h=%d&w=%d", size.ws_row, size.ws_col).p, &why);
+		     arena_printf(&at->c->arena, "resize?h=%d&w=%d", size.ws_row, size.ws_col).p,
+		     &why);
 	}
 	if (interrupted) {
 		interrupted = 0;
 		if (post(at->c, at->id, "stop", &why))
-			fprintf(stderr, "triton: warning: the container was not stopped: %s\n", why.msg);
+			fprintf(stderr, "triton: warning: the container was not stopped: %s\n",
+			        why.msg);
 	}
 }
 
@@ -153,7 +156,9 @@ static int start(struct attachment *at, struct admin *waiter, struct str *ahead,
 	struct admin *c = at->c;
 
 	if (post(c, at->id,
-	         arena_printf(&c->arena, "attach?stream=1&stdout=1&stderr=1&stdin=%d", at->reading).p, e))
+	         arena_printf(&c->arena, "attach?stream=1&stdout=1&stderr=1&stdin=%d", at->reading)
+	                 .p,
+	         e))
 		return -1;
 	at->conn = http_client_take(&c->http, &c->arena, ahead);
 	return post(waiter, at->id, "wait?condition=removed", e) ?: post(c, at->id, "start", e);
@@ -174,16 +179,19 @@ int attach_run(struct admin *c, struct str id, bool interactive, bool tty, struc
 		signal(signals[i], note_signal);
 	if (start(&at, &waiter, &ahead, e)) {
 		http_client_release(&c->http);
-		admin_open(c, "DELETE", arena_printf(&c->arena, "/containers/%.*s?force=1&v=1", STR_ARG(id)),
+		admin_open(c, "DELETE",
+		           arena_printf(&c->arena, "/containers/%.*s?force=1&v=1", STR_ARG(id)),
 		           STR_NONE, &ignored);
 	} else {
 		if (relay_on_terminal(&at, ahead, &ignored) && ignored.code != ECONNRESET)
-			fprintf(stderr, "triton: warning: the output may be incomplete: %s\n", ignored.msg);
+			fprintf(stderr, "triton: warning: the output may be incomplete: %s\n",
+			        ignored.msg);
 		for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
 			signal(signals[i], SIG_DFL);
 		if (http_body(&waiter.http, &waiter.arena, CHUNK, &answer, e) ||
 		    json_decode(&waiter.arena, answer, waited_fields, &out, e))
-			err_wrap(e, "the outcome is unknown, and container %.12s may still run", id.p);
+			err_wrap(e, "the outcome is unknown, and container %.12s may still run",
+			         id.p);
 	}
 	conn_free(at.conn);
 	admin_finish(&waiter, "", 0, e);

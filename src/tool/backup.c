@@ -2,6 +2,7 @@
  * The file holds the authority's key. */
 #include "tool/admin.h"
 #include "tool/backup/backup.h"
+#include "tool/backup/schedule.h"
 #include "tool/commands.h"
 
 #include "base/clock.h"
@@ -10,6 +11,7 @@
 #include "codec/hex.h"
 #include "codec/json.h"
 #include "codec/crypto/seal.h"
+#include "model/backup_schedule.h"
 #include "model/node_kind.h"
 #include "os/fd.h"
 #include "os/path.h"
@@ -31,11 +33,15 @@ const char backup_usage[] =
 	"usage: triton backup --data DEST --key FILE [--keep N] [--every SPAN]\n"
 	"       triton backup list DEST --key FILE\n"
 	"       triton backup verify DEST --key FILE [--backup NAME]\n"
+	"       triton backup schedule [DEST --key FILE [--every SPAN] [--keep N] | --off]\n"
 	"       triton backup FILE\n"
 	"\n"
 	"With --data it saves the state, objects, images and a snapshot of every volume: encrypted, and only what DEST lacks.\n"
 	"DEST is a directory, or s3://BUCKET/PREFIX with the usual AWS_ variables. It needs restic. `verify` reads it all back.\n"
 	"Make a key with `openssl rand -hex 32 >FILE`, and keep a copy elsewhere: nothing can be restored without it.\n"
+	"\n"
+	"With `schedule` the data center takes such backups by itself: now, and then every 24h unless you give --every. A directory\n"
+	"is then one of the managers'. It needs the image of `make backup`. Without DEST it shows the schedule.\n"
 	"\n"
 	"With FILE it writes only the state, as it is at this moment, and the authority to a new file. Images, volumes and what\n"
 	"containers wrote are not in it. The file holds every secret of the data center: keep it safe.\n"
@@ -60,6 +66,7 @@ const struct option backup_options[] = {
 	OPTION_VALUE(backup_command, keep, "keep", 0, "N", "afterwards delete all but the last N good backups (default: keep all)"),
 	OPTION_VALUE(backup_command, every, "every", 0, "SPAN", "keep running, and back up at this interval, such as 24h"),
 	OPTION_VALUE(backup_command, name, "backup", 0, "NAME", "the backup to verify (default: the latest good one)"),
+	OPTION_SWITCH(backup_command, off, "off", 0, "end the schedule"),
 	ADMIN_TARGET_OPTIONS(backup_command),
 	OPTION_SWITCH(backup_command, admin.json, "json", 0, "print JSON"),
 	OPTION_END
@@ -146,7 +153,9 @@ static int backup_remote(struct admin *c, const char *path, struct err *e)
 
 int backup_to(struct admin *c, const char *path, struct err *e)
 {
-	return admin_choose(c, e) ? -1 : CLIENT_BUILD || c->as ? backup_remote(c, path, e) : backup_local(c, path, e);
+	if (admin_choose(c, e))
+		return -1;
+	return CLIENT_BUILD || c->as || strcmp(c->run_dir, BACKUP_AGENT_API) == 0 ? backup_remote(c, path, e) : backup_local(c, path, e);
 }
 
 /* Through a temporary file, which has no name any more when the reader can block or leave. */
@@ -208,6 +217,10 @@ int tool_backup(int argc, char **argv)
 	int words = options_parse(backup_options, "backup", argc, argv, &c, &e), rc;
 
 	umask(077);
+	if (words > 0 && strcmp(argv[1], "schedule") == 0)
+		return backup_schedule_command(&c, words - 1, argv + 2);
+	if (words >= 0 && c.off)
+		words = err_set(&e, EINVAL, "--off goes with `triton backup schedule`");
 	if (words >= 0 && (c.dest || c.key || c.keep || c.every || c.name ||
 	                   (words == 2 && (strcmp(argv[1], "verify") == 0 || strcmp(argv[1], "list") == 0))))
 		return CLIENT_BUILD ? admin_finish(&c.admin, "backup", err_set(&e, ENOTSUP, "a backup with data" NEEDS_LINUX), &e)

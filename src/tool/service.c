@@ -9,10 +9,10 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define SERVICES      "/triton/v1/services"
-#define POLL_MS       250
-#define OUTAGE_MS     60000 /* A wait outlasts an election, or the restart of the node. */
-#define EXIT_NOT_RUN  125   /* as in docker run */
+#define SERVICES     "/triton/v1/services"
+#define POLL_MS      250
+#define OUTAGE_MS    60000 /* A wait outlasts an election, or the restart of the node. */
+#define EXIT_NOT_RUN 125   /* as in docker run */
 
 struct service_command {
 	struct admin admin;
@@ -30,14 +30,18 @@ const char service_usage[] =
 	"`run` runs one container with the service's environment, secrets, networks and volumes.\n"
 	"It exits with the command's status, or with 125 if that could not be run.\n"
 	"\n"
-	"`wait` returns when a deploy has come to its end. It exits with 1 after a rollback, a paused\n"
+	"`wait` returns when a deploy has come to its end. It exits with 1 after a rollback, a "
+	"paused\n"
 	"update or a failed job, and if a task keeps failing.\n";
 
 const struct option service_options[] = {
-	OPTION_VALUE(service_command, image, "image", 0, "IMAGE", "run: use this image, not the service's"),
-	OPTION_SWITCH(service_command, interactive, "interactive", 'i', "run: pass the standard input on"),
+	OPTION_VALUE(service_command, image, "image", 0, "IMAGE",
+	             "run: use this image, not the service's"),
+	OPTION_SWITCH(service_command, interactive, "interactive", 'i',
+	              "run: pass the standard input on"),
 	OPTION_SWITCH(service_command, tty, "tty", 't', "run: give the command a terminal"),
-	OPTION_VALUE(service_command, timeout, "timeout", 0, "SPAN", "wait: fail after so long, such as 10m (default: never)"),
+	OPTION_VALUE(service_command, timeout, "timeout", 0, "SPAN",
+	             "wait: fail after so long, such as 10m (default: never)"),
 	ADMIN_TARGET_OPTIONS(service_command),
 	OPTION_SWITCH(service_command, admin.json, "json", 0, "list, wait: print JSON"),
 	OPTION_END,
@@ -48,12 +52,15 @@ struct shown {
 	struct str json;
 };
 
-static int fetch(struct admin *c, struct arena *a, struct str path, struct shown *out, struct err *e)
+static int fetch(struct admin *c, struct arena *a, struct str path, struct shown *out,
+                 struct err *e)
 {
 	*out = (struct shown){ 0 };
-	if (admin_open(c, "GET", path, STR_NONE, e) || http_body(&c->http, a, 16 << 20, &out->json, e))
+	if (admin_open(c, "GET", path, STR_NONE, e) ||
+	    http_body(&c->http, a, 16 << 20, &out->json, e))
 		return -1;
-	return json_decode_list(a, out->json, service_progress_fields, sizeof *out->all.v, &out->all, e);
+	return json_decode_list(a, out->json, service_progress_fields, sizeof *out->all.v,
+	                        &out->all, e);
 }
 
 static int list(struct admin *c, const char *name, struct err *e)
@@ -66,7 +73,8 @@ static int list(struct admin *c, const char *name, struct err *e)
 	for (const struct service_progress *p = now.all.v; p < now.all.v + now.all.n; p++) {
 		table_cell(&t, p->name);
 		table_cell(&t, p->state);
-		table_cell(&t, str_trim(arena_printf(&c->arena, "%.*s %.*s", STR_ARG(p->schedule), STR_ARG(p->zone))));
+		table_cell(&t, str_trim(arena_printf(&c->arena, "%.*s %.*s", STR_ARG(p->schedule),
+		                                     STR_ARG(p->zone))));
 		table_cell(&t, table_time(&c->arena, p->last_run.ns));
 		table_cell(&t, table_time(&c->arena, p->next_run.ns));
 		table_cell(&t, p->message);
@@ -82,8 +90,9 @@ static int list(struct admin *c, const char *name, struct err *e)
 
 static struct str line_of(struct arena *a, const struct service_progress *p)
 {
-	return table_clean(a, arena_printf(a, "%.*s: %.*s%s%.*s", STR_ARG(p->name), STR_ARG(p->state),
-	                                   p->message.n ? ": " : "", STR_ARG(p->message)));
+	return table_clean(a,
+	                   arena_printf(a, "%.*s: %.*s%s%.*s", STR_ARG(p->name), STR_ARG(p->state),
+	                                p->message.n ? ": " : "", STR_ARG(p->message)));
 }
 
 /* Prints what is not in `said` yet. Returns the first service that has not settled, else one that
@@ -101,7 +110,8 @@ static const struct service_progress *report(struct admin *c, struct arena *a, c
 			continue;
 		if (!c->json && !(before && str_eq(*before, line))) {
 			admin_puts(line);
-			pairs_set(&c->arena, said, arena_str(&c->arena, p->name), arena_str(&c->arena, line));
+			pairs_set(&c->arena, said, arena_str(&c->arena, p->name),
+			          arena_str(&c->arena, line));
 		}
 		busy = busy || p->settled ? busy : p;
 		failed = failed || !p->failed ? failed : p;
@@ -123,7 +133,8 @@ static int await(struct admin *c, const char *name, int64_t timeout_ns, struct e
 		struct shown now;
 
 		if (fetch(c, &a, path, &now, e)) {
-			if (late || e->code == EIO || !answered_ms || clock_mono_ms() > answered_ms + OUTAGE_MS)
+			if (late || e->code == EIO || !answered_ms ||
+			    clock_mono_ms() > answered_ms + OUTAGE_MS)
 				return -1;
 			http_client_release(&c->http);
 			continue;
@@ -135,7 +146,8 @@ static int await(struct admin *c, const char *name, int64_t timeout_ns, struct e
 		if (c->json)
 			admin_puts(now.json);
 		if (p && !p->settled)
-			return err_set(e, ETIMEDOUT, "the time is up; %.*s", STR_ARG(line_of(&a, p)));
+			return err_set(e, ETIMEDOUT, "the time is up; %.*s",
+			               STR_ARG(line_of(&a, p)));
 		return p ? err_set(e, EIO, "see `docker service logs %.*s`; %.*s",
 		                   STR_ARG(table_clean(&a, p->name)), STR_ARG(line_of(&a, p)))
 		         : 0;
@@ -146,7 +158,8 @@ static int await(struct admin *c, const char *name, int64_t timeout_ns, struct e
 
 static int run(struct service_command *o, int words, char **word, struct err *e)
 {
-	struct one_off_request in = { str_of(o->image), .interactive = o->interactive, .tty = o->tty };
+	struct one_off_request in = { str_of(o->image), .interactive = o->interactive,
+		                      .tty = o->tty };
 	struct one_off_created made = { 0 };
 	auto_buf body = BUF_INIT(1 << 20);
 	struct admin *c = &o->admin;
@@ -158,16 +171,19 @@ static int run(struct service_command *o, int words, char **word, struct err *e)
 		strs_add(&c->arena, &in.command, str_of(word[i]));
 	json_encode(&body, one_off_request_fields, &in);
 	c->http.stall_ms = -1; /* The image may have to be pulled. */
-	if (admin_call(c, "POST", admin_path(c, SERVICES "/", word[0], "/run"), buf_as_str(&body), &answer, e) ||
+	if (admin_call(c, "POST", admin_path(c, SERVICES "/", word[0], "/run"), buf_as_str(&body),
+	               &answer, e) ||
 	    json_decode(&c->arena, answer, one_off_created_fields, &made, e))
 		return -1;
 	for (size_t i = 0; i < made.warnings.n; i++)
-		fprintf(stderr, "warning: %.*s\n", STR_ARG(table_clean(&c->arena, made.warnings.v[i])));
+		fprintf(stderr, "warning: %.*s\n",
+		        STR_ARG(table_clean(&c->arena, made.warnings.v[i])));
 	return attach_run(c, arena_str(&c->arena, made.id), in.interactive, in.tty, e);
 }
 
 /* Returns what is wrong with the command line, or NULL. */
-static const char *misuse(const struct service_command *o, int words, struct str verb, int64_t *timeout_ns)
+static const char *misuse(const struct service_command *o, int words, struct str verb,
+                          int64_t *timeout_ns)
 {
 	bool runs = str_is(verb, "run"), waits = str_is(verb, "wait");
 
@@ -179,7 +195,8 @@ static const char *misuse(const struct service_command *o, int words, struct str
 		return "it takes one name";
 	if (runs ? o->admin.json : o->image || o->interactive || o->tty)
 		return "--image, -i and -t go with run, and --json with the others";
-	if (o->timeout && (!waits || !clock_parse_span(str_of(o->timeout), timeout_ns) || *timeout_ns <= 0))
+	if (o->timeout &&
+	    (!waits || !clock_parse_span(str_of(o->timeout), timeout_ns) || *timeout_ns <= 0))
 		return "--timeout goes with wait, and takes a span such as 10m";
 	return NULL;
 }

@@ -2,6 +2,7 @@
 
 #include "base/fd.h"
 #include "codec/json_format.h"
+#include "model/backup_schedule.h"
 #include "model/door.h"
 #include "model/vm.h"
 
@@ -14,7 +15,9 @@ const char system_usage[] =
 	"\n"
 	"Installs a system image, which nodes copy as they need it:\n"
 	"  build/triton-vmm.tar.gz    of `make vmm`; each VM uses this qemu from its next start\n"
-	"  build/triton-door.tar.gz   of `make door`; the next `triton door enable` uses it\n";
+	"  build/triton-door.tar.gz   of `make door`; the next `triton door enable` uses it\n"
+	"  build/triton-backup.tar.gz of `make backup`; the next `triton backup schedule` uses "
+	"it\n";
 
 const struct option system_options[] = { ADMIN_OPTIONS, OPTION_END };
 
@@ -32,6 +35,7 @@ static const struct system_image {
 } images[] = {
 	{ VMM_IMAGE, "VMs use this qemu from their next start." },
 	{ DOOR_IMAGE, "`triton door enable` starts this door, or updates to it." },
+	{ BACKUP_IMAGE, "`triton backup schedule DEST` uses this restic." },
 };
 
 static int check_loaded(struct admin *c, const struct system_image **loaded, struct err *e)
@@ -53,8 +57,8 @@ static int check_loaded(struct admin *c, const struct system_image **loaded, str
 				return 0;
 	}
 	return err_set(e, EINVAL,
-	               "it has no image " VMM_IMAGE " or " DOOR_IMAGE
-	               "; use the file of `make vmm` or `make door`");
+	               "it has no image " VMM_IMAGE ", " DOOR_IMAGE " or " BACKUP_IMAGE
+	               "; use the file of `make vmm`, `make door` or `make backup`");
 }
 
 static int add(struct admin *c, char **word, struct err *e)

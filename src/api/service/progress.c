@@ -79,8 +79,9 @@ static void describe_service(struct arena *a, const struct service *s, const str
 	                               : "starting");
 	if (p->failed)
 		cause = seen->failure;
-	p->message = arena_printf(a, "%lld of %lld tasks run%s%.*s", (long long)seen->counts.running,
-	                          (long long)seen->counts.desired, cause.n ? ": " : "", STR_ARG(cause));
+	p->message =
+		arena_printf(a, "%lld of %lld tasks run%s%.*s", (long long)seen->counts.running,
+	                     (long long)seen->counts.desired, cause.n ? ": " : "", STR_ARG(cause));
 }
 
 int service_progress_read(struct view_txn *t, struct arena *a, const struct service *s,

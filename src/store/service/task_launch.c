@@ -262,7 +262,8 @@ COMMAND(cmd_service_run)
 	            &template, e) < 0)
 		return -1;
 	if (s.version != q->version)
-		return err_set(e, EBUSY, "service %.*s has just changed; try again", STR_ARG(s.spec.name));
+		return err_set(e, EBUSY, "service %.*s has just changed; try again",
+		               STR_ARG(s.spec.name));
 	if (service_first_slot(c, &s, &t, &placement, e) || values_of(c, &s, &t, t.node, &v, e) ||
 	    volumes_name(c, &v, &placement, &create.c, e))
 		return -1;
@@ -270,7 +271,8 @@ COMMAND(cmd_service_run)
 	create.name = arena_printf(c->a, "%.*s.run.%.*s", STR_ARG(s.spec.name), STR_ARG(t.id));
 	create.c.secrets = template.container.secrets;
 	pairs_set(c->a, &create.c.config.labels, STR(LABEL_SERVICE_NAME), s.spec.name);
-	if (command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, result, e) ||
+	if (command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, result,
+	                 e) ||
 	    rec_decode(c->a, *result, container_fields, &ct, e))
 		return -1;
 	return complete(c, &s, &t, &ct, e);

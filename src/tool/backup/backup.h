@@ -19,6 +19,7 @@
 
 struct backup_command { /* of `triton backup` and `triton restore` */
 	struct admin admin;
+	bool off;
 	const char *dest, *key, *keep, *every, *name, *data_dir;
 };
 

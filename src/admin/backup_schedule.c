@@ -1,0 +1,331 @@
+#include "admin/backup_schedule.h"
+
+#include "api/service/progress.h"
+#include "api/service/secrets.h"
+#include "api/service/services.h"
+#include "base/budget.h"
+#include "base/clock.h"
+#include "base/rand.h"
+#include "base/version.h"
+#include "codec/json_format.h"
+#include "model/backup.h"
+#include "model/backup_schedule.h"
+#include "model/binds.h"
+#include "model/system.h"
+#include "os/fd.h"
+#include "sched/cron.h"
+
+#include <errno.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+
+#define LABEL_DEST  "com.triton.backup.dest"
+#define LABEL_KEEP  "com.triton.backup.keep"
+#define LABEL_NODES "com.triton.backup.nodes"
+#define EVERY       "@every "
+#define DEST_MAX    1024
+#define RETRY_NS    (15 * NS_PER_MINUTE)
+#define NODES_MAX   3 /* that take turns at a directory; each costs a check */
+
+struct setup {
+	struct backup_schedule in;
+	bool is_directory;
+	struct str schedule, secret;
+	struct str repository;  /* what tells it from others */
+	struct strs ids, names; /* of the nodes that have it */
+};
+
+/* --- the job --- */
+
+/* restic judges a lock of its own host name by the process id, so each run has another name.
+ * `nodes` is a constraint's value. */
+static int job_describe(struct req *r, const struct setup *s, const char *action, struct str nodes,
+                        struct service_request *q, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct str dest = s->in.dest, bind = STR("");
+	long long keep = s->in.keep;
+
+	if (s->is_directory)
+		bind = json_format(a, ",{'Type':'bind','Source':'%.*s','Target':'%.*s'}",
+		                   STR_ARG(dest), STR_ARG(dest));
+	if (service_decode(
+		    a,
+		    json_format(
+			    a,
+			    "{'Name':'" BACKUP_JOB "','Mode':{'ReplicatedJob':{}},'Labels':{"
+			    "'" LABEL_SCHEDULE "':'%s','" LABEL_DEST "':'%.*s',"
+			    "'" LABEL_KEEP "':'%lld','" LABEL_NODES "':'%.*s'},"
+			    "'TaskTemplate':{'Networks':[{'Target':'host'}],"
+			    "'Placement':{'Constraints':['node.role==manager','node.id==%s']},"
+			    "'RestartPolicy':{'Condition':'on-failure','Delay':%lld},"
+			    "'ContainerSpec':{'Image':'" BACKUP_IMAGE "','Hostname':'{{.Task.ID}}',"
+			    "'Command':['/triton','backup-agent','%s','%.*s','%lld'],'Init':true,"
+			    "'Privileges':{'NoNewPrivileges':true},'Secrets':[{'SecretName':'%s',"
+			    "'File':{'Name':'" BACKUP_AGENT_ACCESS "','Mode':256}}],'Mounts':["
+			    "{'Type':'tmpfs','Target':'/run'},"
+			    "{'Type':'bind','Source':'" BIND_PROGRAM "','Target':'/triton'},"
+			    "{'Type':'bind','Source':'" BIND_OPERATOR_SOCKET "',"
+			    "'Target':'" BACKUP_AGENT_API "/docker.sock'}%s]}}}",
+			    s->schedule.p, STR_ARG(dest), keep,
+			    STR_ARG(s->is_directory ? strs_join(a, &s->names, ',') : STR("")),
+			    nodes.p, (long long)RETRY_NS, action, STR_ARG(dest), keep, s->secret.p,
+			    bind.p),
+		    q, e))
+		return -1;
+	if (s->is_directory) /* NFS cannot map ids. */
+		q->create.host.userns_mode = STR("host");
+	return 0;
+}
+
+/* out->id stays empty if there is none. */
+static int job_find(struct req *r, struct service *out, struct err *e)
+{
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e))
+		return -1;
+	if (service_find(r, &t, STR(BACKUP_JOB), out, e))
+		return e->code == ENOENT ? 0 : -1;
+	if (!pairs_get(&out->spec.labels, STR(LABEL_DEST)))
+		return err_set(e, EEXIST,
+		               "account operator has a service " BACKUP_JOB
+		               " of its own; remove it first");
+	return 0;
+}
+
+static int job_put(struct req *r, const struct setup *s, struct err *e)
+{
+	struct str nodes =
+		arena_printf(&r->arena, "/^(%.*s)$/", STR_ARG(strs_join(&r->arena, &s->ids, '|')));
+	struct service_request q;
+	struct service old;
+	struct by_id job;
+
+	if (job_find(r, &old, e) ||
+	    job_describe(r, s, "save", s->is_directory ? nodes : STR("*"), &q, e) ||
+	    api_service_put(r, old.id.n ? &old : NULL, old.version, &q, &(struct pull_call){ 0 },
+	                    &job.id, e))
+		return -1;
+	return api_command(r, CMD_SERVICE_TRIGGER, by_id_fields, &job, NULL, NULL, e);
+}
+
+/* The state refuses to remove the one that the job uses. */
+static void secrets_sweep(struct req *r)
+{
+	struct secrets all = { 0 };
+	auto_view t = { 0 };
+	struct err e;
+
+	if (api_view(r, &t, &e) || secrets_list(&t, &r->arena, who(r)->login, false, &all, &e))
+		return;
+	view_end(&t);
+	for (size_t i = 0; i < all.n; i++)
+		if (pairs_get(&all.v[i].labels, STR(LABEL_DEST)))
+			api_command(r, CMD_SECRET_REMOVE, by_id_fields,
+			            &(struct by_id){ all.v[i].id }, NULL, NULL, &e);
+}
+
+/* --- checking the destination --- */
+
+static int output_of(struct req *r, struct container *c, struct str *out, struct err *e)
+{
+	const struct stream_call call = { c->id, c->account, .stdout_ = true, .stderr_ = true,
+		                          .stream = true };
+	const struct timeval limit = { .tv_sec = 2 * (time_t)BACKUP_CHECK_S };
+	char *text = arena_alloc(&r->arena, ERR_MSG_MAX);
+	auto_fd fd = -1;
+	size_t count = 1;
+	ssize_t n;
+
+	if (api_on(r, c->node, OP_ATTACH, stream_call_fields, &call, NULL, NULL, NULL, 0, &fd,
+	           &count, NODE_TIMEOUT_MS, e) ||
+	    api_container_start(r, c, e))
+		return -1;
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+	budget_rest();
+	n = fd_read_full(fd, text, ERR_MSG_MAX - 1);
+	if (n <= 0)
+		return err_set(e, EIO, "the check of the destination gave no answer; try again");
+	*out = str_make(text, strcspn(text, "\r\n"));
+	return 0;
+}
+
+/* Runs the job's container once on that node, and notes the node if it has the repository. It is
+ * no error if the directory or the repository is missing there. */
+static int check_on(struct req *r, struct setup *s, const struct node *n, const char *action,
+                    struct err *e)
+{
+	struct service_put put = { 0 };
+	struct container c = { 0 };
+	struct service_request q;
+	struct str said = STR_NONE;
+	int rc;
+
+	if (job_describe(r, s, action, arena_str(&r->arena, n->id), &q, e))
+		return -1;
+	q.create.config.hostname = STR_NONE;
+	q.create.config.tty = true; /* Its output then has no frames. */
+	q.create.host.auto_remove = true;
+	if (api_service_plan(r, NULL, &q, &(struct pull_call){ 0 }, &put, e))
+		return -1;
+	put.template.container.secrets.v[0].revision = 1;
+	if (api_command(r, CMD_CONTAINER_CREATE, container_create_fields,
+	                &(struct container_create){ .c = put.template.container }, container_fields,
+	                &c, e))
+		return err_wrap(e, "node %.*s", STR_ARG(n->name));
+	rc = output_of(r, &c, &said, e);
+	remove_and_wait(r, &c, true, true, &(struct err){ 0 });
+	if (rc ? strstr(e->msg, "bind source path does not exist") != NULL
+	       : str_is(said, BACKUP_CHECK_ABSENT))
+		return 0;
+	if (!rc && !str_starts(said, STR(BACKUP_CHECK_FOUND)))
+		rc = err_set(e, EINVAL, "%.*s", STR_ARG(said));
+	if (rc)
+		return err_wrap(e, "node %.*s", STR_ARG(n->name));
+	if (s->repository.n && !str_eq(s->repository, said))
+		return 0;
+	s->repository = said;
+	strs_add(&r->arena, &s->ids, n->id);
+	strs_add(&r->arena, &s->names, n->name);
+	return 0;
+}
+
+/* Returns the managers that can take backups, this one first. Those that boot from the stick have
+ * their directories in memory. */
+static int candidates_read(struct req *r, const struct setup *s, struct nodes *out, struct err *e)
+{
+	struct nodes all = { 0 };
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &all, e))
+		return -1;
+	if (!view_count(&t, STR(KEY_IMAGE_TAG "/" OPERATOR_ACCOUNT "/" BACKUP_IMAGE)))
+		return err_set(e, ENOTSUP,
+		               "the image with restic is not installed; run `make backup`, then "
+		               "`triton system add build/triton-backup.tar.gz`");
+	for (int own = 1; own >= 0; own--)
+		for (const struct node *n = all.v; n < all.v + all.n; n++)
+			if (str_eq(n->id, api_of(r)->node_id) == own && !n->worker &&
+			    !node_is_lost(n) && !node_is_leaving(n) &&
+			    !(s->is_directory && str_starts(n->os, STR(SYSTEM_OS))))
+				ARENA_APPEND(&r->arena, out, *n);
+	if (!out->n)
+		return err_set(e, EINVAL,
+		               s->is_directory ? "no active manager has lasting directories; nodes "
+		                                 "of the USB image need s3://BUCKET/PREFIX"
+		                               : "all managers are drained or lost; activate one");
+	out->n = s->is_directory ? out->n : 1;
+	return 0;
+}
+
+/* A repository is created only if no node has one, and then only once. So an empty mount point on
+ * another node never gets backups. */
+static int dest_check(struct req *r, struct setup *s, struct err *e)
+{
+	struct nodes nodes = { 0 };
+
+	if (candidates_read(r, s, &nodes, e))
+		return -1;
+	for (int creating = 0; creating <= 1 && !s->ids.n; creating++)
+		for (size_t i = 0; i < nodes.n && s->ids.n < NODES_MAX; i++)
+			if (check_on(r, s, &nodes.v[i], creating && !s->ids.n ? "create" : "find",
+			             e))
+				return -1;
+	return s->ids.n ? 0
+	                : err_set(e, EINVAL, "no manager has the directory %.*s; create it there",
+	                          STR_ARG(s->in.dest));
+}
+
+/* --- requests --- */
+
+static int set(struct req *r, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct secret_put secret = { .name = arena_printf(a, BACKUP_JOB "-%s", rand_hex(a, 8).p) };
+	struct setup s = { .secret = secret.name };
+	struct buf access = BUF_INIT(2 * SECRET_BYTES_MAX);
+	struct cron cron;
+	struct str id;
+	int rc;
+
+	if (req_json(r, backup_schedule_fields, &s.in, e) ||
+	    records_need(r, RECORDS_JOB_SCHEDULES, "a schedule of backups", e))
+		return -1;
+	s.is_directory = str_starts(s.in.dest, STR("/"));
+	s.schedule = arena_printf(a, EVERY "%.*s", STR_ARG(str_head(s.in.every, CRON_TEXT_MAX)));
+	if (s.in.dest.n > DEST_MAX || !(s.is_directory || str_starts(s.in.dest, STR("s3:"))))
+		return err_set(e, EINVAL,
+		               "the destination is s3://BUCKET/PREFIX, or the absolute path of a "
+		               "directory of the nodes");
+	if (cron_parse(s.schedule, STR_NONE, &cron, NULL) || s.in.keep < 0 || !s.in.access.key.n)
+		return err_set(e, EINVAL,
+		               "a schedule needs a key and an interval from 1s to 366d, and keeps "
+		               "no negative number");
+	pairs_add(a, &secret.labels, STR(LABEL_DEST), s.in.dest);
+	json_encode(&access, backup_access_fields, &s.in.access);
+	rc = api_secret_put(r, &secret, buf_as_str(&access), &id, e) || dest_check(r, &s, e) ||
+	     job_put(r, &s, e);
+	buf_wipe(&access);
+	secrets_sweep(r);
+	return rc ? -1 : 0;
+}
+
+static int off(struct req *r, struct err *e)
+{
+	struct service job;
+
+	if (job_find(r, &job, e) || (job.id.n && api_service_remove(r, &job, e)))
+		return -1;
+	secrets_sweep(r);
+	return 0;
+}
+
+static int describe(struct req *r, struct backup_schedule *out, struct err *e)
+{
+	struct backup_status status = { 0 };
+	auto_view t = { 0 };
+	struct service job;
+
+	if (job_find(r, &job, e) || api_view(r, &t, e) ||
+	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0 ||
+	    (job.id.n && service_progress_read(&t, &r->arena, &job, &out->job, e)))
+		return -1;
+	out->enabled = job.id.n != 0;
+	out->dest = pairs_value(&job.spec.labels, LABEL_DEST);
+	out->every = str_drop(job.spec.schedule, strlen(EVERY));
+	str_to_i64(pairs_value(&job.spec.labels, LABEL_KEEP), &out->keep);
+	out->nodes = pairs_value(&job.spec.labels, LABEL_NODES);
+	out->last_good = status.last_good;
+	out->error = status.error.n ? status.error : out->job.message;
+	return 0;
+}
+
+/* The job belongs to the account `operator`, whichever operator asks. */
+static int answer(struct req *r, int (*change)(struct req *, struct err *), struct err *e)
+{
+	struct principal own = { .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
+	struct backup_schedule out = { 0 };
+	void *caller = r->principal;
+	bool failed;
+
+	r->principal = &own;
+	failed = (change && change(r, e)) || describe(r, &out, e);
+	r->principal = caller;
+	return failed ? -1 : reply(r, 200, backup_schedule_fields, &out, e);
+}
+
+int admin_backup_schedule_show(struct req *r, struct err *e)
+{
+	return answer(r, NULL, e);
+}
+
+int admin_backup_schedule_set(struct req *r, struct err *e)
+{
+	return answer(r, set, e);
+}
+
+int admin_backup_schedule_off(struct req *r, struct err *e)
+{
+	return answer(r, off, e);
+}

@@ -1,0 +1,46 @@
+/* The data center's own backups. They are a job of the account `operator`, with a schedule
+ * (admin/backup_schedule.c), whose container runs `triton backup-agent`. There is no record of
+ * their own: the job has the settings, and a secret the key. Plain data. */
+#ifndef MODEL_BACKUP_SCHEDULE_H
+#define MODEL_BACKUP_SCHEDULE_H
+
+#include "model/service_progress.h"
+
+#define BACKUP_JOB   "triton-backup" /* also the start of its secrets' names */
+#define BACKUP_IMAGE "triton-backup:latest"
+
+/* Paths in the container. */
+#define BACKUP_AGENT_ACCESS "/access"
+#define BACKUP_AGENT_API    "/api"
+
+/* What the agent prints when it checks a destination; anything else is an error message. The first
+ * is followed by what tells one repository from another. */
+#define BACKUP_CHECK_FOUND  "found "
+#define BACKUP_CHECK_ABSENT "absent"
+#define BACKUP_CHECK_S      60
+
+/* The content of the secret, as JSON. */
+struct backup_access {
+	struct str key; /* in hex */
+	struct str ca;  /* PEM, of a private S3 server */
+	struct pairs env;
+};
+extern const struct field backup_access_fields[];
+
+/* The variables that may be in `env`; NULL ends them. */
+extern const char *const backup_variables[];
+
+/* The body of PUT /triton/v1/backup/schedule, and the answer to GET. */
+struct backup_schedule {
+	bool enabled;
+	struct str dest, every;
+	int64_t keep;                /* 0: all */
+	struct backup_access access; /* never in an answer */
+	struct str nodes;            /* those that have the directory, with commas */
+	struct service_progress job;
+	struct field_time last_good;
+	struct str error; /* of the last backup */
+};
+extern const struct field backup_schedule_fields[];
+
+#endif

@@ -1,0 +1,119 @@
+#include "tool/backup/schedule.h"
+
+#include "base/clock.h"
+#include "codec/hex.h"
+#include "codec/json.h"
+#include "model/backup_schedule.h"
+#include "tool/table.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <sys/stat.h>
+
+#define SCHEDULE "/triton/v1/backup/schedule"
+#define KEY_MAX  (16 << 10)
+#define CA_MAX   (400 << 10)
+
+static void print(struct arena *a, const struct backup_schedule *s)
+{
+	if (!s->enabled) {
+		puts("The data center takes no backups by itself.");
+	} else {
+		printf("Destination  %.*s\n", STR_ARG(table_clean(a, s->dest)));
+		printf("Schedule     every %.*s, keeping %s\n", STR_ARG(table_clean(a, s->every)),
+		       s->keep ? arena_printf(a, "the last %lld", (long long)s->keep).p : "all");
+		printf("Runs on      %.*s%s\n", STR_ARG(s->nodes.n ? s->nodes : STR("any manager")),
+		       s->nodes.n && str_find(s->nodes, ',') < 0
+		               ? " alone, so not while that node is down"
+		               : "");
+		printf("Last run     %s (%.*s)\n", table_time(a, s->job.last_run.ns).p,
+		       STR_ARG(s->job.state));
+		printf("Next run     %s\n", table_time(a, s->job.next_run.ns).p);
+	}
+	printf("Last good    %s\n", s->last_good.ns ? table_time(a, s->last_good.ns).p : "none");
+	if (s->error.n)
+		printf("Last error   %.*s\n", STR_ARG(table_clean(a, s->error)));
+}
+
+static int access_read(struct backup_command *c, bool of_bucket, struct backup_access *out,
+                       struct err *e)
+{
+	struct arena *a = &c->admin.arena;
+	const char *ca = of_bucket ? getenv("SSL_CERT_FILE") : NULL;
+
+	if (admin_file(&c->admin, c->key, KEY_MAX, &out->key, e) ||
+	    (ca && *ca && admin_file(&c->admin, ca, CA_MAX, &out->ca, e)))
+		return -1;
+	out->key = hex_encode(a, out->key);
+	for (const char *const *name = backup_variables; of_bucket && *name; name++)
+		if (getenv(*name))
+			pairs_add(a, &out->env, str_of(*name), str_of(getenv(*name)));
+	return 0;
+}
+
+static int set(struct backup_command *c, const char *dest, int64_t keep, struct str *answer,
+               struct err *e)
+{
+	struct backup_schedule s = { .dest = str_of(dest),
+		                     .every = str_of(c->every ?: "24h"),
+		                     .keep = keep };
+	auto_buf body = BUF_INIT(4 << 20);
+	char path[PATH_MAX];
+
+	if (access_read(c, str_starts(s.dest, STR("s3:")), &s.access, e) ||
+	    admin_choose(&c->admin, e))
+		return -1;
+	/* On a node, a directory is this machine's, as it is for --data. */
+	if (c->admin.run_dir && str_find(s.dest, ':') < 0) {
+		if ((mkdir(dest, 0700) && errno != EEXIST) || !realpath(dest, path))
+			return err_sys(e, "cannot create %s", dest);
+		s.dest = str_of(path);
+	}
+	json_encode(&body, backup_schedule_fields, &s);
+	if (!c->admin.json)
+		fprintf(stderr, "Checking %.*s\n", STR_ARG(s.dest));
+	c->admin.http.stall_ms = -1;
+	return admin_call(&c->admin, "PUT", STR(SCHEDULE), buf_as_str(&body), answer, e);
+}
+
+/* Returns what is wrong with the command line, or NULL. */
+static const char *misuse(const struct backup_command *c, int words, int64_t *keep)
+{
+	int64_t every_ns;
+
+	if (words > 1 || c->dest || c->name)
+		return "schedule takes DEST, and of the flags --key, --every and --keep";
+	if (words ? c->off : c->key || c->every || c->keep)
+		return "give either DEST with its flags, or --off";
+	if (words && !c->key)
+		return "--key FILE is missing";
+	if (c->keep && (!str_to_i64(str_of(c->keep), keep) || *keep < 1))
+		return "--keep takes a number from 1 on";
+	if (c->every && !clock_parse_span(str_of(c->every), &every_ns))
+		return "--every takes an interval, such as 24h";
+	return NULL;
+}
+
+int backup_schedule_command(struct backup_command *c, int words, char **word)
+{
+	struct backup_schedule now = { 0 };
+	struct err e = { 0 };
+	int64_t keep = 0;
+	const char *wrong = misuse(c, words, &keep);
+	struct str answer;
+	int rc;
+
+	if (wrong) {
+		fprintf(stderr, "triton backup: %s; `triton help backup` shows how\n", wrong);
+		return 2;
+	}
+	rc = words ? set(c, word[0], keep, &answer, &e)
+	           : admin_call(&c->admin, c->off ? "DELETE" : "GET", STR(SCHEDULE), STR_NONE,
+	                        &answer, &e);
+	rc = rc ?: json_decode(&c->admin.arena, answer, backup_schedule_fields, &now, &e);
+	if (!rc && c->admin.json)
+		admin_puts(answer);
+	else if (!rc)
+		print(&c->admin.arena, &now);
+	return admin_finish(&c->admin, "backup", rc, &e);
+}
