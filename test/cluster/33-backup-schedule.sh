@@ -1,0 +1,74 @@
+# shellcheck shell=bash
+# The data center's own backups: to a directory and to a bucket, and through the loss of a node.
+# shellcheck source=/dev/null
+. "$ROOT/test/cluster/lib/s3.sh"
+
+schedule() { admin backup schedule "$@"; }
+shown() { schedule --json | jq -r "$1"; }
+refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
+good_after() { [[ $(shown '.last_good // ""') > $1 ]]; } # TIME
+secrets() { docker_at "${AT:-1}" secret ls -q | wc -l; }
+
+schedule_begin() {
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	s3_begin
+	head -c 32 /dev/urandom | od -An -tx1 >key
+	[ -e "$C/backup.tar" ] && return
+	has "$(refusal schedule dest --key key)" "run \`make backup\`"
+	"$ROOT/packaging/backup" >"$C/backup.tar"
+	admin system add "$C/backup.tar"
+}
+
+test_backups_go_on_without_the_leader() {
+	local lost
+	schedule_begin
+	has "$(schedule)" "takes no backups"
+	docker_at 1 run --rm -v data:/v -e constraint:node==n$(($(leader) % 3 + 1)) bb:1 sh -c 'echo rows >/v/table'
+	has "$(schedule dest --key key --every 5s --keep 1)" "every 5s, keeping the last 1"
+	is "$(shown '.nodes | split(",") | sort | join(" ")') $(shown .dest)" "n1 n2 n3 $PWD/dest"
+	echo other >other
+	has "$(refusal schedule dest --key other)" "the key does not open the backups in $PWD/dest"
+	has "$(refusal schedule dest --key key --every 0s)" "from 1s to 366d"
+	has "$(refusal schedule sftp:host:/x --key key)" "the destination is s3://"
+	has "$(refusal schedule --off --keep 2)" "give either"
+	is "$(shown .every) $(secrets)" "5s 1"
+	is "$(admin state dump --json | grep -cF -e "$(head -n 1 key)" -e "$(head -c 16 key | od -An -tx1 | tr -d ' ')")" 0
+	until_ok 90 good_after 0
+
+	lost=$(leader)
+	AT=$((lost % 3 + 1))
+	node_stop "$lost"
+	until_ok 120 good_after "$(date -u -d '1 second' +%FT%T)"
+	schedule --off
+	is "$(secrets) $(docker_at $AT service ls -q)" "0 "
+	has "$("$TRITON" backup verify dest --key key)" "volumes: 1"
+}
+
+test_a_bucket_is_checked_and_a_directory_that_is_gone_is_an_error() {
+	local set=(s3_client env AWS_ENDPOINT_URL="$S3_URL" "$TRITON" backup --key key --run-dir "$RUN/1")
+	[ "${TEST_LONG:-}" ] || skip "only with TEST_LONG"
+	schedule_begin
+	trap 'schedule --off' EXIT
+	mkdir mounted
+	schedule mounted --key key --every 2s
+	until_ok 90 good_after "$(date -u +%FT%T)"
+	mv mounted/config config
+	docker_at 1 service update -d --no-resolve-image --force triton-backup
+	until_ok 90 eval 'shown .error | grep "are gone"'
+	[ ! -e mounted/config ] || fail "it has begun another repository"
+
+	has "$(AWS_SECRET_ACCESS_KEY=wrong refusal "${set[@]}" schedule s3://offsite/dc1)" "signature"
+	has "$("${set[@]}" schedule s3://offsite/dc1)" "any manager"
+	is "$(admin state dump --json | grep -cF "$AWS_SECRET_ACCESS_KEY")" 0
+	until_ok 120 eval '"${set[@]}" list s3://offsite/dc1 | grep " complete"'
+	until_is 30 "succeeded null" eval 'shown "[.state, .error][]" | xargs'
+	set[2]=AWS_ENDPOINT_URL=http://127.0.0.1:9
+	has "$(refusal "${set[@]}" schedule s3://offsite/dc1)" "connection refused"
+}
+
+test_only_the_operator_account_gets_the_operators_socket() {
+	accounts_begin
+	account bob
+	has "$(refusal as bob run --rm --mount type=bind,src=/proc/triton/operator.sock,dst=/s bb:1 true)" \
+		"bind source path does not exist"
+}
