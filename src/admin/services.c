@@ -7,6 +7,7 @@
 #include "model/door.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 static int services_named(struct req *r, struct view_txn *t, struct str name, struct services *out,
                           struct err *e)

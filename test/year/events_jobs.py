@@ -11,7 +11,8 @@ EVERY_SECONDS = 4
 
 
 def runs_of(name):
-    return ask_docker(f"docker service inspect {name}")[0]["JobStatus"]["JobIteration"]["Index"]
+    job = ask_docker(f"docker service inspect {name}")[0]["JobStatus"]
+    return job["JobIteration"].get("Index", 0)
 
 
 def succeeds_after(name, count):
@@ -24,11 +25,12 @@ def succeeds_after(name, count):
 def scheduled_jobs(world, rng):
     """Through a fault, one job goes on at its rate, and one that is due in hours does not run."""
     often, nightly = f"often{next(serial)}", f"nightly{next(serial)}"
-    image, began = pick(rng, world.services).image, time.time()
+    service, began = pick(rng, world.services), time.time()
     hour = (datetime.now(timezone.utc).hour + 6) % 24
     for name, schedule in (often, f"@every {EVERY_SECONDS}s"), (nightly, f"0 {hour} * * *"):
         run(f"docker service create --quiet --no-resolve-image --name {name} "
-            f"--mode replicated-job --label 'triton.schedule={schedule}' {image} sleep 1")
+            f"--mode replicated-job --label 'triton.schedule={schedule}' "
+            f"--network {service.kind}_default {service.image} sleep 1")
     eventually(lambda: succeeds_after(often, 0))
     rng.choice([wrong_clock, wrong_clock, reboot, power_cut, partition])(world, rng)
     count = runs_of(often)

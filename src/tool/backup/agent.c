@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 
 #define PRIVATE  "/run" /* a tmpfs */
@@ -61,8 +62,7 @@ static void give_up(int sig)
 		"the destination does not answer; check its address and the firewalls\n";
 
 	(void)sig;
-	fd_write_all(STDOUT_FILENO, text, sizeof text - 1);
-	_exit(1);
+	_exit(write(STDOUT_FILENO, text, sizeof text - 1) < 0 ? 2 : 1);
 }
 
 /* Prints one line, and nothing else. Each repository has a file `config` of its own. */
