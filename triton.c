@@ -27,7 +27,7 @@
 #include "tool/retention.h"
 #include "tool/applet.h"
 #include "tool/audit.h"
-#include "tool/backup/schedule.h"
+#include "tool/backup/backup.h"
 #include "tool/bill.h"
 #include "tool/commands.h"
 #include "tool/door.h"

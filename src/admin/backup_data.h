@@ -6,4 +6,7 @@
 
 endpoint_fn admin_backup_status, admin_backup_step, admin_backup_blob_get, admin_backup_blob_put;
 
+/* PUT blocks while containers check the destination. If that fails, the former schedule stays. */
+int admin_backup_schedule(struct req *r, struct err *e);
+
 #endif

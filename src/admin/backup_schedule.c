@@ -1,6 +1,6 @@
-#include "admin/backup_schedule.h"
-
-#include "api/service/progress.h"
+/* /triton/v1/backup/schedule: see model/backup_schedule.h. */
+#include "model/backup_schedule.h"
+#include "admin/backup_data.h"
 #include "api/service/secrets.h"
 #include "api/service/services.h"
 #include "base/budget.h"
@@ -9,7 +9,6 @@
 #include "base/version.h"
 #include "codec/json_format.h"
 #include "model/backup.h"
-#include "model/backup_schedule.h"
 #include "model/binds.h"
 #include "model/system.h"
 #include "os/fd.h"
@@ -267,7 +266,6 @@ static int set(struct req *r, struct err *e)
 	rc = api_secret_put(r, &secret, buf_as_str(&access), &id, e) || dest_check(r, &s, e) ||
 	     job_put(r, &s, e);
 	buf_wipe(&access);
-	secrets_sweep(r);
 	return rc ? -1 : 0;
 }
 
@@ -275,10 +273,7 @@ static int off(struct req *r, struct err *e)
 {
 	struct service job;
 
-	if (job_find(r, &job, e) || (job.id.n && api_service_remove(r, &job, e)))
-		return -1;
-	secrets_sweep(r);
-	return 0;
+	return job_find(r, &job, e) || (job.id.n && api_service_remove(r, &job, e)) ? -1 : 0;
 }
 
 static int describe(struct req *r, struct backup_schedule *out, struct err *e)
@@ -302,7 +297,7 @@ static int describe(struct req *r, struct backup_schedule *out, struct err *e)
 }
 
 /* The job belongs to the account `operator`, whichever operator asks. */
-static int answer(struct req *r, int (*change)(struct req *, struct err *), struct err *e)
+int admin_backup_schedule(struct req *r, struct err *e)
 {
 	struct principal own = { .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
 	struct backup_schedule out = { 0 };
@@ -310,22 +305,10 @@ static int answer(struct req *r, int (*change)(struct req *, struct err *), stru
 	bool failed;
 
 	r->principal = &own;
-	failed = (change && change(r, e)) || describe(r, &out, e);
+	failed = (str_is(r->head.method, "PUT") && set(r, e)) ||
+	         (str_is(r->head.method, "DELETE") && off(r, e)) || describe(r, &out, e);
+	if (!str_is(r->head.method, "GET"))
+		secrets_sweep(r);
 	r->principal = caller;
 	return failed ? -1 : reply(r, 200, backup_schedule_fields, &out, e);
-}
-
-int admin_backup_schedule_show(struct req *r, struct err *e)
-{
-	return answer(r, NULL, e);
-}
-
-int admin_backup_schedule_set(struct req *r, struct err *e)
-{
-	return answer(r, set, e);
-}
-
-int admin_backup_schedule_off(struct req *r, struct err *e)
-{
-	return answer(r, off, e);
 }

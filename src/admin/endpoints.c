@@ -4,7 +4,6 @@
 #include "admin/alerts.h"
 #include "admin/audit.h"
 #include "admin/backup_data.h"
-#include "admin/backup_schedule.h"
 #include "admin/billing.h"
 #include "admin/door.h"
 #include "admin/firewall.h"
@@ -132,9 +131,9 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/audit/ssh",                  admin_audit_ssh,       ADMIN, "command refused" },
 	{ PUT,    "/triton/v1/audit/syslog",               admin_audit_syslog,    ADMIN, "" },
 	{ POST,   "/triton/v1/backup",                     admin_backup,          ADMIN | STALE_OK, "" },
-	{ GET,    "/triton/v1/backup/schedule",            admin_backup_schedule_show, ADMIN, "" },
-	{ PUT,    "/triton/v1/backup/schedule",            admin_backup_schedule_set, ADMIN, "" },
-	{ DELETE, "/triton/v1/backup/schedule",            admin_backup_schedule_off, ADMIN, "" },
+	{ GET,    "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
+	{ PUT,    "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
+	{ DELETE, "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
 	{ GET,    "/triton/v1/backup/status",              admin_backup_status,   ADMIN, "" },
 	{ POST,   "/triton/v1/backup/status",              admin_backup_step,     ADMIN, "" },
 	{ GET,    "/triton/v1/backup/blobs/{id}",          admin_backup_blob_get, ADMIN, "size" },

@@ -1,6 +1,5 @@
 #include "admin/services.h"
 
-#include "api/service/progress.h"
 #include "api/service/services.h"
 #include "base/version.h"
 #include "codec/json.h"
@@ -22,9 +21,6 @@ static int services_named(struct req *r, struct view_txn *t, struct str name, st
 			out->v[kept++] = out->v[i];
 	out->n = kept;
 	if (kept || !name.n)
-		return 0;
-	*out = (struct services){ arena_new(&r->arena, struct service), 1 };
-	if (name.n == SERVICE_ID_LENGTH && service_find(r, t, name, out->v, e) == 0)
 		return 0;
 	return err_set(e, ENOENT, "there is no service or stack %.*s; see `triton service list`",
 	               STR_ARG(str_head(name, 100)));
@@ -72,26 +68,24 @@ static void make_one_off(struct container *c)
 
 int admin_service_run(struct req *r, struct err *e)
 {
-	struct one_off_request in = { 0 };
+	struct container_config in = { 0 };
 	struct service_put put = { 0 };
 	struct container made = { 0 };
 	struct service_request q;
 	auto_view t = { 0 };
 	struct service s;
 
-	if (req_json(r, one_off_request_fields, &in, e) ||
+	if (req_json(r, container_config_fields, &in, e) ||
 	    records_need(r, RECORDS_SERVICE_RUN, "`triton service run`", e) || api_view(r, &t, e) ||
 	    service_find(r, &t, req_var(r, "id"), &s, e) ||
 	    service_decode(&r->arena, s.spec.json.json, &q, e))
 		return -1;
 	view_end(&t);
-	if (in.image.n)
-		q.create.config.image = in.image;
-	if (in.command.n)
-		q.create.config.cmd = in.command;
+	q.create.config.image = in.image.n ? in.image : q.create.config.image;
+	q.create.config.cmd = in.cmd.n ? in.cmd : q.create.config.cmd;
 	q.force += in.image.n != 0; /* It is resolved anew, also under the same name. */
 	q.create.config.tty = in.tty;
-	q.create.config.open_stdin = in.interactive;
+	q.create.config.open_stdin = in.open_stdin;
 	q.create.warnings.n = 0; /* The deploy has shown those. */
 	if (api_service_plan(r, &s, &q, &(struct pull_call){ 0 }, &put, e))
 		return -1;
@@ -99,6 +93,6 @@ int admin_service_run(struct req *r, struct err *e)
 	make_one_off(&put.template.container);
 	if (api_command(r, CMD_SERVICE_RUN, service_put_fields, &put, container_fields, &made, e))
 		return -1;
-	return reply(r, 201, one_off_created_fields,
-	             &(struct one_off_created){ made.id, q.create.warnings }, e);
+	return reply(r, 201, service_stored_fields,
+	             &(struct service_stored){ made.id, q.create.warnings }, e);
 }

@@ -4,8 +4,10 @@
 
 #include "api/api.h"
 
-/* With ?name=, the services of that stack, or else that service. */
+/* With ?name=, only the service or stack of that name. */
 int admin_services(struct req *r, struct err *e);
+/* Creates a container that is removed when it exits. Of the body, which is that of Docker's create,
+ * only Image, Cmd, Tty and OpenStdin count. */
 int admin_service_run(struct req *r, struct err *e);
 
 #endif

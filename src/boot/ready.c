@@ -173,6 +173,7 @@ int ready_service(struct arena *a, struct err *e)
 	if (founder || trial) {
 		add_image(a, disk, "vmm", "qemu for virtual machines");
 		add_image(a, disk, "door", "HAProxy for the door");
+		add_image(a, disk, "backup", "restic for backups");
 	}
 	return 0;
 }

@@ -7,11 +7,6 @@ const struct field backup_access_fields[] = {
 	FIELD_END,
 };
 
-const char *const backup_variables[] = {
-	"AWS_ACCESS_KEY_ID",  "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN",   "AWS_REGION",
-	"AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL",      "AWS_ENDPOINT_URL_S3", NULL,
-};
-
 const struct field backup_schedule_fields[] = {
 	FIELD(0, backup_schedule, enabled, "enabled", 0),
 	FIELD(0, backup_schedule, dest, "dest", FIELD_OMIT_EMPTY),

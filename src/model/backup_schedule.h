@@ -21,14 +21,11 @@
 
 /* The content of the secret, as JSON. */
 struct backup_access {
-	struct str key; /* in hex */
-	struct str ca;  /* PEM, of a private S3 server */
-	struct pairs env;
+	struct str key;   /* in hex */
+	struct str ca;    /* PEM, of a private S3 server */
+	struct pairs env; /* the AWS_ variables */
 };
 extern const struct field backup_access_fields[];
-
-/* The variables that may be in `env`; NULL ends them. */
-extern const char *const backup_variables[];
 
 /* The body of PUT /triton/v1/backup/schedule, and the answer to GET. */
 struct backup_schedule {

@@ -13,17 +13,3 @@ const struct field service_progress_fields[] = {
 	FIELD(0, service_progress, next_run, "next_run", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
-
-const struct field one_off_request_fields[] = {
-	FIELD(0, one_off_request, image, "image", FIELD_OMIT_EMPTY),
-	FIELD(0, one_off_request, command, "command", FIELD_OMIT_EMPTY),
-	FIELD(0, one_off_request, interactive, "interactive", 0),
-	FIELD(0, one_off_request, tty, "tty", 0),
-	FIELD_END,
-};
-
-const struct field one_off_created_fields[] = {
-	FIELD(0, one_off_created, id, "id", FIELD_REQUIRED),
-	FIELD(0, one_off_created, warnings, "warnings", 0),
-	FIELD_END,
-};

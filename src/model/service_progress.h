@@ -19,18 +19,4 @@ struct service_progresses {
 	size_t n;
 };
 
-/* The body of POST /triton/v1/services/{id}/run. Empty members leave the service's. */
-struct one_off_request {
-	struct str image;
-	struct strs command;
-	bool interactive, tty;
-};
-extern const struct field one_off_request_fields[];
-
-struct one_off_created {
-	struct str id; /* of a container that has not started, and is removed when it exits */
-	struct strs warnings;
-};
-extern const struct field one_off_created_fields[];
-
 #endif

@@ -2,7 +2,6 @@
  * The file holds the authority's key. */
 #include "tool/admin.h"
 #include "tool/backup/backup.h"
-#include "tool/backup/schedule.h"
 #include "tool/commands.h"
 
 #include "base/clock.h"

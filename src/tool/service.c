@@ -1,18 +1,20 @@
 #include "tool/service.h"
 
 #include "base/clock.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
+#include "model/service.h"
 #include "model/service_progress.h"
-#include "tool/attach.h"
+#include "tool/admin.h"
+#include "tool/profile.h"
 #include "tool/table.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <unistd.h>
 
-#define SERVICES     "/triton/v1/services"
-#define POLL_MS      250
-#define OUTAGE_MS    60000 /* A wait outlasts an election, or the restart of the node. */
-#define EXIT_NOT_RUN 125   /* as in docker run */
+#define SERVICES  "/triton/v1/services"
+#define POLL_MS   250
+#define OUTAGE_MS 60000 /* A wait outlasts an election, or the restart of the node. */
 
 struct service_command {
 	struct admin admin;
@@ -28,7 +30,7 @@ const char service_usage[] =
 	"NAME is a service or a stack. `list` shows how each stands, and when jobs run.\n"
 	"\n"
 	"`run` runs one container with the service's environment, secrets, networks and volumes.\n"
-	"It exits with the command's status, or with 125 if that could not be run.\n"
+	"It needs the docker command, and exits with the container's status.\n"
 	"\n"
 	"`wait` returns when a deploy has come to its end. It exits with 1 after a rollback, a "
 	"paused\n"
@@ -156,29 +158,51 @@ static int await(struct admin *c, const char *name, int64_t timeout_ns, struct e
 
 /* --- run --- */
 
+/* The docker command attaches, passes signals on, and exits with the container's status. */
+static int docker_start(struct admin *c, struct str id, bool interactive, struct err *e)
+{
+	struct arena *a = &c->arena;
+	struct profile p = { .dir = STR(""),
+		             .docker_host =
+		                     arena_printf(a, "unix://%.*s", STR_ARG(c->http.unix_path)) };
+
+	if (c->as && profile_load(a, c->as, &p, e))
+		return -1;
+	unsetenv("DOCKER_CONTEXT");
+	unsetenv("DOCKER_TLS");
+	setenv("DOCKER_HOST", arena_cstr(a, p.docker_host), 1);
+	setenv("DOCKER_CERT_PATH", arena_cstr(a, p.dir), 1);
+	setenv("DOCKER_TLS_VERIFY", c->as ? "1" : "", 1);
+	execlp("docker", "docker", "start", interactive ? "-ai" : "-a", arena_cstr(a, id), NULL);
+	return err_sys(e, "this needs the docker command");
+}
+
+/* Returns only if it fails. */
 static int run(struct service_command *o, int words, char **word, struct err *e)
 {
-	struct one_off_request in = { str_of(o->image), .interactive = o->interactive,
-		                      .tty = o->tty };
-	struct one_off_created made = { 0 };
-	auto_buf body = BUF_INIT(1 << 20);
 	struct admin *c = &o->admin;
+	struct service_stored made = { 0 };
+	struct strs command = { 0 };
 	struct str answer;
 
-	if (in.tty && in.interactive && !isatty(STDIN_FILENO))
+	if (o->tty && o->interactive && !isatty(STDIN_FILENO))
 		return err_set(e, ENOTTY, "the standard input is no terminal; leave out -t");
 	for (int i = 1; i < words; i++)
-		strs_add(&c->arena, &in.command, str_of(word[i]));
-	json_encode(&body, one_off_request_fields, &in);
+		strs_add(&c->arena, &command, str_of(word[i]));
 	c->http.stall_ms = -1; /* The image may have to be pulled. */
-	if (admin_call(c, "POST", admin_path(c, SERVICES "/", word[0], "/run"), buf_as_str(&body),
+	if (admin_call(c, "POST", admin_path(c, SERVICES "/", word[0], "/run"),
+	               json_format(&c->arena, "{'Image':'%s','Cmd':%s,'OpenStdin':%s,'Tty':%s}",
+	                           o->image ?: "", json_strings(&c->arena, command).p,
+	                           JSON_BOOL_ARG(o->interactive), JSON_BOOL_ARG(o->tty)),
 	               &answer, e) ||
-	    json_decode(&c->arena, answer, one_off_created_fields, &made, e))
+	    json_decode(&c->arena, answer, service_stored_fields, &made, e))
 		return -1;
 	for (size_t i = 0; i < made.warnings.n; i++)
-		fprintf(stderr, "warning: %.*s\n",
-		        STR_ARG(table_clean(&c->arena, made.warnings.v[i])));
-	return attach_run(c, arena_str(&c->arena, made.id), in.interactive, in.tty, e);
+		fprintf(stderr, "warning: %s\n", table_clean(&c->arena, made.warnings.v[i]).p);
+	docker_start(c, made.id, o->interactive, e);
+	admin_call(c, "DELETE", arena_printf(&c->arena, "/containers/%.*s?v=1", STR_ARG(made.id)),
+	           STR_NONE, &answer, &(struct err){ 0 });
+	return -1;
 }
 
 /* Returns what is wrong with the command line, or NULL. */
@@ -222,11 +246,8 @@ int tool_service(int argc, char **argv)
 		        words < 0 ? "" : "; `triton help service` shows how");
 		return 2;
 	}
-	if (strcmp(argv[1], "run") == 0) {
-		rc = run(&o, words - 1, argv + 2, &e);
-		admin_finish(&o.admin, "service", rc < 0, &e);
-		return rc < 0 ? EXIT_NOT_RUN : rc;
-	}
+	if (strcmp(argv[1], "run") == 0)
+		return admin_finish(&o.admin, "service", run(&o, words - 1, argv + 2, &e), &e);
 	rc = strcmp(argv[1], "wait") == 0 ? await(&o.admin, argv[2], timeout_ns, &e)
 	                                  : list(&o.admin, words > 1 ? argv[2] : "", &e);
 	return admin_finish(&o.admin, "service", rc, &e);

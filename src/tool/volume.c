@@ -120,13 +120,6 @@ static int poll_work(struct admin *c, struct str path, bool patient, struct str 
 	return rc;
 }
 
-static struct str time_text(struct arena *a, struct field_time t)
-{
-	char text[RFC3339_MAX];
-
-	return t.ns ? arena_str(a, clock_rfc3339(t.ns - t.ns % NS_PER_SECOND, text)) : STR("");
-}
-
 static struct table table_of(struct admin *c, const char *columns)
 {
 	return table_make(&c->arena,
@@ -155,7 +148,7 @@ static int list(struct admin *c, char **word, struct err *e)
 		table_cell(&t, all.v[i].name);
 		table_cell(&t, all.v[i].node);
 		table_cell(&t, all.v[i].state);
-		table_cell(&t, time_text(&c->arena, all.v[i].next_snapshot));
+		table_cell(&t, table_time(&c->arena, all.v[i].next_snapshot.ns));
 		table_cell(&t, all.v[i].snapshot_error);
 		table_cell(&t, all.v[i].last_restore);
 		if (!mirrors)
@@ -541,7 +534,7 @@ static int snapshots(struct admin *c, char **word, struct err *e)
 		return rc < 0 ? -1 : 0;
 	for (size_t i = 0; i < all.n; i++) {
 		table_cellf(&t, "%.*s@%.*s", STR_ARG(all.v[i].volume), STR_ARG(all.v[i].name));
-		table_cell(&t, time_text(&c->arena, all.v[i].created));
+		table_cell(&t, table_time(&c->arena, all.v[i].created.ns));
 		table_cell(&t, table_size(&c->arena, all.v[i].size));
 	}
 	table_print(&t, stdout);
@@ -601,7 +594,7 @@ static void print_restore(struct arena *a, const struct volume_restore *r)
 	printf("Restored %.*s on node %.*s from %.*s.\n", STR_ARG(r->volume),
 	       STR_ARG(r->target_name), STR_ARG(table_clean(a, r->snapshot)));
 	printf("Its data is %.*s old: as of %.*s.\n", STR_ARG(table_span(a, age_s < 0 ? 0 : age_s)),
-	       STR_ARG(time_text(a, r->taken)));
+	       STR_ARG(table_time(a, r->taken.ns)));
 	if (r->restarted && !r->error.n)
 		printf("Restarted %lld container%s.\n", (long long)r->restarted,
 		       r->restarted == 1 ? "" : "s");

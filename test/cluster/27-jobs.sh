@@ -40,8 +40,10 @@ test_run_has_what_the_service_has_but_none_of_its_traffic() {
 	has "$(at_home laptop script -qec "$TRITON service run --as ann app -it -- busybox tty" /dev/null)" /dev/pts/0
 	ann import --change 'ENV V=two' - bb:2 <"$C/busybox.tar"
 	is "$(service run app --image bb:2 -- sh -c 'echo $V')" two
-	is "$(status_of service run nothing -- true) $(cat "$C/err")" "125 triton service: service nothing not found"
+	is "$(status_of service run nothing -- true) $(cat "$C/err")" "1 triton service: service nothing not found"
 	is "$(status_of service run app --timeout 1s)" 2
+	is "$(status_of at_home laptop env PATH=/none "$TRITON" service run --as ann app)" 1
+	has "$(cat "$C/err")" "needs the docker command"
 
 	nsenter --net="/run/netns/$NS-1" env HOME="$C/laptop" "$TRITON" service run --as ann app -- sleep 1000 &
 	pid=$!
@@ -50,7 +52,11 @@ test_run_has_what_the_service_has_but_none_of_its_traffic() {
 	is "$(ann ps -qf label=triton.cns.services | wc -l) $(ann service ps -q app | wc -l)" "1 1"
 	kill -TERM $pid
 	wait $pid && fail "it succeeded" || is $? 143
-	is "$(ann ps -aqf name=app.run)" ""
+	until_is 20 "" ann ps -aqf name=app.run
+
+	docker_at 1 service create -d --no-resolve-image --name own --replicas 0 bb:1 true
+	trap 'docker_at 1 service rm own; ann service rm app' EXIT
+	is "$("$TRITON" service run --run-dir "$RUN/1" own -- echo local)" local
 }
 
 test_wait_fails_with_a_job_or_a_task_that_fails() {

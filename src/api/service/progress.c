@@ -1,5 +1,4 @@
-#include "api/service/progress.h"
-
+/* What `triton service wait` waits for. See services.h. */
 #include "api/problems.h"
 #include "api/service/services.h"
 #include "base/agreed_time.h"

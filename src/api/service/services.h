@@ -4,6 +4,7 @@
 
 #include "api/api.h"
 #include "api/service/spec.h"
+#include "model/service_progress.h"
 
 /* Those that are not being removed, by id. */
 int services_read(struct req *r, struct view_txn *t, struct services *out, struct err *e);
@@ -20,6 +21,10 @@ struct service_counts {
 	int64_t running, desired, completed;
 };
 struct service_counts service_count(const struct service *s, const struct tasks *tasks);
+
+/* Whether its deploy has come to an end, and to which (progress.c). */
+int service_progress_read(struct view_txn *t, struct arena *a, const struct service *s,
+                          struct service_progress *out, struct err *e);
 
 /* Creates a service, or updates `old`, of which the client has read `version`. An image that the
  * account lacks is pulled with the credentials in `pull`. Adds to q->create.warnings. Blocks until

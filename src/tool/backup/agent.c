@@ -1,13 +1,12 @@
-/* Inside the container of a scheduled backup: takes the key and the bucket's settings from the
- * job's secret, and then checks the destination or does what `triton backup --data` does. */
-#include "tool/backup/schedule.h"
+/* `triton backup-agent find|create|save DEST KEEP`, in the container of a scheduled backup. It
+ * checks the destination, or does what `triton backup --data` does. */
+#include "tool/backup/backup.h"
 
 #include "codec/crypto/pubkey.h"
 #include "codec/hex.h"
 #include "codec/json.h"
 #include "model/backup_schedule.h"
 #include "model/secret.h"
-#include "os/fd.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -31,9 +30,8 @@ static int access_install(struct admin *c, struct err *e)
 		return -1;
 	if (!hex_decode(a, access.key, &key))
 		return err_set(e, EINVAL, "the key is not in hex");
-	for (const char *const *name = backup_variables; *name; name++)
-		if (pairs_value(&access.env, *name).n)
-			setenv(*name, arena_cstr(a, pairs_value(&access.env, *name)), 1);
+	for (const struct pair *v = access.env.v; v < access.env.v + access.env.n; v++)
+		setenv(arena_cstr(a, v->key), arena_cstr(a, v->val), 1);
 	if (access.ca.n)
 		setenv("SSL_CERT_FILE", PRIVATE "/ca", 1);
 	return path_write(dir, "key", key, 0600, false, e)

@@ -33,6 +33,8 @@ int restore_from(const char *path, const char *data_dir, struct str data, struct
 
 int backup_data_command(struct backup_command *c, int words, char **word);
 int restore_data_command(struct backup_command *c, int words, char **word);
+int backup_schedule_command(struct backup_command *c, int words, char **word); /* schedule.c */
+int backup_agent_main(int argc, char **argv);                                  /* agent.c */
 bool backup_is_dest(const char *word);
 void backup_status_print(struct arena *a, const struct backup_status *s);
 

@@ -1,4 +1,5 @@
-#include "tool/backup/schedule.h"
+/* `triton backup schedule` (model/backup_schedule.h). */
+#include "tool/backup/backup.h"
 
 #include "base/clock.h"
 #include "codec/hex.h"
@@ -10,6 +11,7 @@
 #include <limits.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define SCHEDULE "/triton/v1/backup/schedule"
 #define KEY_MAX  (16 << 10)
@@ -41,14 +43,15 @@ static int access_read(struct backup_command *c, bool of_bucket, struct backup_a
 {
 	struct arena *a = &c->admin.arena;
 	const char *ca = of_bucket ? getenv("SSL_CERT_FILE") : NULL;
+	struct str name, value;
 
 	if (admin_file(&c->admin, c->key, KEY_MAX, &out->key, e) ||
 	    (ca && *ca && admin_file(&c->admin, ca, CA_MAX, &out->ca, e)))
 		return -1;
 	out->key = hex_encode(a, out->key);
-	for (const char *const *name = backup_variables; of_bucket && *name; name++)
-		if (getenv(*name))
-			pairs_add(a, &out->env, str_of(*name), str_of(getenv(*name)));
+	for (char **variable = environ; of_bucket && *variable; variable++)
+		if (str_cut(str_of(*variable), '=', &name, &value) && str_starts(name, STR("AWS_")))
+			pairs_add(a, &out->env, name, value);
 	return 0;
 }
 
