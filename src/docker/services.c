@@ -1,7 +1,6 @@
 /* /services: the wire format. The operations are in api/service/services.c. */
 #include "docker/swarm.h"
 
-#include "base/clock.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
 
@@ -128,22 +127,6 @@ static int endpoint_fill(struct arena *a, struct view_txn *t, const struct servi
 	return 0;
 }
 
-/* Unless an update is complete, the docker command waits for the job's next run. */
-static struct status_json schedule_status(struct arena *a, const struct service *s)
-{
-	char next[RFC3339_MAX], last[RFC3339_MAX];
-	struct str text =
-		arena_printf(a, "next run at %.*s", STR_ARG(clock_rfc3339(s->run.next.ns, next)));
-
-	if (s->run.state)
-		text = arena_printf(a, "%s; last run at %.*s: %s", text.p,
-		                    STR_ARG(clock_rfc3339(
-					    s->run.began.ns / NS_PER_SECOND * NS_PER_SECOND, last)),
-		                    run_state_name(s->run.state));
-	return (struct status_json){ str_of(update_state_name(UPDATE_COMPLETED)), text, s->updated,
-		                     s->updated };
-}
-
 static struct service_json service_json_of(struct arena *a, const struct service *s)
 {
 	struct service_json j = {
@@ -162,8 +145,12 @@ static struct service_json service_json_of(struct arena *a, const struct service
 		j.job = (struct job_json){ swarm_version(a, s->iteration),
 			                   s->spec.schedule.n ? s->run.began : s->updated,
 			                   s->run.next };
+	/* Unless an update is complete, the docker command waits for the job's next run. */
 	if (s->spec.schedule.n)
-		j.status = schedule_status(a, s);
+		j.status =
+			(struct status_json){ str_of(update_state_name(UPDATE_COMPLETED)),
+			                      STR("it has a schedule: see `triton service list`"),
+			                      s->updated, s->updated };
 	return j;
 }
 
@@ -241,7 +228,8 @@ int service_inspect(struct req *r, struct err *e)
 	if (endpoint_fill(&r->arena, &t, &s, &j.endpoint, e))
 		return -1;
 	view_end(&t);
-	j.status.message = update_message_with_lines(r, &s);
+	if (!s.spec.schedule.n)
+		j.status.message = update_message_with_lines(r, &s);
 	if (req_query_bool(r, "insertDefaults"))
 		j.spec = service_read_back(&r->arena, &s.spec, true);
 	return reply(r, 200, service_json_fields, &j, e);

@@ -4,11 +4,13 @@
 #include "codec/json_format.h"
 #include "model/service.h"
 #include "model/service_progress.h"
+#include "os/subprocess.h"
 #include "tool/admin.h"
 #include "tool/profile.h"
 #include "tool/table.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -158,13 +160,22 @@ static int await(struct admin *c, const char *name, int64_t timeout_ns, struct e
 
 /* --- run --- */
 
-/* The docker command attaches, passes signals on, and exits with the container's status. */
+static volatile sig_atomic_t docker, interrupted;
+
+static void interrupt(int sig)
+{
+	interrupted = sig;
+	kill(docker, SIGTERM);
+}
+
+/* The docker command carries the streams. Returns its exit status, or -1. */
 static int docker_start(struct admin *c, struct str id, bool interactive, struct err *e)
 {
 	struct arena *a = &c->arena;
 	struct profile p = { .dir = STR(""),
 		             .docker_host =
 		                     arena_printf(a, "unix://%.*s", STR_ARG(c->http.unix_path)) };
+	int status;
 
 	if (c->as && profile_load(a, c->as, &p, e))
 		return -1;
@@ -173,11 +184,51 @@ static int docker_start(struct admin *c, struct str id, bool interactive, struct
 	setenv("DOCKER_HOST", arena_cstr(a, p.docker_host), 1);
 	setenv("DOCKER_CERT_PATH", arena_cstr(a, p.dir), 1);
 	setenv("DOCKER_TLS_VERIFY", c->as ? "1" : "", 1);
-	execlp("docker", "docker", "start", interactive ? "-ai" : "-a", arena_cstr(a, id), NULL);
-	return err_sys(e, "this needs the docker command");
+	docker = subprocess_start(
+		&(struct subprocess){
+			.argv = ARGV("docker", "start", interactive ? "-ai" : "-a", id.p) },
+		e);
+	if (docker < 0)
+		return err_wrap(e, "this needs the docker command");
+	signal(SIGINT, interrupt);
+	signal(SIGTERM, interrupt);
+	status = subprocess_wait(docker);
+	signal(SIGINT, SIG_DFL);
+	signal(SIGTERM, SIG_DFL);
+	return status;
 }
 
-/* Returns only if it fails. */
+/* An interrupted docker command exits with 0, so only a request of our own can tell of a success.
+ * The last request removes a container that has never started. */
+static int attend(struct admin *c, struct str id, bool interactive, struct err *e)
+{
+	static const struct field exit_fields[] = {
+		FIELD(0, task, exit_code, "StatusCode", FIELD_REQUIRED), FIELD_END
+	};
+	struct admin other = { .run_dir = c->run_dir, .as = c->as, .http.stall_ms = -1 };
+	const char *path = arena_printf(&c->arena, "/containers/%s", id.p).p;
+	struct task ended = { 0 };
+	struct err ignored;
+	struct str answer;
+	int status = admin_open(c, "POST", admin_path(c, path, "", "/wait?condition=removed"),
+	                        STR_NONE, e)
+	                     ?: docker_start(c, id, interactive, e);
+
+	if (interrupted)
+		admin_call(&other, "POST", admin_path(c, path, "", "/stop"), STR_NONE, &answer,
+		           &ignored);
+	admin_call(&other, "DELETE", admin_path(c, path, "", "?v=1"), STR_NONE, &answer, &ignored);
+	admin_finish(&other, "service", 0, e);
+	if (interrupted || status)
+		return interrupted ? 128 + interrupted : status;
+	if (http_body(&c->http, &c->arena, 1 << 16, &answer, e) ||
+	    json_decode(&c->arena, answer, exit_fields, &ended, e))
+		return err_wrap(e, "the outcome is unknown, and container %.12s may still run",
+		                id.p);
+	return (int)ended.exit_code;
+}
+
+/* Returns the command's exit status, or -1. */
 static int run(struct service_command *o, int words, char **word, struct err *e)
 {
 	struct admin *c = &o->admin;
@@ -199,10 +250,7 @@ static int run(struct service_command *o, int words, char **word, struct err *e)
 		return -1;
 	for (size_t i = 0; i < made.warnings.n; i++)
 		fprintf(stderr, "warning: %s\n", table_clean(&c->arena, made.warnings.v[i]).p);
-	docker_start(c, made.id, o->interactive, e);
-	admin_call(c, "DELETE", arena_printf(&c->arena, "/containers/%.*s?v=1", STR_ARG(made.id)),
-	           STR_NONE, &answer, &(struct err){ 0 });
-	return -1;
+	return attend(c, arena_str(&c->arena, made.id), o->interactive, e);
 }
 
 /* Returns what is wrong with the command line, or NULL. */
@@ -246,9 +294,8 @@ int tool_service(int argc, char **argv)
 		        words < 0 ? "" : "; `triton help service` shows how");
 		return 2;
 	}
-	if (strcmp(argv[1], "run") == 0)
-		return admin_finish(&o.admin, "service", run(&o, words - 1, argv + 2, &e), &e);
-	rc = strcmp(argv[1], "wait") == 0 ? await(&o.admin, argv[2], timeout_ns, &e)
-	                                  : list(&o.admin, words > 1 ? argv[2] : "", &e);
-	return admin_finish(&o.admin, "service", rc, &e);
+	rc = strcmp(argv[1], "run") == 0    ? run(&o, words - 1, argv + 2, &e)
+	     : strcmp(argv[1], "wait") == 0 ? await(&o.admin, argv[2], timeout_ns, &e)
+	                                    : list(&o.admin, words > 1 ? argv[2] : "", &e);
+	return admin_finish(&o.admin, "service", rc < 0, &e) ?: rc;
 }

@@ -126,7 +126,8 @@ test_a_schedule_holds_across_a_wrong_clock_and_a_change_of_leader() {
 		-l "triton.schedule=0 $(TZ=Asia/Kathmandu date -d '6 hours' +%-H) * * *" -l triton.schedule.zone=Asia/Kathmandu bb:1 true
 	next=$(service list nightly --json | jq -r '.[0].next_run')
 	[[ $next == *T??:15:00Z ]] || fail "the next run is at $next"
-	has "$(ann service inspect --pretty nightly)" "next run at $next"
+	has "$(ann service inspect --pretty nightly)" "it has a schedule"
+	has "$(service list)" "$next"
 
 	lost=$(leader)
 	create --name tick --mode replicated-job -l 'triton.schedule=@every 2s' --constraint node.hostname==n$((lost % 3 + 1)) \
