@@ -23,7 +23,6 @@
 #include "vm/vmm.h"
 #endif
 #include "tool/accesskey.h"
-#include "tool/alert.h"
 #include "tool/retention.h"
 #include "tool/applet.h"
 #include "tool/audit.h"

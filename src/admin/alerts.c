@@ -1,7 +1,6 @@
-#include "admin/alerts.h"
-
-#include "admin/admin.h"
+/* The routes of alerts and silences, which are for every account. */
 #include "api/problem/alerts.h"
+#include "admin/admin.h"
 #include "base/version.h"
 #include "http/client.h"
 #include "model/secrets_key.h"
@@ -87,12 +86,15 @@ int admin_alert_test(struct req *r, struct err *e)
 {
 	struct str name = req_var(r, "name");
 	struct alert_list list = { 0 };
+	const struct alert_receivers *all = &list.receivers;
 
 	if (list_read(r, &list, e))
 		return -1;
-	for (size_t i = 0; i < list.receivers.n; i++)
-		if (str_eq(list.receivers.v[i].name, name))
-			return alert_test(r, &list.receivers.v[i], e) ?: reply_empty(r, 204, e);
+	for (struct alert_receiver *to = all->v; to < all->v + all->n; to++) {
+		to->error = STR_NONE;
+		if (str_eq(to->name, name))
+			return alert_test(r, to, e) ?: reply(r, 200, alert_receiver_fields, to, e);
+	}
 	return err_set(e, ENOENT, "no such receiver: %.*s; see `triton alert list`",
 	               STR_ARG(str_head(name, 64)));
 }

@@ -1,7 +1,6 @@
 /* The routes below /triton/v1. A listener serves them beside the Docker API. */
 #include "admin/accesskeys.h"
 #include "admin/admin.h"
-#include "admin/alerts.h"
 #include "admin/audit.h"
 #include "admin/backup_data.h"
 #include "admin/billing.h"

@@ -5,7 +5,6 @@
 
 #include "api/drbd_volumes.h"
 #include "api/problem/list.h"
-#include "api/problem/survey.h"
 #include "base/clock.h"
 #include "model/failover.h"
 #include "store/restored.h"

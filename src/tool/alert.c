@@ -1,8 +1,8 @@
-#include "tool/alert.h"
-
-#include "codec/json.h"
+/* `triton alert`: where problems are sent. */
 #include "model/alert.h"
+#include "codec/json.h"
 #include "tool/admin.h"
+#include "tool/commands.h"
 #include "tool/table.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@ const char alert_usage[] =
 	"       triton alert add --heartbeat URL [--name NAME] [--every TIME]\n"
 	"       triton alert list\n"
 	"       triton alert remove NAME\n"
-	"       triton alert test [NAME]\n"
+	"       triton alert test NAME\n"
 	"       triton alert silence NAME TIME\n"
 	"\n"
 	"Sends the problems of `triton status` to a webhook of Slack, Mattermost,\n"
@@ -92,12 +92,6 @@ static int add(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
-static int list_fetch(struct admin *c, struct alert_list *out, struct str *answer, struct err *e)
-{
-	return call(c, "GET", STR(ROUTE), NULL, NULL, answer, e)
-	               ?: json_decode(&c->arena, *answer, alert_list_fields, out, e);
-}
-
 static struct str span(struct admin *c, int64_t ns)
 {
 	return table_span(&c->arena, MAX(ns, 0) / NS_PER_SECOND);
@@ -110,7 +104,8 @@ static int list(struct admin *c, char **word, struct err *e)
 	struct str answer;
 
 	(void)word;
-	if (list_fetch(c, &all, &answer, e))
+	if (call(c, "GET", STR(ROUTE), NULL, NULL, &answer, e) ||
+	    json_decode(&c->arena, answer, alert_list_fields, &all, e))
 		return -1;
 	if (c->json)
 		return admin_puts(answer), 0;
@@ -144,35 +139,12 @@ static int remove_receiver(struct admin *c, char **word, struct err *e)
 
 static int test(struct admin *c, char **word, struct err *e)
 {
-	struct alert_list all = { 0 }, tested = { 0 };
 	struct str answer;
-	size_t failures = 0;
 
-	if (list_fetch(c, &all, &answer, e))
+	if (call(c, "POST", admin_path(c, ROUTE "/", word[0], "/test"), NULL, NULL, &answer, e))
 		return -1;
-	for (struct alert_receiver *to = all.receivers.v; to < all.receivers.v + all.receivers.n;
-	     to++) {
-		struct str path =
-			admin_path(c, ROUTE "/", arena_cstr(&c->arena, to->name), "/test");
-		struct err why = { 0 };
-
-		if (word[0] && !str_is(to->name, word[0]))
-			continue;
-		failures += call(c, "POST", path, NULL, NULL, &answer, &why) != 0;
-		to->error = arena_str(&c->arena, str_of(why.msg));
-		ARENA_APPEND(&c->arena, &tested.receivers, *to);
-		if (!c->json)
-			admin_puts(table_clean(
-				&c->arena, arena_printf(&c->arena, "%.*s: %s", STR_ARG(to->name),
-			                                why.code ? why.msg : "delivered")));
-	}
-	if (!tested.receivers.n)
-		return err_set(e, ENOENT,
-		               "there is no %sreceiver; add one with `triton alert add URL`",
-		               word[0] ? "such " : "");
-	if (c->json)
-		admin_print_json(alert_list_fields, &tested);
-	return failures ? err_set(e, EIO, "%zu of %zu failed", failures, tested.receivers.n) : 0;
+	admin_puts(c->json ? answer : STR("Delivered."));
+	return 0;
 }
 
 static int silence(struct admin *c, char **word, struct err *e)
@@ -197,7 +169,7 @@ int tool_alert(int argc, char **argv)
 		{ "add", 1, add, ADMIN_TAKES_RECEIVER },
 		{ "list", 0, list, 0 },
 		{ "remove", 1, remove_receiver, 0 },
-		{ "test", 0, test, ADMIN_OPTIONAL_WORD },
+		{ "test", 1, test, 0 },
 		{ "silence", 2, silence, 0 },
 		{ 0 },
 	};

@@ -6,6 +6,7 @@
 #include "tool/options.h"
 
 int tool_account(int argc, char **argv);
+int tool_alert(int argc, char **argv);
 int tool_backup(int argc, char **argv);
 int tool_restore(int argc, char **argv);
 int tool_env(int argc, char **argv);
@@ -25,7 +26,7 @@ int tool_version(int argc, char **argv);
 extern const char account_usage[], backup_usage[], restore_usage[], env_usage[], key_usage[], node_usage[], package_usage[], setup_usage[], state_usage[], status_usage[], token_usage[], usage_usage[], version_usage[];
 extern const struct option account_options[], backup_options[], restore_options[], env_options[], key_options[], node_options[], package_options[], setup_options[], state_options[], status_options[], token_options[], usage_options[], version_options[];
 
-extern const char datacenter_usage[], log_usage[], network_usage[];
-extern const struct option datacenter_options[], log_options[], network_options[];
+extern const char alert_usage[], datacenter_usage[], log_usage[], network_usage[];
+extern const struct option alert_options[], datacenter_options[], log_options[], network_options[];
 
 #endif

@@ -169,22 +169,6 @@ static void json_print(struct str answer, const struct role_lines *roles)
 	admin_puts(buf_as_str(&b));
 }
 
-/* An earlier release has no list, but has parts of it under other keys. */
-static void problems_of_old_release(struct arena *a, struct status *s)
-{
-	for (const struct node_status *n = s->nodes.v; n < s->nodes.v + s->nodes.n; n++) {
-		struct strs texts = n->warnings;
-
-		if (n->problem.n)
-			texts = (struct strs){ (struct str *)&n->problem, 1 };
-		for (size_t i = 0; i < texts.n; i++)
-			ARENA_APPEND(a, &s->problems, (struct problem){ .kind = STR("node"), .name = n->name, .text = texts.v[i] });
-	}
-	for (size_t i = 0; i < s->services.n; i++)
-		ARENA_APPEND(a, &s->problems, s->services.v[i]);
-	ARENA_APPEND(a, &s->problems, (struct problem){ .kind = STR("status"), .text = STR("this node runs an older release; more problems may show with --json") });
-}
-
 /* Returns false for an operator, and after an error, which the request for the whole status meets again. */
 static bool account_show(struct admin *c)
 {
@@ -220,8 +204,8 @@ static int status_show(struct admin *c, const char *node, struct err *e)
 	s.quorum = !c->old;                           /* an older serve says it in a header only */
 	if (rc == 0)
 		rc = json_decode(&c->arena, answer, status_fields, &s, e);
-	if (rc == 0 && !str_contains(answer, "\"problems\":"))
-		problems_of_old_release(&c->arena, &s);
+	if (rc == 0 && !c->json && !str_contains(answer, "\"problems\":"))
+		fputs("triton: warning: this node runs an older release, whose problems show only with --json\n", stderr);
 	if (!here)
 		have_roles = roles_fetch(c, node, &roles, &no_roles) == 0;
 	if (c->json) {

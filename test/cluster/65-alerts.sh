@@ -120,11 +120,11 @@ test_receivers_are_checked_and_follow_the_rules_for_outgoing_requests() {
 	refused "only an operator" laptop ann alert list --account bob
 	laptop ann alert add "$HOOK/ann"
 	refused "receiver 10.77.0.9 exists" laptop ann alert add "$HOOK/other"
-	is "$(laptop ann alert test)" "10.77.0.9: delivered"
+	is "$(laptop ann alert test 10.77.0.9)" Delivered.
 	has "$(requests ann .body.title)" ": test"
 	refused "no such receiver" laptop bob alert test 10.77.0.9
 	echo 302 >"$C/hooks9/ann"
-	refused "status 302" laptop ann alert test
+	refused "status 302" laptop ann alert test 10.77.0.9
 	is "$(requests redirected)" ""
 	for host in 127.0.0.1 10.77.0.1; do
 		laptop ann alert add "http://$host:8099/"
@@ -160,6 +160,6 @@ test_a_lost_node_is_one_message_and_a_lost_quorum_ends_the_heartbeat() {
 	until_ok 30 eval '[ "$(beats)" -gt "$before" ]'
 	until_ok 20 none_is_lost
 	operator datacenter rotate
-	operator alert test
+	operator alert test beat
 	trap 'kill "${mocks[@]}"' EXIT # the accounts' clients do not know the new CA
 }

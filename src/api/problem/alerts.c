@@ -10,7 +10,7 @@
 #include "model/node_kind.h"
 #include "os/proc.h"
 
-#include <errno.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/param.h>
 
@@ -18,52 +18,31 @@
 #define LOOK_MAX_MS      12000
 #define RETRY_FIRST_MS   2000
 #define RETRY_MAX_MS     300000
-#define PAUSE_MIN_MS     250
-#define PAUSE_MAX_MS     5000 /* so a new receiver or leader begins within this time */
-#define SENDERS_MAX      64
-
-/* Background work acts for an account through a request without a connection. */
-struct caller {
-	struct listener listener;
-	struct principal who;
-	struct req req;
-};
+#define STATE_WAIT_MS    5000
 
 /* A message is repeated unchanged until it has arrived, so that a receiver that was down still
  * hears of a problem that has ended since. */
 struct delivery {
 	struct arena arena;
-	struct alert_receiver to;
-	struct str body;            /* empty for a heartbeat */
+	struct str body;            /* empty: there is none, or it is a heartbeat */
 	struct alert_report report; /* what to record once it has arrived */
 	bool arrived;
 	int64_t failures;
 };
 
-/* The leader's memory of one receiver. While `busy` is set, it belongs to the sending thread. */
+/* Each receiver has a thread, so that a slow one delays no other. */
 struct watch {
 	struct api *api;
-	atomic_bool busy;
-	int64_t next_ms, round;
-	struct map since; /* for alert_plan() */
-	struct delivery *delivery;
+	struct arena names;
+	struct str key, id;        /* of the record, and in `watches` */
+	struct field_time created; /* of the receiver; another may take its name */
+	int64_t pause_ms, beat_ms; /* until the next look; when the next heartbeat is due */
+	struct map since;          /* for alert_plan() */
+	struct delivery delivery;
 };
 
-static struct map
-	watches; /* by the receiver's key and time of creation; only the watching thread uses it */
-static atomic_int senders;
-
-static struct req *caller_init(struct caller *c, struct api *api, struct str account)
-{
-	*c = (struct caller){ .listener.ctx = api, .who.login = account };
-	c->req = (struct req){ .listener = &c->listener, .principal = &c->who };
-	return &c->req;
-}
-
-static struct str receiver_key(struct arena *a, const struct alert_receiver *to)
-{
-	return key_make(a, KEY_ALERT_RECEIVER, to->account, to->name);
-}
+static pthread_mutex_t watches_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct map watches; /* by the receiver's key and time of creation */
 
 int alert_report_read(struct view_txn *t, struct arena *a, const struct alert_receiver *to,
                       struct alert_report *out, struct err *e)
@@ -117,10 +96,9 @@ static int post(struct req *r, struct str node, const struct alert_receiver *to,
                 struct err *e)
 {
 	struct pull_call call = { .account = to->account, .message = body };
-	struct str status;
+	struct str key = key_make(&r->arena, KEY_ALERT_RECEIVER, to->account, to->name), status;
 
-	return credential_open(api_of(r), &r->arena, receiver_key(&r->arena, to), to->sealed,
-	                       &call.ref, e)
+	return credential_open(api_of(r), &r->arena, key, to->sealed, &call.ref, e)
 	               ?: image_job_with(r, node, OP_ALERT_POST, pull_call_fields, &call, &status,
 	                                 e);
 }
@@ -170,234 +148,197 @@ static struct str sender_for(struct req *r, int64_t failures)
 	return ids.v[(size_t)failures % ids.n];
 }
 
-static int attempt(struct req *r, struct delivery *d, struct err *e)
+static int deliver(struct req *r, const struct alert_receiver *to, struct delivery *d,
+                   struct err *e)
 {
 	struct err ignored;
 
-	if (!d->arrived && post(r, sender_for(r, d->failures), &d->to, d->body, e)) {
-		record(r, &d->to, (struct alert_report){ .error = str_of(e->msg) }, &ignored);
+	if (!d->arrived && post(r, sender_for(r, d->failures), to, d->body, e)) {
+		record(r, to, (struct alert_report){ .error = str_of(e->msg) }, &ignored);
 		return -1;
 	}
-	d->arrived = !d->to.heartbeat; /* then only the record is tried again */
-	return record(r, &d->to, d->report, e);
+	d->arrived = !to->heartbeat; /* then only the record is tried again */
+	return record(r, to, d->report, e);
 }
 
-static void delivery_drop(struct watch *w)
+static void delivery_drop(struct delivery *d)
 {
-	if (w->delivery)
-		arena_release(&w->delivery->arena);
-	free(w->delivery);
-	w->delivery = NULL;
-}
-
-static void *sender_main(void *arg)
-{
-	struct watch *w = arg;
-	struct delivery *d = w->delivery;
-	int64_t most_ms = d->to.heartbeat ? MIN(d->to.period_s * 1000, RETRY_MAX_MS) : RETRY_MAX_MS;
-	struct caller c;
-	struct err e;
-
-	if (attempt(caller_init(&c, w->api, d->to.account), d, &e)) {
-		log_failed("an alert was not delivered", &e, L("account", d->to.account),
-		           L("receiver", d->to.name));
-		w->next_ms = clock_mono_ms() + backoff(RETRY_FIRST_MS, d->failures++, most_ms);
-	} else {
-		delivery_drop(w);
-	}
-	arena_release(&c.req.arena);
-	senders--;
-	w->busy = false;
-	return NULL;
-}
-
-static void delivery_start(struct watch *w)
-{
-	w->busy = true;
-	if (++senders <= SENDERS_MAX && proc_thread(sender_main, w) == 0)
-		return;
-	senders--;
-	w->busy = false;
-	w->next_ms = clock_mono_ms() + PAUSE_MIN_MS;
-}
-
-/* `m` is NULL for a heartbeat. */
-static void delivery_make(struct watch *w, const struct alert_receiver *to, int64_t sequence,
-                          const struct alert_message *m)
-{
-	struct delivery *d = w->delivery = or_die(calloc(1, sizeof *d));
-
-	rec_copy(&d->arena, alert_receiver_fields, &d->to, to);
-	if (!m)
-		return;
-	d->body = alert_body(&d->arena, w->api->datacenter, m);
-	rec_copy(&d->arena, alert_report_fields, &d->report,
-	         &(struct alert_report){ .sequence = sequence, .open = m->open });
+	arena_release(&d->arena);
+	*d = (struct delivery){ 0 };
 }
 
 /* --- watching --- */
 
-/* The receivers of one account share its search. */
-struct account_view {
-	struct caller caller;
-	struct problems found;
-	bool searched;
-};
-
-static int plan(struct account_view *v, struct watch *w, const struct alert_receiver *to,
+/* Makes a delivery if a message is due. */
+static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
                 const struct alert_report *report, struct strs silenced, struct err *e)
 {
-	struct req *r = &v->caller.req;
 	struct alert_input in = { .open = report->open,
 		                  .silenced = silenced,
 		                  .period_ms = to->period_s * 1000 };
+	struct delivery *d = &w->delivery;
 	struct alert_message m;
+	struct problems all;
 
-	if (!v->searched && problems_read(r, NULL, &v->found, e))
+	if (problems_read(r, NULL, &all, e))
 		return -1;
-	v->searched = true;
-	for (const struct problem *p = v->found.v; p < v->found.v + v->found.n; p++)
+	for (const struct problem *p = all.v; p < all.v + all.n; p++)
 		if (!str_is(p->kind, "receiver") || !str_eq(p->name, to->name) ||
 		    !str_eq(p->account, to->account)) /* it is not told of its own failure */
 			ARENA_APPEND(&r->arena, &in.found, *p);
 	in.now_ms = clock_mono_ms();
-	if (alert_plan(&r->arena, &in, &w->since, &m))
-		delivery_make(w, to, report->sequence + 1, &m);
+	if (!alert_plan(&r->arena, &in, &w->since, &m))
+		return 0;
+	d->body = alert_body(&d->arena, w->api->datacenter, &m);
+	rec_copy(&d->arena, alert_report_fields, &d->report,
+	         &(struct alert_report){ .sequence = report->sequence + 1, .open = m.open });
 	return 0;
 }
 
-static int serve(struct account_view *v, struct watch *w, const struct alert_receiver *to,
-                 struct err *e)
+/* Returns 1 if there is something to deliver now, else 0 or -1. */
+static int prepare(struct req *r, struct watch *w, const struct alert_receiver *to, struct err *e)
 {
-	struct req *r = &v->caller.req;
 	struct alert_silences silences;
 	struct alert_report report;
 	struct account owner = { 0 };
 	struct strs silenced = { 0 };
 	auto_view t = { 0 };
 
-	if (api_view(r, &t, e) || alert_report_read(&t, &r->arena, to, &report, e) ||
+	if (api_fresh(w->api, &r->arena, e) || api_view(r, &t, e) ||
+	    alert_report_read(&t, &r->arena, to, &report, e) ||
 	    alert_silences_read(&t, &r->arena, to->account, &silences, e) ||
 	    view_get(&t, &r->arena, key_make(&r->arena, KEY_ACCOUNT, to->account), account_fields,
 	             &owner, e) < 0)
 		return -1;
 	view_end(&t);
-	v->caller.who.operator_ = owner.operator_;
+	((struct principal *)r->principal)->operator_ = owner.operator_;
 	for (size_t i = 0; i < silences.n; i++)
 		strs_add(&r->arena, &silenced, silences.v[i].name);
-	if (owner.disabled || (!to->heartbeat && strs_has(&silenced, to->name)))
+	if (to->heartbeat)
+		return !owner.disabled && clock_mono_ms() >= w->beat_ms;
+	if (owner.disabled || strs_has(&silenced, to->name))
 		return 0;
-	if (w->delivery && !to->heartbeat && w->delivery->report.sequence != report.sequence + 1)
-		delivery_drop(w); /* it was recorded after all, or another node has led since */
-	if (!w->delivery && to->heartbeat)
-		delivery_make(w, to, 0, NULL);
-	if (!w->delivery && plan(v, w, to, &report, silenced, e))
+	if (w->delivery.report.sequence != report.sequence + 1)
+		delivery_drop(
+			&w->delivery); /* it was recorded after all, or another node has led */
+	if (!w->delivery.body.n && plan(r, w, to, &report, silenced, e))
 		return -1;
-	if (w->delivery)
-		delivery_start(w);
-	return 0;
+	return w->delivery.body.n != 0;
 }
 
-static struct watch *watch_of(struct api *api, struct arena *a, const struct alert_receiver *to)
+static void look(struct watch *w, const struct alert_receiver *to)
 {
-	struct str key =
-		arena_printf(a, "%s/%lld", receiver_key(a, to).p, (long long)to->created.ns);
-	struct watch *w = map_get(&watches, key);
+	struct principal caller = { .login = to->account };
+	struct req r = { .listener = &(struct listener){ .ctx = w->api }, .principal = &caller };
+	int64_t period_ms = to->period_s * 1000, began_ms = clock_mono_ms();
+	struct err e;
+	int due = prepare(&r, w, to, &e);
 
-	if (!w) {
-		w = or_die(calloc(1, sizeof *w));
-		w->api = api;
-		map_put(&watches, key, w);
+	if (due < 0 || (due && deliver(&r, to, &w->delivery, &e))) {
+		log_failed("an alert was not delivered", &e, L("account", to->account),
+		           L("receiver", to->name));
+		if (due > 0)
+			w->pause_ms = backoff(RETRY_FIRST_MS, w->delivery.failures++,
+			                      to->heartbeat ? MIN(period_ms, RETRY_MAX_MS)
+			                                    : RETRY_MAX_MS);
+	} else if (due) {
+		delivery_drop(&w->delivery);
+		w->beat_ms = began_ms + period_ms;
 	}
-	return w;
+	arena_release(&r.arena);
 }
 
-/* Forgets the receivers that this round has not seen, and returns when the next one is due. */
-static int64_t watches_sweep(int64_t round)
-{
-	int64_t now_ms = clock_mono_ms(), next_ms = now_ms + PAUSE_MAX_MS;
-	struct str key;
-	size_t at = 0;
-	void *val;
-
-	while (map_next(&watches, &at, &key, &val)) {
-		struct watch *w = val;
-
-		if (w->busy) {
-			next_ms = MIN(next_ms, now_ms + RETRY_FIRST_MS / 2);
-		} else if (w->round == round) {
-			next_ms = MIN(next_ms, w->next_ms);
-		} else {
-			delivery_drop(w);
-			map_release(&w->since);
-			free(map_del(&watches, key));
-		}
-	}
-	return next_ms;
-}
-
-static bool leads_with_quorum(struct api *api, struct arena *a)
+static bool leads(struct api *api, struct arena *a)
 {
 	struct state_status s = { 0 };
 	struct ipc_call call = { .op = OP_STATE_STATUS,
 		                 .out_fields = state_status_fields,
 		                 .out = &s,
-		                 .timeout_ms = PAUSE_MAX_MS };
+		                 .timeout_ms = STATE_WAIT_MS };
 	struct err e;
 
-	return ipc_call(api->state, a, &call, &e) == 0 && s.leader && api_fresh(api, a, &e) == 0;
+	return ipc_call(api->state, a, &call, &e) == 0 && s.leader;
 }
 
-static void watch_round(struct api *api, int64_t round)
+static void watch_reset(struct watch *w)
+{
+	delivery_drop(&w->delivery);
+	map_release(&w->since);
+	w->beat_ms = 0;
+}
+
+/* Returns false once the receiver is gone. */
+static bool watch_step(struct watch *w)
 {
 	auto_arena a = ARENA_INIT;
-	struct alert_receivers all = { 0 };
-	struct account_view v = { 0 };
+	struct alert_receiver to = { 0 };
 	auto_view t = { 0 };
 	struct err e;
 
-	if (!leads_with_quorum(api, &a) || view_begin(api->view, &t, &e) ||
-	    view_list(&t, &a, STR(KEY_ALERT_RECEIVER "/"), alert_receiver_fields, sizeof *all.v,
-	              &all, &e))
-		return;
+	if (view_begin(w->api->view, &t, &e) ||
+	    view_get(&t, &a, w->key, alert_receiver_fields, &to, &e) != 1 ||
+	    to.created.ns != w->created.ns)
+		return false;
 	view_end(&t);
-	for (const struct alert_receiver *to = all.v; to < all.v + all.n; to++) {
-		struct watch *w = watch_of(api, &a, to);
-		int64_t period_ms = to->period_s * 1000, now_ms = clock_mono_ms();
-
-		w->round = round;
-		if (w->busy || now_ms < w->next_ms)
-			continue;
-		if (!str_eq(v.caller.who.login, to->account)) {
-			arena_release(&v.caller.req.arena);
-			caller_init(&v.caller, api, to->account);
-			v.searched = false;
-		}
-		w->next_ms =
-			now_ms + (to->heartbeat ? period_ms
-		                                : MIN(period_ms / LOOKS_PER_PERIOD, LOOK_MAX_MS));
-		if (serve(&v, w, to, &e))
-			log_failed("cannot look for problems", &e, L("account", to->account));
-	}
-	arena_release(&v.caller.req.arena);
+	w->pause_ms = MIN(to.period_s * 1000 / LOOKS_PER_PERIOD, LOOK_MAX_MS);
+	if (leads(w->api, &a))
+		look(w, &to);
+	else
+		watch_reset(w);
+	return true;
 }
 
-static void *watch_main(void *api)
+static void watch_free(struct watch *w)
 {
-	for (int64_t round = 1;; round++) {
-		int64_t next_ms;
+	watch_reset(w);
+	arena_release(&w->names);
+	free(w);
+}
 
-		watch_round(api, round);
-		next_ms = watches_sweep(round);
-		clock_sleep_ms((int)MAX(next_ms - clock_mono_ms(), PAUSE_MIN_MS));
-	}
+static void *watch_main(void *arg)
+{
+	struct watch *w = arg;
+
+	while (watch_step(w))
+		clock_sleep_ms((int)w->pause_ms);
+	pthread_mutex_lock(&watches_lock);
+	watch_free(map_del(&watches, w->id));
+	pthread_mutex_unlock(&watches_lock);
 	return NULL;
+}
+
+static void watch_ensure(struct api *api, struct str key, struct str record)
+{
+	auto_arena a = ARENA_INIT;
+	struct alert_receiver to = { 0 };
+	struct watch *w;
+	struct str id;
+
+	if (rec_decode(&a, record, alert_receiver_fields, &to, NULL))
+		return;
+	id = arena_printf(&a, "%.*s/%lld", STR_ARG(key), (long long)to.created.ns);
+	if (map_get(&watches, id))
+		return;
+	w = or_die(malloc(sizeof *w));
+	*w = (struct watch){ .api = api, .created = to.created };
+	w->key = arena_str(&w->names, key);
+	w->id = arena_str(&w->names, id);
+	if (proc_thread(watch_main, w))
+		watch_free(w);
+	else
+		map_put(&watches, id, w);
 }
 
 void alerts_scan(struct api *api, struct view_txn *t)
 {
-	static bool started;
+	struct view_scan scan;
+	struct str key, val;
 
-	if (!started && view_count(t, STR(KEY_ALERT_RECEIVER "/")))
-		started = proc_thread(watch_main, api) == 0;
+	if (view_scan(t, &scan, STR(KEY_ALERT_RECEIVER "/"), NULL))
+		return;
+	pthread_mutex_lock(&watches_lock);
+	while (view_next(&scan, &key, &val))
+		watch_ensure(api, key, val);
+	pthread_mutex_unlock(&watches_lock);
+	view_scan_end(&scan);
 }

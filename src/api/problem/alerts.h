@@ -5,7 +5,7 @@
 #include "api/api.h"
 #include "model/alert.h"
 
-/* Starts a thread once there is a receiver. That works only while this node leads. */
+/* Starts a thread for each receiver, which works only while this node leads. */
 void alerts_scan(struct api *api, struct view_txn *t);
 
 /* The silences of an account that have not ended. */

@@ -1,7 +1,6 @@
 #include "api/problem/list.h"
 
 #include "api/auth/resource.h"
-#include "api/problem/survey.h"
 #include "base/agreed_time.h"
 #include "codec/rec.h"
 

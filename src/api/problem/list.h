@@ -50,6 +50,13 @@ problem_finder find_shared_writes;
 /* door.c */
 problem_finder find_certificate_problems, find_closed_doors, find_expiring_ca;
 
+#define SURVEY_WAIT_MS 2000 /* for a node's answer */
+enum survey_extent { ASK_THIS_NODE, ASK_LIVE_NODES, ASK_ALL_NODES };
+
+/* Fills in the nodes, without their containers, and the state of encryption, images, objects and
+ * backups. Blocks. */
+int status_survey(struct req *r, enum survey_extent extent, struct status *s, struct err *e);
+
 /* The problems that the caller may see, the worst first. For an operator, `dc` is the result of
  * status_survey(), or NULL to have one made, which blocks. Call it without an open view. */
 int problems_read(struct req *r, const struct status *dc, struct problems *out, struct err *e);

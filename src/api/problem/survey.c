@@ -1,4 +1,6 @@
-#include "api/problem/survey.h"
+/* The facts from which an operator's problems follow: the replicated state's view of the data
+ * center, and what each node reports now. */
+#include "api/problem/list.h"
 
 #include "api/object/objects.h"
 #include "base/agreed_time.h"
