@@ -71,6 +71,7 @@ enum {
 	RECORDS_TIDY = 10,                            /* CMD_NODE_TIDY */
 	RECORDS_STANDBY = 10,                         /* keys standby/ (model/volume_standby.h): older nodes would delete the copy */
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */
+	RECORDS_BACKUP_TREES = 10,                    /* backups read volumes and disks directly: older nodes could neither send nor receive them */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
 };
 extern const int triton_records;

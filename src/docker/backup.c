@@ -1,7 +1,10 @@
 #include "docker/backup.h"
 
 #include "admin/admin.h"
+#include "base/clock.h"
 #include "docker/docker.h"
+
+#define LOAD_MS (6 * 3600 * 1000) /* in all: the client pauses while restic seeks a layer */
 
 int backup_image_save(struct req *r, struct err *e)
 {
@@ -10,5 +13,6 @@ int backup_image_save(struct req *r, struct err *e)
 
 int backup_image_load(struct req *r, struct err *e)
 {
+	r->body_until_ms = clock_mono_ms() + LOAD_MS;
 	return admin_choose_account(r, e) ? -1 : image_load(r, e);
 }

@@ -130,8 +130,8 @@ const struct endpoint docker_endpoints[] = {
 	{ POST,   "/grpc",                      buildkit_grpc,     0, "", "createimage" },
 
 	/* triton's own, which share handlers with Docker's; the others are in admin/endpoints.c */
-	{ GET,  "/triton/v1/backup/images/{name}", backup_image_save, ADMIN, "account" },
-	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet" },
+	{ GET,  "/triton/v1/backup/images/{name}", backup_image_save, ADMIN, "account omit" },
+	{ POST, "/triton/v1/backup/images", backup_image_load, ADMIN, "account quiet partial" },
 	{ POST, "/triton/v1/vmm", vmm_load, ADMIN, "" },
 	{ POST, "/triton/binds/sync", binds_sync, 0, "create", EACH("syncfiles") },
 	{ 0 }

@@ -263,7 +263,7 @@ int image_create(struct req *r, struct err *e)
 
 int image_load(struct req *r, struct err *e)
 {
-	struct pull_call in = { .account = who(r)->login, .quiet = req_query_bool(r, "quiet") };
+	struct pull_call in = { .account = who(r)->login, .quiet = req_query_bool(r, "quiet"), .partial = req_query_bool(r, "partial") };
 
 	return platform_one(r, &in.platform, e) ? -1 : upload(r, OP_LOAD, &in, e);
 }
@@ -309,7 +309,7 @@ static int save_name(struct req *r, struct view_txn *t, struct str name, struct 
 int image_save(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
-	struct save_call in = { .account = who(r)->login };
+	struct save_call in = { .account = who(r)->login, .omit = req_query_all(r, "omit") }; /* of a backup */
 	struct strs names = req_query_all(r, "names"), ids = { 0 };
 	size_t n = 1;
 	int fd = -1;

@@ -24,6 +24,12 @@ const struct field backup_step_fields[] = {
 	FIELD_END,
 };
 
+const struct field load_answer_fields[] = {
+	FIELD(0, load_answer, error, "error", FIELD_OMIT_EMPTY),
+	FIELD(0, load_answer, kept, "kept", 0),
+	FIELD_END,
+};
+
 int64_t backup_hold_ns(const struct backup_status *s, int64_t now_ns)
 {
 	int64_t hold_ns = INT64_MAX;

@@ -39,4 +39,13 @@ struct backup_step {
 };
 extern const struct field backup_step_fields[];
 
+#define BACKUP_DESCRIPTION_MAX (64 << 10) /* of an object that is restored */
+
+/* The last line of the answer to a request that restores something. */
+struct load_answer {
+	struct str error;
+	bool kept; /* it was there already */
+};
+extern const struct field load_answer_fields[];
+
 #endif

@@ -16,6 +16,7 @@
 #include "model/bucket.h"
 #include "model/command.h"
 #include "model/container.h"
+#include "model/disk_restore.h"
 #include "model/door.h"
 #include "model/fabric.h"
 #include "model/failover.h"
@@ -380,6 +381,8 @@ DECLARE(CMD_BLOB_CHANGE, 167, "blob.change", blob_change, cmd_blob_change, WORKE
 DECLARE(CMD_BLOB_DISK, 168, "blob.disk", blob_disk, cmd_blob_disk, WORKER_MAY)
 /* backup_step -> backup_status as it was before */
 DECLARE(CMD_BACKUP_STEP, 252, "backup.step", backup_step, cmd_backup_step, 0)
+/* disk_restore -> disk_restore. ESTALE: the instance has its disk */
+DECLARE(CMD_DISK_RESTORE, 141, "disk.restore", disk_restore, cmd_disk_restore, TAKES)
 /* storage -> storage. What is 0 stays */
 DECLARE(CMD_STORAGE_SET, 169, "storage.set", storage, cmd_storage_set, 0)
 /* removal -> removal: ends the oldest thing that is due */

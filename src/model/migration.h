@@ -128,6 +128,7 @@ enum transfer_kind {
 	TRANSFER_PACK,           /* a volume into a manifest and packs (api/transfer/packing.h) */
 	TRANSFER_PACK_CONTAINER, /* likewise a container's files; `volume` is its id */
 	TRANSFER_STANDBY, /* a snapshot into the directory of a standby (model/volume_standby.h) */
+	TRANSFER_DISK,    /* an archive into the instance whose id is `volume` */
 };
 
 struct transfer_call {

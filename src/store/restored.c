@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/backup.h"
+#include "model/disk_restore.h"
 #include "model/keys.h"
 #include "model/reach.h"
 #include "model/serial.h"
@@ -80,8 +81,12 @@ static int mark_container(struct arena *a, struct str *val, int64_t made_ns, boo
 	}
 	if (c.want == WANT_RUNNING)
 		c.want = WANT_STOPPED;
-	c.error = STR("its files were not in the backup; remove it with `docker rm -f` and create "
-	              "it again");
+	c.error =
+		with_data && container_has_disk(&c)
+			? STR("its disk is not restored; if `triton restore --data` has ended, it "
+	                      "was not in the backup, and you must remove it with `docker rm -f`")
+			: STR("its files were not in the backup; remove it with `docker rm -f` and "
+	                      "create it again");
 	*val = rec_encode_arena(a, container_fields, &c);
 	return 0;
 }
@@ -125,6 +130,16 @@ int restored_mark(struct arena *a, struct str key, struct str *val, struct str n
 	     mark_container(a, val, made_ns, data.n > 0, e)))
 		return err_wrap(e, "%.*s", STR_ARG(key));
 	return 0;
+}
+
+void restored_unmark(struct pairs *labels)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < labels->n; i++)
+		if (!str_is(labels->v[i].key, LABEL_CONTENT))
+			labels->v[n++] = labels->v[i];
+	labels->n = n;
 }
 
 struct str restored_image_node(struct view_txn *t, struct arena *a, struct str account,

@@ -8,6 +8,7 @@
 
 /* "missing", on images and volumes; for display only. */
 #define LABEL_CONTENT "com.triton.content"
+void restored_unmark(struct pairs *labels); /* removes that label */
 
 /* Rewrites `*val` if it is the record of something with content. `node` is the restored node,
  * `made_ns` the time of the backup, `data` its name if its data will follow. */

@@ -29,13 +29,13 @@
 #define VIEW_MS   5000
 
 const char backup_usage[] =
-	"usage: triton backup --data DEST --key FILE [--keep N] [--every SPAN]\n"
-	"       triton backup list DEST --key FILE\n"
+	"usage: triton backup --data DEST --key FILE [--keep N] [--every SPAN] [--full]\n"
+	"       triton backup list DEST --key FILE [--volumes [--backup NAME]]\n"
 	"       triton backup verify DEST --key FILE [--backup NAME]\n"
 	"       triton backup schedule [DEST --key FILE [--every SPAN] [--keep N] | --off]\n"
 	"       triton backup FILE\n"
 	"\n"
-	"With --data it saves the state, objects, images and a snapshot of every volume: encrypted, and only what DEST lacks.\n"
+	"With --data it saves the state, objects, images, volumes and the disks of instances: encrypted, and only what DEST lacks.\n"
 	"DEST is a directory, or s3://BUCKET/PREFIX with the usual AWS_ variables. It needs restic. `verify` reads it all back.\n"
 	"Make a key with `openssl rand -hex 32 >FILE`, and keep a copy elsewhere: nothing can be restored without it.\n"
 	"\n"
@@ -50,11 +50,14 @@ const char backup_usage[] =
 const char restore_usage[] =
 	"usage: triton restore DEST --key FILE [--backup NAME]\n"
 	"       triton restore --data DEST --key FILE\n"
+	"       triton restore --data DEST --key FILE --volume ACCOUNT/NAME [--backup NAME] [--to NEW] [--force]\n"
+	"       triton restore --data DEST --key FILE --objects PATH [--backup NAME] [--to PATH] [--force]\n"
 	"       triton restore FILE\n"
 	"\n"
 	"Makes a new data directory from what `triton backup` wrote. `triton serve` on it is the only node of the data center as it\n"
 	"was then; others join it with new tokens. The nodes of then are shown as lost; `triton node remove` forgets them.\n"
-	"For a backup with data, then run `triton restore --data`: it brings back objects, images and volumes, and can be repeated.\n"
+	"For a backup with data, then run `triton restore --data`: it brings back objects, images, volumes and disks, and can be repeated.\n"
+	"With --volume or --objects it brings only that into the running data center, and replaces nothing without --force.\n"
 	"A backup in a FILE holds no data: pulled images are pulled again, and `triton status` counts what has no content.\n"
 	"Objects above 1 KiB are lost until `triton storage adopt` has taken in the old nodes' data directories: keep those.\n"
 	"If one node has survived, use `triton recover` there instead: it keeps containers, images and volumes.\n";
@@ -64,8 +67,10 @@ const struct option backup_options[] = {
 	OPTION_VALUE(backup_command, key, "key", 0, "FILE", "the key that DEST is encrypted with"),
 	OPTION_VALUE(backup_command, keep, "keep", 0, "N", "afterwards delete all but the last N good backups (default: keep all)"),
 	OPTION_VALUE(backup_command, every, "every", 0, "SPAN", "keep running, and back up at this interval, such as 24h"),
-	OPTION_VALUE(backup_command, name, "backup", 0, "NAME", "the backup to verify (default: the latest good one)"),
 	OPTION_SWITCH(backup_command, off, "off", 0, "end the schedule"),
+	OPTION_VALUE(backup_command, name, "backup", 0, "NAME", "the backup to verify (default: the latest good one), or to list the volumes of"),
+	OPTION_SWITCH(backup_command, full, "full", 0, "read everything, also what DEST has already"),
+	OPTION_SWITCH(backup_command, volumes, "volumes", 0, "list the volumes that each backup has"),
 	ADMIN_TARGET_OPTIONS(backup_command),
 	OPTION_SWITCH(backup_command, admin.json, "json", 0, "print JSON"),
 	OPTION_END
@@ -75,7 +80,12 @@ const struct option restore_options[] = {
 	OPTION_VALUE(backup_command, key, "key", 0, "FILE", "the key that DEST is encrypted with"),
 	OPTION_VALUE(backup_command, name, "backup", 0, "NAME", "one of `triton backup list` (default: the latest good one)"),
 	OPTION_VALUE(backup_command, dest, "data", 0, "DEST", "the second step: fill the running data center with the data"),
+	OPTION_VALUE(backup_command, volume, "volume", 0, "ACCOUNT/NAME", "restore only this volume"),
+	OPTION_VALUE(backup_command, objects, "objects", 0, "PATH", "restore only this object or directory, such as /ann/stor/reports"),
+	OPTION_VALUE(backup_command, to, "to", 0, "NEW", "restore it under another name: NAME, ACCOUNT/NAME or a path"),
+	OPTION_SWITCH(backup_command, admin.force, "force", 0, "replace what exists; a volume's containers are restarted"),
 	ADMIN_TARGET_OPTIONS(backup_command),
+	OPTION_SWITCH(backup_command, admin.json, "json", 0, "print JSON"),
 	OPTION_END
 };
 
@@ -220,7 +230,7 @@ int tool_backup(int argc, char **argv)
 		return backup_schedule_command(&c, words - 1, argv + 2);
 	if (words >= 0 && c.off)
 		words = err_set(&e, EINVAL, "--off goes with `triton backup schedule`");
-	if (words >= 0 && (c.dest || c.key || c.keep || c.every || c.name ||
+	if (words >= 0 && (c.dest || c.key || c.keep || c.every || c.name || c.full || c.volumes ||
 	                   (words == 2 && (strcmp(argv[1], "verify") == 0 || strcmp(argv[1], "list") == 0))))
 		return CLIENT_BUILD ? admin_finish(&c.admin, "backup", err_set(&e, ENOTSUP, "a backup with data" NEEDS_LINUX), &e)
 		                    : backup_data_command(&c, words, argv + 1);
@@ -310,7 +320,8 @@ int tool_restore(int argc, char **argv)
 	struct err e = { 0 };
 	int words = options_parse(restore_options, "restore", argc, argv, &c, &e), rc;
 
-	if (words >= 0 && (c.dest || c.key || c.name || c.admin.as || c.admin.run_dir || (words == 1 && backup_is_dest(argv[1]))))
+	if (words >= 0 && (c.dest || c.key || c.name || c.admin.as || c.admin.run_dir || c.volume || c.objects || c.to ||
+	                   c.admin.force || c.admin.json || (words == 1 && backup_is_dest(argv[1]))))
 		return restore_data_command(&c, words, argv + 1);
 	rc = one_word("restore", words, &e);
 	if (rc)

@@ -20,30 +20,32 @@ bob() { # NODE ARGUMENT...
 in_task() { # NODE SERVICE COMMAND...
 	bob "$1" exec "$(bob "$1" ps -lq -f status=running -f "label=com.docker.swarm.service.name=$2")" "${@:3}"
 }
-restic_after() { # COMMAND: bin/restic runs it before it reads a backup
+instance_create() { # NODE NAME SCRIPT: one of bob's
+	on "$1" env PYTHONPATH="$ROOT/test/e2e/lib" python3 -Bc 'import cloudapi, sys
+cloudapi.CloudApi(*sys.argv[1:5]).provision(
+    {"name": sys.argv[5], "image": "bb:1", "metadata.user-script": sys.argv[6]}, 0.1)' \
+		127.0.0.1:8443 "$A/bob" "$A/bob/key.pem" "/bob/keys/$(key_id "$A/bob/line")" "$2" "$3"
+}
+restic_after() { # COMMAND: bin/restic runs it before it reads new data
 	mkdir -p bin
 	{
 		echo '#!/bin/bash'
 		declare -p C NS SIGNED_AT SIGNATURE
 		declare -f on anonymous manta
-		echo "case \" \$* \" in *' --stdin '*) { $1; } >&2 ;; esac"
+		echo "case \" \$* \" in *' data.tar '*) { $1; } >&2 ;; esac"
 		echo "exec $(command -v restic) \"\$@\""
 	} >bin/restic
 	chmod +x bin/restic
 }
 
 test_objects_images_and_volumes_come_back_on_other_addresses() {
-	local flags=(-d --restart always --stop-timeout 0) service node kept
+	local flags=(-d --restart always --stop-timeout 0) service node kept snapshots
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
 	NODES=2 cluster_create
 	s3_begin
 	accounts_begin
 	account bob
 	echo secret >key
-	random_file big 3000000
-	put big
-	random_file a 3000000 # fills the pipe to restic, so that big is read after its deletion
-	put a
 	random_file old 5000
 	kept="/vault/x//y?versionId=$(s3_put_locked /vault/x//y old)"
 	is "$(s3_curl /vault/x//y -X DELETE)" 204
@@ -59,12 +61,25 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 		random_file parts 11000000
 		s3_rclone copyto parts :s3:files/parts
 	fi
+	instance_create 1 box 'echo boot >>/boots'
+	until_is 30 boot bob 1 exec box cat /boots
+	bob 1 exec box sh -c 'rm /bin/vi; echo first >/file'
+	backup --data dest
+	bob 1 exec box sh -c 'echo second >/file'
+	backup --data dest
+	random_file big 3000000
+	put big
+	random_file a 3000000 # fills the pipe to restic, so that big is read after its deletion
+	put a
+	admin volume snapshot data first --account bob
+	admin volume snapshot data second --account bob
 	# Once the state is read, the object is deleted, and collection has time to take its files.
 	restic_after "manta /ann/stor/big -f -X DELETE; sleep 3"
-	is "$(PATH=$PWD/bin:$PATH backup --data dest --json | jq -c '[.objects > 0, .volumes]')" '[true,3]'
+	is "$(PATH=$PWD/bin:$PATH backup --data dest --json | jq -c '[.objects > 0, .volumes, .instances]')" '[true,3,1]'
 	has "$(outcome /ann/stor/big)" 404
 	has "$(admin status)" "the last good one is"
-	is "$(admin volume snapshots --account bob --json)" '[]'
+	snapshots=$(admin volume snapshots --account bob --json)
+	is "$(jq -c '[.[].name]' <<<"$snapshots")" '["first","second"]'
 	lose_node 2
 	lose_node 1
 
@@ -82,12 +97,17 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 	is "$(s3_curl /vault/x//y) $(s3_curl "$kept" -X DELETE)" "NoSuchKey 404 AccessDenied 403"
 	[ ! -e parts ] || intact parts files/parts
 	is "$(bob 3 exec db cat /v/table /anonymous/table | xargs)" "rows more"
+	until_is 30 'boot boot second' bob 3 exec box sh -c 'echo $(cat /boots /file; ls /bin/vi 2>/dev/null)'
 	if [ "${TEST_LONG:-}" ]; then # these wait for the failover
 		until_ok 40 on 3 curl -sf -m 1 -o /dev/null http://10.77.0.3:8080/bin/busybox
 		until_is 60 sealed in_task 3 front cat /run/secrets/password
 	fi
 	until_is 60 'job sealed' in_task 3 queue sh -c 'echo $(cat /v/file /run/secrets/password)'
-	is "$(bob 3 volume ls -q -f label=com.triton.content)" ""
+	is "$(bob 3 volume ls -q -f label=com.triton.content)$(bob 3 ps -aq -f label=com.triton.content)" ""
+	is "$(admin volume snapshots --account bob --json)" "$snapshots"
+	admin volume remove-snapshot data@first --account bob
+	bob 3 volume create -o from=data@second copy
+	is "$(bob 3 run --rm -v copy:/v bb:1 cat /v/table)" rows
 	has "$(refusal admin node remove --force n1)" "is now called n1-old"
 	for node in $(status_at 3 | jq -r '.nodes[] | select(.state == "lost").name'); do
 		admin node remove --force "$node"

@@ -14,6 +14,47 @@ begin() {
 	echo secret >key
 }
 
+in_dest() { restic --no-cache --repo dest --password-file key "$@"; }
+archives() { in_dest snapshots --json | jq -r '.[] | select(.paths == ["/data.tar"]).id'; }
+in_volume() { docker_at 1 run --rm -v "$1:/v" -w /v bb:1 sh -c "$2"; } # NAME SCRIPT
+
+# This one comes first, because the others leave runs that count as running.
+test_archives_stay_while_a_backup_needs_them_and_no_longer() {
+	local night sums
+	begin
+	random_file large 30000000
+	put large
+	in_volume log 'head -c 3000000 /dev/urandom >0'
+	backup --data dest --keep 1
+	manta /ann/stor/large -f -X DELETE
+	for night in $(seq 11); do
+		in_volume log "head -c 100000 /dev/urandom >$night"
+		backup --data dest --keep 1
+	done
+	[ "$(archives | wc -l)" -le 9 ] || fail "there are $(archives | wc -l) archives"
+	[ "$(du -sm dest | cut -f1)" -lt 15 ] || fail "the deleted object is still in dest"
+	sums=$(in_volume log 'md5sum *')
+	admin restore --key key --data dest --volume operator/log --to first
+	is "$(in_volume first 'md5sum *')" "$sums"
+
+	in_dest forget "$(archives | tail -1)"
+	has "$(backup list dest)" damaged
+	has "$(refusal backup verify dest --backup "$(backup list dest --json | jq -r '.[0].name')")" \
+		"was deleted from dest"
+	docker_at 1 volume rm first
+	backup --data dest --keep 1
+	backup verify dest
+	admin restore --key key --data dest --volume operator/log --to second
+	is "$(in_volume second 'md5sum *')" "$sums"
+	backup --data dest --full --json | jq -e '.read >= .bytes'
+
+	find dest/data -type f -size +1000k -exec dd if=/dev/zero of={} bs=1k seek=100 count=900 conv=notrunc \;
+	has "$(refusal admin restore --key key --data dest --volume operator/log --force)" "cannot be read"
+	is "$(in_volume log 'md5sum *')" "$sums"
+	is "$(admin volume snapshots --json)" '[]'
+	docker_at 1 volume rm log second
+}
+
 test_a_full_or_damaged_destination_and_a_wrong_key_are_named() {
 	begin
 	mkdir dest
@@ -76,12 +117,12 @@ test_a_bucket_is_a_destination() {
 	has "$(refusal "${remote[@]}" --run-dir "$RUN/1" --data s3://offsite/dc1)" "connection refused"
 }
 
-test_a_backup_that_is_killed_before_its_mark_is_not_complete() {
+test_a_backup_that_is_killed_before_its_head_is_none() {
 	begin
 	mkdir bin
-	printf '#!/bin/sh\ncase "$*" in *" tag "*) kill -9 $PPID; exit 1 ;; esac\nexec %s "$@"\n' \
+	printf '#!/bin/sh\ncase "$*" in *" triton.tar "*) kill -9 $PPID; exit 1 ;; esac\nexec %s "$@"\n' \
 		"$(command -v restic)" >bin/restic
 	chmod +x bin/restic
 	PATH=$PWD/bin:$PATH refusal backup --data dest
-	is "$(stored dest)" "[false]"
+	is "$(stored dest)" "[]"
 }

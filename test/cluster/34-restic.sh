@@ -11,7 +11,9 @@ scenario() {
 	local remote other
 	s3_begin
 	echo secret >key
+	docker_at 1 run --rm -v data:/v bb:1 sh -c 'echo first >/v/a'
 	admin backup --key key --data dest
+	docker_at 1 run --rm -v data:/v bb:1 sh -c 'echo second >/v/b'
 	mkfifo input
 	in_dest backup --stdin <input &
 	other=$!
@@ -23,7 +25,11 @@ scenario() {
 	exec 7>&-
 	wait $other
 	admin backup --key key --data dest --keep 1
-	is "$(in_dest snapshots --json --tag triton | jq length)" 1
+	is "$(in_dest snapshots --json --path /triton.tar | jq length)" 1
+	docker_at 1 volume rm data
+	admin restore --key key --data dest --volume operator/data
+	is "$(docker_at 1 run --rm -v data:/v bb:1 cat /v/a /v/b | xargs)" "first second"
+	docker_at 1 volume rm data
 
 	remote=(AWS_ENDPOINT_URL="$S3_URL" timeout 60 "$TRITON" backup --key key)
 	has "$(refusal s3_client env AWS_SECRET_ACCESS_KEY=wrong "${remote[@]}" list s3://offsite/dc1)" signature

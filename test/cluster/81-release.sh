@@ -88,6 +88,17 @@ test_the_backup_of_bca0cb5_opens_whole() {
 	diff "$FIXTURES/objects" <(object_contents)
 }
 
+single_things_come_back() { # DEST
+	local restore=(admin restore --data "$1" --key "$BACKUP_KEY")
+	has "$(admin backup list "$1" --key "$BACKUP_KEY" --volumes)" ann/notes
+	"${restore[@]}" --volume ann/notes --to again
+	client ann docker create --pull never --name again -v again:/notes base /app
+	is "$(client ann docker cp again:/notes/from-volume - | tar -xO)" "in the volume"
+	sign_in
+	"${restore[@]}" --objects /ann/stor/large --to /ann/stor/again
+	is "$(cloud "$OBJECTS/again" | sha256sum)" "$(head -1 "$FIXTURES/objects")"
+}
+
 test_the_backup_with_data_of_bca0cb5_opens_whole() {
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
 	unpack bca0cb5
@@ -98,4 +109,5 @@ test_the_backup_with_data_of_bca0cb5_opens_whole() {
 	diff "$FIXTURES/records" <(records)
 	diff "$FIXTURES/objects" <(object_contents)
 	stack_is_served
+	single_things_come_back "$C/1/backup-with-data"
 }

@@ -108,6 +108,18 @@ static int add_container_files(struct transfer *t, struct str id, struct err *e)
 	return 0;
 }
 
+/* Its restore is described as a migration to the node that it is on, for op_transfer_install(). */
+static int add_disk(struct transfer *t, struct str id, struct err *e)
+{
+	struct container c = { 0 };
+
+	if (load(t, KEY_CONTAINER, id, container_fields, &c, e))
+		return -1;
+	t->migration = (struct migration){ .target = c.node, .held = c.held };
+	add(t, TREE_CONTAINER, id, MAX(c.resources.disk, c.disk_most), 0);
+	return 0;
+}
+
 static int add_migration(struct transfer *t, struct err *e)
 {
 	struct migration *m = &t->migration;
@@ -191,6 +203,8 @@ static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct tr
 		return add_container_files(t, call->volume, e);
 	if (call->kind == TRANSFER_STANDBY)
 		return add_standby(t, e);
+	if (call->kind == TRANSFER_DISK)
+		return add_disk(t, call->volume, e);
 	return add_volume(t, call->volume, t->n->id, call->version, e);
 }
 
@@ -216,7 +230,7 @@ static struct copy_worker worker_of(struct transfer *t, bool staged, int stream)
 		.cgroups = &t->n->rt.cgroups,
 		.account = t->call->account,
 		.uid = t->n->sender_uid,
-		.operator_ = t->account.operator_,
+		.operator_ = t->account.operator_ || t->call->kind == TRANSFER_DISK,
 	};
 
 	for (size_t i = 0; i < t->count; i++) {

@@ -149,16 +149,6 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 	                 e);
 }
 
-static void drop_label(struct pairs *labels, struct str name)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < labels->n; i++)
-		if (!str_eq(labels->v[i].key, name))
-			labels->v[n++] = labels->v[i];
-	labels->n = n;
-}
-
 static int step_release(struct command_env *c, struct volume_restore *r, struct err *e)
 {
 	struct volume v = { 0 };
@@ -166,7 +156,7 @@ static int step_release(struct command_env *c, struct volume_restore *r, struct 
 	if (volume_load(c, r->volume, &v, e))
 		return -1;
 	v.hold = STR_NONE;
-	drop_label(&v.labels, STR(LABEL_CONTENT));
+	restored_unmark(&v.labels);
 	r->installed = true;
 	r->origin = r->snapshot;
 	r->origin_installed.ns = c->now_ns;

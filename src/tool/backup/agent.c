@@ -41,7 +41,7 @@ static int access_install(struct admin *c, struct err *e)
 /* ENOENT: there is no repository. */
 static int repository_open(struct admin *c, const char *dest, struct restic *repo, struct err *e)
 {
-	struct stored_backups all;
+	struct stored all;
 
 	if (access_install(c, e) || restic_init(repo, &c->arena, dest, KEY_FILE, e))
 		return -1;

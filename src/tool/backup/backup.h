@@ -1,26 +1,40 @@
 /* Backups with data (docs/backup.md). The command runs wherever an operator can reach the API, and
- * streams one tar archive to restic, which splits, deduplicates and encrypts it:
+ * streams tar files to restic, which compresses, deduplicates and encrypts them. The data is in
+ * pieces, which never change, so a backup reads only those that the one before it lacks:
  *
- *   state                    what `triton backup FILE` writes
- *   blobs/ID                 the bytes of objects, among them the snapshots of volumes
- *   images/ACCOUNT/ID/...    the files of `docker save`
- *   volumes/ACCOUNT/NAME     empty: the volume has the snapshot BACKUP_SNAPSHOT_PREFIX<backup>
- *   end                      a line for each thing that is missing, up to a limit
+ *   blobs/ID        the bytes of an object, or of a part of one
+ *   layers/DIGEST   a layer or the configuration of an image
+ *   packs/TREE/ID   blocks of a volume or of an instance's disk
+ *
+ * New pieces go into archives, /data.tar, which have the tag archive=NAME. The head, /triton.tar,
+ * is written last. It has the tag name=BACKUP, and uses=NAME for each archive that it needs:
+ *
+ *   state           what `triton backup FILE` writes
+ *   lists           JSON: those archives, and the trees, which are the volumes and disks
+ *   index           JSON: where each piece is; repeated for every thousand
+ *   manifests       those of all trees, end to end
+ *   end             a line for each thing that is missing, up to a limit
+ *
+ * The first format, which is still read, has only a head. Between `state` and `end` it holds
+ * blobs/ID, images/ACCOUNT/ID/ with the files of `docker save`, and an empty volumes/ACCOUNT/NAME
+ * for each volume whose snapshot triton-backup-BACKUP is among the objects.
  */
 #ifndef TOOL_BACKUP_BACKUP_H
 #define TOOL_BACKUP_BACKUP_H
 
+#include "codec/source.h"
 #include "model/backup.h"
 #include "tool/admin.h"
 #include "tool/backup/restic.h"
 
-#define BACKUP_SNAPSHOT_PREFIX "triton-backup-"
-#define RESTORE_DATA_DIR       "/var/lib/triton"
+#define RESTORE_DATA_DIR "/var/lib/triton"
 
 struct backup_command { /* of `triton backup` and `triton restore` */
 	struct admin admin;
 	bool off;
 	const char *dest, *key, *keep, *every, *name, *data_dir;
+	const char *volume, *objects, *to;
+	bool full, volumes;
 };
 
 /* --- the state alone (tool/backup.c) --- */
@@ -38,23 +52,44 @@ int backup_agent_main(int argc, char **argv);                                  /
 bool backup_is_dest(const char *word);
 void backup_status_print(struct arena *a, const struct backup_status *s);
 
-/* --- save.c, load.c --- */
+/* --- save.c, load.c, pick.c --- */
 
 struct backup_totals {
 	struct str name;
-	int64_t objects, images, volumes, bytes;
+	int64_t objects, images, volumes, instances, bytes;
+	int64_t read;     /* bytes that came from the data center */
 	int64_t sent;     /* bytes that were new to the destination */
+	int64_t kept;     /* objects that a restore has not replaced */
 	int64_t problems; /* things that were left out */
 };
 
-/* `keep` 0: all. Fails also if it stored a backup that has problems. */
-int backup_save(struct admin *c, struct restic *repo, int64_t keep, struct backup_totals *out,
-                struct err *e);
+/* `keep` 0: all. `full`: it takes over nothing from the backup before. Fails also if it stored a
+ * backup that has problems. */
+int backup_save(struct admin *c, struct restic *repo, int64_t keep, bool full,
+                struct backup_totals *out, struct err *e);
 /* An empty `name` is the latest good backup. */
 int backup_verify(struct restic *repo, struct str name, struct backup_totals *out, struct err *e);
 int backup_load_state(struct restic *repo, struct str name, const char *data_dir, struct err *e);
 int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals *out,
                      struct err *e);
+int backup_pick_volume(struct backup_command *q, struct restic *repo, struct backup_totals *out,
+                       struct err *e);
+int backup_pick_objects(struct backup_command *q, struct restic *repo, struct backup_totals *out,
+                        struct err *e);
+
+struct saved_volume {
+	struct str backup, account, name;
+	int64_t size; /* 0 in the first format */
+};
+
+struct saved_volumes {
+	struct saved_volume *v;
+	size_t n;
+};
+
+/* Of the backup `name`, or of all if that is empty. */
+int backup_list_volumes(struct restic *repo, struct str name, struct saved_volumes *out,
+                        struct err *e);
 
 /* --- common.c --- */
 
@@ -66,11 +101,6 @@ int backup_list(struct admin *c, struct arena *a, struct str target, const struc
 /* `before` may be NULL. */
 int backup_step(struct admin *c, const struct backup_step *q, struct backup_status *before,
                 struct err *e);
-/* "/triton/v1/volumes/NAME/VERB?account=ACCOUNT" */
-struct str backup_volume_path(struct arena *a, struct str account, struct str volume,
-                              const char *verb);
-int backup_remove_snapshot(struct admin *c, struct str account, struct str volume, struct str name,
-                           struct err *e);
 /* Did the node reject that one request, rather than go away? */
 bool backup_was_rejected(const struct err *e);
 
@@ -87,5 +117,9 @@ struct scratch {
 int scratch_make(struct scratch *s, struct err *e);
 void scratch_remove(struct scratch *s); /* fine when zeroed, and twice */
 #define auto_scratch __attribute__((cleanup(scratch_remove))) struct scratch
+int scratch_file(struct err *e); /* an open file there that has no name */
+int scratch_write(void *fd, const void *p, size_t n, struct err *e); /* a tar_write_fn for that */
+int scratch_append(int fd, struct source from, struct err *e);       /* EIO: `from` has failed */
+int scratch_empty(int fd, struct err *e);
 
 #endif

@@ -2,9 +2,11 @@
 
 #include "base/clock.h"
 #include "codec/json.h"
+#include "os/fd.h"
 #include "tool/table.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -49,23 +51,6 @@ int backup_step(struct admin *c, const struct backup_step *q, struct backup_stat
 	if (admin_call(c, "POST", STR("/triton/v1/backup/status"), buf_as_str(&body), &answer, e))
 		return -1;
 	return before ? json_decode(&c->arena, answer, backup_status_fields, before, e) : 0;
-}
-
-struct str backup_volume_path(struct arena *a, struct str account, struct str volume,
-                              const char *verb)
-{
-	return arena_printf(a, "/triton/v1/volumes/%.*s/%s?account=%.*s", STR_ARG(volume), verb,
-	                    STR_ARG(account));
-}
-
-int backup_remove_snapshot(struct admin *c, struct str account, struct str volume, struct str name,
-                           struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	struct str target = arena_printf(&a, "/triton/v1/snapshots/%.*s@%.*s?account=%.*s",
-	                                 STR_ARG(volume), STR_ARG(name), STR_ARG(account));
-
-	return backup_call(c, &a, "DELETE", target, NULL, NULL, e);
 }
 
 bool backup_was_rejected(const struct err *e)
@@ -122,4 +107,41 @@ void scratch_remove(struct scratch *s)
 	unlink(s->path);
 	rmdir(s->dir);
 	s->path[0] = 0;
+}
+
+int scratch_file(struct err *e)
+{
+	auto_scratch s = { 0 };
+	int fd;
+
+	if (scratch_make(&s, e))
+		return -1;
+	fd = open(s.path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	return fd < 0 ? err_sys(e, "create %s", s.path) : fd;
+}
+
+int scratch_write(void *fd, const void *p, size_t n, struct err *e)
+{
+	if (fd_write_all(*(int *)fd, p, n) == 0)
+		return 0;
+	return err_sys(e, "write a temporary file in %s ($TMPDIR)", getenv("TMPDIR") ?: "/tmp");
+}
+
+int scratch_append(int fd, struct source from, struct err *e)
+{
+	char chunk[64 << 10];
+	ssize_t n;
+
+	while ((n = source_read(from, chunk, sizeof chunk, e)) > 0)
+		if (scratch_write(&fd, chunk, (size_t)n, e))
+			return -1;
+	if (n)
+		e->code = EIO;
+	return (int)n;
+}
+
+int scratch_empty(int fd, struct err *e)
+{
+	return ftruncate(fd, 0) || lseek(fd, 0, SEEK_SET) ? err_sys(e, "empty a temporary file")
+	                                                  : 0;
 }

@@ -1,406 +1,305 @@
-/* Reads a backup with data: to verify it, or to restore first its state and then the rest. */
-#include "tool/backup/backup.h"
+/* Reads a whole backup with data: to verify it, or to restore first its state and then the rest. */
+#include "tool/backup/loader.h"
 
-#include "base/clock.h"
+#include "codec/crypto/sha256.h"
 #include "codec/json.h"
-#include "codec/tar.h"
+#include "model/account.h"
 #include "model/migration.h"
-#include "model/object.h"
-#include "model/volume_restore.h"
-#include "os/fd.h"
 #include "store/backup.h"
+#include "tool/backup/expand.h"
 #include "tool/table.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <pthread.h>
 
-#define ANSWER_MAX  (1 << 20)
-#define POLL_MAX_MS 1000
-
-/* A request whose body is written to a pipe, while a thread sends it. */
-struct upload {
-	struct admin *c;
-	const char *method;
-	struct str target;
-	struct http_upload body;
-	int to;
-	pthread_t thread;
-	int rc;
-	struct err err;
-};
+#define IMAGE_BLOBS "blobs/sha256/"
 
 struct loader {
-	struct admin *c; /* NULL: only read */
-	struct restic *repo;
-	struct backup_totals *totals;
-	struct arena a;
-	struct tar_reader *tar;
-	struct tar_entry entry;
-	struct upload upload;
-	struct strs volumes; /* ACCOUNT/NAME */
+	struct admin *c;
+	struct inventory from;
+	struct contents contents;
+	struct volume_homes homes;
+	struct map layers; /* "ACCOUNT/DIGEST" of those that the node has got */
 };
 
 static void loader_release(struct loader *l)
 {
-	restic_abort(l->repo, NULL);
-	if (l->tar)
-		tar_reader_free(l->tar);
-	arena_release(&l->a);
+	inventory_release(&l->from);
+	map_release(&l->layers);
 }
 #define auto_loader __attribute__((cleanup(loader_release))) struct loader
 
-static int choose(struct restic *repo, struct str name, struct stored_backup *out, struct err *e)
+/* Returns how many things the backup says that it lacks. */
+static int read_head(struct loader *l, struct str name, struct err *e)
 {
-	struct stored_backups all;
+	struct inventory *from = &l->from;
+	struct backup_head head;
+	struct str rest, line;
+	int count = 0;
 
-	*out = (struct stored_backup){ 0 };
-	if (restic_list(repo, &all, e))
+	if (inventory_choose(from, name, e) || inventory_open(from, true, e) ||
+	    backup_check(from->state.path, &from->a, &head, &(int64_t){ 0 }, e) ||
+	    contents_read(from->state.path, &from->a, &l->contents, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		if (!name.n && !str_eq(all.v[i].cluster, all.v[0].cluster))
-			return err_set(e, EINVAL,
-			               "%s has backups of several data centers; choose one from "
-			               "`triton backup list` with --backup",
-			               repo->dest);
-		if (name.n ? str_eq(all.v[i].name, name) : all.v[i].complete)
-			*out = all.v[i];
-	}
-	if (out->id.n && !name.n && !all.v[all.n - 1].complete)
-		fputs("triton: warning: there is a newer, incomplete backup; see `triton backup "
-		      "list`\n",
-		      stderr);
-	if (out->id.n)
-		return 0;
-	return err_set(e, ENOENT, "%s has no backup %.*s; see `triton backup list`", repo->dest,
-	               STR_ARG((name.n ? name : STR("that is complete"))));
-}
-
-/* --- the archive --- */
-
-static int next_entry(struct loader *l, struct err *e)
-{
-	int rc = tar_next(l->tar, &l->entry, e);
-
-	if (rc == 0)
-		return err_set(e, EBADMSG, "backup %.*s ends early", STR_ARG(l->totals->name));
-	return rc < 0 ? -1 : 0;
-}
-
-/* `write` may be NULL. */
-static int copy_entry(struct loader *l, tar_write_fn *write, void *ctx, struct err *e)
-{
-	struct str piece;
-
-	do {
-		if (tar_data(l->tar, &piece, e) || (write && write(ctx, piece.p, piece.n, e)))
-			return -1;
-		l->totals->bytes += (int64_t)piece.n;
-		backup_progress(l->totals, l->c ? "Restoring" : "Reading");
-	} while (piece.n);
-	return 0;
-}
-
-/* Up to the state, which goes to `state` unless that is NULL. */
-static int open_archive(struct loader *l, struct str name, struct scratch *state, struct err *e)
-{
-	const struct tar_limits limits = { .max_entries = INT64_MAX, .max_size = OBJECT_SIZE_MAX };
-	struct stored_backup b;
-	auto_fd fd = -1;
-
-	if (choose(l->repo, name, &b, e) || restic_read_begin(l->repo, &b, e))
+	if (inventory_read_index(from, e))
 		return -1;
-	l->totals->name = b.name;
-	l->tar = tar_reader_new(source_of_fd(&l->repo->stream), &limits);
-	if (next_entry(l, e))
-		return -1;
-	if (!str_is(l->entry.name, "state"))
-		return err_set(e, EBADMSG, "backup %.*s does not begin with the state",
-		               STR_ARG(b.name));
-	if (!state)
-		return 0;
-	if (scratch_make(state, e))
-		return -1;
-	fd = open(state->path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	return fd < 0 ? err_sys(e, "create %s", state->path)
-	              : copy_entry(l, tar_writer_to_fd, &fd, e);
-}
-
-/* If restic has failed, that is the cause. */
-static int failed(struct loader *l, struct err *e)
-{
-	if (e->code == EBADMSG)
-		restic_abort(l->repo, e);
-	return -1;
+	backup_progress_end();
+	for (rest = buf_as_str(&from->problems); str_next(&rest, '\n', &line) && line.n; count++)
+		fprintf(stderr, "triton: warning: %.*s\n", STR_ARG(table_clean(&from->a, line)));
+	return count;
 }
 
 /* --- objects and images --- */
 
-struct load_line {
-	struct str error;
-};
-
-static const struct field load_line_fields[] = {
-	FIELD(0, load_line, error, "error", 0),
-	FIELD_END,
-};
-
-/* A load reports its failure in the body. */
-static int upload_send(struct upload *u, struct err *e)
+static int load_blobs(struct loader *l, struct err *e)
 {
-	auto_arena a = ARENA_INIT;
-	struct str rest, line;
+	struct pieces all = inventory_pieces(&l->from, STR("blobs/"));
 
-	if (admin_upload(u->c, u->method, u->target, &u->body, e) ||
-	    http_body(&u->c->http, &a, ANSWER_MAX, &rest, e))
-		return -1;
-	while (str_next(&rest, '\n', &line)) {
-		struct load_line said = { 0 };
+	for (const struct piece *p = all.v; p < all.v + all.n; p++) {
+		auto_arena a = ARENA_INIT;
+		struct upload u;
 
-		if (json_decode(&a, line, load_line_fields, &said, e) == 0 && said.error.n)
-			return err_set(e, EIO, "%.*s", STR_ARG(said.error));
+		l->from.totals->objects++;
+		if (upload_start(&u, l->c, "PUT",
+		                 arena_printf(&a, "/triton/v1/backup/%s", p->name.p), p->size, e))
+			return -1;
+		if (upload_finish(&u, inventory_read(&l->from, p->name, tar_writer_to_fd, &u.to, e),
+		                  e) &&
+		    load_problem(&l->from, "blob", str_drop(p->name, strlen("blobs/")), e))
+			return -1;
 	}
 	return 0;
 }
 
-static void *upload_run(void *arg)
-{
-	struct upload *u = arg;
-
-	u->rc = upload_send(u, &u->err);
-	source_drain(source_of_fd(&u->body.fd), SIZE_MAX / 2, NULL);
-	fd_close(&u->body.fd);
-	return NULL;
-}
-
-/* `size` -1: unknown. */
-static int upload_begin(struct loader *l, const char *method, struct str target, int64_t size,
-                        struct err *e)
-{
-	struct upload *u = &l->upload;
-	pthread_attr_t attr;
-	int ends[2];
-
-	if (fd_pipe_wide(ends, e))
-		return -1;
-	*u = (struct upload){
-		l->c, method, target, { .fd = ends[0], .size = size }, .to = ends[1]
-	};
-	pthread_attr_init(&attr);
-	pthread_attr_setstacksize(&attr, 1 << 20);
-	errno = pthread_create(&u->thread, &attr, upload_run, u);
-	return errno ? err_sys(e, "start a thread") : 0;
-}
-
-/* `rc` is that of writing the body. The restore goes on without what the node rejects. */
-static int upload_end(struct loader *l, int rc, const char *kind, struct str name, struct err *e)
-{
-	struct upload *u = &l->upload;
-	auto_arena a = ARENA_INIT;
-
-	fd_close(&u->to);
-	pthread_join(u->thread, NULL);
-	if (rc || !u->rc)
-		return rc;
-	*e = u->err;
-	err_wrap(e, "%s %.*s was not restored", kind, STR_ARG(name));
-	if (!backup_was_rejected(e))
-		return -1;
-	backup_problem(l->totals, &a, e);
-	return 0;
-}
-
-static int load_blob(struct loader *l, struct str id, struct err *e)
+/* A layer or the configuration. The first format has them once for each image. */
+static const struct piece *image_piece(const struct loader *l, const struct saved_image *image,
+                                       struct str digest)
 {
 	auto_arena a = ARENA_INIT;
 
-	l->totals->objects++;
-	if (!l->c)
-		return copy_entry(l, NULL, NULL, e);
-	if (upload_begin(l, "PUT", arena_printf(&a, "/triton/v1/backup/blobs/%.*s", STR_ARG(id)),
-	                 l->entry.size, e))
-		return -1;
-	return upload_end(l, copy_entry(l, tar_writer_to_fd, &l->upload.to, e), "blob", id, e);
+	return map_get(&l->from.pieces,
+	               l->from.first_format
+	                       ? arena_printf(&a, "images/%.*s/%.*s/" IMAGE_BLOBS "%.*s",
+	                                      STR_ARG(image->account), STR_ARG(image->id),
+	                                      STR_ARG(digest_hex(digest)))
+	                       : layer_piece(&a, digest));
+}
+
+static bool has_image(const struct loader *l, const struct saved_image *image)
+{
+	for (size_t i = 0; i < image->blobs.n; i++)
+		if (!image_piece(l, image, image->blobs.v[i]))
+			return false;
+	return image_piece(l, image, image->id);
 }
 
 static int to_tar(void *writer, const void *p, size_t n, struct err *e)
 {
-	return n ? tar_write_data(writer, p, n, e) : 0;
+	return tar_write_data(writer, p, n, e);
 }
 
-static int discard(void *ctx, const void *p, size_t n, struct err *e)
-{
-	(void)ctx, (void)p, (void)n, (void)e;
-	return 0;
-}
+struct image_manifest {
+	struct str config;
+	struct strs layers;
+};
 
-/* Makes the entries below `prefix` an archive again, and stops at the first other one. */
-static int repack(struct loader *l, struct str prefix, struct err *e)
+static const struct field image_manifest_fields[] = {
+	FIELD(0, image_manifest, config, "Config", 0),
+	FIELD(0, image_manifest, layers, "Layers", 0),
+	FIELD_END,
+};
+
+/* As `docker save` would, but without the layers that the account has on the node by now. */
+static int write_image(struct loader *l, const struct saved_image *image, int *to, struct err *e)
 {
+	struct image_manifest manifest = { 0 };
+	auto_buf json = BUF_INIT(1 << 20);
+	auto_arena a = ARENA_INIT;
 	struct tar_writer w;
 
-	tar_writer_init(&w, l->c ? tar_writer_to_fd : discard, &l->upload.to);
-	while (str_starts(l->entry.name, prefix)) {
-		l->entry.name = str_drop(l->entry.name, prefix.n);
-		if (tar_write_header(&w, &l->entry, e) || copy_entry(l, to_tar, &w, e) ||
-		    next_entry(l, e))
+	tar_writer_init(&w, tar_writer_to_fd, to);
+	for (size_t i = 0; i <= image->blobs.n; i++) {
+		struct str digest = i < image->blobs.n ? image->blobs.v[i] : image->id;
+		const struct piece *piece = image_piece(l, image, digest);
+		const struct tar_entry file = {
+			.name = arena_printf(&a, IMAGE_BLOBS "%.*s", STR_ARG(digest_hex(digest))),
+			.size = piece->size,
+		};
+
+		if (i < image->blobs.n)
+			strs_add(&a, &manifest.layers, file.name);
+		else
+			manifest.config = file.name;
+		if (map_put(&l->layers,
+		            arena_printf(&a, "%.*s/%s", STR_ARG(image->account), digest.p), l))
+			continue;
+		if (tar_write_header(&w, &file, e) ||
+		    inventory_read(&l->from, piece->name, to_tar, &w, e))
 			return -1;
 	}
-	return tar_write_end(&w, e);
+	json_encode_list(&json, image_manifest_fields, sizeof manifest,
+	                 &(struct field_list){ &manifest, 1 });
+	return tar_write_file(&w, "manifest.json", 0, buf_as_str(&json), e) ?: tar_write_end(&w, e);
 }
 
-static int load_image(struct loader *l, struct str account, struct str id, struct err *e)
+static int load_image(struct loader *l, const struct saved_image *image, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct str ref = arena_printf(&a, "%.*s/%.*s", STR_ARG(account), STR_ARG(id));
-	struct str prefix = arena_printf(&a, "images/%s/", ref.p);
 	struct str target =
-		arena_printf(&a, "/triton/v1/backup/images?quiet=1&account=%.*s", STR_ARG(account));
+		arena_printf(&a, "/triton/v1/backup/images?quiet=1&partial=1&account=%.*s",
+	                     STR_ARG(image->account));
+	struct upload u;
 
-	l->totals->images++;
-	if (!l->c)
-		return repack(l, prefix, e);
-	if (upload_begin(l, "POST", target, -1, e))
+	if (upload_start(&u, l->c, "POST", target, -1, e))
 		return -1;
-	return upload_end(l, repack(l, prefix, e), "image", ref, e);
+	if (upload_finish(&u, write_image(l, image, &u.to, e), e) == 0)
+		return 0;
+	map_release(&l->layers); /* the node may have dropped them */
+	return load_problem(&l->from, "image",
+	                    arena_printf(&a, "%.*s/%s", STR_ARG(image->account), image->id.p), e);
 }
 
-/* Handles the current entry, and moves on. */
-static int load_entry(struct loader *l, struct err *e)
+static int load_images(struct loader *l, struct err *e)
 {
-	struct str kind, ref, first, second, rest;
-
-	str_cut(l->entry.name, '/', &kind, &ref);
-	str_cut(ref, '/', &first, &rest);
-	if (str_is(kind, "blobs") && str_is_hex(ref, BLOB_ID_DIGITS))
-		return load_blob(l, ref, e) ? -1 : next_entry(l, e);
-	if (str_is(kind, "images") && str_is_name(first, 1, 255) &&
-	    str_cut(rest, '/', &second, &rest))
-		return load_image(l, first, second, e);
-	if (!str_is(kind, "volumes") || !str_is_name(first, 1, 255) || !str_is_name(rest, 1, 255))
-		return err_set(e, EINVAL, "backup %.*s is of a later release; use that one",
-		               STR_ARG(l->totals->name));
-	strs_add(&l->a, &l->volumes, arena_str(&l->a, ref));
-	return next_entry(l, e);
-}
-
-static int collect(void *buf, const void *p, size_t n, struct err *e)
-{
-	(void)e;
-	buf_add(buf, p, n);
+	for (size_t i = 0; i < l->contents.images.n; i++) {
+		if (!has_image(l, &l->contents.images.v[i]))
+			continue;
+		l->from.totals->images++;
+		if (load_image(l, &l->contents.images.v[i], e))
+			return -1;
+	}
 	return 0;
 }
 
-/* Everything after the state. Returns how many things the backup says that it lacks. */
-static int load_entries(struct loader *l, struct err *e)
-{
-	auto_buf missing = BUF_INIT(ANSWER_MAX);
-	struct str rest, line;
-	int count = 0;
+/* --- volumes and disks --- */
 
-	if (next_entry(l, e))
-		return -1;
-	while (!str_is(l->entry.name, "end"))
-		if (load_entry(l, e))
-			return -1;
-	if (copy_entry(l, collect, &missing, e))
-		return -1;
-	backup_progress_end();
-	for (rest = buf_as_str(&missing); str_next(&rest, '\n', &line) && line.n; count++)
-		fprintf(stderr, "triton: warning: %.*s\n", STR_ARG(table_clean(&l->a, line)));
-	return count;
+/* NULL if it has been removed. */
+static const struct volume_home *home_of(const struct loader *l, const struct volume *v)
+{
+	for (const struct volume_home *h = l->homes.v; h < l->homes.v + l->homes.n; h++)
+		if (str_eq(h->account, v->account) && str_eq(h->name, v->name))
+			return h;
+	return NULL;
 }
 
-/* --- volumes --- */
-
-/* The volume's last restore, once that has ended. */
-static int await_restore(struct loader *l, struct str target, struct arena *a,
-                         struct volume_restore *r, struct err *e)
-{
-	for (int wait_ms = 20;; wait_ms += wait_ms < POLL_MAX_MS ? 10 : 0) {
-		arena_release(a);
-		*r = (struct volume_restore){ 0 };
-		if (backup_call(l->c, a, "GET", target, volume_restore_fields, r, e))
-			return -1;
-		if (!restore_is_running(r))
-			return 0;
-		backup_progress(l->totals, "Restoring");
-		clock_sleep_ms(wait_ms);
-	}
-}
-
-static bool is_from(const struct volume_restore *r, struct str snapshot)
-{
-	return r->installed && str_ends(r->snapshot, snapshot);
-}
-
-static int load_volume(struct loader *l, const struct volume_home *v, struct err *e)
+/* In the first format, the snapshot has come back with the other objects. */
+static int load_volume(struct loader *l, const struct volume *v, const struct saved_tree *tree,
+                       struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_arena answers = ARENA_INIT;
-	struct str name = arena_printf(&a, BACKUP_SNAPSHOT_PREFIX "%.*s", STR_ARG(l->totals->name));
-	struct str target = backup_volume_path(&a, v->account, v->name, "restore");
-	struct volume_restore r;
-	struct err ignored;
+	struct inventory *from = &l->from;
+	struct str snapshot = from->first_format ? first_format_snapshot(&a, from, v)
+	                                         : staged_name(&a, from, tree->name, v->name);
+	const struct volume_home *home = home_of(l, v);
+	struct volume_restore last;
+	struct err none;
+	bool is_ours;
 
-	/* An earlier run or a failover may have done it, and the volume may be in use since. */
-	await_restore(l, target, &answers, &r, &ignored);
-	if (v->no_content && !is_from(&r, name)) {
-		if (backup_call(l->c, &a, "POST",
-		                arena_printf(&a, "%s&snapshot=%s", target.p, name.p), NULL, NULL,
-		                e) ||
-		    await_restore(l, target, &answers, &r, e))
+	/* An earlier run may have done it, and the volume may be in use since. */
+	volume_await(l->c, from, &answers, v, &last, &none);
+	is_ours = str_eq(last.snapshot, snapshot);
+	if (is_ours ? !last.installed : home && home->no_content) {
+		if ((!from->first_format && tree_stage(l->c, from, tree, NULL, v->account, snapshot,
+		                                       volume_quota(v), e)) ||
+		    volume_fill(l->c, from, v, snapshot, e))
 			return -1;
 	}
-	if (str_ends(r.snapshot, name) && !r.installed)
-		return err_set(e, EIO, "%.*s", STR_ARG(r.error));
-	if (is_from(&r, name) && r.error.n)
-		fprintf(stderr, "triton: warning: volume %.*s/%.*s: %.*s\n", STR_ARG(v->account),
-		        STR_ARG(v->name), STR_ARG(table_clean(&a, r.error)));
-	backup_remove_snapshot(l->c, v->account, v->name, name, &ignored);
+	snapshot_discard(l->c, v->account, snapshot);
 	return 0;
 }
 
-static int load_volumes(struct loader *l, struct err *e)
+static int load_disk(struct loader *l, const struct state_tree *instance,
+                     const struct saved_tree *tree, struct err *e)
 {
-	struct volume_homes all = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct str snapshot = staged_name(&a, &l->from, tree->name, instance->id);
+	struct str target = arena_printf(&a, "/triton/v1/backup/disks/%s?account=%s",
+	                                 instance->id.p, instance->account.p);
+	struct str owner = STR(OPERATOR_ACCOUNT); /* of the snapshot */
+	struct load_answer answer = { 0 };
 
-	if (backup_list(l->c, &l->a, STR("/triton/v1/volumes?all=1"), volume_home_fields,
-	                sizeof *all.v, &all, e))
+	/* Without a snapshot it only tells whether the instance waits for its disk. */
+	if (backup_call(l->c, &a, "PUT", target, load_answer_fields, &answer, e))
 		return -1;
-	for (const struct volume_home *v = all.v; v < all.v + all.n; v++) {
-		struct str ref =
-			arena_printf(&l->a, "%.*s/%.*s", STR_ARG(v->account), STR_ARG(v->name));
+	if (!answer.kept &&
+	    (tree_stage(l->c, &l->from, tree, NULL, owner, snapshot, 0, e) ||
+	     admin_open(l->c, "PUT",
+	                arena_printf(&a, "%s&from=%s&start=%d", target.p,
+	                             staged_path(&a, owner, snapshot).p, instance->running),
+	                STR_NONE, e) ||
+	     load_answer_read(l->c, &answer, e)))
+		return -1;
+	snapshot_discard(l->c, owner, snapshot);
+	return 0;
+}
 
-		if (!strs_has(&l->volumes, ref))
+/* The disks come last, because an instance goes to the node of its volumes. */
+static int load_trees(struct loader *l, bool disks, struct err *e)
+{
+	for (size_t i = 0; i < l->contents.trees.n; i++) {
+		const struct state_tree *t = &l->contents.trees.v[i];
+		const struct saved_tree *saved = inventory_tree(&l->from, t->name);
+
+		if (!saved || t->is_disk != disks)
 			continue;
-		l->totals->volumes++;
-		if (load_volume(l, v, e) == 0)
-			continue;
-		err_wrap(e, "volume %s was not restored", ref.p);
-		if (!backup_was_rejected(e))
+		*(disks ? &l->from.totals->instances : &l->from.totals->volumes) += 1;
+		if ((disks ? load_disk(l, t, saved, e) : load_volume(l, &t->volume, saved, e)) &&
+		    load_problem(&l->from, t->kind, t->shown, e))
 			return -1;
-		backup_problem(l->totals, &l->a, e);
 	}
 	return 0;
 }
 
 /* --- the commands --- */
 
+static int verify_pieces(struct loader *l, struct err *e)
+{
+	struct inventory *from = &l->from;
+	struct pieces all = inventory_pieces(from, STR(""));
+
+	for (size_t i = 0; i < all.n; i++) {
+		from->totals->objects += str_starts(all.v[i].name, STR("blobs/"));
+		if (from->first_format) /* its index comes from reading it all */
+			from->totals->bytes += all.v[i].size;
+		else if (inventory_read(from, all.v[i].name, NULL, NULL, e))
+			return -1;
+	}
+	for (size_t i = 0; i < l->contents.images.n; i++)
+		from->totals->images += has_image(l, &l->contents.images.v[i]);
+	for (size_t i = 0; i < from->lists.trees.n; i++) {
+		const struct saved_tree *tree = &from->lists.trees.v[i];
+
+		if (str_starts(tree->name, STR("volumes/")))
+			from->totals->volumes++;
+		else
+			from->totals->instances++;
+		if (!from->first_format && tree_check(from, tree, e))
+			return err_wrap(e, "%s", tree->name.p);
+	}
+	return 0;
+}
+
+/* restic's own check does not know that one of its snapshots needs others. */
+static int verify_uses(const struct inventory *from, struct err *e)
+{
+	const struct stored_backups *all = &from->stored.backups;
+
+	for (const struct stored_backup *b = all->v; b < all->v + all->n; b++)
+		if (b->damaged)
+			return err_set(
+				e, EBADMSG,
+				"backup %.*s is damaged: some of its data was deleted from %s",
+				STR_ARG(b->name), from->repo->dest);
+	return 0;
+}
+
 int backup_verify(struct restic *repo, struct str name, struct backup_totals *out, struct err *e)
 {
-	auto_loader l = { .repo = repo, .totals = out };
-	auto_scratch state = { 0 };
-	struct backup_head head;
+	auto_loader l = { .from = inventory_of(repo, out, "Reading") };
 
-	if (open_archive(&l, name, &state, e) ||
-	    backup_check(state.path, &l.a, &head, &(int64_t){ 0 }, e))
-		return failed(&l, e);
-	scratch_remove(&state);
-	out->problems = load_entries(&l, e);
-	if (out->problems < 0)
-		return failed(&l, e);
-	out->volumes = (int64_t)l.volumes.n;
+	out->problems = read_head(&l, name, e);
+	if (out->problems < 0 || verify_pieces(&l, e) || verify_uses(&l.from, e))
+		return -1;
 	restic_abort(repo, NULL);
 	fprintf(stderr, "Checking every file of %s\n", repo->dest);
 	if (restic_check(repo, e))
@@ -413,13 +312,12 @@ int backup_verify(struct restic *repo, struct str name, struct backup_totals *ou
 int backup_load_state(struct restic *repo, struct str name, const char *data_dir, struct err *e)
 {
 	struct backup_totals totals = { 0 };
-	auto_loader l = { .repo = repo, .totals = &totals };
-	auto_scratch state = { 0 };
+	auto_inventory from = inventory_of(repo, &totals, "Reading");
 
-	if (open_archive(&l, name, &state, e))
-		return failed(&l, e);
+	if (inventory_choose(&from, name, e) || inventory_open(&from, true, e))
+		return -1;
 	backup_progress_end();
-	if (restore_from(state.path, data_dir, totals.name, e))
+	if (restore_from(from.state.path, data_dir, totals.name, e))
 		return -1;
 	printf("Join the other nodes. Then bring back the data of backup %.*s:\n"
 	       "  triton restore --data %s --key %s\n",
@@ -429,20 +327,23 @@ int backup_load_state(struct restic *repo, struct str name, const char *data_dir
 
 int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals *out, struct err *e)
 {
-	auto_loader l = { .c = c, .repo = repo, .totals = out };
+	auto_loader l = { .c = c, .from = inventory_of(repo, out, "Restoring") };
 	struct backup_status status = { 0 };
 
-	if (backup_call(c, &l.a, "GET", STR("/triton/v1/backup/status"), backup_status_fields,
+	if (backup_call(c, &l.from.a, "GET", STR("/triton/v1/backup/status"), backup_status_fields,
 	                &status, e))
 		return -1;
 	if (!status.restoring.n)
 		return err_set(e, EINVAL,
-		               "this data center is not waiting for data; to restore, begin with "
-		               "`triton restore %s --key %s` on an empty machine",
+		               "this data center is not waiting for data; name a --volume or "
+		               "--objects, or begin with `triton restore %s --key %s` on an empty "
+		               "machine",
 		               repo->dest, repo->key);
-	if (open_archive(&l, status.restoring, NULL, e) || load_entries(&l, e) < 0 ||
-	    load_volumes(&l, e))
-		return failed(&l, e);
+	if (read_head(&l, status.restoring, e) < 0 || load_blobs(&l, e) || load_images(&l, e) ||
+	    backup_list(c, &l.from.a, STR("/triton/v1/volumes?all=1"), volume_home_fields,
+	                sizeof *l.homes.v, &l.homes, e) ||
+	    load_trees(&l, false, e) || load_trees(&l, true, e))
+		return -1;
 	if (out->problems)
 		return err_set(
 			e, ENODATA,

@@ -1,6 +1,7 @@
 #include "tool/backup/restic.h"
 
 #include "base/clock.h"
+#include "base/map.h"
 #include "codec/json.h"
 #include "os/fd.h"
 #include "os/subprocess.h"
@@ -18,8 +19,8 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#define ARCHIVE      "triton.tar"
-#define ARCHIVE_PATH "/triton.tar"
+#define HEAD_PATH    "/triton.tar"
+#define ARCHIVE_PATH "/data.tar"
 #define OUTPUT_MAX   (64 << 20)
 #define ERRORS_MAX   4096
 #define STOP_WAIT_MS 5000
@@ -229,7 +230,8 @@ static struct str tag_value(const struct listed *l, const char *prefix)
 	return STR_NONE;
 }
 
-/* A mark names its backup as restic's summary did, which may be by the start of the id. */
+/* A backup of the first format was tagged once it was known to be complete, or else got a mark.
+ * That names its backup as restic's summary did, which may be by the start of the id. */
 static struct str find_mark(const struct listed *all, size_t count, struct str id)
 {
 	for (size_t i = 0; i < count; i++) {
@@ -247,14 +249,33 @@ static int by_name(const void *a, const void *b)
 	               ((const struct stored_backup *)b)->name);
 }
 
-int restic_list(struct restic *r, struct stored_backups *out, struct err *e)
+static struct stored_backup describe(struct arena *a, const struct listed *l)
+{
+	struct stored_backup b = {
+		.id = l->id,
+		.name = tag_value(l, "archive="),
+		.datacenter = tag_value(l, "datacenter="),
+		.cluster = tag_value(l, "cluster="),
+		.complete = strs_has(&l->tags, STR("complete")),
+	};
+
+	b.is_archive = b.name.n > 0;
+	if (!b.is_archive)
+		b.name = tag_value(l, "name=");
+	for (size_t i = 0; i < l->tags.n; i++)
+		if (str_starts(l->tags.v[i], STR("uses=")))
+			strs_add(a, &b.uses, str_drop(l->tags.v[i], strlen("uses=")));
+	return b;
+}
+
+int restic_list(struct restic *r, struct stored *out, struct err *e)
 {
 	struct {
 		struct listed *v;
 		size_t n;
 	} all = { 0 };
 
-	*out = (struct stored_backups){ 0 };
+	*out = (struct stored){ 0 };
 	if (start(r, ARGV("snapshots", "--no-lock", "--json", "--tag", "triton"), DEV_NULL, -1, e))
 		return -1;
 	if (watch(r, RETRIES_MAX, e)) {
@@ -264,22 +285,31 @@ int restic_list(struct restic *r, struct stored_backups *out, struct err *e)
 	if (finish(r, e) || json_decode_list(r->a, tail_of(r, r->output, OUTPUT_MAX), listed_fields,
 	                                     sizeof *all.v, &all, e))
 		return -1;
-	out->v = arena_new_n(r->a, struct stored_backup, all.n);
+	out->backups.v = arena_new_n(r->a, struct stored_backup, all.n);
+	out->archives.v = arena_new_n(r->a, struct stored_backup, all.n);
 	for (size_t i = 0; i < all.n; i++) {
-		struct stored_backup b = {
-			.id = all.v[i].id,
-			.name = tag_value(&all.v[i], "name="),
-			.datacenter = tag_value(&all.v[i], "datacenter="),
-			.cluster = tag_value(&all.v[i], "cluster="),
-			.mark = find_mark(all.v, all.n, all.v[i].id),
-		};
+		struct stored_backup b = describe(r->a, &all.v[i]);
+		struct stored_backups *list = b.is_archive ? &out->archives : &out->backups;
 
-		b.complete = b.mark.n || strs_has(&all.v[i].tags, STR("complete"));
+		b.mark = b.is_archive ? STR_NONE : find_mark(all.v, all.n, b.id);
+		b.complete |= b.mark.n > 0;
 		if (str_is_hex(b.id, 64) && str_is_name(b.name, 1, 64))
-			out->v[out->n++] = b;
+			list->v[list->n++] = b;
 	}
-	qsort(out->v, out->n, sizeof *out->v, by_name);
+	qsort(out->backups.v, out->backups.n, sizeof *out->backups.v, by_name);
+	qsort(out->archives.v, out->archives.n, sizeof *out->archives.v, by_name);
+	for (struct stored_backup *b = out->backups.v; b < out->backups.v + out->backups.n; b++) {
+		for (size_t i = 0; i < b->uses.n; i++)
+			b->damaged |= !stored_find(&out->archives, b->uses.v[i]);
+		b->complete &= !b->damaged;
+	}
 	return 0;
+}
+
+const struct stored_backup *stored_find(const struct stored_backups *all, struct str name)
+{
+	return bsearch(&(struct stored_backup){ .name = name }, all->v, all->n, sizeof *all->v,
+	               by_name);
 }
 
 int restic_create(struct restic *r, struct err *e)
@@ -299,50 +329,81 @@ int restic_check(struct restic *r, struct err *e)
 	return run(r, ARGV("check", "--no-lock", "--read-data"), e);
 }
 
-int restic_prune(struct restic *r, struct str cluster, int64_t keep, struct err *e)
+static int forget(struct restic *r, const struct strs *ids, bool prune, struct err *e)
 {
-	struct stored_backups all;
-	const char **args;
-	size_t n = 2;
+	const char **args = arena_new_n(r->a, const char *, ids->n + 3);
 
-	if (restic_list(r, &all, e))
-		return -1;
-	args = arena_new_n(r->a, const char *, 2 * all.n + 3);
 	args[0] = "forget";
-	args[1] = "--prune";
-	for (size_t i = all.n; i-- > 0;) {
-		if (!str_eq(all.v[i].cluster, cluster))
-			continue;
-		if (keep) {
-			keep -= all.v[i].complete;
-			continue;
-		}
-		args[n++] = arena_cstr(r->a, all.v[i].id);
-		if (all.v[i].mark.n)
-			args[n++] = arena_cstr(r->a, all.v[i].mark);
-	}
-	return n > 2 && (run(r, ARGV("unlock"), e) || run(r, args, e)) ? -1 : 0;
+	for (size_t i = 0; i < ids->n; i++)
+		args[i + 1] = arena_cstr(r->a, ids->v[i]);
+	args[ids->n + 1] = prune ? "--prune" : NULL;
+	return ids->n ? run(r, args, e) : 0;
 }
 
-/* --- one backup --- */
+int restic_prune(struct restic *r, const struct stored *all, struct str cluster, int64_t keep,
+                 bool archives, struct err *e)
+{
+	struct strs old = { 0 }, unused = { 0 };
+	struct map used = { 0 };
+
+	for (size_t i = all->backups.n; i-- > 0;) {
+		struct stored_backup *b = &all->backups.v[i];
+		bool ours = str_eq(b->cluster, cluster);
+
+		if (ours && !keep) {
+			strs_add(r->a, &old, b->id);
+			if (b->mark.n)
+				strs_add(r->a, &old, b->mark);
+			continue;
+		}
+		keep -= ours && b->complete;
+		for (size_t k = 0; k < b->uses.n; k++)
+			map_put(&used, b->uses.v[k], b);
+	}
+	for (size_t i = 0; archives && i < all->archives.n; i++)
+		if (str_eq(all->archives.v[i].cluster, cluster) &&
+		    !map_get(&used, all->archives.v[i].name))
+			strs_add(r->a, &unused, all->archives.v[i].id);
+	map_release(&used);
+	if (!old.n && !unused.n)
+		return 0;
+	/* The backups go first, so that an interruption leaves none without its archives. */
+	if (run(r, ARGV("unlock"), e) || forget(r, &old, !unused.n, e))
+		return -1;
+	return forget(r, &unused, true, e);
+}
+
+/* --- one tar file --- */
+
+static const char *path_of(const struct stored_backup *b)
+{
+	return b->is_archive ? ARCHIVE_PATH : HEAD_PATH;
+}
 
 /* To restic, the end of its input completes the backup. A socket that is closed with a byte unread
  * gives the other side ECONNRESET instead, so our death cannot pass for the end. */
 int restic_write_begin(struct restic *r, const struct stored_backup *b, struct err *e)
 {
-	struct str tags =
-		arena_printf(r->a, "triton,name=%.*s,datacenter=%.*s,cluster=%.*s",
-	                     STR_ARG(b->name), STR_ARG(b->datacenter), STR_ARG(b->cluster));
+	const char **args = arena_new_n(r->a, const char *, b->uses.n + 9);
+	size_t n = 0;
 	auto_fd theirs = -1;
 
 	if (fd_socket_pair(SOCK_STREAM, &r->stream, &theirs, e))
 		return -1;
 	if (fd_write_all(theirs, "", 1))
 		return err_sys(e, "write to a socket");
-	return start(r,
-	             ARGV("backup", "--json", "--quiet", "--stdin", "--stdin-filename", ARCHIVE,
-	                  "--tag", tags.p),
-	             theirs, -1, e);
+	for (const char *const *word = ARGV("backup", "--json", "--quiet", "--force", "--stdin",
+	                                    "--stdin-filename", path_of(b) + 1);
+	     *word; word++)
+		args[n++] = *word;
+	args[n++] = arena_printf(r->a, "--tag=triton,%s=%.*s,datacenter=%.*s,cluster=%.*s%s",
+	                         b->is_archive ? "archive" : "name", STR_ARG(b->name),
+	                         STR_ARG(b->datacenter), STR_ARG(b->cluster),
+	                         b->complete ? ",complete" : "")
+	                    .p;
+	for (size_t i = 0; i < b->uses.n; i++)
+		args[n++] = arena_printf(r->a, "--tag=uses=%.*s", STR_ARG(b->uses.v[i])).p;
+	return start(r, args, theirs, -1, e);
 }
 
 struct summary {
@@ -356,7 +417,7 @@ static const struct field summary_fields[] = {
 	FIELD_END,
 };
 
-int restic_write_end(struct restic *r, struct stored_backup *b, int64_t *added, struct err *e)
+int restic_write_end(struct restic *r, int64_t *added, struct err *e)
 {
 	struct summary summary = { 0 };
 	struct str text;
@@ -368,29 +429,8 @@ int restic_write_end(struct restic *r, struct stored_backup *b, int64_t *added, 
 	if (json_decode(r->a, str_drop(text, (size_t)MAX(str_rfind(text, '{'), 0)), summary_fields,
 	                &summary, e))
 		return err_wrap(e, "restic's summary");
-	b->id = summary.id;
-	*added = summary.added;
+	*added += summary.added;
 	return 0;
-}
-
-/* From 0.17 on, `tag` takes the exclusive lock despite --no-lock, and so fails beside any other
- * restic. A tiny snapshot is the mark then. Its date keeps it from being restic's `latest`. */
-int restic_mark_complete(struct restic *r, const struct stored_backup *b, struct err *e)
-{
-	struct str tags = arena_printf(r->a, "triton,completes=%.*s", STR_ARG(b->id));
-	auto_fd content = -1;
-
-	if (run(r, ARGV("tag", "--no-lock", "--add", "complete", arena_cstr(r->a, b->id)), e) == 0)
-		return 0;
-	content = memfd_create("mark", MFD_CLOEXEC);
-	if (content < 0 || pwrite(content, b->id.p, b->id.n, 0) < 0)
-		return err_sys(e, "write the backup's mark");
-	if (start(r,
-	          ARGV("backup", "--quiet", "--stdin", "--stdin-filename", "complete", "--time",
-	               "2000-01-01 00:00:00", "--tag", tags.p),
-	          content, -1, e))
-		return -1;
-	return finish(r, e);
 }
 
 int restic_read_begin(struct restic *r, const struct stored_backup *b, struct err *e)
@@ -402,6 +442,6 @@ int restic_read_begin(struct restic *r, const struct stored_backup *b, struct er
 		return -1;
 	r->stream = ends[0];
 	theirs = ends[1];
-	return start(r, ARGV("dump", "--no-lock", "--quiet", arena_cstr(r->a, b->id), ARCHIVE_PATH),
+	return start(r, ARGV("dump", "--no-lock", "--quiet", arena_cstr(r->a, b->id), path_of(b)),
 	             DEV_NULL, theirs, e);
 }

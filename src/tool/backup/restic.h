@@ -1,5 +1,6 @@
-/* The destination of backups with data: a repository of restic, which runs as a child. Each backup
- * is a restic snapshot of one file. All calls block; errors quote restic. */
+/* The destination of backups with data: a repository of restic, which runs as a child. Each of its
+ * snapshots is one tar file: the head of a backup, or an archive of data (backup.h). All calls
+ * block; errors quote restic. */
 #ifndef TOOL_BACKUP_RESTIC_H
 #define TOOL_BACKUP_RESTIC_H
 
@@ -17,8 +18,11 @@ struct restic {
 struct stored_backup {
 	struct str id;                        /* restic's */
 	struct str name, datacenter, cluster; /* cluster: the data center's UUID */
-	struct str mark; /* the id of a snapshot that says that it is complete */
+	struct str mark;  /* the id of a snapshot that says that it is complete (first format) */
+	struct strs uses; /* the names of the archives that have its data */
 	bool complete;
+	bool damaged;    /* one of those is gone, so it is not complete either */
+	bool is_archive; /* it is no backup, and has only an id, a name and a cluster */
 };
 
 struct stored_backups {
@@ -26,30 +30,36 @@ struct stored_backups {
 	size_t n;
 };
 
+struct stored {
+	struct stored_backups backups, archives;
+};
+
 /* Checks the arguments, and runs nothing. */
 int restic_init(struct restic *r, struct arena *a, const char *dest, const char *key,
                 struct err *e);
 
 /* ENOENT: there is no repository. */
-int restic_list(struct restic *r, struct stored_backups *out, struct err *e);
+int restic_list(struct restic *r, struct stored *out, struct err *e);
+/* NULL if there is none of that name. */
+const struct stored_backup *stored_find(const struct stored_backups *all, struct str name);
 int restic_create(struct restic *r, struct err *e);
 /* Makes use of what an interrupted backup has stored. Failure only costs time. */
 void restic_resume(struct restic *r);
 int restic_check(struct restic *r, struct err *e); /* reads every byte */
 
-/* Write the archive to r->stream. Only restic_write_end() makes it a backup; it sets b->id. */
+/* Write the tar file to r->stream. Only restic_write_end() keeps it; that adds to *added. */
 int restic_write_begin(struct restic *r, const struct stored_backup *b, struct err *e);
-int restic_write_end(struct restic *r, struct stored_backup *b, int64_t *added, struct err *e);
-/* Until this a backup counts as incomplete. It changes the backup's id. */
-int restic_mark_complete(struct restic *r, const struct stored_backup *b, struct err *e);
+int restic_write_end(struct restic *r, int64_t *added, struct err *e);
 
-/* Read the archive from r->stream. */
+/* Read the tar file from r->stream. */
 int restic_read_begin(struct restic *r, const struct stored_backup *b, struct err *e);
 
 /* Stops the child, if there is one. If it has failed by itself, its error replaces `e`. */
 void restic_abort(struct restic *r, struct err *e);
 
-/* Deletes the backups of `cluster` that are older than its last `keep` complete ones. */
-int restic_prune(struct restic *r, struct str cluster, int64_t keep, struct err *e);
+/* Deletes the backups of `cluster` that are older than its last `keep` complete ones, and with
+ * `archives` also its archives that no remaining backup uses. */
+int restic_prune(struct restic *r, const struct stored *all, struct str cluster, int64_t keep,
+                 bool archives, struct err *e);
 
 #endif

@@ -4,44 +4,40 @@
 
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
-#include "base/map.h"
+#include "codec/crypto/sha256.h"
 #include "codec/rec.h"
-#include "codec/tar.h"
-#include "os/fd.h"
 #include "store/backup.h"
+#include "tool/backup/expand.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sys/stat.h>
+#include <sys/param.h>
 
-#define RENEW_MS     60000
-#define ROUNDS_MAX   3 /* of snapshots, while volumes are being created */
-#define POLL_MAX_MS  1000
-#define PROBLEMS_MAX (64 << 10)
+#define RENEW_MS   60000
+#define ROUNDS_MAX 3        /* over the trees, while some fail or are being created */
+#define BLOB_DONE  SIZE_MAX /* it is dealt with, or is only a list of parts */
 
 struct saver {
 	struct admin *c;
 	struct admin control; /* a second connection, for use during a download */
-	struct restic *repo;
-	struct backup_totals *totals;
-	struct arena a;
-	struct stored_backup stored;
-	struct scratch state;
-	struct tar_writer tar;
-	struct strs images, volumes; /* ACCOUNT/NAME of those in the state */
-	struct strs taken;           /* likewise, of volumes with a snapshot */
-	struct map done;             /* ids of blobs that have parts */
-	struct buf problems;
+	struct inventory previous, next;
+	struct arena listed; /* of `contents` */
+	struct contents contents;
+	struct map blobs;      /* of the state, by id: 1 + its size, or BLOB_DONE */
+	struct pairs failures; /* a tree's name -> why */
 	int64_t renewed_ms;
+	/* The tar file that a node is sending, and what is left of its current entry. */
+	struct tar_reader *tar;
+	struct str unread;
 };
 
-static int tick(struct saver *s, const char *doing, struct err *e)
+static int renew(struct saver *s, struct err *e)
 {
-	backup_progress(s->totals, doing);
 	if (clock_mono_ms() - s->renewed_ms < RENEW_MS)
 		return 0;
-	if (backup_step(&s->control, &(struct backup_step){ STR("renew"), .name = s->stored.name },
-	                NULL, e) &&
+	if (backup_step(&s->control,
+	                &(struct backup_step){ STR("renew"), .name = s->next.backup.name }, NULL,
+	                e) &&
 	    e->code != EAGAIN)
 		return -1;
 	s->renewed_ms = clock_mono_ms();
@@ -56,231 +52,230 @@ static int leave_out(struct saver *s, const char *kind, struct str name, struct 
 	if (!backup_was_rejected(e))
 		return -1;
 	err_wrap(e, "%s %.*s is not in the backup", kind, STR_ARG(name));
-	buf_str(&s->problems, backup_problem(s->totals, &a, e));
+	buf_str(&s->next.problems, backup_problem(s->next.totals, &a, e));
 	return 0;
 }
 
-/* --- the state --- */
+/* --- responses --- */
 
-static int note_record(void *ctx, struct str key, struct str val, struct err *e)
+static ssize_t response_read(void *ctx, void *p, size_t n, struct err *e)
 {
 	struct saver *s = ctx;
-	auto_arena a = ARENA_INIT;
-	struct cluster cluster = { 0 };
-	struct volume volume = { 0 };
 
-	if (str_starts(key, STR(KEY_IMAGE "/"))) {
-		strs_add(&s->a, &s->images, arena_str(&s->a, str_drop(key, 2)));
-	} else if (str_starts(key, STR(KEY_VOLUME "/"))) {
-		if (rec_decode(&a, val, volume_fields, &volume, e))
-			return -1;
-		if (volume.node.n && !pairs_get(&volume.options, STR("type")))
-			strs_add(&s->a, &s->volumes, arena_str(&s->a, str_drop(key, 2)));
-	} else if (str_is(key, KEY_CLUSTER)) {
-		if (rec_decode(&a, val, cluster_fields, &cluster, e))
-			return -1;
-		s->stored.datacenter = arena_str(&s->a, cluster.name);
-		s->stored.cluster = arena_str(&s->a, cluster.id);
+	return renew(s, e) ? -1 : http_body_read(&s->c->http, p, n, e);
+}
+
+static ssize_t entry_read(void *ctx, void *p, size_t n, struct err *e)
+{
+	struct saver *s = ctx;
+
+	if (!s->unread.n && tar_data(s->tar, &s->unread, e))
+		return -1;
+	n = MIN(n, s->unread.n);
+	bytes_copy(p, s->unread.p, n);
+	s->unread = str_drop(s->unread, n);
+	return (ssize_t)n;
+}
+
+typedef int entry_fn(struct saver *s, const struct tar_entry *entry, void *ctx, struct err *e);
+
+/* A response that breaks off counts as a rejection. If the node is gone, the next request tells. */
+static int each_entry(struct saver *s, entry_fn *fn, void *ctx, struct err *e)
+{
+	const struct tar_limits limits = { .max_entries = INT64_MAX };
+	struct source body = { response_read, s };
+	struct tar_entry entry;
+	int more = 0, rc = 0;
+
+	s->tar = tar_reader_new(body, &limits);
+	while (!rc && (more = tar_next(s->tar, &entry, e)) > 0) {
+		s->unread = STR_NONE;
+		rc = fn(s, &entry, ctx, e);
 	}
+	if (!rc && (more < 0 || source_drain(body, 1 << 20, e) < 0)) {
+		e->code = EIO;
+		rc = -1;
+	}
+	tar_reader_free(s->tar);
+	if (rc)
+		http_client_release(&s->c->http);
+	return rc;
+}
+
+/* --- volumes and disks --- */
+
+/* Sends the previous manifest, and which of its packs are still in use (admin/backup_data.h). */
+static int tree_request(struct saver *s, struct str name, struct str target, struct err *e)
+{
+	const struct saved_tree *old = inventory_tree(&s->previous, name);
+	struct http_upload body = { .fd = scratch_file(e) };
+	struct file_range manifest = { 0 };
+	struct packs packs = { 0 };
+	auto_arena a = ARENA_INIT;
+	auto_fd fd = body.fd;
+	uint64_t count = 0;
+
+	if (fd < 0)
+		return -1;
+	if (old && tree_packs(&s->previous, old, &a, &packs, NULL) == 0)
+		manifest = tree_manifest(&s->previous, old);
+	for (size_t i = 0; i < packs.n; i++)
+		if (packs.v[i].size >= 0)
+			packs.v[count++] = packs.v[i];
+	if (scratch_write(&fd, &count, sizeof count, e) ||
+	    scratch_write(&fd, packs.v, count * sizeof *packs.v, e) ||
+	    (manifest.left && scratch_append(fd, (struct source){ file_range_read, &manifest }, e)))
+		return -1;
+	body.size = lseek(fd, 0, SEEK_CUR);
+	lseek(fd, 0, SEEK_SET);
+	return admin_upload(s->c, "POST", target, &body, e);
+}
+
+static int tree_entry(struct saver *s, const struct tar_entry *entry, void *ctx, struct err *e)
+{
+	struct source bytes = { entry_read, s };
+	struct saved_tree *tree = ctx;
+	auto_arena a = ARENA_INIT;
+	char message[ERR_MSG_MAX] = "";
+	uint64_t id;
+
+	backup_progress(s->next.totals, s->next.doing);
+	if (str_to_u64(entry->name, &id))
+		return inventory_add(&s->next, pack_piece(&a, tree->name, id), entry->size, bytes,
+		                     e);
+	if (str_is(entry->name, "manifest")) {
+		tree->manifest_at = lseek(s->next.manifests, 0, SEEK_END);
+		tree->manifest_size = entry->size;
+		return scratch_append(s->next.manifests, bytes, e);
+	}
+	if (!str_is(entry->name, "error"))
+		return 0;
+	source_read_full(bytes, message, sizeof message - 1, e);
+	return err_set(e, EIO, "%s", message);
+}
+
+static int add_tree(struct saver *s, const struct state_tree *w, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct saved_tree tree = { arena_str(&s->next.a, w->name),
+		                   .created_ns = w->volume.created.ns };
+	struct str target = arena_printf(&a, "/triton/v1/backup/trees?account=%s&%s=%s",
+	                                 w->account.p, w->kind, w->id.p);
+	struct packs packs;
+
+	if (tree_request(s, tree.name, target, e) || each_entry(s, tree_entry, &tree, e))
+		return -1;
+	if (tree_packs(&s->next, &tree, &a, &packs, e))
+		return err_set(e, EIO, "its node sent no valid manifest");
+	for (size_t i = 0; i < packs.n; i++)
+		if (!inventory_reuse(&s->next, &s->previous,
+		                     pack_piece(&a, tree.name, packs.v[i].id)))
+			return err_set(e, EIO, "its node did not send all its blocks");
+	tree.size = tree_bytes(&s->next, &tree);
+	ARENA_APPEND(&s->next.a, &s->next.lists.trees, tree);
+	s->next.totals->volumes += !w->is_disk;
 	return 0;
+}
+
+/* A volume may have been replaced by another of its name since it was read. */
+static const struct saved_tree *saved_as(const struct saver *s, const struct state_tree *w)
+{
+	const struct saved_trees *all = &s->next.lists.trees;
+
+	for (const struct saved_tree *t = all->v; t < all->v + all->n; t++)
+		if (str_eq(t->name, w->name) && t->created_ns == w->volume.created.ns)
+			return t;
+	return NULL;
 }
 
 static int read_state(struct saver *s, struct err *e)
 {
-	s->images = s->volumes = (struct strs){ 0 };
-	if (scratch_make(&s->state, e) || backup_to(s->c, s->state.path, e))
+	struct scratch *state = &s->next.state;
+
+	arena_release(&s->listed);
+	scratch_remove(state);
+	if (scratch_make(state, e) || backup_to(s->c, state->path, e) ||
+	    contents_read(state->path, &s->listed, &s->contents, e))
 		return -1;
-	return backup_scan(s->state.path, note_record, s, e);
-}
-
-/* --- snapshots of volumes --- */
-
-static struct str snapshot_name(struct arena *a, struct str backup)
-{
-	return arena_printf(a, BACKUP_SNAPSHOT_PREFIX "%.*s", STR_ARG(backup));
-}
-
-/* Until the volume has no snapshot under way. */
-static int await_plan(struct saver *s, struct str target, struct arena *a,
-                      struct snapshot_plan *plan, struct err *e)
-{
-	for (int wait_ms = 20;; wait_ms += wait_ms < POLL_MAX_MS ? 10 : 0) {
-		arena_release(a);
-		*plan = (struct snapshot_plan){ 0 };
-		if (backup_call(s->c, a, "GET", target, snapshot_plan_fields, plan, e))
-			return -1;
-		if (!plan->pending)
-			return 0;
-		if (tick(s, "Taking snapshots", e))
-			return -1;
-		clock_sleep_ms(wait_ms);
-	}
-}
-
-static int take_snapshot(struct saver *s, struct str ref, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	auto_arena answers = ARENA_INIT;
-	struct str name = snapshot_name(&a, s->stored.name), account, volume, target;
-	struct snapshot_plan plan;
-
-	str_cut(ref, '/', &account, &volume);
-	target = backup_volume_path(&a, account, volume, "snapshot");
-	if (await_plan(s, target, &answers, &plan, e) ||
-	    backup_call(s->c, &a, "POST", arena_printf(&a, "%s&name=%s", target.p, name.p), NULL,
-	                NULL, e) ||
-	    await_plan(s, target, &answers, &plan, e))
-		return -1;
-	if (str_eq(plan.name, name) && plan.error.n)
-		return err_set(e, EIO, "%.*s", STR_ARG(plan.error));
+	s->next.backup.datacenter = arena_str(&s->next.a, s->contents.cluster.name);
+	s->next.backup.cluster = arena_str(&s->next.a, s->contents.cluster.id);
 	return 0;
 }
 
-/* Ends with a state that has the snapshots of its volumes. One that fails is tried again. */
-static int take_snapshots(struct saver *s, struct err *e)
+/* Returns how many it has tried. */
+static int add_missing_trees(struct saver *s, struct err *e)
 {
-	struct pairs failures = { 0 };
-	bool changed = true;
+	struct arena *a = &s->next.a;
+	int tried = 0;
 
-	for (int round = 0; changed; round++) {
-		if (read_state(s, e))
+	for (size_t i = 0; i < s->contents.trees.n; i++) {
+		const struct state_tree *w = &s->contents.trees.v[i];
+
+		if (saved_as(s, w))
+			continue;
+		tried++;
+		scratch_remove(&s->next.state); /* it holds secrets, and will be out of date */
+		if (add_tree(s, w, e) == 0)
+			continue;
+		if (!backup_was_rejected(e))
 			return -1;
-		changed = false;
-		for (size_t i = 0; round < ROUNDS_MAX && i < s->volumes.n; i++) {
-			struct str ref = s->volumes.v[i];
+		pairs_set(a, &s->failures, arena_str(a, w->name), arena_str(a, str_of(e->msg)));
+	}
+	return tried;
+}
 
-			if (strs_has(&s->taken, ref))
-				continue;
-			scratch_remove(&s->state);
-			changed = true;
-			if (take_snapshot(s, ref, e) == 0)
-				strs_add(&s->a, &s->taken, ref);
-			else if (backup_was_rejected(e))
-				pairs_set(&s->a, &failures, ref, arena_str(&s->a, str_of(e->msg)));
-			else
-				return -1;
-			s->totals->volumes = (int64_t)s->taken.n;
+/* Ends with a state that is newer than all the trees, and keeps only those that it names. */
+static int add_trees(struct saver *s, struct err *e)
+{
+	struct backup_totals *totals = s->next.totals;
+	struct saved_trees kept = { 0 };
+
+	for (int round = 0, tried = 1; tried && round < ROUNDS_MAX; round++) {
+		clock_sleep_ms(s->failures.n ? 1000 * round : 0);
+		tried = add_missing_trees(s, e);
+		if (tried < 0 || (tried && read_state(s, e)))
+			return -1;
+	}
+	totals->volumes = 0;
+	for (size_t i = 0; i < s->contents.trees.n; i++) {
+		const struct state_tree *w = &s->contents.trees.v[i];
+		const struct str *why = pairs_get(&s->failures, w->name);
+		const struct saved_tree *tree = saved_as(s, w);
+
+		if (tree) {
+			ARENA_APPEND(&s->next.a, &kept, *tree);
+			*(w->is_disk ? &totals->instances : &totals->volumes) += 1;
+		} else {
+			err_set(e, EIO, "%s", why ? why->p : "it was created during the backup");
+			leave_out(s, w->kind, w->shown, e);
 		}
 	}
-	for (size_t i = 0; i < s->volumes.n; i++) {
-		const struct str *why = pairs_get(&failures, s->volumes.v[i]);
-
-		if (strs_has(&s->taken, s->volumes.v[i]))
-			continue;
-		err_set(e, EIO, "%s", why ? why->p : "it was created during the backup");
-		leave_out(s, "volume", s->volumes.v[i], e);
-	}
+	s->next.lists.trees = kept;
 	return 0;
 }
 
-/* Whether a backup took it that is neither running nor being restored. */
-static bool is_spent(const struct volume_snapshot *snapshot, const struct backup_status *now)
-{
-	const struct backup_runs *others = &now->runs;
-	struct str backup = str_drop(snapshot->name, strlen(BACKUP_SNAPSHOT_PREFIX));
-
-	for (size_t i = 0; i < others->n; i++)
-		if (str_eq(others->v[i].name, backup) && others->v[i].expires.ns > clock_wall_ns())
-			return false;
-	return str_starts(snapshot->name, STR(BACKUP_SNAPSHOT_PREFIX)) &&
-	       !str_eq(backup, now->restoring) && str_is_name(snapshot->name, 1, 128) &&
-	       str_is_name(snapshot->volume, 1, 255);
-}
-
-/* They count against their owners' storage. What stays is removed by the next backup. */
-static void remove_snapshots(struct saver *s)
-{
-	struct backup_status now = { 0 };
-	struct strs accounts = { 0 };
-	struct err e;
-
-	if (backup_call(s->c, &s->a, "GET", STR("/triton/v1/backup/status"), backup_status_fields,
-	                &now, &e))
-		return;
-	for (size_t i = 0; i < now.runs.n; i++)
-		if (str_eq(now.runs.v[i].name, s->stored.name))
-			now.runs.v[i].expires.ns = 0;
-	for (size_t i = 0; i < s->taken.n; i++) {
-		auto_arena a = ARENA_INIT;
-		struct volume_snapshots all = { 0 };
-		struct str account, volume;
-
-		str_cut(s->taken.v[i], '/', &account, &volume);
-		if (strs_has(&accounts, account))
-			continue;
-		strs_add(&s->a, &accounts, account);
-		backup_list(s->c, &a,
-		            arena_printf(&a, "/triton/v1/snapshots?account=%.*s", STR_ARG(account)),
-		            volume_snapshot_fields, sizeof *all.v, &all, &e);
-		for (size_t k = 0; k < all.n; k++)
-			if (is_spent(&all.v[k], &now))
-				backup_remove_snapshot(s->c, account, all.v[k].volume,
-				                       all.v[k].name, &e);
-	}
-}
-
-/* --- the archive --- */
-
-static int to_restic(void *ctx, const void *p, size_t n, struct err *e)
-{
-	struct saver *s = ctx;
-
-	if (fd_write_all(s->repo->stream, p, n))
-		return err_sys(e, "write to restic");
-	s->totals->bytes += (int64_t)n;
-	return tick(s, "Saving", e);
-}
-
-static ssize_t response_read(void *http, void *p, size_t n, struct err *e)
-{
-	return http_body_read(http, p, n, e);
-}
-
-static int add_header(struct saver *s, struct str name, int64_t size, struct err *e)
-{
-	return tar_write_header(&s->tar,
-	                        &(struct tar_entry){ .name = name, .mode = 0600, .size = size }, e);
-}
-
-static int add_stream(struct saver *s, struct str name, int64_t size, struct source from,
-                      struct err *e)
-{
-	char chunk[64 << 10];
-	ssize_t n;
-
-	if (add_header(s, name, size, e))
-		return -1;
-	while ((n = source_read(from, chunk, sizeof chunk, e)) > 0)
-		if (tar_write_data(&s->tar, chunk, (size_t)n, e))
-			return -1;
-	return n ? err_wrap(e, "read %.*s", STR_ARG(name)) : 0;
-}
-
-static int add_state(struct saver *s, struct err *e)
-{
-	auto_fd fd = open(s->state.path, O_RDONLY | O_CLOEXEC);
-	struct stat st;
-
-	if (fd < 0 || fstat(fd, &st))
-		return err_sys(e, "open %s", s->state.path);
-	return add_stream(s, STR("state"), st.st_size, source_of_fd(&fd), e);
-}
+/* --- objects --- */
 
 static int add_blob(struct saver *s, struct str id, int64_t size, struct str shown, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct str name = arena_printf(&a, "blobs/%.*s", STR_ARG(id));
+	struct str name = blob_piece(&a, id);
+	struct str target =
+		arena_printf(&a, "/triton/v1/backup/%s?size=%lld", name.p, (long long)size);
 
-	if (admin_open(s->c, "GET",
-	               arena_printf(&a, "/triton/v1/backup/%s?size=%lld", name.p, (long long)size),
-	               STR_NONE, e))
+	if (map_count(&s->blobs, id) == BLOB_DONE) /* as with a link, or a pack that is shared */
+		return 0;
+	map_count_set(&s->blobs, id, BLOB_DONE);
+	if (!inventory_reuse(&s->next, &s->previous, name) &&
+	    (admin_open(s->c, "GET", target, STR_NONE, e) ||
+	     inventory_add(&s->next, name, size, (struct source){ response_read, s }, e)))
 		return leave_out(s, "object", shown, e);
-	s->totals->objects++;
-	return add_stream(s, name, size, (struct source){ response_read, &s->c->http }, e);
+	s->next.totals->objects++;
+	return 0;
 }
 
-/* Ordinary blobs go in the order of their names, not of their random ids: what changes together
- * then stays together, and spoils fewer of restic's chunks. */
+/* Ordinary blobs go in the order of their names, not of their random ids: what is restored or
+ * deleted together then lies together. */
 static int add_blobs_of(void *ctx, struct str key, struct str val, struct err *e)
 {
 	struct saver *s = ctx;
@@ -288,155 +283,202 @@ static int add_blobs_of(void *ctx, struct str key, struct str val, struct err *e
 	struct object object = { 0 };
 	struct blob blob = { 0 };
 
-	scratch_remove(&s->state); /* it is open, and holds secrets */
+	scratch_remove(&s->next.state); /* it is open, and holds secrets */
 	if (str_starts(key, STR(KEY_BLOB "/"))) {
 		struct str id = str_drop(key, strlen(KEY_BLOB "/"));
 
 		if (rec_decode(&a, val, blob_fields, &blob, e))
 			return -1;
-		if (blob.parts.n)
-			map_put(&s->done, id, s);
+		if (!map_count(&s->blobs, id))
+			map_count_set(&s->blobs, id,
+			              blob.parts.n ? BLOB_DONE : 1 + (size_t)blob.size);
 		for (size_t i = 0; i < blob.parts.n; i++)
 			if (add_blob(s, blob.parts.v[i].id, blob.parts.v[i].size, key, e))
 				return -1;
 	} else if (str_starts(key, STR(KEY_OBJECT "/"))) {
 		if (rec_decode(&a, val, object_fields, &object, e))
 			return -1;
-		if (object.blob.n && !map_get(&s->done, object.blob))
+		if (object.blob.n)
 			return add_blob(s, object.blob, object.size,
 			                str_drop(key, strlen(KEY_OBJECT)), e);
 	}
 	return 0;
 }
 
-static int copy_entries(struct saver *s, struct tar_reader *from, struct str ref, struct err *e)
-{
-	struct tar_entry entry;
-	struct str piece;
-	int rc;
-
-	while ((rc = tar_next(from, &entry, e)) > 0) {
-		auto_arena a = ARENA_INIT;
-
-		if (add_header(s, arena_printf(&a, "images/%.*s/%s", STR_ARG(ref), entry.name.p),
-		               entry.size, e))
-			return -1;
-		while ((rc = tar_data(from, &piece, e)) == 0 && piece.n)
-			if (tar_write_data(&s->tar, piece.p, piece.n, e))
-				return -1;
-		if (rc)
-			break;
-	}
-	return rc;
-}
-
-static int add_image(struct saver *s, struct str ref, struct err *e)
+/* Those that belong to no object, such as kept logs, come last. */
+static int add_blobs(struct saver *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct source body = { response_read, &s->c->http };
-	struct tar_reader *from;
-	struct str account, id;
-	int rc;
+	struct strs rest = { 0 };
+	struct str id;
+	void *size;
 
-	str_cut(ref, '/', &account, &id);
-	if (admin_open(s->c, "GET",
-	               arena_printf(&a, "/triton/v1/backup/images/%.*s?account=%.*s", STR_ARG(id),
-	                            STR_ARG(account)),
-	               STR_NONE, e))
-		return str_starts(str_of(e->msg), STR("No such image")) /* removed meanwhile */
-		               ? 0
-		               : leave_out(s, "image", ref, e);
-	from = tar_reader_new(body, &(struct tar_limits){ 0 });
-	rc = copy_entries(s, from, ref, e) || source_drain(body, 1 << 20, e) < 0;
-	tar_reader_free(from);
-	s->totals->images++;
-	return rc ? err_wrap(e, "image %.*s", STR_ARG(ref)) : 0;
+	if (backup_scan(s->next.state.path, add_blobs_of, s, e))
+		return -1;
+	for (size_t at = 0; map_next(&s->blobs, &at, &id, &size);)
+		if ((size_t)size != BLOB_DONE)
+			strs_add(&a, &rest, arena_str(&a, id));
+	for (size_t i = 0; i < rest.n; i++)
+		if (add_blob(s, rest.v[i], (int64_t)map_count(&s->blobs, rest.v[i]) - 1, rest.v[i],
+		             e))
+			return -1;
+	return 0;
 }
 
-static int write_archive(struct saver *s, struct err *e)
+/* --- images --- */
+
+/* The other files of `docker save` are made anew by a restore. */
+static int image_entry(struct saver *s, const struct tar_entry *entry, void *ctx, struct err *e)
 {
-	tar_writer_init(&s->tar, to_restic, s);
-	if (add_state(s, e) || backup_scan(s->state.path, add_blobs_of, s, e))
-		return -1;
-	for (size_t i = 0; i < s->images.n; i++)
-		if (add_image(s, s->images.v[i], e))
-			return -1;
-	for (size_t i = 0; i < s->volumes.n; i++)
-		if (strs_has(&s->taken, s->volumes.v[i]) &&
-		    add_header(s, arena_printf(&s->a, "volumes/%s", s->volumes.v[i].p), 0, e))
-			return -1;
-	return tar_write_file(&s->tar, "end", 0600, buf_as_str(&s->problems), e)
-	               ? -1
-	               : tar_write_end(&s->tar, e);
+	const struct strs *missing = ctx;
+	auto_arena a = ARENA_INIT;
+	struct str digest =
+		arena_printf(&a, "sha256:%s", str_drop(entry->name, strlen("blobs/sha256/")).p);
+
+	if (!strs_has(missing, digest))
+		return 0;
+	return inventory_add(&s->next, layer_piece(&a, digest), entry->size,
+	                     (struct source){ entry_read, s }, e);
+}
+
+static int add_image(struct saver *s, const struct saved_image *image, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	auto_buf target = BUF_INIT(HTTP_TARGET_MAX);
+	struct strs missing = { 0 };
+	int rc = 0;
+
+	buf_printf(&target, "/triton/v1/backup/images/%s?account=%.*s", image->id.p,
+	           STR_ARG(image->account));
+	for (size_t i = 0; i <= image->blobs.n; i++) {
+		struct str digest = i < image->blobs.n ? image->blobs.v[i] : image->id;
+
+		if (inventory_reuse(&s->next, &s->previous, layer_piece(&a, digest)))
+			buf_printf(&target, "&omit=%s", digest.p);
+		else
+			strs_add(&a, &missing, digest);
+	}
+	if (missing.n)
+		rc = admin_open(s->c, "GET", buf_as_str(&target), STR_NONE, e) ||
+		     each_entry(s, image_entry, &missing, e);
+	for (size_t i = 0; !rc && i < missing.n; i++)
+		if (!map_get(&s->next.pieces, layer_piece(&a, missing.v[i])))
+			rc = err_set(e, EIO, "its node did not send %s", missing.v[i].p);
+	s->next.totals->images += !rc;
+	if (!rc || str_starts(str_of(e->msg), STR("No such image"))) /* removed meanwhile */
+		return 0;
+	return leave_out(s, "image",
+	                 arena_printf(&a, "%.*s/%s", STR_ARG(image->account), image->id.p), e);
 }
 
 /* --- all of it --- */
 
+/* Without a backup to build on, everything is read. */
+static void read_previous(struct saver *s)
+{
+	struct inventory *p = &s->previous;
+	struct err e;
+
+	for (size_t i = 0; i < p->stored.backups.n; i++)
+		if (str_eq(p->stored.backups.v[i].cluster, s->next.backup.cluster))
+			p->backup = p->stored.backups.v[i];
+	if (!p->backup.uses.n)
+		return;
+	if (inventory_open(p, false, &e) || inventory_read_index(p, &e)) {
+		fprintf(stderr, "triton: warning: %s; this one reads everything\n", e.msg);
+		restic_abort(p->repo, NULL);
+		map_release(&p->pieces);
+		p->lists = (struct inventory_lists){ 0 };
+	}
+	inventory_retire(p);
+}
+
 static int store(struct saver *s, struct err *e)
 {
-	int64_t problems;
+	struct inventory *next = &s->next;
+	auto_fd state = open(next->state.path, O_RDONLY | O_CLOEXEC);
 
-	if (restic_write_begin(s->repo, &s->stored, e) || write_archive(s, e)) {
-		restic_abort(s->repo, e);
+	if (state < 0)
+		return err_sys(e, "open %s", next->state.path);
+	if (add_blobs(s, e))
 		return -1;
-	}
-	if (restic_write_end(s->repo, &s->stored, &s->totals->sent, e))
+	for (size_t i = 0; i < s->contents.images.n; i++)
+		if (add_image(s, &s->contents.images.v[i], e))
+			return -1;
+	if (inventory_store(next, state, e))
 		return -1;
-	problems = s->totals->problems;
-	if (!problems && restic_mark_complete(s->repo, &s->stored, e))
-		return err_wrap(e, "backup %s is stored, but cannot be marked as complete",
-		                s->stored.name.p);
-	if (!problems)
+	if (!next->totals->problems)
 		return 0;
 	return err_set(e, ENODATA, "backup %s is stored, but incomplete (%lld missing): %.*s",
-	               s->stored.name.p, (long long)problems,
-	               (int)str_find(buf_as_str(&s->problems), '\n'), s->problems.p);
+	               next->backup.name.p, (long long)next->totals->problems,
+	               (int)str_find(buf_as_str(&next->problems), '\n'), next->problems.p);
 }
 
-static int run(struct saver *s, struct err *e)
+static int run(struct saver *s, bool full, struct err *e)
 {
+	struct restic *repo = s->next.repo;
 	struct backup_status before = { 0 };
-	struct stored_backups all;
-	int rc;
 
-	if (backup_step(&s->control, &(struct backup_step){ STR("begin"), .name = s->stored.name },
-	                &before, e))
+	if (backup_step(&s->control,
+	                &(struct backup_step){ STR("begin"), .name = s->next.backup.name }, &before,
+	                e))
 		return -1;
-	if (restic_list(s->repo, &all, e) && (e->code != ENOENT || restic_create(s->repo, e)))
+	if (restic_list(repo, &s->previous.stored, e) &&
+	    (e->code != ENOENT || restic_create(repo, e)))
 		return -1;
 	if (before.unfinished)
-		restic_resume(s->repo);
-	rc = take_snapshots(s, e);
-	remove_snapshots(s);
-	return rc ? -1 : store(s, e);
+		restic_resume(repo);
+	s->next.manifests = scratch_file(e);
+	if (s->next.manifests < 0 || read_state(s, e))
+		return -1;
+	if (!full)
+		read_previous(s);
+	return add_trees(s, e) ? -1 : store(s, e);
 }
 
-int backup_save(struct admin *c, struct restic *repo, int64_t keep, struct backup_totals *out,
-                struct err *e)
+/* Another backup that is running has archives without a head, and may build on any that is listed.
+ * One that begins after the listing builds on ours. */
+static int prune(struct saver *s, int64_t keep, struct err *e)
 {
+	struct backup_status now = { 0 };
+	struct stored all;
+
+	http_client_release(&s->control.http);
+	if (restic_list(s->next.repo, &all, e) ||
+	    backup_call(&s->control, &s->next.a, "GET", STR("/triton/v1/backup/status"),
+	                backup_status_fields, &now, e))
+		return -1;
+	return restic_prune(s->next.repo, &all, s->next.backup.cluster, keep,
+	                    backup_hold_ns(&now, clock_wall_ns()) == INT64_MAX, e);
+}
+
+int backup_save(struct admin *c, struct restic *repo, int64_t keep, bool full,
+                struct backup_totals *out, struct err *e)
+{
+	struct backup_totals unshown = { 0 };
 	struct saver s = {
 		.c = c,
 		.control = { .run_dir = c->run_dir, .as = c->as },
-		.repo = repo,
-		.totals = out,
-		.stored.name = volume_snapshot_timestamp(&c->arena, clock_wall_ns()),
-		.problems = BUF_INIT(PROBLEMS_MAX),
+		.previous = inventory_of(repo, &unshown, "Reading the last backup"),
+		.next = inventory_of(repo, out, "Saving"),
 		.renewed_ms = clock_mono_ms(),
 	};
-	struct backup_step end = { STR("end"), .name = s.stored.name };
+	struct backup_step end = { .action = STR("end") };
 	struct err ignored;
 	int rc;
 
-	out->name = s.stored.name;
-	rc = run(&s, e);
+	out->name = volume_snapshot_timestamp(&c->arena, clock_wall_ns());
+	end.name = s.next.backup.name = out->name;
+	rc = run(&s, full, e);
+	restic_abort(repo, NULL);
 	end.error = rc ? str_of(e->msg) : STR_NONE;
 	rc |= backup_step(&s.control, &end, NULL, rc ? &ignored : e);
-	if (!rc && keep && restic_prune(repo, s.stored.cluster, keep, e))
+	if (!rc && keep && prune(&s, keep, e))
 		rc = err_wrap(e, "backup %s is stored, but old ones were not deleted", out->name.p);
-	scratch_remove(&s.state);
-	map_release(&s.done);
-	buf_release(&s.problems);
-	arena_release(&s.a);
+	inventory_release(&s.next);
+	inventory_release(&s.previous);
+	map_release(&s.blobs);
+	arena_release(&s.listed);
 	admin_finish(&s.control, "backup", 0, e);
 	return rc;
 }

@@ -85,7 +85,7 @@ static const char *misuse(const struct backup_command *c, int words, int64_t *ke
 {
 	int64_t every_ns;
 
-	if (words > 1 || c->dest || c->name)
+	if (words > 1 || c->dest || c->name || c->full || c->volumes)
 		return "schedule takes DEST, and of the flags --key, --every and --keep";
 	if (words ? c->off : c->key || c->every || c->keep)
 		return "give either DEST with its flags, or --off";

@@ -1,0 +1,56 @@
+/* What a saved state (store/backup.h) says there is. Everything lives in the arena. */
+#ifndef TOOL_BACKUP_CONTENTS_H
+#define TOOL_BACKUP_CONTENTS_H
+
+#include "model/image.h"
+#include "model/object.h"
+
+struct saved_image {
+	struct str account, id;
+	struct strs blobs; /* the digests of its layers */
+};
+
+/* A volume that has files, or the disk of a system container or VM. */
+struct state_tree {
+	struct str name;  /* as in an inventory */
+	const char *kind; /* "volume" or "instance" */
+	struct str account, id, shown;
+	struct volume volume; /* zeroed for a disk */
+	bool is_disk, running;
+};
+
+struct contents {
+	struct cluster cluster;
+	struct {
+		struct state_tree *v;
+		size_t n;
+	} trees;
+	struct {
+		struct saved_image *v;
+		size_t n;
+	} images;
+};
+
+int contents_read(const char *state, struct arena *a, struct contents *out, struct err *e);
+
+struct saved_object {
+	struct str path;
+	bool flat; /* as in struct object_name */
+	struct object object;
+	struct blob blob; /* zeroed unless it has parts */
+};
+
+struct saved_objects {
+	struct saved_object *v; /* a directory comes before its entries */
+	size_t n;
+};
+
+/* The entry at `path` and all below it, without the old versions of S3. ENOENT. */
+int contents_objects(const char *state, struct arena *a, struct str path, struct saved_objects *out,
+                     struct err *e);
+
+/* The names of pieces in an inventory. */
+struct str blob_piece(struct arena *a, struct str id);
+struct str layer_piece(struct arena *a, struct str digest);
+
+#endif

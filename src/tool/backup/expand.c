@@ -1,0 +1,304 @@
+#include "tool/backup/expand.h"
+
+#include "volume/copy/expand.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+struct str pack_piece(struct arena *a, struct str tree, uint64_t id)
+{
+	return arena_printf(a, "packs/%.*s/%016llx", STR_ARG(tree), (unsigned long long)id);
+}
+
+ssize_t file_range_read(void *ctx, void *p, size_t n, struct err *e)
+{
+	struct file_range *r = ctx;
+	ssize_t got = pread(r->fd, p, MIN(n, (size_t)r->left), r->at);
+
+	if (got < 0)
+		return err_sys(e, "read a temporary file");
+	r->at += got;
+	r->left -= got;
+	return got;
+}
+
+static int read_exactly(int fd, int64_t at, void *p, size_t n, struct err *e)
+{
+	return pread(fd, p, n, at) == (ssize_t)n ? 0 : err_set(e, EBADMSG, "a pack is too short");
+}
+
+struct file_range tree_manifest(const struct inventory *c, const struct saved_tree *tree)
+{
+	return (struct file_range){ c->manifests, tree->manifest_at, tree->manifest_size };
+}
+
+int64_t tree_bytes(const struct inventory *c, const struct saved_tree *tree)
+{
+	struct file_range manifest = tree_manifest(c, tree);
+	struct manifest_reader m = { 0 };
+
+	manifest_open(&m, (struct source){ file_range_read, &manifest }, NULL);
+	copy_stream_release(&m.stream);
+	return m.frame.size;
+}
+
+/* `pack` and `at` are the place of a COPY_DATA. */
+typedef int frame_fn(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e);
+
+static int each_frame(struct file_range manifest, frame_fn *fn, void *ctx, struct err *e)
+{
+	struct expander *x =
+		expander_new((struct source){ file_range_read, &manifest }, (struct source){ 0 });
+	struct copy_frame f = { 0 };
+	uint64_t pack;
+	int64_t at;
+	int rc = 0;
+
+	while (!rc && f.type != COPY_END && (rc = expander_next(x, &f, e)) == 0) {
+		expander_place(x, &pack, &at);
+		rc = fn(ctx, &f, f.type == COPY_DATA ? pack : 0, at, e);
+	}
+	expander_free(x);
+	return rc;
+}
+
+/* --- the packs of a tree --- */
+
+struct pack_finder {
+	const struct inventory *c;
+	struct str tree;
+	struct arena *a;
+	struct packs *out;
+	struct map seen;
+};
+
+static int note_pack(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+{
+	struct pack_finder *p = ctx;
+	const struct piece *piece;
+
+	(void)f, (void)at, (void)e;
+	if (!pack || map_put(&p->seen, str_make(&pack, sizeof pack), p))
+		return 0;
+	piece = map_get(&p->c->pieces, pack_piece(p->a, p->tree, pack));
+	ARENA_APPEND(p->a, p->out, (struct pack){ pack, piece ? piece->size : -1 });
+	return 0;
+}
+
+int tree_packs(const struct inventory *c, const struct saved_tree *tree, struct arena *a,
+               struct packs *out, struct err *e)
+{
+	struct pack_finder finder = { .c = c, .tree = tree->name, .a = a, .out = out };
+	int rc;
+
+	*out = (struct packs){ 0 };
+	rc = each_frame(tree_manifest(c, tree), note_pack, &finder, e);
+	map_release(&finder.seen);
+	return rc;
+}
+
+/* Those of tree_packs() as pieces, in the order of reading. */
+static int tree_pieces(const struct inventory *c, const struct saved_tree *tree, struct arena *a,
+                       struct pieces *out, struct err *e)
+{
+	struct packs packs;
+
+	if (tree_packs(c, tree, a, &packs, e))
+		return -1;
+	*out = (struct pieces){ arena_new_n(a, struct piece, packs.n), packs.n };
+	for (size_t i = 0; i < packs.n; i++) {
+		if (packs.v[i].size < 0)
+			return err_set(e, EBADMSG, "backup %.*s lacks some of its blocks",
+			               STR_ARG(c->backup.name));
+		out->v[i] = *(struct piece *)map_get(&c->pieces,
+		                                     pack_piece(a, tree->name, packs.v[i].id));
+	}
+	qsort(out->v, out->n, sizeof *out->v, piece_order);
+	return 0;
+}
+
+int tree_check(const struct inventory *c, const struct saved_tree *tree, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+
+	return tree_pieces(c, tree, &a, &(struct pieces){ 0 }, e);
+}
+
+/* --- in the order of the packs: first all names, then the data, and last the attributes --- */
+
+struct run {
+	const struct piece *piece;
+	const struct copy_frame *file; /* its COPY_FILE */
+	int64_t at, offset;
+	size_t length;
+};
+
+struct writer {
+	struct inventory *c;
+	struct str tree;
+	struct copy_stream out;
+	char *block;
+	int spool;
+	/* Of the archive that is being read. */
+	struct str archive;
+	struct arena a;
+	struct copy_frame current, *kept; /* the last COPY_FILE, and its copy once a run needs it */
+	struct buf path;
+	struct {
+		struct run *v;
+		size_t n;
+	} runs;
+};
+
+static int put_names(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+{
+	struct writer *w = ctx;
+
+	(void)at;
+	if (pack || f->type == COPY_ATTRS || f->type == COPY_END)
+		return 0;
+	if (f->type == COPY_DATA)
+		f->data.p = w->block; /* which is still all zeros */
+	return copy_stream_put(&w->out, f, e);
+}
+
+static int put_attributes(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+{
+	(void)pack, (void)at;
+	if (f->type != COPY_FILE && f->type != COPY_ATTRS && f->type != COPY_END)
+		return 0;
+	return copy_stream_put(&((struct writer *)ctx)->out, f, e);
+}
+
+static int note_run(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+{
+	struct writer *w = ctx;
+	auto_arena a = ARENA_INIT;
+	const struct piece *piece =
+		pack ? map_get(&w->c->pieces, pack_piece(&a, w->tree, pack)) : NULL;
+
+	(void)e;
+	if (f->type == COPY_FILE) {
+		w->current = *f;
+		w->kept = NULL;
+		w->path.n = 0;
+		buf_str(&w->path, f->path);
+	}
+	if (!piece || !str_eq(piece->archive, w->archive))
+		return 0;
+	if (!w->kept) {
+		w->kept = arena_new(&w->a, struct copy_frame);
+		*w->kept = w->current;
+		w->kept->path = arena_str(&w->a, buf_as_str(&w->path));
+	}
+	ARENA_APPEND(&w->a, &w->runs, (struct run){ piece, w->kept, at, f->offset, f->data.n });
+	return 0;
+}
+
+static int run_order(const void *a, const void *b)
+{
+	const struct run *x = a, *y = b;
+
+	return piece_order(x->piece, y->piece) ?: (x->at > y->at) - (x->at < y->at);
+}
+
+static int put_runs(struct writer *w, struct err *e)
+{
+	qsort(w->runs.v, w->runs.n, sizeof *w->runs.v, run_order);
+	for (const struct run *r = w->runs.v; r < w->runs.v + w->runs.n; r++) {
+		const struct copy_frame data = { .type = COPY_DATA,
+			                         .offset = r->offset,
+			                         .data = str_make(w->block, r->length) };
+		bool first = r == w->runs.v;
+
+		if ((first || r->piece != r[-1].piece) &&
+		    (scratch_empty(w->spool, e) ||
+		     inventory_read(w->c, r->piece->name, scratch_write, &w->spool, e)))
+			return -1;
+		if (((first || r->file != r[-1].file) && copy_stream_put(&w->out, r->file, e)) ||
+		    read_exactly(w->spool, r->at, w->block, r->length, e) ||
+		    copy_stream_put(&w->out, &data, e))
+			return -1;
+	}
+	return 0;
+}
+
+/* One archive at a time, so that memory does not grow with the tree. */
+static int put_data(struct writer *w, const struct saved_tree *tree, const struct pieces *pieces,
+                    struct err *e)
+{
+	for (size_t i = 0; i < pieces->n; i++) {
+		if (str_eq(pieces->v[i].archive, w->archive))
+			continue;
+		w->archive = pieces->v[i].archive;
+		w->runs.v = NULL;
+		w->runs.n = 0;
+		arena_release(&w->a);
+		if (each_frame(tree_manifest(w->c, tree), note_run, w, e) || put_runs(w, e))
+			return -1;
+	}
+	return 0;
+}
+
+int tree_expand(struct inventory *c, const struct saved_tree *tree, int to, struct err *e)
+{
+	/* The receiver applies attributes to its open file, if it has one. These close it. */
+	const struct copy_frame close_file = { .type = COPY_ATTRS, .path = STR("."), .mode = 0700 };
+	auto_arena a = ARENA_INIT;
+	auto_fd spool = scratch_file(e);
+	struct writer w = { .c = c,
+		            .tree = tree->name,
+		            .out = copy_stream_of(to),
+		            .block = arena_alloc(&a, COPY_BLOCK),
+		            .spool = spool,
+		            .path = BUF_INIT(COPY_PATH_MAX) };
+	struct pieces pieces;
+	int rc = spool < 0 || tree_pieces(c, tree, &a, &pieces, e) ||
+	         each_frame(tree_manifest(c, tree), put_names, &w, e) ||
+	         put_data(&w, tree, &pieces, e) || copy_stream_put(&w.out, &close_file, e) ||
+	         each_frame(tree_manifest(c, tree), put_attributes, &w, e) ||
+	         copy_stream_flush(&w.out, e);
+
+	copy_stream_release(&w.out);
+	buf_release(&w.path);
+	arena_release(&w.a);
+	return rc ? -1 : 0;
+}
+
+/* --- in the order of the files --- */
+
+struct spooled {
+	const struct blob_parts *parts; /* end to end in `fd` */
+	int fd;
+	struct copy_stream out;
+	char *block;
+};
+
+static int put_loaded(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)
+{
+	struct spooled *s = ctx;
+
+	for (size_t i = 0; pack && i < s->parts->n && s->parts->v[i].pack != pack; i++)
+		at += s->parts->v[i].size;
+	if (f->type == COPY_DATA)
+		f->data.p = memset(s->block, 0, f->data.n);
+	if (pack && read_exactly(s->fd, at, s->block, f->data.n, e))
+		return -1;
+	return copy_stream_put(&s->out, f, e);
+}
+
+int object_expand(struct inventory *c, const struct blob *packed, int to, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	auto_fd fd = scratch_file(e);
+	struct spooled s = { &packed->parts, fd, copy_stream_of(to), arena_alloc(&a, COPY_BLOCK) };
+	int rc = fd < 0;
+
+	for (size_t i = 0; !rc && i < s.parts->n; i++)
+		rc = inventory_read(c, blob_piece(&a, s.parts->v[i].id), scratch_write, &fd, e);
+	rc = rc || each_frame((struct file_range){ fd, 0, s.parts->v->size }, put_loaded, &s, e) ||
+	     copy_stream_flush(&s.out, e);
+	copy_stream_release(&s.out);
+	return rc ? -1 : 0;
+}

@@ -1,0 +1,107 @@
+# shellcheck shell=bash
+# nodes 2
+# What a second backup reads, and single volumes and objects out of a backup.
+# shellcheck source=/dev/null
+. "$ROOT/test/cluster/lib/s3.sh"
+
+backup() { admin backup --key key "$@"; }
+restore() { admin restore --key key --data dest "$@"; }
+refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
+in_volume() { as bob run --rm -v "$1:/v" -w /v "${@:3}" bb:1 sh -c "$2"; } # NAME SCRIPT FLAG...
+contents() { # VOLUME
+	in_volume "$1" 'find . | sort | xargs stat -c "%N %F %a %u %h %Y"
+		find . -type f | sort | xargs md5sum; du -k sparse'
+}
+begin() {
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	s3_begin
+	[ -e "$A/bob" ] || { accounts_begin && account bob; }
+	echo secret >key
+}
+
+test_a_volume_comes_back_from_either_of_two_backups() {
+	local before after first second
+	begin
+	admin account limit bob --storage 1m >/dev/null # neither a backup nor a restore counts against it
+	as bob volume create --label team=shop -o snapshot=24h data
+	in_volume data 'head -c 20000000 /dev/urandom >table; mkdir -p a/empty z; echo old >z/gone
+		ln z/gone a/link; ln -s table symlink; mkfifo fifo; chown 7:8 z; chmod 1750 z
+		echo end | dd of=sparse bs=1k seek=9000; head -c 600000 /dev/zero >zeros' \
+		-e constraint:node==n2
+	before=$(contents data)
+	first=$(backup --data dest --json)
+	is "$(blob_count)" 0 "blobs that the backup has left"
+	in_volume data 'rm z/gone; echo new >a/new; cp table twin
+		for at in 10 9000; do dd if=/dev/urandom of=table bs=1k count=50 seek=$at conv=notrunc; done'
+	after=$(contents data)
+	second=$(backup --data dest --json)
+	jq -e '.read > 20e6' <<<"$first"
+	jq -e '.read < 2e6 and .sent < 2e6 and .bytes > 20e6' <<<"$second"
+	is "$(backup list dest --volumes --json | jq -c '[.[] | [.account, .name, .size > 20e6]]')" \
+		'[["bob","data",true],["bob","data",true]]'
+
+	has "$(refusal restore --volume bob/data)" "volume bob/data exists"
+	has "$(refusal restore --volume data)" "write ACCOUNT/NAME"
+	has "$(refusal restore --volume bob/other)" "has no volume bob/other"
+	restore --volume bob/data --to copy
+	is "$(contents copy)" "$after"
+	is "$(as bob volume inspect -f '{{.Labels.team}} {{.Options.snapshot}}' copy)" "shop 24h"
+	as bob run -d --name user --stop-timeout 0 -v data:/v bb:1 sleep 1000
+	restore --volume bob/data --force --backup "$(jq -r .name <<<"$first")"
+	is "$(contents data)" "$before"
+	is "$(as bob exec user cat /v/z/gone)" old
+	is "$(admin volume snapshots --account bob --json)" '[]'
+	as bob rm -f user
+	as bob volume rm data copy
+}
+
+test_objects_come_back_and_those_that_exist_stay() {
+	begin
+	manta /ann/stor/files -f -X PUT -H 'Content-Type: application/json; type=directory'
+	random_file parts 11000000
+	random_file big 300000
+	echo tiny >tiny
+	s3_rclone copyto parts :s3:files/deep/parts
+	is "$(s3_curl /files/big -T big -H 'x-amz-meta-color: red') $(s3_curl /files/a//b -T tiny)" "200 200"
+	is "$(s3_curl /files/tiny -T tiny) $(s3_curl /files2 -X PUT)" "200 200"
+	backup --data dest
+	is "$(s3_curl /files/deep/parts -X DELETE) $(s3_curl /files/a//b -X DELETE)" "204 204"
+	is "$(s3_curl /files/tiny -T big)" 200
+
+	is "$(restore --objects /ann/stor/files --json | jq -c '[.objects, .kept]')" "[2,2]"
+	intact parts files/deep/parts
+	intact big files/tiny
+	s3_intact /files/a//b tiny
+	has "$(refusal restore --objects /ann/stor/files/tiny)" "exists; choose another path"
+	restore --objects /ann/stor/files/tiny --force
+	intact tiny files/tiny
+	restore --objects /ann/stor/files/big --to /ann/stor/new/name
+	intact big new/name
+	has "$(manta /ann/stor/new/name -I)" "m-color: red"
+	has "$(refusal restore --objects /ann/stor/file)" "has nothing at /ann/stor/file"
+	has "$(refusal restore --objects stor)" "is no path like"
+}
+
+test_snapshots_and_layers_are_read_once() {
+	local release snapshots=/bob/stor/volume-snapshots/shared
+	begin
+	admin account limit bob --storage 1g >/dev/null
+	mkdir image
+	random_file image/base 5000000
+	for release in 1 2 3; do
+		printf 'FROM bb:1\nCOPY base /\nRUN echo %s >/version\n' $release >image/Dockerfile
+		DOCKER_BUILDKIT=0 as bob build -q -t app:$release image
+	done
+	in_volume shared 'head -c 5000000 /dev/urandom >file'
+	for release in 1 2 3; do
+		in_volume shared "echo $release >version"
+		admin volume snapshot shared s$release --account bob
+	done
+	# These are busybox and three times 5 MB: the base layer, the volume, and its snapshots.
+	is "$(backup --data dest --json | jq '.read / 5e6 | floor')" 3
+
+	restore --objects $snapshots/s2 --to $snapshots/again
+	as bob volume create -o from=shared@again again
+	is "$(in_volume again 'cat version; md5sum file' | xargs)" "2 $(in_volume shared 'md5sum file' | xargs)"
+	as bob volume rm shared again
+}
