@@ -113,7 +113,7 @@ def claims_are_checked_or_refused():
     s3.put_object(Key="empty", **b)
     fails("InvalidRange", s3.get_object, Key="empty", Range="bytes=0-0", **b)
     fails("ServerSideEncryptionConfigurationNotFoundError", s3.get_bucket_encryption, **b)
-    fails("NotImplemented", s3.delete_bucket_encryption, **b)
+    fails("NotImplemented", s3.delete_bucket_website, **b)
     same(outcome(fetch("claims/k")), "403 AccessDenied")
     same(outcome(fetch("claims?AWSAccessKeyId=a&prefix=%ff")), "400 InvalidRequest")
 
