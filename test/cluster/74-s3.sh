@@ -271,6 +271,7 @@ test_aes256_is_accepted_on_encrypted_disks() {
 	if ! lsblk -sno TYPE "$(findmnt -no SOURCE -T "$C")" 2>/dev/null | grep -q crypt; then
 		is "$(s3_curl /sealed/state -T state -H "$ask")" "NotImplemented 501"
 		is "$(s3_curl '/sealed?encryption=' -X PUT -d "$rule")" "NotImplemented 501"
+		is "$(s3_curl '/sealed?encryption=')" "ServerSideEncryptionConfigurationNotFoundError 404"
 	fi
 	has "$(admin storage set encrypted-disks maybe 2>&1 || true)" "takes yes or no"
 	has "$(admin storage set encrypted-disks yes)" "encrypted-disks yes"

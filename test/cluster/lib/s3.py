@@ -61,7 +61,7 @@ def a_rejected_write_leaves_the_object():
         etag = s3.put_object(Body=body, ChecksumAlgorithm=algorithm, Metadata={"a": "b  c"},
                              **K)["ETag"]
     fails("BadDigest", s3.put_object, Body=b"x", ChecksumCRC32="AAAAAA==", **K)
-    fails("NotImplemented", s3.put_object, ServerSideEncryption="AES256", **K)
+    fails("NotImplemented", s3.put_object, ServerSideEncryption="aws:kms", **K)
     fails("BucketNotEmpty", s3.delete_bucket, **B)
     fails("NoSuchKey", s3.get_object, Key="dir", **B)
     fails("304", s3.get_object, IfNoneMatch=etag, **K)
@@ -119,7 +119,7 @@ def a_presigned_url_may_have_headers_in_its_query():
     s3.put_object(Key="source", Body=b"copied", **B)
     assert put("X-Amz-Copy-Source=test%2Fsource") == 200
     assert s3.get_object(**K)["Body"].read() == b"copied"
-    assert put("X-Amz-Server-Side-Encryption=AES256") == 501
+    assert put("X-Amz-Server-Side-Encryption=other") == 501
     assert put("x-amz-checksum-crc32=AAAAAQ%3D%3D", b"x") == 400
     assert put("x-amz-meta-a=b%0D%0Ac") == put("x-amz-meta-a%0D%0Ab=c") == 400
     assert put("x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-meta-a=b", b"x", **{"m-c": "d"}) == 200

@@ -94,7 +94,7 @@ def claims_are_checked_or_refused():
     fails("AccessDenied", s3.delete_object, ExpectedBucketOwner="eve", **k)
     fails("AccessDenied", s3.copy_object, Key="c", CopySource=k, ExpectedSourceBucketOwner="eve", **b)
     for name, arguments in {
-            "x-amz-server-side-encryption": {"ServerSideEncryption": "AES256"},
+            "x-amz-server-side-encryption": {"ServerSideEncryption": "aws:kms"},
             "x-amz-website-redirect-location": {"WebsiteRedirectLocation": "/"},
             "x-amz-grant-read": {"GrantRead": "id=eve"},
             "x-amz-write-offset-bytes": {"WriteOffsetBytes": 5}}.items():
@@ -112,7 +112,7 @@ def claims_are_checked_or_refused():
             fails(code, s3.upload_part_copy, CopySource=k, CopySourceRange=text, **upload)
     s3.put_object(Key="empty", **b)
     fails("InvalidRange", s3.get_object, Key="empty", Range="bytes=0-0", **b)
-    fails("ServerSideEncryptionConfigurationNotFoundError", s3.get_bucket_encryption, **b)
+    fails("NoSuchWebsiteConfiguration", s3.get_bucket_website, **b)
     fails("NotImplemented", s3.delete_bucket_website, **b)
     same(outcome(fetch("claims/k")), "403 AccessDenied")
     same(outcome(fetch("claims?AWSAccessKeyId=a&prefix=%ff")), "400 InvalidRequest")
