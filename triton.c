@@ -35,7 +35,6 @@
 #include "tool/image.h"
 #include "tool/portal.h"
 #include "tool/recover.h"
-#include "tool/service.h"
 #include "tool/ssh.h"
 #include "tool/storage.h"
 #include "tool/sync.h"

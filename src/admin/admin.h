@@ -31,5 +31,7 @@ int admin_datacenter_show(struct req *r, struct err *e), admin_datacenter_set(st
 int usage_read(struct req *r, struct str account, int64_t since_ns, struct usage_answer *answer, struct err *e);
 
 extern const struct endpoint admin_endpoints[];
+int admin_services(struct req *r, struct err *e);
+int admin_service_run(struct req *r, struct err *e);
 
 #endif

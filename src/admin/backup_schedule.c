@@ -1,6 +1,6 @@
 /* /triton/v1/backup/schedule: see model/backup_schedule.h. */
-#include "model/backup_schedule.h"
 #include "admin/backup_data.h"
+
 #include "api/service/secrets.h"
 #include "api/service/services.h"
 #include "base/budget.h"
@@ -9,6 +9,7 @@
 #include "base/version.h"
 #include "codec/json_format.h"
 #include "model/backup.h"
+#include "model/backup_schedule.h"
 #include "model/binds.h"
 #include "model/system.h"
 #include "os/fd.h"
@@ -24,6 +25,7 @@
 #define EVERY       "@every "
 #define DEST_MAX    1024
 #define RETRY_NS    (15 * NS_PER_MINUTE)
+#define CHECK_S     60
 #define NODES_MAX   3 /* that take turns at a directory; each costs a check */
 
 struct setup {
@@ -42,35 +44,31 @@ static int job_describe(struct req *r, const struct setup *s, const char *action
                         struct service_request *q, struct err *e)
 {
 	struct arena *a = &r->arena;
-	struct str dest = s->in.dest, bind = STR("");
+	const char *dest = arena_cstr(a, s->in.dest);
+	struct str spec, bind = STR("");
 	long long keep = s->in.keep;
 
 	if (s->is_directory)
-		bind = json_format(a, ",{'Type':'bind','Source':'%.*s','Target':'%.*s'}",
-		                   STR_ARG(dest), STR_ARG(dest));
-	if (service_decode(
-		    a,
-		    json_format(
-			    a,
-			    "{'Name':'" BACKUP_JOB "','Mode':{'ReplicatedJob':{}},'Labels':{"
-			    "'" LABEL_SCHEDULE "':'%s','" LABEL_DEST "':'%.*s',"
-			    "'" LABEL_KEEP "':'%lld','" LABEL_NODES "':'%.*s'},"
-			    "'TaskTemplate':{'Networks':[{'Target':'host'}],"
-			    "'Placement':{'Constraints':['node.role==manager','node.id==%s']},"
-			    "'RestartPolicy':{'Condition':'on-failure','Delay':%lld},"
-			    "'ContainerSpec':{'Image':'" BACKUP_IMAGE "','Hostname':'{{.Task.ID}}',"
-			    "'Command':['/triton','backup-agent','%s','%.*s','%lld'],'Init':true,"
-			    "'Privileges':{'NoNewPrivileges':true},'Secrets':[{'SecretName':'%s',"
-			    "'File':{'Name':'" BACKUP_AGENT_ACCESS "','Mode':256}}],'Mounts':["
-			    "{'Type':'tmpfs','Target':'/run'},"
-			    "{'Type':'bind','Source':'" BIND_PROGRAM "','Target':'/triton'},"
-			    "{'Type':'bind','Source':'" BIND_OPERATOR_SOCKET "',"
-			    "'Target':'" BACKUP_AGENT_API "/docker.sock'}%s]}}}",
-			    s->schedule.p, STR_ARG(dest), keep,
-			    STR_ARG(s->is_directory ? strs_join(a, &s->names, ',') : STR("")),
-			    nodes.p, (long long)RETRY_NS, action, STR_ARG(dest), keep, s->secret.p,
-			    bind.p),
-		    q, e))
+		bind = json_format(a, ",{'Type':'bind','Source':'%s','Target':'%s'}", dest, dest);
+	spec = json_format(a,
+	                   "{'Name':'" BACKUP_JOB "','Mode':{'ReplicatedJob':{}},'Labels':{"
+	                   "'" LABEL_SCHEDULE "':'%s','" LABEL_DEST "':'%s','" LABEL_KEEP
+	                   "':'%lld',"
+	                   "'" LABEL_NODES "':'%s'},'TaskTemplate':{'Networks':[{'Target':'host'}],"
+	                   "'Placement':{'Constraints':['node.role==manager','node.id==%s']},"
+	                   "'RestartPolicy':{'Condition':'on-failure','Delay':%lld},"
+	                   "'ContainerSpec':{'Image':'" BACKUP_IMAGE "','Hostname':'{{.Task.ID}}',"
+	                   "'Command':['/triton','backup-agent','%s','%s','%lld'],'Init':true,"
+	                   "'Privileges':{'NoNewPrivileges':true},'Secrets':[{'SecretName':'%s',"
+	                   "'File':{'Name':'" BACKUP_AGENT_ACCESS "','Mode':256}}],'Mounts':["
+	                   "{'Type':'tmpfs','Target':'/run'},"
+	                   "{'Type':'bind','Source':'" BIND_PROGRAM "','Target':'/triton'},"
+	                   "{'Type':'bind','Source':'" BIND_OPERATOR_SOCKET "',"
+	                   "'Target':'" BACKUP_AGENT_API "/docker.sock'}%s]}}}",
+	                   s->schedule.p, dest, keep,
+	                   s->is_directory ? arena_cstr(a, strs_join(a, &s->names, ',')) : "",
+	                   nodes.p, (long long)RETRY_NS, action, dest, keep, s->secret.p, bind.p);
+	if (service_decode(a, spec, q, e))
 		return -1;
 	if (s->is_directory) /* NFS cannot map ids. */
 		q->create.host.userns_mode = STR("host");
@@ -93,17 +91,15 @@ static int job_find(struct req *r, struct service *out, struct err *e)
 	return 0;
 }
 
-static int job_put(struct req *r, const struct setup *s, struct err *e)
+static int job_put(struct req *r, const struct setup *s, const struct service *old, struct err *e)
 {
 	struct str nodes =
 		arena_printf(&r->arena, "/^(%.*s)$/", STR_ARG(strs_join(&r->arena, &s->ids, '|')));
 	struct service_request q;
-	struct service old;
 	struct by_id job;
 
-	if (job_find(r, &old, e) ||
-	    job_describe(r, s, "save", s->is_directory ? nodes : STR("*"), &q, e) ||
-	    api_service_put(r, old.id.n ? &old : NULL, old.version, &q, &(struct pull_call){ 0 },
+	if (job_describe(r, s, "save", s->is_directory ? nodes : STR("*"), &q, e) ||
+	    api_service_put(r, old->id.n ? old : NULL, old->version, &q, &(struct pull_call){ 0 },
 	                    &job.id, e))
 		return -1;
 	return api_command(r, CMD_SERVICE_TRIGGER, by_id_fields, &job, NULL, NULL, e);
@@ -131,7 +127,7 @@ static int output_of(struct req *r, struct container *c, struct str *out, struct
 {
 	const struct stream_call call = { c->id, c->account, .stdout_ = true, .stderr_ = true,
 		                          .stream = true };
-	const struct timeval limit = { .tv_sec = 2 * (time_t)BACKUP_CHECK_S };
+	const struct timeval limit = { .tv_sec = CHECK_S };
 	char *text = arena_alloc(&r->arena, ERR_MSG_MAX);
 	auto_fd fd = -1;
 	size_t count = 1;
@@ -145,7 +141,7 @@ static int output_of(struct req *r, struct container *c, struct str *out, struct
 	budget_rest();
 	n = fd_read_full(fd, text, ERR_MSG_MAX - 1);
 	if (n <= 0)
-		return err_set(e, EIO, "the check of the destination gave no answer; try again");
+		return err_set(e, EIO, "the destination does not answer; check its address");
 	*out = str_make(text, strcspn(text, "\r\n"));
 	return 0;
 }
@@ -238,7 +234,7 @@ static int dest_check(struct req *r, struct setup *s, struct err *e)
 
 /* --- requests --- */
 
-static int set(struct req *r, struct err *e)
+static int set(struct req *r, const struct service *old, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct secret_put secret = { .name = arena_printf(a, BACKUP_JOB "-%s", rand_hex(a, 8).p) };
@@ -255,25 +251,17 @@ static int set(struct req *r, struct err *e)
 	s.schedule = arena_printf(a, EVERY "%.*s", STR_ARG(str_head(s.in.every, CRON_TEXT_MAX)));
 	if (s.in.dest.n > DEST_MAX || !(s.is_directory || str_starts(s.in.dest, STR("s3:"))))
 		return err_set(e, EINVAL,
-		               "the destination is s3://BUCKET/PREFIX, or the absolute path of a "
-		               "directory of the nodes");
-	if (cron_parse(s.schedule, STR_NONE, &cron, NULL) || s.in.keep < 0 || !s.in.access.key.n)
-		return err_set(e, EINVAL,
-		               "a schedule needs a key and an interval from 1s to 366d, and keeps "
-		               "no negative number");
+		               "the destination is s3://BUCKET/PREFIX or an absolute path");
+	if (cron_parse(s.schedule, STR_NONE, &cron, e))
+		return -1;
+	if (s.in.keep < 0 || !s.in.access.key.n)
+		return err_set(e, EINVAL, "give a key, and no negative number to keep");
 	pairs_add(a, &secret.labels, STR(LABEL_DEST), s.in.dest);
 	json_encode(&access, backup_access_fields, &s.in.access);
 	rc = api_secret_put(r, &secret, buf_as_str(&access), &id, e) || dest_check(r, &s, e) ||
-	     job_put(r, &s, e);
+	     job_put(r, &s, old, e);
 	buf_wipe(&access);
 	return rc ? -1 : 0;
-}
-
-static int off(struct req *r, struct err *e)
-{
-	struct service job;
-
-	return job_find(r, &job, e) || (job.id.n && api_service_remove(r, &job, e)) ? -1 : 0;
 }
 
 static int describe(struct req *r, struct backup_schedule *out, struct err *e)
@@ -302,11 +290,13 @@ int admin_backup_schedule(struct req *r, struct err *e)
 	struct principal own = { .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
 	struct backup_schedule out = { 0 };
 	void *caller = r->principal;
+	struct service job;
 	bool failed;
 
 	r->principal = &own;
-	failed = (str_is(r->head.method, "PUT") && set(r, e)) ||
-	         (str_is(r->head.method, "DELETE") && off(r, e)) || describe(r, &out, e);
+	failed = job_find(r, &job, e) || (str_is(r->head.method, "PUT") && set(r, &job, e)) ||
+	         (str_is(r->head.method, "DELETE") && job.id.n && api_service_remove(r, &job, e)) ||
+	         describe(r, &out, e);
 	if (!str_is(r->head.method, "GET"))
 		secrets_sweep(r);
 	r->principal = caller;

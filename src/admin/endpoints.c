@@ -10,7 +10,6 @@
 #include "admin/pools.h"
 #include "admin/portal.h"
 #include "admin/retention.h"
-#include "admin/services.h"
 #include "admin/storage.h"
 #include "admin/system.h"
 #include "admin/volumes.h"

@@ -1,4 +1,5 @@
-#include "admin/services.h"
+/* /triton/v1/services: what `triton service` needs beyond the Docker API. */
+#include "admin/admin.h"
 
 #include "api/service/services.h"
 #include "base/version.h"
@@ -66,6 +67,8 @@ static void make_one_off(struct container *c)
 	c->host.auto_remove = true;
 }
 
+/* Creates a container that is removed when it exits. Of the body, which is that of Docker's create,
+ * only Image, Cmd, Tty and OpenStdin count. */
 int admin_service_run(struct req *r, struct err *e)
 {
 	struct container_config in = { 0 };

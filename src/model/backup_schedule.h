@@ -17,7 +17,6 @@
  * is followed by what tells one repository from another. */
 #define BACKUP_CHECK_FOUND  "found "
 #define BACKUP_CHECK_ABSENT "absent"
-#define BACKUP_CHECK_S      60
 
 /* The content of the secret, as JSON. */
 struct backup_access {

@@ -42,6 +42,9 @@ static int template_context_fill(struct view_txn *t, struct arena *a, const stru
 	             e) < 0 ||
 	    view_get(t, a, key_make(a, KEY_NODE, c->node), node_fields, &node, e) < 0)
 		return -1;
+	if (!c->task.id.n) /* It is a container of `triton service run`. */
+		task = (struct task){ c->id, .slot = service.spec.mode == MODE_REPLICATED,
+			              .node = c->node };
 	if (!task.id.n)
 		return err_set(e, ENOENT, "the task has been removed");
 	values = placeholder_values_of(a, &service, &task, &node);

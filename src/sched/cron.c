@@ -121,7 +121,7 @@ int cron_parse(struct str text, struct str zone, struct cron *out, struct err *e
 		return fields_parse(text, out, e);
 	if (!clock_parse_span(rest, &out->every_ns) || out->every_ns < NS_PER_SECOND ||
 	    out->every_ns > EVERY_MAX_DAYS * NS_PER_DAY)
-		return err_set(e, EINVAL, "@every takes an interval from 1s to %dd, such as 6h",
+		return err_set(e, EINVAL, "give an interval from 1s to %dd, such as 6h",
 		               EVERY_MAX_DAYS);
 	return 0;
 }

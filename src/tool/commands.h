@@ -16,6 +16,7 @@ int tool_key(int argc, char **argv);
 int tool_node(int argc, char **argv);                 /* `node` and `state` are names of roles as well; see triton.c */
 int tool_network(int argc, char **argv);
 int tool_package(int argc, char **argv);
+int tool_service(int argc, char **argv);
 int tool_setup(int argc, char **argv);
 int tool_state(int argc, char **argv);
 int tool_status(int argc, char **argv);
@@ -23,8 +24,8 @@ int tool_token(int argc, char **argv);
 int tool_usage(int argc, char **argv);
 int tool_version(int argc, char **argv);
 
-extern const char account_usage[], backup_usage[], restore_usage[], env_usage[], key_usage[], node_usage[], package_usage[], setup_usage[], state_usage[], status_usage[], token_usage[], usage_usage[], version_usage[];
-extern const struct option account_options[], backup_options[], restore_options[], env_options[], key_options[], node_options[], package_options[], setup_options[], state_options[], status_options[], token_options[], usage_options[], version_options[];
+extern const char account_usage[], backup_usage[], restore_usage[], env_usage[], key_usage[], node_usage[], package_usage[], service_usage[], setup_usage[], state_usage[], status_usage[], token_usage[], usage_usage[], version_usage[];
+extern const struct option account_options[], backup_options[], restore_options[], env_options[], key_options[], node_options[], package_options[], service_options[], setup_options[], state_options[], status_options[], token_options[], usage_options[], version_options[];
 
 extern const char alert_usage[], datacenter_usage[], log_usage[], network_usage[];
 extern const struct option alert_options[], datacenter_options[], log_options[], network_options[];

@@ -1,4 +1,5 @@
-#include "tool/service.h"
+/* `triton service`: what a deploy needs and the docker command lacks. */
+#include "tool/commands.h"
 
 #include "base/clock.h"
 #include "codec/json_format.h"
@@ -20,23 +21,22 @@
 
 struct service_command {
 	struct admin admin;
-	const char *image, *timeout;
+	const char *image;
 	bool interactive, tty;
 };
 
 const char service_usage[] =
 	"usage: triton service list [NAME]\n"
 	"       triton service run SERVICE [--image IMAGE] [-it] [-- COMMAND...]\n"
-	"       triton service wait NAME [--timeout SPAN]\n"
+	"       triton service wait NAME\n"
 	"\n"
 	"NAME is a service or a stack. `list` shows how each stands, and when jobs run.\n"
 	"\n"
 	"`run` runs one container with the service's environment, secrets, networks and volumes.\n"
 	"It needs the docker command, and exits with the container's status.\n"
 	"\n"
-	"`wait` returns when a deploy has come to its end. It exits with 1 after a rollback, a "
-	"paused\n"
-	"update or a failed job, and if a task keeps failing.\n";
+	"`wait` returns when a deploy has come to its end. It exits with 1 after a rollback,\n"
+	"a paused update or a failed job, and if a task keeps failing.\n";
 
 const struct option service_options[] = {
 	OPTION_VALUE(service_command, image, "image", 0, "IMAGE",
@@ -44,8 +44,6 @@ const struct option service_options[] = {
 	OPTION_SWITCH(service_command, interactive, "interactive", 'i',
 	              "run: pass the standard input on"),
 	OPTION_SWITCH(service_command, tty, "tty", 't', "run: give the command a terminal"),
-	OPTION_VALUE(service_command, timeout, "timeout", 0, "SPAN",
-	             "wait: fail after so long, such as 10m (default: never)"),
 	ADMIN_TARGET_OPTIONS(service_command),
 	OPTION_SWITCH(service_command, admin.json, "json", 0, "list, wait: print JSON"),
 	OPTION_END,
@@ -124,34 +122,29 @@ static const struct service_progress *report(struct admin *c, struct arena *a, c
 	return busy ?: failed;
 }
 
-static int await(struct admin *c, const char *name, int64_t timeout_ns, struct err *e)
+static int await(struct admin *c, const char *name, struct err *e)
 {
 	struct str path = admin_path(c, SERVICES "?name=", name, "");
-	int64_t began_ms = clock_mono_ms(), answered_ms = 0;
+	int64_t retry_until_ms = 0;
 	struct pairs said = { 0 };
 
 	for (;; clock_sleep_ms(POLL_MS)) {
-		bool late = timeout_ns && clock_mono_ms() - began_ms >= timeout_ns / NS_PER_MS;
 		auto_arena a = ARENA_INIT;
 		const struct service_progress *p;
 		struct shown now;
 
 		if (fetch(c, &a, path, &now, e)) {
-			if (late || e->code == EIO || !answered_ms ||
-			    clock_mono_ms() > answered_ms + OUTAGE_MS)
+			if (e->code == EIO || clock_mono_ms() > retry_until_ms)
 				return -1;
 			http_client_release(&c->http);
 			continue;
 		}
-		answered_ms = clock_mono_ms();
+		retry_until_ms = clock_mono_ms() + OUTAGE_MS;
 		p = report(c, &a, name, &now, &said);
-		if (p && !p->settled && !late)
+		if (p && !p->settled)
 			continue;
 		if (c->json)
 			admin_puts(now.json);
-		if (p && !p->settled)
-			return err_set(e, ETIMEDOUT, "the time is up; %.*s",
-			               STR_ARG(line_of(&a, p)));
 		return p ? err_set(e, EIO, "see `docker service logs %.*s`; %.*s",
 		                   STR_ARG(table_clean(&a, p->name)), STR_ARG(line_of(&a, p)))
 		         : 0;
@@ -172,22 +165,20 @@ static void interrupt(int sig)
 static int docker_start(struct admin *c, struct str id, bool interactive, struct err *e)
 {
 	struct arena *a = &c->arena;
-	struct profile p = { .dir = STR(""),
-		             .docker_host =
-		                     arena_printf(a, "unix://%.*s", STR_ARG(c->http.unix_path)) };
+	const char *const *argv = ARGV("docker", "start", interactive ? "-ai" : "-a", id.p);
+	struct profile p = { 0 };
 	int status;
 
 	if (c->as && profile_load(a, c->as, &p, e))
 		return -1;
+	if (!c->as)
+		p.docker_host = arena_printf(a, "unix://%.*s", STR_ARG(c->http.unix_path));
 	unsetenv("DOCKER_CONTEXT");
 	unsetenv("DOCKER_TLS");
 	setenv("DOCKER_HOST", arena_cstr(a, p.docker_host), 1);
 	setenv("DOCKER_CERT_PATH", arena_cstr(a, p.dir), 1);
 	setenv("DOCKER_TLS_VERIFY", c->as ? "1" : "", 1);
-	docker = subprocess_start(
-		&(struct subprocess){
-			.argv = ARGV("docker", "start", interactive ? "-ai" : "-a", id.p) },
-		e);
+	docker = subprocess_start(&(struct subprocess){ .argv = argv }, e);
 	if (docker < 0)
 		return err_wrap(e, "this needs the docker command");
 	signal(SIGINT, interrupt);
@@ -254,8 +245,7 @@ static int run(struct service_command *o, int words, char **word, struct err *e)
 }
 
 /* Returns what is wrong with the command line, or NULL. */
-static const char *misuse(const struct service_command *o, int words, struct str verb,
-                          int64_t *timeout_ns)
+static const char *misuse(const struct service_command *o, int words, struct str verb)
 {
 	bool runs = str_is(verb, "run"), waits = str_is(verb, "wait");
 
@@ -267,16 +257,12 @@ static const char *misuse(const struct service_command *o, int words, struct str
 		return "it takes one name";
 	if (runs ? o->admin.json : o->image || o->interactive || o->tty)
 		return "--image, -i and -t go with run, and --json with the others";
-	if (o->timeout &&
-	    (!waits || !clock_parse_span(str_of(o->timeout), timeout_ns) || *timeout_ns <= 0))
-		return "--timeout goes with wait, and takes a span such as 10m";
 	return NULL;
 }
 
 int tool_service(int argc, char **argv)
 {
 	struct service_command o = { .admin = ADMIN_INIT };
-	int64_t timeout_ns = 0;
 	struct err e = { 0 };
 	const char *wrong;
 	int words, rc;
@@ -288,14 +274,14 @@ int tool_service(int argc, char **argv)
 			o.tty = true;
 		}
 	words = options_parse(service_options, "service", argc, argv, &o, &e);
-	wrong = words < 0 ? e.msg : misuse(&o, words, str_of(words ? argv[1] : ""), &timeout_ns);
+	wrong = words < 0 ? e.msg : misuse(&o, words, str_of(words ? argv[1] : ""));
 	if (wrong) {
 		fprintf(stderr, "triton service: %s%s\n", wrong,
 		        words < 0 ? "" : "; `triton help service` shows how");
 		return 2;
 	}
 	rc = strcmp(argv[1], "run") == 0    ? run(&o, words - 1, argv + 2, &e)
-	     : strcmp(argv[1], "wait") == 0 ? await(&o.admin, argv[2], timeout_ns, &e)
+	     : strcmp(argv[1], "wait") == 0 ? await(&o.admin, argv[2], &e)
 	                                    : list(&o.admin, words > 1 ? argv[2] : "", &e);
 	return admin_finish(&o.admin, "service", rc < 0, &e) ?: rc;
 }

@@ -27,21 +27,23 @@ test_run_has_what_the_service_has_but_none_of_its_traffic() {
 	local pid
 	jobs_begin
 	echo sesame | ann secret create word -
-	create --name app --secret word --network name=net,alias=www -e 'SLOT={{.Task.Slot}}' \
+	echo '{{.Service.Name}}.{{.Task.Slot}}' | ann config create --template-driver golang who -
+	create --name app --secret word --config who --publish mode=host,target=80,published=8490 \
+		--network name=net,alias=www -e 'SLOT={{.Task.Slot}}' \
 		--constraint node.hostname==n2 --mount 'src=data-{{.Task.Slot}},dst=/data' \
 		--container-label triton.cns.services=shop --update-monitor 100ms \
 		bb:1 sh -c 'echo rows >/data/index.html; exec httpd -f -h /data'
 	has "$(service wait app)" "app: running: 1 of 1 tasks run"
 	is "$(status_of service run app -- sh -c \
-		'echo $SLOT $(cat /run/secrets/word /data/index.html; wget -qO- www); echo oh >&2; exit 7')" 7
-	is "$(cat "$C/out")|$(cat "$C/err")" "1 sesame rows rows|oh"
+		'echo $SLOT $(cat /who /run/secrets/word /data/index.html; wget -qO- www); echo oh >&2; exit 7')" 7
+	is "$(cat "$C/out")|$(cat "$C/err")" "1 app.1 sesame rows rows|oh"
 	head -c 3000000 /dev/urandom >"$C/input"
 	service run app -i -- cat <"$C/input" | cmp - "$C/input"
 	has "$(at_home laptop script -qec "$TRITON service run --as ann app -it -- busybox tty" /dev/null)" /dev/pts/0
 	ann import --change 'ENV V=two' - bb:2 <"$C/busybox.tar"
 	is "$(service run app --image bb:2 -- sh -c 'echo $V')" two
 	is "$(status_of service run nothing -- true) $(cat "$C/err")" "1 triton service: service nothing not found"
-	is "$(status_of service run app --timeout 1s)" 2
+	is "$(status_of service run app --json)" 2
 	is "$(status_of at_home laptop env PATH=/none "$TRITON" service run --as ann app)" 1
 	has "$(cat "$C/err")" "needs the docker command"
 
@@ -75,7 +77,8 @@ test_wait_fails_with_a_job_or_a_task_that_fails() {
 	refused "again: failing: task" service wait again
 	refused "loop: failed: 0 of 1 tasks run: task: non-zero exit (6)" service wait loop
 	refused "once: failed" service wait once
-	refused "the time is up; nowhere: starting: 0 of 1 tasks run: " service wait nowhere --timeout 100ms
+	is "$(status_of at_home laptop timeout 3 "$TRITON" service wait --as ann nowhere)" 124
+	has "$(cat "$C/out")" "nowhere: starting: 0 of 1 tasks run: "
 	refused "no service or stack sho" service wait sho
 }
 

@@ -66,6 +66,25 @@ test_a_bucket_is_checked_and_a_directory_that_is_gone_is_an_error() {
 	has "$(refusal "${set[@]}" schedule s3://offsite/dc1)" "connection refused"
 }
 
+test_a_restored_data_center_has_the_schedule_and_can_end_it() {
+	[ "${TEST_LONG:-}" ] || skip "only with TEST_LONG"
+	schedule_begin
+	docker_at 1 run --rm -v data:/v bb:1 sh -c 'echo rows >/v/table'
+	schedule dest --key key
+	until_is 120 succeeded shown .state
+	schedule --off
+	place_create 4
+	link_down 4
+	mkdir "$C/4"
+	"$TRITON" restore dest --key key --data-dir "$C/4/data"
+	serve_start 4
+	AT=4
+	is "$(shown .dest)" "$PWD/dest"
+	timeout 120 "$TRITON" backup schedule --off --run-dir "$RUN/4"
+	admin restore --data dest --key key
+	is "$(docker_at 4 run --rm -v data:/v bb:1 cat /v/table) $(shown .enabled)" "rows false"
+}
+
 test_only_the_operator_account_gets_the_operators_socket() {
 	accounts_begin
 	account bob

@@ -2,6 +2,9 @@
 #include "api/problem/list.h"
 
 #include "api/drbd_volumes.h"
+#include "model/account.h"
+#include "model/backup_schedule.h"
+#include "model/service.h"
 #include "model/volume_snapshot.h"
 #include "model/volume_standby.h"
 
@@ -104,6 +107,20 @@ int find_failing_standbys(struct problem_search *s, struct err *e)
 	                    check_standby, e);
 }
 
+/* A schedule may have a longer interval than a day. */
+static bool next_backup_is_awaited(struct problem_search *s)
+{
+	struct services all = { 0 };
+
+	view_list(s->t, s->a, STR(KEY_SERVICE "/" OPERATOR_ACCOUNT "/"), service_fields,
+	          sizeof *all.v, &all, NULL);
+	for (const struct service *job = all.v; job < all.v + all.n; job++)
+		if (str_is(job->spec.name, BACKUP_JOB) && !job->run.error.n)
+			return !job_run_is_open(&job->run) ||
+			       s->now_ns - job->run.began.ns < BACKUP_OLD_NS;
+	return false;
+}
+
 int find_backup_problems(struct problem_search *s, struct err *e)
 {
 	const struct backup_status *b = &s->dc->backup;
@@ -115,12 +132,13 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 		p.text = STR("its data is not restored yet: run `triton restore --data`");
 	} else if (b->error.n) {
 		p.wait = WAIT_NONE;
-		p.text = arena_printf(s->a,
-		                      "the last one failed: %.*s; repeat `triton backup --data`",
-		                      STR_ARG(b->error));
-	} else if (b->last_good.ns && s->now_ns - b->last_good.ns > BACKUP_OLD_NS) {
 		p.text = arena_printf(
-			s->a, "none has succeeded for %lld hours; run `triton backup --data`",
+			s->a, "the last one failed: %.*s; take another with `triton backup`",
+			STR_ARG(b->error));
+	} else if (b->last_good.ns && s->now_ns - b->last_good.ns > BACKUP_OLD_NS &&
+	           !next_backup_is_awaited(s)) {
+		p.text = arena_printf(
+			s->a, "none has succeeded for %lld hours; see `triton backup schedule`",
 			(long long)((s->now_ns - b->last_good.ns) / NS_PER_HOUR));
 	}
 	if (p.text.n)

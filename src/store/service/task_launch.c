@@ -269,6 +269,7 @@ COMMAND(cmd_service_run)
 		return -1;
 	inner.placement = &placement;
 	create.name = arena_printf(c->a, "%.*s.run.%.*s", STR_ARG(s.spec.name), STR_ARG(t.id));
+	create.c.task.service = s.id;
 	create.c.secrets = template.container.secrets;
 	pairs_set(c->a, &create.c.config.labels, STR(LABEL_SERVICE_NAME), s.spec.name);
 	if (command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, result,

@@ -11,9 +11,9 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define PRIVATE  "/run" /* a tmpfs */
 #define KEY_FILE PRIVATE "/key"
@@ -54,15 +54,6 @@ static int repository_open(struct admin *c, const char *dest, struct restic *rep
 	               : -1;
 }
 
-static void give_up(int sig)
-{
-	static const char text[] =
-		"the destination does not answer; check its address and the firewalls\n";
-
-	(void)sig;
-	_exit(write(STDOUT_FILENO, text, sizeof text - 1) < 0 ? 2 : 1);
-}
-
 /* Prints one line, and nothing else. Each repository has a file `config` of its own. */
 static int check(struct admin *c, const char *dest, bool create)
 {
@@ -71,8 +62,6 @@ static int check(struct admin *c, const char *dest, bool create)
 	struct restic repo;
 	int rc;
 
-	signal(SIGALRM, give_up);
-	alarm(BACKUP_CHECK_S);
 	if (!freopen("/dev/null", "w", stderr))
 		return 1;
 	rc = repository_open(c, dest, &repo, &e);

@@ -1,7 +1,6 @@
 /* `triton backup schedule` (model/backup_schedule.h). */
 #include "tool/backup/backup.h"
 
-#include "base/clock.h"
 #include "codec/hex.h"
 #include "codec/json.h"
 #include "model/backup_schedule.h"
@@ -83,8 +82,6 @@ static int set(struct backup_command *c, const char *dest, int64_t keep, struct 
 /* Returns what is wrong with the command line, or NULL. */
 static const char *misuse(const struct backup_command *c, int words, int64_t *keep)
 {
-	int64_t every_ns;
-
 	if (words > 1 || c->dest || c->name || c->full || c->volumes)
 		return "schedule takes DEST, and of the flags --key, --every and --keep";
 	if (words ? c->off : c->key || c->every || c->keep)
@@ -93,8 +90,6 @@ static const char *misuse(const struct backup_command *c, int words, int64_t *ke
 		return "--key FILE is missing";
 	if (c->keep && (!str_to_i64(str_of(c->keep), keep) || *keep < 1))
 		return "--keep takes a number from 1 on";
-	if (c->every && !clock_parse_span(str_of(c->every), &every_ns))
-		return "--every takes an interval, such as 24h";
 	return NULL;
 }
 
