@@ -34,22 +34,26 @@ static int each_node(struct problem_search *s, node_check *check)
 
 static void check_down(struct arena *a, const struct node_status *n, struct problem *p)
 {
+	struct str why = n->problem;
+
 	if (str_is(n->state, "up"))
 		return;
+	if (str_starts(why, n->id)) /* "ID: connect to ..." */
+		why = str_drop(why, n->id.n + 2);
 	if (n->planned.n) {
 		p->wait = WAIT_LONG;
 		p->text = arena_printf(a, "it is %.*s; start it, or run `triton node remove %.*s`",
 		                       STR_ARG(n->planned), STR_ARG(n->name));
 	} else if (str_is(n->state, "lost")) {
 		p->level = PROBLEM_CRITICAL;
-		p->text = arena_printf(
-			a,
-			"%.*s%sit is lost; bring it back, or run `triton node remove "
-			"%.*s` if it is gone for good",
-			STR_ARG(n->problem), n->problem.n ? "; " : "", STR_ARG(n->name));
+		p->text =
+			arena_printf(a,
+		                     "%.*s%sit is lost; bring it back, or run `triton node remove "
+		                     "%.*s` if it is gone for good",
+		                     STR_ARG(why), why.n ? "; " : "", STR_ARG(n->name));
 	} else {
 		p->text = arena_printf(a, "%.*s; check its network, and `triton log` on that node",
-		                       STR_ARG(n->problem));
+		                       STR_ARG(why));
 	}
 }
 NODE_FINDER(find_nodes_down, check_down)
