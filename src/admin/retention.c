@@ -2,30 +2,21 @@
 
 #include "admin/admin.h"
 #include "api/object/blobs.h"
-#include "api/service/kept_logs.h"
 #include "base/size.h"
 #include "base/version.h"
-
-static int show(struct req *r, struct err *e)
-{
-	struct log_retention out = { .size = KEPT_LOG_SIZE_DEFAULT, .days = KEPT_LOG_DAYS };
-	struct kept_log log = { 0 };
-	struct log_segment oldest;
-	int found = storage_get(OBJECTS_OF(r), key_make(&r->arena, KEY_KEPT_LOG, who(r)->login),
-	                        kept_log_fields, &log, e);
-
-	if (found < 0 || log_segment_find(OBJECTS_OF(r), who(r)->login, 0, false, &oldest, e) < 0)
-		return -1;
-	if (found)
-		out.size = log.size;
-	out.used = log.bytes;
-	out.since = oldest.began;
-	return reply(r, 200, log_retention_fields, &out, e);
-}
+#include "model/kept_log.h"
 
 int admin_retention_show(struct req *r, struct err *e)
 {
-	return admin_choose_account(r, e) ?: show(r, e);
+	struct kept_log log = { 0 };
+	int found = admin_choose_account(r, e)
+	                    ?: storage_get(OBJECTS_OF(r),
+	                                   key_make(&r->arena, KEY_KEPT_LOG, who(r)->login),
+	                                   kept_log_fields, &log, e);
+
+	if (!found)
+		log.size = KEPT_LOG_SIZE_DEFAULT;
+	return found < 0 ? -1 : reply(r, 200, kept_log_fields, &log, e);
 }
 
 int admin_retention_set(struct req *r, struct err *e)
@@ -36,5 +27,5 @@ int admin_retention_set(struct req *r, struct err *e)
 	    records_need(r, RECORDS_KEPT_LOGS, "keeping logs", e) ||
 	    api_command(r, CMD_LOG_RETENTION, kept_log_fields, &in, NULL, NULL, e))
 		return -1;
-	return show(r, e);
+	return admin_retention_show(r, e);
 }

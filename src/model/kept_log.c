@@ -7,17 +7,9 @@
 
 const struct field kept_log_fields[] = {
 	FIELD(1, kept_log, size, "size", 0),
-	FIELD(2, kept_log, bytes, "bytes", 0),
+	FIELD(2, kept_log, bytes, "used", 0),
 	FIELD(3, kept_log, end, "written", 0),
 	FIELD_KEEP_UNKNOWN(kept_log, unknown),
-	FIELD_END,
-};
-
-const struct field log_retention_fields[] = {
-	FIELD(0, log_retention, days, "days", 0),
-	FIELD(0, log_retention, size, "size", 0),
-	FIELD(0, log_retention, used, "used", 0),
-	FIELD(0, log_retention, since, "since", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -92,6 +84,7 @@ const struct field log_keep_fields[] = {
 	FIELD(7, log_keep, holders, "holders", 0),
 	FIELD(8, log_keep, sealed, "sealed", 0),
 	FIELD(9, log_keep, drop, "drop", 0),
+	FIELD(10, log_keep, crowded, "crowded", 0),
 	FIELD_END,
 };
 

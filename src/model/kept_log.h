@@ -87,7 +87,7 @@ struct log_progress {
 	struct task_cursor cursor;
 };
 
-/* CMD_LOG_KEEP. With only an account, it says that this one's logs are collected from now on. */
+/* CMD_LOG_KEEP. Each also drops what has expired. The first says that logs are collected. */
 struct log_keep {
 	struct str account;
 	struct {
@@ -99,16 +99,11 @@ struct log_keep {
 	struct str blob;
 	struct strs holders;
 	int64_t sealed;   /* as in struct object_change */
-	struct strs drop; /* keys of segments */
+	struct strs drop; /* keys of segments whose blobs are lost */
+	bool crowded;     /* the disks are nearly full, so a quarter goes */
 };
 
-/* What /triton/v1/retention shows. */
-struct log_retention {
-	int64_t days, size, used;
-	struct field_time since;
-};
-
-extern const struct field kept_log_fields[], log_retention_fields[], log_segment_fields[],
-	task_cursor_fields[], logs_from_call_fields[], log_keep_fields[];
+extern const struct field kept_log_fields[], log_segment_fields[], task_cursor_fields[],
+	logs_from_call_fields[], log_keep_fields[];
 
 #endif

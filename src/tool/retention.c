@@ -1,6 +1,5 @@
 #include "tool/retention.h"
 
-#include "base/clock.h"
 #include "codec/json.h"
 #include "model/kept_log.h"
 #include "tool/admin.h"
@@ -20,46 +19,31 @@ const struct option retention_options[] = {
 	OPTION_END,
 };
 
-static int call(struct admin *c, const char *method, const char *size, struct err *e)
+/* With a size, it sets that first. */
+static int show(struct admin *c, char **size, struct err *e)
 {
-	struct str target = admin_path(c, "/triton/v1/retention?account=", c->owner, ""), body;
-	struct table t = table_make(&c->arena, "DAYS|SIZE|USED|OLDEST");
-	struct log_retention is = { 0 };
+	struct str target =
+		admin_path(c, "/triton/v1/retention?account=", c->owner, *size ? "&size=" : "");
+	struct kept_log is = { 0 };
+	struct str body;
 
-	if (size)
-		target = admin_path(c, arena_printf(&c->arena, "%s&size=", target.p).p, size, "");
-	if (admin_call(c, method, target, STR_NONE, &body, e) ||
-	    json_decode(&c->arena, body, log_retention_fields, &is, e))
+	if (admin_call(c, *size ? "PUT" : "GET", admin_path(c, target.p, *size, ""), STR_NONE,
+	               &body, e) ||
+	    json_decode(&c->arena, body, kept_log_fields, &is, e))
 		return -1;
-	table_cellf(&t, "%lld", (long long)is.days);
-	table_cell(&t, table_size(&c->arena, is.size));
-	table_cell(&t, table_size(&c->arena, is.used));
-	table_cell(&t, is.since.ns ? table_span(&c->arena,
-	                                        (clock_wall_ns() - is.since.ns) / NS_PER_SECOND)
-	                           : STR_NONE);
 	if (c->json)
 		admin_puts(body);
 	else
-		table_print(&t, stdout);
+		printf("Logs are kept for %d days, and use %s of %s.\n", KEPT_LOG_DAYS,
+		       table_size(&c->arena, is.bytes).p, table_size(&c->arena, is.size).p);
 	return 0;
-}
-
-static int show(struct admin *c, char **word, struct err *e)
-{
-	(void)word;
-	return call(c, "GET", NULL, e);
-}
-
-static int set(struct admin *c, char **word, struct err *e)
-{
-	return call(c, "PUT", word[0], e);
 }
 
 int tool_retention(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "show", 0, show, 0 },
-		{ "set", 1, set, 0 },
+		{ "set", 1, show, 0 },
 		{ 0 },
 	};
 

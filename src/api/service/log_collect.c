@@ -101,13 +101,11 @@ static int holders_open(struct blob_writer *w, struct blob_label *label, struct 
 static struct str base_read(struct objects o, struct log_keep *q)
 {
 	auto_reader *reader = NULL;
-	struct kept_log log = { 0 };
 	struct log_segment s;
 	struct err ignored;
 	char *bytes;
 
-	storage_get(o, key_make(o.a, KEY_KEPT_LOG, q->account), kept_log_fields, &log, &ignored);
-	if (!log.end || log_segment_find(o, q->account, log.end - 1, false, &s, &ignored) <= 0 ||
+	if (log_segment_find(o, q->account, INT64_MAX, true, &s, &ignored) <= 0 ||
 	    s.end - s.start >= OPEN_BYTES || agreed_now_ns() - s.began.ns >= OPEN_NS)
 		return STR_NONE;
 	reader = log_segment_open(o, STR_NONE, &s, s.start, s.end, &ignored);
@@ -293,25 +291,6 @@ static int collect(struct round *c, const char *kind, struct err *e)
 
 /* --- expiry --- */
 
-static bool is_obsolete(struct view_txn *t, struct arena *a, struct str login,
-                        const struct log_segment *s)
-{
-	bool readable = false;
-
-	for (size_t i = 0; i < s->services.n && !readable; i++)
-		readable = view_count(t, service_key(a, login, s->services.v[i]));
-	return !readable || agreed_known_ns() - s->written.ns > KEPT_LOG_DAYS * NS_PER_DAY;
-}
-
-static bool is_lost(struct view_txn *t, struct arena *a, const struct holders *all,
-                    const struct log_segment *s)
-{
-	struct blob b = { 0 };
-
-	return view_get(t, a, blob_key(a, s->blob), blob_fields, &b, NULL) == 1 &&
-	       placement_judge(all, &b.copies).health == BLOB_LOST;
-}
-
 /* Returns whether so few disks have room left that uploads are about to fail. */
 static bool is_crowded(const struct storage_view *s, int64_t headroom)
 {
@@ -323,40 +302,29 @@ static bool is_crowded(const struct storage_view *s, int64_t headroom)
 	       roomy < placement_possible(&s->holders, OBJECT_COPIES_DEFAULT);
 }
 
-/* One manager drops what is too old, of removed services, lost, or in the way of objects. */
-static int expire(struct round *c, const struct kept_log *log, struct err *e)
+/* One manager has the leader drop what has expired, is in the way of objects, or is lost. */
+static int expire(struct round *c, struct err *e)
 {
 	struct log_keep q = { .account = c->batch.account };
+	struct log_segment s = { 0 };
 	struct storage_health health;
 	struct storage_view storage;
 	auto_view t = { 0 };
-	struct view_scan scan;
-	struct str key, val;
-	int64_t excess;
+	struct blob b;
 
-	if (api_view(c->r, &t, e) || storage_view_read(&t, c->o.a, &storage, e))
+	if (api_view(c->r, &t, e) || storage_view_read(&t, c->o.a, &storage, e) ||
+	    storage_health_read(&t, &health, e))
 		return -1;
 	if (!holder_is_first_up(&storage.holders, c->o.api->node_id))
 		return 0;
-	excess = is_crowded(&storage, headroom_of(&t, c->o.a)) ? log->bytes / 4 : 0;
-	if (storage_health_read(&t, &health, e) ||
-	    view_scan(&t, &scan, key_prefix(c->o.a, KEY_LOG_SEGMENT, q.account), e))
-		return -1;
-	while (q.drop.n < LOG_DROPS_MAX && view_next(&scan, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct log_segment s = { 0 };
-
-		rec_decode(&a, val, log_segment_fields, &s, NULL);
-		if (excess > 0 || !log->size || is_obsolete(&t, &a, q.account, &s) ||
-		    (health.lost && is_lost(&t, &a, &storage.holders, &s)))
-			strs_add(c->o.a, &q.drop, arena_str(c->o.a, key));
-		else if (!health.lost)
-			break;
-		excess -= s.end - s.start;
-	}
-	view_scan_end(&scan);
+	q.crowded = is_crowded(&storage, headroom_of(&t, c->o.a));
 	view_end(&t);
-	return q.drop.n || log->bytes > log->size + 2 * BATCH_BYTES ? commit(c->o, &q, e) : 0;
+	while (health.lost && q.drop.n < LOG_DROPS_MAX &&
+	       log_segment_find(c->o, q.account, s.end, false, &s, e) > 0)
+		if (blob_get(c->o, s.blob, &b, e) == 0 &&
+		    placement_judge(&storage.holders, &b.copies).health == BLOB_LOST)
+			strs_add(c->o.a, &q.drop, log_segment_key(c->o.a, q.account, s.end));
+	return commit(c->o, &q, e);
 }
 
 /* --- when --- */
@@ -369,7 +337,7 @@ static int round_run(struct round *c, bool full, struct err *e)
 
 	if (found <= 0)
 		return found ?: commit(c->o, &c->batch, e);
-	if (full && expire(c, &log, e))
+	if (full && log.bytes && expire(c, e))
 		return -1;
 	if (!log.size)
 		return 0;

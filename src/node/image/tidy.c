@@ -3,7 +3,6 @@
  */
 #include "node/image/tidy.h"
 
-#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/version.h"
@@ -16,17 +15,16 @@
 
 #include <sys/statvfs.h>
 
-#define BEGIN_PART  6 /* of the disk is free: just before `triton status` warns */
-#define GOAL_PART   5
-#define REST_MS     5000 /* for the files to go; it doubles while the rounds free nothing */
-#define REST_MAX_MS 30000
+#define BEGIN_PART 6 /* of the disk is free: just before `triton status` warns */
+#define GOAL_PART  5
+#define REST_MS    5000 /* after a round, for its files to go */
 
 static struct {
 	struct arena arena;
 	struct strs accounts; /* empty between rounds */
 	size_t next;
 	struct tidy ask;
-	int64_t count, rest_ms, rested_ms;
+	int64_t count, rested_ms;
 } self;
 
 static int64_t bytes_lacking(const struct node_role *n)
@@ -73,9 +71,7 @@ static void round_end(struct node_role *n)
 		log_info("the disk is short of space, so the node has deleted what it can do "
 		         "without",
 		         L("what", what[self.ask.stage]), L("count", self.count));
-	self.rest_ms =
-		self.count || !self.rest_ms ? REST_MS : backoff(self.rest_ms, 1, REST_MAX_MS);
-	self.rested_ms = clock_mono_ms() + self.rest_ms;
+	self.rested_ms = clock_mono_ms() + REST_MS;
 	self.accounts = (struct strs){ 0 };
 	arena_release(&self.arena);
 	files_delete(n);
@@ -134,8 +130,6 @@ void tidy_sweep(struct node_role *n, struct view_txn *t)
 	struct view_scan scan;
 	struct str key, val;
 
-	if (!bytes)
-		self.rest_ms = self.rested_ms = 0;
 	if (!bytes || self.accounts.n || clock_mono_ms() < self.rested_ms ||
 	    view_cluster(t, &a, &dc, NULL) != 1 || dc.records < RECORDS_TIDY ||
 	    view_scan(t, &scan, STR(KEY_ACCOUNT "/"), NULL))

@@ -34,18 +34,35 @@ static int segment_drop(struct command_env *c, struct kept_log *log, struct str 
 	return blob_release(&uncharged, s->blob, e) || txn_del(c->t, key, e) ? -1 : 1;
 }
 
-/* Drops the oldest segments until the rest fits, but the newest only if nothing is to be kept. */
-static int trim_and_save(struct command_env *c, struct str login, struct kept_log *log,
-                         struct err *e)
+static bool is_obsolete(struct command_env *c, struct str login, const struct log_segment *s)
 {
-	struct strs keys = { 0 };
+	bool readable = false;
 
-	if (log->bytes > log->size &&
-	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_LOG_SEGMENT, login), LOG_DROPS_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i + (log->size > 0) < keys.n && log->bytes > log->size; i++)
-		if (segment_drop(c, log, keys.v[i], &(struct log_segment){ 0 }, e) < 0)
+	for (size_t i = 0; i < s->services.n && !readable; i++)
+		readable = txn_has(c->t, service_key(c->a, login, s->services.v[i]));
+	return !readable || c->now_ns - s->written.ns > KEPT_LOG_DAYS * NS_PER_DAY;
+}
+
+/* Drops segments from the front while they are obsolete, or more than `size` bytes are kept. The
+ * newest may exceed any size but 0. */
+static int trim_and_save(struct command_env *c, struct str login, struct kept_log *log,
+                         int64_t size, struct err *e)
+{
+	struct str prefix = key_prefix(c->a, KEY_LOG_SEGMENT, login);
+	struct strs first;
+
+	for (int i = 0; i < LOG_DROPS_MAX && log->bytes; i++) {
+		struct log_segment s = { 0 };
+
+		if (txn_keys(c->t, c->a, prefix, 1, &first, e) ||
+		    (first.n && txn_get(c->t, c->a, first.v[0], log_segment_fields, &s, e) < 0))
 			return -1;
+		if (!first.n || (!is_obsolete(c, login, &s) &&
+		                 (log->bytes <= size || (size && s.end == log->end))))
+			break;
+		if (segment_drop(c, log, first.v[0], &(struct log_segment){ 0 }, e) < 0)
+			return -1;
+	}
 	return txn_put(c->t, key_make(c->a, KEY_KEPT_LOG, login), kept_log_fields, log, e);
 }
 
@@ -129,7 +146,7 @@ COMMAND(cmd_log_keep)
 		if (str_starts(q->drop.v[i], prefix) &&
 		    segment_drop(c, &log, q->drop.v[i], &(struct log_segment){ 0 }, e) < 0)
 			return -1;
-	return trim_and_save(c, q->account, &log, e);
+	return trim_and_save(c, q->account, &log, q->crowded ? log.bytes / 4 * 3 : log.size, e);
 }
 
 COMMAND(cmd_log_retention)
@@ -146,7 +163,7 @@ COMMAND(cmd_log_retention)
 		return err_set(e, EPERM, "only an operator can keep more than %d GiB of logs",
 		               (int)(KEPT_LOG_SIZE_MAX >> 30));
 	log.size = size;
-	return trim_and_save(c, c->account, &log, e);
+	return trim_and_save(c, c->account, &log, size, e);
 }
 
 static int64_t number_at(struct command_env *c, struct str key, int64_t otherwise)
@@ -193,8 +210,7 @@ int kept_log_forget_account(struct command_env *c, struct str login, struct err 
 	struct kept_log log;
 	int found = kept_load(c, login, &log, e);
 
-	log.size = 0;
-	if (found <= 0 || trim_and_save(c, login, &log, e))
+	if (found <= 0 || trim_and_save(c, login, &log, 0, e))
 		return found ? -1 : 0;
 	return log.bytes ? 1 : txn_del(c->t, key_make(c->a, KEY_KEPT_LOG, login), e);
 }

@@ -44,11 +44,11 @@ function useLog({ Id, Config, State }) {
   return log;
 }
 
-/** @param {Line} line */
-function row({ id, time, text, stderr }) {
+/** @param {Line & {task?: string}} line */
+export function row({ id, time, text, stderr, task }) {
   const at = Date.parse(time);
   return html`<div key=${id} class=${stderr ? 'stderr' : ''}>
-    <time>${at > 0 && clock.format(at)}</time><span>${text}</span></div>`;
+    <time>${at > 0 && clock.format(at)}${task && ` ${task}`}</time><span>${text}</span></div>`;
 }
 
 /** @param {Instance} instance */

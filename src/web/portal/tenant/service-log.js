@@ -1,6 +1,7 @@
 // A service's log: its newest lines, or a search through all that is kept.
 import { DOCKER, chunks, request, segment } from '../api.js';
 import { logReader } from '../instance/log-reader.js';
+import { row } from '../instance/log.js';
 import { html, useEffect, useLayoutEffect, useRef, useState } from '../lib.js';
 import { number, sh, shortId } from '../text.js';
 import { card, command, loaded, muted } from '../ui.js';
@@ -10,7 +11,6 @@ const TAIL = 100; // of each task
 /** @type {Record<string, number>} */
 const HOURS = { 'last hour': 1, 'last 24 hours': 24, 'last 7 days': 168 };
 const DETAILS = /^\S*task\.id=(?:\w+\.\d+\.)?(\w+) /;
-const clock = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' }); // ISO
 
 /**
  * @typedef {import('../instance/log-reader.js').Line} Line
@@ -39,10 +39,9 @@ async function find(s, { match, hours }, signal) {
 }
 
 /** @param {Line} line */
-function row({ id, time, text, stderr }) {
-  const at = Date.parse(time), [details = '', task = ''] = DETAILS.exec(text) ?? [];
-  return html`<div key=${id} class=${stderr ? 'stderr' : ''}>
-    <time>${at > 0 && clock.format(at)} ${shortId(task)}</time><span>${text.slice(details.length)}</span></div>`;
+function taskRow(line) {
+  const [details = '', task = ''] = DETAILS.exec(line.text) ?? [];
+  return row({ ...line, task: shortId(task), text: line.text.slice(details.length) });
 }
 
 /** @param {Found} found @param {string} match */
@@ -75,7 +74,7 @@ export function ServiceLog({ service }) {
   return [
     card('Log', loaded(found, (data) => html`<div class="toolbar">${muted(summary(data, search.match))}</div>
       ${data.count > 0 &&
-        html`<div class="screen log" role="log" tabindex="0" ref=${screen}>${data.lines.map(row)}</div>`}`),
+        html`<div class="screen log" role="log" tabindex="0" ref=${screen}>${data.lines.map(taskRow)}</div>`}`),
     html`<form class="actions" role="search" onSubmit=${submit}>
       <input type="search" name="match" maxlength="64" placeholder="Text to find" aria-label="Text to find" />
       <select name="period" aria-label="Period">

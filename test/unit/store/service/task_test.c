@@ -284,6 +284,13 @@ TEST(two_collectors_keep_no_line_twice_and_lose_none)
 	REQUIRE_OK(RUN(&f, CMD_LOG_RETENTION, kept_log, { .size = 150 }), f.e);
 	CHECK(fixture_has(&f, log_segment_key(&f.a, f.account, 300)));
 	CHECK_INT(fixture_count(&f, KEY_BLOB "/"), 1);
+
+	f.operator_ = true;
+	for (int day = 1; day <= 8; day++) {
+		f.now_ns += NS_PER_DAY - NS_PER_MINUTE;
+		REQUIRE_OK(RUN(&f, CMD_LOG_KEEP, log_keep, { .account = f.account }), f.e);
+		CHECK_INT(fixture_count(&f, KEY_BLOB "/"), day <= 7);
+	}
 	fixture_close(&f);
 }
 
