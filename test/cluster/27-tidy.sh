@@ -61,7 +61,8 @@ test_logs_leave_room_for_objects_and_are_kept_when_there_is_some() {
 	operator node drain n1
 	operator node drain n2
 	fallocate -l $(($(stat -f -c '%a * %S' "$C/3/data") - (5 << 30))) "$C/3/data/ballast"
-	ann service create -q --no-resolve-image --name talk --mode replicated-job bb:1 seq 10000
+	ann service create -d --no-resolve-image --name talk --mode replicated-job bb:1 busybox seq 10000
+	until_ok 20 says Complete ann service ps talk
 	collect_now
 	until_ok 20 grep -q 'are not kept.*too full' "$C/1/serve.err" "$C/2/serve.err"
 	is "$(ann service logs --raw talk | wc -l) $(operator retention show --account ann --json | jq .used)" "10000 0"

@@ -145,7 +145,9 @@ async function roleTags() {
 
 // A failed task's last lines are for those who may read logs.
 async function failedUpdate() {
-  docker('dev', 'service create -q --no-resolve-image --name failing --init --update-monitor 1s box sleep 999');
+  await setRules(READ);
+  docker('dev', 'service create -d --no-resolve-image --name failing --init --update-monitor 1s box sleep 999');
+  docker('firm', 'service scale failing=1'); // waits until it runs
   assert.throws(() => docker('firm', 'service update -q --no-resolve-image --entrypoint echo failing'), /update paused/);
   const message = async who => (await expect(200, who, 'GET /services/failing')).UpdateStatus.Message;
   assert.match(await message('reader'), /its last lines: sleep 999$/);
