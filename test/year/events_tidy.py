@@ -1,6 +1,7 @@
 """Nodes make room on their disks, and services spread to a node that is back."""
 from collections import Counter
 
+import alerts
 import checks
 import events
 from events import NotNow, event, pick, pick_node
@@ -26,6 +27,7 @@ def short_disk(world, rng):
     for node in nodes:
         run(f"docker run --rm --net none -e constraint:node=={node} localhost/unused:1 sleep 0")
     eventually(lambda: has_copies(image, len(nodes)))
+    alerts.allow()
     run("; ".join(f"fallocate -l 112G '{node.data}/ballast'" for node in nodes))
     eventually(lambda: has_copies(image, 2))
     run(f"docker run --rm --net none -e constraint:node=={pick(rng, nodes)} localhost/unused:1 sleep 0")
