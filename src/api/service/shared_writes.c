@@ -1,10 +1,10 @@
 #include "api/service/shared_writes.h"
 
-#include "codec/rec.h"
 #include "model/binds.h"
 #include "model/image.h"
 #include "model/keys.h"
 #include "model/share.h"
+#include "store/view_records.h"
 
 static const struct field only_mounts[] = {
 	FIELD_LIST(15, container, mounts, "mounts", 0, mount_point_fields, struct mount_point),
@@ -34,25 +34,19 @@ static bool writes_local_volume(const struct mount_point *m)
 static int is_written_elsewhere(struct view_txn *t, struct arena *a, const struct task *task,
                                 struct str volume, struct err *e)
 {
-	struct view_scan scan;
-	struct str key, val;
-	int rc = 0;
+	auto_records all = view_records(t, key_prefix(a, KEY_TASK, task->account), task_fields, e);
+	struct task other;
 
-	if (view_scan(t, &scan, key_prefix(a, KEY_TASK, task->account), e))
-		return -1;
-	while (!rc && view_next(&scan, &key, &val)) {
-		auto_arena one = ARENA_INIT;
+	while (RECORDS_NEXT(&all, &other)) {
 		struct mount_points mounts = { 0 };
-		struct task other = { 0 };
 
-		rc = rec_decode(&one, val, task_fields, &other, e);
-		if (!rc && !str_eq(other.node, task->node))
-			rc = mounts_read(t, &one, &other, &mounts, e);
-		for (size_t i = 0; !rc && i < mounts.n; i++)
-			rc = writes_local_volume(&mounts.v[i]) && str_eq(mounts.v[i].name, volume);
+		if (!str_eq(other.node, task->node) && mounts_read(t, &all.a, &other, &mounts, e))
+			return -1;
+		for (size_t i = 0; i < mounts.n; i++)
+			if (writes_local_volume(&mounts.v[i]) && str_eq(mounts.v[i].name, volume))
+				return 1;
 	}
-	view_scan_end(&scan);
-	return rc;
+	return all.failed ? -1 : 0;
 }
 
 int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *task,

@@ -1,0 +1,36 @@
+/* Walks the records below a prefix one at a time, for when view_list() would hold too many:
+ *
+ *     auto_records all = view_records(t, prefix, volume_fields, e);
+ *     struct volume v;
+ *
+ *     while (RECORDS_NEXT(&all, &v))
+ *             ...
+ *     return all.failed ? -1 : 0;
+ *
+ * A record, and whatever is allocated from `a`, lasts until the next one. The walk must end before
+ * its transaction does. */
+#ifndef STORE_VIEW_RECORDS_H
+#define STORE_VIEW_RECORDS_H
+
+#include "store/view.h"
+
+struct view_records {
+	struct arena a;
+	struct str key, val; /* of the current record */
+	bool failed;
+	/* private */
+	struct view_scan scan;
+	const struct field *fields;
+	struct err *e;
+};
+
+/* With `e` NULL, records that cannot be decoded are passed over. */
+struct view_records view_records(struct view_txn *t, struct str prefix, const struct field *f,
+                                 struct err *e);
+bool view_records_next(struct view_records *all, void *out, size_t size);
+void view_records_end(struct view_records *all); /* safe to call twice */
+
+#define RECORDS_NEXT(all, out) view_records_next(all, out, sizeof *(out))
+#define auto_records           __attribute__((cleanup(view_records_end))) struct view_records
+
+#endif
