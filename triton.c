@@ -20,6 +20,7 @@
 #include "serve/serve.h"
 #include "role/state.h"
 #include "role/watchdog.h"
+#include "tool/import/helper.h"
 #include "vm/vmm.h"
 #endif
 #include "tool/accesskey.h"
@@ -33,6 +34,7 @@
 #include "tool/fwrule.h"
 #include "tool/metrics.h"
 #include "tool/image.h"
+#include "tool/import/command.h"
 #include "tool/portal.h"
 #include "tool/recover.h"
 #include "tool/ssh.h"
@@ -80,6 +82,7 @@ static const struct applet applets[] = {
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
 	{ "portal",  tool_portal,  "sign in to the web portal", portal_usage, portal_options, false },
 	{ "sync",    tool_sync,    "copy local files to where your bind mounts find them", sync_usage, sync_options, false },
+	{ "import",  tool_import,  "move in from a Docker host or a Swarm", import_usage, import_options, false },
 	{ "bind",    tool_bind,    "list and remove the files behind your bind mounts", bind_usage, bind_options, false },
 	{ "service", tool_service, "run a command beside a service, and wait for a deploy", service_usage, service_options, false },
 	{ "volume",  tool_volume,  "move volumes between nodes, and take snapshots", volume_usage, volume_options, false },
@@ -127,6 +130,7 @@ static const struct applet applets[] = {
 	{ "init-login", boot_login, "the forced SSH command of the system image", NULL, NULL, true },
 	{ "vmm",     vmm_main,     "the first process of a VM's container", NULL, NULL, true },
 	{ "door-agent", door_agent_main, "the first process of the door's container", NULL, NULL, true },
+	{ "import-helper", import_helper_main, "copies files in the containers of an import", NULL, NULL, true },
 	{ "door-hook", acme_hook_main, "the hook of the door's ACME client", NULL, NULL, true },
 	{ "backup-agent", backup_agent_main, "the command of a scheduled backup's container", NULL, NULL, true },
 	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },

@@ -6,9 +6,9 @@ ZIG_VERSION  := 0.15.2
 
 # The linker drops the functions that no command reaches, with their references to other files.
 CLIENT_SRC := triton.c $(filter-out \
-	$(patsubst %,src/%.c,base/relro tool/recover tool/ssh tool/ssh_setup tool/storage_adopt), \
-	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* tool/* tool/backup/schedule tool/backup/status \
-	$(addprefix codec/,base64 csv field hex json* logline rec source text uuid) \
+	$(patsubst %,src/%.c,base/relro tool/import/helper tool/recover tool/ssh tool/ssh_setup tool/storage_adopt), \
+	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* tool/* tool/import/* tool/backup/schedule tool/backup/status \
+	$(addprefix codec/,base64 csv field hex json* logline rec source tar* text uuid) \
 	$(addprefix codec/crypto/,bearkey ca_bundle der httpsig keyfile pem privkey* \
 		pubkey rsa_pss seal sha256 sshwire x509*) \
 	$(addprefix http/,client conn dial parse resolve_host tls* url) \

@@ -163,6 +163,9 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 
 	if (str_starts(in.name, STR("/")))
 		in.name = str_drop(in.name, 1);
+	/* `triton import` passes on requests from another machine, which must not get an operator's rights. */
+	if (http_header(&r->head, "Triton-Unprivileged").n)
+		((struct principal *)r->principal)->operator_ = false;
 	q->account = who(r)->account;
 	if (api_view(r, &t, e) || default_network_apply(r, &t, q, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))
 		return -1;

@@ -214,7 +214,9 @@ static int by_name(const void *x, const void *y)
 
 int path_list(struct arena *a, int dir, const char *path, struct strs *out, struct err *e)
 {
-	auto_fd fd = path_open(dir, path, O_RDONLY | O_DIRECTORY, 0, e);
+	/* "." needs no openat2(2), which the old kernel of an import's source may lack. */
+	auto_fd own = strcmp(path, ".") ? -1 : openat(dir, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	auto_fd fd = own >= 0 ? fd_take(&own) : path_open(dir, path, O_RDONLY | O_DIRECTORY, 0, e);
 	DIR *d = fd < 0 ? NULL : fdopendir(fd);
 	int rc = 0;
 

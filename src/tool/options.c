@@ -70,6 +70,27 @@ int options_parse(const struct option *table, const char *command, int argc, cha
 	return words;
 }
 
+struct strs options_take_repeated(struct arena *a, const char *flag, int *argc, char **argv)
+{
+	struct strs values = { 0 };
+	bool in_flags = true;
+	int kept = 1;
+
+	for (int i = 1; i < *argc; i++) {
+		struct str name, value;
+		bool joined = str_cut(str_of(argv[i]), '=', &name, &value);
+
+		in_flags = in_flags && strcmp(argv[i], "--") != 0;
+		if (in_flags && str_is(name, flag) && (joined || i + 1 < *argc))
+			strs_add(a, &values, joined ? value : str_of(argv[++i]));
+		else
+			argv[kept++] = argv[i];
+	}
+	*argc = kept;
+	argv[kept] = NULL;
+	return values;
+}
+
 void options_print(const struct option *table, FILE *to)
 {
 	for (; table->name; table++) {

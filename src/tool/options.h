@@ -3,6 +3,7 @@
 #ifndef TOOL_OPTIONS_H
 #define TOOL_OPTIONS_H
 
+#include "base/arena.h"
 #include "base/err.h"
 
 #include <stdbool.h>
@@ -28,6 +29,9 @@ struct option {
  * of argv, from argv[1] on. Returns their number, or -1 (EINVAL) with a sentence that says what to look up: `command`
  * is the name for `triton help`. */
 int options_parse(const struct option *table, const char *command, int argc, char **argv, void *out, struct err *e);
+
+/* Takes every use of a flag out of argv, since options_parse() keeps one value only. */
+struct strs options_take_repeated(struct arena *a, const char *flag, int *argc, char **argv);
 
 /* "  --run-dir DIR   the instance..." for each flag. */
 void options_print(const struct option *table, FILE *to);

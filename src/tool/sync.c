@@ -52,28 +52,6 @@ const struct option sync_options[] = {
 	OPTION_END,
 };
 
-/* Takes every use of a flag out of argv, since options_parse() keeps one value only. */
-static struct strs take_repeated(struct arena *a, const char *flag, int *argc, char **argv)
-{
-	struct strs values = { 0 };
-	bool in_flags = true;
-	int kept = 1;
-
-	for (int i = 1; i < *argc; i++) {
-		struct str name, value;
-		bool joined = str_cut(str_of(argv[i]), '=', &name, &value);
-
-		in_flags = in_flags && strcmp(argv[i], "--") != 0;
-		if (in_flags && str_is(name, flag) && (joined || i + 1 < *argc))
-			strs_add(a, &values, joined ? value : str_of(argv[++i]));
-		else
-			argv[kept++] = argv[i];
-	}
-	*argc = kept;
-	argv[kept] = NULL;
-	return values;
-}
-
 static int read_patterns(struct arena *a, const char *path, struct strs *out, struct err *e)
 {
 	auto_fd fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -225,8 +203,8 @@ static int run(struct sync_command *c, char **paths, const struct strs *files,
 int tool_sync(int argc, char **argv)
 {
 	struct sync_command c = { 0 };
-	struct strs patterns = take_repeated(&c.admin.arena, "--exclude", &argc, argv);
-	struct strs files = take_repeated(&c.admin.arena, "--exclude-from", &argc, argv);
+	struct strs patterns = options_take_repeated(&c.admin.arena, "--exclude", &argc, argv);
+	struct strs files = options_take_repeated(&c.admin.arena, "--exclude-from", &argc, argv);
 	struct err e = { 0 };
 	int rc, words = options_parse(sync_options, "sync", argc, argv, &c, &e);
 

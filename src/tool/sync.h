@@ -12,6 +12,9 @@ extern const struct option sync_options[], bind_options[];
 
 #define SYNC_AS_HELP "the account (default: that of DOCKER_CERT_PATH, or the last one set up)"
 
+/* Sets c->as to the account that the docker command uses, where the files must go. */
+int sync_choose_account(struct admin *c, struct err *e);
+
 /* Opens the zeroed `stream`; does nothing if it is open. */
 int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struct err *e);
 void sync_disconnect(struct sync_stream *stream);

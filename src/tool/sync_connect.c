@@ -17,8 +17,7 @@ static bool same_file(const char *one, const char *other)
 	return !stat(one, &x) && !stat(other, &y) && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
-/* The files must go to the account that the docker command uses. */
-static int choose_account(struct admin *c, struct err *e)
+int sync_choose_account(struct admin *c, struct err *e)
 {
 	const char *certs = getenv("DOCKER_CERT_PATH");
 	struct strs logins = profile_list(&c->arena);
@@ -60,7 +59,7 @@ int sync_connect(struct admin *c, bool create, struct sync_stream *stream, struc
 
 	if (stream->write)
 		return 0;
-	if ((!c->as && choose_account(c, e)) || admin_open(c, "POST", target, STR_NONE, e))
+	if ((!c->as && sync_choose_account(c, e)) || admin_open(c, "POST", target, STR_NONE, e))
 		return -1;
 	conn = http_client_take(&c->http, &c->arena, &ahead);
 	if (!conn || ahead.n) {

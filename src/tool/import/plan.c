@@ -1,0 +1,538 @@
+/* Finds out what would not work here, and prints the plan. It changes nothing on either side. */
+#include "tool/import/transfer.h"
+
+#include "model/binds.h"
+#include "tool/table.h"
+
+#include <errno.h>
+
+#define LAYER_PATHS_MAX 1000
+#define NO_SUCH_ID      "0000000000000000000000000000000000000000000000000000000000000000"
+
+/* --- applications --- */
+
+struct items app_contents(const struct app *app)
+{
+	struct items all = { 0 };
+
+	for (enum kind kind = IMAGE; kind <= SERVICE; kind++) {
+		EACH_IN (it, app->items) {
+			for (size_t i = 0; i <= it->needs.n; i++) {
+				struct item *next = i < it->needs.n ? it->needs.v[i] : it;
+				bool wanted = next->kind == kind;
+
+				for (size_t k = 0; wanted && k < all.n; k++)
+					wanted = all.v[k] != next;
+				if (wanted)
+					APPEND(&all, next);
+			}
+		}
+	}
+	return all;
+}
+
+bool app_leads(const struct item *it)
+{
+	return it->app && it->app->chosen && it->app->items.v[0] == it;
+}
+
+bool app_is_blocked(const struct app *app)
+{
+	EACH_IN (it, app_contents(app))
+		if (it->problems.n)
+			return true;
+	return false;
+}
+
+const char *app_name(const struct app *app)
+{
+	const struct item *first = app->items.v[0];
+	struct texts names = { 0 };
+
+	EACH_IN (it, app->items)
+		if (it->kind >= CONTAINER && !texts_have(names, it->project))
+			APPEND(&names, it->project);
+	return names.n ? texts_join(names, '+')
+	               : TEXT("unused %s %s", kind_names[first->kind], first->name);
+}
+
+static int choose(struct import *im, struct err *e)
+{
+	EACH_IN (it, im->items) /* Nobody asks for anonymous volumes that nothing uses. */
+		if (it->app && !im->only.n && !str_is_hex(str_of(it->name), 64))
+			it->app->chosen = true;
+	EACH_IN (name, im->only) {
+		bool found = false;
+
+		EACH_IN (it, im->items)
+			if (it->app && (same(it->name, name) || same(it->project, name)))
+				found = it->app->chosen = true;
+		if (!found)
+			return err_set(e, ENOENT,
+			               "the source has no project, stack, container, service or "
+			               "unused object %s",
+			               name);
+	}
+	return 0;
+}
+
+static bool has_begun_to_move(const struct app *app)
+{
+	EACH_IN (it, app->items)
+		if (it->stopped)
+			return true;
+	return false;
+}
+
+/* Applications that share a network move together, so that they keep reaching each other. */
+static void tie_neighbours(struct import *im, struct item *network)
+{
+	struct item *first = NULL, *left = NULL;
+
+	EACH_IN (it, im->items) {
+		EACH_IN (need, it->needs) {
+			if (need != network)
+				continue;
+			if (!it->app->chosen || app_is_blocked(it->app))
+				left = it->stopped || !it->runs ? left : it;
+			else if (!has_begun_to_move(it->app))
+				items_tie(first = first ?: it, it);
+		}
+	}
+	if (first && left)
+		NOTE(network, "%s stays at the source, and cannot be reached over it", left->name);
+}
+
+/* --- checks --- */
+
+static const char *cpu_name(const char *machine)
+{
+	return same(machine, "x86_64")    ? "amd64"
+	       : same(machine, "aarch64") ? "arm64"
+	                                  : url_escaped(machine);
+}
+
+static bool has_cpu(const struct import *im, const char *cpu)
+{
+	EACH_IN (node, im->nodes)
+		if (same(cpu_name(doc_text(node, "Description/Platform/Architecture")), cpu))
+			return true;
+	return false;
+}
+
+/* The data center checks a request before it looks for what the request names. So one that names
+ * something absent shows what would be refused, and creates nothing. */
+static void probe(struct import *im, struct item *it, const char *target, const char *request)
+{
+	struct err e;
+
+	if (!daemon_post(&im->here, target, request, &e) && e.code != ENOENT)
+		PROBLEM(it, "%s%s", e.msg,
+		        e.code == EPERM && !im->privileged ? " (an operator can add --privileged)"
+		                                           : "");
+}
+
+static void check_image(struct import *im, struct item *it, const char *here)
+{
+	const char *cpu = doc_text(it->doc, "Architecture");
+
+	it->foreign = *cpu && !has_cpu(im, cpu);
+	if (it->foreign && !here && !strchr(it->name, '@'))
+		PROBLEM(it, "it is for %s, and no node has that CPU; pull or build it here first",
+		        cpu);
+	else if (it->foreign)
+		NOTE(it, "it is for %s, so the data center's own image of that name is used", cpu);
+	else if (!it->hosts.n && !here)
+		NOTE(it, "no source has it, so it is pulled");
+	else if (here && it->hosts.n && !same(doc_text(here, "Id"), it->id))
+		NOTE(it, "the name stays with another image here, which the next deploy will use");
+}
+
+static void check_network(struct import *im, struct item *it)
+{
+	struct err e;
+
+	/* The name is checked last. */
+	if (!daemon_post(&im->here, "/networks/create",
+	                 doc_set(network_request(it), "Name", "\"bridge\""), &e) &&
+	    !strstr(e.msg, "predefined"))
+		PROBLEM(it, "%s", e.msg);
+}
+
+static void check_copy(struct import *im, struct item *it)
+{
+	struct err e;
+
+	EACH_IN (g, it->hosts)
+		if (helper_choose(im, g, &e) ||
+		    (it->kind != SECRET && helper_choose(im, &im->here, &e))) {
+			PROBLEM(it, "%s", e.msg);
+			return;
+		}
+}
+
+static void check_volume(struct import *im, struct item *it, const char *here)
+{
+	const char *driver = doc_text(it->doc, "Driver"), *options = doc_get(it->doc, "Options");
+
+	it->hosts = it->used ? it->hosts : it->copies;
+	if (*driver && !same(driver, "local")) {
+		PROBLEM(it, "its driver %s does not exist here", driver);
+	} else if (*doc_get(options, "device") || *doc_get(options, "type") ||
+	           *doc_get(options, "o")) {
+		it->hosts.n = 0;
+		if (!im->privileged && (!same(doc_text(options, "type"), "tmpfs") ||
+		                        strstr(doc_text(options, "o"), "bind")))
+			PROBLEM(it, "it mounts %s, which takes an operator and --privileged",
+			        doc_text(options, "device"));
+		NOTE(it, "it keeps its options, and no files are copied");
+	} else if (same(it->name, BIND_TREE)) {
+		PROBLEM(it, "this name is reserved for bind mounts");
+	} else if (it->hosts.n < it->copies.n) {
+		NOTE(it, "it is not scope=node: copies on nodes where no task uses it stay there");
+	}
+	if (here)
+		NOTE(it, "it exists here, and is %s",
+		     it->hosts.n ? "filled only if it has no data" : "used as it is");
+	if (here && it->hosts.n > 1 && !same(doc_text(here, "Options/scope"), "node"))
+		PROBLEM(it, "several nodes have it, but here it is not scope=node; remove it here");
+	for (size_t i = 0; it->hosts.n > 1 && i < it->hosts.n; i++) {
+		const struct daemon *g = it->hosts.v[i];
+		const char *name = doc_text(g->info, "Name");
+
+		if (g->node)
+			NOTE(it, "it becomes scope=node: the files of %s go to %s", name, g->node);
+		else
+			PROBLEM(it,
+			        "it cannot become scope=node: no node here takes the place of %s; "
+			        "choose one with --node %s=NODE",
+			        name, name);
+	}
+	check_copy(im, it);
+}
+
+bool bind_is_provided(const char *path)
+{
+	return is_word_of(path, "/var/run/docker.sock /run/docker.sock /etc/localtime "
+	                        "/etc/timezone /dev/net/tun /sys/fs/cgroup");
+}
+
+static bool is_part_of_host(const char *path, const char *docker_root)
+{
+	const char *const whole[] = { "/proc",    "/sys",  "/dev",         "/run",
+		                      "/var/run", "/boot", "/lib/modules", docker_root };
+
+	for (size_t i = 0; i < sizeof whole / sizeof *whole; i++)
+		if (*whole[i] && (path_within(path, whole[i]) || path_within(whole[i], path)))
+			return true;
+	return is_word_of(path, "/ /etc /usr /var/log");
+}
+
+static void check_bind(struct import *im, struct item *it)
+{
+	struct err e;
+
+	if (daemon_get(&im->here, &e, "/triton/v1/packages")) { /* an operator */
+		it->hosts.n = 0;
+		if (im->privileged)
+			NOTE(it, "it is not copied, and must exist on the node that runs its "
+			         "container");
+		else
+			PROBLEM(it, "an operator's binds are paths of a node; import with an "
+			            "ordinary account, or copy it yourself and add --privileged");
+	} else if (bind_is_provided(it->name)) {
+		it->hosts.n = 0;
+		NOTE(it, "triton provides it%s",
+		     strstr(it->name, "docker") ? ", with all rights of your account" : "");
+	} else if (is_part_of_host(it->name, doc_text(im->sources.v[0]->info, "DockerRootDir"))) {
+		PROBLEM(it, "it is a part of the host itself, which only an operator can mount");
+	} else if (it->hosts.n > 1 && it->written) {
+		PROBLEM(it,
+		        "tasks on several nodes write to it, and here they would share one copy");
+	} else {
+		it->hosts.n = it->hosts.n > 0;
+		check_copy(im, it);
+	}
+}
+
+/* A bind inside another one is copied with that. */
+static void fold_bind(struct import *im, struct item *inner)
+{
+	EACH_IN (outer, im->items) {
+		if (outer->kind != BIND || outer == inner ||
+		    !path_within(inner->name, outer->name) || is_part_of_host(outer->name, "") ||
+		    bind_is_provided(inner->name))
+			continue;
+		items_tie(outer, inner);
+		outer->written |= inner->written;
+		inner->hosts.n = 0;
+	}
+}
+
+static void check_port(struct import *im, struct item *it, const char *port, const char *protocol)
+{
+	if (it->runs && *port && texts_have(im->ports, TEXT("%s/%s", port, protocol)))
+		PROBLEM(it, "the port %s/%s is taken here", port, protocol);
+}
+
+/* The label says "ID STARTED running" of the container at the source. */
+static void check_earlier(struct item *it, const char *here)
+{
+	const char *label = doc_text(here, "Config/Labels/" LABEL_IMPORT);
+
+	it->started = !same(doc_text(here, "State/Status"), "created");
+	it->stopped = !it->runs &&
+	              begins(label, TEXT("%s %s ", it->id, doc_text(it->doc, "State/StartedAt")));
+	if (!begins(label, it->id))
+		PROBLEM(it, "another container has this name here");
+	else if (it->started && !it->stopped)
+		PROBLEM(it, "it was imported before, and has since run on both sides");
+	it->runs |= str_ends(str_of(label), STR(" running"));
+}
+
+static void check_container(struct import *im, struct item *it, const char *here)
+{
+	struct texts changed;
+	size_t deleted;
+	struct err e;
+
+	if (here)
+		check_earlier(it, here);
+	if (it->started)
+		return;
+	if (doc_true(it->request, "HostConfig/AutoRemove"))
+		PROBLEM(it, "it was started with --rm, so stopping it would delete it");
+	probe(im, it, "/containers/create",
+	      doc_set(it->request, "Image", "\"sha256:" NO_SUCH_ID "\""));
+	EACH_IN (port, doc_members(it->request, "HostConfig/PortBindings")) {
+		EACH_IN (b, doc_items(port.value, "")) {
+			const char *address = doc_text(b, "HostIp");
+
+			check_port(im, it, doc_text(b, "HostPort"),
+			           (strchr(port.name, '/') ?: "/tcp") + 1);
+			if (*address && !is_word_of(address, "0.0.0.0 :: 127.0.0.1 ::1"))
+				NOTE(it,
+				     "it publishes %s on %s, which must be an address of a node",
+				     port.name, address);
+		}
+	}
+	if (!doc_number(it->request, "HostConfig/Memory"))
+		NOTE(it, "it has no memory limit, so it gets 1 GiB");
+	if (layer_changes(im, it, &changed, &deleted, &e))
+		PROBLEM(it, "%s", e.msg);
+	else if (changed.n > LAYER_PATHS_MAX)
+		PROBLEM(it,
+		        "it has changed over %d paths outside its volumes; commit or recreate it",
+		        LAYER_PATHS_MAX);
+	else if (changed.n)
+		NOTE(it, "its changes outside volumes are copied in the pause: %s%s", changed.v[0],
+		     changed.n > 1 ? TEXT(" and %zu more", changed.n - 1) : "");
+	if (deleted)
+		NOTE(it, "what it has deleted from its image will be back");
+}
+
+struct constraint constraint_parse(const char *doc)
+{
+	const char *text = doc_text(doc, "");
+	size_t n = strcspn(text, "!=");
+
+	return (struct constraint){ arena_cstr(&doc_arena, str_trim(str_make(text, n))),
+		                    arena_cstr(&doc_arena, str_trim(str_drop(str_of(text), n + 2))),
+		                    text[n] == '=' };
+}
+
+static void check_constraint(const struct import *im, struct item *it, struct constraint c)
+{
+	const char *path = same(c.key, "node.id")         ? "ID"
+	                   : same(c.key, "node.hostname") ? "Description/Hostname"
+	                   : begins(c.key, "node.labels.")
+	                           ? TEXT("Spec/Labels/%s", c.key + strlen("node.labels."))
+	                           : NULL;
+
+	if (!path || !c.equal || !it->runs || strchr(c.key, '/'))
+		return;
+	EACH_IN (node, im->nodes)
+		if (str_eq_nocase(str_of(doc_text(node, path)), str_of(c.value)))
+			return;
+	PROBLEM(it, "no node here has %s==%s; use `triton node label`, or change the constraint",
+	        c.key, c.value);
+}
+
+static void check_service(struct import *im, struct item *it, const char *here)
+{
+	const char *spec = it->request;
+
+	it->started = here;
+	if (here && !it->stopped)
+		PROBLEM(it, "a service has this name here already");
+	if (here)
+		return;
+	if (service_is_job(it)) {
+		NOTE(it, "it is a job and is left out, since creating it would run it");
+		return;
+	}
+	probe(im, it, "/services/create",
+	      doc_set(spec, NETWORKS, JSON("[{'Target':'" NO_SUCH_ID "'}]")));
+	probe(im, it, "/containers/create",
+	      JSON("{'Image':'sha256:" NO_SUCH_ID
+	           "','HostConfig':{'CapAdd':%s,'Sysctls':%s,'NetworkMode':'%s','LogConfig':{'Type'"
+	           ":'%s','Config':%s}}}",
+	           doc_list(doc_items(spec, CONTAINER_SPEC "CapabilityAdd")),
+	           doc_object(spec, CONTAINER_SPEC "Sysctls"),
+	           strstr(doc_get(spec, NETWORKS), "\"Target\":\"host\"") ? "host" : "none",
+	           doc_text(spec, "TaskTemplate/LogDriver/Name"),
+	           doc_object(spec, "TaskTemplate/LogDriver/Options")));
+	EACH_IN (p, doc_items(spec, "EndpointSpec/Ports"))
+		check_port(im, it, doc_get(p, "PublishedPort"), doc_text(p, "Protocol"));
+	EACH_IN (rule, doc_items(spec, CONSTRAINTS))
+		check_constraint(im, it, constraint_parse(rule));
+	if (!doc_number(spec, "TaskTemplate/Resources/Limits/MemoryBytes"))
+		NOTE(it, "it has no memory limit, so each task gets 1 GiB");
+	EACH_IN (need, it->needs) {
+		EACH_IN (v, doc_members(need->doc, "Config/Volumes"))
+			if (!strstr(doc_get(spec, CONTAINER_SPEC "Mounts"), JSON("'%s'", v.name)))
+				NOTE(it,
+				     "its anonymous volume %s starts empty, as in every new task",
+				     v.name);
+		if (need->kind == VOLUME && need->hosts.n > 1 && need->hosts.n < im->nodes.n)
+			NOTE(it, "a task on any other node finds %s empty", need->name);
+		if (need->kind == VOLUME && need->hosts.n == 1 && need->written &&
+		    im->nodes.n > 1 && *doc_get(spec, "Mode/Global"))
+			NOTE(it,
+			     "all its tasks share %s, unless you first create that with -o "
+			     "scope=node",
+			     need->name);
+	}
+}
+
+static bool is_named(const char *doc, const char *wanted)
+{
+	const char *name = doc_text(doc, *doc_get(doc, "Spec") ? "Spec/Name" : "Name");
+
+	return same(name + (*name == '/'), wanted);
+}
+
+static int check(struct import *im, struct item *it, struct err *e)
+{
+	const char *here =
+		it->kind == BIND
+			? NULL
+			: daemon_get(&im->here, e, "/%ss/%s%s", kind_names[it->kind],
+	                             url_escaped(it->name),
+	                             it->kind == IMAGE || it->kind == CONTAINER ? "/json" : "");
+
+	if (!here && it->kind != BIND && e->code != ENOENT && e->code != EINVAL)
+		return -1;
+	if (here && it->kind != IMAGE && !is_named(here, it->name))
+		here = NULL; /* Its id only begins with that name. */
+	if (here && it->kind != IMAGE)
+		it->new_id = doc_text(here, "Id");
+	if (it->kind == IMAGE)
+		check_image(im, it, here);
+	else if (it->kind == VOLUME)
+		check_volume(im, it, here);
+	else if (it->kind == BIND)
+		check_bind(im, it);
+	else if (it->kind == CONTAINER)
+		check_container(im, it, here);
+	else if (it->kind == SERVICE)
+		check_service(im, it, here);
+	else if (here)
+		NOTE(it, "it exists here, and is used as it is");
+	else if (it->kind == NETWORK)
+		check_network(im, it);
+	else if (it->kind == SECRET &&
+	         (*doc_get(it->doc, "Spec/Driver") || *doc_get(it->doc, "Spec/Templating")))
+		PROBLEM(it, "it has a driver or is a template, so no task sees its text; create it "
+		            "here first");
+	else
+		check_copy(im, it);
+	return 0;
+}
+
+/* A node here takes the place of the source's node of the same name, unless --node says otherwise.
+ */
+static int match_daemons(struct import *im, struct err *e)
+{
+	struct texts taken = { 0 };
+
+	EACH_IN (g, im->sources) {
+		const char *name = doc_text(g->info, "Name"), *wanted = name;
+
+		g->cpu = cpu_name(doc_text(g->info, "Architecture"));
+		EACH_IN (pair, im->renamed)
+			if (begins(pair, TEXT("%s=", name)))
+				wanted = pair + strlen(name) + 1;
+		EACH_IN (node, im->nodes)
+			if (same(doc_text(node, "Description/Hostname"), wanted) &&
+			    !texts_have(taken, wanted))
+				APPEND(&taken, g->node = wanted);
+		if (wanted != name && !g->node)
+			return err_set(e, ENOENT,
+			               "--node: there is no node %s, or it is named twice", wanted);
+	}
+	im->here.cpu = im->sources.v[0]->cpu; /* Volumes should live where their images can run. */
+	if (!has_cpu(im, im->here.cpu))
+		im->here.cpu = cpu_name(doc_text(im->here.info, "Architecture"));
+	return 0;
+}
+
+int plan_make(struct import *im, struct err *e)
+{
+	const char *nodes = daemon_get(&im->here, e, "/nodes");
+
+	if (!nodes)
+		return -1;
+	EACH_IN (c, doc_items(daemon_get(&im->here, e, "/containers/json"), ""))
+		EACH_IN (p, doc_items(c, "Ports"))
+			APPEND(&im->ports,
+			       TEXT("%s/%s", doc_get(p, "PublicPort"), doc_text(p, "Type")));
+	EACH_IN (s, doc_items(daemon_get(&im->here, e, "/services"), ""))
+		EACH_IN (p, doc_items(s, "Endpoint/Ports"))
+			APPEND(&im->ports,
+			       TEXT("%s/%s", doc_get(p, "PublishedPort"), doc_text(p, "Protocol")));
+	im->nodes = doc_items(nodes, "");
+	EACH_IN (it, im->items)
+		if (it->kind == BIND)
+			fold_bind(im, it);
+	if (match_daemons(im, e) || choose(im, e))
+		return -1;
+	EACH_IN (it, im->items)
+		if ((!it->app || it->app->chosen) && !it->problems.n && check(im, it, e))
+			return -1;
+	EACH_IN (it, im->items)
+		if (it->kind == NETWORK)
+			tie_neighbours(im, it);
+	return 0;
+}
+
+/* --- printing --- */
+
+static void print_line(const char *text)
+{
+	printf("%.*s\n", STR_ARG(table_clean(&doc_arena, str_of(text))));
+}
+
+const char *app_describe(const struct app *app)
+{
+	struct texts objects = { 0 };
+
+	EACH_IN (it, app_contents(app))
+		APPEND(&objects, JSON("{'kind':'%s','name':'%s','notes':%s,'problems':%s}",
+		                      kind_names[it->kind], it->name, doc_strings(it->notes),
+		                      doc_strings(it->problems)));
+	return doc_list(objects);
+}
+
+void app_print(const struct app *app)
+{
+	print_line(TEXT("%s%s", app_name(app), app_is_blocked(app) ? " stays at the source" : ""));
+	EACH_IN (it, app_contents(app)) {
+		if (it->used || it->kind >= CONTAINER)
+			print_line(TEXT("  %-9s  %s", kind_names[it->kind], it->name));
+		EACH_IN (text, it->problems)
+			print_line(TEXT("    problem: %s", text));
+		EACH_IN (text, it->notes)
+			print_line(TEXT("    note: %s", text));
+	}
+}
