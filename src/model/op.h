@@ -41,7 +41,7 @@ enum op {
 	/* for operators */
 	OP_BACKUP_KEY   = 90,  /* api -> serve: ca_seal with the point of the client that takes a backup -> ca_seal with the CA's key */
 	OP_NODE_ROLES   = 91,  /* api -> node: (empty) -> role_report (ipc/rundir.h) */
-	OP_NODE_LOG     = 92,  /* api -> node: task_cursor -> task_cursor, advanced, with text */
+	OP_NODE_LOG     = 92,  /* api -> node: log_cursor -> log_cursor, advanced, with text */
 	OP_AUDIT        = 146, /* api -> node: audit_query -> (fd: the lines of audit/search.h) */
 	OP_AUDIT_FILE   = 147, /* api -> serve: revision, whose number is an enum audit_log -> (fd: its newest file, to append) */
 	OP_NODE_FACTS   = 171, /* api -> node: (empty) -> text_reply (os/facts.h) */

@@ -84,7 +84,7 @@ static int op_roles(struct ipc_req *r, void *in, struct err *e)
 
 static int op_node_log(struct ipc_req *r, void *in, struct err *e)
 {
-	return rundir_log(r->arena, node_of(r)->run_path, in, e) ? -1 : ipc_reply(r, task_cursor_fields, in, NULL, 0);
+	return rundir_log(r->arena, node_of(r)->run_path, in, e) ? -1 : ipc_reply(r, log_cursor_fields, in, NULL, 0);
 }
 
 static int op_facts(struct ipc_req *r, void *in, struct err *e)
@@ -184,7 +184,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_EXPORT,       CLIENTS, by_id_fields,        sizeof(struct by_id),        op_export },
 	{ OP_SNAPSHOT,     CLIENTS, snapshot_call_fields, sizeof(struct snapshot_call), op_snapshot },
 	{ OP_NODE_ROLES,   CLIENTS, NULL,                0,                           op_roles },
-	{ OP_NODE_LOG,     CLIENTS, task_cursor_fields,   sizeof(struct task_cursor),   op_node_log },
+	{ OP_NODE_LOG,     CLIENTS, log_cursor_fields,   sizeof(struct log_cursor),   op_node_log },
 	{ OP_AUDIT,        CLIENTS, audit_query_fields,  sizeof(struct audit_query),  op_audit },
 	{ OP_NODE_FACTS,   CLIENTS, NULL,                0,                           op_facts },
 	{ OP_NODE_INFO,    CLIENTS, NULL,                0,                           op_info },
