@@ -58,6 +58,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/volumes/{name}/restore",     admin_volume_restore,  0, "account snapshot" },
 	{ GET,    "/triton/v1/volumes/{name}/restore",     admin_volume_restore_status, 0, "account" },
 	{ GET,    "/triton/v1/snapshots",                  admin_volume_snapshots, 0, "account volume" },
+	{ GET,    "/triton/v1/snapshots/{snapshot}/archive", admin_volume_snapshot_get, 0, "account path" },
 	{ DELETE, "/triton/v1/snapshots/{snapshot}",       admin_volume_snapshot_remove, 0, "account" },
 	{ GET,    "/triton/v1/moves",                      admin_moves,           0, "account all" },
 	{ GET,    "/triton/v1/moves/{move}",               admin_move_show,       0, "account wait" },

@@ -9,7 +9,7 @@ endpoint_fn admin_volumes, admin_volume_move, admin_moves, admin_move_show, admi
 	admin_evacuate;
 
 endpoint_fn admin_volume_set, admin_volume_snapshot, admin_volume_snapshot_status,
-	admin_volume_snapshots, admin_volume_snapshot_remove;
+	admin_volume_snapshots, admin_volume_snapshot_get, admin_volume_snapshot_remove;
 
 /* admin_node_find() with a transaction of its own. */
 int admin_node_named(struct req *r, struct str ref, struct node *out, struct err *e);

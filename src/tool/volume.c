@@ -7,6 +7,7 @@
 #include "model/migration.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
+#include "os/fd.h"
 #include "tool/table.h"
 
 #include <errno.h>
@@ -19,6 +20,7 @@
 #define OUTAGE_MS      20000  /* that any wait survives: an election, a restart */
 #define REBOOT_MS      600000 /* of the node that is asked */
 #define REPLACE_MS     600000 /* for which a drain waits for the next task to leave */
+#define SEARCH_MS      3600000 /* for a file in a snapshot that must be read from its start */
 #define POLL_ANSWER_MS 15000  /* then the connection is given up for a new one */
 
 const char volume_usage[] =
@@ -31,6 +33,7 @@ const char volume_usage[] =
 	"       triton volume set NAME KEY=VALUE...  change snapshot, keep or failover\n"
 	"       triton volume snapshots [NAME]       also those of volumes that are gone\n"
 	"       triton volume restore NAME [LABEL]   go back to a snapshot; default: the latest\n"
+	"       triton volume get NAME@LABEL PATH    write a file or directory of it as a tar\n"
 	"       triton volume remove-snapshot NAME@LABEL\n"
 	"\n"
 	"A move copies while the containers run, and restarts them on the other node.\n"
@@ -439,7 +442,7 @@ static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan
 	struct arena *a = &c->arena;
 	struct str name = plan->name, answer;
 
-	for (int wait_ms = 50; plan->pending; wait_ms += wait_ms < 1000 ? 50 : 0) {
+	for (int wait_ms = 10; plan->pending; wait_ms += wait_ms < 1000 ? wait_ms / 10 : 0) {
 		if (plan->bytes_total)
 			progress(c, arena_printf(a, "%.*s: %s, %.*s of %.*s", STR_ARG(plan->volume),
 			                         plan->storing ? "storing" : "cloning",
@@ -525,7 +528,7 @@ static int set(struct admin *c, char **word, struct err *e)
 
 static int snapshots(struct admin *c, char **word, struct err *e)
 {
-	struct table t = table_make(&c->arena, "SNAPSHOT|CREATED|>SIZE");
+	struct table t = table_make(&c->arena, "SNAPSHOT|CREATED|>SIZE|>ADDED");
 	struct str path = admin_path(c, SNAPSHOTS "?volume=", word[0] ? word[0] : "", "");
 	struct volume_snapshots all = { 0 };
 	int rc = get_list(c, path, volume_snapshot_fields, sizeof *all.v, &all, e);
@@ -536,9 +539,34 @@ static int snapshots(struct admin *c, char **word, struct err *e)
 		table_cellf(&t, "%.*s@%.*s", STR_ARG(all.v[i].volume), STR_ARG(all.v[i].name));
 		table_cell(&t, table_time(&c->arena, all.v[i].created.ns));
 		table_cell(&t, table_size(&c->arena, all.v[i].size));
+		table_cell(&t, table_size(&c->arena, all.v[i].added));
 	}
 	table_print(&t, stdout);
 	return 0;
+}
+
+static int get(struct admin *c, char **word, struct err *e)
+{
+	struct str path = admin_path(c, SNAPSHOTS "/", word[0], "/archive?account=");
+	char chunk[64 << 10];
+	ssize_t n;
+
+	if (c->json || isatty(STDOUT_FILENO))
+		return err_set(e, EINVAL,
+		               "the output is a tar archive; without --json, redirect it to a file or "
+		               "pipe it into `tar x`");
+	if (!word[0][0])
+		return err_set(e, EINVAL, "the name is empty");
+	path = admin_path(c, admin_path(c, path.p, c->owner ?: "", "&path=").p, word[1], "");
+	c->http.answer_ms = SEARCH_MS;
+	if (admin_open(c, "GET", path, STR_NONE, e))
+		return -1;
+	while ((n = http_body_read(&c->http, chunk, sizeof chunk, e)) > 0)
+		if (fd_write_all(STDOUT_FILENO, chunk, (size_t)n))
+			return err_sys(e, "write the archive");
+	return n ? err_wrap(e, "the archive is incomplete, because the connection broke or the "
+	                       "snapshot is damaged (see `triton storage check`)")
+	         : 0;
 }
 
 static int remove_snapshot(struct admin *c, char **word, struct err *e)
@@ -652,6 +680,7 @@ int tool_volume(int argc, char **argv)
 		{ "set", 2, set, ADMIN_MORE_WORDS },
 		{ "snapshots", 0, snapshots, ADMIN_OPTIONAL_WORD },
 		{ "restore", 1, restore, ADMIN_OPTIONAL_WORD },
+		{ "get", 2, get, 0 },
 		{ "remove-snapshot", 1, remove_snapshot, 0 },
 		{ 0 },
 	};

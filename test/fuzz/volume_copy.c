@@ -1,4 +1,4 @@
-/* Any bytes as a snapshot's archive, as a receiver's index, and as a schedule. Nothing changes
+/* Any bytes as a snapshot's archive, as a receiver's index, as manifests and as a schedule. Nothing changes
  * beside the tree, which lies in a small tmpfs that is mounted nowhere. Needs root. */
 #include "fuzz/parts/fuzz.h"
 
@@ -6,6 +6,7 @@
 #include "os/mount.h"
 #include "os/path.h"
 #include "volume/copy/copy.h"
+#include "volume/copy/expand.h"
 
 static void restore(struct str archive)
 {
@@ -28,6 +29,35 @@ static void restore(struct str archive)
 	      "the archive has reached outside its tree");
 }
 
+static int read_ones(void *ctx, uint64_t pack, int64_t at, void *p, size_t n, struct err *e)
+{
+	(void)ctx, (void)pack, (void)e;
+	HOLDS(at >= 0 && n <= COPY_BLOCK, "a block of %zu bytes", n);
+	memset(p, 1, n);
+	return 0;
+}
+
+/* What follows the first "BASE" is the base. Every frame has the size that was promised. */
+static void expand(struct str bytes)
+{
+	ssize_t cut = str_find_str(bytes, STR("BASE"));
+	struct str rest = cut < 0 ? STR_NONE : str_drop(bytes, (size_t)cut + 4);
+	struct source_slice now = { bytes.p, bytes.n, 0 }, base = { rest.p, rest.n, 0 };
+	struct expander *x = expander_new(source_of_slice(&now),
+	                                  rest.n ? source_of_slice(&base) : (struct source){ 0 });
+	struct copy_frame f = { 0 };
+	struct err e;
+
+	for (int i = 0; i < 1000 && f.type != COPY_END && expander_next(x, &f, &e) == 0; i++) {
+		auto_buf out = BUF_INIT(2 * COPY_FRAME_MAX);
+
+		if (f.type == COPY_DATA && expander_load(x, &f, read_ones, NULL, &e))
+			continue;
+		HOLDS(copy_frame_encode(&out, &f, &e) || out.n == copy_frame_size(&f), "its size");
+	}
+	expander_free(x);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
 	struct pair option = { STR("snapshot"), str_make(p, n) };
@@ -42,6 +72,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	copy_index_receive(&index, &stream, &e);
 	copy_node_release(&index);
 	copy_stream_release(&stream);
+	expand(option.val);
 	if (geteuid() == 0)
 		restore(option.val);
 	return 0;

@@ -41,13 +41,14 @@ const snapshotButtons = (from) => [
 ];
 
 export function VolumeSnapshots() {
-  /** @type {Load<{volume: string, name: string, created: string, size: number}[]>} */
+  /** @type {Load<{volume: string, name: string, created: string, size: number, added: number}[]>} */
   const snapshots = useGet(`${ADMIN}/snapshots`);
   return card('Snapshots', loaded(snapshots, (rows) => table({
     rows,
     columns: [
       ['Name', (s) => `${s.volume}@${s.name}`],
       ['>Size', (s) => s.size, (s) => bytes(s.size)],
+      ['>Added', (s) => s.added, (s) => bytes(s.added)],
       ['Taken', (s) => Date.parse(s.created), (s) => time(s.created)],
     ],
     actions: (s) => snapshotButtons(`${s.volume}@${s.name}`),

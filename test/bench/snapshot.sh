@@ -1,0 +1,145 @@
+# shellcheck shell=bash
+# Part "snapshot" of test/bench/nodes: what a snapshot costs on a fourth node, whose disk is a loop
+# device, beside restic on the same directory. restic keeps one copy, and triton two.
+#
+#   SNAPSHOT_MIB="1024 10240"   the sizes of the volume
+#   SNAPSHOT_FS=xfs             or btrfs or ext4
+
+snapshot_files() { echo "$C/4/data/fs/volumes/operator/$1/_data"; }
+snapshot_cli() { "$TRITON" volume "$@" --run-dir "$RUN/4"; }
+percent() { awk "BEGIN { printf \"%.1f\", 100 * $1 / $2 }"; }
+
+snapshot_once() { # VOLUME: prints its ms, and the bytes that it added
+	local begin
+	begin=$(now_ms)
+	snapshot_cli snapshot "$1" --json >"$C/plan"
+	echo "$(($(now_ms) - begin)) $(snapshot_cli snapshots "$1" --json | jq '.[-1].added')"
+}
+
+snapshot_restic() { # VOLUME: the same, and its peak MiB
+	local begin
+	begin=$(now_ms)
+	RESTIC_PASSWORD=bench python3 -c 'import resource, subprocess, sys
+subprocess.run(sys.argv[1:], check=True)
+print(resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss // 1024, file=sys.stderr)' \
+		restic -r "$C/restic" --cache-dir "$C/restic-cache" backup -q --json "$(snapshot_files "$1")" \
+		>"$C/said" 2>"$C/peak"
+	echo "$(($(now_ms) - begin)) $(tail -n 1 "$C/said" | jq .data_added) $(<"$C/peak")"
+}
+
+snapshot_memory() { # until $C/over exists: the peak MiB of the copy process and the api role together
+	python3 - "$C/over" "$(role_pid 4 node)" "$(role_pid 4 api)" <<-'END'
+		import os, sys, time
+		def kib(pid):
+		    try:
+		        return int(open(f"/proc/{pid}/status").read().partition("RssAnon:")[2].split()[0])
+		    except (OSError, IndexError):
+		        return 0
+		def is_copy(pid):
+		    try:
+		        return open(f"/proc/{pid}/comm").read() == "triton-copy\n"
+		    except OSError:
+		        return False
+		over, node, api = sys.argv[1:]
+		peak = 0
+		while not os.path.exists(over):
+		    children = open(f"/proc/{node}/task/{node}/children").read().split()
+		    peak = max(peak, sum(map(kib, [api, *filter(is_copy, children)])))
+		    time.sleep(0.05)
+		print(round(peak / 1024))
+	END
+}
+
+snapshot_drop() { # VOLUME
+	docker_at 4 volume rm "$1" >/dev/null
+	snapshot_cli snapshots "$1" --json | jq -r '.[].name' | while read -r name; do
+		snapshot_cli remove-snapshot "$1@$name" >/dev/null
+	done
+}
+
+snapshot_costs() { # MIB: in files of up to 1 GiB, as a database has them
+	local bytes=$(($1 << 20)) files first ms added their_first theirs their_added peak i file kib
+	docker_at 4 run --rm -e constraint:node==n4 -v sized:/d bb:1 true
+	head -c "$1M" /dev/urandom | split -b 1G - "$(snapshot_files sized)/"
+	sync -f "$C/4/data"
+	files=("$(snapshot_files sized)"/*)
+	RESTIC_PASSWORD=bench restic -r "$C/restic" --no-cache init -q
+	rm -f "$C/over"
+	snapshot_memory >"$C/memory" &
+	read -r first _ < <(snapshot_once sized)
+	read -r their_first _ peak < <(snapshot_restic sized)
+	figure "first snapshot of $1 MiB, ms (restic)" "$first ($their_first)"
+	for i in 1 2 3 4 5; do snapshot_once sized; done | sort -n | sed -n 3p >"$C/median"
+	read -r ms _ <"$C/median"
+	read -r theirs _ < <(snapshot_restic sized)
+	figure ". unchanged, ms; % of the first, goal 2 (restic)" \
+		"$ms; $(percent "$ms" "$first") ($theirs; $(percent "$theirs" "$their_first"))"
+	kib=$((bytes / 10000 / 1024))
+	for ((i = 0; i < 100; i++)); do
+		file=${files[i % ${#files[@]}]}
+		dd if=/dev/urandom of="$file" bs=1K count=$kib conv=notrunc status=none \
+			seek=$(((RANDOM << 15 | RANDOM) % ($(stat -c %s "$file") / 1024 - kib)))
+	done
+	read -r ms added < <(snapshot_once sized)
+	read -r theirs their_added _ < <(snapshot_restic sized)
+	figure ". 1% changed in 100 places, ms; % stored, goal 5 (restic)" \
+		"$ms; $(percent "$added" $bytes) ($theirs; $(percent "$their_added" $bytes))"
+	touch "$C/over"
+	wait $!
+	figure ". peak memory, MiB, goal 64 (restic)" "$(<"$C/memory") ($peak)"
+	snapshot_drop sized
+	rm -r "$C/restic" "$C/restic-cache"
+}
+
+snapshot_freeze() { # MIB: this machine's PostgreSQL through bind mounts, and the restore recovers
+	local pg dir mounts=() i
+	pg=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
+	for dir in /usr /lib /lib64 /etc/passwd; do [ ! -e $dir ] || mounts+=(-v "$dir:$dir:ro"); done
+	database() { # SCRIPT
+		docker_at 4 run -d --name db -e constraint:node==n4 -v pg:/data "${mounts[@]}" -u 65534 -m 2g \
+			--tmpfs /var/run/postgresql:mode=1777 -e "PATH=/bin:$pg/bin" -e PGDATA=/data \
+			-e PGDATABASE=postgres -e TZ=UTC bb:1 sh -ec "$1; exec postgres" >/dev/null
+		until_ok 600 docker_at 4 exec db pg_isready
+	}
+	in_db() { DOCKER_HOST=unix://$RUN/4/docker.sock docker exec db "$@"; }
+	docker_at 4 run --rm -e constraint:node==n4 -v pg:/d bb:1 busybox chown 65534 /d
+	database initdb
+	in_db pgbench -i -I dtGp -s $(($1 / 15)) 2>/dev/null
+	in_db psql -qc checkpoint
+	snapshot_once pg >/dev/null
+	docker_at 4 exec -d db pgbench -c 4 -T 100000
+	for ((i = 0; i < ${ROUNDS:-5}; i++)); do
+		sleep 5
+		snapshot_once pg >/dev/null
+		jq .frozen_ms "$C/plan"
+	done >"$C/frozen"
+	figure "freeze under pgbench, $1 MiB, each round's ms (goal 500)" "$(xargs <"$C/frozen")"
+	docker_at 4 rm -f db >/dev/null
+	snapshot_cli restore pg --json >/dev/null
+	database true
+	is "$(in_db psql -qAtc 'select count(*) > 0 and sum(delta) = (select sum(abalance) from pgbench_accounts)
+		from pgbench_history')" t "the restored accounts add up"
+	docker_at 4 rm -f db >/dev/null
+	snapshot_drop pg
+}
+
+part_snapshot() {
+	local mib
+	command -v restic >/dev/null || fail "there is no restic (packaging/deps installs it)"
+	mkdir -p "$C/4/data"
+	truncate -s 256G "$C/disk"
+	"mkfs.${SNAPSHOT_FS:-xfs}" -q "$C/disk"
+	# Direct I/O keeps each page from being cached twice.
+	loop=$(losetup --find --show --direct-io=on "$C/disk")
+	mount "$loop" "$C/4/data"
+	losetup -d "$loop" # when it is unmounted
+	rm "$C/disk"
+	trap 'touch "$C/over"; "$TRITON" node remove n4 --force --run-dir "$RUN/1" >/dev/null; kill -USR1 "$(serve_pid 4)"' EXIT
+	place_create 4
+	join 4
+	"$TRITON" storage set grace 1s --run-dir "$RUN/1" >/dev/null
+	for mib in ${SNAPSHOT_MIB:-1024 10240}; do
+		snapshot_costs "$mib"
+		snapshot_freeze "$mib"
+	done
+}

@@ -1,0 +1,160 @@
+# shellcheck shell=bash disable=SC2016
+# Snapshots share what is unchanged: what they store, and what survives damage and interruptions.
+# shellcheck disable=SC1091
+. test/cluster/lib/tenant.sh
+# shellcheck disable=SC1091
+. test/cluster/lib/s3.sh
+
+MIB=$((1 << 20))
+files() { echo "$C/$1/data/fs/volumes/ann/$2/_data"; } # NODE VOLUME
+trees() { python3 -S "$ROOT/test/cluster/lib/trees.py" "$@"; }
+charged() { operator state dump --json obj/usage/ann | jq '.. | .bytes? // empty'; }
+added() { laptop volume snapshots "$1" --json | jq --arg n "$2" '.[] | select(.name == $n).added'; }
+blobs() { find "$C"/[123]/data/objects/ -type f -regex '.*/[0-9a-f]+' "$@"; }
+no_blobs() { [ -z "$(blobs)" ]; }
+scribble() { dd if=/dev/urandom of="$1" bs=4K seek="$2" count=1 conv=notrunc status=none; }
+
+restores_as() { # SNAPSHOT LISTING
+	ann volume create -o "from=$1" -o node=n2 restored
+	diff <(echo "$2") <(trees list "$(files 2 restored)")
+	ann volume rm restored
+}
+
+begin() { # VOLUME MIB: on node 1, with the file /big
+	tenant_begin
+	operator storage set grace 1s
+	for old in $(laptop volume snapshots --json | jq -r '.[] | .volume + "@" + .name'); do
+		laptop volume remove-snapshot "$old"
+	done
+	volume_on n1 "$1"
+	dir=$(files 1 "$1")
+	head -c "$2M" /dev/urandom >"$dir/big"
+}
+
+test_only_changes_are_stored_and_any_snapshot_can_go() {
+	local dir first second
+	begin data 40
+	trees make "$dir/t"
+	rm "$dir/t/null" # a tenant has no device nodes
+	first=$(trees list "$dir")
+	laptop volume snapshot data first
+	scribble "$dir/big" 1000
+	mv "$dir/t" "$dir/renamed"
+	second=$(trees list "$dir")
+	laptop volume snapshot data second
+	is "$(($(added data first) / MIB)) $(($(added data second) >> 18))" "40 1"
+	is "$(charged)" "$((2 * ($(added data first) + $(added data second))))"
+	until_ok 20 eval 'laptop volume snapshot data && [ "$(laptop volume snapshots --json | jq ".[-1].added")" = 0 ]'
+
+	restores_as data@first "$first"
+	laptop volume remove-snapshot data@first
+	restores_as data@second "$second"
+	laptop volume remove-snapshot data@second
+	laptop volume restore data
+	diff <(echo "$second") <(trees list "$dir")
+	laptop volume snapshot data restored # with other inodes
+	(($(added data restored) < 20000))
+
+	begin empty 0
+	until_ok 40 no_blobs
+	is "$(charged)" 0
+}
+
+test_a_snapshot_downloads_as_one_archive_and_uploads_again() {
+	local dir listing object=/volume-snapshots/data/second
+	begin data 3
+	laptop volume snapshot data first
+	scribble "$dir/big" 300
+	listing=$(trees list "$dir")
+	laptop volume snapshot data second
+	eval "$(operator accesskey add --account ann)"
+	cp "$A/ca.pem" "$C/ca.pem"
+	is "$(s3_curl $object -o "$C/whole")" 200
+	is "$(wc -c <"$C/whole")" "$(laptop volume snapshots --json | jq '.[1].size')"
+	is "$(s3_curl $object -r 1234567-2345678 -o "$C/part")" 206
+	cmp "$C/part" <(tail -c +1234568 "$C/whole" | head -c 1111112)
+	if [ -d "$MANTA_BIN" ]; then
+		KEY=$C/home/.ssh/id_ecdsa
+		install -D -m 600 "$A/ann/key.pem" "$KEY" && cp "$A/ann/line" "$KEY.pub"
+		m mget /ann/stor$object | cmp - "$C/whole"
+		has "$(m minfo /ann/stor$object)" "content-md5: $(openssl md5 -binary "$C/whole" | base64)"
+		m mput -p -f "$C/whole" /ann/stor/volume-snapshots/other/uploaded
+	else
+		is "$(s3_curl /volume-snapshots/other/uploaded -T "$C/whole")" 200
+	fi
+	restores_as other@uploaded "$listing"
+	cmp "$dir/big" <(laptop volume get other@uploaded big | tar xO)
+}
+
+test_get_writes_a_file_or_a_directory() {
+	local dir out=$C/got
+	begin data 1
+	trees make "$dir/t"
+	rm "$dir/t/null" "$dir/t/socket"
+	truncate -s 3M "$dir/t/sparse"
+	laptop volume snapshot data first
+	mkdir "$out"
+	laptop volume get data@first / | tar x -C "$out" --xattrs --xattrs-include='*' --numeric-owner 2>/dev/null
+	diff -r --no-dereference -x fifo "$dir" "$out"
+	is "$(stat -c '%a %u %h %y' "$out/t/program")" "$(stat -c '%a %u %h %y' "$dir/t/program")"
+	is "$(laptop volume get data@latest /file | tar xO file)" data
+	is "$(laptop volume get data@first t/acl/ | tar t | sort | xargs)" \
+		"acl acl/empty acl/fifo acl/hard acl/inherited acl/plain"
+	is "$(laptop volume get data@first t/program | tar xO program)" x # its first name is t/acl/hard
+	has "$(refusal laptop volume get data@first t/ac)" 'data@first has no file "t/ac"'
+	has "$(refusal laptop volume get data@first ../x)" "invalid path"
+	has "$(refusal laptop volume get data@nosuch file)" "no such snapshot"
+	has "$(refusal operator volume get data@first file)" "no such snapshot"
+	is "$(operator volume get data@first file --account ann | tar xO)" data
+}
+
+test_damage_is_repaired_or_reported_and_no_later_snapshot_inherits_it() {
+	local dir listing packs copy
+	begin data 2
+	until_ok 40 no_blobs
+	laptop volume snapshot data first
+	scribble "$dir/big" 0
+	laptop volume snapshot data second
+	laptop volume remove-snapshot data@first
+	listing=$(trees list "$dir")
+	mapfile -t packs < <(blobs -size +1M)
+	is "${#packs[@]}" 2
+	scribble "${packs[0]}" 200
+	operator storage scrub
+	intact() { [ "$(blobs -size +1M -exec md5sum {} + | cut -c 1-32 | uniq -c | awk '{ print $1 }')" = 2 ]; }
+	until_ok 30 intact
+	until_ok 30 operator storage check
+
+	for copy in $(blobs -size +1M); do scribble "$copy" 200; done
+	has "$(refusal ann volume create -o from=data@second restored)" "no intact copy"
+	has "$(refusal laptop volume get data@second big 2>&1 | tail -c 300)" "the archive is incomplete"
+	has "$(refusal operator storage check)" "volume-snapshots/data/second"
+	laptop volume snapshot data third
+	restores_as data@third "$listing"
+}
+
+test_an_interrupted_snapshot_or_a_full_account_spoils_nothing() {
+	local dir first before client
+	begin data 1
+	first=$(trees list "$dir")
+	laptop volume snapshot data first
+	before=$(charged)
+	head -c 40M /dev/urandom >"$dir/more"
+	operator account limit ann --storage 70m
+	has "$(refusal laptop volume snapshot data second)" "limit"
+	is "$(charged)" "$before"
+	operator account limit ann --storage 90m # no room for what an interruption leaves
+
+	link set 1 2 rate=200000
+	link set 1 3 rate=200000
+	laptop volume snapshot data second &
+	client=$!
+	until [ "$(charged)" != "$before" ]; do alive $client; done
+	kill -9 "$(role_pid 1 api)"
+	link clear
+	wait $client
+	operator account limit ann --storage none
+	is "$(charged)" "$((before + 2 * $(added data second)))"
+	restores_as data@first "$first"
+	restores_as data@second "$(trees list "$dir")"
+}
