@@ -58,7 +58,7 @@ snapshot_drop() { # VOLUME
 }
 
 snapshot_costs() { # MIB: in files of up to 1 GiB, as a database has them
-	local bytes=$(($1 << 20)) files first ms added their_first theirs their_added peak i file kib
+	local bytes=$(($1 << 20)) files first ms added their_first theirs their_added peak i file kib sampler
 	docker_at 4 run --rm -e constraint:node==n4 -v sized:/d bb:1 true
 	head -c "$1M" /dev/urandom | split -b 1G - "$(snapshot_files sized)/"
 	sync -f "$C/4/data"
@@ -66,10 +66,11 @@ snapshot_costs() { # MIB: in files of up to 1 GiB, as a database has them
 	RESTIC_PASSWORD=bench restic -r "$C/restic" --no-cache init -q
 	rm -f "$C/over"
 	snapshot_memory >"$C/memory" &
+	sampler=$!
 	read -r first _ < <(snapshot_once sized)
 	read -r their_first _ peak < <(snapshot_restic sized)
 	figure "first snapshot of $1 MiB, ms (restic)" "$first ($their_first)"
-	for i in 1 2 3 4 5; do snapshot_once sized; done | sort -n | sed -n 3p >"$C/median"
+	for i in 1 2 3 4 5; do sleep 1 && snapshot_once sized; done | sort -n | sed -n 3p >"$C/median"
 	read -r ms _ <"$C/median"
 	read -r theirs _ < <(snapshot_restic sized)
 	figure ". unchanged, ms; % of the first, goal 2 (restic)" \
@@ -85,7 +86,7 @@ snapshot_costs() { # MIB: in files of up to 1 GiB, as a database has them
 	figure ". 1% changed in 100 places, ms; % stored, goal 5 (restic)" \
 		"$ms; $(percent "$added" $bytes) ($theirs; $(percent "$their_added" $bytes))"
 	touch "$C/over"
-	wait $!
+	wait $sampler
 	figure ". peak memory, MiB, goal 64 (restic)" "$(<"$C/memory") ($peak)"
 	snapshot_drop sized
 	rm -r "$C/restic" "$C/restic-cache"

@@ -411,6 +411,7 @@ int copy_pack(struct copy *c, const struct pack_scratch *scratch, struct err *e)
 	buf_release(&p.path);
 	buf_release(&p.blocks);
 	map_release(&p.packs);
+	map_release(&p.slots);
 	arena_release(&p.scratch);
 	arena_release(&p.arena);
 	free(p.known);

@@ -12,11 +12,10 @@
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/param.h>
-#include <sys/statfs.h>
 
 #define LARGE_BYTES (1 << 20)  /* a smaller file is read sooner than cloned */
 #define WAIT_BYTES  (16 << 20) /* a larger one is waited for, rather than read twice */
-#define WAIT_MS     50
+#define CLONE_SLICE (16 << 20)
 
 struct stamp {
 	int64_t inode, ctime_s, ctime_ns;
@@ -143,50 +142,68 @@ static int blocks_keep(struct packer *p, int dir, const char *name, struct err *
 
 /* --- regular files --- */
 
-/* Appends the file, or so much of it, to the clones. Returns its place there, or 0. */
-static int64_t clone_add(struct packer *p, int fd, int64_t length)
+/* Makes the file's slot among the clones equal to its first `size` bytes, and returns where that is,
+ * or 0. The file's writers wait for each call, so a live pass goes in slices. */
+static int64_t clone_update(struct packer *p, int fd, const struct stat *st, int64_t size)
 {
-	int64_t at = (lseek(p->files.clones, 0, SEEK_END) / COPY_BLOCK + 1) * COPY_BLOCK;
-	struct file_clone_range range = { fd, 0, (uint64_t)length, (uint64_t)at };
+	struct str inode = str_make(&st->st_ino, sizeof st->st_ino);
+	struct file_clone_range *slot = map_get(&p->slots, inode);
+	uint64_t whole = (uint64_t)(size - size % st->st_blksize), tail = (uint64_t)size - whole;
+	uint64_t slice = p->order == PACK_LIVE ? (whole / CLONE_SLICE / 4096 + 1) * CLONE_SLICE : whole;
 
-	return ioctl(p->files.clones, (int)FICLONERANGE, &range) ? 0 : at;
+	if (!slot || slot->src_length < (uint64_t)size) {
+		slot = arena_new(&p->arena, struct file_clone_range);
+		slot->dest_offset = p->slots_end + COPY_BLOCK;
+		slot->src_length = ((uint64_t)st->st_size / COPY_BLOCK + 1) * COPY_BLOCK * 2;
+		if (MAX(slot->dest_offset, slot->src_length) >> 61)
+			return 0;
+		p->slots_end = slot->dest_offset + slot->src_length;
+		map_put(&p->slots, inode, slot);
+	}
+	for (uint64_t at = 0; at < whole; at += slice)
+		if (ioctl(p->files.clones, (int)FICLONERANGE,
+		          &(struct file_clone_range){ fd, at, MIN(slice, whole - at),
+		                                      slot->dest_offset + at }))
+			return 0;
+	if (!whole || tail > COPY_BLOCK || pread(fd, p->block, tail, (off_t)whole) != (ssize_t)tail ||
+	    pwrite(p->files.clones, p->block, tail, (off_t)(slot->dest_offset + whole)) != (ssize_t)tail)
+		return 0;
+	return (int64_t)slot->dest_offset;
 }
 
 /* A store into a shared mapping alters the ctime only if the page is clean. */
-static bool write_back(int fd)
+static bool write_back(const struct packer *p, int fd)
 {
 	const unsigned all =
 		SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-	struct statfs fs;
 
-	return fstatfs(fd, &fs) == 0 && fs.f_type != TMPFS_MAGIC && fs.f_type != RAMFS_MAGIC &&
+	return p->fs.f_type != TMPFS_MAGIC && p->fs.f_type != RAMFS_MAGIC &&
 	       sync_file_range(fd, 0, 0, all) == 0;
 }
 
-/* Once in a run, and only for as long as the file does not change. */
+/* Once in a run, and only while the file does not change: that is cheaper than reading it twice. */
 static void await_rest(struct packer *p, int fd, struct stat *st)
 {
-	const struct stamp first = stamp_of(st);
-	struct stamp now = first;
+	const long ctime_ns = st->st_ctim.tv_nsec;
 
 	p->waited = true;
-	for (int ms = 0; ms <= 1000 && !is_at_rest(st) && !memcmp(&now, &first, sizeof now);
-	     ms += WAIT_MS) {
-		poll(NULL, 0, WAIT_MS);
+	for (int ms = 0; ms <= 1000 && !is_at_rest(st) && st->st_ctim.tv_nsec == ctime_ns; ms += 50) {
+		poll(NULL, 0, 50);
 		fstat(fd, st);
-		now = stamp_of(st);
 	}
 }
 
-/* A large file that is in use must be dealt with during the freeze anyway. If it can be cloned
- * then, its writeback is done now. If not, one reading now leaves less to put aside then. */
+/* A large file that is in use must be dealt with during the freeze anyway. If it cannot be cloned,
+ * one reading now leaves less to put aside then. XFS passes quickly over the extents that two files
+ * share already, so a clone now shortens the one in the freeze. */
 static bool is_left_for_freeze(struct packer *p, int fd, const struct stat *st)
 {
 	if (st->st_size <= LARGE_BYTES || is_at_rest(st))
 		return false;
-	if (!clone_add(p, fd, COPY_BLOCK) || ftruncate(p->files.clones, 0))
+	if (!clone_update(p, fd, st, LARGE_BYTES))
 		return p->passes > 0;
-	write_back(fd);
+	if (write_back(p, fd) && p->fs.f_type == XFS_SUPER_MAGIC)
+		clone_update(p, fd, st, st->st_size);
 	return true;
 }
 
@@ -199,14 +216,12 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
 	if (live && !p->waited && st->st_size > WAIT_BYTES && !is_at_rest(st))
 		await_rest(p, fd, st);
 	stamp = stamp_of(st);
-	if (is_at_rest(st))
+	if (live && is_at_rest(st) && write_back(p, fd))
 		f->stamp = str_make(&stamp, sizeof stamp);
 	if (p->order == PACK_FROZEN && st->st_size > LARGE_BYTES)
-		f->offset = clone_add(p, fd, 0);
+		f->offset = clone_update(p, fd, st, st->st_size);
 	p->holds_clones |= f->offset > 0;
 	postponed = f->offset || (live && !f->stamp.n && is_left_for_freeze(p, fd, st));
-	if (f->stamp.n && !f->offset && !(live && write_back(fd)))
-		f->stamp = STR_NONE;
 	f->size = st->st_size;
 	if (copy_attrs_read(&p->scratch, (struct copy_inode){ fd, "" }, st, f, e) ||
 	    packer_put_entry(p, f, e))
@@ -360,7 +375,7 @@ int packer_walk(struct packer *p, struct err *e)
 
 	p->path.n = 0;
 	buf_char(&p->path, '.');
-	rc = fstat(fd, &st) ? err_sys(e, "stat")
+	rc = fstat(fd, &st) || fstatfs(fd, &p->fs) ? err_sys(e, "stat")
 	                    : put_inode(p, root, fd, &st, manifest_is_at(&p->old, 0), e);
 	map_release(&p->links);
 	arena_release(&p->first_paths);

@@ -5,6 +5,8 @@
 #include "volume/copy/pack.h"
 #include "volume/copy/parts.h"
 
+#include <sys/statfs.h>
+
 struct packer {
 	struct copy *copy;
 	struct pack_scratch files; /* manifests[0] is read, and [1] is written */
@@ -22,6 +24,9 @@ struct packer {
 	int64_t changes;  /* in this pass: entries that have changed, or may have */
 	bool differs;     /* from the previous manifest */
 	bool waited, holds_clones;
+	struct statfs fs;
+	struct map slots; /* inode -> its place and room among the clones */
+	uint64_t slots_end;
 
 	struct copy_stream out;
 	struct buf blocks;   /* of the last entry, not written yet */
