@@ -270,7 +270,8 @@ static void md5_supply(struct manta *m, struct object *obj)
 {
 	if (!late_md5_is_due(obj) || !is_owner(m) || req_header(m->r, "Range").n)
 		return;
-	if (obj->size <= LATE_MD5_MAX || (manta_method_is(m, "HEAD") && !object_is_packed(m->o, obj)))
+	if (obj->size <= LATE_MD5_MAX ||
+	    (manta_method_is(m, "HEAD") && !object_is_packed(m->o, obj)))
 		late_md5_await(m->o, m->path.text, obj);
 	else if (!manta_method_is(m, "HEAD"))
 		late_md5_request(m->o.api, m->path.text);

@@ -17,11 +17,11 @@
 #define MOVES     "/triton/v1/moves"
 #define SNAPSHOTS "/triton/v1/snapshots"
 
-#define OUTAGE_MS      20000  /* that any wait survives: an election, a restart */
-#define REBOOT_MS      600000 /* of the node that is asked */
-#define REPLACE_MS     600000 /* for which a drain waits for the next task to leave */
+#define OUTAGE_MS      20000   /* that any wait survives: an election, a restart */
+#define REBOOT_MS      600000  /* of the node that is asked */
+#define REPLACE_MS     600000  /* for which a drain waits for the next task to leave */
 #define SEARCH_MS      3600000 /* for a file in a snapshot that must be read from its start */
-#define POLL_ANSWER_MS 15000  /* then the connection is given up for a new one */
+#define POLL_ANSWER_MS 15000   /* then the connection is given up for a new one */
 
 const char volume_usage[] =
 	"usage: triton volume list [--all]           volumes and their nodes\n"
@@ -552,9 +552,10 @@ static int get(struct admin *c, char **word, struct err *e)
 	ssize_t n;
 
 	if (c->json || isatty(STDOUT_FILENO))
-		return err_set(e, EINVAL,
-		               "the output is a tar archive; without --json, redirect it to a file or "
-		               "pipe it into `tar x`");
+		return err_set(
+			e, EINVAL,
+			"the output is a tar archive; without --json, redirect it to a file or "
+			"pipe it into `tar x`");
 	if (!word[0][0])
 		return err_set(e, EINVAL, "the name is empty");
 	path = admin_path(c, admin_path(c, path.p, c->owner ?: "", "&path=").p, word[1], "");

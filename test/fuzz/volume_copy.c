@@ -1,5 +1,5 @@
-/* Any bytes as a snapshot's archive, as a receiver's index, as manifests and as a schedule. Nothing changes
- * beside the tree, which lies in a small tmpfs that is mounted nowhere. Needs root. */
+/* Any bytes as a snapshot's archive, as a receiver's index, as manifests and as a schedule. Nothing
+ * changes beside the tree, which lies in a small tmpfs that is mounted nowhere. Needs root. */
 #include "fuzz/parts/fuzz.h"
 
 #include "model/volume_snapshot.h"

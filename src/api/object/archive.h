@@ -1,5 +1,5 @@
-/* Reads an object that is an archive (volume/copy/copy.h) as frames, whether it is stored as such or
- * in a packed blob. Of a packed one, only the data that is loaded is read. Everything blocks. */
+/* Reads an object that is an archive (volume/copy/copy.h) as frames, whether it is stored as such
+ * or in a packed blob. Of a packed one, only the data that is loaded is read. Everything blocks. */
 #ifndef API_OBJECT_ARCHIVE_H
 #define API_OBJECT_ARCHIVE_H
 

@@ -13,7 +13,8 @@ struct freezer {
 	struct str unfrozen; /* for people: a user that may still write, and why */
 };
 
-/* Runs `pass`, which sets t->status.digest, while the writers of the transfer's files are frozen. */
+/* Runs `pass`, which sets t->status.digest, while the writers of the transfer's files are frozen.
+ */
 typedef int freezer_pass_fn(void *ctx, struct err *e);
 int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, void *ctx,
                 int64_t *frozen_ms, struct err *e);

@@ -53,8 +53,8 @@ static int check_still_there(const struct transfer *t, struct err *e)
 {
 	bool is_volume = t->call.kind == TRANSFER_PACK;
 	auto_arena a = ARENA_INIT;
-	struct str key =
-		key_make(&a, is_volume ? KEY_VOLUME : KEY_CONTAINER, t->call.account, t->call.volume);
+	struct str key = key_make(&a, is_volume ? KEY_VOLUME : KEY_CONTAINER, t->call.account,
+	                          t->call.volume);
 	struct container c = { 0 };
 	struct volume v = { 0 };
 	auto_view view = { 0 };
@@ -88,8 +88,8 @@ static int on_frame(struct run *run, const struct copy_frame *f, struct err *e)
 	} else if (f->type == COPY_PACK && f->size > 0 && !p->freezer.count &&
 	           !f->rdev == (p->archive_size > 0)) {
 		run->left = f->size;
-		return p->store(p, (struct pack){ f->rdev, f->size }, (struct source){ pack_read, run },
-		                e);
+		return p->store(p, (struct pack){ f->rdev, f->size },
+		                (struct source){ pack_read, run }, e);
 	} else {
 		return confused(e);
 	}
@@ -142,7 +142,8 @@ static int frozen_pass(void *ctx, struct err *e)
 {
 	struct run *run = ctx;
 
-	return order(run, run->p->freezer.unfrozen.n ? PACK_FROZEN_READ : PACK_FROZEN, e) < 0 ? -1 : 0;
+	return order(run, run->p->freezer.unfrozen.n ? PACK_FROZEN_READ : PACK_FROZEN, e) < 0 ? -1
+	                                                                                      : 0;
 }
 
 int packing_run(struct packing *p, struct err *e)
@@ -155,7 +156,8 @@ int packing_run(struct packing *p, struct err *e)
 	t->source = t->source.n ? t->source : api_of(t->r)->node_id;
 	p->used = (struct packs){ 0 };
 	p->archive_size = p->frozen_ms = 0;
-	rc = transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? -1 : converge(&run, e);
+	rc = transfer_start_receiver(t, t->source, e) || previous_send(p, e) ? -1
+	                                                                     : converge(&run, e);
 	if (rc > 0)
 		rc = freezer_run(&p->freezer, t, frozen_pass, &run, &p->frozen_ms, e);
 	if (rc == 0)

@@ -1,5 +1,5 @@
-/* New packs are the parts of a multipart upload, so they are recorded, charged and repaired from the
- * start, and the upload's commit makes the snapshot. */
+/* New packs are the parts of a multipart upload, so they are recorded, charged and repaired from
+ * the start, and the upload's commit makes the snapshot. */
 #include "api/transfer/volume_snapshot_store.h"
 
 #include "api/object/archive.h"
@@ -112,8 +112,8 @@ static int store_pack(struct packing *p, struct pack pack, struct source bytes, 
 	if (object_put((struct objects){ objects_of(s).api, &a }, &w, bytes, &part, e))
 		return -1;
 	part_add(s, (struct blob_part){ .id = arena_str(objects_of(s).a, part.id),
-		                        .size = pack.size,
-		                        .pack = pack.id });
+	                                .size = pack.size,
+	                                .pack = pack.id });
 	return 0;
 }
 
@@ -164,8 +164,9 @@ static int commit(struct snapshot_store *s, struct err *e)
 	c.object.parts_etag = arena_printf(o.a, "%s-1", rand_hex(o.a, 32).p);
 	if (object_command(o, s->upload.n ? CMD_UPLOAD_END : CMD_OBJECT_LINK, &c, NULL, e) == 0)
 		return 0;
-	return e->code == ENOLINK ? err_set(e, EAGAIN, "the previous snapshot was removed meanwhile")
-	                          : -1;
+	return e->code == ENOLINK
+	               ? err_set(e, EAGAIN, "the previous snapshot was removed meanwhile")
+	               : -1;
 }
 
 int snapshot_store_run(struct snapshot_store *s, struct err *e)

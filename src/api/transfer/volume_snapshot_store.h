@@ -14,7 +14,7 @@ struct snapshot_store {
 
 	/* private */
 	struct str upload, link_id; /* the etag of the previous snapshot, if that is sound */
-	struct blob_parts parts; /* those of the previous snapshot, and then the new ones */
+	struct blob_parts parts;    /* those of the previous snapshot, and then the new ones */
 	size_t shared;
 };
 

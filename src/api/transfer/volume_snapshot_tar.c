@@ -13,7 +13,8 @@
 
 #define STRAY_BYTES_MAX (16 << 20)
 
-struct export {
+struct export
+{
 	struct req *r;
 	struct object object;
 	struct tar_writer *tar;
@@ -79,8 +80,9 @@ static int entry_put(struct export *x, struct archive *contents, const struct co
                      struct str name, int64_t size, struct err *e)
 {
 	static const enum tar_type types[16] = {
-		[S_IFDIR >> 12] = TAR_DIR,  [S_IFLNK >> 12] = TAR_SYMLINK,  [S_IFIFO >> 12] = TAR_FIFO,
-		[S_IFCHR >> 12] = TAR_CHAR, [S_IFBLK >> 12] = TAR_BLOCKDEV,
+		[S_IFDIR >> 12] = TAR_DIR,      [S_IFLNK >> 12] = TAR_SYMLINK,
+		[S_IFIFO >> 12] = TAR_FIFO,     [S_IFCHR >> 12] = TAR_CHAR,
+		[S_IFBLK >> 12] = TAR_BLOCKDEV,
 	};
 	const int64_t most_s = INT64_MAX / NS_PER_SECOND - 1;
 	const struct tar_entry entry = {
@@ -116,7 +118,8 @@ static int stray_add(struct export *x, struct str name, struct str first, struct
 
 	x->stray_bytes += name.n + first.n + 128;
 	if (x->stray_bytes > STRAY_BYTES_MAX)
-		return err_set(e, E2BIG, "too many hard links lead out of it; get a directory above");
+		return err_set(e, E2BIG,
+		               "too many hard links lead out of it; get a directory above");
 	strs_add(a, names, arena_str(a, name));
 	map_put(&x->strays, first, names);
 	return 0;
@@ -179,7 +182,8 @@ int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, stru
 		if (!name.n || str_is(name, "."))
 			continue;
 		if (!path_is_name(name))
-			return err_set(e, EINVAL, "invalid path \"%s\": it cannot contain ..", shown.p);
+			return err_set(e, EINVAL, "invalid path \"%s\": it cannot contain ..",
+			               shown.p);
 		x.cut = x.top.n + 1;
 		x.top = arena_printf(&r->arena, "%.*s/%.*s", STR_ARG(x.top), STR_ARG(name));
 	}
@@ -191,9 +195,10 @@ int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, stru
 	if (rc)
 		return err_wrap(e, "cannot read %.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));
 	if (!x.found)
-		return err_set(e, ENOENT,
-		               "%.*s@%.*s has no file \"%s\"; a path starts at the top of the volume, "
-		               "and follows no symbolic link",
-		               STR_ARG(s.volume), STR_ARG(s.name), shown.p);
+		return err_set(
+			e, ENOENT,
+			"%.*s@%.*s has no file \"%s\"; a path starts at the top of the volume, "
+			"and follows no symbolic link",
+			STR_ARG(s.volume), STR_ARG(s.name), shown.p);
 	return tar_write_end(tar, e);
 }

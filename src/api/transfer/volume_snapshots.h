@@ -10,7 +10,7 @@
 #define SNAPSHOT_QUOTA_HEADER    "m-volume-quota"
 #define SNAPSHOT_AFTER_HEADER    "m-volume-after" /* ns: it sorts behind that, whatever its date */
 #define SNAPSHOT_SCHEDULE_HEADER "m-volume-schedule"
-#define SNAPSHOT_ADDED_HEADER    "m-volume-added"  /* bytes that it did not share when it was taken */
+#define SNAPSHOT_ADDED_HEADER    "m-volume-added" /* bytes that it did not share when it was taken */
 #define SNAPSHOT_TAKING_HEADER   "m-volume-taking" /* only on the upload */
 
 struct str volume_snapshot_path(struct req *r, struct str volume, struct str name);

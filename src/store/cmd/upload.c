@@ -139,7 +139,8 @@ static int join_packed(struct edit *x, struct map *parts, struct object_change *
 		struct blob b;
 
 		if (!own && (it == whole.parts.v || !map_del(&shareable, it->id)))
-			return err_set(e, ENOLINK, "a part is neither in the upload nor in its source");
+			return err_set(e, ENOLINK,
+			               "a part is neither in the upload nor in its source");
 		it->id = own ? own->blob : it->id;
 		if (blob_load(c, it->id, &b, e))
 			return -1;
@@ -171,7 +172,8 @@ static int commit(struct edit *x, const struct object *upload, struct map *parts
 		.meta = q->packed.n ? obj->meta : upload->meta,
 		.lock = upload->lock,
 	};
-	if (q->packed.n ? join_packed(x, parts, q, size, e) : join_parts(x, parts, &q->parts, obj, e))
+	if (q->packed.n ? join_packed(x, parts, q, size, e)
+	                : join_parts(x, parts, &q->parts, obj, e))
 		return -1;
 	if (!q->packed.n && before - parts->n != q->parts.n)
 		return err_set(e, EDOM, "a part was replaced, or is listed twice");

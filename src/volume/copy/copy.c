@@ -101,7 +101,9 @@ int copy_send_pass(struct copy *c, bool last, struct err *e)
 
 void copy_send_error(struct copy *c, const struct err *e)
 {
-	const struct copy_frame f = { .type = COPY_ERROR, .count = e->code, .data = str_of(e->msg) };
+	const struct copy_frame f = { .type = COPY_ERROR,
+		                      .count = e->code,
+		                      .data = str_of(e->msg) };
 
 	copy_stream_send(&c->stream, &f, NULL);
 }

@@ -31,10 +31,11 @@ struct copy {
 	struct copy_stream stream;
 	int disk_fd;  /* the receiver's: any file on the trees' disk that is outside their quotas */
 	bool archive; /* the sender hears no answers; the receiver gives only the digest */
-	/* A receiver of an archive that has a note starts by sending it as a COPY_VERIFIED. The note
-	 * names the archive that the tree holds, and is empty if that is not known. The COPY_BEGIN
-	 * has the next note as `path`. If it has the current one as `data`, the archive is a patch
-	 * (volume/copy/expand.h), whose result is not read back. Otherwise the tree is emptied. */
+	/* A receiver of an archive that has a note starts by sending it as a COPY_VERIFIED. The
+	 * note names the archive that the tree holds, and is empty if that is not known. The
+	 * COPY_BEGIN has the next note as `path`. If it has the current one as `data`, the archive
+	 * is a patch (volume/copy/expand.h), whose result is not read back. Otherwise the tree is
+	 * emptied. */
 	bool has_note;
 	int note_fd;
 	bool temporary;                               /* the receiver need not sync */

@@ -86,7 +86,8 @@ static int level_open(struct expander *x, const struct copy_frame *attrs, bool c
 	x->levels[x->depth++] = (struct level){ x->path_keep, x->attrs.n, changed };
 	x->path_keep = x->path.n;
 	rec_encode(&x->attrs, copy_frame_fields, attrs);
-	return buf_ok(&x->attrs) ? 0 : err_set(e, E2BIG, "too many extended attributes on one path");
+	return buf_ok(&x->attrs) ? 0
+	                         : err_set(e, E2BIG, "too many extended attributes on one path");
 }
 
 static int level_close(struct expander *x, struct err *e)
@@ -188,8 +189,9 @@ static int step_entry(struct expander *x, bool named_in_base, struct err *e)
 			rec_copy(&x->arena, copy_frame_fields, &f, &f);
 			put(x, f);
 		}
-		return named_in_base && manifest_skip(&x->base, e) ? -1
-		                                                   : manifest_next_entry(&x->now, e);
+		return named_in_base && manifest_skip(&x->base, e)
+		               ? -1
+		               : manifest_next_entry(&x->now, e);
 	}
 	if (!exists && x->depth) {
 		make_room(x);
@@ -225,7 +227,8 @@ static int begin(struct expander *x, struct err *e)
 /* Queues the frames of one name or one block, which may be none. */
 static int step(struct expander *x, struct err *e)
 {
-	bool here = manifest_is_at(&x->now, x->depth), was_here = manifest_is_at(&x->base, x->depth);
+	bool here = manifest_is_at(&x->now, x->depth),
+	     was_here = manifest_is_at(&x->base, x->depth);
 	int order = here && was_here ? str_cmp(x->now.frame.path, x->base.frame.path) : !here;
 
 	x->queued = x->taken = 0;

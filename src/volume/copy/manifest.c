@@ -93,7 +93,9 @@ struct copy_frame manifest_attrs(const struct copy_frame *entry)
 {
 	struct copy_frame f = *entry;
 
-	f.type = !f.mode ? COPY_LINK : S_ISREG(f.mode) || S_ISDIR(f.mode) ? COPY_ATTRS : COPY_SPECIAL;
+	f.type = !f.mode                              ? COPY_LINK
+	         : S_ISREG(f.mode) || S_ISDIR(f.mode) ? COPY_ATTRS
+	                                              : COPY_SPECIAL;
 	f.path = f.stamp = STR_NONE;
 	f.offset = f.size = f.count = 0;
 	return f;

@@ -159,7 +159,8 @@ static void packs_retire(struct packer *p)
 /* A stream takes any failure to write for a hang-up. */
 static int out_put(struct packer *p, const struct copy_frame *f, struct err *e)
 {
-	if (copy_stream_put(&p->out, f, e) || (f->type == COPY_END && copy_stream_flush(&p->out, e)))
+	if (copy_stream_put(&p->out, f, e) ||
+	    (f->type == COPY_END && copy_stream_flush(&p->out, e)))
 		return e->code == ECONNRESET ? scratch_failed(e) : -1;
 	return 0;
 }
@@ -278,7 +279,8 @@ static int previous_receive(struct packer *p, struct copy_frame *f, struct err *
 	while (f->type != COPY_PASS) {
 		if (copy_stream_get(&p->copy->stream, f, e))
 			return -1;
-		if (f->type == COPY_DATA && fd_write_all(p->files.manifests[0], f->data.p, f->data.n))
+		if (f->type == COPY_DATA &&
+		    fd_write_all(p->files.manifests[0], f->data.p, f->data.n))
 			return scratch_failed(e);
 		for (size_t at = 0; f->type == COPY_BLOCKS && at + sizeof pack <= f->data.n;
 		     at += sizeof pack) {
@@ -319,7 +321,8 @@ static int archive_measure(struct packer *p, const struct copy_frame *begin, int
 		rc = expander_next(x, &f, e) || copy_report(p->copy, e);
 		expander_place(x, &pack, &at);
 		if (!rc && pack && !use_of(p, pack))
-			rc = err_set(e, EAGAIN, "a file changed while its blocks were stored again");
+			rc = err_set(e, EAGAIN,
+			             "a file changed while its blocks were stored again");
 		if (!rc)
 			*size += (int64_t)copy_frame_size(f.type == COPY_BEGIN ? begin : &f);
 	}
@@ -348,8 +351,8 @@ static int finish(struct packer *p, struct err *e)
 	if (archive_measure(p, &begin, &end.size, e))
 		return -1;
 	begin.data = p->origin;
-	if (copy_stream_put(s, &(struct copy_frame){ .type = COPY_BLOCKS, .data = buf_as_str(&used) },
-	                    e) ||
+	if (copy_stream_put(
+		    s, &(struct copy_frame){ .type = COPY_BLOCKS, .data = buf_as_str(&used) }, e) ||
 	    copy_stream_put(s, &end, e) || copy_stream_put(&p->out, &begin, e))
 		return -1;
 	return send_file(p, 0, buf_as_str(&p->out.out), p->files.manifests[0], body_at, e);

@@ -25,8 +25,9 @@
 
 enum pack_order {
 	PACK_LIVE = 1,
-	/* These two send no pack, so they never wait for the network. The first clones the files that
-	 * have changed, where it can, and leaves them for PACK_FINISH to read. Its digest is void. */
+	/* These two send no pack, so they never wait for the network. The first clones the files
+	 * that have changed, where it can, and leaves them for PACK_FINISH to read. Its digest is
+	 * void. */
 	PACK_FROZEN,
 	PACK_FROZEN_READ,
 	PACK_FINISH,

@@ -131,7 +131,8 @@ static int blocks_keep(struct packer *p, int dir, const char *name, struct err *
 			b = (struct manifest_block){ .offset = old.offset };
 			if (rc == VANISHED)
 				name = NULL;
-			else if (rc || extent_find(p, &c, b.offset, e) || block_read(p, &c, &b, &old, e))
+			else if (rc || extent_find(p, &c, b.offset, e) ||
+			         block_read(p, &c, &b, &old, e))
 				return -1;
 		}
 		if (block_put(p, &b, e))
@@ -142,14 +143,15 @@ static int blocks_keep(struct packer *p, int dir, const char *name, struct err *
 
 /* --- regular files --- */
 
-/* Makes the file's slot among the clones equal to its first `size` bytes, and returns where that is,
- * or 0. The file's writers wait for each call, so a live pass goes in slices. */
+/* Makes the file's slot among the clones equal to its first `size` bytes, and returns where that
+ * is, or 0. The file's writers wait for each call, so a live pass goes in slices. */
 static int64_t clone_update(struct packer *p, int fd, const struct stat *st, int64_t size)
 {
 	struct str inode = str_make(&st->st_ino, sizeof st->st_ino);
 	struct file_clone_range *slot = map_get(&p->slots, inode);
 	uint64_t whole = (uint64_t)(size - size % st->st_blksize), tail = (uint64_t)size - whole;
-	uint64_t slice = p->order == PACK_LIVE ? (whole / CLONE_SLICE / 4096 + 1) * CLONE_SLICE : whole;
+	uint64_t slice =
+		p->order == PACK_LIVE ? (whole / CLONE_SLICE / 4096 + 1) * CLONE_SLICE : whole;
 
 	if (!slot || slot->src_length < (uint64_t)size) {
 		slot = arena_new(&p->arena, struct file_clone_range);
@@ -165,8 +167,10 @@ static int64_t clone_update(struct packer *p, int fd, const struct stat *st, int
 		          &(struct file_clone_range){ fd, at, MIN(slice, whole - at),
 		                                      slot->dest_offset + at }))
 			return 0;
-	if (!whole || tail > COPY_BLOCK || pread(fd, p->block, tail, (off_t)whole) != (ssize_t)tail ||
-	    pwrite(p->files.clones, p->block, tail, (off_t)(slot->dest_offset + whole)) != (ssize_t)tail)
+	if (!whole || tail > COPY_BLOCK ||
+	    pread(fd, p->block, tail, (off_t)whole) != (ssize_t)tail ||
+	    pwrite(p->files.clones, p->block, tail, (off_t)(slot->dest_offset + whole)) !=
+	            (ssize_t)tail)
 		return 0;
 	return (int64_t)slot->dest_offset;
 }
@@ -187,7 +191,8 @@ static void await_rest(struct packer *p, int fd, struct stat *st)
 	const long ctime_ns = st->st_ctim.tv_nsec;
 
 	p->waited = true;
-	for (int ms = 0; ms <= 1000 && !is_at_rest(st) && st->st_ctim.tv_nsec == ctime_ns; ms += 50) {
+	for (int ms = 0; ms <= 1000 && !is_at_rest(st) && st->st_ctim.tv_nsec == ctime_ns;
+	     ms += 50) {
 		poll(NULL, 0, 50);
 		fstat(fd, st);
 	}
@@ -375,8 +380,9 @@ int packer_walk(struct packer *p, struct err *e)
 
 	p->path.n = 0;
 	buf_char(&p->path, '.');
-	rc = fstat(fd, &st) || fstatfs(fd, &p->fs) ? err_sys(e, "stat")
-	                    : put_inode(p, root, fd, &st, manifest_is_at(&p->old, 0), e);
+	rc = fstat(fd, &st) || fstatfs(fd, &p->fs)
+	             ? err_sys(e, "stat")
+	             : put_inode(p, root, fd, &st, manifest_is_at(&p->old, 0), e);
 	map_release(&p->links);
 	arena_release(&p->first_paths);
 	if (rc == VANISHED)
@@ -390,7 +396,8 @@ int packer_walk(struct packer *p, struct err *e)
 int packer_rewrite(struct packer *p, struct err *e)
 {
 	while (p->old.frame.type == COPY_ENTRY) {
-		const struct contents clone = { .fd = p->files.clones, .base = p->old.frame.offset };
+		const struct contents clone = { .fd = p->files.clones,
+			                        .base = p->old.frame.offset };
 		struct copy_frame f = p->old.frame;
 		int rc;
 

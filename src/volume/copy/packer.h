@@ -21,8 +21,8 @@ struct packer {
 	struct buf path;
 	struct map links; /* device and inode -> the first path */
 	struct arena first_paths;
-	int64_t changes;  /* in this pass: entries that have changed, or may have */
-	bool differs;     /* from the previous manifest */
+	int64_t changes; /* in this pass: entries that have changed, or may have */
+	bool differs;    /* from the previous manifest */
 	bool waited, holds_clones;
 	struct statfs fs;
 	struct map slots; /* inode -> its place and room among the clones */

@@ -15,25 +15,44 @@
 
 /* Not "@base", which has ioctl(2) and kill(2). */
 static const char *const calls[] = {
-	"@files",        "read",
-	"write",         "close",
-	"lseek",         "fcntl",
-	"dup",           "fstat",
-	"ftruncate",     "poll",
-	"ppoll",         "sendto",
-	"mmap",          "munmap",
-	"mremap",        "mprotect",
-	"madvise",       "brk",
-	"getrandom",     "getpid",
-	"clock_gettime", "restart_syscall",
-	"exit",          "exit_group",
-	"fchdir",        "mknodat",
-	"syncfs",        "flistxattr",
-	"llistxattr",    "fgetxattr",
-	"lgetxattr",     "fsetxattr",
-	"lsetxattr",     "fremovexattr",
-	"lremovexattr",  "pread64",
-	"pwrite64",      "ioctl-clone",
+	"@files",
+	"read",
+	"write",
+	"close",
+	"lseek",
+	"fcntl",
+	"dup",
+	"fstat",
+	"ftruncate",
+	"poll",
+	"ppoll",
+	"sendto",
+	"mmap",
+	"munmap",
+	"mremap",
+	"mprotect",
+	"madvise",
+	"brk",
+	"getrandom",
+	"getpid",
+	"clock_gettime",
+	"restart_syscall",
+	"exit",
+	"exit_group",
+	"fchdir",
+	"mknodat",
+	"syncfs",
+	"flistxattr",
+	"llistxattr",
+	"fgetxattr",
+	"lgetxattr",
+	"fsetxattr",
+	"lsetxattr",
+	"fremovexattr",
+	"lremovexattr",
+	"pread64",
+	"pwrite64",
+	"ioctl-clone",
 	NULL,
 };
 
@@ -85,8 +104,7 @@ static int confine_worker(struct copy_worker *w, struct err *e)
 		struct copy_tree *t = &w->copy.trees[i];
 
 		t->read_fd = tree_open(w->dir, w->paths.v[i].p, MOUNT_RO, e);
-		t->write_fd =
-			receives ? tree_open(w->dir, w->paths.v[i].p, 0, e) : t->read_fd;
+		t->write_fd = receives ? tree_open(w->dir, w->paths.v[i].p, 0, e) : t->read_fd;
 		if (t->read_fd < 0 || t->write_fd < 0)
 			return -1;
 	}

@@ -19,11 +19,11 @@ struct copy_status {
 };
 
 struct copy_worker {
-	struct copy copy;  /* without the trees' descriptors */
-	int dir;           /* what `paths` are relative to */
-	struct strs paths; /* of the trees */
-	int control;       /* -1: it is the receiver */
-	bool packs;        /* it is neither, but runs copy_pack() */
+	struct copy copy;            /* without the trees' descriptors */
+	int dir;                     /* what `paths` are relative to */
+	struct strs paths;           /* of the trees */
+	int control;                 /* -1: it is the receiver */
+	bool packs;                  /* it is neither, but runs copy_pack() */
 	struct pack_scratch scratch; /* without the descriptors */
 	const struct cgroups *cgroups;
 	struct str account;

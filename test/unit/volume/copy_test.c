@@ -244,7 +244,7 @@ struct snapshot {
 	bool unchanged;
 };
 
-static struct map packs;              /* id -> struct buf */
+static struct map packs;             /* id -> struct buf */
 static void (*between_passes)(void); /* may be NULL */
 
 static int scratch_file(void)
@@ -256,8 +256,8 @@ static int64_t bytes_read_by(pid_t pid)
 {
 	struct str text;
 
-	REQUIRE_OK(path_read(&arena, open("/proc", O_PATH), arena_printf(&arena, "%d/io", pid).p, 4096,
-	                     &text, &e),
+	REQUIRE_OK(path_read(&arena, open("/proc", O_PATH), arena_printf(&arena, "%d/io", pid).p,
+	                     4096, &text, &e),
 	           e);
 	return atoll(text.p + strlen("rchar: "));
 }
@@ -306,11 +306,12 @@ static struct snapshot snapshot_after(struct snapshot previous)
 	from = directory("from");
 	REQUIRE(socketpair(AF_UNIX, SOCK_STREAM, 0, pair) == 0);
 	if ((pid = fork()) == 0) {
-		const struct pack_scratch files = {
-			{ scratch_file(), scratch_file() }, scratch_file(), scratch_file(), STR("boot")
-		};
-		struct copy c = { &(struct copy_tree){ .read_fd = from }, 1, copy_stream_of(pair[1]),
-			          .archive = true };
+		const struct pack_scratch files = { { scratch_file(), scratch_file() },
+			                            scratch_file(),
+			                            scratch_file(),
+			                            STR("boot") };
+		struct copy c = { &(struct copy_tree){ .read_fd = from }, 1,
+			          copy_stream_of(pair[1]), .archive = true };
 
 		close(pair[0]);
 		_exit(copy_pack(&c, &files, &e) != 0);
@@ -338,7 +339,8 @@ static int read_pack(void *snapshot, uint64_t id, int64_t at, void *p, size_t n,
 	const struct buf *pack = map_get(&packs, str_make(&id, sizeof id));
 	const struct snapshot *s = snapshot;
 
-	if (!pack || str_find_str(s->packs, str_make(&id, sizeof id)) < 0 || (size_t)at + n > pack->n)
+	if (!pack || str_find_str(s->packs, str_make(&id, sizeof id)) < 0 ||
+	    (size_t)at + n > pack->n)
 		return err_set(err, ENOENT, "no such pack");
 	memcpy(p, pack->p + at, n);
 	return 0;
@@ -355,7 +357,8 @@ static int expand(struct snapshot *s, const struct snapshot *base, int64_t *data
 
 	if (base)
 		before = (struct source_slice){ base->manifest.p, base->manifest.n, 0 };
-	x = expander_new(source_of_slice(&now), base ? source_of_slice(&before) : (struct source){ 0 });
+	x = expander_new(source_of_slice(&now),
+	                 base ? source_of_slice(&before) : (struct source){ 0 });
 	for (*data = 0; !rc && f.type != COPY_END;) {
 		rc = expander_next(x, &f, &e) ||
 		     (f.type == COPY_DATA && expander_load(x, &f, read_pack, s, &e));
@@ -371,7 +374,8 @@ static int expand(struct snapshot *s, const struct snapshot *base, int64_t *data
 	return out.fd;
 }
 
-/* To the directory "to", which is emptied first unless it is a patch. Returns the bytes of files. */
+/* To the directory "to", which is emptied first unless it is a patch. Returns the bytes of files.
+ */
 static int64_t unpack(struct snapshot *s, const struct snapshot *base)
 {
 	struct copy_tree target = { 0 };
@@ -512,8 +516,8 @@ TEST(a_manifest_expands_to_the_same_bytes_in_every_release)
 	const struct copy_frame frames[] = {
 		{ COPY_BEGIN, .size = 8192, .count = 3, .data = STR("origin") },
 		{ COPY_ENTRY, .mode = S_IFDIR | 0755, .mtime_s = 1 },
-		{ COPY_ENTRY, STR("a"), .count = 1, .mode = S_IFREG | 0600, .size = COPY_BLOCK + 8200,
-		  .uid = 2, .stamp = STR("stamp"),
+		{ COPY_ENTRY, STR("a"), .count = 1, .mode = S_IFREG | 0600,
+		  .size = COPY_BLOCK + 8200, .uid = 2, .stamp = STR("stamp"),
 		  .xattrs = { &(struct pair){ STR("user.k"), STR("v") }, 1 } },
 		{ COPY_BLOCKS, .data = str_make(&zeros, sizeof zeros) },
 		{ COPY_ENTRY, STR("b"), STR("./a"), .count = 1 },
@@ -526,8 +530,10 @@ TEST(a_manifest_expands_to_the_same_bytes_in_every_release)
 
 	for (size_t i = 0; i < sizeof frames / sizeof *frames; i++)
 		REQUIRE_OK(copy_frame_encode(&manifest, &frames[i], &e), e);
-	n = pread(expand(&(struct snapshot){ .manifest = buf_as_str(&manifest) }, NULL, &(int64_t){ 0 }),
+	n = pread(expand(&(struct snapshot){ .manifest = buf_as_str(&manifest) }, NULL,
+	                 &(int64_t){ 0 }),
 	          archive, sizeof archive, 0);
 	REQUIRE(n > 4104);
-	CHECK_STR(str_head(sha256_hex(&arena, str_make(archive, (size_t)n)), 16), "ee7b181543975baf");
+	CHECK_STR(str_head(sha256_hex(&arena, str_make(archive, (size_t)n)), 16),
+	          "ee7b181543975baf");
 }
