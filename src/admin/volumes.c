@@ -274,43 +274,11 @@ int admin_volume_snapshots(struct req *r, struct err *e)
 	return reply_list(r, volume_snapshot_fields, sizeof *all.v, &all, e);
 }
 
-struct tar_reply {
-	struct req *r;
-	struct buf held;
-	bool begun;
-};
-
-static int tar_reply_flush(struct tar_reply *t, struct err *e)
-{
-	struct str bytes = buf_as_str(&t->held);
-
-	if (!t->begun && reply_begin(t->r, 200, "application/x-tar", e))
-		return -1;
-	t->begun = true;
-	t->held.n = 0;
-	return bytes.n ? reply_write(t->r, bytes.p, bytes.n, e) : 0;
-}
-
-static int tar_reply_write(void *ctx, const void *p, size_t n, struct err *e)
-{
-	struct tar_reply *t = ctx;
-
-	buf_add(&t->held, p, n);
-	return t->held.n < 64 << 10 ? 0 : tar_reply_flush(t, e);
-}
-
 int admin_volume_snapshot_get(struct req *r, struct err *e)
 {
-	struct tar_reply t = { .r = r, .held = BUF_INIT(8 << 20) };
-	struct tar_writer tar;
-	int rc;
-
-	tar_writer_init(&tar, tar_reply_write, &t);
-	rc = admin_choose_account(r, e) ||
-	     api_volume_snapshot_tar(r, req_var(r, "snapshot"), req_query(r, "path"), &tar, e) ||
-	     tar_reply_flush(&t, e) || reply_end(r, e);
-	buf_release(&t.held);
-	return rc ? -1 : 0;
+	if (admin_choose_account(r, e))
+		return -1;
+	return api_volume_snapshot_tar(r, req_var(r, "snapshot"), req_query(r, "path"), e);
 }
 
 int admin_volume_snapshot_remove(struct req *r, struct err *e)

@@ -3,6 +3,7 @@
 # device, beside restic on the same directory. restic keeps one copy, and triton two.
 #
 #   SNAPSHOT_MIB="1024 10240"   the sizes of the volume
+#   SNAPSHOT_THOUSANDS=500      small files in a further volume
 #   SNAPSHOT_FS=xfs             or btrfs or ext4
 
 snapshot_files() { echo "$C/4/data/fs/volumes/operator/$1/_data"; }
@@ -92,6 +93,26 @@ snapshot_costs() { # MIB: in files of up to 1 GiB, as a database has them
 	rm -r "$C/restic" "$C/restic-cache"
 }
 
+snapshot_many() { # THOUSANDS of files of 100 bytes
+	local first ms i sampler
+	docker_at 4 run --rm -e constraint:node==n4 -v many:/d bb:1 true
+	for ((i = 0; i < $1; i++)); do
+		mkdir "$(snapshot_files many)/$i"
+		head -c 100000 /dev/urandom | split -a 3 -b 100 - "$(snapshot_files many)/$i/"
+	done
+	sync -f "$C/4/data"
+	sleep 1
+	rm -f "$C/over"
+	snapshot_memory >"$C/memory" &
+	sampler=$!
+	read -r first _ < <(snapshot_once many)
+	read -r ms _ < <(snapshot_once many)
+	touch "$C/over"
+	wait $sampler
+	figure "$1,000 small files: first, ms; unchanged, ms; peak MiB" "$first; $ms; $(<"$C/memory")"
+	snapshot_drop many
+}
+
 snapshot_freeze() { # MIB: this machine's PostgreSQL through bind mounts, and the restore recovers
 	local pg dir mounts=() i
 	pg=$(printf '%s\n' /usr/lib/postgresql/* | sort -V | tail -n 1)
@@ -139,7 +160,8 @@ part_snapshot() {
 	place_create 4
 	join 4
 	"$TRITON" storage set grace 1s --run-dir "$RUN/1" >/dev/null
-	for mib in ${SNAPSHOT_MIB:-1024 10240}; do
+	snapshot_many "${SNAPSHOT_THOUSANDS:-500}"
+	for mib in ${SNAPSHOT_MIB-1024 10240}; do
 		snapshot_costs "$mib"
 		snapshot_freeze "$mib"
 	done

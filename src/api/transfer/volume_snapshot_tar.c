@@ -5,6 +5,7 @@
 #include "api/object/archive.h"
 #include "base/clock.h"
 #include "base/map.h"
+#include "codec/tar.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -17,15 +18,26 @@ struct export
 {
 	struct req *r;
 	struct object object;
-	struct tar_writer *tar;
+	struct tar_writer tar;
 	struct str top; /* "./a/b" */
 	size_t cut;     /* of a path, for its name in the tar */
 	/* Hard links whose first path is outside: that path -> struct strs, their names. A second
 	 * round fetches those files. */
 	struct map strays;
 	size_t stray_bytes;
-	bool found;
+	bool found, replying;
 };
+
+/* The reply begins only when the path is found. */
+static int tar_send(void *export, const void *p, size_t n, struct err *e)
+{
+	struct export *x = export;
+
+	if (!x->replying && reply_begin(x->r, 200, "application/x-tar", e))
+		return -1;
+	x->replying = true;
+	return n ? reply_write(x->r, p, n, e) : 0;
+}
 
 static int damaged(struct err *e)
 {
@@ -50,7 +62,7 @@ static int zeros_put(struct export *x, int64_t count, struct err *e)
 	static const char zeros[16 << 10];
 
 	for (; count > 0; count -= (int64_t)sizeof zeros)
-		if (tar_write_data(x->tar, zeros, MIN((size_t)count, sizeof zeros), e))
+		if (tar_write_data(&x->tar, zeros, MIN((size_t)count, sizeof zeros), e))
 			return -1;
 	return 0;
 }
@@ -70,7 +82,7 @@ static int contents_put(struct export *x, struct archive *from, struct str path,
 		if (f.type != COPY_DATA || f.offset < at || f.offset > size)
 			return damaged(e);
 		if (archive_load(from, &f, e) || zeros_put(x, f.offset - at, e) ||
-		    tar_write_data(x->tar, f.data.p, f.data.n, e))
+		    tar_write_data(&x->tar, f.data.p, f.data.n, e))
 			break;
 	}
 	return -1;
@@ -100,7 +112,7 @@ static int entry_put(struct export *x, struct archive *contents, const struct co
 		.xattrs = f->xattrs,
 	};
 
-	if (tar_write_header(x->tar, &entry, e))
+	if (tar_write_header(&x->tar, &entry, e))
 		return -1;
 	return S_ISREG(f->mode) ? contents_put(x, contents, f->path, size, e) : 0;
 }
@@ -108,7 +120,7 @@ static int entry_put(struct export *x, struct archive *contents, const struct co
 static int link_put(struct export *x, struct str name, struct str first, struct err *e)
 {
 	return tar_write_header(
-		x->tar, &(struct tar_entry){ .name = name, .link = first, .type = TAR_LINK }, e);
+		&x->tar, &(struct tar_entry){ .name = name, .link = first, .type = TAR_LINK }, e);
 }
 
 static int stray_add(struct export *x, struct str name, struct str first, struct err *e)
@@ -168,10 +180,9 @@ static int round_run(struct export *x, struct err *e)
 	return f.type == COPY_END ? 0 : -1;
 }
 
-int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, struct tar_writer *tar,
-                            struct err *e)
+int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, struct err *e)
 {
-	struct export x = { .r = r, .tar = tar, .top = STR(".") };
+	struct export x = { .r = r, .top = STR(".") };
 	struct str shown = path_printable(&r->arena, path), name;
 	struct volume_snapshot s;
 	int rc;
@@ -190,6 +201,7 @@ int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, stru
 	if (api_volume_snapshot_find(r, ref, &s, e) ||
 	    object_stat(OBJECTS_OF(r), s.path, &x.object, e))
 		return -1;
+	tar_writer_init(&x.tar, tar_send, &x);
 	rc = round_run(&x, e) || (x.found && x.strays.n && round_run(&x, e));
 	map_release(&x.strays);
 	if (rc)
@@ -200,5 +212,5 @@ int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, stru
 			"%.*s@%.*s has no file \"%s\"; a path starts at the top of the volume, "
 			"and follows no symbolic link",
 			STR_ARG(s.volume), STR_ARG(s.name), shown.p);
-	return tar_write_end(tar, e);
+	return tar_write_end(&x.tar, e) ?: reply_end(r, e);
 }

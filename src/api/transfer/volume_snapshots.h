@@ -3,7 +3,6 @@
 #define API_VOLUME_SNAPSHOTS_H
 
 #include "api/object/objects.h"
-#include "codec/tar.h"
 #include "model/volume_snapshot.h"
 
 /* Headers of the object. The owner can change them, as well as the archive. */
@@ -27,10 +26,8 @@ int api_volume_snapshot(struct req *r, struct str volume, struct str name,
 int api_snapshot_plan(struct req *r, struct str volume, struct snapshot_plan *out, struct err *e);
 struct str volume_snapshot_timestamp(struct arena *a, int64_t ns); /* 20261227-120000.123 */
 
-/* Writes `path` of a snapshot, under its last name (volume_snapshot_tar.c). Nothing is written
- * before it is found. ENOENT, EINVAL. */
-int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, struct tar_writer *tar,
-                            struct err *e);
+/* Replies with `path` of a snapshot, under its last name (volume_snapshot_tar.c). */
+int api_volume_snapshot_tar(struct req *r, struct str ref, struct str path, struct err *e);
 
 /* Creates a volume that has the option `from` (volume_restore.c). */
 int api_volume_restore(struct req *r, struct volume *in, struct volume *out, struct err *e);

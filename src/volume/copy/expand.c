@@ -7,7 +7,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
-#define OPEN_BYTES_MAX (16 << 20) /* of the attributes of a file and the directories above it */
+#define OPEN_BYTES_MAX (2 << 20) /* of the attributes of a file and the directories above it */
 #define QUEUE_MAX      4
 
 /* A file or directory whose COPY_ATTRS is yet to come. */

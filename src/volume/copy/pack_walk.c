@@ -2,7 +2,6 @@
  * every later change must alter its ctime, and it is not read again while it has that stamp. */
 #include "volume/copy/packer.h"
 
-#include "base/clock.h"
 #include "os/path.h"
 
 #include <errno.h>
@@ -26,13 +25,10 @@ static struct stamp stamp_of(const struct stat *st)
 	return (struct stamp){ (int64_t)st->st_ino, st->st_ctim.tv_sec, st->st_ctim.tv_nsec };
 }
 
-/* Timestamps are coarse, and an asynchronous write sets them when it begins. */
+/* An asynchronous write sets the ctime when it begins, so it gets a second to end. */
 static bool is_at_rest(const struct stat *st)
 {
-	double age_s =
-		(double)(clock_wall_ns() - st->st_ctim.tv_nsec) / 1e9 - (double)st->st_ctim.tv_sec;
-
-	return age_s > (st->st_ctim.tv_nsec ? 1 : 3);
+	return copy_ctime_is_old(st, 0.95);
 }
 
 /* --- contents --- */
@@ -175,16 +171,6 @@ static int64_t clone_update(struct packer *p, int fd, const struct stat *st, int
 	return (int64_t)slot->dest_offset;
 }
 
-/* A store into a shared mapping alters the ctime only if the page is clean. */
-static bool write_back(const struct packer *p, int fd)
-{
-	const unsigned all =
-		SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-
-	return p->fs.f_type != TMPFS_MAGIC && p->fs.f_type != RAMFS_MAGIC &&
-	       sync_file_range(fd, 0, 0, all) == 0;
-}
-
 /* Once in a run, and only while the file does not change: that is cheaper than reading it twice. */
 static void await_rest(struct packer *p, int fd, struct stat *st)
 {
@@ -207,7 +193,7 @@ static bool is_left_for_freeze(struct packer *p, int fd, const struct stat *st)
 		return false;
 	if (!clone_update(p, fd, st, LARGE_BYTES))
 		return p->passes > 0;
-	if (write_back(p, fd) && p->fs.f_type == XFS_SUPER_MAGIC)
+	if (copy_write_back(fd) && p->fs.f_type == XFS_SUPER_MAGIC)
 		clone_update(p, fd, st, st->st_size);
 	return true;
 }
@@ -221,7 +207,8 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
 	if (live && !p->waited && st->st_size > WAIT_BYTES && !is_at_rest(st))
 		await_rest(p, fd, st);
 	stamp = stamp_of(st);
-	if (live && is_at_rest(st) && write_back(p, fd))
+	/* The pages of a tmpfs never become clean. */
+	if (live && is_at_rest(st) && p->fs.f_type != TMPFS_MAGIC && copy_write_back(fd))
 		f->stamp = str_make(&stamp, sizeof stamp);
 	if (p->order == PACK_FROZEN && st->st_size > LARGE_BYTES)
 		f->offset = clone_update(p, fd, st, st->st_size);

@@ -65,14 +65,12 @@ static int replace(struct scan *s, struct copy_node *n, enum copy_kind kind, str
 	return existed ? emit(s, (struct copy_frame){ .type = COPY_REMOVE }, e) : 0;
 }
 
-/* Timestamps are coarse: a change soon after the last one may leave the ctime as it is. */
-static bool ctime_is_old(const struct stat *st)
+bool copy_ctime_is_old(const struct stat *st, double seconds)
 {
-	double tick_s = st->st_ctim.tv_nsec ? 0.05 : 2;
 	double age_s =
 		(double)(clock_wall_ns() - st->st_ctim.tv_nsec) / 1e9 - (double)st->st_ctim.tv_sec;
 
-	return age_s > tick_s;
+	return age_s > seconds + (st->st_ctim.tv_nsec ? 0.05 : 2);
 }
 
 static bool is_unchanged(const struct copy_node *n, const struct stat *st)
@@ -225,15 +223,19 @@ __attribute__((noinline)) static int scan_contents(struct scan *s, struct copy_n
 	return rc ? -1 : 0;
 }
 
-/* Whether every change from now on will alter the ctime. A store into a shared mapping alters it
- * only if the page is clean, hence the writeback. */
-static bool settle(const struct scan *s, int fd, const struct stat *st)
+bool copy_write_back(int fd)
 {
 	const unsigned all =
 		SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
 
+	return sync_file_range(fd, 0, 0, all) == 0;
+}
+
+/* Whether every change from now on will alter the ctime. */
+static bool settle(const struct scan *s, int fd, const struct stat *st)
+{
 	return s->options.touched ||
-	       (!s->options.last && ctime_is_old(st) && sync_file_range(fd, 0, 0, all) == 0);
+	       (!s->options.last && copy_ctime_is_old(st, 0) && copy_write_back(fd));
 }
 
 static bool contents_known(const struct scan *s, const struct copy_node *n, const struct stat *st)
@@ -297,7 +299,7 @@ static int scan_special(struct scan *s, struct copy_node *n, int dir, const stru
                         struct err *e)
 {
 	struct copy_frame f = { .type = COPY_SPECIAL };
-	bool settled = ctime_is_old(st);
+	bool settled = copy_ctime_is_old(st, 0);
 	ssize_t length;
 
 	if (is_unchanged(n, st) && same_time(n->atime, st->st_atim))
@@ -426,7 +428,7 @@ static int scan_dir(struct scan *s, struct copy_node *n, int fd, const struct st
 	if (fstat(fd, &st))
 		return err_sys(e, "stat");
 	if (!(s->options.touched ? n->settled : is_unchanged(n, &st))) {
-		remember(n, &st, s->options.touched || ctime_is_old(&st));
+		remember(n, &st, s->options.touched || copy_ctime_is_old(&st, 0));
 		if (children_update(s, n, fd, skip, e))
 			return -1;
 	}

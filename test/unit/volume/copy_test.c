@@ -259,7 +259,7 @@ static int64_t bytes_read_by(pid_t pid)
 	REQUIRE_OK(path_read(&arena, open("/proc", O_PATH), arena_printf(&arena, "%d/io", pid).p,
 	                     4096, &text, &e),
 	           e);
-	return atoll(text.p + strlen("rchar: "));
+	return strtoll(text.p + strlen("rchar: "), NULL, 10);
 }
 
 /* Returns the count of the frame that ends the answer. */
