@@ -6,7 +6,6 @@
 #include "api/sizes.h"
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
-#include "api/transfer/standbys.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
 #include "codec/json.h"

@@ -311,8 +311,8 @@ DECLARE(CMD_RESTORE_BEGIN, 208, "restore.begin", volume_restore, cmd_restore_beg
 DECLARE(CMD_RESTORE_STEP, 209, "restore.step", restore_step, cmd_restore_step, 0)
 /* by_name, of a volume: keeps or replaces its standby (model/volume_standby.h) */
 DECLARE(CMD_STANDBY_REVIEW, 137, "standby.review", by_name, cmd_standby_review, FROM_NODE | MANAGERS_ONLY)
-/* standby_report, from the standby. ESTALE: it has been replaced */
-DECLARE(CMD_STANDBY_REPORT, 136, "standby.report", standby_report, cmd_standby_report, 0)
+/* volume_standby, from the standby: with `fetching` before an update, and without after it. ESTALE: it has been replaced */
+DECLARE(CMD_STANDBY_REPORT, 136, "standby.report", volume_standby, cmd_standby_report, 0)
 /* drbd_volume_step -> mirror, from its home or standby (sched/drbd_volume.h). ESTALE: the record has changed since */
 DECLARE(CMD_DRBD_VOLUME_STEP, 81, "mirror.step", drbd_volume_step, cmd_drbd_volume_step, FROM_NODE | WORKER_MAY)
 /* drbd_volume_step, from the scheduler: the standby of a lost home takes over, with the containers. EALREADY, EAGAIN: not now */

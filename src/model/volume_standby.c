@@ -20,27 +20,3 @@ const struct field volume_standby_fields[] = {
 	FIELD_KEEP_UNKNOWN(volume_standby, unknown),
 	FIELD_END,
 };
-
-const struct field standby_report_fields[] = {
-	FIELD(1, standby_report, volume, "volume", 0),
-	FIELD(2, standby_report, id, "id", 0),
-	FIELD(3, standby_report, fetching, "fetching", 0),
-	FIELD(4, standby_report, done, "done", 0),
-	FIELD(5, standby_report, error, "error", 0),
-	FIELD(6, standby_report, full, "full", 0),
-	FIELD_END,
-};
-
-bool standby_is_unsettled(const struct volume_standby *s, struct str home, const struct node *node)
-{
-	return !str_eq(s->home, home) || !node->id.n || str_is(node->state, "lost") ||
-	       node_is_leaving(node) || s->absent.ns;
-}
-
-bool standby_is_fetching(const struct volume_standby *s, const struct volume_snapshot *snapshot)
-{
-	struct str volume, name;
-
-	return str_cut(s->fetching, '@', &volume, &name) && str_eq(volume, snapshot->volume) &&
-	       str_eq(name, snapshot->name);
-}

@@ -8,8 +8,7 @@
 #define MODEL_VOLUME_STANDBY_H
 
 #include "base/clock.h"
-#include "model/image.h"
-#include "model/volume_snapshot.h"
+#include "codec/field.h"
 
 #define KEY_STANDBY "standby" /* /<account>/<volume>: struct volume_standby */
 
@@ -23,7 +22,8 @@ struct volume_standby {
 	struct str id;         /* of the staging directory; new with each node */
 	int64_t wanted, done;  /* they differ while an update is due */
 	struct str snapshot;   /* VOLUME@NAME that it has; empty after a failure */
-	struct str fetching;   /* that it is getting, which the schedule must not delete */
+	struct str fetching;   /* the path of one that it is getting, which the schedule must not
+	                          delete */
 	struct str error;
 	int64_t failures; /* in a row */
 	struct field_time retry;
@@ -38,19 +38,5 @@ struct volume_standbys {
 	struct volume_standby *v;
 	size_t n;
 };
-
-/* Whether it may need another node. `home` is the volume's; `node` is zeroed if there is none. */
-bool standby_is_unsettled(const struct volume_standby *s, struct str home, const struct node *node);
-bool standby_is_fetching(const struct volume_standby *s, const struct volume_snapshot *snapshot);
-
-/* Before an update, with `fetching`, and after it. */
-struct standby_report {
-	struct str volume, id;
-	struct str fetching;
-	int64_t done;
-	struct str error;
-	bool full;
-};
-extern const struct field standby_report_fields[];
 
 #endif

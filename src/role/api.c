@@ -13,7 +13,6 @@
 #include "api/service/kept_logs.h"
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
-#include "api/transfer/standbys.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"

@@ -21,30 +21,17 @@ int drbd_volume_save(struct command_env *c, const struct drbd_volume *m, struct 
 	               e);
 }
 
-static int load_list(struct command_env *c, struct str prefix, const struct field *f, size_t size,
-                     void *list, struct err *e)
-{
-	struct field_list all;
-	struct strs keys;
-
-	if (txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
-		return -1;
-	all = (struct field_list){ arena_alloc(c->a, keys.n * size), keys.n };
-	for (size_t i = 0; i < keys.n; i++)
-		if (txn_get(c->t, c->a, keys.v[i], f, (char *)all.v + i * size, e) < 0)
-			return -1;
-	memcpy(list, &all, sizeof all);
-	return 0;
-}
-
 int drbd_volumes_load(struct command_env *c, struct drbd_volumes *all, struct err *e)
 {
-	return load_list(c, STR(KEY_DRBD_VOLUME "/"), drbd_volume_fields, sizeof *all->v, all, e);
-}
+	struct strs keys;
 
-static int nodes_load(struct command_env *c, struct nodes *all, struct err *e)
-{
-	return load_list(c, STR(KEY_NODE "/"), node_fields, sizeof *all->v, all, e);
+	if (txn_keys(c->t, c->a, STR(KEY_DRBD_VOLUME "/"), SIZE_MAX, &keys, e))
+		return -1;
+	*all = (struct drbd_volumes){ arena_new_n(c->a, struct drbd_volume, keys.n), keys.n };
+	for (size_t i = 0; i < keys.n; i++)
+		if (txn_get(c->t, c->a, keys.v[i], drbd_volume_fields, &all->v[i], e) < 0)
+			return -1;
+	return 0;
 }
 
 static struct node node_of(struct command_env *c, struct str id)
@@ -72,7 +59,7 @@ int drbd_volume_check_new(struct command_env *c, const struct volume *v, struct 
 {
 	size_t ready = 0, large = 0;
 	struct strs own;
-	struct nodes all;
+	struct nodes all = { 0 };
 
 	if (!volume_has_two_copies(&v->options))
 		return 0;
@@ -80,7 +67,7 @@ int drbd_volume_check_new(struct command_env *c, const struct volume *v, struct 
 		return err_set(e, EPERM,
 		               "copies=2 needs this release of triton on every node; finish the "
 		               "upgrade");
-	if (nodes_load(c, &all, e) ||
+	if (nodes_list(c, &all, e) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_DRBD_VOLUME, v->account),
 	             DRBD_VOLUMES_OF_ACCOUNT, &own, e))
 		return -1;
@@ -189,9 +176,9 @@ int drbd_volume_replace_standby(struct command_env *c, struct drbd_volume *m, st
 	struct str best = STR_NONE;
 	int64_t most = 0, left;
 	struct drbd_volumes all;
-	struct nodes nodes;
+	struct nodes nodes = { 0 };
 
-	if (drbd_volumes_load(c, &all, e) || nodes_load(c, &nodes, e))
+	if (drbd_volumes_load(c, &all, e) || nodes_list(c, &nodes, e))
 		return -1;
 	err_set(e, ENOSPC, "there is no other node");
 	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++) {
@@ -313,10 +300,10 @@ int drbd_volume_rehome(struct command_env *c, const struct volume *v, struct err
 struct str drbd_volume_restore_target(struct command_env *c, struct str volume)
 {
 	struct volume v = { 0 };
-	struct nodes all;
+	struct nodes all = { 0 };
 
 	if (volume_load(c, volume, &v, NULL) || !volume_has_two_copies(&v.options) ||
-	    nodes_load(c, &all, NULL))
+	    nodes_list(c, &all, NULL))
 		return STR_NONE;
 	for (const struct node *n = all.v; n < all.v + all.n; n++)
 		if (!check_drbd(n, NULL) && !node_check_open(c, n->id, &(struct str){ 0 }, NULL))

@@ -100,3 +100,26 @@ test_a_failover_takes_its_files_and_never_a_half_finished_update() {
 	as ann rm -f whole torn
 	as ann volume rm whole torn
 }
+
+test_a_full_node_is_passed_over_for_a_worker() {
+	local small=$C/1/data/fs/moves
+	tenant
+	operator node demote n3
+	until_ok 30 test -e "$C/3/data/worker"
+	mkdir -p "$small"
+	mke2fs -q -t ext4 -I 256 -O quota,project,^has_journal -E quotatype=prjquota "$C/small.img" 2M
+	nsenter -m -t "$(role_pid 1 node)" mount -o loop,prjquota "$C/small.img" "$small" ||
+		nsenter -m -t "$(role_pid 1 node)" mount -t tmpfs -o size=2m small "$small"
+	trap 'nsenter -m -t "$(role_pid 1 node)" umount -l "$C/1/data/fs/moves"' EXIT
+	user_of large
+	head -c 3M /dev/urandom >"$(files 2 large)/file"
+	operator node drain n3
+	laptop volume snapshot large one
+	until_is 20 "no other node has room on its disk" listed large .copies_error
+	operator node activate n3
+	until_is 20 "n3 up to date large@one" standby large
+	cmp "$(files 2 large)/file" "$(copy 3 large)/file"
+	as ann rm -f large
+	as ann volume rm large
+	operator node promote n3
+}

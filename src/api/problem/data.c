@@ -54,12 +54,15 @@ static int check_snapshots(struct problem_search *s, const void *record, struct 
 		             .name = plan->volume };
 	int64_t late_ns = s->now_ns - plan->due.ns;
 	struct snapshot_schedule schedule;
+	struct volume_standby standby = { 0 };
 	struct volume v = { 0 };
 	struct err invalid;
 
 	if (!plan->due.ns)
 		return 0;
-	if (volume_get(s, plan->account, plan->volume, &v, e) < 0)
+	if (volume_get(s, plan->account, plan->volume, &v, e) < 0 ||
+	    view_get(s->t, s->a, key_make(s->a, KEY_STANDBY, v.account, v.name),
+	             volume_standby_fields, &standby, e) < 0)
 		return -1;
 	if (!v.node.n || snapshot_schedule_parse(&v.options, &schedule, &invalid))
 		return 0;
@@ -75,6 +78,11 @@ static int check_snapshots(struct problem_search *s, const void *record, struct 
 		                     "its scheduled snapshot is %lld minutes late; see whether its "
 		                     "node is up with `triton volume list`",
 		                     (long long)(late_ns / NS_PER_MINUTE));
+	else if (standby.error.n)
+		p.text = arena_printf(s->a,
+		                      "its standby cannot unpack the newest snapshot, so a "
+		                      "failover may fail too: %.*s",
+		                      STR_ARG(standby.error));
 	if (p.text.n)
 		problem_report(s, p);
 	return 0;
@@ -84,27 +92,6 @@ int find_old_snapshots(struct problem_search *s, struct err *e)
 {
 	return problem_each(s, KEY_SNAPSHOT_PLAN, snapshot_plan_fields,
 	                    sizeof(struct snapshot_plan), check_snapshots, e);
-}
-
-static int check_standby(struct problem_search *s, const void *record, struct err *e)
-{
-	const struct volume_standby *it = record;
-	struct problem p = { .account = it->account, .kind = STR("volume"), .name = it->volume };
-
-	(void)e;
-	p.text = arena_printf(s->a,
-	                      "its standby cannot unpack the newest snapshot, so a failover may "
-	                      "fail too: %.*s; remove the cause, and take a new snapshot",
-	                      STR_ARG(it->error));
-	if (it->error.n)
-		problem_report(s, p);
-	return 0;
-}
-
-int find_failing_standbys(struct problem_search *s, struct err *e)
-{
-	return problem_each(s, KEY_STANDBY, volume_standby_fields, sizeof(struct volume_standby),
-	                    check_standby, e);
 }
 
 /* A schedule may have a longer interval than a day. */

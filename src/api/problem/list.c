@@ -27,7 +27,6 @@ static const struct problem_type {
 	{ "certificate", find_certificate_problems, ACCOUNTS },
 	{ "copies", find_single_copies, ACCOUNTS },
 	{ "snapshot", find_old_snapshots, ACCOUNTS },
-	{ "standby", find_failing_standbys, ACCOUNTS },
 	{ "backup", find_backup_problems, OPERATORS },
 	{ "objects", find_object_problems, OPERATORS },
 	{ "images", find_image_problems, OPERATORS },

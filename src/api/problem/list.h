@@ -41,8 +41,8 @@ problem_finder find_service_problems, find_failed_jobs;
 problem_finder find_nodes_down, find_full_disks, find_raid_problems, find_damaged_filesystems,
 	find_host_problems, find_wrong_clocks, find_encryption_problems;
 /* data.c */
-problem_finder find_single_copies, find_old_snapshots, find_failing_standbys, find_backup_problems,
-	find_object_problems, find_image_problems;
+problem_finder find_single_copies, find_old_snapshots, find_backup_problems, find_object_problems,
+	find_image_problems;
 /* alerts.c */
 problem_finder find_failing_receivers;
 /* shared_writes.c */

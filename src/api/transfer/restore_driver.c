@@ -4,7 +4,6 @@
 
 #include "api/background.h"
 #include "api/sizes.h"
-#include "api/transfer/standbys.h"
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
@@ -199,7 +198,7 @@ void restores_scan(struct api *api, struct view_txn *t)
 
 		if (rec_decode(&a, val, volume_restore_fields, &it, NULL) == 0 &&
 		    restore_is_running(&it) && background_node_is_ours(api, t, it.target) &&
-		    !(it.staging.n && standby_is_updating(it.account, it.volume)))
+		    !(it.staging.n && background_is_running(standby_update, it.account, it.volume)))
 			background_run(api, drive, it.account, it.volume);
 	}
 	view_scan_end(&s);

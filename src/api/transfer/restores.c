@@ -28,15 +28,21 @@ int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
 	                   out, e);
 }
 
+int api_volume_record(struct req *r, const char *kind, struct str volume, const struct field *f,
+                      void *out, struct err *e)
+{
+	struct str key = key_make(&r->arena, kind, who(r)->login, volume);
+	auto_view t = { 0 };
+
+	return api_view(r, &t, e) ? -1 : view_get(&t, &r->arena, key, f, out, e);
+}
+
 int api_restore_find(struct req *r, struct str volume, struct volume_restore *out, struct err *e)
 {
-	struct str key = key_make(&r->arena, KEY_RESTORE, who(r)->login, volume);
-	auto_view t = { 0 };
 	int found;
 
 	*out = (struct volume_restore){ 0 };
-	found = api_view(r, &t, e) ? -1
-	                           : view_get(&t, &r->arena, key, volume_restore_fields, out, e);
+	found = api_volume_record(r, KEY_RESTORE, volume, volume_restore_fields, out, e);
 	if (found == 0)
 		return err_set(e, ENOENT, "volume %.*s has not been restored", STR_ARG(volume));
 	return found < 0 ? -1 : 0;

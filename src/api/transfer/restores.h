@@ -3,14 +3,20 @@
 #define API_RESTORES_H
 
 #include "api/api.h"
+#include "model/migration.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
+#include "model/volume_standby.h"
 
 /* Records the request; the target does the work. `snapshot`: NAME, VOLUME@NAME, or "": the latest.
  */
 int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
                       struct volume_restore *out, struct err *e);
-/* The volume's last one. ENOENT. */
+/* The record below `kind`, such as KEY_STANDBY, that goes with the volume. Returns as view_get().
+ */
+int api_volume_record(struct req *r, const char *kind, struct str volume, const struct field *f,
+                      void *out, struct err *e);
+/* The volume's last restore. ENOENT. */
 int api_restore_find(struct req *r, struct str volume, struct volume_restore *out, struct err *e);
 /* The newest snapshot of the files that the volume has now: not one of an earlier volume of this
  * name, nor of what a restore has discarded. ENOENT. */
@@ -19,5 +25,12 @@ int api_restore_newest(struct req *r, struct str volume, struct volume_snapshot 
 
 /* Starts the restores whose target is this node (restore_driver.c). */
 void restores_scan(struct api *api, struct view_txn *t);
+
+/* --- standbys.c, likewise for the copies that this node has as a standby --- */
+
+void standbys_scan(struct api *api, struct view_txn *t);
+void standby_update(struct req *r, struct str volume); /* its background_fn */
+/* Fills in what `triton volume list` shows of the volume's standby, if it has one. */
+int standby_summarize(struct view_txn *t, struct arena *a, struct volume_home *out, struct err *e);
 
 #endif

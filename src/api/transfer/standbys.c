@@ -1,7 +1,8 @@
-#include "api/transfer/standbys.h"
+/* Keeps up to date the copies that this node has as a standby (model/volume_standby.h), and those
+ * of the workers whose deputy it is. */
+#include "api/transfer/restores.h"
 
 #include "api/background.h"
-#include "api/transfer/restores.h"
 #include "api/transfer/volume_archive.h"
 #include "base/agreed_time.h"
 #include "base/log.h"
@@ -9,69 +10,50 @@
 
 #include <errno.h>
 
-#define LAG_TRIES 10 /* for a worker, whose state may be behind its deputy's */
-#define LAG_MS    200
-
-int api_standby_find(struct req *r, struct str volume, struct volume_standby *out, struct err *e)
+static int report(struct req *r, const struct volume_standby *s, struct err *e)
 {
-	struct str key = key_make(&r->arena, KEY_STANDBY, who(r)->login, volume);
-	auto_view t = { 0 };
-
-	*out = (struct volume_standby){ 0 };
-	return api_view(r, &t, e) || view_get(&t, &r->arena, key, volume_standby_fields, out, e) < 0
-	               ? -1
-	               : 0;
-}
-
-/* --- an update --- */
-
-static int report(struct req *r, const struct standby_report *q, struct err *e)
-{
-	return api_command(r, CMD_STANDBY_REPORT, standby_report_fields, q, NULL, NULL, e);
-}
-
-/* With an arena of its own: there is one for each second of a copy. */
-static int check_still_wanted(struct transfer *t, struct err *e)
-{
-	struct req own = { .listener = t->r->listener, .principal = t->r->principal };
-	struct volume_standby now;
-	bool gone =
-		api_standby_find(&own, t->call.volume, &now, e) == 0 && !str_eq(now.id, t->call.id);
-
-	arena_release(&own.arena);
-	return gone ? err_set(e, ESTALE, "the node is no longer the volume's standby") : 0;
-}
-
-static int unpack(struct req *r, const struct volume_standby *s, const struct object *archive,
-                  struct err *e)
-{
-	auto_transfer t = transfer_of(r, (struct transfer_call){ .kind = TRANSFER_STANDBY,
-	                                                         .account = s->account,
-	                                                         .id = s->id,
-	                                                         .volume = s->volume,
-	                                                         .reuse = true });
-
-	t.tick = check_still_wanted;
-	return volume_archive_unpack(&t, s->node, archive, e);
+	return api_command(r, CMD_STANDBY_REPORT, volume_standby_fields, s, NULL, NULL, e);
 }
 
 /* Without any snapshot there is nothing to do, and that is no failure. */
-static int fetch(struct req *r, const struct volume_standby *s, struct err *e)
+static int fetch(struct req *r, struct volume_standby *s, struct err *e)
 {
-	struct standby_report q = { .volume = s->volume, .id = s->id };
+	const struct transfer_call call = {
+		TRANSFER_STANDBY, s->account, s->id, 0, s->volume, true
+	};
+	auto_transfer t = transfer_of(r, call);
 	struct volume_snapshot newest;
 	struct object archive;
 
+	s->snapshot = s->error = STR_NONE;
 	if (api_restore_newest(r, s->volume, &newest, e))
 		return e->code == ENOENT ? 0 : -1;
-	q.fetching =
+	s->snapshot =
 		arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(newest.volume), STR_ARG(newest.name));
-	if (report(r, &q, e) || object_stat(OBJECTS_OF(r), newest.path, &archive, e))
+	s->fetching = newest.path;
+	if (report(r, s, e) || object_stat(OBJECTS_OF(r), newest.path, &archive, e))
 		return -1;
-	for (int n = 1; unpack(r, s, &archive, e); n++, clock_sleep_ms(LAG_MS))
-		if (e->code != EAGAIN || n == LAG_TRIES)
-			return -1;
-	return 0;
+	return volume_archive_unpack(&t, s->node, &archive, e);
+}
+
+void standby_update(struct req *r, struct str volume)
+{
+	struct volume_standby s = { 0 };
+	struct err why, e;
+
+	if (api_volume_record(r, KEY_STANDBY, volume, volume_standby_fields, &s, &e) != 1 ||
+	    !s.node.n || s.done == s.wanted)
+		return;
+	if (fetch(r, &s, &why)) {
+		log_warn("a volume's standby could not be updated", L("account", s.account),
+		         L("volume", volume), L("why", (const char *)why.msg));
+		s.error = str_of(why.msg);
+		if (why.code == ENOSPC)
+			strs_add(&r->arena, &s.full, s.node);
+	}
+	s.fetching = STR_NONE;
+	if (report(r, &s, &e))
+		clock_sleep_ms(1000); /* the next scan starts over */
 }
 
 /* A retry that is further away than any can be was planned before the time was set back. */
@@ -89,38 +71,6 @@ static bool is_due(struct api *api, struct view_txn *t, const struct volume_stan
 	       !restore_is_running(&restore);
 }
 
-static bool is_still_due(struct req *r, const struct volume_standby *s)
-{
-	auto_view t = { 0 };
-	struct err e;
-
-	return api_view(r, &t, &e) == 0 && is_due(api_of(r), &t, s);
-}
-
-static void update(struct req *r, struct str volume)
-{
-	struct standby_report q;
-	struct volume_standby s;
-	struct err why, e;
-
-	if (api_standby_find(r, volume, &s, &e) || !is_still_due(r, &s))
-		return;
-	q = (struct standby_report){ .volume = volume, .id = s.id, .done = s.wanted };
-	if (fetch(r, &s, &why)) {
-		log_warn("a volume's standby could not be updated", L("account", s.account),
-		         L("volume", volume), L("why", (const char *)why.msg));
-		q.error = str_of(why.msg);
-		q.full = why.code == ENOSPC;
-	}
-	if (report(r, &q, &e))
-		clock_sleep_ms(1000); /* the next scan starts over */
-}
-
-bool standby_is_updating(struct str account, struct str volume)
-{
-	return background_is_running(update, account, volume);
-}
-
 void standbys_scan(struct api *api, struct view_txn *t)
 {
 	struct view_scan scan;
@@ -133,12 +83,10 @@ void standbys_scan(struct api *api, struct view_txn *t)
 		auto_arena a = ARENA_INIT;
 
 		if (rec_decode(&a, val, volume_standby_fields, &s, NULL) == 0 && is_due(api, t, &s))
-			background_run(api, update, s.account, s.volume);
+			background_run(api, standby_update, s.account, s.volume);
 	}
 	view_scan_end(&scan);
 }
-
-/* --- for people --- */
 
 static const char *state_of(const struct volume_standby *s, const struct node *n)
 {

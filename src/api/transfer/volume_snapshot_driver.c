@@ -3,7 +3,6 @@
 
 #include "api/background.h"
 #include "api/transfer/restores.h"
-#include "api/transfer/standbys.h"
 #include "api/transfer/volume_snapshot_store.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
@@ -203,7 +202,7 @@ static int prune(struct taker *k, struct err *e)
 {
 	struct str own = arena_printf(&k->r->arena, "%lld", (long long)k->volume.created.ns);
 	struct snapshot_schedule schedule;
-	struct volume_standby standby;
+	struct volume_standby standby = { 0 };
 	struct volume_snapshots all;
 	struct volume now = { 0 }; /* the schedule may have changed during the snapshot */
 
@@ -213,11 +212,12 @@ static int prune(struct taker *k, struct err *e)
 	if (!schedule.interval_ns || now.created.ns != k->volume.created.ns)
 		return 0;
 	if (api_volume_snapshots(k->r, k->volume.name, &all, e) ||
-	    api_standby_find(k->r, k->volume.name, &standby, e))
+	    api_volume_record(k->r, KEY_STANDBY, k->volume.name, volume_standby_fields, &standby,
+	                      e) < 0)
 		return -1;
 	for (size_t i = all.n; i-- > 0;)
 		if (str_eq(all.v[i].schedule, own) && schedule.keep-- <= 0 &&
-		    !standby_is_fetching(&standby, &all.v[i]) &&
+		    !str_eq(all.v[i].path, standby.fetching) &&
 		    api_volume_snapshot_remove(k->r, &all.v[i], e))
 			return err_wrap(e, "delete an old snapshot");
 	return 0;

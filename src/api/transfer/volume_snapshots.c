@@ -1,5 +1,6 @@
 #include "api/transfer/volume_snapshots.h"
 
+#include "api/transfer/restores.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
@@ -161,11 +162,8 @@ int api_volume_snapshot(struct req *r, struct str volume, struct str name,
 
 int api_snapshot_plan(struct req *r, struct str volume, struct snapshot_plan *out, struct err *e)
 {
-	struct str key = key_make(&r->arena, KEY_SNAPSHOT_PLAN, who(r)->login, volume);
-	auto_view t = { 0 };
-
 	*out = (struct snapshot_plan){ .volume = volume };
-	return api_view(r, &t, e) || view_get(&t, &r->arena, key, snapshot_plan_fields, out, e) < 0
+	return api_volume_record(r, KEY_SNAPSHOT_PLAN, volume, snapshot_plan_fields, out, e) < 0
 	               ? -1
 	               : 0;
 }

@@ -164,31 +164,24 @@ static int add_replaced(struct view_txn *t, struct arena *a, struct strs *needed
 	return 0;
 }
 
-static int add_standbys(struct node_role *n, struct view_txn *t, struct arena *a,
-                        struct strs *needed, struct err *e)
-{
-	struct volume_standbys all = { 0 };
-
-	if (view_list(t, a, STR(KEY_STANDBY "/"), volume_standby_fields, sizeof *all.v, &all, e))
-		return -1;
-	for (const struct volume_standby *s = all.v; s < all.v + all.n; s++)
-		if (str_eq(s->node, n->id))
-			strs_add(a, needed, s->id);
-	return 0;
-}
-
 void staging_sweep(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct migrations all = { 0 };
+	struct volume_standbys standbys = { 0 };
 	struct strs ids, needed = { 0 };
 	struct err e;
 
 	share_checkpoints_sweep(n, t);
 	if (path_list(&a, n->rt.data, STAGING_DIR, &ids, &e) || !ids.n ||
-	    add_replaced(t, &a, &needed, &e) || add_standbys(n, t, &a, &needed, &e) ||
+	    add_replaced(t, &a, &needed, &e) ||
+	    view_list(t, &a, STR(KEY_STANDBY "/"), volume_standby_fields, sizeof *standbys.v,
+	              &standbys, &e) ||
 	    view_list(t, &a, STR(KEY_MIGRATION "/"), migration_fields, sizeof *all.v, &all, &e))
 		return;
+	for (size_t i = 0; i < standbys.n; i++)
+		if (str_eq(standbys.v[i].node, n->id))
+			strs_add(&a, &needed, standbys.v[i].id);
 	for (size_t i = 0; i < all.n; i++) {
 		const struct migration *m = &all.v[i];
 

@@ -151,15 +151,15 @@ struct volume_standbys standbys_to_review(struct view_txn *t, struct arena *a)
 	if (view_list(t, a, STR(KEY_STANDBY "/"), volume_standby_fields, sizeof *all.v, &all, NULL))
 		return out;
 	for (const struct volume_standby *s = all.v; s < all.v + all.n; s++) {
-		struct node home = { 0 }, node = { 0 };
+		struct node node = { 0 };
 		auto_arena one = ARENA_INIT;
 		struct volume v = { 0 };
 
 		view_get(t, &one, key_make(&one, KEY_VOLUME, s->account, s->volume), volume_fields,
 		         &v, NULL);
-		view_get(t, &one, key_make(&one, KEY_NODE, v.node), node_fields, &home, NULL);
 		view_get(t, &one, key_make(&one, KEY_NODE, s->node), node_fields, &node, NULL);
-		if (!str_is(home.state, "lost") && standby_is_unsettled(s, v.node, &node))
+		if (!str_eq(s->home, v.node) || !node.id.n || str_is(node.state, "lost") ||
+		    node_is_leaving(&node) || s->absent.ns)
 			ARENA_APPEND(a, &out, *s);
 	}
 	return out;

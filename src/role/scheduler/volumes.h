@@ -13,7 +13,7 @@
 struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a, struct str node,
                                             const struct liveness *liveness);
 
-/* Those that may need another node, unless their home is lost. */
+/* Those that may need another node. */
 struct volume_standbys standbys_to_review(struct view_txn *t, struct arena *a);
 
 /* The mirrors of a lost home that are in sync, unless a container there still has a heartbeat. */

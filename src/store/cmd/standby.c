@@ -2,9 +2,8 @@
 #include "store/restore.h"
 
 #include "base/backoff.h"
-#include "base/map.h"
+#include "base/rand.h"
 #include "base/version.h"
-#include "codec/rec.h"
 #include "model/failover.h"
 #include "store/migration.h"
 #include "store/worker_commands.h"
@@ -43,19 +42,6 @@ static void assign(struct command_env *c, struct volume_standby *s, struct str n
 		                      .full_since = s->full_since };
 }
 
-/* --- the choice --- */
-
-static int count_standby(void *load, struct str key, struct str val)
-{
-	struct volume_standby s = { 0 };
-	auto_arena a = ARENA_INIT;
-
-	(void)key;
-	if (rec_decode(&a, val, volume_standby_fields, &s, NULL) == 0 && s.node.n)
-		map_count_set(load, s.node, map_count(load, s.node) + 1);
-	return 0;
-}
-
 static int check_node(struct command_env *c, const struct volume_standby *s, struct migration *m,
                       struct str node, struct err *e)
 {
@@ -65,33 +51,26 @@ static int check_node(struct command_env *c, const struct volume_standby *s, str
 	return group_check_target(c, m, e);
 }
 
-/* The least loaded one that could run the containers. Leaves it in m->target. */
+/* One that could run the containers, at random, so that standbys spread. Leaves it in m->target. */
 static int choose_node(struct command_env *c, const struct volume_standby *s, struct migration *m,
                        struct err *e)
 {
+	size_t first = (uint32_t)rand_u64(), tried = 0;
 	struct nodes all = { 0 };
-	struct map load = { 0 };
-	int rc = -1;
 
-	if (nodes_list(c, &all, e) ||
-	    txn_scan(c->t, STR(KEY_STANDBY "/"), STR_NONE, count_standby, &load, e))
+	if (nodes_list(c, &all, e))
 		return -1;
 	err_set(e, ENOSPC, "there is no other active node");
-	for (int tried = 0; rc && tried < CANDIDATES_MAX; tried++) {
-		struct node *best = NULL;
+	for (size_t i = 0; i < all.n && tried < CANDIDATES_MAX; i++) {
+		const struct node *n = &all.v[(first + i) % all.n];
 
-		for (struct node *n = all.v; n < all.v + all.n; n++)
-			if (n->id.n && !str_eq(n->id, s->home) && !str_is(n->state, "lost") &&
-			    !node_is_leaving(n) &&
-			    (!best || map_count(&load, n->id) < map_count(&load, best->id)))
-				best = n;
-		if (!best)
-			break;
-		rc = check_node(c, s, m, best->id, e);
-		best->id = STR_NONE;
+		if (str_eq(n->id, s->home) || str_is(n->state, "lost") || node_is_leaving(n))
+			continue;
+		if (check_node(c, s, m, n->id, e) == 0)
+			return 0;
+		tried++;
 	}
-	map_release(&load);
-	return rc;
+	return -1;
 }
 
 /* A node that is down for a reboot is worth waiting for: another would have to unpack it all. */
@@ -162,11 +141,9 @@ COMMAND(cmd_standby_review)
 	return review(c, ((const struct by_name *)in)->name, false, e);
 }
 
-/* --- updates --- */
-
 COMMAND(cmd_standby_report)
 {
-	const struct standby_report *q = in;
+	const struct volume_standby *q = in;
 	struct volume_standby s;
 
 	(void)result;
@@ -174,7 +151,9 @@ COMMAND(cmd_standby_report)
 		return -1;
 	if (!s.node.n || !str_eq(s.id, q->id) || !sender_acts_for(c, s.node))
 		return err_set(e, ESTALE, "the node is no longer the volume's standby");
-	if (q->full && !s.snapshot.n) { /* a patch can need more room than the whole */
+	/* A patch can need more room than the whole, so only the whole shows that a node is full.
+	 */
+	if (strs_has(&q->full, s.node) && !s.snapshot.n) {
 		strs_add(c->a, &s.full, s.node);
 		s.full_since.ns = c->now_ns;
 		assign(c, &s, STR_NONE);
@@ -185,8 +164,8 @@ COMMAND(cmd_standby_report)
 		s.error = str_head(q->error, ERR_MSG_MAX);
 		s.retry.ns = c->now_ns + backoff(RETRY_FIRST_NS, s.failures++, STANDBY_PATIENCE_NS);
 	} else if (!q->fetching.n) {
-		s.snapshot = s.fetching;
-		s.done = q->done;
+		s.snapshot = q->snapshot;
+		s.done = q->wanted;
 		s.error = STR_NONE;
 		s.failures = s.retry.ns = 0;
 	}

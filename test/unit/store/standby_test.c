@@ -1,5 +1,6 @@
 #include "store/restore.h"
 
+#include "model/volume_snapshot.h"
 #include "sched/rules.h"
 #include "unit/store/fixture.h"
 
@@ -83,31 +84,38 @@ static struct volume_standby after_review(const char *volume)
 	return standby(volume);
 }
 
-/* 0 or the error's code. */
-static int report(struct volume_standby s, struct standby_report q)
+/* Sends the record as `s.node` does. Returns 0 or the error's code. */
+static int report(struct volume_standby s)
 {
-	q.volume = s.volume;
-	q.id = s.id;
 	f.node = s.node;
-	return fixture_run(&f, CMD_STANDBY_REPORT, standby_report_fields, &q, NULL, NULL) ? f.e.code
+	return fixture_run(&f, CMD_STANDBY_REPORT, volume_standby_fields, &s, NULL, NULL) ? f.e.code
 	                                                                                  : 0;
 }
 
-TEST(standbys_are_spread_within_the_constraints_and_one_containers_volumes_share_one)
+static int report_full(struct volume_standby s)
 {
-	open_datacenter(4, 10);
-	run("ab", "node2");
-	run("c", "node2");
-	CHECK_STR(after_snapshot("bb").node, "node3");
-	CHECK_STR(after_snapshot("aa").node, "node3");
-	CHECK_STR(after_snapshot("cc").node, "node4");
-	CHECK_STR(after_snapshot("bb").node, "node3");
+	s.error = STR("no room");
+	strs_add(&f.a, &s.full, s.node);
+	return report(s);
+}
+
+TEST(one_containers_volumes_share_a_standby_within_its_constraints)
+{
+	struct str node;
+
+	open_datacenter(8, 10);
+	run("abc", "/node[2-5]/");
+	node = after_snapshot("bb").node;
+	CHECK(str_cmp(node, STR("node5")) > 0);
+	CHECK_STR(after_snapshot("aa").node, node);
+	CHECK_STR(after_snapshot("cc").node, node);
+	CHECK_STR(after_snapshot("bb").node, node);
 	fixture_close(&f);
 }
 
 TEST(a_drained_standby_is_replaced_at_once_and_a_lost_one_after_ten_minutes)
 {
-	struct volume_standby first;
+	struct volume_standby first, second, third;
 
 	open_datacenter(4, 10);
 	run("a", "none");
@@ -115,31 +123,33 @@ TEST(a_drained_standby_is_replaced_at_once_and_a_lost_one_after_ten_minutes)
 	set_node(first.node, "lost", NULL);
 	CHECK_STR(after_review("aa").id, first.id);
 	f.now_ns += STANDBY_PATIENCE_NS;
-	CHECK_STR(after_review("aa").node, "node3");
-	CHECK_INT(report(first, (struct standby_report){ 0 }), ESTALE);
-	set_node(STR("node3"), NULL, "drain");
-	CHECK_STR(after_review("aa").node, "node4");
-	set_node(STR("node4"), NULL, "drain");
-	CHECK_STR(after_review("aa").node, "node4");
+	second = after_review("aa");
+	CHECK(second.node.n && !str_eq(second.node, first.node));
+	CHECK_INT(report(first), ESTALE);
+	set_node(second.node, NULL, "drain");
+	third = after_review("aa");
+	CHECK(third.node.n && !str_eq(third.node, second.node));
+	set_node(third.node, NULL, "drain");
+	CHECK_STR(after_review("aa").id, third.id);
 	CHECK_STR(standby("aa").problem, "there is no other active node");
-	set_node(STR("node4"), NULL, "active");
-	CHECK(!standby_is_unsettled(&first, first.home, &(struct node){ .id = first.node }));
+	set_node(third.node, NULL, "active");
 	CHECK_STR(after_review("aa").problem, "");
 	fixture_close(&f);
 }
 
 TEST(a_full_node_is_passed_over_for_ten_minutes)
 {
-	const struct standby_report full = { .error = STR("no room"), .full = true };
+	struct volume_standby first;
 
 	open_datacenter(3, 10);
 	run("a", "none");
-	CHECK_INT(report(after_snapshot("aa"), full), 0);
-	CHECK_STR(standby("aa").node, "node3");
-	CHECK_INT(report(standby("aa"), full), 0);
+	first = after_snapshot("aa");
+	CHECK_INT(report_full(first), 0);
+	CHECK(standby("aa").node.n && !str_eq(standby("aa").node, first.node));
+	CHECK_INT(report_full(standby("aa")), 0);
 	CHECK_STR(after_review("aa").problem, "no other node has room on its disk");
 	f.now_ns += STANDBY_PATIENCE_NS;
-	CHECK_STR(after_review("aa").node, "node2");
+	CHECK(after_review("aa").node.n);
 	fixture_close(&f);
 }
 
@@ -150,13 +160,17 @@ TEST(a_snapshot_during_an_update_makes_another_one_due)
 	open_datacenter(3, 10);
 	run("a", "none");
 	s = after_snapshot("aa");
-	CHECK_INT(report(s, (struct standby_report){ .fetching = STR("aa@x") }), 0);
-	after_snapshot("aa");
-	CHECK_INT(report(s, (struct standby_report){ .done = s.wanted }), 0);
+	s.snapshot = STR("aa@x");
+	s.fetching = STR("/path");
+	CHECK(report(s) == 0 && !standby("aa").snapshot.n);
+	CHECK_STR(after_snapshot("aa").fetching, "/path");
+	s.fetching = STR_NONE;
+	CHECK_INT(report(s), 0);
 	s = standby("aa");
 	CHECK(str_is(s.snapshot, "aa@x") && !s.fetching.n && s.done != s.wanted);
-	CHECK_INT(report(s, (struct standby_report){ .error = STR("damaged") }), 0);
-	CHECK(!standby("aa").snapshot.n && standby("aa").retry.ns);
+	CHECK_INT(report_full(s), 0); /* of a patch, so the same node tries the whole */
+	CHECK(str_eq(standby("aa").id, s.id) && !standby("aa").snapshot.n &&
+	      standby("aa").retry.ns);
 	fixture_close(&f);
 }
 
@@ -167,16 +181,14 @@ TEST(a_failover_goes_to_the_standby_and_the_new_home_gets_another)
 			      r = { 0 };
 	struct volume_standby s;
 
-	open_datacenter(4, 10);
+	open_datacenter(8, 10);
 	run("a", "none");
-	set_node(STR("node2"), NULL, "drain");
 	s = after_snapshot("aa");
-	set_node(STR("node2"), NULL, "active");
 	set_node(STR("node1"), "lost", NULL);
 	REQUIRE_OK(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q,
 	                       volume_restore_fields, &r),
 	           f.e);
-	CHECK(str_is(r.target, "node3") && str_eq(r.staging, s.id));
+	CHECK(str_eq(r.target, s.node) && str_eq(r.staging, s.id));
 	f.node = r.target;
 	for (size_t i = 0; i < 3; i++) {
 		CHECK_STR(after_review("aa").id, s.id);
@@ -184,7 +196,7 @@ TEST(a_failover_goes_to_the_standby_and_the_new_home_gets_another)
 		               { .volume = r.volume, .id = r.id, .action = str_of(steps[i]) }),
 		           f.e);
 	}
-	CHECK_STR(standby("aa").node, "node2");
+	CHECK(standby("aa").node.n && !str_eq(standby("aa").node, s.node));
 	fixture_close(&f);
 }
 
