@@ -54,6 +54,7 @@ test_it_follows_the_snapshots_leaves_a_drained_node_and_goes_with_the_volume() {
 	diff <(trees list "$(files 2 data)") <(trees list "$(copy 1 data)")
 
 	laptop volume move data n1
+	laptop volume finalize data
 	until_is 20 true listed data '.standby != "n1" and .copies == "up to date"'
 	laptop volume set data failover=off
 	is "$(listed data .standby)" null
