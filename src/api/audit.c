@@ -26,6 +26,7 @@ static const struct {
 	{ GET, "/triton/v1/state", "export" },
 	{ POST, "/triton/v1/backup", "export" },
 	{ GET, "/triton/v1/backup/images/*", "export" },
+	{ POST, "/triton/v1/backup/trees", "export" },
 	{ POST, AUDIT_SSH_ROUTE, "login" },
 };
 

@@ -33,16 +33,6 @@ struct file_range tree_manifest(const struct inventory *c, const struct saved_tr
 	return (struct file_range){ c->manifests, tree->manifest_at, tree->manifest_size };
 }
 
-int64_t tree_bytes(const struct inventory *c, const struct saved_tree *tree)
-{
-	struct file_range manifest = tree_manifest(c, tree);
-	struct manifest_reader m = { 0 };
-
-	manifest_open(&m, (struct source){ file_range_read, &manifest }, NULL);
-	copy_stream_release(&m.stream);
-	return m.frame.size;
-}
-
 /* `pack` and `at` are the place of a COPY_DATA. */
 typedef int frame_fn(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e);
 
@@ -69,7 +59,7 @@ struct pack_finder {
 	const struct inventory *c;
 	struct str tree;
 	struct arena *a;
-	struct packs *out;
+	struct tree_packs *out;
 	struct map seen;
 };
 
@@ -78,51 +68,38 @@ static int note_pack(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at,
 	struct pack_finder *p = ctx;
 	const struct piece *piece;
 
-	(void)f, (void)at, (void)e;
+	(void)at, (void)e;
+	if (f->type == COPY_BEGIN)
+		p->out->bytes = f->size;
 	if (!pack || map_put(&p->seen, str_make(&pack, sizeof pack), p))
 		return 0;
 	piece = map_get(&p->c->pieces, pack_piece(p->a, p->tree, pack));
-	ARENA_APPEND(p->a, p->out, (struct pack){ pack, piece ? piece->size : -1 });
+	ARENA_APPEND(p->a, piece ? &p->out->present : &p->out->absent,
+	             (struct pack){ pack, piece ? piece->size : 0 });
 	return 0;
 }
 
 int tree_packs(const struct inventory *c, const struct saved_tree *tree, struct arena *a,
-               struct packs *out, struct err *e)
+               struct tree_packs *out, struct err *e)
 {
 	struct pack_finder finder = { .c = c, .tree = tree->name, .a = a, .out = out };
 	int rc;
 
-	*out = (struct packs){ 0 };
+	*out = (struct tree_packs){ 0 };
 	rc = each_frame(tree_manifest(c, tree), note_pack, &finder, e);
 	map_release(&finder.seen);
 	return rc;
 }
 
-/* Those of tree_packs() as pieces, in the order of reading. */
-static int tree_pieces(const struct inventory *c, const struct saved_tree *tree, struct arena *a,
-                       struct pieces *out, struct err *e)
-{
-	struct packs packs;
-
-	if (tree_packs(c, tree, a, &packs, e))
-		return -1;
-	*out = (struct pieces){ arena_new_n(a, struct piece, packs.n), packs.n };
-	for (size_t i = 0; i < packs.n; i++) {
-		if (packs.v[i].size < 0)
-			return err_set(e, EBADMSG, "backup %.*s lacks some of its blocks",
-			               STR_ARG(c->backup.name));
-		out->v[i] = *(struct piece *)map_get(&c->pieces,
-		                                     pack_piece(a, tree->name, packs.v[i].id));
-	}
-	qsort(out->v, out->n, sizeof *out->v, piece_order);
-	return 0;
-}
-
 int tree_check(const struct inventory *c, const struct saved_tree *tree, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
+	struct tree_packs packs;
 
-	return tree_pieces(c, tree, &a, &(struct pieces){ 0 }, e);
+	if (tree_packs(c, tree, &a, &packs, e) == 0 && !packs.absent.n)
+		return 0;
+	return err_set(e, EBADMSG, "backup %.*s lacks blocks of %.*s", STR_ARG(c->backup.name),
+	               STR_ARG(tree->name));
 }
 
 /* --- in the order of the packs: first all names, then the data, and last the attributes --- */
@@ -145,7 +122,7 @@ struct writer {
 	struct arena a;
 	struct copy_frame current, *kept; /* the last COPY_FILE, and its copy once a run needs it */
 	struct buf path;
-	struct {
+	struct runs {
 		struct run *v;
 		size_t n;
 	} runs;
@@ -225,16 +202,17 @@ static int put_runs(struct writer *w, struct err *e)
 }
 
 /* One archive at a time, so that memory does not grow with the tree. */
-static int put_data(struct writer *w, const struct saved_tree *tree, const struct pieces *pieces,
-                    struct err *e)
+static int put_data(struct writer *w, const struct saved_tree *tree, struct err *e)
 {
-	for (size_t i = 0; i < pieces->n; i++) {
-		if (str_eq(pieces->v[i].archive, w->archive))
+	auto_arena a = ARENA_INIT;
+	struct pieces all = inventory_pieces(w->c, &a, arena_printf(&a, "packs/%s/", tree->name.p));
+
+	for (size_t i = 0; i < all.n; i++) {
+		if (str_eq(all.v[i].archive, w->archive))
 			continue;
-		w->archive = pieces->v[i].archive;
-		w->runs.v = NULL;
-		w->runs.n = 0;
+		w->archive = all.v[i].archive;
 		arena_release(&w->a);
+		w->runs = (struct runs){ arena_new(&w->a, struct run), 0 };
 		if (each_frame(tree_manifest(w->c, tree), note_run, w, e) || put_runs(w, e))
 			return -1;
 	}
@@ -253,10 +231,9 @@ int tree_expand(struct inventory *c, const struct saved_tree *tree, int to, stru
 		            .block = arena_alloc(&a, COPY_BLOCK),
 		            .spool = spool,
 		            .path = BUF_INIT(COPY_PATH_MAX) };
-	struct pieces pieces;
-	int rc = spool < 0 || tree_pieces(c, tree, &a, &pieces, e) ||
-	         each_frame(tree_manifest(c, tree), put_names, &w, e) ||
-	         put_data(&w, tree, &pieces, e) || copy_stream_put(&w.out, &close_file, e) ||
+	int rc = spool < 0 || tree_check(c, tree, e) ||
+	         each_frame(tree_manifest(c, tree), put_names, &w, e) || put_data(&w, tree, e) ||
+	         copy_stream_put(&w.out, &close_file, e) ||
 	         each_frame(tree_manifest(c, tree), put_attributes, &w, e) ||
 	         copy_stream_flush(&w.out, e);
 

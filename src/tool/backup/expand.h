@@ -16,10 +16,12 @@ struct file_range {
 source_read_fn file_range_read;
 struct file_range tree_manifest(const struct inventory *c, const struct saved_tree *tree);
 
-int64_t tree_bytes(const struct inventory *c, const struct saved_tree *tree); /* on a disk */
-/* The packs that the tree uses, in `a`. One that `c` lacks has the size -1. */
+struct tree_packs {
+	struct packs present, absent; /* in the inventory */
+	int64_t bytes;                /* that the tree takes on a disk */
+};
 int tree_packs(const struct inventory *c, const struct saved_tree *tree, struct arena *a,
-               struct packs *out, struct err *e);
+               struct tree_packs *out, struct err *e);
 /* EBADMSG unless `c` has a place for each block. */
 int tree_check(const struct inventory *c, const struct saved_tree *tree, struct err *e);
 

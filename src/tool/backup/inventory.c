@@ -53,6 +53,7 @@ void inventory_release(struct inventory *c)
 	scratch_remove(&c->state);
 	fd_close(&c->manifests);
 	map_release(&c->pieces);
+	map_release(&c->broken);
 	buf_release(&c->problems);
 	arena_release(&c->a);
 }
@@ -73,15 +74,15 @@ int piece_order(const void *a, const void *b)
 	               ?: (x->position > y->position) - (x->position < y->position);
 }
 
-struct pieces inventory_pieces(struct inventory *c, struct str prefix)
+struct pieces inventory_pieces(const struct inventory *c, struct arena *a, struct str prefix)
 {
-	struct pieces found = { arena_new_n(&c->a, struct piece, c->pieces.n), 0 };
+	struct pieces found = { arena_new(a, struct piece), 0 };
 	struct str name;
 	void *piece;
 
 	for (size_t at = 0; map_next(&c->pieces, &at, &name, &piece);)
 		if (str_starts(name, prefix))
-			found.v[found.n++] = *(struct piece *)piece;
+			ARENA_APPEND(a, &found, *(struct piece *)piece);
 	qsort(found.v, found.n, sizeof *found.v, piece_order);
 	return found;
 }
@@ -132,6 +133,7 @@ static int damaged(struct inventory *c, struct err *e)
 {
 	restic_abort(c->repo, e);
 	stop_reading(c);
+	map_count_set(&c->broken, c->archive, (size_t)c->position);
 	e->code = EBADMSG;
 	return err_wrap(e, "backup %.*s cannot be read", STR_ARG(c->backup.name));
 }
@@ -259,11 +261,12 @@ static int seek(struct inventory *c, const struct piece *piece, struct err *e)
 {
 	const struct stored_backup *b =
 		c->first_format ? &c->backup : stored_find(&c->stored.archives, piece->archive);
+	size_t broken = map_count(&c->broken, piece->archive);
 
-	if (!b)
-		return err_set(e, EBADMSG,
-		               "backup %.*s cannot be read: its archive %.*s was deleted from %s",
-		               STR_ARG(c->backup.name), STR_ARG(piece->archive), c->repo->dest);
+	if (!b || (broken && (size_t)piece->position >= broken))
+		return err_set(e, EBADMSG, "backup %.*s cannot be read: its archive %.*s %s %s",
+		               STR_ARG(c->backup.name), STR_ARG(piece->archive),
+		               b ? "is unreadable in" : "was deleted from", c->repo->dest);
 	if ((!c->reader || !str_eq(c->archive, b->name) || piece->position <= c->position) &&
 	    start_reading(c, b, e))
 		return -1;

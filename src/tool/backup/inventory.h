@@ -50,6 +50,7 @@ struct inventory {
 	struct map pieces; /* name -> struct piece */
 	int manifests;     /* a file without a name */
 	struct buf problems;
+	struct map broken; /* an archive's name -> the position from which it cannot be read */
 	/* The tar file that is being read or written. */
 	struct str archive;
 	int64_t position;
@@ -64,7 +65,7 @@ void inventory_release(struct inventory *c); /* stops restic */
 
 const struct saved_tree *inventory_tree(const struct inventory *c, struct str name); /* or NULL */
 /* The pieces whose names begin with `prefix`, in the order in which they are quickest to read. */
-struct pieces inventory_pieces(struct inventory *c, struct str prefix);
+struct pieces inventory_pieces(const struct inventory *c, struct arena *a, struct str prefix);
 int piece_order(const void *a, const void *b);
 
 /* --- reading (inventory.c), in this order --- */

@@ -193,7 +193,7 @@ static int write_json(struct inventory *c, const char *name, struct buf *json, s
 
 static int write_head(struct inventory *c, int state, struct err *e)
 {
-	struct pieces all = inventory_pieces(c, STR(""));
+	struct pieces all = inventory_pieces(c, &c->a, STR(""));
 	auto_buf json = BUF_INIT(64 << 20);
 
 	json_encode(&json, inventory_lists_fields, &c->lists);

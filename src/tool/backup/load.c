@@ -40,7 +40,10 @@ static int read_head(struct loader *l, struct str name, struct err *e)
 	    backup_check(from->state.path, &from->a, &head, &(int64_t){ 0 }, e) ||
 	    contents_read(from->state.path, &from->a, &l->contents, e))
 		return -1;
-	if (inventory_read_index(from, e))
+	/* Of a damaged backup in the first format, a restore still gets what lies before the
+	 * damage. */
+	if (inventory_read_index(from, e) &&
+	    !(l->c && from->first_format && load_problem(from, "the rest of backup", name, e) == 0))
 		return -1;
 	backup_progress_end();
 	for (rest = buf_as_str(&from->problems); str_next(&rest, '\n', &line) && line.n; count++)
@@ -52,7 +55,7 @@ static int read_head(struct loader *l, struct str name, struct err *e)
 
 static int load_blobs(struct loader *l, struct err *e)
 {
-	struct pieces all = inventory_pieces(&l->from, STR("blobs/"));
+	struct pieces all = inventory_pieces(&l->from, &l->from.a, STR("blobs/"));
 
 	for (const struct piece *p = all.v; p < all.v + all.n; p++) {
 		auto_arena a = ARENA_INIT;
@@ -255,7 +258,9 @@ static int load_trees(struct loader *l, bool disks, struct err *e)
 static int verify_pieces(struct loader *l, struct err *e)
 {
 	struct inventory *from = &l->from;
-	struct pieces all = inventory_pieces(from, STR(""));
+	const struct stored_backups *backups = &from->stored.backups;
+	struct backup_totals *t = from->totals;
+	struct pieces all = inventory_pieces(from, &from->a, STR(""));
 
 	for (size_t i = 0; i < all.n; i++) {
 		from->totals->objects += str_starts(all.v[i].name, STR("blobs/"));
@@ -269,22 +274,12 @@ static int verify_pieces(struct loader *l, struct err *e)
 	for (size_t i = 0; i < from->lists.trees.n; i++) {
 		const struct saved_tree *tree = &from->lists.trees.v[i];
 
-		if (str_starts(tree->name, STR("volumes/")))
-			from->totals->volumes++;
-		else
-			from->totals->instances++;
+		*(str_starts(tree->name, STR("disks/")) ? &t->instances : &t->volumes) += 1;
 		if (!from->first_format && tree_check(from, tree, e))
-			return err_wrap(e, "%s", tree->name.p);
+			return -1;
 	}
-	return 0;
-}
-
-/* restic's own check does not know that one of its snapshots needs others. */
-static int verify_uses(const struct inventory *from, struct err *e)
-{
-	const struct stored_backups *all = &from->stored.backups;
-
-	for (const struct stored_backup *b = all->v; b < all->v + all->n; b++)
+	/* restic's own check does not know that one of its snapshots needs others. */
+	for (const struct stored_backup *b = backups->v; b < backups->v + backups->n; b++)
 		if (b->damaged)
 			return err_set(
 				e, EBADMSG,
@@ -298,7 +293,7 @@ int backup_verify(struct restic *repo, struct str name, struct backup_totals *ou
 	auto_loader l = { .from = inventory_of(repo, out, "Reading") };
 
 	out->problems = read_head(&l, name, e);
-	if (out->problems < 0 || verify_pieces(&l, e) || verify_uses(&l.from, e))
+	if (out->problems < 0 || verify_pieces(&l, e))
 		return -1;
 	restic_abort(repo, NULL);
 	fprintf(stderr, "Checking every file of %s\n", repo->dest);

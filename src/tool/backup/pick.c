@@ -194,7 +194,7 @@ int backup_pick_objects(struct backup_command *q, struct restic *repo, struct ba
 	if (out->problems)
 		return err_set(e, ENODATA, "not all was restored (%lld missing)",
 		               (long long)out->problems);
-	if (out->kept && !all.v->object.directory)
+	if (out->kept && all.n == 1 && all.v->path.n == path.n)
 		return err_set(
 			e, EEXIST,
 			"%.*s exists; choose another path with --to, or replace it with --force",

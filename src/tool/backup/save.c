@@ -110,20 +110,14 @@ static int tree_request(struct saver *s, struct str name, struct str target, str
 	const struct saved_tree *old = inventory_tree(&s->previous, name);
 	struct http_upload body = { .fd = scratch_file(e) };
 	struct file_range manifest = { 0 };
-	struct packs packs = { 0 };
+	struct tree_packs packs = { 0 };
 	auto_arena a = ARENA_INIT;
 	auto_fd fd = body.fd;
-	uint64_t count = 0;
 
-	if (fd < 0)
-		return -1;
 	if (old && tree_packs(&s->previous, old, &a, &packs, NULL) == 0)
 		manifest = tree_manifest(&s->previous, old);
-	for (size_t i = 0; i < packs.n; i++)
-		if (packs.v[i].size >= 0)
-			packs.v[count++] = packs.v[i];
-	if (scratch_write(&fd, &count, sizeof count, e) ||
-	    scratch_write(&fd, packs.v, count * sizeof *packs.v, e) ||
+	if (fd < 0 || scratch_write(&fd, &(uint64_t){ packs.present.n }, sizeof(uint64_t), e) ||
+	    scratch_write(&fd, packs.present.v, packs.present.n * sizeof(struct pack), e) ||
 	    (manifest.left && scratch_append(fd, (struct source){ file_range_read, &manifest }, e)))
 		return -1;
 	body.size = lseek(fd, 0, SEEK_CUR);
@@ -161,17 +155,17 @@ static int add_tree(struct saver *s, const struct state_tree *w, struct err *e)
 		                   .created_ns = w->volume.created.ns };
 	struct str target = arena_printf(&a, "/triton/v1/backup/trees?account=%s&%s=%s",
 	                                 w->account.p, w->kind, w->id.p);
-	struct packs packs;
+	struct tree_packs packs;
 
 	if (tree_request(s, tree.name, target, e) || each_entry(s, tree_entry, &tree, e))
 		return -1;
 	if (tree_packs(&s->next, &tree, &a, &packs, e))
 		return err_set(e, EIO, "its node sent no valid manifest");
-	for (size_t i = 0; i < packs.n; i++)
+	for (size_t i = 0; i < packs.absent.n; i++)
 		if (!inventory_reuse(&s->next, &s->previous,
-		                     pack_piece(&a, tree.name, packs.v[i].id)))
+		                     pack_piece(&a, tree.name, packs.absent.v[i].id)))
 			return err_set(e, EIO, "its node did not send all its blocks");
-	tree.size = tree_bytes(&s->next, &tree);
+	tree.size = packs.bytes;
 	ARENA_APPEND(&s->next.a, &s->next.lists.trees, tree);
 	s->next.totals->volumes += !w->is_disk;
 	return 0;
