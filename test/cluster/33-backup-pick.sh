@@ -86,6 +86,7 @@ test_snapshots_and_layers_are_read_once() {
 	local release snapshots=/bob/stor/volume-snapshots/shared
 	begin
 	admin account limit bob --storage 1g >/dev/null
+	backup --data dest
 	mkdir image
 	random_file image/base 5000000
 	for release in 1 2 3; do
@@ -97,7 +98,7 @@ test_snapshots_and_layers_are_read_once() {
 		in_volume shared "echo $release >version"
 		admin volume snapshot shared s$release --account bob
 	done
-	# These are busybox and three times 5 MB: the base layer, the volume, and its snapshots.
+	# These are three times 5 MB: the base layer, the volume, and its snapshots.
 	is "$(backup --data dest --json | jq '.read / 5e6 | floor')" 3
 
 	restore --objects $snapshots/s2 --to $snapshots/again

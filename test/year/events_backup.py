@@ -31,7 +31,7 @@ def copy_from_backup(world, rng):
     service, copy = pick(rng, [s for s in world.services if s.writes]), f"copy{next(serial)}"
     earlier, later = back_up(world, service)
     run(f"{RESTORE}{service.volume} --to {copy}")
-    rows = ask(f"docker run --rm -v {copy}:/copy {service.image} cat /copy/rows")
+    rows = ask(f"docker run --rm --network none -v {copy}:/copy {service.image} cat /copy/rows")
     compare(set(rows.split()), earlier, later)
     run(f"docker volume rm {copy}")
 
