@@ -95,12 +95,14 @@ static int job_put(struct req *r, const struct setup *s, const struct service *o
 {
 	struct str nodes =
 		arena_printf(&r->arena, "/^(%.*s)$/", STR_ARG(strs_join(&r->arena, &s->ids, '|')));
+	const struct backup_step scheduled = { STR("scheduled"), STR(BACKUP_JOB), STR_NONE };
 	struct service_request q;
 	struct by_id job;
 
 	if (job_describe(r, s, "save", s->is_directory ? nodes : STR("*"), &q, e) ||
 	    api_service_put(r, old->id.n ? old : NULL, old->version, &q, &(struct pull_call){ 0 },
-	                    &job.id, e))
+	                    &job.id, e) ||
+	    api_command(r, CMD_BACKUP_STEP, backup_step_fields, &scheduled, NULL, NULL, e))
 		return -1;
 	return api_command(r, CMD_SERVICE_TRIGGER, by_id_fields, &job, NULL, NULL, e);
 }

@@ -13,6 +13,7 @@ const struct field backup_status_fields[] = {
 	FIELD_LIST(3, backup_status, runs, "runs", 0, run_fields, struct backup_run),
 	FIELD(4, backup_status, unfinished, "unfinished", 0),
 	FIELD(5, backup_status, restoring, "restoring", FIELD_OMIT_EMPTY),
+	FIELD(6, backup_status, inherited, "inherited", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(backup_status, unknown),
 	FIELD_END,
 };

@@ -26,6 +26,7 @@ struct backup_status {
 	struct backup_runs runs;
 	bool unfinished;      /* one has begun since the last good one */
 	struct str restoring; /* the backup whose state is restored, but not yet all its data */
+	bool inherited;       /* a schedule is that of the data center which the state came from */
 	struct str unknown;
 };
 extern const struct field backup_status_fields[];
@@ -34,7 +35,7 @@ extern const struct field backup_status_fields[];
 int64_t backup_hold_ns(const struct backup_status *s, int64_t now_ns);
 
 struct backup_step {
-	struct str action; /* begin, renew, end, restored */
+	struct str action; /* begin, renew, end, restored, scheduled */
 	struct str name, error;
 };
 extern const struct field backup_step_fields[];

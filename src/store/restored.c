@@ -114,8 +114,8 @@ static int mark_backup(struct arena *a, struct str *val, struct str data, struct
 	for (size_t i = 0; i < s.runs.n; i++)
 		if (str_eq(s.runs.v[i].name, data))
 			s.last_good = s.runs.v[i].started;
-	*val = rec_encode_arena(a, backup_status_fields,
-	                        &(struct backup_status){ s.last_good, .restoring = data });
+	s = (struct backup_status){ s.last_good, .restoring = data, .inherited = true };
+	*val = rec_encode_arena(a, backup_status_fields, &s);
 	return 0;
 }
 

@@ -66,11 +66,11 @@ test_a_bucket_is_checked_and_a_directory_that_is_gone_is_an_error() {
 	has "$(refusal "${set[@]}" schedule s3://offsite/dc1)" "connection refused"
 }
 
-test_a_restored_data_center_has_the_schedule_and_can_end_it() {
-	[ "${TEST_LONG:-}" ] || skip "only with TEST_LONG"
+test_a_restored_data_center_takes_no_backups_until_it_is_told_to() {
+	local restored
 	schedule_begin
 	docker_at 1 run --rm -v data:/v bb:1 sh -c 'echo rows >/v/table'
-	schedule dest --key key
+	schedule dest --key key --every 5s --keep 1
 	until_is 120 succeeded shown .state
 	schedule --off
 	place_create 4
@@ -80,9 +80,16 @@ test_a_restored_data_center_has_the_schedule_and_can_end_it() {
 	serve_start 4
 	AT=4
 	is "$(shown .dest)" "$PWD/dest"
-	timeout 120 "$TRITON" backup schedule --off --run-dir "$RUN/4"
+	restored=$(shown .last_good)
 	admin restore --data dest --key key
-	is "$(docker_at 4 run --rm -v data:/v bb:1 cat /v/table) $(shown .enabled)" "rows false"
+	is "$(docker_at 4 run --rm -v data:/v bb:1 cat /v/table)" rows
+	docker_at 4 service update -d --no-resolve-image --force --constraint-rm "$(docker_at 4 service inspect \
+		-f '{{index .Spec.TaskTemplate.Placement.Constraints 1}}' triton-backup)" triton-backup
+	until_ok 90 eval 'shown .error | grep "is paused"'
+	is "$(shown .last_good)" "$restored"
+	schedule dest --key key
+	until_ok 120 good_after "$restored"
+	schedule --off
 }
 
 test_only_the_operator_account_gets_the_operators_socket() {

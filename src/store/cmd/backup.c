@@ -47,6 +47,10 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 		s->restoring = STR_NONE;
 		return 0;
 	}
+	if (str_is(q->action, "scheduled")) {
+		s->inherited = false;
+		return 0;
+	}
 	if (str_is(q->action, "end") && q->error.n) {
 		s->error = str_head(q->error, ERR_MSG_MAX);
 		return 0;
@@ -57,7 +61,7 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 	if (str_is(q->action, "renew"))
 		return lease(c, s, run, e);
 	if (!str_is(q->action, "end"))
-		return err_set(e, EINVAL, "action must be begin, renew, end or restored");
+		return err_set(e, EINVAL, "action must be begin, renew, end, restored or scheduled");
 	if (run.started.ns > s->last_good.ns)
 		s->last_good = run.started;
 	s->error = STR_NONE;

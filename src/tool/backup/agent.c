@@ -77,8 +77,9 @@ static int check(struct admin *c, const char *dest, bool create)
 	return rc != 0;
 }
 
-/* Half-restored data must not push good backups out. And a repository that has gone, as with a
- * disk that is not mounted, is a failure, and not a reason to begin another. */
+/* Half-restored data must not push good backups out, nor must a restore that is only a test. And a
+ * repository that has gone, as with a disk that is not mounted, is a failure, and not a reason to
+ * begin another. */
 static int save(struct backup_command *c)
 {
 	struct arena *a = &c->admin.arena;
@@ -91,6 +92,10 @@ static int save(struct backup_command *c)
 		return admin_finish(&c->admin, "backup", -1, &e);
 	if (status.restoring.n)
 		err_set(&e, EBUSY, "no backup is taken until `triton restore --data` has finished");
+	else if (status.inherited)
+		err_set(&e, EBUSY,
+		        "the schedule is paused since this data center was restored; if the "
+		        "original is gone, repeat `triton backup schedule DEST`");
 	else if (repository_open(&c->admin, c->dest, &repo, &e) == 0)
 		return backup_data_command(c, 0, NULL);
 	else if (e.code == ENOENT)
