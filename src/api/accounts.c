@@ -4,21 +4,22 @@
 #include "api/create.h"
 #include "model/object.h"
 #include "sched/limits.h"
+#include "store/view_records.h"
 
 int holdings_read_kinds(struct req *r, struct view_txn *t, struct str login, const char *kinds,
                         struct limits *out, struct err *e)
 {
 	auto_holdings h = { 0 };
-	struct view_scan s;
-	struct str key, val;
 	int rc = 0;
 
 	for (const char *kind = kinds; *kind && rc == 0; kind++) {
-		if (view_scan(t, &s, key_prefix(&r->arena, ((char[]){ *kind, 0 }), login), e))
+		auto_records all =
+			view_keys(t, key_prefix(&r->arena, ((char[]){ *kind, 0 }), login), e);
+
+		if (all.failed)
 			return -1;
-		while (rc == 0 && view_next(&s, &key, &val))
-			rc = holdings_add(&h, *kind, val, e);
-		view_scan_end(&s);
+		while (rc == 0 && view_keys_next(&all))
+			rc = holdings_add(&h, *kind, all.val, e);
 	}
 	*out = holdings_sum(&h);
 	return rc;

@@ -70,17 +70,14 @@ int binds_confine(struct arena *a, struct mount_points *mounts, struct err *e)
 
 static void tun_add(struct arena *a, struct host_config *h, struct str path)
 {
-	struct device_mapping *v = arena_new_n(a, struct device_mapping, h->devices.n + 1);
+	const struct device_mapping tun = { .path_on_host = STR(TUN_DEVICE),
+		                            .path_in_container = path,
+		                            .cgroup_permissions = STR("rwm") };
 
-	for (size_t i = 0; i < h->devices.n; i++) {
+	for (size_t i = 0; i < h->devices.n; i++)
 		if (str_eq(h->devices.v[i].path_in_container, path))
 			return;
-		v[i] = h->devices.v[i];
-	}
-	v[h->devices.n++] = (struct device_mapping){ .path_on_host = STR(TUN_DEVICE),
-		                                     .path_in_container = path,
-		                                     .cgroup_permissions = STR("rwm") };
-	h->devices.v = v;
+	ARENA_APPEND(a, &h->devices, tun);
 }
 
 void tun_bind_convert(struct req *r, struct container *c, struct strs *warnings)

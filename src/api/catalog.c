@@ -2,6 +2,7 @@
 
 #include "codec/rec.h"
 #include "image/reference.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -45,25 +46,16 @@ int catalog_read(struct arena *a, struct view_txn *t, const struct account *acco
                  struct catalog *out, struct err *e)
 {
 	struct catalog public = { 0 }, shared = { 0 };
-	struct view_scan s;
-	struct str key, val;
-	int rc = 0;
+	auto_records all = view_records(t, STR(KEY_LISTING "/"), listing_fields, e);
+	struct listing l;
 
 	*out = (struct catalog){ 0 };
-	if (view_scan(t, &s, STR(KEY_LISTING "/"), e))
-		return -1;
-	while (rc == 0 && view_next(&s, &key, &val)) {
-		auto_arena scratch = ARENA_INIT;
-		struct listing l = { 0 };
-
-		rc = rec_decode(&scratch, val, listing_fields, &l, e);
+	while (RECORDS_NEXT(&all, &l))
 		if (account && str_eq(l.account, account->login))
 			rec_copy(a, listing_fields, append(a, out), &l);
 		else if (account ? listing_admits(&l, account) : l.public)
 			rec_copy(a, listing_fields, append(a, l.public ? &public : &shared), &l);
-	}
-	view_scan_end(&s);
-	if (rc || (account && add_tags(a, t, account->login, out, e)))
+	if (all.failed || (account && add_tags(a, t, account->login, out, e)))
 		return -1;
 	for (size_t i = 0; i < public.n; i++)
 		*append(a, out) = public.v[i];

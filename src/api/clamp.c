@@ -9,18 +9,11 @@
 
 #define LOG_FILES_MAX 1000
 
-static struct str value_of(const struct pairs *options, const char *name)
-{
-	const struct str *val = pairs_get(options, str_of(name));
-
-	return val ? *val : STR_NONE;
-}
-
 void log_clamp(struct arena *a, struct log_config *log)
 {
 	bool local = str_is(log->type, "local");
-	struct str max_size = value_of(&log->config, "max-size");
-	struct str max_file = value_of(&log->config, "max-file");
+	struct str max_size = pairs_value(&log->config, "max-size");
+	struct str max_file = pairs_value(&log->config, "max-file");
 	int64_t size = local ? LOG_LOCAL_SIZE : 0, files = local ? LOG_LOCAL_FILES : 1;
 	int64_t most = LOG_FILES_MAX;
 
@@ -92,7 +85,7 @@ static void inert_warnings(struct arena *a, const struct host_config *h, struct 
 static struct str tmpfs_volume_of(const struct container *c)
 {
 	for (size_t i = 0; i < c->mounts.n; i++)
-		if (str_is(value_of(&c->mounts.v[i].options, "type"), "tmpfs"))
+		if (str_is(pairs_value(&c->mounts.v[i].options, "type"), "tmpfs"))
 			return c->mounts.v[i].name;
 	return STR_NONE;
 }

@@ -17,8 +17,8 @@ static int fetch_image(struct req *r, const struct container *c, struct str id, 
 	if (api_on(r, c->node, OP_IMAGE_HERE, image_call_fields, &call, NULL, NULL, NULL, 0, NULL,
 	           NULL, FETCH_TIMEOUT_MS, e) == 0)
 		return 0;
-	return e->code == ENOENT ? 0
-	                         : -1; /* removed by force: the node may still have its layers */
+	/* An image that was removed by force may still have its layers on the node. */
+	return e->code == ENOENT ? 0 : -1;
 }
 
 /* A look at any path mounts the volumes, which fills them. */
@@ -59,11 +59,6 @@ int container_fetch_images(struct req *r, const struct container *c, struct err 
 	return 0;
 }
 
-static int fill_volumes(struct req *r, const struct container *c, struct err *e)
-{
-	return container_fetch_images(r, c, e) ? -1 : look_inside(r, c, e);
-}
-
 int volumes_from_fill(struct req *r, const struct host_config *h, struct err *e)
 {
 	for (size_t i = 0; i < h->volumes_from.n; i++) {
@@ -75,7 +70,8 @@ int volumes_from_fill(struct req *r, const struct host_config *h, struct err *e)
 		if (api_view(r, &t, e) || container_find(r, &t, ref, &from, e))
 			return -1;
 		view_end(&t);
-		if (!from.started.ns && from.mounts.n && fill_volumes(r, &from, e))
+		if (!from.started.ns && from.mounts.n &&
+		    (container_fetch_images(r, &from, e) || look_inside(r, &from, e)))
 			return err_wrap(e, "fill the volumes of container %.*s",
 			                STR_ARG(from.name));
 	}

@@ -5,6 +5,7 @@
 #include "firewall/log.h"
 #include "firewall/rule.h"
 #include "firewall/select.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -147,16 +148,15 @@ static int add_guarded(struct req *r, struct view_txn *t, struct str id, const s
 int api_guarded(struct req *r, const struct fwrule *rule, struct guarded_containers *out,
                 struct err *e)
 {
-	struct str prefix = key_prefix(&r->arena, KEY_GUARDED, who(r)->login), key, val;
 	auto_view t = { 0 };
-	struct view_scan s;
-	int rc = 0;
 
 	*out = (struct guarded_containers){ 0 };
-	if (api_view(r, &t, e) || view_scan(&t, &s, prefix, e))
+	if (api_view(r, &t, e))
 		return -1;
-	while (rc == 0 && view_next(&s, &key, &val))
-		rc = add_guarded(r, &t, str_drop(key, prefix.n), rule, out, e);
-	view_scan_end(&s);
-	return rc;
+	auto_records all = view_keys(&t, key_prefix(&r->arena, KEY_GUARDED, who(r)->login), e);
+
+	while (view_keys_next(&all))
+		if (add_guarded(r, &t, all.name, rule, out, e))
+			return -1;
+	return all.failed ? -1 : 0;
 }

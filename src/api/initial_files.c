@@ -26,17 +26,6 @@ static int send_chunks(struct req *r, struct initial_chunk chunk, const struct b
 	return 0;
 }
 
-/* 1 if every node knows initial files, else 0 or -1. An older leader does not know the commands. */
-static int is_upgraded(struct req *r, struct err *e)
-{
-	auto_view t = { 0 };
-	struct cluster dc = { 0 };
-
-	if (api_view(r, &t, e) || view_cluster(&t, &r->arena, &dc, e) < 0)
-		return -1;
-	return dc.records >= RECORDS_INITIAL_FILES;
-}
-
 int initial_files_keep(struct req *r, const struct archive_call *call, struct str node,
                        const struct buf *tar, struct err *e)
 {
@@ -49,13 +38,16 @@ int initial_files_keep(struct req *r, const struct archive_call *call, struct st
 		.no_overwrite_dir_non_dir = call->no_overwrite_dir_non_dir,
 		.copy_uid_gid = call->copy_uid_gid,
 	};
-	int upgraded = is_upgraded(r, e);
+	struct err why;
 
-	if (upgraded == 0)
+	/* An older leader does not know the commands. */
+	if (records_need(r, RECORDS_INITIAL_FILES, "keeping files", &why)) {
+		if (why.code != ENOTSUP)
+			return err_set(e, why.code, "%s", why.msg);
 		log_warn("copied files will not survive a reschedule: the upgrade is unfinished",
 		         L("id", call->id));
-	if (upgraded <= 0)
-		return upgraded;
+		return 0;
+	}
 	if (send_chunks(r, head, tar, e) == 0)
 		return 0;
 	if (e->code != EFBIG)

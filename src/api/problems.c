@@ -10,6 +10,7 @@
 #include "model/volume_restore.h"
 #include "sched/rollout.h"
 #include "store/sites.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -200,9 +201,8 @@ static int check_service(struct problem_search *q, const void *record, struct er
 		return 0;
 	p.level = is_short && !n.running ? PROBLEM_CRITICAL : PROBLEM_WARNING;
 	p.wait = paused ? WAIT_NONE : WAIT_USUAL;
-	p.text = arena_printf(a, "%lld of %lld tasks run: %.*s", (long long)n.running,
-	                      (long long)n.desired, STR_ARG(cause));
-	problem_report(q, p);
+	problem_reportf(q, p, "%lld of %lld tasks run: %.*s", (long long)n.running,
+	                (long long)n.desired, STR_ARG(cause));
 	return 0;
 }
 
@@ -221,9 +221,8 @@ static int check_job(struct problem_search *q, const void *record, struct err *e
 	if (s->removed || !s->run.error.n)
 		return 0;
 	p.wait = s->run.state == RUN_FAILED ? WAIT_NONE : WAIT_USUAL;
-	p.text = arena_printf(q->a, "the job has failed: %.*s; see `docker service logs %.*s`",
-	                      STR_ARG(s->run.error), STR_ARG(s->spec.name));
-	problem_report(q, p);
+	problem_reportf(q, p, "the job has failed: %.*s; see `docker service logs %.*s`",
+	                STR_ARG(s->run.error), STR_ARG(s->spec.name));
 	return 0;
 }
 
@@ -245,19 +244,12 @@ typedef int record_fn(struct survey *s, struct arena *scratch, struct str record
 
 static int records_each(struct survey *s, struct str prefix, record_fn *visit, struct err *e)
 {
-	struct view_scan scan;
-	struct str key, val;
-	int rc = 0;
+	auto_records all = view_keys(s->t, prefix, e);
 
-	if (view_scan(s->t, &scan, prefix, e))
-		return -1;
-	while (!rc && view_next(&scan, &key, &val)) {
-		auto_arena scratch = ARENA_INIT;
-
-		rc = visit(s, &scratch, val, e);
-	}
-	view_scan_end(&scan);
-	return rc;
+	while (view_keys_next(&all))
+		if (visit(s, &all.a, all.val, e))
+			return -1;
+	return all.failed ? -1 : 0;
 }
 
 /* Finds why the service cannot replace a task; `why` stays empty if it is doing so. */

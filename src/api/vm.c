@@ -105,8 +105,7 @@ static int choose_accelerator(struct arena *a, struct view_txn *t, struct str *o
 
 struct str vm_disk_id_new(struct arena *a)
 {
-	return arena_printf(a, "%016llx%016llx", (unsigned long long)rand_u64(),
-	                    (unsigned long long)rand_u64());
+	return rand_hex(a, 32);
 }
 
 static int read_labels(struct arena *a, const struct pairs *labels, struct container *c,

@@ -1,6 +1,7 @@
 #include "node/cpusets.h"
 
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "model/vm.h"
 #include "node/child.h"
 #include "node/image/build.h"
@@ -104,11 +105,9 @@ struct sample {
 static size_t find_movable(const struct node_role *n, int usable, struct sample *out)
 {
 	size_t at = 0, count = 0;
-	struct str id;
-	void *val;
+	const struct local *l;
 
-	while (map_next(&n->locals, &at, &id, &val)) {
-		const struct local *l = val;
+	while ((l = map_next_value(&n->locals, &at))) {
 		int wanted = l->phase == RUNNING ? cpus_wanted(&l->rec) : 0;
 
 		if (wanted == 0 || wanted >= usable)

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "model/oom.h"
 #include "node/child.h"
 #include "node/stop.h"
@@ -67,12 +68,10 @@ static int judge(const struct node_role *n, int out, struct err *e)
 	const struct eviction_candidate *worst;
 	struct verdict v = { 0 };
 	size_t at = 0, count = 0;
-	struct str id;
-	void *val;
+	const struct local *l;
 
-	while (map_next(&n->locals, &at, &id, &val)) {
-		const struct local *l = locals[count] = val;
-
+	while ((l = map_next_value(&n->locals, &at))) {
+		locals[count] = l;
 		if (l->phase == RUNNING && !l->kill_sent && l->id.n == sizeof v.id &&
 		    measure(&a, l, &all[count++], e))
 			return -1;

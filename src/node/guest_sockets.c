@@ -1,8 +1,11 @@
 #include "node/guest_sockets.h"
 
+#include "base/fd.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "node/ask.h"
 #include "node/spec.h"
+#include "os/fd.h"
 
 #include <sys/socket.h>
 #include <unistd.h>
@@ -30,27 +33,23 @@ static void log_failure(struct local *l, void *ctx, const struct shim_reply *r, 
 void guest_sockets_link(struct local *l)
 {
 	const struct stream_call whose = { .id = l->id, .account = l->account };
+	auto_fd for_shim = -1, for_api = -1;
 	struct err e;
-	int link[2];
 
 	if (!l->n->api || l->phase != RUNNING || !has_sockets(&l->rec))
 		return;
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, link)) {
-		err_sys(&e, "make a socket pair");
+	if (fd_socket_pair(SOCK_SEQPACKET | SOCK_NONBLOCK, &for_shim, &for_api, &e)) {
 		log_failure(l, NULL, NULL, &e);
 		return;
 	}
-	shim_ask(l, &(struct shim_call){ .op = SHIM_LEND_SOCKETS }, link[0], log_failure, NULL);
-	ipc_chan_event(l->n->api, OP_GUEST_SOCKETS, stream_call_fields, &whose, &link[1], 1);
-	close(link[0]);
-	close(link[1]);
+	shim_ask(l, &(struct shim_call){ .op = SHIM_LEND_SOCKETS }, for_shim, log_failure, NULL);
+	ipc_chan_event(l->n->api, OP_GUEST_SOCKETS, stream_call_fields, &whose, &for_api, 1);
 }
 
 void guest_sockets_link_all(struct node_role *n)
 {
-	struct str id;
-	void *local;
+	struct local *l;
 
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &local);)
-		guest_sockets_link(local);
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));)
+		guest_sockets_link(l);
 }

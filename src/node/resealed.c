@@ -71,8 +71,6 @@ static void copy_free(struct str key)
 
 static void expire(struct loop_timer *timer)
 {
-	auto_arena a = ARENA_INIT;
-	struct strs old = { 0 };
 	struct str key;
 	void *each;
 
@@ -80,10 +78,8 @@ static void expire(struct loop_timer *timer)
 		const struct copy *c = each;
 
 		if (!c->asking && clock_mono_ms() - c->used_ms >= KEEP_MS)
-			strs_add(&a, &old, arena_str(&a, key));
+			copy_free(key);
 	}
-	for (size_t i = 0; i < old.n; i++)
-		copy_free(old.v[i]);
 	if (self.copies.n)
 		loop_after(&self.n->loop, timer, KEEP_MS);
 }

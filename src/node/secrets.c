@@ -9,23 +9,16 @@
 
 void secret_mounts_add(struct arena *a, const struct container *c, struct runtime_spec *s)
 {
-	struct runtime_mounts all = { .n = s->mounts.n };
+	for (const struct secret_file *f = c->secrets.v; f < c->secrets.v + c->secrets.n; f++) {
+		const struct runtime_mount m = { .kind = MOUNT_SECRET,
+			                         .target = f->target,
+			                         .read_only = true,
+			                         .uid = f->uid,
+			                         .gid = f->gid,
+			                         .mode = f->mode };
 
-	if (!c->secrets.n)
-		return;
-	all.v = arena_new_n(a, struct runtime_mount, all.n + c->secrets.n);
-	for (size_t i = 0; i < all.n; i++)
-		all.v[i] = s->mounts.v[i];
-	for (const struct secret_file *f = c->secrets.v; f < c->secrets.v + c->secrets.n; f++)
-		all.v[all.n++] = (struct runtime_mount){
-			.kind = MOUNT_SECRET,
-			.target = f->target,
-			.read_only = true,
-			.uid = f->uid,
-			.gid = f->gid,
-			.mode = f->mode,
-		};
-	s->mounts = all;
+		ARENA_APPEND(a, &s->mounts, m);
+	}
 }
 
 static int template_context_fill(struct view_txn *t, struct arena *a, const struct container *c,

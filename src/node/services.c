@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/ip.h"
+#include "base/map_values.h"
 #include "model/service.h"
 #include "node/life.h"
 #include "node/net/balance.h"
@@ -10,6 +11,7 @@
 #include "node/report.h"
 #include "os/net/netns.h"
 #include "os/ns.h"
+#include "store/view_records.h"
 
 #include <netinet/in.h>
 #include <poll.h>
@@ -28,9 +30,8 @@ static struct {
 
 /* Whatever on this node sends connections to tasks must say here that it may still do so. The dns
  * role need not: it reads the same state for each query. */
-static bool leads_to(struct node_role *n, struct view_txn *t, const struct task *task)
+static bool leads_to(struct view_txn *t, const struct task *task)
 {
-	(void)n;
 	return balance_is_behind(task->account) || door_leads_to(t, task->container);
 }
 
@@ -45,34 +46,28 @@ static void released(void *ctx, const struct err *e, struct str payload)
  * nothing is released, and the grace periods end the wait. */
 static void release(struct node_role *n, struct view_txn *t, int64_t revision)
 {
-	const struct str prefix = STR(KEY_TASK_DRAINING "/");
+	auto_records all = view_keys(t, STR(KEY_TASK_DRAINING "/"), NULL);
 	struct task_release told = { 0 }, now = { .revision = revision };
 	auto_arena a = ARENA_INIT;
-	struct str key, val;
-	struct view_scan s;
 	bool news = false;
 
-	if (self.releasing ||
-	    view_get(t, &a, key_make(&a, KEY_TASK_RELEASE, n->id), task_release_fields, &told,
-	             NULL) < 0 ||
-	    view_scan(t, &s, prefix, NULL))
+	if (self.releasing || view_get(t, &a, key_make(&a, KEY_TASK_RELEASE, n->id),
+	                               task_release_fields, &told, NULL) < 0)
 		return;
-	while (view_next(&s, &key, &val)) {
-		struct str ref = str_drop(key, prefix.n),
-			   id = str_drop(key, (size_t)str_rfind(key, '/') + 1);
+	while (view_keys_next(&all)) {
+		struct str id = str_drop(all.key, (size_t)str_rfind(all.key, '/') + 1);
+		struct str key = key_make(&a, KEY_TASK, all.name);
 		struct task task = { 0 };
 		int64_t since;
 
-		if (!str_to_i64(val, &since) || since > revision ||
+		if (!str_to_i64(all.val, &since) || since > revision ||
 		    task_is_released(&told, id, since))
 			continue;
-		if (view_get(t, &a, key_make(&a, KEY_TASK, ref), task_fields, &task, NULL) == 1 &&
-		    !leads_to(n, t, &task))
+		if (view_get(t, &a, key, task_fields, &task, NULL) == 1 && !leads_to(t, &task))
 			news = true;
 		else
 			strs_add(&a, &now.except, id);
 	}
-	view_scan_end(&s);
 	self.releasing = news && now.except.n <= TASK_RELEASE_EXCEPT_MAX;
 	if (self.releasing)
 		node_command(n, STR(OPERATOR_ACCOUNT), CMD_TASK_RELEASE, task_release_fields, &now,
@@ -105,13 +100,6 @@ static bool accepts(struct local *l)
 	       (poll(&done, 1, 0) == 1 && done.revents == POLLOUT);
 }
 
-static void told(void *ctx, const struct err *e, struct str payload)
-{
-	(void)ctx;
-	(void)e; /* the next probe tells it again */
-	(void)payload;
-}
-
 /* The record in `l` is read only while the container has work pending. */
 static bool is_awaited(struct view_txn *t, struct local *l)
 {
@@ -129,18 +117,16 @@ static bool is_awaited(struct view_txn *t, struct local *l)
 static void probe(struct node_role *n, struct view_txn *t)
 {
 	int64_t now = clock_mono_ms(), pause_ms = INT64_MAX;
-	struct str id;
-	void *each;
+	struct local *l;
 
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		struct local *l = each;
-
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
 		if (l->phase != RUNNING || !l->rec.task.probe_port || !is_awaited(t, l))
 			continue;
 		pause_ms = MIN(pause_ms, (clock_wall_ns() - l->started_ns) / 1000000 / 8);
-		if (now >= self.probe_ms && accepts(l))
+		if (now >= self.probe_ms &&
+		    accepts(l)) /* if this fails, the next probe repeats it */
 			node_command(n, l->account, CMD_TASK_LISTENS, by_id_fields,
-			             &(struct by_id){ l->id }, told, n);
+			             &(struct by_id){ l->id }, NULL, NULL);
 	}
 	if (pause_ms == INT64_MAX)
 		return;

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/door.h"
@@ -71,26 +72,18 @@ static struct outlook outlook_read(struct node_role *n)
 
 /* --- steps on this node --- */
 
-static bool is_active(const struct local *l)
-{
-	return l->phase == STARTING || l->phase == RUNNING;
-}
-
 /* The door's requests need the containers behind it. */
 static bool stop_doors(struct node_role *n)
 {
 	bool stopped = true;
-	struct str id;
-	void *each;
+	struct local *l;
 
 	if (!n->stopping) {
 		n->stopping = true;
 		recover(n); /* without a leader since the start, containers are not known yet */
 		interrupted_record(n);
 	}
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		struct local *l = each;
-
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
 		if (l->phase != RUNNING || !container_is_door(&l->rec))
 			continue;
 		stop_begin(l, stop_all_grace(l));
@@ -102,15 +95,12 @@ static bool stop_doors(struct node_role *n)
 static bool stop_writers(struct node_role *n)
 {
 	bool active = false;
-	struct str id;
-	void *each;
+	struct local *l;
 
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		struct local *l = each;
-
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
 		if (l->phase == RUNNING)
 			stop_begin(l, stop_all_grace(l));
-		active |= is_active(l);
+		active |= l->phase == STARTING || l->phase == RUNNING;
 	}
 	self.may_write = active || !shares_park(n);
 	return !self.may_write;
@@ -119,17 +109,13 @@ static bool stop_writers(struct node_role *n)
 /* Without a leader, the next start reports them. */
 static bool exits_are_recorded(struct node_role *n)
 {
-	struct str id;
-	void *each;
+	const struct local *l;
 
 	if (clock_mono_ms() >= self.step_ms + ANSWER_MS && !outlook_read(n).quorum_stays)
 		return true;
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		const struct local *l = each;
-
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));)
 		if (l->phase != IDLE || l->in_flight)
 			return false;
-	}
 	return true;
 }
 

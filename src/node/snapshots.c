@@ -6,7 +6,6 @@
 #include "node/thaw.h"
 #include "node/volume/transfer.h"
 #include "os/fd.h"
-#include "os/proc.h"
 #include "runtime/snapshot.h"
 
 #include <errno.h>
@@ -98,13 +97,11 @@ int op_snapshot(struct ipc_req *r, void *in, struct err *e)
 		thaw_reader_end(call->paused ? l : NULL);
 		return -1;
 	}
-	w = calloc(1, sizeof *w);
-	if (!w)
-		abort();
-	w->watch = (struct loop_watch){ .fd = fd, .ready = worker_done };
-	w->n = n;
-	w->token = ipc_defer(r);
-	w->paused = call->paused;
+	w = or_die(malloc(sizeof *w));
+	*w = (struct worker){ .watch = { .fd = fd, .ready = worker_done },
+		              .n = n,
+		              .token = ipc_defer(r),
+		              .paused = call->paused };
 	memcpy(w->id, s.id.p, sizeof w->id);
 	map_count_set(&busy, s.id, map_count(&busy, s.id) + 1);
 	return loop_add(&n->loop, &w->watch, EPOLLIN, e);

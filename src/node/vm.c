@@ -3,6 +3,7 @@
 #include "base/fd.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json.h"
+#include "model/admin.h"
 #include "model/instance.h"
 #include "node/image/fetch.h"
 #include "os/net/tap.h"
@@ -116,10 +117,7 @@ static int describe(struct view_txn *t, struct arena *a, const struct container 
 	};
 	auto_buf json = BUF_INIT(8 << 20);
 	struct instance instance = { 0 };
-	struct {
-		struct account_key *v;
-		size_t n;
-	} keys = { 0 };
+	struct account_keys keys = { 0 };
 
 	if (view_get(t, a, key_make(a, KEY_INSTANCE, c->account, c->id), instance_fields, &instance,
 	             e) < 0 ||

@@ -3,12 +3,14 @@
 #include "node/watchdog.h"
 
 #include "base/log.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "ipc/spawn.h"
 #include "model/failover.h"
 #include "node/net/addresses.h"
 #include "os/path.h"
 #include "runtime/watchlist.h"
+#include "store/view_records.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -45,17 +47,13 @@ static const struct field peer_address_fields[] = {
 static int list_peers(struct node_role *n, struct view_txn *t, struct arena *a, struct strs *out,
                       struct err *e)
 {
-	struct {
-		struct peer_address *v;
-		size_t n;
-	} nodes = { 0 };
+	auto_records all = view_records(t, STR(KEY_NODE "/"), peer_address_fields, e);
+	struct peer_address peer;
 
-	if (view_list(t, a, STR(KEY_NODE "/"), peer_address_fields, sizeof(*nodes.v), &nodes, e))
-		return -1;
-	for (size_t i = 0; i < nodes.n; i++)
-		if (!str_eq(nodes.v[i].id, n->id))
-			strs_add(a, out, nodes.v[i].address);
-	return 0;
+	while (RECORDS_NEXT(&all, &peer))
+		if (!str_eq(peer.id, n->id))
+			strs_add(a, out, arena_str(a, peer.address));
+	return all.failed ? -1 : 0;
 }
 
 static int ensure_process(struct node_role *n, struct arena *a, struct err *e)
@@ -82,9 +80,9 @@ static int watchdog_update(struct node_role *n, struct view_txn *t, struct err *
 	struct watchlist list = { .node = n->id };
 	const struct floating *floating;
 	size_t floats = n->alone || n->stopping ? 0 : addresses_floating(&floating);
-	struct str id, bytes, old;
+	struct str bytes, old;
 	struct err ignored;
-	void *each;
+	const struct local *l;
 
 	/* Until this node has registered, its view may lack containers that the old list has. */
 	if (!n->settled && faccessat(n->rt.run, WATCHLIST_FILE, F_OK, 0) == 0)
@@ -95,13 +93,10 @@ static int watchdog_update(struct node_role *n, struct view_txn *t, struct err *
 			list.containers.v[list.containers.n++] =
 				(struct watched){ .ip = floating[i].own.ip,
 				                  .epoch = floating[i].own.epoch };
-	for (size_t at = 0; !n->alone && map_next(&n->locals, &at, &id, &each);) {
-		const struct local *l = each;
-
+	for (size_t at = 0; !n->alone && (l = map_next_value(&n->locals, &at));)
 		if ((l->phase == STARTING || l->phase == RUNNING) &&
 		    (container_is_replaceable(&l->rec) || l->rec.own.ip.n))
 			list.containers.v[list.containers.n++] = watched_of(l);
-	}
 	if (!list.containers.n) {
 		unlinkat(n->rt.run, WATCHLIST_FILE, 0);
 		return 0;

@@ -17,6 +17,7 @@
 struct view_records {
 	struct arena a;
 	struct str key, val; /* of the current record */
+	struct str name;     /* its key without the prefix */
 	bool failed;
 	/* private */
 	struct view_scan scan;
@@ -29,6 +30,15 @@ struct view_records view_records(struct view_txn *t, struct str prefix, const st
                                  struct err *e);
 bool view_records_next(struct view_records *all, void *out, size_t size);
 void view_records_end(struct view_records *all); /* safe to call twice */
+
+/* The same walk without decoding. */
+struct view_records view_keys(struct view_txn *t, struct str prefix, struct err *e);
+bool view_keys_next(struct view_records *all);
+
+/* Finds the first key at or after `from` that begins with `prefix`. Returns 1, 0 if there is none,
+ * or -1. `out` lasts as long as the transaction. */
+int view_first(struct view_txn *t, struct str prefix, struct str from, struct pair *out,
+               struct err *e);
 
 #define RECORDS_NEXT(all, out) view_records_next(all, out, sizeof *(out))
 #define auto_records           __attribute__((cleanup(view_records_end))) struct view_records

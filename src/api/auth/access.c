@@ -1,8 +1,8 @@
 #include "api/auth/access.h"
 
 #include "base/agreed_time.h"
-#include "base/clock.h"
 #include "base/ip.h"
+#include "model/admin.h"
 
 #include <errno.h>
 
@@ -56,10 +56,7 @@ int api_key_find(struct view_txn *t, struct arena *a, const struct credential *c
                  struct account_key *out, struct err *e)
 {
 	struct rbac_entry user = { 0 };
-	struct {
-		struct account_key *v;
-		size_t n;
-	} all = { 0 };
+	struct account_keys all = { 0 };
 	int found;
 
 	*out = (struct account_key){ 0 };

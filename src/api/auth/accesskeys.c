@@ -3,7 +3,6 @@
 #include "api/auth/access.h"
 #include "api/auth/credentials.h"
 #include "base/agreed_time.h"
-#include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
 

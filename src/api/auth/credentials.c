@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "base/version.h"
 #include "model/secrets_key.h"
+#include "store/view_records.h"
 
 #include <pthread.h>
 
@@ -115,22 +116,16 @@ static void seal_task(struct req *r, struct str key)
 /* Returns whether there are any. */
 static bool scan_plain(struct api *api, struct view_txn *t, struct str prefix)
 {
-	struct view_scan s;
-	struct str key, val;
-	bool any = false;
+	auto_records all = view_keys(t, prefix, NULL);
+	struct credential_record it;
+	bool any = all.failed;
 
-	if (view_scan(t, &s, prefix, NULL))
-		return true;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct credential_record it;
-
-		if (credential_decode(&a, key, val, &it, NULL) || !it.secret->n)
+	while (view_keys_next(&all)) {
+		if (credential_decode(&all.a, all.key, all.val, &it, NULL) || !it.secret->n)
 			continue;
-		background_run(api, seal_task, STR(OPERATOR_ACCOUNT), key);
+		background_run(api, seal_task, STR(OPERATOR_ACCOUNT), all.key);
 		any = true;
 	}
-	view_scan_end(&s);
 	return any;
 }
 

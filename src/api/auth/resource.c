@@ -9,6 +9,7 @@
 #include "codec/uuid.h"
 #include "model/binds.h"
 #include "model/link.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -17,7 +18,7 @@
 struct lookup {
 	struct req *r;
 	struct view_txn *t;
-	struct str ref, digits; /* digits: of `ref` if that is a UUID */
+	struct str collection, ref, digits; /* digits: of `ref` if that is a UUID */
 	const char *key;
 	struct str public_id, name;
 	struct resource *out;
@@ -27,17 +28,13 @@ struct lookup {
 static int id_complete(struct lookup *l, const char *kind, struct str *id, struct err *e)
 {
 	struct arena *a = &l->r->arena;
-	struct view_scan s;
-	struct str key, val;
+	struct str prefix = key_make(a, kind, who(l->r)->login, l->digits);
+	struct pair first;
+	int found = l->digits.n ? view_first(l->t, prefix, prefix, &first, e) : 0;
 
-	if (!l->digits.n)
-		return 0;
-	if (view_scan(l->t, &s, key_make(a, kind, who(l->r)->login, l->digits), e))
-		return -1;
-	if (view_next(&s, &key, &val))
-		*id = arena_str(a, str_drop(key, (size_t)str_rfind(key, '/') + 1));
-	view_scan_end(&s);
-	return 0;
+	if (found > 0)
+		*id = arena_str(a, str_drop(first.key, (size_t)str_rfind(first.key, '/') + 1));
+	return found < 0 ? -1 : 0;
 }
 
 static int find_machine(struct lookup *l, struct err *e)
@@ -129,8 +126,9 @@ static int find_service(struct lookup *l, struct err *e)
 	return 0;
 }
 
-static int find_secret_of_kind(struct lookup *l, bool is_config, struct err *e)
+static int find_secret(struct lookup *l, struct err *e)
 {
+	bool is_config = str_is(l->collection, "configs");
 	struct secret s;
 
 	if (secret_find(l->t, &l->r->arena, who(l->r)->login, is_config, l->ref, &s, e))
@@ -139,16 +137,6 @@ static int find_secret_of_kind(struct lookup *l, bool is_config, struct err *e)
 	l->out->policy.tags = s.labels;
 	l->name = s.name;
 	return 0;
-}
-
-static int find_secret(struct lookup *l, struct err *e)
-{
-	return find_secret_of_kind(l, false, e);
-}
-
-static int find_config(struct lookup *l, struct err *e)
-{
-	return find_secret_of_kind(l, true, e);
 }
 
 static int find_entry(struct lookup *l, struct err *e)
@@ -172,7 +160,7 @@ static const struct kind {
 	{ "machines", find_machine, false, NULL },     { "images", find_image, true, NULL },
 	{ "networks", find_network, false, NULL },     { "volumes", find_volume, false, NULL },
 	{ "services", find_service, false, NULL },     { "fwrules", find_fwrule, false, NULL },
-	{ "secrets", find_secret, false, NULL },       { "configs", find_config, false, NULL },
+	{ "secrets", find_secret, false, NULL },       { "configs", find_secret, false, NULL },
 	{ "users", find_entry, false, KEY_USER },      { "roles", find_entry, false, KEY_ROLE },
 	{ "policies", find_entry, false, KEY_POLICY }, { NULL, NULL, true, NULL },
 };
@@ -188,13 +176,13 @@ static struct str path_of(struct req *r, struct str collection, struct str name)
 	                 '/');
 }
 
-static int tags_add(struct lookup *l, struct str collection, struct str id, struct err *e)
+static int tags_add(struct lookup *l, struct str id, struct err *e)
 {
 	struct arena *a = &l->r->arena;
 	struct role_tags tags = { 0 };
 
-	if (view_get(l->t, a, role_tags_key(a, who(l->r)->login, collection, id), role_tags_fields,
-	             &tags, e) < 0)
+	if (view_get(l->t, a, role_tags_key(a, who(l->r)->login, l->collection, id),
+	             role_tags_fields, &tags, e) < 0)
 		return -1;
 	l->out->own_tags = tags.roles;
 	if (!id.n)
@@ -207,13 +195,13 @@ static int tags_add(struct lookup *l, struct str collection, struct str id, stru
 int resource_find(struct req *r, struct view_txn *t, struct str collection, struct str ref,
                   struct resource *out, struct err *e)
 {
-	struct lookup l = { .r = r, .t = t, .ref = ref, .out = out };
+	struct lookup l = { .r = r, .t = t, .collection = collection, .ref = ref, .out = out };
 	const struct kind *kind = kinds;
 
 	while (kind->collection && !str_is(collection, kind->collection))
 		kind++;
 	*out = (struct resource){ .policy.path = path_of(r, collection, ref) };
-	if ((!ref.n || kind->inherits) && tags_add(&l, collection, STR(""), e))
+	if ((!ref.n || kind->inherits) && tags_add(&l, STR(""), e))
 		return -1;
 	if (!ref.n || !kind->find)
 		return 0;
@@ -223,7 +211,7 @@ int resource_find(struct req *r, struct view_txn *t, struct str collection, stru
 		return -1;
 	out->policy.path = path_of(r, collection, l.public_id);
 	out->policy.alias = l.name.n ? path_of(r, collection, l.name) : STR_NONE;
-	return tags_add(&l, collection, out->id, e);
+	return tags_add(&l, out->id, e);
 }
 
 static int authorize(struct req *r, const char *action, struct str collection, struct str ref,

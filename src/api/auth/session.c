@@ -2,7 +2,6 @@
 
 #include "api/auth/access.h"
 #include "base/agreed_time.h"
-#include "base/clock.h"
 #include "base/rand.h"
 #include "base/version.h"
 #include "codec/crypto/pubkey.h"

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "codec/json_format.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -43,18 +44,17 @@ int job_command(struct objects o, const struct job *j, struct job_change q, stru
 int job_item_next(struct objects o, const struct job *j, const char *list, int64_t from,
                   struct job_item *out, struct err *e)
 {
-	struct str prefix = job_list_prefix(o.a, j, list), val;
+	struct str prefix = job_list_prefix(o.a, j, list);
 	struct str key = arena_printf(o.a, "%s%010lld", prefix.p, (long long)from);
 	auto_view t = { 0 };
-	struct view_scan s;
-	bool found;
+	struct pair first;
+	int found;
 
 	*out = (struct job_item){ 0 };
-	if (view_begin(o.api->view, &t, e) || view_scan_from(&t, &s, prefix, key, e))
-		return -1;
-	found = view_next(&s, &key, &val);
-	view_scan_end(&s);
-	return found && rec_decode(o.a, arena_str(o.a, val), job_item_fields, out, e) ? -1 : found;
+	found = view_begin(o.api->view, &t, e) ?: view_first(&t, prefix, key, &first, e);
+	if (found <= 0)
+		return found;
+	return rec_decode(o.a, arena_str(o.a, first.val), job_item_fields, out, e) ?: 1;
 }
 
 static void put_member(struct buf *b, const char *name, struct str value)
@@ -120,9 +120,6 @@ int job_report_write(struct objects o, const struct job *j, const struct job_rep
 {
 	auto_view t = { 0 };
 	struct job now = { 0 };
-	struct view_scan s;
-	struct str key, val;
-	int rc = 0;
 
 	if (view_begin(o.api->view, &t, e) ||
 	    view_get(&t, o.a, job_key(o.a, j->account, j->id), job_fields, &now, e) < 0)
@@ -133,22 +130,12 @@ int job_report_write(struct objects o, const struct job *j, const struct job_rep
 		put_status(b, j);
 		return 0;
 	}
-	if (view_scan(&t, &s, job_list_prefix(o.a, j, report->list), e))
-		return -1;
-	while (rc == 0 && view_next(&s, &key, &val))
-		rc = put_item(b, str_of(report->name), val, e);
-	view_scan_end(&s);
-	return rc;
-}
+	auto_records items = view_keys(&t, job_list_prefix(o.a, j, report->list), e);
 
-static ssize_t text_read(void *ctx, void *to, size_t n, struct err *e)
-{
-	struct str *rest = ctx, part = str_head(*rest, n);
-
-	(void)e;
-	bytes_copy(to, part.p, part.n);
-	*rest = str_drop(*rest, n);
-	return (ssize_t)part.n;
+	while (view_keys_next(&items))
+		if (put_item(b, str_of(report->name), items.val, e))
+			return -1;
+	return items.failed ? -1 : 0;
 }
 
 static int reports_store(struct objects o, struct job j, struct err *e)
@@ -162,13 +149,12 @@ static int reports_store(struct objects o, struct job j, struct err *e)
 			.meta = { .type = str_of(p->type), .roles = j.caller.role_ids },
 			.parents = true,
 		};
-		struct str text;
 
 		if (job_report_write(o, &j, p, &b, e))
 			return -1;
-		text = buf_as_str(&b);
-		w.size = (int64_t)text.n;
-		if (object_put(o, &w, (struct source){ text_read, &text }, NULL, e))
+		w.size = (int64_t)b.n;
+		if (object_put(o, &w, source_of_slice(&(struct source_slice){ b.p, b.n, 0 }), NULL,
+		               e))
 			return -1;
 	}
 	return 0;

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
+#include "store/view_records.h"
 
 #define WORKERS_MAX         256
 #define WORKERS_PER_ACCOUNT 32
@@ -45,16 +46,12 @@ static void scan_queues(struct api *api, struct view_txn *t, const struct job *j
 {
 	auto_arena a = ARENA_INIT;
 	struct str prefix = job_list_prefix(&a, j, JOB_QUEUES), from = prefix;
-	struct view_scan s;
+	struct pair first;
 
-	while (view_scan_from(t, &s, prefix, from, NULL) == 0) {
-		struct str key, val, queue, name;
-		bool found = view_next(&s, &key, &val);
+	while (view_first(t, prefix, from, &first, NULL) == 1) {
+		struct str queue, rest, name;
 
-		view_scan_end(&s);
-		if (!found)
-			return;
-		str_cut(str_drop(key, prefix.n), '/', &queue, &val);
+		str_cut(str_drop(first.key, prefix.n), '/', &queue, &rest);
 		name = arena_printf(&a, JOB_CONTAINER_PREFIX "%.*s-%.*s", STR_ARG(j->id),
 		                    STR_ARG(queue));
 		if (job_queue_is_ours(api, t, queue))
@@ -68,18 +65,15 @@ static bool scan_containers(struct api *api, struct view_txn *t, struct str logi
 {
 	auto_arena a = ARENA_INIT;
 	struct str key = arena_printf(&a, KEY_CONTAINER_NAME "/%.*s/" JOB_CONTAINER_PREFIX "%.*s",
-	                              STR_ARG(login), STR_ARG(id)),
-		   val;
-	struct view_scan s;
-	bool any = false;
+	                              STR_ARG(login), STR_ARG(id));
+	auto_records names = view_keys(t, key, NULL);
+	bool any = names.failed;
 
-	if (view_scan(t, &s, key, NULL))
-		return true;
-	while (view_next(&s, &key, &val)) {
+	while (view_keys_next(&names)) {
 		struct container c = { 0 };
 		struct str rest;
 
-		view_get(t, &a, key_make(&a, KEY_CONTAINER, login, val), container_fields, &c,
+		view_get(t, &a, key_make(&a, KEY_CONTAINER, login, names.val), container_fields, &c,
 		         NULL);
 		rest = str_drop(c.name, STR(JOB_CONTAINER_PREFIX).n + JOB_ID_LENGTH + 1);
 		if (!rest.n || !pairs_get(&c.config.labels, STR(LABEL_JOB)))
@@ -88,43 +82,32 @@ static bool scan_containers(struct api *api, struct view_txn *t, struct str logi
 		if (job_queue_is_ours(api, t, rest))
 			background_run_within(api, job_work, login, c.name, cleanup_limits);
 	}
-	view_scan_end(&s);
 	return any;
 }
 
 static void sweep(struct api *api, struct view_txn *t)
 {
 	static int64_t next_ms;
-	struct view_scan s;
-	struct str key, val;
 
-	if (clock_mono_ms() < next_ms || view_scan(t, &s, STR(KEY_ACCOUNT "/"), NULL))
+	if (clock_mono_ms() < next_ms)
 		return;
+	auto_records accounts = view_keys(t, STR(KEY_ACCOUNT "/"), NULL);
+
 	next_ms = clock_mono_ms() + SWEEP_MS;
-	while (view_next(&s, &key, &val))
-		scan_containers(api, t, str_drop(key, 2), STR(""));
-	view_scan_end(&s);
+	while (view_keys_next(&accounts))
+		scan_containers(api, t, accounts.name, STR(""));
 }
 
 void jobs_scan(struct api *api, struct view_txn *t)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records all = view_records(t, STR(KEY_JOB "/"), job_fields, NULL);
+	struct job j;
 
 	sweep(api, t);
-	if (view_scan(t, &s, STR(KEY_JOB "/"), NULL))
-		return;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct job j = { 0 };
-
-		if (rec_decode(&a, val, job_fields, &j, NULL))
-			continue;
+	while (RECORDS_NEXT(&all, &j))
 		if (!job_has_ended(&j))
 			scan_queues(api, t, &j);
 		else if (!scan_containers(api, t, j.account, j.id) &&
 		         job_queue_is_ours(api, t, j.home))
 			background_run_within(api, job_archive, j.account, j.id, cleanup_limits);
-	}
-	view_scan_end(&s);
 }

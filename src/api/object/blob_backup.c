@@ -1,7 +1,7 @@
 #include "api/object/blob_backup.h"
 
 #include "api/object/blobs.h"
-#include "object/bucket.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -11,19 +11,16 @@ static int add_former_holders(struct objects o, struct str prefix, struct str id
                               struct err *e)
 {
 	auto_view t = { 0 };
-	struct view_scan s;
-	struct str key, val;
+	struct str val;
 
-	if (view_begin(o.api->view, &t, e) || view_scan(&t, &s, prefix, e))
+	if (view_begin(o.api->view, &t, e))
 		return -1;
-	while (view_next(&s, &key, &val)) {
-		struct str holder = str_drop(key, prefix.n);
+	auto_records holders = view_keys(&t, prefix, e);
 
-		if (view_get_raw(&t, o.a, garbage_key(o.a, holder, id), &val, e) == 1)
-			strs_add(o.a, out, arena_str(o.a, holder));
-	}
-	view_scan_end(&s);
-	return 0;
+	while (view_keys_next(&holders))
+		if (view_get_raw(&t, o.a, garbage_key(o.a, holders.name, id), &val, e) == 1)
+			strs_add(o.a, out, arena_str(o.a, holders.name));
+	return holders.failed ? -1 : 0;
 }
 
 struct object_reader *blob_backup_open(struct objects o, struct str id, int64_t size, struct err *e)

@@ -9,6 +9,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/backup.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -95,16 +96,16 @@ static int collect(struct objects o, struct str holder, int64_t grace_s, struct 
 static int expire(struct objects o, struct err *e)
 {
 	struct str now = arena_printf(o.a, KEY_EXPIRY "/%020lld", (long long)agreed_known_ns());
+	struct str prefix = STR(KEY_EXPIRY "/");
 	struct removal out = { 0 };
 	auto_view t = { 0 };
-	struct view_scan s;
-	struct str key, val;
+	struct pair first;
 	bool due;
+	int found = view_begin(o.api->view, &t, e) ?: view_first(&t, prefix, prefix, &first, e);
 
-	if (view_begin(o.api->view, &t, e) || view_scan(&t, &s, STR(KEY_EXPIRY "/"), e))
+	if (found < 0)
 		return -1;
-	due = view_next(&s, &key, &val) && str_cmp(key, now) < 0;
-	view_scan_end(&s);
+	due = found && str_cmp(first.key, now) < 0;
 	view_end(&t);
 	if (due && storage_command(o, STR_NONE, CMD_STORAGE_EXPIRE, removal_fields, &out,
 	                           removal_fields, &out, e))
@@ -114,17 +115,15 @@ static int expire(struct objects o, struct err *e)
 
 static struct strs bucket_ids(struct objects o)
 {
-	struct str prefix = STR(KEY_BUCKET "/"), key, val;
 	struct strs ids = { 0 };
 	auto_view t = { 0 };
-	struct view_scan s;
-	struct err ignored;
 
-	if (view_begin(o.api->view, &t, &ignored) || view_scan(&t, &s, prefix, &ignored))
+	if (view_begin(o.api->view, &t, NULL))
 		return ids;
-	while (view_next(&s, &key, &val))
-		strs_add(o.a, &ids, arena_str(o.a, str_drop(key, prefix.n)));
-	view_scan_end(&s);
+	auto_records all = view_keys(&t, STR(KEY_BUCKET "/"), NULL);
+
+	while (view_keys_next(&all))
+		strs_add(o.a, &ids, arena_str(o.a, all.name));
 	return ids;
 }
 

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/map.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -123,17 +124,15 @@ static bool advance(struct api *api, struct str group, struct progress *p)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
-	struct str prefix = key_prefix(&a, KEY_MEMBER, group), key, val;
+	struct str prefix = key_prefix(&a, KEY_MEMBER, group);
 	struct str from = arena_printf(&a, "%.*s%s!", STR_ARG(prefix), p->after);
-	struct view_scan s;
-	struct err ignored;
+	struct pair first;
 
 	p->after[0] = 0;
-	if (view_begin(api->view, &t, &ignored) || view_scan_from(&t, &s, prefix, from, &ignored))
-		return false;
-	if (view_next(&s, &key, &val) && key.n == prefix.n + BLOB_ID_DIGITS)
-		memcpy(p->after, key.p + prefix.n, BLOB_ID_DIGITS);
-	view_scan_end(&s);
+	if (view_begin(api->view, &t, NULL) == 0 &&
+	    view_first(&t, prefix, from, &first, NULL) == 1 &&
+	    first.key.n == prefix.n + BLOB_ID_DIGITS)
+		memcpy(p->after, first.key.p + prefix.n, BLOB_ID_DIGITS);
 	return p->after[0];
 }
 

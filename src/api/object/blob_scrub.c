@@ -5,8 +5,9 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -173,23 +174,22 @@ static int list_files(struct objects o, int64_t shard, struct map *files, struct
 int shard_list(struct objects o, int64_t shard, const struct map *except, blob_filter_fn *wanted,
                struct strs *ids, struct err *e)
 {
-	struct str prefix = arena_printf(o.a, KEY_BLOB "/%02x", (unsigned)shard), key, val;
+	struct str prefix = arena_printf(o.a, KEY_BLOB "/%02x", (unsigned)shard);
 	auto_view t = { 0 };
-	struct view_scan s;
 
-	if (view_begin(o.api->view, &t, e) || view_scan(&t, &s, prefix, e))
+	if (view_begin(o.api->view, &t, e))
 		return -1;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct str id = str_drop(key, prefix.n - 2);
+	auto_records all = view_keys(&t, prefix, e);
+
+	while (view_keys_next(&all)) {
+		struct str id = str_drop(all.key, prefix.n - 2);
 		struct blob b = { 0 };
 
-		if (!map_get(except, id) && rec_decode(&a, val, blob_fields, &b, e) == 0 &&
+		if (!map_get(except, id) && rec_decode(&all.a, all.val, blob_fields, &b, e) == 0 &&
 		    wanted(o.api, &b))
 			strs_add(o.a, ids, arena_str(o.a, id));
 	}
-	view_scan_end(&s);
-	return 0;
+	return all.failed ? -1 : 0;
 }
 
 static bool is_held_here(const struct api *api, const struct blob *b)
@@ -210,12 +210,11 @@ static int check_one(struct scrubber *s, const struct blob_file *file, bool read
 
 static int check_shard(struct scrubber *s, int64_t shard, bool read, struct err *e)
 {
-	__attribute__((cleanup(map_release))) struct map files = { 0 };
+	auto_map files = { 0 };
 	auto_arena a = ARENA_INIT;
 	struct objects o = { s->api, &a };
 	struct strs missing = { 0 };
-	struct str id;
-	void *file;
+	const struct blob_file *file;
 
 	if (list_files(o, shard, &files, e) || (files.n && api_fresh(s->api, &a, e)) ||
 	    storage_view_get(o, &s->storage, e) ||
@@ -224,7 +223,7 @@ static int check_shard(struct scrubber *s, int64_t shard, bool read, struct err 
 	for (size_t i = 0; i < missing.n; i++)
 		if (check_one(s, &(struct blob_file){ .id = missing.v[i] }, true, e))
 			return -1;
-	for (size_t at = 0; map_next(&files, &at, &id, &file);)
+	for (size_t at = 0; (file = map_next_value(&files, &at));)
 		if (check_one(s, file, read, e))
 			return -1;
 	return 0;

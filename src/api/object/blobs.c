@@ -7,6 +7,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/room.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -21,14 +22,7 @@ static int tree_get(void *txn, struct arena *a, struct str key, const struct fie
 static int tree_first(void *txn, struct str prefix, struct str from, struct pair *out,
                       struct err *e)
 {
-	struct view_scan s;
-	bool found;
-
-	if (view_scan_from(txn, &s, prefix, from, e))
-		return -1;
-	found = view_next(&s, &out->key, &out->val);
-	view_scan_end(&s);
-	return found;
+	return view_first(txn, prefix, from, out, e);
 }
 
 struct object_tree object_tree_of(struct view_txn *t, struct arena *a)

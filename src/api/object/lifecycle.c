@@ -6,12 +6,12 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "cluster/crc32c.h"
-#include "codec/rec.h"
 #include "model/s3_setting.h"
 #include "object/cursor.h"
 #include "object/lifecycle.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #define TICK_MS   1000
@@ -35,13 +35,6 @@ struct job {
 	struct str login, path;
 	struct lifecycle rules;
 };
-
-static void remember(char *to, size_t room, struct str text)
-{
-	text = str_head(text, room - 1);
-	bytes_copy(to, text.p, text.n);
-	to[text.n] = '\0';
-}
 
 /* Adds what is due among the next versions. 1: there are more. */
 static int search(const struct job *j, struct pairs *due, struct err *e)
@@ -79,8 +72,8 @@ static int search(const struct job *j, struct pairs *due, struct err *e)
 		if (rc)
 			pairs_add(j->o.a, due, arena_str(j->o.a, v.name),
 			          arena_str(j->o.a, version_name(&v)));
-		remember(p->key, sizeof(p->key), v.name);
-		remember(p->id, sizeof(p->id), v.version.id);
+		snprintf(p->key, sizeof(p->key), "%.*s", STR_ARG(v.name));
+		snprintf(p->id, sizeof(p->id), "%.*s", STR_ARG(v.version.id));
 	}
 	return 1;
 }

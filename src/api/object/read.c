@@ -4,7 +4,6 @@
 #include "api/object/archive.h"
 #include "api/object/transfer.h"
 #include "object/bucket.h"
-#include "os/fd.h"
 
 #include <errno.h>
 
@@ -166,10 +165,8 @@ static struct object_reader *open_blob(struct objects o, struct transfer transfe
 
 	if (transfer_begin(&transfer, e))
 		return NULL;
-	if (!b.parts.n) {
-		b.parts = (struct blob_parts){ arena_new(o.a, struct blob_part), 1 };
-		*b.parts.v = (struct blob_part){ .id = id, .size = b.size };
-	}
+	if (!b.parts.n)
+		ARENA_APPEND(o.a, &b.parts, (struct blob_part){ .id = id, .size = b.size });
 	*r = (struct object_reader){
 		.api = o.api,
 		.transfer = transfer,

@@ -3,7 +3,7 @@
 
 #include "api/object/late_md5.h"
 #include "base/budget.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "base/version.h"
 #include "codec/hex.h"
 
@@ -49,7 +49,7 @@ int upload_stat(struct objects o, struct str login, struct str id, struct object
 static int find_parts(struct objects o, const struct object_change *in, const struct object **out,
                       struct err *e)
 {
-	__attribute__((cleanup(map_release))) struct map by_etag = { 0 };
+	auto_map by_etag = { 0 };
 	struct object_page all;
 
 	if (object_list(o, in->path, &(struct object_query){ .limit = SIZE_MAX }, &all, e))

@@ -9,6 +9,7 @@
 #include "codec/rec.h"
 #include "model/node_kind.h"
 #include "os/proc.h"
+#include "store/view_records.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -76,11 +77,9 @@ static int check_report(struct problem_search *s, const void *record, struct err
 		             .name = report->name };
 
 	(void)e;
-	if (!report->error.n)
-		return 0;
-	p.text = arena_printf(s->a, "%.*s; check it with `triton alert test %.*s`",
-	                      STR_ARG(report->error), STR_ARG(report->name));
-	problem_report(s, p);
+	if (report->error.n)
+		problem_reportf(s, p, "%.*s; check it with `triton alert test %.*s`",
+		                STR_ARG(report->error), STR_ARG(report->name));
 	return 0;
 }
 
@@ -307,20 +306,16 @@ static void *watch_main(void *arg)
 	return NULL;
 }
 
-static void watch_ensure(struct api *api, struct str key, struct str record)
+static void watch_ensure(struct api *api, struct str key, const struct alert_receiver *to)
 {
 	auto_arena a = ARENA_INIT;
-	struct alert_receiver to = { 0 };
 	struct watch *w;
-	struct str id;
+	struct str id = arena_printf(&a, "%.*s/%lld", STR_ARG(key), (long long)to->created.ns);
 
-	if (rec_decode(&a, record, alert_receiver_fields, &to, NULL))
-		return;
-	id = arena_printf(&a, "%.*s/%lld", STR_ARG(key), (long long)to.created.ns);
 	if (map_get(&watches, id))
 		return;
 	w = or_die(malloc(sizeof *w));
-	*w = (struct watch){ .api = api, .created = to.created };
+	*w = (struct watch){ .api = api, .created = to->created };
 	w->key = arena_str(&w->names, key);
 	w->id = arena_str(&w->names, id);
 	if (proc_thread(watch_main, w))
@@ -331,14 +326,12 @@ static void watch_ensure(struct api *api, struct str key, struct str record)
 
 void alerts_scan(struct api *api, struct view_txn *t)
 {
-	struct view_scan scan;
-	struct str key, val;
+	auto_records all =
+		view_records(t, STR(KEY_ALERT_RECEIVER "/"), alert_receiver_fields, NULL);
+	struct alert_receiver to;
 
-	if (view_scan(t, &scan, STR(KEY_ALERT_RECEIVER "/"), NULL))
-		return;
 	pthread_mutex_lock(&watches_lock);
-	while (view_next(&scan, &key, &val))
-		watch_ensure(api, key, val);
+	while (RECORDS_NEXT(&all, &to))
+		watch_ensure(api, all.key, &to);
 	pthread_mutex_unlock(&watches_lock);
-	view_scan_end(&scan);
 }

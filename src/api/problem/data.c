@@ -32,11 +32,9 @@ static int check_copies(struct problem_search *s, const void *record, struct err
 	if (!copies.copies.n || str_is(copies.copies, "in sync"))
 		return 0;
 	p.wait = str_is(copies.copies, "alone") ? WAIT_USUAL : WAIT_LONG;
-	p.text = arena_printf(s->a, "it has only one current copy (%.*s): %s",
-	                      STR_ARG(copies.copies),
-	                      copies.error.n ? arena_cstr(s->a, copies.error)
-	                                     : "it catches up while both of its nodes are up");
-	problem_report(s, p);
+	problem_reportf(s, p, "it has only one current copy (%.*s): %s", STR_ARG(copies.copies),
+	                copies.error.n ? arena_cstr(s->a, copies.error)
+	                               : "it catches up while both of its nodes are up");
 	return 0;
 }
 
@@ -67,24 +65,20 @@ static int check_snapshots(struct problem_search *s, const void *record, struct 
 	if (!v.node.n || snapshot_schedule_parse(&v.options, &schedule, &invalid))
 		return 0;
 	if (plan->schedule_error.n)
-		p.text =
-			arena_printf(s->a,
-		                     "its last scheduled snapshot failed: %.*s; try `triton volume "
-		                     "snapshot %.*s`",
-		                     STR_ARG(plan->schedule_error), STR_ARG(v.name));
+		problem_reportf(s, p,
+		                "its last scheduled snapshot failed: %.*s; try `triton volume "
+		                "snapshot %.*s`",
+		                STR_ARG(plan->schedule_error), STR_ARG(v.name));
 	else if (late_ns > MAX(schedule.interval_ns, SNAPSHOT_LATE_NS))
-		p.text =
-			arena_printf(s->a,
-		                     "its scheduled snapshot is %lld minutes late; see whether its "
-		                     "node is up with `triton volume list`",
-		                     (long long)(late_ns / NS_PER_MINUTE));
+		problem_reportf(s, p,
+		                "its scheduled snapshot is %lld minutes late; see whether its "
+		                "node is up with `triton volume list`",
+		                (long long)(late_ns / NS_PER_MINUTE));
 	else if (standby.error.n)
-		p.text = arena_printf(s->a,
-		                      "its standby cannot unpack the newest snapshot, so a "
-		                      "failover may fail too: %.*s",
-		                      STR_ARG(standby.error));
-	if (p.text.n)
-		problem_report(s, p);
+		problem_reportf(s, p,
+		                "its standby cannot unpack the newest snapshot, so a "
+		                "failover may fail too: %.*s",
+		                STR_ARG(standby.error));
 	return 0;
 }
 
@@ -116,20 +110,18 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 	(void)e;
 	if (b->restoring.n) {
 		p.wait = WAIT_LONG;
-		p.text = STR("its data is not restored yet: run `triton restore --data`");
+		problem_reportf(s, p, "its data is not restored yet: run `triton restore --data`");
 	} else if (b->error.n) {
 		p.wait = WAIT_NONE;
-		p.text = arena_printf(
-			s->a, "the last one failed: %.*s; take another with `triton backup`",
-			STR_ARG(b->error));
+		problem_reportf(s, p,
+		                "the last one failed: %.*s; take another with `triton backup`",
+		                STR_ARG(b->error));
 	} else if (b->last_good.ns && s->now_ns - b->last_good.ns > BACKUP_OLD_NS &&
 	           !next_backup_is_awaited(s)) {
-		p.text = arena_printf(
-			s->a, "none has succeeded for %lld hours; see `triton backup schedule`",
-			(long long)((s->now_ns - b->last_good.ns) / NS_PER_HOUR));
+		problem_reportf(s, p,
+		                "none has succeeded for %lld hours; see `triton backup schedule`",
+		                (long long)((s->now_ns - b->last_good.ns) / NS_PER_HOUR));
 	}
-	if (p.text.n)
-		problem_report(s, p);
 	return 0;
 }
 
@@ -142,14 +134,12 @@ int find_object_problems(struct problem_search *s, struct err *e)
 		             .wait = unreadable ? WAIT_USUAL : WAIT_LONG };
 
 	(void)e;
-	if (!unreadable && !h->degraded)
-		return 0;
-	p.text = arena_printf(
-		s->a,
-		"%lld short of copies, %lld unavailable, %lld lost; repair needs nodes "
-		"that are up and have room (`triton storage check --all`)",
-		(long long)h->degraded, (long long)h->unavailable, (long long)h->lost);
-	problem_report(s, p);
+	if (unreadable || h->degraded)
+		problem_reportf(
+			s, p,
+			"%lld short of copies, %lld unavailable, %lld lost; repair needs nodes "
+			"that are up and have room (`triton storage check --all`)",
+			(long long)h->degraded, (long long)h->unavailable, (long long)h->lost);
 	return 0;
 }
 
@@ -158,11 +148,9 @@ int find_image_problems(struct problem_search *s, struct err *e)
 	struct problem p = { .kind = STR("images"), .wait = WAIT_LONG };
 
 	(void)e;
-	if (!s->dc->images_short_of_copies)
-		return 0;
-	p.text =
-		arena_printf(s->a, "%lld short of copies; copying needs two active nodes with room",
-	                     (long long)s->dc->images_short_of_copies);
-	problem_report(s, p);
+	if (s->dc->images_short_of_copies)
+		problem_reportf(s, p,
+		                "%lld short of copies; copying needs two active nodes with room",
+		                (long long)s->dc->images_short_of_copies);
 	return 0;
 }

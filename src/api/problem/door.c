@@ -16,10 +16,8 @@ static void report_expiry(struct problem_search *s, struct problem p, int64_t ex
 
 	if (expires_ns - s->now_ns < EXPIRY_CRITICAL_NS)
 		p.level = PROBLEM_CRITICAL;
-	p.text = arena_printf(
-		s->a, "it %s on %.*s; %.*s", expires_ns < s->now_ns ? "expired" : "expires",
-		STR_ARG(str_head(clock_rfc3339(expires_ns, date), 10)), STR_ARG(remedy));
-	problem_report(s, p);
+	problem_reportf(s, p, "it %s on %.*s; %.*s", expires_ns < s->now_ns ? "expired" : "expires",
+	                STR_ARG(str_head(clock_rfc3339(expires_ns, date), 10)), STR_ARG(remedy));
 }
 
 static void check_acme(struct problem_search *s, const struct door *door, struct problem p,
@@ -37,8 +35,7 @@ static void check_acme(struct problem_search *s, const struct door *door, struct
 		report_expiry(s, p, cert->expires.ns,
 		              arena_printf(s->a, "its renewal is overdue: %.*s", STR_ARG(remedy)));
 	} else if (!cert->chain.n && (failing || !door->acme.n)) {
-		p.text = arena_printf(s->a, "there is none yet: %.*s", STR_ARG(remedy));
-		problem_report(s, p);
+		problem_reportf(s, p, "there is none yet: %.*s", STR_ARG(remedy));
 	}
 }
 
@@ -50,23 +47,14 @@ static void check_secret(struct problem_search *s, struct problem p, const struc
 	                                 STR_ARG(route->secret));
 
 	if (!exists || cert->secret_error.n) {
-		p.text = arena_printf(
-			s->a, "%.*s; %.*s",
+		problem_reportf(
+			s, p, "%.*s; %.*s",
 			STR_ARG((exists ? cert->secret_error : STR("its secret is missing"))),
 			STR_ARG(remedy));
-		problem_report(s, p);
 	} else if (cert->secret_expires.ns &&
 	           cert->secret_expires.ns - s->now_ns < SECRET_WARNING_NS) {
 		report_expiry(s, p, cert->secret_expires.ns, remedy);
 	}
-}
-
-static bool needs_certificate(const struct route *route)
-{
-	for (size_t i = 0; route->served && i < route->backends.n; i++)
-		if (backend_needs_certificate(route->backends.v[i]))
-			return true;
-	return false;
 }
 
 int find_certificate_problems(struct problem_search *s, struct err *e)
@@ -82,11 +70,13 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 	if (routes_read(s->t, s->a, &all, e))
 		return -1;
 	for (const struct route *route = all.v; route < all.v + all.n; route++) {
+		if (!route->served || !route_needs_certificate(route))
+			continue;
 		p.account = route->account;
 		p.name = route->name;
-		if (needs_certificate(route) && route->secret.n)
+		if (route->secret.n)
 			check_secret(s, p, route);
-		else if (needs_certificate(route))
+		else
 			check_acme(s, &all.door, p, &route->certificate);
 	}
 	if (!all.door.api_name.n)
@@ -108,10 +98,9 @@ int find_closed_doors(struct problem_search *s, struct err *e)
 		if (view_get_raw(s->t, s->a, key_make(s->a, KEY_DOOR_PROBLEM, n->id), &p.text, e) <
 		    0)
 			return -1;
-		if (!p.text.n)
-			continue;
-		p.text = arena_printf(s->a, "the door does not start there: %.*s", STR_ARG(p.text));
-		problem_report(s, p);
+		if (p.text.n)
+			problem_reportf(s, p, "the door does not start there: %.*s",
+			                STR_ARG(p.text));
 	}
 	return 0;
 }

@@ -3,34 +3,36 @@
 #include "api/auth/resource.h"
 #include "base/agreed_time.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 enum audience { OPERATORS, ACCOUNTS };
 
 /* Causes come before their effects, since the list keeps this order within a level. */
 static const struct problem_type {
 	const char *name;
-	problem_finder *find;
 	enum audience audience;
+	problem_finder *find;
+	node_check *check_node; /* instead of `find` */
 } types[] = {
-	{ PROBLEM_NODE_DOWN, find_nodes_down, OPERATORS },
-	{ "disk", find_full_disks, OPERATORS },
-	{ "raid", find_raid_problems, OPERATORS },
-	{ "filesystem", find_damaged_filesystems, OPERATORS },
-	{ "host", find_host_problems, OPERATORS },
-	{ "clock", find_wrong_clocks, OPERATORS },
-	{ "encryption", find_encryption_problems, OPERATORS },
-	{ "door", find_closed_doors, OPERATORS },
-	{ "ca", find_expiring_ca, OPERATORS },
-	{ "service", find_service_problems, ACCOUNTS },
-	{ "job", find_failed_jobs, ACCOUNTS },
-	{ "shared-writes", find_shared_writes, ACCOUNTS },
-	{ "certificate", find_certificate_problems, ACCOUNTS },
-	{ "copies", find_single_copies, ACCOUNTS },
-	{ "snapshot", find_old_snapshots, ACCOUNTS },
-	{ "backup", find_backup_problems, OPERATORS },
-	{ "objects", find_object_problems, OPERATORS },
-	{ "images", find_image_problems, OPERATORS },
-	{ "receiver", find_failing_receivers, ACCOUNTS },
+	{ PROBLEM_NODE_DOWN, OPERATORS, .check_node = check_node_down },
+	{ "disk", OPERATORS, .check_node = check_node_disk },
+	{ "raid", OPERATORS, .check_node = check_node_raid },
+	{ "filesystem", OPERATORS, .check_node = check_node_filesystem },
+	{ "host", OPERATORS, .check_node = check_node_host },
+	{ "clock", OPERATORS, .check_node = check_node_clock },
+	{ "encryption", OPERATORS, .find = find_encryption_problems },
+	{ "door", OPERATORS, .find = find_closed_doors },
+	{ "ca", OPERATORS, .find = find_expiring_ca },
+	{ "service", ACCOUNTS, .find = find_service_problems },
+	{ "job", ACCOUNTS, .find = find_failed_jobs },
+	{ "shared-writes", ACCOUNTS, .find = find_shared_writes },
+	{ "certificate", ACCOUNTS, .find = find_certificate_problems },
+	{ "copies", ACCOUNTS, .find = find_single_copies },
+	{ "snapshot", ACCOUNTS, .find = find_old_snapshots },
+	{ "backup", OPERATORS, .find = find_backup_problems },
+	{ "objects", OPERATORS, .find = find_object_problems },
+	{ "images", OPERATORS, .find = find_image_problems },
+	{ "receiver", ACCOUNTS, .find = find_failing_receivers },
 	{ 0 },
 };
 
@@ -48,39 +50,57 @@ void problem_report(struct problem_search *s, struct problem p)
 		append(s, p);
 }
 
+void problem_reportf(struct problem_search *s, struct problem p, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	p.text = arena_vprintf(s->a, fmt, args);
+	va_end(args);
+	problem_report(s, p);
+}
+
 int problem_each(struct problem_search *s, const char *key, const struct field *f, size_t size,
                  problem_visit *visit, struct err *e)
 {
 	struct arena *outer = s->a;
 	struct str prefix =
 		s->account.n ? key_prefix(outer, key, s->account) : arena_printf(outer, "%s/", key);
-	struct view_scan scan;
-	struct str found, val;
+	auto_records all = view_records(s->t, prefix, f, e);
+	void *record = arena_alloc(outer, size);
 	int rc = 0;
 
-	if (view_scan(s->t, &scan, prefix, e))
-		return -1;
-	while (!rc && view_next(&scan, &found, &val)) {
-		auto_arena one = ARENA_INIT;
-		void *record = arena_alloc(&one, size);
+	s->a = &all.a;
+	while (!rc && view_records_next(&all, record, size))
+		rc = visit(s, record, e);
+	s->a = outer;
+	return all.failed ? -1 : rc;
+}
 
-		s->a = &one;
-		rc = rec_decode(&one, val, f, record, e) ?: visit(s, record, e);
-		s->a = outer;
+static void check_nodes(struct problem_search *s, node_check *check)
+{
+	for (size_t i = 0; i < s->dc->nodes.n; i++) {
+		const struct node_status *n = &s->dc->nodes.v[i];
+		struct problem p = { .kind = STR("node"), .name = n->name };
+
+		check(s->a, n, &p);
+		if (p.text.n)
+			problem_report(s, p);
 	}
-	view_scan_end(&scan);
-	return rc;
 }
 
 static int search_type(struct problem_search *s, const struct problem_type *type, struct err *e)
 {
 	auto_arena scratch = ARENA_INIT;
 	size_t first = s->found.n;
-	int rc;
+	int rc = 0;
 
 	s->a = &scratch;
 	s->count = 0;
-	rc = type->find(s, e);
+	if (type->find)
+		rc = type->find(s, e);
+	else
+		check_nodes(s, type->check_node);
 	s->a = NULL;
 	if (s->count > PROBLEMS_MAX)
 		append(s, (struct problem){

@@ -29,6 +29,13 @@ typedef int problem_finder(struct problem_search *s, struct err *e);
 /* Copies `p`, and fills in its type and severity. Drops it if it is another account's. */
 void problem_report(struct problem_search *s, struct problem p);
 
+/* The same, with a text made from the format. */
+void problem_reportf(struct problem_search *s, struct problem p, const char *fmt, ...)
+	__attribute__((format(printf, 3, 4)));
+
+/* A simpler kind of finder, which fills in the text of `p` if the node has that problem. */
+typedef void node_check(struct arena *a, const struct node_status *n, struct problem *p);
+
 /* Visits the searched accounts' records below `key`, such as KEY_VOLUME. A record, and whatever its
  * visit allocates from s->a, lasts only for that visit. */
 typedef int problem_visit(struct problem_search *s, const void *record, struct err *e);
@@ -38,14 +45,15 @@ int problem_each(struct problem_search *s, const char *key, const struct field *
 /* api/problems.c */
 problem_finder find_service_problems, find_failed_jobs;
 /* nodes.c */
-problem_finder find_nodes_down, find_full_disks, find_raid_problems, find_damaged_filesystems,
-	find_host_problems, find_wrong_clocks, find_encryption_problems;
+node_check check_node_down, check_node_disk, check_node_raid, check_node_filesystem,
+	check_node_host, check_node_clock;
+problem_finder find_encryption_problems;
 /* data.c */
 problem_finder find_single_copies, find_old_snapshots, find_backup_problems, find_object_problems,
 	find_image_problems;
 /* alerts.c */
 problem_finder find_failing_receivers;
-/* shared_writes.c */
+/* api/service/shared_writes.c */
 problem_finder find_shared_writes;
 /* door.c */
 problem_finder find_certificate_problems, find_closed_doors, find_expiring_ca;

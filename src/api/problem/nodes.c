@@ -9,30 +9,7 @@
 #define DISK_WARNING_PERCENT  15 /* free */
 #define DISK_CRITICAL_PERCENT 5
 
-/* Fills in the text of `p` if the node has that problem. */
-typedef void node_check(struct arena *a, const struct node_status *n, struct problem *p);
-
-static int each_node(struct problem_search *s, node_check *check)
-{
-	for (size_t i = 0; i < s->dc->nodes.n; i++) {
-		const struct node_status *n = &s->dc->nodes.v[i];
-		struct problem p = { .kind = STR("node"), .name = n->name };
-
-		check(s->a, n, &p);
-		if (p.text.n)
-			problem_report(s, p);
-	}
-	return 0;
-}
-
-#define NODE_FINDER(name, check)                          \
-	int name(struct problem_search *s, struct err *e) \
-	{                                                 \
-		(void)e;                                  \
-		return each_node(s, check);               \
-	}
-
-static void check_down(struct arena *a, const struct node_status *n, struct problem *p)
+void check_node_down(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	struct str why = n->problem;
 
@@ -56,9 +33,8 @@ static void check_down(struct arena *a, const struct node_status *n, struct prob
 		                       STR_ARG(why));
 	}
 }
-NODE_FINDER(find_nodes_down, check_down)
 
-static void check_disk(struct arena *a, const struct node_status *n, struct problem *p)
+void check_node_disk(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	int64_t percent = n->stale || n->disk < 100 ? 100 : n->disk_free / (n->disk / 100);
 
@@ -70,14 +46,13 @@ static void check_disk(struct arena *a, const struct node_status *n, struct prob
 	                       "move some with `triton volume move`",
 	                       (long long)percent, (long long)(n->disk_free >> 20));
 }
-NODE_FINDER(find_full_disks, check_disk)
 
 static bool is_bare(const struct node_status *n)
 {
 	return str_starts(n->os, STR(SYSTEM_OS));
 }
 
-static void check_raid(struct arena *a, const struct node_status *n, struct problem *p)
+void check_node_raid(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	if (str_is(n->disks.raid, "rebuilding")) {
 		p->wait = WAIT_LONG;
@@ -94,9 +69,8 @@ static void check_raid(struct arena *a, const struct node_status *n, struct prob
 				: "see /proc/mdstat there");
 	}
 }
-NODE_FINDER(find_raid_problems, check_raid)
 
-static void check_filesystem(struct arena *a, const struct node_status *n, struct problem *p)
+void check_node_filesystem(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	p->level = PROBLEM_CRITICAL;
 	p->wait = WAIT_NONE;
@@ -105,18 +79,16 @@ static void check_filesystem(struct arena *a, const struct node_status *n, struc
 		                       is_bare(n) ? "it reboots to repair it"
 		                                  : "unmount it and run e2fsck or xfs_repair");
 }
-NODE_FINDER(find_damaged_filesystems, check_filesystem)
 
-static void check_host(struct arena *a, const struct node_status *n, struct problem *p)
+void check_node_host(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	p->level = PROBLEM_CRITICAL;
 	for (size_t i = 0; i < n->warnings.n; i++)
 		p->text = arena_printf(a, "%.*s%s%.*s", STR_ARG(p->text), i ? "; also, " : "",
 		                       STR_ARG(n->warnings.v[i]));
 }
-NODE_FINDER(find_host_problems, check_host)
 
-static void check_clock(struct arena *a, const struct node_status *n, struct problem *p)
+void check_node_clock(struct arena *a, const struct node_status *n, struct problem *p)
 {
 	if (llabs(n->clock_ahead_s) > CLOCK_APART_S)
 		p->text = arena_printf(a,
@@ -125,7 +97,6 @@ static void check_clock(struct arena *a, const struct node_status *n, struct pro
 		                       llabs(n->clock_ahead_s),
 		                       n->clock_ahead_s > 0 ? "ahead of" : "behind");
 }
-NODE_FINDER(find_wrong_clocks, check_clock)
 
 int find_encryption_problems(struct problem_search *s, struct err *e)
 {

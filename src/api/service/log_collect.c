@@ -11,6 +11,7 @@
 #include "codec/rec.h"
 #include "model/service.h"
 #include "os/fd.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -247,18 +248,14 @@ static int task_collect(struct round *c, const struct task *t, struct err *e)
 static int tasks_list(struct api *api, struct view_txn *t, struct arena *a, const char *kind,
                       struct str login, struct tasks *out, struct err *e)
 {
-	struct str prefix = key_prefix(a, kind, login), key, val;
+	auto_records all = view_keys(t, key_prefix(a, kind, login), e);
 	struct map ours = { 0 }; /* by node: 1 no, 2 yes */
-	struct view_scan scan;
 
-	if (view_scan(t, &scan, prefix, e))
-		return -1;
-	while (view_next(&scan, &key, &val)) {
-		auto_arena one = ARENA_INIT;
+	while (view_keys_next(&all)) {
 		struct task task = { 0 };
 
-		view_get(t, &one, key_make(&one, KEY_TASK, login, str_drop(key, prefix.n)),
-		         task_fields, &task, NULL);
+		view_get(t, &all.a, key_make(&all.a, KEY_TASK, login, all.name), task_fields, &task,
+		         NULL);
 		if (!task.container.n || !task.started.ns)
 			continue;
 		if (!map_count(&ours, task.node))
@@ -269,9 +266,8 @@ static int tasks_list(struct api *api, struct view_txn *t, struct arena *a, cons
 		out->v = arena_more(a, out->v, out->n, sizeof task);
 		rec_copy(a, task_fields, &out->v[out->n++], &task);
 	}
-	view_scan_end(&scan);
 	map_release(&ours);
-	return 0;
+	return all.failed ? -1 : 0;
 }
 
 static int collect(struct round *c, const char *kind, struct err *e)
@@ -376,7 +372,7 @@ static void accounts_scan(struct api *api, struct view_txn *t, const char *kind)
 	struct str prefix = arena_printf(&a, "%s/", kind), from = prefix;
 	struct pair first;
 
-	while (object_tree_of(t, &a).first(t, prefix, from, &first, NULL) == 1) {
+	while (view_first(t, prefix, from, &first, NULL) == 1) {
 		struct str login, rest;
 		struct tasks due = { 0 };
 		struct pace *pace;

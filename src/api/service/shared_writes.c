@@ -1,5 +1,7 @@
 #include "api/service/shared_writes.h"
 
+#include "api/problem/list.h"
+#include "api/service/services.h"
 #include "model/binds.h"
 #include "model/image.h"
 #include "model/keys.h"
@@ -78,4 +80,29 @@ int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *t
 			return found < 0 ? -1 : 0;
 	}
 	return 0;
+}
+
+static int check_service(struct problem_search *s, const void *record, struct err *e)
+{
+	const struct service *service = record;
+	struct problem p = { .account = service->account,
+		             .kind = STR("service"),
+		             .name = service->spec.name,
+		             .level = PROBLEM_NOTICE };
+	struct tasks all = { 0 };
+
+	if (!service->removed && service_tasks(s->a, s->t, service, &all, e))
+		return -1;
+	for (size_t i = 0; i < all.n && !p.text.n; i++)
+		if (task_shared_writes(s->t, s->a, &all.v[i], &p.text, e))
+			return -1;
+	if (p.text.n)
+		problem_report(s, p);
+	return 0;
+}
+
+int find_shared_writes(struct problem_search *s, struct err *e)
+{
+	return problem_each(s, KEY_SERVICE, service_fields, sizeof(struct service), check_service,
+	                    e);
 }

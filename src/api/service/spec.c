@@ -313,19 +313,29 @@ int service_decode(struct arena *a, struct str body, struct service_request *q, 
 	return 0;
 }
 
+static struct pairs members_of(struct arena *a, struct str object)
+{
+	struct json_reader r = json_reader_of(a, object);
+	struct pairs all = { 0 };
+	struct str name, value;
+
+	json_enter_object(&r);
+	while (json_next_member(&r, &name) && json_read_raw(&r, &value))
+		pairs_add(a, &all, name, value);
+	return all;
+}
+
 static struct raw with_networks(struct arena *a, struct raw task,
                                 const struct network_attachments *networks)
 {
-	struct json_reader r = json_reader_of(a, task.json);
+	struct pairs all = members_of(a, task.json);
 	auto_buf b = BUF_INIT(SIZE_MAX);
-	struct str name, value;
 
 	json_printf(&b, "{'Networks':");
 	json_encode_list(&b, attachment_fields, sizeof *networks->v, networks);
-	json_enter_object(&r);
-	while (json_next_member(&r, &name) && json_read_raw(&r, &value))
-		if (!str_eq_nocase(name, STR("Networks")))
-			json_printf(&b, ",'%.*s':%.*s", STR_ARG(name), STR_ARG(value));
+	for (const struct pair *m = all.v; m < all.v + all.n; m++)
+		if (!str_eq_nocase(m->key, STR("Networks")))
+			json_printf(&b, ",'%.*s':%.*s", STR_ARG(m->key), STR_ARG(m->val));
 	buf_char(&b, '}');
 	return (struct raw){ arena_str(a, buf_as_str(&b)) };
 }
@@ -347,18 +357,6 @@ struct raw service_encode(struct arena *a, struct service_request *q)
 }
 
 /* --- reading back --- */
-
-static struct pairs members_of(struct arena *a, struct str object)
-{
-	struct json_reader r = json_reader_of(a, object);
-	struct pairs all = { 0 };
-	struct str name, value;
-
-	json_enter_object(&r);
-	while (json_next_member(&r, &name) && json_read_raw(&r, &value))
-		pairs_add(a, &all, name, value);
-	return all;
-}
 
 /* Gives `object` the members of `defaults` that it lacks, and leaves out what is null or an empty
  * list of networks, as Swarm does. An object that is missing is added only with `whole`. */

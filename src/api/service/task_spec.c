@@ -42,7 +42,7 @@ struct task_json {
 	struct template_context context;
 	const char *novelty;
 
-	struct raw health, dns, privileges, mounts, ulimits, secrets, configs;
+	struct raw dns, privileges, mounts, ulimits, secrets, configs;
 	struct strs hosts;
 	int64_t grace_ns;
 

@@ -9,6 +9,7 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "model/drbd_volume.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -331,23 +332,18 @@ static bool has_expired(struct view_txn *t, struct arena *a, const struct migrat
 void migrations_scan(struct api *api, struct view_txn *t)
 {
 	const struct field source_only[] = { migration_fields[0], FIELD_END };
-	struct view_scan s;
-	struct str key, val;
+	auto_records all = view_keys(t, STR(KEY_MIGRATION "/"), NULL);
 
-	if (view_scan(t, &s, STR(KEY_MIGRATION "/"), NULL))
-		return;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
+	while (view_keys_next(&all)) {
 		struct migration m = { 0 };
 
-		if (rec_decode_one(&a, val, source_only, &m, NULL) ||
+		if (rec_decode_one(&all.a, all.val, source_only, &m, NULL) ||
 		    !str_eq(m.source, api->node_id) ||
-		    rec_decode(&a, val, migration_fields, &m, NULL))
+		    rec_decode(&all.a, all.val, migration_fields, &m, NULL))
 			continue;
 		if (str_is(m.state, "running"))
 			background_run(api, drive, m.account, m.id);
-		else if (!migration_is_pending(&m) && has_expired(t, &a, &m))
+		else if (!migration_is_pending(&m) && has_expired(t, &all.a, &m))
 			background_run(api, expire, m.account, m.id);
 	}
-	view_scan_end(&s);
 }

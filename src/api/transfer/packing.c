@@ -1,7 +1,6 @@
 /* The caller's side of volume/copy/pack.h. */
 #include "api/transfer/packing.h"
 
-#include "base/clock.h"
 #include "model/keys.h"
 
 #include <errno.h>

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -187,19 +188,11 @@ static void drive(struct req *r, struct str volume)
 /* An update of the standby is waited for: if it were cut short, all would be unpacked again. */
 void restores_scan(struct api *api, struct view_txn *t)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records all = view_records(t, STR(KEY_RESTORE "/"), volume_restore_fields, NULL);
+	struct volume_restore it;
 
-	if (view_scan(t, &s, STR(KEY_RESTORE "/"), NULL))
-		return;
-	while (view_next(&s, &key, &val)) {
-		struct volume_restore it = { 0 };
-		auto_arena a = ARENA_INIT;
-
-		if (rec_decode(&a, val, volume_restore_fields, &it, NULL) == 0 &&
-		    restore_is_running(&it) && background_node_is_ours(api, t, it.target) &&
+	while (RECORDS_NEXT(&all, &it))
+		if (restore_is_running(&it) && background_node_is_ours(api, t, it.target) &&
 		    !(it.staging.n && background_is_running(standby_update, it.account, it.volume)))
 			background_run(api, drive, it.account, it.volume);
-	}
-	view_scan_end(&s);
 }

@@ -6,7 +6,7 @@
 #include "api/transfer/volume_archive.h"
 #include "base/agreed_time.h"
 #include "base/log.h"
-#include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -73,19 +73,12 @@ static bool is_due(struct api *api, struct view_txn *t, const struct volume_stan
 
 void standbys_scan(struct api *api, struct view_txn *t)
 {
-	struct view_scan scan;
-	struct str key, val;
+	auto_records all = view_records(t, STR(KEY_STANDBY "/"), volume_standby_fields, NULL);
+	struct volume_standby s;
 
-	if (view_scan(t, &scan, STR(KEY_STANDBY "/"), NULL))
-		return;
-	while (view_next(&scan, &key, &val)) {
-		struct volume_standby s = { 0 };
-		auto_arena a = ARENA_INIT;
-
-		if (rec_decode(&a, val, volume_standby_fields, &s, NULL) == 0 && is_due(api, t, &s))
+	while (RECORDS_NEXT(&all, &s))
+		if (is_due(api, t, &s))
 			background_run(api, standby_update, s.account, s.volume);
-	}
-	view_scan_end(&scan);
 }
 
 static const char *state_of(const struct volume_standby *s, const struct node *n)

@@ -167,23 +167,16 @@ int transfer_converge(struct transfer *t, int64_t *sent, struct err *e)
 	return 0;
 }
 
-int transfer_read_byte(int fd, int timeout_ms)
-{
-	unsigned char byte;
-
-	return fd_readable(fd, timeout_ms) && read(fd, &byte, 1) == 1 ? byte : -1;
-}
-
 int transfer_install(struct transfer *t, struct str node, struct err *e)
 {
 	auto_fd synced = -1;
+	char answer;
 
 	if (ask(t, node, OP_TRANSFER_INSTALL, -1, &synced, e) || transfer_await(t, synced, e))
 		return -1;
-	return transfer_read_byte(synced, 0) == 'y'
-	               ? 0
-	               : err_set(e, EAGAIN,
-	                         "the target did not confirm that the copy is on its disk");
+	if (fd_readable(synced, 0) && read(synced, &answer, 1) == 1 && answer == 'y')
+		return 0;
+	return err_set(e, EAGAIN, "the target did not confirm that the copy is on its disk");
 }
 
 int transfer_await_start(struct req *r, struct str id, const char *done, int64_t until_ms,

@@ -53,7 +53,6 @@ int transfer_install(struct transfer *t, struct str node, struct err *e);
 int transfer_await_start(struct req *r, struct str id, const char *done, int64_t until_ms,
                          struct err *e);
 
-int transfer_read_byte(int fd, int timeout_ms); /* -1: none came */
 bool transfer_may_retry(const struct err *e);
 
 #endif

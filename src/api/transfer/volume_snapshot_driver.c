@@ -9,9 +9,9 @@
 #include "base/log.h"
 #include "base/rand.h"
 #include "base/version.h"
-#include "codec/rec.h"
 #include "model/shutdown.h"
 #include "os/fd.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -297,19 +297,14 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 {
 	struct candidate *due = NULL;
 	auto_arena a = ARENA_INIT;
-	struct view_scan s;
-	struct str key, val;
+	auto_records all = view_records(t, STR(KEY_SNAPSHOT_PLAN "/"), snapshot_plan_fields, NULL);
+	struct snapshot_plan plan;
 	size_t count = 0;
 
-	if (view_scan(t, &s, STR(KEY_SNAPSHOT_PLAN "/"), NULL))
-		return;
-	while (view_next(&s, &key, &val)) {
-		auto_arena one = ARENA_INIT;
-		struct snapshot_plan plan = { 0 };
+	while (RECORDS_NEXT(&all, &plan)) {
 		struct volume v = { 0 };
 
-		if (rec_decode(&one, val, snapshot_plan_fields, &plan, NULL) ||
-		    view_get(t, &one, key_make(&one, KEY_VOLUME, plan.account, plan.volume),
+		if (view_get(t, &all.a, key_make(&all.a, KEY_VOLUME, plan.account, plan.volume),
 		             volume_fields, &v, NULL) != 1 ||
 		    !is_due(t, &plan, &v) || v.hold.n || !background_node_is_ours(api, t, v.node))
 			continue;
@@ -317,7 +312,6 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 		due[count++] = (struct candidate){ plan.account, plan.volume,
 			                           plan.pending ? 0 : plan.due.ns };
 	}
-	view_scan_end(&s);
 	if (count)
 		qsort(due, count, sizeof *due, by_due);
 	for (size_t i = 0; i < count; i++)

@@ -1,9 +1,9 @@
 /* Keeps the mounts and secrets of a RUN step in memory until the builder closes its guard. */
 #include "node/image/build.h"
 
+#include "codec/crypto/privkey.h"
 #include "codec/rec.h"
 #include "image/change.h"
-#include "os/fd.h"
 #include "os/proc.h"
 #include "runtime/build.h"
 
@@ -24,7 +24,6 @@ static const char *const git_paths[] = {
 	"/usr/share/git-core",
 	"/etc/ssl/certs/ca-certificates.crt",
 };
-#define GIT_PATHS (sizeof(git_paths) / sizeof(*git_paths))
 
 struct step {
 	struct node_role *n;
@@ -36,18 +35,14 @@ struct step {
 
 static struct map steps; /* by container id */
 
-static void wipe(struct str s)
-{
-	if (s.n)
-		explicit_bzero((void *)s.p, s.n);
-}
-
 static void step_free(struct step *step)
 {
-	for (size_t i = 0; i < step->extra.mounts.n; i++)
-		wipe(step->extra.mounts.v[i].data);
-	for (size_t i = 0; i < step->extra.env.n; i++)
-		wipe(step->extra.env.v[i]);
+	const struct runtime_spec *extra = &step->extra;
+
+	for (size_t i = 0; i < extra->mounts.n; i++)
+		secret_wipe((char *)extra->mounts.v[i].data.p, extra->mounts.v[i].data.n);
+	for (size_t i = 0; i < extra->env.n; i++)
+		secret_wipe((char *)extra->env.v[i].p, extra->env.v[i].n);
 	close(step->guard.fd);
 	arena_release(&step->arena);
 	free(step);
@@ -138,7 +133,7 @@ static int add_node_git(struct arena *a, struct runtime_mounts *mounts, struct e
 {
 	if (access(NODE_GIT, X_OK))
 		return err_set(e, ENOPKG, "this node has no " NODE_GIT);
-	for (size_t i = 0; i < GIT_PATHS; i++)
+	for (size_t i = 0; i < sizeof git_paths / sizeof *git_paths; i++)
 		if (access(git_paths[i], F_OK) == 0)
 			*one_more(a, mounts) =
 				(struct runtime_mount){ .kind = MOUNT_BUILD_PROGRAMS,

@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/build.h"
@@ -12,6 +13,7 @@
 #include "node/report.h"
 #include "sched/copies.h"
 #include "store/image_census.h"
+#include "store/view_records.h"
 
 #include <sys/statvfs.h>
 
@@ -40,7 +42,7 @@ static int64_t bytes_lacking(const struct node_role *n)
  * copies. Without its configuration, this node has only layers that it shares with another. */
 static void files_delete(struct node_role *n)
 {
-	struct map elsewhere = { 0 };
+	auto_map elsewhere = { 0 };
 	struct image_census census;
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
@@ -59,7 +61,6 @@ static void files_delete(struct node_role *n)
 	}
 	view_end(&t);
 	images_sweep_without(n, &elsewhere);
-	map_release(&elsewhere);
 }
 
 static void round_end(struct node_role *n)
@@ -113,11 +114,10 @@ static bool has_something(struct node_role *n, struct view_txn *t, struct str lo
 
 static bool is_building(struct node_role *n)
 {
-	struct str id;
-	void *each;
+	const struct local *l;
 
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);)
-		if (pairs_get(&((struct local *)each)->rec.config.labels, STR(LABEL_BUILD)))
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));)
+		if (pairs_get(&l->rec.config.labels, STR(LABEL_BUILD)))
 			return true;
 	return !list_empty(&n->workers);
 }
@@ -127,18 +127,15 @@ void tidy_sweep(struct node_role *n, struct view_txn *t)
 	int64_t bytes = bytes_lacking(n);
 	auto_arena a = ARENA_INIT;
 	struct cluster dc = { 0 };
-	struct view_scan scan;
-	struct str key, val;
 
 	if (!bytes || self.accounts.n || clock_mono_ms() < self.rested_ms ||
-	    view_cluster(t, &a, &dc, NULL) != 1 || dc.records < RECORDS_TIDY ||
-	    view_scan(t, &scan, STR(KEY_ACCOUNT "/"), NULL))
+	    view_cluster(t, &a, &dc, NULL) != 1 || dc.records < RECORDS_TIDY)
 		return;
-	while (view_next(&scan, &key, &val))
-		if (has_something(n, t, str_drop(key, sizeof KEY_ACCOUNT)))
-			strs_add(&self.arena, &self.accounts,
-			         arena_str(&self.arena, str_drop(key, sizeof KEY_ACCOUNT)));
-	view_scan_end(&scan);
+	auto_records all = view_keys(t, STR(KEY_ACCOUNT "/"), NULL);
+
+	while (view_keys_next(&all))
+		if (has_something(n, t, all.name))
+			strs_add(&self.arena, &self.accounts, arena_str(&self.arena, all.name));
 	self.ask = (struct tidy){ .bytes = bytes, .building = is_building(n) };
 	self.count = 0;
 	self.next = 0;

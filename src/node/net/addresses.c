@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "node/net/lans.h"
 #include "os/net/events.h"
 #include "overlay/arp_reader.h"
@@ -178,11 +179,9 @@ static void plan_floating(struct plan *plan, const struct claim *c)
 /* Also that of the last run of `restarting`, which may have had another address. */
 static void drop_ended(const struct local *restarting)
 {
-	struct str key;
-	void *each;
+	struct claim *c;
 
-	for (size_t at = 0; map_next(&self.claims, &at, &key, &each);) {
-		struct claim *c = each;
+	for (size_t at = 0; (c = map_next_value(&self.claims, &at));) {
 		const struct local *l = map_get(&self.n->locals, str_of(c->container));
 
 		if (!floating_of(c) && (l == restarting || !runs_here(l)))
@@ -196,12 +195,10 @@ static struct plan plan_all(struct arena *a)
 		.routes = arena_new_n(a, struct overlay_own, 2 * self.claims.n),
 		.proxies.v = arena_new_n(a, struct neigh_info, 2 * self.claims.n),
 	};
-	struct str key;
-	void *each;
+	const struct claim *c;
 
 	drop_ended(NULL);
-	for (size_t at = 0; map_next(&self.claims, &at, &key, &each);) {
-		const struct claim *c = each;
+	for (size_t at = 0; (c = map_next_value(&self.claims, &at));) {
 		const struct local *l = map_get(&self.n->locals, str_of(c->container));
 
 		if (c->state != PROBING && c->state != HELD)
@@ -272,11 +269,9 @@ static void announce(struct claim *c, const struct local *l, const struct lan *l
 
 static void advance_claims(bool announce_all)
 {
-	struct str key;
-	void *each;
+	struct claim *c;
 
-	for (size_t at = 0; map_next(&self.claims, &at, &key, &each);) {
-		struct claim *c = each;
+	for (size_t at = 0; (c = map_next_value(&self.claims, &at));) {
 		const struct local *l = map_get(&self.n->locals, str_of(c->container));
 		const struct served_pool *p = pool_of(c);
 		int64_t wait =
@@ -390,11 +385,9 @@ static void claim_floating(void)
 /* The containers that ran before this process began. */
 static void adopt(struct view_txn *t)
 {
-	struct str id;
-	void *each;
+	const struct local *l;
 
-	for (size_t at = 0; map_next(&self.n->locals, &at, &id, &each);) {
-		const struct local *l = each;
+	for (size_t at = 0; (l = map_next_value(&self.n->locals, &at));) {
 		const struct served_pool *p = map_get(&self.lans.pools, l->rec.own.pool);
 		struct claim *c = p && runs_here(l) ? claim_add(l->id, &l->rec.own, HELD) : NULL;
 

@@ -2,7 +2,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "codec/rec.h"
 #include "model/service_endpoint.h"
 #include "node/net/addresses.h"
 #include "node/net/firewall.h"
@@ -84,25 +83,20 @@ static bool network_ready(struct planning *p, struct str id)
 	return false;
 }
 
-/* This node filters what it sends to a guarded task, wherever that runs. */
-static bool is_usable(struct planning *p, const struct backend *b)
-{
-	const struct container task = {
-		.id = b->container,
-		.account = p->s->account,
-		.endpoints = b->endpoints,
-	};
-	struct err logged;
-
-	return firewall_prepare(p->n, p->t, &task, &logged) == 0;
-}
-
-/* Once the service's networks are here. */
+/* Once the service's networks are here. This node filters what it sends to a guarded task, wherever
+ * that runs. */
 static void usable_find(struct planning *p)
 {
 	p->usable = arena_new_n(p->a, bool, p->s->backends.n);
-	for (size_t i = 0; i < p->s->backends.n; i++)
-		p->usable[i] = is_usable(p, &p->s->backends.v[i]);
+	for (size_t i = 0; i < p->s->backends.n; i++) {
+		const struct backend *b = &p->s->backends.v[i];
+		const struct container task = { .id = b->container,
+			                        .account = p->s->account,
+			                        .endpoints = b->endpoints };
+		struct err logged;
+
+		p->usable[i] = firewall_prepare(p->n, p->t, &task, &logged) == 0;
+	}
 }
 
 /* `port` NULL: the whole address. */

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "codec/crypto/privkey.h"
 #include "codec/rec.h"
 #include "door/listen.h"
@@ -243,11 +244,9 @@ bool door_defers_stop(struct local *l, signal_fn *deliver)
 static struct ip links_follow(struct node_role *n)
 {
 	struct ip source = { 0 };
-	struct str id;
-	void *each;
+	struct local *l;
 
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		struct local *l = each;
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
 		struct door_link *k = is_door(l) ? link_of(l) : NULL;
 
 		if (!k)

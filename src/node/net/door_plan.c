@@ -135,14 +135,6 @@ void door_plan_wipe(struct door_plan *plan)
 	secret_wipe((char *)plan->order.account_key.p, plan->order.account_key.n);
 }
 
-static bool needs_certificate(const struct route *route)
-{
-	for (size_t i = 0; i < route->backends.n; i++)
-		if (backend_needs_certificate(route->backends.v[i]))
-			return true;
-	return false;
-}
-
 int64_t door_next_order(struct view_txn *t, struct arena *a, const struct routes *routes,
                         struct door_order *out)
 {
@@ -158,7 +150,7 @@ int64_t door_next_order(struct view_txn *t, struct arena *a, const struct routes
 	}
 	for (const struct route *route = routes->v; route < routes->v + routes->n; route++)
 		if (route->served && !route->secret.n && route->certificate.next_order.ns < first &&
-		    needs_certificate(route)) {
+		    route_needs_certificate(route)) {
 			first = route->certificate.next_order.ns;
 			*out = (struct door_order){ route->name, route->account };
 		}

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "codec/hex.h"
 #include "model/ifname.h"
 #include "model/vm.h"
@@ -70,16 +71,14 @@ static int adjust_container(struct local *l, struct view_txn *t, struct err *e)
 static bool adjust_containers(struct node_role *n, struct view_txn *t)
 {
 	bool unfinished = false;
-	struct str id;
 	struct err e;
-	void *each;
+	struct local *l;
 
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		struct local *l = each;
-
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
 		unfinished |= l->phase == STARTING || l->connecting || l->unheard;
 		if (l->phase == RUNNING && !container_is_vm(&l->rec) && adjust_container(l, t, &e))
-			log_failed("a container keeps its MTU until it restarts", &e, L("id", id));
+			log_failed("a container keeps its MTU until it restarts", &e,
+			           L("id", l->id));
 	}
 	return unfinished;
 }

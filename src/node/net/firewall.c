@@ -2,11 +2,12 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "codec/rec.h"
+#include "base/map_values.h"
 #include "model/service_endpoint.h"
 #include "node/net/net.h"
 #include "node/stop.h"
 #include "overlay/firewall.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -26,15 +27,9 @@ static bool swept;
 static bool has_guarded(struct view_txn *t, struct str account)
 {
 	auto_arena a = ARENA_INIT;
-	struct view_scan s;
-	struct str key, val;
-	bool found;
+	struct str prefix = key_prefix(&a, KEY_GUARDED, account);
 
-	if (view_scan(t, &s, key_prefix(&a, KEY_GUARDED, account), NULL))
-		return true;
-	found = view_next(&s, &key, &val);
-	view_scan_end(&s);
-	return found;
+	return view_first(t, prefix, prefix, &(struct pair){ 0 }, NULL) != 0;
 }
 
 /* An error counts as yes. */
@@ -89,45 +84,33 @@ static int read_account(struct node_role *n, struct view_txn *t, struct arena *a
                         struct str account, struct fw_compiler *c, struct err *e)
 {
 	struct fwrules rules = { 0 };
-	struct map services = { 0 };
-	struct view_scan s;
-	struct str key, val;
-	int rc = 0;
+	auto_map services = { 0 };
+	auto_records all = view_records(t, key_prefix(a, KEY_CONTAINER, account),
+	                                container_firewall_fields, e);
+	struct container ct;
 
-	if (view_list(t, a, key_prefix(a, KEY_FWRULE, account), fwrule_fields, sizeof *rules.v,
-	              &rules, e) ||
-	    view_scan(t, &s, key_prefix(a, KEY_CONTAINER, account), e))
+	if (all.failed || view_list(t, a, key_prefix(a, KEY_FWRULE, account), fwrule_fields,
+	                            sizeof *rules.v, &rules, e))
 		return -1;
 	fw_compiler_init(c, rules);
-	while (rc == 0 && view_next(&s, &key, &val)) {
-		auto_arena scratch = ARENA_INIT;
-		struct container ct = { 0 };
-
-		rc = rec_decode(&scratch, val, container_firewall_fields, &ct, e);
-		if (rc == 0 && ct.task.id.n)
-			rc = read_task_ports(t, a, account, &services, &ct, e);
-		if (rc == 0)
-			fw_compiler_add(c, &ct, is_guarded(t, account, ct.id),
-			                str_eq(ct.node, n->id));
+	while (RECORDS_NEXT(&all, &ct)) {
+		if (ct.task.id.n && read_task_ports(t, a, account, &services, &ct, e))
+			return -1;
+		fw_compiler_add(c, &ct, is_guarded(t, account, ct.id), str_eq(ct.node, n->id));
 	}
-	view_scan_end(&s);
-	map_release(&services);
-	return rc;
+	return all.failed ? -1 : 0;
 }
 
 static int read_relays(struct view_txn *t, struct arena *a, struct str network, struct strs *out,
                        struct err *e)
 {
-	struct str key, val, address;
-	struct view_scan s;
+	auto_records all = view_keys(t, key_prefix(a, KEY_NODE_ADDRESS, network), e);
+	struct str address;
 
-	if (view_scan(t, &s, key_prefix(a, KEY_NODE_ADDRESS, network), e))
-		return -1;
-	while (view_next(&s, &key, &val))
-		while (str_next(&val, ' ', &address))
+	while (view_keys_next(&all))
+		while (str_next(&all.val, ' ', &address))
 			strs_add(a, out, address);
-	view_scan_end(&s);
-	return 0;
+	return all.failed ? -1 : 0;
 }
 
 static int update_network(struct node_role *n, struct view_txn *t, struct fw_compiler *c,
@@ -156,41 +139,34 @@ static void update_networks(struct node_role *n, struct view_txn *t, struct str 
 {
 	auto_arena a = ARENA_INIT;
 	auto_fw_compiler c = { 0 };
-	struct str prefix = key_prefix(&a, KEY_NETWORK, account), key, val;
+	auto_records all = view_keys(t, key_prefix(&a, KEY_NETWORK, account), &tenant->error);
 	struct map before = tenant->loaded;
 	bool unread = has_guarded(t, account);
-	struct view_scan s;
 
-	if (view_scan(t, &s, prefix, &tenant->error))
+	if (all.failed)
 		return;
 	tenant->loaded = (struct map){ 0 };
 	map_release(&tenant->networks);
-	while (view_next(&s, &key, &val)) {
-		struct str id = str_drop(key, prefix.n);
-
-		if (!overlay_network_has(n->overlay, id))
+	while (view_keys_next(&all)) {
+		if (!overlay_network_has(n->overlay, all.name))
 			continue;
 		if (unread && read_account(n, t, &a, account, &c, &tenant->error))
 			break;
 		unread = false;
-		update_network(n, t, &c, id, &before, tenant);
+		update_network(n, t, &c, all.name, &before, tenant);
 	}
-	view_scan_end(&s);
 	map_release(&before);
 }
 
 /* Their firewall was turned on while they ran. */
 static void stop_unprotected(struct node_role *n, struct view_txn *t, struct str account)
 {
-	struct str id;
-	void *each;
+	struct local *l;
 
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		struct local *l = each;
-
-		if (l->phase != RUNNING || l->stop_sent || !is_guarded(t, account, id))
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
+		if (l->phase != RUNNING || l->stop_sent || !is_guarded(t, account, l->id))
 			continue;
-		log_warn("stopping a container whose firewall cannot work", L("id", id));
+		log_warn("stopping a container whose firewall cannot work", L("id", l->id));
 		stop_begin(l, stop_all_grace(l));
 	}
 }

@@ -54,9 +54,8 @@ static int add_network(struct node_role *n, struct arena *a, const struct networ
 	for (size_t i = 0; i < seen.n; i++) {
 		const struct fwrule *rule = fw_log_rule(rules, seen.v[i].tag);
 
-		if (!rule)
-			continue;
-		ARENA_APPEND(a, &out->flows, flow_of(a, &seen.v[i], rule, net->name));
+		if (rule)
+			ARENA_APPEND(a, &out->flows, flow_of(a, &seen.v[i], rule, net->name));
 	}
 	return 0;
 }

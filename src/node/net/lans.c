@@ -2,8 +2,10 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "node/report.h"
+#include "store/view_records.h"
 
 #include <stdlib.h>
 
@@ -22,11 +24,9 @@ static void add_pool(struct lans *s, const struct pool *from, bool survey)
 
 static void drop_removed(struct lans *s, const struct pools *all)
 {
-	struct str name;
-	void *each;
+	struct served_pool *p;
 
-	for (size_t at = 0; map_next(&s->pools, &at, &name, &each);) {
-		struct served_pool *p = each;
+	for (size_t at = 0; (p = map_next_value(&s->pools, &at));) {
 		bool exists = false;
 
 		for (size_t i = 0; i < all->n; i++)
@@ -43,15 +43,12 @@ static void drop_removed(struct lans *s, const struct pools *all)
 /* Then it has been surveyed. */
 static bool is_served(struct view_txn *t, struct arena *a, const struct pool *p)
 {
-	struct {
-		struct pool_link *v;
-		size_t n;
-	} links = { 0 };
+	auto_records all =
+		view_records(t, key_prefix(a, KEY_POOL_LINK, p->id), pool_link_fields, NULL);
+	struct pool_link link;
 
-	view_list(t, a, key_prefix(a, KEY_POOL_LINK, p->id), pool_link_fields, sizeof *links.v,
-	          &links, NULL);
-	for (size_t i = 0; i < links.n; i++)
-		if (!links.v[i].problem.n)
+	while (RECORDS_NEXT(&all, &link))
+		if (!link.problem.n)
 			return true;
 	return false;
 }
@@ -129,11 +126,10 @@ static void report_link(struct node_role *n, struct lans *s, struct view_txn *t,
 void lans_heard(struct lans *s, const struct arp_event *taken)
 {
 	char ip_text[IP_TEXT_MAX], mac_text[MAC_TEXT_MAX];
-	struct str name, ip = ip_format(taken->ip, ip_text);
-	void *each;
+	struct str ip = ip_format(taken->ip, ip_text);
+	struct served_pool *p;
 
-	for (size_t at = 0; s->surveying && map_next(&s->pools, &at, &name, &each);) {
-		struct served_pool *p = each;
+	for (size_t at = 0; s->surveying && (p = map_next_value(&s->pools, &at));) {
 		int64_t index = pool_range_index(p->lan.range, taken->ip);
 
 		if (p->surveying && taken->link == p->lan.link.index && index >= 0 &&
@@ -173,11 +169,9 @@ static int find_links(struct node_role *n, struct lans *s, const struct addr_inf
 	auto_arena a = ARENA_INIT;
 	struct lan *usable = arena_new_n(&a, struct lan, s->pools.n);
 	size_t count = 0;
-	struct str name;
-	void *each;
+	struct served_pool *p;
 
-	for (size_t at = 0; map_next(&s->pools, &at, &name, &each);) {
-		struct served_pool *p = each;
+	for (size_t at = 0; (p = map_next_value(&s->pools, &at));) {
 		struct lan now = { 0 };
 		struct err why = { 0 };
 
@@ -205,16 +199,13 @@ int lans_update(struct node_role *n, struct lans *s, struct view_txn *t, bool re
 	auto_arena a = ARENA_INIT;
 	bool may_report = s->reports == 0;
 	struct addr_infos addrs;
-	struct str name;
-	void *each;
+	struct served_pool *p;
 
 	if (netlink_open(&nl, -1, e) || addr_list(&nl, &a, &addrs, e) ||
 	    find_links(n, s, &addrs, repair, e))
 		return -1;
 	s->surveying = false;
-	for (size_t at = 0; map_next(&s->pools, &at, &name, &each);) {
-		struct served_pool *p = each;
-
+	for (size_t at = 0; (p = map_next_value(&s->pools, &at));) {
 		if (p->surveying && !p->problem.code)
 			survey_step(s, p);
 		if (may_report && !p->problem.code)

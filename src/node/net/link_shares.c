@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "node/net/remotes.h"
 #include "os/net/link_load.h"
 #include "overlay/fast_path.h"
@@ -112,16 +113,12 @@ static void divide(struct watched *w)
 	auto_arena a = ARENA_INIT;
 	struct senders all = { 0 };
 	bool was_divided = w->link.divided;
-	struct str id;
 	struct err e;
-	void *each;
+	const struct local *l;
 
-	for (size_t at = 0; map_next(&links.node->locals, &at, &id, &each);) {
-		const struct local *l = each;
-
+	for (size_t at = 0; (l = map_next_value(&links.node->locals, &at));)
 		if (l->phase == RUNNING)
 			add_senders(&a, &all, &l->rec);
-	}
 	if (shared_link_divide(&w->link, &links.nl, all.v, all.n, &e)) {
 		if (!w->refused)
 			log_failed("a busy link cannot be divided among containers", &e,

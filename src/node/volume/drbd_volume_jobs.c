@@ -7,6 +7,7 @@
 #include "node/volume/fill.h"
 #include "os/net/nft.h"
 #include "os/path.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -172,16 +173,15 @@ void drbd_volume_files_sweep(struct node_role *n, struct view_txn *t, const stru
 {
 	static size_t telling;
 	auto_arena a = ARENA_INIT;
-	struct str prefix = key_prefix(&a, KEY_DRBD_DISCARD, n->id), key, val;
+	auto_records all = view_keys(t, key_prefix(&a, KEY_DRBD_DISCARD, n->id), NULL);
 	const char *orphans;
-	struct view_scan s;
 	struct strs ids;
 	struct err e;
 
-	if (telling || view_scan(t, &s, prefix, &e))
+	if (telling || all.failed)
 		return;
-	while (view_next(&s, &key, &val)) {
-		struct by_id q = { str_drop(key, prefix.n) };
+	while (view_keys_next(&all)) {
+		struct by_id q = { all.name };
 
 		if (strs_has(in_use, q.id) || move_copy(n, &a, q.id, "fs/trash", &e))
 			continue;
@@ -189,7 +189,6 @@ void drbd_volume_files_sweep(struct node_role *n, struct view_txn *t, const stru
 		node_command(n, STR(OPERATOR_ACCOUNT), CMD_DRBD_VOLUME_DISCARDED, by_id_fields, &q,
 		             discarded, &telling);
 	}
-	view_scan_end(&s);
 	orphans = arena_printf(&a, "fs/orphans/%lld/mirrors",
 	                       (long long)(clock_wall_ns() / NS_PER_SECOND))
 	                  .p;

@@ -3,6 +3,7 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "node/net/remotes.h"
 #include "node/report.h"
@@ -98,13 +99,12 @@ static struct slot *slot_open(int number, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	int run = path_mkdirs(mirrors.n->rt.run, arena_printf(&a, "mirrors/%d", number).p, 0700, e);
-	struct slot *s = run < 0 ? NULL : malloc(sizeof *s);
+	struct slot *s;
 	struct str id;
 
 	if (run < 0)
 		return NULL;
-	if (!s)
-		die_of_memory();
+	s = or_die(malloc(sizeof *s));
 	*s = (struct slot){
 		.number = number,
 		.run = run,
@@ -224,20 +224,16 @@ static int kill_users(const struct slot *s, struct err *e)
 	struct pair volume = { s->volume, STR_NONE };
 	struct migration m = { .account = s->account, .volumes = { &volume, 1 } };
 	auto_arena a = ARENA_INIT;
-	struct str id;
-	void *each;
+	const struct local *l;
 
 	writers_kill(&m);
 	shares_stop(n, &m);
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		const struct local *l = each;
-
+	for (size_t at = 0; (l = map_next_value(&n->locals, &at));)
 		for (size_t i = 0; l->phase != IDLE && i < l->rec.mounts.n; i++)
 			if (str_eq(l->account, s->account) &&
 			    str_eq(l->rec.mounts.v[i].name, s->volume) &&
-			    cgroup_kill(&n->rt.cgroups, arena_cstr(&a, id), e))
+			    cgroup_kill(&n->rt.cgroups, arena_cstr(&a, l->id), e))
 				return -1;
-	}
 	return 0;
 }
 

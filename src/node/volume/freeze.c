@@ -4,6 +4,7 @@
 #include "node/volume/transfer.h"
 
 #include "base/log.h"
+#include "base/map_values.h"
 #include "node/thaw.h"
 #include "os/fd.h"
 
@@ -37,10 +38,9 @@ static bool writes(const struct freeze *f, const struct local *l)
 
 static struct local *next_writer(const struct freeze *f, size_t *at)
 {
-	struct str id;
-	void *l;
+	struct local *l;
 
-	while (map_next(&f->n->locals, at, &id, &l))
+	while ((l = map_next_value(&f->n->locals, at)))
 		if (writes(f, l))
 			return l;
 	return NULL;
@@ -149,16 +149,15 @@ int op_volume_freeze(struct ipc_req *r, void *in, struct err *e)
 	struct node_role *n = r->ctx;
 	auto_fd theirs = -1;
 	struct freeze *f;
-	int pair[2];
+	int ours;
 
 	if (!n->settled)
 		return err_set(e, EAGAIN, "the node is starting");
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "make a socket pair");
-	theirs = pair[1];
+	if (fd_socket_pair(SOCK_STREAM, &ours, &theirs, e))
+		return -1;
 	f = or_die(malloc(sizeof *f));
 	*f = (struct freeze){ .n = n,
-		              .watch = { .fd = pair[0], .ready = on_order },
+		              .watch = { .fd = ours, .ready = on_order },
 		              .limit.fire = on_limit };
 	f->account = arena_str(&f->arena, q->account);
 	f->volume = arena_str(&f->arena, q->name);

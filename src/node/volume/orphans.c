@@ -5,6 +5,7 @@
 #include "node/report.h"
 #include "node/volume/transfer.h"
 #include "os/path.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -123,15 +124,13 @@ int orphans_set_aside(struct node_role *n, struct str account, struct str name, 
 void orphans_sweep(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
-	struct str prefix = key_prefix(&a, KEY_ORPHAN, n->id), key, value, account;
+	auto_records all = view_keys(t, key_prefix(&a, KEY_ORPHAN, n->id), NULL);
+	struct str account;
 	struct by_name volume;
-	struct view_scan s;
 	struct err e;
 
-	if (view_scan(t, &s, prefix, &e))
-		return;
-	while (view_next(&s, &key, &value)) {
-		str_cut(str_drop(key, prefix.n), '/', &account, &volume.name);
+	while (view_keys_next(&all)) {
+		str_cut(all.name, '/', &account, &volume.name);
 		if (orphans_keep_volume(n, t, account, volume.name, &e))
 			log_failed("a volume's files could not be set aside", &e,
 			           L("volume", volume.name));
@@ -139,5 +138,4 @@ void orphans_sweep(struct node_role *n, struct view_txn *t)
 			node_command(n, account, CMD_VOLUME_SET_ASIDE, by_name_fields, &volume,
 			             NULL, NULL);
 	}
-	view_scan_end(&s);
 }

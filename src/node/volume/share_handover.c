@@ -189,17 +189,10 @@ void share_checkpoints_sweep(struct node_role *n, struct view_txn *t)
 
 /* --- a shutdown --- */
 
-static bool is_any(const struct share_call *q, const void *ctx)
-{
-	(void)q;
-	(void)ctx;
-	return true;
-}
-
 bool shares_park(struct node_role *n)
 {
 	self.parked = true;
-	return share_servers_pause(&n->rt, is_any, NULL, true);
+	return share_servers_pause(&n->rt, NULL, NULL, true);
 }
 
 bool shares_are_parked(void)

@@ -76,7 +76,7 @@ static int control_open(int run, const struct share_call *q, enum share_side sid
 typedef void visit_fn(struct runtime *rt, struct server *s, int process, void *arg);
 
 struct walk {
-	share_match_fn *match;
+	share_match_fn *match; /* NULL: all */
 	const void *ctx;
 	visit_fn *visit;
 	void *arg;
@@ -100,7 +100,7 @@ static bool visit_one(struct runtime *rt, const char *name, const struct walk *w
 		unlinkat(rt->run, path, 0);
 		return false;
 	}
-	if (!s.pid || !w->match(&s.call, w->ctx))
+	if (!s.pid || (w->match && !w->match(&s.call, w->ctx)))
 		return false;
 	w->visit(rt, &s, process, w->arg);
 	return true;

@@ -8,6 +8,7 @@
 #include "ipc/sandbox.h"
 #include "os/caps.h"
 #include "os/errand.h"
+#include "os/fd.h"
 #include "os/mount.h"
 #include "os/ns.h"
 #include "os/path.h"
@@ -130,18 +131,15 @@ static _Noreturn void helper_main(struct openers ends)
 static int helper_start(struct openers *out, struct err *e)
 {
 	auto_fd events = openers_group(e);
-	int pair[2];
+	auto_fd ours = -1, theirs = -1;
 	pid_t pid;
 
-	if (events < 0)
+	if (events < 0 || fd_socket_pair(SOCK_SEQPACKET, &ours, &theirs, e))
 		return -1;
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "make a socket pair");
 	pid = fork();
 	if (pid == 0)
-		helper_main((struct openers){ events, pair[1] });
-	close(pair[1]);
-	*out = (struct openers){ fd_take(&events), pair[0] };
+		helper_main((struct openers){ events, theirs });
+	*out = (struct openers){ fd_take(&events), fd_take(&ours) };
 	return pid < 0 ? err_sys(e, "fork") : 0;
 }
 

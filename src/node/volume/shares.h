@@ -53,7 +53,7 @@ int share_server_start(struct runtime *rt, const struct share_call *q, bool writ
                        struct share_fds fds, struct err *e);
 /* True: all that match are gone. `seen` is 0 if this node has no servers at all. */
 bool share_servers_kill(struct runtime *rt, share_match_fn *match, const void *ctx, size_t *seen);
-/* The same, but they get time to save checkpoints. */
+/* The same, but they get time to save checkpoints. With `match` NULL, all match. */
 bool share_servers_pause(struct runtime *rt, share_match_fn *match, const void *ctx, bool durable);
 void share_servers_list(struct runtime *rt, share_match_fn *match, const void *ctx, struct arena *a,
                         struct served_mounts *out);

@@ -11,7 +11,6 @@
 #include "node/volume/orphans.h"
 #include "node/volume/shares.h"
 #include "os/path.h"
-#include "os/proc.h"
 #include "store/db.h"
 #include "volume/copy/worker.h"
 

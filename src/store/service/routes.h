@@ -30,6 +30,14 @@ struct route {
 	struct certificate certificate;
 };
 
+static inline bool route_needs_certificate(const struct route *route)
+{
+	for (size_t i = 0; i < route->backends.n; i++)
+		if (backend_needs_certificate(route->backends.v[i]))
+			return true;
+	return false;
+}
+
 struct routes {
 	struct door door;
 	struct door_backends backends; /* those of lost nodes are not ready */
