@@ -2,22 +2,14 @@
 
 #include "billing/calendar.h"
 
+#include <sys/param.h>
+
 #define CLOCK_STEP_NS (60 * NS_PER_MINUTE) /* more than two leaders' clocks differ */
-
-static int64_t later(int64_t a, int64_t b)
-{
-	return a > b ? a : b;
-}
-
-static int64_t earlier(int64_t a, int64_t b)
-{
-	return a < b ? a : b;
-}
 
 /* A node may report any time. Two of these can be added. */
 static int64_t bounded(int64_t ns)
 {
-	return later(0, earlier(ns, INT64_MAX / 2));
+	return MAX(0, MIN(ns, INT64_MAX / 2));
 }
 
 /* The last minute of a closed month may end this late. */
@@ -40,7 +32,7 @@ static void pay_until(struct tally *t, int64_t end_ns, struct accrual *x)
 	while (left > 0) {
 		int64_t day = t->paid_until.ns / NS_PER_DAY;
 		int64_t minutes =
-			earlier(left, minutes_begun((day + 1) * NS_PER_DAY - t->paid_until.ns));
+			MIN(left, minutes_begun((day + 1) * NS_PER_DAY - t->paid_until.ns));
 		int64_t days = minutes == MINUTES_PER_DAY ? left / MINUTES_PER_DAY : 1;
 
 		x->charges.v = arena_more(x->a, x->charges.v, x->charges.n, sizeof(*x->charges.v));
@@ -57,10 +49,10 @@ static void pay_until(struct tally *t, int64_t end_ns, struct accrual *x)
 
 static void skip_outage(struct tally *t, const struct outage *o, int64_t end_ns, struct accrual *x)
 {
-	if (!str_eq(o->node, t->node) || o->from.ns >= earlier(o->to.ns, end_ns))
+	if (!str_eq(o->node, t->node) || o->from.ns >= MIN(o->to.ns, end_ns))
 		return;
 	pay_until(t, o->from.ns, x);
-	t->paid_until.ns = later(t->paid_until.ns, earlier(o->to.ns, end_ns));
+	t->paid_until.ns = MAX(t->paid_until.ns, MIN(o->to.ns, end_ns));
 }
 
 /* Charges the present state up to a change at `at_ns`, or at the nearest time that is possible.
@@ -71,13 +63,14 @@ static void advance(struct tally *t, int64_t at_ns, struct accrual *x)
 
 	if (t->changed.ns > x->now_ns + CLOCK_STEP_NS && x->now_ns > earliest)
 		t->changed.ns = t->paid_until.ns = x->now_ns; /* the clock was set back */
-	at_ns = later(earlier(at_ns, x->now_ns), later(t->changed.ns + t->item.running, earliest));
+	earliest = MAX(earliest, t->changed.ns + t->item.running);
+	at_ns = MAX(MIN(at_ns, x->now_ns), earliest);
 	for (size_t i = 0; i < x->billing->outages.n; i++)
 		skip_outage(t, &x->billing->outages.v[i], at_ns, x);
 	skip_outage(t, &x->lost, at_ns, x);
 	pay_until(t, at_ns, x);
 	t->changed.ns = at_ns;
-	t->paid_until.ns = later(t->paid_until.ns, at_ns);
+	t->paid_until.ns = MAX(t->paid_until.ns, at_ns);
 }
 
 /* If the start has to be moved, the end moves with it: a node's wrong clock changes no duration.
@@ -101,7 +94,7 @@ static void end_run(struct tally *t, const struct container *c, struct accrual *
 struct tally tally_of(const struct container *c, struct str account_id)
 {
 	bool running = container_is_running(c);
-	int64_t since = bounded(later(c->created.ns, running ? c->started.ns : c->finished.ns));
+	int64_t since = bounded(MAX(c->created.ns, running ? c->started.ns : c->finished.ns));
 
 	return (struct tally){
 		.item = { c->account, account_id, container_holds(c)->package, running },
@@ -145,7 +138,7 @@ void tally_interrupt(struct tally *t, int64_t last_seen_ns, struct accrual *x)
 {
 	advance(t, bounded(last_seen_ns) + t->shift_ns, x);
 	t->item.running = false;
-	t->paid_until.ns = later(t->paid_until.ns, x->now_ns);
+	t->paid_until.ns = MAX(t->paid_until.ns, x->now_ns);
 }
 
 void tally_settle(struct tally *t, struct accrual *x)

@@ -342,16 +342,6 @@ static void digest_chain(struct sha256 *h, const struct fw_chain *chain)
 	}
 }
 
-static struct fwrules logging_rules(const struct fw_compiler *c, struct arena *a)
-{
-	struct fwrules out = { 0 };
-
-	for (size_t i = 0; i < c->rules.n; i++)
-		if (c->rules.v[i].log)
-			ARENA_APPEND(a, &out, c->rules.v[i]);
-	return out;
-}
-
 int fw_compile(struct fw_compiler *c, struct arena *a, struct str network, struct strs relays,
                struct fw_filter *out, struct err *e)
 {
@@ -359,9 +349,11 @@ int fw_compile(struct fw_compiler *c, struct arena *a, struct str network, struc
 
 	*out = (struct fw_filter){ 0 };
 	sha256_init(&h);
-	out->logging = logging_rules(c, a);
-	for (size_t i = 0; i < out->logging.n; i++)
-		sha256_add(&h, out->logging.v[i].id.p, out->logging.v[i].id.n);
+	for (const struct fwrule *rule = c->rules.v; rule < c->rules.v + c->rules.n; rule++)
+		if (rule->log) {
+			ARENA_APPEND(a, &out->logging, *rule);
+			sha256_add(&h, rule->id.p, rule->id.n);
+		}
 	for (size_t i = 0; i < 2; i++) {
 		struct fw_table *t = &out->table[i];
 

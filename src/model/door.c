@@ -4,7 +4,6 @@
 #include "model/keys.h"
 #include "model/service.h"
 
-#include <ctype.h>
 #include <errno.h>
 
 #define SHOWN(s) STR_ARG(str_head(s, 80))
@@ -142,10 +141,9 @@ struct str certificate_key(struct arena *a, struct str name)
 
 bool container_is_door(const struct container *c)
 {
-	const struct str *service = pairs_get(&c->config.labels, STR(LABEL_SERVICE_NAME));
-
-	return str_is(c->account, OPERATOR_ACCOUNT) && c->task.id.n && service &&
-	       str_is(*service, DOOR_NAME) && pairs_get(&c->config.labels, STR(LABEL_DOOR));
+	return str_is(c->account, OPERATOR_ACCOUNT) && c->task.id.n &&
+	       str_is(pairs_value(&c->config.labels, LABEL_SERVICE_NAME), DOOR_NAME) &&
+	       pairs_get(&c->config.labels, STR(LABEL_DOOR));
 }
 
 static bool is_dns_label(struct str label)
@@ -176,11 +174,8 @@ bool door_name_is_valid(struct str name)
 int door_name_parse(struct arena *a, struct str text, struct str *name, struct err *e)
 {
 	struct str given = str_head(str_trim(text), 256);
-	char *lower = arena_cstr(a, given);
 
-	for (size_t i = 0; i < given.n; i++)
-		lower[i] = (char)tolower((unsigned char)lower[i]);
-	*name = str_make(lower, given.n - str_ends(given, STR(".")));
+	*name = arena_lower(a, str_head(given, given.n - str_ends(given, STR("."))));
 	if (door_name_is_valid(*name))
 		return 0;
 	return err_set(

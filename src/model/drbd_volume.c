@@ -76,9 +76,7 @@ struct str drbd_volume_state(struct arena *a, const struct drbd_volume *m)
 
 bool volume_has_two_copies(const struct pairs *options)
 {
-	const struct str *copies = pairs_get(options, STR("copies"));
-
-	return copies && str_is(*copies, "2");
+	return str_is(pairs_value(options, "copies"), "2");
 }
 
 void drbd_volume_options_split(struct arena *a, struct pairs *options)

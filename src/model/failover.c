@@ -51,9 +51,7 @@ struct str on_partition_default(const struct cluster *dc)
 
 bool volume_fails_over(const struct pairs *options)
 {
-	const struct str *val = pairs_get(options, STR("failover"));
-
-	return val && str_is(*val, "snapshot");
+	return str_is(pairs_value(options, "failover"), "snapshot");
 }
 
 static bool has_volume(const struct container *c, bool (*of_kind)(const struct pairs *options))

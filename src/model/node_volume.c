@@ -8,9 +8,7 @@
 
 bool volume_has_node_scope(const struct pairs *options)
 {
-	const struct str *scope = pairs_get(options, STR("scope"));
-
-	return scope && str_is(*scope, "node");
+	return str_is(pairs_value(options, "scope"), "node");
 }
 
 bool volume_is_node_volume(const struct pairs *options)

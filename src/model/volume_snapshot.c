@@ -83,13 +83,6 @@ bool snapshot_is_option(struct str key)
 	return str_is(key, "snapshot") || str_is(key, "keep") || str_is(key, "failover");
 }
 
-static bool is_off(const struct pairs *options, const char *key)
-{
-	const struct str *val = pairs_get(options, str_of(key));
-
-	return val && str_is(*val, "off");
-}
-
 /* Makes two options of snapshot=1h,keep=24. */
 static void options_merge(struct arena *a, struct pairs *to, const struct pairs *from)
 {
@@ -109,7 +102,7 @@ struct pairs snapshot_options_edit(struct arena *a, const struct pairs *options,
 {
 	struct pairs all = { 0 }, out = { 0 };
 
-	if (is_off(changes, "snapshot"))
+	if (str_is(pairs_value(changes, "snapshot"), "off"))
 		all = snapshot_options_replace(a, options, &out);
 	else
 		options_merge(a, &all, options);
@@ -149,10 +142,9 @@ struct str snapshot_schedule_text(struct arena *a, const struct pairs *options)
 
 struct str snapshot_failover_risk(struct arena *a, const struct pairs *options)
 {
-	const struct str *text = pairs_get(options, STR("snapshot"));
 	struct str interval, rest;
 
-	str_cut(text ? *text : STR(""), ',', &interval, &rest);
+	str_cut(pairs_value(options, "snapshot"), ',', &interval, &rest);
 	return arena_printf(a,
 	                    "if its node is lost, the latest snapshot is restored, and the writes "
 	                    "since then are lost: %.*s of them, or more while snapshots fail",

@@ -314,11 +314,11 @@ static int serve_request(struct session *s, struct err *e)
 
 void blob_disk_serve(int dir, int socket)
 {
-	struct session s = { .dir = dir, .socket = socket, .frame = malloc(sizeof(*s.frame)) };
+	struct session s = { .dir = dir,
+		             .socket = socket,
+		             .frame = or_die(malloc(sizeof(*s.frame))) };
 	struct err e;
 
-	if (!s.frame)
-		die_of_memory();
 	while (!s.sending && !s.receiving && frame_wait(socket, -1, &e) == 0 &&
 	       frame_read(socket, s.frame, 0, 0, &e) == 0) {
 		if (serve_request(&s, &e) && !s.sending) {

@@ -7,6 +7,7 @@
 #include "model/keys.h"
 #include "store/commands.h"
 #include "store/event.h"
+#include "store/record.h"
 
 #define COMMAND(name) int name(struct command_env *c, void *in, struct str *result, struct err *e)
 

@@ -23,22 +23,14 @@ int drbd_volume_save(struct command_env *c, const struct drbd_volume *m, struct 
 
 int drbd_volumes_load(struct command_env *c, struct drbd_volumes *all, struct err *e)
 {
-	struct strs keys;
-
-	if (txn_keys(c->t, c->a, STR(KEY_DRBD_VOLUME "/"), SIZE_MAX, &keys, e))
-		return -1;
-	*all = (struct drbd_volumes){ arena_new_n(c->a, struct drbd_volume, keys.n), keys.n };
-	for (size_t i = 0; i < keys.n; i++)
-		if (txn_get(c->t, c->a, keys.v[i], drbd_volume_fields, &all->v[i], e) < 0)
-			return -1;
-	return 0;
+	return record_list(c, STR(KEY_DRBD_VOLUME "/"), drbd_volume_fields, sizeof *all->v, all, e);
 }
 
 static struct node node_of(struct command_env *c, struct str id)
 {
 	struct node n = { 0 };
 
-	txn_get(c->t, c->a, key_make(c->a, KEY_NODE, id), node_fields, &n, NULL);
+	node_get(c, id, &n, NULL);
 	return n;
 }
 

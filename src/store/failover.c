@@ -21,20 +21,14 @@ static int require_upgrade(struct command_env *c, const char *what, struct err *
 
 static int port_check_nodes(struct command_env *c, int64_t port, struct err *e)
 {
-	struct strs keys = { 0 };
+	auto_scan s = scan_all(c, STR(KEY_NODE "/"), node_fields, e);
+	struct node n;
 
-	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct node n = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], node_fields, &n, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&s, &n))
 		if (listeners_find(&n.listeners, "cloudapi").port != port &&
 		    listeners_check_port(&n.listeners, STR("tcp"), port, e))
 			return err_wrap(e, "node %.*s", STR_ARG(n.name));
-	}
-	return 0;
+	return s.rc;
 }
 
 static int cloudapi_port_check(struct command_env *c, int64_t port, struct err *e)

@@ -7,37 +7,16 @@
 
 static const struct field node_arch_fields[] = { FIELD(6, node, arch, "arch", 0), FIELD_END };
 
-static struct str architecture_in(struct arena *a, struct str record)
-{
-	struct node n = { 0 };
-
-	return rec_decode_one(a, record, node_arch_fields, &n, NULL) ? STR_NONE
-	                                                             : architecture_name(n.arch);
-}
-
 /* Borrowed until the next write. */
 static struct str architecture_of(struct command_env *c, struct str node)
 {
+	struct node n = { 0 };
 	struct str record;
 
-	if (!node.n || txn_get_raw(c->t, key_make(c->a, KEY_NODE, node), &record, NULL) != 1)
+	if (!node.n || txn_get_raw(c->t, key_make(c->a, KEY_NODE, node), &record, NULL) != 1 ||
+	    rec_decode_one(c->a, record, node_arch_fields, &n, NULL))
 		return STR_NONE;
-	return architecture_in(c->a, record);
-}
-
-struct native_search {
-	struct arena *a;
-	struct str architecture;
-	bool found;
-};
-
-static int native_one(void *ctx, struct str key, struct str val)
-{
-	struct native_search *s = ctx;
-
-	(void)key;
-	s->found = architecture_runs(architecture_in(s->a, val), s->architecture);
-	return s->found;
+	return architecture_name(n.arch);
 }
 
 /* An image that is gone leaves `out` as it is. Only the fields are copied: a history may be huge.
@@ -102,7 +81,8 @@ static int alternates_load(struct command_env *c, const struct container *ct,
 int image_choice_load(struct command_env *c, const struct container *ct, struct image_choice *out,
                       struct err *e)
 {
-	struct native_search native = { .a = c->a };
+	auto_scan nodes = scan_readable(c, STR(KEY_NODE "/"), node_arch_fields, e);
+	struct node n;
 
 	*out = (struct image_choice){
 		.v = arena_new(c->a, struct image),
@@ -124,11 +104,11 @@ int image_choice_load(struct command_env *c, const struct container *ct, struct 
 	if (ct->node.n || out->n > 1)
 		return 0;
 	/* Whoever takes an image that no node runs may want only its files, or have an emulator. */
-	native.architecture = out->v->architecture;
-	if (txn_scan(c->t, STR(KEY_NODE "/"), STR_NONE, native_one, &native, e) < 0)
-		return -1;
-	out->anywhere = !native.found;
-	return 0;
+	while (SCAN_NEXT(&nodes, &n))
+		if (architecture_runs(architecture_name(n.arch), out->v->architecture))
+			return 0;
+	out->anywhere = true;
+	return nodes.rc;
 }
 
 const struct image *image_choice_for(struct command_env *c, const struct image_choice *choice,

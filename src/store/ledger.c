@@ -27,15 +27,13 @@ int billing_save(struct command_env *c, const struct billing *b, struct err *e)
 static int first_tally(struct command_env *c, const struct container *ct, struct tally *out,
                        struct err *e)
 {
-	struct str owner_key = key_make(c->a, KEY_ACCOUNT, ct->account);
 	struct str key = key_make(c->a, KEY_CONTAINER, ct->account, ct->id);
 	struct container before = { 0 };
 	struct account owner = { 0 };
 	struct billing b;
 	int existed = txn_get(c->t, c->a, key, container_fields, &before, e);
 
-	if (existed < 0 || txn_get(c->t, c->a, owner_key, account_fields, &owner, e) < 0 ||
-	    billing_load(c, &b, e))
+	if (existed < 0 || account_get(c, ct->account, &owner, e) < 0 || billing_load(c, &b, e))
 		return -1;
 	*out = tally_of(existed ? &before : ct, owner.id);
 	if (!existed && out->paid_until.ns < tally_earliest_ns(&b))
@@ -103,14 +101,9 @@ int ledger_add(struct command_env *c, const struct charge *charges, size_t n, st
 	return 0;
 }
 
-static int charges_save(struct command_env *c, const struct accrual *x, struct err *e)
-{
-	return ledger_add(c, x->charges.v, x->charges.n, e);
-}
-
 static int entry_save(struct command_env *c, const struct entry *en, struct err *e)
 {
-	if (charges_save(c, &en->accrual, e))
+	if (ledger_add(c, en->accrual.charges.v, en->accrual.charges.n, e))
 		return -1;
 	return txn_put(c->t, en->key, tally_fields, &en->tally, e);
 }
@@ -151,7 +144,8 @@ int ledger_container_removed(struct command_env *c, const struct container *ct, 
 	if (entry_update(c, ct, &en, e))
 		return -1;
 	tally_settle(&en.tally, &en.accrual);
-	return charges_save(c, &en.accrual, e) ? -1 : txn_del(c->t, en.key, e);
+	return ledger_add(c, en.accrual.charges.v, en.accrual.charges.n, e)
+	               ?: txn_del(c->t, en.key, e);
 }
 
 /* When a node is back, what ran on it meanwhile is charged after all, except in closed months. */

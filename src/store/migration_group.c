@@ -5,7 +5,6 @@
 
 #include "base/map.h"
 #include "codec/json.h"
-#include "codec/rec.h"
 #include "model/reach.h"
 #include "model/share.h"
 #include "sched/rules.h"
@@ -32,12 +31,6 @@ const struct field container_tie_fields[] = {
 	FIELD_END,
 };
 
-struct ties {
-	struct arena *a;
-	struct map users; /* a volume's name or "container:ID" -> struct user */
-	struct err *e;
-};
-
 static struct strs needs_of(struct arena *a, const struct container *ct)
 {
 	const struct str modes[] = { ct->host.network_mode, ct->host.pid_mode, ct->host.ipc_mode };
@@ -57,24 +50,25 @@ struct user {
 	struct user *next;
 };
 
-static int ties_add(void *ctx, struct str key, struct str val)
+/* Maps each volume's name, and each "container:ID", to a list of its users. */
+static int ties_read(struct command_env *c, struct str account, struct arena *a, struct map *ties,
+                     struct err *e)
 {
-	struct container ct = { 0 };
-	auto_arena a = ARENA_INIT;
-	struct ties *t = ctx;
-	struct strs needs;
+	auto_scan s =
+		scan_all(c, key_prefix(c->a, KEY_CONTAINER, account), container_tie_fields, e);
+	struct container ct;
 
-	(void)key;
-	if (rec_decode(&a, val, container_tie_fields, &ct, t->e))
-		return 1;
-	needs = needs_of(&a, &ct);
-	for (size_t i = 0; i < needs.n; i++) {
-		struct user *u = arena_new(t->a, struct user);
+	while (SCAN_NEXT(&s, &ct)) {
+		struct strs needs = needs_of(&s.scratch, &ct);
 
-		u->id = ct.id; /* borrowed: nothing is written meanwhile */
-		u->next = map_put(&t->users, needs.v[i], u);
+		for (size_t i = 0; i < needs.n; i++) {
+			struct user *u = arena_new(a, struct user);
+
+			u->id = ct.id; /* borrowed: nothing is written meanwhile */
+			u->next = map_put(ties, needs.v[i], u);
+		}
 	}
-	return 0;
+	return s.rc;
 }
 
 static int check_movable(const struct container *ct, struct err *e)
@@ -131,7 +125,7 @@ static int add_volume_users(struct command_env *c, struct migration *m, const st
 	return 0;
 }
 
-static int add_needed(struct command_env *c, struct migration *m, const struct ties *t,
+static int add_needed(struct command_env *c, struct migration *m, const struct map *ties,
                       struct str need, struct err *e)
 {
 	const struct str *type;
@@ -153,7 +147,7 @@ static int add_needed(struct command_env *c, struct migration *m, const struct t
 	    add_member(c, &m->volumes, v.name, arena_printf(c->a, "%lld", (long long)v.created.ns),
 	               e))
 		return -1;
-	return add_volume_users(c, m, &v, map_get(&t->users, need), e);
+	return add_volume_users(c, m, &v, map_get(ties, need), e);
 }
 
 /* One that was only created may have a client attached, who is about to start it there. */
@@ -163,7 +157,7 @@ static bool is_idle(const struct migration *m, const struct container *ct)
 	       (ct->status != STATUS_CREATED || str_eq(ct->node, m->target));
 }
 
-static int follow_ties(struct command_env *c, struct migration *m, const struct ties *t,
+static int follow_ties(struct command_env *c, struct migration *m, const struct map *ties,
                        size_t member, struct err *e)
 {
 	struct container ct = { 0 };
@@ -183,10 +177,10 @@ static int follow_ties(struct command_env *c, struct migration *m, const struct 
 		return -1;
 	needs = needs_of(c->a, &ct);
 	for (size_t i = 0; i < needs.n; i++)
-		if (add_needed(c, m, t, needs.v[i], e))
+		if (add_needed(c, m, ties, needs.v[i], e))
 			return -1;
-	return add_users(
-		c, m, map_get(&t->users, arena_printf(c->a, "container:%.*s", STR_ARG(ct.id))), e);
+	return add_users(c, m, map_get(ties, arena_printf(c->a, "container:%.*s", STR_ARG(ct.id))),
+	                 e);
 }
 
 int group_collect(struct command_env *c, struct migration *m, struct err *e)
@@ -195,17 +189,15 @@ int group_collect(struct command_env *c, struct migration *m, struct err *e)
 	                           ? m->volume
 	                           : arena_printf(c->a, "container:%.*s", STR_ARG(m->container));
 	auto_arena a = ARENA_INIT;
-	struct ties t = { .a = &a, .e = e };
+	struct map ties = { 0 };
 	int rc;
 
 	m->volumes = m->containers = (struct pairs){ 0 };
 	m->bystanders = (struct strs){ 0 };
-	rc = txn_scan(c->t, key_prefix(c->a, KEY_CONTAINER, m->account), STR_NONE, ties_add, &t,
-	              e) ||
-	     add_needed(c, m, &t, first, e);
+	rc = ties_read(c, m->account, &a, &ties, e) || add_needed(c, m, &ties, first, e);
 	for (size_t i = 0; !rc && i < m->containers.n; i++)
-		rc = follow_ties(c, m, &t, i, e);
-	map_release(&t.users);
+		rc = follow_ties(c, m, &ties, i, e);
+	map_release(&ties);
 	if (rc)
 		return -1;
 	if (!m->volumes.n && !(m->containers.n && str_eq(m->containers.v[0].val, m->source)))

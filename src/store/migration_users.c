@@ -5,7 +5,6 @@
 #include "store/migration.h"
 
 #include "base/clock.h"
-#include "codec/rec.h"
 #include "model/keys.h"
 #include "model/reach.h"
 #include "store/service/task.h"
@@ -144,7 +143,7 @@ static bool awaits_replacement(struct command_env *c, const struct migration *m,
 
 	if (!str_eq(u->ct.node, m->source) || pairs_get(&m->containers, u->ct.id))
 		return false;
-	txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m->source), node_fields, &source, NULL);
+	node_get(c, m->source, &source, NULL);
 	if (!node_is_leaving(&source) || u->task.anchored ||
 	    has_passed(c, m->history.v[m->history.n - 1].started.ns, REPLACEMENT_NS))
 		return false;

@@ -1,7 +1,6 @@
 #include "store/node_volume.h"
 
 #include "base/version.h"
-#include "codec/rec.h"
 #include "model/instance.h"
 #include "model/share.h"
 #include "store/cmd.h"
@@ -12,36 +11,21 @@
 
 #define SCOPED_NAME_MAX 180 /* leaves room for the name of a node */
 
-struct search {
-	struct arena *a;
-	struct str of;
-	struct node_volumes found;
-};
-
-static int consider(void *ctx, struct str key, struct str val)
-{
-	struct search *s = ctx;
-	struct volume v = { 0 };
-	const struct str *of;
-
-	(void)key;
-	if (rec_decode(s->a, arena_str(s->a, val), volume_fields, &v, NULL))
-		return 0;
-	of = pairs_get(&v.options, STR(OPTION_NODE_VOLUME_OF));
-	if (of && str_eq(*of, s->of))
-		ARENA_APPEND(s->a, &s->found, v);
-	return 0;
-}
-
 static int list(struct command_env *c, struct str of, struct node_volumes *out, struct err *e)
 {
 	struct str prefix =
 		key_make(c->a, KEY_VOLUME, c->account, arena_printf(c->a, "%.*s.", STR_ARG(of)));
-	struct search s = { .a = c->a, .of = of };
-	int rc = txn_scan(c->t, prefix, STR_NONE, consider, &s, e);
+	auto_scan s = scan_copies(c, prefix, volume_fields, e);
+	struct volume v;
 
-	*out = s.found;
-	return rc < 0 ? -1 : 0;
+	*out = (struct node_volumes){ 0 };
+	while (SCAN_NEXT(&s, &v)) {
+		const struct str *whole = pairs_get(&v.options, STR(OPTION_NODE_VOLUME_OF));
+
+		if (whole && str_eq(*whole, of))
+			ARENA_APPEND(c->a, out, v);
+	}
+	return s.rc;
 }
 
 static const struct volume *on_node(const struct node_volumes *all, struct str node)
@@ -84,7 +68,7 @@ static int choose_name(struct command_env *c, struct str of, struct str node, st
 	struct node n = { 0 };
 	struct str first;
 
-	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, node), node_fields, &n, e) < 0)
+	if (node_get(c, node, &n, e) < 0)
 		return -1;
 	*name = first = arena_printf(c->a, "%.*s.%.*s", STR_ARG(of), STR_ARG(str_head(n.name, 64)));
 	for (int i = 2; txn_has(c->t, key_make(c->a, KEY_VOLUME, c->account, *name)); i++)

@@ -198,9 +198,7 @@ static int check_limit_on_leaving(struct command_env *c, const struct container 
 	struct account account = { 0 };
 	struct str sharer;
 
-	if (find_sharer(c, ct, &sharer, e) ||
-	    txn_get(c->t, c->a, key_make(c->a, KEY_ACCOUNT, ct->account), account_fields, &account,
-	            e) < 0)
+	if (find_sharer(c, ct, &sharer, e) || account_get(c, ct->account, &account, e) < 0)
 		return -1;
 	if (!sharer.n || !account.limits.addresses)
 		return 0;

@@ -1,21 +1,7 @@
 #include "store/project.h"
 
-#include "codec/rec.h"
 #include "model/binds.h"
 #include "store/cmd.h"
-
-struct project_scan {
-	struct arena *arena;
-	struct str project;
-	struct strs *nodes;
-};
-
-static struct str project_label(const struct pairs *labels)
-{
-	const struct str *name = pairs_get(labels, STR(LABEL_COMPOSE_PROJECT));
-
-	return name ? *name : STR_NONE;
-}
 
 static bool mounts_volume(const struct container *ct)
 {
@@ -38,41 +24,21 @@ static int project_of(struct command_env *c, const struct container *ct, struct 
 		if (txn_get(c->t, c->a, key_make(c->a, KEY_VOLUME, ct->account, m->name),
 		            volume_fields, &v, e) < 0)
 			return -1;
-		*project = project_label(&v.labels);
+		*project = pairs_value(&v.labels, LABEL_COMPOSE_PROJECT);
 		if (project->n)
 			return 0;
 	}
-	*project = mounts_volume(ct) ? project_label(&ct->config.labels) : STR_NONE;
+	*project = mounts_volume(ct) ? pairs_value(&ct->config.labels, LABEL_COMPOSE_PROJECT)
+	                             : STR_NONE;
 	return 0;
 }
 
-static void note_node(struct project_scan *s, const struct pairs *labels, struct str node)
+static void note_node(struct arena *a, struct str project, const struct pairs *labels,
+                      struct str node, struct strs *nodes)
 {
-	if (node.n && str_eq(project_label(labels), s->project) && !strs_has(s->nodes, node))
-		strs_add(s->arena, s->nodes, arena_str(s->arena, node));
-}
-
-static int visit_volume(void *ctx, struct str key, struct str val)
-{
-	auto_arena a = ARENA_INIT;
-	struct volume v = { 0 };
-
-	(void)key;
-	if (rec_decode(&a, val, volume_fields, &v, NULL) == 0)
-		note_node(ctx, &v.labels, v.node);
-	return 0;
-}
-
-/* Anonymous and external volumes have no project label; the containers that mount them do. */
-static int visit_container(void *ctx, struct str key, struct str val)
-{
-	auto_arena a = ARENA_INIT;
-	struct container ct = { 0 };
-
-	(void)key;
-	if (rec_decode(&a, val, container_brief_fields, &ct, NULL) == 0 && mounts_volume(&ct))
-		note_node(ctx, &ct.config.labels, ct.node);
-	return 0;
+	if (node.n && str_eq(pairs_value(labels, LABEL_COMPOSE_PROJECT), project) &&
+	    !strs_has(nodes, node))
+		strs_add(a, nodes, arena_str(a, node));
 }
 
 /* A later service may mount the project's first volume together with a bind. */
@@ -92,18 +58,26 @@ static int add_tree_node(struct command_env *c, struct str account, struct strs 
 int project_volume_nodes(struct command_env *c, const struct container *ct, struct strs *nodes,
                          struct err *e)
 {
-	struct project_scan s = { .arena = c->a, .nodes = nodes };
-	struct str volumes, containers;
+	auto_scan volumes =
+		scan_readable(c, key_prefix(c->a, KEY_VOLUME, ct->account), volume_fields, e);
+	auto_scan containers = scan_readable(c, key_prefix(c->a, KEY_CONTAINER, ct->account),
+	                                     container_brief_fields, e);
+	struct container other;
+	struct str project;
+	struct volume v;
 
-	if (project_of(c, ct, &s.project, e))
+	if (project_of(c, ct, &project, e))
 		return -1;
-	if (!s.project.n)
+	if (!project.n)
 		return 0;
-	volumes = key_prefix(c->a, KEY_VOLUME, ct->account);
-	containers = key_prefix(c->a, KEY_CONTAINER, ct->account);
-	if (txn_scan(c->t, volumes, STR_NONE, visit_volume, &s, e) < 0)
-		return -1;
-	if (txn_scan(c->t, containers, STR_NONE, visit_container, &s, e) < 0)
+	while (SCAN_NEXT(&volumes, &v))
+		note_node(c->a, project, &v.labels, v.node, nodes);
+	/* Anonymous and external volumes have no project label; the containers that mount them do.
+	 */
+	while (SCAN_NEXT(&containers, &other))
+		if (mounts_volume(&other))
+			note_node(c->a, project, &other.config.labels, other.node, nodes);
+	if (volumes.rc || containers.rc)
 		return -1;
 	return nodes->n ? 0 : add_tree_node(c, ct->account, nodes, e);
 }

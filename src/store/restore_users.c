@@ -1,6 +1,5 @@
 #include "store/restore.h"
 
-#include "codec/rec.h"
 #include "model/backup.h"
 #include "model/reach.h"
 #include "model/share.h"
@@ -29,8 +28,6 @@ struct users {
 	struct backup_status backup;
 	struct user *v;
 	size_t n;
-	struct strs found; /* ids, by the current scan */
-	struct err *e;
 };
 
 /* --- who they are --- */
@@ -61,46 +58,47 @@ static bool belongs(const struct users *all, const struct container *ct)
 	return tied;
 }
 
-static int consider(void *ctx, struct str key, struct str val)
+/* The ids of those that belong to the users, but are not among them yet. */
+static int find_more(const struct users *all, struct strs *ids, struct err *e)
 {
-	struct users *all = ctx;
-	struct container ct = { 0 };
-	auto_arena a = ARENA_INIT;
+	struct command_env *c = all->c;
+	auto_scan s = scan_all(c, key_prefix(c->a, KEY_CONTAINER, all->r->account),
+	                       container_tie_fields, e);
+	struct container ct;
 
-	(void)key;
-	if (rec_decode(&a, val, container_tie_fields, &ct, all->e))
-		return 1;
-	if (belongs(all, &ct))
-		strs_add(all->c->a, &all->found, arena_str(all->c->a, ct.id));
-	return 0;
+	*ids = (struct strs){ 0 };
+	while (SCAN_NEXT(&s, &ct))
+		if (belongs(all, &ct))
+			strs_add(c->a, ids, arena_str(c->a, ct.id));
+	return s.rc;
 }
 
 static int collect(struct command_env *c, struct volume_restore *r, struct users *all,
                    struct err *e)
 {
-	*all = (struct users){ .c = c, .r = r, .e = e };
+	struct strs found;
+
+	*all = (struct users){ .c = c, .r = r };
 	do {
-		all->found = (struct strs){ 0 };
-		if (txn_scan(c->t, key_prefix(c->a, KEY_CONTAINER, r->account), STR_NONE, consider,
-		             all, e))
+		if (find_more(all, &found, e))
 			return -1;
-		if (all->n + all->found.n > MIGRATION_MEMBERS_MAX)
+		if (all->n + found.n > MIGRATION_MEMBERS_MAX)
 			return err_set(
 				e, EINVAL,
 				"more than %d containers depend on volume %.*s; remove those "
 				"that are not needed",
 				MIGRATION_MEMBERS_MAX, STR_ARG(r->volume));
-		for (size_t i = 0; i < all->found.n; i++) {
+		for (size_t i = 0; i < found.n; i++) {
 			struct user u = { 0 };
 
-			if (container_load(c, all->found.v[i], &u.ct, e))
+			if (container_load(c, found.v[i], &u.ct, e))
 				return -1;
 			u.lost = place_lost(c, u.ct.node) ||
 			         (r->source_lost && str_eq(u.ct.node, r->source));
 			u.stays_behind = u.lost && task_stays_behind(c, &u.ct, r->volume);
 			ARENA_APPEND(c->a, all, u);
 		}
-	} while (all->found.n);
+	} while (found.n);
 	if (txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &all->backup, e) < 0)
 		return -1;
 	return cluster_load(c, &all->dc, e);

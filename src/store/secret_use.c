@@ -11,22 +11,9 @@
 
 int secret_load(struct command_env *c, struct str id, struct secret *out, struct err *e)
 {
-	int found;
-
 	id = str_head(id, 64);
-	found = txn_get(c->t, c->a, secret_key(c->a, c->account, id), secret_fields, out, e);
-	if (!found)
-		return err_set(e, ENOENT, "secret or config %.*s not found", STR_ARG(id));
-	return found < 0 ? -1 : 0;
-}
-
-static int template_load(struct command_env *c, const struct service *s, struct str hash,
-                         struct task_template *out, struct err *e)
-{
-	*out = (struct task_template){ 0 };
-	if (txn_get(c->t, c->a, task_template_key(c->a, s, hash), task_template_fields, out, e) < 0)
-		return -1;
-	return 0;
+	return record_load(c, secret_key(c->a, c->account, id), secret_fields, out, e,
+	                   "secret or config %.*s not found", STR_ARG(id));
 }
 
 static struct secret_file *file_of(const struct task_template *t, struct str id)
@@ -80,7 +67,7 @@ int secrets_pin(struct command_env *c, struct service_put *q, struct err *e)
 	if (files->n > SECRET_FILES_MAX)
 		return err_set(e, EINVAL, "too many secrets and configs");
 	if (q->keep_revisions &&
-	    (service_load(c, q->id, &s, e) || template_load(c, &s, s.spec.template, &old, e)))
+	    (service_load(c, q->id, &s, e) || template_get(c, &s, s.spec.template, &old, e) < 0))
 		return -1;
 	if (str_starts(old.hash, arena_printf(c->a, "%.*s+", STR_ARG(q->template.hash))))
 		*files = old.container.secrets;
@@ -109,27 +96,22 @@ typedef int service_fn(struct command_env *c, struct service *s, const struct se
 static int services_each(struct command_env *c, service_fn *fn, const struct secret *secret,
                          struct err *e)
 {
-	struct strs keys;
+	auto_scan all =
+		scan_copies(c, key_prefix(c->a, KEY_SERVICE, c->account), service_fields, e);
+	struct service s;
 
-	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_SERVICE, c->account), SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct service s = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], service_fields, &s, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&all, &s))
 		if (!s.removed && fn(c, &s, secret, e))
 			return err_wrap(e, "service %.*s", STR_ARG(s.spec.name));
-	}
-	return 0;
+	return all.rc;
 }
 
 static int roll(struct command_env *c, struct service *s, const struct secret *secret,
                 struct err *e)
 {
-	struct task_template t;
+	struct task_template t = { 0 };
 
-	if (template_load(c, s, s->spec.template, &t, e))
+	if (template_get(c, s, s->spec.template, &t, e) < 0)
 		return -1;
 	if (mode_is_job(s->spec.mode) || !file_of(&t, secret->id))
 		return 0;
@@ -173,10 +155,10 @@ static int refuse_if_used(struct command_env *c, struct service *s, const struct
                           struct err *e)
 {
 	const char *noun = secret_noun(secret->is_config);
-	struct task_template now, before;
+	struct task_template now = { 0 }, before = { 0 };
 
-	if (template_load(c, s, s->spec.template, &now, e) ||
-	    template_load(c, s, s->previous.template, &before, e))
+	if (template_get(c, s, s->spec.template, &now, e) < 0 ||
+	    template_get(c, s, s->previous.template, &before, e) < 0)
 		return -1;
 	if (file_of(&now, secret->id))
 		return err_set(e, EINVAL, "%s '%.*s' is in use; update or remove the service first",

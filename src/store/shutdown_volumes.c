@@ -1,7 +1,6 @@
 /* What the stages of a node's shutdown do about its volumes. See shutdown.h. */
 #include "store/shutdown.h"
 
-#include "codec/rec.h"
 #include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/share.h"
@@ -63,20 +62,14 @@ static bool should_move(const struct handover *h)
 static int find_move(struct handover *h, struct err *e)
 {
 	struct str prefix = key_prefix(h->c.a, KEY_MIGRATION, h->volume.account);
-	struct strs keys;
+	auto_scan s = scan_copies(&h->c, prefix, migration_fields, e);
+	struct migration m;
 
-	if (txn_keys(h->c.t, h->c.a, prefix, SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct migration m = { 0 };
-
-		if (txn_get(h->c.t, h->c.a, keys.v[i], migration_fields, &m, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&s, &m))
 		if (str_is(m.state, "running") && !m.switched &&
 		    pairs_get(&m.volumes, h->volume.name))
 			h->record.move = m.id;
-	}
-	return 0;
+	return s.rc;
 }
 
 static int begin_move(struct handover *h, struct err *e)
@@ -104,20 +97,6 @@ static int move(struct handover *h, struct err *e)
 		await(h);
 	else if (!h->record.move_decided)
 		return begin_move(h, e);
-	return 0;
-}
-
-/* A move lasts until its containers have started on the target. */
-static int await_move(void *ctx, struct str key, struct str val)
-{
-	struct shutdown *s = ctx;
-	struct migration m = { 0 };
-	auto_arena a = ARENA_INIT;
-
-	(void)key;
-	if (rec_decode(&a, val, migration_fields, &m, NULL) == 0 && str_is(m.state, "running") &&
-	    str_eq(m.source, s->node.id))
-		shutdown_await(s, "the move", m.account, m.name);
 	return 0;
 }
 
@@ -217,23 +196,17 @@ int shutdown_check_failover(struct command_env *c, struct volume_restore *r, str
 
 /* --- all volumes of the node --- */
 
-struct volume_scan {
-	struct shutdown *s;
-	struct pairs found; /* account -> name */
-};
-
-static int collect(void *ctx, struct str key, struct str val)
+/* Each as account -> name. */
+static int list_volumes(struct shutdown *s, struct pairs *out, struct err *e)
 {
-	struct volume_scan *scan = ctx;
-	struct arena *kept = scan->s->c->a;
-	auto_arena a = ARENA_INIT;
-	struct volume v = { 0 };
+	auto_scan all = scan_readable(s->c, STR(KEY_VOLUME "/"), volume_fields, e);
+	struct arena *a = s->c->a;
+	struct volume v;
 
-	(void)key;
-	if (rec_decode(&a, val, volume_fields, &v, NULL) == 0 && str_eq(v.node, scan->s->node.id) &&
-	    !volume_type_of(&v.options).n)
-		pairs_add(kept, &scan->found, arena_str(kept, v.account), arena_str(kept, v.name));
-	return 0;
+	while (SCAN_NEXT(&all, &v))
+		if (str_eq(v.node, s->node.id) && !volume_type_of(&v.options).n)
+			pairs_add(a, out, arena_str(a, v.account), arena_str(a, v.name));
+	return all.rc;
 }
 
 static int visit(struct shutdown *s, const struct pair *name, handover_fn *fn, struct err *e)
@@ -249,12 +222,12 @@ static int visit(struct shutdown *s, const struct pair *name, handover_fn *fn, s
 
 static int each_volume(struct shutdown *s, handover_fn *fn, struct err *e)
 {
-	struct volume_scan scan = { .s = s };
+	struct pairs names = { 0 };
 	size_t changes = 0;
 
-	if (txn_scan(s->c->t, STR(KEY_VOLUME "/"), STR_NONE, collect, &scan, e))
+	if (list_volumes(s, &names, e))
 		return -1;
-	for (const struct pair *name = scan.found.v; name < scan.found.v + scan.found.n; name++) {
+	for (const struct pair *name = names.v; name < names.v + names.n; name++) {
 		size_t written = txn_set(s->c->t).n;
 
 		if (changes == CHANGES_MAX)
@@ -268,9 +241,16 @@ static int each_volume(struct shutdown *s, handover_fn *fn, struct err *e)
 
 int shutdown_move_volumes(struct shutdown *s, struct err *e)
 {
+	auto_scan moves = scan_readable(s->c, STR(KEY_MIGRATION "/"), migration_fields, e);
+	struct migration m;
+
 	if (each_volume(s, move, e))
 		return -1;
-	return txn_scan(s->c->t, STR(KEY_MIGRATION "/"), STR_NONE, await_move, s, e);
+	/* A move lasts until its containers have started on the target. */
+	while (SCAN_NEXT(&moves, &m))
+		if (str_is(m.state, "running") && str_eq(m.source, s->node.id))
+			shutdown_await(s, "the move", m.account, m.name);
+	return moves.rc;
 }
 
 int shutdown_snapshot_volumes(struct shutdown *s, struct err *e)

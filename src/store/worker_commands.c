@@ -129,25 +129,19 @@ static int permitted_commit(struct command_env *c, void *in, struct err *e)
 {
 	struct image_put *q = in;
 	struct str ref = q->refs.n ? q->refs.v[0] : STR_NONE;
-	struct strs keys;
+	auto_scan s = scan_copies(c, key_prefix(c->a, KEY_COMMIT_PERMIT, c->node, c->account),
+	                          commit_permit_fields, e);
+	struct commit_permit p;
 
 	if (!str_is(q->action, "commit") || q->refs.n > 1 ||
 	    txn_has(c->t, key_make(c->a, KEY_IMAGE, c->account, q->image.id)))
 		return 0;
-	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_COMMIT_PERMIT, c->node, c->account), SIZE_MAX,
-	             &keys, e))
-		return -1;
 	q->image.step = STR_NONE; /* builds would take it from their cache */
-	for (size_t i = 0; i < keys.n; i++) {
-		struct commit_permit p = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], commit_permit_fields, &p, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&s, &p))
 		if ((!q->container.n || str_eq(p.container, q->container)) && str_eq(p.ref, ref) &&
 		    p.expires.ns >= c->now_ns)
-			return txn_del(c->t, keys.v[i], e) ? -1 : 1;
-	}
-	return 0;
+			return txn_del(c->t, s.key, e) ? -1 : 1;
+	return s.rc;
 }
 
 static int existing_images(struct command_env *c, void *in, struct err *e)
@@ -190,8 +184,7 @@ static int may_claim(struct command_env *c, struct str id, struct err *e)
 		return 1;
 	for (size_t i = 0; i < b.copies.holders.n; i++) {
 		struct node n = { 0 };
-		int found = txn_get(c->t, c->a, key_make(c->a, KEY_NODE, b.copies.holders.v[i]),
-		                    node_fields, &n, e);
+		int found = node_get(c, b.copies.holders.v[i], &n, e);
 
 		if (found < 0 || holder_is_bucket(b.copies.holders.v[i]))
 			return found < 0 ? -1 : 0;

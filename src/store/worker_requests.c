@@ -10,6 +10,7 @@
 #include "model/share.h"
 #include "model/vm.h"
 #include "sched/copies.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -43,21 +44,14 @@ static bool uses_image(const struct container *c, struct str image)
 
 static bool runs_image(const struct check *k, struct str account, struct str image)
 {
-	struct view_scan s;
-	struct str key, val;
-	bool found = false;
+	auto_records all = view_records(k->t, key_prefix(k->a, KEY_CONTAINER, account),
+	                                container_brief_fields, NULL);
+	struct container c;
 
-	if (view_scan(k->t, &s, key_prefix(k->a, KEY_CONTAINER, account), NULL))
-		return false;
-	while (!found && view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct container c = { 0 };
-
-		found = rec_decode(&a, val, container_brief_fields, &c, NULL) == 0 &&
-		        str_eq(c.node, k->worker) && uses_image(&c, image);
-	}
-	view_scan_end(&s);
-	return found;
+	while (RECORDS_NEXT(&all, &c))
+		if (str_eq(c.node, k->worker) && uses_image(&c, image))
+			return true;
+	return false;
 }
 
 /* Does a container with this image move to `target`, from `source` if that is given? */

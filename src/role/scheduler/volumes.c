@@ -8,6 +8,7 @@
 #include "model/keys.h"
 #include "model/service.h"
 #include "store/restored.h"
+#include "store/view_records.h"
 
 #include <stdlib.h>
 
@@ -43,47 +44,39 @@ static bool must_wait(struct view_txn *t, struct arena *a, const struct volume *
 	       llabs(agreed_now_ns() - last.finished.ns) < RETRY_NS;
 }
 
+static struct str name_of(struct arena *a, struct str account, struct str volume)
+{
+	return arena_printf(a, "%.*s/%.*s", STR_ARG(account), STR_ARG(volume));
+}
+
 /* account/name -> struct usage */
 static void find_candidates(struct view_txn *t, struct arena *a, struct str node, struct map *out)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records all = view_records(t, STR(KEY_VOLUME "/"), volume_fields, NULL);
+	struct volume v;
 
-	if (view_scan(t, &s, STR(KEY_VOLUME "/"), NULL))
-		return;
-	while (view_next(&s, &key, &val)) {
-		auto_arena one = ARENA_INIT;
-		struct volume v = { 0 };
+	while (RECORDS_NEXT(&all, &v)) {
 		struct usage *u;
 
-		if (rec_decode(&one, val, volume_fields, &v, NULL) || !str_eq(v.node, node) ||
-		    !volume_fails_over(&v.options) || must_wait(t, &one, &v))
+		if (!str_eq(v.node, node) || !volume_fails_over(&v.options) ||
+		    must_wait(t, &all.a, &v))
 			continue;
 		u = arena_new(a, struct usage);
 		rec_copy(a, volume_fields, &u->volume, &v);
-		map_put(out, str_drop(key, strlen(KEY_VOLUME "/")), u);
+		map_put(out, str_drop(all.key, strlen(KEY_VOLUME "/")), u);
 	}
-	view_scan_end(&s);
 }
 
 static void find_users(struct view_txn *t, const struct map *candidates,
                        const struct liveness *liveness)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records all = view_records(t, STR(KEY_CONTAINER "/"), container_fields, NULL);
+	struct container c;
 
-	if (view_scan(t, &s, STR(KEY_CONTAINER "/"), NULL))
-		return;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct container c = { 0 };
-
-		if (rec_decode(&a, val, container_fields, &c, NULL) || c.want != WANT_RUNNING)
-			continue;
-		for (size_t i = 0; i < c.mounts.n; i++) {
+	while (candidates->n && RECORDS_NEXT(&all, &c))
+		for (size_t i = 0; c.want == WANT_RUNNING && i < c.mounts.n; i++) {
 			struct usage *u =
-				map_get(candidates, key_make(&a, arena_cstr(&a, c.account),
-			                                     c.mounts.v[i].name));
+				map_get(candidates, name_of(&all.a, c.account, c.mounts.v[i].name));
 
 			if (!u)
 				continue;
@@ -91,30 +84,20 @@ static void find_users(struct view_txn *t, const struct map *candidates,
 			u->alive |= str_eq(c.node, u->volume.node) &&
 			            liveness_may_run(liveness, c.id, clock_mono_ms());
 		}
-	}
-	view_scan_end(&s);
 }
 
 /* A task that has no container yet wants its volume, too. */
 static void find_pending_tasks(struct view_txn *t, const struct map *candidates)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records all = view_records(t, STR(KEY_TASK "/"), task_fields, NULL);
+	struct task task;
 
-	if (!candidates->n || view_scan(t, &s, STR(KEY_TASK "/"), NULL))
-		return;
-	while (view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct task task = { 0 };
-		struct usage *u;
+	while (candidates->n && RECORDS_NEXT(&all, &task)) {
+		struct usage *u = map_get(candidates, name_of(&all.a, task.account, task.awaits));
 
-		if (rec_decode(&a, val, task_fields, &task, NULL) || !task.awaits.n)
-			continue;
-		u = map_get(candidates, key_make(&a, arena_cstr(&a, task.account), task.awaits));
 		if (u)
 			u->wanted = true;
 	}
-	view_scan_end(&s);
 }
 
 struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a, struct str node,
@@ -126,8 +109,7 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
 	void *each;
 
 	find_candidates(t, a, node, &candidates);
-	if (candidates.n)
-		find_users(t, &candidates, liveness);
+	find_users(t, &candidates, liveness);
 	find_pending_tasks(t, &candidates);
 	for (size_t at = 0; out.n < PASS_MAX && map_next(&candidates, &at, &key, &each);) {
 		const struct usage *u = each;
@@ -183,10 +165,9 @@ struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a,
 		if (!m->in_sync || !str_eq(m->home, node))
 			continue;
 		usages[i].volume.node = node;
-		map_put(&candidates, key_make(a, arena_cstr(a, m->account), m->volume), &usages[i]);
+		map_put(&candidates, name_of(a, m->account, m->volume), &usages[i]);
 	}
-	if (candidates.n)
-		find_users(t, &candidates, liveness);
+	find_users(t, &candidates, liveness);
 	map_release(&candidates);
 	for (size_t i = 0; i < all.n; i++)
 		if (usages[i].volume.node.n && !usages[i].alive)

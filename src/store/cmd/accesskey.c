@@ -7,18 +7,14 @@
 
 #define DESCRIPTION_MAX 150
 
-static int keys_of_account(struct command_env *c, struct strs *keys, struct err *e)
-{
-	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_ACCESSKEY, c->account), SIZE_MAX, keys, e);
-}
-
 COMMAND(cmd_accesskey_add)
 {
 	const struct accesskey *k = in;
+	struct str own = key_prefix(c->a, KEY_ACCESSKEY, c->account);
 	struct strs keys;
 
 	(void)result;
-	if (account_there(c, e) || keys_of_account(c, &keys, e))
+	if (account_there(c, e) || txn_keys(c->t, c->a, own, SIZE_MAX, &keys, e))
 		return -1;
 	if (!str_eq(accesskey_login(k->id), c->account) || !str_is_name(k->id, 1, 128) ||
 	    !k->secret.n == !k->sealed.n)
@@ -62,16 +58,12 @@ COMMAND(cmd_credential_seal)
 
 int accesskeys_forget_user(struct command_env *c, struct str user, struct err *e)
 {
-	struct strs keys;
+	auto_scan s =
+		scan_copies(c, key_prefix(c->a, KEY_ACCESSKEY, c->account), accesskey_fields, e);
+	struct accesskey k;
 
-	if (keys_of_account(c, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct accesskey k = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], accesskey_fields, &k, e) < 0 ||
-		    (str_eq(k.user, user) && txn_del(c->t, keys.v[i], e)))
+	while (SCAN_NEXT(&s, &k))
+		if (str_eq(k.user, user) && txn_del(c->t, s.key, e))
 			return -1;
-	}
-	return 0;
+	return s.rc;
 }

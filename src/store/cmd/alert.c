@@ -13,13 +13,9 @@ static struct str key_of(struct command_env *c, const char *kind, struct str nam
 static int receiver_load(struct command_env *c, struct str name, struct alert_receiver *out,
                          struct err *e)
 {
-	int found = txn_get(c->t, c->a, key_of(c, KEY_ALERT_RECEIVER, name), alert_receiver_fields,
-	                    out, e);
-
-	if (found == 0)
-		return err_set(e, ENOENT, "no such receiver: %.*s; see `triton alert list`",
-		               STR_ARG(str_head(name, 64)));
-	return found < 0 ? -1 : 0;
+	return record_load(c, key_of(c, KEY_ALERT_RECEIVER, name), alert_receiver_fields, out, e,
+	                   "no such receiver: %.*s; see `triton alert list`",
+	                   STR_ARG(str_head(name, 64)));
 }
 
 COMMAND(cmd_alert_add)
@@ -29,8 +25,7 @@ COMMAND(cmd_alert_add)
 	struct strs keys;
 
 	if (account_there(c, e) ||
-	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_ALERT_RECEIVER, c->account), SIZE_MAX, &keys,
-	             e))
+	    txn_keys(c->t, c->a, key_of(c, KEY_ALERT_RECEIVER, STR_NONE), SIZE_MAX, &keys, e))
 		return -1;
 	if (!str_is_name(to->name, 1, ALERT_NAME_MAX))
 		return err_set(
@@ -86,21 +81,17 @@ COMMAND(cmd_alert_report)
 /* Deletes the account's silences that have ended, and returns the number of the others. */
 static int64_t silences_sweep(struct command_env *c, struct err *e)
 {
+	auto_scan all =
+		scan_copies(c, key_of(c, KEY_ALERT_SILENCE, STR_NONE), alert_silence_fields, e);
+	struct alert_silence s;
 	int64_t left = 0;
-	struct strs keys;
 
-	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_ALERT_SILENCE, c->account), SIZE_MAX, &keys,
-	             e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct alert_silence s = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], alert_silence_fields, &s, e) < 0 ||
-		    (s.until.ns <= c->now_ns && txn_del(c->t, keys.v[i], e)))
+	while (SCAN_NEXT(&all, &s))
+		if (s.until.ns > c->now_ns)
+			left++;
+		else if (txn_del(c->t, all.key, e))
 			return -1;
-		left += s.until.ns > c->now_ns;
-	}
-	return left;
+	return all.rc ?: left;
 }
 
 COMMAND(cmd_alert_silence)

@@ -19,8 +19,7 @@ static int keys_put(struct command_env *c, const struct pairs *keys, struct err 
 		return -1;
 	for (const struct pair *p = keys->v; p < keys->v + keys->n; p++) {
 		struct node n = { 0 };
-		int found =
-			txn_get(c->t, c->a, key_make(c->a, KEY_NODE, p->key), node_fields, &n, e);
+		int found = node_get(c, p->key, &n, e);
 
 		if (found < 0)
 			return -1;

@@ -26,13 +26,9 @@ int storage_save(struct command_env *c, const struct storage *s, struct err *e)
 
 int blob_load(struct command_env *c, struct str id, struct blob *out, struct err *e)
 {
-	int found;
-
 	*out = (struct blob){ 0 };
-	found = txn_get(c->t, c->a, blob_key(c->a, id), blob_fields, out, e);
-	if (!found)
-		return err_set(e, ENOENT, "blob %.*s was deleted", STR_ARG(id));
-	return found < 0 ? -1 : 0;
+	return record_load(c, blob_key(c->a, id), blob_fields, out, e, "blob %.*s was deleted",
+	                   STR_ARG(id));
 }
 
 int blob_save(struct command_env *c, struct str id, const struct blob *b, struct err *e)
@@ -47,19 +43,13 @@ static bool holder_exists(struct command_env *c, struct str id)
 
 static int holders_load(struct command_env *c, struct holders *out, struct err *e)
 {
-	struct strs keys;
+	auto_scan s = scan_copies(c, STR(KEY_NODE "/"), node_fields, e);
+	struct node n;
 
 	*out = (struct holders){ 0 };
-	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct node n = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], node_fields, &n, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&s, &n))
 		holders_add(c->a, out, &n);
-	}
-	return 0;
+	return s.rc;
 }
 
 /* Puts `id` into a sorted list or takes it out. Nodes that were removed go, too. */
@@ -340,26 +330,22 @@ COMMAND(cmd_bucket_set)
 
 int blobs_check_removal(struct command_env *c, const struct node *n, struct err *e)
 {
+	auto_scan groups = scan_all(c, STR(KEY_GROUP "/"), blob_group_fields, e);
 	struct holders all;
-	struct strs keys;
+	struct blob_group g;
 	int64_t only = 0;
 
-	if (holders_load(c, &all, e) ||
-	    txn_keys(c->t, c->a, STR(KEY_GROUP "/"), SIZE_MAX, &keys, e))
+	if (holders_load(c, &all, e))
 		return -1;
-	for (size_t i = 0; i < keys.n && holders_find(&all, n->id); i++) {
-		struct blob_group g = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], blob_group_fields, &g, e) < 0)
-			return -1;
+	while (holders_find(&all, n->id) && SCAN_NEXT(&groups, &g)) {
 		if (!strs_has(&g.copies.holders, n->id))
 			continue;
 		list_set(c, &g.copies.holders, n->id, false);
 		if (!placement_judge(&all, &g.copies).readable)
 			only += g.blobs;
 	}
-	if (!only)
-		return 0;
+	if (groups.rc || !only)
+		return groups.rc;
 	return err_set(e, EBUSY,
 	               "node %.*s has the only copy of %lld objects; drain it and wait for `triton "
 	               "storage status`, or give them up with --force (`triton storage check` then "

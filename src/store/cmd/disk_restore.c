@@ -46,8 +46,7 @@ COMMAND(cmd_disk_restore)
 	struct node home = { 0 };
 	struct migration m;
 
-	if (container_load(c, q->id, &ct, e) ||
-	    txn_get(c->t, c->a, key_make(c->a, KEY_NODE, ct.node), node_fields, &home, e) < 0)
+	if (container_load(c, q->id, &ct, e) || node_get(c, ct.node, &home, e) < 0)
 		return -1;
 	m = (struct migration){
 		.account = ct.account, .name = ct.name, .source = ct.node, .target = q->node

@@ -165,14 +165,11 @@ COMMAND(cmd_door_set)
 static int allowance_take(struct command_env *c, struct str account, struct certificate *cert,
                           struct err *e)
 {
-	struct str key = key_make(c->a, KEY_ORDERS, account, STR("due")), text;
-	int64_t full = 0;
+	struct str key = key_make(c->a, KEY_ORDERS, account, STR("due"));
+	int64_t full = MAX(number_get(c, key, 0), c->now_ns) + NS_PER_HOUR;
 
-	if (txn_get_raw(c->t, key, &text, NULL) == 1)
-		str_to_i64(text, &full);
-	full = MAX(full, c->now_ns) + NS_PER_HOUR;
 	if (full - c->now_ns <= ORDER_BURST * NS_PER_HOUR)
-		return txn_put_raw(c->t, key, arena_printf(c->a, "%lld", (long long)full), e) ?: 1;
+		return number_put(c, key, full, e) ?: 1;
 	cert->next_order.ns = full - ORDER_BURST * NS_PER_HOUR;
 	cert->error = STR("the account has used up its orders, and gets one more each hour");
 	return 0;

@@ -44,7 +44,7 @@ static int wait_for_writer(struct command_env *c, struct str id, struct err *e)
 {
 	struct node n = { 0 };
 
-	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, id), node_fields, &n, e) < 0)
+	if (node_get(c, id, &n, e) < 0)
 		return -1;
 	return err_set(
 		e, EBUSY,
@@ -214,8 +214,7 @@ COMMAND(cmd_drbd_volume_tend)
 	struct err why;
 
 	(void)result;
-	if (load(c, q, &m, e) ||
-	    txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m.home), node_fields, &home, e) < 0)
+	if (load(c, q, &m, e) || node_get(c, m.home, &home, e) < 0)
 		return err_set(e, EALREADY, "the volume is gone");
 	switch (drbd_volume_chore(&m, &home, c->now_ns)) {
 	case CHORE_NONE:

@@ -72,7 +72,6 @@ static int usage_update(struct edit *x, bool last, struct err *e)
 {
 	struct command_env *c = x->c;
 	struct str key = key_make(c->a, KEY_STORED, x->login);
-	struct str owner_key = key_make(c->a, KEY_ACCOUNT, x->login);
 	struct object_usage u = { 0 };
 	struct account owner = { 0 };
 	struct stored_charges due;
@@ -80,7 +79,7 @@ static int usage_update(struct edit *x, bool last, struct err *e)
 	int64_t open_ns;
 
 	if (txn_get(c->t, c->a, key, object_usage_fields, &u, e) < 0 ||
-	    txn_get(c->t, c->a, owner_key, account_fields, &owner, e) < 0 || billing_load(c, &b, e))
+	    account_get(c, x->login, &owner, e) < 0 || billing_load(c, &b, e))
 		return -1;
 	u.account_id = owner.id;
 	open_ns = tally_earliest_ns(&b);

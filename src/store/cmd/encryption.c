@@ -95,12 +95,12 @@ COMMAND(cmd_tunnel_report)
 	const struct tunnel_report *r = in;
 	struct str key = key_make(c->a, KEY_NODE, c->node);
 	struct node n = { 0 };
-	int found = txn_get(c->t, c->a, key, node_fields, &n, e);
-	bool rekeyed = !str_eq(n.tunnel.key, r->key);
+	bool rekeyed;
 
 	(void)result;
-	if (found <= 0)
-		return found ? -1 : err_set(e, ENOENT, "No such node: %.*s", STR_ARG(c->node));
+	if (record_load(c, key, node_fields, &n, e, "No such node: %.*s", STR_ARG(c->node)))
+		return -1;
+	rekeyed = !str_eq(n.tunnel.key, r->key);
 	if (!records_known(c, RECORDS_ENCRYPTION))
 		return err_set(e, EPERM, "a node runs an older release of triton");
 	if (r->stage < ENCRYPTION_OFF || r->stage > ENCRYPTION_ENFORCED)

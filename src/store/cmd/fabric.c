@@ -1,7 +1,5 @@
 #include "store/cmd/fabric.h"
 
-#include "codec/rec.h"
-
 #include <errno.h>
 
 static int vlan_check(struct command_env *c, int64_t id, struct err *e)
@@ -24,28 +22,20 @@ COMMAND(cmd_vlan_put)
 	               e);
 }
 
-static int is_in_vlan(void *id, struct str key, struct str val)
-{
-	auto_arena a = ARENA_INIT;
-	struct network n = { 0 };
-
-	(void)key;
-	return rec_decode(&a, val, network_fields, &n, NULL) || network_vlan(&n) == *(int64_t *)id;
-}
-
 COMMAND(cmd_vlan_remove)
 {
 	int64_t id = ((struct fabric_vlan *)in)->id;
-	int used = txn_scan(c->t, key_prefix(c->a, KEY_NETWORK, c->account), STR_NONE, is_in_vlan,
-	                    &id, e);
+	auto_scan s = scan_all(c, key_prefix(c->a, KEY_NETWORK, c->account), network_fields, e);
+	struct network n;
 
 	(void)result;
-	if (used < 0 || vlan_check(c, id, e))
+	if (vlan_check(c, id, e))
 		return -1;
-	if (used)
-		return err_set(e, EBUSY, "VLAN %lld has networks; delete them first",
-		               (long long)id);
-	return txn_del(c->t, vlan_key(c->a, c->account, id), e);
+	while (SCAN_NEXT(&s, &n))
+		if (network_vlan(&n) == id)
+			return err_set(e, EBUSY, "VLAN %lld has networks; delete them first",
+			               (long long)id);
+	return s.rc ?: txn_del(c->t, vlan_key(c->a, c->account, id), e);
 }
 
 static int host_parse(const struct network *n, struct str text, uint32_t *ip, struct err *e)

@@ -19,11 +19,8 @@ static struct str rule_key(struct command_env *c, struct str id)
 
 static int rule_load(struct command_env *c, struct str id, struct fwrule *out, struct err *e)
 {
-	int found = txn_get(c->t, c->a, rule_key(c, id), fwrule_fields, out, e);
-
-	if (found == 0)
-		return err_set(e, ENOENT, "no such firewall rule: %.*s", STR_ARG(str_head(id, 64)));
-	return found < 0 ? -1 : 0;
+	return record_load(c, rule_key(c, id), fwrule_fields, out, e, "no such firewall rule: %.*s",
+	                   STR_ARG(str_head(id, 64)));
 }
 
 static int rule_new(struct command_env *c, struct fwrule *out, struct err *e)

@@ -1,6 +1,5 @@
 #include "store/cmd/instance.h"
 
-#include "codec/rec.h"
 #include "model/vm.h"
 
 #include <errno.h>
@@ -224,29 +223,26 @@ int instance_check_removable(struct command_env *c, const struct container *ct, 
 	               STR_ARG(ct->name));
 }
 
-struct tombstones {
-	struct arena *a;
-	size_t n;
-	struct str oldest; /* key */
-	int64_t oldest_ns;
-};
-
-static int tombstone_count(void *ctx, struct str key, struct str val)
+/* Makes room for one more. */
+static int tombstones_trim(struct command_env *c, struct str account, struct err *e)
 {
-	struct tombstones *all = ctx;
-	struct container ct = { 0 };
+	auto_scan s = scan_readable(c, key_prefix(c->a, KEY_TOMBSTONE, account),
+	                            container_listed_fields, e);
+	struct str oldest = STR_NONE;
+	int64_t oldest_ns = 0;
+	struct container ct;
+	size_t n = 0;
 
-	rec_decode(all->a, val, container_listed_fields, &ct, NULL);
-	if (all->n++ == 0 || ct.finished.ns < all->oldest_ns) {
-		all->oldest = arena_str(all->a, key);
-		all->oldest_ns = ct.finished.ns;
-	}
-	return 0;
+	for (; SCAN_NEXT(&s, &ct); n++)
+		if (n == 0 || ct.finished.ns < oldest_ns) {
+			oldest = arena_str(c->a, s.key);
+			oldest_ns = ct.finished.ns;
+		}
+	return s.rc || n < TOMBSTONES_MAX ? s.rc : txn_del(c->t, oldest, e);
 }
 
 int instance_forget(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct tombstones all = { .a = c->a };
 	const struct container tombstone = {
 		.id = ct->id,
 		.name = ct->name,
@@ -264,10 +260,7 @@ int instance_forget(struct command_env *c, const struct container *ct, struct er
 
 	if (!txn_has(c->t, record_key(c, ct)))
 		return 0;
-	if (txn_scan(c->t, key_prefix(c->a, KEY_TOMBSTONE, ct->account), STR_NONE, tombstone_count,
-	             &all, e) < 0 ||
-	    (all.n >= TOMBSTONES_MAX && txn_del(c->t, all.oldest, e)) ||
-	    txn_del(c->t, record_key(c, ct), e))
+	if (tombstones_trim(c, ct->account, e) || txn_del(c->t, record_key(c, ct), e))
 		return -1;
 	return txn_put(c->t, key_make(c->a, KEY_TOMBSTONE, ct->account, ct->id), container_fields,
 	               &tombstone, e);

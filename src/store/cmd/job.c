@@ -32,19 +32,14 @@ static int item_put(struct progress *p, const char *list, const struct job_item 
 
 static int nodes_load(struct progress *p, struct err *e)
 {
-	struct strs keys;
+	struct nodes all = { 0 };
 
-	if (txn_keys(p->c->t, p->c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
+	if (nodes_list(p->c, &all, e))
 		return -1;
-	p->nodes = arena_new_n(p->c->a, struct node, keys.n + 1);
-	for (size_t i = 0; i < keys.n; i++) {
-		struct node n = { 0 };
-
-		if (txn_get(p->c->t, p->c->a, keys.v[i], node_fields, &n, e) < 0)
-			return -1;
-		if (!str_is(n.state, "lost") && !node_is_leaving(&n))
-			p->nodes[p->node_count++] = n;
-	}
+	p->nodes = arena_new_n(p->c->a, struct node, all.n + 1);
+	for (size_t i = 0; i < all.n; i++)
+		if (!str_is(all.v[i].state, "lost") && !node_is_leaving(&all.v[i]))
+			p->nodes[p->node_count++] = all.v[i];
 	if (!p->node_count)
 		p->nodes[p->node_count++].id = p->job.home;
 	return 0;
@@ -121,27 +116,16 @@ static int reducers_start(struct progress *p, struct err *e)
 	return 0;
 }
 
-static int job_keys(struct command_env *c, struct strs *keys, struct err *e)
-{
-	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_JOB, c->account), SIZE_MAX, keys, e);
-}
-
 static int input_budget_check(struct command_env *c, int64_t bytes, struct err *e)
 {
-	struct strs keys;
+	auto_scan s = scan_all(c, key_prefix(c->a, KEY_JOB, c->account), job_fields, e);
+	struct job j;
 
-	if (job_keys(c, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct job j = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], job_fields, &j, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&s, &j))
 		bytes += j.input_bytes;
-	}
-	if (bytes > INPUT_BYTES_MAX)
-		return err_set(e, EDQUOT, "running jobs have too many inputs; wait for one to end");
-	return 0;
+	if (s.rc || bytes <= INPUT_BYTES_MAX)
+		return s.rc;
+	return err_set(e, EDQUOT, "running jobs have too many inputs; wait for one to end");
 }
 
 static int inputs_add(struct progress *p, const struct strs *paths, struct err *e)
@@ -320,7 +304,8 @@ COMMAND(cmd_job_create)
 	};
 	struct strs keys;
 
-	if (job_check(&j, e) || account_there(c, e) || job_keys(c, &keys, e))
+	if (job_check(&j, e) || account_there(c, e) ||
+	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_JOB, c->account), SIZE_MAX, &keys, e))
 		return -1;
 	if (keys.n >= JOBS_PER_ACCOUNT)
 		return err_set(e, EDQUOT, "%d jobs are running; cancel one or wait",

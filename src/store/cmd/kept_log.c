@@ -11,6 +11,11 @@
 
 #define AWAIT_NS (15 * NS_PER_SECOND)
 
+static struct str task_log_key(struct command_env *c, const char *kind, const struct task *t)
+{
+	return key_make(c->a, kind, t->account, t->service, t->id);
+}
+
 static int kept_load(struct command_env *c, struct str login, struct kept_log *out, struct err *e)
 {
 	struct str key = key_make(c->a, KEY_KEPT_LOG, login);
@@ -166,33 +171,23 @@ COMMAND(cmd_log_retention)
 	return trim_and_save(c, c->account, &log, size, e);
 }
 
-static int64_t number_at(struct command_env *c, struct str key, int64_t otherwise)
-{
-	struct str val;
-
-	if (txn_get_raw(c->t, key, &val, NULL) == 1)
-		str_to_i64(val, &otherwise);
-	return otherwise;
-}
-
 int kept_log_await(struct command_env *c, const struct service *s, const struct task *t,
                    struct err *e)
 {
-	struct str due = key_make(c->a, KEY_LOG_DUE, t->account, t->service, t->id);
-	int64_t since_ns = number_at(c, due, c->now_ns), step_ns;
+	struct str due = task_log_key(c, KEY_LOG_DUE, t);
+	int64_t since_ns = number_get(c, due, c->now_ns), step_ns;
 	struct task_cursor cursor = { 0 };
 	struct kept_log log;
 	int collected = kept_load(c, t->account, &log, e);
 
-	if (collected < 0 ||
-	    txn_get(c->t, c->a, key_make(c->a, KEY_LOG_CURSOR, t->account, t->service, t->id),
-	            task_cursor_fields, &cursor, e) < 0)
+	if (collected < 0 || txn_get(c->t, c->a, task_log_key(c, KEY_LOG_CURSOR, t),
+	                             task_cursor_fields, &cursor, e) < 0)
 		return -1;
 	if (!collected || !log.size || s->removed || !t->started.ns || cursor.complete ||
 	    place_lost(c, t->node) || since_ns > c->now_ns || since_ns + AWAIT_NS <= c->now_ns)
 		return txn_del(c->t, due, e);
-	step_ns = number_at(c, key_make(c->a, KEY_SERVICE_DUE, t->account, t->service), INT64_MAX);
-	if (txn_put_raw(c->t, due, arena_printf(c->a, "%lld", (long long)since_ns), e))
+	step_ns = number_get(c, key_make(c->a, KEY_SERVICE_DUE, t->account, t->service), INT64_MAX);
+	if (number_put(c, due, since_ns, e))
 		return -1;
 	return service_due(c, t->account, t->service, MIN(step_ns ?: 1, since_ns + AWAIT_NS), e)
 	               ?: 1;
@@ -200,9 +195,8 @@ int kept_log_await(struct command_env *c, const struct service *s, const struct 
 
 int kept_log_forget_task(struct command_env *c, const struct task *t, struct err *e)
 {
-	return txn_del(c->t, key_make(c->a, KEY_LOG_DUE, t->account, t->service, t->id), e)
-	               ?: txn_del(c->t,
-	                          key_make(c->a, KEY_LOG_CURSOR, t->account, t->service, t->id), e);
+	return txn_del(c->t, task_log_key(c, KEY_LOG_DUE, t), e)
+	               ?: txn_del(c->t, task_log_key(c, KEY_LOG_CURSOR, t), e);
 }
 
 int kept_log_forget_account(struct command_env *c, struct str login, struct err *e)

@@ -96,11 +96,10 @@ static int image_copy(struct command_env *c, const struct listing *l, struct err
 	struct str key = own_key(c, KEY_IMAGE, l->image_id), unused;
 	struct container_event event = { .id = l->image_id, .action = STR("import") };
 	struct image image = { 0 };
-	int found = txn_get(c->t, c->a, key_make(c->a, KEY_IMAGE, l->account, l->image_id),
-	                    image_fields, &image, e);
 
-	if (found <= 0)
-		return found ? -1 : err_set(e, ENOENT, "No such image: %.*s", STR_ARG(l->ref));
+	if (record_load(c, key_make(c->a, KEY_IMAGE, l->account, l->image_id), image_fields, &image,
+	                e, "No such image: %.*s", STR_ARG(l->ref)))
+		return -1;
 	if (txn_has(c->t, key))
 		return 0;
 	image.account = c->account;
@@ -117,8 +116,7 @@ COMMAND(cmd_image_clone)
 	struct listing l = { 0 };
 
 	(void)result;
-	if (txn_get(c->t, c->a, own_key(c, KEY_ACCOUNT, STR_NONE), account_fields, &caller, e) <
-	            0 ||
+	if (account_get(c, c->account, &caller, e) < 0 ||
 	    txn_get(c->t, c->a, key_make(c->a, KEY_LISTING, q->owner, q->image_id), listing_fields,
 	            &l, e) < 0)
 		return -1;

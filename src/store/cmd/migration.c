@@ -17,30 +17,14 @@ static struct str key_of(struct command_env *c, struct str id)
 
 static int load(struct command_env *c, struct str id, struct migration *m, struct err *e)
 {
-	int found = txn_get(c->t, c->a, key_of(c, id), migration_fields, m, e);
-
-	if (found == 0)
-		return err_set(e, ENOENT, "no such migration: %.*s", STR_ARG(str_head(id, 64)));
-	return found < 0 ? -1 : 0;
+	return record_load(c, key_of(c, id), migration_fields, m, e, "no such migration: %.*s",
+	                   STR_ARG(str_head(id, 64)));
 }
 
 static int save(struct command_env *c, const struct migration *m, struct str *result, struct err *e)
 {
 	*result = rec_encode_arena(c->a, migration_fields, m);
 	return txn_put_raw(c->t, key_of(c, m->id), *result, e);
-}
-
-static int load_all(struct command_env *c, struct str prefix, struct migrations *all, struct err *e)
-{
-	struct strs keys;
-
-	if (txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
-		return -1;
-	*all = (struct migrations){ arena_new_n(c->a, struct migration, keys.n), keys.n };
-	for (size_t i = 0; i < keys.n; i++)
-		if (txn_get(c->t, c->a, keys.v[i], migration_fields, &all->v[i], e) < 0)
-			return -1;
-	return 0;
 }
 
 static void phase_begin(struct command_env *c, struct migration *m, struct str phase)
@@ -100,7 +84,8 @@ static int claim_members(struct command_env *c, struct migration *m, struct err 
 	struct migrations all;
 	size_t others = 0;
 
-	if (group_collect(c, m, e) || load_all(c, key_of(c, STR("")), &all, e))
+	if (group_collect(c, m, e) ||
+	    record_list(c, key_of(c, STR("")), migration_fields, sizeof *all.v, &all, e))
 		return -1;
 	for (struct migration *o = all.v; o < all.v + all.n; o++) {
 		if (str_eq(o->id, m->id))
@@ -137,7 +122,7 @@ static int find_source(struct command_env *c, struct migration *m, struct err *e
 		return -1;
 	m->name = m->volume.n ? v.name : ct.name;
 	m->source = m->volume.n ? v.node : ct.node;
-	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, m->source), node_fields, &source, e) < 0)
+	if (node_get(c, m->source, &source, e) < 0)
 		return -1;
 	m->source_name = source.name;
 	if (str_is(source.state, "lost"))
@@ -321,51 +306,47 @@ COMMAND(cmd_migration_step)
 
 int migration_check_absent(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct migrations all;
+	auto_scan s = scan_all(c, key_of(c, STR("")), migration_fields, e);
+	struct migration m;
 
-	if (load_all(c, key_of(c, STR("")), &all, e))
-		return -1;
-	for (size_t i = 0; i < all.n; i++)
-		if (migration_is_pending(&all.v[i]) && pairs_get(&all.v[i].containers, ct->id))
+	while (SCAN_NEXT(&s, &m))
+		if (migration_is_pending(&m) && pairs_get(&m.containers, ct->id))
 			return err_set(e, EALREADY, "container %.*s is being moved",
 			               STR_ARG(ct->name));
-	return 0;
+	return s.rc;
 }
 
 int migrations_make_way(struct command_env *c, struct str volume, struct err *e)
 {
-	struct migrations all;
+	auto_scan s = scan_copies(c, key_of(c, STR("")), migration_fields, e);
+	struct migration m;
 
-	if (load_all(c, key_of(c, STR("")), &all, e))
-		return -1;
-	for (const struct migration *m = all.v; m < all.v + all.n; m++) {
-		struct migration_step give_up = { .id = m->id, .action = STR("abort") };
+	while (SCAN_NEXT(&s, &m)) {
+		struct migration_step give_up = { .id = m.id, .action = STR("abort") };
 
-		if (!migration_is_pending(m) || !pairs_get(&m->volumes, volume))
+		if (!migration_is_pending(&m) || !pairs_get(&m.volumes, volume))
 			continue;
-		if (!place_lost(c, m->source))
+		if (!place_lost(c, m.source))
 			return err_set(e, EBUSY,
 			               "volume %.*s is moving to node %.*s; wait for that move or "
 			               "abort it",
-			               STR_ARG(volume), STR_ARG(m->target_name));
+			               STR_ARG(volume), STR_ARG(m.target_name));
 		return cmd_migration_action(c, &give_up, &(struct str){ 0 }, e);
 	}
-	return 0;
+	return s.rc;
 }
 
 int migrations_forget_node(struct command_env *c, struct str node, struct err *e)
 {
-	struct migrations all;
+	auto_scan s = scan_copies(c, STR(KEY_MIGRATION "/"), migration_fields, e);
+	struct command_env owner = *c;
+	struct migration m;
 
-	if (load_all(c, STR(KEY_MIGRATION "/"), &all, e))
-		return -1;
-	for (struct migration *m = all.v; m < all.v + all.n; m++) {
-		struct command_env owner = *c;
-
-		owner.account = m->account;
-		if (str_eq(m->source, node) &&
-		    (group_hold(&owner, m, false, e) || txn_del(c->t, key_of(&owner, m->id), e)))
+	while (SCAN_NEXT(&s, &m)) {
+		owner.account = m.account;
+		if (str_eq(m.source, node) &&
+		    (group_hold(&owner, &m, false, e) || txn_del(c->t, s.key, e)))
 			return -1;
 	}
-	return txn_del_all(c->t, key_prefix(c->a, KEY_ORPHAN, node), e);
+	return s.rc ?: txn_del_all(c->t, key_prefix(c->a, KEY_ORPHAN, node), e);
 }

@@ -14,25 +14,13 @@ static struct str pool_key(struct command_env *c, struct str name)
 
 int pool_load(struct command_env *c, struct str name, struct pool *out, struct err *e)
 {
-	int found = txn_get(c->t, c->a, pool_key(c, name), pool_fields, out, e);
-
-	if (found == 0)
-		return err_set(e, ENOENT, "no address pool %.*s; `triton network list` shows all",
-		               SHOWN(name));
-	return found < 0 ? -1 : 0;
+	return record_load(c, pool_key(c, name), pool_fields, out, e,
+	                   "no address pool %.*s; `triton network list` shows all", SHOWN(name));
 }
 
 int pools_load(struct command_env *c, struct pools *out, struct err *e)
 {
-	struct strs keys = { 0 };
-
-	if (txn_keys(c->t, c->a, STR(KEY_POOL "/"), POOLS_MAX, &keys, e))
-		return -1;
-	*out = (struct pools){ arena_new_n(c->a, struct pool, keys.n), keys.n };
-	for (size_t i = 0; i < keys.n; i++)
-		if (txn_get(c->t, c->a, keys.v[i], pool_fields, &out->v[i], e) < 0)
-			return -1;
-	return 0;
+	return record_list(c, STR(KEY_POOL "/"), pool_fields, sizeof *out->v, out, e);
 }
 
 bool pool_reaches(struct command_env *c, const struct pool *p, struct str node)
@@ -80,17 +68,13 @@ static int check_overlap(const struct pools *all, const struct pool_range r[2], 
 
 static int check_nodes(struct command_env *c, const struct pool_range r[2], struct err *e)
 {
-	struct strs keys = { 0 };
+	auto_scan s = scan_copies(c, STR(KEY_NODE "/"), node_fields, e);
+	struct node n;
 
-	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct node n = { 0 };
+	while (SCAN_NEXT(&s, &n)) {
 		struct str host, port;
 		struct ip ip;
 
-		if (txn_get(c->t, c->a, keys.v[i], node_fields, &n, e) < 0)
-			return -1;
 		if (host_port_cut(n.address, &host, &port))
 			strs_add(c->a, &n.other_ips, host);
 		for (size_t k = 0; k < n.other_ips.n; k++)
@@ -101,7 +85,7 @@ static int check_nodes(struct command_env *c, const struct pool_range r[2], stru
 				               "choose other addresses",
 				               STR_ARG(n.other_ips.v[k]), STR_ARG(n.name));
 	}
-	return 0;
+	return s.rc;
 }
 
 COMMAND(cmd_pool_add)
@@ -132,40 +116,32 @@ COMMAND(cmd_pool_add)
 	return txn_put_raw(c->t, pool_key(c, p->name), *result, e);
 }
 
-struct users {
-	struct str pool;
-	size_t count;
-};
-
 /* By the records, since a stopped container may have given its key A/ to another. */
-static int count_user(void *ctx, struct str key, struct str val)
+static int check_containers(struct command_env *c, struct str pool, struct err *e)
 {
-	auto_arena a = ARENA_INIT;
-	struct container ct = { 0 };
-	struct users *users = ctx;
+	auto_scan s = scan_readable(c, STR(KEY_CONTAINER "/"), container_size_fields, e);
+	struct container ct;
+	size_t users = 0;
 
-	(void)key;
-	if (rec_decode(&a, val, container_size_fields, &ct, NULL) == 0)
-		users->count += str_eq(ct.own.pool, users->pool);
-	return 0;
+	while (SCAN_NEXT(&s, &ct))
+		users += str_eq(ct.own.pool, pool);
+	if (s.rc || !users)
+		return s.rc;
+	return err_set(e, EBUSY,
+	               "pool %.*s is in use by %zu container%s, stopped ones included; see "
+	               "`triton network show %.*s`",
+	               STR_ARG(pool), users, users > 1 ? "s" : "", STR_ARG(pool));
 }
 
 COMMAND(cmd_pool_remove)
 {
-	struct users users = { .pool = ((struct by_name *)in)->name };
+	struct str name = ((struct by_name *)in)->name;
 	struct strs held = { 0 };
 	struct pool p = { 0 };
 
 	(void)result;
-	if (operators_only(c, e) || pool_load(c, users.pool, &p, e) ||
-	    txn_scan(c->t, STR(KEY_CONTAINER "/"), STR_NONE, count_user, &users, e) < 0)
+	if (operators_only(c, e) || pool_load(c, name, &p, e) || check_containers(c, name, e))
 		return -1;
-	if (users.count)
-		return err_set(e, EBUSY,
-		               "pool %.*s is in use by %zu container%s, stopped ones included; see "
-		               "`triton network show %.*s`",
-		               STR_ARG(p.name), users.count, users.count > 1 ? "s" : "",
-		               STR_ARG(p.name));
 	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_ADDRESS, p.id), 1, &held, e))
 		return -1;
 	if (held.n)

@@ -18,32 +18,16 @@ static struct str key_of(struct command_env *c, const char *kind, struct str id)
 	return key_make(c->a, kind, c->account, id.n ? str_head(id, 64) : STR(""));
 }
 
-static void *read_all(struct command_env *c, const char *kind, const struct field *f, size_t size,
-                      size_t *n, struct err *e)
-{
-	struct strs keys;
-	char *v;
-
-	if (txn_keys(c->t, c->a, key_of(c, kind, STR_NONE), SIZE_MAX, &keys, e))
-		return NULL;
-	v = arena_array(c->a, keys.n + 1, size);
-	for (*n = 0; *n < keys.n; ++*n)
-		if (txn_get(c->t, c->a, keys.v[*n], f, v + *n * size, e) < 0)
-			return NULL;
-	return v;
-}
-
 static int entries_read(struct command_env *c, const char *kind, struct rbac_entries *all,
                         struct err *e)
 {
-	all->v = read_all(c, kind, rbac_entry_fields, sizeof *all->v, &all->n, e);
-	return all->v ? 0 : -1;
+	return record_list(c, key_of(c, kind, STR_NONE), rbac_entry_fields, sizeof *all->v, all, e);
 }
 
 static int keys_read(struct command_env *c, struct user_keys *all, struct err *e)
 {
-	all->v = read_all(c, KEY_USER_KEY, account_key_fields, sizeof *all->v, &all->n, e);
-	return all->v ? 0 : -1;
+	return record_list(c, key_of(c, KEY_USER_KEY, STR_NONE), account_key_fields, sizeof *all->v,
+	                   all, e);
 }
 
 static const char *kind_of(const struct rbac_change *q, struct err *e)
@@ -59,12 +43,8 @@ static const char *kind_of(const struct rbac_change *q, struct err *e)
 static int entry_load(struct command_env *c, const char *kind, struct str id, struct rbac_entry *x,
                       struct err *e)
 {
-	int found = txn_get(c->t, c->a, key_of(c, kind, id), rbac_entry_fields, x, e);
-
-	if (!found)
-		return err_set(e, ENOENT, "%s %.*s does not exist", kind,
-		               STR_ARG(str_head(id, 64)));
-	return found < 0 ? -1 : 0;
+	return record_load(c, key_of(c, kind, id), rbac_entry_fields, x, e,
+	                   "%s %.*s does not exist", kind, STR_ARG(str_head(id, 64)));
 }
 
 /* Names appear in paths, in headers and in lists with commas. */

@@ -37,11 +37,6 @@ static void end(struct command_env *c, struct volume_restore *r, struct str erro
 	r->finished.ns = c->now_ns;
 }
 
-static int node_get(struct command_env *c, struct str id, struct node *n, struct err *e)
-{
-	return txn_get(c->t, c->a, key_make(c->a, KEY_NODE, id), node_fields, n, e);
-}
-
 static int check_volume(struct command_env *c, const struct volume *v, struct err *e)
 {
 	if (pairs_get(&v->options, STR("type")))
@@ -221,15 +216,10 @@ int restore_forget(struct command_env *c, const struct volume *v, struct err *e)
 
 int restores_node_lost(struct command_env *c, struct str node, struct err *e)
 {
-	struct strs keys;
+	auto_scan s = scan_copies(c, STR(KEY_RESTORE "/"), volume_restore_fields, e);
+	struct volume_restore r;
 
-	if (txn_keys(c->t, c->a, STR(KEY_RESTORE "/"), SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct volume_restore r = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], volume_restore_fields, &r, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&s, &r)) {
 		if (!restore_is_running(&r) || r.switched || !str_eq(r.target, node))
 			continue;
 		end(c, &r,
@@ -238,5 +228,5 @@ int restores_node_lost(struct command_env *c, struct str node, struct err *e)
 		if (save(c, &r, &(struct str){ 0 }, e))
 			return -1;
 	}
-	return 0;
+	return s.rc;
 }

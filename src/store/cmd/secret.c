@@ -19,38 +19,23 @@ static int secret_event(struct command_env *c, const struct secret *s, const cha
 	return event_put(c, &ev, e);
 }
 
-struct census {
-	const struct secret_put *wanted;
-	size_t count;
-};
-
-static int is_namesake(void *ctx, struct str key, struct str val)
-{
-	struct census *census = ctx;
-	auto_arena a = ARENA_INIT;
-	struct secret s = { 0 };
-
-	(void)key;
-	census->count++;
-	return rec_decode(&a, val, secret_fields, &s, NULL) == 0 &&
-	       s.is_config == census->wanted->is_config && str_eq(s.name, census->wanted->name);
-}
-
 static int create(struct command_env *c, const struct secret_put *q, struct secret *s,
                   struct err *e)
 {
-	struct census census = { .wanted = q };
-	int found = txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account), STR_NONE, is_namesake,
-	                     &census, e);
+	auto_scan all =
+		scan_readable(c, key_prefix(c->a, KEY_SECRET, c->account), secret_fields, e);
+	struct secret other;
+	size_t count = 0;
 
-	if (found < 0)
+	for (; SCAN_NEXT(&all, &other); count++)
+		if (other.is_config == q->is_config && str_eq(other.name, q->name))
+			return err_set(e, EEXIST, "%s %.*s already exists",
+			               secret_noun(q->is_config), STR_ARG(q->name));
+	if (all.rc)
 		return -1;
-	if (found)
-		return err_set(e, EEXIST, "%s %.*s already exists", secret_noun(q->is_config),
-		               STR_ARG(q->name));
 	if (!secret_name_is_valid(q->name) || !q->bytes.n)
 		return err_set(e, EINVAL, "a %s needs a name and data", secret_noun(q->is_config));
-	if (census.count >= SECRETS_PER_ACCOUNT)
+	if (count >= SECRETS_PER_ACCOUNT)
 		return err_set(
 			e, EPERM,
 			"account %.*s has %d secrets and configs, which is the limit; remove one",

@@ -21,11 +21,8 @@ struct str alloc_service_id(struct command_env *c)
 
 int service_load(struct command_env *c, struct str id, struct service *out, struct err *e)
 {
-	int found = txn_get(c->t, c->a, service_key(c->a, c->account, id), service_fields, out, e);
-
-	if (!found)
-		return err_set(e, ENOENT, "service %.*s not found", STR_ARG(str_head(id, 64)));
-	return found < 0 ? -1 : 0;
+	return record_load(c, service_key(c->a, c->account, id), service_fields, out, e,
+	                   "service %.*s not found", STR_ARG(str_head(id, 64)));
 }
 
 int service_event(struct command_env *c, const struct service *s, const char *action, struct err *e)
@@ -51,12 +48,6 @@ int service_forget(struct command_env *c, const struct service *s, struct err *e
 
 /* --- all services of an account --- */
 
-struct search {
-	struct str name, network; /* either */
-	size_t count;
-	char found[SERVICE_NAME_MAX + 1];
-};
-
 static bool is_on(const struct service_spec *spec, struct str network)
 {
 	for (size_t i = 0; i < spec->networks.n; i++)
@@ -65,43 +56,26 @@ static bool is_on(const struct service_spec *spec, struct str network)
 	return false;
 }
 
-static int search_one(void *ctx, struct str key, struct str val)
-{
-	struct search *search = ctx;
-	auto_arena a = ARENA_INIT;
-	struct service s = { 0 };
-
-	(void)key;
-	search->count++;
-	if (rec_decode(&a, val, service_fields, &s, NULL) || s.removed ||
-	    !(str_eq_nocase(s.spec.name, search->name) || is_on(&s.spec, search->network)))
-		return 0;
-	bytes_copy(search->found, s.spec.name.p, str_head(s.spec.name, SERVICE_NAME_MAX).n);
-	return 1;
-}
-
-static int search_all(struct command_env *c, struct str account, struct search *s, struct err *e)
-{
-	return txn_scan(c->t, key_prefix(c->a, KEY_SERVICE, account), STR_NONE, search_one, s, e);
-}
-
 int services_check_network(struct command_env *c, const struct network *n, struct err *e)
 {
-	struct search s = { .network = n->id };
-	int found = search_all(c, n->account, &s, e);
+	auto_scan all =
+		scan_readable(c, key_prefix(c->a, KEY_SERVICE, n->account), service_fields, e);
+	struct service s;
 
-	if (found <= 0)
-		return found;
-	return err_set(e, EPERM, "network %.*s is in use by service %s", STR_ARG(n->name), s.found);
+	while (SCAN_NEXT(&all, &s))
+		if (!s.removed && is_on(&s.spec, n->id))
+			return err_set(e, EPERM, "network %.*s is in use by service %.*s",
+			               STR_ARG(n->name), STR_ARG(s.spec.name));
+	return all.rc;
 }
 
 int services_forget_account(struct command_env *c, struct str login, struct err *e)
 {
-	struct search s = { 0 };
+	struct strs any;
 
-	if (search_all(c, login, &s, e) < 0)
+	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_SERVICE, login), 1, &any, e))
 		return -1;
-	if (s.count)
+	if (any.n)
 		return err_set(e, EBUSY,
 		               "account %.*s still has services; remove them first, with `docker "
 		               "service rm` as that account",
@@ -114,16 +88,20 @@ int services_forget_account(struct command_env *c, struct str login, struct err 
 static int create(struct command_env *c, const struct service_put *q, struct service *s,
                   struct err *e)
 {
-	struct search others = { .name = q->spec.name };
-	int found = search_all(c, c->account, &others, e);
+	auto_scan all =
+		scan_readable(c, key_prefix(c->a, KEY_SERVICE, c->account), service_fields, e);
+	struct service other;
+	size_t count = 0;
 
-	if (found)
-		return found < 0 ? -1
-		                 : err_set(e, EEXIST,
-		                           "name conflicts with an existing object: service %s "
-		                           "already exists",
-		                           others.found);
-	if (others.count >= SERVICES_PER_ACCOUNT)
+	for (; SCAN_NEXT(&all, &other); count++)
+		if (!other.removed && str_eq_nocase(other.spec.name, q->spec.name))
+			return err_set(e, EEXIST,
+			               "name conflicts with an existing object: service %.*s "
+			               "already exists",
+			               STR_ARG(other.spec.name));
+	if (all.rc)
+		return -1;
+	if (count >= SERVICES_PER_ACCOUNT)
 		return err_set(e, EPERM,
 		               "account %.*s has %d services, which is the limit; remove one",
 		               STR_ARG(c->account), SERVICES_PER_ACCOUNT);
@@ -140,8 +118,7 @@ static int mounts_load(struct command_env *c, const struct service *s, struct mo
                        struct err *e)
 {
 	struct task_template t = { 0 };
-	int found = txn_get(c->t, c->a, task_template_key(c->a, s, s->spec.template),
-	                    task_template_fields, &t, e);
+	int found = template_get(c, s, s->spec.template, &t, e);
 
 	*out = t.container.mounts;
 	return found < 0 ? -1 : 0;
@@ -227,8 +204,7 @@ static int spec_check(struct command_env *c, const struct service *s, struct err
 		if (network_find(c, c->account, s->spec.networks.v[i].id, &n, e))
 			return -1;
 	}
-	if (txn_get(c->t, c->a, task_template_key(c->a, s, s->spec.template), task_template_fields,
-	            &template, e) < 0)
+	if (template_get(c, s, s->spec.template, &template, e) < 0)
 		return -1;
 	if (!txn_has(c->t, key_make(c->a, KEY_IMAGE, c->account, template.container.image_id)))
 		return err_set(e, EINVAL,
@@ -244,8 +220,7 @@ static int endpoint_claim(struct command_env *c, const struct service *s, struct
 	struct account account = { 0 };
 	struct limits before, after;
 
-	if (txn_get(c->t, c->a, key_make(c->a, KEY_ACCOUNT, s->account), account_fields, &account,
-	            e) < 0)
+	if (account_get(c, s->account, &account, e) < 0)
 		return -1;
 	if (!account.limits.addresses)
 		return service_endpoint_claim(c, s, e);

@@ -9,40 +9,35 @@ static struct str record_key(struct command_env *c, struct str hash)
 	return key_make(c->a, KEY_SESSION, c->account, hash);
 }
 
-static int record_keys(struct command_env *c, struct strs *out, struct err *e)
+static struct record_scan scan_sessions(struct command_env *c, struct err *e)
 {
-	return txn_keys(c->t, c->a, key_prefix(c->a, KEY_SESSION, c->account), SIZE_MAX, out, e);
+	return scan_copies(c, record_key(c, STR("")), portal_session_fields, e);
 }
 
 /* Deletes what has expired. A key never displaces the sessions of another. */
 static int make_room(struct command_env *c, struct str md5, struct err *e)
 {
-	struct strs all;
+	auto_scan all = scan_sessions(c, e);
+	struct portal_session s;
 	struct str first = STR_NONE;
 	int64_t first_ns = INT64_MAX;
 	size_t live = 0, own = 0;
 
-	if (record_keys(c, &all, e))
-		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		struct portal_session s = { 0 };
-
-		if (txn_get(c->t, c->a, all.v[i], portal_session_fields, &s, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&all, &s)) {
 		if (s.expires.ns <= c->now_ns) {
-			if (txn_del(c->t, all.v[i], e))
+			if (txn_del(c->t, all.key, e))
 				return -1;
 			continue;
 		}
 		live++;
 		own += str_eq(s.key, md5);
 		if (str_eq(s.key, md5) && s.expires.ns < first_ns) {
-			first = all.v[i];
+			first = all.key;
 			first_ns = s.expires.ns;
 		}
 	}
-	if (own < SESSIONS_PER_KEY && live < SESSIONS_MAX)
-		return 0;
+	if (all.rc || (own < SESSIONS_PER_KEY && live < SESSIONS_MAX))
+		return all.rc;
 	if (own)
 		return txn_del(c->t, first, e);
 	return err_set(e, EBUSY, "account %.*s has %d portal sessions; sign out of one",
@@ -90,18 +85,13 @@ COMMAND(cmd_session_begin)
 
 static int end_all(struct command_env *c, struct str md5, struct err *e)
 {
-	struct strs all;
+	auto_scan all = scan_sessions(c, e);
+	struct portal_session s;
 
-	if (record_keys(c, &all, e))
-		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		struct portal_session s = { 0 };
-
-		if (txn_get(c->t, c->a, all.v[i], portal_session_fields, &s, e) < 0 ||
-		    (str_eq(s.key, md5) && txn_del(c->t, all.v[i], e)))
+	while (SCAN_NEXT(&all, &s))
+		if (str_eq(s.key, md5) && txn_del(c->t, all.key, e))
 			return -1;
-	}
-	return 0;
+	return all.rc;
 }
 
 COMMAND(cmd_session_end)

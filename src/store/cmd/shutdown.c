@@ -93,26 +93,23 @@ static struct str slot_name(struct arena *a, const struct task *t)
 	return arena_printf(a, "%.*s.%lld", STR_ARG(t->service), (long long)t->slot);
 }
 
-static int classify_task(void *ctx, struct str key, struct str val)
+static int classify_tasks(struct task_scan *scan)
 {
-	struct task_scan *scan = ctx;
-	struct tasks *here = &scan->here;
-	auto_arena a = ARENA_INIT;
-	struct task t = { 0 };
+	struct command_env *c = scan->s->c;
+	auto_scan all = scan_all(c, STR(KEY_TASK "/"), task_fields, scan->e);
+	struct task t;
 
-	(void)key;
-	if (rec_decode(&a, val, task_fields, &t, scan->e))
-		return -1;
-	if (str_eq(t.node, scan->s->node.id)) {
-		here->v = arena_more(scan->s->c->a, here->v, here->n, sizeof t);
-		rec_copy(scan->s->c->a, task_fields, &here->v[here->n++], &t);
-	} else if (t.goal == GOAL_RUN && t.state == TASK_PENDING && t.refusals && !t.fits) {
-		map_put(&scan->refused, slot_name(&a, &t), scan);
-	} else if (t.goal == GOAL_RUN && t.state < TASK_RUNNING && !t.attempt &&
-	           !place_lost(scan->s->c, t.node)) {
-		map_put(&scan->starting, slot_name(&a, &t), scan);
-	}
-	return 0;
+	while (SCAN_NEXT(&all, &t))
+		if (str_eq(t.node, scan->s->node.id)) {
+			rec_copy(c->a, task_fields, &t, &t);
+			ARENA_APPEND(c->a, &scan->here, t);
+		} else if (t.goal == GOAL_RUN && t.state == TASK_PENDING && t.refusals && !t.fits) {
+			map_put(&scan->refused, slot_name(&all.scratch, &t), scan);
+		} else if (t.goal == GOAL_RUN && t.state < TASK_RUNNING && !t.attempt &&
+		           !place_lost(c, t.node)) {
+			map_put(&scan->starting, slot_name(&all.scratch, &t), scan);
+		}
+	return all.rc;
 }
 
 static bool is_live(const struct task *t)
@@ -133,11 +130,6 @@ static int replace(struct task_scan *scan, struct task *t)
 	return t->goal != GOAL_RUN || (!t->anchored && !map_get(&scan->refused, slot));
 }
 
-static int save_and_wake(struct command_env *c, const struct task *t, struct err *e)
-{
-	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
-}
-
 static int drain(struct task_scan *scan, struct task *t)
 {
 	if (!is_live(t) || t->goal != GOAL_RUN)
@@ -146,7 +138,7 @@ static int drain(struct task_scan *scan, struct task *t)
 		return 0;
 	t->goal = GOAL_SHUTDOWN;
 	t->draining.ns = scan->s->c->now_ns;
-	return save_and_wake(scan->s->c, t, scan->e) ?: 1;
+	return task_save_and_wake(scan->s->c, t, scan->e) ?: 1;
 }
 
 static int withdraw(struct task_scan *scan, struct task *t)
@@ -162,7 +154,7 @@ static int reinstate(struct task_scan *scan, struct task *t)
 	if (!is_live(t) || t->goal != GOAL_RUN || !t->draining.ns)
 		return 0;
 	t->draining.ns = 0;
-	return save_and_wake(scan->s->c, t, scan->e);
+	return task_save_and_wake(scan->s->c, t, scan->e);
 }
 
 /* After `max_bytes` of writes, the other tasks are only waited for. */
@@ -170,7 +162,7 @@ static int each_task(struct shutdown *s, task_stage_fn *fn, size_t max_bytes, st
 {
 	struct task_scan scan = { .s = s, .e = e };
 	size_t written = txn_set(s->c->t).n;
-	int rc = txn_scan(s->c->t, STR(KEY_TASK "/"), STR_NONE, classify_task, &scan, e);
+	int rc = classify_tasks(&scan);
 
 	for (struct task *t = scan.here.v; rc >= 0 && t < scan.here.v + scan.here.n; t++) {
 		rc = txn_set(s->c->t).n - written < max_bytes ? fn(&scan, t) : 1;
@@ -235,10 +227,9 @@ COMMAND(cmd_node_shutdown)
 	const struct node_shutdown *q = in;
 	struct str key = key_make(c->a, KEY_NODE, c->node);
 	struct shutdown s = { .c = c };
-	int found = txn_get(c->t, c->a, key, node_fields, &s.node, e);
 
-	if (found <= 0)
-		return found ?: err_set(e, ENOENT, "No such node: %.*s", STR_ARG(c->node));
+	if (record_load(c, key, node_fields, &s.node, e, "No such node: %.*s", STR_ARG(c->node)))
+		return -1;
 	if (!records_known(c, RECORDS_SHUTDOWN))
 		return err_set(e, EPERM, "a handover needs this release of triton on every node");
 	if (!s.node.shutdown && announce(&s, key, e))

@@ -91,7 +91,7 @@ static int place(struct command_env *c, struct volume_standby *s, struct err *e)
 	struct str partner;
 	struct err why;
 
-	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, s->node), node_fields, &n, e) < 0)
+	if (node_get(c, s->node, &n, e) < 0)
 		return -1;
 	s->problem = STR_NONE;
 	if (s->node.n && (!n.id.n || str_eq(n.id, s->home)))

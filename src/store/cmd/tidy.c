@@ -160,26 +160,20 @@ static int cache_mounts_remove(struct tidying *x, struct err *e)
 {
 	struct command_env *c = x->c;
 	struct command_env leader = *c;
-	struct strs keys;
+	struct str prefix = key_make(c->a, KEY_VOLUME, c->account, STR(BUILD_CACHE_PREFIX));
+	auto_scan s = scan_copies(c, prefix, volume_fields, e);
+	struct volume v;
 	struct err busy;
 
 	leader.from_worker = false;
 	leader.node = STR("");
-	if (txn_keys(c->t, c->a, key_make(c->a, KEY_VOLUME, c->account, STR(BUILD_CACHE_PREFIX)),
-	             SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n && !is_enough(x); i++) {
-		struct volume v = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], volume_fields, &v, e) < 0)
-			return -1;
+	while (!is_enough(x) && SCAN_NEXT(&s, &v))
 		if (str_eq(v.node, c->node) && pairs_get(&v.labels, STR(LABEL_BUILD_CACHE)) &&
 		    is_old(x, v.created))
 			x->done.count +=
 				command_nest(&leader, CMD_VOLUME_REMOVE, by_name_fields,
 			                     &(struct by_name){ v.name }, NULL, &busy) == 0;
-	}
-	return 0;
+	return s.rc;
 }
 
 COMMAND(cmd_node_tidy)

@@ -116,10 +116,9 @@ static int load(struct command_env *c, struct str name, struct volume *v,
                 struct snapshot_plan *plan, struct err *e)
 {
 	*plan = (struct snapshot_plan){ .account = c->account, .volume = name };
-	return volume_load(c, name, v, e) ||
-	                       txn_get(c->t, c->a, key_of(c, v), snapshot_plan_fields, plan, e) < 0
-	               ? -1
-	               : 0;
+	if (volume_load(c, name, v, e))
+		return -1;
+	return txn_get(c->t, c->a, key_of(c, v), snapshot_plan_fields, plan, e) < 0 ? -1 : 0;
 }
 
 /* The new interval counts from the last snapshot. A retry is not put off. */
@@ -141,44 +140,34 @@ static int plan_reschedule(struct command_env *c, const struct volume *v, int64_
 	return txn_put(c->t, key_of(c, v), snapshot_plan_fields, &plan, e);
 }
 
-struct volume_users {
-	struct arena *a;
-	struct str volume;
-	struct strs ids;
-};
-
 static bool is_mount_of(const struct mount_point *m, struct str volume)
 {
 	return str_is(m->type, "volume") && str_eq(m->name, volume);
-}
-
-static int user_add(void *ctx, const struct container *ct, struct err *e)
-{
-	struct volume_users *users = ctx;
-
-	(void)e;
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (is_mount_of(&ct->mounts.v[i], users->volume))
-			strs_add(users->a, &users->ids, arena_str(users->a, ct->id));
-	return 0;
 }
 
 /* A node learns from its containers' mounts which of them may be started elsewhere. A lost node
  * would not learn it. */
 static int mounts_update(struct command_env *c, const struct volume *v, struct err *e)
 {
-	struct volume_users users = { .a = c->a, .volume = v->name };
+	auto_scan s =
+		scan_all(c, key_prefix(c->a, KEY_CONTAINER, v->account), container_held_fields, e);
+	struct strs users = { 0 };
+	struct container user;
 
 	if (volume_fails_over(&v->options) && v->node.n && place_lost(c, v->node))
 		return err_set(e, EBUSY,
 		               "its node is lost, so it is too late for failover; use `triton "
 		               "volume restore`");
-	if (containers_each(c, v->account, user_add, &users, e))
+	while (SCAN_NEXT(&s, &user))
+		for (size_t i = 0; i < user.mounts.n; i++)
+			if (is_mount_of(&user.mounts.v[i], v->name))
+				strs_add(c->a, &users, arena_str(c->a, user.id));
+	if (s.rc)
 		return -1;
-	for (size_t i = 0; i < users.ids.n; i++) {
+	for (size_t i = 0; i < users.n; i++) {
 		struct container ct = { 0 };
 
-		if (container_load(c, users.ids.v[i], &ct, e))
+		if (container_load(c, users.v[i], &ct, e))
 			return -1;
 		for (size_t k = 0; k < ct.mounts.n; k++)
 			if (is_mount_of(&ct.mounts.v[k], v->name))

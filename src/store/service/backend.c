@@ -7,19 +7,14 @@
 
 #include <errno.h>
 
-static struct str decimal(struct command_env *c, int64_t n)
-{
-	return arena_printf(c->a, "%lld", (long long)n);
-}
-
 static struct str port_key(struct command_env *c, int64_t port)
 {
-	return key_make(c->a, KEY_DOOR_PORT, decimal(c, port));
+	return key_make(c->a, KEY_DOOR_PORT, arena_printf(c->a, "%lld", (long long)port));
 }
 
 int door_touch(struct command_env *c, struct err *e)
 {
-	return txn_put_raw(c->t, STR(KEY_DOOR_CHANGED), decimal(c, c->revision), e);
+	return number_put(c, STR(KEY_DOOR_CHANGED), c->revision, e);
 }
 
 int door_port_check(struct command_env *c, struct str proto, int64_t port, struct err *e)
@@ -40,17 +35,14 @@ int door_port_check(struct command_env *c, struct str proto, int64_t port, struc
 /* In turn, so that a door that lags behind never takes a new backend for an old one. */
 static int port_take(struct command_env *c, struct door_backend *b, struct err *e)
 {
-	int64_t next = 0;
-	struct str text;
+	int64_t next = number_get(c, STR(KEY_DOOR_NEXT_PORT), 0);
 
-	if (txn_get_raw(c->t, STR(KEY_DOOR_NEXT_PORT), &text, NULL) == 1)
-		str_to_i64(text, &next);
 	for (int64_t i = next; i < next + DOOR_PORTS; i++) {
 		b->door_port = DOOR_PORT_FIRST + i % DOOR_PORTS;
 		if (!txn_has(c->t, port_key(c, b->door_port)))
 			return txn_put_raw(c->t, port_key(c, b->door_port), b->container, e)
-			               ?: txn_put_raw(c->t, STR(KEY_DOOR_NEXT_PORT),
-			                              decimal(c, (i + 1) % DOOR_PORTS), e);
+			               ?: number_put(c, STR(KEY_DOOR_NEXT_PORT),
+			                             (i + 1) % DOOR_PORTS, e);
 	}
 	return err_set(e, EBUSY, "the door has %d containers behind it; remove some", DOOR_PORTS);
 }
@@ -102,9 +94,7 @@ int door_backend_forget(struct command_env *c, const struct container *ct, struc
 
 	if (found <= 0)
 		return found;
-	return txn_del(c->t, key, e) || txn_del(c->t, port_key(c, b.door_port), e)
-	               ? -1
-	               : door_touch(c, e);
+	return txn_del(c->t, key, e) ?: txn_del(c->t, port_key(c, b.door_port), e) ?: door_touch(c, e);
 }
 
 static struct strs templates_wanted(struct arena *a, const struct rollout *r)
@@ -132,7 +122,7 @@ static int template_backend_add(struct command_env *c, const struct service *s, 
 
 	if (txn_has(c->t, key))
 		return 0;
-	if (txn_get(c->t, c->a, task_template_key(c->a, s, hash), task_template_fields, &t, e) < 0)
+	if (template_get(c, s, hash, &t, e) < 0)
 		return -1;
 	if (route_request_parse(c->a, &t.container.config, &b.route, NULL) || !b.route.names.n)
 		return 0;
@@ -160,29 +150,16 @@ int door_service_follow(struct command_env *c, const struct rollout *r, struct e
 	return 0;
 }
 
-struct secret_search {
-	struct str account, name;
-	struct err *e;
-};
-
-static int refuse_if_used(void *ctx, struct str key, struct str val)
-{
-	const struct secret_search *s = ctx;
-	struct door_backend b = { 0 };
-	auto_arena a = ARENA_INIT;
-
-	(void)key;
-	if (rec_decode(&a, val, door_backend_fields, &b, s->e))
-		return -1;
-	if (!backend_needs_certificate(&b) || !str_eq(b.account, s->account) ||
-	    !str_eq(b.route.secret, s->name))
-		return 0;
-	return err_set(s->e, EINVAL, "secret '%.*s' is in use as the certificate of %.*s",
-	               STR_ARG(s->name), STR_ARG(b.route.names.v[0]));
-}
-
 int door_secret_check_unused(struct command_env *c, struct str name, struct err *e)
 {
-	return txn_scan(c->t, STR(KEY_DOOR_BACKEND "/"), STR_NONE, refuse_if_used,
-	                &(struct secret_search){ c->account, name, e }, e);
+	auto_scan s = scan_all(c, STR(KEY_DOOR_BACKEND "/"), door_backend_fields, e);
+	struct door_backend b;
+
+	while (SCAN_NEXT(&s, &b))
+		if (backend_needs_certificate(&b) && str_eq(b.account, c->account) &&
+		    str_eq(b.route.secret, name))
+			return err_set(e, EINVAL,
+			               "secret '%.*s' is in use as the certificate of %.*s",
+			               STR_ARG(name), STR_ARG(b.route.names.v[0]));
+	return s.rc;
 }

@@ -29,8 +29,7 @@ static int save(struct command_env *c, const struct service *s, const struct ser
 		return -1;
 	if (txn_set(c->t).n == written)
 		return 0;
-	return txn_put_raw(c->t, STR(KEY_ENDPOINTS_CHANGED),
-	                   arena_printf(c->a, "%lld", (long long)c->revision), e);
+	return number_put(c, STR(KEY_ENDPOINTS_CHANGED), c->revision, e);
 }
 
 static const struct endpoint_settings *on_network(struct endpoints_settings all, struct str id)
@@ -187,8 +186,7 @@ static int claim(struct command_env *c, const struct service *s, struct service_
 	struct service_endpoint was;
 
 	if (load(c, s, &was, e) < 0 || load(c, s, now, e) < 0 ||
-	    txn_get(c->t, c->a, task_template_key(c->a, s, s->spec.template), task_template_fields,
-	            &template, e) < 0)
+	    template_get(c, s, s->spec.template, &template, e) < 0)
 		return -1;
 	now->account = s->account;
 	now->name = s->spec.name;

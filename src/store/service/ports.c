@@ -3,7 +3,6 @@
 #include "store/service/endpoint.h"
 
 #include "base/version.h"
-#include "codec/rec.h"
 #include "model/listeners.h"
 #include "store/drbd_volume.h"
 #include "store/pool.h"
@@ -165,9 +164,6 @@ static bool is_among(const struct service_endpoint *s, const struct endpoint_por
 /* Services of one account may have the same port in host mode; their tasks then keep to different
  * nodes. The port's key names any one of them. */
 struct sharers {
-	struct command_env *c;
-	const struct service_endpoint *own;
-	const struct endpoint_port *port; /* NULL: any of `own` */
 	struct strs ids;
 	struct str holder;
 };
@@ -181,55 +177,48 @@ static bool has_in_host_mode(const struct service_endpoint *s, const struct endp
 	return false;
 }
 
-static int sharer_add(void *ctx, struct str key, struct str val)
+static struct record_scan scan_endpoints(struct command_env *c, struct str account, struct err *e)
 {
-	struct sharers *s = ctx;
-	auto_arena a = ARENA_INIT;
-	struct service_endpoint other = { .account = s->own->account };
-	bool shares = false;
-
-	if (rec_decode(&a, val, service_endpoint_brief_fields, &other, NULL) ||
-	    str_eq(other.name, s->own->name))
-		return 0;
-	for (size_t i = 0; !s->port && i < other.ports.n; i++)
-		shares |= !port_is_ingress(&other.ports.v[i].asked) &&
-		          has_in_host_mode(s->own, &other.ports.v[i]);
-	if (shares || (s->port && has_in_host_mode(&other, s->port))) {
-		strs_add(s->c->a, &s->ids,
-		         arena_str(s->c->a, str_drop(key, (size_t)str_rfind(key, '/') + 1)));
-		s->holder = service_holder(s->c->a, &other);
-	}
-	return 0;
+	return scan_readable(c, key_prefix(c->a, KEY_ENDPOINT, account),
+	                     service_endpoint_brief_fields, e);
 }
 
+/* Without a `port`, the sharers of any port of `own`. */
 static struct sharers sharers_of(struct command_env *c, const struct service_endpoint *own,
                                  const struct endpoint_port *port)
 {
-	struct sharers s = { .c = c, .own = own, .port = port };
+	auto_scan s = scan_endpoints(c, own->account, NULL);
+	struct service_endpoint other;
+	struct sharers all = { 0 };
 
-	txn_scan(c->t, key_prefix(c->a, KEY_ENDPOINT, own->account), STR_NONE, sharer_add, &s,
-	         NULL);
-	return s;
+	while (SCAN_NEXT(&s, &other)) {
+		bool shares = port && has_in_host_mode(&other, port);
+
+		for (size_t i = 0; !port && i < other.ports.n; i++)
+			shares |= !port_is_ingress(&other.ports.v[i].asked) &&
+			          has_in_host_mode(own, &other.ports.v[i]);
+		if (!shares || str_eq(other.name, own->name))
+			continue;
+		other.account = own->account;
+		all.holder = service_holder(c->a, &other);
+		strs_add(c->a, &all.ids, arena_str(c->a, str_drop(s.key, s.prefix.n)));
+	}
+	return all;
 }
 
 static int task_nodes_add(struct command_env *c, struct str account, struct strs services,
                           struct strs *nodes, struct err *e)
 {
 	for (size_t i = 0; i < services.n; i++) {
-		struct strs keys;
+		struct str prefix = key_prefix(c->a, KEY_TASK, account, services.v[i]);
+		auto_scan s = scan_all(c, prefix, task_fields, e);
+		struct task t;
 
-		if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_TASK, account, services.v[i]),
-		             SIZE_MAX, &keys, e))
-			return -1;
-		for (size_t k = 0; k < keys.n; k++) {
-			auto_arena a = ARENA_INIT;
-			struct task t = { 0 };
-
-			if (txn_get(c->t, &a, keys.v[k], task_fields, &t, e) < 0)
-				return -1;
+		while (SCAN_NEXT(&s, &t))
 			if (t.container.n && !task_has_ended(&t))
 				strs_add(c->a, nodes, arena_str(c->a, t.node));
-		}
+		if (s.rc)
+			return -1;
 	}
 	return 0;
 }
@@ -295,21 +284,15 @@ static bool is_taken(struct command_env *c, const struct service_endpoint *was,
 
 static int listeners_check(struct command_env *c, const struct endpoint_port *p, struct err *e)
 {
-	struct strs keys = { 0 };
+	auto_scan s = scan_all(c, STR(KEY_NODE "/"), node_fields, e);
+	struct node n;
 
-	if (txn_keys(c->t, c->a, STR(KEY_NODE "/"), SIZE_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct node n = { 0 };
-
-		if (txn_get(c->t, c->a, keys.v[i], node_fields, &n, e) < 0)
-			return -1;
+	while (SCAN_NEXT(&s, &n))
 		if (listeners_check_port(&n.listeners, p->asked.protocol, p->number, e)) {
 			e->code = EBUSY;
 			return -1;
 		}
-	}
-	return 0;
+	return s.rc;
 }
 
 /* It keeps the number that it has. On a pool address a new one is the task's, if that is free. */
@@ -374,30 +357,20 @@ static int numbers_give(struct command_env *c, const struct service *s,
 	return 0;
 }
 
-static int count_ports(void *ctx, struct str key, struct str val)
-{
-	auto_arena a = ARENA_INIT;
-	struct service_endpoint s = { 0 };
-
-	(void)key;
-	if (rec_decode(&a, val, service_endpoint_brief_fields, &s, NULL) == 0)
-		*(size_t *)ctx += s.ports.n;
-	return 0;
-}
-
 /* Each port takes entries in the kernel of every node. */
 static int limit_check(struct command_env *c, const struct service_endpoint *was,
                        const struct service_endpoint *now, struct err *e)
 {
+	auto_scan s = scan_endpoints(c, now->account, e);
 	size_t count = now->ports.n - was->ports.n;
+	struct service_endpoint each;
 
 	if (now->ports.n <= was->ports.n)
 		return 0;
-	if (txn_scan(c->t, key_prefix(c->a, KEY_ENDPOINT, now->account), STR_NONE, count_ports,
-	             &count, e))
-		return -1;
-	if (count <= PORTS_ACCOUNT)
-		return 0;
+	while (SCAN_NEXT(&s, &each))
+		count += each.ports.n;
+	if (s.rc || count <= PORTS_ACCOUNT)
+		return s.rc;
 	return err_set(e, EBUSY, "the services of account %.*s would publish %zu ports, at most %d",
 	               STR_ARG(now->account), count, PORTS_ACCOUNT);
 }

@@ -52,8 +52,7 @@ int rebalance_node_opened(struct command_env *c, struct err *e)
 		return -1;
 	if (!services.n || str_is(setting(c), "off") || !records_known(c, RECORDS_REBALANCE))
 		return 0;
-	return txn_put_raw(c->t, STR(KEY_REBALANCE),
-	                   arena_printf(c->a, "%lld", (long long)c->now_ns), e);
+	return number_put(c, STR(KEY_REBALANCE), c->now_ns, e);
 }
 
 /* Turning it on makes up for the nodes that have returned meanwhile. */

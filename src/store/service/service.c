@@ -1,7 +1,6 @@
 #include "store/service/service.h"
 
 #include "codec/crypto/pubkey.h"
-#include "codec/rec.h"
 #include "store/cmd.h"
 #include "store/project.h"
 
@@ -11,26 +10,14 @@ struct service_labels {
 	struct str project, service, number;
 };
 
-struct service_scan {
-	struct arena *arena;
-	struct str self;
-	struct service_labels labels;
-	struct service_copies *out;
-};
-
-static struct str label_of(const struct container *ct, const char *name)
-{
-	return pairs_value(&ct->config.labels, name);
-}
-
 /* An image that Compose built passes project and service on to any container, but no number. */
 static bool read_labels(const struct container *ct, struct service_labels *l)
 {
-	l->project = label_of(ct, LABEL_COMPOSE_PROJECT);
-	l->service = label_of(ct, LABEL_COMPOSE_SERVICE);
-	l->number = label_of(ct, LABEL_COMPOSE_NUMBER);
+	l->project = pairs_value(&ct->config.labels, LABEL_COMPOSE_PROJECT);
+	l->service = pairs_value(&ct->config.labels, LABEL_COMPOSE_SERVICE);
+	l->number = pairs_value(&ct->config.labels, LABEL_COMPOSE_NUMBER);
 	return l->project.n && l->service.n && l->number.n &&
-	       !str_is(label_of(ct, LABEL_COMPOSE_ONEOFF), "True");
+	       !str_is(pairs_value(&ct->config.labels, LABEL_COMPOSE_ONEOFF), "True");
 }
 
 struct str service_identity(struct arena *a, const struct container *ct)
@@ -58,31 +45,6 @@ struct pairs service_labels_of(struct arena *a, const struct container *ct)
 	return only;
 }
 
-static int visit_container(void *ctx, struct str key, struct str val)
-{
-	struct service_scan *s = ctx;
-	auto_arena a = ARENA_INIT;
-	struct container ct = { 0 };
-	struct service_labels l;
-
-	(void)key;
-	if (rec_decode(&a, val, container_brief_fields, &ct, NULL) || str_eq(ct.id, s->self) ||
-	    !read_labels(&ct, &l) || !str_eq(l.project, s->labels.project) ||
-	    !str_eq(l.service, s->labels.service))
-		return 0;
-	s->out->v = arena_more(s->arena, s->out->v, s->out->n, sizeof *s->out->v);
-	s->out->v[s->out->n++] = (struct service_copy){
-		.id = arena_str(s->arena, ct.id),
-		.node = arena_str(s->arena, ct.node),
-		.number = arena_str(s->arena, l.number),
-		.own = { .pool = arena_str(s->arena, ct.own.pool),
-		         .ip = arena_str(s->arena, ct.own.ip) },
-		.created_ns = ct.created.ns,
-		.same_number = str_eq(l.number, s->labels.number),
-	};
-	return 0;
-}
-
 static int by_number_newest_first(const void *x, const void *y)
 {
 	const struct service_copy *a = x, *b = y;
@@ -94,17 +56,32 @@ static int by_number_newest_first(const void *x, const void *y)
 int service_copies(struct command_env *c, const struct container *ct, struct service_copies *out,
                    struct err *e)
 {
-	struct service_scan s = { .arena = c->a, .self = ct->id, .out = out };
+	auto_scan s = scan_readable(c, key_prefix(c->a, KEY_CONTAINER, ct->account),
+	                            container_brief_fields, e);
+	struct service_labels own, l;
+	struct container other;
 
 	*out = (struct service_copies){ 0 };
-	if (!read_labels(ct, &s.labels))
+	if (!read_labels(ct, &own))
 		return 0;
-	if (txn_scan(c->t, key_prefix(c->a, KEY_CONTAINER, ct->account), STR_NONE, visit_container,
-	             &s, e) < 0)
-		return -1;
+	while (SCAN_NEXT(&s, &other)) {
+		if (str_eq(other.id, ct->id) || !read_labels(&other, &l) ||
+		    !str_eq(l.project, own.project) || !str_eq(l.service, own.service))
+			continue;
+		ARENA_APPEND(c->a, out,
+		             (struct service_copy){
+				     .id = arena_str(c->a, other.id),
+				     .node = arena_str(c->a, other.node),
+				     .number = arena_str(c->a, l.number),
+				     .own.pool = arena_str(c->a, other.own.pool),
+				     .own.ip = arena_str(c->a, other.own.ip),
+				     .created_ns = other.created.ns,
+				     .same_number = str_eq(l.number, own.number),
+			     });
+	}
 	if (out->n)
 		qsort(out->v, out->n, sizeof *out->v, by_number_newest_first);
-	return 0;
+	return s.rc;
 }
 
 int service_nodes(struct command_env *c, const struct container *ct, struct strs *nodes,

@@ -21,9 +21,7 @@ int service_due(struct command_env *c, struct str account, struct str id, int64_
 	if (!due_ns)
 		return txn_del(c->t, key, e);
 	/* "At once" must not depend on the clock of the next leader. */
-	return txn_put_raw(c->t, key,
-	                   arena_printf(c->a, "%lld", due_ns <= c->now_ns ? 0 : (long long)due_ns),
-	                   e);
+	return number_put(c, key, due_ns <= c->now_ns ? 0 : due_ns, e);
 }
 
 int task_save(struct command_env *c, const struct task *t, struct err *e)
@@ -36,13 +34,16 @@ int task_save(struct command_env *c, const struct task *t, struct err *e)
 		return -1;
 	if (!drains)
 		return txn_del(c->t, draining, e);
-	if (txn_has(c->t, draining))
-		return 0;
-	return txn_put_raw(c->t, draining, arena_printf(c->a, "%lld", (long long)c->revision), e);
+	return txn_has(c->t, draining) ? 0 : number_put(c, draining, c->revision, e);
+}
+
+int task_save_and_wake(struct command_env *c, const struct task *t, struct err *e)
+{
+	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
 }
 
 /* The service is due only if something has changed. */
-static int save_and_wake(struct command_env *c, const struct task *t, struct err *e)
+static int save_news(struct command_env *c, const struct task *t, struct err *e)
 {
 	size_t written = txn_set(c->t).n;
 
@@ -134,7 +135,7 @@ int task_container_changed(struct command_env *c, const struct container *ct, st
 		return found;
 	t.node = ct->node;
 	if (task_has_ended(&t))
-		return save_and_wake(c, &t, e);
+		return save_news(c, &t, e);
 	follow_addresses(c, &t, ct);
 	if (container_is_running(ct) && !is_restarting(ct)) {
 		follow_run(c, &t, ct);
@@ -148,7 +149,7 @@ int task_container_changed(struct command_env *c, const struct container *ct, st
 	} else {
 		follow_end(c, &t, ct);
 	}
-	return save_and_wake(c, &t, e);
+	return save_news(c, &t, e);
 }
 
 int task_container_removed(struct command_env *c, const struct container *ct, struct err *e)
@@ -169,24 +170,18 @@ int task_container_removed(struct command_env *c, const struct container *ct, st
 	t.container = STR_NONE;
 	t.serving = false;
 	t.endpoints.n = 0;
-	return save_and_wake(c, &t, e);
-}
-
-static int awaits_one(void *volume, struct str key, struct str val)
-{
-	auto_arena a = ARENA_INIT;
-	struct task t = { 0 };
-
-	(void)key;
-	return rec_decode(&a, val, task_fields, &t, NULL) == 0 &&
-	       str_eq(t.awaits, *(struct str *)volume);
+	return save_news(c, &t, e);
 }
 
 bool task_awaits_volume(struct command_env *c, struct str account, struct str volume)
 {
-	struct str prefix = key_prefix(c->a, KEY_TASK, account);
+	auto_scan s = scan_readable(c, key_prefix(c->a, KEY_TASK, account), task_fields, NULL);
+	struct task t;
 
-	return txn_scan(c->t, prefix, STR_NONE, awaits_one, &volume, NULL) > 0;
+	while (SCAN_NEXT(&s, &t))
+		if (str_eq(t.awaits, volume))
+			return true;
+	return false;
 }
 
 int task_refuse(const struct container *ct, const char *what, struct err *e)

@@ -44,6 +44,8 @@ int services_check_network(struct command_env *c, const struct network *n, struc
 int services_forget_account(struct command_env *c, struct str login, struct err *e);
 
 int task_save(struct command_env *c, const struct task *t, struct err *e);
+/* The same, and its service is due at once. */
+int task_save_and_wake(struct command_env *c, const struct task *t, struct err *e);
 /* Returns whether no node that is up still has a connection to a task that has left the rotation.
  */
 bool task_is_released_by_all(struct command_env *c, const struct task *t);

@@ -16,8 +16,7 @@ static int values_of(struct command_env *c, const struct service *s, const struc
 {
 	struct node node = { 0 };
 
-	if (node_id.n &&
-	    txn_get(c->t, c->a, key_make(c->a, KEY_NODE, node_id), node_fields, &node, e) < 0)
+	if (node_id.n && node_get(c, node_id, &node, e) < 0)
 		return -1;
 	*v = placeholder_values_of(c->a, s, t, &node);
 	return 0;
@@ -50,8 +49,7 @@ static int prepare(struct command_env *c, const struct service *s, const struct 
 	struct task_template template = { 0 };
 	struct container *ct = &out->c;
 	struct placeholder_values v;
-	int found = txn_get(c->t, c->a, task_template_key(c->a, s, t->template),
-	                    task_template_fields, &template, e);
+	int found = template_get(c, s, t->template, &template, e);
 
 	if (found <= 0 || values_of(c, s, t, t->node, &v, e))
 		return found ? -1 : err_set(e, ENOENT, "the task's template is gone");
@@ -240,7 +238,7 @@ int task_launch(struct command_env *c, const struct rollout *r, const struct rol
 	t->fits = rc > 0;
 	if (rc < 0 || (!t->fits && refuse(c, r, step, &why, e)))
 		return -1;
-	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
+	return task_save_and_wake(c, t, e);
 }
 
 /* The container is no task, so the planner leaves it alone. It takes the names of the first slot,
@@ -257,9 +255,7 @@ COMMAND(cmd_service_run)
 	struct container ct = { 0 };
 	struct service s = { 0 };
 
-	if (service_load(c, q->id, &s, e) ||
-	    txn_get(c->t, c->a, task_template_key(c->a, &s, s.spec.template), task_template_fields,
-	            &template, e) < 0)
+	if (service_load(c, q->id, &s, e) || template_get(c, &s, s.spec.template, &template, e) < 0)
 		return -1;
 	if (s.version != q->version)
 		return err_set(e, EBUSY, "service %.*s has just changed; try again",

@@ -1,26 +1,19 @@
 /* A task that stops and later starts again, for a move or for its node's reboot. See task.h. */
 #include "store/service/task.h"
 
-#include "codec/rec.h"
-
 #include <stdlib.h>
 #include <sys/param.h>
-
-static int matches(void *ctx, struct str key, struct str val)
-{
-	task_test_fn *const *test = ctx;
-	auto_arena a = ARENA_INIT;
-	struct task t = { 0 };
-
-	(void)key;
-	return rec_decode(&a, val, task_fields, &t, NULL) == 0 && (*test)(&t);
-}
 
 bool task_has_sibling(struct command_env *c, const struct task *t, task_test_fn *test)
 {
 	struct str prefix = key_prefix(c->a, KEY_TASK, t->account, t->service);
+	auto_scan s = scan_readable(c, prefix, task_fields, NULL);
+	struct task sibling;
 
-	return txn_scan(c->t, prefix, STR_NONE, matches, &test, NULL) > 0;
+	while (SCAN_NEXT(&s, &sibling))
+		if (test(&sibling))
+			return true;
+	return false;
 }
 
 /* The planner's next step clears `serving`, and changes the service's address with it. */
@@ -29,7 +22,7 @@ int task_withdraw(struct command_env *c, struct task *t, struct err *e)
 	if (!t->serving || t->draining.ns)
 		return 0;
 	t->draining.ns = c->now_ns;
-	return task_save(c, t, e) ?: service_due(c, t->account, t->service, c->now_ns, e);
+	return task_save_and_wake(c, t, e);
 }
 
 static bool serves(const struct task *t)
@@ -60,8 +53,7 @@ int task_probe_again(struct command_env *c, struct container *ct, struct err *e)
 		return 0;
 	if (txn_get(c->t, c->a, task_key(c->a, s.account, s.id, ct->task.id), task_fields, &t, e) <
 	            0 ||
-	    txn_get(c->t, c->a, task_template_key(c->a, &s, t.template), task_template_fields,
-	            &template, e) < 0)
+	    template_get(c, &s, t.template, &template, e) < 0)
 		return -1;
 	ct->task.probe_port = template.container.task.probe_port;
 	return 0;

@@ -1,7 +1,6 @@
 /* One round of a service: read, plan, save, and carry out the steps. See task.h. */
 #include "store/service/task.h"
 
-#include "codec/rec.h"
 #include "model/keys.h"
 #include "sched/rules.h"
 #include "store/cmd/kept_log.h"
@@ -20,36 +19,11 @@
 #define LAUNCHES_MAX 32
 #define ROUND_BYTES  (1 << 20)
 
-struct reading {
-	struct arena *a;
-	const struct field *fields;
-	size_t size;
-	struct field_list list;
-	struct err *e;
-};
-
-static int read_one(void *ctx, struct str key, struct str val)
-{
-	struct reading *r = ctx;
-	void *one;
-
-	(void)key;
-	r->list.v = arena_more(r->a, r->list.v, r->list.n, r->size);
-	one = memset((char *)r->list.v + r->list.n++ * r->size, 0, r->size);
-	return rec_decode(r->a, arena_str(r->a, val), r->fields, one, r->e);
-}
-
 static int tasks_read(struct command_env *c, struct rollout *r, struct err *e)
 {
-	struct reading all = {
-		.a = c->a, .fields = task_fields, .size = sizeof(struct task), .e = e
-	};
+	struct str prefix = key_prefix(c->a, KEY_TASK, r->service->account, r->service->id);
 
-	if (txn_scan(c->t, key_prefix(c->a, KEY_TASK, r->service->account, r->service->id),
-	             STR_NONE, read_one, &all, e))
-		return -1;
-	r->tasks = (struct tasks){ all.list.v, all.list.n };
-	return 0;
+	return record_list(c, prefix, task_fields, sizeof(struct task), &r->tasks, e);
 }
 
 int task_full_nodes(struct command_env *c, const struct container *ct, struct strs *full,
@@ -85,28 +59,25 @@ int task_full_nodes(struct command_env *c, const struct container *ct, struct st
 
 static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 {
-	struct reading all = {
-		.a = c->a, .fields = node_fields, .size = sizeof(struct node), .e = e
-	};
+	struct nodes all = { 0 };
 	struct task_template template = { 0 };
 	struct rollout_node *nodes;
 	struct image_choice images;
 	struct rules rules;
 	bool runs_somewhere = false;
 
-	if (txn_scan(c->t, STR(KEY_NODE "/"), STR_NONE, read_one, &all, e) ||
-	    txn_get(c->t, c->a, task_template_key(c->a, r->service, r->service->spec.template),
-	            task_template_fields, &template, e) < 0)
+	if (nodes_list(c, &all, e) ||
+	    template_get(c, r->service, r->service->spec.template, &template, e) < 0)
 		return -1;
 	template.container.account = r->service->account;
 	template.container.task.service = r->service->id;
 	if (constraints_of(c->a, &template.container, &rules, e) ||
 	    image_choice_load(c, &template.container, &images, e))
 		return -1;
-	r->nodes = nodes = arena_new_n(c->a, struct rollout_node, all.list.n);
-	r->node_count = all.list.n;
-	for (size_t i = 0; i < all.list.n; i++) {
-		const struct node *n = (const struct node *)all.list.v + i;
+	r->nodes = nodes = arena_new_n(c->a, struct rollout_node, all.n);
+	r->node_count = all.n;
+	for (size_t i = 0; i < all.n; i++) {
+		const struct node *n = &all.v[i];
 
 		nodes[i] = (struct rollout_node){
 			.id = n->id,
@@ -120,8 +91,8 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 		                 (!nodes[i].excluded && image_choice_for(c, &images, n->id));
 	}
 	/* Otherwise a global service gets pending tasks, which say why. */
-	for (size_t i = 0;
-	     runs_somewhere && mode_is_global(r->service->spec.mode) && i < all.list.n; i++)
+	for (size_t i = 0; runs_somewhere && mode_is_global(r->service->spec.mode) && i < all.n;
+	     i++)
 		nodes[i].excluded |= !image_choice_for(c, &images, nodes[i].id);
 	return 0;
 }
@@ -171,14 +142,9 @@ static int anchors_read(struct command_env *c, struct rollout *r, struct err *e)
 /* The revision; 0: it does not drain. */
 static int64_t draining_since(struct command_env *c, const struct task *t)
 {
-	int64_t since = 0;
-	struct str val;
-
-	if (t->draining.ns && !t->signalled &&
-	    txn_get_raw(c->t, key_make(c->a, KEY_TASK_DRAINING, t->account, t->service, t->id),
-	                &val, NULL) == 1)
-		str_to_i64(val, &since);
-	return since;
+	if (!t->draining.ns || t->signalled)
+		return 0;
+	return number_get(c, key_make(c->a, KEY_TASK_DRAINING, t->account, t->service, t->id), 0);
 }
 
 static int releases_read(struct command_env *c, struct rollout *r, struct err *e)
