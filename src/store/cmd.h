@@ -9,7 +9,8 @@
 #include "store/event.h"
 #include "store/record.h"
 
-#define COMMAND(name) int name(struct command_env *c, void *in, struct str *result, struct err *e)
+#define COMMAND(name) \
+	int name(struct command_env *c, void *in __attribute__((unused)), struct str *result __attribute__((unused)), struct err *e)
 
 #define DECLARE(constant, number, name, type, function, flags) COMMAND(function);
 #include "model/command_list.h"

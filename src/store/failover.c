@@ -55,7 +55,6 @@ COMMAND(cmd_datacenter_set)
 	const struct datacenter_settings *q = in;
 	struct cluster dc = { 0 };
 
-	(void)result;
 	if (operators_only(c, e) || (q->encryption.n && encryption_set(c, q->encryption, e)) ||
 	    (q->rebalance.n && rebalance_set(c, q->rebalance, e)) || cluster_load(c, &dc, e))
 		return -1;
@@ -86,7 +85,6 @@ COMMAND(cmd_image_holdings)
 {
 	const struct image_holdings *q = in;
 
-	(void)result;
 	if (!txn_has(c->t, key_make(c->a, KEY_NODE, c->node)))
 		return err_set(e, ENOENT, "No such node: %.*s", STR_ARG(c->node));
 	for (size_t i = 0; i < q->added.n; i++)

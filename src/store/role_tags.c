@@ -57,7 +57,6 @@ COMMAND(cmd_role_tags_set)
 	const struct role_tags *tags = in;
 	const struct kind *kind = kinds;
 
-	(void)result;
 	while (kind->key && !str_is(tags->collection, kind->collection))
 		kind++;
 	if (tags->id.n &&

@@ -104,7 +104,6 @@ COMMAND(cmd_commit_permit)
 	struct strs keys;
 	struct str order;
 
-	(void)result;
 	if (container_load(c, q->container, &ct, e) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_COMMIT_PERMIT, ct.node, c->account), SIZE_MAX,
 	             &keys, e))

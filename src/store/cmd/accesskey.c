@@ -13,7 +13,6 @@ COMMAND(cmd_accesskey_add)
 	struct str own = key_prefix(c->a, KEY_ACCESSKEY, c->account);
 	struct strs keys;
 
-	(void)result;
 	if (account_there(c, e) || txn_keys(c->t, c->a, own, SIZE_MAX, &keys, e))
 		return -1;
 	if (!str_eq(accesskey_login(k->id), c->account) || !str_is_name(k->id, 1, 128) ||
@@ -31,7 +30,6 @@ COMMAND(cmd_accesskey_remove)
 {
 	const struct accesskey *k = in;
 
-	(void)result;
 	if (!str_eq(accesskey_login(k->id), c->account))
 		return err_set(e, ENOENT, "no such access key");
 	return txn_del(c->t, accesskey_key(c->a, k->id), e);
@@ -44,7 +42,6 @@ COMMAND(cmd_credential_seal)
 	struct str val;
 	int found = operators_only(c, e) ?: txn_get_raw(c->t, q->key, &val, e);
 
-	(void)result;
 	if (found <= 0)
 		return found;
 	if (credential_decode(c->a, q->key, arena_str(c->a, val), &it, e))

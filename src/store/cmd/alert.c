@@ -48,7 +48,6 @@ COMMAND(cmd_alert_remove)
 {
 	struct str name = ((const struct by_name *)in)->name;
 
-	(void)result;
 	return receiver_load(c, name, &(struct alert_receiver){ 0 }, e)
 	       ?: txn_del(c->t, key_of(c, KEY_ALERT_RECEIVER, name), e)
 	       ?: txn_del(c->t, key_of(c, KEY_ALERT_REPORT, name), e);
@@ -61,7 +60,6 @@ COMMAND(cmd_alert_report)
 	struct alert_receiver to = { 0 };
 	struct alert_report report = { 0 };
 
-	(void)result;
 	if (receiver_load(c, news->name, &to, e) ||
 	    txn_get(c->t, c->a, key, alert_report_fields, &report, e) < 0)
 		return -1;

@@ -12,7 +12,6 @@ COMMAND(cmd_audit_syslog)
 	struct cluster dc = { 0 };
 	struct log_dest checked;
 
-	(void)result;
 	if (operators_only(c, e) || (url.n && audit_syslog_parse(url, &checked, e)) ||
 	    cluster_load(c, &dc, e))
 		return -1;

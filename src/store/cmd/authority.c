@@ -41,7 +41,6 @@ COMMAND(cmd_authority_rotate)
 		                       .began = { c->now_ns },
 		                       .unfinished = true };
 
-	(void)result;
 	if (authority_load(c, &was, e))
 		return -1;
 	if (!records_known(c, RECORDS_ROTATION))
@@ -71,7 +70,6 @@ COMMAND(cmd_authority_reseal)
 	struct authority now;
 	int stale;
 
-	(void)result;
 	if (authority_load(c, &now, e))
 		return -1;
 	stale = now.unfinished ? sealed_record_stale((struct sealed_source){ .txn = c->t }, c->a,
@@ -91,7 +89,6 @@ COMMAND(cmd_authority_finish)
 	struct authority now;
 	int64_t left;
 
-	(void)result;
 	if (authority_load(c, &now, e))
 		return -1;
 	if (!now.fingerprint.n || !str_eq(now.fingerprint, q->fingerprint))

@@ -75,7 +75,6 @@ COMMAND(cmd_billing_currency)
 	struct currency next = { 0 };
 	struct billing b;
 
-	(void)result;
 	if (operators_only(c, e) || settings_load(c, &b, e) ||
 	    currency_parse(((struct by_name *)in)->name, &next, e))
 		return -1;
@@ -92,7 +91,6 @@ COMMAND(cmd_billing_close)
 	int64_t day = ((struct billing_close *)in)->open_day;
 	struct billing b;
 
-	(void)result;
 	if (settings_load(c, &b, e))
 		return -1;
 	if (day <= b.open_day || day > first_open_day(c->now_ns))

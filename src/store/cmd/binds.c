@@ -9,7 +9,6 @@ COMMAND(cmd_bind_tree_ensure)
 	struct container typical = { .account = c->account };
 	struct volume tree = { .account = c->account, .name = STR(BIND_TREE) };
 
-	(void)in;
 	if (container_resources(c, &typical, &typical.resources, e) || place_choose(c, &typical, e))
 		return -1;
 	tree.node = typical.node;

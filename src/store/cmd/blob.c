@@ -262,7 +262,6 @@ COMMAND(cmd_blob_change)
 	const struct blob_change *q = in;
 	int rc = operators_only(c, e);
 
-	(void)result;
 	if (q->verb < BLOB_CLAIM || q->verb > BLOB_COLLECTED || q->ids.n > BLOB_BATCH_MAX)
 		return err_set(e, EINVAL, "invalid change of blobs");
 	for (size_t i = 0; rc == 0 && i < q->ids.n; i++) {
@@ -282,7 +281,6 @@ COMMAND(cmd_blob_disk)
 {
 	struct str key = key_make(c->a, KEY_DISK, c->node);
 
-	(void)result;
 	if (operators_only(c, e))
 		return -1;
 	return holder_exists(c, c->node) ? txn_put(c->t, key, blob_disk_fields, in, e) : 0;
@@ -318,7 +316,6 @@ COMMAND(cmd_bucket_set)
 	struct bucket *b = in;
 	struct storage s;
 
-	(void)result;
 	if (operators_only(c, e) || storage_load(c, &s, e))
 		return -1;
 	b->id = arena_printf(c->a, BUCKET_ID_PREFIX "%.*s", 16, hash_sha256_hex(c->a, b->url).p);

@@ -78,7 +78,6 @@ COMMAND(cmd_domain_change)
 	const struct domain_change *change = in;
 	struct str key;
 
-	(void)result;
 	if (operators_only(c, e) || require_upgrade(c, e))
 		return -1;
 	if (!door_name_is_valid(change->domain) || change->account.n > 64)
@@ -144,7 +143,6 @@ COMMAND(cmd_door_set)
 {
 	struct door *door = in, was = { 0 };
 
-	(void)result;
 	if (operators_only(c, e) || require_upgrade(c, e) ||
 	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &was, e) < 0 ||
 	    domain_is_free(c, STR_NONE, door->domain, e) ||
@@ -248,7 +246,6 @@ COMMAND(cmd_door_report)
 	struct str error = str_head(report->error, ERROR_MAX);
 	struct certificate cert;
 
-	(void)result;
 	if (report->subject == ABOUT_NODE)
 		return error.n ? txn_put_raw(c->t, problem, error, e) : txn_del(c->t, problem, e);
 	if (certificate_load(c, report->name, &cert, e))

@@ -136,7 +136,6 @@ COMMAND(cmd_drbd_volume_promote)
 	struct drbd_volume_step *q = in;
 	struct drbd_volume m;
 
-	(void)result;
 	q->verb = DRBD_VOLUME_PROMOTE;
 	if (load(c, q, &m, e) || q->generation != m.generation || !m.in_sync ||
 	    !place_lost(c, m.home))
@@ -199,7 +198,6 @@ COMMAND(cmd_drbd_volume_discarded)
 {
 	const struct by_id *q = in;
 
-	(void)result;
 	return txn_del(c->t, key_make(c->a, KEY_DRBD_DISCARD, c->node, q->id), e);
 }
 
@@ -213,7 +211,6 @@ COMMAND(cmd_drbd_volume_tend)
 	struct drbd_volume m;
 	struct err why;
 
-	(void)result;
 	if (load(c, q, &m, e) || node_get(c, m.home, &home, e) < 0)
 		return err_set(e, EALREADY, "the volume is gone");
 	switch (drbd_volume_chore(&m, &home, c->now_ns)) {

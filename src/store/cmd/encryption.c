@@ -97,7 +97,6 @@ COMMAND(cmd_tunnel_report)
 	struct node n = { 0 };
 	bool rekeyed;
 
-	(void)result;
 	if (record_load(c, key, node_fields, &n, e, "No such node: %.*s", STR_ARG(c->node)))
 		return -1;
 	rekeyed = !str_eq(n.tunnel.key, r->key);

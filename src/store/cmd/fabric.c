@@ -13,7 +13,6 @@ COMMAND(cmd_vlan_put)
 {
 	const struct vlan_put *q = in;
 
-	(void)result;
 	if (account_there(c, e) || (!q->create && vlan_check(c, q->vlan.id, e)))
 		return -1;
 	if (q->create && vlan_check(c, q->vlan.id, NULL) == 0)
@@ -28,7 +27,6 @@ COMMAND(cmd_vlan_remove)
 	auto_scan s = scan_all(c, key_prefix(c->a, KEY_NETWORK, c->account), network_fields, e);
 	struct network n;
 
-	(void)result;
 	if (vlan_check(c, id, e))
 		return -1;
 	while (SCAN_NEXT(&s, &n))
@@ -78,7 +76,6 @@ COMMAND(cmd_address_reserve)
 	struct strs kept = { 0 };
 	uint32_t ip;
 
-	(void)result;
 	if (network_find(c, c->account, q->network, &n, e) || host_parse(&n, q->ip, &ip, e))
 		return -1;
 	if (is_fixed(&n, q->ip))

@@ -72,7 +72,6 @@ COMMAND(cmd_fwrule_remove)
 	struct str id = ((struct by_id *)in)->id;
 	struct fwrule rule = { 0 };
 
-	(void)result;
 	if (rule_load(c, id, &rule, e) || txn_del(c->t, rule_key(c, id), e))
 		return -1;
 	return event_add(c, "fwrule", "destroy", id, STR_NONE, NULL, e);
@@ -112,7 +111,6 @@ COMMAND(cmd_firewall_set)
 	const struct firewall_set *q = in;
 	struct container ct = { 0 };
 
-	(void)result;
 	if (container_load(c, q->id, &ct, e) || firewall_guard(c, &ct, q->enabled, e))
 		return -1;
 	return event_container(c, &ct, q->enabled ? "enable_firewall" : "disable_firewall", NULL,

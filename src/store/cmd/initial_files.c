@@ -42,7 +42,6 @@ COMMAND(cmd_initial_files_add)
 	size_t bytes = q->sealed ? sealed_size(q->data) : q->data.n;
 	struct container ct = { 0 };
 
-	(void)result;
 	if (q->archive.n != INITIAL_ID_DIGITS || q->index < 0 ||
 	    q->index >= INITIAL_BYTES_MAX / INITIAL_CHUNK_BYTES || bytes > INITIAL_CHUNK_BYTES)
 		return err_set(e, EINVAL, "malformed chunk of an archive");
@@ -60,7 +59,6 @@ COMMAND(cmd_initial_files_tie)
 {
 	struct container ct = { 0 };
 
-	(void)result;
 	if (load_container(c, in, &ct, e))
 		return -1;
 	ct.initial.node_only = true;

@@ -109,7 +109,6 @@ COMMAND(cmd_instance_edit)
 	struct container ct = { 0 };
 	struct instance i = { 0 };
 
-	(void)result;
 	if (load(c, q->id, &ct, &i, e) || instance_edit(c->a, &i, &ct.config.labels, q, e) ||
 	    container_save(c, &ct, e) ||
 	    event_container(c, &ct, "update", &(struct pairs){ &edited, 1 }, e))
@@ -123,7 +122,6 @@ COMMAND(cmd_instance_protect)
 	struct container ct = { 0 };
 	struct instance i = { 0 };
 
-	(void)result;
 	if (load(c, q->id, &ct, &i, e))
 		return -1;
 	/* In both cases its node removes the files without asking again. */
@@ -141,7 +139,6 @@ COMMAND(cmd_instance_audit)
 	struct container ct = { 0 };
 	struct instance i = { 0 };
 
-	(void)result;
 	return load(c, q->id, &ct, &i, e) ? -1 : save(c, &ct, &i, &q->audit, e);
 }
 
@@ -151,7 +148,6 @@ COMMAND(cmd_instance_booted)
 	struct container ct = { 0 };
 	struct instance i = { 0 };
 
-	(void)result;
 	if (load(c, ((struct by_id *)in)->id, &ct, &i, e) ||
 	    event_container(c, &ct, "update", &(struct pairs){ &edited, 1 }, e))
 		return -1;
@@ -193,7 +189,6 @@ COMMAND(cmd_instance_snapshot)
 	struct instance i = { 0 };
 	struct instance_snapshot *s;
 
-	(void)result;
 	if (load(c, q->id, &ct, &i, e) ||
 	    (str_is(q->state, "queued") && snapshot_add(c, &ct, &i, q->name, e)))
 		return -1;

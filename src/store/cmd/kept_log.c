@@ -137,7 +137,6 @@ COMMAND(cmd_log_keep)
 	struct str prefix = key_prefix(c->a, KEY_LOG_SEGMENT, q->account);
 	struct kept_log log;
 
-	(void)result;
 	if (operators_only(c, e) || check_upgraded(c, e) || kept_load(c, q->account, &log, e) < 0)
 		return -1;
 	if ((uint64_t)q->added > INT32_MAX || q->drop.n > LOG_DROPS_MAX)
@@ -159,7 +158,6 @@ COMMAND(cmd_log_retention)
 	int64_t size = ((const struct kept_log *)in)->size;
 	struct kept_log log;
 
-	(void)result;
 	if (check_upgraded(c, e) || kept_load(c, c->account, &log, e) < 0)
 		return -1;
 	if (size < 0)

@@ -79,7 +79,6 @@ COMMAND(cmd_link_remove)
 	struct container ct = { 0 };
 	struct pairs ids = { 0 };
 
-	(void)result;
 	if (container_load(c, q->id, &ct, e))
 		return -1;
 	if (!drop_alias(&ct.host.links, q->alias))

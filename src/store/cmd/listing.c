@@ -57,7 +57,6 @@ COMMAND(cmd_listing_put)
 	struct listing_put *q = in;
 	struct listing *l = &q->listing, old = { 0 };
 
-	(void)result;
 	if (!txn_has(c->t, own_key(c, KEY_IMAGE, l->image_id)))
 		return err_set(e, ENOENT, "No such image: %.*s",
 		               STR_ARG(str_head(l->image_id, 80)));
@@ -80,7 +79,6 @@ COMMAND(cmd_listing_unpublish)
 	struct str key = key_make(c->a, KEY_LISTING, q->owner, q->image_id);
 	struct listing l = { 0 };
 
-	(void)result;
 	if (operators_only(c, e) || txn_get(c->t, c->a, key, listing_fields, &l, e) < 0)
 		return -1;
 	if (!l.public)
@@ -115,7 +113,6 @@ COMMAND(cmd_image_clone)
 	struct account caller = { 0 };
 	struct listing l = { 0 };
 
-	(void)result;
 	if (account_get(c, c->account, &caller, e) < 0 ||
 	    txn_get(c->t, c->a, key_make(c->a, KEY_LISTING, q->owner, q->image_id), listing_fields,
 	            &l, e) < 0)

@@ -95,7 +95,6 @@ COMMAND(cmd_blob_adopt)
 	struct object_walk w;
 	struct edit x;
 
-	(void)result;
 	if (operators_only(c, e) || edit_begin(&x, c, q->path, &w, e) || put(&x, &w, q, e))
 		return -1;
 	return edit_record(&x, e);

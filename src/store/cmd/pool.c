@@ -139,7 +139,6 @@ COMMAND(cmd_pool_remove)
 	struct strs held = { 0 };
 	struct pool p = { 0 };
 
-	(void)result;
 	if (operators_only(c, e) || pool_load(c, name, &p, e) || check_containers(c, name, e))
 		return -1;
 	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_ADDRESS, p.id), 1, &held, e))
@@ -180,7 +179,6 @@ COMMAND(cmd_pool_report)
 	struct pool p = { 0 };
 	struct ip ip;
 
-	(void)result;
 	if (pool_load(c, q->pool, &p, e) || pool_parse(&p, r, e))
 		return -1;
 	for (size_t i = 0; i < q->foreign.n; i++)

@@ -203,7 +203,6 @@ COMMAND(cmd_rbac_remove)
 	const char *kind = kind_of(q, e);
 	struct rbac_entry x = { 0 };
 
-	(void)result;
 	if (!kind || entry_load(c, kind, q->id, &x, e) ||
 	    (str_is(q->kind, KEY_USER) &&
 	     (keys_remove(c, x.id, STR_NONE, e) || accesskeys_forget_user(c, x.id, e))) ||
@@ -219,7 +218,6 @@ COMMAND(cmd_user_key_add)
 	struct rbac_entry user = { 0 };
 	struct user_keys all;
 
-	(void)result;
 	if (entry_load(c, KEY_USER, k->user, &user, e) || keys_read(c, &all, e))
 		return -1;
 	if (txn_has(c->t, key) || txn_has(c->t, key_of(c, KEY_ACCOUNT_KEY, k->fingerprint)))
@@ -243,6 +241,5 @@ COMMAND(cmd_user_key_remove)
 {
 	const struct account_key *k = in;
 
-	(void)result;
 	return keys_remove(c, k->user, k->fingerprint, e);
 }

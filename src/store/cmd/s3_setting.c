@@ -77,7 +77,6 @@ COMMAND(cmd_s3_setting)
 	struct str key, old;
 	struct edit x;
 
-	(void)result;
 	while (kind->name && !str_is(q->kind, kind->name))
 		kind++;
 	if (!kind->name || q->value.n > S3_SETTING_MAX)

@@ -133,7 +133,6 @@ COMMAND(cmd_secret_remove)
 {
 	struct secret s = { 0 };
 
-	(void)result;
 	if (secret_load(c, ((struct by_id *)in)->id, &s, e) || secret_check_unused(c, &s, e) ||
 	    (!s.is_config && door_secret_check_unused(c, s.name, e)) ||
 	    txn_del_all(c->t, key_prefix(c->a, KEY_SECRET_DATA, s.account, s.id), e) ||

@@ -269,7 +269,6 @@ COMMAND(cmd_service_remove)
 {
 	struct service s = { 0 };
 
-	(void)result;
 	if (service_load(c, ((struct by_id *)in)->id, &s, e))
 		return -1;
 	if (s.removed)
@@ -283,7 +282,6 @@ COMMAND(cmd_service_step)
 {
 	struct service s = { 0 };
 
-	(void)result;
 	return service_load(c, ((struct by_id *)in)->id, &s, e) ?: advance(c, &s, e);
 }
 
@@ -291,7 +289,6 @@ COMMAND(cmd_service_trigger)
 {
 	struct service s = { 0 };
 
-	(void)result;
 	if (service_load(c, ((struct by_id *)in)->id, &s, e))
 		return -1;
 	if (s.spec.schedule.n)
@@ -303,7 +300,6 @@ COMMAND(cmd_swarm_set)
 {
 	struct str key = key_make(c->a, KEY_SWARM, c->account);
 
-	(void)result;
 	if (!((struct swarm_set *)in)->active)
 		return txn_del(c->t, key, e);
 	return account_there(c, e) ?: txn_put_raw(c->t, key, STR(""), e);

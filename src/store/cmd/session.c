@@ -59,7 +59,6 @@ COMMAND(cmd_session_link)
 	const struct session_change *q = in;
 	struct portal_session link = { .key = q->key, .key_added = q->key_added, .is_link = true };
 
-	(void)result;
 	if (q->seconds < 1 || q->seconds > LINK_SECONDS_MAX)
 		return err_set(e, EINVAL, "a link is valid for 1 to %d seconds", LINK_SECONDS_MAX);
 	if (account_there(c, e) || make_room(c, q->key, e))
@@ -72,7 +71,6 @@ COMMAND(cmd_session_begin)
 	const struct session_change *q = in;
 	struct portal_session link = { 0 };
 
-	(void)result;
 	if (txn_get(c->t, c->a, record_key(c, q->link), portal_session_fields, &link, e) < 0)
 		return -1;
 	if (!link.is_link || link.expires.ns <= c->now_ns)
@@ -98,6 +96,5 @@ COMMAND(cmd_session_end)
 {
 	const struct session_change *q = in;
 
-	(void)result;
 	return q->token.n ? txn_del(c->t, record_key(c, q->token), e) : end_all(c, q->key, e);
 }

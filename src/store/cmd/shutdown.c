@@ -267,7 +267,6 @@ COMMAND(cmd_node_present)
 	const struct by_id *q = in;
 	struct nodes all = { 0 };
 
-	(void)result;
 	if (nodes_list(c, &all, e))
 		return -1;
 	for (const struct node *n = all.v; n < all.v + all.n; n++)

@@ -137,7 +137,6 @@ int standby_refresh(struct command_env *c, struct str volume, struct err *e)
 
 COMMAND(cmd_standby_review)
 {
-	(void)result;
 	return review(c, ((const struct by_name *)in)->name, false, e);
 }
 
@@ -146,7 +145,6 @@ COMMAND(cmd_standby_report)
 	const struct volume_standby *q = in;
 	struct volume_standby s;
 
-	(void)result;
 	if (standby_load(c, q->volume, &s, e) < 0)
 		return -1;
 	if (!s.node.n || !str_eq(s.id, q->id) || !sender_acts_for(c, s.node))

@@ -246,7 +246,6 @@ COMMAND(cmd_storage_expire)
 	struct strs first;
 	int rc;
 
-	(void)in;
 	if (operators_only(c, e) || txn_keys(c->t, c->a, STR(KEY_EXPIRY "/"), 1, &first, e))
 		return -1;
 	if (!first.n || str_cmp(first.v[0], expiry_key(c->a, c->now_ns, STR(""))) > 0)

@@ -260,7 +260,6 @@ COMMAND(cmd_bucket_versioning)
 	struct object_walk w;
 	struct edit x;
 
-	(void)result;
 	if (bucket_edit(&x, c, q->path, &w, e))
 		return -1;
 	now = &w.chain[BUCKET_DEPTH].versioning;
@@ -279,7 +278,6 @@ COMMAND(cmd_object_lock)
 	struct object *obj;
 	struct edit x;
 
-	(void)result;
 	if (edit_locate(&x, c, q, &w, e))
 		return -1;
 	obj = object_walk_end(&w);
@@ -324,7 +322,6 @@ COMMAND(cmd_lifecycle_expire)
 	struct str record;
 	struct edit x;
 
-	(void)result;
 	if (q->versions.n > LIFECYCLE_BATCH_MAX)
 		return err_set(e, EINVAL, "too many versions in one command");
 	if (bucket_edit(&x, c, q->bucket, &w, e) ||

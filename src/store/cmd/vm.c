@@ -9,7 +9,6 @@ COMMAND(cmd_vm_disk)
 	const struct vm_disk_change *q = in;
 	struct container ct = { 0 };
 
-	(void)result;
 	if (container_load(c, q->container, &ct, e))
 		return -1;
 	if (!container_is_vm(&ct) || ct.want != WANT_STOPPED || container_is_running(&ct))

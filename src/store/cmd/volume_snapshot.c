@@ -301,7 +301,6 @@ COMMAND(cmd_volume_snapshot_report)
 	struct snapshot_plan plan;
 	struct volume v = { 0 };
 
-	(void)result;
 	if (load(c, q->volume, &v, &plan, e))
 		return -1;
 	if (!sender_acts_for(c, v.node) ||
@@ -329,7 +328,6 @@ COMMAND(cmd_volume_restored)
 	const struct volume *q = in;
 	struct volume v = { 0 };
 
-	(void)result;
 	if (volume_load(c, q->name, &v, e))
 		return -1;
 	if (v.created.ns != q->created.ns || !str_is(v.hold, HOLD_RESTORE))

@@ -207,7 +207,6 @@ COMMAND(cmd_task_release)
 	struct str account, rest, service, task;
 	struct strs draining;
 
-	(void)result;
 	if (q->except.n > TASK_RELEASE_EXCEPT_MAX)
 		return err_set(e, E2BIG, "a release names %zu tasks", q->except.n);
 	if (txn_put(c->t, key_make(c->a, KEY_TASK_RELEASE, c->node), task_release_fields, q, e) ||
@@ -226,7 +225,6 @@ COMMAND(cmd_task_listens)
 {
 	struct container ct = { 0 };
 
-	(void)result;
 	if (container_load(c, ((struct by_id *)in)->id, &ct, e))
 		return -1;
 	if (!str_eq(ct.node, c->node) || is_restarting(&ct))
