@@ -31,8 +31,9 @@ struct planner {
 
 static struct str identity(struct arena *a, const struct problem *p)
 {
-	return arena_printf(a, "%.*s/%.*s/%.*s/%.*s", STR_ARG(p->type), STR_ARG(p->account),
-	                    STR_ARG(p->kind), STR_ARG(p->name));
+	struct str parts[] = { p->type, p->account, p->kind, p->name };
+
+	return strs_join(a, &(struct strs){ parts, 4 }, '/');
 }
 
 static struct problem *lookup(struct planner *pl, const struct map *m, struct problem p)
