@@ -23,26 +23,15 @@
 #include "tool/import/helper.h"
 #include "vm/vmm.h"
 #endif
-#include "tool/accesskey.h"
-#include "tool/retention.h"
 #include "tool/applet.h"
-#include "tool/audit.h"
 #include "tool/backup/backup.h"
-#include "tool/bill.h"
 #include "tool/commands.h"
 #include "tool/door.h"
-#include "tool/fwrule.h"
-#include "tool/metrics.h"
-#include "tool/image.h"
 #include "tool/import/command.h"
-#include "tool/portal.h"
-#include "tool/recover.h"
 #include "tool/ssh.h"
 #include "tool/storage.h"
 #include "tool/sync.h"
-#include "tool/system.h"
 #include "tool/volume.h"
-#include "tool/vmm_image.h"
 
 #include <string.h>
 

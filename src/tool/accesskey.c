@@ -1,11 +1,8 @@
 /* `triton accesskey`: keys for S3 clients. */
-#include "tool/accesskey.h"
-
-#include "base/clock.h"
-#include "codec/json.h"
 #include "model/accesskey.h"
-#include "tool/admin.h"
-#include "tool/table.h"
+#include "base/clock.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #include <errno.h>
 
@@ -28,22 +25,18 @@ const struct option accesskey_options[] = {
 
 static int add(struct admin *c, char **word, struct err *e)
 {
-	struct str target = admin_path(c, ROUTE "?account=", c->owner, "&user="), body;
+	struct str target = admin_query(c, STR(ROUTE), "account", c->owner);
 	struct accesskey k = { 0 };
 
 	/* A script's unset variable must not get a key with more rights. */
 	if ((word[0] && !*word[0]) || (c->owner && !*c->owner))
 		return err_set(e, EINVAL, "USER and --account cannot be empty");
-	if (admin_call(c, "POST", admin_path(c, target.p, word[0], ""), STR_NONE, &body, e) ||
-	    json_decode(&c->arena, body, accesskey_fields, &k, e))
+	if (admin_ask(c, "POST", admin_query(c, target, "user", word[0]), accesskey_fields, &k, e))
 		return -1;
 	if (!str_is_name(k.id, 1, 128) || !str_is_name(k.secret, 1, 128))
 		return err_set(e, EPROTO, "the server sent a key that is not safe in a shell");
-	if (c->json)
-		admin_puts(body);
-	else
-		printf("export AWS_ACCESS_KEY_ID=%.*s\nexport AWS_SECRET_ACCESS_KEY=%.*s\n",
-		       STR_ARG(k.id), STR_ARG(k.secret));
+	admin_report(c, "export AWS_ACCESS_KEY_ID=%.*s\nexport AWS_SECRET_ACCESS_KEY=%.*s\n",
+	             STR_ARG(k.id), STR_ARG(k.secret));
 	return fflush(stdout) ? err_sys(e, "cannot write the key") : 0;
 }
 
@@ -51,32 +44,25 @@ static int list(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "ID|USER|AGE|DESCRIPTION");
 	struct accesskeys all = { 0 };
-	struct str body;
 
 	(void)word;
-	if (admin_call(c, "GET", admin_path(c, ROUTE "?account=", c->owner, ""), STR_NONE, &body,
-	               e) ||
-	    json_decode_list(&c->arena, body, accesskey_fields, sizeof(*all.v), &all, e))
+	if (admin_do(c, "GET", admin_query(c, STR(ROUTE), "account", c->owner), e) ||
+	    admin_decode_list(c, accesskey_fields, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		table_cell(&t, all.v[i].id);
-		table_cell(&t, all.v[i].user);
-		table_cell(&t, table_span(&c->arena,
-		                          (clock_wall_ns() - all.v[i].created.ns) / NS_PER_SECOND));
-		table_cell(&t, all.v[i].description);
-	}
-	if (c->json)
-		admin_puts(body);
-	else
-		table_print(&t, stdout);
+	for (size_t i = 0; i < all.n; i++)
+		table_row(&t, all.v[i].id, all.v[i].user,
+		          table_span(&c->arena,
+		                     (clock_wall_ns() - all.v[i].created.ns) / NS_PER_SECOND),
+		          all.v[i].description);
+	admin_report_table(c, &t);
 	return 0;
 }
 
 static int remove_key(struct admin *c, char **word, struct err *e)
 {
-	struct str target = admin_path(c, ROUTE "/", word[0], "?account="), body;
+	struct str target = admin_path(c, ROUTE "/", word[0], "");
 
-	return admin_call(c, "DELETE", admin_path(c, target.p, c->owner, ""), STR_NONE, &body, e);
+	return admin_do(c, "DELETE", admin_query(c, target, "account", c->owner), e);
 }
 
 int tool_accesskey(int argc, char **argv)

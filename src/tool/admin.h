@@ -27,6 +27,7 @@ struct admin {                                        /* zeroed */
 	struct { const char *containers, *memory, *disk, *addresses, *storage, *objects; } limits; /* of an account */
 	struct { const char *domain, *address, *email, *acme, *acme_ca; } door;
 	struct { const char *name, *after, *every; bool heartbeat; } alert;
+	struct str  answer;                           /* of the last request of tool/request.h */
 	struct arena arena;                           /* until the process ends */
 	struct http_client http;
 	struct tls_identity *identity;

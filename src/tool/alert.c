@@ -1,9 +1,7 @@
 /* `triton alert`: where problems are sent. */
 #include "model/alert.h"
-#include "codec/json.h"
-#include "tool/admin.h"
 #include "tool/commands.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -38,21 +36,20 @@ const struct option alert_options[] = {
 	OPTION_END,
 };
 
-/* `in` is sent as JSON if there is one, and replaced by the answer. */
-static int call(struct admin *c, const char *method, struct str path, const struct field *f,
-                void *in, struct str *answer, struct err *e)
+static struct str of_account(struct admin *c, struct str path)
 {
-	struct str target =
-		admin_path(c, arena_printf(&c->arena, "%s?account=", path.p).p, c->owner, "");
+	return admin_query(c, path, "account", c->owner);
+}
+
+/* `in` is sent as JSON, and replaced by the answer. */
+static int post(struct admin *c, struct str path, const struct field *f, void *in, struct err *e)
+{
 	auto_buf body = BUF_INIT(8 * ALERT_URL_MAX);
 
-	if (in)
-		json_encode(&body, f, in);
+	json_encode(&body, f, in);
 	if (!buf_ok(&body))
 		return err_set(e, E2BIG, "the URL or the name is too long");
-	if (admin_call(c, method, target, buf_as_str(&body), answer, e))
-		return -1;
-	return in ? json_decode(&c->arena, *answer, f, in, e) : 0;
+	return admin_send(c, "POST", of_account(c, path), f, in, e) ?: admin_decode(c, f, in, e);
 }
 
 static int seconds_parse(const char *text, int64_t *seconds, struct err *e)
@@ -71,7 +68,6 @@ static int add(struct admin *c, char **word, struct err *e)
 		                     .url = str_of(word[0]),
 		                     .heartbeat = c->alert.heartbeat };
 	const char *period = to.heartbeat ? c->alert.every : c->alert.after;
-	struct str answer;
 
 	if (to.heartbeat ? c->alert.after : c->alert.every)
 		return err_set(e, EINVAL,
@@ -81,14 +77,11 @@ static int add(struct admin *c, char **word, struct err *e)
 		return -1;
 	while (str_ends(to.url, STR("\n")) || str_ends(to.url, STR("\r")))
 		to.url.n--;
-	if (call(c, "POST", STR(ROUTE), alert_receiver_fields, &to, &answer, e))
+	if (post(c, STR(ROUTE), alert_receiver_fields, &to, e))
 		return -1;
-	admin_puts(
-		c->json ? answer
-			: table_clean(&c->arena, arena_printf(&c->arena,
-	                                                      "Added receiver %.*s. Try it with "
-	                                                      "`triton alert test %.*s`.",
-	                                                      STR_ARG(to.name), STR_ARG(to.name))));
+	to.name = table_clean(&c->arena, to.name);
+	admin_report(c, "Added receiver %s. Try it with `triton alert test %s`.", to.name.p,
+	             to.name.p);
 	return 0;
 }
 
@@ -101,19 +94,16 @@ static int list(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "NAME|HOST|SENDS|>OPEN|LAST MESSAGE|ERROR");
 	struct alert_list all = { 0 };
-	struct str answer;
 
 	(void)word;
-	if (call(c, "GET", STR(ROUTE), NULL, NULL, &answer, e) ||
-	    json_decode(&c->arena, answer, alert_list_fields, &all, e))
+	if (admin_ask(c, "GET", of_account(c, STR(ROUTE)), alert_list_fields, &all, e))
 		return -1;
 	if (c->json)
-		return admin_puts(answer), 0;
+		return admin_puts(c->answer), 0;
 	for (size_t i = 0; i < all.receivers.n; i++) {
 		const struct alert_receiver *to = &all.receivers.v[i];
 
-		table_cell(&t, to->name);
-		table_cell(&t, to->host);
+		table_row(&t, to->name, to->host);
 		table_cellf(&t, "%s %s", to->heartbeat ? "a heartbeat every" : "problems after",
 		            table_span(&c->arena, to->period_s).p);
 		table_cellf(&t, "%lld", (long long)to->open);
@@ -133,33 +123,28 @@ static int list(struct admin *c, char **word, struct err *e)
 
 static int remove_receiver(struct admin *c, char **word, struct err *e)
 {
-	return call(c, "DELETE", admin_path(c, ROUTE "/", word[0], ""), NULL, NULL,
-	            &(struct str){ 0 }, e);
+	return admin_do(c, "DELETE", of_account(c, admin_path(c, ROUTE "/", word[0], "")), e);
 }
 
 static int test(struct admin *c, char **word, struct err *e)
 {
-	struct str answer;
 
-	if (call(c, "POST", admin_path(c, ROUTE "/", word[0], "/test"), NULL, NULL, &answer, e))
+	if (admin_do(c, "POST", of_account(c, admin_path(c, ROUTE "/", word[0], "/test")), e))
 		return -1;
-	admin_puts(c->json ? answer : STR("Delivered."));
+	admin_report(c, "Delivered.");
 	return 0;
 }
 
 static int silence(struct admin *c, char **word, struct err *e)
 {
 	struct alert_silence s = { .name = str_of(word[0]) };
-	struct str answer;
 
 	if ((strcmp(word[1], "off") && seconds_parse(word[1], &s.seconds, e)) ||
-	    call(c, "POST", STR("/triton/v1/silences"), alert_silence_fields, &s, &answer, e))
+	    post(c, STR("/triton/v1/silences"), alert_silence_fields, &s, e))
 		return -1;
-	if (c->json)
-		admin_puts(answer);
-	else if (s.seconds)
-		printf("Receivers, objects and types named %s are silent for %s.\n", word[0],
-		       table_span(&c->arena, s.seconds).p);
+	if (c->json || s.seconds)
+		admin_report(c, "Receivers, objects and types named %s are silent for %s.", word[0],
+		             table_span(&c->arena, s.seconds).p);
 	return 0;
 }
 

@@ -1,10 +1,8 @@
-#include "tool/audit.h"
-
+/* `triton audit`. */
 #include "audit/line.h"
 #include "base/clock.h"
-#include "codec/json.h"
-#include "model/audit_syslog.h"
-#include "tool/table.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #include <errno.h>
 
@@ -93,11 +91,8 @@ static int add_row(struct audit_command *c, struct str line, struct err *e)
 	table_cell(t, entry.node);
 	table_cellf(t, "%.*s%s%.*s", STR_ARG(entry.account), entry.user.n ? "/" : "",
 	            STR_ARG(entry.user));
-	table_cell(t, entry.origin.n ? str_head(entry.origin, 12) : entry.address);
-	table_cell(t, entry.api);
-	table_cell(t, entry.event);
-	table_cellf(t, "%d", (int)entry.status);
-	table_cell(t, describe(&c->rows, &entry));
+	table_row(t, entry.origin.n ? str_head(entry.origin, 12) : entry.address, entry.api,
+	          entry.event, table_number(t, entry.status), describe(&c->rows, &entry));
 	if (++c->nrows % TABLE_ROWS == 0)
 		print_rows(c);
 	return 0;
@@ -163,8 +158,7 @@ static int show(struct audit_command *c, int64_t limit, struct err *e)
 			continue;
 		if (!*filters[i][1]) /* a script's unset variable must not select everything */
 			return err_set(e, EINVAL, "--%s cannot be empty", filters[i][0]);
-		target = arena_printf(&admin->arena, "%s&%s=", target.p, filters[i][0]);
-		target = admin_path(admin, target.p, filters[i][1], "");
+		target = admin_query(admin, target, filters[i][0], filters[i][1]);
 	}
 	admin->http.stall_ms = -1; /* the node gives up on others that are silent */
 	if (admin_open(admin, "GET", target, STR_NONE, e))
@@ -188,22 +182,7 @@ int tool_audit(int argc, char **argv)
 	if (rc == 0 && c.tail && strcmp(c.tail, "all") != 0 &&
 	    (!str_to_i64(str_of(c.tail), &limit) || limit < 0))
 		rc = err_set(&e, EINVAL, "--tail %.40s: a number of lines, or all", c.tail);
-	if (rc) {
-		fprintf(stderr, "triton audit: %s\n", e.msg);
-		return 2;
-	}
+	if (rc)
+		return admin_misuse("audit", e.msg);
 	return admin_finish(&c.admin, "audit", show(&c, limit, &e), &e) || c.gaps;
-}
-
-int audit_syslog_set(struct admin *c, const char *url, struct err *e)
-{
-	struct audit_syslog in = { .url = strcmp(url, "none") != 0 ? str_of(url) : STR_NONE };
-	auto_buf body = BUF_INIT(4096);
-	struct log_dest checked;
-	struct str ignored;
-
-	if (strcmp(url, "none") != 0 && audit_syslog_parse(in.url, &checked, e))
-		return -1;
-	json_encode(&body, audit_syslog_fields, &in);
-	return admin_call(c, "PUT", STR("/triton/v1/audit/syslog"), buf_as_str(&body), &ignored, e);
 }

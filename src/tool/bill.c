@@ -1,13 +1,10 @@
 /* `triton bill`: a bill as a table, as CSV or as JSON. */
-#include "tool/bill.h"
-
 #include "base/clock.h"
 #include "billing/calendar.h"
 #include "codec/csv.h"
-#include "codec/json.h"
 #include "model/billing.h"
-#include "tool/admin.h"
-#include "tool/table.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #include <errno.h>
 
@@ -69,14 +66,9 @@ static void print_table(struct arena *a, const struct bill *b)
 	for (size_t i = 0; i < b->lines.n; i++) {
 		const struct bill_line *l = &b->lines.v[i];
 
-		table_cell(&t, l->account);
-		table_cell(&t, l->package);
-		table_cell(&t, l->kind);
-		table_cell(&t, l->from);
-		table_cell(&t, l->to);
-		table_cellf(&t, "%lld", (long long)l->minutes);
-		table_cell(&t, l->price.n ? l->price : STR("no price"));
-		table_cell(&t, l->amount);
+		table_row(&t, l->account, l->package, l->kind, l->from, l->to,
+		          table_number(&t, l->minutes), l->price.n ? l->price : STR("no price"),
+		          l->amount);
 	}
 	table_print(&t, stdout);
 	putchar('\n');
@@ -86,18 +78,16 @@ static void print_table(struct arena *a, const struct bill *b)
 static int show(struct bill_command *c, struct err *e)
 {
 	struct admin *ad = &c->admin;
-	struct str target = admin_path(ad, "/triton/v1/bill?account=", c->account, "&month="),
-		   answer;
+	struct str target = admin_query(ad, STR("/triton/v1/bill"), "account", c->account);
 	struct bill b = { 0 };
 
-	target = admin_path(ad, target.p, c->month, "&from=");
-	target = admin_path(ad, target.p, c->from, "&to=");
-	target = admin_path(ad, target.p, c->to, "");
-	if (admin_call(ad, "GET", target, STR_NONE, &answer, e) ||
-	    (!ad->json && json_decode(&ad->arena, answer, bill_fields, &b, e)))
+	target = admin_query(ad, target, "month", c->month);
+	target = admin_query(ad, target, "from", c->from);
+	target = admin_query(ad, target, "to", c->to);
+	if (admin_do(ad, "GET", target, e) || (!ad->json && admin_decode(ad, bill_fields, &b, e)))
 		return -1;
 	if (ad->json)
-		admin_puts(answer);
+		admin_puts(ad->answer);
 	else if (!c->csv)
 		print_table(&ad->arena, &b);
 	else if (print_csv(&ad->arena, &b, e))
@@ -131,9 +121,7 @@ int tool_bill(int argc, char **argv)
 	struct bill_command c = { .admin = ADMIN_INIT };
 	struct err e = { 0 };
 
-	if (parse_arguments(&c, argc, argv, &e)) {
-		fprintf(stderr, "triton bill: %s\n", e.msg);
-		return 2;
-	}
+	if (parse_arguments(&c, argc, argv, &e))
+		return admin_misuse("bill", e.msg);
 	return admin_finish(&c.admin, "bill", show(&c, &e), &e);
 }

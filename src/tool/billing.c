@@ -1,10 +1,7 @@
 /* `triton billing`: the currency and the price list. */
-#include "tool/bill.h"
-
-#include "codec/json.h"
 #include "model/billing.h"
-#include "tool/admin.h"
-#include "tool/table.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 const char billing_usage[] =
 	"usage: triton billing prices             past, present and future prices\n"
@@ -19,13 +16,10 @@ const struct option billing_options[] = { ADMIN_OPTIONS, OPTION_END };
 static int call(struct admin *c, const char *method, struct str target, struct price_list *out,
                 struct err *e)
 {
-	struct str answer;
-
-	if (admin_call(c, method, target, STR_NONE, &answer, e) ||
-	    json_decode(&c->arena, answer, price_list_fields, out, e))
+	if (admin_ask(c, method, target, price_list_fields, out, e))
 		return -1;
 	if (c->json)
-		admin_puts(answer);
+		admin_puts(c->answer);
 	else if (out->currency.n)
 		printf("Prices are in %.*s.\n", STR_ARG(table_clean(&c->arena, out->currency)));
 	else
@@ -52,12 +46,9 @@ static int billing_prices(struct admin *c, char **word, struct err *e)
 		return -1;
 	if (c->json)
 		return 0;
-	for (size_t i = 0; i < list.prices.n; i++) {
-		table_cell(&t, list.prices.v[i].package);
-		table_cell(&t, list.prices.v[i].from);
-		table_cell(&t, list.prices.v[i].running);
-		table_cell(&t, list.prices.v[i].stopped);
-	}
+	for (size_t i = 0; i < list.prices.n; i++)
+		table_row(&t, list.prices.v[i].package, list.prices.v[i].from,
+		          list.prices.v[i].running, list.prices.v[i].stopped);
 	table_print(&t, stdout);
 	return 0;
 }

@@ -1,9 +1,8 @@
 /* `triton bind`: lists and removes paths of the account's tree. */
 #include "tool/sync.h"
 
-#include "codec/json.h"
 #include "model/binds.h"
-#include "tool/table.h"
+#include "tool/request.h"
 #include "volume/sync/client.h"
 
 #include <errno.h>
@@ -74,12 +73,9 @@ static void print_rows(struct admin *c, struct rows rows)
 		admin_puts(buf_as_str(&json));
 		return;
 	}
-	for (size_t i = 0; i < rows.n; i++) {
-		table_cell(&t, rows.v[i].path);
-		table_cell(&t, rows.v[i].type);
-		table_cellf(&t, "%lld", (long long)rows.v[i].files);
-		table_cell(&t, table_size(&c->arena, rows.v[i].bytes));
-	}
+	for (size_t i = 0; i < rows.n; i++)
+		table_row(&t, rows.v[i].path, rows.v[i].type, table_number(&t, rows.v[i].files),
+		          table_size(&c->arena, rows.v[i].bytes));
 	table_print(&t, stdout);
 }
 
@@ -126,10 +122,9 @@ static int check_unused(struct admin *c, struct str path, struct err *e)
 		struct listed *v;
 		size_t n;
 	} all = { 0 };
-	struct str body;
 
-	if (admin_call(c, "GET", STR("/containers/json?all=1"), STR_NONE, &body, e) ||
-	    json_decode_list(&c->arena, body, listed_fields, sizeof *all.v, &all, e))
+	if (admin_do(c, "GET", STR("/containers/json?all=1"), e) ||
+	    admin_decode_list(c, listed_fields, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		for (size_t k = 0; k < all.v[i].mounts.n; k++) {

@@ -5,21 +5,33 @@
 
 #include "tool/options.h"
 
+int tool_accesskey(int argc, char **argv);
 int tool_account(int argc, char **argv);
 int tool_alert(int argc, char **argv);
+int tool_audit(int argc, char **argv);
 int tool_backup(int argc, char **argv);
 int tool_restore(int argc, char **argv);
+int tool_bill(int argc, char **argv);
+int tool_billing(int argc, char **argv);
 int tool_env(int argc, char **argv);
 int tool_datacenter(int argc, char **argv);
+int tool_fwrule(int argc, char **argv);
+int tool_image(int argc, char **argv);
 int tool_log(int argc, char **argv);
 int tool_key(int argc, char **argv);
+int tool_metrics(int argc, char **argv);
+int tool_netboot(int argc, char **argv);
 int tool_node(int argc, char **argv);                 /* `node` and `state` are names of roles as well; see triton.c */
 int tool_network(int argc, char **argv);
 int tool_package(int argc, char **argv);
+int tool_portal(int argc, char **argv);
+int tool_recover(int argc, char **argv);
+int tool_retention(int argc, char **argv);
 int tool_service(int argc, char **argv);
 int tool_setup(int argc, char **argv);
 int tool_state(int argc, char **argv);
 int tool_status(int argc, char **argv);
+int tool_system(int argc, char **argv);
 int tool_token(int argc, char **argv);
 int tool_usage(int argc, char **argv);
 int tool_version(int argc, char **argv);
@@ -29,5 +41,11 @@ extern const struct option account_options[], backup_options[], restore_options[
 
 extern const char alert_usage[], datacenter_usage[], log_usage[], network_usage[];
 extern const struct option alert_options[], datacenter_options[], log_options[], network_options[];
+
+extern const char accesskey_usage[], audit_usage[], bill_usage[], billing_usage[], fwrule_usage[], image_usage[];
+extern const struct option accesskey_options[], audit_options[], bill_options[], billing_options[], fwrule_options[], image_options[];
+
+extern const char metrics_usage[], netboot_usage[], portal_usage[], recover_usage[], retention_usage[], system_usage[];
+extern const struct option metrics_options[], netboot_options[], portal_options[], recover_options[], retention_options[], system_options[];
 
 #endif

@@ -1,15 +1,12 @@
 /* `triton datacenter`: settings that apply to all nodes. */
-#include "tool/admin.h"
-#include "tool/audit.h"
-#include "tool/commands.h"
-#include "tool/door.h"
-#include "tool/rotate.h"
-
 #include "base/clock.h"
-#include "codec/json.h"
+#include "model/audit_syslog.h"
 #include "model/encryption.h"
 #include "model/failover.h"
-#include "tool/table.h"
+#include "tool/commands.h"
+#include "tool/door.h"
+#include "tool/request.h"
+#include "tool/rotate.h"
 
 #include <errno.h>
 
@@ -64,56 +61,53 @@ const struct option datacenter_options[] = {
 	OPTION_END,
 };
 
-struct shown {
-	struct datacenter_settings is;
-	struct str json;
-};
-
-static int call(struct admin *c, const char *method, struct str body, struct shown *out,
-                struct err *e)
+/* With `change`, makes that first. A failure leaves `out` as it was. */
+static int fetch(struct admin *c, const struct datacenter_settings *change,
+                 struct datacenter_settings *out, struct err *e)
 {
-	struct shown now = { 0 };
+	struct datacenter_settings now = { 0 };
 
-	if (admin_call(c, method, STR("/triton/v1/datacenter"), body, &now.json, e) ||
-	    json_decode(&c->arena, now.json, datacenter_settings_fields, &now.is, e))
+	if (admin_send(c, change ? "POST" : "GET", STR("/triton/v1/datacenter"),
+	               datacenter_settings_fields, change, e) ||
+	    admin_decode(c, datacenter_settings_fields, &now, e))
 		return -1;
 	*out = now;
 	return 0;
 }
 
-static void print(struct admin *c, const struct shown *now)
+static void print(struct admin *c, const struct datacenter_settings *now)
 {
 	if (c->json) {
-		admin_puts(now->json);
+		admin_puts(c->answer);
 		return;
 	}
-	printf("on-partition  %.*s\n", STR_ARG(now->is.on_partition));
-	if (now->is.audit_syslog.n)
-		printf("audit-syslog  %.*s\n", STR_ARG(now->is.audit_syslog));
-	if (now->is.encryption.n)
-		printf("encryption    %.*s\n", STR_ARG(now->is.encryption));
-	for (size_t i = 0; i < now->is.encryption_problems.n; i++) {
-		const struct pair *p = &now->is.encryption_problems.v[i];
+	printf("on-partition  %.*s\n", STR_ARG(now->on_partition));
+	if (now->audit_syslog.n)
+		printf("audit-syslog  %.*s\n", STR_ARG(now->audit_syslog));
+	if (now->encryption.n)
+		printf("encryption    %.*s\n", STR_ARG(now->encryption));
+	for (size_t i = 0; i < now->encryption_problems.n; i++) {
+		const struct pair *p = &now->encryption_problems.v[i];
 
 		printf("              node %.*s: %.*s\n", STR_ARG(table_clean(&c->arena, p->key)),
 		       STR_ARG(table_clean(&c->arena, p->val)));
 	}
-	if (now->is.rebalance.n)
-		printf("rebalance     %.*s\n", STR_ARG(now->is.rebalance));
-	if (now->is.cloudapi_port)
-		printf("cloudapi-port %d\n", (int)now->is.cloudapi_port);
-	if (now->is.pending.n)
+	if (now->rebalance.n)
+		printf("rebalance     %.*s\n", STR_ARG(now->rebalance));
+	if (now->cloudapi_port)
+		printf("cloudapi-port %d\n", (int)now->cloudapi_port);
+	if (now->pending.n)
 		printf("not moved yet %.*s: down, or another program has the port; see `triton "
 		       "log` there\n",
-		       STR_ARG(strs_join(&c->arena, &now->is.pending, ',')));
+		       STR_ARG(strs_join(&c->arena, &now->pending, ',')));
 }
 
 static int datacenter_show(struct admin *c, char **word, struct err *e)
 {
-	struct shown now;
+	struct datacenter_settings now;
 
 	(void)word;
-	if (call(c, "GET", STR_NONE, &now, e))
+	if (fetch(c, NULL, &now, e))
 		return -1;
 	print(c, &now);
 	return 0;
@@ -146,14 +140,14 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 }
 
 /* The API that we ask restarts meanwhile, so a request may fail. */
-static void await_move(struct admin *c, struct shown *now)
+static void await_move(struct admin *c, struct datacenter_settings *now)
 {
 	struct err ignored;
 
-	for (int i = 0; i < MOVE_POLLS && now->is.pending.n; i++) {
+	for (int i = 0; i < MOVE_POLLS && now->pending.n; i++) {
 		http_client_release(&c->http);
 		clock_sleep_ms(MOVE_POLL_MS);
-		call(c, "GET", STR_NONE, now, &ignored);
+		fetch(c, NULL, now, &ignored);
 	}
 }
 
@@ -170,14 +164,15 @@ static size_t count_unswitched(const struct pairs *problems, size_t *stuck)
 	return n;
 }
 
-static int await_switch(struct admin *c, struct str goal, struct shown *now, struct err *e)
+static int await_switch(struct admin *c, struct str goal, struct datacenter_settings *now,
+                        struct err *e)
 {
 	bool on = str_is(goal, "on");
 	size_t stuck, waiting;
 
 	for (int i = 0; i < SWITCH_POLLS; i++) {
-		waiting = count_unswitched(&now->is.encryption_problems, &stuck);
-		if (!waiting && str_eq(now->is.encryption, goal))
+		waiting = count_unswitched(&now->encryption_problems, &stuck);
+		if (!waiting && str_eq(now->encryption, goal))
 			return 0;
 		if (stuck && on)
 			break;
@@ -185,7 +180,7 @@ static int await_switch(struct admin *c, struct str goal, struct shown *now, str
 			fprintf(stderr, "waiting for %zu node%s\n", waiting,
 			        waiting == 1 ? "" : "s");
 		clock_sleep_ms(MOVE_POLL_MS);
-		if (call(c, "GET", STR_NONE, now, e))
+		if (fetch(c, NULL, now, e))
 			return -1;
 	}
 	return err_set(e, EAGAIN,
@@ -194,25 +189,31 @@ static int await_switch(struct admin *c, struct str goal, struct shown *now, str
 	               on ? "off" : "on");
 }
 
+static int audit_syslog_set(struct admin *c, const char *url, struct err *e)
+{
+	struct audit_syslog in = { .url = strcmp(url, "none") != 0 ? str_of(url) : STR_NONE };
+	struct log_dest checked;
+
+	if (strcmp(url, "none") != 0 && audit_syslog_parse(in.url, &checked, e))
+		return -1;
+	return admin_send(c, "PUT", STR("/triton/v1/audit/syslog"), audit_syslog_fields, &in, e);
+}
+
 static int datacenter_set(struct admin *c, char **word, struct err *e)
 {
 	struct datacenter_settings in = { 0 };
-	auto_buf body = BUF_INIT(4096);
-	struct shown now;
+	struct datacenter_settings now;
 	int rc = 0;
 
 	if (strcmp(word[0], "audit-syslog") == 0)
 		return audit_syslog_set(c, word[1], e) ? -1 : datacenter_show(c, word, e);
 	if (strcmp(word[0], "certificate") == 0)
 		return door_certificate_set(c, word[1], e);
-	if (parse_setting(word, &in, e))
-		return -1;
-	json_encode(&body, datacenter_settings_fields, &in);
-	if (call(c, "POST", buf_as_str(&body), &now, e))
+	if (parse_setting(word, &in, e) || fetch(c, &in, &now, e))
 		return -1;
 	if (in.cloudapi_port)
 		await_move(c, &now);
-	if (in.encryption.n && !now.is.encryption.n)
+	if (in.encryption.n && !now.encryption.n)
 		return err_set(e, ENOTSUP, "that node runs an older release of triton; upgrade it");
 	if (in.encryption.n)
 		rc = await_switch(c, in.encryption, &now, e);

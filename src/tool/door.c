@@ -1,9 +1,8 @@
 #include "tool/door.h"
 
 #include "base/clock.h"
-#include "codec/json.h"
 #include "model/door.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 
@@ -39,27 +38,18 @@ const struct option door_options[] = {
 	OPTION_END,
 };
 
-struct shown {
-	struct door_status is;
-	struct str json;
-};
-
-static int fetch(struct admin *c, struct shown *out, struct err *e)
+static int fetch(struct admin *c, struct door_status *out, struct err *e)
 {
-	*out = (struct shown){ 0 };
-	return admin_call(c, "GET", STR(PATH), STR_NONE, &out->json, e)
-	               ?: json_decode(&c->arena, out->json, door_status_fields, &out->is, e);
+	*out = (struct door_status){ 0 };
+	return admin_ask(c, "GET", STR(PATH), door_status_fields, out, e);
 }
 
 static void print_nodes(struct admin *c, const struct door_status *s)
 {
 	struct table t = table_make(&c->arena, "NODE|STATE|PROBLEM");
 
-	for (size_t i = 0; i < s->nodes.n; i++) {
-		table_cell(&t, s->nodes.v[i].name);
-		table_cell(&t, s->nodes.v[i].state);
-		table_cell(&t, s->nodes.v[i].problem);
-	}
+	for (size_t i = 0; i < s->nodes.n; i++)
+		table_row(&t, s->nodes.v[i].name, s->nodes.v[i].state, s->nodes.v[i].problem);
 	putchar('\n');
 	table_print(&t, stdout);
 }
@@ -71,8 +61,7 @@ static void print_routes(struct admin *c, const struct door_status *s)
 	for (const struct route_status *r = s->routes.v; r < s->routes.v + s->routes.n; r++) {
 		int64_t left_s = (r->expires.ns - clock_wall_ns()) / NS_PER_SECOND;
 
-		table_cell(&t, r->name);
-		table_cell(&t, r->account.n ? r->account : STR("(the APIs)"));
+		table_row(&t, r->name, r->account.n ? r->account : STR("(the APIs)"));
 		if (r->account.n)
 			table_cellf(&t, "%d/%d", (int)r->ready, (int)r->backends);
 		else
@@ -89,12 +78,11 @@ static void print_routes(struct admin *c, const struct door_status *s)
 	table_print(&t, stdout);
 }
 
-static void print(struct admin *c, const struct shown *now)
+static void print(struct admin *c, const struct door_status *s)
 {
-	const struct door_status *s = &now->is;
 
 	if (c->json) {
-		admin_puts(now->json);
+		admin_puts(c->answer);
 		return;
 	}
 	if (s->enabled)
@@ -115,7 +103,7 @@ static void print(struct admin *c, const struct shown *now)
 
 static int door_status(struct admin *c, char **word, struct err *e)
 {
-	struct shown now;
+	struct door_status now;
 
 	(void)word;
 	if (fetch(c, &now, e))
@@ -127,12 +115,12 @@ static int door_status(struct admin *c, char **word, struct err *e)
 /* 1: done; 0: not yet; -1: it has failed. */
 typedef int verdict_fn(const struct door_status *s, struct err *e);
 
-static int await(struct admin *c, verdict_fn *verdict, struct shown *now, struct err *e)
+static int await(struct admin *c, verdict_fn *verdict, struct door_status *now, struct err *e)
 {
 	int64_t until_ms = clock_mono_ms() + WAIT_MS;
 	int done;
 
-	while ((done = fetch(c, now, e) ?: verdict(&now->is, e)) == 0) {
+	while ((done = fetch(c, now, e) ?: verdict(now, e)) == 0) {
 		if (clock_mono_ms() > until_ms)
 			return err_set(e, ETIMEDOUT,
 			               "this takes long, and goes on; see `triton door status`");
@@ -162,15 +150,13 @@ static int door_enable(struct admin *c, char **word, struct err *e)
 	struct door_request in = { str_of(c->door.address), str_of(c->door.domain),
 		                   str_of(c->door.acme), str_of(c->door.acme_ca),
 		                   str_of(c->door.email) };
-	auto_buf body = BUF_INIT(8 * FILE_MAX);
-	struct shown now;
+	struct door_status now;
 
 	(void)word;
 	if (in.acme_ca.n && !str_is(in.acme_ca, "none") &&
 	    admin_file(c, c->door.acme_ca, FILE_MAX, &in.acme_ca, e))
 		return -1;
-	json_encode(&body, door_request_fields, &in);
-	if (admin_call(c, "PUT", STR(PATH), buf_as_str(&body), &now.json, e) ||
+	if (admin_send(c, "PUT", STR(PATH), door_request_fields, &in, e) ||
 	    await(c, doors_serve, &now, e))
 		return -1;
 	print(c, &now);
@@ -179,8 +165,7 @@ static int door_enable(struct admin *c, char **word, struct err *e)
 
 static int door_disable(struct admin *c, char **word, struct err *e)
 {
-	return admin_call(c, "DELETE", STR(PATH), STR_NONE, &(struct str){ 0 }, e)
-	               ?: door_status(c, word, e);
+	return admin_do(c, "DELETE", STR(PATH), e) ?: door_status(c, word, e);
 }
 
 int tool_door(int argc, char **argv)
@@ -211,17 +196,12 @@ static int api_certified(const struct door_status *s, struct err *e)
 
 int door_certificate_set(struct admin *c, const char *name, struct err *e)
 {
-	struct shown now;
+	struct door_status now;
 
-	if (admin_call(c, "PUT", admin_path(c, PATH "/certificate/", name, ""), STR_NONE, &now.json,
-	               e) ||
+	if (admin_do(c, "PUT", admin_path(c, PATH "/certificate/", name, ""), e) ||
 	    await(c, api_certified, &now, e))
 		return -1;
-	if (c->json)
-		admin_puts(now.json);
-	else
-		printf("certificate   %.*s\n",
-		       STR_ARG(now.is.api_name.n ? now.is.api_name : STR("none")));
+	admin_report(c, "certificate   %.*s", STR_ARG(now.api_name.n ? now.api_name : STR("none")));
 	return 0;
 }
 
@@ -231,20 +211,13 @@ static int domain_list(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "DOMAIN|ACCOUNT");
 	struct domain_list list = { 0 };
-	struct str json;
 
-	if (admin_call(c, "GET", admin_path(c, "/triton/v1/domains?account=", word[0] ?: "", ""),
-	               STR_NONE, &json, e) ||
-	    json_decode(&c->arena, json, domain_list_fields, &list, e))
+	if (admin_ask(c, "GET", admin_path(c, "/triton/v1/domains?account=", word[0], ""),
+	              domain_list_fields, &list, e))
 		return -1;
-	for (size_t i = 0; i < list.domains.n; i++) {
-		table_cell(&t, list.domains.v[i].key);
-		table_cell(&t, list.domains.v[i].val);
-	}
-	if (c->json)
-		admin_puts(json);
-	else
-		table_print(&t, stdout);
+	for (size_t i = 0; i < list.domains.n; i++)
+		table_row(&t, list.domains.v[i].key, list.domains.v[i].val);
+	admin_report_table(c, &t);
 	return 0;
 }
 
@@ -253,8 +226,7 @@ static int domain_change(struct admin *c, const char *method, const char *verb, 
 {
 	struct str account = admin_path(c, "/triton/v1/accounts/", word[0], "/domains/");
 
-	if (admin_call(c, method, admin_path(c, arena_cstr(&c->arena, account), word[1], ""),
-	               STR_NONE, &(struct str){ 0 }, e))
+	if (admin_do(c, method, admin_path(c, account.p, word[1], ""), e))
 		return -1;
 	if (c->json)
 		return domain_list(c, word, e);

@@ -1,11 +1,9 @@
-#include "tool/fwrule.h"
-
+/* `triton fwrule`: an account's firewall rules, and which containers they guard. */
 #include "base/clock.h"
-#include "codec/json.h"
 #include "codec/uuid.h"
 #include "model/firewall.h"
-#include "tool/admin.h"
-#include "tool/table.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -45,30 +43,24 @@ const struct option fwrule_options[] = {
 };
 
 /* With --json, also prints the answer. */
-static int call(struct admin *c, const char *method, struct str path, struct str body,
-                struct str *answer, struct err *e)
+static int call(struct admin *c, const char *method, struct str path, const struct fwrule_put *body,
+                struct err *e)
 {
-	const char *query = str_find(path, '?') < 0 ? "?account=" : "&account=";
-
 	if (c->owner)
-		path = admin_path(c, arena_printf(&c->arena, "%s%s", path.p, query).p, c->owner,
-		                  "");
-	if (admin_call(c, method, path, body, answer, e))
+		path = admin_query(c, path, "account", c->owner);
+	if (admin_send(c, method, path, fwrule_put_fields, body, e))
 		return -1;
 	if (c->json)
-		admin_puts(*answer);
+		admin_puts(c->answer);
 	return 0;
 }
 
 static int guarded(struct admin *c, const char *rule, struct guarded_containers *out, struct err *e)
 {
 	struct str path = rule ? admin_path(c, CONTAINERS "?rule=", rule, "") : STR(CONTAINERS);
-	struct str answer;
 
-	if (call(c, "GET", path, STR_NONE, &answer, e))
-		return -1;
-	return json_decode_list(&c->arena, answer, guarded_container_fields, sizeof *out->v, out,
-	                        e);
+	return call(c, "GET", path, NULL, e)
+	               ?: admin_decode_list(c, guarded_container_fields, out, e);
 }
 
 static int add(struct admin *c, char **word, struct err *e)
@@ -78,13 +70,9 @@ static int add(struct admin *c, char **word, struct err *e)
 		                .enabled = true,
 		                .log = c->log };
 	struct guarded_containers named = { 0 };
-	auto_buf body = BUF_INIT(1 << 20);
 	struct fwrule rule = { 0 };
-	struct str answer;
 
-	json_encode(&body, fwrule_put_fields, &q);
-	if (call(c, "POST", STR(RULES), buf_as_str(&body), &answer, e) ||
-	    json_decode(&c->arena, answer, fwrule_fields, &rule, e))
+	if (call(c, "POST", STR(RULES), &q, e) || admin_decode(c, fwrule_fields, &rule, e))
 		return -1;
 	if (c->json)
 		return 0;
@@ -105,21 +93,16 @@ static int list(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "ID|ENABLED|LOG|RULE|DESCRIPTION");
 	struct fwrules all = { 0 };
-	struct str answer;
 
 	(void)word;
-	if (call(c, "GET", STR(RULES), STR_NONE, &answer, e) ||
-	    json_decode_list(&c->arena, answer, fwrule_fields, sizeof *all.v, &all, e))
+	if (call(c, "GET", STR(RULES), NULL, e) || admin_decode_list(c, fwrule_fields, &all, e))
 		return -1;
 	if (all.n)
 		qsort(all.v, all.n, sizeof *all.v, by_text);
-	for (size_t i = 0; i < all.n; i++) {
-		table_cell(&t, str_head(all.v[i].id, 8));
-		table_cell(&t, all.v[i].enabled ? STR("yes") : STR("no"));
-		table_cell(&t, all.v[i].log ? STR("yes") : STR("no"));
-		table_cell(&t, all.v[i].text);
-		table_cell(&t, all.v[i].description);
-	}
+	for (size_t i = 0; i < all.n; i++)
+		table_row(&t, str_head(all.v[i].id, 8), all.v[i].enabled ? STR("yes") : STR("no"),
+		          all.v[i].log ? STR("yes") : STR("no"), all.v[i].text,
+		          all.v[i].description);
 	if (!c->json)
 		table_print(&t, stdout);
 	return 0;
@@ -132,10 +115,8 @@ static int containers(struct admin *c, char **word, struct err *e)
 
 	if (guarded(c, word[0], &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		table_cell(&t, all.v[i].name);
-		table_cell(&t, uuid_of_id(&c->arena, all.v[i].id));
-	}
+	for (size_t i = 0; i < all.n; i++)
+		table_row(&t, all.v[i].name, uuid_of_id(&c->arena, all.v[i].id));
 	if (!c->json)
 		table_print(&t, stdout);
 	return 0;
@@ -152,12 +133,11 @@ static int show_log(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "LAST SEEN|RULE|ACTION|PROTOCOL|SOURCE|DESTINATION|"
 	                                       "PORT|>PACKETS|NETWORK|NODE");
-	struct str path = word[0] ? admin_path(c, LOG "?rule=", word[0], "") : STR(LOG), answer;
+	struct str path = word[0] ? admin_path(c, LOG "?rule=", word[0], "") : STR(LOG);
 	char date[RFC3339_MAX];
 	struct fw_log log = { 0 };
 
-	if (call(c, "GET", path, STR_NONE, &answer, e) ||
-	    json_decode(&c->arena, answer, fw_log_fields, &log, e))
+	if (call(c, "GET", path, NULL, e) || admin_decode(c, fw_log_fields, &log, e))
 		return -1;
 	if (c->json)
 		return 0;
@@ -167,13 +147,8 @@ static int show_log(struct admin *c, char **word, struct err *e)
 		table_cellf(&t, "%.19sZ", clock_rfc3339(f->last.ns, date).p);
 		table_cell(&t, str_head(f->rule, 8));
 		table_cellf(&t, "%.*s %.*s", STR_ARG(f->action), STR_ARG(f->direction));
-		table_cell(&t, f->protocol);
-		table_cell(&t, f->from);
-		table_cell(&t, f->to);
-		table_cell(&t, f->port);
-		table_cellf(&t, "%lld", (long long)f->packets);
-		table_cell(&t, f->network);
-		table_cell(&t, f->node);
+		table_row(&t, f->protocol, f->from, f->to, f->port, table_number(&t, f->packets),
+		          f->network, f->node);
 	}
 	table_print(&t, stdout);
 	warn_each(c, &log.full, "the log of network", "is full and takes no new flows; log less");
@@ -187,11 +162,10 @@ static int show_log(struct admin *c, char **word, struct err *e)
 static int change(struct admin *c, const char *method, const char *prefix, const char *name,
                   const char *suffix, struct err *e)
 {
-	struct str answer;
 
 	if (!*name)
 		return err_set(e, EINVAL, "the id or name is empty");
-	if (call(c, method, admin_path(c, prefix, name, suffix), STR_NONE, &answer, e))
+	if (call(c, method, admin_path(c, prefix, name, suffix), NULL, e))
 		return -1;
 	if (!c->json)
 		puts(name);

@@ -1,10 +1,8 @@
-#include "tool/image.h"
-
+/* `triton image`: the images that every account can create instances from. */
 #include "codec/crypto/sha256.h"
-#include "codec/json.h"
 #include "model/listing.h"
-#include "tool/admin.h"
-#include "tool/table.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #define PATH "/triton/v1/images"
 
@@ -24,46 +22,31 @@ static int list(struct admin *c, char **word, struct err *e)
 		struct publication *v;
 		size_t n;
 	} all = { 0 };
-	struct str answer;
 
 	(void)word;
-	if (admin_call(c, "GET", STR(PATH), STR_NONE, &answer, e) ||
-	    json_decode_list(&c->arena, answer, publication_fields, sizeof *all.v, &all, e))
+	if (admin_do(c, "GET", STR(PATH), e) || admin_decode_list(c, publication_fields, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		table_cell(&t, all.v[i].name);
-		table_cell(&t, str_head(digest_hex(all.v[i].image), 12));
-		table_cell(&t, all.v[i].owner);
-	}
-	if (c->json)
-		admin_puts(answer);
-	else
-		table_print(&t, stdout);
+	for (size_t i = 0; i < all.n; i++)
+		table_row(&t, all.v[i].name, str_head(digest_hex(all.v[i].image), 12),
+		          all.v[i].owner);
+	admin_report_table(c, &t);
 	return 0;
 }
 
 static int publish(struct admin *c, char **word, struct err *e)
 {
 	const struct publication q = { .image = str_of(word[0]), .name = str_of(word[1]) };
-	auto_buf body = BUF_INIT(2 << 20);
-	struct str answer;
 
-	json_encode(&body, publication_fields, &q);
-	if (admin_call(c, "POST", STR(PATH), buf_as_str(&body), &answer, e))
+	if (admin_send(c, "POST", STR(PATH), publication_fields, &q, e))
 		return -1;
-	if (c->json)
-		admin_puts(answer);
-	else
-		printf("Published %s as %s.\n", word[0], word[1]);
+	admin_report(c, "Published %s as %s.\n", word[0], word[1]);
 	return 0;
 }
 
 static int unpublish(struct admin *c, char **word, struct err *e)
 {
-	struct str answer;
 
-	if (admin_call(c, "DELETE", admin_path(c, PATH "?name=", word[0], ""), STR_NONE, &answer,
-	               e))
+	if (admin_do(c, "DELETE", admin_path(c, PATH "?name=", word[0], ""), e))
 		return -1;
 	if (!c->json)
 		printf("Unpublished %s.\n", word[0]);

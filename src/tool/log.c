@@ -1,11 +1,9 @@
 /* `triton log`: the log of a node. */
-#include "tool/admin.h"
-#include "tool/commands.h"
-#include "tool/table.h"
-
 #include "base/clock.h"
 #include "codec/logline.h"
 #include "ipc/rundir.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -107,10 +105,8 @@ int tool_log(int argc, char **argv)
 	if (rc == 0 && strcmp(c.tail, "all") != 0 &&
 	    (!str_to_i64(str_of(c.tail), &tail) || tail < 0))
 		rc = err_set(&e, EINVAL, "--tail %s: a number of lines, or all", c.tail);
-	if (rc) {
-		fprintf(stderr, "triton log: %s\n", e.msg);
-		return 2;
-	}
+	if (rc)
+		return admin_misuse("log", e.msg);
 	rc = admin_choose(&c.admin, &e);
 	if (rc == 0)
 		rc = c.admin.as || c.node ? from_api(&c, tail, &e) : from_file(&c, tail, &e);

@@ -1,10 +1,10 @@
-#include "tool/metrics.h"
-
+/* `triton metrics setup`: a certificate and a configuration for Prometheus. */
 #include "base/fd.h"
 #include "codec/crypto/x509.h"
 #include "os/path.h"
 #include "portable/embed.h"
 #include "tool/admin.h"
+#include "tool/commands.h"
 #include "tool/setup.h"
 
 #include <errno.h>

@@ -1,10 +1,10 @@
 /* `triton netboot`. */
-#include "tool/system.h"
-
 #include "base/clock.h"
 #include "codec/json_format.h"
 #include "model/admin.h"
 #include "model/system.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #include <errno.h>
 
@@ -42,7 +42,7 @@ static int prepare(struct netboot *n, struct system_request *q, struct err *e)
 {
 	struct admin *c = &n->admin;
 	struct token_answer made = { 0 };
-	struct str body, answer;
+	struct str body;
 	int64_t ns;
 
 	n->span = n->span ?: "1h";
@@ -54,8 +54,8 @@ static int prepare(struct netboot *n, struct system_request *q, struct err *e)
 	if (!n->accept_all)
 		return 0;
 	body = json_format(&c->arena, "{'seconds':%lld,'uses':1000}", (long long)q->seconds);
-	if (admin_call(c, "POST", STR("/triton/v1/tokens"), body, &answer, e) ||
-	    json_decode(&c->arena, answer, token_answer_fields, &made, e))
+	if (admin_call(c, "POST", STR("/triton/v1/tokens"), body, &c->answer, e) ||
+	    admin_decode(c, token_answer_fields, &made, e))
 		return -1;
 	q->token = made.token;
 	return 0;
@@ -79,26 +79,21 @@ static int turn(struct netboot *n, bool on, struct err *e)
 	struct admin *c = &n->admin;
 	struct str path = n->node ? admin_path(c, "/triton/v1/nodes/", n->node, "/netboot")
 	                          : STR("/triton/v1/netboot");
-	auto_buf body = BUF_INIT(1 << 20);
 	struct system_request q = { 0 };
 	struct system_reply reply = { 0 };
-	struct str answer;
 
 	c->http.stall_ms = PREPARE_MS;
 	if (on && prepare(n, &q, e))
 		return -1;
 	if (on)
 		fputs("Preparing the boot files\n", stderr);
-	json_encode(&body, system_request_fields, &q);
-	if (admin_call(c, "POST", path, buf_as_str(&body), &answer, e) ||
-	    json_decode(&c->arena, answer, system_reply_fields, &reply, e))
+	if (admin_send(c, "POST", path, system_request_fields, &q, e) ||
+	    admin_decode(c, system_reply_fields, &reply, e))
 		return -1;
-	if (c->json)
-		admin_puts(answer);
-	else if (on)
+	if (on && !c->json)
 		explain(n, arena_cstr(&c->arena, reply.address));
 	else
-		puts("Network boot is off.");
+		admin_report(c, "Network boot is off.");
 	return 0;
 }
 
@@ -112,9 +107,9 @@ int tool_netboot(int argc, char **argv)
 
 	if (on || off)
 		return admin_finish(&n.admin, "netboot", turn(&n, on, &e), &e);
-	fprintf(stderr, "triton netboot: %s\n",
-	        words < 0 ? e.msg
-	                  : "say on, or off without the flags of on; `triton help netboot` shows "
-	                    "how");
-	return 2;
+	if (words < 0)
+		return admin_misuse("netboot", e.msg);
+	return admin_misuse(
+		"netboot",
+		"say on, or off without the flags of on; `triton help netboot` shows how");
 }

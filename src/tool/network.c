@@ -1,11 +1,8 @@
 /* `triton network`: the pools from which containers get an address of their own. */
-#include "tool/admin.h"
-#include "tool/commands.h"
-#include "tool/table.h"
-
 #include "base/clock.h"
-#include "codec/json.h"
 #include "model/pool.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #include <errno.h>
 
@@ -54,13 +51,10 @@ const struct option network_options[] = {
 	OPTION_END,
 };
 
-static int fetch(struct admin *c, const char *name, struct str *json, struct pool_detail *d,
-                 struct err *e)
+static int fetch(struct admin *c, const char *name, struct pool_detail *d, struct err *e)
 {
 	*d = (struct pool_detail){ 0 };
-	if (admin_call(c, "GET", admin_path(c, NETWORKS "/", name, ""), STR_NONE, json, e))
-		return -1;
-	return json_decode(&c->arena, *json, pool_detail_fields, d, e);
+	return admin_ask(c, "GET", admin_path(c, NETWORKS "/", name, ""), pool_detail_fields, d, e);
 }
 
 static struct str or_else(struct str text, const char *otherwise)
@@ -86,26 +80,22 @@ static int network_list(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "NAME|SUBNET|RANGE|>USED|>FREE|>NODES|ACCOUNTS");
 	struct field_list all = { 0 };
-	struct str json;
 
 	(void)word;
-	if (admin_call(c, "GET", STR(NETWORKS), STR_NONE, &json, e))
+	if (admin_do(c, "GET", STR(NETWORKS), e))
 		return -1;
 	if (c->json)
-		return admin_puts(json), 0;
-	if (json_decode_list(&c->arena, json, pool_detail_fields, sizeof(struct pool_detail), &all,
-	                     e))
+		return admin_puts(c->answer), 0;
+	if (json_decode_list(&c->arena, c->answer, pool_detail_fields, sizeof(struct pool_detail),
+	                     &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct pool_detail *d = (struct pool_detail *)all.v + i;
 
-		table_cell(&t, d->pool.name);
-		table_cell(&t, d->pool.subnet);
-		table_cell(&t, d->pool.range);
-		table_cellf(&t, "%lld", (long long)d->used);
-		table_cellf(&t, "%lld", (long long)d->free);
-		table_cellf(&t, "%zu", serving_nodes(d));
-		table_cell(&t, or_else(strs_join(&c->arena, &d->pool.accounts, ','), "all"));
+		table_row(&t, d->pool.name, d->pool.subnet, d->pool.range,
+		          table_number(&t, d->used), table_number(&t, d->free),
+		          table_number(&t, (int64_t)serving_nodes(d)),
+		          or_else(strs_join(&c->arena, &d->pool.accounts, ','), "all"));
 	}
 	table_print(&t, stdout);
 	return 0;
@@ -123,15 +113,11 @@ static void print_tables(struct arena *a, const struct pool_detail *d)
 	struct table links = table_make(a, "NODE|INTERFACE|PROBLEM");
 	struct table used = table_make(a, "ADDRESS|USED BY");
 
-	for (size_t i = 0; i < d->links.n; i++) {
-		table_cell(&links, d->links.v[i].node);
-		table_cell(&links, d->links.v[i].interface);
-		table_cell(&links, problem_of(&d->links.v[i]));
-	}
-	for (size_t i = 0; i < d->holders.n; i++) {
-		table_cell(&used, d->holders.v[i].key);
-		table_cell(&used, d->holders.v[i].val);
-	}
+	for (size_t i = 0; i < d->links.n; i++)
+		table_row(&links, d->links.v[i].node, d->links.v[i].interface,
+		          problem_of(&d->links.v[i]));
+	for (size_t i = 0; i < d->holders.n; i++)
+		table_row(&used, d->holders.v[i].key, d->holders.v[i].val);
 	for (size_t i = 0; i < d->foreign.n; i++) {
 		table_cell(&used, d->foreign.v[i].key);
 		table_cellf(&used, "another machine (%.*s)", STR_ARG(d->foreign.v[i].val));
@@ -145,13 +131,13 @@ static void print_tables(struct arena *a, const struct pool_detail *d)
 
 static int network_show(struct admin *c, char **word, struct err *e)
 {
-	struct str json, accounts;
+	struct str accounts;
 	struct pool_detail d;
 
-	if (fetch(c, word[0], &json, &d, e))
+	if (fetch(c, word[0], &d, e))
 		return -1;
 	if (c->json)
-		return admin_puts(json), 0;
+		return admin_puts(c->answer), 0;
 	accounts = or_else(strs_join(&c->arena, &d.pool.accounts, ','), "all");
 	printf("Pool       %.*s\n", STR_ARG(d.pool.name));
 	print_family("IPv4", d.pool.range, d.pool.subnet, d.pool.gateway);
@@ -164,9 +150,8 @@ static int network_show(struct admin *c, char **word, struct err *e)
 
 static int network_remove(struct admin *c, char **word, struct err *e)
 {
-	struct str json;
 
-	if (admin_call(c, "DELETE", admin_path(c, NETWORKS "/", word[0], ""), STR_NONE, &json, e))
+	if (admin_do(c, "DELETE", admin_path(c, NETWORKS "/", word[0], ""), e))
 		return -1;
 	if (!c->json)
 		printf("Removed pool %s.\n", word[0]);
@@ -185,7 +170,6 @@ static int split(struct arena *a, const char *list, struct strs *out, struct err
 
 static int send_pool(struct network_flags *f, const char *name, struct err *e)
 {
-	auto_buf body = BUF_INIT(1 << 20);
 	struct pool p = {
 		.name = str_of(name),
 		.subnet = str_of(f->add.subnet),
@@ -198,15 +182,13 @@ static int send_pool(struct network_flags *f, const char *name, struct err *e)
 		.local = f->add.local,
 		.is_default = f->add.is_default,
 	};
-	struct str json;
 
 	if (f->add.vlan && (!str_to_i64(str_of(f->add.vlan), &p.vlan) || !p.vlan))
 		return err_set(e, EINVAL, "--vlan needs an id from 1 to 4094, not %s", f->add.vlan);
 	if (split(&f->admin.arena, f->add.nodes, &p.nodes, e) ||
 	    split(&f->admin.arena, f->add.accounts, &p.accounts, e))
 		return -1;
-	json_encode(&body, pool_fields, &p);
-	return admin_call(&f->admin, "POST", STR(NETWORKS), buf_as_str(&body), &json, e);
+	return admin_send(&f->admin, "POST", STR(NETWORKS), pool_fields, &p, e);
 }
 
 static bool all_reported(const struct pool_detail *d)
@@ -235,28 +217,23 @@ static int network_add(struct network_flags *f, const char *name, struct err *e)
 	int64_t deadline = clock_mono_ms() + REPORT_WAIT_MS;
 	struct admin *c = &f->admin;
 	struct pool_detail d;
-	struct str json;
 
 	if (send_pool(f, name, e))
 		return -1;
 	do {
 		clock_sleep_ms(100);
-		if (fetch(c, name, &json, &d, e))
+		if (fetch(c, name, &d, e))
 			return err_wrap(e, "pool %s was added, but cannot be checked", name);
 	} while (!all_reported(&d) && clock_mono_ms() < deadline);
 	print_warnings(&d);
 	if (all_reported(&d) && !d.used && (!serving_nodes(&d) || !d.free)) {
-		if (admin_call(c, "DELETE", admin_path(c, NETWORKS "/", name, ""), STR_NONE, &json,
-		               e))
+		if (admin_do(c, "DELETE", admin_path(c, NETWORKS "/", name, ""), e))
 			return -1;
 		return err_set(e, EINVAL, "pool %s was not added: %s", name,
 		               d.free ? "no node can serve it" : "none of its addresses is free");
 	}
-	if (c->json)
-		admin_puts(json);
-	else
-		printf("Added pool %s with %lld free address%s.\n", name, (long long)d.free,
-		       d.free == 1 ? "" : "es");
+	admin_report(c, "Added pool %s with %lld free address%s.", name, (long long)d.free,
+	             d.free == 1 ? "" : "es");
 	return 0;
 }
 
@@ -281,6 +258,5 @@ int tool_network(int argc, char **argv)
 		return admin_verbs("network", plain, verbs, argc, argv);
 	if (words == 2)
 		return admin_finish(&f.admin, "network", network_add(&f, word[2], &e), &e);
-	fprintf(stderr, "triton network: %s\n", e.msg);
-	return 2;
+	return admin_misuse("network", e.msg);
 }

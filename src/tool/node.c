@@ -1,9 +1,7 @@
 /* `triton node`: the machines of the data center. */
 #include "tool/admin.h"
 #include "tool/commands.h"
-#include "tool/disks.h"
-#include "tool/node_report.h"
-#include "tool/system.h"
+#include "tool/node_verbs.h"
 #include "tool/table.h"
 
 #include "base/clock.h"

@@ -1,11 +1,11 @@
-#include "tool/node_report.h"
+/* `triton node report NODE [FILE]`: one text file for a bug report. */
+#include "tool/node_verbs.h"
 
 #include "base/clock.h"
 #include "base/version.h"
-#include "codec/json.h"
 #include "model/admin.h"
 #include "os/fd.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -38,11 +38,10 @@ static const struct {
 static int find_node(struct admin *c, const char *ref, struct node *out, struct err *e)
 {
 	struct node_details all = { 0 };
-	struct str answer;
 	size_t matches = 0;
 
-	if (admin_call(c, "GET", STR("/triton/v1/nodes"), STR_NONE, &answer, e) ||
-	    json_decode_list(&c->arena, answer, node_detail_fields, sizeof *all.v, &all, e))
+	if (admin_do(c, "GET", STR("/triton/v1/nodes"), e) ||
+	    admin_decode_list(c, node_detail_fields, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		bool named = str_is(all.v[i].node.name, ref);

@@ -1,10 +1,8 @@
-#include "tool/portal.h"
-
-#include "codec/json.h"
+/* `triton portal`. */
 #include "model/session.h"
 #include "os/subprocess.h"
-#include "tool/admin.h"
-#include "tool/table.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -60,15 +58,14 @@ static void open_browser(char *url)
 static int sign_in(struct portal_command *c, struct err *e)
 {
 	struct arena *a = &c->admin.arena;
-	struct str path = admin_path(&c->admin, "/triton/v1/portal?seconds=", c->seconds, ""), body;
+	struct str path = admin_path(&c->admin, "/triton/v1/portal?seconds=", c->seconds, "");
 	struct portal_link link = { 0 };
 
-	if (admin_call(&c->admin, "POST", path, STR_NONE, &body, e) ||
-	    json_decode(a, body, portal_link_fields, &link, e))
+	if (admin_ask(&c->admin, "POST", path, portal_link_fields, &link, e))
 		return -1;
 	if (!str_starts(link.url, STR("https://")))
 		return err_set(e, EPROTO, "the node's response has no https link");
-	admin_puts(c->admin.json ? body : table_clean(a, link.url));
+	admin_puts(c->admin.json ? c->admin.answer : table_clean(a, link.url));
 	fflush(stdout);
 	if (c->admin.json)
 		return 0;
@@ -84,9 +81,8 @@ static int sign_in(struct portal_command *c, struct err *e)
 
 static int sign_out(struct admin *c, struct err *e)
 {
-	struct str body;
 
-	if (admin_call(c, "DELETE", STR("/triton/v1/portal"), STR_NONE, &body, e))
+	if (admin_do(c, "DELETE", STR("/triton/v1/portal"), e))
 		return -1;
 	puts(c->json ? "{}" : "Your portal sessions have ended.");
 	return 0;
@@ -98,11 +94,10 @@ int tool_portal(int argc, char **argv)
 	struct err e = { 0 };
 	int words = options_parse(portal_options, "portal", argc, argv, &c, &e);
 
-	if (words) {
-		fprintf(stderr, "triton portal: %s\n",
-		        words < 0 ? e.msg : "it takes no arguments; see `triton help portal`");
-		return 2;
-	}
+	if (words)
+		return admin_misuse("portal",
+		                    words < 0 ? e.msg
+		                              : "it takes no arguments; see `triton help portal`");
 	return admin_finish(&c.admin, "portal",
 	                    c.sign_out ? sign_out(&c.admin, &e) : sign_in(&c, &e), &e);
 }

@@ -1,8 +1,6 @@
-#include "tool/recover.h"
-
+/* `triton recover`: makes a stopped survivor the only voter. See replica/recovery.h. */
 #include "base/ip.h"
 #include "cluster/lineage.h"
-#include "codec/crypto/sha256.h"
 #include "codec/crypto/x509.h"
 #include "http/dial.h"
 #include "http/tls.h"
@@ -10,6 +8,7 @@
 #include "model/node_kind.h"
 #include "os/path.h"
 #include "replica/recovery.h"
+#include "tool/commands.h"
 #include "tool/table.h"
 #include "tool/tty.h"
 
@@ -168,10 +167,10 @@ static void print_nodes(struct recovery *r)
 	for (const struct recovery_node *n = sorted; n < sorted + r->n_nodes; n++) {
 		bool self = str_eq(n->record.id, r->self->record.id);
 
-		table_cell(&t, n->record.name);
-		table_cell(&t, n->record.address);
-		table_cell(&t, str_of(n->voter ? "yes" : "no"));
-		table_cell(&t, str_of(self ? "(this node)" : n->reachable ? "yes" : "no"));
+		table_row(&t, n->record.name, n->record.address, str_of(n->voter ? "yes" : "no"),
+		          str_of(self           ? "(this node)"
+		                 : n->reachable ? "yes"
+		                                : "no"));
 	}
 	table_print(&t, stdout);
 	putchar('\n');

@@ -1,9 +1,7 @@
-#include "tool/retention.h"
-
-#include "codec/json.h"
+/* `triton retention`: how much of the services' logs is kept. */
 #include "model/kept_log.h"
-#include "tool/admin.h"
-#include "tool/table.h"
+#include "tool/commands.h"
+#include "tool/request.h"
 
 const char retention_usage[] =
 	"usage: triton retention show\n"
@@ -22,20 +20,15 @@ const struct option retention_options[] = {
 /* With a size, it sets that first. */
 static int show(struct admin *c, char **size, struct err *e)
 {
-	struct str target =
-		admin_path(c, "/triton/v1/retention?account=", c->owner, *size ? "&size=" : "");
+	struct str target = admin_query(c, STR("/triton/v1/retention"), "account", c->owner);
 	struct kept_log is = { 0 };
-	struct str body;
 
-	if (admin_call(c, *size ? "PUT" : "GET", admin_path(c, target.p, *size, ""), STR_NONE,
-	               &body, e) ||
-	    json_decode(&c->arena, body, kept_log_fields, &is, e))
+	if (*size)
+		target = admin_query(c, target, "size", *size);
+	if (admin_ask(c, *size ? "PUT" : "GET", target, kept_log_fields, &is, e))
 		return -1;
-	if (c->json)
-		admin_puts(body);
-	else
-		printf("Logs are kept for %d days, and use %s of %s.\n", KEPT_LOG_DAYS,
-		       table_size(&c->arena, is.bytes).p, table_size(&c->arena, is.size).p);
+	admin_report(c, "Logs are kept for %d days, and use %s of %s.", KEPT_LOG_DAYS,
+	             table_size(&c->arena, is.bytes).p, table_size(&c->arena, is.size).p);
 	return 0;
 }
 

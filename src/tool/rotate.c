@@ -3,9 +3,9 @@
 #include "tool/rotate.h"
 
 #include "base/clock.h"
-#include "codec/json.h"
 #include "model/authority.h"
 #include "tool/profile.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -17,7 +17,6 @@
 struct rotation {
 	struct admin *c;
 	struct authority_status is;
-	struct str json;
 	struct str in_profile; /* ca.pem */
 };
 
@@ -37,18 +36,14 @@ say(const struct rotation *r, const char *fmt, ...)
 /* `step` is "" to look. */
 static int ask_once(struct rotation *r, const char *step, struct err *e)
 {
-	struct arena *a = &r->c->arena;
+	struct str target = arena_printf(&r->c->arena, "/triton/v1/authority%s", step);
+	const struct authority_named named = { r->is.fingerprint };
 	struct authority_status now = { 0 };
-	auto_buf body = BUF_INIT(4096);
 
-	if (*step)
-		json_encode(&body, authority_named_fields,
-		            &(struct authority_named){ r->is.fingerprint });
 	http_client_release(&r->c->http);
-	if (admin_call(r->c, *step ? "POST" : "GET",
-	               arena_printf(a, "/triton/v1/authority%s", step), buf_as_str(&body), &r->json,
-	               e) ||
-	    json_decode(a, r->json, authority_status_fields, &now, e))
+	if (admin_send(r->c, *step ? "POST" : "GET", target, authority_named_fields,
+	               *step ? &named : NULL, e) ||
+	    admin_decode(r->c, authority_status_fields, &now, e))
 		return -1;
 	r->is = now;
 	return 0;
@@ -170,7 +165,7 @@ static void report(const struct rotation *r)
 	const struct authority_status *is = &r->is;
 
 	if (r->c->json)
-		admin_puts(r->json);
+		admin_puts(r->c->answer);
 	if (is->down.n)
 		say(r, "Down, and given the new CA when back: %s\n", names(r, &is->down));
 	if (is->waiting.n)

@@ -6,9 +6,8 @@
 #include "model/service.h"
 #include "model/service_progress.h"
 #include "os/subprocess.h"
-#include "tool/admin.h"
 #include "tool/profile.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -49,42 +48,31 @@ const struct option service_options[] = {
 	OPTION_END,
 };
 
-struct shown {
-	struct service_progresses all;
-	struct str json;
-};
-
-static int fetch(struct admin *c, struct arena *a, struct str path, struct shown *out,
+/* The list and c->answer live in `a`, so that a long wait does not grow. */
+static int fetch(struct admin *c, struct arena *a, struct str path, struct service_progresses *out,
                  struct err *e)
 {
-	*out = (struct shown){ 0 };
+	*out = (struct service_progresses){ 0 };
 	if (admin_open(c, "GET", path, STR_NONE, e) ||
-	    http_body(&c->http, a, 16 << 20, &out->json, e))
+	    http_body(&c->http, a, 16 << 20, &c->answer, e))
 		return -1;
-	return json_decode_list(a, out->json, service_progress_fields, sizeof *out->all.v,
-	                        &out->all, e);
+	return json_decode_list(a, c->answer, service_progress_fields, sizeof *out->v, out, e);
 }
 
 static int list(struct admin *c, const char *name, struct err *e)
 {
 	struct table t = table_make(&c->arena, "SERVICE|STATE|SCHEDULE|LAST RUN|NEXT RUN|DETAILS");
-	struct shown now;
+	struct service_progresses now;
 
 	if (fetch(c, &c->arena, admin_path(c, SERVICES "?name=", name, ""), &now, e))
 		return -1;
-	for (const struct service_progress *p = now.all.v; p < now.all.v + now.all.n; p++) {
-		table_cell(&t, p->name);
-		table_cell(&t, p->state);
-		table_cell(&t, str_trim(arena_printf(&c->arena, "%.*s %.*s", STR_ARG(p->schedule),
-		                                     STR_ARG(p->zone))));
-		table_cell(&t, table_time(&c->arena, p->last_run.ns));
-		table_cell(&t, table_time(&c->arena, p->next_run.ns));
-		table_cell(&t, p->message);
-	}
-	if (c->json)
-		admin_puts(now.json);
-	else
-		table_print(&t, stdout);
+	for (const struct service_progress *p = now.v; p < now.v + now.n; p++)
+		table_row(&t, p->name, p->state,
+		          str_trim(arena_printf(&c->arena, "%.*s %.*s", STR_ARG(p->schedule),
+		                                STR_ARG(p->zone))),
+		          table_time(&c->arena, p->last_run.ns),
+		          table_time(&c->arena, p->next_run.ns), p->message);
+	admin_report_table(c, &t);
 	return 0;
 }
 
@@ -100,11 +88,12 @@ static struct str line_of(struct arena *a, const struct service_progress *p)
 /* Prints what is not in `said` yet. Returns the first service that has not settled, else one that
  * has failed, else NULL. The scheduled jobs of a stack are no part of its deploy. */
 static const struct service_progress *report(struct admin *c, struct arena *a, const char *name,
-                                             const struct shown *now, struct pairs *said)
+                                             const struct service_progresses *now,
+                                             struct pairs *said)
 {
 	const struct service_progress *busy = NULL, *failed = NULL;
 
-	for (const struct service_progress *p = now->all.v; p < now->all.v + now->all.n; p++) {
+	for (const struct service_progress *p = now->v; p < now->v + now->n; p++) {
 		const struct str *before = pairs_get(said, p->name);
 		struct str line = line_of(a, p);
 
@@ -131,7 +120,7 @@ static int await(struct admin *c, const char *name, struct err *e)
 	for (;; clock_sleep_ms(POLL_MS)) {
 		auto_arena a = ARENA_INIT;
 		const struct service_progress *p;
-		struct shown now;
+		struct service_progresses now;
 
 		if (fetch(c, &a, path, &now, e)) {
 			if (e->code == EIO || clock_mono_ms() > retry_until_ms)
@@ -144,7 +133,7 @@ static int await(struct admin *c, const char *name, struct err *e)
 		if (p && !p->settled)
 			continue;
 		if (c->json)
-			admin_puts(now.json);
+			admin_puts(c->answer);
 		return p ? err_set(e, EIO, "see `docker service logs %.*s`; %.*s",
 		                   STR_ARG(table_clean(&a, p->name)), STR_ARG(line_of(&a, p)))
 		         : 0;
@@ -206,9 +195,8 @@ static int attend(struct admin *c, struct str id, bool interactive, struct err *
 	                     ?: docker_start(c, id, interactive, e);
 
 	if (interrupted)
-		admin_call(&other, "POST", admin_path(c, path, "", "/stop"), STR_NONE, &answer,
-		           &ignored);
-	admin_call(&other, "DELETE", admin_path(c, path, "", "?v=1"), STR_NONE, &answer, &ignored);
+		admin_do(&other, "POST", admin_path(c, path, "", "/stop"), &ignored);
+	admin_do(&other, "DELETE", admin_path(c, path, "", "?v=1"), &ignored);
 	admin_finish(&other, "service", 0, e);
 	if (interrupted || status)
 		return interrupted ? 128 + interrupted : status;

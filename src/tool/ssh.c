@@ -3,11 +3,10 @@
 #include "tool/ssh.h"
 
 #include "api/audit.h"
-#include "codec/json.h"
 #include "image/shellwords.h"
 #include "ipc/sandbox.h"
 #include "os/proc.h"
-#include "tool/admin.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -64,11 +63,10 @@ static bool parse_flags(const struct option *options, int argc, char **argv, str
 
 static int fetch_access(struct admin *c, struct access *out, struct err *e)
 {
-	struct str body;
-	int rc = admin_call(c, "GET", STR("/triton/v1/access"), STR_NONE, &body, e);
+	int rc = admin_do(c, "GET", STR("/triton/v1/access"), e);
 
 	http_client_release(&c->http); /* root's connection must not outlive root's privileges */
-	return rc ? -1 : json_decode(&c->arena, body, access_fields, out, e);
+	return rc ? -1 : admin_decode(c, access_fields, out, e);
 }
 
 static bool is_plain(struct str s, const char *punctuation)
@@ -163,11 +161,9 @@ static void report(struct session *s, struct str command, bool refused)
 	struct admin c = { .run_dir = s->admin.run_dir, .http.stall_ms = REPORT_MS };
 	const char *prefix =
 		refused ? AUDIT_SSH_ROUTE "?refused=1&command=" : AUDIT_SSH_ROUTE "?command=";
-	struct str body;
 	struct err ignored;
 
-	admin_call(&c, "POST", admin_path(&c, prefix, arena_cstr(&c.arena, command), ""), STR_NONE,
-	           &body, &ignored);
+	admin_do(&c, "POST", admin_path(&c, prefix, arena_cstr(&c.arena, command), ""), &ignored);
 	admin_finish(&c, "ssh-command", 0, &ignored);
 }
 

@@ -2,11 +2,10 @@
 
 #include "base/clock.h"
 #include "base/size.h"
-#include "codec/json.h"
 #include "model/billing.h"
 #include "model/storage_report.h"
 #include "portable/client.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 
@@ -53,17 +52,13 @@ void storage_health_print(struct arena *a, const struct storage_health *h)
 
 /* With `change`, makes that first. */
 static int fetch(struct admin *c, const struct storage *change, struct storage_report *out,
-                 struct str *json, struct err *e)
+                 struct err *e)
 {
-	auto_buf body = BUF_INIT(4096);
-
 	*out = (struct storage_report){ 0 };
-	if (change)
-		json_encode(&body, storage_fields, change);
-	if (admin_call(c, change ? "POST" : "GET", STR("/triton/v1/storage"), buf_as_str(&body),
-	               json, e))
+	if (admin_send(c, change ? "POST" : "GET", STR("/triton/v1/storage"), storage_fields,
+	               change, e))
 		return -1;
-	return json_decode(&c->arena, *json, storage_report_fields, out, e);
+	return admin_decode(c, storage_report_fields, out, e);
 }
 
 static int show(struct admin *c, const struct storage *change, struct err *e)
@@ -71,12 +66,11 @@ static int show(struct admin *c, const struct storage *change, struct err *e)
 	struct arena *a = &c->arena;
 	struct table t = table_make(a, "NODE|STATE|>COPIES|>ONLY COPIES|>SIZE|>FREE");
 	struct storage_report r;
-	struct str json;
 
-	if (fetch(c, change, &r, &json, e))
+	if (fetch(c, change, &r, e))
 		return -1;
 	if (c->json) {
-		admin_puts(json);
+		admin_puts(c->answer);
 		return 0;
 	}
 	storage_health_print(a, &r.health);
@@ -87,9 +81,8 @@ static int show(struct admin *c, const struct storage *change, struct err *e)
 		       STR_ARG(b->state), (long long)b->copies, table_size(a, b->bytes).p);
 		if (b->versioned)
 			printf("             warning: it keeps versions, so deleting frees "
-			       "nothing. Give "
-			       "it a lifecycle rule\n             with NoncurrentVersionExpiration "
-			       "and "
+			       "nothing. Give it a lifecycle rule\n"
+			       "             with NoncurrentVersionExpiration and "
 			       "ExpiredObjectDeleteMarker.\n");
 	}
 	printf("Settings     ceiling %lld, grace %s, repair-after %s, repair-rate %s%s\n\n",
@@ -101,10 +94,8 @@ static int show(struct admin *c, const struct storage *change, struct err *e)
 
 		table_cell(&t, n->name);
 		table_cellf(&t, "%.*s%s", STR_ARG(n->state), n->scrubbing ? ", scrubbing" : "");
-		table_cellf(&t, "%lld", (long long)n->copies);
-		table_cellf(&t, "%lld", (long long)n->only_copies);
-		table_cell(&t, table_size(a, n->bytes));
-		table_cell(&t, n->free < 0 ? STR_NONE : table_size(a, n->free));
+		table_row(&t, table_number(&t, n->copies), table_number(&t, n->only_copies),
+		          table_size(a, n->bytes), n->free < 0 ? STR_NONE : table_size(a, n->free));
 	}
 	table_print(&t, stdout);
 	return 0;
@@ -178,9 +169,8 @@ static int storage_scrub(struct admin *c, char **word, struct err *e)
 	for (int64_t polls = 0;; polls++) {
 		struct strs busy = { 0 };
 		struct storage_report r;
-		struct str json;
 
-		if (fetch(c, polls ? NULL : &(struct storage){ .scrubs = 1 }, &r, &json, e))
+		if (fetch(c, polls ? NULL : &(struct storage){ .scrubs = 1 }, &r, e))
 			return -1;
 		for (size_t i = 0; i < r.nodes.n; i++)
 			if (r.nodes.v[i].scrubbing)
@@ -204,20 +194,18 @@ static int storage_adopt(struct admin *c, char **word, struct err *e)
 
 static int storage_check(struct admin *c, char **word, struct err *e)
 {
-	struct str target = admin_path(c, "/triton/v1/storage/check?path=", word[0],
-	                               c->all ? "&all=1" : ""),
-		   json;
+	struct str target =
+		admin_path(c, "/triton/v1/storage/check?path=", word[0], c->all ? "&all=1" : "");
 	struct {
 		struct storage_problem *v;
 		size_t n;
 	} all = { 0 };
 
 	c->http.stall_ms = -1; /* it may walk every object */
-	if (admin_call(c, "GET", target, STR_NONE, &json, e) ||
-	    json_decode_list(&c->arena, json, storage_problem_fields, sizeof(*all.v), &all, e))
+	if (admin_do(c, "GET", target, e) || admin_decode_list(c, storage_problem_fields, &all, e))
 		return -1;
 	if (c->json)
-		admin_puts(json);
+		admin_puts(c->answer);
 	else if (!all.n)
 		puts(c->all ? "Every object has its copies." : "Every object has a good copy.");
 	for (size_t i = 0; i < all.n && !c->json; i++)
@@ -234,18 +222,12 @@ static int storage_price(struct admin *c, char **word, struct err *e)
 		.running = str_of(word[0]),
 		.from = str_of(c->price.from),
 	};
-	auto_buf body = BUF_INIT(1 << 20);
-	struct str json;
 
-	json_encode(&body, price_text_fields, &p);
-	if (admin_call(c, "POST", STR("/triton/v1/prices"), buf_as_str(&body), &json, e) ||
-	    json_decode(&c->arena, json, price_text_fields, &p, e))
+	if (admin_send(c, "POST", STR("/triton/v1/prices"), price_text_fields, &p, e) ||
+	    admin_decode(c, price_text_fields, &p, e))
 		return -1;
-	if (c->json)
-		admin_puts(json);
-	else
-		printf("From %.*s 00:00 UTC, a stored GiB costs %.*s per hour.\n", STR_ARG(p.from),
-		       STR_ARG(p.running));
+	admin_report(c, "From %.*s 00:00 UTC, a stored GiB costs %.*s per hour.", STR_ARG(p.from),
+	             STR_ARG(p.running));
 	return 0;
 }
 

@@ -6,9 +6,9 @@
 #include "base/dir.h"
 #include "base/fd.h"
 #include "base/rand.h"
-#include "codec/json.h"
 #include "object/disk.h"
 #include "object/frame.h"
+#include "tool/request.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -126,7 +126,6 @@ int storage_import(struct admin *c, const char *from, struct err *e)
 {
 	auto_fd given = -1, below = -1, to = -1;
 	struct info info = { 0 };
-	struct str json;
 	struct stat st;
 
 	if (admin_choose(c, e))
@@ -137,8 +136,7 @@ int storage_import(struct admin *c, const char *from, struct err *e)
 	if (given < 0)
 		return err_sys(e, "open %s", from);
 	below = openat(given, BLOB_DIRECTORY, DIRECTORY);
-	if (admin_call(c, "GET", STR("/info"), STR_NONE, &json, e) ||
-	    json_decode(&c->arena, json, info_fields, &info, e))
+	if (admin_ask(c, "GET", STR("/info"), info_fields, &info, e))
 		return -1;
 	to = open(arena_printf(&c->arena, "%.*s/" BLOB_DIRECTORY, STR_ARG(info.root)).p, DIRECTORY);
 	if (to < 0 || fstat(to, &st))

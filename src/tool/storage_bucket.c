@@ -1,9 +1,9 @@
 /* `triton storage set s3`. The key comes from the environment, where `ps` does not show it. */
 #include "tool/storage.h"
 
-#include "codec/json.h"
 #include "model/bucket.h"
 #include "object/s3_url.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -47,8 +47,7 @@ static int check_lasting(const char *variable, struct err *e)
 
 int storage_bucket_set(struct admin *c, struct str url, struct err *e)
 {
-	auto_buf body = BUF_INIT(SIZE_MAX / 2);
-	struct str route = STR("/triton/v1/storage/bucket"), response;
+	struct str route = STR("/triton/v1/storage/bucket");
 	struct bucket b = {
 		.url = s3_url_path_style(&c->arena, url),
 		.key_id = str_of(getenv("AWS_ACCESS_KEY_ID")),
@@ -56,7 +55,7 @@ int storage_bucket_set(struct admin *c, struct str url, struct err *e)
 	};
 
 	if (str_is(url, "off"))
-		return admin_call(c, "DELETE", route, STR_NONE, &response, e);
+		return admin_do(c, "DELETE", route, e);
 	if (!b.key_id.n || !b.secret.n)
 		return err_set(
 			e, EINVAL,
@@ -66,6 +65,5 @@ int storage_bucket_set(struct admin *c, struct str url, struct err *e)
 	b.region = region_of(&c->arena, b.url);
 	if (str_eq_nocase(str_head(url, 6), STR("https:")) && ca_read(c, &b.ca, e))
 		return -1;
-	json_encode(&body, bucket_fields, &b);
-	return admin_call(c, "PUT", route, buf_as_str(&body), &response, e);
+	return admin_send(c, "PUT", route, bucket_fields, &b, e);
 }

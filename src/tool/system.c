@@ -1,12 +1,12 @@
 /* `triton node reboot`, `poweroff` and `upgrade`. */
-#include "tool/system.h"
+#include "tool/node_verbs.h"
 
 #include "base/clock.h"
 #include "base/fd.h"
 #include "codec/crypto/sha256.h"
-#include "codec/json.h"
 #include "model/admin.h"
 #include "model/system.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -26,15 +26,9 @@ struct image_file {
 static int power(struct admin *c, const char *node, const char *route, const char *does,
                  struct err *e)
 {
-	struct str answer;
-
-	if (admin_call(c, "POST", admin_path(c, "/triton/v1/nodes/", node, route), STR_NONE,
-	               &answer, e))
+	if (admin_do(c, "POST", admin_path(c, "/triton/v1/nodes/", node, route), e))
 		return -1;
-	if (c->json)
-		admin_puts(answer);
-	else
-		printf("Node %s stops its containers and %s.\n", node, does);
+	admin_report(c, "Node %s stops its containers and %s.", node, does);
 	return 0;
 }
 
@@ -46,15 +40,6 @@ int node_reboot(struct admin *c, char **word, struct err *e)
 int node_poweroff(struct admin *c, char **word, struct err *e)
 {
 	return power(c, word[0], "/poweroff", "powers off", e);
-}
-
-static int get(struct admin *c, struct str path, const struct field *f, void *out, struct err *e)
-{
-	struct str answer;
-
-	return admin_call(c, "GET", path, STR_NONE, &answer, e)
-	               ? -1
-	               : json_decode(&c->arena, answer, f, out, e);
 }
 
 static void progress(void *ctx, int64_t done)
@@ -80,7 +65,7 @@ static int await_return(struct admin *c, struct str path, struct str boot_id,
 		http_client_release(&c->http);
 		clock_sleep_ms(POLL_MS);
 		*now = (struct system_reply){ 0 };
-		if (get(c, path, system_reply_fields, now, e) == 0 && !now->trial &&
+		if (admin_ask(c, "GET", path, system_reply_fields, now, e) == 0 && !now->trial &&
 		    !str_eq(now->boot_id, boot_id))
 			return 0;
 	}
@@ -90,14 +75,11 @@ static int await_return(struct admin *c, struct str path, struct str boot_id,
 
 static int report(struct admin *c, const char *node, const char *runs, const struct system_reply *s)
 {
-	auto_buf b = BUF_INIT(1 << 20);
-
 	if (c->json)
-		json_encode(&b, system_reply_fields, s);
+		admin_print_json(system_reply_fields, s);
 	else
-		buf_printf(&b, "Node %s %s triton %.*s (%.*s) from slot %.*s.", node, runs,
-		           STR_ARG(s->version), STR_ARG(str_head(s->image, 19)), STR_ARG(s->slot));
-	admin_puts(buf_as_str(&b));
+		printf("Node %s %s triton %.*s (%.*s) from slot %.*s.\n", node, runs,
+		       STR_ARG(s->version), STR_ARG(str_head(s->image, 19)), STR_ARG(s->slot));
 	fflush(stdout);
 	return 0;
 }
@@ -107,7 +89,7 @@ static int upgrade(struct admin *c, const char *node, struct image_file *f, stru
 	struct str path = admin_path(c, "/triton/v1/nodes/", node, "/system");
 	struct system_reply before = { 0 }, after;
 
-	if (get(c, path, system_reply_fields, &before, e))
+	if (admin_ask(c, "GET", path, system_reply_fields, &before, e))
 		return -1;
 	if (*f->digest && str_is(before.image, f->digest) && !before.trial)
 		return report(c, node, "already runs", &before);
@@ -132,7 +114,7 @@ static int upgrade(struct admin *c, const char *node, struct image_file *f, stru
 static int check_healthy(struct admin *c, struct status *s, struct err *e)
 {
 	*s = (struct status){ 0 };
-	if (get(c, STR("/triton/v1/status"), status_fields, s, e))
+	if (admin_ask(c, "GET", STR("/triton/v1/status"), status_fields, s, e))
 		return -1;
 	for (size_t i = 0; i < s->nodes.n; i++)
 		if (s->nodes.v[i].stale)

@@ -63,6 +63,17 @@ void table_cellf(struct table *t, const char *fmt, ...)
 	va_end(ap);
 }
 
+void table_cells(struct table *t, const struct str *cells, size_t n)
+{
+	for (size_t i = 0; i < n; i++)
+		table_cell(t, cells[i]);
+}
+
+struct str table_number(struct table *t, int64_t n)
+{
+	return arena_printf(t->arena, "%lld", (long long)n);
+}
+
 static int width_of(struct str s)
 {
 	int n = 0;

@@ -19,6 +19,11 @@ struct table {
 struct table table_make(struct arena *a, const char *heading);
 void table_cell(struct table *t, struct str text);    /* an empty text shows as "-" */
 void table_cellf(struct table *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* Adds cells, each a struct str. */
+#define table_row(t, ...) \
+	table_cells(t, (const struct str[]){ __VA_ARGS__ }, sizeof((struct str[]){ __VA_ARGS__ }) / sizeof(struct str))
+void table_cells(struct table *t, const struct str *cells, size_t n);
+struct str table_number(struct table *t, int64_t n);  /* as a cell of that table */
 void table_print(const struct table *t, FILE *to);
 
 struct str table_size(struct arena *a, int64_t bytes);     /* "1.5G" */

@@ -1,10 +1,11 @@
-#include "tool/vmm_image.h"
-
+/* `triton system add`: installs the image in which VMs run, the door's or that of backups. */
 #include "base/fd.h"
 #include "codec/json_format.h"
 #include "model/backup_schedule.h"
 #include "model/door.h"
 #include "model/vm.h"
+#include "tool/admin.h"
+#include "tool/commands.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,14 +1,13 @@
 #include "tool/volume.h"
 
 #include "base/clock.h"
-#include "codec/json.h"
 #include "model/admin.h"
 #include "model/failover.h"
 #include "model/migration.h"
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
 #include "os/fd.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -58,31 +57,15 @@ const struct option volume_options[] = {
 	OPTION_END,
 };
 
-static int call(struct admin *c, const char *method, struct str path, struct str *answer,
-                struct err *e)
+/* Decodes the answer if `f` is given. */
+static int call(struct admin *c, const char *method, struct str path, const struct field *f,
+                void *out, struct err *e)
 {
-	char separator = str_find(path, '?') < 0 ? '?' : '&';
-
 	if (str_contains(path, "//") || str_contains(path, "/?") || str_ends(path, STR("/")))
 		return err_set(e, EINVAL, "the name is empty");
-	if (c->owner)
-		path = admin_path(c, arena_printf(&c->arena, "%s%caccount=", path.p, separator).p,
-		                  c->owner, "");
-	return admin_call(c, method, path, STR_NONE, answer, e);
-}
-
-/* 1: it was printed as JSON. */
-static int get_list(struct admin *c, struct str path, const struct field *f, size_t size,
-                    void *list, struct err *e)
-{
-	struct str answer;
-
-	if (call(c, "GET", path, &answer, e))
+	if (admin_do(c, method, c->owner ? admin_query(c, path, "account", c->owner) : path, e))
 		return -1;
-	if (!c->json)
-		return json_decode_list(&c->arena, answer, f, size, list, e);
-	admin_puts(answer);
-	return 1;
+	return f ? admin_decode(c, f, out, e) : 0;
 }
 
 /* One line that is rewritten on a terminal, else a line for each change. Empty: the end. */
@@ -102,14 +85,14 @@ static void progress(const struct admin *c, struct str line)
 
 /* Asks about work that goes on in the data center whatever happens to this connection. If it is
  * `patient`, it waits for as long as the data center says that a node or the quorum is missing. */
-static int poll_work(struct admin *c, struct str path, bool patient, struct str *answer,
-                     struct err *e)
+static int poll_work(struct admin *c, struct str path, bool patient, const struct field *f,
+                     void *out, struct err *e)
 {
 	int answer_ms = c->http.answer_ms, rc;
 	int64_t failing_ms = 0;
 
 	c->http.answer_ms = POLL_ANSWER_MS;
-	while ((rc = call(c, "GET", path, answer, e))) {
+	while ((rc = call(c, "GET", path, NULL, NULL, e))) {
 		int64_t now_ms = clock_mono_ms();
 
 		if (!failing_ms || (patient && e->code == EAGAIN))
@@ -120,7 +103,7 @@ static int poll_work(struct admin *c, struct str path, bool patient, struct str 
 		clock_sleep_ms(500);
 	}
 	c->http.answer_ms = answer_ms;
-	return rc;
+	return rc ?: admin_decode(c, f, out, e);
 }
 
 static struct table table_of(struct admin *c, const char *columns)
@@ -135,12 +118,13 @@ static int list(struct admin *c, char **word, struct err *e)
 	bool mirrors = false;
 	struct table t;
 	struct volume_homes all = { 0 };
-	int rc = get_list(c, str_of(c->all ? VOLUMES "?all=1" : VOLUMES), volume_home_fields,
-	                  sizeof *all.v, &all, e);
 
 	(void)word;
-	if (rc)
-		return rc < 0 ? -1 : 0;
+	if (call(c, "GET", str_of(c->all ? VOLUMES "?all=1" : VOLUMES), NULL, NULL, e) ||
+	    admin_decode_list(c, volume_home_fields, &all, e))
+		return -1;
+	if (c->json)
+		return admin_puts(c->answer), 0;
 	for (size_t i = 0; i < all.n; i++)
 		mirrors |= all.v[i].copies.n > 0;
 	t = table_of(c,
@@ -148,12 +132,9 @@ static int list(struct admin *c, char **word, struct err *e)
 	for (size_t i = 0; i < all.n; i++) {
 		if (c->all)
 			table_cell(&t, all.v[i].account);
-		table_cell(&t, all.v[i].name);
-		table_cell(&t, all.v[i].node);
-		table_cell(&t, all.v[i].state);
-		table_cell(&t, table_time(&c->arena, all.v[i].next_snapshot.ns));
-		table_cell(&t, all.v[i].snapshot_error);
-		table_cell(&t, all.v[i].last_restore);
+		table_row(&t, all.v[i].name, all.v[i].node, all.v[i].state,
+		          table_time(&c->arena, all.v[i].next_snapshot.ns), all.v[i].snapshot_error,
+		          all.v[i].last_restore);
 		if (!mirrors)
 			continue;
 		table_cell(&t, all.v[i].standby);
@@ -191,7 +172,7 @@ static struct str activity_of(struct arena *a, const struct migration *m)
 static int follow(struct admin *c, struct migration *m, struct err *e)
 {
 	struct arena *a = &c->arena;
-	struct str path = admin_path(c, MOVES "/", arena_cstr(a, m->id), "?wait=1"), answer;
+	struct str path = admin_path(c, MOVES "/", arena_cstr(a, m->id), "?wait=1");
 	int rc = 0;
 
 	while (!rc && str_is(m->state, "running")) {
@@ -199,8 +180,7 @@ static int follow(struct admin *c, struct migration *m, struct err *e)
 
 		progress(c, arena_printf(a, "%.*s: %.*s", STR_ARG(m->name),
 		                         STR_ARG(activity_of(a, m))));
-		rc = poll_work(c, path, true, &answer, e) ||
-		     json_decode(a, answer, migration_fields, &now, e);
+		rc = poll_work(c, path, true, migration_fields, &now, e);
 		if (!rc)
 			*m = now;
 	}
@@ -233,14 +213,13 @@ static int follow(struct admin *c, struct migration *m, struct err *e)
 
 static int move(struct admin *c, char **word, struct err *e)
 {
-	struct str path = admin_path(c, VOLUMES "/", word[0], "/move?node="), answer;
+	struct str path = admin_path(c, VOLUMES "/", word[0], "/move");
 	struct migration m = { 0 };
 	int rc;
 
 	if (word[1] && !word[1][0])
 		return err_set(e, EINVAL, "the name of the node is empty");
-	if (call(c, "POST", admin_path(c, path.p, word[1] ? word[1] : "", ""), &answer, e) ||
-	    json_decode(&c->arena, answer, migration_fields, &m, e))
+	if (call(c, "POST", admin_query(c, path, "node", word[1]), migration_fields, &m, e))
 		return -1;
 	rc = follow(c, &m, e);
 	if (c->json)
@@ -252,38 +231,33 @@ static int moves(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_of(c, "NAME|FROM|TO|>VOLUMES|>CONTAINERS|>SIZE|STATE|ERROR");
 	struct migrations all = { 0 };
-	int rc = get_list(c, str_of(c->all ? MOVES "?all=1" : MOVES), migration_fields,
-	                  sizeof *all.v, &all, e);
 
 	(void)word;
-	if (rc)
-		return rc < 0 ? -1 : 0;
+	if (call(c, "GET", str_of(c->all ? MOVES "?all=1" : MOVES), NULL, NULL, e) ||
+	    admin_decode_list(c, migration_fields, &all, e))
+		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct migration *m = &all.v[i];
 
 		if (c->all)
 			table_cell(&t, m->account);
-		table_cell(&t, m->name);
-		table_cell(&t, m->source_name);
-		table_cell(&t, m->target_name);
-		table_cellf(&t, "%zu", m->volumes.n);
-		table_cellf(&t, "%zu", m->containers.n);
-		table_cell(&t, table_size(&c->arena, m->bytes_total));
-		table_cell(&t, activity_of(&c->arena, m));
-		table_cell(&t, m->error);
+		table_row(&t, m->name, m->source_name, m->target_name,
+		          table_number(&t, (int64_t)m->volumes.n),
+		          table_number(&t, (int64_t)m->containers.n),
+		          table_size(&c->arena, m->bytes_total), activity_of(&c->arena, m),
+		          m->error);
 	}
-	table_print(&t, stdout);
+	admin_report_table(c, &t);
 	return 0;
 }
 
 static int act(struct admin *c, const char *name, const char *query, const char *done,
                struct err *e)
 {
-	struct str answer;
 
-	if (call(c, "POST", admin_path(c, MOVES "/", name, query), &answer, e))
+	if (call(c, "POST", admin_path(c, MOVES "/", name, query), NULL, NULL, e))
 		return -1;
-	admin_puts(c->json ? answer : arena_printf(&c->arena, "The move of %s is %s.", name, done));
+	admin_report(c, "The move of %s is %s.", name, done);
 	return 0;
 }
 
@@ -303,11 +277,10 @@ static int evacuate_once(struct admin *c, const char *node, struct evacuation *a
 {
 	struct evacuation begun = { 0 };
 	struct arena *a = &c->arena;
-	struct str answer;
 
 	c->owner = NULL;
-	if (call(c, "POST", admin_path(c, "/triton/v1/nodes/", node, "/evacuate"), &answer, e) ||
-	    json_decode(a, answer, evacuation_fields, &begun, e))
+	if (call(c, "POST", admin_path(c, "/triton/v1/nodes/", node, "/evacuate"),
+	         evacuation_fields, &begun, e))
 		return -1;
 	*stayed = (struct evacuation){ .refused = begun.refused };
 	for (size_t i = 0; i < begun.moves.n; i++) {
@@ -336,13 +309,11 @@ static struct str problem_line(struct arena *a, const struct problem *p)
 
 static int leftovers_get(struct admin *c, const char *node, struct node_detail *d, struct err *e)
 {
-	struct str answer;
 
 	*d = (struct node_detail){ 0 };
 	c->owner = NULL;
-	if (poll_work(c, admin_path(c, "/triton/v1/nodes/", node, ""), false, &answer, e))
-		return -1;
-	return json_decode(&c->arena, answer, node_detail_fields, d, e);
+	return poll_work(c, admin_path(c, "/triton/v1/nodes/", node, ""), false, node_detail_fields,
+	                 d, e);
 }
 
 int node_print_staying(struct admin *c, const char *node, struct err *e)
@@ -440,7 +411,7 @@ static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan
                           struct err *e)
 {
 	struct arena *a = &c->arena;
-	struct str name = plan->name, answer;
+	struct str name = plan->name;
 
 	for (int wait_ms = 10; plan->pending; wait_ms += wait_ms < 1000 ? wait_ms / 10 : 0) {
 		if (plan->bytes_total)
@@ -450,8 +421,7 @@ static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan
 			                         STR_ARG(table_size(a, plan->bytes_total))));
 		clock_sleep_ms(wait_ms);
 		*plan = (struct snapshot_plan){ 0 };
-		if (poll_work(c, path, false, &answer, e) ||
-		    json_decode(a, answer, snapshot_plan_fields, plan, e))
+		if (poll_work(c, path, false, snapshot_plan_fields, plan, e))
 			return -1;
 		if (!str_eq(plan->name, name))
 			return err_set(e, EIO,
@@ -466,15 +436,11 @@ static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan
 
 static int snapshot(struct admin *c, char **word, struct err *e)
 {
-	struct str path = admin_path(c, VOLUMES "/", word[0], "/snapshot"), answer;
+	struct str path = admin_path(c, VOLUMES "/", word[0], "/snapshot");
 	struct snapshot_plan plan = { 0 };
 	int rc;
 
-	if (call(c, "POST",
-	         admin_path(c, arena_printf(&c->arena, "%s?name=", path.p).p,
-	                    word[1] ? word[1] : "", ""),
-	         &answer, e) ||
-	    json_decode(&c->arena, answer, snapshot_plan_fields, &plan, e))
+	if (call(c, "POST", admin_query(c, path, "name", word[1]), snapshot_plan_fields, &plan, e))
 		return -1;
 	rc = await_snapshot(c, path, &plan, e);
 	progress(c, STR(""));
@@ -499,27 +465,23 @@ static int options_add(struct admin *c, struct str word, struct str *path, struc
 			               "cannot set \"%.*s\": only snapshot=INTERVAL|off, keep=N "
 			               "and failover=snapshot|off can change",
 			               STR_ARG(str_head(option, 60)));
-		*path = arena_printf(a, "%s%c%.*s=", path->p, str_find(*path, '?') < 0 ? '?' : '&',
-		                     STR_ARG(key));
-		*path = admin_path(c, path->p, arena_cstr(a, val), "");
+		*path = admin_query(c, *path, arena_cstr(a, key), arena_cstr(a, val));
 	} while (more);
 	return 0;
 }
 
 static int set(struct admin *c, char **word, struct err *e)
 {
-	struct str path = admin_path(c, VOLUMES "/", word[0], "/schedule"), answer;
+	struct str path = admin_path(c, VOLUMES "/", word[0], "/schedule");
 	struct arena *a = &c->arena;
 	struct volume v = { 0 };
 
 	for (size_t i = 1; word[i]; i++)
 		if (options_add(c, str_of(word[i]), &path, e))
 			return -1;
-	if (call(c, "POST", path, &answer, e) || json_decode(a, answer, volume_fields, &v, e))
+	if (call(c, "POST", path, volume_fields, &v, e))
 		return -1;
-	admin_puts(c->json ? answer
-	                   : arena_printf(a, "Volume %s has %s.", word[0],
-	                                  snapshot_schedule_text(a, &v.options).p));
+	admin_report(c, "Volume %s has %s.", word[0], snapshot_schedule_text(a, &v.options).p);
 	fflush(stdout);
 	if (volume_fails_over(&v.options))
 		fprintf(stderr, "warning: %s\n", snapshot_failover_risk(a, &v.options).p);
@@ -529,19 +491,19 @@ static int set(struct admin *c, char **word, struct err *e)
 static int snapshots(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "SNAPSHOT|CREATED|>SIZE|>ADDED");
-	struct str path = admin_path(c, SNAPSHOTS "?volume=", word[0] ? word[0] : "", "");
+	struct str path = admin_path(c, SNAPSHOTS "?volume=", word[0], "");
 	struct volume_snapshots all = { 0 };
-	int rc = get_list(c, path, volume_snapshot_fields, sizeof *all.v, &all, e);
 
-	if (rc)
-		return rc < 0 ? -1 : 0;
+	if (call(c, "GET", path, NULL, NULL, e) ||
+	    admin_decode_list(c, volume_snapshot_fields, &all, e))
+		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		table_cellf(&t, "%.*s@%.*s", STR_ARG(all.v[i].volume), STR_ARG(all.v[i].name));
 		table_cell(&t, table_time(&c->arena, all.v[i].created.ns));
 		table_cell(&t, table_size(&c->arena, all.v[i].size));
 		table_cell(&t, table_size(&c->arena, all.v[i].added));
 	}
-	table_print(&t, stdout);
+	admin_report_table(c, &t);
 	return 0;
 }
 
@@ -572,11 +534,10 @@ static int get(struct admin *c, char **word, struct err *e)
 
 static int remove_snapshot(struct admin *c, char **word, struct err *e)
 {
-	struct str answer;
 
-	if (call(c, "DELETE", admin_path(c, SNAPSHOTS "/", word[0], ""), &answer, e))
+	if (call(c, "DELETE", admin_path(c, SNAPSHOTS "/", word[0], ""), NULL, NULL, e))
 		return -1;
-	admin_puts(c->json ? answer : arena_printf(&c->arena, "Snapshot %s is removed.", word[0]));
+	admin_report(c, "Snapshot %s is removed.", word[0]);
 	return 0;
 }
 
@@ -599,15 +560,14 @@ static struct str restore_activity(struct arena *a, const struct volume_restore 
 static int await_restore(struct admin *c, struct str path, struct volume_restore *r, struct err *e)
 {
 	struct arena *a = &c->arena;
-	struct str id = r->id, answer;
+	struct str id = r->id;
 
 	for (int wait_ms = 50; restore_is_running(r); wait_ms += wait_ms < 1000 ? 25 : 0) {
 		progress(c,
 		         arena_printf(a, "%.*s: %s", STR_ARG(r->volume), restore_activity(a, r).p));
 		clock_sleep_ms(wait_ms);
 		*r = (struct volume_restore){ 0 };
-		if (poll_work(c, path, true, &answer, e) ||
-		    json_decode(a, answer, volume_restore_fields, r, e))
+		if (poll_work(c, path, true, volume_restore_fields, r, e))
 			return err_wrap(e, "cannot follow the restore (see `triton volume list`)");
 		if (!str_eq(r->id, id))
 			return err_set(e, EIO,
@@ -641,17 +601,14 @@ static void print_restore(struct arena *a, const struct volume_restore *r)
 static int restore(struct admin *c, char **word, struct err *e)
 {
 	struct arena *a = &c->arena;
-	struct str path = admin_path(c, VOLUMES "/", word[0], "/restore"), answer;
+	struct str path = admin_path(c, VOLUMES "/", word[0], "/restore");
 	struct volume_restore r = { 0 };
 	int rc;
 
 	if (word[1] && !word[1][0])
 		return err_set(e, EINVAL, "the name of the snapshot is empty");
-	if (call(c, "POST",
-	         admin_path(c, arena_printf(a, "%s?snapshot=", path.p).p, word[1] ? word[1] : "",
-	                    ""),
-	         &answer, e) ||
-	    json_decode(a, answer, volume_restore_fields, &r, e))
+	if (call(c, "POST", admin_query(c, path, "snapshot", word[1]), volume_restore_fields, &r,
+	         e))
 		return -1;
 	rc = await_restore(c, path, &r, e);
 	progress(c, STR(""));
