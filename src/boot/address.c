@@ -29,9 +29,7 @@ void address_set_mtu(struct arena *a, const char *link, const char *mtu)
 	if (strtol(file_value(a, "/sys/class/net/%s/mtu", port), NULL, 10) < strtol(mtu, NULL, 10))
 		RUN(a, NULL, "ip", "link", "set", port, "mtu", mtu);
 	if (RUN(a, &e, "ip", "link", "set", link, "mtu", mtu))
-		console_status(
-			"mtu",
-			arena_printf(a, "Warning: cannot set the MTU %s (%s)", mtu, e.msg).p);
+		console_statusf("mtu", "Warning: cannot set the MTU %s (%s)", mtu, e.msg);
 }
 
 /* One that the kernel refuses must not cost the machine its address. */
@@ -80,9 +78,7 @@ int address_apply(struct arena *a, const struct conf *c, struct lease l, struct 
 	    write_resolver(a, &l, e))
 		return -1;
 	console_status("network", "");
-	console_status(
-		"address",
-		arena_printf(a, "Address %s on %s (%s)", l.address, l.link, link_mac(a, l.link)).p);
+	console_statusf("address", "Address %s on %s (%s)", l.address, l.link, link_mac(a, l.link));
 	return file_store(LEASE_FILE, lease_format(a, &l), e);
 }
 

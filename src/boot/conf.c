@@ -91,7 +91,7 @@ bool conf_is_mtu(struct str s)
 	return in_range(s, 1280, 9216);
 }
 
-static bool is_ipv4(struct str s)
+bool conf_is_ipv4(struct str s)
 {
 	struct ip ip;
 
@@ -109,7 +109,7 @@ static bool is_range(struct str s)
 {
 	struct str first, last;
 
-	return str_cut(s, '-', &first, &last) && is_ipv4(first) && is_ipv4(last);
+	return str_cut(s, '-', &first, &last) && conf_is_ipv4(first) && conf_is_ipv4(last);
 }
 
 static bool is_peer(struct str s)
@@ -143,15 +143,6 @@ static struct str canonical_mac(struct arena *a, struct str s)
 	return arena_str(a, mac_format(mac, text));
 }
 
-static struct str lower(struct arena *a, struct str s)
-{
-	char *copy = arena_cstr(a, s);
-
-	for (char *p = copy; *p; p++)
-		*p = (char)tolower((unsigned char)*p);
-	return str_of(copy);
-}
-
 #define KEY(member) #member, offsetof(struct conf, member)
 
 static const struct setting {
@@ -165,22 +156,24 @@ static const struct setting {
 	{ KEY(name), 1, NULL, is_name, "a host name" },
 	{ KEY(disk), 2, NULL, is_disk, "auto, or one or two serial numbers (device names change)" },
 	{ KEY(erase), 256, NULL, is_disk, "serial numbers (device names change)" },
-	{ KEY(encrypt), 1, lower, is_encrypt, "tpm or no" },
+	{ KEY(encrypt), 1, arena_lower, is_encrypt, "tpm or no" },
 	{ KEY(interface), 8, canonical_mac, is_mac, "up to 8 MAC addresses" },
-	{ KEY(bond), 1, lower, is_bond, "802.3ad or active-backup" },
+	{ KEY(bond), 1, arena_lower, is_bond, "802.3ad or active-backup" },
 	{ KEY(vlan), 1, NULL, is_vlan, "a number from 1 to 4094" },
 	{ KEY(mtu), 1, NULL, conf_is_mtu, "a number from 1280 to 9216" },
-	{ KEY(address), 1, lower, is_address, "dhcp, keep, or an address such as 10.0.0.13/24" },
-	{ KEY(gateway), 1, NULL, is_ipv4, "an IPv4 address" },
-	{ KEY(dns), 3, NULL, is_ipv4, "up to 3 IPv4 addresses" },
+	{ KEY(address), 1, arena_lower, is_address,
+	  "dhcp, keep, or an address such as 10.0.0.13/24" },
+	{ KEY(gateway), 1, NULL, conf_is_ipv4, "an IPv4 address" },
+	{ KEY(dns), 3, NULL, conf_is_ipv4, "up to 3 IPv4 addresses" },
 	{ KEY(ntp), 4, NULL, conf_is_host, "up to 4 host names or IPv4 addresses" },
-	{ KEY(datacenter), 1, lower, is_datacenter, "up to 24 letters, digits and '-'" },
+	{ KEY(datacenter), 1, arena_lower, is_datacenter, "up to 24 letters, digits and '-'" },
 	{ KEY(join), 1, NULL, is_peer, "the HOST or HOST:PORT of a node" },
 	{ KEY(token), 1, NULL, is_token, "the whole token that `triton token` printed" },
-	{ KEY(authority), 1, lower, digest_is, "sha256: and 64 hexadecimal digits" },
+	{ KEY(authority), 1, arena_lower, digest_is, "sha256: and 64 hexadecimal digits" },
 	{ KEY(pool), 1, NULL, is_range, "a range without blanks, such as 10.0.0.100-10.0.0.199" },
-	{ KEY(account), 1, lower, is_login, "2 to 32 letters and digits, the first a letter" },
-	{ KEY(ssh), 1, lower, is_ssh, "yes, no or shell" },
+	{ KEY(account), 1, arena_lower, is_login,
+	  "2 to 32 letters and digits, the first a letter" },
+	{ KEY(ssh), 1, arena_lower, is_ssh, "yes, no or shell" },
 	{ KEY(options), 64, NULL, NULL, "up to 64 words for `triton serve`" },
 	{ KEY(proxy), 1, NULL, NULL, "a URL" },
 	{ KEY(no_proxy), 256, NULL, NULL, "up to 256 names and networks" },
@@ -272,7 +265,7 @@ static int parse_line(struct arena *a, struct str line, struct strs *seen, struc
 
 	if (!str_cut(line, '=', &key, &value))
 		return err_set(e, EINVAL, "expected SETTING = VALUE on one line, or [MACHINE]");
-	key = lower(a, str_trim(key));
+	key = arena_lower(a, str_trim(key));
 	value = text_value(value);
 	if (strs_has(seen, key))
 		return err_set(e, EINVAL, "%s is set twice; use one line", key.p);

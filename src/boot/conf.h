@@ -25,6 +25,7 @@ struct str conf_format(struct arena *a, const struct conf *c);
 /* The non-empty parts of `text`, each followed by a NUL. */
 struct strs conf_split(struct arena *a, const char *text, const char *separators);
 bool conf_is_host(struct str s);
+bool conf_is_ipv4(struct str s);
 bool conf_is_mtu(struct str s);
 
 #endif

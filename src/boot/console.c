@@ -85,6 +85,16 @@ void console_status(const char *topic, const char *text)
 	}
 }
 
+void console_statusf(const char *topic, const char *format, ...)
+{
+	auto_arena a = ARENA_INIT;
+	va_list ap;
+
+	va_start(ap, format);
+	console_status(topic, arena_vprintf(&a, format, ap).p);
+	va_end(ap);
+}
+
 void kernel_warn(struct arena *a, const char *text)
 {
 	file_put("/dev/kmsg", arena_printf(a, "<4>triton init: %s\n", text), NULL);

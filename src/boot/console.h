@@ -10,6 +10,8 @@ void console_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Says `text` unless it is what was last said on this topic. Enter shows every topic again, until
  * it is cleared with "". */
 void console_status(const char *topic, const char *text);
+__attribute__((format(printf, 2, 3))) void console_statusf(const char *topic, const char *format,
+                                                           ...);
 
 /* Adds a warning to the kernel's log, which `triton log` shows. */
 void kernel_warn(struct arena *a, const char *text);

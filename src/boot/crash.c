@@ -46,7 +46,7 @@ int crash_service(struct arena *a, struct err *e)
 	text = arena_printf(a,
 	                    "the kernel crashed before this boot (%s); its log is in " CRASH_FILE,
 	                    cause(a, text));
-	console_status("crashed", arena_printf(a, "Warning: %s", text.p).p);
+	console_statusf("crashed", "Warning: %s", text.p);
 	kernel_warn(a, text.p);
 	return 0;
 }

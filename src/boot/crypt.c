@@ -79,12 +79,10 @@ int crypt_format(struct arena *a, const char *device, struct err *e)
 	const char *uuid = file_value(a, "/proc/sys/kernel/random/uuid"),
 		   *key = tpm_key(a, uuid, e);
 
-	return !key ||
-	                       CRYPTSETUP(a, key, e, "luksFormat", "--type=luks2", UNSTRETCHED,
-	                                  "--uuid", uuid, device) ||
-	                       unlock(a, device, key, e)
-	               ? -1
-	               : 0;
+	if (!key || CRYPTSETUP(a, key, e, "luksFormat", "--type=luks2", UNSTRETCHED, "--uuid", uuid,
+	                       device))
+		return -1;
+	return unlock(a, device, key, e) ? -1 : 0;
 }
 
 int crypt_close(struct arena *a, struct err *e)

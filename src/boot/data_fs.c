@@ -35,12 +35,8 @@ static bool starts_with(const char *device, struct str text)
 
 static void mark(struct arena *a, struct strs disks, const char *text)
 {
-	for (size_t i = 0; i < disks.n; i++) {
-		auto_fd fd = open(partition_path(a, disks.v[i].p, PART_CONF),
-		                  O_WRONLY | O_SYNC | O_CLOEXEC);
-
-		fd_write_all(fd, text, strlen(text)); /* one half of a mirror is enough */
-	}
+	for (size_t i = 0; i < disks.n; i++) /* one half of a mirror is enough */
+		file_put(partition_path(a, disks.v[i].p, PART_CONF), str_of(text), NULL);
 }
 
 void data_fs_request_repair(struct arena *a, struct strs disks)

@@ -78,14 +78,13 @@ static void show_driverless(struct arena *a)
 			                     property(a, file_value(a, "%s/uevent", dir), "PCI_ID"),
 			                     all.v[i].p));
 	}
-	console_status("driverless",
-	               !found.n ? ""
-	                        : arena_printf(a,
-	                                       "Warning: no driver has taken these devices. If you "
-	                                       "need them, try "
-	                                       "a stick made with USB_KERNEL=backports.\n%.*s",
-	                                       STR_ARG(strs_join(a, &found, '\n')))
-	                                  .p);
+	if (!found.n)
+		console_status("driverless", "");
+	else
+		console_statusf("driverless",
+		                "Warning: no driver has taken these devices. If you need them, try "
+		                "a stick made with USB_KERNEL=backports.\n%.*s",
+		                STR_ARG(strs_join(a, &found, '\n')));
 }
 
 /* Drivers probe in the background, so devices are only listed when all has been quiet a while. */

@@ -86,11 +86,8 @@ static int on_event(const struct conf *c, struct clients *all, const char *line,
 	bool foreign = is_foreign(&a, all, &l);
 
 	if (foreign && clock_mono_ms() < PORT_PATIENCE_MS) {
-		console_status("port",
-		               arena_printf(&a,
-		                            "Waiting for the network on %s; %s offers another one",
-		                            all->stored, l.link)
-		                       .p);
+		console_statusf("port", "Waiting for the network on %s; %s offers another one",
+		                all->stored, l.link);
 		return 0;
 	}
 	console_status("port", "");

@@ -170,8 +170,7 @@ static int prepare(struct err *e)
 	proc_oom_score(1, -500, e);
 	file_put("/proc/sys/kernel/pid_max", STR("4194304"), e);
 	console_open();
-	console_status("build",
-	               arena_printf(&a, "triton %s %s", triton_version, triton_revision).p);
+	console_statusf("build", "triton %s %s", triton_version, triton_revision);
 	return 0;
 }
 

@@ -10,13 +10,6 @@ static bool is_cidr(struct str s)
 	return cidr_parse(s, &c) && c.ip.family == 4;
 }
 
-static bool is_ip(struct str s)
-{
-	struct ip ip;
-
-	return ip_parse(s, &ip) && ip.family == 4;
-}
-
 static const char *next_field(struct arena *a, struct str *line, size_t max,
                               bool (*valid)(struct str))
 {
@@ -39,7 +32,8 @@ static void parse_routes(struct arena *a, struct str field, struct lease *l)
 		char network[IP_TEXT_MAX + 4];
 		struct cidr to;
 
-		if (!cidr_parse(words.v[i], &to) || to.ip.family != 4 || !is_ip(words.v[i + 1]))
+		if (!cidr_parse(words.v[i], &to) || to.ip.family != 4 ||
+		    !conf_is_ipv4(words.v[i + 1]))
 			continue;
 		if (!to.bits && !str_is(words.v[i + 1], "0.0.0.0")) {
 			l->gateway = words.v[i + 1].p;
@@ -60,8 +54,8 @@ struct lease lease_parse(struct arena *a, struct str line)
 	l.event = next_field(a, &line, 1, conf_is_host);
 	l.link = next_field(a, &line, 1, conf_is_host);
 	l.address = next_field(a, &line, 1, is_cidr);
-	l.gateway = next_field(a, &line, 1, is_ip);
-	l.dns = next_field(a, &line, 3, is_ip);
+	l.gateway = next_field(a, &line, 1, conf_is_ipv4);
+	l.dns = next_field(a, &line, 3, conf_is_ipv4);
 	l.ntp = next_field(a, &line, 4, conf_is_host);
 	l.name = next_field(a, &line, 1, conf_is_host);
 	l.domain = next_field(a, &line, 1, conf_is_host);

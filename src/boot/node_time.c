@@ -3,9 +3,8 @@
 #include "base/clock.h"
 #include "base/ip.h"
 #include "boot/files.h"
-#include "codec/json.h"
 #include "model/admin.h"
-#include "tool/admin.h"
+#include "tool/request.h"
 
 #define PEER_PORT      2377
 #define CONNECT_MS     2000
@@ -36,15 +35,13 @@ const char *leader_address(struct arena *a)
 	struct admin c = { .run_dir = RUN_DIR, .old = true };
 	struct node_details nodes = { 0 };
 	struct status s = { 0 };
-	struct str status, list;
 	const char *address = "";
 	struct err e;
 
 	if (file_exists(URL_FILE) &&
-	    !admin_call(&c, "GET", STR("/triton/v1/status?local=1"), STR_NONE, &status, &e) &&
-	    !admin_call(&c, "GET", STR("/triton/v1/nodes"), STR_NONE, &list, &e) &&
-	    !json_decode(a, status, status_fields, &s, &e) && s.quorum)
-		json_decode_list(a, list, node_detail_fields, sizeof(*nodes.v), &nodes, &e);
+	    !admin_ask(&c, "GET", STR("/triton/v1/status?local=1"), status_fields, &s, &e) &&
+	    !admin_do(&c, "GET", STR("/triton/v1/nodes"), &e) && s.quorum)
+		admin_decode_list(&c, node_detail_fields, &nodes, &e);
 	for (size_t i = 0; i < nodes.n; i++)
 		if (nodes.v[i].node.server == s.state.leader_server)
 			address = arena_cstr(a, nodes.v[i].node.address);

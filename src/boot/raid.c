@@ -32,10 +32,9 @@ int raid_assemble(struct arena *a, struct disk_choice disks, struct err *e)
 			return -1;
 		strs_add(a, &words, str_of(half_of(a, disks.v[i])));
 	}
-	return RUN(a, e, "modprobe", "raid1") ||
-	                       command_capture(a, subprocess_argv(a, words), "", NULL, e)
-	               ? -1
-	               : 0;
+	if (RUN(a, e, "modprobe", "raid1"))
+		return -1;
+	return command_capture(a, subprocess_argv(a, words), "", NULL, e) ? -1 : 0;
 }
 
 bool raid_ran_alone(struct arena *a, const struct disk *d)
@@ -126,13 +125,11 @@ static int build_half(struct arena *a, const struct disk *d, const struct disk *
                       struct err *e)
 {
 	RUN(a, NULL, "mdadm", RAID_DEVICE, "--remove", "failed");
-	return install_partition(a, d, e) ||
-	                       loader_follow(a, survivor->name, d->name, file_value(a, SLOT_FILE),
-	                                     e) ||
-	                       RUN(a, e, "mdadm", RAID_DEVICE, "--add", half_of(a, d)) ||
-	                       install_commit(a, d, e) || loader_maintain(a, e)
-	               ? -1
-	               : 0;
+	if (install_partition(a, d, e) ||
+	    loader_follow(a, survivor->name, d->name, file_value(a, SLOT_FILE), e) ||
+	    RUN(a, e, "mdadm", RAID_DEVICE, "--add", half_of(a, d)))
+		return -1;
+	return install_commit(a, d, e) ?: loader_maintain(a, e);
 }
 
 int raid_replace(struct arena *a, const char *id, bool erase, struct err *e)

@@ -118,7 +118,7 @@ static int confirm_trial(struct arena *a, struct err *e)
 	unlink(RUN_DIR "/" SYSTEM_RECORDS);
 	if (strtol(file_value(a, STORED_RECORDS), NULL, 10) != triton_records)
 		serve_end(SIGTERM, NULL); /* its next start announces the new record format */
-	console_status("medium", arena_printf(a, "Running slot %s", file_value(a, SLOT_FILE)).p);
+	console_statusf("medium", "Running slot %s", file_value(a, SLOT_FILE));
 	return 0;
 }
 
@@ -148,14 +148,12 @@ static void welcome(struct arena *a)
 	str_cut(str_drop(str_of(url), strlen("https://")), '#', &address, &fingerprint);
 	if (str_ends(address, STR(DEFAULT_PORT)))
 		address.n -= strlen(DEFAULT_PORT);
-	console_status("welcome",
-	               arena_printf(a,
-	                            "Node %s is ready. On your laptop, run:\n  triton setup %.*s\n"
-	                            "and compare the fingerprint that it shows with\n  %.*s\n"
-	                            "Or paste:\n  triton setup '%s'",
-	                            file_value(a, "/proc/sys/kernel/hostname"), STR_ARG(address),
-	                            STR_ARG(fingerprint), url)
-	                       .p);
+	console_statusf("welcome",
+	                "Node %s is ready. On your laptop, run:\n  triton setup %.*s\n"
+	                "and compare the fingerprint that it shows with\n  %.*s\n"
+	                "Or paste:\n  triton setup '%s'",
+	                file_value(a, "/proc/sys/kernel/hostname"), STR_ARG(address),
+	                STR_ARG(fingerprint), url);
 }
 
 int ready_service(struct arena *a, struct err *e)

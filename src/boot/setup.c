@@ -268,13 +268,10 @@ static void leave_outdated_system(struct arena *a, const char *booted, const cha
 	if (!strcmp(slot, kernel_option(a, "triton.slot")) && same_system(a, current, booted, slot))
 		return;
 	if (loader_follow(a, current, booted, slot, &e)) {
-		console_status(
-			"outdated",
-			arena_printf(a,
-		                     "Warning: running the outdated system of %s, which cannot be "
-		                     "updated (%s); pull that disk",
-		                     booted, e.msg)
-				.p);
+		console_statusf("outdated",
+		                "Warning: running the outdated system of %s, which cannot be "
+		                "updated (%s); pull that disk",
+		                booted, e.msg);
 		return;
 	}
 	console_say("Disk %s had missed an upgrade; booting again", booted);
@@ -305,9 +302,8 @@ static int publish(struct arena *a, const struct setup *s, struct err *e)
 	bool outdated = booted && strcmp(booted->name, disk);
 
 	if (*slot)
-		console_status("medium", arena_printf(a, "Running slot %s%s", slot,
-		                                      file_exists(TRIAL_FILE) ? " on trial" : "")
-		                                 .p);
+		console_statusf("medium", "Running slot %s%s", slot,
+		                file_exists(TRIAL_FILE) ? " on trial" : "");
 	else if (!s->consumed && loader_is_installed(a, disk))
 		console_status("medium", "Warning: not running the installed system; add the disk "
 		                         "to the firmware's boot order");

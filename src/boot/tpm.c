@@ -37,13 +37,6 @@ static uint32_t be32_at(const char *p)
 	return be32toh(n);
 }
 
-static void put32(struct buf *b, size_t n)
-{
-	uint32_t big = htobe32((uint32_t)n);
-
-	buf_str(b, str_make(&big, sizeof(big)));
-}
-
 static int transact(int tpm, uint32_t code, struct str handle, struct str parameters,
                     char reply[MESSAGE_MAX], ssize_t at_least, struct err *e)
 {
@@ -51,8 +44,8 @@ static int transact(int tpm, uint32_t code, struct str handle, struct str parame
 	ssize_t n;
 
 	buf_str(&b, STR("\x80\x02")); /* with a session */
-	put32(&b, HEADER + handle.n + STR(NO_PASSWORD).n + parameters.n);
-	put32(&b, code);
+	buf_be32(&b, (uint32_t)(HEADER + handle.n + STR(NO_PASSWORD).n + parameters.n));
+	buf_be32(&b, code);
 	buf_str(&b, handle);
 	buf_str(&b, STR(NO_PASSWORD));
 	buf_str(&b, parameters);

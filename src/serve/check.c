@@ -4,10 +4,8 @@
 #include "image/address.h"
 #include "ipc/rundir.h"
 #include "node/vm.h"
-#include "serve/listen.h"
 #include "serve/parts.h"
-#include "tool/admin.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -211,10 +209,8 @@ int tool_check(int argc, char **argv)
 	bool json = take_switch(&argc, argv, "--json");
 	struct err e;
 
-	if (serve_options_parse(argc, argv, &s.o, &e)) {
-		fprintf(stderr, "triton check: %s\n", e.msg);
-		return 2;
-	}
+	if (serve_options_parse(argc, argv, &s.o, &e))
+		return admin_misuse("check", e.msg);
 	if (geteuid() == 0)
 		check_all(&c, &s);
 	else
