@@ -1,10 +1,10 @@
 /* GET /triton/v1/waiting and POST /triton/v1/waiting/{code}: machines without a token. */
 #include "admin/admin.h"
 
+#include "admin/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
-#include "codec/json.h"
 #include "codec/text.h"
 #include "model/admin.h"
 #include "model/node_kind.h"
@@ -43,13 +43,11 @@ static void ask_node(struct req *r, struct str id, struct waiting_list *out)
 
 static int ask_all(struct req *r, struct waiting_list *out, struct err *e)
 {
-	auto_view t = { 0 };
 	struct nodes nodes = { 0 };
 
-	if (records_need(r, RECORDS_TOKENS, "joining without a token", e) || api_view(r, &t, e) ||
-	    view_nodes(&t, &r->arena, &nodes, e))
+	if (records_need(r, RECORDS_TOKENS, "joining without a token", e) ||
+	    api_nodes(r, &nodes, e))
 		return -1;
-	view_end(&t);
 	for (size_t i = 0; i < nodes.n; i++)
 		if (!node_is_lost(&nodes.v[i]) && node_is_manager(&nodes.v[i]))
 			ask_node(r, nodes.v[i].id, out);
@@ -60,13 +58,9 @@ static int ask_all(struct req *r, struct waiting_list *out, struct err *e)
 
 int admin_waiting(struct req *r, struct err *e)
 {
-	auto_buf b = BUF_INIT(64 << 20);
 	struct waiting_list all = { 0 };
 
-	if (ask_all(r, &all, e))
-		return -1;
-	json_encode_list(&b, waiting_fields, sizeof(*all.v), &all);
-	return reply_json(r, 200, &b, e);
+	return ask_all(r, &all, e) ?: reply_array(r, waiting_fields, sizeof *all.v, &all, e);
 }
 
 static int find_machine(struct req *r, struct str typed, struct waiting *out, struct err *e)
@@ -92,16 +86,6 @@ static int find_machine(struct req *r, struct str typed, struct waiting *out, st
 	return 0;
 }
 
-static int role_read(struct req *r, struct view_txn *t, struct waiting *w, struct err *e)
-{
-	struct node n = { 0 };
-
-	if (admin_node_find(r, t, w->name, &n, e))
-		return -1;
-	w->role = node_kind_name(&n);
-	return 0;
-}
-
 /* Sets w->name and w->role to what the machine was given. */
 static int wait_for_join(struct req *r, struct waiting *w, struct err *e)
 {
@@ -110,14 +94,18 @@ static int wait_for_join(struct req *r, struct waiting *w, struct err *e)
 	for (int64_t until = clock_mono_ms() + JOIN_MS; clock_mono_ms() < until;) {
 		auto_view t = { 0 };
 		struct join_token token = { 0 };
+		struct node n = { 0 };
 		int64_t seen;
 
 		if (api_view(r, &t, e) ||
 		    view_get(&t, &r->arena, key, join_token_fields, &token, e) < 0)
 			return -1;
 		if (token.used.ns) {
+			if (admin_node_find(r, &t, token.name, &n, e))
+				return -1;
 			w->name = token.name;
-			return role_read(r, &t, w, e);
+			w->role = node_kind_name(&n);
+			return 0;
 		}
 		seen = view_revision(&t);
 		view_end(&t);
@@ -140,7 +128,7 @@ int admin_accept(struct req *r, struct err *e)
 	if (find_machine(r, text_value(req_var(r, "code")), &w, e))
 		return -1;
 	token.hash = w.key;
-	token.expires.ns = token.created.ns + ACCEPTED_MINUTES * INT64_C(60000000000);
+	token.expires.ns = token.created.ns + ACCEPTED_MINUTES * NS_PER_MINUTE;
 	if (api_command(r, CMD_TOKEN_CREATE, join_token_fields, &token, NULL, NULL, e) ||
 	    wait_for_join(r, &w, e))
 		return -1;

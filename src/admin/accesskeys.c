@@ -1,6 +1,6 @@
-#include "admin/accesskeys.h"
+/* /triton/v1/accesskeys, for tenants too. */
+#include "admin/routes.h"
 
-#include "admin/admin.h"
 #include "api/auth/accesskeys.h"
 #include "codec/json.h"
 

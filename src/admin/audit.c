@@ -1,6 +1,7 @@
-#include "admin/audit.h"
+/* /triton/v1/audit: the audit logs of all nodes as one, and their settings. */
+#include "admin/routes.h"
 
-#include "admin/admin.h"
+#include "admin/handler.h"
 #include "audit/line.h"
 #include "base/budget.h"
 #include "base/clock.h"
@@ -82,14 +83,10 @@ static int query_of(struct req *r, struct audit_query *q, struct err *e)
 
 static int nodes_of(struct req *r, struct nodes *out, struct err *e)
 {
-	auto_view t = { 0 };
-
-	if (api_view(r, &t, e))
-		return -1;
 	if (!req_query(r, "node").n)
-		return view_nodes(&t, &r->arena, out, e);
+		return api_nodes(r, out, e);
 	*out = (struct nodes){ arena_new(&r->arena, struct node), 1 };
-	return admin_node_find(r, &t, req_query(r, "node"), out->v, e);
+	return admin_node_named(r, req_query(r, "node"), out->v, e);
 }
 
 /* --- one node --- */

@@ -2,6 +2,7 @@
  * drives them; each can be repeated, on any manager, and answers with the progress. */
 #include "admin/admin.h"
 
+#include "admin/handler.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/crypto/pem.h"
@@ -110,12 +111,6 @@ int admin_authority_rotate(struct req *r, struct err *e)
 {
 	struct authority_rotation q = { 0 }, made = { 0 };
 	struct authority_named old = { 0 };
-	struct ipc_call call = { .op = OP_AUTHORITY_MAKE,
-		                 .in_fields = authority_rotation_fields,
-		                 .in = &q,
-		                 .out_fields = authority_rotation_fields,
-		                 .out = &made,
-		                 .timeout_ms = MAKE_MS };
 	int done;
 
 	if (req_json(r, authority_named_fields, &old, e))
@@ -124,26 +119,23 @@ int admin_authority_rotate(struct req *r, struct err *e)
 		return err_set(e, EPERM, "this node is a worker; rotate on a manager");
 	q.replaces = old.fingerprint;
 	done = rotation_prepare(r, &q, e);
-	if (done < 0 || (!done && (ipc_call(api_of(r)->serve, &r->arena, &call, e) ||
-	                           api_command(r, CMD_AUTHORITY_ROTATE, authority_rotation_fields,
-	                                       &made, NULL, NULL, e))))
+	if (done)
+		return done < 0 ? -1 : admin_authority_show(r, e);
+	if (api_role_call(r, api_of(r)->serve, OP_AUTHORITY_MAKE, authority_rotation_fields, &q,
+	                  authority_rotation_fields, &made, MAKE_MS, e) ||
+	    api_command(r, CMD_AUTHORITY_ROTATE, authority_rotation_fields, &made, NULL, NULL, e))
 		return -1;
 	return admin_authority_show(r, e);
 }
 
 static int reseal(struct req *r, struct str key, struct err *e)
 {
-	struct resealing made = { 0 };
-	struct ipc_call call = { .op = OP_SEALED_RENEW,
-		                 .in_fields = resealing_fields,
-		                 .in = &(struct resealing){ .key = key },
-		                 .out_fields = resealing_fields,
-		                 .out = &made,
-		                 .timeout_ms = NODE_TIMEOUT_MS };
+	struct resealing in = { .key = key }, made = { 0 };
 
-	return ipc_call(api_of(r)->node, &r->arena, &call, e)
-	               ?: api_command(r, CMD_AUTHORITY_RESEAL, resealing_fields, &made, NULL, NULL,
-	                              e);
+	if (api_role_call(r, api_of(r)->node, OP_SEALED_RENEW, resealing_fields, &in,
+	                  resealing_fields, &made, NODE_TIMEOUT_MS, e))
+		return -1;
+	return api_command(r, CMD_AUTHORITY_RESEAL, resealing_fields, &made, NULL, NULL, e);
 }
 
 int admin_authority_reseal(struct req *r, struct err *e)

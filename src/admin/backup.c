@@ -2,6 +2,7 @@
  * P-256 point so that it never lies in this process's memory. */
 #include "admin/admin.h"
 
+#include "admin/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
@@ -17,12 +18,6 @@ int admin_backup(struct req *r, struct err *e)
 	auto_buf out = BUF_INIT(BACKUP_EXPORT_MAX);
 	struct api *api = api_of(r);
 	struct ca_seal hex = { 0 }, client = { 0 }, sealed = { 0 };
-	struct ipc_call call = { .op = OP_BACKUP_KEY,
-		                 .in_fields = ca_seal_fields,
-		                 .in = &client,
-		                 .out_fields = ca_seal_fields,
-		                 .out = &sealed,
-		                 .timeout_ms = 10000 };
 	struct backup_head head = { .version = str_of(triton_version),
 		                    .made.ns = agreed_now_ns(),
 		                    .node = api->node_id,
@@ -32,7 +27,8 @@ int admin_backup(struct req *r, struct err *e)
 		return -1;
 	if (!hex_decode(&r->arena, hex.point, &client.point) || client.point.n != SEAL_POINT)
 		return err_set(e, EINVAL, "point must be an uncompressed P-256 point in hex");
-	if (ipc_call(api->serve, &r->arena, &call, e))
+	if (api_role_call(r, api->serve, OP_BACKUP_KEY, ca_seal_fields, &client, ca_seal_fields,
+	                  &sealed, 10000, e))
 		return -1;
 	head.ca_key = sealed.point;
 	if (api_view(r, &t, e) || backup_export(&t, &r->arena, &head, &out, e))

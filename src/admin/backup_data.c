@@ -1,6 +1,6 @@
 #include "admin/backup_data.h"
 
-#include "admin/admin.h"
+#include "admin/handler.h"
 #include "api/object/blob_backup.h"
 #include "base/budget.h"
 #include "base/clock.h"
@@ -18,12 +18,9 @@
 int admin_backup_status(struct req *r, struct err *e)
 {
 	struct backup_status s = { 0 };
-	auto_view t = { 0 };
 
-	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, STR(KEY_BACKUP), backup_status_fields, &s, e) < 0)
+	if (api_get(r, STR(KEY_BACKUP), backup_status_fields, &s, e) < 0)
 		return -1;
-	view_end(&t);
 	return reply(r, 200, backup_status_fields, &s, e);
 }
 

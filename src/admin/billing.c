@@ -1,4 +1,5 @@
-#include "admin/billing.h"
+/* Bills and prices below /triton/v1. Tenants may read both. */
+#include "admin/routes.h"
 
 #include "api/bill.h"
 #include "base/version.h"
@@ -18,12 +19,6 @@ int admin_bill(struct req *r, struct err *e)
 	return api_bill(r, &in, &out, e) ? -1 : reply(r, 200, bill_fields, &out, e);
 }
 
-static void list_history(struct arena *a, const struct price_history *h, struct price_list *l)
-{
-	for (size_t i = 0; i < h->prices.n; i++)
-		ARENA_APPEND(a, &l->prices, price_describe(a, h->package, &h->prices.v[i]));
-}
-
 int admin_prices(struct req *r, struct err *e)
 {
 	struct arena *a = &r->arena;
@@ -37,8 +32,10 @@ int admin_prices(struct req *r, struct err *e)
 		return -1;
 	view_end(&t);
 	out.currency = currency_on(&b, INT64_MAX).code;
-	for (size_t i = 0; i < all.n; i++)
-		list_history(a, &all.v[i], &out);
+	for (const struct price_history *h = all.v; h < all.v + all.n; h++)
+		for (size_t i = 0; i < h->prices.n; i++)
+			ARENA_APPEND(a, &out.prices,
+			             price_describe(a, h->package, &h->prices.v[i]));
 	return reply(r, 200, price_list_fields, &out, e);
 }
 

@@ -1,6 +1,7 @@
 /* GET and POST /triton/v1/datacenter: the settings of the data center. */
 #include "admin/admin.h"
 
+#include "admin/handler.h"
 #include "base/version.h"
 #include "model/encryption.h"
 #include "model/failover.h"
@@ -8,48 +9,30 @@
 
 #include <errno.h>
 
-static int read_cluster(struct req *r, struct cluster *dc, struct err *e)
+int admin_datacenter_show(struct req *r, struct err *e)
 {
-	auto_view t = { 0 };
-
-	if (api_view(r, &t, e))
-		return -1;
-	return view_cluster(&t, &r->arena, dc, e) < 0 ? -1 : 0;
-}
-
-static int list_pending(struct req *r, const struct cluster *dc, struct datacenter_settings *out,
-                        struct err *e)
-{
+	struct arena *a = &r->arena;
+	struct datacenter_settings out = { 0 };
+	struct cluster dc = { 0 };
 	struct nodes nodes = { 0 };
 	auto_view t = { 0 };
 
-	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &nodes, e))
+	if (api_view(r, &t, e) || view_cluster(&t, a, &dc, e) < 0 || view_nodes(&t, a, &nodes, e))
 		return -1;
-	for (size_t i = 0; i < nodes.n; i++) {
-		uint16_t port = listeners_find(&nodes.v[i].listeners, "cloudapi").port;
-
-		if (port && out->cloudapi_port && port != out->cloudapi_port)
-			strs_add(&r->arena, &out->pending, nodes.v[i].name);
-	}
-	view_get_raw(&t, &r->arena, STR(KEY_REBALANCE), &out->rebalance, NULL);
-	out->rebalance = str_is(out->rebalance, "off") ? STR("off") : STR("on");
-	out->encryption_problems = encryption_problems(&r->arena, dc, &nodes);
-	return 0;
-}
-
-int admin_datacenter_show(struct req *r, struct err *e)
-{
-	struct datacenter_settings out = { 0 };
-	struct cluster dc = { 0 };
-
-	if (read_cluster(r, &dc, e))
-		return -1;
+	view_get_raw(&t, a, STR(KEY_REBALANCE), &out.rebalance, NULL);
+	view_end(&t);
+	out.rebalance = str_is(out.rebalance, "off") ? STR("off") : STR("on");
 	out.on_partition = on_partition_default(&dc);
 	out.audit_syslog = dc.audit_syslog.url;
 	out.cloudapi_port = dc.cloudapi_port;
 	out.encryption = encryption_state(&dc);
-	if (list_pending(r, &dc, &out, e))
-		return -1;
+	out.encryption_problems = encryption_problems(a, &dc, &nodes);
+	for (size_t i = 0; i < nodes.n; i++) {
+		uint16_t port = listeners_find(&nodes.v[i].listeners, "cloudapi").port;
+
+		if (port && dc.cloudapi_port && port != dc.cloudapi_port)
+			strs_add(a, &out.pending, nodes.v[i].name);
+	}
 	return reply(r, 200, datacenter_settings_fields, &out, e);
 }
 
@@ -58,7 +41,8 @@ int admin_datacenter_set(struct req *r, struct err *e)
 	struct datacenter_settings in = { 0 };
 	struct cluster dc = { 0 };
 
-	if (req_json(r, datacenter_settings_fields, &in, e) || read_cluster(r, &dc, e))
+	if (req_json(r, datacenter_settings_fields, &in, e) ||
+	    api_get(r, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
 		return -1;
 	/* An older leader would only say "unknown command", or skip the port. */
 	if (dc.records < (in.cloudapi_port ? RECORDS_CLOUDAPI_PORT : RECORDS_FAILOVER) ||

@@ -1,6 +1,7 @@
 /* GET /triton/v1/roles, /machine and /log, of this node or of the one that ?node= names. */
 #include "admin/admin.h"
 
+#include "admin/handler.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "ipc/rundir.h"
@@ -12,12 +13,11 @@
 
 static int find_node(struct req *r, int64_t records, struct node *n, struct err *e)
 {
-	auto_view t = { 0 };
 	struct str ref = req_query(r, "node");
 
 	if (!ref.n)
 		return 0;
-	if (api_view(r, &t, e) || admin_node_find(r, &t, ref, n, e))
+	if (admin_node_named(r, ref, n, e))
 		return -1;
 	if (n->records < records) /* an unknown operation would close its channel */
 		return err_set(e, ENOTSUP, "node %.*s runs an older release of triton; upgrade it",

@@ -1,6 +1,6 @@
 /* Switching the door on and off. It is a service of the account `operator`, on a network of its
  * own. */
-#include "admin/door.h"
+#include "admin/routes.h"
 
 #include "api/network_request.h"
 #include "api/service/services.h"
@@ -51,10 +51,9 @@ static int act_as_operator(struct req *r, struct door *door, struct err *e)
 
 	*p = (struct principal){ .login = STR(OPERATOR_ACCOUNT), .operator_ = true, .local = true };
 	r->principal = p;
-	return records_need(r, RECORDS_DOOR, "the door", e) || api_view(r, &t, e) ||
-	                       door_read(&t, &r->arena, door, e)
-	               ? -1
-	               : 0;
+	if (records_need(r, RECORDS_DOOR, "the door", e) || api_view(r, &t, e))
+		return -1;
+	return door_read(&t, &r->arena, door, e);
 }
 
 /* --- settings --- */

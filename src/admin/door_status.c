@@ -1,5 +1,5 @@
 /* GET /triton/v1/door: an account sees its own routes, an operator all of them and the nodes. */
-#include "admin/door.h"
+#include "admin/routes.h"
 
 #include "api/service/services.h"
 #include "model/secret.h"

@@ -1,18 +1,7 @@
 /* The routes below /triton/v1. A listener serves them beside the Docker API. */
-#include "admin/accesskeys.h"
 #include "admin/admin.h"
-#include "admin/audit.h"
 #include "admin/backup_data.h"
-#include "admin/billing.h"
-#include "admin/door.h"
-#include "admin/firewall.h"
-#include "admin/images.h"
-#include "admin/pools.h"
-#include "admin/portal.h"
-#include "admin/retention.h"
-#include "admin/storage.h"
-#include "admin/system.h"
-#include "admin/volumes.h"
+#include "admin/routes.h"
 #include "api/auth/access.h"
 
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */

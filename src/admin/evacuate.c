@@ -1,10 +1,12 @@
 /* `triton node drain --move-data`: begins a migration for everything on a node. */
-#include "admin/volumes.h"
+#include "admin/routes.h"
 
+#include "admin/handler.h"
 #include "api/transfer/migrations.h"
 #include "base/map.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -79,27 +81,22 @@ static bool skip_task(struct evacuator *x, struct arena *a, struct str record)
 	return true;
 }
 
-static int keys_on_node(struct evacuator *x, struct view_txn *t, struct str prefix,
-                        struct strs *keys, struct err *e)
+static int keys_on_node(struct evacuator *x, struct view_txn *t, struct strs *keys, struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
-	int rc = 0;
+	auto_records containers =
+		view_records(t, STR(KEY_CONTAINER "/"), container_place_fields, e);
+	auto_records volumes = view_records(t, STR(KEY_VOLUME "/"), volume_fields, e);
+	struct arena *a = &x->r->arena;
+	struct container c;
+	struct volume v;
 
-	if (view_scan(t, &s, prefix, e))
-		return -1;
-	while (!rc && view_next(&s, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct container c = { 0 };
-		struct volume v = { 0 };
-
-		rc = key.p[0] == 'v' ? rec_decode(&a, val, volume_fields, &v, e)
-		                     : rec_decode(&a, val, container_place_fields, &c, e);
-		if (str_eq(v.node, x->node) || (str_eq(c.node, x->node) && !skip_task(x, &a, val)))
-			strs_add(&x->r->arena, keys, arena_str(&x->r->arena, key));
-	}
-	view_scan_end(&s);
-	return rc;
+	while (RECORDS_NEXT(&containers, &c))
+		if (str_eq(c.node, x->node) && !skip_task(x, &containers.a, containers.val))
+			strs_add(a, keys, arena_str(a, containers.key));
+	while (!containers.failed && RECORDS_NEXT(&volumes, &v))
+		if (str_eq(v.node, x->node))
+			strs_add(a, keys, arena_str(a, volumes.key));
+	return containers.failed || volumes.failed ? -1 : 0;
 }
 
 static int evacuate_all(struct evacuator *x, struct err *e)
@@ -109,8 +106,7 @@ static int evacuate_all(struct evacuator *x, struct err *e)
 	struct strs keys = { 0 };
 	auto_view t = { 0 };
 
-	if (api_view(x->r, &t, e) || keys_on_node(x, &t, STR(KEY_CONTAINER "/"), &keys, e) ||
-	    keys_on_node(x, &t, STR(KEY_VOLUME "/"), &keys, e) ||
+	if (api_view(x->r, &t, e) || keys_on_node(x, &t, &keys, e) ||
 	    (first && view_list(&t, &x->r->arena, STR(KEY_MIGRATION "/"), migration_fields,
 	                        sizeof *earlier.v, &earlier, e)))
 		return -1;

@@ -1,13 +1,12 @@
-#include "admin/firewall.h"
+/* The routes of `triton fwrule`, below /triton/v1/firewall. Every account may use them for itself;
+ * an operator names another with ?account=LOGIN. */
+#include "admin/routes.h"
 
-#include "admin/admin.h"
+#include "admin/handler.h"
 #include "api/firewall.h"
 #include "base/log.h"
-#include "codec/json.h"
 
 #include <errno.h>
-
-#define LIST_BYTES_MAX (64 << 20)
 
 int admin_choose_account(struct req *r, struct err *e)
 {
@@ -37,13 +36,11 @@ int admin_choose_account(struct req *r, struct err *e)
 
 int admin_fwrules(struct req *r, struct err *e)
 {
-	auto_buf b = BUF_INIT(LIST_BYTES_MAX);
 	struct fwrules all;
 
 	if (admin_choose_account(r, e) || api_fwrules(r, &all, e))
 		return -1;
-	json_encode_list(&b, fwrule_fields, sizeof *all.v, &all);
-	return reply_json(r, 200, &b, e);
+	return reply_array(r, fwrule_fields, sizeof *all.v, &all, e);
 }
 
 int admin_fwrule_add(struct req *r, struct err *e)
@@ -86,7 +83,6 @@ int admin_firewall_log(struct req *r, struct err *e)
 
 int admin_guarded(struct req *r, struct err *e)
 {
-	auto_buf b = BUF_INIT(LIST_BYTES_MAX);
 	struct str ref = req_query(r, "rule");
 	struct guarded_containers all;
 	struct fwrule rule;
@@ -94,8 +90,7 @@ int admin_guarded(struct req *r, struct err *e)
 	if (admin_choose_account(r, e) || (ref.n && api_fwrule_find(r, ref, &rule, e)) ||
 	    api_guarded(r, ref.n ? &rule : NULL, &all, e))
 		return -1;
-	json_encode_list(&b, guarded_container_fields, sizeof *all.v, &all);
-	return reply_json(r, 200, &b, e);
+	return reply_array(r, guarded_container_fields, sizeof *all.v, &all, e);
 }
 
 int admin_guard(struct req *r, struct err *e)

@@ -1,4 +1,5 @@
-#include "admin/images.h"
+/* /triton/v1/images: the images that operators offer to every account. */
+#include "admin/routes.h"
 
 #include "api/catalog.h"
 #include "base/version.h"

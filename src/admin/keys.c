@@ -1,6 +1,7 @@
 /* Adds the keys of a public key file to an account: all of them or none. */
 #include "admin/keys.h"
 
+#include "admin/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/crypto/keyfile.h"
@@ -39,16 +40,6 @@ int admin_keys_parse(struct req *r, struct str login, struct str text, struct ke
 	return 0;
 }
 
-static bool account_has(struct req *r, const struct account_key *k)
-{
-	auto_view t = { 0 };
-	struct str key = key_make(&r->arena, KEY_ACCOUNT_KEY, k->account, k->fingerprint), record;
-	struct err ignored;
-
-	return api_view(r, &t, &ignored) == 0 &&
-	       view_get_raw(&t, &r->arena, key, &record, &ignored) == 1;
-}
-
 int admin_keys_add(struct req *r, struct keys_added *k, struct err *e)
 {
 	struct account_key *v = k->keys.v;
@@ -56,9 +47,12 @@ int admin_keys_add(struct req *r, struct keys_added *k, struct err *e)
 	size_t added = 0;
 
 	for (size_t i = 0; i < k->keys.n; i++) {
+		struct str key =
+			key_make(&r->arena, KEY_ACCOUNT_KEY, v[i].account, v[i].fingerprint);
+
 		if (api_command(r, CMD_KEY_ADD, account_key_fields, &v[i], NULL, NULL, &why) == 0) {
 			v[added++] = v[i];
-		} else if (why.code == EEXIST && account_has(r, &v[i])) {
+		} else if (why.code == EEXIST && api_has(r, key)) {
 			strs_add(&r->arena, &k->warnings, arena_str(&r->arena, str_of(why.msg)));
 		} else {
 			while (added)

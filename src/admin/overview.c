@@ -1,54 +1,28 @@
 /* GET /triton/v1/containers and /triton/v1/events: those of all accounts, in brief. */
-#include "admin/portal.h"
+#include "admin/routes.h"
 
-#include "codec/json.h"
+#include "admin/handler.h"
+#include "codec/json_format.h"
 #include "codec/rec.h"
 
 #define REPLY_MAX  (64 << 20)
 #define EVENTS_MAX 1000
 
-struct container_row {
-	struct str id, name, account, node, state, package;
-	int64_t memory;
-};
-
-static const struct field container_row_fields[] = {
-	FIELD(0, container_row, id, "id", 0),
-	FIELD(0, container_row, name, "name", 0),
-	FIELD(0, container_row, account, "account", 0),
-	FIELD(0, container_row, node, "node", 0),
-	FIELD(0, container_row, state, "state", 0),
-	FIELD(0, container_row, package, "package", 0),
-	FIELD(0, container_row, memory, "memory", 0),
-	FIELD_END,
-};
-
 int admin_containers(struct req *r, struct err *e)
 {
-	auto_view t = { 0 };
 	struct buf *b = reply_buf(r, REPLY_MAX);
 	struct containers all = { 0 };
 
-	if (api_view(r, &t, e) || view_list(&t, &r->arena, STR(KEY_CONTAINER "/"),
-	                                    container_brief_fields, sizeof *all.v, &all, e))
+	if (api_list(r, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
-	view_end(&t);
 	buf_char(b, '[');
-	for (size_t i = 0; i < all.n; i++) {
-		const struct container *c = &all.v[i];
-		const struct container_row row = {
-			.id = c->id,
-			.name = c->name,
-			.account = c->account,
-			.node = c->node,
-			.state = str_of(container_status_name(c->status)),
-			.package = c->resources.package,
-			.memory = c->resources.memory,
-		};
-
-		buf_puts(b, i ? "," : "");
-		json_encode(b, container_row_fields, &row);
-	}
+	for (const struct container *c = all.v; c < all.v + all.n; c++)
+		json_printf(b,
+		            "%s{'id':'%.*s','name':'%.*s','account':'%.*s','node':'%.*s',"
+		            "'state':'%s','package':'%.*s','memory':%lld}",
+		            c > all.v ? "," : "", STR_ARG(c->id), STR_ARG(c->name),
+		            STR_ARG(c->account), STR_ARG(c->node), container_status_name(c->status),
+		            STR_ARG(c->resources.package), (long long)c->resources.memory);
 	buf_char(b, ']');
 	return reply_json(r, 200, b, e);
 }
@@ -72,17 +46,15 @@ static int event_write(struct buf *b, struct str record, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct event ev = { 0 };
-	const struct str *name;
 	struct str command;
 
 	if (rec_decode(&a, record, event_fields, &ev, e))
 		return -1;
 	if (str_starts(ev.action, STR("exec_"))) /* a tenant's command line may hold secrets */
 		str_cut(ev.action, ':', &ev.action, &command);
-	name = pairs_get(&ev.attributes, STR("name"));
 	json_encode(b, event_row_fields,
 	            &(struct event_row){ ev.time, ev.account, ev.type, ev.action, ev.id,
-	                                 name ? *name : STR("") });
+	                                 pairs_value(&ev.attributes, "name") });
 	return 0;
 }
 

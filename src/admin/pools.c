@@ -1,25 +1,22 @@
-#include "admin/pools.h"
+/* Address pools below /triton/v1/networks. */
+#include "admin/routes.h"
 
-#include "admin/admin.h"
+#include "admin/handler.h"
 #include "base/version.h"
-#include "codec/json.h"
 #include "model/pool.h"
 #include "model/service_endpoint.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
 static int read_pairs(struct view_txn *t, struct arena *a, struct str prefix, struct pairs *out,
                       struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
+	auto_records all = view_keys(t, prefix, e);
 
-	if (view_scan(t, &s, prefix, e))
-		return -1;
-	while (view_next(&s, &key, &val))
-		pairs_add(a, out, arena_str(a, str_drop(key, prefix.n)), arena_str(a, val));
-	view_scan_end(&s);
-	return 0;
+	while (view_keys_next(&all))
+		pairs_add(a, out, arena_str(a, all.name), arena_str(a, all.val));
+	return all.failed ? -1 : 0;
 }
 
 static int name_holders(struct view_txn *t, struct arena *a, struct pairs *holders, struct err *e)
@@ -88,7 +85,6 @@ static int read_detail(struct view_txn *t, struct arena *a, struct pool_detail *
 int admin_pools(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
-	auto_buf b = BUF_INIT(64 << 20);
 	struct pools all = { 0 };
 	struct pool_detail *v;
 
@@ -102,8 +98,7 @@ int admin_pools(struct req *r, struct err *e)
 			return -1;
 	}
 	view_end(&t);
-	json_encode_list(&b, pool_detail_fields, sizeof *v, &(struct field_list){ v, all.n });
-	return reply_json(r, 200, &b, e);
+	return reply_array(r, pool_detail_fields, sizeof *v, &(struct field_list){ v, all.n }, e);
 }
 
 int admin_pool_show(struct req *r, struct err *e)

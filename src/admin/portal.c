@@ -1,5 +1,5 @@
 /* POST and DELETE /triton/v1/portal, and CloudAPI's POST /:account/portal. */
-#include "admin/portal.h"
+#include "admin/routes.h"
 
 #include "api/auth/session.h"
 #include "base/ip.h"

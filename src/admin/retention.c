@@ -1,6 +1,6 @@
-#include "admin/retention.h"
+/* /triton/v1/retention: how much of its services' logs an account keeps. */
+#include "admin/routes.h"
 
-#include "admin/admin.h"
 #include "api/object/blobs.h"
 #include "base/size.h"
 #include "base/version.h"

@@ -3,6 +3,7 @@
  * GET /triton/v1/problems has only the problems, and is for every account. */
 #include "admin/admin.h"
 
+#include "admin/handler.h"
 #include "api/drbd_volumes.h"
 #include "api/problem/list.h"
 #include "base/clock.h"
@@ -75,10 +76,6 @@ int admin_status(struct req *r, struct err *e)
 	};
 	struct cluster cluster = { 0 };
 	struct authority authority;
-	struct ipc_call call = { .op = OP_STATE_STATUS,
-		                 .out_fields = state_status_fields,
-		                 .out = &s.state,
-		                 .timeout_ms = SURVEY_WAIT_MS };
 	struct err problem = { 0 };
 
 	if (status_survey(r, req_query_bool(r, "local") ? ASK_THIS_NODE : ASK_ALL_NODES, &s, e) ||
@@ -94,7 +91,8 @@ int admin_status(struct req *r, struct err *e)
 	s.on_partition = on_partition_default(&cluster);
 	view_end(&t);
 	copy_problems(&r->arena, &s);
-	if (ipc_call(api->state, &r->arena, &call, &problem))
+	if (api_role_call(r, api->state, OP_STATE_STATUS, NULL, NULL, state_status_fields, &s.state,
+	                  SURVEY_WAIT_MS, &problem))
 		s.problem = str_of(problem.msg);
 	else if (s.state.removed)
 		s.problem = STR(NODE_REMOVED);

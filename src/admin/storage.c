@@ -1,4 +1,5 @@
-#include "admin/storage.h"
+/* /triton/v1/storage: the object store for operators. */
+#include "admin/routes.h"
 
 #include "api/auth/credentials.h"
 #include "api/object/blobs.h"

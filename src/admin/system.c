@@ -1,6 +1,7 @@
-#include "admin/system.h"
+/* Operator endpoints that are relayed to a node's `triton init`. */
+#include "admin/routes.h"
 
-#include "admin/admin.h"
+#include "admin/handler.h"
 #include "base/log.h"
 #include "model/system.h"
 #include "os/fd.h"
@@ -14,17 +15,21 @@
 #define DISK_ID_MAX 256
 
 /* Without a node in the path, the one that was asked. */
+static int node_of(struct req *r, struct node *n, struct err *e)
+{
+	struct str ref = req_var(r, "node");
+
+	return admin_node_named(r, ref.n ? ref : api_of(r)->node_id, n, e);
+}
+
 static int connect_init(struct req *r, struct node *n, struct err *e)
 {
-	auto_view t = { 0 };
-	struct str ref = req_var(r, "node");
 	struct timeval limit = { .tv_sec = REPLY_S };
 	size_t count = 1;
 	int fd = -1;
 
-	if (api_view(r, &t, e) || admin_node_find(r, &t, ref.n ? ref : api_of(r)->node_id, n, e))
+	if (node_of(r, n, e))
 		return -1;
-	view_end(&t);
 	if (!str_starts(n->os, STR(SYSTEM_OS)))
 		return err_set(e, ENOTSUP,
 		               "node %.*s runs %.*s; this works only on nodes that were installed "
@@ -122,15 +127,11 @@ int admin_disk_replace(struct req *r, struct err *e)
 
 int admin_netboot(struct req *r, struct err *e)
 {
-	struct str ref = req_var(r, "node");
 	struct system_request q = { 0 };
 	struct node n = { 0 };
-	auto_view t = { 0 };
 
-	if (req_json(r, system_request_fields, &q, e) || api_view(r, &t, e) ||
-	    admin_node_find(r, &t, ref.n ? ref : api_of(r)->node_id, &n, e))
+	if (req_json(r, system_request_fields, &q, e) || node_of(r, &n, e))
 		return -1;
-	view_end(&t);
 	if (n.worker && q.seconds) /* it must not see the token, or choose what new machines run */
 		return err_set(e, EPERM, "node %.*s is a worker; serve network boot from a manager",
 		               STR_ARG(n.name));

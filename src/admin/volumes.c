@@ -1,6 +1,8 @@
-#include "admin/volumes.h"
+/* The routes of `triton volume`. Every account may use them for itself; an operator names another
+ * with ?account=LOGIN. */
+#include "admin/routes.h"
 
-#include "admin/admin.h"
+#include "admin/handler.h"
 #include "api/drbd_volumes.h"
 #include "api/object/blobs.h"
 #include "api/sizes.h"
@@ -8,19 +10,9 @@
 #include "api/transfer/restores.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
-#include "codec/json.h"
 #include "store/sites.h"
 
 #include <errno.h>
-
-static int reply_list(struct req *r, const struct field *f, size_t size, const void *list,
-                      struct err *e)
-{
-	struct buf *b = reply_buf(r, 64 << 20);
-
-	json_encode_list(b, f, size, list);
-	return reply_json(r, 200, b, e);
-}
 
 /* The keys of one account, or with ?all=1 of every account. */
 static int choose_prefix(struct req *r, const char *kind, struct str *prefix, struct err *e)
@@ -139,14 +131,7 @@ int admin_volumes(struct req *r, struct err *e)
 			return -1;
 	}
 	view_end(&t);
-	return reply_list(r, volume_home_fields, sizeof *homes.v, &homes, e);
-}
-
-int admin_node_named(struct req *r, struct str ref, struct node *out, struct err *e)
-{
-	auto_view t = { 0 };
-
-	return api_view(r, &t, e) ? -1 : admin_node_find(r, &t, ref, out, e);
+	return reply_array(r, volume_home_fields, sizeof *homes.v, &homes, e);
 }
 
 int admin_volume_move(struct req *r, struct err *e)
@@ -178,14 +163,12 @@ int admin_volume_move(struct req *r, struct err *e)
 int admin_moves(struct req *r, struct err *e)
 {
 	struct migrations all = { 0 };
-	auto_view t = { 0 };
 	struct str prefix;
 
-	if (choose_prefix(r, KEY_MIGRATION, &prefix, e) || api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, prefix, migration_fields, sizeof *all.v, &all, e))
+	if (choose_prefix(r, KEY_MIGRATION, &prefix, e) ||
+	    api_list(r, prefix, migration_fields, sizeof *all.v, &all, e))
 		return -1;
-	view_end(&t);
-	return reply_list(r, migration_fields, sizeof *all.v, &all, e);
+	return reply_array(r, migration_fields, sizeof *all.v, &all, e);
 }
 
 static int move_of(struct req *r, struct migration *m, struct err *e)
@@ -270,7 +253,7 @@ int admin_volume_snapshots(struct req *r, struct err *e)
 
 	if (admin_choose_account(r, e) || api_volume_snapshots(r, req_query(r, "volume"), &all, e))
 		return -1;
-	return reply_list(r, volume_snapshot_fields, sizeof *all.v, &all, e);
+	return reply_array(r, volume_snapshot_fields, sizeof *all.v, &all, e);
 }
 
 int admin_volume_snapshot_get(struct req *r, struct err *e)

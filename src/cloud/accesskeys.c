@@ -1,7 +1,7 @@
-#include "cloud/accesskeys.h"
+/* /my/accesskeys and /my/users/USER/accesskeys. */
+#include "cloud/machine.h"
 
 #include "api/auth/accesskeys.h"
-#include "cloud/params.h"
 
 #include <errno.h>
 

@@ -1,7 +1,8 @@
 /* Which object a CloudAPI request acts on, and that object's role tags. */
-#include "cloud/pools.h"
+#include "cloud/fabrics.h"
+#include "cloud/machine.h"
 #include "cloud/rbac.h"
-#include "cloud/volumes.h"
+#include "codec/json_format.h"
 
 #include <errno.h>
 
@@ -43,25 +44,14 @@ static int object_find(struct req *r, struct view_txn *t, struct resource *o, st
 	return resource_find(r, t, cloud_collection(r), variable ? variable->val : STR_NONE, o, e);
 }
 
-struct tags_view {
-	struct str name;
-	struct strs roles;
-};
-
-static const struct field tags_view_fields[] = {
-	FIELD(0, tags_view, name, "name", 0),
-	FIELD(0, tags_view, roles, "role-tag", 0),
-	FIELD_END,
-};
-
 static int role_tags_set(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	struct role_tags in = { .collection = cloud_collection(r) };
-	struct tags_view v;
 	struct resource o;
 	struct params p;
-	struct strs names;
+	struct strs names, shown;
+	struct str json;
 
 	if (params_read(r, &p, e))
 		return -1;
@@ -72,17 +62,17 @@ static int role_tags_set(struct req *r, struct err *e)
 		names.v[i] = scalar_text(p.a, names.v[i]);
 	if (params_check(&p, e) || api_view(r, &t, e) || object_find(r, &t, &o, e) ||
 	    api_role_ids(&t, p.a, who(r)->login, &names, &in.roles, e) ||
-	    api_role_names(&t, p.a, who(r)->login, &in.roles, &v.roles, e))
+	    api_role_names(&t, p.a, who(r)->login, &in.roles, &shown, e))
 		return -1;
 	view_end(&t);
 	if (object_variable(r) && !o.id.n)
 		return err_set(e, EINVAL, "this object has the role tags of /my/%.*s; set those",
 		               STR_ARG(in.collection));
 	in.id = o.id;
-	v.name = o.policy.path;
-	if (cloud_command(r, CMD_ROLE_TAGS_SET, role_tags_fields, &in, e))
-		return -1;
-	return cloud_reply_object(r, tags_view_fields, &v, e);
+	json = json_format(p.a, "{'name':'%.*s','role-tag':%s}", STR_ARG(o.policy.path),
+	                   json_strings(p.a, shown).p);
+	return cloud_command(r, CMD_ROLE_TAGS_SET, role_tags_fields, &in, e)
+	               ?: cloud_reply(r, 200, json, e);
 }
 
 void cloud_route_role_tags(struct req *r)

@@ -1,4 +1,5 @@
-#include "cloud/billing.h"
+/* What the account has used and owes. */
+#include "cloud/machine.h"
 
 #include "admin/admin.h"
 #include "api/bill.h"

@@ -1,7 +1,8 @@
 /* The disks of a VM. The root disk has the instance's id, and its size follows the package. */
-#include "cloud/vm.h"
+#include "cloud/machine.h"
 
 #include "api/create.h"
+#include "api/vm.h"
 
 #include <errno.h>
 

@@ -1,17 +1,12 @@
 #include "cloud/cloud.h"
 
-#include "admin/portal.h"
+#include "admin/routes.h"
 #include "api/auth/access.h"
 #include "base/clock.h"
 #include "base/version.h"
-#include "cloud/accesskeys.h"
-#include "cloud/billing.h"
 #include "cloud/fabrics.h"
 #include "cloud/machine.h"
 #include "cloud/rbac.h"
-#include "cloud/migrations.h"
-#include "cloud/vm.h"
-#include "cloud/volumes.h"
 #include "codec/base64.h"
 #include "codec/json.h"
 

@@ -1,5 +1,6 @@
 #include "cloud/fabrics.h"
 
+#include "admin/handler.h"
 #include "base/ip.h"
 #include "base/version.h"
 #include "cloud/rbac.h"
@@ -15,11 +16,10 @@ struct vlans {
 
 static int vlans_read(struct req *r, struct vlans *all, struct err *e)
 {
-	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 
-	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, KEY_VLAN, who(r)->login),
-	                                    fabric_vlan_fields, sizeof *all->v, all, e))
+	if (api_list(r, key_prefix(a, KEY_VLAN, who(r)->login), fabric_vlan_fields, sizeof *all->v,
+	             all, e))
 		return -1;
 	for (size_t i = 0; i < all->n; i++)
 		if (all->v[i].id == VLAN_DEFAULT)

@@ -1,9 +1,14 @@
-/* The account's fabric: VLANs, and creating and deleting the networks in them. */
+/* The account's fabric, with its VLANs and their networks, and the public networks. */
 #ifndef CLOUD_FABRICS_H
 #define CLOUD_FABRICS_H
 
 #include "cloud/machine.h"
 #include "model/fabric.h"
+#include "model/pool.h"
+
+/* Address pools are the public networks. An account sees those that admit it. */
+int cloud_pools_read(struct req *r, struct pools *out, struct err *e);
+const struct pool *cloud_pool_pick(const struct pools *all, struct str id); /* or NULL */
 
 int cloud_vlan_of(struct req *r, struct fabric_vlan *out, struct err *e); /* the path's {vlan} */
 int cloud_network_of(struct req *r, struct network *out, struct err *e);  /* its {id}, in that */

@@ -4,31 +4,18 @@
 #include "api/firewall.h"
 #include "firewall/select.h"
 
-struct rule_view {
-	struct str id, rule, description;
-	bool enabled, log;
-};
-
 static const struct field rule_view_fields[] = {
-	FIELD(0, rule_view, id, "id", 0),
-	FIELD(0, rule_view, rule, "rule", 0),
-	FIELD(0, rule_view, enabled, "enabled", 0),
-	FIELD(0, rule_view, log, "log", 0),
-	FIELD(0, rule_view, description, "description", FIELD_OMIT_EMPTY),
+	FIELD(0, fwrule, id, "id", 0),
+	FIELD(0, fwrule, text, "rule", 0),
+	FIELD(0, fwrule, enabled, "enabled", 0),
+	FIELD(0, fwrule, log, "log", 0),
+	FIELD(0, fwrule, description, "description", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
-static struct rule_view view_of(const struct fwrule *rule)
-{
-	return (struct rule_view){ rule->id, rule->text, rule->description, rule->enabled,
-		                   rule->log };
-}
-
 static int rule_reply(struct req *r, int status, const struct fwrule *rule, struct err *e)
 {
-	struct rule_view v = view_of(rule);
-
-	return cloud_reply_status(r, status, rule_view_fields, &v, e);
+	return cloud_reply_status(r, status, rule_view_fields, rule, e);
 }
 
 /* Below a machine, only the rules that name it. */
@@ -36,7 +23,6 @@ int cloud_fwrule_list(struct req *r, struct err *e)
 {
 	bool of_machine = req_var(r, "id").n;
 	struct strs selectors = { 0 };
-	struct rule_view *v;
 	struct fwrules all;
 	struct machine m;
 	size_t n = 0;
@@ -45,11 +31,10 @@ int cloud_fwrule_list(struct req *r, struct err *e)
 		return -1;
 	if (of_machine)
 		selectors = fw_container_selectors(&r->arena, &m.c);
-	v = arena_new_n(&r->arena, struct rule_view, all.n);
 	for (size_t i = 0; i < all.n; i++)
 		if (!of_machine || fwrule_names(&all.v[i], &selectors))
-			v[n++] = view_of(&all.v[i]);
-	return cloud_reply_list(r, rule_view_fields, v, n, sizeof *v, e);
+			all.v[n++] = all.v[i];
+	return cloud_reply_list(r, rule_view_fields, all.v, n, sizeof *all.v, e);
 }
 
 int cloud_fwrule_get(struct req *r, struct err *e)

@@ -2,7 +2,7 @@
 #include "cloud/machine.h"
 
 #include "api/catalog.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json.h"
 #include "model/vm.h"
@@ -146,18 +146,17 @@ static bool is_displacing(struct req *r, struct map *trusted_names, const struct
 int cloud_image_list(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
-	struct map listed = { 0 }, names = { 0 };
+	auto_map listed = { 0 }, names = { 0 };
 	struct manifest_view *v;
 	struct catalog all;
 	struct params p;
 	size_t n = 0;
-	int rc = 0;
 
 	if (params_read(r, &p, e) || api_view(r, &t, e) ||
 	    catalog_read(p.a, &t, cloud_caller(r), &all, e))
 		return -1;
 	v = arena_new_n(p.a, struct manifest_view, all.n);
-	for (size_t i = 0; i < all.n && rc == 0; i++) {
+	for (size_t i = 0; i < all.n; i++) {
 		const struct listing *l = &all.v[i];
 
 		if (is_displacing(r, &names, l) || map_get(&listed, l->image_id) ||
@@ -165,13 +164,12 @@ int cloud_image_list(struct req *r, struct err *e)
 		    !param_matches(&p, "version", catalog_version(l->ref)))
 			continue;
 		map_put(&listed, l->image_id, v);
-		rc = view_of(r, &t, l, &v[n], e);
+		if (view_of(r, &t, l, &v[n], e))
+			return -1;
 		n += matches(&p, &v[n]);
 	}
-	map_release(&listed);
-	map_release(&names);
 	view_end(&t);
-	return rc ? -1 : cloud_reply_list(r, manifest_view_fields, v, n, sizeof *v, e);
+	return cloud_reply_list(r, manifest_view_fields, v, n, sizeof *v, e);
 }
 
 int cloud_image_encode(struct req *r, struct str ref, struct buf *out, struct err *e)

@@ -8,6 +8,7 @@
 #include "model/firewall.h"
 #include "model/pool.h"
 #include "model/vm.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -45,15 +46,13 @@ int machine_load(struct view_txn *t, struct arena *a, struct str key, struct mac
 static int key_find(struct req *r, struct view_txn *t, const char *kind, struct str digits,
                     struct str *key, struct err *e)
 {
-	struct view_scan s;
-	struct str found, val;
+	struct str prefix = key_make(&r->arena, kind, who(r)->login, digits);
+	struct pair first;
+	int found = view_first(t, prefix, prefix, &first, e);
 
-	if (view_scan(t, &s, key_make(&r->arena, kind, who(r)->login, digits), e))
-		return -1;
-	if (view_next(&s, &found, &val))
-		*key = arena_str(&r->arena, found);
-	view_scan_end(&s);
-	return 0;
+	if (found > 0)
+		*key = arena_str(&r->arena, first.key);
+	return found < 0 ? -1 : 0;
 }
 
 int machine_find(struct req *r, struct str ref, struct machine *m, struct err *e)

@@ -58,6 +58,18 @@ struct endpoint_config;
 int cloud_nic_parse(struct req *r, struct str json, struct endpoint_config *out, struct err *e);
 struct str nics_encode(struct arena *a, const struct container *c); /* a JSON array */
 
+/* Replaces a volume's UUID by its name, which policies and role tags use. */
+int cloud_volume_resolve(struct req *r, struct str *ref, struct err *e);
+/* The `volumes` of a new instance. */
+int cloud_volumes_read(struct params *p, struct host_config *host, struct err *e);
+/* The parameter "affinity", as entries "affinity:RULE" of an environment. */
+int cloud_affinity_read(struct params *p, struct strs *env, struct err *e);
+/* For CreateMachine: sets the runtime and the disks, by the image and the parameters. */
+int cloud_vm_request(struct params *p, const struct image *image, struct create_request *q,
+                     struct err *e);
+
+endpoint_fn cloud_accesskey_list, cloud_accesskey_get, cloud_accesskey_add, cloud_accesskey_delete;
+endpoint_fn cloud_statement_list, cloud_statement_get, cloud_usage;
 endpoint_fn cloud_account_update, cloud_limits, cloud_config_get, cloud_config_set, cloud_key_add,
 	cloud_key_delete;
 endpoint_fn cloud_machine_list, cloud_machine_get, cloud_machine_create, cloud_machine_action,
@@ -71,5 +83,9 @@ endpoint_fn cloud_network_list, cloud_network_get, cloud_network_ips;
 endpoint_fn cloud_fwrule_list, cloud_fwrule_get, cloud_fwrule_put, cloud_fwrule_switch,
 	cloud_fwrule_delete, cloud_fwrule_machines;
 endpoint_fn cloud_nic_list, cloud_nic_get, cloud_nic_add, cloud_nic_remove;
+endpoint_fn cloud_disk_list, cloud_disk_get, cloud_disk_add, cloud_disk_resize, cloud_disk_delete;
+endpoint_fn cloud_migration_list, cloud_migration_get, cloud_migrate, cloud_vnc;
+endpoint_fn cloud_volume_list, cloud_volume_get, cloud_volume_create, cloud_volume_delete,
+	cloud_volume_sizes;
 
 #endif

@@ -4,10 +4,7 @@
 #include "api/auth/access.h"
 #include "api/create.h"
 #include "base/version.h"
-#include "cloud/migrations.h"
-#include "cloud/pools.h"
-#include "cloud/vm.h"
-#include "cloud/volumes.h"
+#include "cloud/fabrics.h"
 #include "model/firewall.h"
 #include "sched/rules.h"
 

@@ -4,6 +4,7 @@
 #include "codec/crypto/sha256.h"
 #include "codec/rec.h"
 #include "model/vm.h"
+#include "store/view_records.h"
 
 #include <stdlib.h>
 
@@ -94,20 +95,16 @@ static bool surely_matches(const struct query *q, struct str record)
 static int entries_add(struct req *r, struct view_txn *t, const char *kind, struct entries *all,
                        struct err *e)
 {
-	struct view_scan s;
-	struct str key, val;
-	int rc = 0;
+	auto_records walk = view_keys(t, key_prefix(&r->arena, kind, who(r)->login), e);
 
-	if (view_scan(t, &s, key_prefix(&r->arena, kind, who(r)->login), e))
-		return -1;
-	while (rc == 0 && view_next(&s, &key, &val)) {
+	while (view_keys_next(&walk)) {
 		struct container c = { 0 };
 
-		rc = rec_decode_one(&r->arena, val, container_age_fields, &c, e);
-		ARENA_APPEND(&r->arena, all, (struct entry){ key, val, c.created.ns });
+		if (rec_decode_one(&r->arena, walk.val, container_age_fields, &c, e))
+			return -1;
+		ARENA_APPEND(&r->arena, all, (struct entry){ walk.key, walk.val, c.created.ns });
 	}
-	view_scan_end(&s);
-	return rc;
+	return walk.failed ? -1 : 0;
 }
 
 static int by_age(const void *left, const void *right)

@@ -1,10 +1,9 @@
 /* Migrations of machines. One migration may carry several, and is listed for each. */
-#include "cloud/migrations.h"
+#include "cloud/machine.h"
 
 #include "api/transfer/migrations.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "cloud/machine.h"
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "sched/rules.h"

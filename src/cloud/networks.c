@@ -2,8 +2,8 @@
  * on them. */
 #include "cloud/fabrics.h"
 
+#include "admin/handler.h"
 #include "base/ip.h"
-#include "cloud/pools.h"
 #include "codec/json.h"
 
 #include <errno.h>
@@ -97,12 +97,29 @@ static struct network_view view_of(struct arena *a, const struct network *n)
 
 static int networks_read(struct req *r, struct networks *all, struct err *e)
 {
-	auto_view t = { 0 };
+	return api_list(r, key_prefix(&r->arena, KEY_NETWORK, who(r)->login), network_fields,
+	                sizeof *all->v, all, e);
+}
 
-	if (api_view(r, &t, e))
+int cloud_pools_read(struct req *r, struct pools *out, struct err *e)
+{
+	size_t n = 0;
+
+	if (api_list(r, STR(KEY_POOL "/"), pool_fields, sizeof *out->v, out, e))
 		return -1;
-	return view_list(&t, &r->arena, key_prefix(&r->arena, KEY_NETWORK, who(r)->login),
-	                 network_fields, sizeof *all->v, all, e);
+	for (size_t i = 0; i < out->n; i++)
+		if (pool_admits(&out->v[i], who(r)->login))
+			out->v[n++] = out->v[i];
+	out->n = n;
+	return 0;
+}
+
+const struct pool *cloud_pool_pick(const struct pools *all, struct str id)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (str_eq_nocase(all->v[i].id, id))
+			return &all->v[i];
+	return NULL;
 }
 
 /* No pool is in a VLAN. 1, 0, -1. */

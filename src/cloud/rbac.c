@@ -97,12 +97,9 @@ static void role_encode(struct buf *b, const struct directory *d, const struct r
 static void policy_encode(struct buf *b, const struct directory *d, const struct rbac_entry *policy)
 {
 	auto_arena a = ARENA_INIT;
-	struct strs rules = { 0 };
 
 	(void)d;
-	for (size_t i = 0; i < policy->rules.n; i++)
-		strs_add(&a, &rules, scalar_quote(&a, policy->rules.v[i]));
-	list_encode(b, "rules", &rules);
+	json_printf(b, ",'rules':%s", json_strings(&a, policy->rules).p);
 }
 
 /* --- requests --- */

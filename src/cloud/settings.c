@@ -1,6 +1,7 @@
 /* What an account sets for itself (contact details, keys, default network), and its limits. */
 #include "cloud/machine.h"
 
+#include "admin/handler.h"
 #include "cloud/rbac.h"
 #include "codec/crypto/keyfile.h"
 #include "codec/json_format.h"
@@ -23,13 +24,12 @@ static int text_check(const char *what, struct str text, struct err *e)
 /* Afterwards cloud_caller() is the changed account. */
 static int update(struct req *r, const struct account_update *in, struct err *e)
 {
-	auto_view t = { 0 };
 	struct principal *caller = r->principal;
 	struct account *now = arena_new(&r->arena, struct account);
 	struct str key = key_make(&r->arena, KEY_ACCOUNT, caller->login);
 
 	if (cloud_command(r, CMD_ACCOUNT_UPDATE, account_update_fields, in, e) ||
-	    api_view(r, &t, e) || view_get(&t, &r->arena, key, account_fields, now, e) < 0)
+	    api_get(r, key, account_fields, now, e) < 0)
 		return -1;
 	caller->account = now;
 	return 0;

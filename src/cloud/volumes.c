@@ -1,9 +1,10 @@
-#include "cloud/volumes.h"
+/* CloudAPI's volumes are the account's Docker volumes of the driver tritonnfs. */
+#include "cloud/machine.h"
 
-#include "base/map.h"
+#include "admin/handler.h"
+#include "base/map_values.h"
 #include "base/rand.h"
 #include "base/version.h"
-#include "cloud/migrations.h"
 #include "codec/crypto/sha256.h"
 #include "codec/uuid.h"
 #include "model/share.h"
@@ -40,12 +41,10 @@ static const struct field view_fields[] = {
 
 static struct str id_of(struct arena *a, const struct volume *v)
 {
-	char digest[DIGEST_TEXT + 1];
+	struct str identity = arena_printf(a, "%.*s/%.*s/%lld", STR_ARG(v->account),
+	                                   STR_ARG(v->name), (long long)v->created.ns);
 
-	sha256_digest_of(arena_printf(a, "%.*s/%.*s/%lld", STR_ARG(v->account), STR_ARG(v->name),
-	                              (long long)v->created.ns),
-	                 digest);
-	return uuid_of_id(a, digest_hex(str_of(digest)));
+	return uuid_of_id(a, sha256_hex(a, identity));
 }
 
 static struct volume_view view_of(struct req *r, const struct volume *v)
@@ -70,12 +69,10 @@ static struct volume_view view_of(struct req *r, const struct volume *v)
 static int refs_add(struct req *r, struct volume_view *views, size_t n, struct err *e)
 {
 	struct containers all = { 0 };
-	struct map by_name = { 0 };
-	auto_view t = { 0 };
+	auto_map by_name = { 0 };
 
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, key_prefix(&r->arena, KEY_CONTAINER, who(r)->login),
-	              container_brief_fields, sizeof *all.v, &all, e))
+	if (api_list(r, key_prefix(&r->arena, KEY_CONTAINER, who(r)->login), container_brief_fields,
+	             sizeof *all.v, &all, e))
 		return -1;
 	for (size_t i = 0; i < n; i++)
 		map_put(&by_name, views[i].name, &views[i]);
@@ -89,7 +86,6 @@ static int refs_add(struct req *r, struct volume_view *views, size_t n, struct e
 				strs_add(&r->arena, &v->refs, id);
 		}
 	}
-	map_release(&by_name);
 	return 0;
 }
 
@@ -296,12 +292,10 @@ static int networks_read(struct req *r, struct params *p, struct strs *ids, stru
 static int affinities_read(struct params *p, struct str *out, struct err *e)
 {
 	struct container_config like = { 0 };
-	const struct str *rules;
 
 	if (cloud_affinity_read(p, &like.env, e) || rules_take(p->a, &like, e))
 		return -1;
-	rules = pairs_get(&like.labels, STR(LABEL_AFFINITIES));
-	*out = rules ? *rules : STR_NONE;
+	*out = pairs_value(&like.labels, LABEL_AFFINITIES);
 	return 0;
 }
 

@@ -1,6 +1,7 @@
 /* Which object a request of the Docker API acts on, so that a user's rules can decide. */
 #include "docker/docker.h"
 
+#include "admin/handler.h"
 #include "api/auth/resource.h"
 
 enum source { NO_OBJECT, PATH, EXEC, QUERY, BODY };
@@ -41,13 +42,10 @@ static const struct target {
 
 static int container_of_exec(struct req *r, struct str *ref, struct err *e)
 {
-	auto_view t = { 0 };
 	struct str id = str_head(req_var(r, "id"), 64);
 	struct exec x = { 0 };
 
-	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, key_make(&r->arena, KEY_EXEC, who(r)->login, id), exec_fields,
-	             &x, e) < 0)
+	if (api_get(r, key_make(&r->arena, KEY_EXEC, who(r)->login, id), exec_fields, &x, e) < 0)
 		return -1;
 	*ref = x.container.n ? x.container : id;
 	return 0;

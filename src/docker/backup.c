@@ -1,4 +1,5 @@
-#include "docker/backup.h"
+/* `docker save` and `docker load` for any account, which backups with data need. */
+#include "docker/extensions.h"
 
 #include "admin/admin.h"
 #include "base/clock.h"

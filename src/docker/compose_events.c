@@ -49,10 +49,10 @@ static struct mark *slot_for(const struct mark *m)
 void compose_events_attached(struct req *r, const struct container *c)
 {
 	const struct str *project = pairs_get(&c->config.labels, STR(LABEL_COMPOSE_PROJECT));
-	const struct str *one_off = pairs_get(&c->config.labels, STR(LABEL_COMPOSE_ONEOFF));
+	struct str one_off = pairs_value(&c->config.labels, LABEL_COMPOSE_ONEOFF);
 	struct mark m;
 
-	if (!project || !is_compose(r) || (one_off && str_is(*one_off, "True")))
+	if (!project || !is_compose(r) || str_is(one_off, "True"))
 		return;
 	m = mark_for(r, *project);
 	m.revision = view_newest(api_of(r)->view);

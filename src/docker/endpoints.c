@@ -1,10 +1,9 @@
 /* The doors of the Docker API, one line each, with the options of the query that the handler sees.
  * `make api-table` writes this into docs/api.md. */
 #include "api/auth/access.h"
-#include "docker/backup.h"
 #include "docker/docker.h"
+#include "docker/extensions.h"
 #include "docker/swarm.h"
-#include "docker/sync.h"
 
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */
 const struct endpoint docker_endpoints[] = {

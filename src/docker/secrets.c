@@ -1,7 +1,6 @@
 /* /secrets and /configs: the wire format. The operations are in api/service/secrets.c. */
 #include "docker/swarm.h"
 
-#include "api/auth/resource.h"
 #include "api/service/secrets.h"
 #include "codec/base64.h"
 #include "codec/json_format.h"

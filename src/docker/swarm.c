@@ -1,6 +1,7 @@
 /* /swarm and /nodes. The data center is a swarm from the start. */
 #include "docker/swarm.h"
 
+#include "admin/handler.h"
 #include "base/ip.h"
 #include "base/version.h"
 #include "codec/crypto/pubkey.h"
@@ -16,19 +17,6 @@
 #define STATUS_MS 2000
 
 /* --- the swarm --- */
-
-static bool has_key(struct view_txn *t, struct str prefix)
-{
-	struct str key, val;
-	struct view_scan s;
-	bool found;
-
-	if (view_scan(t, &s, prefix, NULL))
-		return false;
-	found = view_next(&s, &key, &val);
-	view_scan_end(&s);
-	return found;
-}
 
 /* HOST:PORT, with the port of the peers, which a single node lacks. */
 static struct str manager_address(struct req *r, const struct node *n)
@@ -97,7 +85,7 @@ struct raw swarm_info(struct req *r, struct view_txn *t)
 	struct str flag, own = STR("");
 	struct cluster_json j;
 
-	if (!has_key(t, key_prefix(a, KEY_SERVICE, who(r)->login)) &&
+	if (!view_count(t, key_prefix(a, KEY_SERVICE, who(r)->login)) &&
 	    view_get_raw(t, a, key_make(a, KEY_SWARM, who(r)->login), &flag, NULL) != 1)
 		return (struct raw){ json_format(
 			a, "{'NodeID':'','NodeAddr':'','LocalNodeState':'inactive',"
@@ -126,13 +114,11 @@ struct raw swarm_info(struct req *r, struct view_txn *t)
 
 int swarm_inspect(struct req *r, struct err *e)
 {
-	auto_view t = { 0 };
 	struct cluster dc = { 0 };
 	struct cluster_json j;
 
-	if (api_view(r, &t, e) || view_cluster(&t, &r->arena, &dc, e) < 0)
+	if (api_get(r, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
 		return -1;
-	view_end(&t);
 	j = cluster_json_of(&r->arena, &dc);
 	j.tokens.json = json_format(&r->arena, "{'Worker':'','Manager':''}");
 	return reply(r, 200, cluster_json_fields, &j, e);
@@ -176,35 +162,13 @@ static const struct field node_spec_fields[] = {
 
 struct node_json {
 	struct str id;
-	struct raw version;
+	struct raw version, description;
 	struct field_time created, updated;
 	struct node_spec spec;
-	struct node_description {
-		struct str hostname;
-		struct node_platform {
-			struct str architecture, os;
-		} platform;
-		struct raw resources, engine, tls;
-	} description;
 	struct node_status {
 		struct str state, address, message;
 		bool leader;
 	} status, manager;
-};
-
-static const struct field platform_fields[] = {
-	FIELD(0, node_platform, architecture, "Architecture", 0),
-	FIELD(0, node_platform, os, "OS", 0),
-	FIELD_END,
-};
-
-static const struct field description_fields[] = {
-	FIELD(0, node_description, hostname, "Hostname", 0),
-	FIELD_OBJ(0, node_description, platform, "Platform", 0, platform_fields),
-	FIELD(0, node_description, resources, "Resources", 0),
-	FIELD(0, node_description, engine, "Engine", 0),
-	FIELD(0, node_description, tls, "TLSInfo", 0),
-	FIELD_END,
 };
 
 static const struct field status_fields[] = {
@@ -227,7 +191,7 @@ static const struct field node_json_fields[] = {
 	FIELD(0, node_json, created, "CreatedAt", 0),
 	FIELD(0, node_json, updated, "UpdatedAt", 0),
 	FIELD_OBJ(0, node_json, spec, "Spec", 0, node_spec_fields),
-	FIELD_OBJ(0, node_json, description, "Description", 0, description_fields),
+	FIELD(0, node_json, description, "Description", 0),
 	FIELD_OBJ(0, node_json, status, "Status", 0, status_fields),
 	FIELD_OBJ(0, node_json, manager, "ManagerStatus", FIELD_OMIT_EMPTY, manager_fields),
 	FIELD_END,
@@ -255,13 +219,12 @@ static int64_t version_of(struct arena *a, const struct node *n)
 static int64_t leader_server(struct req *r)
 {
 	struct state_status status = { 0 };
-	struct ipc_call call = { .op = OP_STATE_STATUS,
-		                 .out_fields = state_status_fields,
-		                 .out = &status,
-		                 .timeout_ms = STATUS_MS };
 	struct err ignored;
 
-	return ipc_call(api_of(r)->state, &r->arena, &call, &ignored) ? 0 : status.leader_server;
+	if (api_role_call(r, api_of(r)->state, OP_STATE_STATUS, NULL, NULL, state_status_fields,
+	                  &status, STATUS_MS, &ignored))
+		return 0;
+	return status.leader_server;
 }
 
 static void render_node(struct req *r, const struct node *n, int64_t leader, struct buf *b)
@@ -273,34 +236,24 @@ static void render_node(struct req *r, const struct node *n, int64_t leader, str
 		.created = n->joined,
 		.updated = n->seen,
 		.spec = spec_of(n),
-		.description = { .hostname = n->name,
-		                 .platform = { n->arch, STR("linux") },
-		                 .tls.json = STR("{}") },
 		.status = { node_is_lost(n) ? STR("down") : STR("ready"), node_host(n),
 		            n->shutdown ? node_state_name(n) : STR_NONE },
 		.manager = { node_is_lost(n) ? STR("unreachable") : STR("reachable"),
 		             manager_address(r, n), .leader = leader && n->server == leader },
 	};
 
-	j.description.resources.json =
-		json_format(a, "{'NanoCPUs':%lld,'MemoryBytes':%lld}",
-	                    (long long)n->cpus * 1000000000, (long long)n->memory);
-	j.description.engine.json = json_format(
+	j.description.json = json_format(
 		a,
-		"{'EngineVersion':'%s','Plugins':[{'Type':'Network','Name':'bridge'},"
-		"{'Type':'Network','Name':'overlay'},{'Type':'Volume','Name':'local'}]}",
-		ENGINE_VERSION);
+		"{'Hostname':'%.*s','Platform':{'Architecture':'%.*s','OS':'linux'},"
+		"'Resources':{'NanoCPUs':%lld,'MemoryBytes':%lld},"
+		"'Engine':{'EngineVersion':'%s','Plugins':[{'Type':'Network','Name':'bridge'},"
+		"{'Type':'Network','Name':'overlay'},{'Type':'Volume','Name':'local'}]},"
+		"'TLSInfo':{}}",
+		STR_ARG(n->name), STR_ARG(n->arch), (long long)n->cpus * 1000000000,
+		(long long)n->memory, ENGINE_VERSION);
 	if (n->worker)
 		j.manager = (struct node_status){ 0 };
 	json_encode(b, node_json_fields, &j);
-}
-
-static int nodes_read(struct req *r, struct nodes *all, struct err *e)
-{
-	auto_view t = { 0 };
-
-	*all = (struct nodes){ 0 };
-	return api_view(r, &t, e) ?: view_nodes(&t, &r->arena, all, e);
 }
 
 static bool has_labels(const struct filters *f, const struct node *n)
@@ -322,7 +275,7 @@ int swarm_nodes_get(struct req *r, struct err *e)
 	struct nodes all;
 
 	if (filters_parse(&r->arena, req_query(r, "filters"), allowed, &f, e) ||
-	    nodes_read(r, &all, e))
+	    api_nodes(r, &all, e))
 		return -1;
 	buf_char(&b, '[');
 	for (size_t i = 0; i < all.n; i++) {
@@ -348,7 +301,7 @@ static const struct node *node_of(struct req *r, struct err *e)
 	size_t matches = 0;
 	struct nodes all;
 
-	if (nodes_read(r, &all, e))
+	if (api_nodes(r, &all, e))
 		return NULL;
 	for (size_t i = 0; i < all.n; i++) {
 		if (str_eq(all.v[i].name, ref))

@@ -1,4 +1,5 @@
-#include "docker/sync.h"
+/* POST /triton/binds/sync: the connection becomes a session of volume/sync/protocol.h. */
+#include "docker/extensions.h"
 
 #include "api/binds.h"
 

@@ -7,8 +7,6 @@
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
 
-#include <errno.h>
-
 #define LIST_MAX (128 << 20)
 
 struct container_json {
@@ -47,27 +45,13 @@ static const struct field status_json_fields[] = {
 	FIELD_END,
 };
 
-struct attachment_json {
-	struct raw network;
-	struct strs addresses;
-};
-static const struct field attachment_json_fields[] = {
-	FIELD(0, attachment_json, network, "Network", 0),
-	FIELD(0, attachment_json, addresses, "Addresses", 0),
-	FIELD_END,
-};
-
 struct task_json {
 	struct str id, service, node, desired;
-	struct raw version, spec, iteration;
+	struct raw version, spec, iteration, networks;
 	struct field_time created, updated;
 	struct pairs labels;
 	int64_t slot;
 	struct status_json status;
-	struct {
-		struct attachment_json *v;
-		size_t n;
-	} networks;
 };
 static const struct field task_json_fields[] = {
 	FIELD(0, task_json, id, "ID", 0),
@@ -81,8 +65,7 @@ static const struct field task_json_fields[] = {
 	FIELD(0, task_json, node, "NodeID", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(0, task_json, status, "Status", 0, status_json_fields),
 	FIELD(0, task_json, desired, "DesiredState", 0),
-	FIELD_LIST(0, task_json, networks, "NetworksAttachments", FIELD_OMIT_EMPTY,
-	           attachment_json_fields, struct attachment_json),
+	FIELD(0, task_json, networks, "NetworksAttachments", FIELD_OMIT_EMPTY),
 	FIELD(0, task_json, iteration, "JobIteration", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
@@ -98,15 +81,20 @@ static struct str desired_state(const struct service *s, const struct task *t)
 	return task_has_ended(t) ? STR("shutdown") : STR("running");
 }
 
-static struct attachment_json attachment_of(struct arena *a, const struct endpoint_settings *ep)
+static struct str attachments_of(struct arena *a, const struct task *task)
 {
-	struct attachment_json j = { 0 };
+	auto_buf b = BUF_INIT(LIST_MAX);
 
-	j.network.json = json_format(a, "{'ID':'%.*s','Spec':{'Name':'%.*s'}}",
-	                             STR_ARG(ep->network_id), STR_ARG(ep->network));
-	strs_add(a, &j.addresses,
-	         arena_printf(a, "%.*s/%lld", STR_ARG(ep->ip), (long long)ep->prefix_len));
-	return j;
+	for (size_t i = 0; i < task->endpoints.n; i++) {
+		const struct endpoint_settings *ep = &task->endpoints.v[i];
+
+		json_printf(&b,
+		            "%s{'Network':{'ID':'%.*s','Spec':{'Name':'%.*s'}},"
+		            "'Addresses':['%.*s/%lld']}",
+		            i ? "," : "", STR_ARG(ep->network_id), STR_ARG(ep->network),
+		            STR_ARG(ep->ip), (long long)ep->prefix_len);
+	}
+	return b.n ? json_format(a, "[%.*s]", STR_ARG(buf_as_str(&b))) : STR_NONE;
 }
 
 static int render_task(struct view_txn *t, const struct service *s, const struct task *task,
@@ -146,9 +134,7 @@ static int render_task(struct view_txn *t, const struct service *s, const struct
 	j.spec = template.json;
 	if (mode_is_job(s->spec.mode))
 		j.iteration = swarm_version(&a, task->iteration);
-	j.networks.v = arena_new_n(&a, struct attachment_json, task->endpoints.n);
-	for (; j.networks.n < task->endpoints.n; j.networks.n++)
-		j.networks.v[j.networks.n] = attachment_of(&a, &task->endpoints.v[j.networks.n]);
+	j.networks.json = attachments_of(&a, task);
 	json_encode(b, task_json_fields, &j);
 	return 0;
 }

@@ -1,6 +1,7 @@
 /* Who may scrape what. */
 #include "web/metrics.h"
 
+#include "admin/handler.h"
 #include "base/clock.h"
 #include "codec/exposition.h"
 #include "codec/uuid.h"
@@ -13,13 +14,13 @@
 static bool has_quorum(struct req *r)
 {
 	static _Atomic int64_t confirmed_until_ms;
-	struct ipc_call call = { .op = OP_FRESH, .timeout_ms = METRICS_CALL_MS };
 	int64_t now = clock_mono_ms();
 	struct err ignored;
 
 	if (api_of(r)->alone || now < confirmed_until_ms)
 		return true;
-	if (ipc_call(api_of(r)->state, &r->arena, &call, &ignored))
+	if (api_role_call(r, api_of(r)->state, OP_FRESH, NULL, NULL, NULL, NULL, METRICS_CALL_MS,
+	                  &ignored))
 		return false;
 	confirmed_until_ms = now + QUORUM_CACHE_MS;
 	return true;
@@ -66,23 +67,16 @@ static struct str target_of(struct req *r)
 
 static int write_target(struct req *r, struct buf *out, struct err *e)
 {
-	auto_view t = { 0 };
-	struct str id = target_of(r), record;
+	struct str id = target_of(r);
 	struct container c = { 0 };
 
 	if (!id.n)
 		return require_operator(r, e) ? -1 : metrics_of_node(r, api_of(r)->node_id, out, e);
-	if (api_view(r, &t, e))
-		return -1;
 	if (who(r)->operator_ && str_is_hex(id, 32) &&
-	    view_get_raw(&t, &r->arena, key_make(&r->arena, KEY_NODE, id), &record, e) == 1) {
-		view_end(&t);
+	    api_has(r, key_make(&r->arena, KEY_NODE, id)))
 		return metrics_of_node(r, id, out, e);
-	}
-	if (container_find(r, &t, id, &c, e))
-		return -1;
-	view_end(&t);
-	if (resource_authorize(r, "getmachine", STR("machines"), c.id, e))
+	if (named_container(r, id, &c, e) ||
+	    resource_authorize(r, "getmachine", STR("machines"), c.id, e))
 		return -1;
 	return metrics_of_container(r, &c, out, e);
 }

@@ -9,9 +9,7 @@
 
 struct listener metrics_listener(struct api *api, int fd, const struct tls_identity *tls);
 
-int metrics_discover_containers(struct req *r, struct err *e);
-int metrics_discover_nodes(struct req *r, struct err *e);
-int metrics_node_targets(struct req *r, struct err *e);
+endpoint_fn metrics_discover_containers, metrics_discover_nodes, metrics_node_targets;
 
 int metrics_of_services(struct req *r, struct buf *out, struct err *e);
 

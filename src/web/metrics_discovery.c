@@ -1,6 +1,7 @@
 /* Service discovery: triton_sd_configs for containers and nodes, http_sd_configs for nodes. */
 #include "web/metrics.h"
 
+#include "admin/handler.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
 #include "codec/uuid.h"
@@ -8,20 +9,6 @@
 #include "model/vm.h"
 
 #define GROUPS_MAX 100
-
-struct container_target {
-	struct str uuid, alias, brand, image, server;
-	struct strs groups;
-};
-static const struct field container_target_fields[] = {
-	FIELD(0, container_target, uuid, "vm_uuid", 0),
-	FIELD(0, container_target, alias, "vm_alias", 0),
-	FIELD(0, container_target, brand, "vm_brand", 0),
-	FIELD(0, container_target, image, "vm_image_uuid", 0),
-	FIELD(0, container_target, server, "server_uuid", 0),
-	FIELD(0, container_target, groups, "groups", 0),
-	FIELD_END,
-};
 
 static struct strs split_groups(struct arena *a, struct str list)
 {
@@ -44,47 +31,34 @@ static bool in_any(const struct strs *groups, const struct strs *wanted)
 
 int metrics_discover_containers(struct req *r, struct err *e)
 {
-	auto_view t = { 0 };
 	struct arena *a = &r->arena;
 	struct strs wanted = split_groups(a, req_query(r, "groups"));
 	struct buf *out = reply_buf(r, METRICS_BODY_MAX);
 	struct containers all = { 0 };
 	const char *separator = "";
 
-	if (api_view(r, &t, e) || view_list(&t, a, key_prefix(a, KEY_CONTAINER, who(r)->login),
-	                                    container_brief_fields, sizeof *all.v, &all, e))
+	if (api_list(r, key_prefix(a, KEY_CONTAINER, who(r)->login), container_brief_fields,
+	             sizeof *all.v, &all, e))
 		return -1;
-	view_end(&t);
 	json_printf(out, "{'containers':[");
 	for (size_t i = 0; i < all.n; i++) {
 		const struct container *c = &all.v[i];
-		struct container_target target = {
-			.uuid = uuid_of_id(a, c->id),
-			.alias = c->name,
-			.brand = container_is_vm(c) ? STR("kvm") : STR("lx"),
-			.image = uuid_of_id(a, digest_hex(c->image_id)),
-			.server = uuid_of_id(a, c->node),
-			.groups = split_groups(a, cns_tag(c, "triton.cmon.groups")),
-		};
+		struct strs groups = split_groups(a, cns_tag(c, "triton.cmon.groups"));
 
-		if (!container_is_running(c) || !in_any(&target.groups, &wanted) ||
+		if (!container_is_running(c) || !in_any(&groups, &wanted) ||
 		    !resource_allows(r, "getmachine", "machines", c->id))
 			continue;
-		buf_puts(out, separator);
-		json_encode(out, container_target_fields, &target);
+		json_printf(out,
+		            "%s{'vm_uuid':'%.*s','vm_alias':'%.*s','vm_brand':'%s',"
+		            "'vm_image_uuid':'%.*s','server_uuid':'%.*s','groups':%s}",
+		            separator, STR_ARG(uuid_of_id(a, c->id)), STR_ARG(c->name),
+		            container_is_vm(c) ? "kvm" : "lx",
+		            STR_ARG(uuid_of_id(a, digest_hex(c->image_id))),
+		            STR_ARG(uuid_of_id(a, c->node)), json_strings(a, groups).p);
 		separator = ",";
 	}
 	buf_puts(out, "]}");
 	return reply_json(r, 200, out, e);
-}
-
-static int read_nodes(struct req *r, struct nodes *nodes, struct err *e)
-{
-	auto_view t = { 0 };
-
-	if (api_view(r, &t, e))
-		return -1;
-	return view_nodes(&t, &r->arena, nodes, e);
 }
 
 int metrics_discover_nodes(struct req *r, struct err *e)
@@ -92,7 +66,7 @@ int metrics_discover_nodes(struct req *r, struct err *e)
 	struct buf *out = reply_buf(r, METRICS_BODY_MAX);
 	struct nodes nodes = { 0 };
 
-	if (read_nodes(r, &nodes, e))
+	if (api_nodes(r, &nodes, e))
 		return -1;
 	json_printf(out, "{'cns':[");
 	for (size_t i = 0; i < nodes.n; i++)
@@ -116,7 +90,7 @@ int metrics_node_targets(struct req *r, struct err *e)
 	struct buf *out = reply_buf(r, METRICS_BODY_MAX);
 	struct nodes nodes = { 0 };
 
-	if (read_nodes(r, &nodes, e))
+	if (api_nodes(r, &nodes, e))
 		return -1;
 	buf_char(out, '[');
 	for (size_t i = 0; i < nodes.n; i++) {

@@ -1,6 +1,7 @@
 /* Metrics of a node and of the data center. A role that does not answer costs only its own. */
 #include "web/metrics.h"
 
+#include "admin/handler.h"
 #include "api/drbd_volumes.h"
 #include "api/object/objects.h"
 #include "base/version.h"
@@ -55,12 +56,10 @@ static int write_machine(struct req *r, struct str id, struct buf *out, struct e
 
 static int write_reserved(struct req *r, struct str id, struct buf *out, struct err *e)
 {
-	auto_view t = { 0 };
 	struct node_room room = { 0 };
 	struct metric_family f;
 
-	if (api_view(r, &t, e) || view_get(&t, &r->arena, key_make(&r->arena, KEY_ROOM, id),
-	                                   node_room_fields, &room, e) < 0)
+	if (api_get(r, key_make(&r->arena, KEY_ROOM, id), node_room_fields, &room, e) < 0)
 		return -1;
 	f = metric_family(out, "triton_node_promised_bytes", "gauge",
 	                  "Reserved for containers of a stated size.");
@@ -85,16 +84,13 @@ static void write_api(struct api *api, struct buf *out)
 static void write_roles(struct req *r, struct buf *out)
 {
 	struct role_metrics node = { 0 }, state = { 0 };
-	struct ipc_call call = { .op = OP_ROLE_METRICS,
-		                 .out_fields = role_metrics_fields,
-		                 .out = &state,
-		                 .timeout_ms = METRICS_CALL_MS };
 	struct err ignored;
 
 	buf_str(out, role_metrics_read(&r->arena, "api").text);
 	if (!ask_node(r, api_of(r)->node_id, OP_ROLE_METRICS, role_metrics_fields, &node, &ignored))
 		buf_str(out, node.text);
-	if (!ipc_call(api_of(r)->state, &r->arena, &call, &ignored))
+	if (!api_role_call(r, api_of(r)->state, OP_ROLE_METRICS, NULL, NULL, role_metrics_fields,
+	                   &state, METRICS_CALL_MS, &ignored))
 		buf_str(out, state.text);
 }
 
@@ -102,12 +98,9 @@ static void write_roles(struct req *r, struct buf *out)
 static bool write_replica(struct req *r, struct buf *out)
 {
 	struct state_status s = { 0 };
-	struct ipc_call call = { .op = OP_STATE_STATUS,
-		                 .out_fields = state_status_fields,
-		                 .out = &s,
-		                 .timeout_ms = METRICS_CALL_MS };
 	struct err ignored;
-	bool answered = ipc_call(api_of(r)->state, &r->arena, &call, &ignored) == 0;
+	bool answered = api_role_call(r, api_of(r)->state, OP_STATE_STATUS, NULL, NULL,
+	                              state_status_fields, &s, METRICS_CALL_MS, &ignored) == 0;
 
 	metric_gauge(out, "triton_state_quorum", "1 if this node reaches a leader with a majority.",
 	             answered && !who(r)->stale);

@@ -63,10 +63,10 @@ static void rows_keep_allowed(struct req *r, struct rows *rows)
 static void sample(struct metric_family f, const struct service *s, const char *state,
                    int64_t value)
 {
-	const struct str *stack = pairs_get(&s->spec.labels, STR(LABEL_STACK));
+	struct str stack = pairs_value(&s->spec.labels, LABEL_STACK);
 
 	metric_sample(f,
-	              LABELS({ "account", s->account }, { "stack", stack ? *stack : STR("") },
+	              LABELS({ "account", s->account }, { "stack", stack },
 	                     { "service", s->spec.name }, { "state", str_of(state) }),
 	              value);
 }

@@ -17,10 +17,9 @@
 
 struct str inline_digest(struct arena *a, struct str before, struct str more)
 {
-	char digest[DIGEST_TEXT + 1];
+	struct str both = arena_printf(a, "%.*s %.*s", STR_ARG(before), STR_ARG(more));
 
-	sha256_digest_of(arena_printf(a, "%.*s %.*s", STR_ARG(before), STR_ARG(more)), digest);
-	return arena_str(a, str_head(digest_hex(str_of(digest)), 32));
+	return arena_str(a, str_head(sha256_hex(a, both), 32));
 }
 
 int inline_import(struct graph *g, struct err *e)

@@ -331,7 +331,6 @@ static int digest_files(struct build *b, const struct build_source *from, struct
 int build_source_digest(struct build *b, const struct build_source *from, struct build_copy *q,
                         struct str *digest, struct err *e)
 {
-	char selection[DIGEST_TEXT + 1];
 	struct build_copy anybodys;
 	struct str read;
 
@@ -342,9 +341,9 @@ int build_source_digest(struct build *b, const struct build_source *from, struct
 		return digest_files(b, from, q, digest, e);
 	anybodys = *q;
 	anybodys.account = anybodys.id = STR_NONE;
-	sha256_digest_of(rec_encode_arena(b->a, build_copy_fields, &anybodys), selection);
-	read = arena_printf(b->a, "%.*s/%.16s", STR_ARG(from->recipe),
-	                    digest_hex(str_of(selection)).p);
+	read = arena_printf(
+		b->a, "%.*s/%.16s", STR_ARG(from->recipe),
+		sha256_hex(b->a, rec_encode_arena(b->a, build_copy_fields, &anybodys)).p);
 	if (b->mode == BUILD_RUN ? digest_files(b, from, q, digest, e)
 	                         : inline_recall(b, read, digest, e))
 		return -1;

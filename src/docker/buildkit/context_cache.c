@@ -3,7 +3,7 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/fd.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "base/rand.h"
 #include "docker/builder/scratch.h"
 
@@ -166,7 +166,7 @@ static struct map by_path(const struct file_list *l)
 
 static void compare(struct arena *a, const struct file_list *old, struct update *u)
 {
-	struct map before = by_path(old), now = by_path(u->files);
+	auto_map before = by_path(old), now = by_path(u->files);
 
 	for (size_t i = 0; i < old->n; i++) {
 		struct str path = old->v[i].path;
@@ -188,8 +188,6 @@ static void compare(struct arena *a, const struct file_list *old, struct update 
 		if (changed || is_type(s, TAR_DIR) || is_type(s, TAR_LINK))
 			u->write[u->n++] = i;
 	}
-	map_release(&before);
-	map_release(&now);
 }
 
 static int flush(struct update *u, struct err *e)
@@ -258,11 +256,9 @@ struct context_cache *context_cache_get(struct req *r, struct session *s, struct
 	auto_call c = filesync_begin(s->grpc, name, paths, ignore);
 	struct update u = { .call = c, .progress = progress, .out = BUF_INIT(SIZE_MAX / 4) };
 	struct str selection = strs_join(&r->arena, paths, '\n');
-	struct context_cache *m = calloc(1, sizeof(*m)), *old;
+	struct context_cache *m = or_die(calloc(1, sizeof(*m))), *old;
 	bool failed;
 
-	if (!m)
-		die_of_memory();
 	list_init(&m->link);
 	m->guard = -1;
 	m->account = arena_str(&m->arena, who(r)->login);

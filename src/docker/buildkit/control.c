@@ -404,13 +404,11 @@ static int call_admit(struct call *c, struct err *e)
 
 static void call_accept(void *ctx, struct grpc_call *grpc)
 {
-	struct call *c = calloc(1, sizeof(*c));
+	struct call *c = or_die(calloc(1, sizeof(*c)));
 	struct control *ctl = ctx;
 	struct err e = { 0 };
 	pthread_t thread;
 
-	if (!c)
-		die_of_memory();
 	c->control = ctl;
 	c->grpc = grpc;
 	pthread_mutex_lock(&ctl->lock);

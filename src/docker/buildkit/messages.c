@@ -137,24 +137,19 @@ int llb_refuse(struct err *e)
 	return err_set(e, ENOTSUP, "this builder takes Dockerfiles, not raw LLB");
 }
 
-static struct str attribute(const struct source_op *op, const char *name)
-{
-	return pairs_value(&op->attrs, name);
-}
-
 /* Its id is "git://HOST/PATH#REF:DIRECTORY" whatever the protocol. */
 static struct str git_address(struct arena *a, const struct source_op *op)
 {
-	struct str id, fragment, url = attribute(op, "git.fullurl"),
-				 sum = attribute(op, "git.checksum");
+	struct str id, fragment, url = pairs_value(&op->attrs, "git.fullurl"),
+				 sum = pairs_value(&op->attrs, "git.checksum");
 
 	str_cut(op->id, '#', &id, &fragment);
 	if (!url.n)
 		url = id;
 	return arena_printf(a, "%s%.*s?keep-git-dir=%d&submodules=%d%s%.*s#%.*s",
 	                    str_starts(url, STR("http")) ? "git+" : "", STR_ARG(url),
-	                    str_is(attribute(op, "git.keepgitdir"), "true"),
-	                    !str_is(attribute(op, "git.skipsubmodules"), "true"),
+	                    str_is(pairs_value(&op->attrs, "git.keepgitdir"), "true"),
+	                    !str_is(pairs_value(&op->attrs, "git.skipsubmodules"), "true"),
 	                    sum.n ? "&checksum=" : "", STR_ARG(sum), STR_ARG(fragment));
 }
 
@@ -196,7 +191,7 @@ int llb_source(struct arena *a, struct str definition, struct llb_source *out, s
 		return -1;
 	is_git = str_starts(op.source.id, STR("git://"));
 	out->address = is_git ? git_address(a, &op.source) : op.source.id;
-	out->filename = attribute(&op.source, "http.filename");
+	out->filename = pairs_value(&op.source.attrs, "http.filename");
 	if (!out->address.n)
 		return llb_refuse(e);
 	return llb.ops.n == 3 ? apply_copy(a, llb.ops.v[1], is_git, out, e) : 0;

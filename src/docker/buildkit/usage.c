@@ -6,7 +6,7 @@
 #include "api/auth/users.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/json.h"
 #include "docker/buildkit/context_cache.h"
 #include "model/listing.h"
@@ -86,7 +86,7 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 	} images = { 0 };
 	struct containers containers = { 0 };
 	struct image_tags tags = { 0 };
-	struct map unused = { 0 };
+	auto_map unused = { 0 };
 	struct pairs needed = { 0 };
 
 	if (service_images_view(t, all->a, who(r)->login, &needed, e))
@@ -121,7 +121,6 @@ static int add_steps(struct req *r, struct view_txn *t, struct records *all, str
 		                          .created = i->put,
 		                          .size = last->size });
 	}
-	map_release(&unused);
 	return 0;
 }
 

@@ -1,6 +1,6 @@
 /* May the caller do this? A Deny in the bucket's policy comes first. Then the bucket's account may
  * do everything, and its users what their roles allow. Anybody else needs the policy or an ACL. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "api/auth/access.h"
 #include "base/agreed_time.h"

@@ -1,6 +1,6 @@
 /* ACLs of buckets and objects. Only canned ones are stored, and the bucket's account owns every
  * object, whoever wrote it. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "base/version.h"
 

@@ -2,9 +2,9 @@
  *
  * Every account has its own buckets. One that is shared with others also has its name in an index
  * of the whole data center, by which callers find it if they have none of that name. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
-#include "api/object/blobs.h"
+#include "admin/handler.h"
 #include "model/listeners.h"
 
 #include <errno.h>
@@ -39,15 +39,6 @@ static struct str segment_next(struct str *path)
 	return segment;
 }
 
-static bool record_exists(struct req *r, struct str key)
-{
-	auto_view t = { 0 };
-	struct err ignored;
-	struct str value;
-
-	return !api_view(r, &t, &ignored) && view_get_raw(&t, &r->arena, key, &value, &ignored) > 0;
-}
-
 bool s3_is_signed(struct req *r)
 {
 	return str_starts(req_header(r, "Authorization"), STR("AWS")) ||
@@ -72,8 +63,8 @@ bool s3_is_meant(struct req *r)
 		is_top |= str_is(second, object_tops[i]);
 	if (!first.n || first.n > OBJECT_NAME_MAX)
 		return false;
-	is_bucket = record_exists(r, s3_name_key(&r->arena, first));
-	is_login = record_exists(r, key_make(&r->arena, KEY_ACCOUNT, first));
+	is_bucket = api_has(r, s3_name_key(&r->arena, first));
+	is_login = api_has(r, key_make(&r->arena, KEY_ACCOUNT, first));
 	return is_bucket == is_login ? !is_top : is_bucket;
 }
 

@@ -1,6 +1,6 @@
 /* What is known about an object beside its bytes: ?attributes, ?partNumber, and headers of a GET.
  */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "api/object/blobs.h"
 #include "base/clock.h"

@@ -1,5 +1,5 @@
 /* Who signed an S3 request? The signature is of version 2 or 4, in a header, the URL or a form. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "api/auth/access.h"
 #include "api/auth/credentials.h"

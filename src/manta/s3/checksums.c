@@ -1,6 +1,6 @@
 /* Checksums of multipart uploads and copies, and how responses show them. Those of a request's body
  * are verified in body.c. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "base/budget.h"
 
@@ -120,7 +120,7 @@ int s3_part_checksum_check(struct s3 *s, const struct object *part, struct str x
 			return err_set(e, EDOM, "part %.*s has another %s", STR_ARG(part->name),
 			               k->element);
 	}
-	return rc ? s3_fail(s, "MalformedXML", EINVAL, "the list of parts is malformed", e) : 0;
+	return rc ? s3_malformed(s, "the list of parts is malformed", e) : 0;
 }
 
 /* The checksum of the whole that a completion claims, as in records. */

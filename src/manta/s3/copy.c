@@ -1,5 +1,5 @@
 /* CopyObject, which within an account is a link, and the source of a copied part. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "base/clock.h"
 

@@ -1,5 +1,5 @@
 /* ?cors of a bucket, preflight requests, and the headers that let a page read a response. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "policy/cors.h"
 
@@ -25,16 +25,6 @@ int s3_cors_put(struct s3 *s, struct err *e)
 	if (s3_bucket_share(s, e) && e->code != EADDRINUSE)
 		return -1;
 	return s3_setting_put(s, S3_CORS, buf_as_str(&xml), e);
-}
-
-int s3_cors_get(struct s3 *s, struct err *e)
-{
-	return s3_setting_show(s, S3_CORS, "NoSuchCORSConfiguration", e);
-}
-
-int s3_cors_delete(struct s3 *s, struct err *e)
-{
-	return s3_setting_put(s, S3_CORS, STR_NONE, e);
 }
 
 static void reply_list(struct s3 *s, const char *name, const struct strs *values)

@@ -1,5 +1,5 @@
 /* DeleteObject and DeleteObjects. */
-#include "manta/s3/versions.h"
+#include "manta/s3/s3.h"
 
 #include "base/budget.h"
 
@@ -83,9 +83,7 @@ static int deletions_read(struct s3 *s, struct str list, struct deletions *out, 
 			return err_set(e, ENOTSUP, "Size and LastModifiedTime are not supported");
 		ARENA_APPEND(a, out, d);
 	}
-	return rc ? s3_fail(s, "MalformedXML", EINVAL, "list at most 1000 objects, each with a key",
-	                    e)
-	          : 0;
+	return rc ? s3_malformed(s, "list at most 1000 objects, each with a key", e) : 0;
 }
 
 static int delete_listed(struct s3 one, const struct deletion *d, bool quiet, struct err *e)

@@ -1,8 +1,8 @@
 /* Server-side encryption. triton encrypts no object by itself. Where the disks are encrypted, all
  * objects are, which is what AES256 (SSE-S3) promises, so nothing is stored for it. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
-#include "codec/rec.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -12,27 +12,21 @@
 static bool disks_are_encrypted(struct s3 *s)
 {
 	struct storage settings = { 0 };
-	struct view_scan nodes;
-	struct str key, val;
 	auto_view t = { 0 };
+	auto_records nodes = { 0 };
+	struct node n;
 	struct err e;
-	bool all = true;
 
 	if (api_view(s->r, &t, &e) ||
 	    view_get(&t, s->o.a, STR(KEY_STORAGE), storage_fields, &settings, &e) < 0)
 		return false;
 	if (str_is(settings.encrypted_disks, "yes"))
 		return true;
-	if (settings.bucket.n || view_scan(&t, &nodes, STR(KEY_NODE "/"), &e))
-		return false;
-	while (all && view_next(&nodes, &key, &val)) {
-		auto_arena a = ARENA_INIT;
-		struct node n = { 0 };
-
-		all = rec_decode(&a, val, node_fields, &n, &e) == 0 && n.encrypted_disk;
-	}
-	view_scan_end(&nodes);
-	return all;
+	nodes = view_records(&t, STR(KEY_NODE "/"), node_fields, &e);
+	while (!settings.bucket.n && RECORDS_NEXT(&nodes, &n))
+		if (!n.encrypted_disk)
+			return false;
+	return !settings.bucket.n && !nodes.failed;
 }
 
 static int algorithm_check(struct s3 *s, struct str algorithm, struct err *e)
@@ -76,6 +70,6 @@ int s3_encryption_put(struct s3 *s, struct err *e)
 	if (xml_next(&rules, "Rule", &rule) <= 0 ||
 	    xml_next(&rule, "ApplyServerSideEncryptionByDefault", &usual) <= 0 ||
 	    xml_next(&rules, "Rule", &rule))
-		return s3_fail(s, "MalformedXML", EINVAL, "give one rule with an SSEAlgorithm", e);
+		return s3_malformed(s, "give one rule with an SSEAlgorithm", e);
 	return algorithm_check(s, xml_text(s->o.a, usual, "SSEAlgorithm"), e);
 }

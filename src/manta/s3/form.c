@@ -1,5 +1,5 @@
 /* An upload from an HTML form. Its fields become the headers of a PUT, and its file the body. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "base/agreed_time.h"
 #include "base/clock.h"

@@ -1,5 +1,5 @@
 /* A bucket's lifecycle rules on the wire. api/object/lifecycle.c applies them. */
-#include "manta/s3/versions.h"
+#include "manta/s3/s3.h"
 
 #include "base/clock.h"
 #include "base/rand.h"
@@ -49,11 +49,6 @@ int s3_lifecycle_put(struct s3 *s, struct err *e)
 		if (!l.rules.v[i].id.n)
 			l.rules.v[i].id = rand_hex(s->o.a, RULE_ID_DIGITS);
 	return s3_setting_put(s, S3_LIFECYCLE, rec_encode_arena(s->o.a, lifecycle_fields, &l), e);
-}
-
-int s3_lifecycle_delete(struct s3 *s, struct err *e)
-{
-	return s3_setting_put(s, S3_LIFECYCLE, STR_NONE, e);
 }
 
 void s3_reply_expiry(struct s3 *s, const struct object *obj)

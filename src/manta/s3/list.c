@@ -1,5 +1,5 @@
 /* Listings of buckets, keys and versions. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "api/object/blobs.h"
 #include "base/budget.h"

@@ -1,5 +1,5 @@
 /* Object lock on the wire. The leader enforces it (object/lock.h). */
-#include "manta/s3/versions.h"
+#include "manta/s3/s3.h"
 
 #include "base/agreed_time.h"
 #include "base/clock.h"
@@ -19,11 +19,6 @@ static const char *const holds[] = { [HOLD_ON] = "ON", [HOLD_OFF] = "OFF" };
 static int64_t choice(const char *const names[3], struct str text) /* 0 if invalid */
 {
 	return str_is(text, names[1]) ? 1 : str_is(text, names[2]) ? 2 : 0;
-}
-
-static int malformed(struct s3 *s, const char *message, struct err *e)
-{
-	return s3_fail(s, "MalformedXML", EINVAL, message, e);
 }
 
 static int bucket_check(struct s3 *s, struct err *e)
@@ -124,7 +119,8 @@ static int default_read(struct s3 *s, struct str rule, struct bucket_versioning 
 
 	b->mode = choice(modes, xml_text(s->o.a, rule, "Mode"));
 	if (!b->mode || (days.p && years.p) || !str_to_i64(days.p ? days : years, count))
-		return malformed(s, "give GOVERNANCE or COMPLIANCE, and either Days or Years", e);
+		return s3_malformed(s, "give GOVERNANCE or COMPLIANCE, and either Days or Years",
+		                    e);
 	return *count > 0 ? 0
 	                  : s3_fail(s, "InvalidRetentionPeriod", EINVAL,
 	                            "the default retention must be positive", e);
@@ -140,7 +136,7 @@ int s3_bucket_lock_put(struct s3 *s, struct err *e)
 		return -1;
 	if (!str_is(xml_text(s->o.a, body, "ObjectLockEnabled"), "Enabled") ||
 	    (has_rule = xml_next(&body, "Rule", &rule)) < 0)
-		return malformed(s, "ObjectLockEnabled must be Enabled", e);
+		return s3_malformed(s, "ObjectLockEnabled must be Enabled", e);
 	if ((has_rule && default_read(s, rule, &c.object.versioning, e)) ||
 	    records_need(s->r, RECORDS_VERSIONS, "object lock", e))
 		return -1;
@@ -194,7 +190,7 @@ int s3_retention_put(struct s3 *s, struct err *e)
 		return lock_set(s, lock, e);
 	lock.mode = choice(modes, xml_text(s->o.a, body, "Mode"));
 	if (!lock.mode)
-		return malformed(s, "Mode must be GOVERNANCE or COMPLIANCE", e);
+		return s3_malformed(s, "Mode must be GOVERNANCE or COMPLIANCE", e);
 	return until_read(xml_text(s->o.a, body, "RetainUntilDate"), &lock.until, e)
 	               ?: lock_set(s, lock, e);
 }
@@ -220,5 +216,5 @@ int s3_hold_put(struct s3 *s, struct err *e)
 	if (s3_document(s, "LegalHold", &body, e) || bucket_check(s, e))
 		return -1;
 	lock.hold = choice(holds, xml_text(s->o.a, body, "Status"));
-	return lock.hold ? lock_set(s, lock, e) : malformed(s, "Status must be ON or OFF", e);
+	return lock.hold ? lock_set(s, lock, e) : s3_malformed(s, "Status must be ON or OFF", e);
 }

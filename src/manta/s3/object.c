@@ -1,5 +1,5 @@
 /* S3's operations on one bucket or object. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "api/auth/access.h"
 #include "base/version.h"
@@ -60,8 +60,7 @@ int s3_document(struct s3 *s, const char *root, struct str *content, struct err 
 		return -1;
 	return xml_next(&text, root, content) > 0
 	               ? 0
-	               : s3_fail(s, "MalformedXML", EINVAL,
-	                         "the body is not the XML of this operation", e);
+	               : s3_malformed(s, "the body is not the XML of this operation", e);
 }
 
 int s3_elements_check(struct s3 *s, struct str xml, const char *names, struct err *e)
@@ -72,7 +71,7 @@ int s3_elements_check(struct s3 *s, struct str xml, const char *names, struct er
 	while ((rc = xml_child(&xml, &name, &content)) > 0)
 		if (!s3_is_among(names, name))
 			return err_set(e, ENOTSUP, "%.*s is not supported", STR_ARG(name));
-	return rc ? s3_fail(s, "MalformedXML", EINVAL, "the XML is malformed", e) : 0;
+	return rc ? s3_malformed(s, "the XML is malformed", e) : 0;
 }
 
 /* Clients create the bucket before each upload, so one that exists needs no permission. */

@@ -1,5 +1,5 @@
 /* ?policy and ?publicAccessBlock of a bucket. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "api/auth/access.h"
 #include "codec/rec.h"
@@ -145,11 +145,6 @@ int s3_policy_get(struct s3 *s, struct err *e)
 	                     : policy_missing(s, e);
 }
 
-int s3_policy_delete(struct s3 *s, struct err *e)
-{
-	return s3_setting_put(s, S3_POLICY, STR_NONE, e);
-}
-
 int s3_policy_status(struct s3 *s, struct err *e)
 {
 	if (s3_policy_load(s, e))
@@ -185,18 +180,8 @@ int s3_block_put(struct s3 *s, struct err *e)
 		struct str value = str_trim(xml_text(s->o.a, content, name));
 
 		if (value.n && !s3_is_among("true false", value))
-			return s3_fail(s, "MalformedXML", EINVAL, "a flag is true or false", e);
+			return s3_malformed(s, "a flag is true or false", e);
 		xml_put(&flags, name, value.n ? value : STR("false"));
 	}
 	return s3_setting_put(s, S3_BLOCK, buf_as_str(&flags), e);
-}
-
-int s3_block_get(struct s3 *s, struct err *e)
-{
-	return s3_setting_show(s, S3_BLOCK, "NoSuchPublicAccessBlockConfiguration", e);
-}
-
-int s3_block_delete(struct s3 *s, struct err *e)
-{
-	return s3_setting_put(s, S3_BLOCK, STR_NONE, e);
 }

@@ -1,5 +1,5 @@
 /* Dispatch and errors of S3. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "base/version.h"
 #include "model/accesskey.h"
@@ -62,6 +62,11 @@ int s3_fail(struct s3 *s, const char *code, int error, const char *message, stru
 {
 	s->code = code;
 	return err_set(e, error, "%s", message);
+}
+
+int s3_malformed(struct s3 *s, const char *message, struct err *e)
+{
+	return s3_fail(s, "MalformedXML", EINVAL, message, e);
 }
 
 void s3_put_error(struct s3 *s, const struct err *e)

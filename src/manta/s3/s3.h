@@ -3,9 +3,14 @@
 #define MANTA_S3_H
 
 #include "codec/crypto/sigv2.h"
+#include "codec/form_data.h"
 #include "codec/xml.h"
 #include "manta/manta.h"
 #include "model/s3_setting.h"
+#include "object/checksum.h"
+#include "object/keys.h"
+#include "policy/bucket_policy.h"
+#include "policy/post_policy.h"
 
 bool s3_is_signed(struct req *r); /* as S3's requests are */
 bool s3_is_meant(struct req *r);  /* for one without any signature, after manta_fresh() */
@@ -62,7 +67,8 @@ struct s3_route {
 	const char *result;     /* the root element of the response */
 	const char *parameters;
 	const char *headers; /* without "x-amz-" */
-	const char *missing; /* for s3_setting_absent(): the error code */
+	const char *setting; /* the kind that an operation of settings.c acts on */
+	const char *missing; /* the error code if the bucket lacks that */
 };
 
 /* routes.c */
@@ -75,15 +81,25 @@ bool s3_is_among(const char *globs, struct str word);
 int s3_authorize(struct s3 *s, const char *permission, const char *action, struct str key,
                  struct str path, struct err *e);
 void s3_put_owner(struct s3 *s);
+bool s3_is_own(const struct s3 *s); /* the caller is the bucket's account, or one of its users */
+bool s3_may_list(struct s3 *s);
+struct str s3_owner_id(const struct s3 *s);
+void s3_put_account(struct s3 *s);
+int s3_owner_check(struct s3 *s, const char *header, struct err *e);
+int s3_denied(struct s3 *s, const char *permission, struct err *e); /* to somebody from outside */
+/* Replaces an error that would tell somebody from outside too much. */
+void s3_error_conceal(struct s3 *s, struct err *e);
 
 /* settings.c: `kind` is one of model/s3_setting.h. An empty value is none. */
 int s3_setting_get(struct s3 *s, const char *kind, struct str *out, struct err *e);
 int s3_setting_put(struct s3 *s, const char *kind, struct str value, struct err *e);
+s3_operation s3_setting_show, s3_setting_delete, s3_setting_absent, s3_payer_get, s3_bucket_head;
 
 /* s3.c */
 int s3_path(struct s3 *s, struct str bucket, struct str key, struct str *out, struct err *e);
 int s3_bucket_check(struct s3 *s, struct err *e); /* ESRCH unless it exists */
 int s3_fail(struct s3 *s, const char *code, int error, const char *message, struct err *e);
+int s3_malformed(struct s3 *s, const char *message, struct err *e); /* MalformedXML */
 void s3_put_error(struct s3 *s, const struct err *e);
 
 /* list.c */
@@ -94,6 +110,7 @@ void s3_put_key(struct s3 *s, const char *element, struct str key); /* heeds enc
 void s3_put_version(struct s3 *s, const struct object *obj);
 void s3_put_truncated(struct s3 *s, bool truncated);
 struct str s3_etag(struct s3 *s, const struct object *obj); /* without quotes */
+s3_operation s3_list_versions;
 
 /* object.c */
 s3_operation s3_bucket_create, s3_bucket_delete, s3_get, s3_put;
@@ -120,5 +137,114 @@ int s3_copy_source(struct s3 *s, struct s3 *from, struct object *out, struct err
 /* upload.c */
 s3_operation s3_upload_begin, s3_upload_part, s3_upload_copy, s3_upload_commit, s3_upload_abort,
 	s3_list_parts, s3_list_uploads;
+
+/* versions.c */
+s3_operation s3_versioning_get, s3_versioning_put;
+struct object_name s3_name(const struct s3 *s);
+struct object_change s3_change(const struct s3 *s); /* of what the request names */
+/* Sets s->version. `id` may be STR_NONE. */
+int s3_version_select(struct s3 *s, struct str id, struct err *e);
+/* "GetObjectVersion" for "GetObject", and the like, if a version is selected. */
+const char *s3_version_permission(struct s3 *s, const char *permission);
+/* As s3_object_find(), but a delete marker is found, and no header is set. */
+int s3_version_stat(struct s3 *s, struct object *out, struct err *e);
+/* Both set the headers of the version and of its expiry. */
+void s3_reply_written(struct s3 *s, const struct object *obj);
+void s3_reply_version(struct s3 *s, const struct object *obj); /* only its id */
+void s3_reply_found(struct s3 *s, const struct object *obj);
+
+/* delete.c */
+s3_operation s3_delete, s3_delete_many;
+
+/* lock.c */
+s3_operation s3_bucket_lock_get, s3_bucket_lock_put, s3_retention_get, s3_retention_put,
+	s3_hold_get, s3_hold_put;
+/* What the headers ask for a new bucket, and for a new object. */
+int s3_bucket_lock_read(struct s3 *s, struct bucket_versioning *out, struct err *e);
+int s3_lock_read(struct s3 *s, struct object_lock *out, struct err *e);
+bool s3_bypasses(struct s3 *s); /* the caller wants to override governance mode, and may */
+void s3_reply_lock(struct s3 *s, const struct object_lock *lock);
+
+/* lifecycle.c */
+s3_operation s3_lifecycle_get, s3_lifecycle_put;
+void s3_reply_expiry(struct s3 *s, const struct object *obj); /* an object or an upload */
+
+/* address.c */
+int s3_address_read(struct s3 *s, struct err *e); /* the bucket, the key and the query */
+/* Sets s->owner, and s->root if there is a bucket: the caller's, or else the one that is shared.
+ * `caller` is a login that need not be verified yet, or empty. */
+int s3_bucket_find(struct s3 *s, struct str caller, struct err *e);
+int s3_bucket_share(struct s3 *s, struct err *e); /* EADDRINUSE */
+struct str s3_location(struct s3 *s);             /* the object's URL */
+
+/* auth.c */
+/* Sets s->sig.key_id as far as it can, even if it fails. */
+int s3_signature_read(struct s3 *s, struct err *e);
+int s3_authenticate(struct s3 *s, struct err *e); /* who(r) stays empty without a signature */
+
+/* policy.c */
+s3_operation s3_policy_get, s3_policy_put, s3_policy_status, s3_block_put;
+int s3_policy_load(struct s3 *s, struct err *e);    /* sets s->policy, which may be empty */
+bool s3_is_blocked(struct s3 *s, const char *flag); /* of the bucket's public access block */
+
+/* acl.c */
+s3_operation s3_acl_get, s3_acl_put, s3_bucket_put;
+bool s3_acl_grants(struct s3 *s, const char *permission);
+/* For the object that is served: it may have replaced the one whose ACL let the caller in. */
+int s3_acl_recheck(struct s3 *s, const struct object *obj, struct err *e);
+int s3_acl_parse(struct str text, struct str *out, struct err *e); /* into what is stored */
+int s3_acl_prepare(struct s3 *s, struct str acl, struct err *e);   /* before it is stored */
+
+/* encryption.c */
+s3_operation s3_encryption_get, s3_encryption_put;
+/* Checks the request's header, and answers it. */
+int s3_encryption_apply(struct s3 *s, struct err *e);
+
+/* tags.c */
+s3_operation s3_tags_get, s3_tags_put, s3_tags_delete;
+int s3_tags_of_request(struct s3 *s, struct pairs *out, struct err *e);
+
+/* cors.c */
+s3_operation s3_cors_put, s3_preflight;
+int s3_cors_apply(struct s3 *s, struct err *e); /* sets the response's headers */
+
+/* form.c */
+struct s3_form {
+	struct form_data *data;
+	struct pairs fields; /* names in lower case */
+	struct post_limits limits;
+	int64_t size; /* of the file, so far */
+};
+bool s3_is_form(struct s3 *s);
+int s3_form_read(struct s3 *s, struct err *e);  /* up to the file; sets s->form and s->key */
+int s3_form_admit(struct s3 *s, struct err *e); /* once its signature is verified */
+source_read_fn s3_form_file_read;               /* of a struct s3 */
+int s3_form_reply(struct s3 *s, struct str etag, struct err *e);
+
+/* checksums.c: `text`, `kind` and `out` are as in records (object/checksum.h). `type` may be NULL.
+ */
+struct s3_parts {
+	struct object *v;
+	size_t n;
+};
+int s3_checksum_algorithm(struct s3 *s, const struct checksum_algorithm **out, struct err *e);
+int s3_checksum_of(struct s3 *s, const struct object *obj, const struct checksum_algorithm *k,
+                   struct str *out, struct err *e);
+struct pairs s3_checksum_headers(struct s3 *s, struct str text, const char *type);
+void s3_put_checksum(struct s3 *s, struct str text, const char *type);
+void s3_put_algorithm(struct s3 *s, struct str text);
+int s3_checksum_announce(struct s3 *s, struct str *out, struct err *e); /* for a new upload */
+/* `xml` is the part's entry in a completion. */
+int s3_part_checksum_check(struct s3 *s, const struct object *part, struct str xml, struct err *e);
+/* Is what a completion's headers claim true of an object with this checksum and size? */
+int s3_completion_check(struct s3 *s, struct str text, int64_t size, struct err *e);
+/* The checksum of the object to be, after that check. There is at least one part. */
+int s3_checksum_complete(struct s3 *s, struct str kind, const struct s3_parts *parts,
+                         struct str *out, struct err *e);
+
+/* attributes.c */
+s3_operation s3_attributes;
+/* Heeds partNumber. `headers` are for a response with the content. */
+int s3_get_prepare(struct s3 *s, struct object *obj, struct pairs *headers, struct err *e);
 
 #endif

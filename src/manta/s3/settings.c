@@ -1,5 +1,5 @@
 /* Reading and writing the configuration of a bucket (model/s3_setting.h). */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "api/object/blobs.h"
 #include "base/version.h"
@@ -25,14 +25,19 @@ int s3_setting_put(struct s3 *s, const char *kind, struct str value, struct err 
 	                       e);
 }
 
-int s3_setting_show(struct s3 *s, const char *kind, const char *missing, struct err *e)
+int s3_setting_show(struct s3 *s, struct err *e)
 {
 	struct str xml;
 
-	if (s3_setting_get(s, kind, &xml, e))
+	if (s3_setting_get(s, s->route->setting, &xml, e))
 		return -1;
 	buf_str(s->xml, xml);
-	return xml.n ? 0 : s3_fail(s, missing, ENOENT, "the bucket has no such configuration", e);
+	return xml.n ? 0 : s3_setting_absent(s, e);
+}
+
+int s3_setting_delete(struct s3 *s, struct err *e)
+{
+	return s3_setting_put(s, s->route->setting, STR_NONE, e);
 }
 
 int s3_setting_absent(struct s3 *s, struct err *e)

@@ -1,5 +1,5 @@
 /* Tags of objects and buckets. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "base/version.h"
 
@@ -59,8 +59,9 @@ static int tags_parse(struct s3 *s, struct str xml, struct pairs *out, struct er
 				return -1;
 		}
 	}
-	return rc ? s3_fail(s, "MalformedXML", EINVAL,
-	                    "tags are a Tagging with a TagSet, each Tag with a Key and a Value", e)
+	return rc ? s3_malformed(
+			    s, "tags are a Tagging with a TagSet, each Tag with a Key and a Value",
+			    e)
 	          : 0;
 }
 
@@ -95,8 +96,6 @@ int s3_tags_get(struct s3 *s, struct err *e)
 {
 	struct object obj;
 
-	if (!s->key.n)
-		return s3_setting_show(s, S3_TAGS, "NoSuchTagSet", e);
 	if (s3_object_find(s, &obj, e))
 		return -1;
 	s3_reply_version(s, &obj);

@@ -1,5 +1,5 @@
 /* S3's multipart uploads, on those of api/object/objects.h. */
-#include "manta/s3/web.h"
+#include "manta/s3/s3.h"
 
 #include "base/version.h"
 #include "manta/s3/body.h"
@@ -168,7 +168,7 @@ static int parts_choose(struct s3 *s, const struct object *upload, struct str li
 		last = n;
 	}
 	if (rc || !last)
-		return s3_fail(s, "MalformedXML", EINVAL, "the list of parts is malformed", e);
+		return s3_malformed(s, "the list of parts is malformed", e);
 	return s3_checksum_complete(s, upload->checksum, &chosen, &c->object.checksum, e);
 }
 

@@ -1,5 +1,5 @@
 /* Finding the version that a request names, and a bucket's versioning. */
-#include "manta/s3/versions.h"
+#include "manta/s3/s3.h"
 
 #include "api/object/blobs.h"
 #include "base/version.h"
@@ -126,7 +126,7 @@ int s3_versioning_put(struct s3 *s, struct err *e)
 		return err_set(e, ENOTSUP, "ExcludedPrefixes and ExcludeFolders are not supported");
 	status = xml_text(s->o.a, body, "Status");
 	if (!s3_is_among("Enabled Suspended", status))
-		return s3_fail(s, "MalformedXML", EINVAL, "Status must be Enabled or Suspended", e);
+		return s3_malformed(s, "Status must be Enabled or Suspended", e);
 	c.object.versioning.status =
 		str_is(status, "Enabled") ? VERSIONING_ENABLED : VERSIONING_SUSPENDED;
 	return records_need(s->r, RECORDS_VERSIONS, "versioning", e)
