@@ -2,7 +2,6 @@
 
 #include "os/path.h"
 
-#include <errno.h>
 #include <fcntl.h>
 
 #define NUMBER_MAX 999999999

@@ -35,8 +35,6 @@ struct connection {
 	struct buf out;
 };
 
-#define OF(type, p, member) ((type *)((char *)(p)-offsetof(type, member)))
-
 static const struct ip v4_mapped = { .family = 6, .b = { [10] = 0xff, [11] = 0xff } };
 
 static struct ip ip_of(const union address *a)
@@ -68,7 +66,6 @@ static bool throttle(struct dns_listener *l, struct ip ip)
 
 	if (second != l->second) {
 		map_release(&l->rates);
-		l->rates = (struct map){ 0 };
 		l->second = second;
 	}
 	count = map_count(&l->rates, prefix);
@@ -122,7 +119,7 @@ static bool serve_datagram(struct dns_listener *l, const struct zone *z)
 
 static void udp_ready(struct loop_watch *w, uint32_t events)
 {
-	struct dns_listener *l = OF(struct dns_listener, w, udp);
+	struct dns_listener *l = list_entry(w, struct dns_listener, udp);
 
 	(void)events;
 	for (int i = 0; i < UDP_BURST; i++)
@@ -183,7 +180,7 @@ static bool connection_write(struct connection *c)
 
 static void connection_ready(struct loop_watch *w, uint32_t events)
 {
-	struct connection *c = OF(struct connection, w, watch);
+	struct connection *c = list_entry(w, struct connection, watch);
 
 	(void)events;
 	if ((!c->out.n && !connection_read(c)) || (c->out.n && !connection_write(c)))
@@ -194,7 +191,7 @@ static void connection_ready(struct loop_watch *w, uint32_t events)
 
 static void connection_idle(struct loop_timer *t)
 {
-	connection_free(OF(struct connection, t, idle));
+	connection_free(list_entry(t, struct connection, idle));
 }
 
 /* Idle clients lock nobody out, and do not interrupt a transfer. */
@@ -215,7 +212,7 @@ static bool make_room(struct dns_listener *l)
 
 static void tcp_ready(struct loop_watch *w, uint32_t events)
 {
-	struct dns_listener *l = OF(struct dns_listener, w, tcp);
+	struct dns_listener *l = list_entry(w, struct dns_listener, tcp);
 	union address from = { 0 };
 	socklen_t size = sizeof from;
 	int fd = accept4(w->fd, &from.any, &size, SOCK_CLOEXEC | SOCK_NONBLOCK);

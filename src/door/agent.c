@@ -10,7 +10,6 @@
 #include "ipc/msg.h"
 #include "os/fd.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>

@@ -135,13 +135,11 @@ static int files_write(const struct sites *s, struct str head, bool certificates
 		               false, e))
 			return -1;
 	}
-	return placeholder_write(dir, e) ||
-	                       path_write(dir, "haproxy.cfg", buf_as_str(&config), 0600, false,
-	                                  e) ||
-	                       path_write(dir, "sites.map", buf_as_str(&map), 0600, false, e) ||
-	                       path_write(dir, "certificates", buf_as_str(&list), 0600, false, e)
-	               ? -1
-	               : 0;
+	if (placeholder_write(dir, e) ||
+	    path_write(dir, "haproxy.cfg", buf_as_str(&config), 0600, false, e) ||
+	    path_write(dir, "sites.map", buf_as_str(&map), 0600, false, e))
+		return -1;
+	return path_write(dir, "certificates", buf_as_str(&list), 0600, false, e);
 }
 
 static pid_t launch(const int listeners[DOOR_LISTENERS], struct err *e)

@@ -2,7 +2,6 @@
 
 #include "base/fd.h"
 
-#include <errno.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>

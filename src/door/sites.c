@@ -192,9 +192,8 @@ static int server_enable(struct sites *s, struct site *site, struct door_server 
 		if (command(s, "registered", e, "add server b%d/s%d " DOOR_BACKENDS_IP ":%d%s" POOL,
 		            n, port, port, want.h2c ? " proto h2" : ""))
 			return -1;
-		server = site->servers = reallocarray(server, ++site->count, sizeof *server);
-		if (!server)
-			die_of_memory();
+		server = site->servers =
+			or_die(reallocarray(server, ++site->count, sizeof *server));
 		server[i] = (struct server_slot){ .port = want.port, .h2c = want.h2c };
 	}
 	if (!server[i].enabled && command(s, "", e, "enable server b%d/s%d", n, port))

@@ -16,6 +16,8 @@
 int pull_webhook(struct pull *p, struct last_lines *last, struct err *e)
 {
 	enum address_class most = p->start.is_private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC;
+	const char *allowed =
+		p->start.is_private_ok ? "a machine outside the data center" : "a public one";
 	struct str body = p->start.call.message, headers;
 	struct egress_route route = { 0 };
 	struct http_head head = { 0 };
@@ -24,15 +26,12 @@ int pull_webhook(struct pull *p, struct last_lines *last, struct err *e)
 
 	if (url_parse(p->arena, p->start.call.ref, &route.url, e))
 		return err_set(e, EINVAL, "the URL is malformed");
-	if (egress_route(p->arena, &p->start.egress, most, false, &route, e))
-		return e->code != EACCES
-		               ? -1
-		               : err_set(e, EACCES,
-		                         "alerts may not go to the address of %.*s; use %s",
-		                         STR_ARG(route.url.host),
-		                         p->start.is_private_ok
-		                                 ? "a machine outside the data center"
-		                                 : "a public one");
+	if (egress_route(p->arena, &p->start.egress, most, false, &route, e)) {
+		if (e->code != EACCES)
+			return -1;
+		return err_set(e, EACCES, "alerts may not go to the address of %.*s; use %s",
+		               STR_ARG(route.url.host), allowed);
+	}
 	c = egress_client(&route);
 	c.trust.ca_pem = p->ca_pem;
 	c.stall_ms = ANSWER_MS;

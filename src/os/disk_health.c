@@ -72,10 +72,9 @@ static struct disk_health read_array(struct arena *a, int md)
 {
 	struct disk_health h = { .raid = STR("ok"), .wanted = number(a, md, "raid_disks") };
 	struct strs names = { 0 };
-	struct err ignored;
 	bool rebuilding = false;
 
-	path_list(a, md, ".", &names, &ignored);
+	path_list(a, md, ".", &names, NULL);
 	h.members.v = arena_new_n(a, struct raid_member, names.n);
 	for (size_t i = 0; i < names.n; i++) {
 		if (!str_starts(names.v[i], STR("dev-")))
@@ -104,7 +103,6 @@ static void find_worst(struct arena *a, int device, int depth, struct disk_healt
 {
 	auto_fd disk = whole_disk(device), md = open_below(a, disk, ".", STR("md"));
 	struct strs slaves = { 0 };
-	struct err ignored;
 
 	if (faccessat(md, "degraded", F_OK, 0) == 0) { /* RAID 0 has no such file */
 		struct disk_health h = read_array(a, md);
@@ -113,7 +111,7 @@ static void find_worst(struct arena *a, int device, int depth, struct disk_healt
 			*worst = h;
 	}
 	if (depth < DEPTH_MAX)
-		path_list(a, disk, "slaves", &slaves, &ignored);
+		path_list(a, disk, "slaves", &slaves, NULL);
 	for (size_t i = 0; i < slaves.n; i++) {
 		auto_fd slave = open_below(a, disk, "slaves", slaves.v[i]);
 
@@ -158,12 +156,11 @@ static bool is_encrypted(struct arena *a, int device, int depth)
 	auto_fd disk = whole_disk(device);
 	struct str uuid = tunable_read(a, disk, "dm/uuid");
 	struct strs slaves = { 0 };
-	struct err ignored;
 
 	if (str_starts(uuid, STR("CRYPT-LUKS")) || str_starts(uuid, STR("CRYPT-PLAIN")))
 		return true;
 	if (depth < DEPTH_MAX)
-		path_list(a, disk, "slaves", &slaves, &ignored);
+		path_list(a, disk, "slaves", &slaves, NULL);
 	for (size_t i = 0; i < slaves.n; i++) {
 		auto_fd slave = open_below(a, disk, "slaves", slaves.v[i]);
 

@@ -1,6 +1,7 @@
 #include "os/drbd.h"
 
 #include "os/mount.h"
+#include "os/mount_table.h"
 #include "os/path.h"
 #include "os/subprocess.h"
 
@@ -330,44 +331,32 @@ int drbd_disconnect(const struct drbd_peers *p, struct err *e)
 
 int drbd_pause_sync(int minor, struct err *e)
 {
-	struct names n = names_of(minor);
-
-	return SETUP(e, "pause-sync", n.minor);
+	return SETUP(e, "pause-sync", names_of(minor).minor);
 }
 
 int drbd_resume_sync(int minor, struct err *e)
 {
-	struct names n = names_of(minor);
-
-	return SETUP(e, "resume-sync", n.minor);
+	return SETUP(e, "resume-sync", names_of(minor).minor);
 }
 
 int drbd_primary(int minor, struct err *e)
 {
-	struct names n = names_of(minor);
-
-	return SETUP(e, "primary", n.minor, "--force=yes");
+	return SETUP(e, "primary", names_of(minor).minor, "--force=yes");
 }
 
 int drbd_secondary(int minor, struct err *e)
 {
-	struct names n = names_of(minor);
-
-	return SETUP(e, "secondary", n.minor);
+	return SETUP(e, "secondary", names_of(minor).minor);
 }
 
 int drbd_resume(int minor, struct err *e)
 {
-	struct names n = names_of(minor);
-
-	return SETUP(e, "resume-io", n.minor);
+	return SETUP(e, "resume-io", names_of(minor).minor);
 }
 
 int drbd_down(int minor, struct err *e)
 {
-	struct names n = names_of(minor);
-
-	return SETUP(e, "down", n.resource);
+	return SETUP(e, "down", names_of(minor).resource);
 }
 
 /* --- the file system --- */
@@ -403,23 +392,6 @@ int drbd_mount(int minor, int dir, const char *name, struct err *e)
 	return fs < 0 ? -1 : mount_attach(fs, dir, name, e);
 }
 
-/* fstab(5) has a space as \040. */
-static const char *unescape(struct arena *a, struct str s)
-{
-	char *out = arena_alloc(a, s.n + 1), *to = out;
-
-	for (size_t i = 0; i < s.n; i++) {
-		*to++ = s.p[i];
-		if (s.p[i] == '\\' && i + 3 < s.n) {
-			to[-1] = (char)((s.p[i + 1] & 3) << 6 | (s.p[i + 2] & 7) << 3 |
-			                (s.p[i + 3] & 7));
-			i += 3;
-		}
-	}
-	*to = 0;
-	return out;
-}
-
 typedef int mount_fn(int root, const char *path, struct err *e);
 
 /* A file system that has failed may refuse to open its root; `fn` then gets -1. */
@@ -443,7 +415,8 @@ static int each_mount(int minor, mount_fn *fn, struct err *e)
 		return -1;
 	while (str_next(&mounts, '\n', &line))
 		if (str_next(&line, ' ', &word) && str_is(word, n.device) &&
-		    str_next(&line, ' ', &word) && visit_mount(minor, unescape(&a, word), fn, e))
+		    str_next(&line, ' ', &word) &&
+		    visit_mount(minor, mount_unescape(&a, word), fn, e))
 			return -1;
 	return 0;
 }

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/map.h"
+#include "os/mount_table.h"
 #include "os/ns.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -179,22 +180,6 @@ void uncharged_of_processes(struct arena *a, const pid_t *pids, size_t n, int64_
 
 /* --- namespaces --- */
 
-/* mountinfo writes blanks and backslashes as \ooo. */
-static const char *unescape(struct arena *a, struct str s)
-{
-	char *out = arena_alloc(a, s.n + 1), *to = out;
-
-	for (size_t i = 0; i < s.n; i++) {
-		if (s.p[i] != '\\' || i + 3 >= s.n) {
-			*to++ = s.p[i];
-			continue;
-		}
-		*to++ = (char)((s.p[i + 1] & 3) << 6 | (s.p[i + 2] & 7) << 3 | (s.p[i + 3] & 7));
-		i += 3;
-	}
-	return out;
-}
-
 struct mounts {
 	struct pairs tmpfs; /* device, mount point */
 	struct strs remote; /* mount points that a server answers for, with a slash at the end */
@@ -232,7 +217,8 @@ static int64_t tmpfs_bytes(struct arena *a, const struct mounts *all, const stru
 {
 	const struct open_how how = { .flags = O_PATH | O_CLOEXEC,
 		                      .resolve = resolve_flags(all, mount->val) };
-	auto_fd fd = (int)syscall(SYS_openat2, AT_FDCWD, unescape(a, mount->val), &how, sizeof how);
+	auto_fd fd = (int)syscall(SYS_openat2, AT_FDCWD, mount_unescape(a, mount->val), &how,
+	                          sizeof how);
 	struct statfs fs;
 	struct stat st;
 

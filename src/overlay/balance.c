@@ -7,7 +7,6 @@
 #include "overlay/draw.h"
 #include "overlay/state.h"
 
-#include <errno.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 
@@ -348,8 +347,8 @@ int overlay_balance_set(struct overlay *o, struct str network, const struct bala
 
 	if (!n || !n->ensured)
 		return 0;
-	if (!n->balance && !(n->balance = calloc(1, sizeof *n->balance)))
-		die_of_memory();
+	if (!n->balance)
+		n->balance = or_die(calloc(1, sizeof *n->balance));
 	digest = digest_of(n, all);
 	known = n->balance->known;
 	if (known && digest == n->balance->digest && !(repair && all->n))

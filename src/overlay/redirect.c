@@ -14,7 +14,7 @@ static const uint8_t protocols[] = { IPPROTO_UDP, IPPROTO_TCP };
 static void rule_for(struct nft *t, const char *chain, struct ip to, uint8_t protocol)
 {
 	nft_rule(t, chain);
-	nft_daddr(t, NFT_IS, (struct cidr){ to, to.family == 6 ? 128 : 32 });
+	nft_daddr(t, NFT_IS, host_prefix(to));
 	nft_l4proto(t, protocol);
 }
 

@@ -223,8 +223,7 @@ bool overlay_remotes_lost(const struct overlay *o)
 	return false;
 }
 
-/* --- some containers
- * ---------------------------------------------------------------------------------- */
+/* --- some containers --- */
 
 static int change_addresses(struct net *net, const struct remote_diff *d, struct err *e)
 {

@@ -186,11 +186,9 @@ int recovery_commit(struct recovery *r, struct err *e)
 
 void recovery_close(struct recovery *r)
 {
-	struct err ignored;
-
 	db_close(&r->db);
 	if (r->state >= 0)
-		path_remove_tree(r->state, SCRATCH, &ignored);
+		path_remove_tree(r->state, SCRATCH, NULL);
 	fd_close(&r->state);
 	arena_release(&r->arena);
 }

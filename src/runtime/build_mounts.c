@@ -6,7 +6,6 @@
 #include "os/path.h"
 #include "runtime/parts.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <sys/socket.h>

@@ -1,14 +1,13 @@
 #include "runtime/secrets.h"
 
-#include "base/fd.h"
 #include "ipc/sandbox.h"
 #include "model/secret.h"
 #include "model/template.h"
 #include "os/fd.h"
+#include "os/subprocess.h"
 
 #include <errno.h>
 #include <sys/mman.h>
-#include <sys/wait.h>
 
 #define NOBODY 65534
 
@@ -94,8 +93,7 @@ static int render_all(struct runtime_spec *s, struct template_context *c,
 	child = fork();
 	if (child == 0)
 		_exit(render_in_child(s, c, r) != 0);
-	while (child > 0 && waitpid(child, NULL, 0) < 0 && errno == EINTR)
-		continue;
+	subprocess_wait(child);
 	if (r->failure.code)
 		return err_set(e, EINVAL, "%.*s", (int)sizeof r->failure.msg, r->failure.msg);
 	rest = str_make(r->text, sizeof r->text);

@@ -88,7 +88,6 @@ int layer_snapshot(struct runtime *rt, const struct runtime_spec *s,
 {
 	auto_arena a = ARENA_INIT;
 	auto_fd own = enter(rt, s, keep, e), snapshots = -1;
-	struct err ignored; /* the next action tries again */
 	int rc;
 
 	if (own < 0)
@@ -103,6 +102,6 @@ int layer_snapshot(struct runtime *rt, const struct runtime_spec *s,
 	if (path_remove_tree(snapshots, SCRATCH, e))
 		return -1;
 	rc = act(call->action, own, snapshots, arena_cstr(&a, call->name), e);
-	path_remove_tree(snapshots, SCRATCH, &ignored);
+	path_remove_tree(snapshots, SCRATCH, NULL); /* the next action tries again */
 	return rc;
 }

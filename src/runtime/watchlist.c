@@ -45,10 +45,9 @@ int64_t lease_file_read(int run_dir)
 {
 	auto_arena a = ARENA_INIT;
 	struct str text;
-	struct err ignored;
 	int64_t until;
 
-	if (path_read(&a, run_dir, LEASE_FILE, 32, &text, &ignored))
+	if (path_read(&a, run_dir, LEASE_FILE, 32, &text, NULL))
 		return 0;
 	until = strtoll(text.p, NULL, 10);
 	return until <= clock_boot_ms() + LEASE_MS ? until : 0;

@@ -45,10 +45,9 @@ static void find_disks(struct arena *a, int root, const char *dir, int depth, st
 
 	auto_fd fd = openat(root, dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	struct str number = tunable_read(a, fd, "dev");
-	struct err ignored;
 
 	if (depth < DEPTH_MAX)
-		path_list(a, fd, "slaves", &slaves, &ignored);
+		path_list(a, fd, "slaves", &slaves, NULL);
 	for (size_t i = 0; i < slaves.n; i++)
 		find_disks(a, root, below(a, below(a, dir, "slaves"), slaves.v[i].p), depth + 1,
 		           out);

@@ -4,7 +4,6 @@
 #include "os/net/nft_encode.h"
 #include "os/tunable.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <linux/netfilter_ipv4/ip_tables.h>
 

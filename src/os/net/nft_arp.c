@@ -12,10 +12,5 @@ void nft_arp_request_for(struct nft *n, struct cidr net)
 void nft_arp_clear_sender(struct nft *n)
 {
 	immediate(n, SLOT(0), (uint8_t[4]){ 0 }, 4);
-	expr(n, "payload");
-	be32(n, NFTA_PAYLOAD_SREG, SLOT(0));
-	be32(n, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_NETWORK_HEADER);
-	be32(n, NFTA_PAYLOAD_OFFSET, 14);
-	be32(n, NFTA_PAYLOAD_LEN, 4);
-	expr_end(n);
+	payload_set(n, NFT_PAYLOAD_NETWORK_HEADER, 14, 4);
 }

@@ -7,6 +7,7 @@
 #include "os/net/nlmsg.h"
 
 #include <arpa/inet.h>
+#include <endian.h>
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
@@ -26,6 +27,11 @@ static const struct {
 static inline void be32(struct nft *n, int type, uint32_t v)
 {
 	nla_put_u32(n->nl.msg, type, htonl(v));
+}
+
+static inline void be64(struct nft *n, int type, uint64_t v)
+{
+	nla_put_u64(n->nl.msg, type, htobe64(v));
 }
 
 static inline void string(struct nft *n, int type, const char *z)
@@ -71,6 +77,18 @@ static inline void begin(struct nft *n, int type, int flags, const char *what, c
 	n->in_batch = true;
 	netlink_request(&n->nl, NFNL_SUBSYS_NFTABLES << 8 | type, flags, &h, sizeof h,
 	                "nf_tables %s %s", what, name);
+}
+
+static inline void set_begin(struct nft *n, const char *name, uint32_t flags, uint32_t key_type,
+                             uint32_t key_len)
+{
+	begin(n, NFT_MSG_NEWSET, NLM_F_CREATE, "set", name);
+	string(n, NFTA_SET_TABLE, n->table);
+	string(n, NFTA_SET_NAME, name);
+	be32(n, NFTA_SET_FLAGS, flags);
+	be32(n, NFTA_SET_KEY_TYPE, key_type);
+	be32(n, NFTA_SET_KEY_LEN, key_len);
+	be32(n, NFTA_SET_ID, ++n->set_id);
 }
 
 static inline void value(struct nft *n, int attr, const void *p, size_t len)
@@ -129,6 +147,25 @@ static inline void payload(struct nft *n, uint32_t base, uint32_t offset, uint32
 	be32(n, NFTA_PAYLOAD_BASE, base);
 	be32(n, NFTA_PAYLOAD_OFFSET, offset);
 	be32(n, NFTA_PAYLOAD_LEN, len);
+	expr_end(n);
+}
+
+static inline void payload_set(struct nft *n, uint32_t base, uint32_t offset, uint32_t len)
+{
+	expr(n, "payload");
+	be32(n, NFTA_PAYLOAD_SREG, SLOT(0));
+	be32(n, NFTA_PAYLOAD_BASE, base);
+	be32(n, NFTA_PAYLOAD_OFFSET, offset);
+	be32(n, NFTA_PAYLOAD_LEN, len);
+	expr_end(n);
+}
+
+/* `direction`: NFTA_CT_DREG loads the key into the first register, and NFTA_CT_SREG stores it. */
+static inline void ct(struct nft *n, int direction, uint32_t key)
+{
+	expr(n, "ct");
+	be32(n, direction, SLOT(0));
+	be32(n, NFTA_CT_KEY, key);
 	expr_end(n);
 }
 
@@ -203,10 +240,7 @@ static inline void conntrack(struct nft *n, uint32_t key, uint32_t bits)
 {
 	static const uint32_t none;
 
-	expr(n, "ct");
-	be32(n, NFTA_CT_DREG, SLOT(0));
-	be32(n, NFTA_CT_KEY, key);
-	expr_end(n);
+	ct(n, NFTA_CT_DREG, key);
 	mask(n, &bits, sizeof bits);
 	cmp(n, NFT_NOT, &none, 4);
 }

@@ -36,13 +36,7 @@ void nft_interval_set(struct nft *n, const char *name, enum nft_field f, struct 
 {
 	uint32_t len = keys[field_key(n, f)].len, skip = RANGE_BYTES - len;
 
-	begin(n, NFT_MSG_NEWSET, NLM_F_CREATE, "set", name);
-	string(n, NFTA_SET_TABLE, n->table);
-	string(n, NFTA_SET_NAME, name);
-	be32(n, NFTA_SET_FLAGS, NFT_SET_INTERVAL);
-	be32(n, NFTA_SET_KEY_TYPE, keys[field_key(n, f)].type);
-	be32(n, NFTA_SET_KEY_LEN, len);
-	be32(n, NFTA_SET_ID, ++n->set_id);
+	set_begin(n, name, NFT_SET_INTERVAL, keys[field_key(n, f)].type, len);
 	for (size_t i = 0; i < merged.n; i++) {
 		struct wide_range r = merged.v[i];
 		struct nlattr *list;
@@ -94,10 +88,7 @@ void nft_ct_marked(struct nft *n, uint32_t bits)
 void nft_ct_mark_set(struct nft *n, uint32_t mark)
 {
 	immediate(n, SLOT(0), &mark, sizeof mark);
-	expr(n, "ct");
-	be32(n, NFTA_CT_SREG, SLOT(0));
-	be32(n, NFTA_CT_KEY, NFT_CT_MARK);
-	expr_end(n);
+	ct(n, NFTA_CT_SREG, NFT_CT_MARK);
 }
 
 void nft_ether_multicast(struct nft *n)
@@ -113,8 +104,8 @@ void nft_ether_multicast(struct nft *n)
 void nft_over_rate(struct nft *n, uint64_t per_second, bool bytes)
 {
 	expr(n, "limit");
-	nla_put_u64(n->nl.msg, NFTA_LIMIT_RATE, htobe64(per_second));
-	nla_put_u64(n->nl.msg, NFTA_LIMIT_UNIT, htobe64(1));
+	be64(n, NFTA_LIMIT_RATE, per_second);
+	be64(n, NFTA_LIMIT_UNIT, 1);
 	be32(n, NFTA_LIMIT_BURST, bytes ? 0 : (uint32_t)per_second);
 	be32(n, NFTA_LIMIT_TYPE, bytes ? NFT_LIMIT_PKT_BYTES : NFT_LIMIT_PKTS);
 	be32(n, NFTA_LIMIT_FLAGS, NFT_LIMIT_F_INV);

@@ -19,11 +19,6 @@ static size_t key_bytes(const struct nft *n)
 	return 2 * address_bytes(n) + (size_t)3 * WORD;
 }
 
-static void be64(struct nft *n, int type, uint64_t v)
-{
-	nla_put_u64(n->nl.msg, type, htobe64(v));
-}
-
 static void counter(struct nft *n, int type, uint64_t packets)
 {
 	struct nlattr *outer = nest(n, type), *data;
@@ -44,13 +39,7 @@ void nft_flow_set(struct nft *n, const char *name, uint32_t size, uint64_t timeo
 
 	for (size_t i = 0; i < sizeof parts / sizeof *parts; i++)
 		type = type << 6 | keys[parts[i]].type;
-	begin(n, NFT_MSG_NEWSET, NLM_F_CREATE, "set", name);
-	string(n, NFTA_SET_TABLE, n->table);
-	string(n, NFTA_SET_NAME, name);
-	be32(n, NFTA_SET_FLAGS, NFT_SET_TIMEOUT | NFT_SET_EVAL);
-	be32(n, NFTA_SET_KEY_TYPE, type);
-	be32(n, NFTA_SET_KEY_LEN, (uint32_t)key_bytes(n));
-	be32(n, NFTA_SET_ID, ++n->set_id);
+	set_begin(n, name, NFT_SET_TIMEOUT | NFT_SET_EVAL, type, (uint32_t)key_bytes(n));
 	be64(n, NFTA_SET_TIMEOUT, timeout_ms);
 	counter(n, NFTA_SET_EXPR, 0);
 	description = nest(n, NFTA_SET_DESC);

@@ -16,16 +16,6 @@ static void meta_set(struct nft *n, uint32_t key)
 	expr_end(n);
 }
 
-static void frame_set(struct nft *n, uint32_t offset, uint32_t len)
-{
-	expr(n, "payload");
-	be32(n, NFTA_PAYLOAD_SREG, SLOT(0));
-	be32(n, NFTA_PAYLOAD_BASE, NFT_PAYLOAD_LL_HEADER);
-	be32(n, NFTA_PAYLOAD_OFFSET, offset);
-	be32(n, NFTA_PAYLOAD_LEN, len);
-	expr_end(n);
-}
-
 static void sender_tail(struct nft *n, uint32_t len)
 {
 	payload(n, NFT_PAYLOAD_LL_HEADER, ETHER_SADDR + MAC_BYTES - len, len, SLOT(0));
@@ -62,7 +52,7 @@ void nft_deliver_to(struct nft *n, struct mac bridge)
 	immediate(n, SLOT(0), &(uint8_t){ PACKET_HOST }, 1);
 	meta_set(n, NFT_META_PKTTYPE);
 	immediate(n, SLOT(0), bridge.b, MAC_BYTES);
-	frame_set(n, ETHER_DADDR, MAC_BYTES);
+	payload_set(n, NFT_PAYLOAD_LL_HEADER, ETHER_DADDR, MAC_BYTES);
 }
 
 void nft_marked(struct nft *n, enum nft_cmp c)
@@ -85,20 +75,14 @@ void nft_mark_from_sender(struct nft *n)
 
 void nft_mark_from_ct(struct nft *n)
 {
-	expr(n, "ct");
-	be32(n, NFTA_CT_DREG, SLOT(0));
-	be32(n, NFTA_CT_KEY, NFT_CT_MARK);
-	expr_end(n);
+	ct(n, NFTA_CT_DREG, NFT_CT_MARK);
 	meta_set(n, NFT_META_MARK);
 }
 
 void nft_ct_mark_from_packet(struct nft *n)
 {
 	meta(n, NFT_META_MARK, SLOT(0));
-	expr(n, "ct");
-	be32(n, NFTA_CT_SREG, SLOT(0));
-	be32(n, NFTA_CT_KEY, NFT_CT_MARK);
-	expr_end(n);
+	ct(n, NFTA_CT_SREG, NFT_CT_MARK);
 }
 
 void nft_ct_zone_from_sender(struct nft *n)
@@ -114,12 +98,12 @@ void nft_ct_zone_from_sender(struct nft *n)
 void nft_ether_daddr_from_mark(struct nft *n)
 {
 	meta(n, NFT_META_MARK, SLOT(0));
-	frame_set(n, ETHER_DADDR + MAC_BYTES - MARK_BYTES, MARK_BYTES);
+	payload_set(n, NFT_PAYLOAD_LL_HEADER, ETHER_DADDR + MAC_BYTES - MARK_BYTES, MARK_BYTES);
 }
 
 void nft_ether_daddr_flip(struct nft *n)
 {
 	payload(n, NFT_PAYLOAD_LL_HEADER, ETHER_DADDR, 1, SLOT(0));
 	bitwise(n, &(uint8_t){ 0xff }, &(uint8_t){ 0x80 }, 1);
-	frame_set(n, ETHER_DADDR, 1);
+	payload_set(n, NFT_PAYLOAD_LL_HEADER, ETHER_DADDR, 1);
 }

@@ -125,12 +125,11 @@ static bool get_bytes(const struct nlattr *a, void *to, size_t n)
 static struct wireguard_peer *peer_with(struct reading *r, const uint8_t *key)
 {
 	struct wireguard_peers *all = &r->link->peers;
+	struct wireguard_peer fresh = { 0 };
 
-	if (!all->n || memcmp(all->v[all->n - 1].key, key, WIREGUARD_KEY_BYTES) != 0) {
-		all->v = arena_more(r->a, all->v, all->n, sizeof *all->v);
-		all->v[all->n] = (struct wireguard_peer){ 0 };
-		memcpy(all->v[all->n++].key, key, WIREGUARD_KEY_BYTES);
-	}
+	memcpy(fresh.key, key, WIREGUARD_KEY_BYTES);
+	if (!all->n || memcmp(all->v[all->n - 1].key, key, WIREGUARD_KEY_BYTES) != 0)
+		ARENA_APPEND(r->a, all, fresh);
 	return &all->v[all->n - 1];
 }
 

@@ -46,12 +46,9 @@ static struct reply ask_agent(int relay, const struct socketcall *call, int sock
 	const struct reply failed = { .error = ENOBUFS };
 	struct reply r = { .nfds = 2 };
 	auto_fd ours = -1, theirs = -1;
-	int pair[2];
 
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair))
+	if (fd_socket_pair(SOCK_SEQPACKET, &ours, &theirs, NULL))
 		return failed;
-	ours = pair[0];
-	theirs = pair[1];
 	if (fd_send(ours, call, sizeof *call, &sock, sock >= 0, NULL) ||
 	    fd_send(relay, "", 1, &theirs, 1, NULL))
 		return failed;

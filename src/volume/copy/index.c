@@ -26,11 +26,7 @@ void copy_node_release(struct copy_node *n)
 /* The capacity is the next power of two. */
 static void *grow(void *v, size_t count, size_t size)
 {
-	void *larger = count & (count - 1) ? v : realloc(v, (count ? 2 * count : 1) * size);
-
-	if (!larger)
-		die_of_memory();
-	return larger;
+	return count & (count - 1) ? v : or_die(realloc(v, (count ? 2 * count : 1) * size));
 }
 
 struct copy_node *copy_node_add_child(struct copy_node *n)
@@ -48,9 +44,7 @@ void copy_node_add_block(struct copy_node *n, const struct copy_block *b)
 
 void copy_node_set_name(struct copy_node *n, struct str name)
 {
-	n->name = strndup(name.n ? name.p : "", name.n);
-	if (!n->name)
-		die_of_memory();
+	n->name = or_die(strndup(name.n ? name.p : "", name.n));
 }
 
 static int by_name(const void *name, const void *node)

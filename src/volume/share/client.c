@@ -60,10 +60,9 @@ static void *review(void *arg)
 void share_fail_pending(struct client *c)
 {
 	struct str key;
-	size_t at = 0;
 	void *val;
 
-	while (map_next(&c->pending, &at, &key, &val)) {
+	for (size_t at = 0; map_next(&c->pending, &at, &key, &val);) {
 		const struct pending *p = val;
 
 		if (p->promised)

@@ -163,10 +163,9 @@ ssize_t share_setlk(struct share_request *r)
 void share_locks_retry(struct share_server *s)
 {
 	struct str key;
-	size_t at = 0;
 	void *val;
 
-	while (s->waiters.n && map_next(&s->waiters, &at, &key, &val)) {
+	for (size_t at = 0; s->waiters.n && map_next(&s->waiters, &at, &key, &val);) {
 		const struct waiter *w = val;
 		int rc = try_lock(s, &w->in);
 
@@ -202,10 +201,9 @@ ssize_t share_flush(struct share_request *r)
 void share_locks_release(struct share_server *s, const uint64_t *handle)
 {
 	struct str key;
-	size_t at = 0;
 	void *o;
 
-	while (map_next(&s->owners, &at, &key, &o))
+	for (size_t at = 0; map_next(&s->owners, &at, &key, &o);)
 		if (!handle || ((struct owner *)o)->handle == *handle)
 			owner_drop(s, key);
 }

@@ -7,9 +7,7 @@
 
 void *share_alloc(size_t size)
 {
-	void *p = or_die(calloc(1, size));
-
-	return p;
+	return or_die(calloc(1, size));
 }
 
 void share_name_set(struct map *names, uint64_t node, uint64_t parent, const char *name,

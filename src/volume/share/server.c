@@ -106,7 +106,6 @@ static int node_open(struct share_server *s, uint64_t node, const char *path)
 	struct err e = { 0 };
 	auto_fd fd = -1;
 	struct str key;
-	size_t at = 0;
 	void *file;
 
 	if (node == FUSE_ROOT_ID)
@@ -116,7 +115,7 @@ static int node_open(struct share_server *s, uint64_t node, const char *path)
 	fd = path_open(s->root, path, O_PATH | O_NOFOLLOW, 0, &e);
 	if (fd >= 0 && share_node_id(fd) == node)
 		return fd_take(&fd);
-	while (map_next(&s->files, &at, &key, &file))
+	for (size_t at = 0; map_next(&s->files, &at, &key, &file);)
 		if (((struct share_file *)file)->node == node)
 			return dup(((struct share_file *)file)->fd);
 	return share_fail(err_is_shortage(&e) || e.code == EIO ? e.code : ESTALE);
