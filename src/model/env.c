@@ -1,12 +1,12 @@
 #include "model/env.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 
 struct strs env_merge(struct arena *a, const struct strs *l, const struct strs *more)
 {
 	const struct strs *from[] = { l, more };
 	struct strs out = { arena_new_n(a, struct str, l->n + more->n), 0 };
-	struct map places = { 0 };
+	auto_map places = { 0 };
 
 	for (size_t k = 0; k < 2; k++)
 		for (size_t i = 0; i < from[k]->n; i++) {
@@ -20,6 +20,5 @@ struct strs env_merge(struct arena *a, const struct strs *l, const struct strs *
 				map_put(&places, key, place = &out.v[out.n++]);
 			*place = entry;
 		}
-	map_release(&places);
 	return out;
 }

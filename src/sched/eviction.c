@@ -1,6 +1,6 @@
 #include "sched/eviction.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 
 static bool is_larger(const struct eviction_candidate *a, const struct eviction_candidate *b)
 {
@@ -10,7 +10,7 @@ static bool is_larger(const struct eviction_candidate *a, const struct eviction_
 /* So a small sidecar is not blamed for what it shares with a large container. */
 static void attribute_shared(struct eviction_candidate *all, size_t n)
 {
-	struct map holders = { 0 };
+	auto_map holders = { 0 };
 
 	for (struct eviction_candidate *c = all; c < all + n; c++)
 		for (size_t i = 0; i < c->holds.shared.n; i++)
@@ -24,13 +24,12 @@ static void attribute_shared(struct eviction_candidate *all, size_t n)
 				c->shared_bytes += c->holds.shared.v[i].bytes;
 			}
 	}
-	map_release(&holders);
 }
 
 /* What one container holds may be charged to another of its account that still runs. */
 static void deduct_charged(struct eviction_candidate *all, size_t n)
 {
-	struct map credit = { 0 };
+	auto_map credit = { 0 };
 
 	for (struct eviction_candidate *c = all; c < all + n; c++)
 		if (c->shared_bytes < 0) {
@@ -45,7 +44,6 @@ static void deduct_charged(struct eviction_candidate *all, size_t n)
 		c->shared_bytes -= used;
 		map_count_set(&credit, c->account, (size_t)(left - used));
 	}
-	map_release(&credit);
 }
 
 const struct eviction_candidate *eviction_choose(struct eviction_candidate *all, size_t n)

@@ -1,6 +1,6 @@
 #include "sched/rebalance.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 
 #include <sys/param.h>
 
@@ -83,7 +83,7 @@ static struct task successor(const struct rollout *r, const struct task *t)
 int rebalance_plan(struct arena *a, struct rollout *r, int64_t opened_ns, rebalance_trial_fn *trial,
                    void *ctx, struct err *e)
 {
-	__attribute__((cleanup(map_release))) struct map counts = { 0 };
+	auto_map counts = { 0 };
 	int64_t from_ns = may_spread(r->service) ? survey(r, opened_ns, &counts) : 0;
 	struct strs tried = { 0 };
 	const struct task *t;

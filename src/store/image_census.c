@@ -1,11 +1,12 @@
 #include "store/image_census.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "sched/copies.h"
 #include "store/service/images.h"
+#include "store/view_records.h"
 
 /* A subset of image_fields. */
 static const struct field census_image_fields[] = {
@@ -101,26 +102,23 @@ static int find_wanted(struct view_txn *t, struct arena *a, const struct image_c
 static int count_copies(struct view_txn *t, struct arena *a, struct str node,
                         const struct map *index, struct err *e)
 {
-	struct str prefix = key_prefix(a, KEY_IMAGE_COPY, node), key, val;
-	struct view_scan scan;
+	struct str prefix = key_prefix(a, KEY_IMAGE_COPY, node);
+	auto_records all = view_keys(t, prefix, e);
 
-	if (view_scan(t, &scan, prefix, e))
-		return -1;
-	while (view_next(&scan, &key, &val)) {
-		struct census_image *image = map_get(index, str_drop(key, prefix.n));
+	while (view_keys_next(&all)) {
+		struct census_image *image = map_get(index, str_drop(all.key, prefix.n));
 
 		if (image) {
 			image->copies++;
 			image->holder = node;
 		}
 	}
-	view_scan_end(&scan);
-	return 0;
+	return all.failed ? -1 : 0;
 }
 
 int image_census_take(struct view_txn *t, struct arena *a, struct image_census *out, struct err *e)
 {
-	struct map index = { 0 }; /* "<account>/<image id>" -> struct census_image */
+	auto_map index = { 0 }; /* "<account>/<image id>" -> struct census_image */
 	struct cluster dc = { 0 };
 	int rc;
 
@@ -140,7 +138,6 @@ int image_census_take(struct view_txn *t, struct arena *a, struct image_census *
 	for (size_t i = 0; rc == 0 && i < out->nodes.n; i++)
 		if (copies_counts(&out->nodes.v[i]))
 			rc = count_copies(t, a, out->nodes.v[i].id, &index, e);
-	map_release(&index);
 	return rc;
 }
 

@@ -1,6 +1,6 @@
 #include "store/image_choice.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/architecture.h"
 #include "model/env.h"
@@ -128,14 +128,13 @@ const struct image *image_choice_for(struct command_env *c, const struct image_c
 static struct strs without(struct arena *a, const struct strs *all, const struct strs *some)
 {
 	struct strs rest = { 0 };
-	struct map unwanted = { 0 };
+	auto_map unwanted = { 0 };
 
 	for (size_t i = 0; i < some->n; i++)
 		map_put(&unwanted, some->v[i], &rest);
 	for (size_t i = 0; i < all->n; i++)
 		if (!map_get(&unwanted, all->v[i]))
 			strs_add(a, &rest, all->v[i]);
-	map_release(&unwanted);
 	return rest;
 }
 

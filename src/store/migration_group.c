@@ -3,7 +3,7 @@
  * (migration_users.c). */
 #include "store/migration.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/json.h"
 #include "model/reach.h"
 #include "model/share.h"
@@ -189,17 +189,15 @@ int group_collect(struct command_env *c, struct migration *m, struct err *e)
 	                           ? m->volume
 	                           : arena_printf(c->a, "container:%.*s", STR_ARG(m->container));
 	auto_arena a = ARENA_INIT;
-	struct map ties = { 0 };
-	int rc;
+	auto_map ties = { 0 };
 
 	m->volumes = m->containers = (struct pairs){ 0 };
 	m->bystanders = (struct strs){ 0 };
-	rc = ties_read(c, m->account, &a, &ties, e) || add_needed(c, m, &ties, first, e);
-	for (size_t i = 0; !rc && i < m->containers.n; i++)
-		rc = follow_ties(c, m, &ties, i, e);
-	map_release(&ties);
-	if (rc)
+	if (ties_read(c, m->account, &a, &ties, e) || add_needed(c, m, &ties, first, e))
 		return -1;
+	for (size_t i = 0; i < m->containers.n; i++)
+		if (follow_ties(c, m, &ties, i, e))
+			return -1;
 	if (!m->volumes.n && !(m->containers.n && str_eq(m->containers.v[0].val, m->source)))
 		return err_set(e, ENOENT, "%.*s is no longer on node %.*s", STR_ARG(m->name),
 		               STR_ARG(m->source_name));

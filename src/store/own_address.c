@@ -1,7 +1,7 @@
 /* Which container gets which address of a pool, and which ports are open there. */
 #include "store/pool.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 #include "model/service_endpoint.h"
 #include "sched/limits.h"
 #include "store/books.h"
@@ -328,7 +328,7 @@ static int open_port(struct map *used, struct published_port *port, struct err *
 
 static int open_ports(const struct pool *p, struct container *ct, struct err *e)
 {
-	struct map used = { 0 };
+	auto_map used = { 0 };
 	int rc = 0;
 
 	for (int round = 0; round < 3; round++) /* named ports, ranges, the rest */
@@ -340,7 +340,6 @@ static int open_ports(const struct pool *p, struct container *ct, struct err *e)
 			                                                     : 2))
 				rc = open_port(&used, port, e);
 		}
-	map_release(&used);
 	return rc;
 }
 

@@ -4,6 +4,7 @@
 #include "model/failover.h"
 #include "model/keys.h"
 #include "model/reach.h"
+#include "store/view_records.h"
 
 struct pass {
 	struct view_txn *t;
@@ -45,15 +46,11 @@ static void consider(struct pass *p, const struct departure *d, struct str id)
 /* Each container has a range of user ids on its node, so those keys are an index by node. */
 static int consider_node(struct pass *p, const struct departure *d, struct err *e)
 {
-	struct view_scan scan;
-	struct str key, id;
+	auto_records all = view_keys(p->t, key_prefix(p->a, KEY_UID_RANGE, d->node->id), e);
 
-	if (view_scan(p->t, &scan, key_prefix(p->a, KEY_UID_RANGE, d->node->id), e))
-		return -1;
-	while (view_next(&scan, &key, &id))
-		consider(p, d, id);
-	view_scan_end(&scan);
-	return 0;
+	while (view_keys_next(&all))
+		consider(p, d, all.val);
+	return all.failed ? -1 : 0;
 }
 
 struct move_list containers_to_move(struct view_txn *t, struct arena *a,

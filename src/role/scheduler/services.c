@@ -8,6 +8,7 @@
 #include "model/keys.h"
 #include "model/op.h"
 #include "model/service.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -129,17 +130,13 @@ static void look(struct loop_timer *timer)
 static void keys_each(struct view_txn *t, struct str prefix, struct sha256 *values,
                       struct map *names)
 {
-	struct str key, val;
-	struct view_scan s;
+	auto_records all = view_keys(t, prefix, NULL);
 
-	if (view_scan(t, &s, prefix, NULL))
-		return;
-	while (view_next(&s, &key, &val))
+	while (view_keys_next(&all))
 		if (values)
-			sha256_add(values, val.p, val.n);
+			sha256_add(values, all.val.p, all.val.n);
 		else
-			map_put(names, str_drop(key, prefix.n), names);
-	view_scan_end(&s);
+			map_put(names, str_drop(all.key, prefix.n), names);
 }
 
 static void nodes_look(struct service_driver *d)

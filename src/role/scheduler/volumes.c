@@ -2,6 +2,7 @@
 
 #include "base/agreed_time.h"
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/backup.h"
 #include "model/failover.h"
@@ -104,7 +105,7 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
                                             const struct liveness *liveness)
 {
 	struct volume_restores out = { 0 };
-	struct map candidates = { 0 };
+	auto_map candidates = { 0 };
 	struct str key;
 	void *each;
 
@@ -122,7 +123,6 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
 		                                      .source = node,
 		                                      .failover = true });
 	}
-	map_release(&candidates);
 	return out;
 }
 
@@ -151,7 +151,7 @@ struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a,
                                             const struct liveness *liveness)
 {
 	struct drbd_volumes all = { 0 };
-	struct map candidates = { 0 };
+	auto_map candidates = { 0 };
 	struct usage *usages;
 	size_t n = 0;
 
@@ -168,7 +168,6 @@ struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a,
 		map_put(&candidates, name_of(a, m->account, m->volume), &usages[i]);
 	}
 	find_users(t, &candidates, liveness);
-	map_release(&candidates);
 	for (size_t i = 0; i < all.n; i++)
 		if (usages[i].volume.node.n && !usages[i].alive)
 			all.v[n++] = all.v[i];

@@ -2,7 +2,7 @@
 #include "store/cmd/object.h"
 
 #include "base/clock.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "base/version.h"
 #include "codec/rec.h"
 
@@ -126,7 +126,7 @@ static int join_packed(struct edit *x, struct map *parts, struct object_change *
                        struct err *e)
 {
 	struct blob whole = { .size = size, .links = 1, .parts = q->packed, .packed = true };
-	__attribute__((cleanup(map_release))) struct map shareable = { 0 };
+	auto_map shareable = { 0 };
 	struct blob_parts before = parts_shareable(x, q);
 	struct command_env *c = x->c;
 
@@ -194,7 +194,7 @@ static int commit(struct edit *x, const struct object *upload, struct map *parts
 
 static int upload_end(struct edit *x, struct object_walk *w, struct object_change *q, struct err *e)
 {
-	__attribute__((cleanup(map_release))) struct map parts = { 0 };
+	auto_map parts = { 0 };
 	struct object *upload = object_walk_upload(x->tree, w, e), unused = { 0 };
 	struct strs etags = { 0 };
 	struct str key;

@@ -3,6 +3,7 @@
 #include "codec/rec.h"
 #include "model/keys.h"
 #include "model/service.h"
+#include "store/view_records.h"
 
 /* A subset of task_template_fields. */
 static const struct field template_image_fields[] = {
@@ -66,14 +67,10 @@ int service_images_view(struct view_txn *t, struct arena *a, struct str account,
                         struct err *e)
 {
 	struct scan scan = { .view = t, .a = a, .out = out, .e = e };
-	struct view_scan cursor;
-	struct str key, val;
-	int rc = 0;
+	auto_records all = view_keys(t, key_prefix(a, KEY_SERVICE, account), e);
 
-	if (view_scan(t, &cursor, key_prefix(a, KEY_SERVICE, account), e))
-		return -1;
-	while (!rc && view_next(&cursor, &key, &val))
-		rc = add_service(&scan, key, val);
-	view_scan_end(&cursor);
-	return rc;
+	while (view_keys_next(&all))
+		if (add_service(&scan, all.key, all.val))
+			return -1;
+	return all.failed ? -1 : 0;
 }

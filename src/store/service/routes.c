@@ -1,10 +1,11 @@
 #include "store/service/routes.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 #include "model/command.h"
 #include "model/keys.h"
 #include "model/pool.h"
 #include "model/secret.h"
+#include "store/view_records.h"
 
 #include <stdlib.h>
 
@@ -35,16 +36,14 @@ int domains_read(struct view_txn *t, struct arena *a, struct str account, struct
 {
 	struct str prefix =
 		account.n ? key_prefix(a, KEY_DOMAIN, str_head(account, 65)) : STR(KEY_DOMAIN "/");
-	struct str key, val, owner, domain;
-	struct view_scan s;
+	auto_records all = view_keys(t, prefix, e);
+	struct str owner, domain;
 
-	if (view_scan(t, &s, prefix, e))
-		return -1;
-	while (view_next(&s, &key, &val))
-		if (str_cut(arena_str(a, str_drop(key, sizeof KEY_DOMAIN)), '/', &owner, &domain))
+	while (view_keys_next(&all))
+		if (str_cut(arena_str(a, str_drop(all.key, sizeof KEY_DOMAIN)), '/', &owner,
+		            &domain))
 			pairs_add(a, out, domain, owner);
-	view_scan_end(&s);
-	return 0;
+	return all.failed ? -1 : 0;
 }
 
 bool door_address_is_pooled(struct view_txn *t, struct str address)
@@ -151,7 +150,7 @@ static struct str secret_of(const struct route *route)
 
 void routes_admit(struct routes *all)
 {
-	struct map counts = { 0 };
+	auto_map counts = { 0 };
 
 	for (struct route *route = all->v; route < all->v + all->n; route++) {
 		size_t before = map_count(&counts, route->account);
@@ -160,12 +159,11 @@ void routes_admit(struct routes *all)
 		if (route->served)
 			map_count_set(&counts, route->account, before + 1);
 	}
-	map_release(&counts);
 }
 
 int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct err *e)
 {
-	struct map index = { 0 };
+	auto_map index = { 0 };
 
 	*out = (struct routes){ 0 };
 	if (door_read(t, a, &out->door, e) || backends_read(t, a, &out->backends, e))
@@ -174,7 +172,6 @@ int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct 
 		for (size_t k = 0; k < out->backends.v[i].route.names.n; k++)
 			route_join(a, out, &index, out->backends.v[i].route.names.v[k],
 			           &out->backends.v[i]);
-	map_release(&index);
 	if (out->n)
 		qsort(out->v, out->n, sizeof *out->v, by_name);
 	for (size_t i = 0; i < out->n; i++) {

@@ -1,7 +1,7 @@
 /* From a pending task to a container that starts. See task.h. */
 #include "store/service/task.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/rbac.h"
 #include "model/template.h"
@@ -84,7 +84,7 @@ static int complete(struct command_env *c, const struct service *s, const struct
 void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
                        struct str gone, struct task_placement *out)
 {
-	struct map counts = { 0 };
+	auto_map counts = { 0 };
 	int64_t previous = -1; /* the serial of the slot's last task that had a node */
 
 	*out = (struct task_placement){ .node = t->node };
@@ -107,7 +107,6 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 	}
 	if (strs_has(&out->copies, out->previous))
 		out->previous = STR_NONE;
-	map_release(&counts);
 }
 
 /* On failure the caller undoes what was written. `t` is the task as it is afterwards. */
