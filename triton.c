@@ -27,7 +27,6 @@
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
 #include "tool/door.h"
-#include "tool/import/command.h"
 #include "tool/ssh.h"
 #include "tool/storage.h"
 #include "tool/sync.h"

@@ -109,7 +109,5 @@ int tool_netboot(int argc, char **argv)
 		return admin_finish(&n.admin, "netboot", turn(&n, on, &e), &e);
 	if (words < 0)
 		return admin_misuse("netboot", e.msg);
-	return admin_misuse(
-		"netboot",
-		"say on, or off without the flags of on; `triton help netboot` shows how");
+	return usage_error("netboot", "say on, or off without the flags of on");
 }

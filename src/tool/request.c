@@ -56,3 +56,9 @@ int admin_misuse(const char *command, const char *what)
 	fprintf(stderr, "triton %s: %s\n", command, what);
 	return 2;
 }
+
+int usage_error(const char *command, const char *what)
+{
+	fprintf(stderr, "triton %s: %s; `triton help %s` shows how\n", command, what, command);
+	return 2;
+}

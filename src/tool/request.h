@@ -27,5 +27,6 @@ void admin_report_table(struct admin *c, const struct table *t);
 
 /* Prints what is wrong with the command line, and returns the exit status for that. */
 int admin_misuse(const char *command, const char *what);
+int usage_error(const char *command, const char *what); /* also points to `triton help` */
 
 #endif

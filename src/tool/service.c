@@ -262,12 +262,11 @@ int tool_service(int argc, char **argv)
 			o.tty = true;
 		}
 	words = options_parse(service_options, "service", argc, argv, &o, &e);
-	wrong = words < 0 ? e.msg : misuse(&o, words, str_of(words ? argv[1] : ""));
-	if (wrong) {
-		fprintf(stderr, "triton service: %s%s\n", wrong,
-		        words < 0 ? "" : "; `triton help service` shows how");
-		return 2;
-	}
+	if (words < 0)
+		return admin_misuse("service", e.msg);
+	wrong = misuse(&o, words, str_of(words ? argv[1] : ""));
+	if (wrong)
+		return usage_error("service", wrong);
 	rc = strcmp(argv[1], "run") == 0    ? run(&o, words - 1, argv + 2, &e)
 	     : strcmp(argv[1], "wait") == 0 ? await(&o.admin, argv[2], &e)
 	                                    : list(&o.admin, words > 1 ? argv[2] : "", &e);

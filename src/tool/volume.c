@@ -509,7 +509,7 @@ static int snapshots(struct admin *c, char **word, struct err *e)
 
 static int get(struct admin *c, char **word, struct err *e)
 {
-	struct str path = admin_path(c, SNAPSHOTS "/", word[0], "/archive?account=");
+	struct str path = admin_path(c, SNAPSHOTS "/", word[0], "/archive");
 	char chunk[64 << 10];
 	ssize_t n;
 
@@ -520,7 +520,7 @@ static int get(struct admin *c, char **word, struct err *e)
 			"pipe it into `tar x`");
 	if (!word[0][0])
 		return err_set(e, EINVAL, "the name is empty");
-	path = admin_path(c, admin_path(c, path.p, c->owner ?: "", "&path=").p, word[1], "");
+	path = admin_query(c, admin_query(c, path, "account", c->owner), "path", word[1]);
 	c->http.answer_ms = SEARCH_MS;
 	if (admin_open(c, "GET", path, STR_NONE, e))
 		return -1;

@@ -82,13 +82,11 @@ static int check(struct admin *c, const char *dest, bool create)
  * begin another. */
 static int save(struct backup_command *c)
 {
-	struct arena *a = &c->admin.arena;
 	struct backup_status status = { 0 };
 	struct err e = { 0 }, ignored;
 	struct restic repo;
 
-	if (backup_call(&c->admin, a, "GET", STR("/triton/v1/backup/status"), backup_status_fields,
-	                &status, &e))
+	if (backup_status_get(&c->admin, &status, &e))
 		return admin_finish(&c->admin, "backup", -1, &e);
 	if (status.restoring.n)
 		err_set(&e, EBUSY, "no backup is taken until `triton restore --data` has finished");

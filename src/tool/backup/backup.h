@@ -96,8 +96,7 @@ int backup_list_volumes(struct restic *repo, struct str name, struct saved_volum
 /* A request whose answer, if `f` is given, is decoded into `a`. */
 int backup_call(struct admin *c, struct arena *a, const char *method, struct str target,
                 const struct field *f, void *out, struct err *e);
-int backup_list(struct admin *c, struct arena *a, struct str target, const struct field *f,
-                size_t size, void *list, struct err *e);
+int backup_status_get(struct admin *c, struct backup_status *out, struct err *e);
 /* `before` may be NULL. */
 int backup_step(struct admin *c, const struct backup_step *q, struct backup_status *before,
                 struct err *e);

@@ -2,10 +2,8 @@
 #include "tool/backup/backup.h"
 
 #include "base/clock.h"
-#include "codec/json.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -46,12 +44,6 @@ static const struct field saved_volume_fields[] = {
 	FIELD(0, saved_volume, size, "size", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
-
-static int usage(const char *command, const char *what)
-{
-	fprintf(stderr, "triton %s: %s; `triton help %s` shows how\n", command, what, command);
-	return 2;
-}
 
 static int finish(struct admin *c, const char *command, int rc, const struct err *e)
 {
@@ -124,14 +116,16 @@ static int save_command(struct backup_command *c, int words)
 	struct restic repo;
 
 	if (words || c->name || c->volumes)
-		return usage("backup", "--data takes neither a file nor --backup or --volumes");
+		return usage_error("backup",
+		                   "--data takes neither a file nor --backup or --volumes");
 	if (c->full && c->every)
-		return usage("backup", "--full is for a single backup, not for --every");
+		return usage_error("backup", "--full is for a single backup, not for --every");
 	if (c->keep && (!str_to_i64(str_of(c->keep), &keep) || keep < 1))
-		return usage("backup", "--keep takes a number from 1 on");
+		return usage_error("backup", "--keep takes a number from 1 on");
 	if (c->every && (!clock_parse_span(str_of(c->every), &every_ns) ||
 	                 every_ns < NS_PER_SECOND || every_ns > NS_PER_SECOND * 366 * 86400))
-		return usage("backup", "--every takes an interval from 1s to 366d, such as 24h");
+		return usage_error("backup",
+		                   "--every takes an interval from 1s to 366d, such as 24h");
 	if (prepare(c, c->dest, &repo, &e) || admin_choose(&c->admin, &e))
 		return finish(&c->admin, "backup", -1, &e);
 	if (every_ns)
@@ -154,14 +148,11 @@ static int list(struct admin *c, struct restic *repo, struct err *e)
 		admin_puts(buf_as_str(&json));
 		return 0;
 	}
-	for (size_t i = 0; i < all.n; i++) {
-		table_cell(&t, all.v[i].name);
-		table_cell(&t, all.v[i].datacenter);
-		table_cell(&t, str_head(all.v[i].cluster, 8));
-		table_cell(&t, str_of(all.v[i].complete  ? "complete"
-		                      : all.v[i].damaged ? "damaged"
-		                                         : "incomplete"));
-	}
+	for (size_t i = 0; i < all.n; i++)
+		table_row(&t, all.v[i].name, all.v[i].datacenter, str_head(all.v[i].cluster, 8),
+		          str_of(all.v[i].complete  ? "complete"
+		                 : all.v[i].damaged ? "damaged"
+		                                    : "incomplete"));
 	table_print(&t, stdout);
 	return 0;
 }
@@ -208,16 +199,16 @@ int backup_data_command(struct backup_command *c, int words, char **word)
 	int rc;
 
 	if (!c->dest && !lists && !verifies)
-		return usage("backup", "give --data DEST, `list DEST` or `verify DEST`");
+		return usage_error("backup", "give --data DEST, `list DEST` or `verify DEST`");
 	if (!c->key)
-		return usage("backup", "--key FILE is missing");
+		return usage_error("backup", "--key FILE is missing");
 	if (c->dest)
 		return save_command(c, words);
 	if (c->keep || c->every || c->full)
-		return usage("backup", "--keep, --every and --full go with --data");
+		return usage_error("backup", "--keep, --every and --full go with --data");
 	if (lists ? c->name && !c->volumes : c->volumes)
-		return usage("backup",
-		             "--volumes goes with list, --backup with that or with verify");
+		return usage_error("backup",
+		                   "--volumes goes with list, --backup with that or with verify");
 	rc = prepare(c, word[1], &repo, &e);
 	if (!rc && c->volumes)
 		rc = list_volumes(&c->admin, &repo, c->name, &e);
@@ -266,18 +257,20 @@ int restore_data_command(struct backup_command *c, int words, char **word)
 	int rc;
 
 	if (words != !c->dest)
-		return usage("restore", "give either DEST or --data DEST");
+		return usage_error("restore", "give either DEST or --data DEST");
 	if (picks ? !c->dest || (c->volume && c->objects) : c->to || c->admin.force)
-		return usage("restore",
-		             "to get one thing back, give --data and either --volume or --objects");
+		return usage_error(
+			"restore",
+			"to get one thing back, give --data and either --volume or --objects");
 	if (!c->dest && c->admin.json)
-		return usage("restore", "--json goes with --data");
+		return usage_error("restore", "--json goes with --data");
 	if (c->dest && ((c->name && !picks) || c->data_dir))
-		return usage("restore", "--backup and --data-dir belong to the step before --data");
+		return usage_error("restore",
+		                   "--backup and --data-dir belong to the step before --data");
 	if (!c->dest && (c->admin.as || c->admin.run_dir))
-		return usage("restore", "--as and --run-dir go with --data");
+		return usage_error("restore", "--as and --run-dir go with --data");
 	if (!c->key)
-		return usage("restore", "--key FILE is missing");
+		return usage_error("restore", "--key FILE is missing");
 	rc = prepare(c, c->dest ?: word[0], &repo, &e);
 	if (!rc && !c->dest)
 		rc = backup_load_state(&repo, str_of(c->name), c->data_dir ?: RESTORE_DATA_DIR, &e);

@@ -1,56 +1,40 @@
 #include "tool/backup/backup.h"
 
 #include "base/clock.h"
-#include "codec/json.h"
 #include "os/fd.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#define STATUS     "/triton/v1/backup/status"
 #define ANSWER_MAX (64 << 20)
-
-static int fetch(struct admin *c, struct arena *a, const char *method, struct str target,
-                 struct str *answer, struct err *e)
-{
-	return admin_open(c, method, target, STR_NONE, e)
-	               ? -1
-	               : http_body(&c->http, a, ANSWER_MAX, answer, e);
-}
 
 int backup_call(struct admin *c, struct arena *a, const char *method, struct str target,
                 const struct field *f, void *out, struct err *e)
 {
 	struct str answer;
 
-	if (fetch(c, a, method, target, &answer, e))
+	if (admin_open(c, method, target, STR_NONE, e) ||
+	    http_body(&c->http, a, ANSWER_MAX, &answer, e))
 		return -1;
 	return f ? json_decode(a, answer, f, out, e) : 0;
 }
 
-int backup_list(struct admin *c, struct arena *a, struct str target, const struct field *f,
-                size_t size, void *list, struct err *e)
+int backup_status_get(struct admin *c, struct backup_status *out, struct err *e)
 {
-	struct str answer;
-
-	return fetch(c, a, "GET", target, &answer, e)
-	               ? -1
-	               : json_decode_list(a, answer, f, size, list, e);
+	return admin_ask(c, "GET", STR(STATUS), backup_status_fields, out, e);
 }
 
 int backup_step(struct admin *c, const struct backup_step *q, struct backup_status *before,
                 struct err *e)
 {
-	auto_buf body = BUF_INIT(16 << 10);
-	struct str answer;
-
-	json_encode(&body, backup_step_fields, q);
 	http_client_release(&c->http); /* it may have been idle for long */
-	if (admin_call(c, "POST", STR("/triton/v1/backup/status"), buf_as_str(&body), &answer, e))
+	if (admin_send(c, "POST", STR(STATUS), backup_step_fields, q, e))
 		return -1;
-	return before ? json_decode(&c->arena, answer, backup_status_fields, before, e) : 0;
+	return before ? admin_decode(c, backup_status_fields, before, e) : 0;
 }
 
 bool backup_was_rejected(const struct err *e)

@@ -2,12 +2,12 @@
 #include "tool/backup/loader.h"
 
 #include "codec/crypto/sha256.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/account.h"
 #include "model/migration.h"
 #include "store/backup.h"
 #include "tool/backup/expand.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 
@@ -100,22 +100,11 @@ static int to_tar(void *writer, const void *p, size_t n, struct err *e)
 	return tar_write_data(writer, p, n, e);
 }
 
-struct image_manifest {
-	struct str config;
-	struct strs layers;
-};
-
-static const struct field image_manifest_fields[] = {
-	FIELD(0, image_manifest, config, "Config", 0),
-	FIELD(0, image_manifest, layers, "Layers", 0),
-	FIELD_END,
-};
-
 /* As `docker save` would, but without the layers that the account has on the node by now. */
 static int write_image(struct loader *l, const struct saved_image *image, int *to, struct err *e)
 {
-	struct image_manifest manifest = { 0 };
-	auto_buf json = BUF_INIT(1 << 20);
+	struct str config = STR_NONE, manifest;
+	struct strs layers = { 0 };
 	auto_arena a = ARENA_INIT;
 	struct tar_writer w;
 
@@ -129,9 +118,9 @@ static int write_image(struct loader *l, const struct saved_image *image, int *t
 		};
 
 		if (i < image->blobs.n)
-			strs_add(&a, &manifest.layers, file.name);
+			strs_add(&a, &layers, file.name);
 		else
-			manifest.config = file.name;
+			config = file.name;
 		if (map_put(&l->layers,
 		            arena_printf(&a, "%.*s/%s", STR_ARG(image->account), digest.p), l))
 			continue;
@@ -139,9 +128,9 @@ static int write_image(struct loader *l, const struct saved_image *image, int *t
 		    inventory_read(&l->from, piece->name, to_tar, &w, e))
 			return -1;
 	}
-	json_encode_list(&json, image_manifest_fields, sizeof manifest,
-	                 &(struct field_list){ &manifest, 1 });
-	return tar_write_file(&w, "manifest.json", 0, buf_as_str(&json), e) ?: tar_write_end(&w, e);
+	manifest = json_format(&a, "[{'Config':'%s','Layers':%s}]", config.p,
+	                       json_strings(&a, layers).p);
+	return tar_write_file(&w, "manifest.json", 0, manifest, e) ?: tar_write_end(&w, e);
 }
 
 static int load_image(struct loader *l, const struct saved_image *image, struct err *e)
@@ -325,8 +314,7 @@ int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals 
 	auto_loader l = { .c = c, .from = inventory_of(repo, out, "Restoring") };
 	struct backup_status status = { 0 };
 
-	if (backup_call(c, &l.from.a, "GET", STR("/triton/v1/backup/status"), backup_status_fields,
-	                &status, e))
+	if (backup_status_get(c, &status, e))
 		return -1;
 	if (!status.restoring.n)
 		return err_set(e, EINVAL,
@@ -335,9 +323,9 @@ int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals 
 		               "machine",
 		               repo->dest, repo->key);
 	if (read_head(&l, status.restoring, e) < 0 || load_blobs(&l, e) || load_images(&l, e) ||
-	    backup_list(c, &l.from.a, STR("/triton/v1/volumes?all=1"), volume_home_fields,
-	                sizeof *l.homes.v, &l.homes, e) ||
-	    load_trees(&l, false, e) || load_trees(&l, true, e))
+	    admin_do(c, "GET", STR("/triton/v1/volumes?all=1"), e) ||
+	    admin_decode_list(c, volume_home_fields, &l.homes, e) || load_trees(&l, false, e) ||
+	    load_trees(&l, true, e))
 		return -1;
 	if (out->problems)
 		return err_set(

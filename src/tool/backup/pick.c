@@ -1,10 +1,10 @@
 /* Gets one volume, or some objects, out of a backup and into the running data center. */
 #include "tool/backup/loader.h"
 
-#include "codec/json.h"
 #include "model/migration.h"
 #include "model/node_volume.h"
 #include "object/path.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -30,12 +30,11 @@ static int volume_parse(const char *text, struct str account, struct volume *v, 
 
 static int volume_exists(struct admin *c, const struct volume *v, bool *exists, struct err *e)
 {
-	auto_arena a = ARENA_INIT;
+	struct str target =
+		arena_printf(&c->arena, "/triton/v1/volumes?account=%.*s", STR_ARG(v->account));
 	struct volume_homes all = { 0 };
 
-	if (backup_list(c, &a,
-	                arena_printf(&a, "/triton/v1/volumes?account=%.*s", STR_ARG(v->account)),
-	                volume_home_fields, sizeof *all.v, &all, e))
+	if (admin_do(c, "GET", target, e) || admin_decode_list(c, volume_home_fields, &all, e))
 		return -1;
 	*exists = false;
 	for (size_t i = 0; i < all.n; i++)
@@ -48,18 +47,14 @@ static int volume_create(struct admin *c, const struct volume *saved, const stru
                          struct err *e)
 {
 	struct volume v = { .name = to->name, .driver = saved->driver, .labels = saved->labels };
-	auto_buf json = BUF_INIT(1 << 20);
-	struct str answer;
+	struct str target = arena_printf(&c->arena, "/triton/v1/backup/volumes?account=%.*s",
+	                                 STR_ARG(to->account));
 
 	for (const struct pair *p = saved->options.v; p < saved->options.v + saved->options.n; p++)
 		if (!str_is(p->key, "from") && !str_is(p->key, "node") &&
 		    !str_is(p->key, OPTION_NODE_VOLUME_OF))
 			pairs_add(&c->arena, &v.options, p->key, p->val);
-	json_encode(&json, volume_fields, &v);
-	return admin_call(c, "POST",
-	                  arena_printf(&c->arena, "/triton/v1/backup/volumes?account=%.*s",
-	                               STR_ARG(to->account)),
-	                  buf_as_str(&json), &answer, e);
+	return admin_send(c, "POST", target, volume_fields, &v, e);
 }
 
 /* Fills in `v` from the saved state, and in the first format finds its snapshot. */

@@ -438,9 +438,7 @@ static int prune(struct saver *s, int64_t keep, struct err *e)
 	struct stored all;
 
 	http_client_release(&s->control.http);
-	if (restic_list(s->next.repo, &all, e) ||
-	    backup_call(&s->control, &s->next.a, "GET", STR("/triton/v1/backup/status"),
-	                backup_status_fields, &now, e))
+	if (restic_list(s->next.repo, &all, e) || backup_status_get(&s->control, &now, e))
 		return -1;
 	return restic_prune(s->next.repo, &all, s->next.backup.cluster, keep,
 	                    backup_hold_ns(&now, clock_wall_ns()) == INT64_MAX, e);

@@ -2,9 +2,8 @@
 #include "tool/backup/backup.h"
 
 #include "codec/hex.h"
-#include "codec/json.h"
 #include "model/backup_schedule.h"
-#include "tool/table.h"
+#include "tool/request.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -54,13 +53,11 @@ static int access_read(struct backup_command *c, bool of_bucket, struct backup_a
 	return 0;
 }
 
-static int set(struct backup_command *c, const char *dest, int64_t keep, struct str *answer,
-               struct err *e)
+static int set(struct backup_command *c, const char *dest, int64_t keep, struct err *e)
 {
 	struct backup_schedule s = { .dest = str_of(dest),
 		                     .every = str_of(c->every ?: "24h"),
 		                     .keep = keep };
-	auto_buf body = BUF_INIT(4 << 20);
 	char path[PATH_MAX];
 
 	if (access_read(c, str_starts(s.dest, STR("s3:")), &s.access, e) ||
@@ -72,11 +69,10 @@ static int set(struct backup_command *c, const char *dest, int64_t keep, struct 
 			return err_sys(e, "cannot create %s", dest);
 		s.dest = str_of(path);
 	}
-	json_encode(&body, backup_schedule_fields, &s);
 	if (!c->admin.json)
 		fprintf(stderr, "Checking %.*s\n", STR_ARG(s.dest));
 	c->admin.http.stall_ms = -1;
-	return admin_call(&c->admin, "PUT", STR(SCHEDULE), buf_as_str(&body), answer, e);
+	return admin_send(&c->admin, "PUT", STR(SCHEDULE), backup_schedule_fields, &s, e);
 }
 
 /* Returns what is wrong with the command line, or NULL. */
@@ -99,19 +95,15 @@ int backup_schedule_command(struct backup_command *c, int words, char **word)
 	struct err e = { 0 };
 	int64_t keep = 0;
 	const char *wrong = misuse(c, words, &keep);
-	struct str answer;
 	int rc;
 
-	if (wrong) {
-		fprintf(stderr, "triton backup: %s; `triton help backup` shows how\n", wrong);
-		return 2;
-	}
-	rc = words ? set(c, word[0], keep, &answer, &e)
-	           : admin_call(&c->admin, c->off ? "DELETE" : "GET", STR(SCHEDULE), STR_NONE,
-	                        &answer, &e);
-	rc = rc ?: json_decode(&c->admin.arena, answer, backup_schedule_fields, &now, &e);
+	if (wrong)
+		return usage_error("backup", wrong);
+	rc = words ? set(c, word[0], keep, &e)
+	           : admin_do(&c->admin, c->off ? "DELETE" : "GET", STR(SCHEDULE), &e);
+	rc = rc ?: admin_decode(&c->admin, backup_schedule_fields, &now, &e);
 	if (!rc && c->admin.json)
-		admin_puts(answer);
+		admin_puts(c->admin.answer);
 	else if (!rc)
 		print(&c->admin.arena, &now);
 	return admin_finish(&c->admin, "backup", rc, &e);

@@ -1,9 +1,8 @@
-#include "tool/import/command.h"
-
+/* `triton import`: the command line, the question and the results. */
 #include "base/clock.h"
 #include "codec/crypto/sha256.h"
+#include "tool/commands.h"
 #include "tool/import/transfer.h"
-#include "tool/profile.h"
 #include "tool/sync.h"
 #include "tool/table.h"
 #include "tool/tty.h"
