@@ -274,10 +274,10 @@ counter() { "$1" exec "$2" cat /data/count; }
 COUNT='n=$(cat /data/count || echo 0); trap "echo \$((n + 1)) >/data/count; exit" TERM; sleep 1000 & wait'
 
 # Each stop adds one to a counter in the volume, so a copy from before the last stop shows.
-interrupt_once() { # SIGNAL N: the import gets the signal at its Nth message; fails if it had fewer
+interrupt_once() { # SIGNAL N: the import gets the signal at its Nth request to the source
 	local name=c$1$2 status=0 there
 	old run -d --name "$name" -m 100m -v "$name:/data" --init busybox:1 sh -c "$COUNT" >/dev/null
-	on 1 env HOME="$C/laptop" strace -o "$C/trace" -e trace=sendto,sendmsg -e "inject=sendto,sendmsg:signal=$1:when=$2" \
+	on 1 env HOME="$C/laptop" strace -o "$C/trace" -e trace=sendmsg -e "inject=sendmsg:signal=$1:when=$2" \
 		"$TRITON" import "$SOURCE" --yes --only "$name" || status=$?
 	[ "$1" = KILL ] || [ "$(state_of ann "$name" 2>/dev/null)" = running ] || is "$(state_of old "$name")" running "after signal $1 at $2"
 	until_ok 10 laptop import "$SOURCE" --yes --only "$name" || laptop import "$SOURCE" --yes --only "$name"
