@@ -292,7 +292,7 @@ test_an_import_goes_on_after_an_interruption_at_each_step() {
 	local signal n
 	import_begin
 	for signal in KILL INT; do
-		for ((n = ${FIRST:-12}, LAST_STATUS = 1; LAST_STATUS && n < 200; n += ${STEP:-2})); do interrupt_once $signal $n; done
+		for ((n = ${FIRST:-12}, LAST_STATUS = 1; LAST_STATUS && n < 200; n += ${STEP:-1})); do interrupt_once $signal $n; done
 	done
 }
 

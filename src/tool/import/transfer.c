@@ -90,6 +90,16 @@ static const char *helper_start(struct import *im, struct daemon *g, const char 
 	return id;
 }
 
+/* An exec that was created but never started stays in the list. */
+static bool is_in_use(struct daemon *g, const char *container_path, struct err *e)
+{
+	EACH_IN (id, doc_items(daemon_get(g, e, "%s/json", container_path), "ExecIDs"))
+		if (doc_true(daemon_get(g, e, "/exec/%s/json", url_escaped(doc_text(id, ""))),
+		             "Running"))
+			return true;
+	return false;
+}
+
 /* Removes the helpers' objects of one kind. A filter is not enough: a daemon may ignore it. */
 static int remove_all(struct import *im, struct daemon *g, const char *kind, const char *listing,
                       bool first, struct err *e)
@@ -103,7 +113,7 @@ static int remove_all(struct import *im, struct daemon *g, const char *kind, con
 		if (!same(doc_text(*listing ? o : doc_get(o, "Spec"), "Labels/" LABEL_HELPER),
 		          im->key))
 			continue;
-		if (first && doc_items(daemon_get(g, e, "%s/json", path), "ExecIDs").n)
+		if (first && is_in_use(g, path, e))
 			return err_set(
 				e, EBUSY,
 				"another import is using %s; if not, remove the container %.12s",
