@@ -95,7 +95,8 @@ static int render_all(struct runtime_spec *s, struct template_context *c,
 		_exit(render_in_child(s, c, r) != 0);
 	subprocess_wait(child);
 	if (r->failure.code)
-		return err_set(e, EINVAL, "%.*s", (int)sizeof r->failure.msg, r->failure.msg);
+		return err_set(e, child < 0 ? EAGAIN : EINVAL, "%.*s", (int)sizeof r->failure.msg,
+		               r->failure.msg);
 	rest = str_make(r->text, sizeof r->text);
 	for (struct runtime_mount *m = s->mounts.v; m < s->mounts.v + s->mounts.n; m++) {
 		if (!m->is_template)

@@ -2,7 +2,6 @@
 #include "store/restore.h"
 
 #include "base/backoff.h"
-#include "base/rand.h"
 #include "base/version.h"
 #include "model/failover.h"
 #include "store/migration.h"
@@ -55,7 +54,7 @@ static int check_node(struct command_env *c, const struct volume_standby *s, str
 static int choose_node(struct command_env *c, const struct volume_standby *s, struct migration *m,
                        struct err *e)
 {
-	size_t first = (uint32_t)rand_u64(), tried = 0;
+	size_t first = (uint32_t)c->random(c->random_ctx), tried = 0;
 	struct nodes all = { 0 };
 
 	if (nodes_list(c, &all, e))
