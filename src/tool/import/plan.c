@@ -283,7 +283,7 @@ static void check_earlier(struct item *it, const char *here)
 	it->started = !same(doc_text(here, "State/Status"), "created");
 	it->stopped = !it->runs &&
 	              begins(label, TEXT("%s %s ", it->id, doc_text(it->doc, "State/StartedAt")));
-	if (!begins(label, it->id))
+	if (!begins(label, TEXT("%s ", it->id)))
 		PROBLEM(it, "another container has this name here");
 	else if (it->started && !it->stopped)
 		PROBLEM(it, "it was imported before, and has since run on both sides");
