@@ -17,8 +17,7 @@ static int read_keys(struct req *r, bool for_ssh, struct access_keys *out, struc
 	    view_list(&t, a, STR(KEY_ACCOUNT_KEY "/"), account_key_fields, sizeof(*all.v), &all, e))
 		return -1;
 	*out = (struct access_keys){ arena_new_n(a, struct access_key, all.n), 0 };
-	for (size_t i = 0; i < all.n; i++) {
-		const struct account_key *k = &all.v[i];
+	for (const struct account_key *k = all.v; k < all.v + all.n; k++) {
 		struct account owner = { 0 };
 		int found = view_get(&t, a, key_make(a, KEY_ACCOUNT, k->account), account_fields,
 		                     &owner, e);
@@ -55,8 +54,7 @@ int admin_lockout_check(struct req *r, struct str login, struct str key, struct 
 		return 0;
 	if (read_keys(r, false, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		const struct access_key *k = &all.v[i];
+	for (const struct access_key *k = all.v; k < all.v + all.n; k++) {
 		bool named = !key.n || str_eq(key, k->md5) || str_eq(key, k->sha256) ||
 		             str_eq(key, k->name);
 

@@ -8,7 +8,6 @@
 #include "base/fd.h"
 #include "base/version.h"
 #include "codec/json.h"
-#include "model/audit_syslog.h"
 
 #include <errno.h>
 #include <poll.h>

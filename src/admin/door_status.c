@@ -43,9 +43,8 @@ static struct route_status route_describe(struct view_txn *t, struct arena *a,
 
 static bool is_replaced(const struct tasks *all, const struct task *task)
 {
-	for (size_t i = 0; task_has_ended(task) && i < all->n; i++)
-		if (all->v[i].serial > task->serial &&
-		    (task->slot || str_eq(all->v[i].node, task->node)))
+	for (const struct task *t = all->v; task_has_ended(task) && t < all->v + all->n; t++)
+		if (t->serial > task->serial && (task->slot || str_eq(t->node, task->node)))
 			return true;
 	return false;
 }
@@ -96,10 +95,9 @@ static int routes_describe(struct req *r, struct view_txn *t, const struct route
 	struct certificate of_api = { 0 };
 
 	out->routes.v = arena_new_n(a, struct route_status, all->n + 1);
-	for (size_t i = 0; i < all->n; i++)
-		if (who(r)->operator_ || str_eq(all->v[i].account, who(r)->login))
-			out->routes.v[out->routes.n++] =
-				route_describe(t, a, &all->door, &all->v[i]);
+	for (const struct route *route = all->v; route < all->v + all->n; route++)
+		if (who(r)->operator_ || str_eq(route->account, who(r)->login))
+			out->routes.v[out->routes.n++] = route_describe(t, a, &all->door, route);
 	if (!who(r)->operator_ || !all->door.api_name.n)
 		return 0;
 	if (view_get(t, a, certificate_key(a, all->door.api_name), certificate_fields, &of_api, e) <

@@ -74,10 +74,9 @@ static bool skip_task(struct evacuator *x, struct arena *a, struct str record)
 
 	if (rec_decode(a, record, container_fields, &c, NULL) || !c.task.id.n)
 		return false;
-	for (size_t i = 0; i < c.mounts.n; i++)
-		if (c.mounts.v[i].anonymous)
-			map_put(&x->handled, key_make(a, KEY_VOLUME, c.account, c.mounts.v[i].name),
-			        x);
+	for (const struct mount_point *mp = c.mounts.v; mp < c.mounts.v + c.mounts.n; mp++)
+		if (mp->anonymous)
+			map_put(&x->handled, key_make(a, KEY_VOLUME, c.account, mp->name), x);
 	return true;
 }
 

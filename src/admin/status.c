@@ -13,9 +13,7 @@
 
 static void count_containers(struct node_status *node, const struct containers *all)
 {
-	for (size_t i = 0; i < all->n; i++) {
-		const struct container *c = &all->v[i];
-
+	for (const struct container *c = all->v; c < all->v + all->n; c++) {
 		if (!str_eq(c->node, node->id))
 			continue;
 		node->containers++;

@@ -176,8 +176,7 @@ static int check_sources(struct req *r, const struct container *c, struct strs *
 	if (fd >= 0)
 		setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
 	budget_rest();
-	for (size_t i = 0; i < c->mounts.n; i++) {
-		const struct mount_point *m = &c->mounts.v[i];
+	for (const struct mount_point *m = c->mounts.v; m < c->mounts.v + c->mounts.n; m++) {
 		struct sync_message found = { .kind = SYNC_STAT, .path = m->source };
 
 		if (!mount_in_tree(m))
@@ -193,9 +192,7 @@ int binds_prepare(struct req *r, struct container *c, struct strs *warnings, str
 {
 	bool uses_tree = false;
 
-	for (size_t i = 0; i < c->mounts.n; i++) {
-		struct mount_point *m = &c->mounts.v[i];
-
+	for (struct mount_point *m = c->mounts.v; m < c->mounts.v + c->mounts.n; m++) {
 		if (str_is(m->type, "bind") && str_is(who(r)->login, OPERATOR_ACCOUNT))
 			m->type = str_is(m->source, BIND_OPERATOR_SOCKET) ? STR("socket")
 			          : str_is(m->source, BIND_PROGRAM)       ? STR("program")

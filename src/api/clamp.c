@@ -44,8 +44,7 @@ void log_clamp(struct arena *a, struct log_config *log)
 static void log_warnings(struct arena *a, const struct pairs *asked, const struct pairs *got,
                          struct strs *warnings)
 {
-	for (size_t i = 0; i < got->n; i++) {
-		const struct pair *o = &got->v[i];
+	for (const struct pair *o = got->v; o < got->v + got->n; o++) {
 		const struct str *wish = pairs_get(asked, o->key);
 
 		if (!wish || !str_eq(*wish, o->val))

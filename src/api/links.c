@@ -89,12 +89,9 @@ int links_collect(struct arena *a, struct str record, struct pairs *names, struc
 
 	if (rec_decode(a, record, linked_fields, &c, e))
 		return -1;
-	for (size_t i = 0; i < c.link_ids.n; i++) {
-		const struct pair *link = &c.link_ids.v[i];
-
+	for (const struct pair *link = c.link_ids.v; link < c.link_ids.v + c.link_ids.n; link++)
 		pairs_add(a, names, link->val,
 		          arena_printf(a, "/%.*s/%.*s", STR_ARG(c.name), STR_ARG(link->key)));
-	}
 	return 0;
 }
 

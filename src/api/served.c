@@ -41,8 +41,7 @@ void served_warnings(struct req *r, const struct container *c, struct strs *warn
 
 	if (!c->mounts.n || view_begin(api_of(r)->view, &t, &ignored))
 		return;
-	for (size_t i = 0; i < c->mounts.n; i++) {
-		const struct mount_point *m = &c->mounts.v[i];
+	for (const struct mount_point *m = c->mounts.v; m < c->mounts.v + c->mounts.n; m++) {
 		const struct node *home = home_of(r, &t, c, m), *here;
 
 		if (!home || mount_is_shared(m, m->driver) ||

@@ -10,7 +10,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
-#include <sys/stat.h>
 
 #define MD_DIR "/sys/block/md0/md"
 /* Boot partitions, the GPT, and md's header at its largest. */

@@ -45,9 +45,8 @@ static struct str tags_encode(struct req *r, const struct pairs *tags)
 
 	if (cloud_version(r) >= 9)
 		return scalars_encode(a, tags);
-	for (size_t i = 0; i < tags->n; i++)
-		pairs_add(a, &strings, tags->v[i].key,
-		          scalar_quote(a, scalar_text(a, tags->v[i].val)));
+	for (const struct pair *tag = tags->v; tag < tags->v + tags->n; tag++)
+		pairs_add(a, &strings, tag->key, scalar_quote(a, scalar_text(a, tag->val)));
 	return scalars_encode(a, &strings);
 }
 
@@ -156,9 +155,7 @@ int cloud_image_list(struct req *r, struct err *e)
 	    catalog_read(p.a, &t, cloud_caller(r), &all, e))
 		return -1;
 	v = arena_new_n(p.a, struct manifest_view, all.n);
-	for (size_t i = 0; i < all.n; i++) {
-		const struct listing *l = &all.v[i];
-
+	for (const struct listing *l = all.v; l < all.v + all.n; l++) {
 		if (is_displacing(r, &names, l) || map_get(&listed, l->image_id) ||
 		    !param_matches(&p, "name", catalog_name(l->ref)) ||
 		    !param_matches(&p, "version", catalog_version(l->ref)))

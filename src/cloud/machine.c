@@ -131,9 +131,7 @@ struct pairs machine_metadata(struct arena *a, const struct machine *m, bool cre
 {
 	struct pairs shown = { 0 }, passwords = { 0 };
 
-	for (size_t i = 0; i < m->i.metadata.n; i++) {
-		const struct pair *p = &m->i.metadata.v[i];
-
+	for (const struct pair *p = m->i.metadata.v; p < m->i.metadata.v + m->i.metadata.n; p++) {
 		if (str_ends(p->key, STR("_pw")))
 			pairs_add(a, &passwords, str_head(p->key, p->key.n - 3), p->val);
 		else
@@ -205,13 +203,11 @@ static struct strs ports_of(struct arena *a, const struct container *c)
 {
 	struct strs all = { 0 };
 
-	for (size_t i = 0; container_is_running(c) && i < c->ports.n; i++) {
-		const struct published_port *p = &c->ports.v[i];
-
+	for (const struct published_port *p = c->ports.v;
+	     container_is_running(c) && p < c->ports.v + c->ports.n; p++)
 		strs_add(a, &all,
 		         arena_printf(a, "%lld:%lld/%.*s", (long long)p->host_port,
 		                      (long long)p->container_port, STR_ARG(p->proto)));
-	}
 	return all;
 }
 

@@ -146,10 +146,9 @@ struct pairs params_prefixed(struct params *p, const char *prefix)
 {
 	struct pairs found = { 0 };
 
-	for (size_t i = 0; i < p->all.n; i++)
-		if (str_starts(p->all.v[i].key, str_of(prefix)))
-			pairs_add(p->a, &found, str_drop(p->all.v[i].key, strlen(prefix)),
-			          p->all.v[i].val);
+	for (const struct pair *it = p->all.v; it < p->all.v + p->all.n; it++)
+		if (str_starts(it->key, str_of(prefix)))
+			pairs_add(p->a, &found, str_drop(it->key, strlen(prefix)), it->val);
 	return found;
 }
 

@@ -71,8 +71,7 @@ static void role_encode(struct buf *b, const struct directory *d, const struct r
 	struct strs members = { 0 }, defaults = { 0 };
 	bool objects = cloud_version(d->r) >= 9;
 
-	for (size_t i = 0; i < d->users.n; i++) {
-		const struct rbac_entry *user = &d->users.v[i];
+	for (const struct rbac_entry *user = d->users.v; user < d->users.v + d->users.n; user++) {
 		bool by_default = strs_has(&user->default_roles, role->id);
 		struct str item;
 
@@ -220,9 +219,8 @@ static void entry_encode(struct buf *b, const struct directory *d, const struct 
 
 	json_printf(b, "{'id':'%.*s','%s':'%.*s'", STR_ARG(x->id), kind->name_field,
 	            STR_ARG(x->name));
-	for (size_t i = 0; i < x->details.n; i++)
-		json_printf(b, ",'%.*s':'%.*s'", STR_ARG(x->details.v[i].key),
-		            STR_ARG(x->details.v[i].val));
+	for (const struct pair *it = x->details.v; it < x->details.v + x->details.n; it++)
+		json_printf(b, ",'%.*s':'%.*s'", STR_ARG(it->key), STR_ARG(it->val));
 	kind->encode(b, d, x);
 	buf_char(b, '}');
 }

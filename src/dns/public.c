@@ -255,8 +255,7 @@ static int read_nodes(struct build *b, struct ip self, struct err *e)
 
 	if (view_nodes(b->t, b->a, &nodes, e))
 		return -1;
-	for (size_t i = 0; i < nodes.n; i++) {
-		const struct node *n = &nodes.v[i];
+	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++) {
 		const struct str *label = pairs_get(&n->labels, STR("triton.cns.address"));
 		struct addresses at = { 0 };
 		struct str host, port;

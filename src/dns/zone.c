@@ -1,5 +1,6 @@
 #include "dns/zone.h"
 
+#include "base/map_values.h"
 #include "dns/wire.h"
 
 void zone_release(struct zone *z)
@@ -164,13 +165,10 @@ static bool name_eq(const struct zone_name *a, const struct zone_name *b)
 
 bool zone_eq(const struct zone *a, const struct zone *b)
 {
-	struct str name;
-	void *mine;
+	for (struct map_entry it = { 0 }; map_next_entry(&a->names, &it);) {
+		const struct zone_name *other = zone_find(b, it.key);
 
-	for (size_t at = 0; map_next(&a->names, &at, &name, &mine);) {
-		const struct zone_name *other = zone_find(b, name);
-
-		if (!other || !name_eq(mine, other))
+		if (!other || !name_eq(it.val, other))
 			return false;
 	}
 	return a->names.n == b->names.n;

@@ -2,18 +2,11 @@
 
 #include "api/auth/access.h"
 #include "api/auth/revocation.h"
+#include "base/find.h"
 #include "docker/docker.h"
 #include "model/binds.h"
 
 #include <errno.h>
-
-static const struct mount_point *socket_of(const struct container *c)
-{
-	for (size_t i = 0; i < c->mounts.n; i++)
-		if (str_is(c->mounts.v[i].type, "socket"))
-			return &c->mounts.v[i];
-	return NULL;
-}
 
 /* The records are read for each request: an open connection does not outlive its rights. */
 static int by_container(struct req *r, struct principal *p, struct err *e)
@@ -30,7 +23,7 @@ static int by_container(struct req *r, struct principal *p, struct err *e)
 	    view_get(&t, a, key_make(a, KEY_CONTAINER, creator.account, r->origin),
 	             container_fields, &c, e) < 0)
 		return -1;
-	mount = socket_of(&c);
+	mount = FIND_BY(&c.mounts, type, STR("socket"));
 	if (!mount)
 		return err_set(e, EACCES, "the container of this socket was removed");
 	creator.user = mount->name;

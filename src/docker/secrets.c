@@ -81,9 +81,7 @@ int secrets_get(struct req *r, struct err *e)
 	    secrets_list(&t, &r->arena, who(r)->login, is_for_configs(r), &all, e))
 		return -1;
 	buf_char(&b, '[');
-	for (size_t i = 0; i < all.n; i++) {
-		const struct secret *s = &all.v[i];
-
+	for (const struct secret *s = all.v; s < all.v + all.n; s++) {
 		if (!filters_match_prefix(&f, "id", s->id) ||
 		    !filters_match_prefix(&f, "name", s->name) ||
 		    !filters_match(&f, "names", s->name) || !filters_match_labels(&f, &s->labels))

@@ -190,9 +190,7 @@ int services_get(struct req *r, struct err *e)
 	    api_view(r, &t, e) || services_read(r, &t, &all, e))
 		return -1;
 	buf_char(&b, '[');
-	for (size_t i = 0; i < all.n; i++) {
-		const struct service *s = &all.v[i];
-
+	for (const struct service *s = all.v; s < all.v + all.n; s++) {
 		if (!filters_match_prefix(&f, "id", s->id) ||
 		    !filters_match_prefix(&f, "name", s->spec.name) ||
 		    !filters_match(&f, "mode", str_of(modes[s->spec.mode])) ||

@@ -278,9 +278,7 @@ int swarm_nodes_get(struct req *r, struct err *e)
 	    api_nodes(r, &all, e))
 		return -1;
 	buf_char(&b, '[');
-	for (size_t i = 0; i < all.n; i++) {
-		const struct node *n = &all.v[i];
-
+	for (const struct node *n = all.v; n < all.v + all.n; n++) {
 		if (!filters_match_prefix(&f, "id", n->id) ||
 		    !filters_match_prefix(&f, "name", n->name) ||
 		    !filters_match(&f, "role", spec_of(n).role) ||

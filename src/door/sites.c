@@ -1,7 +1,7 @@
 #include "door/sites.h"
 
 #include "base/clock.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/crypto/pem.h"
 #include "codec/crypto/x509.h"
 
@@ -337,7 +337,7 @@ static int site_apply(struct sites *s, struct site *site, const struct door_site
 int sites_apply(struct sites *s, struct arena *a, const struct door_plan *plan, int64_t now_ms,
                 struct door_reports *reports, struct err *e)
 {
-	struct map wanted = { 0 }, open = { 0 };
+	auto_map wanted = { 0 }, open = { 0 };
 	int rc = 0;
 
 	for (size_t i = 0; i < plan->sites.n; i++)
@@ -358,8 +358,6 @@ int sites_apply(struct sites *s, struct arena *a, const struct door_plan *plan, 
 		if (want->pem.n)
 			certificate_take(a, site, want, reports);
 	}
-	map_release(&wanted);
-	map_release(&open);
 	if (rc == 0)
 		sites_load_certificates(s, a, reports);
 	return rc;

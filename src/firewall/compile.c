@@ -183,13 +183,10 @@ static void add_member(const struct scope *s, struct range_set *set, const struc
 	s->c->steps += 1 + m->n / 8;
 	if ((role == SENDER && !m->filter_out) || (role == RECEIVER && !m->filter_in))
 		return;
-	for (size_t i = 0; i < m->n; i++) {
-		const struct address *at = &m->v[i];
-
+	for (const struct address *at = m->v; at < m->v + m->n; at++)
 		if (at->ip.family == s->family &&
 		    (at->kind == OWN || (at->kind == PRIVATE && str_eq(at->network, s->network))))
 			range_set_add(s->a, set, range_of_ip(at->ip));
-	}
 }
 
 /* False: the side names nobody in this role. */
@@ -237,12 +234,9 @@ static void add_rule(const struct scope *s, struct fw_chain *chain, const struct
 	    !resolve(s, &m->from, in ? PEER : SENDER, &entry.from) ||
 	    !resolve(s, &m->to, in ? RECEIVER : PEER, &entry.to))
 		return;
-	for (size_t i = 0; i < m->ports.n; i++) {
-		const struct fw_port *p = &m->ports.v[i];
-
+	for (const struct fw_port *p = m->ports.v; p < m->ports.v + m->ports.n; p++)
 		range_set_add(s->a, &entry.ports,
 		              range_of_ports((uint16_t)p->first, (uint16_t)p->last));
-	}
 	range_set_merge(&entry.ports);
 	if (rule->log)
 		entry.log = fw_log_tag(rule) | (m->allow ? FW_LOG_ALLOWED : 0) |
@@ -331,9 +325,7 @@ static void digest_chain(struct sha256 *h, const struct fw_chain *chain)
 {
 	digest_set(h, chain->guarded);
 	sha256_add(h, &chain->n, sizeof chain->n);
-	for (size_t i = 0; i < chain->n; i++) {
-		const struct fw_entry *entry = &chain->v[i];
-
+	for (const struct fw_entry *entry = chain->v; entry < chain->v + chain->n; entry++) {
 		sha256_add(h, (uint8_t[]){ entry->protocol, entry->allow, entry->opens }, 3);
 		sha256_add(h, &entry->log, sizeof entry->log);
 		digest_set(h, entry->from);

@@ -117,12 +117,11 @@ static bool is_owner(struct manta *m)
 
 static void request_md5s(struct manta *m, const struct object_page *page)
 {
-	for (size_t i = 0; i < page->n; i++)
-		if (late_md5_is_due(&page->v[i]) && is_owner(m) &&
-		    !object_is_packed(m->o, &page->v[i]))
+	for (const struct object *it = page->v; it < page->v + page->n; it++)
+		if (late_md5_is_due(it) && is_owner(m) && !object_is_packed(m->o, it))
 			late_md5_request(m->o.api,
 			                 arena_printf(m->o.a, "%.*s/%.*s", STR_ARG(m->path.text),
-			                              STR_ARG(page->v[i].name)));
+			                              STR_ARG(it->name)));
 }
 
 static int send_directory(struct manta *m, const struct object *dir, struct err *e)

@@ -1,5 +1,7 @@
 #include "manta/signature.h"
 
+#include "base/find.h"
+
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -51,14 +53,6 @@ static int by_name(const void *left, const void *right)
 	return a.n == b.n ? str_cmp(b, a) : a.n < b.n ? -1 : 1;
 }
 
-static bool lists(struct str list, struct str word)
-{
-	for (struct str one; str_next(&list, ',', &one);)
-		if (str_eq(one, word))
-			return true;
-	return false;
-}
-
 static int url_text(struct arena *a, const struct http_head *h, struct pairs *query,
                     struct str *out, struct err *e)
 {
@@ -67,7 +61,7 @@ static int url_text(struct arena *a, const struct http_head *h, struct pairs *qu
 	auto_buf b = BUF_INIT(SIGNED_MAX);
 	char separator = '\n';
 
-	if (!lists(methods, h->method))
+	if (!str_lists(methods, ',', h->method))
 		return err_set(e, EINVAL, "the URL was not signed for %.*s", STR_ARG(h->method));
 	buf_printf(&b, "%.*s\n%.*s\n%.*s", STR_ARG(methods), STR_ARG(http_header(h, "Host")),
 	           STR_ARG(h->path));

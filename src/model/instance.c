@@ -1,5 +1,6 @@
 #include "model/instance.h"
 
+#include "base/find.h"
 #include "codec/json.h"
 #include "model/cns.h"
 
@@ -97,10 +98,8 @@ int snapshot_name_check(struct str name, struct err *e)
 struct instance_snapshot *instance_snapshot_find(const struct instance *i, struct str name,
                                                  struct err *e)
 {
-	for (size_t k = 0; k < i->snapshots.n; k++)
-		if (str_eq(i->snapshots.v[k].name, name))
-			return &i->snapshots.v[k];
-	return err_set_null(e, ENOENT, "snapshot %.*s does not exist", SHOWN(name));
+	return FIND_BY(&i->snapshots, name, name)
+	               ?: err_set_null(e, ENOENT, "snapshot %.*s does not exist", SHOWN(name));
 }
 
 struct str scalar_text(struct arena *a, struct str json)
@@ -140,9 +139,7 @@ struct pairs instance_tags(struct arena *a, const struct instance *i, const stru
 	bool disabled = cns_is_disabled(&(struct container){ .config.labels = *labels });
 	struct pairs tags = pairs_except(a, &i->tags, &(struct pairs){ 0 });
 
-	for (size_t k = 0; k < labels->n; k++) {
-		const struct pair *l = &labels->v[k];
-
+	for (const struct pair *l = labels->v; l < labels->v + labels->n; l++) {
 		if (str_is(l->key, "triton.cns.disable"))
 			pairs_set(a, &tags, l->key, str_of(disabled ? "true" : "false"));
 		else if (is_dns_tag(l->key))

@@ -1,5 +1,7 @@
 #include "model/rbac.h"
 
+#include "base/find.h"
+
 #include <errno.h>
 
 const struct field rbac_entry_fields[] = {
@@ -51,14 +53,12 @@ const struct field user_command_fields[] = {
 const struct rbac_entry *rbac_pick(const struct rbac_entries *all, const char *kind, struct str ref,
                                    struct err *e)
 {
-	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].id, ref))
-			return &all->v[i];
-	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].name, ref))
-			return &all->v[i];
-	err_set(e, ENOENT, "%s %.*s does not exist", kind, STR_ARG(str_head(ref, RBAC_NAME_MAX)));
-	return NULL;
+	const struct rbac_entry *found = FIND_BY(all, id, ref) ?: FIND_BY(all, name, ref);
+
+	if (!found)
+		err_set(e, ENOENT, "%s %.*s does not exist", kind,
+		        STR_ARG(str_head(ref, RBAC_NAME_MAX)));
+	return found;
 }
 
 struct str role_tags_key(struct arena *a, struct str account, struct str collection, struct str id)

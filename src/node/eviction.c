@@ -11,8 +11,6 @@
 #include "os/proc.h"
 #include "sched/eviction.h"
 
-#include <fcntl.h>
-
 #define LOW_PART     8 /* of the machine's memory, by default */
 #define LOOK_MS      1000
 #define LOOK_SOON_MS 100

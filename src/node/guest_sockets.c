@@ -8,7 +8,6 @@
 #include "os/fd.h"
 
 #include <sys/socket.h>
-#include <unistd.h>
 
 static bool has_sockets(const struct container *c)
 {

@@ -13,7 +13,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/param.h>
 #include <sys/xattr.h>
 
 #define SETTLE_MS   500  /* a firewall loads its rules in several steps */

@@ -1,6 +1,7 @@
 #include "node/interrupted.h"
 
 #include "base/log.h"
+#include "base/map_values.h"
 #include "os/path.h"
 
 #include <unistd.h>
@@ -24,18 +25,16 @@ void interrupted_load(struct node_role *n)
 void interrupted_record(struct node_role *n)
 {
 	auto_buf text = BUF_INIT(LIST_MAX_BYTES);
-	struct str id;
 	struct err e;
-	void *each;
 
-	for (size_t at = 0; map_next(&n->locals, &at, &id, &each);) {
-		const struct local *l = each;
+	for (struct map_entry it = { 0 }; map_next_entry(&n->locals, &it);) {
+		const struct local *l = it.val;
 
 		if (l->phase == STARTING || l->phase == RUNNING)
-			map_put(&ids, id, &ids);
+			map_put(&ids, it.key, &ids);
 	}
-	for (size_t at = 0; map_next(&ids, &at, &id, &each);)
-		buf_printf(&text, "%.*s\n", STR_ARG(id));
+	for (struct map_entry it = { 0 }; map_next_entry(&ids, &it);)
+		buf_printf(&text, "%.*s\n", STR_ARG(it.key));
 	if (ids.n && path_write(n->rt.data, LIST_FILE, buf_as_str(&text), 0600, true, &e))
 		log_failed("the containers that the shutdown stops cannot be recorded", &e);
 }

@@ -2,6 +2,7 @@
 #include "node/resealed.h"
 
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/initial_files.h"
 #include "model/node_kind.h"
@@ -71,14 +72,11 @@ static void copy_free(struct str key)
 
 static void expire(struct loop_timer *timer)
 {
-	struct str key;
-	void *each;
-
-	for (size_t at = 0; map_next(&self.copies, &at, &key, &each);) {
-		const struct copy *c = each;
+	for (struct map_entry it = { 0 }; map_next_entry(&self.copies, &it);) {
+		const struct copy *c = it.val;
 
 		if (!c->asking && clock_mono_ms() - c->used_ms >= KEEP_MS)
-			copy_free(key);
+			copy_free(it.key);
 	}
 	if (self.copies.n)
 		loop_after(&self.n->loop, timer, KEEP_MS);

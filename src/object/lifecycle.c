@@ -35,8 +35,7 @@ static struct expiry earliest(const struct lifecycle *l, struct str key, const s
 {
 	struct expiry first = { 0 };
 
-	for (size_t i = 0; i < l->rules.n; i++) {
-		const struct lifecycle_rule *r = &l->rules.v[i];
+	for (const struct lifecycle_rule *r = l->rules.v; r < l->rules.v + l->rules.n; r++) {
 		int64_t ns = upload ? days_after(obj->mtime, r->upload_days)
 		                    : r->date.ns ?: days_after(obj->mtime, r->days);
 
@@ -103,13 +102,10 @@ int lifecycle_is_due(struct object_tree t, const struct flat_map *history,
 		return marker_is_due(t, history, l, key, version, now_ns, e);
 	if (latest)
 		return has_come(lifecycle_of_object(l, key, version).ns, now_ns);
-	for (size_t i = 0; i < l->rules.n; i++) {
-		const struct lifecycle_rule *r = &l->rules.v[i];
-
+	for (const struct lifecycle_rule *r = l->rules.v; r < l->rules.v + l->rules.n; r++)
 		if (has_come(days_after(since, r->noncurrent_days), now_ns) &&
 		    applies(r, key, version))
 			keep = MIN(keep, r->keep);
-	}
 	if (keep == INT64_MAX || !since.ns || lock_check(&version->lock, now_ns, false, &locked))
 		return 0;
 	return has_newer(t, history, key, version->version.id, keep, e);
@@ -119,9 +115,7 @@ bool lifecycle_prefix(const struct lifecycle *l, struct str *out)
 {
 	bool any = false;
 
-	for (size_t i = 0; i < l->rules.n; i++) {
-		const struct lifecycle_rule *r = &l->rules.v[i];
-
+	for (const struct lifecycle_rule *r = l->rules.v; r < l->rules.v + l->rules.n; r++) {
 		if (!r->enabled || !(r->days || r->date.ns || r->markers || r->noncurrent_days))
 			continue;
 		if (!any)

@@ -1,5 +1,6 @@
 #include "object/placement.h"
 
+#include "base/find.h"
 #include "model/node_kind.h"
 
 struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n)
@@ -25,10 +26,7 @@ struct holder *holders_add(struct arena *a, struct holders *all, const struct no
 
 const struct holder *holders_find(const struct holders *all, struct str id)
 {
-	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].id, id))
-			return &all->v[i];
-	return NULL;
+	return FIND_BY(all, id, id);
 }
 
 static struct str first_manager_up(const struct holders *all)

@@ -1,5 +1,6 @@
 #include "overlay/balance.h"
 
+#include "base/map_values.h"
 #include "base/rand.h"
 #include "os/net/bridge_filter.h"
 #include "os/net/conntrack.h"
@@ -166,7 +167,7 @@ static void add_range(const struct net *n, struct net_balance *want, const struc
 	size_t *task_of = arena_new_n(&a, size_t, r->count);
 	struct ranked *tasks = targets_ranked(&a, b);
 	struct ip ip = address_of(n, b);
-	struct map by_data = { 0 };
+	auto_map by_data = { 0 };
 
 	for (struct ranked *t = tasks; t < tasks + b->n; t++)
 		map_put(&by_data, str_make(t->data.b, t->data.n), t);
@@ -180,7 +181,6 @@ static void add_range(const struct net *n, struct net_balance *want, const struc
 		former = data ? map_get(&by_data, str_make(data->b, data->n)) : NULL;
 		task_of[i] = former ? (size_t)(former - tasks) : DRAW_NONE;
 	}
-	map_release(&by_data);
 	draw_assign(task_of, r->count, b->n);
 	for (uint32_t i = 0; i < r->count; i++)
 		nft_elems_add(&want->sets[f][set], &keys[i], &tasks[task_of[i]].data);
@@ -263,14 +263,11 @@ static void addresses_each(struct netlink *nl, const struct nft_elems *of,
                            const struct nft_elems *but,
                            void (*change)(struct netlink *, int, struct cidr))
 {
-	struct str key;
-	void *ignored;
+	for (struct map_entry it = { 0 }; map_next_entry(&of->by_key, &it);) {
+		struct ip ip = { .family = it.key.n == 4 ? 4 : 6 };
 
-	for (size_t at = 0; map_next(&of->by_key, &at, &key, &ignored);) {
-		struct ip ip = { .family = key.n == 4 ? 4 : 6 };
-
-		memcpy(ip.b, key.p, key.n);
-		if (!map_get(&but->by_key, key))
+		memcpy(ip.b, it.key.p, it.key.n);
+		if (!map_get(&but->by_key, it.key))
 			change(nl, OVERLAY_BRIDGE_INDEX, host_prefix(ip));
 	}
 }
@@ -290,11 +287,8 @@ static void addresses_become(struct netlink *nl, const struct net_balance *has,
 
 static bool any_missing(const struct nft_elems *of, const struct nft_elems *in)
 {
-	struct str key;
-	void *ignored;
-
-	for (size_t at = 0; map_next(&of->by_key, &at, &key, &ignored);)
-		if (!map_get(&in->by_key, key))
+	for (struct map_entry it = { 0 }; map_next_entry(&of->by_key, &it);)
+		if (!map_get(&in->by_key, it.key))
 			return true;
 	return false;
 }

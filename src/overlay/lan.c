@@ -1,5 +1,6 @@
 #include "overlay/lan.h"
 
+#include "base/map_values.h"
 #include "os/net/netns.h"
 #include "overlay/state.h"
 
@@ -336,9 +337,8 @@ int lan_proxies_set(const struct neigh_infos *want, bool restore, struct err *e)
 {
 	auto_netlink nl = NETLINK_INIT;
 	auto_arena a = ARENA_INIT;
-	struct map missing = { 0 };
+	auto_map missing = { 0 };
 	struct neigh_infos have;
-	int count;
 
 	if (netlink_open(&nl, -1, e) || neigh_proxy_list(&nl, &a, &have, e))
 		return -1;
@@ -352,7 +352,5 @@ int lan_proxies_set(const struct neigh_infos *want, bool restore, struct err *e)
 	for (size_t i = 0; i < want->n; i++)
 		if (restore && map_count(&missing, key_of(&want->v[i])))
 			neigh_proxy_add(&nl, want->v[i].index, want->v[i].ip);
-	count = (int)missing.n;
-	map_release(&missing);
-	return netlink_commit(&nl, e) ? -1 : count;
+	return netlink_commit(&nl, e) ? -1 : (int)missing.n;
 }

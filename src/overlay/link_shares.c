@@ -1,5 +1,6 @@
 #include "overlay/link_shares.h"
 
+#include "base/map_values.h"
 #include "os/net/tc.h"
 
 #define BUSY_PERCENT 70
@@ -61,8 +62,6 @@ int shared_link_divide(struct shared_link *l, struct netlink *nl, const struct l
 {
 	struct tc_class fixed = { .rate = l->rate / FIXED_SHARE, .quantum = LEAST_QUANTUM };
 	struct map wanted = { 0 };
-	struct str key;
-	void *rate;
 
 	if (!l->divided && tc_shares_add(nl, l->index, l->rate, e)) {
 		shared_link_reset(l, nl);
@@ -72,11 +71,11 @@ int shared_link_divide(struct shared_link *l, struct netlink *nl, const struct l
 	for (fixed.id = TC_CLASS_UNLABELLED; fixed.id <= TC_CLASS_UNKNOWN; fixed.id++)
 		want_class(l, nl, &wanted, fixed);
 	want_senders(l, nl, &wanted, v, n);
-	for (size_t at = 0; map_next(&l->classes, &at, &key, &rate);) {
+	for (struct map_entry it = { 0 }; map_next_entry(&l->classes, &it);) {
 		uint16_t id;
 
-		memcpy(&id, key.p, sizeof id);
-		if (!map_count(&wanted, key))
+		memcpy(&id, it.key.p, sizeof id);
+		if (!map_count(&wanted, it.key))
 			tc_class_delete(nl, l->index, id);
 	}
 	map_release(&l->classes);

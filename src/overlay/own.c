@@ -1,5 +1,6 @@
 #include "overlay/own.h"
 
+#include "base/map_values.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -83,9 +84,7 @@ static int update_routes(struct overlay *o, struct net *n, const struct part *wa
 	auto_netlink inside = NETLINK_INIT;
 	auto_netlink outside = NETLINK_INIT;
 	struct nft_elems routes = { 0 };
-	struct str old;
 	char name[16];
-	void *ignored;
 	int uplink;
 
 	if (netlink_open(&inside, n->netns, e) || netlink_open(&outside, -1, e))
@@ -93,8 +92,7 @@ static int update_routes(struct overlay *o, struct net *n, const struct part *wa
 	uplink = link_index(&outside, plan_uplink_name(o->instance, (uint32_t)n->slot, name));
 	if (!uplink)
 		return err_set(e, ENODEV, "the uplink %s is gone", name);
-	for (size_t i = 0; i < want->n; i++) {
-		const struct overlay_own *own = &want->v[i];
+	for (const struct overlay_own *own = want->v; own < want->v + want->n; own++) {
 		struct nft_tuple key = rules_address(own->ip), via = rules_address(own->via);
 
 		nft_elems_add(&routes, &key, &via);
@@ -104,12 +102,12 @@ static int update_routes(struct overlay *o, struct net *n, const struct part *wa
 		route_add(&outside, uplink, host_prefix(own->ip),
 		          own->ip.family == 6 ? plan_uplink6(n->uplink_net) : n->uplink_net);
 	}
-	for (size_t at = 0; map_next(&n->own.routes.by_key, &at, &old, &ignored);) {
-		struct ip ip = { .family = old.n == 4 ? 4 : 6 };
+	for (struct map_entry it = { 0 }; map_next_entry(&n->own.routes.by_key, &it);) {
+		struct ip ip = { .family = it.key.n == 4 ? 4 : 6 };
 
-		if (map_get(&routes.by_key, old))
+		if (map_get(&routes.by_key, it.key))
 			continue;
-		memcpy(ip.b, old.p, old.n);
+		memcpy(ip.b, it.key.p, it.key.n);
 		route_del(&outside, &(struct route){ .index = uplink, .to = host_prefix(ip) });
 		route_del(&inside, &(struct route){ .to = host_prefix(ip) });
 	}

@@ -1,5 +1,7 @@
 #include "overlay/remote_index.h"
 
+#include "base/map_values.h"
+
 #include <stdlib.h>
 
 #define BYTES_OF(x) str_make(&(x), sizeof(x))
@@ -48,11 +50,8 @@ void remote_index_add(struct remote_index *x, const struct overlay_remote *r)
 
 void remote_index_release(struct remote_index *x)
 {
-	struct str key;
-	void *own;
-
-	for (size_t at = 0; map_next(&x->owners, &at, &key, &own);)
-		free(own);
+	for (struct map_entry it = { 0 }; map_next_entry(&x->owners, &it);)
+		free(it.val);
 	map_release(&x->entries);
 	map_release(&x->owners);
 	map_release(&x->ips);

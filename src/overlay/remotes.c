@@ -1,6 +1,7 @@
 /* Where a network's containers on other nodes are: forwarding entries, neighbours and sets. They
  * are given as a whole list or, at a cost that does not grow with the list, as the containers that
  * have changed. */
+#include "base/map_values.h"
 #include "overlay/relay.h"
 #include "overlay/state.h"
 
@@ -29,8 +30,7 @@ static int entries_sweep(struct netlink *nl, const struct net *net, const struct
 
 	if (fdb_list(nl, &a, &fdb, e) || neigh_list(nl, &a, &neigh, e))
 		return -1;
-	for (size_t i = 0; i < fdb.n; i++) {
-		const struct fdb_info *f = &fdb.v[i];
+	for (const struct fdb_info *f = fdb.v; f < fdb.v + fdb.n; f++) {
 		const struct overlay_remote *r = map_get(&w->macs, BYTES_OF(f->mac));
 
 		if (f->index != OVERLAY_VXLAN_INDEX ||
@@ -46,11 +46,10 @@ static int entries_sweep(struct netlink *nl, const struct net *net, const struct
 			fdb_del_port(nl, f->index, f->mac);
 		netlink_tolerate(nl, ENOENT);
 	}
-	for (size_t i = 0; i < neigh.n; i++)
-		if (neigh.v[i].index == OVERLAY_BRIDGE_INDEX && neigh.v[i].permanent &&
-		    !map_get(&w->ips, BYTES_OF(neigh.v[i].ip)) &&
-		    !mac_eq(neigh.v[i].mac, relay_next_hop)) {
-			neigh_del(nl, OVERLAY_BRIDGE_INDEX, neigh.v[i].ip);
+	for (const struct neigh_info *it = neigh.v; it < neigh.v + neigh.n; it++)
+		if (it->index == OVERLAY_BRIDGE_INDEX && it->permanent &&
+		    !map_get(&w->ips, BYTES_OF(it->ip)) && !mac_eq(it->mac, relay_next_hop)) {
+			neigh_del(nl, OVERLAY_BRIDGE_INDEX, it->ip);
 			netlink_tolerate(nl, ENOENT);
 		}
 	return 0;
@@ -60,13 +59,10 @@ static int entries_sweep(struct netlink *nl, const struct net *net, const struct
  * that other's. */
 static void entries_drop(struct netlink *nl, const struct net *net, const struct wanted *w)
 {
-	struct str key;
-	void *ignored;
+	for (struct map_entry it = { 0 }; map_next_entry(&net->remotes.entries, &it);) {
+		const struct overlay_remote *r = (const void *)it.key.p, *same_mac, *same_ip;
 
-	for (size_t at = 0; map_next(&net->remotes.entries, &at, &key, &ignored);) {
-		const struct overlay_remote *r = (const void *)key.p, *same_mac, *same_ip;
-
-		if (map_get(&w->entries, key))
+		if (map_get(&w->entries, it.key))
 			continue;
 		if (!map_get(&w->nodes, BYTES_OF(r->node))) {
 			fdb_del_remote(nl, OVERLAY_VXLAN_INDEX, flood_mac, r->node);

@@ -1,7 +1,7 @@
 #include "overlay/tunnel.h"
 
 #include "base/clock.h"
-#include "base/fd.h"
+#include "base/map_values.h"
 #include "model/drbd_ports.h"
 #include "os/net/netns.h"
 #include "overlay/state.h"
@@ -218,9 +218,7 @@ static bool must_restart(const struct tunnel_plan *p, const struct handshake_age
 static int peers_ensure(struct wireguard *w, int index, const struct wireguard_peers *has,
                         const struct handshake_ages *ages, struct tunnel_plan *p, struct err *e)
 {
-	struct map surplus = { 0 };
-	struct str key;
-	void *each;
+	auto_map surplus = { 0 };
 
 	for (size_t i = 0; i < has->n; i++)
 		map_put(&surplus, key_of(&has->v[i]), &has->v[i]);
@@ -240,9 +238,8 @@ static int peers_ensure(struct wireguard *w, int index, const struct wireguard_p
 		else
 			wireguard_peer_set(w, index, want);
 	}
-	for (size_t at = 0; map_next(&surplus, &at, &key, &each);)
-		wireguard_peer_remove(w, index, each);
-	map_release(&surplus);
+	for (struct map_entry it = { 0 }; map_next_entry(&surplus, &it);)
+		wireguard_peer_remove(w, index, it.val);
 	return netlink_commit(&w->nl, e);
 }
 

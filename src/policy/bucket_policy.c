@@ -329,8 +329,7 @@ enum bucket_verdict bucket_policy_judge(const struct bucket_policy *p,
 
 static bool allows_anyone(const struct bucket_policy *p, bool from_anywhere)
 {
-	for (size_t i = 0; i < p->n; i++) {
-		const struct bucket_statement *s = &p->v[i];
+	for (const struct bucket_statement *s = p->v; s < p->v + p->n; s++) {
 		bool open = str_is(s->effect, "Allow") && strs_has(&s->principals, STR("*"));
 
 		for (size_t k = 0; open && from_anywhere && k < s->n; k++)

@@ -137,12 +137,10 @@ static bool allows_headers(const struct cors_rule *rule, struct str list)
 const struct cors_rule *cors_match(const struct cors_rules *rules, struct str origin,
                                    struct str method, struct str headers)
 {
-	for (size_t i = 0; i < rules->n && headers.n <= CORS_HEADERS_MAX; i++) {
-		const struct cors_rule *rule = &rules->v[i];
-
+	for (const struct cors_rule *rule = rules->v;
+	     rule < rules->v + rules->n && headers.n <= CORS_HEADERS_MAX; rule++)
 		if (strs_has(&rule->methods, method) && any_matches(&rule->origins, origin) &&
 		    allows_headers(rule, headers))
 			return rule;
-	}
 	return NULL;
 }

@@ -107,8 +107,7 @@ static bool rule_allows(struct rule_reader *r, bool tagged)
 
 bool policy_allows(const struct policy_roles *roles, const struct policy_request *q)
 {
-	for (size_t i = 0; i < roles->n; i++) {
-		const struct policy_role *role = &roles->v[i];
+	for (const struct policy_role *role = roles->v; role < roles->v + roles->n; role++) {
 		bool tagged = strs_has(&q->resource.role_tags, role->id);
 
 		if (str_is(role->name, ROLE_ADMINISTRATOR))

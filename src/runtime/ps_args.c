@@ -1,5 +1,7 @@
 #include "runtime/ps_args.h"
 
+#include "base/find.h"
+
 #include <errno.h>
 
 #define FORMAT_UNIX      "pid,tname,time,ucmd"
@@ -57,9 +59,8 @@ static struct str next_word(struct parser *p)
 static const struct ps_option *option_find(struct str name, struct err *e)
 {
 	for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++)
-		for (struct str names = str_of(options[i].names), one; str_next(&names, ' ', &one);)
-			if (str_eq(one, name))
-				return &options[i];
+		if (str_lists(str_of(options[i].names), ' ', name))
+			return &options[i];
 	err_set(e, EINVAL,
 	        "ps option \"%.*s\" is not supported; use -ef, aux, -o COLUMNS, "
 	        "--sort COLUMNS, --forest, -p PID, -u USER or -C COMMAND",

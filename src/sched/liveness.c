@@ -1,5 +1,6 @@
 #include "sched/liveness.h"
 
+#include "base/map_values.h"
 #include "sched/watch.h"
 
 void liveness_heard(struct liveness *l, struct str id, int64_t now_ms)
@@ -16,12 +17,10 @@ bool liveness_may_run(const struct liveness *l, struct str id, int64_t now_ms)
 bool liveness_expire(struct liveness *l, int64_t now_ms)
 {
 	size_t before = l->until.n;
-	struct str id;
-	void *ignored;
 
-	for (size_t at = 0; map_next(&l->until, &at, &id, &ignored);)
-		if (!liveness_may_run(l, id, now_ms))
-			map_del(&l->until, id);
+	for (struct map_entry it = { 0 }; map_next_entry(&l->until, &it);)
+		if (!liveness_may_run(l, it.key, now_ms))
+			map_del(&l->until, it.key);
 	return l->until.n < before;
 }
 

@@ -7,6 +7,7 @@
 #include "model/account.h"
 #include "model/keys.h"
 #include "model/room.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -103,24 +104,21 @@ static int scan(struct reader *r, const char *kind, struct str first, visit_fn *
 
 static int scan_stored(struct reader *r, struct err *e)
 {
-	struct str prefix = STR(KEY_STORED "/"), key, val;
-	struct view_scan s;
-	int rc = view_scan(r->t, &s, prefix, e);
+	auto_records all = view_keys(r->t, STR(KEY_STORED "/"), e);
+	int rc = 0;
 
-	while (rc == 0 && view_next(&s, &key, &val)) {
-		struct str login = str_drop(key, prefix.n);
+	while (rc == 0 && view_keys_next(&all)) {
 		struct object_usage u = { 0 };
 		struct stored_charges due;
 
-		if (r->q->login.n && !str_eq(login, r->q->login))
+		if (r->q->login.n && !str_eq(all.name, r->q->login))
 			continue;
-		rc = rec_decode(&r->scratch, val, object_usage_fields, &u, e);
-		due = stored_accrue(&u, login, r->q->now_ns, true);
+		rc = rec_decode(&r->scratch, all.val, object_usage_fields, &u, e);
+		due = stored_accrue(&u, all.name, r->q->now_ns, true);
 		for (size_t i = 0; i < due.n; i++)
 			statement_add(&r->statement, &due.v[i]);
 	}
-	view_scan_end(&s);
-	return rc;
+	return all.failed ? -1 : rc;
 }
 
 static int account_read(struct reader *r, struct err *e)

@@ -106,9 +106,7 @@ static bool is_static(const struct endpoint_settings *ep)
 
 static void take_addresses(struct endpoints_settings *from, struct endpoints_settings *to)
 {
-	for (size_t i = 0; i < from->n; i++) {
-		struct endpoint_settings *ep = &from->v[i];
-
+	for (struct endpoint_settings *ep = from->v; ep < from->v + from->n; ep++) {
 		if (!ep->ip.n || is_static(ep))
 			continue;
 		to->v[to->n++] = (struct endpoint_settings){

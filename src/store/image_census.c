@@ -32,49 +32,39 @@ static void set_wanted(const struct map *index, struct str name, bool wanted)
 
 static int want_tagged(struct view_txn *t, const struct map *index, struct err *e)
 {
-	struct view_scan scan;
-	struct str key, val;
+	auto_records all = view_keys(t, STR(KEY_IMAGE_TAG "/"), e);
 
-	if (view_scan(t, &scan, STR(KEY_IMAGE_TAG "/"), e))
-		return -1;
-	while (view_next(&scan, &key, &val)) {
-		auto_arena a = ARENA_INIT;
+	while (view_keys_next(&all)) {
 		struct image_tag tag = { 0 };
 
-		if (rec_decode(&a, val, image_tag_fields, &tag, NULL) == 0)
-			set_wanted(index, name_of(&a, tag.account, tag.image_id), true);
+		if (rec_decode(&all.a, all.val, image_tag_fields, &tag, NULL) == 0)
+			set_wanted(index, name_of(&all.a, tag.account, tag.image_id), true);
 	}
-	view_scan_end(&scan);
-	return 0;
+	return all.failed ? -1 : 0;
 }
 
 static int want_used(struct view_txn *t, const struct map *index, struct str account, struct err *e)
 {
 	auto_arena keys = ARENA_INIT;
-	struct view_scan scan;
+	auto_records all = { 0 };
 	struct pairs needed = { 0 };
-	struct str key, val;
 
 	if (service_images_view(t, &keys, account, &needed, e))
 		return -1;
 	for (size_t i = 0; i < needed.n; i++)
 		set_wanted(index, name_of(&keys, account, needed.v[i].key), true);
-	if (view_scan(t, &scan, key_prefix(&keys, KEY_CONTAINER, account), e))
-		return -1;
-	while (view_next(&scan, &key, &val)) {
-		auto_arena a = ARENA_INIT;
+	all = view_keys(t, key_prefix(&keys, KEY_CONTAINER, account), e);
+	while (view_keys_next(&all)) {
 		struct container c = { 0 };
 
-		if (rec_decode(&a, val, container_held_fields, &c, NULL))
+		if (rec_decode(&all.a, all.val, container_held_fields, &c, NULL))
 			continue;
-		set_wanted(index, name_of(&a, account, c.image_id), true);
-		for (size_t i = 0; i < c.mounts.n; i++)
-			if (c.mounts.v[i].image_id.n)
-				set_wanted(index, name_of(&a, account, c.mounts.v[i].image_id),
-				           true);
+		set_wanted(index, name_of(&all.a, account, c.image_id), true);
+		for (const struct mount_point *m = c.mounts.v; m < c.mounts.v + c.mounts.n; m++)
+			if (m->image_id.n)
+				set_wanted(index, name_of(&all.a, account, m->image_id), true);
 	}
-	view_scan_end(&scan);
-	return 0;
+	return all.failed ? -1 : 0;
 }
 
 /* The parent of another image needs copies of its own only if it has a tag or is in use. */

@@ -1,10 +1,10 @@
 #include "store/node_volume.h"
 
+#include "base/find.h"
 #include "base/version.h"
 #include "model/instance.h"
 #include "model/share.h"
 #include "store/cmd.h"
-#include "store/migration.h"
 #include "store/restored.h"
 
 #include <errno.h>
@@ -26,14 +26,6 @@ static int list(struct command_env *c, struct str of, struct node_volumes *out, 
 			ARENA_APPEND(c->a, out, v);
 	}
 	return s.rc;
-}
-
-static const struct volume *on_node(const struct node_volumes *all, struct str node)
-{
-	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].node, node))
-			return &all->v[i];
-	return NULL;
 }
 
 int node_volumes_of(struct command_env *c, const struct volume *v, struct node_volumes *out,
@@ -116,7 +108,7 @@ int node_volume_ensure(struct command_env *c, const struct container *ct, struct
 		return 0;
 	if (list(c, v->name, &all, e))
 		return -1;
-	existing = on_node(&all, ct->node);
+	existing = FIND_BY(&all, node, ct->node);
 	if (existing)
 		*v = (struct volume){ .account = existing->account, .name = existing->name };
 	else if (describe_new(c, &all, ct->node, v, e))
@@ -129,16 +121,15 @@ int node_volume_ensure(struct command_env *c, const struct container *ct, struct
 int node_volumes_keep(struct command_env *c, struct mount_points *mounts, struct str node,
                       struct err *e)
 {
-	for (size_t i = 0; node.n && i < mounts->n; i++) {
-		struct mount_point *m = &mounts->v[i];
+	for (struct mount_point *m = mounts->v; node.n && m < mounts->v + mounts->n; m++) {
 		struct node_volumes all;
 
 		if (!str_is(m->type, "volume") || !m->name.n)
 			continue;
 		if (list(c, m->name, &all, e))
 			return -1;
-		if (on_node(&all, node))
-			point_at(m, on_node(&all, node));
+		if (FIND_BY(&all, node, node))
+			point_at(m, FIND_BY(&all, node, node));
 	}
 	return 0;
 }
@@ -159,7 +150,7 @@ int node_volume_check_arrival(struct command_env *c, struct str name, struct str
 		return 0;
 	if (list(c, *of, &all, e))
 		return -1;
-	there = on_node(&all, node);
+	there = FIND_BY(&all, node, node);
 	if (!there)
 		return 0;
 	return err_set(e, ENOSPC,

@@ -240,8 +240,7 @@ static int find_named(struct command_env *c, const struct pool *p, struct contai
 
 	if (pool_parse(p, r, e))
 		return -1;
-	for (size_t i = 0; i < ct->ports.n; i++) {
-		struct published_port *port = &ct->ports.v[i];
+	for (struct published_port *port = ct->ports.v; port < ct->ports.v + ct->ports.n; port++) {
 		struct str earlier = ct->own.ip;
 		struct ip ip = { 0 };
 		int64_t index = ip_parse(port->host_ip, &ip)
@@ -332,14 +331,12 @@ static int open_ports(const struct pool *p, struct container *ct, struct err *e)
 	int rc = 0;
 
 	for (int round = 0; round < 3; round++) /* named ports, ranges, the rest */
-		for (size_t i = 0; rc == 0 && i < ct->ports.n; i++) {
-			struct published_port *port = &ct->ports.v[i];
-
+		for (struct published_port *port = ct->ports.v;
+		     rc == 0 && port < ct->ports.v + ct->ports.n; port++)
 			if (belongs_on(p, port) && round == (port->host_port ? 0
 			                                     : port->first   ? 1
 			                                                     : 2))
 				rc = open_port(&used, port, e);
-		}
 	return rc;
 }
 

@@ -1,22 +1,19 @@
 #include "store/project.h"
 
+#include "base/find.h"
 #include "model/binds.h"
 #include "store/cmd.h"
 
 static bool mounts_volume(const struct container *ct)
 {
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		if (str_is(ct->mounts.v[i].type, "volume"))
-			return true;
-	return false;
+	return FIND_BY(&ct->mounts, type, STR("volume"));
 }
 
 /* A volume's label comes first: a plain `docker run` may be the first to mount it. */
 static int project_of(struct command_env *c, const struct container *ct, struct str *project,
                       struct err *e)
 {
-	for (size_t i = 0; i < ct->mounts.n; i++) {
-		const struct mount_point *m = &ct->mounts.v[i];
+	for (const struct mount_point *m = ct->mounts.v; m < ct->mounts.v + ct->mounts.n; m++) {
 		struct volume v = { 0 };
 
 		if (!str_is(m->type, "volume") || !m->name.n)

@@ -52,9 +52,8 @@ static bool belongs(const struct users *all, const struct container *ct)
 			return false;
 		tied |= joins(ct, &u->ct) || (u->lost && joins(&u->ct, ct));
 	}
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		tied |= str_is(ct->mounts.v[i].type, "volume") &&
-		        str_eq(ct->mounts.v[i].name, all->r->volume);
+	for (const struct mount_point *m = ct->mounts.v; m < ct->mounts.v + ct->mounts.n; m++)
+		tied |= str_is(m->type, "volume") && str_eq(m->name, all->r->volume);
 	return tied;
 }
 
@@ -422,11 +421,10 @@ int restore_hold_users(struct command_env *c, struct volume_restore *r, struct e
 
 static bool has_held_volume(struct command_env *c, const struct container *ct)
 {
-	for (size_t i = 0; i < ct->mounts.n; i++) {
+	for (const struct mount_point *m = ct->mounts.v; m < ct->mounts.v + ct->mounts.n; m++) {
 		struct volume v = { 0 };
 
-		if (str_is(ct->mounts.v[i].type, "volume") &&
-		    volume_load(c, ct->mounts.v[i].name, &v, NULL) == 0 &&
+		if (str_is(m->type, "volume") && volume_load(c, m->name, &v, NULL) == 0 &&
 		    (str_is(v.hold, HOLD_REPLACE) || str_is(v.hold, HOLD_MOVE)))
 			return true;
 	}

@@ -33,9 +33,7 @@ int secret_find(struct view_txn *t, struct arena *a, struct str account, bool is
 		return 0;
 	if (secrets_list(t, a, account, is_config, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		const struct secret *s = &all.v[i];
-
+	for (const struct secret *s = all.v; s < all.v + all.n; s++) {
 		if (str_eq(s->name, ref))
 			named = s;
 		if (ref.n && str_starts(s->id, ref)) {

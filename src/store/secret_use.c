@@ -1,5 +1,6 @@
 #include "store/secret_use.h"
 
+#include "base/find.h"
 #include "base/map.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
@@ -18,10 +19,7 @@ int secret_load(struct command_env *c, struct str id, struct secret *out, struct
 
 static struct secret_file *file_of(const struct task_template *t, struct str id)
 {
-	for (size_t i = 0; i < t->container.secrets.n; i++)
-		if (str_eq(t->container.secrets.v[i].id, id))
-			return &t->container.secrets.v[i];
-	return NULL;
+	return FIND_BY(&t->container.secrets, id, id);
 }
 
 static int gone(const struct secret_file *f, struct err *e)
@@ -79,12 +77,9 @@ int secrets_pin(struct command_env *c, struct service_put *q, struct err *e)
 
 int secrets_check_present(struct command_env *c, const struct container *ct, struct err *e)
 {
-	for (size_t i = 0; i < ct->secrets.n; i++) {
-		const struct secret_file *f = &ct->secrets.v[i];
-
+	for (const struct secret_file *f = ct->secrets.v; f < ct->secrets.v + ct->secrets.n; f++)
 		if (!txn_has(c->t, secret_data_key(c->a, c->account, f->id, f->revision)))
 			return gone(f, e);
-	}
 	return 0;
 }
 
@@ -205,11 +200,9 @@ static int mark_named(void *ctx, struct str key, struct str val)
 		return 0;
 	if (rec_decode(&a, val, task_template_fields, &t, m->e))
 		return -1;
-	for (size_t i = 0; i < t.container.secrets.n; i++) {
-		const struct secret_file *f = &t.container.secrets.v[i];
-
+	for (const struct secret_file *f = t.container.secrets.v;
+	     f < t.container.secrets.v + t.container.secrets.n; f++)
 		map_del(&m->unused, secret_data_key(&a, m->account, f->id, f->revision));
-	}
 	return 0;
 }
 

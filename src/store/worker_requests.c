@@ -1,6 +1,7 @@
 /* See worker_requests.h. A record that cannot be read allows nothing. */
 #include "store/worker_requests.h"
 
+#include "base/find.h"
 #include "codec/rec.h"
 #include "model/binds.h"
 #include "model/keys.h"
@@ -36,10 +37,7 @@ static bool hosts(const struct check *k, struct str account, struct str id, stru
 
 static bool uses_image(const struct container *c, struct str image)
 {
-	for (size_t i = 0; i < c->mounts.n; i++)
-		if (str_eq(c->mounts.v[i].image_id, image))
-			return true;
-	return str_eq(c->image_id, image);
+	return FIND_BY(&c->mounts, image_id, image) || str_eq(c->image_id, image);
 }
 
 static bool runs_image(const struct check *k, struct str account, struct str image)

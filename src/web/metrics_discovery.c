@@ -41,8 +41,7 @@ int metrics_discover_containers(struct req *r, struct err *e)
 	             sizeof *all.v, &all, e))
 		return -1;
 	json_printf(out, "{'containers':[");
-	for (size_t i = 0; i < all.n; i++) {
-		const struct container *c = &all.v[i];
+	for (const struct container *c = all.v; c < all.v + all.n; c++) {
 		struct strs groups = split_groups(a, cns_tag(c, "triton.cmon.groups"));
 
 		if (!container_is_running(c) || !in_any(&groups, &wanted) ||

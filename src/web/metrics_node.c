@@ -172,9 +172,8 @@ static int write_datacenter(struct req *r, struct buf *out, struct err *e)
 		return -1;
 	f = metric_family(out, "triton_node_up", "gauge",
 	                  "0 once the leader has declared it lost.");
-	for (size_t i = 0; i < census.nodes.n; i++)
-		metric_sample(f, LABELS({ "node", census.nodes.v[i].name }),
-		              !node_is_lost(&census.nodes.v[i]));
+	for (const struct node *n = census.nodes.v; n < census.nodes.v + census.nodes.n; n++)
+		metric_sample(f, LABELS({ "node", n->name }), !node_is_lost(n));
 	f = metric_family(out, "triton_short_of_copies", "gauge", "Things with too few copies.");
 	metric_sample(f, KIND("images"), image_census_short(&census));
 	metric_sample(f, KIND("objects"), storage.degraded + storage.unavailable);

@@ -70,9 +70,7 @@ int api_key_find(struct view_txn *t, struct arena *a, const struct credential *c
 	if (view_list(t, a, key_prefix(a, c->user.n ? KEY_USER_KEY : KEY_ACCOUNT_KEY, c->account),
 	              account_key_fields, sizeof *out, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		const struct account_key *k = &all.v[i];
-
+	for (const struct account_key *k = all.v; k < all.v + all.n; k++) {
 		if (str_eq(k->user, user.id) &&
 		    (str_eq(k->sha256, c->key) || (!found && str_eq(k->name, c->key)))) {
 			*out = *k;

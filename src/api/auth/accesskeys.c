@@ -3,6 +3,7 @@
 #include "api/auth/access.h"
 #include "api/auth/credentials.h"
 #include "base/agreed_time.h"
+#include "base/find.h"
 #include "base/rand.h"
 #include "base/version.h"
 
@@ -45,10 +46,8 @@ const struct accesskey *api_accesskey(struct req *r, struct str user, struct str
 
 	if (api_accesskeys(r, user, &all, e))
 		return NULL;
-	for (size_t i = 0; i < all.n; i++)
-		if (str_eq(all.v[i].id, id))
-			return &all.v[i];
-	return err_set_null(e, ENOENT, "no such access key: %.*s", STR_ARG(id));
+	return FIND_BY(&all, id, id)
+	               ?: err_set_null(e, ENOENT, "no such access key: %.*s", STR_ARG(id));
 }
 
 int api_accesskey_add(struct req *r, struct accesskey *k, struct err *e)

@@ -279,8 +279,7 @@ int mode_authorize(struct req *r, struct str mode, struct err *e)
 
 static int mounts_authorize(struct req *r, const struct mount_points *mounts, struct err *e)
 {
-	for (size_t i = 0; i < mounts->n; i++) {
-		const struct mount_point *m = &mounts->v[i];
+	for (const struct mount_point *m = mounts->v; m < mounts->v + mounts->n; m++) {
 		struct volume v = { 0 };
 
 		if (!str_is(m->type, "volume") || !m->name.n || str_is(m->name, BIND_TREE))

@@ -79,8 +79,7 @@ static struct str grants_of(struct arena *a, const struct policy_roles *roles)
 	uint32_t *sums = NULL;
 	size_t n = 0;
 
-	for (size_t i = 0; i < roles->n; i++) {
-		const struct policy_role *role = &roles->v[i];
+	for (const struct policy_role *role = roles->v; role < roles->v + roles->n; role++) {
 		uint32_t seed = crc32c(0, role->id.p, role->id.n);
 
 		for (size_t k = 0; k < role->rules.n; k++) {
@@ -145,8 +144,7 @@ static bool tags_now(struct view_txn *t, struct arena *a, struct str login, cons
 
 static bool lost_a_tag(struct view_txn *t, struct arena *a, const struct caller *c)
 {
-	for (size_t i = 0; i < c->tags_used.n; i++) {
-		const struct tag_use *u = &c->tags_used.v[i];
+	for (const struct tag_use *u = c->tags_used.v; u < c->tags_used.v + c->tags_used.n; u++) {
 		struct strs now;
 
 		if (!tags_now(t, a, c->login, u, &now))

@@ -5,6 +5,7 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "cluster/crc32c.h"
 #include "model/s3_setting.h"
 #include "object/cursor.h"
@@ -139,7 +140,6 @@ static int passes_update(struct api *api, struct map *passes, struct err *e)
 	struct str prefix = STR(KEY_S3_SETTING "/"), suffix = STR("/" S3_LIFECYCLE), key, val;
 	auto_view t = { 0 };
 	struct view_scan s;
-	void *entry;
 
 	if (view_begin(api->view, &t, e) || view_scan(&t, &s, prefix, e))
 		return -1;
@@ -160,13 +160,13 @@ static int passes_update(struct api *api, struct map *passes, struct err *e)
 		p->seen = true;
 	}
 	view_scan_end(&s);
-	for (size_t at = 0; map_next(passes, &at, &key, &entry);) {
-		struct pass *p = entry;
+	for (struct map_entry it = { 0 }; map_next_entry(passes, &it);) {
+		struct pass *p = it.val;
 
 		if (p->seen)
 			p->seen = false;
 		else
-			free(map_del(passes, key));
+			free(map_del(passes, it.key));
 	}
 	return 0;
 }
@@ -174,18 +174,16 @@ static int passes_update(struct api *api, struct map *passes, struct err *e)
 /* True if a pass is under way. */
 static bool take_turns(struct api *api, const struct map *passes)
 {
-	struct str name;
 	bool busy = false;
-	void *entry;
 
-	for (size_t at = 0; map_next(passes, &at, &name, &entry);) {
-		struct pass *p = entry;
+	for (struct map_entry it = { 0 }; map_next_entry(passes, &it);) {
+		struct pass *p = it.val;
 		struct err e;
 		int rc;
 
 		if (p->due_ms > clock_mono_ms())
 			continue;
-		rc = take_turn(api, name, p, &e);
+		rc = take_turn(api, it.key, p, &e);
 		if (rc < 0 && e.code != EAGAIN && e.code != ENOENT && e.code != ESRCH)
 			log_failed("lifecycle rules cannot be applied", &e);
 		if (rc <= 0)

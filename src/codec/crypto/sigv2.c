@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/find.h"
 #include "codec/base64.h"
 
 #include <bearssl_hmac.h>
@@ -10,7 +11,7 @@
 
 bool sigv2_is_subresource(struct str name)
 {
-	struct str rest = STR(
+	struct str names = STR(
 		"accelerate acl analytics attributes cors delete encryption inventory legal-hold "
 		"lifecycle location logging metrics notification object-lock ownershipControls "
 		"partNumber policy policyStatus publicAccessBlock replication requestPayment "
@@ -19,10 +20,7 @@ bool sigv2_is_subresource(struct str name)
 		"versioning "
 		"versions website");
 
-	for (struct str one; str_next(&rest, ' ', &one);)
-		if (str_eq(one, name))
-			return true;
-	return str_starts(name, STR("response-"));
+	return str_lists(names, ' ', name) || str_starts(name, STR("response-"));
 }
 
 /* s3cmd writes the zone as +0000. */

@@ -92,10 +92,9 @@ int sigv4_parse(struct arena *a, const struct sigv4_request *q, int64_t now_s, s
 
 	*out = (struct sigv4){ .presigned = !header.n, .payload = STR(SIGV4_UNSIGNED) };
 	if (out->presigned) {
-		for (size_t i = 0; i < q->query.n; i++)
-			if (str_starts(q->query.v[i].key, STR("X-Amz-")))
-				pairs_add(a, &fields, str_drop(q->query.v[i].key, 6),
-				          q->query.v[i].val);
+		for (const struct pair *p = q->query.v; p < q->query.v + q->query.n; p++)
+			if (str_starts(p->key, STR("X-Amz-")))
+				pairs_add(a, &fields, str_drop(p->key, 6), p->val);
 		algorithm = sigv4_value(&fields, "Algorithm");
 		out->time = sigv4_value(&fields, "Date");
 	} else {

@@ -144,13 +144,10 @@ static bool reaches_anchor(struct search *s, const struct x509 *cert, int depth)
 
 static bool is_trusted_directly(const struct x509 *leaf, struct x509_list anchors)
 {
-	for (size_t i = 0; i < anchors.n; i++) {
-		const struct x509 *anchor = &anchors.v[i];
-
+	for (const struct x509 *anchor = anchors.v; anchor < anchors.v + anchors.n; anchor++)
 		if (!anchor->ca && str_eq(anchor->subject, leaf->subject) &&
 		    pubkey_eq(&anchor->key, &leaf->key))
 			return true;
-	}
 	return false;
 }
 

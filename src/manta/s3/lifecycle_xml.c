@@ -1,6 +1,7 @@
 #include "manta/s3/lifecycle_xml.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "codec/xml.h"
 #include "object/lock.h"
 
@@ -24,14 +25,6 @@ static struct str skip_blanks(struct str s)
 	return s;
 }
 
-static bool is_listed(const char *names, struct str name)
-{
-	for (struct str rest = str_of(names), one; str_next(&rest, ' ', &one);)
-		if (str_eq(one, name))
-			return true;
-	return false;
-}
-
 /* Only Rule and Tag may be repeated. */
 static int element_read(struct arena *a, struct str xml, const char *names, struct element *out,
                         struct err *e)
@@ -47,9 +40,9 @@ static int element_read(struct arena *a, struct str xml, const char *names, stru
 			return err_set(e, ENOTSUP,
 			               "%.*s is not supported: there is one storage class",
 			               STR_ARG(name));
-		if (xml.p[0] != '<' || !is_listed(names, name) ||
+		if (xml.p[0] != '<' || !str_lists(str_of(names), ' ', name) ||
 		    str_find(STR(" \t\r\n/>"), xml.n > name.n + 1 ? name.p[name.n] : '<') < 0 ||
-		    (!is_listed("Rule Tag", name) && pairs_get(&out->children, name)) ||
+		    (!str_lists(STR("Rule Tag"), ' ', name) && pairs_get(&out->children, name)) ||
 		    xml_next(&xml, arena_cstr(a, name), &content) <= 0)
 			return err_set(e, EBADMSG,
 			               "<%.*s> is malformed, repeated, or not one of: %s",

@@ -163,10 +163,9 @@ static int send_object(struct s3 *s, struct object *obj, struct err *e)
 	s3_reply_found(s, obj);
 	obj->id = s3_etag(s, obj);
 	obj->directory = false;
-	for (size_t i = 0; i < query->n; i++)
-		if (str_starts(query->v[i].key, override))
-			meta_set(s->o.a, &obj->meta, str_drop(query->v[i].key, override.n),
-			         query->v[i].val);
+	for (const struct pair *p = query->v; p < query->v + query->n; p++)
+		if (str_starts(p->key, override))
+			meta_set(s->o.a, &obj->meta, str_drop(p->key, override.n), p->val);
 	return object_meta_check(&obj->meta, e) ?: manta_send(&m, obj, e);
 }
 

@@ -271,9 +271,7 @@ static int uploads_read(struct s3 *s, struct object_page *out, struct err *e)
 		if (list_all(s, arena_printf(a, "%s/%s", top.p, shards.v[i].name.p), &page, e) &&
 		    e->code != ENOENT)
 			return -1;
-		for (size_t k = 0; k < page.n; k++) {
-			struct object *u = &page.v[k];
-
+		for (struct object *u = page.v; u < page.v + page.n; u++) {
 			u->name = str_drop(u->upload.target, s->path.n + 1);
 			if (!str_starts(u->upload.target, prefix) || by_key_and_id(u, &marker) <= 0)
 				continue;

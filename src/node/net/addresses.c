@@ -110,9 +110,7 @@ static struct overlay_own route_of(struct arena *a, const struct container *c,
 	ip_parse(ip.family == 6 ? gateway->ip6 : gateway->ip, &own.via);
 	own.all_open = c->is_system;
 	own.ports = arena_new_n(a, struct own_port, c->ports.n);
-	for (size_t i = 0; i < c->ports.n; i++) {
-		const struct published_port *p = &c->ports.v[i];
-
+	for (const struct published_port *p = c->ports.v; p < c->ports.v + c->ports.n; p++) {
 		if (p->own && (ip.family == 6 ? !p->v4_only : !p->host_ip.n))
 			own.ports[own.nports++] = (struct own_port){
 				.proto = str_is(p->proto, "udp") ? IPPROTO_UDP : IPPROTO_TCP,

@@ -1,6 +1,7 @@
 #include "node/net/balance.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "base/log.h"
 #include "model/service_endpoint.h"
 #include "node/net/addresses.h"
@@ -213,10 +214,7 @@ static bool opens_here(const struct planning *p, const struct endpoint_port *por
 {
 	if (port_is_ingress(&port->asked))
 		return !p->s->own.ip.n || forwards;
-	for (size_t i = 0; i < p->s->backends.n; i++)
-		if (str_eq(p->s->backends.v[i].node, p->n->id))
-			return true;
-	return false;
+	return FIND_BY(&p->s->backends, node, p->n->id);
 }
 
 static void plan_ports_of_service(struct planning *p)

@@ -232,22 +232,19 @@ void firewall_sweep(struct node_role *n, struct view_txn *t)
 
 void firewall_sync(struct node_role *n, struct view_txn *t)
 {
-	struct str account;
-	void *each;
-
 	if (!swept)
 		firewall_sweep(n, t);
-	for (size_t at = 0; map_next(&tenants, &at, &account, &each);) {
-		struct tenant *tenant = each;
+	for (struct map_entry it = { 0 }; map_next_entry(&tenants, &it);) {
+		struct tenant *tenant = it.val;
 
 		if (!tenant->dirty || must_wait(n, tenant))
 			continue;
-		update(n, t, account, tenant);
-		if (tenant->error.code || has_guarded(t, account))
+		update(n, t, it.key, tenant);
+		if (tenant->error.code || has_guarded(t, it.key))
 			continue;
 		map_release(&tenant->networks);
 		map_release(&tenant->loaded);
-		free(map_del(&tenants, account));
+		free(map_del(&tenants, it.key));
 	}
 }
 

@@ -61,12 +61,9 @@ int lans_load(struct node_role *n, struct lans *s, struct view_txn *t, struct er
 	if (t && view_list(t, &a, STR(KEY_POOL "/"), pool_fields, sizeof *all.v, &all, e))
 		return -1;
 	drop_removed(s, &all);
-	for (size_t i = 0; i < all.n; i++) {
-		const struct pool *p = &all.v[i];
-
+	for (const struct pool *p = all.v; p < all.v + all.n; p++)
 		if (!map_get(&s->pools, p->name) && (!p->nodes.n || strs_has(&p->nodes, n->id)))
 			add_pool(s, p, !p->local && !is_served(t, &a, p));
-	}
 	return 0;
 }
 

@@ -2,6 +2,7 @@
 
 #include "base/backoff.h"
 #include "base/clock.h"
+#include "base/find.h"
 #include "base/log.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
@@ -468,10 +469,7 @@ static bool is_removed(struct view_txn *t, struct arena *a, const struct drbd_vo
 
 	if (view_get_raw(t, a, key, &(struct str){ 0 }, NULL) != 1)
 		return false;
-	for (size_t i = 0; i < all->n; i++)
-		if (str_eq(all->v[i].id, id))
-			return false;
-	return true;
+	return !FIND_BY(all, id, id);
 }
 
 static int resyncs_ahead(const struct sight *sights, const struct sight *v)

@@ -27,12 +27,10 @@ static struct list freezes = { &freezes, &freezes };
 /* The id of a container stands for that container's own files. */
 static bool writes(const struct freeze *f, const struct local *l)
 {
-	for (size_t i = 0; str_eq(l->account, f->account) && i < l->rec.mounts.n; i++) {
-		const struct mount_point *m = &l->rec.mounts.v[i];
-
+	for (const struct mount_point *m = l->rec.mounts.v;
+	     str_eq(l->account, f->account) && m < l->rec.mounts.v + l->rec.mounts.n; m++)
 		if (m->rw && str_is(m->type, "volume") && str_eq(m->name, f->volume))
 			return true;
-	}
 	return str_eq(l->account, f->account) && str_eq(l->id, f->volume);
 }
 

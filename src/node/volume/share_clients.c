@@ -8,7 +8,6 @@
 #include "os/path.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 
 #define CLIENTS_DIR "shares/clients"

@@ -12,7 +12,6 @@
 #include "os/path.h"
 #include "volume/share/share.h"
 
-#include <errno.h>
 #include <fcntl.h>
 
 #define GRACE_MS      15000

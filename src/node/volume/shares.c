@@ -49,8 +49,7 @@ static int home_check(struct node_role *n, struct view_txn *t, struct str name, 
 
 int shares_check(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e)
 {
-	for (size_t i = 0; i < c->mounts.n; i++) {
-		const struct mount_point *m = &c->mounts.v[i];
+	for (const struct mount_point *m = c->mounts.v; m < c->mounts.v + c->mounts.n; m++) {
 		auto_arena a = ARENA_INIT;
 		struct volume v = { 0 };
 
@@ -65,8 +64,7 @@ int shares_check(struct node_role *n, struct view_txn *t, const struct container
 int shares_spec(struct node_role *n, struct view_txn *t, struct arena *a, const struct container *c,
                 struct runtime_spec *s, struct err *e)
 {
-	for (size_t i = 0; i < s->mounts.n; i++) {
-		struct runtime_mount *m = &s->mounts.v[i];
+	for (struct runtime_mount *m = s->mounts.v; m < s->mounts.v + s->mounts.n; m++) {
 		struct share_call call = { .container = c->id };
 		struct volume v = { 0 };
 

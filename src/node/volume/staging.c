@@ -108,9 +108,7 @@ int staging_retain(struct node_role *n, struct view_txn *t, enum tree_kind kind,
 	if (view_list(t, &a, key_prefix(&a, KEY_MIGRATION, account), migration_fields,
 	              sizeof *all.v, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		const struct migration *m = &all.v[i];
-
+	for (const struct migration *m = all.v; m < all.v + all.n; m++) {
 		if (!pairs_get(kind == TREE_VOLUME ? &m->volumes : &m->containers, name))
 			continue;
 		if (m->switched && str_eq(m->source, n->id)) {
@@ -182,9 +180,7 @@ void staging_sweep(struct node_role *n, struct view_txn *t)
 	for (size_t i = 0; i < standbys.n; i++)
 		if (str_eq(standbys.v[i].node, n->id))
 			strs_add(&a, &needed, standbys.v[i].id);
-	for (size_t i = 0; i < all.n; i++) {
-		const struct migration *m = &all.v[i];
-
+	for (const struct migration *m = all.v; m < all.v + all.n; m++) {
 		if ((m->switched && str_eq(m->source, n->id)) ||
 		    (migration_is_pending(m) && str_eq(m->target, n->id)))
 			strs_add(&a, &needed, m->id);

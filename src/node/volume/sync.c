@@ -15,7 +15,6 @@
 #include "volume/sync/server.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
 #include <sys/prctl.h>

@@ -2,8 +2,6 @@
  */
 #include "os/net/nft_encode.h"
 
-#include <endian.h>
-
 static enum nft_key field_key(const struct nft *n, enum nft_field f)
 {
 	if (f == NFT_SPORT || f == NFT_DPORT || f == NFT_ICMP_TYPE_CODE)

@@ -4,7 +4,6 @@
 #include "role/peer/peer.h"
 
 #include "base/budget.h"
-#include "base/fd.h"
 #include "model/share.h"
 
 #include <errno.h>

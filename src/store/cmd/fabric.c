@@ -1,5 +1,7 @@
 #include "store/cmd/fabric.h"
 
+#include "base/find.h"
+
 #include <errno.h>
 
 static int vlan_check(struct command_env *c, int64_t id, struct err *e)
@@ -63,10 +65,7 @@ int fabric_network_check(struct command_env *c, const struct network *n, struct 
 
 static bool is_fixed(const struct network *n, struct str ip)
 {
-	for (size_t i = 0; i < n->aux.n; i++)
-		if (str_eq(n->aux.v[i].val, ip))
-			return true;
-	return str_eq(n->gateway, ip);
+	return FIND_BY(&n->aux, val, ip) || str_eq(n->gateway, ip);
 }
 
 COMMAND(cmd_address_reserve)

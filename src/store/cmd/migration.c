@@ -68,10 +68,9 @@ static int release_bystanders(struct command_env *c, struct migration *old,
 	struct pairs *members = &old->containers;
 	size_t kept = 0;
 
-	for (size_t i = 0; i < members->n; i++)
-		if (str_eq(members->v[i].val, old->source) ||
-		    !pairs_get(&m->containers, members->v[i].key))
-			members->v[kept++] = members->v[i];
+	for (const struct pair *it = members->v; it < members->v + members->n; it++)
+		if (str_eq(it->val, old->source) || !pairs_get(&m->containers, it->key))
+			members->v[kept++] = *it;
 	if (kept == members->n)
 		return 0;
 	members->n = kept;

@@ -50,8 +50,7 @@ static bool takes_from(const struct pool_range *a, const struct pool_range *b)
 
 static int check_overlap(const struct pools *all, const struct pool_range r[2], struct err *e)
 {
-	for (size_t i = 0; i < all->n; i++) {
-		const struct pool *p = &all->v[i];
+	for (const struct pool *p = all->v; p < all->v + all->n; p++) {
 		struct pool_range other[2];
 
 		if (pool_parse(p, other, e))

@@ -1,4 +1,5 @@
 /* Commands on services. What follows from them is in store/service/task_step.c. */
+#include "base/find.h"
 #include "codec/rec.h"
 #include "sched/job_run.h"
 #include "sched/limits.h"
@@ -48,14 +49,6 @@ int service_forget(struct command_env *c, const struct service *s, struct err *e
 
 /* --- all services of an account --- */
 
-static bool is_on(const struct service_spec *spec, struct str network)
-{
-	for (size_t i = 0; i < spec->networks.n; i++)
-		if (str_eq(spec->networks.v[i].id, network))
-			return true;
-	return false;
-}
-
 int services_check_network(struct command_env *c, const struct network *n, struct err *e)
 {
 	auto_scan all =
@@ -63,7 +56,7 @@ int services_check_network(struct command_env *c, const struct network *n, struc
 	struct service s;
 
 	while (SCAN_NEXT(&all, &s))
-		if (!s.removed && is_on(&s.spec, n->id))
+		if (!s.removed && FIND_BY(&s.spec.networks, id, n->id))
 			return err_set(e, EPERM, "network %.*s is in use by service %.*s",
 			               STR_ARG(n->name), STR_ARG(s.spec.name));
 	return all.rc;

@@ -328,8 +328,7 @@ COMMAND(cmd_lifecycle_expire)
 	    s3_setting_load(&x, w.chain[BUCKET_DEPTH].name, S3_LIFECYCLE, &record, e) ||
 	    rec_decode(c->a, record, lifecycle_fields, &rules, e))
 		return -1;
-	for (size_t i = 0; i < q->versions.n; i++) {
-		const struct pair *v = &q->versions.v[i];
+	for (const struct pair *v = q->versions.v; v < q->versions.v + q->versions.n; v++) {
 		struct object_name name = {
 			.path = arena_printf(c->a, "%.*s/%.*s", STR_ARG(w.path.text),
 			                     STR_ARG(v->key)),

@@ -185,11 +185,10 @@ static int node_volumes_follow(struct command_env *c, const struct volume *v, st
 
 	if (node_volumes_of(c, v, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++) {
-		struct pairs options =
-			snapshot_options_replace(c->a, &all.v[i].options, &v->options);
+	for (struct volume *it = all.v; it < all.v + all.n; it++) {
+		struct pairs options = snapshot_options_replace(c->a, &it->options, &v->options);
 
-		if (snapshot_schedule_set(c, &all.v[i], options, e) < 0)
+		if (snapshot_schedule_set(c, it, options, e) < 0)
 			return -1;
 	}
 	return 0;

@@ -104,12 +104,9 @@ static struct strs templates_wanted(struct arena *a, const struct rollout *r)
 	if (r->service->removed)
 		return hashes;
 	strs_add(a, &hashes, r->service->spec.template);
-	for (size_t i = 0; i < r->tasks.n; i++) {
-		const struct task *t = &r->tasks.v[i];
-
+	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++)
 		if (t->goal == GOAL_RUN && !task_has_ended(t) && !strs_has(&hashes, t->template))
 			strs_add(a, &hashes, t->template);
-	}
 	return hashes;
 }
 

@@ -174,9 +174,7 @@ int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct 
 			           &out->backends.v[i]);
 	if (out->n)
 		qsort(out->v, out->n, sizeof *out->v, by_name);
-	for (size_t i = 0; i < out->n; i++) {
-		struct route *route = &out->v[i];
-
+	for (struct route *route = out->v; route < out->v + out->n; route++) {
 		route->secret = secret_of(route);
 		route->owned = name_is_owned(t, &out->door, route->account, route->name);
 		if (route->owned && view_get(t, a, certificate_key(a, route->name),

@@ -30,9 +30,7 @@ static int volumes_name(struct command_env *c, const struct placeholder_values *
 		if (str_is(ct->host.mounts.v[i].type, "volume"))
 			ct->host.mounts.v[i].source =
 				placeholders_expand(c->a, ct->host.mounts.v[i].source, v);
-	for (size_t i = 0; i < ct->mounts.n; i++) {
-		struct mount_point *m = &ct->mounts.v[i];
-
+	for (struct mount_point *m = ct->mounts.v; m < ct->mounts.v + ct->mounts.n; m++) {
 		if (!str_is(m->type, "volume") || !m->name.n)
 			continue;
 		m->name = placeholders_expand(c->a, m->name, v);

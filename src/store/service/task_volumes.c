@@ -26,9 +26,8 @@ static int note_user(void *ctx, struct str key, struct str val)
 		return 0;
 	if (ct.want != WANT_RUNNING || str_eq(ct.node, all->except_node))
 		return 0;
-	for (size_t i = 0; i < ct.mounts.n; i++)
-		if (str_is(ct.mounts.v[i].type, "volume") &&
-		    str_eq(ct.mounts.v[i].name, all->volume)) {
+	for (const struct mount_point *m = ct.mounts.v; m < ct.mounts.v + ct.mounts.n; m++)
+		if (str_is(m->type, "volume") && str_eq(m->name, all->volume)) {
 			strs_add(all->c->a, &all->containers, arena_str(all->c->a, ct.id));
 			return all->first_only;
 		}

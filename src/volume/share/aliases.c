@@ -4,6 +4,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/map_values.h"
 
 #define MOVES_SHIFT 40 /* keeps the new home's inode numbers apart from those that are retained */
 
@@ -100,22 +101,19 @@ static struct known *known_nodes(struct arena *arena, const struct map *names,
                                  const struct map *opened)
 {
 	struct known *all = arena_new_n(arena, struct known, names->n), *k = all;
-	struct map handles = { 0 };
-	struct str key;
-	void *val;
+	auto_map handles = { 0 };
 
-	for (size_t at = 0; map_next(opened, &at, &key, &val);) {
-		uint64_t node = map_count(opened, key), handle;
+	for (struct map_entry it = { 0 }; map_next_entry(opened, &it);) {
+		uint64_t node = map_count(opened, it.key), handle;
 
-		memcpy(&handle, key.p, sizeof handle);
+		memcpy(&handle, it.key.p, sizeof handle);
 		if (handle > map_count(&handles, SHARE_KEY(node))) /* of the latest session */
 			map_count_set(&handles, SHARE_KEY(node), handle);
 	}
-	for (size_t at = 0; map_next(names, &at, &key, &val); k++) {
-		*k = (struct known){ .handle = map_count(&handles, key), .name = val };
-		memcpy(&k->node, key.p, sizeof k->node);
+	for (struct map_entry it = { 0 }; map_next_entry(names, &it); k++) {
+		*k = (struct known){ .handle = map_count(&handles, it.key), .name = it.val };
+		memcpy(&k->node, it.key.p, sizeof k->node);
 	}
-	map_release(&handles);
 	qsort(all, names->n, sizeof *all, surest_first);
 	return all;
 }

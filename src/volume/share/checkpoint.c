@@ -2,6 +2,7 @@
  * header, the contents of deleted files, and a record. The header is written last. */
 #include "volume/share/server.h"
 
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "os/path.h"
 
@@ -158,22 +159,19 @@ int share_checkpoint_save(struct share_server *s, int to, uint64_t ticket)
 	struct checkpoint c = { .opened = s->opened, .filling = s->filling };
 	auto_buf locks = BUF_INIT(RECORD_MAX), record = BUF_INIT(RECORD_MAX);
 	auto_arena a = ARENA_INIT;
-	struct map nodes = { 0 };
+	auto_map nodes = { 0 };
 	struct header h;
-	struct str key;
-	void *val;
 
 	if (lseek(to, sizeof h, SEEK_SET) < 0)
 		return -1;
 	c.files.v = arena_new_n(&a, struct saved_file, s->files.n);
-	for (size_t at = 0; map_next(&s->files, &at, &key, &val); c.files.n++) {
+	for (struct map_entry it = { 0 }; map_next_entry(&s->files, &it); c.files.n++) {
 		struct saved_file *out = &c.files.v[c.files.n];
-		struct share_file *f = val;
+		struct share_file *f = it.val;
 
 		*out = file_save(s, &a, to, f, !map_put(&nodes, SHARE_KEY(f->node), f));
-		memcpy(&out->handle, key.p, sizeof out->handle);
+		memcpy(&out->handle, it.key.p, sizeof out->handle);
 	}
-	map_release(&nodes);
 	share_locks_save(s, &locks);
 	c.locks = buf_as_str(&locks);
 	rec_encode(&record, checkpoint_fields, &c);
@@ -225,7 +223,7 @@ static struct share_file file_reopen(int root, int from, const struct saved_file
 /* A handle that cannot be restored is left out, and so fails with EIO. */
 static void files_restore(struct share_server *s, int from, const struct checkpoint *c)
 {
-	struct map nodes = { 0 };
+	auto_map nodes = { 0 };
 
 	for (size_t i = 0; i < c->files.n; i++) {
 		const struct saved_file *saved = &c->files.v[i];
@@ -246,7 +244,6 @@ static void files_restore(struct share_server *s, int from, const struct checkpo
 		map_put(&s->files, SHARE_KEY(saved->handle), f);
 		map_put(&nodes, SHARE_KEY(saved->node), f);
 	}
-	map_release(&nodes);
 }
 
 int share_checkpoint_restore(struct share_server *s, int from, uint64_t ticket)

@@ -2,6 +2,7 @@
 #include "volume/share/client.h"
 
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "os/fd.h"
 #include "os/proc.h"
 
@@ -59,17 +60,14 @@ static void *review(void *arg)
 
 void share_fail_pending(struct client *c)
 {
-	struct str key;
-	void *val;
-
-	for (size_t at = 0; map_next(&c->pending, &at, &key, &val);) {
-		const struct pending *p = val;
+	for (struct map_entry it = { 0 }; map_next_entry(&c->pending, &it);) {
+		const struct pending *p = it.val;
 
 		if (p->promised)
 			share_behind_fail(&c->behind, p->in.nodeid, -EIO);
 		else
 			tell_kernel(c, p->in.unique, -EIO, NULL, 0);
-		free(map_del(&c->pending, key));
+		free(map_del(&c->pending, it.key));
 	}
 }
 
@@ -243,12 +241,9 @@ static void on_request(struct client *c)
  * size. Attributes alone can be dropped without waiting; pages follow if those have changed. */
 static void expire_open_files(const struct client *c)
 {
-	struct str key;
-	void *val;
-
-	for (size_t at = 0; map_next(&c->opened, &at, &key, &val);) {
+	for (struct map_entry it = { 0 }; map_next_entry(&c->opened, &it);) {
 		const struct fuse_notify_inval_inode_out attributes = {
-			.ino = map_count(&c->opened, key), .off = -1
+			.ino = map_count(&c->opened, it.key), .off = -1
 		};
 
 		tell_kernel(c, 0, FUSE_NOTIFY_INVAL_INODE, &attributes, sizeof attributes);

@@ -1,6 +1,7 @@
 /* Locks are the home kernel's own, so they also hold against containers on the home, and end with
  * the server. Each owner of byte ranges gets an open file description (F_OFD_SETLK). The server
  * must not block, so it polls for those who wait. */
+#include "base/map_values.h"
 #include "volume/share/server.h"
 
 #include <fcntl.h>
@@ -162,17 +163,14 @@ ssize_t share_setlk(struct share_request *r)
 
 void share_locks_retry(struct share_server *s)
 {
-	struct str key;
-	void *val;
-
-	for (size_t at = 0; s->waiters.n && map_next(&s->waiters, &at, &key, &val);) {
-		const struct waiter *w = val;
+	for (struct map_entry it = { 0 }; s->waiters.n && map_next_entry(&s->waiters, &it);) {
+		const struct waiter *w = it.val;
 		int rc = try_lock(s, &w->in);
 
 		if (rc && errno == EAGAIN)
 			continue;
 		share_reply(s, w->unique, rc);
-		free(map_del(&s->waiters, key));
+		free(map_del(&s->waiters, it.key));
 	}
 }
 
@@ -200,42 +198,36 @@ ssize_t share_flush(struct share_request *r)
 /* No flush names the owner of a client's OFD lock. */
 void share_locks_release(struct share_server *s, const uint64_t *handle)
 {
-	struct str key;
-	void *o;
-
-	for (size_t at = 0; map_next(&s->owners, &at, &key, &o);)
-		if (!handle || ((struct owner *)o)->handle == *handle)
-			owner_drop(s, key);
+	for (struct map_entry it = { 0 }; map_next_entry(&s->owners, &it);)
+		if (!handle || ((struct owner *)it.val)->handle == *handle)
+			owner_drop(s, it.key);
 }
 
 /* --- checkpoints: a struct waiter for each lock, with unique 0 if it is held --- */
 
 void share_locks_save(struct share_server *s, struct buf *out)
 {
-	struct str key;
-	void *val;
-
-	for (size_t at = 0; map_next(&s->files, &at, &key, &val);) {
+	for (struct map_entry it = { 0 }; map_next_entry(&s->files, &it);) {
 		struct waiter w = { .in.lk_flags = FUSE_LK_FLOCK };
-		const struct share_file *f = val;
+		const struct share_file *f = it.val;
 
-		memcpy(&w.in.fh, key.p, sizeof w.in.fh);
+		memcpy(&w.in.fh, it.key.p, sizeof w.in.fh);
 		w.in.lk.type = f->flocked == LOCK_SH ? F_RDLCK : F_WRLCK;
 		if (f->flocked)
 			buf_add(out, &w, sizeof w);
 	}
-	for (size_t at = 0; map_next(&s->owners, &at, &key, &val);) {
-		const struct owner *o = val;
+	for (struct map_entry it = { 0 }; map_next_entry(&s->owners, &it);) {
+		const struct owner *o = it.val;
 		struct waiter w = { .in.fh = o->handle };
 
-		memcpy(&w.in.owner, key.p + sizeof(uint64_t), sizeof w.in.owner);
+		memcpy(&w.in.owner, it.key.p + sizeof(uint64_t), sizeof w.in.owner);
 		for (size_t i = 0; i < o->held.n; i += sizeof w.in.lk) {
 			memcpy(&w.in.lk, o->held.p + i, sizeof w.in.lk);
 			buf_add(out, &w, sizeof w);
 		}
 	}
-	for (size_t at = 0; map_next(&s->waiters, &at, &key, &val);)
-		buf_add(out, val, sizeof(struct waiter));
+	for (struct map_entry it = { 0 }; map_next_entry(&s->waiters, &it);)
+		buf_add(out, it.val, sizeof(struct waiter));
 }
 
 int share_locks_restore(struct share_server *s, struct str saved)

@@ -12,6 +12,7 @@
 
 #include "base/arena.h"
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "os/fd.h"
 #include "os/proc.h"
 
@@ -91,13 +92,10 @@ static void reopen_in_place(int fd, int flags)
  * with a lock, or a watch already, there is no use. Returns how many there are. */
 static size_t set_aside(struct share_server *s, uint64_t node, bool aside)
 {
-	size_t at = 0, n = 0;
-	struct str key;
-	void *val;
+	const struct share_file *f;
+	size_t n = 0;
 
-	while (map_next(&s->files, &at, &key, &val)) {
-		const struct share_file *f = val;
-
+	for (size_t at = 0; (f = map_next_value(&s->files, &at));) {
 		if (f->node != node || f->has_locked || f->mappable)
 			continue;
 		reopen_in_place(f->fd, aside ? O_PATH : f->flags);
@@ -263,13 +261,11 @@ static void recall_contested(struct share_mappings *m)
 {
 	auto_arena a = ARENA_INIT;
 	uint64_t *nodes = arena_new_n(&a, uint64_t, m->files.n + 1);
-	size_t at = 0, n = 0;
-	struct str key;
-	void *val;
+	size_t n = 0;
 
-	while (map_next(&m->files, &at, &key, &val))
-		if (((struct watched *)val)->others || ((struct watched *)val)->fenced)
-			memcpy(&nodes[n++], key.p, sizeof *nodes);
+	for (struct map_entry it = { 0 }; map_next_entry(&m->files, &it);)
+		if (((struct watched *)it.val)->others || ((struct watched *)it.val)->fenced)
+			memcpy(&nodes[n++], it.key.p, sizeof *nodes);
 	while (n)
 		recall(m, nodes[--n]);
 }

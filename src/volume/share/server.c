@@ -2,6 +2,7 @@
 #include "volume/share/server.h"
 
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "os/fd.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -102,11 +103,9 @@ uint64_t share_node_id(int fd)
 /* After ESTALE the client's kernel looks the path up again and repeats the system call. */
 static int node_open(struct share_server *s, uint64_t node, const char *path)
 {
-	const struct share_file *recent = &s->recent[node % SHARE_RECENT];
+	const struct share_file *recent = &s->recent[node % SHARE_RECENT], *f;
 	struct err e = { 0 };
 	auto_fd fd = -1;
-	struct str key;
-	void *file;
 
 	if (node == FUSE_ROOT_ID)
 		return dup(s->root);
@@ -115,9 +114,9 @@ static int node_open(struct share_server *s, uint64_t node, const char *path)
 	fd = path_open(s->root, path, O_PATH | O_NOFOLLOW, 0, &e);
 	if (fd >= 0 && share_node_id(fd) == node)
 		return fd_take(&fd);
-	for (size_t at = 0; map_next(&s->files, &at, &key, &file);)
-		if (((struct share_file *)file)->node == node)
-			return dup(((struct share_file *)file)->fd);
+	for (size_t at = 0; (f = map_next_value(&s->files, &at));)
+		if (f->node == node)
+			return dup(f->fd);
 	return share_fail(err_is_shortage(&e) || e.code == EIO ? e.code : ESTALE);
 }
 
@@ -327,15 +326,12 @@ static int receive(struct share_server *s, char *buffer)
 
 void share_session_end(struct share_server *s)
 {
-	struct str key;
-	void *val;
-
-	for (size_t at = 0; map_next(&s->waiters, &at, &key, &val);)
-		free(val);
-	for (size_t at = 0; map_next(&s->files, &at, &key, &val);) {
-		if (((struct share_file *)val)->mappable)
-			share_mapping_release(s, val);
-		share_file_free(val);
+	for (struct map_entry it = { 0 }; map_next_entry(&s->waiters, &it);)
+		free(it.val);
+	for (struct map_entry it = { 0 }; map_next_entry(&s->files, &it);) {
+		if (((struct share_file *)it.val)->mappable)
+			share_mapping_release(s, it.val);
+		share_file_free(it.val);
 	}
 	share_locks_release(s, NULL);
 	recent_close(s);

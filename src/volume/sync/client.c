@@ -66,8 +66,7 @@ struct sync_plan sync_compare(struct arena *a, const struct sync_listing *old,
 	for (size_t i = old->n; prune && i-- > 0;)
 		if (!map_count(&now->index, old->v[i].path))
 			strs_add(a, &plan.prune, old->v[i].path);
-	for (size_t i = 0; i < now->n; i++) {
-		const struct sync_message *entry = &now->v[i];
+	for (const struct sync_message *entry = now->v; entry < now->v + now->n; entry++) {
 		size_t at = map_count(&old->index, entry->path);
 
 		if (at && is_same(entry, &old->v[at - 1])) {
