@@ -2,9 +2,9 @@
 import { actionButton, deleteButton } from './action.js';
 import { get, post, remove, segment } from './api.js';
 import { useLoad } from './load.js';
-import { table } from './table.js';
+import { loadedTable } from './table.js';
 import { fingerprint, sh } from './text.js';
-import { card, empty, loaded, mono, time } from './ui.js';
+import { card, empty, mono, time } from './ui.js';
 
 /** @type {Field} */
 export const KEY_FIELD =
@@ -20,8 +20,7 @@ async function listKeys(path) {
 /** @param {{path: string, add: string, drop: string}} props `add` and `drop` begin commands */
 export function Keys({ path, add, drop }) {
   const keys = useLoad(() => listKeys(path), path);
-  return card('SSH keys', loaded(keys, (rows) => table({
-    rows,
+  return card('SSH keys', loadedTable(keys, {
     columns: [
       ['Name', (k) => k.name],
       ['Type', (k) => k.key.split(' ')[0]],
@@ -32,7 +31,7 @@ export function Keys({ path, add, drop }) {
       'Its Docker certificates and portal sessions stop working at once.',
       `${drop} ${sh`${k.fingerprint}`}`, () => remove(`${path}/${segment(k.fingerprint)}`)),
     empty: empty('key', 'No keys', 'Signing in from another machine needs one.'),
-  })), actionButton('Add key', {
+  }), actionButton('Add key', {
     title: 'Add an SSH key',
     fields: [{ ...KEY_FIELD, required: true }],
     command: () => `${add} KEY.pub`,

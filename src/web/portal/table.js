@@ -1,7 +1,7 @@
 // A table that filters, sorts and selects among all rows, and renders one page of them.
 import { h, html, useState } from './lib.js';
 import { number } from './text.js';
-import { button, filterBox, muted } from './ui.js';
+import { button, filterBox, loaded, muted } from './ui.js';
 
 const PAGE = 50;
 const collator = new Intl.Collator('en', { numeric: true });
@@ -18,7 +18,7 @@ const collator = new Intl.Collator('en', { numeric: true });
  * @typedef {object} Props
  * @property {T[]} rows
  * @property {Column<T>[]} columns
- * @property {View} empty
+ * @property {View} [empty]
  * @property {(row: T) => View} [actions]
  * @property {{id: (row: T) => string, actions: (rows: T[]) => View}} [select]
  */
@@ -117,3 +117,6 @@ function Table(props) {
 
 /** @template T @param {Props<T>} props */
 export const table = (props) => h(/** @type {(props: Props<T>) => View} */ (Table), props);
+
+/** @template T @param {Load<T[]>} load @param {Omit<Props<T>, 'rows'>} props */
+export const loadedTable = (load, props) => loaded(load, (rows) => table({ ...props, rows }));

@@ -17,6 +17,10 @@ export const number = (n) => decimal.format(n);
 /** @param {number} n @param {string} noun */
 export const count = (n, noun) => `${number(n)} ${noun}${n === 1 ? '' : 's'}`;
 
+/** Such as 2026-11-28 17:05:00, in local time. */
+export const timestamp =
+  new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' }).format;
+
 /** @param {Date} time */
 export function ago(time) {
   const minutes = (Date.now() - time.getTime()) / 60_000;

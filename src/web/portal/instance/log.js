@@ -1,14 +1,13 @@
 // The end of an instance's log, followed.
 import { DOCKER, chunks, download, request } from '../api.js';
 import { html, useEffect, useLayoutEffect, useRef, useState } from '../lib.js';
-import { sh } from '../text.js';
+import { sh, timestamp } from '../text.js';
 import { button, card, command, filterBox, loaded, muted } from '../ui.js';
 import { logReader } from './log-reader.js';
 
 const LINES = 1000;
 const RENDER_MS = 100;
 const RETRY_MS = 3000;
-const clock = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' }); // ISO
 
 /** @typedef {import('./log-reader.js').Line} Line */
 
@@ -48,7 +47,7 @@ function useLog({ Id, Config, State }) {
 export function row({ id, time, text, stderr, task }) {
   const at = Date.parse(time);
   return html`<div key=${id} class=${stderr ? 'stderr' : ''}>
-    <time>${at > 0 && clock.format(at)}${task && ` ${task}`}</time><span>${text}</span></div>`;
+    <time>${at > 0 && timestamp(at)}${task && ` ${task}`}</time><span>${text}</span></div>`;
 }
 
 /** @param {Instance} instance */

@@ -2,9 +2,9 @@
 import { actionButton, deleteButton } from '../action.js';
 import { post, remove, segment } from '../api.js';
 import { useGet } from '../load.js';
-import { table } from '../table.js';
+import { loadedTable, table } from '../table.js';
 import { flags, sh } from '../text.js';
-import { badge, card, empty, loaded, mono, muted, time } from '../ui.js';
+import { badge, card, empty, mono, muted, time } from '../ui.js';
 import { machinePath } from './actions.js';
 
 /** A tag has a type, as in the npm client. @param {string} text */
@@ -49,8 +49,7 @@ export function Snapshots({ machine: m }) {
   const path = `${machinePath(m)}/snapshots`;
   /** @type {Load<{name: string, state: string, created: string}[]>} */
   const snapshots = useGet(path);
-  return card('Snapshots', loaded(snapshots, (rows) => table({
-    rows,
+  return card('Snapshots', loadedTable(snapshots, {
     columns: [
       ['Name', (s) => s.name],
       ['State', (s) => s.state, (s) => badge(s.state === 'created' ? 'ready' : s.state)],
@@ -69,7 +68,7 @@ export function Snapshots({ machine: m }) {
         () => remove(`${path}/${segment(name)}`)),
     ],
     empty: empty('layers', 'No snapshots', 'A snapshot keeps the files, without volumes.'),
-  })), actionButton('Take snapshot', {
+  }), actionButton('Take snapshot', {
     title: `Take a snapshot of ${m.name}`,
     fields: [{ name: 'name', label: 'Name', required: true }],
     command: (v) => sh`npx triton instance snapshot create ${flags(v)} ${m.name}`,
@@ -81,8 +80,7 @@ export function Snapshots({ machine: m }) {
 export function Audit({ machine }) {
   /** @type {Load<{action: string, success: string, time: string, caller: Values}[]>} */
   const audit = useGet(`${machinePath(machine)}/audit`);
-  return card('', loaded(audit, (rows) => table({
-    rows,
+  return card('', loadedTable(audit, {
     columns: [
       ['Action', (a) => a.action.replaceAll('_', ' ')],
       ['Result', (a) => a.success, (a) => badge(a.success === 'yes' ? 'done' : 'failed')],
@@ -91,5 +89,5 @@ export function Audit({ machine }) {
       ['Time', (a) => Date.parse(a.time), (a) => time(a.time)],
     ],
     empty: empty('pulse', 'No actions yet', 'Those of the portal and CloudAPI appear here.'),
-  })));
+  }));
 }

@@ -4,7 +4,7 @@ import { ADMIN, post, put, remove, segment } from '../api.js';
 import { KEY_FIELD, Keys } from '../keys.js';
 import { h } from '../lib.js';
 import { useGet } from '../load.js';
-import { table } from '../table.js';
+import { loadedTable } from '../table.js';
 import { bytes, flags, number, sh } from '../text.js';
 import { badge, card, heading, href, link, loaded, muted, tiles, time } from '../ui.js';
 
@@ -98,16 +98,14 @@ function List() {
   return [
     heading('Accounts', 'Tenants and their limits. Each sees only what it owns.',
       actionButton('Add account', ADD, 'primary')),
-    card('', loaded(accounts, (rows) => table({
-      rows,
+    card('', loadedTable(accounts, {
       columns: [
         ['Login', (a) => a.login, (a) => link(a.login, 'accounts', a.login)],
         ['State', (a) => a.disabled ? 'disabled' : a.operator ? 'operator' : 'active', badges],
         ...limits,
         ['Created', (a) => Date.parse(a.created), (a) => time(a.created)],
       ],
-      empty: null,
-    }))),
+    })),
   ];
 }
 

@@ -33,7 +33,6 @@ function Drives({ node }) {
       ['>Size', (d) => d.bytes, (d) => bytes(d.bytes)],
     ],
     actions: (d) => node.disks?.raid === 'degraded' && d.use !== 'active' && replaceButton(node, d),
-    empty: null,
   }));
 }
 
@@ -45,6 +44,5 @@ export function disksCard(node) {
   return members.length > 0 && card('RAID', table({
     rows: members,
     columns: [['Disk', (m) => m.disk], ['State', (m) => m.state, (m) => badge(m.state)]],
-    empty: null,
   }));
 }

@@ -2,11 +2,9 @@
 import { ADMIN } from '../api.js';
 import { useState } from '../lib.js';
 import { useGet } from '../load.js';
-import { table } from '../table.js';
-import { shortId } from '../text.js';
-import { badge, button, card, empty, heading, loaded, mono } from '../ui.js';
-
-const ISO_LIKE = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' });
+import { loadedTable } from '../table.js';
+import { shortId, timestamp } from '../text.js';
+import { badge, button, card, empty, heading, mono } from '../ui.js';
 
 /** @typedef {Record<'time' | 'account' | 'type' | 'action' | 'id' | 'name', string>} Entry */
 
@@ -24,16 +22,15 @@ export default function Events() {
   return [
     heading('Events', 'The last 1,000 of all accounts and nodes, newest first.',
       button(`${probes ? 'Hide' : 'Show'} health probes`, () => setProbes(!probes))),
-    card('', loaded(events, (rows) => table({
-      rows,
+    card('', loadedTable(events, {
       columns: [
         ['Object', (e) => (e.name || e.id).replace(/^(sha256:)?[\da-f-]{32,}$/, shortId)],
         ['Type', (e) => e.type],
         ['Action', (e) => e.action, (e) => badge(e.action, toneOf(e.action))],
         ['Account', (e) => e.account],
-        ['Time', (e) => Date.parse(e.time), (e) => mono(ISO_LIKE.format(new Date(e.time)))],
+        ['Time', (e) => Date.parse(e.time), (e) => mono(timestamp(Date.parse(e.time)))],
       ],
       empty: empty('pulse', 'No events', 'They are kept for two days.'),
-    }))),
+    })),
   ];
 }

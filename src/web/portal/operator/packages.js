@@ -74,7 +74,6 @@ export default function Packages() {
         deleteButton(`package ${name}`, 'Instances keep the size that they have.',
           sh`triton package remove ${name}`, () => remove(`${ADMIN}/packages/${segment(name)}`)),
       ],
-      empty: null,
     }))),
   ];
 }

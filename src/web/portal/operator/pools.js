@@ -51,7 +51,6 @@ const poolCard = ({ pool, size, free, links, holders }) => card(
     table({
       rows: Object.entries(holders ?? {}),
       columns: [['Address', ([ip]) => ip, ([ip]) => mono(ip)], ['Instance', ([, name]) => name]],
-      empty: null,
     }),
   ],
   deleteButton(`pool ${pool.name}`, 'No instance may hold one of its addresses.',

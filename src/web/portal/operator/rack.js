@@ -39,7 +39,6 @@ function Waiting() {
       command: () => sh`triton node accept ${w.code}`,
       run: () => post(`${ADMIN}/waiting/${segment(w.code)}`),
     }),
-    empty: null,
   }));
 }
 

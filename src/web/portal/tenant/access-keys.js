@@ -3,9 +3,9 @@ import { actionButton, deleteButton } from '../action.js';
 import { getIfAllowed, post, remove, segment } from '../api.js';
 import { html } from '../lib.js';
 import { refresh, useGet } from '../load.js';
-import { table } from '../table.js';
+import { loadedTable } from '../table.js';
 import { sh } from '../text.js';
-import { card, command, empty, loaded, mono, time } from '../ui.js';
+import { card, command, empty, mono, time } from '../ui.js';
 
 /** @param {string} path @returns {Action} */
 const createAction = (path) => ({
@@ -27,8 +27,7 @@ const createAction = (path) => ({
 export function AccessKeys({ path }) {
   /** @type {Load<{accesskeyid: string, user?: string, description: string, created: string}[]>} */
   const keys = useGet(path);
-  return card('S3 access keys', loaded(keys, (rows) => table({
-    rows,
+  return card('S3 access keys', loadedTable(keys, {
     columns: [
       ['ID', (k) => k.accesskeyid, (k) => mono(k.accesskeyid)],
       ['User', (k) => k.user],
@@ -39,5 +38,5 @@ export function AccessKeys({ path }) {
       'Clients that use it stop working at once.', sh`triton accesskey remove ${id}`,
       () => remove(`${path}/${segment(id)}`)),
     empty: empty('folder', 'No access keys', 'S3 clients such as rclone and restic need one.'),
-  })), actionButton('Create access key', createAction(path)));
+  }), actionButton('Create access key', createAction(path)));
 }

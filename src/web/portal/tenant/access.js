@@ -4,9 +4,9 @@ import { post, remove, segment } from '../api.js';
 import { Keys } from '../keys.js';
 import { h } from '../lib.js';
 import { useGet } from '../load.js';
-import { table } from '../table.js';
+import { loadedTable } from '../table.js';
 import { items, lines, sh } from '../text.js';
-import { card, chips, empty, heading, link, loaded } from '../ui.js';
+import { card, chips, empty, heading, link } from '../ui.js';
 import { AccessKeys } from './access-keys.js';
 
 /** @typedef {{id: string, login: string, email: string}} User */
@@ -75,17 +75,15 @@ function Overview() {
     heading('Access', 'The account’s keys may do everything; a user, what their roles allow.'),
     h(Keys, { path: '/my/keys', add: 'npx triton key add', drop: 'npx triton key delete' }),
     h(AccessKeys, { path: '/my/accesskeys' }),
-    card('Users', loaded(users, (rows) => table({
-      rows,
+    card('Users', loadedTable(users, {
       columns: [
         ['Login', (u) => u.login, (u) => link(u.login, 'access', u.login)],
         ['Email', (u) => u.email],
       ],
       actions: (u) => [userButton(u), removeButton('user', u.id, u.login)],
       empty: empty('users', 'No users', 'Give colleagues and scripts keys of their own.'),
-    })), userButton()),
-    card('Roles', loaded(roles, (rows) => table({
-      rows,
+    }), userButton()),
+    card('Roles', loadedTable(roles, {
       columns: [
         ['Name', (r) => r.name],
         ['Members', (r) => members(r).join(', ')],
@@ -93,9 +91,8 @@ function Overview() {
       ],
       actions: (r) => [roleButton(r), removeButton('role', r.id, r.name)],
       empty: empty('tag', 'No roles', 'A role grants policies to users.'),
-    })), roleButton()),
-    card('Policies', loaded(rules, (rows) => table({
-      rows,
+    }), roleButton()),
+    card('Policies', loadedTable(rules, {
       columns: [
         ['Name', (p) => p.name],
         ['Rules', (p) => p.rules.join(), (p) => chips(p.rules)],
@@ -103,7 +100,7 @@ function Overview() {
       ],
       actions: (p) => [policyButton(p), removeButton('policy', p.id, p.name)],
       empty: empty('shield', 'No policies', 'A policy lists what is allowed.'),
-    })), policyButton()),
+    }), policyButton()),
   ];
 }
 

@@ -3,7 +3,7 @@ import { ADMIN, download, jsonLines, request } from '../api.js';
 import { html } from '../lib.js';
 import { useLoad } from '../load.js';
 import { table } from '../table.js';
-import { shortId } from '../text.js';
+import { shortId, timestamp } from '../text.js';
 import {
   badge, button, card, command, empty, heading, href, loaded, mono, notice, withValue,
 } from '../ui.js';
@@ -11,7 +11,6 @@ import {
 const LIMIT = 1000;
 const PERIOD_MS = 60_000; // each load searches the files of every node
 const EVENTS = ['change', 'exec', 'attach', 'copy', 'export', 'login', 'refusal'];
-const ISO_LIKE = new Intl.DateTimeFormat('sv', { dateStyle: 'short', timeStyle: 'medium' });
 
 /**
  * @typedef {object} Line an entry, or with `missing` a node that could not be read
@@ -64,7 +63,7 @@ const entryTable = (rows) => table({
     ['Who', (l) => [l.account, l.user].filter(Boolean).join('/')],
     ['From', (l) => l.address ?? shortId(l.origin ?? '')],
     ['API', (l) => l.api],
-    ['Time', (l) => Date.parse(l.time), (l) => mono(ISO_LIKE.format(new Date(l.time)))],
+    ['Time', (l) => Date.parse(l.time), (l) => mono(timestamp(Date.parse(l.time)))],
   ],
   empty: empty('shield', 'Nothing recorded', 'Requests that only read are not recorded.'),
 });

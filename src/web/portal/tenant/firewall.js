@@ -4,9 +4,9 @@ import { post, remove } from '../api.js';
 import { settingButton } from '../instance/actions.js';
 import { useMachines } from '../instance/feed.js';
 import { useGet } from '../load.js';
-import { table } from '../table.js';
+import { loadedTable } from '../table.js';
 import { lines, sh } from '../text.js';
-import { badge, card, empty, heading, link, loaded, mono } from '../ui.js';
+import { badge, card, empty, heading, link, mono } from '../ui.js';
 
 /** @typedef {{id: string, rule: string, enabled: boolean, log: boolean,
  *   description?: string}} Rule */
@@ -53,8 +53,7 @@ export default function Firewall() {
     heading('Firewall',
       'With its firewall on, an instance accepts only ping, published ports and what rules allow.',
       actionButton('Add rule', ruleAction(), 'primary')),
-    card('Rules', loaded(rules, (rows) => table({
-      rows,
+    card('Rules', loadedTable(rules, {
       columns: [
         ['Rule', (r) => r.rule, (r) => mono(r.rule)],
         ['Description', (r) => r.description],
@@ -63,15 +62,14 @@ export default function Firewall() {
       ],
       actions: ruleButtons,
       empty: empty('shield', 'No rules yet', ['For example: ', mono(EXAMPLE)]),
-    }))),
-    card('Instances', loaded(useMachines(), (rows) => table({
-      rows,
+    })),
+    card('Instances', loadedTable(useMachines(), {
       columns: [
         ['Name', (m) => m.name, (m) => link(m.name, 'instances', m.id)],
         ['Firewall', (m) => state(m.firewall_enabled), (m) => badge(state(m.firewall_enabled))],
       ],
       actions: (m) => settingButton(m, 'firewall', m.firewall_enabled),
       empty: empty('box', 'No instances yet', 'Rules also apply to those that you create later.'),
-    }))),
+    })),
   ];
 }

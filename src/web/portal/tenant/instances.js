@@ -7,10 +7,10 @@ import { useMachines } from '../instance/feed.js';
 import { h } from '../lib.js';
 import { useLoad } from '../load.js';
 import { OwnProblems } from '../problems.js';
-import { table } from '../table.js';
+import { loadedTable } from '../table.js';
 import { MIB, bytes, number, shortId, sum } from '../text.js';
 import {
-  badge, card, command, empty, heading, link, loaded, mono, muted, tiles, time, tone,
+  badge, card, command, empty, heading, link, mono, muted, tiles, time, tone,
 } from '../ui.js';
 
 /** @param {Machine[]} all */
@@ -39,8 +39,7 @@ export default function Instances() {
       actionButton('Create instance', createAction, 'primary')),
     h(OwnProblems, {}),
     machines.data?.length ? summary(machines.data) : null,
-    card('', loaded(machines, (rows) => table({
-      rows,
+    card('', loadedTable(machines, {
       columns: [
         ['Name', (m) => m.name, (m) => link(m.name, 'instances', m.id)],
         ['State', (m) => `${stateOf(m)} ${kindOf(m)}`,
@@ -56,6 +55,6 @@ export default function Instances() {
       select: { id: (m) => m.id, actions: lifecycleButtons },
       empty: empty('box', 'No instances yet', 'Create one here, or from your terminal:',
         command('docker run -d -p 80 nginx')),
-    }))),
+    })),
   ];
 }

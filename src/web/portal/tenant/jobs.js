@@ -5,7 +5,7 @@ import { imageName, listImages } from '../catalog.js';
 import { h, useMemo } from '../lib.js';
 import { useLoad } from '../load.js';
 import { downloadButton, objectUrl } from '../objects.js';
-import { table } from '../table.js';
+import { loadedTable, table } from '../table.js';
 import { flags, lines, number, sh, shortId } from '../text.js';
 import { badge, card, empty, heading, href, link, loaded, mono, tiles, time } from '../ui.js';
 
@@ -99,8 +99,7 @@ function List({ account }) {
   return [
     heading('Jobs', `Commands that run where your files are stored. The last ${JOBS_MAX}.`,
       actionButton('Run job', () => createAction(account), 'primary')),
-    card('', loaded(useLoad(() => listJobs(account, finished)), (rows) => table({
-      rows,
+    card('', loadedTable(useLoad(() => listJobs(account, finished)), {
       columns: [
         ['Name', nameOf, (j) => link(nameOf(j), 'jobs', j.id)],
         ['State', stateOf, (j) => badge(stateOf(j))],
@@ -111,7 +110,7 @@ function List({ account }) {
       ],
       actions: (j) => cancelButton(account, j),
       empty: empty('play', 'No jobs yet', 'Run one here, or with mjob.'),
-    }))),
+    })),
   ];
 }
 
@@ -131,13 +130,11 @@ const Detail = ({ account, id }) =>
       rows: job.phases,
       columns: [['Type', (p) => p.type], ['Command', (p) => p.exec, (p) => mono(p.exec)],
         ['Image', (p) => p.image ?? 'default']],
-      empty: null,
     })),
     errors.length > 0 && card('Errors', table({
       rows: errors,
       columns: [['Input', (e) => e.input ?? e.what], ['Message', (e) => e.message]],
       actions: (e) => e.stderr && downloadButton(e.stderr, 'Save stderr'),
-      empty: null,
     })),
     card('Outputs', table({
       rows: outputs,

@@ -2,9 +2,9 @@
 import { actionButton, deleteButton } from '../action.js';
 import { ADMIN, DOCKER, get, post, remove, segment } from '../api.js';
 import { useGet } from '../load.js';
-import { table } from '../table.js';
+import { loadedTable } from '../table.js';
 import { bytes, lines, sh } from '../text.js';
-import { card, empty, loaded, time } from '../ui.js';
+import { card, empty, time } from '../ui.js';
 
 const POLL_MS = 500;
 
@@ -43,8 +43,7 @@ const snapshotButtons = (from) => [
 export function VolumeSnapshots() {
   /** @type {Load<{volume: string, name: string, created: string, size: number, added: number}[]>} */
   const snapshots = useGet(`${ADMIN}/snapshots`);
-  return card('Snapshots', loaded(snapshots, (rows) => table({
-    rows,
+  return card('Snapshots', loadedTable(snapshots, {
     columns: [
       ['Name', (s) => `${s.volume}@${s.name}`],
       ['>Size', (s) => s.size, (s) => bytes(s.size)],
@@ -53,5 +52,5 @@ export function VolumeSnapshots() {
     ],
     actions: (s) => snapshotButtons(`${s.volume}@${s.name}`),
     empty: empty('layers', 'No snapshots', 'They are kept in the object store and outlive a node.'),
-  })));
+  }));
 }

@@ -62,7 +62,6 @@ const movesCard = (rows) => rows.length > 0 && card('Moves', table({
     command: () => sh`triton volume abort ${m.name}`,
     run: () => post(`${ADMIN}/moves/${m.id}?action=abort`),
   }),
-  empty: null,
 }));
 
 /** @param {Values} home */
