@@ -66,6 +66,27 @@ test_it_follows_the_snapshots_leaves_a_drained_node_and_goes_with_the_volume() {
 	is "$(operator state dump standby/)" ""
 }
 
+test_it_gets_no_patch_against_the_snapshot_of_another_volume() {
+	local volume before
+	tenant
+	for volume in mine other; do
+		user_of $volume -e 'constraint:node!=n1'
+		echo same >"$(files 2 $volume)/file"
+		laptop volume snapshot $volume one
+		until_is 20 "n3 up to date $volume@one" standby $volume
+	done
+	cat "$(copy 3 other)/../snapshot" >"$(copy 3 mine)/../snapshot"
+	exec {before}<"$(copy 3 mine)/file"
+	echo new >"$(files 2 mine)/new"
+	laptop volume snapshot mine two
+	until_is 20 "n3 up to date mine@two" standby mine
+	is "$(stat -L -c %h "/dev/fd/$before")" 0 "links of the file that a patch would keep"
+	exec {before}<&-
+	is "$(cat "$(copy 3 mine)"/{file,new} | xargs)" "same new"
+	as ann rm -f mine other
+	as ann volume rm mine other
+}
+
 test_a_failover_takes_its_files_and_never_a_half_finished_update() {
 	local volume name inode wanted
 	tenant

@@ -2,6 +2,7 @@
 
 #include "api/object/blobs.h"
 #include "base/budget.h"
+#include "model/snapshot_lineage.h"
 #include "volume/copy/expand.h"
 
 #include <errno.h>
@@ -72,9 +73,13 @@ static int open_packed(struct archive *a, struct str owner, const struct blob *b
 struct archive *archive_open(struct objects o, struct str owner, const struct object *obj,
                              struct str base, struct err *e)
 {
-	struct archive *a = or_die(calloc(1, sizeof *a));
 	struct blob b = { 0 };
+	struct archive *a;
 
+	/* A worker may name any base, and a patch tells the names of its files. */
+	if (base.n && !str_starts(base, str_head(obj->blob, SNAPSHOT_LINEAGE_DIGITS)))
+		return err_set_null(e, ENOENT, "the earlier snapshot is of another volume");
+	a = or_die(calloc(1, sizeof *a));
 	a->api = o.api;
 	a->plain = copy_stream_of(-1);
 	o.a = &a->arena;

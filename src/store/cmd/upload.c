@@ -5,6 +5,7 @@
 #include "base/map_values.h"
 #include "base/version.h"
 #include "codec/rec.h"
+#include "model/snapshot_lineage.h"
 
 #include <errno.h>
 
@@ -106,8 +107,9 @@ static int join_parts(struct edit *x, struct map *parts, const struct strs *etag
 	return blob_save(c, obj->blob, &whole, e);
 }
 
-/* The parts of the packed blob at q->source, if that is the account's. */
-static struct blob_parts parts_shareable(struct edit *x, const struct object_change *q)
+/* Returns the id of the packed blob at q->source, if that is the account's, and sets `parts`. */
+static struct str source_find(struct edit *x, const struct object_change *q,
+                              struct blob_parts *parts)
 {
 	const struct object *source;
 	struct object_walk w;
@@ -117,8 +119,9 @@ static struct blob_parts parts_shareable(struct edit *x, const struct object_cha
 	source = q->source.n ? object_find(x->tree, q->source, &w, &ignored) : NULL;
 	if (!source || !str_eq(w.path.login, x->login) || !source->blob.n ||
 	    blob_load(x->c, source->blob, &b, &ignored) || !b.packed)
-		return (struct blob_parts){ 0 };
-	return b.parts;
+		return STR("");
+	*parts = b.parts;
+	return source->blob;
 }
 
 /* Makes a packed blob of q->packed. The upload's parts keep their one link, and others gain one. */
@@ -127,7 +130,8 @@ static int join_packed(struct edit *x, struct map *parts, struct object_change *
 {
 	struct blob whole = { .size = size, .links = 1, .parts = q->packed, .packed = true };
 	auto_map shareable = { 0 };
-	struct blob_parts before = parts_shareable(x, q);
+	struct blob_parts before = { 0 };
+	struct str lineage = str_head(source_find(x, q, &before), SNAPSHOT_LINEAGE_DIGITS);
 	struct command_env *c = x->c;
 
 	if (!records_known(c, RECORDS_PACKS) || size < 0)
@@ -150,7 +154,8 @@ static int join_packed(struct edit *x, struct map *parts, struct object_change *
 		if (!own && blob_save(c, it->id, &b, e))
 			return -1;
 	}
-	q->object.blob = str_head(alloc_id(c), BLOB_ID_DIGITS);
+	q->object.blob = arena_printf(c->a, "%.*s%.*s", STR_ARG(lineage),
+	                              BLOB_ID_DIGITS - (int)lineage.n, alloc_id(c).p);
 	q->object.size = size;
 	return blob_save(c, q->object.blob, &whole, e);
 }
