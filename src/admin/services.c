@@ -1,9 +1,9 @@
 /* /triton/v1/services: what `triton service` needs beyond the Docker API. */
 #include "admin/admin.h"
 
+#include "admin/handler.h"
 #include "api/service/services.h"
 #include "base/version.h"
-#include "codec/json.h"
 #include "model/door.h"
 
 #include <errno.h>
@@ -32,7 +32,6 @@ int admin_services(struct req *r, struct err *e)
 	struct service_progresses list = { 0 };
 	auto_view t = { 0 };
 	struct services all;
-	struct buf *b;
 
 	if (api_view(r, &t, e) || services_named(r, &t, req_query(r, "name"), &all, e))
 		return -1;
@@ -42,9 +41,7 @@ int admin_services(struct req *r, struct err *e)
 			return -1;
 	view_end(&t);
 	qsort(list.v, list.n, sizeof *list.v, str_order); /* The name is their first member. */
-	b = reply_buf(r, 16 << 20);
-	json_encode_list(b, service_progress_fields, sizeof *list.v, &list);
-	return reply_json(r, 200, b, e);
+	return reply_array(r, service_progress_fields, sizeof *list.v, &list, e);
 }
 
 /* None of the service's traffic may reach the container. */

@@ -15,6 +15,7 @@
 struct thread {
 	struct thread *next;
 	atomic_bool ended;
+	bool lasting;
 	background_fn *fn;
 	struct str id;
 	struct arena names;
@@ -41,7 +42,7 @@ static void *thread_main(void *arg)
 
 void background_run(struct api *api, background_fn *fn, struct str account, struct str id)
 {
-	const struct background_limits limits = { THREADS_MAX, THREADS_PER_ACCOUNT };
+	const struct background_limits limits = { THREADS_MAX, THREADS_PER_ACCOUNT, false };
 
 	background_run_within(api, fn, account, id, limits);
 }
@@ -66,6 +67,7 @@ void background_run_within(struct api *api, background_fn *fn, struct str accoun
 	t->req = (struct req){ .listener = &t->listener, .principal = &t->caller };
 	t->id = arena_str(&t->names, id);
 	t->caller.login = arena_str(&t->names, account);
+	t->lasting = limits.lasting;
 	threads = t;
 	if (proc_thread(thread_main, t))
 		t->ended = true;
@@ -108,6 +110,14 @@ static void reap(void)
 	}
 }
 
+static bool any_ends_soon(void)
+{
+	for (const struct thread *t = threads; t; t = t->next)
+		if (!t->lasting)
+			return true;
+	return false;
+}
+
 static void *scan_main(void *arg)
 {
 	struct api *api = arg;
@@ -124,7 +134,7 @@ static void *scan_main(void *arg)
 		view_end(&t);
 		clock_sleep_ms(SCAN_MIN_MS +
 		               (int)MIN(20 * (clock_mono_ms() - began_ms), SCAN_IDLE_MS));
-		if (!threads)
+		if (!any_ends_soon())
 			view_wait(api->view, seen + 1, SCAN_IDLE_MS);
 	}
 	return NULL;

@@ -85,18 +85,11 @@ static int diagnose_restores(struct view_txn *t, struct arena *a, const struct c
 /* A task on a healthy node can still have lost the home of a volume. */
 static int diagnose_data(struct view_txn *t, struct arena *a, struct task *task, struct err *e)
 {
-	static const struct field only_mounts[] = {
-		FIELD_LIST(15, container, mounts, "mounts", 0, mount_point_fields,
-		           struct mount_point),
-		FIELD_END,
-	};
-	struct str key = key_make(a, KEY_CONTAINER, task->account, task->container);
-	struct container c = { 0 };
+	struct container c = { .account = task->account };
 	struct reach reach;
 
-	if (view_get(t, a, key, only_mounts, &c, e) < 0)
+	if (task_mounts_read(t, a, task, &c.mounts, e))
 		return -1;
-	c.account = task->account;
 	if (task->state == TASK_PREPARING && diagnose_restores(t, a, &c, task, e))
 		return -1;
 	if (reach_read(object_tree_of(t, a), &c, task->node, &reach, e))
@@ -159,7 +152,7 @@ static struct str stuck_cause(struct problem_search *q, const struct service *s,
 		(long long)((q->now_ns - changed_ns) / NS_PER_MINUTE), STR_ARG(s->spec.name));
 }
 
-static int check_service(struct problem_search *q, const void *record, struct err *e)
+int check_service_tasks(struct problem_search *q, const void *record, struct err *e)
 {
 	const struct service *s = record;
 	struct problem p = { .account = s->account, .kind = STR("service"), .name = s->spec.name };
@@ -206,13 +199,7 @@ static int check_service(struct problem_search *q, const void *record, struct er
 	return 0;
 }
 
-int find_service_problems(struct problem_search *s, struct err *e)
-{
-	return problem_each(s, KEY_SERVICE, service_fields, sizeof(struct service), check_service,
-	                    e);
-}
-
-static int check_job(struct problem_search *q, const void *record, struct err *e)
+int check_job_run(struct problem_search *q, const void *record, struct err *e)
 {
 	const struct service *s = record;
 	struct problem p = { .account = s->account, .kind = STR("service"), .name = s->spec.name };
@@ -224,11 +211,6 @@ static int check_job(struct problem_search *q, const void *record, struct err *e
 	problem_reportf(q, p, "the job has failed: %.*s; see `docker service logs %.*s`",
 	                STR_ARG(s->run.error), STR_ARG(s->spec.name));
 	return 0;
-}
-
-int find_failed_jobs(struct problem_search *s, struct err *e)
-{
-	return problem_each(s, KEY_SERVICE, service_fields, sizeof(struct service), check_job, e);
 }
 
 /* --- nodes --- */

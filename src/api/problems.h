@@ -11,6 +11,14 @@
  * what its node reported last. */
 int task_diagnose(struct view_txn *t, struct arena *a, struct task *task, struct err *e);
 
+/* The mounts of a task's container; none once the task has ended. */
+int task_mounts_read(struct view_txn *t, struct arena *a, const struct task *task,
+                     struct mount_points *out, struct err *e);
+/* If the task writes over the network to a `local` volume that a task on another node writes to as
+ * well, sets `notice` to that cause and its remedies. */
+int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *task,
+                       struct str *notice, struct err *e);
+
 /* Fills `staying` and `leaving` of a drained node. */
 int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, struct err *e);
 

@@ -3,7 +3,6 @@
 
 #include "api/auth/resource.h"
 #include "api/problems.h"
-#include "api/service/shared_writes.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
 

@@ -1,6 +1,7 @@
 #include "api/problem/alerts.h"
 
 #include "api/auth/credentials.h"
+#include "api/background.h"
 #include "api/problem/list.h"
 #include "api/problem/message.h"
 #include "base/agreed_time.h"
@@ -8,11 +9,8 @@
 #include "base/log.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
-#include "os/proc.h"
 #include "store/view_records.h"
 
-#include <pthread.h>
-#include <stdlib.h>
 #include <sys/param.h>
 
 #define LOOKS_PER_PERIOD 5
@@ -33,17 +31,10 @@ struct delivery {
 
 /* Each receiver has a thread, so that a slow one delays no other. */
 struct watch {
-	struct api *api;
-	struct arena names;
-	struct str key, id;        /* of the record, and in `watches` */
-	struct field_time created; /* of the receiver; another may take its name */
 	int64_t pause_ms, beat_ms; /* until the next look; when the next heartbeat is due */
 	struct map since;          /* for alert_plan() */
 	struct delivery delivery;
 };
-
-static pthread_mutex_t watches_lock = PTHREAD_MUTEX_INITIALIZER;
-static struct map watches; /* by the receiver's key and time of creation */
 
 int alert_report_read(struct view_txn *t, struct arena *a, const struct alert_receiver *to,
                       struct alert_report *out, struct err *e)
@@ -69,7 +60,7 @@ int alert_silences_read(struct view_txn *t, struct arena *a, struct str account,
 	return 0;
 }
 
-static int check_report(struct problem_search *s, const void *record, struct err *e)
+int check_receiver(struct problem_search *s, const void *record, struct err *e)
 {
 	const struct alert_report *report = record;
 	struct problem p = { .account = report->account,
@@ -81,12 +72,6 @@ static int check_report(struct problem_search *s, const void *record, struct err
 		problem_reportf(s, p, "%.*s; check it with `triton alert test %.*s`",
 		                STR_ARG(report->error), STR_ARG(report->name));
 	return 0;
-}
-
-int find_failing_receivers(struct problem_search *s, struct err *e)
-{
-	return problem_each(s, KEY_ALERT_REPORT, alert_report_fields, sizeof(struct alert_report),
-	                    check_report, e);
 }
 
 /* --- sending --- */
@@ -188,7 +173,7 @@ static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
 	in.now_ms = clock_mono_ms();
 	if (!alert_plan(&r->arena, &in, &w->since, &m))
 		return 0;
-	d->body = alert_body(&d->arena, w->api->datacenter, &m);
+	d->body = alert_body(&d->arena, api_of(r)->datacenter, &m);
 	rec_copy(&d->arena, alert_report_fields, &d->report,
 	         &(struct alert_report){ .sequence = report->sequence + 1, .open = m.open });
 	return 0;
@@ -203,7 +188,7 @@ static int prepare(struct req *r, struct watch *w, const struct alert_receiver *
 	struct strs silenced = { 0 };
 	auto_view t = { 0 };
 
-	if (api_fresh(w->api, &r->arena, e) || api_view(r, &t, e) ||
+	if (api_fresh(api_of(r), &r->arena, e) || api_view(r, &t, e) ||
 	    alert_report_read(&t, &r->arena, to, &report, e) ||
 	    alert_silences_read(&t, &r->arena, to->account, &silences, e) ||
 	    view_get(&t, &r->arena, key_make(&r->arena, KEY_ACCOUNT, to->account), account_fields,
@@ -218,22 +203,19 @@ static int prepare(struct req *r, struct watch *w, const struct alert_receiver *
 	if (owner.disabled || strs_has(&silenced, to->name))
 		return 0;
 	if (w->delivery.report.sequence != report.sequence + 1)
-		delivery_drop(
-			&w->delivery); /* it was recorded after all, or another node has led */
+		delivery_drop(&w->delivery); /* it was recorded, or another node has led */
 	if (!w->delivery.body.n && plan(r, w, to, &report, silenced, e))
 		return -1;
 	return w->delivery.body.n != 0;
 }
 
-static void look(struct watch *w, const struct alert_receiver *to)
+static void look(struct req *r, struct watch *w, const struct alert_receiver *to)
 {
-	struct principal caller = { .login = to->account };
-	struct req r = { .listener = &(struct listener){ .ctx = w->api }, .principal = &caller };
 	int64_t period_ms = to->period_s * 1000, began_ms = clock_mono_ms();
 	struct err e;
-	int due = prepare(&r, w, to, &e);
+	int due = prepare(r, w, to, &e);
 
-	if (due < 0 || (due && deliver(&r, to, &w->delivery, &e))) {
+	if (due < 0 || (due && deliver(r, to, &w->delivery, &e))) {
 		log_failed("an alert was not delivered", &e, L("account", to->account),
 		           L("receiver", to->name));
 		if (due > 0)
@@ -244,7 +226,6 @@ static void look(struct watch *w, const struct alert_receiver *to)
 		delivery_drop(&w->delivery);
 		w->beat_ms = began_ms + period_ms;
 	}
-	arena_release(&r.arena);
 }
 
 static bool leads(struct api *api, struct arena *a)
@@ -266,72 +247,49 @@ static void watch_reset(struct watch *w)
 	w->beat_ms = 0;
 }
 
-/* Returns false once the receiver is gone. */
-static bool watch_step(struct watch *w)
+/* A new receiver may take the name while the old one's thread still sleeps. */
+static struct str watch_id(struct arena *a, const struct alert_receiver *to)
 {
-	auto_arena a = ARENA_INIT;
-	struct alert_receiver to = { 0 };
+	return arena_printf(a, "%.*s/%lld", STR_ARG(to->name), (long long)to->created.ns);
+}
+
+static bool receiver_find(struct req *r, struct str id, struct alert_receiver *out)
+{
+	struct str name = str_head(id, (size_t)str_find(id, '/'));
+	struct str key = key_make(&r->arena, KEY_ALERT_RECEIVER, who(r)->login, name);
 	auto_view t = { 0 };
 	struct err e;
 
-	if (view_begin(w->api->view, &t, &e) ||
-	    view_get(&t, &a, w->key, alert_receiver_fields, &to, &e) != 1 ||
-	    to.created.ns != w->created.ns)
-		return false;
-	view_end(&t);
-	w->pause_ms = MIN(to.period_s * 1000 / LOOKS_PER_PERIOD, LOOK_MAX_MS);
-	if (leads(w->api, &a))
-		look(w, &to);
-	else
-		watch_reset(w);
-	return true;
+	*out = (struct alert_receiver){ 0 };
+	return view_begin(api_of(r)->view, &t, &e) == 0 &&
+	       view_get(&t, &r->arena, key, alert_receiver_fields, out, &e) == 1 &&
+	       str_eq(watch_id(&r->arena, out), id);
 }
 
-static void watch_free(struct watch *w)
+static void watch(struct req *r, struct str id)
 {
-	watch_reset(w);
-	arena_release(&w->names);
-	free(w);
-}
+	struct alert_receiver to;
+	struct watch w = { 0 };
 
-static void *watch_main(void *arg)
-{
-	struct watch *w = arg;
-
-	while (watch_step(w))
-		clock_sleep_ms((int)w->pause_ms);
-	pthread_mutex_lock(&watches_lock);
-	watch_free(map_del(&watches, w->id));
-	pthread_mutex_unlock(&watches_lock);
-	return NULL;
-}
-
-static void watch_ensure(struct api *api, struct str key, const struct alert_receiver *to)
-{
-	auto_arena a = ARENA_INIT;
-	struct watch *w;
-	struct str id = arena_printf(&a, "%.*s/%lld", STR_ARG(key), (long long)to->created.ns);
-
-	if (map_get(&watches, id))
-		return;
-	w = or_die(malloc(sizeof *w));
-	*w = (struct watch){ .api = api, .created = to->created };
-	w->key = arena_str(&w->names, key);
-	w->id = arena_str(&w->names, id);
-	if (proc_thread(watch_main, w))
-		watch_free(w);
-	else
-		map_put(&watches, id, w);
+	while (receiver_find(r, id, &to)) {
+		w.pause_ms = MIN(to.period_s * 1000 / LOOKS_PER_PERIOD, LOOK_MAX_MS);
+		if (leads(api_of(r), &r->arena))
+			look(r, &w, &to);
+		else
+			watch_reset(&w);
+		arena_release(&r->arena);
+		clock_sleep_ms((int)w.pause_ms);
+	}
+	watch_reset(&w);
 }
 
 void alerts_scan(struct api *api, struct view_txn *t)
 {
+	const struct background_limits each = { SIZE_MAX, SIZE_MAX, .lasting = true };
 	auto_records all =
 		view_records(t, STR(KEY_ALERT_RECEIVER "/"), alert_receiver_fields, NULL);
 	struct alert_receiver to;
 
-	pthread_mutex_lock(&watches_lock);
 	while (RECORDS_NEXT(&all, &to))
-		watch_ensure(api, all.key, &to);
-	pthread_mutex_unlock(&watches_lock);
+		background_run_within(api, watch, to.account, watch_id(&all.a, &to), each);
 }

@@ -19,7 +19,7 @@ static int volume_get(struct problem_search *s, struct str account, struct str n
 	return view_get(s->t, s->a, key_make(s->a, KEY_VOLUME, account, name), volume_fields, v, e);
 }
 
-static int check_copies(struct problem_search *s, const void *record, struct err *e)
+int check_copies(struct problem_search *s, const void *record, struct err *e)
 {
 	const struct drbd_volume *m = record;
 	struct problem p = { .account = m->account, .kind = STR("volume"), .name = m->volume };
@@ -38,13 +38,7 @@ static int check_copies(struct problem_search *s, const void *record, struct err
 	return 0;
 }
 
-int find_single_copies(struct problem_search *s, struct err *e)
-{
-	return problem_each(s, KEY_DRBD_VOLUME, drbd_volume_public_fields,
-	                    sizeof(struct drbd_volume), check_copies, e);
-}
-
-static int check_snapshots(struct problem_search *s, const void *record, struct err *e)
+int check_snapshots(struct problem_search *s, const void *record, struct err *e)
 {
 	const struct snapshot_plan *plan = record;
 	struct problem p = { .account = plan->account,
@@ -80,12 +74,6 @@ static int check_snapshots(struct problem_search *s, const void *record, struct 
 		                "failover may fail too: %.*s",
 		                STR_ARG(standby.error));
 	return 0;
-}
-
-int find_old_snapshots(struct problem_search *s, struct err *e)
-{
-	return problem_each(s, KEY_SNAPSHOT_PLAN, snapshot_plan_fields,
-	                    sizeof(struct snapshot_plan), check_snapshots, e);
 }
 
 /* A schedule may have a longer interval than a day. */

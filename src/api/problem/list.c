@@ -3,36 +3,49 @@
 #include "api/auth/resource.h"
 #include "base/agreed_time.h"
 #include "codec/rec.h"
+#include "model/alert.h"
+#include "model/drbd_volume.h"
+#include "model/service.h"
+#include "model/volume_snapshot.h"
 #include "store/view_records.h"
 
-enum audience { OPERATORS, ACCOUNTS };
+#define RECORDS_OF(key, type) .records = { key, type##_fields, sizeof(struct type) }
 
-/* Causes come before their effects, since the list keeps this order within a level. */
+/* Causes come before their effects, since the list keeps this order within a level. Each type has
+ * one of the three functions. */
 static const struct problem_type {
 	const char *name;
-	enum audience audience;
 	problem_finder *find;
-	node_check *check_node; /* instead of `find` */
+	node_check *check_node;
+	record_check *check_record;
+	struct {
+		const char *key;
+		const struct field *fields;
+		size_t size;
+	} records;
+	bool for_accounts; /* implied by `check_record`; other types are for operators only */
 } types[] = {
-	{ PROBLEM_NODE_DOWN, OPERATORS, .check_node = check_node_down },
-	{ "disk", OPERATORS, .check_node = check_node_disk },
-	{ "raid", OPERATORS, .check_node = check_node_raid },
-	{ "filesystem", OPERATORS, .check_node = check_node_filesystem },
-	{ "host", OPERATORS, .check_node = check_node_host },
-	{ "clock", OPERATORS, .check_node = check_node_clock },
-	{ "encryption", OPERATORS, .find = find_encryption_problems },
-	{ "door", OPERATORS, .find = find_closed_doors },
-	{ "ca", OPERATORS, .find = find_expiring_ca },
-	{ "service", ACCOUNTS, .find = find_service_problems },
-	{ "job", ACCOUNTS, .find = find_failed_jobs },
-	{ "shared-writes", ACCOUNTS, .find = find_shared_writes },
-	{ "certificate", ACCOUNTS, .find = find_certificate_problems },
-	{ "copies", ACCOUNTS, .find = find_single_copies },
-	{ "snapshot", ACCOUNTS, .find = find_old_snapshots },
-	{ "backup", OPERATORS, .find = find_backup_problems },
-	{ "objects", OPERATORS, .find = find_object_problems },
-	{ "images", OPERATORS, .find = find_image_problems },
-	{ "receiver", ACCOUNTS, .find = find_failing_receivers },
+	{ PROBLEM_NODE_DOWN, .check_node = check_node_down },
+	{ "disk", .check_node = check_node_disk },
+	{ "raid", .check_node = check_node_raid },
+	{ "filesystem", .check_node = check_node_filesystem },
+	{ "host", .check_node = check_node_host },
+	{ "clock", .check_node = check_node_clock },
+	{ "encryption", .find = find_encryption_problems },
+	{ "door", .find = find_closed_doors },
+	{ "ca", .find = find_expiring_ca },
+	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },
+	{ "job", .check_record = check_job_run, RECORDS_OF(KEY_SERVICE, service) },
+	{ "shared-writes", .check_record = check_shared_writes, RECORDS_OF(KEY_SERVICE, service) },
+	{ "certificate", .find = find_certificate_problems, .for_accounts = true },
+	{ "copies", .check_record = check_copies,
+	  .records = { KEY_DRBD_VOLUME, drbd_volume_public_fields, sizeof(struct drbd_volume) } },
+	{ "snapshot", .check_record = check_snapshots,
+	  RECORDS_OF(KEY_SNAPSHOT_PLAN, snapshot_plan) },
+	{ "backup", .find = find_backup_problems },
+	{ "objects", .find = find_object_problems },
+	{ "images", .find = find_image_problems },
+	{ "receiver", .check_record = check_receiver, RECORDS_OF(KEY_ALERT_REPORT, alert_report) },
 	{ 0 },
 };
 
@@ -60,20 +73,19 @@ void problem_reportf(struct problem_search *s, struct problem p, const char *fmt
 	problem_report(s, p);
 }
 
-int problem_each(struct problem_search *s, const char *key, const struct field *f, size_t size,
-                 problem_visit *visit, struct err *e)
+static int check_records(struct problem_search *s, const struct problem_type *type, struct err *e)
 {
-	struct arena *outer = s->a;
+	const char *key = type->records.key;
 	struct str prefix =
-		s->account.n ? key_prefix(outer, key, s->account) : arena_printf(outer, "%s/", key);
-	auto_records all = view_records(s->t, prefix, f, e);
-	void *record = arena_alloc(outer, size);
+		s->account.n ? key_prefix(s->a, key, s->account) : arena_printf(s->a, "%s/", key);
+	auto_records all = view_records(s->t, prefix, type->records.fields, e);
+	void *record = arena_alloc(s->a, type->records.size);
 	int rc = 0;
 
 	s->a = &all.a;
-	while (!rc && view_records_next(&all, record, size))
-		rc = visit(s, record, e);
-	s->a = outer;
+	while (!rc && view_records_next(&all, record, type->records.size))
+		rc = type->check_record(s, record, e);
+	s->a = NULL;
 	return all.failed ? -1 : rc;
 }
 
@@ -99,6 +111,8 @@ static int search_type(struct problem_search *s, const struct problem_type *type
 	s->count = 0;
 	if (type->find)
 		rc = type->find(s, e);
+	else if (type->check_record)
+		rc = check_records(s, type, e);
 	else
 		check_nodes(s, type->check_node);
 	s->a = NULL;
@@ -140,7 +154,7 @@ static int search(struct req *r, const struct status *dc, struct problems *out, 
 	if (api_view(r, &t, e))
 		return -1;
 	for (const struct problem_type *type = types; type->name; type++)
-		if ((dc || type->audience == ACCOUNTS) && search_type(&s, type, e))
+		if ((dc || type->check_record || type->for_accounts) && search_type(&s, type, e))
 			return -1;
 	view_end(&t);
 	*out = (struct problems){ .v = arena_new_n(&r->arena, struct problem, s.found.n) };

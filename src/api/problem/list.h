@@ -36,25 +36,23 @@ void problem_reportf(struct problem_search *s, struct problem p, const char *fmt
 /* A simpler kind of finder, which fills in the text of `p` if the node has that problem. */
 typedef void node_check(struct arena *a, const struct node_status *n, struct problem *p);
 
-/* Visits the searched accounts' records below `key`, such as KEY_VOLUME. A record, and whatever its
- * visit allocates from s->a, lasts only for that visit. */
-typedef int problem_visit(struct problem_search *s, const void *record, struct err *e);
-int problem_each(struct problem_search *s, const char *key, const struct field *f, size_t size,
-                 problem_visit *visit, struct err *e);
+/* Another, for each record of one kind that the searched accounts have. The record, and whatever is
+ * allocated from s->a, lasts only for that call. */
+typedef int record_check(struct problem_search *s, const void *record, struct err *e);
 
 /* api/problems.c */
-problem_finder find_service_problems, find_failed_jobs;
+record_check check_service_tasks, check_job_run;
 /* nodes.c */
 node_check check_node_down, check_node_disk, check_node_raid, check_node_filesystem,
 	check_node_host, check_node_clock;
 problem_finder find_encryption_problems;
 /* data.c */
-problem_finder find_single_copies, find_old_snapshots, find_backup_problems, find_object_problems,
-	find_image_problems;
+record_check check_copies, check_snapshots;
+problem_finder find_backup_problems, find_object_problems, find_image_problems;
 /* alerts.c */
-problem_finder find_failing_receivers;
+record_check check_receiver;
 /* api/service/shared_writes.c */
-problem_finder find_shared_writes;
+record_check check_shared_writes;
 /* door.c */
 problem_finder find_certificate_problems, find_closed_doors, find_expiring_ca;
 

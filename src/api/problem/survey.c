@@ -82,19 +82,10 @@ static void *probe_run(void *arg)
 	return NULL;
 }
 
-static void add_warnings(struct arena *a, const struct probe *p)
-{
-	long long ahead_s = p->info.now.ns / NS_PER_SECOND - p->answered_ns / NS_PER_SECOND;
-
-	for (size_t i = 0; i < p->info.warnings.n; i++)
-		strs_add(a, &p->node->warnings, arena_str(a, p->info.warnings.v[i]));
-	if (p->info.now.ns && !api_of(p->r)->alone)
-		p->node->clock_ahead_s = ahead_s;
-}
-
 static void probe_finish(struct probe *p)
 {
 	struct node_status *node = p->node;
+	struct arena *a = &p->r->arena;
 
 	if (p->threaded)
 		pthread_join(p->thread, NULL);
@@ -106,16 +97,19 @@ static void probe_finish(struct probe *p)
 		node->memory_free = p->info.memory_free;
 		node->disk = p->info.disk;
 		node->disk_free = p->info.disk_free;
-		rec_copy(&p->r->arena, disk_health_fields, &node->disks, &p->info.disks);
-		node->cgroup = arena_str(&p->r->arena, p->info.cgroup_version);
+		rec_copy(a, disk_health_fields, &node->disks, &p->info.disks);
+		node->cgroup = arena_str(a, p->info.cgroup_version);
 		node->quotas = p->info.quotas;
-		node->io_controller = arena_str(&p->r->arena, p->info.io_controller);
-		node->io_problem = arena_str(&p->r->arena, p->info.io_problem);
-		add_warnings(&p->r->arena, p);
+		node->io_controller = arena_str(a, p->info.io_controller);
+		node->io_problem = arena_str(a, p->info.io_problem);
+		for (size_t i = 0; i < p->info.warnings.n; i++)
+			strs_add(a, &node->warnings, arena_str(a, p->info.warnings.v[i]));
+		if (p->info.now.ns && !api_of(p->r)->alone)
+			node->clock_ahead_s =
+				p->info.now.ns / NS_PER_SECOND - p->answered_ns / NS_PER_SECOND;
 	} else {
-		node->problem = p->err.code == ETIMEDOUT
-		                        ? STR("it does not respond")
-		                        : arena_str(&p->r->arena, str_of(p->err.msg));
+		node->problem = p->err.code == ETIMEDOUT ? STR("it does not respond")
+		                                         : arena_str(a, str_of(p->err.msg));
 		if (str_is(node->state, "up"))
 			node->state = STR("unreachable");
 	}

@@ -1,4 +1,6 @@
-#include "api/service/shared_writes.h"
+/* Finds tasks on several nodes that write to one `local` volume. In Swarm each node would have a
+ * volume of its own, so this is rarely what a stack file means. */
+#include "api/problems.h"
 
 #include "api/problem/list.h"
 #include "api/service/services.h"
@@ -13,8 +15,8 @@ static const struct field only_mounts[] = {
 	FIELD_END,
 };
 
-static int mounts_read(struct view_txn *t, struct arena *a, const struct task *task,
-                       struct mount_points *out, struct err *e)
+int task_mounts_read(struct view_txn *t, struct arena *a, const struct task *task,
+                     struct mount_points *out, struct err *e)
 {
 	struct str key = key_make(a, KEY_CONTAINER, task->account, task->container);
 	struct container c = { 0 };
@@ -42,7 +44,8 @@ static int is_written_elsewhere(struct view_txn *t, struct arena *a, const struc
 	while (RECORDS_NEXT(&all, &other)) {
 		struct mount_points mounts = { 0 };
 
-		if (!str_eq(other.node, task->node) && mounts_read(t, &all.a, &other, &mounts, e))
+		if (!str_eq(other.node, task->node) &&
+		    task_mounts_read(t, &all.a, &other, &mounts, e))
 			return -1;
 		for (size_t i = 0; i < mounts.n; i++)
 			if (writes_local_volume(&mounts.v[i]) && str_eq(mounts.v[i].name, volume))
@@ -56,7 +59,7 @@ int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *t
 {
 	struct mount_points mounts;
 
-	if (mounts_read(t, a, task, &mounts, e))
+	if (task_mounts_read(t, a, task, &mounts, e))
 		return -1;
 	for (size_t i = 0; i < mounts.n; i++) {
 		struct str name = mounts.v[i].name;
@@ -82,7 +85,7 @@ int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *t
 	return 0;
 }
 
-static int check_service(struct problem_search *s, const void *record, struct err *e)
+int check_shared_writes(struct problem_search *s, const void *record, struct err *e)
 {
 	const struct service *service = record;
 	struct problem p = { .account = service->account,
@@ -99,10 +102,4 @@ static int check_service(struct problem_search *s, const void *record, struct er
 	if (p.text.n)
 		problem_report(s, p);
 	return 0;
-}
-
-int find_shared_writes(struct problem_search *s, struct err *e)
-{
-	return problem_each(s, KEY_SERVICE, service_fields, sizeof(struct service), check_service,
-	                    e);
 }

@@ -309,8 +309,9 @@ void volume_snapshots_scan(struct api *api, struct view_txn *t)
 		    !is_due(t, &plan, &v) || v.hold.n || !background_node_is_ours(api, t, v.node))
 			continue;
 		due = arena_more(&a, due, count, sizeof *due);
-		due[count++] = (struct candidate){ plan.account, plan.volume,
-			                           plan.pending ? 0 : plan.due.ns };
+		due[count++] =
+			(struct candidate){ arena_str(&a, plan.account), arena_str(&a, plan.volume),
+			                    plan.pending ? 0 : plan.due.ns };
 	}
 	if (count)
 		qsort(due, count, sizeof *due, by_due);
