@@ -79,7 +79,6 @@ static const struct applet applets[] = {
 	{ "accesskey", tool_accesskey, "keys for S3 clients", accesskey_usage, accesskey_options, false },
 	{ "status",  tool_status,  "what is wrong; for operators also nodes and processes", status_usage, status_options, false },
 	{ "alert",   tool_alert,   "send problems to a chat or a pager", alert_usage, alert_options, false },
-	{ "retention", tool_retention, "how much of your services' logs is kept", retention_usage, retention_options, false },
 	{ "metrics", tool_metrics, "set up Prometheus", metrics_usage, metrics_options, false },
 	{ "bill",    tool_bill,    "what containers cost, by the minute", bill_usage, bill_options, false },
 	{ "audit",   tool_audit,   "who did what, and who was refused", audit_usage, audit_options, false },

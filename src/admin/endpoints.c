@@ -23,8 +23,6 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/accesskeys",                 admin_accesskeys,      0, "account", "listaccesskeys" },
 	{ POST,   "/triton/v1/accesskeys",                 admin_accesskey_add,   0, "account user", "createaccesskey" },
 	{ DELETE, "/triton/v1/accesskeys/{id}",            admin_accesskey_remove, 0, "account", "deleteaccesskey" },
-	{ GET,    "/triton/v1/retention",                  admin_retention_show,  0, "account", "getlogretention" },
-	{ PUT,    "/triton/v1/retention",                  admin_retention_set,   0, "account size", "updatelogretention" },
 	{ GET,    "/triton/v1/firewall/rules",             admin_fwrules,         0, "account", "listfirewallrules" },
 	{ POST,   "/triton/v1/firewall/rules",             admin_fwrule_add,      0, "account", "createfirewallrule" },
 	{ DELETE, "/triton/v1/firewall/rules/{id}",        admin_fwrule_remove,   0, "account", "deletefirewallrule" },

@@ -17,7 +17,6 @@ endpoint_fn admin_images, admin_image_publish, admin_image_unpublish;
 endpoint_fn admin_containers, admin_events; /* overview.c */
 endpoint_fn admin_pools, admin_pool_add, admin_pool_show, admin_pool_remove;
 endpoint_fn admin_portal_link, admin_portal_sign_out; /* for every caller */
-endpoint_fn admin_retention_show, admin_retention_set;
 endpoint_fn admin_storage_show, admin_storage_set, admin_storage_bucket, admin_storage_check;
 endpoint_fn admin_system_show, admin_system_upgrade, admin_reboot, admin_poweroff, admin_netboot,
 	admin_disks, admin_disk_key, admin_disk_replace;

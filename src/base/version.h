@@ -66,7 +66,6 @@ enum {
 	RECORDS_REACH = 10,                           /* tasks follow data that any node can reach: older nodes would not report them alive */
 	RECORDS_PACKS = 10,                           /* snapshots that share packs (model/object.h): older nodes would delete shared ones */
 	RECORDS_HANDOVER = 10,                        /* a shared volume moves under its users: older nodes would keep the former home */
-	RECORDS_KEPT_LOGS = 10,                       /* keys log/ (model/kept_log.h): older nodes would not send a task's log */
 	RECORDS_REBALANCE = 10,                       /* key m/rebalance, tasks that spread: older leaders would drop those */
 	RECORDS_TIDY = 10,                            /* CMD_NODE_TIDY */
 	RECORDS_STANDBY = 10,                         /* keys standby/ (model/volume_standby.h): older nodes would delete the copy */

@@ -14,7 +14,7 @@
 
 /* ---- writing ---- */
 
-void put_varint(struct buf *b, uint64_t v)
+static void put_varint(struct buf *b, uint64_t v)
 {
 	unsigned char w[10];
 	size_t n = 0;
@@ -209,7 +209,7 @@ struct reader {
 	bool          one;                            /* the first field of the table that is met is all that is asked for */
 };
 
-bool get_long_varint(struct str *s, uint64_t *v)
+static bool get_long_varint(struct str *s, uint64_t *v)
 {
 	unsigned shift;
 

@@ -22,8 +22,4 @@ struct str rec_encode_arena(struct arena *a, const struct field *f, const void *
  * `to` may be `from`. */
 void rec_copy(struct arena *a, const struct field *f, void *to, const void *from);
 
-/* The varints of records, for other formats. Reading fails on one that is cut off or padded. */
-void put_varint(struct buf *b, uint64_t v);
-bool get_long_varint(struct str *s, uint64_t *v);
-
 #endif

@@ -226,8 +226,6 @@ int service_inspect(struct req *r, struct err *e)
 	if (endpoint_fill(&r->arena, &t, &s, &j.endpoint, e))
 		return -1;
 	view_end(&t);
-	if (!s.spec.schedule.n)
-		j.status.message = update_message_with_lines(r, &s);
 	if (req_query_bool(r, "insertDefaults"))
 		j.spec = service_read_back(&r->arena, &s.spec, true);
 	return reply(r, 200, service_json_fields, &j, e);

@@ -12,10 +12,6 @@ endpoint_fn secrets_get, secret_inspect, secret_create, secret_update,
 	secret_remove; /* and configs */
 endpoint_fn swarm_inspect, swarm_init, swarm_leave;
 
-/* The update's message. If that names a failed task and the caller may read logs, the task's last
- * lines follow. Blocks for a few seconds at most. */
-struct str update_message_with_lines(struct req *r, const struct service *s);
-
 /* The member "Swarm" of /info. */
 struct raw swarm_info(struct req *r, struct view_txn *t);
 

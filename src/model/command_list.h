@@ -26,7 +26,6 @@
 #include "model/initial_files.h"
 #include "model/instance.h"
 #include "model/job.h"
-#include "model/kept_log.h"
 #include "model/lifecycle.h"
 #include "model/listing.h"
 #include "model/migration.h"
@@ -221,10 +220,6 @@ DECLARE(CMD_TUNNEL_REPORT, 91, "tunnel.report", tunnel_report, cmd_tunnel_report
 DECLARE(CMD_NODE_JOIN, 32, "node.join", node_join, cmd_node_join, FROM_NODE | MANAGERS_ONLY)
 /* join_token: hash and expires given. Operators */
 DECLARE(CMD_TOKEN_CREATE, 33, "token.create", join_token, cmd_token_create, 0)
-/* log_keep. Operators. ESTALE: its base is not the newest segment; EALREADY: a cursor has moved */
-DECLARE(CMD_LOG_KEEP, 186, "log.keep", log_keep, cmd_log_keep, 0)
-/* kept_log with size, of the caller's account */
-DECLARE(CMD_LOG_RETENTION, 187, "log.retention", kept_log, cmd_log_retention, 0)
 /* service_put -> service_stored: creates, updates or rolls back. EEXIST: the name; EBUSY: the version is not the newest */
 DECLARE(CMD_SERVICE_PUT, 224, "service.put", service_put, cmd_service_put, MAKES)
 /* by_id. The record goes with its last task */

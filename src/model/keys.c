@@ -16,7 +16,6 @@
 #include "model/initial_files.h"
 #include "model/instance.h"
 #include "model/job.h"
-#include "model/kept_log.h"
 #include "model/migration.h"
 #include "model/drbd_volume.h"
 #include "model/object.h"
@@ -77,10 +76,6 @@ const struct key_kind key_kinds[] = {
 	{ KEY_SERVICE_DUE "/", "service-due", NULL, 0, 0 },
 	{ KEY_TASK_DRAINING "/", "task-draining", NULL, 0, 0 },
 	{ KEY_TASK_RELEASE "/", "task-release", task_release_fields, sizeof(struct task_release), KIND_NOT_RESTORED },
-	{ KEY_KEPT_LOG "/", "kept-log", kept_log_fields, sizeof(struct kept_log), 0 },
-	{ KEY_LOG_SEGMENT "/", "log-segment", log_segment_fields, sizeof(struct log_segment), 0 },
-	{ KEY_LOG_CURSOR "/", "log-cursor", task_cursor_fields, sizeof(struct task_cursor), KIND_OF_ACCOUNT },
-	{ KEY_LOG_DUE "/", "log-due", NULL, 0, KIND_OF_ACCOUNT | KIND_NOT_RESTORED },
 	{ KEY_SWARM "/", "swarm", NULL, 0, 0 },
 	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration), 0 },
 	{ KEY_SNAPSHOT_PLAN "/", "snapshot-plan", snapshot_plan_fields, sizeof(struct snapshot_plan), 0 },

@@ -56,7 +56,6 @@ enum op {
 	OP_EXEC_START   = 21,  /* exec_call -> (fd unless detached) */
 	OP_RESIZE       = 22,  /* resize_call */
 	OP_LOGS         = 23,  /* logs_call -> (fd) */
-	OP_LOGS_FROM    = 161, /* logs_from_call (model/kept_log.h) -> (fd) */
 	OP_TOP          = 24,  /* top_call -> text_reply (JSON) */
 	OP_STATS        = 25,  /* by_id -> stats_reply */
 	OP_METRICS      = 185, /* by_id -> container_metrics (model/metrics.h) */

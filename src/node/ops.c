@@ -8,7 +8,6 @@
 #include "base/clock.h"
 #include "image/egress.h"
 #include "ipc/rundir.h"
-#include "model/kept_log.h"
 #include "model/authority.h"
 #include "model/node_kind.h"
 #include "model/sealed_credential.h"
@@ -136,7 +135,6 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_RESIZE,       CLIENTS, resize_call_fields,  sizeof(struct resize_call),  op_resize },
 	{ OP_LIMITS,       CLIENTS, container_updated_fields, sizeof(struct container_updated), op_limits },
 	{ OP_LOGS,         CLIENTS, logs_call_fields,    sizeof(struct logs_call),    op_logs },
-	{ OP_LOGS_FROM,    CLIENTS, logs_from_call_fields, sizeof(struct logs_from_call), op_logs_from },
 	{ OP_SYSTEM,       CLIENTS, NULL,                0,                           op_system },
 	{ OP_DOOR_API_CERTIFICATE, ROLE_API, NULL,       0,                           op_door_api_certificate },
 	{ OP_TOP,          CLIENTS, top_call_fields,     sizeof(struct top_call),     op_top },

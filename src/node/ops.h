@@ -16,7 +16,6 @@ int op_limits(struct ipc_req *r, void *in, struct err *e);
 
 /* ops_observe.c */
 int op_logs(struct ipc_req *r, void *in, struct err *e);
-int op_logs_from(struct ipc_req *r, void *in, struct err *e);
 int op_top(struct ipc_req *r, void *in, struct err *e);
 int op_stats(struct ipc_req *r, void *in, struct err *e);
 

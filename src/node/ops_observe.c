@@ -8,7 +8,6 @@
 #include "node/recover.h"
 #include "os/errand.h"
 #include "os/fd.h"
-#include "runtime/log_pack.h"
 #include "runtime/logs.h"
 #include "runtime/top.h"
 
@@ -31,48 +30,23 @@ static struct str details_of(struct arena *a, const struct pairs *labels)
 	return arena_str(a, buf_as_str(&b));
 }
 
-/* Returns 1 if a reader is needed, and 0 if there is nothing to pack. */
-static int position_check(struct node_role *n, const struct logs_from_call *q, struct err *e)
-{
-	auto_fd dir = runtime_logs_hold(&n->rt, q->logs.id, e);
-	int found;
-
-	if (dir < 0 && e->code != ENOENT)
-		return -1;
-	found = dir < 0 ? -(q->from.file != 0) : log_locate(dir, q->from);
-	if (found < 0 && q->strict)
-		return err_set(e, ESTALE, "the log has been rotated");
-	return !q->pack || (found && dir >= 0);
-}
-
 int op_logs(struct ipc_req *r, void *in, struct err *e)
 {
-	return op_logs_from(r, &(struct logs_from_call){ .logs = *(struct logs_call *)in }, e);
-}
-
-int op_logs_from(struct ipc_req *r, void *in, struct err *e)
-{
 	struct node_role *n = node_of(r);
-	const struct logs_from_call *call = in;
-	const struct logs_call *q = &call->logs;
+	struct logs_call *q = in;
 	struct logs_query lq = { .follow = q->follow, .stdout_ = q->stdout_, .stderr_ = q->stderr_, .timestamps = q->timestamps,
 		.details = q->details, .tty = q->tty, .since_ns = q->since_ns, .until_ns = q->until_ns, .tail = q->tail,
-		.from = call->from, .pack = call->pack, .details_text = details_of(r->arena, &q->labels) };
+		.details_text = details_of(r->arena, &q->labels) };
 	struct local *l = map_get(&n->locals, q->id);
 	auto_view t = { 0 };
 	struct container c = { 0 };
 	auto_fd conn = -1;
-	int fds[2], needed;
+	int fds[2];
 	pid_t pid;
 
 	if (view_begin(n->view, &t, e) || node_record_of(r, &t, q->account, q->id, &c, e))
 		return -1;
 	view_end(&t);
-	needed = call->strict || call->pack ? position_check(n, call, e) : 1;
-	if (needed == 0)
-		ipc_reply(r, NULL, NULL, NULL, 0);
-	if (needed <= 0)
-		return needed;
 	if (lq.follow && container_is_running(&c) && recover_check(n, e))
 		return -1;
 	if (lq.follow && l && l->phase == RUNNING && (conn = shim_connect(&n->rt, q->id, e)) >= 0 && shim_send(conn, &(struct shim_call){ .op = SHIM_WATCH, .end_only = true }, -1, e))

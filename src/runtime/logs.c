@@ -6,7 +6,7 @@
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"
-#include "runtime/log_pack.h"
+#include "runtime/jsonlog.h"
 #include "runtime/shim/call.h"
 
 #include <errno.h>
@@ -20,7 +20,7 @@
 #include <unistd.h>
 
 #define FILES_MAX  1001                               /* max-file's limit and the newest */
-#define LINE_BYTES LOGS_LINE_BYTES
+#define LINE_BYTES (JSONLOG_LINE_MAX * 6 + 256)
 #define OUT_BYTES  (64 << 10)
 #define IDLE_MIN_MS 10                                /* between two looks at a log, doubling while it is quiet */
 #define IDLE_MAX_MS 200
@@ -128,7 +128,6 @@ struct copy {
 	struct buf pending;
 	char *line;                                   /* LINE_BYTES; what is read but not ended by a line feed */
 	size_t have;
-	bool gap;                                     /* q->from was rotated away, and no line has said so yet */
 	bool over;                                    /* a line after `until` was met */
 };
 
@@ -141,7 +140,7 @@ static int flush(struct copy *c, struct err *e)
 }
 
 /* Docker prints nine digits whatever they are. */
-size_t logs_stamp(int64_t ns, char out[48])
+static size_t stamp(int64_t ns, char out[48])
 {
 	time_t s = ns / 1000000000;
 	struct tm tm;
@@ -152,20 +151,21 @@ size_t logs_stamp(int64_t ns, char out[48])
 	return n + (size_t)snprintf(out + n, 48 - n, ".%09dZ ", (int)(ns % 1000000000));
 }
 
-static int frame_out(struct copy *c, struct logs_line l, struct err *e)
+static int line_out(struct copy *c, char *line, size_t n, struct err *e)
 {
 	const struct logs_query *q = c->q;
+	struct logs_line l;
 	char time[48];
 	size_t time_n = 0, details_n = q->details ? q->details_text.n + 1 : 0, total; /* a space, as Docker, where there are none */
 
-	if ((l.is_stderr ? !q->stderr_ : !q->stdout_) || (q->since_ns && l.time_ns < q->since_ns))
+	if (!logs_parse(line, n, &l) || (l.is_stderr ? !q->stderr_ : !q->stdout_) || (q->since_ns && l.time_ns < q->since_ns))
 		return 0;
 	if (q->until_ns && l.time_ns > q->until_ns) {
 		c->over = true;
 		return 0;
 	}
 	if (q->timestamps)
-		time_n = logs_stamp(l.time_ns, time);
+		time_n = stamp(l.time_ns, time);
 	total = time_n + details_n + l.text.n;
 	if (c->pending.n + total + 8 > OUT_BYTES && flush(c, e))
 		return -1;
@@ -182,18 +182,6 @@ static int frame_out(struct copy *c, struct logs_line l, struct err *e)
 	}
 	buf_str(&c->pending, l.text);
 	return buf_ok(&c->pending) ? 0 : err_set(e, E2BIG, "a log line is too long");
-}
-
-static int line_out(struct copy *c, char *line, size_t n, struct err *e)
-{
-	struct logs_line l;
-
-	if (!logs_parse(line, n, &l))
-		return 0;
-	if (c->gap && frame_out(c, (struct logs_line){ STR(LOG_GAP), true, l.time_ns }, e))
-		return -1;
-	c->gap = false;
-	return frame_out(c, l, e);
 }
 
 /* All whole lines from where `fd` stands. */
@@ -284,19 +272,15 @@ static int files_open(struct copy *c, int *fds, size_t *n, struct err *e)
 			continue;
 		}
 		fds[(*n)++] = fd;
-		if (lines == 0)
+		if (c->q->tail < 0)
+			continue;
+		if (lines <= 0)
 			lseek(fd, 0, SEEK_END);
-		else if (lines > 0 && seek_tail(fd, &lines, e))
+		else if (seek_tail(fd, &lines, e))
 			return -1;
-		if (log_file_has(fd, c->q->from)) {
-			if (lseek(fd, 0, SEEK_CUR) < c->q->from.offset)
-				lseek(fd, c->q->from.offset, SEEK_SET);
-			return 0;
-		}
-		if (lines == 0)
-			return 0;
+		if (lines <= 0)
+			break;
 	}
-	c->gap = c->q->from.file != 0;
 	return 0;
 }
 
@@ -418,10 +402,8 @@ int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, 
 		abort();
 	e->code = 0;
 	rc = files_open(&c, fds, &n, e);
-	if (rc == 0 && q->pack)
-		rc = log_pack(fds, n, c.gap, out, e);
 	for (size_t i = n; i-- > 0;) {
-		rc = rc || q->pack ? rc : file_out(&c, fds[i], e);
+		rc = rc ? rc : file_out(&c, fds[i], e);
 		if (i > 0)
 			close(fds[i]);
 	}

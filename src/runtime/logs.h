@@ -3,18 +3,12 @@
 #ifndef RUNTIME_LOGS_H
 #define RUNTIME_LOGS_H
 
-#include "model/kept_log.h"
-#include "runtime/jsonlog.h"
 #include "runtime/runtime.h"
-
-#define LOGS_LINE_BYTES (JSONLOG_LINE_MAX * 6 + 256)  /* of a line in the file */
 
 struct logs_query {
 	bool    follow, stdout_, stderr_, timestamps, details, tty; /* tty: raw, no frames */
 	int64_t since_ns, until_ns;                   /* 0: open */
 	int64_t tail;                                 /* lines; -1 all */
-	struct log_position from;
-	bool    pack;                                 /* parts (runtime/log_pack.h) instead of frames */
 	struct str details_text;                      /* "a=b,c=d", put before each line with `details` */
 	const struct attach_opts *then;               /* attach `out` to the container after it; NULL does not */
 };
@@ -28,9 +22,7 @@ int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, 
 int logs_news(const char *dir);
 
 /* One line of the file, {"log":"...","stream":"stdout","time":"..."}. `text` is decoded in place into `line`. */
+struct logs_line { struct str text; bool is_stderr; int64_t time_ns; };
 bool logs_parse(char *line, size_t n, struct logs_line *out);
-
-/* A time as it stands before a line, with the blank. Returns its length. */
-size_t logs_stamp(int64_t ns, char out[48]);
 
 #endif

@@ -20,6 +20,13 @@ struct txn_undo {
 
 /* --- the write set's bytes --- */
 
+static void put_varint(struct buf *b, uint64_t v)
+{
+	for (; v >= 128; v >>= 7)
+		buf_char(b, (char)(v | 128));
+	buf_char(b, (char)v);
+}
+
 static bool get_varint(struct str *in, size_t max, size_t *out)
 {
 	uint64_t v = 0;

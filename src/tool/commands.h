@@ -27,7 +27,6 @@ int tool_network(int argc, char **argv);
 int tool_package(int argc, char **argv);
 int tool_portal(int argc, char **argv);
 int tool_recover(int argc, char **argv);
-int tool_retention(int argc, char **argv);
 int tool_service(int argc, char **argv);
 int tool_setup(int argc, char **argv);
 int tool_state(int argc, char **argv);
@@ -46,7 +45,7 @@ extern const struct option alert_options[], datacenter_options[], log_options[],
 extern const char accesskey_usage[], audit_usage[], bill_usage[], billing_usage[], fwrule_usage[], image_usage[], import_usage[];
 extern const struct option accesskey_options[], audit_options[], bill_options[], billing_options[], fwrule_options[], image_options[], import_options[];
 
-extern const char metrics_usage[], netboot_usage[], portal_usage[], recover_usage[], retention_usage[], system_usage[];
-extern const struct option metrics_options[], netboot_options[], portal_options[], recover_options[], retention_options[], system_options[];
+extern const char metrics_usage[], netboot_usage[], portal_usage[], recover_usage[], system_usage[];
+extern const struct option metrics_options[], netboot_options[], portal_options[], recover_options[], system_options[];
 
 #endif

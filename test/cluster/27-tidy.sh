@@ -29,7 +29,6 @@ image_with() { # TAG: busybox and a file of that name
 run_on() { ann run --rm -e "constraint:node==$1" "$2" /bin/busybox cat /name; } # NODE IMAGE
 is_on() { [ -e "$C/$1/data/fs/layers/$(ann inspect -f '{{index .RootFS.Layers 0}}' "$2" | cut -d: -f2)" ]; }
 copies() { operator state dump --json H/ | grep -c "ann/$(ann inspect -f '{{.Id}}' "$1")"; }
-collect_now() { kill "$(role_pid 1 api)" "$(role_pid 2 api)" && until_ok 20 ann version; } # as a new api role does
 after_sweep() { sweep_now && "$@"; }
 
 test_a_node_that_is_short_of_space_gives_up_surplus_copies_only() {
@@ -54,25 +53,6 @@ test_a_node_that_is_short_of_space_gives_up_surplus_copies_only() {
 	is "$(run_on n3 spare)" spare "it comes back when it is needed"
 	rm "$C/3/data/ballast"
 	ann rm user other
-}
-
-test_logs_leave_room_for_objects_and_are_kept_when_there_is_some() {
-	tidy_begin
-	operator node drain n1
-	operator node drain n2
-	fallocate -l $(($(stat -f -c '%a * %S' "$C/3/data") - (5 << 30))) "$C/3/data/ballast"
-	ann service create -d --no-resolve-image --name talk --mode replicated-job bb:1 busybox seq 10000
-	until_ok 20 says Complete ann service ps talk
-	collect_now
-	until_ok 20 grep -q 'are not kept.*too full' "$C/1/serve.err" "$C/2/serve.err"
-	is "$(ann service logs --raw talk | wc -l) $(operator retention show --account ann --json | jq .used)" "10000 0"
-	rm "$C/3/data/ballast"
-	collect_now
-	until_ok 20 eval '[ "$(operator retention show --account ann --json | jq .used)" -gt 0 ]'
-	ann rm "$(ann ps -aqf name=talk)"
-	is "$(ann service logs --raw talk | wc -l)" 10000
-	operator node activate n1
-	operator node activate n2
 }
 
 test_unused_pulled_images_and_build_cache_go_after_a_minute() {

@@ -75,24 +75,6 @@ int service_tasks(struct arena *a, struct view_txn *t, const struct service *s, 
 	                 sizeof *out->v, out, e);
 }
 
-/* Kept logs name a task whose record is gone as SERVICE.SLOT.ID. */
-static bool former_task_find(struct req *r, struct view_txn *t, struct str ref, struct service *s,
-                             struct task *out)
-{
-	struct str service, slot;
-	struct err ignored;
-
-	*out = (struct task){ .state = TASK_SHUTDOWN, .goal = GOAL_REMOVE };
-	if (!str_cut(ref, '.', &service, &ref) || !str_cut(ref, '.', &slot, &out->id) ||
-	    service.n != SERVICE_ID_LENGTH || !str_to_i64(slot, &out->slot) ||
-	    !str_is_name(out->id, 1, SERVICE_ID_LENGTH) || service_find(r, t, service, s, &ignored))
-		return false;
-	out->service = s->id;
-	out->account = s->account;
-	out->template = s->spec.template; /* the client needs some spec */
-	return true;
-}
-
 int task_find(struct req *r, struct view_txn *t, struct str ref, struct service *s,
               struct task *out, struct err *e)
 {
@@ -100,8 +82,6 @@ int task_find(struct req *r, struct view_txn *t, struct str ref, struct service 
 	struct services all = { 0 };
 	size_t matches = 0;
 
-	if (former_task_find(r, t, ref, s, out))
-		return 0;
 	if (ref.n && ref.n <= SERVICE_ID_LENGTH && services_read(r, t, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {

@@ -6,7 +6,6 @@
 #include "store/cmd.h"
 #include "store/cmd/instance.h"
 #include "store/cmd/job.h"
-#include "store/cmd/kept_log.h"
 #include "store/cmd/object.h"
 #include "store/cmd/rbac.h"
 #include "store/service/task.h"
@@ -157,8 +156,6 @@ COMMAND(cmd_account_rm)
 	more = drop_things(c, login, e);
 	if (!more)
 		more = jobs_forget_account(c, login, e);
-	if (!more)
-		more = kept_log_forget_account(c, login, e);
 	if (!more)
 		more = objects_forget_account(c, login, e);
 	if (more < 0)

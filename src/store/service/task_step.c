@@ -3,7 +3,6 @@
 
 #include "model/keys.h"
 #include "sched/rules.h"
-#include "store/cmd/kept_log.h"
 #include "store/image_choice.h"
 #include "store/ledger.h"
 #include "store/pool.h"
@@ -247,22 +246,17 @@ static int step_take(struct command_env *c, const struct rollout *r,
 {
 	struct task *t = &r->tasks.v[step->task];
 	struct container ct = { 0 };
-	int waits;
 
 	if (step->kind == STEP_LAUNCH)
 		return task_launch(c, r, step, e);
 	if (step->kind == STEP_STOP)
 		return stop(c, t, e);
 	if (step->kind == STEP_DROP)
-		return kept_log_forget_task(c, t, e)
-		               ?: txn_del(c->t, task_key(c->a, t->account, t->service, t->id), e);
+		return txn_del(c->t, task_key(c->a, t->account, t->service, t->id), e);
 	if (container_load(c, t->container, &ct, e))
 		return -1;
 	if (step->kind == STEP_RETIRE)
 		return retire(c, t, &ct, e);
-	waits = ct.want == WANT_REMOVED ? 0 : kept_log_await(c, r->service, t, e);
-	if (waits)
-		return waits < 0 ? -1 : t->retired ? 0 : retire(c, t, &ct, e);
 	return ct.want == WANT_REMOVED && !place_lost(c, ct.node) ? 0 : task_abandon(c, &ct, e);
 }
 

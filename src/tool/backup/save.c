@@ -299,7 +299,7 @@ static int add_blobs_of(void *ctx, struct str key, struct str val, struct err *e
 	return 0;
 }
 
-/* Those that belong to no object, such as kept logs, come last. */
+/* Those that belong to no object come last. */
 static int add_blobs(struct saver *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;

@@ -43,11 +43,11 @@ function useLog({ Id, Config, State }) {
   return log;
 }
 
-/** @param {Line & {task?: string}} line */
-export function row({ id, time, text, stderr, task }) {
+/** @param {Line} line */
+function row({ id, time, text, stderr }) {
   const at = Date.parse(time);
   return html`<div key=${id} class=${stderr ? 'stderr' : ''}>
-    <time>${at > 0 && timestamp(at)}${task && ` ${task}`}</time><span>${text}</span></div>`;
+    <time>${at > 0 && timestamp(at)}</time><span>${text}</span></div>`;
 }
 
 /** @param {Instance} instance */

@@ -2,12 +2,8 @@
 
 #include "model/billing.h"
 #include "model/failover.h"
-#include "model/kept_log.h"
-#include "model/object.h"
 #include "model/room.h"
 #include "unit/store/fixture.h"
-
-#include <errno.h>
 
 static struct fixture f;
 static struct service_put put;
@@ -242,84 +238,4 @@ TEST(a_second_deploy_of_the_same_version_does_not_stall_its_trial)
 	f.now_ns += put.spec.update.monitor_ns;
 	step();
 	CHECK(!task_with(1).serving && task_with(2).serving);
-}
-
-/* --- kept logs --- */
-
-static int keep(const struct task *t, int64_t before, int64_t lines, int64_t base, bool complete)
-{
-	struct log_progress p = { put.id, t->id, before, { .lines = lines, .complete = complete } };
-	struct log_keep q = { .account = f.account,
-		              .tasks = { &p, 1 },
-		              .added = 100 * (lines - before),
-		              .base = base,
-		              .blob = arena_printf(&f.a, "%024lld", (long long)f.revision),
-		              .holders = { &f.node, 1 } };
-
-	f.operator_ = true;
-	return fixture_run(&f, CMD_LOG_KEEP, log_keep_fields, &q, NULL, NULL);
-}
-
-TEST(two_collectors_keep_no_line_twice_and_lose_none)
-{
-	struct task t;
-
-	open_datacenter(triton_records);
-	REQUIRE_OK(deploy(), f.e);
-	t = started(1);
-	REQUIRE_OK(keep(&t, 0, 1, 0, false), f.e);
-	CHECK(keep(&t, 0, 1, 0, false) && f.e.code == EALREADY);
-	REQUIRE_OK(keep(&t, 1, 2, 100, false), f.e);
-	CHECK(keep(&t, 2, 3, 100, false) && f.e.code == ESTALE);
-	REQUIRE_OK(keep(&t, 2, 3, 0, false), f.e);
-	CHECK(keep(&t, 3, 4, 200, false) && f.e.code == ESTALE);
-	CHECK_INT(fixture_count(&f, KEY_LOG_SEGMENT "/"), 2);
-	CHECK_INT(fixture_count(&f, KEY_BLOB "/"), 2);
-	CHECK_INT(fixture_count(&f, KEY_STORED "/"), 0);
-
-	f.operator_ = false;
-	CHECK(RUN(&f, CMD_LOG_KEEP, log_keep, { .account = f.account }) && f.e.code == EPERM);
-	CHECK(RUN(&f, CMD_LOG_RETENTION, kept_log, { .size = KEPT_LOG_SIZE_MAX + 1 }) &&
-	      f.e.code == EPERM);
-	REQUIRE_OK(RUN(&f, CMD_LOG_RETENTION, kept_log, { .size = 150 }), f.e);
-	CHECK(fixture_has(&f, log_segment_key(&f.a, f.account, 300)));
-	CHECK_INT(fixture_count(&f, KEY_BLOB "/"), 1);
-
-	f.operator_ = true;
-	for (int day = 1; day <= 8; day++) {
-		f.now_ns += NS_PER_DAY - NS_PER_MINUTE;
-		REQUIRE_OK(RUN(&f, CMD_LOG_KEEP, log_keep, { .account = f.account }), f.e);
-		CHECK_INT(fixture_count(&f, KEY_BLOB "/"), day <= 7);
-	}
-	fixture_close(&f);
-}
-
-TEST(a_removal_waits_for_the_log_but_not_for_a_store_that_fails)
-{
-	struct task kept, stuck;
-
-	open_datacenter(triton_records);
-	put.spec.replicas = 2;
-	REQUIRE_OK(deploy(), f.e);
-	kept = started(1);
-	stuck = started(2);
-	REQUIRE_OK(keep(&kept, 0, 1, 0, false), f.e);
-	for (const struct task *t = &kept; t; t = t == &kept ? &stuck : NULL) {
-		f.node = t->node;
-		fixture_exited(&f, t->container, 1);
-	}
-	put.spec.replicas = 0;
-	REQUIRE_OK(deploy(), f.e);
-	CHECK_INT(fixture_count(&f, KEY_LOG_DUE "/"), 2);
-	CHECK_INT(booked(kept.node) + booked(stuck.node), 0);
-
-	REQUIRE_OK(keep(&kept, 1, 2, 100, true), f.e);
-	step();
-	CHECK(fixture_container(&f, kept.container).want == WANT_REMOVED);
-	CHECK(fixture_container(&f, stuck.container).want != WANT_REMOVED);
-	f.now_ns += 15 * NS_PER_SECOND;
-	step();
-	CHECK(fixture_container(&f, stuck.container).want == WANT_REMOVED);
-	CHECK_INT(fixture_count(&f, KEY_LOG_DUE "/"), 0);
-	fixture_close(&f);
 }
