@@ -409,8 +409,9 @@ int path_put(int dir, const char *path, const char *text, struct err *e)
 
 	if (fd < 0)
 		return err_sys(e, "open %s", show(path).text);
-	if (write(fd, text, strlen(text)) < 0)
-		return err_sys(e, "write \"%.60s\" to %s", text, show(path).text);
+	while (write(fd, text, strlen(text)) < 0)
+		if (errno != EINTR)                   /* cgroup v1 gives up setting a memory limit at any signal */
+			return err_sys(e, "write \"%.60s\" to %s", text, show(path).text);
 	return 0;
 }
 
