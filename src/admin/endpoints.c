@@ -106,7 +106,7 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/status",                     admin_status,          ADMIN | STALE_OK, "local" },
 	{ GET,    "/triton/v1/problems",                   admin_problems,        0, "own", ANY_USER },
 	{ GET,    "/triton/v1/alerts",                     admin_alerts,          0, "account", "listalerts" },
-	{ POST,   "/triton/v1/alerts",                     admin_alert_add,       0, "account", "createalert" },
+	{ POST,   "/triton/v1/alerts",                     admin_alert_add,       0, "account" },
 	{ DELETE, "/triton/v1/alerts/{name}",              admin_alert_remove,    0, "account", "deletealert" },
 	{ POST,   "/triton/v1/alerts/{name}/test",         admin_alert_test,      0, "account", "testalert" },
 	{ POST,   "/triton/v1/silences",                   admin_alert_silence,   0, "account", "silencealert" },

@@ -13,10 +13,10 @@ test_a_user_sees_only_the_problems_of_what_it_may_inspect() {
 	for name in ours theirs; do
 		docker service create -d --no-resolve-image --name $name --constraint node.labels.gpu==yes busybox true
 	done
-	user_create '"CAN getservice /me/services/ours","CAN silencealert /me/alerts"'
+	user_create '"CAN getservice /me/services/ours","CAN silencealert /me/alerts","CAN create* /me/alerts"'
 	wait_for 20 both_are_listed
 	is "$(as_user problems | jq -c '[.operator, .problems[].name]')" '[false,"ours"]'
-	has "$(as_user alerts --json '{"url":"http://receiver.invalid/"}')" "may not createalert"
+	has "$(as_user alerts --json '{"url":"http://receiver.invalid/"}')" "needs a key of account me itself"
 	has "$(as_user alerts)" "may not listalerts"
 	is "$(as_user silences --json '{"name":"ours","seconds":1}' | jq -r .name)" ours
 	docker service rm ours theirs

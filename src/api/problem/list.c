@@ -57,10 +57,26 @@ static void append(struct problem_search *s, struct problem p)
 	rec_copy(s->lasting, problem_fields, &s->found.v[s->found.n++], &p);
 }
 
+/* One account must not push the problems of the others out of the operators' list. */
+static bool has_room(const struct problem_search *s, struct str account)
+{
+	size_t own = 0;
+
+	for (size_t i = s->found.n - s->kept; account.n && !s->account.n && i < s->found.n; i++)
+		own += str_eq(s->found.v[i].account, account);
+	return s->kept < PROBLEMS_MAX && own < PROBLEMS_SHARE;
+}
+
 void problem_report(struct problem_search *s, struct problem p)
 {
-	if ((!s->account.n || str_eq(s->account, p.account)) && s->count++ < PROBLEMS_MAX)
+	if (s->account.n && !str_eq(s->account, p.account))
+		return;
+	if (has_room(s, p.account)) {
 		append(s, p);
+		s->kept++;
+	} else {
+		s->left_out++;
+	}
 }
 
 void problem_reportf(struct problem_search *s, struct problem p, const char *fmt, ...)
@@ -108,7 +124,7 @@ static int search_type(struct problem_search *s, const struct problem_type *type
 	int rc = 0;
 
 	s->a = &scratch;
-	s->count = 0;
+	s->kept = s->left_out = 0;
 	if (type->find)
 		rc = type->find(s, e);
 	else if (type->check_record)
@@ -116,12 +132,12 @@ static int search_type(struct problem_search *s, const struct problem_type *type
 	else
 		check_nodes(s, type->check_node);
 	s->a = NULL;
-	if (s->count > PROBLEMS_MAX)
+	if (s->left_out)
 		append(s, (struct problem){
 				  .kind = STR(PROBLEM_LEFT_OUT),
 				  .text = arena_printf(&scratch,
 		                                       "%zu more problems of type %s are left out",
-		                                       s->count - PROBLEMS_MAX, type->name) });
+		                                       s->left_out, type->name) });
 	for (size_t i = first; i < s->found.n; i++)
 		s->found.v[i].type = str_of(type->name);
 	return rc;

@@ -8,6 +8,7 @@
 #include "model/admin.h"
 
 #define PROBLEMS_MAX     200  /* of one type; further ones are only counted */
+#define PROBLEMS_SHARE   50   /* of those for one account, when all are searched */
 #define PROBLEM_TEXT_MAX 2000 /* bytes */
 
 struct problem_search {
@@ -20,7 +21,7 @@ struct problem_search {
 	/* private */
 	struct arena *lasting;
 	struct problems found;
-	size_t count;
+	size_t kept, left_out; /* of the current type */
 };
 
 /* Calls problem_report() for what it finds, at most once for an object. Must not block. */

@@ -1,0 +1,20 @@
+#include "api/problem/list.h"
+#include "unit/test.h"
+
+TEST(one_account_leaves_room_for_the_problems_of_others)
+{
+	auto_arena a = ARENA_INIT;
+	struct problem_search all = { .a = &a, .lasting = &a };
+	struct problem_search own = { .a = &a, .lasting = &a, .account = STR("noisy") };
+
+	for (int i = 0; i < 2 * PROBLEMS_MAX; i++) {
+		problem_report(&all,
+		               (struct problem){ .account = STR("noisy"), .text = STR("down") });
+		problem_report(&own,
+		               (struct problem){ .account = STR("noisy"), .text = STR("down") });
+	}
+	problem_report(&all, (struct problem){ .account = STR("quiet"), .text = STR("down") });
+	CHECK(all.found.n == PROBLEMS_SHARE + 1);
+	CHECK(str_is(all.found.v[all.found.n - 1].account, "quiet"));
+	CHECK(own.found.n == PROBLEMS_MAX && own.left_out == PROBLEMS_MAX);
+}
