@@ -164,9 +164,18 @@ static struct str explanation_of(const struct app *app)
 	auto_view t = { 0 };
 	/* At time 0 no service counts as merely stuck, so each needs a real explanation. */
 	struct problem_search s = { .t = &t, .a = &year.lasting, .lasting = &year.lasting };
+	struct {
+		struct service *v;
+		size_t n;
+	} services = { 0 };
 
-	if (view_begin(year.view, &t, NULL) || find_service_problems(&s, NULL))
+	if (view_begin(year.view, &t, NULL) ||
+	    view_list(&t, s.a, STR(KEY_SERVICE "/"), service_fields, sizeof *services.v, &services,
+	              NULL))
 		abort();
+	for (size_t i = 0; i < services.n; i++)
+		if (check_service_tasks(&s, &services.v[i], NULL))
+			abort();
 	EACH_IN (p, s.found) {
 		if (str_eq(p->name, app->name))
 			return p->text;
