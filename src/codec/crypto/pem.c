@@ -4,15 +4,22 @@
 
 #include <errno.h>
 
+/* Files are joined with cat, so any line may have a byte order mark, and another file may begin right after an end marker. */
 static bool next_line(struct str *rest, struct str *line)
 {
+	const struct str end = STR("-----END ");
 	ptrdiff_t at;
 
+	if (str_starts(*rest, STR("\xef\xbb\xbf")))
+		*rest = str_drop(*rest, 3);
 	if (rest->n == 0)
 		return false;
 	at = str_find(*rest, '\n');
 	*line = at < 0 ? *rest : str_head(*rest, (size_t)at);
-	*rest = at < 0 ? STR_NONE : str_drop(*rest, (size_t)at + 1);
+	at = str_starts(*line, end) ? str_find_str(str_drop(*line, end.n), STR("-----")) : -1;
+	if (at >= 0 && str_find_str(*line, STR("-----BEGIN ")) > 0)
+		line->n = end.n + (size_t)at + 5;
+	*rest = str_drop(*rest, line->n + (line->n < rest->n && rest->p[line->n] == '\n'));
 	if (line->n > 0 && line->p[line->n - 1] == '\r')
 		line->n--;
 	*line = str_trim(*line);
