@@ -129,7 +129,12 @@ static int settings_merge(struct req *r, const struct door_request *in, struct d
 		return err_set(e, EINVAL,
 		               "--acme takes the https URL of an ACME directory, or none");
 	if (door->email.n && (!is_word(door->email) || str_find(door->email, '@') < 1))
-		return err_set(e, EINVAL, "--email takes one address, such as ops@example.com");
+		return err_set(e, EINVAL, "--email takes one address, or none");
+	if (in->email.n && str_is(door->acme, ACME_DEFAULT) && door_contact_is_example(door->email))
+		return err_set(e, EINVAL,
+		               "Let's Encrypt refuses the contact %.*s; give an address of your "
+		               "own, or --email none",
+		               STR_ARG(door->email));
 	if (door->acme_ca.n &&
 	    (door->acme_ca.n > ACME_CA_MAX || x509_from_pem(&r->arena, door->acme_ca, &der, e)))
 		return err_set(e, EINVAL, "--acme-ca takes up to %d KiB of certificates in PEM",

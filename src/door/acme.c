@@ -22,12 +22,13 @@ int acme_hook_main(int argc, char **argv)
 	return argc > 2 && strcmp(argv[2], "http-01") == 0 ? 0 : 1;
 }
 
-static void uacme(const char *directory, unsigned seconds, const char *verb, const char *word)
+static int uacme(const char *directory, unsigned seconds, const char *verb, const char *word)
 {
 	const char *const *argv = ARGV(PROGRAM, "-y", "-o", "-t", "EC", "-c", WORK, "-h", HOOK,
 	                               "-a", directory, "--", verb, word);
 
-	subprocess_wait(subprocess_start(&(struct subprocess){ argv, .timeout_s = seconds }, NULL));
+	return subprocess_wait(
+		subprocess_start(&(struct subprocess){ argv, .timeout_s = seconds }, NULL));
 }
 
 /* The image's bundle of trusted CAs is a link to WORK/ca.crt. */
@@ -41,6 +42,18 @@ static int prepare(struct arena *a, const struct acme_order *order, struct err *
 	    path_write(dir, "ca.crt", ca, 0600, false, e))
 		return -1;
 	return path_write(private, "key.pem", order->account_key, 0600, false, e);
+}
+
+/* `new` also fails if the account exists. */
+static bool account_ensure(struct arena *a, const char *directory, struct str email)
+{
+	struct str log = STR_NONE;
+
+	if (uacme(directory, DOOR_ORDER_SECONDS / 5, "new",
+	          email.n ? arena_cstr(a, email) : NULL) == 0)
+		return true;
+	path_read(a, AT_FDCWD, WORK "/log", FILE_MAX, &log, NULL);
+	return str_contains(log, "already exists");
 }
 
 static _Noreturn void order_main(const struct acme_order *order)
@@ -63,10 +76,9 @@ static _Noreturn void order_main(const struct acme_order *order)
 		fd_write_all(log, e.msg, strlen(e.msg));
 		_exit(1);
 	}
-	/* This fails if the account exists; of any other failure the order tells as well. */
-	uacme(directory, DOOR_ORDER_SECONDS / 5, "new",
-	      order->email.n ? arena_cstr(&a, order->email) : NULL);
-	if (ftruncate(log, 0) == 0)
+	/* Without an account, `issue` says only that there is none, so the log keeps the CA's
+	 * reason. */
+	if (!account_ensure(&a, directory, order->email) || ftruncate(log, 0) == 0)
 		uacme(directory, DOOR_ORDER_SECONDS * 3 / 4, "issue", arena_cstr(&a, order->name));
 	_exit(0);
 }

@@ -18,14 +18,17 @@
 #define FILE_MAX   (64 << 20)
 #define REPLY_S    30
 
-/* It runs as another user than the agent and uacme, in an empty directory. Takes: the HTTP socket,
- * the thumbprint, the HTTPS socket. */
+/* It runs as another user than the agent and uacme, in an empty directory. A buffer must hold a
+ * head with single sign-on cookies, and an HTTP/2 upload sends one window per round trip. Takes:
+ * the HTTP socket, the thumbprint, the HTTPS socket. */
 #define CONFIGURATION                                                                          \
 	"global\n"                                                                             \
 	"  uid 1\n"                                                                            \
 	"  gid 1\n"                                                                            \
 	"  chroot /empty\n"                                                                    \
 	"  fd-hard-limit 40000\n"                                                              \
+	"  tune.bufsize 32768\n"                                                               \
+	"  tune.h2.initial-window-size 1048576\n"                                              \
 	"  stats socket " API_SOCKET " mode 600 level admin\n"                                 \
 	"  ssl-default-bind-options ssl-min-ver TLSv1.2\n"                                     \
 	"  ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20\n"                             \

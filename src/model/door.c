@@ -159,6 +159,15 @@ static bool is_dns_label(struct str label)
 	return true;
 }
 
+bool door_contact_is_example(struct str email)
+{
+	struct str user, domain;
+
+	return str_cut(email, '@', &user, &domain) &&
+	       (str_is(domain, "example.com") || str_is(domain, "example.net") ||
+	        str_is(domain, "example.org"));
+}
+
 bool door_name_is_valid(struct str name)
 {
 	struct str label, rest = name;

@@ -97,6 +97,9 @@ struct certificate {
 };
 extern const struct field certificate_fields[];
 
+/* Returns whether the address is in a domain that RFC 2606 reserves for examples. */
+bool door_contact_is_example(struct str email);
+
 /* A host name of two or more labels, made of a-z, 0-9 and '-'. Only such text reaches HAProxy. */
 bool door_name_is_valid(struct str name);
 /* The same in any case, with or without a final dot. EINVAL. */

@@ -50,7 +50,7 @@ app() { # LOGIN NAME NODE FLAG...
 own_certificates_and_protocols() {
 	local ROOTS=$C/own.crt
 	self_signed "$C/own" '*.own.example.test'
-	cat "$C"/own.{key,crt} | as ann secret create tls -
+	printf '\xef\xbb\xbf%s%s' "$(<"$C/own.key")" "$(<"$C/own.crt")" | as ann secret create tls -
 	as ann secret create junk "$C/own.crt"
 	nginx_tar | as ann import - nginx:1
 	refused "there is no secret tls" app bob thief 1 -l triton.http.host=bob.apps.test -l triton.http.certificate=tls
@@ -62,6 +62,7 @@ own_certificates_and_protocols() {
 			read -r line; echo "you said $line"'
 	app ann junk 1 -l triton.http.host=junk.example.test -l triton.http.certificate=junk
 	until_is 10 HTTP/2.0 get 3 h2.own.example.test
+	is "$(h2_upload_window)" 1048576
 	until_is 10 "you said hello" websocket_echo
 	until_is 10 "it must hold a certificate chain and an unencrypted key, in PEM" problem junk.example.test
 	refused "in use as the certificate" as ann secret rm tls
@@ -87,6 +88,20 @@ backends_that_keep_connections_alive() {
 	until_is 30 completed as ann service inspect -f '{{with .UpdateStatus}}{{.State}}{{end}}' alive
 	load_end $!
 	as ann service rm alive
+}
+
+h2_upload_window() { # from the door's first SETTINGS frame
+	on 9 python3 - <<-'END'
+		import socket, ssl, struct
+		context = ssl._create_unverified_context()
+		context.set_alpn_protocols(["h2"])
+		s = context.wrap_socket(socket.create_connection(("10.77.0.2", 443), 5),
+		                        server_hostname="h2.own.example.test").makefile("rwb")
+		s.write(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0")
+		s.flush()
+		length = int.from_bytes(s.read(9)[:3], "big")
+		print(dict(struct.iter_unpack(">HI", s.read(length))).get(4, 65535))
+	END
 }
 
 websocket_echo() {
@@ -124,6 +139,7 @@ test_containers_are_served_under_names_that_their_accounts_own() {
 	has "$(get 2 www.example.test /cgi-bin/env -H 'X-Forwarded-For: 192.0.2.1')" "HTTP_X_FORWARDED_FOR='10.77.0.9'"
 	is "$(on 9 curl -s -H 'Host: www.example.test' -w '%{redirect_url}' 10.77.0.3/a?b)" "https://www.example.test/a?b"
 	is "$(status_of 2 www.example.test --http1.1 -H 'Host: www.bob.apps.test')" 421
+	is "$(status_of 2 www.example.test --http1.1 -H 'Host: www.bob.apps.test' -H "Cookie: $(printf %020000d 0)")" 421
 	refused "unrecognized name" get 2 other.example.test
 	is "$(operator state dump | grep -c 'PRIVATE KEY')" 0
 
@@ -221,6 +237,15 @@ test_no_request_fails_while_a_stack_is_deployed_and_drained() {
 	is "$(get 1 shop.example.test) $(get 2 shop.example.test)" "two two"
 	link_up 3
 	as ann stack rm shop
+}
+
+test_the_status_says_why_the_ca_refuses_an_account() {
+	door_begin --email ops@
+	app ann early 1 -l triton.http.host=early.example.test
+	until_ok 20 eval 'problem early.example.test | grep -i "contact.*ops@"'
+	operator door enable --email none
+	until_is 20 early get 2 early.example.test
+	as ann rm -f early
 }
 
 test_the_manual_page() {
