@@ -20,8 +20,9 @@ receiver_start() { # PLACE
 }
 requests() { jq -c --arg to "$1" "select(.to == \$to) | ${2:-.}" "$C/hooks9/requests"; } # RECEIVER [FILTER]
 # One word for each message, of what it says of services and nodes. The test machine's own disk may be full.
+# A message lists services by their random ids, so they are sorted here.
 told() { # RECEIVER
-	requests "$1" '[.body.problems[] | select(.type | IN("service", "job", "node")) | "\(.status):\(.name)"] | select(length > 0) | join(",")' | xargs
+	requests "$1" '[.body.problems[] | select(.type | IN("service", "job", "node")) | "\(.status):\(.name)"] | select(length > 0) | sort | join(",")' | xargs
 }
 beats() { requests beat | wc -l; }
 
