@@ -1,5 +1,6 @@
 #include "billing/statement.h"
 
+#include "base/find.h"
 #include "billing/money.h"
 
 #include <errno.h>
@@ -36,9 +37,7 @@ static struct item_sum *sum_of(struct statement *s, const struct bill_item *item
 	sum->item.package = arena_str(s->a, item->package);
 	sum->item.running = item->running;
 	sum->minutes = arena_new_n(s->a, int64_t, (size_t)(s->period.to - s->period.from));
-	for (size_t i = 0; i < s->prices.n; i++)
-		if (str_eq(s->prices.v[i].package, item->package))
-			sum->history = &s->prices.v[i];
+	sum->history = FIND_BY(&s->prices, package, item->package);
 	map_put(&s->sums, key, sum);
 	strs_add(s->a, &s->keys, arena_str(s->a, key));
 	return sum;

@@ -35,13 +35,11 @@ static void pay_until(struct tally *t, int64_t end_ns, struct accrual *x)
 			MIN(left, minutes_begun((day + 1) * NS_PER_DAY - t->paid_until.ns));
 		int64_t days = minutes == MINUTES_PER_DAY ? left / MINUTES_PER_DAY : 1;
 
-		x->charges.v = arena_more(x->a, x->charges.v, x->charges.n, sizeof(*x->charges.v));
-		x->charges.v[x->charges.n++] = (struct charge){
-			.item = t->item,
-			.first_day = day,
-			.last_day = day + days - 1,
-			.minutes = minutes,
-		};
+		ARENA_APPEND(x->a, &x->charges,
+		             (struct charge){ .item = t->item,
+		                              .first_day = day,
+		                              .last_day = day + days - 1,
+		                              .minutes = minutes });
 		t->paid_until.ns += days * minutes * NS_PER_MINUTE;
 		left -= days * minutes;
 	}

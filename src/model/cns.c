@@ -1,5 +1,7 @@
 #include "model/cns.h"
 
+#include "codec/uuid.h"
+
 #define SERVICES_MAX 64
 
 static const struct field config_fields[] = { FIELD(1, container_config, hostname, "Hostname", 0),
@@ -30,12 +32,7 @@ const struct field container_cns_fields[] = {
 
 struct str cns_lower(struct arena *a, struct str name)
 {
-	char *p = arena_cstr(a, name);
-
-	for (size_t i = 0; i < name.n; i++)
-		if (p[i] >= 'A' && p[i] <= 'Z')
-			p[i] |= 0x20;
-	return str_make(p, name.n);
+	return arena_lower(a, name);
 }
 
 struct str cns_label(struct arena *a, struct str name)
@@ -50,16 +47,12 @@ struct str cns_label(struct arena *a, struct str name)
 
 struct str cns_uuid(struct arena *a, const struct container *c)
 {
-	const char *p = c->id.p;
-
-	return arena_printf(a, "%.8s-%.4s-%.4s-%.4s-%.12s", p, p + 8, p + 12, p + 16, p + 20);
+	return uuid_of_id(a, c->id);
 }
 
 struct str cns_tag(const struct container *c, const char *key)
 {
-	const struct str *label = pairs_get(&c->config.labels, str_of(key));
-
-	return label ? str_trim(*label) : STR_NONE;
+	return str_trim(pairs_value(&c->config.labels, key));
 }
 
 bool cns_is_disabled(const struct container *c)

@@ -23,9 +23,7 @@ int ifname_check(struct str name, struct err *e)
 
 struct str endpoint_ifname_wish(const struct endpoint_settings *ep)
 {
-	const struct str *name = pairs_get(&ep->driver_opts, STR(OPTION_IFNAME));
-
-	return name ? *name : STR_NONE;
+	return pairs_value(&ep->driver_opts, OPTION_IFNAME);
 }
 
 struct str endpoint_ifname(const struct endpoint_settings *ep, char out[IFNAME_SIZE])

@@ -1,7 +1,7 @@
 #include "model/instance.h"
 
 #include "base/find.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/cns.h"
 
 #include <errno.h>
@@ -112,10 +112,7 @@ struct str scalar_text(struct arena *a, struct str json)
 
 struct str scalar_quote(struct arena *a, struct str text)
 {
-	auto_buf b = BUF_INIT(6 * text.n + 64);
-
-	json_quote(&b, text);
-	return arena_str(a, buf_as_str(&b));
+	return json_format(a, "'%.*s'", STR_ARG(text));
 }
 
 struct pairs pairs_except(struct arena *a, const struct pairs *all, const struct pairs *these)

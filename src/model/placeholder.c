@@ -88,26 +88,18 @@ bool placeholders_are_plain(struct str text)
 
 struct str placeholders_expand(struct arena *a, struct str text, const struct placeholder_values *v)
 {
-	struct str before, whole;
-	struct strs parts = { 0 };
-	size_t n = 0;
-	char *out;
+	auto_buf out = BUF_INIT(SIZE_MAX);
+	struct str rest = text, before, whole;
 
-	while (next(&text, &before, &whole)) {
+	while (next(&rest, &before, &whole)) {
 		const struct known *k = find(whole);
 		const struct str *value = k ? (const void *)((const char *)v + k->offset) : NULL;
 
-		strs_add(a, &parts, before);
-		strs_add(a, &parts, value && value->p ? *value : whole);
+		buf_str(&out, before);
+		buf_str(&out, value && value->p ? *value : whole);
 	}
-	if (!parts.n)
+	if (rest.n == text.n)
 		return text;
-	strs_add(a, &parts, text);
-	for (size_t i = 0; i < parts.n; i++)
-		n += parts.v[i].n;
-	out = arena_alloc(a, n + 1);
-	n = 0;
-	for (size_t i = 0; i < parts.n; n += parts.v[i++].n)
-		bytes_copy(out + n, parts.v[i].p, parts.v[i].n);
-	return str_make(out, n);
+	buf_str(&out, rest);
+	return arena_str(a, buf_as_str(&out));
 }

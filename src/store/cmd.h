@@ -27,6 +27,22 @@ int container_resources(struct command_env *c, const struct container *ct, struc
 
 void container_show_package(struct command_env *c, struct container *ct); /* as a label, after container_resources */
 
+/* Before a start: writes the variables and hosts lines of its legacy links into `ct`, so that execs and automatic restarts see the same ones on any
+ * node (cmd/link.c). EINVAL: a target does not run, or not on that network. */
+int links_ready(struct command_env *c, struct container *ct, struct err *e);
+int firewall_from_label(struct command_env *c, const struct container *ct, struct err *e);
+int firewall_guard(struct command_env *c, const struct container *ct, bool on, struct err *e);
+int instance_check_removable(struct command_env *c, const struct container *ct, struct err *e); /* EBUSY under deletion protection */
+/* Replaces the instance record of a removed container, if it has one, by a tombstone. */
+int instance_forget(struct command_env *c, const struct container *ct, struct err *e);
+
+/* --- accounts and their users --- */
+
+/* Role tags begin and end with their object, which each command announces by an event. */
+int role_tags_follow(struct command_env *c, const struct event *ev, struct err *e);
+int accesskeys_forget_user(struct command_env *c, struct str user, struct err *e);
+int jobs_forget_account(struct command_env *c, struct str login, struct err *e); /* 1: there is more */
+
 /* --- networks, volumes, images --- */
 
 #define ENDPOINTS_MAX 64                              /* networks of one container */
@@ -42,6 +58,20 @@ int network_drop(struct command_env *c, const struct network *n, struct err *e);
 int network_forget_node(struct command_env *c, struct str node, struct err *e); /* the addresses that it had for itself */
 /* The account's default network, with a fresh id and vni. */
 int network_make_bridge(struct command_env *c, struct str account, struct err *e);
+/* Checks the VLAN and the provision range of a new network. */
+int fabric_network_check(struct command_env *c, const struct network *n, struct err *e);
+
+/* For a new volume: gives one with affinities its home. ENOSPC if no node meets them. */
+int volume_terms_apply(struct command_env *c, struct volume *v, struct err *e);
+/* EINVAL unless the new container is on one of the volume's networks, or none of those is left. */
+int volume_terms_admit(struct command_env *c, const struct volume *v, const struct container *ct, struct err *e);
+/* Adds the nodes of the other containers that mount a `local` volume of `ct`: first where one is to run, then the rest. Looks at every container of
+ * the account. */
+int volume_user_nodes(struct command_env *c, const struct container *ct, struct strs *nodes, struct err *e);
+
+/* Deletes each of these images with its references, if nothing needs it and `agrees` returns true. Its parent is then offered in the same way. */
+typedef bool image_agree_fn(void *ctx, struct str id, const struct strs *refs);
+int images_delete_unneeded(struct command_env *c, const struct strs *ids, image_agree_fn *agrees, void *ctx, struct err *e);
 
 /* --- containers on networks (cmd/endpoint.c) --- */
 
@@ -91,6 +121,18 @@ int nodes_list(struct command_env *c, struct nodes *out, struct err *e); /* `out
 int node_name_new(struct command_env *c, struct node *n, bool named, struct err *e);
 /* Of one that registers: n->name when it was given and is free, else what it had (`old`), else its host name, with a number where that is taken. */
 int node_name_again(struct command_env *c, struct node *n, struct str old, struct err *e);
+/* EBUSY: `n` took its name from a backup's node that is still listed. Whoever removes it by that name probably means the other, and would delete the
+ * restored data. */
+int node_check_no_namesake(struct command_env *c, const struct node *n, struct err *e);
+
+/* --- encryption between nodes (cmd/encryption.c) --- */
+
+/* `value`: "on" or "off". ENOTSUP, naming the node, if one cannot encrypt. */
+int encryption_set(struct command_env *c, struct str value, struct err *e);
+/* Takes the next stage if it can be taken. Call it when a node need not be waited for any more. */
+int encryption_advance(struct command_env *c, struct err *e);
+/* EPERM if the data center encrypts and this new machine cannot. */
+int encryption_check_join(struct command_env *c, const struct node *n, struct err *e);
 
 /* --- where containers are (placement.c) --- */
 

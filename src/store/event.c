@@ -2,7 +2,7 @@
 
 #include "codec/rec.h"
 #include "model/keys.h"
-#include "store/cmd/rbac.h"
+#include "store/cmd.h"
 
 #include <errno.h>
 

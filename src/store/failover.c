@@ -1,6 +1,5 @@
 #include "store/failover.h"
 
-#include "store/cmd/encryption.h"
 #include "store/service/rebalance.h"
 #include "store/service/task.h"
 #include "store/sites.h"
@@ -10,14 +9,6 @@
 #include <errno.h>
 
 #define FORGET_KEYS 256 /* of each kind, per command */
-
-static int require_upgrade(struct command_env *c, const char *what, struct err *e)
-{
-	if (records_known(c, RECORDS_FAILOVER))
-		return 0;
-	return err_set(e, EPERM,
-	               "%s needs this release of triton on every node; finish the upgrade", what);
-}
 
 static int port_check_nodes(struct command_env *c, int64_t port, struct err *e)
 {
@@ -37,11 +28,8 @@ static int cloudapi_port_check(struct command_env *c, int64_t port, struct err *
 
 	if (port < 1 || port > UINT16_MAX)
 		return err_set(e, EINVAL, "cloudapi-port must be from 1 to 65535");
-	if (!records_known(c, RECORDS_CLOUDAPI_PORT))
-		return err_set(e, EPERM,
-		               "cloudapi-port needs this release of triton on every node; finish "
-		               "the upgrade");
-	if (txn_keys(c->t, c->a, arena_printf(c->a, KEY_PORT "/tcp/%d/", (int)port), 1, &published,
+	if (records_require(c, RECORDS_CLOUDAPI_PORT, "cloudapi-port", e) ||
+	    txn_keys(c->t, c->a, arena_printf(c->a, KEY_PORT "/tcp/%d/", (int)port), 1, &published,
 	             e))
 		return -1;
 	if (published.n)
@@ -69,7 +57,8 @@ COMMAND(cmd_datacenter_set)
 	if (!q->on_partition.n || str_eq(q->on_partition, on_partition_default(&dc)))
 		return 0;
 	dc.on_partition = q->on_partition;
-	return require_upgrade(c, "on-partition keep", e) || cluster_save(c, &dc, e) ? -1 : 0;
+	return records_require(c, RECORDS_FAILOVER, "on-partition keep", e)
+	               ?: cluster_save(c, &dc, e);
 }
 
 int failover_check_label(struct command_env *c, const struct container *ct, struct err *e)
@@ -77,7 +66,7 @@ int failover_check_label(struct command_env *c, const struct container *ct, stru
 	const struct str *label = pairs_get(&ct->config.labels, STR(LABEL_ON_PARTITION));
 
 	if (label && str_is(*label, "keep"))
-		return require_upgrade(c, "label " LABEL_ON_PARTITION "=keep", e);
+		return records_require(c, RECORDS_FAILOVER, "label " LABEL_ON_PARTITION "=keep", e);
 	return label ? on_partition_check("label " LABEL_ON_PARTITION, *label, e) : 0;
 }
 
@@ -153,11 +142,10 @@ int stale_addresses_release(struct command_env *c, struct str node, struct str i
 int failover_forget_node(struct command_env *c, struct str node, struct err *e)
 {
 	struct str prefix = key_prefix(c->a, KEY_STALE_INSTANCE, node);
-	struct strs stale = { 0 }, images = { 0 };
+	struct strs stale = { 0 };
 	size_t until = txn_set(c->t).n + (256 << 10);
 
-	if (txn_keys(c->t, c->a, prefix, FORGET_KEYS, &stale, e) ||
-	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_IMAGE_COPY, node), FORGET_KEYS, &images, e))
+	if (txn_keys(c->t, c->a, prefix, FORGET_KEYS, &stale, e))
 		return -1;
 	for (size_t i = 0; i < stale.n; i++) {
 		if (txn_set(c->t).n >= until)
@@ -165,10 +153,8 @@ int failover_forget_node(struct command_env *c, struct str node, struct err *e)
 		if (stale_addresses_release(c, node, str_drop(stale.v[i], prefix.n), e))
 			return -1;
 	}
-	for (size_t i = 0; i < images.n; i++)
-		if (txn_del(c->t, images.v[i], e))
-			return -1;
-	return stale.n == FORGET_KEYS || images.n == FORGET_KEYS;
+	return records_delete_some(c, key_prefix(c->a, KEY_IMAGE_COPY, node), FORGET_KEYS, e)
+	               ?: stale.n == FORGET_KEYS;
 }
 
 /* --- replacing a container --- */

@@ -92,11 +92,10 @@ static int find_wanted(struct view_txn *t, struct arena *a, const struct image_c
 static int count_copies(struct view_txn *t, struct arena *a, struct str node,
                         const struct map *index, struct err *e)
 {
-	struct str prefix = key_prefix(a, KEY_IMAGE_COPY, node);
-	auto_records all = view_keys(t, prefix, e);
+	auto_records all = view_keys(t, key_prefix(a, KEY_IMAGE_COPY, node), e);
 
 	while (view_keys_next(&all)) {
-		struct census_image *image = map_get(index, str_drop(all.key, prefix.n));
+		struct census_image *image = map_get(index, all.name);
 
 		if (image) {
 			image->copies++;

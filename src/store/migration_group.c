@@ -4,7 +4,7 @@
 #include "store/migration.h"
 
 #include "base/map_values.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 #include "model/reach.h"
 #include "model/share.h"
 #include "sched/rules.h"
@@ -128,7 +128,6 @@ static int add_volume_users(struct command_env *c, struct migration *m, const st
 static int add_needed(struct command_env *c, struct migration *m, const struct map *ties,
                       struct str need, struct err *e)
 {
-	const struct str *type;
 	struct volume v = { 0 };
 
 	if (str_starts(need, STR("container:")))
@@ -139,8 +138,7 @@ static int add_needed(struct command_env *c, struct migration *m, const struct m
 		return -1;
 	if (!str_eq(v.node, m->source))
 		return 0;
-	type = pairs_get(&v.options, STR("type"));
-	if (type && type->n && !str_is(*type, "tmpfs"))
+	if (volume_type_of(&v.options).n && !str_is(volume_type_of(&v.options), "tmpfs"))
 		return err_set(e, EINVAL, "volume %.*s cannot move: it is a host path",
 		               STR_ARG(v.name));
 	if ((!m->held && volume_check_not_held(&v, e)) ||
@@ -221,7 +219,6 @@ static int movers_load(struct command_env *c, const struct migration *m, struct 
 static int rules_merge(struct arena *a, const struct migration *m, const struct container *ct,
                        const char *label, struct strs more, struct pairs *labels, struct err *e)
 {
-	auto_buf json = BUF_INIT(TXN_SET_MAX);
 	struct rules own;
 
 	if (rules_of(a, &ct->config.labels, label, &own, e))
@@ -229,11 +226,7 @@ static int rules_merge(struct arena *a, const struct migration *m, const struct 
 	for (size_t i = 0; i < own.n; i++)
 		if (m->if_idle || own.v[i].not_ || !str_is(own.v[i].key, "node"))
 			strs_add(a, &more, own.v[i].text);
-	for (size_t i = 0; i < more.n; i++) {
-		buf_puts(&json, i ? "," : "");
-		json_quote(&json, more.v[i]);
-	}
-	pairs_add(a, labels, str_of(label), arena_printf(a, "[%.*s]", STR_ARG(buf_as_str(&json))));
+	pairs_add(a, labels, str_of(label), json_strings(a, more));
 	return 0;
 }
 

@@ -19,12 +19,9 @@ static int list(struct command_env *c, struct str of, struct node_volumes *out, 
 	struct volume v;
 
 	*out = (struct node_volumes){ 0 };
-	while (SCAN_NEXT(&s, &v)) {
-		const struct str *whole = pairs_get(&v.options, STR(OPTION_NODE_VOLUME_OF));
-
-		if (whole && str_eq(*whole, of))
+	while (SCAN_NEXT(&s, &v))
+		if (str_eq(pairs_value(&v.options, OPTION_NODE_VOLUME_OF), of))
 			ARENA_APPEND(c->a, out, v);
-	}
 	return s.rc;
 }
 

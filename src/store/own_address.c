@@ -72,15 +72,13 @@ static void set_address(struct command_env *c, struct container *ct, const struc
 static int take_next(struct command_env *c, const struct pool *p, struct container *ct,
                      struct err *e)
 {
-	struct str cursor = key_make(c->a, KEY_ADDRESS_REST, p->id, STR("next")), text;
+	struct str cursor = key_make(c->a, KEY_ADDRESS_REST, p->id, STR("next"));
+	uint64_t next = (uint64_t)number_get(c, cursor, 0);
 	struct pool_range r[2];
 	uint32_t foreign = 0;
-	uint64_t next = 0;
 
 	if (pool_parse(p, r, e))
 		return -1;
-	if (txn_get_raw(c->t, cursor, &text, e) == 1)
-		str_to_u64(text, &next);
 	for (uint32_t i = 0; i < r[0].size; i++) {
 		uint32_t index = (uint32_t)((next + i) % r[0].size);
 		struct str ip = text_of(c, ip_plus(r[0].first, index));
@@ -92,9 +90,7 @@ static int take_next(struct command_env *c, const struct pool *p, struct contain
 			continue;
 		}
 		set_address(c, ct, r, index);
-		if (txn_put_raw(c->t, cursor, arena_printf(c->a, "%u", index + 1), e))
-			return -1;
-		return hold(c, p, ip, ct->id, e);
+		return number_put(c, cursor, index + 1, e) ?: hold(c, p, ip, ct->id, e);
 	}
 	return err_set(e, ENOSPC,
 	               "address pool %.*s is exhausted: of %u addresses, containers (stopped ones "
@@ -113,29 +109,16 @@ int pool_take_next(struct command_env *c, const struct pool *p, struct str holde
 	return rc;
 }
 
-struct last_search {
-	struct str identity, key;
-};
-
-static int match_last(void *ctx, struct str key, struct str val)
-{
-	struct last_search *s = ctx;
-
-	s->key = key;
-	return str_eq(val, s->identity);
-}
-
 /* The address of the container that `ct` replaces, whether that still exists or not; else "". */
 static int find_former(struct command_env *c, const struct pool *p, const struct container *ct,
                        struct str *ip, struct err *e)
 {
-	struct last_search last = { .identity = service_identity(c->a, ct) };
-	struct str prefix = last_holders(c, p);
+	struct str identity = service_identity(c->a, ct), last;
+	auto_scan released = scan_all(c, last_holders(c, p), NULL, e);
 	struct service_copies copies;
-	int found;
 
 	*ip = STR("");
-	if (!last.identity.n)
+	if (!identity.n)
 		return 0;
 	if (service_copies(c, ct, &copies, e))
 		return -1;
@@ -144,10 +127,10 @@ static int find_former(struct command_env *c, const struct pool *p, const struct
 			*ip = copies.v[i].own.ip;
 			return 0;
 		}
-	found = txn_scan(c->t, prefix, STR_NONE, match_last, &last, e);
-	if (found == 1)
-		*ip = arena_str(c->a, str_drop(last.key, prefix.n));
-	return found < 0 ? -1 : 0;
+	while (!ip->n && scan_next_raw(&released, &last))
+		if (str_eq(last, identity))
+			*ip = arena_str(c->a, str_drop(released.key, released.prefix.n));
+	return released.rc;
 }
 
 /* A recreated Compose container shares the address of the one that it replaces, which holds it

@@ -22,7 +22,6 @@
 #include "store/service/service.h"
 #include "store/sites.h"
 #include "store/service/task.h"
-#include "store/volume_users.h"
 #include "store/worker_commands.h"
 
 #include <errno.h>

@@ -51,6 +51,26 @@ int record_list(struct command_env *c, struct str prefix, const struct field *f,
 	return s.rc;
 }
 
+int records_delete_some(struct command_env *c, struct str prefix, size_t max, struct err *e)
+{
+	struct strs keys;
+
+	if (txn_keys(c->t, c->a, prefix, max, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++)
+		if (txn_del(c->t, keys.v[i], e))
+			return -1;
+	return keys.n == max;
+}
+
+int records_require(struct command_env *c, int64_t records, const char *what, struct err *e)
+{
+	if (records_known(c, records))
+		return 0;
+	return err_set(e, EPERM,
+	               "%s needs this release of triton on every node; finish the upgrade", what);
+}
+
 int64_t number_get(struct command_env *c, struct str key, int64_t otherwise)
 {
 	struct str val;
@@ -100,7 +120,7 @@ static bool next_copy(struct record_scan *s, void *out, size_t size)
 	return s->rc == 0;
 }
 
-static bool next_value(struct record_scan *s, struct str *val)
+bool scan_next_raw(struct record_scan *s, struct str *val)
 {
 	MDB_cursor_op op = s->cursor ? MDB_NEXT : MDB_SET_RANGE;
 	MDB_val k = lmdb_val(s->prefix), v;
@@ -123,7 +143,7 @@ bool scan_next(struct record_scan *s, void *out, size_t size)
 
 	if (s->copies)
 		return next_copy(s, out, size);
-	while (s->rc == 0 && next_value(s, &val)) {
+	while (s->rc == 0 && scan_next_raw(s, &val)) {
 		arena_reset(&s->scratch, SCRATCH_KEPT);
 		if (rec_decode(&s->scratch, val, s->fields, memset(out, 0, size), e) == 0)
 			return true;

@@ -21,6 +21,12 @@ int record_load(struct command_env *c, struct str key, const struct field *f, vo
 int record_list(struct command_env *c, struct str prefix, const struct field *f, size_t size,
                 void *list, struct err *e);
 
+/* Deletes at most `max` of the keys with a prefix. 1: there may be more. */
+int records_delete_some(struct command_env *c, struct str prefix, size_t max, struct err *e);
+
+/* EPERM unless every node knows that record format. The message begins with `what`. */
+int records_require(struct command_env *c, int64_t records, const char *what, struct err *e);
+
 /* Keys whose value is a decimal number. */
 int64_t number_get(struct command_env *c, struct str key, int64_t otherwise);
 int number_put(struct command_env *c, struct str key, int64_t n, struct err *e);
@@ -60,6 +66,8 @@ struct record_scan scan_copies(struct command_env *c, struct str prefix, const s
                                struct err *e);
 bool scan_next(struct record_scan *s, void *out, size_t size);
 #define SCAN_NEXT(s, out) scan_next(s, out, sizeof *(out))
+/* The next value of a scan_all(), not decoded. It is borrowed until the next write. */
+bool scan_next_raw(struct record_scan *s, struct str *val);
 void scan_end(struct record_scan *s);
 
 #endif

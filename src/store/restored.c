@@ -7,20 +7,17 @@
 #include "model/keys.h"
 #include "model/reach.h"
 #include "model/serial.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
-struct on_node {
-	struct str node;
-};
-
 /* One field each of image_fields and volume_fields. */
 static const struct field image_node_fields[] = {
-	FIELD(30, on_node, node, "restored_on", 0),
+	FIELD(30, image, restored_on, "restored_on", 0),
 	FIELD_END,
 };
 static const struct field volume_node_fields[] = {
-	FIELD(3, on_node, node, "node", 0),
+	FIELD(3, volume, node, "node", 0),
 	FIELD_END,
 };
 
@@ -145,10 +142,10 @@ void restored_unmark(struct pairs *labels)
 struct str restored_image_node(struct view_txn *t, struct arena *a, struct str account,
                                struct str id)
 {
-	struct on_node image = { 0 };
+	struct image image = { 0 };
 
 	view_get(t, a, key_make(a, KEY_IMAGE, account, id), image_node_fields, &image, NULL);
-	return image.node;
+	return image.restored_on;
 }
 
 int restored_image_check(struct view_txn *t, struct str account, struct str id, struct str name,
@@ -167,10 +164,8 @@ int restored_image_check(struct view_txn *t, struct str account, struct str id, 
 int restored_count(struct view_txn *t, struct status *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct {
-		struct on_node *v;
-		size_t n;
-	} images = { 0 }, volumes = { 0 };
+	auto_records images = view_records(t, STR(KEY_IMAGE "/"), image_node_fields, e);
+	auto_records volumes = view_records(t, STR(KEY_VOLUME "/"), volume_node_fields, e);
 	struct strs gone = { 0 };
 
 	for (size_t i = 0; i < s->nodes.n; i++) {
@@ -179,13 +174,9 @@ int restored_count(struct view_txn *t, struct status *s, struct err *e)
 		strs_add(&a, &gone, s->nodes.v[i].id);
 		s->no_content.containers += s->nodes.v[i].containers;
 	}
-	if (view_list(t, &a, STR(KEY_IMAGE "/"), image_node_fields, sizeof *images.v, &images, e) ||
-	    (gone.n && view_list(t, &a, STR(KEY_VOLUME "/"), volume_node_fields, sizeof *volumes.v,
-	                         &volumes, e)))
-		return -1;
-	for (size_t i = 0; i < images.n; i++)
-		s->no_content.images += images.v[i].node.n > 0;
-	for (size_t i = 0; i < volumes.n; i++)
-		s->no_content.volumes += strs_has(&gone, volumes.v[i].node);
-	return 0;
+	for (struct image image; RECORDS_NEXT(&images, &image);)
+		s->no_content.images += image.restored_on.n > 0;
+	for (struct volume v; gone.n && RECORDS_NEXT(&volumes, &v);)
+		s->no_content.volumes += strs_has(&gone, v.node);
+	return images.failed || volumes.failed ? -1 : 0;
 }

@@ -1,6 +1,8 @@
-#include "store/cmd/rbac.h"
+/* Role tags in the state (model/rbac.h), and the commands of users. */
+#include "store/cmd.h"
 
 #include "model/firewall.h"
+#include "model/rbac.h"
 #include "model/secret.h"
 #include "model/service.h"
 

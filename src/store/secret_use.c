@@ -1,7 +1,7 @@
 #include "store/secret_use.h"
 
 #include "base/find.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 
@@ -171,57 +171,48 @@ int secret_check_unused(struct command_env *c, const struct secret *s, struct er
 
 /* --- former revisions --- */
 
-struct marking {
-	struct str account;
-	struct map unused; /* keys of secret_data */
-	struct err *e;
-};
-
-static int mark_newest(void *ctx, struct str key, struct str val)
+/* These two take keys of secret_data out of `unused`. */
+static int keep_newest(struct command_env *c, struct map *unused, struct err *e)
 {
-	struct marking *m = ctx;
-	auto_arena a = ARENA_INIT;
-	struct secret s = { 0 };
+	auto_scan all = scan_all(c, key_prefix(c->a, KEY_SECRET, c->account), secret_fields, e);
+	struct secret s;
 
-	(void)key;
-	if (rec_decode(&a, val, secret_fields, &s, m->e))
-		return -1;
-	map_del(&m->unused, secret_data_key(&a, m->account, s.id, s.revision));
-	return 0;
+	while (SCAN_NEXT(&all, &s))
+		map_del(unused, secret_data_key(&all.scratch, c->account, s.id, s.revision));
+	return all.rc;
 }
 
-static int mark_named(void *ctx, struct str key, struct str val)
+static int keep_named(struct command_env *c, struct map *unused, struct err *e)
 {
-	struct marking *m = ctx;
-	auto_arena a = ARENA_INIT;
-	struct task_template t = { 0 };
+	auto_scan all = scan_all(c, key_prefix(c->a, KEY_TASK_TEMPLATE, c->account), NULL, e);
 
-	if (!m->unused.n || !template_has_secrets(key))
-		return 0;
-	if (rec_decode(&a, val, task_template_fields, &t, m->e))
-		return -1;
-	for (const struct secret_file *f = t.container.secrets.v;
-	     f < t.container.secrets.v + t.container.secrets.n; f++)
-		map_del(&m->unused, secret_data_key(&a, m->account, f->id, f->revision));
-	return 0;
+	for (struct str val; unused->n && scan_next_raw(&all, &val);) {
+		auto_arena a = ARENA_INIT;
+		struct task_template t = { 0 };
+		const struct secret_files *files = &t.container.secrets;
+
+		if (template_has_secrets(all.key) &&
+		    rec_decode(&a, val, task_template_fields, &t, e))
+			return -1;
+		for (const struct secret_file *f = files->v; f < files->v + files->n; f++)
+			map_del(unused, secret_data_key(&a, c->account, f->id, f->revision));
+	}
+	return all.rc;
 }
 
 int secrets_collect(struct command_env *c, struct err *e)
 {
-	struct marking m = { .account = c->account, .e = e };
+	auto_map unused = { 0 };
 	struct strs keys;
-	int rc;
 
 	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_SECRET_DATA, c->account), SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++)
-		map_put(&m.unused, keys.v[i], &m);
-	rc = txn_scan(c->t, key_prefix(c->a, KEY_SECRET, c->account), STR_NONE, mark_newest, &m, e)
-	             ?: txn_scan(c->t, key_prefix(c->a, KEY_TASK_TEMPLATE, c->account), STR_NONE,
-	                         mark_named, &m, e);
-	for (size_t i = 0; i < keys.n && rc == 0; i++)
-		if (map_get(&m.unused, keys.v[i]))
-			rc = txn_del(c->t, keys.v[i], e);
-	map_release(&m.unused);
-	return rc;
+		map_put(&unused, keys.v[i], &keys);
+	if (keep_newest(c, &unused, e) || keep_named(c, &unused, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++)
+		if (map_get(&unused, keys.v[i]) && txn_del(c->t, keys.v[i], e))
+			return -1;
+	return 0;
 }

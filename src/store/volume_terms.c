@@ -1,4 +1,5 @@
-#include "store/volume_terms.h"
+/* What CloudAPI lets a volume ask for: a home by affinity, and users on certain networks. */
+#include "store/cmd.h"
 
 #include "base/version.h"
 #include "sched/rules.h"

@@ -1,4 +1,6 @@
-#include "store/volume_users.h"
+/* The users of a `local` volume belong on one node: mappings and sockets do not cross mounts of a
+ * served volume. */
+#include "store/cmd.h"
 
 #include "model/reach.h"
 #include "model/share.h"

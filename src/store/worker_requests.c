@@ -56,21 +56,20 @@ static bool runs_image(const struct check *k, struct str account, struct str ima
 static bool moves_image(const struct check *k, struct str source, struct str target,
                         struct str account, struct str image)
 {
-	struct migrations all = { 0 };
+	auto_records all = view_records(k->t, key_prefix(k->a, KEY_MIGRATION, account),
+	                                migration_fields, NULL);
+	struct migration m;
 
-	if (view_list(k->t, k->a, key_prefix(k->a, KEY_MIGRATION, account), migration_fields,
-	              sizeof *all.v, &all, NULL))
-		return false;
-	for (const struct migration *m = all.v; m < all.v + all.n; m++) {
-		if (!migration_is_pending(m) || !str_eq(m->target, target) ||
-		    (source.n && !str_eq(m->source, source)))
+	while (RECORDS_NEXT(&all, &m)) {
+		if (!migration_is_pending(&m) || !str_eq(m.target, target) ||
+		    (source.n && !str_eq(m.source, source)))
 			continue;
-		for (size_t i = 0; i < m->containers.n; i++) {
+		for (size_t i = 0; i < m.containers.n; i++) {
 			struct container c = { 0 };
 
-			if (get(k, KEY_CONTAINER, account, m->containers.v[i].key,
+			if (get(k, KEY_CONTAINER, account, m.containers.v[i].key,
 			        container_brief_fields, &c) &&
-			    str_eq(c.node, m->source) && uses_image(&c, image))
+			    str_eq(c.node, m.source) && uses_image(&c, image))
 				return true;
 		}
 	}

@@ -1,5 +1,5 @@
 /* Access keys in the state (model/accesskey.h). */
-#include "store/cmd/rbac.h"
+#include "store/cmd.h"
 
 #include "model/sealed_credential.h"
 

@@ -1,13 +1,12 @@
 /* Accounts and their SSH keys. */
 #include "codec/rec.h"
+#include "model/instance.h"
 #include "model/listing.h"
 #include "model/migration.h"
+#include "model/rbac.h"
 #include "sched/limits.h"
 #include "store/cmd.h"
-#include "store/cmd/instance.h"
-#include "store/cmd/job.h"
 #include "store/cmd/object.h"
-#include "store/cmd/rbac.h"
 #include "store/service/task.h"
 
 #include <errno.h>

@@ -1,10 +1,7 @@
 /* The setting audit-syslog. */
 #include "store/cmd.h"
 
-#include "base/version.h"
 #include "model/audit_syslog.h"
-
-#include <errno.h>
 
 COMMAND(cmd_audit_syslog)
 {
@@ -13,13 +10,8 @@ COMMAND(cmd_audit_syslog)
 	struct log_dest checked;
 
 	if (operators_only(c, e) || (url.n && audit_syslog_parse(url, &checked, e)) ||
-	    cluster_load(c, &dc, e))
+	    cluster_load(c, &dc, e) || records_require(c, RECORDS_AUDIT, "audit-syslog", e))
 		return -1;
-	if (!records_known(c, RECORDS_AUDIT))
-		return err_set(
-			e, EPERM,
-			"audit-syslog needs this release of triton on every node; finish the "
-			"upgrade");
 	if (str_eq(url, dc.audit_syslog.url))
 		return 0;
 	/* A new server gets what the old one has missed. */

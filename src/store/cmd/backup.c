@@ -75,12 +75,8 @@ COMMAND(cmd_backup_step)
 	const struct backup_step *q = in;
 	struct backup_status s = { 0 };
 
-	if (operators_only(c, e))
+	if (operators_only(c, e) || records_require(c, RECORDS_BACKUP, "a backup with data", e))
 		return -1;
-	if (!records_known(c, RECORDS_BACKUP))
-		return err_set(e, EPERM,
-		               "a backup with data needs this release of triton on every node; "
-		               "finish the upgrade");
 	if (!str_is_name(q->name, 1, 64))
 		return err_set(e, EINVAL, "a backup needs a name");
 	if (txn_get(c->t, c->a, STR(KEY_BACKUP), backup_status_fields, &s, e) < 0)

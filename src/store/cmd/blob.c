@@ -352,14 +352,6 @@ int blobs_check_removal(struct command_env *c, const struct node *n, struct err 
 
 int blobs_forget_node(struct command_env *c, struct str node, struct err *e)
 {
-	struct strs keys;
-
-	if (txn_keys(c->t, c->a, garbage_key(c->a, node, STR("")), BLOB_BATCH_MAX, &keys, e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++)
-		if (txn_del(c->t, keys.v[i], e))
-			return -1;
-	if (keys.n == BLOB_BATCH_MAX)
-		return 1;
-	return txn_del(c->t, key_make(c->a, KEY_DISK, node), e);
+	return records_delete_some(c, garbage_key(c->a, node, STR("")), BLOB_BATCH_MAX, e)
+	               ?: txn_del(c->t, key_make(c->a, KEY_DISK, node), e);
 }

@@ -5,13 +5,11 @@
 #include "model/vm.h"
 #include "store/service/backend.h"
 #include "store/cmd.h"
-#include "store/cmd/firewall.h"
 #include "store/failover.h"
 #include "store/ledger.h"
 #include "store/node_volume.h"
 #include "store/pool.h"
 #include "store/service/task.h"
-#include "store/volume_terms.h"
 
 #include <errno.h>
 

@@ -84,13 +84,7 @@ static int change_home(struct command_env *c, struct drbd_volume *m,
 	v.node = m->home;
 	if (volume_save(c, &v, e) || snapshot_plan_cancel(c, &v, e))
 		return -1;
-	return event_put(c,
-	                 &(struct event){ .type = STR("volume"),
-	                                  .action = STR("failover"),
-	                                  .id = v.name,
-	                                  .account = v.account,
-	                                  .attributes = { route, 2 } },
-	                 e);
+	return event_add(c, "volume", "failover", v.name, STR_NONE, &(struct pairs){ route, 2 }, e);
 }
 
 static int fail_over(struct command_env *c, struct drbd_volume *m, const struct drbd_volume_step *q,

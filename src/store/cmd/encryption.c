@@ -1,4 +1,5 @@
-#include "store/cmd/encryption.h"
+/* The leader's part in switching encryption (model/encryption.h). */
+#include "store/cmd.h"
 
 #include "model/encryption.h"
 
@@ -28,11 +29,7 @@ static int check_nodes(struct command_env *c, struct err *e)
 {
 	struct nodes all = { 0 };
 
-	if (!records_known(c, RECORDS_ENCRYPTION))
-		return err_set(e, EPERM,
-		               "encryption needs this release of triton on every node; finish the "
-		               "upgrade");
-	if (nodes_list(c, &all, e))
+	if (records_require(c, RECORDS_ENCRYPTION, "encryption", e) || nodes_list(c, &all, e))
 		return -1;
 	for (const struct node *n = all.v; n < all.v + all.n; n++)
 		if (n->server && !str_is(n->wireguard, WIREGUARD_READY))

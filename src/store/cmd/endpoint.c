@@ -3,7 +3,7 @@
 #include "model/ifname.h"
 #include "model/link.h"
 #include "model/vm.h"
-#include "store/cmd/link.h"
+#include "store/cmd.h"
 
 #include <errno.h>
 

@@ -1,6 +1,8 @@
-#include "store/cmd/fabric.h"
+/* VLANs and reserved addresses in the state (model/fabric.h). */
+#include "store/cmd.h"
 
 #include "base/find.h"
+#include "model/fabric.h"
 
 #include <errno.h>
 

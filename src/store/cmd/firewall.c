@@ -1,7 +1,9 @@
-#include "store/cmd/firewall.h"
+/* Firewall rules and guarded containers in the state (model/firewall.h). */
+#include "store/cmd.h"
 
 #include "codec/rec.h"
 #include "firewall/rule.h"
+#include "model/firewall.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 #include "codec/rec.h"
 #include "model/listing.h"
 #include "model/vm.h"
-#include "store/cmd/image.h"
+#include "store/cmd.h"
 #include "store/service/images.h"
 
 #include <errno.h>

@@ -1,5 +1,7 @@
-#include "store/cmd/instance.h"
+/* Commands on the records of model/instance.h. */
+#include "store/cmd.h"
 
+#include "model/instance.h"
 #include "model/vm.h"
 
 #include <errno.h>

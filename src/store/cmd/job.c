@@ -1,8 +1,9 @@
 /* A job's progress: which tasks there are, where they run, and what came of them. */
-#include "store/cmd/job.h"
+
+#include "store/cmd/object.h"
 
 #include "codec/rec.h"
-#include "store/cmd/object.h"
+#include "model/job.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -14,8 +15,7 @@
 struct progress {
 	struct command_env *c;
 	struct job job;
-	struct node *nodes; /* those that take new work */
-	size_t node_count;
+	struct nodes nodes; /* those that take new work */
 };
 
 static struct str item_key(struct progress *p, const char *list, int64_t number)
@@ -36,12 +36,11 @@ static int nodes_load(struct progress *p, struct err *e)
 
 	if (nodes_list(p->c, &all, e))
 		return -1;
-	p->nodes = arena_new_n(p->c->a, struct node, all.n + 1);
 	for (size_t i = 0; i < all.n; i++)
 		if (!str_is(all.v[i].state, "lost") && !node_is_leaving(&all.v[i]))
-			p->nodes[p->node_count++] = all.v[i];
-	if (!p->node_count)
-		p->nodes[p->node_count++].id = p->job.home;
+			ARENA_APPEND(p->c->a, &p->nodes, all.v[i]);
+	if (!p->nodes.n)
+		ARENA_APPEND(p->c->a, &p->nodes, (struct node){ .id = p->job.home });
 	return 0;
 }
 
@@ -66,17 +65,17 @@ static int task_add(struct progress *p, struct job_item task, struct err *e)
 	const struct node *node;
 	struct str queue;
 
-	if (!p->nodes && nodes_load(p, e))
+	if (!p->nodes.n && nodes_load(p, e))
 		return -1;
-	for (size_t i = 0; i < p->node_count && n < OBJECT_COPIES_MAX; i++)
-		if (strs_has(&holders, p->nodes[i].id))
+	for (size_t i = 0; i < p->nodes.n && n < OBJECT_COPIES_MAX; i++)
+		if (strs_has(&holders, p->nodes.v[i].id))
 			near[n++] = i;
 	task.number = p->job.stats.tasks++;
 	turn = (size_t)task.number + (size_t)p->job.created.ns / 1000000;
-	node = &p->nodes[n ? near[turn % n] : turn % p->node_count];
+	node = &p->nodes.v[n ? near[turn % n] : turn % p->nodes.n];
 	queue = arena_printf(p->c->a, "%.*s-%d-%zu", STR_ARG(str_head(node->id, JOB_NODE_DIGITS)),
 	                     (int)task.phase,
-	                     turn / (n ?: MAX(p->node_count, 1)) %
+	                     turn / (n ?: MAX(p->nodes.n, 1)) %
 	                             (size_t)MAX(1, MIN(node->cpus / 2, LANES_MAX)));
 	return item_put(p, job_queue_list(p->c->a, queue), &task, e);
 }
@@ -208,15 +207,7 @@ static int intermediates_remove(struct progress *p, struct err *e)
 
 static int items_drop(struct command_env *c, struct str login, struct str id, struct err *e)
 {
-	struct strs keys;
-
-	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_JOB_ITEM, login, id), JOB_BATCH_MAX, &keys,
-	             e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++)
-		if (txn_del(c->t, keys.v[i], e))
-			return -1;
-	return keys.n == JOB_BATCH_MAX;
+	return records_delete_some(c, key_prefix(c->a, KEY_JOB_ITEM, login, id), JOB_BATCH_MAX, e);
 }
 
 int jobs_forget_account(struct command_env *c, struct str login, struct err *e)

@@ -5,8 +5,6 @@
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
-#include "store/cmd/encryption.h"
-#include "store/cmd/join.h"
 
 #include <errno.h>
 

@@ -3,7 +3,7 @@
 #include "codec/rec.h"
 #include "model/package.h"
 #include "store/cmd/grant.h"
-#include "store/cmd/instance.h"
+#include "store/cmd.h"
 #include "store/failover.h"
 #include "store/pool.h"
 #include "store/sites.h"

@@ -1,5 +1,7 @@
-#include "store/cmd/link.h"
+/* Legacy links in the state (model/link.h). */
+#include "store/cmd.h"
 
+#include "model/instance.h"
 #include "model/link.h"
 
 #include <errno.h>
@@ -77,7 +79,7 @@ COMMAND(cmd_link_remove)
 {
 	const struct link_remove *q = in;
 	struct container ct = { 0 };
-	struct pairs ids = { 0 };
+	struct pair removed = { .key = q->alias };
 
 	if (container_load(c, q->id, &ct, e))
 		return -1;
@@ -87,10 +89,7 @@ COMMAND(cmd_link_remove)
 	for (size_t i = 0; i < ct.endpoints.n; i++)
 		if (str_eq(ct.endpoints.v[i].network, ct.host.network_mode))
 			drop_alias(&ct.endpoints.v[i].links, q->alias);
-	for (size_t i = 0; i < ct.link_ids.n; i++)
-		if (!str_eq(ct.link_ids.v[i].key, q->alias))
-			pairs_add(c->a, &ids, ct.link_ids.v[i].key, ct.link_ids.v[i].val);
-	ct.link_ids = ids;
+	ct.link_ids = pairs_except(c->a, &ct.link_ids, &(struct pairs){ &removed, 1 });
 	ct.link_env = links_remaining(c->a, &ct, ct.link_env);
 	ct.net_error = STR_NONE;
 	if (container_is_running(&ct) || ct.want == WANT_RUNNING)

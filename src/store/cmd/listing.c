@@ -1,5 +1,6 @@
 /* Commands on the image catalog (model/listing.h). */
-#include "store/cmd/instance.h"
+#include "model/listing.h"
+#include "store/cmd.h"
 
 #include <errno.h>
 

@@ -3,7 +3,6 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "store/cmd.h"
-#include "store/cmd/fabric.h"
 #include "store/service/task.h"
 
 #include <errno.h>

@@ -5,8 +5,6 @@
 #include "model/authority.h"
 #include "model/node_kind.h"
 #include "model/service.h"
-#include "store/cmd/encryption.h"
-#include "store/cmd/join.h"
 #include "store/cmd/object.h"
 #include "store/failover.h"
 #include "store/migration.h"

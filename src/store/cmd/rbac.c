@@ -1,17 +1,14 @@
-/* See rbac.h. Membership is stored with the user, so a request reads only its own roles. */
-#include "store/cmd/rbac.h"
+/* Users, roles and policies in the state (model/rbac.h). Membership is stored with the user, so a
+ * request reads only its own roles. */
+#include "store/cmd.h"
 
 #include "codec/rec.h"
 #include "codec/uuid.h"
 #include "model/instance.h"
+#include "model/rbac.h"
 #include "policy/policy.h"
 
 #include <errno.h>
-
-struct user_keys {
-	struct account_key *v;
-	size_t n;
-};
 
 static struct str key_of(struct command_env *c, const char *kind, struct str id)
 {
@@ -22,12 +19,6 @@ static int entries_read(struct command_env *c, const char *kind, struct rbac_ent
                         struct err *e)
 {
 	return record_list(c, key_of(c, kind, STR_NONE), rbac_entry_fields, sizeof *all->v, all, e);
-}
-
-static int keys_read(struct command_env *c, struct user_keys *all, struct err *e)
-{
-	return record_list(c, key_of(c, KEY_USER_KEY, STR_NONE), account_key_fields, sizeof *all->v,
-	                   all, e);
 }
 
 static const char *kind_of(const struct rbac_change *q, struct err *e)
@@ -184,16 +175,15 @@ COMMAND(cmd_rbac_put)
 static int keys_remove(struct command_env *c, struct str user, struct str fingerprint,
                        struct err *e)
 {
-	struct user_keys all;
+	auto_scan all = scan_copies(c, key_of(c, KEY_USER_KEY, STR_NONE), account_key_fields, e);
+	struct account_key k;
 
-	if (keys_read(c, &all, e))
-		return -1;
-	for (const struct account_key *k = all.v; k < all.v + all.n; k++)
-		if (str_eq(k->user, user) &&
-		    (!fingerprint.n || str_eq(k->fingerprint, fingerprint)) &&
-		    txn_del(c->t, key_of(c, KEY_USER_KEY, k->fingerprint), e))
+	while (SCAN_NEXT(&all, &k))
+		if (str_eq(k.user, user) &&
+		    (!fingerprint.n || str_eq(k.fingerprint, fingerprint)) &&
+		    txn_del(c->t, all.key, e))
 			return -1;
-	return 0;
+	return all.rc;
 }
 
 COMMAND(cmd_rbac_remove)
@@ -215,25 +205,28 @@ COMMAND(cmd_user_key_add)
 {
 	struct account_key *k = in;
 	struct str key = key_of(c, KEY_USER_KEY, k->fingerprint);
+	auto_scan all = scan_all(c, key_of(c, KEY_USER_KEY, STR_NONE), account_key_fields, e);
 	struct rbac_entry user = { 0 };
-	struct user_keys all;
+	bool name_taken = false;
+	size_t count = 0;
 
-	if (entry_load(c, KEY_USER, k->user, &user, e) || keys_read(c, &all, e))
+	k->name = k->name.n ? k->name : k->fingerprint;
+	for (struct account_key other; SCAN_NEXT(&all, &other); count++)
+		name_taken |= str_eq(other.user, k->user) && str_eq(other.name, k->name);
+	if (entry_load(c, KEY_USER, k->user, &user, e) || all.rc)
 		return -1;
 	if (txn_has(c->t, key) || txn_has(c->t, key_of(c, KEY_ACCOUNT_KEY, k->fingerprint)))
 		return err_set(
 			e, EEXIST,
 			"the account or one of its users already has this key; each needs its own");
-	if (all.n >= USER_KEYS_MAX)
+	if (count >= USER_KEYS_MAX)
 		return err_set(e, EPERM, "the account's users have %d keys; delete one first",
 		               USER_KEYS_MAX);
+	if (name_taken)
+		return err_set(e, EEXIST, "user %.*s already has a key named %.*s",
+		               STR_ARG(user.name), STR_ARG(k->name));
 	k->account = c->account;
-	k->name = k->name.n ? k->name : k->fingerprint;
 	k->created.ns = c->now_ns;
-	for (size_t i = 0; i < all.n; i++)
-		if (str_eq(all.v[i].user, k->user) && str_eq(all.v[i].name, k->name))
-			return err_set(e, EEXIST, "user %.*s already has a key named %.*s",
-			               STR_ARG(user.name), STR_ARG(k->name));
 	return txn_put(c->t, key, account_key_fields, k, e);
 }
 

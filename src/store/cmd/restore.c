@@ -87,11 +87,8 @@ COMMAND(cmd_restore_begin)
 	struct volume v = { 0 };
 	struct node home = { 0 };
 
-	if (!records_known(c, RECORDS_RESTORE))
-		return err_set(e, EPERM,
-		               "a restore in place needs this release of triton on every node; "
-		               "finish the upgrade");
-	if (volume_load(c, q->volume, &v, e) || node_get(c, v.node, &home, e) < 0)
+	if (records_require(c, RECORDS_RESTORE, "a restore in place", e) ||
+	    volume_load(c, q->volume, &v, e) || node_get(c, v.node, &home, e) < 0)
 		return -1;
 	r.source = r.target = v.node;
 	r.source_name = r.target_name = home.name;
@@ -135,12 +132,7 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 	if (volume_rehome(c, &v, r->target, e) || restore_hold_users(c, r, e) ||
 	    snapshot_plan_cancel(c, &v, e))
 		return -1;
-	return event_put(c,
-	                 &(struct event){ .type = STR("volume"),
-	                                  .action = STR("restore"),
-	                                  .id = v.name,
-	                                  .account = v.account,
-	                                  .attributes = { attributes, 3 } },
+	return event_add(c, "volume", "restore", v.name, STR_NONE, &(struct pairs){ attributes, 3 },
 	                 e);
 }
 

@@ -8,15 +8,10 @@
 static int secret_event(struct command_env *c, const struct secret *s, const char *action,
                         struct err *e)
 {
-	struct event ev = {
-		.type = str_of(secret_noun(s->is_config)),
-		.action = str_of(action),
-		.id = s->id,
-		.account = s->account,
-	};
+	struct pair name = { STR("name"), s->name };
 
-	pairs_add(c->a, &ev.attributes, STR("name"), s->name);
-	return event_put(c, &ev, e);
+	return event_add(c, secret_noun(s->is_config), action, s->id, STR_NONE,
+	                 &(struct pairs){ &name, 1 }, e);
 }
 
 static int create(struct command_env *c, const struct secret_put *q, struct secret *s,

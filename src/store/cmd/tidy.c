@@ -6,7 +6,6 @@
 #include "model/build.h"
 #include "model/failover.h"
 #include "sched/copies.h"
-#include "store/cmd/image.h"
 #include "store/service/task.h"
 
 #include <errno.h>
@@ -59,24 +58,14 @@ static int oldest_first(const void *x, const void *y)
 	return (a->put.ns > b->put.ns) - (a->put.ns < b->put.ns);
 }
 
-static int note_container(void *ctx, const struct container *ct, struct err *e)
-{
-	struct tidying *x = ctx;
-
-	(void)e;
-	if (!str_eq(ct->node, x->c->node))
-		return 0;
-	map_put(&x->used, ct->image_id, x);
-	for (size_t i = 0; i < ct->mounts.n; i++)
-		map_put(&x->used, ct->mounts.v[i].image_id, x);
-	return 0;
-}
-
 static int survey(struct tidying *x, struct err *e)
 {
 	struct command_env *c = x->c;
 	struct str prefix = key_prefix(c->a, KEY_IMAGE, c->account);
+	auto_scan containers =
+		scan_all(c, key_prefix(c->a, KEY_CONTAINER, c->account), container_held_fields, e);
 	struct image_step *images;
+	struct container ct;
 	struct strs keys;
 
 	if (nodes_list(c, &x->nodes, e) || txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
@@ -90,7 +79,14 @@ static int survey(struct tidying *x, struct err *e)
 	for (size_t i = 0; i < keys.n; i++)
 		if (is_held(x, images[i].id))
 			strs_add(c->a, &x->held, images[i].id);
-	return containers_each(c, c->account, note_container, x, e);
+	while (SCAN_NEXT(&containers, &ct)) {
+		if (!str_eq(ct.node, c->node))
+			continue;
+		map_put(&x->used, ct.image_id, x);
+		for (size_t i = 0; i < ct.mounts.n; i++)
+			map_put(&x->used, ct.mounts.v[i].image_id, x);
+	}
+	return containers.rc;
 }
 
 /* The node deletes the files once it sees that its key is gone. */

@@ -60,22 +60,18 @@ static int take_parts(struct edit *x, const struct object *upload, struct map *p
                       struct strs *etags, struct err *e)
 {
 	struct command_env *c = x->c;
-	struct strs keys;
+	auto_scan s =
+		scan_copies(c, object_key(c->a, x->login, upload->id, STR_NONE), object_fields, e);
+	struct object *part = arena_new_n(c->a, struct object, s.keys.n);
 
-	if (txn_keys(c->t, c->a, object_key(c->a, x->login, upload->id, STR_NONE), SIZE_MAX, &keys,
-	             e))
-		return -1;
-	for (size_t i = 0; i < keys.n; i++) {
-		struct object *part = arena_new(c->a, struct object);
-
-		if (txn_get(c->t, c->a, keys.v[i], object_fields, part, e) < 0 ||
-		    txn_del(c->t, keys.v[i], e))
+	for (; SCAN_NEXT(&s, part); part++) {
+		if (txn_del(c->t, s.key, e))
 			return -1;
 		x->objects -= object_weight(part);
 		map_put(parts, part->id, part);
 		strs_add(c->a, etags, part->id);
 	}
-	return 0;
+	return s.rc;
 }
 
 /* Moves those of `etags` that are in `parts` into a new blob, and sets obj->blob and obj->size. */

@@ -6,7 +6,7 @@
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
 #include "store/restore.h"
-#include "store/volume_terms.h"
+#include "store/cmd.h"
 
 #include <errno.h>
 

@@ -36,11 +36,7 @@ static bool is_old_spelling(struct str option)
 
 static int check_upgraded(struct command_env *c, struct err *e)
 {
-	if (records_known(c, RECORDS_SCHEDULES))
-		return 0;
-	return err_set(e, EPERM,
-	               "a change of schedule needs this release of triton on every node; finish "
-	               "the upgrade");
+	return records_require(c, RECORDS_SCHEDULES, "a change of schedule", e);
 }
 
 int snapshot_plan_create(struct command_env *c, const struct volume *v, struct err *e)

@@ -1,4 +1,5 @@
-#include "store/cmd/job.h"
+#include "model/job.h"
+#include "store/cmd.h"
 #include "unit/store/fixture.h"
 
 #include <stdlib.h>
