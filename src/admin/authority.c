@@ -3,6 +3,7 @@
 #include "admin/admin.h"
 
 #include "admin/handler.h"
+#include "admin/routes.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/crypto/pem.h"
@@ -164,6 +165,7 @@ int admin_authority_finish(struct req *r, struct err *e)
 	struct authority_named q = { 0 };
 
 	if (req_json(r, authority_named_fields, &q, e) ||
+	    acme_account_make(r, &q.acme_key, &q.acme_thumbprint, e) ||
 	    api_command(r, CMD_AUTHORITY_FINISH, authority_named_fields, &q, NULL, NULL, e))
 		return -1;
 	return admin_authority_show(r, e);

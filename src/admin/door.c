@@ -10,6 +10,7 @@
 #include "codec/crypto/sha256.h"
 #include "codec/crypto/x509.h"
 #include "codec/json_format.h"
+#include "codec/text.h"
 #include "model/secrets_key.h"
 #include "store/service/routes.h"
 
@@ -68,7 +69,7 @@ static struct str base64url(struct arena *a, const void *bytes, size_t n)
 	return str_make(url, text.n);
 }
 
-static int account_key_make(struct req *r, struct door *door, struct err *e)
+int acme_account_make(struct req *r, struct str *sealed_key, struct str *thumbprint, struct err *e)
 {
 	struct arena *a = &r->arena;
 	struct buf pem = BUF_INIT(4096);
@@ -85,9 +86,9 @@ static int account_key_make(struct req *r, struct door *door, struct err *e)
 	sha256_init(&sum);
 	sha256_add(&sum, jwk.p, jwk.n);
 	sha256_end(&sum, digest);
-	door->thumbprint = base64url(a, digest, sizeof digest);
+	*thumbprint = base64url(a, digest, sizeof digest);
 	rc = privkey_ec_pem(&key, &pem, e)
-	             ?: secret_seal(a, api_of(r)->sealer, buf_as_str(&pem), &door->account_key, e);
+	             ?: secret_seal(a, api_of(r)->sealer, buf_as_str(&pem), sealed_key, e);
 	buf_wipe(&pem);
 	return rc;
 }
@@ -104,6 +105,22 @@ static bool is_word(struct str text)
 		if (text.p[i] <= ' ' || text.p[i] > '~')
 			return false;
 	return text.n <= SETTING_MAX;
+}
+
+static int binding_seal(struct req *r, struct str given, struct str *out, struct err *e)
+{
+	struct str text = text_value(given), id, key;
+
+	if (!given.n || str_is(given, "none")) {
+		*out = given;
+		return 0;
+	}
+	while (str_ends(text, STR("="))) /* uacme takes no padding */
+		text.n--;
+	if (!is_word(text) || !str_cut(text, ':', &id, &key) || !id.n || !key.n)
+		return err_set(e, EINVAL, "--acme-eab takes a file with one line, KEYID:KEY");
+	return records_need(r, RECORDS_ACME, "--acme-eab", e)
+	               ?: secret_seal(&r->arena, api_of(r)->sealer, text, out, e);
 }
 
 static int settings_merge(struct req *r, const struct door_request *in, struct door *door,
@@ -139,7 +156,9 @@ static int settings_merge(struct req *r, const struct door_request *in, struct d
 	    (door->acme_ca.n > ACME_CA_MAX || x509_from_pem(&r->arena, door->acme_ca, &der, e)))
 		return err_set(e, EINVAL, "--acme-ca takes up to %d KiB of certificates in PEM",
 		               ACME_CA_MAX >> 10);
-	return door->account_key.n ? 0 : account_key_make(r, door, e);
+	if (!door->account_key.n && acme_account_make(r, &door->account_key, &door->thumbprint, e))
+		return -1;
+	return binding_seal(r, in->acme_eab, &door->binding, e);
 }
 
 /* --- the service --- */

@@ -125,6 +125,8 @@ int admin_door_status(struct req *r, struct err *e)
 		                    .domain = all.door.domain,
 		                    .acme = all.door.acme,
 		                    .api_name = all.door.api_name };
+	if (who(r)->operator_)
+		out.former_accounts = (int64_t)view_count(&t, STR(KEY_ACME_FORMER "/"));
 	if (all.door.domain.n)
 		strs_add(&r->arena, &out.domains,
 		         arena_printf(&r->arena, "%.*s.%.*s", STR_ARG(who(r)->login),

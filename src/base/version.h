@@ -33,6 +33,7 @@ enum {
 	RECORDS_INITIAL_FILES = 9,                    /* keys f/: older nodes would start a rescheduled container without them */
 	RECORDS_IDLE_MOVES = 9,                       /* migration.if_idle: older leaders would stop containers for it */
 	RECORDS_DOOR = 9,                             /* the door's routes, domains and certificates (model/door.h) */
+	RECORDS_ACME = 10,                            /* keys door/sealed/, wildcards, renewals on request: older nodes would not reseal or order them */
 	RECORDS_MEMORY_RESERVE = 9,                   /* a node's memory_reserve: older leaders would give it to containers */
 	RECORDS_CLIENT_ADDRESS = 9,                   /* forwarded ports keep the client's address: older nodes would not hand replies back */
 	RECORDS_SERVICES = 9,                         /* services and their tasks (model/service.h) */

@@ -16,19 +16,44 @@
 #define PUBLIC_CAS "/etc/ssl/public.crt"
 #define UACME_ID   2
 #define FILE_MAX   (1 << 20)
+#define STEP_S     15 /* all steps together must end before the order is tried again */
+#define ISSUE_S    75
 
 int acme_hook_main(int argc, char **argv)
 {
 	return argc > 2 && strcmp(argv[2], "http-01") == 0 ? 0 : 1;
 }
 
-static int uacme(const char *directory, unsigned seconds, const char *verb, const char *word)
+/* Runs it as the account of `key`, with a fresh log. `word` may be empty. */
+static bool uacme(struct arena *a, const struct acme_order *order, struct str key, const char *verb,
+                  struct str word)
 {
-	const char *const *argv = ARGV(PROGRAM, "-y", "-o", "-t", "EC", "-c", WORK, "-h", HOOK,
-	                               "-a", directory, "--", verb, word);
+	struct str head = STR(PROGRAM " -y -o -t EC -c " WORK " -h " HOOK " -a"), one;
+	struct subprocess run = { .timeout_s = strcmp(verb, "issue") ? STEP_S : ISSUE_S };
+	auto_fd private = open(WORK "/private", O_PATH | O_CLOEXEC);
+	struct strs words = { 0 };
 
-	return subprocess_wait(
-		subprocess_start(&(struct subprocess){ argv, .timeout_s = seconds }, NULL));
+	while (str_next(&head, ' ', &one))
+		strs_add(a, &words, one);
+	strs_add(a, &words, order->directory);
+	if (order->binding.n && strcmp(verb, "new") == 0)
+		strs_add(a, &words, arena_printf(a, "--eab=%.*s", STR_ARG(order->binding)));
+	strs_add(a, &words, STR("--"));
+	strs_add(a, &words, str_of(verb));
+	if (word.n)
+		strs_add(a, &words, word);
+	run.argv = subprocess_argv(a, words);
+	return ftruncate(1, 0) == 0 &&
+	       path_write(private, "key.pem", key, 0600, false, NULL) == 0 &&
+	       subprocess_wait(subprocess_start(&run, NULL)) == 0;
+}
+
+static bool log_says(struct arena *a, const char *words)
+{
+	struct str log;
+
+	return path_read(a, AT_FDCWD, WORK "/log", FILE_MAX, &log, NULL) == 0 &&
+	       str_contains(log, words);
 }
 
 /* The image's bundle of trusted CAs is a link to WORK/ca.crt. */
@@ -38,28 +63,24 @@ static int prepare(struct arena *a, const struct acme_order *order, struct err *
 	auto_fd private = path_mkdirs(dir, "private", 0700, e);
 	struct str ca = order->ca;
 
-	if (private < 0 || (!ca.n && path_read(a, AT_FDCWD, PUBLIC_CAS, FILE_MAX, &ca, e)) ||
-	    path_write(dir, "ca.crt", ca, 0600, false, e))
+	if (private < 0 || (!ca.n && path_read(a, AT_FDCWD, PUBLIC_CAS, FILE_MAX, &ca, e)))
 		return -1;
-	return path_write(private, "key.pem", order->account_key, 0600, false, e);
+	return path_write(dir, "ca.crt", ca, 0600, false, e);
 }
 
-/* `new` also fails if the account exists. */
-static bool account_ensure(struct arena *a, const char *directory, struct str email)
+/* A CA remembers for weeks which names an account has proved, so a new key is not enough. */
+static bool deactivate(struct arena *a, const struct acme_order *order)
 {
-	struct str log = STR_NONE;
-
-	if (uacme(directory, DOOR_ORDER_SECONDS / 5, "new",
-	          email.n ? arena_cstr(a, email) : NULL) == 0)
-		return true;
-	path_read(a, AT_FDCWD, WORK "/log", FILE_MAX, &log, NULL);
-	return str_contains(log, "already exists");
+	for (size_t i = 0; i < order->former_keys.n; i++)
+		if (!uacme(a, order, order->former_keys.v[i], "deactivate", STR_NONE) &&
+		    !log_says(a, "no account associated") && !log_says(a, "deactivated"))
+			return false;
+	return order->former_keys.n != 0;
 }
 
 static _Noreturn void order_main(const struct acme_order *order)
 {
 	struct arena a = ARENA_INIT;
-	const char *directory = arena_cstr(&a, order->directory);
 	struct err e;
 	sigset_t none;
 	int log;
@@ -76,10 +97,11 @@ static _Noreturn void order_main(const struct acme_order *order)
 		fd_write_all(log, e.msg, strlen(e.msg));
 		_exit(1);
 	}
-	/* Without an account, `issue` says only that there is none, so the log keeps the CA's
-	 * reason. */
-	if (!account_ensure(&a, directory, order->email) || ftruncate(log, 0) == 0)
-		uacme(directory, DOOR_ORDER_SECONDS * 3 / 4, "issue", arena_cstr(&a, order->name));
+	if (deactivate(&a, order))
+		mkdir(WORK "/deactivated", 0700);
+	if (uacme(&a, order, order->account_key, "new", order->email) ||
+	    log_says(&a, "already exists"))
+		uacme(&a, order, order->account_key, "issue", order->name);
 	_exit(0);
 }
 
@@ -117,6 +139,8 @@ static struct str reason_in(struct arena *a, struct str log)
 		line = str_trim(line);
 		if (str_starts(line, STR("\"detail\": \"")))
 			return unquoted(a, str_drop(line, 10));
+		if (str_contains(line, "requires external credentials"))
+			return STR("the CA needs an external account binding; give --acme-eab");
 		if (!first.n)
 			first = line;
 	}
@@ -137,6 +161,7 @@ struct door_report acme_end(struct acme *o, struct arena *a)
 		path_read(a, run, "acme/log", FILE_MAX, &log, NULL);
 		out.error = str_head(reason_in(a, log), 240);
 	}
+	out.deactivated = access(WORK "/deactivated", F_OK) == 0;
 	secret_wipe((char *)key.p, key.n);
 	path_remove_tree(run, "acme", NULL);
 	o->pid = 0;

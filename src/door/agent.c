@@ -88,6 +88,7 @@ static int apply(struct agent *g, struct arena *a, struct ipc_msg *m, struct err
 		return 0;
 	if (rec_decode(a, m->body, door_plan_fields, &plan, e) ||
 	    sites_apply(&g->sites, &g->unsent, &plan, clock_mono_ms(), &g->reports, e) ||
+	    (g->haproxy && haproxy_thumbprint_set(a, plan.thumbprint, e)) ||
 	    (!g->haproxy && !plan.partial && start(g, m, plan.thumbprint, e)))
 		return -1;
 	if (plan.order.name.n && !g->acme.pid && acme_begin(&g->acme, &plan.order, e)) {

@@ -20,11 +20,12 @@
 
 /* It runs as another user than the agent and uacme, in an empty directory. A buffer must hold a
  * head with single sign-on cookies, and an HTTP/2 upload sends one window per round trip. Takes:
- * the HTTP socket, the thumbprint, the HTTPS socket. */
+ * the thumbprint, the HTTP socket, the HTTPS socket. */
 #define CONFIGURATION                                                                          \
 	"global\n"                                                                             \
 	"  uid 1\n"                                                                            \
 	"  gid 1\n"                                                                            \
+	"  set-var proc.thumbprint str(%.*s)\n"                                                \
 	"  chroot /empty\n"                                                                    \
 	"  fd-hard-limit 40000\n"                                                              \
 	"  tune.bufsize 32768\n"                                                               \
@@ -53,7 +54,7 @@
 	"frontend http\n"                                                                      \
 	"  bind fd@%d\n"                                                                       \
 	"  http-request return status 200 content-type text/plain "                            \
-	"lf-string \"%%[path,field(4,/)].%.*s\" "                                              \
+	"lf-string \"%%[path,field(4,/)].%%[var(proc.thumbprint)]\" "                          \
 	"if { path_reg ^/[.]well-known/acme-challenge/[-_a-zA-Z0-9]+$ }\n"                     \
 	"  http-request deny deny_status 404 "                                                 \
 	"unless { req.hdr(host),field(1,:),lower,map(" DOOR_MAP ") -m found }\n"               \
@@ -164,12 +165,21 @@ static pid_t launch(const int listeners[DOOR_LISTENERS], struct err *e)
 	return pid;
 }
 
+int haproxy_thumbprint_set(struct arena *a, struct str thumbprint, struct err *e)
+{
+	struct str reply,
+		command = arena_printf(a, "experimental-mode on; set var proc.thumbprint str(%.*s)",
+	                               STR_ARG(thumbprint));
+
+	return run(NULL, a, command, &reply, e);
+}
+
 pid_t haproxy_start(struct sites *s, struct str thumbprint, const int listeners[DOOR_LISTENERS],
                     struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct str head =
-		arena_printf(&a, CONFIGURATION, listeners[0], STR_ARG(thumbprint), listeners[1]);
+		arena_printf(&a, CONFIGURATION, STR_ARG(thumbprint), listeners[0], listeners[1]);
 	pid_t pid = files_write(s, head, true, e) ? -1 : launch(listeners, e);
 
 	for (int n = 0; pid > 0 && n < DOOR_NAMES_MAX; n++) {

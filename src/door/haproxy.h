@@ -11,4 +11,7 @@
 pid_t haproxy_start(struct sites *s, struct str thumbprint, const int listeners[DOOR_LISTENERS],
                     struct err *e);
 
+/* From now on, it answers the HTTP-01 challenges of this ACME account. */
+int haproxy_thumbprint_set(struct arena *a, struct str thumbprint, struct err *e);
+
 #endif

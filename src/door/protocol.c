@@ -22,6 +22,8 @@ static const struct field acme_order_fields[] = {
 	FIELD(4, acme_order, email, "email", 0),
 	FIELD(5, acme_order, account_key, "account_key", FIELD_SECRET),
 	FIELD(6, acme_order, seal_for, "seal_for", 0),
+	FIELD(7, acme_order, binding, "binding", FIELD_SECRET),
+	FIELD(8, acme_order, former_keys, "former_keys", FIELD_SECRET),
 	FIELD_END,
 };
 

@@ -35,7 +35,9 @@ struct door_site {
 struct acme_order {
 	struct str name; /* empty: none */
 	struct str directory, ca, email, account_key;
-	struct str seal_for; /* the public half of the secrets key */
+	struct str seal_for;     /* the public half of the secrets key */
+	struct str binding;      /* KEYID:KEY, or empty */
+	struct strs former_keys; /* of the accounts to deactivate */
 };
 
 struct door_plan {

@@ -38,6 +38,8 @@ const struct field resealing_fields[] = {
 
 const struct field authority_named_fields[] = {
 	FIELD(1, authority_named, fingerprint, "fingerprint", FIELD_REQUIRED),
+	FIELD(2, authority_named, acme_key, "acme_key", FIELD_SECRET | FIELD_OMIT_EMPTY),
+	FIELD(3, authority_named, acme_thumbprint, "acme_thumbprint", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

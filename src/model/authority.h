@@ -64,6 +64,7 @@ extern const struct field resealing_fields[];
 
 struct authority_named {
 	struct str fingerprint;
+	struct str acme_key, acme_thumbprint; /* in CMD_AUTHORITY_FINISH: the door's next account */
 };
 extern const struct field authority_named_fields[];
 

@@ -18,6 +18,7 @@ const struct field door_fields[] = {
 	FIELD(7, door, email, "email", 0),
 	FIELD(8, door, account_key, "account_key", FIELD_SECRET),
 	FIELD(9, door, thumbprint, "thumbprint", 0),
+	FIELD(10, door, binding, "binding", FIELD_SECRET),
 	FIELD_KEEP_UNKNOWN(door, unknown),
 	FIELD_END,
 };
@@ -78,6 +79,7 @@ const struct field door_report_fields[] = {
 	FIELD(3, door_report, error, "error", 0),
 	FIELD(4, door_report, chain, "chain", 0),
 	FIELD(5, door_report, key, "key", FIELD_SECRET),
+	FIELD(6, door_report, deactivated, "deactivated", 0),
 	FIELD(175, door_report, expires, "expires", 0),
 	FIELD_END,
 };
@@ -88,6 +90,7 @@ const struct field door_request_fields[] = {
 	FIELD(0, door_request, acme, "acme", 0),
 	FIELD(0, door_request, acme_ca, "acme_ca", 0),
 	FIELD(0, door_request, email, "email", 0),
+	FIELD(0, door_request, acme_eab, "acme_eab", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -117,6 +120,7 @@ const struct field door_status_fields[] = {
 	FIELD(0, door_status, acme, "acme", 0),
 	FIELD(0, door_status, api_name, "api_name", 0),
 	FIELD(0, door_status, problem, "problem", FIELD_OMIT_EMPTY),
+	FIELD(0, door_status, former_accounts, "former_accounts", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, domains, "domains", 0),
 	FIELD_LIST(0, door_status, nodes, "nodes", 0, door_node_status_fields,
 	           struct door_node_status),

@@ -6,6 +6,8 @@
  *     door/next-port                (decimal) where the search for a backend's port begins
  *     door/problem/<node>           why the door does not start there (text)
  *     door/port/<port>              the id of the backend that has it
+ *     door/sealed/binding           struct sealed_credential: KEYID:KEY (RFC 8555, 7.3.4)
+ *     door/sealed/former/<id>       the same: the key of an ACME account that is to be deactivated
  *     backend/<container>           struct door_backend
  *     certificate/<name>            struct certificate
  *     domain/<account>/<domain>     (empty) the account may claim that name and all below it
@@ -22,6 +24,9 @@
 #define KEY_DOOR_NEXT_PORT "door/next-port"
 #define KEY_DOOR_PROBLEM   "door/problem"
 #define KEY_DOOR_PORT      "door/port"
+#define KEY_DOOR_SEALED    "door/sealed/"
+#define KEY_ACME_BINDING   KEY_DOOR_SEALED "binding"
+#define KEY_ACME_FORMER    KEY_DOOR_SEALED "former"
 #define KEY_DOOR_BACKEND   "backend"
 #define KEY_CERTIFICATE    "certificate"
 #define KEY_DOMAIN         "domain"
@@ -49,7 +54,6 @@
 #define DOOR_BACKENDS_PER_ACCOUNT 6000
 #define DOOR_PEM_MAX              12000 /* a command must fit into one of HAProxy's buffers */
 #define DOMAINS_PER_ACCOUNT       256
-#define DOOR_ORDER_SECONDS        100 /* the longest that one may take */
 
 struct door {
 	bool enabled;
@@ -59,6 +63,7 @@ struct door {
 	struct str acme, acme_ca,
 		email; /* the directory's URL, empty for none; PEM that it chains to */
 	struct str account_key, thumbprint; /* sealed PEM; RFC 7638 */
+	struct str binding; /* only in CMD_DOOR_SET: sealed, or "none", or empty to keep it */
 	struct str unknown;
 };
 extern const struct field door_fields[];
@@ -134,13 +139,14 @@ struct door_report {
 	struct str name, error;
 	struct str chain, key;     /* of an order that succeeded; the key is sealed */
 	struct field_time expires; /* of a secret's certificate */
+	bool deactivated;          /* all former ACME accounts */
 };
 extern const struct field door_report_fields[];
 
 /* --- `triton door` --- */
 
 struct door_request { /* an empty member keeps its value, and "none" clears it */
-	struct str address, domain, acme, acme_ca, email;
+	struct str address, domain, acme, acme_ca, email, acme_eab;
 };
 extern const struct field door_request_fields[];
 
@@ -159,8 +165,9 @@ struct door_node_status {
 struct door_status {
 	bool enabled, settled; /* settled: every door is up to date and serves */
 	struct str address, domain, acme, api_name;
-	struct str problem;  /* of the last update */
-	struct strs domains; /* the caller's */
+	struct str problem;      /* of the last update */
+	int64_t former_accounts; /* at the CA, which are still to be deactivated */
+	struct strs domains;     /* the caller's */
 	struct {
 		struct door_node_status *v;
 		size_t n;

@@ -26,6 +26,7 @@
 #include "model/rbac.h"
 #include "model/room.h"
 #include "model/s3_setting.h"
+#include "model/sealed_credential.h"
 #include "model/secret.h"
 #include "model/service.h"
 #include "model/service_endpoint.h"
@@ -125,6 +126,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_AUTHORITY_KEYS "/", "authority-keys", NULL, 0, KIND_NOT_RESTORED },
 	{ "T/", "join-token",      join_token_fields,  sizeof(struct join_token), KIND_NOT_RESTORED },
 	{ KEY_DOOR, "door", door_fields, sizeof(struct door), 0 },
+	{ KEY_DOOR_SEALED, "door-sealed", sealed_credential_fields, sizeof(struct sealed_credential), 0 },
 	{ "door/", "door-note", NULL, 0, 0 },
 	{ KEY_DOOR_BACKEND "/", "backend", door_backend_fields, sizeof(struct door_backend), 0 },
 	{ KEY_CERTIFICATE "/", "certificate", certificate_fields, sizeof(struct certificate), 0 },

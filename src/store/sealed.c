@@ -27,6 +27,7 @@ static const struct kind {
 	KIND(KEY_BUCKET "/", bucket, sealed),
 	KIND(KEY_ALERT_RECEIVER "/", alert_receiver, sealed),
 	KIND(KEY_DOOR, door, account_key),
+	KIND(KEY_DOOR_SEALED, sealed_credential, sealed),
 	KIND(KEY_CERTIFICATE "/", certificate, key),
 	{ 0 },
 };

@@ -35,4 +35,8 @@ int sealed_writes_check(struct command_env *c, struct str writes, struct err *e)
 /* Zeroed if there has been no rotation. */
 int authority_read(struct view_txn *t, struct arena *a, struct authority *out, struct err *e);
 
+/* Replaces the door's ACME account, and with it every certificate (cmd/door.c). */
+int door_account_replace(struct command_env *c, struct str key, struct str thumbprint,
+                         struct err *e);
+
 #endif

@@ -1,6 +1,7 @@
 #include "tool/door.h"
 
 #include "base/clock.h"
+#include "codec/text.h"
 #include "model/door.h"
 #include "tool/request.h"
 
@@ -14,7 +15,7 @@
 const char door_usage[] =
 	"usage: triton door status\n"
 	"       triton door enable [--domain DOMAIN] [--address IP] [--email ADDRESS]\n"
-	"                          [--acme URL] [--acme-ca FILE]\n"
+	"                          [--acme URL] [--acme-ca FILE] [--acme-eab FILE]\n"
 	"       triton door disable\n"
 	"\n"
 	"The door serves HTTPS on every manager for services and containers that have the "
@@ -34,6 +35,8 @@ const struct option door_options[] = {
 	             "enable: the CA's ACME directory; none: certificates come only from secrets"),
 	OPTION_VALUE(admin, door.acme_ca, "acme-ca", 0, "FILE",
 	             "enable: the root certificate of a private ACME server, in PEM"),
+	OPTION_VALUE(admin, door.acme_eab, "acme-eab", 0, "FILE",
+	             "enable: the CA's external account binding, as KEYID:KEY"),
 	ADMIN_OPTIONS,
 	OPTION_END,
 };
@@ -95,6 +98,8 @@ static void print(struct admin *c, const struct door_status *s)
 	if (s->problem.n)
 		printf("Its last update failed: %.*s\n",
 		       STR_ARG(table_clean(&c->arena, s->problem)));
+	if (s->former_accounts)
+		puts("The ACME account from before the rotation is not deactivated yet.");
 	if (s->nodes.n)
 		print_nodes(c, s);
 	if (s->routes.n)
@@ -145,18 +150,26 @@ static int doors_serve(const struct door_status *s, struct err *e)
 	return s->settled;
 }
 
+static int file_setting(struct admin *c, const char *path, struct str *out, struct err *e)
+{
+	*out = str_of(path);
+	if (!out->n || str_is(*out, "none"))
+		return 0;
+	if (admin_file(c, path, FILE_MAX, out, e) || text_decode(&c->arena, *out, out, e))
+		return -1;
+	return out->n ? 0 : err_set(e, EINVAL, "%s is empty", path);
+}
+
 static int door_enable(struct admin *c, char **word, struct err *e)
 {
 	struct door_request in = { str_of(c->door.address), str_of(c->door.domain),
-		                   str_of(c->door.acme), str_of(c->door.acme_ca),
-		                   str_of(c->door.email) };
+		                   str_of(c->door.acme), .email = str_of(c->door.email) };
 	struct door_status now;
 
 	(void)word;
-	if (in.acme_ca.n && !str_is(in.acme_ca, "none") &&
-	    admin_file(c, c->door.acme_ca, FILE_MAX, &in.acme_ca, e))
-		return -1;
-	if (admin_send(c, "PUT", STR(PATH), door_request_fields, &in, e) ||
+	if (file_setting(c, c->door.acme_ca, &in.acme_ca, e) ||
+	    file_setting(c, c->door.acme_eab, &in.acme_eab, e) ||
+	    admin_send(c, "PUT", STR(PATH), door_request_fields, &in, e) ||
 	    await(c, doors_serve, &now, e))
 		return -1;
 	print(c, &now);

@@ -37,7 +37,7 @@ say(const struct rotation *r, const char *fmt, ...)
 static int ask_once(struct rotation *r, const char *step, struct err *e)
 {
 	struct str target = arena_printf(&r->c->arena, "/triton/v1/authority%s", step);
-	const struct authority_named named = { r->is.fingerprint };
+	const struct authority_named named = { .fingerprint = r->is.fingerprint };
 	struct authority_status now = { 0 };
 
 	http_client_release(&r->c->http);

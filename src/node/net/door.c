@@ -387,7 +387,7 @@ static void plan_send(struct door_link *k, struct view_txn *t, bool with_order)
 
 	door_plan_make(k->n, t, &a, &self.routes, &self.open, &k->sent, &plan);
 	if (with_order &&
-	    door_plan_order(k->n, &a, &self.routes.door, str_of(self.claimed), &plan, &e))
+	    door_plan_order(k->n, t, &a, &self.routes.door, str_of(self.claimed), &plan, &e))
 		log_failed("no certificate can be ordered", &e);
 	buf_reserve(&body, IPC_BODY_MAX / 2); /* growing would leave copies of keys behind */
 	rec_encode(&body, door_plan_fields, &plan);

@@ -1,9 +1,11 @@
 #include "node/net/door_plan.h"
 
 #include "base/log.h"
+#include "model/sealed_credential.h"
 #include "model/secret.h"
 #include "node/authority.h"
 #include "node/net/door.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 
@@ -112,17 +114,28 @@ void door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
 	*sent = held;
 }
 
-int door_plan_order(struct node_role *n, struct arena *a, const struct door *door, struct str name,
-                    struct door_plan *plan, struct err *e)
+int door_plan_order(struct node_role *n, struct view_txn *t, struct arena *a,
+                    const struct door *door, struct str name, struct door_plan *plan, struct err *e)
 {
 	struct acme_order order = {
 		.name = name, .directory = door->acme, .ca = door->acme_ca, .email = door->email
 	};
+	auto_records all = view_records(t, STR(KEY_DOOR_SEALED), sealed_credential_fields, e);
 	auto_secrets_key key = { 0 };
+	struct sealed_credential one;
+	struct str plain;
 
 	if (secrets_key_load(a, n->rt.data, &key, e) ||
 	    secret_open(a, &key, door->account_key, &order.account_key, e))
 		return -1;
+	while (RECORDS_NEXT(&all, &one)) {
+		if (secret_open(a, &key, one.sealed, &plain, e))
+			log_failed("a key for the CA cannot be opened", e, L("key", all.key));
+		else if (str_is(all.key, KEY_ACME_BINDING))
+			order.binding = plain;
+		else
+			strs_add(a, &order.former_keys, plain);
+	}
 	order.seal_for = arena_str(a, str_make(key.sealer.point, SEAL_POINT));
 	plan->order = order;
 	return 0;
@@ -133,6 +146,9 @@ void door_plan_wipe(struct door_plan *plan)
 	for (size_t i = 0; i < plan->sites.n; i++)
 		secret_wipe((char *)plan->sites.v[i].pem.p, plan->sites.v[i].pem.n);
 	secret_wipe((char *)plan->order.account_key.p, plan->order.account_key.n);
+	secret_wipe((char *)plan->order.binding.p, plan->order.binding.n);
+	for (size_t i = 0; i < plan->order.former_keys.n; i++)
+		secret_wipe((char *)plan->order.former_keys.v[i].p, plan->order.former_keys.v[i].n);
 }
 
 int64_t door_next_order(struct view_txn *t, struct arena *a, const struct routes *routes,

@@ -12,8 +12,9 @@
 void door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
                     const struct routes *routes, const struct map *open, struct map *sent,
                     struct door_plan *out);
-int door_plan_order(struct node_role *n, struct arena *a, const struct door *door, struct str name,
-                    struct door_plan *plan, struct err *e);
+int door_plan_order(struct node_role *n, struct view_txn *t, struct arena *a,
+                    const struct door *door, struct str name, struct door_plan *plan,
+                    struct err *e);
 void door_plan_wipe(struct door_plan *plan);
 
 /* The certificate whose order is due first, and when: wall clock ns, INT64_MAX if none is. */

@@ -99,6 +99,8 @@ COMMAND(cmd_authority_finish)
 		return left < 0 ? -1
 		                : err_set(e, EBUSY, "%lld records still need the former key",
 		                          (long long)left);
+	if (now.unfinished && door_account_replace(c, q->acme_key, q->acme_thumbprint, e))
+		return -1;
 	now.unfinished = false;
 	return txn_put(c->t, STR(KEY_AUTHORITY), authority_fields, &now, e);
 }

@@ -3,7 +3,9 @@
 #include "base/clock.h"
 #include "base/domain.h"
 #include "codec/crypto/x509.h"
+#include "model/sealed_credential.h"
 #include "store/cmd.h"
+#include "store/sealed.h"
 #include "store/service/backend.h"
 
 #include <errno.h>
@@ -16,7 +18,8 @@
 #define RETRY_FIRST         (2 * NS_PER_MINUTE)
 #define RETRY_MAX           NS_PER_DAY
 #define FORGET_AFTER        (7 * NS_PER_DAY)
-#define FORGET_SECRET_AFTER (90 * NS_PER_DAY) /* it is reported as expired for so long */
+#define FORGET_SECRET_AFTER (90 * NS_PER_DAY)    /* it is reported as expired for so long */
+#define RESTART_PAUSE       (10 * NS_PER_SECOND) /* the roles restart after a rotation */
 #define ERROR_MAX           240
 
 static int require_upgrade(struct command_env *c, struct err *e)
@@ -111,9 +114,9 @@ static int ports_are_free(struct command_env *c, struct err *e)
 	return 0;
 }
 
-/* Lets failed orders be tried again at once, or with `all` replaces every certificate; and forgets
- * the certificates that no door has asked to renew. */
-static int certificates_review(struct command_env *c, bool retry, bool all, struct err *e)
+/* Unless `due_ns` is 0, failed orders are tried again then, or with `all` every certificate is
+ * replaced. Also forgets the certificates that no door has asked to renew. */
+static int certificates_review(struct command_env *c, int64_t due_ns, bool all, struct err *e)
 {
 	struct strs keys;
 
@@ -128,8 +131,9 @@ static int certificates_review(struct command_env *c, bool retry, bool all, stru
 		    cert.secret_expires.ns < c->now_ns - FORGET_SECRET_AFTER &&
 		    MAX(cert.expires.ns, cert.next_order.ns) + FORGET_AFTER < c->now_ns) {
 			rc = txn_del(c->t, keys.v[i], e);
-		} else if (!rc && (all || (retry && cert.attempts))) {
-			cert.next_order.ns = c->now_ns;
+		} else if (!rc && due_ns && (all || cert.attempts)) {
+			cert.ordered_by = all ? STR_NONE : cert.ordered_by;
+			cert.next_order.ns = due_ns;
 			cert.attempts = 0;
 			rc = txn_put(c->t, keys.v[i], certificate_fields, &cert, e);
 		}
@@ -139,9 +143,46 @@ static int certificates_review(struct command_env *c, bool retry, bool all, stru
 	return 0;
 }
 
+static int sealed_put(struct command_env *c, struct str key, struct str sealed, struct err *e)
+{
+	return txn_put(c->t, key, sealed_credential_fields,
+	               &(struct sealed_credential){ .sealed = sealed }, e);
+}
+
+/* Every door answers every challenge of the account, so its key alone gets any certificate. */
+int door_account_replace(struct command_env *c, struct str key, struct str thumbprint,
+                         struct err *e)
+{
+	struct door door = { 0 };
+
+	if (txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, e) < 0)
+		return -1;
+	if (!door.account_key.n || !key.n || !records_known(c, RECORDS_ACME))
+		return 0;
+	if (door.acme.n &&
+	    sealed_put(c, key_make(c->a, KEY_ACME_FORMER, door.thumbprint), door.account_key, e))
+		return -1;
+	door.account_key = key;
+	door.thumbprint = thumbprint;
+	return certificates_review(c, c->now_ns + RESTART_PAUSE, true, e)
+	               ?: txn_put(c->t, STR(KEY_DOOR), door_fields, &door, e) ?: door_touch(c, e);
+}
+
+/* It has a record of its own, because a rotation seals one value in each. */
+static int binding_store(struct command_env *c, struct door *door, bool new_ca, struct err *e)
+{
+	struct str given = door->binding;
+
+	door->binding = STR_NONE;
+	if (given.n && !str_is(given, "none"))
+		return sealed_put(c, STR(KEY_ACME_BINDING), given, e);
+	return given.n || new_ca ? txn_del(c->t, STR(KEY_ACME_BINDING), e) : 0;
+}
+
 COMMAND(cmd_door_set)
 {
 	struct door *door = in, was = { 0 };
+	bool new_ca;
 
 	if (operators_only(c, e) || require_upgrade(c, e) ||
 	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &was, e) < 0 ||
@@ -152,7 +193,8 @@ COMMAND(cmd_door_set)
 		door->account_key = was.account_key;
 		door->thumbprint = was.thumbprint;
 	}
-	if (certificates_review(c, true, door->acme.n && !str_eq(door->acme, was.acme), e) ||
+	new_ca = door->acme.n && !str_eq(door->acme, was.acme);
+	if (certificates_review(c, c->now_ns, new_ca, e) || binding_store(c, door, new_ca, e) ||
 	    txn_del_all(c->t, STR(KEY_DOOR_PROBLEM "/"), e) ||
 	    txn_put(c->t, STR(KEY_DOOR), door_fields, door, e))
 		return -1;
@@ -200,7 +242,7 @@ COMMAND(cmd_door_order)
 		return -1;
 	if (c->now_ns < cert.next_order.ns)
 		return 0;
-	if (!cert.chain.n && (certificates_review(c, false, false, e) ||
+	if (!cert.chain.n && (certificates_review(c, 0, false, e) ||
 	                      (allowed = allowance_take(c, order->account, &cert, e)) < 0))
 		return -1;
 	if (allowed) {
@@ -261,6 +303,8 @@ COMMAND(cmd_door_report)
 	if (!str_eq(cert.ordered_by, c->node) || report->chain.n > DOOR_PEM_MAX ||
 	    report->key.n > DOOR_PEM_MAX)
 		return err_set(e, EPERM, "this node has no order for %.*s", STR_ARG(cert.name));
+	if (report->deactivated && txn_del_all(c->t, STR(KEY_ACME_FORMER "/"), e))
+		return -1;
 	cert.ordered_by = STR_NONE;
 	cert.error = error;
 	if (!error.n)

@@ -32,7 +32,7 @@ pebble_start() { # ADDRESS of the door. Writes $C/issuer.crt, the root of what i
 	cat >"$C/pebble.json" <<-END
 		{"pebble": {"listenAddress": "10.77.0.9:14000", "managementListenAddress": "127.0.0.1:15000",
 		 "certificate": "$C/pebble.crt", "privateKey": "$C/pebble.key", "httpPort": 80,
-		 "certificateValidityPeriod": ${LIFE:-157766400}, "tlsPort": 443}}
+		 "certificateValidityPeriod": ${LIFE:-157766400}, "tlsPort": 443${PEBBLE_MORE:-}}}
 	END
 	laptop_job pebble-challtestsrv -dns01 127.0.0.1:8053 -http01 '' -https01 '' -tlsalpn01 '' \
 		-management 127.0.0.1:8055 -defaultIPv4 "$1" -defaultIPv6 ''

@@ -87,7 +87,8 @@ static int rotate(const char *from, const char *to, int number, const char *mana
 
 static int finish(const char *fingerprint)
 {
-	return RUN(&f, CMD_AUTHORITY_FINISH, authority_named, { str_of(fingerprint) });
+	return RUN(&f, CMD_AUTHORITY_FINISH, authority_named,
+	           { .fingerprint = str_of(fingerprint) });
 }
 
 /* The first record that is left. Its key is empty if there is none. */
@@ -130,6 +131,8 @@ TEST(it_ends_only_when_every_kind_of_record_is_sealed_again)
 	put(KEY_ACCESSKEY "/alice/1", accesskey_fields, &(struct accesskey){ .sealed = old });
 	put(KEY_BUCKET "/1", bucket_fields, &(struct bucket){ .sealed = old });
 	put(KEY_DOOR, door_fields, &(struct door){ .account_key = old });
+	put(KEY_ACME_BINDING, sealed_credential_fields,
+	    &(struct sealed_credential){ .sealed = old });
 	put(KEY_CERTIFICATE "/a.test", certificate_fields, &(struct certificate){ .key = old });
 	put(KEY_CERTIFICATE "/b.test", certificate_fields, &(struct certificate){ .attempts = 1 });
 	REQUIRE_OK(rotate("one", "two", 2, "node1"), f.e);
@@ -138,7 +141,7 @@ TEST(it_ends_only_when_every_kind_of_record_is_sealed_again)
 		CHECK_INT(f.e.code, EBUSY);
 		REQUIRE_OK(reseal(q), f.e);
 	}
-	CHECK_INT(count, 8);
+	CHECK_INT(count, 9);
 	CHECK_INT(finish("one"), -1);
 	CHECK_INT(finish("two"), 0);
 	CHECK_INT(finish("two"), 0);

@@ -1,0 +1,40 @@
+# shellcheck shell=bash
+# nodes 2
+# The door's account at its CA, and how its certificates are ordered and replaced.
+# shellcheck disable=SC1091
+. test/cluster/28-door.sh
+
+serial() { # NAME
+	on 9 openssl s_client -connect 10.77.0.1:443 -servername "$1" </dev/null 2>/dev/null |
+		openssl x509 -noout -serial | cut -d= -f2
+}
+is_replaced() { local now; now=$(serial "$1") && [ "$now" ] && [ "$now" != "$2" ]; } # NAME SERIAL
+challenge() { on 9 curl -sS "10.77.0.$1/.well-known/acme-challenge/x"; }             # NODE
+ca_requests() { grep -c "POST $1" "$C/laptop.out" || true; }                         # PATH
+
+test_a_rotation_replaces_the_bound_account_and_its_certificates() {
+	local key answer before
+	key=$(openssl rand 32 | basenc --base64url)
+	PEBBLE_MORE=', "externalAccountBindingRequired": true, "externalAccountMACKeys": {"kid-1": "'${key%=}'"}' door_begin
+	app ann bound 1 -l triton.http.host=bound.example.test
+	until_is 20 "the CA needs an external account binding; give --acme-eab" problem bound.example.test
+	refused "KEYID:KEY" operator door enable --acme-eab - <<<"$key"
+	refused "is empty" operator door enable --acme-eab /dev/null
+	printf 'kid-1:%s\r\n' "$key" | operator door enable --acme-eab -
+	until_is 30 bound get 2 bound.example.test
+	is "$(operator state dump | grep -cF -- "${key%=}")" 0
+
+	answer=$(challenge 1) before=$(serial bound.example.test)
+	[[ $answer =~ ^x\.[-_a-zA-Z0-9]{43}$ ]] || fail "the door answers $answer"
+	operator datacenter rotate
+	has "$(operator door status)" "not deactivated yet"
+	cp "$C/1/data/ca/cert.pem" "$A/ca.pem"
+	for login in ann bob; do cp "$A/ca.pem" "$A/$login/ca.pem"; done
+	until_ok 10 eval '[[ $(challenge 1) != "$answer" && $(challenge 2) == "$(challenge 1)" ]]'
+	until_ok 60 is_replaced bound.example.test "$before"
+	is "$(get 1 bound.example.test) $(ca_requests /my-account/)" "bound 1"
+	is "$(operator door status --json | jq .former_accounts)" null
+	operator door enable --acme-eab none
+	is "$(operator state dump door/sealed/)" ""
+	as ann rm -f bound
+}
