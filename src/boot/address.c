@@ -53,7 +53,7 @@ int address_withdraw(struct arena *a, struct err *e)
 	const char *link = lease_load(a).link;
 
 	unlink(LEASE_FILE);
-	return *link && RUN(a, e, "ip", "-4", "address", "flush", "dev", link) ? -1 : 0;
+	return *link ? RUN(a, e, "ip", "-4", "address", "flush", "dev", link) : 0;
 }
 
 int address_apply(struct arena *a, const struct conf *c, struct lease l, struct err *e)

@@ -17,4 +17,8 @@ bool address_was_on(struct arena *a, const char *link);
 /* A port that cannot take it only causes a warning. */
 void address_set_mtu(struct arena *a, const char *link, const char *mtu);
 
+/* Follows DHCP's lease, and returns only with an error. The caller's process group must then
+ * end, which stops the clients. */
+int dhcp_run(struct arena *a, const struct conf *c, struct strs links, struct err *e);
+
 #endif

@@ -29,3 +29,8 @@ int command_capture(struct arena *a, const char *const *argv, const char *input,
 		err_set(e, EIO, "%s failed with status %d: %.*s", argv[0], status, STR_ARG(said));
 	return status;
 }
+
+int command_check(struct arena *a, const char *const *argv, const char *input, struct err *e)
+{
+	return command_capture(a, argv, input, NULL, e) ? -1 : 0;
+}

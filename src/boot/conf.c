@@ -25,14 +25,6 @@ struct strs conf_split(struct arena *a, const char *text, const char *separators
 	return parts;
 }
 
-static bool consists_of(struct str s, const char *besides_alphanumeric)
-{
-	for (size_t i = 0; i < s.n; i++)
-		if (!isalnum((unsigned char)s.p[i]) && !strchr(besides_alphanumeric, s.p[i]))
-			return false;
-	return s.n > 0;
-}
-
 static bool in_range(struct str s, int64_t min, int64_t max)
 {
 	int64_t n;
@@ -57,7 +49,10 @@ static bool is_login(struct str s)
 
 static bool is_datacenter(struct str s)
 {
-	return s.n <= 24 && consists_of(s, "-");
+	for (size_t i = 0; i < s.n; i++)
+		if (!isalnum((unsigned char)s.p[i]) && s.p[i] != '-')
+			return false;
+	return s.n <= 24;
 }
 
 static bool is_disk(struct str s)
@@ -98,11 +93,16 @@ bool conf_is_ipv4(struct str s)
 	return ip_parse(s, &ip) && ip.family == 4;
 }
 
-static bool is_address(struct str s)
+bool conf_is_cidr(struct str s)
 {
 	struct cidr c;
 
-	return str_is(s, "dhcp") || str_is(s, "keep") || (cidr_parse(s, &c) && c.ip.family == 4);
+	return cidr_parse(s, &c) && c.ip.family == 4;
+}
+
+static bool is_address(struct str s)
+{
+	return str_is(s, "dhcp") || str_is(s, "keep") || conf_is_cidr(s);
 }
 
 static bool is_range(struct str s)
@@ -230,7 +230,7 @@ int conf_set(struct arena *a, struct conf *c, struct str key, struct str value, 
 	return 0;
 }
 
-static struct conf empty(void)
+struct conf conf_empty(void)
 {
 	struct conf c = { 0 };
 
@@ -280,11 +280,11 @@ static int parse_line(struct arena *a, struct str line, struct strs *seen, struc
 
 int conf_parse(struct arena *a, struct str file, struct strs ids, struct conf *c, struct err *e)
 {
-	struct conf others = empty(), *target = c;
+	struct conf others = conf_empty(), *target = c;
 	struct strs seen = { 0 };
 	struct str text, line;
 
-	*c = empty();
+	*c = conf_empty();
 	if (file.n > CONF_MAX)
 		return err_set(e, EFBIG, "triton.conf is longer than %d KiB", CONF_MAX >> 10);
 	if (text_decode(a, file, &text, e))

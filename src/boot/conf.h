@@ -18,6 +18,7 @@ struct conf { /* checked values, "" if not set; lists are separated by one space
 /* `ids` are this machine's MAC addresses and serial number, which select sections. The sections of
  * other machines are checked too. Errors name the line. */
 int conf_parse(struct arena *a, struct str file, struct strs ids, struct conf *c, struct err *e);
+struct conf conf_empty(void);
 int conf_set(struct arena *a, struct conf *c, struct str key, struct str value, struct err *e);
 int conf_add_keys(struct arena *a, struct conf *c, struct str file, struct err *e);
 struct str conf_format(struct arena *a, const struct conf *c);
@@ -26,6 +27,7 @@ struct str conf_format(struct arena *a, const struct conf *c);
 struct strs conf_split(struct arena *a, const char *text, const char *separators);
 bool conf_is_host(struct str s);
 bool conf_is_ipv4(struct str s);
+bool conf_is_cidr(struct str s); /* IPv4 with a prefix length */
 bool conf_is_mtu(struct str s);
 
 #endif

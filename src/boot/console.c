@@ -95,11 +95,6 @@ void console_statusf(const char *topic, const char *format, ...)
 	va_end(ap);
 }
 
-void kernel_warn(struct arena *a, const char *text)
-{
-	file_put("/dev/kmsg", arena_printf(a, "<4>triton init: %s\n", text), NULL);
-}
-
 /* Returns the terminal on which it was typed. */
 static int read_line(struct arena *a, const char **line)
 {

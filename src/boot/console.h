@@ -13,9 +13,6 @@ void console_status(const char *topic, const char *text);
 __attribute__((format(printf, 2, 3))) void console_statusf(const char *topic, const char *format,
                                                            ...);
 
-/* Adds a warning to the kernel's log, which `triton log` shows. */
-void kernel_warn(struct arena *a, const char *text);
-
 /* Blocks until a line that is not empty is typed. */
 const char *console_ask(struct arena *a, const char *question);
 /* Without echo: serial consoles are often logged. */

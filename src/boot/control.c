@@ -1,4 +1,5 @@
-/* Operators' requests to the machine (model/system.h), each in a process of its own. */
+/* Operators' requests to the machine (model/system.h), each in a process of its own, whose end
+ * releases the lock of change_begin(). */
 #include "base/clock.h"
 #include "base/ip.h"
 #include "base/version.h"
@@ -42,17 +43,11 @@ static void describe(struct arena *a, struct system_reply *r)
 		r->image = arena_str(a, str_of(digest));
 }
 
-/* Holds the lock until this process ends. */
-static int begin_change(struct err *e)
-{
-	return change_begin(e) < 0 ? -1 : 0;
-}
-
 static int upgrade(struct arena *a, int image, struct err *e)
 {
 	const char *slot = file_value(a, SLOT_FILE), *idle = *slot == 'a' ? "b" : "a";
 
-	if (begin_change(e))
+	if (change_begin(e) < 0)
 		return -1;
 
 	struct strs disks = installed_disks(a);
@@ -88,8 +83,9 @@ static int netboot_conf(struct arena *a, const struct system_request *q, const s
 	const char *fragment = strchr(file_value(a, URL_FILE), '#');
 	struct conf own;
 
-	if (conf_load(a, CONF_FILE, &own, e) || conf_parse(a, STR(""), (struct strs){ 0 }, c, e))
+	if (conf_load(a, CONF_FILE, &own, e))
 		return -1;
+	*c = conf_empty();
 	c->join = lease_ip(a, l);
 	c->authority = fragment ? fragment + 1 : "";
 	c->address = q->dhcp.n ? "keep" : "";
@@ -111,17 +107,15 @@ static int netboot(struct arena *a, const struct system_request *q, struct err *
 	struct lease l = lease_load(a);
 	struct conf c;
 
-	if (begin_change(e))
+	if (change_begin(e) < 0)
 		return -1;
 	if (q->seconds <= 0)
-		return RUN(a, e, script, "off") ? -1 : 0;
+		return RUN(a, e, script, "off");
 	if ((q->dhcp.n && check_range(q->dhcp, &l, e)) || netboot_conf(a, q, &l, &c, e))
 		return -1;
-	return command_capture(a,
-	                       ARGV(script, "on", running_slot(a), seconds, arena_cstr(a, q->dhcp)),
-	                       arena_cstr(a, conf_format(a, &c)), NULL, e)
-	               ? -1
-	               : 0;
+	return command_check(a,
+	                     ARGV(script, "on", running_slot(a), seconds, arena_cstr(a, q->dhcp)),
+	                     arena_cstr(a, conf_format(a, &c)), e);
 }
 
 /* Returns the signal that process 1 gets after the reply, 0 for none, or -1. */
@@ -146,7 +140,7 @@ static int perform(struct arena *a, int client, struct system_reply *reply, stru
 		reply->recovery_key = str_of(file_value(a, RECOVERY_KEY));
 		return reply->recovery_key.n ? 0 : err_set(e, ENOTSUP, "its data is not encrypted");
 	case SYSTEM_REPLACE_DISK:
-		if (begin_change(e) || raid_replace(a, arena_cstr(a, q.disk), q.erase, e))
+		if (change_begin(e) < 0 || raid_replace(a, arena_cstr(a, q.disk), q.erase, e))
 			return -1;
 		/* fall through */
 	case SYSTEM_DISKS:

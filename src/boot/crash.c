@@ -47,6 +47,7 @@ int crash_service(struct arena *a, struct err *e)
 	                    "the kernel crashed before this boot (%s); its log is in " CRASH_FILE,
 	                    cause(a, text));
 	console_statusf("crashed", "Warning: %s", text.p);
-	kernel_warn(a, text.p);
+	/* `triton log` shows the kernel's warnings. */
+	file_put("/dev/kmsg", arena_printf(a, "<4>triton init: %s\n", text.p), NULL);
 	return 0;
 }

@@ -4,6 +4,7 @@
 #include "base/rand.h"
 #include "boot/command.h"
 #include "boot/console.h"
+#include "boot/disks.h"
 #include "boot/files.h"
 #include "boot/tpm.h"
 #include "codec/hex.h"
@@ -39,9 +40,8 @@ static const char *tpm_key(struct arena *a, const char *uuid, struct err *e)
 /* "" if it is not encrypted. */
 static const char *luks_uuid(struct arena *a, const char *device)
 {
-	const char *found;
+	const char *found = device_probe(a, device);
 
-	command_capture(a, ARGV("blkid", "-p", "-o", "export", device), "", &found, NULL);
 	return strcmp(property(a, found, "TYPE"), "crypto_LUKS") ? "" : property(a, found, "UUID");
 }
 
@@ -87,7 +87,7 @@ int crypt_format(struct arena *a, const char *device, struct err *e)
 
 int crypt_close(struct arena *a, struct err *e)
 {
-	return file_exists(CRYPT_DEVICE) && RUN(a, e, "cryptsetup", "close", "data") ? -1 : 0;
+	return file_exists(CRYPT_DEVICE) ? RUN(a, e, "cryptsetup", "close", "data") : 0;
 }
 
 /* In groups, as it is shown; it may be typed with or without the hyphens, in either case. */
@@ -110,17 +110,17 @@ static const char *grouped(struct arena *a, const char *typed)
 static int recover(struct arena *a, const char *device, const char *from_tpm, const char *why,
                    struct err *e)
 {
-	const char *question = arena_printf(a,
-	                                    "The data is encrypted, and %s.\nInput is hidden. Type "
-	                                    "the recovery key:",
-	                                    why)
-	                               .p,
-		   *key;
+	struct str question = arena_printf(
+		a, "The data is encrypted, and %s.\nInput is hidden. Type the recovery key:", why);
+	const char *key;
 	int status;
 
-	while ((status = unlock(a, device, key = grouped(a, console_ask_secret(a, question)), e)) ==
-	       WRONG_KEY)
+	for (;;) {
+		key = grouped(a, console_ask_secret(a, question.p));
+		if ((status = unlock(a, device, key, e)) != WRONG_KEY)
+			break;
 		console_say("That is not the key.");
+	}
 	if (status)
 		return -1;
 	if (from_tpm && set_key(a, device, key, TPM_SLOT, from_tpm, e) == 0)

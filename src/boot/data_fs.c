@@ -21,7 +21,7 @@
 /* With sectors of 4 KiB, a disk that has no smaller ones can later join the mirror. */
 int data_fs_format(struct arena *a, const char *device, struct err *e)
 {
-	return RUN(a, e, "mkfs.xfs", "-qf", "-m", "reflink=1", "-s", "size=4096", device) ? -1 : 0;
+	return RUN(a, e, "mkfs.xfs", "-qf", "-m", "reflink=1", "-s", "size=4096", device);
 }
 
 static bool starts_with(const char *device, struct str text)
@@ -46,7 +46,7 @@ void data_fs_request_repair(struct arena *a, struct strs disks)
 
 static int mount_ext4(struct arena *a, const char *device, struct err *e)
 {
-	int status = RUN(a, e, "e2fsck", "-p", device);
+	int status = command_capture(a, ARGV("e2fsck", "-p", device), "", NULL, e);
 
 	if (status < 0 || status >= E2FSCK_UNCORRECTED)
 		return err_wrap(e, RESCUE "e2fsck %s", device);
@@ -97,13 +97,11 @@ int data_fs_mount(struct arena *a, const char *device, struct strs disks, struct
 static struct str log_prefix(struct arena *a)
 {
 	struct stat st = { 0 };
+	const char *uevent;
 
 	stat(DATA_DIR, &st);
-	return arena_printf(a, "XFS (%s): ",
-	                    property(a,
-	                             file_value(a, "/sys/dev/block/%u:%u/uevent", major(st.st_dev),
-	                                        minor(st.st_dev)),
-	                             "DEVNAME"));
+	uevent = file_value(a, "/sys/dev/block/%u:%u/uevent", major(st.st_dev), minor(st.st_dev));
+	return arena_printf(a, "XFS (%s): ", property(a, uevent, "DEVNAME"));
 }
 
 bool data_fs_damage_logged(struct arena *a, int kmsg)

@@ -54,8 +54,7 @@ static void load(struct arena *a, struct strs aliases)
 	for (size_t i = 0; i < aliases.n; i++)
 		strs_add(a, &words, aliases.v[i]);
 	file_store(LOADING_FILE, STR(""), NULL);
-	command_capture(a, subprocess_argv(a, words), "", NULL,
-	                NULL); /* most aliases have no module */
+	command_check(a, subprocess_argv(a, words), "", NULL); /* most aliases have no module */
 }
 
 /* PCI's classes 01 and 02 are storage and network; 0280 is mostly Wi-Fi, and 0101 an unused IDE

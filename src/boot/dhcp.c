@@ -1,7 +1,6 @@
-/* The first lease wins, unless it would move the machine to another port in another network: the
- * switch of the right port may still be booting (boot/port_rule.h). */
-#include "boot/dhcp.h"
-
+/* The machine's address by DHCP. One unprivileged udhcpc runs for each link. The first lease wins,
+ * unless it would move the machine to another port in another network: the switch of the right port
+ * may still be booting (boot/port_rule.h). */
 #include "base/clock.h"
 #include "boot/address.h"
 #include "boot/command.h"

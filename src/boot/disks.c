@@ -41,18 +41,17 @@ static bool has_partition(struct arena *a, const char *disk, enum partition numb
 	               name);
 }
 
-static const char *probe(struct arena *a, const char *disk, enum partition number)
+const char *device_probe(struct arena *a, const char *device)
 {
 	const char *found;
 
-	command_capture(a, ARGV("blkid", "-p", "-o", "export", partition_path(a, disk, number)), "",
-	                &found, NULL);
+	command_capture(a, ARGV("blkid", "-p", "-o", "export", device), "", &found, NULL);
 	return found;
 }
 
 const char *esp_uuid(struct arena *a, const char *disk)
 {
-	return property(a, probe(a, disk, PART_ESP), "PART_ENTRY_UUID");
+	return property(a, device_probe(a, partition_path(a, disk, PART_ESP)), "PART_ENTRY_UUID");
 }
 
 static enum disk_content content_of(const struct disk *d)
@@ -66,15 +65,16 @@ static enum disk_content content_of(const struct disk *d)
 	if (has_partition(&a, d->name, PART_CONF, "triton-conf"))
 		return DISK_STICK;
 
-	auto_fd fd = open(disk_path(&a, d->name), O_RDONLY | O_CLOEXEC);
+	const char *path = disk_path(&a, d->name);
+	auto_fd fd = open(path, O_RDONLY | O_CLOEXEC);
 	char *ends = arena_alloc(&a, 2 * MIB);
 
 	if (pread(fd, ends, MIB, 0) != MIB || pread(fd, ends + MIB, MIB, d->bytes - MIB) != MIB)
 		return DISK_UNREADABLE;
-	if (ends[0] || memcmp(ends, ends + 1, 2 * MIB - 1))
+	if (ends[0] || memcmp(ends, ends + 1, 2 * MIB - 1) ||
+	    command_capture(&a, ARGV("blkid", "-p", path), "", NULL, NULL) != BLKID_NOTHING)
 		return DISK_FOREIGN;
-	return RUN(&a, NULL, "blkid", "-p", disk_path(&a, d->name)) == BLKID_NOTHING ? DISK_BLANK
-	                                                                             : DISK_FOREIGN;
+	return DISK_BLANK;
 }
 
 static const char *one_word(struct arena *a, const char *text)
@@ -124,7 +124,7 @@ static bool inspect(struct arena *a, const char *name, struct disk *d)
 	if (*boot && (d->content == DISK_DATA || d->content == DISK_STICK))
 		d->booted = !strcasecmp(esp_uuid(a, name), boot);
 	if (d->content == DISK_DATA || d->content == DISK_UNFINISHED) {
-		const char *found = probe(a, name, PART_DATA);
+		const char *found = device_probe(a, partition_path(a, name, PART_DATA));
 
 		if (!strcmp(property(a, found, "TYPE"), "linux_raid_member"))
 			d->array = property(a, found, "UUID");

@@ -15,7 +15,8 @@ struct disks disks_scan(struct arena *a);
 void disks_settle(int quiet_ms);
 
 const char *disks_describe(struct arena *a, struct disks all);
-const char *esp_uuid(struct arena *a, const char *disk); /* "" if it has none */
+const char *device_probe(struct arena *a, const char *device); /* blkid's, for property() */
+const char *esp_uuid(struct arena *a, const char *disk);       /* "" if it has none */
 const char *disk_path(struct arena *a, const char *disk);
 const char *partition_path(struct arena *a, const char *disk, enum partition number);
 const char *slot_path(struct arena *a, const char *disk, const char *slot);

@@ -70,5 +70,5 @@ int efi_register(struct arena *a, struct strs disks, struct err *e)
 		return -1;
 	if (plan.missing.n)
 		return err_set(e, EIO, "the firmware does not keep it");
-	return *plan.order && RUN(a, e, "efibootmgr", "-q", "--bootorder", plan.order) ? -1 : 0;
+	return *plan.order ? RUN(a, e, "efibootmgr", "-q", "--bootorder", plan.order) : 0;
 }

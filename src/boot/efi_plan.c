@@ -2,24 +2,14 @@
 
 #include "boot/conf.h"
 
-#include <ctype.h>
-
 #define ORDER "BootOrder: "
-
-static bool is_number(struct str s)
-{
-	for (size_t i = 0; i < s.n; i++)
-		if (!isxdigit((unsigned char)s.p[i]))
-			return false;
-	return s.n == 4;
-}
 
 /* "Boot0003* triton<tab>HD(3,GPT,UUID,...)/File(...)"; the star means enabled. */
 static struct str entry_number(struct str line)
 {
-	struct str number = str_head(str_drop(line, 4), 4);
-
-	return str_starts(line, STR("Boot")) && is_number(number) ? number : STR_NONE;
+	if (!str_starts(line, STR("Boot")) || strspn(line.p + 4, "0123456789ABCDEFabcdef") < 4)
+		return STR_NONE;
+	return str_make(line.p + 4, 4);
 }
 
 static void sort_entry(struct arena *a, struct str line, struct efi_plan *plan, struct strs *ours)

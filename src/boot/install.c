@@ -108,17 +108,14 @@ int install_partition(struct arena *a, const struct disk *d, struct err *e)
 	if (install_copy("/dev/zero", path, d->bytes - MIB, MIB, e) ||
 	    install_copy("/dev/zero", path, 0, 16 * MIB, e))
 		return -1;
-	return command_capture(
-		       a, ARGV("sfdisk", "-q", "--wipe=always", "--wipe-partitions=always", path),
-		       layout, NULL, e)
-	               ? -1
-	               : 0;
+	return command_check(
+		a, ARGV("sfdisk", "-q", "--wipe=always", "--wipe-partitions=always", path), layout,
+		e);
 }
 
 int install_commit(struct arena *a, const struct disk *d, struct err *e)
 {
-	return RUN(a, e, "sfdisk", "-q", "--part-label", disk_path(a, d->name), "6", NAME_DATA) ? -1
-	                                                                                        : 0;
+	return RUN(a, e, "sfdisk", "-q", "--part-label", disk_path(a, d->name), "6", NAME_DATA);
 }
 
 /* A new mirror needs no first copy: XFS reads no block that it has not written. */

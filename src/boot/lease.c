@@ -3,13 +3,6 @@
 #include "base/ip.h"
 #include "boot/conf.h"
 
-static bool is_cidr(struct str s)
-{
-	struct cidr c;
-
-	return cidr_parse(s, &c) && c.ip.family == 4;
-}
-
 static const char *next_field(struct arena *a, struct str *line, size_t max,
                               bool (*valid)(struct str))
 {
@@ -53,7 +46,7 @@ struct lease lease_parse(struct arena *a, struct str line)
 		line = STR("");
 	l.event = next_field(a, &line, 1, conf_is_host);
 	l.link = next_field(a, &line, 1, conf_is_host);
-	l.address = next_field(a, &line, 1, is_cidr);
+	l.address = next_field(a, &line, 1, conf_is_cidr);
 	l.gateway = next_field(a, &line, 1, conf_is_ipv4);
 	l.dns = next_field(a, &line, 3, conf_is_ipv4);
 	l.ntp = next_field(a, &line, 4, conf_is_host);

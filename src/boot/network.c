@@ -3,7 +3,6 @@
 #include "boot/address.h"
 #include "boot/command.h"
 #include "boot/console.h"
-#include "boot/dhcp.h"
 #include "boot/files.h"
 #include "boot/port_rule.h"
 #include "boot/services.h"
@@ -16,15 +15,9 @@
 #define LOOK_AGAIN_MS  5000
 #define NEIGHBOURS_MAX 3
 
-static bool link_exists(struct arena *a, const char *link)
-{
-	return file_exists(arena_printf(a, "/sys/class/net/%s", link).p);
-}
-
 static int link_up(struct arena *a, const struct conf *c, const char *link, struct err *e)
 {
-	return RUN(a, e, "ip", "link", "set", link, "mtu", *c->mtu ? c->mtu : "1500", "up") ? -1
-	                                                                                    : 0;
+	return RUN(a, e, "ip", "link", "set", link, "mtu", *c->mtu ? c->mtu : "1500", "up");
 }
 
 /* In the order of `macs`: a bond takes the address of its first port. */
@@ -80,8 +73,9 @@ static int make_link(struct arena *a, const struct conf *c, struct str *link, st
 	if (!*c->vlan)
 		return 0;
 	*link = arena_printf(a, "%s.%s", port, c->vlan);
-	if (!link_exists(a, link->p) && RUN(a, e, "ip", "link", "add", "link", port, "name",
-	                                    link->p, "type", "vlan", "id", c->vlan))
+	if (!file_exists(arena_printf(a, "/sys/class/net/%s", link->p).p) &&
+	    RUN(a, e, "ip", "link", "add", "link", port, "name", link->p, "type", "vlan", "id",
+	        c->vlan))
 		return -1;
 	return link_up(a, c, link->p, e);
 }

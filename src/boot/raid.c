@@ -31,9 +31,7 @@ int raid_assemble(struct arena *a, struct disk_choice disks, struct err *e)
 			return -1;
 		strs_add(a, &words, str_of(half_of(a, disks.v[i])));
 	}
-	if (RUN(a, e, "modprobe", "raid1"))
-		return -1;
-	return command_capture(a, subprocess_argv(a, words), "", NULL, e) ? -1 : 0;
+	return RUN(a, e, "modprobe", "raid1") ?: command_check(a, subprocess_argv(a, words), "", e);
 }
 
 bool raid_ran_alone(struct arena *a, const struct disk *d)

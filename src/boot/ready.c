@@ -25,13 +25,13 @@ static int add_account(struct arena *a, const struct conf *c, struct err *e)
 	const char *login = *c->account ? c->account : "me";
 	const char *keys = arena_cstr(a, strs_join(a, &c->keys, '\n'));
 
-	if (!command_capture(a, ARGV(TRITON, "account", "add", login, "--operator", "--key", "-"),
-	                     keys, NULL, e))
+	if (!command_check(a, ARGV(TRITON, "account", "add", login, "--operator", "--key", "-"),
+	                   keys, e))
 		return 0;
 	if (RUN(a, NULL, TRITON, "account", "show", login))
 		return -1;
 	/* It was created before a power cut, perhaps without its keys. */
-	command_capture(a, ARGV(TRITON, "key", "add", login, "-"), keys, NULL, NULL);
+	command_check(a, ARGV(TRITON, "key", "add", login, "-"), keys, NULL);
 	return 0;
 }
 

@@ -1,4 +1,5 @@
-#include "boot/root.h"
+/* The root file system of a booted machine. */
+#include "boot/init.h"
 
 #include "boot/files.h"
 #include "os/path.h"

@@ -50,8 +50,7 @@ int stick_read(struct arena *a, const char *dir, struct conf *c, struct err *e)
 	struct strs names = file_names(a, dir);
 	struct str text;
 
-	if (conf_parse(a, STR(""), (struct strs){ 0 }, c, e))
-		return -1;
+	*c = conf_empty();
 	for (size_t i = 0; i < names.n; i++) {
 		const char *name = names.v[i].p, *path = arena_printf(a, "%s/%s", dir, name).p;
 

@@ -1,15 +1,17 @@
 /* Keeps the clock right by SNTP or, where no time server answers, near that of the data center.
  * A child without privileges talks to the network. */
 #include "base/clock.h"
+#include "base/ip.h"
 #include "base/rand.h"
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/files.h"
-#include "boot/node_time.h"
 #include "boot/services.h"
 #include "boot/sntp.h"
 #include "ipc/sandbox.h"
+#include "model/admin.h"
 #include "os/fd.h"
+#include "tool/request.h"
 
 #include <fcntl.h>
 #include <netdb.h>
@@ -22,6 +24,7 @@
 #define NODE_ERROR_NS   (2 * NS_PER_SECOND) /* of the measurement, at most */
 #define FIRST_ROUNDS    10 /* in which a time server or a leader may still be booting */
 #define ANSWER_MS       2000
+#define PEER_PORT       2377
 #define ROUND_S         9
 #define RETRY_MS        64000
 #define INTERVAL_MS     1024000
@@ -45,6 +48,26 @@ static bool query_ntp(const char *server, int64_t *offset_ns)
 	       fd_readable(fd, ANSWER_MS) && recv(fd, packet, SNTP_BYTES, 0) == SNTP_BYTES &&
 	       sntp_offset(str_make(packet, SNTP_BYTES), nonce, sent_ns, clock_wall_ns(),
 	                   offset_ns);
+}
+
+/* From the Date of an answer of the peer port, so to within a second. Like SNTP it is not
+ * authenticated: with a wrong clock no certificate is valid. */
+static bool query_node(const char *peer, int64_t *offset_ns)
+{
+	struct http_client c = { .tls = true, .trust.insecure = true, .connect_ms = ANSWER_MS };
+	struct http_head head = { 0 };
+	struct str digits;
+	int64_t port = PEER_PORT, date_ns;
+	struct err e;
+
+	if (!host_port_cut(str_of(peer), &c.host, &digits) || !str_to_i64(digits, &port))
+		c.host = str_of(peer);
+	c.port = (int)port;
+	if (http_request(&c, "GET", STR("/join"), STR(""), STR_NONE, &head, &e) ||
+	    !clock_parse_http_date(http_header(&head, "Date"), &date_ns))
+		return false;
+	*offset_ns = date_ns + NS_PER_SECOND / 2 - clock_wall_ns();
+	return true;
 }
 
 typedef bool query_fn(const char *server, int64_t *offset_ns);
@@ -81,6 +104,26 @@ static bool measure(struct arena *a, query_fn *query, const char *servers, int64
 	       read(result, offset_ns, sizeof(*offset_ns)) == sizeof(*offset_ns);
 }
 
+/* Its peer address, which may be this node's own; "" if there is no leader. */
+static const char *leader_address(struct arena *a)
+{
+	struct admin c = { .run_dir = RUN_DIR, .old = true };
+	struct node_details nodes = { 0 };
+	struct status s = { 0 };
+	const char *address = "";
+	struct err e;
+
+	if (file_exists(URL_FILE) &&
+	    !admin_ask(&c, "GET", STR("/triton/v1/status?local=1"), status_fields, &s, &e) &&
+	    !admin_do(&c, "GET", STR("/triton/v1/nodes"), &e) && s.quorum)
+		admin_decode_list(&c, node_detail_fields, &nodes, &e);
+	for (size_t i = 0; i < nodes.n; i++)
+		if (nodes.v[i].node.server == s.state.leader_server)
+			address = arena_cstr(a, nodes.v[i].node.address);
+	admin_finish(&c, "init", 0, &e);
+	return address;
+}
+
 /* A new machine follows the node that it joins, and a member the leader. Without a leader a member
  * only catches up: the other node may be the one whose battery is empty. */
 static bool measure_by_node(struct arena *a, int64_t *offset_ns)
@@ -89,7 +132,7 @@ static bool measure_by_node(struct arena *a, int64_t *offset_ns)
 	struct conf c;
 
 	if (conf_load(a, CONF_FILE, &c, NULL) ||
-	    !measure(a, node_time_query, *leader ? leader : c.join, offset_ns))
+	    !measure(a, query_node, *leader ? leader : c.join, offset_ns))
 		return false;
 	if (llabs(*offset_ns) < NODE_ERROR_NS ||
 	    (*offset_ns < 0 && !*leader && file_exists(DATA_DIR "/ca/cert.pem")))
