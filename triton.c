@@ -28,9 +28,7 @@
 #include "tool/commands.h"
 #include "tool/door.h"
 #include "tool/ssh.h"
-#include "tool/storage.h"
 #include "tool/sync.h"
-#include "tool/volume.h"
 
 #include <string.h>
 

@@ -46,8 +46,8 @@ static int list(struct admin *c, char **word, struct err *e)
 	struct accesskeys all = { 0 };
 
 	(void)word;
-	if (admin_do(c, "GET", admin_query(c, STR(ROUTE), "account", c->owner), e) ||
-	    admin_decode_list(c, accesskey_fields, &all, e))
+	if (admin_get_list(c, admin_query(c, STR(ROUTE), "account", c->owner), accesskey_fields,
+	                   &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
 		table_row(&t, all.v[i].id, all.v[i].user,

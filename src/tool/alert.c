@@ -4,7 +4,6 @@
 #include "tool/request.h"
 
 #include <errno.h>
-#include <sys/param.h>
 
 #define ROUTE "/triton/v1/alerts"
 
@@ -87,7 +86,7 @@ static int add(struct admin *c, char **word, struct err *e)
 
 static struct str span(struct admin *c, int64_t ns)
 {
-	return table_span(&c->arena, MAX(ns, 0) / NS_PER_SECOND);
+	return table_span(&c->arena, ns / NS_PER_SECOND);
 }
 
 static int list(struct admin *c, char **word, struct err *e)
@@ -128,7 +127,6 @@ static int remove_receiver(struct admin *c, char **word, struct err *e)
 
 static int test(struct admin *c, char **word, struct err *e)
 {
-
 	if (admin_do(c, "POST", of_account(c, admin_path(c, ROUTE "/", word[0], "/test")), e))
 		return -1;
 	admin_report(c, "Delivered.");

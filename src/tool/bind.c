@@ -123,8 +123,7 @@ static int check_unused(struct admin *c, struct str path, struct err *e)
 		size_t n;
 	} all = { 0 };
 
-	if (admin_do(c, "GET", STR("/containers/json?all=1"), e) ||
-	    admin_decode_list(c, listed_fields, &all, e))
+	if (admin_get_list(c, STR("/containers/json?all=1"), listed_fields, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		for (size_t k = 0; k < all.v[i].mounts.n; k++) {

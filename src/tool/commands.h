@@ -31,10 +31,12 @@ int tool_service(int argc, char **argv);
 int tool_setup(int argc, char **argv);
 int tool_state(int argc, char **argv);
 int tool_status(int argc, char **argv);
+int tool_storage(int argc, char **argv);
 int tool_system(int argc, char **argv);
 int tool_token(int argc, char **argv);
 int tool_usage(int argc, char **argv);
 int tool_version(int argc, char **argv);
+int tool_volume(int argc, char **argv);
 
 extern const char account_usage[], backup_usage[], restore_usage[], env_usage[], key_usage[], node_usage[], package_usage[], service_usage[], setup_usage[], state_usage[], status_usage[], token_usage[], usage_usage[], version_usage[];
 extern const struct option account_options[], backup_options[], restore_options[], env_options[], key_options[], node_options[], package_options[], service_options[], setup_options[], state_options[], status_options[], token_options[], usage_options[], version_options[];
@@ -45,7 +47,7 @@ extern const struct option alert_options[], datacenter_options[], log_options[],
 extern const char accesskey_usage[], audit_usage[], bill_usage[], billing_usage[], fwrule_usage[], image_usage[], import_usage[];
 extern const struct option accesskey_options[], audit_options[], bill_options[], billing_options[], fwrule_options[], image_options[], import_options[];
 
-extern const char metrics_usage[], netboot_usage[], portal_usage[], recover_usage[], system_usage[];
-extern const struct option metrics_options[], netboot_options[], portal_options[], recover_options[], system_options[];
+extern const char metrics_usage[], netboot_usage[], portal_usage[], recover_usage[], storage_usage[], system_usage[], volume_usage[];
+extern const struct option metrics_options[], netboot_options[], portal_options[], recover_options[], storage_options[], system_options[], volume_options[];
 
 #endif

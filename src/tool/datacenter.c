@@ -6,7 +6,7 @@
 #include "tool/commands.h"
 #include "tool/door.h"
 #include "tool/request.h"
-#include "tool/rotate.h"
+#include "tool/verbs.h"
 
 #include <errno.h>
 

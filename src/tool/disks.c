@@ -1,5 +1,5 @@
 /* `triton node disk`. */
-#include "tool/node_verbs.h"
+#include "tool/verbs.h"
 
 #include "model/admin.h"
 #include "model/system.h"
@@ -53,7 +53,6 @@ static int print_key(struct admin *c, const char *node, struct err *e)
 
 int node_disk(struct admin *c, char **word, struct err *e)
 {
-
 	if (!strcmp(word[0], "replace") && word[2])
 		return replace(c, word[1], word[2], e);
 	if (!strcmp(word[0], "key") && !word[2] && !c->force)

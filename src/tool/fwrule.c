@@ -32,10 +32,7 @@ const char fwrule_usage[] =
 	"  FROM all vms TO any BLOCK tcp PORT 25 PRIORITY 10\n";
 
 const struct option fwrule_options[] = {
-	OPTION_VALUE(admin, as, "as", 0, "LOGIN",
-	             "the account, if several are set up or this is a node"),
-	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR",
-	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	ACCOUNT_TARGET_AT(admin, run_dir, as),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	OPTION_SWITCH(admin, log, "log", 0, "add: log the connections that the rule decides"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
@@ -162,7 +159,6 @@ static int show_log(struct admin *c, char **word, struct err *e)
 static int change(struct admin *c, const char *method, const char *prefix, const char *name,
                   const char *suffix, struct err *e)
 {
-
 	if (!*name)
 		return err_set(e, EINVAL, "the id or name is empty");
 	if (call(c, method, admin_path(c, prefix, name, suffix), NULL, e))

@@ -24,7 +24,7 @@ static int list(struct admin *c, char **word, struct err *e)
 	} all = { 0 };
 
 	(void)word;
-	if (admin_do(c, "GET", STR(PATH), e) || admin_decode_list(c, publication_fields, &all, e))
+	if (admin_get_list(c, STR(PATH), publication_fields, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++)
 		table_row(&t, all.v[i].name, str_head(digest_hex(all.v[i].image), 12),
@@ -45,7 +45,6 @@ static int publish(struct admin *c, char **word, struct err *e)
 
 static int unpublish(struct admin *c, char **word, struct err *e)
 {
-
 	if (admin_do(c, "DELETE", admin_path(c, PATH "?name=", word[0], ""), e))
 		return -1;
 	if (!c->json)

@@ -1,6 +1,7 @@
 /* `triton metrics setup`: a certificate and a configuration for Prometheus. */
 #include "base/fd.h"
 #include "codec/crypto/x509.h"
+#include "codec/json_format.h"
 #include "os/path.h"
 #include "portable/embed.h"
 #include "tool/admin.h"
@@ -119,48 +120,38 @@ static int find_target(struct setup *s, struct scrape_target *t, struct err *e)
 	return 0;
 }
 
-struct written {
-	struct str dir, account, config;
-	bool operator_;
-	struct strs kept; /* files that were there already */
-};
-static const struct field written_fields[] = {
-	FIELD(1, written, dir, "dir", 0),
-	FIELD(2, written, account, "account", 0),
-	FIELD(3, written, operator_, "operator", 0),
-	FIELD(4, written, config, "config", 0),
-	FIELD(5, written, kept, "kept", 0),
-	FIELD_END,
-};
-
 static int write_unless_present(struct arena *a, int dir, const char *name, struct str text,
-                                struct written *w, struct err *e)
+                                struct strs *kept, struct err *e)
 {
 	if (faccessat(dir, name, F_OK, 0))
 		return path_write(dir, name, text, 0644, true, e);
-	strs_add(a, &w->kept, str_of(name));
+	strs_add(a, kept, str_of(name));
 	return 0;
 }
 
-static void report(const struct written *w, bool json)
+static void report(struct setup *s, const struct scrape_target *t, struct strs kept)
 {
-	if (json) {
-		admin_print_json(written_fields, w);
+	const char *dir = s->flags.dir;
+
+	if (s->flags.json) {
+		admin_puts(json_format(&s->arena,
+		                       "{'dir':'%s','account':'%.*s','operator':%s,"
+		                       "'config':'%s/prometheus.yml','kept':%s}",
+		                       dir, STR_ARG(t->account), JSON_BOOL_ARG(t->operator_), dir,
+		                       json_strings(&s->arena, kept).p));
 		return;
 	}
-	for (size_t i = 0; i < w->kept.n; i++)
-		printf("Kept %.*s; remove it to get a new one.\n", STR_ARG(w->kept.v[i]));
-	printf("Wrote %.*s for account %.*s. Next:\n\n    prometheus --config.file=%.*s\n",
-	       STR_ARG(w->dir), STR_ARG(w->account), STR_ARG(w->config));
+	for (size_t i = 0; i < kept.n; i++)
+		printf("Kept %.*s; remove it to get a new one.\n", STR_ARG(kept.v[i]));
+	printf("Wrote %s for account %.*s. Next:\n\n"
+	       "    prometheus --config.file=%s/prometheus.yml\n",
+	       dir, STR_ARG(t->account), dir);
 }
 
 static int write_files(struct setup *s, const struct scrape_target *t, struct err *e)
 {
 	struct arena *a = &s->arena;
-	struct written w = { .dir = str_of(s->flags.dir),
-		             .account = t->account,
-		             .config = arena_printf(a, "%s/prometheus.yml", s->flags.dir),
-		             .operator_ = t->operator_ };
+	struct strs kept = { 0 }; /* files that were there already */
 	auto_buf config = BUF_INIT(16 << 10);
 	auto_fd dir = -1;
 
@@ -181,14 +172,14 @@ static int write_files(struct setup *s, const struct scrape_target *t, struct er
 		return err_set(e, EEXIST,
 		               "%s/key.pem may belong to something else; choose another --dir",
 		               s->flags.dir);
-	if (write_unless_present(a, dir, "grafana-dashboard.json", str_of(dashboard), &w, e) ||
-	    write_unless_present(a, dir, "prometheus.yml", buf_as_str(&config), &w, e) ||
-	    write_unless_present(a, dir, "alerts.yml", str_of(alert_rules), &w, e) ||
+	if (write_unless_present(a, dir, "grafana-dashboard.json", str_of(dashboard), &kept, e) ||
+	    write_unless_present(a, dir, "prometheus.yml", buf_as_str(&config), &kept, e) ||
+	    write_unless_present(a, dir, "alerts.yml", str_of(alert_rules), &kept, e) ||
 	    path_write(dir, "ca.pem", s->api.ca_pem, 0644, true, e) ||
 	    path_write(dir, "cert.pem", s->cert_pem, 0644, true, e) ||
 	    path_write(dir, "key.pem", s->key_pem, 0600, true, e))
 		return err_wrap(e, "%s", s->flags.dir);
-	report(&w, s->flags.json);
+	report(s, t, kept);
 	return 0;
 }
 

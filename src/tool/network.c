@@ -150,7 +150,6 @@ static int network_show(struct admin *c, char **word, struct err *e)
 
 static int network_remove(struct admin *c, char **word, struct err *e)
 {
-
 	if (admin_do(c, "DELETE", admin_path(c, NETWORKS "/", word[0], ""), e))
 		return -1;
 	if (!c->json)

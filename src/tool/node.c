@@ -1,7 +1,6 @@
 /* `triton node`: the machines of the data center. */
 #include "tool/admin.h"
 #include "tool/commands.h"
-#include "tool/node_verbs.h"
 #include "tool/table.h"
 
 #include "base/clock.h"
@@ -10,7 +9,7 @@
 #include "model/node_kind.h"
 #include "model/shutdown.h"
 #include "model/waiting.h"
-#include "tool/volume.h"
+#include "tool/verbs.h"
 
 #include <errno.h>
 

@@ -1,8 +1,9 @@
 /* `triton node report NODE [FILE]`: one text file for a bug report. */
-#include "tool/node_verbs.h"
+#include "tool/verbs.h"
 
 #include "base/clock.h"
 #include "base/version.h"
+#include "codec/json_format.h"
 #include "model/admin.h"
 #include "os/fd.h"
 #include "tool/request.h"
@@ -11,16 +12,6 @@
 #include <fcntl.h>
 
 #define REPORT_MAX (64 << 20)
-
-struct written {
-	struct str file;
-	struct strs missing;
-};
-static const struct field written_fields[] = {
-	FIELD(1, written, file, "file", 0),
-	FIELD(2, written, missing, "missing", 0),
-	FIELD_END,
-};
 
 /* All of these answer without a quorum. */
 static const struct {
@@ -40,8 +31,7 @@ static int find_node(struct admin *c, const char *ref, struct node *out, struct 
 	struct node_details all = { 0 };
 	size_t matches = 0;
 
-	if (admin_do(c, "GET", STR("/triton/v1/nodes"), e) ||
-	    admin_decode_list(c, node_detail_fields, &all, e))
+	if (admin_get_list(c, STR("/triton/v1/nodes"), node_detail_fields, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		bool named = str_is(all.v[i].node.name, ref);
@@ -83,25 +73,24 @@ static void collect(struct admin *c, const struct node *n, struct buf *b, struct
 	}
 }
 
-static const char *default_name(struct arena *a, const struct node *n)
+static struct str default_name(struct arena *a, const struct node *n)
 {
 	struct str name = str_is_name(n->name, 1, 64) ? n->name : STR("node");
 
 	return arena_printf(a, "triton-report-%.*s-%lld.txt", STR_ARG(name),
-	                    (long long)(clock_wall_ns() / NS_PER_SECOND))
-	        .p;
+	                    (long long)(clock_wall_ns() / NS_PER_SECOND));
 }
 
 int node_report_write(struct admin *c, char **word, struct err *e)
 {
 	auto_buf b = BUF_INIT(REPORT_MAX);
-	struct written out = { 0 };
+	struct strs missing = { 0 };
 	struct node n = { 0 };
 	auto_fd fd = -1;
 
 	if (find_node(c, word[0], &n, e))
 		return -1;
-	const char *path = word[1] ?: default_name(&c->arena, &n);
+	const char *path = word[1] ?: default_name(&c->arena, &n).p;
 	bool to_stdout = strcmp(path, "-") == 0;
 
 	if (to_stdout && c->json)
@@ -110,15 +99,15 @@ int node_report_write(struct admin *c, char **word, struct err *e)
 	               : open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return err_sys(e, "create %s", path);
-	collect(c, &n, &b, &out.missing);
+	collect(c, &n, &b, &missing);
 	if (fd_write_all(fd, b.p, b.n))
 		return err_sys(e, "write %s", path);
-	out.file = str_of(path);
-	if (out.missing.n)
+	if (missing.n)
 		fprintf(stderr, "triton node: warning: the report lacks %.*s, and says why\n",
-		        STR_ARG(strs_join(&c->arena, &out.missing, ',')));
+		        STR_ARG(strs_join(&c->arena, &missing, ',')));
 	if (c->json)
-		admin_print_json(written_fields, &out);
+		admin_puts(json_format(&c->arena, "{'file':'%s','missing':%s}", path,
+		                       json_strings(&c->arena, missing).p));
 	else if (!to_stdout)
 		printf("Wrote %s. It holds no secrets, but names and addresses; read it before you "
 		       "pass it on.\n",

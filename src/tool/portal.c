@@ -34,10 +34,7 @@ const struct option portal_options[] = {
 	OPTION_VALUE(portal_command, seconds, "seconds", 0, "N",
 	             "how long the link is valid (default 60, at most 600)"),
 	OPTION_SWITCH(portal_command, sign_out, "sign-out", 0, "end all sessions of this key"),
-	OPTION_VALUE(portal_command, admin.as, "as", 0, "LOGIN",
-	             "the account, if several are set up or this is a node"),
-	OPTION_VALUE(portal_command, admin.run_dir, "run-dir", 0, "DIR",
-	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	ACCOUNT_TARGET_AT(portal_command, admin.run_dir, admin.as),
 	OPTION_SWITCH(portal_command, admin.json, "json", 0, "print JSON, and open nothing"),
 	OPTION_END,
 };
@@ -81,7 +78,6 @@ static int sign_in(struct portal_command *c, struct err *e)
 
 static int sign_out(struct admin *c, struct err *e)
 {
-
 	if (admin_do(c, "DELETE", STR("/triton/v1/portal"), e))
 		return -1;
 	puts(c->json ? "{}" : "Your portal sessions have ended.");

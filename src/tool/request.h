@@ -7,6 +7,13 @@
 #include "tool/admin.h"
 #include "tool/table.h"
 
+/* For commands that any account can run. */
+#define ACCOUNT_TARGET_AT(type, run_dir, as)                                  \
+	OPTION_VALUE(type, as, "as", 0, "LOGIN",                              \
+	             "the account, if several are set up or this is a node"), \
+		OPTION_VALUE(type, run_dir, "run-dir", 0, "DIR",              \
+	                     "the instance: its --run-dir (default " ADMIN_RUN_DIR ")")
+
 /* `target` with one more parameter. The value NULL is sent as an empty one. */
 struct str admin_query(struct admin *c, struct str target, const char *name, const char *value);
 
@@ -20,6 +27,8 @@ int admin_decode(struct admin *c, const struct field *f, void *out, struct err *
 /* admin_do(), and then admin_decode(). */
 int admin_ask(struct admin *c, const char *method, struct str target, const struct field *f,
               void *out, struct err *e);
+#define admin_get_list(c, target, f, list, e) \
+	(admin_do(c, "GET", target, e) ?: admin_decode_list(c, f, list, e))
 
 /* With --json, these print the answer instead. */
 __attribute__((format(printf, 2, 3))) void admin_report(struct admin *c, const char *format, ...);

@@ -1,6 +1,6 @@
 /* Drives the steps of a rotation (model/authority.h). The state says which is next, so a second run
  * goes on where the first one ended. Each step restarts the API that we ask. */
-#include "tool/rotate.h"
+#include "tool/verbs.h"
 
 #include "base/clock.h"
 #include "model/authority.h"

@@ -5,6 +5,7 @@
 #include "model/billing.h"
 #include "model/storage_report.h"
 #include "portable/client.h"
+#include "tool/commands.h"
 #include "tool/request.h"
 
 #include <errno.h>
@@ -202,7 +203,7 @@ static int storage_check(struct admin *c, char **word, struct err *e)
 	} all = { 0 };
 
 	c->http.stall_ms = -1; /* it may walk every object */
-	if (admin_do(c, "GET", target, e) || admin_decode_list(c, storage_problem_fields, &all, e))
+	if (admin_get_list(c, target, storage_problem_fields, &all, e))
 		return -1;
 	if (c->json)
 		admin_puts(c->answer);

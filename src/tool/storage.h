@@ -5,10 +5,6 @@
 #include "model/object.h"
 #include "tool/admin.h"
 
-extern const char storage_usage[];
-extern const struct option storage_options[];
-int tool_storage(int argc, char **argv);
-
 void storage_health_print(struct arena *a, const struct storage_health *h);
 
 /* storage_adopt.c: brings the blob files below `from` into the local node's directory. */

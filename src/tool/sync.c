@@ -5,7 +5,7 @@
 #include "codec/json_format.h"
 #include "codec/text.h"
 #include "os/fd.h"
-#include "tool/table.h"
+#include "tool/request.h"
 #include "volume/sync/client.h"
 
 #include <errno.h>
@@ -210,10 +210,8 @@ int tool_sync(int argc, char **argv)
 
 	if (words == 0)
 		err_set(&e, EINVAL, "name the files to copy, as in `triton sync .`");
-	if (words <= 0) {
-		admin_finish(&c.admin, "sync", -1, &e);
-		return 2;
-	}
+	if (words <= 0)
+		return admin_misuse("sync", e.msg);
 	signal(SIGPIPE, SIG_IGN);
 	c.n = (size_t)words;
 	c.roots = arena_new_n(&c.admin.arena, struct root, c.n);

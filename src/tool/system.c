@@ -1,5 +1,5 @@
 /* `triton node reboot`, `poweroff` and `upgrade`. */
-#include "tool/node_verbs.h"
+#include "tool/verbs.h"
 
 #include "base/clock.h"
 #include "base/fd.h"

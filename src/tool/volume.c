@@ -1,5 +1,4 @@
-#include "tool/volume.h"
-
+/* `triton volume`: what the docker command has no words for. */
 #include "base/clock.h"
 #include "model/admin.h"
 #include "model/failover.h"
@@ -7,7 +6,9 @@
 #include "model/volume_restore.h"
 #include "model/volume_snapshot.h"
 #include "os/fd.h"
+#include "tool/commands.h"
 #include "tool/request.h"
+#include "tool/verbs.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -47,10 +48,7 @@ const char volume_usage[] =
 	"Set snapshot=off to end a schedule, and failover=snapshot or failover=off.\n";
 
 const struct option volume_options[] = {
-	OPTION_VALUE(admin, as, "as", 0, "LOGIN",
-	             "the account, if several are set up or this is a node"),
-	OPTION_VALUE(admin, run_dir, "run-dir", 0, "DIR",
-	             "the instance: its --run-dir (default " ADMIN_RUN_DIR ")"),
+	ACCOUNT_TARGET_AT(admin, run_dir, as),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	OPTION_SWITCH(admin, all, "all", 0, "for operators: list those of all accounts"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
@@ -254,7 +252,6 @@ static int moves(struct admin *c, char **word, struct err *e)
 static int act(struct admin *c, const char *name, const char *query, const char *done,
                struct err *e)
 {
-
 	if (call(c, "POST", admin_path(c, MOVES "/", name, query), NULL, NULL, e))
 		return -1;
 	admin_report(c, "The move of %s is %s.", name, done);
@@ -309,7 +306,6 @@ static struct str problem_line(struct arena *a, const struct problem *p)
 
 static int leftovers_get(struct admin *c, const char *node, struct node_detail *d, struct err *e)
 {
-
 	*d = (struct node_detail){ 0 };
 	c->owner = NULL;
 	return poll_work(c, admin_path(c, "/triton/v1/nodes/", node, ""), false, node_detail_fields,
@@ -534,7 +530,6 @@ static int get(struct admin *c, char **word, struct err *e)
 
 static int remove_snapshot(struct admin *c, char **word, struct err *e)
 {
-
 	if (call(c, "DELETE", admin_path(c, SNAPSHOTS "/", word[0], ""), NULL, NULL, e))
 		return -1;
 	admin_report(c, "Snapshot %s is removed.", word[0]);
@@ -582,7 +577,7 @@ static void print_restore(struct arena *a, const struct volume_restore *r)
 
 	printf("Restored %.*s on node %.*s from %.*s.\n", STR_ARG(r->volume),
 	       STR_ARG(r->target_name), STR_ARG(table_clean(a, r->snapshot)));
-	printf("Its data is %.*s old: as of %.*s.\n", STR_ARG(table_span(a, age_s < 0 ? 0 : age_s)),
+	printf("Its data is %.*s old: as of %.*s.\n", STR_ARG(table_span(a, age_s)),
 	       STR_ARG(table_time(a, r->taken.ns)));
 	if (r->restarted && !r->error.n)
 		printf("Restarted %lld container%s.\n", (long long)r->restarted,

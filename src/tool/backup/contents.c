@@ -20,26 +20,21 @@ struct str layer_piece(struct arena *a, struct str digest)
 	return arena_printf(a, "layers/%.*s", STR_ARG(digest));
 }
 
-struct reader {
-	struct arena *a;
-	struct contents *out;
-};
-
-static void add_tree(const struct reader *r, struct state_tree t, struct str name)
+static void add_tree(struct contents *c, struct state_tree t, struct str name)
 {
-	t.account = arena_str(r->a, t.account);
-	t.id = arena_str(r->a, t.id);
+	t.account = arena_str(c->a, t.account);
+	t.id = arena_str(c->a, t.id);
 	t.kind = t.is_disk ? "instance" : "volume";
-	t.name = arena_printf(r->a, "%s/%s/%s", t.is_disk ? "disks" : "volumes", t.account.p,
+	t.name = arena_printf(c->a, "%s/%s/%s", t.is_disk ? "disks" : "volumes", t.account.p,
 	                      t.id.p);
-	t.shown = arena_printf(r->a, "%s/%.*s", t.account.p, STR_ARG(name));
-	ARENA_APPEND(r->a, &r->out->trees, t);
+	t.shown = arena_printf(c->a, "%s/%.*s", t.account.p, STR_ARG(name));
+	ARENA_APPEND(c->a, &c->trees, t);
 }
 
 static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 {
-	struct arena *keep = ((struct reader *)ctx)->a;
-	struct contents *out = ((struct reader *)ctx)->out;
+	struct contents *out = ctx;
+	struct arena *keep = out->a;
 	auto_arena a = ARENA_INIT;
 
 	if (str_starts(key, STR(KEY_IMAGE "/"))) {
@@ -50,7 +45,8 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 			return -1;
 		str_cut(arena_str(keep, str_drop(key, 2)), '/', &saved.account, &saved.id);
 		for (size_t i = 0; i < image.blobs.n; i++)
-			strs_add(keep, &saved.blobs, arena_str(keep, image.blobs.v[i]));
+			strs_add(keep, &saved.digests, arena_str(keep, image.blobs.v[i]));
+		strs_add(keep, &saved.digests, saved.id);
 		ARENA_APPEND(keep, &out->images, saved);
 	} else if (str_starts(key, STR(KEY_VOLUME "/"))) {
 		struct volume v = { 0 };
@@ -58,7 +54,7 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 		if (rec_decode(keep, arena_str(keep, val), volume_fields, &v, e))
 			return -1;
 		if (v.node.n && !pairs_get(&v.options, STR("type")))
-			add_tree(ctx,
+			add_tree(out,
 			         (struct state_tree){
 					 .account = v.account, .id = v.name, .volume = v },
 			         v.name);
@@ -68,7 +64,7 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 		if (rec_decode(&a, val, container_fields, &c, e))
 			return -1;
 		if (container_has_disk(&c))
-			add_tree(ctx,
+			add_tree(out,
 			         (struct state_tree){ .account = c.account,
 			                              .id = c.id,
 			                              .is_disk = true,
@@ -82,8 +78,8 @@ static int note_record(void *ctx, struct str key, struct str val, struct err *e)
 
 int contents_read(const char *state, struct arena *a, struct contents *out, struct err *e)
 {
-	*out = (struct contents){ 0 };
-	return backup_scan(state, note_record, &(struct reader){ a, out }, e);
+	*out = (struct contents){ .a = a };
+	return backup_scan(state, note_record, out, e);
 }
 
 /* --- objects: the first scan finds the account's directories, the second what is wanted --- */

@@ -7,7 +7,7 @@
 
 struct saved_image {
 	struct str account, id;
-	struct strs blobs; /* the digests of its layers */
+	struct strs digests; /* of its layers, and last of its configuration */
 };
 
 /* A volume that has files, or the disk of a system container or VM. */
@@ -20,6 +20,7 @@ struct state_tree {
 };
 
 struct contents {
+	struct arena *a;
 	struct cluster cluster;
 	struct {
 		struct state_tree *v;

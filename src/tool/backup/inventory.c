@@ -1,5 +1,6 @@
 #include "tool/backup/inventory.h"
 
+#include "base/find.h"
 #include "codec/json.h"
 #include "model/object.h"
 
@@ -58,12 +59,9 @@ void inventory_release(struct inventory *c)
 	arena_release(&c->a);
 }
 
-const struct saved_tree *inventory_tree(const struct inventory *c, struct str name)
+const struct saved_tree *inventory_tree(const struct inventory *c, struct str tree)
 {
-	for (size_t i = 0; i < c->lists.trees.n; i++)
-		if (str_eq(c->lists.trees.v[i].name, name))
-			return &c->lists.trees.v[i];
-	return NULL;
+	return FIND_BY(&c->lists.trees, name, tree);
 }
 
 int piece_order(const void *a, const void *b)
@@ -77,12 +75,10 @@ int piece_order(const void *a, const void *b)
 struct pieces inventory_pieces(const struct inventory *c, struct arena *a, struct str prefix)
 {
 	struct pieces found = { arena_new(a, struct piece), 0 };
-	struct str name;
-	void *piece;
 
-	for (size_t at = 0; map_next(&c->pieces, &at, &name, &piece);)
-		if (str_starts(name, prefix))
-			ARENA_APPEND(a, &found, *(struct piece *)piece);
+	for (struct map_entry it = { 0 }; map_next_entry(&c->pieces, &it);)
+		if (str_starts(it.key, prefix))
+			ARENA_APPEND(a, &found, *(struct piece *)it.val);
 	qsort(found.v, found.n, sizeof *found.v, piece_order);
 	return found;
 }

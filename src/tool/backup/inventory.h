@@ -5,7 +5,7 @@
 #define TOOL_BACKUP_INVENTORY_H
 
 #include "base/fd.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/tar.h"
 #include "tool/backup/backup.h"
 
@@ -63,7 +63,7 @@ struct inventory inventory_of(struct restic *repo, struct backup_totals *totals,
 void inventory_release(struct inventory *c); /* stops restic */
 #define auto_inventory __attribute__((cleanup(inventory_release))) struct inventory
 
-const struct saved_tree *inventory_tree(const struct inventory *c, struct str name); /* or NULL */
+const struct saved_tree *inventory_tree(const struct inventory *c, struct str tree); /* or NULL */
 /* The pieces whose names begin with `prefix`, in the order in which they are quickest to read. */
 struct pieces inventory_pieces(const struct inventory *c, struct arena *a, struct str prefix);
 int piece_order(const void *a, const void *b);

@@ -39,16 +39,12 @@ static int largest_first(const void *a, const void *b)
 void inventory_retire(struct inventory *previous)
 {
 	struct pieces *archives = &previous->lists.archives;
-	struct map live = { 0 }; /* an archive's name -> bytes */
+	auto_map live = { 0 }; /* an archive's name -> bytes */
 	size_t kept = 0, small = 0;
-	struct str name;
-	void *found;
+	const struct piece *p;
 
-	for (size_t at = 0; map_next(&previous->pieces, &at, &name, &found);) {
-		const struct piece *p = found;
-
+	for (size_t at = 0; (p = map_next_value(&previous->pieces, &at));)
 		map_count_set(&live, p->archive, map_count(&live, p->archive) + (size_t)p->size);
-	}
 	if (archives->n)
 		qsort(archives->v, archives->n, sizeof *archives->v, largest_first);
 	for (const struct piece *a = archives->v; a < archives->v + archives->n; a++)
@@ -59,10 +55,9 @@ void inventory_retire(struct inventory *previous)
 		else
 			map_del(&live, a->name);
 	archives->n = kept;
-	for (size_t at = 0; map_next(&previous->pieces, &at, &name, &found);)
-		if (!map_count(&live, ((struct piece *)found)->archive))
-			map_del(&previous->pieces, name);
-	map_release(&live);
+	for (size_t at = 0; (p = map_next_value(&previous->pieces, &at));)
+		if (!map_count(&live, p->archive))
+			map_del(&previous->pieces, p->name);
 }
 
 bool inventory_reuse(struct inventory *c, const struct inventory *previous, struct str name)

@@ -89,10 +89,10 @@ static const struct piece *image_piece(const struct loader *l, const struct save
 
 static bool has_image(const struct loader *l, const struct saved_image *image)
 {
-	for (size_t i = 0; i < image->blobs.n; i++)
-		if (!image_piece(l, image, image->blobs.v[i]))
+	for (size_t i = 0; i < image->digests.n; i++)
+		if (!image_piece(l, image, image->digests.v[i]))
 			return false;
-	return image_piece(l, image, image->id);
+	return true;
 }
 
 static int to_tar(void *writer, const void *p, size_t n, struct err *e)
@@ -103,24 +103,21 @@ static int to_tar(void *writer, const void *p, size_t n, struct err *e)
 /* As `docker save` would, but without the layers that the account has on the node by now. */
 static int write_image(struct loader *l, const struct saved_image *image, int *to, struct err *e)
 {
-	struct str config = STR_NONE, manifest;
-	struct strs layers = { 0 };
+	struct str config, manifest;
+	struct strs files = { 0 };
 	auto_arena a = ARENA_INIT;
 	struct tar_writer w;
 
 	tar_writer_init(&w, tar_writer_to_fd, to);
-	for (size_t i = 0; i <= image->blobs.n; i++) {
-		struct str digest = i < image->blobs.n ? image->blobs.v[i] : image->id;
+	for (size_t i = 0; i < image->digests.n; i++) {
+		struct str digest = image->digests.v[i];
 		const struct piece *piece = image_piece(l, image, digest);
 		const struct tar_entry file = {
 			.name = arena_printf(&a, IMAGE_BLOBS "%.*s", STR_ARG(digest_hex(digest))),
 			.size = piece->size,
 		};
 
-		if (i < image->blobs.n)
-			strs_add(&a, &layers, file.name);
-		else
-			config = file.name;
+		strs_add(&a, &files, file.name);
 		if (map_put(&l->layers,
 		            arena_printf(&a, "%.*s/%s", STR_ARG(image->account), digest.p), l))
 			continue;
@@ -128,8 +125,9 @@ static int write_image(struct loader *l, const struct saved_image *image, int *t
 		    inventory_read(&l->from, piece->name, to_tar, &w, e))
 			return -1;
 	}
+	config = files.v[--files.n];
 	manifest = json_format(&a, "[{'Config':'%s','Layers':%s}]", config.p,
-	                       json_strings(&a, layers).p);
+	                       json_strings(&a, files).p);
 	return tar_write_file(&w, "manifest.json", 0, manifest, e) ?: tar_write_end(&w, e);
 }
 
@@ -252,14 +250,14 @@ static int verify_pieces(struct loader *l, struct err *e)
 	struct pieces all = inventory_pieces(from, &from->a, STR(""));
 
 	for (size_t i = 0; i < all.n; i++) {
-		from->totals->objects += str_starts(all.v[i].name, STR("blobs/"));
+		t->objects += str_starts(all.v[i].name, STR("blobs/"));
 		if (from->first_format) /* its index comes from reading it all */
-			from->totals->bytes += all.v[i].size;
+			t->bytes += all.v[i].size;
 		else if (inventory_read(from, all.v[i].name, NULL, NULL, e))
 			return -1;
 	}
 	for (size_t i = 0; i < l->contents.images.n; i++)
-		from->totals->images += has_image(l, &l->contents.images.v[i]);
+		t->images += has_image(l, &l->contents.images.v[i]);
 	for (size_t i = 0; i < from->lists.trees.n; i++) {
 		const struct saved_tree *tree = &from->lists.trees.v[i];
 
@@ -323,9 +321,8 @@ int backup_load_data(struct admin *c, struct restic *repo, struct backup_totals 
 		               "machine",
 		               repo->dest, repo->key);
 	if (read_head(&l, status.restoring, e) < 0 || load_blobs(&l, e) || load_images(&l, e) ||
-	    admin_do(c, "GET", STR("/triton/v1/volumes?all=1"), e) ||
-	    admin_decode_list(c, volume_home_fields, &l.homes, e) || load_trees(&l, false, e) ||
-	    load_trees(&l, true, e))
+	    admin_get_list(c, STR("/triton/v1/volumes?all=1"), volume_home_fields, &l.homes, e) ||
+	    load_trees(&l, false, e) || load_trees(&l, true, e))
 		return -1;
 	if (out->problems)
 		return err_set(

@@ -1,6 +1,7 @@
 /* Gets one volume, or some objects, out of a backup and into the running data center. */
 #include "tool/backup/loader.h"
 
+#include "base/find.h"
 #include "model/migration.h"
 #include "model/node_volume.h"
 #include "object/path.h"
@@ -34,11 +35,9 @@ static int volume_exists(struct admin *c, const struct volume *v, bool *exists, 
 		arena_printf(&c->arena, "/triton/v1/volumes?account=%.*s", STR_ARG(v->account));
 	struct volume_homes all = { 0 };
 
-	if (admin_do(c, "GET", target, e) || admin_decode_list(c, volume_home_fields, &all, e))
+	if (admin_get_list(c, target, volume_home_fields, &all, e))
 		return -1;
-	*exists = false;
-	for (size_t i = 0; i < all.n; i++)
-		*exists |= str_eq(all.v[i].name, v->name);
+	*exists = FIND_BY(&all, name, v->name);
 	return 0;
 }
 

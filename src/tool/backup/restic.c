@@ -1,7 +1,7 @@
 #include "tool/backup/restic.h"
 
 #include "base/clock.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/json.h"
 #include "os/fd.h"
 #include "os/subprocess.h"
@@ -243,12 +243,6 @@ static struct str find_mark(const struct listed *all, size_t count, struct str i
 	return STR_NONE;
 }
 
-static int by_name(const void *a, const void *b)
-{
-	return str_cmp(((const struct stored_backup *)a)->name,
-	               ((const struct stored_backup *)b)->name);
-}
-
 static struct stored_backup describe(struct arena *a, const struct listed *l)
 {
 	struct stored_backup b = {
@@ -296,8 +290,8 @@ int restic_list(struct restic *r, struct stored *out, struct err *e)
 		if (str_is_hex(b.id, 64) && str_is_name(b.name, 1, 64))
 			list->v[list->n++] = b;
 	}
-	qsort(out->backups.v, out->backups.n, sizeof *out->backups.v, by_name);
-	qsort(out->archives.v, out->archives.n, sizeof *out->archives.v, by_name);
+	qsort(out->backups.v, out->backups.n, sizeof *out->backups.v, str_order);
+	qsort(out->archives.v, out->archives.n, sizeof *out->archives.v, str_order);
 	for (struct stored_backup *b = out->backups.v; b < out->backups.v + out->backups.n; b++) {
 		for (size_t i = 0; i < b->uses.n; i++)
 			b->damaged |= !stored_find(&out->archives, b->uses.v[i]);
@@ -308,8 +302,7 @@ int restic_list(struct restic *r, struct stored *out, struct err *e)
 
 const struct stored_backup *stored_find(const struct stored_backups *all, struct str name)
 {
-	return bsearch(&(struct stored_backup){ .name = name }, all->v, all->n, sizeof *all->v,
-	               by_name);
+	return bsearch(&name, all->v, all->n, sizeof *all->v, str_order);
 }
 
 int restic_create(struct restic *r, struct err *e)
@@ -344,7 +337,7 @@ int restic_prune(struct restic *r, const struct stored *all, struct str cluster,
                  bool archives, struct err *e)
 {
 	struct strs old = { 0 }, unused = { 0 };
-	struct map used = { 0 };
+	auto_map used = { 0 };
 
 	for (size_t i = all->backups.n; i-- > 0;) {
 		struct stored_backup *b = &all->backups.v[i];
@@ -364,7 +357,6 @@ int restic_prune(struct restic *r, const struct stored *all, struct str cluster,
 		if (str_eq(all->archives.v[i].cluster, cluster) &&
 		    !map_get(&used, all->archives.v[i].name))
 			strs_add(r->a, &unused, all->archives.v[i].id);
-	map_release(&used);
 	if (!old.n && !unused.n)
 		return 0;
 	/* The backups go first, so that an interruption leaves none without its archives. */

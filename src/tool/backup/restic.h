@@ -16,8 +16,9 @@ struct restic {
 };
 
 struct stored_backup {
-	struct str id;                        /* restic's */
-	struct str name, datacenter, cluster; /* cluster: the data center's UUID */
+	struct str name;                /* first, for str_order() */
+	struct str id;                  /* restic's */
+	struct str datacenter, cluster; /* cluster: the data center's UUID */
 	struct str mark;  /* the id of a snapshot that says that it is complete (first format) */
 	struct strs uses; /* the names of the archives that have its data */
 	bool complete;

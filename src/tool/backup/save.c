@@ -304,14 +304,12 @@ static int add_blobs(struct saver *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct strs rest = { 0 };
-	struct str id;
-	void *size;
 
 	if (backup_scan(s->next.state.path, add_blobs_of, s, e))
 		return -1;
-	for (size_t at = 0; map_next(&s->blobs, &at, &id, &size);)
-		if ((size_t)size != BLOB_DONE)
-			strs_add(&a, &rest, arena_str(&a, id));
+	for (struct map_entry it = { 0 }; map_next_entry(&s->blobs, &it);)
+		if ((size_t)it.val != BLOB_DONE)
+			strs_add(&a, &rest, arena_str(&a, it.key));
 	for (size_t i = 0; i < rest.n; i++)
 		if (add_blob(s, rest.v[i], (int64_t)map_count(&s->blobs, rest.v[i]) - 1, rest.v[i],
 		             e))
@@ -344,8 +342,8 @@ static int add_image(struct saver *s, const struct saved_image *image, struct er
 
 	buf_printf(&target, "/triton/v1/backup/images/%s?account=%.*s", image->id.p,
 	           STR_ARG(image->account));
-	for (size_t i = 0; i <= image->blobs.n; i++) {
-		struct str digest = i < image->blobs.n ? image->blobs.v[i] : image->id;
+	for (size_t i = 0; i < image->digests.n; i++) {
+		struct str digest = image->digests.v[i];
 
 		if (inventory_reuse(&s->next, &s->previous, layer_piece(&a, digest)))
 			buf_printf(&target, "&omit=%s", digest.p);

@@ -4,8 +4,6 @@
 #include "base/clock.h"
 #include "tool/table.h"
 
-#include <sys/param.h>
-
 void backup_status_print(struct arena *a, const struct backup_status *s)
 {
 	int64_t now_ns = clock_wall_ns();
@@ -14,7 +12,7 @@ void backup_status_print(struct arena *a, const struct backup_status *s)
 		printf("Backup       none with data (`triton help backup`)");
 	else
 		printf("Backup       the last good one is %.*s old",
-		       STR_ARG(table_span(a, MAX(now_ns - s->last_good.ns, 0) / NS_PER_SECOND)));
+		       STR_ARG(table_span(a, (now_ns - s->last_good.ns) / NS_PER_SECOND)));
 	puts(backup_hold_ns(s, now_ns) < INT64_MAX ? "; one is running" : "");
 	if (s->error.n)
 		printf("             the last one failed: %.*s\n",

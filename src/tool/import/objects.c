@@ -1,7 +1,7 @@
 /* Creates here what the source has. Each function leaves alone what exists already. */
 #include "tool/import/transfer.h"
 
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 
@@ -225,7 +225,7 @@ int layer_changes(struct import *im, const struct item *it, struct texts *paths,
 	enum { HAS_CHANGES_BELOW = 1, COPIED_WHOLE = 2 };
 	const char *doc = daemon_get(im->sources.v[0], e, "/containers/%s/changes", it->id);
 	struct texts mounted = { 0 }, candidates = { 0 };
-	struct map dirs = { 0 };
+	auto_map dirs = { 0 };
 
 	*paths = (struct texts){ 0 };
 	*deleted = 0;
@@ -254,7 +254,6 @@ int layer_changes(struct import *im, const struct item *it, struct texts *paths,
 		if (map_count(&dirs, str_of(path)) != HAS_CHANGES_BELOW &&
 		    map_count(&dirs, str_of(parent_of(path))) != COPIED_WHOLE)
 			APPEND(paths, path);
-	map_release(&dirs);
 	return doc ? 0 : -1;
 }
 
