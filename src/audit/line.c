@@ -1,6 +1,7 @@
 #include "audit/line.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "codec/json.h"
 
 #define VALUE_MAX 1024
@@ -125,13 +126,7 @@ bool audit_time_of(struct str line, int64_t *wall_ns)
 
 bool audit_is_event(struct str word)
 {
-	static const char *const events[] = { "change", "exec",  "attach", "copy",
-		                              "export", "login", "refusal" };
-
-	for (size_t i = 0; i < sizeof events / sizeof *events; i++)
-		if (str_is(word, events[i]))
-			return true;
-	return false;
+	return str_lists(STR("change exec attach copy export login refusal"), ' ', word);
 }
 
 static bool contains(struct str text, struct str part)

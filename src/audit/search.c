@@ -25,16 +25,15 @@ struct reader {
 /* 1, or 0 when no file is left. */
 static int open_older(struct reader *r, int64_t since_ns, struct err *e)
 {
-	struct err why;
 	struct stat st;
 
 	for (; r->left.last && r->left.last >= r->left.first; r->left.last--) {
 		fd_close(&r->fd);
-		r->fd = audit_file_open(r->dir, r->log, r->left.last, &why);
-		if (r->fd < 0 && why.code == ENOENT)
+		r->fd = audit_file_open(r->dir, r->log, r->left.last, e);
+		if (r->fd < 0 && e->code == ENOENT)
 			continue;
 		if (r->fd < 0)
-			return err_set(e, why.code, "%s", why.msg);
+			return -1;
 		if (fstat(r->fd, &st))
 			return err_sys(e, "read the audit log");
 		if (st.st_mtime + 1 < since_ns / NS_PER_SECOND)

@@ -9,16 +9,14 @@
 void check_add(struct checker *c, const char *name, const char *result, const char *remedy,
                const char *detail, ...)
 {
-	struct findings *all = &c->found;
+	struct finding f = { .name = str_of(name), .result = str_of(result) };
 	va_list ap;
 
-	all->v = arena_more(c->a, all->v, all->n, sizeof *all->v);
 	va_start(ap, detail);
-	all->v[all->n++] = (struct finding){ .name = str_of(name),
-		                             .result = str_of(result),
-		                             .detail = arena_vprintf(c->a, detail, ap),
-		                             .remedy = arena_str(c->a, str_of(remedy)) };
+	f.detail = arena_vprintf(c->a, detail, ap);
 	va_end(ap);
+	f.remedy = arena_str(c->a, str_of(remedy));
+	ARENA_APPEND(c->a, &c->found, f);
 }
 
 struct str finding_text(struct arena *a, const struct finding *f)

@@ -21,8 +21,8 @@ void portal_tls_init(struct api *api, struct arena *a, struct tls_identity *tls,
 		api->portal.certificate = x509_fingerprint(a, der);
 }
 
-static int pair_check(struct arena *a, struct str cert_pem, struct str key_pem, struct x509 *cert,
-                      struct err *e)
+static struct tls_identity *pair_load(struct arena *a, struct str cert_pem, struct str key_pem,
+                                      struct x509 *cert, struct err *e)
 {
 	struct privkey key;
 	struct str der;
@@ -30,23 +30,23 @@ static int pair_check(struct arena *a, struct str cert_pem, struct str key_pem, 
 
 	if (x509_from_pem(a, cert_pem, &der, e) || x509_parse(a, der, cert, e) ||
 	    privkey_parse(a, key_pem, STR_NONE, &key, e))
-		return -1;
+		return NULL;
 	matches = str_eq(pubkey_sha256(a, &key.pub), pubkey_sha256(a, &cert->key));
 	privkey_wipe(&key);
 	if (!matches)
-		return err_set(e, EINVAL, "the key does not belong to the first certificate");
-	return cert->dns.n ? 0 : err_set(e, EINVAL, "the certificate has no DNS name");
+		return err_set_null(e, EINVAL, "the key does not belong to the first certificate");
+	return cert->dns.n ? tls_identity_new(cert_pem, key_pem, e)
+	                   : err_set_null(e, EINVAL, "the certificate has no DNS name");
 }
 
 int portal_tls_add_public(struct api *api, struct arena *a, struct tls_identity *tls,
                           struct str cert_pem, struct str key_pem, struct err *e)
 {
-	struct tls_identity *other;
 	struct str host, port;
 	struct x509 cert;
+	struct tls_identity *other = pair_load(a, cert_pem, key_pem, &cert, e);
 
-	if (pair_check(a, cert_pem, key_pem, &cert, e) ||
-	    !(other = tls_identity_new(cert_pem, key_pem, e)))
+	if (!other)
 		return -1;
 	tls_identity_for_browsers(tls, other, cert.dns);
 	if (str_starts(cert.dns.v[0], STR("*")) ||
@@ -71,14 +71,13 @@ static int pem_read(struct arena *a, const char *path, struct str *out, struct e
 int portal_tls_check_files(const char *cert_path, const char *key_path, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct tls_identity *other = NULL;
+	struct tls_identity *other;
 	struct str cert_pem, key_pem;
 	struct x509 cert;
 
 	if (pem_read(&a, cert_path, &cert_pem, e) || pem_read(&a, key_path, &key_pem, e))
 		return -1;
-	if (pair_check(&a, cert_pem, key_pem, &cert, e) == 0)
-		other = tls_identity_new(cert_pem, key_pem, e);
+	other = pair_load(&a, cert_pem, key_pem, &cert, e);
 	secret_wipe((char *)key_pem.p, key_pem.n);
 	if (!other)
 		return err_wrap(e, "--tls-cert %s", cert_path);

@@ -2,9 +2,10 @@
 
 #include "api/auth/revocation.h"
 #include "api/auth/session.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 
-#define LOGIN_MAX 1024
+#define LOGIN_MAX   1024
+#define SESSION_MAX 16384
 
 struct login {
 	struct str secret, token;
@@ -13,20 +14,6 @@ struct login {
 static const struct field login_fields[] = {
 	FIELD(0, login, secret, "secret", FIELD_OMIT_EMPTY),
 	FIELD(0, login, token, "token", 0),
-	FIELD_END,
-};
-
-struct whoami {
-	struct str account, user, datacenter;
-	bool operator_, quorum;
-};
-
-static const struct field whoami_fields[] = {
-	FIELD(0, whoami, account, "account", 0),
-	FIELD(0, whoami, user, "user", FIELD_OMIT_EMPTY),
-	FIELD(0, whoami, operator_, "operator", 0),
-	FIELD(0, whoami, datacenter, "datacenter", 0),
-	FIELD(0, whoami, quorum, "quorum", 0),
 	FIELD_END,
 };
 
@@ -49,15 +36,16 @@ static int sign_out(struct req *r, struct err *e)
 
 static int show_session(struct req *r, struct err *e)
 {
-	const struct whoami out = {
-		.account = who(r)->login,
-		.user = who(r)->user,
-		.operator_ = who(r)->operator_,
-		.datacenter = api_of(r)->datacenter,
-		.quorum = !who(r)->stale,
-	};
+	const struct principal *p = who(r);
+	struct buf *out = reply_buf(r, SESSION_MAX);
 
-	return reply(r, 200, whoami_fields, &out, e);
+	json_printf(out, "{'account':'%.*s',", STR_ARG(p->login));
+	if (p->user.n)
+		json_printf(out, "'user':'%.*s',", STR_ARG(p->user));
+	json_printf(out, "'operator':%s,'datacenter':'%.*s','quorum':%s}",
+	            JSON_BOOL_ARG(p->operator_), STR_ARG(api_of(r)->datacenter),
+	            JSON_BOOL_ARG(!p->stale));
+	return reply_json(r, 200, out, e);
 }
 
 static const struct endpoint endpoints[] = {
