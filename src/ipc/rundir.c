@@ -47,11 +47,9 @@ static int read_text(struct arena *a, const char *path, struct str *out, struct 
 static int64_t pss_kib(struct arena *a, int64_t pid)
 {
 	struct str text, line, value;
-	struct err ignored;
 	int64_t kib;
 
-	if (read_text(a, arena_printf(a, "/proc/%lld/smaps_rollup", (long long)pid).p, &text,
-	              &ignored))
+	if (read_text(a, arena_printf(a, "/proc/%lld/smaps_rollup", (long long)pid).p, &text, NULL))
 		return 0;
 	while (str_next(&text, '\n', &line))
 		if (str_starts(line, STR("Pss:"))) {

@@ -84,15 +84,6 @@ static int judge(const struct node_role *n, int out, struct err *e)
 	return fd_write_all(out, &v, sizeof v) ? err_sys(e, "write") : 0;
 }
 
-static _Noreturn void child_main(struct node_role *n, int out)
-{
-	struct err e = { 0 };
-
-	if (judge(n, out, &e))
-		log_failed("cannot measure uncharged memory", &e);
-	_exit(0);
-}
-
 /* --- the node role --- */
 
 struct str eviction_reason(struct arena *a, const struct local *l)
@@ -152,9 +143,13 @@ static void start_child(int64_t available)
 		                    .dies_with_node = true, .channel = SOCK_STREAM | SOCK_NONBLOCK,
 		                    .pidfd = &watcher.child };
 	pid_t pid = node_fork(child, &watcher.result.fd, NULL);
+	struct err e;
 
-	if (pid == 0)
-		child_main(watcher.node, watcher.result.fd);
+	if (pid == 0) {
+		if (judge(watcher.node, watcher.result.fd, &e))
+			log_failed("cannot measure uncharged memory", &e);
+		_exit(0);
+	}
 	watcher.began_ms = clock_mono_ms();
 	watcher.began_available = available;
 	watcher.rest_ms = watcher.began_ms + LOOK_MS; /* for what is killed to be freed */

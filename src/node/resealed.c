@@ -8,7 +8,7 @@
 #include "model/node_kind.h"
 #include "model/secret.h"
 #include "node/authority.h"
-#include "os/fd.h"
+#include "node/secrets.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -21,7 +21,6 @@
 
 struct copy {
 	struct arena arena;
-	struct node_role *n;
 	struct str sealed; /* empty: it has not come */
 	bool asking;
 	struct err failure;
@@ -97,7 +96,7 @@ static void answered(void *ctx, struct arena *a, struct ipc_msg *m, const struct
 		err_set(&c->failure, EBADMSG, "the answer is malformed");
 	else
 		c->sealed = arena_str(&c->arena, got.bytes);
-	scan_within(c->n, 0);
+	scan_within(self.n, 0);
 }
 
 static int point_load(const struct node_role *n, struct err *e)
@@ -117,12 +116,12 @@ static int ask(struct copy *c, const struct container *of, struct str key, struc
 	const struct reseal_call q = { str_make(self.point, SEAL_POINT), of->account, of->id, key };
 	struct remote_call call = { .op = OP_RESEAL, .timeout_ms = ASK_MS };
 
-	if (!self.point[0] && point_load(c->n, e))
+	if (!self.point[0] && point_load(self.n, e))
 		return -1;
 	call.body = rec_encode_arena(&a, reseal_call_fields, &q);
 	c->asking = true;
 	self.asking++;
-	ipc_chan_request(c->n->peer, OP_REMOTE, remote_call_fields, &call, NULL, 0, ASK_MS,
+	ipc_chan_request(self.n->peer, OP_REMOTE, remote_call_fields, &call, NULL, 0, ASK_MS,
 	                 answered, c);
 	return 0;
 }
@@ -133,7 +132,7 @@ static struct copy *copy_of(struct node_role *n, struct str key)
 
 	if (!c) {
 		c = or_die(malloc(sizeof *c));
-		*c = (struct copy){ .n = n, .began_ms = clock_mono_ms() };
+		*c = (struct copy){ .began_ms = clock_mono_ms() };
 		map_put(&self.copies, key, c);
 	}
 	c->used_ms = clock_mono_ms();
@@ -233,37 +232,22 @@ static int reseal_check(struct view_txn *t, struct arena *a, const struct reseal
 	return 0;
 }
 
-static int seal_for(struct ipc_req *r, struct str sealed, struct str point, struct str *out,
-                    struct err *e)
-{
-	const struct node_role *n = r->ctx;
-	auto_fd file = secrets_open_to_file(n->rt.data, &(struct strs){ &sealed, 1 }, e);
-	size_t size = sealed_size(sealed);
-	char *plain = arena_alloc(r->arena, size);
-	int rc;
-
-	if (file < 0)
-		return -1;
-	rc = fd_read_full(file, plain, size) == (ssize_t)size
-	             ? seal(r->arena, point, str_make(plain, size), out, e)
-	             : err_sys(e, "read an opened secret");
-	secret_wipe(plain, size);
-	return rc;
-}
-
 int op_reseal(struct ipc_req *r, void *in, struct err *e)
 {
 	const struct node_role *n = r->ctx;
 	const struct reseal_call *q = in;
 	struct secret_data out = { 0 };
 	auto_view t = { 0 };
-	struct str sealed;
+	struct str sealed, plain;
+	int rc;
 
 	if (n->worker)
 		return err_set(e, EAGAIN, "the node that was asked is a worker");
 	if (view_begin(n->view, &t, e) || reseal_check(&t, r->arena, q, e) ||
 	    sealed_read(&t, r->arena, q->key, &sealed, e) ||
-	    seal_for(r, sealed, q->point, &out.bytes, e))
+	    secret_unseal(n, r->arena, sealed, &plain, e))
 		return -1;
-	return ipc_reply(r, secret_data_fields, &out, NULL, 0);
+	rc = seal(r->arena, q->point, plain, &out.bytes, e);
+	secret_wipe((char *)plain.p, plain.n);
+	return rc ? -1 : ipc_reply(r, secret_data_fields, &out, NULL, 0);
 }

@@ -1,11 +1,29 @@
 #include "node/secrets.h"
 
 #include "model/placeholder.h"
+#include "model/secrets_key.h"
 #include "model/service.h"
 #include "node/resealed.h"
+#include "os/fd.h"
 #include "store/secret.h"
 
 #include <errno.h>
+
+int secret_unseal(const struct node_role *n, struct arena *a, struct str sealed, struct str *plain,
+                  struct err *e)
+{
+	auto_fd file = secrets_open_to_file(n->rt.data, &(struct strs){ &sealed, 1 }, e);
+	size_t size = sealed_size(sealed);
+	char *text = arena_alloc(a, size);
+
+	*plain = str_make(text, size);
+	if (file < 0)
+		return -1;
+	if (fd_read_full(file, text, size) == (ssize_t)size)
+		return 0;
+	secret_wipe(text, size);
+	return err_sys(e, "read an opened secret");
+}
 
 void secret_mounts_add(struct arena *a, const struct container *c, struct runtime_spec *s)
 {

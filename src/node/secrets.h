@@ -8,8 +8,11 @@
 /* For spec_make(): without their bytes. */
 void secret_mounts_add(struct arena *a, const struct container *c, struct runtime_spec *s);
 /* For a start. ENOENT: one has been removed. */
-struct node_role;
 int secret_mounts_fill(const struct node_role *n, struct view_txn *t, struct arena *a,
                        const struct container *c, struct runtime_spec *s, struct err *e);
+
+/* A child opens it, so that this process never has the key. The caller wipes `plain`. */
+int secret_unseal(const struct node_role *n, struct arena *a, struct str sealed, struct str *plain,
+                  struct err *e);
 
 #endif

@@ -56,7 +56,6 @@ bool start_order_waits(struct local *l, struct view_txn *t)
 	const struct container *c = &l->rec;
 	struct migrations all = { 0 };
 	auto_arena a = ARENA_INIT;
-	struct err ignored;
 
 	if (c->start_gen != c->held_gen || c->gen >= c->start_gen ||
 	    !label(c, LABEL_DEPENDS_ON).n || llabs(clock_wall_ns() - c->finished.ns) > WAIT_MAX_NS)
@@ -64,7 +63,7 @@ bool start_order_waits(struct local *l, struct view_txn *t)
 	if (l->start_timer.slot)
 		return true;
 	if (view_list(t, &a, key_prefix(&a, KEY_MIGRATION, c->account), migration_fields,
-	              sizeof *all.v, &all, &ignored))
+	              sizeof *all.v, &all, NULL))
 		return false;
 	for (size_t i = 0; i < all.n; i++)
 		if (pairs_get(&all.v[i].containers, c->id) && waits_for_member(t, c, &all.v[i])) {

@@ -9,7 +9,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdlib.h>
 
 #define FROZEN_DIR "frozen" /* in the run directory: an empty file for each watched container */
@@ -46,7 +45,7 @@ static int guard_ensure(struct runtime *rt, struct err *e)
 	auto_fd self = -1;
 	pid_t pid;
 
-	if (guard >= 0 && poll(&(struct pollfd){ .fd = guard, .events = POLLIN }, 1, 0) == 0)
+	if (guard >= 0 && !fd_readable(guard, 0))
 		return 0;
 	fd_close(&guard);
 	child.keep[1] = self = proc_pidfd(getpid(), e);

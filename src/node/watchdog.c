@@ -13,7 +13,6 @@
 #include "store/view_records.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -61,15 +60,13 @@ static int ensure_process(struct node_role *n, struct arena *a, struct err *e)
 	const char *pid = arena_printf(a, "%d", (int)getpid()).p;
 	const char *uid = arena_printf(a, "%u", n->sender_uid).p;
 	const char *args[] = { n->run_path, n->rt.cgroups.instance, pid, uid, NULL };
-	struct pollfd exited = { .fd = n->watchdog.pidfd, .events = POLLIN };
 	struct spawned child;
 
-	if (exited.fd >= 0 && poll(&exited, 1, 0) == 0)
+	if (n->watchdog.pidfd >= 0 && !fd_readable(n->watchdog.pidfd, 0))
 		return 0;
 	if (spawn(&(struct spawn){ .role = "watchdog", .args = args, .log_fd = -1 }, &child, e))
 		return -1;
-	if (exited.fd >= 0)
-		close(exited.fd);
+	fd_close(&n->watchdog.pidfd);
 	n->watchdog.pidfd = child.pidfd;
 	return 0;
 }
@@ -78,25 +75,22 @@ static int watchdog_update(struct node_role *n, struct view_txn *t, struct err *
 {
 	auto_arena a = ARENA_INIT;
 	struct watchlist list = { .node = n->id };
-	const struct floating *floating;
+	const struct floating *floating = NULL;
 	size_t floats = n->alone || n->stopping ? 0 : addresses_floating(&floating);
 	struct str bytes, old;
-	struct err ignored;
 	const struct local *l;
 
 	/* Until this node has registered, its view may lack containers that the old list has. */
 	if (!n->settled && faccessat(n->rt.run, WATCHLIST_FILE, F_OK, 0) == 0)
 		return ensure_process(n, &a, e);
-	list.containers.v = arena_new_n(&a, struct watched, n->locals.n + floats);
-	for (size_t i = 0; i < floats; i++)
-		if (!floating[i].moved_ms)
-			list.containers.v[list.containers.n++] =
-				(struct watched){ .ip = floating[i].own.ip,
-				                  .epoch = floating[i].own.epoch };
+	for (const struct floating *f = floating; f < floating + floats; f++)
+		if (!f->moved_ms)
+			ARENA_APPEND(&a, &list.containers,
+			             (struct watched){ .ip = f->own.ip, .epoch = f->own.epoch });
 	for (size_t at = 0; !n->alone && (l = map_next_value(&n->locals, &at));)
 		if ((l->phase == STARTING || l->phase == RUNNING) &&
 		    (container_is_replaceable(&l->rec) || l->rec.own.ip.n))
-			list.containers.v[list.containers.n++] = watched_of(l);
+			ARENA_APPEND(&a, &list.containers, watched_of(l));
 	if (!list.containers.n) {
 		unlinkat(n->rt.run, WATCHLIST_FILE, 0);
 		return 0;
@@ -104,7 +98,7 @@ static int watchdog_update(struct node_role *n, struct view_txn *t, struct err *
 	if (list_peers(n, t, &a, &list.peers, e))
 		return -1;
 	bytes = rec_encode_arena(&a, watchlist_fields, &list);
-	if ((path_read(&a, n->rt.run, WATCHLIST_FILE, bytes.n, &old, &ignored) ||
+	if ((path_read(&a, n->rt.run, WATCHLIST_FILE, bytes.n, &old, NULL) ||
 	     !str_eq(old, bytes)) &&
 	    path_write(n->rt.run, WATCHLIST_FILE, bytes, 0600, false, e))
 		return -1;

@@ -27,12 +27,7 @@ static int whole_disk(int device)
 
 static struct str device_name(struct arena *a, int device)
 {
-	struct str text = tunable_read(a, device, "uevent"), line;
-
-	while (str_next(&text, '\n', &line))
-		if (str_starts(line, STR("DEVNAME=")))
-			return arena_str(a, str_drop(line, strlen("DEVNAME=")));
-	return STR("");
+	return tunable_line(a, device, "uevent", STR("DEVNAME="));
 }
 
 static int64_t number(struct arena *a, int dir, const char *path)

@@ -22,6 +22,14 @@ struct str tunable_read(struct arena *a, int root, const char *path)
 	return arena_printf(a, "%.*s", (int)n, text);
 }
 
+struct str tunable_line(struct arena *a, int root, const char *path, struct str prefix)
+{
+	for (struct str text = tunable_read(a, root, path), line; str_next(&text, '\n', &line);)
+		if (str_starts(line, prefix))
+			return arena_str(a, str_drop(line, prefix.n));
+	return STR("");
+}
+
 /* The journal has the latest change first, each as "PATH \t SHOWN \t UNDO". */
 int tunable_set(const struct tunables *t, const struct tunable_change *c, struct err *e)
 {

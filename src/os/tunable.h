@@ -22,6 +22,8 @@ struct tunable_change {
 
 /* Without the last newline, with a NUL behind it. Empty if it cannot be read. */
 struct str tunable_read(struct arena *a, int root, const char *path);
+/* The rest of its first line that begins with `prefix`, in the same way. */
+struct str tunable_line(struct arena *a, int root, const char *path, struct str prefix);
 
 int tunable_set(const struct tunables *t, const struct tunable_change *c, struct err *e);
 

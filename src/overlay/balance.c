@@ -299,12 +299,11 @@ static int update(struct overlay *o, struct net *n, struct net_balance *want, bo
 	bool wanted = want->leads.by_key.n, filters = false;
 	auto_netlink nl = NETLINK_INIT;
 	struct net_balance *has = n->balance;
-	struct err no_module;
 
 	if (netlink_open(&nl, n->netns, e) || (!known && addresses_recall(n, e)))
 		return -1;
 	if (wanted && !known)
-		filters = overlay_bridge_filter_load(o, &no_module) == 0;
+		filters = overlay_bridge_filter_load(o, NULL) == 0;
 	addresses_become(&nl, has, want, known);
 	for (size_t f = 0; f < (n->v6 ? 2 : 1); f++) {
 		if (!wanted)

@@ -5,6 +5,7 @@
 #include "os/machine.h"
 #include "os/net/netns.h"
 #include "os/tunable.h"
+#include "overlay/lan.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -79,14 +80,6 @@ static int relax_node_conntrack(struct overlay *o, struct err *e)
 	return relax_conntrack(o->netns, e);
 }
 
-static bool has_ipv4(const struct addr_infos *addrs, int link)
-{
-	for (size_t i = 0; i < addrs->n; i++)
-		if (addrs->v[i].index == link && addrs->v[i].cidr.ip.family == 4)
-			return true;
-	return false;
-}
-
 /* Not a bridge: with br_netfilter its packets have been through conntrack before tc sees them. A
  * veth without an address belongs to another container engine. */
 static bool is_lan(const struct overlay *o, const struct link_info *l,
@@ -97,7 +90,7 @@ static bool is_lan(const struct overlay *o, const struct link_info *l,
 	if (!l->ethernet || !l->up || l->master || l->mtu < o->mtu)
 		return false;
 	return !kind.n || str_is(kind, "bond") || str_is(kind, "vlan") ||
-	       (str_is(kind, "veth") && has_ipv4(addrs, l->index));
+	       (str_is(kind, "veth") && link_has_ipv4(addrs, l->index));
 }
 
 /* A link that refuses the programs, for the operator's ingress qdisc, goes without. */
@@ -107,15 +100,13 @@ static int set_lan_links(struct overlay *o, bool on, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct link_infos links;
 	struct addr_infos addrs;
-	struct err refused;
 
 	if (netlink_open(&nl, o->netns, e) || link_list(&nl, &a, &links, e) ||
 	    addr_list(&nl, &a, &addrs, e))
 		return -1;
 	for (const struct link_info *l = links.v; l < links.v + links.n; l++)
-		if (!plan_is_uplink(l->name) &&
-		    (!on || !is_lan(o, l, &addrs) ||
-		     tc_programs_set(&nl, l->index, o->on_lan, &refused)))
+		if (!plan_is_uplink(l->name) && (!on || !is_lan(o, l, &addrs) ||
+		                                 tc_programs_set(&nl, l->index, o->on_lan, NULL)))
 			tc_programs_delete(&nl, l->index);
 	return 0;
 }
@@ -172,12 +163,10 @@ static int install_uplink(struct overlay *o, const struct net *n, struct err *e)
 /* Turned off, it leaves conntrack relaxed: connections that were cached could not go on. */
 void fast_path_repair(struct overlay *o)
 {
-	struct err ignored;
-
 	if (!o->cache_node)
-		set_lan_links(o, false, &ignored);
+		set_lan_links(o, false, NULL);
 	else if (o->on_lan.ingress)
-		set_lan_links(o, relax_conntrack(o->netns, &ignored) == 0, &ignored);
+		set_lan_links(o, relax_conntrack(o->netns, NULL) == 0, NULL);
 }
 
 int fast_path_remove(struct overlay *o, struct err *e)
@@ -248,10 +237,8 @@ void fast_path_ensure(struct overlay *o, struct net *n)
 
 void fast_path_add_port(const struct net *n, struct netlink *nl, int index)
 {
-	struct err ignored;
-
 	if (!n || !n->fast)
 		return;
 	tc_hooks_add(nl, index);
-	netlink_commit(nl, &ignored);
+	netlink_commit(nl, NULL);
 }

@@ -15,12 +15,12 @@ enum { NEIGHBOUR_SOLICIT = 135, NEIGHBOUR_ADVERT };
 
 /* --- finding the link --- */
 
-static bool has_address(const struct addr_infos *addrs, struct ip ip)
+int link_with_address(const struct addr_infos *addrs, struct ip ip)
 {
 	for (size_t i = 0; i < addrs->n; i++)
 		if (ip_eq(addrs->v[i].cidr.ip, ip))
-			return true;
-	return false;
+			return addrs->v[i].index;
+	return 0;
 }
 
 static int link_in_subnet(const struct addr_infos *addrs, struct cidr subnet)
@@ -31,12 +31,12 @@ static int link_in_subnet(const struct addr_infos *addrs, struct cidr subnet)
 	return 0;
 }
 
-static bool is_bare(const struct addr_infos *addrs, int link)
+bool link_has_ipv4(const struct addr_infos *addrs, int link)
 {
 	for (size_t i = 0; i < addrs->n; i++)
 		if (addrs->v[i].index == link && addrs->v[i].cidr.ip.family == 4)
-			return false;
-	return true;
+			return true;
+	return false;
 }
 
 /* A new one stays down until its guard is in place. */
@@ -108,11 +108,11 @@ int lan_find(const struct overlay *o, const struct pool *p, const struct addr_in
 		return err_set(e, EINVAL, "%s is part of a bridge or bond; name that instead",
 		               name);
 	/* A link that still waits for the node's own address must not be closed. */
-	out->bare = !p->local && is_bare(addrs, index) &&
-	            (!o->vtep.family || (o->vtep.family == 4 && has_address(addrs, o->vtep)) ||
-	             p->vlan);
+	out->bare = !p->local && !link_has_ipv4(addrs, index) &&
+	            (!o->vtep.family ||
+	             (o->vtep.family == 4 && link_with_address(addrs, o->vtep)) || p->vlan);
 	for (int f = 0; f < 2; f++)
-		if (has_address(addrs, out->range[f].gateway))
+		if (link_with_address(addrs, out->range[f].gateway))
 			out->range[f].gateway = (struct ip){ 0 };
 	return 0;
 }

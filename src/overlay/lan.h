@@ -15,6 +15,9 @@ struct lan {
 	bool bare; /* the node has no address on the link, which then carries only the pool */
 };
 
+int link_with_address(const struct addr_infos *addrs, struct ip ip); /* its index, or 0 */
+bool link_has_ipv4(const struct addr_infos *addrs, int link);
+
 /* Finds the link, and creates it for a VLAN. `addrs` are the node's. On failure `e` tells the
  * operator why this node cannot serve the pool. */
 int lan_find(const struct overlay *o, const struct pool *p, const struct addr_infos *addrs,

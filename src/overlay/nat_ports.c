@@ -1,5 +1,6 @@
 #include "overlay/nat_ports.h"
 
+#include "base/map_values.h"
 #include "os/net/conntrack.h"
 #include "overlay/state.h"
 
@@ -29,7 +30,7 @@ static struct ip uplink_of(const struct net *n, size_t family)
 
 static void number_accounts(struct census *c, const struct overlay *o, const struct pairs *owners)
 {
-	struct map numbers = { 0 };
+	auto_map numbers = { 0 };
 
 	for (const struct net *n = o->net; n < o->net + o->nnet; n++) {
 		const struct str *owner = pairs_get(owners, str_of(n->id));
@@ -44,7 +45,6 @@ static void number_accounts(struct census *c, const struct overlay *o, const str
 			map_count_set(&c->accounts, KEY(uplink), map_count(&numbers, *owner));
 		}
 	}
-	map_release(&numbers);
 }
 
 static struct use use_of(const struct census *c, const struct conntrack_flow *f)

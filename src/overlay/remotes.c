@@ -8,16 +8,33 @@
 #include <errno.h>
 
 #define BYTES_OF(x) str_make(&(x), sizeof(x))
-#define CHECK_FREE \
-	256 /* entries that may be checked against the kernel's without a change to pay for it */
-#define SEEN_PARTS 1 /* in place of a digest, after a change that was not the whole list */
+#define SEEN_PARTS  1 /* in place of a digest, after a change that was not the whole list */
+/* So many entries may be checked against the kernel's without a change to pay for it. */
+#define CHECK_FREE 256
 
-static const struct mac
-	flood_mac; /* of the entries that say which nodes get broadcast and multicast */
+/* The MAC of the entries that say which nodes get broadcast and multicast. */
+static const struct mac flood_mac;
 
+/* Each struct overlay_remote by all of it, and by a part. Of two with one part, the later. */
 struct wanted {
 	struct map entries, macs, ips, nodes;
-}; /* struct overlay_remote by all of it, and by a part. Of two with one part the later */
+};
+
+/* With a `node` of family 0 it is the bridge's entry. Absent is success. */
+static void mac_forget(struct netlink *nl, struct mac mac, struct ip node)
+{
+	if (node.family)
+		fdb_del_remote(nl, OVERLAY_VXLAN_INDEX, mac, node);
+	else
+		fdb_del_port(nl, OVERLAY_VXLAN_INDEX, mac);
+	netlink_tolerate(nl, ENOENT);
+}
+
+static void ip_forget(struct netlink *nl, struct ip ip)
+{
+	neigh_del(nl, OVERLAY_BRIDGE_INDEX, ip);
+	netlink_tolerate(nl, ENOENT);
+}
 
 /* Entries that the kernel has and nobody wants. Of two with one MAC the later is known: the other
  * goes and comes back. */
@@ -40,18 +57,12 @@ static int entries_sweep(struct netlink *nl, const struct net *net, const struct
 		if (mac_eq(f->mac, relay_next_hop) ||
 		    (mac_eq(f->mac, flood_mac) && map_get(&w->nodes, BYTES_OF(f->node))))
 			continue;
-		if (f->node.family)
-			fdb_del_remote(nl, f->index, f->mac, f->node);
-		else
-			fdb_del_port(nl, f->index, f->mac);
-		netlink_tolerate(nl, ENOENT);
+		mac_forget(nl, f->mac, f->node);
 	}
 	for (const struct neigh_info *it = neigh.v; it < neigh.v + neigh.n; it++)
 		if (it->index == OVERLAY_BRIDGE_INDEX && it->permanent &&
-		    !map_get(&w->ips, BYTES_OF(it->ip)) && !mac_eq(it->mac, relay_next_hop)) {
-			neigh_del(nl, OVERLAY_BRIDGE_INDEX, it->ip);
-			netlink_tolerate(nl, ENOENT);
-		}
+		    !map_get(&w->ips, BYTES_OF(it->ip)) && !mac_eq(it->mac, relay_next_hop))
+			ip_forget(nl, it->ip);
 	return 0;
 }
 
@@ -64,26 +75,20 @@ static void entries_drop(struct netlink *nl, const struct net *net, const struct
 
 		if (map_get(&w->entries, it.key))
 			continue;
-		if (!map_get(&w->nodes, BYTES_OF(r->node))) {
-			fdb_del_remote(nl, OVERLAY_VXLAN_INDEX, flood_mac, r->node);
-			netlink_tolerate(nl, ENOENT);
-		}
+		if (!map_get(&w->nodes, BYTES_OF(r->node)))
+			mac_forget(nl, flood_mac, r->node);
 		same_mac = map_get(&w->macs, BYTES_OF(r->mac));
 		same_ip = map_get(&w->ips, BYTES_OF(r->ip));
 		if (same_mac) {
 			fdb_set_remote(nl, OVERLAY_VXLAN_INDEX, r->mac, same_mac->node);
 		} else {
-			fdb_del_remote(nl, OVERLAY_VXLAN_INDEX, r->mac, r->node);
-			netlink_tolerate(nl, ENOENT);
-			fdb_del_port(nl, OVERLAY_VXLAN_INDEX, r->mac);
-			netlink_tolerate(nl, ENOENT);
+			mac_forget(nl, r->mac, r->node);
+			mac_forget(nl, r->mac, (struct ip){ 0 });
 		}
-		if (same_ip) {
+		if (same_ip)
 			neigh_set(nl, OVERLAY_BRIDGE_INDEX, r->ip, same_ip->mac);
-		} else {
-			neigh_del(nl, OVERLAY_BRIDGE_INDEX, r->ip);
-			netlink_tolerate(nl, ENOENT);
-		}
+		else
+			ip_forget(nl, r->ip);
 	}
 }
 
@@ -246,16 +251,11 @@ static int change_entries(struct net *net, const struct remote_diff *d, struct e
 	if (netlink_open(&nl, net->netns, e))
 		return -1;
 	for (const struct overlay_remote *r = d->gone.v; r < d->gone.v + d->gone.n; r++) {
-		if (!map_count(&net->remotes.nodes, BYTES_OF(r->node))) {
-			fdb_del_remote(&nl, OVERLAY_VXLAN_INDEX, flood_mac, r->node);
-			netlink_tolerate(&nl, ENOENT);
-		}
-		fdb_del_remote(&nl, OVERLAY_VXLAN_INDEX, r->mac, r->node);
-		netlink_tolerate(&nl, ENOENT);
-		fdb_del_port(&nl, OVERLAY_VXLAN_INDEX, r->mac);
-		netlink_tolerate(&nl, ENOENT);
-		neigh_del(&nl, OVERLAY_BRIDGE_INDEX, r->ip);
-		netlink_tolerate(&nl, ENOENT);
+		if (!map_count(&net->remotes.nodes, BYTES_OF(r->node)))
+			mac_forget(&nl, flood_mac, r->node);
+		mac_forget(&nl, r->mac, r->node);
+		mac_forget(&nl, r->mac, (struct ip){ 0 });
+		ip_forget(&nl, r->ip);
 	}
 	for (const struct overlay_remote *r = d->came.v; r < d->came.v + d->came.n; r++) {
 		entry_set(&nl, r);

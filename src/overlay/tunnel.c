@@ -297,11 +297,10 @@ bool tunnel_exists(struct overlay *o)
 {
 	auto_netlink nl = NETLINK_INIT;
 	struct names names = names_of(o);
-	struct err ignored;
 
-	return netlink_open(&nl, -1, &ignored) || link_index(&nl, names.link) ||
-	       nft_again(&o->nft, o->netns, &ignored) ||
-	       nft_table_exists(&o->nft, NFT_IPV4, names.nft, &ignored);
+	return netlink_open(&nl, -1, NULL) || link_index(&nl, names.link) ||
+	       nft_again(&o->nft, o->netns, NULL) ||
+	       nft_table_exists(&o->nft, NFT_IPV4, names.nft, NULL);
 }
 
 int tunnel_remove(struct overlay *o, struct err *e)

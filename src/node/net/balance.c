@@ -94,9 +94,8 @@ static void usable_find(struct planning *p)
 		const struct container task = { .id = b->container,
 			                        .account = p->s->account,
 			                        .endpoints = b->endpoints };
-		struct err logged;
 
-		p->usable[i] = firewall_prepare(p->n, p->t, &task, &logged) == 0;
+		p->usable[i] = firewall_prepare(p->n, p->t, &task, NULL) == 0;
 	}
 }
 

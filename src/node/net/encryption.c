@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/fd.h"
+#include "base/find.h"
 #include "base/log.h"
 #include "base/map_values.h"
 #include "codec/hex.h"
@@ -98,17 +99,15 @@ static void reported(void *ctx, const struct err *e, struct str payload)
 
 static void report(struct node_role *n, const struct nodes *all, const struct tunnel_report *r)
 {
-	for (const struct node *own = all->v; own < all->v + all->n; own++) {
-		const struct tunnel_report *old = &own->tunnel;
+	const struct node *own = FIND_BY(all, id, n->id);
 
-		if (!str_eq(own->id, n->id) || self.reporting ||
-		    (old->stage == r->stage && str_eq(old->key, r->key) &&
-		     str_eq(old->problem, r->problem)))
-			continue;
-		self.reporting = true;
-		node_command(n, STR(OPERATOR_ACCOUNT), CMD_TUNNEL_REPORT, tunnel_report_fields, r,
-		             reported, NULL);
-	}
+	if (!own || self.reporting ||
+	    (own->tunnel.stage == r->stage && str_eq(own->tunnel.key, r->key) &&
+	     str_eq(own->tunnel.problem, r->problem)))
+		return;
+	self.reporting = true;
+	node_command(n, STR(OPERATOR_ACCOUNT), CMD_TUNNEL_REPORT, tunnel_report_fields, r, reported,
+	             NULL);
 }
 
 static void log_once(const struct err *problem)

@@ -1,6 +1,7 @@
 #include "node/net/lans.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "base/log.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
@@ -27,11 +28,7 @@ static void drop_removed(struct lans *s, const struct pools *all)
 	struct served_pool *p;
 
 	for (size_t at = 0; (p = map_next_value(&s->pools, &at));) {
-		bool exists = false;
-
-		for (size_t i = 0; i < all->n; i++)
-			exists |= str_eq(all->v[i].id, p->pool.id);
-		if (exists)
+		if (FIND_BY(all, id, p->pool.id))
 			continue;
 		map_del(&s->pools, p->pool.name);
 		arena_release(&p->arena);

@@ -6,6 +6,7 @@
 #include "node/net/remotes.h"
 #include "os/net/link_load.h"
 #include "overlay/fast_path.h"
+#include "overlay/lan.h"
 #include "overlay/link_shares.h"
 
 #define SAMPLE_MS      1000
@@ -29,15 +30,11 @@ static struct {
 static int peer_link(struct arena *a)
 {
 	struct addr_infos addrs;
-	struct err ignored;
 	struct ip peer;
 
-	if (!address_ip(links.node->address, &peer) || addr_list(&links.nl, a, &addrs, &ignored))
+	if (!address_ip(links.node->address, &peer) || addr_list(&links.nl, a, &addrs, NULL))
 		return 0;
-	for (size_t i = 0; i < addrs.n; i++)
-		if (ip_eq(addrs.v[i].cidr.ip, peer))
-			return addrs.v[i].index;
-	return 0;
+	return link_with_address(&addrs, peer);
 }
 
 static uint64_t rate_of(const struct link_info *l, int peer)
@@ -70,10 +67,9 @@ static void search(void)
 	auto_arena a = ARENA_INIT;
 	int peer = peer_link(&a);
 	struct link_infos all;
-	struct err ignored;
 	size_t count = 0;
 
-	if (link_list(&links.nl, &a, &all, &ignored))
+	if (link_list(&links.nl, &a, &all, NULL))
 		return;
 	for (size_t i = 0; i < all.n && count < LINKS_MAX; i++) {
 		uint64_t rate = rate_of(&all.v[i], peer);
@@ -132,17 +128,16 @@ static void divide(struct watched *w)
 static void on_timer(struct loop_timer *t)
 {
 	int64_t now = clock_mono_ms();
-	struct err ignored;
 	uint64_t sent;
 
 	if (!links.searched_ms || now - links.searched_ms >= SEARCH_MS) {
 		links.searched_ms = now;
 		netlink_close(&links.nl); /* a request that failed may have spoiled it */
-		if (netlink_open(&links.nl, -1, &ignored) == 0)
+		if (netlink_open(&links.nl, -1, NULL) == 0)
 			search();
 	}
 	for (struct watched *w = links.v; links.nl.sock && w < links.v + links.n; w++) {
-		if (link_sent_bytes(&links.nl, w->link.index, &sent, &ignored))
+		if (link_sent_bytes(&links.nl, w->link.index, &sent, NULL))
 			continue;
 		if (shared_link_sample(&w->link, sent, now))
 			divide(w);
@@ -158,9 +153,8 @@ static void reset_all(void)
 	auto_netlink nl = NETLINK_INIT;
 	auto_arena a = ARENA_INIT;
 	struct link_infos all;
-	struct err ignored;
 
-	if (netlink_open(&nl, -1, &ignored) || link_list(&nl, &a, &all, &ignored))
+	if (netlink_open(&nl, -1, NULL) || link_list(&nl, &a, &all, NULL))
 		return;
 	for (size_t i = 0; i < all.n; i++)
 		if (!plan_is_uplink(all.v[i].name))

@@ -163,7 +163,6 @@ static bool read_setting(struct arena *a, struct cluster *dc, struct node *self)
 
 static void look(struct loop_timer *timer)
 {
-	struct pollfd ended = { .fd = keeper.child, .events = POLLIN };
 	auto_arena a = ARENA_INIT;
 	struct cluster dc = { 0 };
 	struct node self = { 0 };
@@ -172,7 +171,7 @@ static void look(struct loop_timer *timer)
 	loop_after(&keeper.n->loop, timer, LOOK_MS);
 	if (!read_setting(&a, &dc, &self))
 		return;
-	if (keeper.child >= 0 && (keeper.superseded || poll(&ended, 1, 0) > 0)) {
+	if (keeper.child >= 0 && (keeper.superseded || fd_readable(keeper.child, 0))) {
 		proc_pidfd_signal(keeper.child, SIGKILL, NULL);
 		fd_close(&keeper.child);
 	}

@@ -85,25 +85,15 @@ static int add_volume(struct transfer *t, struct str name, struct str home, int6
 	return 0;
 }
 
-static int add_container(struct transfer *t, struct str id, struct err *e)
+static int add_container(struct transfer *t, struct str id, struct str node, struct err *e)
 {
 	struct container c = { 0 };
 
 	if (load(t, KEY_CONTAINER, id, container_fields, &c, e))
 		return -1;
-	if (!str_eq(c.node, t->migration.source))
+	if (!str_eq(c.node, node))
 		return outdated(e);
 	add(t, TREE_CONTAINER, id, MAX(c.resources.disk, c.disk_most), 0);
-	add(t, TREE_LOG, id, 0, 0);
-	return 0;
-}
-
-static int add_container_files(struct transfer *t, struct str id, struct err *e)
-{
-	t->migration.source = t->n->id;
-	if (add_container(t, id, e))
-		return -1;
-	t->count = 1; /* without its log */
 	return 0;
 }
 
@@ -136,10 +126,13 @@ static int add_migration(struct transfer *t, struct err *e)
 		if (m->handover)
 			add(t, TREE_CHECKPOINTS, m->volumes.v[i].key, 0, 0);
 	}
-	for (size_t i = 0; i < m->containers.n; i++)
-		if (str_eq(m->containers.v[i].val, m->source) &&
-		    add_container(t, m->containers.v[i].key, e))
+	for (size_t i = 0; i < m->containers.n; i++) {
+		if (!str_eq(m->containers.v[i].val, m->source))
+			continue;
+		if (add_container(t, m->containers.v[i].key, m->source, e))
 			return -1;
+		add(t, TREE_LOG, m->containers.v[i].key, 0, 0);
+	}
 	return 0;
 }
 
@@ -199,7 +192,7 @@ static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct tr
 	if (call->kind == TRANSFER_REPLACE)
 		return add_restore(t, e);
 	if (call->kind == TRANSFER_PACK_CONTAINER)
-		return add_container_files(t, call->volume, e);
+		return add_container(t, call->volume, t->n->id, e);
 	if (call->kind == TRANSFER_STANDBY)
 		return add_standby(t, e);
 	if (call->kind == TRANSFER_DISK)

@@ -64,22 +64,14 @@ static struct strs disks_of(struct arena *a, int root, dev_t dev)
 	return all;
 }
 
-static struct str line_with(struct str text, struct str prefix)
-{
-	for (struct str line; str_next(&text, '\n', &line);)
-		if (str_starts(line, prefix))
-			return str_drop(line, prefix.n);
-	return STR_NONE;
-}
-
 static struct disk disk_read(struct arena *a, int root, const char *number)
 {
 	struct disk d = { .dir = below(a, "sys/dev/block", number), .number = number };
 	auto_fd dir = openat(root, d.dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	struct str others;
 
-	d.name = arena_cstr(a, line_with(tunable_read(a, dir, "uevent"), STR("DEVNAME=")));
-	d.qos = line_with(tunable_read(a, root, QOS), arena_printf(a, "%s ", number));
+	d.name = tunable_line(a, dir, "uevent", STR("DEVNAME=")).p;
+	d.qos = tunable_line(a, root, QOS, arena_printf(a, "%s ", number));
 	d.rotational = str_is(tunable_read(a, dir, "queue/rotational"), "1");
 	d.multiqueue = exists(dir, "mq/1");
 	if (!exists(dir, "mq"))

@@ -86,11 +86,9 @@ int tc_programs_set(struct netlink *nl, int index, struct tc_programs p, struct 
 
 void tc_programs_delete(struct netlink *nl, int index)
 {
-	struct err absent;
-
 	request(nl, RTM_DELTFILTER, 0, last_filter(index, TC_H_MIN_INGRESS), "bpf");
 	request(nl, RTM_DELTFILTER, 0, last_filter(index, TC_H_MIN_EGRESS), "bpf");
-	netlink_commit(nl, &absent);
+	netlink_commit(nl, NULL);
 }
 
 static struct tc_ratespec rate_of(uint64_t rate)
@@ -177,8 +175,7 @@ int tc_shares_add(struct netlink *nl, int index, uint64_t rate, struct err *e)
 void tc_shares_delete(struct netlink *nl, int index)
 {
 	struct tcmsg h = { .tcm_ifindex = index, .tcm_parent = TC_H_ROOT, .tcm_handle = SHARES };
-	struct err not_ours;
 
 	request(nl, RTM_DELQDISC, 0, h, "htb");
-	netlink_commit(nl, &not_ours);
+	netlink_commit(nl, NULL);
 }

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/param.h>
 
 #define REPORT_MS 250
@@ -81,13 +80,12 @@ int copy_send_begin(struct copy *c, struct err *e)
 
 int copy_send_pass(struct copy *c, bool last, struct err *e)
 {
-	struct pollfd answer = { .fd = c->stream.fd, .events = POLLIN };
 	struct copy_frame f = { .type = COPY_END, .data = str_make(c->digest, COPY_DIGEST) };
 
 	c->progress.done = c->progress.sent = 0;
 	if (copy_scan(c, (struct copy_scan_options){ .last = last }, e) || exchange(c, &f, e)) {
 		/* A receiver that hangs up says why. */
-		if (e->code == ECONNRESET && !c->archive && poll(&answer, 1, 1000) == 1)
+		if (e->code == ECONNRESET && !c->archive && fd_readable(c->stream.fd, 1000))
 			copy_stream_get(&c->stream, &f, e);
 		return -1;
 	}

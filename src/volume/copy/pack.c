@@ -1,5 +1,6 @@
 #include "volume/copy/packer.h"
 
+#include "base/map_values.h"
 #include "base/rand.h"
 #include "codec/rec.h"
 #include "os/fd.h"
@@ -26,14 +27,6 @@ struct pack_use {
 static struct pack_use *use_of(const struct packer *p, uint64_t id)
 {
 	return map_get(&p->packs, str_make(&id, sizeof id));
-}
-
-static struct pack_use *use_next(const struct packer *p, size_t *at)
-{
-	struct str id;
-	void *use;
-
-	return map_next(&p->packs, at, &id, &use) ? use : NULL;
 }
 
 static struct pack_use *use_add(struct packer *p, struct pack pack)
@@ -144,12 +137,12 @@ static void packs_retire(struct packer *p)
 	int64_t live = 0, stored = 0, small = 0;
 	struct pack_use *use;
 
-	for (size_t at = 0; (use = use_next(p, &at));) {
+	for (size_t at = 0; (use = map_next_value(&p->packs, &at));) {
 		live += use->live;
 		stored += use->live ? use->pack.size : 0;
 		small += use->live && use->live < p->pack_bytes / 8;
 	}
-	for (size_t at = 0; (use = use_next(p, &at));)
+	for (size_t at = 0; (use = map_next_value(&p->packs, &at));)
 		use->retired = (stored > live + live / 2 && use->live < use->pack.size / 2) ||
 		               (small > SMALL_PACKS_MAX && use->live < p->pack_bytes / 8);
 }
@@ -252,7 +245,7 @@ static int pass(struct packer *p, int (*fill)(struct packer *, struct err *), st
 		                        .data = str_make(p->copy->digest, COPY_DIGEST) };
 	struct pack_use *use;
 
-	for (size_t at = 0; (use = use_next(p, &at));)
+	for (size_t at = 0; (use = map_next_value(&p->packs, &at));)
 		use->live = 0;
 	p->changes = p->bytes = p->inodes = p->copy->progress.done = 0;
 	p->blocks.n = p->out.out.n = 0;
@@ -340,7 +333,7 @@ static int finish(struct packer *p, struct err *e)
 
 	if ((p->holds_clones && pass(p, packer_rewrite, e)) || pack_send(p, e))
 		return -1;
-	for (size_t at = 0; (use = use_next(p, &at));)
+	for (size_t at = 0; (use = map_next_value(&p->packs, &at));)
 		if (use->live)
 			buf_add(&used, &use->pack, sizeof use->pack);
 	if (!buf_ok(&used))

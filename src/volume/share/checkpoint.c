@@ -108,8 +108,8 @@ static struct str path_of(struct arena *a, int root, const struct share_file *f)
 {
 	char link[12], path[PATH_MAX + 2] = ".";
 
-	share_link_name(f->fd, link);
-	if (readlink(link, path + 1, PATH_MAX) > 0 && is_named(root, path, f->node))
+	if (readlink(share_link_name(f->fd, link), path + 1, PATH_MAX) > 0 &&
+	    is_named(root, path, f->node))
 		return arena_str(a, str_of(path));
 	return search(a, root, ".", f->node, 0);
 }

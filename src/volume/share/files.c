@@ -47,8 +47,7 @@ int share_reopen(int fd, uint32_t flags)
 		return -1;
 	if (!S_ISREG(st.st_mode) && !S_ISDIR(st.st_mode))
 		return share_fail(ESTALE);
-	share_link_name(fd, link);
-	return open(link, (int)flags);
+	return open(share_link_name(fd, link), (int)flags);
 }
 
 ssize_t share_open(struct share_request *r)

@@ -35,8 +35,7 @@ static struct owner *owner_of(struct share_server *s, const struct share_file *f
 		o->handle = in->fh;
 		return o;
 	}
-	share_link_name(f->fd, link);
-	fd = open(link, O_RDWR);
+	fd = open(share_link_name(f->fd, link), O_RDWR);
 	if (fd < 0 && (fd = open(link, O_RDONLY)) < 0)
 		return NULL;
 	o = share_alloc(sizeof *o);

@@ -80,10 +80,8 @@ static bool watch(struct share_mappings *m, const struct share_file *f, const ch
 static void reopen_in_place(int fd, int flags)
 {
 	char link[12];
-	auto_fd again = -1;
+	auto_fd again = open(share_link_name(fd, link), flags);
 
-	share_link_name(fd, link);
-	again = open(link, flags);
 	if (again >= 0)
 		dup2(again, fd);
 }

@@ -73,9 +73,10 @@ static const struct operation {
 
 /* --- nodes --- */
 
-void share_link_name(int fd, char out[12])
+const char *share_link_name(int fd, char out[12])
 {
 	snprintf(out, 12, "%d", fd);
+	return out;
 }
 
 /* The same in every session. Inode numbers are reused, so the upper half is a hash (FNV-1a) of the

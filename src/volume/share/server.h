@@ -86,9 +86,9 @@ void share_reply(struct share_server *s, uint64_t unique, ssize_t result);
 void share_send(struct share_server *s, const void *p, size_t n); /* from any thread */
 /* For a small message, which is dropped if the connection stays full. */
 void share_send_within(struct share_server *s, const void *p, size_t n, int seconds);
-void share_session_end(struct share_server *s); /* closes all files and releases their locks */
-uint64_t share_node_id(int fd);                 /* 0: failed */
-void share_link_name(int fd, char out[12]);
+void share_session_end(struct share_server *s);    /* closes all files and releases their locks */
+uint64_t share_node_id(int fd);                    /* 0: failed */
+const char *share_link_name(int fd, char out[12]); /* returns `out` */
 
 /* tree.c */
 ssize_t share_entry(struct share_request *r, int fd); /* takes `fd`, which may be -1 */

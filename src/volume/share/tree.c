@@ -52,8 +52,7 @@ void share_hint(struct share_server *s, uint64_t node, int fd, uint64_t handle)
 
 	if (attr_of(fd, &m.hint.attr))
 		return;
-	share_link_name(fd, link);
-	m.hint.no_xattrs = listxattr(link, NULL, 0) == 0;
+	m.hint.no_xattrs = listxattr(share_link_name(fd, link), NULL, 0) == 0;
 	if (handle && m.hint.attr.size < SHARE_HINT_MAX &&
 	    pread(fd, out + sizeof m, SHARE_HINT_MAX, 0) == (ssize_t)m.hint.attr.size)
 		m.header.len += (uint32_t)m.hint.attr.size;
