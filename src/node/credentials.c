@@ -1,4 +1,6 @@
-#include "node/credentials.h"
+/* Opens for the api role the secret of an access key or a bucket, and nothing else that is sealed.
+ */
+#include "node/handlers.h"
 
 #include "model/sealed_credential.h"
 #include "model/secrets_key.h"

@@ -7,6 +7,9 @@
 /* node/ops.c, node/streams.c, node/image/images.c, node/image/build.c */
 extern const struct ipc_op node_api_ops[];
 ipc_whose_fn node_call_owner;                         /* how long one of those takes is often for its account to say */
+/* node/net/dns.c: what the dns role may ask. */
+extern const struct ipc_op node_dns_ops[];
+ipc_whose_fn node_dns_owner; /* the account whose share of the loop a request uses */
 /* The record of a container of this account on this node. ENOENT. */
 int node_record_of(struct ipc_req *r, struct view_txn *t, struct str account, struct str id, struct container *c, struct err *e);
 /* The spec of an account's container and the pid of its init, 0 when it does not run; its directories are there. ENOENT. */
@@ -22,6 +25,7 @@ int op_attach(struct ipc_req *r, void *in, struct err *e), op_exec_start(struct 
 	op_health(struct ipc_req *r, void *in, struct err *e);
 int  op_build_open(struct ipc_req *r, void *in, struct err *e), op_build_file(struct ipc_req *r, void *in, struct err *e),
 	op_build_hash(struct ipc_req *r, void *in, struct err *e), op_build_copy(struct ipc_req *r, void *in, struct err *e);
+int op_credential_open(struct ipc_req *r, void *in, struct err *e); /* node/credentials.c */
 /* The layer that flows from `layer` (-1: none) and call->base become an image; both descriptors stay the caller's. */
 int  images_commit(struct node_role *n, const struct pull_call *call, int layer, int progress, struct err *e);
 void images_sweep(struct node_role *n);               /* layers that nobody uses any more go */

@@ -15,7 +15,6 @@
 #include "model/node_kind.h"
 #include "node/image/copies.h"
 #include "node/image/tidy.h"
-#include "node/net/dns.h"
 #include "node/net/encryption.h"
 #include "node/net/firewall.h"
 #include "node/handlers.h"

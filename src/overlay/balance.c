@@ -4,7 +4,6 @@
 #include "base/rand.h"
 #include "os/net/bridge_filter.h"
 #include "os/net/conntrack.h"
-#include "os/net/nft_balance.h"
 #include "overlay/draw.h"
 #include "overlay/state.h"
 

@@ -1,7 +1,7 @@
 /* Sockets for queries that the dns role forwards to a container's --dns servers. They are made in
  * the container's network namespace, so a query reaches exactly what the container reaches: its own
  * loopback and neighbours, and no service of a node. */
-#include "node/net/dns.h"
+#include "node/handlers.h"
 
 #include "node/life.h"
 #include "os/fd.h"

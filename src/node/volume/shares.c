@@ -7,7 +7,7 @@
 #include "model/keys.h"
 #include "model/reach.h"
 #include "model/volume_restore.h"
-#include "node/volume/sync.h"
+#include "node/volume/transfer.h"
 #include "os/path.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-#include "node/volume/sync.h"
+/* OP_SYNC: starts the worker that serves one session of `triton sync` on a volume. */
+#include "node/volume/transfer.h"
 
 #include "base/log.h"
 #include "image/unpack.h"
@@ -6,7 +7,6 @@
 #include "node/child.h"
 #include "node/life.h"
 #include "node/volume/drbd_volumes.h"
-#include "node/volume/transfer.h"
 #include "os/caps.h"
 #include "os/errand.h"
 #include "os/mount.h"

@@ -21,6 +21,13 @@ int op_transfer_install(struct ipc_req *r, void *in, struct err *e);
  */
 bool transfer_holds(struct node_role *n, struct str account, struct str id);
 
+/* --- sync.c --- */
+
+int op_sync(struct ipc_req *r, void *in, struct err *e);
+/* The files of a volume for a worker that writes to them. EAGAIN: it is elsewhere, or held. */
+int node_volume_open(struct node_role *n, struct arena *a, const struct volume_call *q,
+                     struct err *e);
+
 /* --- writers.c: children of the node that write to a volume outside any container --- */
 
 void writers_add(const struct volume_call *volume, pid_t pid);

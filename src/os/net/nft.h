@@ -32,6 +32,7 @@ void nft_add_mac(struct nft_tuple *t, struct mac m);
 void nft_add_ip(struct nft_tuple *t, struct ip a);               /* of its family */
 void nft_add_proto(struct nft_tuple *t, uint8_t proto);
 void nft_add_port(struct nft_tuple *t, uint16_t port);
+void nft_add_number(struct nft_tuple *t, uint32_t number);
 bool nft_tuple_eq(const struct nft_tuple *a, const struct nft_tuple *b); /* NULL equals nothing */
 
 struct nft {
@@ -107,6 +108,7 @@ void nft_service_in(struct nft *n, const char *set);             /* protocol, de
 
 void nft_saddr_in(struct nft *n, enum nft_cmp c, const char *set); /* a set of NFT_KEY_IP or NFT_KEY_IP6 */
 void nft_daddr_in(struct nft *n, enum nft_cmp c, const char *set);
+void nft_addresses_in(struct nft *n, const char *set);           /* source and destination: (IP, IP) */
 /* The port (interface name), MAC and address of the sender are in this set (NFT_KEY_IFNAME, _MAC, _IP). */
 void nft_in_set_ip(struct nft *n, const char *set);              /* of the frame and its IPv4 header */
 void nft_in_set_arp(struct nft *n, const char *set, bool frame); /* of the ARP body; `frame`: the frame's MAC instead */
@@ -152,6 +154,9 @@ void nft_notrack(struct nft *n);                      /* in a chain before connt
 /* Redirect by a map to (IP, port) with the key (PROTO, PORT) or, with `by_ip`, (PROTO, IP, PORT). Not in the map: go on. */
 void nft_dnat_map(struct nft *n, const char *map, bool by_ip);
 void nft_dnat_map_by_source(struct nft *n, const char *map);     /* IPv4; the key's IP is the sender's */
+/* Draws one of `count` numbers from `first` on, and redirects by a map from (IP, NUMBER) to IP or,
+ * with `by_port`, from (PROTO, IP, PORT, NUMBER) to (IP, PORT). Not in the map: go on. */
+void nft_dnat_drawn(struct nft *n, const char *map, bool by_port, uint32_t first, uint32_t count);
 
 /* --- asked at once ------------------------------------------------------------------------------------ */
 

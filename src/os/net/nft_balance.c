@@ -1,5 +1,4 @@
-#include "os/net/nft_balance.h"
-
+/* What of nft.h spreads connections over several addresses. */
 #include "os/net/nft_encode.h"
 
 void nft_add_number(struct nft_tuple *t, uint32_t number)

@@ -1,7 +1,6 @@
 /* See nft_flows.h. A key is the tag, the protocol, both addresses and the port, in whole words. */
 #include "os/net/nft_flows.h"
 
-#include "os/net/nft_balance.h"
 #include "os/net/nft_encode.h"
 
 #include <endian.h>
