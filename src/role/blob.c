@@ -1,11 +1,11 @@
 #include "role/blob.h"
 
 #include "base/dir.h"
-#include "base/fd.h"
 #include "base/log.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
 #include "object/disk.h"
+#include "os/fd.h"
 #include "role/confine.h"
 #include "role/peer/peer.h"
 
@@ -29,14 +29,13 @@ static void *session_run(void *arg)
 static int on_session(struct ipc_req *r, void *in, struct err *e)
 {
 	auto_fd theirs = -1;
-	int pair[2];
+	int ours;
 
 	(void)in;
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "make a socket pair");
-	theirs = pair[1];
-	if (peer_thread(session_run, (void *)(intptr_t)pair[0], e)) {
-		close(pair[0]);
+	if (fd_socket_pair(SOCK_STREAM, &ours, &theirs, e))
+		return -1;
+	if (peer_thread(session_run, (void *)(intptr_t)ours, e)) {
+		close(ours);
 		return -1;
 	}
 	return ipc_reply(r, NULL, NULL, &theirs, 1);

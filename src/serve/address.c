@@ -8,7 +8,8 @@
 
 #define HOME_FILE "address"
 
-struct ip address_toward(struct ip to)
+/* The source address of the route to `to`; family 0 if there is no such route. IPv4 only. */
+static struct ip address_toward(struct ip to)
 {
 	auto_fd s = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	struct sockaddr_in at = { .sin_family = AF_INET,

@@ -13,9 +13,6 @@ struct home {
 	char link[16];
 };
 
-/* The source address of the route to `to`; family 0 if there is no such route. IPv4 only. */
-struct ip address_toward(struct ip to);
-
 /* By the route to `peer`, or else by the default route. */
 struct home home_choose(struct ip peer);
 

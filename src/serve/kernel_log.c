@@ -1,4 +1,6 @@
-#include "serve/kernel_log.h"
+/* Copies the kernel's warnings and errors since the boot into the node's log, each once. A node in
+ * a network namespace of its own does not own the machine, and copies none. */
+#include "serve/parts.h"
 
 #include "base/clock.h"
 #include "base/log.h"

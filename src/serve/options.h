@@ -27,7 +27,7 @@ struct serve_options {
 	bool        stop_containers;                  /* at SIGTERM */
 	int64_t     link_speed;                       /* Mbit/s; 0: as the drivers say (node/net/link_shares.h) */
 	int64_t     low_memory;                       /* bytes; -1: the default (node/eviction.h) */
-	bool        no_tuning;                        /* serve/tuning.h */
+	bool        no_tuning;                        /* serve/tuning.c */
 	bool        no_check;                         /* serve/check.h */
 	struct home home;                             /* no flag: serve_home_find() */
 	bool        private_registries;               /* pull may connect to registries at private and loopback addresses */

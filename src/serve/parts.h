@@ -98,6 +98,14 @@ struct str serve_listeners(const struct serve *s, struct arena *a); /* as model/
 int  serve_cloudapi_listen(struct serve *s, struct err *e); /* as listen_tcp() */
 int  serve_cloudapi_move(struct ipc_req *r, void *in, struct err *e); /* OP_CLOUDAPI_PORT */
 
+/* serve/kernel_log.c */
+void serve_kernel_log_begin(struct serve *s);
+
+/* serve/tuning.c */
+void serve_tuning_begin(struct serve *s);             /* before containers start */
+/* After the roles have ended. While containers run on, the settings stay for the next serve. */
+void serve_tuning_end(struct serve *s);
+
 /* serve/rejoin.c */
 int  rejoin_begin(struct ipc_req *r, void *in, struct err *e); /* OP_REJOIN */
 bool rejoin_finish(struct serve *s);                  /* false: no role may start yet */

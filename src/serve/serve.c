@@ -9,10 +9,8 @@
 #include "os/path.h"
 #include "serve/check.h"
 #include "serve/join.h"
-#include "serve/kernel_log.h"
 #include "serve/listen.h"
 #include "serve/parts.h"
-#include "serve/tuning.h"
 
 #include <errno.h>
 #include <fcntl.h>

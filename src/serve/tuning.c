@@ -1,4 +1,7 @@
-#include "serve/tuning.h"
+/* What serve changes for the whole machine and later changes back: the I/O controller of the data
+ * disk and the size of the conntrack table. A node in a network namespace of its own shares the
+ * machine with others, and changes neither. Failures are logged. */
+#include "serve/parts.h"
 
 #include "base/log.h"
 #include "os/cgroup/cgroup.h"

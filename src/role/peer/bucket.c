@@ -1,9 +1,9 @@
 /* Sessions with external buckets. They run here because the api and blob roles cannot connect. */
 #include "role/peer/peer.h"
 
-#include "base/fd.h"
 #include "codec/rec.h"
 #include "object/bucket.h"
+#include "os/fd.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -41,16 +41,15 @@ static void *task_run(void *arg)
 static int session_open(struct peer *p, struct str request, int *theirs, struct err *e)
 {
 	struct task *t;
-	int pair[2];
+	int ours;
 
 	if (sessions >= SESSIONS_MAX)
 		return err_set(e, EAGAIN, "this node has %d transfers with buckets open",
 		               SESSIONS_MAX);
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair))
-		return err_sys(e, "make a socket pair");
+	if (fd_socket_pair(SOCK_STREAM, &ours, theirs, e))
+		return -1;
 	t = or_die(malloc(sizeof(*t)));
-	*t = (struct task){ .peer = p, .socket = pair[0] };
-	*theirs = pair[1];
+	*t = (struct task){ .peer = p, .socket = ours };
 	sessions++;
 	if (rec_decode(&t->a, arena_str(&t->a, request), bucket_fields, &t->bucket, e) ||
 	    peer_thread(task_run, t, e)) {

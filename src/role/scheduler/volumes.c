@@ -106,15 +106,12 @@ struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a,
 {
 	struct volume_restores out = { 0 };
 	auto_map candidates = { 0 };
-	struct str key;
-	void *each;
+	const struct usage *u;
 
 	find_candidates(t, a, node, &candidates);
 	find_users(t, &candidates, liveness);
 	find_pending_tasks(t, &candidates);
-	for (size_t at = 0; out.n < PASS_MAX && map_next(&candidates, &at, &key, &each);) {
-		const struct usage *u = each;
-
+	for (size_t at = 0; out.n < PASS_MAX && (u = map_next_value(&candidates, &at));) {
 		if (!u->wanted || u->alive)
 			continue;
 		ARENA_APPEND(a, &out,
