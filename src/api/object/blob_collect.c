@@ -9,28 +9,15 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/backup.h"
+#include "os/proc.h"
 #include "store/view_records.h"
 
 #include <errno.h>
 #include <sys/param.h>
 
-#define TICK_MS     1000
-#define FAILED_MS   10000
-#define SCAN_MAX    20000
-#define STACK_BYTES (128 << 10)
-
-static int thread_start(void *(*run)(void *), struct api *api, struct err *e)
-{
-	pthread_attr_t attr;
-	pthread_t thread;
-
-	pthread_attr_init(&attr);
-	pthread_attr_setstacksize(&attr, STACK_BYTES);
-	pthread_attr_setdetachstate(&attr, PTHREAD_CREATE_DETACHED);
-	errno = pthread_create(&thread, &attr, run, api);
-	pthread_attr_destroy(&attr);
-	return errno ? err_sys(e, "start a thread") : 0;
-}
+#define TICK_MS   1000
+#define FAILED_MS 10000
+#define SCAN_MAX  20000
 
 /* Looks at SCAN_MAX records from the id `first` on, and wraps around: a million may be waiting. */
 static int garbage_due(struct objects o, struct str holder, struct str first, int64_t grace_s,
@@ -171,12 +158,12 @@ static void *collect_run(void *api)
 		clock_sleep_ms(pause_ms);
 		blob_sessions_expire();
 		if (in_use(o, &settings, &e)) {
-			repairing = repairing || thread_start(blob_repair_run, api, &e) == 0;
-			scrubbing = scrubbing || thread_start(blob_scrub_run, api, &e) == 0;
+			repairing = repairing || proc_thread(blob_repair_run, api) == 0;
+			scrubbing = scrubbing || proc_thread(blob_scrub_run, api) == 0;
 			if (!expiring && settings.lifecycles)
-				expiring = thread_start(lifecycle_run, api, &e) == 0;
+				expiring = proc_thread(lifecycle_run, api) == 0;
 			if (!external && bucket_ids(o).n)
-				external = thread_start(collect_buckets_run, api, &e) == 0;
+				external = proc_thread(collect_buckets_run, api) == 0;
 		}
 		rc = collect(o, o.api->node_id, settings.grace_s, &e) ?: worker ? 0 : expire(o, &e);
 		pause_ms = rc > 0 ? 0 : TICK_MS;
@@ -190,5 +177,5 @@ static void *collect_run(void *api)
 
 int storage_start(struct api *api, struct err *e)
 {
-	return thread_start(collect_run, api, e);
+	return proc_thread(collect_run, api) ? err_sys(e, "start a thread") : 0;
 }

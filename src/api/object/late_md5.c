@@ -16,26 +16,36 @@ bool late_md5_is_due(const struct object *obj)
 	return obj->parts_etag.n && !obj->md5.n;
 }
 
-void late_md5_await(struct objects o, struct str path, struct object *obj)
+void md5_read_begin(struct str path)
 {
-	struct object now;
-	struct err ignored;
-
 	budget_rest();
 	pthread_mutex_lock(&lock);
 	while (map_count(&reading, path))
 		pthread_cond_wait(&read_ended, &lock);
 	map_count_set(&reading, path, 1);
 	pthread_mutex_unlock(&lock);
+}
+
+void md5_read_end(struct str path)
+{
+	pthread_mutex_lock(&lock);
+	map_count_set(&reading, path, 0);
+	pthread_cond_broadcast(&read_ended);
+	pthread_mutex_unlock(&lock);
+}
+
+void late_md5_await(struct objects o, struct str path, struct object *obj)
+{
+	struct object now;
+	struct err ignored;
+
+	md5_read_begin(path);
 	if (object_stat(o, path, &now, &ignored) == 0 && str_eq(now.id, obj->id)) {
 		if (late_md5_is_due(&now))
 			upload_add_md5(o, path, &now, &ignored);
 		obj->md5 = now.md5;
 	}
-	pthread_mutex_lock(&lock);
-	map_count_set(&reading, path, 0);
-	pthread_cond_broadcast(&read_ended);
-	pthread_mutex_unlock(&lock);
+	md5_read_end(path);
 }
 
 /* An empty path ends the worker. */

@@ -13,4 +13,8 @@ void late_md5_request(struct api *api, struct str path);
  * `path`. A failure leaves the MD5 empty. */
 void late_md5_await(struct objects o, struct str path, struct object *obj);
 
+/* Between these, no other thread reads that object or upload for its MD5. The first one blocks. */
+void md5_read_begin(struct str path);
+void md5_read_end(struct str path);
+
 #endif

@@ -10,10 +10,6 @@
 #include <bearssl_hash.h>
 #include <errno.h>
 
-static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-static pthread_cond_t commit_ended = PTHREAD_COND_INITIALIZER;
-static struct map committing; /* an upload's path -> 1 */
-
 int upload_begin(struct objects o, const struct object_write *w, struct object *out, struct err *e)
 {
 	struct object_change in = {
@@ -190,17 +186,9 @@ int upload_commit(struct objects o, struct object_change *in, enum upload_sum su
 {
 	int rc;
 
-	budget_rest();
-	pthread_mutex_lock(&lock);
-	while (map_count(&committing, in->path))
-		pthread_cond_wait(&commit_ended, &lock);
-	map_count_set(&committing, in->path, 1);
-	pthread_mutex_unlock(&lock);
+	md5_read_begin(in->path);
 	rc = commit(o, in, sum, out, e);
-	pthread_mutex_lock(&lock);
-	map_count_set(&committing, in->path, 0);
-	pthread_cond_broadcast(&commit_ended);
-	pthread_mutex_unlock(&lock);
+	md5_read_end(in->path);
 	return rc;
 }
 

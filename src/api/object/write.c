@@ -20,7 +20,7 @@ struct put {
 	struct source from;
 	struct storage_view storage;
 	struct account owner;
-	struct transfer transfer;
+	struct transfer *transfer;
 	struct str path; /* normalized */
 	bool part;       /* of an upload: never kept in the entry */
 	int64_t copies;  /* that can be made */
@@ -54,7 +54,7 @@ static int quota_check(struct put *p, int64_t objects, int64_t size, struct err 
 		return 0;
 	if (view_get(&t, &a, key_make(&a, KEY_STORED, login), object_usage_fields, &used, e) < 0)
 		return -1;
-	return transfer_reserve(&p->transfer, p->path, bytes, p->freed,
+	return transfer_reserve(p->transfer, p->path, bytes, p->freed,
 	                        p->owner.limits.storage - used.bytes, e);
 }
 
@@ -85,7 +85,7 @@ static int prepare(struct put *p, struct err *e)
 	    view_get(&t, a, key_make(a, KEY_ACCOUNT, w.path.login), account_fields, &p->owner, e) <
 	            0)
 		return -1;
-	p->transfer.account = p->owner.login;
+	p->transfer->account = p->owner.login;
 	p->path = w.path.text;
 	p->part = object_path_in(&w.path, "uploads");
 	if (p->part)
@@ -167,7 +167,7 @@ static int bucket_add(struct put *p, struct blob_writer *w, struct err *e)
 	int64_t buffered =
 		size >= 0 && size < BUCKET_SEGMENT_BYTES / 2 ? 2 * size : BUCKET_SEGMENT_BYTES;
 
-	if (transfer_take_memory(&p->transfer, BUCKET_SESSION_BYTES + (size_t)buffered, e))
+	if (transfer_take_memory(p->transfer, BUCKET_SESSION_BYTES + (size_t)buffered, e))
 		return -1;
 	return blob_writer_add_bucket(w, p->storage.settings.bucket, e);
 }
@@ -201,16 +201,11 @@ static int write_blob(struct put *p, struct str ahead, struct err *e)
 	return blob_writer_seal(&w, &label, e);
 }
 
-static void put_release(struct put *p)
-{
-	transfer_end(&p->transfer);
-}
-
 int object_stage(struct objects o, const struct object_write *w, struct source from,
                  struct object_change *out, struct err *e)
 {
-	__attribute__((cleanup(
-		put_release))) struct put p = { .o = o, .w = w, .change = out, .from = from };
+	__attribute__((cleanup(transfer_end))) struct transfer transfer = { 0 };
+	struct put p = { .o = o, .w = w, .change = out, .from = from, .transfer = &transfer };
 	char head[OBJECT_INLINE_MAX + 1];
 	bool small = w->size >= 0 && w->size <= BLOB_BLOCK;
 	ssize_t n = 0;
@@ -238,7 +233,7 @@ int object_stage(struct objects o, const struct object_write *w, struct source f
 			return content_check(&p, e);
 		}
 	}
-	if (transfer_begin(&p.transfer, e))
+	if (transfer_begin(&transfer, e))
 		return -1;
 	if (small)
 		object_batch_enter();
