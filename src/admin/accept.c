@@ -1,7 +1,7 @@
 /* GET /triton/v1/waiting and POST /triton/v1/waiting/{code}: machines without a token. */
 #include "admin/admin.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"

@@ -2,19 +2,17 @@
 #include "admin/routes.h"
 
 #include "api/auth/accesskeys.h"
-#include "codec/json.h"
+#include "api/handler.h"
 
 #include <errno.h>
 
 int admin_accesskeys(struct req *r, struct err *e)
 {
-	auto_buf b = BUF_INIT(1 << 20);
 	struct accesskeys all;
 
 	if (admin_choose_account(r, e) || api_accesskeys(r, STR_NONE, &all, e))
 		return -1;
-	json_encode_list(&b, accesskey_public_fields, sizeof(*all.v), &all);
-	return reply_json(r, 200, &b, e);
+	return reply_array(r, accesskey_public_fields, sizeof *all.v, &all, e);
 }
 
 int admin_accesskey_add(struct req *r, struct err *e)

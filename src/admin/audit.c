@@ -1,7 +1,7 @@
 /* /triton/v1/audit: the audit logs of all nodes as one, and their settings. */
 #include "admin/routes.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "audit/line.h"
 #include "base/budget.h"
 #include "base/clock.h"

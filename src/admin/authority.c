@@ -2,8 +2,8 @@
  * drives them; each can be repeated, on any manager, and answers with the progress. */
 #include "admin/admin.h"
 
-#include "admin/handler.h"
 #include "admin/routes.h"
+#include "api/handler.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "codec/crypto/pem.h"

@@ -2,7 +2,7 @@
  * P-256 point so that it never lies in this process's memory. */
 #include "admin/admin.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"

@@ -1,7 +1,7 @@
 #include "admin/backup_data.h"
 
-#include "admin/handler.h"
-#include "api/object/blob_backup.h"
+#include "api/handler.h"
+#include "api/object/blobs.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/version.h"

@@ -1,6 +1,7 @@
 /* /triton/v1/backup/schedule: see model/backup_schedule.h. */
 #include "admin/backup_data.h"
 
+#include "api/handler.h"
 #include "api/service/secrets.h"
 #include "api/service/services.h"
 #include "base/budget.h"
@@ -16,8 +17,6 @@
 #include "sched/cron.h"
 
 #include <errno.h>
-#include <sys/socket.h>
-#include <sys/time.h>
 
 #define LABEL_DEST  "com.triton.backup.dest"
 #define LABEL_KEEP  "com.triton.backup.keep"
@@ -129,17 +128,14 @@ static int output_of(struct req *r, struct container *c, struct str *out, struct
 {
 	const struct stream_call call = { c->id, c->account, .stdout_ = true, .stderr_ = true,
 		                          .stream = true };
-	const struct timeval limit = { .tv_sec = CHECK_S };
 	char *text = arena_alloc(&r->arena, ERR_MSG_MAX);
-	auto_fd fd = -1;
-	size_t count = 1;
+	auto_fd fd =
+		api_stream(r, c->node, OP_ATTACH, stream_call_fields, &call, NODE_TIMEOUT_MS, e);
 	ssize_t n;
 
-	if (api_on(r, c->node, OP_ATTACH, stream_call_fields, &call, NULL, NULL, NULL, 0, &fd,
-	           &count, NODE_TIMEOUT_MS, e) ||
-	    api_container_start(r, c, e))
+	if (fd < 0 || api_container_start(r, c, e))
 		return -1;
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
+	stream_set_timeout(fd, CHECK_S);
 	budget_rest();
 	n = fd_read_full(fd, text, ERR_MSG_MAX - 1);
 	if (n <= 0)

@@ -1,7 +1,7 @@
 /* GET and POST /triton/v1/datacenter: the settings of the data center. */
 #include "admin/admin.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "base/version.h"
 #include "model/encryption.h"
 #include "model/failover.h"

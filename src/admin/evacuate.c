@@ -1,7 +1,7 @@
 /* `triton node drain --move-data`: begins a migration for everything on a node. */
 #include "admin/routes.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "api/transfer/migrations.h"
 #include "base/map.h"
 #include "base/version.h"

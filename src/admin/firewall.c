@@ -2,8 +2,8 @@
  * an operator names another with ?account=LOGIN. */
 #include "admin/routes.h"
 
-#include "admin/handler.h"
 #include "api/firewall.h"
+#include "api/handler.h"
 #include "base/log.h"
 
 #include <errno.h>

@@ -2,8 +2,8 @@
 #include "admin/routes.h"
 
 #include "api/catalog.h"
+#include "api/handler.h"
 #include "base/version.h"
-#include "codec/json.h"
 
 #include <errno.h>
 
@@ -27,7 +27,6 @@ static struct publication publication_of(struct arena *a, const struct listing *
 
 int admin_images(struct req *r, struct err *e)
 {
-	auto_buf b = BUF_INIT(16 << 20);
 	struct publication *v;
 	struct catalog all;
 
@@ -36,8 +35,7 @@ int admin_images(struct req *r, struct err *e)
 	v = arena_new_n(&r->arena, struct publication, all.n);
 	for (size_t i = 0; i < all.n; i++)
 		v[i] = publication_of(&r->arena, &all.v[i]);
-	json_encode_list(&b, publication_fields, sizeof *v, &(struct field_list){ v, all.n });
-	return reply_json(r, 200, &b, e);
+	return reply_array(r, publication_fields, sizeof *v, &(struct field_list){ v, all.n }, e);
 }
 
 /* The public image NAME@VERSION. If there is none, `out` has only its ref. */

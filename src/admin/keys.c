@@ -1,7 +1,7 @@
 /* Adds the keys of a public key file to an account: all of them or none. */
 #include "admin/keys.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "codec/crypto/keyfile.h"

@@ -175,3 +175,10 @@ int admin_node_remove(struct req *r, struct err *e)
 		return -1;
 	return reply(r, 200, node_removed_fields, &out, e);
 }
+
+int admin_node_named(struct req *r, struct str ref, struct node *out, struct err *e)
+{
+	auto_view t = { 0 };
+
+	return api_view(r, &t, e) ? -1 : admin_node_find(r, &t, ref, out, e);
+}

@@ -1,7 +1,8 @@
 /* GET /triton/v1/containers and /triton/v1/events: those of all accounts, in brief. */
 #include "admin/routes.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
+#include "base/clock.h"
 #include "codec/json_format.h"
 #include "codec/rec.h"
 
@@ -15,81 +16,56 @@ int admin_containers(struct req *r, struct err *e)
 
 	if (api_list(r, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof *all.v, &all, e))
 		return -1;
-	buf_char(b, '[');
 	for (const struct container *c = all.v; c < all.v + all.n; c++)
-		json_printf(b,
-		            "%s{'id':'%.*s','name':'%.*s','account':'%.*s','node':'%.*s',"
+		json_printf(json_array_next(b),
+		            "{'id':'%.*s','name':'%.*s','account':'%.*s','node':'%.*s',"
 		            "'state':'%s','package':'%.*s','memory':%lld}",
-		            c > all.v ? "," : "", STR_ARG(c->id), STR_ARG(c->name),
-		            STR_ARG(c->account), STR_ARG(c->node), container_status_name(c->status),
-		            STR_ARG(c->resources.package), (long long)c->resources.memory);
-	buf_char(b, ']');
-	return reply_json(r, 200, b, e);
+		            STR_ARG(c->id), STR_ARG(c->name), STR_ARG(c->account), STR_ARG(c->node),
+		            container_status_name(c->status), STR_ARG(c->resources.package),
+		            (long long)c->resources.memory);
+	return reply_json(r, 200, json_array_end(b), e);
 }
 
-struct event_row {
-	struct field_time time;
-	struct str account, type, action, id, name;
-};
-
-static const struct field event_row_fields[] = {
-	FIELD(0, event_row, time, "time", 0),
-	FIELD(0, event_row, account, "account", 0),
-	FIELD(0, event_row, type, "type", 0),
-	FIELD(0, event_row, action, "action", 0),
-	FIELD(0, event_row, id, "id", 0),
-	FIELD(0, event_row, name, "name", 0),
-	FIELD_END,
-};
-
-static int event_write(struct buf *b, struct str record, struct err *e)
+static void event_write(struct buf *b, struct event ev)
 {
-	auto_arena a = ARENA_INIT;
-	struct event ev = { 0 };
+	char time[RFC3339_MAX];
 	struct str command;
 
-	if (rec_decode(&a, record, event_fields, &ev, e))
-		return -1;
 	if (str_starts(ev.action, STR("exec_"))) /* a tenant's command line may hold secrets */
 		str_cut(ev.action, ':', &ev.action, &command);
-	json_encode(b, event_row_fields,
-	            &(struct event_row){ ev.time, ev.account, ev.type, ev.action, ev.id,
-	                                 pairs_value(&ev.attributes, "name") });
-	return 0;
+	json_printf(b,
+	            "{'time':'%s','account':'%.*s','type':'%.*s','action':'%.*s','id':'%.*s',"
+	            "'name':'%.*s'}",
+	            clock_rfc3339(ev.time.ns, time).p, STR_ARG(ev.account), STR_ARG(ev.type),
+	            STR_ARG(ev.action), STR_ARG(ev.id),
+	            STR_ARG(pairs_value(&ev.attributes, "name")));
 }
 
-static bool is_probe(struct str record)
-{
-	static const struct field probe_fields[] = { FIELD(8, event, probe, "probe", 0),
-		                                     FIELD_END };
-	auto_arena a = ARENA_INIT;
-	struct event ev = { 0 };
-
-	return rec_decode(&a, record, probe_fields, &ev, NULL) == 0 && ev.probe;
-}
-
+/* The newest come first. */
 int admin_events(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	struct buf *b = reply_buf(r, REPLY_MAX);
-	struct str *ring = arena_new_n(&r->arena, struct str, EVENTS_MAX), key, record;
 	bool hide_probes = req_query_bool(r, "hide-probes");
+	struct str key, record;
 	struct view_scan s;
-	size_t n = 0;
+	int rc = 0;
 
-	if (api_view(r, &t, e) || view_scan(&t, &s, STR(KEY_EVENT "/"), e))
+	if (api_view(r, &t, e) ||
+	    view_scan_from(&t, &s, STR(KEY_EVENT "/"), STR(KEY_EVENT "/~"), e))
 		return -1;
-	while (view_next(&s, &key, &record))
-		if (!hide_probes || !is_probe(record))
-			ring[n++ % EVENTS_MAX] = record;
-	view_scan_end(&s);
-	buf_char(b, '[');
-	for (size_t i = 0; i < n && i < EVENTS_MAX; i++) {
-		buf_puts(b, i ? "," : "");
-		if (event_write(b, ring[(n - 1 - i) % EVENTS_MAX], e))
-			return -1;
+	s.down = true;
+	for (int n = 0; rc == 0 && n < EVENTS_MAX && view_next(&s, &key, &record);) {
+		auto_arena a = ARENA_INIT;
+		struct event ev = { 0 };
+
+		rc = rec_decode(&a, record, event_fields, &ev, e);
+		if (rc || (hide_probes && ev.probe))
+			continue;
+		event_write(json_array_next(b), ev);
+		n++;
 	}
-	buf_char(b, ']');
+	view_scan_end(&s);
 	view_end(&t);
-	return reply_json(r, 200, b, e);
+	return rc ? -1 : reply_json(r, 200, json_array_end(b), e);
 }

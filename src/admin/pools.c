@@ -1,7 +1,7 @@
 /* Address pools below /triton/v1/networks. */
 #include "admin/routes.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "base/version.h"
 #include "model/pool.h"
 #include "model/service_endpoint.h"

@@ -1,7 +1,7 @@
 /* /triton/v1/services: what `triton service` needs beyond the Docker API. */
 #include "admin/admin.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "api/service/services.h"
 #include "base/version.h"
 #include "model/door.h"

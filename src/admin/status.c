@@ -3,8 +3,8 @@
  * GET /triton/v1/problems has only the problems, and is for every account. */
 #include "admin/admin.h"
 
-#include "admin/handler.h"
 #include "api/drbd_volumes.h"
+#include "api/handler.h"
 #include "api/problem/list.h"
 #include "base/clock.h"
 #include "model/failover.h"
@@ -24,18 +24,6 @@ static void count_containers(struct node_status *node, const struct containers *
 		if (c->resources.cpu_period_us)
 			node->cpu_given_nano += c->resources.cpu_shares * 1000000000 / 1024;
 	}
-}
-
-static int read_containers(struct req *r, struct view_txn *t, struct status *s, struct err *e)
-{
-	struct containers all = { 0 };
-
-	if (view_list(t, &r->arena, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof(*all.v),
-	              &all, e))
-		return -1;
-	for (size_t i = 0; i < s->nodes.n; i++)
-		count_containers(&s->nodes.v[i], &all);
-	return 0;
 }
 
 /* Two keys of the JSON repeat parts of the list: `service_problems`, and the nodes' `warnings`. */
@@ -72,14 +60,16 @@ int admin_status(struct req *r, struct err *e)
 		.uptime_s = (clock_mono_ns() - api->start_ns) / NS_PER_SECOND,
 		.quorum = !who(r)->stale,
 	};
+	struct containers all = { 0 };
 	struct cluster cluster = { 0 };
 	struct authority authority;
 	struct err problem = { 0 };
 
 	if (status_survey(r, req_query_bool(r, "local") ? ASK_THIS_NODE : ASK_ALL_NODES, &s, e) ||
 	    problems_read(r, &s, &s.problems, e) || api_view(r, &t, e) ||
-	    read_containers(r, &t, &s, e) || restored_count(&t, &s, e) ||
-	    drbd_volume_census_take(&t, &s.mirrors, e) ||
+	    view_list(&t, &r->arena, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof *all.v,
+	              &all, e) ||
+	    restored_count(&t, &s, e) || drbd_volume_census_take(&t, &s.mirrors, e) ||
 	    authority_read(&t, &r->arena, &authority, e) ||
 	    view_cluster(&t, &r->arena, &cluster, e) < 0)
 		return -1;
@@ -88,6 +78,8 @@ int admin_status(struct req *r, struct err *e)
 	s.records = cluster.records;
 	s.on_partition = on_partition_default(&cluster);
 	view_end(&t);
+	for (size_t i = 0; i < s.nodes.n; i++)
+		count_containers(&s.nodes.v[i], &all);
 	copy_problems(&r->arena, &s);
 	if (api_role_call(r, api->state, OP_STATE_STATUS, NULL, NULL, state_status_fields, &s.state,
 	                  SURVEY_WAIT_MS, &problem))

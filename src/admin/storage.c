@@ -2,6 +2,7 @@
 #include "admin/routes.h"
 
 #include "api/auth/credentials.h"
+#include "api/handler.h"
 #include "api/object/blobs.h"
 #include "base/version.h"
 #include "codec/json.h"
@@ -170,9 +171,7 @@ static void check_entry(struct check *c, struct str path, const struct object *o
 		strs_add(c->o.a, &c->directories, arena_str(c->o.a, path));
 	if (health < c->least)
 		return;
-	if (c->out->n > 1)
-		buf_char(c->out, ',');
-	json_encode(c->out, storage_problem_fields,
+	json_encode(json_array_next(c->out), storage_problem_fields,
 	            &(struct storage_problem){ path, str_of(names[health]) });
 }
 
@@ -261,7 +260,6 @@ int admin_storage_check(struct req *r, struct err *e)
 	    (!below.n && view_list(&t, &r->arena, STR(KEY_ACCOUNT "/"), account_fields,
 	                           sizeof(*all.v), &all, e)))
 		return -1;
-	buf_char(c.out, '[');
 	if (below.n) {
 		struct object_walk w;
 		const struct object *obj = object_find(object_tree_of(&t, &r->arena), below, &w, e);
@@ -279,8 +277,7 @@ int admin_storage_check(struct req *r, struct err *e)
 	for (size_t i = 0; i < c.directories.n; i++)
 		if (check_directory(&c, c.directories.v[i], e))
 			return -1;
-	buf_char(c.out, ']');
-	if (!buf_ok(c.out))
+	if (!buf_ok(json_array_end(c.out)))
 		return err_set(e, EINVAL,
 		               "too many objects are affected; check one path at a time");
 	return reply_json(r, 200, c.out, e);

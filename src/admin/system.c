@@ -1,14 +1,13 @@
 /* Operator endpoints that are relayed to a node's `triton init`. */
 #include "admin/routes.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "base/log.h"
 #include "model/system.h"
 #include "os/fd.h"
 
 #include <errno.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 
 #define CHUNK       (64 << 10)
 #define REPLY_S     600
@@ -24,9 +23,7 @@ static int node_of(struct req *r, struct node *n, struct err *e)
 
 static int connect_init(struct req *r, struct node *n, struct err *e)
 {
-	struct timeval limit = { .tv_sec = REPLY_S };
-	size_t count = 1;
-	int fd = -1;
+	int fd;
 
 	if (node_of(r, n, e))
 		return -1;
@@ -35,13 +32,9 @@ static int connect_init(struct req *r, struct node *n, struct err *e)
 		               "node %.*s runs %.*s; this works only on nodes that were installed "
 		               "from triton's USB image or by network boot",
 		               STR_ARG(n->name), STR_ARG(n->os));
-	if (api_on(r, n->id, OP_SYSTEM, NULL, NULL, NULL, NULL, NULL, 0, &fd, &count,
-	           NODE_TIMEOUT_MS, e))
-		return -1;
-	if (setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit))) {
-		err_sys(e, "connect to the node's init");
-		fd_close(&fd);
-	}
+	fd = api_stream(r, n->id, OP_SYSTEM, NULL, NULL, NODE_TIMEOUT_MS, e);
+	if (fd >= 0)
+		stream_set_timeout(fd, REPLY_S);
 	return fd;
 }
 

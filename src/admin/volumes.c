@@ -2,8 +2,8 @@
  * with ?account=LOGIN. */
 #include "admin/routes.h"
 
-#include "admin/handler.h"
 #include "api/drbd_volumes.h"
+#include "api/handler.h"
 #include "api/object/blobs.h"
 #include "api/sizes.h"
 #include "api/transfer/migrations.h"
@@ -137,6 +137,7 @@ int admin_volumes(struct req *r, struct err *e)
 int admin_volume_move(struct req *r, struct err *e)
 {
 	struct str ref = req_query(r, "node");
+	struct migration_begin q = { .automatic = true };
 	struct node target = { 0 };
 	struct volume v = { 0 };
 	struct migration m;
@@ -149,12 +150,11 @@ int admin_volume_move(struct req *r, struct err *e)
 			        STR_ARG(str_head(ref, 64)));
 		return -1;
 	}
-	if (api_migration_begin(r,
-	                        &(struct migration_begin){
-					.volume = v.name, .node = target.id, .automatic = true },
-	                        &m, e)) {
-		e->code = e->code == ENOSPC ? EBUSY
-		                            : e->code; /* a conflict, not a fault of the server */
+	q.volume = v.name;
+	q.node = target.id;
+	if (api_migration_begin(r, &q, &m, e)) {
+		if (e->code == ENOSPC) /* a conflict, not a fault of the server */
+			e->code = EBUSY;
 		return -1;
 	}
 	return reply(r, 202, migration_fields, &m, e);

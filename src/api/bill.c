@@ -1,5 +1,6 @@
 #include "api/bill.h"
 
+#include "api/handler.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/version.h"
@@ -13,14 +14,11 @@ static int close_if_due(struct req *r, const struct bill_query *q, struct err *e
 {
 	struct billing_close in = { month_of(q->period.to - 1).to };
 	struct billing b = { 0 };
-	auto_view t = { 0 };
 
 	if (in.open_day > first_open_day(q->now_ns) || who(r)->stale)
 		return 0;
-	if (api_view(r, &t, e) ||
-	    view_get(&t, &r->arena, STR(KEY_BILLING), billing_fields, &b, e) < 0)
+	if (api_get(r, STR(KEY_BILLING), billing_fields, &b, e) < 0)
 		return -1;
-	view_end(&t);
 	if (in.open_day <= b.open_day)
 		return 0;
 	return api_command(r, CMD_BILLING_CLOSE, billing_close_fields, &in, NULL, NULL, e);

@@ -6,7 +6,7 @@
 #include "api/container_files.h"
 #include "api/create.h"
 #include "api/service/door.h"
-#include "api/gather.h"
+#include "api/served.h"
 #include "api/links.h"
 #include "api/ports.h"
 #include "api/auth/resource.h"

@@ -1,6 +1,6 @@
 /* Operations on an existing container: look it up, change it, wait for the outcome. */
 #include "api/api.h"
-#include "api/gather.h"
+#include "api/served.h"
 
 #include "api/create.h"
 #include "api/links.h"

@@ -1,5 +1,6 @@
 #include "api/firewall.h"
 
+#include "api/handler.h"
 #include "base/budget.h"
 #include "base/version.h"
 #include "firewall/log.h"
@@ -14,12 +15,9 @@
 static int rules_with_prefix(struct req *r, struct str id, struct fwrules *out, struct err *e)
 {
 	struct str prefix = key_make(&r->arena, KEY_FWRULE, who(r)->login, id);
-	auto_view t = { 0 };
 
 	*out = (struct fwrules){ 0 };
-	if (api_view(r, &t, e))
-		return -1;
-	return view_list(&t, &r->arena, prefix, fwrule_fields, sizeof *out->v, out, e);
+	return api_list(r, prefix, fwrule_fields, sizeof *out->v, out, e);
 }
 
 int api_fwrules(struct req *r, struct fwrules *out, struct err *e)
@@ -96,7 +94,6 @@ int api_firewall_log(struct req *r, struct str ref, struct fw_log *out, struct e
 {
 	struct fwrule rule = { 0 };
 	struct nodes nodes = { 0 };
-	auto_view t = { 0 };
 
 	*out = (struct fw_log){ 0 };
 	if (ref.n && api_fwrule_find(r, ref, &rule, e))
@@ -104,9 +101,8 @@ int api_firewall_log(struct req *r, struct str ref, struct fw_log *out, struct e
 	if (ref.n && !rule.log)
 		return err_set(e, EINVAL, "firewall rule %.*s does not log; add it with --log",
 		               STR_ARG(rule.id));
-	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &nodes, e))
+	if (api_nodes(r, &nodes, e))
 		return -1;
-	view_end(&t);
 	for (size_t i = 0; i < nodes.n; i++) {
 		if (budget_check(e))
 			return -1;

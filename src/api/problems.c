@@ -224,9 +224,9 @@ struct survey {
 
 typedef int record_fn(struct survey *s, struct arena *scratch, struct str record, struct err *e);
 
-static int records_each(struct survey *s, struct str prefix, record_fn *visit, struct err *e)
+static int containers_each(struct survey *s, record_fn *visit, struct err *e)
 {
-	auto_records all = view_keys(s->t, prefix, e);
+	auto_records all = view_keys(s->t, STR(KEY_CONTAINER "/"), e);
 
 	while (view_keys_next(&all))
 		if (visit(s, &all.a, all.val, e))
@@ -287,29 +287,23 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 }
 
 /* An anonymous volume shares the fate of its container. */
-static int survey_volume(struct survey *s, struct arena *a, struct str record, struct err *e)
-{
-	struct volume v = { 0 };
-
-	if (rec_decode(a, record, volume_fields, &v, e))
-		return -1;
-	if (str_eq(v.node, s->d->node.id) && !v.anonymous)
-		problem_add(s->a, &s->d->staying,
-		            (struct problem){
-				    .account = v.account,
-				    .kind = STR("volume"),
-				    .name = v.name,
-				    .text = STR("its files are there; drain with --move-data") });
-	return 0;
-}
-
 int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, struct err *e)
 {
 	struct survey s = { .t = t, .a = a, .d = d };
+	struct problem p = { .kind = STR("volume"),
+		             .text = STR("its files are there; drain with --move-data") };
+	auto_records volumes = view_records(t, STR(KEY_VOLUME "/"), volume_fields, e);
+	struct volume v;
 
-	if (records_each(&s, STR(KEY_CONTAINER "/"), survey_container, e))
+	if (containers_each(&s, survey_container, e))
 		return -1;
-	return records_each(&s, STR(KEY_VOLUME "/"), survey_volume, e);
+	while (RECORDS_NEXT(&volumes, &v)) {
+		p.account = v.account;
+		p.name = v.name;
+		if (str_eq(v.node, d->node.id) && !v.anonymous)
+			problem_add(a, &d->staying, p);
+	}
+	return volumes.failed ? -1 : 0;
 }
 
 static int check_task_data(struct survey *s, struct arena *a, struct str record, struct err *e)
@@ -341,8 +335,7 @@ int node_removal_check(struct view_txn *t, struct arena *a, const struct node *n
 
 	if (!n->server) /* it is known only from a backup, and has no files */
 		return 0;
-	if (records_each(&s, STR(KEY_CONTAINER "/"),
-	                 node_is_lost(n) ? check_task_data : survey_container, e))
+	if (containers_each(&s, node_is_lost(n) ? check_task_data : survey_container, e))
 		return -1;
 	if (s.stuck.n && node_is_leaving(n))
 		return err_set(e, EBUSY, "node %.*s is not empty, so its removal takes --force: %s",

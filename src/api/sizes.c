@@ -1,5 +1,6 @@
 #include "api/sizes.h"
 
+#include "api/handler.h"
 #include "base/budget.h"
 #include "os/fd.h"
 
@@ -50,17 +51,14 @@ static struct batch batch_start(struct req *r, bool volumes, struct size_query *
 {
 	struct sizes_call call = { .account = who(r)->login, .volumes = volumes };
 	struct batch b = { .v = v, .fd = -1 };
-	size_t nfds = 1;
 	struct err e;
-	int rc;
 
 	for (; b.n < n && b.n < BATCH_MAX && str_eq(v[b.n]->node, v[0]->node); b.n++)
 		strs_add(&r->arena, &call.names, v[b.n]->name);
 	if (api_node_is_lost(r, v[0]->node))
 		return b;
-	rc = api_on(r, v[0]->node, OP_SIZES, sizes_call_fields, &call, NULL, NULL, NULL, 0, &b.fd,
-	            &nfds, NODE_TIMEOUT_MS, &e);
-	if (rc && e.code == ENOSYS)
+	b.fd = api_stream(r, v[0]->node, OP_SIZES, sizes_call_fields, &call, NODE_TIMEOUT_MS, &e);
+	if (b.fd < 0 && e.code == ENOSYS)
 		for (size_t i = 0; i < b.n; i++)
 			count_singly(r, volumes, v[i]);
 	return b;

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "codec/crypto/httpsig.h"
+#include "codec/json_format.h"
 
 #define POSTDATE_NS (3 * NS_PER_SECOND)
 
@@ -40,56 +41,31 @@ int machine_audit(struct req *r, const struct machine *m, const char *action, in
 	return rc;
 }
 
-struct caller {
-	struct str type, ip, key_id;
-};
+static void entry_write(struct buf *b, const struct audit_entry *entry, const char *caller)
+{
+	char time[RFC3339_MAX];
 
-static const struct field caller_fields[] = {
-	FIELD(0, caller, type, "type", 0),
-	FIELD(0, caller, ip, "ip", FIELD_OMIT_EMPTY),
-	FIELD(0, caller, key_id, "keyId", FIELD_OMIT_EMPTY),
-	FIELD_END,
-};
-
-struct audit_view {
-	struct str action, success;
-	struct field_time time;
-	struct caller caller;
-};
-
-static const struct field audit_view_fields[] = {
-	FIELD(0, audit_view, action, "action", 0),
-	FIELD(0, audit_view, success, "success", 0),
-	FIELD(0, audit_view, time, "time", 0),
-	FIELD_OBJ(0, audit_view, caller, "caller", 0, caller_fields),
-	FIELD_END,
-};
+	json_printf(json_array_next(b),
+	            "{'action':'%.*s','success':'%s','time':'%s','caller':{'type':'%s'",
+	            STR_ARG(entry->action), entry->failed ? "no" : "yes",
+	            clock_rfc3339(entry->time.ns, time).p, caller);
+	json_optional(b, "ip", entry->ip);
+	json_optional(b, "keyId", entry->key_id);
+	buf_puts(b, "}}");
+}
 
 int cloud_audit(struct req *r, struct err *e)
 {
-	struct audit_view *v;
+	struct buf *b = reply_buf(r, CLOUD_REPLY_MAX);
 	struct machine m;
-	size_t n = 0;
 
 	if (machine_of(r, &m, e))
 		return -1;
-	v = arena_new_n(&r->arena, struct audit_view, m.i.audit.n + 1);
-	for (size_t i = m.i.audit.n; i-- > 0;) {
-		const struct audit_entry *entry = &m.i.audit.v[i];
-
-		v[n++] = (struct audit_view){
-			.action = entry->action,
-			.success = str_of(entry->failed ? "no" : "yes"),
-			.time = entry->time,
-			.caller = { STR("signature"), entry->ip, entry->key_id },
-		};
-	}
+	for (size_t i = m.i.audit.n; i-- > 0;)
+		entry_write(b, &m.i.audit.v[i], "signature");
 	if (!m.i.provisioned)
-		v[n++] = (struct audit_view){
-			.action = STR("provision"),
-			.success = STR("yes"),
-			.time = m.c.created,
-			.caller.type = STR("docker"),
-		};
-	return cloud_reply_list(r, audit_view_fields, v, n, sizeof *v, e);
+		entry_write(
+			b, &(struct audit_entry){ .action = STR("provision"), .time = m.c.created },
+			"docker");
+	return cloud_reply_buf(r, 200, json_array_end(b), e);
 }

@@ -6,21 +6,9 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "billing/calendar.h"
+#include "codec/json_format.h"
 
 #define MONTHS_LISTED 12
-
-struct summary {
-	struct str month, total, currency;
-	bool closed;
-};
-
-static const struct field summary_fields[] = {
-	FIELD(0, summary, month, "month", 0),
-	FIELD(0, summary, total, "total", 0),
-	FIELD(0, summary, currency, "currency", 0),
-	FIELD(0, summary, closed, "closed", 0),
-	FIELD_END,
-};
 
 static int bill_of(struct req *r, struct str month, struct bill *out, struct err *e)
 {
@@ -31,8 +19,8 @@ static int bill_of(struct req *r, struct str month, struct bill *out, struct err
 int cloud_statement_list(struct req *r, struct err *e)
 {
 	int64_t day = agreed_now_ns() / NS_PER_DAY;
-	struct summary v[MONTHS_LISTED];
-	size_t n = 0;
+	struct buf *b = reply_buf(r, CLOUD_REPLY_MAX);
+	int n = 0;
 
 	do {
 		struct str month = str_head(day_format(&r->arena, day), strlen("YYYY-MM"));
@@ -40,10 +28,13 @@ int cloud_statement_list(struct req *r, struct err *e)
 
 		if (bill_of(r, month, &bill, e))
 			return -1;
-		v[n++] = (struct summary){ month, bill.total, bill.currency, bill.closed };
+		json_printf(json_array_next(b),
+		            "{'month':'%.*s','total':'%.*s','currency':'%.*s','closed':%s}",
+		            STR_ARG(month), STR_ARG(bill.total), STR_ARG(bill.currency),
+		            JSON_BOOL_ARG(bill.closed));
 		day = month_of(day).from - 1;
-	} while (n < MONTHS_LISTED && day >= cloud_caller(r)->created.ns / NS_PER_DAY);
-	return cloud_reply_list(r, summary_fields, v, n, sizeof *v, e);
+	} while (++n < MONTHS_LISTED && day >= cloud_caller(r)->created.ns / NS_PER_DAY);
+	return cloud_reply_buf(r, 200, json_array_end(b), e);
 }
 
 int cloud_statement_get(struct req *r, struct err *e)

@@ -3,7 +3,8 @@
 
 #include "api/auth/access.h"
 #include "base/budget.h"
-#include "codec/json.h"
+#include "base/clock.h"
+#include "codec/json_format.h"
 #include "codec/rec.h"
 #include "http/websocket.h"
 #include "os/fd.h"
@@ -23,23 +24,8 @@ struct subscription {
 
 static const struct field subscription_fields[] = {
 	FIELD(0, subscription, resource, "resource", 0),
-	FIELD(0, subscription, parts, "subResources", FIELD_OMIT_EMPTY),
-	FIELD(0, subscription, vms, "vms", FIELD_OMIT_EMPTY),
-	FIELD_END,
-};
-
-struct change {
-	struct str id, published, state;
-	struct subscription kind;
-	struct raw object;
-};
-
-static const struct field change_fields[] = {
-	FIELD(0, change, id, "changedResourceId", 0),
-	FIELD(0, change, published, "published", 0),
-	FIELD(0, change, state, "resourceState", 0),
-	FIELD_OBJ(0, change, kind, "changeKind", 0, subscription_fields),
-	FIELD(0, change, object, "resourceObject", FIELD_OMIT_EMPTY),
+	FIELD(0, subscription, parts, "subResources", 0),
+	FIELD(0, subscription, vms, "vms", 0),
 	FIELD_END,
 };
 
@@ -115,11 +101,9 @@ static struct str part_of(const struct event *ev)
 static int event_publish(struct feed *f, struct view_txn *t, struct str record, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	auto_buf object = BUF_INIT(CLOUD_REPLY_MAX);
 	auto_buf message = BUF_INIT(CLOUD_REPLY_MAX);
 	struct event ev = { 0 };
-	struct str part;
-	struct change change = { .kind = { .resource = STR("vm"), .parts = { &part, 1 } } };
+	struct str part, uuid;
 	const struct str *id;
 	struct machine m;
 
@@ -130,17 +114,21 @@ static int event_publish(struct feed *f, struct view_txn *t, struct str record, 
 	if (!str_eq(ev.account, who(f->r)->login) || !id || !part.n ||
 	    !strs_has(&f->wanted.parts, part))
 		return 0;
-	change.id = uuid_of_id(&a, *id);
-	if (f->wanted.vms.n && !strs_has(&f->wanted.vms, change.id))
+	uuid = uuid_of_id(&a, *id);
+	if (f->wanted.vms.n && !strs_has(&f->wanted.vms, uuid))
 		return 0;
 	if (machine_load(t, &a, key_make(&a, KEY_CONTAINER, ev.account, *id), &m, e))
 		return -1;
-	if (m.c.id.n)
-		machine_encode(&object, &a, &m, false);
-	change.object.json = buf_as_str(&object);
-	change.state = str_of(m.c.id.n ? machine_state(&m) : "deleted");
-	change.published = arena_printf(&a, "%lld", (long long)(ev.time.ns / 1000000));
-	json_encode(&message, change_fields, &change);
+	json_printf(&message,
+	            "{'changedResourceId':'%.*s','published':'%lld','resourceState':'%s',"
+	            "'changeKind':{'resource':'vm','subResources':['%.*s']}",
+	            STR_ARG(uuid), (long long)(ev.time.ns / NS_PER_MS),
+	            m.c.id.n ? machine_state(&m) : "deleted", STR_ARG(part));
+	if (m.c.id.n) {
+		json_printf(&message, ",'resourceObject':");
+		machine_encode(&message, &a, &m, false);
+	}
+	buf_char(&message, '}');
 	frame_add(f, WEBSOCKET_TEXT, buf_as_str(&message));
 	return 0;
 }

@@ -19,6 +19,7 @@ extern const struct field account_view_fields[], key_view_fields[], package_view
 
 /* The listener of CloudAPI on descriptor `fd`. `c` must live as long as the server. */
 struct listener cloud_listener(struct api *c, int fd, const struct tls_identity *tls);
+struct door *metadata_service_door(struct api *api);  /* for the metadata sockets of system containers */
 
 /* --- within cloud/ ------------------------------------------------------------------------------------ */
 

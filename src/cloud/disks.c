@@ -155,7 +155,7 @@ int cloud_vm_request(struct params *p, const struct image *image, struct create_
 		struct params disk;
 		int64_t bytes;
 
-		if (params_parse(p->a, STR_NONE, STR_NONE, disks.v[i], &disk, e))
+		if (params_of_json(p->a, disks.v[i], &disk, e))
 			return -1;
 		if (i == 0 && !param_matches(&disk, "size", STR("remaining")))
 			return err_set(e, EINVAL,

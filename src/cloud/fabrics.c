@@ -1,6 +1,5 @@
 #include "cloud/fabrics.h"
 
-#include "admin/handler.h"
 #include "base/ip.h"
 #include "base/version.h"
 #include "cloud/rbac.h"

@@ -88,7 +88,6 @@ int cloud_fwrule_machines(struct req *r, struct err *e)
 	if (api_fwrule_find(r, req_var(r, "rule"), &rule, e) || api_guarded(r, &rule, &all, e) ||
 	    api_view(r, &t, e))
 		return -1;
-	buf_char(b, '[');
 	for (size_t i = 0; i < all.n; i++) {
 		auto_arena a = ARENA_INIT;
 		struct machine m;
@@ -96,12 +95,9 @@ int cloud_fwrule_machines(struct req *r, struct err *e)
 		if (machine_load(&t, &a, key_make(&a, KEY_CONTAINER, who(r)->login, all.v[i].id),
 		                 &m, e))
 			return -1;
-		if (!m.c.id.n) /* removed meanwhile */
-			continue;
-		buf_puts(b, b->n > 1 ? "," : "");
-		machine_encode(b, &a, &m, false);
+		if (m.c.id.n) /* or it was removed meanwhile */
+			machine_encode(json_array_next(b), &a, &m, false);
 	}
-	buf_char(b, ']');
 	view_end(&t);
-	return cloud_reply_buf(r, 200, b, e);
+	return cloud_reply_buf(r, 200, json_array_end(b), e);
 }

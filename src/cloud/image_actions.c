@@ -28,8 +28,7 @@ static int tags_read(struct params *p, struct pairs *tags, struct err *e)
 {
 	struct params given;
 
-	if (params_parse(p->a, STR_NONE, STR_NONE, scalar_text(p->a, param_json(p, "tags")), &given,
-	                 e))
+	if (params_of_json(p->a, scalar_text(p->a, param_json(p, "tags")), &given, e))
 		return err_wrap(e, "tags");
 	*tags = given.all;
 	for (size_t i = 0; i < tags->n; i++)

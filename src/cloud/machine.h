@@ -2,6 +2,7 @@
 #ifndef CLOUD_MACHINE_H
 #define CLOUD_MACHINE_H
 
+#include "api/handler.h"
 #include "cloud/cloud.h"
 #include "cloud/params.h"
 #include "codec/uuid.h"

@@ -6,31 +6,6 @@
 
 #include <errno.h>
 
-static int start(struct req *r, struct machine *m, struct str unused, struct err *e)
-{
-	(void)unused;
-	return api_container_start(r, &m->c, e) && e->code != EALREADY ? -1 : 0;
-}
-
-static int stop(struct req *r, struct machine *m, struct str unused, struct err *e)
-{
-	const struct container_stop in = { .id = m->c.id };
-
-	(void)unused;
-	return api_container_stop(r, &m->c, &in, e) && e->code != EALREADY ? -1 : 0;
-}
-
-static int restart(struct req *r, struct machine *m, struct str unused, struct err *e)
-{
-	(void)unused;
-	return api_container_restart(r, &m->c, &(struct container_stop){ .id = m->c.id }, e);
-}
-
-static int set_name(struct req *r, struct machine *m, struct str name, struct err *e)
-{
-	return str_eq(name, m->c.name) ? 0 : api_container_rename(r, &m->c, name, e);
-}
-
 static int resize(struct req *r, struct machine *m, struct str ref, struct err *e)
 {
 	struct package package;
@@ -40,39 +15,38 @@ static int resize(struct req *r, struct machine *m, struct str ref, struct err *
 	return api_container_resize(r, &m->c, &package, e);
 }
 
-static const struct action {
-	const char *name, *parameter;
-	int (*run)(struct req *r, struct machine *m, struct str argument, struct err *e);
-} actions[] = {
-	{ "start", NULL, start },        { "stop", NULL, stop },
-	{ "reboot", NULL, restart },     { "rename", "name", set_name },
-	{ "resize", "package", resize }, { 0 },
-};
-
 static int act(struct req *r, struct machine *m, struct params *p, struct err *e)
 {
-	struct str name = param_required(p, "action");
-	const struct action *a = actions;
+	const struct container_stop stop = { .id = m->c.id };
 	struct instance_change change = { .id = m->c.id };
-	struct str argument;
+	struct str action = param_required(p, "action");
+	struct str name = str_is(action, "rename") ? param_required(p, "name") : STR_NONE;
+	struct str package = str_is(action, "resize") ? param_required(p, "package") : STR_NONE;
+	int rc;
 
-	while (a->name && !str_is(name, a->name))
-		a++;
-	argument = a->parameter ? param_required(p, a->parameter) : STR_NONE;
 	if (params_check(p, e))
 		return -1;
-	if (a->run)
-		return machine_audit(r, m, a->name, a->run(r, m, argument, e));
-	change.protected = str_is(name, "enable_deletion_protection");
-	if (change.protected || str_is(name, "disable_deletion_protection")) {
-		change.audit = audit_entry_of(r, arena_cstr(p->a, name));
+	change.protected = str_is(action, "enable_deletion_protection");
+	if (change.protected || str_is(action, "disable_deletion_protection")) {
+		change.audit = audit_entry_of(r, arena_cstr(p->a, action));
 		return cloud_command(r, CMD_INSTANCE_PROTECT, instance_change_fields, &change, e);
 	}
-	if (str_is(name, "enable_firewall") || str_is(name, "disable_firewall"))
-		return machine_audit(
-			r, m, arena_cstr(p->a, name),
-			api_firewall_set(r, &m->c, str_is(name, "enable_firewall"), e));
-	return err_set(e, EINVAL, "%.*s is not a valid action", STR_ARG(str_head(name, 64)));
+	if (str_is(action, "start"))
+		rc = api_container_start(r, &m->c, e) && e->code != EALREADY ? -1 : 0;
+	else if (str_is(action, "stop"))
+		rc = api_container_stop(r, &m->c, &stop, e) && e->code != EALREADY ? -1 : 0;
+	else if (str_is(action, "reboot"))
+		rc = api_container_restart(r, &m->c, &stop, e);
+	else if (str_is(action, "rename"))
+		rc = str_eq(name, m->c.name) ? 0 : api_container_rename(r, &m->c, name, e);
+	else if (str_is(action, "resize"))
+		rc = resize(r, m, package, e);
+	else if (str_is(action, "enable_firewall") || str_is(action, "disable_firewall"))
+		rc = api_firewall_set(r, &m->c, str_is(action, "enable_firewall"), e);
+	else
+		return err_set(e, EINVAL, "%.*s is not a valid action",
+		               STR_ARG(str_head(action, 64)));
+	return machine_audit(r, m, arena_cstr(p->a, action), rc);
 }
 
 int cloud_machine_action(struct req *r, struct err *e)

@@ -43,7 +43,7 @@ static int locality_read(struct params *p, struct strs *env, struct err *e)
 {
 	struct params hints;
 
-	if (params_parse(p->a, STR_NONE, STR_NONE, param_json(p, "locality"), &hints, e))
+	if (params_of_json(p->a, param_json(p, "locality"), &hints, e))
 		return err_wrap(e, "locality");
 	for (int apart = 0; apart < 2; apart++) {
 		struct strs ids = param_list(&hints, apart ? "far" : "near");
@@ -69,8 +69,7 @@ static int pool_read(struct req *r, struct strs *list, struct pairs *labels, str
 		struct str id = scalar_text(a, list->v[i]);
 		struct params nic;
 
-		if (id.n && id.p[0] == '{' &&
-		    params_parse(a, STR_NONE, STR_NONE, id, &nic, e) == 0 &&
+		if (id.n && id.p[0] == '{' && params_of_json(a, id, &nic, e) == 0 &&
 		    !param_list(&nic, "ipv4_ips").n)
 			id = param_text(&nic, "ipv4_uuid");
 		for (size_t k = 0; k < pools.n; k++)

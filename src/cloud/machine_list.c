@@ -131,7 +131,6 @@ int cloud_machine_list(struct req *r, struct err *e)
 		return -1;
 	if (all.n)
 		qsort(all.v, all.n, sizeof *all.v, by_age);
-	buf_char(b, '[');
 	for (size_t i = 0; i < all.n && count < q.limit && buf_ok(b); i++) {
 		struct machine m;
 
@@ -144,11 +143,10 @@ int cloud_machine_list(struct req *r, struct err *e)
 			return -1;
 		if (!matches(&scratch, &q, &m) || q.offset-- > 0)
 			continue;
-		buf_puts(b, count++ ? "," : "");
-		machine_encode(b, &scratch, &m, q.credentials);
+		count++;
+		machine_encode(json_array_next(b), &scratch, &m, q.credentials);
 	}
-	buf_char(b, ']');
 	view_end(&t);
 	cloud_page_headers(r, (size_t)count, (size_t)q.limit);
-	return cloud_reply_buf(r, 200, b, e);
+	return cloud_reply_buf(r, 200, json_array_end(b), e);
 }

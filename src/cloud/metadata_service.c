@@ -1,7 +1,8 @@
-#include "cloud/metadata_service.h"
+/* What the metadata socket of a system container answers (guest/mdata.c is its client). The socket
+ * identifies the instance, which reaches nothing but its own metadata. */
+#include "cloud/machine.h"
 
 #include "base/clock.h"
-#include "cloud/machine.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -2,7 +2,6 @@
  * on them. */
 #include "cloud/fabrics.h"
 
-#include "admin/handler.h"
 #include "base/ip.h"
 #include "codec/json.h"
 
@@ -173,8 +172,7 @@ int cloud_network_of(struct req *r, struct network *out, struct err *e)
 
 static void list_add(struct buf *b, struct network_view v)
 {
-	buf_puts(b, b->n > 1 ? "," : "");
-	json_encode(b, v.public ? public_view_fields : network_view_fields, &v);
+	json_encode(json_array_next(b), v.public ? public_view_fields : network_view_fields, &v);
 }
 
 int cloud_network_list(struct req *r, struct err *e)
@@ -188,14 +186,12 @@ int cloud_network_list(struct req *r, struct err *e)
 	if ((in_vlan ? cloud_vlan_of(r, &vlan, e) : cloud_pools_read(r, &pools, e)) ||
 	    networks_read(r, &all, e))
 		return -1;
-	buf_char(b, '[');
 	for (size_t i = 0; i < all.n; i++)
 		if (!in_vlan || network_vlan(&all.v[i]) == vlan.id)
 			list_add(b, view_of(&r->arena, &all.v[i]));
 	for (size_t i = 0; i < pools.n; i++)
 		list_add(b, view_of_pool(&pools.v[i]));
-	buf_char(b, ']');
-	return cloud_reply_buf(r, 200, b, e);
+	return cloud_reply_buf(r, 200, json_array_end(b), e);
 }
 
 int cloud_network_reply(struct req *r, int status, const struct network *n, struct err *e)

@@ -4,50 +4,34 @@
 #include "api/create.h"
 #include "base/ip.h"
 #include "codec/hex.h"
-#include "codec/json.h"
+#include "codec/json_format.h"
 
 #include <errno.h>
 
-struct nic_view {
-	struct str ip, mac, netmask, gateway, network, state;
-	bool primary;
-};
-
-static const struct field nic_view_fields[] = {
-	FIELD(0, nic_view, ip, "ip", 0),           FIELD(0, nic_view, mac, "mac", 0),
-	FIELD(0, nic_view, primary, "primary", 0), FIELD(0, nic_view, netmask, "netmask", 0),
-	FIELD(0, nic_view, gateway, "gateway", 0), FIELD(0, nic_view, network, "network", 0),
-	FIELD(0, nic_view, state, "state", 0),     FIELD_END,
-};
-
-static struct nic_view view_of(struct arena *a, const struct container *c,
-                               const struct endpoint_settings *ep)
+static struct str nic_encode(struct arena *a, const struct container *c,
+                             const struct endpoint_settings *ep)
 {
 	uint32_t mask = ~(UINT32_MAX >> (ep->prefix_len & 31));
+	struct str network = uuid_of_id(a, ep->network_id);
 	char text[IP_TEXT_MAX];
 
-	return (struct nic_view){
-		.ip = ep->ip,
-		.mac = ep->mac,
-		.primary = ep == container_resolver(c),
-		.netmask = arena_str(a, ip_format(ip_of_v4(mask), text)),
-		.gateway = ep->gateway,
-		.network = uuid_of_id(a, ep->network_id),
-		.state = str_of(ep->joined ? "running" : "stopped"),
-	};
+	return json_format(a,
+	                   "{'ip':'%.*s','mac':'%.*s','primary':%s,'netmask':'%s','gateway':'%.*s',"
+	                   "'network':'%.*s','state':'%s'}",
+	                   STR_ARG(ep->ip), STR_ARG(ep->mac),
+	                   JSON_BOOL_ARG(ep == container_resolver(c)),
+	                   ip_format(ip_of_v4(mask), text).p, STR_ARG(ep->gateway),
+	                   STR_ARG(network), ep->joined ? "running" : "stopped");
 }
 
 struct str nics_encode(struct arena *a, const struct container *c)
 {
 	auto_buf b = BUF_INIT(CLOUD_REPLY_MAX);
-	struct nic_view *v = arena_new_n(a, struct nic_view, c->endpoints.n);
-	size_t n = 0;
 
 	for (size_t i = 0; i < c->endpoints.n; i++)
 		if (c->endpoints.v[i].mac.n)
-			v[n++] = view_of(a, c, &c->endpoints.v[i]);
-	json_encode_list(&b, nic_view_fields, sizeof *v, &(struct field_list){ v, n });
-	return arena_str(a, buf_as_str(&b));
+			buf_str(json_array_next(&b), nic_encode(a, c, &c->endpoints.v[i]));
+	return arena_str(a, buf_as_str(json_array_end(&b)));
 }
 
 int cloud_nic_list(struct req *r, struct err *e)
@@ -80,14 +64,13 @@ static int nic_reply(struct req *r, int status, const struct container *c,
                      const struct endpoint_settings *ep, struct err *e)
 {
 	struct arena *a = &r->arena;
-	struct nic_view v = view_of(a, c, ep);
 	struct str id = uuid_of_id(a, c->id), mac = mac_digits(a, ep->mac);
 
 	if (status != 200)
 		reply_header(r, "Location",
 		             arena_printf(a, "/%.*s/machines/%.*s/nics/%.*s", STR_ARG(c->account),
 		                          STR_ARG(id), STR_ARG(mac)));
-	return cloud_reply_status(r, status, nic_view_fields, &v, e);
+	return cloud_reply(r, status, nic_encode(a, c, ep), e);
 }
 
 int cloud_nic_get(struct req *r, struct err *e)
@@ -109,7 +92,7 @@ int cloud_nic_parse(struct req *r, struct str json, struct endpoint_config *out,
 		struct params p;
 		struct strs ips;
 
-		if (params_parse(&r->arena, STR_NONE, STR_NONE, json, &p, e))
+		if (params_of_json(&r->arena, json, &p, e))
 			return -1;
 		ref = param_required(&p, "ipv4_uuid");
 		ips = param_list(&p, "ipv4_ips");

@@ -58,6 +58,11 @@ int params_parse(struct arena *a, struct str query, struct str content_type, str
 	return err_set(e, EINVAL, "the body must be JSON or a URL-encoded form");
 }
 
+int params_of_json(struct arena *a, struct str json, struct params *out, struct err *e)
+{
+	return params_parse(a, STR_NONE, STR_NONE, json, out, e);
+}
+
 int params_read(struct req *r, struct params *out, struct err *e)
 {
 	struct str body;

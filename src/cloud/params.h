@@ -17,6 +17,7 @@ struct params {
 /* The body wins over the query. Pure. Errors: EINVAL. */
 int params_parse(struct arena *a, struct str query, struct str content_type, struct str body,
                  struct params *out, struct err *e);
+int params_of_json(struct arena *a, struct str json, struct params *out, struct err *e);
 int params_read(struct req *r, struct params *out, struct err *e);
 int params_check(const struct params *p, struct err *e);
 

@@ -245,13 +245,9 @@ static int list_reply(struct req *r, struct err *e)
 
 	if (directory_read(r, &d, e))
 		return -1;
-	buf_char(b, '[');
-	for (size_t i = 0; i < all->n; i++) {
-		buf_puts(b, i ? "," : "");
-		entry_encode(b, &d, &all->v[i]);
-	}
-	buf_char(b, ']');
-	return cloud_reply_buf(r, 200, b, e);
+	for (size_t i = 0; i < all->n; i++)
+		entry_encode(json_array_next(b), &d, &all->v[i]);
+	return cloud_reply_buf(r, 200, json_array_end(b), e);
 }
 
 int cloud_rbac_get(struct req *r, struct err *e)

@@ -1,7 +1,6 @@
 /* What an account sets for itself (contact details, keys, default network), and its limits. */
 #include "cloud/machine.h"
 
-#include "admin/handler.h"
 #include "cloud/rbac.h"
 #include "codec/crypto/keyfile.h"
 #include "codec/json_format.h"
@@ -127,34 +126,25 @@ int cloud_key_delete(struct req *r, struct err *e)
 	return reply_empty(r, 204, e);
 }
 
-struct limit_view {
-	struct str type;
-	int64_t used, limit;
-};
-
-static const struct field limit_view_fields[] = {
-	FIELD(0, limit_view, type, "by", 0),
-	FIELD(0, limit_view, used, "used", 0),
-	FIELD(0, limit_view, limit, "value", 0),
-	FIELD_END,
-};
+static void limit_write(struct buf *b, const char *by, int64_t used, int64_t limit, int shift)
+{
+	if (limit)
+		json_printf(json_array_next(b), "{'by':'%s','used':%lld,'value':%lld}", by,
+		            (long long)(used >> shift), (long long)(limit >> shift));
+}
 
 int cloud_limits(struct req *r, struct err *e)
 {
 	auto_view t = { 0 };
 	const struct limits *max = &cloud_caller(r)->limits;
-	struct limit_view v[3];
+	struct buf *b = reply_buf(r, CLOUD_REPLY_MAX);
 	struct limits used;
-	size_t n = 0;
 
 	if (api_view(r, &t, e) || holdings_read(r, &t, who(r)->login, &used, e))
 		return -1;
 	view_end(&t);
-	if (max->containers)
-		v[n++] = (struct limit_view){ STR("machines"), used.containers, max->containers };
-	if (max->memory)
-		v[n++] = (struct limit_view){ STR("ram"), used.memory >> 20, max->memory >> 20 };
-	if (max->disk)
-		v[n++] = (struct limit_view){ STR("quota"), used.disk >> 30, max->disk >> 30 };
-	return cloud_reply_list(r, limit_view_fields, v, n, sizeof *v, e);
+	limit_write(b, "machines", used.containers, max->containers, 0);
+	limit_write(b, "ram", used.memory, max->memory, 20);
+	limit_write(b, "quota", used.disk, max->disk, 30);
+	return cloud_reply_buf(r, 200, json_array_end(b), e);
 }

@@ -8,23 +8,6 @@
 
 #include <errno.h>
 
-static int open_stream(struct req *r, const struct container *c, struct err *e)
-{
-	struct exec in = { .container = c->id, .account = c->account, .config = vm_vnc_exec() };
-	struct exec_call call = { .container = c->id, .account = c->account, .config = in.config };
-	struct exec made = { 0 };
-	size_t count = 1;
-	int fd;
-
-	if (api_command(r, CMD_EXEC_CREATE, exec_fields, &in, exec_fields, &made, e))
-		return -1;
-	call.id = made.id;
-	if (api_on(r, c->node, OP_EXEC_START, exec_call_fields, &call, NULL, NULL, NULL, 0, &fd,
-	           &count, NODE_TIMEOUT_MS, e))
-		return -1;
-	return count ? fd : err_set(e, EIO, "the node answered without a stream");
-}
-
 static void accept_subprotocol(struct req *r)
 {
 	struct str rest = req_header(r, "Sec-WebSocket-Protocol"), name;
@@ -57,7 +40,7 @@ int cloud_vnc(struct req *r, struct err *e)
 		return refuse(r, "MachineStopped", "the VM is stopped; start it first", e);
 	if (websocket_check(&r->arena, &r->head, &accept, e))
 		return refuse(r, "UpgradeRequired", "VNC needs a WebSocket", e);
-	fd = open_stream(r, &m.c, e);
+	fd = api_exec(r, &m.c, &(struct exec_call){ .config = vm_vnc_exec() }, e);
 	if (fd < 0)
 		return -1;
 	accept_subprotocol(r);

@@ -1,11 +1,11 @@
 /* CloudAPI's volumes are the account's Docker volumes of the driver tritonnfs. */
 #include "cloud/machine.h"
 
-#include "admin/handler.h"
 #include "base/map_values.h"
 #include "base/rand.h"
 #include "base/version.h"
 #include "codec/crypto/sha256.h"
+#include "codec/json_format.h"
 #include "codec/uuid.h"
 #include "model/share.h"
 #include "sched/rules.h"
@@ -117,11 +117,6 @@ int cloud_volume_resolve(struct req *r, struct str *ref, struct err *e)
 	return 0;
 }
 
-static int object_read(struct arena *a, struct str json, struct params *out, struct err *e)
-{
-	return params_parse(a, STR_NONE, STR("application/json"), json, out, e);
-}
-
 /* --- filters --- */
 
 static const char *const properties[] = { "name", "size", "state", "type", "id", "owner" };
@@ -142,7 +137,7 @@ static int predicate_parse(struct arena *a, struct str json, struct predicate *o
 	struct params p;
 	struct str op;
 
-	if (object_read(a, json, &p, e) || p.all.n != 1)
+	if (params_of_json(a, json, &p, e) || p.all.n != 1)
 		return err_set(e, EINVAL, "a predicate is a JSON object with one member");
 	op = p.all.v[0].key;
 	args = param_list(&p, arena_cstr(a, op));
@@ -262,7 +257,7 @@ static int tags_read(struct params *p, struct pairs *labels, struct err *e)
 {
 	struct params tags;
 
-	if (object_read(p->a, param_json(p, "tags"), &tags, e))
+	if (params_of_json(p->a, param_json(p, "tags"), &tags, e))
 		return err_wrap(e, "tags");
 	for (size_t i = 0; i < tags.all.n; i++) {
 		if (scalar_entry_check(p->a, "tag", &tags.all.v[i], e))
@@ -302,15 +297,13 @@ static int affinities_read(struct params *p, struct str *out, struct err *e)
 int cloud_volume_create(struct req *r, struct err *e)
 {
 	struct volume in = { .driver = STR(DRIVER_SHARED) }, out = { 0 };
-	unsigned long long number;
 	struct params p;
 
 	if (params_read(r, &p, e))
 		return -1;
-	rand_bytes(&number, sizeof number);
 	in.name = param_text(&p, "name");
 	if (!in.name.n) /* an anonymous one would go with the next prune */
-		in.name = arena_printf(p.a, "volume-%016llx", number);
+		in.name = arena_printf(p.a, "volume-%s", rand_hex(p.a, 16).p);
 	pairs_add(p.a, &in.options, STR("size"),
 	          arena_printf(p.a, "%lldm",
 	                       (long long)param_int(&p, "size", SIZE_DEFAULT_MIB, 1, INT32_MAX)));
@@ -327,20 +320,15 @@ int cloud_volume_create(struct req *r, struct err *e)
 /* Suggestions: any size is accepted. */
 int cloud_volume_sizes(struct req *r, struct err *e)
 {
-	static const struct field fields[] = {
-		FIELD(0, volume_view, type, "type", 0),
-		FIELD(0, volume_view, size, "size", 0),
-		FIELD_END,
-	};
-	struct volume_view sizes[10];
+	struct buf *b = reply_buf(r, CLOUD_REPLY_MAX);
 	struct params p;
 
 	if (params_read(r, &p, e) || type_check(&p, e))
 		return -1;
-	for (int64_t i = 0; i < 10; i++)
-		sizes[i] = (struct volume_view){ .type = STR(DRIVER_SHARED),
-			                         .size = (i + 1) * SIZE_DEFAULT_MIB };
-	return cloud_reply_list(r, fields, sizes, 10, sizeof *sizes, e);
+	for (int i = 1; i <= 10; i++)
+		json_printf(json_array_next(b), "{'type':'" DRIVER_SHARED "','size':%d}",
+		            i * SIZE_DEFAULT_MIB);
+	return cloud_reply_buf(r, 200, json_array_end(b), e);
 }
 
 int cloud_volumes_read(struct params *p, struct host_config *host, struct err *e)
@@ -351,7 +339,7 @@ int cloud_volumes_read(struct params *p, struct host_config *host, struct err *e
 		struct str name, path, mode;
 		struct params one;
 
-		if (object_read(p->a, list.v[i], &one, e))
+		if (params_of_json(p->a, list.v[i], &one, e))
 			return err_wrap(e, "volumes");
 		name = param_required(&one, "name");
 		path = param_required(&one, "mountpoint");

@@ -1,8 +1,8 @@
 /* Which object a request of the Docker API acts on, so that a user's rules can decide. */
 #include "docker/docker.h"
 
-#include "admin/handler.h"
 #include "api/auth/resource.h"
+#include "api/handler.h"
 
 enum source { NO_OBJECT, PATH, EXEC, QUERY, BODY };
 

@@ -1,7 +1,7 @@
 /* /swarm and /nodes. The data center is a swarm from the start. */
 #include "docker/swarm.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "base/ip.h"
 #include "base/version.h"
 #include "codec/crypto/pubkey.h"

@@ -2,6 +2,7 @@
  * prefix, binary ones the terminal's bytes. The original has an agent in the container for this. */
 #include "manta/jobs.h"
 
+#include "api/handler.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "codec/json_format.h"
@@ -67,7 +68,7 @@ static int shell_start(struct session *s, const struct mlogin_message *q, struct
 	call.config.env = job_task_env(o.a, input.path);
 	if (q->term.n)
 		strs_add(o.a, &call.config.env, arena_printf(o.a, "TERM=%.*s", STR_ARG(q->term)));
-	s->terminal = job_exec(s->r, &s->container, &call, e);
+	s->terminal = api_exec(s->r, &s->container, &call, e);
 	s->exec = call.id;
 	return s->terminal < 0 ? -1
 	                       : say(s, WEBSOCKET_TEXT,

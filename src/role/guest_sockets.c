@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/log.h"
-#include "cloud/metadata_service.h"
+#include "cloud/cloud.h"
 #include "codec/rec.h"
 #include "docker/docker.h"
 #include "docker/guest_auth.h"
@@ -22,18 +22,10 @@
 #define FORWARD_MS        10000
 #define FORWARDS_MAX      64 /* connections that wait for a manager; more are closed */
 
-struct guest;
-
-struct service {
-	const char *name;
-	/* Takes the connection, which is non-blocking. Must not block or keep `from`. */
-	void (*serve)(const struct guest *from, int fd);
-};
-
 struct guest_listener {
 	struct loop_watch watch;
 	struct guest *guest;
-	const struct service *service;
+	struct door *door;
 };
 
 struct guest {
@@ -104,32 +96,6 @@ static void forward_docker(const struct guest *from, int fd)
 		forward_end(f);
 }
 
-static void serve_docker(const struct guest *from, int fd)
-{
-	if (acceptor.api->worker)
-		forward_docker(from, fd);
-	else
-		server_adopt(acceptor.server, acceptor.docker, fd, from->account, from->id);
-}
-
-static void serve_metadata(const struct guest *from, int fd)
-{
-	server_adopt(acceptor.server, acceptor.metadata, fd, from->account, from->id);
-}
-
-static const struct service services[] = {
-	{ "docker", serve_docker },
-	{ "metadata", serve_metadata },
-};
-
-static const struct service *service_find(struct str name)
-{
-	for (size_t i = 0; i < sizeof services / sizeof *services; i++)
-		if (str_is(name, services[i].name))
-			return &services[i];
-	return NULL;
-}
-
 static void watch_close(struct loop_watch *w)
 {
 	loop_remove(&acceptor.loop, w);
@@ -161,8 +127,10 @@ static void on_connection(struct loop_watch *w, uint32_t events)
 	int fd = accept4(w->fd, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
 
 	(void)events;
-	if (fd >= 0)
-		l->service->serve(l->guest, fd);
+	if (fd >= 0 && l->door == acceptor.docker && acceptor.api->worker)
+		forward_docker(l->guest, fd);
+	else if (fd >= 0)
+		server_adopt(acceptor.server, l->door, fd, l->guest->account, l->guest->id);
 	else if (errno != EAGAIN)
 		clock_sleep_ms(SHORTAGE_PAUSE_MS);
 }
@@ -171,7 +139,7 @@ static void on_connection(struct loop_watch *w, uint32_t events)
 static void on_link(struct loop_watch *w, uint32_t events)
 {
 	struct guest *g = list_entry(w, struct guest, link);
-	const struct service *service;
+	struct door *door = NULL;
 	auto_fd fd = -1;
 	size_t nfds = 1;
 	char name[32];
@@ -182,13 +150,16 @@ static void on_link(struct loop_watch *w, uint32_t events)
 		guest_free(g);
 		return;
 	}
-	service = service_find(str_make(name, (size_t)n));
-	if (!service || fd < 0 || g->n == GUEST_SOCKETS_MAX)
+	if (str_is(str_make(name, (size_t)n), "docker"))
+		door = acceptor.docker;
+	else if (str_is(str_make(name, (size_t)n), "metadata"))
+		door = acceptor.metadata;
+	if (!door || fd < 0 || g->n == GUEST_SOCKETS_MAX)
 		return;
 	g->listeners[g->n] = (struct guest_listener){
 		.watch = { .fd = fd_take(&fd), .ready = on_connection },
 		.guest = g,
-		.service = service,
+		.door = door,
 	};
 	guest_watch(g, &g->listeners[g->n++].watch);
 }

@@ -1,7 +1,7 @@
 /* Who may scrape what. */
 #include "web/metrics.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "base/clock.h"
 #include "codec/exposition.h"
 #include "codec/uuid.h"

@@ -1,7 +1,7 @@
 /* Service discovery: triton_sd_configs for containers and nodes, http_sd_configs for nodes. */
 #include "web/metrics.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
 #include "codec/uuid.h"

@@ -1,8 +1,8 @@
 /* Metrics of a node and of the data center. A role that does not answer costs only its own. */
 #include "web/metrics.h"
 
-#include "admin/handler.h"
 #include "api/drbd_volumes.h"
+#include "api/handler.h"
 #include "api/object/objects.h"
 #include "base/version.h"
 #include "codec/exposition.h"

@@ -2,6 +2,7 @@
 #include "api/job/jobs.h"
 
 #include "api/create.h"
+#include "api/handler.h"
 #include "base/clock.h"
 #include "image/reference.h"
 
@@ -34,14 +35,12 @@ static const char wrapper[] = "d=" JOB_SCRATCH "; mkdir -p $d; rm -rf $d/*\n"
 int job_package(struct req *r, const struct job_phase *p, struct str *name, struct err *e)
 {
 	const struct package *best = NULL;
-	auto_view t = { 0 };
 	struct field_list all = { 0 };
 
 	*name = STR_NONE;
 	if (!p->memory && !p->disk)
 		return 0;
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR(KEY_PACKAGE "/"), package_fields, sizeof(*best), &all, e))
+	if (api_list(r, STR(KEY_PACKAGE "/"), package_fields, sizeof(*best), &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct package *one = (struct package *)all.v + i;
@@ -175,25 +174,6 @@ int job_container_remove(struct job_worker *w, struct err *e)
 	return 0;
 }
 
-int job_exec(struct req *r, const struct container *c, struct exec_call *call, struct err *e)
-{
-	struct exec in = { .account = c->account, .container = c->id }, out = { 0 };
-	size_t n = 1;
-	int fd = -1;
-
-	call->config.attach_stdin = call->config.attach_stdout = true;
-	in.config = call->config;
-	if (api_command(r, CMD_EXEC_CREATE, exec_fields, &in, exec_fields, &out, e))
-		return -1;
-	call->id = out.id;
-	call->account = c->account;
-	call->container = c->id;
-	if (api_on(r, c->node, OP_EXEC_START, exec_call_fields, call, NULL, NULL, NULL, 0, &fd, &n,
-	           NODE_TIMEOUT_MS, e))
-		return -1;
-	return n ? fd : err_set(e, EIO, "the node answered without a stream");
-}
-
 int job_script_start(struct job_script *s, const char *text, struct strs env, struct err *e)
 {
 	struct str words[] = { STR("/bin/sh"), STR("-c"), str_of(wrapper), STR("mjob"),
@@ -201,7 +181,7 @@ int job_script_start(struct job_script *s, const char *text, struct strs env, st
 	struct exec_call call = { .config = { .cmd = { words, 5 }, .env = env } };
 
 	job_script_close(s);
-	s->fd = job_exec(s->w->r, &s->w->container, &call, e);
+	s->fd = api_exec(s->w->r, &s->w->container, &call, e);
 	if (s->fd >= 0)
 		return 0;
 	e->code = ECONNRESET;

@@ -1,6 +1,7 @@
 /* Reading a job's records, and the reports that replace them at its end. */
 #include "api/job/jobs.h"
 
+#include "api/handler.h"
 #include "api/object/blobs.h"
 #include "base/agreed_time.h"
 #include "base/budget.h"
@@ -57,12 +58,6 @@ int job_item_next(struct objects o, const struct job *j, const char *list, int64
 	return rec_decode(o.a, arena_str(o.a, first.val), job_item_fields, out, e) ?: 1;
 }
 
-static void put_member(struct buf *b, const char *name, struct str value)
-{
-	if (value.n)
-		json_printf(b, ",'%s':'%.*s'", name, STR_ARG(value));
-}
-
 static void put_status(struct buf *b, const struct job *j)
 {
 	char time[RFC3339_MAX];
@@ -72,11 +67,11 @@ static void put_status(struct buf *b, const struct job *j)
 	            j->done.ns ? "done" : "running", JSON_BOOL_ARG(j->cancelled),
 	            JSON_BOOL_ARG(j->input_done));
 	json_encode(b, job_stats_fields, &j->stats);
-	put_member(b, "timeCreated", clock_rfc3339(j->created.ns, time));
+	json_optional(b, "timeCreated", clock_rfc3339(j->created.ns, time));
 	if (j->done.ns)
-		put_member(b, "timeDone", clock_rfc3339(j->done.ns, time));
+		json_optional(b, "timeDone", clock_rfc3339(j->done.ns, time));
 	if (j->archived)
-		put_member(b, "timeArchiveDone", clock_rfc3339(agreed_now_ns(), time));
+		json_optional(b, "timeArchiveDone", clock_rfc3339(agreed_now_ns(), time));
 	json_printf(b, ",'phases':");
 	json_encode_list(b, job_phase_fields, sizeof(*j->phases.v), &j->phases);
 	json_printf(b, ",'options':{}}\n");
@@ -87,15 +82,15 @@ static void put_error(struct buf *b, struct arena *a, const struct job_item *ite
 	int phase = (int)item->phase;
 
 	json_printf(b, "{'phase':'%d'", phase);
-	put_member(b, "what",
-	           item->path.n
-	                   ? arena_printf(a, "phase %d: input \"%.*s\"", phase, STR_ARG(item->path))
-	                   : arena_printf(a, "phase %d: reduce", phase));
-	put_member(b, "code", item->code);
-	put_member(b, "message", item->message);
-	put_member(b, "stderr", item->stderr_path);
-	put_member(b, "input", item->path);
-	put_member(b, "p0input", item->origin);
+	json_optional(b, "what",
+	              item->path.n ? arena_printf(a, "phase %d: input \"%.*s\"", phase,
+	                                          STR_ARG(item->path))
+	                           : arena_printf(a, "phase %d: reduce", phase));
+	json_optional(b, "code", item->code);
+	json_optional(b, "message", item->message);
+	json_optional(b, "stderr", item->stderr_path);
+	json_optional(b, "input", item->path);
+	json_optional(b, "p0input", item->origin);
 	buf_puts(b, "}\n");
 }
 

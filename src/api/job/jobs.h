@@ -75,8 +75,6 @@ int job_package(struct req *r, const struct job_phase *p, struct str *name, stru
 int job_container_start(struct job_worker *w, const struct job_phase *p, struct err *e);
 int job_container_remove(struct job_worker *w, struct err *e);
 struct strs job_task_env(struct arena *a, struct str input);
-/* Creates and starts call->config in `c`, and completes `call`. Returns its stream, or -1. */
-int job_exec(struct req *r, const struct container *c, struct exec_call *call, struct err *e);
 
 /* A script in the container: start it, feed it objects, wait, then read its output, which is its
  * stderr if the status is not 0. ECONNRESET: the container has gone. */

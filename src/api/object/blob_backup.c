@@ -1,10 +1,9 @@
-#include "api/object/blob_backup.h"
-
+/* Blobs by id, for backups with data. */
 #include "api/object/blobs.h"
+
 #include "store/view_records.h"
 
 #include <errno.h>
-#include <sys/param.h>
 
 /* Adds the holders below `prefix` that have the blob as garbage. */
 static int add_former_holders(struct objects o, struct str prefix, struct str id, struct strs *out,
@@ -69,20 +68,6 @@ static int add_holder(struct blob_writer *w, const struct storage_view *storage,
 	                       b->size, e);
 }
 
-static int copy_blocks(struct blob_writer *w, struct source from, int64_t size, struct err *e)
-{
-	for (int64_t at = 0; at < size; at += BLOB_BLOCK) {
-		size_t n = (size_t)MIN(size - at, BLOB_BLOCK);
-		ssize_t got = source_read_full(from, blob_writer_block(w), n, e);
-
-		if (got >= 0 && (size_t)got < n)
-			return err_set(e, EBADMSG, "blob %.*s ends early", STR_ARG(w->id));
-		if (got < 0 || blob_writer_send(w, n, e))
-			return -1;
-	}
-	return 0;
-}
-
 int blob_backup_restore(struct objects o, struct str id, struct source from, struct err *e)
 {
 	auto_writer w = { .o = o, .id = id };
@@ -99,8 +84,5 @@ int blob_backup_restore(struct objects o, struct str id, struct source from, str
 	label.generation = storage.generation;
 	label.size = b.size;
 	label.copies = b.copies.wanted;
-	if (blob_record(o, BLOB_CLAIM, w.holders.v[0], id, e) || copy_blocks(&w, from, b.size, e) ||
-	    blob_writer_seal(&w, &label, e))
-		return -1;
-	return blob_record(o, BLOB_CONFIRM, w.holders.v[0], id, e);
+	return blob_copy(&w, from, &label, b.size, INT64_MAX, e);
 }

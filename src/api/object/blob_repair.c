@@ -9,6 +9,7 @@
 #include "store/view_records.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define TICK_MS        1000
 #define TURN_MS        5000 /* for one group, until the most urgent is chosen again */
@@ -35,21 +36,27 @@ void blob_pace(int64_t start_ms, int64_t bytes, int64_t rate)
 		clock_sleep_ms(ahead_ms < TURN_MS ? (int)ahead_ms : TURN_MS);
 }
 
-static int copy_blocks(struct object_reader *from, struct blob_writer *to, int64_t rate,
-                       struct err *e)
+int blob_copy(struct blob_writer *to, struct source from, const struct blob_label *label,
+              int64_t size, int64_t rate, struct err *e)
 {
-	int64_t start_ms = clock_mono_ms(), bytes = 0;
-	struct str block;
-	int rc;
+	int64_t start_ms;
 
-	while ((rc = object_next(from, &block, e)) > 0) {
-		memcpy(blob_writer_block(to), block.p, block.n);
-		if (blob_writer_send(to, block.n, e))
+	if (blob_record(to->o, BLOB_CLAIM, to->holders.v[0], to->id, e))
+		return -1;
+	start_ms = clock_mono_ms();
+	for (int64_t at = 0; at < size; at += BLOB_BLOCK) {
+		ssize_t n = MIN(size - at, BLOB_BLOCK);
+		ssize_t got = source_read_full(from, blob_writer_block(to), (size_t)n, e);
+
+		if (got >= 0 && got < n)
+			return err_set(e, EBADMSG, "blob %.*s ends early", STR_ARG(to->id));
+		if (got < 0 || blob_writer_send(to, (size_t)n, e))
 			return -1;
-		bytes += (int64_t)block.n;
-		blob_pace(start_ms, bytes, rate);
+		blob_pace(start_ms, at + n, rate);
 	}
-	return rc;
+	if (blob_writer_seal(to, label, e))
+		return -1;
+	return blob_record(to->o, BLOB_CONFIRM, to->holders.v[0], to->id, e);
 }
 
 /* From any copy. If none has it, the bytes are still worth copying. */
@@ -80,11 +87,9 @@ static int add_copy(struct objects o, const struct storage_view *s, struct str i
 		return -1;
 	label = label_of(o, id, b);
 	label.generation = s->generation;
-	if (blob_writer_add(&to, &s->holders, &b->copies.holders, &skip, preferred, b->size, e) ||
-	    blob_record(o, BLOB_CLAIM, to.holders.v[0], id, e) ||
-	    copy_blocks(from, &to, s->settings.repair_rate, e) || blob_writer_seal(&to, &label, e))
+	if (blob_writer_add(&to, &s->holders, &b->copies.holders, &skip, preferred, b->size, e))
 		return -1;
-	return blob_record(o, BLOB_CONFIRM, to.holders.v[0], id, e);
+	return blob_copy(&to, object_source(from), &label, b->size, s->settings.repair_rate, e);
 }
 
 /* The copies that stay are read first: a node may have come back with an empty disk. */
@@ -155,9 +160,7 @@ static void repair_group(struct api *api, const struct blob_group *g, struct pro
 		log_warn("blobs cannot be repaired yet", L("count", failed),
 		         L("err", (const char *)last.msg));
 	p->blobs = g->blobs;
-	p->backoff_ms = done ? 0 : p->backoff_ms * 3 / 2 + TICK_MS;
-	if (p->backoff_ms > BACKOFF_MAX_MS)
-		p->backoff_ms = BACKOFF_MAX_MS;
+	p->backoff_ms = done ? 0 : MIN(p->backoff_ms * 3 / 2 + TICK_MS, BACKOFF_MAX_MS);
 	p->not_before_ms = clock_mono_ms() + p->backoff_ms;
 }
 

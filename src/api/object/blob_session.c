@@ -2,6 +2,7 @@
 #include "api/object/blobs.h"
 
 #include "api/auth/credentials.h"
+#include "api/handler.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/map.h"
@@ -111,13 +112,6 @@ void blob_session_close(struct blob_session *s)
 	*s = (struct blob_session){ 0 };
 }
 
-static void set_timeout(int fd, int option, int seconds)
-{
-	struct timeval t = { .tv_sec = seconds };
-
-	setsockopt(fd, SOL_SOCKET, option, &t, sizeof(t));
-}
-
 static int response_seconds(struct str holder)
 {
 	return holder_is_bucket(holder) ? DISK_S : RESPONSE_S;
@@ -137,6 +131,7 @@ static int session_connect(struct api *api, struct blob_session *s, struct str h
 		.out_fds_max = 1,
 		.timeout_ms = CONNECT_MS,
 	};
+	const struct timeval patience = { .tv_sec = DISK_S };
 	struct ipc_client *via = api->blob;
 
 	if (holder_is_bucket(holder)) {
@@ -161,8 +156,8 @@ static int session_connect(struct api *api, struct blob_session *s, struct str h
 		return -1;
 	if (!call.out_nfds)
 		return err_set(e, EPROTO, "the holder opened no session");
-	set_timeout(s->fd, SO_SNDTIMEO, DISK_S);
-	set_timeout(s->fd, SO_RCVTIMEO, response_seconds(holder));
+	setsockopt(s->fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+	stream_set_timeout(s->fd, response_seconds(holder));
 	s->holder = holder;
 	s->frame = or_die(malloc(sizeof(*s->frame)));
 	return 0;

@@ -93,10 +93,23 @@ int blob_record(struct objects o, enum blob_verb verb, struct str holder, struct
 /* If `why` says that the copy is damaged, logs and records that. */
 void blob_report(struct objects o, struct str holder, struct str id, const struct err *why);
 
+/* --- backups with data (blob_backup.c) --- */
+
+/* Also opens one that was deleted, as long as its files have not been collected. */
+struct object_reader *blob_backup_open(struct objects o, struct str id, int64_t size,
+                                       struct err *e);
+
+/* Gives a blob that has lost its copies a new one; the repair makes the others. If the blob is
+ * readable or gone, it changes nothing and does not read `from`. */
+int blob_backup_restore(struct objects o, struct str id, struct source from, struct err *e);
+
 /* --- background work (blob_collect.c, blob_repair.c, blob_scrub*.c) --- */
 
 void *blob_repair_run(void *api), *blob_scrub_run(void *api); /* threads that never end */
 void *lifecycle_run(void *api);                               /* the same (lifecycle.c) */
+/* Gives the writer's one holder a recorded copy of `size` bytes, at `rate` per second at most. */
+int blob_copy(struct blob_writer *to, struct source from, const struct blob_label *label,
+              int64_t size, int64_t rate, struct err *e);
 /* Has the holder read its copy, at `rate` bytes per second at most. */
 int blob_verify(struct api *api, struct str holder, struct str id, int64_t size, int64_t rate,
                 struct err *e);

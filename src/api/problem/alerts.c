@@ -2,6 +2,7 @@
 
 #include "api/auth/credentials.h"
 #include "api/background.h"
+#include "api/handler.h"
 #include "api/problem/list.h"
 #include "api/problem/message.h"
 #include "base/agreed_time.h"
@@ -121,11 +122,9 @@ static struct str sender_for(struct req *r, int64_t failures)
 {
 	struct nodes all = { 0 };
 	struct strs ids = { 0 };
-	auto_view t = { 0 };
-	struct err e;
 
 	strs_add(&r->arena, &ids, api_of(r)->node_id);
-	if (failures && api_view(r, &t, &e) == 0 && view_nodes(&t, &r->arena, &all, &e) == 0)
+	if (failures && api_nodes(r, &all, NULL) == 0)
 		for (const struct node *n = all.v; n < all.v + all.n; n++)
 			if (node_is_manager(n) && !node_is_lost(n) && !str_eq(n->id, ids.v[0]))
 				strs_add(&r->arena, &ids, n->id);
@@ -228,16 +227,14 @@ static void look(struct req *r, struct watch *w, const struct alert_receiver *to
 	}
 }
 
-static bool leads(struct api *api, struct arena *a)
+static bool leads(struct req *r)
 {
 	struct state_status s = { 0 };
-	struct ipc_call call = { .op = OP_STATE_STATUS,
-		                 .out_fields = state_status_fields,
-		                 .out = &s,
-		                 .timeout_ms = STATE_WAIT_MS };
 	struct err e;
 
-	return ipc_call(api->state, a, &call, &e) == 0 && s.leader;
+	return api_role_call(r, api_of(r)->state, OP_STATE_STATUS, NULL, NULL, state_status_fields,
+	                     &s, STATE_WAIT_MS, &e) == 0 &&
+	       s.leader;
 }
 
 static void watch_reset(struct watch *w)
@@ -257,12 +254,9 @@ static bool receiver_find(struct req *r, struct str id, struct alert_receiver *o
 {
 	struct str name = str_head(id, (size_t)str_find(id, '/'));
 	struct str key = key_make(&r->arena, KEY_ALERT_RECEIVER, who(r)->login, name);
-	auto_view t = { 0 };
-	struct err e;
 
 	*out = (struct alert_receiver){ 0 };
-	return view_begin(api_of(r)->view, &t, &e) == 0 &&
-	       view_get(&t, &r->arena, key, alert_receiver_fields, out, &e) == 1 &&
+	return api_get(r, key, alert_receiver_fields, out, NULL) == 1 &&
 	       str_eq(watch_id(&r->arena, out), id);
 }
 
@@ -273,7 +267,7 @@ static void watch(struct req *r, struct str id)
 
 	while (receiver_find(r, id, &to)) {
 		w.pause_ms = MIN(to.period_s * 1000 / LOOKS_PER_PERIOD, LOOK_MAX_MS);
-		if (leads(api_of(r), &r->arena))
+		if (leads(r))
 			look(r, &w, &to);
 		else
 			watch_reset(&w);

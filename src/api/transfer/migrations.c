@@ -1,5 +1,6 @@
 #include "api/transfer/migrations.h"
 
+#include "api/handler.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/version.h"
@@ -9,12 +10,9 @@
 int api_migrations(struct req *r, struct migrations *out, struct err *e)
 {
 	struct str prefix = key_prefix(&r->arena, KEY_MIGRATION, who(r)->login);
-	auto_view t = { 0 };
 
 	*out = (struct migrations){ 0 };
-	return api_view(r, &t, e)
-	               ? -1
-	               : view_list(&t, &r->arena, prefix, migration_fields, sizeof *out->v, out, e);
+	return api_list(r, prefix, migration_fields, sizeof *out->v, out, e);
 }
 
 int api_migration_find(struct req *r, struct str ref, struct migration *out, struct err *e)

@@ -1,5 +1,6 @@
 #include "api/transfer/restores.h"
 
+#include "api/handler.h"
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
@@ -31,10 +32,7 @@ int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
 int api_volume_record(struct req *r, const char *kind, struct str volume, const struct field *f,
                       void *out, struct err *e)
 {
-	struct str key = key_make(&r->arena, kind, who(r)->login, volume);
-	auto_view t = { 0 };
-
-	return api_view(r, &t, e) ? -1 : view_get(&t, &r->arena, key, f, out, e);
+	return api_get(r, key_make(&r->arena, kind, who(r)->login, volume), f, out, e);
 }
 
 int api_restore_find(struct req *r, struct str volume, struct volume_restore *out, struct err *e)

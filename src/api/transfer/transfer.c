@@ -1,5 +1,6 @@
 #include "api/transfer/transfer.h"
 
+#include "api/handler.h"
 #include "base/budget.h"
 #include "base/clock.h"
 #include "base/fd.h"
@@ -8,7 +9,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 
 #define TICK_MS       1000
 #define START_POLL_MS 10
@@ -59,11 +59,9 @@ int transfer_start_receiver(struct transfer *t, struct str node, struct err *e)
 
 int transfer_start_sender(struct transfer *t, int stream, struct err *e)
 {
-	const struct timeval rest = { .tv_sec = STATUS_REST_S };
-
 	if (ask(t, t->source, OP_TRANSFER_SEND, stream, &t->control, e))
 		return -1;
-	setsockopt(t->control, SOL_SOCKET, SO_RCVTIMEO, &rest, sizeof rest);
+	stream_set_timeout(t->control, STATUS_REST_S);
 	return 0;
 }
 

@@ -2,6 +2,7 @@
  * are taken, and is held until its files are verified and in place. */
 #include "api/transfer/volume_snapshots.h"
 
+#include "api/handler.h"
 #include "api/object/archive.h"
 #include "api/transfer/volume_archive.h"
 #include "base/rand.h"
@@ -9,7 +10,6 @@
 
 #include <errno.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 
 #define QUOTA_MAX (INT64_C(1) << 50)
 
@@ -17,11 +17,10 @@
 static int choose_node(struct req *r, struct volume *v, struct err *e)
 {
 	const struct str *named = pairs_get(&v->options, STR("node"));
-	auto_view t = { 0 };
 	struct nodes all = { 0 };
 	bool lacks_drbd = false;
 
-	if (api_view(r, &t, e) || view_nodes(&t, &r->arena, &all, e))
+	if (api_nodes(r, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
 		const struct node *n = &all.v[i];
@@ -110,12 +109,11 @@ static int await_answer(struct transfer *t, struct str *out, struct err *e)
 int volume_archive_unpack(struct transfer *t, struct str node, const struct object *archive,
                           struct err *e)
 {
-	const struct timeval stall = { .tv_sec = TRANSFER_STALL_MS / 1000 };
 	struct str held = STR_NONE;
 
 	if (transfer_start_receiver(t, node, e))
 		return -1;
-	setsockopt(t->stream, SOL_SOCKET, SO_RCVTIMEO, &stall, sizeof stall);
+	stream_set_timeout(t->stream, TRANSFER_STALL_MS / 1000);
 	if (t->call.reuse && await_answer(t, &held, e))
 		return -1;
 	if (held.n && str_eq(held, archive->blob))

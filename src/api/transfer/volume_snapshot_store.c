@@ -14,12 +14,6 @@ static struct objects objects_of(const struct snapshot_store *s)
 	return OBJECTS_OF(s->packing.transfer.r);
 }
 
-static void part_add(struct snapshot_store *s, struct blob_part part)
-{
-	s->parts.v = arena_more(objects_of(s).a, s->parts.v, s->parts.n, sizeof part);
-	s->parts.v[s->parts.n++] = part;
-}
-
 /* --- the previous snapshot --- */
 
 /* A new snapshot must not inherit damage. It may inherit a pack that repair will see to. */
@@ -52,7 +46,7 @@ static struct object_reader *previous_open(struct snapshot_store *s, struct obje
 	for (const struct blob_part *part = b.parts.v + 1; part < b.parts.v + b.parts.n; part++)
 		if (is_sound(s, &storage.holders, part->id)) {
 			available->v[available->n++] = (struct pack){ part->pack, part->size };
-			part_add(s, *part);
+			ARENA_APPEND(o.a, &s->parts, *part);
 		}
 	if (!is_sound(s, &storage.holders, b.parts.v->id))
 		previous->id = STR_NONE;
@@ -111,9 +105,10 @@ static int store_pack(struct packing *p, struct pack pack, struct source bytes, 
 	w.path = arena_printf(&a, "%.*s/%zu", STR_ARG(s->upload), s->parts.n - s->shared);
 	if (object_put((struct objects){ objects_of(s).api, &a }, &w, bytes, &part, e))
 		return -1;
-	part_add(s, (struct blob_part){ .id = arena_str(objects_of(s).a, part.id),
-	                                .size = pack.size,
-	                                .pack = pack.id });
+	ARENA_APPEND(objects_of(s).a, &s->parts,
+	             (struct blob_part){ .id = arena_str(objects_of(s).a, part.id),
+	                                 .size = pack.size,
+	                                 .pack = pack.id });
 	return 0;
 }
 

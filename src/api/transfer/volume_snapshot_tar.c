@@ -25,7 +25,7 @@ struct export
 	 * round fetches those files. */
 	struct map strays;
 	size_t stray_bytes;
-	bool found, replying;
+	bool found;
 };
 
 /* The reply begins only when the path is found. */
@@ -33,9 +33,8 @@ static int tar_send(void *export, const void *p, size_t n, struct err *e)
 {
 	struct export *x = export;
 
-	if (!x->replying && reply_begin(x->r, 200, "application/x-tar", e))
+	if (!x->r->status && reply_begin(x->r, 200, "application/x-tar", e))
 		return -1;
-	x->replying = true;
 	return n ? reply_write(x->r, p, n, e) : 0;
 }
 

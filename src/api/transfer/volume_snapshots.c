@@ -47,8 +47,7 @@ static int64_t order_of(const struct object *o)
 static int add(struct req *r, struct str volume, const struct object *o,
                struct volume_snapshots *out, struct err *e)
 {
-	const struct str *schedule = pairs_get(&o->meta.headers, STR(SNAPSHOT_SCHEDULE_HEADER));
-	const struct str *header = pairs_get(&o->meta.headers, STR(SNAPSHOT_ADDED_HEADER));
+	struct str header = pairs_value(&o->meta.headers, SNAPSHOT_ADDED_HEADER);
 	int64_t added;
 
 	if (out->n == LIST_MAX)
@@ -64,8 +63,8 @@ static int add(struct req *r, struct str volume, const struct object *o,
 		.created = o->mtime,
 		.order = order_of(o),
 		.size = o->size,
-		.added = header && o->parts_etag.n && str_to_i64(*header, &added) ? added : o->size,
-		.schedule = schedule ? *schedule : STR_NONE,
+		.added = o->parts_etag.n && str_to_i64(header, &added) ? added : o->size,
+		.schedule = pairs_value(&o->meta.headers, SNAPSHOT_SCHEDULE_HEADER),
 	};
 	return 0;
 }

@@ -4,7 +4,7 @@
  * of the whole data center, by which callers find it if they have none of that name. */
 #include "manta/s3/s3.h"
 
-#include "admin/handler.h"
+#include "api/handler.h"
 #include "model/listeners.h"
 
 #include <errno.h>
