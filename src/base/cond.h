@@ -1,10 +1,20 @@
-/* Waiting on a condition variable for a time. */
+/* Holding a mutex for a scope, and waiting on a condition variable for a time. */
 #ifndef BASE_COND_H
 #define BASE_COND_H
 
 #include "base/clock.h"
 
 #include <pthread.h>
+
+static inline void lock_guard_end(pthread_mutex_t **held)
+{
+	pthread_mutex_unlock(*held);
+}
+
+/* Locks `mutex`, a pointer, until the enclosing block is left. */
+#define LOCK_GUARD(mutex)                                                                \
+	pthread_mutex_t *lock_guard_ __attribute__((cleanup(lock_guard_end))) = (mutex); \
+	pthread_mutex_lock(lock_guard_)
 
 /* False when the time is over. `cond` has the default clock. */
 static inline bool cond_wait_ms(pthread_cond_t *cond, pthread_mutex_t *lock, int64_t ms)
