@@ -1,19 +1,13 @@
 #include "codec/csv.h"
 
-static bool contains_any(struct str text, const char *set)
-{
-	for (; *set; set++)
-		if (str_find(text, *set) >= 0)
-			return true;
-	return false;
-}
+#include "base/scan.h"
 
 static void append_cell(struct buf *b, struct str text)
 {
-	const char *quote = contains_any(text, ",;\"\t\r\n") ? "\"" : "";
+	const char *quote = str_cspan(text, ",;\"\t\r\n") < text.n ? "\"" : "";
 
 	buf_puts(b, quote);
-	if (contains_any(str_head(str_trim(text), 1), "=+-@\r\n"))
+	if (str_span(str_trim(text), "=+-@\r\n"))
 		buf_char(b, '\'');
 	for (size_t i = 0; i < text.n; i++) {
 		if (text.p[i] == '"')

@@ -1,5 +1,6 @@
 #include "codec/logline.h"
 
+#include "base/find.h"
 #include "base/log.h"
 #include "codec/json.h"
 
@@ -10,16 +11,6 @@ static const char *level_name(int64_t level)
 	       : level >= LOG_WARN  ? "WARN"
 	       : level >= LOG_INFO  ? "INFO"
 	                            : "DEBUG";
-}
-
-static bool is_common(struct str name)
-{
-	static const char *const common[] = { "v", "name", "hostname", "pid", NULL };
-
-	for (size_t i = 0; common[i]; i++)
-		if (str_is(name, common[i]))
-			return true;
-	return false;
 }
 
 void logline_format(struct str line, struct buf *out)
@@ -39,7 +30,7 @@ void logline_format(struct str line, struct buf *out)
 			json_read_str(&r, &role);
 		else if (str_is(name, "level"))
 			json_read_i64(&r, &level);
-		else if (is_common(name))
+		else if (str_lists(STR("v name hostname pid"), ' ', name))
 			json_skip(&r);
 		else if (json_read_raw(&r, &value))
 			buf_printf(&rest, " %.*s=%.*s", STR_ARG(name), STR_ARG(value));

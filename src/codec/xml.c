@@ -1,5 +1,7 @@
 #include "codec/xml.h"
 
+#include "base/scan.h"
+
 #include <ctype.h>
 
 static bool tag_is(struct str tag, const char *name)
@@ -41,9 +43,7 @@ int xml_child(struct str *rest, struct str *name, struct str *content)
 
 	if (at < 0)
 		return 0;
-	for (*name = str_head(tag, 0);
-	     name->n < tag.n && str_find(STR(" \t\r\n/>"), tag.p[name->n]) < 0;)
-		name->n++;
+	*name = str_head(tag, str_cspan(tag, " \t\r\n/>"));
 	return str_is_name(*name, 1, 64) && xml_next(rest, arena_cstr(&a, *name), content) > 0 ? 1
 	                                                                                       : -1;
 }

@@ -21,46 +21,30 @@ struct fw_member {
 	bool filter_in, filter_out;    /* on this node */
 };
 
-/* The first element of a list is only its head. */
 struct members {
 	struct members *next;
 	const struct fw_member *member;
 };
 
+/* This ends the list of each selector of a rule, so that an empty list is in the index too. */
+static struct members list_end;
+
 static const uint8_t port_protocols[] = { IPPROTO_TCP, IPPROTO_UDP };
 
 /* --- the index of containers --- */
 
-static struct members *list_of(struct fw_compiler *c, struct map *index, struct str key)
-{
-	struct members *head = map_get(index, key);
-
-	if (!head) {
-		head = arena_new(&c->arena, struct members);
-		map_put(index, key, head);
-	}
-	return head;
-}
-
-static void list_push(struct fw_compiler *c, struct members *head, const struct fw_member *m)
+static void list_push(struct fw_compiler *c, struct map *index, struct str key,
+                      const struct fw_member *m)
 {
 	struct members *link = arena_new(&c->arena, struct members);
 
-	*link = (struct members){ head->next, m };
-	head->next = link;
-}
-
-static const struct members *list_first(const struct map *index, struct str key)
-{
-	const struct members *head = map_get(index, key);
-
-	return head ? head->next : NULL;
+	*link = (struct members){ map_put(index, key, link), m };
 }
 
 static void index_side(struct fw_compiler *c, const struct fw_targets *side)
 {
 	for (size_t i = 0; i < side->n; i++)
-		list_of(c, &c->selectors, fw_target_selector(&c->arena, &side->v[i]));
+		map_put(&c->selectors, fw_target_selector(&c->arena, &side->v[i]), &list_end);
 }
 
 void fw_compiler_init(struct fw_compiler *c, struct fwrules rules)
@@ -89,9 +73,8 @@ static struct ip ip_or_none(struct str text)
 static void add_address(struct fw_compiler *c, struct fw_member *m, struct ip ip,
                         struct str network, enum address_kind kind)
 {
-	if (!ip.family)
-		return;
-	ARENA_APPEND(&c->arena, m, (struct address){ ip, network, kind });
+	if (ip.family)
+		ARENA_APPEND(&c->arena, m, (struct address){ ip, network, kind });
 }
 
 static void add_private(struct fw_compiler *c, struct fw_member *m, struct ip ip,
@@ -116,7 +99,7 @@ static void add_endpoint(struct fw_compiler *c, struct fw_member *m,
 	for (size_t i = 0; i < ep->link_local.n; i++)
 		add_private(c, m, ip_or_none(ep->link_local.v[i]), network, 16);
 	if (m->filter_in)
-		list_push(c, list_of(c, &c->networks, network), m);
+		list_push(c, &c->networks, network, m);
 }
 
 void fw_compiler_add(struct fw_compiler *c, const struct container *ct, bool guarded, bool local)
@@ -142,12 +125,9 @@ void fw_compiler_add(struct fw_compiler *c, const struct container *ct, bool gua
 	}
 	range_set_merge(&m->published[0]);
 	range_set_merge(&m->published[1]);
-	for (size_t i = 0; i < selectors.n; i++) {
-		struct members *head = map_get(&c->selectors, selectors.v[i]);
-
-		if (head)
-			list_push(c, head, m);
-	}
+	for (size_t i = 0; i < selectors.n; i++)
+		if (map_get(&c->selectors, selectors.v[i]))
+			list_push(c, &c->selectors, selectors.v[i], m);
 }
 
 /* --- one table --- */
@@ -195,14 +175,14 @@ static bool resolve(const struct scope *s, const struct fw_targets *side, enum r
 {
 	for (size_t i = 0; i < side->n && within_limits(s->c); i++) {
 		const struct fw_target *t = &side->v[i];
-		const struct members *l = list_first(&s->c->selectors, fw_target_selector(s->a, t));
+		const struct members *l = map_get(&s->c->selectors, fw_target_selector(s->a, t));
 
 		s->c->steps++;
 		if (role == PEER && t->kind == FW_ANY)
 			return true;
 		if (role == PEER && (t->kind == FW_IP || t->kind == FW_SUBNET))
 			add_literal(s, set, t->name);
-		for (; l; l = l->next)
+		for (; l && l != &list_end; l = l->next)
 			add_member(s, set, l->member, role);
 	}
 	range_set_merge(set);
@@ -290,7 +270,7 @@ static void compile_chain(const struct scope *s, struct fw_chain *chain, bool in
 static void compile_table(const struct scope *s, struct strs relays, struct fw_table *t)
 {
 	static const char *const to_everyone[] = { "0.0.0.0", "224.0.0.0/3", "ff00::/8" };
-	const struct members *first = list_first(&s->c->networks, s->network);
+	const struct members *first = map_get(&s->c->networks, s->network);
 	size_t members = 0;
 
 	for (const struct members *l = first; l; l = l->next, members++)

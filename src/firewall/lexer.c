@@ -1,5 +1,6 @@
 #include "firewall/lexer.h"
 
+#include "base/scan.h"
 #include "codec/hex.h"
 
 #define DIGITS "0123456789"
@@ -9,29 +10,6 @@
 /* A backslash and ESCAPES[i] stand for ESCAPED[i]. */
 #define ESCAPES STR("\"\\()bfnrt/")
 #define ESCAPED STR("\"\\()\b\f\n\r\t/")
-
-static size_t span(struct str s, const char *set)
-{
-	size_t n = 0;
-
-	while (n < s.n && s.p[n] && strchr(set, s.p[n]))
-		n++;
-	return n;
-}
-
-/* Removes one character from the front of a slice that is not empty. */
-static uint32_t utf8_next(struct str *s)
-{
-	uint32_t c = (uint8_t)s->p[0];
-	size_t n = c < 0xc0 ? 1 : c < 0xe0 ? 2 : c < 0xf0 ? 3 : 4;
-
-	if (n > 1)
-		c &= 0x7fu >> n;
-	for (size_t i = 1; i < n && i < s->n; i++)
-		c = c << 6 | ((uint8_t)s->p[i] & 0x3f);
-	*s = str_drop(*s, n);
-	return c;
-}
 
 static bool is_space(uint32_t c)
 {
@@ -49,24 +27,21 @@ static bool is_invisible(uint32_t c)
 /* Keywords are all upper or all lower case: "Type" is a word. */
 static bool is_keyword(struct str word)
 {
-	struct str rest = STR("from to ip subnet any all tag vm vms or and block allow port ports "
-	                      "tcp udp icmp icmp6 ah esp type code priority");
-	struct str keyword;
+	struct str keywords =
+		STR("from to ip subnet any all tag vm vms or and block allow port ports "
+	            "tcp udp icmp icmp6 ah esp type code priority");
 
-	if (span(word, LOWER DIGITS) < word.n && span(word, UPPER DIGITS) < word.n)
+	if (str_span(word, LOWER DIGITS) < word.n && str_span(word, UPPER DIGITS) < word.n)
 		return false;
-	while (str_next(&rest, ' ', &keyword))
-		if (str_eq_nocase(word, keyword))
-			return true;
-	return false;
+	return str_lists_nocase(keywords, ' ', word);
 }
 
 static struct fw_token token_at(struct str s)
 {
-	struct str name = str_head(s, span(s, LOWER UPPER DIGITS "_"));
-	struct str word = str_head(s, span(s, LOWER UPPER DIGITS "_-"));
-	struct str v4 = str_head(s, span(s, DIGITS "."));
-	struct str v6 = str_head(s, span(s, DIGITS "abcdef:"));
+	struct str name = str_head(s, str_span(s, LOWER UPPER DIGITS "_"));
+	struct str word = str_head(s, str_span(s, LOWER UPPER DIGITS "_-"));
+	struct str v4 = str_head(s, str_span(s, DIGITS "."));
+	struct str v6 = str_head(s, str_span(s, DIGITS "abcdef:"));
 
 	if (!s.n)
 		return (struct fw_token){ TOKEN_END, s };
@@ -82,7 +57,7 @@ static struct fw_token token_at(struct str s)
 		return (struct fw_token){ TOKEN_WORD, word };
 	if (s.p[0] == '/')
 		return (struct fw_token){ TOKEN_PREFIX,
-			                  str_head(s, 1 + span(str_drop(s, 1), DIGITS)) };
+			                  str_head(s, 1 + str_span(str_drop(s, 1), DIGITS)) };
 	for (size_t i = 1; s.p[0] == '"' && i < s.n; i += s.p[i] == '\\' ? 2 : 1)
 		if (s.p[i] == '"')
 			return (struct fw_token){ TOKEN_QUOTED, str_head(s, i + 1) };

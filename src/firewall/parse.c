@@ -2,6 +2,8 @@
 #include "firewall/rule.h"
 
 #include "base/ip.h"
+#include "base/scan.h"
+#include "codec/uuid.h"
 #include "firewall/lexer.h"
 
 #include <errno.h>
@@ -27,13 +29,11 @@ static int advance(struct parser *p)
 static int expected(struct parser *p, const char *what)
 {
 	size_t offset = p->text.n - p->rest.n - p->token.text.n, column = 1;
-	struct str found = str_head(str_drop(p->text, offset), QUOTED_MAX);
+	struct str found = utf8_head(str_drop(p->text, offset), QUOTED_MAX);
 	auto_buf b = BUF_INIT(ERR_MSG_MAX);
 
 	for (size_t i = 0; i < offset; i++)
 		column += (p->text.p[i] & 0xc0) != 0x80;
-	while (!str_is_utf8(found))
-		found.n--;
 	if (found.n)
 		fw_quote(&b, found);
 	else
@@ -91,15 +91,9 @@ static int address(struct parser *p, struct fw_target *t)
 	return advance(p);
 }
 
-static bool is_uuid(struct str s)
+static bool is_uuid(struct arena *a, struct str s)
 {
-	static const size_t digits[] = { 8, 4, 4, 4 };
-	struct str group;
-
-	for (size_t i = 0; i < sizeof digits / sizeof *digits; i++)
-		if (!str_cut(s, '-', &group, &s) || !str_is_hex(group, digits[i]))
-			return false;
-	return str_is_hex(s, 12);
+	return s.n && str_eq(s, uuid_of_id(a, uuid_digits(a, s)));
 }
 
 static int target(struct parser *p, struct fw_target *t, bool first)
@@ -123,7 +117,7 @@ static int target(struct parser *p, struct fw_target *t, bool first)
 	}
 	if (take(p, "vm")) {
 		*t = (struct fw_target){ .kind = FW_VM, .name = p->token.text };
-		return is_uuid(t->name) ? advance(p) : expected(p, "a UUID in lower case");
+		return is_uuid(p->a, t->name) ? advance(p) : expected(p, "a UUID in lower case");
 	}
 	if (!take(p, "tag"))
 		return expected(p, first ? "any, all vms, ip, subnet, tag or vm"

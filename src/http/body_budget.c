@@ -1,12 +1,11 @@
 #include "http/body_budget.h"
 
 #include "base/budget.h"
-#include "base/clock.h"
+#include "base/cond.h"
 #include "base/list.h"
 #include "base/map.h"
 
 #include <errno.h>
-#include <pthread.h>
 
 struct waiter {
 	struct list link;
@@ -60,10 +59,9 @@ int body_budget_take(struct str owner, int64_t bytes, int wait_ms, struct err *e
 	struct waiter w = { .owner = owner, .bytes = bytes };
 
 	budget_rest();
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	if (!admit(&w))
 		await(&w, clock_mono_ms() + wait_ms);
-	pthread_mutex_unlock(&lock);
 	return w.admitted ? 0
 	                  : err_set(e, EAGAIN,
 	                            "too many large requests at once on this node; send fewer at a "
@@ -74,7 +72,7 @@ void body_budget_return(struct str owner, int64_t bytes)
 {
 	struct list *at, *next;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	add(owner, -bytes);
 	list_each(at, next, &waiters)
 	{
@@ -83,5 +81,4 @@ void body_budget_return(struct str owner, int64_t bytes)
 		if (!w->admitted && admit(w))
 			pthread_cond_signal(&w->called);
 	}
-	pthread_mutex_unlock(&lock);
 }

@@ -284,17 +284,14 @@ static bool collect(struct grpc *g, struct buf *out)
 	nghttp2_ssize n = 0;
 	const uint8_t *p;
 	eventfd_t count;
-	bool alive;
 
-	pthread_mutex_lock(&g->lock);
+	LOCK_GUARD(&g->lock);
 	if (g->woken)
 		eventfd_read(g->wake, &count);
 	g->woken = false;
 	while (!g->closed && out->n < SEND_AHEAD && (n = nghttp2_session_mem_send2(g->h2, &p)) > 0)
 		buf_add(out, p, (size_t)n);
-	alive = !g->closed && n >= 0 && (out->n || nghttp2_session_want_read(g->h2));
-	pthread_mutex_unlock(&g->lock);
-	return alive;
+	return !g->closed && n >= 0 && (out->n || nghttp2_session_want_read(g->h2));
 }
 
 static bool transmit(struct grpc *g, struct conn *conn, struct buf *out)
@@ -512,21 +509,16 @@ void grpc_finish(struct grpc_call *c, const struct err *failed)
 
 bool grpc_is_cancelled(struct grpc_call *c)
 {
-	bool closed;
-
-	pthread_mutex_lock(&c->g->lock);
-	closed = c->closed;
-	pthread_mutex_unlock(&c->g->lock);
-	return closed;
+	LOCK_GUARD(&c->g->lock);
+	return c->closed;
 }
 
 void grpc_shutdown_on_cancel(struct grpc_call *c, int socket)
 {
-	pthread_mutex_lock(&c->g->lock);
+	LOCK_GUARD(&c->g->lock);
 	c->cancel_socket = socket;
 	if (c->closed)
 		call_closed(c);
-	pthread_mutex_unlock(&c->g->lock);
 }
 
 static int gone(struct err *e)

@@ -1,10 +1,9 @@
 #include "http/request_metrics.h"
 
-#include "base/clock.h"
+#include "base/cond.h"
 #include "base/map.h"
 #include "codec/exposition.h"
 
-#include <pthread.h>
 #include <stdio.h>
 
 struct status_count {
@@ -70,11 +69,10 @@ void request_metrics_observe(const struct req *r)
 	int64_t took_ns = clock_mono_ns() - r->start_ns;
 	struct route *route;
 
-	pthread_mutex_lock(&routes.lock);
+	LOCK_GUARD(&routes.lock);
 	route = route_of(r);
 	count_of(route, r->status)->count++;
 	histogram_observe(&route->durations, took_ns);
-	pthread_mutex_unlock(&routes.lock);
 }
 
 void request_metrics_write(struct buf *out)
@@ -82,7 +80,7 @@ void request_metrics_write(struct buf *out)
 	struct metric_family f =
 		metric_family(out, "triton_http_requests_total", "counter", "Requests answered.");
 
-	pthread_mutex_lock(&routes.lock);
+	LOCK_GUARD(&routes.lock);
 	for (const struct route *r = routes.first; r; r = r->next)
 		for (const struct status_count *c = r->statuses; c; c = c->next)
 			metric_sample(f,
@@ -94,5 +92,4 @@ void request_metrics_write(struct buf *out)
 	for (const struct route *r = routes.first; r; r = r->next)
 		metric_histogram(f, LABELS({ "api", r->api }, { "endpoint", r->endpoint }),
 		                 &r->durations);
-	pthread_mutex_unlock(&routes.lock);
 }

@@ -1,6 +1,7 @@
 #include "http/resolve.h"
 
 #include "base/buf.h"
+#include "base/cond.h"
 #include "base/ip.h"
 #include "base/map.h"
 #include "codec/source.h"
@@ -9,7 +10,6 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <pthread.h>
 #include <resolv.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -98,22 +98,29 @@ static ssize_t read_conn(void *ctx, void *p, size_t n, struct err *e)
 	return c->ops->read(c, p, n, e);
 }
 
-/* The response, or nothing. */
-static struct str exchange(struct arena *a, struct conn *c, unsigned char *query, size_t size)
+/* The response of the server that accepts first, or nothing. */
+static struct str exchange(struct arena *a, struct strs servers, int connect_ms,
+                           unsigned char *query, size_t size)
 {
 	unsigned char length[2] = { (unsigned char)(size >> 8), (unsigned char)size };
 	struct iovec parts[] = { { length, 2 }, { query, size } };
-	struct source from = { read_conn, c };
+	int fd = dial(servers, NS_DEFAULTPORT, connect_ms, NULL);
+	struct source from = { read_conn, NULL };
+	char *response = NULL;
 	struct err ignored;
-	char *response;
-	ssize_t n;
+	struct conn *c;
+	ssize_t n = 0;
 
-	c->timeout_ms = TIMEOUT_MS;
-	if (conn_writev_all(c, parts, 2, &ignored) ||
-	    source_read_full(from, length, 2, &ignored) != 2)
+	if (fd < 0)
 		return STR_NONE;
-	response = arena_alloc(a, be16(length));
-	n = source_read_full(from, response, be16(length), &ignored);
+	from.ctx = c = conn_plain(fd);
+	c->timeout_ms = TIMEOUT_MS;
+	if (conn_writev_all(c, parts, 2, &ignored) == 0 &&
+	    source_read_full(from, length, 2, &ignored) == 2) {
+		response = arena_alloc(a, be16(length));
+		n = source_read_full(from, response, be16(length), &ignored);
+	}
+	conn_free(c);
 	return n >= 2 && be16(response) == be16(query) ? str_make(response, (size_t)n) : STR_NONE;
 }
 
@@ -124,19 +131,13 @@ static void retry_over_tcp(struct arena *a, const char *name, int type, struct s
 	unsigned char query[NS_PACKETSZ], answer[NS_PACKETSZ];
 	int size = res_mkquery(ns_o_query, name, ns_c_in, type, NULL, 0, NULL, query, sizeof query);
 	struct resolver_files conf = { 0 };
-	struct conn *c;
-	int fd;
 
 	if (size < 0 || res_send(query, size, answer, sizeof answer) < NS_HFIXEDSZ ||
 	    !(be16(answer + 2) & FLAG_TRUNCATED))
 		return;
 	read_resolv_conf(a, &conf);
-	fd = dial(conf.servers, NS_DEFAULTPORT, TIMEOUT_MS, NULL);
-	if (fd < 0)
-		return;
-	c = conn_plain(fd);
-	resolve_parse_response(a, exchange(a, c, query, (size_t)size), addresses);
-	conn_free(c);
+	resolve_parse_response(a, exchange(a, conf.servers, TIMEOUT_MS, query, (size_t)size),
+	                       addresses);
 }
 
 void resolve_truncated(struct arena *a, const char *name, struct strs *addresses)
@@ -179,17 +180,11 @@ static enum outcome ask_server(struct arena *a, struct str server, const char *n
 	unsigned char query[NS_PACKETSZ];
 	int size = res_mkquery(ns_o_query, name, ns_c_in, type, NULL, 0, NULL, query, sizeof query);
 	struct str response;
-	struct conn *c;
-	int fd, rcode;
+	int rcode;
 
 	if (size < 0)
 		return NO_NAME;
-	fd = dial((struct strs){ .v = &server, .n = 1 }, NS_DEFAULTPORT, CONNECT_MS, NULL);
-	if (fd < 0)
-		return NO_ANSWER;
-	c = conn_plain(fd);
-	response = exchange(a, c, query, (size_t)size);
-	conn_free(c);
+	response = exchange(a, (struct strs){ &server, 1 }, CONNECT_MS, query, (size_t)size);
 	rcode = response.n < NS_HFIXEDSZ ? ns_r_servfail : response.p[3] & 15;
 	if (rcode != ns_r_noerror)
 		return rcode == ns_r_nxdomain ? NO_NAME : NO_ANSWER;
@@ -233,11 +228,10 @@ static struct strs candidates(struct arena *a, const struct resolver_files *file
 static void last_good(struct arena *a, struct str host, struct strs *addresses)
 {
 	static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
-	static struct map
-		by_host; /* -> addresses with spaces between them; operators name the hosts */
+	static struct map by_host; /* -> addresses, with spaces; operators name the hosts */
 	struct str rest, one;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	if (addresses->n) {
 		free(map_del(&by_host, host));
 		map_put(&by_host, host, strdup(arena_cstr(a, strs_join(a, addresses, ' '))));
@@ -245,7 +239,6 @@ static void last_good(struct arena *a, struct str host, struct strs *addresses)
 		for (rest = str_of(map_get(&by_host, host)); rest.n && str_next(&rest, ' ', &one);)
 			strs_add(a, addresses, arena_str(a, one));
 	}
-	pthread_mutex_unlock(&lock);
 }
 
 int resolve_confined(struct arena *a, const struct resolver_files *files, struct str host,

@@ -1,5 +1,6 @@
 #include "image/remote.h"
 
+#include "base/scan.h"
 #include "http/parse.h"
 #include "image/change.h"
 #include "image/dockerfile.h"
@@ -14,11 +15,7 @@ static bool is_http(struct str text)
 
 static struct str before_any(struct str text, const char *stops)
 {
-	size_t n = 0;
-
-	while (n < text.n && !strchr(stops, text.p[n]))
-		n++;
-	return str_head(text, n);
+	return str_head(text, str_cspan(text, stops));
 }
 
 /* USER@HOST:PATH. The user does not begin like an option. */

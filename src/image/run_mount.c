@@ -1,6 +1,7 @@
 #include "image/run_mount.h"
 
 #include "base/chmod.h"
+#include "base/scan.h"
 #include "base/size.h"
 #include "image/dockerfile.h"
 #include "os/ns.h"
@@ -22,12 +23,7 @@ static const struct {
 
 static bool is_one_of(struct str word, const char *words)
 {
-	struct str rest = str_of(words), one;
-
-	while (str_next(&rest, ' ', &one))
-		if (str_eq_nocase(word, one))
-			return true;
-	return false;
+	return str_lists_nocase(str_of(words), ' ', word);
 }
 
 /* A CSV field: "key=value" in double quotes may contain commas. Without "=", the value is NULL. */

@@ -1,6 +1,7 @@
 #include "object/frame.h"
 
 #include "cluster/crc32c.h"
+#include "os/fd.h"
 
 #include <assert.h>
 #include <endian.h>
@@ -103,16 +104,11 @@ int frame_wait(int socket, int timeout_ms, struct err *e)
 
 static int read_exactly(int fd, void *to, size_t size, struct err *e)
 {
-	for (size_t done = 0; done < size;) {
-		ssize_t n = read(fd, (char *)to + done, size - done);
+	ssize_t n = fd_read_full(fd, to, size);
 
-		if (n == 0)
-			return err_set(e, ECONNRESET, "the transfer of a blob ended early");
-		if (n < 0 && errno != EINTR)
-			return io_failed("read", e);
-		done += n < 0 ? 0 : (size_t)n;
-	}
-	return 0;
+	if (n < 0)
+		return io_failed("read", e);
+	return (size_t)n < size ? err_set(e, ECONNRESET, "the transfer of a blob ended early") : 0;
 }
 
 int frame_read(int fd, struct frame *f, uint32_t seed, size_t expected, struct err *e)

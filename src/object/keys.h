@@ -1,9 +1,9 @@
 /* S3's keys and versions (docs/s3.md). A bucket is the directory /LOGIN/stor/BUCKET, and holds:
  *
- *   the tree      the current object of each key that is a path, which is all that Manta sees. If
- * an object and a directory have the same name, the later is its twin (tree.h) FLAT_CURRENT  that
- * of any other key: "a//b", "./a", a long name, "a/" unless it is a folder FLAT_HISTORY  for each
- * key, its noncurrent versions and delete markers, newest first
+ * - In the tree, the current object of each key that is a path, which is all that Manta sees. If
+ *   an object and a directory have the same name, the later is its twin (tree.h).
+ * - In FLAT_CURRENT, that of any other key: "a//b", "./a", a long name, "a/" unless it is a folder.
+ * - In FLAT_HISTORY, the noncurrent versions and delete markers of each key, newest first.
  *
  * So a listing of current keys never steps over versions. A key without a current object has a
  * delete marker as its newest version, or no version. A folder is a directory that stands for the

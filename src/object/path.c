@@ -6,6 +6,14 @@
 
 const char *const object_tops[OBJECT_TOPS] = { "jobs", "public", "reports", "stor", "uploads" };
 
+bool object_is_top(struct str name)
+{
+	for (size_t i = 0; i < OBJECT_TOPS; i++)
+		if (str_is(name, object_tops[i]))
+			return true;
+	return false;
+}
+
 static int name_check(struct str name, struct err *e)
 {
 	if (name.n > OBJECT_NAME_MAX)

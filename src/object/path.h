@@ -6,6 +6,7 @@
 
 #define OBJECT_TOPS 5
 extern const char *const object_tops[OBJECT_TOPS]; /* every account's directories, sorted */
+bool object_is_top(struct str name);
 
 struct object_path {
 	struct str text; /* without repeated or trailing slashes */

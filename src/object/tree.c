@@ -40,14 +40,6 @@ static int account_get(struct object_tree t, struct str login, struct account *o
 	return found < 0 ? -1 : 0;
 }
 
-static bool is_top(struct str name)
-{
-	for (size_t i = 0; i < OBJECT_TOPS; i++)
-		if (str_is(name, object_tops[i]))
-			return true;
-	return false;
-}
-
 /* Reads the entry that follows the last one of the walk. 1, 0, -1. */
 static int step(struct object_tree t, struct object_walk *w, enum object_want want, struct err *e)
 {
@@ -98,7 +90,8 @@ int object_walk_for(struct object_tree t, struct str path, enum object_want want
 		struct str name = w->path.names.v[w->depth];
 		int found = step(t, w, w->depth + 1 < w->path.names.n ? WANT_DIRECTORY : want, e);
 
-		if (!found && !w->depth && is_top(name)) /* it has no record until it is used */
+		if (!found && !w->depth &&
+		    object_is_top(name)) /* it has no record until it is used */
 			*next = (struct object){
 				.id = name,
 				.directory = true,

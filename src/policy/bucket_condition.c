@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/ip.h"
+#include "base/scan.h"
 
 #include <errno.h>
 
@@ -63,14 +64,6 @@ static bool is_valid(enum type type, struct str value)
 	return type != ADDRESS || cidr_or_ip_parse(value, &subnet);
 }
 
-static bool is_known(struct str key)
-{
-	for (struct str rest = STR(KEYS), one; str_next(&rest, ' ', &one);)
-		if (str_eq_nocase(one, key))
-			return true;
-	return false;
-}
-
 int bucket_condition_init(struct bucket_condition *c, struct str operator_, struct err *e)
 {
 	struct str name = operator_;
@@ -82,7 +75,7 @@ int bucket_condition_init(struct bucket_condition *c, struct str operator_, stru
 		if (!(++c->op)->name)
 			return err_set(e, EINVAL, "the operator %.*s is not supported",
 			               STR_ARG(operator_));
-	if (!is_known(c->key))
+	if (!str_lists_nocase(STR(KEYS), ' ', c->key))
 		return err_set(e, EINVAL, "the condition key %.*s is not supported",
 		               STR_ARG(c->key));
 	for (size_t i = 0; i < c->values.n; i++)

@@ -1,6 +1,7 @@
 #include "policy/reader.h"
 
 #include "base/regex.h"
+#include "base/scan.h"
 
 #include <errno.h>
 
@@ -8,26 +9,10 @@
 #define PUNCTUATION ",()"
 #define OPERATORS   "=!<>"
 
-static bool is_one_of(char c, const char *set)
-{
-	while (*set && *set != c)
-		set++;
-	return *set;
-}
-
-static size_t span(struct str s, const char *set, bool inside)
-{
-	size_t n = 0;
-
-	while (n < s.n && is_one_of(s.p[n], set) == inside)
-		n++;
-	return n;
-}
-
 /* A regular expression may contain punctuation: how far does it certainly go? */
 static size_t regex_span(const struct rule_reader *r)
 {
-	struct str word = str_head(r->rest, span(r->rest, BLANKS, false));
+	struct str word = str_head(r->rest, str_cspan(r->rest, BLANKS));
 	ptrdiff_t end =
 		rule_at(r, "like") ? str_rfind(word, '/') : str_find_str(word, STR("::regex"));
 
@@ -38,17 +23,17 @@ static size_t token_length(const struct rule_reader *r)
 {
 	size_t n = r->rest.p[0] == '/' ? regex_span(r) : 0;
 
-	if (is_one_of(r->rest.p[0], PUNCTUATION))
+	if (str_span(str_head(r->rest, 1), PUNCTUATION))
 		return 1;
-	if (r->in_condition && is_one_of(r->rest.p[0], OPERATORS))
-		return span(r->rest, OPERATORS, true);
-	return n + span(str_drop(r->rest, n),
-	                r->in_condition ? BLANKS PUNCTUATION OPERATORS : BLANKS PUNCTUATION, false);
+	if (r->in_condition && str_span(r->rest, OPERATORS))
+		return str_span(r->rest, OPERATORS);
+	return n + str_cspan(str_drop(r->rest, n),
+	                     r->in_condition ? BLANKS PUNCTUATION OPERATORS : BLANKS PUNCTUATION);
 }
 
 void rule_next(struct rule_reader *r)
 {
-	r->rest = str_drop(r->rest, span(r->rest, BLANKS, true));
+	r->rest = str_drop(r->rest, str_span(r->rest, BLANKS));
 	r->column = r->text.n - r->rest.n + 1;
 	r->quoted = r->rest.n && r->rest.p[0] == '"';
 	if (r->failed || !r->rest.n) {

@@ -2,6 +2,7 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "base/scan.h"
 #include "codec/crypto/sha256.h"
 #include "codec/hex.h"
 
@@ -21,20 +22,12 @@ struct str sigv4_value(const struct pairs *all, const char *name)
 	return STR("");
 }
 
-static bool is_signed(struct str names, struct str name)
-{
-	for (struct str one; str_next(&names, ';', &one);)
-		if (str_eq_nocase(one, name))
-			return true;
-	return false;
-}
-
 /* An unsigned x-amz-copy-source would let the holder of an upload URL read any object. */
 static int names_check(struct str names, const struct pairs *headers, struct err *e)
 {
 	struct str rest = names, one, last = STR("");
 
-	if (names.n > NAMES_MAX || !is_signed(names, STR("host")))
+	if (names.n > NAMES_MAX || !str_lists_nocase(names, ';', STR("host")))
 		return err_set(e, EINVAL, "SignedHeaders is too long, or lacks host");
 	for (; str_next(&rest, ';', &one); last = one)
 		if (str_cmp(last, one) >= 0)
@@ -42,7 +35,8 @@ static int names_check(struct str names, const struct pairs *headers, struct err
 	for (size_t i = 0; i < headers->n; i++) {
 		struct str name = headers->v[i].key;
 
-		if (str_eq_nocase(str_head(name, 6), STR("x-amz-")) && !is_signed(names, name) &&
+		if (str_eq_nocase(str_head(name, 6), STR("x-amz-")) &&
+		    !str_lists_nocase(names, ';', name) &&
 		    !str_eq_nocase(name, STR("x-amz-content-sha256")))
 			return err_set(e, EPERM, "header %.*s is not signed", STR_ARG(name));
 	}
@@ -196,13 +190,18 @@ static void put_header(struct buf *b, const struct pairs *headers, struct str na
 	buf_char(b, '\n');
 }
 
-static struct str sign(struct arena *a, const struct sigv4 *s, const char *kind, struct str tail)
+struct str sigv4_sign_text(struct arena *a, const struct sigv4 *s, struct str text)
 {
-	struct str text = arena_printf(a, "%s\n%.*s\n%.*s\n%.*s", kind, STR_ARG(s->time),
-	                               STR_ARG(s->scope), STR_ARG(tail));
 	unsigned char mac[32];
 
 	return hex_encode(a, hmac(str_make(s->key, sizeof(s->key)), text, mac));
+}
+
+static struct str sign(struct arena *a, const struct sigv4 *s, const char *kind, struct str tail)
+{
+	return sigv4_sign_text(a, s,
+	                       arena_printf(a, "%s\n%.*s\n%.*s\n%.*s", kind, STR_ARG(s->time),
+	                                    STR_ARG(s->scope), STR_ARG(tail)));
 }
 
 struct str sigv4_sign(struct arena *a, const struct sigv4 *s, const struct sigv4_request *q)
@@ -223,13 +222,6 @@ struct str sigv4_sign_chunk(struct arena *a, const struct sigv4 *s, struct str p
 	return sign(a, s, SIGV4_ALGORITHM "-PAYLOAD",
 	            arena_printf(a, "%.*s\n%s\n%.*s", STR_ARG(previous), sha256_hex(a, STR("")).p,
 	                         STR_ARG(hash)));
-}
-
-struct str sigv4_sign_policy(struct arena *a, const struct sigv4 *s, struct str policy)
-{
-	unsigned char mac[32];
-
-	return hex_encode(a, hmac(str_make(s->key, sizeof(s->key)), policy, mac));
 }
 
 bool sigv4_equal(struct str a, struct str b)

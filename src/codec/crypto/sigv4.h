@@ -38,8 +38,7 @@ void sigv4_derive(struct arena *a, struct sigv4 *s, struct str secret);
 struct str sigv4_sign(struct arena *a, const struct sigv4 *s, const struct sigv4_request *q);
 struct str sigv4_sign_chunk(struct arena *a, const struct sigv4 *s, struct str previous,
                             struct str hash);
-struct str sigv4_sign_policy(struct arena *a, const struct sigv4 *s,
-                             struct str policy); /* a form's */
+struct str sigv4_sign_text(struct arena *a, const struct sigv4 *s, struct str text); /* a policy */
 
 /* The first with that name, in any case; empty if there is none. */
 struct str sigv4_value(const struct pairs *all, const char *name);
