@@ -3,6 +3,7 @@
 #include "manta/manta.h"
 
 #include "base/budget.h"
+#include "base/cond.h"
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
@@ -30,12 +31,11 @@ static void run_barrier(struct req *r)
 int manta_fresh(struct req *r, struct err *e)
 {
 	uint64_t needed;
-	int rc;
 
 	if (api_of(r)->alone)
 		return 0;
 	budget_rest();
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	needed = begun + 1; /* a running one may be older than a write that this client has seen */
 	while (ended < needed) {
 		if (begun == ended)
@@ -43,7 +43,5 @@ int manta_fresh(struct req *r, struct err *e)
 		else
 			pthread_cond_wait(&changed, &lock);
 	}
-	rc = passed >= needed ? 0 : err_set(e, failure.code, "%s", failure.msg);
-	pthread_mutex_unlock(&lock);
-	return rc;
+	return passed >= needed ? 0 : err_set(e, failure.code, "%s", failure.msg);
 }

@@ -3,25 +3,18 @@
 
 #include "api/auth/access.h"
 #include "base/clock.h"
+#include "base/find.h"
 #include "codec/base64.h"
 
 #include <errno.h>
 
-static bool is_cors(struct str name)
-{
-	return str_starts(name, STR("access-control-"));
-}
-
 bool manta_is_kept(struct str name)
 {
-	static const char *const names[] = { "cache-control",    "content-disposition",
-		                             "content-encoding", "content-language",
-		                             "expires",          "surrogate-key" };
+	const struct str names = STR("cache-control content-disposition content-encoding "
+	                             "content-language expires surrogate-key");
 
-	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (str_is(name, names[i]))
-			return true;
-	return str_starts(name, STR("m-")) || is_cors(name);
+	return str_lists(names, ' ', name) || str_starts(name, STR("m-")) ||
+	       str_starts(name, STR("access-control-"));
 }
 
 static int roles_read(struct manta *m, struct str list, struct strs *ids, struct err *e)

@@ -1,7 +1,8 @@
 /* /LOGIN/jobs and /LOGIN/jobs/ID/live. */
-#include "manta/jobs.h"
+#include "manta/manta.h"
 
 #include "api/auth/access.h"
+#include "api/job/jobs.h"
 #include "api/object/blobs.h"
 #include "base/budget.h"
 #include "base/ip.h"

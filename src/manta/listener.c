@@ -2,7 +2,6 @@
 #include "manta/manta.h"
 
 #include "codec/json_format.h"
-#include "manta/jobs.h"
 #include "manta/s3/s3.h"
 
 #include <errno.h>
@@ -153,8 +152,8 @@ static int authenticate(struct req *r, struct err *e)
 static void headers(struct req *r, struct buf *b)
 {
 	(void)r;
-	buf_puts(b,
-	         "Server: Manta\r\n"); /* with a version, clients assume that links are missing */
+	/* With a version, clients assume that links are missing. */
+	buf_puts(b, "Server: Manta\r\n");
 }
 
 /* Objects come by the thousand each second, and would push all else out of the log. */

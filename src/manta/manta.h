@@ -69,4 +69,14 @@ int manta_receive(struct manta *m, struct err *e);
 source_read_fn manta_body_read;                     /* of a struct req */
 struct str manta_time(struct arena *a, int64_t ns); /* RFC 3339 with milliseconds */
 
+/* jobs.c, mlogin.c. Everything else below /LOGIN/jobs is an ordinary object or directory. */
+struct job;
+bool manta_is_job_request(const struct manta *m);
+int manta_jobs(struct manta *m, struct err *e);
+int mlogin_attach(struct manta *m, struct err *e);
+/* Of an archived job, `out` has only id and account. `creator_only` keeps other users from acting
+ * with the rights of its creator. */
+int manta_job_find(struct manta *m, struct str id, const char *action, bool creator_only,
+                   struct job *out, struct err *e);
+
 #endif

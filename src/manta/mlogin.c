@@ -1,10 +1,12 @@
 /* mlogin: a terminal in a job's container, over a WebSocket. Text messages carry JSON behind a
  * prefix, binary ones the terminal's bytes. The original has an agent in the container for this. */
-#include "manta/jobs.h"
+#include "manta/manta.h"
 
 #include "api/handler.h"
+#include "api/job/jobs.h"
 #include "base/budget.h"
 #include "base/clock.h"
+#include "base/fd.h"
 #include "codec/json_format.h"
 #include "http/websocket.h"
 #include "manta/job_parse.h"
@@ -12,7 +14,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <sys/socket.h>
-#include <unistd.h>
 
 #define STEP        8192
 #define MESSAGE_MAX (64 << 10)
@@ -259,8 +260,7 @@ int mlogin_attach(struct manta *m, struct err *e)
 	if (!ahead.n) /* a client must wait for the handshake (RFC 6455 section 4.1) */
 		run(&s);
 	conn_free(s.conn);
-	if (s.terminal >= 0)
-		close(s.terminal);
+	fd_close(&s.terminal);
 	buf_release(&s.text);
 	buf_release(&s.typed);
 	return 0;

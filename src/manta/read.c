@@ -4,6 +4,7 @@
 #include "api/object/archive.h"
 #include "api/object/late_md5.h"
 #include "base/clock.h"
+#include "base/scan.h"
 #include "codec/base64.h"
 #include "codec/json_format.h"
 #include "http/seats.h"
@@ -48,12 +49,9 @@ static long long durability(struct objects o, const struct object *obj)
 static void put_name(struct buf *b, struct str name)
 {
 	buf_char(b, '"');
-	for (size_t i = 0; i < name.n;) {
-		unsigned c = (unsigned char)name.p[i++];
-		int more = (c >= 0xc0) + (c >= 0xe0) + (c >= 0xf0);
+	while (name.n) {
+		uint32_t c = utf8_next(&name);
 
-		for (c &= 0x7fu >> more; more && i < name.n; more--)
-			c = c << 6 | ((unsigned char)name.p[i++] & 0x3fu);
 		if (c > 0xffff)
 			buf_printf(b, "\\u%04x\\u%04x", 0xd800 + ((c - 0x10000) >> 10),
 			           0xdc00 + (c & 0x3ff));

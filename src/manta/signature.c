@@ -2,9 +2,9 @@
 
 #include "base/find.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #define SIGNED_MAX (32 << 10)
 
@@ -43,13 +43,10 @@ int manta_signature_of_headers(struct arena *a, const struct http_head *h, int64
 static int by_name(const void *left, const void *right)
 {
 	struct str a = ((const struct pair *)left)->key, b = ((const struct pair *)right)->key;
+	int order = strncasecmp(a.p, b.p, a.n < b.n ? a.n : b.n);
 
-	for (size_t i = 0; i < a.n && i < b.n; i++) {
-		int order = tolower((unsigned char)a.p[i]) - tolower((unsigned char)b.p[i]);
-
-		if (order)
-			return order;
-	}
+	if (order)
+		return order;
 	return a.n == b.n ? str_cmp(b, a) : a.n < b.n ? -1 : 1;
 }
 

@@ -2,6 +2,7 @@
 #include "manta/manta.h"
 
 #include "codec/base64.h"
+#include "codec/crypto/sigv4.h"
 #include "codec/json.h"
 
 #include <errno.h>
@@ -104,8 +105,6 @@ static int commit(struct manta *m, const struct object *upload, struct err *e)
 		.path = upload_path(m->o.a, m->path.login, upload->id),
 		.conditions = manta_conditions(&m->r->head),
 	};
-	auto_buf location = BUF_INIT(3 * OBJECT_PATH_MAX);
-	struct str rest = str_drop(upload->upload.target, 1), name;
 	struct request q = { 0 };
 	struct object obj;
 
@@ -116,12 +115,8 @@ static int commit(struct manta *m, const struct object *upload, struct err *e)
 	c.parts = q.parts;
 	if (upload_commit(m->o, &c, UPLOAD_SUM_WHOLE, &obj, e))
 		return -1;
-	while (str_next(&rest, '/', &name)) {
-		buf_char(&location, '/');
-		http_escape(&location, name);
-	}
 	manta_reply_version(m, &obj);
-	reply_header(m->r, "Location", buf_as_str(&location));
+	reply_header(m->r, "Location", sigv4_escape(m->o.a, upload->upload.target, true));
 	if (obj.md5.n)
 		reply_header(m->r, "Computed-MD5", base64_encode(m->o.a, obj.md5));
 	return reply_empty(m->r, 201, e);

@@ -123,8 +123,8 @@ int s3_denied(struct s3 *s, const char *permission, struct err *e)
 	               STR_ARG(s->bucket), permission);
 }
 
-int s3_authorize(struct s3 *s, const char *permission, const char *action, struct str key,
-                 struct str path, struct err *e)
+int s3_authorize_at(struct s3 *s, const char *permission, const char *action, struct str key,
+                    struct str path, struct err *e)
 {
 	struct object_name name = { path, true, s->version };
 	bool own = s3_is_own(s);
@@ -148,11 +148,29 @@ int s3_authorize(struct s3 *s, const char *permission, const char *action, struc
 	return own ? -1 : s3_denied(s, permission, e);
 }
 
+/* "GetObjectVersion" for "GetObject", and the like, if a version is selected. */
+static const char *version_permission(struct s3 *s, const char *permission)
+{
+	struct str name = str_of(permission);
+	size_t cut = (size_t)str_find_str(name, STR("Object")) + strlen("Object");
+
+	if (!s->version.n ||
+	    !s3_is_among("GetObject DeleteObject *ObjectTagging *ObjectAcl *ObjectAttributes",
+	                 name))
+		return permission;
+	return arena_printf(s->o.a, "%.*sVersion%s", (int)cut, permission, permission + cut).p;
+}
+
+int s3_authorize(struct s3 *s, const char *permission, const char *action, struct err *e)
+{
+	return s3_authorize_at(s, version_permission(s, permission), action, s->key, s->path, e);
+}
+
 bool s3_may_list(struct s3 *s)
 {
 	struct err ignored;
 
-	return s3_authorize(s, "ListBucket", "getdirectory", STR_NONE, s->path, &ignored) == 0;
+	return s3_authorize_at(s, "ListBucket", "getdirectory", STR_NONE, s->path, &ignored) == 0;
 }
 
 static bool policy_names_caller(struct s3 *s)

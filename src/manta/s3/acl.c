@@ -154,7 +154,7 @@ int s3_acl_put(struct s3 *s, struct err *e)
 		return s3_acl_prepare(s, *acl, e) ?: s3_setting_put(s, S3_ACL, *acl, e);
 	/* Otherwise a user who may only write could read any object by publishing it. */
 	if (acl->n && s3_is_own(s) && who(s->r)->user.n &&
-	    s3_authorize(s, s3_version_permission(s, "GetObject"), "getobject", s->key, s->path, e))
+	    s3_authorize(s, "GetObject", "getobject", e))
 		return -1;
 	if (records_need(s->r, RECORDS_S3, "an ACL", e) || s3_acl_prepare(s, *acl, e))
 		return -1;
@@ -204,7 +204,7 @@ int s3_bucket_put(struct s3 *s, struct err *e)
 	               s3_elements_check(s, content, "LocationConstraint", e)))
 		return -1;
 	if (acl.n && (records_need(s->r, RECORDS_S3, "an ACL", e) ||
-	              s3_authorize(s, "PutBucketAcl", "putbucketacl", STR_NONE, s->path, e)))
+	              s3_authorize(s, "PutBucketAcl", "putbucketacl", e)))
 		return -1;
 	if (s3_bucket_create(s, e))
 		return -1;

@@ -18,8 +18,7 @@ static struct str bucket_of_host(struct req *r)
 	if (str_find(host, '.') < 0 || host.n > 300)
 		return STR_NONE;
 	host = arena_lower(&r->arena, host);
-	if (str_find(host, ':') >= 0)
-		str_cut(host, ':', &host, &port);
+	str_cut(host, ':', &host, &port);
 	if (str_ends(host, STR(".localhost")))
 		return str_head(host, host.n - strlen(".localhost"));
 	if (str_find_str(host, STR("." STORE_LABEL ".")) < 0)
@@ -50,7 +49,7 @@ bool s3_is_signed(struct req *r)
 bool s3_is_meant(struct req *r)
 {
 	struct str path, first, second;
-	bool is_top = false, is_bucket, is_login;
+	bool is_bucket, is_login;
 
 	if (str_is(r->head.method, "OPTIONS") || bucket_of_host(r).n ||
 	    form_data_is(req_header(r, "Content-Type")))
@@ -59,13 +58,11 @@ bool s3_is_meant(struct req *r)
 		return false;
 	first = segment_next(&path);
 	second = segment_next(&path);
-	for (size_t i = 0; i < OBJECT_TOPS; i++)
-		is_top |= str_is(second, object_tops[i]);
 	if (!first.n || first.n > OBJECT_NAME_MAX)
 		return false;
 	is_bucket = api_has(r, s3_name_key(&r->arena, first));
 	is_login = api_has(r, key_make(&r->arena, KEY_ACCOUNT, first));
-	return is_bucket == is_login ? !is_top : is_bucket;
+	return is_bucket == is_login ? !object_is_top(second) : is_bucket;
 }
 
 int s3_address_read(struct s3 *s, struct err *e)

@@ -87,8 +87,7 @@ int s3_get_prepare(struct s3 *s, struct object *obj, struct pairs *headers, stru
 		*headers = s3_checksum_headers(s, obj->checksum, type);
 	if (parts)
 		header_add_number(s, headers, "x-amz-mp-parts-count", parts);
-	if (obj->meta.tags.n && s3_authorize(s, s3_version_permission(s, "GetObjectTagging"),
-	                                     "getobject", s->key, s->path, &ignored) == 0)
+	if (obj->meta.tags.n && s3_authorize(s, "GetObjectTagging", "getobject", &ignored) == 0)
 		header_add_number(s, headers, "x-amz-tagging-count", obj->meta.tags.n);
 	if (s->cors)
 		cors_headers_drop(&obj->meta);

@@ -132,7 +132,7 @@ static bool is_genuine(struct s3 *s, const struct sigv4_request *sent, struct st
 		return s->form ? sigv4_equal(sigv2_sign(a, secret, policy), s->sig.signature)
 		               : v2_is_genuine(s, secret);
 	sigv4_derive(a, &s->sig, secret);
-	return sigv4_equal(s->form ? sigv4_sign_policy(a, &s->sig, policy)
+	return sigv4_equal(s->form ? sigv4_sign_text(a, &s->sig, policy)
 	                           : sigv4_sign(a, &s->sig, sent),
 	                   s->sig.signature);
 }

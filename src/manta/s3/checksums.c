@@ -162,7 +162,7 @@ int s3_completion_check(struct s3 *s, struct str checksum, int64_t size, struct 
 
 /* For an upload that announced nothing: what the completion claims, or else the CRC of the whole
  * where the parts' own give it without reading. */
-static int kind_infer(struct s3 *s, const struct s3_parts *parts, struct str *out, struct err *e)
+static int kind_infer(struct s3 *s, const struct object_page *parts, struct str *out, struct err *e)
 {
 	struct str type = req_header(s->r, "x-amz-checksum-type"), claim;
 	const struct checksum_algorithm *k;
@@ -181,7 +181,7 @@ static int kind_infer(struct s3 *s, const struct s3_parts *parts, struct str *ou
 	return type_check(k, type, e);
 }
 
-int s3_checksum_complete(struct s3 *s, struct str kind, const struct s3_parts *parts,
+int s3_checksum_complete(struct s3 *s, struct str kind, const struct object_page *parts,
                          struct str *out, struct err *e)
 {
 	const struct checksum_algorithm *k;

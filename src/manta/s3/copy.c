@@ -28,11 +28,8 @@ static int source_find(struct s3 *from, struct str version, struct object *out, 
 		return -1;
 	if (!from->owner.n)
 		return s3_denied(from, "GetObject", e);
-	if (s3_path(from, from->bucket, from->key, &from->path, e) ||
-	    s3_version_select(from, version, e) ||
-	    s3_authorize(from, s3_version_permission(from, "GetObject"), "getobject", from->key,
-	                 from->path, e) ||
-	    s3_bucket_check(from, e) ||
+	if (s3_path_set(from, e) || s3_version_select(from, version, e) ||
+	    s3_authorize(from, "GetObject", "getobject", e) || s3_bucket_check(from, e) ||
 	    s3_owner_check(from, "x-amz-source-expected-bucket-owner", e) ||
 	    s3_version_stat(from, out, e))
 		return -1;
@@ -156,8 +153,7 @@ int s3_copy(struct s3 *s, struct err *e)
 	if (c.set_meta && !c.object.meta.type.n)
 		c.object.meta.type = STR("application/octet-stream");
 	if (obj.meta.tags.n && !c.set_tags &&
-	    s3_authorize(&from, s3_version_permission(&from, "GetObjectTagging"), "getobject",
-	                 from.key, from.path, e))
+	    s3_authorize(&from, "GetObjectTagging", "getobject", e))
 		return err_wrap(e, "the source has tags; send x-amz-tagging-directive: REPLACE");
 	if (k && s3_checksum_of(s, &obj, k, &c.object.checksum, e))
 		return -1;

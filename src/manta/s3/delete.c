@@ -23,8 +23,7 @@ static int authorize(struct s3 *s, const struct object *obj, struct err *e)
 
 	if (s->version.n && s->root.versioning.status)
 		action = "deleteobjectversion";
-	return s3_authorize(s, s3_version_permission(s, "DeleteObject"), action, s->key, s->path,
-	                    e);
+	return s3_authorize(s, "DeleteObject", action, e);
 }
 
 /* Succeeds if there is no such key or version. `out` is the marker that was made, or the version
@@ -92,7 +91,7 @@ static int delete_listed(struct s3 one, const struct deletion *d, bool quiet, st
 	bool failed;
 
 	one.key = d->key;
-	failed = s3_path(&one, one.bucket, d->key, &one.path, e) ||
+	failed = s3_path_set(&one, e) ||
 	         s3_version_select(&one, d->version.n ? d->version : STR_NONE, e) ||
 	         key_delete(&one, d->etag, &gone, e);
 	if (failed && (e->code == EAGAIN || e->code == ETIMEDOUT))

@@ -11,21 +11,11 @@
 
 #define RULE_ID_DIGITS 16
 
-static int rules_get(struct s3 *s, struct lifecycle *out, struct err *e)
-{
-	struct str record;
-
-	*out = (struct lifecycle){ 0 };
-	if (s3_setting_get(s, S3_LIFECYCLE, &record, e))
-		return -1;
-	return record.n ? rec_decode(s->o.a, record, lifecycle_fields, out, e) : 0;
-}
-
 int s3_lifecycle_get(struct s3 *s, struct err *e)
 {
-	struct lifecycle l;
+	struct lifecycle l = { 0 };
 
-	if (rules_get(s, &l, e))
+	if (s3_setting_decode(s, S3_LIFECYCLE, lifecycle_fields, &l, e))
 		return -1;
 	if (!l.rules.n)
 		return s3_fail(s, "NoSuchLifecycleConfiguration", ENOENT,
@@ -57,10 +47,10 @@ void s3_reply_expiry(struct s3 *s, const struct object *obj)
 	char text[RFC3339_MAX];
 	struct str date, rule;
 	struct expiry when;
-	struct lifecycle l;
+	struct lifecycle l = { 0 };
 	struct err ignored;
 
-	if (rules_get(s, &l, &ignored))
+	if (s3_setting_decode(s, S3_LIFECYCLE, lifecycle_fields, &l, &ignored))
 		return;
 	when = (upload ? lifecycle_of_upload : lifecycle_of_object)(&l, s->key, obj);
 	if (!when.ns || (upload && when.ns > obj->upload.expires.ns))

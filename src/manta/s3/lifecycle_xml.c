@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/find.h"
+#include "base/scan.h"
 #include "codec/xml.h"
 #include "object/lock.h"
 
@@ -12,26 +13,19 @@
 #define CHILDREN_MAX 16 /* of any element but the root */
 #define ELEMENT_MAX  64 /* bytes of a name */
 
-/* The children of an element: each name with all of its XML, tags included. */
+/* The children of an element: each name with its content. */
 struct element {
 	struct arena *a;
 	struct pairs children;
 };
-
-static struct str skip_blanks(struct str s)
-{
-	while (s.n && str_find(STR(" \t\r\n"), s.p[0]) >= 0)
-		s = str_drop(s, 1);
-	return s;
-}
 
 /* Only Rule and Tag may be repeated. */
 static int element_read(struct arena *a, struct str xml, const char *names, struct element *out,
                         struct err *e)
 {
 	*out = (struct element){ .a = a };
-	while ((xml = skip_blanks(xml)).n) {
-		struct str name = str_make(xml.p + 1, 0), whole = xml, content;
+	while ((xml = str_drop(xml, str_span(xml, " \t\r\n"))).n) {
+		struct str name = str_make(xml.p + 1, 0), content;
 
 		while (name.n + 1 < xml.n && name.n < ELEMENT_MAX &&
 		       str_name_char(name.p[name.n], true))
@@ -50,7 +44,7 @@ static int element_read(struct arena *a, struct str xml, const char *names, stru
 		if (out->children.n == (str_is(name, "Rule") ? LIFECYCLE_RULES_MAX : CHILDREN_MAX))
 			return err_set(e, EINVAL, "there may be %d rules, each with %d tags",
 			               LIFECYCLE_RULES_MAX, TAGS_MAX);
-		pairs_add(a, &out->children, name, str_head(whole, whole.n - xml.n));
+		pairs_add(a, &out->children, name, content);
 	}
 	return 0;
 }
@@ -60,22 +54,11 @@ static bool has(const struct element *x, const char *name)
 	return pairs_get(&x->children, str_of(name));
 }
 
-static int pair_read(struct arena *a, struct pair child, const char *names, struct element *out,
-                     struct err *e)
-{
-	struct str content = STR("");
-
-	xml_next(&child.val, arena_cstr(a, child.key), &content);
-	return element_read(a, content, names, out, e);
-}
-
 /* A child that is absent has no children. */
 static int child_read(const struct element *x, const char *name, const char *names,
                       struct element *out, struct err *e)
 {
-	const struct str *xml = pairs_get(&x->children, str_of(name));
-
-	return pair_read(x->a, (struct pair){ str_of(name), xml ? *xml : STR("") }, names, out, e);
+	return element_read(x->a, pairs_value(&x->children, name), names, out, e);
 }
 
 /* These two leave `out` alone if the child is absent. */
@@ -83,7 +66,7 @@ static int text_read(const struct element *x, const char *name, struct str *out,
 {
 	const struct str *xml = pairs_get(&x->children, str_of(name));
 
-	if (xml && !(*out = xml_text(x->a, *xml, name)).p)
+	if (xml && !(*out = xml_decode(x->a, *xml)).p)
 		return err_set(e, EBADMSG, "<%s> must hold text", name);
 	return 0;
 }
@@ -101,12 +84,12 @@ static int number_read(const struct element *x, const char *name, int64_t least,
 	return 0;
 }
 
-static int tag_read(struct arena *a, struct pair child, struct lifecycle_rule *r, struct err *e)
+static int tag_read(struct arena *a, struct str xml, struct lifecycle_rule *r, struct err *e)
 {
 	struct pair tag = { STR(""), STR("") };
 	struct element x;
 
-	if (pair_read(a, child, "Key Value", &x, e) || text_read(&x, "Key", &tag.key, e) ||
+	if (element_read(a, xml, "Key Value", &x, e) || text_read(&x, "Key", &tag.key, e) ||
 	    text_read(&x, "Value", &tag.val, e))
 		return -1;
 	if (!tag.key.n || pairs_get(&r->tags, tag.key) || r->tags.n == TAGS_MAX)
@@ -138,7 +121,7 @@ static int filter_read(const struct element *rule, struct lifecycle_rule *r, str
 		return -1;
 	r->min_size = over + 1;
 	for (size_t i = 0; i < x.children.n; i++)
-		if (str_is(x.children.v[i].key, "Tag") && tag_read(x.a, x.children.v[i], r, e))
+		if (str_is(x.children.v[i].key, "Tag") && tag_read(x.a, x.children.v[i].val, r, e))
 			return -1;
 	return r->prefix.n <= OBJECT_KEY_MAX
 	               ? 0
@@ -191,15 +174,15 @@ static int actions_read(const struct element *rule, struct lifecycle_rule *r, st
 	return 0;
 }
 
-static int rule_read(struct arena *a, struct pair child, struct lifecycle_rule *r, struct err *e)
+static int rule_read(struct arena *a, struct str xml, struct lifecycle_rule *r, struct err *e)
 {
 	struct str status = STR_NONE;
 	struct element x;
 
-	if (pair_read(a, child,
-	              "ID Status Prefix Filter Expiration NoncurrentVersionExpiration "
-	              "AbortIncompleteMultipartUpload",
-	              &x, e) ||
+	if (element_read(a, xml,
+	                 "ID Status Prefix Filter Expiration NoncurrentVersionExpiration "
+	                 "AbortIncompleteMultipartUpload",
+	                 &x, e) ||
 	    text_read(&x, "ID", &r->id, e) || text_read(&x, "Status", &status, e))
 		return -1;
 	r->enabled = str_is(status, "Enabled");
@@ -221,7 +204,7 @@ int lifecycle_xml_read(struct arena *a, struct str xml, struct lifecycle *out, s
 		return err_set(e, EBADMSG, "there is no rule; use DeleteBucketLifecycle");
 	rules = arena_new_n(a, struct lifecycle_rule, root.children.n);
 	for (size_t i = 0; i < root.children.n; i++) {
-		if (rule_read(a, root.children.v[i], &rules[i], e))
+		if (rule_read(a, root.children.v[i].val, &rules[i], e))
 			return err_wrap(e, "rule %zu", i + 1);
 		for (size_t k = 0; k < i; k++)
 			if (rules[i].id.n && str_eq(rules[i].id, rules[k].id))

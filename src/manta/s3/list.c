@@ -106,8 +106,8 @@ int s3_parent_authorize(struct s3 *s, struct str key, struct err *e)
 
 	if (!who(s->r)->user.n)
 		return 0;
-	return s3_authorize(s, "ListBucket", "getdirectory", STR_NONE,
-	                    key_join(s->o.a, key_join(s->o.a, s->path, STR("/")), parent), e);
+	return s3_authorize_at(s, "ListBucket", "getdirectory", STR_NONE,
+	                       key_join(s->o.a, key_join(s->o.a, s->path, STR("/")), parent), e);
 }
 
 /* The marker's version may have been deleted, and an older one have become the latest. */

@@ -67,13 +67,10 @@ int s3_lock_read(struct s3 *s, struct object_lock *out, struct err *e)
 		return err_set(e, EINVAL, MODE_HEADER " must be GOVERNANCE or COMPLIANCE");
 	if (hold.n && !out->hold)
 		return err_set(e, EINVAL, HOLD_HEADER " must be ON or OFF");
-	if (mode.n &&
-	    (until_read(until, &out->until, e) ||
-	     s3_authorize(s, "PutObjectRetention", "putobjectretention", s->key, s->path, e)))
+	if (mode.n && (until_read(until, &out->until, e) ||
+	               s3_authorize(s, "PutObjectRetention", "putobjectretention", e)))
 		return -1;
-	return hold.n ? s3_authorize(s, "PutObjectLegalHold", "putobjectlegalhold", s->key, s->path,
-	                             e)
-	              : 0;
+	return hold.n ? s3_authorize(s, "PutObjectLegalHold", "putobjectlegalhold", e) : 0;
 }
 
 bool s3_bypasses(struct s3 *s)
@@ -81,8 +78,7 @@ bool s3_bypasses(struct s3 *s)
 	struct err denied;
 
 	return str_eq_nocase(req_header(s->r, "x-amz-bypass-governance-retention"), STR("true")) &&
-	       s3_authorize(s, "BypassGovernanceRetention", "bypassgovernanceretention", s->key,
-	                    s->path, &denied) == 0;
+	       !s3_authorize(s, "BypassGovernanceRetention", "bypassgovernanceretention", &denied);
 }
 
 void s3_reply_lock(struct s3 *s, const struct object_lock *lock)

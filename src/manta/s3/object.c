@@ -251,8 +251,7 @@ int s3_folder_put(struct s3 *s, struct object_meta meta, struct object *out, str
 	c.object.meta.type = STR_NONE;
 	c.object.meta.roles = s3_meta(s).roles;
 	pairs_set(s->o.a, &c.object.meta.headers, STR(FOLDER_MARK), STR("true"));
-	if (s3_authorize(s, "PutObject", "putdirectory", s->key, s->path, e) ||
-	    s3_conditions(s, &c.conditions, e))
+	if (s3_authorize(s, "PutObject", "putdirectory", e) || s3_conditions(s, &c.conditions, e))
 		return -1;
 	return object_command(s->o, CMD_OBJECT_PUT, &c, out, e);
 }

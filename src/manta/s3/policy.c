@@ -20,25 +20,16 @@ static const struct field stored_policy_fields[] = {
 	FIELD_END,
 };
 
-static int stored_read(struct s3 *s, struct stored_policy *out, struct err *e)
-{
-	struct str record = STR_NONE;
-
-	*out = (struct stored_policy){ 0 };
-	if (s->bucket.n && s->root.directory && s3_setting_get(s, S3_POLICY, &record, e))
-		return -1;
-	return record.n ? rec_decode(s->o.a, record, stored_policy_fields, out, e) : 0;
-}
-
 int s3_policy_load(struct s3 *s, struct err *e)
 {
 	struct bucket_policy *policy;
-	struct stored_policy stored;
+	struct stored_policy stored = { 0 };
 
 	if (s->policy)
 		return 0;
 	policy = arena_new(s->o.a, struct bucket_policy);
-	if (stored_read(s, &stored, e) ||
+	if ((s->bucket.n && s->root.directory &&
+	     s3_setting_decode(s, S3_POLICY, stored_policy_fields, &stored, e)) ||
 	    (stored.json.n && bucket_policy_parse(s->o.a, stored.json, s->bucket, policy, e)))
 		return -1;
 	policy->ids = stored.ids;
@@ -137,9 +128,9 @@ static int policy_missing(struct s3 *s, struct err *e)
 
 int s3_policy_get(struct s3 *s, struct err *e)
 {
-	struct stored_policy stored;
+	struct stored_policy stored = { 0 };
 
-	if (stored_read(s, &stored, e))
+	if (s3_setting_decode(s, S3_POLICY, stored_policy_fields, &stored, e))
 		return -1;
 	return stored.json.n ? reply_text(s->r, 200, "application/json", stored.json, e)
 	                     : policy_missing(s, e);

@@ -1,6 +1,7 @@
 /* Dispatch and errors of S3. */
 #include "manta/s3/s3.h"
 
+#include "base/scan.h"
 #include "base/version.h"
 #include "model/accesskey.h"
 
@@ -74,27 +75,26 @@ void s3_put_error(struct s3 *s, const struct err *e)
 	struct str message =
 		error_of(e)->error ? str_of(e->msg) : STR("an internal error happened");
 
-	while (!str_is_utf8(message))
-		message.n--;
 	xml_put(s->xml, "Code", str_of(s->code ?: error_of(e)->code));
-	xml_put(s->xml, "Message", message);
+	xml_put(s->xml, "Message", utf8_head(message, ERR_MSG_MAX));
 }
 
-int s3_path(struct s3 *s, struct str bucket, struct str key, struct str *out, struct err *e)
+int s3_path_set(struct s3 *s, struct err *e)
 {
 	struct str text = arena_printf(s->o.a, "/%.*s/stor/%.*s%s%.*s", STR_ARG(s->owner),
-	                               STR_ARG(bucket), key.n ? "/" : "", STR_ARG(key));
+	                               STR_ARG(s->bucket), s->key.n ? "/" : "", STR_ARG(s->key));
 	struct object_path p;
+	struct str key;
 
-	if (str_has_nul(bucket) || str_has_nul(key))
+	if (str_has_nul(s->bucket) || str_has_nul(s->key))
 		return err_set(e, EINVAL, "a key is UTF-8 without NUL");
 	if (key_path_split(s->o.a, text, &p, &key, e))
 		return -1;
-	*out = key.n ? text : p.text;
+	s->path = key.n ? text : p.text;
+	if (key_path_is_ordinary(s->path))
+		return 0;
 	/* An older leader would take a//b for a/b. */
-	return key_path_is_ordinary(*out)
-	               ? 0
-	               : records_need(s->r, RECORDS_VERSIONS, "a key that is no path", e);
+	return records_need(s->r, RECORDS_VERSIONS, "a key that is no path", e);
 }
 
 int s3_bucket_check(struct s3 *s, struct err *e)
@@ -136,8 +136,8 @@ static int extras_admit(struct s3 *s, struct err *e)
 		return -1;
 	if (!m->acl.n && !m->tags.n)
 		return 0;
-	if ((m->acl.n && s3_authorize(s, "PutObjectAcl", "putobject", s->key, s->path, e)) ||
-	    (m->tags.n && s3_authorize(s, "PutObjectTagging", "putobject", s->key, s->path, e)))
+	if ((m->acl.n && s3_authorize(s, "PutObjectAcl", "putobject", e)) ||
+	    (m->tags.n && s3_authorize(s, "PutObjectTagging", "putobject", e)))
 		return -1;
 	return records_need(s->r, RECORDS_S3, "an object with tags or an ACL", e)
 	               ?: s3_acl_prepare(s, m->acl, e);
@@ -153,11 +153,10 @@ static int admit(struct s3 *s, struct err *e)
 	}
 	if (!s->owner.n)
 		return s3_denied(s, route->permission ?: "DeleteObject", e);
-	if (s3_path(s, s->bucket, s->key, &s->path, e) || s3_policy_load(s, e) ||
+	if (s3_path_set(s, e) || s3_policy_load(s, e) ||
 	    (s3_is_among(route->parameters, STR("versionId")) &&
 	     s3_version_select(s, req_query(s->r, "versionId"), e)) ||
-	    (route->permission && s3_authorize(s, s3_version_permission(s, route->permission),
-	                                       route->action, s->key, s->path, e)) ||
+	    (route->permission && s3_authorize(s, route->permission, route->action, e)) ||
 	    (route->run != s3_bucket_put && s3_bucket_check(s, e)) ||
 	    s3_owner_check(s, "x-amz-expected-bucket-owner", e))
 		return -1;

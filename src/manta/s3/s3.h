@@ -76,10 +76,12 @@ const struct s3_route *s3_route_find(struct s3 *s, struct err *e);
 bool s3_is_among(const char *globs, struct str word);
 
 /* access.c */
-/* May the caller do this to `key` of the bucket, whose entry is at `path`? The names are those of
- * struct s3_route. EPERM. */
-int s3_authorize(struct s3 *s, const char *permission, const char *action, struct str key,
-                 struct str path, struct err *e);
+/* May the caller do this to what the request names? The names are those of struct s3_route; for a
+ * version, "GetObject" stands for "GetObjectVersion", and so on. EPERM. */
+int s3_authorize(struct s3 *s, const char *permission, const char *action, struct err *e);
+/* The same for `key` of the bucket, whose entry is at `path`. */
+int s3_authorize_at(struct s3 *s, const char *permission, const char *action, struct str key,
+                    struct str path, struct err *e);
 void s3_put_owner(struct s3 *s);
 bool s3_is_own(const struct s3 *s); /* the caller is the bucket's account, or one of its users */
 bool s3_may_list(struct s3 *s);
@@ -92,11 +94,14 @@ void s3_error_conceal(struct s3 *s, struct err *e);
 
 /* settings.c: `kind` is one of model/s3_setting.h. An empty value is none. */
 int s3_setting_get(struct s3 *s, const char *kind, struct str *out, struct err *e);
+/* For one that is a record. `out` is zeroed by the caller. */
+int s3_setting_decode(struct s3 *s, const char *kind, const struct field *f, void *out,
+                      struct err *e);
 int s3_setting_put(struct s3 *s, const char *kind, struct str value, struct err *e);
 s3_operation s3_setting_show, s3_setting_delete, s3_setting_absent, s3_payer_get, s3_bucket_head;
 
 /* s3.c */
-int s3_path(struct s3 *s, struct str bucket, struct str key, struct str *out, struct err *e);
+int s3_path_set(struct s3 *s, struct err *e);     /* from the owner, the bucket and the key */
 int s3_bucket_check(struct s3 *s, struct err *e); /* ESRCH unless it exists */
 int s3_fail(struct s3 *s, const char *code, int error, const char *message, struct err *e);
 int s3_malformed(struct s3 *s, const char *message, struct err *e); /* MalformedXML */
@@ -144,8 +149,6 @@ struct object_name s3_name(const struct s3 *s);
 struct object_change s3_change(const struct s3 *s); /* of what the request names */
 /* Sets s->version. `id` may be STR_NONE. */
 int s3_version_select(struct s3 *s, struct str id, struct err *e);
-/* "GetObjectVersion" for "GetObject", and the like, if a version is selected. */
-const char *s3_version_permission(struct s3 *s, const char *permission);
 /* As s3_object_find(), but a delete marker is found, and no header is set. */
 int s3_version_stat(struct s3 *s, struct object *out, struct err *e);
 /* Both set the headers of the version and of its expiry. */
@@ -223,10 +226,6 @@ int s3_form_reply(struct s3 *s, struct str etag, struct err *e);
 
 /* checksums.c: `text`, `kind` and `out` are as in records (object/checksum.h). `type` may be NULL.
  */
-struct s3_parts {
-	struct object *v;
-	size_t n;
-};
 int s3_checksum_algorithm(struct s3 *s, const struct checksum_algorithm **out, struct err *e);
 int s3_checksum_of(struct s3 *s, const struct object *obj, const struct checksum_algorithm *k,
                    struct str *out, struct err *e);
@@ -239,7 +238,7 @@ int s3_part_checksum_check(struct s3 *s, const struct object *part, struct str x
 /* Is what a completion's headers claim true of an object with this checksum and size? */
 int s3_completion_check(struct s3 *s, struct str text, int64_t size, struct err *e);
 /* The checksum of the object to be, after that check. There is at least one part. */
-int s3_checksum_complete(struct s3 *s, struct str kind, const struct s3_parts *parts,
+int s3_checksum_complete(struct s3 *s, struct str kind, const struct object_page *parts,
                          struct str *out, struct err *e);
 
 /* attributes.c */

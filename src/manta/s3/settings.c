@@ -3,6 +3,7 @@
 
 #include "api/object/blobs.h"
 #include "base/version.h"
+#include "codec/rec.h"
 
 #include <errno.h>
 
@@ -13,6 +14,16 @@ int s3_setting_get(struct s3 *s, const char *kind, struct str *out, struct err *
 
 	*out = STR_NONE;
 	return api_view(s->r, &t, e) || view_get_raw(&t, s->o.a, key, out, e) < 0 ? -1 : 0;
+}
+
+int s3_setting_decode(struct s3 *s, const char *kind, const struct field *f, void *out,
+                      struct err *e)
+{
+	struct str record;
+
+	if (s3_setting_get(s, kind, &record, e))
+		return -1;
+	return record.n ? rec_decode(s->o.a, record, f, out, e) : 0;
 }
 
 int s3_setting_put(struct s3 *s, const char *kind, struct str value, struct err *e)

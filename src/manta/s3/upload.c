@@ -143,7 +143,7 @@ static int parts_choose(struct s3 *s, const struct object *upload, struct str li
                         struct object_change *c, struct err *e)
 {
 	const struct object **parts = parts_by_number(s, upload, e);
-	struct s3_parts chosen = { 0 };
+	struct object_page chosen = { 0 };
 	int64_t last = 0;
 	struct str one;
 	int rc;

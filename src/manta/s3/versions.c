@@ -24,18 +24,6 @@ int s3_version_select(struct s3 *s, struct str id, struct err *e)
 	return 0;
 }
 
-const char *s3_version_permission(struct s3 *s, const char *permission)
-{
-	struct str name = str_of(permission);
-	size_t cut = (size_t)str_find_str(name, STR("Object")) + strlen("Object");
-
-	if (!s->version.n ||
-	    !s3_is_among("GetObject DeleteObject *ObjectTagging *ObjectAcl *ObjectAttributes",
-	                 name))
-		return permission;
-	return arena_printf(s->o.a, "%.*sVersion%s", (int)cut, permission, permission + cut).p;
-}
-
 int s3_version_stat(struct s3 *s, struct object *out, struct err *e)
 {
 	struct flat_map history = { s->owner, s->root.id, FLAT_HISTORY };
