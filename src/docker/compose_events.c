@@ -1,10 +1,9 @@
 #include "docker/compose_events.h"
 
-#include "base/clock.h"
+#include "base/cond.h"
 #include "store/project.h"
 #include "store/service/service.h"
 
-#include <pthread.h>
 #include <stdio.h>
 
 #define MARKS_MAX   64 /* the oldest is evicted */
@@ -57,22 +56,20 @@ void compose_events_attached(struct req *r, const struct container *c)
 	m = mark_for(r, *project);
 	m.revision = view_newest(api_of(r)->view);
 	m.expires_ms = clock_mono_ms() + MARK_TTL_MS;
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	*slot_for(&m) = m;
-	pthread_mutex_unlock(&lock);
 }
 
 static struct mark take_mark(struct req *r, struct str project)
 {
 	struct mark m = mark_for(r, project), *slot;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	slot = slot_for(&m);
 	if (strcmp(slot->project, m.project) == 0) {
 		m = *slot;
 		*slot = (struct mark){ 0 };
 	}
-	pthread_mutex_unlock(&lock);
 	return m;
 }
 

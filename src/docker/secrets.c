@@ -23,21 +23,6 @@ static const struct field spec_json_fields[] = {
 	FIELD_END,
 };
 
-struct secret_json {
-	struct str id;
-	struct raw version;
-	struct field_time created, updated;
-	struct spec_json spec;
-};
-static const struct field secret_json_fields[] = {
-	FIELD(0, secret_json, id, "ID", 0),
-	FIELD(0, secret_json, version, "Version", 0),
-	FIELD(0, secret_json, created, "CreatedAt", 0),
-	FIELD(0, secret_json, updated, "UpdatedAt", 0),
-	FIELD_OBJ(0, secret_json, spec, "Spec", 0, spec_json_fields),
-	FIELD_END,
-};
-
 static bool is_for_configs(struct req *r)
 {
 	return str_starts(str_of(r->endpoint->path), STR("/configs"));
@@ -47,23 +32,20 @@ static int render(struct view_txn *t, const struct secret *s, bool with_data, st
                   struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct secret_json j = {
-		.id = s->id,
-		.version = swarm_version(&a, s->version),
-		.created = s->created,
-		.updated = s->updated,
-		.spec = { .name = s->name, .labels = s->labels },
-	};
+	struct spec_json spec = { .name = s->name, .labels = s->labels };
 	struct str bytes;
 
 	if (s->is_template)
-		j.spec.templating.json = json_format(&a, "{'Name':'golang'}");
+		spec.templating.json = json_format(&a, "{'Name':'golang'}");
 	if (with_data) {
 		if (secret_read(t, &a, s->account, s->id, s->revision, &bytes, e))
 			return -1;
-		j.spec.data = base64_encode(&a, bytes);
+		spec.data = base64_encode(&a, bytes);
 	}
-	json_encode(b, secret_json_fields, &j);
+	swarm_object_begin(b, s->id, s->version, s->created, s->updated);
+	json_printf(b, "'Spec':");
+	json_encode(b, spec_json_fields, &spec);
+	buf_char(b, '}');
 	return 0;
 }
 

@@ -2,6 +2,7 @@
 #include "docker/swarm.h"
 
 #include "api/handler.h"
+#include "base/clock.h"
 #include "base/ip.h"
 #include "base/version.h"
 #include "codec/crypto/pubkey.h"
@@ -15,6 +16,18 @@
 
 #define LIST_MAX  (64 << 20)
 #define STATUS_MS 2000
+
+void swarm_object_begin(struct buf *b, struct str id, int64_t version, struct field_time created,
+                        struct field_time updated)
+{
+	char times[2][RFC3339_MAX];
+	struct str first = clock_rfc3339(created.ns, times[0]);
+	struct str last = clock_rfc3339(updated.ns, times[1]);
+
+	json_printf(b,
+	            "{'ID':'%.*s','Version':{'Index':%lld},'CreatedAt':'%.*s','UpdatedAt':'%.*s',",
+	            STR_ARG(id), (long long)version, STR_ARG(first), STR_ARG(last));
+}
 
 /* --- the swarm --- */
 
@@ -32,46 +45,21 @@ static struct str manager_address(struct req *r, const struct node *n)
 	                    STR_ARG(host), STR_ARG(port));
 }
 
-struct cluster_json {
-	struct str id;
-	struct raw version, spec, tls, pools, tokens;
-	struct field_time created;
-	bool rotating;
-	int64_t subnet_size, data_port;
-};
-static const struct field cluster_json_fields[] = {
-	FIELD(0, cluster_json, id, "ID", 0),
-	FIELD(0, cluster_json, version, "Version", 0),
-	FIELD(0, cluster_json, created, "CreatedAt", 0),
-	FIELD(0, cluster_json, created, "UpdatedAt", 0),
-	FIELD(0, cluster_json, spec, "Spec", 0),
-	FIELD(0, cluster_json, tls, "TLSInfo", 0),
-	FIELD(0, cluster_json, rotating, "RootRotationInProgress", 0),
-	FIELD(0, cluster_json, pools, "DefaultAddrPool", 0),
-	FIELD(0, cluster_json, subnet_size, "SubnetSize", 0),
-	FIELD(0, cluster_json, data_port, "DataPathPort", 0),
-	FIELD(0, cluster_json, tokens, "JoinTokens", FIELD_OMIT_EMPTY),
-	FIELD_END,
-};
-
 /* Clients expect each part of the spec. Those for which there is no setting here are empty. */
-static struct cluster_json cluster_json_of(struct arena *a, const struct cluster *dc)
+static void render_cluster(struct buf *b, const struct cluster *dc, bool with_tokens)
 {
-	return (struct cluster_json){
-		.id = dc->id,
-		.version = swarm_version(a, 1),
-		.created = dc->created,
-		.spec.json = json_format(a,
-		                         "{'Name':'default','Labels':{},'Orchestration':{'"
-		                         "TaskHistoryRetentionLimit':%d},"
-		                         "'Raft':{'ElectionTick':0,'HeartbeatTick':0},'Dispatcher':"
-		                         "{},'CAConfig':{},'TaskDefaults':{},"
-		                         "'EncryptionConfig':{'AutoLockManagers':false}}",
-		                         TASK_HISTORY),
-		.tls.json = STR("{}"),
-		.pools.json = STR("null"),
-		.data_port = VXLAN_PORT,
-	};
+	swarm_object_begin(b, dc->id, 1, dc->created, dc->created);
+	json_printf(b,
+	            "'Spec':{'Name':'default','Labels':{},"
+	            "'Orchestration':{'TaskHistoryRetentionLimit':%d},"
+	            "'Raft':{'ElectionTick':0,'HeartbeatTick':0},'Dispatcher':{},'CAConfig':{},"
+	            "'TaskDefaults':{},'EncryptionConfig':{'AutoLockManagers':false}},"
+	            "'TLSInfo':{},'RootRotationInProgress':false,'DefaultAddrPool':null,"
+	            "'SubnetSize':0,'DataPathPort':%d",
+	            TASK_HISTORY, VXLAN_PORT);
+	if (with_tokens)
+		json_printf(b, ",'JoinTokens':{'Worker':'','Manager':''}");
+	buf_char(b, '}');
 }
 
 /* Compose and Portainer behave differently in an active swarm, so an account has to opt in. */
@@ -83,7 +71,6 @@ struct raw swarm_info(struct req *r, struct view_txn *t)
 	auto_buf cluster = BUF_INIT(LIST_MAX);
 	struct strs managers = { 0 };
 	struct str flag, own = STR("");
-	struct cluster_json j;
 
 	if (!view_count(t, key_prefix(a, KEY_SERVICE, who(r)->login)) &&
 	    view_get_raw(t, a, key_make(a, KEY_SWARM, who(r)->login), &flag, NULL) != 1)
@@ -100,8 +87,7 @@ struct raw swarm_info(struct req *r, struct view_txn *t)
 			         json_format(a, "{'NodeID':'%.*s','Addr':'%s'}", STR_ARG(n->id),
 			                     arena_cstr(a, manager_address(r, n))));
 	}
-	j = cluster_json_of(a, &dc);
-	json_encode(&cluster, cluster_json_fields, &j);
+	render_cluster(&cluster, &dc, false);
 	flag = strs_join(a, &managers, ',');
 	return (struct raw){ json_format(
 		a,
@@ -114,14 +100,13 @@ struct raw swarm_info(struct req *r, struct view_txn *t)
 
 int swarm_inspect(struct req *r, struct err *e)
 {
+	auto_buf b = BUF_INIT(LIST_MAX);
 	struct cluster dc = { 0 };
-	struct cluster_json j;
 
 	if (api_get(r, STR(KEY_CLUSTER), cluster_fields, &dc, e) < 0)
 		return -1;
-	j = cluster_json_of(&r->arena, &dc);
-	j.tokens.json = json_format(&r->arena, "{'Worker':'','Manager':''}");
-	return reply(r, 200, cluster_json_fields, &j, e);
+	render_cluster(&b, &dc, true);
+	return reply_json(r, 200, &b, e);
 }
 
 static int swarm_set(struct req *r, bool active, struct str answer, struct err *e)
@@ -160,17 +145,10 @@ static const struct field node_spec_fields[] = {
 	FIELD_END,
 };
 
-struct node_json {
-	struct str id;
-	struct raw version, description;
-	struct field_time created, updated;
-	struct node_spec spec;
-	struct node_status {
-		struct str state, address, message;
-		bool leader;
-	} status, manager;
+struct node_status {
+	struct str state, address, message;
+	bool leader;
 };
-
 static const struct field status_fields[] = {
 	FIELD(0, node_status, state, "State", 0),
 	FIELD(0, node_status, message, "Message", FIELD_OMIT_EMPTY),
@@ -182,18 +160,6 @@ static const struct field manager_fields[] = {
 	FIELD(0, node_status, leader, "Leader", FIELD_OMIT_EMPTY),
 	FIELD(0, node_status, state, "Reachability", 0),
 	FIELD(0, node_status, address, "Addr", FIELD_OMIT_EMPTY),
-	FIELD_END,
-};
-
-static const struct field node_json_fields[] = {
-	FIELD(0, node_json, id, "ID", 0),
-	FIELD(0, node_json, version, "Version", 0),
-	FIELD(0, node_json, created, "CreatedAt", 0),
-	FIELD(0, node_json, updated, "UpdatedAt", 0),
-	FIELD_OBJ(0, node_json, spec, "Spec", 0, node_spec_fields),
-	FIELD(0, node_json, description, "Description", 0),
-	FIELD_OBJ(0, node_json, status, "Status", 0, status_fields),
-	FIELD_OBJ(0, node_json, manager, "ManagerStatus", FIELD_OMIT_EMPTY, manager_fields),
 	FIELD_END,
 };
 
@@ -229,31 +195,31 @@ static int64_t leader_server(struct req *r)
 
 static void render_node(struct req *r, const struct node *n, int64_t leader, struct buf *b)
 {
-	struct arena *a = &r->arena;
-	struct node_json j = {
-		.id = n->id,
-		.version = swarm_version(a, version_of(a, n)),
-		.created = n->joined,
-		.updated = n->seen,
-		.spec = spec_of(n),
-		.status = { node_is_lost(n) ? STR("down") : STR("ready"), node_host(n),
-		            n->shutdown ? node_state_name(n) : STR_NONE },
-		.manager = { node_is_lost(n) ? STR("unreachable") : STR("reachable"),
-		             manager_address(r, n), .leader = leader && n->server == leader },
-	};
+	struct node_spec spec = spec_of(n);
+	struct node_status status = { node_is_lost(n) ? STR("down") : STR("ready"), node_host(n),
+		                      .message = n->shutdown ? node_state_name(n) : STR_NONE };
+	struct node_status manager = { node_is_lost(n) ? STR("unreachable") : STR("reachable"),
+		                       manager_address(r, n),
+		                       .leader = leader && n->server == leader };
 
-	j.description.json = json_format(
-		a,
-		"{'Hostname':'%.*s','Platform':{'Architecture':'%.*s','OS':'linux'},"
+	swarm_object_begin(b, n->id, version_of(&r->arena, n), n->joined, n->seen);
+	json_printf(b, "'Spec':");
+	json_encode(b, node_spec_fields, &spec);
+	json_printf(
+		b,
+		",'Description':{'Hostname':'%.*s','Platform':{'Architecture':'%.*s','OS':'linux'},"
 		"'Resources':{'NanoCPUs':%lld,'MemoryBytes':%lld},"
 		"'Engine':{'EngineVersion':'%s','Plugins':[{'Type':'Network','Name':'bridge'},"
 		"{'Type':'Network','Name':'overlay'},{'Type':'Volume','Name':'local'}]},"
-		"'TLSInfo':{}}",
+		"'TLSInfo':{}},'Status':",
 		STR_ARG(n->name), STR_ARG(n->arch), (long long)n->cpus * 1000000000,
 		(long long)n->memory, ENGINE_VERSION);
-	if (n->worker)
-		j.manager = (struct node_status){ 0 };
-	json_encode(b, node_json_fields, &j);
+	json_encode(b, status_fields, &status);
+	if (!n->worker) {
+		json_printf(b, ",'ManagerStatus':");
+		json_encode(b, manager_fields, &manager);
+	}
+	buf_char(b, '}');
 }
 
 static bool has_labels(const struct filters *f, const struct node *n)

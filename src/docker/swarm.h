@@ -19,5 +19,8 @@ struct raw swarm_info(struct req *r, struct view_txn *t);
 bool filters_match_prefix(const struct filters *f, const char *name, struct str value);
 
 struct raw swarm_version(struct arena *a, int64_t index); /* {"Index":N} */
+/* Opens an object with the members that all of a swarm's have, and a comma. */
+void swarm_object_begin(struct buf *b, struct str id, int64_t version, struct field_time created,
+                        struct field_time updated);
 
 #endif

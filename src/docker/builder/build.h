@@ -156,6 +156,8 @@ int build_seal(struct build *b, struct str note, struct err *e);
 /* --- docker/builder/remote.c: contexts that the node fetches. These block --- */
 /* Into the scratch root `root`. A download becomes the file `name`; without a name an archive is unpacked, and any other file is the Dockerfile. */
 int build_remote_fetch(struct build *b, const struct remote *from, struct str name, struct str root, struct err *e);
+/* The same into a new scratch root, as a line of the progress. Returns as scratch_new() does. */
+int build_remote_load(struct build *b, const struct remote *from, struct str name, struct str *root, struct err *e);
 int build_remote_context(struct build *b, struct err *e); /* b->context_url into b->scratch */
 
 /* --- docker/builder/git.c --- */

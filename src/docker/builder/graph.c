@@ -216,8 +216,13 @@ static void stage_run(struct graph *g, struct stage *s, int depth)
 	pthread_cond_broadcast(&g->changed);
 }
 
-static int await_locked(struct graph *g, struct stage *self, struct stage *s, struct err *e)
+int graph_await(struct build *b, struct stage *s, struct err *e)
 {
+	struct graph *g = b->graph;
+	struct stage *self = b->stage;
+
+	budget_rest();
+	LOCK_GUARD(&g->lock);
 	for (const struct stage *other = s; other; other = other->waits_for)
 		if (other == self)
 			return err_set(e, EINVAL, "circular dependency detected on stage: %.*s",
@@ -233,28 +238,16 @@ static int await_locked(struct graph *g, struct stage *self, struct stage *s, st
 	return g->error.code ? err_set(e, ECANCELED, "another stage failed") : 0;
 }
 
-int graph_await(struct build *b, struct stage *s, struct err *e)
-{
-	int rc;
-
-	budget_rest();
-	pthread_mutex_lock(&b->graph->lock);
-	rc = await_locked(b->graph, b->stage, s, e);
-	pthread_mutex_unlock(&b->graph->lock);
-	return rc;
-}
-
 static void work(void *arg)
 {
 	struct graph *g = arg;
 
-	pthread_mutex_lock(&g->lock);
+	LOCK_GUARD(&g->lock);
 	for (size_t i = 0; i < g->needed && !g->error.code; i++)
 		if (g->order[i]->state == STAGE_PENDING && !g->order[i]->deferred)
 			stage_run(g, g->order[i], 0);
 	g->workers--;
 	pthread_cond_broadcast(&g->changed);
-	pthread_mutex_unlock(&g->lock);
 }
 
 /* A stage that is writing to the client finds out by itself. */

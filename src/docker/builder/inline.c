@@ -7,6 +7,7 @@
  * it is not cached. */
 #include "docker/builder/graph.h"
 
+#include "base/cond.h"
 #include "codec/crypto/sha256.h"
 
 #include <errno.h>
@@ -58,11 +59,10 @@ void inline_record(struct build *b, struct str read, struct str digest)
 {
 	struct graph *g = b->graph;
 
-	pthread_mutex_lock(&g->lock);
+	LOCK_GUARD(&g->lock);
 	if (g->exported.n < READS_MAX)
 		pairs_set(&g->exported_arena, &g->exported, arena_str(&g->exported_arena, read),
 		          arena_str(&g->exported_arena, digest));
-	pthread_mutex_unlock(&g->lock);
 }
 
 int inline_recall(struct build *b, struct str read, struct str *digest, struct err *e)

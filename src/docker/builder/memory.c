@@ -1,4 +1,6 @@
-#include "docker/builder/memory.h"
+/* The memory of a step for which nobody named a size. It is booked and billed as the default
+ * package, and may borrow what its node has not reserved, as far as the account's limit allows. */
+#include "docker/builder/run.h"
 
 #include "base/budget.h"
 #include "base/cond.h"
@@ -82,25 +84,22 @@ int step_memory_take(struct build *b, struct host_config *host, struct step_memo
 {
 	struct str login = who(b->r)->login;
 	struct headroom h;
-	int rc;
+	int64_t mib;
 
 	if (host->memory > 0)
 		return 0;
 	budget_rest();
-	pthread_mutex_lock(&lock);
-	rc = await_turn(b, &h, e);
-	if (rc == 0) {
-		int64_t mib = (h.account < h.node ? h.account : h.node) / MIB;
-
-		*m = (struct step_memory){ .bytes = (mib > 0 ? mib : 1) * MIB,
-			                   .by_account = h.account < h.node || h.package,
-			                   .is_counted = h.account != INT64_MAX };
-		host->memory = h.package;
-	}
+	LOCK_GUARD(&lock);
+	if (await_turn(b, &h, e))
+		return -1;
+	mib = (h.account < h.node ? h.account : h.node) / MIB;
+	*m = (struct step_memory){ .bytes = (mib > 0 ? mib : 1) * MIB,
+		                   .by_account = h.account < h.node || h.package,
+		                   .is_counted = h.account != INT64_MAX };
+	host->memory = h.package;
 	if (m->is_counted)
 		map_count_set(&lent, login, map_count(&lent, login) + (size_t)(m->bytes / MIB));
-	pthread_mutex_unlock(&lock);
-	return rc;
+	return 0;
 }
 
 void step_memory_give_back(struct build *b, struct step_memory *m)
@@ -109,10 +108,9 @@ void step_memory_give_back(struct build *b, struct step_memory *m)
 
 	if (!m->is_counted)
 		return;
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	map_count_set(&lent, login, map_count(&lent, login) - (size_t)(m->bytes / MIB));
 	pthread_cond_broadcast(&returned);
-	pthread_mutex_unlock(&lock);
 	m->is_counted = false;
 }
 

@@ -216,10 +216,9 @@ int run_mounts_acquire(struct build *b, struct run_mounts *m, struct err *e)
 	if (!m->exclusive.n)
 		return 0;
 	budget_rest();
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	while (!(m->locked = try_lock(m)) && !reply_client_gone(b->r))
 		cond_wait_ms(&released, &lock, 200);
-	pthread_mutex_unlock(&lock);
 	return m->locked ? 0 : err_set(e, EPIPE, "the client has gone");
 }
 
@@ -250,9 +249,8 @@ void run_mounts_release(struct run_mounts *m)
 	fd_close(&m->guard);
 	if (!m->locked)
 		return;
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	for (size_t i = 0; i < m->exclusive.n; i++)
 		map_del(&held, m->exclusive.v[i]);
 	pthread_cond_broadcast(&released);
-	pthread_mutex_unlock(&lock);
 }

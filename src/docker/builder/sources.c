@@ -2,6 +2,8 @@
 #include "docker/builder/graph.h"
 
 #include "base/budget.h"
+#include "base/cond.h"
+#include "base/fd.h"
 #include "codec/crypto/sha256.h"
 #include "codec/rec.h"
 #include "codec/text.h"
@@ -11,7 +13,6 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <unistd.h>
 
 #define SELECTION_MAX      200 /* paths; with more the whole directory is fetched */
 #define CONTEXT_CACHES_MAX 64  /* of one build */
@@ -96,45 +97,35 @@ static int fetch(struct build *b, struct str dir, struct graph_context_cache *m,
 	return m->context_cache ? 0 : -1;
 }
 
-static struct context_cache *context_cache_for(struct build *b, struct str name, struct str dir,
-                                               const struct strs *paths, struct err *e)
+/* The Dockerfile knows it by `name`, and the client by `dir`. */
+static int source_local(struct build *b, struct str name, struct str dir, const struct strs *paths,
+                        struct build_source *out, struct err *e)
 {
 	struct vertex v = { 0 };
 	struct graph_context_cache *m;
 	size_t n = 0;
 
-	for (m = b->graph->context_caches; m; m = m->next, n++)
-		if (covers(m, name, paths))
-			return m->context_cache;
-	if (n == CONTEXT_CACHES_MAX)
-		return err_set_null(e, EINVAL, "the build uses too many contexts");
-	m = arena_new(b->a, struct graph_context_cache);
-	*m = (struct graph_context_cache){ .next = b->graph->context_caches, .name = name };
-	if (n < CONTEXT_CACHES_MAX / 8)
-		m->paths = selection_of(b, name, paths);
-	vertex_begin(&v, b->status, b->a,
-	             name.n ? arena_printf(b->a, "[context %.*s] load from client", STR_ARG(name))
-	                    : STR("[internal] load build context"));
-	if (vertex_end(&v, fetch(b, dir, m, &v, e), e))
-		return NULL;
-	b->graph->context_caches = m;
-	return m->context_cache;
-}
-
-/* The Dockerfile knows it by `name`, and the client by `dir`. */
-static int source_local(struct build *b, struct str name, struct str dir, const struct strs *paths,
-                        struct build_source *out, struct err *e)
-{
-	const struct context_cache *m;
-
 	budget_rest();
-	pthread_mutex_lock(&b->graph->context_caches_lock);
-	m = context_cache_for(b, name, dir, paths, e);
-	pthread_mutex_unlock(&b->graph->context_caches_lock);
-	if (!m)
-		return -1;
-	out->root = m->root;
-	out->version = m->version;
+	LOCK_GUARD(&b->graph->context_caches_lock);
+	for (m = b->graph->context_caches; m && !covers(m, name, paths); m = m->next)
+		n++;
+	if (!m && n == CONTEXT_CACHES_MAX)
+		return err_set(e, EINVAL, "the build uses too many contexts");
+	if (!m) {
+		m = arena_new(b->a, struct graph_context_cache);
+		*m = (struct graph_context_cache){ .next = b->graph->context_caches, .name = name };
+		if (n < CONTEXT_CACHES_MAX / 8)
+			m->paths = selection_of(b, name, paths);
+		vertex_begin(&v, b->status, b->a,
+		             name.n ? arena_printf(b->a, "[context %.*s] load from client",
+		                                   STR_ARG(name))
+		                    : STR("[internal] load build context"));
+		if (vertex_end(&v, fetch(b, dir, m, &v, e), e))
+			return -1;
+		b->graph->context_caches = m;
+	}
+	out->root = m->context_cache->root;
+	out->version = m->context_cache->version;
 	return 0;
 }
 
@@ -146,60 +137,50 @@ struct graph_remote {
 	int guard;
 };
 
-static int fetch_remote(struct build *b, const struct remote *from, struct graph_remote *r,
-                        struct err *e)
+int build_remote_load(struct build *b, const struct remote *from, struct str name, struct str *root,
+                      struct err *e)
 {
 	const struct vertex step = b->vertex;
-	struct str name = STR_NONE;
+	auto_fd guard = scratch_new(b->r, root, e);
 	int rc;
 
-	if (!from->is_git && build_url_name(b, from->url, &name, e))
-		return -1;
-	r->guard = scratch_new(b->r, &r->root, e);
-	if (r->guard < 0)
+	if (guard < 0)
 		return -1;
 	b->vertex = (struct vertex){ 0 };
 	vertex_begin(&b->vertex, b->status, b->a,
 	             arena_printf(b->a, "[internal] load %.*s", STR_ARG(from->shown)));
-	rc = vertex_end(&b->vertex,
-	                build_remote_fetch(b, from, name.n ? name : STR("download"), r->root, e),
-	                e);
+	rc = vertex_end(&b->vertex, build_remote_fetch(b, from, name, *root, e), e);
 	b->vertex = step;
-	if (rc)
-		close(r->guard);
-	return rc;
-}
-
-static struct graph_remote *remote_for(struct build *b, const struct remote *from, struct err *e)
-{
-	struct str key =
-		arena_printf(b->a, "%.*s\n%.*s\n%.*s\n%.*s\n%d%d", STR_ARG(from->url),
-	                     STR_ARG(from->ref), STR_ARG(from->subdir), STR_ARG(from->checksum),
-	                     from->keep_git_dir, from->skip_submodules);
-	struct graph_remote *r;
-	size_t n = 0;
-
-	for (r = b->graph->remotes; r; r = r->next, n++)
-		if (str_eq(r->key, key))
-			return r;
-	if (n == CONTEXT_CACHES_MAX)
-		return err_set_null(e, EINVAL, "the build uses too many contexts");
-	r = arena_new(b->a, struct graph_remote);
-	*r = (struct graph_remote){ .next = b->graph->remotes, .key = key };
-	return fetch_remote(b, from, r, e) ? NULL : (b->graph->remotes = r);
+	return rc ? -1 : fd_take(&guard);
 }
 
 int build_source_remote(struct build *b, const struct remote *from, struct build_source *out,
                         struct err *e)
 {
-	const struct graph_remote *r;
+	struct str key =
+		arena_printf(b->a, "%.*s\n%.*s\n%.*s\n%.*s\n%d%d", STR_ARG(from->url),
+	                     STR_ARG(from->ref), STR_ARG(from->subdir), STR_ARG(from->checksum),
+	                     from->keep_git_dir, from->skip_submodules);
+	struct str name = STR_NONE;
+	struct graph_remote *r;
+	size_t n = 0;
 
 	budget_rest();
-	pthread_mutex_lock(&b->graph->context_caches_lock);
-	r = remote_for(b, from, e);
-	pthread_mutex_unlock(&b->graph->context_caches_lock);
-	if (!r)
-		return -1;
+	LOCK_GUARD(&b->graph->context_caches_lock);
+	for (r = b->graph->remotes; r && !str_eq(r->key, key); r = r->next)
+		n++;
+	if (!r && n == CONTEXT_CACHES_MAX)
+		return err_set(e, EINVAL, "the build uses too many contexts");
+	if (!r) {
+		if (!from->is_git && build_url_name(b, from->url, &name, e))
+			return -1;
+		r = arena_new(b->a, struct graph_remote);
+		*r = (struct graph_remote){ .next = b->graph->remotes, .key = key };
+		r->guard = build_remote_load(b, from, name.n ? name : STR("download"), &r->root, e);
+		if (r->guard < 0)
+			return -1;
+		b->graph->remotes = r;
+	}
 	out->root = out->version = r->root;
 	return 0;
 }
@@ -288,23 +269,18 @@ static struct {
 
 static struct str digest_recall(struct arena *a, struct str key)
 {
-	struct str digest;
-
-	pthread_mutex_lock(&digests.lock);
-	digest = arena_str(a, str_of(map_get(&digests.by_request, key)));
-	pthread_mutex_unlock(&digests.lock);
-	return digest;
+	LOCK_GUARD(&digests.lock);
+	return arena_str(a, str_of(map_get(&digests.by_request, key)));
 }
 
 static void digest_remember(struct str key, struct str digest)
 {
-	pthread_mutex_lock(&digests.lock);
+	LOCK_GUARD(&digests.lock);
 	if (digests.by_request.n >= DIGESTS_MAX) {
 		map_release(&digests.by_request);
 		arena_release(&digests.arena);
 	}
 	map_put(&digests.by_request, key, arena_cstr(&digests.arena, digest));
-	pthread_mutex_unlock(&digests.lock);
 }
 
 static int digest_files(struct build *b, const struct build_source *from, struct build_copy *q,

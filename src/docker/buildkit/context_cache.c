@@ -1,7 +1,7 @@
 #include "docker/buildkit/context_cache.h"
 
 #include "base/agreed_time.h"
-#include "base/clock.h"
+#include "base/cond.h"
 #include "base/fd.h"
 #include "base/map_values.h"
 #include "base/rand.h"
@@ -85,20 +85,18 @@ void context_cache_put(struct context_cache *m)
 	pthread_t thread;
 
 	m->used_ns = agreed_now_ns();
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	list_add_tail(idle.next, &m->link);
 	trim(arena_str(&a, m->account));
 	if (!sweeping && (sweeping = pthread_create(&thread, NULL, sweep, NULL) == 0))
 		pthread_detach(thread);
-	pthread_mutex_unlock(&lock);
 }
 
 static struct context_cache *take_idle(const struct context_cache *like)
 {
-	struct context_cache *found = NULL;
 	struct list *pos, *next;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	list_each(pos, next, &idle)
 	{
 		struct context_cache *m = list_entry(pos, struct context_cache, link);
@@ -106,12 +104,10 @@ static struct context_cache *take_idle(const struct context_cache *like)
 		if (str_eq(m->account, like->account) && str_eq(m->key, like->key) &&
 		    !is_expired(m)) {
 			list_remove(pos);
-			found = m;
-			break;
+			return m;
 		}
 	}
-	pthread_mutex_unlock(&lock);
-	return found;
+	return NULL;
 }
 
 void context_caches_visit(struct str account,
@@ -119,7 +115,7 @@ void context_caches_visit(struct str account,
 {
 	struct list *pos, *next;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	list_each(pos, next, &idle)
 	{
 		struct context_cache *m = list_entry(pos, struct context_cache, link);
@@ -127,7 +123,6 @@ void context_caches_visit(struct str account,
 		if (str_eq(m->account, account) && visit(ctx, m))
 			context_cache_free(m);
 	}
-	pthread_mutex_unlock(&lock);
 }
 
 /* --- updating --- */

@@ -10,7 +10,7 @@
 
 #include "base/budget.h"
 #include "base/cond.h"
-#include "base/map.h"
+#include "base/map_values.h"
 #include "codec/crypto/sha256.h"
 #include "docker/builder/task.h"
 
@@ -65,19 +65,19 @@ static int job_join(struct call *c, struct str id, struct err *e)
 
 	if (!id.n || id.n > 128)
 		return err_set(e, EINVAL, "the call names no build");
-	pthread_mutex_lock(&ctl->lock);
+	LOCK_GUARD(&ctl->lock);
 	c->job = map_get(&ctl->jobs, id);
-	if (!c->job && ctl->jobs.n < JOBS_MAX) {
+	if (!c->job && ctl->jobs.n >= JOBS_MAX)
+		return err_set(e, EAGAIN, "more than %d builds on one connection", JOBS_MAX);
+	if (!c->job) {
 		c->job = or_die(calloc(1, sizeof(*c->job)));
 		c->job->id = arena_str(&c->job->arena, id);
 		status_init(&c->job->status);
 		pthread_mutex_init(&c->job->files.lock, NULL);
 		map_put(&ctl->jobs, id, c->job);
 	}
-	if (c->job)
-		c->job->users++;
-	pthread_mutex_unlock(&ctl->lock);
-	return c->job ? 0 : err_set(e, EAGAIN, "more than %d builds on one connection", JOBS_MAX);
+	c->job->users++;
+	return 0;
 }
 
 static int job_join_bridge(struct call *c, struct err *e)
@@ -89,33 +89,26 @@ static int job_join_bridge(struct call *c, struct err *e)
 static bool job_set(struct call *c, bool *flag, struct str *text, struct str value,
                     const struct err *error)
 {
-	bool first;
-
-	pthread_mutex_lock(&c->control->lock);
-	first = !*flag;
+	LOCK_GUARD(&c->control->lock);
+	if (*flag)
+		return false;
 	*flag = true;
-	if (first && text)
+	if (text)
 		*text = arena_str(&c->job->arena, str_head(value, 128));
-	if (first && error)
+	if (error)
 		c->job->error = *error;
 	pthread_cond_broadcast(&c->control->changed);
-	pthread_mutex_unlock(&c->control->lock);
-	return first;
+	return true;
 }
 
 static int job_await(struct call *c, const bool *flag, struct err *e)
 {
-	int rc = 0;
-
-	pthread_mutex_lock(&c->control->lock);
+	LOCK_GUARD(&c->control->lock);
 	while (!*flag && !c->job->ended && !grpc_is_cancelled(c->grpc))
 		cond_wait_ms(&c->control->changed, &c->control->lock, 200);
 	if (c->job->error.code)
-		rc = err_set(e, c->job->error.code, "%s", c->job->error.msg);
-	else if (!*flag)
-		rc = err_set(e, ECANCELED, "the build was cancelled");
-	pthread_mutex_unlock(&c->control->lock);
-	return rc;
+		return err_set(e, c->job->error.code, "%s", c->job->error.msg);
+	return *flag ? 0 : err_set(e, ECANCELED, "the build was cancelled");
 }
 
 /* --- building --- */
@@ -362,13 +355,12 @@ static void call_end(struct call *c, const struct err *failed)
 	grpc_finish(c->grpc, failed);
 	task_release(&c->task);
 	free(c);
-	pthread_mutex_lock(&ctl->lock);
+	LOCK_GUARD(&ctl->lock);
 	/* A job that was refused stays, to give its reason to calls that are still on their way. */
 	if (j && --j->users == 0 && j->begun && j->ended && j->watched)
 		job_free(map_del(&ctl->jobs, j->id));
 	if (--ctl->calls == 0)
 		pthread_cond_broadcast(&ctl->changed);
-	pthread_mutex_unlock(&ctl->lock);
 }
 
 static void call_run(void *arg)
@@ -427,9 +419,8 @@ int buildkit_grpc(struct req *r, struct err *e)
 		               .lock = PTHREAD_MUTEX_INITIALIZER,
 		               .changed = PTHREAD_COND_INITIALIZER };
 	struct grpc *g = grpc_new(call_accept, &ctl, e);
-	struct str ahead, id;
 	struct conn *conn;
-	void *job;
+	struct str ahead;
 
 	if (!g)
 		return -1;
@@ -440,8 +431,8 @@ int buildkit_grpc(struct req *r, struct err *e)
 	while (ctl.calls)
 		pthread_cond_wait(&ctl.changed, &ctl.lock);
 	pthread_mutex_unlock(&ctl.lock);
-	for (size_t at = 0; map_next(&ctl.jobs, &at, &id, &job);)
-		job_free(job);
+	for (struct map_entry it = { 0 }; map_next_entry(&ctl.jobs, &it);)
+		job_free(it.val);
 	map_release(&ctl.jobs);
 	grpc_free(g);
 	conn_free(conn);

@@ -1,5 +1,6 @@
 #include "docker/buildkit/buildkit.h"
 
+#include "base/find.h"
 #include "base/map.h"
 #include "docker/builder/scratch.h"
 #include "docker/buildkit/filesync.h"
@@ -303,11 +304,10 @@ int exporters_check(struct req *r, const struct exporters *all, struct err *e)
 static void warn_of_options(struct build *b, const struct exporter *x)
 {
 	/* All but the first are the client's own business. */
-	struct str known[] = { STR("name"),    STR("push"),   STR("dest"), STR("mode"),
-		               STR("context"), STR("unpack"), STR("load") };
+	const struct str known = STR("name push dest mode context unpack load");
 
 	for (const struct pair *p = x->attrs.v; p < x->attrs.v + x->attrs.n; p++)
-		if (!strs_has(&(struct strs){ known, sizeof(known) / sizeof(*known) }, p->key))
+		if (!str_lists(known, ' ', p->key))
 			vertex_warn(&b->vertex,
 			            arena_printf(b->a, "the output option %.*s has no effect",
 			                         STR_ARG(p->key)));

@@ -3,13 +3,13 @@
  * ask for files of the result. The source is fetched when the first file is asked for. */
 #include "docker/buildkit/buildkit.h"
 
+#include "base/cond.h"
 #include "base/fd.h"
 #include "docker/builder/scratch.h"
 #include "docker/buildkit/filesync.h"
 
 #include <errno.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #define READ_MAX (2 << 20)
 
@@ -49,31 +49,13 @@ void files_release(struct source_files *f)
 	arena_release(&f->arena);
 }
 
-static int fetch(struct build *b, struct source_files *f, struct str ref, const struct remote *from,
-                 struct str name, struct err *e)
-{
-	auto_fd guard = scratch_new(b->r, &b->scratch, e);
-
-	if (guard < 0)
-		return -1;
-	vertex_begin(&b->vertex, b->status, b->a,
-	             arena_printf(b->a, "[internal] load %.*s", STR_ARG(from->shown)));
-	if (vertex_end(&b->vertex, build_remote_fetch(b, from, name, b->scratch, e), e))
-		return -1;
-	files_release(f);
-	f->ref = arena_str(&f->arena, ref);
-	f->root = arena_str(&f->arena, b->scratch);
-	f->guard = fd_take(&guard);
-	return 0;
-}
-
 /* Clients tell a missing file from other errors by the words "not found". */
 static int open_file(struct build *b, struct source_files *f, const struct file_request *q,
                      struct err *e)
 {
 	struct str address, name, path = build_source_path(b->a, q->path);
 	struct remote from;
-	int fd = -1;
+	int fd;
 
 	str_cut(q->ref, '\n', &address, &name);
 	if (remote_parse(b->a, address, &from, e) ||
@@ -83,13 +65,20 @@ static int open_file(struct build *b, struct source_files *f, const struct file_
 		name = STR_NONE;
 	if (name.n && !str_eq(path, name))
 		return err_set(e, ENOENT, "%.*s: not found", STR_ARG(str_head(path, 200)));
-	pthread_mutex_lock(&f->lock);
-	if (str_eq(f->ref, q->ref) || fetch(b, f, q->ref, &from, name, e) == 0) {
-		fd = scratch_open(b->r, f->root, path, e);
-		if (fd < 0 && (e->code == ENOENT || e->code == ENOTDIR))
-			err_set(e, ENOENT, "%.*s: not found", STR_ARG(str_head(path, 200)));
+	LOCK_GUARD(&f->lock);
+	if (!str_eq(f->ref, q->ref)) {
+		int guard = build_remote_load(b, &from, name, &b->scratch, e);
+
+		if (guard < 0)
+			return -1;
+		files_release(f);
+		f->ref = arena_str(&f->arena, q->ref);
+		f->root = arena_str(&f->arena, b->scratch);
+		f->guard = guard;
 	}
-	pthread_mutex_unlock(&f->lock);
+	fd = scratch_open(b->r, f->root, path, e);
+	if (fd < 0 && (e->code == ENOENT || e->code == ENOTDIR))
+		err_set(e, ENOENT, "%.*s: not found", STR_ARG(str_head(path, 200)));
 	return fd;
 }
 

@@ -38,14 +38,13 @@ static void notify(struct str key, bool uploaded)
 {
 	struct legacy *l;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	l = map_get(&builds, key);
 	if (l && uploaded)
 		l->uploaded = true;
 	else if (l)
 		task_cancel(&l->task);
 	pthread_cond_broadcast(&changed);
-	pthread_mutex_unlock(&lock);
 }
 
 int build_cancel(struct req *r, struct err *e)
@@ -79,13 +78,10 @@ static int upload(struct req *r, struct str key, struct err *e)
 
 static int await_upload(struct legacy *l, struct err *e)
 {
-	bool uploaded;
-
-	pthread_mutex_lock(&lock);
-	while (!(uploaded = l->uploaded) && !reply_client_gone(&l->task.r))
+	LOCK_GUARD(&lock);
+	while (!l->uploaded && !reply_client_gone(&l->task.r))
 		cond_wait_ms(&changed, &lock, 200);
-	pthread_mutex_unlock(&lock);
-	return uploaded ? 0 : err_set(e, ECANCELED, "the build context did not arrive");
+	return l->uploaded ? 0 : err_set(e, ECANCELED, "the build context did not arrive");
 }
 
 /* Libraries send the context as the body. They name no session, or one that may never connect, as

@@ -36,14 +36,15 @@ static int session_open(struct req *r, struct session *s, struct str id, struct 
 
 	if (!str_is_name(id, 1, 128))
 		return err_set(e, EINVAL, "a session needs the header " SESSION_ID);
-	pthread_mutex_lock(&lock);
-	s->grpc = map_get(&sessions, key) ? err_set_null(e, EEXIST, "a session with this id exists")
-	                                  : grpc_new(NULL, NULL, e);
-	if (s->grpc)
-		map_put(&sessions, key, s);
+	LOCK_GUARD(&lock);
+	if (map_get(&sessions, key))
+		return err_set(e, EEXIST, "a session with this id exists");
+	s->grpc = grpc_new(NULL, NULL, e);
+	if (!s->grpc)
+		return -1;
+	map_put(&sessions, key, s);
 	pthread_cond_broadcast(&changed);
-	pthread_mutex_unlock(&lock);
-	return s->grpc ? 0 : -1;
+	return 0;
 }
 
 static void session_close(struct req *r, struct session *s, struct str id)
@@ -98,13 +99,12 @@ struct session *session_get_within(struct req *r, struct str id, int64_t wait_ms
 	if (!id.n)
 		return err_set_null(e, EINVAL, "a BuildKit build needs a session");
 	budget_rest();
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	while (!(s = map_get(&sessions, key)) && clock_mono_ms() < until && !reply_client_gone(r))
 		cond_wait_ms(&changed, &lock, 200);
 	if (s)
 		s->users++;
-	pthread_mutex_unlock(&lock);
-	if (!s)
+	else
 		err_set(e, ENOENT,
 		        "session %.*s did not connect to this node; all connections of a build "
 		        "must reach the same node",
@@ -116,10 +116,9 @@ void session_put(struct session **s)
 {
 	if (!*s)
 		return;
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	if (--(*s)->users == 0)
 		pthread_cond_broadcast(&changed);
-	pthread_mutex_unlock(&lock);
 	*s = NULL;
 }
 

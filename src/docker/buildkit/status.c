@@ -2,10 +2,12 @@
 
 #include "base/cond.h"
 #include "base/rand.h"
+#include "base/scan.h"
 #include "http/grpc.h"
 
 #define LOG_MAX     (2 << 20) /* of one step, as in BuildKit */
 #define BACKLOG_MAX (3 << 20) /* beyond it, only steps are queued for a slow client */
+#define TEXT_BYTES  1000      /* cut between characters: clients reject what is not UTF-8 */
 
 enum { VERTEXES = 1, STATUSES, LOGS, WARNINGS }; /* the fields of StatusResponse */
 
@@ -54,25 +56,20 @@ void status_release(struct build_status *s)
 
 void status_end(struct build_status *s)
 {
-	pthread_mutex_lock(&s->lock);
+	LOCK_GUARD(&s->lock);
 	s->ended = true;
 	pthread_cond_broadcast(&s->changed);
-	pthread_mutex_unlock(&s->lock);
 }
 
 bool status_take(struct build_status *s, struct buf *out)
 {
-	bool more;
-
 	buf_release(out);
-	pthread_mutex_lock(&s->lock);
+	LOCK_GUARD(&s->lock);
 	if (!s->queue.n && !s->ended)
 		cond_wait_ms(&s->changed, &s->lock, 200);
 	*out = s->queue;
 	s->queue = BUF_INIT(GRPC_MESSAGE_MAX);
-	more = out->n || !s->ended;
-	pthread_mutex_unlock(&s->lock);
-	return more;
+	return out->n || !s->ended;
 }
 
 /* Concatenated protobuf messages are one message, so the queue needs no boundaries. */
@@ -83,27 +80,17 @@ static void add(struct build_status *s, uint32_t tag, const struct field *f, con
 	if (!s)
 		return;
 	proto_embed(&one, tag, f, item);
-	pthread_mutex_lock(&s->lock);
+	LOCK_GUARD(&s->lock);
 	if (buf_ok(&one) && s->queue.n + one.n < (tag == VERTEXES ? s->queue.max : BACKLOG_MAX))
 		buf_str(&s->queue, buf_as_str(&one));
 	pthread_cond_signal(&s->changed);
-	pthread_mutex_unlock(&s->lock);
-}
-
-/* Clients reject a message with a string that is not UTF-8. */
-static struct str valid_head(struct str text)
-{
-	text = str_head(text, 1000);
-	while (!str_is_utf8(text))
-		text.n--;
-	return text;
 }
 
 void vertex_begin(struct vertex *v, struct build_status *s, struct arena *a, struct str name)
 {
 	*v = (struct vertex){ .status = s,
 		              .input = v->digest,
-		              .name = valid_head(name),
+		              .name = utf8_head(name, TEXT_BYTES),
 		              .started.ns = clock_wall_ns() };
 	v->digest = arena_printf(a, "sha256:%.64s", rand_hex(a, 64).p);
 	add(s, VERTEXES, vertex_fields, v);
@@ -112,7 +99,7 @@ void vertex_begin(struct vertex *v, struct build_status *s, struct arena *a, str
 int vertex_end(struct vertex *v, int rc, const struct err *e)
 {
 	v->completed.ns = clock_wall_ns();
-	v->error = rc ? valid_head(str_of(e->msg)) : STR_NONE;
+	v->error = rc ? utf8_head(str_of(e->msg), TEXT_BYTES) : STR_NONE;
 	add(v->status, VERTEXES, vertex_fields, v);
 	v->status = NULL;
 	return rc ? -1 : 0;
@@ -141,14 +128,14 @@ void vertex_log(struct vertex *v, struct str text)
 
 void vertex_warn(struct vertex *v, struct str text)
 {
-	struct note n = note_of(v, valid_head(text));
+	struct note n = note_of(v, utf8_head(text, TEXT_BYTES));
 
 	add(v->status, WARNINGS, warning_fields, &n);
 }
 
 void vertex_progress(struct vertex *v, struct str what, int64_t current, int64_t total, bool done)
 {
-	struct note n = note_of(v, valid_head(what));
+	struct note n = note_of(v, utf8_head(what, TEXT_BYTES));
 
 	n.current = current;
 	n.total = total;

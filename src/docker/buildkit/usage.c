@@ -7,7 +7,8 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/map_values.h"
-#include "codec/json.h"
+#include "base/scan.h"
+#include "codec/json_format.h"
 #include "docker/buildkit/context_cache.h"
 #include "model/listing.h"
 #include "store/service/images.h"
@@ -65,9 +66,7 @@ static void add(struct records *all, struct record one)
 {
 	one.id = str_drop(one.object, one.object.n > 25 ? one.object.n - 25 : 0);
 	one.mutable_ = !str_is(one.type, STEP);
-	one.description = str_head(one.description, 200);
-	while (!str_is_utf8(one.description))
-		one.description.n--;
+	one.description = utf8_head(one.description, 200);
 	ARENA_APPEND(all->a, all, one);
 }
 
@@ -348,8 +347,8 @@ static int selection_of_query(struct req *r, struct selection *s, struct err *e)
 				return err_set(e, EINVAL, "invalid filter 'until=%.*s'",
 				               STR_ARG(str_head(value, 40)));
 			s->age_ns = agreed_now_ns() - until;
-		} else if (str_is(f->name,
-		                  "label")) { /* of `docker system prune`: no record has one */
+		} else if (str_is(f->name, "label")) {
+			/* `docker system prune` sends it, and no record has one. */
 			strs_add(a, &terms, STR("id=="));
 		} else if (!str_is(f->name, "label!")) {
 			strs_add(a, &terms,
@@ -360,27 +359,21 @@ static int selection_of_query(struct req *r, struct selection *s, struct err *e)
 	return 0;
 }
 
-struct pruned {
-	struct strs deleted;
-	int64_t reclaimed;
-};
-static const struct field pruned_fields[] = {
-	FIELD(1, pruned, deleted, "CachesDeleted", FIELD_NULL_EMPTY),
-	FIELD(2, pruned, reclaimed, "SpaceReclaimed", 0),
-	FIELD_END,
-};
-
 int build_prune(struct req *r, struct err *e)
 {
 	struct selection s = { 0 };
 	struct records removed = { 0 };
-	struct pruned out = { 0 };
+	struct buf *b = reply_buf(r, 64 << 20);
+	struct strs ids = { 0 };
+	long long reclaimed = 0;
 
 	if (selection_of_query(r, &s, e) || prune(r, &s, &removed, e))
 		return -1;
 	for (size_t i = 0; i < removed.n; i++) {
-		strs_add(&r->arena, &out.deleted, removed.v[i].id);
-		out.reclaimed += removed.v[i].size;
+		strs_add(&r->arena, &ids, removed.v[i].id);
+		reclaimed += removed.v[i].size;
 	}
-	return reply(r, 200, pruned_fields, &out, e);
+	json_printf(b, "{'CachesDeleted':%s,'SpaceReclaimed':%lld}",
+	            ids.n ? json_strings(&r->arena, ids).p : "null", reclaimed);
+	return reply_json(r, 200, b, e);
 }
