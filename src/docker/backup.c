@@ -1,9 +1,8 @@
 /* `docker save` and `docker load` for any account, which backups with data need. */
-#include "docker/extensions.h"
+#include "docker/docker.h"
 
 #include "admin/admin.h"
 #include "base/clock.h"
-#include "docker/docker.h"
 
 #define LOAD_MS (6 * 3600 * 1000) /* in all: the client pauses while restic seeks a layer */
 

@@ -20,6 +20,7 @@ static inline bool api_before(const struct req *r, int minor) /* does the client
 
 /* Of the listeners (auth.c). */
 int authorize_docker(struct req *r, struct err *e), authorize_local(struct req *r, struct err *e);
+int authorize_guest(struct req *r, struct err *e);    /* of a container's socket (guest_auth.c) */
 int version_check(struct req *r, struct err *e);      /* of the API, in the path */
 void docker_headers(struct req *r, struct buf *b);
 int docker_authorize_user(struct req *r, struct err *e); /* once the caller is known: do a user's rules allow the request? */
@@ -60,6 +61,7 @@ int containers_get(struct req *r, struct err *e), container_create(struct req *r
 	container_pause(struct req *r, struct err *e), container_unpause(struct req *r, struct err *e),
 	container_update(struct req *r, struct err *e), container_prune(struct req *r, struct err *e);
 endpoint_fn exec_start_ws;
+endpoint_fn backup_image_save, backup_image_load, binds_sync; /* beyond Docker's API */
 int container_attach(struct req *r, struct err *e), container_attach_ws(struct req *r, struct err *e), container_logs(struct req *r, struct err *e),
 	container_resize(struct req *r, struct err *e), container_top(struct req *r, struct err *e),
 	container_stats(struct req *r, struct err *e), container_changes(struct req *r, struct err *e),

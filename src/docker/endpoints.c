@@ -2,7 +2,6 @@
  * `make api-table` writes this into docs/api.md. */
 #include "api/auth/access.h"
 #include "docker/docker.h"
-#include "docker/extensions.h"
 #include "docker/swarm.h"
 
 #pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* a route may leave out its action */

@@ -1,9 +1,10 @@
-#include "docker/guest_auth.h"
+/* Who is calling on a container's /var/run/docker.sock: the creator of that container, without an
+ * operator's rights. */
+#include "docker/docker.h"
 
 #include "api/auth/access.h"
 #include "api/auth/revocation.h"
 #include "base/find.h"
-#include "docker/docker.h"
 #include "model/binds.h"
 
 #include <errno.h>

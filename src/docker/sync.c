@@ -1,5 +1,5 @@
 /* POST /triton/binds/sync: the connection becomes a session of volume/sync/protocol.h. */
-#include "docker/extensions.h"
+#include "docker/docker.h"
 
 #include "api/binds.h"
 

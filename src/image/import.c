@@ -5,7 +5,6 @@
 #include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 #include "image/change.h"
-#include "image/import_disk.h"
 #include "image/reference.h"
 #include "model/vm.h"
 #include "os/path.h"

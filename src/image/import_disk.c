@@ -1,4 +1,5 @@
-#include "image/import_disk.h"
+/* `docker import` of a disk image: it becomes the one file of a containerDisk's layer. */
+#include "image/pull.h"
 
 #include "base/fd.h"
 #include "codec/disk_image.h"

@@ -49,6 +49,11 @@ int pull_webhook(struct pull *p, struct last_lines *last, struct err *e); /* as 
 int pull_fetch(struct pull *p, struct last_lines *last, struct err *e); /* call.ref: a URL, call.message: the file's name; an archive to `input` */
 int pull_login(struct pull *p, struct last_lines *last, struct err *e);
 
+/* import_disk.c */
+bool import_is_disk(struct str head);                 /* also if it is compressed by gzip or zstd */
+/* Spools `head` and all of `rest`, since tar wants the size first. Returns an unlinked file, positioned at the archive. */
+int import_disk_archive(struct pull *p, struct str head, struct source rest, struct err *e);
+
 /* Shared pieces. */
 /* Runs `fn` for call.ref at each of its mirrors and then at its registry, until it succeeds. */
 typedef int pull_read_fn(struct pull *p, struct registry *r, const struct reference *ref, struct last_lines *last, struct err *e);

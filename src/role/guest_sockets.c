@@ -7,7 +7,6 @@
 #include "cloud/cloud.h"
 #include "codec/rec.h"
 #include "docker/docker.h"
-#include "docker/guest_auth.h"
 #include "ipc/loop.h"
 #include "os/fd.h"
 #include "os/proc.h"
