@@ -16,9 +16,8 @@
 
 #include <errno.h>
 
-#define ACME_DEFAULT "https://acme-v02.api.letsencrypt.org/directory"
-#define SETTING_MAX  256
-#define ACME_CA_MAX  (32 << 10)
+#define SETTING_MAX 256
+#define ACME_CA_MAX (32 << 10)
 
 static struct str door_spec(struct arena *a, bool has_address)
 {

@@ -1,9 +1,24 @@
-/* GET /triton/v1/door: an account sees its own routes, an operator all of them and the nodes. */
+/* The door's status, and renewals on request. An account sees its own routes, an operator all of
+ * them and the nodes. */
 #include "admin/routes.h"
 
 #include "api/service/services.h"
+#include "base/agreed_time.h"
+#include "base/version.h"
 #include "model/secret.h"
 #include "store/service/routes.h"
+
+#include <errno.h>
+
+static bool is_ordering(const struct certificate *cert)
+{
+	return !cert->error.n && (cert->attempts || cert->next_order.ns <= agreed_now_ns());
+}
+
+static bool may_see(struct req *r, const struct route *route)
+{
+	return who(r)->operator_ || str_eq(route->account, who(r)->login);
+}
 
 static struct str certificate_problem(const struct door *door, const struct certificate *cert)
 {
@@ -26,6 +41,7 @@ static struct route_status route_describe(struct view_txn *t, struct arena *a,
 	}
 	if (!route->secret.n)
 		out.expires = route->certificate.expires;
+	out.ordering = door->acme.n && !route->secret.n && is_ordering(&route->certificate);
 	if (!route->owned)
 		out.problem = STR("the account no longer has this domain");
 	else if (!route->served)
@@ -96,7 +112,7 @@ static int routes_describe(struct req *r, struct view_txn *t, const struct route
 
 	out->routes.v = arena_new_n(a, struct route_status, all->n + 1);
 	for (const struct route *route = all->v; route < all->v + all->n; route++)
-		if (who(r)->operator_ || str_eq(route->account, who(r)->login))
+		if (may_see(r, route))
 			out->routes.v[out->routes.n++] = route_describe(t, a, &all->door, route);
 	if (!who(r)->operator_ || !all->door.api_name.n)
 		return 0;
@@ -106,6 +122,7 @@ static int routes_describe(struct req *r, struct view_txn *t, const struct route
 	out->routes.v[out->routes.n++] =
 		(struct route_status){ .name = all->door.api_name,
 		                       .expires = of_api.expires,
+		                       .ordering = is_ordering(&of_api),
 		                       .problem = certificate_problem(&all->door, &of_api) };
 	return 0;
 }
@@ -138,4 +155,32 @@ int admin_door_status(struct req *r, struct err *e)
 		return -1;
 	view_end(&t);
 	return reply(r, 200, door_status_fields, &out, e);
+}
+
+int admin_door_renew(struct req *r, struct err *e)
+{
+	struct door_order order = { 0 };
+	auto_view t = { 0 };
+	struct routes all;
+	struct str name;
+
+	if (door_name_parse(&r->arena, req_var(r, "name"), &name, e) ||
+	    records_need(r, RECORDS_ACME, "a renewal", e) || api_view(r, &t, e) ||
+	    routes_read(&t, &r->arena, &all, e))
+		return -1;
+	view_end(&t);
+	if (!all.door.enabled || !all.door.acme.n)
+		return err_set(e, ENOTSUP, "the door is off, or has --acme none");
+	if (who(r)->operator_ && str_eq(name, all.door.api_name))
+		order.name = name;
+	for (const struct route *route = all.v; route < all.v + all.n; route++)
+		if (str_eq(route->name, name) && may_see(r, route) && route->served &&
+		    !route->secret.n && route_needs_certificate(route))
+			order.name = route->certificate.name.n ? route->certificate.name : name;
+	if (!order.name.n)
+		return err_set(e, ENOENT,
+		               "the door orders no certificate for %.*s; see `triton door status`",
+		               STR_ARG(name));
+	return api_command(r, CMD_DOOR_RENEW, door_order_fields, &order, NULL, NULL, e)
+	               ?: reply_empty(r, 204, e);
 }

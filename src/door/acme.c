@@ -28,21 +28,14 @@ int acme_hook_main(int argc, char **argv)
 static bool uacme(struct arena *a, const struct acme_order *order, struct str key, const char *verb,
                   struct str word)
 {
-	struct str head = STR(PROGRAM " -y -o -t EC -c " WORK " -h " HOOK " -a"), one;
-	struct subprocess run = { .timeout_s = strcmp(verb, "issue") ? STEP_S : ISSUE_S };
+	bool binds = order->binding.n && strcmp(verb, "new") == 0;
+	const char *option = binds ? arena_printf(a, "-e%.*s", STR_ARG(order->binding)).p : "-y";
+	struct subprocess run = { ARGV(PROGRAM, "-yo", option, "-t", "EC", "-c", WORK, "-h", HOOK,
+		                       "-a", arena_cstr(a, order->directory), "--", verb,
+		                       word.n ? arena_cstr(a, word) : NULL),
+		                  .timeout_s = strcmp(verb, "issue") ? STEP_S : ISSUE_S };
 	auto_fd private = open(WORK "/private", O_PATH | O_CLOEXEC);
-	struct strs words = { 0 };
 
-	while (str_next(&head, ' ', &one))
-		strs_add(a, &words, one);
-	strs_add(a, &words, order->directory);
-	if (order->binding.n && strcmp(verb, "new") == 0)
-		strs_add(a, &words, arena_printf(a, "--eab=%.*s", STR_ARG(order->binding)));
-	strs_add(a, &words, STR("--"));
-	strs_add(a, &words, str_of(verb));
-	if (word.n)
-		strs_add(a, &words, word);
-	run.argv = subprocess_argv(a, words);
 	return ftruncate(1, 0) == 0 &&
 	       path_write(private, "key.pem", key, 0600, false, NULL) == 0 &&
 	       subprocess_wait(subprocess_start(&run, NULL)) == 0;

@@ -167,6 +167,8 @@ DECLARE(CMD_DOOR_SET, 236, "door.set", door, cmd_door_set, 0)
 DECLARE(CMD_DOMAIN_CHANGE, 237, "domain.change", domain_change, cmd_domain_change, 0)
 /* door_order -> a result that is not empty if the sending node is to order the certificate */
 DECLARE(CMD_DOOR_ORDER, 238, "door.order", door_order, cmd_door_order, FROM_NODE | MANAGERS_ONLY)
+/* door_order: the certificate is due at once. EPERM: the account has used up its orders */
+DECLARE(CMD_DOOR_RENEW, 233, "door.renew", door_order, cmd_door_renew, 0)
 /* door_report: what became of an order, a secret's certificate or the node's ports */
 DECLARE(CMD_DOOR_REPORT, 239, "door.report", door_report, cmd_door_report, FROM_NODE | MANAGERS_ONLY)
 /* instance_create -> container: creates and starts it */

@@ -55,6 +55,9 @@ const struct field certificate_fields[] = {
 	FIELD(7, certificate, ordered_by, "ordered_by", 0),
 	FIELD(8, certificate, error, "error", 0),
 	FIELD(9, certificate, secret_error, "secret_error", 0),
+	FIELD(10, certificate, account, "account", 0),
+	FIELD(11, certificate, challenge, "challenge", 0),
+	FIELD(12, certificate, next_inquiry, "next_inquiry", 0),
 	FIELD(175, certificate, secret_expires, "secret_expires", 0),
 	FIELD_KEEP_UNKNOWN(certificate, unknown),
 	FIELD_END,
@@ -70,6 +73,7 @@ const struct field domain_change_fields[] = {
 const struct field door_order_fields[] = {
 	FIELD(1, door_order, name, "name", 0),
 	FIELD(2, door_order, account, "account", 0),
+	FIELD(3, door_order, inquiry, "inquiry", 0),
 	FIELD_END,
 };
 
@@ -80,6 +84,7 @@ const struct field door_report_fields[] = {
 	FIELD(4, door_report, chain, "chain", 0),
 	FIELD(5, door_report, key, "key", FIELD_SECRET),
 	FIELD(6, door_report, deactivated, "deactivated", 0),
+	FIELD(7, door_report, challenge, "challenge", 0),
 	FIELD(175, door_report, expires, "expires", 0),
 	FIELD_END,
 };
@@ -101,6 +106,7 @@ static const struct field route_status_fields[] = {
 	FIELD(0, route_status, backends, "backends", 0),
 	FIELD(0, route_status, secret, "secret", FIELD_OMIT_EMPTY),
 	FIELD(0, route_status, expires, "expires", FIELD_OMIT_EMPTY),
+	FIELD(0, route_status, ordering, "ordering", FIELD_OMIT_EMPTY),
 	FIELD(0, route_status, problem, "problem", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
@@ -120,6 +126,7 @@ const struct field door_status_fields[] = {
 	FIELD(0, door_status, acme, "acme", 0),
 	FIELD(0, door_status, api_name, "api_name", 0),
 	FIELD(0, door_status, problem, "problem", FIELD_OMIT_EMPTY),
+	FIELD(0, door_status, wildcard_problem, "wildcard_problem", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, former_accounts, "former_accounts", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, domains, "domains", 0),
 	FIELD_LIST(0, door_status, nodes, "nodes", 0, door_node_status_fields,
@@ -141,6 +148,11 @@ struct str door_backend_key(struct arena *a, struct str container)
 struct str certificate_key(struct arena *a, struct str name)
 {
 	return key_make(a, KEY_CERTIFICATE, name);
+}
+
+struct str certificate_host(struct str name)
+{
+	return str_starts(name, STR("*.")) ? str_drop(name, 2) : name;
 }
 
 bool container_is_door(const struct container *c)

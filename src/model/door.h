@@ -12,6 +12,8 @@
  *     certificate/<name>            struct certificate
  *     domain/<account>/<domain>     (empty) the account may claim that name and all below it
  *     orders/<account>/due          wall clock ns (decimal) at which its allowance is full again
+ *     orders/<account>/<domain>     the same for its new certificates in a registered domain
+ *     door/issued/<domain>          the same for those of all accounts
  *
  * No two accounts have overlapping domains, so a name has one owner without a record of its own. */
 #ifndef MODEL_DOOR_H
@@ -24,6 +26,7 @@
 #define KEY_DOOR_NEXT_PORT "door/next-port"
 #define KEY_DOOR_PROBLEM   "door/problem"
 #define KEY_DOOR_PORT      "door/port"
+#define KEY_DOOR_ISSUED    "door/issued"
 #define KEY_DOOR_SEALED    "door/sealed/"
 #define KEY_ACME_BINDING   KEY_DOOR_SEALED "binding"
 #define KEY_ACME_FORMER    KEY_DOOR_SEALED "former"
@@ -41,6 +44,8 @@
 
 #define DOOR_NAME  "triton-door" /* of its service and its network */
 #define DOOR_IMAGE "triton-door:latest"
+
+#define ACME_DEFAULT "https://acme-v02.api.letsencrypt.org/directory"
 
 /* A door reaches each backend at a port of this address, which means something only on its uplink.
  */
@@ -98,6 +103,9 @@ struct certificate {
 	struct str error;        /* of the last order */
 	struct str secret_error; /* why the name's secret cannot be used */
 	struct field_time secret_expires;
+	struct str account;             /* for which it was last ordered */
+	struct str challenge;           /* the TXT record of a wildcard's order */
+	struct field_time next_inquiry; /* whether the CA wants it replaced early; 0: never */
 	struct str unknown;
 };
 extern const struct field certificate_fields[];
@@ -119,6 +127,7 @@ void route_labels_inherit(struct arena *a, const struct pairs *service, struct p
 
 struct str door_backend_key(struct arena *a, struct str container);
 struct str certificate_key(struct arena *a, struct str name);
+struct str certificate_host(struct str name); /* without the "*." of a wildcard */
 
 /* --- payloads of commands --- */
 
@@ -130,16 +139,18 @@ extern const struct field domain_change_fields[];
 
 struct door_order {
 	struct str name, account;
+	bool inquiry; /* only ask the CA when to renew */
 };
 extern const struct field door_order_fields[];
 
-enum door_subject { ABOUT_ORDER, ABOUT_SECRET, ABOUT_NODE };
+enum door_subject { ABOUT_ORDER, ABOUT_SECRET, ABOUT_NODE, ABOUT_CHALLENGE, ABOUT_INQUIRY };
 struct door_report {
 	int64_t subject;
 	struct str name, error;
 	struct str chain, key;     /* of an order that succeeded; the key is sealed */
-	struct field_time expires; /* of a secret's certificate */
-	bool deactivated;          /* all former ACME accounts */
+	struct field_time expires; /* of a secret's certificate; after an inquiry, when to renew */
+	struct str challenge;
+	bool deactivated; /* all former ACME accounts */
 };
 extern const struct field door_report_fields[];
 
@@ -156,6 +167,7 @@ struct route_status {
 	struct str name, account, secret, problem;
 	int64_t ready, backends;
 	struct field_time expires;
+	bool ordering; /* an order is due or under way, and the last one has not failed */
 };
 
 struct door_node_status {
@@ -165,7 +177,8 @@ struct door_node_status {
 struct door_status {
 	bool enabled, settled; /* settled: every door is up to date and serves */
 	struct str address, domain, acme, api_name;
-	struct str problem;      /* of the last update */
+	struct str problem; /* of the last update */
+	struct str wildcard_problem;
 	int64_t former_accounts; /* at the CA, which are still to be deactivated */
 	struct strs domains;     /* the caller's */
 	struct {

@@ -1,6 +1,7 @@
 #include "tool/door.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "codec/text.h"
 #include "model/door.h"
 #include "tool/request.h"
@@ -16,10 +17,12 @@ const char door_usage[] =
 	"usage: triton door status\n"
 	"       triton door enable [--domain DOMAIN] [--address IP] [--email ADDRESS]\n"
 	"                          [--acme URL] [--acme-ca FILE] [--acme-eab FILE]\n"
+	"       triton door renew NAME\n"
 	"       triton door disable\n"
 	"\n"
 	"The door serves HTTPS on every manager for services and containers that have the "
-	"label\n" LABEL_HTTP_HOST "=NAME. `status` shows your routes; the rest is for operators.\n"
+	"label\n" LABEL_HTTP_HOST "=NAME. `status` shows your routes, and `renew` replaces the\n"
+	"certificate of one now. The rest is for operators.\n"
 	"\n"
 	"`enable` again changes the settings that you name (`none` clears one), retries failed\n"
 	"orders, and moves to the newest image of `triton system add`. Certificates come from\n"
@@ -118,14 +121,15 @@ static int door_status(struct admin *c, char **word, struct err *e)
 }
 
 /* 1: done; 0: not yet; -1: it has failed. */
-typedef int verdict_fn(const struct door_status *s, struct err *e);
+typedef int verdict_fn(const struct door_status *s, struct str name, struct err *e);
 
-static int await(struct admin *c, verdict_fn *verdict, struct door_status *now, struct err *e)
+static int await(struct admin *c, verdict_fn *verdict, struct str name, struct door_status *now,
+                 struct err *e)
 {
 	int64_t until_ms = clock_mono_ms() + WAIT_MS;
 	int done;
 
-	while ((done = fetch(c, now, e) ?: verdict(now, e)) == 0) {
+	while ((done = fetch(c, now, e) ?: verdict(now, name, e)) == 0) {
 		if (clock_mono_ms() > until_ms)
 			return err_set(e, ETIMEDOUT,
 			               "this takes long, and goes on; see `triton door status`");
@@ -134,8 +138,9 @@ static int await(struct admin *c, verdict_fn *verdict, struct door_status *now, 
 	return done < 0 ? -1 : 0;
 }
 
-static int doors_serve(const struct door_status *s, struct err *e)
+static int doors_serve(const struct door_status *s, struct str name, struct err *e)
 {
+	(void)name;
 	for (size_t i = 0; i < s->nodes.n; i++)
 		if (s->nodes.v[i].problem.n)
 			return err_set(
@@ -170,9 +175,35 @@ static int door_enable(struct admin *c, char **word, struct err *e)
 	if (file_setting(c, c->door.acme_ca, &in.acme_ca, e) ||
 	    file_setting(c, c->door.acme_eab, &in.acme_eab, e) ||
 	    admin_send(c, "PUT", STR(PATH), door_request_fields, &in, e) ||
-	    await(c, doors_serve, &now, e))
+	    await(c, doors_serve, STR_NONE, &now, e))
 		return -1;
 	print(c, &now);
+	return 0;
+}
+
+/* An empty `name` stands for the APIs', for which any certificate will do. */
+static int certified(const struct door_status *s, struct str name, struct err *e)
+{
+	const struct route_status *r = FIND_BY(&s->routes, name, name.n ? name : s->api_name);
+
+	if (!r || (!name.n && r->expires.ns))
+		return 1;
+	if (r->ordering || str_is(r->problem, DOOR_NOT_YET))
+		return 0;
+	return r->problem.n ? err_set(e, EIO, "no certificate so far: %.*s", STR_ARG(r->problem))
+	                    : 1;
+}
+
+static int door_renew(struct admin *c, char **word, struct err *e)
+{
+	struct door_status now;
+	struct str name;
+
+	if (door_name_parse(&c->arena, str_of(word[0]), &name, e) ||
+	    admin_do(c, "POST", admin_path(c, PATH "/renew/", word[0], ""), e) ||
+	    await(c, certified, name, &now, e))
+		return -1;
+	admin_report(c, "%.*s has a new certificate.", STR_ARG(name));
 	return 0;
 }
 
@@ -186,6 +217,7 @@ int tool_door(int argc, char **argv)
 	static const struct admin_verb verbs[] = {
 		{ "status", 0, door_status, 0 },
 		{ "enable", 0, door_enable, ADMIN_TAKES_DOOR },
+		{ "renew", 1, door_renew, 0 },
 		{ "disable", 0, door_disable, 0 },
 		{ 0 },
 	};
@@ -195,24 +227,12 @@ int tool_door(int argc, char **argv)
 
 /* --- the APIs' certificate --- */
 
-static int api_certified(const struct door_status *s, struct err *e)
-{
-	const struct route_status *api =
-		s->api_name.n && s->routes.n ? &s->routes.v[s->routes.n - 1] : NULL;
-
-	if (!api || api->expires.ns)
-		return 1;
-	return str_is(api->problem, DOOR_NOT_YET)
-	               ? 0
-	               : err_set(e, EIO, "no certificate so far: %.*s", STR_ARG(api->problem));
-}
-
 int door_certificate_set(struct admin *c, const char *name, struct err *e)
 {
 	struct door_status now;
 
 	if (admin_do(c, "PUT", admin_path(c, PATH "/certificate/", name, ""), e) ||
-	    await(c, api_certified, &now, e))
+	    await(c, certified, STR_NONE, &now, e))
 		return -1;
 	admin_report(c, "certificate   %.*s", STR_ARG(now.api_name.n ? now.api_name : STR("none")));
 	return 0;

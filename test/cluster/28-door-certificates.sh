@@ -12,6 +12,12 @@ is_replaced() { local now; now=$(serial "$1") && [ "$now" ] && [ "$now" != "$2" 
 challenge() { on 9 curl -sS "10.77.0.$1/.well-known/acme-challenge/x"; }             # NODE
 ca_requests() { grep -c "POST $1" "$C/laptop.out" || true; }                         # PATH
 
+renew() { # LOGIN NAME
+	mkdir -p "$C/home-$1"
+	HOME=$C/home-$1 on 9 "$TRITON" setup -q -y -a "$1" -k "$A/$1/key.pem" https://10.77.0.1:8443 >/dev/null
+	HOME=$C/home-$1 on 9 "$TRITON" door renew "$2"
+}
+
 test_a_rotation_replaces_the_bound_account_and_its_certificates() {
 	local key answer before
 	key=$(openssl rand 32 | basenc --base64url)
@@ -34,6 +40,14 @@ test_a_rotation_replaces_the_bound_account_and_its_certificates() {
 	until_ok 60 is_replaced bound.example.test "$before"
 	is "$(get 1 bound.example.test) $(ca_requests /my-account/)" "bound 1"
 	is "$(operator door status --json | jq .former_accounts)" null
+
+	before=$(serial bound.example.test)
+	refused "orders no certificate for bound.example.test" renew bob bound.example.test
+	is "$(renew ann Bound.example.test.)" "bound.example.test has a new certificate."
+	until_ok 10 is_replaced bound.example.test "$before"
+	laptop_jobs_end && : >"$C/laptop.pids"
+	refused "no certificate so far" operator door renew bound.example.test
+	is "$(get 1 bound.example.test)" bound
 	operator door enable --acme-eab none
 	is "$(operator state dump door/sealed/)" ""
 	as ann rm -f bound

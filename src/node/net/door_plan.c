@@ -162,13 +162,14 @@ int64_t door_next_order(struct view_txn *t, struct arena *a, const struct routes
 	if (routes->door.api_name.n && view_get(t, a, certificate_key(a, routes->door.api_name),
 	                                        certificate_fields, &of_api, NULL) >= 0) {
 		first = of_api.next_order.ns;
-		*out = (struct door_order){ routes->door.api_name, STR(OPERATOR_ACCOUNT) };
+		*out = (struct door_order){ routes->door.api_name,
+			                    .account = STR(OPERATOR_ACCOUNT) };
 	}
 	for (const struct route *route = routes->v; route < routes->v + routes->n; route++)
 		if (route->served && !route->secret.n && route->certificate.next_order.ns < first &&
 		    route_needs_certificate(route)) {
 			first = route->certificate.next_order.ns;
-			*out = (struct door_order){ route->name, route->account };
+			*out = (struct door_order){ route->name, .account = route->account };
 		}
 	return first;
 }

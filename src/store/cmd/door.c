@@ -2,6 +2,7 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/domain.h"
+#include "base/find.h"
 #include "codec/crypto/x509.h"
 #include "model/sealed_credential.h"
 #include "store/cmd.h"
@@ -11,13 +12,12 @@
 #include <errno.h>
 #include <sys/param.h>
 
-/* A public CA's limits are shared by all accounts. An account gets one order an hour for names
- * without a certificate, and may save up. */
-#define ORDER_BURST 30
+#define WEEK (7 * NS_PER_DAY)
 /* doubles with each attempt; longer than an order takes */
 #define RETRY_FIRST         (2 * NS_PER_MINUTE)
 #define RETRY_MAX           NS_PER_DAY
-#define FORGET_AFTER        (7 * NS_PER_DAY)
+#define RENEWAL_RETRY_MAX   (4 * NS_PER_HOUR)
+#define FORGET_AFTER        WEEK
 #define FORGET_SECRET_AFTER (90 * NS_PER_DAY)    /* it is reported as expired for so long */
 #define RESTART_PAUSE       (10 * NS_PER_SECOND) /* the roles restart after a rotation */
 #define ERROR_MAX           240
@@ -201,18 +201,78 @@ COMMAND(cmd_door_set)
 	return door_touch(c, e);
 }
 
-/* 1: the order may go ahead; 0: not before cert->next_order. */
-static int allowance_take(struct command_env *c, struct str account, struct certificate *cert,
-                          struct err *e)
-{
-	struct str key = key_make(c->a, KEY_ORDERS, account, STR("due"));
-	int64_t full = MAX(number_get(c, key, 0), c->now_ns) + NS_PER_HOUR;
+/* A token bucket, stored as the time at which it is full again. */
+struct allowance {
+	struct str key;
+	int64_t burst, refill_ns;
+	const char *spent;
+};
 
-	if (full - c->now_ns <= ORDER_BURST * NS_PER_HOUR)
-		return number_put(c, key, full, e) ?: 1;
-	cert->next_order.ns = full - ORDER_BURST * NS_PER_HOUR;
-	cert->error = STR("the account has used up its orders, and gets one more each hour");
-	return 0;
+static int64_t allowance_due(struct command_env *c, struct allowance a)
+{
+	return number_get(c, a.key, 0) - (a.burst - 1) * a.refill_ns;
+}
+
+static int allowance_take(struct command_env *c, struct allowance a, struct err *e)
+{
+	return number_put(c, a.key, MAX(number_get(c, a.key, 0), c->now_ns) + a.refill_ns, e);
+}
+
+/* A CA limits the orders of the door's one ACME account, also those that fail. */
+static struct allowance orders_of(struct command_env *c, struct str account)
+{
+	return (struct allowance){
+		key_make(c->a, KEY_ORDERS, account, STR("due")), 30, NS_PER_HOUR,
+		"the account has used up its orders, and gets one more each hour"
+	};
+}
+
+/* Without the Public Suffix List: the last two labels, or three for the likes of co.uk. */
+static struct str registered_domain(struct str name)
+{
+	struct str label, rest, second, top;
+
+	for (; str_cut(name, '.', &label, &rest) && str_cut(rest, '.', &second, &top); name = rest)
+		if (top.n == 2 && str_lists(STR("ac co com edu gov ne net or org"), ' ', second))
+			break;
+	return name;
+}
+
+/* Let's Encrypt issues 50 new certificates a week for a registered domain. The door leaves some to
+ * the domain's other users, and an account some to other accounts. Returns how many apply. */
+static size_t issues_of(struct command_env *c, struct door_order order, struct allowance out[2])
+{
+	struct str domain = registered_domain(certificate_host(order.name));
+	struct door door = { 0 };
+
+	out[0] = (struct allowance){
+		key_make(c->a, KEY_ORDERS, order.account, domain), 30, WEEK / 30,
+		"the account has had its 30 new certificates a week in this domain"
+	};
+	out[1] = (struct allowance){ key_make(c->a, KEY_DOOR_ISSUED, domain), 40, WEEK / 40,
+		                     "this domain has had its 40 new certificates a week" };
+	txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &door, NULL);
+	return str_is(door.acme, ACME_DEFAULT) ? 2 : 0;
+}
+
+/* For a name without a certificate. 1: the order may go ahead; 0: not before cert->next_order. */
+static int order_admit(struct command_env *c, const struct door_order *order,
+                       struct certificate *cert, struct err *e)
+{
+	struct allowance all[3];
+	size_t n = issues_of(c, *order, all);
+	bool first = !cert->account.n; /* retries are free, since they back off */
+
+	if (first)
+		all[n++] = orders_of(c, order->account);
+	for (size_t i = 0; i < n; i++) {
+		cert->next_order.ns = allowance_due(c, all[i]);
+		if (cert->next_order.ns > c->now_ns) {
+			cert->error = str_of(all[i].spent);
+			return 0;
+		}
+	}
+	return first && allowance_take(c, all[n - 1], e) ? -1 : 1;
 }
 
 static int certificate_load(struct command_env *c, struct str name, struct certificate *out,
@@ -243,15 +303,46 @@ COMMAND(cmd_door_order)
 	if (c->now_ns < cert.next_order.ns)
 		return 0;
 	if (!cert.chain.n && (certificates_review(c, 0, false, e) ||
-	                      (allowed = allowance_take(c, order->account, &cert, e)) < 0))
+	                      (allowed = order_admit(c, order, &cert, e)) < 0))
 		return -1;
 	if (allowed) {
-		cert.next_order.ns = c->now_ns + backoff(RETRY_FIRST, cert.attempts, RETRY_MAX);
+		int64_t most = cert.chain.n ? RENEWAL_RETRY_MAX : RETRY_MAX;
+
+		cert.next_order.ns = c->now_ns + backoff(RETRY_FIRST, cert.attempts, most);
+		cert.account = order->account;
 		cert.attempts++;
 		cert.ordered_by = c->node;
 		*result = STR("\1"); /* an empty record */
 	}
 	return certificate_save(c, &cert, e);
+}
+
+COMMAND(cmd_door_renew)
+{
+	const struct door_order *order = in;
+	struct allowance orders = orders_of(c, c->account);
+	struct certificate cert;
+
+	if (certificate_load(c, order->name, &cert, e))
+		return -1;
+	if (allowance_due(c, orders) > c->now_ns)
+		return err_set(e, EPERM, "%s", orders.spent);
+	cert.next_order.ns = c->now_ns - NS_PER_MINUTE; /* due also where the clock lags */
+	cert.attempts = 0;
+	cert.error = STR_NONE;
+	return allowance_take(c, orders, e) ?: certificate_save(c, &cert, e);
+}
+
+/* Let's Encrypt words a rate limit as "..., retry after 2027-01-05 09:30:00 UTC: see ...". */
+static void retry_time_take(struct command_env *c, struct certificate *cert)
+{
+	struct str words = STR("retry after ");
+	ptrdiff_t at = str_find_str(cert->error, words);
+	int64_t ns;
+
+	if (at >= 0 &&
+	    clock_parse_date(str_head(str_drop(cert->error, (size_t)at + words.n), 19), &ns))
+		cert->next_order.ns = MIN(MAX(ns, c->now_ns) + RETRY_FIRST, c->now_ns + WEEK);
 }
 
 static void certificate_take(struct command_env *c, const struct door_report *report,
@@ -286,7 +377,9 @@ COMMAND(cmd_door_report)
 	const struct door_report *report = in;
 	struct str problem = key_make(c->a, KEY_DOOR_PROBLEM, c->node);
 	struct str error = str_head(report->error, ERROR_MAX);
+	struct allowance issues[2];
 	struct certificate cert;
+	size_t n;
 
 	if (report->subject == ABOUT_NODE)
 		return error.n ? txn_put_raw(c->t, problem, error, e) : txn_del(c->t, problem, e);
@@ -307,7 +400,15 @@ COMMAND(cmd_door_report)
 		return -1;
 	cert.ordered_by = STR_NONE;
 	cert.error = error;
-	if (!error.n)
+	n = cert.chain.n ? 0
+	                 : issues_of(c, (struct door_order){ cert.name, .account = cert.account },
+	                             issues);
+	if (error.n)
+		retry_time_take(c, &cert);
+	else
 		certificate_take(c, report, &cert);
+	for (size_t i = 0; cert.chain.n && i < n; i++)
+		if (allowance_take(c, issues[i], e))
+			return -1;
 	return certificate_save(c, &cert, e);
 }
