@@ -41,12 +41,19 @@ static bool uacme(struct arena *a, const struct acme_order *order, struct str ke
 	       subprocess_wait(subprocess_start(&run, NULL)) == 0;
 }
 
+/* path_read() refuses an absolute path. */
+static int file_read(struct arena *a, const char *path, struct str *out, struct err *e)
+{
+	auto_fd root = open("/", O_PATH | O_CLOEXEC);
+
+	return path_read(a, root, path + 1, FILE_MAX, out, e);
+}
+
 static bool log_says(struct arena *a, const char *words)
 {
 	struct str log;
 
-	return path_read(a, AT_FDCWD, WORK "/log", FILE_MAX, &log, NULL) == 0 &&
-	       str_contains(log, words);
+	return file_read(a, WORK "/log", &log, NULL) == 0 && str_contains(log, words);
 }
 
 /* The image's bundle of trusted CAs is a link to WORK/ca.crt. */
@@ -56,7 +63,7 @@ static int prepare(struct arena *a, const struct acme_order *order, struct err *
 	auto_fd private = path_mkdirs(dir, "private", 0700, e);
 	struct str ca = order->ca;
 
-	if (private < 0 || (!ca.n && path_read(a, AT_FDCWD, PUBLIC_CAS, FILE_MAX, &ca, e)))
+	if (private < 0 || (!ca.n && file_read(a, PUBLIC_CAS, &ca, e)))
 		return -1;
 	return path_write(dir, "ca.crt", ca, 0600, false, e);
 }

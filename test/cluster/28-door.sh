@@ -243,7 +243,9 @@ test_the_status_says_why_the_ca_refuses_an_account() {
 	door_begin --email ops@
 	app ann early 1 -l triton.http.host=early.example.test
 	until_ok 20 eval 'problem early.example.test | grep -i "contact.*ops@"'
-	operator door enable --email none
+	operator door enable --acme "$ACME" --acme-ca none # the image's public CAs do not vouch for pebble
+	until_ok 20 eval 'problem early.example.test | grep "SSL peer certificate"'
+	operator door enable --email none --acme-ca "$C/pebble.crt"
 	until_is 20 early get 2 early.example.test
 	as ann rm -f early
 }
