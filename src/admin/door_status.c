@@ -104,27 +104,25 @@ static int nodes_describe(struct req *r, struct view_txn *t, struct door_status 
 	return 0;
 }
 
-static int routes_describe(struct req *r, struct view_txn *t, const struct routes *all,
-                           struct door_status *out, struct err *e)
+static void routes_describe(struct req *r, struct view_txn *t, const struct routes *all,
+                            struct door_status *out)
 {
 	struct arena *a = &r->arena;
-	struct certificate of_api = { 0 };
 
 	out->routes.v = arena_new_n(a, struct route_status, all->n + 1);
-	for (const struct route *route = all->v; route < all->v + all->n; route++)
+	for (const struct route *route = all->v; route < all->v + all->n; route++) {
 		if (may_see(r, route))
 			out->routes.v[out->routes.n++] = route_describe(t, a, &all->door, route);
-	if (!who(r)->operator_ || !all->door.api_name.n)
-		return 0;
-	if (view_get(t, a, certificate_key(a, all->door.api_name), certificate_fields, &of_api, e) <
-	    0)
-		return -1;
-	out->routes.v[out->routes.n++] =
-		(struct route_status){ .name = all->door.api_name,
-		                       .expires = of_api.expires,
-		                       .ordering = is_ordering(&of_api),
-		                       .problem = certificate_problem(&all->door, &of_api) };
-	return 0;
+		if (may_see(r, route) && route->wildcard.error.n)
+			out->wildcard_problem = route->wildcard.error;
+	}
+	if (who(r)->operator_ && all->of_api.name.n)
+		out->routes.v[out->routes.n++] =
+			(struct route_status){ .name = all->of_api.name,
+			                       .expires = all->of_api.expires,
+			                       .ordering = is_ordering(&all->of_api),
+			                       .problem = certificate_problem(&all->door,
+			                                                      &all->of_api) };
 }
 
 int admin_door_status(struct req *r, struct err *e)
@@ -150,8 +148,8 @@ int admin_door_status(struct req *r, struct err *e)
 		                      STR_ARG(all.door.domain)));
 	for (size_t i = 0; i < domains.n; i++)
 		strs_add(&r->arena, &out.domains, domains.v[i].key);
-	if (routes_describe(r, &t, &all, &out, e) ||
-	    (who(r)->operator_ && nodes_describe(r, &t, &out, e)))
+	routes_describe(r, &t, &all, &out);
+	if (who(r)->operator_ && nodes_describe(r, &t, &out, e))
 		return -1;
 	view_end(&t);
 	return reply(r, 200, door_status_fields, &out, e);
@@ -176,7 +174,7 @@ int admin_door_renew(struct req *r, struct err *e)
 	for (const struct route *route = all.v; route < all.v + all.n; route++)
 		if (str_eq(route->name, name) && may_see(r, route) && route->served &&
 		    !route->secret.n && route_needs_certificate(route))
-			order.name = route->certificate.name.n ? route->certificate.name : name;
+			order.name = route->certificate.name;
 	if (!order.name.n)
 		return err_set(e, ENOENT,
 		               "the door orders no certificate for %.*s; see `triton door status`",

@@ -6,8 +6,11 @@
 #include "model/image.h"
 #include "model/keys.h"
 #include "model/listeners.h"
+#include "model/node_kind.h"
 #include "model/pool.h"
 #include "model/serial.h"
+#include "store/service/routes.h"
+#include "store/view_records.h"
 
 #define NODE_ADDRESSES_MAX  8 /* of each family, for a port that all nodes publish */
 #define ACCOUNT_RECORDS_MAX 100000
@@ -25,7 +28,7 @@ struct build {
 	struct zone *zone;
 	struct str origin;
 	struct strs servers;
-	struct addresses nodes;
+	struct addresses nodes, managers;
 	struct map lost, seen; /* sets of node ids and container ids */
 	struct map records;    /* login -> count */
 };
@@ -268,14 +271,53 @@ static int read_nodes(struct build *b, struct ip self, struct err *e)
 			parse_addresses(&at, host);
 		for (size_t k = 0; k < at.n; k++) {
 			add_address(&b->nodes, at.v[k]);
+			if (node_is_manager(n) && !node_is_leaving(n))
+				add_address(&b->managers, at.v[k]);
 			if (bound_covers(listeners_find(&n->listeners, "manta"), at.v[k]))
-				zone_add_address(b->zone, store, 0, at.v[k]);
+				zone_add_wildcard(b->zone, store, at.v[k]); /* with S3's buckets */
 		}
 	}
-	zone_add_wildcard(b->zone, store); /* S3's buckets */
 	if (!b->nodes.n)
 		add_address(&b->nodes, self);
 	return 0;
+}
+
+/* A name that exists hides the wildcard above it, so each one down to `name` gets its own. */
+static void add_door_names(struct build *b, const struct door *door, struct str name)
+{
+	struct addresses at = door->address.n ? (struct addresses){ 0 }
+	                      : b->managers.n ? b->managers
+	                                      : b->nodes;
+	struct str label;
+
+	parse_addresses(&at, door->address);
+	for (; zone_name_is_within(name, door->domain); str_cut(name, '.', &label, &name))
+		for (size_t i = 0; i < at.n; i++)
+			zone_add_wildcard(b->zone, name, at.v[i]);
+}
+
+/* The door's domain, in case it is delegated to us, with the DNS-01 challenges of its wildcards. */
+static int add_door(struct build *b, struct err *e)
+{
+	auto_records all = view_records(b->t, STR(KEY_CERTIFICATE "/*."), certificate_fields, e);
+	struct certificate cert;
+	struct door door;
+
+	if (door_read(b->t, b->a, &door, e))
+		return -1;
+	if (!door.domain.n || zone_find(b->zone, door.domain))
+		return 0;
+	if (!zone_name_is_within(door.domain, b->origin))
+		zone_add_apex(b->zone, door.domain, &b->servers);
+	add_door_names(b, &door, door.domain);
+	while (RECORDS_NEXT(&all, &cert)) {
+		if (!cert.challenge.n)
+			continue;
+		add_door_names(b, &door, all.name);
+		zone_add(b->zone, arena_printf(b->a, "_acme-challenge.%.*s", STR_ARG(all.name)), 0,
+		         (struct zone_record){ .type = DNS_TXT, .data.target = cert.challenge });
+	}
+	return all.failed ? -1 : 0;
 }
 
 /* A server that is given by its address is named after it, so all nodes agree on the name. */
@@ -326,7 +368,7 @@ static int rebuild(struct public_zone *p, struct view_txn *t, struct str origin,
 		return -1;
 	fresh.serial = serial_of(&dc, view_revision(t));
 	add_origin(&b, &p->config);
-	failed = read_nodes(&b, p->config.self, e) || add_pools(&b, e) ||
+	failed = read_nodes(&b, p->config.self, e) || add_door(&b, e) || add_pools(&b, e) ||
 	         add_holders(&b, STR(KEY_PORT "/"), e);
 	map_release(&b.lost);
 	map_release(&b.seen);

@@ -70,14 +70,6 @@ const struct zone_name *zone_match(const struct zone *z, struct str name)
 	return exact ?: zone_find(z, arena_printf(&a, "*.%.*s", STR_ARG(name)));
 }
 
-void zone_add_wildcard(struct zone *z, struct str name)
-{
-	struct zone_name *n = map_get(&z->names, name);
-
-	if (n)
-		map_put(&z->names, arena_printf(&z->arena, "*.%.*s", STR_ARG(name)), n);
-}
-
 struct str zone_apex_of(const struct zone *z, struct str name)
 {
 	for (; name.n; name = parent_of(name)) {
@@ -110,7 +102,7 @@ static bool record_eq(const struct zone_record *a, const struct zone_record *b)
 
 void zone_add(struct zone *z, struct str name, int rank, struct zone_record r)
 {
-	bool valid = r.ip.family || zone_name_is_valid(r.data.target);
+	bool valid = r.ip.family || r.type == DNS_TXT || zone_name_is_valid(r.data.target);
 	struct zone_name *n = valid ? find_or_create(z, name) : NULL;
 	struct zone_record **end;
 	size_t count = 0;
@@ -133,6 +125,16 @@ void zone_add_address(struct zone *z, struct str name, int rank, struct ip ip)
 	struct zone_record r = { .type = ip.family == 6 ? DNS_AAAA : DNS_A, .ip = ip };
 
 	zone_add(z, name, rank, r);
+}
+
+void zone_add_wildcard(struct zone *z, struct str name, struct ip ip)
+{
+	struct str below = arena_printf(&z->arena, "*.%.*s", STR_ARG(name));
+
+	zone_add_address(z, name, 0, ip);
+	if (zone_find(z, name) && !zone_find(z, below))
+		map_put(&z->names, below, arena_new(&z->arena, struct zone_name));
+	zone_add_address(z, below, 0, ip);
 }
 
 void zone_add_apex(struct zone *z, struct str apex, const struct strs *servers)

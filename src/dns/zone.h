@@ -44,8 +44,8 @@ void zone_add_apex(struct zone *z, struct str apex, const struct strs *servers);
  * names in no zone and records beyond ZONE_RRSET_MAX are left out. */
 void zone_add(struct zone *z, struct str name, int rank, struct zone_record r);
 void zone_add_address(struct zone *z, struct str name, int rank, struct ip ip);
-/* The names below `name`, which is no apex, get its records, if it has any. */
-void zone_add_wildcard(struct zone *z, struct str name);
+/* Gives the address to `name` and to all names below it. */
+void zone_add_wildcard(struct zone *z, struct str name, struct ip ip);
 
 const struct zone_name *zone_find(const struct zone *z, struct str name);
 const struct zone_name *zone_match(const struct zone *z, struct str name); /* also by a "*." */

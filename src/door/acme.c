@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #define PROGRAM    "/usr/bin/uacme"
@@ -18,10 +19,17 @@
 #define FILE_MAX   (1 << 20)
 #define STEP_S     15 /* all steps together must end before the order is tried again */
 #define ISSUE_S    75
+#define PUBLISH_S  5 /* for a TXT record to reach all DNS servers and their secondaries */
 
 int acme_hook_main(int argc, char **argv)
 {
-	return argc > 2 && strcmp(argv[2], "http-01") == 0 ? 0 : 1;
+	auto_fd dir = open(WORK, O_PATH | O_CLOEXEC);
+
+	if (argc < 6 || strcmp(argv[2], getenv("CHALLENGE") ?: "") != 0)
+		return 1;
+	if (strcmp(argv[1], "begin") != 0 || strcmp(argv[2], "dns-01") != 0)
+		return 0;
+	return path_write(dir, "challenge", str_of(argv[5]), 0600, false, NULL) || sleep(PUBLISH_S);
 }
 
 /* Runs it as the account of `key`, with a fresh log. `word` may be empty. */
@@ -97,6 +105,7 @@ static _Noreturn void order_main(const struct acme_order *order)
 		fd_write_all(log, e.msg, strlen(e.msg));
 		_exit(1);
 	}
+	setenv("CHALLENGE", order->name.p[0] == '*' ? "dns-01" : "http-01", 1);
 	if (deactivate(&a, order))
 		mkdir(WORK "/deactivated", 0700);
 	if (uacme(&a, order, order->account_key, "new", order->email) ||
@@ -110,7 +119,8 @@ int acme_begin(struct acme *o, const struct acme_order *order, struct err *e)
 	pid_t pid;
 
 	*o = (struct acme){ 0 };
-	if (!door_name_is_valid(order->name) || order->seal_for.n != SEAL_POINT)
+	if (!door_name_is_valid(certificate_host(order->name)) || order->name.n >= sizeof o->name ||
+	    order->seal_for.n != SEAL_POINT)
 		return err_set(e, EINVAL, "a malformed order");
 	memcpy(o->name, order->name.p, order->name.n);
 	memcpy(o->seal_for.point, order->seal_for.p, SEAL_POINT);
@@ -120,6 +130,17 @@ int acme_begin(struct acme *o, const struct acme_order *order, struct err *e)
 		order_main(order);
 	o->pid = pid;
 	return 0;
+}
+
+void acme_poll(struct acme *o, struct arena *a, struct door_reports *reports)
+{
+	struct door_report news = { .subject = ABOUT_CHALLENGE };
+
+	if (!o->pid || file_read(a, WORK "/challenge", &news.challenge, NULL) ||
+	    unlink(WORK "/challenge"))
+		return;
+	news.name = arena_str(a, str_of(o->name));
+	ARENA_APPEND(a, reports, news);
 }
 
 static struct str unquoted(struct arena *a, struct str json)
@@ -152,10 +173,11 @@ struct door_report acme_end(struct acme *o, struct arena *a)
 	struct door_report out = { .subject = ABOUT_ORDER, .name = arena_str(a, str_of(o->name)) };
 	auto_fd run = open("/run", O_PATH | O_CLOEXEC);
 	struct str key = STR_NONE, log = STR_NONE;
+	const char *host = certificate_host(str_of(o->name)).p;
 
-	if (path_read(a, run, arena_printf(a, "acme/%s/cert.pem", o->name).p, DOOR_PEM_MAX,
-	              &out.chain, NULL) ||
-	    path_read(a, run, arena_printf(a, "acme/private/%s/key.pem", o->name).p, DOOR_PEM_MAX,
+	if (path_read(a, run, arena_printf(a, "acme/%s/cert.pem", host).p, DOOR_PEM_MAX, &out.chain,
+	              NULL) ||
+	    path_read(a, run, arena_printf(a, "acme/private/%s/key.pem", host).p, DOOR_PEM_MAX,
 	              &key, NULL) ||
 	    secret_seal(a, &o->seal_for, key, &out.key, NULL)) {
 		path_read(a, run, "acme/log", FILE_MAX, &log, NULL);

@@ -1,5 +1,6 @@
 /* Orders of certificates, one at a time, carried out by uacme as a user of its own. Every door
- * answers every HTTP-01 challenge of the data center's account, so there is nothing to set up. */
+ * answers every HTTP-01 challenge of the data center's account, so there is nothing to set up. A
+ * wildcard needs DNS-01, whose TXT record goes through the state to the DNS servers. */
 #ifndef DOOR_ACME_H
 #define DOOR_ACME_H
 
@@ -18,7 +19,11 @@ struct acme {
 int acme_begin(struct acme *o, const struct acme_order *order, struct err *e);
 struct door_report acme_end(struct acme *o, struct arena *a);
 
-/* uacme's hook: accepts HTTP-01 and declines other challenges. */
+/* Reports the TXT record that the order needs, if there is a new one. Call it often meanwhile. */
+void acme_poll(struct acme *o, struct arena *a, struct door_reports *reports);
+
+/* uacme's hook. Its arguments are the step, the challenge's type, the name, the token and the
+ * answer. */
 int acme_hook_main(int argc, char **argv);
 
 #endif

@@ -161,7 +161,8 @@ static int step(struct agent *g, struct err *e)
 	int planned = 0, disabled = 0;
 	bool first;
 
-	poll(p, sizeof p / sizeof *p, g->wait_ms);
+	poll(p, sizeof p / sizeof *p, g->acme.pid ? DRAINING_MS : g->wait_ms);
+	acme_poll(&g->acme, &g->unsent, &g->reports);
 	if (p[0].revents)
 		take_signal(g);
 	if (p[1].revents && (planned = receive(g, &a, e)) < 0)
@@ -172,7 +173,7 @@ static int step(struct agent *g, struct err *e)
 	    (disabled = sites_drain(&g->sites, &a, clock_mono_ms(), &g->draining, e)) < 0)
 		return -1;
 	g->wait_ms = g->draining.n ? DRAINING_MS : disabled ? DISABLED_MS : -1;
-	if (first || planned || p[0].revents || draining != g->draining.n)
+	if (first || planned || p[0].revents || g->reports.n || draining != g->draining.n)
 		tell(g, &a, planned && !first, first);
 	return 0;
 }

@@ -57,7 +57,6 @@ const struct field certificate_fields[] = {
 	FIELD(9, certificate, secret_error, "secret_error", 0),
 	FIELD(10, certificate, account, "account", 0),
 	FIELD(11, certificate, challenge, "challenge", 0),
-	FIELD(12, certificate, next_inquiry, "next_inquiry", 0),
 	FIELD(175, certificate, secret_expires, "secret_expires", 0),
 	FIELD_KEEP_UNKNOWN(certificate, unknown),
 	FIELD_END,
@@ -73,7 +72,6 @@ const struct field domain_change_fields[] = {
 const struct field door_order_fields[] = {
 	FIELD(1, door_order, name, "name", 0),
 	FIELD(2, door_order, account, "account", 0),
-	FIELD(3, door_order, inquiry, "inquiry", 0),
 	FIELD_END,
 };
 

@@ -103,9 +103,8 @@ struct certificate {
 	struct str error;        /* of the last order */
 	struct str secret_error; /* why the name's secret cannot be used */
 	struct field_time secret_expires;
-	struct str account;             /* for which it was last ordered */
-	struct str challenge;           /* the TXT record of a wildcard's order */
-	struct field_time next_inquiry; /* whether the CA wants it replaced early; 0: never */
+	struct str account;   /* for which it was last ordered */
+	struct str challenge; /* the TXT record of a wildcard's order */
 	struct str unknown;
 };
 extern const struct field certificate_fields[];
@@ -139,16 +138,15 @@ extern const struct field domain_change_fields[];
 
 struct door_order {
 	struct str name, account;
-	bool inquiry; /* only ask the CA when to renew */
 };
 extern const struct field door_order_fields[];
 
-enum door_subject { ABOUT_ORDER, ABOUT_SECRET, ABOUT_NODE, ABOUT_CHALLENGE, ABOUT_INQUIRY };
+enum door_subject { ABOUT_ORDER, ABOUT_SECRET, ABOUT_NODE, ABOUT_CHALLENGE };
 struct door_report {
 	int64_t subject;
 	struct str name, error;
 	struct str chain, key;     /* of an order that succeeded; the key is sealed */
-	struct field_time expires; /* of a secret's certificate; after an inquiry, when to renew */
+	struct field_time expires; /* of a secret's certificate */
 	struct str challenge;
 	bool deactivated; /* all former ACME accounts */
 };

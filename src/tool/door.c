@@ -101,6 +101,9 @@ static void print(struct admin *c, const struct door_status *s)
 	if (s->problem.n)
 		printf("Its last update failed: %.*s\n",
 		       STR_ARG(table_clean(&c->arena, s->problem)));
+	if (s->wildcard_problem.n)
+		printf("No wildcard certificate: %.*s\n",
+		       STR_ARG(table_clean(&c->arena, s->wildcard_problem)));
 	if (s->former_accounts)
 		puts("The ACME account from before the rotation is not deactivated yet.");
 	if (s->nodes.n)

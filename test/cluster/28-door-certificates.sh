@@ -52,3 +52,51 @@ test_a_rotation_replaces_the_bound_account_and_its_certificates() {
 	is "$(operator state dump door/sealed/)" ""
 	as ann rm -f bound
 }
+
+names_in() { # NAME: those of its certificate
+	on 9 openssl s_client -connect 10.77.0.1:443 -servername "$1" </dev/null 2>/dev/null |
+		openssl x509 -noout -ext subjectAltName | grep -oP 'DNS:\K[^,]+' | xargs
+}
+lookup() { on 9 dig -r +short @10.77.0.2 "$@" | sort | xargs; }
+
+test_preview_sites_share_a_wildcard_once_the_domain_is_delegated() {
+	local orders before
+	command -v dig >/dev/null || skip "there is no dig"
+	node_stop 2
+	serve_start 2 --dns 10.77.0.2:53
+	until_ok 20 eval 'operator state dump | grep -q 10.77.0.2:53'
+	door_begin # its CA asks another DNS server
+	app ann pr1 1 -l triton.http.host=pr1.ann.apps.test
+	until_ok 20 eval '[ "$(lookup _acme-challenge.ann.apps.test TXT)" ]'
+	is "$(lookup ann.apps.test), $(lookup a.b.ann.apps.test)" "10.77.0.1 10.77.0.2, 10.77.0.1 10.77.0.2"
+	until_is 40 pr1 get 1 pr1.ann.apps.test
+	is "$(names_in pr1.ann.apps.test)" pr1.ann.apps.test
+	has "$(operator door status)" "No wildcard certificate: No TXT records"
+
+	laptop_jobs_end
+	until_ok 10 eval '[ -z "$(on 9 ss -Hltn)" ]'
+	PEBBLE_DNS=10.77.0.2:53 pebble_start 10.77.0.2
+	operator door enable
+	until_is 40 '*.ann.apps.test' names_in pr1.ann.apps.test
+	is "$(lookup _acme-challenge.ann.apps.test TXT)$(operator door status | grep wildcard)" ""
+	orders=$(ca_requests /order-plz)
+	app ann pr2 2 -l triton.http.host=pr2.ann.apps.test,pr3.ann.apps.test
+	until_is 10 pr2 get 2 pr3.ann.apps.test
+	is "$(ca_requests /order-plz)" "$orders"
+	is "$(status_of 2 pr2.ann.apps.test --http1.1 -H 'Host: pr1.ann.apps.test')" 421
+	refused "unrecognized name" get 2 pr4.ann.apps.test
+
+	app bob home 1 -l triton.http.host=bob.apps.test # by HTTP-01, at the address that triton gives
+	until_is 30 home get 1 bob.apps.test
+	is "$(names_in bob.apps.test)" bob.apps.test
+
+	if [ "${TEST_LONG:-}" ]; then
+		before=$(serial pr1.ann.apps.test)
+		renew ann pr2.ann.apps.test
+		until_ok 10 is_replaced pr1.ann.apps.test "$before"
+		app ann deep 1 -l triton.http.host=api.pr1.ann.apps.test
+		until_is 40 '*.pr1.ann.apps.test' names_in api.pr1.ann.apps.test
+		as ann rm -f deep
+	fi
+	as ann rm -f pr1 pr2 && as bob rm -f home
+}

@@ -60,7 +60,6 @@ static void check_secret(struct problem_search *s, struct problem p, const struc
 int find_certificate_problems(struct problem_search *s, struct err *e)
 {
 	struct problem p = { .kind = STR("certificate") };
-	struct certificate of_api = { 0 };
 	struct routes all = { 0 };
 
 	if (door_read(s->t, s->a, &all.door, e) < 0)
@@ -79,13 +78,10 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 		else
 			check_acme(s, &all.door, p, &route->certificate);
 	}
-	if (!all.door.api_name.n)
-		return 0;
-	if (view_get(s->t, s->a, certificate_key(s->a, all.door.api_name), certificate_fields,
-	             &of_api, e) < 0)
-		return -1;
-	check_acme(s, &all.door, (struct problem){ .kind = p.kind, .name = all.door.api_name },
-	           &of_api);
+	if (all.of_api.name.n)
+		check_acme(s, &all.door,
+		           (struct problem){ .kind = p.kind, .name = all.of_api.name },
+		           &all.of_api);
 	return 0;
 }
 

@@ -321,7 +321,7 @@ static void routes_refresh(struct node_role *n, struct view_txn *t)
 	for (size_t i = 0; i < routes.backends.n; i++)
 		port_open(n, t, &routes.backends.v[i], &reached);
 	map_release(&reached);
-	self.next_ns = door_next_order(t, &self.arena, &routes, &self.next);
+	self.next_ns = door_next_order(&routes, &self.next);
 	self.complained = false; /* `door enable` clears the complaint */
 	n->ports_dirty = true;
 	for (struct door_link *k = link_next(NULL); k; k = link_next(k))

@@ -151,27 +151,26 @@ void door_plan_wipe(struct door_plan *plan)
 		secret_wipe((char *)plan->order.former_keys.v[i].p, plan->order.former_keys.v[i].n);
 }
 
-int64_t door_next_order(struct view_txn *t, struct arena *a, const struct routes *routes,
-                        struct door_order *out)
+static void order_consider(const struct certificate *cert, struct str account, int64_t *first,
+                           struct door_order *out)
 {
-	struct certificate of_api = { 0 };
+	if (cert->name.n && cert->next_order.ns < *first) {
+		*first = cert->next_order.ns;
+		*out = (struct door_order){ cert->name, account };
+	}
+}
+
+int64_t door_next_order(const struct routes *routes, struct door_order *out)
+{
 	int64_t first = INT64_MAX;
 
-	if (!routes->door.acme.n)
-		return first;
-	if (routes->door.api_name.n && view_get(t, a, certificate_key(a, routes->door.api_name),
-	                                        certificate_fields, &of_api, NULL) >= 0) {
-		first = of_api.next_order.ns;
-		*out = (struct door_order){ routes->door.api_name,
-			                    .account = STR(OPERATOR_ACCOUNT) };
-	}
+	order_consider(&routes->of_api, STR(OPERATOR_ACCOUNT), &first, out);
 	for (const struct route *route = routes->v; route < routes->v + routes->n; route++)
-		if (route->served && !route->secret.n && route->certificate.next_order.ns < first &&
-		    route_needs_certificate(route)) {
-			first = route->certificate.next_order.ns;
-			*out = (struct door_order){ route->name, .account = route->account };
+		if (route->served && !route->secret.n && route_needs_certificate(route)) {
+			order_consider(&route->wildcard, route->account, &first, out);
+			order_consider(&route->certificate, route->account, &first, out);
 		}
-	return first;
+	return routes->door.acme.n ? first : INT64_MAX;
 }
 
 /* The api role gets this one key and no other. */

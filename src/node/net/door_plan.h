@@ -18,7 +18,6 @@ int door_plan_order(struct node_role *n, struct view_txn *t, struct arena *a,
 void door_plan_wipe(struct door_plan *plan);
 
 /* The certificate whose order is due first, and when: wall clock ns, INT64_MAX if none is. */
-int64_t door_next_order(struct view_txn *t, struct arena *a, const struct routes *routes,
-                        struct door_order *out);
+int64_t door_next_order(const struct routes *routes, struct door_order *out);
 
 #endif

@@ -240,13 +240,14 @@ static struct str registered_domain(struct str name)
 
 /* Let's Encrypt issues 50 new certificates a week for a registered domain. The door leaves some to
  * the domain's other users, and an account some to other accounts. Returns how many apply. */
-static size_t issues_of(struct command_env *c, struct door_order order, struct allowance out[2])
+static size_t issues_of(struct command_env *c, struct str account, struct str name,
+                        struct allowance out[2])
 {
-	struct str domain = registered_domain(certificate_host(order.name));
+	struct str domain = registered_domain(certificate_host(name));
 	struct door door = { 0 };
 
 	out[0] = (struct allowance){
-		key_make(c->a, KEY_ORDERS, order.account, domain), 30, WEEK / 30,
+		key_make(c->a, KEY_ORDERS, account, domain), 30, WEEK / 30,
 		"the account has had its 30 new certificates a week in this domain"
 	};
 	out[1] = (struct allowance){ key_make(c->a, KEY_DOOR_ISSUED, domain), 40, WEEK / 40,
@@ -260,7 +261,7 @@ static int order_admit(struct command_env *c, const struct door_order *order,
                        struct certificate *cert, struct err *e)
 {
 	struct allowance all[3];
-	size_t n = issues_of(c, *order, all);
+	size_t n = issues_of(c, order->account, order->name, all);
 	bool first = !cert->account.n; /* retries are free, since they back off */
 
 	if (first)
@@ -278,7 +279,7 @@ static int order_admit(struct command_env *c, const struct door_order *order,
 static int certificate_load(struct command_env *c, struct str name, struct certificate *out,
                             struct err *e)
 {
-	if (!door_name_is_valid(name))
+	if (!door_name_is_valid(certificate_host(name)))
 		return err_set(e, EINVAL, "not a host name");
 	*out = (struct certificate){ .name = name };
 	return txn_get(c->t, c->a, certificate_key(c->a, name), certificate_fields, out, e) < 0 ? -1
@@ -396,13 +397,14 @@ COMMAND(cmd_door_report)
 	if (!str_eq(cert.ordered_by, c->node) || report->chain.n > DOOR_PEM_MAX ||
 	    report->key.n > DOOR_PEM_MAX)
 		return err_set(e, EPERM, "this node has no order for %.*s", STR_ARG(cert.name));
+	cert.challenge = str_head(report->challenge, 64);
+	if (report->subject == ABOUT_CHALLENGE)
+		return certificate_save(c, &cert, e);
 	if (report->deactivated && txn_del_all(c->t, STR(KEY_ACME_FORMER "/"), e))
 		return -1;
 	cert.ordered_by = STR_NONE;
 	cert.error = error;
-	n = cert.chain.n ? 0
-	                 : issues_of(c, (struct door_order){ cert.name, .account = cert.account },
-	                             issues);
+	n = cert.chain.n ? 0 : issues_of(c, cert.account, cert.name, issues);
 	if (error.n)
 		retry_time_take(c, &cert);
 	else

@@ -1,6 +1,9 @@
 #include "store/service/routes.h"
 
+#include "base/clock.h"
+#include "base/domain.h"
 #include "base/map_values.h"
+#include "base/version.h"
 #include "model/command.h"
 #include "model/keys.h"
 #include "model/pool.h"
@@ -161,12 +164,74 @@ void routes_admit(struct routes *all)
 	}
 }
 
+static int certificate_read(struct view_txn *t, struct arena *a, struct str name,
+                            struct certificate *out, struct err *e)
+{
+	*out = (struct certificate){ .name = name };
+	return view_get(t, a, certificate_key(a, name), certificate_fields, out, e) < 0 ? -1 : 0;
+}
+
+static bool has_dns_server(struct view_txn *t, struct arena *a)
+{
+	struct nodes nodes = { 0 };
+	struct cluster dc = { 0 };
+
+	if (view_cluster(t, a, &dc, NULL) == 1 && dc.records >= RECORDS_ACME)
+		view_nodes(t, a, &nodes, NULL);
+	for (size_t i = 0; i < nodes.n; i++)
+		if (pairs_get(&nodes.v[i].listeners, STR("dns")))
+			return true;
+	return false;
+}
+
+/* A name falls back to its own certificate when the wildcard's orders fail, unless that lasts for
+ * another week. Until the one to be ordered is there, the other's chain serves. */
+void route_use_wildcard(struct route *route, struct certificate wildcard)
+{
+	bool falls_back = (wildcard.error.n || wildcard.attempts > 1) &&
+	                  wildcard.expires.ns - wildcard.next_order.ns < 7 * NS_PER_DAY;
+	struct certificate other = falls_back ? wildcard : route->certificate;
+
+	route->wildcard = wildcard;
+	if (!falls_back)
+		route->certificate = wildcard;
+	if (!route->certificate.chain.n ||
+	    (falls_back && other.expires.ns > route->certificate.expires.ns)) {
+		route->certificate.chain = other.chain;
+		route->certificate.key = other.key;
+		route->certificate.expires = other.expires;
+	}
+}
+
+/* Each name below LOGIN.DOMAIN is covered by the wildcard of its parent. */
+static int wildcards_read(struct view_txn *t, struct arena *a, struct routes *all, struct err *e)
+{
+	bool can_order = all->door.acme.n && has_dns_server(t, a);
+
+	for (struct route *route = all->v; route < all->v + all->n; route++) {
+		struct certificate wildcard;
+		struct str label, parent;
+
+		str_cut(route->name, '.', &label, &parent);
+		if (!route->served || route->secret.n || parent.n == all->door.domain.n ||
+		    !host_in_domain(parent, all->door.domain))
+			continue;
+		if (certificate_read(t, a, arena_printf(a, "*.%.*s", STR_ARG(parent)), &wildcard,
+		                     e))
+			return -1;
+		if (can_order || wildcard.chain.n)
+			route_use_wildcard(route, wildcard);
+	}
+	return 0;
+}
+
 int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct err *e)
 {
 	auto_map index = { 0 };
 
 	*out = (struct routes){ 0 };
-	if (door_read(t, a, &out->door, e) || backends_read(t, a, &out->backends, e))
+	if (door_read(t, a, &out->door, e) || backends_read(t, a, &out->backends, e) ||
+	    certificate_read(t, a, out->door.api_name, &out->of_api, e))
 		return -1;
 	for (size_t i = 0; i < out->backends.n; i++)
 		for (size_t k = 0; k < out->backends.v[i].route.names.n; k++)
@@ -177,10 +242,9 @@ int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct 
 	for (struct route *route = out->v; route < out->v + out->n; route++) {
 		route->secret = secret_of(route);
 		route->owned = name_is_owned(t, &out->door, route->account, route->name);
-		if (route->owned && view_get(t, a, certificate_key(a, route->name),
-		                             certificate_fields, &route->certificate, e) < 0)
+		if (route->owned && certificate_read(t, a, route->name, &route->certificate, e))
 			return -1;
 	}
 	routes_admit(out);
-	return 0;
+	return out->door.domain.n ? wildcards_read(t, a, out, e) : 0;
 }

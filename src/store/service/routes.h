@@ -25,9 +25,10 @@ struct route {
 		const struct door_backend **v;
 		size_t n;
 	} backends;
-	bool owned;  /* false: its account has lost the domain */
-	bool served; /* owned, and within its account's limit */
-	struct certificate certificate;
+	bool owned;                     /* false: its account has lost the domain */
+	bool served;                    /* owned, and within its account's limit */
+	struct certificate certificate; /* its own, or the wildcard */
+	struct certificate wildcard;    /* without a name: there is none for it */
 };
 
 static inline bool route_needs_certificate(const struct route *route)
@@ -40,6 +41,7 @@ static inline bool route_needs_certificate(const struct route *route)
 
 struct routes {
 	struct door door;
+	struct certificate of_api;     /* without a name: the APIs have none */
 	struct door_backends backends; /* those of lost nodes are not ready */
 	struct route *v;               /* by name */
 	size_t n;
@@ -51,6 +53,8 @@ int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct 
 /* Sets `served`. The API checks the limit too, but cannot see the names of tasks that start later.
  */
 void routes_admit(struct routes *all);
+
+void route_use_wildcard(struct route *route, struct certificate wildcard);
 
 int64_t route_ready(const struct route *route); /* how many of its backends */
 

@@ -37,7 +37,7 @@ pebble_start() { # ADDRESS of the door. Writes $C/issuer.crt, the root of what i
 	laptop_job pebble-challtestsrv -dns01 127.0.0.1:8053 -http01 '' -https01 '' -tlsalpn01 '' \
 		-management 127.0.0.1:8055 -defaultIPv4 "$1" -defaultIPv6 ''
 	PEBBLE_VA_NOSLEEP=1 PEBBLE_WFE_NONCEREJECT=0 \
-		laptop_job pebble -config "$C/pebble.json" -dnsserver 127.0.0.1:8053
+		laptop_job pebble -config "$C/pebble.json" -dnsserver "${PEBBLE_DNS:-127.0.0.1:8053}"
 	until_ok 10 on 9 curl -skf -o "$C/issuer.crt" https://127.0.0.1:15000/roots/0
 }
 

@@ -75,9 +75,8 @@ TEST(invalid_names_stay_out_of_the_zone)
 TEST(a_wildcard_covers_only_what_is_missing_below_its_name)
 {
 	fill(1);
-	zone_add_address(&zone, STR("manta.z"), 0, ip_of_v4(7));
 	zone_add_address(&zone, STR("web.svc.manta.z"), 0, ip_of_v4(8));
-	zone_add_wildcard(&zone, STR("manta.z"));
+	zone_add_wildcard(&zone, STR("manta.z"), ip_of_v4(7));
 	CHECK_INT(ip_v4(zone_match(&zone, STR("a.b.manta.z"))->records->ip), 7);
 	CHECK_INT(ip_v4(zone_match(&zone, STR("web.svc.manta.z"))->records->ip), 8);
 	CHECK(!zone_match(&zone, STR("db.svc.manta.z")) && !zone_match(&zone, STR("other.z")));
