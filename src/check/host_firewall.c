@@ -263,6 +263,20 @@ static bool connects(const struct end *from, struct ip ip, uint16_t port)
 	return getpeername(s, (struct sockaddr *)&to, &(socklen_t){ sizeof to }) == 0;
 }
 
+/* TCP repeats a lost SYN only after a second, so each attempt is a new connection. */
+static bool is_open(const struct end *from, struct ip ip, uint16_t port)
+{
+	auto_fd stand_in = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	struct sockaddr_in at = socket_address(ip, port);
+
+	if (bind(stand_in, (struct sockaddr *)&at, sizeof at) == 0) /* nothing listens there yet */
+		listen(stand_in, 1);
+	for (int attempt = 0; attempt < 2; attempt++)
+		if (connects(from, ip, port))
+			return true;
+	return false;
+}
+
 static void check_input(struct checker *c, const struct rig *r, const struct host_filters *f,
                         const struct pairs *listeners)
 {
@@ -273,7 +287,7 @@ static void check_input(struct checker *c, const struct rig *r, const struct hos
 		struct bound b = listeners_find(listeners, arena_cstr(c->a, listeners->v[i].key));
 		struct ip ip = bound_is_wildcard(b) ? r->world.host : b.ip;
 
-		if (ip.family != 4 || ip.b[0] == 127 || connects(&r->world, ip, b.port))
+		if (ip.family != 4 || ip.b[0] == 127 || is_open(&r->world, ip, b.port))
 			continue;
 		closed = append(
 			c->a, closed, ", ",

@@ -10,6 +10,7 @@
 
 #define HOST_FIREWALL_OWN  "triton"       /* how the names of our tables begin */
 #define HOST_FIREWALL_LINK "check-triton" /* stands for the LAN during a test */
+#define HOST_FIREWALL_DOOR "door-http=0.0.0.0:80,door-https=0.0.0.0:443" /* as listeners */
 
 /* Also tries to connect to `listeners` (model/listeners.h). May add two findings. */
 void check_host_firewall(struct checker *c, const struct pairs *listeners);

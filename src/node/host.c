@@ -6,6 +6,7 @@
 #include "check/host_firewall.h"
 #include "node/child.h"
 #include "node/net/addresses.h"
+#include "node/net/door.h"
 #include "os/fd.h"
 #include "os/net/events.h"
 #include "os/path.h"
@@ -24,7 +25,7 @@ static struct {
 	struct node_role *n;
 	struct loop_watch events, verdict;
 	struct loop_timer timer;
-	uint64_t tested; /* the digest of the host's filters */
+	uint64_t tested; /* the digest of the host's filters, plus 1 with a door */
 	int64_t tested_ms, rest_ms;
 	char warning[1024];
 } self;
@@ -66,9 +67,11 @@ static _Noreturn void test_firewall(int out)
 {
 	struct arena a = ARENA_INIT;
 	struct checker c = { .a = &a };
+	struct pairs ports =
+		listeners_parse(&a, str_of(door_has_node_ports() ? HOST_FIREWALL_DOOR : ""));
 	const struct finding *f;
 
-	check_host_firewall(&c, &(struct pairs){ 0 });
+	check_host_firewall(&c, &ports);
 	f = c.found.v;
 	if (!str_is(f->result, CHECK_PASSED)) {
 		struct str text = finding_text(&a, f);
@@ -99,24 +102,25 @@ static void look(struct loop_timer *t)
 {
 	int64_t since = clock_mono_ms() - self.tested_ms;
 	auto_arena a = ARENA_INIT;
+	bool door = door_has_node_ports();
 	struct host_filters f;
 	struct err e;
 
 	(void)t;
 	if (self.n->stopping || host_filters_read(&a, HOST_FIREWALL_OWN, &f, &e) ||
-	    f.digest == self.tested)
+	    f.digest + door == self.tested)
 		return;
 	if (self.verdict.added || since < self.rest_ms) {
 		look_within(REST_MS);
-	} else if (!host_firewall_remedy(&a, &f).n) {
+	} else if (!host_firewall_remedy(&a, &f).n && !(door && f.n)) {
 		set_warning(STR(""));
-		self.tested = f.digest;
+		self.tested = f.digest + door;
 	} else if (start_test(&e) == 0) {
 		bool was_calm = !self.rest_ms || since > self.rest_ms + CALM_MS;
 
 		self.rest_ms = was_calm ? REST_MS : backoff(self.rest_ms, 1, REST_MAX_MS);
 		self.tested_ms = clock_mono_ms();
-		self.tested = f.digest;
+		self.tested = f.digest + door;
 	}
 }
 

@@ -165,7 +165,8 @@ static void check_all(struct checker *c, struct serve *s)
 	check_io_controller(c, s->o.data_dir);
 	check_fuse(c);
 	listens = check_ports(c, s);
-	listeners = listeners_parse(c->a, serve_listeners(s, c->a));
+	listeners = listeners_parse(c->a, arena_printf(c->a, "%.*s," HOST_FIREWALL_DOOR,
+	                                               STR_ARG(serve_listeners(s, c->a))));
 	check_address(c, &s->o);
 	check_host_firewall(c, &listeners);
 	check_clock(c);

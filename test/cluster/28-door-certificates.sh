@@ -53,6 +53,21 @@ test_a_rotation_replaces_the_bound_account_and_its_certificates() {
 	as ann rm -f bound
 }
 
+firewall_warning() { operator status --json | jq -r '.nodes[] | select(.name == "n2").warnings[]?' | grep firewall; }
+
+test_the_status_names_a_firewall_that_closes_the_door() {
+	door_prepare
+	: >>"$C/laptop.pids"
+	operator door enable --acme none
+	on 2 nft 'table inet host { chain in { type filter hook input priority 0; tcp dport 80 drop; }; }'
+	until_ok 30 firewall_warning
+	has "$(firewall_warning)" "closes TCP 80 (door-http) to"
+	on 2 sh -c "$(firewall_warning | sed 's/.*remedy: //')"
+	has "$(challenge 2)" x.
+	until_ok 30 eval '! firewall_warning'
+	on 2 nft delete table inet host
+}
+
 names_in() { # NAME: those of its certificate
 	on 9 openssl s_client -connect 10.77.0.1:443 -servername "$1" </dev/null 2>/dev/null |
 		openssl x509 -noout -ext subjectAltName | grep -oP 'DNS:\K[^,]+' | xargs

@@ -87,6 +87,9 @@ test_each_firewall_gets_its_own_commands() {
 	export TMP
 	cured_by "nft 'table inet f { chain in { type filter hook input priority 0; tcp dport 23772 reject; }; }'" \
 		"nft insert rule inet f in tcp dport 23772 accept"
+	cured_by "nft 'table inet f { chain in { type filter hook input priority 0; tcp dport 443 drop; }; }'" \
+		"nft insert rule inet f in tcp dport 443 accept"
+	has "$(finding host-firewall .detail <"$TMP/before")" "closes TCP 443 (door-https) to"
 	command -v iptables-legacy >/dev/null || return 0
 	cured_by "iptables-nft -N DOCKER-USER; iptables-nft -A FORWARD -j DOCKER-USER; iptables-nft -P FORWARD DROP" \
 		"iptables -I DOCKER-USER -i tr+"

@@ -195,6 +195,11 @@ static bool any_door_stays(void)
 	return false;
 }
 
+bool door_has_node_ports(void)
+{
+	return self.listening;
+}
+
 static void listeners_close(void)
 {
 	for (size_t i = 0; self.listening && i < DOOR_LISTENERS; i++)
