@@ -28,10 +28,7 @@ struct source {
 	struct str failed; /* why some of its lines are missing */
 };
 
-struct sources {
-	struct source *v;
-	size_t n;
-};
+DEFINE_LIST(sources, struct source);
 
 /* --- the query --- */
 

@@ -5,10 +5,7 @@
 #include "api/api.h"
 #include "model/listing.h"
 
-struct catalog {
-	struct listing *v;
-	size_t n;
-};
+DEFINE_LIST(catalog, struct listing);
 
 /* In order of precedence: the account's listings, one for each of its tags (oldest first), public
  * ones, shared ones. An image can occur several times. `account` NULL: only the public ones. */

@@ -13,10 +13,7 @@
 struct audit_change {
 	struct str command, id, name;
 };
-struct audit_changes {
-	struct audit_change *v;
-	size_t n;
-};
+DEFINE_LIST(audit_changes, struct audit_change);
 
 struct audit_line {
 	struct field_time time;

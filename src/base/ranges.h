@@ -11,10 +11,7 @@
 struct wide_range {
 	uint8_t first[RANGE_BYTES], last[RANGE_BYTES];
 };
-struct range_set {
-	struct wide_range *v;
-	size_t n;
-};
+DEFINE_LIST(range_set, struct wide_range);
 
 struct wide_range range_of_cidr(struct cidr c);
 struct wide_range range_of_ip(struct ip ip);

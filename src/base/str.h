@@ -27,6 +27,10 @@ struct pairs {                                        /* an ordered string map: 
 	size_t       n;
 };
 
+/* A list of another type, in the layout that ARENA_APPEND(), FIND_BY(), FIELD_LIST() and view_list() rely on. */
+#define DEFINE_LIST(name, type) struct name { type *v; size_t n; }
+#define LIST_OF(type)           DEFINE_LIST(, type)
+
 #define STR(lit)   ((struct str){ "" lit, sizeof(lit) - 1 })
 #define STR_NONE   ((struct str){ NULL, 0 })
 #define STR_ARG(s) (int)(s).n, (s).p                  /* for "%.*s" */

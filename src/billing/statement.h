@@ -7,10 +7,7 @@
 #include "billing/calendar.h"
 #include "model/billing.h"
 
-struct price_histories {
-	struct price_history *v;
-	size_t n;
-};
+DEFINE_LIST(price_histories, struct price_history);
 
 struct statement {
 	struct arena *a;

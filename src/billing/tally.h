@@ -12,10 +12,7 @@ struct accrual {
 	const struct billing *billing;
 	struct outage lost; /* the present outage of the tally's node, or zero */
 	int64_t now_ns;
-	struct {
-		struct charge *v; /* the result */
-		size_t n;
-	} charges;
+	LIST_OF(struct charge) charges; /* the result */
 };
 
 /* No change takes effect before this time. That is what keeps closed months final. */

@@ -24,10 +24,7 @@ struct disk {
 	enum disk_content content;
 };
 
-struct disks {
-	struct disk *v;
-	size_t n;
-};
+DEFINE_LIST(disks, struct disk);
 
 struct disk_choice {
 	const struct disk *v[DISK_CHOICE_MAX];

@@ -8,10 +8,7 @@
 
 #define RESOLVERS_MAX 3
 
-struct vlans {
-	struct fabric_vlan *v;
-	size_t n;
-};
+DEFINE_LIST(vlans, struct fabric_vlan);
 
 static int vlans_read(struct req *r, struct vlans *all, struct err *e)
 {

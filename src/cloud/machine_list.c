@@ -13,10 +13,7 @@ struct entry {
 	int64_t created_ns;
 };
 
-struct entries {
-	struct entry *v;
-	size_t n;
-};
+DEFINE_LIST(entries, struct entry);
 
 struct query {
 	struct str name, state, image;

@@ -23,10 +23,7 @@ struct migration_view {
 	bool automatic;
 	struct field_time created_timestamp, finished_timestamp;
 	int64_t duration_ms;
-	struct {
-		struct progress_view *v;
-		size_t n;
-	} progress_history;
+	LIST_OF(struct progress_view) progress_history;
 };
 
 static const struct field progress_view_fields[] = {

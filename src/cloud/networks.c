@@ -220,10 +220,7 @@ struct ip_view {
 	bool reserved, managed;
 };
 
-struct ip_views {
-	struct ip_view *v;
-	size_t n;
-};
+DEFINE_LIST(ip_views, struct ip_view);
 
 static const struct field ip_view_fields[] = {
 	FIELD(0, ip_view, ip, "ip", 0),

@@ -43,10 +43,7 @@ static const struct field vip_json_fields[] = {
 struct endpoint_json {
 	struct raw spec;
 	struct service_ports ports;
-	struct {
-		struct vip_json *v;
-		size_t n;
-	} vips;
+	LIST_OF(struct vip_json) vips;
 };
 static const struct field endpoint_json_fields[] = {
 	FIELD(0, endpoint_json, spec, "Spec", 0),

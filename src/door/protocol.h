@@ -23,12 +23,9 @@ struct door_server {
 
 struct door_site {
 	struct str name;
-	struct {
-		struct door_server *v;
-		size_t n;
-	} servers;          /* those that get new requests */
-	struct str version; /* of its certificate; empty: it has none */
-	struct str pem;     /* chain and key, only in the first plan that carries this version */
+	LIST_OF(struct door_server) servers; /* those that get new requests */
+	struct str version;                  /* of its certificate; empty: it has none */
+	struct str pem; /* chain and key, only in the first plan that carries this version */
 	bool from_secret;
 };
 
@@ -41,20 +38,14 @@ struct acme_order {
 };
 
 struct door_plan {
-	struct {
-		struct door_site *v;
-		size_t n;
-	} sites;
+	LIST_OF(struct door_site) sites;
 	bool partial; /* more certificates follow at once */
 	struct str thumbprint;
 	struct acme_order order;
 };
 extern const struct field door_plan_fields[];
 
-struct door_reports {
-	struct door_report *v;
-	size_t n;
-};
+DEFINE_LIST(door_reports, struct door_report);
 
 struct door_state {
 	bool planned; /* this answers a plan */

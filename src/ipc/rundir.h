@@ -21,10 +21,7 @@ struct role_line {
 	int64_t pid, since, restarts, pss_kib;
 	bool alive;
 };
-struct role_lines {
-	struct role_line *v;
-	size_t n;
-};
+DEFINE_LIST(role_lines, struct role_line);
 struct role_report {
 	struct role_lines roles;
 };

@@ -8,10 +8,7 @@ struct access_key {
 	struct str account, name, md5, sha256, line;
 	bool operator_;
 };
-struct access_keys {
-	struct access_key *v;
-	size_t n;
-};
+DEFINE_LIST(access_keys, struct access_key);
 
 struct access {
 	struct str docker; /* HOST:PORT; empty if this node has no Docker API */

@@ -15,10 +15,7 @@ struct accesskey {
 	struct str sealed; /* in the state, in place of `secret` (model/sealed_credential.h) */
 };
 
-struct accesskeys {
-	struct accesskey *v;
-	size_t n;
-};
+DEFINE_LIST(accesskeys, struct accesskey);
 
 extern const struct field accesskey_fields[];
 #define accesskey_public_fields (accesskey_fields + 2) /* without the secret */

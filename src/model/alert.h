@@ -39,10 +39,7 @@ struct alert_receiver {
 	struct str unknown;
 };
 extern const struct field alert_receiver_fields[];
-struct alert_receivers {
-	struct alert_receiver *v;
-	size_t n;
-};
+DEFINE_LIST(alert_receivers, struct alert_receiver);
 
 struct alert_report {
 	struct str account, name;
@@ -62,10 +59,7 @@ struct alert_silence {
 	struct field_time until;
 };
 extern const struct field alert_silence_fields[];
-struct alert_silences {
-	struct alert_silence *v;
-	size_t n;
-};
+DEFINE_LIST(alert_silences, struct alert_silence);
 
 struct alert_list {
 	struct alert_receivers receivers;

@@ -15,10 +15,7 @@ struct backup_run {
 	struct field_time started, expires;
 };
 
-struct backup_runs {
-	struct backup_run *v;
-	size_t n;
-};
+DEFINE_LIST(backup_runs, struct backup_run);
 
 struct backup_status {
 	struct field_time last_good; /* when the last complete one began */

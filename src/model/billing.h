@@ -42,10 +42,7 @@ struct price {
 
 struct price_history {
 	struct str package;
-	struct {
-		struct price *v; /* oldest first */
-		size_t n;
-	} prices;
+	LIST_OF(struct price) prices; /* oldest first */
 	struct str unknown;
 };
 
@@ -62,15 +59,10 @@ struct outage {
 };
 
 struct billing {
-	int64_t open_day; /* the bills of earlier days are final */
-	struct {
-		struct currency *v; /* oldest first */
-		size_t n;
-	} currencies;
-	struct {
-		struct outage *v; /* of nodes that were lost when a month closed; oldest first */
-		size_t n;
-	} outages;
+	int64_t open_day;                    /* the bills of earlier days are final */
+	LIST_OF(struct currency) currencies; /* oldest first */
+	LIST_OF(struct outage)
+		outages; /* of nodes that were lost when a month closed; oldest first */
 	struct str unknown;
 };
 
@@ -84,10 +76,7 @@ struct price_text {
 
 struct price_list {
 	struct str currency;
-	struct {
-		struct price_text *v;
-		size_t n;
-	} prices;
+	LIST_OF(struct price_text) prices;
 };
 
 struct billing_close {
@@ -103,10 +92,7 @@ struct bill_line {
 struct bill {
 	struct str from, to, currency, total; /* `to` is not included */
 	bool closed;
-	struct {
-		struct bill_line *v;
-		size_t n;
-	} lines;
+	LIST_OF(struct bill_line) lines;
 };
 
 extern const struct field price_text_fields[], price_list_fields[], billing_close_fields[],

@@ -16,10 +16,7 @@ struct bucket {
 	struct str sealed; /* in the state, in place of `secret` (model/sealed_credential.h) */
 };
 
-struct buckets {
-	struct bucket *v;
-	size_t n;
-};
+DEFINE_LIST(buckets, struct bucket);
 
 extern const struct field bucket_fields[];
 #define bucket_public_fields (bucket_fields + 3) /* without the secret and the certificates */

@@ -27,10 +27,7 @@ struct step_mount {
 	bool writable; /* context, image: the step gets a copy, which is discarded */
 };
 
-struct step_mounts {
-	struct step_mount *v;
-	size_t n;
-};
+DEFINE_LIST(step_mounts, struct step_mount);
 
 struct step_inputs {
 	struct str account, build, container; /* build: the id of its scratch root */

@@ -13,10 +13,7 @@
 struct finding {
 	struct str name, result, detail, remedy;
 };
-struct findings {
-	struct finding *v;
-	size_t n;
-};
+DEFINE_LIST(findings, struct finding);
 struct check_report {
 	bool ok; /* no failure */
 	struct findings checks;

@@ -12,10 +12,7 @@ struct cns_service {
 	uint16_t port, priority, weight; /* port 0: no SRV record */
 };
 
-struct cns_services {
-	struct cns_service *v;
-	size_t n;
-};
+DEFINE_LIST(cns_services, struct cns_service);
 
 /* A service resolves to its members of the highest rank. So neither a wrong health check nor a
  * stopped `serve` erases the name of containers that still work. */

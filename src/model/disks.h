@@ -13,10 +13,7 @@ struct machine_disk {
 	int64_t bytes;
 	struct str use; /* the state of a mirror's member, or what is on it (docs/boot.md) */
 };
-struct machine_disks {
-	struct machine_disk *v;
-	size_t n;
-};
+DEFINE_LIST(machine_disks, struct machine_disk);
 extern const struct field machine_disk_fields[];
 
 #endif

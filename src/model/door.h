@@ -179,14 +179,8 @@ struct door_status {
 	struct str wildcard_problem;
 	int64_t former_accounts; /* at the CA, which are still to be deactivated */
 	struct strs domains;     /* the caller's */
-	struct {
-		struct door_node_status *v;
-		size_t n;
-	} nodes;
-	struct {
-		struct route_status *v;
-		size_t n;
-	} routes;
+	LIST_OF(struct door_node_status) nodes;
+	LIST_OF(struct route_status) routes;
 };
 extern const struct field door_status_fields[];
 

@@ -39,10 +39,7 @@ struct drbd_volume {
 extern const struct field drbd_volume_fields[];
 extern const struct field drbd_volume_public_fields[]; /* without the secret */
 
-struct drbd_volumes {
-	struct drbd_volume *v;
-	size_t n;
-};
+DEFINE_LIST(drbd_volumes, struct drbd_volume);
 
 /* These numbers are stored. */
 enum drbd_volume_verb {

@@ -21,19 +21,13 @@ struct fw_target {
 	struct str value;
 	bool has_value;
 };
-struct fw_targets {
-	struct fw_target *v;
-	size_t n;
-};
+DEFINE_LIST(fw_targets, struct fw_target);
 
 struct fw_port {
 	uint32_t first, last; /* ICMP: type << 8 | code */
 	bool range;           /* written as one; ICMP: written without a code */
 };
-struct fw_ports {
-	struct fw_port *v;
-	size_t n;
-};
+DEFINE_LIST(fw_ports, struct fw_port);
 
 struct fw_match {
 	struct fw_targets from, to;
@@ -49,10 +43,7 @@ struct fwrule {
 	struct fw_match match;
 	struct str unknown;
 };
-struct fwrules {
-	struct fwrule *v;
-	size_t n;
-};
+DEFINE_LIST(fwrules, struct fwrule);
 extern const struct field fwrule_fields[];
 
 /* Without an id, a new rule. With one, an empty text keeps the old one. */
@@ -72,10 +63,7 @@ extern const struct field firewall_set_fields[];
 struct guarded_container {
 	struct str id, name;
 };
-struct guarded_containers {
-	struct guarded_container *v;
-	size_t n;
-};
+DEFINE_LIST(guarded_containers, struct guarded_container);
 extern const struct field guarded_container_fields[];
 
 /* The packets of one source to one port that a rule with `log` has decided on. */
@@ -90,10 +78,7 @@ struct fw_flow {
 
 /* GET /triton/v1/firewall/log, and a node's part of that. */
 struct fw_log {
-	struct {
-		struct fw_flow *v;
-		size_t n;
-	} flows;
+	LIST_OF(struct fw_flow) flows;
 	bool truncated;
 	struct strs full;    /* networks in which new flows are not logged */
 	struct strs missing; /* nodes that did not answer */

@@ -25,10 +25,7 @@ struct audit_entry {
 	bool failed;
 };
 
-struct audit_trail {
-	struct audit_entry *v; /* oldest first */
-	size_t n;
-};
+DEFINE_LIST(audit_trail, struct audit_entry); /* oldest first */
 
 struct instance_snapshot {
 	struct str name;
@@ -37,10 +34,7 @@ struct instance_snapshot {
 };
 extern const struct field instance_snapshot_fields[];
 
-struct instance_snapshots {
-	struct instance_snapshot *v; /* oldest first */
-	size_t n;
-};
+DEFINE_LIST(instance_snapshots, struct instance_snapshot); /* oldest first */
 
 struct instance {
 	struct pairs tags, metadata; /* values are JSON scalars */

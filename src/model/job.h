@@ -31,10 +31,7 @@ struct job_phase {
 	int64_t count, memory, disk; /* reducers; MiB; GiB. 0: the default */
 };
 
-struct job_phases {
-	struct job_phase *v;
-	size_t n;
-};
+DEFINE_LIST(job_phases, struct job_phase);
 
 struct job_stats {
 	int64_t errors, outputs, retries, tasks, tasks_done;

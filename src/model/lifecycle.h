@@ -28,10 +28,7 @@ struct lifecycle_rule {
 	int64_t upload_days;
 };
 
-struct lifecycle_rules {
-	struct lifecycle_rule *v;
-	size_t n;
-};
+DEFINE_LIST(lifecycle_rules, struct lifecycle_rule);
 
 struct lifecycle {
 	struct lifecycle_rules rules;

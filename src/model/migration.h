@@ -52,18 +52,12 @@ struct migration {
 	int64_t bytes_total, bytes_done, bytes_sent;
 	int64_t bytes_sent_stopped, downtime_ms;
 	struct field_time created, stopped, finished;
-	struct {
-		struct migration_phase *v;
-		size_t n;
-	} history;
+	LIST_OF(struct migration_phase) history;
 	struct str unknown;
 };
 extern const struct field migration_fields[];
 
-struct migrations {
-	struct migration *v;
-	size_t n;
-};
+DEFINE_LIST(migrations, struct migration);
 
 /* It has neither switched nor been given up. */
 bool migration_is_pending(const struct migration *m);
@@ -114,10 +108,7 @@ struct volume_home {
 };
 extern const struct field volume_home_fields[];
 
-struct volume_homes {
-	struct volume_home *v;
-	size_t n;
-};
+DEFINE_LIST(volume_homes, struct volume_home);
 
 enum transfer_kind {
 	TRANSFER_MIGRATION,

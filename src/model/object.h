@@ -127,10 +127,7 @@ struct blob_part {
 	uint64_t pack;       /* its id in a manifest; 0: it is no pack */
 };
 
-struct blob_parts {
-	struct blob_part *v;
-	size_t n;
-};
+DEFINE_LIST(blob_parts, struct blob_part);
 
 /* Has either copies, or parts, which are blobs with copies. The parts of a `packed` blob are a
  * manifest (volume/copy/manifest.h) and then its packs, which other packed blobs of the account may

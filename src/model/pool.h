@@ -25,10 +25,7 @@ struct pool {
 };
 extern const struct field pool_fields[];
 
-struct pools {
-	struct pool *v;
-	size_t n;
-};
+DEFINE_LIST(pools, struct pool);
 
 /* The n-th IPv6 address of a pool goes with its n-th IPv4 address. */
 struct pool_range {
@@ -63,10 +60,8 @@ extern const struct field pool_report_fields[];
 struct pool_detail {
 	struct pool pool;
 	int64_t size, used, free;
-	struct {
-		struct pool_link *v;
-		size_t n;
-	} links;              /* by node name; neither interface nor problem: no report yet */
+	LIST_OF(struct pool_link)
+		links;        /* by node name; neither interface nor problem: no report yet */
 	struct pairs holders; /* address -> "account/container" */
 	struct pairs foreign;
 };

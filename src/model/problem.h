@@ -27,10 +27,7 @@ struct problem {
 	struct str type, severity;
 	int64_t level, wait;
 };
-struct problems {
-	struct problem *v;
-	size_t n;
-};
+DEFINE_LIST(problems, struct problem);
 extern const struct field problem_fields[];
 
 struct problem_list {

@@ -35,10 +35,7 @@ struct rbac_entry {
 };
 extern const struct field rbac_entry_fields[];
 
-struct rbac_entries {
-	struct rbac_entry *v;
-	size_t n;
-};
+DEFINE_LIST(rbac_entries, struct rbac_entry);
 
 struct rbac_list {
 	bool given; /* otherwise it stays as it is */

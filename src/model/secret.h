@@ -38,10 +38,7 @@ struct secret {
 	struct str unknown;
 };
 extern const struct field secret_fields[];
-struct secrets {
-	struct secret *v;
-	size_t n;
-};
+DEFINE_LIST(secrets, struct secret);
 
 struct secret_data {
 	struct str bytes; /* sealed, unless of a config */

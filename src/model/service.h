@@ -76,20 +76,14 @@ struct service_port {                    /* the JSON names are Docker's PortConf
 	struct str name, protocol, mode; /* "tcp" or "udp"; "ingress" or "host" */
 	int64_t target, published;       /* published 0: the client left the choice */
 };
-struct service_ports {
-	struct service_port *v;
-	size_t n;
-};
+DEFINE_LIST(service_ports, struct service_port);
 extern const struct field service_port_fields[];
 
 struct service_network {
 	struct str id;
 	struct strs aliases;
 };
-struct service_networks {
-	struct service_network *v;
-	size_t n;
-};
+DEFINE_LIST(service_networks, struct service_network);
 
 /* One version of what the client wants. A rollback exchanges two of these. */
 struct service_spec {
@@ -169,10 +163,7 @@ struct service {
 	struct str unknown;
 };
 extern const struct field service_fields[];
-struct services {
-	struct service *v;
-	size_t n;
-};
+DEFINE_LIST(services, struct service);
 
 struct task_template {
 	struct str hash;
@@ -238,10 +229,7 @@ struct task {
 	struct str unknown;
 };
 extern const struct field task_fields[];
-struct tasks {
-	struct task *v;
-	size_t n;
-};
+DEFINE_LIST(tasks, struct task);
 
 static inline bool task_has_ended(const struct task *t)
 {

@@ -34,17 +34,11 @@ struct service_endpoint {
 	struct endpoints_settings vips; /* one in each network, with the service's aliases there */
 	struct endpoint_settings
 		entry; /* where published ports lead: network_id, gateway, gateway6 */
-	struct {
-		struct endpoint_port *v;
-		size_t n;
-	} ports;
+	LIST_OF(struct endpoint_port) ports;
 	struct own_address
 		own;          /* with it, ingress ports are there and not on the nodes; IPv4 only */
 	struct str announcer; /* the node that answers for `own`; empty: none can */
-	struct {
-		struct backend *v;
-		size_t n;
-	} backends;
+	LIST_OF(struct backend) backends;
 };
 extern const struct field service_endpoint_fields[];
 extern const struct field service_endpoint_brief_fields[]; /* name, vips, ports and own */

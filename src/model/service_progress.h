@@ -14,9 +14,6 @@ struct service_progress {
 };
 extern const struct field service_progress_fields[];
 
-struct service_progresses {
-	struct service_progress *v;
-	size_t n;
-};
+DEFINE_LIST(service_progresses, struct service_progress);
 
 #endif

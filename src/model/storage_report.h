@@ -16,10 +16,7 @@ struct storage_node {
 struct storage_report {
 	struct storage_health health;
 	struct storage settings;
-	struct {
-		struct storage_node *v;
-		size_t n;
-	} nodes, buckets;
+	LIST_OF(struct storage_node) nodes, buckets;
 };
 
 struct storage_problem {

@@ -44,10 +44,7 @@ struct vm_config {
 	struct str id, hostname;
 	struct vm_settings settings; /* root_size is the size to grow to */
 	int64_t memory, cpus;
-	struct {
-		struct vm_nic *v;
-		size_t n;
-	} nics;
+	LIST_OF(struct vm_nic) nics;
 	struct strs resolvers, search, keys, env;
 	struct pairs metadata; /* values are JSON */
 };

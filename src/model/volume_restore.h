@@ -42,10 +42,7 @@ struct volume_restore {
 };
 extern const struct field volume_restore_fields[];
 
-struct volume_restores {
-	struct volume_restore *v;
-	size_t n;
-};
+DEFINE_LIST(volume_restores, struct volume_restore);
 
 bool restore_is_running(const struct volume_restore *r);
 /* Whether the files that the volume had at the record `before` are discarded at the record `now`.

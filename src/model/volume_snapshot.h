@@ -61,9 +61,6 @@ struct volume_snapshot {
 };
 extern const struct field volume_snapshot_fields[];
 
-struct volume_snapshots {
-	struct volume_snapshot *v;
-	size_t n;
-};
+DEFINE_LIST(volume_snapshots, struct volume_snapshot);
 
 #endif

@@ -34,9 +34,6 @@ struct volume_standby {
 };
 extern const struct field volume_standby_fields[];
 
-struct volume_standbys {
-	struct volume_standby *v;
-	size_t n;
-};
+DEFINE_LIST(volume_standbys, struct volume_standby);
 
 #endif

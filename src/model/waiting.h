@@ -21,10 +21,7 @@ struct waiting {
 	struct str code, key, name, address;
 	struct str role; /* once it has joined */
 };
-struct waiting_list {
-	struct waiting *v;
-	size_t n;
-};
+DEFINE_LIST(waiting_list, struct waiting);
 struct waiting_report {
 	struct waiting_list machines;
 };

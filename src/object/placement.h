@@ -15,10 +15,7 @@ struct holder {
 	bool failing; /* did not respond a moment ago, or is shutting down */
 };
 
-struct holders {
-	struct holder *v;
-	size_t n;
-};
+DEFINE_LIST(holders, struct holder);
 
 /* Adds the node, unless it is only known from a backup. Returns NULL then. */
 struct holder *holders_add(struct arena *a, struct holders *all, const struct node *n);

@@ -12,10 +12,7 @@ struct raid_member {
 	struct str state; /* "active", "rebuilding", "spare" or "failed" */
 };
 
-struct raid_members {
-	struct raid_member *v;
-	size_t n;
-};
+DEFINE_LIST(raid_members, struct raid_member);
 
 struct disk_health {
 	struct str raid;        /* "ok", "degraded" or "rebuilding"; "" without redundancy by md */

@@ -18,10 +18,7 @@ struct shared_memory {
 
 struct uncharged {
 	int64_t lock_bytes, socket_bytes;
-	struct {
-		struct shared_memory *v;
-		size_t n;
-	} shared; /* whoever is charged for it */
+	LIST_OF(struct shared_memory) shared; /* whoever is charged for it */
 };
 
 /* Counts what the processes hold, until clock_mono_ms() reaches `until_ms`. */

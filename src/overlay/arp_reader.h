@@ -16,10 +16,7 @@ struct arp_reader {
 	int channel;
 };
 
-struct arp_events {
-	struct arp_event *v;
-	size_t n;
-};
+DEFINE_LIST(arp_events, struct arp_event);
 
 /* `packets` is from arp_open(), and the same until arp_reader_stop(). A failure is logged and gives
  * no events, like a loss on the wire. */

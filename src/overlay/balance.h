@@ -24,10 +24,7 @@ struct balanced {
 	size_t n;
 };
 
-struct balanced_list {
-	struct balanced *v;
-	size_t n;
-};
+DEFINE_LIST(balanced_list, struct balanced);
 
 /* The whole list of a network that is here. It costs no system call if it is that of the last time,
  * unless `repair` is set. */

@@ -16,10 +16,7 @@ struct remote_index {
 	bool unchecked;              /* the kernel's entries are due to be compared with these */
 };
 
-struct remote_list {
-	struct overlay_remote *v;
-	size_t n;
-};
+DEFINE_LIST(remote_list, struct overlay_remote);
 struct remote_diff {
 	struct remote_list gone, came;
 }; /* to be carried out in this order */

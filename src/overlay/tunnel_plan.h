@@ -44,10 +44,7 @@ struct tunnel_plan tunnel_plan(struct arena *a, int64_t stage, struct str self, 
                                const struct nodes *all);
 
 /* Traffic to a node that takes the tunnel: by its protocol and ports. */
-struct tunnel_flows {
-	struct port_match *v;
-	size_t n;
-};
+DEFINE_LIST(tunnel_flows, struct port_match);
 struct tunnel_flows tunnel_flows(struct arena *a, const struct tunnel_plan *p);
 
 /* The MTU of containers, given what they would have without the tunnel. */

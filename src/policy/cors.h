@@ -13,10 +13,7 @@ struct cors_rule {
 	struct strs id, origins, methods, headers, exposed, max_age; /* as the XML lists them */
 };
 
-struct cors_rules {
-	struct cors_rule *v;
-	size_t n;
-};
+DEFINE_LIST(cors_rules, struct cors_rule);
 
 /* `xml` is the content of a CORSConfiguration. EINVAL. */
 int cors_parse(struct arena *a, struct str xml, struct cors_rules *out, struct err *e);

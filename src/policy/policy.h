@@ -21,10 +21,7 @@ struct policy_role {
 	struct strs rules; /* of all its policies */
 };
 
-struct policy_roles {
-	struct policy_role *v;
-	size_t n;
-};
+DEFINE_LIST(policy_roles, struct policy_role);
 
 struct policy_resource {
 	struct str path;       /* "/ACCOUNT/machines/UUID"; empty asks: is there any resource? */

@@ -20,10 +20,7 @@ struct watched {
 struct watchlist {
 	struct str node;
 	struct strs peers; /* "HOST:PORT" of the other nodes */
-	struct {
-		struct watched *v;
-		size_t n;
-	} containers;
+	LIST_OF(struct watched) containers;
 };
 extern const struct field watchlist_fields[];
 

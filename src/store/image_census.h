@@ -15,10 +15,7 @@ struct census_image {
 
 struct image_census {
 	struct nodes nodes;
-	struct {
-		struct census_image *v; /* by account */
-		size_t n;
-	} images;
+	LIST_OF(struct census_image) images; /* by account */
 	bool tracked; /* false until every node is upgraded: `copies` is 0 for all */
 };
 

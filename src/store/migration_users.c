@@ -92,10 +92,7 @@ struct member {
 	struct task task;
 };
 
-struct members {
-	struct member *v;
-	size_t n;
-};
+DEFINE_LIST(members, struct member);
 
 static int tasks_load(struct command_env *c, const struct migration *m, struct members *out,
                       struct err *e)

@@ -7,10 +7,7 @@
 #include "model/node_volume.h"
 #include "store/commands.h"
 
-struct node_volumes {
-	struct volume *v;
-	size_t n;
-};
+DEFINE_LIST(node_volumes, struct volume);
 
 /* Lists the node volumes of `v`, which has none without scope=node. */
 int node_volumes_of(struct command_env *c, const struct volume *v, struct node_volumes *out,

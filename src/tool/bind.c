@@ -26,10 +26,7 @@ struct row {
 	struct str path, type;
 	int64_t files, bytes;
 };
-struct rows {
-	struct row *v;
-	size_t n;
-};
+DEFINE_LIST(rows, struct row);
 static const struct field row_fields[] = {
 	FIELD(1, row, path, "path", 0),
 	FIELD(2, row, type, "type", 0),
@@ -118,10 +115,7 @@ static const struct field listed_fields[] = {
 
 static int check_unused(struct admin *c, struct str path, struct err *e)
 {
-	struct {
-		struct listed *v;
-		size_t n;
-	} all = { 0 };
+	LIST_OF(struct listed) all = { 0 };
 
 	if (admin_get_list(c, STR("/containers/json?all=1"), listed_fields, &all, e))
 		return -1;

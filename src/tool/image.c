@@ -18,10 +18,7 @@ const struct option image_options[] = { ADMIN_OPTIONS, OPTION_END };
 static int list(struct admin *c, char **word, struct err *e)
 {
 	struct table t = table_make(&c->arena, "NAME|IMAGE|OWNER");
-	struct {
-		struct publication *v;
-		size_t n;
-	} all = { 0 };
+	LIST_OF(struct publication) all = { 0 };
 
 	(void)word;
 	if (admin_get_list(c, STR(PATH), publication_fields, &all, e))

@@ -197,10 +197,7 @@ static int storage_check(struct admin *c, char **word, struct err *e)
 {
 	struct str target =
 		admin_path(c, "/triton/v1/storage/check?path=", word[0], c->all ? "&all=1" : "");
-	struct {
-		struct storage_problem *v;
-		size_t n;
-	} all = { 0 };
+	LIST_OF(struct storage_problem) all = { 0 };
 
 	c->http.stall_ms = -1; /* it may walk every object */
 	if (admin_get_list(c, target, storage_problem_fields, &all, e))

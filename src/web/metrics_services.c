@@ -11,10 +11,7 @@ struct row {
 	int64_t pending;
 };
 
-struct rows {
-	struct row *v;
-	size_t n;
-};
+DEFINE_LIST(rows, struct row);
 
 static int row_count(struct view_txn *t, struct row *row, struct err *e)
 {

@@ -64,10 +64,7 @@ struct object_reader *blob_open(struct objects o, struct str id, const struct bl
 
 /* --- the state (blobs.c) --- */
 
-struct blob_groups {
-	struct blob_group *v;
-	size_t n;
-};
+DEFINE_LIST(blob_groups, struct blob_group);
 
 struct storage_view {
 	struct storage settings;

@@ -28,10 +28,7 @@ struct object_query {
 	size_t limit;
 	bool reverse, by_time, no_directories, no_objects;
 };
-struct object_page {
-	struct object *v;
-	size_t n; /* below the limit only at the end */
-};
+DEFINE_LIST(object_page, struct object); /* below the limit only at the end */
 /* In bytewise order of the names, or by_time with the newest first. Then the times differ below the
  * millisecond: mls drops an entry that has the time of the one before. */
 int object_list(struct objects o, struct str path, const struct object_query *q,

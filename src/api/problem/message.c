@@ -23,10 +23,7 @@ struct planner {
 	const struct alert_input *in;
 	struct map found, open; /* identity -> struct problem */
 	struct map *was, since; /* identity -> ms */
-	struct {
-		struct change *v;
-		size_t n;
-	} changes;
+	LIST_OF(struct change) changes;
 };
 
 static struct str identity(struct arena *a, const struct problem *p)

@@ -97,10 +97,7 @@ static int target_check(const struct secret_files *others, struct str target, st
 int secret_files_decode(struct arena *a, struct raw list, bool configs, struct secret_files *out,
                         struct err *e)
 {
-	struct {
-		struct reference *v;
-		size_t n;
-	} given = { 0 };
+	LIST_OF(struct reference) given = { 0 };
 
 	if (spec_part_is_set(list) &&
 	    json_decode_list(a, list.json,

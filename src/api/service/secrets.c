@@ -33,10 +33,7 @@ static int file_authorize(struct req *r, const struct secret_file *f, struct err
  * same rights to those as for an update of these services. */
 static int neighbours_authorize(struct req *r, struct str id, struct err *e)
 {
-	struct {
-		struct task_template *v;
-		size_t n;
-	} all = { 0 };
+	LIST_OF(struct task_template) all = { 0 };
 	auto_view t = { 0 };
 
 	if (api_view(r, &t, e) ||

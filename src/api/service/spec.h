@@ -14,10 +14,7 @@ struct network_attachment {
 	struct strs aliases;
 	struct pairs driver_opts;
 };
-struct network_attachments {
-	struct network_attachment *v;
-	size_t n;
-};
+DEFINE_LIST(network_attachments, struct network_attachment);
 
 /* What a constraint on node.role becomes in the environment of `create`. */
 #define ONLY_MANAGERS "constraint:node.role==manager"

@@ -318,10 +318,7 @@ static int preferences_decode(struct arena *a, struct task_json *j, struct err *
 		FIELD(0, preference, descriptor, "SpreadDescriptor", 0),
 		FIELD_END,
 	};
-	struct {
-		struct preference *v;
-		size_t n;
-	} all = { 0 };
+	LIST_OF(struct preference) all = { 0 };
 	struct strs labels = { 0 };
 
 	if (json_decode_list(a, j->preferences.json, outer, sizeof *all.v, &all, e))

@@ -16,10 +16,7 @@ struct keyfile_key {
 	int line;         /* where it begins, from 1 */
 };
 
-struct keyfile {
-	struct keyfile_key *v;
-	size_t n;
-};
+DEFINE_LIST(keyfile, struct keyfile_key);
 
 /* EINVAL, with the way to the public half, when `text` holds a private key or a PuTTY .ppk. */
 int keyfile_check_public(struct str text, struct err *e);

@@ -9,10 +9,7 @@
 
 #include "codec/crypto/x509.h"
 
-struct x509_list {
-	struct x509 *v;
-	size_t n;
-};
+DEFINE_LIST(x509_list, struct x509);
 
 /* Certificates that cannot be used are skipped. EINVAL when none is left. */
 int x509_anchors_parse(struct arena *a, struct str pem, struct x509_list *out, struct err *e);

@@ -14,10 +14,7 @@ struct file_stat {
 	int64_t size, mtime_ns;
 };
 
-struct file_list {
-	struct file_stat *v;
-	size_t n;
-};
+DEFINE_LIST(file_list, struct file_stat);
 
 enum packet_type { PACKET_STAT, PACKET_REQUEST, PACKET_DATA, PACKET_FIN, PACKET_ERROR };
 

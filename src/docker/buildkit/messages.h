@@ -8,10 +8,7 @@ struct exporter {
 	struct str type;
 	struct pairs attrs;
 };
-struct exporters {
-	struct exporter *v;
-	size_t n;
-};
+DEFINE_LIST(exporters, struct exporter);
 extern const struct field exporter_fields[]; /* also of a cache's options, and as JSON */
 
 /* Clients replace host-gateway by an address that the worker tells them. The gateway depends on the

@@ -79,10 +79,7 @@ static void spare(struct map *unused, struct str id)
 
 static int add_steps(struct req *r, struct view_txn *t, struct records *all, struct err *e)
 {
-	struct {
-		struct image *v;
-		size_t n;
-	} images = { 0 };
+	LIST_OF(struct image) images = { 0 };
 	struct containers containers = { 0 };
 	struct image_tags tags = { 0 };
 	auto_map unused = { 0 };

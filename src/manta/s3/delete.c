@@ -9,10 +9,7 @@ struct deletion {
 	struct str key, version, etag;
 };
 
-struct deletions {
-	struct deletion *v;
-	size_t n;
-};
+DEFINE_LIST(deletions, struct deletion);
 
 /* Where there are versions, to destroy one is a right of its own. */
 static int authorize(struct s3 *s, const struct object *obj, struct err *e)

@@ -270,10 +270,7 @@ static void plan_release(struct plan *plan)
 static int plan_make(struct node_role *n, struct view_txn *t, struct plan *plan, struct err *e)
 {
 	struct planning p = { .n = n, .t = t, .plan = plan, .a = &plan->arena };
-	struct {
-		struct service_endpoint *v;
-		size_t n;
-	} all = { 0 };
+	LIST_OF(struct service_endpoint) all = { 0 };
 
 	if (view_list(t, p.a, STR(KEY_ENDPOINT "/"), service_endpoint_fields, sizeof *all.v, &all,
 	              e))

@@ -64,10 +64,7 @@ int op_firewall_log(struct ipc_req *r, void *in, struct err *e)
 {
 	const struct fw_log_call *q = in;
 	struct node_role *n = r->ctx;
-	struct {
-		struct network *v;
-		size_t n;
-	} networks = { 0 };
+	LIST_OF(struct network) networks = { 0 };
 	struct fwrules rules = { 0 };
 	struct arena *a = r->arena;
 	struct fw_log out = { 0 };

@@ -83,10 +83,7 @@ static void search(void)
 	links.n = count;
 }
 
-struct senders {
-	struct link_sender *v;
-	size_t n;
-};
+DEFINE_LIST(senders, struct link_sender);
 
 /* A container's weight is divided among its networks, or joining more would raise it. */
 static void add_senders(struct arena *a, struct senders *all, const struct container *c)

@@ -14,10 +14,7 @@ struct nft_flow {
 	uint64_t left_ms; /* until it is forgotten */
 };
 
-struct nft_flows {
-	struct nft_flow *v;
-	size_t n;
-};
+DEFINE_LIST(nft_flows, struct nft_flow);
 
 /* A flow stays for `timeout_ms` after its last packet. A full set takes no new one. */
 void nft_flow_set(struct nft *n, const char *name, uint32_t size, uint64_t timeout_ms);

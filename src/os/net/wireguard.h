@@ -25,10 +25,7 @@ struct wireguard_peer {
 	uint16_t port;     /* not read back */
 	int64_t handshake; /* read back: the Unix time of the last one; 0: there was none */
 };
-struct wireguard_peers {
-	struct wireguard_peer *v;
-	size_t n;
-};
+DEFINE_LIST(wireguard_peers, struct wireguard_peer);
 
 struct wireguard_link {
 	bool has_key;

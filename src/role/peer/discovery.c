@@ -30,10 +30,7 @@ static const struct field member_fields[] = {
 	FIELD_END,
 };
 
-struct members {
-	struct member *v;
-	size_t n;
-};
+DEFINE_LIST(members, struct member);
 
 int peer_check_lineage(struct peer *p, struct str theirs, bool trusted, struct err *e)
 {

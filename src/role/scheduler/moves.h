@@ -13,15 +13,9 @@ struct departure {
 	struct watch_verdict verdict;
 };
 
-struct departures {
-	struct departure *v;
-	size_t n;
-};
+DEFINE_LIST(departures, struct departure);
 
-struct move_list {
-	struct move *v;
-	size_t n;
-};
+DEFINE_LIST(move_list, struct move);
 
 /* Reads all containers: it is rare, and only while a node is to be left. The list is in `a`. */
 struct move_list containers_to_move(struct view_txn *t, struct arena *a,

@@ -6,10 +6,7 @@
 #include "model/door.h"
 #include "store/view.h"
 
-struct door_backends {
-	struct door_backend *v;
-	size_t n;
-};
+DEFINE_LIST(door_backends, struct door_backend);
 
 /* A service's own backend (store/service/backend.h) always needs one, and a container's while it
  * runs. */
@@ -21,10 +18,7 @@ static inline bool backend_needs_certificate(const struct door_backend *b)
 struct route {
 	struct str name, account;
 	struct str secret; /* of a backend that names one, a ready one if possible */
-	struct {
-		const struct door_backend **v;
-		size_t n;
-	} backends;
+	LIST_OF(const struct door_backend *) backends;
 	bool owned;                     /* false: its account has lost the domain */
 	bool served;                    /* owned, and within its account's limit */
 	struct certificate certificate; /* its own, or the wildcard */

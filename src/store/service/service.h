@@ -17,10 +17,7 @@ struct service_copy {
 	bool same_number; /* it replaces the container that was asked about, or the reverse */
 };
 
-struct service_copies {
-	struct service_copy *v;
-	size_t n;
-};
+DEFINE_LIST(service_copies, struct service_copy);
 
 /* A digest of account, project, service and number, which a replacement shares. "" for a container
  * that is no copy of a service, such as one of `compose run`. */

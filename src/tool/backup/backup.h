@@ -82,10 +82,7 @@ struct saved_volume {
 	int64_t size; /* 0 in the first format */
 };
 
-struct saved_volumes {
-	struct saved_volume *v;
-	size_t n;
-};
+DEFINE_LIST(saved_volumes, struct saved_volume);
 
 /* Of the backup `name`, or of all if that is empty. */
 int backup_list_volumes(struct restic *repo, struct str name, struct saved_volumes *out,

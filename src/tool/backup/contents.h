@@ -22,14 +22,8 @@ struct state_tree {
 struct contents {
 	struct arena *a;
 	struct cluster cluster;
-	struct {
-		struct state_tree *v;
-		size_t n;
-	} trees;
-	struct {
-		struct saved_image *v;
-		size_t n;
-	} images;
+	LIST_OF(struct state_tree) trees;
+	LIST_OF(struct saved_image) images;
 };
 
 int contents_read(const char *state, struct arena *a, struct contents *out, struct err *e);
@@ -41,10 +35,7 @@ struct saved_object {
 	struct blob blob; /* zeroed unless it has parts */
 };
 
-struct saved_objects {
-	struct saved_object *v; /* a directory comes before its entries */
-	size_t n;
-};
+DEFINE_LIST(saved_objects, struct saved_object); /* a directory comes before its entries */
 
 /* The entry at `path` and all below it, without the old versions of S3. ENOENT. */
 int contents_objects(const char *state, struct arena *a, struct str path, struct saved_objects *out,

@@ -15,10 +15,7 @@ struct piece {
 	int64_t size;
 };
 
-struct pieces {
-	struct piece *v;
-	size_t n;
-};
+DEFINE_LIST(pieces, struct piece);
 
 struct saved_tree {
 	struct str name; /* volumes/ACCOUNT/NAME or disks/ACCOUNT/ID */
@@ -26,10 +23,7 @@ struct saved_tree {
 	int64_t manifest_at, manifest_size; /* in the file `manifests` */
 };
 
-struct saved_trees {
-	struct saved_tree *v;
-	size_t n;
-};
+DEFINE_LIST(saved_trees, struct saved_tree);
 
 struct inventory_lists {
 	struct pieces archives; /* each with its name, and the size of all that was written to it */

@@ -264,10 +264,7 @@ static struct stored_backup describe(struct arena *a, const struct listed *l)
 
 int restic_list(struct restic *r, struct stored *out, struct err *e)
 {
-	struct {
-		struct listed *v;
-		size_t n;
-	} all = { 0 };
+	LIST_OF(struct listed) all = { 0 };
 
 	*out = (struct stored){ 0 };
 	if (start(r, ARGV("snapshots", "--no-lock", "--json", "--tag", "triton"), DEV_NULL, -1, e))

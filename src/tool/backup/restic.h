@@ -26,10 +26,7 @@ struct stored_backup {
 	bool is_archive; /* it is no backup, and has only an id, a name and a cluster */
 };
 
-struct stored_backups {
-	struct stored_backup *v; /* oldest first */
-	size_t n;
-};
+DEFINE_LIST(stored_backups, struct stored_backup); /* oldest first */
 
 struct stored {
 	struct stored_backups backups, archives;

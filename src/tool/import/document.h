@@ -23,10 +23,7 @@ extern struct arena doc_arena;
 		     x##_at && x##_at < x##_all.v + x##_all.n && (x = *x##_at++, true);)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
-struct texts {
-	const char **v;
-	size_t n;
-};
+DEFINE_LIST(texts, const char *);
 
 struct members {
 	struct member {

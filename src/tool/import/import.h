@@ -20,15 +20,9 @@
 enum kind { IMAGE, NETWORK, SECRET, CONFIG, VOLUME, BIND, CONTAINER, SERVICE };
 extern const char *const kind_names[];
 
-struct items {
-	struct item **v;
-	size_t n;
-};
+DEFINE_LIST(items, struct item *);
 
-struct daemons {
-	struct daemon **v;
-	size_t n;
-};
+DEFINE_LIST(daemons, struct daemon *);
 
 struct item {
 	enum kind kind;

@@ -29,10 +29,7 @@ struct tree {
 	struct stream from, to;
 };
 
-struct trees {
-	struct tree **v;
-	size_t n;
-};
+DEFINE_LIST(trees, struct tree *);
 
 /* Lists the trees of `app`, starts their helpers, and looks at what is here. */
 int trees_open(struct import *im, const struct app *app, struct trees *trees, struct err *e);

@@ -32,10 +32,7 @@ struct pack {
 	int64_t size;
 };
 
-struct packs {
-	struct pack *v;
-	size_t n;
-};
+DEFINE_LIST(packs, struct pack);
 
 struct manifest_reader {
 	struct copy_stream stream;

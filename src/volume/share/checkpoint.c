@@ -49,10 +49,7 @@ static const struct field saved_file_fields[] = {
 };
 
 struct checkpoint {
-	struct {
-		struct saved_file *v;
-		size_t n;
-	} files;
+	LIST_OF(struct saved_file) files;
 	struct str locks;
 	uint32_t opened;
 	bool filling;
