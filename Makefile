@@ -378,7 +378,7 @@ layers: ## check that includes point down the layers of src/LAYERS only
 
 # --- the rest ---------------------------------------------------------------------------------------
 
-bench: build/triton build/next/triton build/bench/api build/bench/placement build/bench/fullest build/bench/writes build/bench/fill build/bench/procview build/bench/storm build/sim-large $(HARNESS) ## measure against dockerd; PARTS="life thousand" for some of it only
+bench: build/triton build/next/triton build/bench/api build/bench/chatty build/bench/placement build/bench/fullest build/bench/writes build/bench/fill build/bench/procview build/bench/storm build/sim-large $(HARNESS) ## measure against dockerd; PARTS="life thousand" for some of it only
 	@packaging/deps bench
 	@test/bench/run $(PARTS)
 

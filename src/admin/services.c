@@ -2,6 +2,7 @@
 #include "admin/admin.h"
 
 #include "api/handler.h"
+#include "api/service/kept_logs.h"
 #include "api/service/services.h"
 #include "base/version.h"
 #include "model/door.h"
@@ -40,6 +41,8 @@ int admin_services(struct req *r, struct err *e)
 		if (service_progress_read(&t, &r->arena, &all.v[list.n], &list.v[list.n], e))
 			return -1;
 	view_end(&t);
+	for (size_t i = 0; i < all.n && req_query(r, "name").n; i++)
+		list.v[i].message = update_message_quote(r, &all.v[i], list.v[i].message);
 	qsort(list.v, list.n, sizeof *list.v, str_order); /* The name is their first member. */
 	return reply_array(r, service_progress_fields, sizeof *list.v, &list, e);
 }

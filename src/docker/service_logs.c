@@ -1,9 +1,11 @@
-/* The logs of a service or a task: those of its containers, merged, one line a frame. */
+/* The logs of a service or a task, kept and live, merged, one line a frame. */
 #include "docker/swarm.h"
 
 #include "api/auth/resource.h"
+#include "api/service/kept_logs.h"
 #include "base/budget.h"
 #include "base/clock.h"
+#include "base/fd.h"
 #include "base/map.h"
 
 #include <errno.h>
@@ -13,36 +15,57 @@
 #include <unistd.h>
 
 #define FOLLOWED_MAX 128 /* each costs its node a worker */
-#define FRAME_MAX    (1 << 20)
+#define UNREAD_MAX   (1 << 20)
 #define READ_BYTES   (16 << 10)
+#define DETAILS_MAX  256
 #define LOOK_MS      250 /* for new tasks */
 
-struct source {
+struct feed {
 	struct buf unread;
-	char details[256];
+	char details[DETAILS_MAX];
 };
 
 struct merge {
-	struct req *r;
+	struct log_reader reader;
 	struct service service;
-	struct str only; /* a task's id, or empty */
-	struct logs_call call;
-	bool raw, details;
+	struct str only;  /* a task's id, or empty */
+	struct str match; /* a text that lines must contain, or empty */
+	bool raw, details, begun;
 	struct map opened; /* task ids */
 	struct pollfd fds[FOLLOWED_MAX];
-	struct source sources[FOLLOWED_MAX];
+	struct feed feeds[FOLLOWED_MAX];
 	size_t count;
 	struct buf out;
 };
 
-static void line_add(struct merge *m, const struct source *from, char stream, struct str line)
+static bool matches(struct str line, struct str match)
 {
-	struct str time = STR(""), details = str_of(m->details ? from->details : "");
+	for (size_t i = 0; match.n && i + match.n <= line.n; i++)
+		if ((line.p[i] | 32) == (match.p[0] | 32) &&
+		    str_eq_nocase(str_make(line.p + i, match.n), match))
+			return true;
+	return !match.n;
+}
 
-	if (m->call.timestamps) {
-		time = str_head(line, (size_t)(str_find(line, ' ') + 1));
-		line = str_drop(line, time.n);
-	}
+/* The client inspects each task, so one without a record gets an id that task_find() accepts. */
+static const char *details_of(const struct merge *m, const struct task *t, char out[DETAILS_MAX])
+{
+	char former[64] = "";
+
+	if (!t->service.n)
+		snprintf(former, sizeof former, "%.*s.%lld.", STR_ARG(m->service.id),
+		         (long long)t->slot);
+	snprintf(out, DETAILS_MAX,
+	         LABEL_TASK_NODE "=%.*s," LABEL_SERVICE_ID "=%.*s," LABEL_TASK_ID "=%s%.*s ",
+	         STR_ARG(t->node), STR_ARG(m->service.id), former, STR_ARG(t->id));
+	return out;
+}
+
+static void line_add(struct merge *m, char stream, struct str time, const char *about,
+                     struct str line)
+{
+	struct str details = str_of(m->details ? about : "");
+
 	if (!m->raw) {
 		buf_be32(&m->out, (uint32_t)stream << 24);
 		buf_be32(&m->out, (uint32_t)(time.n + details.n + line.n));
@@ -52,9 +75,31 @@ static void line_add(struct merge *m, const struct source *from, char stream, st
 	buf_str(&m->out, line);
 }
 
-static void frames_take(struct merge *m, struct source *from)
+static int flush(struct merge *m, struct err *e)
 {
-	struct str rest = buf_as_str(&from->unread);
+	if (m->out.n && reply_write(m->reader.r, m->out.p, m->out.n, e))
+		return -1;
+	buf_consume(&m->out, m->out.n);
+	return 0;
+}
+
+static int kept_line_add(struct log_reader *self, const struct task *t, struct logs_line l,
+                         struct err *e)
+{
+	struct merge *m = self->to;
+	char time[48], details[DETAILS_MAX];
+	size_t n;
+
+	if (l.time_ns && !matches(l.text, m->match))
+		return 0;
+	n = self->call.timestamps ? logs_stamp(l.time_ns ?: clock_wall_ns(), time) : 0;
+	line_add(m, l.is_stderr ? 2 : 1, str_make(time, n), details_of(m, t, details), l.text);
+	return m->out.n < READ_BYTES ? 0 : flush(m, e);
+}
+
+static void frames_take(struct merge *m, struct feed *from)
+{
+	struct str rest = buf_as_str(&from->unread), time = STR(""), line;
 
 	while (rest.n >= 8) {
 		const unsigned char *head = (const unsigned char *)rest.p;
@@ -63,19 +108,24 @@ static void frames_take(struct merge *m, struct source *from)
 
 		if (rest.n - 8 < size)
 			break;
-		line_add(m, from, rest.p[0], str_make(rest.p + 8, size));
+		line = str_make(rest.p + 8, size);
+		if (m->reader.call.timestamps)
+			time = str_head(line, (size_t)(str_find(line, ' ') + 1));
+		line = str_drop(line, time.n);
+		if (matches(line, m->match))
+			line_add(m, rest.p[0], time, from->details, line);
 		rest = str_drop(rest, 8 + size);
 	}
 	buf_consume(&from->unread, from->unread.n - rest.n);
 }
 
-static void source_close(struct merge *m, size_t i)
+static void feed_close(struct merge *m, size_t i)
 {
 	close(m->fds[i].fd);
-	buf_release(&m->sources[i].unread);
+	buf_release(&m->feeds[i].unread);
 	m->count--;
 	m->fds[i] = m->fds[m->count];
-	m->sources[i] = m->sources[m->count];
+	m->feeds[i] = m->feeds[m->count];
 }
 
 /* Passes on what arrives within LOOK_MS. */
@@ -83,58 +133,39 @@ static int pass(struct merge *m, struct err *e)
 {
 	budget_rest();
 	if (poll(m->fds, m->count, LOOK_MS) <= 0)
-		return reply_client_gone(m->r) ? err_set(e, EPIPE, "the client has gone") : 0;
+		return reply_client_gone(m->reader.r) ? err_set(e, EPIPE, "the client has gone")
+		                                      : flush(m, e);
 	for (size_t i = m->count; i-- > 0;) {
-		struct source *from = &m->sources[i];
+		struct feed *from = &m->feeds[i];
 		char *room = m->fds[i].revents ? buf_reserve(&from->unread, READ_BYTES) : NULL;
 		ssize_t n = room ? read(m->fds[i].fd, room, READ_BYTES) : 0;
 
 		if (!m->fds[i].revents || (n < 0 && (errno == EAGAIN || errno == EINTR)))
 			continue;
 		if (n <= 0) {
-			source_close(m, i);
+			feed_close(m, i);
 			continue;
 		}
 		from->unread.n += (size_t)n;
 		frames_take(m, from);
 	}
-	if (m->out.n && reply_write(m->r, m->out.p, m->out.n, e))
-		return -1;
-	buf_consume(&m->out, m->out.n);
-	return 0;
+	return flush(m, e);
 }
 
-/* The log of a task whose node does not answer is replaced by a line that says so. */
-static int source_open(struct merge *m, struct arena *a, const struct task *t, struct err *e)
+static int feed_open(struct merge *m, const struct task *t, struct err *e)
 {
-	struct source *from = &m->sources[m->count];
-	struct logs_call call = m->call;
-	int fd = -1;
-	struct ipc_call ask = { .op = OP_LOGS,
-		                .in_fields = logs_call_fields,
-		                .in = &call,
-		                .out_fds = &fd,
-		                .out_fds_max = 1,
-		                .timeout_ms = NODE_TIMEOUT_MS };
-	char now[RFC3339_MAX];
-	struct err why = { 0 };
+	bool follow = m->reader.call.follow && !task_has_ended(t);
 	size_t before = m->count;
+	auto_fd fd = -1;
 
-	*from = (struct source){ .unread = BUF_INIT(FRAME_MAX) };
-	snprintf(from->details, sizeof from->details,
-	         LABEL_TASK_NODE "=%.*s," LABEL_SERVICE_ID "=%.*s," LABEL_TASK_ID "=%.*s ",
-	         STR_ARG(t->node), STR_ARG(t->service), STR_ARG(t->id));
-	call.id = t->container;
-	call.follow &= !task_has_ended(t);
-	if (api_ask(m->r, a, t->node, &ask, &why) == 0 && ask.out_nfds)
-		m->fds[m->count++] = (struct pollfd){ .fd = fd, .events = POLLIN };
-	else if (why.code != ENOENT)
-		line_add(m, from, 2,
-		         arena_printf(a, "%.*s%sthis task's log cannot be read: %s\n",
-		                      STR_ARG(call.timestamps ? clock_rfc3339(clock_wall_ns(), now)
-		                                              : STR("")),
-		                      call.timestamps ? " " : "", why.msg));
-	while (!call.follow && m->count > before) /* one after the other */
+	if (task_log_read(&m->reader, t, &fd, e))
+		return -1;
+	if (fd < 0)
+		return 0;
+	m->feeds[m->count].unread = BUF_INIT(UNREAD_MAX);
+	details_of(m, t, m->feeds[m->count].details);
+	m->fds[m->count++] = (struct pollfd){ .fd = fd_take(&fd), .events = POLLIN };
+	while (!follow && m->count > before) /* one after the other */
 		if (pass(m, e))
 			return -1;
 	return 0;
@@ -150,18 +181,22 @@ static int oldest_first(const void *x, const void *y)
 }
 
 /* Opens the logs of tasks that have started since the last time. 0: more may come; 1: none. */
-static int sources_find(struct merge *m, struct err *e)
+static int feeds_find(struct merge *m, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
 	struct tasks tasks;
 	bool more;
 
-	if (api_view(m->r, &t, e) || (who(m->r)->user.n && api_reauthenticate(m->r, &t, e)) ||
+	if (api_view(m->reader.r, &t, e) ||
+	    (who(m->reader.r)->user.n && api_reauthenticate(m->reader.r, &t, e)) ||
 	    service_tasks(&a, &t, &m->service, &tasks, e))
 		return -1;
 	more = !m->only.n && view_count(&t, service_key(&a, m->service.account, m->service.id));
 	view_end(&t);
+	if (!m->begun && former_logs_read(&m->reader, &tasks, m->only, e))
+		return -1;
+	m->begun = true;
 	if (tasks.n)
 		qsort(tasks.v, tasks.n, sizeof *tasks.v, oldest_first);
 	for (size_t i = 0; i < tasks.n && m->count < FOLLOWED_MAX; i++) {
@@ -170,13 +205,13 @@ static int sources_find(struct merge *m, struct err *e)
 		if (m->only.n && !str_eq(task->id, m->only))
 			continue;
 		more |= !task_has_ended(task);
-		if (!task->container.n || !task->started.ns || map_get(&m->opened, task->id))
+		if (!task->started.ns || map_get(&m->opened, task->id))
 			continue;
 		map_put(&m->opened, task->id, m);
-		if (source_open(m, &a, task, e))
+		if (feed_open(m, task, e))
 			return -1;
 	}
-	return !more || !m->call.follow;
+	return !more || !m->reader.call.follow;
 }
 
 static int merge_run(struct merge *m, struct err *e)
@@ -184,47 +219,48 @@ static int merge_run(struct merge *m, struct err *e)
 	int64_t next_ms = 0;
 	int done = 0;
 
-	if (reply_begin(m->r, 200,
-	                m->raw || api_before(m->r, 42)
+	if (reply_begin(m->reader.r, 200,
+	                m->raw || api_before(m->reader.r, 42)
 	                        ? "application/vnd.docker.raw-stream"
 	                        : "application/vnd.docker.multiplexed-stream",
 	                e))
 		return -1;
 	while (!done || m->count) {
 		if (!done && clock_mono_ms() >= next_ms) {
-			done = sources_find(m, e);
-			m->call.tail = -1; /* of later tasks everything is new */
+			done = feeds_find(m, e);
+			m->reader.call.tail = -1; /* of later tasks everything is new */
 			next_ms = clock_mono_ms() + LOOK_MS;
 		}
 		if (done < 0 || ((!done || m->count) && pass(m, e)))
 			return -1;
 	}
-	return m->out.n && reply_write(m->r, m->out.p, m->out.n, e) ? -1 : reply_end(m->r, e);
+	return flush(m, e) ?: reply_end(m->reader.r, e);
 }
 
 static int options_read(struct merge *m, struct view_txn *t, struct err *e)
 {
-	struct req *r = m->r;
+	struct req *r = m->reader.r;
 	const struct service *s = &m->service;
 	struct str since = req_query(r, "since");
 	struct task_template template = { 0 };
 
 	m->details = req_query_bool(r, "details");
-	m->call = (struct logs_call){
-		.account = s->account,
+	m->reader.call = (struct logs_call){
 		.follow = req_query_bool(r, "follow"),
 		.stdout_ = req_query_bool(r, "stdout"),
 		.stderr_ = req_query_bool(r, "stderr"),
 		.timestamps = req_query_bool(r, "timestamps"),
 	};
-	if (!str_to_i64(req_query(r, "tail"), &m->call.tail) || m->call.tail < 0)
-		m->call.tail = -1;
-	if (since.n && !str_is(since, "0") && !clock_parse(since, &m->call.since_ns))
+	if (!str_to_i64(req_query(r, "tail"), &m->reader.call.tail) || m->reader.call.tail < 0)
+		m->reader.call.tail = -1;
+	if (since.n && !str_is(since, "0") && !clock_parse(since, &m->reader.call.since_ns))
 		return err_set(e, EINVAL, "invalid value for \"since\": %.*s",
 		               STR_ARG(str_head(since, 40)));
-	if (!m->call.stdout_ && !m->call.stderr_)
+	if ((m->match = req_query(r, "match")).n > 256)
+		return err_set(e, EINVAL, "the text to search for has more than 256 bytes");
+	if (!m->reader.call.stdout_ && !m->reader.call.stderr_)
 		return err_set(e, EINVAL, "Bad parameters: you must choose at least one stream");
-	if (m->call.follow && !m->only.n && s->spec.replicas > FOLLOWED_MAX)
+	if (m->reader.call.follow && !m->only.n && s->spec.replicas > FOLLOWED_MAX)
 		return err_set(e, EINVAL, "at most %d tasks can be followed at once; name a task",
 		               FOLLOWED_MAX);
 	if (view_get(t, &r->arena, task_template_key(&r->arena, s, s->spec.template),
@@ -247,7 +283,7 @@ static int logs(struct req *r, bool of_task, struct err *e)
 	if (api_view(r, &t, e) || (of_task ? task_find(r, &t, ref, &m->service, &task, e)
 	                                   : service_find(r, &t, ref, &m->service, e)))
 		return -1;
-	m->r = r;
+	m->reader = (struct log_reader){ r, &m->service, .emit = kept_line_add, m };
 	m->only = task.id;
 	m->out = BUF_INIT(SIZE_MAX);
 	if (options_read(m, &t, e))
@@ -256,7 +292,7 @@ static int logs(struct req *r, bool of_task, struct err *e)
 	rc = resource_authorize(r, "getservicelogs", STR("services"), m->service.id, e)
 	             ?: merge_run(m, e);
 	while (m->count)
-		source_close(m, 0);
+		feed_close(m, 0);
 	map_release(&m->opened);
 	buf_release(&m->out);
 	return rc;

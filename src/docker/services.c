@@ -1,6 +1,7 @@
 /* /services: the wire format. The operations are in api/service/services.c. */
 #include "docker/swarm.h"
 
+#include "api/service/kept_logs.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
 
@@ -223,6 +224,7 @@ int service_inspect(struct req *r, struct err *e)
 	if (endpoint_fill(&r->arena, &t, &s, &j.endpoint, e))
 		return -1;
 	view_end(&t);
+	j.status.message = update_message_quote(r, &s, j.status.message);
 	if (req_query_bool(r, "insertDefaults"))
 		j.spec = service_read_back(&r->arena, &s.spec, true);
 	return reply(r, 200, service_json_fields, &j, e);

@@ -236,6 +236,8 @@ DECLARE(CMD_SERVICE_TRIGGER, 148, "service.trigger", by_id, cmd_service_trigger,
 DECLARE(CMD_TASK_RELEASE, 227, "task.release", task_release, cmd_task_release, FROM_NODE | WORKER_MAY)
 /* by_id of a container, from its node: its probe port accepts connections */
 DECLARE(CMD_TASK_LISTENS, 228, "task.listens", by_id, cmd_task_listens, FROM_NODE | WORKER_MAY)
+/* task_log_keep: stores lines and notes that, in one step. ESTALE: the task is gone, or its kept log does not end at `from` */
+DECLARE(CMD_TASK_LOG_KEEP, 186, "task.log", task_log_keep, cmd_task_log_keep, 0)
 /* swarm_set: what `docker info` tells the account */
 DECLARE(CMD_SWARM_SET, 229, "swarm.set", swarm_set, cmd_swarm_set, 0)
 /* secret_put -> by_id: a secret or config. New bytes roll its services. EEXIST: the name; EBUSY: the version is not the newest */

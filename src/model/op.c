@@ -103,6 +103,8 @@ const struct field logs_call_fields[] = {
 	FIELD(10, logs_call, until_ns,   "until_ns",   0),
 	FIELD(11, logs_call, tail,       "tail",       0),
 	FIELD(12, logs_call, labels,     "labels",     0),
+	FIELD_OBJ(13, logs_call, from,   "from",       0, log_span_fields),
+	FIELD(14, logs_call, undecoded,  "undecoded",  0),
 	FIELD_END
 };
 

@@ -5,6 +5,7 @@
 #include "model/command.h"
 #include "model/disks.h"
 #include "model/egress.h"
+#include "model/task_log.h"
 
 /* The errno of a node role that has not found its containers yet. It has done nothing, so the call may be retried. */
 #define OP_TOO_EARLY ENAVAIL
@@ -55,7 +56,7 @@ enum op {
 	OP_ATTACH       = 20,  /* stream_call -> (fd) */
 	OP_EXEC_START   = 21,  /* exec_call -> (fd unless detached) */
 	OP_RESIZE       = 22,  /* resize_call */
-	OP_LOGS         = 23,  /* logs_call -> (fd) */
+	OP_LOGS         = 23,  /* logs_call -> log_span, the first lines at `from` (fd, unless none are to be sent undecoded) */
 	OP_TOP          = 24,  /* top_call -> text_reply (JSON) */
 	OP_STATS        = 25,  /* by_id -> stats_reply */
 	OP_METRICS      = 185, /* by_id -> container_metrics (model/metrics.h) */
@@ -159,6 +160,8 @@ struct logs_call {
 	bool    follow, stdout_, stderr_, timestamps, details, tty;
 	int64_t since_ns, until_ns, tail;             /* tail -1: all */
 	struct pairs labels;                          /* for details */
+	struct log_span from;
+	bool    undecoded;                            /* only one span, as it is in the file */
 };
 extern const struct field logs_call_fields[];
 struct top_call { struct str id, account, ps_args; };

@@ -141,6 +141,10 @@ const struct field task_fields[] = {
 	FIELD(37, task, unfit, "unfit", FIELD_OMIT_EMPTY),
 	FIELD(186, task, spreads, "spreads", FIELD_OMIT_EMPTY),
 	FIELD(38, task, stands_in, "stands_in", FIELD_OMIT_EMPTY),
+	FIELD(161, task, first_file, "first_file", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(162, task, kept, "kept", FIELD_OMIT_EMPTY, log_span_fields),
+	FIELD(163, task, log_objects, "log_objects", FIELD_OMIT_EMPTY),
+	FIELD(164, task, log_complete, "log_complete", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(task, unknown),
 	FIELD_END,
 };

@@ -27,6 +27,7 @@
 #define MODEL_SERVICE_H
 
 #include "model/container.h"
+#include "model/task_log.h"
 
 #define KEY_SERVICE       "service"
 #define KEY_TASK_TEMPLATE "template"
@@ -226,6 +227,12 @@ struct task {
 	struct endpoints_settings
 		endpoints;       /* of its container: network_id, ip, ip6, mac, prefix_len */
 	struct strs released_by; /* node ids; not stored, but gathered for the planner */
+
+	/* its log in the object store */
+	int64_t first_file;   /* where that begins on its node */
+	struct log_span kept; /* where it ends */
+	int64_t log_objects;
+	bool log_complete;
 	struct str unknown;
 };
 extern const struct field task_fields[];
@@ -234,6 +241,11 @@ DEFINE_LIST(tasks, struct task);
 static inline bool task_has_ended(const struct task *t)
 {
 	return t->state >= TASK_COMPLETE;
+}
+
+static inline bool task_log_is_open(const struct task *t)
+{
+	return t->container.n && t->started.ns && !t->log_complete;
 }
 
 static inline bool mode_is_job(int64_t mode)

@@ -36,17 +36,27 @@ int op_logs(struct ipc_req *r, void *in, struct err *e)
 	struct logs_call *q = in;
 	struct logs_query lq = { .follow = q->follow, .stdout_ = q->stdout_, .stderr_ = q->stderr_, .timestamps = q->timestamps,
 		.details = q->details, .tty = q->tty, .since_ns = q->since_ns, .until_ns = q->until_ns, .tail = q->tail,
-		.details_text = details_of(r->arena, &q->labels) };
+		.from = q->from, .undecoded = q->undecoded, .details_text = details_of(r->arena, &q->labels) };
 	struct local *l = map_get(&n->locals, q->id);
 	auto_view t = { 0 };
 	struct container c = { 0 };
-	auto_fd conn = -1;
+	struct log_span span;
+	auto_fd conn = -1, dir = -1;
 	int fds[2];
 	pid_t pid;
 
 	if (view_begin(n->view, &t, e) || node_record_of(r, &t, q->account, q->id, &c, e))
 		return -1;
 	view_end(&t);
+	if ((q->from.file || q->undecoded) && (dir = runtime_logs_hold(&n->rt, q->id, e)) < 0 && e->code != ENOENT)
+		return -1;
+	span = dir < 0 ? (struct log_span){ .gap = q->from.file != 0 } : logs_find(dir, q->from);
+	if (q->undecoded && !span.bytes) {
+		ipc_reply(r, log_span_fields, &span, NULL, 0);
+		return 0;
+	}
+	if (q->undecoded)
+		lq.from = span;
 	if (lq.follow && container_is_running(&c) && recover_check(n, e))
 		return -1;
 	if (lq.follow && l && l->phase == RUNNING && (conn = shim_connect(&n->rt, q->id, e)) >= 0 && shim_send(conn, &(struct shim_call){ .op = SHIM_WATCH, .end_only = true }, -1, e))
@@ -57,7 +67,7 @@ int op_logs(struct ipc_req *r, void *in, struct err *e)
 	pid = logs_serve(&n->rt, q->account, q->id, &lq, conn, fds[0], e);
 	close(fds[0]);
 	if (pid >= 0)
-		ipc_reply(r, NULL, NULL, &fds[1], 1);
+		ipc_reply(r, log_span_fields, &span, &fds[1], 1);
 	close(fds[1]);
 	return pid < 0 ? -1 : 0;
 }

@@ -2,11 +2,11 @@
 
 #include "base/buf.h"
 #include "base/clock.h"
+#include "cluster/crc32c.h"
 #include "ipc/sandbox.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"
-#include "runtime/jsonlog.h"
 #include "runtime/shim/call.h"
 
 #include <errno.h>
@@ -15,12 +15,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/inotify.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
 #define FILES_MAX  1001                               /* max-file's limit and the newest */
-#define LINE_BYTES (JSONLOG_LINE_MAX * 6 + 256)
 #define OUT_BYTES  (64 << 10)
 #define IDLE_MIN_MS 10                                /* between two looks at a log, doubling while it is quiet */
 #define IDLE_MAX_MS 200
@@ -126,7 +126,7 @@ struct copy {
 	const struct logs_query *q;
 	int  dir, out, news;                          /* news: inotify(7) of dir; -1: there is none */
 	struct buf pending;
-	char *line;                                   /* LINE_BYTES; what is read but not ended by a line feed */
+	char *line;                                   /* LOGS_LINE_BYTES; what is read but not ended by a line feed */
 	size_t have;
 	bool over;                                    /* a line after `until` was met */
 };
@@ -140,7 +140,7 @@ static int flush(struct copy *c, struct err *e)
 }
 
 /* Docker prints nine digits whatever they are. */
-static size_t stamp(int64_t ns, char out[48])
+size_t logs_stamp(int64_t ns, char out[48])
 {
 	time_t s = ns / 1000000000;
 	struct tm tm;
@@ -165,7 +165,7 @@ static int line_out(struct copy *c, char *line, size_t n, struct err *e)
 		return 0;
 	}
 	if (q->timestamps)
-		time_n = stamp(l.time_ns, time);
+		time_n = logs_stamp(l.time_ns, time);
 	total = time_n + details_n + l.text.n;
 	if (c->pending.n + total + 8 > OUT_BYTES && flush(c, e))
 		return -1;
@@ -189,7 +189,7 @@ static int file_out(struct copy *c, int fd, struct err *e)
 {
 	ssize_t got = 0;
 
-	while (!c->over && (got = read(fd, c->line + c->have, LINE_BYTES - c->have)) > 0) {
+	while (!c->over && (got = read(fd, c->line + c->have, LOGS_LINE_BYTES - c->have)) > 0) {
 		size_t n = c->have + (size_t)got, at = 0;
 		char *lf;
 
@@ -202,7 +202,7 @@ static int file_out(struct copy *c, int fd, struct err *e)
 		}
 		memmove(c->line, c->line + at, n - at);
 		c->have = n - at;
-		if (c->have == LINE_BYTES)
+		if (c->have == LOGS_LINE_BYTES)
 			c->have = 0;                  /* no line of ours is that long */
 	}
 	return got < 0 ? err_sys(e, "read the log") : 0;
@@ -253,6 +253,70 @@ static bool same_file(int a, int b)
 	return fstat(a, &x) == 0 && fstat(b, &y) == 0 && x.st_ino == y.st_ino;
 }
 
+/* Returns 0 while the file has no whole line. */
+static int64_t file_id(int fd)
+{
+	char block[1024], *lf;
+	uint32_t sum = 0;
+	ssize_t n;
+
+	for (off_t at = 0; at < LOGS_LINE_BYTES && (n = pread(fd, block, sizeof block, at)) > 0; at += n) {
+		lf = memchr(block, '\n', (size_t)n);
+		sum = crc32c(sum, block, (size_t)(lf ? lf - block : n));
+		if (lf)
+			return (int64_t)sum + 1;
+	}
+	return 0;
+}
+
+/* The whole lines from `offset` on. A power failure can leave a long run without a line feed, which counts as one. */
+static struct log_span span_at(int fd, int64_t offset)
+{
+	int64_t size = lseek(fd, 0, SEEK_END), end = size - offset > LOG_SPAN_MAX ? offset + LOG_SPAN_MAX : size;
+	struct log_span s = { .file = file_id(fd), .offset = offset, .more = end < size };
+	char block[4096], *lf = NULL;
+
+	for (int64_t at = end, n; s.file && !lf && (n = MIN(at - offset, (int64_t)sizeof block)) > 0; at -= n)
+		if (pread(fd, block, (size_t)n, at - n) == n && (lf = memrchr(block, '\n', (size_t)n)))
+			s.bytes = at - n + (lf - block) + 1 - offset;
+	if (s.file && !lf && s.more)
+		s.bytes = end - offset;
+	return s;
+}
+
+/* A rotation moves the files in the direction of this search, and leaves one name unused for a moment. */
+struct log_span logs_find(int dir, struct log_span from)
+{
+	struct log_span found = { 0 };
+	char name[16];
+
+	for (int i = 0, missing = 0; i < FILES_MAX && missing < 2; i++) {
+		auto_fd fd = path_open(dir, file_name(i, name), O_RDONLY, 0, NULL);
+		bool reached = fd >= 0 && from.file && file_id(fd) == from.file;
+		struct log_span s = fd < 0 ? (struct log_span){ 0 } : span_at(fd, reached ? MAX(from.offset, 0) : 0);
+
+		missing = fd < 0 ? missing + 1 : 0;
+		s.more |= found.bytes > 0;
+		if (s.bytes)
+			found = s;
+		if (reached)
+			return found;
+	}
+	found.gap = from.file != 0;
+	return found;
+}
+
+/* Sends nothing if `fd` is another file, because the wanted one has gone meanwhile. */
+static int span_out(struct copy *c, int fd, struct err *e)
+{
+	int64_t left = file_id(fd) == c->q->from.file ? c->q->from.bytes : 0;
+
+	for (ssize_t n; left > 0 && (n = read(fd, c->line, (size_t)MIN(left, LOGS_LINE_BYTES))) > 0; left -= n)
+		if (fd_write_all(c->out, c->line, (size_t)n))
+			return err_sys(e, "write the log");
+	return 0;
+}
+
 /* Descriptors of the files to show, newest first, each standing where to begin. *n are open, also after an error. */
 static int files_open(struct copy *c, int *fds, size_t *n, struct err *e)
 {
@@ -260,25 +324,26 @@ static int files_open(struct copy *c, int *fds, size_t *n, struct err *e)
 	struct err why;
 	char name[16];
 
-	for (int i = 0; i < FILES_MAX; i++) {
+	for (int i = 0, missing = 0; i < FILES_MAX && missing < 2; i++) {
 		int fd = path_open(c->dir, file_name(i, name), O_RDONLY, 0, &why);
 
 		if (fd < 0 && why.code != ENOENT)
 			return err_set(e, why.code, "%s", why.msg);
-		if (fd < 0 && i > 0)
-			break;
+		missing = fd < 0 ? missing + 1 : 0;
 		if (fd < 0 || (*n && same_file(fd, fds[*n - 1]))) { /* they are renamed just now */
 			fd_close(&fd);
 			continue;
 		}
 		fds[(*n)++] = fd;
-		if (c->q->tail < 0)
-			continue;
-		if (lines <= 0)
+		if (lines == 0)
 			lseek(fd, 0, SEEK_END);
-		else if (seek_tail(fd, &lines, e))
+		else if (lines > 0 && seek_tail(fd, &lines, e))
 			return -1;
-		if (lines <= 0)
+		if (c->q->from.file && file_id(fd) == c->q->from.file) {
+			lseek(fd, MAX(lseek(fd, 0, SEEK_CUR), c->q->from.offset), SEEK_SET);
+			break;
+		}
+		if (lines == 0)
 			break;
 	}
 	return 0;
@@ -394,7 +459,7 @@ static int follow(struct copy *c, int *fd, int conn, struct err *e)
 int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, struct err *e)
 {
 	static int fds[FILES_MAX];
-	struct copy c = { .q = q, .dir = dir, .out = out, .news = news, .pending = BUF_INIT(OUT_BYTES + LINE_BYTES), .line = malloc(LINE_BYTES) };
+	struct copy c = { .q = q, .dir = dir, .out = out, .news = news, .pending = BUF_INIT(OUT_BYTES + LOGS_LINE_BYTES), .line = malloc(LOGS_LINE_BYTES) };
 	size_t n = 0;
 	int rc;
 
@@ -403,7 +468,7 @@ int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, 
 	e->code = 0;
 	rc = files_open(&c, fds, &n, e);
 	for (size_t i = n; i-- > 0;) {
-		rc = rc ? rc : file_out(&c, fds[i], e);
+		rc = rc ? rc : q->undecoded ? span_out(&c, fds[i], e) : file_out(&c, fds[i], e);
 		if (i > 0)
 			close(fds[i]);
 	}
@@ -442,7 +507,7 @@ static _Noreturn void reader_main(struct runtime *rt, struct str account, int di
 
 	if (errand_begin(&rt->cgroups, account, "triton-logs", (int[]){ out, conn, dir, news }, 4, &e) || sandbox_enter(&box, &e) ||
 	    logs_copy(dir, q, conn, out, news, &e))
-		tell_failure(q, out, &e);
+		tell_failure(q, q->undecoded ? -1 : out, &e); /* It would be taken for a part of the file. */
 	else if (q->then)
 		shim_send(conn, &(struct shim_call){ .op = SHIM_ATTACH, .attach = *q->then }, out, &e); /* it ended meanwhile: so does the stream */
 	_exit(0);

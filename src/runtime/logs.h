@@ -3,12 +3,18 @@
 #ifndef RUNTIME_LOGS_H
 #define RUNTIME_LOGS_H
 
+#include "model/task_log.h"
+#include "runtime/jsonlog.h"
 #include "runtime/runtime.h"
+
+#define LOGS_LINE_BYTES (JSONLOG_LINE_MAX * 6 + 256)  /* of a line in the file */
 
 struct logs_query {
 	bool    follow, stdout_, stderr_, timestamps, details, tty; /* tty: raw, no frames */
 	int64_t since_ns, until_ns;                   /* 0: open */
 	int64_t tail;                                 /* lines; -1 all */
+	struct log_span from;                         /* nothing before that, if its file is there */
+	bool    undecoded;                            /* only that span, as it is in the file */
 	struct str details_text;                      /* "a=b,c=d", put before each line with `details` */
 	const struct attach_opts *then;               /* attach `out` to the container after it; NULL does not */
 };
@@ -20,6 +26,10 @@ pid_t logs_serve(struct runtime *rt, struct str account, struct str id, const st
 /* Its work, on the files in `dir`. `news` (-1: it looks again and again) is of logs_news(), which tells when the log grows or another file takes its name. */
 int logs_copy(int dir, const struct logs_query *q, int conn, int out, int news, struct err *e);
 int logs_news(const char *dir);
+
+/* Finds the next lines at or after `from`. It only looks for line feeds, so the node role calls it, and a quiet log costs no process. */
+struct log_span logs_find(int dir, struct log_span from);
+size_t logs_stamp(int64_t ns, char out[48]);          /* a time as it stands before a line, with the blank; returns its length */
 
 /* One line of the file, {"log":"...","stream":"stdout","time":"..."}. `text` is decoded in place into `line`. */
 struct logs_line { struct str text; bool is_stderr; int64_t time_ns; };

@@ -662,10 +662,14 @@ static void step_stop(struct plan *p, const struct task *t)
 static void step_ended(struct plan *p, const struct task *t, bool keep)
 {
 	const struct rollout_node *n = node_of(p, t->node);
+	/* This makes the service due, which is how api/service/log_collect.c finds the task. */
+	bool unsaved = p->r->keeps_logs && task_log_is_open(t) && !p->s->removed && n && !n->lost &&
+	               !has_come(p, t->changed.ns + LOG_PATIENCE_NS);
 
 	if (!t->container.n && !keep)
 		step(p, STEP_DROP, t);
-	else if (t->container.n && (!keep || (n && n->drained && !n->returns && !t->anchored)))
+	else if (t->container.n && !unsaved &&
+	         (!keep || (n && n->drained && !n->returns && !t->anchored)))
 		step(p, STEP_REMOVE, t);
 	else if (t->container.n && !t->retired)
 		step(p, STEP_RETIRE, t);

@@ -13,9 +13,10 @@
  * is open, it is waited for without a limit, since it may be migrating a database. */
 #define PROBE_PATIENCE_NS (5 * NS_PER_SECOND)
 #define UNFIT_PATIENCE_NS \
-	(15 * NS_PER_SECOND)                /* then a version that no node takes is rolled back */
-#define RETRY_MAX_NS   (10 * NS_PER_SECOND) /* between attempts to find room for a task */
-#define RELEASE_MIN_NS (2 * NS_PER_SECOND)  /* that the nodes get, whatever the grace period */
+	(15 * NS_PER_SECOND)                 /* then a version that no node takes is rolled back */
+#define RETRY_MAX_NS    (10 * NS_PER_SECOND) /* between attempts to find room for a task */
+#define RELEASE_MIN_NS  (2 * NS_PER_SECOND)  /* that the nodes get, whatever the grace period */
+#define LOG_PATIENCE_NS (15 * NS_PER_SECOND) /* for an ended task's log to reach the store */
 
 struct rollout_node {
 	struct str id;
@@ -50,6 +51,7 @@ struct rollout {
 	const struct rollout_node *nodes; /* sorted by id */
 	size_t node_count;
 	int64_t now_ns;
+	bool keeps_logs;
 
 	struct rollout_step *steps;
 	size_t step_count;

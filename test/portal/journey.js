@@ -219,6 +219,12 @@ async function operateService(tab) {
   await tab.sees('.tiles', 'updated');
   await tab.sees('tr', 'shutdown');
   match(ann('service', 'logs', '--raw', 'api'), /^sécret$/m);
+  await tab.find('input[name=match]').fill('CRET');
+  await tab.find('button', 'Search').click();
+  await tab.sees('.log', 'sécret');
+  await tab.find('input[name=match]').fill('never written');
+  await tab.find('button', 'Search').click();
+  await tab.sees('.log', 'No lines');
   await tab.act('Delete');
   await tab.sees('h3', 'No services yet');
   await tab.go('secrets');

@@ -75,6 +75,21 @@ int service_tasks(struct arena *a, struct view_txn *t, const struct service *s, 
 	                 sizeof *out->v, out, e);
 }
 
+/* Kept logs name a task whose record is gone as SERVICE.SLOT.ID. The client needs some spec. */
+static bool is_former(struct req *r, struct view_txn *t, struct str ref, struct service *s,
+                      struct task *out)
+{
+	struct str service, slot;
+
+	if (!str_cut(ref, '.', &service, &ref) || !str_cut(ref, '.', &slot, &ref) ||
+	    service.n != SERVICE_ID_LENGTH || service_find(r, t, service, s, &(struct err){ 0 }))
+		return false;
+	*out = (struct task){ ref, s->id, s->account, .template = s->spec.template };
+	out->state = TASK_SHUTDOWN;
+	out->goal = GOAL_REMOVE;
+	return str_to_i64(slot, &out->slot) && str_is_name(ref, 1, SERVICE_ID_LENGTH);
+}
+
 int task_find(struct req *r, struct view_txn *t, struct str ref, struct service *s,
               struct task *out, struct err *e)
 {
@@ -82,6 +97,8 @@ int task_find(struct req *r, struct view_txn *t, struct str ref, struct service 
 	struct services all = { 0 };
 	size_t matches = 0;
 
+	if (is_former(r, t, ref, s, out))
+		return 0;
 	if (ref.n && ref.n <= SERVICE_ID_LENGTH && services_read(r, t, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {

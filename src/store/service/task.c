@@ -221,6 +221,25 @@ COMMAND(cmd_task_release)
 	return 0;
 }
 
+COMMAND(cmd_task_log_keep)
+{
+	const struct task_log_keep *q = in;
+	struct str key = task_key(c->a, c->account, q->service, q->task), ignored;
+	struct task t = { 0 };
+
+	if (txn_get(c->t, c->a, key, task_fields, &t, e) < 0)
+		return -1;
+	if (!task_log_is_open(&t) || t.kept.file != q->from.file || t.kept.offset != q->from.offset)
+		return err_set(e, ESTALE, "the task has changed meanwhile");
+	if (q->put.n && command_run(c, CMD_OBJECT_PUT, q->put, &ignored, e))
+		return -1;
+	t.first_file = t.first_file ?: q->to.file;
+	t.kept = q->to;
+	t.log_objects = q->objects;
+	t.log_complete = !q->put.n;
+	return t.log_complete ? task_save_and_wake(c, &t, e) : task_save(c, &t, e);
+}
+
 COMMAND(cmd_task_listens)
 {
 	struct container ct = { 0 };

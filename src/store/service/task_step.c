@@ -1,6 +1,7 @@
 /* One round of a service: read, plan, save, and carry out the steps. See task.h. */
 #include "store/service/task.h"
 
+#include "base/version.h"
 #include "model/keys.h"
 #include "sched/rules.h"
 #include "store/image_choice.h"
@@ -309,6 +310,7 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 	served = arena_new_n(c->a, bool, r.tasks.n);
 	for (size_t i = 0; i < r.tasks.n; i++)
 		served[i] = r.tasks.v[i].serving;
+	r.keeps_logs = records_known(c, RECORDS_KEPT_LOGS);
 	rollout_plan(c->a, &r);
 	if (service_rebalance(c, &r, e) || door_service_follow(c, &r, e))
 		return -1;

@@ -74,6 +74,7 @@ interface ListedContainer extends Pick<Container, 'Id' | 'Mounts' | 'NetworkSett
 
 interface TaskSpec {
   ContainerSpec: {
+    TTY?: boolean;
     Image: string;
     Secrets?: { SecretID: string; SecretName: string }[];
     Configs?: { ConfigID: string; ConfigName: string }[];

@@ -143,6 +143,19 @@ async function roleTags() {
   await expect(410, 'dev', `GET /my/machines/${id}`);
 }
 
+// A failed task's last lines are for those who may read logs.
+async function failedUpdate() {
+  await setRules(READ);
+  docker('dev', 'service create -d --no-resolve-image --name failing --init --update-monitor 1s box sleep 999');
+  docker('firm', 'service scale failing=1'); // waits until it runs
+  assert.throws(() => docker('firm', 'service update -q --no-resolve-image --entrypoint echo failing'), /update paused/);
+  const message = async who => (await expect(200, who, 'GET /services/failing')).UpdateStatus.Message;
+  assert.match(await message('reader'), /its last lines: sleep 999$/);
+  assert.doesNotMatch(await message('dev'), /last lines/);
+  await expect(403, 'dev', 'GET /services/failing/logs?stdout=1&match=sleep');
+  await expect(200, 'dev', 'DELETE /services/failing');
+}
+
 async function services() {
   const create = (status, who, Name, more) => expect(status, who, 'POST /services/create',
     { Name, TaskTemplate: { ContainerSpec: { Image: 'box', Args: ['true'], ...more } } });
@@ -160,6 +173,7 @@ async function services() {
     if (Status.ContainerStatus)
       await expect(status, 'dev', `GET /containers/${Status.ContainerStatus.ContainerID}/json`);
   }
+  await failedUpdate();
   await expect(403, 'dev', 'DELETE /services/theirs');
   await expect(200, 'dev', 'DELETE /services/mine');
   await expect(200, 'firm', 'DELETE /services/theirs');

@@ -136,7 +136,7 @@ static void take(const struct rollout_step *step)
 /* Only when the leader would: a missing deadline shows as a service that does not converge. */
 static void plan(void)
 {
-	struct rollout r = { &w.s, w.tasks, w.nodes, NODES, w.now, NULL, 0, 0 };
+	struct rollout r = { &w.s, w.tasks, w.nodes, NODES, .now_ns = w.now };
 	size_t kept = 0;
 
 	if (!w.changed && (!w.due || w.now < w.due))

@@ -11,8 +11,9 @@ const RETRY_MS = 3000;
 
 /** @typedef {import('./log-reader.js').Line} Line */
 
-/** @param {Container} container @returns {Load<Line[]>} */
-function useLog({ Id, Config, State }) {
+/** Holds the newest lines of a log, which is read again when `version` changes.
+ * @param {string} path @param {boolean} framed @param {unknown} version @returns {Load<Line[]>} */
+export function useLog(path, framed, version) {
   const [log, setLog] = useState(/** @type {Load<Line[]>} */ ({}));
   const [attempt, setAttempt] = useState(0);
   useEffect(() => {
@@ -20,12 +21,17 @@ function useLog({ Id, Config, State }) {
     /** @type {Line[]} */
     const lines = [];
     let timer = 0;
-    const reader = logReader(!Config.Tty, (line) => {
-      if (lines.push(line) > LINES) lines.shift();
-      timer ||= setTimeout(() => { timer = 0; setLog({ data: [...lines] }); }, RENDER_MS);
+    const show = () => {
+      timer = 0;
+      if (path.startsWith('services/')) lines.sort((a, b) => +(a.time > b.time) - +(a.time < b.time));
+      lines.splice(0, lines.length - LINES);
+      setLog({ data: [...lines] });
+    };
+    const reader = logReader(framed, (line) => {
+      lines.push(line);
+      timer ||= setTimeout(show, RENDER_MS);
     });
-    const query = `follow=1&stdout=1&stderr=1&timestamps=1&tail=${LINES}`;
-    request(`${DOCKER}/containers/${Id}/logs?${query}`, { signal: abort.signal })
+    request(`${DOCKER}/${path}&stdout=1&stderr=1&timestamps=1`, { signal: abort.signal })
       .then(async (response) => {
         setLog({ data: [] });
         for await (const chunk of chunks(response)) reader.write(chunk);
@@ -39,20 +45,20 @@ function useLog({ Id, Config, State }) {
       abort.abort();
       clearTimeout(timer);
     };
-  }, [Id, State.StartedAt, attempt]);
+  }, [path, version, attempt]);
   return log;
 }
 
 /** @param {Line} line */
-function row({ id, time, text, stderr }) {
+export function row({ id, time, text, stderr }) {
   const at = Date.parse(time);
   return html`<div key=${id} class=${stderr ? 'stderr' : ''}>
     <time>${at > 0 && timestamp(at)}</time><span>${text}</span></div>`;
 }
 
 /** @param {Instance} instance */
-export function Log({ machine, container }) {
-  const log = useLog(container);
+export function Log({ machine, container: { Id, Config, State } }) {
+  const log = useLog(`containers/${Id}/logs?follow=1&tail=${LINES}`, !Config.Tty, State.StartedAt);
   const [filter, setFilter] = useState('');
   const screen = useRef(/** @type {HTMLElement | null} */ (null));
   const box = screen.current;

@@ -10,6 +10,7 @@ import {
   tiles, time,
 } from '../ui.js';
 import { Routes } from './routes.js';
+import { ServiceLog } from './service-log.js';
 
 const PERIOD_MS = 2000;
 
@@ -139,7 +140,7 @@ const List = ({ session }) => [
 
 /** @param {string} ref */
 async function loadService(ref) {
-  const { ID } = await get(`${DOCKER}/services/${segment(ref)}`);
+  const { ID, UpdateStatus } = await get(`${DOCKER}/services/${segment(ref)}`);
   /** @type {[Service[], Task[], Task[], SwarmNode[]]} */
   const [[service], tasks, current, nodes] = await Promise.all([
     listServices({ id: [ID] }),
@@ -148,6 +149,7 @@ async function loadService(ref) {
     get(`${DOCKER}/nodes`),
   ]);
   if (!service) throw new Error(`service ${ref} has been removed`);
+  service.UpdateStatus = UpdateStatus; // only this one has a failed task's last lines
   const names = new Map(nodes.map((n) => [n.ID, n.Description.Hostname]));
   const updated = current.filter((t) => t.Status.State === 'running').length;
   return { service, tasks, updated, names };
@@ -217,6 +219,7 @@ const Detail = ({ id }) =>
     tiles(['Tasks', tasksOf(s), modeOf(s)], ['Last update', rolloutOf(s)?.[0] ?? muted('none')],
       ['Changed', time(s.UpdatedAt)], ['Created', time(s.CreatedAt)]),
     card('Tasks', tasksTable(tasks, names)),
+    h(ServiceLog, { service: s }),
     card('Settings', settingsOf(s)),
   ]);
 

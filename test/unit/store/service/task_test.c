@@ -1,9 +1,13 @@
 #include "store/service/task.h"
 
+#include "codec/rec.h"
 #include "model/billing.h"
 #include "model/failover.h"
+#include "model/object.h"
 #include "model/room.h"
 #include "unit/store/fixture.h"
+
+#include <errno.h>
 
 static struct fixture f;
 static struct service_put put;
@@ -238,4 +242,63 @@ TEST(a_second_deploy_of_the_same_version_does_not_stall_its_trial)
 	f.now_ns += put.spec.update.monitor_ns;
 	step();
 	CHECK(!task_with(1).serving && task_with(2).serving);
+}
+
+/* --- kept logs --- */
+
+/* Without a path it says that the log is complete. */
+static int keep(const struct task *t, int64_t from, int64_t to, const char *path)
+{
+	struct object_change change = {
+		.path = arena_printf(&f.a, "/%.*s/%s", STR_ARG(f.account), path ?: ""),
+		.object = { .md5 = STR("0123456789abcdef"), .copies = 1 },
+	};
+
+	return RUN(
+		&f, CMD_TASK_LOG_KEEP, task_log_keep,
+		{ put.id, t->id, .from.offset = from, .to.offset = to,
+	          .put = path ? rec_encode_arena(&f.a, object_change_fields, &change) : STR_NONE });
+}
+
+TEST(a_log_advances_only_together_with_its_object)
+{
+	struct task t;
+
+	open_datacenter(triton_records);
+	REQUIRE_OK(deploy(), f.e);
+	t = started(1);
+	REQUIRE_OK(keep(&t, 0, 10, "reports/first"), f.e);
+	CHECK(keep(&t, 0, 20, "reports/twice") && f.e.code == ESTALE);
+	CHECK(keep(&t, 10, 20, "reports/first/below") && f.e.code == ENOTDIR);
+	CHECK_INT(task_with(1).kept.offset, 10);
+	CHECK_INT(fixture_count(&f, KEY_OBJECT "/"), 2);
+	fixture_close(&f);
+}
+
+TEST(a_removal_waits_for_the_log_but_not_for_a_store_that_fails)
+{
+	struct task kept, stuck;
+
+	open_datacenter(triton_records);
+	put.spec.replicas = 2;
+	REQUIRE_OK(deploy(), f.e);
+	kept = started(1);
+	stuck = started(2);
+	for (const struct task *t = &kept; t; t = t == &kept ? &stuck : NULL) {
+		f.node = t->node;
+		fixture_exited(&f, t->container, 1);
+	}
+	put.spec.replicas = 0;
+	REQUIRE_OK(deploy(), f.e);
+	CHECK(fixture_container(&f, kept.container).want != WANT_REMOVED);
+	CHECK_INT(booked(kept.node) + booked(stuck.node), 0);
+
+	REQUIRE_OK(keep(&kept, 0, 0, NULL), f.e);
+	step();
+	CHECK(fixture_container(&f, kept.container).want == WANT_REMOVED);
+	CHECK(fixture_container(&f, stuck.container).want != WANT_REMOVED);
+	f.now_ns += LOG_PATIENCE_NS;
+	step();
+	CHECK(fixture_container(&f, stuck.container).want == WANT_REMOVED);
+	fixture_close(&f);
 }
