@@ -26,7 +26,6 @@
 #include "tool/applet.h"
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
-#include "tool/door.h"
 #include "tool/ssh.h"
 #include "tool/sync.h"
 

@@ -1,7 +1,7 @@
 /* /triton/v1/accesskeys, for tenants too. */
 #include "admin/routes.h"
 
-#include "api/auth/accesskeys.h"
+#include "api/auth/credentials.h"
 #include "api/handler.h"
 
 #include <errno.h>

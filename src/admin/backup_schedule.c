@@ -2,7 +2,6 @@
 #include "admin/backup_data.h"
 
 #include "api/handler.h"
-#include "api/service/secrets.h"
 #include "api/service/services.h"
 #include "base/budget.h"
 #include "base/clock.h"

@@ -1,4 +1,5 @@
-#include "api/alternates.h"
+/* An image's alternates for other architectures (model/image.h), as the APIs look them up. */
+#include "api/create_steps.h"
 
 #include "image/manifest.h"
 

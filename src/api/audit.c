@@ -1,6 +1,5 @@
 #include "api/audit.h"
 
-#include "api/audit_writer.h"
 #include "model/account.h"
 
 #define IDENTIFIER_MAX 256

@@ -5,6 +5,8 @@
 #define API_AUDIT_H
 
 #include "api/api.h"
+#include "audit/files.h"
+#include "audit/line.h"
 
 /* `triton ssh-command` names its client in this header: "ACCOUNT KEY ADDRESS", each "-" if it is
  * not known. Only root on the local socket is believed. */
@@ -21,5 +23,12 @@ void audit_command(struct req *r, int cmd, const struct field *f, const void *in
 
 /* For a request whose path names only an exec. */
 void audit_container(struct req *r, struct str id);
+
+/* --- audit_writer.c --- */
+
+void audit_writer_start(struct ipc_client *serve); /* before any request */
+
+/* Sets the entry's time. Refusals without an account are rate-limited. Blocks on the disk. */
+void audit_write(struct arena *a, enum audit_log log, struct audit_line *entry);
 
 #endif

@@ -1,4 +1,7 @@
-#include "api/audit_writer.h"
+/* Appends to this node's audit log (audit/files.h) from any thread of the api role. A line costs
+ * one write(2) and is not synced. No request fails because its line cannot be written: the next
+ * line that can says how many were dropped. */
+#include "api/audit.h"
 
 #include "base/clock.h"
 #include "base/fd.h"

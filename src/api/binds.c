@@ -1,4 +1,5 @@
-#include "api/binds.h"
+/* Bind mounts of ordinary accounts (model/binds.h). */
+#include "api/create_steps.h"
 
 #include "api/auth/access.h"
 #include "api/create.h"

@@ -1,4 +1,5 @@
-#include "api/clamp.h"
+/* Options that are granted as far as they can be, with a warning, rather than refused. */
+#include "api/create_steps.h"
 
 #include "api/api.h"
 #include "base/size.h"

@@ -1,8 +1,8 @@
 /* Making an image from a container. */
 #include "api/api.h"
 
-#include "api/container_files.h"
 #include "api/create.h"
+#include "api/create_steps.h"
 #include "model/instance.h"
 #include "model/node_kind.h"
 #include "model/vm.h"

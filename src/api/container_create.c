@@ -1,16 +1,10 @@
 /* Creating a container: the request is merged with its image and with the volumes, networks and containers that it names, and checked. */
 #include "api/api.h"
 
-#include "api/alternates.h"
-#include "api/binds.h"
-#include "api/container_files.h"
+#include "api/create_steps.h"
 #include "api/create.h"
-#include "api/service/door.h"
-#include "api/served.h"
-#include "api/links.h"
 #include "api/ports.h"
 #include "api/auth/resource.h"
-#include "api/vm.h"
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"

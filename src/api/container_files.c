@@ -1,4 +1,6 @@
-#include "api/container_files.h"
+/* The files of a container that has never started. Its node fetches the image and fills the volumes
+ * only at the first start, so whoever needs them earlier asks for that here. */
+#include "api/create_steps.h"
 
 #include "base/budget.h"
 #include "base/clock.h"

@@ -1,9 +1,8 @@
 /* Operations on an existing container: look it up, change it, wait for the outcome. */
 #include "api/api.h"
-#include "api/served.h"
+#include "api/create_steps.h"
 
 #include "api/create.h"
-#include "api/links.h"
 #include "base/budget.h"
 #include "base/version.h"
 #include "model/failover.h"

@@ -1,10 +1,9 @@
 #include "api/create.h"
 #include "api/bodies.h"
-#include "api/clamp.h"
+#include "api/create_steps.h"
 
 #include "codec/json.h"
 #include "codec/rec.h"
-#include "api/binds.h"
 #include "api/ports.h"
 #include "image/change.h"
 #include "model/vm.h"

@@ -5,7 +5,6 @@
 #include "base/version.h"
 #include "firewall/log.h"
 #include "firewall/rule.h"
-#include "firewall/select.h"
 #include "store/view_records.h"
 
 #include <errno.h>

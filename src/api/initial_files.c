@@ -1,4 +1,5 @@
-#include "api/initial_files.h"
+/* Puts an archive that was copied into a container into the state (model/initial_files.h). */
+#include "api/create_steps.h"
 
 #include "base/log.h"
 #include "base/rand.h"

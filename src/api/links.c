@@ -1,4 +1,5 @@
-#include "api/links.h"
+/* Legacy links (model/link.h) as the API takes and shows them. */
+#include "api/create_steps.h"
 
 #include "base/version.h"
 #include "codec/rec.h"

@@ -1,4 +1,5 @@
-#include "api/served.h"
+/* Which of a container's volumes are served to it from other nodes, and how that is avoided. */
+#include "api/create_steps.h"
 
 #include "api/transfer/migrations.h"
 #include "base/agreed_time.h"

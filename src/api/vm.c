@@ -1,4 +1,5 @@
-#include "api/vm.h"
+/* Creating a VM. */
+#include "api/create_steps.h"
 
 #include "api/create.h"
 #include "base/rand.h"

@@ -23,4 +23,18 @@ int audit_file_open(int dir, enum audit_log log, int64_t number, struct err *e);
 /* The newest file, to append. If it is full, that is a new one, and the oldest goes. */
 int audit_file_append(int dir, enum audit_log log, struct err *e);
 
+/* --- follow.c --- */
+
+struct audit_position {
+	int64_t number, offset; /* zeroed: before the oldest file */
+};
+
+/* Gets a line without its newline. -1 stops before that line. */
+typedef int audit_follow_fn(void *ctx, struct str line, struct err *e);
+
+/* Calls `each` for the complete lines behind *at, about 64 KiB of them at most, and advances *at.
+ * Returns 1 if there may be more, 0 at the end, or -1. Blocks on the disk. One thread only. */
+int audit_follow(int dir, enum audit_log log, struct audit_position *at, audit_follow_fn *each,
+                 void *ctx, struct err *e);
+
 #endif

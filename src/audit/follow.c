@@ -1,4 +1,5 @@
-#include "audit/follow.h"
+/* Reads a log forwards while it is written, across its files. */
+#include "audit/files.h"
 
 #include "base/fd.h"
 

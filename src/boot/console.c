@@ -3,7 +3,7 @@
 #include "base/clock.h"
 #include "boot/command.h"
 #include "boot/files.h"
-#include "boot/services.h"
+#include "boot/init.h"
 #include "codec/text.h"
 
 #include <errno.h>

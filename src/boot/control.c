@@ -6,11 +6,11 @@
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/files.h"
+#include "boot/init.h"
 #include "boot/install.h"
-#include "boot/loader.h"
 #include "boot/raid.h"
-#include "boot/services.h"
 #include "boot/slot.h"
+#include "boot/storage.h"
 #include "model/system.h"
 #include "os/fd.h"
 

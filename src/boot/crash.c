@@ -2,7 +2,7 @@
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/files.h"
-#include "boot/services.h"
+#include "boot/init.h"
 
 #include <errno.h>
 #include <sys/mount.h>

@@ -1,10 +1,10 @@
-#include "boot/crypt.h"
+/* `encrypt = tpm`: the data partition as LUKS2, with one key from the TPM and a recovery key. */
+#include "boot/storage.h"
 
 #include "base/fd.h"
 #include "base/rand.h"
 #include "boot/command.h"
 #include "boot/console.h"
-#include "boot/disks.h"
 #include "boot/files.h"
 #include "boot/tpm.h"
 #include "codec/hex.h"

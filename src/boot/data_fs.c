@@ -1,4 +1,6 @@
-#include "boot/data_fs.h"
+/* The file system on the data partition. A new one is XFS, which clones files for snapshots.
+ * Earlier installations have ext4. */
+#include "boot/storage.h"
 
 #include "boot/command.h"
 #include "boot/console.h"

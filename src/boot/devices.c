@@ -4,7 +4,7 @@
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/files.h"
-#include "boot/services.h"
+#include "boot/init.h"
 
 #include <fcntl.h>
 #include <glob.h>

@@ -1,4 +1,5 @@
-#include "boot/disks.h"
+/* Finding out what disks a machine has and what is on them. */
+#include "boot/storage.h"
 
 #include "base/clock.h"
 #include "base/fd.h"

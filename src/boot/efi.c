@@ -1,7 +1,8 @@
-#include "boot/efi.h"
+/* The firmware's boot entries, through efibootmgr. Many firmwares do not look for a loader on a
+ * fixed disk by themselves. */
+#include "boot/storage.h"
 
 #include "boot/command.h"
-#include "boot/disks.h"
 #include "boot/efi_plan.h"
 #include "boot/files.h"
 

@@ -6,7 +6,6 @@
 #include "base/version.h"
 #include "boot/console.h"
 #include "boot/files.h"
-#include "boot/services.h"
 #include "os/proc.h"
 
 #include <fcntl.h>

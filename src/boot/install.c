@@ -3,11 +3,10 @@
 #include "base/fd.h"
 #include "boot/command.h"
 #include "boot/console.h"
-#include "boot/crypt.h"
-#include "boot/data_fs.h"
 #include "boot/files.h"
 #include "boot/raid.h"
 #include "boot/slot.h"
+#include "boot/storage.h"
 
 #include <errno.h>
 #include <fcntl.h>

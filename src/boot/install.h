@@ -5,7 +5,7 @@
 #ifndef BOOT_INSTALL_H
 #define BOOT_INSTALL_H
 
-#include "boot/disks.h"
+#include "boot/storage.h"
 
 /* Destroys what is on the disks. `image` is a descriptor of the system image. */
 int install_disks(struct arena *a, struct disk_choice disks, int image, bool encrypt,

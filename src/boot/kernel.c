@@ -1,7 +1,7 @@
 /* Prepares the kernel for a node while drivers and disks are still coming up. */
 #include "boot/command.h"
 #include "boot/files.h"
-#include "boot/services.h"
+#include "boot/init.h"
 
 #include <stdlib.h>
 #include <sys/resource.h>

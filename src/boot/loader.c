@@ -1,9 +1,9 @@
-#include "boot/loader.h"
+/* Makes a node's disks bootable, and keeps them so. */
+#include "boot/storage.h"
 
 #include "base/fd.h"
 #include "boot/command.h"
 #include "boot/console.h"
-#include "boot/efi.h"
 #include "boot/files.h"
 #include "boot/install.h"
 #include "boot/raid.h"

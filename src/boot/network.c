@@ -4,8 +4,8 @@
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/files.h"
+#include "boot/init.h"
 #include "boot/port_rule.h"
-#include "boot/services.h"
 
 #include <errno.h>
 

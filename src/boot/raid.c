@@ -5,7 +5,7 @@
 #include "boot/console.h"
 #include "boot/files.h"
 #include "boot/install.h"
-#include "boot/loader.h"
+#include "boot/storage.h"
 
 #include <errno.h>
 #include <fcntl.h>

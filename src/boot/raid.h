@@ -3,7 +3,7 @@
 #ifndef BOOT_RAID_H
 #define BOOT_RAID_H
 
-#include "boot/disks.h"
+#include "boot/storage.h"
 #include "model/disks.h"
 
 #define RAID_DEVICE "/dev/md0"

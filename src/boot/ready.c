@@ -5,13 +5,11 @@
 #include "boot/address.h"
 #include "boot/command.h"
 #include "boot/console.h"
-#include "boot/crypt.h"
 #include "boot/files.h"
+#include "boot/init.h"
 #include "boot/install.h"
-#include "boot/loader.h"
 #include "boot/raid.h"
-#include "boot/services.h"
-#include "boot/stick.h"
+#include "boot/storage.h"
 #include "model/system.h"
 
 #include <errno.h>

@@ -3,7 +3,7 @@
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/files.h"
-#include "boot/services.h"
+#include "boot/init.h"
 #include "codec/text.h"
 #include "model/image.h"
 #include "model/shutdown.h"

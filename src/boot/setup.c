@@ -5,15 +5,12 @@
 #include "boot/address.h"
 #include "boot/command.h"
 #include "boot/console.h"
-#include "boot/crypt.h"
-#include "boot/efi.h"
 #include "boot/files.h"
+#include "boot/init.h"
 #include "boot/install.h"
-#include "boot/loader.h"
 #include "boot/raid.h"
-#include "boot/services.h"
 #include "boot/slot.h"
-#include "boot/stick.h"
+#include "boot/storage.h"
 
 #include <errno.h>
 #include <fcntl.h>

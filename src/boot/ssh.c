@@ -3,7 +3,6 @@
 #include "boot/command.h"
 #include "boot/files.h"
 #include "boot/init.h"
-#include "boot/services.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,5 @@
-#include "boot/stick.h"
+/* The files on the stick's TRITON partition. */
+#include "boot/storage.h"
 
 #include "boot/files.h"
 

@@ -6,7 +6,7 @@
 #include "boot/command.h"
 #include "boot/console.h"
 #include "boot/files.h"
-#include "boot/services.h"
+#include "boot/init.h"
 #include "boot/sntp.h"
 #include "ipc/sandbox.h"
 #include "model/admin.h"

@@ -4,10 +4,10 @@
 #include "base/fd.h"
 #include "boot/command.h"
 #include "boot/console.h"
-#include "boot/data_fs.h"
 #include "boot/files.h"
+#include "boot/init.h"
 #include "boot/raid.h"
-#include "boot/services.h"
+#include "boot/storage.h"
 
 #include <fcntl.h>
 #include <stdlib.h>

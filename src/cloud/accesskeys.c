@@ -1,7 +1,7 @@
 /* /my/accesskeys and /my/users/USER/accesskeys. */
 #include "cloud/machine.h"
 
-#include "api/auth/accesskeys.h"
+#include "api/auth/credentials.h"
 
 #include <errno.h>
 

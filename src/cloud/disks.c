@@ -2,7 +2,7 @@
 #include "cloud/machine.h"
 
 #include "api/create.h"
-#include "api/vm.h"
+#include "api/create_steps.h"
 
 #include <errno.h>
 

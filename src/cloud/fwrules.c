@@ -2,7 +2,7 @@
 #include "cloud/machine.h"
 
 #include "api/firewall.h"
-#include "firewall/select.h"
+#include "firewall/rule.h"
 
 static const struct field rule_view_fields[] = {
 	FIELD(0, fwrule, id, "id", 0),

@@ -1,8 +1,7 @@
 /* docker cp: stat, read and write files of a container (running or not) as tar streams. */
 #include "docker/docker.h"
 
-#include "api/container_files.h"
-#include "api/initial_files.h"
+#include "api/create_steps.h"
 #include "api/transfer/migrations.h"
 #include "codec/base64.h"
 #include "codec/json.h"

@@ -1,7 +1,6 @@
 #include "docker/compose_events.h"
 
 #include "base/cond.h"
-#include "store/project.h"
 #include "store/service/service.h"
 
 #include <stdio.h>

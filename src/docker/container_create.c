@@ -1,7 +1,6 @@
 /* POST /containers/create. */
 #include "docker/docker.h"
-#include "api/clamp.h"
-#include "api/served.h"
+#include "api/create_steps.h"
 #include "api/create.h"
 
 struct created { struct str id; struct strs warnings; };

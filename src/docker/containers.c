@@ -1,9 +1,8 @@
 /* Containers: inspect and every change of one. create is in container_create.c, the list in list.c, streams in streams.c, files in archive.c. */
-#include "api/served.h"
+#include "api/create_steps.h"
 #include "api/auth/resource.h"
 #include "base/agreed_time.h"
 #include "docker/docker.h"
-#include "api/links.h"
 
 #include "api/sizes.h"
 #include "base/clock.h"

@@ -1,6 +1,6 @@
 /* Images: details, references, and what the node does for them (pull, load, import, save). */
 #include "docker/docker.h"
-#include "api/alternates.h"
+#include "api/create_steps.h"
 #include "docker/bodies.h"
 
 #include "base/clock.h"

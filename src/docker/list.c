@@ -2,7 +2,7 @@
 #include "api/sizes.h"
 #include "base/budget.h"
 #include "docker/docker.h"
-#include "api/links.h"
+#include "api/create_steps.h"
 #include "api/ports.h"
 
 #include "base/map.h"

@@ -1,4 +1,5 @@
-#include "docker/registry_info.h"
+/* RegistryConfig of `docker info`: the mirrors and insecure registries of the answering node. */
+#include "docker/render.h"
 
 #include "codec/json_format.h"
 #include "image/egress.h"

@@ -46,4 +46,8 @@ void render_volume(struct render_env *env, struct buf *b, const struct volume *v
 
 struct str volume_mountpoint(struct render_env *env, struct str account, struct str name);
 
+/* --- registry_info.c --- */
+
+struct str registry_info_json(struct arena *a, const struct egress *settings);
+
 #endif

@@ -1,7 +1,7 @@
 /* /secrets and /configs: the wire format. The operations are in api/service/secrets.c. */
 #include "docker/swarm.h"
 
-#include "api/service/secrets.h"
+#include "api/service/services.h"
 #include "codec/base64.h"
 #include "codec/json_format.h"
 

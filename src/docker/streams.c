@@ -1,7 +1,7 @@
 /* Streams of containers: attach, exec, logs, resize; and what is read from a running one: top, stats. The node role gives a
  * descriptor, the pump copies. */
 #include "docker/docker.h"
-#include "api/container_files.h"
+#include "api/create_steps.h"
 
 #include "api/audit.h"
 #include "base/budget.h"

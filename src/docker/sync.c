@@ -1,7 +1,7 @@
 /* POST /triton/binds/sync: the connection becomes a session of volume/sync/protocol.h. */
 #include "docker/docker.h"
 
-#include "api/binds.h"
+#include "api/create_steps.h"
 
 #include <errno.h>
 

@@ -7,7 +7,7 @@
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "docker/compose_events.h"
-#include "docker/registry_info.h"
+#include "docker/render.h"
 #include "api/sizes.h"
 #include "api/auth/users.h"
 #include "model/shutdown.h"

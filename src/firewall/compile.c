@@ -2,7 +2,7 @@
 
 #include "codec/crypto/sha256.h"
 #include "firewall/log.h"
-#include "firewall/select.h"
+#include "firewall/rule.h"
 
 #include <errno.h>
 #include <netinet/in.h>

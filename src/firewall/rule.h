@@ -3,6 +3,7 @@
 #ifndef FIREWALL_RULE_H
 #define FIREWALL_RULE_H
 
+#include "model/container.h"
 #include "model/firewall.h"
 
 #define FWRULE_TEXT_MAX 4096 /* bytes, as typed and as printed */
@@ -21,5 +22,13 @@ int fwrule_parse(struct arena *a, struct str text, struct fw_match *out, struct 
 
 /* The canonical text. Empty if it would exceed FWRULE_TEXT_MAX, which fwrule_parse rules out. */
 struct str fwrule_format(struct arena *a, const struct fw_match *m);
+
+/* --- select.c --- */
+
+struct str fw_target_selector(struct arena *a, const struct fw_target *t);
+struct strs fw_container_selectors(struct arena *a, const struct container *c);
+
+/* Does either side name the container with these selectors? */
+bool fwrule_names(const struct fwrule *rule, const struct strs *selectors);
 
 #endif

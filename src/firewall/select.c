@@ -1,4 +1,6 @@
-#include "firewall/select.h"
+/* Which containers the targets of rules name. A target names a container if its selector is among
+ * the container's, so one hash lookup finds all that it names. Pure. */
+#include "firewall/rule.h"
 
 #include "codec/uuid.h"
 

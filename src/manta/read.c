@@ -2,7 +2,7 @@
 #include "manta/manta.h"
 
 #include "api/object/archive.h"
-#include "api/object/late_md5.h"
+#include "api/object/objects.h"
 #include "base/clock.h"
 #include "base/scan.h"
 #include "codec/base64.h"

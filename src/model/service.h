@@ -211,7 +211,7 @@ struct task {
 	bool retired;               /* its container has given back its room */
 	int64_t attempt;            /* restarts of its slot since `first_failure` */
 	struct field_time first_failure, not_before;
-	bool spreads;         /* it replaces a task of a crowded node (sched/rebalance.h) */
+	bool spreads;         /* it replaces a task of a crowded node (sched/rebalance.c) */
 	struct str stands_in; /* the template that could not start, if this is the former one */
 
 	/* observed */

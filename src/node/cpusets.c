@@ -1,15 +1,18 @@
-#include "node/cpusets.h"
+/* A container whose CPU limit is below the machine's size runs in a cpuset of that many CPUs, so
+ * that the kernel itself reports the limit to nproc and to thread pools. CPUs are dealt at start
+ * and rebalanced by load (sched/cpus.h). The cgroups hold the only record.
+ * Privileged containers and those with --cpuset-cpus are left alone. */
+#include "node/running.h"
 
 #include "base/clock.h"
 #include "base/map_values.h"
 #include "model/vm.h"
 #include "node/child.h"
-#include "node/image/build.h"
+#include "node/image/parts.h"
 #include "os/cgroup/cpuset.h"
 #include "os/fd.h"
 #include "os/machine.h"
 #include "os/proc.h"
-#include "sched/cpu_deal.h"
 #include "sched/cpus.h"
 
 #include <fcntl.h>

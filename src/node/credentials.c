@@ -4,7 +4,7 @@
 
 #include "model/sealed_credential.h"
 #include "model/secrets_key.h"
-#include "node/secrets.h"
+#include "node/start_steps.h"
 
 #include <errno.h>
 

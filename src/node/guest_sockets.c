@@ -1,4 +1,5 @@
-#include "node/guest_sockets.h"
+/* Links the shims that hold guest sockets (runtime/guest_socket.h) to the api role. */
+#include "node/running.h"
 
 #include "base/fd.h"
 #include "base/log.h"

@@ -1,8 +1,9 @@
-#include "node/initial_files.h"
+/* Unpacks the initial files (model/initial_files.h) of a rescheduled container before it starts.
+ * One worker per archive does it, in their order, confined as for `docker cp`. */
+#include "node/start_steps.h"
 
 #include "model/initial_files.h"
 #include "model/secrets_key.h"
-#include "node/resealed.h"
 #include "node/spec.h"
 #include "os/fd.h"
 #include "runtime/archive.h"

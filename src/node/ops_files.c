@@ -1,7 +1,7 @@
 /* A container's files: cp, diff, export and sizes. */
 #include "node/ops.h"
 
-#include "node/image/build.h"
+#include "node/image/parts.h"
 #include "node/volume/drbd_volumes.h"
 #include "node/handlers.h"
 #include "node/life.h"

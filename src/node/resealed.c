@@ -1,5 +1,7 @@
-/* See resealed.h. The plain text under a key never changes, so the key names a copy. */
-#include "node/resealed.h"
+/* Secrets and initial files on a worker. It cannot open the records, so before a container starts
+ * it asks a manager to seal them again for its own key, and keeps the result in memory for a
+ * minute. The plain text under a key never changes, so the key names a copy. */
+#include "node/start_steps.h"
 
 #include "base/clock.h"
 #include "base/map_values.h"
@@ -7,8 +9,7 @@
 #include "model/initial_files.h"
 #include "model/node_kind.h"
 #include "model/secret.h"
-#include "node/authority.h"
-#include "node/secrets.h"
+#include "node/machine.h"
 
 #include <errno.h>
 #include <stdlib.h>

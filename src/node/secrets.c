@@ -1,9 +1,10 @@
-#include "node/secrets.h"
+/* The secrets and configs of a task, as mounts. The node role passes them on sealed; the child that
+ * starts the container opens them (runtime/secrets.h). */
+#include "node/start_steps.h"
 
 #include "model/placeholder.h"
 #include "model/secrets_key.h"
 #include "model/service.h"
-#include "node/resealed.h"
 #include "os/fd.h"
 #include "store/secret.h"
 

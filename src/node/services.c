@@ -1,4 +1,6 @@
-#include "node/services.h"
+/* A node's part in services (model/service.h): it probes the ports of its new tasks, and releases
+ * draining tasks of all nodes. */
+#include "node/running.h"
 
 #include "base/clock.h"
 #include "base/fd.h"
@@ -6,8 +8,8 @@
 #include "base/map_values.h"
 #include "model/service.h"
 #include "node/life.h"
-#include "node/net/balance.h"
 #include "node/net/door.h"
+#include "node/net/sync.h"
 #include "node/report.h"
 #include "os/net/netns.h"
 #include "os/ns.h"

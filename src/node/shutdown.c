@@ -1,4 +1,5 @@
-#include "node/shutdown.h"
+/* The node's part of its orderly shutdown (model/shutdown.h). */
+#include "node/machine.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -8,9 +9,8 @@
 #include "model/door.h"
 #include "model/node_kind.h"
 #include "model/shutdown.h"
-#include "node/interrupted.h"
 #include "node/life.h"
-#include "node/net/encryption.h"
+#include "node/net/sync.h"
 #include "node/recover.h"
 #include "node/report.h"
 #include "node/stop.h"

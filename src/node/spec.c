@@ -1,6 +1,6 @@
 /* From a container's record to what the runtime starts. */
 #include "node/spec.h"
-#include "node/secrets.h"
+#include "node/start_steps.h"
 
 #include "base/size.h"
 #include "codec/crypto/sha256.h"

@@ -3,7 +3,7 @@
 #include "node/volume/transfer.h"
 
 #include "base/clock.h"
-#include "store/project.h"
+#include "store/service/service.h"
 
 #include <stdlib.h>
 

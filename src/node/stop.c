@@ -10,7 +10,7 @@
 #include "node/life.h"
 #include "node/recover.h"
 #include "node/report.h"
-#include "node/thaw.h"
+#include "node/running.h"
 #include "runtime/guest.h"
 #include "sched/watch.h"
 

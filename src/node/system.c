@@ -1,4 +1,5 @@
-#include "node/system.h"
+/* The node role on a machine where `triton init` is process 1 (model/system.h). */
+#include "node/machine.h"
 
 #include "base/version.h"
 #include "model/system.h"

@@ -1,4 +1,5 @@
-#include "node/vm.h"
+/* Starts a VM as a container that runs `triton vmm`. */
+#include "node/start_steps.h"
 
 #include "base/fd.h"
 #include "codec/crypto/sha256.h"

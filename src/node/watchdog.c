@@ -7,7 +7,7 @@
 #include "codec/rec.h"
 #include "ipc/spawn.h"
 #include "model/failover.h"
-#include "node/net/addresses.h"
+#include "node/net/sync.h"
 #include "os/path.h"
 #include "runtime/watchlist.h"
 #include "store/view_records.h"

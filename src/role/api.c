@@ -2,7 +2,6 @@
 
 #include "admin/admin.h"
 #include "api/audit.h"
-#include "api/audit_writer.h"
 #include "api/auth/credentials.h"
 #include "api/object/objects.h"
 #include "api/object/transfer.h"
@@ -32,7 +31,6 @@
 #include "role/confine.h"
 #include "role/front.h"
 #include "web/certificate.h"
-#include "web/door_certificate.h"
 #include "web/portal.h"
 #include "role/guest_sockets.h"
 #include "web/metrics.h"

@@ -10,7 +10,6 @@
 #include "os/pty.h"
 #include "os/seccomp_notify.h"
 #include "runtime/guest.h"
-#include "runtime/reaper.h"
 #include "runtime/rights.h"
 
 #include <errno.h>

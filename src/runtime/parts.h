@@ -152,4 +152,22 @@ int shim_listen(struct runtime *rt, struct str id, struct err *e);
 
 void event_send(int sock, const struct runtime_event *ev); /* best effort, never blocks for long */
 
+/* --- reaper.c --- */
+
+struct reaper {
+	int mount;   /* a detached file system that holds the program */
+	int gate[2]; /* a pipe that closes when the program runs */
+};
+
+/* Needs CAP_SYS_ADMIN. The descriptors stay open until the caller executes or exits. */
+int reaper_prepare(struct reaper *r, struct err *e);
+
+/* Forks. The parent becomes docker-init and returns only on failure; then the child returns 0. */
+int reaper_fork(struct reaper *r, char **env, struct err *e);
+
+/* --- timezone.c --- */
+
+/* The contents of one of these two paths for the node's time zone, or for UTC if it has none. */
+struct str timezone_file(struct arena *a, struct str path);
+
 #endif

@@ -1,4 +1,8 @@
-#include "runtime/reaper.h"
+/* --init: puts docker-init (reaper_main.c) in front of the container's command.
+ *
+ * The container may look into its process 1, write to /proc/1/fd/1 and trace it. So that process
+ * has the command's own rights, and runs a fresh program with nothing of the node in its memory. */
+#include "runtime/parts.h"
 
 #include "os/mount.h"
 #include "os/path.h"

@@ -9,7 +9,7 @@
 #include "os/ns.h"
 #include "os/path.h"
 #include "os/proc.h"
-#include "runtime/timezone.h"
+#include "runtime/parts.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,5 @@
-#include "runtime/timezone.h"
+/* /etc/localtime and /etc/timezone for containers that may not mount the node's files. */
+#include "runtime/parts.h"
 
 #include "os/fd.h"
 

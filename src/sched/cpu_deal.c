@@ -1,4 +1,7 @@
-#include "sched/cpu_deal.h"
+/* Choosing a container's CPUs when it starts or is resized. Pure. A set stays within one NUMA node
+ * if it fits into one, and there takes different cores before two threads of one. Successive sets
+ * go round the cores. */
+#include "sched/cpus.h"
 
 #include <stdbool.h>
 

@@ -1,3 +1,5 @@
+/* Balancing cpusets within one node. The kernel cannot move a container off its cpuset, so this
+ * decides from a sample of the load which containers get other CPUs. */
 #include "sched/cpus.h"
 
 #include <stdbool.h>

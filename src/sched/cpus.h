@@ -1,9 +1,21 @@
-/* Balancing cpusets within one node. The kernel cannot move a container off its cpuset, so this
- * decides from a sample of the load which containers get other CPUs. Pure. Loads are in CPUs. */
+/* The cpusets of one node's containers. Pure. */
 #ifndef SCHED_CPUS_H
 #define SCHED_CPUS_H
 
 #include "os/topology.h"
+
+/* --- cpu_deal.c --- */
+
+struct cpu_dealer { /* zeroed at first */
+	uint64_t turn;
+	uint64_t cpu_turn[CPUS_MAX], core_turn[CPUS_MAX]; /* when each was last dealt */
+};
+
+/* Makes `set` a subset of `usable` with `count` CPUs, or all of them, keeping as many as it can. */
+void cpu_deal(struct cpu_dealer *d, const struct topology *t, const cpu_set_t *usable, int count,
+              cpu_set_t *set);
+
+/* --- cpus.c; loads are in CPUs --- */
 
 #define CPUS_CONTENDED 0.6 /* nothing is moved off a CPU with less load */
 

@@ -1,4 +1,9 @@
-#include "sched/rebalance.h"
+/* Spreading a crowded service after a node has returned or joined. Pure, and without memory.
+ *
+ * It only adds a pending task to a slot; the planner (sched/rollout.h) then replaces the slot's
+ * task by the steps of an update. Each move leaves the service strictly more even, and moves only a
+ * task that is older than the node's return, so no slot moves twice for one return. */
+#include "sched/rollout.h"
 
 #include "base/map_values.h"
 

@@ -63,4 +63,18 @@ void rollout_plan(struct arena *a, struct rollout *r);
 /* Starts to monitor an update or a rollback (`state`) to the service's present spec. */
 void rollout_begin(struct service *s, enum update_state state, struct str message, int64_t now_ns);
 
+/* --- rebalance.c --- */
+
+#define REBALANCE_DELAY_NS (30 * NS_PER_SECOND) /* a node that comes and goes attracts nothing */
+
+/* Sets `node` to where a replacement of the task would be placed. It stays empty if there is no
+ * room, or if the task has data on its node. */
+typedef int rebalance_trial_fn(void *ctx, const struct rollout *r, const struct task *t,
+                               struct str *node, struct err *e);
+
+/* Call it after rollout_plan(). `opened_ns` is when a node last began to take tasks. It may append
+ * one task to r->tasks, and lower r->due_ns. Fails only as `trial` does. */
+int rebalance_plan(struct arena *a, struct rollout *r, int64_t opened_ns, rebalance_trial_fn *trial,
+                   void *ctx, struct err *e);
+
 #endif

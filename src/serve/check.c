@@ -3,7 +3,7 @@
 #include "check/host_firewall.h"
 #include "image/address.h"
 #include "ipc/rundir.h"
-#include "node/vm.h"
+#include "node/start_steps.h"
 #include "serve/parts.h"
 #include "tool/request.h"
 

@@ -8,7 +8,7 @@
 #include "model/join.h"
 #include "model/op.h"
 #include "serve/ca_files.h"
-#include "serve/worker_files.h"
+#include "serve/datadir.h"
 
 #include <errno.h>
 

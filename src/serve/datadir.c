@@ -12,7 +12,6 @@
 #include "model/node_kind.h"
 #include "os/path.h"
 #include "serve/ca_files.h"
-#include "serve/worker_files.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -76,4 +76,16 @@ int datadir_certify_worker(struct arena *a, struct datadir *d, struct str id, st
 /* mkdir -p with `mode` for what is made. Returns a descriptor of the last one. */
 int datadir_make(const char *path, int mode, struct err *e);
 
+/* --- worker_files.c --- */
+
+/* Installs or renews the certificate, which the CA's follow. EPROTO unless it is a worker's, for
+ * this node, and of the CA `ca_pem` or a successor. */
+int worker_files_enter(struct arena *a, struct datadir *d, struct str certificates,
+                       struct str ca_pem, struct err *e);
+
+/* Takes the CA's certificate from this node's chain, and wipes the keys that a manager has. */
+int worker_files_open(struct arena *a, struct datadir *d, struct err *e);
+
+int worker_files_leave(struct datadir *d, struct err *e); /* removes only the marker */
+
 #endif

@@ -1,4 +1,6 @@
-#include "serve/worker_files.h"
+/* What makes a data directory a worker's: the marker, a certificate that a manager has signed, and
+ * the absence of keys. Each change can be repeated after a crash. Blocks on the disk. */
+#include "serve/datadir.h"
 
 #include "base/fd.h"
 #include "model/authority.h"

@@ -5,6 +5,7 @@
 
 #include "base/version.h"
 #include "model/keys.h"
+#include "model/volume_snapshot.h"
 #include "store/commands.h"
 #include "store/event.h"
 #include "store/record.h"
@@ -37,6 +38,9 @@ int instance_check_removable(struct command_env *c, const struct container *ct, 
 int instance_forget(struct command_env *c, const struct container *ct, struct err *e);
 
 /* --- accounts and their users --- */
+
+/* EPERM if the container relies on a grant that its account has lost. */
+int grant_check(struct command_env *c, const struct container *ct, struct err *e);
 
 /* Role tags begin and end with their object, which each command announces by an event. */
 int role_tags_follow(struct command_env *c, const struct event *ev, struct err *e);
@@ -72,6 +76,21 @@ int volume_user_nodes(struct command_env *c, const struct container *ct, struct 
 /* Deletes each of these images with its references, if nothing needs it and `agrees` returns true. Its parent is then offered in the same way. */
 typedef bool image_agree_fn(void *ctx, struct str id, const struct strs *refs);
 int images_delete_unneeded(struct command_env *c, const struct strs *ids, image_agree_fn *agrees, void *ctx, struct err *e);
+
+/* --- cmd/volume_snapshot.c --- */
+
+/* For a new volume: acts on its options about snapshots. */
+int snapshot_plan_create(struct command_env *c, const struct volume *v, struct err *e);
+/* Docker ignores the options for a volume that exists. With these, that would cost data: EEXIST. */
+int snapshot_plan_check_existing(const struct volume *old, const struct volume *wanted,
+                                 struct err *e);
+/* `options` differ from the volume's only in the schedule. 1: that has changed, and `v` is saved.
+ */
+int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs options,
+                          struct err *e);
+/* Fails the snapshot that the owner is waiting for, if any. */
+int snapshot_plan_cancel(struct command_env *c, const struct volume *v, struct err *e);
+int snapshot_plan_drop(struct command_env *c, const struct volume *v, struct err *e);
 
 /* --- containers on networks (cmd/endpoint.c) --- */
 

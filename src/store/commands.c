@@ -10,7 +10,7 @@
 #include "store/migration.h"
 #include "store/pool.h"
 #include "store/sealed.h"
-#include "store/worker_commands.h"
+#include "store/worker.h"
 
 #include <errno.h>
 

@@ -1,6 +1,5 @@
 #include "store/failover.h"
 
-#include "store/service/rebalance.h"
 #include "store/service/task.h"
 #include "store/sites.h"
 

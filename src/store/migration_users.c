@@ -8,7 +8,7 @@
 #include "model/keys.h"
 #include "model/reach.h"
 #include "store/service/task.h"
-#include "store/service/task_volumes.h"
+#include "store/service/volumes.h"
 
 #include <errno.h>
 #include <stdlib.h>

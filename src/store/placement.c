@@ -16,13 +16,11 @@
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
 #include "store/pool.h"
-#include "store/project.h"
-#include "store/service/endpoint.h"
-#include "store/service/rebalance.h"
 #include "store/service/service.h"
-#include "store/sites.h"
+#include "store/service/endpoint.h"
 #include "store/service/task.h"
-#include "store/worker_commands.h"
+#include "store/sites.h"
+#include "store/worker.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -1,4 +1,6 @@
-#include "store/project.h"
+/* Where a Compose project keeps its data. Compose creates services one by one, and a later one may
+ * mount the volumes of several earlier ones, so a project's volumes belong on one node. */
+#include "store/service/service.h"
 
 #include "base/find.h"
 #include "model/binds.h"

@@ -8,7 +8,7 @@
 #include "store/failover.h"
 #include "store/migration.h"
 #include "store/service/task.h"
-#include "store/service/task_volumes.h"
+#include "store/service/volumes.h"
 
 #include <errno.h>
 

@@ -1,6 +1,6 @@
-/* See worker_commands.h. A rule returns 1 to allow the command, 0 to reject it, or -1. A command
+/* See worker.h. A rule returns 1 to allow the command, 0 to reject it, or -1. A command
  * that is WORKER_MAY and has no rule here confines itself to c->node. */
-#include "store/worker_commands.h"
+#include "store/worker.h"
 
 #include "base/clock.h"
 #include "base/ip.h"

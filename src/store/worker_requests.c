@@ -1,5 +1,5 @@
-/* See worker_requests.h. A record that cannot be read allows nothing. */
-#include "store/worker_requests.h"
+/* See worker.h. A record that cannot be read allows nothing. */
+#include "store/worker.h"
 
 #include "base/find.h"
 #include "codec/rec.h"

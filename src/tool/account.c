@@ -1,8 +1,7 @@
 /* `triton account`: the tenants of the data center. */
 #include "tool/admin.h"
 #include "tool/commands.h"
-#include "tool/door.h"
-#include "tool/key.h"
+#include "tool/verbs.h"
 #include "tool/table.h"
 
 #include "codec/json.h"

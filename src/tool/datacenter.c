@@ -4,7 +4,6 @@
 #include "model/encryption.h"
 #include "model/failover.h"
 #include "tool/commands.h"
-#include "tool/door.h"
 #include "tool/request.h"
 #include "tool/verbs.h"
 

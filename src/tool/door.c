@@ -1,4 +1,5 @@
-#include "tool/door.h"
+/* `triton door`, and what `triton account` and `triton datacenter` set for it. */
+#include "tool/verbs.h"
 
 #include "base/clock.h"
 #include "base/find.h"

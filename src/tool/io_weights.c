@@ -1,4 +1,5 @@
-#include "tool/io_weights.h"
+/* Tells the operator on which nodes the packages' I/O weights have no effect. */
+#include "tool/verbs.h"
 
 #include "tool/table.h"
 

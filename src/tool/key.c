@@ -1,8 +1,8 @@
 /* `triton key`: the SSH public keys of accounts. */
 #include "tool/admin.h"
 #include "tool/commands.h"
-#include "tool/key.h"
 #include "tool/table.h"
+#include "tool/verbs.h"
 
 #include "codec/json.h"
 #include "codec/crypto/keyfile.h"

@@ -1,8 +1,8 @@
 /* `triton package`: the sizes that containers can have. */
 #include "tool/admin.h"
 #include "tool/commands.h"
-#include "tool/io_weights.h"
 #include "tool/table.h"
+#include "tool/verbs.h"
 
 #include "codec/json.h"
 #include "model/admin.h"

@@ -3,15 +3,14 @@
 #include "tool/admin.h"
 #include "tool/backup/backup.h"
 #include "tool/commands.h"
-#include "tool/io_weights.h"
 #include "tool/table.h"
+#include "tool/verbs.h"
 
 #include "base/clock.h"
 #include "codec/json.h"
 #include "ipc/rundir.h"
 #include "model/admin.h"
 #include "store/restored.h"
-#include "tool/storage.h"
 
 #include <errno.h>
 

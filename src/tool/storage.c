@@ -1,4 +1,5 @@
-#include "tool/storage.h"
+/* `triton storage`: the object store for operators. */
+#include "tool/verbs.h"
 
 #include "base/clock.h"
 #include "base/size.h"

@@ -1,7 +1,7 @@
 /* Brings blob files from an old disk into this node's directory, where the scrub verifies and
  * records them. This runs as root between directories of the blob role: it follows no link, parses
  * no file, and leaves the old disk as it is. */
-#include "tool/storage.h"
+#include "tool/verbs.h"
 
 #include "base/dir.h"
 #include "base/fd.h"

@@ -1,5 +1,5 @@
 /* `triton storage set s3`. The key comes from the environment, where `ps` does not show it. */
-#include "tool/storage.h"
+#include "tool/verbs.h"
 
 #include "model/bucket.h"
 #include "object/s3_url.h"

@@ -1,4 +1,5 @@
-#include "web/door_certificate.h"
+/* The certificate of `triton datacenter set certificate`, which the door orders and renews. */
+#include "web/certificate.h"
 
 #include "base/clock.h"
 #include "base/log.h"

@@ -4,9 +4,7 @@
 
 #include "base/clock.h"
 #include "model/shutdown.h"
-#include "role/scheduler/moves.h"
-#include "role/scheduler/services.h"
-#include "role/scheduler/volumes.h"
+#include "role/scheduler/decisions.h"
 
 #include <stdlib.h>
 

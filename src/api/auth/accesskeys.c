@@ -1,7 +1,6 @@
-#include "api/auth/accesskeys.h"
+#include "api/auth/credentials.h"
 
 #include "api/auth/access.h"
-#include "api/auth/credentials.h"
 #include "base/agreed_time.h"
 #include "base/find.h"
 #include "base/rand.h"

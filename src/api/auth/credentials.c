@@ -1,3 +1,4 @@
+/* Sealing and opening the secrets of access keys and buckets (model/sealed_credential.h). */
 #include "api/auth/credentials.h"
 
 #include "base/clock.h"

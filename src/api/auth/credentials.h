@@ -1,9 +1,21 @@
-/* Sealing and opening the secrets of access keys and buckets (model/sealed_credential.h). */
+/* Access keys, and the sealing of their secrets and those of buckets. */
 #ifndef API_AUTH_CREDENTIALS_H
 #define API_AUTH_CREDENTIALS_H
 
 #include "api/background.h"
 #include "model/sealed_credential.h"
+
+/* accesskeys.c. The caller's access keys. `user` is an id or a login that the caller may manage.
+ * Without one, a user reaches only their own keys, and the account all. */
+
+/* These two leave out the secrets. */
+int api_accesskeys(struct req *r, struct str user, struct accesskeys *out, struct err *e);
+const struct accesskey *api_accesskey(struct req *r, struct str user, struct str id, struct err *e);
+/* Takes k->user and k->description, and fills in the rest. */
+int api_accesskey_add(struct req *r, struct accesskey *k, struct err *e);
+int api_accesskey_remove(struct req *r, struct str user, struct str id, struct err *e);
+
+/* --- credentials.c --- */
 
 /* Replaces `secret` by `sealed`, once every node can read that. */
 int credential_seal(struct req *r, struct str *secret, struct str *sealed, struct err *e);

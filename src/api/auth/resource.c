@@ -3,7 +3,6 @@
 #include "api/auth/revocation.h"
 #include "api/firewall.h"
 #include "api/ports.h"
-#include "api/service/secrets.h"
 #include "api/service/services.h"
 #include "codec/crypto/sha256.h"
 #include "codec/uuid.h"

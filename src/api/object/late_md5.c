@@ -1,4 +1,6 @@
-#include "api/object/late_md5.h"
+/* The MD5 of an object that S3 joined from parts. It takes a read of the whole object, which the
+ * completion does not wait for. */
+#include "api/object/objects.h"
 
 #include "base/budget.h"
 #include "base/map.h"

@@ -113,6 +113,20 @@ int upload_commit(struct objects o, struct object_change *in, enum upload_sum su
 int upload_add_md5(struct objects o, struct str path, struct object *obj, struct err *e);
 int upload_abort(struct objects o, struct str path, struct err *e);
 
+/* --- the MD5 of a joined object (late_md5.c); all calls are thread safe --- */
+
+bool late_md5_is_due(const struct object *obj);
+/* Has it computed in the background. The queue is bounded and dies with the process, so whoever
+ * finds the MD5 missing asks again. */
+void late_md5_request(struct api *api, struct str path);
+/* Computes and stores it, or waits for the thread that does. Updates `obj`, which is the entry at
+ * `path`. A failure leaves the MD5 empty. */
+void late_md5_await(struct objects o, struct str path, struct object *obj);
+
+/* Between these, no other thread reads that object or upload for its MD5. The first one blocks. */
+void md5_read_begin(struct str path);
+void md5_read_end(struct str path);
+
 /* --- the whole store --- */
 
 /* Cheap: the cost does not grow with the number of objects. */

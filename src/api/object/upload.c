@@ -1,7 +1,7 @@
 /* Multipart uploads; see objects.h. */
 #include "api/object/blobs.h"
 
-#include "api/object/late_md5.h"
+#include "api/object/objects.h"
 #include "base/budget.h"
 #include "base/map_values.h"
 #include "base/version.h"

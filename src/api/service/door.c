@@ -1,4 +1,5 @@
-#include "api/service/door.h"
+/* The door's part in creating containers and services (model/door.h). */
+#include "api/create_steps.h"
 
 #include "api/auth/resource.h"
 #include "base/version.h"

@@ -1,4 +1,6 @@
-#include "api/service/image.h"
+/* Which image the name in a service's spec means. A tag that the account last pulled or pushed
+ * belongs to its registry, which is asked again. One that it built, loaded or set is its own. */
+#include "api/service/services.h"
 
 #include "api/auth/resource.h"
 #include "image/reference.h"

@@ -1,6 +1,6 @@
-#include "api/service/secret_files.h"
+/* The lists "Secrets" and "Configs" of Docker's ContainerSpec. Pure. */
+#include "api/service/spec.h"
 
-#include "api/service/task_spec.h"
 #include "codec/json.h"
 #include "image/change.h"
 #include "model/secret.h"

@@ -1,7 +1,8 @@
-#include "api/service/secrets.h"
+/* Operations on the caller's secrets and configs, and their files in a service's tasks. */
+#include "api/service/services.h"
 
 #include "api/auth/resource.h"
-#include "api/service/secret_files.h"
+#include "api/service/spec.h"
 #include "base/version.h"
 #include "model/template.h"
 

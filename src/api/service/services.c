@@ -1,8 +1,6 @@
 #include "api/service/services.h"
 
 #include "api/auth/resource.h"
-#include "api/service/image.h"
-#include "api/service/secrets.h"
 #include "base/map.h"
 #include "base/rand.h"
 #include "base/version.h"

@@ -1,10 +1,11 @@
-/* Operations on the caller's services, for every API. */
+/* Operations on the caller's services, secrets and configs, for every API. */
 #ifndef API_SERVICE_SERVICES_H
 #define API_SERVICE_SERVICES_H
 
 #include "api/api.h"
 #include "api/service/spec.h"
 #include "model/service_progress.h"
+#include "store/secret.h"
 
 /* Those that are not being removed, by id. */
 int services_read(struct req *r, struct view_txn *t, struct services *out, struct err *e);
@@ -38,5 +39,30 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 int api_service_rollback(struct req *r, const struct service *s, int64_t version, struct err *e);
 int api_service_remove(struct req *r, const struct service *s,
                        struct err *e); /* until it is gone */
+
+/* --- image.c --- */
+
+/* Sets `*id`, and may pull and add warnings to `q`. `old` is NULL for a new service. A spec that
+ * the client has only read and returned, as `service scale` does, keeps its image even if the tag
+ * has moved; one `from_file` does not. */
+int service_image_resolve(struct req *r, const struct service *old, struct service_request *q,
+                          bool from_file, struct pull_call *pull, struct str *id, struct err *e);
+
+/* --- secrets.c --- */
+
+/* What users' rules call them. */
+static inline const char *secret_collection(bool is_config)
+{
+	return is_config ? "configs" : "secrets";
+}
+
+/* Creates one, or with put->id updates it. `plain` is empty to keep the bytes; a secret's are
+ * sealed and then wiped. Blocks until it is stored, not until its services have rolled. */
+int api_secret_put(struct req *r, struct secret_put *put, struct str plain, struct str *id,
+                   struct err *e);
+
+/* Gives `c`, whose mounts are planned, the files that the spec names, without revisions. */
+int secret_files_plan(struct req *r, const struct service_request *q, struct container *c,
+                      struct err *e);
 
 #endif

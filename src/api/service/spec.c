@@ -1,7 +1,6 @@
 /* See api/service/spec.h. The part of the spec that describes the container is in task_spec.c. */
 #include "api/service/spec.h"
 
-#include "api/service/task_spec.h"
 #include "codec/json_format.h"
 #include "model/network_ids.h"
 

@@ -44,4 +44,26 @@ struct raw service_encode(struct arena *a, struct service_request *q);
  * insertDefaults. */
 struct raw service_read_back(struct arena *a, const struct service_spec *spec, bool inserted);
 
+/* --- task_spec.c, private to this folder --- */
+
+struct task_spec_parts { /* left to the caller */
+	struct raw restart, networks;
+};
+
+/* From q->task to q->create and what else of `q` it decides. */
+int task_spec_decode(struct arena *a, struct service_request *q, struct task_spec_parts *parts,
+                     struct err *e);
+
+bool spec_part_is_set(struct raw part); /* neither absent nor null */
+int spec_part_decode(struct arena *a, struct raw part, const struct field *f, void *out,
+                     struct err *e); /* leaves `out` alone unless it is set */
+int spec_span_check(const char *what, int64_t ns, struct err *e);
+
+/* --- secret_files.c --- */
+
+/* Adds to `out`, with ids and names as the client gave them. A target is a clean absolute path
+ * that no other file has. EINVAL, also beyond SECRET_FILES_MAX; ENOTSUP. */
+int secret_files_decode(struct arena *a, struct raw list, bool configs, struct secret_files *out,
+                        struct err *e);
+
 #endif

@@ -1,4 +1,5 @@
-#include "api/service/task_spec.h"
+/* Docker's TaskSpec as a request to create a container. Pure. */
+#include "api/service/spec.h"
 
 #include "base/clock.h"
 #include "base/ip.h"

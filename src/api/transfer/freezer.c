@@ -1,4 +1,7 @@
-#include "api/transfer/freezer.h"
+/* Freezes the writers of a volume on all nodes (node/volume/freeze.c). A node that does not freeze
+ * its own promptly is left out, so that one mount's trouble does not keep the other users frozen.
+ */
+#include "api/transfer/transfer.h"
 
 #include "base/clock.h"
 #include "base/fd.h"

@@ -6,7 +6,6 @@
 #ifndef API_TRANSFER_PACKING_H
 #define API_TRANSFER_PACKING_H
 
-#include "api/transfer/freezer.h"
 #include "api/transfer/transfer.h"
 #include "volume/copy/manifest.h"
 

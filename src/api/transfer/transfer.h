@@ -55,4 +55,19 @@ int transfer_await_start(struct req *r, struct str id, const char *done, int64_t
 
 bool transfer_may_retry(const struct err *e);
 
+/* --- freezer.c --- */
+
+struct freezer {
+	struct frozen_node *nodes;
+	size_t count;
+	int64_t began_ms;    /* to freeze */
+	struct str unfrozen; /* for people: a user that may still write, and why */
+};
+
+/* Runs `pass`, which sets t->status.digest, while the writers of the transfer's files are frozen.
+ */
+typedef int freezer_pass_fn(void *ctx, struct err *e);
+int freezer_run(struct freezer *f, struct transfer *t, freezer_pass_fn *pass, void *ctx,
+                int64_t *frozen_ms, struct err *e);
+
 #endif

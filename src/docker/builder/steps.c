@@ -1,6 +1,6 @@
 /* Instructions: FROM, ARG, RUN, and those that change the configuration only. */
 #include "base/budget.h"
-#include "api/alternates.h"
+#include "api/create_steps.h"
 #include "docker/builder/run.h"
 
 #include "image/manifest.h"

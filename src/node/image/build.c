@@ -1,6 +1,6 @@
 /* Files of `docker build` on this node: the scratch root that the context is unpacked into, reading of the Dockerfile from it, and the
  * steps that copy. */
-#include "node/image/build.h"
+#include "node/image/parts.h"
 
 #include "base/log.h"
 #include "codec/rec.h"

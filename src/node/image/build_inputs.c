@@ -1,5 +1,5 @@
 /* Keeps the mounts and secrets of a RUN step in memory until the builder closes its guard. */
-#include "node/image/build.h"
+#include "node/image/parts.h"
 
 #include "codec/crypto/privkey.h"
 #include "codec/rec.h"

@@ -1,4 +1,7 @@
-#include "node/image/repull.h"
+/* After `triton restore`, the restored node pulls the images that came from a registry again, one
+ * at a time and by digest, so that a tag that has moved changes nothing. No password is stored:
+ * an image that needs one waits until its owner pulls or runs it. */
+#include "node/image/parts.h"
 
 #include "base/backoff.h"
 #include "base/log.h"

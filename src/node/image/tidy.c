@@ -1,7 +1,7 @@
 /* A round asks the leader about one account after the other, stage by stage. It ends with the first
  * stage that frees anything, so that the next round measures the disk again before it takes more.
  */
-#include "node/image/tidy.h"
+#include "node/image/parts.h"
 
 #include "base/clock.h"
 #include "base/log.h"

@@ -1,4 +1,7 @@
-#include "node/net/addresses.h"
+/* The own addresses of this node's containers. A start probes for the address and routes it at
+ * once; it is announced only after no other machine has replied. While the leader is out of reach
+ * nothing is restored or announced here: the watchdog takes over (role/watchdog_addresses.h). */
+#include "node/net/sync.h"
 
 #include "base/backoff.h"
 #include "base/clock.h"

@@ -1,11 +1,12 @@
-#include "node/net/balance.h"
+/* Keeps this node's kernel as the endpoints of all services say (model/service_endpoint.h): their
+ * addresses in the networks that are here, their published ports, and the pool addresses that this
+ * node answers for. */
+#include "node/net/sync.h"
 
 #include "base/clock.h"
 #include "base/find.h"
 #include "base/log.h"
 #include "model/service_endpoint.h"
-#include "node/net/addresses.h"
-#include "node/net/firewall.h"
 #include "node/net/net.h"
 #include "node/net/remotes.h"
 #include "node/report.h"

@@ -1,4 +1,5 @@
-#include "node/net/cloudapi_port.h"
+/* Has serve follow the data center's setting cloudapi-port (serve/cloudapi_port.c). */
+#include "node/net/sync.h"
 
 #include "base/clock.h"
 

@@ -5,9 +5,9 @@
 
 #include "base/log.h"
 #include "node/net/etc.h"
-#include "node/net/firewall.h"
 #include "node/net/net.h"
 #include "node/net/remotes.h"
+#include "node/net/sync.h"
 #include "node/report.h"
 #include "os/fd.h"
 #include "os/ns.h"

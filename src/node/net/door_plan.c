@@ -3,7 +3,7 @@
 #include "base/log.h"
 #include "model/sealed_credential.h"
 #include "model/secret.h"
-#include "node/authority.h"
+#include "node/machine.h"
 #include "node/net/door.h"
 #include "store/view_records.h"
 

@@ -1,4 +1,6 @@
-#include "node/net/encryption.h"
+/* The node's part in encryption (model/encryption.h): keeps its tunnel at the data center's stage,
+ * and reports how far it is. A node without peers needs no tunnel, and makes none. */
+#include "node/net/sync.h"
 
 #include "base/clock.h"
 #include "base/fd.h"

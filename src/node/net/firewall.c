@@ -1,4 +1,6 @@
-#include "node/net/firewall.h"
+/* Keeps the firewall of this node's networks equal to the state. Only accounts with a guarded
+ * container cost any work, and each has a share of the role's time. */
+#include "node/net/sync.h"
 
 #include "base/clock.h"
 #include "base/log.h"

@@ -1,5 +1,5 @@
 /* Reads what an account's rules have logged in this node's networks. */
-#include "node/net/firewall.h"
+#include "node/net/sync.h"
 
 #include "base/clock.h"
 #include "firewall/log.h"

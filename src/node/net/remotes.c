@@ -6,8 +6,8 @@
 #include "base/log.h"
 #include "codec/crypto/sha256.h"
 #include "image/address.h"
-#include "node/net/firewall.h"
 #include "node/net/net.h"
+#include "node/net/sync.h"
 #include "node/report.h"
 
 #include <errno.h>

@@ -1,4 +1,6 @@
-#include "node/telemetry/audit.h"
+/* The readers of this node's audit log. They are children without privileges: its lines hold what
+ * clients sent. */
+#include "node/telemetry/telemetry.h"
 
 #include "audit/files.h"
 #include "audit/search.h"

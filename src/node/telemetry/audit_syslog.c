@@ -1,15 +1,14 @@
 /* Sends this node's audit log to the data center's syslog server. A child follows the files, so no
  * request waits for the server, and it notes how far it came, so an outage loses only what the
  * files no longer hold. */
-#include "node/telemetry/audit.h"
+#include "node/telemetry/telemetry.h"
 
-#include "audit/follow.h"
+#include "audit/files.h"
 #include "audit/line.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "model/audit_syslog.h"
 #include "node/child.h"
-#include "node/telemetry/logs.h"
 #include "os/path.h"
 #include "os/proc.h"
 

@@ -11,7 +11,7 @@
 #include "ipc/sandbox.h"
 #include "model/logdest.h"
 #include "node/life.h"
-#include "node/telemetry/logs.h"
+#include "node/telemetry/telemetry.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/path.h"

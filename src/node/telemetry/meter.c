@@ -8,7 +8,7 @@
 #include "codec/deflate.h"
 #include "codec/rec.h"
 #include "node/life.h"
-#include "node/telemetry/metrics.h"
+#include "node/telemetry/telemetry.h"
 #include "node/telemetry/usage.h"
 #include "os/fd.h"
 #include "os/path.h"

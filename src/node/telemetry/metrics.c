@@ -1,4 +1,5 @@
-#include "node/telemetry/metrics.h"
+/* Counters of containers and of the node, for Prometheus and the meter. */
+#include "node/telemetry/telemetry.h"
 
 #include "base/fd.h"
 #include "model/metrics.h"

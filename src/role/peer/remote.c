@@ -11,7 +11,7 @@
 #include "http/relay.h"
 #include "model/keys.h"
 #include "model/node_kind.h"
-#include "store/worker_requests.h"
+#include "store/worker.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,4 +1,5 @@
-#include "role/scheduler/moves.h"
+/* Which containers the scheduler takes from lost and drained nodes. */
+#include "role/scheduler/decisions.h"
 
 #include "base/log.h"
 #include "model/failover.h"

@@ -1,4 +1,8 @@
-#include "role/scheduler/services.h"
+/* The scheduler's part in services: on the leader it sends CMD_SERVICE_STEP for each service that
+ * is due, and for all of them when a node has changed or the time was set back. An account has one
+ * step under way at a time.
+ */
+#include "role/scheduler/decisions.h"
 
 #include "base/agreed_time.h"
 #include "base/clock.h"

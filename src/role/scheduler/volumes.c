@@ -1,4 +1,5 @@
-#include "role/scheduler/volumes.h"
+/* Which volumes with the option failover=snapshot the scheduler restores now. */
+#include "role/scheduler/decisions.h"
 
 #include "base/agreed_time.h"
 #include "base/clock.h"

@@ -3,7 +3,7 @@
 
 #include "codec/rec.h"
 #include "sched/drbd_volume.h"
-#include "store/cmd/volume_snapshot.h"
+#include "store/cmd.h"
 #include "store/migration.h"
 #include "store/restore.h"
 #include "store/service/task.h"

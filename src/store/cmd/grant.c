@@ -1,4 +1,5 @@
-#include "store/cmd/grant.h"
+/* Grants of accounts (model/grant.h). */
+#include "store/cmd.h"
 
 #include "codec/rec.h"
 #include "model/grant.h"

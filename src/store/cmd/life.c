@@ -2,7 +2,6 @@
  * them so and reports (cmd/node.c). */
 #include "codec/rec.h"
 #include "model/package.h"
-#include "store/cmd/grant.h"
 #include "store/cmd.h"
 #include "store/failover.h"
 #include "store/pool.h"

@@ -12,7 +12,7 @@
 #include "store/restore.h"
 #include "store/pool.h"
 #include "store/shutdown.h"
-#include "store/service/task_volumes.h"
+#include "store/service/volumes.h"
 
 #include <errno.h>
 

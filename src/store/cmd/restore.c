@@ -3,13 +3,13 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
-#include "store/cmd/volume_snapshot.h"
+#include "store/cmd.h"
 #include "store/drbd_volume.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
 #include "store/restored.h"
 #include "store/shutdown.h"
-#include "store/worker_commands.h"
+#include "store/worker.h"
 
 #include <errno.h>
 

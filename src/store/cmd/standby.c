@@ -5,7 +5,7 @@
 #include "base/version.h"
 #include "model/failover.h"
 #include "store/migration.h"
-#include "store/worker_commands.h"
+#include "store/worker.h"
 
 #include <errno.h>
 

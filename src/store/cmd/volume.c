@@ -1,12 +1,11 @@
 /* Named and anonymous volumes. What is in them belongs to the node. */
 #include "codec/rec.h"
 #include "model/share.h"
-#include "store/cmd/volume_snapshot.h"
+#include "store/cmd.h"
 #include "store/migration.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
 #include "store/restore.h"
-#include "store/cmd.h"
 
 #include <errno.h>
 

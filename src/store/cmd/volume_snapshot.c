@@ -1,4 +1,5 @@
-#include "store/cmd/volume_snapshot.h"
+/* Which snapshots of volumes are due (model/volume_snapshot.h), and the end of a restore. */
+#include "store/cmd.h"
 
 #include "codec/rec.h"
 #include "model/drbd_volume.h"
@@ -7,7 +8,7 @@
 #include "store/migration.h"
 #include "store/node_volume.h"
 #include "store/restore.h"
-#include "store/worker_commands.h"
+#include "store/worker.h"
 
 #include <errno.h>
 #include <sys/param.h>

@@ -1,10 +1,11 @@
-#include "store/service/rebalance.h"
+/* When services are spread (sched/rebalance.c), in the leader's transaction. */
+#include "store/service/task.h"
 
 #include "base/version.h"
 #include "model/failover.h"
 #include "model/keys.h"
 #include "model/reach.h"
-#include "sched/rebalance.h"
+#include "sched/rollout.h"
 
 #include <errno.h>
 

@@ -2,7 +2,6 @@
 
 #include "codec/crypto/pubkey.h"
 #include "store/cmd.h"
-#include "store/project.h"
 
 #include <stdlib.h>
 

@@ -35,4 +35,13 @@ int service_copies(struct command_env *c, const struct container *ct, struct ser
 int service_nodes(struct command_env *c, const struct container *ct, struct strs *nodes,
                   struct err *e);
 
+/* --- store/project.c --- */
+
+#define LABEL_COMPOSE_PROJECT "com.docker.compose.project"
+
+/* Adds the nodes that hold volumes of the container's project. None for a container that mounts no
+ * volume or belongs to no project. */
+int project_volume_nodes(struct command_env *c, const struct container *ct, struct strs *nodes,
+                         struct err *e);
+
 #endif

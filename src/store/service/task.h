@@ -77,4 +77,12 @@ int task_replacement_node(struct command_env *c, const struct rollout *r, const 
 int command_nest(struct command_env *c, int cmd, const struct field *f, const void *in,
                  struct str *result, struct err *e);
 
+/* --- rebalance.c --- */
+
+/* Call it after the planner. */
+int service_rebalance(struct command_env *c, struct rollout *r, struct err *e);
+/* A node has begun to take tasks: it has joined or returned, or its drain has ended. */
+int rebalance_node_opened(struct command_env *c, struct err *e);
+int rebalance_set(struct command_env *c, struct str value, struct err *e); /* "on" or "off" */
+
 #endif

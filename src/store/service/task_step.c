@@ -10,7 +10,6 @@
 #include "store/secret_use.h"
 #include "store/service/backend.h"
 #include "store/service/endpoint.h"
-#include "store/service/rebalance.h"
 #include "store/sites.h"
 
 #include <errno.h>

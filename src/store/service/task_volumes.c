@@ -1,4 +1,5 @@
-#include "store/service/task_volumes.h"
+/* What becomes of tasks when their volume changes its home or is lost. */
+#include "store/service/volumes.h"
 
 #include "codec/rec.h"
 #include "model/reach.h"

@@ -1,8 +1,10 @@
+/* What a service's spec says about volumes that exist. Their options are compared here, when the
+ * spec changes, and never when a task starts. */
 #include "store/service/volumes.h"
 
 #include "model/placeholder.h"
 #include "model/share.h"
-#include "store/cmd/volume_snapshot.h"
+#include "store/cmd.h"
 #include "store/migration.h"
 
 #include <errno.h>

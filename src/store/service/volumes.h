@@ -1,10 +1,11 @@
-/* What a service's spec says about volumes that exist. Their options are compared here, when the
- * spec changes, and never when a task starts. */
+/* The volumes of services and of their tasks, in the leader's transaction. Private to store/. */
 #ifndef STORE_SERVICE_VOLUMES_H
 #define STORE_SERVICE_VOLUMES_H
 
 #include "model/service.h"
-#include "store/commands.h"
+#include "store/cmd.h"
+
+/* --- volumes.c --- */
 
 struct spec_change {
 	const struct service *service;
@@ -17,5 +18,15 @@ struct spec_change {
  * other update only those that it edits, so that `service scale` does not undo `volume set`.
  * EINVAL: it asks for an option that a volume cannot get. */
 int service_volumes_apply(struct command_env *c, struct spec_change *change, struct err *e);
+
+/* --- task_volumes.c --- */
+
+/* Returns whether the container is a task that must not follow `volume` to another node, because
+ * its service keeps the volume's users on different nodes. It has the volume served instead. */
+bool task_stays_behind(struct command_env *c, const struct container *ct, struct str volume);
+
+/* Gives up the tasks that use a volume whose files are gone, so that they are replaced. */
+int tasks_forget_volume(struct command_env *c, struct str account, struct str volume,
+                        struct err *e);
 
 #endif

@@ -2,7 +2,7 @@
  * moves. */
 #include "sim/large/large.h"
 
-#include "role/scheduler/moves.h"
+#include "role/scheduler/decisions.h"
 
 #include <stdlib.h>
 

@@ -1,6 +1,5 @@
 #include "audit/files.h"
 
-#include "audit/follow.h"
 #include "audit/search.h"
 #include "os/path.h"
 #include "unit/test.h"

@@ -1,7 +1,7 @@
 #include "boot/conf.h"
 
 #include "boot/files.h"
-#include "boot/stick.h"
+#include "boot/storage.h"
 #include "unit/test.h"
 
 #define KEY "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHdf8YsTD7l4LjQmHh5GBX3H9JsHvwNOVEsKUPQAmNbU"

@@ -1,4 +1,3 @@
-#include "sched/cpu_deal.h"
 #include "sched/cpus.h"
 
 #include "unit/test.h"

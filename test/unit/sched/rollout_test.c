@@ -1,7 +1,6 @@
 #include "sched/rollout.h"
 
 #include "sched/job_run.h"
-#include "sched/rebalance.h"
 #include "unit/test.h"
 
 #define S     NS_PER_SECOND

@@ -3,7 +3,7 @@
 #include "model/room.h"
 #include "sched/place.h"
 #include "sched/rules.h"
-#include "store/project.h"
+#include "store/service/service.h"
 #include "unit/store/fixture.h"
 
 #include <errno.h>

@@ -1,7 +1,6 @@
 /* A worker walks the table of commands, the requests between nodes and the messages of the log.
  * node1 is a manager; node2, the worker, and node3 each have a container of alice's. */
-#include "store/worker_commands.h"
-#include "store/worker_requests.h"
+#include "store/worker.h"
 #include "unit/store/fixture.h"
 
 #include "base/version.h"

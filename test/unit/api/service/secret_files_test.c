@@ -1,4 +1,4 @@
-#include "api/service/secret_files.h"
+#include "api/service/spec.h"
 
 #include "model/secret.h"
 #include "unit/test.h"

@@ -4,7 +4,6 @@
 #include "base/version.h"
 #include "model/pool.h"
 #include "sched/rules.h"
-#include "store/project.h"
 #include "unit/store/fixture.h"
 
 #include <errno.h>

@@ -1,0 +1,69 @@
+/* What the scheduler finds to do in the state: the containers to move, the volumes to fail over,
+ * and the services to step. */
+#ifndef ROLE_SCHEDULER_DECISIONS_H
+#define ROLE_SCHEDULER_DECISIONS_H
+
+#include "ipc/op.h"
+#include "model/command.h"
+#include "model/drbd_volume.h"
+#include "model/volume_restore.h"
+#include "model/volume_standby.h"
+#include "sched/liveness.h"
+#include "sched/moves.h"
+#include "sched/watch.h"
+#include "store/view.h"
+
+/* --- moves.c --- */
+
+struct departure {
+	const struct node *node;
+	struct watch_verdict verdict;
+};
+
+DEFINE_LIST(departures, struct departure);
+
+DEFINE_LIST(move_list, struct move);
+
+/* Reads all containers: it is rare, and only while a node is to be left. The list is in `a`. */
+struct move_list containers_to_move(struct view_txn *t, struct arena *a,
+                                    const struct departures *nodes, const struct liveness *liveness,
+                                    int64_t now_ms);
+
+struct container_move move_command(const struct move *m);
+
+/* --- volumes.c --- */
+
+/* Of a node that has been silent for WATCH_MOVE_MS. A restore discards writes, so it must bring a
+ * container back: one should be running with the volume, and none has a heartbeat. */
+struct volume_restores volumes_to_fail_over(struct view_txn *t, struct arena *a, struct str node,
+                                            const struct liveness *liveness);
+
+/* Those that may need another node. */
+struct volume_standbys standbys_to_review(struct view_txn *t, struct arena *a);
+
+/* The mirrors of a lost home that are in sync, unless a container there still has a heartbeat. */
+struct drbd_volumes drbd_volumes_to_promote(struct view_txn *t, struct arena *a, struct str node,
+                                            const struct liveness *liveness);
+
+/* --- services.c --- */
+
+struct service_driver {
+	struct loop *loop;
+	struct view *view;
+	struct ipc_chan **state;
+	bool leads;
+	int64_t time_seen_ns;
+	struct loop_timer timer;
+	struct map accounts;          /* login -> struct turn */
+	unsigned char nodes_seen[32]; /* a digest */
+	struct map unswept;           /* "<account>/<service>" that have not seen those nodes */
+};
+
+void service_driver_init(struct service_driver *d, struct loop *loop, struct view *view,
+                         struct ipc_chan **state);
+void service_driver_release(struct service_driver *d);
+/* Says whether this node leads, which need not be exact. Call it at least once a second. */
+void service_driver_lead(struct service_driver *d, bool leads);
+void service_driver_wake(struct service_driver *d); /* the state has changed */
+
+#endif
