@@ -183,12 +183,19 @@ $B/obj/src/web/assets.o $A/obj/src/web/assets.o: build/portal.pack
 # A compiler cache does not see what .incbin reads.
 $B/obj/src/web/assets.o: private FLAGS += -DEMBEDDED_SUM=$(firstword $(shell cksum build/portal.pack))
 
-build/zones/zones.inc: packaging/zones /usr/share/zoneinfo/tzdata.zi
+build/tables/zones.inc: packaging/zones /usr/share/zoneinfo/tzdata.zi
 	@mkdir -p $(@D)
 	@packaging/zones >$@
 
-$B/obj/src/sched/time_zone.o $A/obj/src/sched/time_zone.o: build/zones/zones.inc
-%/src/sched/time_zone.o: private FLAGS += -Ibuild/zones
+$B/obj/src/sched/time_zone.o $A/obj/src/sched/time_zone.o: build/tables/zones.inc
+%/src/sched/time_zone.o: private FLAGS += -Ibuild/tables
+
+build/tables/syscalls.inc: packaging/syscalls src/os/syscalls.txt vendor/SHA256SUMS | $(VENDOR)
+	@mkdir -p $(@D)
+	@packaging/syscalls >$@
+
+$(foreach in,$B $A,$(in)/obj/src/os/seccomp.o $(in)/obj/test/unit/os/seccomp_test.o): build/tables/syscalls.inc
+%/os/seccomp.o %/os/seccomp_test.o: private FLAGS += -Ibuild/tables
 
 build/notices.txt: vendor/notices vendor/NOTICES.md vendor/raft-edits build/npm/.made | $(VENDOR)
 	@vendor/notices >$@

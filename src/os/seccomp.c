@@ -24,7 +24,7 @@
 #define NUMBER(x64, x86, a64, a32) { a64, a32 }
 #define ARM_PRIVATE 0xf0000u                          /* cacheflush, set_tls and so on: every program needs them */
 #else
-#error "system call numbers of this architecture are not in os/syscalls.h"
+#error "system call numbers of this architecture are not in packaging/syscalls"
 #endif
 
 #define NOT_COMPILED 524                              /* the kernel's own ENOTSUPP, which no C library has words for */
@@ -42,7 +42,7 @@ static const struct call {
 	uint64_t   who;                               /* capabilities, one of which suffices */
 } calls[] = {
 #define S(name, x64, x86, a64, a32, who) { { #name, sizeof #name - 1 }, NUMBER(x64, x86, a64, a32), who },
-#include "os/syscalls.h"
+#include <syscalls.inc>                               /* from os/syscalls.txt */
 #undef S
 };
 

@@ -250,7 +250,7 @@ TEST(both_abis_have_the_same_rules)
 {
 	static const char *const names[] = {
 #define S(name, ...) #name,
-#include "os/syscalls.h"
+#include <syscalls.inc>
 #undef S
 	};
 	static const uint64_t args[] = { 0, AF_ALG, AF_VSOCK, CLONE_NEWUSER };
