@@ -204,17 +204,12 @@ static int add_container(struct build *b, struct str id, struct err *e)
 /* The containers that hold the ports or addresses under `prefix`. No other is read. */
 static int add_holders(struct build *b, struct str prefix, struct err *e)
 {
-	struct view_scan s;
-	struct str key, id;
-	int rc = 0;
+	auto_records all = view_keys(b->t, prefix, e);
 
-	if (view_scan(b->t, &s, prefix, e))
-		return -1;
-	while (!rc && view_next(&s, &key, &id))
-		if (!map_put(&b->seen, id, b))
-			rc = add_container(b, id, e);
-	view_scan_end(&s);
-	return rc;
+	while (view_keys_next(&all))
+		if (!map_put(&b->seen, all.val, b) && add_container(b, all.val, e))
+			return -1;
+	return all.failed ? -1 : 0;
 }
 
 /* Reverse zones end at an octet, for IPv6 at a nibble: a /22 is four, a /26 is part of one. */

@@ -1,6 +1,7 @@
 /* /services: the wire format. The operations are in api/service/services.c. */
 #include "docker/swarm.h"
 
+#include "api/handler.h"
 #include "api/service/kept_logs.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
@@ -92,22 +93,15 @@ bool filters_match_prefix(const struct filters *f, const char *name, struct str 
 	return !prefixes;
 }
 
-static struct endpoint_json endpoint_of(struct arena *a, const struct service *s)
-{
-	static const struct field in_spec[] = { FIELD(0, endpoint_json, spec, "EndpointSpec", 0),
-		                                FIELD_END };
-	struct endpoint_json j = { 0 };
-
-	json_decode(a, s->spec.json.json, in_spec, &j, NULL);
-	return j;
-}
-
 /* The pool address comes first, where Swarm has that of its ingress network. */
 static int endpoint_fill(struct arena *a, struct view_txn *t, const struct service *s,
                          struct endpoint_json *j, struct err *e)
 {
+	static const struct field in_spec[] = { FIELD(0, endpoint_json, spec, "EndpointSpec", 0),
+		                                FIELD_END };
 	struct service_endpoint ep = { 0 };
 
+	json_decode(a, s->spec.json.json, in_spec, j, NULL);
 	if (view_get(t, a, service_endpoint_key(a, s->account, s->id),
 	             service_endpoint_brief_fields, &ep, e) < 0)
 		return -1;
@@ -134,7 +128,6 @@ static struct service_json service_json_of(struct arena *a, const struct service
 		.updated = s->updated,
 		.spec = service_read_back(a, &s->spec, false),
 		.previous = service_read_back(a, &s->previous, false),
-		.endpoint = endpoint_of(a, s),
 		.status = { str_of(update_state_name(s->status.state)), s->status.message,
 		            s->status.started, s->status.completed },
 	};
@@ -187,7 +180,6 @@ int services_get(struct req *r, struct err *e)
 	if (filters_parse(&r->arena, req_query(r, "filters"), allowed, &f, e) ||
 	    api_view(r, &t, e) || services_read(r, &t, &all, e))
 		return -1;
-	buf_char(&b, '[');
 	for (const struct service *s = all.v; s < all.v + all.n; s++) {
 		if (!filters_match_prefix(&f, "id", s->id) ||
 		    !filters_match_prefix(&f, "name", s->spec.name) ||
@@ -195,14 +187,11 @@ int services_get(struct req *r, struct err *e)
 		    !filters_match(&f, "runtime", STR("container")) ||
 		    !filters_match_labels(&f, &s->spec.labels))
 			continue;
-		if (b.n > 1)
-			buf_char(&b, ',');
-		if (render_listed(r, &t, s, &b, e))
+		if (render_listed(r, &t, s, json_array_next(&b), e))
 			return -1;
 	}
 	view_end(&t);
-	buf_char(&b, ']');
-	return reply_json(r, 200, &b, e);
+	return reply_json(r, 200, json_array_end(&b), e);
 }
 
 static int service_of(struct req *r, struct service *s, struct err *e)

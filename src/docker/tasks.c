@@ -2,6 +2,7 @@
 #include "docker/swarm.h"
 
 #include "api/auth/resource.h"
+#include "api/handler.h"
 #include "api/problems.h"
 #include "codec/json_format.h"
 #include "model/service_endpoint.h"
@@ -187,7 +188,6 @@ int tasks_get(struct req *r, struct err *e)
 	if (filters_parse(&r->arena, req_query(r, "filters"), allowed, &f, e) ||
 	    api_view(r, &t, e) || services_chosen(r, &t, &f, &services, e))
 		return -1;
-	buf_char(&b, '[');
 	for (size_t i = 0; i < services.n && filters_match(&f, "runtime", STR("container")); i++) {
 		const struct service *s = &services.v[i];
 		auto_arena a = ARENA_INIT;
@@ -196,18 +196,13 @@ int tasks_get(struct req *r, struct err *e)
 		if (filters_match_labels(&f, &s->spec.labels) &&
 		    service_tasks(&a, &t, s, &tasks, e))
 			return -1;
-		for (size_t k = 0; k < tasks.n && buf_ok(&b); k++) {
-			if (!is_listed(r, &t, &nodes, &f, s, &tasks.v[k]))
-				continue;
-			if (b.n > 1)
-				buf_char(&b, ',');
-			if (render_task(&t, s, &tasks.v[k], &b, e))
+		for (size_t k = 0; k < tasks.n && buf_ok(&b); k++)
+			if (is_listed(r, &t, &nodes, &f, s, &tasks.v[k]) &&
+			    render_task(&t, s, &tasks.v[k], json_array_next(&b), e))
 				return -1;
-		}
 	}
 	view_end(&t);
-	buf_char(&b, ']');
-	return reply_json(r, 200, &b, e);
+	return reply_json(r, 200, json_array_end(&b), e);
 }
 
 int task_inspect(struct req *r, struct err *e)

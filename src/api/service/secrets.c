@@ -2,7 +2,8 @@
 #include "api/service/services.h"
 
 #include "api/auth/resource.h"
-#include "api/service/spec.h"
+#include "api/handler.h"
+#include "base/find.h"
 #include "base/version.h"
 #include "model/template.h"
 
@@ -35,19 +36,14 @@ static int file_authorize(struct req *r, const struct secret_file *f, struct err
 static int neighbours_authorize(struct req *r, struct str id, struct err *e)
 {
 	LIST_OF(struct task_template) all = { 0 };
-	auto_view t = { 0 };
 
-	if (api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, key_prefix(&r->arena, KEY_TASK_TEMPLATE, who(r)->login),
-	              task_template_fields, sizeof *all.v, &all, e))
+	if (api_list(r, key_prefix(&r->arena, KEY_TASK_TEMPLATE, who(r)->login),
+	             task_template_fields, sizeof *all.v, &all, e))
 		return -1;
-	view_end(&t);
 	for (size_t i = 0; i < all.n; i++) {
 		const struct secret_files *files = &all.v[i].container.secrets;
-		bool has_it = false;
+		bool has_it = FIND_BY(files, id, id);
 
-		for (size_t k = 0; k < files->n; k++)
-			has_it |= str_eq(files->v[k].id, id);
 		for (size_t k = 0; has_it && k < files->n; k++)
 			if (!str_eq(files->v[k].id, id) && file_authorize(r, &files->v[k], e) &&
 			    e->code != ENOENT)
@@ -135,12 +131,10 @@ int secret_files_plan(struct req *r, const struct service_request *q, struct con
 
 		if (file_resolve(r, f, e))
 			return -1;
-		for (size_t k = 0; k < c->mounts.n; k++)
-			if (str_eq(c->mounts.v[k].destination, f->target))
-				return err_set(e, EINVAL,
-				               "%s %.*s: its target %.*s is a mount's too",
-				               secret_noun(f->is_config), STR_ARG(f->name),
-				               STR_ARG(str_head(f->target, 100)));
+		if (FIND_BY(&c->mounts, destination, f->target))
+			return err_set(e, EINVAL, "%s %.*s: its target %.*s is a mount's too",
+			               secret_noun(f->is_config), STR_ARG(f->name),
+			               STR_ARG(str_head(f->target, 100)));
 	}
 	return 0;
 }

@@ -131,31 +131,29 @@ static void look(struct loop_timer *timer)
 		offer(d, &t, &a, due.v[i % due.n], i < due.n);
 }
 
-static void keys_each(struct view_txn *t, struct str prefix, struct sha256 *values,
-                      struct map *names)
+static void services_unsweep(struct service_driver *d, struct view_txn *t)
 {
-	auto_records all = view_keys(t, prefix, NULL);
+	auto_records all = view_keys(t, STR(KEY_SERVICE "/"), NULL);
 
 	while (view_keys_next(&all))
-		if (values)
-			sha256_add(values, all.val.p, all.val.n);
-		else
-			map_put(names, str_drop(all.key, prefix.n), names);
+		map_put(&d->unswept, all.name, d);
 }
 
 static void nodes_look(struct service_driver *d)
 {
 	unsigned char now[sizeof d->nodes_seen];
 	auto_view t = { 0 };
+	auto_records nodes = { 0 };
 	struct sha256 hash;
 
 	if (view_begin(d->view, &t, NULL))
 		return;
 	sha256_init(&hash);
-	keys_each(&t, STR(KEY_NODE "/"), &hash, NULL);
+	for (nodes = view_keys(&t, STR(KEY_NODE "/"), NULL); view_keys_next(&nodes);)
+		sha256_add(&hash, nodes.val.p, nodes.val.n);
 	sha256_end(&hash, now);
 	if (memcmp(now, d->nodes_seen, sizeof now) != 0)
-		keys_each(&t, STR(KEY_SERVICE "/"), NULL, &d->unswept);
+		services_unsweep(d, &t);
 	memcpy(d->nodes_seen, now, sizeof now);
 }
 
