@@ -116,6 +116,8 @@ $B/obj/src/runtime/guest.o $A/obj/src/runtime/guest.o: $B/triton-init
 # Where .incbin finds the two.
 %/src/runtime/reaper.o %/src/runtime/guest.o: private FLAGS += -I$B
 
+$B/obj/src/door/haproxy.o $A/obj/src/door/haproxy.o: src/door/haproxy.cfg src/door/door.lua
+
 # Another build of the same sources, for the tests of upgrades.
 build/next/triton: $(OBJ) build/obj/.version | $(VENDOR)
 	@mkdir -p $(@D)

@@ -15,12 +15,17 @@
 #include "store/service/routes.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
-#define SETTING_MAX 256
-#define ACME_CA_MAX (32 << 10)
+#define CONNECTION_BYTES (50 << 10)
+#define SETTING_MAX      256
+#define ACME_CA_MAX      (32 << 10)
 
-static struct str door_spec(struct arena *a, bool has_address)
+static struct str door_spec(struct arena *a, const struct door *door)
 {
+	long long connections = door->connections ?: DOOR_CONNECTIONS,
+		  files = 2 * connections + DOOR_SPARE_FILES;
+	bool has_address = door->address.n;
 	/* An old and a new door can share a node's ports, but not an address. */
 	const char *order = has_address ? "stop-first" : "start-first";
 
@@ -29,18 +34,21 @@ static struct str door_spec(struct arena *a, bool has_address)
 		"{'Name':'" DOOR_NAME "','Mode':{'%s':{}},'TaskTemplate':{"
 		"'Networks':[{'Target':'" DOOR_NAME "'}],"
 		"'Placement':{'Constraints':['node.role==manager']}," /* it has all keys */
+		"'Resources':{'Limits':{'MemoryBytes':%lld}},"
 		"'RestartPolicy':{'Delay':200000000},"
 		"'ContainerSpec':{'Image':'" DOOR_IMAGE "','Command':['/triton','door-agent'],"
 		"'Labels':{'" LABEL_DOOR "':''},'ReadOnly':true,"
 		"'Mounts':[{'Type':'tmpfs','Target':'/run','TmpfsOptions':{'Mode':493}}],"
 		"'Sysctls':{'net.ipv4.tcp_retries2':'5'}," /* gives up on a dead node in 13 s */
 		"'Privileges':{'NoNewPrivileges':true},"
-		"'Ulimits':[{'Name':'nofile','Soft':40000,'Hard':40000}],"
+		"'Ulimits':[{'Name':'nofile','Soft':%lld,'Hard':%lld}],"
 		"'Healthcheck':{'Test':['CMD','/triton','door-agent','ready'],"
 		"'Interval':600000000000,'StartPeriod':600000000000,'StartInterval':200000000}}},"
 		"'UpdateConfig':{'FailureAction':'rollback','Monitor':1000000000,'Order':'%s'},"
 		"'RollbackConfig':{'Order':'%s'}}",
-		has_address ? "Replicated" : "Global", order, order);
+		has_address ? "Replicated" : "Global",
+		door->connections ? MAX(connections * CONNECTION_BYTES, 1 << 30) : 0, files, files,
+		order, order);
 }
 
 /* Whichever operator asks. */
@@ -135,6 +143,12 @@ static int settings_merge(struct req *r, const struct door_request *in, struct d
 	merge(&door->acme, in->acme);
 	merge(&door->acme_ca, in->acme_ca);
 	merge(&door->email, in->email);
+	if (str_is(in->connections, "none"))
+		door->connections = 0;
+	else if (in->connections.n && (!str_to_i64(in->connections, &door->connections) ||
+	                               door->connections < 64 || door->connections > 500000))
+		return err_set(e, EINVAL,
+		               "--connections takes a number from 64 to 500000, or none");
 	if (door->address.n && (!ip_parse(door->address, &ip) || ip.family != 4))
 		return err_set(
 			e, EINVAL,
@@ -186,7 +200,7 @@ static int service_put(struct req *r, const struct door *door, const struct part
                        struct err *e)
 {
 	struct network_request network = { .name = STR(DOOR_NAME) };
-	struct str id, spec = door_spec(&r->arena, door->address.n);
+	struct str id, spec = door_spec(&r->arena, door);
 	struct service_request q;
 
 	if ((!has->network && api_network_create(r, &network, &(struct network){ 0 }, e)) ||

@@ -81,6 +81,7 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/datacenter",                 admin_datacenter_show, ADMIN, "" },
 	{ POST,   "/triton/v1/datacenter",                 admin_datacenter_set,  ADMIN, "" },
 	{ GET,    "/triton/v1/door",                       admin_door_status,     0, "", "listmachines" },
+	{ GET,    "/triton/v1/door/log",                   admin_door_log,        0, "name", "getdoorlog" },
 	{ PUT,    "/triton/v1/door",                       admin_door_enable,     ADMIN, "" },
 	{ DELETE, "/triton/v1/door",                       admin_door_disable,    ADMIN, "" },
 	{ PUT,    "/triton/v1/door/certificate/{name}",    admin_door_certificate, ADMIN, "" },

@@ -9,7 +9,7 @@ endpoint_fn admin_audit, admin_audit_ssh, admin_audit_syslog;
 endpoint_fn admin_bill, admin_prices, admin_price_set, admin_currency_set;
 endpoint_fn admin_door_enable, admin_door_disable, admin_door_certificate, admin_domains,
 	admin_domain_change;
-endpoint_fn admin_door_renew, admin_door_status;
+endpoint_fn admin_door_renew, admin_door_status, admin_door_log;
 int acme_account_make(struct req *r, struct str *sealed_key, struct str *thumbprint, struct err *e);
 endpoint_fn admin_evacuate;
 endpoint_fn admin_fwrules, admin_fwrule_add, admin_fwrule_remove, admin_firewall_log, admin_guarded;

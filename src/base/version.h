@@ -69,6 +69,8 @@ enum {
 	RECORDS_HANDOVER = 10,                        /* a shared volume moves under its users: older nodes would keep the former home */
 	RECORDS_REBALANCE = 10,                       /* key m/rebalance, tasks that spread: older leaders would drop those */
 	RECORDS_KEPT_LOGS = 10,                       /* CMD_TASK_LOG_KEEP: older nodes would send a log from its beginning */
+	RECORDS_ROUTES = 10,                          /* options of routes, which older nodes would ignore; OP_DOOR_LOG */
+	RECORDS_SCALE = 10,                           /* services that follow their load (sched/scale.h) */
 	RECORDS_TIDY = 10,                            /* CMD_NODE_TIDY */
 	RECORDS_STANDBY = 10,                         /* keys standby/ (model/volume_standby.h): older nodes would delete the copy */
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */

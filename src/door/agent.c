@@ -14,9 +14,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <sys/signalfd.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -24,9 +22,10 @@
 #define SEND_MS     10000
 #define DRAINING_MS 50   /* between looks at servers that still have requests */
 #define DISABLED_MS 5000 /* and at those that wait to be deleted */
+#define MEASURE_MS  1000
 
 struct agent {
-	int socket, node, signals;
+	int socket, requests, node, signals;
 	int listeners[DOOR_LISTENERS];
 	bool shared; /* the listeners are the node's */
 	bool stopping;
@@ -37,12 +36,19 @@ struct agent {
 	struct door_reports reports;
 	struct strs draining;
 	int wait_ms;
+	bool measuring;
+	int64_t measure_ms; /* when the next sample is due */
 };
 
 static void tell(struct agent *g, struct arena *a, bool planned, bool first)
 {
-	const struct door_state state = { planned, g->haproxy > 0 && !g->stopping, g->acme.pid != 0,
-		                          g->draining, g->reports };
+	const struct door_state state = { planned,
+		                          g->haproxy > 0 && !g->stopping,
+		                          g->acme.pid != 0,
+		                          g->draining,
+		                          g->reports,
+		                          true,
+		                          sites_open_requests(&g->sites, a, clock_mono_ms()) };
 	struct ipc_msg m = { .kind = IPC_EVENT,
 		             .body = rec_encode_arena(a, door_state_fields, &state) };
 	struct err e;
@@ -113,18 +119,29 @@ static int receive(struct agent *g, struct arena *a, struct err *e)
 	return rc ?: 1;
 }
 
-/* Only a process outside this container has no pid here. */
 static bool admit(struct agent *g)
 {
-	auto_fd fd = accept4(g->socket, NULL, NULL, SOCK_CLOEXEC);
-	struct ucred peer;
+	int fd = door_socket_accept(g->socket, true);
 
-	if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){ sizeof peer }) ||
-	    peer.pid)
+	if (fd < 0)
 		return false;
 	fd_close(&g->node);
-	g->node = fd_take(&fd);
+	g->node = fd;
 	return true;
+}
+
+/* Returns 1 if there may be news, 0 or -1. */
+static int measure(struct agent *g, struct arena *a, struct err *e)
+{
+	bool was = g->measuring;
+	int any;
+
+	if (g->stopping || (was && clock_mono_ms() < g->measure_ms))
+		return 0;
+	any = sites_measure(&g->sites, a, clock_mono_ms(), e);
+	g->measuring = any > 0;
+	g->measure_ms = clock_mono_ms() + MEASURE_MS;
+	return any ?: was;
 }
 
 /* Exits with HAProxy, which on SIGUSR1 stops accepting and finishes its requests. */
@@ -155,10 +172,11 @@ static int step(struct agent *g, struct err *e)
 {
 	struct pollfd p[] = { { g->signals, POLLIN, 0 },
 		              { g->node, POLLIN, 0 },
-		              { g->socket, POLLIN, 0 } };
+		              { g->socket, POLLIN, 0 },
+		              { g->requests, POLLIN, 0 } };
 	size_t draining = g->draining.n;
 	auto_arena a = ARENA_INIT;
-	int planned = 0, disabled = 0;
+	int planned = 0, disabled = 0, measured;
 	bool first;
 
 	poll(p, sizeof p / sizeof *p, g->acme.pid ? DRAINING_MS : g->wait_ms);
@@ -172,8 +190,16 @@ static int step(struct agent *g, struct err *e)
 	if (!g->stopping &&
 	    (disabled = sites_drain(&g->sites, &a, clock_mono_ms(), &g->draining, e)) < 0)
 		return -1;
-	g->wait_ms = g->draining.n ? DRAINING_MS : disabled ? DISABLED_MS : -1;
-	if (first || planned || p[0].revents || g->reports.n || draining != g->draining.n)
+	if (p[3].revents && door_request_serve(g->requests, &g->sites, clock_mono_ms()) && !first)
+		tell(g, &a, false, false);
+	if ((measured = measure(g, &a, e)) < 0)
+		return -1;
+	g->wait_ms = g->draining.n  ? DRAINING_MS
+	             : g->measuring ? MEASURE_MS
+	             : disabled     ? DISABLED_MS
+	                            : -1;
+	if (first || planned || measured || p[0].revents || g->reports.n ||
+	    draining != g->draining.n)
 		tell(g, &a, planned && !first, first);
 	return 0;
 }
@@ -181,14 +207,14 @@ static int step(struct agent *g, struct err *e)
 static int agent_open(struct agent *g, struct err *e)
 {
 	static const int signals[] = { SIGTERM, SIGINT, SIGCHLD, 0 };
-	static const struct sockaddr_un address = { AF_UNIX, DOOR_SOCKET };
 
 	g->node = g->wait_ms = -1;
-	g->socket = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
-	if (g->socket < 0 || mkdir(DOOR_DIR, 0700) ||
-	    bind(g->socket, (const struct sockaddr *)&address, sizeof address) ||
-	    listen(g->socket, 4))
-		return err_sys(e, "listen for the node");
+	if (mkdir(DOOR_DIR, 0711))
+		return err_sys(e, "create " DOOR_DIR);
+	if (access_log_start(e) ||
+	    (g->socket = door_socket_listen(DOOR_SOCKET, SOCK_SEQPACKET, e)) < 0 ||
+	    (g->requests = door_socket_listen("triton-door-requests", SOCK_STREAM, e)) < 0)
+		return -1;
 	g->signals = loop_signals(signals, e);
 	return g->signals < 0 ? -1 : 0;
 }

@@ -4,6 +4,14 @@
 #ifndef DOOR_AGENT_H
 #define DOOR_AGENT_H
 
+#include "door/sites.h"
+
 int door_agent_main(int argc, char **argv);
+
+/* Forks the process that answers for the access log, one call at a time. */
+int access_log_start(struct err *e);
+
+/* Accepts one request of HAProxy's. Returns whether a site has become active. */
+bool door_request_serve(int listener, struct sites *s, int64_t now_ms);
 
 #endif

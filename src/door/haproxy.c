@@ -8,79 +8,34 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define PROGRAM    "/usr/sbin/haproxy"
-#define API_SOCKET DOOR_DIR "/api"
-#define FILE_MAX   (64 << 20)
-#define REPLY_S    30
+#define PROGRAM  "/usr/sbin/haproxy"
+#define FILE_MAX (64 << 20)
+#define REPLY_S  30
+#define STICKY   "  use-server %%[var(txn.server)] if { var(txn.server) -m found }\n"
 
-/* It runs as another user than the agent and uacme, in an empty directory. A buffer must hold a
- * head with single sign-on cookies, and an HTTP/2 upload sends one window per round trip. Takes:
- * the thumbprint, the HTTP socket, the HTTPS socket. */
-#define CONFIGURATION                                                                          \
-	"global\n"                                                                             \
-	"  uid 1\n"                                                                            \
-	"  gid 1\n"                                                                            \
-	"  set-var proc.thumbprint str(%.*s)\n"                                                \
-	"  chroot /empty\n"                                                                    \
-	"  fd-hard-limit 40000\n"                                                              \
-	"  tune.bufsize 32768\n"                                                               \
-	"  tune.h2.initial-window-size 1048576\n"                                              \
-	"  stats socket " API_SOCKET " mode 600 level admin\n"                                 \
-	"  ssl-default-bind-options ssl-min-ver TLSv1.2\n"                                     \
-	"  ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20\n"                             \
-	"  h2-workaround-bogus-websocket-clients\n"                                            \
-	"defaults\n"                                                                           \
-	"  mode http\n"                                                                        \
-	"  balance roundrobin\n"                                                               \
-	"  retries 3\n"                                                                        \
-	"  retry-on conn-failure empty-response\n"                                             \
-	"  option redispatch 1\n"                                                              \
-	"  option idle-close-on-response\n"                                                    \
-	"  option srvtcpka\n"                                                                  \
-	"  srvtcpka-idle 5s\n"                                                                 \
-	"  srvtcpka-intvl 2s\n"                                                                \
-	"  srvtcpka-cnt 3\n"                                                                   \
-	"  timeout connect 1s\n"                                                               \
-	"  timeout http-request 10s\n"                                                         \
-	"  timeout http-keep-alive 1m\n"                                                       \
-	"  timeout client 5m\n"                                                                \
-	"  timeout server 5m\n"                                                                \
-	"  timeout tunnel 1h\n"                                                                \
-	"frontend http\n"                                                                      \
-	"  bind fd@%d\n"                                                                       \
-	"  http-request return status 200 content-type text/plain "                            \
-	"lf-string \"%%[path,field(4,/)].%%[var(proc.thumbprint)]\" "                          \
-	"if { path_reg ^/[.]well-known/acme-challenge/[-_a-zA-Z0-9]+$ }\n"                     \
-	"  http-request deny deny_status 404 "                                                 \
-	"unless { req.hdr(host),field(1,:),lower,map(" DOOR_MAP ") -m found }\n"               \
-	"  http-request redirect scheme https code 308\n"                                      \
-	"frontend https\n"                                                                     \
-	"  bind fd@%d ssl crt-list " DOOR_CRT_LIST " strict-sni alpn h2,http/1.1\n"            \
-	"  tcp-request session set-var(sess.client) src,regsub(^::ffff:,)\n"                   \
-	"  http-request set-var(txn.host) req.hdr(host),field(1,:),lower\n"                    \
-	"  http-request return status 421 unless { ssl_fc_sni,lower,strcmp(txn.host) eq 0 }\n" \
-	"  http-request disable-l7-retry unless METH_GET\n"                                    \
-	"  http-request del-header Forwarded\n"                                                \
-	"  http-request del-header X-Forwarded- -m beg\n"                                      \
-	"  http-request set-header X-Forwarded-For %%[var(sess.client)]\n"                     \
-	"  http-request set-header X-Real-IP %%[var(sess.client)]\n"                           \
-	"  http-request set-header X-Forwarded-Proto https\n"                                  \
-	"  use_backend %%[var(txn.host),map(" DOOR_MAP ")]\n"
+__asm__(".pushsection .rodata\n"
+        "haproxy_cfg: .incbin \"src/door/haproxy.cfg\"\n.byte 0\n"
+        "door_lua: .incbin \"src/door/door.lua\"\n.byte 0\n"
+        ".popsection\n");
+extern const char haproxy_cfg[] __attribute__((visibility("hidden")));
+extern const char door_lua[] __attribute__((visibility("hidden")));
 
-static int run(void *ctx, struct arena *a, struct str command, struct str *reply, struct err *e)
+int haproxy_command(const char *socket_name, struct arena *a, struct str command, struct str *reply,
+                    struct err *e)
 {
-	static const struct sockaddr_un to = { AF_UNIX, API_SOCKET };
+	struct sockaddr_un to = { .sun_family = AF_UNIX };
 	auto_fd fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	auto_buf b = BUF_INIT(FILE_MAX);
-	char chunk[4096];
+	char chunk[32 << 10];
 	ssize_t got;
 
-	(void)ctx;
+	snprintf(to.sun_path, sizeof to.sun_path, DOOR_DIR "/%s", socket_name);
 	if (fd < 0 ||
 	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){ .tv_sec = REPLY_S },
 	               sizeof(struct timeval)) ||
@@ -93,6 +48,11 @@ static int run(void *ctx, struct arena *a, struct str command, struct str *reply
 		return err_sys(e, "read HAProxy's reply");
 	*reply = arena_str(a, buf_as_str(&b));
 	return 0;
+}
+
+static int api_command(struct arena *a, struct str command, struct str *reply, struct err *e)
+{
+	return haproxy_command("api", a, command, reply, e);
 }
 
 /* HAProxy cannot delete the first certificate of a list, so that is one which no name selects. */
@@ -111,27 +71,23 @@ static int placeholder_write(int dir, struct err *e)
 	return path_write(dir, "none.pem", buf_as_str(&pem), 0600, false, e);
 }
 
-static int files_write(const struct sites *s, struct str head, bool certificates, struct err *e)
+static int files_write(const struct sites *s, bool certificates, struct err *e)
 {
 	auto_fd dir = open(DOOR_DIR, O_PATH | O_CLOEXEC);
 	auto_buf config = BUF_INIT(FILE_MAX);
-	auto_buf map = BUF_INIT(FILE_MAX);
 	auto_buf list = BUF_INIT(FILE_MAX);
 	auto_arena a = ARENA_INIT;
 
-	buf_str(&config, head);
+	buf_puts(&config, haproxy_cfg);
 	buf_puts(&list, DOOR_DIR "/none.pem invalid\n");
 	for (int n = 0; n < DOOR_NAMES_MAX; n++) {
 		const struct site *site = &s->slots[n];
 
-		buf_printf(&config, "backend b%d\n", n);
+		buf_printf(&config, "backend b%d\n" STICKY, n);
 		for (size_t i = 0; i < site->count; i++)
-			buf_printf(&config, "  server s%d " DOOR_BACKENDS_IP ":%d%s%s\n",
-			           (int)site->servers[i].port, (int)site->servers[i].port,
-			           site->servers[i].h2c ? " proto h2" : "",
+			buf_printf(&config, "  server %s%s\n",
+			           site_server(&a, site, &site->servers[i]),
 			           site->servers[i].enabled ? "" : " disabled");
-		if (site->mapped)
-			buf_printf(&map, "%s b%d\n", site->name, n);
 		if (!certificates || !site->pem.n)
 			continue;
 		buf_printf(&list, DOOR_DIR "/%d.pem %s\n", n, site->name);
@@ -139,25 +95,36 @@ static int files_write(const struct sites *s, struct str head, bool certificates
 		               false, e))
 			return -1;
 	}
+	for (int i = 0; i < DOOR_MAPS; i++)
+		if (path_write(dir, door_map_paths[i] + sizeof DOOR_DIR, buf_as_str(&s->maps[i]),
+		               0600, false, e))
+			return -1;
 	if (placeholder_write(dir, e) ||
 	    path_write(dir, "haproxy.cfg", buf_as_str(&config), 0600, false, e) ||
-	    path_write(dir, "sites.map", buf_as_str(&map), 0600, false, e))
+	    path_write(dir, "door.lua", str_of(door_lua), 0600, false, e))
 		return -1;
 	return path_write(dir, "certificates", buf_as_str(&list), 0600, false, e);
 }
 
-static pid_t launch(const int listeners[DOOR_LISTENERS], struct err *e)
+/* A connection takes two descriptors, so the container's limit of those is the door's size. */
+static pid_t launch(struct str thumbprint, const int listeners[DOOR_LISTENERS], struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct subprocess haproxy = { .argv = ARGV(PROGRAM, "-db", "-f", (DOOR_DIR "/haproxy.cfg")),
-		                      .keep = listeners,
-		                      .keep_count = DOOR_LISTENERS };
+	int most = (getdtablesize() - DOOR_SPARE_FILES) / 2;
+	const char *const *env = ARGV(arena_printf(&a, "HTTP=%d", listeners[0]).p,
+	                              arena_printf(&a, "HTTPS=%d", listeners[1]).p,
+	                              arena_printf(&a, "THUMBPRINT=%.*s", STR_ARG(thumbprint)).p,
+	                              arena_printf(&a, "CONNECTIONS=%d", most).p,
+	                              arena_printf(&a, "CROWDED=%d", most * 3 / 4).p,
+	                              arena_printf(&a, "SHARE=%d", most / 16).p);
+	struct subprocess haproxy = { ARGV(PROGRAM, "-db", "-f", (DOOR_DIR "/haproxy.cfg")), env,
+		                      .keep = listeners, .keep_count = DOOR_LISTENERS };
 	pid_t pid = subprocess_start(&haproxy, e);
 	struct str reply;
 
 	if (pid < 0)
 		return -1;
-	while (run(NULL, &a, STR("show version"), &reply, e) || !reply.n) {
+	while (api_command(&a, STR("show version"), &reply, e) || !reply.n) {
 		if (waitpid(pid, NULL, WNOHANG) == pid)
 			return err_set(e, EIO, "HAProxy did not start");
 		clock_sleep_ms(10);
@@ -171,16 +138,13 @@ int haproxy_thumbprint_set(struct arena *a, struct str thumbprint, struct err *e
 		command = arena_printf(a, "experimental-mode on; set var proc.thumbprint str(%.*s)",
 	                               STR_ARG(thumbprint));
 
-	return run(NULL, a, command, &reply, e);
+	return api_command(a, command, &reply, e);
 }
 
 pid_t haproxy_start(struct sites *s, struct str thumbprint, const int listeners[DOOR_LISTENERS],
                     struct err *e)
 {
-	auto_arena a = ARENA_INIT;
-	struct str head =
-		arena_printf(&a, CONFIGURATION, STR_ARG(thumbprint), listeners[0], listeners[1]);
-	pid_t pid = files_write(s, head, true, e) ? -1 : launch(listeners, e);
+	pid_t pid = files_write(s, true, e) ? -1 : launch(thumbprint, listeners, e);
 
 	for (int n = 0; pid > 0 && n < DOOR_NAMES_MAX; n++) {
 		s->slots[n].listed = s->slots[n].pem.n != 0;
@@ -188,9 +152,9 @@ pid_t haproxy_start(struct sites *s, struct str thumbprint, const int listeners[
 	}
 	/* One certificate that OpenSSL refuses must not keep the door shut: load them one by one.
 	 */
-	if (pid < 0 && files_write(s, head, false, e) == 0)
-		pid = launch(listeners, e);
+	if (pid < 0 && files_write(s, false, e) == 0)
+		pid = launch(thumbprint, listeners, e);
 	if (pid > 0)
-		s->run = run;
+		s->run = api_command;
 	return pid;
 }

@@ -6,7 +6,10 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
-#include <sys/socket.h>
+#include <sys/un.h>
+
+/* The door's namespace gives up on a dead node in seconds. A client's link may pause for longer. */
+#define CLIENT_PATIENCE_MS (15 * 60 * 1000)
 
 static int listen_on(uint16_t port, struct err *e)
 {
@@ -19,6 +22,8 @@ static int listen_on(uint16_t port, struct err *e)
 	if (!v6)
 		fd = socket(AF_INET, type, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) ||
+	    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){ CLIENT_PATIENCE_MS },
+	               sizeof on) ||
 	    (v6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off)) ||
 	    (v6 ? bind(fd, (const struct sockaddr *)&any6, sizeof any6)
 	        : bind(fd, (const struct sockaddr *)&any, sizeof any)) ||
@@ -75,4 +80,45 @@ bool door_listen_shut(const int listeners[DOOR_LISTENERS])
 	for (size_t i = 0; i < DOOR_LISTENERS; i++)
 		shutdown(listeners[i], SHUT_RD);
 	return true;
+}
+
+static struct sockaddr_un address_of(const char *name)
+{
+	struct sockaddr_un address = { .sun_family = AF_UNIX };
+
+	memcpy(address.sun_path + 1, name, strlen(name));
+	return address;
+}
+
+int door_socket_listen(const char *name, int type, struct err *e)
+{
+	const struct sockaddr_un address = address_of(name);
+	auto_fd fd = socket(AF_UNIX, type | SOCK_CLOEXEC, 0);
+
+	if (fd < 0 || bind(fd, (const struct sockaddr *)&address, sizeof address) ||
+	    listen(fd, SOMAXCONN))
+		return err_sys(e, "listen on %s", name);
+	return fd_take(&fd);
+}
+
+int door_socket_connect(int fd, const char *name)
+{
+	const struct sockaddr_un address = address_of(name);
+
+	return connect(fd, (const struct sockaddr *)&address, sizeof address);
+}
+
+/* Only a process outside this container has no pid here. */
+int door_socket_accept(int listener, bool from_node)
+{
+	static const struct timeval patience = { .tv_sec = 2 };
+	auto_fd fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
+	struct ucred peer;
+
+	if (fd < 0 || getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){ sizeof peer }) ||
+	    (from_node && peer.pid))
+		return -1;
+	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+	return fd_take(&fd);
 }

@@ -1,8 +1,10 @@
-/* The door's ports. */
+/* The door's ports, and the agent's own sockets. */
 #ifndef DOOR_LISTEN_H
 #define DOOR_LISTEN_H
 
 #include "door/protocol.h"
+
+#include <sys/socket.h>
 
 /* Listens on 80 and 443 of every address of this network namespace; on neither after an error. */
 int door_listen(int listeners[DOOR_LISTENERS], struct err *e);
@@ -15,5 +17,12 @@ int door_listen(int listeners[DOOR_LISTENERS], struct err *e);
 void door_listen_pause(const int listeners[DOOR_LISTENERS]);
 bool door_listen_resume(const int listeners[DOOR_LISTENERS]); /* false: they have been shut */
 bool door_listen_shut(const int listeners[DOOR_LISTENERS]);   /* false: connections still wait */
+
+/* The agent's sockets are abstract, so the node finds them in the door's network namespace. */
+int door_socket_listen(const char *name, int type, struct err *e);
+int door_socket_connect(int fd, const char *name); /* -1 with errno */
+/* Returns a connection on which nothing blocks for long, or -1. `from_node` refuses the door's own
+ * processes. */
+int door_socket_accept(int listener, bool from_node);
 
 #endif

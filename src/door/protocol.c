@@ -12,6 +12,14 @@ static const struct field door_site_fields[] = {
 	FIELD(3, door_site, version, "version", 0),
 	FIELD(4, door_site, pem, "pem", FIELD_SECRET),
 	FIELD(5, door_site, from_secret, "from_secret", 0),
+	FIELD(20, door_site, host, "host", 0),
+	FIELD(21, door_site, account, "account", 0),
+	FIELD_OBJ(22, door_site, options, "options", 0, route_options_fields),
+	FIELD(23, door_site, users_version, "users_version", 0),
+	FIELD(24, door_site, users, "users", FIELD_SECRET),
+	FIELD(25, door_site, h2c, "h2c", 0),
+	FIELD(26, door_site, holds, "holds", 0),
+	FIELD(27, door_site, measured, "measured", 0),
 	FIELD_END,
 };
 
@@ -41,5 +49,7 @@ const struct field door_state_fields[] = {
 	FIELD(3, door_state, ordering, "ordering", 0),
 	FIELD(4, door_state, draining, "draining", 0),
 	FIELD_LIST(5, door_state, reports, "reports", 0, door_report_fields, struct door_report),
+	FIELD(20, door_state, measures, "measures", 0),
+	FIELD(21, door_state, open, "open", 0),
 	FIELD_END,
 };

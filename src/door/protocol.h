@@ -13,21 +13,34 @@
 
 #include "model/door.h"
 
-#define DOOR_SOCKET    "\0triton-door"
-#define DOOR_LISTENERS 2 /* HTTP, HTTPS */
+#define DOOR_SOCKET     "triton-door"
+#define DOOR_LOG_SOCKET "triton-door-log"
+#define DOOR_DIR        "/run/door"
+#define DOOR_LISTENERS  2 /* HTTP, HTTPS */
 
 struct door_server {
 	int64_t port; /* of DOOR_BACKENDS_IP */
 	bool h2c;
 };
 
+/* One route. */
 struct door_site {
-	struct str name;
+	struct str name; /* as `host`, but only without options, which older agents would ignore */
+	struct str host, account;
+	struct route_options options;
 	LIST_OF(struct door_server) servers; /* those that get new requests */
 	struct str version;                  /* of its certificate; empty: it has none */
 	struct str pem; /* chain and key, only in the first plan that carries this version */
 	bool from_secret;
+	struct str users_version, users; /* the same for its htpasswd file */
+	bool h2c, holds, measured;       /* holds: a task may come; measured: it scales */
 };
+
+/* Returns whether its requests wait now. */
+static inline bool door_site_holds(const struct door_site *site)
+{
+	return site->holds && !site->servers.n;
+}
 
 struct acme_order {
 	struct str name; /* empty: none */
@@ -52,6 +65,8 @@ struct door_state {
 	bool serving, ordering;
 	struct strs draining; /* ports (decimal) that left the plan, but still have requests */
 	struct door_reports reports;
+	bool measures;     /* older agents do not */
+	struct pairs open; /* HOST/PATH -> its open requests (decimal), if it has had one lately */
 };
 extern const struct field door_state_fields[];
 

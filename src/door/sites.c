@@ -7,10 +7,19 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* A request that is between two connection attempts is in no count of its server, and HAProxy 2.6
  * would free the server under it. */
 #define DELETE_AFTER_MS 30000
+
+#define PAYLOAD_MAX 16000 /* a command must fit into one of HAProxy's buffers */
+#define ACTIVE_MS   10000 /* after a request, so that rare ones do not change the state each */
+
+/* where the frontend `hold` listens */
+#define HOLD_FIRST     0x7f010000
+#define HOLD_ADDRESSES (1 << 23)
+#define HOLD_PORT      81
 
 #define SLOT(s, site) ((int)((site) - (s)->slots))
 
@@ -27,7 +36,7 @@ __attribute__((format(printf, 4, 5))) static int command(struct sites *s, const 
 	va_start(args, format);
 	text = arena_vprintf(&a, format, args);
 	va_end(args);
-	if (s->run(s->ctx, &a, text, &reply, e))
+	if (s->run(&a, text, &reply, e))
 		return -1;
 	while (str_ends(reply, STR("\n")))
 		reply.n--;
@@ -163,7 +172,7 @@ static void certificate_take(struct arena *a, struct site *site, const struct do
 	struct buf pem = BUF_INIT(DOOR_PEM_MAX);
 	struct err why;
 
-	if (site_pem_clean(a, want->name, want->pem, &pem, &why)) {
+	if (site_pem_clean(a, want->host, want->pem, &pem, &why)) {
 		buf_wipe(&pem);
 		report(a, reports, site, why.msg, 0);
 		return;
@@ -180,21 +189,33 @@ static void certificate_take(struct arena *a, struct site *site, const struct do
  * each request would open one. */
 #define POOL " pool-max-conn -1 pool-purge-delay 5s"
 
+const char *site_server(struct arena *a, const struct site *site, const struct server_slot *server)
+{
+	int port = (int)server->port;
+	char hold[IP_TEXT_MAX];
+
+	return arena_printf(a, "s%d %s:%d%s", port,
+	                    port > 0 ? DOOR_BACKENDS_IP : ip_format(site->hold, hold).p,
+	                    port > 0 ? port : HOLD_PORT, server->h2c ? " proto h2" : "")
+	        .p;
+}
+
 static int server_enable(struct sites *s, struct site *site, struct door_server want, struct err *e)
 {
-	struct server_slot *server = site->servers;
+	struct server_slot *server = site->servers, added = { .port = want.port, .h2c = want.h2c };
 	int n = SLOT(s, site), port = (int)want.port;
+	auto_arena a = ARENA_INIT;
 	size_t i = 0;
 
 	while (i < site->count && server[i].port != want.port)
 		i++;
 	if (i == site->count) {
-		if (command(s, "registered", e, "add server b%d/s%d " DOOR_BACKENDS_IP ":%d%s" POOL,
-		            n, port, port, want.h2c ? " proto h2" : ""))
+		if (command(s, "registered", e, "add server b%d/%s" POOL, n,
+		            site_server(&a, site, &added)))
 			return -1;
 		server = site->servers =
 			or_die(reallocarray(server, ++site->count, sizeof *server));
-		server[i] = (struct server_slot){ .port = want.port, .h2c = want.h2c };
+		server[i] = added;
 	}
 	if (!server[i].enabled && command(s, "", e, "enable server b%d/s%d", n, port))
 		return -1;
@@ -232,20 +253,36 @@ static int servers_apply(struct sites *s, struct site *site, const struct door_s
 	return 0;
 }
 
-/* `stats` is CSV whose columns begin: backend, server, queued, most queued, sessions. */
+struct stat_line {
+	int64_t slot, port; /* slot -1: it is about something else */
+	int64_t open, total;
+};
+
+/* The columns of `show stat` begin: backend, server, queued, most queued, sessions, most sessions,
+ * their limit, their total. */
+static bool stat_next(struct str *stats, struct stat_line *out)
+{
+	struct str line, cell[8];
+
+	if (!str_next(stats, '\n', &line))
+		return false;
+	for (size_t i = 0; i < 8; i++)
+		str_cut(line, ',', &cell[i], &line);
+	*out = (struct stat_line){ .slot = -1 };
+	str_to_i64(str_drop(cell[0], 1), &out->slot);
+	str_to_i64(str_drop(cell[1], 1), &out->port);
+	str_to_i64(cell[4], &out->open);
+	str_to_i64(cell[7], &out->total);
+	return true;
+}
+
 static bool has_requests(struct str stats, int64_t port)
 {
-	struct str line;
+	struct stat_line one;
 
-	while (str_next(&stats, '\n', &line)) {
-		struct str cell[5] = { 0 };
-		int64_t named;
-
-		for (size_t i = 0; i < 5; i++)
-			str_cut(line, ',', &cell[i], &line);
-		if (str_to_i64(str_drop(cell[1], 1), &named) && named == port)
-			return !str_is(cell[4], "0");
-	}
+	while (stat_next(&stats, &one))
+		if (one.port == port)
+			return one.open;
 	return false;
 }
 
@@ -261,12 +298,12 @@ static int site_drain(struct sites *s, struct arena *a, struct site *site, int64
 		if (server->enabled)
 			continue;
 		if (server->busy && !stats.n &&
-		    s->run(s->ctx, a, arena_printf(a, "show stat b%d 4 -1", n), &stats, e))
+		    s->run(a, arena_printf(a, "show stat b%d 4 -1", n), &stats, e))
 			return -1;
 		server->busy = server->busy && has_requests(stats, server->port);
-		if (server->busy) {
+		if (server->busy && server->port > 0) {
 			strs_add(a, draining, arena_printf(a, "%d", (int)server->port));
-		} else if (now_ms - server->disabled_ms >= DELETE_AFTER_MS) {
+		} else if (!server->busy && now_ms - server->disabled_ms >= DELETE_AFTER_MS) {
 			server->disabled_ms = now_ms;
 			if (command(s, "deleted", NULL, "del server b%d/s%d", n,
 			            (int)server->port) == 0) {
@@ -296,20 +333,58 @@ int sites_drain(struct sites *s, struct arena *a, int64_t now_ms, struct strs *d
 
 /* --- sites --- */
 
+/* A new version of a map takes effect as a whole. */
+static int map_replace(struct sites *s, const char *path, struct str text, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct str reply, version;
+
+	if (s->run(&a, arena_printf(&a, "prepare map %s", path), &reply, e))
+		return -1;
+	str_cut(str_drop(reply, (size_t)(str_find(reply, ':') + 2)), '\n', &version, &reply);
+	while (text.n) {
+		struct str lines = str_head(text, PAYLOAD_MAX);
+
+		lines.n = (size_t)str_rfind(lines, '\n') + 1;
+		text = str_drop(text, lines.n);
+		if (command(s, "", e, "add map @%.*s %s <<\n%.*s", STR_ARG(version), path,
+		            STR_ARG(lines)))
+			return -1;
+	}
+	return command(s, "", e, "commit map @%.*s %s", STR_ARG(version), path);
+}
+
+/* The routes come last, since their entries refer to the other maps. */
+static int maps_apply(struct sites *s, const struct mapped_site *v, size_t n, struct err *e)
+{
+	struct buf maps[DOOR_MAPS];
+	int rc = 0;
+
+	for (int i = 0; i < DOOR_MAPS; i++)
+		maps[i] = BUF_INIT(SIZE_MAX);
+	door_maps_write(v, n, maps);
+	for (int i = DOOR_MAPS; i-- > 0;) {
+		if (!rc && s->run && !str_eq(buf_as_str(&maps[i]), buf_as_str(&s->maps[i])))
+			rc = map_replace(s, door_map_paths[i], buf_as_str(&maps[i]), e);
+		buf_release(&s->maps[i]);
+		s->maps[i] = maps[i];
+	}
+	return rc;
+}
+
 /* The slot's disabled servers stay until they are drained, also under the next name. */
 static int site_close(struct sites *s, struct site *site, int64_t now_ms, struct err *e)
 {
-	if ((site->mapped && command(s, "", e, "del map " DOOR_MAP " %s", site->name)) ||
-	    certificate_drop(s, site, e) ||
+	if (certificate_drop(s, site, e) ||
 	    servers_apply(s, site, &(struct door_site){ 0 }, now_ms, e))
 		return -1;
-	site->mapped = false;
-	site->name[0] = 0;
+	buf_wipe(&site->users);
+	*site = (struct site){ .servers = site->servers, .count = site->count };
 	return 0;
 }
 
 /* NULL: all slots are taken. */
-static struct site *site_open(struct sites *s, struct str name)
+static struct site *site_open(struct sites *s, struct str name, struct str route)
 {
 	struct site *best = NULL;
 
@@ -318,56 +393,125 @@ static struct site *site_open(struct sites *s, struct str name)
 			best = site;
 	if (best) {
 		memcpy(best->name, name.p, name.n);
-		best->name[name.n] = 0;
+		memcpy(best->route, route.p, route.n);
+		best->hold = ip_of_v4(HOLD_FIRST + 1 + s->opened++ % HOLD_ADDRESSES);
+		best->users = BUF_INIT(SIZE_MAX);
 	}
 	return best;
 }
 
-static int site_apply(struct sites *s, struct site *site, const struct door_site *want,
-                      int64_t now_ms, struct err *e)
+static int site_apply(struct sites *s, struct site *site, struct door_site want, int64_t now_ms,
+                      struct err *e)
 {
-	if (servers_apply(s, site, want, now_ms, e) ||
-	    (!site->mapped &&
-	     command(s, "", e, "add map " DOOR_MAP " %s b%d", site->name, SLOT(s, site))))
+	struct door_server hold = { -(int64_t)(ip_v4(site->hold) - HOLD_FIRST), want.h2c };
+
+	site->measured = want.measured;
+	site->awake = want.servers.n != 0;
+	if (want.users.n || !want.users_version.n) {
+		buf_wipe(&site->users);
+		buf_str(&site->users, want.users);
+		site->users_serial = want.users.n ? ++s->users_files : 0;
+	}
+	if (door_site_holds(&want))
+		want.servers = (typeof(want.servers)){ &hold, 1 };
+	if (servers_apply(s, site, &want, now_ms, e))
 		return -1;
-	site->mapped = true;
-	return want->version.n ? 0 : certificate_drop(s, site, e);
+	return want.version.n ? 0 : certificate_drop(s, site, e);
 }
 
-int sites_apply(struct sites *s, struct arena *a, const struct door_plan *plan, int64_t now_ms,
+/* A slot is closed only when no map leads to it, so a site that found none needs a second round. */
+int sites_apply(struct sites *s, struct arena *a, struct door_plan *plan, int64_t now_ms,
                 struct door_reports *reports, struct err *e)
 {
-	auto_map wanted = { 0 }, open = { 0 };
-	int rc = 0;
+	auto_arena scratch = ARENA_INIT;
+	struct mapped_site *mapped = arena_new_n(&scratch, struct mapped_site, plan->sites.n);
+	auto_map unwanted = { 0 };
+	size_t count = 0, homeless = 0;
+	struct site *site;
 
-	for (size_t i = 0; i < plan->sites.n; i++)
-		map_put(&wanted, plan->sites.v[i].name, s);
-	for (struct site *site = s->slots; rc == 0 && site < s->slots + DOOR_NAMES_MAX; site++)
-		if (site->name[0] && map_get(&wanted, str_of(site->name)))
-			map_put(&open, str_of(site->name), site);
-		else if (site->name[0])
-			rc = site_close(s, site, now_ms, e);
-	for (size_t i = 0; rc == 0 && i < plan->sites.n; i++) {
-		const struct door_site *want = &plan->sites.v[i];
-		struct site *site = map_get(&open, want->name);
+	for (site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
+		if (site->name[0])
+			map_put(&unwanted, str_of(site->route), site);
+	for (struct door_site *want = plan->sites.v; want < plan->sites.v + plan->sites.n; want++) {
+		struct str route;
 
-		if (!door_name_is_valid(want->name) ||
-		    (!site && !(site = site_open(s, want->name))))
+		want->host = want->host.n ? want->host : want->name; /* from an older node */
+		if (!door_site_is_valid(want))
 			continue;
-		rc = site_apply(s, site, want, now_ms, e);
+		route = arena_printf(&scratch, "%.*s%.*s", STR_ARG(want->host),
+		                     STR_ARG(want->options.path));
+		site = map_del(&unwanted, route) ?: site_open(s, want->host, route);
+		homeless += !site;
+		if (!site)
+			continue;
+		if (site_apply(s, site, *want, now_ms, e))
+			return -1;
 		if (want->pem.n)
 			certificate_take(a, site, want, reports);
+		mapped[count++] =
+			(struct mapped_site){ want, SLOT(s, site), site->hold, site->users_serial };
 	}
-	if (rc == 0)
-		sites_load_certificates(s, a, reports);
-	return rc;
+	if (maps_apply(s, mapped, count, e))
+		return -1;
+	sites_load_certificates(s, a, reports);
+	for (size_t at = 0; (site = map_next_value(&unwanted, &at));)
+		if (site_close(s, site, now_ms, e))
+			return -1;
+	return homeless && unwanted.n ? sites_apply(s, a, plan, now_ms, reports, e) : 0;
 }
 
-void sites_release(struct sites *s)
+/* --- load --- */
+
+/* A burst shows in only one sample, and a request that waits for the first task in none. */
+static void site_measure(struct site *site, struct stat_line now, int64_t now_ms)
 {
-	for (struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++) {
-		buf_wipe(&site->pem);
-		free(site->servers);
-		*site = (struct site){ 0 };
-	}
+	if (now.open || now.total != site->requests)
+		site->active_ms = now_ms + ACTIVE_MS;
+	site->requests = now.total;
+	site->open = MIN(now.open, site->sampled);
+	site->sampled = site->awake ? now.open : 0;
+}
+
+static bool is_watched(const struct site *site, int64_t now_ms)
+{
+	return site->measured && (site->awake || site->active_ms > now_ms);
+}
+
+int sites_measure(struct sites *s, struct arena *a, int64_t now_ms, struct err *e)
+{
+	struct stat_line one;
+	struct str stats;
+	bool any = false;
+
+	for (int n = 0; n < DOOR_NAMES_MAX; n++)
+		any |= is_watched(&s->slots[n], now_ms);
+	if (!any || !s->run)
+		return 0;
+	if (s->run(a, STR("show stat -1 2 -1"), &stats, e))
+		return -1;
+	while (stat_next(&stats, &one))
+		if ((uint64_t)one.slot < DOOR_NAMES_MAX && is_watched(&s->slots[one.slot], now_ms))
+			site_measure(&s->slots[one.slot], one, now_ms);
+	return 1;
+}
+
+bool sites_wake(struct sites *s, struct ip hold, int64_t now_ms)
+{
+	for (struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
+		if (site->measured && site->active_ms <= now_ms && ip_eq(site->hold, hold)) {
+			site->active_ms = now_ms + ACTIVE_MS;
+			return true;
+		}
+	return false;
+}
+
+struct pairs sites_open_requests(const struct sites *s, struct arena *a, int64_t now_ms)
+{
+	struct pairs out = { 0 };
+
+	for (const struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
+		if (site->active_ms > now_ms)
+			pairs_add(a, &out, str_of(site->route),
+			          arena_printf(a, "%lld", (long long)site->open));
+	return out;
 }

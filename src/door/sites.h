@@ -3,42 +3,46 @@
 #ifndef DOOR_SITES_H
 #define DOOR_SITES_H
 
-#include "base/buf.h"
-#include "door/protocol.h"
+#include "door/maps.h"
 
-#define DOOR_DIR      "/run/door"
-#define DOOR_MAP      DOOR_DIR "/sites.map"
 #define DOOR_CRT_LIST DOOR_DIR "/certificates"
 
 struct server_slot {
-	int64_t port;
+	int64_t port; /* negative: it is the one that holds requests, and has this number */
 	bool h2c, enabled;
 	bool busy;           /* it is disabled, and may have requests */
 	int64_t disabled_ms; /* or when its deletion failed */
 };
 
 struct site {
-	char name[254]; /* empty: the slot is free */
-	bool mapped;    /* requests for the name come here */
+	char name[254];                  /* empty: the slot is free */
+	char route[254 + DOOR_PATH_MAX]; /* the name and the path */
+	struct ip hold; /* never reused, so that no waiting request goes to the slot's next site */
 	bool listed;    /* handshakes for the name get its certificate */
 	struct buf pem; /* until HAProxy has it */
+	struct buf users;
+	uint32_t users_serial;
+	bool measured, awake;
+	int64_t requests;      /* so far */
+	int64_t open, sampled; /* requests: in both of the last two samples; in the last */
+	int64_t active_ms;     /* until then it counts as having requests */
 	struct server_slot *servers;
 	size_t count;
 };
 
 /* Runs a command of HAProxy's runtime API. The reply lives in `a`. */
-typedef int haproxy_fn(void *ctx, struct arena *a, struct str command, struct str *reply,
-                       struct err *e);
+typedef int haproxy_fn(struct arena *a, struct str command, struct str *reply, struct err *e);
 
 struct sites {
 	haproxy_fn *run; /* NULL before HAProxy starts: only this struct changes then */
-	void *ctx;
+	struct buf maps[DOOR_MAPS];
+	uint32_t opened, users_files;      /* so far */
 	struct site slots[DOOR_NAMES_MAX]; /* slot N has the backend bN and the certificate N.pem */
 };
 
 /* Adds to `reports` what became of each certificate from a secret. After an error, HAProxy's state
  * is unknown. */
-int sites_apply(struct sites *s, struct arena *a, const struct door_plan *plan, int64_t now_ms,
+int sites_apply(struct sites *s, struct arena *a, struct door_plan *plan, int64_t now_ms,
                 struct door_reports *reports, struct err *e);
 
 /* Loads the certificates that HAProxy does not have yet. */
@@ -49,7 +53,14 @@ void sites_load_certificates(struct sites *s, struct arena *a, struct door_repor
 int sites_drain(struct sites *s, struct arena *a, int64_t now_ms, struct strs *draining,
                 struct err *e);
 
-void sites_release(struct sites *s);
+/* Samples the requests of the measured sites. Returns 0 if all of those sleep, 1 or -1. */
+int sites_measure(struct sites *s, struct arena *a, int64_t now_ms, struct err *e);
+/* Notes a request that waits at this address. Returns whether that makes its site active. */
+bool sites_wake(struct sites *s, struct ip hold, int64_t now_ms);
+struct pairs sites_open_requests(const struct sites *s, struct arena *a, int64_t now_ms);
+
+/* Its name, address and options, as in a configuration. */
+const char *site_server(struct arena *a, const struct site *site, const struct server_slot *server);
 
 /* A chain and one key, encoded anew, so that no other byte of `text` survives. EINVAL. */
 int site_pem_clean(struct arena *a, struct str name, struct str text, struct buf *out,

@@ -232,6 +232,8 @@ DECLARE(CMD_SERVICE_STEP, 226, "service.step", by_id, cmd_service_step, FROM_NOD
 DECLARE(CMD_SERVICE_RUN, 147, "service.run", service_put, cmd_service_run, MAKES)
 /* by_id: the next run of a job with a schedule is due now */
 DECLARE(CMD_SERVICE_TRIGGER, 148, "service.trigger", by_id, cmd_service_trigger, 0)
+/* service_loads: all that the sending node has now */
+DECLARE(CMD_SERVICE_LOADS, 223, "service.loads", service_loads, cmd_service_loads, FROM_NODE | WORKER_MAY)
 /* task_release: nothing on the sending node leads to these draining tasks any more */
 DECLARE(CMD_TASK_RELEASE, 227, "task.release", task_release, cmd_task_release, FROM_NODE | WORKER_MAY)
 /* by_id of a container, from its node: its probe port accepts connections */

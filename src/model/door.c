@@ -1,5 +1,6 @@
 #include "model/door.h"
 
+#include "base/ip.h"
 #include "model/command.h"
 #include "model/keys.h"
 #include "model/service.h"
@@ -19,7 +20,18 @@ const struct field door_fields[] = {
 	FIELD(8, door, account_key, "account_key", FIELD_SECRET),
 	FIELD(9, door, thumbprint, "thumbprint", 0),
 	FIELD(10, door, binding, "binding", FIELD_SECRET),
+	FIELD(30, door, connections, "connections", 0),
 	FIELD_KEEP_UNKNOWN(door, unknown),
+	FIELD_END,
+};
+
+const struct field route_options_fields[] = {
+	FIELD(1, route_options, path, "path", FIELD_OMIT_EMPTY),
+	FIELD(2, route_options, allow, "allow", FIELD_OMIT_EMPTY),
+	FIELD(3, route_options, users, "users", FIELD_OMIT_EMPTY),
+	FIELD(4, route_options, redirect, "redirect", FIELD_OMIT_EMPTY),
+	FIELD(5, route_options, strip, "strip", FIELD_OMIT_EMPTY),
+	FIELD(6, route_options, sticky, "sticky", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -28,6 +40,8 @@ static const struct field route_request_fields[] = {
 	FIELD(2, route_request, port, "port", 0),
 	FIELD(3, route_request, h2c, "h2c", 0),
 	FIELD(4, route_request, secret, "secret", 0),
+	FIELD(5, route_request, redirects, "redirects", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(6, route_request, options, "options", FIELD_OMIT_EMPTY, route_options_fields),
 	FIELD_END,
 };
 
@@ -41,6 +55,8 @@ const struct field door_backend_fields[] = {
 	FIELD(7, door_backend, ip, "ip", 0),
 	FIELD(8, door_backend, ready, "ready", 0),
 	FIELD(9, door_backend, cut_off, "cut_off", 0),
+	FIELD(10, door_backend, holds, "holds", 0),
+	FIELD(11, door_backend, scaled, "scaled", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(door_backend, unknown),
 	FIELD_END,
 };
@@ -94,6 +110,7 @@ const struct field door_request_fields[] = {
 	FIELD(0, door_request, acme_ca, "acme_ca", 0),
 	FIELD(0, door_request, email, "email", 0),
 	FIELD(0, door_request, acme_eab, "acme_eab", FIELD_OMIT_EMPTY),
+	FIELD(0, door_request, connections, "connections", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -106,6 +123,8 @@ static const struct field route_status_fields[] = {
 	FIELD(0, route_status, expires, "expires", FIELD_OMIT_EMPTY),
 	FIELD(0, route_status, ordering, "ordering", FIELD_OMIT_EMPTY),
 	FIELD(0, route_status, problem, "problem", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(0, route_status, options, "options", 0, route_options_fields),
+	FIELD(0, route_status, asleep, "asleep", 0),
 	FIELD_END,
 };
 
@@ -130,6 +149,12 @@ const struct field door_status_fields[] = {
 	FIELD_LIST(0, door_status, nodes, "nodes", 0, door_node_status_fields,
 	           struct door_node_status),
 	FIELD_LIST(0, door_status, routes, "routes", 0, route_status_fields, struct route_status),
+	FIELD_END,
+};
+
+const struct field door_log_call_fields[] = {
+	FIELD(1, door_log_call, account, "account", 0),
+	FIELD(2, door_log_call, host, "host", 0),
 	FIELD_END,
 };
 
@@ -226,27 +251,96 @@ static int names_parse(struct arena *a, struct str list, struct strs *out, struc
 	return 0;
 }
 
+bool door_path_is_valid(struct str path)
+{
+	bool named = true; /* the segment so far has more than dots */
+
+	for (size_t i = 0; i < path.n; i++) {
+		char c = path.p[i];
+
+		if (c == '/' ? !named
+		             : !i || (c >= 'A' && c <= 'Z') ||
+		                       (!str_name_char(c, false) && c != '~'))
+			return false;
+		named = c != '/' && (named || c != '.');
+	}
+	return named && path.n <= DOOR_PATH_MAX;
+}
+
+static int path_parse(struct arena *a, struct str text, struct str *out, struct err *e)
+{
+	*out = arena_lower(a, str_head(text, text.n - str_ends(text, STR("/"))));
+	if (text.n && door_path_is_valid(*out))
+		return 0;
+	return err_set(e, EINVAL,
+	               "\"%.*s\" is not a path such as /api: use up to %d letters, digits and "
+	               "\"/-._~\", and no wildcard",
+	               SHOWN(text), DOOR_PATH_MAX);
+}
+
+static int subnets_check(struct str list, struct err *e)
+{
+	struct cidr subnet;
+	struct str one;
+
+	if (list.n > DOOR_ALLOW_MAX)
+		return err_set(e, EINVAL, "it takes at most %d characters", DOOR_ALLOW_MAX);
+	for (bool more = true; more;) {
+		more = str_cut(list, ',', &one, &list);
+		if (!cidr_or_ip_parse(str_trim(one), &subnet))
+			return err_set(
+				e, EINVAL,
+				"\"%.*s\" is not an address, or a subnet such as 192.0.2.0/24",
+				SHOWN(one));
+	}
+	return 0;
+}
+
+/* Sets `out` if the value is `yes`. */
+static int choice_parse(struct str value, const char *no, const char *yes, bool *out, struct err *e)
+{
+	*out = str_eq_nocase(value, str_of(yes));
+	return *out || str_eq_nocase(value, str_of(no))
+	               ? 0
+	               : err_set(e, EINVAL, "use %s or %s", no, yes);
+}
+
+static int secret_parse(struct str value, struct str *out, struct err *e)
+{
+	*out = value;
+	return str_is_name(value, 1, 64) ? 0 : err_set(e, EINVAL, "give the name of a secret");
+}
+
 static int label_parse(struct arena *a, struct pair label, struct route_request *out, struct err *e)
 {
 	if (str_is(label.key, LABEL_HTTP_HOST))
 		return names_parse(a, label.val, &out->names, e);
+	if (str_is(label.key, LABEL_HTTP_REDIRECT))
+		return names_parse(a, label.val, &out->redirects, e);
 	if (str_is(label.key, LABEL_HTTP_PORT)) {
 		if (str_to_i64(label.val, &out->port) && out->port >= 1 && out->port <= UINT16_MAX)
 			return 0;
 		return err_set(e, EINVAL, "\"%.*s\" is not a number from 1 to 65535",
 		               SHOWN(label.val));
 	}
-	if (str_is(label.key, LABEL_HTTP_PROTOCOL)) {
-		out->h2c = str_is(label.val, "h2c");
-		return out->h2c || str_is(label.val, "http")
-		               ? 0
-		               : err_set(e, EINVAL, "use http or h2c");
-	}
-	if (!str_is(label.key, LABEL_HTTP_CERTIFICATE))
+	if (str_is(label.key, LABEL_HTTP_PROTOCOL))
+		return choice_parse(label.val, "http", "h2c", &out->h2c, e);
+	if (str_is(label.key, LABEL_HTTP_CERTIFICATE))
+		return secret_parse(label.val, &out->secret, e);
+	if (str_is(label.key, LABEL_HTTP_USERS))
+		return secret_parse(label.val, &out->options.users, e);
+	if (str_is(label.key, LABEL_HTTP "path"))
+		return path_parse(a, label.val, &out->options.path, e);
+	if (str_is(label.key, LABEL_HTTP "strip"))
+		return choice_parse(label.val, "false", "true", &out->options.strip, e);
+	if (str_is(label.key, LABEL_HTTP "sticky"))
+		return choice_parse(label.val, "false", "true", &out->options.sticky, e);
+	if (!str_is(label.key, LABEL_HTTP "allow"))
 		return err_set(e, EINVAL,
-		               "the door knows only host, port, protocol and certificate");
-	out->secret = label.val;
-	return str_is_name(label.val, 1, 64) ? 0 : err_set(e, EINVAL, "give the name of a secret");
+		               "the door knows only host, port, protocol, certificate, path, "
+		               "strip, redirect, allow, users and sticky");
+	out->options.allow = label.val;
+	return subnets_check(label.val, e);
 }
 
 /* The only TCP port that it exposes, or else 80. */
@@ -281,6 +375,12 @@ int route_request_parse(struct arena *a, const struct container_config *config,
 	if (any && !out->names.n)
 		return err_set(e, EINVAL,
 		               "the labels " LABEL_HTTP "* need " LABEL_HTTP_HOST "=NAME");
+	if (out->options.strip && !out->options.path.n)
+		return err_set(e, EINVAL, "label " LABEL_HTTP "strip needs " LABEL_HTTP "path");
+	for (size_t i = 0; i < out->redirects.n; i++)
+		if (strs_has(&out->names, out->redirects.v[i]))
+			return err_set(e, EINVAL, "%.*s cannot be both a host and a redirect",
+			               SHOWN(out->redirects.v[i]));
 	return 0;
 }
 

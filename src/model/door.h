@@ -40,6 +40,8 @@
 #define LABEL_HTTP_PORT        LABEL_HTTP "port"
 #define LABEL_HTTP_PROTOCOL    LABEL_HTTP "protocol"
 #define LABEL_HTTP_CERTIFICATE LABEL_HTTP "certificate"
+#define LABEL_HTTP_REDIRECT    LABEL_HTTP "redirect"
+#define LABEL_HTTP_USERS       LABEL_HTTP "users"
 #define LABEL_DOOR             "com.triton.door" /* see container_is_door() */
 
 #define DOOR_NAME  "triton-door" /* of its service and its network */
@@ -56,6 +58,11 @@
 #define DOOR_NAMES_MAX            2048
 #define DOOR_NAMES_PER_ACCOUNT    256
 #define DOOR_NAMES_PER_LABEL      16
+#define DOOR_PATH_MAX             200
+#define DOOR_ALLOW_MAX            512       /* bytes of the label */
+#define DOOR_LOG_MAX              (1 << 20) /* bytes that one door answers with */
+#define DOOR_CONNECTIONS          20000
+#define DOOR_SPARE_FILES          200
 #define DOOR_BACKENDS_PER_ACCOUNT 6000
 #define DOOR_PEM_MAX              12000 /* a command must fit into one of HAProxy's buffers */
 #define DOMAINS_PER_ACCOUNT       256
@@ -66,19 +73,37 @@ struct door {
 	struct str domain;   /* each account has LOGIN.<domain> */
 	struct str api_name; /* that the portal, CloudAPI and the store get a certificate for */
 	struct str acme, acme_ca,
-		email; /* the directory's URL, empty for none; PEM that it chains to */
+		email;       /* the directory's URL, empty for none; PEM that it chains to */
+	int64_t connections; /* of each door; 0: DOOR_CONNECTIONS */
 	struct str account_key, thumbprint; /* sealed PEM; RFC 7638 */
 	struct str binding; /* only in CMD_DOOR_SET: sealed, or "none", or empty to keep it */
 	struct str unknown;
 };
 extern const struct field door_fields[];
 
+struct route_options {
+	struct str path;  /* door_path_is_valid() */
+	struct str allow; /* subnets, separated by commas; empty: all */
+	struct str users; /* the name of a secret, or empty */
+	struct str
+		redirect; /* the name that it leads to, if it is a route of LABEL_HTTP_REDIRECT */
+	bool strip, sticky;
+};
+extern const struct field route_options_fields[];
+
+static inline bool route_has_options(const struct route_options *o)
+{
+	return o->path.n || o->allow.n || o->users.n || o->redirect.n || o->strip || o->sticky;
+}
+
 /* What the labels ask for. */
 struct route_request {
 	struct strs names; /* checked, in lower case; empty: no route */
 	int64_t port;
 	bool h2c;
-	struct str secret; /* its name; empty: ACME */
+	struct str secret;     /* its name; empty: ACME */
+	struct strs redirects; /* further names, which lead to the first */
+	struct route_options options;
 };
 
 /* Follows its container (store/service/backend.h). */
@@ -89,6 +114,8 @@ struct door_backend {
 	struct str network, ip; /* empty unless it runs and has a gateway */
 	bool ready;             /* for new requests */
 	bool cut_off;           /* it runs without a gateway */
+	bool holds;             /* it is meant to become ready, so requests may wait for it */
+	struct str scaled;      /* its service's id, if that follows the load */
 	struct str unknown;
 };
 extern const struct field door_backend_fields[];
@@ -116,6 +143,8 @@ bool door_contact_is_example(struct str email);
 bool door_name_is_valid(struct str name);
 /* The same in any case, with or without a final dot. EINVAL. */
 int door_name_parse(struct arena *a, struct str text, struct str *name, struct err *e);
+/* Empty, or segments of a-z, 0-9 and "-._~" that each follow a slash and are not all dots. */
+bool door_path_is_valid(struct str path);
 
 /* EINVAL for any label below triton.http. that is unknown or malformed. */
 int route_request_parse(struct arena *a, const struct container_config *config,
@@ -155,7 +184,7 @@ extern const struct field door_report_fields[];
 /* --- `triton door` --- */
 
 struct door_request { /* an empty member keeps its value, and "none" clears it */
-	struct str address, domain, acme, acme_ca, email, acme_eab;
+	struct str address, domain, acme, acme_ca, email, acme_eab, connections;
 };
 extern const struct field door_request_fields[];
 
@@ -166,6 +195,8 @@ struct route_status {
 	int64_t ready, backends;
 	struct field_time expires;
 	bool ordering; /* an order is due or under way, and the last one has not failed */
+	struct route_options options;
+	bool asleep;
 };
 
 struct door_node_status {
@@ -183,6 +214,11 @@ struct door_status {
 	LIST_OF(struct route_status) routes;
 };
 extern const struct field door_status_fields[];
+
+struct door_log_call {            /* see door/access_log.c */
+	struct str account, host; /* empty: all */
+};
+extern const struct field door_log_call_fields[];
 
 struct domain_list {
 	struct pairs domains; /* domain -> account */

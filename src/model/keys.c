@@ -76,6 +76,8 @@ const struct key_kind key_kinds[] = {
 	{ KEY_ENDPOINT "/", "service-endpoint", service_endpoint_fields, sizeof(struct service_endpoint), 0 },
 	{ KEY_SERVICE_DUE "/", "service-due", NULL, 0, 0 },
 	{ KEY_TASK_DRAINING "/", "task-draining", NULL, 0, 0 },
+	{ KEY_SERVICE_LOAD "/", "service-loads", service_loads_fields, sizeof(struct service_loads), KIND_NOT_RESTORED },
+	{ KEY_SCALES_BY_CPU "/", "service-by-cpu", NULL, 0, 0 },
 	{ KEY_TASK_RELEASE "/", "task-release", task_release_fields, sizeof(struct task_release), KIND_NOT_RESTORED },
 	{ KEY_SWARM "/", "swarm", NULL, 0, 0 },
 	{ KEY_MIGRATION "/", "migration", migration_fields, sizeof(struct migration), 0 },

@@ -102,6 +102,7 @@ enum op {
 	OP_BUILD_EXPORT = 141, /* build_copy with `from` (fd: the image's files go there as a tar) -> answer when that begins */
 	OP_SYSTEM       = 133, /* -> (fd: a connection to `triton init`, model/system.h) */
 	OP_DOOR_API_CERTIFICATE = 236, /* api -> node: -> certificate, with its key in the clear (model/door.h) */
+	OP_DOOR_LOG     = 237, /* door_log_call -> (fd: lines, see door/access_log.c) */
 	OP_CREDENTIAL_OPEN = 98, /* api -> node: sealed_credential -> text_reply: its secret */
 	OP_EXEC_SYNC    = 37,  /* by_id of a container: answered when every exec exit heard of so far is recorded */
 

@@ -20,6 +20,14 @@ static const struct field task_restart_fields[] = {
 	FIELD_END,
 };
 
+static const struct field scale_policy_fields[] = {
+	FIELD(1, scale_policy, min, "min", 0),
+	FIELD(2, scale_policy, max, "max", 0),
+	FIELD(3, scale_policy, requests, "requests", 0),
+	FIELD(4, scale_policy, idle_ns, "idle_ns", 0),
+	FIELD_END,
+};
+
 const struct field service_port_fields[] = {
 	FIELD(1, service_port, name, "Name", FIELD_OMIT_EMPTY),
 	FIELD(2, service_port, protocol, "Protocol", FIELD_OMIT_EMPTY),
@@ -54,6 +62,7 @@ const struct field service_spec_fields[] = {
 	           struct service_network),
 	FIELD(147, service_spec, schedule, "schedule", FIELD_OMIT_EMPTY),
 	FIELD(148, service_spec, zone, "zone", FIELD_OMIT_EMPTY),
+	FIELD_OBJ(223, service_spec, scale, "scale", FIELD_OMIT_EMPTY, scale_policy_fields),
 	FIELD_KEEP_UNKNOWN(service_spec, unknown),
 	FIELD_END,
 };
@@ -89,6 +98,8 @@ const struct field service_fields[] = {
 	FIELD(10, service, serial, "serial", 0),
 	FIELD(11, service, removed, "removed", 0),
 	FIELD_OBJ(147, service, run, "run", FIELD_OMIT_EMPTY, job_run_fields),
+	FIELD(222, service, idle_since, "idle_since", FIELD_OMIT_EMPTY),
+	FIELD(223, service, calm_since, "calm_since", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(service, unknown),
 	FIELD_END,
 };
@@ -169,6 +180,18 @@ const struct field service_stored_fields[] = {
 const struct field task_release_fields[] = {
 	FIELD(1, task_release, revision, "revision", 0),
 	FIELD(2, task_release, except, "except", 0),
+	FIELD_END,
+};
+
+static const struct field service_load_fields[] = {
+	FIELD(1, service_load, service, "service", 0),
+	FIELD(2, service_load, percent, "percent", 0),
+	FIELD(3, service_load, active, "active", 0),
+	FIELD_END,
+};
+
+const struct field service_loads_fields[] = {
+	FIELD_LIST(1, service_loads, of, "of", 0, service_load_fields, struct service_load),
 	FIELD_END,
 };
 

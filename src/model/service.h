@@ -6,6 +6,8 @@
  *     due/<account>/<service>                    wall clock ns (decimal): when it needs a step
  *     draining/<account>/<service>/<task>        the revision (decimal) since which it drains
  *     released/<node>                            struct task_release
+ *     load/<node>                                struct service_loads
+ *     by-cpu/<account>/<service>                 (empty) the nodes measure the CPU of its tasks
  *     swarm/<account>                            (empty) the account ran `docker swarm init`
  *
  * The API checks a spec once, with the caller's rights, and stores the container that it describes
@@ -35,6 +37,8 @@
 #define KEY_SERVICE_DUE   "due"
 #define KEY_TASK_DRAINING "draining"
 #define KEY_TASK_RELEASE  "released"
+#define KEY_SERVICE_LOAD  "load"
+#define KEY_SCALES_BY_CPU "by-cpu"
 #define KEY_SWARM         "swarm"
 
 #define LABEL_SERVICE_ID   "com.docker.swarm.service.id"
@@ -47,13 +51,16 @@
 
 #define LABEL_SCHEDULE      "triton.schedule" /* of a job: see sched/cron.h */
 #define LABEL_SCHEDULE_ZONE "triton.schedule.zone"
+#define LABEL_SCALE         "triton.scale." /* see sched/scale.h */
 
 #define SERVICES_PER_ACCOUNT 256
 #define SERVICE_REPLICAS_MAX 1000
 #define SERVICE_SPEC_MAX     (128 << 10) /* bytes of JSON */
 #define SERVICE_NAME_MAX     63
-#define SERVICE_ID_LENGTH    25 /* of a task's id, too; base 36 */
-#define TASK_HISTORY         5  /* ended tasks that a slot keeps */
+#define SERVICE_ID_LENGTH    25   /* of a task's id, too; base 36 */
+#define TASK_HISTORY         5    /* ended tasks that a slot keeps */
+#define SERVICE_LOADS_MAX    8192 /* of one node */
+#define SCALE_CPU_PERCENT    70   /* of its package, that a task is meant to use */
 
 enum service_mode { MODE_REPLICATED, MODE_GLOBAL, MODE_REPLICATED_JOB, MODE_GLOBAL_JOB };
 enum failure_action { ON_FAILURE_PAUSE, ON_FAILURE_CONTINUE, ON_FAILURE_ROLLBACK };
@@ -71,6 +78,12 @@ struct task_restart {
 	int64_t condition;
 	int64_t delay_ns, window_ns; /* window 0: attempts count for ever */
 	int64_t max_attempts;        /* 0: no limit */
+};
+
+struct scale_policy {
+	int64_t min, max; /* max 0: the number of tasks is fixed */
+	int64_t requests; /* that a task is meant to have open; 0: its CPU counts instead */
+	int64_t idle_ns;
 };
 
 struct service_port {                    /* the JSON names are Docker's PortConfig */
@@ -92,7 +105,8 @@ struct service_spec {
 	struct str name;
 	struct pairs labels;
 	int64_t mode;
-	int64_t replicas;       /* of a replicated job: its completions */
+	int64_t replicas; /* of a replicated job: its completions; with `scale`: the present number
+	                   */
 	int64_t max_concurrent; /* of a replicated job */
 	int64_t max_per_node;   /* 0: no limit */
 	struct str template;    /* hash; a task with another one is out of date */
@@ -104,6 +118,7 @@ struct service_spec {
 	struct service_networks
 		networks;          /* empty: the default bridge, the host's network or none */
 	struct str schedule, zone; /* of a job; without a schedule, each update runs it */
+	struct scale_policy scale;
 	struct str unknown;
 };
 extern const struct field service_spec_fields[];
@@ -158,9 +173,10 @@ struct service {
 	struct service_spec spec, previous; /* previous.name is empty if there is none */
 	struct update_status status;
 	struct job_run run;
-	int64_t iteration; /* of a job: counts its runs */
-	int64_t serial;    /* of its newest task */
-	bool removed;      /* clients see it no more; the record goes with its last task */
+	struct field_time idle_since, calm_since; /* without requests; with too many tasks */
+	int64_t iteration;                        /* of a job: counts its runs */
+	int64_t serial;                           /* of its newest task */
+	bool removed; /* clients see it no more; the record goes with its last task */
 	struct str unknown;
 };
 extern const struct field service_fields[];
@@ -258,6 +274,14 @@ static inline bool mode_is_global(int64_t mode)
 	return mode == MODE_GLOBAL || mode == MODE_GLOBAL_JOB;
 }
 
+/* Returns `next`, as it takes the place of the service's spec. */
+static inline struct service_spec service_spec_adopt(const struct service *s,
+                                                     struct service_spec next)
+{
+	next.replicas = next.scale.max ? s->spec.replicas : next.replicas;
+	return next;
+}
+
 /* One deploy may change several secrets and then the spec. Meanwhile `previous` stays what it is,
  * so that a rollback undoes all of them. */
 static inline bool service_rolls_for_secret(const struct service *s)
@@ -304,6 +328,16 @@ static inline bool task_is_released(const struct task_release *r, struct str id,
 {
 	return since <= r->revision && !strs_has(&r->except, id);
 }
+
+struct service_load {
+	struct str service; /* ACCOUNT/ID */
+	int64_t percent;    /* of what one task is meant to take */
+	bool active;        /* a door has had a request for it lately */
+};
+struct service_loads {
+	LIST_OF(struct service_load) of;
+};
+extern const struct field service_loads_fields[];
 
 struct swarm_set {
 	bool active;

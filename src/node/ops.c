@@ -179,6 +179,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_SNAPSHOT,     CLIENTS, snapshot_call_fields, sizeof(struct snapshot_call), op_snapshot },
 	{ OP_NODE_ROLES,   CLIENTS, NULL,                0,                           op_roles },
 	{ OP_NODE_LOG,     CLIENTS, log_cursor_fields,   sizeof(struct log_cursor),   op_node_log },
+	{ OP_DOOR_LOG,     CLIENTS, door_log_call_fields, sizeof(struct door_log_call), op_door_log },
 	{ OP_AUDIT,        CLIENTS, audit_query_fields,  sizeof(struct audit_query),  op_audit },
 	{ OP_NODE_FACTS,   CLIENTS, NULL,                0,                           op_facts },
 	{ OP_NODE_INFO,    CLIENTS, NULL,                0,                           op_info },

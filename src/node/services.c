@@ -11,6 +11,7 @@
 #include "node/net/door.h"
 #include "node/net/sync.h"
 #include "node/report.h"
+#include "node/telemetry/telemetry.h"
 #include "os/net/netns.h"
 #include "os/ns.h"
 #include "store/view_records.h"
@@ -20,7 +21,7 @@
 #include <sys/param.h>
 #include <sys/socket.h>
 
-#define PROBE_MIN_MS 50
+#define PROBE_MIN_MS 5
 #define PROBE_MAX_MS 5000
 
 static struct {
@@ -145,4 +146,5 @@ void services_sync(struct node_role *n, int64_t revision)
 		return;
 	release(n, &t, revision);
 	probe(n, &t);
+	load_sync(n, &t, door_has_news());
 }

@@ -188,7 +188,7 @@ static void nodes_become(struct overlay *o, uint8_t family, bool only_peers, str
 	for (size_t i = 0; i < o->nnodes; i++) {
 		struct nft_tuple key = rules_address(o->nodes[i].ip);
 
-		if (o->nodes[i].ip.family == family && (o->nodes[i].peer || !only_peers))
+		if (o->nodes[i].ip.family == family && !o->nodes[i].own && (o->nodes[i].peer || !only_peers))
 			nft_elems_add(&want, &key, NULL);
 	}
 	nft_table_use(&o->nft, families[family == 6].nft, o->table);
@@ -200,10 +200,14 @@ static void stores_become(struct overlay *o, size_t f, bool known)
 	struct nft_elems want = { 0 };
 
 	for (const struct overlay_node_ip *at = o->nodes; at < o->nodes + o->nnodes; at++) {
-		struct nft_tuple key = rules_port(IPPROTO_TCP, at->ip, at->store_port);
+		const uint16_t ports[] = { at->own ? 0 : at->store_port, at->door ? 80 : 0, at->door ? 443 : 0 };
 
-		if (at->ip.family == families[f].ip && at->store_port)
-			nft_elems_add(&want, &key, NULL);
+		for (size_t i = 0; i < sizeof ports / sizeof *ports && at->ip.family == families[f].ip; i++) {
+			struct nft_tuple key = rules_port(IPPROTO_TCP, at->ip, ports[i]);
+
+			if (ports[i])
+				nft_elems_add(&want, &key, NULL);
+		}
 	}
 	nft_table_use(&o->nft, families[f].nft, o->table);
 	nft_set_become(&o->nft, RULES_STORES, &o->stores[f], known, &want);

@@ -240,6 +240,10 @@ static void node_input(struct nft *n, const struct rules_node *r)
 	if (r->family == NFT_IPV6)
 		neighbours(n, "input", r->uplinks);
 	store_input(n, r);
+	nft_rule(n, "input");
+	nft_iif(n, NFT_IS, r->uplinks);
+	nft_service_in(n, RULES_STORES);
+	nft_verdict(n, NFT_ACCEPT);
 	refuse(n, "input", r->uplinks, anywhere, NULL);
 	if (r->vxlan_port) {
 		nft_rule(n, "input");

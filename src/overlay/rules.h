@@ -15,7 +15,7 @@
 #define RULES_PEERS     "peers"                       /* those of them that may send VXLAN; IPv4 only */
 #define RULES_CONFINED  "confined"                    /* uplink addresses of accounts that have had their share of NAT ports */
 #define RULES_NAT_LAST  32767                         /* theirs end here, below the ports that programs choose */
-#define RULES_STORES    "stores"                      /* proto . address . port of the other nodes' object stores */
+#define RULES_STORES    "stores"                      /* proto . address . port of the other nodes' object stores, and of all doors */
 
 /* In a network's tables, all called OVERLAY_NET_TABLE (one for each family, one bridge). */
 #define OVERLAY_NET_TABLE "triton"

@@ -355,7 +355,7 @@ static void update_fail(struct plan *p, const struct task *t)
 	                     STR_ARG(t->id), t->error.n ? ": " : "", STR_ARG(t->error));
 
 	if (!back && policy(p)->failure_action == ON_FAILURE_ROLLBACK && s->previous.name.n) {
-		s->spec = s->previous;
+		s->spec = service_spec_adopt(s, s->previous);
 		s->previous = (struct service_spec){ 0 };
 		s->version++;
 		s->updated.ns = p->now;

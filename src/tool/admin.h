@@ -25,7 +25,9 @@ struct admin {                                        /* zeroed */
 	struct { const char *swap, *cpus, *disk, *pids, *io_weight; } size; /* of a package, likewise */
 	struct { const char *stopped, *from; } price; /* of a package */
 	struct { const char *containers, *memory, *disk, *addresses, *storage, *objects; } limits; /* of an account */
-	struct { const char *domain, *address, *email, *acme, *acme_ca, *acme_eab; } door;
+	struct { const char *domain, *address, *email, *acme, *acme_ca, *acme_eab, *connections; } door;
+	const char *tail;                             /* of `door log` */
+	bool        follow;                           /* likewise */
 	struct { const char *name, *after, *every; bool heartbeat; } alert;
 	struct str  answer;                           /* of the last request of tool/request.h */
 	struct arena arena;                           /* until the process ends */
@@ -58,6 +60,7 @@ enum admin_flag {
 	ADMIN_TAKES_PRICE = 128,
 	ADMIN_TAKES_LOG = 1 << 15,
 	ADMIN_TAKES_DOOR = 1 << 23,
+	ADMIN_TAKES_FOLLOW = 1 << 24,
 	ADMIN_TAKES_RECEIVER = 1 << 27,
 	ADMIN_TAKES_KEEP_OLD = 1 << 14,
 	ADMIN_TAKES_ROLE = 1 << 12,

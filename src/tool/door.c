@@ -3,6 +3,8 @@
 
 #include "base/clock.h"
 #include "base/find.h"
+#include "base/map_values.h"
+#include "codec/json_format.h"
 #include "codec/text.h"
 #include "model/door.h"
 #include "tool/request.h"
@@ -16,14 +18,16 @@
 
 const char door_usage[] =
 	"usage: triton door status\n"
+	"       triton door log [-f] [--tail N] [NAME]\n"
 	"       triton door enable [--domain DOMAIN] [--address IP] [--email ADDRESS]\n"
 	"                          [--acme URL] [--acme-ca FILE] [--acme-eab FILE]\n"
+	"                          [--connections N]\n"
 	"       triton door renew NAME\n"
 	"       triton door disable\n"
 	"\n"
 	"The door serves HTTPS on every manager for services and containers that have the "
-	"label\n" LABEL_HTTP_HOST "=NAME. `status` shows your routes, and `renew` replaces the\n"
-	"certificate of one now. The rest is for operators.\n"
+	"label\n" LABEL_HTTP_HOST "=NAME. `status` shows your routes, `log` their last requests,\n"
+	"and `renew` replaces the certificate of one now. The rest is for operators.\n"
 	"\n"
 	"`enable` again changes the settings that you name (`none` clears one), retries failed\n"
 	"orders, and moves to the newest image of `triton system add`. Certificates come from\n"
@@ -41,6 +45,10 @@ const struct option door_options[] = {
 	             "enable: the root certificate of a private ACME server, in PEM"),
 	OPTION_VALUE(admin, door.acme_eab, "acme-eab", 0, "FILE",
 	             "enable: the CA's external account binding, as KEYID:KEY"),
+	OPTION_VALUE(admin, door.connections, "connections", 0, "N",
+	             "enable: the most that each door takes (default 20000)"),
+	OPTION_SWITCH(admin, follow, "follow", 'f', "log: wait for new requests"),
+	OPTION_VALUE(admin, tail, "tail", 'n', "N", "log: the last N requests (default 100)"),
 	ADMIN_OPTIONS,
 	OPTION_END,
 };
@@ -68,8 +76,13 @@ static void print_routes(struct admin *c, const struct door_status *s)
 	for (const struct route_status *r = s->routes.v; r < s->routes.v + s->routes.n; r++) {
 		int64_t left_s = (r->expires.ns - clock_wall_ns()) / NS_PER_SECOND;
 
-		table_row(&t, r->name, r->account.n ? r->account : STR("(the APIs)"));
-		if (r->account.n)
+		table_row(&t,
+		          arena_printf(&c->arena, "%.*s%.*s", STR_ARG(r->name),
+		                       STR_ARG(r->options.path)),
+		          r->account.n ? r->account : STR("(the APIs)"));
+		if (r->asleep)
+			table_cell(&t, STR("asleep"));
+		else if (r->account.n)
 			table_cellf(&t, "%d/%d", (int)r->ready, (int)r->backends);
 		else
 			table_cell(&t, STR_NONE);
@@ -172,7 +185,8 @@ static int file_setting(struct admin *c, const char *path, struct str *out, stru
 static int door_enable(struct admin *c, char **word, struct err *e)
 {
 	struct door_request in = { str_of(c->door.address), str_of(c->door.domain),
-		                   str_of(c->door.acme), .email = str_of(c->door.email) };
+		                   str_of(c->door.acme), .email = str_of(c->door.email),
+		                   .connections = str_of(c->door.connections) };
 	struct door_status now;
 
 	(void)word;
@@ -216,10 +230,59 @@ static int door_disable(struct admin *c, char **word, struct err *e)
 	return admin_do(c, "DELETE", STR(PATH), e) ?: door_status(c, word, e);
 }
 
+static void log_print(struct admin *c, struct arena *a, struct str line)
+{
+	struct str rest = line, f[8];
+
+	for (size_t i = 0; i < sizeof f / sizeof *f; i++)
+		str_cut(rest, ' ', &f[i], &rest);
+	if (c->json)
+		line = json_format(a,
+		                   "{'time':'%.*s','account':'%.*s','route':'%.*s','client':'%.*s',"
+		                   "'status':%.*s,'milliseconds':%.*s,'bytes':%.*s,"
+		                   "'method':'%.*s','target':'%.*s'}",
+		                   STR_ARG(f[0]), STR_ARG(f[1]), STR_ARG(f[2]), STR_ARG(f[3]),
+		                   STR_ARG(f[4]), STR_ARG(f[5]), STR_ARG(f[6]), STR_ARG(f[7]),
+		                   STR_ARG(rest));
+	admin_puts(table_clean(a, line));
+}
+
+/* To follow, it asks each second and prints the lines that the last answer did not have. */
+static int door_log(struct admin *c, char **word, struct err *e)
+{
+	struct str target = admin_path(c, PATH "/log?name=", word[0], "");
+	uint64_t tail = 100;
+	auto_map seen = { 0 };
+
+	if (c->tail && !str_to_u64(str_of(c->tail), &tail))
+		return err_set(e, EINVAL, "--tail takes a number of requests");
+	for (;; tail = UINT64_MAX, clock_sleep_ms(1000)) {
+		auto_arena a = ARENA_INIT;
+		auto_map before = seen;
+		struct strs lines = { 0 };
+		struct str text, line;
+
+		seen = (struct map){ 0 };
+		if (admin_open(c, "GET", target, STR_NONE, e) ||
+		    http_body(&c->http, &a, 16 << 20, &text, e))
+			return -1;
+		while (str_cut(text, '\n', &line, &text)) {
+			map_count_set(&seen, line, 1);
+			if (!map_count(&before, line))
+				strs_add(&a, &lines, line);
+		}
+		for (size_t i = lines.n > tail ? lines.n - tail : 0; i < lines.n; i++)
+			log_print(c, &a, lines.v[i]);
+		if (fflush(stdout) || !c->follow)
+			return 0;
+	}
+}
+
 int tool_door(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
 		{ "status", 0, door_status, 0 },
+		{ "log", 0, door_log, ADMIN_OPTIONAL_WORD | ADMIN_TAKES_FOLLOW },
 		{ "enable", 0, door_enable, ADMIN_TAKES_DOOR },
 		{ "renew", 1, door_renew, 0 },
 		{ "disable", 0, door_disable, 0 },

@@ -144,13 +144,15 @@ static int write_routes(struct req *r, struct view_txn *t, struct buf *out, stru
 	                  "Containers that get a name's requests.");
 	for (const struct route *route = all.v; route < all.v + all.n; route++)
 		if (route->served)
-			metric_sample(
-				f, LABELS({ "host", route->name }, { "account", route->account }),
-				route_ready(route));
+			metric_sample(f,
+			              LABELS({ "host", route->name },
+			                     { "path", route->options.path },
+			                     { "account", route->account }),
+			              route_ready(route));
 	f = metric_family(out, "triton_route_certificate_expiry_timestamp_seconds", "gauge",
 	                  "When a name's ACME certificate expires; 0 before the first.");
 	for (const struct route *route = all.v; route < all.v + all.n; route++)
-		if (route->served && !route->secret.n)
+		if (route->served && !route->secret.n && !route->repeats)
 			metric_sample(
 				f, LABELS({ "host", route->name }, { "account", route->account }),
 				route->certificate.expires.ns / NS_PER_SECOND);

@@ -9,8 +9,76 @@ door_rate() { # PORT
 		awk '/^Requests.sec/ { rate = $2 } /Non-2xx|Socket errors/ { bad = 1 } END { print bad ? 0 : int(rate) }'
 }
 
+door_beside_bare() {
+	local ours=() bare=() round
+	for round in $(seq "${DOOR_ROUNDS:-7}"); do
+		ours[round]=$(door_rate 443) bare[round]=$(door_rate 7443)
+	done
+	paste <(printf '%s\n' "${ours[@]}" | sort -n) <(printf '%s\n' "${bare[@]}" | sort -n) |
+		awk -v middle=$(((round + 1) / 2)) 'NR == middle { printf "%d and %d a second: %.2f\n", $1, $2, $1 / $2 }'
+}
+
+# httpd's CGI program reads the body.
+door_uploads() {
+	local protocol
+	laptop_job python3 test/bench/delay.py 7050 10.77.0.1 443 50
+	until_ok 10 on 9 curl -skf -o /dev/null --connect-to ::127.0.0.1:7050 https://bench.test/
+	head -c 100M /dev/zero >"$C/upload"
+	for protocol in 2 1.1; do
+		on 9 curl -skf --connect-to ::127.0.0.1:7050 "--http$protocol" -H Expect: --data-binary "@$C/upload" -o /dev/null -w '%{speed_upload}\n' https://bench.test/upload/cgi-bin/sink
+	done | xargs | awk '{ printf "%.1f and %.1f MB/s: %.2f\n", $1 / 1e6, $2 / 1e6, $1 / $2 }'
+	rm "$C/upload"
+}
+
+sleeper() { # NAME HOST: a spec
+	jq -nc --arg name "$1" --arg host "$2" '{Name: $name, Mode: {Replicated: {Replicas: 0}},
+		Labels: {"triton.http.host": $host, "triton.http.path": "/\($name)", "triton.http.strip": "true",
+			"triton.scale.min": "0", "triton.scale.idle": "15m"},
+		TaskTemplate: {ContainerSpec: {Image: "bb:1", Init: true, Command: ["httpd", "-f", "-h", "/bin"]}}}'
+}
+
+# From the end of the handshake. Each service is woken once.
+door_wakes() {
+	local i
+	for i in {1..11}; do
+		sleeper "wake$i" bench.test | curl -sSf --unix-socket "$RUN/1/docker.sock" --json @- http://docker/services/create >/dev/null
+	done
+	sleep 2
+	for i in {1..11}; do
+		on 9 curl -skf --connect-to ::10.77.0.1: -I -o /dev/null -w '%{time_appconnect} %{time_starttransfer}\n' "https://bench.test/wake$i/sh"
+		sleep 0.5
+	done | awk '{ print ($2 - $1) * 1000 }' | sort -n | xargs | awk '{ printf "%d ms, from %d to %d\n", $6, $1, $11 }'
+	docker_at 1 service rm wake{1..11} >/dev/null
+}
+
+door_sleepers() { # COUNT, 250 in each account
+	local i login
+	accounts_begin
+	for i in $(seq 0 $(($1 - 1))); do
+		login=sleepy$((i / 250))
+		if [ $((i % 250)) = 0 ]; then
+			account "$login"
+			operator account domain add "$login" "$login.test"
+		fi
+		sleeper "s$i" "$login.test" | on 1 curl -sSfk --cert "$A/$login/cert.pem" --key "$A/$login/key.pem" \
+			--json @- https://10.77.0.1:2376/services/create
+	done
+}
+
+door_idle_cpu() { # of all processes of node 1, also the door's, in percent of a core
+	local before
+	ticks() {
+		{ ip netns pids "$NS-1"; pgrep -f '^/triton door-agent|/run/door/haproxy.cfg'; } | sort -u | sed 's|.*|/proc/&/stat|' |
+			xargs cat 2>/dev/null | sed 's/.*) //' | awk '{ sum += $12 + $13 + $14 + $15 } END { print sum }'
+	}
+	sleep 15
+	before=$(ticks)
+	sleep 60
+	awk -v ticks=$(($(ticks) - before)) 'BEGIN { printf "%.2f", ticks / 60 }'
+}
+
 part_door() {
-	local pids=() ours=() bare=() round
+	local pids=()
 	door_needs
 	[ -e "/run/netns/$NS-9" ] || place_create 9
 	pebble_start 10.77.0.1
@@ -33,20 +101,27 @@ part_door() {
 		"$TRITON" account domain add operator bench.test --run-dir "$RUN/1"
 		docker_at 1 run -d --name nginx -e constraint:node==n1 -l triton.http.host=bench.test \
 			-l triton.http.port=7000 nginx:1 "${NGINX[@]}"
+		# shellcheck disable=SC2016
+		docker_at 1 run -d --init --name sink -e constraint:node==n1 -l triton.http.host=bench.test \
+			-l triton.http.path=/upload -l triton.http.strip=true bb:1 sh -c 'mkdir /tmp/cgi-bin; cd /tmp
+				printf "#!/bin/sh\nbusybox head -c \$CONTENT_LENGTH >/dev/null\necho\n" >cgi-bin/sink
+				busybox chmod +x cgi-bin/sink; exec httpd -f'
 	} >/dev/null 2>"$C/door.err" || cat "$C/door.err"
 	nsenter --net="/run/netns/$NS-1" chroot "$C/nginx" "${NGINX[@]}" &
 	pids+=($!)
 	nsenter --net="/run/netns/$NS-1" /usr/sbin/haproxy -db -q -f "$C/bare.cfg" &
 	pids+=($!)
 	until_ok 20 on 9 curl -kf --connect-to ::10.77.0.1: https://bench.test/
-	for round in $(seq "${DOOR_ROUNDS:-7}"); do
-		ours[round]=$(door_rate 443) bare[round]=$(door_rate 7443)
-	done
-	paste <(printf '%s\n' "${ours[@]}" | sort -n) <(printf '%s\n' "${bare[@]}" | sort -n) |
-		awk -v middle=$(((round + 1) / 2)) 'NR == middle { printf "%d and %d a second: %.2f\n", $1, $2, $1 / $2 }' >"$C/door.figure"
-	figure "HTTPS through the door and through a bare HAProxy (goal 0.9)" "$(cat "$C/door.figure")"
+	figure "HTTPS through the door and through a bare HAProxy (goal 0.9)" "$(door_beside_bare)"
+	figure "an upload over 50 ms, by HTTP/2 and HTTP/1.1 (goal 0.8)" "$(door_uploads)"
+	figure "the first byte from a sleeping service (goal: 100 ms on one node, 200 on three)" "$(door_wakes)"
+	local quiet
+	quiet=$(door_idle_cpu)
+	door_sleepers "${DOOR_SLEEPERS:-1000}" >/dev/null
+	figure "CPU of an idle node, and with ${DOOR_SLEEPERS:-1000} sleeping services (goal: 1% more)" "$quiet% and $(door_idle_cpu)%"
+	figure "the door and a bare HAProxy with as many routes (goal 0.9)" "$(door_beside_bare)"
 	kill "${pids[@]}"
 	laptop_jobs_end
-	docker_at 1 rm -f nginx >/dev/null
+	docker_at 1 rm -f nginx sink >/dev/null
 	"$TRITON" door disable --run-dir "$RUN/1" >/dev/null
 }

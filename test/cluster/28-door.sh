@@ -7,44 +7,15 @@
 # shellcheck disable=SC1091
 . test/portal/lib.sh
 
-operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
-refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
-get() { # NODE NAME [PATH] [FLAG...]
-	on 9 curl -sS -m 10 --cacert "${ROOTS:-$C/issuer.crt}" --connect-to "::10.77.0.$1:" "https://$2${3:-/}" "${@:4}"
-}
 status_of() { get "$1" "$2" / -o /dev/null -w '%{http_code}' "${@:3}"; }
 problem() { operator door status --json | jq -r --arg n "$1" '.routes[] | select(.name == $n).problem'; }
 update_state() { as ann service inspect -f '{{with .UpdateStatus}}{{.State}}{{end}}' shop_web; }
 nodes_of_web() { as ann ps --filter label=com.docker.swarm.service.name=shop_web --format '{{.Label "com.triton.node"}}' | sort | xargs; }
 
-# Serves its first argument, the request's variables at /cgi-bin/env, and its first argument again
-# after 0.3 s at /cgi-bin/slow. SIGTERM ends it in the middle of any request.
-# shellcheck disable=SC2016
-APP='mkdir /tmp/cgi-bin; cd /tmp; echo "$0" >index.html; cat /run/secrets/* >password
-printf "#!/bin/sh\necho\nset" >cgi-bin/env
-printf "#!/bin/sh\nsleep 0.3\nprintf \"Connection: close\\\\r\\\\nContent-Length: 3\\\\r\\\\n\\\\r\\\\nok.\"" >cgi-bin/slow
-busybox chmod +x cgi-bin/*; exec httpd -f -p 8080'
-
-door_prepare() {
-	door_needs
-	if [ ! -e "$A/ann" ]; then
-		place_create 9
-		accounts_begin && account ann && account bob
-		refused "triton system add" operator door enable --acme none
-		operator system add "$(door_image)"
-		operator account domain add ann Example.test.
-	fi
-	trap 'operator door status; laptop_jobs_end; operator door disable >/dev/null' EXIT
-}
-
 door_begin() { # FLAG...
 	door_prepare
 	pebble_start "10.77.0.${DOOR:-2}"
 	operator door enable --domain apps.test --acme "$ACME" --acme-ca "$C/pebble.crt" "$@"
-}
-
-app() { # LOGIN NAME NODE FLAG...
-	as "$1" run -d --init --name "$2" --network net -e "constraint:node==n$3" --expose 8080 "${@:4}" bb:1 sh -c "$APP" "$2"
 }
 
 own_certificates_and_protocols() {
@@ -62,7 +33,12 @@ own_certificates_and_protocols() {
 			read -r line; echo "you said $line"'
 	app ann junk 1 -l triton.http.host=junk.example.test -l triton.http.certificate=junk
 	until_is 10 HTTP/2.0 get 3 h2.own.example.test
-	is "$(h2_upload_window)" 1048576
+	as ann service create -d --no-resolve-image --name asleep --replicas 0 -l triton.scale.min=0 \
+		-l triton.http.host=h2.own.example.test -l triton.http.path=/asleep -l triton.http.port=7001 \
+		-l triton.http.protocol=h2c nginx:1 "${NGINX[@]}"
+	until_is 10 "HTTP/2.0 1/1" eval 'echo "$(get 3 h2.own.example.test /asleep) $(as ann service ls --format "{{.Replicas}}")"'
+	as ann service rm asleep
+	is "$(h2_upload_window)" 8388608
 	until_is 10 "you said hello" websocket_echo
 	until_is 10 "it must hold a certificate chain and an unencrypted key, in PEM" problem junk.example.test
 	refused "in use as the certificate" as ann secret rm tls
@@ -176,13 +152,6 @@ test_containers_are_served_under_names_that_their_accounts_own() {
 	until_is 10 red get 3 www.example.test
 	as ann rm -f red && as bob rm -f blue
 	is "$(operator state dump backend/)$(operator state dump door/port/)" ""
-}
-
-load_end() { # PID of wrk
-	kill -INT "$1" && wait "$1"
-	cat "$C/wrk"
-	grep -qE '^ *[1-9][0-9]* requests in' "$C/wrk" || fail "wrk made no request"
-	! grep -E 'Non-2xx|Socket errors' "$C/wrk" || fail "requests failed"
 }
 
 deploy() { # VERSION [COMMAND before it serves]

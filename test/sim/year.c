@@ -235,6 +235,7 @@ bool year_run_seed(uint64_t seed)
 	check_recovery();
 	if (seed % 4 == 0)
 		check_rebalancing();
+	check_scaling();
 	check_removal();
 	return !year.failed;
 }

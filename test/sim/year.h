@@ -6,6 +6,7 @@
  *   year_leader.c  the scheduler role
  *   year_node.c    the node role, and the drivers of moves, snapshots and restores
  *   year_events.c  what users and operators do, and what goes wrong
+ *   year_scale.c   a service follows its load, and does not oscillate
  *   year_check.c   in the end each service is whole, or says why not, and its remedy works */
 #ifndef SIM_YEAR_H
 #define SIM_YEAR_H
@@ -134,5 +135,9 @@ void check_tasks(void);
 void check_recovery(void);
 void check_rebalancing(void);
 void check_removal(void);
+
+/* --- year_scale.c --- */
+
+void check_scaling(void);
 
 #endif

@@ -42,7 +42,8 @@ static void check_acme(struct problem_search *s, const struct door *door, struct
 static void check_secret(struct problem_search *s, struct problem p, const struct route *route)
 {
 	const struct certificate *cert = &route->certificate;
-	bool exists = route_secret(s->t, s->a, route, &(struct secret){ 0 });
+	bool exists =
+		route_secret(s->t, s->a, route->account, route->secret, &(struct secret){ 0 });
 	struct str remedy = arena_printf(s->a, "put a new certificate into secret %.*s",
 	                                 STR_ARG(route->secret));
 
@@ -69,7 +70,8 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 	if (routes_read(s->t, s->a, &all, e))
 		return -1;
 	for (const struct route *route = all.v; route < all.v + all.n; route++) {
-		if (!route->served || !route_needs_certificate(route))
+		if (!route->served || !route_needs_certificate(route) ||
+		    str_eq(p.name, route->name))
 			continue;
 		p.account = route->account;
 		p.name = route->name;

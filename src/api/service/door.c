@@ -26,7 +26,7 @@ static int ownership_check(struct view_txn *t, const struct door *door, struct s
 }
 
 static int limits_check(const struct routes *all, struct str login, const struct strs *names,
-                        struct err *e)
+                        struct str path, struct err *e)
 {
 	size_t added = names->n, own = 0, served = 0, backends = 0;
 
@@ -34,14 +34,15 @@ static int limits_check(const struct routes *all, struct str login, const struct
 		served += all->v[i].served;
 		if (str_eq(all->v[i].account, login)) {
 			own++;
-			added -= strs_has(names, all->v[i].name);
+			added -= strs_has(names, all->v[i].name) &&
+			         str_eq(all->v[i].options.path, path);
 		}
 	}
 	for (size_t i = 0; i < all->backends.n; i++)
 		backends += str_eq(all->backends.v[i].account, login);
 	if (added && (own + added > DOOR_NAMES_PER_ACCOUNT || served + added > DOOR_NAMES_MAX))
 		return err_set(e, EPERM,
-		               "the door serves at most %d names of an account, and %d in all; "
+		               "the door serves at most %d routes of an account, and %d in all; "
 		               "see `triton door status`",
 		               DOOR_NAMES_PER_ACCOUNT, DOOR_NAMES_MAX);
 	if (backends >= DOOR_BACKENDS_PER_ACCOUNT)
@@ -59,13 +60,26 @@ static bool has_own_network(const struct container *c)
 	       !str_starts(mode, STR("container:"));
 }
 
+static int secret_check(struct req *r, struct view_txn *t, const char *label, struct str name,
+                        struct err *e)
+{
+	struct secret secret;
+
+	if (!name.n)
+		return 0;
+	if (route_secret(t, &r->arena, who(r)->login, name, &secret))
+		return resource_authorize(r, "usesecret", STR("secrets"), secret.id, e);
+	return err_set(e, EINVAL,
+	               "label %s: there is no secret %.*s (a stack puts its own name before those "
+	               "of its secrets)",
+	               label, STR_ARG(name));
+}
+
 int door_route_check(struct req *r, const struct container *c, struct strs *warnings, struct err *e)
 {
-	struct route route = { .account = who(r)->login };
 	auto_arena scratch = ARENA_INIT;
 	struct route_request want;
 	auto_view t = { 0 };
-	struct secret secret;
 	struct routes all;
 
 	if (route_request_parse(&scratch, &c->config, &want, e))
@@ -77,23 +91,23 @@ int door_route_check(struct req *r, const struct container *c, struct strs *warn
 		               "label " LABEL_HTTP_HOST
 		               " needs a network; it cannot be used with --network %.*s",
 		               STR_ARG(str_head(c->host.network_mode, 22)));
+	if ((want.redirects.n || route_has_options(&want.options)) &&
+	    records_need(r, RECORDS_ROUTES, "a route with options", e))
+		return -1;
+	for (size_t i = 0; i < want.redirects.n; i++)
+		strs_add(&scratch, &want.names, want.redirects.v[i]);
 	if (records_need(r, RECORDS_DOOR, "label " LABEL_HTTP_HOST, e) || api_view(r, &t, e) ||
 	    routes_read(&t, &scratch, &all, e))
 		return -1;
 	for (size_t i = 0; i < want.names.n; i++)
-		if (ownership_check(&t, &all.door, route.account, want.names.v[i], e))
+		if (ownership_check(&t, &all.door, who(r)->login, want.names.v[i], e))
 			return -1;
-	route.secret = want.secret;
-	if (want.secret.n && !route_secret(&t, &scratch, &route, &secret))
-		return err_set(e, EINVAL,
-		               "label " LABEL_HTTP_CERTIFICATE ": there is no secret %.*s (a stack "
-		               "puts its own name before those of its secrets)",
-		               STR_ARG(want.secret));
-	if (want.secret.n && resource_authorize(r, "usesecret", STR("secrets"), secret.id, e))
+	if (secret_check(r, &t, LABEL_HTTP_CERTIFICATE, want.secret, e) ||
+	    secret_check(r, &t, LABEL_HTTP_USERS, want.options.users, e))
 		return -1;
 	if (!all.door.enabled)
 		strs_add(&r->arena, warnings,
 		         STR("The door is off, so " LABEL_HTTP_HOST " has no effect "
 		             "until an operator runs `triton door enable`"));
-	return limits_check(&all, route.account, &want.names, e);
+	return limits_check(&all, who(r)->login, &want.names, want.options.path, e);
 }

@@ -76,6 +76,8 @@ static void describe_service(struct arena *a, const struct service *s, const str
 	                  : rolling    ? update_state_name(update)
 	                  : p->settled ? "running"
 	                               : "starting");
+	if (p->settled && s->spec.scale.max && !s->spec.replicas)
+		p->state = STR("sleeping");
 	if (p->failed)
 		cause = seen->failure;
 	p->message =

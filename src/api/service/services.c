@@ -13,8 +13,10 @@
 #include "model/placeholder.h"
 #include "sched/cron.h"
 #include "sched/job_run.h"
+#include "sched/scale.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #define SHOWN(s) STR_ARG(str_head(s, 100))
 
@@ -322,7 +324,9 @@ static void shared_volumes_warn(struct req *r, struct service_request *q, const 
 
 		if (str_is(m->type, "volume") && m->name.n && m->rw && !mount_in_tree(m) &&
 		    str_find(m->name, '{') < 0 &&
-		    (q->spec.replicas > 1 || mode_is_global(q->spec.mode)) && !has_node_scope(r, m))
+		    (MAX(q->spec.replicas, q->spec.scale.max) > 1 ||
+		     mode_is_global(q->spec.mode)) &&
+		    !has_node_scope(r, m))
 			strs_add(
 				a, &q->create.warnings,
 				arena_printf(a,
@@ -390,6 +394,31 @@ static int schedule_read(struct req *r, struct service_request *q, struct err *e
 	return records_need(r, RECORDS_JOB_SCHEDULES, "label " LABEL_SCHEDULE, e);
 }
 
+static int scale_read(struct req *r, const struct service *old, bool from_stack,
+                      struct service_request *q, struct err *e)
+{
+	const struct pairs *own = &q->spec.labels, *tasks = &q->create.config.labels;
+	struct scale_policy *p = &q->spec.scale;
+
+	if (scale_policy_parse(own, p, e) || (!p->max && scale_policy_parse(tasks, p, e)))
+		return -1;
+	if (!p->max)
+		return 0;
+	if (q->spec.mode != MODE_REPLICATED)
+		return err_set(e, EINVAL, "the labels " LABEL_SCALE "* need the mode replicated");
+	if ((!p->min || p->requests) && !pairs_get(tasks, STR(LABEL_HTTP_HOST)))
+		return err_set(e, EINVAL,
+		               "label " LABEL_SCALE "%s needs " LABEL_HTTP_HOST
+		               ", since only the door sees requests",
+		               p->min ? "requests" : "min=0");
+	if (old && !from_stack && q->spec.replicas != old->spec.replicas)
+		strs_add(
+			&r->arena, &q->create.warnings,
+			STR("The number of replicas follows the load; change the label " LABEL_SCALE
+		            "min or " LABEL_SCALE "max instead"));
+	return records_need(r, RECORDS_SCALE, "label " LABEL_SCALE "max", e);
+}
+
 int api_service_plan(struct req *r, const struct service *old, struct service_request *q,
                      struct pull_call *pull, struct service_put *put, struct err *e)
 {
@@ -410,7 +439,8 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 		return -1;
 	q->create.config.image = image_id;
 	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
-	if (container_plan(r, q, c, e) || secret_files_plan(r, q, c, e))
+	if (scale_read(r, old, by_name, q, e) || container_plan(r, q, c, e) ||
+	    secret_files_plan(r, q, c, e))
 		return -1;
 	c->config.image = image;
 	put->id = old ? old->id : STR_NONE;

@@ -416,6 +416,9 @@ struct raw service_read_back(struct arena *a, const struct service_spec *spec, b
 
 	if (json_decode(a, json, spec_json_fields, &j, NULL))
 		return spec->json;
+	j.mode.json = mode_encode(a, spec);
+	if (spec->scale.max)
+		json = encoded(a, spec_json_fields, &j).json;
 	if (inserted)
 		json = filled(
 			a, json,

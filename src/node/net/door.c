@@ -18,8 +18,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <sys/param.h>
-#include <sys/socket.h>
-#include <sys/un.h>
 
 #define CONNECT_MS    20
 #define REACH_MS      100
@@ -39,17 +37,19 @@ struct door_link {
 	bool serving, ordering;
 	bool stopping;      /* it finishes its requests, and follows no more plans */
 	signal_fn *deliver; /* set while its stop signal waits for the ports to close */
+	bool measures;
 	struct map sent, draining;
+	struct map open; /* HOST/PATH of an active route -> its open requests, plus one */
 };
 
 static struct {
 	struct door_link links[LINKS_MAX];
 	size_t count;
 	int listeners[DOOR_LISTENERS];
-	bool listening, complained;
+	bool listening, complained, news;
 	struct loop_timer closing;
 
-	bool dirty;
+	bool dirty, on_managers;
 	int64_t changed;    /* KEY_DOOR_CHANGED, as of `routes` */
 	struct arena arena; /* of all below */
 	struct routes routes;
@@ -97,12 +97,16 @@ static void link_close(struct door_link *k)
 	fd_close(&k->watch.fd);
 	map_release(&k->sent);
 	map_release(&k->draining);
+	map_release(&k->open);
+	self.news = true;
 	k->greeted = k->waiting = k->serving = k->ordering = false;
 	k->stale = true;
 }
 
 static void state_take(struct door_link *k, struct ipc_msg *m, const struct door_state *state)
 {
+	uint64_t open;
+
 	if (!k->greeted && !self.listening && m->nfds == DOOR_LISTENERS &&
 	    door_listen_resume(m->fds)) {
 		for (size_t i = 0; i < DOOR_LISTENERS; i++)
@@ -116,6 +120,12 @@ static void state_take(struct door_link *k, struct ipc_msg *m, const struct door
 	map_release(&k->draining);
 	for (size_t i = 0; i < state->draining.n; i++)
 		map_put(&k->draining, state->draining.v[i], k);
+	k->measures = state->measures;
+	self.news |= k->open.n || state->open.n;
+	map_release(&k->open);
+	for (size_t i = 0; i < state->open.n; i++)
+		if (str_to_u64(state->open.v[i].val, &open))
+			map_count_set(&k->open, state->open.v[i].key, MIN(open, INT32_MAX) + 1);
 	for (size_t i = 0; i < MIN(state->reports.n, DOOR_NAMES_MAX); i++)
 		report(k->n, &state->reports.v[i]);
 }
@@ -138,23 +148,27 @@ static void link_readable(struct loop_watch *w, uint32_t events)
 	scan_within(k->n, 0);
 }
 
+static int agent_connect(struct local *l, const char *name, int type)
+{
+	auto_fd netns = ns_open((pid_t)l->pid, "net", NULL);
+	auto_fd fd = -1;
+
+	if (netns >= 0 && life_init(l)) /* after the open: the pid may have been reused */
+		fd = netns_socket(netns, AF_UNIX, type | SOCK_NONBLOCK, 0, NULL);
+	return fd < 0 || door_socket_connect(fd, name) ? -1 : fd_take(&fd);
+}
+
 static void link_connect(struct door_link *k, struct local *l)
 {
-	static const struct sockaddr_un to = { AF_UNIX, DOOR_SOCKET };
 	int64_t now = clock_mono_ms();
-	auto_fd netns = -1;
 	struct err e;
 
 	if (now >= k->connect_ms) {
 		k->pause_ms = MIN(k->pause_ms + CONNECT_MS, RETRY_MS);
 		k->connect_ms = now + k->pause_ms;
-		netns = ns_open((pid_t)l->pid, "net", NULL);
+		k->watch.fd = agent_connect(l, DOOR_SOCKET, SOCK_SEQPACKET);
 	}
-	if (netns >= 0 && life_init(l)) /* after the open: the pid may have been reused */
-		k->watch.fd = netns_socket(netns, AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, NULL);
-	if (k->watch.fd >= 0 &&
-	    connect(k->watch.fd, (const struct sockaddr *)&to, sizeof to) == 0 &&
-	    loop_add(&k->n->loop, &k->watch, EPOLLIN, &e) == 0)
+	if (k->watch.fd >= 0 && loop_add(&k->n->loop, &k->watch, EPOLLIN, &e) == 0)
 		return;
 	fd_close(&k->watch.fd);
 	scan_within(k->n, k->connect_ms - now);
@@ -345,6 +359,8 @@ void door_prepare(struct node_role *n, struct view_txn *t)
 
 	if (!changed || !n->overlay)
 		return;
+	n->nodes_dirty |= self.on_managers != door_is_on_managers(t);
+	self.on_managers = door_is_on_managers(t);
 	source = links_follow(n);
 	if (source.family == self.source.family &&
 	    (!source.family ||
@@ -474,4 +490,48 @@ bool door_leads_to(struct view_txn *t, struct str container)
 		    map_get(&k->draining, arena_printf(&a, "%d", (int)b.door_port)))
 			return true;
 	return false;
+}
+
+bool door_has_news(void)
+{
+	bool news = self.news;
+
+	self.news = false;
+	return news;
+}
+
+/* An agent that cannot measure could not wake a service either, so it keeps them all awake. */
+struct map door_open_requests(struct arena *a)
+{
+	struct map sums = { 0 };
+
+	for (const struct route *r = self.routes.v; r < self.routes.v + self.routes.n; r++)
+		for (struct door_link *k = link_next(NULL); k && r->scaled.n; k = link_next(k)) {
+			struct str route = arena_printf(a, "%.*s%.*s", STR_ARG(r->name),
+			                                STR_ARG(r->options.path));
+			struct str service = str_drop(key_make(a, "", r->account, r->scaled), 1);
+			size_t open = k->measures ? map_count(&k->open, route) : k->greeted;
+
+			if (open)
+				map_count_set(&sums, service,
+				              MAX(map_count(&sums, service), 1) + open - 1);
+		}
+	return sums;
+}
+
+int op_door_log(struct ipc_req *r, void *in, struct err *e)
+{
+	struct str call = rec_encode_arena(r->arena, door_log_call_fields, in);
+	struct node_role *n = r->ctx;
+	auto_fd fd = -1;
+
+	for (struct door_link *k = link_next(NULL); k && fd < 0; k = link_next(k)) {
+		struct local *l = map_get(&n->locals, str_of(k->container));
+
+		if (l && k->serving)
+			fd = agent_connect(l, DOOR_LOG_SOCKET, SOCK_STREAM);
+	}
+	if (fd < 0 || send(fd, call.p, call.n, MSG_NOSIGNAL) < 0)
+		return err_set(e, ENOENT, "no door here has a log");
+	return ipc_reply(r, NULL, NULL, &fd, 1);
 }

@@ -4,6 +4,7 @@
 #ifndef NODE_NET_DOOR_H
 #define NODE_NET_DOOR_H
 
+#include "model/door.h"
 #include "node/node.h"
 
 /* In each scan: door_prepare() before the published ports are set, door_sync() after. */
@@ -23,6 +24,12 @@ size_t door_ports(const struct overlay_port **out);
 /* May a door here still have or send requests for this container? */
 bool door_leads_to(struct view_txn *t, struct str container);
 
+/* ACCOUNT/ID -> one more than its open requests, for each service that follows its load and has had
+ * a request here lately. The caller releases the map. */
+struct map door_open_requests(struct arena *a);
+bool door_has_news(void); /* of that, since the last call */
+
+int op_door_log(struct ipc_req *r, void *in, struct err *e);
 /* OP_DOOR_API_CERTIFICATE */
 int op_door_api_certificate(struct ipc_req *r, void *in, struct err *e);
 

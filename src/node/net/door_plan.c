@@ -31,38 +31,51 @@ static int unseal_pem(struct node_role *n, struct arena *a, struct str chain, st
 	return 0;
 }
 
-/* Where a site's certificate is: in a secret's record, or in the route. */
-struct source {
-	struct str version, secret_key;
-};
-
-static struct source source_of(struct view_txn *t, struct arena *a, const struct route *route)
+/* The key of its present bytes, which serves as their version. */
+static struct str secret_key_of(struct view_txn *t, struct arena *a, struct str account,
+                                struct str name)
 {
-	const struct certificate *cert = &route->certificate;
-	struct source out = { 0 };
 	struct secret secret;
 
-	if (!route->secret.n && cert->chain.n)
-		out.version = str_head(hash_sha256_hex(a, cert->chain), 16);
-	else if (route->secret.n && route_secret(t, a, route, &secret))
-		out.version = out.secret_key =
-			secret_data_key(a, secret.account, secret.id, secret.revision);
-	return out;
+	if (!name.n || !route_secret(t, a, account, name, &secret))
+		return STR_NONE;
+	return secret_data_key(a, secret.account, secret.id, secret.revision);
 }
 
-static struct str pem_of(struct node_role *n, struct view_txn *t, struct arena *a,
+/* Opens the secret with this key, or without one the route's certificate. */
+static struct str opened(struct node_role *n, struct view_txn *t, struct arena *a,
                          const struct route *route, struct str secret_key)
 {
 	struct secret_data data = { route->certificate.key };
-	struct str pem = arena_str(a, STR("unreadable")); /* the door reports that */
+	struct str text = arena_str(a, STR("unreadable")); /* the door reports that */
 	struct err e;
 
 	if ((secret_key.n && view_get(t, a, secret_key, secret_data_fields, &data, &e) < 0) ||
 	    (data.bytes.n <= SECRET_MAX &&
-	     unseal_pem(n, a, secret_key.n ? STR_NONE : route->certificate.chain, data.bytes, &pem,
+	     unseal_pem(n, a, secret_key.n ? STR_NONE : route->certificate.chain, data.bytes, &text,
 	                &e)))
-		log_failed("a certificate cannot be opened", &e, L("name", route->name));
-	return pem;
+		log_failed("a secret of a route cannot be opened", &e, L("name", route->name));
+	return text;
+}
+
+static struct door_site site_of(struct view_txn *t, struct arena *a, const struct route *route)
+{
+	struct door_site site = {
+		.name = route_has_options(&route->options) ? STR_NONE : route->name,
+		.host = route->name,
+		.account = route->account,
+		.options = route->options,
+		.version = secret_key_of(t, a, route->account, route->secret),
+		.from_secret = route->secret.n != 0,
+		.users_version = secret_key_of(t, a, route->account, route->options.users),
+		.h2c = route->h2c,
+		.holds = route->holds,
+		.measured = route->scaled.n != 0,
+	};
+
+	if (!route->secret.n && route->certificate.chain.n)
+		site.version = str_head(hash_sha256_hex(a, route->certificate.chain), 16);
+	return site;
 }
 
 static void servers_of(struct arena *a, const struct route *route, const struct map *open,
@@ -72,7 +85,7 @@ static void servers_of(struct arena *a, const struct route *route, const struct 
 	for (size_t i = 0; i < route->backends.n; i++) {
 		const struct door_backend *b = route->backends.v[i];
 
-		if (b->ready && map_get(open, b->container))
+		if (b->ready && !route->options.redirect.n && map_get(open, b->container))
 			site->servers.v[site->servers.n++] =
 				(struct door_server){ b->door_port, b->route.h2c };
 	}
@@ -84,32 +97,34 @@ void door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
 {
 	struct map held = { 0 };
 	bool behind = authority_is_behind(t); /* then this role is about to restart */
-	int opened = 0;
+	int count = 0;
 
 	*out = (struct door_plan){ .thumbprint = routes->door.thumbprint };
 	out->sites.v = arena_new_n(a, struct door_site, routes->n);
 	for (const struct route *route = routes->v; route < routes->v + routes->n; route++) {
 		struct door_site *site = &out->sites.v[out->sites.n];
-		struct source from;
 		struct str which;
 
 		if (!route->served)
 			continue;
-		from = source_of(t, a, route);
-		*site = (struct door_site){ .name = route->name,
-			                    .version = from.version,
-			                    .from_secret = from.secret_key.n != 0 };
+		*site = site_of(t, a, route);
 		out->sites.n++;
 		servers_of(a, route, open, site);
-		which = key_make(a, "", route->name, from.version);
-		if (from.version.n && !map_get(sent, which)) {
-			if (behind || opened++ >= CERTIFICATES_PER_PLAN)
+		which = arena_printf(a, "%.*s%.*s %.*s %.*s", STR_ARG(route->name),
+		                     STR_ARG(route->options.path), STR_ARG(site->version),
+		                     STR_ARG(site->users_version));
+		if ((site->version.n || site->users_version.n) && !map_get(sent, which)) {
+			if (behind || count++ >= CERTIFICATES_PER_PLAN)
 				continue;
-			site->pem = pem_of(n, t, a, route, from.secret_key);
+			if (site->version.n)
+				site->pem = opened(n, t, a, route,
+				                   site->from_secret ? site->version : STR_NONE);
+			if (site->users_version.n)
+				site->users = opened(n, t, a, route, site->users_version);
 		}
 		map_put(&held, which, n);
 	}
-	out->partial = opened > CERTIFICATES_PER_PLAN;
+	out->partial = count > CERTIFICATES_PER_PLAN;
 	map_release(sent);
 	*sent = held;
 }
@@ -143,8 +158,10 @@ int door_plan_order(struct node_role *n, struct view_txn *t, struct arena *a,
 
 void door_plan_wipe(struct door_plan *plan)
 {
-	for (size_t i = 0; i < plan->sites.n; i++)
+	for (size_t i = 0; i < plan->sites.n; i++) {
 		secret_wipe((char *)plan->sites.v[i].pem.p, plan->sites.v[i].pem.n);
+		secret_wipe((char *)plan->sites.v[i].users.p, plan->sites.v[i].users.n);
+	}
 	secret_wipe((char *)plan->order.account_key.p, plan->order.account_key.n);
 	secret_wipe((char *)plan->order.binding.p, plan->order.binding.n);
 	for (size_t i = 0; i < plan->order.former_keys.n; i++)

@@ -9,6 +9,7 @@
 #include "node/net/net.h"
 #include "node/net/sync.h"
 #include "node/report.h"
+#include "store/service/routes.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -468,18 +469,19 @@ static bool changes_tell(struct node_role *n, struct view_txn *t, struct str acc
 	return true;
 }
 
-struct node_ips { struct overlay_node_ip *v; struct strs texts; }; /* as many of the one as of the other */
+struct node_ips { struct overlay_node_ip *v; size_t n; struct strs texts; struct str own; bool doors; }; /* texts: of the other nodes */
 
 static void node_ips_add(struct arena *a, struct node_ips *all, const struct node *of, struct str text, bool peer)
 {
 	struct bound store = listeners_find(&of->listeners, "manta");
+	bool own = str_eq(of->id, all->own);
 	struct ip ip;
 
 	if (!ip_parse(text, &ip))
 		return;
-	all->v = arena_more(a, all->v, all->texts.n, sizeof *all->v);
-	all->v[all->texts.n] = (struct overlay_node_ip){ ip, peer, bound_covers(store, ip) ? store.port : 0 };
-	strs_add(a, &all->texts, text);
+	ARENA_APPEND(a, all, (struct overlay_node_ip){ ip, peer, bound_covers(store, ip) ? store.port : 0, all->doors && !of->worker, own });
+	if (!own)
+		strs_add(a, &all->texts, text);
 }
 
 /* Networks need all their entries anew only if a node has left or has another address, not for one that joins. */
@@ -502,7 +504,7 @@ static void addresses_compare(struct node_role *n, struct arena *a, const struct
 /* The firewall, and what goes out for accounts, hear of them whenever they are read: none has a container here before it may send. */
 static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a, struct nodes *nodes)
 {
-	struct node_ips all = { 0 };
+	struct node_ips all = { .own = n->id, .doors = door_is_on_managers(t) };
 	struct err e;
 
 	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes->v), nodes, &e))
@@ -512,15 +514,13 @@ static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a,
 		const struct node *other = &nodes->v[i];
 		struct str host, port;
 
-		if (str_eq(other->id, n->id))
-			continue;
 		if (host_port_cut(other->address, &host, &port))
 			node_ips_add(a, &all, other, host, true);
 		for (size_t k = 0; k < other->other_ips.n; k++)
 			node_ips_add(a, &all, other, other->other_ips.v[k], false);
 	}
 	address_nodes_set(all.texts);
-	if (overlay_nodes_set(n->overlay, all.v, all.texts.n, &e))
+	if (overlay_nodes_set(n->overlay, all.v, all.n, &e))
 		log_failed("the firewall does not know the other nodes", &e);
 	return true;
 }

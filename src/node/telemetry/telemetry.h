@@ -19,6 +19,9 @@ int op_role_metrics(struct ipc_req *r, void *in, struct err *e);
 /* A blocking socket whose sends time out. `most` and `own` are address_find()'s. Blocks. */
 int logs_connect(const struct log_dest *dest, enum address_class most, bool own, struct err *e);
 
+/* In each scan (load.c). With `urgent`, it does not wait for the next sample. */
+void load_sync(struct node_role *n, struct view_txn *t, bool urgent);
+
 /* --- audit.c --- */
 
 int op_audit(struct ipc_req *r, void *in, struct err *e);

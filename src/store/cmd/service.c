@@ -137,12 +137,12 @@ static int advance(struct command_env *c, struct service *s, struct err *e)
 /* Then the version stays, and so does the spec to which a rollback returns. A job without a
  * schedule runs again, and an update that has paused or rolled back is judged anew. */
 static bool changes_nothing(struct command_env *c, const struct service *s,
-                            const struct service_put *q)
+                            const struct service_spec *next)
 {
-	return !q->rollback && (!mode_is_job(s->spec.mode) || s->spec.schedule.n) &&
+	return (!mode_is_job(s->spec.mode) || s->spec.schedule.n) &&
 	       (s->status.state == UPDATE_NONE || s->status.state == UPDATE_COMPLETED) &&
 	       str_eq(rec_encode_arena(c->a, service_spec_fields, &s->spec),
-	              rec_encode_arena(c->a, service_spec_fields, &q->spec));
+	              rec_encode_arena(c->a, service_spec_fields, next));
 }
 
 /* Returns 1 if the service is as it was. */
@@ -159,7 +159,7 @@ static int update(struct command_env *c, const struct service_put *q, struct ser
 		return err_set(e, EBUSY,
 		               "update out of sequence: service %.*s has changed; try again",
 		               STR_ARG(s->spec.name));
-	next = q->rollback ? s->previous : q->spec;
+	next = service_spec_adopt(s, q->rollback ? s->previous : q->spec);
 	if (q->rollback && !next.name.n)
 		return err_set(e, EINVAL, "service %.*s does not have a previous spec",
 		               STR_ARG(s->spec.name));
@@ -167,7 +167,7 @@ static int update(struct command_env *c, const struct service_put *q, struct ser
 		return err_set(e, ENOTSUP, "renaming services is not supported");
 	if (next.mode != s->spec.mode)
 		return err_set(e, ENOTSUP, "service mode change is not allowed");
-	if (changes_nothing(c, s, q))
+	if (!q->rollback && changes_nothing(c, s, &next))
 		return 1;
 	if (!q->rollback && service_rolls_for_secret(s)) {
 		secret_rollout_continue(c, s, &next);

@@ -65,13 +65,15 @@ int door_backend_save(struct command_env *c, const struct container *ct, struct 
 	if (!pairs_get(&ct->config.labels, STR(LABEL_HTTP_HOST)) || !records_known(c, RECORDS_DOOR))
 		return 0;
 	/* CloudAPI's tags and older releases let any label in. */
-	if (ct->task.retired || route_request_parse(c->a, &ct->config, &b.route, NULL))
+	if (ct->task.retired || route_request_parse(c->a, &ct->config, &b.route, NULL) ||
+	    (route_has_options(&b.route.options) && !records_known(c, RECORDS_ROUTES)))
 		return door_backend_forget(c, ct, e);
 	key = door_backend_key(c->a, ct->id);
 	if (txn_get(c->t, c->a, key, door_backend_fields, &was, e) < 0)
 		return -1;
 	b.door_port = was.door_port;
 	b.unknown = was.unknown;
+	b.holds = !ct->task.id.n && ct->want == WANT_RUNNING;
 	b.cut_off = !gateway && container_is_running(ct);
 	if (gateway && container_is_running(ct)) {
 		b.network = gateway->network_id;
@@ -110,19 +112,25 @@ static struct strs templates_wanted(struct arena *a, const struct rollout *r)
 	return hashes;
 }
 
-static int template_backend_add(struct command_env *c, const struct service *s, struct str hash,
-                                struct err *e)
+static int template_backend_save(struct command_env *c, const struct service *s, struct str hash,
+                                 struct err *e)
 {
 	struct str key = key_make(c->a, KEY_DOOR_BACKEND, s->id, hash);
+	struct str scaled = s->spec.scale.max ? s->id : STR_NONE;
+	bool holds = s->spec.mode == MODE_GLOBAL ||
+	             (s->spec.mode == MODE_REPLICATED && (s->spec.replicas || scaled.n));
 	struct door_backend b = { .account = s->account };
 	struct task_template t = { 0 };
+	int found = txn_get(c->t, c->a, key, door_backend_fields, &b, e);
 
-	if (txn_has(c->t, key))
-		return 0;
-	if (template_get(c, s, hash, &t, e) < 0)
+	if (found < 0 || (!found && template_get(c, s, hash, &t, e) < 0))
 		return -1;
-	if (route_request_parse(c->a, &t.container.config, &b.route, NULL) || !b.route.names.n)
+	if (found ? b.holds == holds && str_eq(b.scaled, scaled)
+	          : route_request_parse(c->a, &t.container.config, &b.route, NULL) ||
+	                    !b.route.names.n)
 		return 0;
+	b.holds = holds;
+	b.scaled = scaled;
 	return txn_put(c->t, key, door_backend_fields, &b, e) ?: door_touch(c, e);
 }
 
@@ -142,7 +150,7 @@ int door_service_follow(struct command_env *c, const struct rollout *r, struct e
 			return -1;
 	}
 	for (size_t i = 0; i < wanted.n; i++)
-		if (template_backend_add(c, r->service, wanted.v[i], e))
+		if (template_backend_save(c, r->service, wanted.v[i], e))
 			return -1;
 	return 0;
 }
@@ -154,9 +162,11 @@ int door_secret_check_unused(struct command_env *c, struct str name, struct err 
 
 	while (SCAN_NEXT(&s, &b))
 		if (backend_needs_certificate(&b) && str_eq(b.account, c->account) &&
-		    str_eq(b.route.secret, name))
-			return err_set(e, EINVAL,
-			               "secret '%.*s' is in use as the certificate of %.*s",
-			               STR_ARG(name), STR_ARG(b.route.names.v[0]));
+		    (str_eq(b.route.secret, name) || str_eq(b.route.options.users, name)))
+			return err_set(e, EINVAL, "secret '%.*s' is in use as the %s of %.*s",
+			               STR_ARG(name),
+			               str_eq(b.route.secret, name) ? "certificate"
+			                                            : "password file",
+			               STR_ARG(b.route.names.v[0]));
 	return s.rc;
 }

@@ -13,7 +13,8 @@ int door_backend_forget(struct command_env *c, const struct container *ct, struc
 struct rollout;
 int door_service_follow(struct command_env *c, const struct rollout *r, struct err *e);
 
-/* EINVAL if a service or a running container of the caller has its certificate from this secret. */
+/* EINVAL if a service or a running container of the caller has its certificate or its users in this
+ * secret. */
 int door_secret_check_unused(struct command_env *c, struct str name, struct err *e);
 
 /* Tells the nodes that the routes may have changed. */

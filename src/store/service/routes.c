@@ -18,6 +18,14 @@ int door_read(struct view_txn *t, struct arena *a, struct door *out, struct err 
 	return view_get(t, a, STR(KEY_DOOR), door_fields, out, e) < 0 ? -1 : 0;
 }
 
+bool door_is_on_managers(struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct door door;
+
+	return door_read(t, &a, &door, NULL) == 0 && door.enabled && !door.address.n;
+}
+
 bool name_is_owned(struct view_txn *t, const struct door *door, struct str account, struct str name)
 {
 	auto_arena a = ARENA_INIT;
@@ -65,15 +73,15 @@ bool door_address_is_pooled(struct view_txn *t, struct str address)
 	return false;
 }
 
-bool route_secret(struct view_txn *t, struct arena *a, const struct route *route,
+bool route_secret(struct view_txn *t, struct arena *a, struct str account, struct str name,
                   struct secret *out)
 {
 	struct secrets all = { 0 };
 
-	view_list(t, a, key_prefix(a, KEY_SECRET, route->account), secret_fields, sizeof *all.v,
-	          &all, NULL);
+	view_list(t, a, key_prefix(a, KEY_SECRET, account), secret_fields, sizeof *all.v, &all,
+	          NULL);
 	for (size_t i = 0; i < all.n; i++)
-		if (!all.v[i].is_config && str_eq(all.v[i].name, route->secret)) {
+		if (!all.v[i].is_config && str_eq(all.v[i].name, name)) {
 			*out = all.v[i];
 			return true;
 		}
@@ -99,18 +107,22 @@ static int by_name(const void *a, const void *b)
 {
 	const struct route *x = a, *y = b;
 
-	return str_cmp(x->name, y->name) ?: str_cmp(x->account, y->account);
+	return str_cmp(x->name, y->name) ?: str_cmp(x->account, y->account) ?: str_cmp(x->options.path, y->options.path);
 }
 
 /* `index` has each route's position, plus one. */
 static void route_join(struct arena *a, struct routes *all, struct map *index, struct str name,
                        const struct door_backend *b)
 {
-	struct str key = key_make(a, "", b->account, name);
+	struct str key = key_make(a, "", b->account, name,
+	                          b->route.options.path.n ? b->route.options.path : STR_NONE);
 	struct route *route;
 
 	if (!map_count(index, key)) {
-		ARENA_APPEND(a, all, (struct route){ .name = name, .account = b->account });
+		ARENA_APPEND(a, all,
+		             (struct route){ .name = name,
+		                             .account = b->account,
+		                             .options.path = b->route.options.path });
 		map_count_set(index, key, all->n);
 	}
 	route = &all->v[map_count(index, key) - 1];
@@ -134,21 +146,45 @@ int64_t route_ready(const struct route *route)
 	return ready;
 }
 
-/* A stopped container has a say only while none is ready. */
-static struct str secret_of(const struct route *route)
+static void take(struct str *option, struct str value)
 {
-	struct str of_any = STR_NONE;
-	bool any_ready = false;
+	*option = option->n ? *option : value;
+}
+
+/* A stopped container has a say only while none is ready. */
+static void options_gather(struct route *route)
+{
+	struct route_options *o = &route->options;
+	bool any_ready = route_ready(route), is_host = false;
 
 	for (size_t i = 0; i < route->backends.n; i++) {
 		const struct door_backend *b = route->backends.v[i];
 
-		if (b->ready && b->route.secret.n)
-			return b->route.secret;
-		any_ready |= b->ready;
-		of_any = of_any.n ? of_any : b->route.secret;
+		route->holds |= b->holds;
+		take(&route->scaled, b->scaled);
+		if (any_ready && !b->ready)
+			continue;
+		is_host |= strs_has(&b->route.names, route->name);
+		take(&o->redirect, b->route.names.v[0]);
+		take(&route->secret, b->route.secret);
+		take(&o->allow, b->route.options.allow);
+		take(&o->users, b->route.options.users);
+		o->strip |= b->route.options.strip;
+		o->sticky |= b->route.options.sticky;
+		route->h2c |= b->route.h2c;
 	}
-	return any_ready ? STR_NONE : of_any;
+	o->redirect = is_host ? STR_NONE : o->redirect;
+}
+
+/* A name has one certificate, so the first secret among its routes is that of them all. */
+static void secret_share(struct route *route, const struct route *first)
+{
+	route->repeats = route > first && str_eq(route->name, route[-1].name) &&
+	                 str_eq(route->account, route[-1].account);
+	if (route->repeats && route[-1].secret.n)
+		route->secret = route[-1].secret;
+	for (; route->repeats && route->secret.n && !route[-1].secret.n; route--)
+		route[-1].secret = route->secret;
 }
 
 void routes_admit(struct routes *all)
@@ -233,14 +269,18 @@ int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct 
 	if (door_read(t, a, &out->door, e) || backends_read(t, a, &out->backends, e) ||
 	    certificate_read(t, a, out->door.api_name, &out->of_api, e))
 		return -1;
-	for (size_t i = 0; i < out->backends.n; i++)
-		for (size_t k = 0; k < out->backends.v[i].route.names.n; k++)
-			route_join(a, out, &index, out->backends.v[i].route.names.v[k],
-			           &out->backends.v[i]);
+	for (const struct door_backend *b = out->backends.v; b < out->backends.v + out->backends.n;
+	     b++) {
+		for (size_t i = 0; i < b->route.names.n; i++)
+			route_join(a, out, &index, b->route.names.v[i], b);
+		for (size_t i = 0; i < b->route.redirects.n; i++)
+			route_join(a, out, &index, b->route.redirects.v[i], b);
+	}
 	if (out->n)
 		qsort(out->v, out->n, sizeof *out->v, by_name);
 	for (struct route *route = out->v; route < out->v + out->n; route++) {
-		route->secret = secret_of(route);
+		options_gather(route);
+		secret_share(route, out->v);
 		route->owned = name_is_owned(t, &out->door, route->account, route->name);
 		if (route->owned && certificate_read(t, a, route->name, &route->certificate, e))
 			return -1;

@@ -15,9 +15,14 @@ static inline bool backend_needs_certificate(const struct door_backend *b)
 	return !b->container.n || b->ip.n;
 }
 
+/* A name and a path. Where its backends differ, each option is that of a backend which has it. */
 struct route {
 	struct str name, account;
-	struct str secret; /* of a backend that names one, a ready one if possible */
+	struct str secret; /* the same for all routes of the name */
+	struct route_options options;
+	struct str scaled; /* as in a backend */
+	bool holds, h2c;
+	bool repeats; /* the route before it has the same name */
 	LIST_OF(const struct door_backend *) backends;
 	bool owned;                     /* false: its account has lost the domain */
 	bool served;                    /* owned, and within its account's limit */
@@ -37,11 +42,12 @@ struct routes {
 	struct door door;
 	struct certificate of_api;     /* without a name: the APIs have none */
 	struct door_backends backends; /* those of lost nodes are not ready */
-	struct route *v;               /* by name */
+	struct route *v;               /* by name and path */
 	size_t n;
 };
 
 int door_read(struct view_txn *t, struct arena *a, struct door *out, struct err *e);
+bool door_is_on_managers(struct view_txn *t); /* at their ports 80 and 443 */
 int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct err *e);
 
 /* Sets `served`. The API checks the limit too, but cannot see the names of tasks that start later.
@@ -63,7 +69,7 @@ bool door_address_is_pooled(struct view_txn *t, struct str address);
 
 /* The account's secret with this name, or false. */
 struct secret;
-bool route_secret(struct view_txn *t, struct arena *a, const struct route *route,
+bool route_secret(struct view_txn *t, struct arena *a, struct str account, struct str name,
                   struct secret *out);
 
 #endif

@@ -31,6 +31,8 @@ int service_load(struct command_env *c, struct str id, struct service *out, stru
 /* Plans, saves the service and takes the next steps. Every change of a service passes here, also
  * the planner's own rollback. EINPROGRESS as command_run(). */
 int service_advance(struct command_env *c, struct service *s, struct err *e);
+/* Sets the replicas of a service that follows its load, and `due_ns`. */
+int service_scale(struct command_env *c, struct rollout *r, struct err *e);
 /* The record, templates and all else of a removed service go; it has no task left. */
 int service_forget(struct command_env *c, const struct service *s, struct err *e);
 int service_event(struct command_env *c, const struct service *s, const char *action,

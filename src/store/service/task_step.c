@@ -207,6 +207,10 @@ static int tasks_save(struct command_env *c, const struct rollout *r, const bool
 			t->id = alloc_service_id(c);
 		if (task_save(c, t, e) || (t->serving != was && rotate(c, t, e)))
 			return -1;
+		/* The number of tasks was decided before this one came or went. */
+		if (t->serving != was && r->service->spec.scale.max &&
+		    service_due(c, t->account, t->service, c->now_ns, e))
+			return -1;
 	}
 	return 0;
 }
@@ -304,7 +308,7 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 
 	if (tasks_read(c, &r, e) || nodes_read(c, &r, e) || releases_read(c, &r, e))
 		return -1;
-	if (anchors_read(c, &r, e))
+	if (anchors_read(c, &r, e) || service_scale(c, &r, e))
 		return -1;
 	served = arena_new_n(c->a, bool, r.tasks.n);
 	for (size_t i = 0; i < r.tasks.n; i++)

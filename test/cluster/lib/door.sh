@@ -6,7 +6,7 @@ ACME=https://10.77.0.9:14000/dir
 
 door_needs() {
 	local program
-	for program in /usr/sbin/haproxy uacme pebble wrk; do
+	for program in /usr/sbin/haproxy uacme htpasswd pebble wrk; do
 		command -v $program >/dev/null || skip "no $program; run packaging/deps"
 	done
 }
@@ -65,4 +65,41 @@ nginx_tar() { # also leaves it in $C/nginx
 	END
 	echo root:x:0:0::/: >"$root/etc/passwd" && echo root:x:0: >"$root/etc/group"
 	tar -C "$root" -c .
+}
+
+operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
+refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
+get() { # NODE NAME [PATH] [FLAG...]
+	on 9 curl -sS -m 10 --cacert "${ROOTS:-$C/issuer.crt}" --connect-to "::10.77.0.$1:" "https://$2${3:-/}" "${@:4}"
+}
+
+# Serves its first argument, the request's variables at /cgi-bin/env, and its first argument again
+# after 0.3 s at /cgi-bin/slow. SIGTERM ends it in the middle of any request.
+# shellcheck disable=SC2016
+APP='mkdir /tmp/cgi-bin; cd /tmp; echo "$0" >index.html; cat /run/secrets/* >password
+printf "#!/bin/sh\necho\nset" >cgi-bin/env
+printf "#!/bin/sh\nsleep 0.3\nprintf \"Connection: close\\\\r\\\\nContent-Length: 3\\\\r\\\\n\\\\r\\\\nok.\"" >cgi-bin/slow
+busybox chmod +x cgi-bin/*; exec httpd -f -p 8080'
+
+door_prepare() {
+	door_needs
+	if [ ! -e "$A/ann" ]; then
+		place_create 9
+		accounts_begin && account ann && account bob
+		refused "triton system add" operator door enable --acme none
+		operator system add "$(door_image)"
+		operator account domain add ann Example.test.
+	fi
+	trap 'operator door status; laptop_jobs_end; operator door disable >/dev/null' EXIT
+}
+
+app() { # LOGIN NAME NODE FLAG...
+	as "$1" run -d --init --name "$2" --network net -e "constraint:node==n$3" --expose 8080 "${@:4}" bb:1 sh -c "$APP" "$2"
+}
+
+load_end() { # PID of wrk
+	kill -INT "$1" && wait "$1"
+	cat "$C/wrk"
+	grep -qE '^ *[1-9][0-9]* requests in' "$C/wrk" || fail "wrk made no request"
+	! grep -E 'Non-2xx|Socket errors' "$C/wrk" || fail "requests failed"
 }

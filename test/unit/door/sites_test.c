@@ -12,17 +12,24 @@
 static struct arena arena;
 static struct sites sites;
 static struct strs sent;
+static int maps; /* replaced so far */
 static const char *stats = "";
 
-static int haproxy(void *ctx, struct arena *a, struct str command, struct str *reply, struct err *e)
+static int haproxy(struct arena *a, struct str command, struct str *reply, struct err *e)
 {
 	struct str line, rest;
 
-	(void)ctx, (void)a, (void)e;
+	(void)a, (void)e;
 	str_cut(command, '\n', &line, &rest);
 	*reply = STR("");
 	if (str_starts(line, STR("show stat"))) {
 		*reply = str_of(stats);
+		return 0;
+	}
+	if (str_contains(line, " map ")) {
+		maps += str_starts(line, STR("commit"));
+		*reply = str_starts(line, STR("prepare")) ? STR("New version created: 1\n")
+		                                          : STR("");
 		return 0;
 	}
 	strs_add(&arena, &sent, arena_str(&arena, line));
@@ -83,6 +90,18 @@ static struct str pem_for(struct str name)
 	return arena_str(&arena, buf_as_str(&out));
 }
 
+static void sites_release(struct sites *s)
+{
+	for (struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++) {
+		buf_wipe(&site->pem);
+		buf_wipe(&site->users);
+		free(site->servers);
+	}
+	for (int i = 0; i < DOOR_MAPS; i++)
+		buf_release(&s->maps[i]);
+	memset(s, 0, sizeof *s);
+}
+
 static void finish(void)
 {
 	sites_release(&sites);
@@ -95,9 +114,9 @@ TEST(a_new_server_comes_before_the_old_one_goes_and_that_drains)
 	struct door_site site = { STR("a.test"), .servers = { &old, 1 } };
 
 	CHECK_STR(apply(site, NULL),
-	          "add server b0/s2000 " DOOR_BACKENDS_IP ":2000" POOL ";enable server b0/s2000;"
-	          "add map " DOOR_MAP " a.test b0");
+	          "add server b0/s2000 " DOOR_BACKENDS_IP ":2000" POOL ";enable server b0/s2000");
 	CHECK_STR(apply(site, NULL), "");
+	CHECK_INT(maps, 2);
 	site.servers.v = &new;
 	CHECK_STR(apply(site, NULL),
 	          "add server b0/s2001 " DOOR_BACKENDS_IP ":2001 proto h2" POOL ";"
@@ -109,8 +128,29 @@ TEST(a_new_server_comes_before_the_old_one_goes_and_that_drains)
 	CHECK_STR(commands(), "");
 	drain(60000);
 	CHECK_STR(commands(), "del server b0/s2000");
-	CHECK_STR(apply((struct door_site){ 0 }, NULL),
-	          "del map " DOOR_MAP " a.test;disable server b0/s2001");
+	CHECK_STR(apply((struct door_site){ 0 }, NULL), "disable server b0/s2001");
+	CHECK_INT(maps, 4);
+	finish();
+}
+
+TEST(a_site_without_tasks_holds_requests_and_a_burst_is_no_load)
+{
+	struct door_server task = { 2000, false };
+	struct door_site site = { STR("a.test"), .holds = true, .measured = true };
+	struct err e;
+
+	CHECK_STR(apply(site, NULL), "add server b0/s-1 127.1.0.1:81" POOL ";enable server b0/s-1");
+	CHECK_INT(sites_measure(&sites, &arena, 0, &e), 0);
+	CHECK(sites_wake(&sites, ip_of_v4(0x7f010001), 0));
+	stats = "# pxname\nb0,BACKEND,0,0,50,50,0,50\n";
+	sites_measure(&sites, &arena, 1000, &e);
+	site.servers = (typeof(site.servers)){ &task, 1 };
+	CHECK(str_ends(apply(site, NULL), STR("enable server b0/s2000;disable server b0/s-1")));
+	sites_measure(&sites, &arena, 2000, &e);
+	CHECK_STR(sites_open_requests(&sites, &arena, 2000).v[0].val, "0");
+	sites_measure(&sites, &arena, 3000, &e);
+	CHECK_STR(sites_open_requests(&sites, &arena, 3000).v[0].val, "50");
+	CHECK_INT(sites_open_requests(&sites, &arena, 60000).n, 0);
 	finish();
 }
 
@@ -166,6 +206,8 @@ TEST(labels_are_normalized_or_refused_by_name)
 		"-b.test",  "b_c.test",      "10.0.0.1",      "b.test:443", "b.test\n",
 		"b c.test", "\xc3\xa4.test", "https://b.test"
 	};
+	static const char *const bad_paths[] = { "",     "api",  "//",   "/a//b", "/..", "/a/./b",
+		                                 "/a/*", "/a|b", "/a b", "/%2e",  "/a\n" };
 	struct route_request r;
 	struct err e;
 
@@ -176,7 +218,14 @@ TEST(labels_are_normalized_or_refused_by_name)
 		CHECK_ERR(parse(LABEL_HTTP_HOST, bad[i], &r, &e), e, "is not a host name");
 	CHECK_ERR(parse(LABEL_HTTP_PORT, "65536", &r, &e), e, "label triton.http.port");
 	CHECK_ERR(parse(LABEL_HTTP_PROTOCOL, "https", &r, &e), e, "use http or h2c");
-	CHECK_ERR(parse(LABEL_HTTP "path", "/api", &r, &e), e,
-	          "label triton.http.path: the door knows only");
+	CHECK_ERR(parse(LABEL_HTTP "prefix", "/api", &r, &e), e,
+	          "label triton.http.prefix: the door knows only");
+	REQUIRE_OK(parse(LABEL_HTTP "path", "/.Well-known/a~/", &r, &e), e);
+	CHECK_STR(r.options.path, "/.well-known/a~");
+	for (size_t i = 0; i < sizeof bad_paths / sizeof *bad_paths; i++)
+		CHECK_ERR(parse(LABEL_HTTP "path", bad_paths[i], &r, &e), e, "is not a path");
+	CHECK_ERR(parse(LABEL_HTTP "allow", "", &r, &e), e, "is not an address");
+	CHECK_ERR(parse(LABEL_HTTP "strip", "true", &r, &e), e, "needs triton.http.path");
+	CHECK_ERR(parse(LABEL_HTTP_REDIRECT, "A.test", &r, &e), e, "both a host and a redirect");
 	finish();
 }

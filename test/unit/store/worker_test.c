@@ -149,6 +149,7 @@ TEST(a_worker_may_send_only_these_commands)
 		/* they write under the sender's id */
 		CMD_NODE_SHUTDOWN,
 		CMD_TASK_RELEASE,
+		CMD_SERVICE_LOADS,
 		CMD_VOLUME_SET_ASIDE,
 		CMD_NETWORK_SELF,
 		CMD_BLOB_DISK,

@@ -1,0 +1,78 @@
+#include "door/maps.h"
+
+#include "base/map_values.h"
+#include "codec/hex.h"
+
+const char *const door_map_paths[DOOR_MAPS] = { DOOR_DIR "/routes.map", DOOR_DIR "/allow.map",
+	                                        DOOR_DIR "/held.map" };
+
+bool door_site_is_valid(const struct door_site *site)
+{
+	const struct route_options *o = &site->options;
+
+	return door_name_is_valid(site->host) && door_path_is_valid(o->path) &&
+	       (!o->redirect.n || door_name_is_valid(o->redirect)) &&
+	       (!site->account.n || str_is_name(site->account, 1, 64));
+}
+
+/* A subnet that ends within a digit takes up to eight prefixes. */
+static void subnet_write(struct buf *map, int slot, struct cidr subnet)
+{
+	int digits = (subnet.bits + 3) / 4, spare = digits * 4 - subnet.bits;
+	struct ip first = cidr_network(subnet).ip;
+
+	for (int i = 0; i < 1 << spare; i++) {
+		char hex[2 * sizeof first.b];
+		struct ip ip = first;
+
+		if (i)
+			ip.b[(digits - 1) / 2] |= (uint8_t)(digits % 2 ? i << 4 : i);
+		hex_write(hex, ip.b, sizeof ip.b);
+		buf_printf(map, "b%d/%d/%.*s 1\n", slot, ip.family == 4 ? 8 : 32, digits, hex);
+	}
+}
+
+static void route_write(struct buf *map, const struct mapped_site *m, bool has_paths)
+{
+	const struct door_site *s = m->site;
+	const struct route_options *o = &s->options;
+
+	buf_printf(map, "%.*s%.*s/ b%d|%.*s|%.*s%.*s|", STR_ARG(s->host), STR_ARG(o->path), m->slot,
+	           STR_ARG(s->account), STR_ARG(s->host), STR_ARG(o->path));
+	buf_puts(map, has_paths ? "+paths" : "");
+	buf_puts(map, o->allow.n ? "+allow" : "");
+	buf_puts(map, o->users.n ? "+users" : "");
+	buf_puts(map, o->redirect.n ? "+redirect" : "");
+	buf_puts(map, o->strip ? "+strip" : "");
+	buf_puts(map, o->sticky ? "+sticky" : "");
+	buf_printf(map, "|%.*s|%.*s|%u\n", STR_ARG(o->path.n ? o->path : STR("/")),
+	           STR_ARG(o->redirect), m->users);
+}
+
+void door_maps_write(const struct mapped_site *v, size_t n, struct buf maps[DOOR_MAPS])
+{
+	auto_map with_root = { 0 }, with_paths = { 0 };
+
+	for (const struct mapped_site *m = v; m < v + n; m++)
+		map_count_set(m->site->options.path.n ? &with_paths : &with_root, m->site->host, 1);
+	for (const struct mapped_site *m = v; m < v + n; m++) {
+		const struct door_site *s = m->site;
+		struct str allow = s->options.allow, one;
+		char hold[IP_TEXT_MAX];
+		struct cidr subnet;
+
+		route_write(&maps[MAP_ROUTES], m, map_count(&with_paths, s->host));
+		if (!map_count(&with_root, s->host))
+			buf_printf(&maps[MAP_ROUTES], "%.*s/ none|%.*s|%.*s|+paths\n",
+			           STR_ARG(s->host), STR_ARG(s->account), STR_ARG(s->host));
+		map_count_set(&with_root, s->host, 1);
+		while (str_next(&allow, ',', &one))
+			if (cidr_or_ip_parse(str_trim(one), &subnet))
+				subnet_write(&maps[MAP_ALLOW], m->slot, subnet);
+		buf_printf(&maps[MAP_HELD], "%s %.*s|", ip_format(m->hold, hold).p,
+		           STR_ARG(s->account));
+		if (!door_site_holds(s))
+			buf_printf(&maps[MAP_HELD], "b%d", m->slot);
+		buf_char(&maps[MAP_HELD], '\n');
+	}
+}
