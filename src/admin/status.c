@@ -68,8 +68,11 @@ int admin_status(struct req *r, struct err *e)
 	if (status_survey(r, req_query_bool(r, "local") ? ASK_THIS_NODE : ASK_ALL_NODES, &s, e) ||
 	    problems_read(r, &s, &s.problems, e) || api_view(r, &t, e) ||
 	    view_list(&t, &r->arena, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof *all.v,
-	              &all, e) ||
-	    restored_count(&t, &s, e) || drbd_volume_census_take(&t, &s.mirrors, e) ||
+	              &all, e))
+		return -1;
+	for (size_t i = 0; i < s.nodes.n; i++)
+		count_containers(&s.nodes.v[i], &all);
+	if (restored_count(&t, &s, e) || drbd_volume_census_take(&t, &s.mirrors, e) ||
 	    authority_read(&t, &r->arena, &authority, e) ||
 	    view_cluster(&t, &r->arena, &cluster, e) < 0)
 		return -1;
@@ -78,8 +81,6 @@ int admin_status(struct req *r, struct err *e)
 	s.records = cluster.records;
 	s.on_partition = on_partition_default(&cluster);
 	view_end(&t);
-	for (size_t i = 0; i < s.nodes.n; i++)
-		count_containers(&s.nodes.v[i], &all);
 	copy_problems(&r->arena, &s);
 	if (api_role_call(r, api->state, OP_STATE_STATUS, NULL, NULL, state_status_fields, &s.state,
 	                  SURVEY_WAIT_MS, &problem))
