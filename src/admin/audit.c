@@ -89,19 +89,15 @@ static int nodes_of(struct req *r, struct nodes *out, struct err *e)
 
 static int source_open(struct req *r, struct source *s, const struct node *n, struct err *e)
 {
-	size_t nfds = 1;
-
 	if (!str_eq(n->id, api_of(r)->node_id)) {
 		if (node_is_lost(n))
 			return err_set(e, EAGAIN, "it is lost");
 		if (n->records < RECORDS_AUDIT) /* an unknown operation would close its channel */
 			return err_set(e, ENOTSUP, "it runs an older release of triton");
 	}
-	if (api_on(r, n->id, OP_AUDIT, audit_query_fields, &s->query, NULL, NULL, NULL, 0, &s->fd,
-	           &nfds, ASK_MS, e))
-		return -1;
 	s->in = arena_alloc(&r->arena, AUDIT_LINE_MAX);
-	return nfds == 1 ? 0 : err_set(e, EBADMSG, "it sent no log");
+	s->fd = api_stream(r, n->id, OP_AUDIT, audit_query_fields, &s->query, ASK_MS, e);
+	return s->fd < 0 ? -1 : 0;
 }
 
 static int source_read(struct source *s, int64_t until_ms, struct str *line, struct err *e)

@@ -4,7 +4,6 @@
 
 #include "api/handler.h"
 #include "base/agreed_time.h"
-#include "base/clock.h"
 #include "base/version.h"
 #include "codec/crypto/seal.h"
 #include "codec/hex.h"

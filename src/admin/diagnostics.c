@@ -1,7 +1,6 @@
 /* GET /triton/v1/roles, /machine and /log, of this node or of the one that ?node= names. */
 #include "admin/admin.h"
 
-#include "api/handler.h"
 #include "base/clock.h"
 #include "base/version.h"
 #include "ipc/rundir.h"

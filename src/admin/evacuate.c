@@ -1,7 +1,6 @@
 /* `triton node drain --move-data`: begins a migration for everything on a node. */
 #include "admin/routes.h"
 
-#include "api/handler.h"
 #include "api/transfer/migrations.h"
 #include "base/map.h"
 #include "base/version.h"

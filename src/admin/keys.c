@@ -3,7 +3,6 @@
 
 #include "api/handler.h"
 #include "base/agreed_time.h"
-#include "base/clock.h"
 #include "codec/crypto/keyfile.h"
 #include "codec/json.h"
 

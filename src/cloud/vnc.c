@@ -6,8 +6,6 @@
 #include "codec/json_format.h"
 #include "http/websocket.h"
 
-#include <errno.h>
-
 static void accept_subprotocol(struct req *r)
 {
 	struct str rest = req_header(r, "Sec-WebSocket-Protocol"), name;

@@ -1,6 +1,7 @@
 /* /secrets and /configs: the wire format. The operations are in api/service/secrets.c. */
 #include "docker/swarm.h"
 
+#include "api/handler.h"
 #include "api/service/services.h"
 #include "codec/base64.h"
 #include "codec/json_format.h"
@@ -62,20 +63,16 @@ int secrets_get(struct req *r, struct err *e)
 	    api_view(r, &t, e) ||
 	    secrets_list(&t, &r->arena, who(r)->login, is_for_configs(r), &all, e))
 		return -1;
-	buf_char(&b, '[');
 	for (const struct secret *s = all.v; s < all.v + all.n; s++) {
 		if (!filters_match_prefix(&f, "id", s->id) ||
 		    !filters_match_prefix(&f, "name", s->name) ||
 		    !filters_match(&f, "names", s->name) || !filters_match_labels(&f, &s->labels))
 			continue;
-		if (b.n > 1)
-			buf_char(&b, ',');
-		if (render(&t, s, s->is_config && !who(r)->user.n, &b, e))
+		if (render(&t, s, s->is_config && !who(r)->user.n, json_array_next(&b), e))
 			return -1;
 	}
 	view_end(&t);
-	buf_char(&b, ']');
-	return reply_json(r, 200, &b, e);
+	return reply_json(r, 200, json_array_end(&b), e);
 }
 
 static int secret_of(struct req *r, struct view_txn *t, struct secret *s, struct err *e)

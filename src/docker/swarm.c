@@ -243,19 +243,15 @@ int swarm_nodes_get(struct req *r, struct err *e)
 	if (filters_parse(&r->arena, req_query(r, "filters"), allowed, &f, e) ||
 	    api_nodes(r, &all, e))
 		return -1;
-	buf_char(&b, '[');
 	for (const struct node *n = all.v; n < all.v + all.n; n++) {
 		if (!filters_match_prefix(&f, "id", n->id) ||
 		    !filters_match_prefix(&f, "name", n->name) ||
 		    !filters_match(&f, "role", spec_of(n).role) ||
 		    !filters_match(&f, "membership", STR("accepted")) || !has_labels(&f, n))
 			continue;
-		if (b.n > 1)
-			buf_char(&b, ',');
-		render_node(r, n, leader, &b);
+		render_node(r, n, leader, json_array_next(&b));
 	}
-	buf_char(&b, ']');
-	return reply_json(r, 200, &b, e);
+	return reply_json(r, 200, json_array_end(&b), e);
 }
 
 static const struct node *node_of(struct req *r, struct err *e)

@@ -1,6 +1,8 @@
 #include "model/door.h"
 
+#include "base/find.h"
 #include "base/ip.h"
+#include "base/scan.h"
 #include "model/command.h"
 #include "model/keys.h"
 #include "model/service.h"
@@ -187,15 +189,8 @@ bool container_is_door(const struct container *c)
 
 static bool is_dns_label(struct str label)
 {
-	if (!label.n || label.n > 63 || label.p[0] == '-' || label.p[label.n - 1] == '-')
-		return false;
-	for (size_t i = 0; i < label.n; i++) {
-		char c = label.p[i];
-
-		if (!(c >= 'a' && c <= 'z') && !(c >= '0' && c <= '9') && c != '-')
-			return false;
-	}
-	return true;
+	return label.n && label.n <= 63 && label.p[0] != '-' && label.p[label.n - 1] != '-' &&
+	       str_span(label, "abcdefghijklmnopqrstuvwxyz0123456789-") == label.n;
 }
 
 bool door_contact_is_example(struct str email)
@@ -203,8 +198,7 @@ bool door_contact_is_example(struct str email)
 	struct str user, domain;
 
 	return str_cut(email, '@', &user, &domain) &&
-	       (str_is(domain, "example.com") || str_is(domain, "example.net") ||
-	        str_is(domain, "example.org"));
+	       str_lists(STR("example.com example.net example.org"), ' ', domain);
 }
 
 bool door_name_is_valid(struct str name)

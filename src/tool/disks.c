@@ -1,7 +1,6 @@
 /* `triton node disk`. */
 #include "tool/verbs.h"
 
-#include "model/admin.h"
 #include "model/system.h"
 #include "tool/request.h"
 

@@ -3,7 +3,6 @@
 
 #include "codec/json_format.h"
 #include "codec/uuid.h"
-#include "model/instance.h"
 
 #define SEED_PCI_SLOT (VM_DISK_PCI_SLOT + VM_DISKS_MAX + 1)
 #define NIC_PCI_SLOT  (SEED_PCI_SLOT + 1)

@@ -2,12 +2,11 @@
 #include "api/auth/credentials.h"
 
 #include "base/clock.h"
+#include "base/cond.h"
 #include "base/map.h"
 #include "base/version.h"
 #include "model/secrets_key.h"
 #include "store/view_records.h"
-
-#include <pthread.h>
 
 #define OPENED_MAX 4096 /* then all are forgotten */
 #define RESCAN_MS  60000
@@ -45,11 +44,10 @@ static bool recall(struct arena *a, struct str sealed, struct str *secret)
 {
 	const struct str *known;
 
-	pthread_mutex_lock(&opened.lock);
+	LOCK_GUARD(&opened.lock);
 	known = map_get(&opened.secrets, sealed);
 	if (known)
 		*secret = arena_str(a, *known);
-	pthread_mutex_unlock(&opened.lock);
 	return known;
 }
 
@@ -57,7 +55,7 @@ static void remember(struct str sealed, struct str secret)
 {
 	struct str *kept;
 
-	pthread_mutex_lock(&opened.lock);
+	LOCK_GUARD(&opened.lock);
 	if (opened.secrets.n >= OPENED_MAX) {
 		map_release(&opened.secrets);
 		arena_release(&opened.arena);
@@ -65,7 +63,6 @@ static void remember(struct str sealed, struct str secret)
 	kept = arena_new(&opened.arena, struct str);
 	*kept = arena_str(&opened.arena, secret);
 	map_put(&opened.secrets, sealed, kept);
-	pthread_mutex_unlock(&opened.lock);
 }
 
 int credential_open(struct api *api, struct arena *a, struct str key, struct str sealed,

@@ -2,7 +2,6 @@
 #include "api/job/jobs.h"
 
 #include "api/auth/access.h"
-#include "api/object/blobs.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
 

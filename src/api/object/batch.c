@@ -15,9 +15,8 @@ static uint64_t batch;
 
 void object_batch_enter(void)
 {
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	writing++;
-	pthread_mutex_unlock(&lock);
 }
 
 void object_batch_leave(void)
@@ -25,7 +24,7 @@ void object_batch_leave(void)
 	uint64_t mine;
 
 	budget_rest();
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	mine = batch;
 	writing--;
 	waiting++;
@@ -36,5 +35,4 @@ void object_batch_leave(void)
 		waiting = 0;
 		pthread_cond_broadcast(&released);
 	}
-	pthread_mutex_unlock(&lock);
 }

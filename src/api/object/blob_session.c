@@ -5,6 +5,7 @@
 #include "api/handler.h"
 #include "base/budget.h"
 #include "base/clock.h"
+#include "base/cond.h"
 #include "base/map.h"
 #include "base/rand.h"
 #include "codec/rec.h"
@@ -37,19 +38,14 @@ static struct idle {
 
 bool holder_is_failing(struct str holder)
 {
-	size_t until;
-
-	pthread_mutex_lock(&lock);
-	until = map_count(&failing, holder);
-	pthread_mutex_unlock(&lock);
-	return (int64_t)until > clock_mono_ms();
+	LOCK_GUARD(&lock);
+	return (int64_t)map_count(&failing, holder) > clock_mono_ms();
 }
 
 static void set_failing(struct str holder, bool on)
 {
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	map_count_set(&failing, holder, on ? (size_t)(clock_mono_ms() + FAILING_MS) : 0);
-	pthread_mutex_unlock(&lock);
 }
 
 bool blob_is_damaged(const struct err *e)
@@ -66,16 +62,15 @@ static void idle_close(struct idle *slot)
 
 void blob_sessions_expire(void)
 {
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	for (struct idle *slot = pool; slot < pool + IDLE_MAX; slot++)
 		if (slot->holder[0] && clock_mono_ms() - slot->since_ms > IDLE_MS)
 			idle_close(slot);
-	pthread_mutex_unlock(&lock);
 }
 
 static bool pool_take(struct blob_session *s, struct str holder)
 {
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	for (struct idle *slot = pool; slot < pool + IDLE_MAX && !s->holder.n; slot++) {
 		if (!slot->holder[0] || !str_is(holder, slot->holder))
 			continue;
@@ -88,7 +83,6 @@ static bool pool_take(struct blob_session *s, struct str holder)
 			                    .frame = slot->frame };
 		slot->holder[0] = 0;
 	}
-	pthread_mutex_unlock(&lock);
 	return s->holder.n;
 }
 
@@ -99,7 +93,7 @@ void blob_session_close(struct blob_session *s)
 
 	if (!s->holder.n)
 		return;
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	while (slot < pool + IDLE_MAX && slot->holder[0])
 		slot++;
 	if (s->busy || slot == pool + IDLE_MAX || s->holder.n >= sizeof(ended.holder)) {
@@ -108,7 +102,6 @@ void blob_session_close(struct blob_session *s)
 		memcpy(ended.holder, s->holder.p, s->holder.n);
 		*slot = ended;
 	}
-	pthread_mutex_unlock(&lock);
 	*s = (struct blob_session){ 0 };
 }
 

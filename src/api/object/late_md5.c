@@ -3,6 +3,7 @@
 #include "api/object/objects.h"
 
 #include "base/budget.h"
+#include "base/cond.h"
 #include "base/map.h"
 #include "os/proc.h"
 
@@ -21,19 +22,17 @@ bool late_md5_is_due(const struct object *obj)
 void md5_read_begin(struct str path)
 {
 	budget_rest();
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	while (map_count(&reading, path))
 		pthread_cond_wait(&read_ended, &lock);
 	map_count_set(&reading, path, 1);
-	pthread_mutex_unlock(&lock);
 }
 
 void md5_read_end(struct str path)
 {
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	map_count_set(&reading, path, 0);
 	pthread_cond_broadcast(&read_ended);
-	pthread_mutex_unlock(&lock);
 }
 
 void late_md5_await(struct objects o, struct str path, struct object *obj)
@@ -57,13 +56,12 @@ static struct str dequeue(struct arena *a)
 	size_t at = 0;
 	void *count;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	has_worker = map_next(&queued, &at, &key, &count);
 	if (has_worker) {
 		path = arena_str(a, key);
 		map_count_set(&queued, path, 0);
 	}
-	pthread_mutex_unlock(&lock);
 	return path;
 }
 
@@ -85,10 +83,9 @@ static void *worker_main(void *api)
 
 void late_md5_request(struct api *api, struct str path)
 {
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	if (queued.n < QUEUE_MAX)
 		map_count_set(&queued, path, 1);
 	if (!has_worker)
 		has_worker = proc_thread(worker_main, api) == 0;
-	pthread_mutex_unlock(&lock);
 }

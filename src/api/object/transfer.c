@@ -1,10 +1,10 @@
 #include "api/object/transfer.h"
 
 #include "base/arena.h"
+#include "base/cond.h"
 #include "base/map.h"
 
 #include <errno.h>
-#include <pthread.h>
 #include <sys/param.h>
 
 #define MEMORY_PART  32 /* of the machine's */
@@ -48,20 +48,17 @@ int transfer_begin(struct transfer *t, struct err *e)
 
 	if (!t->account.n)
 		return 0;
-	pthread_mutex_lock(&lock);
-	if (map_count(&counts, party) >= most) {
-		err_set(e, EAGAIN, "this node has %zu transfers open for %s; try again", most,
-		        party.p);
-	} else if (t->keyless && map_count(&counts, reader) >= TRANSFERS_MAX) {
-		err_set(e, EAGAIN, "your address has %d transfers open for %s; try again",
-		        TRANSFERS_MAX, party.p);
-	} else {
-		add(&counts, party, 1);
-		add(&counts, reader, t->keyless);
-		t->counted = true;
-	}
-	pthread_mutex_unlock(&lock);
-	return t->counted ? 0 : -1;
+	LOCK_GUARD(&lock);
+	if (map_count(&counts, party) >= most)
+		return err_set(e, EAGAIN, "this node has %zu transfers open for %s; try again",
+		               most, party.p);
+	if (t->keyless && map_count(&counts, reader) >= TRANSFERS_MAX)
+		return err_set(e, EAGAIN, "your address has %d transfers open for %s; try again",
+		               TRANSFERS_MAX, party.p);
+	add(&counts, party, 1);
+	add(&counts, reader, t->keyless);
+	t->counted = true;
+	return 0;
 }
 
 void transfer_end(struct transfer *t)
@@ -71,7 +68,7 @@ void transfer_end(struct transfer *t)
 
 	if (!t->account.n)
 		return;
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	subtract(&counts, party, t->counted);
 	subtract(&counts, reader, t->counted && t->keyless);
 	subtract(&memory, party, t->memory);
@@ -79,7 +76,6 @@ void transfer_end(struct transfer *t)
 	subtract(&reserved, t->account, t->reserved);
 	if (t->replaces.n)
 		subtract(&replacing, t->replaces, 1);
-	pthread_mutex_unlock(&lock);
 	*t = (struct transfer){ 0 };
 }
 
@@ -95,15 +91,13 @@ int transfer_take_memory(struct transfer *t, size_t bytes, struct err *e)
 
 	if (!t->account.n || t->memory)
 		return 0;
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	if (map_count(&memory, party) + 2 * bytes <= memory_free) {
 		add(&memory, party, bytes);
 		memory_free -= bytes;
 		t->memory = bytes;
-	}
-	pthread_mutex_unlock(&lock);
-	if (t->memory)
 		return 0;
+	}
 	return err_set(e, EAGAIN,
 	               "this node has too many transfers with the external store open for %s; "
 	               "try again, with fewer at a time",
@@ -116,7 +110,7 @@ int transfer_reserve(struct transfer *t, struct str path, int64_t bytes, int64_t
 	int64_t others;
 	bool fits;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	if (freed && !map_count(&replacing, path)) {
 		add(&replacing, path, 1);
 		t->replaces = path;
@@ -127,7 +121,6 @@ int transfer_reserve(struct transfer *t, struct str path, int64_t bytes, int64_t
 	fits = !bytes || bytes + others <= room;
 	t->reserved = fits ? (size_t)bytes : 0;
 	add(&reserved, t->account, t->reserved);
-	pthread_mutex_unlock(&lock);
 	if (fits)
 		return 0;
 	return err_set(e, EDQUOT,

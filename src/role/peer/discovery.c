@@ -7,6 +7,7 @@
 #include "role/peer/peer.h"
 
 #include "base/clock.h"
+#include "base/cond.h"
 #include "base/log.h"
 #include "base/rand.h"
 #include "cluster/lineage.h"
@@ -91,10 +92,9 @@ static int members_known(struct peer *p, struct arena *a, struct members *all, s
 		return -1;
 	for (size_t i = 0; i < recorded.n; i++)
 		members_add(a, all, recorded.v[i]);
-	pthread_mutex_lock(&p->lock);
+	LOCK_GUARD(&p->lock);
 	for (size_t i = 0; i < p->met_n && !p->current; i++)
 		members_add(a, all, p->met[i]);
-	pthread_mutex_unlock(&p->lock);
 	return 0;
 }
 

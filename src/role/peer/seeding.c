@@ -2,6 +2,7 @@
  * then, so the number of sources multiplies with each round. */
 #include "role/peer/peer.h"
 
+#include "base/cond.h"
 #include "base/map.h"
 
 #include <errno.h>
@@ -19,20 +20,18 @@ int peer_seeding_begin(struct str request, struct err *e)
 	const struct timespec until = { .tv_sec = time(NULL) + WAIT_S };
 	size_t count;
 
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	while ((count = map_count(&receivers, request)) >= RECEIVERS_MAX)
 		if (pthread_cond_timedwait(&ended, &lock, &until))
 			break;
 	if (count < RECEIVERS_MAX)
 		map_count_set(&receivers, request, count + 1);
-	pthread_mutex_unlock(&lock);
 	return count < RECEIVERS_MAX ? 0 : err_set(e, EBUSY, "this node sends the image to others");
 }
 
 void peer_seeding_end(struct str request)
 {
-	pthread_mutex_lock(&lock);
+	LOCK_GUARD(&lock);
 	map_count_set(&receivers, request, map_count(&receivers, request) - 1);
 	pthread_cond_broadcast(&ended);
-	pthread_mutex_unlock(&lock);
 }

@@ -3,6 +3,7 @@
 
 #include "base/agreed_time.h"
 #include "base/clock.h"
+#include "base/cond.h"
 #include "base/ip.h"
 #include "codec/rec.h"
 #include "model/keys.h"
@@ -39,12 +40,11 @@ int peer_must_wait(struct req *r, const struct node *n, struct err *e)
 		return -1;
 	host_port_cut(str_of(r->conn->peer), &w.address, &port);
 	rc = !is_accepted(p, &r->arena, n);
-	pthread_mutex_lock(&p->lock);
+	LOCK_GUARD(&p->lock);
 	if (rc == 0)
 		waiting_remove(&p->waiting, n->key);
 	else if (!waiting_add(&p->waiting, &w, clock_mono_ms()))
 		rc = err_set(e, EAGAIN, "too many machines wait to be accepted; use a token");
-	pthread_mutex_unlock(&p->lock);
 	return rc;
 }
 
@@ -52,8 +52,7 @@ struct str peer_waiting_report(struct peer *p, struct arena *a)
 {
 	struct waiting_report out;
 
-	pthread_mutex_lock(&p->lock);
+	LOCK_GUARD(&p->lock);
 	out.machines = waiting_all(&p->waiting, a, clock_mono_ms());
-	pthread_mutex_unlock(&p->lock);
 	return rec_encode_arena(a, waiting_report_fields, &out);
 }

@@ -7,6 +7,7 @@
 #include "base/agreed_time.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "codec/crypto/sha256.h"
 #include "codec/rec.h"
 #include "model/keys.h"
@@ -106,25 +107,21 @@ static void look(struct loop_timer *timer)
 	auto_arena a = ARENA_INIT;
 	auto_view t = { 0 };
 	struct strs due = { 0 };
-	struct str key, val;
-	struct view_scan s;
-	void *mark;
 
-	if (!d->leads || !*d->state || view_begin(d->view, &t, NULL) ||
-	    view_scan(&t, &s, STR(KEY_SERVICE_DUE "/"), NULL))
+	if (!d->leads || !*d->state || view_begin(d->view, &t, NULL))
 		return;
-	while (view_next(&s, &key, &val)) {
+	for (auto_records all = view_keys(&t, STR(KEY_SERVICE_DUE "/"), NULL);
+	     view_keys_next(&all);) {
 		int64_t due_ns = 0, now_ns = agreed_now_ns();
 
-		str_to_i64(val, &due_ns);
+		str_to_i64(all.val, &due_ns);
 		if (due_ns > now_ns)
 			look_within(d, (due_ns - now_ns) / 1000000 + 1);
 		else
-			strs_add(&a, &due, str_drop(key, STR(KEY_SERVICE_DUE "/").n));
+			strs_add(&a, &due, arena_str(&a, all.name));
 	}
-	view_scan_end(&s);
-	for (size_t at = 0; map_next(&d->unswept, &at, &key, &mark);)
-		strs_add(&a, &due, arena_str(&a, key));
+	for (struct map_entry it = { 0 }; map_next_entry(&d->unswept, &it);)
+		strs_add(&a, &due, arena_str(&a, it.key));
 	if (due.n)
 		qsort(due.v, due.n, sizeof *due.v, str_order);
 	for (size_t i = 0; i < 2 * due.n; i++) /* round robin within each account */
@@ -185,11 +182,8 @@ void service_driver_init(struct service_driver *d, struct loop *loop, struct vie
 
 void service_driver_release(struct service_driver *d)
 {
-	struct str account;
-	void *turn;
-
-	for (size_t at = 0; map_next(&d->accounts, &at, &account, &turn);)
-		free(turn);
+	for (struct map_entry it = { 0 }; map_next_entry(&d->accounts, &it);)
+		free(it.val);
 	map_release(&d->accounts);
 	map_release(&d->unswept);
 }

@@ -22,13 +22,6 @@
 #define RESTART_PAUSE       (10 * NS_PER_SECOND) /* the roles restart after a rotation */
 #define ERROR_MAX           240
 
-static int require_upgrade(struct command_env *c, struct err *e)
-{
-	if (records_known(c, RECORDS_DOOR))
-		return 0;
-	return err_set(e, EPERM, "the door needs every node upgraded; see triton node list");
-}
-
 static bool overlap(struct str a, struct str b)
 {
 	return a.n && b.n && (host_in_domain(a, b) || host_in_domain(b, a));
@@ -81,7 +74,7 @@ COMMAND(cmd_domain_change)
 	const struct domain_change *change = in;
 	struct str key;
 
-	if (operators_only(c, e) || require_upgrade(c, e))
+	if (operators_only(c, e) || records_require(c, RECORDS_DOOR, "the door", e))
 		return -1;
 	if (!door_name_is_valid(change->domain) || change->account.n > 64)
 		return err_set(e, EINVAL, "not an account and a domain");
@@ -184,7 +177,7 @@ COMMAND(cmd_door_set)
 	struct door *door = in, was = { 0 };
 	bool new_ca;
 
-	if (operators_only(c, e) || require_upgrade(c, e) ||
+	if (operators_only(c, e) || records_require(c, RECORDS_DOOR, "the door", e) ||
 	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &was, e) < 0 ||
 	    domain_is_free(c, STR_NONE, door->domain, e) ||
 	    (door->enabled && !door->address.n && ports_are_free(c, e)))

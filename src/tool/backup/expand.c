@@ -122,10 +122,7 @@ struct writer {
 	struct arena a;
 	struct copy_frame current, *kept; /* the last COPY_FILE, and its copy once a run needs it */
 	struct buf path;
-	struct runs {
-		struct run *v;
-		size_t n;
-	} runs;
+	DEFINE_LIST(runs, struct run) runs;
 };
 
 static int put_names(void *ctx, struct copy_frame *f, uint64_t pack, int64_t at, struct err *e)

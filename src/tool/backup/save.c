@@ -4,7 +4,6 @@
 
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
-#include "codec/crypto/sha256.h"
 #include "codec/rec.h"
 #include "store/backup.h"
 #include "tool/backup/expand.h"

@@ -12,6 +12,7 @@
 
 #include "base/arena.h"
 #include "base/clock.h"
+#include "base/cond.h"
 #include "base/map_values.h"
 #include "os/fd.h"
 #include "os/proc.h"
@@ -63,7 +64,7 @@ static bool watch(struct share_mappings *m, const struct share_file *f, const ch
 	struct watched *w;
 	bool alone;
 
-	pthread_mutex_lock(&m->lock);
+	LOCK_GUARD(&m->lock);
 	w = map_get(&m->files, SHARE_KEY(f->node));
 	if (!w && openers_watch(&m->openers, f->fd)) {
 		w = share_alloc(sizeof *w);
@@ -73,7 +74,6 @@ static bool watch(struct share_mappings *m, const struct share_file *f, const ch
 	alone = w && !w->others && !w->fenced;
 	if (alone)
 		w->handles++;
-	pthread_mutex_unlock(&m->lock);
 	return alone;
 }
 
@@ -116,15 +116,12 @@ bool share_mapping_allow(struct share_server *s, const struct share_file *f, con
 int share_mapping_check(struct share_server *s, const struct share_file *f, bool writes_back)
 {
 	struct watched *w;
-	bool fenced;
 
-	pthread_mutex_lock(&s->mappings->lock);
+	LOCK_GUARD(&s->mappings->lock);
 	w = map_get(&s->mappings->files, SHARE_KEY(f->node));
 	w->mapped |= writes_back;
 	w->fenced |= writes_back && w->others;
-	fenced = w->fenced;
-	pthread_mutex_unlock(&s->mappings->lock);
-	return fenced ? share_fail(EIO) : 0;
+	return w->fenced ? share_fail(EIO) : 0;
 }
 
 void share_mapping_release(struct share_server *s, const struct share_file *f)
@@ -132,13 +129,12 @@ void share_mapping_release(struct share_server *s, const struct share_file *f)
 	struct share_mappings *m = s->mappings;
 	struct watched *w;
 
-	pthread_mutex_lock(&m->lock);
+	LOCK_GUARD(&m->lock);
 	w = map_get(&m->files, SHARE_KEY(f->node));
 	if (--w->handles == 0) {
 		openers_unwatch(&m->openers, f->fd);
 		free(map_del(&m->files, SHARE_KEY(f->node)));
 	}
-	pthread_mutex_unlock(&m->lock);
 }
 
 ssize_t share_recalled(struct share_request *r)
@@ -147,11 +143,10 @@ ssize_t share_recalled(struct share_request *r)
 	struct share_mappings *m = r->s->mappings;
 
 	if (m) {
-		pthread_mutex_lock(&m->lock);
+		LOCK_GUARD(&m->lock);
 		m->done = in->serial;
 		m->silent = false;
 		pthread_cond_signal(&m->answered);
-		pthread_mutex_unlock(&m->lock);
 	}
 	return SHARE_NO_REPLY;
 }
@@ -164,25 +159,21 @@ void share_mappings_mute(struct share_server *s, bool mute)
 {
 	if (!s->mappings)
 		return;
-	pthread_mutex_lock(&s->mappings->lock);
+	LOCK_GUARD(&s->mappings->lock);
 	s->mappings->silent = mute;
 	s->mappings->done = s->mappings->asked;
 	pthread_cond_signal(&s->mappings->answered);
-	pthread_mutex_unlock(&s->mappings->lock);
 }
 
 uint32_t share_mapping_save(struct share_server *s, const struct share_file *f)
 {
 	const struct watched *w;
-	uint32_t saved;
 
 	if (!f->mappable)
 		return 0;
-	pthread_mutex_lock(&s->mappings->lock);
+	LOCK_GUARD(&s->mappings->lock);
 	w = map_get(&s->mappings->files, SHARE_KEY(f->node));
-	saved = SAVED_MAPPABLE | (w->mapped ? SAVED_MAPPED : 0) | (w->fenced ? SAVED_FENCED : 0);
-	pthread_mutex_unlock(&s->mappings->lock);
-	return saved;
+	return SAVED_MAPPABLE | (w->mapped ? SAVED_MAPPED : 0) | (w->fenced ? SAVED_FENCED : 0);
 }
 
 /* The client already caches the file. If another opener was restored first, no watch can tell when
@@ -196,7 +187,7 @@ int share_mapping_restore(struct share_server *s, struct share_file *f, uint32_t
 	if (!saved || !m)
 		return saved ? -1 : 0;
 	alone = share_mapping_allow(s, f, "");
-	pthread_mutex_lock(&m->lock);
+	LOCK_GUARD(&m->lock);
 	w = map_get(&m->files, SHARE_KEY(f->node));
 	if (!w) {
 		w = share_alloc(sizeof *w);
@@ -206,7 +197,6 @@ int share_mapping_restore(struct share_server *s, struct share_file *f, uint32_t
 	w->handles += !alone;
 	w->mapped = saved & SAVED_MAPPED;
 	w->fenced = saved & SAVED_FENCED;
-	pthread_mutex_unlock(&m->lock);
 	f->mappable = true;
 	return 0;
 }
@@ -278,7 +268,7 @@ static void *judge_visits(void *arg)
 		               fd_read_full(m->visits[0], &v, sizeof v) == sizeof v;
 		bool allowed;
 
-		pthread_mutex_lock(&m->lock);
+		LOCK_GUARD(&m->lock);
 		allowed = visited && admit(m, &v);
 		if (v.fd >= 0) {
 			openers_answer(&m->openers, v.fd, allowed);
@@ -288,7 +278,6 @@ static void *judge_visits(void *arg)
 			recall_contested(m);
 			due_ms = clock_mono_ms() + CONTESTED_MS;
 		}
-		pthread_mutex_unlock(&m->lock);
 	}
 	return NULL;
 }

@@ -2,6 +2,7 @@
 #include "volume/share/server.h"
 
 #include "base/clock.h"
+#include "base/cond.h"
 #include "base/map_values.h"
 #include "os/fd.h"
 #include "os/path.h"
@@ -232,9 +233,8 @@ static void send_locked(struct share_server *s, const void *p, size_t n)
 
 void share_send(struct share_server *s, const void *p, size_t n)
 {
-	pthread_mutex_lock(&s->sending);
+	LOCK_GUARD(&s->sending);
 	send_locked(s, p, n);
-	pthread_mutex_unlock(&s->sending);
 }
 
 void share_send_within(struct share_server *s, const void *p, size_t n, int seconds)
