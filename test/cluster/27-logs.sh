@@ -60,6 +60,14 @@ test_a_crashed_task_keeps_its_log_through_a_drain_and_beyond_its_history() {
 	directory=$(directory_of crash)
 	is "$(names_in "$directory" | wc -l)" 8
 	is "$(manta "$directory/$(names_in "$directory" | tail -1)" | gunzip | jq -r .stream | sort | xargs)" "stderr stdout"
+	if [ -d "$MANTA_BIN" ]; then # as in docs/logs.md
+		KEY=$C/home/.ssh/id_ecdsa
+		install -D -m 600 "$A/ann/key.pem" "$KEY" && cp "$A/ann/line" "$KEY.pub"
+		# shellcheck disable=SC2046
+		is "$(m mget -q $(m mfind -t o "$directory" | sort) | gunzip | jq -j .log | grep -c out)" 8
+		m mmkdir -H 'm-size: 5g' /ann/reports/logs
+		has "$(m minfo /ann/reports/logs)" "m-size: 5g"
+	fi
 
 	# A task that runs has its last words kept before the drain removes it.
 	create polite --constraint 'node.hostname==~n3' bb:1 sh -c 'trap "echo bye; exit" TERM; echo hello; sleep 1000 & wait'
