@@ -2,8 +2,9 @@
 # A guest of test/vm/debian-image, with a copy of this tree in /work and no network. The caller sets
 # $RELEASE, a directory $VM and a file $CONSOLE.
 
+# Some nested hosts offer a /dev/kvm without VT-x or AMD-V, on which Debian's kernels hang.
 has_kvm() {
-	[ -w /dev/kvm ] && echo quit |
+	[ -w /dev/kvm ] && grep -qwE 'vmx|svm' /proc/cpuinfo && echo quit |
 		qemu-system-x86_64 -accel kvm -cpu host -nodefaults -display none -S -monitor stdio &>/dev/null
 }
 
