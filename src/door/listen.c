@@ -8,9 +8,6 @@
 #include <poll.h>
 #include <sys/un.h>
 
-/* The door's namespace gives up on a dead node in seconds. A client's link may pause for longer. */
-#define CLIENT_PATIENCE_MS (15 * 60 * 1000)
-
 static int listen_on(uint16_t port, struct err *e)
 {
 	const struct sockaddr_in6 any6 = { .sin6_family = AF_INET6, .sin6_port = htons(port) };
@@ -22,8 +19,6 @@ static int listen_on(uint16_t port, struct err *e)
 	if (!v6)
 		fd = socket(AF_INET, type, 0);
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) ||
-	    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &(int){ CLIENT_PATIENCE_MS },
-	               sizeof on) ||
 	    (v6 && setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof off)) ||
 	    (v6 ? bind(fd, (const struct sockaddr *)&any6, sizeof any6)
 	        : bind(fd, (const struct sockaddr *)&any, sizeof any)) ||

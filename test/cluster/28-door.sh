@@ -242,6 +242,21 @@ test_the_manual_page() {
 	follow_page "$ROOT/docs/serving.md"
 }
 
+# The door's namespace gives up on a silent task after 13 s, but not on a silent client.
+a_download_survives_a_pause() {
+	local node
+	for node in 1 2 3; do as ann exec "at$node" busybox truncate -s 10M /tmp/large; done
+	link set '*' 9 rate=2000
+	get 100 float.example.test /large -m 120 -o /dev/null -w '%{size_download}' >"$C/size" &
+	sleep 1
+	link_down 9
+	sleep 30
+	link_up 9
+	wait $!
+	link clear
+	is "$(<"$C/size")" $((10 << 20))
+}
+
 test_a_floating_address_follows_the_door() {
 	local node
 	[ "${TEST_LONG:-}" ] || skip "only in make test-long"
@@ -250,6 +265,7 @@ test_a_floating_address_follows_the_door() {
 	for node in 1 2 3; do app ann "at$node" $node -l triton.http.host=float.example.test; done
 	until_ok 20 get 100 float.example.test
 	has "$(get 100 float.example.test /cgi-bin/env)" "HTTP_X_FORWARDED_FOR='10.77.0.9'"
+	a_download_survives_a_pause
 	node=$(operator door status --json | jq -r '.nodes[0].name[1:]')
 	link_down "$node"
 	until_ok 30 get 100 float.example.test / -m 2

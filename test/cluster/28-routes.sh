@@ -131,6 +131,7 @@ test_a_service_sleeps_wakes_grows_and_shrinks() {
 	has "$("${TRITON_ANN[@]}" door status)" asleep
 	has "$("${TRITON_ANN[@]}" service list lazy)" sleeping
 	is "$("${TRITON_ANN[@]}" status --json | jq -c '[.problems[]? | select(.kind != "certificate")]')" "[]"
+	is "$(operator account show ann --json | jq .held.containers)" 1 # only web's is billed
 	as ann image prune -af >/dev/null
 	as ann service update -d --no-resolve-image --env-add A=b lazy
 	is "$(replicas lazy)" 0/0
@@ -167,11 +168,14 @@ test_a_service_sleeps_wakes_grows_and_shrinks() {
 	as ann service rm web lazy
 }
 
-test_a_service_without_a_door_follows_its_cpu() {
+test_a_service_without_a_door_follows_its_cpu_within_the_limits() {
 	routes_begin
-	# shellcheck disable=SC2016
+	operator account limit ann --containers 1
 	as ann service create -d --no-resolve-image --init --name busy --limit-cpu 0.05 -l triton.scale.max=2 \
-		-l triton.scale.idle=3s bb:1 sh -c '[ "$(hostname)" != "" ] && while [ ! -e /tmp/rest ]; do :; done; exec sleep 600'
+		-l triton.scale.idle=3s bb:1 sh -c 'while [ ! -e /tmp/rest ]; do :; done; exec sleep 600'
+	until_is 30 1/2 replicas busy
+	until_ok 10 eval 'as ann service ps --no-trunc busy | grep limit'
+	operator account limit ann --containers none
 	until_is 30 2/2 replicas busy
 	as ann ps -q --filter name=busy | while read -r id; do as ann exec "$id" sh -c ': >/tmp/rest'; done
 	until_is 30 1/1 replicas busy
