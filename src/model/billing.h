@@ -61,8 +61,8 @@ struct outage {
 struct billing {
 	int64_t open_day;                    /* the bills of earlier days are final */
 	LIST_OF(struct currency) currencies; /* oldest first */
-	LIST_OF(struct outage)
-		outages; /* of nodes that were lost when a month closed; oldest first */
+	/* of nodes that were lost when a month closed; oldest first */
+	LIST_OF(struct outage) outages;
 	struct str unknown;
 };
 

@@ -60,8 +60,8 @@ extern const struct field pool_report_fields[];
 struct pool_detail {
 	struct pool pool;
 	int64_t size, used, free;
-	LIST_OF(struct pool_link)
-		links;        /* by node name; neither interface nor problem: no report yet */
+	/* by node name; neither interface nor problem: no report yet */
+	LIST_OF(struct pool_link) links;
 	struct pairs holders; /* address -> "account/container" */
 	struct pairs foreign;
 };

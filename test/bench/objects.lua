@@ -1,4 +1,5 @@
 -- For wrk: METHOD BYTES NAMES. Goes through that many numbered names below the URL, again and again.
+-- luacheck: globals wrk init request done
 local sent, names = 0, 0
 
 function init(args)
