@@ -62,6 +62,9 @@ static int print_line(struct str line, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct dumped d = { 0 };
 
+	for (char *at = (char *)line.p; at < line.p + line.n; at += *at == '\\' ? 2 : 1) /* A value may have a NUL, which json_decode() refuses. */
+		if (str_starts(str_drop(line, (size_t)(at - line.p)), STR("\\u0000")))
+			memcpy(at + 2, "fffd", 4);
 	if (json_decode(&a, line, dumped_fields, &d, e))
 		return err_wrap(e, "the instance's answer");
 	printf("%.*s", STR_ARG(table_clean(&a, d.key)));

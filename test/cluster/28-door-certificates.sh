@@ -34,6 +34,7 @@ test_a_rotation_replaces_the_bound_account_and_its_certificates() {
 	[[ $answer =~ ^x\.[-_a-zA-Z0-9]{43}$ ]] || fail "the door answers $answer"
 	operator datacenter rotate
 	has "$(operator door status)" "not deactivated yet"
+	has "$(operator state dump)" "(authority-keys)" "(node)" # the former are binary
 	cp "$C/1/data/ca/cert.pem" "$A/ca.pem"
 	for login in ann bob; do cp "$A/ca.pem" "$A/$login/ca.pem"; done
 	until_ok 10 eval '[[ $(challenge 1) != "$answer" && $(challenge 2) == "$(challenge 1)" ]]'
