@@ -62,7 +62,8 @@ static int64_t lasted_at(struct field_time *since, bool holds, int64_t span_ns, 
 	return holds ? since->ns + span_ns : INT64_MAX;
 }
 
-/* A service whose tasks fail does not sleep, so that it remains a problem. */
+/* A service whose tasks fail does not sleep, so that it remains a problem. One that lacks tasks
+ * does not grow, since its requests queue only until those are there. */
 int64_t scale_plan(struct service *s, struct service_load load, int64_t serving, int64_t now_ns)
 {
 	const struct scale_policy *p = &s->spec.scale;
@@ -74,7 +75,7 @@ int64_t scale_plan(struct service *s, struct service_load load, int64_t serving,
 	int64_t shrink_ns = lasted_at(&s->calm_since, calm, p->idle_ns / 3, now_ns);
 
 	s->spec.replicas = n;
-	if (n && n < p->max && load.percent > GROW_ABOVE * n)
+	if (n && serving >= n && n < p->max && load.percent > GROW_ABOVE * n)
 		s->spec.replicas = MIN((load.percent + 99) / 100, p->max);
 	else if (now_ns >= sleep_ns)
 		s->spec.replicas = 0;

@@ -52,6 +52,7 @@ download_ends() { # CONTAINER
 }
 
 test_a_service_without_a_ready_task_keeps_its_name() {
+	local name held=()
 	door_open
 	site crashed --restart-delay 1h
 	site idle --replicas 0
@@ -60,7 +61,13 @@ test_a_service_without_a_ready_task_keeps_its_name() {
 	until_ok 10 eval 'operator status | grep "^critical .*idle.example.test of account ann: it expires on .* secret tls"'
 	as ann kill "$(container_of crashed)"
 	until_is 10 "crashed.example.test 0/0 idle.example.test 0/0 pending.example.test 0/0" routes
-	for name in crashed idle pending; do until_is 10 503 status_of 2 $name.example.test; done
+	until_is 10 503 status_of 2 idle.example.test
+	for name in crashed pending; do # a task may come, so the door waits for it
+		get 2 $name.example.test / -m 90 -o /dev/null -w '%{http_code} %{time_total}' >"$C/$name" &
+		held+=($!)
+	done
+	wait "${held[@]}"
+	for name in crashed pending; do is "$(awk '{ print $1, ($2 >= 30) }' "$C/$name")" "503 1"; done
 	refused "in use as the certificate" as ann secret rm tls
 
 	as ann service rm crashed pending

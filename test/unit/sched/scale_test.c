@@ -45,6 +45,17 @@ TEST(it_sleeps_after_the_idle_time_unless_its_tasks_fail)
 	CHECK_INT(s.spec.replicas, 1);
 }
 
+TEST(it_grows_only_while_all_its_tasks_serve)
+{
+	struct service s = { .spec = { .replicas = 2, .scale = { 1, 9, 10, IDLE } } };
+	const struct service_load high = { .percent = 450, .active = true };
+
+	scale_plan(&s, high, 1, 1);
+	CHECK_INT(s.spec.replicas, 2);
+	scale_plan(&s, high, 2, 2);
+	CHECK_INT(s.spec.replicas, 5);
+}
+
 TEST(it_stays_in_its_range_grows_at_once_and_shrinks_slowly)
 {
 	for (int run = 0; run < 300; run++) {
@@ -62,7 +73,7 @@ TEST(it_stays_in_its_range_grows_at_once_and_shrinks_slowly)
 			n = s.spec.replicas;
 			REQUIRE(n >= min && n <= max && (n || !load.active) &&
 			        (!due || due >= now));
-			REQUIRE(n == max || load.percent <= 110 * n);
+			REQUIRE(n == max || !was || load.percent <= 110 * n);
 			REQUIRE(n >= was || !n ||
 			        (now - changed >= IDLE / 3 && n >= was - 1 - was / 4));
 			changed = n != was ? now : changed;
