@@ -64,6 +64,10 @@ test_paths_redirects_and_who_may_enter() {
 		is "$path $(code "$path") $(code "$path" --http1.1)" "$path 400 400"
 	done
 	is "$(code / --http1.1 --request-target closed)" 400
+	for path in '/closed#a' '/closed a' $'/closed\ta'; do
+		[[ $(code / --request-target "$path")$(code / --request-target "$path" --http1.1) =~ ^([04]00){2}$ ]] ||
+			fail "$path gets through"
+	done
 	is "$(code /a%2fb//c)" 404 # the container's
 
 	is "$(get 2 $SITE /admin -u 'ann:one: two') $(get 2 $SITE /admin -u bob:three)" "admin admin"
