@@ -302,12 +302,33 @@ bool uses_net_admin(const struct host_config *h)
 	return net_admin_option(&a, h).n;
 }
 
+void privileges_confine(struct arena *a, struct create_request *q, struct container *c)
+{
+	struct host_config *h = &q->host;
+	struct strs options = { 0 };
+	struct str key, val;
+
+	for (size_t i = 0; i < h->security_opt.n; i++) {
+		security_opt_cut(h->security_opt.v[i], &key, &val);
+		if (str_is(key, "seccomp") && str_is(val, "unconfined"))
+			c->asked_unconfined = true;
+		else
+			strs_add(a, &options, h->security_opt.v[i]);
+	}
+	h->security_opt = options;
+	c->asked_privileged = h->privileged;
+	/* A dockerd with user namespaces wants both options together, so buildx sends both. */
+	if (h->privileged && str_is(h->userns_mode, "host"))
+		h->userns_mode = STR_NONE;
+	h->privileged = false;
+}
+
 static int grants_check(const struct create_request *q, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct str option = net_admin_option(&a, &q->host);
 
-	return option.n ? net_admin_need(q->account, option.p, e) : 0;
+	return option.n ? grant_need(q->account, GRANT_NET_ADMIN, option.p, e) : 0;
 }
 
 int rights_check(const struct create_request *q, bool op, struct err *e)

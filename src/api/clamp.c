@@ -4,6 +4,7 @@
 #include "api/api.h"
 #include "base/size.h"
 #include "model/failover.h"
+#include "model/grant.h"
 #include "model/share.h"
 #include "model/volume_snapshot.h"
 #include "os/caps.h"
@@ -121,10 +122,12 @@ void clamp_warnings(struct req *r, const struct host_config *asked, const struct
 {
 	struct arena *a = &r->arena;
 	struct ulimits limits = host_ulimits(a, asked);
-	struct str volume = tmpfs_volume_of(c);
+	struct str volume = tmpfs_volume_of(c), withheld = grant_withheld(a, c);
 	struct node_info node = { 0 };
 	struct err ignored;
 
+	if (withheld.n)
+		strs_add(a, warnings, withheld);
 	log_warnings(a, &asked->log_config.config, &c->host.log_config.config, warnings);
 	inert_warnings(a, asked, warnings);
 	for (size_t i = 0; i < c->mounts.n; i++)

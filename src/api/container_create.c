@@ -154,12 +154,16 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	auto_view t = { 0 };
 	struct container_create in = { .name = name };
 	struct image image = { 0 };
+	bool imported = http_header(&r->head, "Triton-Unprivileged").n;
 
 	if (str_starts(in.name, STR("/")))
 		in.name = str_drop(in.name, 1);
-	/* `triton import` passes on requests from another machine, which must not get an operator's rights. */
-	if (http_header(&r->head, "Triton-Unprivileged").n)
+	/* `triton import` passes on requests from another machine, which must not get an operator's rights.
+	 * It is to report a container that would lose its privileges. */
+	if (imported)
 		((struct principal *)r->principal)->operator_ = false;
+	if (!who(r)->operator_ && !imported && !str_is(q->host.runtime, VM_RUNTIME))
+		privileges_confine(&r->arena, q, &in.c);
 	q->account = who(r)->account;
 	if (api_view(r, &t, e) || default_network_apply(r, &t, q, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))
 		return -1;

@@ -450,7 +450,6 @@ test_security_options() {
 	refused "capability" as boss docker create --cap-add NOSUCH busybox
 	is "$(docker run --rm --security-opt no-new-privileges:true busybox awk '/^NoNewPrivs/ {print $2}' /proc/self/status)" 1
 	is "$(docker run --rm --security-opt no-new-privileges=false busybox awk '/^NoNewPrivs/ {print $2}' /proc/self/status)" 0
-	refused "seccomp=unconfined reaches into the machine" docker create --security-opt seccomp=unconfined busybox
 	is "$(as boss docker run --rm --security-opt seccomp=unconfined busybox awk '/^Seccomp:/ {print $2}' /proc/self/status)" 0
 	refused "systempaths=unconfined" docker create --security-opt systempaths=unconfined busybox
 	has "$(as boss docker run --rm --security-opt systempaths=unconfined busybox ls /proc/sys/kernel /proc/scsi /proc/acpi 2>&1)" hostname

@@ -12,11 +12,11 @@ int grant_check(struct command_env *c, const struct container *ct, struct err *e
 {
 	struct account a = { .login = ct->account };
 
-	if (!ct->net_admin)
+	if (!grant_of(ct))
 		return 0;
 	if (account_get(c, ct->account, &a, e) < 0)
 		return -1;
-	return net_admin_need(&a, "starting this container", e);
+	return grant_need(&a, grant_of(ct), "starting this container", e);
 }
 
 static int list_holders(struct command_env *c, struct str login, struct strs *names, struct err *e)

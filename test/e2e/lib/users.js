@@ -118,7 +118,7 @@ async function roleTags() {
   await expect(403, 'dev', 'POST /commit?container=db');
   await expect(403, 'dev', 'POST /my/images', { machine: 'db', name: 'x', version: '1' });
   for (const host of [{ VolumesFrom: ['db'] }, { Binds: ['data:/d'] }, { Links: ['db:db'] },
-    { PidMode: 'container:db' }, { NetworkMode: 'container:db' }, { Privileged: true },
+    { PidMode: 'container:db' }, { NetworkMode: 'container:db' }, { PidMode: 'host' },
     { Binds: ['/src:/src'] }])
     await create(403, 'dev', 'other', host);
   await triton('rbac instance-role-tags -a devs db');
