@@ -4,7 +4,6 @@
 #include "api/api.h"
 #include "base/size.h"
 #include "model/failover.h"
-#include "model/grant.h"
 #include "model/share.h"
 #include "model/volume_snapshot.h"
 #include "os/caps.h"
@@ -122,22 +121,24 @@ void clamp_warnings(struct req *r, const struct host_config *asked, const struct
 {
 	struct arena *a = &r->arena;
 	struct ulimits limits = host_ulimits(a, asked);
-	struct str volume = tmpfs_volume_of(c), withheld = grant_withheld(a, c);
+	struct str volume = tmpfs_volume_of(c);
 	struct node_info node = { 0 };
 	struct err ignored;
 
-	if (withheld.n)
-		strs_add(a, warnings, withheld);
 	log_warnings(a, &asked->log_config.config, &c->host.log_config.config, warnings);
 	inert_warnings(a, asked, warnings);
 	for (size_t i = 0; i < c->mounts.n; i++)
 		volume_warnings(r, c, &c->mounts.v[i], warnings);
-	if ((!limits.n && !volume.n) ||
+	if ((!limits.n && !volume.n && !c->nesting) ||
 	    api_on(r, c->node, OP_NODE_INFO, NULL, NULL, node_info_fields, &node, NULL, 0, NULL,
 	           NULL, 2000, &ignored))
 		return;
 	for (size_t i = 0; i < limits.n; i++)
 		ulimit_warning(a, &node, limits.v[i].name, limits.v[i].hard, warnings);
+	if (c->nesting && !str_is(node.cgroup_version, "2"))
+		WARN(a, warnings,
+		     "containers inside this one can have no limits of their own: its node has "
+		     "cgroup v1");
 	if (volume.n && !node.shares_tmpfs)
 		WARN(a, warnings,
 		     "containers do not share the tmpfs volume %.*s: that needs Linux 6.3 and a "

@@ -27,7 +27,7 @@ struct create_request {
 	struct instance_create *instance;             /* from CloudAPI: it is also started; else NULL */
 	bool        node_paths;                       /* binds are paths of the node, not of the account's tree: for operators */
 	const struct account *account;                /* for its grants; NULL has none */
-	bool        nesting;                          /* set by nesting_plan() */
+	bool        nesting;                          /* see uses_nesting() */
 	struct strs warnings;                         /* added by api_container_create() */
 };
 
@@ -71,6 +71,8 @@ bool uses_net_admin(const struct host_config *h);     /* would an ordinary accou
 /* For an ordinary account, before create_check(): moves --privileged and seccomp=unconfined out of
  * the request, where they would reach into the machine, and notes in `c` that they were asked for. */
 void privileges_confine(struct arena *a, struct create_request *q, struct container *c);
+/* After that: does the account have the grant nesting, and the container ask for any part of it? */
+bool uses_nesting(const struct create_request *q, const struct container *c);
 
 static inline bool raw_given(struct raw r)
 {

@@ -27,14 +27,14 @@ int grant_need(const struct account *account, const char *grant, const char *wha
 	               what, STR_ARG(login), grant);
 }
 
-struct str grant_withheld(struct arena *a, const struct container *c)
+struct str grant_withheld(struct arena *a, const struct container *c, struct str login)
 {
 	if (c->nesting || !(c->asked_privileged || c->asked_unconfined))
 		return STR_NONE;
-	return arena_printf(a,
-	                    "%s gives this container nothing, since it was created without a "
-	                    "grant. If it needs mounts, namespaces or Docker inside, have an operator "
-	                    "run `triton account allow %.*s " GRANT_NESTING "`, and create it again",
-	                    c->asked_privileged ? "--privileged" : "seccomp=unconfined",
-	                    STR_ARG(c->account));
+	return arena_printf(
+		a,
+		"%s gives this container nothing, since it was created without a "
+		"grant. If it needs mounts, namespaces or Docker inside, have an operator "
+		"run `triton account allow %.*s " GRANT_NESTING "`, and create it again",
+		c->asked_privileged ? "--privileged" : "seccomp=unconfined", STR_ARG(login));
 }

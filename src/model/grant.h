@@ -26,6 +26,6 @@ const char *grant_of(const struct container *c);
 int grant_need(const struct account *account, const char *grant, const char *what, struct err *e);
 
 /* Says that an option of the container gives it nothing, and how to change that. Else empty. */
-struct str grant_withheld(struct arena *a, const struct container *c);
+struct str grant_withheld(struct arena *a, const struct container *c, struct str login);
 
 #endif

@@ -25,6 +25,6 @@ struct str container_error(struct arena *a, const struct container *c)
 	if (c->error.n || !c->exit_code || container_is_running(c))
 		return c->error;
 	if (!c->oom_killed)
-		return c->stopped_by_user ? STR_NONE : grant_withheld(a, c);
+		return c->stopped_by_user ? STR_NONE : grant_withheld(a, c, c->account);
 	return c->oom_reason.n ? c->oom_reason : oom_message(a, c);
 }

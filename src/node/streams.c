@@ -257,7 +257,7 @@ static void exec_send(struct local *l, struct exec_asked *k)
 		.user = c->user.n ? c->user : l->rec.config.user, .cwd = c->working_dir.n ? c->working_dir : l->rec.config.working_dir,
 		.detach_keys = c->detach_keys, .groups = h->group_add, .tty = c->tty, .stdin_ = c->attach_stdin,
 		.stdout_ = c->attach_stdout, .stderr_ = c->attach_stderr, .privileged = c->privileged,
-		.caps = c->privileged ? caps_all() : spec_caps(h), .seccomp = spec_seccomp(&l->rec) && !c->privileged,
+		.caps = c->privileged ? caps_all() : spec_caps(&l->rec), .seccomp = spec_seccomp(&l->rec) && !c->privileged,
 		.no_new_privs = spec_no_new_privs(h), .rows = k->call.rows, .cols = k->call.cols, .turned = k->call.turned };
 
 	if (!c->privileged)
