@@ -30,6 +30,11 @@ service() { # NAME FLAG...
 }
 code() { get 2 $SITE "$1" --path-as-is -o /dev/null -w '%{http_code}' "${@:2}"; }
 replicas() { as ann service ls --filter "name=$1" --format '{{.Replicas}}'; }
+answered() { operator door log --tail 100000 | grep -c cgi-bin/slow || :; }
+more_are_answered() { # than wrk can have open now
+	local enough=$(($(answered) + 16))
+	until_ok 20 eval '(($(answered) > enough))'
+}
 
 test_paths_redirects_and_who_may_enter() {
 	local path
@@ -111,7 +116,9 @@ test_a_session_stays_with_its_task_and_a_restart_is_a_pause() {
 	(resolving $SITE 10.77.0.2 wrk -t1 -c8 -d300 --timeout 20 https://$SITE/cgi-bin/slow) >"$C/wrk" &
 	wrk=$!
 	echo $wrk >>"$C/laptop.pids"
+	more_are_answered
 	as ann service update -q --force --no-resolve-image only
+	more_are_answered
 	load_end $wrk
 	as ann service update -d --no-resolve-image --restart-delay 1s only
 	as ann kill "$(as ann ps -q --filter name=only)"
