@@ -5,6 +5,7 @@
 #include "codec/crypto/x509.h"
 #include "os/path.h"
 #include "os/subprocess.h"
+#include "portable/embed.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,12 +20,8 @@
 #define REPLY_S  30
 #define STICKY   "  use-server %%[var(txn.server)] if { var(txn.server) -m found }\n"
 
-__asm__(".pushsection .rodata\n"
-        "haproxy_cfg: .incbin \"src/door/haproxy.cfg\"\n.byte 0\n"
-        "door_lua: .incbin \"src/door/door.lua\"\n.byte 0\n"
-        ".popsection\n");
-extern const char haproxy_cfg[] __attribute__((visibility("hidden")));
-extern const char door_lua[] __attribute__((visibility("hidden")));
+EMBED_TEXT(haproxy_cfg, "src/door/haproxy.cfg");
+EMBED_TEXT(door_lua, "src/door/door.lua");
 
 int haproxy_command(const char *socket_name, struct arena *a, struct str command, struct str *reply,
                     struct err *e)
