@@ -67,6 +67,7 @@ static const struct applet applets[] = {
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
 	{ "portal",  tool_portal,  "sign in to the web portal", portal_usage, portal_options, false },
 	{ "sync",    tool_sync,    "copy local files to where your bind mounts find them", sync_usage, sync_options, false },
+	{ "forward", tool_forward, "reach a port of a container that publishes none", forward_usage, forward_options, false },
 	{ "import",  tool_import,  "move in from a Docker host or a Swarm", import_usage, import_options, false },
 	{ "bind",    tool_bind,    "list and remove the files behind your bind mounts", bind_usage, bind_options, false },
 	{ "service", tool_service, "run a command beside a service, and wait for a deploy", service_usage, service_options, false },

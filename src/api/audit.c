@@ -17,6 +17,7 @@ static const struct {
 	{ GET | POST, "/exec/*/start*", "exec" },
 	{ GET | POST, "/containers/*/attach*", "attach" },
 	{ GET, "/{account}/machines/{id}/vnc", "attach" },
+	{ POST, "/triton/v1/forward", "attach" },
 	{ GET | PUT, "/containers/*/archive", "copy" },
 	{ POST, "/triton/binds/sync", "copy" },
 	{ GET, "/containers/*/export", "export" },
@@ -33,8 +34,8 @@ static const struct {
  * URLs with passwords, signatures. */
 static const char *const recorded_parameters[] = {
 	"account", "action", "command", "container", "failover", "force", "fromImage", "keep",
-	"name", "names", "node", "path", "repo", "role", "rollback", "signal", "snapshot", "t",
-	"tag", "user", "v",
+	"name", "names", "node", "path", "port", "repo", "role", "rollback", "signal", "snapshot",
+	"t", "tag", "user", "v",
 	/* S3 */
 	"acl", "cors", "delete", "legal-hold", "lifecycle", "object-lock", "partNumber", "policy",
 	"publicAccessBlock", "retention", "tagging", "uploads", "versionId", "versioning"

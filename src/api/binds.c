@@ -89,7 +89,8 @@ void tun_bind_convert(struct req *r, struct container *c, struct strs *warnings)
 
 		if (!mount_in_tree(m) || !str_is(m->source, TUN_DEVICE))
 			continue;
-		if (net_admin_need(who(r)->account, "binding the device " TUN_DEVICE, &why)) {
+		if (!c->nesting && grant_need(who(r)->account, GRANT_NET_ADMIN,
+		                              "binding the device " TUN_DEVICE, &why)) {
 			strs_add(&r->arena, warnings, arena_str(&r->arena, str_of(why.msg)));
 			continue;
 		}

@@ -1,9 +1,10 @@
 /* What `docker run` may ask of rights: namespaces, capabilities, security options, devices, kernel parameters, ulimits. What
- * reaches into the machine itself is for operator accounts; administering its own network takes a grant. */
+ * reaches into the machine itself is for operator accounts; administering its own network or namespaces takes a grant. */
 #include "api/create.h"
 #include "api/bodies.h"
 #include "codec/json.h"
 #include "model/grant.h"
+#include "model/vm.h"
 #include "os/caps.h"
 
 #include <errno.h>
@@ -32,24 +33,6 @@ static int modes_check(const struct host_config *h, bool op, struct err *e)
 	}
 	if (str_is(h->network_mode, "host"))
 		return only_operator(op, "--network=host", e);
-	return 0;
-}
-
-/* Dropping is for everybody, as is adding what stays inside its user namespace. */
-static int caps_check(const struct host_config *h, bool op, struct err *e)
-{
-	uint64_t caps;
-
-	if (caps_choose(CAPS_DEFAULT, &h->cap_add, &h->cap_drop, &caps, e))
-		return -1;
-	for (size_t i = 0; (caps & ~CAPS_HARMLESS) && i < h->cap_add.n; i++) {
-		int cap = cap_by_name(h->cap_add.v[i]);   /* -1: ALL */
-		char option[64];
-
-		snprintf(option, sizeof option, "--cap-add %.*s", STR_ARG(h->cap_add.v[i]));
-		if (cap < 0 || !((CAPS_HARMLESS | CAP_BIT(NET_ADMIN)) >> cap & 1))
-			return only_operator(op, option, e);
-	}
 	return 0;
 }
 
@@ -87,7 +70,7 @@ static int security_opt_check(struct str o, bool op, struct err *e)
 	if (str_is(key, "apparmor"))
 		return str_is(val, "unconfined") || str_is(val, "docker-default") ? 0 : no_such_option(o, e);
 	if (str_is(key, "systempaths"))
-		return str_is(val, "unconfined") ? only_operator(op, "--security-opt systempaths=unconfined", e) : no_such_option(o, e);
+		return str_is(val, "unconfined") ? 0 : no_such_option(o, e);
 	if (!str_is(key, "seccomp"))
 		return no_such_option(o, e);
 	if (str_is(val, "unconfined"))
@@ -98,17 +81,15 @@ static int security_opt_check(struct str o, bool op, struct err *e)
 static int security_check(const struct create_request *q, bool op, struct err *e)
 {
 	const struct host_config *h = &q->host;
+	uint64_t caps;
 
-	if (caps_check(h, op, e))
+	if (caps_choose(CAPS_DEFAULT, &h->cap_add, &h->cap_drop, &caps, e))
 		return -1;
 	if (h->privileged && only_operator(op, "--privileged", e))
 		return -1;
 	for (size_t i = 0; i < h->security_opt.n; i++)
 		if (security_opt_check(h->security_opt.v[i], op, e))
 			return -1;
-	/* The CLI turns systempaths=unconfined into empty lists. */
-	if (!system_paths_usual(q) && only_operator(op, "--security-opt systempaths=unconfined (MaskedPaths, ReadonlyPaths)", e))
-		return -1;
 	if (h->oom_score_adj < -1000 || h->oom_score_adj > 1000)
 		return err_set(e, EINVAL, "Invalid value %lld, range for oom score adj is [-1000, 1000]", (long long)h->oom_score_adj);
 	return h->oom_score_adj < 0 ? only_operator(op, "a negative --oom-score-adj", e) : 0;
@@ -178,7 +159,7 @@ static int devices_check(const struct host_config *h, bool op, struct err *e)
 	for (size_t i = 0; i < h->devices.n; i++) {
 		const struct device_mapping *d = &h->devices.v[i];
 
-		if (!str_is(d->path_on_host, TUN_DEVICE) && only_operator(op, "--device", e))
+		if (!str_is(d->path_on_host, TUN_DEVICE) && !str_is(d->path_on_host, FUSE_DEVICE) && only_operator(op, "--device", e))
 			return -1;
 		if (!str_starts(d->path_on_host, STR("/")) || !str_starts(d->path_in_container, STR("/")) || str_has_nul(d->path_on_host) ||
 		    str_has_nul(d->path_in_container))
@@ -302,12 +283,76 @@ bool uses_net_admin(const struct host_config *h)
 	return net_admin_option(&a, h).n;
 }
 
+/* The first option that is refused without the grant nesting, or an empty string. */
+static struct str nesting_option(struct arena *a, const struct create_request *q)
+{
+	const uint64_t lesser = CAPS_HARMLESS | CAP_BIT(NET_ADMIN);
+	const struct host_config *h = &q->host;
+	uint64_t caps = 0;
+
+	caps_choose(CAPS_DEFAULT, &h->cap_add, &h->cap_drop, &caps, NULL);
+	for (size_t i = 0; (caps & ~lesser) && i < h->cap_add.n; i++) {
+		int cap = cap_by_name(h->cap_add.v[i]);   /* -1: ALL */
+
+		if (cap < 0 || !(lesser >> cap & 1))
+			return arena_printf(a, "--cap-add %.*s", STR_ARG(h->cap_add.v[i]));
+	}
+	for (size_t i = 0; i < h->devices.n; i++)
+		if (str_is(h->devices.v[i].path_on_host, FUSE_DEVICE))
+			return STR("--device " FUSE_DEVICE);
+	/* The CLI turns systempaths=unconfined into empty lists. */
+	if (!system_paths_usual(q) || strs_has(&h->security_opt, STR("systempaths=unconfined")) ||
+	    strs_has(&h->security_opt, STR("systempaths:unconfined")))
+		return STR("--security-opt systempaths=unconfined (MaskedPaths, ReadonlyPaths)");
+	return STR_NONE;
+}
+
+bool uses_nesting(const struct create_request *q, const struct container *c)
+{
+	auto_arena a = ARENA_INIT;
+
+	return q->account && q->account->nesting && !str_is(q->host.runtime, VM_RUNTIME) &&
+	       (c->asked_privileged || c->asked_unconfined || nesting_option(&a, q).n);
+}
+
+void privileges_confine(struct arena *a, struct create_request *q, struct container *c)
+{
+	struct host_config *h = &q->host;
+	struct strs options = { 0 };
+	struct str key, val;
+
+	for (size_t i = 0; i < h->security_opt.n; i++) {
+		security_opt_cut(h->security_opt.v[i], &key, &val);
+		if (str_is(key, "seccomp") && str_is(val, "unconfined"))
+			c->asked_unconfined = true;
+		else
+			strs_add(a, &options, h->security_opt.v[i]);
+	}
+	h->security_opt = options;
+	c->asked_privileged = h->privileged;
+	/* A dockerd with user namespaces wants both options together, so buildx sends both. */
+	if (h->privileged && str_is(h->userns_mode, "host"))
+		h->userns_mode = STR_NONE;
+	h->privileged = false;
+}
+
 static int grants_check(const struct create_request *q, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct str option = net_admin_option(&a, &q->host);
+	const struct str modes[] = { q->host.network_mode, q->host.pid_mode, q->host.ipc_mode };
+	struct str option = nesting_option(&a, q);
 
-	return option.n ? net_admin_need(q->account, option.p, e) : 0;
+	/* It would share the other's user namespace, and so administer mounts that are not locked. */
+	for (size_t i = 0; q->nesting && i < sizeof modes / sizeof *modes; i++)
+		if (str_starts(modes[i], STR("container:")))
+			return err_set(e, EINVAL, "a container that uses the grant " GRANT_NESTING " cannot join %.*s; let that container join this one",
+				       STR_ARG(str_head(modes[i], 80)));
+	if (q->nesting)
+		return 0;
+	if (option.n)
+		return grant_need(q->account, GRANT_NESTING, option.p, e) ? -1 : only_operator(false, option.p, e);
+	option = net_admin_option(&a, &q->host);
+	return option.n ? grant_need(q->account, GRANT_NET_ADMIN, option.p, e) : 0;
 }
 
 int rights_check(const struct create_request *q, bool op, struct err *e)

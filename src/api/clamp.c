@@ -129,12 +129,16 @@ void clamp_warnings(struct req *r, const struct host_config *asked, const struct
 	inert_warnings(a, asked, warnings);
 	for (size_t i = 0; i < c->mounts.n; i++)
 		volume_warnings(r, c, &c->mounts.v[i], warnings);
-	if ((!limits.n && !volume.n) ||
+	if ((!limits.n && !volume.n && !c->nesting) ||
 	    api_on(r, c->node, OP_NODE_INFO, NULL, NULL, node_info_fields, &node, NULL, 0, NULL,
 	           NULL, 2000, &ignored))
 		return;
 	for (size_t i = 0; i < limits.n; i++)
 		ulimit_warning(a, &node, limits.v[i].name, limits.v[i].hard, warnings);
+	if (c->nesting && !str_is(node.cgroup_version, "2"))
+		WARN(a, warnings,
+		     "containers inside this one can have no limits of their own: its node has "
+		     "cgroup v1");
 	if (volume.n && !node.shares_tmpfs)
 		WARN(a, warnings,
 		     "containers do not share the tmpfs volume %.*s: that needs Linux 6.3 and a "

@@ -9,6 +9,7 @@
 #include "base/version.h"
 #include "image/manifest.h"
 #include "model/firewall.h"
+#include "model/grant.h"
 #include "model/instance.h"
 #include "os/caps.h"
 #include "store/restored.h"
@@ -154,13 +155,19 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	auto_view t = { 0 };
 	struct container_create in = { .name = name };
 	struct image image = { 0 };
+	struct str withheld;
+	bool imported = http_header(&r->head, "Triton-Unprivileged").n;
 
 	if (str_starts(in.name, STR("/")))
 		in.name = str_drop(in.name, 1);
-	/* `triton import` passes on requests from another machine, which must not get an operator's rights. */
-	if (http_header(&r->head, "Triton-Unprivileged").n)
+	/* `triton import` passes on requests from another machine, which must not get an operator's rights.
+	 * It is to report a container that would lose its privileges. */
+	if (imported)
 		((struct principal *)r->principal)->operator_ = false;
+	if (!who(r)->operator_ && !imported && !str_is(q->host.runtime, VM_RUNTIME))
+		privileges_confine(&r->arena, q, &in.c);
 	q->account = who(r)->account;
+	q->nesting = in.c.nesting = !who(r)->operator_ && uses_nesting(q, &in.c);
 	if (api_view(r, &t, e) || default_network_apply(r, &t, q, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))
 		return -1;
 	if (in.name.n && container_name_check(in.name, e))
@@ -185,8 +192,11 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	    mode_resolve(r, &t, &in.c.host.ipc_mode, e))
 		return not_the_image(e);
 	view_end(&t);
+	withheld = grant_withheld(&r->arena, &in.c, who(r)->login);
+	if (withheld.n)
+		strs_add(&r->arena, &q->warnings, withheld);
 	tun_bind_convert(r, &in.c, &q->warnings);
-	in.c.net_admin = !who(r)->operator_ && uses_net_admin(&in.c.host);
+	in.c.net_admin = !who(r)->operator_ && !in.c.nesting && uses_net_admin(&in.c.host);
 	if (mounts_allowed(r, &in.c.mounts, e) || storage_size(r, &q->host, &in.c.resources.disk, e))
 		return -1;
 	if (door_route_check(r, &in.c, &q->warnings, e))

@@ -133,7 +133,7 @@ bool system_paths_usual(const struct create_request *q)
 /* Docker's defaults, so that inspect shows what holds. */
 static void host_defaults(struct arena *a, const struct create_request *q, struct host_config *h)
 {
-	bool open_paths = h->privileged;
+	bool open_paths = h->privileged || q->nesting;
 
 	for (size_t i = 0; i < h->security_opt.n; i++)
 		if (str_is(h->security_opt.v[i], "systempaths=unconfined"))

@@ -27,6 +27,7 @@ struct create_request {
 	struct instance_create *instance;             /* from CloudAPI: it is also started; else NULL */
 	bool        node_paths;                       /* binds are paths of the node, not of the account's tree: for operators */
 	const struct account *account;                /* for its grants; NULL has none */
+	bool        nesting;                          /* see uses_nesting() */
 	struct strs warnings;                         /* added by api_container_create() */
 };
 
@@ -66,6 +67,12 @@ int resources_check(const struct host_config *h, bool operator_, int64_t cpus, s
 int rights_check(const struct create_request *q, bool operator_, struct err *e);
 int only_operator(bool operator_, const char *option, struct err *e); /* EPERM with the option's name */
 bool uses_net_admin(const struct host_config *h);     /* would an ordinary account need that grant? */
+
+/* For an ordinary account, before create_check(): moves --privileged and seccomp=unconfined out of
+ * the request, where they would reach into the machine, and notes in `c` that they were asked for. */
+void privileges_confine(struct arena *a, struct create_request *q, struct container *c);
+/* After that: does the account have the grant nesting, and the container ask for any part of it? */
+bool uses_nesting(const struct create_request *q, const struct container *c);
 
 static inline bool raw_given(struct raw r)
 {

@@ -537,6 +537,13 @@ void render_container(struct render_env *env, struct buf *b, const struct contai
 		.net = { .ports = ports_json(env, c), .networks = networks_of(env, c) }, .node = node_of(env->node),
 	};
 
+	j.host.privileged |= c->nesting && c->asked_privileged;
+	if (c->nesting && c->asked_unconfined) {
+		j.host.security_opt = (struct strs){ 0 };
+		strs_add(env->a, &j.host.security_opt, STR("seccomp=unconfined"));
+		for (size_t i = 0; i < c->host.security_opt.n; i++)
+			strs_add(env->a, &j.host.security_opt, c->host.security_opt.v[i]);
+	}
 	if (container_is_running(c)) {
 		j.net.sandbox_id = c->id;
 		for (size_t i = 0; i < c->endpoints.n; i++) { /* old top-level copies */

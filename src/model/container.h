@@ -265,7 +265,8 @@ struct container {
 	struct seccomp_profile     seccomp;           /* of --security-opt seccomp=FILE */
 	int64_t     uid_slot;                         /* on its node: host ids are UID_BASE + slot * UID_RANGE */
 	bool        is_system;                        /* a system container: it boots an init, and its writable layer is its disk */
-	bool        net_admin;                        /* it relies on its account's grant (model/grant.h) */
+	bool        net_admin, nesting;               /* it relies on that grant of its account (model/grant.h); never on both */
+	bool        asked_privileged, asked_unconfined; /* by an ordinary account. In `host` they would mean what an operator's do */
 
 	/* desired: written by commands */
 	int64_t     want;                             /* enum container_want */

@@ -131,6 +131,7 @@ struct node {
 	struct str point, authority;                  /* its public key; the fingerprint of the CA that it has (model/authority.h) */
 	bool       has_former_key;                    /* of the CA before that */
 	struct str drbd;                              /* DRBD_READY (model/drbd_volume.h), or what it lacks for that */
+	bool       nests;                             /* it can run containers with the grant nesting */
 	bool       encrypted_disk;                    /* its data directory is on dm-crypt */
 	struct str wireguard;                         /* WIREGUARD_READY (model/encryption.h), or what it lacks for that */
 	struct tunnel_report tunnel;

@@ -1,5 +1,7 @@
 #include "model/oom.h"
 
+#include "model/grant.h"
+
 #define GIB (INT64_C(1) << 30)
 
 struct str oom_size(struct arena *a, int64_t bytes)
@@ -20,9 +22,9 @@ struct str oom_message(struct arena *a, const struct container *c)
 
 struct str container_error(struct arena *a, const struct container *c)
 {
-	bool killed = c->oom_killed && c->exit_code && !container_is_running(c);
-
-	if (!killed || c->error.n)
+	if (c->error.n || !c->exit_code || container_is_running(c))
 		return c->error;
+	if (!c->oom_killed)
+		return c->stopped_by_user ? STR_NONE : grant_withheld(a, c, c->account);
 	return c->oom_reason.n ? c->oom_reason : oom_message(a, c);
 }

@@ -8,7 +8,7 @@
 struct str oom_size(struct arena *a, int64_t bytes);
 /* Names the limit, the package and the flag that raises it. */
 struct str oom_message(struct arena *a, const struct container *c);
-/* State.Error: why its last start failed, or why its last run failed for memory. */
+/* State.Error: why its last start failed, or what its last run may have lacked. */
 struct str container_error(struct arena *a, const struct container *c);
 
 #endif

@@ -108,6 +108,13 @@ const struct field logs_call_fields[] = {
 	FIELD_END
 };
 
+const struct field forward_call_fields[] = {
+	FIELD(1, forward_call, id,      "id",      0),
+	FIELD(2, forward_call, account, "account", 0),
+	FIELD(3, forward_call, port,    "port",    0),
+	FIELD_END
+};
+
 const struct field top_call_fields[] = {
 	FIELD(1, top_call, id,      "id",      0),
 	FIELD(2, top_call, account, "account", 0),

@@ -55,6 +55,7 @@ enum op {
 	/* api -> node. Streams answer with one descriptor: a stream socket or pipe */
 	OP_ATTACH       = 20,  /* stream_call -> (fd) */
 	OP_EXEC_START   = 21,  /* exec_call -> (fd unless detached) */
+	OP_FORWARD      = 68,  /* forward_call -> (fd: a TCP connection to that port of the container) */
 	OP_RESIZE       = 22,  /* resize_call */
 	OP_LOGS         = 23,  /* logs_call -> log_span, the first lines at `from` (fd, unless none are to be sent undecoded) */
 	OP_TOP          = 24,  /* top_call -> text_reply (JSON) */
@@ -165,6 +166,8 @@ struct logs_call {
 	bool    undecoded;                            /* only one span, as it is in the file */
 };
 extern const struct field logs_call_fields[];
+struct forward_call { struct str id, account; int64_t port; };
+extern const struct field forward_call_fields[];
 struct top_call { struct str id, account, ps_args; };
 extern const struct field top_call_fields[];
 struct text_reply { struct str text; };

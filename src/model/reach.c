@@ -3,6 +3,7 @@
 #include "base/version.h"
 #include "model/binds.h"
 #include "model/failover.h"
+#include "model/grant.h"
 #include "model/node_volume.h"
 #include "model/share.h"
 #include "model/vm.h"
@@ -84,8 +85,8 @@ static struct reach machine_tie(const struct container *c)
 	for (size_t i = 0; i < c->mounts.n; i++)
 		if (str_is(c->mounts.v[i].type, "bind"))
 			return tie(REACH_NEVER, "it mounts the host path ", c->mounts.v[i].source);
-	/* The only device of net-admin is /dev/net/tun, which every node has. */
-	if (c->host.privileged || (c->host.devices.n && !c->net_admin))
+	/* The devices of the grants are /dev/net/tun and /dev/fuse, which every node has. */
+	if (c->host.privileged || (c->host.devices.n && !grant_of(c)))
 		return tie(REACH_NEVER, "it has devices of its node (--device or --privileged)",
 		           STR(""));
 	if (c->is_system || container_is_vm(c))

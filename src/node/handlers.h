@@ -20,6 +20,7 @@ int  op_pull(struct ipc_req *r, void *in, struct err *e), op_load(struct ipc_req
 	op_push(struct ipc_req *r, void *in, struct err *e), op_search(struct ipc_req *r, void *in, struct err *e),
 	op_build_fetch(struct ipc_req *r, void *in, struct err *e),
 	op_describe(struct ipc_req *r, void *in, struct err *e);
+int op_forward(struct ipc_req *r, void *in, struct err *e);
 int op_attach(struct ipc_req *r, void *in, struct err *e), op_exec_start(struct ipc_req *r, void *in, struct err *e),
 	op_exec_sync(struct ipc_req *r, void *in, struct err *e), op_resize(struct ipc_req *r, void *in, struct err *e),
 	op_health(struct ipc_req *r, void *in, struct err *e);

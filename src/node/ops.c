@@ -128,6 +128,7 @@ const struct ipc_op node_api_ops[] = {
 	{ OP_ATTACH,       CLIENTS, stream_call_fields,  sizeof(struct stream_call),  op_attach },
 	{ OP_EXEC_START,   CLIENTS, exec_call_fields,    sizeof(struct exec_call),    op_exec_start },
 	{ OP_EXEC_SYNC,    CLIENTS, by_id_fields,        sizeof(struct by_id),        op_exec_sync },
+	{ OP_FORWARD,      CLIENTS, forward_call_fields, sizeof(struct forward_call), op_forward },
 	{ OP_RESIZE,       CLIENTS, resize_call_fields,  sizeof(struct resize_call),  op_resize },
 	{ OP_LIMITS,       CLIENTS, container_updated_fields, sizeof(struct container_updated), op_limits },
 	{ OP_LOGS,         CLIENTS, logs_call_fields,    sizeof(struct logs_call),    op_logs },

@@ -13,6 +13,7 @@
 #include "os/caps.h"
 #include "os/ns.h"
 #include "runtime/guest.h"
+#include "runtime/nesting.h"
 #include "runtime/tmpfs.h"
 
 #include <errno.h>
@@ -60,14 +61,15 @@ struct strs spec_env(struct arena *a, const struct container *c)
 	return env;
 }
 
-uint64_t spec_caps(const struct host_config *h)
+uint64_t spec_caps(const struct container *c)
 {
-	uint64_t caps = CAPS_DEFAULT;
+	const struct host_config *h = &c->host;
+	uint64_t caps = c->nesting && (c->asked_privileged || c->asked_unconfined) ? caps_all() : CAPS_DEFAULT;
 	struct err ignored;
 
 	if (h->privileged)
 		return caps_all();
-	caps_choose(CAPS_DEFAULT, &h->cap_add, &h->cap_drop, &caps, &ignored); /* the names were checked at create */
+	caps_choose(caps, &h->cap_add, &h->cap_drop, &caps, &ignored); /* the names were checked at create */
 	return caps;
 }
 
@@ -405,8 +407,8 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 		.env = spec_env(a, c), .cwd = c->config.working_dir, .user = c->config.user, .groups = c->host.group_add,
 		.hostname = hostname_of(a, c), .domainname = c->config.domainname, .tty = c->config.tty, .stdin_open = c->config.open_stdin,
 		.stdin_once = c->config.stdin_once, .shm_size = c->host.shm_size, .read_only = c->host.readonly_rootfs,
-		.caps = spec_caps(&c->host), .seccomp = spec_seccomp(c), .profile = c->seccomp, .no_new_privs = spec_no_new_privs(&c->host),
-		.limit_sockets = c->net_admin,
+		.caps = spec_caps(c), .seccomp = spec_seccomp(c), .profile = c->seccomp, .no_new_privs = spec_no_new_privs(&c->host),
+		.limit_sockets = c->net_admin || c->nesting,
 		.privileged = c->host.privileged, .masked_paths = c->host.masked_paths, .readonly_paths = c->host.readonly_paths,
 		.sysctls = c->host.sysctls, .oom_score_adj = c->host.oom_score_adj, .net = str_is(c->host.network_mode, "host") ? NET_HOST : NET_OWN,
 		.pid_host = str_is(c->host.pid_mode, "host"), .uts_host = str_is(c->host.uts_mode, "host"),
@@ -427,4 +429,6 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 	console(c, s);
 	if (c->is_system && !container_is_vm(c))
 		guest_spec(a, s);
+	if (c->nesting)
+		nesting_spec(a, s);
 }

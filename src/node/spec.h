@@ -8,7 +8,7 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 /* For a start: what of other containers is shared. They must run. After spec_make. */
 int spec_join(struct node_role *n, struct view_txn *t, struct arena *a, const struct container *c, struct runtime_spec *s, struct err *e);
 bool spec_join_later(struct node_role *n, struct view_txn *t, const struct container *c); /* they start again by themselves, as this one does */
-uint64_t spec_caps(const struct host_config *h);
+uint64_t spec_caps(const struct container *c);
 bool spec_seccomp(const struct container *c);
 bool spec_no_new_privs(const struct host_config *h);
 void spec_limits(struct arena *a, const struct container *c, struct runtime_spec *s); /* only what its control group is told */

@@ -131,7 +131,7 @@ static int grant_holds(struct view_txn *t, struct arena *a, const struct contain
 
 	if (view_get(t, a, key_make(a, "a", c->account, STR_NONE, STR_NONE), account_fields, &account, e) < 0)
 		return -1;
-	return net_admin_need(&account, "starting this container", e);
+	return grant_need(&account, grant_of(c), "starting this container", e);
 }
 
 static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, struct runtime_spec *s, struct err *e)
@@ -143,7 +143,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 		return err_wrap(e, "the node's watchdog");
 	if (c->restart_count && !image_layers_have(n->rt.data, &c->layers) && restored_image_check(t, c->account, c->image_id, c->config.image, e))
 		return -1;
-	if (c->net_admin && grant_holds(t, a, c, e))
+	if (grant_of(c) && grant_holds(t, a, c, e))
 		return -1;
 	spec_make(a, c, s);
 	if (secret_mounts_fill(n, t, a, c, s, e))

@@ -11,6 +11,7 @@
 #include "node/recover.h"
 #include "node/report.h"
 #include "node/running.h"
+#include "os/fuse.h"
 #include "runtime/guest.h"
 #include "sched/watch.h"
 
@@ -42,6 +43,8 @@ static void kill_group(struct local *l)
 
 	if (cgroup_kill(&l->n->rt.cgroups, arena_cstr(&a, l->id), &e))
 		log_failed("a container could not be killed", &e, L("id", l->id));
+	if (l->rec.nesting && fuse_abort((uid_t)(UID_BASE + l->rec.uid_slot * UID_RANGE), UID_RANGE, &e))
+		log_failed("a container's FUSE mounts could not be aborted", &e, L("id", l->id));
 }
 
 static void killed(struct local *l, void *ctx, const struct shim_reply *r, const struct err *e)

@@ -3,6 +3,7 @@
 #include "node/node.h"
 
 #include "codec/rec.h"
+#include "http/dial.h"
 #include "image/change.h"
 #include "node/handlers.h"
 #include "node/life.h"
@@ -12,6 +13,8 @@
 #include "node/start.h"
 #include "os/caps.h"
 #include "os/fd.h"
+#include "os/net/netns.h"
+#include "os/ns.h"
 #include "runtime/logs.h"
 
 #include <errno.h>
@@ -179,6 +182,36 @@ int op_attach(struct ipc_req *r, void *in, struct err *e)
 	return ipc_reply(r, NULL, NULL, &theirs, 1);
 }
 
+/* --- forward ------------------------------------------------------------------------------------------ */
+
+#define CONNECT_MS 20                                 /* a handshake within one namespace is over at once, unless the backlog is full */
+
+/* From inside its network namespace, so it reaches what an exec would: also a server that listens only on loopback. */
+int op_forward(struct ipc_req *r, void *in, struct err *e)
+{
+	const struct forward_call *q = in;
+	struct local *l = running(r, q->account, q->id, e);
+	auto_fd netns = l ? ns_open((pid_t)l->pid, "net", e) : -1, fd = -1;
+	struct str hosts[] = { STR("127.0.0.1"), STR("::1"), STR_NONE };
+	int back;
+
+	if (netns < 0)
+		return -1;
+	if (!life_init(l))                            /* after the open: the pid may have been reused */
+		return not_running(q->id, e);
+	if (l->rec.endpoints.n)
+		hosts[2] = l->rec.endpoints.v[0].ip;
+	back = netns_enter(netns, e);
+	if (back < 0)
+		return -1;
+	for (size_t i = 0; fd < 0 && i < 3 && hosts[i].n; i++)
+		fd = dial((struct strs){ &hosts[i], 1 }, (int)q->port, CONNECT_MS, e);
+	netns_leave(back);
+	if (fd < 0)
+		return err_set(e, EBUSY, "container %.*s accepts no connection on port %d: %s", STR_ARG(l->rec.name), (int)q->port, strerror(e->code));
+	return ipc_reply(r, NULL, NULL, &fd, 1);
+}
+
 /* --- terminals, health -------------------------------------------------------------------------------- */
 
 static void resize_done(struct local *l, void *ctx, const struct shim_reply *r, const struct err *e)
@@ -257,7 +290,7 @@ static void exec_send(struct local *l, struct exec_asked *k)
 		.user = c->user.n ? c->user : l->rec.config.user, .cwd = c->working_dir.n ? c->working_dir : l->rec.config.working_dir,
 		.detach_keys = c->detach_keys, .groups = h->group_add, .tty = c->tty, .stdin_ = c->attach_stdin,
 		.stdout_ = c->attach_stdout, .stderr_ = c->attach_stderr, .privileged = c->privileged,
-		.caps = c->privileged ? caps_all() : spec_caps(h), .seccomp = spec_seccomp(&l->rec) && !c->privileged,
+		.caps = c->privileged ? caps_all() : spec_caps(&l->rec), .seccomp = spec_seccomp(&l->rec) && !c->privileged,
 		.no_new_privs = spec_no_new_privs(h), .rows = k->call.rows, .cols = k->call.cols, .turned = k->call.turned };
 
 	if (!c->privileged)

@@ -24,6 +24,10 @@ static const struct { const char *path; int64_t least; } counts[] = {
 	{ FILES "file-max", INT64_MAX },
 	{ FILES "inotify/max_user_instances", INT32_MAX },    /* of root, whose are all user namespaces that we make */
 	{ FILES "inotify/max_user_watches", INT32_MAX },
+	/* Also of root. A container with the grant nesting makes namespaces of its own. */
+	{ "user/max_user_namespaces", INT32_MAX }, { "user/max_mnt_namespaces", INT32_MAX }, { "user/max_pid_namespaces", INT32_MAX },
+	{ "user/max_net_namespaces", INT32_MAX }, { "user/max_ipc_namespaces", INT32_MAX }, { "user/max_uts_namespaces", INT32_MAX },
+	{ "user/max_cgroup_namespaces", INT32_MAX }, { "user/max_time_namespaces", INT32_MAX },
 	{ "kernel/pid_max", 4194304 },                        /* as systemd has it */
 	{ "kernel/threads-max", 4194304 },
 	{ "kernel/pty/max", 1 << 20 },

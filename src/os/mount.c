@@ -1,13 +1,16 @@
 #include "os/mount.h"
 #include "os/fd.h"
 #include "os/path.h"
+#include "os/proc.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
+#include <sched.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 /* musl's <sys/mount.h> and <linux/mount.h> define the same names; only these two calls are needed of it. */
@@ -244,4 +247,21 @@ int mount_pivot(int new_root, struct err *e)
 	if (errno != EINVAL || !gone || chdir("/"))
 		return err_sys(e, "leave the old root");
 	return 0;
+}
+
+/* The kernel locks what it copies for another user namespace. So a child makes such a copy, and the caller copies that again. */
+int mount_lock_all(struct err *e)
+{
+	auto_fd proc = mount_new("proc", NULL, 0, 0, e);
+	auto_fd copy = proc < 0 ? -1 : fcntl(proc, F_DUPFD_CLOEXEC, 0); /* only its number is wanted */
+	pid_t child = proc < 0 ? -1 : proc_clone(CLONE_NEWUSER | CLONE_NEWNS | CLONE_FILES, -1, NULL, e);
+
+	if (child == 0) {
+		int own = openat(proc, "self/ns/mnt", O_RDONLY | O_CLOEXEC);
+
+		_exit(dup3(own, copy, O_CLOEXEC) < 0 || close(own));
+	}
+	if (child < 0)
+		return err_wrap(e, "lock the mounts");
+	return waitpid(child, NULL, 0) < 0 || setns(copy, CLONE_NEWNS) || unshare(CLONE_NEWNS) ? err_sys(e, "lock the mounts") : 0;
 }

@@ -52,4 +52,8 @@ int mount_make_private(const char *path, struct err *e); /* the whole tree: noth
  * namespace is let go. */
 int mount_pivot(int new_root, struct err *e);
 
+/* Locks all mounts of the caller's namespace as they are (mount_namespaces(7)): SYS_ADMIN can then neither make one writable nor
+ * uncover what lies below it. The caller has one thread, and is in a new namespace afterwards. */
+int mount_lock_all(struct err *e);
+
 #endif

@@ -34,6 +34,7 @@
 #define ALWAYS  UINT64_MAX
 #define NEVER   0
 #define SPECIAL (UINT64_C(1) << 63)
+#define NESTING SECCOMP_NESTING
 #define CAP(x)  CAP_BIT(x)
 
 static const struct call {
@@ -390,7 +391,9 @@ static void add_special(struct rules *l, enum seccomp_abi abi, uint64_t caps)
 	for (i = 0; i < sizeof no_families / sizeof *no_families; i++)
 		add_if(l, nr_socket, &no_families[i], SECCOMP_ERRNO(EPERM));
 	add_rule(l, nr_socket, SECCOMP_RET_ALLOW);
-	if (caps & CAP_BIT(SYS_ADMIN)) {
+	if (caps & NESTING)                           /* runc and crun do without a keyring only where the kernel has none */
+		add_rule(l, syscall_number_in(abi, STR("keyctl")), SECCOMP_ERRNO(ENOSYS));
+	if (caps & (CAP_BIT(SYS_ADMIN) | NESTING)) {
 		add_rule(l, nr_clone, SECCOMP_RET_ALLOW);
 		add_rule(l, nr_clone3, SECCOMP_RET_ALLOW);
 	} else {

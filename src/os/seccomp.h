@@ -46,6 +46,9 @@ struct seccomp_policy {
 };
 int seccomp_compile_abis(struct arena *a, const struct seccomp_policy *policies, size_t nabis, struct sock_fprog *out, struct err *e);
 
+/* In `caps`, in place of SYS_ADMIN: only the calls for mounts and namespaces, with pivot_root(2). */
+#define SECCOMP_NESTING (UINT64_C(1) << 62)
+
 /* What Docker 28's default profile allows to a container with these capabilities, without AF_ALG; anything else fails with EPERM.
  * The arguments of socketcall(2) are in memory, so they are checked by runtime/shim/socketcall.h. */
 int seccomp_container_program(struct arena *a, uint64_t caps, struct sock_fprog *out, struct err *e);

@@ -1,6 +1,7 @@
 #include "runtime/parts.h"
 #include "base/buf.h"
 #include "codec/rec.h"
+#include "os/cgroup/delegate.h"
 #include "os/fd.h"
 #include "os/ns.h"
 #include "os/path.h"
@@ -359,7 +360,7 @@ int agent_stand_in(struct runtime *rt, const struct runtime_spec *s, struct err 
 		return -1;
 	pid = proc_clone(0, group, NULL, e);
 	if (pid == 0) {
-		if (group < 0 && cgroup_attach(&rt->cgroups, name, 0, NULL))
+		if (group < 0 && (cgroup_attach(&rt->cgroups, name, 0, NULL) || (s->nesting && cgroup_delegate_controllers(&rt->cgroups, name, 0, 0, e))))
 			_exit(1);
 		fd_close_others(&pair[1], 1);
 		proc_reset_signals();

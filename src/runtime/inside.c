@@ -10,6 +10,7 @@
 #include "os/pty.h"
 #include "os/seccomp_notify.h"
 #include "runtime/guest.h"
+#include "runtime/nesting.h"
 #include "runtime/rights.h"
 
 #include <errno.h>
@@ -139,7 +140,8 @@ static int share_calls(int sync, struct rights *r, struct err *e)
 {
 	struct birth_msg m = { .kind = BIRTH_LISTENER };
 	struct err why;
-	auto_fd listener = seccomp_listen(r->seccomp ? &r->caps : NULL, &why);
+	uint64_t caps = rights_filter_caps(r);
+	auto_fd listener = seccomp_listen(r->seccomp ? &caps : NULL, &why);
 
 	if (listener < 0)
 		return why.code == EBUSY ? 0 : (*e = why, -1);
@@ -239,7 +241,7 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 {
 	struct program p = {
 		.sync = io->sync, .view = s->cpu_view && s->seccomp, .args = &s->args, .env = &s->env, .groups = &s->groups, .user = s->user, .cwd = s->cwd,
-		.ulimits = &s->ulimits, .rights = { .caps = s->caps, .seccomp = s->seccomp && !s->privileged, .no_new_privs = s->no_new_privs, .profile = s->profile },
+		.ulimits = &s->ulimits, .rights = { .caps = s->caps, .seccomp = s->seccomp && !s->privileged, .no_new_privs = s->no_new_privs, .profile = s->profile, .nesting = s->nesting },
 		.init = s->init, .privileged = s->privileged,
 	};
 	int fds[FD_PASS_MAX], master = -1, slave = -1, view = -1, code;
@@ -269,7 +271,8 @@ void init_main(const struct runtime_spec *s, const struct start_io *io)
 	}
 	if (m.code && nfds > 2)
 		view = fds[--nfds];
-	if (rootfs_enter(s, fds, nfds, &e) || (s->is_system && guest_install(&e)) || (s->vm_config.n && vm_config_write(s->vm_config, &e)))
+	if (rootfs_enter(s, fds, nfds, &e) || (s->is_system && guest_install(&e)) || (s->vm_config.n && vm_config_write(s->vm_config, &e)) ||
+	    (s->nesting && nesting_enter(&e)))
 		birth_fail(io->sync, &e, 127);
 	while (nfds)
 		close(fds[--nfds]);
@@ -306,7 +309,7 @@ void exec_main(const struct exec_spec *x, const struct start_io *io, int pidfd, 
 {
 	struct program p = {
 		.sync = io->sync, .view = x->cpu_view && x->seccomp, .args = &x->args, .env = &x->env, .groups = &x->groups, .user = x->user, .cwd = x->cwd,
-		.ulimits = &x->ulimits, .rights = { .caps = x->caps, .seccomp = x->seccomp && !x->privileged, .no_new_privs = x->no_new_privs, .profile = x->profile },
+		.ulimits = &x->ulimits, .rights = { .caps = x->caps, .seccomp = x->seccomp && !x->privileged, .no_new_privs = x->no_new_privs, .profile = x->profile, .nesting = x->nesting },
 		.privileged = x->privileged,
 	};
 	int flags = CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS | CLONE_NEWCGROUP, slave = -1, code;

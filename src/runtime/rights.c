@@ -55,6 +55,12 @@ int rights_become(const struct rights *r, uint32_t uid, uint32_t gid, struct err
 	return capset(have & ((uid == 0 ? r->caps : 0) | CAP_BIT(SYS_ADMIN)), e);
 }
 
+/* With nesting, most capabilities open no call: a runtime needs neither bpf, perf, fanotify, quotas, file handles nor the kernel's log. */
+uint64_t rights_filter_caps(const struct rights *r)
+{
+	return r->nesting ? (r->caps & (CAPS_DEFAULT | CAP_BIT(SYS_NICE) | CAP_BIT(SYS_PTRACE))) | SECCOMP_NESTING : r->caps;
+}
+
 /* The built-in filter first: one of the client's may not let another be installed. */
 static int filter_calls(struct arena *a, const struct rights *r, struct err *e)
 {
@@ -62,7 +68,7 @@ static int filter_calls(struct arena *a, const struct rights *r, struct err *e)
 
 	if (r->profile.given && filter_compile(a, &r->profile, r->caps, machine_kernel(), &own, e))
 		return err_wrap(e, "--security-opt seccomp");
-	if (r->seccomp && (seccomp_container_program(a, r->caps, &prog, e) || seccomp_install(&prog, 0, e)))
+	if (r->seccomp && (seccomp_container_program(a, rights_filter_caps(r), &prog, e) || seccomp_install(&prog, 0, e)))
 		return -1;
 	return r->profile.given ? seccomp_install(&own, r->profile.flags, e) : 0;
 }

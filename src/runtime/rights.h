@@ -12,8 +12,12 @@
 struct rights {
 	uint64_t caps;                                /* what root keeps; others have them in the bounding set only */
 	bool     seccomp, no_new_privs;               /* seccomp: the built-in filter */
+	bool     nesting;                             /* runtime/nesting.h */
 	struct seccomp_profile profile;               /* besides it, if given */
 };
+
+/* The capabilities for which the built-in filter is compiled. */
+uint64_t rights_filter_caps(const struct rights *r);
 
 /* The user's ids and, but for the one right that installing a filter needs, its capabilities. */
 int rights_become(const struct rights *r, uint32_t uid, uint32_t gid, struct err *e);

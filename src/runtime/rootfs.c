@@ -154,7 +154,7 @@ static int own_group(int root, const char *path, const char *controller, unsigne
 static int make_proc_sys(const struct runtime_spec *s, int root, struct err *e)
 {
 	static const char *const v1[] = { "memory", "cpu", "cpuacct", "cpuset", "devices", "freezer", "blkio", "pids" };
-	unsigned safe = MOUNT_NOSUID | MOUNT_NODEV | MOUNT_NOEXEC, ro = s->privileged ? 0 : MOUNT_RO;
+	unsigned safe = MOUNT_NOSUID | MOUNT_NODEV | MOUNT_NOEXEC, ro = s->privileged || s->nesting ? 0 : MOUNT_RO;
 
 	if (plain_directory(root, "proc", e) || plain_directory(root, "sys", e))
 		return -1;
@@ -164,7 +164,7 @@ static int make_proc_sys(const struct runtime_spec *s, int root, struct err *e)
 		return e->code == EPERM ? bind_host(root, "sys", ro, e) : -1;
 	if (s->cgroup_host && s->uid_first)
 		return bind_host(root, "sys/fs/cgroup", ro, e);
-	if (faccessat(AT_FDCWD, "/sys/fs/cgroup/memory", F_OK, 0))
+	if (s->nesting || faccessat(AT_FDCWD, "/sys/fs/cgroup/memory", F_OK, 0))
 		return own_group(root, "sys/fs/cgroup", NULL, s->is_system ? safe : safe | ro, e);
 	if (mount_at(root, "sys/fs/cgroup", "tmpfs", (struct mount_option[]){ { "mode", "755" } }, 1, safe, e))
 		return -1;

@@ -140,6 +140,7 @@ struct runtime_spec {
 	struct str  net_id, ipc_id, pid_id;           /* the containers that these processes are of; "": whosoever */
 	bool        init;                             /* --init */
 	bool        is_system;                        /* runtime/guest.h */
+	bool        nesting;                          /* runtime/nesting.h */
 	bool        limit_sockets;                    /* even with NET_ADMIN (runtime/sockets.h) */
 	bool        generalize;                       /* for archive_diff(): without what guest_is_identity() */
 	struct str  log_driver;                       /* "json-file" or "none" */
@@ -226,7 +227,7 @@ struct exec_spec {
 	bool        tty, stdin_, stdout_, stderr_, privileged;
 	uint64_t    caps;
 	bool        seccomp, no_new_privs;
-	bool       cpu_view;                          /* set by the shim, as its container: this and */
+	bool       cpu_view, nesting;                 /* set by the shim, as its container: this and */
 	struct runtime_ulimits ulimits;
 	struct seccomp_profile profile;
 	int64_t     rows, cols;

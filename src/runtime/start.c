@@ -381,7 +381,8 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 		return -1;
 	if (b->s->uid_first && !b->s->userns_pid && ns_map_ids(b->pid, (uint32_t)b->s->uid_first, 65536, e))
 		return -1;
-	if (b->s->is_system && cgroup_delegate(&b->rt->cgroups, b->id, b->pid, (uid_t)b->s->uid_first, e))
+	if ((b->s->nesting || (b->s->is_system && b->rt->cgroups.version == 2)) &&
+	    cgroup_delegate(&b->rt->cgroups, b->id, b->pid, (uid_t)b->s->uid_first, e))
 		return -1;
 	lent = runtime_disk_lend(b->rt, b->s->id);
 	if (send_mounts(b, e))
@@ -395,6 +396,9 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 		return -1;
 	}
 	if (n < 0 || joined_check(b, e) || (b->mounts = ns_open(b->pid, "mnt", e)) < 0)
+		return -1;
+	/* Only now: the root of its cgroup namespace is the group that init was in. */
+	if (b->s->nesting && cgroup_delegate_controllers(&b->rt->cgroups, b->id, b->pid, b->agent.pid, e))
 		return -1;
 	if (lent && runtime_create(b->rt, b->s->id, b->s->disk, e))
 		return -1;

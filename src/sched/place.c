@@ -151,6 +151,7 @@ int place_refused(const struct place_tally *t, const struct place_need *need, st
 		[PLACE_REPLICAS] = { "has the most replicas that the service allows", "have the most replicas that the service allows" },
 		[PLACE_ARCHITECTURE] = { "has another architecture", "have another architecture" },
 		[PLACE_PORT] = { "has its host port in use by another service", "have its host port in use by another service" },
+		[PLACE_NESTING] = { "cannot nest containers without cgroup v2", "cannot nest containers without cgroup v2" },
 		[PLACE_MEMORY] = { "has too little memory left", "have too little memory left" },
 		[PLACE_CPU] = { "has too little CPU left", "have too little CPU left" },
 		[PLACE_DISK_FULL] = { "has too little disk left", "have too little disk left" },

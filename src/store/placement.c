@@ -221,6 +221,7 @@ struct search {
 	struct str          pin;                      /* the only node that can be; "" any */
 	struct reach        tie;                      /* the volume that chose it, if one did */
 	bool                may_serve;                /* ordinary volumes, too, may be served from their homes */
+	bool                nests;                    /* it uses the grant nesting */
 	bool                needs_drbd;               /* it will be the home of a volume with two copies */
 	struct strs         homes;                    /* of its volumes; with may_serve, after the nodes of their users */
 	struct strs         shared_homes;             /* of those that are shared instead: they draw only a container without copies */
@@ -391,8 +392,10 @@ static enum place_why by_rules(struct search *s, struct str id, int64_t *liking)
 {
 	struct node n = { 0 };
 
-	if (s->constraints.n && txn_get(s->c->t, s->c->a, key_make(s->c->a, "d", id, STR_NONE, STR_NONE), node_fields, &n, s->e) < 0)
+	if ((s->constraints.n || s->nests) && txn_get(s->c->t, s->c->a, key_make(s->c->a, "d", id, STR_NONE, STR_NONE), node_fields, &n, s->e) < 0)
 		s->failed = true;
+	if (s->nests && !n.nests)
+		return PLACE_NESTING;
 	for (size_t i = 0; i < s->constraints.n; i++) {
 		bool meets = rule_meets(&s->constraints.v[i], &n);
 
@@ -625,7 +628,8 @@ static int add_remedy(struct search *s, struct err *e)
 
 static int choose(struct command_env *c, struct container *ct, bool may_serve, struct err *e)
 {
-	__attribute__((cleanup(search_release))) struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .may_serve = may_serve, .e = e };
+	__attribute__((cleanup(search_release))) struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .may_serve = may_serve,
+		.nests = ct->nesting, .e = e };
 
 	if ((ct->own.pool.n && pool_load(c, ct->own.pool, &s.pool, e)) || image_choice_load(c, ct, &s.images, e))
 		return -1;

@@ -20,7 +20,8 @@ const char account_usage[] =
 	"       triton account enable LOGIN\n"
 	"       triton account operator LOGIN on|off\n"
 	"       triton account allow LOGIN net-admin   its containers may have NET_ADMIN and /dev/net/tun\n"
-	"       triton account deny LOGIN net-admin    such containers run on, but cannot start again\n"
+	"       triton account allow LOGIN nesting     its --privileged containers may mount, and run containers of their own\n"
+	"       triton account deny LOGIN GRANT        such containers run on, but cannot start again\n"
 	"       triton account domain add LOGIN DOMAIN   the door serves this name, and those below it, for the account\n"
 	"       triton account domain remove LOGIN DOMAIN\n"
 	"       triton account domain list [LOGIN]\n"
@@ -141,7 +142,8 @@ static int account_show(struct admin *c, char **word, struct err *e)
 	printf("Addresses   %lld; %s\n", (long long)d.held.addresses, limit_text(c, d.account.limits.addresses, count_text).p);
 	printf("Storage     %s; %s\n", table_size(&c->arena, d.held.storage).p, limit_text(c, d.account.limits.storage, table_size).p);
 	printf("Objects     %lld; %s\n", (long long)d.held.objects, limit_text(c, d.account.limits.objects ?: OBJECTS_PER_ACCOUNT, count_text).p);
-	printf("Grants      %s\n", d.account.net_admin ? GRANT_NET_ADMIN : "none");
+	printf("Grants      %s\n", !d.account.nesting ? (d.account.net_admin ? GRANT_NET_ADMIN : "none") :
+				   d.account.net_admin ? GRANT_NET_ADMIN ", " GRANT_NESTING : GRANT_NESTING);
 	printf("Images      %lld\nVolumes     %lld\n", (long long)d.images, (long long)d.volumes);
 	for (size_t i = 0; i < d.keys.n; i++) {
 		table_cellf(&t, "  %.*s", STR_ARG(d.keys.v[i].fingerprint));

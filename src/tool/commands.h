@@ -16,6 +16,7 @@ int tool_billing(int argc, char **argv);
 int tool_env(int argc, char **argv);
 int tool_datacenter(int argc, char **argv);
 int tool_door(int argc, char **argv);
+int tool_forward(int argc, char **argv);
 int tool_fwrule(int argc, char **argv);
 int tool_image(int argc, char **argv);
 int tool_import(int argc, char **argv);
@@ -45,8 +46,8 @@ extern const struct option account_options[], backup_options[], restore_options[
 extern const char alert_usage[], datacenter_usage[], door_usage[], log_usage[], network_usage[];
 extern const struct option alert_options[], datacenter_options[], door_options[], log_options[], network_options[];
 
-extern const char accesskey_usage[], audit_usage[], bill_usage[], billing_usage[], fwrule_usage[], image_usage[], import_usage[];
-extern const struct option accesskey_options[], audit_options[], bill_options[], billing_options[], fwrule_options[], image_options[], import_options[];
+extern const char accesskey_usage[], audit_usage[], bill_usage[], billing_usage[], forward_usage[], fwrule_usage[], image_usage[], import_usage[];
+extern const struct option accesskey_options[], audit_options[], bill_options[], billing_options[], forward_options[], fwrule_options[], image_options[], import_options[];
 
 extern const char metrics_usage[], netboot_usage[], portal_usage[], recover_usage[], storage_usage[], system_usage[], volume_usage[];
 extern const struct option metrics_options[], netboot_options[], portal_options[], recover_options[], storage_options[], system_options[], volume_options[];

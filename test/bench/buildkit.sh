@@ -19,14 +19,20 @@ buildkit_received() { # HOST: the kB of a build's context that the engine report
 		'[inputs | fromjson? | .statuses[]? | select(.id == "transferring context:").current] | max / 1000'
 }
 
-part_buildkit() {
-	local buildx=$ROOT/build/cache/clients/bin/docker-buildx host dir rounds=${ROUNDS:-7}
+buildx_install() {
+	local buildx=$ROOT/build/cache/clients/bin/docker-buildx dir
 	[ -x "$buildx" ] || { echo "bench: buildx is missing (packaging/deps test)"; return 1; }
 	for dir in "$E2E/docker" "$HOME/.docker"; do
 		mkdir -p "$dir/cli-plugins"
 		ln -sf "$buildx" "$dir/cli-plugins/"
 	done
 	export BUILDX_GIT_INFO=0
+}
+buildx_remove() { rm "$E2E/docker/cli-plugins/docker-buildx" "$HOME/.docker/cli-plugins/docker-buildx"; }
+
+part_buildkit() {
+	local host dir rounds=${ROUNDS:-7}
+	buildx_install || return 1
 	buildkit_contexts
 	for host in ours peer; do
 		for dir in steps files; do $host buildx build -q "$E2E/$dir" >/dev/null || return 1; done
@@ -38,5 +44,5 @@ part_buildkit() {
 	put buildx-sent triton "$(buildkit_received ours)"
 	put buildx-sent dockerd "$(buildkit_received peer)"
 	for host in ours peer; do $host buildx prune -f >/dev/null; done
-	rm "$E2E/docker/cli-plugins/docker-buildx" "$HOME/.docker/cli-plugins/docker-buildx"
+	buildx_remove
 }

@@ -121,7 +121,7 @@ test_jobs_run_to_completion_and_limits_hold_tasks_back() {
 	until_ok 20 eval 'operator state dump --json task/ | grep -q "\"listens\":true"'
 
 	refused "already exists" ann service create -d --no-resolve-image --name idle bb:1 true
-	refused "operator" ann service create -d --no-resolve-image --cap-add SYS_ADMIN bb:1 true
+	refused "allow ann nesting" ann service create -d --no-resolve-image --cap-add SYS_ADMIN bb:1 true
 	refused "is a task of a service" ann restart "$(ann ps -q | sed -n 1p)"
 	refused "no such service" docker_at 1 service inspect idle
 	ann service rm idle

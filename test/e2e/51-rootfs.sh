@@ -175,7 +175,7 @@ test_harmless_options_are_granted_or_clamped() {
 	[[ $out == *"memlock is limited to"* ]] || has "$out" "locked memory *unlimited"
 	exits 0 docker create --name c2 --log-driver local --log-opt max-size=5g busybox true
 	is "$(inspect c2 '{{.HostConfig.LogConfig.Config}}')" "map[max-file:2 max-size:536870912]"
-	refused "SYS_ADMIN reaches" \
+	refused "SYS_ADMIN needs a grant" \
 		docker create --cap-add SYS_NICE --cap-add SYS_ADMIN busybox true
 }
 

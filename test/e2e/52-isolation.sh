@@ -445,12 +445,11 @@ test_security_options() {
 	is "$(docker run --rm --cap-drop all --cap-add chown --cap-add CAP_KILL busybox awk '/^CapEff/ {print $2}' /proc/self/status)" 0000000000000021
 	is "$(docker run --rm --cap-drop CAP_MKNOD busybox awk '/^CapBnd/ {print $2}' /proc/self/status)" 00000000a00425fb
 	refused "triton account allow me net-admin" docker create --cap-add net_admin busybox
-	refused "reaches into the machine" docker create --cap-add ALL busybox
+	refused "triton account allow me nesting" docker create --cap-add ALL busybox
 	is "$(as boss docker run --rm --cap-add NET_ADMIN busybox awk '/^CapEff/ {print $2}' /proc/self/status)" 00000000a80435fb
 	refused "capability" as boss docker create --cap-add NOSUCH busybox
 	is "$(docker run --rm --security-opt no-new-privileges:true busybox awk '/^NoNewPrivs/ {print $2}' /proc/self/status)" 1
 	is "$(docker run --rm --security-opt no-new-privileges=false busybox awk '/^NoNewPrivs/ {print $2}' /proc/self/status)" 0
-	refused "seccomp=unconfined reaches into the machine" docker create --security-opt seccomp=unconfined busybox
 	is "$(as boss docker run --rm --security-opt seccomp=unconfined busybox awk '/^Seccomp:/ {print $2}' /proc/self/status)" 0
 	refused "systempaths=unconfined" docker create --security-opt systempaths=unconfined busybox
 	has "$(as boss docker run --rm --security-opt systempaths=unconfined busybox ls /proc/sys/kernel /proc/scsi /proc/acpi 2>&1)" hostname

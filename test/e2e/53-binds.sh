@@ -104,7 +104,7 @@ test_the_bound_socket_speaks_as_the_account() {
 	is "$(ask_socket agent '/containers/json?all=1' | jq -c 'map(.Names[0])')" '["/agent"]'
 	"$TRITON" account operator me on --run-dir "$RUN"
 	out=$(ask_socket agent /triton/v1/accounts
-		ask_socket agent /containers/create --json '{"Image":"busybox","HostConfig":{"Privileged":true}}')
+		ask_socket agent /containers/create --json '{"Image":"busybox","HostConfig":{"PidMode":"host"}}')
 	"$TRITON" account operator me off --run-dir "$RUN"
 	has "$out" "only the Docker API*operator accounts only"
 	for role in api node; do

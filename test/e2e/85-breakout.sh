@@ -320,8 +320,8 @@ test_b31_no_process_is_left() {
 
 test_b32_flags_that_give_the_machine() {
 	local flags
-	for flags in --privileged "-v /:/host:rshared" "--mount type=bind,source=/etc/passwd,target=/h" "--pid host" "--network host" "--ipc host" "--uts host" \
-		"--userns host" "--cgroupns host" "--cap-add ALL" "--cap-add SYS_ADMIN" "--cap-add NET_ADMIN" "--security-opt seccomp=unconfined" "--security-opt systempaths=unconfined" \
+	for flags in "-v /:/host:rshared" "--mount type=bind,source=/etc/passwd,target=/h" "--pid host" "--network host" "--ipc host" "--uts host" \
+		"--userns host" "--cgroupns host" "--cap-add ALL" "--cap-add SYS_ADMIN" "--cap-add NET_ADMIN" "--security-opt systempaths=unconfined" \
 		"--device /dev/null" "--device-cgroup-rule a" "--cgroup-parent /" "--oom-score-adj -1000" \
 		"--mount type=volume,target=/h,volume-opt=type=none,volume-opt=device=/,volume-opt=o=bind"; do
 		exits 125 docker run --rm $flags busybox true
@@ -329,7 +329,7 @@ test_b32_flags_that_give_the_machine() {
 	refused "" docker volume create --driver local --opt type=none --opt device=/ --opt o=bind evil
 	docker run -d --name plain busybox sleep 100 >/dev/null
 	refused "" docker exec --privileged plain true
-	api_refused 403 "" POST /containers/create -d '{"Image":"busybox","HostConfig":{"Privileged":true}}'
+	api_refused 403 "" POST /containers/create -d '{"Image":"busybox","HostConfig":{"Privileged":true,"PidMode":"host"}}'
 	docker rm -f plain >/dev/null
 }
 

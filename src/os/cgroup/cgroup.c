@@ -94,6 +94,8 @@ int cgroups_open(struct cgroups *g, const char *instance, struct err *e)
 				return -1;
 			}
 		}
+		if (find_mount(info, "cgroup2", NULL, point, sizeof point))
+			g->parent[CGROUP_UNIFIED] = open_parent(point, name, NULL);
 		cgroup_v1_setup(g);
 		return 0;
 	}
@@ -122,6 +124,11 @@ void cgroups_close_others(const struct cgroups *g, const int *keep, size_t n)
 	memcpy(both, keep, n * sizeof *keep);
 	memcpy(both + n, g->parent, sizeof g->parent);
 	fd_close_others(both, n + CGROUP_KINDS);
+}
+
+bool cgroups_can_delegate(const struct cgroups *g)
+{
+	return g->version == 2 || g->parent[CGROUP_UNIFIED] >= 0;
 }
 
 int cgroups_remove(struct cgroups *g, struct err *e)
@@ -249,13 +256,22 @@ int cgroup_update(struct cgroups *g, const char *name, const struct cgroup_limit
 	return g->version == 1 ? cgroup_v1_limit(g, name, l, false, e) : cgroup_v2_limit(g, name, l, false, e);
 }
 
+/* Where processes enter: with version 2, a group that hands controllers down takes none itself. A system container's leaf is its own. */
+static const char *entrance(const struct cgroups *g, const char *name, char leaf[256])
+{
+	struct stat st;
+
+	snprintf(leaf, 256, "%s/" CGROUP_LEAF, name);
+	return g->version == 2 && fstatat(g->parent[0], leaf, &st, 0) == 0 && st.st_uid == 0 ? leaf : name;
+}
+
 static int attach(struct cgroups *g, int kind, const char *name, pid_t pid, struct err *e)
 {
-	char path[300], text[16];
+	char path[300], leaf[256], text[16];
 
 	/* A thread that moves itself holds up no forks. Any other move waits for an RCU grace period
 	 * with the lock of all control groups held, and so does every start and exit meanwhile. */
-	snprintf(path, sizeof path, "%s/%s", name, g->version == 1 && !pid ? "tasks" : "cgroup.procs");
+	snprintf(path, sizeof path, "%s/%s", entrance(g, name, leaf), g->version == 1 && !pid ? "tasks" : "cgroup.procs");
 	snprintf(text, sizeof text, "%d", (int)pid);
 	return g->parent[kind] >= 0 && path_put(g->parent[kind], path, text, e) ? err_wrap(e, "enter the control group") : 0;
 }
@@ -306,11 +322,12 @@ int cgroup_rename(struct cgroups *g, const char *from, const char *to, struct er
 
 int cgroup_dir(struct cgroups *g, const char *name, struct err *e)
 {
+	char leaf[256];
 	int fd;
 
 	if (g->version == 1)
 		return err_set(e, ENOTSUP, "control groups of version 1");
-	fd = openat(g->parent[0], name, O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
+	fd = openat(g->parent[0], entrance(g, name, leaf), O_RDONLY | O_DIRECTORY | O_CLOEXEC | O_NOFOLLOW);
 	if (fd < 0)
 		return err_sys(e, "open the control group %s", name);
 	return fd;
@@ -547,7 +564,7 @@ int cgroup_remove(struct cgroups *g, const char *name, int timeout_ms, struct er
 	for (int wait = 1;; wait = wait < 16 ? wait * 2 : 16) {
 		int busy = 0;
 
-		for (int k = 0; k < kinds(g); k++)
+		for (int k = 0; k < CGROUP_KINDS; k++)
 			if (g->parent[k] >= 0 && remove_dirs(g->parent[k], name, 8))
 				busy = errno;
 		if (!busy)

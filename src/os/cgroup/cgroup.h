@@ -73,6 +73,7 @@ struct cgroup_stats {
 int cgroups_open(struct cgroups *g, const char *instance, struct err *e);
 void cgroups_close(struct cgroups *g);
 void cgroups_close_others(const struct cgroups *g, const int *keep, size_t n); /* fd_close_others() for a child that needs the groups, too */
+bool cgroups_can_delegate(const struct cgroups *g);   /* the machine has the hierarchy of version 2, if only beside the others */
 int cgroups_remove(struct cgroups *g, struct err *e); /* the parent, when no container's group is left */
 
 int cgroup_create(struct cgroups *g, const char *name, const struct cgroup_limits *l, struct err *e);

@@ -9,12 +9,17 @@
 enum cgroup_v1_kind {
 	CGROUP_MEMORY, CGROUP_CPU, CGROUP_CPUACCT, CGROUP_CPUSET, CGROUP_DEVICES, CGROUP_FREEZER, CGROUP_BLKIO, CGROUP_PIDS,
 	CGROUP_V1_KINDS,
+	CGROUP_UNIFIED = CGROUP_V1_KINDS,             /* version 2 without controllers, beside them: only for delegate.h */
 };
 extern const char *const cgroup_v1_names[CGROUP_V1_KINDS];
 
 /* What every container may use, besides what its limits allow: {type, major, minor}, all rwm. */
 extern const struct cgroup_device cgroup_standard_devices[];
 extern const size_t cgroup_nstandard_devices;
+
+/* Below a group that is delegated (delegate.h): the container's root, and with controllers the group that has its processes. */
+#define CGROUP_GUEST "guest"
+#define CGROUP_LEAF  CGROUP_GUEST "/init.scope"       /* by this name systemd takes its parent for the root */
 
 int  cgroup_kind_dir(const struct cgroups *g, int kind, const char *name); /* O_PATH or -1 with errno */
 bool cgroup_get(int dir, const char *file, char *text, size_t cap); /* not for lists of processes */

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <linux/close_range.h>
+#include <linux/net.h>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -25,6 +26,7 @@ struct responder {
 	int proc, main, epoll; /* main: the socket to the shim's main thread */
 	bool limited;          /* sockets are restricted; false only for operators' containers */
 	bool nests;            /* callers may be in other namespaces than the agent */
+	bool nesting;          /* that holds, and the container is an ordinary account's */
 	int current; /* the listener that was used last, or -1; it is not in the epoll set */
 	struct seccomp_memory memory;
 	struct sockets sockets;
@@ -106,7 +108,9 @@ static void answer_socketcall(struct responder *r, int listener, const struct se
 		answer_errno(r, listener, c, EPERM); /* as the built-in profile does */
 	else if (!admit(r, listener, &direct))
 		return;
-	else if (r->limited && !r->nests)
+	else if (r->nesting && c->subcall != SYS_SETSOCKOPT)
+		answer_errno(r, listener, c, ENOSYS); /* the agent may be in another network */
+	else if (r->limited && (r->nesting || !r->nests))
 		socketcall_forward(r->proc, listener, &direct, &call, r->main);
 	else
 		seccomp_call_continue(listener,
@@ -219,6 +223,7 @@ int responder_start(struct procview *view, const struct runtime_spec *spec)
 		.limited = spec_is_closed(spec) &&
 		           (spec->limit_sockets || !(spec->caps & CAP_BIT(NET_ADMIN))),
 		.nests = spec->caps & CAP_BIT(SYS_ADMIN),
+		.nesting = spec->nesting,
 	};
 	if (fd_nonblock(pair[0], true) == 0 && proc_thread(responder_main, &r) == 0)
 		return pair[0];

@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -386,6 +387,31 @@ static int lease_hold(const char *path)
 		pause();
 }
 
+/* A FUSE server that reads a request of one of its own threads, and never answers. */
+static void *fuse_ask(void *path)
+{
+	mkdir(path, 0);
+	return NULL;
+}
+
+static int fuse_hang(const char *path)
+{
+	static char request[1 << 20], text[256];
+	struct { uint32_t size, error; uint64_t unique; uint32_t major, minor; } init = { 24, 0, 0, 7, 12 };
+	int fd = open("/dev/fuse", O_RDWR);
+	pthread_t asker;
+
+	snprintf(text, sizeof text, "fd=%d,rootmode=40000,user_id=0,group_id=0", fd);
+	if (mount("hang", path, "fuse", 0, text) || read(fd, request, sizeof request) < 16)
+		return perror("mount"), 99;
+	memcpy(&init.unique, request + 8, 8);
+	snprintf(text, sizeof text, "%s/x", path);
+	if (write(fd, &init, sizeof init) < 0 || pthread_create(&asker, NULL, fuse_ask, text) || read(fd, request, sizeof request) < 0)
+		return perror("serve"), 99;
+	puts("ready");
+	return pthread_join(asker, NULL);
+}
+
 int main(int argc, char **argv)
 {
 	int open = 0;
@@ -400,6 +426,8 @@ int main(int argc, char **argv)
 	}
 	if (argc == 3 && strcmp(argv[1], "lease") == 0)
 		return lease_hold(argv[2]);
+	if (argc == 3 && strcmp(argv[1], "hang") == 0)
+		return fuse_hang(argv[2]);
 	if (!mkdtemp(dir))
 		return perror("probe: /tmp"), 99;
 	for (int i = 1; i < argc; i++) {

@@ -116,13 +116,16 @@ async function roleTags() {
   await expect(403, 'dev', `POST /exec/${exec.Id}/start`, { Detach: true });
   await expect(403, 'dev', 'POST /networks/devnet/connect', { Container: 'db' });
   await expect(403, 'dev', 'POST /commit?container=db');
+  await expect(403, 'dev', 'POST /triton/v1/forward?name=db&port=1');
   await expect(403, 'dev', 'POST /my/images', { machine: 'db', name: 'x', version: '1' });
   for (const host of [{ VolumesFrom: ['db'] }, { Binds: ['data:/d'] }, { Links: ['db:db'] },
-    { PidMode: 'container:db' }, { NetworkMode: 'container:db' }, { Privileged: true },
+    { PidMode: 'container:db' }, { NetworkMode: 'container:db' }, { PidMode: 'host' },
     { Binds: ['/src:/src'] }])
     await create(403, 'dev', 'other', host);
   await triton('rbac instance-role-tags -a devs db');
   is(docker('dev', 'exec db echo in'), 'in');
+  assert.match((await expect(409, 'dev', 'POST /triton/v1/forward?name=db&port=1')).message,
+    /accepts no connection/);
   const cut = closed(await shell('dev'));
   await triton('rbac instance-role-tags -d devs -y db');
   assert(await Promise.race([cut.then(() => true), sleep(30000)]), 'a shell outlives its tag');

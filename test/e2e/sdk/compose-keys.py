@@ -107,7 +107,7 @@ OPERATORS = {
     "mem_swappiness": (10, None, "HostConfig.MemorySwappiness", "="),
     "oom_kill_disable": (True, None, "HostConfig.OomKillDisable", True),
     "pid": ("host", "--pid", "HostConfig.PidMode", "="),
-    "privileged": (True, "--privileged", "HostConfig.Privileged", True),
+    "privileged": (True, None, "HostConfig.Privileged", True),
     "secrets": (["s"], "bind", "Mounts", lambda v: [m["Destination"] for m in v] == ["/run/secrets/s"]),
     "userns_mode": ("host", "--userns", "HostConfig.UsernsMode", "="),
 }

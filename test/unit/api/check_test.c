@@ -62,7 +62,7 @@ TEST(net_admin_takes_a_grant)
 		ann.net_admin = true;
 		CHECK_INT(create_check(&q, false, 2, &err), 0);
 		strs_add(&arena, &q.host.cap_add, STR("SYS_ADMIN"));
-		CHECK(create_check(&q, false, 2, &err) && strstr(err.msg, "operator accounts"));
+		CHECK(create_check(&q, false, 2, &err) && strstr(err.msg, "allow ann nesting"));
 	}
 }
 

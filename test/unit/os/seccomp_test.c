@@ -3,6 +3,7 @@
 
 #include "os/caps.h"
 #include "os/seccomp_notify.h"
+#include "runtime/rights.h"
 #include "unit/test.h"
 
 #include <errno.h>
@@ -244,6 +245,21 @@ TEST(the_profile_of_containers)
 	REQUIRE_OK(seccomp_container_program(&arena, CAP_BIT(SYS_ADMIN), &prog, &err), err);
 	CHECK_INT(call(SYS_clone, CLONE_NEWUSER), ALLOW);
 	CHECK_INT(call(SYS_clone3, 0), ALLOW);
+}
+
+TEST(nesting_opens_only_mounts_and_namespaces)
+{
+	static const char *const yes[] = { "mount", "umount2", "pivot_root", "fsopen", "move_mount", "setns", "unshare", "clone3", "sethostname" };
+	static const char *const no[] = { "bpf", "perf_event_open", "fanotify_init", "quotactl", "syslog", "add_key", "open_by_handle_at",
+		"io_uring_setup", "userfaultfd", "init_module", "settimeofday", "acct" };
+
+	REQUIRE_OK(seccomp_container_program(&arena, rights_filter_caps(&(struct rights){ .caps = caps_all(), .nesting = true }), &prog, &err), err);
+	for (size_t i = 0; i < sizeof yes / sizeof *yes; i++)
+		CHECK_INT(call(syscall_number(str_of(yes[i])), 0), ALLOW);
+	for (size_t i = 0; i < sizeof no / sizeof *no; i++)
+		CHECK_INT(call(syscall_number(str_of(no[i])), 0), SECCOMP_ERRNO(EPERM));
+	CHECK_INT(call(SYS_keyctl, 0), SECCOMP_ERRNO(ENOSYS));
+	CHECK_INT(call(SYS_socket, AF_VSOCK), SECCOMP_ERRNO(EPERM));
 }
 
 TEST(both_abis_have_the_same_rules)
