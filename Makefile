@@ -10,12 +10,12 @@ MAKEFLAGS += --no-builtin-rules
 
 HOST     := $(shell uname -m)
 ARCH     := $(HOST)
-VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.4.0)
+VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.5.0)
 REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
-RECORDS  ?= 10
+RECORDS  ?= 11
 PREFIX   ?= /usr/local
-SIZE_MAX := 7000000
+SIZE_MAX := 8000000
 
 # B has what depends on the architecture. CROSS is the prefix of the tools.
 ifeq ($(ARCH),$(HOST))

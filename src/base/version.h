@@ -54,7 +54,6 @@ enum {
 	RECORDS_FIREWALL_LOG = 9,                     /* firewall rules that log: older nodes would not */
 	RECORDS_VOLUME_TERMS = 9,                     /* a volume's networks and affinities: older leaders would not heed them */
 	RECORDS_NET_ADMIN = 9,                        /* the grant net-admin: older nodes would not limit sockets or heed a deny */
-	RECORDS_NESTING = 10,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
 	RECORDS_IFNAME = 9,                           /* an endpoint's interface name: older nodes would call it eth<n> */
 	RECORDS_DURATIONS = 9,                        /* snapshot intervals such as 1w or 24H: older nodes would take no snapshots */
 	RECORDS_RESTORE = 9,                          /* restores in place and failover=snapshot (model/volume_restore.h) */
@@ -77,6 +76,7 @@ enum {
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */
 	RECORDS_BACKUP_TREES = 10,                    /* backups read volumes and disks directly: older nodes could neither send nor receive them */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
+	RECORDS_NESTING = 11,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
 };
 extern const int triton_records;
 

@@ -13,7 +13,7 @@ def has_mounted(name):
 
 @event
 def nested_runner(world, rng):
-    if ask_triton("operator status")["records"] < 10:
+    if ask_triton("operator status")["records"] < 11:
         raise NotNow
     name, service = f"runner{next(serial)}", pick(rng, world.services)
     run("operator account allow ann nesting")
