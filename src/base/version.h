@@ -76,6 +76,7 @@ enum {
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */
 	RECORDS_BACKUP_TREES = 10,                    /* backups read volumes and disks directly: older nodes could neither send nor receive them */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
+	RECORDS_MAKES_WAY = 11,                       /* task.makes_way: older leaders would not replace the task */
 	RECORDS_NESTING = 11,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
 };
 extern const int triton_records;

@@ -152,6 +152,7 @@ const struct field task_fields[] = {
 	FIELD(37, task, unfit, "unfit", FIELD_OMIT_EMPTY),
 	FIELD(186, task, spreads, "spreads", FIELD_OMIT_EMPTY),
 	FIELD(38, task, stands_in, "stands_in", FIELD_OMIT_EMPTY),
+	FIELD(187, task, makes_way, "makes_way", FIELD_OMIT_EMPTY),
 	FIELD(161, task, first_file, "first_file", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(162, task, kept, "kept", FIELD_OMIT_EMPTY, log_span_fields),
 	FIELD(163, task, log_objects, "log_objects", FIELD_OMIT_EMPTY),

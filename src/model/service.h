@@ -228,6 +228,7 @@ struct task {
 	int64_t attempt;            /* restarts of its slot since `first_failure` */
 	struct field_time first_failure, not_before;
 	bool spreads;         /* it replaces a task of a crowded node (sched/rebalance.c) */
+	bool makes_way;       /* for the move of its shared volume: replace it on another node */
 	struct str stands_in; /* the template that could not start, if this is the former one */
 
 	/* observed */
