@@ -1,0 +1,178 @@
+/* What the parts of the planner share. See rollout.h.
+ *
+ *     rollout.c          the order of a plan; which tasks come and go
+ *     rollout_slots.c    the tasks by slot
+ *     rollout_update.c   an update as a whole: it begins, fails or is finished
+ *     rollout_steps.c    what the caller has to do about each task */
+#ifndef SCHED_ROLLOUT_PRIVATE_H
+#define SCHED_ROLLOUT_PRIVATE_H
+
+#include "sched/rollout.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+struct slot {
+	int64_t number;
+	struct str node;     /* of a global service */
+	struct task **tasks; /* newest first */
+	size_t count;
+	bool needed;
+};
+
+struct plan {
+	struct arena *a;
+	struct rollout *r;
+	struct service *s;
+	int64_t now;
+	struct slot *slots;
+	size_t slot_count, needed_count;
+	bool any_listens;
+};
+
+static inline int node_order(const void *x, const void *y)
+{
+	return str_cmp(((const struct rollout_node *)x)->id, ((const struct rollout_node *)y)->id);
+}
+
+static inline const struct rollout_node *node_of(const struct plan *p, struct str id)
+{
+	const struct rollout_node key = { .id = id };
+
+	return p->r->node_count
+	               ? bsearch(&key, p->r->nodes, p->r->node_count, sizeof key, node_order)
+	               : NULL;
+}
+
+static inline bool is_lost(const struct plan *p, struct str node)
+{
+	const struct rollout_node *n = node_of(p, node);
+
+	return n && n->lost;
+}
+
+static inline bool is_unsuitable(const struct plan *p, struct str node)
+{
+	const struct rollout_node *n = node_of(p, node);
+
+	return node.n && (!n || n->drained || n->excluded);
+}
+
+static inline bool is_misplaced(const struct plan *p, const struct task *t)
+{
+	const struct rollout_node *n = node_of(p, t->node);
+
+	return t->anchored ? !n || n->excluded : is_unsuitable(p, t->node);
+}
+
+static inline bool is_job(const struct plan *p)
+{
+	return mode_is_job(p->s->spec.mode);
+}
+
+static inline bool is_rolling(const struct plan *p)
+{
+	return p->s->status.state == UPDATE_RUNNING || p->s->status.state == ROLLBACK_RUNNING;
+}
+
+static inline bool is_paused(const struct plan *p)
+{
+	return p->s->status.state == UPDATE_PAUSED || p->s->status.state == ROLLBACK_PAUSED;
+}
+
+static inline const struct update_policy *policy(const struct plan *p)
+{
+	return p->s->status.state == ROLLBACK_RUNNING ? &p->s->spec.rollback : &p->s->spec.update;
+}
+
+static inline bool is_wanted(const struct task *t)
+{
+	return t->goal == GOAL_RUN && !task_has_ended(t);
+}
+
+static inline bool is_live(const struct task *t)
+{
+	return t->state != TASK_PENDING && !task_has_ended(t);
+}
+
+/* A deploy neither interrupts nor repeats what a scheduled job has started. */
+static inline bool is_current(const struct plan *p, const struct task *t)
+{
+	return t->iteration == p->s->iteration &&
+	       (str_eq(t->template, p->s->spec.template) ||
+	        (p->s->spec.schedule.n && t->state != TASK_PENDING));
+}
+
+/* A paused update leaves each slot with the version that it has. */
+static inline bool is_stale(const struct plan *p, const struct task *t)
+{
+	return !is_current(p, t) && !is_paused(p);
+}
+
+static inline bool is_of_update(const struct plan *p, const struct task *t)
+{
+	return is_rolling(p) && is_current(p, t) && t->serial >= p->s->status.first_serial;
+}
+
+static inline bool has_failed(const struct plan *p, const struct task *t)
+{
+	return t->faulty || (task_has_ended(t) && t->state != TASK_SHUTDOWN &&
+	                     !(is_job(p) && t->state == TASK_COMPLETE));
+}
+
+/* Returns whether `when_ns` has passed. If it has not, schedules the next run of the planner for
+ * that time. */
+static inline bool has_come(struct plan *p, int64_t when_ns)
+{
+	if (when_ns > p->now && (!p->r->due_ns || when_ns < p->r->due_ns))
+		p->r->due_ns = when_ns;
+	return when_ns <= p->now;
+}
+
+/* The newest (0) or the second newest (1) of the slot's wanted tasks, or NULL. */
+static inline struct task *wanted(const struct slot *slot, size_t nth)
+{
+	for (size_t i = 0; i < slot->count; i++)
+		if (is_wanted(slot->tasks[i]) && nth-- == 0)
+			return slot->tasks[i];
+	return NULL;
+}
+
+static inline size_t live_count(const struct slot *slot)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < slot->count; i++)
+		n += is_live(slot->tasks[i]);
+	return n;
+}
+
+static inline void dismiss(struct plan *p, struct task *t, enum task_goal goal)
+{
+	if (is_wanted(t))
+		t->draining.ns = p->now;
+	t->goal = MAX(t->goal, goal);
+	t->serving = false;
+}
+
+/* --- rollout_slots.c --- */
+
+void slots_list(struct plan *p);
+void slots_fill(struct plan *p);
+/* Adds a pending task. A plan may do so once for each slot. */
+struct task *slot_add(struct plan *p, struct slot *slot, struct str template);
+/* Returns the template that last worked in the slot, unless that is `template` itself. */
+struct str slot_former_template(const struct plan *p, const struct slot *slot, struct str template);
+
+/* --- rollout_update.c --- */
+
+void update_begin(struct plan *p);
+void update_adopt(struct plan *p, const struct slot *slot);
+void update_judge(struct plan *p, struct task *t);
+void update_finish(struct plan *p);
+
+/* --- rollout_steps.c --- */
+
+void slot_steps(struct plan *p, const struct slot *slot);
+
+#endif
