@@ -77,6 +77,7 @@ enum {
 	RECORDS_BACKUP_TREES = 10,                    /* backups read volumes and disks directly: older nodes could neither send nor receive them */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
 	RECORDS_MAKES_WAY = 11,                       /* task.makes_way: older leaders would not replace the task */
+	RECORDS_DORMANT = 11,                         /* dormant tasks (model/service.h): older leaders would never release one */
 	RECORDS_NESTING = 11,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
 };
 extern const int triton_records;

@@ -276,6 +276,7 @@ const struct field container_task_fields[] = {
 	FIELD(3, container_task, probe_port, "probe_port", 0),
 	FIELD(4, container_task, serving,    "serving",    0),
 	FIELD(5, container_task, retired,    "retired",    0),
+	FIELD(104, container_task, dormant,  "dormant",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -575,6 +576,11 @@ int64_t container_stop_timeout(const struct container *c)
 		n = STOP_TIMEOUT_DEFAULT_S;
 	/* A door with a floating address gets no more time, since its successor waits for that address. */
 	return container_is_door(c) && !c->own.ip.n && n < STOP_TIMEOUT_DOOR_S ? STOP_TIMEOUT_DOOR_S : n;
+}
+
+bool container_is_wanted(const struct container *c)
+{
+	return c->want == WANT_RUNNING || c->task.dormant;
 }
 
 bool container_moves(const struct container *c)

@@ -213,6 +213,7 @@ struct container_task {                               /* model/service.h */
 	int64_t    probe_port;                        /* its node reports when this TCP port accepts a connection; 0: none, or done */
 	bool       serving;                           /* it is in rotation */
 	bool       retired;                           /* it has ended and stays for its log: it holds no room and is not billed */
+	bool       dormant;                           /* it counts as running while its service sleeps, or its job awaits a run */
 };
 extern const struct field container_task_fields[];
 
@@ -339,6 +340,7 @@ int64_t container_backoff(const struct container *c, int64_t ran_ms);
 bool container_settled(const struct container *c);
 
 bool container_is_running(const struct container *c); /* running, paused */
+bool container_is_wanted(const struct container *c);  /* it is to run, or it is a dormant task: ask this about the users of data */
 int64_t container_stop_timeout(const struct container *c); /* seconds, when nobody says; -1 for ever */
 
 /* May it be started on another node, with a fresh writable layer? It is to run, its restart policy is always or

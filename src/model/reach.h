@@ -56,10 +56,10 @@ struct str site_explain_down(struct arena *a, const struct site *s);
 bool mount_is_shared(const struct mount_point *m, struct str driver);
 bool container_has_shared_mount(const struct container *c);
 
-/* Returns whether the container is a task that has not ended. */
+/* Returns whether the container is a task that has not ended, or a dormant one. */
 static inline bool task_is_active(const struct container *c)
 {
-	return c->task.id.n && (c->want == WANT_RUNNING || container_is_running(c));
+	return c->task.id.n && (container_is_wanted(c) || container_is_running(c));
 }
 
 #endif

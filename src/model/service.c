@@ -151,6 +151,8 @@ const struct field task_fields[] = {
 	FIELD(36, task, awaits, "awaits", FIELD_OMIT_EMPTY),
 	FIELD(37, task, unfit, "unfit", FIELD_OMIT_EMPTY),
 	FIELD(186, task, spreads, "spreads", FIELD_OMIT_EMPTY),
+	FIELD(104, task, dormant, "dormant", FIELD_OMIT_EMPTY),
+	FIELD(105, task, reservation, "reservation", FIELD_OMIT_EMPTY),
 	FIELD(38, task, stands_in, "stands_in", FIELD_OMIT_EMPTY),
 	FIELD(187, task, makes_way, "makes_way", FIELD_OMIT_EMPTY),
 	FIELD(161, task, first_file, "first_file", FIELD_OMIT_EMPTY),

@@ -18,6 +18,12 @@
  * A task runs as an ordinary container, whose `task` member names it. The task's own record also
  * covers the time before there is room for a container, and the time after that is gone.
  *
+ * Dormant tasks. While a service sleeps, or a job waits for its next run, each slot keeps its last
+ * task. That has stopped and given back its room, but for its volumes and its node it counts as if
+ * it ran (container_is_wanted()). Where a running task would be replaced, or if the slot has none,
+ * it gets a reservation: a dormant task whose container is created but never started. A dormant
+ * task is released once a newer one in its slot has a container.
+ *
  * Rotation. A task gets new connections exactly while `serving` is set, in its record and in its
  * container's. That already accounts for health, pauses and lost nodes. Each change comes with the
  * container event "serving" or "draining", or with "destroy".
@@ -225,6 +231,8 @@ struct task {
 	bool faulty;                /* it is stopped because it does not work */
 	bool judged;                /* its failure has been counted */
 	bool retired;               /* its container has given back its room */
+	bool dormant;               /* as its container's */
+	bool reservation;           /* it never runs, and clients do not see it among the tasks */
 	int64_t attempt;            /* restarts of its slot since `first_failure` */
 	struct field_time first_failure, not_before;
 	bool spreads;         /* it replaces a task of a crowded node (sched/rebalance.c) */
@@ -273,6 +281,11 @@ static inline bool mode_is_job(int64_t mode)
 static inline bool mode_is_global(int64_t mode)
 {
 	return mode == MODE_GLOBAL || mode == MODE_GLOBAL_JOB;
+}
+
+static inline bool service_sleeps(const struct service *s)
+{
+	return s->spec.scale.max && !s->spec.replicas;
 }
 
 /* Returns `next`, as it takes the place of the service's spec. */
