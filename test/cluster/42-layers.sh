@@ -21,3 +21,11 @@ test_a_release_that_differs_by_a_line_sends_only_that_layer() {
 	[ $sent -lt 1024 ] || fail "$sent KiB were sent"
 	docker_at 1 save app:2 | cmp - <(docker_at 2 save app:2)
 }
+
+test_a_deploy_returns_when_its_image_is_on_two_nodes() {
+	local mark=only-in-this-release
+	release bb:1 fresh "echo 1 >/$mark"
+	docker_at 2 service create -d --no-resolve-image --name fresh --replicas 0 app:fresh true
+	[ "$(find "$C/1/data" -name $mark)" ] || fail "node 1 lacks the image"
+	docker_at 2 service rm fresh
+}

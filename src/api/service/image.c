@@ -4,6 +4,8 @@
 
 #include "api/auth/resource.h"
 #include "image/reference.h"
+#include "model/keys.h"
+#include "sched/copies.h"
 
 #include <errno.h>
 
@@ -129,6 +131,55 @@ static int pull_image(struct req *r, struct str name, struct pull_call *pull, st
 	                SHOWN(name), id->n ? "" : "is not in this account and ");
 }
 
+/* The nodes that should get the image now. There are none if it has all its copies. */
+static int missing_copies(struct req *r, struct str id, struct strs *out, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct image image = { 0 };
+	struct nodes nodes = { 0 };
+	struct strs holders = { 0 };
+	auto_view t = { 0 };
+	struct str first;
+
+	if (api_view(r, &t, e) || image_find(r, &t, id, &image, e) || view_nodes(&t, a, &nodes, e))
+		return -1;
+	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++)
+		if (copies_counts(n) &&
+		    view_count(&t, key_make(a, KEY_IMAGE_COPY, n->id, who(r)->login, id)))
+			strs_add(a, &holders, n->id);
+	if (holders.n >= COPIES || nodes.n < COPIES)
+		return 0;
+	first = holders.n ? holders.v[0] : image.made_on;
+	for (const struct node *n = nodes.v; n < nodes.v + nodes.n; n++)
+		if (!str_eq(n->id, first) && copies_keeps(nodes.v, nodes.n, id, first, n->id))
+			strs_add(a, out, n->id);
+	return 0;
+}
+
+/* Nodes copy a new image by themselves, but only after a while. A deploy stops the tasks of the
+ * former image, so losing the one node that has the new image would leave the service down. */
+static int image_replicate(struct req *r, struct str id, struct service_request *q, struct err *e)
+{
+	const struct image_call call = { .account = who(r)->login, .image = id };
+	struct strs nodes = { 0 };
+	struct err why;
+
+	if (missing_copies(r, id, &nodes, e))
+		return -1;
+	for (size_t i = 0; i < nodes.n; i++) {
+		if (api_on(r, nodes.v[i], OP_IMAGE_HERE, image_call_fields, &call, NULL, NULL, NULL,
+		           0, NULL, NULL, NODE_TIMEOUT_MS, &why) == 0)
+			continue;
+		strs_add(&r->arena, &q->create.warnings,
+		         arena_printf(&r->arena,
+		                      "The image %.*s has no second copy yet, so its tasks cannot "
+		                      "survive the loss of the node that has it",
+		                      SHOWN(q->create.config.image)));
+		break;
+	}
+	return 0;
+}
+
 int service_image_resolve(struct req *r, const struct service *old, struct service_request *q,
                           bool from_file, struct pull_call *pull, struct str *id, struct err *e)
 {
@@ -159,5 +210,5 @@ int service_image_resolve(struct req *r, const struct service *old, struct servi
 		                      "account; for that, push it or pass --resolve-image never or "
 		                      "--no-resolve-image",
 		                      SHOWN(k.tag.ref)));
-	return 0;
+	return str_eq(*id, k.running.id) ? 0 : image_replicate(r, *id, q, e);
 }
