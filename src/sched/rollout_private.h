@@ -62,6 +62,8 @@ static inline bool is_misplaced(const struct plan *p, const struct task *t)
 {
 	const struct rollout_node *n = node_of(p, t->node);
 
+	if (t->makes_way)
+		return true;
 	return t->anchored ? !n || n->excluded : is_unsuitable(p, t->node);
 }
 

@@ -1,10 +1,11 @@
 /* What a migration does to the users of its volumes before they stop. Those on other nodes only
- * pause (volume/share/share.h). A task on the source has the directory itself, so it is replaced if
- * that node is leaving, and else restarted where it is. No task stops while it is in the rotation.
- */
+ * pause (volume/share/share.h). A task on the source has the directory itself, so it must stop. It
+ * is replaced on another node if the source is leaving, or if its service would be down otherwise.
+ * Any other is restarted where it is. No task stops while it is in the rotation. */
 #include "store/migration.h"
 
 #include "base/clock.h"
+#include "base/version.h"
 #include "model/keys.h"
 #include "model/reach.h"
 #include "store/service/task.h"
@@ -133,18 +134,60 @@ static bool has_passed(const struct command_env *c, int64_t since_ns, int64_t sp
 	return llabs(c->now_ns - since_ns) >= span_ns;
 }
 
-static bool awaits_replacement(struct command_env *c, const struct migration *m,
-                               const struct member *u)
+static bool can_be_replaced(struct command_env *c, const struct migration *m,
+                            const struct member *u)
 {
-	struct node source = { 0 };
-
 	if (!str_eq(u->ct.node, m->source) || pairs_get(&m->containers, u->ct.id))
 		return false;
-	node_get(c, m->source, &source, NULL);
-	if (!node_is_leaving(&source) || u->task.anchored ||
+	if (u->task.anchored ||
 	    has_passed(c, m->history.v[m->history.n - 1].started.ns, REPLACEMENT_NS))
 		return false;
 	return u->task.goal != GOAL_RUN || !task_has_sibling(c, &u->task, lacks_room);
+}
+
+static bool serves_elsewhere(struct command_env *c, const struct task *t)
+{
+	struct str prefix = key_prefix(c->a, KEY_TASK, t->account, t->service);
+	auto_scan s = scan_readable(c, prefix, task_fields, NULL);
+	struct task sibling;
+
+	while (SCAN_NEXT(&s, &sibling))
+		if (sibling.serving && !str_eq(sibling.node, t->node))
+			return true;
+	return false;
+}
+
+/* Whether its service would be down if the tasks on the source restarted together. Only replicas
+ * serve and have a slot: the task of a global service has no other node to go to. */
+static bool must_make_way(struct command_env *c, const struct task *t)
+{
+	if (!records_known(c, RECORDS_MAKES_WAY) || !t->slot)
+		return false;
+	return (t->serving || t->makes_way) && !serves_elsewhere(c, t);
+}
+
+/* Sets m->waiting while the planner replaces tasks of the source. */
+static int replacements_await(struct command_env *c, struct migration *m, struct members *all,
+                              struct err *e)
+{
+	struct node source = { 0 };
+
+	if (node_get(c, m->source, &source, e) < 0)
+		return -1;
+	for (struct member *u = all->v; u < all->v + all->n; u++) {
+		bool replaceable = can_be_replaced(c, m, u);
+		bool makes_way =
+			replaceable && !node_is_leaving(&source) && must_make_way(c, &u->task);
+
+		if (makes_way || (replaceable && node_is_leaving(&source)))
+			m->waiting = STR(WAITING_REPLACEMENT);
+		if (makes_way && !u->task.makes_way) {
+			u->task.makes_way = true;
+			if (task_save_and_wake(c, &u->task, e))
+				return -1;
+		}
+	}
+	return 0;
 }
 
 int users_prepare(struct command_env *c, struct migration *m, const struct served_mounts *served,
@@ -157,11 +200,10 @@ int users_prepare(struct command_env *c, struct migration *m, const struct serve
 		return 0;
 	if (choose_restarts(c, m, served, e) || tasks_load(c, m, &all, e))
 		return -1;
-	for (size_t i = 0; i < all.n; i++)
-		if (awaits_replacement(c, m, &all.v[i])) {
-			m->waiting = STR(WAITING_REPLACEMENT);
-			return 0;
-		}
+	if (replacements_await(c, m, &all, e))
+		return -1;
+	if (m->waiting.n)
+		return 0;
 	for (size_t i = 0; i < all.n; i++)
 		if (task_withdraw(c, &all.v[i].task, e))
 			return -1;
@@ -179,8 +221,9 @@ int users_end_wait(struct command_env *c, struct migration *m, bool held, struct
 	if (tasks_load(c, m, &all, e))
 		return -1;
 	for (struct member *u = all.v; u < all.v + all.n; u++) {
-		if (u->task.goal != GOAL_RUN || !(held || u->task.draining.ns))
+		if (u->task.goal != GOAL_RUN || !(held || u->task.draining.ns || u->task.makes_way))
 			continue;
+		u->task.makes_way = false;
 		u->task.draining.ns = 0;
 		u->task.listens &= !held;
 		if ((held && task_probe_again(c, &u->ct, e)) || member_save(c, u, e))

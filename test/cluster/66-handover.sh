@@ -147,6 +147,28 @@ test_no_request_to_a_service_fails() {
 	ann service rm web
 }
 
+test_a_move_replaces_the_tasks_of_a_service_that_runs_only_on_the_home() {
+	accounts_begin && account ann
+	ann network create -d overlay --attachable crowd
+	ann volume create --driver tritonnfs crowd
+	ann run --rm -e constraint:node==n1 -v crowd:/v bb:1 sh -c 'echo page >/v/index.html'
+	t datacenter set rebalance off
+	t node drain n2 && t node drain n3
+	ann service create -d --no-resolve-image --name web --network crowd --init -p 8081:80 \
+		--replicas 2 --mount src=crowd,dst=/v bb:1 sh -c 'sleep 1; exec httpd -f -h /v'
+	until_is 60 "n1 n1" serving
+	t node activate n2 && t node activate n3
+	ann run -d --name client --network crowd -e constraint:node==n3 bb:1 sh -c \
+		'while :; do wget -qO- http://web/ 2>&1; sleep 0.05; done'
+	until_ok 30 eval 'ann logs client | grep -q page'
+	t volume move --account ann crowd n2
+	until_ok 60 eval '[[ $(serving) == n?" n"[23] ]]'
+	is "$(ann logs client 2>&1 | sort -u)" page
+	t datacenter set rebalance on
+	ann rm -f client
+	ann service rm web
+}
+
 test_a_snapshot_freezes_writers_on_other_nodes() {
 	local i
 	shared_on 1 instant

@@ -175,8 +175,10 @@ def move(world, rng):
     service = pick(rng, [s for s in world.services if s.volume])
     home = world.homes()[service]
     target = pick(rng, [node for node in world.active() if node is not home])
-    if set(world.hosts(service)) == {home}:  # the tasks on the old home restart together
+    if service.pinned:
         world.allow_outage([service], PAUSE_SECONDS)
+    elif home in world.hosts(service):
+        allow_gaps(world, [service])
     run(f"triton volume move {service.volume} {target}")
     checks.agree("triton volume list", str(world.homes()[service]), str(target))
 
@@ -385,7 +387,6 @@ def amid_deploy(world, rng):
     service = pick(rng, [service for service in world.services if not service.one_per_node])
     allow_gaps(world, [service])
     service.build()
-    eventually(lambda: checks.nodes_agree(world))  # until then only one node has the image
     service.deploy()
     rng.choice([drain, drain_with_data, reboot, rotation, power_cut, partition])(world, rng)
 

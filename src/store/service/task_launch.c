@@ -83,15 +83,16 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
                        struct str gone, struct task_placement *out)
 {
 	auto_map counts = { 0 };
-	int64_t previous = -1; /* the serial of the slot's last task that had a node */
+	const struct task *previous = NULL; /* the slot's last task that had a node */
 
 	*out = (struct task_placement){ .node = t->node };
 	for (size_t i = 0; i < r->tasks.n && !t->node.n; i++) {
 		const struct task *other = &r->tasks.v[i];
 		size_t there;
 
-		if (other->slot == t->slot && other->node.n && other->serial > previous) {
-			previous = other->serial;
+		if (other->slot == t->slot && other->node.n &&
+		    (!previous || other->serial > previous->serial)) {
+			previous = other;
 			out->previous = other->node;
 		}
 		if (!other->container.n || task_has_ended(other) || str_eq(other->container, gone))
@@ -103,6 +104,9 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 		if ((int64_t)there == r->service->spec.max_per_node)
 			strs_add(a, &out->full, other->node);
 	}
+	/* Once that task is gone, a replacement beside the volume is better than none. */
+	if (previous && previous->makes_way && !(task_has_ended(previous) && t->refusals))
+		strs_add(a, &out->full, previous->node);
 	if (strs_has(&out->copies, out->previous))
 		out->previous = STR_NONE;
 }
