@@ -78,6 +78,8 @@ enum {
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
 	RECORDS_MAKES_WAY = 11,                       /* task.makes_way: older leaders would not replace the task */
 	RECORDS_DORMANT = 11,                         /* dormant tasks (model/service.h): older leaders would never release one */
+	RECORDS_RUN_TIMEOUT = 11,                     /* a job's timeout, `?` and long steps in schedules: older leaders would not heed them */
+	RECORDS_FAULT_REPORTS = 11,                   /* CMD_NODE_DISK and CMD_TASK_LOG_ERROR, which older leaders do not know */
 	RECORDS_NESTING = 11,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
 };
 extern const int triton_records;

@@ -33,6 +33,7 @@
 #include "model/drbd_volume.h"
 #include "model/object.h"
 #include "model/package.h"
+#include "model/room.h"
 #include "model/s3_setting.h"
 #include "model/pool.h"
 #include "model/rbac.h"
@@ -214,6 +215,8 @@ DECLARE(CMD_NODE_REPORT, 30, "node.report", node_report, cmd_node_report, FROM_N
 DECLARE(CMD_NODE_REGISTER, 31, "node.register", node, cmd_node_register, FROM_NODE | WORKER_MAY)
 /* tidy -> tidy, from a node that is short of disk space, with the account whose things may go */
 DECLARE(CMD_NODE_TIDY, 188, "node.tidy", tidy, cmd_node_tidy, FROM_NODE | WORKER_MAY)
+/* disk_report, about the sender's own disk */
+DECLARE(CMD_NODE_DISK, 189, "node.disk", disk_report, cmd_node_disk, FROM_NODE | WORKER_MAY)
 /* tunnel_report, of the sending node. May take encryption to its next stage. EEXIST: another node has that key */
 DECLARE(CMD_TUNNEL_REPORT, 91, "tunnel.report", tunnel_report, cmd_tunnel_report, FROM_NODE | WORKER_MAY)
 
@@ -240,6 +243,8 @@ DECLARE(CMD_TASK_RELEASE, 227, "task.release", task_release, cmd_task_release, F
 DECLARE(CMD_TASK_LISTENS, 228, "task.listens", by_id, cmd_task_listens, FROM_NODE | WORKER_MAY)
 /* task_log_keep: stores lines and notes that, in one step. ESTALE: the task is gone, or its kept log does not end at `from` */
 DECLARE(CMD_TASK_LOG_KEEP, 186, "task.log", task_log_keep, cmd_task_log_keep, 0)
+/* task_log_error. ESTALE: the task is gone, or its log is complete */
+DECLARE(CMD_TASK_LOG_ERROR, 187, "task.log.error", task_log_error, cmd_task_log_error, 0)
 /* swarm_set: what `docker info` tells the account */
 DECLARE(CMD_SWARM_SET, 229, "swarm.set", swarm_set, cmd_swarm_set, 0)
 /* secret_put -> by_id: a secret or config. New bytes roll its services. EEXIST: the name; EBUSY: the version is not the newest */

@@ -280,6 +280,13 @@ const struct field container_task_fields[] = {
 	FIELD_END
 };
 
+const struct field crashes_fields[] = {
+	FIELD(1, crashes, count,     "count",     0),
+	FIELD(2, crashes, ran_ms,    "ran_ms",    0),
+	FIELD(3, crashes, exit_code, "exit_code", 0),
+	FIELD_END
+};
+
 const struct field container_fields[] = {
 	FIELD(1,  container, id,              "id",              0),
 	FIELD(2,  container, name,            "name",            0),
@@ -352,6 +359,7 @@ const struct field container_fields[] = {
 	FIELD(74, container, disk_most,       "disk_most",       0),
 	FIELD(250, container, named_image,    "named_image",     FIELD_OMIT_EMPTY),
 	FIELD(251, container, keeps_image,    "keeps_image",     FIELD_OMIT_EMPTY),
+	FIELD_OBJ(112, container, crashes,    "crashes",         FIELD_OMIT_EMPTY, crashes_fields),
 	FIELD_KEEP_UNKNOWN(container, unknown),
 	FIELD_END
 };
@@ -553,6 +561,36 @@ int64_t container_backoff(const struct container *c, int64_t ran_ms)
 	if (c->backoff_ms == 0 || ran_ms >= BACKOFF_RESET_MS)
 		return BACKOFF_FIRST_MS;
 	return c->backoff_ms * 2 > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : c->backoff_ms * 2;
+}
+
+#define CRASH_RUN_MS  120000                          /* a failure after a longer run is no part of a loop */
+#define CRASHES_LOOP  3
+
+/* A program that works for a while and exits with 0, to be started again, is a common way to repeat something. */
+struct crashes container_crashes_after(const struct container *c, int64_t ran_ms, int64_t exit_code)
+{
+	if (ran_ms >= (exit_code ? CRASH_RUN_MS : BACKOFF_RESET_MS))
+		return (struct crashes){ 0 };
+	return (struct crashes){ c->crashes.count + 1, ran_ms, exit_code };
+}
+
+/* The loop is over once a run has lasted clearly longer than the one before it. */
+bool container_is_in_crash_loop(const struct container *c, int64_t now_ns)
+{
+	int64_t running_ms = (now_ns - c->started.ns) / 1000000;
+
+	if (c->want != WANT_RUNNING || c->crashes.count < CRASHES_LOOP || c->restart_count < CRASHES_LOOP)
+		return false;
+	return !container_is_running(c) || running_ms < 2 * c->crashes.ran_ms + BACKOFF_RESET_MS;
+}
+
+bool container_runs_once(const struct container *c)
+{
+	const struct str policy = c->host.restart_policy.name;
+
+	if (c->task.id.n || (policy.n && !str_is(policy, "no")))
+		return false;
+	return (c->host.auto_remove && c->config.attach_stdout) || str_is(pairs_value(&c->config.labels, "com.docker.compose.oneoff"), "True");
 }
 
 const struct resources *container_holds(const struct container *c)

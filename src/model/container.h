@@ -227,6 +227,12 @@ struct secret_file {                                  /* model/secret.h */
 struct secret_files { struct secret_file *v; size_t n; };
 extern const struct field secret_file_fields[];
 
+struct crashes {                                      /* the short runs in a row after which its restart policy has started it again */
+	int64_t count;
+	int64_t ran_ms, exit_code;                    /* of the last one */
+};
+extern const struct field crashes_fields[];
+
 enum container_want { WANT_STOPPED, WANT_RUNNING, WANT_REMOVED };
 
 enum container_status {
@@ -303,6 +309,7 @@ struct container {
 	int64_t     exits;                            /* grows with each exit: what `wait next-exit` watches */
 	struct field_time next_start;                 /* STATUS_RESTARTING: not before */
 	int64_t     backoff_ms;                       /* of the restart policy */
+	struct crashes crashes;
 	struct str  health;                           /* status as in struct health; "": nothing is checked */
 	struct str  unknown;
 };
@@ -335,6 +342,14 @@ bool container_restarts(const struct container *c, int64_t exit_code);
 
 /* The pause before the next automatic start: 100 ms doubling to one minute; back to 100 ms after 10 s of running. */
 int64_t container_backoff(const struct container *c, int64_t ran_ms);
+
+/* `crashes` after a run of `ran_ms` that its restart policy repeats; and whether they are a crash loop at `now_ns`. */
+struct crashes container_crashes_after(const struct container *c, int64_t ran_ms, int64_t exit_code);
+bool container_is_in_crash_loop(const struct container *c, int64_t now_ns);
+
+/* Is it one command whose client waits for its status, as with `triton service run`, `docker compose run` or `docker run --rm` in the
+ * foreground? Then triton never starts it a second time. */
+bool container_runs_once(const struct container *c);
 
 /* Has the node nothing to do for this record? (then the pending-work key is removed) */
 bool container_settled(const struct container *c);

@@ -16,6 +16,12 @@ const struct field node_room_fields[] = {
 	FIELD(6, node_room, drained,     "drained",    0),
 	FIELD(7, node_room, lost,        "lost",       0),
 	FIELD(8, node_room, lost_since,  "lost_since", FIELD_OMIT_EMPTY),
+	FIELD(112, node_room, disk_free, "disk_free",  FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(node_room, unknown),
+	FIELD_END
+};
+
+const struct field disk_report_fields[] = {
+	FIELD(1, disk_report, free, "free", 0),
 	FIELD_END
 };

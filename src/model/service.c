@@ -62,6 +62,7 @@ const struct field service_spec_fields[] = {
 	           struct service_network),
 	FIELD(147, service_spec, schedule, "schedule", FIELD_OMIT_EMPTY),
 	FIELD(148, service_spec, zone, "zone", FIELD_OMIT_EMPTY),
+	FIELD(112, service_spec, timeout_ns, "timeout_ns", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(223, service_spec, scale, "scale", FIELD_OMIT_EMPTY, scale_policy_fields),
 	FIELD_KEEP_UNKNOWN(service_spec, unknown),
 	FIELD_END,
@@ -159,6 +160,7 @@ const struct field task_fields[] = {
 	FIELD_OBJ(162, task, kept, "kept", FIELD_OMIT_EMPTY, log_span_fields),
 	FIELD(163, task, log_objects, "log_objects", FIELD_OMIT_EMPTY),
 	FIELD(164, task, log_complete, "log_complete", FIELD_OMIT_EMPTY),
+	FIELD(112, task, log_error, "log_error", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(task, unknown),
 	FIELD_END,
 };

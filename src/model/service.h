@@ -57,6 +57,7 @@
 
 #define LABEL_SCHEDULE      "triton.schedule" /* of a job: see sched/cron.h */
 #define LABEL_SCHEDULE_ZONE "triton.schedule.zone"
+#define LABEL_RUN_TIMEOUT   "triton.schedule.timeout"
 #define LABEL_SCALE         "triton.scale." /* see sched/scale.h */
 
 #define SERVICES_PER_ACCOUNT 256
@@ -124,6 +125,7 @@ struct service_spec {
 	struct service_networks
 		networks;          /* empty: the default bridge, the host's network or none */
 	struct str schedule, zone; /* of a job; without a schedule, each update runs it */
+	int64_t timeout_ns;        /* of each scheduled run; 0: none */
 	struct scale_policy scale;
 	struct str unknown;
 };
@@ -258,6 +260,7 @@ struct task {
 	struct log_span kept; /* where it ends */
 	int64_t log_objects;
 	bool log_complete;
+	struct str log_error; /* why the last attempt to store its lines failed */
 	struct str unknown;
 };
 extern const struct field task_fields[];

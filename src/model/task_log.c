@@ -18,3 +18,10 @@ const struct field task_log_keep_fields[] = {
 	FIELD(6, task_log_keep, put, "put", 0),
 	FIELD_END,
 };
+
+const struct field task_log_error_fields[] = {
+	FIELD(1, task_log_error, service, "service", 0),
+	FIELD(2, task_log_error, task, "task", 0),
+	FIELD(3, task_log_error, error, "error", 0),
+	FIELD_END,
+};

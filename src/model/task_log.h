@@ -22,6 +22,12 @@ struct task_log_keep {
 	struct str put; /* the payload of CMD_OBJECT_PUT; empty: the log is complete */
 };
 
-extern const struct field log_span_fields[], task_log_keep_fields[];
+/* CMD_TASK_LOG_ERROR */
+struct task_log_error {
+	struct str service, task;
+	struct str error; /* empty: nothing is wrong any more */
+};
+
+extern const struct field log_span_fields[], task_log_keep_fields[], task_log_error_fields[];
 
 #endif

@@ -180,6 +180,17 @@ int place_node_changed(struct command_env *c, const struct node *node, struct er
 	return room_save(c, had ? &before : NULL, &n, e);
 }
 
+COMMAND(cmd_node_disk)
+{
+	const struct disk_report *q = in;
+	struct node_room n = { 0 };
+
+	if (record_load(c, room_key(c, c->node), node_room_fields, &n, e, "No such node: %.*s", STR_ARG(c->node)))
+		return -1;
+	n.disk_free = q->free > 0 ? q->free : 0;
+	return txn_put(c->t, room_key(c, c->node), node_room_fields, &n, e);
+}
+
 bool place_lost(struct command_env *c, struct str node)
 {
 	struct node_room n = { 0 };

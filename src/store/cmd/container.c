@@ -298,6 +298,7 @@ static void reset_fields(struct command_env *c, struct container *ct)
 	ct->error = STR_NONE;
 	ct->started.ns = ct->finished.ns = ct->next_start.ns = 0;
 	ct->restart_count = ct->exits = ct->backoff_ms = ct->net_gen = ct->net_done = 0;
+	ct->crashes = (struct crashes){ 0 };
 	ct->leaving.n = 0;
 	ct->net_error = STR_NONE;
 	ct->former = (struct resources){ 0 };

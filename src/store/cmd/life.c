@@ -55,6 +55,7 @@ static int begin_start(struct command_env *c, struct container *ct, struct err *
 	ct->start_gen++;
 	ct->stopped_by_user = ct->want_paused = false;
 	ct->restart_count = ct->backoff_ms = 0;
+	ct->crashes = (struct crashes){ 0 };
 	ct->next_start.ns = 0;
 	if (ct->status == STATUS_RESTARTING)
 		ct->status = STATUS_EXITED;

@@ -204,6 +204,7 @@ static int exited(struct command_env *c, struct container *ct, const struct node
 		ran_ms = (r->finished.ns - ct->started.ns) / 1000000;
 		ct->backoff_ms = container_backoff(&before, ran_ms);
 		ct->next_start.ns = r->finished.ns + ct->backoff_ms * 1000000;
+		ct->crashes = r->unseen ? (struct crashes){ 0 } : container_crashes_after(&before, ran_ms, r->exit_code);
 		ct->restart_count += !r->unseen;
 		ct->status = STATUS_RESTARTING;
 		return 0;

@@ -237,7 +237,22 @@ COMMAND(cmd_task_log_keep)
 	t.kept = q->to;
 	t.log_objects = q->objects;
 	t.log_complete = !q->put.n;
+	t.log_error = STR_NONE;
 	return t.log_complete ? task_save_and_wake(c, &t, e) : task_save(c, &t, e);
+}
+
+COMMAND(cmd_task_log_error)
+{
+	const struct task_log_error *q = in;
+	struct str key = task_key(c->a, c->account, q->service, q->task);
+	struct task t = { 0 };
+
+	if (txn_get(c->t, c->a, key, task_fields, &t, e) < 0)
+		return -1;
+	if (!task_log_is_open(&t))
+		return err_set(e, ESTALE, "the task has changed meanwhile");
+	t.log_error = str_head(q->error, ERR_MSG_MAX);
+	return task_save(c, &t, e);
 }
 
 COMMAND(cmd_task_listens)

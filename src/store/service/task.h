@@ -11,6 +11,7 @@ struct task_placement {
 	struct str node;     /* of a global task */
 	struct strs copies;  /* the node of each task in another slot */
 	struct strs full;    /* nodes that have as many as the service allows */
+	struct strs failed;  /* nodes that have lately failed to start this version */
 	struct str previous; /* where the slot ran last, unless another slot runs there now */
 };
 

@@ -146,6 +146,7 @@ TEST(a_worker_may_send_only_these_commands)
 		CMD_MIGRATION_STEP,
 		CMD_DRBD_VOLUME_STEP,
 		CMD_NODE_TIDY,
+		CMD_NODE_DISK,
 		/* they write under the sender's id */
 		CMD_NODE_SHUTDOWN,
 		CMD_TASK_RELEASE,
