@@ -99,9 +99,9 @@ single_things_come_back() { # DEST
 	is "$(cloud "$OBJECTS/again" | sha256sum)" "$(head -1 "$FIXTURES/objects")"
 }
 
-test_the_backup_with_data_of_bca0cb5_opens_whole() {
+backup_with_data_opens() { # COMMIT
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
-	unpack bca0cb5
+	unpack "$1"
 	rm -r "$C/1/data"
 	"$TRITON" restore "$C/1/backup-with-data" --key "$BACKUP_KEY" --data-dir "$C/1/data"
 	NAME=restored fixture_serve
@@ -111,3 +111,27 @@ test_the_backup_with_data_of_bca0cb5_opens_whole() {
 	stack_is_served
 	single_things_come_back "$C/1/backup-with-data"
 }
+
+test_the_backup_with_data_of_bca0cb5_opens_whole() { backup_with_data_opens bca0cb5; }
+
+test_the_data_and_interface_of_dc2e7c4_are_whole() {
+	data_directory_opens dc2e7c4
+	diff "$FIXTURES/objects" <(object_contents)
+	standby_is_current
+	ledger_snapshot third
+	cmp "$C/entries" "$C"/2/data/fs/moves/*/volumes/ledger/_data/entries
+	as_boss volume remove-snapshot ledger@first
+	as_boss volume restore ledger second
+	is "$(tail -c 7 "$(find "$C/1/data/fs/volumes" -name entries)")" second
+}
+
+# Logs are kept for a week, so the node lives on the day after they were written.
+test_the_kept_logs_of_dc2e7c4_are_read() {
+	unpack dc2e7c4
+	cp build/triton-clock "$(clock_of 1)"
+	clock_set 1 $(($(cat "$FIXTURES/written") + 86400 - EPOCHSECONDS)) 1000
+	TRITON=$(clock_of 1) fixture_serve
+	until_is 20 "in the kept log" docker_at 1 service logs --raw greeter
+}
+
+test_the_backup_with_data_of_dc2e7c4_opens_whole() { backup_with_data_opens dc2e7c4; }

@@ -2,11 +2,13 @@
 
 . "$ROOT/test/compat/since-cdd0c31.sh"
 . "$ROOT/test/compat/since-bca0cb5.sh"
+. "$ROOT/test/compat/since-dc2e7c4.sh"
 
 use_release() { RELEASE=$1 FIXTURES=$ROOT/test/compat/$1; } # COMMIT
 since_cdd0c31() { [ "$RELEASE" = fa1a50a ] || "$@"; }       # COMMAND...
 has_services() { [[ $RELEASE != fa1a50a && $RELEASE != cdd0c31 ]]; }
 since_bca0cb5() { ! has_services || "$@"; }
+since_dc2e7c4() { ! has_services || [ "$RELEASE" = bca0cb5 ] || "$@"; }
 
 places_create() { link_start 1 && place_create 1 && place_create 2 && place_create 9; }
 
@@ -42,6 +44,7 @@ records() {
 	client boss docker inspect -f '{{.Id}} {{.State.ExitCode}} {{.State.FinishedAt}}' job
 	since_cdd0c31 records_more
 	since_bca0cb5 records_services
+	since_dc2e7c4 records_unattended
 }
 
 # What only a data directory keeps.
@@ -86,6 +89,7 @@ interface() { # APITABLE SOURCE-TREE
 			done
 			since_cdd0c31 documents_more
 			since_bca0cb5 documents_services
+			since_dc2e7c4 documents_unattended
 		} | json_keys | grep -vE '[.](drbd|wireguard|io_controller|io_problem) string$' # these depend on the kernel
 	} | LC_ALL=C sort -u
 }

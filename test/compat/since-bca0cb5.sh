@@ -70,6 +70,7 @@ populate_door() {
 	pebble_start 10.77.0.1
 	door_open --acme "$ACME" --acme-ca "$C/pebble.crt"
 	site_contents >"$FIXTURES/sites"
+	since_dc2e7c4 nap_sleeps
 	laptop_jobs_end
 	admin door disable
 	docker_at 1 rmi triton-door
@@ -111,6 +112,7 @@ populate_services() {
 	fill_log_until_snapshot
 	worker_serve --join 10.77.0.1:2377 --token "$(token 1 --worker)"
 	populate_stack
+	since_dc2e7c4 populate_unattended
 	populate_door
 	rotate_ca
 	openssl rand -hex 32 >"$BACKUP_KEY"
@@ -144,12 +146,13 @@ site_contents() {
 		site $name
 		site $name -o /dev/null -w '%{certs}' | openssl x509 -noout -serial
 	done
+	since_dc2e7c4 route_contents
 }
 
 labels() { # SOURCE TREE
 	grep -rhE --include='*.[ch]' 'triton[.]|joyent[.]|LABEL_HTTP "|docker[.]s' "$1/src" |
 		sed 's/^#define .*LABEL_HTTP "/"triton.http./' |
-		grep -oP '"\K(com[.](triton|joyent|docker[.](swarm|stack))|triton[.](cmon|cns|http|network|vm))[a-z_.-]*(?<![.])(?=")' |
+		grep -oP '"\K(com[.](triton|joyent|docker[.](swarm|stack))|triton[.](cmon|cns|http|network|placement|schedule|vm))[a-z_.-]*(?<![.])(?=")' |
 		sed 's/^/label /'
 }
 

@@ -68,6 +68,7 @@ object_contents() {
 	sign_in
 	cloud $OBJECTS/large | sha256sum
 	since_bca0cb5 version_contents
+	since_dc2e7c4 snapshot_contents
 	client ann docker volume create -o from=notes@first restored
 	# A backup has no image's files.
 	tar -C "$ROOT/test/compat" -c lib.sh | client ann docker import - empty >/dev/null
