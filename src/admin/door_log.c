@@ -47,7 +47,7 @@ int admin_door_log(struct req *r, struct err *e)
 
 		while (str_cut(text, '\n', &line, &text))
 			if (str_cut(line, ' ', &time, &rest) && clock_parse(time, &ns) &&
-			    ns >= since_ns)
+			    ns >= since_ns && door_log_line_is_request(line))
 				strs_add(&r->arena, &lines, line);
 	}
 	if (lines.n)

@@ -28,6 +28,16 @@ static struct str certificate_problem(const struct door *door, const struct cert
 	                    : STR("ACME is off; name a secret in " LABEL_HTTP_CERTIFICATE);
 }
 
+static struct str htpasswd_problem(struct view_txn *t, struct arena *a, const struct route *route)
+{
+	struct str secret = route->options.users, text;
+
+	if (!secret.n ||
+	    view_get_raw(t, a, htpasswd_problem_key(a, route->account, secret), &text, NULL) != 1)
+		return STR_NONE;
+	return arena_printf(a, "password file %.*s: %.*s", STR_ARG(secret), STR_ARG(text));
+}
+
 static struct route_status route_describe(struct view_txn *t, struct arena *a,
                                           const struct door *door, const struct route *route)
 {
@@ -55,6 +65,8 @@ static struct route_status route_describe(struct view_txn *t, struct arena *a,
 		out.problem = STR("the secret does not exist");
 	else
 		out.problem = route->certificate.secret_error;
+	if (!out.problem.n)
+		out.problem = htpasswd_problem(t, a, route);
 	return out;
 }
 
@@ -91,13 +103,14 @@ static int nodes_describe(struct req *r, struct view_txn *t, struct door_status 
 	for (const struct task *task = tasks.v; task < tasks.v + tasks.n; task++) {
 		const struct node *node = node_seen(r, t, &seen, task->node);
 		struct door_node_status one = { node ? node->name : STR_NONE,
-			                        str_of(task_state_name(task->state)), task->error };
+			                        str_of(task_state_name(task->state)), .problem = task->error };
 
 		if (task->goal != GOAL_RUN || is_replaced(&tasks, task))
 			continue;
 		if (!task->serving)
 			view_get_raw(t, a, key_make(a, KEY_DOOR_PROBLEM, task->node), &one.problem,
 			             NULL);
+		view_get_raw(t, a, door_plan_problem_key(a, task->node), &one.plan_problem, NULL);
 		out->settled &= task->serving;
 		out->nodes.v[out->nodes.n++] = one;
 	}

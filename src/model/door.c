@@ -101,6 +101,7 @@ const struct field door_report_fields[] = {
 	FIELD(5, door_report, key, "key", FIELD_SECRET),
 	FIELD(6, door_report, deactivated, "deactivated", 0),
 	FIELD(7, door_report, challenge, "challenge", 0),
+	FIELD(124, door_report, account, "account", 0),
 	FIELD(175, door_report, expires, "expires", 0),
 	FIELD_END,
 };
@@ -134,6 +135,7 @@ static const struct field door_node_status_fields[] = {
 	FIELD(0, door_node_status, name, "name", 0),
 	FIELD(0, door_node_status, state, "state", 0),
 	FIELD(0, door_node_status, problem, "problem", FIELD_OMIT_EMPTY),
+	FIELD(0, door_node_status, plan_problem, "plan_problem", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -170,6 +172,16 @@ struct str door_backend_key(struct arena *a, struct str container)
 	return key_make(a, KEY_DOOR_BACKEND, container);
 }
 
+struct str door_plan_problem_key(struct arena *a, struct str node)
+{
+	return key_make(a, KEY_DOOR_PROBLEM, node, STR("plan"));
+}
+
+struct str htpasswd_problem_key(struct arena *a, struct str account, struct str secret)
+{
+	return key_make(a, KEY_HTPASSWD, account, secret);
+}
+
 struct str certificate_key(struct arena *a, struct str name)
 {
 	return key_make(a, KEY_CERTIFICATE, name);
@@ -178,6 +190,21 @@ struct str certificate_key(struct arena *a, struct str name)
 struct str certificate_host(struct str name)
 {
 	return str_starts(name, STR("*.")) ? str_drop(name, 2) : name;
+}
+
+bool door_log_line_is_request(struct str line)
+{
+	enum { STATUS = 4, MILLISECONDS, BYTES, METHOD };
+	struct str column;
+	int64_t number;
+
+	for (int i = 0; i <= METHOD; i++) {
+		if (!str_cut(line, ' ', &column, &line))
+			return false;
+		if (i >= STATUS && i <= BYTES && !str_to_i64(column, &number))
+			return false;
+	}
+	return true;
 }
 
 bool container_is_door(const struct container *c)

@@ -5,11 +5,13 @@
  *     door/changed                  the revision (decimal) of the last change to any of these
  *     door/next-port                (decimal) where the search for a backend's port begins
  *     door/problem/<node>           why the door does not start there (text)
+ *     door/problem/<node>/plan      why some changes do not reach the door there (text)
  *     door/port/<port>              the id of the backend that has it
  *     door/sealed/binding           struct sealed_credential: KEYID:KEY (RFC 8555, 7.3.4)
  *     door/sealed/former/<id>       the same: the key of an ACME account that is to be deactivated
  *     backend/<container>           struct door_backend
  *     certificate/<name>            struct certificate
+ *     htpasswd/<account>/<secret>   what a door has found wrong in that password file (text)
  *     domain/<account>/<domain>     (empty) the account may claim that name and all below it
  *     orders/<account>/due          wall clock ns (decimal) at which its allowance is full again
  *     orders/<account>/<domain>     the same for its new certificates in a registered domain
@@ -32,6 +34,7 @@
 #define KEY_ACME_FORMER    KEY_DOOR_SEALED "former"
 #define KEY_DOOR_BACKEND   "backend"
 #define KEY_CERTIFICATE    "certificate"
+#define KEY_HTPASSWD       "htpasswd"
 #define KEY_DOMAIN         "domain"
 #define KEY_ORDERS         "orders"
 
@@ -154,6 +157,8 @@ int route_request_parse(struct arena *a, const struct container_config *config,
 void route_labels_inherit(struct arena *a, const struct pairs *service, struct pairs *container);
 
 struct str door_backend_key(struct arena *a, struct str container);
+struct str door_plan_problem_key(struct arena *a, struct str node);
+struct str htpasswd_problem_key(struct arena *a, struct str account, struct str secret);
 struct str certificate_key(struct arena *a, struct str name);
 struct str certificate_host(struct str name); /* without the "*." of a wildcard */
 
@@ -170,7 +175,14 @@ struct door_order {
 };
 extern const struct field door_order_fields[];
 
-enum door_subject { ABOUT_ORDER, ABOUT_SECRET, ABOUT_NODE, ABOUT_CHALLENGE };
+enum door_subject {
+	ABOUT_ORDER,
+	ABOUT_SECRET,
+	ABOUT_NODE,
+	ABOUT_CHALLENGE,
+	ABOUT_PLAN,     /* RECORDS_DOOR_NOTES */
+	ABOUT_HTPASSWD, /* the same; `name` is that of a secret of `account` */
+};
 struct door_report {
 	int64_t subject;
 	struct str name, error;
@@ -178,6 +190,7 @@ struct door_report {
 	struct field_time expires; /* of a secret's certificate */
 	struct str challenge;
 	bool deactivated; /* all former ACME accounts */
+	struct str account;
 };
 extern const struct field door_report_fields[];
 
@@ -201,6 +214,7 @@ struct route_status {
 
 struct door_node_status {
 	struct str name, state, problem;
+	struct str plan_problem; /* the door serves, but not all that it should */
 };
 
 struct door_status {
@@ -219,6 +233,9 @@ struct door_log_call {            /* see door/access_log.c */
 	struct str account, host; /* empty: all */
 };
 extern const struct field door_log_call_fields[];
+
+/* Returns whether it has the log's columns. HAProxy also logs failed handshakes, in another form. */
+bool door_log_line_is_request(struct str line);
 
 struct domain_list {
 	struct pairs domains; /* domain -> account */

@@ -132,6 +132,7 @@ const struct key_kind key_kinds[] = {
 	{ "door/", "door-note", NULL, 0, 0 },
 	{ KEY_DOOR_BACKEND "/", "backend", door_backend_fields, sizeof(struct door_backend), 0 },
 	{ KEY_CERTIFICATE "/", "certificate", certificate_fields, sizeof(struct certificate), 0 },
+	{ KEY_HTPASSWD "/", "htpasswd-note", NULL, 0, KIND_OF_ACCOUNT },
 	{ KEY_DOMAIN "/", "domain", NULL, 0, KIND_OF_ACCOUNT },
 	{ KEY_ORDERS "/", "order-allowance", NULL, 0, KIND_OF_ACCOUNT },
 	{ KEY_SESSION "/", "session", portal_session_fields, sizeof(struct portal_session), KIND_OF_ACCOUNT },

@@ -64,7 +64,9 @@ static void print_nodes(struct admin *c, const struct door_status *s)
 	struct table t = table_make(&c->arena, "NODE|STATE|PROBLEM");
 
 	for (size_t i = 0; i < s->nodes.n; i++)
-		table_row(&t, s->nodes.v[i].name, s->nodes.v[i].state, s->nodes.v[i].problem);
+		table_row(&t, s->nodes.v[i].name, s->nodes.v[i].state,
+		          s->nodes.v[i].problem.n ? s->nodes.v[i].problem
+		                                  : s->nodes.v[i].plan_problem);
 	putchar('\n');
 	table_print(&t, stdout);
 }

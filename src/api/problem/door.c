@@ -1,6 +1,7 @@
 /* Problems of certificates, and of the door that serves them. */
 #include "api/problem/list.h"
 
+#include "base/map_values.h"
 #include "model/secret.h"
 #include "store/service/routes.h"
 
@@ -58,10 +59,23 @@ static void check_secret(struct problem_search *s, struct problem p, const struc
 	}
 }
 
+/* Many routes may name one file, so `seen` has those that were looked at. */
+static void check_htpasswd(struct problem_search *s, const struct route *route, struct map *seen)
+{
+	struct problem p = { route->account, STR("secret"), .name = route->options.users };
+	struct str key = htpasswd_problem_key(s->a, p.account, p.name), text;
+
+	if (map_put(seen, key, s) || view_get_raw(s->t, s->a, key, &text, NULL) != 1)
+		return;
+	problem_reportf(s, p, "as the password file of %.*s%.*s: %.*s", STR_ARG(route->name),
+	                STR_ARG(route->options.path), STR_ARG(text));
+}
+
 int find_certificate_problems(struct problem_search *s, struct err *e)
 {
 	struct problem p = { .kind = STR("certificate") };
 	struct routes all = { 0 };
+	auto_map files = { 0 };
 
 	if (door_read(s->t, s->a, &all.door, e) < 0)
 		return -1;
@@ -70,6 +84,8 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 	if (routes_read(s->t, s->a, &all, e))
 		return -1;
 	for (const struct route *route = all.v; route < all.v + all.n; route++) {
+		if (route->served && route->options.users.n)
+			check_htpasswd(s, route, &files);
 		if (!route->served || !route_needs_certificate(route) ||
 		    str_eq(p.name, route->name))
 			continue;
@@ -92,13 +108,17 @@ int find_closed_doors(struct problem_search *s, struct err *e)
 	for (size_t i = 0; i < s->dc->nodes.n; i++) {
 		const struct node_status *n = &s->dc->nodes.v[i];
 		struct problem p = { .kind = STR("node"), .name = n->name };
+		struct str closed = STR_NONE, behind = STR_NONE;
 
-		if (view_get_raw(s->t, s->a, key_make(s->a, KEY_DOOR_PROBLEM, n->id), &p.text, e) <
-		    0)
+		if (view_get_raw(s->t, s->a, key_make(s->a, KEY_DOOR_PROBLEM, n->id), &closed, e) <
+		            0 ||
+		    view_get_raw(s->t, s->a, door_plan_problem_key(s->a, n->id), &behind, e) < 0)
 			return -1;
-		if (p.text.n)
+		if (closed.n)
 			problem_reportf(s, p, "the door does not start there: %.*s",
-			                STR_ARG(p.text));
+			                STR_ARG(closed));
+		else if (behind.n)
+			problem_reportf(s, p, "%.*s", STR_ARG(behind));
 	}
 	return 0;
 }

@@ -366,17 +366,34 @@ static void certificate_take(struct command_env *c, const struct door_report *re
 	cert->attempts = 0;
 }
 
+/* An empty text deletes the note. */
+static int note_set(struct command_env *c, struct str key, struct str text, struct err *e)
+{
+	return text.n ? txn_put_raw(c->t, key, text, e) : txn_del(c->t, key, e);
+}
+
+static int htpasswd_note(struct command_env *c, const struct door_report *report, struct str error,
+                         struct err *e)
+{
+	if (!str_is_name(report->account, 1, 64) || !str_is_name(report->name, 1, 64))
+		return err_set(e, EINVAL, "not the name of a secret");
+	return note_set(c, htpasswd_problem_key(c->a, report->account, report->name), error, e);
+}
+
 COMMAND(cmd_door_report)
 {
 	const struct door_report *report = in;
-	struct str problem = key_make(c->a, KEY_DOOR_PROBLEM, c->node);
 	struct str error = str_head(report->error, ERROR_MAX);
 	struct allowance issues[2];
 	struct certificate cert;
 	size_t n;
 
 	if (report->subject == ABOUT_NODE)
-		return error.n ? txn_put_raw(c->t, problem, error, e) : txn_del(c->t, problem, e);
+		return note_set(c, key_make(c->a, KEY_DOOR_PROBLEM, c->node), error, e);
+	if (report->subject == ABOUT_PLAN)
+		return note_set(c, door_plan_problem_key(c->a, c->node), error, e);
+	if (report->subject == ABOUT_HTPASSWD)
+		return htpasswd_note(c, report, error, e);
 	if (certificate_load(c, report->name, &cert, e))
 		return -1;
 	if (report->subject == ABOUT_SECRET) {

@@ -130,6 +130,7 @@ COMMAND(cmd_secret_remove)
 
 	if (secret_load(c, ((struct by_id *)in)->id, &s, e) || secret_check_unused(c, &s, e) ||
 	    (!s.is_config && door_secret_check_unused(c, s.name, e)) ||
+	    (!s.is_config && txn_del(c->t, htpasswd_problem_key(c->a, s.account, s.name), e)) ||
 	    txn_del_all(c->t, key_prefix(c->a, KEY_SECRET_DATA, s.account, s.id), e) ||
 	    txn_del(c->t, secret_key(c->a, s.account, s.id), e))
 		return -1;

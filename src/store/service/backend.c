@@ -64,7 +64,7 @@ int door_backend_save(struct command_env *c, const struct container *ct, struct 
 
 	if (!pairs_get(&ct->config.labels, STR(LABEL_HTTP_HOST)) || !records_known(c, RECORDS_DOOR))
 		return 0;
-	/* CloudAPI's tags and older releases let any label in. */
+	/* Older releases let any label in. */
 	if (ct->task.retired || route_request_parse(c->a, &ct->config, &b.route, NULL) ||
 	    (route_has_options(&b.route.options) && !records_known(c, RECORDS_ROUTES)))
 		return door_backend_forget(c, ct, e);
