@@ -103,7 +103,8 @@ static int nodes_describe(struct req *r, struct view_txn *t, struct door_status 
 	for (const struct task *task = tasks.v; task < tasks.v + tasks.n; task++) {
 		const struct node *node = node_seen(r, t, &seen, task->node);
 		struct door_node_status one = { node ? node->name : STR_NONE,
-			                        str_of(task_state_name(task->state)), .problem = task->error };
+			                        str_of(task_state_name(task->state)),
+			                        .problem = task->error };
 
 		if (task->goal != GOAL_RUN || is_replaced(&tasks, task))
 			continue;

@@ -29,11 +29,11 @@ struct agent {
 	int listeners[DOOR_LISTENERS];
 	bool shared; /* the listeners are the node's */
 	bool stopping;
-	pid_t haproxy;
+	pid_t haproxy, access_log;
 	struct sites sites;
 	struct acme acme;
-	struct arena unsent; /* holds `reports` */
-	struct door_reports reports;
+	struct arena unsent; /* holds `news` */
+	struct sites_news news;
 	struct strs draining;
 	int wait_ms;
 	bool measuring;
@@ -42,13 +42,20 @@ struct agent {
 
 static void tell(struct agent *g, struct arena *a, bool planned, bool first)
 {
-	const struct door_state state = { planned,
-		                          g->haproxy > 0 && !g->stopping,
-		                          g->acme.pid != 0,
-		                          g->draining,
-		                          g->reports,
-		                          true,
-		                          sites_open_requests(&g->sites, a, clock_mono_ms()) };
+	const struct door_state state = {
+		.planned = planned,
+		.serving = g->haproxy > 0 && !g->stopping,
+		.ordering = g->acme.pid != 0,
+		.draining = g->draining,
+		.reports = g->news.reports,
+		.measures = true,
+		/* One message has no room for two lists of all routes. */
+		.open = first ? (struct pairs){ 0 }
+		              : sites_open_requests(&g->sites, a, clock_mono_ms()),
+		.hosts = first ? sites_hosts(&g->sites, a) : (struct strs){ 0 },
+		.takes_changes = true,
+		.homeless = g->news.homeless,
+	};
 	struct ipc_msg m = { .kind = IPC_EVENT,
 		             .body = rec_encode_arena(a, door_state_fields, &state) };
 	struct err e;
@@ -61,14 +68,14 @@ static void tell(struct agent *g, struct arena *a, bool planned, bool first)
 		fd_close(&g->node);
 		return;
 	}
-	g->reports = (struct door_reports){ 0 };
+	g->news = (struct sites_news){ 0 };
 	arena_release(&g->unsent);
 }
 
 static void order_end(struct agent *g)
 {
 	struct door_report done = acme_end(&g->acme, &g->unsent);
-	struct door_reports *to = &g->reports;
+	struct door_reports *to = &g->news.reports;
 
 	log_info("order ended", L("name", done.name), L("error", done.error));
 	ARENA_APPEND(&g->unsent, to, done);
@@ -82,7 +89,7 @@ static int start(struct agent *g, struct ipc_msg *m, struct str thumbprint, stru
 	if ((!g->shared && door_listen(g->listeners, e)) ||
 	    (g->haproxy = haproxy_start(&g->sites, thumbprint, g->listeners, e)) < 0)
 		return -1;
-	sites_load_certificates(&g->sites, &g->unsent, &g->reports);
+	sites_load_certificates(&g->sites, &g->unsent, &g->news.reports);
 	return mkdir(READY_FILE, 0700) ? err_sys(e, "create " READY_FILE) : 0;
 }
 
@@ -93,7 +100,7 @@ static int apply(struct agent *g, struct arena *a, struct ipc_msg *m, struct err
 	if (g->stopping) /* HAProxy has closed its runtime API */
 		return 0;
 	if (rec_decode(a, m->body, door_plan_fields, &plan, e) ||
-	    sites_apply(&g->sites, &g->unsent, &plan, clock_mono_ms(), &g->reports, e) ||
+	    sites_apply(&g->sites, &g->unsent, &plan, clock_mono_ms(), &g->news, e) ||
 	    (g->haproxy && haproxy_thumbprint_set(a, plan.thumbprint, e)) ||
 	    (!g->haproxy && !plan.partial && start(g, m, plan.thumbprint, e)))
 		return -1;
@@ -158,11 +165,15 @@ static void take_signal(struct agent *g)
 			clock_sleep_ms(DOOR_HANDSHAKE_MS);
 		}
 		g->stopping = true;
+		if (g->access_log > 0) /* HAProxy would wait for it as for a client */
+			kill(g->access_log, SIGKILL);
 		kill(g->haproxy, SIGUSR1);
 	}
 	for (pid_t pid; (pid = waitpid(-1, NULL, WNOHANG)) > 0;) {
 		if (pid == g->haproxy)
 			_exit(g->stopping ? 0 : 1);
+		if (pid == g->access_log)
+			g->access_log = 0;
 		if (pid == g->acme.pid)
 			order_end(g);
 	}
@@ -180,7 +191,7 @@ static int step(struct agent *g, struct err *e)
 	bool first;
 
 	poll(p, sizeof p / sizeof *p, g->acme.pid ? DRAINING_MS : g->wait_ms);
-	acme_poll(&g->acme, &g->unsent, &g->reports);
+	acme_poll(&g->acme, &g->unsent, &g->news.reports);
 	if (p[0].revents)
 		take_signal(g);
 	if (p[1].revents && (planned = receive(g, &a, e)) < 0)
@@ -198,7 +209,7 @@ static int step(struct agent *g, struct err *e)
 	             : g->measuring ? MEASURE_MS
 	             : disabled     ? DISABLED_MS
 	                            : -1;
-	if (first || planned || measured || p[0].revents || g->reports.n ||
+	if (first || planned || measured || p[0].revents || g->news.reports.n ||
 	    draining != g->draining.n)
 		tell(g, &a, planned && !first, first);
 	return 0;
@@ -211,7 +222,7 @@ static int agent_open(struct agent *g, struct err *e)
 	g->node = g->wait_ms = -1;
 	if (mkdir(DOOR_DIR, 0711))
 		return err_sys(e, "create " DOOR_DIR);
-	if (access_log_start(e) ||
+	if ((g->access_log = access_log_start(e)) < 0 ||
 	    (g->socket = door_socket_listen(DOOR_SOCKET, SOCK_SEQPACKET, e)) < 0 ||
 	    (g->requests = door_socket_listen("triton-door-requests", SOCK_STREAM, e)) < 0)
 		return -1;

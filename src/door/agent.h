@@ -6,10 +6,13 @@
 
 #include "door/sites.h"
 
+#include <sys/types.h>
+
 int door_agent_main(int argc, char **argv);
 
-/* Forks the process that answers for the access log, one call at a time. */
-int access_log_start(struct err *e);
+/* Forks the process that keeps the access log, and answers one call at a time. Returns it, or -1.
+ */
+pid_t access_log_start(struct err *e);
 
 /* Accepts one request of HAProxy's. Returns whether a site has become active. */
 bool door_request_serve(int listener, struct sites *s, int64_t now_ms);

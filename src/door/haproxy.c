@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <sys/wait.h>
@@ -18,19 +19,16 @@
 #define PROGRAM  "/usr/sbin/haproxy"
 #define FILE_MAX (64 << 20)
 #define REPLY_S  30
+#define HELD_MAX 1000 /* requests of an account that wait for a task */
 #define STICKY   "  use-server %%[var(txn.server)] if { var(txn.server) -m found }\n"
 
 EMBED_TEXT(haproxy_cfg, "src/door/haproxy.cfg");
 EMBED_TEXT(door_lua, "src/door/door.lua");
 
-int haproxy_command(const char *socket_name, struct arena *a, struct str command, struct str *reply,
-                    struct err *e)
+int haproxy_command_begin(const char *socket_name, struct str command, struct err *e)
 {
 	struct sockaddr_un to = { .sun_family = AF_UNIX };
 	auto_fd fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	auto_buf b = BUF_INIT(FILE_MAX);
-	char chunk[32 << 10];
-	ssize_t got;
 
 	snprintf(to.sun_path, sizeof to.sun_path, DOOR_DIR "/%s", socket_name);
 	if (fd < 0 ||
@@ -39,17 +37,24 @@ int haproxy_command(const char *socket_name, struct arena *a, struct str command
 	    connect(fd, (const struct sockaddr *)&to, sizeof to) ||
 	    fd_write_all(fd, command.p, command.n) || fd_write_all(fd, "\n", 1))
 		return err_sys(e, "reach HAProxy");
+	return fd_take(&fd);
+}
+
+static int api_command(struct arena *a, struct str command, struct str *reply, struct err *e)
+{
+	auto_fd fd = haproxy_command_begin("api", command, e);
+	auto_buf b = BUF_INIT(FILE_MAX);
+	char chunk[32 << 10];
+	ssize_t got;
+
+	if (fd < 0)
+		return -1;
 	while ((got = read(fd, chunk, sizeof chunk)) > 0)
 		buf_add(&b, chunk, (size_t)got);
 	if (got < 0 && errno != ECONNRESET)
 		return err_sys(e, "read HAProxy's reply");
 	*reply = arena_str(a, buf_as_str(&b));
 	return 0;
-}
-
-static int api_command(struct arena *a, struct str command, struct str *reply, struct err *e)
-{
-	return haproxy_command("api", a, command, reply, e);
 }
 
 /* HAProxy cannot delete the first certificate of a list, so that is one which no name selects. */
@@ -66,6 +71,20 @@ static int placeholder_write(int dir, struct err *e)
 		return -1;
 	buf_str(&pem, pem_encode(&a, "CERTIFICATE", der));
 	return path_write(dir, "none.pem", buf_as_str(&pem), 0600, false, e);
+}
+
+static int maps_write(const struct sites *s, int dir, struct err *e)
+{
+	for (int i = 0; i < DOOR_MAPS; i++) {
+		auto_buf text = BUF_INIT(SIZE_MAX);
+
+		sites_map_write(s, i, &text);
+		if (path_write(dir, door_map_paths[i] + sizeof DOOR_DIR, buf_as_str(&text), 0600,
+		               false, e))
+			return -1;
+	}
+	return path_write(dir, &DOOR_NODES_MAP[sizeof DOOR_DIR], buf_as_str(&s->nodes_map), 0600,
+	                  false, e);
 }
 
 static int files_write(const struct sites *s, bool certificates, struct err *e)
@@ -92,18 +111,15 @@ static int files_write(const struct sites *s, bool certificates, struct err *e)
 		               false, e))
 			return -1;
 	}
-	for (int i = 0; i < DOOR_MAPS; i++)
-		if (path_write(dir, door_map_paths[i] + sizeof DOOR_DIR, buf_as_str(&s->maps[i]),
-		               0600, false, e))
-			return -1;
-	if (placeholder_write(dir, e) ||
+	if (maps_write(s, dir, e) || placeholder_write(dir, e) ||
 	    path_write(dir, "haproxy.cfg", buf_as_str(&config), 0600, false, e) ||
 	    path_write(dir, "door.lua", str_of(door_lua), 0600, false, e))
 		return -1;
 	return path_write(dir, "certificates", buf_as_str(&list), 0600, false, e);
 }
 
-/* A connection takes two descriptors, so the container's limit of those is the door's size. */
+/* The container's limit of descriptors is the door's size: half are for the clients' connections,
+ * and half for their requests. */
 static pid_t launch(struct str thumbprint, const int listeners[DOOR_LISTENERS], struct err *e)
 {
 	auto_arena a = ARENA_INIT;
@@ -113,7 +129,8 @@ static pid_t launch(struct str thumbprint, const int listeners[DOOR_LISTENERS], 
 	                              arena_printf(&a, "THUMBPRINT=%.*s", STR_ARG(thumbprint)).p,
 	                              arena_printf(&a, "CONNECTIONS=%d", most).p,
 	                              arena_printf(&a, "CROWDED=%d", most * 3 / 4).p,
-	                              arena_printf(&a, "SHARE=%d", most / 16).p);
+	                              arena_printf(&a, "SHARE=%d", most / 16).p,
+	                              arena_printf(&a, "HELD=%d", MIN(most / 16, HELD_MAX)).p);
 	struct subprocess haproxy = { ARGV(PROGRAM, "-db", "-f", (DOOR_DIR "/haproxy.cfg")), env,
 		                      .keep = listeners, .keep_count = DOOR_LISTENERS };
 	pid_t pid = subprocess_start(&haproxy, e);

@@ -14,8 +14,8 @@ pid_t haproxy_start(struct sites *s, struct str thumbprint, const int listeners[
 /* From now on, it answers the HTTP-01 challenges of this ACME account. */
 int haproxy_thumbprint_set(struct arena *a, struct str thumbprint, struct err *e);
 
-/* Runs a command on one of its sockets, "api" or "log". The reply lives in `a`. */
-int haproxy_command(const char *socket_name, struct arena *a, struct str command, struct str *reply,
-                    struct err *e);
+/* Sends a command to one of its sockets, "api" or "log". Returns a descriptor for the reply, or -1.
+ */
+int haproxy_command_begin(const char *socket_name, struct str command, struct err *e);
 
 #endif

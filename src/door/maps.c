@@ -16,7 +16,7 @@ bool door_site_is_valid(const struct door_site *site)
 }
 
 /* A subnet that ends within a digit takes up to eight prefixes. */
-static void subnet_write(struct buf *map, int slot, struct cidr subnet)
+static void subnet_write(struct buf *map, uint32_t list, struct cidr subnet)
 {
 	int digits = (subnet.bits + 3) / 4, spare = digits * 4 - subnet.bits;
 	struct ip first = cidr_network(subnet).ip;
@@ -28,7 +28,7 @@ static void subnet_write(struct buf *map, int slot, struct cidr subnet)
 		if (i)
 			ip.b[(digits - 1) / 2] |= (uint8_t)(digits % 2 ? i << 4 : i);
 		hex_write(hex, ip.b, sizeof ip.b);
-		buf_printf(map, "b%d/%d/%.*s 1\n", slot, ip.family == 4 ? 8 : 32, digits, hex);
+		buf_printf(map, "%u/%d/%.*s 1\n", list, ip.family == 4 ? 8 : 32, digits, hex);
 	}
 }
 
@@ -45,11 +45,12 @@ static void route_write(struct buf *map, const struct mapped_site *m, bool has_p
 	buf_puts(map, o->redirect.n ? "+redirect" : "");
 	buf_puts(map, o->strip ? "+strip" : "");
 	buf_puts(map, o->sticky ? "+sticky" : "");
-	buf_printf(map, "|%.*s|%.*s|%u\n", STR_ARG(o->path.n ? o->path : STR("/")),
-	           STR_ARG(o->redirect), m->users);
+	buf_puts(map, s->from_secret ? "+secret" : "");
+	buf_printf(map, "|%.*s|%.*s|%u|%u\n", STR_ARG(o->path.n ? o->path : STR("/")),
+	           STR_ARG(o->redirect), m->users, m->allow);
 }
 
-void door_maps_write(const struct mapped_site *v, size_t n, struct buf maps[DOOR_MAPS])
+void door_maps_write(const struct mapped_site *v, size_t n)
 {
 	auto_map with_root = { 0 }, with_paths = { 0 };
 
@@ -57,22 +58,36 @@ void door_maps_write(const struct mapped_site *v, size_t n, struct buf maps[DOOR
 		map_count_set(m->site->options.path.n ? &with_paths : &with_root, m->site->host, 1);
 	for (const struct mapped_site *m = v; m < v + n; m++) {
 		const struct door_site *s = m->site;
+		struct buf *maps = m->lines;
 		struct str allow = s->options.allow, one;
 		char hold[IP_TEXT_MAX];
 		struct cidr subnet;
 
 		route_write(&maps[MAP_ROUTES], m, map_count(&with_paths, s->host));
 		if (!map_count(&with_root, s->host))
-			buf_printf(&maps[MAP_ROUTES], "%.*s/ none|%.*s|%.*s|+paths\n",
-			           STR_ARG(s->host), STR_ARG(s->account), STR_ARG(s->host));
+			buf_printf(&maps[MAP_ROUTES], "%.*s/ none|%.*s|%.*s|+paths%s\n",
+			           STR_ARG(s->host), STR_ARG(s->account), STR_ARG(s->host),
+			           s->from_secret ? "+secret" : "");
 		map_count_set(&with_root, s->host, 1);
 		while (str_next(&allow, ',', &one))
 			if (cidr_or_ip_parse(str_trim(one), &subnet))
-				subnet_write(&maps[MAP_ALLOW], m->slot, subnet);
+				subnet_write(&maps[MAP_ALLOW], m->allow, subnet);
 		buf_printf(&maps[MAP_HELD], "%s %.*s|", ip_format(m->hold, hold).p,
 		           STR_ARG(s->account));
 		if (!door_site_holds(s))
 			buf_printf(&maps[MAP_HELD], "b%d", m->slot);
 		buf_char(&maps[MAP_HELD], '\n');
+	}
+}
+
+void door_nodes_map_write(const struct pairs *nodes, struct buf *map)
+{
+	for (size_t i = 0; i < nodes->n; i++) {
+		char node_text[IP_TEXT_MAX], container_text[IP_TEXT_MAX];
+		struct ip node, container;
+
+		if (ip_parse(nodes->v[i].key, &node) && ip_parse(nodes->v[i].val, &container))
+			buf_printf(map, "%s %s\n", ip_format(node, node_text).p,
+			           ip_format(container, container_text).p);
 	}
 }

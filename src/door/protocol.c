@@ -6,7 +6,7 @@ static const struct field door_server_fields[] = {
 	FIELD_END,
 };
 
-static const struct field door_site_fields[] = {
+const struct field door_site_fields[] = {
 	FIELD(1, door_site, name, "name", 0),
 	FIELD_LIST(2, door_site, servers, "servers", 0, door_server_fields, struct door_server),
 	FIELD(3, door_site, version, "version", 0),
@@ -20,6 +20,7 @@ static const struct field door_site_fields[] = {
 	FIELD(25, door_site, h2c, "h2c", 0),
 	FIELD(26, door_site, holds, "holds", 0),
 	FIELD(27, door_site, measured, "measured", 0),
+	FIELD(124, door_site, users_files, "users_files", FIELD_SECRET),
 	FIELD_END,
 };
 
@@ -40,6 +41,9 @@ const struct field door_plan_fields[] = {
 	FIELD(2, door_plan, partial, "partial", 0),
 	FIELD(3, door_plan, thumbprint, "thumbprint", 0),
 	FIELD_OBJ(4, door_plan, order, "order", 0, acme_order_fields),
+	FIELD(124, door_plan, changes, "changes", 0),
+	FIELD(125, door_plan, gone, "gone", 0),
+	FIELD(126, door_plan, nodes, "nodes", 0),
 	FIELD_END,
 };
 
@@ -51,5 +55,8 @@ const struct field door_state_fields[] = {
 	FIELD_LIST(5, door_state, reports, "reports", 0, door_report_fields, struct door_report),
 	FIELD(20, door_state, measures, "measures", 0),
 	FIELD(21, door_state, open, "open", 0),
+	FIELD(124, door_state, takes_changes, "takes_changes", 0),
+	FIELD(125, door_state, hosts, "hosts", 0),
+	FIELD(126, door_state, homeless, "homeless", 0),
 	FIELD_END,
 };

@@ -5,6 +5,9 @@
  * door_state at once, after each plan, and when it has news; the node sends a door_plan once the
  * last is answered. Both are messages of ipc/msg.h.
  *
+ * To an agent that says `takes_changes`, a plan has only the hosts that differ from what it has,
+ * each with all its routes. Between older releases, every plan has all routes.
+ *
  * The sockets of the node's ports 80 and 443 travel with each plan, and back with the first state.
  * So an old and a new door accept from the same queues, even if the node role restarts in between.
  * A plan without them means that the door has an address of its own. */
@@ -17,6 +20,8 @@
 #define DOOR_LOG_SOCKET "triton-door-log"
 #define DOOR_DIR        "/run/door"
 #define DOOR_LISTENERS  2 /* HTTP, HTTPS */
+#define DOOR_SECRET_MAX (32 << 10)
+#define DOOR_UNREADABLE "unreadable" /* stands for a secret that is larger, or cannot be opened */
 
 struct door_server {
 	int64_t port; /* of DOOR_BACKENDS_IP */
@@ -32,9 +37,12 @@ struct door_site {
 	struct str version;                  /* of its certificate; empty: it has none */
 	struct str pem; /* chain and key, only in the first plan that carries this version */
 	bool from_secret;
-	struct str users_version, users; /* the same for its htpasswd file */
-	bool h2c, holds, measured;       /* holds: a task may come; measured: it scales */
+	struct str users_version;  /* the same for its htpasswd files */
+	struct pairs users_files;  /* secret -> text; a login must be right in each */
+	struct str users;          /* instead of those, between older releases: one text */
+	bool h2c, holds, measured; /* holds: a task may come; measured: it scales */
 };
+extern const struct field door_site_fields[];
 
 /* Returns whether its requests wait now. */
 static inline bool door_site_holds(const struct door_site *site)
@@ -52,7 +60,11 @@ struct acme_order {
 
 struct door_plan {
 	LIST_OF(struct door_site) sites;
-	bool partial; /* more certificates follow at once */
+	bool changes;     /* hosts that it does not name stay as they are */
+	struct strs gone; /* hosts that have no route any more */
+	bool partial;     /* more follows at once, so a new door should not open yet */
+	/* A node's address -> the one that stands for its containers. Empty: as before. */
+	struct pairs nodes;
 	struct str thumbprint;
 	struct acme_order order;
 };
@@ -67,6 +79,9 @@ struct door_state {
 	struct door_reports reports;
 	bool measures;     /* older agents do not */
 	struct pairs open; /* HOST/PATH -> its open requests (decimal), if it has had one lately */
+	bool takes_changes;
+	struct strs hosts;    /* in the first state: all that it has */
+	struct strs homeless; /* hosts of the last plan with a route for which no slot was free */
 };
 extern const struct field door_state_fields[];
 

@@ -1,9 +1,8 @@
-#include "door/sites.h"
+#include "door/sites_private.h"
 
-#include "base/clock.h"
 #include "base/map_values.h"
-#include "codec/crypto/pem.h"
-#include "codec/crypto/x509.h"
+#include "codec/crypto/privkey.h"
+#include "door/htpasswd.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -13,19 +12,14 @@
  * would free the server under it. */
 #define DELETE_AFTER_MS 30000
 
-#define PAYLOAD_MAX 16000 /* a command must fit into one of HAProxy's buffers */
-#define ACTIVE_MS   10000 /* after a request, so that rare ones do not change the state each */
+#define ACTIVE_MS 10000 /* after a request, so that rare ones do not change the state each */
 
 /* where the frontend `hold` listens */
 #define HOLD_FIRST     0x7f010000
 #define HOLD_ADDRESSES (1 << 23)
 #define HOLD_PORT      81
 
-#define SLOT(s, site) ((int)((site) - (s)->slots))
-
-/* `expected` is part of a good reply; "" stands for an empty one. */
-__attribute__((format(printf, 4, 5))) static int command(struct sites *s, const char *expected,
-                                                         struct err *e, const char *format, ...)
+int sites_command(struct sites *s, const char *expected, struct err *e, const char *format, ...)
 {
 	auto_arena a = ARENA_INIT;
 	struct str text, reply, verb, rest;
@@ -47,142 +41,6 @@ __attribute__((format(printf, 4, 5))) static int command(struct sites *s, const 
 	               STR_ARG(str_head(reply, 180)));
 }
 
-/* --- certificates --- */
-
-static bool covers(const struct x509 *certificate, struct str name)
-{
-	struct str label, parent;
-
-	str_cut(name, '.', &label, &parent);
-	for (size_t i = 0; i < certificate->dns.n; i++) {
-		struct str has = certificate->dns.v[i];
-
-		if (str_starts(has, STR("*.")) ? str_eq_nocase(str_drop(has, 2), parent)
-		                               : str_eq_nocase(has, name))
-			return true;
-	}
-	return false;
-}
-
-int site_pem_clean(struct arena *a, struct str name, struct str text, struct buf *out,
-                   struct err *e)
-{
-	static const char *const keys[] = { "PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY" };
-	struct str key = STR_NONE, first = STR_NONE;
-	struct x509 leaf;
-	struct pem block;
-	int more;
-
-	while ((more = pem_next(a, &text, &block, e)) > 0) {
-		if (str_is(block.label, "CERTIFICATE")) {
-			first = first.n ? first : block.bytes;
-			buf_str(out, pem_encode(a, "CERTIFICATE", block.bytes));
-		}
-		for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-			if (str_is(block.label, keys[i]) && !block.headers.n && block.bytes.n)
-				key = pem_encode(a, keys[i], block.bytes);
-	}
-	if (more < 0)
-		return -1;
-	if (!first.n || !key.n)
-		return err_set(e, EINVAL,
-		               "it must hold a certificate chain and an unencrypted key, in PEM");
-	if (x509_parse(a, first, &leaf, NULL) == 0 && !covers(&leaf, name))
-		return err_set(e, EINVAL, "its first certificate is not for %.*s", STR_ARG(name));
-	buf_str(out, key);
-	if (!buf_ok(out) || out->n > DOOR_PEM_MAX)
-		return err_set(e, EINVAL, "its chain and key take more than %d bytes",
-		               DOOR_PEM_MAX);
-	return 0;
-}
-
-static void report(struct arena *a, struct door_reports *to, const struct site *site,
-                   const char *error, int64_t expires_ns)
-{
-	ARENA_APPEND(a, to,
-	             (struct door_report){ .subject = ABOUT_SECRET,
-	                                   .name = arena_str(a, str_of(site->name)),
-	                                   .error = arena_str(a, str_of(error)),
-	                                   .expires.ns = expires_ns });
-}
-
-/* Of the first certificate; 0 if that cannot be read, or is valid for centuries. */
-static int64_t expiry_ns(struct arena *a, struct str pem)
-{
-	struct x509 leaf;
-	struct str der;
-	struct err e;
-
-	if (x509_from_pem(a, pem, &der, &e) || x509_parse(a, der, &leaf, &e) ||
-	    leaf.not_after < 0 || leaf.not_after > INT64_MAX / NS_PER_SECOND)
-		return 0;
-	return leaf.not_after * NS_PER_SECOND;
-}
-
-/* The list names the one host that the certificate serves, whatever other names it has. A failure
- * leaves the old certificate in place. */
-static int certificate_load(struct sites *s, struct site *site, struct err *e)
-{
-	int n = SLOT(s, site);
-
-	command(s, "", NULL, "new ssl cert " DOOR_DIR "/%d.pem", n); /* it may exist */
-	if (command(s, "Transaction", e, "set ssl cert " DOOR_DIR "/%d.pem <<\n%.*s", n,
-	            STR_ARG(buf_as_str(&site->pem))) ||
-	    command(s, "Success", e, "commit ssl cert " DOOR_DIR "/%d.pem", n)) {
-		command(s, "", NULL, "abort ssl cert " DOOR_DIR "/%d.pem", n);
-		return -1;
-	}
-	if (!site->listed &&
-	    command(s, "Success", e,
-	            "add ssl crt-list " DOOR_CRT_LIST " <<\n" DOOR_DIR "/%d.pem %s\n", n,
-	            site->name))
-		return -1;
-	site->listed = true;
-	return 0;
-}
-
-static int certificate_drop(struct sites *s, struct site *site, struct err *e)
-{
-	int n = SLOT(s, site);
-
-	buf_wipe(&site->pem);
-	if (!site->listed)
-		return 0;
-	if (command(s, "deleted", e, "del ssl crt-list " DOOR_CRT_LIST " " DOOR_DIR "/%d.pem", n))
-		return -1;
-	command(s, "", NULL, "del ssl cert " DOOR_DIR "/%d.pem", n);
-	site->listed = false;
-	return 0;
-}
-
-void sites_load_certificates(struct sites *s, struct arena *a, struct door_reports *reports)
-{
-	for (struct site *site = s->slots; s->run && site < s->slots + DOOR_NAMES_MAX; site++) {
-		struct err why;
-
-		if (site->pem.n && certificate_load(s, site, &why))
-			report(a, reports, site, why.msg, 0);
-		buf_wipe(&site->pem);
-	}
-}
-
-static void certificate_take(struct arena *a, struct site *site, const struct door_site *want,
-                             struct door_reports *reports)
-{
-	struct buf pem = BUF_INIT(DOOR_PEM_MAX);
-	struct err why;
-
-	if (site_pem_clean(a, want->host, want->pem, &pem, &why)) {
-		buf_wipe(&pem);
-		report(a, reports, site, why.msg, 0);
-		return;
-	}
-	buf_wipe(&site->pem);
-	site->pem = pem;
-	if (want->from_secret)
-		report(a, reports, site, "", expiry_ns(a, buf_as_str(&pem)));
-}
-
 /* --- servers --- */
 
 /* HAProxy 2.6 gives a server that is added at run time no pool of idle connections by default, so
@@ -200,56 +58,60 @@ const char *site_server(struct arena *a, const struct site *site, const struct s
 	        .p;
 }
 
-static int server_enable(struct sites *s, struct site *site, struct door_server want, struct err *e)
+static struct str port_key(const int64_t *port)
 {
-	struct server_slot *server = site->servers, added = { .port = want.port, .h2c = want.h2c };
-	int n = SLOT(s, site), port = (int)want.port;
-	auto_arena a = ARENA_INIT;
-	size_t i = 0;
+	return str_make(port, sizeof *port);
+}
 
-	while (i < site->count && server[i].port != want.port)
-		i++;
-	if (i == site->count) {
-		if (command(s, "registered", e, "add server b%d/%s" POOL, n,
-		            site_server(&a, site, &added)))
-			return -1;
-		server = site->servers =
-			or_die(reallocarray(server, ++site->count, sizeof *server));
-		server[i] = added;
-	}
-	if (!server[i].enabled && command(s, "", e, "enable server b%d/s%d", n, port))
+static int server_add(struct sites *s, struct site *site, struct door_server want, struct err *e)
+{
+	struct server_slot added = { .port = want.port, .h2c = want.h2c };
+	auto_arena a = ARENA_INIT;
+
+	if (sites_command(s, "registered", e, "add server b%d/%s" POOL, SLOT(s, site),
+	                  site_server(&a, site, &added)))
 		return -1;
-	server[i].enabled = true;
-	server[i].busy = false;
+	site->servers = or_die(reallocarray(site->servers, site->count + 1, sizeof added));
+	site->servers[site->count++] = added;
 	return 0;
 }
 
-static bool is_wanted(const struct door_site *want, int64_t port)
+static int server_switch(struct sites *s, struct site *site, struct server_slot *server, bool on,
+                         int64_t now_ms, struct err *e)
 {
-	for (size_t i = 0; i < want->servers.n; i++)
-		if (want->servers.v[i].port == port)
-			return true;
-	return false;
+	if (server->enabled == on)
+		return 0;
+	if (sites_command(s, "", e, "%s server b%d/s%d", on ? "enable" : "disable", SLOT(s, site),
+	                  (int)server->port))
+		return -1;
+	server->enabled = on;
+	server->busy = !on && s->run;
+	server->disabled_ms = now_ms;
+	return 0;
 }
 
 /* New servers first, so that there is no moment without any. */
 static int servers_apply(struct sites *s, struct site *site, const struct door_site *want,
                          int64_t now_ms, struct err *e)
 {
-	for (size_t i = 0; i < want->servers.n; i++)
-		if (server_enable(s, site, want->servers.v[i], e))
-			return -1;
-	for (size_t i = 0; i < site->count; i++) {
-		struct server_slot *server = &site->servers[i];
+	auto_map unwanted = { 0 }; /* port -> its place in `site->servers`, plus one */
 
-		if (!server->enabled || is_wanted(want, server->port))
-			continue;
-		if (command(s, "", e, "disable server b%d/s%d", SLOT(s, site), (int)server->port))
+	for (size_t i = 0; i < site->count; i++)
+		map_count_set(&unwanted, port_key(&site->servers[i].port), i + 1);
+	for (size_t i = 0; i < want->servers.n; i++) {
+		struct str key = port_key(&want->servers.v[i].port);
+		size_t place = map_count(&unwanted, key);
+
+		map_del(&unwanted, key);
+		if ((!place && server_add(s, site, want->servers.v[i], e)) ||
+		    server_switch(s, site, &site->servers[(place ?: site->count) - 1], true, now_ms,
+		                  e))
 			return -1;
-		server->enabled = false;
-		server->busy = s->run != NULL;
-		server->disabled_ms = now_ms;
 	}
+	for (size_t i = 0; i < site->count; i++)
+		if (map_count(&unwanted, port_key(&site->servers[i].port)) &&
+		    server_switch(s, site, &site->servers[i], false, now_ms, e))
+			return -1;
 	return 0;
 }
 
@@ -305,8 +167,8 @@ static int site_drain(struct sites *s, struct arena *a, struct site *site, int64
 			strs_add(a, draining, arena_printf(a, "%d", (int)server->port));
 		} else if (!server->busy && now_ms - server->disabled_ms >= DELETE_AFTER_MS) {
 			server->disabled_ms = now_ms;
-			if (command(s, "deleted", NULL, "del server b%d/s%d", n,
-			            (int)server->port) == 0) {
+			if (sites_command(s, "deleted", NULL, "del server b%d/s%d", n,
+			                  (int)server->port) == 0) {
 				*server = site->servers[--site->count];
 				continue;
 			}
@@ -333,71 +195,99 @@ int sites_drain(struct sites *s, struct arena *a, int64_t now_ms, struct strs *d
 
 /* --- sites --- */
 
-/* A new version of a map takes effect as a whole. */
-static int map_replace(struct sites *s, const char *path, struct str text, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	struct str reply, version;
-
-	if (s->run(&a, arena_printf(&a, "prepare map %s", path), &reply, e))
-		return -1;
-	str_cut(str_drop(reply, (size_t)(str_find(reply, ':') + 2)), '\n', &version, &reply);
-	while (text.n) {
-		struct str lines = str_head(text, PAYLOAD_MAX);
-
-		lines.n = (size_t)str_rfind(lines, '\n') + 1;
-		text = str_drop(text, lines.n);
-		if (command(s, "", e, "add map @%.*s %s <<\n%.*s", STR_ARG(version), path,
-		            STR_ARG(lines)))
-			return -1;
-	}
-	return command(s, "", e, "commit map @%.*s %s", STR_ARG(version), path);
-}
-
-/* The routes come last, since their entries refer to the other maps. */
-static int maps_apply(struct sites *s, const struct mapped_site *v, size_t n, struct err *e)
-{
-	struct buf maps[DOOR_MAPS];
-	int rc = 0;
-
-	for (int i = 0; i < DOOR_MAPS; i++)
-		maps[i] = BUF_INIT(SIZE_MAX);
-	door_maps_write(v, n, maps);
-	for (int i = DOOR_MAPS; i-- > 0;) {
-		if (!rc && s->run && !str_eq(buf_as_str(&maps[i]), buf_as_str(&s->maps[i])))
-			rc = map_replace(s, door_map_paths[i], buf_as_str(&maps[i]), e);
-		buf_release(&s->maps[i]);
-		s->maps[i] = maps[i];
-	}
-	return rc;
-}
-
 /* The slot's disabled servers stay until they are drained, also under the next name. */
 static int site_close(struct sites *s, struct site *site, int64_t now_ms, struct err *e)
 {
-	if (certificate_drop(s, site, e) ||
+	if (site_certificate_drop(s, site, e) ||
 	    servers_apply(s, site, &(struct door_site){ 0 }, now_ms, e))
 		return -1;
 	buf_wipe(&site->users);
+	buf_release(&site->allow);
 	*site = (struct site){ .servers = site->servers, .count = site->count };
 	return 0;
 }
 
-/* NULL: all slots are taken. */
+/* A request that is still in a free slot's backend could be tried again, and would then reach the
+ * slot's next site. So those are ended, and the slot is used only when its backend has none. */
+static bool slot_vacate(struct sites *s, struct site *site)
+{
+	auto_arena a = ARENA_INIT;
+	struct stat_line one;
+	struct str stats;
+	int n = SLOT(s, site);
+
+	if (!s->run || !site->count)
+		return true;
+	for (size_t i = 0; i < site->count; i++)
+		if (site->servers[i].busy)
+			sites_command(s, "", NULL, "shutdown sessions server b%d/s%d", n,
+			              (int)site->servers[i].port);
+	if (s->run(&a, arena_printf(&a, "show stat b%d 2 -1", n), &stats, NULL))
+		return false;
+	while (stat_next(&stats, &one))
+		if (one.slot == n)
+			return !one.open;
+	return false;
+}
+
+/* A slot without servers is preferred, since no request can be left in it. NULL: there is none. */
+static struct site *slot_find(struct sites *s)
+{
+	for (struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
+		if (!site->name[0] && !site->count)
+			return site;
+	for (struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
+		if (!site->name[0] && slot_vacate(s, site))
+			return site;
+	return NULL;
+}
+
 static struct site *site_open(struct sites *s, struct str name, struct str route)
 {
-	struct site *best = NULL;
+	struct site *site = slot_find(s);
 
-	for (struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
-		if (!site->name[0] && (!best || site->count < best->count))
-			best = site;
-	if (best) {
-		memcpy(best->name, name.p, name.n);
-		memcpy(best->route, route.p, route.n);
-		best->hold = ip_of_v4(HOLD_FIRST + 1 + s->opened++ % HOLD_ADDRESSES);
-		best->users = BUF_INIT(SIZE_MAX);
+	if (!site)
+		return NULL;
+	memcpy(site->name, name.p, name.n);
+	memcpy(site->route, route.p, route.n);
+	site->hold = ip_of_v4(HOLD_FIRST + 1 + s->opened++ % HOLD_ADDRESSES);
+	site->users = site->allow = BUF_INIT(SIZE_MAX);
+	return site;
+}
+
+static void users_take(struct sites *s, struct arena *a, struct site *site,
+                       const struct door_site *want, struct door_reports *reports)
+{
+	struct pair only = { STR_NONE, want->users };
+	struct pairs files = want->users.n ? (struct pairs){ &only, 1 } : want->users_files;
+
+	if (!files.n && want->users_version.n)
+		return; /* they came with an earlier plan, or will with a later one */
+	buf_wipe(&site->users);
+	site->users_serial = files.n ? ++s->serials : 0;
+	for (const struct pair *file = files.v; file < files.v + files.n; file++) {
+		struct err why = { 0 };
+
+		if (file > files.v)
+			buf_char(&site->users, 0);
+		htpasswd_clean(file->val, &site->users, &why);
+		if (file->key.n)
+			ARENA_APPEND(
+				a, reports,
+				(struct door_report){ .subject = ABOUT_HTPASSWD,
+			                              .account = arena_str(a, want->account),
+			                              .name = arena_str(a, file->key),
+			                              .error = arena_str(a, str_of(why.msg)) });
 	}
-	return best;
+}
+
+static void allow_take(struct sites *s, struct site *site, struct str list)
+{
+	if (str_eq(buf_as_str(&site->allow), list))
+		return;
+	buf_release(&site->allow);
+	buf_str(&site->allow, list);
+	site->allow_serial = list.n ? ++s->serials : 0;
 }
 
 static int site_apply(struct sites *s, struct site *site, struct door_site want, int64_t now_ms,
@@ -407,31 +297,41 @@ static int site_apply(struct sites *s, struct site *site, struct door_site want,
 
 	site->measured = want.measured;
 	site->awake = want.servers.n != 0;
-	if (want.users.n || !want.users_version.n) {
-		buf_wipe(&site->users);
-		buf_str(&site->users, want.users);
-		site->users_serial = want.users.n ? ++s->users_files : 0;
-	}
+	allow_take(s, site, want.options.allow);
 	if (door_site_holds(&want))
 		want.servers = (typeof(want.servers)){ &hold, 1 };
 	if (servers_apply(s, site, &want, now_ms, e))
 		return -1;
-	return want.version.n ? 0 : certificate_drop(s, site, e);
+	return want.version.n ? 0 : site_certificate_drop(s, site, e);
+}
+
+/* The sites that the plan speaks of, by their routes. The caller releases the map. */
+static struct map sites_concerned(struct sites *s, const struct door_plan *plan)
+{
+	struct map concerned = { 0 };
+	auto_map hosts = { 0 };
+
+	for (size_t i = 0; i < plan->sites.n; i++)
+		map_count_set(&hosts, plan->sites.v[i].host, 1);
+	for (size_t i = 0; i < plan->gone.n; i++)
+		map_count_set(&hosts, plan->gone.v[i], 1);
+	for (struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
+		if (site->name[0] && (!plan->changes || map_count(&hosts, str_of(site->name))))
+			map_put(&concerned, str_of(site->route), site);
+	return concerned;
 }
 
 /* A slot is closed only when no map leads to it, so a site that found none needs a second round. */
 int sites_apply(struct sites *s, struct arena *a, struct door_plan *plan, int64_t now_ms,
-                struct door_reports *reports, struct err *e)
+                struct sites_news *news, struct err *e)
 {
 	auto_arena scratch = ARENA_INIT;
 	struct mapped_site *mapped = arena_new_n(&scratch, struct mapped_site, plan->sites.n);
-	auto_map unwanted = { 0 };
-	size_t count = 0, homeless = 0;
+	auto_map unwanted = sites_concerned(s, plan);
 	struct site *site;
+	size_t count = 0;
 
-	for (site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
-		if (site->name[0])
-			map_put(&unwanted, str_of(site->route), site);
+	news->homeless = (struct strs){ 0 };
 	for (struct door_site *want = plan->sites.v; want < plan->sites.v + plan->sites.n; want++) {
 		struct str route;
 
@@ -441,23 +341,40 @@ int sites_apply(struct sites *s, struct arena *a, struct door_plan *plan, int64_
 		route = arena_printf(&scratch, "%.*s%.*s", STR_ARG(want->host),
 		                     STR_ARG(want->options.path));
 		site = map_del(&unwanted, route) ?: site_open(s, want->host, route);
-		homeless += !site;
-		if (!site)
+		if (!site) {
+			strs_add(a, &news->homeless, arena_str(a, want->host));
 			continue;
+		}
 		if (site_apply(s, site, *want, now_ms, e))
 			return -1;
+		users_take(s, a, site, want, &news->reports);
 		if (want->pem.n)
-			certificate_take(a, site, want, reports);
-		mapped[count++] =
-			(struct mapped_site){ want, SLOT(s, site), site->hold, site->users_serial };
+			site_certificate_take(a, site, want, &news->reports);
+		mapped[count++] = (struct mapped_site){ .site = want,
+			                                .slot = SLOT(s, site),
+			                                .hold = site->hold,
+			                                .users = site->users_serial,
+			                                .allow = site->allow_serial,
+			                                .lines = site->lines };
 	}
-	if (maps_apply(s, mapped, count, e))
+	if (sites_nodes_map_apply(s, &plan->nodes, e) ||
+	    sites_maps_apply(s, mapped, count, &unwanted, e))
 		return -1;
-	sites_load_certificates(s, a, reports);
+	sites_load_certificates(s, a, &news->reports);
 	for (size_t at = 0; (site = map_next_value(&unwanted, &at));)
 		if (site_close(s, site, now_ms, e))
 			return -1;
-	return homeless && unwanted.n ? sites_apply(s, a, plan, now_ms, reports, e) : 0;
+	return news->homeless.n && unwanted.n ? sites_apply(s, a, plan, now_ms, news, e) : 0;
+}
+
+struct strs sites_hosts(const struct sites *s, struct arena *a)
+{
+	struct strs hosts = { 0 };
+
+	for (const struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++)
+		if (site->name[0])
+			strs_add(a, &hosts, str_of(site->name));
+	return hosts;
 }
 
 /* --- load --- */

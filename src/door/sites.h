@@ -20,8 +20,10 @@ struct site {
 	struct ip hold; /* never reused, so that no waiting request goes to the slot's next site */
 	bool listed;    /* handshakes for the name get its certificate */
 	struct buf pem; /* until HAProxy has it */
-	struct buf users;
-	uint32_t users_serial;
+	struct buf users; /* its htpasswd files, with a NUL between two */
+	struct buf allow;
+	uint32_t users_serial, allow_serial;
+	struct buf lines[DOOR_MAPS]; /* its entries */
 	bool measured, awake;
 	int64_t requests;      /* so far */
 	int64_t open, sampled; /* requests: in both of the last two samples; in the last */
@@ -35,15 +37,23 @@ typedef int haproxy_fn(struct arena *a, struct str command, struct str *reply, s
 
 struct sites {
 	haproxy_fn *run; /* NULL before HAProxy starts: only this struct changes then */
-	struct buf maps[DOOR_MAPS];
-	uint32_t opened, users_files;      /* so far */
+	struct buf nodes_map;
+	size_t allow_unused;               /* bytes of entries that HAProxy has, and no site */
+	uint32_t opened, serials;          /* so far */
 	struct site slots[DOOR_NAMES_MAX]; /* slot N has the backend bN and the certificate N.pem */
 };
 
-/* Adds to `reports` what became of each certificate from a secret. After an error, HAProxy's state
- * is unknown. */
+struct sites_news {
+	struct door_reports reports; /* what became of each secret */
+	struct strs homeless;        /* as in a door_state */
+};
+
+/* Adds to `news`, in `a`. After an error, HAProxy's state is unknown. */
 int sites_apply(struct sites *s, struct arena *a, struct door_plan *plan, int64_t now_ms,
-                struct door_reports *reports, struct err *e);
+                struct sites_news *news, struct err *e);
+
+struct strs sites_hosts(const struct sites *s, struct arena *a); /* once for each route */
+void sites_map_write(const struct sites *s, int which, struct buf *out);
 
 /* Loads the certificates that HAProxy does not have yet. */
 void sites_load_certificates(struct sites *s, struct arena *a, struct door_reports *reports);

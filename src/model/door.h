@@ -68,6 +68,7 @@
 #define DOOR_SPARE_FILES          200
 #define DOOR_BACKENDS_PER_ACCOUNT 6000
 #define DOOR_PEM_MAX              12000 /* a command must fit into one of HAProxy's buffers */
+#define DOOR_ERROR_MAX            240   /* bytes that the state keeps of a report's error */
 #define DOMAINS_PER_ACCOUNT       256
 
 struct door {
@@ -234,7 +235,8 @@ struct door_log_call {            /* see door/access_log.c */
 };
 extern const struct field door_log_call_fields[];
 
-/* Returns whether it has the log's columns. HAProxy also logs failed handshakes, in another form. */
+/* Returns whether it has the log's columns. HAProxy also logs failed handshakes, in another form.
+ */
 bool door_log_line_is_request(struct str line);
 
 struct domain_list {

@@ -85,7 +85,7 @@ struct overlay_node_ip {
 	struct ip ip;
 	bool      peer;                               /* the one that its node has for its peers: these alone may send VXLAN */
 	uint16_t  store_port;                         /* of the object store at this address; 0: none */
-	bool      door, own;                          /* the door listens at it; it is this node's, and listed only for that */
+	bool      door, own;                          /* the door listens at it; it is no other node's, and listed only for that */
 };
 
 /* All addresses of all other nodes. Containers find there what they find at this node's: published ports and the object store.

@@ -12,6 +12,7 @@
 #define ETHER_IPV6 0x86dd
 #define ICMP_PING  8
 #define DNS_PORT   53
+#define HTTPS_PORT 443
 
 /* Broadcast and multicast of one network that leave a node each second: the node sends a copy to every other. */
 #define FLOOD_PACKETS 1000
@@ -156,6 +157,12 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 		nft_l4proto(n, dns_protos[i]);
 		nft_masquerade_ports(n, 1024, RULES_NAT_LAST);
 	}
+	nft_rule(n, "postrouting");                       /* by the lower half, too, a door tells a container from its node (door/haproxy.cfg) */
+	nft_saddr(n, NFT_IS, r->pool);
+	nft_service_in(n, RULES_STORES);
+	nft_l4proto(n, IPPROTO_TCP);
+	nft_dport(n, HTTPS_PORT);
+	nft_masquerade_ports(n, 1024, RULES_NAT_LAST);
 	nft_rule(n, "postrouting");
 	nft_saddr(n, NFT_IS, r->pool);
 	nft_masquerade(n);

@@ -1,5 +1,9 @@
 /* Any bytes as a label's names, path or subnets, and as a certificate's secret: what is accepted
- * cannot end a command of HAProxy's, or add one. */
+ * cannot end a command of HAProxy's, or add one. As a password file, they leave no NUL, which
+ * separates files. As a line of the log, they are kept
+ * whole or not at all. */
+#include "door/htpasswd.h"
+#include "door/log_store.h"
 #include "door/sites.h"
 
 #include <stdlib.h>
@@ -20,7 +24,7 @@ static void maps_are_plain(struct arena *a, struct str key, struct str value)
 	site.options = route.options;
 	if (!door_site_is_valid(&site))
 		abort();
-	door_maps_write(&(struct mapped_site){ .site = &site }, 1, maps);
+	door_maps_write(&(struct mapped_site){ .site = &site, .lines = maps }, 1);
 	for (int i = 0; i < DOOR_MAPS; i++) {
 		const char *text = arena_cstr(a, buf_as_str(&maps[i]));
 
@@ -29,6 +33,23 @@ static void maps_are_plain(struct arena *a, struct str key, struct str value)
 			abort();
 		buf_release(&maps[i]);
 	}
+}
+
+static void passwords_and_log(struct arena *a, struct str text)
+{
+	auto_buf clean = BUF_INIT(SIZE_MAX);
+	struct log_store log = { 0 };
+	struct str line, found;
+	struct err e;
+
+	if ((htpasswd_clean(text, &clean, &e) == 0 && !clean.n) || str_has_nul(buf_as_str(&clean)))
+		abort();
+	str_cut(text, '\n', &line, &text);
+	log_store_add(&log, line);
+	found = log_store_find(&log, a, &(struct door_log_call){ 0 });
+	if (found.n && !str_eq(str_head(found, found.n - 1), line))
+		abort();
+	log_store_release(&log);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
@@ -45,6 +66,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 			if (strspn(route.names.v[i].p, "abcdefghijklmnopqrstuvwxyz0123456789.-") <
 			    route.names.v[i].n)
 				abort();
+	passwords_and_log(&a, label.val);
 	maps_are_plain(&a, STR(LABEL_HTTP "path"), label.val);
 	maps_are_plain(&a, STR(LABEL_HTTP "allow"), label.val);
 	if (site_pem_clean(&a, STR("a.test"), label.val, &pem, &e) == 0 &&

@@ -5,6 +5,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/map_values.h"
+#include "base/version.h"
 #include "codec/crypto/privkey.h"
 #include "codec/rec.h"
 #include "door/listen.h"
@@ -17,12 +18,15 @@
 
 #include <errno.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <sys/param.h>
 
 #define CONNECT_MS    20
 #define REACH_MS      100
 #define RETRY_MS      1000
 #define ORDER_LOOK_MS 600000 /* the wall clock may be set meanwhile */
+#define ANSWER_MS     10000  /* then a door that owes an answer is a problem */
+#define OPENING_MS    10000  /* then a new door opens, even if more is to come */
 #define LINKS_MAX     4      /* more than one only during an update */
 
 struct door_link {
@@ -32,13 +36,21 @@ struct door_link {
 	int64_t pause_ms, connect_ms;
 	bool seen;     /* its container still runs */
 	bool floating; /* it listens on its own address */
-	bool greeted, waiting,
-		stale; /* waiting: for the answer to a plan; stale: it needs another */
+	bool greeted;
+	bool waiting;    /* for the answer to a plan */
+	bool stale;      /* the routes have changed since its last plan */
+	bool leaves_out; /* its last plan left out routes for good */
+	bool has_nodes;  /* it has `self.nodes` */
+	int64_t greeted_ms;
+	int64_t next_plan_ms; /* when the rest of its routes is due; 0: nothing is left */
+	int64_t owed_ms;      /* since when it owes a greeting or an answer; 0: it does not */
+	char problem[DOOR_ERROR_MAX]; /* with its last plan */
 	bool serving, ordering;
 	bool stopping;      /* it finishes its requests, and follows no more plans */
 	signal_fn *deliver; /* set while its stop signal waits for the ports to close */
 	bool measures;
-	struct map sent, draining;
+	struct delivery delivery;
+	struct map draining;
 	struct map open; /* HOST/PATH of an active route -> its open requests, plus one */
 };
 
@@ -49,11 +61,16 @@ static struct {
 	bool listening, complained, news;
 	struct loop_timer closing;
 
+	bool notes_known; /* RECORDS_DOOR_NOTES */
+	int64_t noted_ms; /* when the plans' problem was last reported */
+
 	bool dirty, on_managers;
+	struct ip floating;
 	int64_t changed;    /* KEY_DOOR_CHANGED, as of `routes` */
 	struct arena arena; /* of all below */
 	struct routes routes;
-	struct ip source; /* of the door's connections, as this node sees them */
+	struct pairs nodes; /* as in a plan */
+	struct ip source;   /* of the door's connections, as this node sees them */
 	struct overlay_port *ports;
 	size_t port_count;
 	struct map open; /* ids of the backends that have a port */
@@ -95,12 +112,43 @@ static void link_close(struct door_link *k)
 	if (k->watch.fd >= 0)
 		loop_remove(&k->n->loop, &k->watch);
 	fd_close(&k->watch.fd);
-	map_release(&k->sent);
+	delivery_release(&k->delivery);
 	map_release(&k->draining);
 	map_release(&k->open);
 	self.news = true;
-	k->greeted = k->waiting = k->serving = k->ordering = false;
+	k->greeted = k->waiting = k->serving = k->ordering = k->has_nodes = false;
 	k->stale = true;
+	k->owed_ms = k->owed_ms ?: clock_mono_ms();
+}
+
+static void greeting_take(struct door_link *k, const struct door_state *state)
+{
+	k->greeted = true;
+	k->greeted_ms = clock_mono_ms();
+	k->owed_ms = 0;
+	k->delivery.takes_changes = state->takes_changes;
+	for (size_t i = 0; i < MIN(state->hosts.n, DOOR_NAMES_MAX); i++)
+		delivery_doubt(&k->delivery, state->hosts.v[i]);
+}
+
+static void answer_take(struct door_link *k, const struct door_state *state)
+{
+	k->waiting = false;
+	k->owed_ms = 0;
+	delivery_confirm(&k->delivery);
+	for (size_t i = 0; i < state->homeless.n; i++) {
+		struct str host = state->homeless.v[i];
+
+		if (!map_get(&k->delivery.hosts, host))
+			continue;
+		delivery_doubt(&k->delivery, host);
+		k->next_plan_ms = k->next_plan_ms ?: clock_mono_ms() + RETRY_MS;
+		snprintf(k->problem, sizeof k->problem,
+		         "its door has no room for %.*s, since it takes %d routes; remove some",
+		         STR_ARG(str_head(host, 100)), DOOR_NAMES_MAX);
+	}
+	if (!state->homeless.n && !k->leaves_out)
+		k->problem[0] = 0;
 }
 
 static void state_take(struct door_link *k, struct ipc_msg *m, const struct door_state *state)
@@ -113,8 +161,10 @@ static void state_take(struct door_link *k, struct ipc_msg *m, const struct door
 			self.listeners[i] = ipc_msg_take(m, i);
 		self.listening = true;
 	}
-	k->greeted = true;
-	k->waiting &= !state->planned;
+	if (!k->greeted)
+		greeting_take(k, state);
+	if (state->planned)
+		answer_take(k, state);
 	k->serving = state->serving;
 	k->ordering = state->ordering;
 	map_release(&k->draining);
@@ -127,7 +177,8 @@ static void state_take(struct door_link *k, struct ipc_msg *m, const struct door
 		if (str_to_u64(state->open.v[i].val, &open))
 			map_count_set(&k->open, state->open.v[i].key, MIN(open, INT32_MAX) + 1);
 	for (size_t i = 0; i < MIN(state->reports.n, DOOR_NAMES_MAX); i++)
-		report(k->n, &state->reports.v[i]);
+		if (state->reports.v[i].subject < ABOUT_PLAN || self.notes_known)
+			report(k->n, &state->reports.v[i]);
 }
 
 static void link_readable(struct loop_watch *w, uint32_t events)
@@ -188,6 +239,7 @@ static struct door_link *link_of(struct local *l)
 	*unused = (struct door_link){ .n = l->n,
 		                      .watch = { -1, link_readable, false },
 		                      .stale = true,
+		                      .owed_ms = clock_mono_ms(),
 		                      .floating = l->rec.own.ip.n != 0 };
 	memcpy(unused->container, l->id.p, MIN(l->id.n, sizeof unused->container - 1));
 	self.count++;
@@ -323,6 +375,8 @@ static void routes_refresh(struct node_role *n, struct view_txn *t)
 	struct map reached = { 0 };
 	struct arena a = ARENA_INIT;
 	struct routes routes = { 0 };
+	struct pairs nodes;
+	bool same_nodes;
 	struct err e;
 
 	self.dirty = self.source.family && routes_read(t, &a, &routes, &e);
@@ -331,10 +385,13 @@ static void routes_refresh(struct node_role *n, struct view_txn *t)
 		arena_release(&a);
 		return;
 	}
+	nodes = door_node_addresses(t, &a);
+	same_nodes = pairs_eq(&nodes, &self.nodes);
 	arena_release(&self.arena);
 	map_release(&self.open);
 	self.arena = a;
 	self.routes = routes;
+	self.nodes = nodes;
 	self.ports = arena_new_n(&self.arena, struct overlay_port, routes.backends.n);
 	self.port_count = 0;
 	for (size_t i = 0; i < routes.backends.n; i++)
@@ -343,13 +400,79 @@ static void routes_refresh(struct node_role *n, struct view_txn *t)
 	self.next_ns = door_next_order(&routes, &self.next);
 	self.complained = false; /* `door enable` clears the complaint */
 	n->ports_dirty = true;
-	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k)) {
 		k->stale = true;
+		k->has_nodes &= same_nodes;
+	}
 }
 
 void door_event(const struct event *ev)
 {
 	self.dirty |= self.count && (str_is(ev->type, "node") || str_is(ev->type, "secret"));
+}
+
+bool door_floating_address(struct view_txn *t, struct ip *out)
+{
+	auto_arena a = ARENA_INIT;
+	struct door door;
+
+	*out = (struct ip){ 0 };
+	return door_read(t, &a, &door, NULL) == 0 && door.enabled && ip_parse(door.address, out);
+}
+
+/* The firewall knows the doors' addresses, and the doors know the nodes'. */
+static void addresses_follow(struct node_role *n, struct view_txn *t)
+{
+	bool on_managers = door_is_on_managers(t);
+	struct ip floating;
+
+	door_floating_address(t, &floating);
+	n->nodes_dirty |= on_managers != self.on_managers || !ip_eq(floating, self.floating);
+	self.on_managers = on_managers;
+	self.floating = floating;
+	self.dirty |= self.count && n->nodes_dirty;
+}
+
+/* Why this node's doors do not get all changes; empty if they do. */
+static struct str plans_problem(struct node_role *n)
+{
+	struct str problem = STR("");
+
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k)) {
+		int64_t left_ms = k->owed_ms + ANSWER_MS - clock_mono_ms();
+
+		if (k->stopping)
+			continue;
+		if (k->owed_ms && left_ms <= 0)
+			return STR("its door does not answer, so no change of a route reaches it; "
+			           "replace it with `docker service update --force " DOOR_NAME "`");
+		if (k->owed_ms)
+			scan_within(n, left_ms);
+		if (k->problem[0])
+			problem = str_of(k->problem);
+	}
+	return problem;
+}
+
+/* The note is compared with the state's, which `triton door enable` clears and a restart keeps. */
+static void problem_note(struct node_role *n, struct view_txn *t)
+{
+	struct str problem = plans_problem(n), stored = STR_NONE;
+	int64_t wait_ms = self.noted_ms + RETRY_MS - clock_mono_ms();
+	auto_arena a = ARENA_INIT;
+	struct cluster dc = { 0 };
+
+	if (!self.notes_known)
+		self.notes_known =
+			view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_DOOR_NOTES;
+	view_get_raw(t, &a, door_plan_problem_key(&a, n->id), &stored, NULL);
+	if (!self.notes_known || str_eq(problem, stored))
+		return;
+	scan_within(n, wait_ms > 0 ? wait_ms : RETRY_MS);
+	if (wait_ms > 0)
+		return;
+	self.noted_ms = clock_mono_ms();
+	report(n, &(struct door_report){ .subject = ABOUT_PLAN, .error = problem });
 }
 
 void door_prepare(struct node_role *n, struct view_txn *t)
@@ -359,9 +482,9 @@ void door_prepare(struct node_role *n, struct view_txn *t)
 
 	if (!changed || !n->overlay)
 		return;
-	n->nodes_dirty |= self.on_managers != door_is_on_managers(t);
-	self.on_managers = door_is_on_managers(t);
+	addresses_follow(n, t);
 	source = links_follow(n);
+	problem_note(n, t);
 	if (source.family == self.source.family &&
 	    (!source.family ||
 	     (ip_eq(source, self.source) && changed == self.changed && !self.dirty)))
@@ -398,30 +521,54 @@ static bool listeners_ready(struct node_role *n)
 	return self.listening;
 }
 
+static void left_out_note(struct door_link *k, struct str account)
+{
+	k->leaves_out = account.n != 0;
+	if (k->leaves_out)
+		snprintf(k->problem, sizeof k->problem,
+		         "the routes of account %.*s are too large for its door, which does not "
+		         "serve "
+		         "them all; %s",
+		         STR_ARG(account),
+		         k->delivery.takes_changes ? "remove some of them"
+		                                   : "update the door's image");
+}
+
 static void plan_send(struct door_link *k, struct view_txn *t, bool with_order)
 {
 	struct ipc_msg m = { .kind = IPC_EVENT, .nfds = k->floating ? 0 : DOOR_LISTENERS };
+	struct buf body = BUF_INIT(SIZE_MAX);
+	int64_t now = clock_mono_ms();
+	struct delivery_outcome outcome;
+	struct door_plan plan = { 0 };
 	auto_arena a = ARENA_INIT;
-	struct buf body = BUF_INIT(IPC_BODY_MAX);
-	struct door_plan plan;
 	struct err e;
 
-	door_plan_make(k->n, t, &a, &self.routes, &self.open, &k->sent, &plan);
+	if (k->delivery.takes_changes && !k->has_nodes)
+		plan.nodes = self.nodes;
+	outcome = door_plan_make(k->n, t, &a, &self.routes, &self.open, &k->delivery, &plan);
 	if (with_order &&
 	    door_plan_order(k->n, t, &a, &self.routes.door, str_of(self.claimed), &plan, &e))
 		log_failed("no certificate can be ordered", &e);
-	buf_reserve(&body, IPC_BODY_MAX / 2); /* growing would leave copies of keys behind */
+	left_out_note(k, outcome.left_out);
+	k->stale = false;
+	k->waiting = k->has_nodes = true;
+	k->owed_ms = now;
+	k->next_plan_ms = plan.partial ? now : 0;
+	/* An account that keeps changing its secrets must not keep a new door shut. */
+	plan.partial &= now < k->greeted_ms + OPENING_MS;
+	/* Growing would leave copies of keys behind. */
+	buf_reserve(&body, outcome.bytes + (with_order ? PLAN_ORDER_BYTES : 1024));
 	rec_encode(&body, door_plan_fields, &plan);
 	m.body = buf_as_str(&body);
 	memcpy(m.fds, self.listeners, sizeof self.listeners);
-	k->stale = plan.partial;
-	k->waiting = true;
-	if (buf_ok(&body) ? ipc_send(k->watch.fd, &m, 0, &e)
-	                  : err_set(&e, EMSGSIZE, "too many routes")) {
+	if (ipc_send(k->watch.fd, &m, 0, &e)) {
 		log_failed("the door did not get its routes", &e);
+		snprintf(k->problem, sizeof k->problem, "its door did not get its routes: %.190s",
+		         e.msg);
 		link_close(k);
-		scan_within(k->n, RETRY_MS);
 	}
+	scan_within(k->n, k->waiting ? ANSWER_MS : RETRY_MS);
 	door_plan_wipe(&plan);
 	buf_wipe(&body);
 }
@@ -468,7 +615,9 @@ void door_sync(struct node_role *n)
 		if (!k->greeted || k->waiting || k->stopping ||
 		    (!k->floating && !listeners_ready(n)))
 			continue;
-		if (k->stale || order)
+		if (k->next_plan_ms > clock_mono_ms())
+			scan_within(n, k->next_plan_ms - clock_mono_ms());
+		if (k->stale || order || (k->next_plan_ms && k->next_plan_ms <= clock_mono_ms()))
 			plan_send(k, &t, order);
 		else if (idle)
 			claim(n);
@@ -486,7 +635,8 @@ bool door_leads_to(struct view_txn *t, struct str container)
 	    view_get(t, &a, door_backend_key(&a, container), door_backend_fields, &b, NULL) != 1)
 		return false;
 	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
-		if (!k->greeted || k->waiting || k->stopping || (k->serving && k->stale) ||
+		if (!k->greeted || k->stopping || (k->serving && k->stale) ||
+		    map_count(&k->delivery.behind, b.account) ||
 		    map_get(&k->draining, arena_printf(&a, "%d", (int)b.door_port)))
 			return true;
 	return false;

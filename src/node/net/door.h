@@ -12,6 +12,7 @@ void door_prepare(struct node_role *n, struct view_txn *t);
 void door_sync(struct node_role *n);
 void door_event(const struct event *ev);
 bool door_has_node_ports(void);
+bool door_floating_address(struct view_txn *t, struct ip *out); /* false: none is in use */
 
 /* The node's last door must get its stop signal only after the ports are closed. Returns true if
  * `l` is that door, and then calls `deliver` within about DOOR_HANDSHAKE_MS. */

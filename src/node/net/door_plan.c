@@ -1,16 +1,17 @@
 #include "node/net/door_plan.h"
 
 #include "base/log.h"
+#include "base/map_values.h"
 #include "model/sealed_credential.h"
 #include "model/secret.h"
 #include "node/machine.h"
 #include "node/net/door.h"
+#include "overlay/plan.h"
 #include "store/view_records.h"
 
 #include <errno.h>
 
-#define CERTIFICATES_PER_PLAN 16 /* opening one takes 2 ms */
-#define SECRET_MAX            (32 << 10)
+#define NODE_ADDRESSES_MAX 8192 /* so that they leave room in a plan */
 
 /* Root opens it, but leaves reading it to others. */
 static int unseal_pem(struct node_role *n, struct arena *a, struct str chain, struct str sealed,
@@ -22,6 +23,10 @@ static int unseal_pem(struct node_role *n, struct arena *a, struct str chain, st
 
 	if (secrets_key_load(a, n->rt.data, &key, e) || secret_open(a, &key, sealed, &plain, e))
 		return -1;
+	if (!chain.n && plain.n) { /* a byte order mark must stay in front */
+		*out = plain;
+		return 0;
+	}
 	both = arena_alloc(a, chain.n + plain.n + 1);
 	bytes_copy(both, chain.p, chain.n);
 	both[chain.n] = '\n';
@@ -42,20 +47,58 @@ static struct str secret_key_of(struct view_txn *t, struct arena *a, struct str 
 	return secret_data_key(a, secret.account, secret.id, secret.revision);
 }
 
-/* Opens the secret with this key, or without one the route's certificate. */
-static struct str opened(struct node_role *n, struct view_txn *t, struct arena *a,
-                         const struct route *route, struct str secret_key)
+struct opener {
+	struct node_role *n;
+	struct view_txn *t;
+	struct arena *a;
+	bool takes_changes;
+	const struct route **routes; /* of each site */
+	struct map texts; /* a secret's key -> its text, since many routes may have the same */
+};
+
+/* The door reports what is unreadable. */
+static struct str unsealed(struct opener *o, const struct route *route, struct str chain,
+                           struct str sealed)
 {
-	struct secret_data data = { route->certificate.key };
-	struct str text = arena_str(a, STR("unreadable")); /* the door reports that */
+	struct str text = arena_str(o->a, STR(DOOR_UNREADABLE));
 	struct err e;
 
-	if ((secret_key.n && view_get(t, a, secret_key, secret_data_fields, &data, &e) < 0) ||
-	    (data.bytes.n <= SECRET_MAX &&
-	     unseal_pem(n, a, secret_key.n ? STR_NONE : route->certificate.chain, data.bytes, &text,
-	                &e)))
+	if (sealed.n && chain.n + sealed_size(sealed) <= DOOR_SECRET_MAX &&
+	    unseal_pem(o->n, o->a, chain, sealed, &text, &e))
 		log_failed("a secret of a route cannot be opened", &e, L("name", route->name));
 	return text;
+}
+
+static struct str secret_text(struct opener *o, const struct route *route, struct str key)
+{
+	struct str *text = map_get(&o->texts, key);
+	struct secret_data data = { 0 };
+	struct err e;
+
+	if (text)
+		return *text;
+	if (key.n && view_get(o->t, o->a, key, secret_data_fields, &data, &e) < 0)
+		log_failed("a secret of a route cannot be read", &e, L("name", route->name));
+	text = arena_new(o->a, struct str);
+	*text = unsealed(o, route, STR_NONE, data.bytes);
+	map_put(&o->texts, key, text);
+	return *text;
+}
+
+static void secrets_open(void *ctx, size_t index, struct door_site *site)
+{
+	struct opener *o = ctx;
+	const struct route *route = o->routes[index];
+
+	if (site->version.n && site->from_secret)
+		site->pem = secret_text(o, route, site->version);
+	else if (site->version.n)
+		site->pem = unsealed(o, route, route->certificate.chain, route->certificate.key);
+	if (site->users_version.n && o->takes_changes)
+		pairs_add(o->a, &site->users_files, route->options.users,
+		          secret_text(o, route, site->users_version));
+	else if (site->users_version.n)
+		site->users = secret_text(o, route, site->users_version);
 }
 
 static struct door_site site_of(struct view_txn *t, struct arena *a, const struct route *route)
@@ -73,8 +116,9 @@ static struct door_site site_of(struct view_txn *t, struct arena *a, const struc
 		.measured = route->scaled.n != 0,
 	};
 
+	/* Each certificate's key is sealed anew, and is far shorter than its chain. */
 	if (!route->secret.n && route->certificate.chain.n)
-		site.version = str_head(hash_sha256_hex(a, route->certificate.chain), 16);
+		site.version = str_head(hash_sha256_hex(a, route->certificate.key), 16);
 	return site;
 }
 
@@ -91,42 +135,59 @@ static void servers_of(struct arena *a, const struct route *route, const struct 
 	}
 }
 
-void door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
-                    const struct routes *routes, const struct map *open, struct map *sent,
-                    struct door_plan *out)
+struct delivery_outcome door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
+                                       const struct routes *routes, const struct map *open,
+                                       struct delivery *d, struct door_plan *plan)
 {
-	struct map held = { 0 };
-	bool behind = authority_is_behind(t); /* then this role is about to restart */
-	int count = 0;
+	struct opener o = { n, t, a, d->takes_changes,
+		            .routes = arena_array(a, routes->n, sizeof *o.routes) };
+	/* While its authority is behind, this role is about to restart. */
+	struct delivery_wants wants = { .open = authority_is_behind(t) ? NULL : secrets_open,
+		                        .ctx = &o };
+	struct delivery_outcome outcome;
 
-	*out = (struct door_plan){ .thumbprint = routes->door.thumbprint };
-	out->sites.v = arena_new_n(a, struct door_site, routes->n);
+	wants.sites.v = arena_new_n(a, struct door_site, routes->n);
 	for (const struct route *route = routes->v; route < routes->v + routes->n; route++) {
-		struct door_site *site = &out->sites.v[out->sites.n];
-		struct str which;
-
 		if (!route->served)
 			continue;
-		*site = site_of(t, a, route);
-		out->sites.n++;
-		servers_of(a, route, open, site);
-		which = arena_printf(a, "%.*s%.*s %.*s %.*s", STR_ARG(route->name),
-		                     STR_ARG(route->options.path), STR_ARG(site->version),
-		                     STR_ARG(site->users_version));
-		if ((site->version.n || site->users_version.n) && !map_get(sent, which)) {
-			if (behind || count++ >= CERTIFICATES_PER_PLAN)
-				continue;
-			if (site->version.n)
-				site->pem = opened(n, t, a, route,
-				                   site->from_secret ? site->version : STR_NONE);
-			if (site->users_version.n)
-				site->users = opened(n, t, a, route, site->users_version);
-		}
-		map_put(&held, which, n);
+		o.routes[wants.sites.n] = route;
+		wants.sites.v[wants.sites.n] = site_of(t, a, route);
+		servers_of(a, route, open, &wants.sites.v[wants.sites.n++]);
 	}
-	out->partial = count > CERTIFICATES_PER_PLAN;
-	map_release(sent);
-	*sent = held;
+	plan->thumbprint = routes->door.thumbprint;
+	outcome = delivery_plan(d, a, &wants, plan);
+	map_release(&o.texts);
+	return outcome;
+}
+
+static void node_address_add(struct arena *a, struct pairs *all, struct str address)
+{
+	struct cidr uplinks;
+	char text[IP_TEXT_MAX];
+	struct ip ip;
+
+	if (all->n == NODE_ADDRESSES_MAX || !ip_parse(address, &ip) ||
+	    !cidr_parse(STR(OVERLAY_UPLINKS), &uplinks))
+		return;
+	pairs_add(a, all, address,
+	          ip.family == 6 ? STR(OVERLAY_UPLINKS6)
+	                         : arena_str(a, ip_format(uplinks.ip, text)));
+}
+
+struct pairs door_node_addresses(struct view_txn *t, struct arena *a)
+{
+	struct nodes nodes = { 0 };
+	struct pairs all = { 0 };
+	struct str host, port;
+
+	view_nodes(t, a, &nodes, NULL);
+	for (size_t i = 0; i < nodes.n; i++)
+		if (host_port_cut(nodes.v[i].address, &host, &port))
+			node_address_add(a, &all, host);
+	for (size_t i = 0; i < nodes.n; i++)
+		for (size_t k = 0; k < nodes.v[i].other_ips.n; k++)
+			node_address_add(a, &all, nodes.v[i].other_ips.v[k]);
+	return all;
 }
 
 int door_plan_order(struct node_role *n, struct view_txn *t, struct arena *a,
@@ -159,6 +220,10 @@ int door_plan_order(struct node_role *n, struct view_txn *t, struct arena *a,
 void door_plan_wipe(struct door_plan *plan)
 {
 	for (size_t i = 0; i < plan->sites.n; i++) {
+		const struct pairs *files = &plan->sites.v[i].users_files;
+
+		for (size_t k = 0; k < files->n; k++)
+			secret_wipe((char *)files->v[k].val.p, files->v[k].val.n);
 		secret_wipe((char *)plan->sites.v[i].pem.p, plan->sites.v[i].pem.n);
 		secret_wipe((char *)plan->sites.v[i].users.p, plan->sites.v[i].users.n);
 	}

@@ -2,16 +2,17 @@
 #ifndef NODE_NET_DOOR_PLAN_H
 #define NODE_NET_DOOR_PLAN_H
 
-#include "base/map.h"
-#include "door/protocol.h"
+#include "node/net/door_delivery.h"
 #include "node/node.h"
 #include "store/service/routes.h"
 
-/* `open` has the ids of the backends that this node can reach. `sent` has the certificates that
- * the door holds, and is brought up to date. Call door_plan_wipe() afterwards. */
-void door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
-                    const struct routes *routes, const struct map *open, struct map *sent,
-                    struct door_plan *out);
+/* Adds the routes to `plan`. `open` has the ids of the backends that this node can reach. Call
+ * door_plan_wipe() afterwards. */
+struct delivery_outcome door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
+                                       const struct routes *routes, const struct map *open,
+                                       struct delivery *d, struct door_plan *plan);
+/* For a plan's `nodes`. */
+struct pairs door_node_addresses(struct view_txn *t, struct arena *a);
 int door_plan_order(struct node_role *n, struct view_txn *t, struct arena *a,
                     const struct door *door, struct str name, struct door_plan *plan,
                     struct err *e);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "codec/crypto/sha256.h"
 #include "image/address.h"
+#include "node/net/door.h"
 #include "node/net/net.h"
 #include "node/net/sync.h"
 #include "node/report.h"
@@ -505,6 +506,7 @@ static void addresses_compare(struct node_role *n, struct arena *a, const struct
 static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a, struct nodes *nodes)
 {
 	struct node_ips all = { .own = n->id, .doors = door_is_on_managers(t) };
+	struct ip floating;
 	struct err e;
 
 	if (view_list(t, a, STR("d/"), node_fields, sizeof(*nodes->v), nodes, &e))
@@ -519,6 +521,8 @@ static bool nodes_read(struct node_role *n, struct view_txn *t, struct arena *a,
 		for (size_t k = 0; k < other->other_ips.n; k++)
 			node_ips_add(a, &all, other, other->other_ips.v[k], false);
 	}
+	if (door_floating_address(t, &floating))
+		ARENA_APPEND(a, &all, (struct overlay_node_ip){ .ip = floating, .door = true, .own = true });
 	address_nodes_set(all.texts);
 	if (overlay_nodes_set(n->overlay, all.v, all.n, &e))
 		log_failed("the firewall does not know the other nodes", &e);

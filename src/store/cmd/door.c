@@ -20,7 +20,6 @@
 #define FORGET_AFTER        WEEK
 #define FORGET_SECRET_AFTER (90 * NS_PER_DAY)    /* it is reported as expired for so long */
 #define RESTART_PAUSE       (10 * NS_PER_SECOND) /* the roles restart after a rotation */
-#define ERROR_MAX           240
 
 static bool overlap(struct str a, struct str b)
 {
@@ -383,7 +382,7 @@ static int htpasswd_note(struct command_env *c, const struct door_report *report
 COMMAND(cmd_door_report)
 {
 	const struct door_report *report = in;
-	struct str error = str_head(report->error, ERROR_MAX);
+	struct str error = str_head(report->error, DOOR_ERROR_MAX);
 	struct allowance issues[2];
 	struct certificate cert;
 	size_t n;

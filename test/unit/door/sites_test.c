@@ -12,7 +12,7 @@
 static struct arena arena;
 static struct sites sites;
 static struct strs sent;
-static int maps; /* replaced so far */
+static struct strs edits; /* of maps, with the first line of their payload */
 static const char *stats = "";
 
 static int haproxy(struct arena *a, struct str command, struct str *reply, struct err *e)
@@ -27,7 +27,9 @@ static int haproxy(struct arena *a, struct str command, struct str *reply, struc
 		return 0;
 	}
 	if (str_contains(line, " map ")) {
-		maps += str_starts(line, STR("commit"));
+		str_cut(rest, '\n', &rest, &command);
+		strs_add(&arena, &edits,
+		         arena_printf(&arena, "%.*s%.*s", STR_ARG(line), STR_ARG(rest)));
 		*reply = str_starts(line, STR("prepare")) ? STR("New version created: 1\n")
 		                                          : STR("");
 		return 0;
@@ -47,13 +49,14 @@ static struct str commands(void)
 	return all;
 }
 
-static struct str apply(struct door_site site, struct door_reports *reports)
+static struct str apply(struct door_site site, struct sites_news *news)
 {
 	struct door_plan plan = { .sites = { &site, site.name.n != 0 } };
+	struct sites_news unread = { 0 };
 	struct err e;
 
 	sites.run = haproxy;
-	CHECK_OK(sites_apply(&sites, &arena, &plan, 0, reports, &e), e);
+	CHECK_OK(sites_apply(&sites, &arena, &plan, 0, news ?: &unread, &e), e);
 	return commands();
 }
 
@@ -95,10 +98,11 @@ static void sites_release(struct sites *s)
 	for (struct site *site = s->slots; site < s->slots + DOOR_NAMES_MAX; site++) {
 		buf_wipe(&site->pem);
 		buf_wipe(&site->users);
+		buf_release(&site->allow);
+		for (int i = 0; i < DOOR_MAPS; i++)
+			buf_release(&site->lines[i]);
 		free(site->servers);
 	}
-	for (int i = 0; i < DOOR_MAPS; i++)
-		buf_release(&s->maps[i]);
 	memset(s, 0, sizeof *s);
 }
 
@@ -116,7 +120,7 @@ TEST(a_new_server_comes_before_the_old_one_goes_and_that_drains)
 	CHECK_STR(apply(site, NULL),
 	          "add server b0/s2000 " DOOR_BACKENDS_IP ":2000" POOL ";enable server b0/s2000");
 	CHECK_STR(apply(site, NULL), "");
-	CHECK_INT(maps, 2);
+	CHECK_INT(edits.n, 2);
 	site.servers.v = &new;
 	CHECK_STR(apply(site, NULL),
 	          "add server b0/s2001 " DOOR_BACKENDS_IP ":2001 proto h2" POOL ";"
@@ -129,7 +133,7 @@ TEST(a_new_server_comes_before_the_old_one_goes_and_that_drains)
 	drain(60000);
 	CHECK_STR(commands(), "del server b0/s2000");
 	CHECK_STR(apply((struct door_site){ 0 }, NULL), "disable server b0/s2001");
-	CHECK_INT(maps, 4);
+	CHECK_INT(edits.n, 4);
 	finish();
 }
 
@@ -154,21 +158,105 @@ TEST(a_site_without_tasks_holds_requests_and_a_burst_is_no_load)
 	finish();
 }
 
+static struct str map_edits(void)
+{
+	struct str all = strs_join(&arena, &edits, ';');
+
+	edits = (struct strs){ 0 };
+	return all;
+}
+
+static struct strs change(struct door_site *v, size_t n, struct str gone)
+{
+	struct door_plan plan = { .sites = { v, n },
+		                  .changes = true,
+		                  .gone = { &gone, gone.n != 0 } };
+	struct sites_news news = { 0 };
+	struct err e;
+
+	sites.run = haproxy;
+	CHECK_OK(sites_apply(&sites, &arena, &plan, 0, &news, &e), e);
+	return news.homeless;
+}
+
+static void fill(size_t count, struct door_server *server)
+{
+	for (size_t i = 0; i < count; i++)
+		change(&(struct door_site){ .host = arena_printf(&arena, "h%zu.test", i),
+		                            .servers = { server, 1 } },
+		       1, STR_NONE);
+	commands();
+	map_edits();
+}
+
+#define ROUTES " " DOOR_DIR "/routes.map "
+
+TEST(a_change_costs_its_own_commands_and_an_allow_list_outlasts_its_route)
+{
+	struct door_site a = { .host = STR("a.test"), .options.allow = STR("10.0.0.0/8") };
+
+	fill(100, &(struct door_server){ 2000, false });
+	change(&a, 1, STR_NONE);
+	CHECK(str_ends(map_edits(), STR("allow.map <<1/8/0a 1;add map" ROUTES
+	                                "<<a.test/ b100||a.test|+allow|/||0|1")));
+	a.options.allow = STR("11.0.0.0/8");
+	change(&a, 1, STR_NONE);
+	CHECK_STR(map_edits(), "add map " DOOR_DIR "/allow.map <<2/8/0b 1;"
+	                       "set map" ROUTES "a.test/ b100||a.test|+allow|/||0|2");
+	a.options.allow = STR_NONE;
+	change(&a, 1, STR_NONE);
+	CHECK_STR(map_edits(), "set map" ROUTES "a.test/ b100||a.test||/||0|0");
+	change(NULL, 0, a.host);
+	CHECK(str_ends(map_edits(), STR(";del map" ROUTES "a.test/")));
+	CHECK_STR(commands(), "");
+	CHECK_INT(sites_hosts(&sites, &arena).n, 100);
+	finish();
+}
+
+TEST(former_allow_lists_go_once_they_are_most_of_the_map)
+{
+	struct door_site a = { .host = STR("a.test") };
+	int replaced = 0;
+
+	for (int i = 0; i < 2000; i++) {
+		a.options.allow = arena_printf(&arena, "10.%d.0.0/17", i % 2);
+		change(&a, 1, STR_NONE);
+		replaced += str_contains(map_edits(), "commit map");
+	}
+	CHECK(replaced >= 1 && replaced <= 5);
+	finish();
+}
+
+TEST(a_slot_gets_its_next_site_only_when_no_request_is_left_in_it)
+{
+	struct door_server next = { 2001, false };
+	struct door_site site = { .host = STR("next.test"), .servers = { &next, 1 } };
+
+	fill(DOOR_NAMES_MAX, &(struct door_server){ 2000, false });
+	stats = "# pxname\nb7,BACKEND,0,0,1,1,0,1\n";
+	CHECK_INT(change(&site, 1, STR("h7.test")).n, 1);
+	CHECK_STR(commands(), "disable server b7/s2000;shutdown sessions server b7/s2000");
+	stats = "# pxname\nb7,BACKEND,0,0,0,1,0,1\n";
+	CHECK_INT(change(&site, 1, STR_NONE).n, 0);
+	CHECK(str_ends(commands(), STR("enable server b7/s2001")));
+	finish();
+}
+
 TEST(a_bad_secret_is_reported_and_leaves_the_old_certificate)
 {
 	struct door_site site = { STR("a.b.test"), .version = STR("1"),
 		                  .pem = pem_for(STR("*.b.test")), .from_secret = true };
-	struct door_reports reports = { 0 };
+	struct sites_news news = { 0 };
 
-	CHECK(str_ends(apply(site, &reports), STR("add ssl crt-list " DOOR_CRT_LIST " <<")));
+	CHECK(str_ends(apply(site, &news), STR("add ssl crt-list " DOOR_CRT_LIST " <<")));
 	site.pem = pem_for(STR("other.test"));
-	CHECK_STR(apply(site, &reports), "");
+	CHECK_STR(apply(site, &news), "");
 	site.pem = STR("hunter2");
-	CHECK_STR(apply(site, &reports), "");
-	REQUIRE(reports.n == 3);
-	CHECK_STR(reports.v[0].error, "");
-	CHECK_STR(reports.v[1].error, "its first certificate is not for a.b.test");
-	CHECK(str_starts(reports.v[2].error, STR("it must hold")));
+	CHECK_STR(apply(site, &news), "");
+	REQUIRE(news.reports.n == 3);
+	CHECK_STR(news.reports.v[0].error, "");
+	CHECK_STR(news.reports.v[1].error, "its first certificate is not for a.b.test");
+	CHECK(str_starts(news.reports.v[2].error, STR("it must hold")));
 	CHECK(sites.slots[0].listed);
 	finish();
 }
