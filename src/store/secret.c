@@ -1,5 +1,6 @@
 #include "store/secret.h"
 
+#include "codec/rec.h"
 #include "model/keys.h"
 
 #include <errno.h>
@@ -50,6 +51,35 @@ int secret_find(struct view_txn *t, struct arena *a, struct str account, bool is
 		               secret_noun(is_config), STR_ARG(ref), prefixes);
 	*out = *(named ?: prefixed);
 	return 0;
+}
+
+struct str secret_record_name(struct str record)
+{
+	static const struct field name_field[] = { FIELD(3, secret, name, "name", 0), FIELD_END };
+	auto_arena unused = ARENA_INIT;
+	struct secret s = { 0 };
+
+	rec_decode_one(&unused, record, name_field, &s, NULL);
+	return s.name;
+}
+
+int secret_named(struct object_tree state, struct str account, struct str name, struct secret *out,
+                 struct err *e)
+{
+	struct str prefix = key_prefix(state.a, KEY_SECRET, account), from = prefix;
+	struct pair next;
+	int found;
+
+	while ((found = state.first(state.txn, prefix, from, &next, e)) > 0) {
+		from = key_join(state.a, next.key, KEY_JUST_AFTER);
+		if (!str_eq(secret_record_name(next.val), name))
+			continue;
+		*out = (struct secret){ 0 };
+		found = state.get(state.txn, state.a, next.key, secret_fields, out, e);
+		if (found < 0 || (found && !out->is_config))
+			break;
+	}
+	return found;
 }
 
 int secret_read(struct view_txn *t, struct arena *a, struct str account, struct str id,

@@ -4,10 +4,12 @@
 #include "base/domain.h"
 #include "base/map_values.h"
 #include "base/version.h"
+#include "codec/rec.h"
 #include "model/command.h"
 #include "model/keys.h"
 #include "model/pool.h"
-#include "model/secret.h"
+#include "store/secret.h"
+#include "store/service/route_guard.h"
 #include "store/view_records.h"
 
 #include <stdlib.h>
@@ -73,20 +75,96 @@ bool door_address_is_pooled(struct view_txn *t, struct str address)
 	return false;
 }
 
+/* --- secrets --- */
+
+static const struct field secret_version_fields[] = {
+	FIELD(1, secret, id, "id", 0),
+	FIELD(2, secret, account, "account", 0),
+	FIELD(4, secret, is_config, "is_config", 0),
+	FIELD(7, secret, revision, "revision", 0),
+	FIELD_END,
+};
+
+/* `wanted` maps names to their struct secret, which stays zeroed if there is no such secret. Only
+ * the records with these names are decoded. */
+static int secrets_fill(struct view_txn *t, struct arena *a, struct str account,
+                        const struct map *wanted, struct err *e)
+{
+	struct view_scan scan;
+	struct str key, record;
+
+	if (view_scan(t, &scan, key_prefix(a, KEY_SECRET, account), e))
+		return -1;
+	while (view_next(&scan, &key, &record)) {
+		struct secret *to = map_get(wanted, secret_record_name(record)), s = { 0 };
+
+		if (to && rec_decode(a, record, secret_version_fields, &s, NULL) == 0 &&
+		    !s.is_config)
+			rec_copy(a, secret_version_fields, to, &s);
+	}
+	view_scan_end(&scan);
+	return 0;
+}
+
 bool route_secret(struct view_txn *t, struct arena *a, struct str account, struct str name,
                   struct secret *out)
 {
-	struct secrets all = { 0 };
+	auto_map wanted = { 0 };
 
-	view_list(t, a, key_prefix(a, KEY_SECRET, account), secret_fields, sizeof *all.v, &all,
-	          NULL);
-	for (size_t i = 0; i < all.n; i++)
-		if (!all.v[i].is_config && str_eq(all.v[i].name, name)) {
-			*out = all.v[i];
-			return true;
-		}
-	return false;
+	*out = (struct secret){ .name = name };
+	map_put(&wanted, name, out);
+	return secrets_fill(t, a, account, &wanted, NULL) == 0 && out->id.n;
 }
+
+/* `accounts` maps each account to the map of the secrets that its routes name. */
+static struct secret *secret_slot(struct arena *a, struct map *accounts, struct str account,
+                                  struct str name)
+{
+	struct map *wanted = map_get(accounts, account);
+
+	if (!wanted)
+		map_put(accounts, account, wanted = arena_new(a, struct map));
+	if (!map_get(wanted, name))
+		map_put(wanted, name, arena_new(a, struct secret));
+	return map_get(wanted, name);
+}
+
+static struct str key_of(struct arena *a, const struct secret *s)
+{
+	return s->id.n ? secret_data_key(a, s->account, s->id, s->revision) : STR("");
+}
+
+/* Gives the routes the keys of what is in `accounts`, and adds the names that it lacks. */
+static void keys_set(struct arena *a, struct routes *all, struct map *accounts)
+{
+	for (struct route *it = all->v; it < all->v + all->n; it++) {
+		if (it->secret.n)
+			it->secret_key =
+				key_of(a, secret_slot(a, accounts, it->account, it->secret));
+		for (size_t i = 0; i < it->users_files.n; i++) {
+			struct pair *file = &it->users_files.v[i];
+
+			file->val = key_of(a, secret_slot(a, accounts, it->account, file->key));
+		}
+	}
+}
+
+/* Each account's secrets are passed once, however many routes name them. */
+static int secrets_resolve(struct view_txn *t, struct arena *a, struct routes *all, struct err *e)
+{
+	auto_map accounts = { 0 };
+	int rc = 0;
+
+	keys_set(a, all, &accounts);
+	for (struct map_entry it = { 0 }; rc == 0 && map_next_entry(&accounts, &it);)
+		rc = secrets_fill(t, a, it.key, it.val, e);
+	keys_set(a, all, &accounts);
+	for (struct map_entry it = { 0 }; map_next_entry(&accounts, &it);)
+		map_release(it.val);
+	return rc;
+}
+
+/* --- routes --- */
 
 static int backends_read(struct view_txn *t, struct arena *a, struct door_backends *out,
                          struct err *e)
@@ -151,8 +229,22 @@ static void take(struct str *option, struct str value)
 	*option = option->n ? *option : value;
 }
 
+static void guards_add(struct arena *a, struct route *route, const struct route_options *more)
+{
+	struct route_options *o = &route->options;
+
+	o->allow = allow_lists_intersect(a, o->allow, more->allow);
+	take(&o->users, more->users);
+	if (!more->users.n || pairs_get(&route->users_files, more->users))
+		return;
+	if (route->users_files.n < ROUTE_USERS_MAX)
+		pairs_add(a, &route->users_files, more->users, STR(""));
+	else
+		o->allow = STR(ALLOW_NOBODY);
+}
+
 /* A stopped container has a say only while none is ready. */
-static void options_gather(struct route *route)
+static void options_gather(struct arena *a, struct route *route)
 {
 	struct route_options *o = &route->options;
 	bool any_ready = route_ready(route), is_host = false;
@@ -167,8 +259,7 @@ static void options_gather(struct route *route)
 		is_host |= strs_has(&b->route.names, route->name);
 		take(&o->redirect, b->route.names.v[0]);
 		take(&route->secret, b->route.secret);
-		take(&o->allow, b->route.options.allow);
-		take(&o->users, b->route.options.users);
+		guards_add(a, route, &b->route.options);
 		o->strip |= b->route.options.strip;
 		o->sticky |= b->route.options.sticky;
 		route->h2c |= b->route.h2c;
@@ -279,12 +370,14 @@ int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct 
 	if (out->n)
 		qsort(out->v, out->n, sizeof *out->v, by_name);
 	for (struct route *route = out->v; route < out->v + out->n; route++) {
-		options_gather(route);
+		options_gather(a, route);
 		secret_share(route, out->v);
 		route->owned = name_is_owned(t, &out->door, route->account, route->name);
 		if (route->owned && certificate_read(t, a, route->name, &route->certificate, e))
 			return -1;
 	}
 	routes_admit(out);
+	if (secrets_resolve(t, a, out, e))
+		return -1;
 	return out->door.domain.n ? wildcards_read(t, a, out, e) : 0;
 }

@@ -15,12 +15,20 @@ static inline bool backend_needs_certificate(const struct door_backend *b)
 	return !b->container.n || b->ip.n;
 }
 
-/* A name and a path. Where its backends differ, each option is that of a backend which has it. */
+#define ROUTE_USERS_MAX 4 /* different password files; a route with more lets nobody in */
+
+/* A name and a path. Where its backends differ, all their allow lists and password files hold, and
+ * each other option is that of a backend which has it. */
 struct route {
 	struct str name, account;
 	struct str secret; /* the same for all routes of the name */
 	struct route_options options;
-	struct str scaled; /* as in a backend */
+	/* The keys of secrets' present bytes, which serve as their versions (secret_data_key()). A
+	 * secret that is missing has an empty key. */
+	struct str secret_key;
+	struct pairs
+		users_files; /* name -> key, of all password files; options.users is the first */
+	struct str scaled;   /* as in a backend */
 	bool holds, h2c;
 	bool repeats; /* the route before it has the same name */
 	LIST_OF(const struct door_backend *) backends;
@@ -50,8 +58,7 @@ int door_read(struct view_txn *t, struct arena *a, struct door *out, struct err 
 bool door_is_on_managers(struct view_txn *t); /* at their ports 80 and 443 */
 int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct err *e);
 
-/* Sets `served`. The API checks the limit too, but cannot see the names of tasks that start later.
- */
+/* Sets `served`. The gate holds the same limit, but earlier releases have let more routes in. */
 void routes_admit(struct routes *all);
 
 void route_use_wildcard(struct route *route, struct certificate wildcard);
@@ -67,7 +74,7 @@ int domains_read(struct view_txn *t, struct arena *a, struct str account, struct
 
 bool door_address_is_pooled(struct view_txn *t, struct str address);
 
-/* The account's secret with this name, or false. */
+/* The account's secret with this name, or false. For many routes, use their keys instead. */
 struct secret;
 bool route_secret(struct view_txn *t, struct arena *a, struct str account, struct str name,
                   struct secret *out);
