@@ -150,7 +150,7 @@ static enum blob_health health_of(const struct check *c, struct str id, bool is_
 	struct err ignored;
 	struct blob b;
 
-	if (blob_get((struct objects){ c->o.api, &a }, id, &b, &ignored))
+	if (blob_get((struct objects){ .api = c->o.api, .a = &a }, id, &b, &ignored))
 		return worst; /* deleted meanwhile */
 	if (!b.parts.n || is_part)
 		return placement_judge(&c->storage.holders, &b.copies).health;
@@ -230,7 +230,7 @@ static int check_directory(struct check *c, struct str path, struct err *e)
 		auto_arena a = ARENA_INIT;
 		struct object_page page;
 
-		if (object_list((struct objects){ c->o.api, &a }, path, &q, &page, e))
+		if (object_list((struct objects){ .api = c->o.api, .a = &a }, path, &q, &page, e))
 			return e->code == ENOENT || e->code == ENOTDIR ? 0 : -1;
 		for (size_t i = 0; i < page.n && i < PAGE; i++)
 			check_entry(c,

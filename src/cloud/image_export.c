@@ -46,7 +46,7 @@ static int put(struct req *r, struct str path, const char *type, struct source f
 		.path = path, .meta.type = str_of(type), .size = -1, .parents = true
 	};
 
-	return object_put(OBJECTS_OF(r), &w, from, NULL, e);
+	return object_put(OBJECTS_OF_CLIENT(r), &w, from, NULL, e);
 }
 
 int cloud_image_export(struct req *r, struct params *p, struct str id, struct err *e)

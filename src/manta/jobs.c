@@ -110,7 +110,7 @@ static int list(struct manta *m, struct err *e)
 		return err_set(e, EINVAL, "state must be running or done");
 	do {
 		auto_arena a = ARENA_INIT;
-		struct objects o = { m->o.api, &a };
+		struct objects o = { .api = m->o.api, .a = &a };
 		struct object_page page;
 
 		if (object_list(o, m->path.text, &q, &page, e))

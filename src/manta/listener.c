@@ -123,7 +123,7 @@ static int dispatch(struct manta *m, struct str path, struct err *e)
 
 int manta_serve(struct req *r, struct str path, struct err *e)
 {
-	struct manta m = { .r = r, .o = OBJECTS_OF(r), .mounted = true };
+	struct manta m = { .r = r, .o = OBJECTS_OF_CLIENT(r), .mounted = true };
 
 	return dispatch(&m, path, e) ? fail(r, e) : 0;
 }
@@ -131,7 +131,7 @@ int manta_serve(struct req *r, struct str path, struct err *e)
 static int handle(struct req *r, struct err *e)
 {
 	struct str path = arena_printf(&r->arena, "/%.*s", STR_ARG(req_var(r, "path")));
-	struct manta m = { .r = r, .o = OBJECTS_OF(r) };
+	struct manta m = { .r = r, .o = OBJECTS_OF_CLIENT(r) };
 
 	return dispatch(&m, path, e) ? fail(r, e) : 0;
 }

@@ -47,6 +47,9 @@ bool manta_is_signed_url(struct req *r);
  * if there is none, on its nearest ancestor. EPERM. */
 int manta_authorize(struct req *r, const char *action, struct str path, struct err *e);
 int manta_authorize_name(struct req *r, const char *action, struct object_name name, struct err *e);
+/* Its part for a user at the snapshots of volumes and the kept logs (reserved.c). */
+int manta_authorize_reserved(struct req *r, struct view_txn *t, const char *action,
+                             const struct object_path *path, struct err *e);
 
 /* headers.c: these read `h`, which is the request's head or the headers of an upload */
 int manta_meta_read(struct manta *m, const struct http_head *h, struct object_change *c,

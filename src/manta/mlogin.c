@@ -168,7 +168,7 @@ static int await_container(struct session *s, struct objects o, struct err *e)
 static int tick(struct session *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct objects o = { api_of(s->r), &a };
+	struct objects o = { .api = api_of(s->r), .a = &a };
 	int64_t now = clock_mono_ms();
 
 	if (now - s->tick_ms < TICK_MS)

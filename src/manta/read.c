@@ -77,7 +77,8 @@ static void put_entry(struct buf *b, struct api *api, const struct object *obj, 
 	            time.p);
 	if (!obj->directory) {
 		json_printf(b, ",'etag':'%.*s','size':%lld,'durability':%lld", STR_ARG(obj->id),
-		            (long long)obj->size, durability((struct objects){ api, &a }, obj));
+		            (long long)obj->size,
+		            durability((struct objects){ .api = api, .a = &a }, obj));
 		if (obj->md5.n)
 			json_printf(b, ",'contentMD5':'%.*s'",
 			            STR_ARG(base64_encode(&a, obj->md5)));

@@ -173,6 +173,7 @@ const struct field object_change_fields[] = {
 	FIELD(128, object_change, bypass, "bypass", 0),
 	FIELD(135, object_change, set_tags, "set_tags", 0),
 	FIELD(136, object_change, set_acl, "set_acl", 0),
+	FIELD(120, object_change, for_client, "for_client", 0),
 	FIELD_END,
 };
 

@@ -210,7 +210,8 @@ struct object_change {
 	struct str path;
 	bool flat; /* as in struct object_name; also of `source` */
 	struct str version, source_version;
-	bool bypass; /* of a lock in governance mode */
+	bool bypass;     /* of a lock in governance mode */
+	bool for_client; /* of Manta or S3, which cannot change a snapshot (object/reserved.h) */
 	struct object object;
 	struct object_conditions conditions;
 	bool parents;             /* make missing ones; with _REMOVE, remove those left empty */

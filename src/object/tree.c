@@ -3,6 +3,7 @@
 #include "codec/rec.h"
 #include "model/account.h"
 #include "model/keys.h"
+#include "object/reserved.h"
 
 #include <errno.h>
 
@@ -198,7 +199,8 @@ int object_put_check(struct object_tree t, const struct object_walk *w,
 	if ((c->object.lock.mode || c->object.lock.hold) &&
 	    !(object_walk_bucket(w) && object_walk_bucket(w)->versioning.lock))
 		return err_set(e, EINVAL, "the bucket has no object lock");
-	if (object_meta_check(&c->object.meta, e) ||
+	if (snapshot_check_untouched(&w->path, old, c, e) ||
+	    object_meta_check(&c->object.meta, e) ||
 	    (names > 1 && object_path_in(&w->path, "uploads") && part_check(t, w, &c->object, e)))
 		return -1;
 	if (!c->object.directory && (c->object.copies < 1 || c->object.copies > OBJECT_COPIES_MAX))

@@ -218,7 +218,7 @@ int job_script_feed(struct job_script *s, const struct object *obj, struct job_r
                     struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct objects o = { api_of(s->w->r), &a };
+	struct objects o = { .api = api_of(s->w->r), .a = &a };
 	auto_reader *from = object_open(o, s->w->job.account, obj, range.offset, range.length, e);
 	struct str bytes = STR_NONE;
 	int rc = -1;

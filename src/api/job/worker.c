@@ -122,7 +122,7 @@ static int reducer_feed(struct job_script *s, const struct job_item *task, bool 
 
 	for (int64_t from = 0;; from = item.number + 1) {
 		auto_arena a = ARENA_INIT;
-		struct objects o = { api_of(r), &a };
+		struct objects o = { .api = api_of(r), .a = &a };
 		int found = job_item_next(o, &s->w->job, list, from, &item, e);
 		struct job_range range = { 0 };
 		struct object obj;
@@ -352,7 +352,7 @@ void job_work(struct req *r, struct str container_name)
 	struct job_worker w = { .r = r,
 		                .name = container_name,
 		                .queue = str_drop(rest, JOB_ID_LENGTH + 1) };
-	struct objects o = { api_of(r), &w.kept };
+	struct objects o = { .api = api_of(r), .a = &w.kept };
 	auto_view t = { 0 };
 	struct err e;
 	bool ours = api_view(r, &t, &e) == 0 && job_queue_is_ours(o.api, &t, w.queue);

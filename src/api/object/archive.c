@@ -41,7 +41,8 @@ bool object_is_packed(struct objects o, const struct object *obj)
 	struct blob b;
 
 	return obj->parts_etag.n &&
-	       blob_get((struct objects){ o.api, &a }, obj->blob, &b, &ignored) == 0 && b.packed;
+	       blob_get((struct objects){ .api = o.api, .a = &a }, obj->blob, &b, &ignored) == 0 &&
+	       b.packed;
 }
 
 struct object_reader *object_open_part(struct objects o, struct str owner,
@@ -55,7 +56,7 @@ struct object_reader *object_open_part(struct objects o, struct str owner,
 static int open_packed(struct archive *a, struct str owner, const struct blob *b, struct str base,
                        struct err *e)
 {
-	const struct objects o = { a->api, &a->arena };
+	const struct objects o = { .api = a->api, .a = &a->arena };
 	struct blob before = { 0 };
 
 	for (struct blob_part *part = b->parts.v; part < b->parts.v + b->parts.n; part++)
@@ -138,7 +139,7 @@ static struct cursor *cursor_at(struct archive *a, uint64_t pack, int64_t at, st
 	c->pack = pack;
 	c->at = at;
 	c->end = MIN(roundup(at + c->length, BLOB_BLOCK), part->size);
-	c->reader = object_open((struct objects){ a->api, &c->arena }, STR_NONE,
+	c->reader = object_open((struct objects){ .api = a->api, .a = &c->arena }, STR_NONE,
 	                        &(struct object){ .blob = part->id, .size = part->size }, at,
 	                        c->end - at, e);
 	return c->reader ? c : NULL;

@@ -119,7 +119,7 @@ static void *collect_buckets_run(void *api)
 {
 	for (;; clock_sleep_ms(TICK_MS)) {
 		auto_arena a = ARENA_INIT;
-		struct objects o = { api, &a };
+		struct objects o = { .api = api, .a = &a };
 		struct strs ids = bucket_ids(o);
 		struct storage_view s;
 		struct err e; /* the peer role logs it */
@@ -150,7 +150,7 @@ static void *collect_run(void *api)
 
 	for (int pause_ms = TICK_MS;;) {
 		auto_arena a = ARENA_INIT;
-		struct objects o = { api, &a };
+		struct objects o = { .api = api, .a = &a };
 		struct storage settings = STORAGE_DEFAULTS;
 		struct err e = { 0 };
 		int rc;

@@ -111,7 +111,7 @@ static int drop_copy(struct objects o, const struct storage_view *s, struct str 
 static int repair_blob(struct api *api, struct str id, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct objects o = { api, &a };
+	struct objects o = { .api = api, .a = &a };
 	struct storage_view s;
 	struct verdict v;
 	struct blob b;

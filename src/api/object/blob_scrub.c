@@ -129,7 +129,7 @@ static int check_orphan(struct scrubber *s, struct objects o, const struct blob_
 static int check_blob(struct scrubber *s, const struct blob_file *file, bool read, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct objects o = { s->api, &a };
+	struct objects o = { .api = s->api, .a = &a };
 	struct str self = s->api->node_id, id = file->id;
 	struct blob_garbage garbage = { 0 };
 	struct blob b;
@@ -212,7 +212,7 @@ static int check_shard(struct scrubber *s, int64_t shard, bool read, struct err 
 {
 	auto_map files = { 0 };
 	auto_arena a = ARENA_INIT;
-	struct objects o = { s->api, &a };
+	struct objects o = { .api = s->api, .a = &a };
 	struct strs missing = { 0 };
 	const struct blob_file *file;
 
@@ -266,7 +266,7 @@ static int report(struct scrubber *s, struct objects o, struct blob_disk *disk, 
 static int scrub_step(struct scrubber *s, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct objects o = { s->api, &a };
+	struct objects o = { .api = s->api, .a = &a };
 	struct str key = key_make(&a, KEY_DISK, s->api->node_id);
 	struct storage settings = { 0 };
 	struct blob_disk disk = { 0 };

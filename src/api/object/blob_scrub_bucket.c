@@ -61,7 +61,7 @@ static int check(struct objects o, struct str id, const struct blob *b, bool who
 int buckets_scrub(struct api *api, int64_t shard, bool whole, int64_t *unchecked, struct err *e)
 {
 	auto_arena scratch = ARENA_INIT;
-	struct objects o = { api, &scratch };
+	struct objects o = { .api = api, .a = &scratch };
 	struct strs ids = { 0 };
 	struct storage_view s;
 
@@ -71,7 +71,7 @@ int buckets_scrub(struct api *api, int64_t shard, bool whole, int64_t *unchecked
 		return -1;
 	for (size_t i = 0; i < ids.n; i++) {
 		auto_arena a = ARENA_INIT;
-		struct objects one = { o.api, &a };
+		struct objects one = { .api = o.api, .a = &a };
 		struct blob b;
 
 		if (blob_get(one, ids.v[i], &b, e))

@@ -130,8 +130,8 @@ static int session_connect(struct api *api, struct blob_session *s, struct str h
 	if (holder_is_bucket(holder)) {
 		struct str key = key_make(&a, KEY_BUCKET, holder);
 
-		if (!bucket.url.n &&
-		    storage_get((struct objects){ api, &a }, key, bucket_fields, &bucket, e) < 0)
+		if (!bucket.url.n && storage_get((struct objects){ .api = api, .a = &a }, key,
+		                                 bucket_fields, &bucket, e) < 0)
 			return -1;
 		if (credential_open(api, &a, key, bucket.sealed, &bucket.secret, e))
 			return -1;

@@ -69,7 +69,7 @@ static void *worker_main(void *api)
 {
 	for (;;) {
 		auto_arena a = ARENA_INIT;
-		const struct objects o = { api, &a };
+		const struct objects o = { .api = api, .a = &a };
 		struct str path = dequeue(&a);
 		struct object obj;
 		struct err ignored;

@@ -10,6 +10,7 @@
 #include "model/s3_setting.h"
 #include "object/cursor.h"
 #include "object/lifecycle.h"
+#include "object/reserved.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -82,7 +83,7 @@ static int search(const struct job *j, struct pairs *due, struct err *e)
 static int abort_in(const struct job *j, struct str shard, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct objects o = { j->o.api, &a };
+	struct objects o = { .api = j->o.api, .a = &a };
 	struct str prefix = key_join(&a, j->path, STR("/"));
 	struct object_page page;
 
@@ -116,12 +117,14 @@ static int abort_uploads(const struct job *j, struct err *e)
 static int take_turn(struct api *api, struct str name, struct pass *p, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct job j = { .o = { api, &a }, .pass = p };
+	struct job j = { .o = { .api = api, .a = &a }, .pass = p };
 	struct lifecycle_batch batch = { 0 };
 	struct str bucket;
 	int rc;
 
 	str_cut(name, '/', &j.login, &bucket);
+	if (str_is(bucket, SNAPSHOTS_BUCKET)) /* an earlier release has accepted these rules */
+		return 0;
 	batch.bucket = j.path =
 		arena_printf(&a, "/%.*s/stor/%.*s", STR_ARG(j.login), STR_ARG(bucket));
 	rc = storage_get(j.o, s3_setting_key(&a, j.login, bucket, STR(S3_LIFECYCLE)),
@@ -207,7 +210,7 @@ void *lifecycle_run(void *arg)
 		struct err e; /* the collector reports a state that cannot be read */
 
 		busy = false;
-		if (storage_view_get((struct objects){ api, &a }, &s, &e) ||
+		if (storage_view_get((struct objects){ .api = api, .a = &a }, &s, &e) ||
 		    !holder_is_first_up(&s.holders, api->node_id) ||
 		    (s.settings.lifecycles != known && passes_update(api, &passes, &e)))
 			continue;

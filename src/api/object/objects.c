@@ -177,14 +177,17 @@ int object_list(struct objects o, struct str path, const struct object_query *q,
 int object_command(struct objects o, int cmd, const struct object_change *in, struct object *out,
                    struct err *e)
 {
+	struct object_change change = *in;
 	struct object_path p;
 
+	change.for_client = o.for_client;
 	if (object_name_parse(o.a, (struct object_name){ .path = in->path, .flat = in->flat }, &p,
 	                      e))
 		return -1;
 	if (out)
 		*out = (struct object){ .name = p.names.n ? p.names.v[p.names.n - 1] : p.login };
-	return storage_command(o, p.login, cmd, object_change_fields, in, object_fields, out, e);
+	return storage_command(o, p.login, cmd, object_change_fields, &change, object_fields, out,
+	                       e);
 }
 
 int object_remove(struct objects o, struct str path, struct err *e)
@@ -200,7 +203,7 @@ struct strs object_holders(struct objects o, const struct object *obj)
 	struct err ignored;
 
 	if (obj->blob.n &&
-	    blob_get((struct objects){ o.api, &scratch }, obj->blob, &b, &ignored) == 0)
+	    blob_get((struct objects){ .api = o.api, .a = &scratch }, obj->blob, &b, &ignored) == 0)
 		blob_get(o, b.parts.n ? b.parts.v[0].id : obj->blob, &b, &ignored);
 	return b.copies.holders;
 }

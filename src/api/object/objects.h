@@ -14,8 +14,11 @@
 struct objects {
 	struct api *api;
 	struct arena *a;
+	bool for_client; /* as in struct object_change: a client has chosen the paths */
 };
-#define OBJECTS_OF(r) ((struct objects){ api_of(r), &(r)->arena })
+#define OBJECTS_OF(r) ((struct objects){ .api = api_of(r), .a = &(r)->arena })
+#define OBJECTS_OF_CLIENT(r) \
+	((struct objects){ .api = api_of(r), .a = &(r)->arena, .for_client = true })
 
 /* --- names (objects.c) --- */
 

@@ -34,8 +34,8 @@ static void clear_suspicion(struct object_reader *r)
 	struct err ignored;
 
 	if (!r->skipped && holder_is_bucket(holder) && strs_has(&r->copies.suspects, holder))
-		blob_record((struct objects){ r->api, &r->a }, BLOB_CONFIRM, holder, r->parts.v->id,
-		            &ignored);
+		blob_record((struct objects){ .api = r->api, .a = &r->a }, BLOB_CONFIRM, holder,
+		            r->parts.v->id, &ignored);
 }
 
 static int read_block(struct object_reader *r, struct err *e)
@@ -103,7 +103,7 @@ static struct strs nearest_first(struct objects o, const struct blob_copies *c)
 
 static int read_from_any(struct object_reader *r, struct err *e)
 {
-	struct objects o = { r->api, &r->a };
+	struct objects o = { .api = r->api, .a = &r->a };
 	struct err why = { .msg = "no node has one" };
 	struct str id = r->parts.v->id;
 	struct strs order;

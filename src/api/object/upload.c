@@ -75,7 +75,8 @@ static int hash_part(struct api *api, struct str login, const struct object *par
                      br_md5_context *md5, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	auto_reader *r = object_open((struct objects){ api, &a }, login, part, 0, part->size, e);
+	auto_reader *r =
+		object_open((struct objects){ .api = api, .a = &a }, login, part, 0, part->size, e);
 	struct str bytes;
 	int rc = -1;
 

@@ -214,6 +214,7 @@ int object_stage(struct objects o, const struct object_write *w, struct source f
 	*out = (struct object_change){
 		.path = w->path,
 		.flat = w->flat,
+		.for_client = o.for_client,
 		.object = { .meta = w->meta,
 		            .lock = w->lock,
 		            .copies = w->copies ?: OBJECT_COPIES_DEFAULT },

@@ -61,7 +61,8 @@ static int object_expire(void *ctx, const struct log_object *l, struct err *e)
 	auto_arena a = ARENA_INIT;
 
 	*bytes += x->deleting ? -weight : weight;
-	if (due && object_command((struct objects){ x->api, &a }, CMD_OBJECT_REMOVE, &q, NULL, e))
+	if (due && object_command((struct objects){ .api = x->api, .a = &a }, CMD_OBJECT_REMOVE, &q,
+	                          NULL, e))
 		return e->code == ENOENT || e->code == ESTALE ? 0 : -1;
 	return 0;
 }
@@ -182,7 +183,7 @@ static int task_collect(struct req *r, struct task *t, bool wanted, struct err *
 {
 	for (int64_t left = ROUND_BYTES; left > 0;) {
 		auto_arena a = ARENA_INIT;
-		struct objects o = { api_of(r), &a };
+		struct objects o = { .api = api_of(r), .a = &a };
 		struct task_log_keep q = { t->service, t->id, t->kept, t->kept,
 			                   .objects = t->log_objects };
 		struct logs_call call = { .tail = -1, .from = t->kept, .undecoded = true };

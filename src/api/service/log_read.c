@@ -94,7 +94,7 @@ int log_objects_walk(struct api *api, struct str prefix, log_object_fn *fn, void
 		struct object_page page;
 		struct log_object l;
 
-		if (object_list((struct objects){ api, &a }, directory, &q, &page, e))
+		if (object_list((struct objects){ .api = api, .a = &a }, directory, &q, &page, e))
 			return e->code == ENOENT || e->code == ENOTDIR ? 0 : -1;
 		if (!page.n || !str_starts(l.path = key_join(&a, directory, page.v->name), prefix))
 			return 0;
@@ -144,7 +144,7 @@ static int object_emit(struct pass *p, const struct task *t, const struct object
                        struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	struct objects o = { api_of(p->reader->r), &a };
+	struct objects o = { .api = api_of(p->reader->r), .a = &a };
 	auto_buf text = BUF_INIT(2 * LOGS_LINE_BYTES);
 	struct err why;
 	auto_reader *from = object_open(o, p->reader->service->account, obj, 0, obj->size, &why);

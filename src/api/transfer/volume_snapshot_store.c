@@ -24,7 +24,7 @@ static bool is_sound(const struct snapshot_store *s, const struct holders *all, 
 	struct blob b;
 	int64_t readable;
 
-	if (blob_get((struct objects){ objects_of(s).api, &a }, id, &b, &ignored))
+	if (blob_get((struct objects){ .api = objects_of(s).api, .a = &a }, id, &b, &ignored))
 		return false;
 	readable = placement_judge(all, &b.copies).readable;
 	return readable > (s->leaving && strs_has(&b.copies.holders, s->packing.transfer.source));
@@ -63,7 +63,7 @@ static void uploads_abandon(struct snapshot_store *s)
 
 	for (int digit = 0; digit < 16; digit++) {
 		auto_arena a = ARENA_INIT;
-		const struct objects o = { objects_of(s).api, &a };
+		const struct objects o = { .api = objects_of(s).api, .a = &a };
 		struct object_page all = { 0 };
 		struct err ignored;
 
@@ -103,7 +103,7 @@ static int store_pack(struct packing *p, struct pack pack, struct source bytes, 
 	if (!s->upload.n && upload_open(s, e))
 		return -1;
 	w.path = arena_printf(&a, "%.*s/%zu", STR_ARG(s->upload), s->parts.n - s->shared);
-	if (object_put((struct objects){ objects_of(s).api, &a }, &w, bytes, &part, e))
+	if (object_put((struct objects){ .api = objects_of(s).api, .a = &a }, &w, bytes, &part, e))
 		return -1;
 	ARENA_APPEND(objects_of(s).a, &s->parts,
 	             (struct blob_part){ .id = arena_str(objects_of(s).a, part.id),

@@ -31,7 +31,8 @@ int s3_checksum_of(struct s3 *s, const struct object *obj, const struct checksum
 	if (checksum_algorithm_of(*out) == k && str_find(*out, '-') < 0)
 		return 0;
 	checksum_init(&sum, k);
-	from = object_open((struct objects){ s->o.api, &a }, s->owner, obj, 0, obj->size, e);
+	from = object_open((struct objects){ .api = s->o.api, .a = &a }, s->owner, obj, 0,
+	                   obj->size, e);
 	while (from && (rc = object_next(from, &bytes, e)) > 0) {
 		budget_work();
 		checksum_add(&sum, bytes);

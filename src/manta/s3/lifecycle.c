@@ -6,6 +6,7 @@
 #include "codec/rec.h"
 #include "manta/s3/lifecycle_xml.h"
 #include "object/lifecycle.h"
+#include "object/reserved.h"
 
 #include <errno.h>
 
@@ -29,6 +30,10 @@ int s3_lifecycle_put(struct s3 *s, struct err *e)
 	struct lifecycle l;
 	struct str body;
 
+	if (str_is(s->bucket, SNAPSHOTS_BUCKET))
+		return err_set(e, EPERM,
+		               "snapshots do not expire by lifecycle rules; use `triton volume set "
+		               "VOLUME keep=N`");
 	if (s3_document(s, "LifecycleConfiguration", &body, e))
 		return -1;
 	if (lifecycle_xml_read(s->o.a, body, &l, e)) {

@@ -210,7 +210,7 @@ void s3_error_body(struct req *r, int status, const struct err *e, struct buf *b
 static int handle(struct req *r, struct err *e)
 {
 	auto_buf xml = BUF_INIT(XML_MAX);
-	struct s3 s = { .r = r, .o = OBJECTS_OF(r), .xml = &xml };
+	struct s3 s = { .r = r, .o = OBJECTS_OF_CLIENT(r), .xml = &xml };
 	struct err ignored;
 
 	reply_header(r, "x-amz-request-id", str_of(r->id));

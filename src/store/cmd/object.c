@@ -3,6 +3,7 @@
 
 #include "codec/rec.h"
 #include "object/lock.h"
+#include "object/reserved.h"
 
 #include <errno.h>
 
@@ -30,7 +31,8 @@ static int update(struct edit *x, struct object_walk *w, struct object_change *q
 	if (obj->version.marker)
 		return err_set(e, ENOENT, "that version is a delete marker");
 	/* Another type or encoding could make the bytes useless. */
-	if (q->set_meta && lock_check(&obj->lock, x->c->now_ns, false, e))
+	if (q->set_meta && (lock_check(&obj->lock, x->c->now_ns, false, e) ||
+	                    snapshot_check_untouched(&w->path, obj, q, e)))
 		return -1;
 	x->objects -= object_weight(obj);
 	meta_apply(&obj->meta, q);
@@ -196,7 +198,8 @@ static int remove_key(struct command_env *c, const struct object_change *q, stru
 		return -1;
 	if (!object_walk_bucket(&w))
 		return err_set(e, ESRCH, "the bucket does not exist");
-	if (object_conditions_check(&q->conditions, object_walk_end(&w), e) ||
+	if (snapshot_check_untouched(&w.path, object_walk_end(&w), q, e) ||
+	    object_conditions_check(&q->conditions, object_walk_end(&w), e) ||
 	    key_remove(&x, &w, q->version.n, &out, e))
 		return -1;
 	*result = rec_encode_arena(c->a, object_fields, &out);
@@ -212,7 +215,8 @@ COMMAND(cmd_object_remove)
 
 	if (q->flat)
 		return remove_key(c, q, result, e);
-	if (edit_existing(&x, c, q, 2, &w, e))
+	if (edit_existing(&x, c, q, 2, &w, e) ||
+	    snapshot_check_untouched(&w.path, object_walk_end(&w), q, e))
 		return -1;
 	if (w.chain[w.depth].directory && w.chain[w.depth].size)
 		return err_set(e, ENOTEMPTY, "%.*s is not empty", STR_ARG(w.path.text));

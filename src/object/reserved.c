@@ -1,0 +1,45 @@
+#include "object/reserved.h"
+
+#include <errno.h>
+
+/* The last name of one of S3's flat paths may have slashes. */
+static bool is_below(const struct object_path *p, const char *top, const char *directory,
+                     struct str *child)
+{
+	struct str rest;
+
+	*child = STR("");
+	if (p->names.n < 2 || !object_path_in(p, top) || !str_is(p->names.v[1], directory))
+		return false;
+	if (p->names.n > 2)
+		str_cut(p->names.v[2], '/', child, &rest);
+	return true;
+}
+
+bool path_is_of_snapshots(const struct object_path *p, struct str *owner)
+{
+	return is_below(p, "stor", SNAPSHOTS_BUCKET, owner);
+}
+
+bool path_is_of_logs(const struct object_path *p, struct str *owner)
+{
+	if (!is_below(p, "reports", "logs", owner))
+		return false;
+	*owner = str_drop(*owner, (size_t)(str_rfind(*owner, '.') + 1));
+	return true;
+}
+
+/* An object at another depth is no snapshot, and the snapshot commands could not remove it. */
+int snapshot_check_untouched(const struct object_path *p, const struct object *existing,
+                             const struct object_change *change, struct err *e)
+{
+	struct str volume;
+
+	if (!change->for_client || !existing || existing->directory || p->names.n != 4 ||
+	    !path_is_of_snapshots(p, &volume))
+		return 0;
+	return err_set(e, EPERM,
+	               "this object is a snapshot of a volume, and cannot be changed; delete it "
+	               "with `triton volume remove-snapshot %.*s@%.*s`",
+	               STR_ARG(str_head(volume, 64)), STR_ARG(str_head(p->names.v[3], 64)));
+}
