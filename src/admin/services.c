@@ -5,7 +5,7 @@
 #include "api/service/kept_logs.h"
 #include "api/service/services.h"
 #include "base/version.h"
-#include "model/door.h"
+#include "model/cns.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -48,17 +48,9 @@ int admin_services(struct req *r, struct err *e)
 }
 
 /* None of the service's traffic may reach the container. */
-static void make_one_off(struct container *c)
+static void make_one_off(struct arena *a, struct container *c)
 {
-	struct pairs *labels = &c->config.labels;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < labels->n; i++)
-		if (!str_starts(labels->v[i].key, STR(LABEL_HTTP)) &&
-		    !str_starts(labels->v[i].key, STR("triton.cns.")) &&
-		    !str_starts(labels->v[i].key, STR("triton.network.")))
-			labels->v[kept++] = labels->v[i];
-	labels->n = kept;
+	c->config.labels = labels_without_traffic(a, &c->config.labels);
 	for (size_t i = 0; i < c->endpoints.n; i++)
 		c->endpoints.v[i].aliases.n = 0;
 	c->config.healthcheck = (struct healthcheck){ 0 };
@@ -93,7 +85,9 @@ int admin_service_run(struct req *r, struct err *e)
 	if (api_service_plan(r, &s, &q, &(struct pull_call){ 0 }, &put, e))
 		return -1;
 	put.version = s.version;
-	make_one_off(&put.template.container);
+	make_one_off(&r->arena, &put.template.container);
+	if (service_author_keep(r, &s, &put.template.container, &q.create.warnings, e))
+		return -1;
 	if (api_command(r, CMD_SERVICE_RUN, service_put_fields, &put, container_fields, &made, e))
 		return -1;
 	return reply(r, 201, service_stored_fields,

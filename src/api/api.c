@@ -78,9 +78,13 @@ int api_command(struct req *r, int cmd, const struct field *f, const void *in, c
 			      .out = &done, .timeout_ms = COMMAND_TIMEOUT_MS };
 
 	if (who(r)->user.n) {
-		call.payload = rec_encode_arena(&r->arena, user_command_fields, &(struct user_command){ call.cmd, call.payload, api_active_role_ids(r) });
+		const struct policy_request q = api_policy_request(r);
+
+		call.payload = rec_encode_arena(&r->arena, user_command_fields, &(struct user_command){ call.cmd, call.payload, api_active_role_ids(r),
+						who(r)->user_id, q.source_ip, q.method, q.user_agent, q.datacenter });
 		call.cmd = CMD_AS_USER;
-	}	int64_t began_ns = clock_mono_ns();
+	}
+	int64_t began_ns = clock_mono_ns();
 
 	if (command_send(r, &c, e))
 		return -1;

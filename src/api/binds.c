@@ -202,10 +202,11 @@ int binds_prepare(struct req *r, struct container *c, struct strs *warnings, str
 		uses_tree |= mount_in_tree(m);
 		if (str_is(m->type, "socket")) /* also one from --volumes-from */
 			m->name = who(r)->user_id;
-		if (str_is(m->name, BIND_TREE) && bind_tree_authorize(r, "bindfiles", e))
-			return -1;
 		if (mount_is_generated(m) && records_need(r, RECORDS_BINDS, "a bind mount", e))
 			return -1;
 	}
-	return uses_tree ? check_sources(r, c, warnings, e) : 0;
+	if (!uses_tree)
+		return 0;
+	/* The gate judges the mount, but this look at the tree tells which paths exist. */
+	return bind_tree_authorize(r, "bindfiles", e) ?: check_sources(r, c, warnings, e);
 }

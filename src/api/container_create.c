@@ -4,7 +4,7 @@
 #include "api/create_steps.h"
 #include "api/create.h"
 #include "api/ports.h"
-#include "api/auth/resource.h"
+#include "api/auth/older_leader.h"
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
@@ -168,6 +168,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 		privileges_confine(&r->arena, q, &in.c);
 	q->account = who(r)->account;
 	q->nesting = in.c.nesting = !who(r)->operator_ && uses_nesting(q, &in.c);
+	in.c.author = container_asks_nesting(&in.c) ? who(r)->user_id : STR_NONE;
 	if (api_view(r, &t, e) || default_network_apply(r, &t, q, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))
 		return -1;
 	if (in.name.n && container_name_check(in.name, e))
@@ -187,7 +188,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	if (str_is(q->host.runtime, VM_RUNTIME) && vm_plan(r, &t, q, &image, &in.c, e))
 		return -1;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
-	    create_authorize(r, &in.c, e) || volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
+	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
 	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c.host.pid_mode, e) ||
 	    mode_resolve(r, &t, &in.c.host.ipc_mode, e))
 		return not_the_image(e);
@@ -223,7 +224,7 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 {
 	struct container_create in;
 
-	if (api_container_plan(r, name, platform, q, &in, e))
+	if (api_container_plan(r, name, platform, q, &in, e) || older_leader_check(r, &in.c, e))
 		return -1;
 	if (q->instance) {
 		q->instance->container = in;

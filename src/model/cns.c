@@ -1,6 +1,7 @@
 #include "model/cns.h"
 
 #include "codec/uuid.h"
+#include "model/door.h"
 
 #define SERVICES_MAX 64
 
@@ -116,4 +117,16 @@ struct cns_services cns_services(struct arena *a, const struct container *c)
 	read_services(a, cns_tag(c, "com.docker.compose.service"), &all);
 	read_services(a, cns_tag(c, "triton.cns.services"), &all);
 	return all;
+}
+
+struct pairs labels_without_traffic(struct arena *a, const struct pairs *labels)
+{
+	struct pairs kept = { 0 };
+
+	for (const struct pair *l = labels->v; l < labels->v + labels->n; l++)
+		if (!str_starts(l->key, STR(LABEL_HTTP)) &&
+		    !str_starts(l->key, STR("triton.cns.")) &&
+		    !str_starts(l->key, STR("triton.network.")))
+			pairs_add(a, &kept, l->key, l->val);
+	return kept;
 }

@@ -31,4 +31,8 @@ enum cns_rank cns_rank(const struct container *c); /* provided that its node is 
 /* From the Compose service and triton.cns.services; the first 64 of each. */
 struct cns_services cns_services(struct arena *a, const struct container *c);
 
+/* The labels without those that bring requests to a container: its routes, its names in DNS and
+ * its own address. For one that only runs a command beside those which serve. */
+struct pairs labels_without_traffic(struct arena *a, const struct pairs *labels);
+
 #endif

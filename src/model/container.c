@@ -353,6 +353,7 @@ const struct field container_fields[] = {
 	FIELD(268, container, nesting,        "nesting",         FIELD_OMIT_EMPTY),
 	FIELD(269, container, asked_privileged, "asked_privileged", FIELD_OMIT_EMPTY),
 	FIELD(270, container, asked_unconfined, "asked_unconfined", FIELD_OMIT_EMPTY),
+	FIELD(121, container, author,         "author",          FIELD_OMIT_EMPTY),
 	FIELD_OBJ(240, container, vm,        "vm",        0, vm_settings_fields),
 	FIELD_OBJ(72, container, former,      "former",          0, resources_fields),
 	FIELD(73, container, updated,         "updated",         0),

@@ -274,6 +274,7 @@ struct container {
 	bool        is_system;                        /* a system container: it boots an init, and its writable layer is its disk */
 	bool        net_admin, nesting;               /* it relies on that grant of its account (model/grant.h); never on both */
 	bool        asked_privileged, asked_unconfined; /* by an ordinary account. In `host` they would mean what an operator's do */
+	struct str  author;                           /* id of the user who asked for one of these two or for nesting; "": the account did */
 
 	/* desired: written by commands */
 	int64_t     want;                             /* enum container_want */
@@ -353,6 +354,11 @@ bool container_runs_once(const struct container *c);
 
 /* Has the node nothing to do for this record? (then the pending-work key is removed) */
 bool container_settled(const struct container *c);
+
+static inline bool container_asks_nesting(const struct container *c) /* whether or not it gets that */
+{
+	return c->nesting || c->asked_privileged || c->asked_unconfined;
+}
 
 bool container_is_running(const struct container *c); /* running, paused */
 bool container_is_wanted(const struct container *c);  /* it is to run, or it is a dormant task: ask this about the users of data */

@@ -15,7 +15,7 @@
 struct grant_change {
 	struct str login, grant;
 	bool allow;
-	struct strs running; /* in the result of a deny: the containers that still have it */
+	struct strs running; /* in the result of a deny: the containers that were using it */
 };
 extern const struct field grant_change_fields[];
 

@@ -47,6 +47,11 @@ const struct field user_command_fields[] = {
 	FIELD(1, user_command, cmd, "cmd", 0),
 	FIELD(2, user_command, payload, "payload", 0),
 	FIELD(3, user_command, roles, "roles", 0),
+	FIELD(4, user_command, user, "user", 0),
+	FIELD(5, user_command, source_ip, "source_ip", 0),
+	FIELD(6, user_command, method, "method", 0),
+	FIELD(7, user_command, user_agent, "user_agent", 0),
+	FIELD(8, user_command, datacenter, "datacenter", 0),
 	FIELD_END,
 };
 

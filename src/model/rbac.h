@@ -57,11 +57,14 @@ struct role_tags {
 };
 extern const struct field role_tags_fields[];
 
-/* A user's command: what it creates is tagged with `roles`. */
+/* A user's command. The gate judges it by the active `roles`, and what it creates is tagged with
+ * them. */
 struct user_command {
 	uint32_t cmd;
 	struct str payload;
 	struct strs roles;
+	struct str user; /* the id; empty from a node before RECORDS_GATE, whose API has judged */
+	struct str source_ip, method, user_agent, datacenter; /* of the request, for conditions */
 };
 extern const struct field user_command_fields[];
 

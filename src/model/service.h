@@ -127,6 +127,8 @@ struct service_spec {
 	struct str schedule, zone; /* of a job; without a schedule, each update runs it */
 	int64_t timeout_ns;        /* of each scheduled run; 0: none */
 	struct scale_policy scale;
+	struct str schedules_author; /* id of the user who wrote what it says about the snapshots of
+	                                its volumes; empty: the account, or it is not known */
 	struct str unknown;
 };
 extern const struct field service_spec_fields[];
@@ -307,6 +309,16 @@ static inline bool service_rolls_for_secret(const struct service *s)
 	       (s->status.state == UPDATE_RUNNING || s->status.state == UPDATE_PAUSED);
 }
 
+/* A template's hash is DIGEST-FORCE, and with secrets DIGEST-FORCE+REVISIONS (store/secret_use.h).
+ * Templates with the same digest describe the same container. */
+static inline struct str template_digest(struct str hash)
+{
+	struct str digest, rest;
+
+	str_cut(hash, '-', &digest, &rest);
+	return digest;
+}
+
 struct str service_key(struct arena *a, struct str account, struct str id);
 struct str task_key(struct arena *a, struct str account, struct str service, struct str id);
 struct str task_template_key(struct arena *a, const struct service *s, struct str hash);
@@ -323,7 +335,7 @@ struct service_put {
 	struct service_spec spec;
 	struct task_template template;
 	bool keep_revisions; /* of secrets, if the template is otherwise the same */
-	bool keep_schedules; /* the caller is a user who may not change those of the volumes */
+	bool keep_schedules; /* before RECORDS_GATE: a user who may not change those of volumes */
 };
 extern const struct field service_put_fields[];
 

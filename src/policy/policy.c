@@ -120,6 +120,64 @@ bool policy_allows(const struct policy_roles *roles, const struct policy_request
 	return false;
 }
 
+int policy_authorize(const struct policy_roles *roles, const struct policy_request *q,
+                     struct err *e)
+{
+	struct str shown = q->resource.alias.n ? q->resource.alias : q->resource.path;
+	const char *why = "no rule of an active role allows it";
+	struct policy_request tagged = *q;
+	auto_arena a = ARENA_INIT;
+
+	if (policy_allows(roles, q))
+		return 0;
+	tagged.resource.role_tags = policy_role_ids(&a, roles);
+	if (!roles->n)
+		why = "the user has no default role";
+	else if (policy_allows(roles, &tagged))
+		why = "it lacks the role's tag; set that, or name the resource in the rule";
+	return err_set(e, EPERM, "user %.*s may not %.*s%s%.*s: %s", STR_ARG(q->user),
+	               STR_ARG(q->action), shown.n ? " on " : "", STR_ARG(str_head(shown, 100)),
+	               why);
+}
+
+struct strs policy_role_ids(struct arena *a, const struct policy_roles *roles)
+{
+	struct strs ids = { arena_new_n(a, struct str, roles->n), roles->n };
+
+	for (size_t i = 0; i < ids.n; i++)
+		ids.v[i] = roles->v[i].id;
+	return ids;
+}
+
+static bool rule_names(struct rule_reader *r)
+{
+	bool comma;
+
+	r->rest = r->text;
+	rule_next(r);
+	while (r->token.p && !rule_take(r, "can"))
+		rule_next(r);
+	do {
+		if (!rule_at_word(r))
+			return false;
+		if (str_eq_nocase(r->token, r->q->action))
+			return true;
+		rule_next(r);
+		comma = rule_take(r, ",");
+	} while (rule_take(r, "and") || comma);
+	return false;
+}
+
+bool policy_role_names(const struct policy_role *role, struct str action)
+{
+	const struct policy_request q = { .action = action };
+
+	for (size_t k = 0; k < role->rules.n; k++)
+		if (rule_names(&(struct rule_reader){ .text = role->rules.v[k], .q = &q }))
+			return true;
+	return false;
+}
+
 int policy_rule_check(struct str rule, struct err *e)
 {
 	static const struct policy_request nothing;

@@ -23,6 +23,8 @@ struct policy_role {
 
 DEFINE_LIST(policy_roles, struct policy_role);
 
+struct strs policy_role_ids(struct arena *a, const struct policy_roles *roles);
+
 struct policy_resource {
 	struct str path;       /* "/ACCOUNT/machines/UUID"; empty asks: is there any resource? */
 	struct str alias;      /* the same by name; may be empty */
@@ -40,6 +42,13 @@ struct policy_request {
 
 /* May a user with these active roles do this? */
 bool policy_allows(const struct policy_roles *roles, const struct policy_request *q);
+
+/* The same, but EPERM says which action is missing on what, and why. */
+int policy_authorize(const struct policy_roles *roles, const struct policy_request *q,
+                     struct err *e);
+
+/* Does a rule of the role spell this action out? A wildcard that matches it does not count. */
+bool policy_role_names(const struct policy_role *role, struct str action);
 
 /* EINVAL, with the column and what was expected there. */
 int policy_rule_check(struct str rule, struct err *e);

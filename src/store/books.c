@@ -3,6 +3,7 @@
 #include "model/keys.h"
 #include "sched/limits.h"
 #include "store/db.h"
+#include "store/gate/route_book.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -41,13 +42,15 @@ static struct book *book_with(const struct db *db, struct str key)
 
 bool books_cover(const struct db *db, struct str key)
 {
-	return book_with(db, key);
+	return book_with(db, key) || route_book_covers(db, key);
 }
 
 void books_change(struct db *db, struct str key, struct str was, struct str is)
 {
 	struct book *b = book_with(db, key);
 
+	if (route_book_covers(db, key))
+		route_book_change(db, was, is);
 	if (b && ((was.p && holdings_remove(&b->h, key.p[0], was, NULL)) || (is.p && holdings_add(&b->h, key.p[0], is, NULL))))
 		book_free(map_del(&db->books, account_of(key))); /* who counts anew says what is wrong with it */
 }
@@ -60,6 +63,7 @@ void books_forget(struct db *db)
 	for (size_t at = 0; map_next(&db->books, &at, &account, &b);)
 		book_free(b);
 	map_release(&db->books);
+	route_book_forget(db);
 }
 
 struct count { struct book *b; size_t bytes; struct err *e; };

@@ -41,6 +41,8 @@ int instance_forget(struct command_env *c, const struct container *ct, struct er
 
 /* EPERM if the container relies on a grant that its account has lost. */
 int grant_check(struct command_env *c, const struct container *ct, struct err *e);
+/* Kills the account's containers that nest and no longer may, and names the first of them. */
+int nesting_withdraw(struct command_env *c, struct str account, struct strs *names, struct err *e);
 
 /* Role tags begin and end with their object, which each command announces by an event. */
 int role_tags_follow(struct command_env *c, const struct event *ev, struct err *e);

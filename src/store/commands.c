@@ -6,6 +6,8 @@
 #include "model/volume_restore.h"
 #include "store/cmd.h"
 #include "store/failover.h"
+#include "store/gate/gate.h"
+#include "store/gate/route_book.h"
 #include "store/ledger.h"
 #include "store/migration.h"
 #include "store/pool.h"
@@ -58,6 +60,21 @@ static int run_within_limits(struct command_env *c, const struct account *a, con
 	       limits_check(a, &before, &after, e) ? -1 : 0;
 }
 
+/* The gate judges a command together with those that it has run in its turn, and follows it up. The limits of the door hold for each by itself, so that
+ * a task can wait for them; what a node reports has happened already. */
+static int run_through_gate(struct command_env *c, const struct account *a, const struct command_def *d, void *in, struct str *result, struct err *e)
+{
+	struct txn_mark mark = txn_mark(c->t);
+	struct command_env inner = *c;
+
+	inner.nested = true;
+	if (run_within_limits(&inner, a, d, in, result, e))
+		return -1;
+	if (!c->nested && (gate_check_rights(&inner, mark, e) || gate_follow_roles(&inner, mark, e)))
+		return -1;
+	return d->flags & FROM_NODE ? 0 : routes_check_limits(c->t, mark, e);
+}
+
 /* `written`: bytes of the command that has just run; `held`: its account's before. A record has to keep room for what nodes report of it. */
 static int may_make(struct command_env *c, const struct account *a, size_t written, int64_t held, struct err *e)
 {
@@ -95,7 +112,7 @@ int command_run(struct command_env *c, int cmd, struct str payload, struct str *
 	if ((d->flags & MAKES) && !c->operator_ && !a.login.n)
 		return account_there(c, e);           /* removed while this was on its way: nobody could remove what it made */
 	held = txn_held(c->t, c->account);
-	if (run_within_limits(c, &a, d, in, result, e) == 0 && !c->t->broken && buf_ok(&c->t->set) &&
+	if (run_through_gate(c, &a, d, in, result, e) == 0 && !c->t->broken && buf_ok(&c->t->set) &&
 	    sealed_writes_check(c, str_drop(txn_set(c->t), mark.set), e) == 0 &&
 	    (!(d->flags & MAKES) || may_make(c, &a, c->t->set.n - mark.set, held, e) == 0))
 		return 0;

@@ -22,6 +22,8 @@ struct command_env {
 	uint64_t    (*random)(void *ctx);             /* so that a simulation can replay */
 	void         *random_ctx;
 	struct strs   roles;                          /* ids of the calling user's active roles */
+	const struct user_command *caller;            /* that user and the request, for the gate; else NULL */
+	bool          nested;                         /* it runs within a command, at whose end the gate judges both */
 	const struct task_placement *placement;       /* while a task's container is created (store/service/task.h) */
 };
 

@@ -25,6 +25,7 @@ struct db {
 	bool     damaged;                             /* it was: what the clean mark says is not what was there */
 	char     boot_id[64];
 	struct map books;                             /* by account (store/books.h) */
+	struct route_book *routes;                    /* store/gate/route_book.h; NULL until it is needed */
 };
 
 /* Open or create. `boot_id` names this boot of the machine (os: /proc/sys/kernel/random/boot_id); a database of another

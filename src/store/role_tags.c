@@ -76,6 +76,7 @@ COMMAND(cmd_as_user)
 		return err_set(e, EINVAL, "a user's command cannot contain another");
 	if (q->cmd != CMD_BIND_TREE_ENSURE) /* the whole account's, whoever needs it first */
 		inner.roles = q->roles;
-	inner.operator_ = inner.from_node = false;
+	inner.caller = q;
+	inner.operator_ = inner.from_node = inner.nested = false;
 	return command_run(&inner, (int)q->cmd, q->payload, result, e);
 }

@@ -429,6 +429,12 @@ struct txn_mark txn_mark(const struct txn *t)
 	return (struct txn_mark){ t->set.n, t->undo };
 }
 
+void txn_writes_since(const struct txn *t, struct txn_mark m, txn_write_fn fn, void *ctx)
+{
+	for (const struct txn_undo *u = t->undo; u != m.undo; u = u->next)
+		fn(ctx, u->key, u->val);
+}
+
 static int undo_one(struct txn *t, const struct txn_undo *u)
 {
 	struct str now;

@@ -72,6 +72,9 @@ void txn_set_done(struct str set, txn_done_fn fn, void *ctx); /* those in a well
 struct txn_mark { size_t set; struct txn_undo *undo; };
 struct txn_mark txn_mark(const struct txn *t);
 int txn_undo(struct txn *t, struct txn_mark m, struct err *e); /* back to the mark; failure: broken */
+/* The writes since the mark, newest first, each with the value that it replaced (p is NULL: none). Both live as long as the transaction. */
+typedef void (*txn_write_fn)(void *ctx, struct str key, struct str was);
+void txn_writes_since(const struct txn *t, struct txn_mark m, txn_write_fn fn, void *ctx);
 
 /* Apply a write set that another leader made or the log holds. Errors: EBADMSG (malformed: nothing may be committed). */
 int txn_apply(struct txn *t, struct str set, struct err *e);

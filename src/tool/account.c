@@ -21,7 +21,7 @@ const char account_usage[] =
 	"       triton account operator LOGIN on|off\n"
 	"       triton account allow LOGIN net-admin   its containers may have NET_ADMIN and /dev/net/tun\n"
 	"       triton account allow LOGIN nesting     its --privileged containers may mount, and run containers of their own\n"
-	"       triton account deny LOGIN GRANT        such containers run on, but cannot start again\n"
+	"       triton account deny LOGIN GRANT        such containers cannot start again; those that nest are killed\n"
 	"       triton account domain add LOGIN DOMAIN   the door serves this name, and those below it, for the account\n"
 	"       triton account domain remove LOGIN DOMAIN\n"
 	"       triton account domain list [LOGIN]\n"
@@ -214,7 +214,9 @@ static int grant_change(struct admin *c, const char *method, char **word, struct
 	if (json_decode(&c->arena, answer, grant_change_fields, &done, e))
 		return -1;
 	printf("Account %s %s the grant %s.\n", word[0], done.allow ? "has" : "does not have", word[1]);
-	if (done.running.n)
+	if (done.running.n && str_is(done.grant, GRANT_NESTING))
+		printf("These containers are killed, and cannot start again: %.*s\n", STR_ARG(strs_join(&c->arena, &done.running, ' ')));
+	else if (done.running.n)
 		printf("These containers keep it until they stop, and then cannot start: %.*s\n", STR_ARG(strs_join(&c->arena, &done.running, ' ')));
 	return 0;
 }

@@ -77,10 +77,9 @@ test_the_grant_opens_mounts_and_namespaces_until_it_is_denied() {
 	refused "cannot join container:box" docker create --privileged --network container:box busybox
 	exits 0 docker run --rm --network container:box busybox ip link show bridge0
 
-	has "$(account deny me nesting)" "keep it until they stop*: box"
+	has "$(account deny me nesting)" "killed*: box"
+	wait_for 20 eval '[ "$(inspect box {{.State.Status}})" = exited ]' # despite its restart policy
 	refused "$REMEDY" docker restart -t 0 box
-	kill -KILL "$(inspect box '{{.State.Pid}}')" # the restart policy does not bring it back
-	wait_for 20 eval 'inspect box {{.State.Error}} | grep -q "$REMEDY"'
 	docker rm -fv box
 }
 

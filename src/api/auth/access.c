@@ -1,8 +1,10 @@
 #include "api/auth/access.h"
 
+#include "api/object/blobs.h"
 #include "base/agreed_time.h"
 #include "base/ip.h"
 #include "model/admin.h"
+#include "store/gate/judge.h"
 
 #include <errno.h>
 
@@ -80,44 +82,25 @@ int api_key_find(struct view_txn *t, struct arena *a, const struct credential *c
 	return found;
 }
 
-static int rules_load(struct view_txn *t, struct arena *a, struct str account,
-                      const struct rbac_entry *role, struct strs *rules, struct err *e)
-{
-	for (size_t i = 0; i < role->policies.n; i++) {
-		struct rbac_entry policy = { 0 };
-
-		if (get(t, a, KEY_POLICY, account, role->policies.v[i], rbac_entry_fields, &policy,
-		        e) < 0)
-			return -1;
-		for (size_t k = 0; k < policy.rules.n; k++)
-			strs_add(a, rules, policy.rules.v[k]);
-	}
-	return 0;
-}
-
 static int roles_activate(struct view_txn *t, struct arena *a, const struct rbac_entry *user,
                           struct str asked, struct principal *p, struct err *e)
 {
 	struct strs wanted = { 0 }, active = { 0 };
+	struct policy_roles all = { 0 };
 	const struct strs *ids;
 	struct str name;
 
 	while (asked.n && str_next(&asked, ',', &name))
 		strs_add(a, &wanted, str_trim(name));
 	ids = wanted.n ? &user->roles : &user->default_roles;
-	p->roles.v = arena_new_n(a, struct policy_role, ids->n);
-	for (size_t i = 0; i < ids->n; i++) {
-		struct rbac_entry role = { 0 };
-		struct strs rules = { 0 };
-
-		if (get(t, a, KEY_ROLE, p->login, ids->v[i], rbac_entry_fields, &role, e) < 0)
+	for (size_t i = 0; i < ids->n; i++)
+		if (role_read(object_tree_of(t, a), p->login, ids->v[i], &all, e))
 			return -1;
-		if (!role.id.n || (wanted.n && !strs_has(&wanted, role.name)))
+	for (const struct policy_role *role = all.v; role < all.v + all.n; role++) {
+		if (wanted.n && !strs_has(&wanted, role->name))
 			continue;
-		if (rules_load(t, a, p->login, &role, &rules, e))
-			return -1;
-		p->roles.v[p->roles.n++] = (struct policy_role){ role.id, role.name, rules };
-		strs_add(a, &active, role.name);
+		ARENA_APPEND(a, &p->roles, *role);
+		strs_add(a, &active, role->name);
 	}
 	for (size_t i = 0; i < wanted.n; i++)
 		if (!strs_has(&active, wanted.v[i]))
@@ -180,43 +163,42 @@ int api_reauthenticate(struct req *r, struct view_txn *t, struct err *e)
 	return str_eq(now.user_id, p->user_id) ? 0 : unknown(e);
 }
 
+struct policy_request api_policy_request(struct req *r)
+{
+	struct policy_request q = {
+		.user = who(r)->user,
+		.method = r->head.method,
+		.user_agent = str_head(req_header(r, "User-Agent"), USER_AGENT_MAX),
+		.datacenter = api_of(r)->datacenter,
+		.now_ns = agreed_request_ns(),
+	};
+	struct str port;
+
+	if (r->conn)
+		host_port_cut(str_of(r->conn->peer), &q.source_ip, &port);
+	return q;
+}
+
 int api_authorize(struct req *r, const char *action, const struct policy_resource *o, struct err *e)
 {
 	const struct principal *p = who(r);
-	struct policy_request q = { .user = p->user, .action = str_of(action), .resource = *o };
-	struct str port, shown = o->alias.n ? o->alias : o->path;
-	const char *why = "no rule of an active role allows it";
+	struct policy_request q;
 
-	if (!p->user.n || str_is(q.action, ANY_USER))
+	if (!p->user.n || str_is(str_of(action), ANY_USER))
 		return 0;
-	if (!q.action.n)
+	if (!str_of(action).n)
 		return err_set(e, EPERM,
 		               "user %.*s may not do this: it needs a key of account %.*s itself",
 		               STR_ARG(p->user), STR_ARG(p->login));
-	host_port_cut(str_of(r->conn->peer), &q.source_ip, &port);
-	q.method = r->head.method;
-	q.user_agent = str_head(req_header(r, "User-Agent"), USER_AGENT_MAX);
-	q.datacenter = api_of(r)->datacenter;
-	q.now_ns = agreed_request_ns();
-	if (policy_allows(&p->roles, &q))
-		return 0;
-	q.resource.role_tags = api_active_role_ids(r);
-	if (!p->roles.n)
-		why = "the user has no default role";
-	else if (policy_allows(&p->roles, &q))
-		why = "it lacks the role's tag; set that, or name the resource in the rule";
-	return err_set(e, EPERM, "user %.*s may not %s%s%.*s: %s", STR_ARG(p->user), action,
-	               shown.n ? " on " : "", STR_ARG(str_head(shown, 100)), why);
+	q = api_policy_request(r);
+	q.action = str_of(action);
+	q.resource = *o;
+	return policy_authorize(&p->roles, &q, e);
 }
 
 struct strs api_active_role_ids(struct req *r)
 {
-	const struct policy_roles *roles = &who(r)->roles;
-	struct strs ids = { arena_new_n(&r->arena, struct str, roles->n), roles->n };
-
-	for (size_t i = 0; i < ids.n; i++)
-		ids.v[i] = roles->v[i].id;
-	return ids;
+	return policy_role_ids(&r->arena, &who(r)->roles);
 }
 
 int api_role_ids(struct view_txn *t, struct arena *a, struct str account, const struct strs *names,

@@ -33,6 +33,9 @@ int by_certificate(struct req *r, bool for_metrics, struct principal *p, struct 
 /* For long requests: fails once the caller's key, user or account is gone. */
 int api_reauthenticate(struct req *r, struct view_txn *t, struct err *e);
 
+/* What the conditions of rules can ask about the request. It has no action or resource yet. */
+struct policy_request api_policy_request(struct req *r);
+
 /* `action` is in lower case. EPERM. */
 int api_authorize(struct req *r, const char *action, const struct policy_resource *o,
                   struct err *e);

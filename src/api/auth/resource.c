@@ -2,12 +2,9 @@
 
 #include "api/auth/revocation.h"
 #include "api/firewall.h"
-#include "api/ports.h"
 #include "api/service/services.h"
 #include "codec/crypto/sha256.h"
 #include "codec/uuid.h"
-#include "model/binds.h"
-#include "model/link.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -274,47 +271,4 @@ int mode_authorize(struct req *r, struct str mode, struct err *e)
 	if (!str_starts(mode, prefix))
 		return 0;
 	return resource_authorize(r, "execmachine", STR("machines"), str_drop(mode, prefix.n), e);
-}
-
-static int mounts_authorize(struct req *r, const struct mount_points *mounts, struct err *e)
-{
-	for (const struct mount_point *m = mounts->v; m < mounts->v + mounts->n; m++) {
-		struct volume v = { 0 };
-
-		if (!str_is(m->type, "volume") || !m->name.n || str_is(m->name, BIND_TREE))
-			continue; /* binds_prepare() decides on the tree */
-		if (api_volume_find(r, m->name, &v, e) && e->code != ENOENT)
-			return -1;
-		if (volume_is_host_path(&v.options))
-			return err_set(e, EPERM,
-			               "volume %.*s is a host path, which no user may mount",
-			               STR_ARG(v.name));
-		if (resource_authorize(r, v.name.n ? "getvolume" : "createvolume", STR("volumes"),
-		                       v.name, e))
-			return -1;
-	}
-	return 0;
-}
-
-int create_authorize(struct req *r, const struct container *c, struct err *e)
-{
-	const struct host_config *h = &c->host;
-	struct str ref, rest;
-
-	if (!who(r)->user.n)
-		return 0;
-	for (size_t i = 0; i < h->volumes_from.n; i++) {
-		str_cut(h->volumes_from.v[i], ':', &ref, &rest);
-		if (resource_authorize(r, "execmachine", STR("machines"), ref, e))
-			return -1;
-	}
-	for (size_t i = 0; i < h->links.n && links_are_legacy(c); i++) { /* they copy variables */
-		link_cut(h->links.v[i], &ref, &rest);
-		if (resource_authorize(r, "getmachine", STR("machines"), ref, e))
-			return -1;
-	}
-	if (mode_authorize(r, h->network_mode, e) || mode_authorize(r, h->pid_mode, e) ||
-	    mode_authorize(r, h->ipc_mode, e))
-		return -1;
-	return mounts_authorize(r, &c->mounts, e);
 }

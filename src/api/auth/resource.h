@@ -27,8 +27,8 @@ bool resource_allows(struct req *r, const char *action, const char *collection, 
 int route_authorize(struct req *r, const char *action, struct str collection, struct pair *variable,
                     struct err *e);
 
-/* May the caller reach the containers and volumes that this new container names? */
-int create_authorize(struct req *r, const struct container *c, struct err *e);
-int mode_authorize(struct req *r, struct str mode, struct err *e); /* if it is "container:REF" */
+/* Lets a build fail before its first step, if its network is "container:REF" and the gate would
+ * refuse that. */
+int mode_authorize(struct req *r, struct str mode, struct err *e);
 
 #endif

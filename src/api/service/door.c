@@ -1,9 +1,9 @@
 /* The door's part in creating containers and services (model/door.h). */
 #include "api/create_steps.h"
 
-#include "api/auth/resource.h"
+#include "api/object/blobs.h"
 #include "base/version.h"
-#include "model/secret.h"
+#include "store/secret.h"
 #include "store/service/routes.h"
 
 #include <errno.h>
@@ -25,33 +25,6 @@ static int ownership_check(struct view_txn *t, const struct door *door, struct s
 	               STR_ARG(login), STR_ARG(str_head(name, 80)), STR_ARG(login));
 }
 
-static int limits_check(const struct routes *all, struct str login, const struct strs *names,
-                        struct str path, struct err *e)
-{
-	size_t added = names->n, own = 0, served = 0, backends = 0;
-
-	for (size_t i = 0; i < all->n; i++) {
-		served += all->v[i].served;
-		if (str_eq(all->v[i].account, login)) {
-			own++;
-			added -= strs_has(names, all->v[i].name) &&
-			         str_eq(all->v[i].options.path, path);
-		}
-	}
-	for (size_t i = 0; i < all->backends.n; i++)
-		backends += str_eq(all->backends.v[i].account, login);
-	if (added && (own + added > DOOR_NAMES_PER_ACCOUNT || served + added > DOOR_NAMES_MAX))
-		return err_set(e, EPERM,
-		               "the door serves at most %d routes of an account, and %d in all; "
-		               "see `triton door status`",
-		               DOOR_NAMES_PER_ACCOUNT, DOOR_NAMES_MAX);
-	if (backends >= DOOR_BACKENDS_PER_ACCOUNT)
-		return err_set(e, EPERM,
-		               "account %.*s has %zu containers behind the door; remove some",
-		               STR_ARG(login), backends);
-	return 0;
-}
-
 static bool has_own_network(const struct container *c)
 {
 	struct str mode = c->host.network_mode;
@@ -64,11 +37,12 @@ static int secret_check(struct req *r, struct view_txn *t, const char *label, st
                         struct err *e)
 {
 	struct secret secret;
+	int found =
+		name.n ? secret_named(object_tree_of(t, &r->arena), who(r)->login, name, &secret, e)
+		       : 1;
 
-	if (!name.n)
-		return 0;
-	if (route_secret(t, &r->arena, who(r)->login, name, &secret))
-		return resource_authorize(r, "usesecret", STR("secrets"), secret.id, e);
+	if (found)
+		return found < 0 ? -1 : 0;
 	return err_set(e, EINVAL,
 	               "label %s: there is no secret %.*s (a stack puts its own name before those "
 	               "of its secrets)",
@@ -80,7 +54,7 @@ int door_route_check(struct req *r, const struct container *c, struct strs *warn
 	auto_arena scratch = ARENA_INIT;
 	struct route_request want;
 	auto_view t = { 0 };
-	struct routes all;
+	struct door door;
 
 	if (route_request_parse(&scratch, &c->config, &want, e))
 		return -1;
@@ -97,17 +71,17 @@ int door_route_check(struct req *r, const struct container *c, struct strs *warn
 	for (size_t i = 0; i < want.redirects.n; i++)
 		strs_add(&scratch, &want.names, want.redirects.v[i]);
 	if (records_need(r, RECORDS_DOOR, "label " LABEL_HTTP_HOST, e) || api_view(r, &t, e) ||
-	    routes_read(&t, &scratch, &all, e))
+	    door_read(&t, &scratch, &door, e))
 		return -1;
 	for (size_t i = 0; i < want.names.n; i++)
-		if (ownership_check(&t, &all.door, who(r)->login, want.names.v[i], e))
+		if (ownership_check(&t, &door, who(r)->login, want.names.v[i], e))
 			return -1;
 	if (secret_check(r, &t, LABEL_HTTP_CERTIFICATE, want.secret, e) ||
 	    secret_check(r, &t, LABEL_HTTP_USERS, want.options.users, e))
 		return -1;
-	if (!all.door.enabled)
+	if (!door.enabled)
 		strs_add(&r->arena, warnings,
 		         STR("The door is off, so " LABEL_HTTP_HOST " has no effect "
 		             "until an operator runs `triton door enable`"));
-	return limits_check(&all, who(r)->login, &want.names, want.options.path, e);
+	return 0;
 }

@@ -1,11 +1,10 @@
 #include "api/service/services.h"
 
+#include "api/auth/older_leader.h"
 #include "api/auth/resource.h"
 #include "base/map.h"
 #include "base/rand.h"
 #include "base/version.h"
-#include "codec/crypto/pubkey.h"
-#include "codec/rec.h"
 #include "model/binds.h"
 #include "model/door.h"
 #include "model/network_ids.h"
@@ -213,51 +212,14 @@ static struct str placeholders_as(struct arena *a, struct str text, struct str e
 	return placeholders_expand(a, text, &v);
 }
 
-/* A user needs the right to every volume that a name with placeholders can come to mean. */
-static int volumes_authorize(struct req *r, struct str source, struct err *e)
+static int source_check(struct arena *a, struct str source, struct err *e)
 {
-	struct str glob = placeholders_as(&r->arena, source, STR("*"));
-	struct mount_point mount = { .type = STR("volume") };
-	struct volumes all = { 0 };
-	auto_view t = { 0 };
+	struct str glob = placeholders_as(a, source, STR("*"));
 
-	if (str_eq(glob, source))
+	if (str_eq(glob, source) || !str_glob(glob, STR(BIND_TREE)))
 		return 0;
-	if (str_glob(glob, STR(BIND_TREE)))
-		return err_set(e, EINVAL,
-		               "the volume name %.*s could mean " BIND_TREE "; give it a prefix",
-		               SHOWN(source));
-	if (who(r)->user.n && (api_view(r, &t, e) || volumes_read(r, &t, &all, e)))
-		return -1;
-	view_end(&t);
-	for (size_t i = 0; i < all.n; i++) {
-		mount.name = all.v[i].name;
-		if (str_glob(glob, mount.name) &&
-		    create_authorize(r, &(struct container){ .mounts = { &mount, 1 } }, e))
-			return -1;
-	}
-	return 0;
-}
-
-/* A shorter schedule deletes snapshots, so it takes the right to delete the volume. */
-static bool may_delete_volumes(struct req *r, const struct mount_points *mounts)
-{
-	struct volumes all = { 0 };
-	auto_view t = { 0 };
-	struct err e;
-
-	if (api_view(r, &t, &e) || volumes_read(r, &t, &all, &e))
-		return false;
-	view_end(&t);
-	for (size_t i = 0; i < mounts->n; i++) {
-		struct str glob = placeholders_as(&r->arena, mounts->v[i].name, STR("*"));
-
-		for (size_t k = 0; k < all.n && !mount_in_tree(&mounts->v[i]); k++)
-			if (str_glob(glob, all.v[k].name) &&
-			    !resource_allows(r, "deletevolume", "volumes", all.v[k].name))
-				return false;
-	}
-	return true;
+	return err_set(e, EINVAL, "the volume name %.*s could mean " BIND_TREE "; give it a prefix",
+	               SHOWN(source));
 }
 
 /* The checks see a word in place of each placeholder, and the template gets them back. */
@@ -275,7 +237,7 @@ static int container_plan(struct req *r, struct service_request *q, struct conta
 		given.v[i].source = placeholders_expand(a, given.v[i].source, &known);
 		checked->v[i] = given.v[i];
 		checked->v[i].source = placeholders_as(a, given.v[i].source, word);
-		if (volumes_authorize(r, given.v[i].source, e))
+		if (source_check(a, given.v[i].source, e))
 			return -1;
 	}
 	q->create.config.hostname = q->hostname;
@@ -340,9 +302,7 @@ static void shared_volumes_warn(struct req *r, struct service_request *q, const 
 /* Whatever is in the container's record rolls the service when it changes. */
 static struct str template_hash(struct arena *a, const struct container *c, int64_t force)
 {
-	struct str digest = hash_sha256_hex(a, rec_encode_arena(a, container_fields, c));
-
-	return arena_printf(a, "%.32s-%lld", digest.p, (long long)force);
+	return arena_printf(a, "%.*s-%lld", STR_ARG(template_digest_of(a, c)), (long long)force);
 }
 
 /* Stack files often ask for workers, and a small data center has only managers. */
@@ -440,7 +400,7 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	q->create.config.image = image_id;
 	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
 	if (scale_read(r, old, by_name, q, e) || container_plan(r, q, c, e) ||
-	    secret_files_plan(r, q, c, e))
+	    secret_files_plan(r, q, c, e) || older_leader_check(r, c, e))
 		return -1;
 	c->config.image = image;
 	put->id = old ? old->id : STR_NONE;
@@ -460,11 +420,13 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 	if (api_service_plan(r, old, q, pull, &put, e))
 		return -1;
 	c->task.probe_port = probe_port(a, &q->spec, c);
+	if (service_author_keep(r, old, c, &q->create.warnings, e))
+		return -1;
 	shared_volumes_warn(r, q, c);
 	put.template.json = service_encode(a, q);
 	put.template.hash = q->spec.template = template_hash(a, c, q->force);
 	put.spec = q->spec;
-	put.keep_schedules = who(r)->user.n && !may_delete_volumes(r, &c->mounts);
+	put.keep_schedules = older_leader_keeps_schedules(r, &c->mounts);
 	if (api_command(r, CMD_SERVICE_PUT, service_put_fields, &put, service_stored_fields, &done,
 	                e))
 		return -1;

@@ -40,6 +40,16 @@ int api_service_rollback(struct req *r, const struct service *s, int64_t version
 int api_service_remove(struct req *r, const struct service *s,
                        struct err *e); /* until it is gone */
 
+/* --- author.c --- */
+
+/* What template_digest() of the hash is for a template with this container. */
+struct str template_digest_of(struct arena *a, const struct container *c);
+
+/* `c` was planned as the caller. Gives its API socket and its nesting the author that they have in
+ * `old`, which may be NULL, unless the caller has changed what runs. */
+int service_author_keep(struct req *r, const struct service *old, struct container *c,
+                        struct strs *warnings, struct err *e);
+
 /* --- image.c --- */
 
 /* Sets `*id`, and may pull and add warnings to `q`. `old` is NULL for a new service. A spec that

@@ -3,6 +3,7 @@
 #include "api/create.h"
 #include "base/fd.h"
 #include "image/manifest.h"
+#include "model/cns.h"
 #include "os/fd.h"
 #include "sched/rules.h"
 
@@ -30,6 +31,7 @@ static int create(struct run *run, struct err *e)
 	image.config.healthcheck = (struct healthcheck){ 0 };
 	/* The image's package is for its containers, and would overrule -m. */
 	image.config.labels = labels_without_package(b->a, &image.config.labels);
+	image.config.labels = labels_without_traffic(b->a, &image.config.labels);
 	if (b->modern) {
 		image.config.volumes = (struct pairs){ 0 }; /* what the step writes there stays */
 		q.host.log_config.type = STR("none");       /* it may print a secret */

@@ -4,6 +4,7 @@
 #include "sched/job_run.h"
 #include "sched/limits.h"
 #include "store/books.h"
+#include "store/gate/gate.h"
 #include "store/secret_use.h"
 #include "store/service/endpoint.h"
 #include "store/service/task.h"
@@ -104,6 +105,7 @@ static int create(struct command_env *c, const struct service_put *q, struct ser
 		.created = { c->now_ns },
 		.spec = q->spec,
 	};
+	s->spec.schedules_author = gate_author(c);
 	return 0;
 }
 
@@ -126,7 +128,7 @@ static int volumes_follow(struct command_env *c, struct spec_change *change, str
 /* The planner may roll the spec back. */
 static int advance(struct command_env *c, struct service *s, struct err *e)
 {
-	struct spec_change change = { .service = s };
+	struct spec_change change = { .service = s, .undone_author = s->spec.schedules_author };
 	int64_t version = s->version;
 
 	if (mounts_load(c, s, &change.before, e) || service_advance(c, s, e))
@@ -160,6 +162,9 @@ static int update(struct command_env *c, const struct service_put *q, struct ser
 		               "update out of sequence: service %.*s has changed; try again",
 		               STR_ARG(s->spec.name));
 	next = service_spec_adopt(s, q->rollback ? s->previous : q->spec);
+	if (!q->rollback)
+		next.schedules_author =
+			schedules_author(c, &s->spec, before, &q->template.container.mounts);
 	if (q->rollback && !next.name.n)
 		return err_set(e, EINVAL, "service %.*s does not have a previous spec",
 		               STR_ARG(s->spec.name));
@@ -248,6 +253,7 @@ COMMAND(cmd_service_put)
 	if (!q->rollback && txn_put(c->t, task_template_key(c->a, &s, s.spec.template),
 	                            task_template_fields, &q->template, e))
 		return -1;
+	change.undone_author = s.previous.schedules_author;
 	if (volumes_follow(c, &change, e))
 		return -1;
 	*result = rec_encode_arena(c->a, service_stored_fields,

@@ -5,6 +5,7 @@
 #include "model/placeholder.h"
 #include "model/share.h"
 #include "store/cmd.h"
+#include "store/gate/gate.h"
 #include "store/migration.h"
 
 #include <errno.h>
@@ -114,6 +115,33 @@ static int creation_check(struct command_env *c, struct volume v, struct err *e)
 
 /* --- schedules --- */
 
+static bool states_the_same(const struct mount_points *these, const struct mount_points *others)
+{
+	for (const struct mount_point *m = these->v; m < these->v + these->n; m++)
+		if (description_of(these, m->name) == m &&
+		    (!describes(description_of(others, m->name)) ||
+		     !pairs_eq(&m->options, &description_of(others, m->name)->options)))
+			return false;
+	return true;
+}
+
+struct str schedules_author(struct command_env *c, const struct service_spec *spec,
+                            const struct mount_points *before, const struct mount_points *after)
+{
+	bool same = states_the_same(before, after) && states_the_same(after, before);
+
+	return same ? spec->schedules_author : gate_author(c);
+}
+
+/* A rollback sets what one spec says because the other says something else, so both authors have a
+ * hand in it. Each spec may have been harmless when it was written. */
+static int rollback_check(struct command_env *c, const struct spec_change *change,
+                          const struct volume *v, struct err *e)
+{
+	return author_check_schedule(c, change->undone_author, v, e)
+	               ?: author_check_schedule(c, change->service->spec.schedules_author, v, e);
+}
+
 static int schedule_apply(struct command_env *c, struct spec_change *change, struct volume *v,
                           const struct volume *before, const struct volume *after, struct err *e)
 {
@@ -131,6 +159,8 @@ static int schedule_apply(struct command_env *c, struct spec_change *change, str
 	/* A rollback undoes its update, and not what was set since. */
 	if (!q && (snapshot_schedule_parse(&had, &has, e) || !snapshot_schedule_eq(&has, &was)))
 		return 0;
+	if (!q && rollback_check(c, change, v, e))
+		return -1;
 	changed = snapshot_schedule_set(c, v, snapshot_options_replace(c->a, &had, &after->options),
 	                                e);
 	if (changed <= 0)

@@ -11,6 +11,7 @@ struct spec_change {
 	const struct service *service;
 	struct mount_points before, after;
 	const struct service_put *request; /* NULL: a rollback, which no volume may prevent */
+	struct str undone_author; /* of a rollback: schedules_author of the spec that goes */
 	struct strs warnings;
 };
 
@@ -18,6 +19,10 @@ struct spec_change {
  * other update only those that it edits, so that `service scale` does not undo `volume set`.
  * EINVAL: it asks for an option that a volume cannot get. */
 int service_volumes_apply(struct command_env *c, struct spec_change *change, struct err *e);
+
+/* Who is the author of the schedules, when the caller replaces the mounts `before` of `spec`? */
+struct str schedules_author(struct command_env *c, const struct service_spec *spec,
+                            const struct mount_points *before, const struct mount_points *after);
 
 /* --- task_volumes.c --- */
 

@@ -1,0 +1,37 @@
+/* The gate judges a command by the records that it has written, whichever request sent it. It runs
+ * on the leader after the command, which is undone if the gate refuses. Its work is in proportion
+ * to those records.
+ *
+ *     gate.c          finds the containers, services, volumes and routes that have changed
+ *     effects.c       says what a container or a service's template reaches: its effects
+ *     judge.c         says whether a user's roles allow an effect
+ *     route_book.c    counts routes against the limits of the door
+ *
+ * The API asks only for the action of a request's route, and for the rights to read.
+ *
+ * Authors. Whoever writes a container or a template needs the rights to all its effects, since
+ * their code gets them. The tasks that follow from a template are not judged again. What goes on
+ * to act with somebody's rights names its author, and is judged by the roles which that user has
+ * at the time: the API socket, nesting, and the schedules that a rollback sets. A record without
+ * an author has the account's rights. */
+#ifndef STORE_GATE_GATE_H
+#define STORE_GATE_GATE_H
+
+#include "store/commands.h"
+
+/* Judges the writes since `mark` by the roles of c->caller, if there is one. EPERM. */
+int gate_check_rights(struct command_env *c, struct txn_mark mark, struct err *e);
+
+/* Stops the containers whose authors have lost the right to nest by the writes since `mark`. */
+int gate_follow_roles(struct command_env *c, struct txn_mark mark, struct err *e);
+
+/* The id of the user who sent the command; empty for the account and for the data center. */
+struct str gate_author(const struct command_env *c);
+
+/* These two judge an author by the roles that the user has now. They fail with EPERM, also if the
+ * user has been removed. */
+int author_check_nesting(struct command_env *c, const struct container *ct, struct err *e);
+int author_check_schedule(struct command_env *c, struct str author, const struct volume *v,
+                          struct err *e);
+
+#endif

@@ -1,0 +1,40 @@
+/* Which action each effect needs (effects.h), and whether a user has it. It reads the state through
+ * a reader, so the API can ask it too while the leader may be of a release without the gate.
+ * Every refusal is EPERM, and names the action and the object. */
+#ifndef STORE_GATE_JUDGE_H
+#define STORE_GATE_JUDGE_H
+
+#include "model/image.h"
+#include "object/tree.h"
+#include "policy/policy.h"
+#include "store/gate/effects.h"
+
+#define ACTION_HOST_NAME "usehostname" /* on /ACCOUNT/hostnames/NAME */
+#define ACTION_NESTING   "usenesting"  /* on /ACCOUNT/machines */
+
+struct judge {
+	struct object_tree state; /* as it was before the change */
+	struct str account, user_id;
+	struct policy_roles roles;
+	struct policy_request request; /* without its action and resource */
+};
+
+/* Appends the role with its rules to `roles`, unless it has been removed. */
+int role_read(struct object_tree state, struct str account, struct str id,
+              struct policy_roles *roles, struct err *e);
+
+/* The user has written this container or template, so its code gets all its effects. */
+int judge_written(const struct judge *j, const struct container *ct, struct err *e);
+/* These effects appear in code that somebody else may have written. */
+int judge_added(const struct judge *j, const struct effects *added, struct err *e);
+/* These go, while their container or service stays. */
+int judge_removed(const struct judge *j, const struct effects *removed, struct err *e);
+
+/* The volume's files or snapshots are at stake: it goes, or its options change. */
+int judge_volume_loss(const struct judge *j, const struct volume *v, struct err *e);
+
+/* An action on one of the account's collections, such as "volumes". */
+int judge_collection(const struct judge *j, const char *action, const char *collection,
+                     struct err *e);
+
+#endif

@@ -1,0 +1,167 @@
+# shellcheck shell=bash
+# The gate: rights and the door's limits are judged by what a command changes. The actions of the
+# routes themselves are in 25-users.sh.
+. test/e2e/lib/user.sh
+
+DEPLOY='"CAN list* and get* everything", "CAN createservice, updateservice and createimage everything",
+	"CAN *machine and createvolume everything"'
+
+on_node() { "$TRITON" "$@" --run-dir "$RUN"; }
+ci() { docker --tlscert "$TMP/cert.pem" --tlskey "$TMP/ci" "$@"; }
+rules_set() { signed_request POST /policies/ci '{"rules":['"$1"']}' >/dev/null; }
+task_of() { docker ps -q --filter "label=com.docker.swarm.service.name=$1"; } # SERVICE
+tasks_run() { [ "$(task_of "$1" | wc -l)" = "$2" ]; }                         # SERVICE COUNT
+routes() { curl_as me "https://$DOCKER_ADDR/triton/v1/door" | jq "${@:2}" ".routes | $1"; }
+can_nest() { grep -q ' cgroup2 ' /proc/mounts; }
+
+rights_begin() { # RULES
+	user_create "$1" >/dev/null
+	on_node account domain add me example.test >/dev/null
+	trap rights_end EXIT
+}
+
+rights_end() {
+	local kind
+	for kind in service secret; do docker $kind ls -q | xargs -r docker $kind rm; done
+	docker ps -aq | xargs -r docker rm -fv
+	docker volume ls -q | xargs -r docker volume rm
+	on_node account domain remove me example.test
+	on_node account deny me nesting
+	user_remove
+	on_node key rm me "$(ssh-keygen -lf "$TMP/owner.pub" | cut -d' ' -f2)"
+} >/dev/null
+
+test_every_front_end_is_known() { python3 test/e2e/lib/rights.py known; }
+
+firm_remove() {
+	local firm=(docker --tlscert "$TMP/owner.pem" --tlskey "$TMP/owner")
+	"${firm[@]}" service ls -q | xargs -r "${firm[@]}" service rm
+	"${firm[@]}" ps -aq | xargs -r "${firm[@]}" rm -fv
+	on_node account rm firm
+} >/dev/null
+
+# RIGHTS_SEED draws other roles and requests.
+# limit test_drawn_roles_allow_exactly_their_effects 240
+test_drawn_roles_allow_exactly_their_effects() {
+	local name nests=
+	for name in owner ci; do
+		ssh-keygen -q -t ecdsa -m PEM -N '' -C $name -f "$TMP/$name"
+		openssl req -x509 -key "$TMP/$name" -subj /CN=firm -days 2 -out "$TMP/$name.pem"
+	done
+	on_node account add firm --key "$TMP/owner.pub"
+	trap firm_remove EXIT
+	on_node account domain add firm firm.test
+	! can_nest || nests=$(on_node account allow firm nesting)
+	busybox_tar | docker --tlscert "$TMP/owner.pem" --tlskey "$TMP/owner" import -c 'CMD ["true"]' - box
+	TMP=$TMP NESTS=$nests python3 test/e2e/lib/rights.py draw "${RIGHTS_SEED:-1}" "$(size_for_run 8 40)"
+}
+
+socket_may_remove() { # SERVICE: prints the statuses that its tasks get for a volume that is absent
+	local id
+	for id in $(task_of "$1"); do
+		curl -s -o /dev/null -w '%{http_code}\n' -X DELETE \
+			--unix-socket "/proc/$(inspect "$id" '{{.State.Pid}}')/root/api.sock" http://x/volumes/absent
+	done | sort -u | xargs
+}
+socket_answers() { [ "$(socket_may_remove "$1")" = "$2" ]; }
+
+# limit test_a_socket_keeps_its_author_until_its_code_changes 120
+test_a_socket_keeps_its_author_until_its_code_changes() {
+	local first
+	rights_begin "$DEPLOY"
+	ci service create -d --no-resolve-image --init --stop-grace-period 1s --name web --update-parallelism 0 \
+		--mount type=bind,src=/var/run/docker.sock,dst=/api.sock busybox sleep 999
+	wait_for 20 tasks_run web 1
+	first=$(task_of web)
+	docker service scale -d web=2
+	wait_for 20 tasks_run web 2
+	has "$(task_of web)" "$first"
+	is "$(socket_may_remove web)" 403
+
+	docker service update -d --no-resolve-image --replicas 1 --env-add A=1 web
+	wait_for 30 eval 'tasks_run web 1 && [ "$(docker exec "$(task_of web)" sh -c "echo \$A")" = 1 ]'
+	is "$(socket_may_remove web)" 403
+
+	has "$(docker service update -d --no-resolve-image --args 'sleep 998' web 2>&1)" "now has yours"
+	wait_for 30 socket_answers web 404
+	ci service update -d --no-resolve-image --env-add A=2 web
+	wait_for 30 socket_answers web 403
+}
+
+# limit test_a_rollback_cannot_turn_snapshots_off 90
+test_a_rollback_cannot_turn_snapshots_off() {
+	local update=(service update -d --no-resolve-image) plain=type=volume,src=data,dst=/d
+	schedule() { docker volume inspect -f '{{index .Options "snapshot"}}' data; }
+	rights_begin "$DEPLOY"
+	docker volume create -o snapshot=1h data
+	ci service create -d --no-resolve-image --init --stop-grace-period 1s --name web --mount $plain \
+		--update-failure-action rollback --update-monitor 5s --restart-condition none busybox sleep 999
+	ci "${update[@]}" --mount-add $plain,volume-opt=snapshot=1h web
+	ci service rollback -d web
+	is "$(schedule)" 1h "after a rollback by the user"
+
+	ci "${update[@]}" --mount-add $plain,volume-opt=snapshot=1h --args false web
+	wait_for 60 eval 'docker service inspect web | grep -q "\"rollback_"'
+	is "$(schedule)" 1h "after a rollback by the data center"
+
+	ci "${update[@]}" --mount-add $plain,volume-opt=snapshot=1h web
+	docker service rollback -d web
+	is "$(schedule)" 1h "after a rollback by the account"
+	refused "may not deletevolume" ci "${update[@]}" --mount-add $plain,volume-opt=snapshot=2h web
+}
+
+test_a_container_that_joins_a_route_cannot_widen_its_allow_list() {
+	local site=(-l triton.http.host=example.test -l triton.http.path=/admin) _
+	rights_begin "$DEPLOY"
+	docker run -d --init "${site[@]}" -l triton.http.allow=192.0.2.0/25,10.0.0.0/8 busybox sleep 99
+	for _ in 1 2 3; do ci run -d --init "${site[@]}" -l triton.http.allow=0.0.0.0/0 busybox sleep 99; done
+	is "$(routes '.[0].options.allow | split(",") | sort | join(" ")' -r)" "10.0.0.0/8 192.0.2.0/25"
+
+	rules_set "$DEPLOY"', "CAN usehostname /my/hostnames/*.staging.example.test"'
+	ci create -l triton.http.host=www.staging.example.test busybox true
+	refused "may not usehostname on /me/hostnames/example.test" ci create "${site[@]}" busybox true
+	refused "may not usehostname" ci create -l triton.http.host=a.staging.example.test \
+		-l triton.http.redirect=example.test busybox true
+}
+
+names() { seq -s, -f "$1%g.example.test" "$2"; } # PREFIX COUNT
+
+# limit test_routes_count_when_a_container_starts 90
+test_routes_count_when_a_container_starts() {
+	local n
+	rights_begin "$DEPLOY"
+	for n in 1 2 3 4 5 6 7 8; do
+		docker service create -d --no-resolve-image --replicas 0 --name s$n \
+			-l "triton.http.host=$(names w$n- 16)" -l "triton.http.redirect=$(names x$n- $((n < 8 ? 16 : 6)))" busybox
+	done
+	for n in a b; do docker create --name $n$n -l "triton.http.host=$(names $n 10)" busybox true; done
+	docker start aa
+	refused "at most 256 routes" docker start bb
+	refused "at most 256 routes" docker create -l triton.http.host=c.example.test busybox true
+	refused "at most 256 routes" docker service update -d --label-add "triton.http.redirect=$(names x8- 7)" s8
+	is "$(routes length)" 256
+	docker create -l triton.http.host=a1.example.test busybox true # it joins a route
+	docker rm -f aa
+	docker start bb
+}
+
+# limit test_nesting_needs_an_action_and_ends_with_it 90
+test_nesting_needs_an_action_and_ends_with_it() {
+	local nest=(run -d --privileged --restart always --stop-timeout -1 --name)
+	stopped() { [ "$(inspect "$1" '{{.State.Status}}')" = exited ]; }
+	can_nest || skip "there is no cgroup v2"
+	rights_begin "$DEPLOY"
+	ci run --rm --privileged busybox true # without the grant it gives nothing
+	on_node account allow me nesting
+	refused "may not usenesting" ci "${nest[@]}" users busybox sleep 999
+	rules_set "$DEPLOY"', "CAN usenesting everything"'
+	ci "${nest[@]}" users busybox sleep 999
+	docker "${nest[@]}" owners busybox sleep 999
+
+	rules_set "$DEPLOY"
+	wait_for 20 stopped users
+	refused "may not usenesting" docker start users
+	is "$(inspect owners '{{.State.Status}}')" running
+	has "$(on_node account deny me nesting)" "killed*: owners"
+	wait_for 20 stopped owners
+}
