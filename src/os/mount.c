@@ -24,7 +24,7 @@ static uint64_t attr_bits(unsigned attrs)
 	return (attrs & MOUNT_RO ? MOUNT_ATTR_RDONLY : 0) | (attrs & MOUNT_NOSUID ? MOUNT_ATTR_NOSUID : 0) |
 		(attrs & MOUNT_NODEV ? MOUNT_ATTR_NODEV : 0) | (attrs & MOUNT_NOEXEC ? MOUNT_ATTR_NOEXEC : 0) |
 		(attrs & MOUNT_NOATIME ? MOUNT_ATTR_NOATIME : attrs & MOUNT_STRICTATIME ? MOUNT_ATTR_STRICTATIME : 0) |
-		(attrs & MOUNT_NODIRATIME ? MOUNT_ATTR_NODIRATIME : 0);
+		(attrs & MOUNT_NODIRATIME ? MOUNT_ATTR_NODIRATIME : 0) | (attrs & MOUNT_NOSYMFOLLOW ? MOUNT_ATTR_NOSYMFOLLOW : 0);
 }
 
 /* The kernel explains a refused option in the context's message queue: "e tmpfs: Unknown parameter 'x'". */

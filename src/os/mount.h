@@ -12,6 +12,7 @@
 enum mount_flag {                                     /* or-ed; the kernel's MOUNT_ATTR_* under names of ours */
 	MOUNT_RO = 1, MOUNT_NOSUID = 2, MOUNT_NODEV = 4, MOUNT_NOEXEC = 8, MOUNT_NOATIME = 16, MOUNT_NODIRATIME = 32,
 	MOUNT_STRICTATIME = 64,                       /* the times only of new mounts */
+	MOUNT_NOSYMFOLLOW = 128,
 };
 
 enum mount_propagation { MOUNT_PRIVATE, MOUNT_SLAVE, MOUNT_SHARED };

@@ -7,8 +7,8 @@ WRITER='cd /d; for f in a z; do dd if=/dev/urandom of=$f bs=1000 count=8001; don
 	put() { printf %10d $n | dd of=$1 bs=10 seek=$2 conv=notrunc 2>/dev/null; }
 	n=0; while :; do n=$((n + 1)); put a 0; put z 800099; : >>ready; done'
 
-busy_files_on() { # FILE_SYSTEM
-	local data=$C/1/data volumes=$C/1/data/fs/volumes/operator round first last said
+node_on() { # FILE_SYSTEM
+	local data=$C/1/data
 	command -v "mkfs.$1" >/dev/null || skip "there is no mkfs.$1"
 	mkdir -p "$data"
 	truncate -s 64G "$C/disk"
@@ -17,6 +17,11 @@ busy_files_on() { # FILE_SYSTEM
 	rm "$C/disk"
 	trap 'cluster_destroy; rm -rf "$RUN/1"' EXIT # it also unmounts
 	NODES=1 cluster_create
+}
+
+busy_files_on() { # FILE_SYSTEM
+	local volumes=$C/1/data/fs/volumes/operator round first last said
+	node_on "$1"
 	docker_at 1 run -d -v busy:/d bb:1 sh -c "$WRITER"
 	until_ok 20 test -e "$volumes/busy/_data/ready"
 	for round in 1 2 3; do
@@ -34,3 +39,19 @@ busy_files_on() { # FILE_SYSTEM
 
 test_xfs() { busy_files_on xfs; }
 test_btrfs() { busy_files_on btrfs; }
+
+test_busy_files_with_one_inode_number_in_two_subvolumes_stay_apart() {
+	local volumes=$C/1/data/fs/volumes/operator file
+	node_on btrfs
+	docker_at 1 run --rm -v busy:/d bb:1 true
+	for file in a/file b/file; do
+		btrfs subvolume create "$volumes/busy/_data/${file%/*}"
+		head -c 3000000 /dev/urandom >"$volumes/busy/_data/$file"
+	done
+	is "$(stat -c %i "$volumes/busy/_data/a/file")" "$(stat -c %i "$volumes/busy/_data/b/file")"
+	docker_at 1 run -d -v busy:/d bb:1 sh -c 'while :; do busybox touch /d/a/file /d/b/file /d/ready; done'
+	until_ok 20 test -e "$volumes/busy/_data/ready"
+	"$TRITON" volume snapshot busy one --run-dir "$RUN/1"
+	docker_at 1 volume create -o from=busy@one copy
+	for file in a/file b/file; do cmp "$volumes"/{busy,copy}/_data/$file; done
+}

@@ -363,7 +363,7 @@ static int start_sender(struct import *im, const struct app *app, struct daemon 
 	if (!mounts.n)
 		return 0;
 	id = helper_start(im, g, "[]",
-	                  JSON("{'Mounts':%s,'CapDrop':['ALL'],'CapAdd':['DAC_OVERRIDE'],'"
+	                  JSON("{'Mounts':%s,'CapDrop':['ALL'],'CapAdd':['DAC_OVERRIDE','LEASE'],'"
 	                       "SecurityOpt':['label=disable']}",
 	                       doc_list(mounts)),
 	                  e);

@@ -40,6 +40,9 @@ struct copy {
 	int note_fd;
 	bool temporary;                               /* the receiver need not sync */
 	int (*report)(struct copy *c, struct err *e); /* a few times a second; may be NULL */
+	/* As write_barrier_wait() in os/writers.h. If it is NULL, every pass reads the files that
+	 * are open for writing. */
+	bool (*await_writes)(struct copy *c, int fd);
 	struct copy_progress progress;
 	int64_t reported_ms;
 	unsigned char digest[COPY_DIGEST]; /* after a pass */

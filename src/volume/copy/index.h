@@ -4,6 +4,7 @@
 #define VOLUME_COPY_INDEX_H
 
 #include "codec/crypto/sha256.h"
+#include "volume/copy/stamp.h"
 #include "volume/copy/stream.h"
 
 #include <time.h>
@@ -20,14 +21,14 @@ struct copy_block {
 struct copy_node {
 	char *name;
 	enum copy_kind kind;
-	bool settled;  /* any change after it was read shows in its ctime */
+	bool settled;  /* its stamp vouches for what was read */
 	bool created;  /* by the current pass */
 	bool verified; /* the receiver has read it back, and has not written to it or below it since
 	                */
 	unsigned char attrs[COPY_HASH];
 	int64_t size;
-	uint64_t inode;
-	struct timespec atime, ctime;
+	struct copy_stamp stamp;
+	struct timespec atime;
 	struct copy_node *children; /* sorted by name */
 	struct copy_block *blocks;  /* sorted; holes have none */
 	size_t nchildren, nblocks;

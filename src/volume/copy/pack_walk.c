@@ -1,5 +1,5 @@
-/* One pass of volume/copy/pack.h over a tree that may be changing. An entry gets a stamp only if
- * every later change must alter its ctime, and it is not read again while it has that stamp. */
+/* One pass of volume/copy/pack.h over a tree that may be changing. An entry is not read again
+ * while it has its stamp (volume/copy/stamp.h). */
 #include "volume/copy/packer.h"
 
 #include "os/path.h"
@@ -15,21 +15,6 @@
 #define LARGE_BYTES (1 << 20)  /* a smaller file is read sooner than cloned */
 #define WAIT_BYTES  (16 << 20) /* a larger one is waited for, rather than read twice */
 #define CLONE_SLICE (16 << 20)
-
-struct stamp {
-	int64_t inode, ctime_s, ctime_ns;
-};
-
-static struct stamp stamp_of(const struct stat *st)
-{
-	return (struct stamp){ (int64_t)st->st_ino, st->st_ctim.tv_sec, st->st_ctim.tv_nsec };
-}
-
-/* An asynchronous write sets the ctime when it begins, so it gets a second to end. */
-static bool is_at_rest(const struct stat *st)
-{
-	return copy_ctime_is_old(st, 0.95);
-}
 
 /* --- contents --- */
 
@@ -143,7 +128,8 @@ static int blocks_keep(struct packer *p, int dir, const char *name, struct err *
  * is, or 0. The file's writers wait for each call, so a live pass goes in slices. */
 static int64_t clone_update(struct packer *p, int fd, const struct stat *st, int64_t size)
 {
-	struct str inode = str_make(&st->st_ino, sizeof st->st_ino);
+	const uint64_t id[] = { st->st_dev, st->st_ino };
+	struct str inode = str_make(id, sizeof id);
 	struct file_clone_range *slot = map_get(&p->slots, inode);
 	uint64_t whole = (uint64_t)(size - size % st->st_blksize), tail = (uint64_t)size - whole;
 	uint64_t slice =
@@ -177,19 +163,19 @@ static void await_rest(struct packer *p, int fd, struct stat *st)
 	const long ctime_ns = st->st_ctim.tv_nsec;
 
 	p->waited = true;
-	for (int ms = 0; ms <= 1000 && !is_at_rest(st) && st->st_ctim.tv_nsec == ctime_ns;
+	for (int ms = 0; ms <= 1000 && !copy_is_at_rest(st) && st->st_ctim.tv_nsec == ctime_ns;
 	     ms += 50) {
 		poll(NULL, 0, 50);
 		fstat(fd, st);
 	}
 }
 
-/* A large file that is in use must be dealt with during the freeze anyway. If it cannot be cloned,
+/* A large file without a stamp must be dealt with during the freeze anyway. If it cannot be cloned,
  * one reading now leaves less to put aside then. XFS passes quickly over the extents that two files
  * share already, so a clone now shortens the one in the freeze. */
 static bool is_left_for_freeze(struct packer *p, int fd, const struct stat *st)
 {
-	if (st->st_size <= LARGE_BYTES || is_at_rest(st))
+	if (st->st_size <= LARGE_BYTES)
 		return false;
 	if (!clone_update(p, fd, st, LARGE_BYTES))
 		return p->passes > 0;
@@ -202,13 +188,12 @@ static int put_file(struct packer *p, struct copy_frame *f, int fd, struct stat 
                     struct err *e)
 {
 	bool live = p->order == PACK_LIVE, postponed;
-	struct stamp stamp;
+	struct copy_stamp stamp;
 
-	if (live && !p->waited && st->st_size > WAIT_BYTES && !is_at_rest(st))
+	if (live && !p->waited && st->st_size > WAIT_BYTES && !copy_is_at_rest(st))
 		await_rest(p, fd, st);
-	stamp = stamp_of(st);
-	/* The pages of a tmpfs never become clean. */
-	if (live && is_at_rest(st) && p->fs.f_type != TMPFS_MAGIC && copy_write_back(fd))
+	stamp = copy_stamp_of(st);
+	if (live && copy_is_at_rest(st) && copy_settle(p->copy, fd, st))
 		f->stamp = str_make(&stamp, sizeof stamp);
 	if (p->order == PACK_FROZEN && st->st_size > LARGE_BYTES)
 		f->offset = clone_update(p, fd, st, st->st_size);
@@ -231,7 +216,7 @@ static int put_children(struct packer *p, int fd, int64_t depth, struct err *e);
 static bool recall(struct packer *p, const struct stat *st, struct copy_frame *f)
 {
 	const struct copy_frame *old = &p->old.frame;
-	const struct stamp stamp = stamp_of(st);
+	const struct copy_stamp stamp = copy_stamp_of(st);
 
 	if (!p->stamps_hold || !str_eq(old->stamp, str_make(&stamp, sizeof stamp)) ||
 	    old->mode != st->st_mode || (S_ISREG(st->st_mode) && old->size != st->st_size))
@@ -247,11 +232,11 @@ static bool recall(struct packer *p, const struct stat *st, struct copy_frame *f
 static int describe(struct packer *p, struct copy_frame *f, int dir, int fd, const struct stat *st,
                     struct err *e)
 {
-	const struct stamp stamp = stamp_of(st);
+	const struct copy_stamp stamp = copy_stamp_of(st);
 	const char *name = f->path.p;
 	ssize_t length;
 
-	if (is_at_rest(st))
+	if (copy_is_at_rest(st))
 		f->stamp = arena_str(&p->scratch, str_make(&stamp, sizeof stamp));
 	length = S_ISLNK(st->st_mode) ? readlinkat(dir, name, p->block, COPY_BLOCK) : 0;
 	if (length < 0)

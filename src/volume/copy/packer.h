@@ -25,7 +25,7 @@ struct packer {
 	bool differs;    /* from the previous manifest */
 	bool waited, holds_clones;
 	struct statfs fs;
-	struct map slots; /* inode -> its place and room among the clones */
+	struct map slots; /* device and inode -> its place and room among the clones */
 	uint64_t slots_end;
 
 	struct copy_stream out;

@@ -24,11 +24,6 @@ int copy_attrs_write(struct arena *a, struct copy_inode at, const struct copy_fr
 /* Opens what `st` describes, and refreshes `st`. */
 int copy_reopen(int dir, const char *name, struct stat *st, int *fd, struct err *e);
 
-/* Timestamps are coarse: a change soon after the last one may leave the ctime as it is. */
-bool copy_ctime_is_old(const struct stat *st, double seconds);
-/* A store into a shared mapping alters the ctime only if the page is clean. */
-bool copy_write_back(int fd);
-
 enum copy_touch { COPY_UNTOUCHED, COPY_TOUCHED_ATTRS, COPY_TOUCHED_DATA };
 
 struct copy_scan_options {

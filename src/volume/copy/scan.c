@@ -3,7 +3,6 @@
  * receiver is the only writer of its trees, so it visits only what it has written to. */
 #include "volume/copy/parts.h"
 
-#include "base/clock.h"
 #include "codec/rec.h"
 #include "os/path.h"
 
@@ -65,24 +64,15 @@ static int replace(struct scan *s, struct copy_node *n, enum copy_kind kind, str
 	return existed ? emit(s, (struct copy_frame){ .type = COPY_REMOVE }, e) : 0;
 }
 
-bool copy_ctime_is_old(const struct stat *st, double seconds)
-{
-	double age_s =
-		(double)(clock_wall_ns() - st->st_ctim.tv_nsec) / 1e9 - (double)st->st_ctim.tv_sec;
-
-	return age_s > seconds + (st->st_ctim.tv_nsec ? 0.05 : 2);
-}
-
 static bool is_unchanged(const struct copy_node *n, const struct stat *st)
 {
-	return n->settled && n->inode == st->st_ino && same_time(n->ctime, st->st_ctim);
+	return n->settled && copy_stamp_matches(&n->stamp, st);
 }
 
 static void remember(struct copy_node *n, const struct stat *st, bool settled)
 {
 	n->settled = settled;
-	n->inode = st->st_ino;
-	n->ctime = st->st_ctim;
+	n->stamp = copy_stamp_of(st);
 }
 
 static size_t touch_of(const struct scan *s, const struct stat *st)
@@ -223,28 +213,19 @@ __attribute__((noinline)) static int scan_contents(struct scan *s, struct copy_n
 	return rc ? -1 : 0;
 }
 
-bool copy_write_back(int fd)
-{
-	const unsigned all =
-		SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-
-	return sync_file_range(fd, 0, 0, all) == 0;
-}
-
-/* Whether every change from now on will alter the ctime. */
+/* The receiver is the only writer of its trees. */
 static bool settle(const struct scan *s, int fd, const struct stat *st)
 {
-	return s->options.touched ||
-	       (!s->options.last && copy_ctime_is_old(st, 0) && copy_write_back(fd));
+	return s->options.touched || (!s->options.last && copy_settle(s->copy, fd, st));
 }
 
 static bool contents_known(const struct scan *s, const struct copy_node *n, const struct stat *st)
 {
 	size_t touch = touch_of(s, st);
 
-	if (!n->settled || n->inode != st->st_ino || n->size != st->st_size)
+	if (!n->settled || n->stamp.inode != (int64_t)st->st_ino || n->size != st->st_size)
 		return false;
-	return touch ? touch == COPY_TOUCHED_ATTRS : same_time(n->ctime, st->st_ctim);
+	return touch ? touch == COPY_TOUCHED_ATTRS : copy_stamp_matches(&n->stamp, st);
 }
 
 int copy_reopen(int dir, const char *name, struct stat *st, int *fd, struct err *e)
@@ -299,7 +280,7 @@ static int scan_special(struct scan *s, struct copy_node *n, int dir, const stru
                         struct err *e)
 {
 	struct copy_frame f = { .type = COPY_SPECIAL };
-	bool settled = copy_ctime_is_old(st, 0);
+	bool settled = copy_ctime_has_passed(st);
 	ssize_t length;
 
 	if (is_unchanged(n, st) && same_time(n->atime, st->st_atim))
@@ -428,7 +409,7 @@ static int scan_dir(struct scan *s, struct copy_node *n, int fd, const struct st
 	if (fstat(fd, &st))
 		return err_sys(e, "stat");
 	if (!(s->options.touched ? n->settled : is_unchanged(n, &st))) {
-		remember(n, &st, s->options.touched || copy_ctime_is_old(&st, 0));
+		remember(n, &st, s->options.touched || copy_ctime_has_passed(&st));
 		if (children_update(s, n, fd, skip, e))
 			return -1;
 	}

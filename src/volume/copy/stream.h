@@ -44,7 +44,7 @@ struct copy_frame {
 	uint64_t rdev;
 	int64_t mtime_s, mtime_ns, atime_s, atime_ns;
 	struct pairs xattrs;
-	struct str stamp; /* the file is unchanged while it has this inode number and ctime */
+	struct str stamp; /* a struct copy_stamp: the file is unchanged while it has that */
 };
 extern const struct field copy_frame_fields[];
 

@@ -6,6 +6,7 @@
 #include "os/mount.h"
 #include "os/path.h"
 #include "os/proc.h"
+#include "volume/copy/barrier.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,45 +16,14 @@
 
 /* Not "@base", which has ioctl(2) and kill(2). */
 static const char *const calls[] = {
-	"@files",
-	"read",
-	"write",
-	"close",
-	"lseek",
-	"fcntl",
-	"dup",
-	"fstat",
-	"ftruncate",
-	"poll",
-	"ppoll",
-	"sendto",
-	"mmap",
-	"munmap",
-	"mremap",
-	"mprotect",
-	"madvise",
-	"brk",
-	"getrandom",
-	"getpid",
-	"clock_gettime",
-	"restart_syscall",
-	"exit",
-	"exit_group",
-	"fchdir",
-	"mknodat",
-	"syncfs",
-	"flistxattr",
-	"llistxattr",
-	"fgetxattr",
-	"lgetxattr",
-	"fsetxattr",
-	"lsetxattr",
-	"fremovexattr",
-	"lremovexattr",
-	"pread64",
-	"pwrite64",
-	"ioctl-clone",
-	NULL,
+	"@files",       "read",          "write",           "close",       "lseek",
+	"fcntl",        "dup",           "fstat",           "ftruncate",   "poll",
+	"ppoll",        "sendto",        "sendmsg",         "mmap",        "munmap",
+	"mremap",       "mprotect",      "madvise",         "brk",         "getrandom",
+	"getpid",       "clock_gettime", "restart_syscall", "exit",        "exit_group",
+	"fchdir",       "mknodat",       "syncfs",          "flistxattr",  "llistxattr",
+	"fgetxattr",    "lgetxattr",     "fsetxattr",       "lsetxattr",   "fremovexattr",
+	"lremovexattr", "pread64",       "pwrite64",        "ioctl-clone", NULL,
 };
 
 /* The mount's own descriptor stays open: closing it would unmount it. */
@@ -80,6 +50,11 @@ static int scratch_open(struct copy_worker *w, struct err *e)
 	return 0;
 }
 
+static bool await_writes(struct copy *c, int fd)
+{
+	return copy_barrier_wait(((struct copy_worker *)c)->barrier, fd);
+}
+
 static int confine_worker(struct copy_worker *w, struct err *e)
 {
 	const bool receives = w->control < 0 && !w->packs;
@@ -100,6 +75,13 @@ static int confine_worker(struct copy_worker *w, struct err *e)
 	    (w->packs && scratch_open(w, e)))
 		return -1;
 	signal(SIGPIPE, SIG_IGN);
+	if (!receives) {
+		w->barrier = copy_barrier_start(w->dir, w->paths, w->uid, e);
+		if (w->barrier < 0)
+			return -1;
+		w->copy.await_writes = await_writes;
+		box.caps |= CAP_BIT(LEASE);
+	}
 	for (size_t i = 0; i < w->copy.count; i++) {
 		struct copy_tree *t = &w->copy.trees[i];
 

@@ -16,6 +16,7 @@
 #include "base/map_values.h"
 #include "os/fd.h"
 #include "os/proc.h"
+#include "os/writers.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -288,7 +289,7 @@ static bool is_copy_worker(int fd)
 	const unsigned long all = ST_RDONLY | ST_NOEXEC | ST_NOSUID | ST_NODEV;
 	struct statvfs st;
 
-	return fstatvfs(fd, &st) == 0 && (st.f_flag & all) == all;
+	return (fstatvfs(fd, &st) == 0 && (st.f_flag & all) == all) || write_barrier_has_opened(fd);
 }
 
 /* Under the lock, because openers_watch() would take an event's descriptor for another opener. */

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "os/path.h"
+#include "volume/copy/barrier.h"
 #include "volume/copy/expand.h"
 #include "volume/copy/pack.h"
 
@@ -10,6 +11,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -26,6 +28,14 @@ static int directory(const char *name)
 
 	mkdir(path, 0700);
 	return open(path, O_RDONLY | O_DIRECTORY);
+}
+
+static int barrier = -1;
+
+static bool await_writes(struct copy *c, int fd)
+{
+	(void)c;
+	return copy_barrier_wait(barrier, fd);
 }
 
 static void connect_receiver(void)
@@ -313,6 +323,7 @@ static struct snapshot snapshot_after(struct snapshot previous)
 		struct copy c = { &(struct copy_tree){ .read_fd = from }, 1,
 			          copy_stream_of(pair[1]), .archive = true };
 
+		c.await_writes = barrier >= 0 ? await_writes : NULL;
 		close(pair[0]);
 		_exit(copy_pack(&c, &files, &e) != 0);
 	}
@@ -437,6 +448,16 @@ TEST_LIMIT(snapshots_and_their_patches_follow_random_changes, 120)
 	}
 }
 
+/* Only the mapping holds the file. */
+static char *map_file(const char *name, size_t size)
+{
+	auto_fd fd = openat(directory("from"), name, O_RDWR);
+	char *map = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+
+	REQUIRE(map != MAP_FAILED);
+	return map;
+}
+
 TEST(a_snapshot_reads_and_stores_only_what_has_changed)
 {
 	struct snapshot first, s;
@@ -444,26 +465,88 @@ TEST(a_snapshot_reads_and_stores_only_what_has_changed)
 
 	fill("db", 0, 8 * COPY_BLOCK);
 	fill("log", 0, 4 * COPY_BLOCK + 1);
-	map = mmap(NULL, 8 * COPY_BLOCK, PROT_READ | PROT_WRITE, MAP_SHARED,
-	           openat(directory("from"), "db", O_RDWR), 0);
+	map = map_file("db", 8 * COPY_BLOCK);
 	map[0] ^= 1; /* the page is dirty, so the next store leaves the ctime alone */
 	await_rest();
 	first = snapshot_after((struct snapshot){ 0 });
 	CHECK_INT(first.stored, 12 * COPY_BLOCK + 1);
 	unpack(&first, NULL);
 
-	s = snapshot_after(first);
-	CHECK(s.passes == 1 && s.stored == 0 && s.read < 8192);
+	s = snapshot_after(first); /* without a barrier, what is mapped is read again */
+	CHECK(s.passes == 2 && s.stored == 0 && s.read >= 8 * COPY_BLOCK);
 
 	map[0] ^= 2;
 	s = snapshot_after(s);
 	CHECK(!s.unchanged && s.stored == COPY_BLOCK);
 	CHECK_INT(unpack(&s, &first), COPY_BLOCK);
 
+	REQUIRE(munmap(map, 8 * COPY_BLOCK) == 0);
+	await_rest();
+	s = snapshot_after(snapshot_after(s));
+	CHECK(s.passes == 1 && s.stored == 0 && s.read < 8192);
+
 	REQUIRE(renameat(from, "log", from, "log.1") == 0);
 	s = snapshot_after(s);
 	CHECK_INT(s.stored, 0);
 	unpack(&s, NULL);
+}
+
+TEST(with_a_barrier_an_open_file_is_read_once_and_its_watchers_see_no_write)
+{
+	int watcher = inotify_init1(IN_NONBLOCK);
+	struct snapshot first, s;
+	struct stat before, after;
+	char *map, event[512];
+
+	if (geteuid())
+		SKIP("needs root");
+	fill("db", 0, 8 * COPY_BLOCK);
+	map = map_file("db", 8 * COPY_BLOCK);
+	map[0] ^= 1; /* the page is dirty, so the next store leaves the ctime alone */
+	barrier = copy_barrier_start(directory("."), (struct strs){ &STR("from"), 1 }, 65534, &e);
+	REQUIRE_OK(barrier, e);
+	if (!copy_barrier_wait(barrier, openat(directory("from"), "db", O_RDONLY)))
+		SKIP("the file system of /tmp does not allow a barrier");
+	REQUIRE(fstatat(directory("from"), "db", &before, 0) == 0);
+	REQUIRE(inotify_add_watch(watcher, arena_printf(&arena, "%s/from", test_dir()).p,
+	                          IN_CLOSE_WRITE | IN_MODIFY | IN_ATTRIB | IN_CREATE) >= 0);
+	await_rest();
+	first = snapshot_after((struct snapshot){ 0 });
+	s = snapshot_after(first);
+	CHECK(s.passes == 1 && s.stored == 0 && s.read < 8192);
+	CHECK_INT(read(watcher, event, sizeof event), -1);
+	REQUIRE(fstatat(from, "db", &after, 0) == 0);
+	CHECK(after.st_ctim.tv_nsec == before.st_ctim.tv_nsec &&
+	      after.st_blocks == before.st_blocks);
+
+	map[0] ^= 2;
+	s = snapshot_after(s);
+	CHECK_INT(s.stored, COPY_BLOCK);
+	unpack(&s, NULL);
+}
+
+TEST(the_stamps_of_release_0_4_0_are_not_trusted)
+{
+	auto_buf manifest = BUF_INIT(4096);
+	struct copy_stream in = copy_stream_of(-1);
+	struct source_slice bytes;
+	struct copy_frame f = { 0 };
+	struct snapshot s;
+
+	fill("db", 0, 2 * COPY_BLOCK);
+	await_rest();
+	s = snapshot_after((struct snapshot){ 0 });
+	CHECK(snapshot_after(s).read < 8192);
+	bytes = (struct source_slice){ s.manifest.p, s.manifest.n, 0 };
+	in.from = source_of_slice(&bytes);
+	while (f.type != COPY_END) {
+		REQUIRE_OK(copy_stream_get(&in, &f, &e), e);
+		f.stamp = str_drop(f.stamp, offsetof(struct copy_stamp, inode));
+		REQUIRE_OK(copy_frame_encode(&manifest, &f, &e), e);
+	}
+	s.manifest = buf_as_str(&manifest);
+	s = snapshot_after(s);
+	CHECK(s.read >= 2 * COPY_BLOCK && s.stored == 0);
 }
 
 TEST(a_snapshot_does_not_rely_on_lost_packs_or_a_damaged_manifest)
