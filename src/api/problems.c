@@ -245,8 +245,8 @@ static int replacement_diagnose(struct view_txn *t, struct arena *a, const struc
 	if (service_tasks(a, t, &s, &all, e) ||
 	    view_get(t, a, task_key(a, s.account, s.id, c->task.id), task_fields, &own, e) < 0)
 		return -1;
-	for (const struct task *next = all.v; own.goal == GOAL_RUN && next < all.v + all.n;
-	     next++) {
+	for (const struct task *next = all.v;
+	     (own.goal == GOAL_RUN || own.dormant) && next < all.v + all.n; next++) {
 		bool refused = next->state == TASK_PENDING && next->refusals > REFUSALS_PASSING;
 
 		if (next->slot == own.slot && next->serial > own.serial && next->error.n &&
@@ -306,6 +306,21 @@ int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, s
 	return volumes.failed ? -1 : 0;
 }
 
+static int check_site(const struct survey *s, struct arena *a, struct str task,
+                      const struct site *at, struct err *e)
+{
+	const struct volume *v = &at->volume;
+
+	if (!str_eq(v->node, s->d->node.id) || v->anonymous || volume_type_of(&v->options).n ||
+	    volume_has_two_copies(&v->options))
+		return 0;
+	return err_set(
+		e, EBUSY,
+		"task %.*s of account %.*s would start again on an empty volume, which takes "
+		"--force: %s",
+		STR_ARG(task), STR_ARG(v->account), site_explain_down(a, at).p);
+}
+
 static int check_task_data(struct survey *s, struct arena *a, struct str record, struct err *e)
 {
 	struct container c = { 0 };
@@ -318,15 +333,26 @@ static int check_task_data(struct survey *s, struct arena *a, struct str record,
 	if (sites_read(object_tree_of(s->t, a), &c, &sites, e))
 		return -1;
 	for (const struct site *at = sites.v; at < sites.v + c.mounts.n; at++)
-		if (str_eq(at->volume.node, s->d->node.id) && !at->volume.anonymous &&
-		    !volume_type_of(&at->volume.options).n &&
-		    !volume_has_two_copies(&at->volume.options))
-			return err_set(e, EBUSY,
-			               "task %.*s of account %.*s would start again on an empty "
-			               "volume, which takes --force: %s",
-			               STR_ARG(c.name), STR_ARG(c.account),
-			               site_explain_down(a, at).p);
+		if (check_site(s, a, c.name, at, e))
+			return -1;
 	return 0;
+}
+
+/* A task that waits for a volume has no container that would name it. */
+static int check_pending_tasks(struct survey *s, struct err *e)
+{
+	auto_records all = view_records(s->t, STR(KEY_TASK "/"), task_fields, e);
+	struct task task;
+	struct site at;
+
+	while (RECORDS_NEXT(&all, &task)) {
+		if (!task.awaits.n)
+			continue;
+		if (site_read(object_tree_of(s->t, &all.a), task.account, task.awaits, &at, e) ||
+		    check_site(s, &all.a, task.id, &at, e))
+			return -1;
+	}
+	return all.failed ? -1 : 0;
 }
 
 int node_removal_check(struct view_txn *t, struct arena *a, const struct node *n, struct err *e)
@@ -335,7 +361,8 @@ int node_removal_check(struct view_txn *t, struct arena *a, const struct node *n
 
 	if (!n->server) /* it is known only from a backup, and has no files */
 		return 0;
-	if (containers_each(&s, node_is_lost(n) ? check_task_data : survey_container, e))
+	if (containers_each(&s, node_is_lost(n) ? check_task_data : survey_container, e) ||
+	    (node_is_lost(n) && check_pending_tasks(&s, e)))
 		return -1;
 	if (s.stuck.n && node_is_leaving(n))
 		return err_set(e, EBUSY, "node %.*s is not empty, so its removal takes --force: %s",

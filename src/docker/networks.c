@@ -1,5 +1,6 @@
 /* Networks of an account. */
 #include "api/auth/resource.h"
+#include "api/service/services.h"
 #include "docker/docker.h"
 #include "docker/bodies.h"
 
@@ -190,11 +191,13 @@ int network_prune(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct filters f;
 	struct networks all = { 0 };
+	struct services services;
 	struct networks_pruned out = { 0 };
 	const struct strs *until;
 	int64_t before = INT64_MAX;
 
-	if (filters_parse(&r->arena, req_query(r, "filters"), allowed, &f, e) || api_view(r, &t, e) || networks_read(r, &t, &all, e))
+	if (filters_parse(&r->arena, req_query(r, "filters"), allowed, &f, e) || api_view(r, &t, e) || networks_read(r, &t, &all, e) ||
+	    services_read(r, &t, &services, e))
 		return -1;
 	view_end(&t);
 	if ((until = filters_get(&f, "until")) && !clock_parse_until(until->v[0], &before))
@@ -203,7 +206,7 @@ int network_prune(struct req *r, struct err *e)
 		const struct network *n = &all.v[i];
 		struct err used;                      /* the command refuses those in use */
 
-		if (!n->builtin && n->created.ns < before && filters_match_labels(&f, &n->labels) &&
+		if (!n->builtin && n->created.ns < before && filters_match_labels(&f, &n->labels) && !services_need_network(&services, n->id) &&
 		    resource_allows(r, "deletefabricnetwork", "networks", n->id) &&
 		    api_command(r, CMD_NETWORK_REMOVE, by_id_fields, &(struct by_id){ n->id }, NULL, NULL, &used) == 0)
 			strs_add(&r->arena, &out.names, n->name);

@@ -144,6 +144,8 @@ static bool is_listed(struct req *r, struct view_txn *t, struct nodes_seen *node
 {
 	const struct node *n = filters_get(f, "node") ? node_seen(r, t, nodes, task->node) : NULL;
 
+	if (task->reservation)
+		return false;
 	if (filters_get(f, "_up-to-date") && !str_eq(task->template, s->spec.template))
 		return false;
 	if (filters_get(f, "name") &&

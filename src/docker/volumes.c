@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "codec/json.h"
 #include "api/auth/users.h"
+#include "api/service/services.h"
 #include "model/binds.h"
 #include "model/node_volume.h"
 #include "model/share.h"
@@ -13,6 +14,12 @@
 #include <errno.h>
 
 static const char *const volume_filters[] = { "dangling", "driver", "label", "label!", "name", NULL };
+
+/* A volume without any of these is dangling. */
+static int needs_read(struct req *r, struct view_txn *t, const struct volumes *all, struct users *users, struct err *e)
+{
+	return users_read(r, t, users, e) || services_need_volumes(r, t, all, users, e) ? -1 : 0;
+}
 
 int volume_list(struct req *r, struct err *e)
 {
@@ -28,7 +35,7 @@ int volume_list(struct req *r, struct err *e)
 
 	if (filters_parse(&r->arena, req_query(r, "filters"), volume_filters, &f, e) || filters_patterns(&r->arena, &f, "name", &names, e) ||
 	    filters_bool(&f, "dangling", &given, &dangling, e) ||
-	    api_view(r, &t, e) || volumes_read(r, &t, &all, e) || (given && users_read(r, &t, &users, e)))
+	    api_view(r, &t, e) || volumes_read(r, &t, &all, e) || (given && needs_read(r, &t, &all, &users, e)))
 		return -1;
 	view_end(&t);
 	buf_puts(&b, "{\"Volumes\":[");
@@ -138,7 +145,7 @@ int volume_prune(struct req *r, struct err *e)
 	bool given, named;
 
 	if (filters_parse(&r->arena, req_query(r, "filters"), allowed, &f, e) || filters_bool(&f, "all", &given, &named, e) ||
-	    api_view(r, &t, e) || volumes_read(r, &t, &all, e) || users_read(r, &t, &users, e))
+	    api_view(r, &t, e) || volumes_read(r, &t, &all, e) || needs_read(r, &t, &all, &users, e))
 		return -1;
 	view_end(&t);
 	if (api_before(r, 42))                        /* prune took named ones as well */

@@ -445,6 +445,7 @@ const struct field container_held_fields[] = {
 	FIELD(20, container, want,           "want",      0),
 	FIELD_LIST(38, container, leaving,   "leaving",   0, endpoint_held_fields, struct endpoint_settings),
 	FIELD(40, container, status,         "status",    0),
+	FIELD_OBJ(224, container, task,      "task",      0, container_task_fields),
 	FIELD_END
 };
 

@@ -67,9 +67,11 @@ static struct reach mount_tie(const struct container *c, const struct sites *sit
 	const struct mount_point *m = &c->mounts.v[i];
 	struct str home = sites ? sites->v[i].volume.node : c->node;
 
-	/* A task's replacement gets anonymous volumes of its own. */
+	/* A task's replacement gets anonymous volumes of its own. Only one that wakes is placed
+	 * with those of its predecessor. */
 	if (!str_is(m->type, "volume") || volume_is_nfs(&m->options) ||
-	    (m->anonymous && c->task.id.n) || (node.n && str_eq(node, home)))
+	    (m->anonymous && c->task.id.n && str_eq(home, c->node)) ||
+	    (node.n && str_eq(node, home)))
 		return (struct reach){ 0 };
 	if (!sites)
 		return volume_tie(m, &(struct volume){ .driver = m->driver, .options = m->options },

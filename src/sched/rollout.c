@@ -89,8 +89,12 @@ static void slot_settle(struct plan *p, struct slot *slot)
 	bool remember = is_job(p) && !p->s->removed && node_of(p, slot->node);
 	struct task *t;
 
-	for (size_t i = 0; !slot->needed && i < slot->count; i++)
+	for (size_t i = 0; !slot->needed && i < slot->count; i++) {
 		dismiss(p, slot->tasks[i], remember ? GOAL_SHUTDOWN : GOAL_REMOVE);
+		slot->tasks[i]->dormant = false;
+	}
+	if (service_sleeps(p->s))
+		slot_rest(p, slot);
 	if (wanted(slot, 1))
 		hand_over(p, wanted(slot, 0), wanted(slot, 1));
 	t = wanted(slot, 0);
@@ -127,7 +131,7 @@ static bool starts_afresh(const struct plan *p, const struct slot *slot)
 {
 	const struct task *last = slot->count ? slot->tasks[0] : NULL;
 
-	return !last || last->goal == GOAL_REMOVE || is_stale(p, last) ||
+	return !last || last->goal == GOAL_REMOVE || is_stale(p, last) || slot_dormant(slot) ||
 	       (!has_failed(p, last) && last->state != TASK_COMPLETE);
 }
 
@@ -154,7 +158,7 @@ static void restart(struct plan *p, struct slot *slot)
 static bool is_vacant(const struct plan *p, const struct slot *slot)
 {
 	return slot->needed && !wanted(slot, 0) && !is_lost(p, slot->node) &&
-	       !job_is_between_runs(p->s);
+	       !job_is_between_runs(p->s) && !service_sleeps(p->s);
 }
 
 /* Restarts come first: in a job they keep their place among those that may run at once. */
@@ -170,7 +174,7 @@ static void vacancies_fill(struct plan *p)
 	}
 	for (size_t i = 0; i < p->slot_count && room > 0; i++)
 		if (is_vacant(p, &p->slots[i]) && starts_afresh(p, &p->slots[i])) {
-			slot_add(p, &p->slots[i], p->s->spec.template);
+			slot_add(p, &p->slots[i], slot_next_template(p, &p->slots[i]));
 			room--;
 		}
 }
@@ -229,12 +233,18 @@ static void replacements_begin(struct plan *p)
 static void runs_plan(struct plan *p)
 {
 	struct task **newest = arena_new_n(p->a, struct task *, p->slot_count);
+	bool rested = is_resting(p);
 	size_t n = 0;
 
 	for (size_t i = 0; i < p->slot_count; i++)
 		if (p->slots[i].needed && p->slots[i].count)
 			newest[n++] = p->slots[i].tasks[0];
 	job_plan(p->a, p->r, newest, n);
+	if (rested || !is_resting(p))
+		return;
+	for (size_t i = 0; i < p->slot_count; i++)
+		slot_rest(p, &p->slots[i]);
+	p->r->due_ns = p->now; /* a slot may need a reservation */
 }
 
 void rollout_plan(struct arena *a, struct rollout *r)
@@ -260,6 +270,8 @@ void rollout_plan(struct arena *a, struct rollout *r)
 		update_adopt(&p, &p.slots[i]);
 	for (size_t i = 0; i < p.slot_count; i++)
 		slot_settle(&p, &p.slots[i]);
+	for (size_t i = 0; i < p.slot_count; i++)
+		slot_reserve(&p, &p.slots[i]);
 	vacancies_fill(&p);
 	replacements_begin(&p);
 	update_finish(&p);

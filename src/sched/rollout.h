@@ -26,7 +26,7 @@ struct rollout_node {
 };
 
 enum step_kind {
-	STEP_LAUNCH, /* create and start its container */
+	STEP_LAUNCH, /* create its container, and start it unless it is a reservation */
 	STEP_STOP,
 	STEP_RETIRE, /* its container gives back its room */
 	STEP_REMOVE, /* its container, by force; asked for until that is gone */
@@ -43,6 +43,10 @@ struct rollout_step {
 	/* The template that the slot ran before, or empty. After a refusal the caller finds out
 	 * whether that would start, and sets the task's `unfit`. */
 	struct str former;
+	/* The slot's dormant task, or NULL. The caller releases it once this one has a container.
+	 * If this one `wakes` it, it takes over its anonymous volumes. */
+	struct task *dormant;
+	bool wakes;
 };
 
 struct rollout {
@@ -51,7 +55,7 @@ struct rollout {
 	const struct rollout_node *nodes; /* sorted by id */
 	size_t node_count;
 	int64_t now_ns;
-	bool keeps_logs;
+	bool keeps_logs, keeps_dormant; /* all nodes know how */
 
 	struct rollout_step *steps;
 	size_t step_count;

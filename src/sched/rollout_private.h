@@ -3,6 +3,7 @@
  *     rollout.c          the order of a plan; which tasks come and go
  *     rollout_slots.c    the tasks by slot
  *     rollout_update.c   an update as a whole: it begins, fails or is finished
+ *     rollout_dormant.c  the slots of a service that sleeps, or of a job between its runs
  *     rollout_steps.c    what the caller has to do about each task */
 #ifndef SCHED_ROLLOUT_PRIVATE_H
 #define SCHED_ROLLOUT_PRIVATE_H
@@ -97,6 +98,11 @@ static inline bool is_live(const struct task *t)
 	return t->state != TASK_PENDING && !task_has_ended(t);
 }
 
+static inline bool is_pending_reservation(const struct task *t)
+{
+	return t->reservation && t->state == TASK_PENDING && t->goal != GOAL_REMOVE;
+}
+
 /* A deploy neither interrupts nor repeats what a scheduled job has started. */
 static inline bool is_current(const struct plan *p, const struct task *t)
 {
@@ -172,6 +178,17 @@ void update_begin(struct plan *p);
 void update_adopt(struct plan *p, const struct slot *slot);
 void update_judge(struct plan *p, struct task *t);
 void update_finish(struct plan *p);
+
+/* --- rollout_dormant.c --- */
+
+bool is_resting(const struct plan *p); /* its slots are to have dormant tasks, and no others */
+struct task *slot_dormant(const struct slot *slot); /* or NULL */
+/* Returns the version with which the slot begins again. */
+struct str slot_next_template(const struct plan *p, const struct slot *slot);
+/* Stops the slot's tasks, and makes the last one dormant. */
+void slot_rest(struct plan *p, struct slot *slot);
+/* Adds a reservation if the slot has no dormant task, or one that has to be replaced. */
+void slot_reserve(struct plan *p, struct slot *slot);
 
 /* --- rollout_steps.c --- */
 

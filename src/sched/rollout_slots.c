@@ -36,6 +36,8 @@ void slots_list(struct plan *p)
 	const struct rollout *r = p->r;
 	size_t most = mode_is_global(spec->mode) ? r->node_count : (size_t)spec->replicas, n = 0;
 
+	if (service_sleeps(p->s) && is_resting(p))
+		most = 1;
 	p->slots = arena_new_n(p->a, struct slot, most + r->tasks.n + 1);
 	for (size_t i = 0; i < most && !p->s->removed; i++) {
 		if (!mode_is_global(spec->mode))

@@ -14,9 +14,11 @@ static struct rollout_step *step(struct plan *p, enum step_kind kind, const stru
 static void step_launch(struct plan *p, const struct slot *slot, const struct task *t)
 {
 	const struct task *old = wanted(slot, 1);
+	struct task *dormant = slot_dormant(slot);
 	size_t others = live_count(slot);
-	bool may_start =
-		!others || (others == 1 && policy(p)->start_first && !is_job(p) && !t->fits);
+	/* A task that is still falling asleep must be done with the volumes that it hands on. */
+	bool overlaps = policy(p)->start_first && !is_job(p) && !t->fits && !dormant;
+	bool may_start = !others || (others == 1 && overlaps) || t->reservation;
 	struct rollout_step *launch;
 
 	if ((!may_start && (!old || t->fits)) || !has_come(p, t->not_before.ns))
@@ -24,7 +26,10 @@ static void step_launch(struct plan *p, const struct slot *slot, const struct ta
 	launch = step(p, STEP_LAUNCH, t);
 	launch->may_start = may_start;
 	launch->replaces = old ? old->container : STR_NONE;
-	launch->former = slot_former_template(p, slot, t->template);
+	launch->former = t->reservation ? STR_NONE : slot_former_template(p, slot, t->template);
+	launch->dormant = dormant;
+	launch->wakes = dormant && !t->reservation && !is_job(p) &&
+	                str_eq(dormant->template, t->template) && !is_misplaced(p, dormant);
 }
 
 static bool is_released(struct plan *p, const struct task *t)
@@ -51,11 +56,11 @@ static void step_ended(struct plan *p, const struct task *t, bool keep)
 	/* This makes the service due, which is how api/service/log_collect.c finds the task. */
 	bool unsaved = p->r->keeps_logs && task_log_is_open(t) && !p->s->removed && n && !n->lost &&
 	               !has_come(p, t->changed.ns + LOG_PATIENCE_NS);
+	bool leaves = n && n->drained && !n->returns && !t->anchored;
 
 	if (!t->container.n && !keep)
 		step(p, STEP_DROP, t);
-	else if (t->container.n && !unsaved &&
-	         (!keep || (n && n->drained && !n->returns && !t->anchored)))
+	else if (t->container.n && !t->dormant && !unsaved && (!keep || leaves))
 		step(p, STEP_REMOVE, t);
 	else if (t->container.n && !t->retired)
 		step(p, STEP_RETIRE, t);
@@ -67,13 +72,16 @@ void slot_steps(struct plan *p, const struct slot *slot)
 	size_t ended = 0;
 
 	for (size_t i = 0; i < slot->count; i++)
-		ended += task_has_ended(slot->tasks[i]);
+		ended += task_has_ended(slot->tasks[i]) && !slot->tasks[i]->reservation;
 	for (size_t i = slot->count; i-- > 0;) {
 		const struct task *t = slot->tasks[i];
 
-		if (task_has_ended(t))
+		if (task_has_ended(t) && t->reservation)
+			step_ended(p, t, false);
+		else if (task_has_ended(t))
 			step_ended(p, t, ended-- <= TASK_HISTORY && t->goal != GOAL_REMOVE);
-		else if (t->state == TASK_PENDING && t->goal == GOAL_RUN)
+		else if ((t->state == TASK_PENDING && t->goal == GOAL_RUN) ||
+		         is_pending_reservation(t))
 			step_launch(p, slot, t);
 		else if (t->state == TASK_PENDING)
 			step(p, STEP_DROP, t);

@@ -172,7 +172,7 @@ int failover_check_reach(struct command_env *c, const struct container *ct, bool
 			return -1;
 		served |= !moves;
 		moves = (moves || lease_over) &&
-		        (reach.cost == REACH_FREE || ct->want != WANT_RUNNING);
+		        (reach.cost == REACH_FREE || !container_is_wanted(ct));
 	}
 	if ((served && !records_known(c, RECORDS_REACH)) ||
 	    (container_has_nfs(ct) && !records_known(c, RECORDS_NFS_FAILOVER)))

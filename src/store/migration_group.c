@@ -151,7 +151,7 @@ static int add_needed(struct command_env *c, struct migration *m, const struct m
 /* One that was only created may have a client attached, who is about to start it there. */
 static bool is_idle(const struct migration *m, const struct container *ct)
 {
-	return ct->want == WANT_STOPPED && !container_is_running(ct) &&
+	return ct->want == WANT_STOPPED && !ct->task.dormant && !container_is_running(ct) &&
 	       (ct->status != STATUS_CREATED || str_eq(ct->node, m->target));
 }
 

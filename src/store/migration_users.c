@@ -29,7 +29,7 @@ static bool mounts_shared(const struct container *ct, const struct volume *v)
 
 static bool is_ended_task(const struct container *ct)
 {
-	return ct->task.id.n && !task_is_active(ct);
+	return ct->task.id.n && (!task_is_active(ct) || ct->task.retired);
 }
 
 /* One on a lost node cannot write to the old copy, because its server ends on the source. */
@@ -106,7 +106,7 @@ static int tasks_load(struct command_env *c, const struct migration *m, struct m
 
 		if (container_load(c, all.v[i].key, &u.ct, e) && e->code != ENOENT)
 			return -1;
-		if (!task_is_active(&u.ct))
+		if (!u.ct.task.id.n || is_ended_task(&u.ct))
 			continue;
 		if (txn_get(c->t, c->a, task_key(c->a, m->account, u.ct.task.service, u.ct.task.id),
 		            task_fields, &u.task, e) < 0)

@@ -106,6 +106,8 @@ int node_volume_ensure(struct command_env *c, const struct container *ct, struct
 	if (list(c, v->name, &all, e))
 		return -1;
 	existing = FIND_BY(&all, node, ct->node);
+	if (!existing && ct->task.dormant) /* a reservation needs no files */
+		return 0;
 	if (existing)
 		*v = (struct volume){ .account = existing->account, .name = existing->name };
 	else if (describe_new(c, &all, ct->node, v, e))

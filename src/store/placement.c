@@ -642,6 +642,8 @@ static int choose(struct command_env *c, struct container *ct, bool may_serve, s
 	__attribute__((cleanup(search_release))) struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .may_serve = may_serve,
 		.nests = ct->nesting, .e = e };
 
+	if (c->placement && ct->task.dormant)         /* a reservation takes no room */
+		s.need = (struct place_need){ 0 };
 	if ((ct->own.pool.n && pool_load(c, ct->own.pool, &s.pool, e)) || image_choice_load(c, ct, &s.images, e))
 		return -1;
 	if (pins(&s, ct, e) || constraints_of(c->a, ct, &s.constraints, e) || affinities(&s, ct, e) ||

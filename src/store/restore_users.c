@@ -161,7 +161,7 @@ static bool is_replaced(const struct users *all, const struct user *u)
 static bool would_leave(const struct users *all, const struct user *u)
 {
 	return u->lost && !is_replaced(all, u) && u->ct.want != WANT_REMOVED &&
-	       (!all->r->failover || u->ct.want == WANT_RUNNING);
+	       (!all->r->failover || container_is_wanted(&u->ct));
 }
 
 /* Those that share a namespace leave together or not at all. */
@@ -237,7 +237,7 @@ static int check_benefit(const struct users *all, struct err *e)
 		return 0;
 	err_set(e, EBUSY, "no container is waiting for it");
 	for (const struct user *u = all->v; u < all->v + all->n; u++) {
-		if (u->ct.want == WANT_RUNNING &&
+		if (container_is_wanted(&u->ct) &&
 		    (!u->lost || leaves(all, u) || is_replaced(all, u)))
 			return 0;
 		if (u->obstacle.n)

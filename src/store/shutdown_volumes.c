@@ -39,12 +39,15 @@ static void warn(struct handover *h, const char *what, struct str why)
 static int note_user(void *ctx, const struct container *ct, struct err *e)
 {
 	struct handover *h = ctx;
+	/* A reservation may be older than the home, to which its task will go. */
+	bool will_come = ct->task.dormant && ct->status == STATUS_CREATED &&
+	                 !str_is(h->volume.driver, DRIVER_SHARED);
 
 	(void)e;
-	for (size_t i = 0; ct->want == WANT_RUNNING && i < ct->mounts.n; i++)
+	for (size_t i = 0; container_is_wanted(ct) && i < ct->mounts.n; i++)
 		if (str_eq(ct->mounts.v[i].name, h->volume.name)) {
 			h->has_users = true;
-			h->has_remote_users |= !str_eq(ct->node, h->volume.node);
+			h->has_remote_users |= !str_eq(ct->node, h->volume.node) && !will_come;
 		}
 	return 0;
 }

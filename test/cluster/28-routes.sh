@@ -138,7 +138,7 @@ test_a_service_sleeps_wakes_grows_and_shrinks() {
 		-l triton.scale.max=3 -l triton.scale.requests=4 -l triton.scale.idle=3s
 	until_is 20 web get 2 $SITE
 	until_is 20 0/0 replicas lazy
-	until_is 20 "" as ann ps -aq --filter name=lazy
+	until_is 20 "" as ann ps -q --filter name=lazy
 	has "$("${TRITON_ANN[@]}" door status)" asleep
 	has "$("${TRITON_ANN[@]}" service list lazy)" sleeping
 	is "$("${TRITON_ANN[@]}" status --json | jq -c '[.problems[]? | select(.kind != "certificate")]')" "[]"

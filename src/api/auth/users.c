@@ -61,3 +61,9 @@ void users_need_image(struct users *u, struct str id)
 	if (!users_of_image(u, id))
 		add(u, &u->images, id, 1);
 }
+
+void users_need_volume(struct users *u, struct str name)
+{
+	if (!users_of_volume(u, name))
+		add(u, &u->volumes, name, 1);
+}

@@ -13,6 +13,7 @@ void users_release(struct users *u);
 /* `u` is zeroed, and borrows nothing. A container counts once for what it has several times; a mounted image is had, too. */
 void users_count(struct users *u, const struct containers *all);
 void users_need_image(struct users *u, struct str id); /* afterwards it has at least one */
+void users_need_volume(struct users *u, struct str name); /* likewise */
 int64_t users_of_volume(const struct users *u, struct str name);
 int64_t users_of_image(const struct users *u, struct str id);
 

@@ -23,6 +23,12 @@ struct service_counts {
 };
 struct service_counts service_count(const struct service *s, const struct tasks *tasks);
 
+/* What a prune must leave, because a present or previous spec names it (named.c). The first gives
+ * each such one among `volumes` a user. */
+int services_need_volumes(struct req *r, struct view_txn *t, const struct volumes *volumes,
+                          struct users *users, struct err *e);
+bool services_need_network(const struct services *all, struct str id);
+
 /* Whether its deploy has come to an end, and to which (progress.c). */
 int service_progress_read(struct view_txn *t, struct arena *a, const struct service *s,
                           struct service_progress *out, struct err *e);

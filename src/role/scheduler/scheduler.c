@@ -9,7 +9,6 @@
 #include "model/failover.h"
 #include "model/keys.h"
 #include "model/op.h"
-#include "model/room.h"
 #include "model/shutdown.h"
 #include "role/confine.h"
 #include "role/scheduler/decisions.h"
@@ -209,12 +208,10 @@ static void review_standbys(struct scheduler *s, struct view_txn *t, struct aren
 		order(s, &(struct node){ 0 }, 0, it->account, CMD_STANDBY_REVIEW, it->volume, by_name_fields, &(struct by_name){ it->volume });
 }
 
+/* The books of a node do not count its dormant tasks. */
 static bool has_containers(struct view_txn *t, struct arena *a, struct str node)
 {
-	struct node_room r = { 0 };
-	struct err ignored;
-
-	return view_get(t, a, key_make(a, "R", node, STR_NONE, STR_NONE), node_room_fields, &r, &ignored) == 1 && r.containers > 0;
+	return view_count(t, key_prefix(a, KEY_UID_RANGE, node)) > 0;
 }
 
 /* One that has just joined and said nothing yet has not been silent for longer than it is a node. */

@@ -76,7 +76,7 @@ static void find_users(struct view_txn *t, const struct map *candidates,
 	struct container c;
 
 	while (candidates->n && RECORDS_NEXT(&all, &c))
-		for (size_t i = 0; c.want == WANT_RUNNING && i < c.mounts.n; i++) {
+		for (size_t i = 0; container_is_wanted(&c) && i < c.mounts.n; i++) {
 			struct usage *u =
 				map_get(candidates, name_of(&all.a, c.account, c.mounts.v[i].name));
 

@@ -261,6 +261,8 @@ static int decide_volumes(struct command_env *c, struct container *ct, struct er
 
 		if (!str_is(m->type, "volume"))
 			continue;
+		if (ct->task.dormant)                 /* a reservation leaves the choice of a home to the first container that runs */
+			v.node = STR_NONE;
 		if (!m->name.n) {
 			m->name = alloc_id(c);
 			m->anonymous = true;

@@ -77,7 +77,7 @@ COMMAND(cmd_container_start)
 		return -1;
 	if (ct.want == WANT_RUNNING && (is_up(&ct) || ct.gen != ct.start_gen))
 		return err_set(e, EALREADY, "container %.*s is running already", STR_ARG(ct.id));
-	if ((ct.start_gen && task_refuse(&ct, "started again", e)) || begin_start(c, &ct, e))
+	if (((ct.start_gen || ct.task.retired) && task_refuse(&ct, "started again", e)) || begin_start(c, &ct, e))
 		return -1;
 	return container_save(c, &ct, e);
 }
@@ -268,7 +268,7 @@ COMMAND(cmd_container_remove)
 	(void)result;
 	if (container_load(c, q->id, &ct, e) || (!(q->force && place_lost(c, ct.node)) && not_removed(&ct, e)))
 		return -1;                            /* a lost node does not go on with it: by force it ends here */
-	if (instance_check_removable(c, &ct, e))
+	if (instance_check_removable(c, &ct, e) || (!q->force && dormant_refuse_removal(&ct, e)))
 		return -1;
 	if (!q->force && ct.status == STATUS_PAUSED)
 		return err_set(e, EBUSY, "cannot remove container \"/%.*s\": container is paused and must be unpaused first",
@@ -277,6 +277,7 @@ COMMAND(cmd_container_remove)
 		return err_set(e, EBUSY, "cannot remove container \"/%.*s\": container is running: stop the container before "
 		               "removing or force remove", STR_ARG(ct.name));
 	ct.want = WANT_REMOVED;
+	ct.task.dormant = false;
 	ct.remove_force = q->force;
 	ct.remove_volumes = q->volumes;
 	ct.stopped_by_user = true;

@@ -197,7 +197,8 @@ static int does_not_mount(void *ctx, const struct container *ct, struct err *e)
 
 	for (size_t i = 0; i < ct->mounts.n; i++)
 		if (str_is(ct->mounts.v[i].type, "volume") && strs_has(names, ct->mounts.v[i].name))
-			return err_set(e, EBUSY, "remove %.*s: volume is in use - [%.*s]", STR_ARG(ct->mounts.v[i].name), STR_ARG(ct->id));
+			return err_set(e, EBUSY, "remove %.*s: volume is in use - [%.*s]%s", STR_ARG(ct->mounts.v[i].name), STR_ARG(ct->id),
+			               ct->task.dormant ? "; its service sleeps or waits for its next run" : "");
 	return 0;
 }
 

@@ -134,6 +134,7 @@ int task_container_changed(struct command_env *c, const struct container *ct, st
 	if (found <= 0)
 		return found;
 	t.node = ct->node;
+	t.dormant = ct->task.dormant;
 	if (task_has_ended(&t))
 		return save_news(c, &t, e);
 	follow_addresses(c, &t, ct);
@@ -168,7 +169,7 @@ int task_container_removed(struct command_env *c, const struct container *ct, st
 		t.error = lost ? STR("its node is lost") : STR("its container was removed");
 	}
 	t.container = STR_NONE;
-	t.serving = false;
+	t.serving = t.dormant = false;
 	t.endpoints.n = 0;
 	return save_news(c, &t, e);
 }

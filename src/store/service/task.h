@@ -68,6 +68,9 @@ int task_refuse(const struct container *ct, const char *what, struct err *e);
 /* Failover of a task: its container is removed, and the planner fills the slot. */
 int task_abandon(struct command_env *c, const struct container *ct, struct err *e);
 
+/* An ended task's container gives back its room and its addresses. Saves both. */
+int task_retire(struct command_env *c, struct task *t, struct container *ct, struct err *e);
+
 /* A refusal is no error: it is noted in the task, with the time of the next attempt. */
 int task_launch(struct command_env *c, const struct rollout *r, const struct rollout_step *step,
                 struct err *e);
@@ -79,6 +82,19 @@ int task_replacement_node(struct command_env *c, const struct rollout *r, const 
 /* Runs another command inside this one, with its checks and its undo. */
 int command_nest(struct command_env *c, int cmd, const struct field *f, const void *in,
                  struct str *result, struct err *e);
+
+/* --- task_dormant.c --- */
+
+/* Call them before and after the container of a reservation is created. */
+void reservation_prepare(struct container *ct);
+int reservation_finish(struct command_env *c, struct task *t, struct container *ct, struct err *e);
+/* Gives the anonymous volumes of the dormant task to a container that is about to be created. */
+int dormant_volumes_inherit(struct command_env *c, const struct task *dormant,
+                            struct container *heir, struct err *e);
+/* The task becomes an ordinary ended one. With `forget`, the slot's history does not keep it. */
+int dormant_release(struct command_env *c, struct task *t, bool forget, struct err *e);
+/* EBUSY for the container of a dormant task. */
+int dormant_refuse_removal(const struct container *ct, struct err *e);
 
 /* --- rebalance.c --- */
 

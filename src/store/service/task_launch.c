@@ -59,6 +59,8 @@ static int prepare(struct command_env *c, const struct service *s, const struct 
 	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK), STR(""));
 	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK_ID), t->id);
 	pairs_set(c->a, &ct->config.labels, STR(LABEL_TASK_NAME), v.task_name);
+	if (t->reservation)
+		reservation_prepare(ct);
 	return volumes_name(c, &v, placement, ct, e);
 }
 
@@ -95,6 +97,8 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 			previous = other;
 			out->previous = other->node;
 		}
+		if (t->reservation && other->dormant && other->slot != t->slot)
+			strs_add(a, &out->copies, other->node);
 		if (!other->container.n || task_has_ended(other) || str_eq(other->container, gone))
 			continue;
 		if (other->slot != t->slot && other->goal == GOAL_RUN)
@@ -111,9 +115,10 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 		out->previous = STR_NONE;
 }
 
-/* On failure the caller undoes what was written. `t` is the task as it is afterwards. */
+/* On failure the caller undoes what was written. `t` is the task as it is afterwards. `woken` is
+ * the dormant task that it continues, or NULL. */
 static int start(struct command_env *c, const struct rollout *r, struct task *t, struct str gone,
-                 struct err *e)
+                 const struct task *woken, struct err *e)
 {
 	struct command_env inner = *c;
 	struct task_placement placement;
@@ -129,6 +134,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	inner.placement = &placement;
 	inner.roles = tags.roles;
 	if (prepare(c, r->service, t, &placement, &create, e) ||
+	    (woken && dormant_volumes_inherit(c, woken, &create.c, e)) ||
 	    command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, &created,
 	                 e) ||
 	    rec_decode(c->a, created, container_fields, &ct, e) ||
@@ -137,8 +143,10 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	t->container = ct.id;
 	t->node = ct.node;
 	t->probed = ct.task.probe_port != 0;
-	ct.want = WANT_RUNNING; /* as it is about to be */
+	ct.want = t->reservation ? WANT_STOPPED : WANT_RUNNING; /* as it is about to be */
 	t->anchored = !container_moves(&ct);
+	if (t->reservation)
+		return reservation_finish(c, t, &ct, e);
 	if (task_save(c, t, e))
 		return -1;
 	return command_nest(c, CMD_CONTAINER_START, by_id_fields, &(struct by_id){ ct.id }, NULL,
@@ -148,7 +156,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 /* Returns 1 if the task has started, and 0 if it was refused. With `trial` nothing is kept, and the
  * container `gone` is taken to be removed. */
 static int attempt(struct command_env *c, const struct rollout *r, struct task *t, bool trial,
-                   struct str gone, struct err *why, struct err *e)
+                   struct str gone, const struct task *woken, struct err *why, struct err *e)
 {
 	struct txn_mark mark = txn_mark(c->t);
 	int64_t events = *c->event_n;
@@ -156,7 +164,7 @@ static int attempt(struct command_env *c, const struct rollout *r, struct task *
 	struct task started = *t;
 	bool works = !(gone.n &&
 	               (container_load(c, gone, &old, why) || container_forget(c, &old, why))) &&
-	             start(c, r, &started, gone, why) == 0;
+	             start(c, r, &started, gone, woken, why) == 0;
 
 	if (works && !trial) {
 		*t = started;
@@ -200,7 +208,7 @@ static int refuse(struct command_env *c, const struct rollout *r, const struct r
 	t->not_before.ns = c->now_ns + MIN(t->refusals * NS_PER_SECOND, RETRY_MAX_NS);
 	t->awaits = awaited_volume(c, r, t);
 	former.template = step->former;
-	rc = step->former.n ? attempt(c, r, &former, true, step->replaces, why, e) : 0;
+	rc = step->former.n ? attempt(c, r, &former, true, step->replaces, NULL, why, e) : 0;
 	t->unfit = rc > 0;
 	return rc < 0 ? -1 : 0;
 }
@@ -216,7 +224,7 @@ int task_replacement_node(struct command_env *c, const struct rollout *r, const 
 	struct txn_mark mark = txn_mark(c->t);
 	int64_t events = *c->event_n;
 	struct err why;
-	int rc = attempt(c, r, &next, false, t->container, &why, e);
+	int rc = attempt(c, r, &next, false, t->container, NULL, &why, e);
 
 	*node = next.node;
 	*c->event_n = events;
@@ -227,15 +235,18 @@ int task_launch(struct command_env *c, const struct rollout *r, const struct rol
                 struct err *e)
 {
 	struct task *t = &r->tasks.v[step->task];
+	const struct task *woken = step->wakes ? step->dormant : NULL;
 	struct err why = { 0 };
 	int rc;
 
 	t->unfit = false;
 	t->awaits = t->error = STR_NONE;
-	rc = step->may_start ? attempt(c, r, t, false, STR_NONE, &why, e) : 0;
+	rc = step->may_start ? attempt(c, r, t, false, STR_NONE, woken, &why, e) : 0;
+	if (rc < 0)
+		return -1;
 	if (rc)
-		return rc < 0 ? -1 : 0;
-	rc = step->replaces.n ? attempt(c, r, t, true, step->replaces, &why, e) : 0;
+		return step->dormant ? dormant_release(c, step->dormant, step->wakes, e) : 0;
+	rc = step->replaces.n ? attempt(c, r, t, true, step->replaces, NULL, &why, e) : 0;
 	t->fits = rc > 0;
 	if (rc < 0 || (!t->fits && refuse(c, r, step, &why, e)))
 		return -1;

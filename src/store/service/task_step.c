@@ -37,7 +37,7 @@ int task_full_nodes(struct command_env *c, const struct container *ct, struct st
 		return -1;
 	if (mode_is_global(s.spec.mode))
 		s.spec.max_per_node = 1;
-	if (!s.spec.max_per_node || ct->want != WANT_RUNNING)
+	if (!s.spec.max_per_node || !container_is_wanted(ct))
 		return 0;
 	if (tasks_read(c, &r, e))
 		return -1;
@@ -183,32 +183,38 @@ bool task_is_released_by_all(struct command_env *c, const struct task *t)
 	return true;
 }
 
-static int rotate(struct command_env *c, const struct task *t, struct err *e)
+/* A container repeats what the planner has decided for its task, which `was` otherwise. */
+static int container_follow(struct command_env *c, const struct task *t, const struct task *was,
+                            struct err *e)
 {
 	struct container ct = { 0 };
 
-	if (!t->container.n)
+	if (!t->container.n || (t->serving == was->serving && t->dormant == was->dormant))
 		return 0;
 	if (container_load(c, t->container, &ct, e))
 		return -1;
 	ct.task.serving = t->serving;
-	return container_save(c, &ct, e)
-	               ?: event_container(c, &ct, t->serving ? "serving" : "draining", NULL, e);
+	ct.task.dormant = t->dormant && ct.want != WANT_REMOVED;
+	if (container_save(c, &ct, e))
+		return -1;
+	return t->serving == was->serving
+	               ? 0
+	               : event_container(c, &ct, t->serving ? "serving" : "draining", NULL, e);
 }
 
-static int tasks_save(struct command_env *c, const struct rollout *r, const bool *served,
+static int tasks_save(struct command_env *c, const struct rollout *r, const struct task *before,
                       struct err *e)
 {
 	for (size_t i = 0; i < r->tasks.n; i++) {
 		struct task *t = &r->tasks.v[i];
-		bool was = t->id.n && served[i];
+		const struct task *was = t->id.n ? &before[i] : t;
 
 		if (!t->id.n)
 			t->id = alloc_service_id(c);
-		if (task_save(c, t, e) || (t->serving != was && rotate(c, t, e)))
+		if (task_save(c, t, e) || container_follow(c, t, was, e))
 			return -1;
 		/* The number of tasks was decided before this one came or went. */
-		if (t->serving != was && r->service->spec.scale.max &&
+		if (t->serving != was->serving && r->service->spec.scale.max &&
 		    service_due(c, t->account, t->service, c->now_ns, e))
 			return -1;
 	}
@@ -229,7 +235,7 @@ static int stop(struct command_env *c, struct task *t, struct err *e)
 	return err_set(e, why.code, "%s", why.msg);
 }
 
-static int retire(struct command_env *c, struct task *t, struct container *ct, struct err *e)
+int task_retire(struct command_env *c, struct task *t, struct container *ct, struct err *e)
 {
 	t->retired = true;
 	t->endpoints.n = 0;
@@ -260,7 +266,7 @@ static int step_take(struct command_env *c, const struct rollout *r,
 	if (container_load(c, t->container, &ct, e))
 		return -1;
 	if (step->kind == STEP_RETIRE)
-		return retire(c, t, &ct, e);
+		return task_retire(c, t, &ct, e);
 	return ct.want == WANT_REMOVED && !place_lost(c, ct.node) ? 0 : task_abandon(c, &ct, e);
 }
 
@@ -303,23 +309,24 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 {
 	struct rollout r = { .service = s, .now_ns = c->now_ns };
 	int64_t state = s->status.state;
+	struct task *before;
 	struct strs left;
-	bool *served;
 
 	if (tasks_read(c, &r, e) || nodes_read(c, &r, e) || releases_read(c, &r, e))
 		return -1;
 	if (anchors_read(c, &r, e) || service_scale(c, &r, e))
 		return -1;
-	served = arena_new_n(c->a, bool, r.tasks.n);
+	before = arena_new_n(c->a, struct task, r.tasks.n);
 	for (size_t i = 0; i < r.tasks.n; i++)
-		served[i] = r.tasks.v[i].serving;
+		before[i] = r.tasks.v[i];
+	r.keeps_dormant = records_known(c, RECORDS_DORMANT);
 	r.keeps_logs = records_known(c, RECORDS_KEPT_LOGS);
 	rollout_plan(c->a, &r);
 	if (service_rebalance(c, &r, e) || door_service_follow(c, &r, e))
 		return -1;
 	if (txn_put(c->t, service_key(c->a, s->account, s->id), service_fields, s, e) ||
 	    (s->status.state != state && !s->removed && service_event(c, s, "update", e)) ||
-	    service_due(c, s->account, s->id, r.due_ns, e) || tasks_save(c, &r, served, e) ||
+	    service_due(c, s->account, s->id, r.due_ns, e) || tasks_save(c, &r, before, e) ||
 	    service_endpoint_follow(c, &r, e) || steps_take(c, &r, e) ||
 	    templates_prune(c, &r, e) ||
 	    txn_keys(c->t, c->a, key_prefix(c->a, KEY_TASK, s->account, s->id), 1, &left, e))

@@ -20,12 +20,13 @@ static int note_user(void *ctx, struct str key, struct str val)
 	struct container ct = { 0 };
 	struct task t = { 0 };
 
-	if (rec_decode(&a, val, task_fields, &t, NULL) || task_has_ended(&t) || !t.container.n)
+	if (rec_decode(&a, val, task_fields, &t, NULL) || (task_has_ended(&t) && !t.dormant) ||
+	    !t.container.n)
 		return 0;
 	key = key_make(&a, KEY_CONTAINER, t.account, t.container);
 	if (txn_get(all->c->t, &a, key, container_fields, &ct, NULL) != 1)
 		return 0;
-	if (ct.want != WANT_RUNNING || str_eq(ct.node, all->except_node))
+	if (!container_is_wanted(&ct) || str_eq(ct.node, all->except_node))
 		return 0;
 	for (const struct mount_point *m = ct.mounts.v; m < ct.mounts.v + ct.mounts.n; m++)
 		if (str_is(m->type, "volume") && str_eq(m->name, all->volume)) {
