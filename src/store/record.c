@@ -4,6 +4,7 @@
 #include "model/service.h"
 #include "store/db.h"
 #include "store/lmdb.h"
+#include "store/trial.h"
 
 #include <errno.h>
 
@@ -120,7 +121,23 @@ static bool next_copy(struct record_scan *s, void *out, size_t size)
 	return s->rc == 0;
 }
 
-bool scan_next_raw(struct record_scan *s, struct str *val)
+static bool next_of_trial(struct record_scan *s, struct str *val)
+{
+	struct trial *trial = s->c->t->trial;
+	struct pair next;
+	int found = s->key.p ? trial_seek(trial, s->key, TRIAL_ABOVE, &next, s->e)
+	                     : trial_seek(trial, s->prefix, TRIAL_FROM, &next, s->e);
+
+	if (found <= 0) {
+		s->rc = found;
+		return false;
+	}
+	s->key = next.key;
+	*val = next.val;
+	return str_starts(s->key, s->prefix);
+}
+
+static bool next_of_cursor(struct record_scan *s, struct str *val)
 {
 	MDB_cursor_op op = s->cursor ? MDB_NEXT : MDB_SET_RANGE;
 	MDB_val k = lmdb_val(s->prefix), v;
@@ -134,6 +151,11 @@ bool scan_next_raw(struct record_scan *s, struct str *val)
 	s->key = str_make(k.mv_data, k.mv_size);
 	*val = str_make(v.mv_data, v.mv_size);
 	return str_starts(s->key, s->prefix);
+}
+
+bool scan_next_raw(struct record_scan *s, struct str *val)
+{
+	return s->c->t->trial ? next_of_trial(s, val) : next_of_cursor(s, val);
 }
 
 bool scan_next(struct record_scan *s, void *out, size_t size)

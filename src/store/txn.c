@@ -6,6 +6,7 @@
 #include "store/books.h"
 #include "store/db.h"
 #include "store/lmdb.h"
+#include "store/trial.h"
 
 #include <errno.h>
 
@@ -186,6 +187,8 @@ int txn_get_raw(struct txn *t, struct str key, struct str *val, struct err *e)
 
 	if (key.n == 0 || key.n > TXN_KEY_MAX)
 		return 0;
+	if (t->trial)
+		return trial_get(t->trial, key, val, e);
 	rc = mdb_get(t->mdb, t->db->dbi, &k, &v);
 	if (rc == MDB_NOTFOUND)
 		return 0;
@@ -229,8 +232,11 @@ int txn_scan(struct txn *t, struct str prefix, struct str from, txn_scan_fn fn, 
 {
 	MDB_val k = lmdb_val(from.p ? from : prefix), v;
 	MDB_cursor *c;
-	int rc = mdb_cursor_open(t->mdb, t->db->dbi, &c);
+	int rc;
 
+	if (t->trial)
+		return trial_scan(t->trial, prefix, lmdb_str(k), TRIAL_FROM, fn, ctx, e);
+	rc = mdb_cursor_open(t->mdb, t->db->dbi, &c);
 	if (rc)
 		return lmdb_err(e, rc, "scan");
 	rc = mdb_cursor_get(c, &k, &v, k.mv_size ? MDB_SET_RANGE : MDB_FIRST);
@@ -241,8 +247,11 @@ int txn_scan_down(struct txn *t, struct str prefix, struct str below, txn_scan_f
 {
 	MDB_val k = lmdb_val(below), v;
 	MDB_cursor *c;
-	int rc = mdb_cursor_open(t->mdb, t->db->dbi, &c);
+	int rc;
 
+	if (t->trial)
+		return trial_scan(t->trial, prefix, below, TRIAL_BELOW, fn, ctx, e);
+	rc = mdb_cursor_open(t->mdb, t->db->dbi, &c);
 	if (rc)
 		return lmdb_err(e, rc, "scan");
 	rc = mdb_cursor_get(c, &k, &v, MDB_SET_RANGE);
@@ -335,8 +344,13 @@ static int hold(struct txn *t, struct str key, int64_t more, struct err *e)
 static int store(struct txn *t, struct str key, struct str val)
 {
 	MDB_val k = lmdb_val(key), v = lmdb_val(val);
-	int rc = val.p ? mdb_put(t->mdb, t->db->dbi, &k, &v, 0) : mdb_del(t->mdb, t->db->dbi, &k, NULL);
+	int rc;
 
+	if (t->trial) {
+		trial_put(t->trial, key, val);
+		return 0;
+	}
+	rc = val.p ? mdb_put(t->mdb, t->db->dbi, &k, &v, 0) : mdb_del(t->mdb, t->db->dbi, &k, NULL);
 	return rc == MDB_NOTFOUND ? 0 : rc;
 }
 
@@ -344,8 +358,15 @@ static int store(struct txn *t, struct str key, struct str val)
 static int put_new(struct txn *t, struct str key, struct str val, struct str *old, struct err *e)
 {
 	MDB_val k = lmdb_val(key), v = lmdb_val(val);
-	int rc = mdb_put(t->mdb, t->db->dbi, &k, &v, MDB_NOOVERWRITE);
+	int rc;
 
+	if (t->trial) {
+		rc = trial_get(t->trial, key, old, e);
+		if (rc == 0)
+			trial_put(t->trial, key, val);
+		return rc;
+	}
+	rc = mdb_put(t->mdb, t->db->dbi, &k, &v, MDB_NOOVERWRITE);
 	if (rc == 0)
 		return 0;
 	if (rc == MDB_KEYEXIST) {

@@ -27,7 +27,7 @@ struct txn {
 	struct buf       set;                         /* the write set so far */
 	struct arena     a;                           /* undo records */
 	struct txn_undo *undo;                        /* newest first */
-	struct trial    *trial;                       /* set: `mdb` only reads, and writes stay in memory (store/trial.h) */
+	struct trial    *trial;                       /* in place of `mdb`: the writes stay in memory (store/trial.h) */
 	bool             broken;                      /* LMDB failed: the whole transaction must be aborted */
 };
 
