@@ -38,17 +38,25 @@ static bool value_parse(const struct range *r, struct str text, int64_t *out)
 	return str_to_i64(text, out) && *out >= r->least && *out <= r->most;
 }
 
+/* A step may go once around the field, as in every 24th hour. A longer one cannot mean what it
+ * seems to say: no schedule of five fields runs every 90 minutes. */
+static int64_t step_max(const struct range *r)
+{
+	return r->least == 0 && r != &ranges[CRON_WEEKDAY] ? r->most + 1 : r->most;
+}
+
 /* An item is a star, a value or a range, and may have a step. */
-static bool item_parse(const struct range *r, struct str item, uint64_t *bits)
+static bool item_parse(const struct range *r, struct str item, uint64_t *bits, bool *is_lenient)
 {
 	int64_t from = r->least, to = r->most, step = 1;
 	struct str first, last, by;
 	bool stepped = str_cut(item, '/', &item, &by), spans = str_cut(item, '-', &first, &last);
 
-	if ((stepped && (!str_to_i64(by, &step) || step < 1 || step > r->most)) ||
+	if ((stepped && (!str_to_i64(by, &step) || step < 1 || step > step_max(r))) ||
 	    (!str_is(item, "*") && !value_parse(r, first, &from)) ||
 	    (spans && !value_parse(r, last, &to)))
 		return false;
+	*is_lenient |= step > r->most;
 	if (!spans && !stepped && !str_is(item, "*"))
 		to = from;
 	if (r == &ranges[CRON_WEEKDAY] && from && !to) /* as in sat-sun */
@@ -58,18 +66,20 @@ static bool item_parse(const struct range *r, struct str item, uint64_t *bits)
 	return from <= to;
 }
 
-static int field_parse(const struct range *r, struct str text, uint64_t *bits, struct err *e)
+static int field_parse(const struct range *r, struct str text, uint64_t *bits, bool *is_lenient,
+                       struct err *e)
 {
 	struct str item;
 
 	for (bool more = true; more;) {
 		more = str_cut(text, ',', &item, &text);
-		if (!item_parse(r, item, bits))
+		if (!item_parse(r, item, bits, is_lenient))
 			return err_set(
 				e, EINVAL,
 				"invalid %s \"%.*s\": use *, a value from %d to %d, or a rising "
 				"range, with a step of at most /%d",
-				r->what, SHOWN(item), (int)r->least, (int)r->most, (int)r->most);
+				r->what, SHOWN(item), (int)r->least, (int)r->most,
+				(int)step_max(r));
 	}
 	return 0;
 }
@@ -95,9 +105,15 @@ static int fields_parse(struct str text, struct cron *out, struct err *e)
 			e, EINVAL,
 			"give five fields (minute, hour, day of the month, month, day of the "
 			"week), such as \"0 3 * * *\"");
-	for (size_t i = 0; i < CRON_FIELDS; i++)
-		if (field_parse(&ranges[i], word[i], &out->bits[i], e))
+	for (size_t i = 0; i < CRON_FIELDS; i++) {
+		if ((i == CRON_DAY || i == CRON_WEEKDAY) &&
+		    str_is(word[i], "?")) { /* as in Quartz */
+			word[i] = STR("*");
+			out->is_lenient = true;
+		}
+		if (field_parse(&ranges[i], word[i], &out->bits[i], &out->is_lenient, e))
 			return -1;
+	}
 	out->bits[CRON_WEEKDAY] |= out->bits[CRON_WEEKDAY] >> 7; /* 7 is Sunday too */
 	out->either_day = word[CRON_DAY].p[0] != '*' && word[CRON_WEEKDAY].p[0] != '*';
 	return cron_next(out, 0) ? 0 : err_set(e, EINVAL, "that month has no such day");

@@ -16,6 +16,7 @@ struct cron {
 	int64_t every_ns;           /* of `@every`; then nothing else counts */
 	uint64_t bits[CRON_FIELDS]; /* one for each value that matches */
 	bool either_day;            /* both days are restricted, so one of them is enough */
+	bool is_lenient;            /* it has a `?`, or a step as long as its field */
 	const struct time_zone *zone;
 };
 

@@ -25,8 +25,8 @@ void job_deployed(struct service *s, int64_t now_ns)
 
 static bool has_failed(const struct service *s, const struct task *t)
 {
-	return t->iteration == s->iteration && t->state > TASK_COMPLETE &&
-	       t->state != TASK_SHUTDOWN;
+	return t->iteration == s->iteration &&
+	       (t->faulty || (t->state > TASK_COMPLETE && t->state != TASK_SHUTDOWN));
 }
 
 static void failure_note(struct arena *a, const struct rollout *r)

@@ -21,6 +21,13 @@ static inline bool job_is_between_runs(const struct service *s)
 	return s->spec.schedule.n && !job_run_is_open(&s->run);
 }
 
+/* When the present run is ended for taking too long; 0: never. */
+static inline int64_t job_deadline(const struct service *s)
+{
+	return s->spec.timeout_ns && job_run_is_open(&s->run) ? s->run.began.ns + s->spec.timeout_ns
+	                                                      : 0;
+}
+
 /* Call it when a job is created, and when its spec has replaced s->previous. */
 void job_deployed(struct service *s, int64_t now_ns);
 

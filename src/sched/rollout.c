@@ -230,6 +230,17 @@ static void replacements_begin(struct plan *p)
 
 /* --- the plan --- */
 
+/* This also takes the tasks that this plan has added, so a run that has timed out begins nothing
+ * more and ends as a failure. */
+static void run_time_out(struct plan *p)
+{
+	if (!job_deadline(p->s) || !has_come(p, job_deadline(p->s)))
+		return;
+	for (struct task *t = p->r->tasks.v; t < p->r->tasks.v + p->r->tasks.n; t++)
+		if (is_wanted(t))
+			condemn(p, t, STR("the run took longer than its " LABEL_RUN_TIMEOUT));
+}
+
 static void runs_plan(struct plan *p)
 {
 	struct task **newest = arena_new_n(p->a, struct task *, p->slot_count);
@@ -275,6 +286,7 @@ void rollout_plan(struct arena *a, struct rollout *r)
 	vacancies_fill(&p);
 	replacements_begin(&p);
 	update_finish(&p);
+	run_time_out(&p);
 	for (size_t i = 0; i < p.slot_count; i++)
 		slot_steps(&p, &p.slots[i]);
 	if (is_job(&p) && !p.s->removed)

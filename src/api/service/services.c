@@ -10,7 +10,6 @@
 #include "model/network_ids.h"
 #include "model/node_volume.h"
 #include "model/placeholder.h"
-#include "sched/cron.h"
 #include "sched/job_run.h"
 #include "sched/scale.h"
 
@@ -328,32 +327,6 @@ static int role_constraint_relax(struct req *r, struct service_request *q, struc
 	return 0;
 }
 
-/* In a stack file the labels are easily put on the container, so they count there too. */
-static int schedule_read(struct req *r, struct service_request *q, struct err *e)
-{
-	const struct pairs *own = &q->spec.labels, *tasks = &q->create.config.labels;
-	const struct str *text =
-		pairs_get(own, STR(LABEL_SCHEDULE)) ?: pairs_get(tasks, STR(LABEL_SCHEDULE));
-	const struct str *zone = pairs_get(own, STR(LABEL_SCHEDULE_ZONE))
-	                                 ?: pairs_get(tasks, STR(LABEL_SCHEDULE_ZONE));
-	struct cron cron;
-
-	if (!text)
-		return zone ? err_set(e, EINVAL,
-		                      "label " LABEL_SCHEDULE_ZONE " needs " LABEL_SCHEDULE)
-		            : 0;
-	if (!mode_is_job(q->spec.mode))
-		return err_set(e, EINVAL,
-		               "label " LABEL_SCHEDULE
-		               " needs the mode replicated-job or global-job");
-	q->spec.schedule = *text;
-	q->spec.zone = zone ? *zone : STR_NONE;
-	if (cron_parse(q->spec.schedule, q->spec.zone, &cron, e))
-		return err_wrap(e, "label " LABEL_SCHEDULE "=\"%.*s\"",
-		                STR_ARG(str_head(*text, 40)));
-	return records_need(r, RECORDS_JOB_SCHEDULES, "label " LABEL_SCHEDULE, e);
-}
-
 static int scale_read(struct req *r, const struct service *old, bool from_stack,
                       struct service_request *q, struct err *e)
 {
@@ -390,7 +363,7 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	if (!q->spec.name.n)
 		q->spec.name =
 			old ? old->spec.name : arena_printf(a, "service_%s", rand_hex(a, 8).p);
-	if (records_need(r, RECORDS_SERVICES, "a service", e) || schedule_read(r, q, e) ||
+	if (records_need(r, RECORDS_SERVICES, "a service", e) || service_schedule_read(r, q, e) ||
 	    (q->novelty && records_need(r, RECORDS_STACKS, q->novelty, e)) ||
 	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
 	    networks_resolve(r, old, q, &by_name, e) || role_constraint_relax(r, q, e))

@@ -81,4 +81,7 @@ int api_secret_put(struct req *r, struct secret_put *put, struct str plain, stru
 int secret_files_plan(struct req *r, const struct service_request *q, struct container *c,
                       struct err *e);
 
+/* Fills in q->spec what the labels triton.schedule* say (schedule.c). */
+int service_schedule_read(struct req *r, struct service_request *q, struct err *e);
+
 #endif

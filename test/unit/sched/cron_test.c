@@ -41,6 +41,8 @@ TEST(the_syntax_is_that_of_crontab)
 	CHECK_STR(times("0 0 */2 * mon", "", friday, 2), "01-11 00:00, 01-25 00:00");
 	CHECK_STR(times("0 0 31 * *", "", friday, 2), "01-31 00:00, 03-31 00:00");
 	CHECK_STR(times("0 0 29 2 */7", "", friday, 2), "02-29 00:00, 02-29 00:00");
+	CHECK_STR(times("*/60 */24 ? * ?", "", friday, 2), "01-02 00:00, 01-03 00:00");
+	CHECK_STR(times("0 0 ? * mon", "", friday, 2), "01-04 00:00, 01-11 00:00");
 	CHECK_STR(times("@weekly", "Asia/Kathmandu", friday, 1), "01-02 18:15");
 	CHECK_STR(times("@every 1h30m", "", friday, 2), "01-01 04:30, 01-01 06:00");
 }
@@ -55,7 +57,8 @@ TEST(a_bad_schedule_is_refused_with_its_fault)
 		{ "60 3 * * *", "minute \"60\"" },
 		{ "0 5-3 * * *", "hour \"5-3\"" },
 		{ "*/0 * * * *", "minute" },
-		{ "*/90 * * * *", "at most /59" },
+		{ "*/90 * * * *", "at most /60" },
+		{ "? * * * *", "minute" },
 		{ "1, * * * *", "minute" },
 		{ "-1 * * * *", "minute" },
 		{ "*-5 * * * *", "minute" },

@@ -589,6 +589,23 @@ TEST(a_failure_is_remembered_until_a_run_succeeds)
 	CHECK(w.s.run.state == RUN_SUCCEEDED && !w.s.run.error.n);
 }
 
+TEST(a_run_that_times_out_fails_and_begins_no_more_tasks)
+{
+	begin_scheduled(MODE_REPLICATED_JOB, 50, "* * * * *");
+	w.s.spec.timeout_ns = 5 * S;
+	run(35);
+	CHECK_INT(w.s.run.state, RUN_FAILED);
+	CHECK(str_contains(w.s.run.error, LABEL_RUN_TIMEOUT));
+	CHECK_INT(live("one"), 0);
+	w.launches = 0;
+	run(40);
+	CHECK_INT(w.launches, 0);
+	w.s.spec.replicas = 1;
+	w.s.spec.timeout_ns = 30 * S;
+	run(50);
+	CHECK(w.s.run.state == RUN_SUCCEEDED && !w.s.run.error.n);
+}
+
 /* A second passes. No minute has a second run, and no run has a task beside one of another. */
 static void run_checked(int64_t *last_minute)
 {

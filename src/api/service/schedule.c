@@ -1,0 +1,87 @@
+/* The labels that give a job its schedule. */
+#include "api/service/services.h"
+
+#include "base/clock.h"
+#include "base/version.h"
+#include "sched/cron.h"
+
+#include <errno.h>
+
+#define SHOWN(s)         STR_ARG(str_head(s, 64))
+#define TIMEOUT_MAX_DAYS 366
+
+/* In a stack file the labels are easily put on the container, so they count there too. */
+static const struct str *label_of(const struct service_request *q, const char *key)
+{
+	return pairs_get(&q->spec.labels, str_of(key))
+	               ?: pairs_get(&q->create.config.labels, str_of(key));
+}
+
+/* It is no error, because earlier releases have accepted any such label. */
+static void unknown_labels_warn(struct arena *a, const struct pairs *labels, struct strs *warnings)
+{
+	for (const struct pair *l = labels->v; l < labels->v + labels->n; l++)
+		if (str_starts(l->key, STR(LABEL_SCHEDULE ".")) &&
+		    !str_is(l->key, LABEL_SCHEDULE_ZONE) && !str_is(l->key, LABEL_RUN_TIMEOUT))
+			strs_add(a, warnings,
+			         arena_printf(a,
+			                      "The label %.*s is unknown and has no effect; there "
+			                      "are " LABEL_SCHEDULE_ZONE " and " LABEL_RUN_TIMEOUT,
+			                      SHOWN(l->key)));
+}
+
+/* Kubernetes and swarm-cronjob let the zone precede the schedule. */
+static int zone_prefix_take(struct service_spec *spec, struct err *e)
+{
+	struct str first, rest, key, zone;
+
+	str_cut(str_trim(spec->schedule), ' ', &first, &rest);
+	if (!str_cut(first, '=', &key, &zone) || !(str_is(key, "CRON_TZ") || str_is(key, "TZ")))
+		return 0;
+	if (spec->zone.n && !str_eq(spec->zone, zone))
+		return err_set(e, EINVAL,
+		               "label " LABEL_SCHEDULE_ZONE " names another zone; give one");
+	spec->zone = zone;
+	spec->schedule = str_trim(rest);
+	return 0;
+}
+
+static int timeout_read(struct req *r, struct str text, int64_t *ns, struct err *e)
+{
+	if (!clock_parse_span(text, ns) || *ns < NS_PER_SECOND ||
+	    *ns > TIMEOUT_MAX_DAYS * NS_PER_DAY)
+		return err_set(e, EINVAL,
+		               "label " LABEL_RUN_TIMEOUT
+		               "=\"%.*s\": give a time from 1s to %dd, such as 30m",
+		               SHOWN(text), TIMEOUT_MAX_DAYS);
+	return records_need(r, RECORDS_RUN_TIMEOUT, "label " LABEL_RUN_TIMEOUT, e);
+}
+
+int service_schedule_read(struct req *r, struct service_request *q, struct err *e)
+{
+	const struct str *text = label_of(q, LABEL_SCHEDULE);
+	const struct str *zone = label_of(q, LABEL_SCHEDULE_ZONE);
+	const struct str *timeout = label_of(q, LABEL_RUN_TIMEOUT);
+	struct cron cron;
+
+	unknown_labels_warn(&r->arena, &q->spec.labels, &q->create.warnings);
+	unknown_labels_warn(&r->arena, &q->create.config.labels, &q->create.warnings);
+	if (!text && (zone || timeout))
+		return err_set(e, EINVAL, "label %s needs " LABEL_SCHEDULE,
+		               zone ? LABEL_SCHEDULE_ZONE : LABEL_RUN_TIMEOUT);
+	if (!text)
+		return 0;
+	if (!mode_is_job(q->spec.mode))
+		return err_set(e, EINVAL,
+		               "label " LABEL_SCHEDULE
+		               " needs the mode replicated-job or global-job");
+	q->spec.schedule = *text;
+	q->spec.zone = zone ? *zone : STR_NONE;
+	if (zone_prefix_take(&q->spec, e) || cron_parse(q->spec.schedule, q->spec.zone, &cron, e))
+		return err_wrap(e, "label " LABEL_SCHEDULE "=\"%.*s\"",
+		                STR_ARG(str_head(*text, 40)));
+	if (timeout && timeout_read(r, *timeout, &q->spec.timeout_ns, e))
+		return -1;
+	return records_need(r, cron.is_lenient ? RECORDS_RUN_TIMEOUT : RECORDS_JOB_SCHEDULES,
+	                    "label " LABEL_SCHEDULE, e);
+}
