@@ -15,6 +15,7 @@
 #include "model/node_kind.h"
 #include "node/image/copies.h"
 #include "node/image/parts.h"
+#include "node/disk_report.h"
 #include "node/handlers.h"
 #include "node/host.h"
 #include "node/lease.h"
@@ -531,6 +532,7 @@ static int node_run(struct node_role *n, struct err *e)
 	loop_after(&n->loop, &n->sweep, 2000);
 	loop_after(&n->loop, &n->nets_timer, 2000);
 	loop_after(&n->loop, &n->flows_timer, 2000);
+	disk_report_start(n);
 	cpusets_open(n);
 	link_shares_open(n, n->link_speed);
 	lease_open(n);

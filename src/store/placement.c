@@ -26,6 +26,7 @@
 #include <stdlib.h>
 
 #define ROOM_BIAS (1ll << 61)                         /* keys sort as unsigned numbers */
+#define DISK_SPARE (16 << 20)                         /* bytes that a container needs beside its image */
 
 /* --- the books --- */
 
@@ -227,7 +228,7 @@ struct sibling { struct str node; int64_t n; };
 
 struct search {
 	struct command_env *c;
-	struct str          id;                       /* the container */
+	struct str          id, account;              /* of the container */
 	struct place_need   need;
 	struct str          pin;                      /* the only node that can be; "" any */
 	struct reach        tie;                      /* the volume that chose it, if one did */
@@ -240,6 +241,8 @@ struct search {
 	bool                drawn;                    /* it has a named volume that is not shared, which counts for more than spreading */
 	struct strs         full;                     /* nodes with as many of its service's tasks as that allows */
 	struct strs         port_taken;               /* nodes where another service has one of its service's host ports */
+	struct strs         put_off;                  /* nodes that would take it, but where it is likely to fail */
+	bool                last_resort;              /* no other has: they are offered now */
 	struct str          closed;                   /* after a refusal: a drained or lost node that would take it otherwise */
 	const struct container *replaced;             /* it comes from a lost node; else NULL */
 	struct pool         pool;                     /* of its own address, if it has one */
@@ -484,6 +487,24 @@ static int64_t score(struct search *s, const struct node_room *n, int64_t liking
 	return 2 * (liking * SPREAD_CROWDING_LIMIT - spread_crowding(&s->spread, &labels, copies)) + starts_sooner(s, n);
 }
 
+/* While an image arrives, its layers are on the disk both packed and unpacked. */
+static bool lacks_disk(struct search *s, const struct node_room *n)
+{
+	struct command_env *c = s->c;
+	struct str id = n->disk_free ? image_choice_for(c, &s->images, n->node)->id : STR_NONE;
+	struct image image = { 0 };
+
+	if (id.n && !txn_has(c->t, key_make(c->a, KEY_IMAGE_COPY, n->node, s->account, id)))
+		txn_get(c->t, c->a, key_make(c->a, KEY_IMAGE, s->account, id), image_size_fields, &image, NULL);
+	return n->disk_free && image.size > (n->disk_free - DISK_SPARE) / 2;
+}
+
+/* Such a node has the fewest containers, and so would get each new one. It is not ruled out, since it may have most of the image's layers. */
+static bool is_likely_to_fail(struct search *s, const struct node_room *n)
+{
+	return lacks_disk(s, n) || (s->c->placement && strs_has(&s->c->placement->failed, n->node));
+}
+
 static int offer(struct search *s, struct str id)
 {
 	int64_t siblings = siblings_on(s, id), liking = 0;
@@ -496,7 +517,11 @@ static int offer(struct search *s, struct str id)
 		s->failed = true;
 		return 1;
 	}
-	if (why(s, &n, &liking) == PLACE_OK)          /* the siblings may all run on one network: then rather overcommit another node */
+	if (why(s, &n, &liking) != PLACE_OK)
+		return s->failed || place_done(&s->choice, s->in_full);
+	if (!s->last_resort && is_likely_to_fail(s, &n))
+		strs_add(s->c->a, &s->put_off, arena_str(s->c->a, id));
+	else                                          /* the siblings may all run on one network: then rather overcommit another node */
 		place_offer(&s->choice, id, siblings < NETWORK_PORTS_MAX && place_in_full(&n, &s->need), siblings, score(s, &n, liking));
 	return s->failed || place_done(&s->choice, s->in_full);
 }
@@ -559,6 +584,14 @@ static int walk(struct search *s, struct err *e)
 	return txn_scan_down(s->c->t, STR("F/"), from, offer_key, s, e) < 0 || s->failed ? -1 : 0;
 }
 
+static int offer_put_off(struct search *s)
+{
+	s->last_resort = s->in_full = true;
+	for (size_t i = 0; i < s->put_off.n; i++)
+		offer(s, s->put_off.v[i]);
+	return s->failed ? -1 : 0;
+}
+
 /* A node with its volumes, or those of its Compose project, wins over spreading, but not over the container's own rules. */
 static int offer_project_nodes(struct search *s, const struct container *ct, struct err *e)
 {
@@ -573,7 +606,7 @@ static int offer_project_nodes(struct search *s, const struct container *ct, str
 
 		if (found < 0)
 			return -1;
-		if (found && why(s, &n, &liking) == PLACE_OK)
+		if (found && why(s, &n, &liking) == PLACE_OK && (strs_has(&s->used_before, n.node) || !is_likely_to_fail(s, &n)))
 			place_offer(&s->choice, nodes.v[i], true, 0, liking); /* ties go to the first offer */
 	}
 	return s->failed ? -1 : 0;
@@ -640,7 +673,7 @@ static int add_remedy(struct search *s, struct err *e)
 static int choose(struct command_env *c, struct container *ct, bool may_serve, struct err *e)
 {
 	__attribute__((cleanup(search_release))) struct search s = { .c = c, .id = ct->id, .need = place_need_of(ct), .may_serve = may_serve,
-		.nests = ct->nesting, .e = e };
+		.account = ct->account, .nests = ct->nesting, .e = e };
 
 	if (c->placement && ct->task.dormant)         /* a reservation takes no room */
 		s.need = (struct place_need){ 0 };
@@ -655,7 +688,7 @@ static int choose(struct command_env *c, struct container *ct, bool may_serve, s
 		s.replaced = ct;
 		s.choice.liking_counts = true;
 	}
-	if (apply_preferences(&s, ct, e) || (!place_done(&s.choice, true) && walk(&s, e)) ||
+	if (apply_preferences(&s, ct, e) || (!place_done(&s.choice, true) && walk(&s, e)) || (!s.choice.found && offer_put_off(&s)) ||
 	    rules_spent(&s.constraints, LABEL_CONSTRAINTS, e))
 		return -1;
 	if (!s.choice.found) {

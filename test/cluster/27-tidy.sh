@@ -55,6 +55,23 @@ test_a_node_that_is_short_of_space_gives_up_surplus_copies_only() {
 	ann rm user other
 }
 
+test_a_node_without_room_for_the_image_gets_no_task() {
+	tidy_begin
+	mkdir -p "$C/large/bin"
+	cp "$(command -v busybox)" "$C/large/bin/"
+	head -c 30M /dev/zero >"$C/large/padding"
+	tar -C "$C/large" -c . | ann import - large
+	for node in n1 n2; do ann create --name "on-$node" -e "constraint:node==$node" bb:1 true; done
+	fallocate -l $(($(df -B1 --output=avail "$C/3/data" | tail -1) - (20 << 20))) "$C/3/data/ballast"
+	until_ok 20 says '"disk_free": *[0-9]{7,8}\b' operator state dump --json "R/$(cat "$C/3/data/node")"
+	ann service create -d --no-resolve-image --name large --init large /bin/busybox sleep 1000
+	until_ok 30 says Running tasks large
+	is "$(ann service ps -q large | wc -l)" 1 "no attempt has failed"
+	rm "$C/3/data/ballast"
+	ann rm on-n1 on-n2
+	until_ok 20 eval '! says disk_free operator state dump --json "R/$(cat "$C/3/data/node")"'
+}
+
 test_unused_pulled_images_and_build_cache_go_after_a_minute() {
 	tidy_begin
 	registry_on_node_1

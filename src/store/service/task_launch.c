@@ -11,6 +11,8 @@
 #include <errno.h>
 #include <sys/param.h>
 
+#define REJECTION_NS (10 * NS_PER_MINUTE) /* for which a node that has failed a task comes last */
+
 static int values_of(struct command_env *c, const struct service *s, const struct task *t,
                      struct str node_id, struct placeholder_values *v, struct err *e)
 {
@@ -81,13 +83,26 @@ static int complete(struct command_env *c, const struct service *s, const struct
 	               ct, e);
 }
 
+/* A task that could not even be started says more about its node than about its program. */
+static struct strs failed_nodes(struct arena *a, const struct rollout *r, struct str template)
+{
+	struct strs nodes = { 0 };
+
+	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++)
+		if (t->state == TASK_REJECTED && str_eq(t->template, template) &&
+		    r->now_ns - t->changed.ns < REJECTION_NS && !strs_has(&nodes, t->node))
+			strs_add(a, &nodes, t->node);
+	return nodes;
+}
+
 void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
                        struct str gone, struct task_placement *out)
 {
 	auto_map counts = { 0 };
 	const struct task *previous = NULL; /* the slot's last task that had a node */
 
-	*out = (struct task_placement){ .node = t->node };
+	*out = (struct task_placement){ .node = t->node,
+		                        .failed = failed_nodes(a, r, t->template) };
 	for (size_t i = 0; i < r->tasks.n && !t->node.n; i++) {
 		const struct task *other = &r->tasks.v[i];
 		size_t there;
