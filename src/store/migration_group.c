@@ -370,11 +370,14 @@ void container_set_held(struct container *ct, bool held)
 	ct->held = held;
 	if (held)
 		ct->held_gen = 0;
-	if (held && ct->want == WANT_RUNNING) {
+	if (!held || ct->want != WANT_RUNNING)
+		return;
+	ct->stop_signal = STR_NONE;
+	ct->stop_timeout_s = container_stop_timeout(ct);
+	if (container_runs_once(ct))
+		ct->want = WANT_STOPPED;
+	else
 		ct->held_gen = ++ct->start_gen;
-		ct->stop_signal = STR_NONE;
-		ct->stop_timeout_s = container_stop_timeout(ct);
-	}
 }
 
 static int container_hold(struct command_env *c, const struct migration *m, struct str id,

@@ -16,6 +16,10 @@
 
 #define REPLACEMENT_NS NS_PER_MINUTE
 
+/* How long a move waits for a container that runs once. A shutdown has 80 s for all its moves. */
+#define ONE_OFF_NS          (5 * NS_PER_MINUTE)
+#define ONE_OFF_SHUTDOWN_NS (45 * NS_PER_SECOND)
+
 /* --- who restarts --- */
 
 static bool mounts_shared(const struct container *ct, const struct volume *v)
@@ -190,6 +194,31 @@ static int replacements_await(struct command_env *c, struct migration *m, struct
 	return 0;
 }
 
+/* A container that runs once would not start again after the move. This sets m->waiting while it
+ * has time to finish. */
+static int one_offs_await(struct command_env *c, struct migration *m, struct err *e)
+{
+	struct pairs all = migration_stops(c->a, m);
+	struct node source = { 0 };
+
+	if (node_get(c, m->source, &source, e) < 0)
+		return -1;
+	if (has_passed(c, m->history.v[m->history.n - 1].started.ns,
+	               source.shutdown ? ONE_OFF_SHUTDOWN_NS : ONE_OFF_NS))
+		return 0;
+	for (size_t i = 0; i < all.n; i++) {
+		struct container ct = { 0 };
+
+		if (container_load(c, all.v[i].key, &ct, e) && e->code != ENOENT)
+			return -1;
+		if (container_runs_once(&ct) &&
+		    (ct.want == WANT_RUNNING || ct.want == WANT_REMOVED))
+			m->waiting =
+				arena_printf(c->a, "container %.*s to finish", STR_ARG(ct.name));
+	}
+	return 0;
+}
+
 int users_prepare(struct command_env *c, struct migration *m, const struct served_mounts *served,
                   struct err *e)
 {
@@ -200,7 +229,7 @@ int users_prepare(struct command_env *c, struct migration *m, const struct serve
 		return 0;
 	if (choose_restarts(c, m, served, e) || tasks_load(c, m, &all, e))
 		return -1;
-	if (replacements_await(c, m, &all, e))
+	if (replacements_await(c, m, &all, e) || one_offs_await(c, m, e))
 		return -1;
 	if (m->waiting.n)
 		return 0;
