@@ -11,6 +11,22 @@ struct survey {
 	bool moving, crashing;
 };
 
+/* The task of a global service stays with a lost node that has its volume. It gets the new version
+ * when that node is back, and no deploy waits for that. */
+static void tasks_drop_absent(struct view_txn *t, struct arena *a, struct tasks *all)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < all->n; i++) {
+		struct node n = { 0 };
+
+		view_get(t, a, key_make(a, KEY_NODE, all->v[i].node), node_fields, &n, NULL);
+		if (!str_is(n.state, "lost"))
+			all->v[kept++] = all->v[i];
+	}
+	all->n = kept;
+}
+
 static int survey(struct view_txn *t, struct arena *a, const struct service *s, struct survey *out,
                   struct err *e)
 {
@@ -21,6 +37,8 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 
 	if (service_tasks(&scratch, t, s, &all, e))
 		return -1;
+	if (s->spec.mode == MODE_GLOBAL)
+		tasks_drop_absent(t, &scratch, &all);
 	*out = (struct survey){ .counts = service_count(s, &all) };
 	for (struct task *task = all.v; task < all.v + all.n; task++) {
 		if (task_has_ended(task) && task->error.n && task->serial > failed) {
