@@ -5,6 +5,7 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
+#include "base/map_values.h"
 #include "codec/rec.h"
 #include "model/share.h"
 #include "model/volume_restore.h"
@@ -18,7 +19,6 @@
 #define REFUSALS_PASSING 2 /* so many may be due to a volume that is just switching nodes */
 #define LOOP_FAILURES    3 /* of one slot, within LOOP_NS */
 #define LOOP_NS          (5 * NS_PER_MINUTE)
-#define STUCK_NS         (5 * NS_PER_MINUTE) /* without a change to any task */
 
 static void problem_add(struct arena *a, struct problems *all, struct problem p)
 {
@@ -142,14 +142,95 @@ static struct str stuck_cause(struct problem_search *q, const struct service *s,
                               const struct tasks *all)
 {
 	int64_t changed_ns = s->updated.ns;
+	long long minutes;
 
 	for (size_t i = 0; i < all->n; i++)
 		changed_ns = MAX(changed_ns, all->v[i].changed.ns);
-	if (q->now_ns - changed_ns < STUCK_NS)
+	if (q->now_ns - changed_ns < PROBLEM_PATIENCE_NS)
 		return STR_NONE;
-	return arena_printf(
-		q->a, "nothing has changed for %lld minutes; see `docker service ps %.*s`",
-		(long long)((q->now_ns - changed_ns) / NS_PER_MINUTE), STR_ARG(s->spec.name));
+	minutes = (q->now_ns - changed_ns) / NS_PER_MINUTE;
+	return arena_printf(q->a,
+	                    "nothing has changed for %lld minute%s; see `docker service ps %.*s`",
+	                    minutes, minutes == 1 ? "" : "s", STR_ARG(s->spec.name));
+}
+
+/* What the tasks that have ended say about the present. */
+struct failures {
+	const struct task *newest;
+	const struct task *unmended; /* the newest after which no task of its slot has been ready */
+	int64_t given_up;            /* nodes on which a global service is not restarted any more */
+};
+
+static bool node_is_up(struct problem_search *q, struct str id)
+{
+	struct node n = { 0 };
+
+	return view_get(q->t, q->a, key_make(q->a, KEY_NODE, id), node_fields, &n, NULL) == 1 &&
+	       !node_is_lost(&n);
+}
+
+static struct str slot_name(struct arena *a, const struct service *s, const struct task *t)
+{
+	return mode_is_global(s->spec.mode) ? t->node : arena_printf(a, "%lld", (long long)t->slot);
+}
+
+static void serial_raise(struct map *by_slot, struct str slot, int64_t serial)
+{
+	map_count_set(by_slot, slot, MAX(map_count(by_slot, slot), (size_t)serial));
+}
+
+/* A slot keeps its last tasks for months, and their errors are no cause of what is wrong today. */
+static struct failures failures_read(struct problem_search *q, const struct service *s,
+                                     const struct tasks *all)
+{
+	auto_map newest = { 0 };
+	auto_map newest_ready = { 0 };
+	struct failures f = { 0 };
+
+	for (const struct task *t = all->v; t < all->v + all->n; t++) {
+		serial_raise(&newest, slot_name(q->a, s, t), t->serial);
+		if (t->ready.ns)
+			serial_raise(&newest_ready, slot_name(q->a, s, t), t->serial);
+	}
+	for (const struct task *t = all->v; t < all->v + all->n; t++) {
+		struct str slot = slot_name(q->a, s, t);
+
+		if (!task_has_ended(t) || !t->error.n)
+			continue;
+		if (!f.newest || t->serial > f.newest->serial)
+			f.newest = t;
+		if (map_count(&newest_ready, slot) > (size_t)t->serial ||
+		    (s->spec.mode == MODE_GLOBAL && !node_is_up(q, t->node)))
+			continue;
+		if (!f.unmended || t->serial > f.unmended->serial)
+			f.unmended = t;
+		if (s->spec.mode == MODE_GLOBAL && t->goal != GOAL_REMOVE &&
+		    t->state != TASK_ORPHANED && map_count(&newest, slot) == (size_t)t->serial)
+			f.given_up++;
+	}
+	return f;
+}
+
+static int obstacle_find(struct problem_search *q, struct tasks *all, struct str *obstacle,
+                         struct err *e)
+{
+	for (size_t i = 0; i < all->n && !obstacle->n; i++) {
+		struct task shown = all->v[i];
+
+		if (task_has_ended(&shown))
+			continue;
+		if (task_diagnose(q->t, q->a, &shown, e))
+			return -1;
+		*obstacle = shown.error;
+	}
+	return 0;
+}
+
+static struct str failure_cause(struct arena *a, const struct service *s, const char *prefix,
+                                const struct task *failed)
+{
+	return arena_printf(a, "%s%.*s; see `docker service logs %.*s`", prefix,
+	                    STR_ARG(failed->error), STR_ARG(s->spec.name));
 }
 
 int check_service_tasks(struct problem_search *q, const void *record, struct err *e)
@@ -157,37 +238,29 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 	const struct service *s = record;
 	struct problem p = { .account = s->account, .kind = STR("service"), .name = s->spec.name };
 	bool paused = s->status.state == UPDATE_PAUSED || s->status.state == ROLLBACK_PAUSED;
-	bool is_job = mode_is_job(s->spec.mode), is_short, loops;
-	const struct task *failed = NULL;
+	bool is_job = mode_is_job(s->spec.mode), is_short;
 	struct str cause = STR_NONE;
 	struct arena *a = q->a;
 	struct service_counts n;
+	struct failures f;
 	struct tasks all;
 
 	if (s->removed)
 		return 0;
-	if (service_tasks(a, q->t, s, &all, e))
+	if (service_tasks(a, q->t, s, &all, e) || obstacle_find(q, &all, &cause, e))
 		return -1;
+	f = failures_read(q, s, &all);
 	n = service_count(s, &all);
-	for (struct task *task = all.v; task < all.v + all.n && !cause.n; task++) {
-		bool ended = task_has_ended(task);
-
-		if (task_diagnose(q->t, a, task, e))
-			return -1;
-		if (!ended)
-			cause = task->error;
-		else if (task->error.n && (!failed || task->serial > failed->serial))
-			failed = task;
-	}
+	n.desired += f.given_up;
 	is_short = !is_job && n.running < n.desired;
-	loops = failed && n.desired && is_crash_loop(s, &all, failed, q->now_ns);
 	if (!cause.n && paused)
 		cause = arena_printf(a, "%.*s; deploy a version that works",
 		                     STR_ARG(s->status.message));
-	if (!cause.n && failed && !is_job && (is_short || loops || holds_up_update(s, failed)))
-		cause = arena_printf(a, "%s%.*s; see `docker service logs %.*s`",
-		                     loops ? "it is in a crash loop: " : "", STR_ARG(failed->error),
-		                     STR_ARG(s->spec.name));
+	if (!cause.n && !is_job && n.desired && f.newest &&
+	    is_crash_loop(s, &all, f.newest, q->now_ns))
+		cause = failure_cause(a, s, "it is in a crash loop: ", f.newest);
+	if (!cause.n && !is_job && f.unmended && (is_short || holds_up_update(s, f.unmended)))
+		cause = failure_cause(a, s, "", f.unmended);
 	if (!cause.n && is_short)
 		cause = stuck_cause(q, s, &all);
 	if (!cause.n)
@@ -196,20 +269,6 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 	p.wait = paused ? WAIT_NONE : WAIT_USUAL;
 	problem_reportf(q, p, "%lld of %lld tasks run: %.*s", (long long)n.running,
 	                (long long)n.desired, STR_ARG(cause));
-	return 0;
-}
-
-int check_job_run(struct problem_search *q, const void *record, struct err *e)
-{
-	const struct service *s = record;
-	struct problem p = { .account = s->account, .kind = STR("service"), .name = s->spec.name };
-
-	(void)e;
-	if (s->removed || !s->run.error.n)
-		return 0;
-	p.wait = s->run.state == RUN_FAILED ? WAIT_NONE : WAIT_USUAL;
-	problem_reportf(q, p, "the job has failed: %.*s; see `docker service logs %.*s`",
-	                STR_ARG(s->run.error), STR_ARG(s->spec.name));
 	return 0;
 }
 

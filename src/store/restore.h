@@ -16,6 +16,8 @@ int restores_node_lost(struct command_env *c, struct str node, struct err *e);
 
 /* --- the volume's containers, and those that share their namespaces (restore_users.c) --- */
 
+#define RESTORE_UNWANTED "no container is waiting for it" /* why a failover is needless */
+
 /* For a volume whose home is lost, or that has none. ENOSPC. */
 int restore_choose_target(struct command_env *c, struct volume_restore *r, struct err *e);
 /* The containers that a failover from s->home would move. `partner` is the node that one of their

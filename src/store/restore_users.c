@@ -160,6 +160,8 @@ static bool is_replaced(const struct users *all, const struct user *u)
 
 static bool would_leave(const struct users *all, const struct user *u)
 {
+	if (container_runs_once(&u->ct) && u->ct.want == WANT_RUNNING)
+		return false; /* it may have begun, so it ends where it is */
 	return u->lost && !is_replaced(all, u) && u->ct.want != WANT_REMOVED &&
 	       (!all->r->failover || container_is_wanted(&u->ct));
 }
@@ -235,7 +237,7 @@ static int check_benefit(const struct users *all, struct err *e)
 {
 	if (task_awaits_volume(all->c, all->r->account, all->r->volume))
 		return 0;
-	err_set(e, EBUSY, "no container is waiting for it");
+	err_set(e, EBUSY, RESTORE_UNWANTED);
 	for (const struct user *u = all->v; u < all->v + all->n; u++) {
 		if (container_is_wanted(&u->ct) &&
 		    (!u->lost || leaves(all, u) || is_replaced(all, u)))

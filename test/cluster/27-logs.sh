@@ -129,9 +129,11 @@ test_a_flood_leaves_a_mark_and_a_full_account_only_delays() {
 	until_ok 20 say flood 'seq 1000'
 	round_now
 	until_ok 20 grep -q 'logs of services are not kept.*limit' "$C/2/serve.err"
+	until_ok 10 says "Service flood of account ann: its logs are not kept: .*limit" laptop status
 	same_as 'seq 1000' logs flood
 	operator account limit ann --objects none
 	keep_now 1000
+	has "$(laptop status)" "No problems."
 
 	say flood 'seq 1001 20000'
 	until_is 10 20000 logs --tail 1 flood

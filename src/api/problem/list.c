@@ -1,6 +1,7 @@
 #include "api/problem/list.h"
 
 #include "api/auth/resource.h"
+#include "api/problem/cache.h"
 #include "base/agreed_time.h"
 #include "codec/rec.h"
 #include "model/alert.h"
@@ -36,12 +37,16 @@ static const struct problem_type {
 	{ "ca", .find = find_expiring_ca },
 	{ "service", .check_record = check_service_tasks, RECORDS_OF(KEY_SERVICE, service) },
 	{ "job", .check_record = check_job_run, RECORDS_OF(KEY_SERVICE, service) },
+	{ "container", .find = find_container_problems, .for_accounts = true },
+	{ "restart", .find = find_restart_problems, .for_accounts = true },
+	{ "logs", .check_record = check_kept_logs, RECORDS_OF(KEY_SERVICE, service) },
 	{ "shared-writes", .check_record = check_shared_writes, RECORDS_OF(KEY_SERVICE, service) },
 	{ "certificate", .find = find_certificate_problems, .for_accounts = true },
 	{ "copies", .check_record = check_copies,
 	  .records = { KEY_DRBD_VOLUME, drbd_volume_public_fields, sizeof(struct drbd_volume) } },
 	{ "snapshot", .check_record = check_snapshots,
 	  RECORDS_OF(KEY_SNAPSHOT_PLAN, snapshot_plan) },
+	{ "failover", .find = find_failover_problems, .for_accounts = true },
 	{ "backup", .find = find_backup_problems },
 	{ "objects", .find = find_object_problems },
 	{ "images", .find = find_image_problems },
@@ -89,11 +94,14 @@ void problem_reportf(struct problem_search *s, struct problem p, const char *fmt
 	problem_report(s, p);
 }
 
+struct str problem_prefix(const struct problem_search *s, const char *kind)
+{
+	return s->account.n ? key_prefix(s->a, kind, s->account) : arena_printf(s->a, "%s/", kind);
+}
+
 static int check_records(struct problem_search *s, const struct problem_type *type, struct err *e)
 {
-	const char *key = type->records.key;
-	struct str prefix =
-		s->account.n ? key_prefix(s->a, key, s->account) : arena_printf(s->a, "%s/", key);
+	struct str prefix = problem_prefix(s, type->records.key);
 	auto_records all = view_records(s->t, prefix, type->records.fields, e);
 	void *record = arena_alloc(s->a, type->records.size);
 	int rc = 0;
@@ -143,6 +151,26 @@ static int search_type(struct problem_search *s, const struct problem_type *type
 	return rc;
 }
 
+static int search_type_or_recall(struct problem_search *s, const struct problem_type *type,
+                                 struct err *e)
+{
+	struct str key = arena_printf(s->lasting, "%s/%.*s", type->name, STR_ARG(s->account));
+	size_t first = s->found.n;
+	struct problems kept;
+
+	if (problem_cache_get(key, clock_mono_ms(), s->lasting, &kept)) {
+		for (size_t i = 0; i < kept.n; i++)
+			ARENA_APPEND(s->lasting, &s->found, kept.v[i]);
+		return 0;
+	}
+	s->work = 0;
+	if (search_type(s, type, e))
+		return -1;
+	problem_cache_put(key, clock_mono_ms(), s->work,
+	                  (struct problems){ s->found.v + first, s->found.n - first });
+	return 0;
+}
+
 /* A user sees a problem if it may look at the object. */
 static bool is_visible(struct req *r, const struct problem *p)
 {
@@ -165,12 +193,14 @@ static int search(struct req *r, const struct status *dc, struct problems *out, 
 		                    .now_ns = agreed_now_ns(),
 		                    .dc = dc,
 		                    .api = api_of(r),
+		                    .listener = r->listener,
 		                    .lasting = &r->arena };
 
 	if (api_view(r, &t, e))
 		return -1;
 	for (const struct problem_type *type = types; type->name; type++)
-		if ((dc || type->check_record || type->for_accounts) && search_type(&s, type, e))
+		if ((dc || type->check_record || type->for_accounts) &&
+		    search_type_or_recall(&s, type, e))
 			return -1;
 	view_end(&t);
 	*out = (struct problems){ .v = arena_new_n(&r->arena, struct problem, s.found.n) };

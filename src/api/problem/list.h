@@ -1,15 +1,19 @@
 /* The one list of problems, which `triton status`, the portal, the metrics and the alerts all read.
- * It is computed for each reader and never stored. To add a type of problem, write a finder,
+ * It is computed for its readers and never stored. To add a type of problem, write a finder,
  * declare it below, and give it a row in list.c and one in docs/alerts.md. */
 #ifndef API_PROBLEM_LIST_H
 #define API_PROBLEM_LIST_H
 
 #include "api/api.h"
+#include "base/clock.h"
 #include "model/admin.h"
 
 #define PROBLEMS_MAX     200  /* of one type; further ones are only counted */
 #define PROBLEMS_SHARE   50   /* of those for one account, when all are searched */
 #define PROBLEM_TEXT_MAX 2000 /* bytes */
+
+/* What may pass by itself is a problem once it has lasted this long. */
+#define PROBLEM_PATIENCE_NS NS_PER_MINUTE
 
 struct problem_search {
 	struct view_txn *t;
@@ -18,6 +22,8 @@ struct problem_search {
 	int64_t now_ns;          /* the agreed time */
 	const struct status *dc; /* from status_survey(); NULL unless all accounts are searched */
 	const struct api *api;
+	struct listener *listener; /* the reader's, to ask in the name of an object's owner */
+	int64_t work; /* a finder whose cost grows with the data center adds the records it reads */
 	/* private */
 	struct arena *lasting;
 	struct problems found;
@@ -26,6 +32,9 @@ struct problem_search {
 
 /* Calls problem_report() for what it finds, at most once for an object. Must not block. */
 typedef int problem_finder(struct problem_search *s, struct err *e);
+
+/* What the keys of that kind begin with, for the accounts that are searched. */
+struct str problem_prefix(const struct problem_search *s, const char *kind);
 
 /* Copies `p`, and fills in its type and severity. Drops it if it is another account's. */
 void problem_report(struct problem_search *s, struct problem p);
@@ -42,7 +51,15 @@ typedef void node_check(struct arena *a, const struct node_status *n, struct pro
 typedef int record_check(struct problem_search *s, const void *record, struct err *e);
 
 /* api/problems.c */
-record_check check_service_tasks, check_job_run;
+record_check check_service_tasks;
+/* jobs.c */
+record_check check_job_run;
+/* containers.c */
+problem_finder find_container_problems;
+/* forecasts.c */
+problem_finder find_restart_problems, find_failover_problems;
+/* api/service/log_collect.c */
+record_check check_kept_logs;
 /* nodes.c */
 node_check check_node_down, check_node_disk, check_node_raid, check_node_filesystem,
 	check_node_host, check_node_clock;

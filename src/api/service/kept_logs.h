@@ -25,6 +25,11 @@ struct log_object {
 
 background_scan_fn kept_logs_scan;
 
+/* The bytes that the caller's account keeps. It can set them in a header of the directory. */
+int64_t kept_logs_size(struct req *r, struct limits limits);
+/* Deletes what is too old or too much. Its argument is the caller's login. */
+background_fn kept_logs_expire;
+
 /* Sends OP_LOGS to the task's node. `fd` may stay as it is if there is nothing to read. */
 int task_log_open(struct req *r, const struct task *t, struct logs_call call, int *fd,
                   struct log_span *span, struct err *e);

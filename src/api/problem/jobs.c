@@ -1,0 +1,64 @@
+/* Jobs whose runs fail, or do not begin when their schedule says. */
+#include "api/problem/list.h"
+
+#include "sched/job_run.h"
+
+#include <sys/param.h>
+
+static struct str span_text(struct arena *a, int64_t ns)
+{
+	int64_t seconds = MAX(ns / NS_PER_SECOND, 1);
+
+	if (seconds % 3600 == 0)
+		return arena_printf(a, "%lldh", (long long)seconds / 3600);
+	if (seconds % 60 == 0)
+		return arena_printf(a, "%lldm", (long long)seconds / 60);
+	return arena_printf(a, "%llds", (long long)seconds);
+}
+
+/* The time of the next run stays in the past for as long as that run cannot begin. The timeout that
+ * is advised would have ended the present run in time for it. */
+static void missed_turn_report(struct problem_search *q, struct problem p, const struct service *s)
+{
+	long long late_minutes = (q->now_ns - s->run.next.ns) / NS_PER_MINUTE;
+	int64_t room_ns = s->run.next.ns - s->run.began.ns + NS_PER_SECOND / 2;
+	bool is_stopping = job_deadline(s) && q->now_ns >= job_deadline(s);
+	struct str name = s->spec.name, cause;
+
+	if (!job_run_is_open(&s->run))
+		cause = STR("the leader has not begun it; an operator finds the cause in `triton "
+		            "log`");
+	else if (is_stopping)
+		cause = arena_printf(
+			q->a,
+			"the run before it has timed out, but has not stopped yet; see "
+			"`docker service ps %.*s`",
+			STR_ARG(name));
+	else
+		cause = arena_printf(q->a,
+		                     "the run before it has not ended; see `docker service logs "
+		                     "%.*s`, and limit its runs with `docker service update -d "
+		                     "--label-add " LABEL_RUN_TIMEOUT "=%s %.*s`",
+		                     STR_ARG(name), span_text(q->a, room_ns).p, STR_ARG(name));
+	problem_reportf(q, p, "the job has missed its turn by %lld minute%s: %.*s", late_minutes,
+	                late_minutes == 1 ? "" : "s", STR_ARG(cause));
+}
+
+int check_job_run(struct problem_search *q, const void *record, struct err *e)
+{
+	const struct service *s = record;
+	struct problem p = { .account = s->account, .kind = STR("service"), .name = s->spec.name };
+
+	(void)e;
+	if (s->removed)
+		return 0;
+	if (s->spec.schedule.n && s->run.next.ns &&
+	    q->now_ns - s->run.next.ns > PROBLEM_PATIENCE_NS) {
+		missed_turn_report(q, p, s);
+	} else if (s->run.error.n) {
+		p.wait = s->run.state == RUN_FAILED ? WAIT_NONE : WAIT_USUAL;
+		problem_reportf(q, p, "the job has failed: %.*s; see `docker service logs %.*s`",
+		                STR_ARG(s->run.error), STR_ARG(s->spec.name));
+	}
+	return 0;
+}

@@ -1,0 +1,412 @@
+/* The list of an account's problems, on a state that the real commands have made. */
+#include "unit/api/problem/reader.h"
+
+#include "base/clock.h"
+#include "model/room.h"
+#include "sched/rules.h"
+#include "unit/store/fixture.h"
+
+static struct fixture f;
+static struct view *view;
+static struct service_put put;
+
+/* The commands then run `ago_ns` before the time at which the list is read. */
+static void time_set(int64_t ago_ns)
+{
+	f.now_ns = clock_wall_ns() - ago_ns;
+}
+
+static void open_datacenter(int nodes)
+{
+	fixture_open(&f);
+	time_set(0);
+	for (int i = 1; i <= nodes; i++) {
+		f.node = arena_printf(&f.a, "node%d", i);
+		REQUIRE_OK(RUN(&f, CMD_NODE_REGISTER, node,
+		               { .id = f.node,
+		                 .name = f.node,
+		                 .cpus = 8,
+		                 .memory = 8LL << 30,
+		                 .disk = 800LL << 30,
+		                 .records = triton_records }),
+		           f.e);
+	}
+	f.operator_ = true;
+	REQUIRE_OK(db_boot_id(f.db.boot_id, &f.e), f.e);
+	REQUIRE_OK(db_ready(&f.db, &f.e), f.e);
+	REQUIRE((view = view_open(test_dir(), 1000, &f.e)));
+	put.spec =
+		(struct service_spec){ .name = STR("web"), .replicas = 1, .template = STR("one") };
+	put.template.container.image_id = f.image_id;
+}
+
+static const char *listed(void)
+{
+	return reader_problems(view, &f.a, f.account);
+}
+
+#define CHECK_LISTED(part) CHECK_STR(strstr(listed(), part) ? (part) : listed(), part)
+
+static void node_set(struct str id, const char *state)
+{
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = id, .state = str_of(state) }), f.e);
+}
+
+static void availability_set(struct str id, const char *to)
+{
+	REQUIRE_OK(RUN(&f, CMD_NODE_UPDATE, node_update, { .id = id, .availability = str_of(to) }),
+	           f.e);
+}
+
+static struct str other_than(struct str node)
+{
+	return str_is(node, "node1") ? STR("node2") : STR("node1");
+}
+
+/* --- containers --- */
+
+static struct container container_run(const char *name, struct container wish)
+{
+	struct container_create q = { .c = wish, .name = str_of(name) };
+	struct container c = { 0 };
+
+	q.c.image_id = f.image_id;
+	q.c.host.restart_policy.name = STR("always");
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q,
+	                       container_fields, &c),
+	           f.e);
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { c.id }), f.e);
+	f.node = c.node;
+	return c;
+}
+
+/* It begins now, and ends after `seconds` unless `exit_code` is negative. */
+static void run_for(struct str id, int64_t seconds, int64_t exit_code)
+{
+	struct node_report r = { .id = id,
+		                 .gen = fixture_container(&f, id).start_gen,
+		                 .running = true,
+		                 .pid = 7,
+		                 .started.ns = f.now_ns,
+		                 .exited = exit_code >= 0,
+		                 .exit_code = exit_code };
+
+	r.finished.ns = f.now_ns += seconds * NS_PER_SECOND;
+	REQUIRE_OK(fixture_run(&f, CMD_NODE_REPORT, node_report_fields, &r, NULL, NULL), f.e);
+}
+
+TEST(a_crash_loop_is_listed_also_while_the_container_runs_and_ends_with_a_longer_run)
+{
+	struct str slow, mended;
+
+	open_datacenter(1);
+	slow = container_run("slow", (struct container){ 0 }).id;
+	mended = container_run("mended", (struct container){ 0 }).id;
+	time_set(100 * NS_PER_SECOND);
+	for (int i = 0; i < 3; i++)
+		run_for(mended, 1, 1);
+	CHECK_LISTED("container mended: it is in a crash loop: it has exited 3 times");
+	run_for(mended, 0, -1);
+	CHECK_STR(listed(), "");
+
+	time_set(150 * NS_PER_SECOND);
+	for (int i = 0; i < 3; i++)
+		run_for(slow, 40, 2);
+	run_for(slow, 0, -1);
+	CHECK_LISTED("last with status 2; see `docker logs slow`");
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_STOP, container_stop, { .id = slow }), f.e);
+	CHECK_STR(listed(), "");
+}
+
+TEST(rare_crashes_and_a_command_that_is_repeated_are_no_loop)
+{
+	struct str rare, repeated;
+
+	open_datacenter(1);
+	rare = container_run("rare", (struct container){ 0 }).id;
+	repeated = container_run("repeated", (struct container){ 0 }).id;
+	time_set(5 * 3660 * NS_PER_SECOND);
+	for (int i = 0; i < 5; i++) {
+		run_for(repeated, 60, 0);
+		run_for(rare, 3600, 1);
+	}
+	CHECK_STR(listed(), "");
+}
+
+TEST(a_container_that_its_policy_cannot_start_again_is_listed)
+{
+	struct container c;
+
+	open_datacenter(1);
+	c = container_run("db", (struct container){ 0 });
+	run_for(c.id, 0, 1);
+	REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report,
+	               { .id = c.id, .gen = 1, .start_failed = true, .error = STR("no space") }),
+	           f.e);
+	CHECK_LISTED("container db: it could not be started again: no space");
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { c.id }), f.e);
+	CHECK_STR(listed(), "");
+}
+
+/* --- failover --- */
+
+static struct mount_points failover_mount(const char *name)
+{
+	struct mount_point *m = arena_new(&f.a, struct mount_point);
+
+	*m = (struct mount_point){ .type = STR("volume"),
+		                   .name = str_of(name),
+		                   .destination = STR("/data") };
+	pairs_set(&f.a, &m->options, STR("snapshot"), STR("1h"));
+	pairs_set(&f.a, &m->options, STR("failover"), STR("snapshot"));
+	return (struct mount_points){ m, 1 };
+}
+
+TEST(a_failover_with_nowhere_to_go_names_the_node_that_would_help)
+{
+	struct container c;
+	int64_t revision;
+
+	open_datacenter(2);
+	c = container_run("db", (struct container){ .mounts = failover_mount("data") });
+	run_for(c.id, 0, -1);
+	CHECK_STR(listed(), "");
+	availability_set(other_than(c.node), "drain");
+	revision = f.revision;
+	CHECK_LISTED("failover data: it could not fail over if its node were lost");
+	CHECK_LISTED(arena_printf(&f.a, "`triton node activate %s`", other_than(c.node).p).p);
+	CHECK(f.revision == revision && str_eq(fixture_container(&f, c.id).node, c.node));
+	availability_set(other_than(c.node), "active");
+	node_set(other_than(c.node), "lost");
+	CHECK_LISTED(arena_printf(&f.a, "bring node %s back", other_than(c.node).p).p);
+
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_STOP, container_stop, { .id = c.id }), f.e);
+	CHECK_STR(listed(), "");
+}
+
+TEST(failovers_from_one_node_compete_for_room)
+{
+	struct container big = { .host.memory = 4LL << 30 };
+
+	open_datacenter(2);
+	availability_set(STR("node2"), "drain");
+	big.mounts = failover_mount("aa");
+	run_for(container_run("first", big).id, 0, -1);
+	big.mounts = failover_mount("bb");
+	run_for(container_run("second", big).id, 0, -1);
+	availability_set(STR("node2"), "active");
+	CHECK_STR(listed(), "");
+	big.mounts.n = 0;
+	container_run("filler", big);
+	CHECK_LISTED("failover bb: ");
+	CHECK_LISTED("`triton volume set bb failover=off`");
+	CHECK(!strstr(listed(), "failover aa"));
+}
+
+TEST(a_failover_without_a_snapshot_is_listed_after_a_minute)
+{
+	struct container c;
+
+	open_datacenter(2);
+	time_set(61 * NS_PER_SECOND);
+	c = container_run("db", (struct container){ .mounts = failover_mount("data") });
+	run_for(c.id, 0, -1);
+	CHECK_LISTED("run `triton volume snapshot data`");
+	node_set(c.node, "lost");
+	CHECK_LISTED("container db: volume data is on node");
+}
+
+/* --- services --- */
+
+static void deploy(void)
+{
+	struct by_id done = { 0 };
+
+	REQUIRE_OK(fixture_run(&f, CMD_SERVICE_PUT, service_put_fields, &put, by_id_fields, &done),
+	           f.e);
+	put.id = done.id;
+	put.version++;
+}
+
+static void step(void)
+{
+	f.now_ns += NS_PER_SECOND;
+	REQUIRE_OK(RUN(&f, CMD_SERVICE_STEP, by_id, { put.id }), f.e);
+}
+
+static struct service service_now(void)
+{
+	struct service s = { 0 };
+
+	REQUIRE(fixture_get(&f, service_key(&f.a, f.account, put.id), service_fields, &s));
+	return s;
+}
+
+static struct task task_with(int64_t serial)
+{
+	struct tasks all = reader_tasks(view, &f.a, service_now());
+
+	for (size_t i = 0; i < all.n; i++)
+		if (all.v[i].serial == serial)
+			return all.v[i];
+	REQUIRE(false);
+	return (struct task){ 0 };
+}
+
+static struct task started(int64_t serial)
+{
+	f.node = task_with(serial).node;
+	fixture_started(&f, task_with(serial).container);
+	step();
+	return task_with(serial);
+}
+
+TEST(a_task_that_the_accounts_limit_would_not_let_restart_is_listed)
+{
+	struct account_limit limit = { .login = STR("alice"), .limits.containers = 1 };
+
+	open_datacenter(2);
+	put.spec.replicas = 2;
+	deploy();
+	started(1);
+	started(2);
+	CHECK_STR(listed(), "");
+	REQUIRE_OK(fixture_run(&f, CMD_ACCOUNT_LIMIT, account_limit_fields, &limit, NULL, NULL),
+	           f.e);
+	CHECK_LISTED("restart web: a task could not restart after a crash: account alice has");
+	limit.limits.containers = 2;
+	REQUIRE_OK(fixture_run(&f, CMD_ACCOUNT_LIMIT, account_limit_fields, &limit, NULL, NULL),
+	           f.e);
+	CHECK_STR(listed(), "");
+}
+
+TEST(a_job_whose_next_run_no_node_would_take_is_listed)
+{
+	open_datacenter(1);
+	put.spec.mode = MODE_REPLICATED_JOB;
+	put.spec.max_concurrent = 1;
+	put.spec.schedule = STR("@every 24h");
+	deploy();
+	CHECK_STR(listed(), "");
+	availability_set(STR("node1"), "drain");
+	CHECK_LISTED("restart web: its next run could not start");
+	CHECK_LISTED("`triton node activate n1`");
+}
+
+TEST(a_job_that_misses_its_turn_is_listed_with_a_timeout_that_ends_the_run)
+{
+	struct task hung;
+
+	open_datacenter(1);
+	time_set(21 * NS_PER_MINUTE + 10 * NS_PER_SECOND);
+	put.spec.mode = MODE_REPLICATED_JOB;
+	put.spec.max_concurrent = 1;
+	put.spec.schedule = STR("@every 10m");
+	deploy();
+	f.now_ns = service_now().run.next.ns;
+	REQUIRE_OK(RUN(&f, CMD_SERVICE_STEP, by_id, { put.id }), f.e);
+	step();
+	hung = started(service_now().serial);
+	CHECK_LISTED("job web: the job has missed its turn by 1 minute: ");
+	CHECK_LISTED("--label-add triton.schedule.timeout=10m web`");
+
+	time_set(0);
+	put.spec.timeout_ns = 10 * NS_PER_MINUTE;
+	deploy();
+	CHECK_INT(fixture_container(&f, hung.container).want, WANT_STOPPED);
+	fixture_exited(&f, hung.container, 143);
+	step();
+	CHECK_INT(service_now().iteration, 2);
+	CHECK_LISTED("failed: the run took longer than its triton.schedule.timeout");
+}
+
+TEST(an_old_failure_is_not_given_as_the_cause_of_a_later_shortage)
+{
+	struct task first;
+
+	open_datacenter(2);
+	deploy();
+	first = started(1);
+	node_set(first.node, "lost");
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_REMOVE, container_remove,
+	               { .id = first.container, .force = true }),
+	           f.e);
+	step();
+	CHECK_LISTED("0 of 1 tasks run: its node is lost");
+	started(2);
+	node_set(first.node, "up");
+	put.spec.replicas = 2;
+	deploy();
+	CHECK_STR(listed(), "");
+}
+
+TEST(a_global_service_that_has_given_up_on_a_node_is_short_of_tasks)
+{
+	open_datacenter(2);
+	put.spec.mode = MODE_GLOBAL;
+	put.spec.restart.condition = RESTART_NONE;
+	deploy();
+	started(1);
+	fixture_exited(&f, started(2).container, 3);
+	step();
+	CHECK_LISTED("service web: 1 of 2 tasks run: task: non-zero exit (3)");
+}
+
+TEST(a_deploy_does_not_wait_for_the_global_task_of_a_lost_node)
+{
+	struct service_progress p;
+
+	open_datacenter(2);
+	time_set(NS_PER_MINUTE);
+	put.spec.mode = MODE_GLOBAL;
+	deploy();
+	started(1);
+	node_set(started(2).node, "lost");
+	step();
+	p = reader_progress(view, &f.a, service_now());
+	CHECK(p.settled && !p.failed);
+	CHECK_STR(p.message, "1 of 1 tasks run");
+}
+
+/* --- placement away from nodes that fail --- */
+
+static void start_fail(int64_t serial)
+{
+	struct task t = task_with(serial);
+
+	f.node = t.node;
+	REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report,
+	               { .id = t.container, .gen = 1, .start_failed = true, .error = STR("EIO") }),
+	           f.e);
+	step();
+	step();
+}
+
+TEST(a_node_that_has_failed_to_start_a_task_comes_last)
+{
+	struct container elsewhere = { 0 };
+
+	open_datacenter(2);
+	pairs_set(&f.a, &elsewhere.config.labels, STR(LABEL_CONSTRAINTS), STR("[\"node==node2\"]"));
+	container_run("neighbour", elsewhere);
+	deploy();
+	CHECK_STR(task_with(1).node, "node1");
+	start_fail(1);
+	CHECK_STR(task_with(2).node, "node2");
+	start_fail(2);
+	CHECK_STR(task_with(3).node, "node1");
+}
+
+TEST(a_node_without_room_for_the_image_is_chosen_only_if_no_other_can_be)
+{
+	open_datacenter(2);
+	f.node = STR("node1");
+	REQUIRE_OK(RUN(&f, CMD_NODE_DISK, disk_report, { 1 << 20 }), f.e);
+	CHECK_STR(container_run("one", (struct container){ 0 }).node, "node2");
+	CHECK_STR(container_run("two", (struct container){ 0 }).node, "node2");
+	availability_set(STR("node2"), "drain");
+	CHECK_STR(container_run("three", (struct container){ 0 }).node, "node1");
+	availability_set(STR("node2"), "active");
+	REQUIRE_OK(RUN(&f, CMD_NODE_DISK, disk_report, { 0 }), f.e);
+	CHECK_STR(container_run("four", (struct container){ 0 }).node, "node1");
+}

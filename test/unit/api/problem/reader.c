@@ -1,0 +1,45 @@
+#include "unit/api/problem/reader.h"
+
+#include "api/problem/list.h"
+#include "api/service/services.h"
+#include "unit/test.h"
+
+const char *reader_problems(struct view *view, struct arena *a, struct str login)
+{
+	struct api api = { .view = view };
+	struct listener listener = { .ctx = &api };
+	struct principal owner = { .login = login };
+	struct req r = { .listener = &listener, .principal = &owner };
+	struct str lines = STR("");
+	struct problems all;
+	struct err e;
+
+	REQUIRE_OK(problems_read_own(&r, &all, &e), e);
+	for (const struct problem *p = all.v; p < all.v + all.n; p++)
+		lines = arena_printf(a, "%s%.*s %.*s: %.*s\n", lines.p, STR_ARG(p->type),
+		                     STR_ARG(p->name), STR_ARG(p->text));
+	arena_release(&r.arena);
+	return lines.p;
+}
+
+struct tasks reader_tasks(struct view *view, struct arena *a, struct service s)
+{
+	auto_view t = { 0 };
+	struct tasks all;
+	struct err e;
+
+	REQUIRE_OK(view_begin(view, &t, &e), e);
+	REQUIRE_OK(service_tasks(a, &t, &s, &all, &e), e);
+	return all;
+}
+
+struct service_progress reader_progress(struct view *view, struct arena *a, struct service s)
+{
+	struct service_progress progress;
+	auto_view t = { 0 };
+	struct err e;
+
+	REQUIRE_OK(view_begin(view, &t, &e), e);
+	REQUIRE_OK(service_progress_read(&t, a, &s, &progress, &e), e);
+	return progress;
+}

@@ -1,0 +1,15 @@
+/* What an account reads through the API, for tests that include the store's private headers and so
+ * cannot include those of the API. */
+#ifndef UNIT_API_PROBLEM_READER_H
+#define UNIT_API_PROBLEM_READER_H
+
+#include "model/service.h"
+#include "model/service_progress.h"
+#include "store/view.h"
+
+/* One line for each problem: "type name: text". */
+const char *reader_problems(struct view *view, struct arena *a, struct str login);
+struct tasks reader_tasks(struct view *view, struct arena *a, struct service s);
+struct service_progress reader_progress(struct view *view, struct arena *a, struct service s);
+
+#endif
