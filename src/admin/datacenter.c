@@ -6,6 +6,7 @@
 #include "model/encryption.h"
 #include "model/failover.h"
 #include "model/listeners.h"
+#include "model/removed_volume.h"
 
 #include <errno.h>
 
@@ -20,7 +21,10 @@ int admin_datacenter_show(struct req *r, struct err *e)
 	if (api_view(r, &t, e) || view_cluster(&t, a, &dc, e) < 0 || view_nodes(&t, a, &nodes, e))
 		return -1;
 	view_get_raw(&t, a, STR(KEY_REBALANCE), &out.rebalance, NULL);
+	view_get_raw(&t, a, STR(KEY_KEEP_REMOVED), &out.keep_removed, NULL);
 	view_end(&t);
+	if (!out.keep_removed.n)
+		out.keep_removed = STR(KEEP_REMOVED_DEFAULT);
 	out.rebalance = str_is(out.rebalance, "off") ? STR("off") : STR("on");
 	out.on_partition = on_partition_default(&dc);
 	out.audit_syslog = dc.audit_syslog.url;
@@ -47,6 +51,7 @@ int admin_datacenter_set(struct req *r, struct err *e)
 	/* An older leader would only say "unknown command", or skip the port. */
 	if (dc.records < (in.cloudapi_port ? RECORDS_CLOUDAPI_PORT : RECORDS_FAILOVER) ||
 	    (in.encryption.n && dc.records < RECORDS_ENCRYPTION) ||
+	    (in.keep_removed.n && dc.records < RECORDS_REMOVED) ||
 	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))
 		return err_set(e, EPERM,
 		               "a node runs an older release of triton; finish the upgrade");

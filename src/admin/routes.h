@@ -25,5 +25,9 @@ endpoint_fn admin_volumes, admin_volume_move, admin_moves, admin_move_show, admi
 	admin_volume_set, admin_volume_snapshot, admin_volume_snapshot_status,
 	admin_volume_snapshots, admin_volume_snapshot_get, admin_volume_snapshot_remove,
 	admin_volume_restore, admin_volume_restore_status;
+/* The keys of this kind of one account, or with ?all=1 of every account. */
+int admin_choose_prefix(struct req *r, const char *kind, struct str *prefix, struct err *e);
+endpoint_fn admin_removed_volumes, admin_removed_volume_show, admin_volume_undelete,
+	admin_volume_purge;
 
 #endif

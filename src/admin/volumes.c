@@ -14,8 +14,7 @@
 
 #include <errno.h>
 
-/* The keys of one account, or with ?all=1 of every account. */
-static int choose_prefix(struct req *r, const char *kind, struct str *prefix, struct err *e)
+int admin_choose_prefix(struct req *r, const char *kind, struct str *prefix, struct err *e)
 {
 	bool all = req_query_bool(r, "all");
 
@@ -63,7 +62,7 @@ static bool start_is_missing(struct view_txn *t, const struct volume_restore *it
 static struct str restore_summary(struct view_txn *t, struct arena *a,
                                   const struct volume_restore *it)
 {
-	const char *kind = it->failover ? "failover" : "restore";
+	const char *kind = it->failover ? "failover" : it->removed.n ? "undelete" : "restore";
 	struct str text;
 
 	if (!it->id.n)
@@ -72,7 +71,8 @@ static struct str restore_summary(struct view_txn *t, struct arena *a,
 		return arena_printf(a, "%s to %.*s under way", kind, STR_ARG(it->target_name));
 	if (!it->installed)
 		return arena_printf(a, "%s failed: %.*s", kind, STR_ARG(it->error));
-	text = arena_printf(a, "%s from %.*s", kind, STR_ARG(it->snapshot));
+	text = it->removed.n ? str_of(kind)
+	                     : arena_printf(a, "%s from %.*s", kind, STR_ARG(it->snapshot));
 	for (size_t i = 0; i < it->notes.n; i++)
 		text = arena_printf(a, "%s; %.*s", text.p, STR_ARG(it->notes.v[i]));
 	if (it->error.n && start_is_missing(t, it))
@@ -88,7 +88,7 @@ int admin_volumes(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct str prefix;
 
-	if (choose_prefix(r, KEY_VOLUME, &prefix, e) || api_view(r, &t, e) ||
+	if (admin_choose_prefix(r, KEY_VOLUME, &prefix, e) || api_view(r, &t, e) ||
 	    view_list(&t, &r->arena, prefix, volume_fields, sizeof *all.v, &all, e))
 		return -1;
 	homes = (struct volume_homes){ arena_new_n(&r->arena, struct volume_home, all.n), all.n };
@@ -165,7 +165,7 @@ int admin_moves(struct req *r, struct err *e)
 	struct migrations all = { 0 };
 	struct str prefix;
 
-	if (choose_prefix(r, KEY_MIGRATION, &prefix, e) ||
+	if (admin_choose_prefix(r, KEY_MIGRATION, &prefix, e) ||
 	    api_list(r, prefix, migration_fields, sizeof *all.v, &all, e))
 		return -1;
 	return reply_array(r, migration_fields, sizeof *all.v, &all, e);
@@ -209,6 +209,8 @@ int admin_volume_set(struct req *r, struct err *e)
 	const struct pair given[] = {
 		{ STR("snapshot"), req_query(r, "snapshot") },
 		{ STR("keep"), req_query(r, "keep") },
+		{ STR("keep-hourly"), req_query(r, "keep-hourly") },
+		{ STR("keep-daily"), req_query(r, "keep-daily") },
 		{ STR("failover"), req_query(r, "failover") },
 	};
 	struct volume v = { 0 }, change = { 0 }, now = { 0 };

@@ -34,8 +34,8 @@ static const struct {
  * URLs with passwords, signatures. */
 static const char *const recorded_parameters[] = {
 	"account", "action", "command", "container", "failover", "force", "fromImage", "keep",
-	"name", "names", "node", "path", "port", "repo", "role", "rollback", "signal", "snapshot",
-	"t", "tag", "user", "v",
+	"keep-daily", "keep-hourly", "name", "names", "node", "path", "port", "replace", "repo",
+	"role", "rollback", "signal", "snapshot", "t", "tag", "to", "user", "v",
 	/* S3 */
 	"acl", "cors", "delete", "legal-hold", "lifecycle", "object-lock", "partNumber", "policy",
 	"publicAccessBlock", "retention", "tagging", "uploads", "versionId", "versioning"

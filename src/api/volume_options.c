@@ -87,7 +87,7 @@ static int snapshot_options_check(const struct pairs *options, struct err *e)
 
 int volume_options_check(struct arena *a, const struct pairs *options, int64_t *size, int64_t *mode, struct err *e)
 {
-	static const char *const known[] = { "type", "o", "device", "size", "snapshot", "keep", "from", "failover", "node", "copies", "scope", NULL };
+	static const char *const known[] = { "type", "o", "device", "size", "snapshot", "keep", "keep-hourly", "keep-daily", "from", "failover", "node", "copies", "scope", NULL };
 	struct str type = option(options, "type"), o = option(options, "o"), device = option(options, "device"), limit = option(options, "size");
 	struct mount_point m = { 0 };
 	struct mount_points one = { arena_new_n(a, struct mount_point, 128), 0 };

@@ -75,6 +75,8 @@ enum {
 	RECORDS_STANDBY = 10,                         /* keys standby/ (model/volume_standby.h): older nodes would delete the copy */
 	RECORDS_AGREED_TIME = 10,                     /* the leader polls the clocks (replica/time.c): older nodes would refuse the message */
 	RECORDS_BACKUP_TREES = 10,                    /* backups read volumes and disks directly: older nodes could neither send nor receive them */
+	RECORDS_REMOVED = 11,                         /* keys removed/ (model/removed_volume.h): older nodes would delete the files */
+	RECORDS_SNAPSHOT_TIERS = 11,                  /* keep-hourly and keep-daily: older nodes would delete those snapshots */
 	RECORDS_SCHEDULES = 10,                       /* a volume's schedule can change: older nodes would keep the first one */
 	RECORDS_MAKES_WAY = 11,                       /* task.makes_way: older leaders would not replace the task */
 	RECORDS_DORMANT = 11,                         /* dormant tasks (model/service.h): older leaders would never release one */

@@ -29,6 +29,7 @@ static const struct target {
 	{ "/secrets*", "secrets", PATH },
 	{ "/configs*", "configs", PATH },
 	{ "/tasks*", "services", NO_OBJECT },
+	{ "*/removed-volumes*", "volumes", NO_OBJECT },
 	{ "*/volumes*", "volumes", PATH },
 	{ "*/containers/*", "machines", PATH },
 	{ "/triton/v1/firewall/rules*", "fwrules", PATH },

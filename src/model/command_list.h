@@ -37,6 +37,7 @@
 #include "model/s3_setting.h"
 #include "model/pool.h"
 #include "model/rbac.h"
+#include "model/removed_volume.h"
 #include "model/sealed_credential.h"
 #include "model/secret.h"
 #include "model/service.h"
@@ -303,6 +304,14 @@ DECLARE(CMD_VOLUME_CREATE, 50, "volume.create", volume, cmd_volume_create, MAKES
 DECLARE(CMD_VOLUME_SET, 140, "volume.set", volume, cmd_volume_set, 0)
 /* by_name. EBUSY "remove X: volume is in use - [id]". Event destroy */
 DECLARE(CMD_VOLUME_REMOVE, 51, "volume.remove", by_name, cmd_volume_remove, 0)
+/* removed_request -> undeleted (model/volume_restore.h). EEXIST: the name is taken. Event create, for a new volume */
+DECLARE(CMD_VOLUME_UNDELETE, 197, "volume.undelete", removed_request, cmd_volume_undelete, MAKES | TAKES)
+/* removed_request with ids. Event purge */
+DECLARE(CMD_VOLUME_PURGE, 198, "volume.purge", removed_request, cmd_volume_purge, 0)
+/* removed_report, from the node that keeps the files */
+DECLARE(CMD_REMOVED_REPORT, 199, "removed.report", removed_report, cmd_removed_report, FROM_NODE | WORKER_MAY)
+/* tidy with the bytes that the node lacks -> tidy: gives up its removed volumes that have expired or are in the way */
+DECLARE(CMD_REMOVED_TIDY, 200, "removed.tidy", tidy, cmd_removed_tidy, FROM_NODE | WORKER_MAY)
 /* by_name, from a node: its key orphan/ has been dealt with */
 DECLARE(CMD_VOLUME_SET_ASIDE, 190, "volume.set-aside", by_name, cmd_volume_set_aside, FROM_NODE | WORKER_MAY)
 /* snapshot_plan with volume and name -> snapshot_plan */

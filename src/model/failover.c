@@ -12,6 +12,7 @@ const struct field datacenter_settings_fields[] = {
 	FIELD(91, datacenter_settings, encryption, "encryption", FIELD_OMIT_EMPTY),
 	FIELD(92, datacenter_settings, encryption_problems, "encryption_problems",
 	      FIELD_OMIT_EMPTY),
+	FIELD(108, datacenter_settings, keep_removed, "keep_removed", FIELD_OMIT_EMPTY),
 	FIELD(186, datacenter_settings, rebalance, "rebalance", FIELD_OMIT_EMPTY),
 	FIELD(214, datacenter_settings, cloudapi_port, "cloudapi_port", FIELD_OMIT_EMPTY),
 	FIELD(215, datacenter_settings, pending, "pending", FIELD_OMIT_EMPTY),

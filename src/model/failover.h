@@ -37,6 +37,7 @@ struct datacenter_settings {
 	struct strs pending;     /* shown: the nodes whose CloudAPI is not on that port yet */
 	struct str encryption;   /* to set: "on", "off" or ""; shown: encryption_state() */
 	struct pairs encryption_problems; /* shown, by node */
+	struct str keep_removed;          /* model/removed_volume.h; to set, "": as it is */
 	struct str rebalance;             /* "on" or "off"; to set, "": as it is */
 };
 extern const struct field datacenter_settings_fields[];

@@ -24,6 +24,7 @@
 #include "model/package.h"
 #include "model/pool.h"
 #include "model/rbac.h"
+#include "model/removed_volume.h"
 #include "model/room.h"
 #include "model/s3_setting.h"
 #include "model/sealed_credential.h"
@@ -88,6 +89,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_DRBD_DISCARD "/", "discarded-copy", NULL, 0, KIND_NOT_RESTORED },
 	{ KEY_ABSENCE "/", "absence", NULL, 0, KIND_NOT_RESTORED },
 	{ KEY_HANDOVER "/", "volume-handover", volume_handover_fields, sizeof(struct volume_handover), KIND_NOT_RESTORED },
+	{ KEY_REMOVED "/", "removed-volume", removed_volume_fields, sizeof(struct removed_volume), KIND_OF_ACCOUNT | KIND_NOT_RESTORED },
 	{ KEY_ORPHAN "/", "orphan", NULL, 0, 0 },
 	{ "N/", "network",         network_fields,     sizeof(struct network), 0 },
 	{ "A/", "address",         NULL, 0, 0 },

@@ -28,7 +28,15 @@ const struct field volume_restore_fields[] = {
 	FIELD(25, volume_restore, created, "created", 0),
 	FIELD(26, volume_restore, finished, "finished", 0),
 	FIELD(27, volume_restore, staging, "staging", FIELD_NO_JSON),
+	FIELD(108, volume_restore, removed, "removed", FIELD_OMIT_EMPTY),
+	FIELD(109, volume_restore, recorded, "recorded", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
+	FIELD_END,
+};
+
+const struct field undeleted_fields[] = {
+	FIELD_LIST(1, undeleted, restores, "restores", 0, volume_restore_fields,
+	           struct volume_restore),
 	FIELD_END,
 };
 
@@ -47,6 +55,12 @@ const struct field restore_step_fields[] = {
 bool restore_is_running(const struct volume_restore *r)
 {
 	return str_is(r->state, "running");
+}
+
+bool restore_claims(const struct volume_restore *r, struct str removed)
+{
+	return str_eq(r->removed, removed) && !r->installed &&
+	       (restore_is_running(r) || r->switched);
 }
 
 bool restore_has_discarded(const struct volume_restore *before, const struct volume_restore *now)

@@ -8,6 +8,8 @@
  *   release  ends the hold
  *   end      the containers have started, or it has failed
  *
+ * An undelete takes the same steps with the files of a removed volume, which need no unpacking.
+ *
  * After the switch there is no way back: the hold stays until some restore has put files in place.
  * The record of a volume's last restore lasts as long as the volume. Plain data. */
 #ifndef MODEL_VOLUME_RESTORE_H
@@ -31,7 +33,9 @@ struct volume_restore {
 	struct pairs containers; /* those that it holds: id -> node */
 	int64_t restarted;
 	struct strs notes;
-	struct str kept;    /* the staging directory of the old files, if source is target */
+	struct str removed; /* of an undelete: the id of the removed volume; it has no snapshot */
+	bool recorded;      /* the old files became a removed volume, unless that is switched off */
+	struct str kept;    /* otherwise their staging directory, if source is target */
 	struct str staging; /* that of the volume's standby, if that is the target */
 	struct str origin; /* the snapshot that was last put in place, by this restore or another */
 	struct field_time origin_installed;
@@ -44,7 +48,14 @@ extern const struct field volume_restore_fields[];
 
 DEFINE_LIST(volume_restores, struct volume_restore);
 
+struct undeleted {
+	struct volume_restores restores;
+};
+extern const struct field undeleted_fields[];
+
 bool restore_is_running(const struct volume_restore *r);
+/* Whether it is an undelete of this removed volume, and may still need its files. */
+bool restore_claims(const struct volume_restore *r, struct str removed);
 /* Whether the files that the volume had at the record `before` are discarded at the record `now`.
  * A volume without a restore has a zeroed one. */
 bool restore_has_discarded(const struct volume_restore *before, const struct volume_restore *now);

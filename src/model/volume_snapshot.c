@@ -36,65 +36,100 @@ static bool interval_parse(struct str text, int64_t *ns)
 	return clock_parse_span(text, ns) && *ns >= NS_PER_SECOND && *ns <= 366 * NS_PER_DAY;
 }
 
-int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedule *out,
-                            struct err *e)
+static bool is_keep(struct str key)
 {
-	const struct str *text = pairs_get(options, STR("snapshot"));
-	const struct str *keep = pairs_get(options, STR("keep"));
-	const struct str *failover = pairs_get(options, STR("failover"));
-	struct str interval, rest;
-	bool has_rest;
-
-	if (failover && str_is(*failover, "off"))
-		failover = NULL;
-	if (text && str_is(*text, "off"))
-		text = keep = NULL;
-	*out = (struct snapshot_schedule){ .failover = failover };
-	if (failover && (!text || !str_is(*failover, "snapshot")))
-		return err_set(e, EINVAL,
-		               "invalid option failover=%.*s: write -o failover=snapshot, with a "
-		               "schedule such as -o snapshot=15m",
-		               STR_ARG(str_head(*failover, 40)));
-	if (!text)
-		return keep ? err_set(e, EINVAL, "the option keep needs snapshot=INTERVAL") : 0;
-	has_rest = str_cut(*text, ',', &interval, &rest);
-	if (!interval_parse(interval, &out->interval_ns) ||
-	    (has_rest && (keep || !str_starts(rest, STR("keep=")))))
-		return err_set(e, EINVAL,
-		               "invalid option snapshot=%.*s: give an interval from 1s to 366d and "
-		               "at most one keep, as in snapshot=1h,keep=24",
-		               STR_ARG(str_head(*text, 40)));
-	rest = keep ? *keep : str_drop(rest, strlen("keep="));
-	out->keep = SNAPSHOT_KEEP_DEFAULT;
-	if ((keep || has_rest) &&
-	    (!str_to_i64(rest, &out->keep) || out->keep < 1 || out->keep > SNAPSHOT_KEEP_MAX))
-		return err_set(e, EINVAL, "invalid option keep=%.*s: give a number from 1 to %d",
-		               STR_ARG(str_head(rest, 40)), SNAPSHOT_KEEP_MAX);
-	return 0;
-}
-
-bool snapshot_schedule_eq(const struct snapshot_schedule *a, const struct snapshot_schedule *b)
-{
-	return a->interval_ns == b->interval_ns && a->keep == b->keep && a->failover == b->failover;
+	return str_is(key, "keep") || str_is(key, "keep-hourly") || str_is(key, "keep-daily");
 }
 
 bool snapshot_is_option(struct str key)
 {
-	return str_is(key, "snapshot") || str_is(key, "keep") || str_is(key, "failover");
+	return str_is(key, "snapshot") || is_keep(key) || str_is(key, "failover");
 }
 
-/* Makes two options of snapshot=1h,keep=24. */
-static void options_merge(struct arena *a, struct pairs *to, const struct pairs *from)
+/* Makes several options of snapshot=1h,keep=24,keep-daily=7. It takes no more from the end than are
+ * keeps, so that the rest is refused as an interval. False: an option stands twice. */
+static bool options_merge(struct arena *a, struct pairs *to, const struct pairs *from)
 {
-	for (size_t i = 0; i < from->n; i++) {
-		struct pair p = from->v[i];
-		ptrdiff_t at = str_is(p.key, "snapshot") ? str_find_str(p.val, STR(",keep=")) : -1;
+	struct pairs split = { 0 };
+	bool unique = true;
 
-		pairs_set(a, to, p.key, at < 0 ? p.val : str_head(p.val, (size_t)at));
-		if (at >= 0)
-			pairs_set(a, to, STR("keep"),
-			          str_drop(p.val, (size_t)at + strlen(",keep=")));
+	for (size_t i = 0; i < from->n; i++) {
+		struct pair p = from->v[i], last;
+		ptrdiff_t at;
+
+		while (str_is(p.key, "snapshot") && (at = str_rfind(p.val, ',')) >= 0 &&
+		       str_cut(str_drop(p.val, (size_t)at + 1), '=', &last.key, &last.val) &&
+		       is_keep(last.key)) {
+			unique &= !pairs_get(from, last.key) && !pairs_get(&split, last.key);
+			pairs_set(a, &split, last.key, last.val);
+			p.val = str_head(p.val, (size_t)at);
+		}
+		pairs_set(a, to, p.key, p.val);
 	}
+	for (size_t i = 0; i < split.n; i++)
+		pairs_set(a, to, split.v[i].key, split.v[i].val);
+	return unique;
+}
+
+/* Leaves `out` as it is if the option is absent or off. */
+static int keep_parse(const struct pairs *options, const char *key, int64_t *out, struct err *e)
+{
+	const struct str *text = pairs_get(options, str_of(key));
+
+	if (!text || (str_is(*text, "off") && strcmp(key, "keep") != 0))
+		return 0;
+	if (!pairs_get(options, STR("snapshot")))
+		return err_set(e, EINVAL, "the option %s needs snapshot=INTERVAL", key);
+	if (!str_to_i64(*text, out) || *out < 1 || *out > SNAPSHOT_KEEP_MAX)
+		return err_set(e, EINVAL, "invalid option %s=%.*s: give a number from 1 to %d", key,
+		               STR_ARG(str_head(*text, 40)), SNAPSHOT_KEEP_MAX);
+	return 0;
+}
+
+int snapshot_schedule_parse(const struct pairs *given, struct snapshot_schedule *out, struct err *e)
+{
+	const struct str *failover = pairs_get(given, STR("failover"));
+	const struct str *text = pairs_get(given, STR("snapshot"));
+	bool off = text && str_is(*text, "off");
+	struct pairs options = { 0 };
+	auto_arena a = ARENA_INIT;
+
+	if (failover && str_is(*failover, "off"))
+		failover = NULL;
+	*out = (struct snapshot_schedule){ .failover = failover };
+	if (failover && (!text || off || !str_is(*failover, "snapshot")))
+		return err_set(e, EINVAL,
+		               "invalid option failover=%.*s: write -o failover=snapshot, with a "
+		               "schedule such as -o snapshot=15m",
+		               STR_ARG(str_head(*failover, 40)));
+	if (off)
+		return 0;
+	if (text && (!options_merge(&a, &options, given) ||
+	             !interval_parse(pairs_value(&options, "snapshot"), &out->interval_ns)))
+		return err_set(e, EINVAL,
+		               "invalid option snapshot=%.*s: give an interval from 1s to 366d and "
+		               "each keep at most once, as in snapshot=1h,keep=24,keep-daily=7",
+		               STR_ARG(str_head(*text, 40)));
+	if (text) {
+		given = &options;
+		out->keep = SNAPSHOT_KEEP_DEFAULT;
+	}
+	if (keep_parse(given, "keep", &out->keep, e) ||
+	    keep_parse(given, "keep-hourly", &out->hourly, e))
+		return -1;
+	return keep_parse(given, "keep-daily", &out->daily, e);
+}
+
+bool snapshot_schedule_eq(const struct snapshot_schedule *a, const struct snapshot_schedule *b)
+{
+	return snapshot_schedule_keeps_eq(a, b) && a->interval_ns == b->interval_ns &&
+	       a->failover == b->failover;
+}
+
+bool snapshot_schedule_keeps_eq(const struct snapshot_schedule *a,
+                                const struct snapshot_schedule *b)
+{
+	return a->keep == b->keep && a->hourly == b->hourly && a->daily == b->daily;
 }
 
 struct pairs snapshot_options_edit(struct arena *a, const struct pairs *options,
@@ -135,9 +170,12 @@ struct str snapshot_schedule_text(struct arena *a, const struct pairs *options)
 	if (snapshot_schedule_parse(options, &s, NULL) || !s.interval_ns)
 		return STR("snapshot=off");
 	str_cut(*pairs_get(options, STR("snapshot")), ',', &interval, &rest);
-	return arena_printf(a, "snapshot=%.*s keep=%lld failover=%s",
-	                    STR_ARG(str_head(interval, 40)), (long long)s.keep,
-	                    s.failover ? "snapshot" : "off");
+	return arena_printf(
+		a, "snapshot=%.*s keep=%lld%s%s failover=%s", STR_ARG(str_head(interval, 40)),
+		(long long)s.keep,
+		s.hourly ? arena_printf(a, " keep-hourly=%lld", (long long)s.hourly).p : "",
+		s.daily ? arena_printf(a, " keep-daily=%lld", (long long)s.daily).p : "",
+		s.failover ? "snapshot" : "off");
 }
 
 struct str snapshot_failover_risk(struct arena *a, const struct pairs *options)
@@ -149,4 +187,32 @@ struct str snapshot_failover_risk(struct arena *a, const struct pairs *options)
 	                    "if its node is lost, the latest snapshot is restored, and the writes "
 	                    "since then are lost: %.*s of them, or more while snapshots fail",
 	                    STR_ARG(str_head(interval, 40)));
+}
+
+/* Whether snapshot `i` is the first of its period, and that period is one of the `*left` newest. */
+static bool opens_period(const struct volume_snapshots *all, size_t i, int64_t period_ns,
+                         int64_t *left)
+{
+	if (i && all->v[i - 1].order / period_ns == all->v[i].order / period_ns)
+		return false;
+	return (*left)-- > 0;
+}
+
+/* The newest period is not over, so it does not count. */
+struct volume_snapshots snapshots_expired(struct arena *a, const struct snapshot_schedule *s,
+                                          const struct volume_snapshots *all)
+{
+	int64_t hours = s->hourly ? s->hourly + 1 : 0, days = s->daily ? s->daily + 1 : 0;
+	struct volume_snapshots out = { 0 };
+	int64_t latest = s->keep;
+
+	for (size_t i = all->n; i-- > 0;) {
+		bool kept = latest-- > 0;
+
+		kept |= opens_period(all, i, NS_PER_HOUR, &hours);
+		kept |= opens_period(all, i, NS_PER_DAY, &days);
+		if (!kept)
+			ARENA_APPEND(a, &out, all->v[i]);
+	}
+	return out;
 }

@@ -14,16 +14,20 @@
 
 struct snapshot_schedule {
 	int64_t interval_ns, keep; /* 0: none */
+	int64_t hourly, daily;     /* how many hours and days it reaches back; 0: not said */
 	bool failover;
 };
 
-/* Of a volume's options: snapshot=INTERVAL[,keep=N], keep=N and failover=snapshot. Both snapshot
- * and failover may be "off". EINVAL. */
+/* Of a volume's options: snapshot=INTERVAL, keep=N, keep-hourly=N, keep-daily=N and
+ * failover=snapshot. The three keeps may also follow the interval, after commas. All but keep may
+ * be "off". EINVAL. */
 int snapshot_schedule_parse(const struct pairs *options, struct snapshot_schedule *out,
                             struct err *e);
 
 bool snapshot_schedule_eq(const struct snapshot_schedule *a, const struct snapshot_schedule *b);
-bool snapshot_is_option(struct str key); /* snapshot, keep or failover */
+bool snapshot_schedule_keeps_eq(const struct snapshot_schedule *a,
+                                const struct snapshot_schedule *b);
+bool snapshot_is_option(struct str key); /* one of those */
 
 /* `options` with the parts of the schedule that `changes` names, and without what is off. */
 struct pairs snapshot_options_edit(struct arena *a, const struct pairs *options,
@@ -62,5 +66,11 @@ struct volume_snapshot {
 extern const struct field volume_snapshot_fields[];
 
 DEFINE_LIST(volume_snapshots, struct volume_snapshot);
+
+/* Of a schedule's snapshots, oldest first, returns those that it does not keep. It keeps the
+ * latest, and the first of the newest hour or day and of so many before. Only hours and days that
+ * have a snapshot count, so a long outage costs none. */
+struct volume_snapshots snapshots_expired(struct arena *a, const struct snapshot_schedule *s,
+                                          const struct volume_snapshots *all);
 
 #endif

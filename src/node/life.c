@@ -23,6 +23,7 @@
 #include "node/machine.h"
 #include "node/telemetry/meter.h"
 #include "node/volume/orphans.h"
+#include "node/volume/removed.h"
 #include "node/spec.h"
 #include "node/start.h"
 #include "node/stop.h"
@@ -543,6 +544,8 @@ void life_events(struct node_role *n, struct view_txn *t)
 			log_failed("a volume's files could not be removed", &e, L("volume", ev.id));
 			n->volumes_dirty = true;
 		}
+		if (str_is(ev.type, "volume") && !str_is(ev.action, "mount") && !str_is(ev.action, "unmount"))
+			removed_look_soon(n);
 		firewall_event(t, &ev);
 		net_event(n, &ev);
 		door_event(&ev);

@@ -9,6 +9,7 @@
 #include "node/volume/orphans.h"
 #include "node/report.h"
 #include "node/image/parts.h"
+#include "node/volume/removed.h"
 #include "node/volume/transfer.h"
 #include "os/fd.h"
 #include "runtime/build.h"
@@ -52,7 +53,7 @@ static int shims_find(struct node_role *n, struct view_txn *t, struct err *e)
 }
 
 /* A volume's record says where it is before its first container starts. */
-static int volume_sweep(struct node_role *n, struct view_txn *t, struct str account, struct str name, bool marks, struct err *e)
+int volume_sweep(struct node_role *n, struct view_txn *t, struct str account, struct str name, bool marks, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct volume v = { 0 };
@@ -127,6 +128,7 @@ void recover_sweep(struct node_role *n, struct view_txn *t)
 	volumes_sweep(n, t);
 	orphans_sweep(n, t);
 	staging_sweep(n, t);
+	removed_look_soon(n);
 }
 
 struct own { struct container *v; size_t n; };

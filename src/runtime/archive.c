@@ -399,14 +399,19 @@ int archive_size(struct runtime *rt, const struct runtime_spec *s, pid_t init, i
 	return stream(rt, s, OP_SIZE, 0, out, report, pid, e);
 }
 
-static int count_volume(struct runtime *rt, struct str account, int data, int out, struct err *e)
+static int counter_confine(struct runtime *rt, struct str account, int data, int out, struct err *e)
 {
 	static const char *const calls[] = { "@base", "openat", "openat2", "newfstatat", "getdents64", NULL };
 	char root[32];
 
 	snprintf(root, sizeof root, "/proc/self/fd/%d", data);
 	return errand_begin(&rt->cgroups, account, "triton-size", (int[]){ data, out }, 2, e) ||
-		sandbox_enter(&(struct sandbox){ .caps = CAP_BIT(DAC_READ_SEARCH), .root = root, .syscalls = calls }, e) || changes_tree_size(data, out, e);
+		sandbox_enter(&(struct sandbox){ .caps = CAP_BIT(DAC_READ_SEARCH), .root = root, .syscalls = calls }, e);
+}
+
+int64_t archive_count_allocated(struct runtime *rt, struct str account, int dir, int out, struct err *e)
+{
+	return counter_confine(rt, account, dir, out, e) ? -1 : changes_tree_allocated(dir, e);
 }
 
 int archive_volume_size(struct runtime *rt, struct str account, struct str name, int out, pid_t *pid, struct err *e)
@@ -419,7 +424,7 @@ int archive_volume_size(struct runtime *rt, struct str account, struct str name,
 	if (*pid == 0) {
 		if (data < 0)                         /* nothing has mounted it yet */
 			dprintf(out, "0");
-		else if (count_volume(rt, account, data, out, e))
+		else if (counter_confine(rt, account, data, out, e) || changes_tree_size(data, out, e))
 			_exit(1);
 		_exit(0);
 	}

@@ -38,5 +38,7 @@ int archive_changes(struct runtime *rt, const struct runtime_spec *s, pid_t init
 int archive_size(struct runtime *rt, const struct runtime_spec *s, pid_t init, int out, int *report, pid_t *pid, struct err *e);
 /* The same of a volume: what its files have, each once. Nothing comes when it cannot be counted. */
 int archive_volume_size(struct runtime *rt, struct str account, struct str name, int out, pid_t *pid, struct err *e);
+/* Confines the forked process that calls it, which keeps `out`, and counts the bytes that the files below `dir` take on the disk. */
+int64_t archive_count_allocated(struct runtime *rt, struct str account, int dir, int out, struct err *e);
 
 #endif

@@ -32,6 +32,7 @@ int changes_layer(const struct runtime_spec *s, int layers, int own, int out, st
 int changes_list(const struct runtime_spec *s, int layers, int own, int out, struct err *e);
 int changes_size(const struct runtime_spec *s, int layers, int own, int out, struct err *e);
 int changes_tree_size(int dir, int out, struct err *e); /* of a whole tree */
+int64_t changes_tree_allocated(int dir, struct err *e); /* its bytes on the disk, or -1 */
 int64_t changes_tree_bytes(int dir, struct err *e);     /* the same as a number, or -1 */
 
 struct tree_put {

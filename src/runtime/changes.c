@@ -325,14 +325,33 @@ int changes_size(const struct runtime_spec *s, int layers, int own, int out, str
 	return dprintf(out, "%lld", (long long)w.size) < 0 ? err_sys(e, "tell the size") : 0;
 }
 
-int64_t changes_tree_bytes(int dir, struct err *e)
+static int allocated_one(struct walk *w, struct str path, const struct stat *st, struct err *e)
 {
-	struct walk w = { .each = size_one };
+	struct stat on_disk = *st;
+
+	on_disk.st_size = st->st_blocks * 512;
+	if (S_ISDIR(st->st_mode))
+		w->size += on_disk.st_size;
+	return size_one(w, path, &on_disk, e);
+}
+
+static int64_t tree_sum(int dir, struct walk w, struct err *e)
+{
 	int rc = walk(&w, dir, STR_NONE, 0, e);
 
 	map_release(&w.links);
 	arena_release(&w.arena);
 	return rc ? -1 : w.size;
+}
+
+int64_t changes_tree_bytes(int dir, struct err *e)
+{
+	return tree_sum(dir, (struct walk){ .each = size_one }, e);
+}
+
+int64_t changes_tree_allocated(int dir, struct err *e)
+{
+	return tree_sum(dir, (struct walk){ .each = allocated_one }, e);
 }
 
 int changes_tree_size(int dir, int out, struct err *e)

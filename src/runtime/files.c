@@ -344,6 +344,23 @@ int runtime_volume_is_stale(struct runtime *rt, struct str account, struct str n
 	return volume_path(path, account, name, e) ? -1 : volume_is_stale(rt, path, created_ns, e);
 }
 
+int64_t runtime_volume_mark(struct runtime *rt, const char *path)
+{
+	auto_fd dir = path_open(rt->data, path, O_RDONLY | O_DIRECTORY, 0, NULL);
+	struct mark found;
+
+	return dir >= 0 && fgetxattr(dir, MARK, &found, sizeof found) == sizeof found ? found.created_ns : 0;
+}
+
+int runtime_volume_unmark(struct runtime *rt, const char *path, struct err *e)
+{
+	auto_fd dir = path_open(rt->data, path, O_RDONLY | O_DIRECTORY, 0, e);
+
+	if (dir < 0)
+		return -1;
+	return fremovexattr(dir, MARK) && errno != ENODATA && errno != EOPNOTSUPP ? err_sys(e, "remove the mark of %s", path) : 0;
+}
+
 int runtime_volume_create(struct runtime *rt, struct str account, struct str name, int64_t created_ns, int64_t disk, struct err *e)
 {
 	char path[640];

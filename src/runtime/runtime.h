@@ -272,6 +272,8 @@ int runtime_empty_trash(struct runtime *rt, struct err *e);            /* in a f
 int runtime_volume_create(struct runtime *rt, struct str account, struct str name, int64_t created_ns, int64_t disk, struct err *e);
 /* 1: the files of this name are those of an earlier volume. 0: there are none, or they are this one's, as are those without a mark from now on. */
 int runtime_volume_is_stale(struct runtime *rt, struct str account, struct str name, int64_t created_ns, struct err *e);
+int64_t runtime_volume_mark(struct runtime *rt, const char *path); /* `created_ns` of the volume that a directory was made for; 0: not known */
+int runtime_volume_unmark(struct runtime *rt, const char *path, struct err *e); /* a directory that is to become another volume's */
 int runtime_volume_open(struct runtime *rt, struct str account, struct str name, struct err *e); /* its files; ENOENT: none were made yet */
 int runtime_volume_remove(struct runtime *rt, struct str account, struct str name, struct err *e);
 int runtime_volume_list(struct arena *a, struct runtime *rt, struct str account, struct strs *out, struct err *e); /* names; account "": the accounts */

@@ -92,6 +92,8 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
                           struct err *e);
 /* Fails the snapshot that the owner is waiting for, if any. */
 int snapshot_plan_cancel(struct command_env *c, const struct volume *v, struct err *e);
+/* For files that are in no snapshot: a volume that fails over takes its next one at once. */
+int snapshot_plan_hasten(struct command_env *c, const struct volume *v, struct err *e);
 int snapshot_plan_drop(struct command_env *c, const struct volume *v, struct err *e);
 
 /* --- containers on networks (cmd/endpoint.c) --- */
@@ -117,7 +119,9 @@ int account_there(struct command_env *c, struct err *e);
 int volume_ensure(struct command_env *c, struct volume *v, struct err *e);
 /* Event mount or unmount of each volume of a container that starts or ended. */
 int volumes_event(struct command_env *c, const struct container *ct, const char *action, struct err *e);
+/* Both remove the volume. The first keeps its files for an undelete; the second only if its node is lost. */
 int volume_drop(struct command_env *c, struct str account, struct str name, struct err *e);
+int volume_discard(struct command_env *c, struct str account, struct str name, struct err *e);
 
 /* For the rare commands that must look at each container of an account: what container_held_fields has of it, which lives until `fn` returns.
  * That must not write; when it returns -1 with `e`, so does this. */

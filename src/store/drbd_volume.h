@@ -23,6 +23,10 @@ int drbd_volume_drop(struct command_env *c, const struct volume *v, struct err *
 /* For a restore that has given the volume another home. Without DRBD there, or a standby, the files
  * are restored all the same. */
 int drbd_volume_rehome(struct command_env *c, const struct volume *v, struct err *e);
+/* For a restore that has put new files on the home. They get a new image if the old one is kept. */
+int drbd_volume_renew(struct command_env *c, const struct volume *v, struct err *e);
+/* For an undelete that has put an image with a file system on the home, under this id. */
+int drbd_volume_adopt(struct command_env *c, const struct volume *v, struct str id, struct err *e);
 struct str drbd_volume_restore_target(struct command_env *c, struct str volume); /* "": any */
 /* ENOSPC unless `node` can become the standby. */
 int drbd_volume_check_standby(struct command_env *c, const struct drbd_volume *m, struct str node,

@@ -2,6 +2,7 @@
 #include "store/drbd_volume.h"
 
 #include "store/migration.h"
+#include "store/removed.h"
 
 #include <errno.h>
 
@@ -283,6 +284,38 @@ int drbd_volume_rehome(struct command_env *c, const struct volume *v, struct err
 	if (drbd_volume_drop(c, v, e) || (place(c, v, &m, e) && e->code != ENOSPC))
 		return -1;
 	return m.id.n ? drbd_volume_save(c, &m, e) : 0;
+}
+
+/* Without room for a second image, the restore goes on and overwrites the first. */
+int drbd_volume_renew(struct command_env *c, const struct volume *v, struct err *e)
+{
+	struct drbd_volume old, m = { 0 };
+	struct removed_volume kept;
+	int found = drbd_volume_load(c, v->account, v->name, &old, e);
+
+	if (found == 0) /* an undelete may have given it its first home */
+		return drbd_volume_rehome(c, v, e);
+	if (found > 0)
+		found = removed_find_copy(c, v->account, old.id, &kept, e);
+	if (found < 0 || (found && place(c, v, &m, e) && e->code != ENOSPC))
+		return -1;
+	if (m.id.n)
+		return drbd_volume_drop(c, v, e) ?: drbd_volume_save(c, &m, e);
+	if (found && txn_del(c->t, removed_volume_key(c->a, &kept), e))
+		return -1;
+	return drbd_volume_refill(c, v, e);
+}
+
+/* To DRBD this is a home that restarts while it is alone, and then gets a new standby. */
+int drbd_volume_adopt(struct command_env *c, const struct volume *v, struct str id, struct err *e)
+{
+	struct drbd_volume m = { 0 };
+
+	if (drbd_volume_drop(c, v, e) || (place(c, v, &m, e) && !m.id.n))
+		return -1;
+	m.id = id;
+	m.formatted = true;
+	return drbd_volume_save(c, &m, e);
 }
 
 struct str drbd_volume_restore_target(struct command_env *c, struct str volume)

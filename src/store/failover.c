@@ -1,5 +1,6 @@
 #include "store/failover.h"
 
+#include "store/removed.h"
 #include "store/service/task.h"
 #include "store/sites.h"
 
@@ -43,9 +44,11 @@ COMMAND(cmd_datacenter_set)
 	struct cluster dc = { 0 };
 
 	if (operators_only(c, e) || (q->encryption.n && encryption_set(c, q->encryption, e)) ||
+	    (q->keep_removed.n && keep_removed_set(c, q->keep_removed, e)) ||
 	    (q->rebalance.n && rebalance_set(c, q->rebalance, e)) || cluster_load(c, &dc, e))
 		return -1;
-	if ((q->on_partition.n || !(q->cloudapi_port || q->encryption.n || q->rebalance.n)) &&
+	if ((q->on_partition.n ||
+	     !(q->cloudapi_port || q->encryption.n || q->rebalance.n || q->keep_removed.n)) &&
 	    on_partition_check("on-partition", q->on_partition, e))
 		return -1;
 	if (q->cloudapi_port && q->cloudapi_port != dc.cloudapi_port) {

@@ -10,6 +10,7 @@
 #include "sched/rules.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/removed.h"
 #include "store/service/service.h"
 
 #include <errno.h>
@@ -447,7 +448,8 @@ int group_switch(struct command_env *c, struct migration *m, struct err *e)
 		struct volume v = { 0 };
 
 		moved.id = m->volumes.v[i].key;
-		if (volume_load(c, moved.id, &v, e) || drbd_volume_move_switch(c, &v, m->target, e))
+		if (volume_load(c, moved.id, &v, e) || removed_keep_moved(c, &v, m, e) ||
+		    drbd_volume_move_switch(c, &v, m->target, e))
 			return -1;
 		v.node = m->target;
 		if (volume_save(c, &v, e) || event_put(c, &moved, e))

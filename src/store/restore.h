@@ -8,7 +8,10 @@
 #include "store/cmd.h"
 
 int restore_load(struct command_env *c, struct str volume, struct volume_restore *r,
-                 struct err *e);                                                  /* 1: found */
+                 struct err *e); /* 1: found */
+/* `r` has what CMD_RESTORE_BEGIN takes, or for an undelete also its target, and becomes the record.
+ */
+int restore_begin(struct command_env *c, struct volume_restore *r, struct err *e);
 int restore_forget(struct command_env *c, const struct volume *v, struct err *e); /* it is gone */
 /* Gives up those that have not switched to this node, lest they surprise anybody when it is back.
  */
@@ -40,6 +43,8 @@ int standby_load(struct command_env *c, struct str volume, struct volume_standby
 /* The volume's newest snapshot or its options may have changed. */
 int standby_refresh(struct command_env *c, struct str volume, struct err *e);
 
+/* cmd/volume.c: saves a volume that was removed, under a name that is free. */
+int volume_recreate(struct command_env *c, struct volume *v, struct err *e);
 /* cmd/volume.c: saves it with a new home. A lost home sets its files aside when it is back. */
 int volume_rehome(struct command_env *c, struct volume *v, struct str node, struct err *e);
 

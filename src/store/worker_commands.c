@@ -9,6 +9,7 @@
 #include "model/instance.h"
 #include "model/migration.h"
 #include "model/node_kind.h"
+#include "model/removed_volume.h"
 #include "model/usage.h"
 #include "object/path.h"
 #include "store/cmd/object.h"
@@ -290,6 +291,14 @@ static int hosted_usage(struct command_env *c, void *in, struct err *e)
 	return 1;
 }
 
+/* It may claim to have found a volume only of an account that has had containers on it. */
+static int hosted_files(struct command_env *c, void *in, struct err *e)
+{
+	(void)e;
+	return !((const struct removed_report *)in)->name.n ||
+	       txn_has(c->t, key_make(c->a, KEY_HOSTED, c->node, c->account));
+}
+
 static const struct {
 	int cmd;
 	int (*allows)(struct command_env *c, void *in, struct err *e);
@@ -304,6 +313,7 @@ static const struct {
 	{ CMD_IMAGE_PUT, permitted_commit },
 	{ CMD_IMAGE_HOLDINGS, existing_images },
 	{ CMD_MIGRATION_ACTION, own_move_finalized },
+	{ CMD_REMOVED_REPORT, hosted_files },
 	{ CMD_BLOB_CHANGE, own_copies },
 	{ CMD_BLOB_ADOPT, found_blob },
 	{ CMD_NODE_REGISTER, own_record },

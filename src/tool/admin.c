@@ -276,6 +276,10 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 		return usage(command, "%s takes no --log", v->name);
 	if (c.keep_old && !(v->flags & ADMIN_TAKES_KEEP_OLD))
 		return usage(command, "%s takes no --keep-old", v->name);
+	if (c.removed.listed && !(v->flags & ADMIN_TAKES_REMOVED))
+		return usage(command, "%s takes no --removed", v->name);
+	if ((c.removed.to || c.removed.replace) && !(v->flags & ADMIN_TAKES_TO))
+		return usage(command, "%s takes neither --to nor --replace", v->name);
 	if (c.all && !(v->flags & ADMIN_TAKES_ALL))
 		return usage(command, "%s takes no --all", v->name);
 	if (c.force && !(v->flags & ADMIN_TAKES_FORCE))

@@ -19,6 +19,7 @@ struct admin {                                        /* zeroed */
 	bool        all;                              /* --all, likewise */
 	bool        log;                              /* --log of `triton fwrule add` */
 	bool        move_data;                        /* --move-data, likewise */
+	struct { bool listed, replace; const char *to; } removed; /* of `volume list` and `undelete` */
 	bool        keep_old;                         /* of `datacenter rotate` */
 	bool        worker, manager;                  /* of `node accept` */
 	bool        old;                              /* what the instance says may be; the user was told */
@@ -64,6 +65,7 @@ enum admin_flag {
 	ADMIN_TAKES_RECEIVER = 1 << 27,
 	ADMIN_TAKES_KEEP_OLD = 1 << 14,
 	ADMIN_TAKES_ROLE = 1 << 12,
+	ADMIN_TAKES_REMOVED = 1 << 20, ADMIN_TAKES_TO = 1 << 21,
 };
 
 /* Read flags and words of argv, run the verb, print a failure. Returns the exit status: 0, 1, or 2 (wrong usage). The table

@@ -3,6 +3,7 @@
 #include "model/audit_syslog.h"
 #include "model/encryption.h"
 #include "model/failover.h"
+#include "model/removed_volume.h"
 #include "tool/commands.h"
 #include "tool/request.h"
 #include "tool/verbs.h"
@@ -18,6 +19,7 @@ const char datacenter_usage[] =
 	"       triton datacenter set on-partition keep|stop\n"
 	"       triton datacenter set encryption on|off\n"
 	"       triton datacenter set rebalance on|off\n"
+	"       triton datacenter set keep-removed 24h|off\n"
 	"       triton datacenter set cloudapi-port PORT\n"
 	"       triton datacenter set audit-syslog tcp://HOST[:PORT]|udp://HOST[:PORT]|none\n"
 	"       triton datacenter set certificate NAME|none\n"
@@ -34,6 +36,9 @@ const char datacenter_usage[] =
 	"\n"
 	"rebalance: when a node returns or joins, crowded services spread to it, one task at a\n"
 	"time and by the steps of an update. It is on by default.\n"
+	"\n"
+	"keep-removed: how long the files of a removed volume stay for `triton volume undelete`.\n"
+	"A shorter time, or off, also deletes those that are kept now.\n"
 	"\n"
 	"cloudapi-port: moves CloudAPI and the portal on all nodes, which frees 8443 for\n"
 	"containers. It overrides the port of `serve --cloudapi`. Each node's API restarts,\n"
@@ -93,6 +98,8 @@ static void print(struct admin *c, const struct datacenter_settings *now)
 	}
 	if (now->rebalance.n)
 		printf("rebalance     %.*s\n", STR_ARG(now->rebalance));
+	if (now->keep_removed.n)
+		printf("keep-removed  %.*s\n", STR_ARG(now->keep_removed));
 	if (now->cloudapi_port)
 		printf("cloudapi-port %d\n", (int)now->cloudapi_port);
 	if (now->pending.n)
@@ -126,11 +133,18 @@ static int parse_setting(char **word, struct datacenter_settings *in, struct err
 		in->rebalance = str_of(word[1]);
 		return in->rebalance.n ? 0 : err_set(e, EINVAL, "rebalance is on or off");
 	}
+	if (strcmp(word[0], "keep-removed") == 0) {
+		in->keep_removed = str_of(word[1]);
+		if (!in->keep_removed.n)
+			return err_set(e, EINVAL, "keep-removed is off, or a time such as 24h");
+		return keep_removed_parse(in->keep_removed, &(int64_t){ 0 }, e);
+	}
 	if (strcmp(word[0], "cloudapi-port") != 0)
-		return err_set(e, EINVAL,
-		               "there is no setting \"%.40s\"; use on-partition, encryption, "
-		               "rebalance, cloudapi-port, audit-syslog or certificate",
-		               word[0]);
+		return err_set(
+			e, EINVAL,
+			"there is no setting \"%.40s\"; use on-partition, encryption, "
+			"rebalance, keep-removed, cloudapi-port, audit-syslog or certificate",
+			word[0]);
 	if (!str_to_i64(str_of(word[1]), &in->cloudapi_port) || in->cloudapi_port < 1 ||
 	    in->cloudapi_port > UINT16_MAX)
 		return err_set(e, EINVAL, "cloudapi-port \"%.40s\" is not a number from 1 to 65535",

@@ -1,4 +1,5 @@
 /* `triton volume`: what the docker command has no words for. */
+#include "tool/volume.h"
 #include "base/clock.h"
 #include "model/admin.h"
 #include "model/failover.h"
@@ -13,7 +14,6 @@
 #include <errno.h>
 #include <unistd.h>
 
-#define VOLUMES   "/triton/v1/volumes"
 #define MOVES     "/triton/v1/moves"
 #define SNAPSHOTS "/triton/v1/snapshots"
 
@@ -25,23 +25,30 @@
 
 const char volume_usage[] =
 	"usage: triton volume list [--all]           volumes and their nodes\n"
+	"       triton volume list --removed         files that can still be brought back\n"
+	"       triton volume undelete NAME [--to NEW] [--replace]\n"
+	"       triton volume purge NAME             delete the removed files of this name now\n"
 	"       triton volume move NAME [NODE]       move it with the containers that use it\n"
 	"       triton volume moves [--all]          moves that are under way or recent\n"
 	"       triton volume abort NAME             give up a move that has not switched\n"
 	"       triton volume finalize NAME          delete the old copy now, not after a day\n"
 	"       triton volume snapshot NAME [LABEL]  store a snapshot, and print NAME@LABEL\n"
-	"       triton volume set NAME KEY=VALUE...  change snapshot, keep or failover\n"
+	"       triton volume set NAME KEY=VALUE...  change the schedule or failover\n"
 	"       triton volume snapshots [NAME]       also those of volumes that are gone\n"
 	"       triton volume restore NAME [LABEL]   go back to a snapshot; default: the latest\n"
 	"       triton volume get NAME@LABEL PATH    write a file or directory of it as a tar\n"
 	"       triton volume remove-snapshot NAME@LABEL\n"
+	"\n"
+	"A node keeps the files of a volume that is removed, restored, moved or has failed over,\n"
+	"by default for 24 hours. Of several with one name, undelete takes the newest; give an\n"
+	"ID from the list in place of NAME for another.\n"
 	"\n"
 	"A move copies while the containers run, and restarts them on the other node.\n"
 	"A restore replaces the files and restarts the containers, on another node if the\n"
 	"volume's is lost. Both go on if you interrupt the command. Schedule snapshots,\n"
 	"make a new volume from one, and keep a volume on two nodes (experimental) with:\n"
 	"\n"
-	"  docker volume create -o snapshot=1h,keep=24 NAME\n"
+	"  docker volume create -o snapshot=5m,keep=12,keep-hourly=24,keep-daily=7 NAME\n"
 	"  docker volume create -o from=NAME@latest NEW\n"
 	"  docker volume create -o copies=2,size=20g NAME\n"
 	"\n"
@@ -51,13 +58,17 @@ const struct option volume_options[] = {
 	ACCOUNT_TARGET_AT(admin, run_dir, as),
 	OPTION_VALUE(admin, owner, "account", 0, "LOGIN", "for operators: act on this account"),
 	OPTION_SWITCH(admin, all, "all", 0, "for operators: list those of all accounts"),
+	OPTION_SWITCH(admin, removed.listed, "removed", 0, "list: show the removed volumes"),
+	OPTION_VALUE(admin, removed.to, "to", 0, "NEW", "undelete: give it this name"),
+	OPTION_SWITCH(
+		admin, removed.replace, "replace", 0,
+		"undelete: if the volume exists, exchange its files and restart its containers"),
 	OPTION_SWITCH(admin, json, "json", 0, "print JSON"),
 	OPTION_END,
 };
 
-/* Decodes the answer if `f` is given. */
-static int call(struct admin *c, const char *method, struct str path, const struct field *f,
-                void *out, struct err *e)
+int volume_request(struct admin *c, const char *method, struct str path, const struct field *f,
+                   void *out, struct err *e)
 {
 	if (str_contains(path, "//") || str_contains(path, "/?") || str_ends(path, STR("/")))
 		return err_set(e, EINVAL, "the name is empty");
@@ -90,7 +101,7 @@ static int poll_work(struct admin *c, struct str path, bool patient, const struc
 	int64_t failing_ms = 0;
 
 	c->http.answer_ms = POLL_ANSWER_MS;
-	while ((rc = call(c, "GET", path, NULL, NULL, e))) {
+	while ((rc = volume_request(c, "GET", path, NULL, NULL, e))) {
 		int64_t now_ms = clock_mono_ms();
 
 		if (!failing_ms || (patient && e->code == EAGAIN))
@@ -104,7 +115,7 @@ static int poll_work(struct admin *c, struct str path, bool patient, const struc
 	return rc ?: admin_decode(c, f, out, e);
 }
 
-static struct table table_of(struct admin *c, const char *columns)
+struct table volume_table(struct admin *c, const char *columns)
 {
 	return table_make(&c->arena,
 	                  arena_printf(&c->arena, "%s%s", c->all ? "ACCOUNT|" : "", columns).p);
@@ -117,16 +128,17 @@ static int list(struct admin *c, char **word, struct err *e)
 	struct table t;
 	struct volume_homes all = { 0 };
 
-	(void)word;
-	if (call(c, "GET", str_of(c->all ? VOLUMES "?all=1" : VOLUMES), NULL, NULL, e) ||
+	if (c->removed.listed)
+		return volume_list_removed(c, word, e);
+	if (volume_request(c, "GET", str_of(c->all ? VOLUMES "?all=1" : VOLUMES), NULL, NULL, e) ||
 	    admin_decode_list(c, volume_home_fields, &all, e))
 		return -1;
 	if (c->json)
 		return admin_puts(c->answer), 0;
 	for (size_t i = 0; i < all.n; i++)
 		mirrors |= all.v[i].copies.n > 0;
-	t = table_of(c,
-	             arena_printf(&c->arena, "%s%s", columns, mirrors ? "|STANDBY|COPIES" : "").p);
+	t = volume_table(
+		c, arena_printf(&c->arena, "%s%s", columns, mirrors ? "|STANDBY|COPIES" : "").p);
 	for (size_t i = 0; i < all.n; i++) {
 		if (c->all)
 			table_cell(&t, all.v[i].account);
@@ -209,29 +221,34 @@ static int follow(struct admin *c, struct migration *m, struct err *e)
 	return 0;
 }
 
+int volume_move(struct admin *c, const char *name, const char *node, struct migration *m,
+                struct err *e)
+{
+	struct str path = admin_query(c, admin_path(c, VOLUMES "/", name, "/move"), "node", node);
+
+	return volume_request(c, "POST", path, migration_fields, m, e) ?: follow(c, m, e);
+}
+
 static int move(struct admin *c, char **word, struct err *e)
 {
-	struct str path = admin_path(c, VOLUMES "/", word[0], "/move");
 	struct migration m = { 0 };
 	int rc;
 
 	if (word[1] && !word[1][0])
 		return err_set(e, EINVAL, "the name of the node is empty");
-	if (call(c, "POST", admin_query(c, path, "node", word[1]), migration_fields, &m, e))
-		return -1;
-	rc = follow(c, &m, e);
-	if (c->json)
+	rc = volume_move(c, word[0], word[1], &m, e);
+	if (c->json && m.id.n)
 		admin_print_json(migration_fields, &m);
 	return rc;
 }
 
 static int moves(struct admin *c, char **word, struct err *e)
 {
-	struct table t = table_of(c, "NAME|FROM|TO|>VOLUMES|>CONTAINERS|>SIZE|STATE|ERROR");
+	struct table t = volume_table(c, "NAME|FROM|TO|>VOLUMES|>CONTAINERS|>SIZE|STATE|ERROR");
 	struct migrations all = { 0 };
 
 	(void)word;
-	if (call(c, "GET", str_of(c->all ? MOVES "?all=1" : MOVES), NULL, NULL, e) ||
+	if (volume_request(c, "GET", str_of(c->all ? MOVES "?all=1" : MOVES), NULL, NULL, e) ||
 	    admin_decode_list(c, migration_fields, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
@@ -252,7 +269,7 @@ static int moves(struct admin *c, char **word, struct err *e)
 static int act(struct admin *c, const char *name, const char *query, const char *done,
                struct err *e)
 {
-	if (call(c, "POST", admin_path(c, MOVES "/", name, query), NULL, NULL, e))
+	if (volume_request(c, "POST", admin_path(c, MOVES "/", name, query), NULL, NULL, e))
 		return -1;
 	admin_report(c, "The move of %s is %s.", name, done);
 	return 0;
@@ -276,8 +293,8 @@ static int evacuate_once(struct admin *c, const char *node, struct evacuation *a
 	struct arena *a = &c->arena;
 
 	c->owner = NULL;
-	if (call(c, "POST", admin_path(c, "/triton/v1/nodes/", node, "/evacuate"),
-	         evacuation_fields, &begun, e))
+	if (volume_request(c, "POST", admin_path(c, "/triton/v1/nodes/", node, "/evacuate"),
+	                   evacuation_fields, &begun, e))
 		return -1;
 	*stayed = (struct evacuation){ .refused = begun.refused };
 	for (size_t i = 0; i < begun.moves.n; i++) {
@@ -436,7 +453,8 @@ static int snapshot(struct admin *c, char **word, struct err *e)
 	struct snapshot_plan plan = { 0 };
 	int rc;
 
-	if (call(c, "POST", admin_query(c, path, "name", word[1]), snapshot_plan_fields, &plan, e))
+	if (volume_request(c, "POST", admin_query(c, path, "name", word[1]), snapshot_plan_fields,
+	                   &plan, e))
 		return -1;
 	rc = await_snapshot(c, path, &plan, e);
 	progress(c, STR(""));
@@ -458,7 +476,8 @@ static int options_add(struct admin *c, struct str word, struct str *path, struc
 		more = str_cut(word, ',', &option, &word);
 		if (!str_cut(option, '=', &key, &val) || !val.n || !snapshot_is_option(key))
 			return err_set(e, EINVAL,
-			               "cannot set \"%.*s\": only snapshot=INTERVAL|off, keep=N "
+			               "cannot set \"%.*s\": only snapshot=INTERVAL|off, keep=N, "
+			               "keep-hourly=N|off, keep-daily=N|off "
 			               "and failover=snapshot|off can change",
 			               STR_ARG(str_head(option, 60)));
 		*path = admin_query(c, *path, arena_cstr(a, key), arena_cstr(a, val));
@@ -475,7 +494,7 @@ static int set(struct admin *c, char **word, struct err *e)
 	for (size_t i = 1; word[i]; i++)
 		if (options_add(c, str_of(word[i]), &path, e))
 			return -1;
-	if (call(c, "POST", path, volume_fields, &v, e))
+	if (volume_request(c, "POST", path, volume_fields, &v, e))
 		return -1;
 	admin_report(c, "Volume %s has %s.", word[0], snapshot_schedule_text(a, &v.options).p);
 	fflush(stdout);
@@ -490,7 +509,7 @@ static int snapshots(struct admin *c, char **word, struct err *e)
 	struct str path = admin_path(c, SNAPSHOTS "?volume=", word[0], "");
 	struct volume_snapshots all = { 0 };
 
-	if (call(c, "GET", path, NULL, NULL, e) ||
+	if (volume_request(c, "GET", path, NULL, NULL, e) ||
 	    admin_decode_list(c, volume_snapshot_fields, &all, e))
 		return -1;
 	for (size_t i = 0; i < all.n; i++) {
@@ -530,7 +549,7 @@ static int get(struct admin *c, char **word, struct err *e)
 
 static int remove_snapshot(struct admin *c, char **word, struct err *e)
 {
-	if (call(c, "DELETE", admin_path(c, SNAPSHOTS "/", word[0], ""), NULL, NULL, e))
+	if (volume_request(c, "DELETE", admin_path(c, SNAPSHOTS "/", word[0], ""), NULL, NULL, e))
 		return -1;
 	admin_report(c, "Snapshot %s is removed.", word[0]);
 	return 0;
@@ -552,9 +571,10 @@ static struct str restore_activity(struct arena *a, const struct volume_restore 
 	                    STR_ARG(table_size(a, r->bytes_total)));
 }
 
-static int await_restore(struct admin *c, struct str path, struct volume_restore *r, struct err *e)
+int volume_await_restore(struct admin *c, struct volume_restore *r, struct err *e)
 {
 	struct arena *a = &c->arena;
+	struct str path = admin_path(c, VOLUMES "/", arena_cstr(a, r->volume), "/restore");
 	struct str id = r->id;
 
 	for (int wait_ms = 50; restore_is_running(r); wait_ms += wait_ms < 1000 ? 25 : 0) {
@@ -568,6 +588,7 @@ static int await_restore(struct admin *c, struct str path, struct volume_restore
 			return err_set(e, EIO,
 			               "another restore has begun; see `triton volume list`");
 	}
+	progress(c, STR(""));
 	return 0;
 }
 
@@ -582,7 +603,13 @@ static void print_restore(struct arena *a, const struct volume_restore *r)
 	if (r->restarted && !r->error.n)
 		printf("Restarted %lld container%s.\n", (long long)r->restarted,
 		       r->restarted == 1 ? "" : "s");
-	if (r->source_lost)
+	if (r->recorded && r->source_lost)
+		printf("If node %.*s comes back, `triton volume undelete` has the files that it "
+		       "had.\n",
+		       STR_ARG(r->source_name));
+	else if (r->recorded && r->source.n)
+		puts("To get back the files that it had, see `triton volume list --removed`.");
+	else if (r->source_lost)
 		printf("If node %.*s comes back, it sets its files aside in <data>/fs/orphans.\n",
 		       STR_ARG(r->source_name));
 	else if (r->source.n)
@@ -602,10 +629,10 @@ static int restore(struct admin *c, char **word, struct err *e)
 
 	if (word[1] && !word[1][0])
 		return err_set(e, EINVAL, "the name of the snapshot is empty");
-	if (call(c, "POST", admin_query(c, path, "snapshot", word[1]), volume_restore_fields, &r,
-	         e))
+	if (volume_request(c, "POST", admin_query(c, path, "snapshot", word[1]),
+	                   volume_restore_fields, &r, e))
 		return -1;
-	rc = await_restore(c, path, &r, e);
+	rc = volume_await_restore(c, &r, e);
 	progress(c, STR(""));
 	if (rc)
 		return -1;
@@ -624,7 +651,9 @@ static int restore(struct admin *c, char **word, struct err *e)
 int tool_volume(int argc, char **argv)
 {
 	static const struct admin_verb verbs[] = {
-		{ "list", 0, list, ADMIN_TAKES_ALL },
+		{ "list", 0, list, ADMIN_TAKES_ALL | ADMIN_TAKES_REMOVED },
+		{ "undelete", 1, volume_undelete, ADMIN_TAKES_TO },
+		{ "purge", 1, volume_purge, 0 },
 		{ "move", 1, move, ADMIN_OPTIONAL_WORD },
 		{ "moves", 0, moves, ADMIN_TAKES_ALL },
 		{ "abort", 1, abort_move, 0 },

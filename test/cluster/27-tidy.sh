@@ -1,4 +1,4 @@
-# shellcheck shell=bash
+# shellcheck shell=bash disable=SC2016
 # nodes 0
 # A node that makes room on its disk, and services that spread to a node that is back.
 # shellcheck disable=SC1091
@@ -70,6 +70,26 @@ test_a_node_without_room_for_the_image_gets_no_task() {
 	rm "$C/3/data/ballast"
 	ann rm on-n1 on-n2
 	until_ok 20 eval '! says disk_free operator state dump --json "R/$(cat "$C/3/data/node")"'
+}
+
+test_removed_volumes_and_old_copies_go_first_when_the_disk_is_short() {
+	local volume
+	names() { laptop volume list --removed --json | jq -r '.[] | "\(.name) \(.state)"' | grep -E "^(older|newer|moving) " | xargs; }
+	tidy_begin
+	for volume in older newer moving; do volume_on n3 $volume; done
+	for volume in older newer; do
+		fallocate -l 5G "$C/3/data/fs/volumes/ann/$volume/_data/ballast"
+		ann volume rm $volume
+	done
+	laptop volume move moving n1
+	until_is 20 "moving kept newer kept older kept" names
+	# This leaves a little less than a sixth, and the goal of a fifth needs 4.3 GiB more.
+	fallocate -l $(($(stat -f -c '(%a - %b / 6) * %S' "$C/3/data") + (64 << 20))) "$C/3/data/ballast"
+	until_is 20 "newer kept" names
+	until_is 20 1 eval 'find "$C/3/data/fs" -name ballast | wc -l'
+	laptop volume undelete newer
+	is "$(ann run --rm -v newer:/d bb:1 cat /d/file)" newer
+	rm "$C/3/data/ballast" "$C/3/data/fs/volumes/ann/newer/_data/ballast"
 }
 
 test_unused_pulled_images_and_build_cache_go_after_a_minute() {

@@ -28,7 +28,11 @@ keeper() { # NAME VOLUME FLAG...
 	until_ok 20 test -s "$(files 2 "$2")/starts"
 }
 starts() { as ann exec "$1" cat /d/starts | xargs; }
-set_aside() { sweep_now && cat "$C"/2/data/fs/orphans/*/volumes/ann/"$1"/_data/starts | xargs; }
+set_aside() { # VOLUME REASON
+	local id
+	id=$(laptop volume list --removed --json | jq -r ".[] | select(.name == \"$1\" and .reason == \"$2\").id")
+	xargs <"$C/2/data/fs/removed/$id/_data/starts"
+}
 triton() { laptop "$@"; }
 
 test_volumes_outlive_a_power_cut_of_their_node() {
@@ -57,7 +61,7 @@ test_volumes_outlive_a_power_cut_of_their_node() {
 	laptop volume move moving n3 >"$C/said" 2>&1 &
 	move=$!
 	until_ok 30 compgen -G "$C/3/data/fs/moves/*/volumes/moving/_data/file"
-	grep -q mistake "$C"/2/data/fs/moves/*/volumes/shop_pgdata/_data/starts
+	has "$(set_aside shop_pgdata replaced)" mistake
 
 	power_off 2
 	until_ok 30 grep "waiting: node n2 is lost" "$C/said"
@@ -74,8 +78,8 @@ test_volumes_outlive_a_power_cut_of_their_node() {
 	power_on 2
 	wait $move || fail "$(cat "$C/said")"
 	cmp "$C/expected" "$(files 3 moving)/file"
-	until_is 10 "start start late" set_aside shop_pgdata
-	until_is 10 "start late" set_aside auto
+	until_is 10 "start start late" set_aside shop_pgdata "node lost"
+	until_is 10 "start late" set_aside auto "node lost"
 	is "$(starts db) $(starts follower)" "start start start start"
 	has "$(laptop volume list)" "failover from auto@first"
 }

@@ -46,10 +46,10 @@ test_a_tenant_moves_a_volume_with_all_that_is_tied_to_it() {
 	cmp "$A/ca.pem" "$(files 2 triton-binds ann)/srv/site/ca.pem"
 
 	until_ok 20 swept "$(files 1 data ann)"
-	compgen -G "$C/1/data/fs/moves/*/volumes/data/_data/t"
+	compgen -G "$C/1/data/fs/removed/*/_data/t"
 	has "$(t volume moves --all | tr -s ' ')" "ann data n1 n2"
 	laptop volume finalize data
-	until_ok 20 swept "$C/1/data/fs/moves/*/volumes/data"
+	until_ok 20 swept "$C/1/data/fs/removed/*/_data/t"
 	has "$(refusal laptop volume moves --account operator)" "only an operator"
 	has "$(refusal t volume move data n1)" "no such volume in account operator"
 	has "$(t volume list --all | tr -s ' ')" "ann data n2 ready"
@@ -329,6 +329,6 @@ test_postgresql_comes_back_after_its_node_is_lost() {
 
 	link_up 1
 	until_ok 60 swept "$(files 1 pgdata)"
-	grep -rq 'after the snapshot' "$C"/1/data/fs/orphans/*/volumes/operator/pgdata/_data/pg_wal
+	grep -rq 'after the snapshot' "$C"/1/data/fs/removed/*/_data/pg_wal
 	until_ok 60 sh -c "! '$TRITON' node list --run-dir '$RUN/3' | grep lost"
 }

@@ -727,9 +727,11 @@ test_d08_cycles_leave_nothing() {
 		done
 	}
 	cycles 1 2                                                         # what is kept for the next time is there now
+	removed_purge
 	holds_take >"$TMP/holds"
 	for i in 1 2 3; do cycles $i 8 & pids+=" $!"; done
 	for i in $pids; do wait "$i"; done
+	removed_purge                                                      # they would stay for a day
 	left=$(counts_compare "$TMP/holds" holds_take)
 	[ -z "$left" ] || fail "left behind: $left"
 }

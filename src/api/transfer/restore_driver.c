@@ -75,10 +75,6 @@ static int unpack(struct driver *d, struct err *e)
 	struct volume_snapshot s;
 	struct object archive;
 
-	if ((!it->snapshot.n && choose_snapshot(d, e)) ||
-	    api_volume_snapshot_find(d->r, it->snapshot, &s, e) ||
-	    object_stat(OBJECTS_OF(d->r), s.path, &archive, e))
-		return -1;
 	d->transfer =
 		transfer_of(d->r, (struct transfer_call){ TRANSFER_REPLACE, it->account,
 	                                                  rand_hex(&d->record, 32), it->created.ns,
@@ -88,6 +84,12 @@ static int unpack(struct driver *d, struct err *e)
 		d->transfer.call.reuse = true;
 	}
 	d->transfer.tick = report;
+	if (it->removed.n) /* the target has the files */
+		return 0;
+	if ((!it->snapshot.n && choose_snapshot(d, e)) ||
+	    api_volume_snapshot_find(d->r, it->snapshot, &s, e) ||
+	    object_stat(OBJECTS_OF(d->r), s.path, &archive, e))
+		return -1;
 	return volume_archive_unpack(&d->transfer, it->target, &archive, e);
 }
 

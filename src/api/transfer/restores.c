@@ -58,6 +58,8 @@ int api_restore_newest(struct req *r, struct str volume, struct volume_snapshot 
 		return -1;
 	if (last.origin.n && out->order < last.origin_installed.ns)
 		return api_volume_snapshot_find(r, last.origin, out, e);
+	if (out->order < last.origin_installed.ns)
+		return err_set(e, ENOENT, "no snapshot was taken since the volume was undeleted");
 	if (out->order < v.created.ns)
 		return err_set(e, ENOENT, "no snapshot was taken since the volume was created");
 	return 0;

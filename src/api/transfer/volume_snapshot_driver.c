@@ -203,7 +203,7 @@ static int prune(struct taker *k, struct err *e)
 	struct str own = arena_printf(&k->r->arena, "%lld", (long long)k->volume.created.ns);
 	struct snapshot_schedule schedule;
 	struct volume_standby standby = { 0 };
-	struct volume_snapshots all;
+	struct volume_snapshots all, scheduled = { 0 }, expired;
 	struct volume now = { 0 }; /* the schedule may have changed during the snapshot */
 
 	if (api_volume_find(k->r, k->volume.name, &now, e) ||
@@ -215,10 +215,13 @@ static int prune(struct taker *k, struct err *e)
 	    api_volume_record(k->r, KEY_STANDBY, k->volume.name, volume_standby_fields, &standby,
 	                      e) < 0)
 		return -1;
-	for (size_t i = all.n; i-- > 0;)
-		if (str_eq(all.v[i].schedule, own) && schedule.keep-- <= 0 &&
-		    !str_eq(all.v[i].path, standby.fetching) &&
-		    api_volume_snapshot_remove(k->r, &all.v[i], e))
+	for (size_t i = 0; i < all.n; i++)
+		if (str_eq(all.v[i].schedule, own))
+			ARENA_APPEND(&k->r->arena, &scheduled, all.v[i]);
+	expired = snapshots_expired(&k->r->arena, &schedule, &scheduled);
+	for (size_t i = 0; i < expired.n; i++)
+		if (!str_eq(expired.v[i].path, standby.fetching) &&
+		    api_volume_snapshot_remove(k->r, &expired.v[i], e))
 			return err_wrap(e, "delete an old snapshot");
 	return 0;
 }

@@ -27,6 +27,7 @@ void repull_start(struct node_role *n);
 /* --- making room before the node's disk fills (tidy.c, model/tidy.h) --- */
 
 /* Begins a round if the disk is short of space, and the last round is over. */
+int64_t tidy_bytes_lacking(const struct node_role *n); /* 0: the disk has room */
 void tidy_sweep(struct node_role *n, struct view_txn *t);
 
 /* As images_sweep(), and at once. It keeps nothing for the images whose keys are in `elsewhere`, or

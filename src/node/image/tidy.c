@@ -11,6 +11,7 @@
 #include "model/build.h"
 #include "model/tidy.h"
 #include "node/report.h"
+#include "node/volume/removed.h"
 #include "sched/copies.h"
 #include "store/image_census.h"
 #include "store/view_records.h"
@@ -29,7 +30,7 @@ static struct {
 	int64_t count, rested_ms;
 } self;
 
-static int64_t bytes_lacking(const struct node_role *n)
+int64_t tidy_bytes_lacking(const struct node_role *n)
 {
 	struct statvfs fs;
 
@@ -124,12 +125,13 @@ static bool is_building(struct node_role *n)
 
 void tidy_sweep(struct node_role *n, struct view_txn *t)
 {
-	int64_t bytes = bytes_lacking(n);
+	int64_t bytes = tidy_bytes_lacking(n);
 	auto_arena a = ARENA_INIT;
 	struct cluster dc = { 0 };
 
-	if (!bytes || self.accounts.n || clock_mono_ms() < self.rested_ms ||
-	    view_cluster(t, &a, &dc, NULL) != 1 || dc.records < RECORDS_TIDY)
+	if (!bytes || removed_may_give_room() || self.accounts.n ||
+	    clock_mono_ms() < self.rested_ms || view_cluster(t, &a, &dc, NULL) != 1 ||
+	    dc.records < RECORDS_TIDY)
 		return;
 	auto_records all = view_keys(t, STR(KEY_ACCOUNT "/"), NULL);
 

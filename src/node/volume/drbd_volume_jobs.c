@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "node/report.h"
 #include "node/volume/fill.h"
+#include "node/volume/removed.h"
 #include "os/net/nft.h"
 #include "os/path.h"
 #include "store/view_records.h"
@@ -183,7 +184,8 @@ void drbd_volume_files_sweep(struct node_role *n, struct view_txn *t, const stru
 	while (view_keys_next(&all)) {
 		struct by_id q = { all.name };
 
-		if (strs_has(in_use, q.id) || move_copy(n, &a, q.id, "fs/trash", &e))
+		if (strs_has(in_use, q.id) || removed_set_aside_copy(n, t, q.id, &e) < 0 ||
+		    move_copy(n, &a, q.id, "fs/trash", &e))
 			continue;
 		telling++;
 		node_command(n, STR(OPERATOR_ACCOUNT), CMD_DRBD_VOLUME_DISCARDED, by_id_fields, &q,
@@ -194,7 +196,9 @@ void drbd_volume_files_sweep(struct node_role *n, struct view_txn *t, const stru
 	                  .p;
 	path_list(&a, n->rt.data, DRBD_VOLUMES_DIR, &ids, NULL);
 	for (size_t i = 0; i < ids.n; i++)
-		if (!strs_has(in_use, ids.v[i]) && move_copy(n, &a, ids.v[i], orphans, &e) == 0)
+		if (!strs_has(in_use, ids.v[i]) &&
+		    removed_set_aside_copy(n, t, ids.v[i], &e) == 0 &&
+		    move_copy(n, &a, ids.v[i], orphans, &e) == 0)
 			log_warn("a copy that the state does not place on this node was set aside",
 			         L("id", ids.v[i]), L("directory", orphans));
 }

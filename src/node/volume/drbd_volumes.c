@@ -8,6 +8,7 @@
 #include "codec/rec.h"
 #include "node/net/remotes.h"
 #include "node/report.h"
+#include "node/volume/removed.h"
 #include "node/volume/shares.h"
 #include "node/volume/transfer.h"
 #include "os/path.h"
@@ -179,6 +180,8 @@ static void job_ended(struct loop_watch *w, uint32_t events)
 		err_set(&e, EIO, "a process that sets up the volume was killed");
 	loop_remove(&mirrors.n->loop, w);
 	fd_close(&w->fd);
+	if (e.code == ENOSPC && l->action == DO_ATTACH) /* an image is allocated at once */
+		removed_make_room(mirrors.n, 1);
 	if (e.code)
 		lane_failed(l, l->action, &e);
 	else if (l->action == l->failed)

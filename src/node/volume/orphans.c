@@ -1,8 +1,10 @@
 #include "node/volume/orphans.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "base/log.h"
 #include "node/report.h"
+#include "node/volume/removed.h"
 #include "node/volume/transfer.h"
 #include "os/path.h"
 #include "store/view_records.h"
@@ -70,7 +72,22 @@ static int rescue_volume(struct rescue *r, struct str account, struct str name, 
 		orphan = runtime_volume_is_stale(&r->n->rt, account, name, v.created.ns, e);
 	if (orphan <= 0)
 		return orphan;
-	return keep_volume(r, account, name, e);
+	return removed_set_aside(r->n, r->t, account, name, e) ?: keep_volume(r, account, name, e);
+}
+
+/* The recovery may have undone a removal, or lost its record. */
+static int rescue_removed(struct rescue *r, struct err *e)
+{
+	struct removed_volumes known;
+	struct strs ids;
+
+	if (removed_list(r->n, r->t, r->a, STR(""), &known, e))
+		return -1;
+	path_list(r->a, r->n->rt.data, REMOVED_DIR, &ids, NULL);
+	for (size_t i = 0; i < ids.n; i++)
+		if (!FIND_BY(&known, id, ids.v[i]) && keep(r, "removed", ids.v[i], e))
+			return -1;
+	return 0;
 }
 
 int orphans_rescue(struct node_role *n, struct view_txn *t, struct err *e)
@@ -95,6 +112,8 @@ int orphans_rescue(struct node_role *n, struct view_txn *t, struct err *e)
 		if (rescue_container(&r, ids.v[i], e))
 			return -1;
 	if (keep(&r, ".", STR("moves"), e)) /* the recovery may have undone a switch */
+		return -1;
+	if (rescue_removed(&r, e))
 		return -1;
 	return unlinkat(n->rt.data, ORPHANS_MARKER, 0) ? err_sys(e, "remove " ORPHANS_MARKER) : 0;
 }

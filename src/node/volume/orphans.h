@@ -1,6 +1,6 @@
 /* After a forced recovery, a node that rejoins may hold containers and volumes that the recovered
  * state never heard of. Garbage collection would delete them; they go to fs/orphans instead. So
- * does a volume that was removed, or restored from a snapshot, while this node was lost. */
+ * does, before RECORDS_REMOVED, a volume that was removed or restored while this node was lost. */
 #ifndef NODE_VOLUME_ORPHANS_H
 #define NODE_VOLUME_ORPHANS_H
 

@@ -7,6 +7,7 @@
 #include "base/rand.h"
 #include "model/volume_restore.h"
 #include "model/volume_standby.h"
+#include "node/volume/removed.h"
 #include "node/volume/shares.h"
 #include "os/path.h"
 #include "os/proc.h"
@@ -103,22 +104,24 @@ int staging_retain(struct node_role *n, struct view_txn *t, enum tree_kind kind,
                    struct str name, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
+	const struct migration *last = NULL;
 	struct migrations all = { 0 };
+	struct tree_paths p;
 
 	if (view_list(t, &a, key_prefix(&a, KEY_MIGRATION, account), migration_fields,
 	              sizeof *all.v, &all, e))
 		return -1;
-	for (const struct migration *m = all.v; m < all.v + all.n; m++) {
-		if (!pairs_get(kind == TREE_VOLUME ? &m->volumes : &m->containers, name))
-			continue;
-		if (m->switched && str_eq(m->source, n->id)) {
-			struct tree_paths p = tree_paths_of(&a, kind, account, m->id, name);
-
-			return staging_retire(n, &p, e);
-		}
-		return m->held && str_eq(m->target, n->id);
-	}
-	return 0;
+	for (const struct migration *m = all.v; !last && m < all.v + all.n; m++)
+		if (pairs_get(kind == TREE_VOLUME ? &m->volumes : &m->containers, name))
+			last = m;
+	if (last && last->held && str_eq(last->target, n->id))
+		return 1;
+	if (kind == TREE_VOLUME && removed_set_aside(n, t, account, name, e))
+		return -1;
+	if (!last || !last->switched || !str_eq(last->source, n->id))
+		return 0;
+	p = tree_paths_of(&a, kind, account, last->id, name);
+	return staging_retire(n, &p, e);
 }
 
 static int trash(struct node_role *n, struct arena *a, const char *dir, struct str name,

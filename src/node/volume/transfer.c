@@ -9,6 +9,7 @@
 #include "node/running.h"
 #include "node/volume/drbd_volumes.h"
 #include "node/volume/orphans.h"
+#include "node/volume/removed.h"
 #include "node/volume/shares.h"
 #include "os/path.h"
 #include "store/db.h"
@@ -406,10 +407,17 @@ static int install(struct transfer *t, const struct member *m, struct err *e)
 
 	if (t->call->kind == TRANSFER_REPLACE || m->kind == TREE_CHECKPOINTS)
 		share_checkpoints_discard(t->n, t->call->account, m->name);
-	if (t->call->kind == TRANSFER_REPLACE && keep_replaced(t, m, e))
+	if (t->call->kind == TRANSFER_REPLACE && !t->restore.recorded && keep_replaced(t, m, e))
 		return -1;
 	if (m->kind == TREE_VOLUME &&
 	    orphans_keep_volume(t->n, &t->txn, t->call->account, m->name, e))
+		return -1;
+	if (t->call->kind == TRANSFER_REPLACE && t->restore.removed.n)
+		return removed_bring_back(t->n, &t->txn, t->call->account, t->restore.removed,
+		                          m->name, e)
+		               ?: home_ensure(t, m, e);
+	if (m->kind == TREE_VOLUME &&
+	    removed_set_aside(t->n, &t->txn, t->call->account, m->name, e))
 		return -1;
 	if (m->kind == TREE_CONTAINER &&
 	    view_get_raw(&t->txn, t->a, key_make(t->a, KEY_WORK, t->n->id, m->name), &eviction, e))

@@ -1,8 +1,9 @@
 /* The node's part in migrations and snapshots.
  *
  * A copy grows in fs/moves/<id>/{volumes,containers,logs,checkpoints}/<name>, and is renamed into
- * place once it is verified. After a migration the source keeps its old trees under the same names,
- * and so does a home whose volume was restored in place. A standby keeps its copy there too. */
+ * place once it is verified. A standby keeps its copy there too. After a migration the source
+ * keeps the old trees of its containers under the same names. Before RECORDS_REMOVED it does so
+ * with volumes as well, and so does a home whose volume was restored in place. */
 #ifndef NODE_VOLUME_TRANSFER_H
 #define NODE_VOLUME_TRANSFER_H
 
@@ -57,7 +58,7 @@ int staging_retire(struct node_role *n, const struct tree_paths *p, struct err *
 void staging_sweep(struct node_role *n, struct view_txn *t);
 
 /* Before the files of a volume or container that is placed elsewhere are removed: keeps those that
- * a migration has left behind. 1: they are arriving, and must stay. */
+ * a removed volume or a migration has left behind. 1: they are arriving, and must stay. */
 int staging_retain(struct node_role *n, struct view_txn *t, enum tree_kind kind, struct str account,
                    struct str name, struct err *e);
 

@@ -6,6 +6,7 @@
 #include "model/rbac.h"
 #include "sched/limits.h"
 #include "store/cmd.h"
+#include "store/removed.h"
 #include "store/cmd/object.h"
 #include "store/service/task.h"
 
@@ -89,7 +90,7 @@ static int drop_thing(struct command_env *c, struct str key, struct str name, st
 
 	switch (key.p[0]) {
 	case 'v':
-		return volume_drop(c, c->account, name, e);
+		return volume_discard(c, c->account, name, e);
 	case 'N':
 		return txn_get(c->t, c->a, key, network_fields, &n, e) < 0 ? -1 : network_drop(c, &n, e);
 	case 'i':
@@ -224,7 +225,7 @@ COMMAND(cmd_account_limit)
 	if (q->limits.objects >= 0)
 		a.limits.objects = q->limits.objects;
 	*result = rec_encode_arena(c->a, account_fields, &a);
-	return limits_heeded(c, &a.limits, e) || account_save(c, &a, e) ? -1 : 0;
+	return limits_heeded(c, &a.limits, e) || account_save(c, &a, e) || removed_trim(c, a.login, e) ? -1 : 0;
 }
 
 COMMAND(cmd_account_update)

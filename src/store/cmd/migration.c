@@ -5,6 +5,7 @@
 #include "codec/rec.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/removed.h"
 
 #include <errno.h>
 
@@ -77,7 +78,7 @@ static int release_bystanders(struct command_env *c, struct migration *old,
 	return txn_put(c->t, key_of(c, old->id), migration_fields, old, e);
 }
 
-/* A container or volume is in one record at most: an earlier migration is finalized. */
+/* A container or volume is in one record at most, so that of an earlier migration goes. */
 static int claim_members(struct command_env *c, struct migration *m, struct err *e)
 {
 	struct migrations all;
@@ -185,7 +186,7 @@ COMMAND(cmd_migration_action)
 	paused = str_is(m.state, "paused");
 	if (str_is(q->action, "finalize") && !pending) {
 		*result = rec_encode_arena(c->a, migration_fields, &m);
-		return txn_del(c->t, key_of(c, m.id), e);
+		return removed_forget_move(c, &m, e) ?: txn_del(c->t, key_of(c, m.id), e);
 	}
 	if ((str_is(q->action, "sync") || str_is(q->action, "switch")) && paused) {
 		phase_begin(c, &m, q->action);

@@ -255,7 +255,7 @@ static int drop_volumes(struct command_env *c, const struct container *ct, struc
 	rc = own.names.n ? containers_each(c, ct->account, spare_shared, &own, e) : 0;
 	for (size_t i = 0; rc == 0 && i < ct->mounts.n; i++)
 		if (map_del(&own.names, ct->mounts.v[i].name))
-			rc = volume_drop(c, ct->account, ct->mounts.v[i].name, e);
+			rc = volume_discard(c, ct->account, ct->mounts.v[i].name, e);
 	map_release(&own.names);
 	return rc;
 }

@@ -9,6 +9,7 @@
 #include "store/failover.h"
 #include "store/migration.h"
 #include "store/drbd_volume.h"
+#include "store/removed.h"
 #include "store/restore.h"
 #include "store/pool.h"
 #include "store/shutdown.h"
@@ -178,7 +179,7 @@ static int forget_some(struct command_env *c, struct containers *all, const stru
 	for (size_t i = 0; i < volumes->n; i++) {
 		if (txn_set(c->t).n >= until)
 			return 1;
-		if (tasks_forget_volume(c, volumes->v[i].key, volumes->v[i].val, e) || volume_drop(c, volumes->v[i].key, volumes->v[i].val, e))
+		if (tasks_forget_volume(c, volumes->v[i].key, volumes->v[i].val, e) || volume_discard(c, volumes->v[i].key, volumes->v[i].val, e))
 			return -1;
 	}
 	return 0;
@@ -211,6 +212,8 @@ COMMAND(cmd_node_remove)
 	more = forget_some(c, &all, &v.found, e);
 	if (!more)
 		more = failover_forget_node(c, n.id, e);
+	if (!more)
+		more = removed_forget_node(c, n.id, e);
 	if (!more)
 		more = blobs_forget_node(c, n.id, e);
 	*result = rec_encode_arena(c->a, removal_fields, &(struct removal){ more > 0 });

@@ -7,6 +7,7 @@
 #include "store/drbd_volume.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
+#include "store/removed.h"
 #include "store/restored.h"
 #include "store/shutdown.h"
 #include "store/worker.h"
@@ -70,9 +71,8 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 	return 0;
 }
 
-COMMAND(cmd_restore_begin)
+int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e)
 {
-	const struct volume_restore *q = in;
 	struct volume_restore r = {
 		.id = str_head(alloc_id(c), 32),
 		.account = c->account,
@@ -81,6 +81,9 @@ COMMAND(cmd_restore_begin)
 		.taken = q->taken,
 		.failover = q->failover,
 		.disk = q->disk,
+		.removed = q->removed,
+		.switched = q->switched,
+		.recorded = q->switched,
 		.state = STR("running"),
 		.created.ns = c->now_ns,
 	};
@@ -93,6 +96,10 @@ COMMAND(cmd_restore_begin)
 	r.source = r.target = v.node;
 	r.source_name = r.target_name = home.name;
 	r.source_lost = str_is(home.state, "lost");
+	if (r.removed.n) {
+		r.target = q->target;
+		r.target_name = q->target_name;
+	}
 	if (r.failover && (!r.source_lost || !str_eq(q->source, v.node)))
 		return err_set(e, EALREADY, "the node of volume %.*s is not lost", STR_ARG(v.name));
 	if (!v.disk && r.disk) {
@@ -103,12 +110,25 @@ COMMAND(cmd_restore_begin)
 	if (check_volume(c, &v, e) || inherit(c, &v, &r, e))
 		return -1;
 	if (shutdown_check_failover(c, &r, e) ||
-	    ((r.source_lost || !r.source.n) && restore_choose_target(c, &r, e))) {
+	    (!r.removed.n && (r.source_lost || !r.source.n) && restore_choose_target(c, &r, e))) {
 		if (!r.failover)
 			return -1;
 		end(c, &r, str_of(e->msg)); /* the owner reads it in the record */
 	}
-	return save(c, &r, result, e);
+	*q = r;
+	return save(c, &r, &(struct str){ 0 }, e);
+}
+
+COMMAND(cmd_restore_begin)
+{
+	struct volume_restore *r = in;
+
+	r->removed = STR_NONE;
+	r->switched = false;
+	if (restore_begin(c, r, e))
+		return -1;
+	*result = rec_encode_arena(c->a, volume_restore_fields, r);
+	return 0;
 }
 
 static int step_switch(struct command_env *c, struct volume_restore *r, struct err *e)
@@ -127,13 +147,28 @@ static int step_switch(struct command_env *c, struct volume_restore *r, struct e
 		               STR_ARG(r->source_name));
 	if (shutdown_check_failover(c, r, e))
 		return -1;
+	if (str_eq(v.node, r->target) && removed_keep(c, &v, REASON_REPLACED, e))
+		return -1;
 	v.hold = STR(HOLD_REPLACE);
 	r->switched = true;
+	r->recorded = records_known(c, RECORDS_REMOVED);
 	if (volume_rehome(c, &v, r->target, e) || restore_hold_users(c, r, e) ||
 	    snapshot_plan_cancel(c, &v, e))
 		return -1;
 	return event_add(c, "volume", "restore", v.name, STR_NONE, &(struct pairs){ attributes, 3 },
 	                 e);
+}
+
+/* The files that an undelete has put in place are no removed volume any more. */
+static int take_over(struct command_env *c, struct volume_restore *r, const struct volume *v,
+                     struct err *e)
+{
+	struct removed_volumes was;
+
+	if (removed_load(c, &(struct strs){ &r->removed, 1 }, &was, e) ||
+	    txn_del(c->t, removed_volume_key(c->a, was.v), e) || snapshot_plan_hasten(c, v, e))
+		return -1;
+	return was.v->copy.n ? drbd_volume_adopt(c, v, was.v->id, e) : drbd_volume_renew(c, v, e);
 }
 
 static int step_release(struct command_env *c, struct volume_restore *r, struct err *e)
@@ -147,9 +182,10 @@ static int step_release(struct command_env *c, struct volume_restore *r, struct 
 	r->installed = true;
 	r->origin = r->snapshot;
 	r->origin_installed.ns = c->now_ns;
-	return volume_save(c, &v, e) || drbd_volume_refill(c, &v, e)
-	               ? -1
-	               : restore_release_users(c, r, e);
+	if (volume_save(c, &v, e) ||
+	    (r->removed.n ? take_over(c, r, &v, e) : drbd_volume_renew(c, &v, e)))
+		return -1;
+	return restore_release_users(c, r, e);
 }
 
 static int step(struct command_env *c, struct volume_restore *r, const struct restore_step *q,
@@ -176,7 +212,7 @@ COMMAND(cmd_restore_step)
 		return -1;
 	if (!restore_is_running(&r) || !str_eq(r.id, q->id) || !sender_acts_for(c, r.target))
 		return err_set(e, ESTALE, "the restore was given up");
-	if (!r.snapshot.n) {
+	if (!r.snapshot.n && !r.removed.n) {
 		r.snapshot = q->snapshot;
 		r.taken = q->taken;
 	}

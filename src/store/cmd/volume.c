@@ -5,6 +5,7 @@
 #include "store/migration.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/removed.h"
 #include "store/restore.h"
 
 #include <errno.h>
@@ -136,11 +137,21 @@ int volume_ensure(struct command_env *c, struct volume *v, struct err *e)
 	return txn_put(c->t, key, volume_fields, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
 }
 
+/* It is a new volume to the nodes and to its snapshots. Two copies are placed once the files are there. */
+int volume_recreate(struct command_env *c, struct volume *v, struct err *e)
+{
+	if (event_time(c, &v->created.ns, e) || volume_scope_admit(c, v, e) || drbd_volume_check_new(c, v, e))
+		return -1;
+	return volume_save(c, v, e) || snapshot_plan_create(c, v, e) || volume_event(c, v, "create", e) ? -1 : 0;
+}
+
 /* Its files on a lost node may be newer than any snapshot. */
-static int leave_home(struct command_env *c, const struct volume *v, struct err *e)
+static int leave_home(struct command_env *c, const struct volume *v, struct str successor, struct err *e)
 {
 	if (!place_lost(c, v->node) || !records_known(c, RECORDS_MIGRATIONS))
 		return 0;
+	if (records_known(c, RECORDS_REMOVED))
+		return removed_keep_lost(c, v, successor, e);
 	return txn_put_raw(c->t, key_make(c->a, KEY_ORPHAN, v->node, v->account, v->name), STR(""), e);
 }
 
@@ -148,7 +159,7 @@ int volume_rehome(struct command_env *c, struct volume *v, struct str node, stru
 {
 	bool moves = !str_eq(v->node, node);
 
-	if (moves && (node_volume_check_arrival(c, v->name, node, e) || leave_home(c, v, e)))
+	if (moves && (node_volume_check_arrival(c, v->name, node, e) || leave_home(c, v, node, e)))
 		return -1;
 	v->node = node;
 	if (moves && drbd_volume_rehome(c, v, e))
@@ -156,7 +167,7 @@ int volume_rehome(struct command_env *c, struct volume *v, struct str node, stru
 	return volume_save(c, v, e);
 }
 
-int volume_drop(struct command_env *c, struct str account, struct str name, struct err *e)
+static int drop(struct command_env *c, struct str account, struct str name, bool keep, struct err *e)
 {
 	struct str key = key_make(c->a, "v", account, name, STR_NONE);
 	struct volume v = { 0 };
@@ -164,7 +175,19 @@ int volume_drop(struct command_env *c, struct str account, struct str name, stru
 
 	if (rc <= 0)
 		return rc;
-	return leave_home(c, &v, e) || drbd_volume_drop(c, &v, e) || txn_del(c->t, key, e) || restore_forget(c, &v, e) || snapshot_plan_drop(c, &v, e) || volume_event(c, &v, "destroy", e) ? -1 : 0;
+	if (keep && records_known(c, RECORDS_REMOVED) ? removed_keep(c, &v, REASON_REMOVED, e) : leave_home(c, &v, STR_NONE, e))
+		return -1;
+	return drbd_volume_drop(c, &v, e) || txn_del(c->t, key, e) || restore_forget(c, &v, e) || snapshot_plan_drop(c, &v, e) || volume_event(c, &v, "destroy", e) ? -1 : 0;
+}
+
+int volume_drop(struct command_env *c, struct str account, struct str name, struct err *e)
+{
+	return drop(c, account, name, true, e);
+}
+
+int volume_discard(struct command_env *c, struct str account, struct str name, struct err *e)
+{
+	return drop(c, account, name, false, e);
 }
 
 COMMAND(cmd_volume_create)

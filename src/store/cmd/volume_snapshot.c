@@ -40,6 +40,17 @@ static int check_upgraded(struct command_env *c, struct err *e)
 	return records_require(c, RECORDS_SCHEDULES, "a change of schedule", e);
 }
 
+/* Also the value "off" would make an older node reject the options. */
+static int check_tiers(struct command_env *c, const struct pairs *options, struct err *e)
+{
+	struct str schedule = pairs_value(options, "snapshot");
+
+	if (!pairs_get(options, STR("keep-hourly")) && !pairs_get(options, STR("keep-daily")) &&
+	    !str_contains(schedule, "keep-"))
+		return 0;
+	return records_require(c, RECORDS_SNAPSHOT_TIERS, "keep-hourly or keep-daily", e);
+}
+
 int snapshot_plan_create(struct command_env *c, const struct volume *v, struct err *e)
 {
 	struct snapshot_plan plan = { .account = v->account, .volume = v->name };
@@ -49,7 +60,7 @@ int snapshot_plan_create(struct command_env *c, const struct volume *v, struct e
 		return err_set(e, EINVAL,
 		               "a mount cannot restore a snapshot; first run docker volume create "
 		               "-o from=SNAPSHOT");
-	if (snapshot_schedule_parse(&v->options, &schedule, e))
+	if (snapshot_schedule_parse(&v->options, &schedule, e) || check_tiers(c, &v->options, e))
 		return -1;
 	for (size_t i = 0; i < v->options.n; i++)
 		if (str_is(v->options.v[i].val, "off") && check_upgraded(c, e))
@@ -81,14 +92,27 @@ int snapshot_plan_check_existing(const struct volume *old, const struct volume *
 	if (snapshot_schedule_parse(&old->options, &has, e) ||
 	    snapshot_schedule_parse(&wanted->options, &wants, e))
 		return -1;
-	if (wants.interval_ns && (wants.interval_ns != has.interval_ns || wants.keep != has.keep ||
-	                          (wants.failover && !has.failover)))
+	if (wants.interval_ns &&
+	    (wants.interval_ns != has.interval_ns || !snapshot_schedule_keeps_eq(&wants, &has) ||
+	     (wants.failover && !has.failover)))
 		return err_set(e, EEXIST,
 		               "volume %.*s exists without this schedule; change it with `triton "
 		               "volume set %.*s %s`",
 		               STR_ARG(old->name), STR_ARG(old->name),
 		               snapshot_schedule_text(&a, &wanted->options).p);
 	return 0;
+}
+
+int snapshot_plan_hasten(struct command_env *c, const struct volume *v, struct err *e)
+{
+	struct snapshot_plan plan = { 0 };
+
+	if (txn_get(c->t, c->a, key_of(c, v), snapshot_plan_fields, &plan, e) < 0)
+		return -1;
+	if (!plan.due.ns || !volume_fails_over(&v->options))
+		return 0;
+	plan.due.ns = c->now_ns;
+	return txn_put(c->t, key_of(c, v), snapshot_plan_fields, &plan, e);
 }
 
 int snapshot_plan_drop(struct command_env *c, const struct volume *v, struct err *e)
@@ -205,8 +229,8 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 		return 0;
 	if (pairs_get(&options, STR("type")))
 		return err_set(e, EINVAL, "only volumes without a type have snapshots");
-	if (check_upgraded(c, e) || drbd_volume_options_check(&options, v->size, e) ||
-	    volume_scope_check(&options, e))
+	if (check_upgraded(c, e) || check_tiers(c, &options, e) ||
+	    drbd_volume_options_check(&options, v->size, e) || volume_scope_check(&options, e))
 		return -1;
 	v->options = options;
 	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
@@ -231,8 +255,8 @@ COMMAND(cmd_volume_set)
 	for (size_t i = 0; i < q->options.n; i++)
 		if (!snapshot_is_option(q->options.v[i].key))
 			return err_set(e, EINVAL,
-			               "the option %.*s cannot change; only snapshot, keep and "
-			               "failover can",
+			               "the option %.*s cannot change; only snapshot, keep, "
+			               "keep-hourly, keep-daily and failover can",
 			               STR_ARG(str_head(q->options.v[i].key, 40)));
 	if (snapshot_schedule_set(c, &v, snapshot_options_edit(c->a, &v.options, &q->options), e) <
 	    0)
@@ -330,5 +354,5 @@ COMMAND(cmd_volume_restored)
 		return err_set(e, ENOENT, "volume %.*s was removed during the restore",
 		               STR_ARG(v.name));
 	v.hold = STR_NONE;
-	return q->hold.n ? volume_drop(c, v.account, v.name, e) : volume_save(c, &v, e);
+	return q->hold.n ? volume_discard(c, v.account, v.name, e) : volume_save(c, &v, e);
 }

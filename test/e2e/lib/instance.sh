@@ -254,6 +254,13 @@ everything_remove() {
 		account_api $login DELETE /volumes/triton-binds
 		as $login docker image prune -af
 	done >/dev/null 2>&1
+	removed_purge
+}
+
+removed_purge() { # the removed volumes of all accounts
+	local login name
+	"$TRITON" volume list --removed --all --json --run-dir "$RUN" | jq -r '.[] | "\(.account) \(.name)"' | sort -u |
+		while read -r login name; do "$TRITON" volume purge "$name" --account "$login" --run-dir "$RUN" || true; done >/dev/null 2>&1
 }
 
 # Few processes for both: an emulated machine needs a tenth of a second for each.
@@ -286,6 +293,7 @@ counts_take() {
 	echo "workloads $(namespace_processes | wc -l)"
 	echo "root-file-systems $(ls "$DATA/fs/containers" 2>/dev/null | wc -l)"
 	echo "container-directories $(ls "$DATA/containers" 2>/dev/null | wc -l)"
+	echo "removed-volumes $(ls "$DATA/fs/removed" 2>/dev/null | wc -l)"
 	echo "staging $(ls "$DATA/staging" 2>/dev/null | wc -l)"
 	echo "trash $(find "$DATA/fs" "$DATA/containers" "$DATA/blobs" -maxdepth 3 -name '.gone-*' 2>/dev/null | wc -l)"
 	echo "shim-sockets $(ls "$RUN/shim" 2>/dev/null | wc -l)"

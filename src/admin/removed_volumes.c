@@ -1,0 +1,156 @@
+/* The routes of `triton volume list --removed`, `undelete` and `purge`. */
+#include "admin/routes.h"
+
+#include "api/auth/resource.h"
+#include "api/handler.h"
+#include "base/version.h"
+#include "model/removed_volume.h"
+#include "model/volume_restore.h"
+
+#include <errno.h>
+
+static int describe(struct req *r, const struct removed_volumes *all, struct removed_listings *out,
+                    struct err *e)
+{
+	struct str setting = STR_NONE;
+	struct arena *a = &r->arena;
+	struct nodes_seen seen = { 0 };
+	auto_view t = { 0 };
+	int64_t keep_ns;
+
+	*out = (struct removed_listings){ arena_new_n(a, struct removed_listing, all->n), all->n };
+	if (api_view(r, &t, e) || view_get_raw(&t, a, STR(KEY_KEEP_REMOVED), &setting, e) < 0 ||
+	    keep_removed_parse(setting, &keep_ns, e))
+		return -1;
+	for (size_t i = 0; i < all->n; i++) {
+		const struct removed_volume *it = &all->v[i];
+		const struct node *n = node_seen(r, &t, &seen, it->node);
+		const char *state = it->set_aside.ns ? "kept" : "pending";
+		struct volume_restore restore = { 0 };
+
+		if (it->undeleted_as.n &&
+		    view_get(&t, a, key_make(a, KEY_RESTORE, it->volume.account, it->undeleted_as),
+		             volume_restore_fields, &restore, e) < 0)
+			return -1;
+		if (restore_claims(&restore, it->id))
+			state = "undeleting";
+		out->v[i] = (struct removed_listing){
+			.id = it->id,
+			.account = it->volume.account,
+			.name = it->volume.name,
+			.node = n ? n->name : STR(""),
+			.reason = it->reason,
+			.state = str_of(node_is_lost(n) ? "unreachable" : state),
+			.removed = it->removed,
+			.expires.ns = removed_volume_expiry(it, keep_ns),
+			.size = it->set_aside.ns ? it->bytes : -1,
+		};
+	}
+	return 0;
+}
+
+static int reply_listings(struct req *r, const struct removed_volumes *all, struct err *e)
+{
+	struct removed_listings out;
+
+	return describe(r, all, &out, e)
+	               ?: reply_array(r, removed_listing_fields, sizeof *out.v, &out, e);
+}
+
+int admin_removed_volumes(struct req *r, struct err *e)
+{
+	struct removed_volumes all = { 0 };
+	struct str prefix;
+
+	if (admin_choose_prefix(r, KEY_REMOVED, &prefix, e) ||
+	    api_list(r, prefix, removed_volume_fields, sizeof *all.v, &all, e))
+		return -1;
+	removed_volumes_sort_newest(&all);
+	return reply_listings(r, &all, e);
+}
+
+/* Rules see it as the volume that it was, with the role tags that it had. */
+static int authorize(struct req *r, const char *action, const struct removed_volume *it,
+                     struct err *e)
+{
+	struct str name = it->whole.name.n ? it->whole.name : it->volume.name;
+	const struct policy_resource was = {
+		.path = arena_printf(&r->arena, "/%.*s/volumes/%.*s", STR_ARG(who(r)->login),
+		                     STR_ARG(name)),
+		.role_tags = it->roles,
+	};
+
+	return who(r)->user.n ? api_authorize(r, action, &was, e) : 0;
+}
+
+static int find(struct req *r, struct removed_volumes *named, struct err *e)
+{
+	struct removed_volumes all = { 0 };
+
+	if (admin_choose_account(r, e) ||
+	    records_need(r, RECORDS_REMOVED, "keeping removed volumes", e) ||
+	    api_list(r, key_prefix(&r->arena, KEY_REMOVED, who(r)->login), removed_volume_fields,
+	             sizeof *all.v, &all, e))
+		return -1;
+	return removed_volumes_named(&r->arena, &all, req_var(r, "name"), named, e);
+}
+
+static int request_of(struct req *r, const char *action, const struct removed_volumes *named,
+                      struct removed_request *q, struct err *e)
+{
+	q->ref = req_var(r, "name");
+	for (size_t i = 0; i < named->n; i++) {
+		if (authorize(r, action, &named->v[i], e))
+			return -1;
+		strs_add(&r->arena, &q->ids, named->v[i].id);
+	}
+	return 0;
+}
+
+/* Answers with what an undelete of this name would bring back. */
+int admin_removed_volume_show(struct req *r, struct err *e)
+{
+	struct removed_volumes named;
+
+	if (find(r, &named, e))
+		return -1;
+	removed_volumes_choose(&named, req_var(r, "name"));
+	return reply_listings(r, &named, e);
+}
+
+int admin_volume_undelete(struct req *r, struct err *e)
+{
+	struct removed_request q = { .to = req_query(r, "to"),
+		                     .replace = req_query_bool(r, "replace") };
+	struct undeleted out = { 0 };
+	struct removed_volumes named;
+
+	if (q.replace && who(r)->user.n)
+		return err_set(e, EPERM,
+		               "only the account itself may replace the files of a volume; bring "
+		               "them back under a new name with --to");
+	if (find(r, &named, e))
+		return -1;
+	removed_volumes_choose(&named, req_var(r, "name"));
+	if (request_of(r, "getvolume", &named, &q, e) ||
+	    resource_authorize(r, "createvolume", STR("volumes"), STR(""), e))
+		return -1;
+	if (api_command(r, CMD_VOLUME_UNDELETE, removed_request_fields, &q, undeleted_fields, &out,
+	                e)) {
+		if (e->code == ENOSPC) /* a conflict, not a fault of the server */
+			e->code = EBUSY;
+		return -1;
+	}
+	return reply_array(r, volume_restore_fields, sizeof *out.restores.v, &out.restores, e);
+}
+
+int admin_volume_purge(struct req *r, struct err *e)
+{
+	struct removed_request q = { 0 };
+	struct removed_volumes named;
+
+	if (find(r, &named, e) || request_of(r, "purgevolume", &named, &q, e) ||
+	    api_command(r, CMD_VOLUME_PURGE, removed_request_fields, &q, NULL, NULL, e))
+		return -1;
+	return reply_listings(r, &named, e);
+}

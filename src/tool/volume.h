@@ -1,0 +1,28 @@
+/* What the files of `triton volume` share. */
+#ifndef TOOL_VOLUME_H
+#define TOOL_VOLUME_H
+
+#include "model/migration.h"
+#include "model/volume_restore.h"
+#include "tool/request.h"
+
+#define VOLUMES "/triton/v1/volumes"
+
+/* A request for the account that --account names. It decodes the answer if `f` is given. */
+int volume_request(struct admin *c, const char *method, struct str path, const struct field *f,
+                   void *out, struct err *e);
+/* With --all, the table begins with a column for the account. */
+struct table volume_table(struct admin *c, const char *columns);
+/* Shows its progress until it has ended, and leaves the outcome in `r`. */
+int volume_await_restore(struct admin *c, struct volume_restore *r, struct err *e);
+/* Begins a move and follows it. With `node` NULL, triton chooses one. */
+int volume_move(struct admin *c, const char *name, const char *node, struct migration *m,
+                struct err *e);
+
+/* --- volume_removed.c --- */
+
+int volume_list_removed(struct admin *c, char **word, struct err *e);
+int volume_undelete(struct admin *c, char **word, struct err *e);
+int volume_purge(struct admin *c, char **word, struct err *e);
+
+#endif
