@@ -1,5 +1,7 @@
 #include "object/reserved.h"
 
+#include "model/image.h"
+
 #include <errno.h>
 
 /* The last name of one of S3's flat paths may have slashes. */
@@ -29,14 +31,21 @@ bool path_is_of_logs(const struct object_path *p, struct str *owner)
 	return true;
 }
 
-/* An object at another depth is no snapshot, and the snapshot commands could not remove it. */
+/* The snapshot commands could not remove an object with any other path. */
+static bool names_a_snapshot(const struct object_path *p, struct str *volume)
+{
+	return path_is_of_snapshots(p, volume) && p->names.n == 4 &&
+	       volume_name_check(*volume, NULL) == 0 && str_is_name(p->names.v[3], 1, 128) &&
+	       !str_is(p->names.v[3], "latest");
+}
+
 int snapshot_check_untouched(const struct object_path *p, const struct object *existing,
                              const struct object_change *change, struct err *e)
 {
 	struct str volume;
 
-	if (!change->for_client || !existing || existing->directory || p->names.n != 4 ||
-	    !path_is_of_snapshots(p, &volume))
+	if (!change->for_client || !existing || existing->directory ||
+	    !names_a_snapshot(p, &volume))
 		return 0;
 	return err_set(e, EPERM,
 	               "this object is a snapshot of a volume, and cannot be changed; delete it "

@@ -84,6 +84,14 @@ test_a_snapshot_downloads_as_one_archive_and_uploads_again() {
 	fi
 	restores_as other@uploaded "$listing"
 	cmp "$dir/big" <(laptop volume get other@uploaded big | tar xO)
+
+	is "$(s3_curl $object -T "$C/part")" "AccessDenied 403"
+	is "$(s3_curl $object -X DELETE)" "AccessDenied 403"
+	is "$(s3_curl $object -X PUT -H "x-amz-copy-source: /volume-snapshots/data/first")" "AccessDenied 403"
+	is "$(s3_curl '/volume-snapshots?lifecycle=' -X PUT -d '<LifecycleConfiguration/>')" "AccessDenied 403"
+	restores_as data@second "$listing"
+	is "$(s3_curl /volume-snapshots/data/no%20snapshot -T "$C/part")" 200
+	is "$(s3_curl /volume-snapshots/data/no%20snapshot -X DELETE)" 204
 }
 
 test_get_writes_a_file_or_a_directory() {

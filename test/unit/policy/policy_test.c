@@ -133,3 +133,25 @@ TEST(a_tag_counts_only_for_its_own_role)
 	CHECK(!policy_allows(&(struct policy_roles){ v, 2 }, &q));
 	CHECK(policy_allows(&(struct policy_roles){ v, 3 }, &q));
 }
+
+TEST(a_role_names_only_the_actions_that_it_spells_out)
+{
+	static const struct {
+		const char *rule;
+		bool names;
+	} cases[] = {
+		{ "CAN usehostname /my/hostnames/a.test", true },
+		{ "joe CAN a, b and UseHostName * WHEN day = Mon", true },
+		{ "CAN use* everything", false },
+		{ "CAN * /my/hostnames/usehostname", false },
+		{ "usehostname CAN a *", false },
+		{ "CAN a * WHEN tag_x = usehostname", false },
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct str rule = str_of(cases[i].rule);
+		struct policy_role role = { .rules = { &rule, 1 } };
+
+		CHECK_INT(policy_role_names(&role, STR("usehostname")), cases[i].names);
+	}
+}

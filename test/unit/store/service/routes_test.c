@@ -3,7 +3,10 @@
 
 #include "base/clock.h"
 #include "model/command.h"
+#include "model/secret.h"
 #include "model/service.h"
+#include "store/db.h"
+#include "store/txn.h"
 #include "unit/test.h"
 
 TEST(an_account_cannot_take_all_names_of_the_door)
@@ -74,4 +77,59 @@ TEST(a_name_keeps_a_certificate_between_its_own_and_the_wildcard)
 	CHECK_STR(chosen(&a, 0, 6, true), "own:wildcard");
 	CHECK_STR(chosen(&a, -1, 6, true), "own:wildcard");
 	CHECK_STR(chosen(&a, 90, 6, true), "own:own");
+}
+
+/* 40 secrets of 500 labels, each with a config of its name, and 240 routes of two backends. */
+static void many_secrets_write(struct arena *a, struct txn *t)
+{
+	struct secret s = { .account = STR("ann"), .revision = 3 };
+	struct err e;
+
+	for (int i = 0; i < 500; i++)
+		pairs_add(a, &s.labels, arena_printf(a, "label%d", i), STR("value"));
+	for (int i = 0; i < 80; i++) {
+		s.id = arena_printf(a, "id%d", i);
+		s.name = arena_printf(a, "name%d", i % 40);
+		s.is_config = i >= 40;
+		REQUIRE_OK(txn_put(t, secret_key(a, s.account, s.id), secret_fields, &s, &e), e);
+	}
+	for (int i = 0; i < 480; i++) {
+		struct door_backend b = { .account = s.account };
+
+		strs_add(a, &b.route.names, arena_printf(a, "n%03d.test", i / 2));
+		b.route.secret = arena_printf(a, "name%d", i / 2 % 40);
+		b.route.options.users = i % 2 ? STR("absent") : STR("name7");
+		REQUIRE_OK(txn_put(t, door_backend_key(a, arena_printf(a, "%03d", i)),
+		                   door_backend_fields, &b, &e),
+		           e);
+	}
+}
+
+TEST(routes_find_their_secrets_without_reading_each_one)
+{
+	auto_arena a = ARENA_INIT, read = ARENA_INIT;
+	auto_view v = { 0 };
+	struct routes all;
+	struct view *view;
+	char boot[64];
+	struct txn t;
+	struct db db;
+	struct err e;
+
+	REQUIRE_OK(db_boot_id(boot, &e), e);
+	REQUIRE_OK(db_open(&db, test_dir(), boot, &e), e);
+	REQUIRE_OK(txn_begin(&t, &db, &e), e);
+	many_secrets_write(&a, &t);
+	REQUIRE_OK(txn_commit(&t, 1, 1, &e) ?: db_ready(&db, &e), e);
+	db_close(&db);
+	REQUIRE((view = view_open(test_dir(), 1000, &e)));
+	REQUIRE_OK(view_begin(view, &v, &e) ?: routes_read(&v, &read, &all, &e), e);
+
+	REQUIRE(all.n == 240 && all.v[45].users_files.n == 2);
+	CHECK_STR(all.v[45].secret_key, "secret-data/ann/id5/3");
+	CHECK_STR(pairs_value(&all.v[45].users_files, "name7"), "secret-data/ann/id7/3");
+	CHECK_STR(pairs_value(&all.v[45].users_files, "absent"), "");
+	CHECK(read.total < 4 << 20);
+	view_end(&v);
+	view_close(view);
 }
