@@ -99,10 +99,11 @@ configs:
 END
 }
 rendered() { ann exec "$(task_of shop_web)" sh -c 'hostname; cat /etc/url /settings' | xargs; }
-state() { ann service inspect shop_web && ann ps -aq; }
+state() { ann service inspect shop_web | jq '.[] | del(.Version)' && ann ps -aq; }
+version() { ann service inspect -f '{{.Version.Index}}' shop_web; }
 
 test_templates_are_rendered_for_the_task_alone() {
-	local before
+	local before version
 	begin
 	printf hunter2 >"$C/word"
 	echo 'db://{{secret "word"}}@{{.Node.Hostname}}' >"$C/url"
@@ -118,8 +119,9 @@ test_templates_are_rendered_for_the_task_alone() {
 	deploy
 	until_is 30 "shop-1 db://hunter3@n2 primary shop_web hunter3" rendered
 	until_is 30 completed ann service inspect -f '{{.UpdateStatus.State}}' shop_web
-	before=$(state)
+	before=$(state) version=$(version)
 	deploy
+	is "$(version)" $((version + 1))
 	is "$(state)" "$before" "an unchanged file has changed something"
 
 	echo '{{secret (secret "word")}}' | ann config create --template-driver golang wrong -

@@ -56,7 +56,7 @@ test_a_stack_of_the_last_release_stays_as_it_is() {
 	until_is 30 2 count
 	node_stop 1
 	serve_start 1
-	before=$(tasks && ann service inspect shop_db shop_web)
+	before=$(tasks && ann service inspect shop_db shop_web | jq '.[] | del(.Version)')
 	until_ok 20 deploy
-	diff <(echo "$before") <(tasks && ann service inspect shop_db shop_web)
+	diff <(echo "$before") <(tasks && ann service inspect shop_db shop_web | jq '.[] | del(.Version)')
 }

@@ -32,9 +32,9 @@ worker_and_stack_return() {
 
 the_same_stack_file_changes_nothing() {
 	local before
-	before=$(client ann docker service inspect shop_{front,store})
+	before=$(client ann docker service inspect shop_{front,store} | jq '.[] | del(.Version)')
 	stack_deploy
-	diff <(echo "$before") <(client ann docker service inspect shop_{front,store})
+	diff <(echo "$before") <(client ann docker service inspect shop_{front,store} | jq '.[] | del(.Version)')
 }
 
 data_directory_opens() { # COMMIT

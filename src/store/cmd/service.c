@@ -136,8 +136,8 @@ static int advance(struct command_env *c, struct service *s, struct err *e)
 	return s->version == version ? 0 : volumes_follow(c, &change, e);
 }
 
-/* Then the version stays, and so does the spec to which a rollback returns. A job without a
- * schedule runs again, and an update that has paused or rolled back is judged anew. */
+/* Then only the version grows, as in Swarm, and a rollback still returns to the same spec. A job
+ * without a schedule runs again, and an update that has paused or rolled back is judged anew. */
 static bool changes_nothing(struct command_env *c, const struct service *s,
                             const struct service_spec *next)
 {
@@ -244,10 +244,9 @@ COMMAND(cmd_service_put)
 	same = q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e);
 	if (same < 0)
 		return -1;
-	if (!same) {
-		s.version++;
+	s.version++;
+	if (!same)
 		s.updated.ns = c->now_ns;
-	}
 	if (!same && mode_is_job(s.spec.mode))
 		job_deployed(&s, c->now_ns);
 	if (!q->rollback && txn_put(c->t, task_template_key(c->a, &s, s.spec.template),
