@@ -41,7 +41,8 @@ failover_volume_on() { # NODE NAME
 test_no_prune_and_no_removal_takes_what_they_need() {
 	local before volume
 	sleep_begin
-	sleeper wiki bb:volume --mount src=pages,dst=/d/named --mount dst=/d/anonymous
+	has "$(sleeper wiki bb:volume --mount src=pages,dst=/d/named --mount dst=/d/anonymous -p 8022:22 2>&1)" \
+		"A published port neither wakes the service"
 	volume_on n1 dumps
 	job dump -l "$NEVER" --mount src=dumps,dst=/d
 	for volume in old-1 old-2 old-x unused; do ann volume create $volume; done

@@ -344,6 +344,10 @@ static int scale_read(struct req *r, const struct service *old, bool from_stack,
 		               "label " LABEL_SCALE "%s needs " LABEL_HTTP_HOST
 		               ", since only the door sees requests",
 		               p->min ? "requests" : "min=0");
+	if (!p->min && q->spec.ports.n)
+		strs_add(&r->arena, &q->create.warnings,
+		         STR("A published port neither wakes the service nor keeps it awake; if "
+		             "clients use that port, set the label " LABEL_SCALE "min to 1"));
 	if (old && !from_stack && q->spec.replicas != old->spec.replicas)
 		strs_add(
 			&r->arena, &q->create.warnings,
