@@ -23,6 +23,8 @@ struct rollout_node {
 	bool lost, drained;
 	bool returns;  /* it is drained only for a shutdown, so it keeps the logs of ended tasks */
 	bool excluded; /* by the service's constraints, or its image's architecture */
+	bool only_by_pin; /* no constraint but "node==" excludes it, which yields to a task's data
+	                   */
 };
 
 enum step_kind {

@@ -65,7 +65,7 @@ static inline bool is_misplaced(const struct plan *p, const struct task *t)
 
 	if (t->makes_way)
 		return true;
-	return t->anchored ? !n || n->excluded : is_unsuitable(p, t->node);
+	return t->anchored ? !n || (n->excluded && !n->only_by_pin) : is_unsuitable(p, t->node);
 }
 
 static inline bool is_job(const struct plan *p)

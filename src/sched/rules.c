@@ -105,6 +105,11 @@ int constraints_of(struct arena *a, const struct container *c, struct rules *out
 	return 0;
 }
 
+bool rule_is_pin(const struct rule *r)
+{
+	return !r->not_ && str_is(r->key, "node");
+}
+
 int rules_spent(const struct rules *l, const char *label, struct err *e)
 {
 	if (!l->n || *l->v[0].work >= 0)

@@ -43,6 +43,9 @@ int rules_take(struct arena *a, struct container_config *c, struct err *e);
  * more then, and what was found does not count. */
 int rules_spent(const struct rules *l, const char *label, struct err *e);
 
+/* "node==NAME". A move, restore or failover of a container's volume overrides it. */
+bool rule_is_pin(const struct rule *r);
+
 /* Does the node meet it, != included? */
 bool rule_meets(const struct rule *r, const struct node *n);
 /* Is this a container that the rule speaks of (whether by == or by !=)? */

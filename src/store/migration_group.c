@@ -225,7 +225,7 @@ static int rules_merge(struct arena *a, const struct migration *m, const struct 
 	if (rules_of(a, &ct->config.labels, label, &own, e))
 		return -1;
 	for (size_t i = 0; i < own.n; i++)
-		if (m->if_idle || own.v[i].not_ || !str_is(own.v[i].key, "node"))
+		if (m->if_idle || !rule_is_pin(&own.v[i]))
 			strs_add(a, &more, own.v[i].text);
 	pairs_add(a, labels, str_of(label), json_strings(a, more));
 	return 0;

@@ -117,3 +117,29 @@ test_a_spec_that_no_node_takes_keeps_nothing_from_running() {
 	operator node label "$(nodes_of db)" disk=ssd
 	until_is 20 completed ann service inspect -f '{{.UpdateStatus.State}}' db
 }
+
+test_a_pinned_task_restarts_where_its_volume_has_taken_it() {
+	local home
+	tenant_begin
+	has "$(service db --constraint node.hostname==n3 --update-monitor 100ms \
+		--mount src=rows,dst=/d,volume-opt=snapshot=1h,volume-opt=failover=snapshot 2>&1)" "follow it and restart there"
+	until_is 20 n3 nodes_of db
+	ann exec "$(task_on db n3)" sh -c 'echo kept >/d/file'
+	laptop volume snapshot rows
+	link_down 3
+	until_ok 60 says '^n[12]$' nodes_of db
+	home=$(nodes_of db)
+	ann kill "$(task_on db "$home")"
+	until_ok 20 says '^Failed' ann service ps --format '{{.CurrentState}}' db
+	until_is 20 "$home" nodes_of db
+	ann service update -q --no-resolve-image --env-add A=b db
+	is "$(ann exec "$(task_on db "$home")" sh -c 'echo $A $(cat /d/file)')" "b kept"
+
+	# Only another constraint takes it away from its volume.
+	link_up 3
+	until_ok 20 none_is_lost
+	is "$(tasks db | wc -l) $(nodes_of db)" "1 $home"
+	ann service update -d --no-resolve-image --constraint-rm node.hostname==n3 \
+		--constraint-add "node.hostname==n$((3 - ${home#n}))" db
+	until_is 20 "n$((3 - ${home#n}))" nodes_of db
+}

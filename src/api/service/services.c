@@ -7,10 +7,14 @@
 #include "base/version.h"
 #include "model/binds.h"
 #include "model/door.h"
+#include "model/drbd_volume.h"
+#include "model/failover.h"
 #include "model/network_ids.h"
 #include "model/node_volume.h"
 #include "model/placeholder.h"
+#include "model/reach.h"
 #include "sched/job_run.h"
+#include "sched/rules.h"
 #include "sched/scale.h"
 
 #include <errno.h>
@@ -267,13 +271,50 @@ static int64_t probe_port(struct arena *a, const struct service_spec *spec,
 	return 0;
 }
 
-static bool has_node_scope(struct req *r, const struct mount_point *m)
+/* The volume as it is, or as the mount would create it. */
+static struct volume volume_of(struct req *r, const struct mount_point *m)
 {
 	struct volume v = { 0 };
 	struct err none;
 
-	return volume_has_node_scope(api_volume_find(r, m->name, &v, &none) ? &m->options
-	                                                                    : &v.options);
+	if (api_volume_find(r, m->name, &v, &none))
+		return (struct volume){ .driver = m->driver, .options = m->options };
+	return v;
+}
+
+static bool has_node_scope(struct req *r, const struct mount_point *m)
+{
+	struct volume v = volume_of(r, m);
+
+	return volume_has_node_scope(&v.options);
+}
+
+/* The service asks both to stay on a node and to outlast it, so it is told which of these holds. */
+static void pinned_failover_warn(struct req *r, struct service_request *q,
+                                 const struct container *c)
+{
+	struct rules rules = { 0 };
+	bool pinned = false;
+	struct err checked;
+
+	constraints_of(&r->arena, c, &rules, &checked);
+	for (size_t i = 0; i < rules.n; i++)
+		pinned |= rule_is_pin(&rules.v[i]) && !rules.v[i].soft;
+	for (const struct mount_point *m = c->mounts.v; pinned && m < c->mounts.v + c->mounts.n;
+	     m++) {
+		struct volume v = volume_of(r, m);
+		bool follows = !mount_is_shared(m, v.driver) && !mode_is_global(q->spec.mode);
+
+		if (volume_fails_over(&v.options) || volume_has_two_copies(&v.options))
+			strs_add(&r->arena, &q->create.warnings,
+			         arena_printf(&r->arena,
+			                      "If the volume %.*s fails over, its tasks %s",
+			                      SHOWN(m->name),
+			                      follows ? "follow it and restart there, although a "
+			                                "constraint names their node"
+			                              : "do not follow it, since a constraint "
+			                                "names their node"));
+	}
 }
 
 static void shared_volumes_warn(struct req *r, struct service_request *q, const struct container *c)
@@ -400,6 +441,7 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 	if (service_author_keep(r, old, c, &q->create.warnings, e))
 		return -1;
 	shared_volumes_warn(r, q, c);
+	pinned_failover_warn(r, q, c);
 	put.template.json = service_encode(a, q);
 	put.template.hash = q->spec.template = template_hash(a, c, q->force);
 	put.spec = q->spec;

@@ -83,6 +83,11 @@ int task_replacement_node(struct command_env *c, const struct rollout *r, const 
 int command_nest(struct command_env *c, int cmd, const struct field *f, const void *in,
                  struct str *result, struct err *e);
 
+/* Takes from `ct`, which is about to be created for `t`, the constraints "node==" that were
+ * overridden when the slot followed its volume (task_pin.c). */
+int task_pins_lift(struct command_env *c, const struct rollout *r, const struct task *t,
+                   struct container *ct, struct err *e);
+
 /* --- task_dormant.c --- */
 
 /* Call them before and after the container of a reservation is created. */

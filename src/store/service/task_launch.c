@@ -149,6 +149,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	inner.placement = &placement;
 	inner.roles = tags.roles;
 	if (prepare(c, r->service, t, &placement, &create, e) ||
+	    task_pins_lift(c, r, t, &create.c, e) ||
 	    (woken && dormant_volumes_inherit(c, woken, &create.c, e)) ||
 	    command_nest(&inner, CMD_CONTAINER_CREATE, container_create_fields, &create, &created,
 	                 e) ||

@@ -56,6 +56,20 @@ int task_full_nodes(struct command_env *c, const struct container *ct, struct st
 	return 0;
 }
 
+static void constraints_judge(const struct rules *rules, const struct node *n,
+                              struct rollout_node *out)
+{
+	bool by_others = false;
+
+	for (const struct rule *rule = rules->v; rule < rules->v + rules->n; rule++) {
+		if (rule->soft || rule_meets(rule, n))
+			continue;
+		out->excluded = true;
+		by_others |= !rule_is_pin(rule);
+	}
+	out->only_by_pin = out->excluded && !by_others;
+}
+
 static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 {
 	struct nodes all = { 0 };
@@ -84,8 +98,7 @@ static int nodes_read(struct command_env *c, struct rollout *r, struct err *e)
 			.drained = node_is_leaving(n),
 			.returns = !str_is(n->availability, "drain"),
 		};
-		for (size_t k = 0; k < rules.n; k++)
-			nodes[i].excluded |= !rules.v[k].soft && !rule_meets(&rules.v[k], n);
+		constraints_judge(&rules, n, &nodes[i]);
 		runs_somewhere = runs_somewhere ||
 		                 (!nodes[i].excluded && image_choice_for(c, &images, n->id));
 	}
