@@ -1,6 +1,7 @@
 /* `triton node drain --move-data`: begins a migration for everything on a node. */
 #include "admin/routes.h"
 
+#include "api/service/services.h"
 #include "api/transfer/migrations.h"
 #include "base/map.h"
 #include "base/version.h"
@@ -79,6 +80,18 @@ static bool skip_task(struct evacuator *x, struct arena *a, struct str record)
 	return true;
 }
 
+static bool skip_volume(struct evacuator *x, struct view_txn *t, const struct volume *v)
+{
+	struct arena *a = &x->r->arena;
+
+	if (!volume_is_of_global_service(t, v))
+		return false;
+	if (!map_put(&x->handled, key_make(a, KEY_VOLUME, v->account, v->name), x))
+		strs_add(a, &x->out.kept,
+		         arena_printf(a, "%.*s/%.*s", STR_ARG(v->account), STR_ARG(v->name)));
+	return true;
+}
+
 static int keys_on_node(struct evacuator *x, struct view_txn *t, struct strs *keys, struct err *e)
 {
 	auto_records containers =
@@ -92,7 +105,7 @@ static int keys_on_node(struct evacuator *x, struct view_txn *t, struct strs *ke
 		if (str_eq(c.node, x->node) && !skip_task(x, &containers.a, containers.val))
 			strs_add(a, keys, arena_str(a, containers.key));
 	while (!containers.failed && RECORDS_NEXT(&volumes, &v))
-		if (str_eq(v.node, x->node))
+		if (str_eq(v.node, x->node) && !skip_volume(x, t, &v))
 			strs_add(a, keys, arena_str(a, volumes.key));
 	return containers.failed || volumes.failed ? -1 : 0;
 }

@@ -316,6 +316,17 @@ static int replacement_diagnose(struct view_txn *t, struct arena *a, const struc
 	return 0;
 }
 
+/* A drain ends such a task, whatever it mounts. */
+static bool is_global_task(struct view_txn *t, struct arena *a, const struct container *c)
+{
+	struct service s = { 0 };
+
+	if (c->task.id.n)
+		view_get(t, a, service_key(a, c->account, c->task.service), service_fields, &s,
+		         NULL);
+	return mode_is_global(s.spec.mode);
+}
+
 static int survey_container(struct survey *s, struct arena *a, struct str record, struct err *e)
 {
 	struct container c = { 0 };
@@ -329,6 +340,8 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 	if (rec_decode(a, record, container_fields, &c, e) ||
 	    reach_read(object_tree_of(s->t, a), &c, REACH_ELSEWHERE, &reach, e))
 		return -1;
+	if (is_global_task(s->t, a, &c))
+		reach = (struct reach){ 0 };
 	p = (struct problem){ .account = c.account,
 		              .kind = c.task.id.n ? STR("task") : STR("container"),
 		              .name = c.name,
@@ -349,18 +362,21 @@ static int survey_container(struct survey *s, struct arena *a, struct str record
 int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, struct err *e)
 {
 	struct survey s = { .t = t, .a = a, .d = d };
-	struct problem p = { .kind = STR("volume"),
-		             .text = STR("its files are there; drain with --move-data") };
+	struct problem p = { .kind = STR("volume") };
 	auto_records volumes = view_records(t, STR(KEY_VOLUME "/"), volume_fields, e);
 	struct volume v;
 
 	if (containers_each(&s, survey_container, e))
 		return -1;
 	while (RECORDS_NEXT(&volumes, &v)) {
+		if (!str_eq(v.node, d->node.id) || v.anonymous)
+			continue;
 		p.account = v.account;
 		p.name = v.name;
-		if (str_eq(v.node, d->node.id) && !v.anonymous)
-			problem_add(a, &d->staying, p);
+		p.text = volume_is_of_global_service(t, &v)
+		                 ? STR("a global service keeps it for this node")
+		                 : STR("its files are there; drain with --move-data");
+		problem_add(a, &d->staying, p);
 	}
 	return volumes.failed ? -1 : 0;
 }

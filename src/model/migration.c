@@ -127,6 +127,7 @@ const struct field volume_home_fields[] = {
 const struct field evacuation_fields[] = {
 	FIELD_LIST(1, evacuation, moves, "moves", 0, migration_fields, struct migration),
 	FIELD(2, evacuation, refused, "refused", 0),
+	FIELD(104, evacuation, kept, "kept", 0),
 	FIELD_END,
 };
 

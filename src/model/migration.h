@@ -92,6 +92,7 @@ extern const struct field migration_step_fields[];
 struct evacuation { /* what draining a node with its data has begun */
 	struct migrations moves;
 	struct strs refused;
+	struct strs kept; /* "ACCOUNT/VOLUME": these stay for a global service */
 };
 extern const struct field evacuation_fields[];
 

@@ -56,7 +56,8 @@ static void step_ended(struct plan *p, const struct task *t, bool keep)
 	/* This makes the service due, which is how api/service/log_collect.c finds the task. */
 	bool unsaved = p->r->keeps_logs && task_log_is_open(t) && !p->s->removed && n && !n->lost &&
 	               !has_come(p, t->changed.ns + LOG_PATIENCE_NS);
-	bool leaves = n && n->drained && !n->returns && !t->anchored;
+	bool leaves =
+		n && n->drained && !n->returns && (!t->anchored || mode_is_global(p->s->spec.mode));
 
 	if (!t->container.n && !keep)
 		step(p, STEP_DROP, t);

@@ -296,6 +296,7 @@ static int evacuate_once(struct admin *c, const char *node, struct evacuation *a
 	if (volume_request(c, "POST", admin_path(c, "/triton/v1/nodes/", node, "/evacuate"),
 	                   evacuation_fields, &begun, e))
 		return -1;
+	all->kept = begun.kept;
 	*stayed = (struct evacuation){ .refused = begun.refused };
 	for (size_t i = 0; i < begun.moves.n; i++) {
 		struct migration *m = &begun.moves.v[i];
@@ -351,8 +352,8 @@ static size_t count_tasks(const struct problems *all)
 
 /* Waits for the services to replace their tasks, and adds what is left then to `refused`. Moves
  * that were refused have named their containers and volumes already. */
-static int await_replacements(struct admin *c, const char *node, struct strs *refused,
-                              struct err *e)
+static int await_replacements(struct admin *c, const char *node, const struct strs *kept,
+                              struct strs *refused, struct err *e)
 {
 	int64_t until_ms = 0, fewest = INT64_MAX;
 	bool only_tasks = refused->n > 0;
@@ -378,6 +379,10 @@ static int await_replacements(struct admin *c, const char *node, struct strs *re
 		const struct problem *p =
 			i < d.staying.n ? &d.staying.v[i] : &d.leaving.v[i - d.staying.n];
 
+		if (str_is(p->kind, "volume") &&
+		    strs_has(kept,
+		             arena_printf(a, "%.*s/%.*s", STR_ARG(p->account), STR_ARG(p->name))))
+			continue;
 		if (!only_tasks || str_is(p->kind, "task"))
 			strs_add(a, refused, problem_line(a, p));
 	}
@@ -402,11 +407,15 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 		ARENA_APPEND(a, &all.moves, stayed.moves.v[i]);
 	for (size_t i = 0; i < stayed.refused.n; i++)
 		strs_add(a, &all.refused, stayed.refused.v[i]);
-	if (await_replacements(c, node, &all.refused, e))
+	if (await_replacements(c, node, &all.kept, &all.refused, e))
 		return -1;
 	fflush(stdout);
 	if (c->json)
 		admin_print_json(evacuation_fields, &all);
+	else if (!all.refused.n && all.kept.n)
+		printf("Node %s is drained. It keeps only the volumes that global services have on "
+		       "each node: %.*s\n",
+		       node, STR_ARG(table_clean(a, strs_join(a, &all.kept, ' '))));
 	else if (!all.refused.n)
 		printf("Node %s is drained, and has no containers or volumes left.\n", node);
 	for (size_t i = 0; !c->json && i < all.refused.n; i++)

@@ -11,7 +11,7 @@ marked_service() { # NAME FLAG...: each task adds its node's name to /d/marks
 marks() { ann exec "$(task_on "$1" "$2")" cat /d/marks | xargs; }
 
 test_each_node_has_its_own_files() {
-	local node
+	local node said
 	tenant_begin
 	marked_service agent --mode global --mount src=state,dst=/d,volume-opt=scope=node,volume-opt=snapshot=1h
 	until_is 20 "n1 n2 n3" nodes_of agent
@@ -37,8 +37,16 @@ test_each_node_has_its_own_files() {
 	laptop volume restore state.n2
 	until_is 10 "n2 n2 n2" marks agent n2
 
+	ann service create -d --no-resolve-image --name sweep --mode global-job --mount src=state,dst=/d bb:1 true
+	laptop service wait sweep
+	said=$(operator node drain n3 --move-data)
+	has "$said" "global services have on each node: ann/state.n3"
+	has "$(refusal operator node remove n3)" "0 containers and 1 volumes"
+	operator node activate n3
+	until_is 20 "n3 n3 n3" marks agent n3
+
 	has "$(refusal ann volume rm state)" "in use"
-	ann service rm agent
+	ann service rm agent sweep
 	until_ok 20 ann volume rm state
 	is "$(homes state)" ""
 }

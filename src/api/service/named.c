@@ -4,6 +4,7 @@
 
 #include "api/auth/users.h"
 #include "base/find.h"
+#include "model/node_volume.h"
 #include "model/placeholder.h"
 #include "store/view_records.h"
 
@@ -105,5 +106,25 @@ bool services_need_network(const struct services *all, struct str id)
 	for (const struct service *s = all->v; s < all->v + all->n; s++)
 		if (FIND_BY(&s->spec.networks, id, id) || FIND_BY(&s->previous.networks, id, id))
 			return true;
+	return false;
+}
+
+bool volume_is_of_global_service(struct view_txn *t, const struct volume *v)
+{
+	struct str whole = pairs_value(&v->options, OPTION_NODE_VOLUME_OF);
+	auto_arena a = ARENA_INIT;
+	auto_records all =
+		view_records(t, key_prefix(&a, KEY_SERVICE, v->account), service_fields, NULL);
+	struct service s;
+
+	while (whole.n && RECORDS_NEXT(&all, &s)) {
+		struct task_template template = { 0 };
+
+		if (mode_is_global(s.spec.mode) && !s.removed)
+			view_get(t, &all.a, task_template_key(&all.a, &s, s.spec.template),
+			         task_template_fields, &template, NULL);
+		if (FIND_BY(&template.container.mounts, name, whole))
+			return true;
+	}
 	return false;
 }

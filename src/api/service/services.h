@@ -29,6 +29,10 @@ int services_need_volumes(struct req *r, struct view_txn *t, const struct volume
                           struct users *users, struct err *e);
 bool services_need_network(const struct services *all, struct str id);
 
+/* Returns whether `v` has the files that a global service keeps on one node, with scope=node. They
+ * are of no use on another. */
+bool volume_is_of_global_service(struct view_txn *t, const struct volume *v);
+
 /* Whether its deploy has come to an end, and to which (progress.c). */
 int service_progress_read(struct view_txn *t, struct arena *a, const struct service *s,
                           struct service_progress *out, struct err *e);
