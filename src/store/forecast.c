@@ -82,7 +82,7 @@ static int successors_try(struct command_env *c, const struct rollout *r, struct
 int forecast_restart(struct trial *t, struct arena *a, const struct service *s,
                      struct str *obstacle, struct err *e)
 {
-	struct command_env c = trial_env(t, a);
+	struct command_env c = trial_env(t, a, s->account);
 	struct service copy = *s;
 	struct rollout r = { .service = &copy, .now_ns = c.now_ns };
 	struct task first = { .slot = s->spec.mode == MODE_REPLICATED,
@@ -91,8 +91,9 @@ int forecast_restart(struct trial *t, struct arena *a, const struct service *s,
 	bool awaits_run = job_is_between_runs(s) && s->spec.replicas;
 
 	*obstacle = STR_NONE;
-	if (books_open(&c, e) || record_list(&c, key_prefix(a, KEY_TASK, s->account, s->id),
-	                                     task_fields, sizeof(struct task), &r.tasks, e))
+	if (trial_rewind(t, e) || books_open(&c, e) ||
+	    record_list(&c, key_prefix(a, KEY_TASK, s->account, s->id), task_fields,
+	                sizeof(struct task), &r.tasks, e))
 		return -1;
 	r.tasks.v = arena_more(a, r.tasks.v, r.tasks.n, sizeof *r.tasks.v);
 	if (sleeps || awaits_run)
@@ -246,17 +247,19 @@ static int home_lose(struct command_env *c, struct str id, struct err *e)
 int forecast_failovers(struct trial *t, struct arena *a, struct failover_forecasts *all,
                        int64_t work_max, struct err *e)
 {
-	struct command_env c = trial_env(t, a);
-	struct txn_mark mark = txn_mark(c.t);
+	struct command_env c = trial_env(t, a, all->v[0].volume.account);
 	struct nodes nodes = { 0 };
 
-	if (nodes_list(&c, &nodes, e) || home_lose(&c, all->v[0].volume.node, e))
+	if (trial_rewind(t, e) || nodes_list(&c, &nodes, e) ||
+	    home_lose(&c, all->v[0].volume.node, e))
 		return -1;
 	for (size_t i = 0; i < all->n; i++) {
 		if (trial_work(t) > work_max)
-			return err_set(e, E2BIG, "there are too many failovers to try");
+			return err_set(e, E2BIG,
+			               "the account has too many containers and volumes; divide it "
+			               "into several");
 		if (failover_foresee(&c, &nodes, &all->v[i], e))
 			return -1;
 	}
-	return txn_undo(c.t, mark, e);
+	return 0;
 }

@@ -1,5 +1,5 @@
 /* What would come of a crash or of a lost node now. Each answer is that of the commands which would
- * run then, tried on a reader's view (store/trial.h). They leave the trial as they found it. */
+ * run then, tried on a reader's view (store/trial.h). Each call rewinds the trial first. */
 #ifndef STORE_FORECAST_H
 #define STORE_FORECAST_H
 
@@ -20,9 +20,9 @@ struct failover_forecast {
 };
 DEFINE_LIST(failover_forecasts, struct failover_forecast);
 
-/* The volumes have one home, and compete for the room on the other nodes. That there is a quorum, a
- * snapshot, and room on the target's disk is taken for granted. It stops early with E2BIG once
- * trial_work() has passed `work_max`. */
+/* The volumes have one account and one home, and compete for the room on the other nodes. That
+ * there is a quorum, a snapshot, and room on the target's disk is taken for granted. It stops early
+ * with E2BIG once trial_work() has passed `work_max`. */
 int forecast_failovers(struct trial *t, struct arena *a, struct failover_forecasts *all,
                        int64_t work_max, struct err *e);
 

@@ -12,12 +12,11 @@ struct trial {
 	MDB_cursor *cursor;
 	struct arena arena;
 	struct pairs changes; /* sorted by key; the value STR_NONE marks a deletion */
-	struct str account;
 	int64_t revision, now_ns, events, work;
 	uint64_t random;
 };
 
-struct trial *trial_new(struct view_txn *view, struct str account, int64_t now_ns, struct err *e)
+struct trial *trial_new(struct view_txn *view, int64_t now_ns, struct err *e)
 {
 	struct trial *t = or_die(calloc(1, sizeof *t));
 	int rc = mdb_dbi_open(view->mdb, NULL, 0, &t->db.dbi);
@@ -30,7 +29,6 @@ struct trial *trial_new(struct view_txn *view, struct str account, int64_t now_n
 		return NULL;
 	}
 	t->txn = (struct txn){ .db = &t->db, .set = BUF_INIT(TXN_SET_MAX), .trial = t };
-	t->account = arena_str(&t->arena, account);
 	t->revision = view_revision(view) + 1;
 	t->now_ns = now_ns;
 	return t;
@@ -58,17 +56,27 @@ static uint64_t random_next(void *ctx)
 	return z ^ z >> 31;
 }
 
-struct command_env trial_env(struct trial *t, struct arena *a)
+struct command_env trial_env(struct trial *t, struct arena *a, struct str account)
 {
 	return (struct command_env){ .t = &t->txn,
 		                     .a = a,
-		                     .account = t->account,
+		                     .account = account,
 		                     .from_node = true,
 		                     .revision = t->revision,
 		                     .now_ns = t->now_ns,
 		                     .event_n = &t->events,
 		                     .random = random_next,
 		                     .random_ctx = t };
+}
+
+int trial_rewind(struct trial *t, struct err *e)
+{
+	if (txn_undo(&t->txn, (struct txn_mark){ 0 }, e))
+		return -1;
+	t->changes = (struct pairs){ 0 };
+	arena_release(&t->txn.a);
+	arena_release(&t->arena);
+	return 0;
 }
 
 int64_t trial_work(const struct trial *t)

@@ -10,8 +10,8 @@
 
 struct trial;
 
-/* Its commands run as the scheduler's do, for `account`. It must end before the view does. */
-struct trial *trial_new(struct view_txn *view, struct str account, int64_t now_ns, struct err *e);
+/* It must end before the view does. */
+struct trial *trial_new(struct view_txn *view, int64_t now_ns, struct err *e);
 void trial_free(struct trial *t);
 
 static inline void trial_cleanup(struct trial **t)
@@ -20,13 +20,17 @@ static inline void trial_cleanup(struct trial **t)
 }
 #define auto_trial __attribute__((cleanup(trial_cleanup))) struct trial
 
-/* Use txn_mark() and txn_undo() to try one thing after another. */
-struct command_env trial_env(struct trial *t, struct arena *a);
+/* Commands run in it as the scheduler's do. */
+struct command_env trial_env(struct trial *t, struct arena *a, struct str account);
+
+/* Undoes all writes and frees their memory. That is cheaper than a new trial, whose commands would
+ * count the accounts' holdings and the routes again. */
+int trial_rewind(struct trial *t, struct err *e);
 
 /* How many records it has read and written, as a measure of its cost. */
 int64_t trial_work(const struct trial *t);
 
-/* --- for the transaction (txn.c, record.c); values last as long as the trial --- */
+/* --- for the transaction (txn.c, record.c); values last until it is rewound --- */
 
 int trial_get(struct trial *t, struct str key, struct str *val, struct err *e); /* 1, 0, -1 */
 void trial_put(struct trial *t, struct str key, struct str val); /* STR_NONE deletes */

@@ -18,29 +18,42 @@
  * containers of the account. */
 #define FAILOVER_WORK_MAX 2000000
 
-typedef int account_check(struct problem_search *s, struct str account, enum problem_wait wait,
-                          struct err *e);
+struct outlook {
+	struct problem_search *s;
+	struct trial *trial;
+	enum problem_wait wait;
+};
 
-/* What a node's reboot takes away comes back with it, so it is not sent at once. */
-static int accounts_check(struct problem_search *s, account_check *check, struct err *e)
+typedef int account_check(const struct outlook *o, struct str account, struct err *e);
+
+static int accounts_check(const struct outlook *o, account_check *check, struct err *e)
 {
-	auto_records all = view_keys(s->t, STR(KEY_ACCOUNT "/"), e);
-	enum problem_wait wait = WAIT_USUAL;
-	struct nodes nodes = { 0 };
+	auto_records all = view_keys(o->s->t, STR(KEY_ACCOUNT "/"), e);
 	int rc = 0;
 
-	if (view_nodes(s->t, s->a, &nodes, e))
+	o->s->a = &all.a;
+	while (!rc && view_keys_next(&all))
+		rc = check(o, all.name, e);
+	o->s->a = NULL;
+	return all.failed ? -1 : rc;
+}
+
+/* What a node's reboot takes away comes back with it, so it is not sent at once. */
+static int foresee(struct problem_search *s, account_check *check, struct err *e)
+{
+	auto_trial *trial = trial_new(s->t, s->now_ns, e);
+	struct outlook o = { s, trial, WAIT_USUAL };
+	struct nodes nodes = { 0 };
+	int rc;
+
+	if (!trial || view_nodes(s->t, s->a, &nodes, e))
 		return -1;
 	for (size_t i = 0; i < nodes.n; i++)
 		if (nodes.v[i].shutdown)
-			wait = WAIT_LONG;
-	if (s->account.n)
-		return check(s, s->account, wait, e);
-	s->a = &all.a;
-	while (!rc && view_keys_next(&all))
-		rc = check(s, all.name, wait, e);
-	s->a = NULL;
-	return all.failed ? -1 : rc;
+			o.wait = WAIT_LONG;
+	rc = s->account.n ? check(&o, s->account, e) : accounts_check(&o, check, e);
+	s->work += trial_work(trial);
+	return rc;
 }
 
 /* --- restarts --- */
@@ -63,42 +76,37 @@ static const char *what_would_fail(const struct service *service)
 	return "a task could not restart after a crash";
 }
 
-static int service_check(struct problem_search *s, const struct service *service,
-                         enum problem_wait wait, struct err *e)
+/* A forecast that fails must not take the whole list with it. */
+static void service_check(const struct outlook *o, struct arena *a, const struct service *service)
 {
 	struct problem p = { .account = service->account,
 		             .kind = STR("service"),
 		             .name = service->spec.name,
-		             .wait = wait };
-	auto_trial *trial = trial_new(s->t, service->account, s->now_ns, e);
-	auto_arena a = ARENA_INIT;
+		             .wait = o->wait };
 	struct str obstacle;
+	struct err e;
 
-	if (!trial || forecast_restart(trial, &a, service, &obstacle, e))
-		return -1;
-	s->work += trial_work(trial);
+	if (forecast_restart(o->trial, a, service, &obstacle, &e))
+		obstacle = str_of(e.msg);
 	if (obstacle.n)
-		problem_reportf(s, p, "%s: %.*s", what_would_fail(service), STR_ARG(obstacle));
-	return 0;
+		problem_reportf(o->s, p, "%s: %.*s", what_would_fail(service), STR_ARG(obstacle));
 }
 
-static int restarts_check(struct problem_search *s, struct str account, enum problem_wait wait,
-                          struct err *e)
+static int restarts_check(const struct outlook *o, struct str account, struct err *e)
 {
-	auto_records all =
-		view_records(s->t, key_prefix(s->a, KEY_SERVICE, account), service_fields, e);
+	struct str prefix = key_prefix(o->s->a, KEY_SERVICE, account);
+	auto_records all = view_records(o->s->t, prefix, service_fields, e);
 	struct service service;
 
 	while (RECORDS_NEXT(&all, &service))
-		if (!service.removed && !is_reported(s, &service) &&
-		    service_check(s, &service, wait, e))
-			return -1;
+		if (!service.removed && !is_reported(o->s, &service))
+			service_check(o, &all.a, &service);
 	return all.failed ? -1 : 0;
 }
 
 int find_restart_problems(struct problem_search *s, struct err *e)
 {
-	return accounts_check(s, restarts_check, e);
+	return foresee(s, restarts_check, e);
 }
 
 /* --- failovers --- */
@@ -200,49 +208,40 @@ static void failover_report(struct problem_search *s, const struct failover_fore
 static int homes_try(struct trial *trial, struct arena *a, const struct failover_forecasts *all,
                      struct err *e)
 {
+	int64_t work_max = trial_work(trial) + FAILOVER_WORK_MAX;
+
 	for (size_t first = 0; first < all->n;) {
 		struct failover_forecasts together = { all->v + first, 0 };
 
 		while (first + together.n < all->n &&
 		       str_eq(together.v[together.n].volume.node, together.v[0].volume.node))
 			together.n++;
-		if (forecast_failovers(trial, a, &together, FAILOVER_WORK_MAX, e))
+		if (forecast_failovers(trial, a, &together, work_max, e))
 			return -1;
 		first += together.n;
 	}
 	return 0;
 }
 
-static int failovers_check(struct problem_search *s, struct str account, enum problem_wait wait,
-                           struct err *e)
+static int failovers_check(const struct outlook *o, struct str account, struct err *e)
 {
 	struct problem untried = { .account = account,
 		                   .kind = STR("volumes"),
 		                   .level = PROBLEM_NOTICE };
-	auto_trial *trial = NULL;
 	struct failover_forecasts all;
+	struct err why;
 
-	if (promises_read(s, account, &all, e))
+	if (promises_read(o->s, account, &all, e))
 		return -1;
-	if (!all.n)
-		return 0;
-	trial = trial_new(s->t, account, s->now_ns, e);
-	if (!trial)
-		return -1;
-	if (homes_try(trial, s->a, &all, e)) {
-		if (e->code != E2BIG)
-			return -1;
-		problem_reportf(s, untried,
-		                "not all of their failovers were tried, because the account has "
-		                "too many containers and volumes; divide it into several");
-	}
-	s->work += trial_work(trial);
+	if (homes_try(o->trial, o->s->a, &all, &why))
+		problem_reportf(o->s, untried, "not all of their failovers were tried: %s",
+		                why.msg);
 	for (size_t i = 0; i < all.n; i++)
-		failover_report(s, &all.v[i], wait);
+		failover_report(o->s, &all.v[i], o->wait);
 	return 0;
 }
 
 int find_failover_problems(struct problem_search *s, struct err *e)
 {
-	return accounts_check(s, failovers_check, e);
+	return foresee(s, failovers_check, e);
 }

@@ -61,9 +61,11 @@ TEST(a_trial_reads_what_a_transaction_with_the_same_writes_reads)
 		struct txn_mark real_mark, tried_mark;
 
 		REQUIRE_OK(view_begin(view, &v, &f.e), f.e);
-		REQUIRE((trial = trial_new(&v, f.account, f.now_ns, &f.e)));
-		tried = trial_env(trial, &f.a).t;
+		REQUIRE((trial = trial_new(&v, f.now_ns, &f.e)));
+		tried = trial_env(trial, &f.a, f.account).t;
 		REQUIRE_OK(txn_begin(&real, &f.db, &f.e), f.e);
+		REQUIRE_OK(txn_put_raw(tried, some_key(), STR("forgotten"), &f.e), f.e);
+		REQUIRE_OK(trial_rewind(trial, &f.e), f.e);
 		real_mark = txn_mark(&real);
 		tried_mark = txn_mark(tried);
 		for (int i = 0; i < 50; i++) {
