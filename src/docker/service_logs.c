@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/map.h"
+#include "codec/letter_case.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -37,15 +38,6 @@ struct merge {
 	size_t count;
 	struct buf out;
 };
-
-static bool matches(struct str line, struct str match)
-{
-	for (size_t i = 0; match.n && i + match.n <= line.n; i++)
-		if ((line.p[i] | 32) == (match.p[0] | 32) &&
-		    str_eq_nocase(str_make(line.p + i, match.n), match))
-			return true;
-	return !match.n;
-}
 
 /* The client inspects each task, so one without a record gets an id that task_find() accepts. */
 static const char *details_of(const struct merge *m, const struct task *t, char out[DETAILS_MAX])
@@ -90,7 +82,7 @@ static int kept_line_add(struct log_reader *self, const struct task *t, struct l
 	char time[48], details[DETAILS_MAX];
 	size_t n;
 
-	if (l.time_ns && !matches(l.text, m->match))
+	if (l.time_ns && !text_contains_nocase(l.text, m->match))
 		return 0;
 	n = self->call.timestamps ? logs_stamp(l.time_ns ?: clock_wall_ns(), time) : 0;
 	line_add(m, l.is_stderr ? 2 : 1, str_make(time, n), details_of(m, t, details), l.text);
@@ -112,7 +104,7 @@ static void frames_take(struct merge *m, struct feed *from)
 		if (m->reader.call.timestamps)
 			time = str_head(line, (size_t)(str_find(line, ' ') + 1));
 		line = str_drop(line, time.n);
-		if (matches(line, m->match))
+		if (text_contains_nocase(line, m->match))
 			line_add(m, rest.p[0], time, from->details, line);
 		rest = str_drop(rest, 8 + size);
 	}

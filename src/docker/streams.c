@@ -125,7 +125,7 @@ int container_logs(struct req *r, struct err *e)
 	struct container c = { 0 };
 	struct logs_call in = { .follow = req_query_bool(r, "follow"), .stdout_ = req_query_bool(r, "stdout"),
 		.stderr_ = req_query_bool(r, "stderr"), .timestamps = req_query_bool(r, "timestamps"), .details = req_query_bool(r, "details"),
-		.tail = -1 };
+		.tail = -1, .whole_lines = true };
 	struct str tail = req_query(r, "tail");
 	int fd, witness;
 

@@ -105,6 +105,7 @@ const struct field logs_call_fields[] = {
 	FIELD(12, logs_call, labels,     "labels",     0),
 	FIELD_OBJ(13, logs_call, from,   "from",       0, log_span_fields),
 	FIELD(14, logs_call, undecoded,  "undecoded",  0),
+	FIELD(112, logs_call, whole_lines, "whole_lines", 0),
 	FIELD_END
 };
 

@@ -164,6 +164,7 @@ struct logs_call {
 	struct pairs labels;                          /* for details */
 	struct log_span from;
 	bool    undecoded;                            /* only one span, as it is in the file */
+	bool    whole_lines;                          /* as in struct logs_query */
 };
 extern const struct field logs_call_fields[];
 struct forward_call { struct str id, account; int64_t port; };

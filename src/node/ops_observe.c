@@ -36,7 +36,7 @@ int op_logs(struct ipc_req *r, void *in, struct err *e)
 	struct logs_call *q = in;
 	struct logs_query lq = { .follow = q->follow, .stdout_ = q->stdout_, .stderr_ = q->stderr_, .timestamps = q->timestamps,
 		.details = q->details, .tty = q->tty, .since_ns = q->since_ns, .until_ns = q->until_ns, .tail = q->tail,
-		.from = q->from, .undecoded = q->undecoded, .details_text = details_of(r->arena, &q->labels) };
+		.from = q->from, .undecoded = q->undecoded, .whole_lines = q->whole_lines, .details_text = details_of(r->arena, &q->labels) };
 	struct local *l = map_get(&n->locals, q->id);
 	auto_view t = { 0 };
 	struct container c = { 0 };

@@ -172,6 +172,18 @@ static void add_line(struct jsonlog *l, int stream, const char *p, size_t n, con
 	jsonlog_line(&l->out, p, n, stream, time);
 }
 
+size_t jsonlog_piece_bytes(const char *p)
+{
+	for (size_t back = 1; back <= JSONLOG_HELD_MAX; back++) {
+		unsigned char c = (unsigned char)p[JSONLOG_LINE_MAX - back];
+		size_t length = c >= 0xf0 ? 4 : c >= 0xe0 ? 3 : c >= 0xc0 ? 2 : 1;
+
+		if ((c & 0xc0) != 0x80)
+			return length > back ? JSONLOG_LINE_MAX - back : JSONLOG_LINE_MAX;
+	}
+	return JSONLOG_LINE_MAX;
+}
+
 void jsonlog_write(struct jsonlog *l, int stream, const char *p, size_t n)
 {
 	struct buf *part = &l->partial[stream];
@@ -189,13 +201,15 @@ void jsonlog_write(struct jsonlog *l, int stream, const char *p, size_t n)
 
 		if (take > room)
 			take = room;
-		if (part->n == 0 && (p[take - 1] == '\n' || take == JSONLOG_LINE_MAX)) {
+		if (part->n == 0 && p[take - 1] == '\n') {
 			add_line(l, stream, p, take, time);
 		} else {
 			buf_add(part, p, take);
 			if (part->p[part->n - 1] == '\n' || part->n == JSONLOG_LINE_MAX) {
-				add_line(l, stream, part->p, part->n, time);
-				part->n = 0;
+				size_t whole = part->n == JSONLOG_LINE_MAX ? jsonlog_piece_bytes(part->p) : part->n;
+
+				add_line(l, stream, part->p, whole, time);
+				buf_consume(part, whole);
 			}
 		}
 		p += take;

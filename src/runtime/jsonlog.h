@@ -6,6 +6,7 @@
 #include "base/err.h"
 
 #define JSONLOG_LINE_MAX (16 << 10)                   /* longer lines are logged in pieces without the newline */
+#define JSONLOG_HELD_MAX 3                            /* bytes of an unfinished character, which begin the next piece instead */
 
 struct jsonlog {
 	int     dir, fd;                              /* -1: nothing is logged */
@@ -23,6 +24,9 @@ int jsonlog_open(struct jsonlog *l, int dir, int64_t max_size, int max_file, str
 void jsonlog_write(struct jsonlog *l, int stream, const char *p, size_t n);
 void jsonlog_flush(struct jsonlog *l);                /* unfinished lines too: at the end of output */
 void jsonlog_close(struct jsonlog *l);
+
+/* How many of the JSONLOG_LINE_MAX bytes at `p` make a piece. */
+size_t jsonlog_piece_bytes(const char *p);
 
 /* One line of the file, for tests: appended to b. */
 void jsonlog_line(struct buf *b, const char *p, size_t n, int stream, const char *time);

@@ -128,6 +128,7 @@ struct copy {
 	struct buf pending;
 	char *line;                                   /* LOGS_LINE_BYTES; what is read but not ended by a line feed */
 	size_t have;
+	bool goes_on[2];                              /* stdout, stderr: the last that was written is a piece of a longer line */
 	bool over;                                    /* a line after `until` was met */
 };
 
@@ -164,8 +165,11 @@ static int line_out(struct copy *c, char *line, size_t n, struct err *e)
 		c->over = true;
 		return 0;
 	}
-	if (q->timestamps)
+	if (c->goes_on[l.is_stderr])
+		details_n = 0;
+	else if (q->timestamps)
 		time_n = logs_stamp(l.time_ns, time);
+	c->goes_on[l.is_stderr] = q->whole_lines && l.text.n >= JSONLOG_LINE_MAX - JSONLOG_HELD_MAX && l.text.p[l.text.n - 1] != '\n';
 	total = time_n + details_n + l.text.n;
 	if (c->pending.n + total + 8 > OUT_BYTES && flush(c, e))
 		return -1;

@@ -38,9 +38,10 @@ static void as_file(struct arena *a, struct str text)
 	for (struct str rest = text; rest.n; rest = str_drop(rest, piece))
 		jsonlog_write(&log, 0, rest.p, str_head(rest, piece).n);
 	jsonlog_close(&log);
-	for (size_t i = 0; i < text.n; i++) {
-		lines += length == 0;
-		length = text.p[i] == '\n' ? 0 : (length + 1) % JSONLOG_LINE_MAX;
+	for (struct str rest = text; rest.n; rest = str_drop(rest, length), lines++) {
+		length = (size_t)(str_find(str_head(rest, JSONLOG_LINE_MAX), '\n') + 1);
+		if (!length)
+			length = rest.n < JSONLOG_LINE_MAX ? rest.n : jsonlog_piece_bytes(rest.p);
 	}
 	shown(a, (struct logs_query){ .stderr_ = true, .timestamps = true, .details = true, .until_ns = 1800000000000000000, .tail = -1 });
 	back = shown(a, (struct logs_query){ .stdout_ = true, .tty = true, .tail = lines });

@@ -167,3 +167,27 @@ TEST(what_follows_a_full_disk_is_read)
 	CHECK_INT(strtol(line, NULL, 10), 2000);
 	waitpid(pid, NULL, 0);
 }
+
+TEST(a_long_line_comes_back_whole_with_one_time)
+{
+	const struct logs_query q = { .stdout_ = true, .tty = true, .timestamps = true, .whole_lines = true, .tail = -1 };
+	static char line[40000], back[sizeof line + 100];
+	const size_t stamp = strlen("2027-01-01T00:00:00.000000000Z ");
+	struct err e;
+
+	for (size_t shift = 0; shift < 4; shift++) {
+		struct box b = box_make(0);
+		auto_fd out = openat(b.dir, "out", O_RDWR | O_CREAT, 0600);
+		size_t n = shift;
+
+		memset(line, 'x', shift);
+		for (; n + 5 < sizeof line; n += 4)
+			memcpy(line + n, "\xf0\x9f\x90\x99", 4);
+		line[n++] = '\n';
+		jsonlog_write(&b.log, 0, line, 5001);
+		jsonlog_write(&b.log, 0, line + 5001, n - 5001);
+		REQUIRE_OK(logs_copy(b.dir, &q, -1, out, -1, &e), e);
+		CHECK_INT(pread(out, back, sizeof back, 0), stamp + n);
+		CHECK(memcmp(back + stamp, line, n) == 0);
+	}
+}
