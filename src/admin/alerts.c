@@ -2,6 +2,7 @@
 #include "api/problem/alerts.h"
 #include "admin/admin.h"
 #include "base/version.h"
+#include "http/basic_auth.h"
 #include "http/client.h"
 #include "model/secrets_key.h"
 
@@ -48,16 +49,19 @@ static int change_begin(struct req *r, struct err *e)
 int admin_alert_add(struct req *r, struct err *e)
 {
 	struct alert_receiver q = { 0 }, to, added = { 0 };
+	struct str login;
 	struct url url;
 
 	if (change_begin(r, e) || req_json(r, alert_receiver_fields, &q, e))
 		return -1;
 	/* The parser's own message would put the secret into logs. */
-	if (q.url.n > ALERT_URL_MAX || url_parse(&r->arena, q.url, &url, e))
+	if (q.url.n > ALERT_URL_MAX || url_parse_with_login(&r->arena, q.url, &url, &login, e))
 		return err_set(e, EINVAL,
 		               "a receiver needs an http or https URL of at most %d bytes, without "
-		               "spaces and without USER:PASSWORD@",
+		               "spaces; in USER:PASSWORD@, percent-encode the characters %%/?#",
 		               ALERT_URL_MAX);
+	if (login.n && records_need(r, RECORDS_RECEIVER_LOGIN, "a receiver's password", e))
+		return -1;
 	to = (struct alert_receiver){ .name = q.name.n ? q.name : url.host,
 		                      .host = url.host,
 		                      .heartbeat = q.heartbeat,

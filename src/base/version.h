@@ -81,6 +81,7 @@ enum {
 	RECORDS_MAKES_WAY = 11,                       /* task.makes_way: older leaders would not replace the task */
 	RECORDS_DORMANT = 11,                         /* dormant tasks (model/service.h): older leaders would never release one */
 	RECORDS_RUN_TIMEOUT = 11,                     /* a job's timeout, `?` and long steps in schedules: older leaders would not heed them */
+	RECORDS_RECEIVER_LOGIN = 11,                  /* USER:PASSWORD@ in a receiver's URL: older nodes would not send to it */
 	RECORDS_FAULT_REPORTS = 11,                   /* CMD_NODE_DISK and CMD_TASK_LOG_ERROR, which older leaders do not know */
 	RECORDS_DOOR_NOTES = 11,                      /* a door's reports of plans and password files: older leaders would take them for an order's */
 	RECORDS_GATE = 11,                            /* the leader judges what users change (store/gate/gate.h): older leaders rely on the API */

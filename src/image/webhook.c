@@ -1,6 +1,7 @@
 /* Alerts and heartbeats leave through a pull process, under the rules for downloads from a URL. No
  * redirect is followed, and nothing of the answer but its status is passed on. No error has more of
  * the URL than its host, since the rest is a secret. */
+#include "http/basic_auth.h"
 #include "image/egress.h"
 #include "image/pull.h"
 
@@ -18,13 +19,13 @@ int pull_webhook(struct pull *p, struct last_lines *last, struct err *e)
 	enum address_class most = p->start.is_private_ok ? ADDRESS_PRIVATE : ADDRESS_PUBLIC;
 	const char *allowed =
 		p->start.is_private_ok ? "a machine outside the data center" : "a public one";
-	struct str body = p->start.call.message, headers;
+	struct str body = p->start.call.message, login, headers;
 	struct egress_route route = { 0 };
 	struct http_head head = { 0 };
 	struct http_client c;
 	int rc;
 
-	if (url_parse(p->arena, p->start.call.ref, &route.url, e))
+	if (url_parse_with_login(p->arena, p->start.call.ref, &route.url, &login, e))
 		return err_set(e, EINVAL, "the URL is malformed");
 	if (egress_route(p->arena, &p->start.egress, most, false, &route, e)) {
 		if (e->code != EACCES)
@@ -35,7 +36,7 @@ int pull_webhook(struct pull *p, struct last_lines *last, struct err *e)
 	c = egress_client(&route);
 	c.trust.ca_pem = p->ca_pem;
 	c.stall_ms = ANSWER_MS;
-	headers = arena_printf(p->arena, "%s%s", egress_user_agent(p->arena).p,
+	headers = arena_printf(p->arena, "%s%s%s", egress_user_agent(p->arena).p, login.p,
 	                       body.n ? POST_HEADERS : "");
 	rc = http_request(&c, body.n ? "POST" : "GET", route.url.path, headers, body, &head, e);
 	if (rc == 0 && head.status / 100 != 2)

@@ -112,7 +112,7 @@ test_receivers_are_checked_and_follow_the_rules_for_outgoing_requests() {
 	begin
 	receiver_start 1
 	refused "http or https URL" laptop ann alert add hooks.example.test/x
-	refused "USER:PASSWORD" laptop ann alert add http://a:b@10.77.0.9:8099/
+	refused "USER:PASSWORD" laptop ann alert add http://a:100%@10.77.0.9:8099/
 	refused "from 5s to 24h" laptop ann alert add "$HOOK" --after 1s
 	refused "takes --every" laptop ann alert add --heartbeat "$HOOK" --after 1m
 	refused "letters, digits" laptop ann alert add "$HOOK" --name a/b
@@ -123,6 +123,9 @@ test_receivers_are_checked_and_follow_the_rules_for_outgoing_requests() {
 	refused "receiver 10.77.0.9 exists" laptop ann alert add "$HOOK/other"
 	is "$(laptop ann alert test 10.77.0.9)" Delivered.
 	has "$(requests ann .body.title)" ": test"
+	laptop ann alert add http://hooks:open%40word@10.77.0.9:8099/locked --name locked
+	laptop ann alert test locked
+	is "$(requests locked .headers.Authorization)" "\"Basic $(printf hooks:open@word | base64)\""
 	refused "no such receiver" laptop bob alert test 10.77.0.9
 	echo 302 >"$C/hooks9/ann"
 	refused "status 302" laptop ann alert test 10.77.0.9

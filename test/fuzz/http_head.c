@@ -1,4 +1,5 @@
 /* Any bytes as a request and as an answer. What is taken must be framed in one way only, with every slice inside the input. */
+#include "http/basic_auth.h"
 #include "http/client.h"
 #include "http/parse.h"
 
@@ -57,6 +58,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	}
 	if (http_parse_response(&a, head, &h, &e) == 0)
 		check(&h, head);
+	url_parse_with_login(&a, all, &url, &(struct str){ 0 }, &e);
 	url_parse(&a, all, &url, &e);
 	if (http_unescape(&a, all, n & 1, &back)) {
 		http_escape(&escaped, back);

@@ -107,8 +107,8 @@ static int record(struct req *r, const struct alert_receiver *to, struct alert_r
 
 int alert_test(struct req *r, const struct alert_receiver *to, struct err *e)
 {
-	struct str body =
-		alert_body(&r->arena, api_of(r)->datacenter, &(struct alert_message){ 0 });
+	struct str body = alert_body(&r->arena, api_of(r)->datacenter, to->host,
+	                             &(struct alert_message){ 0 });
 	int rc = post(r, STR_NONE, to, to->heartbeat ? STR_NONE : body, e);
 	struct err ignored;
 
@@ -172,7 +172,7 @@ static int plan(struct req *r, struct watch *w, const struct alert_receiver *to,
 	in.now_ms = clock_mono_ms();
 	if (!alert_plan(&r->arena, &in, &w->since, &m))
 		return 0;
-	d->body = alert_body(&d->arena, api_of(r)->datacenter, &m);
+	d->body = alert_body(&d->arena, api_of(r)->datacenter, to->host, &m);
 	rec_copy(&d->arena, alert_report_fields, &d->report,
 	         &(struct alert_report){ .sequence = report->sequence + 1, .open = m.open });
 	return 0;

@@ -211,7 +211,29 @@ static struct str headline(struct arena *a, const struct alert_message *m)
 	return m->resolved.n ? arena_printf(a, "%zu resolved", m->resolved.n) : STR("test");
 }
 
-struct str alert_body(struct arena *a, struct str datacenter, const struct alert_message *m)
+static bool is_teams(struct str host)
+{
+	return str_ends(host, STR(".logic.azure.com")) || str_ends(host, STR(".powerplatform.com"));
+}
+
+/* A workflow of Microsoft Teams answers any JSON with success, but shows only an Adaptive Card. A
+ * TextRun has no Markdown, so users' text stays text. Slack and Mattermost would misread the key.
+ */
+static struct str teams_keys(struct arena *a, struct str title, struct str lines)
+{
+	return json_format(a,
+	                   ",'type':'message','attachments':[{"
+	                   "'contentType':'application/vnd.microsoft.card.adaptive',"
+	                   "'content':{'type':'AdaptiveCard','version':'1.2','body':["
+	                   "{'type':'RichTextBlock','inlines':["
+	                   "{'type':'TextRun','weight':'Bolder','text':'%.*s'}]},"
+	                   "{'type':'RichTextBlock','inlines':["
+	                   "{'type':'TextRun','text':'%.*s'}]}]}}]",
+	                   STR_ARG(title), STR_ARG(lines));
+}
+
+struct str alert_body(struct arena *a, struct str datacenter, struct str host,
+                      const struct alert_message *m)
 {
 	struct str title = arena_printf(a, "triton %s: %s", defuse(a, str_head(datacenter, 64)).p,
 	                                headline(a, m).p);
@@ -219,7 +241,7 @@ struct str alert_body(struct arena *a, struct str datacenter, const struct alert
 		            .lines = BUF_INIT(ALERT_TEXT_MAX),
 		            .list = BUF_INIT(ALERT_BODY_MAX),
 		            .room = ALERT_TEXT_MAX - title.n - 64 };
-	struct str chat, body;
+	struct str lines, chat, more, body;
 
 	for (size_t i = 0; i < m->firing.n; i++)
 		write_problem(&w, &m->firing.v[i], false);
@@ -230,12 +252,14 @@ struct str alert_body(struct arena *a, struct str datacenter, const struct alert
 	if (!w.lines.n)
 		buf_puts(&w.lines, "Alerts reach this receiver.\n");
 	chat = arena_printf(a, "%s\n```\n%.*s```", title.p, STR_ARG(buf_as_str(&w.lines)));
+	lines = str_head(buf_as_str(&w.lines), w.lines.n - 1);
+	more = is_teams(host) ? teams_keys(a, title, lines) : STR("");
 	body = json_format(a,
 	                   "{'datacenter':'%.*s','problems':[%.*s],'omitted':%zu,'title':'%s',"
 	                   "'message':'%.*s','text':'%s','unfurl_links':false,'unfurl_media':false,"
-	                   "'content':'%s','allowed_mentions':{'parse':[]},'flags':4}",
+	                   "'content':'%s','allowed_mentions':{'parse':[]},'flags':4%.*s}",
 	                   STR_ARG(datacenter), STR_ARG(buf_as_str(&w.list)), w.unlisted, title.p,
-	                   STR_ARG(str_head(buf_as_str(&w.lines), w.lines.n - 1)), chat.p, chat.p);
+	                   STR_ARG(lines), chat.p, chat.p, STR_ARG(more));
 	buf_release(&w.lines);
 	buf_release(&w.list);
 	return body;

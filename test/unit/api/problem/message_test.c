@@ -143,14 +143,28 @@ static struct body body_of(size_t *bytes)
 		FIELD_LIST(0, body, problems, "problems", 0, problem_fields, struct problem),
 		FIELD_END,
 	};
-	struct str json =
-		alert_body(&arena, STR("dc1"), &(struct alert_message){ .firing = in.found });
+	struct str json = alert_body(&arena, STR("dc1"), STR("hooks.slack.com"),
+	                             &(struct alert_message){ .firing = in.found });
 	struct body b = { 0 };
 	struct err e;
 
 	REQUIRE_OK(json_decode(&arena, json, fields, &b, &e), e);
 	*bytes = json.n;
 	return b;
+}
+
+TEST(only_a_workflow_of_teams_gets_a_card)
+{
+	const struct alert_message test = { 0 };
+	struct str teams =
+		alert_body(&arena, STR("dc1"), STR("prod-1.westus.logic.azure.com"), &test);
+	struct err e;
+
+	CHECK_OK(json_check(teams, &e), e);
+	CHECK(str_contains(teams,
+	                   "{\"type\":\"TextRun\",\"text\":\"Alerts reach this receiver.\"}"));
+	CHECK(!str_contains(alert_body(&arena, STR("dc1"), STR("hooks.slack.com"), &test),
+	                    "attachments"));
 }
 
 TEST(text_stays_text_and_mentions_nobody)
