@@ -306,9 +306,9 @@ int service_decode(struct arena *a, struct str body, struct service_request *q, 
 		return err_wrap(e, "UpdateConfig");
 	if (policy_decode(a, &q->rollback, may_overlap(q), &q->spec.rollback, e))
 		return err_wrap(e, "RollbackConfig");
+	/* Swarm accepts this, and has nothing to roll a rollback back to either. */
 	if (q->spec.rollback.failure_action == ON_FAILURE_ROLLBACK)
-		return err_set(e, EINVAL,
-		               "RollbackConfig: the failure action is pause or continue");
+		q->spec.rollback.failure_action = ON_FAILURE_PAUSE;
 	return 0;
 }
 

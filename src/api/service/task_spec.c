@@ -215,6 +215,41 @@ static int hosts_convert(struct arena *a, struct task_json *j, struct err *e)
 }
 
 /* Docker spells these two as in a HostConfig. */
+/* A label that has braces for another reason stays as it is. A wrong option would fail each task.
+ */
+static int volume_options_check_placeholders(struct arena *a, struct raw json, bool global,
+                                             struct err *e)
+{
+	static const struct field driver_fields[] = {
+		FIELD(0, volume, options, "Options", 0),
+		FIELD_END,
+	};
+	struct described {
+		struct volume driver;
+	} d = { 0 };
+	static const struct field fields[] = {
+		FIELD_OBJ(0, described, driver, "DriverConfig", 0, driver_fields),
+		FIELD_END,
+	};
+	const struct pairs *options = &d.driver.options;
+
+	if (spec_part_decode(a, json, fields, &d, e))
+		return -1;
+	for (const struct pair *o = options->v; o < options->v + options->n; o++) {
+		if (!str_contains(o->val, "{{"))
+			continue;
+		if (!str_is(o->key, "device") || !placeholders_are_plain(o->val))
+			return unsupported(
+				"in a volume's options, anything but plain placeholders in "
+				"device is",
+				e);
+		if (!global && str_contains(o->val, ".Node."))
+			return unsupported("in a replicated service, .Node in a volume's device is",
+			                   e);
+	}
+	return 0;
+}
+
 static int mounts_decode(struct arena *a, struct task_json *j, bool global, struct err *e)
 {
 	struct str both = json_format(a, "{'Mounts':%.*s,'Ulimits':%.*s}",
@@ -232,6 +267,8 @@ static int mounts_decode(struct arena *a, struct task_json *j, bool global, stru
 		    (!str_is(m->type, "volume") && str_contains(m->source, "{{")))
 			return unsupported("in a mount, placeholders outside a volume's name are",
 			                   e);
+		if (volume_options_check_placeholders(a, m->volume_options, global, e))
+			return -1;
 		/* Only plain fields remain, so that it is known which volumes a name can mean. */
 		if (!placeholders_are_plain(m->source) &&
 		    template_render(a, &m->source, &j->context, e))

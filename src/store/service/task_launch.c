@@ -24,6 +24,17 @@ static int values_of(struct command_env *c, const struct service *s, const struc
 	return 0;
 }
 
+/* The other options of a volume have been parsed already, and cannot have placeholders. */
+static void volume_description_expand(struct arena *a, const struct placeholder_values *v,
+                                      struct mount_point *m)
+{
+	for (struct pair *label = m->labels.v; label < m->labels.v + m->labels.n; label++)
+		label->val = placeholders_expand(a, label->val, v);
+	for (struct pair *option = m->options.v; option < m->options.v + m->options.n; option++)
+		if (str_is(option->key, "device"))
+			option->val = placeholders_expand(a, option->val, v);
+}
+
 /* Placement needs the names of the volumes. A slot keeps the node volumes that it had. */
 static int volumes_name(struct command_env *c, const struct placeholder_values *v,
                         const struct task_placement *placement, struct container *ct, struct err *e)
@@ -33,6 +44,7 @@ static int volumes_name(struct command_env *c, const struct placeholder_values *
 			ct->host.mounts.v[i].source =
 				placeholders_expand(c->a, ct->host.mounts.v[i].source, v);
 	for (struct mount_point *m = ct->mounts.v; m < ct->mounts.v + ct->mounts.n; m++) {
+		volume_description_expand(c->a, v, m);
 		if (!str_is(m->type, "volume") || !m->name.n)
 			continue;
 		m->name = placeholders_expand(c->a, m->name, v);

@@ -53,6 +53,12 @@ TEST(tasks_on_the_network_of_the_host_do_not_overlap)
 	CHECK(!q.spec.update.start_first && !q.spec.rollback.start_first);
 }
 
+TEST(a_rollback_that_fails_pauses_even_if_it_is_told_to_roll_back)
+{
+	REQUIRE_OK(decode("\"RollbackConfig\":{\"FailureAction\":\"rollback\"},", "", ""), e);
+	CHECK_INT(q.spec.rollback.failure_action, ON_FAILURE_PAUSE);
+}
+
 TEST(the_counts_of_a_job_come_back)
 {
 	REQUIRE_OK(decode("\"Mode\":{\"ReplicatedJob\":{\"MaxConcurrent\":3}},", "", ""), e);
@@ -82,6 +88,10 @@ TEST(what_is_wrong_or_not_supported_is_named)
 		{ "", "", "\"Mounts\":[{\"Type\":\"cluster\"}],", "cluster volumes" },
 		{ "", "", "\"Mounts\":[{\"Type\":\"bind\",\"Source\":\"/{{.Task.ID}}\"}],",
 		  "placeholders" },
+		{ "", "",
+		  "\"Mounts\":[{\"VolumeOptions\":{\"DriverConfig\":{\"Options\":"
+		  "{\"o\":\"addr={{.Task.Slot}}\"}}}}],",
+		  "plain placeholders in device" },
 		{ "", "", "\"Env\":[\"A={{.Task.Age}}\"],", "variable A: line 1" },
 		{ "", "", "\"Env\":[\"A={{secret `a`}}\"],", "only in a secret or config" },
 		{ "", "", "\"Mounts\":[{\"Type\":\"volume\",\"Source\":\"{{or .Task.Slot 1}}\"}],",

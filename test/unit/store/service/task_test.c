@@ -121,6 +121,26 @@ TEST(an_ended_task_keeps_its_container_but_no_room_address_or_tally)
 	          0);
 }
 
+TEST(the_labels_and_the_device_of_a_volume_get_the_slot)
+{
+	struct mount_point m = { .type = STR("volume"),
+		                 .name = STR("data-{{.Task.Slot}}"),
+		                 .destination = STR("/data") };
+	struct volume v = { 0 };
+
+	open_datacenter(RECORDS_SERVICES);
+	f.operator_ = true;
+	pairs_add(&f.a, &m.labels, STR("slot"), STR("{{.Task.Slot}} {{other}}"));
+	pairs_add(&f.a, &m.options, STR("type"), STR("none"));
+	pairs_add(&f.a, &m.options, STR("device"), STR("/srv/{{.Task.Slot}}"));
+	put.template.container.mounts = (struct mount_points){ &m, 1 };
+	put.spec.replicas = 2;
+	REQUIRE_OK(deploy(), f.e);
+	REQUIRE(fixture_get(&f, STR(KEY_VOLUME "/alice/data-2"), volume_fields, &v));
+	CHECK_STR(pairs_value(&v.labels, "slot"), "2 {{other}}");
+	CHECK_STR(pairs_value(&v.options, "device"), "/srv/2");
+}
+
 TEST(max_replicas_holds_during_an_update)
 {
 	struct task old;
