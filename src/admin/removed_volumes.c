@@ -1,7 +1,6 @@
 /* The routes of `triton volume list --removed`, `undelete` and `purge`. */
 #include "admin/routes.h"
 
-#include "api/auth/resource.h"
 #include "api/handler.h"
 #include "base/version.h"
 #include "model/removed_volume.h"
@@ -69,20 +68,6 @@ int admin_removed_volumes(struct req *r, struct err *e)
 	return reply_listings(r, &all, e);
 }
 
-/* Rules see it as the volume that it was, with the role tags that it had. */
-static int authorize(struct req *r, const char *action, const struct removed_volume *it,
-                     struct err *e)
-{
-	struct str name = it->whole.name.n ? it->whole.name : it->volume.name;
-	const struct policy_resource was = {
-		.path = arena_printf(&r->arena, "/%.*s/volumes/%.*s", STR_ARG(who(r)->login),
-		                     STR_ARG(name)),
-		.role_tags = it->roles,
-	};
-
-	return who(r)->user.n ? api_authorize(r, action, &was, e) : 0;
-}
-
 static int find(struct req *r, struct removed_volumes *named, struct err *e)
 {
 	struct removed_volumes all = { 0 };
@@ -95,16 +80,12 @@ static int find(struct req *r, struct removed_volumes *named, struct err *e)
 	return removed_volumes_named(&r->arena, &all, req_var(r, "name"), named, e);
 }
 
-static int request_of(struct req *r, const char *action, const struct removed_volumes *named,
-                      struct removed_request *q, struct err *e)
+static void request_fill(struct req *r, const struct removed_volumes *named,
+                         struct removed_request *q)
 {
 	q->ref = req_var(r, "name");
-	for (size_t i = 0; i < named->n; i++) {
-		if (authorize(r, action, &named->v[i], e))
-			return -1;
+	for (size_t i = 0; i < named->n; i++)
 		strs_add(&r->arena, &q->ids, named->v[i].id);
-	}
-	return 0;
 }
 
 /* Answers with what an undelete of this name would bring back. */
@@ -132,9 +113,7 @@ int admin_volume_undelete(struct req *r, struct err *e)
 	if (find(r, &named, e))
 		return -1;
 	removed_volumes_choose(&named, req_var(r, "name"));
-	if (request_of(r, "getvolume", &named, &q, e) ||
-	    resource_authorize(r, "createvolume", STR("volumes"), STR(""), e))
-		return -1;
+	request_fill(r, &named, &q);
 	if (api_command(r, CMD_VOLUME_UNDELETE, removed_request_fields, &q, undeleted_fields, &out,
 	                e)) {
 		if (e->code == ENOSPC) /* a conflict, not a fault of the server */
@@ -149,8 +128,10 @@ int admin_volume_purge(struct req *r, struct err *e)
 	struct removed_request q = { 0 };
 	struct removed_volumes named;
 
-	if (find(r, &named, e) || request_of(r, "purgevolume", &named, &q, e) ||
-	    api_command(r, CMD_VOLUME_PURGE, removed_request_fields, &q, NULL, NULL, e))
+	if (find(r, &named, e))
+		return -1;
+	request_fill(r, &named, &q);
+	if (api_command(r, CMD_VOLUME_PURGE, removed_request_fields, &q, NULL, NULL, e))
 		return -1;
 	return reply_listings(r, &named, e);
 }

@@ -25,6 +25,11 @@ void changes_release(struct changes *all);
 void changes_collect(struct changes *out, struct txn *t, struct txn_mark mark,
                      const char *const *prefixes);
 
+static inline bool changes_have(const struct changes *all, struct str key)
+{
+	return map_count(&all->index, key);
+}
+
 /* The rest of the key after "KIND/"; p is NULL if the record is of another kind. */
 struct str change_of(const struct change *change, const char *kind);
 

@@ -2,9 +2,11 @@
 
 #include "model/binds.h"
 #include "model/build.h"
+#include "model/migration.h"
 #include "model/rbac.h"
 #include "model/secret.h"
 #include "model/service.h"
+#include "model/volume_restore.h"
 #include "store/cmd.h"
 #include "store/gate/changes.h"
 #include "store/gate/judge.h"
@@ -14,15 +16,18 @@
 
 /* The kinds of records that are judged, and those whose former values the judge reads. */
 static const char *const watched[] = {
-	KEY_CONTAINER "/", KEY_SERVICE "/", KEY_VOLUME "/", KEY_TASK_TEMPLATE "/",
-	KEY_ROLE_TAGS "/", KEY_SECRET "/",  NULL,
+	KEY_CONTAINER "/", KEY_SERVICE "/",
+	KEY_VOLUME "/",    KEY_TASK_TEMPLATE "/",
+	KEY_ROLE_TAGS "/", KEY_SECRET "/",
+	KEY_REMOVED "/",   KEY_RESTORE "/",
+	KEY_MIGRATION "/", NULL,
 };
 
 struct gate {
 	struct command_env *c;
 	struct changes *all;
 	struct judge judge; /* without roles until judge_of() */
-	bool made_container;
+	bool made_container, removed_volume;
 };
 
 struct str gate_author(const struct command_env *c)
@@ -144,6 +149,7 @@ static int volume_check(struct gate *g, const struct change *change, struct err 
 
 	if (is < 0)
 		return -1;
+	g->removed_volume |= was && !is;
 	if (was == is ? pairs_eq(&before.options, &after.options)
 	              : is_incidental(is ? &after : &before))
 		return 0;
@@ -159,15 +165,54 @@ static int volume_check(struct gate *g, const struct change *change, struct err 
 	          : -1;
 }
 
+static int undelete_check(struct gate *g, const struct change *change, struct err *e)
+{
+	struct object_tree former = g->judge.state;
+	struct volume_restore before = { 0 }, after = { 0 };
+	struct removed_volume it = { 0 };
+	const struct judge *j;
+
+	if (change_before(g->all, change, volume_restore_fields, &before, e) < 0 ||
+	    change_after(g->all, change, volume_restore_fields, &after, e) < 0)
+		return -1;
+	if (!after.removed.n || str_eq(before.id, after.id))
+		return 0;
+	if (former.get(former.txn, former.a,
+	               key_make(former.a, KEY_REMOVED, after.account, after.target, after.removed),
+	               removed_volume_fields, &it, e) < 0 ||
+	    !(j = judge_of(g, e)))
+		return -1;
+	return judge_removed_volume(j, "getvolume", &it, e)
+	               ?: judge_collection(j, "createvolume", "volumes", e);
+}
+
+/* Kept files also go to make room for those of a volume that is removed, and with their move. */
+static int purge_check(struct gate *g, const struct change *change, struct err *e)
+{
+	struct removed_volume it = { 0 };
+	const struct judge *j;
+	int was;
+
+	if (g->removed_volume || txn_has(g->c->t, change->key))
+		return 0;
+	was = change_before(g->all, change, removed_volume_fields, &it, e);
+	if (was <= 0)
+		return was;
+	if (it.move.n &&
+	    changes_have(g->all, key_make(&g->all->a, KEY_MIGRATION, it.volume.account, it.move)))
+		return 0;
+	return (j = judge_of(g, e)) ? judge_removed_volume(j, "purgevolume", &it, e) : -1;
+}
+
 /* --- the whole change --- */
 
 static const struct {
 	const char *kind;
 	int (*check)(struct gate *g, const struct change *change, struct err *e);
 } checks[] = {
-	{ KEY_SERVICE, service_check },
-	{ KEY_CONTAINER, container_check },
+	{ KEY_SERVICE, service_check },  { KEY_CONTAINER, container_check },
 	{ KEY_VOLUME, volume_check }, /* after the containers, which may have made some */
+	{ KEY_RESTORE, undelete_check }, { KEY_REMOVED, purge_check }, /* after the volumes */
 };
 
 int gate_check_rights(struct command_env *c, struct txn_mark mark, struct err *e)

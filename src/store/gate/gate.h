@@ -2,7 +2,7 @@
  * on the leader after the command, which is undone if the gate refuses. Its work is in proportion
  * to those records.
  *
- *     gate.c          finds the containers, services, volumes and routes that have changed
+ *     gate.c          finds the containers, services and volumes that have changed
  *     effects.c       says what a container or a service's template reaches: its effects
  *     judge.c         says whether a user's roles allow an effect
  *     route_book.c    counts routes against the limits of the door

@@ -211,6 +211,16 @@ int judge_volume_loss(const struct judge *j, const struct volume *v, struct err 
 	return need_named(j, "deletevolume", "volumes", v->name, e);
 }
 
+int judge_removed_volume(const struct judge *j, const char *action, const struct removed_volume *it,
+                         struct err *e)
+{
+	struct str name = it->whole.name.n ? it->whole.name : it->volume.name;
+	struct policy_resource was = { .path = path_of(j, "volumes", name),
+		                       .role_tags = it->roles };
+
+	return need(j, action, was, e);
+}
+
 /* --- secrets and configs --- */
 
 /* One that has been removed gives nothing to anybody. */

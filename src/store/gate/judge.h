@@ -4,7 +4,7 @@
 #ifndef STORE_GATE_JUDGE_H
 #define STORE_GATE_JUDGE_H
 
-#include "model/image.h"
+#include "model/removed_volume.h"
 #include "object/tree.h"
 #include "policy/policy.h"
 #include "store/gate/effects.h"
@@ -32,6 +32,10 @@ int judge_removed(const struct judge *j, const struct effects *removed, struct e
 
 /* The volume's files or snapshots are at stake: it goes, or its options change. */
 int judge_volume_loss(const struct judge *j, const struct volume *v, struct err *e);
+
+/* Rules see a removed volume as the volume that it was, with the role tags that it had. */
+int judge_removed_volume(const struct judge *j, const char *action, const struct removed_volume *it,
+                         struct err *e);
 
 /* An action on one of the account's collections, such as "volumes". */
 int judge_collection(const struct judge *j, const char *action, const char *collection,
