@@ -5,7 +5,6 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/version.h"
-#include "model/secret.h"
 #include "store/service/routes.h"
 
 #include <errno.h>
@@ -30,12 +29,15 @@ static struct str certificate_problem(const struct door *door, const struct cert
 
 static struct str htpasswd_problem(struct view_txn *t, struct arena *a, const struct route *route)
 {
-	struct str secret = route->options.users, text;
+	for (size_t i = 0; i < route->users_files.n; i++) {
+		struct str secret = route->users_files.v[i].key, text;
+		struct str key = htpasswd_problem_key(a, route->account, secret);
 
-	if (!secret.n ||
-	    view_get_raw(t, a, htpasswd_problem_key(a, route->account, secret), &text, NULL) != 1)
-		return STR_NONE;
-	return arena_printf(a, "password file %.*s: %.*s", STR_ARG(secret), STR_ARG(text));
+		if (view_get_raw(t, a, key, &text, NULL) == 1)
+			return arena_printf(a, "password file %.*s: %.*s", STR_ARG(secret),
+			                    STR_ARG(text));
+	}
+	return STR_NONE;
 }
 
 static struct route_status route_describe(struct view_txn *t, struct arena *a,
@@ -61,7 +63,7 @@ static struct route_status route_describe(struct view_txn *t, struct arena *a,
 		out.problem = STR("a container is on no network, or only on internal ones");
 	else if (!route->secret.n)
 		out.problem = certificate_problem(door, &route->certificate);
-	else if (!route_secret(t, a, route->account, route->secret, &(struct secret){ 0 }))
+	else if (!route->secret_key.n)
 		out.problem = STR("the secret does not exist");
 	else
 		out.problem = route->certificate.secret_error;

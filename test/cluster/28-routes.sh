@@ -79,6 +79,15 @@ test_paths_redirects_and_who_may_enter() {
 	is "$(code /admin -u ann:three) $(code /admin -u eve:three) $(code /admin -u :) $(code /admin -u -n:x)" "401 401 401 401"
 	refused "in use as the password file" as ann secret rm users
 
+	# A container that joins the route with a file of its own opens it to nobody.
+	{ htpasswd -nbm eve four; htpasswd -nbm bob three; } | as ann secret create others -
+	site joined 1 path=/admin strip=true users=others allow=0.0.0.0/0
+	until_is 10 401 code /admin -u 'ann:one: two'
+	is "$(code /admin -u eve:four) $(code /admin -u bob:three)" "401 200"
+	as ann rm -f joined
+	until_is 10 admin get 2 $SITE /admin -u 'ann:one: two'
+	as ann secret rm others
+
 	as ann exec root wget -qSO- --header "Host: $SITE" http://10.77.0.2/ 2>"$C/own" || :
 	as ann exec root wget -qSO- --header "Host: $SITE" http://10.77.0.3/ 2>>"$C/own" || :
 	is "$(grep -c '308 Permanent' "$C/own")" 2

@@ -2,7 +2,6 @@
 #include "api/problem/list.h"
 
 #include "base/map_values.h"
-#include "model/secret.h"
 #include "store/service/routes.h"
 
 #define RENEWAL_LATE_NS    NS_PER_HOUR
@@ -43,8 +42,7 @@ static void check_acme(struct problem_search *s, const struct door *door, struct
 static void check_secret(struct problem_search *s, struct problem p, const struct route *route)
 {
 	const struct certificate *cert = &route->certificate;
-	bool exists =
-		route_secret(s->t, s->a, route->account, route->secret, &(struct secret){ 0 });
+	bool exists = route->secret_key.n;
 	struct str remedy = arena_printf(s->a, "put a new certificate into secret %.*s",
 	                                 STR_ARG(route->secret));
 
@@ -60,9 +58,10 @@ static void check_secret(struct problem_search *s, struct problem p, const struc
 }
 
 /* Many routes may name one file, so `seen` has those that were looked at. */
-static void check_htpasswd(struct problem_search *s, const struct route *route, struct map *seen)
+static void check_htpasswd(struct problem_search *s, const struct route *route, struct str secret,
+                           struct map *seen)
 {
-	struct problem p = { route->account, STR("secret"), .name = route->options.users };
+	struct problem p = { route->account, STR("secret"), .name = secret };
 	struct str key = htpasswd_problem_key(s->a, p.account, p.name), text;
 
 	if (map_put(seen, key, s) || view_get_raw(s->t, s->a, key, &text, NULL) != 1)
@@ -84,8 +83,8 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 	if (routes_read(s->t, s->a, &all, e))
 		return -1;
 	for (const struct route *route = all.v; route < all.v + all.n; route++) {
-		if (route->served && route->options.users.n)
-			check_htpasswd(s, route, &files);
+		for (size_t i = 0; route->served && i < route->users_files.n; i++)
+			check_htpasswd(s, route, route->users_files.v[i].key, &files);
 		if (!route->served || !route_needs_certificate(route) ||
 		    str_eq(p.name, route->name))
 			continue;

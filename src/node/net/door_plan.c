@@ -36,15 +36,16 @@ static int unseal_pem(struct node_role *n, struct arena *a, struct str chain, st
 	return 0;
 }
 
-/* The key of its present bytes, which serves as their version. */
-static struct str secret_key_of(struct view_txn *t, struct arena *a, struct str account,
-                                struct str name)
+/* The keys of the files' present bytes serve as their version. */
+static struct str users_version_of(struct arena *a, const struct pairs *files)
 {
-	struct secret secret;
+	struct strs all = { 0 };
 
-	if (!name.n || !route_secret(t, a, account, name, &secret))
-		return STR_NONE;
-	return secret_data_key(a, secret.account, secret.id, secret.revision);
+	if (files->n <= 1)
+		return files->n ? files->v[0].val : STR_NONE;
+	for (size_t i = 0; i < files->n; i++)
+		strs_add(a, &all, files->v[i].val);
+	return hash_sha256_hex(a, strs_join(a, &all, ' '));
 }
 
 struct opener {
@@ -85,6 +86,20 @@ static struct str secret_text(struct opener *o, const struct route *route, struc
 	return *text;
 }
 
+/* An older door takes only one file, so with several it gets one that lets nobody in. */
+static void users_open(struct opener *o, const struct route *route, struct door_site *site)
+{
+	const struct pairs *files = &route->users_files;
+
+	if (!o->takes_changes) {
+		site->users = secret_text(o, route, files->n == 1 ? files->v[0].val : STR(""));
+		return;
+	}
+	for (size_t i = 0; i < files->n; i++)
+		pairs_add(o->a, &site->users_files, files->v[i].key,
+		          secret_text(o, route, files->v[i].val));
+}
+
 static void secrets_open(void *ctx, size_t index, struct door_site *site)
 {
 	struct opener *o = ctx;
@@ -94,23 +109,20 @@ static void secrets_open(void *ctx, size_t index, struct door_site *site)
 		site->pem = secret_text(o, route, site->version);
 	else if (site->version.n)
 		site->pem = unsealed(o, route, route->certificate.chain, route->certificate.key);
-	if (site->users_version.n && o->takes_changes)
-		pairs_add(o->a, &site->users_files, route->options.users,
-		          secret_text(o, route, site->users_version));
-	else if (site->users_version.n)
-		site->users = secret_text(o, route, site->users_version);
+	if (site->users_version.n)
+		users_open(o, route, site);
 }
 
-static struct door_site site_of(struct view_txn *t, struct arena *a, const struct route *route)
+static struct door_site site_of(struct arena *a, const struct route *route)
 {
 	struct door_site site = {
 		.name = route_has_options(&route->options) ? STR_NONE : route->name,
 		.host = route->name,
 		.account = route->account,
 		.options = route->options,
-		.version = secret_key_of(t, a, route->account, route->secret),
+		.version = route->secret_key,
 		.from_secret = route->secret.n != 0,
-		.users_version = secret_key_of(t, a, route->account, route->options.users),
+		.users_version = users_version_of(a, &route->users_files),
 		.h2c = route->h2c,
 		.holds = route->holds,
 		.measured = route->scaled.n != 0,
@@ -151,7 +163,7 @@ struct delivery_outcome door_plan_make(struct node_role *n, struct view_txn *t, 
 		if (!route->served)
 			continue;
 		o.routes[wants.sites.n] = route;
-		wants.sites.v[wants.sites.n] = site_of(t, a, route);
+		wants.sites.v[wants.sites.n] = site_of(a, route);
 		servers_of(a, route, open, &wants.sites.v[wants.sites.n++]);
 	}
 	plan->thumbprint = routes->door.thumbprint;

@@ -106,16 +106,6 @@ static int secrets_fill(struct view_txn *t, struct arena *a, struct str account,
 	return 0;
 }
 
-bool route_secret(struct view_txn *t, struct arena *a, struct str account, struct str name,
-                  struct secret *out)
-{
-	auto_map wanted = { 0 };
-
-	*out = (struct secret){ .name = name };
-	map_put(&wanted, name, out);
-	return secrets_fill(t, a, account, &wanted, NULL) == 0 && out->id.n;
-}
-
 /* `accounts` maps each account to the map of the secrets that its routes name. */
 static struct secret *secret_slot(struct arena *a, struct map *accounts, struct str account,
                                   struct str name)

@@ -26,9 +26,8 @@ struct route {
 	/* The keys of secrets' present bytes, which serve as their versions (secret_data_key()). A
 	 * secret that is missing has an empty key. */
 	struct str secret_key;
-	struct pairs
-		users_files; /* name -> key, of all password files; options.users is the first */
-	struct str scaled;   /* as in a backend */
+	struct pairs users_files; /* name -> key, of all password files */
+	struct str scaled;        /* as in a backend */
 	bool holds, h2c;
 	bool repeats; /* the route before it has the same name */
 	LIST_OF(const struct door_backend *) backends;
@@ -73,10 +72,5 @@ int domains_read(struct view_txn *t, struct arena *a, struct str account, struct
                  struct err *e);
 
 bool door_address_is_pooled(struct view_txn *t, struct str address);
-
-/* The account's secret with this name, or false. For many routes, use their keys instead. */
-struct secret;
-bool route_secret(struct view_txn *t, struct arena *a, struct str account, struct str name,
-                  struct secret *out);
 
 #endif
