@@ -250,12 +250,18 @@ int admin_door_enable(struct req *r, struct err *e)
 		return -1;
 	if (!has.image)
 		return err_set(e, ENOTSUP,
-		               "the door's image is not installed; run `make door`, then "
-		               "`triton system add build/triton-door.tar.gz`");
+		               "the door's image is not installed; run this on a manager that has "
+		               "the package, or give `triton system add` the file "
+		               "triton-door-ARCH.tar.gz of a release, or that of `make door`");
 	if (has.service.id.n && !str_eq(was.address, door.address))
 		return err_set(e, EBUSY,
 		               "the door's address cannot change while it runs; run `triton door "
 		               "disable` first");
+	/* Saving makes failed orders due, which a door that is to be replaced must not take. */
+	if (has.service.id.n && was.enabled)
+		return service_put(r, &door, &has, e) || door_save(r, &door, e)
+		               ? -1
+		               : reply_empty(r, 204, e);
 	if (door_save(r, &door, e))
 		return -1;
 	if (service_put(r, &door, &has, e) == 0)

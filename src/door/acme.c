@@ -1,13 +1,16 @@
 #include "door/acme.h"
 
+#include "base/clock.h"
 #include "codec/json.h"
 #include "os/path.h"
 #include "os/subprocess.h"
+#include "os/trust_store.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -17,9 +20,12 @@
 #define PUBLIC_CAS "/etc/ssl/public.crt"
 #define UACME_ID   2
 #define FILE_MAX   (1 << 20)
-#define STEP_S     15 /* all steps together must end before the order is tried again */
-#define ISSUE_S    75
-#define PUBLISH_S  5 /* for a TXT record to reach all DNS servers and their secondaries */
+#define STEP_S     15
+#define ISSUE_S    330   /* uacme asks for the certificate after 0, 5, 15, 35, 75, 155 and 315 s */
+#define REPORT_MS  60000 /* the leader lets another order begin after two silent minutes */
+#define PUBLISH_S  5     /* for a TXT record to reach all DNS servers and their secondaries */
+
+#define SHUFFLE_TRIES 8
 
 int acme_hook_main(int argc, char **argv)
 {
@@ -69,10 +75,12 @@ static int prepare(struct arena *a, const struct acme_order *order, struct err *
 {
 	auto_fd dir = open(WORK, O_PATH | O_CLOEXEC);
 	auto_fd private = path_mkdirs(dir, "private", 0700, e);
-	struct str ca = order->ca;
+	struct str ca = order->ca, nodes;
 
 	if (private < 0 || (!ca.n && file_read(a, PUBLIC_CAS, &ca, e)))
 		return -1;
+	if (!order->ca.n && file_read(a, TRUST_STORE_OF_NODE, &nodes, NULL) == 0)
+		ca = arena_printf(a, "%.*s\n%.*s", STR_ARG(ca), STR_ARG(nodes));
 	return path_write(dir, "ca.crt", ca, 0600, false, e);
 }
 
@@ -84,6 +92,16 @@ static bool deactivate(struct arena *a, const struct acme_order *order)
 		    !log_says(a, "no account associated") && !log_says(a, "deactivated"))
 			return false;
 	return order->former_keys.n != 0;
+}
+
+/* uacme gives up at a challenge without a token, such as dns-persist-01, if the CA lists that
+ * before the one that we want. CAs shuffle the list each time, and reuse a pending order. */
+static void issue(struct arena *a, const struct acme_order *order)
+{
+	for (int i = 0; i < SHUFFLE_TRIES; i++)
+		if (uacme(a, order, order->account_key, "issue", order->name) ||
+		    !log_says(a, "failed to parse challenge"))
+			return;
 }
 
 static _Noreturn void order_main(const struct acme_order *order)
@@ -110,7 +128,7 @@ static _Noreturn void order_main(const struct acme_order *order)
 		mkdir(WORK "/deactivated", 0700);
 	if (uacme(&a, order, order->account_key, "new", order->email) ||
 	    log_says(&a, "already exists"))
-		uacme(&a, order, order->account_key, "issue", order->name);
+		issue(&a, order);
 	_exit(0);
 }
 
@@ -118,7 +136,7 @@ int acme_begin(struct acme *o, const struct acme_order *order, struct err *e)
 {
 	pid_t pid;
 
-	*o = (struct acme){ 0 };
+	*o = (struct acme){ .report_ms = clock_mono_ms() + REPORT_MS };
 	if (!door_name_is_valid(certificate_host(order->name)) || order->name.n >= sizeof o->name ||
 	    order->seal_for.n != SEAL_POINT)
 		return err_set(e, EINVAL, "a malformed order");
@@ -135,11 +153,17 @@ int acme_begin(struct acme *o, const struct acme_order *order, struct err *e)
 void acme_poll(struct acme *o, struct arena *a, struct door_reports *reports)
 {
 	struct door_report news = { .subject = ABOUT_CHALLENGE };
+	struct str record;
 
-	if (!o->pid || file_read(a, WORK "/challenge", &news.challenge, NULL) ||
-	    unlink(WORK "/challenge"))
+	if (!o->pid)
 		return;
+	if (file_read(a, WORK "/challenge", &record, NULL) == 0 && unlink(WORK "/challenge") == 0)
+		snprintf(o->challenge, sizeof o->challenge, "%.*s", STR_ARG(record));
+	else if (clock_mono_ms() < o->report_ms)
+		return;
+	o->report_ms = clock_mono_ms() + REPORT_MS;
 	news.name = arena_str(a, str_of(o->name));
+	news.challenge = arena_str(a, str_of(o->challenge));
 	ARENA_APPEND(a, reports, news);
 }
 

@@ -11,7 +11,8 @@
 
 struct acme {
 	pid_t pid; /* 0: no order is under way */
-	char name[254];
+	char name[254], challenge[65];
+	int64_t report_ms;      /* when to say next that the order goes on */
 	struct sealer seal_for; /* only its point */
 };
 
@@ -19,7 +20,8 @@ struct acme {
 int acme_begin(struct acme *o, const struct acme_order *order, struct err *e);
 struct door_report acme_end(struct acme *o, struct arena *a);
 
-/* Reports the TXT record that the order needs, if there is a new one. Call it often meanwhile. */
+/* Reports the TXT record that the order needs, if there is a new one, and otherwise now and then
+ * that the order goes on. Call it often meanwhile. */
 void acme_poll(struct acme *o, struct arena *a, struct door_reports *reports);
 
 /* uacme's hook. Its arguments are the step, the challenge's type, the name, the token and the

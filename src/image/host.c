@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "os/fd.h"
 #include "os/path.h"
+#include "os/trust_store.h"
 #include "os/proc.h"
 
 #include <errno.h>
@@ -226,17 +227,11 @@ static int make_dir(int at, const char *name, mode_t mode, uid_t owner, struct e
 
 static int open_bundle(const struct image_host_config *c)
 {
-	const char *const usual[] = { c->ca_bundle, "/etc/ssl/certs/ca-certificates.crt", "/etc/pki/tls/certs/ca-bundle.crt",
-		"/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem" };
-	size_t i;
+	int fd = c->ca_bundle ? open(c->ca_bundle, O_RDONLY | O_CLOEXEC) : -1;
 
-	for (i = 0; i < sizeof usual / sizeof *usual; i++) {
-		int fd = usual[i] ? open(usual[i], O_RDONLY | O_CLOEXEC) : -1;
-
-		if (fd >= 0)
-			return fd;
-	}
-	return open("/dev/null", O_RDONLY | O_CLOEXEC); /* no authority is trusted then but those in certs.d */
+	if (fd < 0)
+		fd = trust_store_open();
+	return fd >= 0 ? fd : open("/dev/null", O_RDONLY | O_CLOEXEC); /* no authority is trusted then but those in certs.d */
 }
 
 static int make_staging(struct image_op *op, int *root, struct err *e)

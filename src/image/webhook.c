@@ -39,6 +39,11 @@ int pull_webhook(struct pull *p, struct last_lines *last, struct err *e)
 	headers = arena_printf(p->arena, "%s%s%s", egress_user_agent(p->arena).p, login.p,
 	                       body.n ? POST_HEADERS : "");
 	rc = http_request(&c, body.n ? "POST" : "GET", route.url.path, headers, body, &head, e);
+	if (rc && strstr(e->msg, TLS_ALERT_VERSION))
+		err_set(e, e->code,
+		        "%.*s accepts only TLS 1.3, which triton does not speak; allow TLS 1.2 "
+		        "there",
+		        STR_ARG(route.url.host));
 	if (rc == 0 && head.status / 100 != 2)
 		rc = err_set(e, EIO, "%.*s answered with status %d", STR_ARG(route.url.host),
 		             head.status);

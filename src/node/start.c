@@ -151,6 +151,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	if (container_is_vm(c) && vm_spec(n, t, a, c, s, e))
 		return -1;
 	build_inputs_add(a, s);
+	own_egress_add(n, a, c, s);
 	if (shares_check(n, t, c, e) || drbd_volumes_check_container(n, t, c, e) || shares_spec(n, t, a, c, s, e))
 		return -1;
 	files_as_ours(n, a, &s->ulimits);

@@ -12,6 +12,12 @@
  * runs, and the scan comes again when it ends; -1. After 0 or -1 the next call begins anew. */
 int initial_files_unpack(struct local *l, struct view_txn *t, struct err *e);
 
+/* --- own_egress.c --- */
+
+/* Gives the door and the scheduled backups the node's proxy and trusted CAs. */
+void own_egress_add(const struct node_role *n, struct arena *a, const struct container *c,
+                    struct runtime_spec *s);
+
 /* --- secrets.c --- */
 
 /* For spec_make(): without their bytes. */

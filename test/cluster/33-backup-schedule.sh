@@ -14,7 +14,7 @@ schedule_begin() {
 	s3_begin
 	head -c 32 /dev/urandom | od -An -tx1 >key
 	[ -e "$C/backup.tar" ] && return
-	has "$(refusal schedule dest --key key)" "run \`make backup\`"
+	has "$(refusal schedule dest --key key)" "that of \`make backup\`"
 	"$ROOT/packaging/backup" >"$C/backup.tar"
 	admin system add "$C/backup.tar"
 }

@@ -5,6 +5,7 @@
 #include "base/find.h"
 #include "codec/crypto/x509.h"
 #include "model/sealed_credential.h"
+#include "model/service.h"
 #include "store/cmd.h"
 #include "store/sealed.h"
 #include "store/service/backend.h"
@@ -284,6 +285,21 @@ static int certificate_save(struct command_env *c, const struct certificate *cer
 	               ?: door_touch(c, e);
 }
 
+/* A new image often comes to mend what made orders fail, so they wait for the new doors. The wait
+ * has an end, since an update that is stuck must not hold up renewals. */
+static bool door_is_being_replaced(struct command_env *c)
+{
+	auto_scan all =
+		scan_readable(c, STR(KEY_SERVICE "/" OPERATOR_ACCOUNT "/"), service_fields, NULL);
+	struct service s;
+
+	while (SCAN_NEXT(&all, &s))
+		if (str_is(s.spec.name, DOOR_NAME) && !s.removed)
+			return s.status.state == UPDATE_RUNNING &&
+			       c->now_ns - s.status.started.ns < RETRY_FIRST;
+	return false;
+}
+
 /* The attempt counts as failed until a report says otherwise, so a lost node needs no care. */
 COMMAND(cmd_door_order)
 {
@@ -293,7 +309,7 @@ COMMAND(cmd_door_order)
 
 	if (certificate_load(c, order->name, &cert, e))
 		return -1;
-	if (c->now_ns < cert.next_order.ns)
+	if (c->now_ns < cert.next_order.ns || door_is_being_replaced(c))
 		return 0;
 	if (!cert.chain.n && (certificates_review(c, 0, false, e) ||
 	                      (allowed = order_admit(c, order, &cert, e)) < 0))
@@ -407,8 +423,10 @@ COMMAND(cmd_door_report)
 	    report->key.n > DOOR_PEM_MAX)
 		return err_set(e, EPERM, "this node has no order for %.*s", STR_ARG(cert.name));
 	cert.challenge = str_head(report->challenge, 64);
-	if (report->subject == ABOUT_CHALLENGE)
+	if (report->subject == ABOUT_CHALLENGE) { /* The order goes on, so no other begins. */
+		cert.next_order.ns = MAX(cert.next_order.ns, c->now_ns + RETRY_FIRST);
 		return certificate_save(c, &cert, e);
+	}
 	if (report->deactivated && txn_del_all(c->t, STR(KEY_ACME_FORMER "/"), e))
 		return -1;
 	cert.ordered_by = STR_NONE;
