@@ -28,7 +28,7 @@ B     := build/$(ARCH)
 CROSS := $(ARCH)-linux-gnu-
 MUSL  := $B/sysroot/usr/lib/$(ARCH)-linux-musl
 CC    := $(CROSS)gcc -specs $B/musl.specs
-$(foreach goal,$(filter-out all deb deps install clean help $B/%,$(MAKECMDGOALS)),$(error run `make $(goal)` without ARCH))
+$(foreach goal,$(filter-out all deb deps images install clean help $B/%,$(MAKECMDGOALS)),$(error run `make $(goal)` without ARCH))
 else
 $(error cannot build for ARCH=$(ARCH); the only cross-build is ARCH=aarch64)
 endif
@@ -82,7 +82,7 @@ LINK    = $(CC) -static -nostartfiles -Wl,-pie,--no-dynamic-linker,-z,text,-z,re
 .SUFFIXES:
 
 help: ## this list
-	@awk -F ':.*## ' '/^[a-z_.-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile test/loop.mk packaging/client.mk
+	@awk -F ':.*## ' '/^[a-z_.-]+:.*## /{printf "  make %-12s %s\n", $$1, $$2}' Makefile packaging/release.mk test/loop.mk packaging/client.mk
 
 all: $B/triton ## build/triton (the default); with ARCH=aarch64, build/aarch64/triton
 
@@ -395,64 +395,7 @@ leaks: build/triton build/bench/api ## does anything stay after 10,000 container
 	@packaging/deps test
 	@test/bench/leaks
 
-install: $B/triton ## copy the program and its systemd unit to DESTDIR/PREFIX
-	install -D -m 0755 $B/triton $(DESTDIR)$(PREFIX)/bin/triton
-	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system
-	sed 's,@PREFIX@,$(PREFIX),' packaging/triton.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/triton.service
-
-.PHONY: pins deb cli-docs
-deb: ## install what is missing, build, write build/triton_VERSION_ARCH.deb
-	@packaging/deps build
-	@+$(MAKE) --no-print-directory $(JOBS) ARCH=$(HOST) all
-	@+$(if $(CROSS),$(MAKE) --no-print-directory $(JOBS) all)
-	@packaging/deb $(VERSION) build $B/triton
-
-.PHONY: vmm
-vmm: ## install what is missing, build, write build/triton-vmm.tar.gz: qemu, for VMs
-	@packaging/deps build vmm
-	@+$(MAKE) --no-print-directory $(JOBS) all
-	@packaging/vmm >build/triton-vmm.tar && gzip -f build/triton-vmm.tar
-	@echo "Install it with: triton system add build/triton-vmm.tar.gz"
-
-.PHONY: door
-door: ## install what is missing, build, write build/triton-door.tar.gz: HAProxy, for HTTPS
-	@packaging/deps build door
-	@+$(MAKE) --no-print-directory $(JOBS) all
-	@packaging/door >build/triton-door.tar && gzip -f build/triton-door.tar
-	@echo "Install it with: triton system add build/triton-door.tar.gz"
-
-.PHONY: backup
-backup: ## install what is missing, write build/triton-backup.tar.gz: restic, for scheduled backups
-	@packaging/deps backup
-	@mkdir -p build
-	@packaging/backup >build/triton-backup.tar && gzip -f build/triton-backup.tar
-	@echo "Install it with: triton system add build/triton-backup.tar.gz"
-
-.PHONY: usb iso usb-sources
-USB_VMM ?= build/triton-vmm.tar.gz
-USB_DOOR ?= build/triton-door.tar.gz
-USB_BACKUP ?= build/triton-backup.tar.gz
-usb: $(if $(USB_VMM),vmm) $(if $(USB_DOOR),door) $(if $(USB_BACKUP),backup) ## install what is missing, build, write build/triton-usb.img and build/triton-system.img
-	@packaging/deps build usb
-	@+$(MAKE) --no-print-directory $(JOBS) all
-	@USB_VMM=$(USB_VMM) USB_DOOR=$(USB_DOOR) USB_BACKUP=$(USB_BACKUP) packaging/usb/image
-
-iso: usb ## also write build/triton.iso, with the files in ISO_FILES (triton.conf, keys)
-	@packaging/usb/iso build $(ISO_FILES)
-
-# x86-64 only, like the stick.
-.PHONY: dist
-DIST_CLIENTS ?= $(if $(shell command -v zig || command -v micromamba),$(addprefix build/client/triton-darwin-,arm64 x86_64))
-dist: ## install what is missing, build, write a release to build/dist
-	@+$(MAKE) --no-print-directory deb ARCH=aarch64
-	@+$(MAKE) --no-print-directory deb
-	@+$(MAKE) --no-print-directory -j1 iso
-	@+$(if $(DIST_CLIENTS),$(MAKE) --no-print-directory $(JOBS) client,echo "The macOS clients are left out: they need zig or micromamba" >&2)
-	@packaging/dist $(VERSION) $(DIST_CLIENTS)
-
-usb-sources: usb ## download the sources of the image's Debian packages to build/usb-sources
-	@packaging/usb/sources
-
+.PHONY: pins cli-docs
 cli-docs: build/triton ## write docs/cli.md from the help texts
 	@packaging/reference markdown >docs/cli.md
 
@@ -471,4 +414,4 @@ clean: ## remove what was built; downloaded packages (build/cache) stay
 	@mkdir -p build
 	find build -mindepth 1 -maxdepth 1 ! -name cache -exec rm -rf {} +
 
-include packaging/client.mk test/loop.mk
+include packaging/client.mk packaging/release.mk test/loop.mk

@@ -21,6 +21,7 @@
 #include "role/state.h"
 #include "role/watchdog.h"
 #include "tool/import/helper.h"
+#include "tool/install/probe.h"
 #include "vm/vmm.h"
 #endif
 #include "tool/applet.h"
@@ -28,6 +29,7 @@
 #include "tool/commands.h"
 #include "tool/ssh.h"
 #include "tool/sync.h"
+#include "tool/system_images.h"
 
 #include <string.h>
 
@@ -62,6 +64,9 @@ static int node(int argc, char **argv)
 }
 
 static const struct applet applets[] = {
+	APPLET_GROUP("To begin"),
+	{ "install", tool_install, "make servers a data center, add to it or upgrade it, over SSH", install_usage, install_options, false },
+
 	APPLET_GROUP("For every account"),
 	{ "setup",   tool_setup,   "make a Docker client certificate from your SSH key", setup_usage, setup_options, false },
 	{ "env",     tool_env,     "print the environment for the docker command", env_usage, env_options, false },
@@ -116,6 +121,8 @@ static const struct applet applets[] = {
 	{ "vmm",     vmm_main,     "the first process of a VM's container", NULL, NULL, true },
 	{ "door-agent", door_agent_main, "the first process of the door's container", NULL, NULL, true },
 	{ "import-helper", import_helper_main, "copies files in the containers of an import", NULL, NULL, true },
+	{ "install-probe", install_probe_main, "tries the ways between hosts for an installation", NULL, NULL, true },
+	{ "system-follow", system_follow_main, "moves to this release's images (started by serve)", NULL, NULL, true },
 	{ "door-hook", acme_hook_main, "the hook of the door's ACME client", NULL, NULL, true },
 	{ "backup-agent", backup_agent_main, "the command of a scheduled backup's container", NULL, NULL, true },
 	{ "api",     role_api,     "a role: TLS, HTTP, the APIs", NULL, NULL, true },

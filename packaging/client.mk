@@ -6,13 +6,13 @@ ZIG_VERSION  := 0.15.2
 
 # The linker drops the functions that no command reaches, with their references to other files.
 CLIENT_SRC := triton.c $(filter-out \
-	$(patsubst %,src/%.c,base/relro tool/import/helper tool/recover tool/ssh tool/ssh_setup tool/storage_adopt), \
-	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* tool/* tool/import/* tool/backup/schedule tool/backup/status \
+	$(patsubst %,src/%.c,base/relro tool/import/helper tool/install/probe tool/recover tool/ssh tool/ssh_setup tool/storage_adopt), \
+	$(sort $(wildcard $(patsubst %,src/%.c,portable/* base/* tool/* tool/import/* tool/install/* tool/backup/schedule tool/backup/status \
 	$(addprefix codec/,base64 csv field hex json* logline rec source tar* text uuid) \
 	$(addprefix codec/crypto/,bearkey ca_bundle der httpsig keyfile pem privkey* \
 		pubkey rsa_pss seal sha256 sshwire x509*) \
 	$(addprefix http/,client conn dial parse resolve_host tls* url) \
-	$(addprefix model/,accesskey account admin alert audit_syslog authority backup* billing bucket container \
+	$(addprefix model/,accesskey account admin alert audit_syslog authority backup* billing bucket check container \
 		disks door encryption failover firewall grant image task_log listing logdest migration drbd_volume \
 		node_kind object op package pool problem removed_volume room service service_progress session shutdown storage_report system usage volume_* waiting) \
 	audit/line billing/calendar cluster/crc32c cluster/disk cluster/snapfile image/change \

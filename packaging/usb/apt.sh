@@ -3,6 +3,7 @@
 
 SUITE=${USB_SUITE:-trixie}
 CACHE=${TRITON_CACHE:-$PWD/build/cache}/usb-$SUITE
+APT_ARCH=amd64
 case ${USB_KERNEL:-stable} in # where the kernel and its firmware come from
 stable) NEWEST=() ;;
 backports) NEWEST=(-t "$SUITE-backports") ;;
@@ -16,11 +17,12 @@ apt_update() { # deb|deb-src
 	mirror=${DEBIAN_MIRROR:-$(grep -m 1 -v security <<<"$known")}
 	security=${DEBIAN_SECURITY_MIRROR:-$(grep -m 1 debian-security <<<"$known" || echo "${mirror%/}-security")}
 	mkdir -p "$dir"/{lists,archives}/partial
-	printf "$1 [arch=amd64 signed-by=$keyring] %s %s main non-free-firmware\n" \
+	printf "$1 [arch=$APT_ARCH signed-by=$keyring] %s %s main non-free-firmware\n" \
 		"$mirror" "$SUITE" "$security" "$SUITE-security" ${NEWEST:+"$mirror" "$SUITE-backports"} >"$dir/sources.list"
 	APT=(-qq -o Dir::Etc::sourcelist="$dir/sources.list" -o Dir::Etc::sourceparts=/dev/null
 		-o Dir::State::lists="$dir/lists" -o Dir::State::status=/dev/null -o Dir::Cache="$dir"
 		-o Dir::Cache::pkgcache=pkgcache.bin -o APT::Sandbox::User=root -o Debug::NoLocking=1
+		-o APT::Architecture="$APT_ARCH" -o APT::Architectures="$APT_ARCH"
 		-o Acquire::Retries=3 -o Acquire::Languages=none)
 	apt-get "${APT[@]}" update --error-on=any && return
 	echo "Debian $SUITE is not available from $mirror; set DEBIAN_MIRROR to a Debian mirror" >&2

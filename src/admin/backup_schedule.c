@@ -21,6 +21,7 @@
 #define LABEL_KEEP  "com.triton.backup.keep"
 #define LABEL_NODES "com.triton.backup.nodes"
 #define EVERY       "@every "
+#define ON_NODES    "node.id=="
 #define DEST_MAX    1024
 #define RETRY_NS    (15 * NS_PER_MINUTE)
 #define CHECK_S     60
@@ -53,7 +54,7 @@ static int job_describe(struct req *r, const struct setup *s, const char *action
 	                   "'" LABEL_SCHEDULE "':'%s','" LABEL_DEST "':'%s','" LABEL_KEEP
 	                   "':'%lld',"
 	                   "'" LABEL_NODES "':'%s'},'TaskTemplate':{'Networks':[{'Target':'host'}],"
-	                   "'Placement':{'Constraints':['node.role==manager','node.id==%s']},"
+	                   "'Placement':{'Constraints':['node.role==manager','" ON_NODES "%s']},"
 	                   "'RestartPolicy':{'Condition':'on-failure','Delay':%lld},"
 	                   "'ContainerSpec':{'Image':'" BACKUP_IMAGE "','Hostname':'{{.Task.ID}}',"
 	                   "'Command':['/triton','backup-agent','%s','%s','%lld'],'Init':true,"
@@ -194,8 +195,9 @@ static int candidates_read(struct req *r, const struct setup *s, struct nodes *o
 		return -1;
 	if (!view_count(&t, STR(KEY_IMAGE_TAG "/" OPERATOR_ACCOUNT "/" BACKUP_IMAGE)))
 		return err_set(e, ENOTSUP,
-		               "the image with restic is not installed; run `make backup`, then "
-		               "`triton system add build/triton-backup.tar.gz`");
+		               "the image with restic is not installed; run this on a manager that "
+		               "has the package, or give `triton system add` the file "
+		               "triton-backup-ARCH.tar.gz of a release, or that of `make backup`");
 	for (int own = 1; own >= 0; own--)
 		for (const struct node *n = all.v; n < all.v + all.n; n++)
 			if (str_eq(n->id, api_of(r)->node_id) == own && !n->worker &&
@@ -261,6 +263,71 @@ static int set(struct req *r, const struct service *old, struct err *e)
 	return rc ? -1 : 0;
 }
 
+/* What the job's labels do not say of its setup. */
+struct job_secret {
+	struct str name;
+};
+struct job_container {
+	LIST_OF(struct job_secret) secrets;
+};
+struct job_placement {
+	struct strs constraints;
+};
+struct job_template {
+	struct job_container container;
+	struct job_placement placement;
+};
+static const struct field job_secret_fields[] = {
+	FIELD(0, job_secret, name, "SecretName", 0),
+	FIELD_END,
+};
+static const struct field job_container_fields[] = {
+	FIELD_LIST(0, job_container, secrets, "Secrets", 0, job_secret_fields, struct job_secret),
+	FIELD_END,
+};
+static const struct field job_placement_fields[] = {
+	FIELD(0, job_placement, constraints, "Constraints", 0),
+	FIELD_END,
+};
+static const struct field job_template_fields[] = {
+	FIELD_OBJ(0, job_template, container, "ContainerSpec", 0, job_container_fields),
+	FIELD_OBJ(0, job_template, placement, "Placement", 0, job_placement_fields),
+	FIELD_END,
+};
+
+/* Gives the job the newest image. All else stays, and no backup is begun. */
+static int refresh(struct req *r, const struct service *job, struct err *e)
+{
+	struct setup s = { .in.dest = pairs_value(&job->spec.labels, LABEL_DEST),
+		           .schedule = arena_str(&r->arena, job->spec.schedule) };
+	struct task_template stored = { 0 };
+	struct job_template was = { 0 };
+	struct service_request q;
+	struct str nodes = STR_NONE, id;
+	auto_view t = { 0 };
+
+	if (api_view(r, &t, e) ||
+	    view_get(&t, &r->arena, task_template_key(&r->arena, job, job->spec.template),
+	             task_template_fields, &stored, e) < 0 ||
+	    json_decode(&r->arena, stored.json.json, job_template_fields, &was, e))
+		return -1;
+	view_end(&t);
+	for (size_t i = 0; i < was.placement.constraints.n; i++)
+		if (str_starts(was.placement.constraints.v[i], STR(ON_NODES)))
+			nodes = str_drop(was.placement.constraints.v[i], strlen(ON_NODES));
+	if (!nodes.n || was.container.secrets.n != 1)
+		return err_set(e, EINVAL,
+		               "the service " BACKUP_JOB
+		               " was changed by hand; repeat `triton backup schedule DEST`");
+	s.secret = arena_str(&r->arena, was.container.secrets.v[0].name);
+	s.is_directory = str_starts(s.in.dest, STR("/"));
+	str_to_i64(pairs_value(&job->spec.labels, LABEL_KEEP), &s.in.keep);
+	strs_add(&r->arena, &s.names, pairs_value(&job->spec.labels, LABEL_NODES));
+	return job_describe(r, &s, "save", arena_str(&r->arena, nodes), &q, e)
+	               ?: api_service_put(r, job, job->version, &q, &(struct pull_call){ 0 }, &id,
+	                                  e);
+}
+
 static int describe(struct req *r, struct backup_schedule *out, struct err *e)
 {
 	struct backup_status status = { 0 };
@@ -292,9 +359,10 @@ int admin_backup_schedule(struct req *r, struct err *e)
 
 	r->principal = &own;
 	failed = job_find(r, &job, e) || (str_is(r->head.method, "PUT") && set(r, &job, e)) ||
+	         (str_is(r->head.method, "POST") && job.id.n && refresh(r, &job, e)) ||
 	         (str_is(r->head.method, "DELETE") && job.id.n && api_service_remove(r, &job, e)) ||
 	         describe(r, &out, e);
-	if (!str_is(r->head.method, "GET"))
+	if (str_is(r->head.method, "PUT") || str_is(r->head.method, "DELETE"))
 		secrets_sweep(r);
 	r->principal = caller;
 	return failed ? -1 : reply(r, 200, backup_schedule_fields, &out, e);

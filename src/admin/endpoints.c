@@ -125,6 +125,7 @@ const struct endpoint admin_endpoints[] = {
 	{ POST,   "/triton/v1/backup",                     admin_backup,          ADMIN | STALE_OK, "" },
 	{ GET,    "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
 	{ PUT,    "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
+	{ POST,   "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
 	{ DELETE, "/triton/v1/backup/schedule",            admin_backup_schedule, ADMIN, "" },
 	{ GET,    "/triton/v1/backup/status",              admin_backup_status,   ADMIN, "" },
 	{ POST,   "/triton/v1/backup/status",              admin_backup_step,     ADMIN, "" },

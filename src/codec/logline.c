@@ -43,3 +43,25 @@ void logline_format(struct str line, struct buf *out)
 	buf_printf(out, "%.*s %-5s %.*s: %.*s%.*s\n", STR_ARG(str_head(str_drop(when, 11), 8)),
 	           level_name(level), STR_ARG(role), STR_ARG(msg), STR_ARG(buf_as_str(&rest)));
 }
+
+void logline_prioritize(struct str line, struct buf *out)
+{
+	auto_arena a = ARENA_INIT;
+	struct json_reader r = json_reader_of(&a, line);
+	int64_t level = LOG_INFO;
+	struct str name;
+
+	for (json_enter_object(&r); json_next_member(&r, &name);) {
+		if (str_is(name, "level"))
+			json_read_i64(&r, &level);
+		else
+			json_skip(&r);
+	}
+	buf_puts(out, level >= LOG_FATAL   ? "<2>"
+	              : level >= LOG_ERROR ? "<3>"
+	              : level >= LOG_WARN  ? "<4>"
+	              : level >= LOG_INFO  ? "<6>"
+	                                   : "<7>");
+	buf_str(out, line);
+	buf_char(out, '\n');
+}

@@ -9,4 +9,7 @@
 /* Appends it with a newline. Anything that is not such a line is appended unchanged. */
 void logline_format(struct str line, struct buf *out);
 
+/* Appends it unchanged, after its level as a syslog priority such as "<4>" (sd-daemon(3)). */
+void logline_prioritize(struct str line, struct buf *out);
+
 #endif

@@ -153,6 +153,7 @@ static bool check_ports(struct checker *c, struct serve *s)
 static void check_all(struct checker *c, struct serve *s)
 {
 	struct pairs listeners;
+	struct str own;
 	struct err e;
 	bool listens;
 
@@ -165,8 +166,10 @@ static void check_all(struct checker *c, struct serve *s)
 	check_io_controller(c, s->o.data_dir);
 	check_fuse(c);
 	listens = check_ports(c, s);
-	listeners = listeners_parse(c->a, arena_printf(c->a, "%.*s," HOST_FIREWALL_DOOR,
-	                                               STR_ARG(serve_listeners(s, c->a))));
+	own = node_runs(c->a, s->o.run_dir) ? serve_listeners_load(c->a, s->o.run_dir)
+	                                    : serve_listeners(s, c->a);
+	listeners =
+		listeners_parse(c->a, arena_printf(c->a, "%.*s," HOST_FIREWALL_DOOR, STR_ARG(own)));
 	check_address(c, &s->o);
 	check_host_firewall(c, &listeners);
 	check_clock(c);

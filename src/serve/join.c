@@ -209,6 +209,7 @@ static int wait_for_accept(struct serve *s, struct join_call *call, int64_t uid,
 	bool shown = false;
 	int checked = 0;
 
+	serve_notify_ready();                         /* `systemctl start` must not wait for the operator */
 	for (int64_t last = 0;; clock_sleep_ms(WAITING_POLL_MS)) {
 		auto_arena once = ARENA_INIT;
 		struct join_heard heard = { 0 };

@@ -38,7 +38,8 @@ struct serve {
 	struct datadir       data;
 	struct servelog       log;
 	struct loop_watch    signals, log_watch;
-	struct loop_timer    stop_timer, address_timer, roles_timer;
+	struct loop_timer    stop_timer, address_timer, roles_timer, notify_timer;
+	struct loop_watch    images_watch;            /* the pidfd of the process that follows this release's images */
 	char                 address[264];            /* that other nodes reach this one by, as the roles know it */
 	int64_t              certify_ms;              /* not before are certificates made anew */
 	bool                 uncertified;             /* they could not be made, perhaps for this machine's address */
@@ -93,10 +94,19 @@ void serve_dns_end_term(struct serve *s);             /* no dns role is to stay 
 int  serve_apis_listen(struct serve *s, struct err *e); /* Docker, CloudAPI, Manta and metrics; a worker has none */
 void serve_apis_close(struct serve *s);
 struct str serve_listeners(const struct serve *s, struct arena *a); /* as model/listeners.h parses them */
+void serve_listeners_store(const struct serve *s);    /* in the run directory, for `triton check` */
+struct str serve_listeners_load(struct arena *a, const char *run_dir); /* empty if they are not known */
 
 /* serve/cloudapi_port.c */
 int  serve_cloudapi_listen(struct serve *s, struct err *e); /* as listen_tcp() */
 int  serve_cloudapi_move(struct ipc_req *r, void *in, struct err *e); /* OP_CLOUDAPI_PORT */
+
+/* serve/notify.c */
+void serve_notify_ready(void);                        /* to systemd, if it has started serve */
+void serve_notify_begin(struct serve *s);             /* also does so if serve_announce() takes too long */
+
+/* serve/images.c */
+void serve_images_follow(struct serve *s);            /* once the API answers */
 
 /* serve/kernel_log.c */
 void serve_kernel_log_begin(struct serve *s);

@@ -276,6 +276,7 @@ static int launch_role(struct child *c, int control, struct err *e)
 		arg(&l, number(&a, s->o.usage_days));
 		arg(&l, s->o.name ? s->o.name : "");
 		arg(&l, arena_cstr(&a, serve_listeners(s, &a)));
+		serve_listeners_store(s);
 		arg(&l, number(&a, s->o.no_tuning ? -1 : s->o.link_speed));
 		arg(&l, number(&a, s->o.low_memory));
 		break;

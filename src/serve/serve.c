@@ -120,6 +120,8 @@ void serve_announce(struct serve *s)
 		       STR_ARG(cloud), STR_ARG(s->data.ca_fingerprint));
 	fflush(stdout);
 	log_info("ready", L("docker", docker), L("cloudapi", cloud), L("node", s->data.node_id));
+	serve_notify_ready();
+	serve_images_follow(s);
 }
 
 static void log_ready(struct loop_watch *w, uint32_t events)
@@ -273,6 +275,7 @@ static int serve_start(struct serve *s, struct err *e)
 	serve_dns_begin_term(s);
 	serve_tuning_begin(s);
 	serve_kernel_log_begin(s);
+	serve_notify_begin(s);
 	serve_roles_start(s);
 	return 0;
 }
@@ -319,6 +322,7 @@ int role_serve(int argc, char **argv)
 	unlinkat(s.run, "serve.pid", 0);
 	unlinkat(s.run, "docker.sock", 0);
 	unlinkat(s.run, "roles", 0);
+	unlinkat(s.run, "listeners", 0);
 	servelog_flush(&s.log);
 	return 0;
 }

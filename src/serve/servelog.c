@@ -20,9 +20,23 @@
 #define NAME    "triton.log"
 #define NOBODY  65534
 
-/* --- the viewer: JSON lines to lines for people ------------------------------------------------------- */
+/* --- the viewer: JSON lines to lines for people, or for the journal ----------------------------------- */
 
-static _Noreturn void viewer(int in)
+typedef void format_fn(struct str line, struct buf *out);
+
+/* systemd.exec(5): the variable is inherited, so it must name this very stream. */
+static bool is_journal(int fd)
+{
+	char own[48];
+	struct stat st;
+
+	if (fstat(fd, &st))
+		return false;
+	snprintf(own, sizeof(own), "%llu:%llu", (unsigned long long)st.st_dev, (unsigned long long)st.st_ino);
+	return str_is(str_of(getenv("JOURNAL_STREAM")), own);
+}
+
+static _Noreturn void viewer(int in, format_fn *format)
 {
 	static char text[2 * LOGLINE_MAX_BYTES];
 	size_t have = 0;
@@ -40,7 +54,7 @@ static _Noreturn void viewer(int in)
 		while ((end = str_find(all, '\n')) >= 0) {
 			line = str_head(all, (size_t)end);
 			all = str_drop(all, (size_t)end + 1);
-			logline_format(line, &out);
+			format(line, &out);
 		}
 		if (all.n == sizeof(text))            /* one endless line: let it go */
 			all.n = 0;
@@ -52,7 +66,7 @@ static _Noreturn void viewer(int in)
 	_exit(0);
 }
 
-static int viewer_start(struct err *e)
+static int viewer_start(format_fn *format, struct err *e)
 {
 	int fds[2];
 	pid_t pid;
@@ -66,9 +80,10 @@ static int viewer_start(struct err *e)
 		const int keep[] = { fds[0] };
 
 		fd_close_others(keep, 1);
-		viewer(fds[0]);
+		viewer(fds[0], format);
 	}
 	close(fds[0]);
+	fcntl(fds[1], F_SETPIPE_SZ, 1 << 20);
 	return fds[1];
 }
 
@@ -107,7 +122,7 @@ int servelog_open(struct servelog *l, int dir, struct err *e)
 	*l = (struct servelog){ .dir = dir, .file = -1, .tty = 2 };
 	if (file_open(l, e))
 		return -1;
-	if (isatty(2) && (l->tty = viewer_start(e)) < 0)
+	if ((isatty(2) || is_journal(2)) && (l->tty = viewer_start(isatty(2) ? logline_format : logline_prioritize, e)) < 0)
 		return -1;
 	if (pipe2(fds, O_CLOEXEC))
 		return err_sys(e, "pipe");

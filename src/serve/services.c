@@ -2,8 +2,10 @@
 #include "serve/parts.h"
 
 #include "base/fd.h"
+#include "os/path.h"
 #include "serve/listen.h"
 
+#include <fcntl.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -53,6 +55,21 @@ struct str serve_listeners(const struct serve *s, struct arena *a)
 		                      all[i].name, host, port));
 	}
 	return strs_join(a, &out, ',');
+}
+
+void serve_listeners_store(const struct serve *s)
+{
+	auto_arena a = ARENA_INIT;
+
+	path_write(s->run, "listeners", serve_listeners(s, &a), 0644, false, NULL);
+}
+
+struct str serve_listeners_load(struct arena *a, const char *run_dir)
+{
+	auto_fd run = open(run_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	struct str text;
+
+	return path_read(a, run, "listeners", 4096, &text, NULL) ? STR("") : text;
 }
 
 /* The shutdown frees a port while the api role finishes its requests. */

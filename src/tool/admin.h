@@ -20,6 +20,7 @@ struct admin {                                        /* zeroed */
 	bool        log;                              /* --log of `triton fwrule add` */
 	bool        move_data;                        /* --move-data, likewise */
 	struct { bool listed, replace; const char *to; } removed; /* of `volume list` and `undelete` */
+	bool        dry_run;                          /* of `system update` */
 	bool        keep_old;                         /* of `datacenter rotate` */
 	bool        worker, manager;                  /* of `node accept` */
 	bool        old;                              /* what the instance says may be; the user was told */

@@ -20,6 +20,7 @@ int tool_forward(int argc, char **argv);
 int tool_fwrule(int argc, char **argv);
 int tool_image(int argc, char **argv);
 int tool_import(int argc, char **argv);
+int tool_install(int argc, char **argv);
 int tool_log(int argc, char **argv);
 int tool_key(int argc, char **argv);
 int tool_metrics(int argc, char **argv);
@@ -43,8 +44,8 @@ int tool_volume(int argc, char **argv);
 extern const char account_usage[], backup_usage[], restore_usage[], env_usage[], key_usage[], node_usage[], package_usage[], service_usage[], setup_usage[], state_usage[], status_usage[], token_usage[], usage_usage[], version_usage[];
 extern const struct option account_options[], backup_options[], restore_options[], env_options[], key_options[], node_options[], package_options[], service_options[], setup_options[], state_options[], status_options[], token_options[], usage_options[], version_options[];
 
-extern const char alert_usage[], datacenter_usage[], door_usage[], log_usage[], network_usage[];
-extern const struct option alert_options[], datacenter_options[], door_options[], log_options[], network_options[];
+extern const char alert_usage[], datacenter_usage[], door_usage[], install_usage[], log_usage[], network_usage[];
+extern const struct option alert_options[], datacenter_options[], door_options[], install_options[], log_options[], network_options[];
 
 extern const char accesskey_usage[], audit_usage[], bill_usage[], billing_usage[], forward_usage[], fwrule_usage[], image_usage[], import_usage[];
 extern const struct option accesskey_options[], audit_options[], bill_options[], billing_options[], forward_options[], fwrule_options[], image_options[], import_options[];

@@ -8,6 +8,7 @@
 #include "codec/text.h"
 #include "model/door.h"
 #include "tool/request.h"
+#include "tool/system_images.h"
 
 #include <errno.h>
 
@@ -194,11 +195,19 @@ static int door_enable(struct admin *c, char **word, struct err *e)
 	(void)word;
 	if (file_setting(c, c->door.acme_ca, &in.acme_ca, e) ||
 	    file_setting(c, c->door.acme_eab, &in.acme_eab, e) ||
-	    admin_send(c, "PUT", STR(PATH), door_request_fields, &in, e) ||
+	    system_image_send(c, "door", PATH, door_request_fields, &in, e) ||
 	    await(c, doors_serve, STR_NONE, &now, e))
 		return -1;
 	print(c, &now);
 	return 0;
+}
+
+int door_update(struct admin *c, struct err *e)
+{
+	struct door_status now;
+
+	return admin_send(c, "PUT", STR(PATH), door_request_fields, &(struct door_request){ 0 }, e)
+	               ?: await(c, doors_serve, STR_NONE, &now, e);
 }
 
 /* An empty `name` stands for the APIs', for which any certificate will do. */

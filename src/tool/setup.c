@@ -267,7 +267,7 @@ static void print_result(const struct setup *s)
 
 int setup_sign_in(struct setup *s, int words, char **argv, struct err *e)
 {
-	if (choose(s, words, argv, e) || setup_key_open(&s->arena, s->flags.key, &s->key, e))
+	if (choose(s, words, argv, e) || (!s->key.by.pub && setup_key_open(&s->arena, s->flags.key, &s->key, e)))
 		return -1;
 	say(s, "Setting up Docker client for triton using:\n    CloudAPI:  %.*s\n    Account:   %s\n    Key:       %.*s\n\n",
 	    STR_ARG(s->api.base), s->flags.account ? s->flags.account : "(the key's)", STR_ARG(s->key.shown));
@@ -288,10 +288,12 @@ static int setup(struct setup *s, int words, char **argv, struct err *e)
 	s->profile.key = pubkey_sha256(&s->arena, s->key.by.pub);
 	try_docker(s);
 	tell_replaced(s);
-	if (profile_save(&s->arena, &s->profile, s->key_pem, s->cert_pem, s->api.ca_pem, e))
-		return -1;
-	print_result(s);
-	return 0;
+	return profile_save(&s->arena, &s->profile, s->key_pem, s->cert_pem, s->api.ca_pem, e);
+}
+
+int setup_profile(struct setup *s, const char *url, struct err *e)
+{
+	return setup(s, 1, (char *[]){ "setup", (char *)url }, e);
 }
 
 void setup_release(struct setup *s)
@@ -315,6 +317,8 @@ int tool_setup(int argc, char **argv)
 		return 2;
 	}
 	rc = setup(&s, words, argv, &e);
+	if (!rc)
+		print_result(&s);
 	fflush(stdout);
 	if (rc)
 		fprintf(stderr, "triton setup: %s\n", e.msg);

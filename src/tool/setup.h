@@ -1,4 +1,4 @@
-/* The steps of `triton setup` that `triton metrics setup` shares. */
+/* The steps of `triton setup` that `triton metrics setup` and `triton install` share. */
 #ifndef TOOL_SETUP_H
 #define TOOL_SETUP_H
 
@@ -24,9 +24,10 @@ struct setup {
 
 #define SETUP_INIT ((struct setup){ .key.agent.fd = -1, .secret = BUF_INIT(8192) })
 
-/* Opens the key, trusts the data center at argv[1] and finds the account. */
+/* Opens the key unless it is open, trusts the data center at argv[1] and finds the account. */
 int setup_sign_in(struct setup *s, int words, char **argv, struct err *e);
 int setup_certificate(struct setup *s, unsigned purpose, struct err *e); /* an EKU_ bit */
+int setup_profile(struct setup *s, const char *url, struct err *e);      /* all steps */
 void setup_release(struct setup *s);
 
 #endif

@@ -42,6 +42,9 @@ int storage_bucket_set(struct admin *c, struct str url, struct err *e); /* or "o
 
 /* --- door.c --- */
 
+/* Moves a door that is on to the newest image, and waits for that. */
+int door_update(struct admin *c, struct err *e);
+
 /* `triton account domain ...`; argv[0] is "domain". */
 int account_domain_main(int argc, char **argv);
 

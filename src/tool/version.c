@@ -6,6 +6,10 @@
 
 #include <unistd.h>
 
+#ifndef TRITON_TZDATA
+#define TRITON_TZDATA "" /* the release of the time zones; the client has none */
+#endif
+
 struct version { bool licenses, json; };
 
 const char version_usage[] = "usage: triton version [--licenses] [--json]\n";
@@ -31,7 +35,7 @@ int tool_version(int argc, char **argv)
 	if (o.licenses)
 		fwrite(licenses_text().p, 1, licenses_text().n, stdout);
 	else if (o.json)
-		printf("{\"version\":\"%s\",\"revision\":\"%s\"}\n", triton_version, triton_revision);
+		printf("{\"version\":\"%s\",\"revision\":\"%s\",\"tzdata\":\"%s\"}\n", triton_version, triton_revision, TRITON_TZDATA);
 	else
 		printf("triton %s%s%s%s\n", triton_version, *triton_revision ? " (" : "", triton_revision, *triton_revision ? ")" : "");
 	return fflush(stdout) ? 1 : 0;

@@ -6,6 +6,7 @@
 #include "model/vm.h"
 #include "tool/admin.h"
 #include "tool/commands.h"
+#include "tool/system_images.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,14 +14,23 @@
 
 const char system_usage[] =
 	"usage: triton system add FILE\n"
+	"       triton system update [--dry-run]\n"
 	"\n"
-	"Installs a system image, which nodes copy as they need it:\n"
+	"`add` installs a system image, which nodes copy as they need it:\n"
 	"  build/triton-vmm.tar.gz    of `make vmm`; each VM uses this qemu from its next start\n"
 	"  build/triton-door.tar.gz   of `make door`; the next `triton door enable` uses it\n"
 	"  build/triton-backup.tar.gz of `make backup`; the next `triton backup schedule` uses "
-	"it\n";
+	"it\n"
+	"\n"
+	"`update`, on a manager, moves the door and the backups to the images that came\n"
+	"with this program, unless you have added your own. After an upgrade, the managers\n"
+	"do that by themselves.\n";
 
-const struct option system_options[] = { ADMIN_OPTIONS, OPTION_END };
+const struct option system_options[] = {
+	OPTION_SWITCH(admin, dry_run, "dry-run", 0, "update: only print what is due"),
+	ADMIN_OPTIONS,
+	OPTION_END,
+};
 
 struct load_line {
 	struct str stream, error;
@@ -62,19 +72,37 @@ static int check_loaded(struct admin *c, const struct system_image **loaded, str
 	               "; use the file of `make vmm`, `make door` or `make backup`");
 }
 
-static int add(struct admin *c, char **word, struct err *e)
+static int load(struct admin *c, const char *path, const struct system_image **loaded,
+                struct err *e)
 {
-	auto_fd file = open(word[0], O_RDONLY | O_CLOEXEC);
-	const struct system_image *loaded = images;
+	auto_fd file = open(path, O_RDONLY | O_CLOEXEC);
 	struct stat st;
 
 	if (file < 0 || fstat(file, &st))
-		return err_sys(e, "cannot read %s", word[0]);
-	fprintf(stderr, "Sending %s (%lld MiB)\n", word[0], (long long)(st.st_size >> 20));
+		return err_sys(e, "cannot read %s", path);
+	fprintf(stderr, "Sending %s (%lld MiB)\n", path, (long long)(st.st_size >> 20));
 	if (admin_upload(c, "POST", STR("/triton/v1/vmm"),
 	                 &(struct http_upload){ .fd = file, .size = st.st_size }, e) ||
-	    check_loaded(c, &loaded, e))
-		return err_wrap(e, "%s", word[0]);
+	    check_loaded(c, loaded, e))
+		return err_wrap(e, "%s", path);
+	return 0;
+}
+
+int system_image_load(struct admin *c, const char *path, struct err *e)
+{
+	const struct system_image *loaded;
+
+	return load(c, path, &loaded, e);
+}
+
+static int add(struct admin *c, char **word, struct err *e)
+{
+	const struct system_image *loaded = images;
+
+	if (c->dry_run)
+		return err_set(e, EINVAL, "--dry-run is for `triton system update`");
+	if (load(c, word[0], &loaded, e))
+		return -1;
 	if (c->json)
 		puts(json_format(&c->arena, "{'image':'%s'}", loaded->name).p);
 	else
@@ -84,7 +112,11 @@ static int add(struct admin *c, char **word, struct err *e)
 
 int tool_system(int argc, char **argv)
 {
-	static const struct admin_verb verbs[] = { { "add", 1, add, 0 }, { 0 } };
+	static const struct admin_verb verbs[] = {
+		{ "add", 1, add, 0 },
+		{ "update", 0, system_update, 0 },
+		{ 0 },
+	};
 
 	return admin_verbs("system", system_options, verbs, argc, argv);
 }

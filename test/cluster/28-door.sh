@@ -223,8 +223,7 @@ test_the_manual_page() {
 	door_prepare
 	pebble_start 10.77.0.2
 	as ann tag bb:1 busybox
-	mkdir -p "$C/page/build" && cd "$C/page" || return 1
-	ln -s "$(door_image)" build/triton-door.tar.gz
+	mkdir -p "$C/page" && cd "$C/page" || return 1
 	triton() {
 		case $HOST:$2 in
 		9:*) HOME=$C/page on 9 "$TRITON" "$@" --as ann ;;

@@ -3,6 +3,7 @@
 # Types the commands of the quickstart and the tutorial, and compares the output with the page.
 # shellcheck disable=SC1091
 . test/cluster/lib/manual.sh
+. test/cluster/lib/servers.sh
 
 MANTA_BIN=$ROOT/build/cache/manta/node_modules/manta/bin
 
@@ -45,33 +46,23 @@ test_quickstart() {
 	follow_page "$ROOT/docs/quickstart.md"
 }
 
-tutorial_triton() {
-	case $HOST:$1 in
-	*:serve) link_up "$HOST" && NAME='' serve_start "$HOST" "${@:2}" && cat "$C/$HOST/serve.out" ;;
-	9:setup | 9:env | 9:metrics) on_host "$TRITON" "$@" ;;
-	9:*) on_host "$TRITON" "$@" --as me ;; # as root, it would prefer a node on this machine
-	*) on_host "$TRITON" "$@" --run-dir "$RUN/$HOST" ;;
-	esac
-}
-
-# The nodes cannot reach Docker Hub, so the image is imported before its first use.
-tutorial_docker() {
-	if [ ! -d "$C/busybox" ]; then
-		busybox_image && tar -C "$C/busybox" -c . | on_host docker import - busybox || return 1
-	fi
-	on_host docker "$@"
-}
+switch_off() { link_down "$1" && server_off "$1"; } # SERVER
+switch_on() { server_boot "$1" && link_up "$1"; }
 
 test_tutorial() {
 	local compose=$ROOT/build/cache/clients/bin/docker-compose
 	[ -x "$compose" ] || skip "no current compose (packaging/deps test needs micromamba)"
 	[ -d "$MANTA_BIN" ] || skip "npm's manta is missing; run packaging/deps"
-	machines_create "$C/laptop" n1 n2 n3 laptop
+	world_create 1 2 3
+	export HOME=$LAPTOP
+	unset NODE_EXTRA_CA_CERTS
+	cd "$HOME" || return 1
+	set -o pipefail
 	mkdir -p .docker/cli-plugins
 	ln -s "$compose" .docker/cli-plugins
-	triton() { tutorial_triton "$@"; }
-	docker() { tutorial_docker "$@"; }
-	mput() { on_host node "$MANTA_BIN/mput" "$@"; }
-	curl() { on_host curl "$@"; }
+	triton() { laptop "$C/release/triton" "$@"; }
+	docker() { laptop docker "$@"; }
+	mput() { laptop node "$MANTA_BIN/mput" "$@"; }
+	curl() { laptop curl "$@"; }
 	follow_page "$ROOT/docs/tutorial.md"
 }

@@ -36,7 +36,8 @@ test_every_operator_route_rejects_tenants() {
 }
 
 test_the_only_profile_is_the_default() {
-	refused "several accounts are set up*--as LOGIN" laptop status
+	DOCKER_CERT_PATH='' refused "several accounts are set up*--as LOGIN" laptop status
+	has "$(DOCKER_CERT_PATH=$HOME/.triton/docker/boss laptop account list)" "boss*operator"
 	refused "account nobody is not set up" laptop status --as nobody
 	refused "either --as" remote status --run-dir "$RUN"
 	mkdir -p "$TMP/.triton/docker"

@@ -4,6 +4,7 @@
 #include "codec/hex.h"
 #include "model/backup_schedule.h"
 #include "tool/request.h"
+#include "tool/system_images.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -72,7 +73,7 @@ static int set(struct backup_command *c, const char *dest, int64_t keep, struct 
 	if (!c->admin.json)
 		fprintf(stderr, "Checking %.*s\n", STR_ARG(s.dest));
 	c->admin.http.stall_ms = -1;
-	return admin_send(&c->admin, "PUT", STR(SCHEDULE), backup_schedule_fields, &s, e);
+	return system_image_send(&c->admin, "backup", SCHEDULE, backup_schedule_fields, &s, e);
 }
 
 /* Returns what is wrong with the command line, or NULL. */

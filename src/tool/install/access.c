@@ -1,0 +1,354 @@
+/* The steps that make the data center usable: accounts, the door, and this laptop's profiles. */
+#include "tool/install/install.h"
+
+#include "base/find.h"
+#include "codec/crypto/ca_bundle.h"
+#include "codec/crypto/x509.h"
+#include "tool/install/release.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define OPERATOR_LOGIN "admin"
+#define ORDINARY_LOGIN "deploy"
+
+static bool runs_quietly(const char *const *argv)
+{
+	struct subprocess p = { argv, .in = DEV_NULL, .out = DEV_NULL, .errors = DEV_NULL };
+
+	return subprocess_wait(subprocess_start(&p, NULL)) == 0;
+}
+
+/* --- keys --- */
+
+/* A key can be on one account only. So the ordinary account gets a new one, which is worth less
+ * than the operator's if it is copied to a build server. */
+static const char *ordinary_key_path(struct install *i)
+{
+	return arena_printf(i->a, "%s/.ssh/triton-%s", getenv("HOME") ?: "", i->ordinary.name).p;
+}
+
+static int key_open(struct install *i, struct login *l, struct err *e)
+{
+	struct setup *s = &l->setup;
+
+	if (s->key.by.pub)
+		return 0;
+	return setup_key_open(&s->arena, l->is_operator ? i->flags.key : ordinary_key_path(i),
+	                      &s->key, e);
+}
+
+static int key_make(struct install *i, const struct step *step, struct err *e)
+{
+	const char *path = ordinary_key_path(i);
+
+	mkdir(arena_printf(i->a, "%s/.ssh", getenv("HOME") ?: "").p, 0700);
+	if (!runs_quietly(ARGV("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-C",
+	                       step->login->name, "-f", path)))
+		return err_set(e, EIO, "ssh-keygen cannot write %s", path);
+	return 0;
+}
+
+/* 1 if the account has the key of `l`, 0 if not, or -1. */
+static int key_is_on(struct install *i, struct str account, struct login *l, struct err *e)
+{
+	struct account_keys keys = { 0 };
+	struct str text;
+
+	if (key_open(i, l, e) ||
+	    manager_call(i, &text, e, "key", "list", arena_cstr(i->a, account), "--json") ||
+	    json_decode_list(i->a, text, account_key_fields, sizeof *keys.v, &keys, e))
+		return -1;
+	return FIND_BY(&keys, sha256, pubkey_sha256(i->a, l->setup.key.by.pub)) != NULL;
+}
+
+/* --- accounts --- */
+
+static int account_add(struct install *i, const struct step *step, struct err *e)
+{
+	struct login *l = step->login;
+	bool exists = FIND_BY(&i->dc.accounts, login, str_of(l->name));
+	const char *key;
+
+	if (key_open(i, l, e))
+		return -1;
+	key = arena_cstr(i->a, pubkey_line(i->a, l->setup.key.by.pub));
+	if (exists)
+		return host_call(i, i->manager, ARGV("with_input", key, "key", "add", l->name, "-"),
+		                 NULL, e);
+	return host_call(i, i->manager,
+	                 ARGV("with_input", key, "account", "add", l->name, "--key", "-",
+	                      l->is_operator ? "--operator" : NULL),
+	                 NULL, e);
+}
+
+static int plan_account(struct install *i, struct login *l, struct err *e)
+{
+	const struct account *there = FIND_BY(&i->dc.accounts, login, str_of(l->name));
+	const char *kind = l->is_operator ? "operator" : "ordinary";
+	bool lacks_key = !l->is_operator && access(ordinary_key_path(i), F_OK);
+	int has = 0;
+
+	if (there && there->operator_ != l->is_operator) {
+		install_fail(i, NULL, "account %s is no %s account; choose another with --%s",
+		             l->name, kind, l->is_operator ? "operator" : "account");
+		return 0;
+	}
+	if (lacks_key)
+		plan_add(i, (struct step){ .run = key_make, .login = l }, "make the SSH key %s",
+		         ordinary_key_path(i));
+	else if (key_open(i, l, e) || (there && (has = key_is_on(i, there->login, l, e)) < 0))
+		return -1;
+	if (!has)
+		plan_add(i, (struct step){ .run = account_add, .login = l },
+		         there ? "give the %s account %s the key %s"
+		               : "add the %s account %s, with the key %s",
+		         kind, l->name, lacks_key ? ordinary_key_path(i) : l->setup.key.shown.p);
+	return 0;
+}
+
+/* --- profiles --- */
+
+/* During a rotation a profile trusts two CAs. */
+static bool profile_is_ours(struct install *i, struct str login)
+{
+	struct strs known = { 0 };
+
+	certificates_decode(i->a, profile_ca(i->a, login), &known, NULL);
+	for (size_t k = 0; i->manager && k < known.n; k++)
+		if (str_eq(x509_fingerprint(i->a, known.v[k]), i->manager->ca))
+			return true;
+	return false;
+}
+
+static int profile_at(struct install *i, struct login *l, struct str host, struct err *e)
+{
+	const char *format = str_find(host, ':') < 0 ? "https://%s:%d#%s" : "https://[%s]:%d#%s";
+
+	l->setup.flags = (struct setup_flags){ .account = l->name, .quiet = true };
+	cloudapi_release(&l->setup.api);
+	return setup_profile(&l->setup,
+	                     arena_printf(i->a, format, host.p, CLOUDAPI_PORT, i->manager->ca.p).p,
+	                     e);
+}
+
+/* The certificate of a node that was set up by hand may lack the name that ssh uses. */
+static int profile_make(struct install *i, const struct step *step, struct err *e)
+{
+	const struct host *m;
+
+	if ((!i->manager->ca.n && survey_all(i, e)) || key_open(i, step->login, e))
+		return -1;
+	m = i->manager;
+	if (profile_at(i, step->login, m->remote.host, e) == 0 ||
+	    (m->peer_ip.n && !str_eq(m->peer_ip, m->remote.host) &&
+	     profile_at(i, step->login, m->peer_ip, NULL) == 0))
+		return 0;
+	return err_wrap(e,
+	                "this machine must reach TCP ports 8443 and 2376 of %s; admit them in your "
+	                "provider's firewall",
+	                m->remote.host.p);
+}
+
+static int plan_login(struct install *i, struct login *l, struct err *e)
+{
+	struct profile other;
+
+	if (profile_is_ours(i, str_of(l->name)))
+		return 0;
+	if (profile_load(i->a, l->name, &other, NULL) == 0)
+		install_fail(i, NULL,
+		             "this machine has the profile %s of another data center, %.*s. To add "
+		             "hosts to that one, name one of its managers too. Otherwise choose "
+		             "another login with --%s, or remove %.*s",
+		             l->name, STR_ARG(other.cloudapi),
+		             l->is_operator ? "operator" : "account", STR_ARG(other.dir));
+	if (plan_account(i, l, e))
+		return -1;
+	plan_add(i, (struct step){ .run = profile_make, .login = l }, "set this machine up for %s",
+	         l->name);
+	return 0;
+}
+
+static const char *context_of(struct install *i)
+{
+	return arena_printf(i->a, "triton-%s", i->ordinary.name).p;
+}
+
+const char *context_name(struct install *i)
+{
+	return runs_quietly(ARGV("docker", "context", "inspect", context_of(i))) ? context_of(i)
+	                                                                         : NULL;
+}
+
+/* A context has copies of the profile's files, so it must follow a new profile. */
+static int context_make(struct install *i, const struct step *step, struct err *e)
+{
+	struct profile p;
+	const char *dir, *endpoint;
+
+	(void)step;
+	if (profile_load(i->a, i->ordinary.name, &p, e))
+		return -1;
+	dir = arena_cstr(i->a, p.dir);
+	endpoint = arena_printf(i->a, "host=%.*s,ca=%s/ca.pem,cert=%s/cert.pem,key=%s/key.pem",
+	                        STR_ARG(p.docker_host), dir, dir, dir)
+	                   .p;
+	if (!runs_quietly(ARGV("docker", "context", context_name(i) ? "update" : "create",
+	                       context_of(i), "--docker", endpoint)))
+		fprintf(stderr, "triton install: warning: docker cannot make the context\n");
+	return 0;
+}
+
+/* --- choosing the logins --- */
+
+/* The account of that kind for which this machine is set up already, or NULL. */
+static const char *login_in_use(struct install *i, bool is_operator)
+{
+	for (const struct account *a = i->dc.accounts.v; a < i->dc.accounts.v + i->dc.accounts.n;
+	     a++)
+		if (a->operator_ == is_operator && profile_is_ours(i, a->login))
+			return arena_cstr(i->a, a->login);
+	return NULL;
+}
+
+static int operator_by_key(struct install *i, struct err *e)
+{
+	for (size_t k = 0; !i->operator_.name && k < i->dc.accounts.n; k++) {
+		const struct account *a = &i->dc.accounts.v[k];
+		int has = a->operator_ ? key_is_on(i, a->login, &i->operator_, e) : 0;
+
+		if (has < 0)
+			return -1;
+		if (has)
+			i->operator_.name = arena_cstr(i->a, a->login);
+	}
+	return 0;
+}
+
+/* Whoever has set this machine up by hand keeps those accounts, and gets no others unasked. A name
+ * stays NULL then. */
+static int logins_choose(struct install *i, struct err *e)
+{
+	const char *own_operator = login_in_use(i, true), *own_ordinary = login_in_use(i, false);
+	bool by_hand =
+		own_operator ? strcmp(own_operator, OPERATOR_LOGIN) != 0 : own_ordinary != NULL;
+
+	i->operator_.name = i->flags.operator_ ?: own_operator;
+	i->ordinary.name = i->flags.account ?: own_ordinary;
+	if (!i->ordinary.name && (!by_hand || i->flags.operator_ || i->flags.domain))
+		i->ordinary.name = ORDINARY_LOGIN;
+	if (by_hand)
+		return 0;
+	if (operator_by_key(i, e))
+		return -1;
+	i->operator_.name = i->operator_.name ?: OPERATOR_LOGIN;
+	return 0;
+}
+
+/* --- the images and the door --- */
+
+static bool door_image_is_at_hand(struct install *i, const struct host *h)
+{
+	bool changes = !str_eq(host_fact(h, "installed"), i->release);
+
+	if (host_has_package(h))
+		return changes || host_fact(h, "door").n;
+	return host_fact(h, "door").n ||
+	       release_image(i->a, i->flags.from, "door", host_fact(h, "arch"));
+}
+
+static int images_send(struct install *i, const struct step *step, struct err *e)
+{
+	return host_stage(i, step->host, e) || host_stage_images(i, step->host, e) ||
+	                       host_call(i, step->host, ARGV("put_images"), NULL, e)
+	               ? -1
+	               : 0;
+}
+
+static int images_update(struct install *i, const struct step *step, struct err *e)
+{
+	(void)step;
+	return manager_call(i, NULL, e, "system", "update");
+}
+
+/* While some node has another release, the nodes do this by themselves later. */
+static int plan_images(struct install *i, struct err *e)
+{
+	struct host *first = i->manager ?: i->hosts.v;
+	bool sent = !str_eq(host_fact(first, "running"), i->release);
+	struct str due = STR("");
+
+	if (!door_image_is_at_hand(i, first))
+		return 0;
+	EACH_HOST (h, i)
+		if (str_eq(host_fact(h, "running"), i->release) && !host_has_package(h) &&
+		    !host_fact(h, "door").n && door_image_is_at_hand(i, h)) {
+			plan_add(i, (struct step){ .run = images_send, .host = h },
+			         "add the images");
+			sent = true;
+		}
+	if (!sent && manager_call(i, &due, e, "system", "update", "--dry-run"))
+		return -1;
+	if (sent || due.n)
+		plan_add(i, (struct step){ .run = images_update },
+		         "use this release's images for the door and for backups");
+	return 0;
+}
+
+static int door_enable(struct install *i, const struct step *step, struct err *e)
+{
+	(void)step;
+	return manager_call(i, NULL, e, "door", "enable");
+}
+
+static int domain_add(struct install *i, const struct step *step, struct err *e)
+{
+	return manager_call(i, NULL, e, "account", "domain", "add", step->login->name,
+	                    i->flags.domain);
+}
+
+static void plan_door(struct install *i)
+{
+	const struct host *first = i->manager ?: i->hosts.v;
+	struct str owner = pairs_value(&i->dc.domains.domains, i->flags.domain);
+
+	if (!i->dc.door.enabled && !door_image_is_at_hand(i, first))
+		install_fail(
+			i, NULL,
+			"--domain needs the door's image, triton-door-%.*s.tar.gz; give --from "
+			"the folder that has it (`make images`, or a release)",
+			STR_ARG(host_fact(first, "arch")));
+	if (owner.n && !str_is(owner, i->ordinary.name))
+		install_fail(i, NULL, "%s belongs to account %.*s; give --account %.*s",
+		             i->flags.domain, STR_ARG(owner), STR_ARG(owner));
+	if (!i->dc.door.enabled)
+		plan_add(i, (struct step){ .run = door_enable },
+		         "open the door at ports 80 and 443, by which you accept the terms of %s",
+		         i->dc.door.acme.n ? arena_cstr(i->a, i->dc.door.acme) : "Let's Encrypt");
+	if (!owner.n)
+		plan_add(i, (struct step){ .run = domain_add, .login = &i->ordinary },
+		         "let %s use %s and the names below it", i->ordinary.name, i->flags.domain);
+}
+
+int plan_access(struct install *i, struct err *e)
+{
+	size_t before;
+
+	if (logins_choose(i, e) || plan_images(i, e) ||
+	    (i->operator_.name && plan_login(i, &i->operator_, e)))
+		return -1;
+	if (!i->ordinary.name)
+		return 0;
+	before = i->plan.n;
+	if (plan_login(i, &i->ordinary, e))
+		return -1;
+	if (runs_quietly(ARGV("docker", "context", "ls")) &&
+	    (i->plan.n > before || !context_name(i)))
+		plan_add(i, (struct step){ .run = context_make }, "make the Docker context %s",
+		         context_of(i));
+	if (i->flags.domain)
+		plan_door(i);
+	return 0;
+}

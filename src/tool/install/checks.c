@@ -1,0 +1,164 @@
+/* The checks of the hosts, which come before any change. */
+#include "tool/install/install.h"
+
+#include "model/check.h"
+#include "tool/install/release.h"
+#include "tool/table.h"
+
+static void note(struct install *i, struct strs *list, const struct host *h, const char *format,
+                 va_list ap)
+{
+	struct str text = table_clean(i->a, arena_vprintf(i->a, format, ap));
+
+	if (h)
+		text = arena_printf(i->a, "%s: %.*s", h->name, STR_ARG(text));
+	if (!strs_has(list, text))
+		strs_add(i->a, list, text);
+}
+
+void install_fail(struct install *i, const struct host *h, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	note(i, &i->failures, h, format, ap);
+	va_end(ap);
+}
+
+void install_warn(struct install *i, const struct host *h, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	note(i, &i->warnings, h, format, ap);
+	va_end(ap);
+}
+
+/* --- do the hosts belong together? --- */
+
+static void check_distinct(struct install *i, const struct host *h)
+{
+	for (const struct host *other = i->hosts.v; other < h; other++)
+		if (str_eq(host_fact(other, "machine"), host_fact(h, "machine")))
+			install_fail(i, h, "it is the same machine as %s; name it once",
+			             other->name);
+}
+
+static void check_member(struct install *i, const struct host *h, const struct host *first)
+{
+	struct str installed = host_fact(h, "installed");
+
+	if (!str_eq(h->ca, first->ca))
+		install_fail(i, h,
+		             "it is a node of another data center than %s; leave it out, or "
+		             "uninstall triton and delete its data there",
+		             first->name);
+	else if (i->dc.nodes.n && !survey_node(i, h))
+		install_fail(i, h,
+		             "it was removed from the data center; to add it again, uninstall "
+		             "triton and delete its data there");
+	if (release_compare(installed, i->release) > 0)
+		install_fail(i, h, "it has %.*s, which is newer than this %s; use that release",
+		             STR_ARG(installed), i->release.p);
+}
+
+void checks_membership(struct install *i)
+{
+	const struct host *first = i->manager;
+	bool has_manager = false;
+
+	EACH_HOST (h, i) {
+		check_distinct(i, h);
+		if (h->state == HOST_FRESH)
+			continue;
+		first = first ?: h;
+		has_manager |= !h->worker;
+		check_member(i, h, first);
+	}
+	if (first && !has_manager)
+		install_fail(i, first, "it is a worker; name a manager of its data center too");
+}
+
+/* --- can they be nodes? --- */
+
+/* The plan opens ufw and firewalld, and the summary speaks of quotas. The other two say only that
+ * something is slower. */
+static bool is_worth_a_warning(const struct host *h, const struct finding *f)
+{
+	if (str_is(f->name, "host-firewall"))
+		return !host_fact(h, "firewall").n;
+	return !str_is(f->name, "quotas") && !str_is(f->name, "address") &&
+	       !str_is(f->name, "kvm") && !str_is(f->name, "clones") &&
+	       !str_is(f->name, "io-controller");
+}
+
+void checks_run(struct install *i, struct host *h, const char *join)
+{
+	const char *peer = arena_printf(i->a, "%s:%lld", h->peer_ip.p, (long long)h->peer_port).p;
+	struct check_report report = { 0 };
+	struct str text;
+	struct err e;
+
+	if (host_call(i, h, ARGV("check", join ? "--join" : NULL, join, "--peer", peer), &text,
+	              &e)) {
+		install_fail(i, NULL, "%s", e.msg);
+		return;
+	}
+	if (json_decode(i->a, text, check_report_fields, &report, &e))
+		install_fail(i, h, "`triton check` does not run there: %s", e.msg);
+	for (const struct finding *f = report.checks.v; f < report.checks.v + report.checks.n;
+	     f++) {
+		/* What fails between nodes is only a warning to serve, but no way to begin. */
+		bool fails = str_is(f->result, CHECK_FAILURE) ||
+		             (str_is(f->name, "join") && str_starts(f->remedy, STR("admit ")));
+
+		if (fails || (str_is(f->result, CHECK_WARNING) && is_worth_a_warning(h, f)))
+			(fails ? install_fail
+			       : install_warn)(i, h, "%.*s%s%.*s", STR_ARG(f->detail),
+			                       f->remedy.n ? "; remedy: " : "", STR_ARG(f->remedy));
+	}
+}
+
+static void check_clock(struct install *i, const struct host *h)
+{
+	const struct host *first = i->manager ?: i->hosts.v;
+	long long apart = llabs(h->clock_ahead_s - first->clock_ahead_s);
+
+	if (apart > CLOCK_APART_S)
+		install_fail(i, h,
+		             "its clock is %lld seconds from that of %s; remedy: timedatectl "
+		             "set-ntp true, on both",
+		             apart, first->name);
+}
+
+/* A restart of one more node must leave a quorum, and nothing else should be amiss meanwhile. */
+static void check_managers_are_up(struct install *i)
+{
+	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++)
+		if (!d->node.worker && str_is(d->node.state, "lost"))
+			install_fail(i, NULL,
+			             "manager %.*s is down, so an upgrade could cost the quorum; "
+			             "start it, or run `triton node remove %.*s`",
+			             STR_ARG(d->node.name), STR_ARG(d->node.name));
+}
+
+void checks_machines(struct install *i)
+{
+	EACH_HOST (h, i) {
+		bool upgrades =
+			h->state == HOST_RUNNING && !str_eq(host_fact(h, "running"), i->release);
+		bool lacks_program = h->state == HOST_STOPPED && !host_fact(h, "enabled").n;
+		struct err e;
+
+		if (upgrades)
+			check_managers_are_up(i);
+		if (h->state != HOST_FRESH && !upgrades && !lacks_program)
+			continue;
+		if (host_stage(i, h, &e)) {
+			install_fail(i, NULL, "%s", e.msg);
+		} else if (h->state == HOST_FRESH) {
+			checks_run(i, h, NULL);
+			check_clock(i, h);
+		}
+	}
+}

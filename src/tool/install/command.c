@@ -1,0 +1,215 @@
+/* `triton install`: makes hosts the nodes of one data center with this release, over SSH. */
+#include "tool/install/install.h"
+
+#include "tool/commands.h"
+#include "tool/install/release.h"
+#include "tool/request.h"
+#include "tool/tty.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+const char install_usage[] =
+	"usage: triton install [-k KEY] [--domain NAME] [--yes] USER@HOST...\n"
+	"\n"
+	"Makes these Linux machines one data center, and sets this machine up to use it.\n"
+	"It logs in with ssh, as root or as a user with sudo, checks the hosts, and shows\n"
+	"a plan before it changes anything. The first three hosts become managers, and\n"
+	"further ones workers.\n"
+	"\n"
+	"Repeat it to go on after an interruption, with more hosts to add them, or with a\n"
+	"newer triton to upgrade one node at a time. Always name at least one manager.\n";
+
+const struct option install_options[] = {
+	OPTION_VALUE(install_flags, key, "key", 'k', "KEY",
+	             "your SSH key, for the login and the operator (default: ~/.ssh/id_*)"),
+	OPTION_VALUE(install_flags, domain, "domain", 0, "NAME",
+	             "serve HTTPS for this name and those below it, with Let's Encrypt"),
+	OPTION_VALUE(install_flags, account, "account", 'a', "LOGIN",
+	             "the ordinary account to deploy with (default deploy)"),
+	OPTION_VALUE(install_flags, operator_, "operator", 0, "LOGIN",
+	             "the operator's account (default admin)"),
+	OPTION_VALUE(install_flags, from, "from", 0, "DIR",
+	             "the folder with the release's files (default: that of this program)"),
+	OPTION_SWITCH(install_flags, yes, "yes", 'y', "carry out the plan without asking"),
+	OPTION_SWITCH(install_flags, json, "json", 0, "print the result as JSON"),
+	OPTION_END,
+};
+
+static void say(struct install *i, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+static void say(struct install *i, const char *format, ...)
+{
+	va_list ap;
+
+	va_start(ap, format);
+	fprintf(i->out, "%s\n",
+	        arena_cstr(i->a, table_clean(i->a, arena_vprintf(i->a, format, ap))));
+	va_end(ap);
+	fflush(i->out);
+}
+
+static int flags_check(struct install *i, struct err *e)
+{
+	struct install_flags *f = &i->flags;
+	struct str domain;
+
+	if (f->domain && door_name_parse(i->a, str_of(f->domain), &domain, e))
+		return err_wrap(e, "--domain");
+	if (f->domain)
+		f->domain = arena_cstr(i->a, domain);
+	if (f->account && account_login_check(str_of(f->account), e))
+		return err_wrap(e, "--account");
+	if (f->operator_ && account_login_check(str_of(f->operator_), e))
+		return err_wrap(e, "--operator");
+	if (f->from && access(f->from, R_OK | X_OK))
+		return err_sys(e, "--from %s", f->from);
+	return 0;
+}
+
+/* Each host takes two descriptors, and macOS allows 256 by default. */
+static void allow_more_files(size_t hosts)
+{
+	struct rlimit files;
+
+	if (getrlimit(RLIMIT_NOFILE, &files))
+		return;
+	files.rlim_cur += 2 * hosts;
+	setrlimit(RLIMIT_NOFILE, &files);
+}
+
+static int log_in(struct install *i, const char *sockets, char **targets, struct err *e)
+{
+	const char *key = i->flags.key && access(i->flags.key, F_OK) == 0 ? i->flags.key : NULL;
+
+	allow_more_files(i->hosts.n);
+	EACH_HOST (h, i) {
+		ptrdiff_t number = h - i->hosts.v;
+
+		h->name = h->remote.target = targets[number];
+		h->remote.socket = arena_printf(i->a, "%s/%td", sockets, number).p;
+		say(i, "Logging in to %s", h->name);
+		if (remote_open(i->a, &h->remote, key, e))
+			return err_wrap(e, "%s", h->name);
+	}
+	return 0;
+}
+
+static void log_out(struct install *i)
+{
+	EACH_HOST (h, i) {
+		if (h->staged)
+			host_call(i, h, ARGV("stage_remove"), NULL, NULL);
+		remote_close(&h->remote);
+	}
+}
+
+/* While nodes are stopped, the plan only starts them: the rest depends on what they have. */
+static int plan_make(struct install *i, struct err *e)
+{
+	i->plan.n = i->warnings.n = 0;
+	say(i, "Checking the hosts");
+	if (survey_all(i, e))
+		return -1;
+	checks_membership(i);
+	if (!i->failures.n)
+		checks_machines(i);
+	if (!i->failures.n && survey_count(i, HOST_STOPPED)) {
+		plan_starts(i);
+		return 0;
+	}
+	if (!i->failures.n)
+		network_choose(i);
+	if (!i->failures.n && (plan_nodes(i, e) || plan_access(i, e)))
+		return -1;
+	for (size_t k = 0; k < i->failures.n; k++)
+		fprintf(stderr, "failure: %.*s\n", STR_ARG(i->failures.v[k]));
+	return i->failures.n ? err_set(e, EINVAL, "the checks have failed") : 0;
+}
+
+static int plan_confirm(struct install *i, struct err *e)
+{
+	int answer;
+
+	for (size_t k = 0; k < i->warnings.n; k++)
+		say(i, "warning: %.*s", STR_ARG(i->warnings.v[k]));
+	fputc('\n', i->out);
+	say(i, i->plan.n ? "Plan:" : "There is nothing to do.");
+	for (size_t k = 0; k < i->plan.n; k++)
+		say(i, "  %s", i->plan.v[k].text.p);
+	if (i->flags.yes || !i->plan.n)
+		return 0;
+	answer = tty_confirm("\nGo ahead?", NULL);
+	if (answer < 0)
+		return err_set(e, ENOTTY, "there is no terminal to ask on, so it needs --yes");
+	return answer ? 0 : err_set(e, ECANCELED, "you have declined");
+}
+
+static int plan_run(struct install *i, struct err *e)
+{
+	if (i->plan.n)
+		fputc('\n', i->out);
+	for (size_t k = 0; k < i->plan.n; k++) {
+		const struct step *step = &i->plan.v[k];
+
+		say(i, "[%zu/%zu] %s", k + 1, i->plan.n, step->text.p);
+		if (step->run(i, step, e))
+			return -1;
+		strs_add(i->a, &i->done, step->text);
+	}
+	return 0;
+}
+
+/* `outcome` says what state a failure leaves. */
+static int install(struct install *i, const char **outcome, struct err *e)
+{
+	bool starts;
+
+	do {
+		if (plan_make(i, e) || plan_confirm(i, e))
+			return -1;
+		starts = survey_count(i, HOST_STOPPED);
+		*outcome = "When that is mended, the same command goes on from here.";
+		if (plan_run(i, e))
+			return -1;
+	} while (starts);
+	if (i->plan.n && survey_datacenter(i, e))
+		return -1;
+	summary_print(i);
+	return 0;
+}
+
+int tool_install(int argc, char **argv)
+{
+	auto_arena a = ARENA_INIT;
+	struct install i = { .a = &a,
+		             .release = release_name(&a),
+		             .operator_ = { .is_operator = true, .setup = SETUP_INIT },
+		             .ordinary.setup = SETUP_INIT };
+	char sockets[] = "/tmp/triton-install.XXXXXX"; /* $TMPDIR may be too long for a socket */
+	const char *outcome = "Nothing was changed.";
+	struct err e = { 0 };
+	int words = options_parse(install_options, "install", argc, argv, &i.flags, &e), rc;
+
+	if (words == 0)
+		return usage_error("install", "name the servers, as USER@HOST");
+	if (words < 0 || flags_check(&i, &e))
+		return admin_misuse("install", e.msg);
+	signal(SIGPIPE, SIG_IGN);
+	i.out = i.flags.json ? stderr : stdout;
+	i.hosts.v = arena_new_n(&a, struct host, (size_t)words);
+	i.hosts.n = (size_t)words;
+	if (!mkdtemp(sockets))
+		rc = err_sys(&e, "make a directory in /tmp");
+	else
+		rc = log_in(&i, sockets, argv + 1, &e) ?: install(&i, &outcome, &e);
+	log_out(&i);
+	rmdir(sockets);
+	setup_release(&i.operator_.setup);
+	setup_release(&i.ordinary.setup);
+	if (rc)
+		fprintf(stderr, "triton install: %s\n%s\n", e.msg, outcome);
+	return rc || fflush(stdout);
+}

@@ -1,0 +1,266 @@
+# shellcheck shell=sh
+# What `triton install` does on a host, as root. The program contains this file, and sends it to
+# `sh -s` followed by the call of one function. It needs only a POSIX shell and systemd. A function
+# that changes something runs to its end even if the connection is lost.
+set -euf
+trap '' HUP PIPE
+umask 022
+export LC_ALL=C PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+
+STAGE=/usr/local/lib/triton-install # what was sent, and the old program during an upgrade
+DEFAULTS=/etc/default/triton
+HEALTH_SECONDS=120
+
+fail() { echo "$*" >&2 && exit 1; }
+have() { command -v "$1" >/dev/null 2>&1; }
+unit() { systemctl show --property "$1" --value triton.service; } # PROPERTY
+
+# --- the flags of serve ---
+
+flags() { [ ! -e $DEFAULTS ] || sed -n 's/^TRITON_SERVE=//p' $DEFAULTS | tail -n 1 | tr -d "\"'"; }
+flag() { flags | sed -En "s/^(.* )?--$1[ =]+([^ ]+).*/\\2/p"; } # NAME
+flags_without_join() { flags | sed -E 's/--(join|token)[ =]+[^ ]+ *//g; s/ +$//'; }
+
+# The other lines stay. They may have a proxy's password, so only root can read the file.
+flags_write() { # FLAG...
+	mkdir -p "${DEFAULTS%/*}"
+	(
+		umask 077
+		[ -e $DEFAULTS ] || : >$DEFAULTS
+		{ sed '/^TRITON_SERVE=/d' $DEFAULTS && echo "TRITON_SERVE=\"$*\""; } >$DEFAULTS.new
+	)
+	mv $DEFAULTS.new $DEFAULTS
+}
+
+begin() {
+	[ -d /run/systemd/system ] ||
+		fail "it does not run systemd; start \`triton serve\` there by other means"
+	exec 9>/run/triton-install.lock
+	! have flock || flock 9 # an interrupted run may still be at work
+	PREFIX=/usr/local
+	case $(dpkg-query -W -f '${Status}' triton 2>/dev/null) in
+	'' | *not-installed | *config-files) ;;
+	*) PREFIX=/usr ;;
+	esac
+	PROGRAM=$PREFIX/bin/triton
+	UNIT=$PREFIX/lib/systemd/system/triton.service
+	DATA=$(flag data-dir) && DATA=${DATA:-/var/lib/triton}
+	RUN=$(flag run-dir) && RUN=${RUN:-/run/triton}
+	printf '\n%s\n' '--- triton install ---' # what came before is from the shell's startup files
+}
+
+triton() { "$PROGRAM" "$@" --run-dir "$RUN"; }
+with_input() { text=$1 && shift && printf '%s\n' "$text" | triton "$@"; } # TEXT ARGUMENT...
+status() { triton status --json | grep .; } # also without a quorum
+
+# --- looking ---
+
+firewall_kind() {
+	if have ufw && ufw status | grep -q '^Status: active'; then
+		echo ufw
+	elif have firewall-cmd && firewall-cmd --state >/dev/null 2>&1; then
+		echo firewalld
+	fi
+}
+
+survey() {
+	pid=$(unit MainPID)
+	case $(unit ExecStart) in
+	'' | *"argv[]=$PROGRAM serve \$TRITON_SERVE ;"*) ;;
+	*) fail "its triton.service does not run \`$PROGRAM serve \$TRITON_SERVE\`;" \
+		"remove that unit and put its flags in $DEFAULTS, or upgrade by hand" ;;
+	esac
+	serve=$(cat "$RUN/serve.pid" 2>/dev/null) || serve=$pid
+	[ "$serve" = "$pid" ] || ! grep -qs triton "/proc/$serve/comm" ||
+		fail "triton runs there outside systemd, as process $serve; stop it (make down)"
+	echo "time=$(date +%s)"
+	echo "machine=$(cat /proc/sys/kernel/random/boot_id) $(readlink /proc/1/ns/pid)"
+	echo "arch=$(uname -m)"
+	echo "prefix=$PREFIX"
+	echo "firewall=$(firewall_kind)"
+	echo "peer=$(flag peer)"
+	echo "hosts=$(flag hosts)"
+	echo "installed=$("$PROGRAM" version 2>/dev/null)"
+	echo "running=$("/proc/$pid/exe" version 2>/dev/null)"
+	echo "enabled=$(unit UnitFileState)"
+	echo "node=$(cat "$DATA/node" 2>/dev/null)"
+	[ ! -e "$DATA/worker" ] || echo worker=yes
+	[ ! -e "$DATA/ca/cert.pem" ] || echo "ca=$(tr '\n' '|' <"$DATA/ca/cert.pem")"
+	for image in door backup; do
+		[ ! -e "$PREFIX/lib/triton/triton-$image-$(uname -m).tar.gz" ] || echo "$image=yes"
+	done
+}
+
+# --- the files that were sent ---
+
+stage_open() { rm -rf $STAGE && mkdir -p $STAGE; }
+stage_remove() { rm -rf $STAGE; }
+
+# With the package of this release in place, nothing is sent.
+stage_program() {
+	if [ -e $STAGE/triton.deb ]; then
+		dpkg-deb --fsys-tarfile $STAGE/triton.deb | tar -xO ./usr/bin/triton >$STAGE/triton
+	elif [ ! -e $STAGE/triton ]; then
+		cp "$PROGRAM" $STAGE/triton
+	fi
+	chmod 755 $STAGE/triton
+	$STAGE/triton version
+}
+
+# shellcheck disable=SC2046
+check() { $STAGE/triton check --json $(flags_without_join) "$@" || [ $? = 1 ]; } # FLAG...
+probe() { $STAGE/triton install-probe "$@"; }
+
+put() { # MODE FROM TO
+	mkdir -p "${3%/*}"
+	cp "$2" "$3.new" && chmod "$1" "$3.new" && sync "$3.new" && mv "$3.new" "$3"
+}
+
+put_images() {
+	for image in door backup; do
+		file=triton-$image-$(uname -m).tar.gz
+		[ ! -e "$STAGE/$file" ] || put 644 "$STAGE/$file" "$PREFIX/lib/triton/$file"
+	done
+}
+
+# The package restarts a node that runs.
+put_program() {
+	if [ -e $STAGE/triton.deb ]; then
+		dpkg --force-confold --install $STAGE/triton.deb >/dev/null
+	elif [ $PREFIX = /usr/local ]; then
+		put 755 $STAGE/triton "$PROGRAM" && put 644 $STAGE/triton.service "$UNIT" &&
+			systemctl daemon-reload
+	fi
+}
+
+# --- the service ---
+
+last_words() {
+	journalctl --quiet --output cat --unit triton --since "@$began" 2>/dev/null |
+		grep -v '^{' | grep -E '^triton( serve)?:' | tail -n 1 | cut -c 1-260 | grep . ||
+		echo "see \`journalctl -u triton\` there"
+}
+
+# Healthy: one and the same serve has had a quorum and responding roles for three seconds. A serve
+# that has ended three times is not waited for any longer.
+await_health() {
+	deadline=$(($(date +%s) + HEALTH_SECONDS)) restarts=$(unit NRestarts) good=0 pid=0
+	while [ "$(date +%s)" -lt $deadline ] && [ "$(unit NRestarts)" -lt $((restarts + 3)) ]; do
+		before=$pid pid=$(unit MainPID)
+		[ "$pid" = "$before" ] && triton status >/dev/null 2>&1 && good=$((good + 1)) || good=0
+		[ $good -lt "${1:-3}" ] || return 0
+		sleep 1
+	done
+	return 1
+}
+
+# The unit is enabled last, since a start without --join would make a data center of its own.
+# shellcheck disable=SC2046,SC2086
+first_start() { # FLAG...
+	began=$(date +%s) given=$(flags_without_join)
+	systemctl stop triton.service 2>/dev/null || :
+	put_program
+	put_images
+	flags_write $given "$@"
+	if ! systemctl start triton.service 2>/dev/null && [ ! -e "$DATA/ca/cert.pem" ]; then
+		systemctl disable --quiet --now triton.service
+		flags_write $given
+		fail "the node does not start: $(last_words)"
+	fi
+	systemctl enable --quiet triton.service
+	flags_write $(flags_without_join)
+	triton status >/dev/null 2>&1 || await_health 1 ||
+		fail "the node is not healthy: $(last_words)"
+}
+
+# Several nodes may be needed for a quorum, so this does not wait.
+start() {
+	[ -e "$PROGRAM" ] && [ -e "$UNIT" ] || put_program
+	systemctl enable --quiet triton.service
+	systemctl start --no-block triton.service
+}
+
+await_start() {
+	began=$(($(date +%s) - 60))
+	await_health 1 || fail "the node is not healthy: $(last_words)"
+}
+
+restart() { systemctl daemon-reload && systemctl restart --no-block triton.service; }
+
+await_program() { # VERSION
+	for _ in $(seq $HEALTH_SECONDS); do
+		[ "$(unit Job)" ] || break
+		sleep 1
+	done
+	await_health && [ "$("/proc/$(unit MainPID)/exe" version)" = "$1" ]
+}
+
+switch_to() { # DIRECTORY
+	put 755 "$1/triton" "$PROGRAM" && put 644 "$1/triton.service" "$UNIT" && restart &&
+		await_program "$("$1/triton" version)"
+}
+
+upgrade() {
+	began=$(date +%s) old=$STAGE/old pid=$(unit MainPID)
+	mkdir -p $old
+	put 755 "/proc/$pid/exe" $old/triton
+	cp "$UNIT" $old
+	if ! put_program 2>$STAGE/errors && cmp -s "$PROGRAM" $old/triton; then
+		fail "the old program keeps running: $(tail -n 2 $STAGE/errors)"
+	fi
+	[ "$(unit MainPID)" != "$pid" ] || restart
+	if await_program "$($STAGE/triton version)"; then
+		put_images
+		return
+	fi
+	why=$(last_words)
+	[ -e $STAGE/triton.service ] || cp "$UNIT" $STAGE
+	switch_to $old && fail "the new program did not become healthy, so the old one runs again: $why"
+	switch_to $STAGE && put_images && return # the last node may have raised the record format
+	fail "neither the new program nor the old one becomes healthy: $why"
+}
+
+# --- ufw and firewalld ---
+
+ufw_missing() { # PUBLIC_PORTS PEER_PORT PEER...
+	added=$(ufw show added) public=$1 port=$2
+	shift 2
+	{
+		echo "ufw route allow in on tr+"
+		echo "ufw route allow out on tr+"
+		echo "ufw allow in on triton-wg"
+		for one in $public; do echo "ufw allow $one/tcp"; done
+		for peer; do
+			for tcp in "$port" 7800:7999; do
+				echo "ufw allow from $peer to any port $tcp proto tcp"
+			done
+			for udp in "$port:$((port + 1))" 4789; do
+				echo "ufw allow from $peer to any port $udp proto udp"
+			done
+		done
+	} | grep -Fxv -e "$added" || :
+}
+
+# A reload would drop the operator's runtime rules, so each rule is added to both sets.
+firewalld_want() { # OPTION VALUE [ZONE]
+	for set in --permanent ''; do
+		firewall-cmd --quiet $set ${3:+"--zone=$3"} "--query-$1=$2" ||
+			echo "firewall-cmd $set ${3:+--zone=$3} '--add-$1=$2'"
+	done
+}
+
+firewalld_missing() { # PUBLIC_PORTS PEER_PORT PEER...
+	public=$1 port=$2
+	shift 2
+	firewalld_want interface tr+ trusted
+	for one in $public; do firewalld_want port "$one/tcp"; done
+	for peer; do
+		for one in "$port/tcp" 7800-7999/tcp "$port-$((port + 1))/udp" 4789/udp; do
+			firewalld_want rich-rule \
+				"rule family=ipv4 source address=$peer port port=${one%/*} protocol=${one#*/} accept"
+		done
+	done
+}
+
+firewall_missing() { "$(firewall_kind)_missing" "$@"; } # prints commands
+firewall_open() { firewall_missing "$@" | sh -e >/dev/null; }

@@ -1,0 +1,255 @@
+#include "tool/install/remote.h"
+
+#include "codec/crypto/privkey.h"
+#include "os/fd.h"
+#include "os/subprocess.h"
+#include "tool/table.h"
+#include "tool/tty.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define READY          "ready"
+#define LINE_BYTES     256
+#define GREETING_MAX   (64 << 10) /* that a shell's startup files may print */
+#define COMPLAINT_MAX  360
+#define PASSWORD_MAX   1024
+#define SUDO_SILENT    "sudo -n "
+#define SUDO_FROM_PIPE "sudo -k -S -p '' "
+
+struct str shell_quote(struct arena *a, struct str word)
+{
+	auto_buf out = BUF_INIT(4 * word.n + 3);
+
+	buf_char(&out, '\'');
+	for (size_t i = 0; i < word.n; i++)
+		if (word.p[i] == '\'')
+			buf_puts(&out, "'\\''");
+		else
+			buf_char(&out, word.p[i]);
+	buf_char(&out, '\'');
+	return arena_str(a, buf_as_str(&out));
+}
+
+/* macOS has no pipe2(). */
+static int pipe_open(int *from, int *to, struct err *e)
+{
+	int ends[2];
+
+	if (pipe(ends))
+		return err_sys(e, "make a pipe");
+	fcntl(*from = ends[0], F_SETFD, FD_CLOEXEC);
+	fcntl(*to = ends[1], F_SETFD, FD_CLOEXEC);
+	return 0;
+}
+
+/* Output goes to files without a name, so that ssh never waits for us while we feed it. */
+static int scratch_open(struct err *e)
+{
+	char path[] = "/tmp/triton-output.XXXXXX";
+	int fd = mkstemp(path);
+
+	if (fd < 0)
+		return err_sys(e, "make a file in /tmp");
+	unlink(path);
+	fcntl(fd, F_SETFD, FD_CLOEXEC);
+	return fd;
+}
+
+static struct str scratch_tail(struct arena *a, int fd, off_t most)
+{
+	off_t size = lseek(fd, 0, SEEK_END), from = size > most ? size - most : 0;
+	char *text = arena_alloc(a, (size_t)(size - from) + 1);
+	ssize_t n = pread(fd, text, (size_t)(size - from), from);
+
+	return str_make(text, n > 0 ? (size_t)n : 0);
+}
+
+static int complain(struct arena *a, int errors, int status, struct err *e)
+{
+	struct str rest = scratch_tail(a, errors, COMPLAINT_MAX), line, all = STR("");
+
+	while (str_next(&rest, '\n', &line)) {
+		line = str_trim(str_head(line, line.n - str_ends(line, STR("\r"))));
+		if (line.n)
+			all = arena_printf(a, "%s%s%.*s", all.p, all.n ? "; " : "",
+			                   STR_ARG(table_clean(a, line)));
+	}
+	return all.n ? err_set(e, EIO, "%s", all.p)
+	             : err_set(e, EIO, "a command ended with status %d", status);
+}
+
+/* If the shared connection is gone, ssh would log in again; the ProxyCommand makes it fail. */
+static const char *const *command_argv(struct arena *a, const struct remote *r, const char *command)
+{
+	const char *const *fixed =
+		ARGV("ssh", "-T", "-S", r->socket, "-oControlMaster=no", "-oProxyCommand=false",
+	             "-oRemoteCommand=none", "-oClearAllForwardings=yes", "--", r->target);
+	struct strs words = { 0 };
+
+	for (; *fixed; fixed++)
+		strs_add(a, &words, str_of(*fixed));
+	strs_add(a, &words, arena_printf(a, "%s%s", r->sudo, command));
+	return subprocess_argv(a, words);
+}
+
+/* A command that fails may not read its input, so only a failure to read the file counts here. */
+static int feed(const struct remote *r, int to, struct str input, int file, struct err *e)
+{
+	char bytes[1 << 16];
+	ssize_t n = 0;
+
+	if (fd_write_all(to, r->password.p, r->password.n) || fd_write_all(to, input.p, input.n))
+		return 0;
+	while (file >= 0 && (n = fd_read_full(file, bytes, sizeof bytes)) > 0)
+		if (fd_write_all(to, bytes, (size_t)n))
+			return 0;
+	return n < 0 ? err_sys(e, "read the file") : 0;
+}
+
+static int run(struct arena *a, const struct remote *r, const char *const *argv, struct str input,
+               int file, struct str *output, struct err *e)
+{
+	auto_fd out = scratch_open(e), errors = scratch_open(e), from = -1, to = -1;
+	int unread, status;
+	pid_t pid;
+
+	if (out < 0 || errors < 0 || pipe_open(&from, &to, e))
+		return -1;
+	pid = subprocess_start(
+		&(struct subprocess){ argv, .in = from, .out = out, .errors = errors }, e);
+	if (pid < 0)
+		return -1;
+	fd_close(&from);
+	unread = feed(r, to, input, file, e);
+	fd_close(&to);
+	status = subprocess_wait(pid);
+	*output = scratch_tail(a, out, REMOTE_OUTPUT_MAX);
+	return unread ?: status ? complain(a, errors, status, e) : 0;
+}
+
+int remote_run(struct arena *a, struct remote *r, const char *command, struct str input, int file,
+               struct str *output, struct err *e)
+{
+	return run(a, r, command_argv(a, r, command), input, file, output, e);
+}
+
+/* Returns the rest of the line that begins with READY, or STR_NONE if the output ends before. */
+static struct str await_ready(struct arena *a, int fd)
+{
+	char line[LINE_BYTES], c;
+	size_t n = 0;
+
+	for (int total = 0; total < GREETING_MAX && fd_read_full(fd, &c, 1) == 1; total++) {
+		if (c == '\n' && str_starts(str_make(line, n), STR(READY)))
+			return arena_str(a, str_trim(str_drop(str_make(line, n), strlen(READY))));
+		if (c == '\n')
+			n = 0;
+		else if (n < sizeof line)
+			line[n++] = c;
+	}
+	return STR_NONE;
+}
+
+static int hold(struct arena *a, const struct remote *r, const char *const *argv,
+                struct held_command *out, struct str *said, struct err *e)
+{
+	auto_fd errors = scratch_open(e), its_input = -1, input = -1, output = -1, its_output = -1;
+	pid_t pid;
+
+	if (errors < 0 || pipe_open(&its_input, &input, e) || pipe_open(&output, &its_output, e))
+		return -1;
+	pid = subprocess_start(
+		&(struct subprocess){ argv, .in = its_input, .out = its_output, .errors = errors },
+		e);
+	if (pid < 0)
+		return -1;
+	fd_close(&its_input);
+	fd_close(&its_output);
+	feed(r, input, STR_NONE, -1, NULL);
+	*said = await_ready(a, output);
+	if (!said->p) {
+		fd_close(&input);
+		fd_close(&output);
+		return complain(a, errors, subprocess_wait(pid), e);
+	}
+	*out = (struct held_command){ pid, fd_take(&input) };
+	return 0;
+}
+
+int remote_hold(struct arena *a, struct remote *r, const char *command, struct held_command *out,
+                struct err *e)
+{
+	struct str said;
+
+	return hold(a, r, command_argv(a, r, command), out, &said, e);
+}
+
+void remote_release(struct held_command *c)
+{
+	if (!c->pid)
+		return;
+	close(c->input);
+	subprocess_wait(c->pid);
+	c->pid = 0;
+}
+
+/* HOST may be an alias from ssh's configuration. */
+static int host_find(struct arena *a, struct remote *r, struct err *e)
+{
+	struct str rest, line;
+
+	if (run(a, r, ARGV("ssh", "-G", "--", r->target), STR_NONE, -1, &rest, e))
+		return -1;
+	while (str_next(&rest, '\n', &line))
+		if (str_starts(line, STR("hostname ")))
+			r->host = arena_str(a, str_drop(line, strlen("hostname ")));
+	return r->host.n ? 0 : err_set(e, EPROTO, "`ssh -G` names no host; install OpenSSH");
+}
+
+static int sudo_find(struct arena *a, struct remote *r, struct err *e)
+{
+	const char *prompt = arena_printf(a, "Password for sudo on %s: ", r->target).p;
+	struct str output;
+
+	r->sudo = SUDO_SILENT;
+	if (remote_run(a, r, "true", STR_NONE, -1, &output, e) == 0)
+		return 0;
+	r->password = BUF_INIT(PASSWORD_MAX);
+	if (strstr(e->msg, "not found") || tty_secret(prompt, &r->password, NULL))
+		return err_wrap(e, "log in as root, or as a user who may use sudo");
+	buf_char(&r->password, '\n');
+	r->sudo = SUDO_FROM_PIPE;
+	return remote_run(a, r, "true", STR_NONE, -1, &output, e);
+}
+
+int remote_open(struct arena *a, struct remote *r, const char *key, struct err *e)
+{
+	const char *login =
+		"sh -c 'echo; echo " READY " `id -u` $SSH_CONNECTION; exec cat >/dev/null'";
+	const char *identity = key ? arena_printf(a, "-i%s", key).p : "-T";
+	const char *const *argv =
+		ARGV("ssh", "-T", identity, "-S", r->socket, "-oControlMaster=yes",
+	             "-oControlPersist=no", "-oRemoteCommand=none", "-oClearAllForwardings=yes",
+	             "-oConnectTimeout=30", "-oServerAliveInterval=15", "--", r->target, login);
+	struct str said, uid, connection;
+
+	r->sudo = "";
+	if (host_find(a, r, e))
+		return -1;
+	if (hold(a, r, argv, &r->login, &said, e))
+		return err_wrap(e, "`ssh %s` must work, but fails", r->target);
+	str_cut(said, ' ', &uid, &connection);
+	if (!str_to_i64(str_drop(connection, (size_t)(str_rfind(connection, ' ') + 1)),
+	                &r->ssh_port))
+		r->ssh_port = 22;
+	return str_is(uid, "0") ? 0 : sudo_find(a, r, e);
+}
+
+void remote_close(struct remote *r)
+{
+	remote_release(&r->login);
+	buf_wipe(&r->password);
+}

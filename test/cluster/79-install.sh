@@ -1,0 +1,256 @@
+# shellcheck shell=bash
+# nodes 0
+# `triton install` on empty servers, and what only shows under systemd. No command here has a flag
+# or a variable that a user would not give.
+# shellcheck disable=SC1091
+. test/cluster/lib/servers.sh
+
+N1=root@198.51.100.1 N2=ann@198.51.100.2 N3=root@198.51.100.3 N4=bob@198.51.100.4
+FORMER_RELEASE=dc2e7c4
+
+triton_install() { laptop setsid -w "${RELEASE:-$C/release}/triton" install "$@"; }
+deploy() { laptop docker --context triton-deploy "$@"; }
+refusal() { "$@" 2>&1 && echo "it succeeded"; :; }
+running() { server "$1" sh -c '/proc/$(cat /run/triton/serve.pid)/exe version'; } # I
+traces() { server "$1" find /usr/local /etc /var/lib/triton -path '*triton*' ! -path /var/lib/triton; }
+logins() { server "$1" journalctl -q -u ssh -g '^Accepted ' | wc -l; } # I
+nodes() { server 1 triton node list --json | jq -r '[.[].node | "\(.name) \(.address)"] | sort | join(", ")'; }
+
+site() { # I [PATH] [FLAG OF CURL...]
+	[ -s "$LAPTOP/issuer.crt" ] || on 8 curl -skf -o "$LAPTOP/issuer.crt" https://127.0.0.1:15000/roots/0
+	on 9 curl -sSf -m 40 --cacert "$LAPTOP/issuer.crt" --connect-to "::198.51.100.$1:" \
+		"https://shop.example.test${2:-/}" "${@:3}"
+}
+
+site_deploy() {
+	echo 198.51.100.1 >"$C/outside/site"
+	cat >"$LAPTOP/compose.yaml" <<-'END'
+		version: "3.8"
+		services:
+		  web:
+		    image: busybox
+		    init: true
+		    command: sh -c 'echo hello >/tmp/index.html; exec httpd -f -p 8080 -h /tmp'
+		    deploy:
+		      replicas: 2
+		      labels: {triton.http.host: shop.example.test, triton.http.port: 8080}
+	END
+	deploy stack deploy -c compose.yaml shop
+	until_is 60 hello site 1
+}
+
+ufw_enable() { server "$1" sh -c 'ufw allow 22/tcp && ufw --force enable' >/dev/null; } # I
+
+test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
+	local out pid
+	world_create 1 2 3
+	ufw_enable 3
+	out=$(triton_install --domain example.test --yes $N1 $N2 $N3)
+	has "$out" "$N3: open ufw"
+	has "$out" "*.example.test. A 198.51.100.3"
+	has "$out" "docker context use triton-deploy"
+	has "$out" "alerts: triton alert add URL"
+	is "$(logins 1) $(logins 2)" "1 1"
+	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
+	is "$(laptop "$TRITON" status --as admin --json | jq .state.voters)" 3
+	has "$(refusal laptop "$TRITON" node list --as deploy)" "not an operator"
+	is "$(server 2 stat -c %a /etc/default/triton)" 600
+	is "$(server 2 cat /etc/default/triton)" 'TRITON_SERVE="--peer 10.77.0.2:2377"'
+	site_deploy
+	until_is 20 hello site 3
+	grep -q '^POST acme-v02.api.letsencrypt.org ' "$C/outside/log"
+
+	pid=$(server 1 cat /run/triton/serve.pid)
+	is "$(triton_install --domain example.test --json $N3 $N1 $N2 | jq -c .done)" '[]'
+	is "$(server 1 cat /run/triton/serve.pid)" "$pid"
+	server 1 test ! -e /usr/local/lib/triton-install
+}
+
+test_a_failed_check_changes_nothing() {
+	local out
+	world_create 1 2
+	has "$(refusal triton_install --yes $N1 nobody@198.51.100.2)" "\`ssh nobody@198.51.100.2\` must work"
+	has "$(refusal triton_install --yes $N1 bob@198.51.100.2)" "a user who may use sudo"
+	has "$(refusal triton_install --yes $N1 root@10.77.0.1)" "the same machine as $N1"
+	has "$(refusal triton_install $N1)" "needs --yes"
+
+	has "$(refusal install_typing 'secret n' $N1 bob@198.51.100.2)" "you have declined"
+
+	server 2 sh -c 'mount -t ramfs none /var/lib/triton'
+	out=$(refusal triton_install --yes $N1 $N2)
+	has "$out" "failure: $N2: "
+	has "$out" "remedy: "
+	has "$out" "Nothing was changed."
+	server 2 umount /var/lib/triton
+
+	server 2 iptables -A INPUT -p udp --dport 4789 -j DROP
+	has "$(refusal triton_install --yes $N1 $N2)" "from $N1: UDP port 4789 of 10.77.0.2: no answer"
+	is "$(traces 1)$(traces 2)" ''
+	[ ! -e "$LAPTOP/.triton" ]
+}
+
+test_another_data_center_is_left_alone() {
+	world_create 1 2
+	triton_install --yes $N1
+	has "$(refusal triton_install --yes $N2)" "name one of its managers too"
+	triton_install --yes --operator root2 --account ann $N2
+	has "$(refusal triton_install --yes $N1 $N2)" "$N2: it is a node of another data center than $N1"
+	is "$(nodes)" "n1 198.51.100.1:2377"
+}
+
+test_an_upgrade_stops_at_a_node_that_fails_and_goes_on_when_repeated() {
+	local old new next=$C/next out
+	world_create 1 2
+	mkdir -p "$next" && cp "$ROOT/build/next/triton" "$next"
+	old=$("$TRITON" version) new=$("$next/triton" version)
+	triton_install --yes $N1
+	has "$(triton_install --yes $N1 $N2)" "$N2: install $old, and join as a manager"
+	deploy run -d --name web -e constraint:node==n2 busybox sleep 1000
+
+	server 2 sh -c 'mkdir /etc/systemd/system/triton.service.d && cat >$0' \
+		/etc/systemd/system/triton.service.d/fault.conf <<-'END'
+			[Service]
+			ExecStartPre=/bin/sh -c '! triton version | grep next'
+		END
+	out=$(RELEASE=$next refusal triton_install --yes $N1 $N2)
+	has "$out" "$N2: the new program did not become healthy, so the old one runs again"
+	is "$(running 1), $(running 2)" "$old, $old"
+
+	server 2 rm /etc/systemd/system/triton.service.d/fault.conf
+	server 2 systemctl stop triton
+	RELEASE=$next triton_install --yes $N1 $N2
+	is "$(running 1), $(running 2)" "$new, $new"
+	is "$(deploy inspect -f '{{.State.Status}} {{.RestartCount}}' web)" "running 0"
+}
+
+package_make() { # RELEASE: adds the package to that directory
+	DEB_IMAGES=$(echo "$1"/triton-*.tar.gz) DPKG_DEB_COMPRESSOR_TYPE=none "$ROOT/packaging/deb" \
+		"$("$1/triton" version --json | jq -r .version)" "$1" "$1/triton"
+}
+package_install() { server "$1" sh -c 'cat >/tmp/triton.deb && dpkg -i /tmp/triton.deb' <"$2"; } # I FILE
+
+# A company's network: the only way out is a proxy, and its CA is in the servers' trust store.
+test_the_package_behind_a_proxy_and_ufw() {
+	local out
+	world_create 1
+	touch "$C/outside/closed"
+	package_install 1 "$(package_make "$C/release")"
+	is "$(server 1 stat -c %a /etc/default/triton)" 600
+	server 1 sh -c 'echo HTTPS_PROXY=http://me:secret@proxy.test:3128 >>/etc/default/triton'
+	server 1 sh -c 'systemctl enable --now triton && triton account list && triton door enable'
+
+	ufw_enable 1
+	out=$(server 1 triton check)
+	for port in 80 443 2376 2377 8443 8444 9163; do has "$out" "ufw allow $port/tcp"; done
+	until_ok 30 sh -c "[ \"\$(nsenter -t $(server_pid 1) -a journalctl -q -u triton -p warning -g '\"level\":40')\" ]"
+	is "$(server 1 journalctl -q -u triton -p warning -g '"level":30')" ''
+
+	server 1 triton door disable
+	has "$(triton_install --domain example.test --yes $N1)" "open ufw"
+	server 1 test ! -e /usr/local/bin/triton
+	is "$(triton_install --domain example.test --json $N1 | jq -c .done)" '[]'
+	site_deploy
+	grep -q '^proxy acme-v02.api.letsencrypt.org:443 200' "$C/outside/log"
+	server 1 sh -c 'echo secret >/root/key; AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=key \
+		AWS_DEFAULT_REGION=us-east-1 triton backup schedule s3://bucket/triton --key /root/key'
+	until_ok 60 sh -c "nsenter -t $(server_pid 1) -a triton backup schedule --json | jq -e .last_good"
+
+	server 1 systemctl stop triton
+	server 1 dpkg --purge triton
+	until_is 10 '' server 1 sh -c 'pgrep -l "triton|httpd|haproxy"; ip -o link | grep ": tr"'
+}
+
+api() { curl -sf --unix-socket "/proc/$(server_pid 1)/root/run/triton/docker.sock" "http://d$1"; } # PATH
+release_of() { api "/images/$1/json" | jq -r '.Config.Labels["org.opencontainers.image.version"]'; } # IMAGE
+door_releases() { api /containers/json | jq -r '.[].Labels | select(has("com.triton.door"))["org.opencontainers.image.version"]' | sort -u; }
+backup_job() { api /services/triton-backup | jq -c "$1"; } # FILTER
+
+test_the_images_follow_an_upgrade_of_the_package_unless_they_are_ones_own() {
+	local new job
+	world_create 1
+	release_make "$C/next-release" "$ROOT/build/next/triton"
+	new=$("$C/next-release/triton" version)
+	package_install 1 "$(package_make "$C/release")"
+	triton_install --domain example.test --yes $N1
+	server 1 sh -c 'echo secret >/root/key; triton backup schedule /var/backups/dc --key /root/key --keep 3'
+	job=$(backup_job .Spec)
+
+	package_make "$C/next-release" >/dev/null
+	package_install 1 "$C"/next-release/*.deb
+	until_is 60 "$new" door_releases
+	until_is 20 "$new" release_of triton-backup
+	until_is 20 2 backup_job .Version.Index
+	is "$(backup_job .Spec)" "$job"
+
+	"$ROOT/packaging/backup" | server 1 sh -c 'cat >/tmp/own.tar && triton system add /tmp/own.tar'
+	is "$(server 1 triton system update)" ''
+	is "$(release_of triton-backup)" local
+}
+
+# Clients of a server that is off try the name's next address.
+requests_run() {
+	local i answer
+	until [ -e "$C/requests.end" ] || [ ! -d "$LAPTOP" ]; do
+		for i in 1 2 3; do
+			answer=$(site $i / --connect-timeout 5 2>&1) || [ ! -e "$C/rebooting.$i" ] || continue
+			echo "$answer" >>"$C/requests.log"
+		done
+		sleep 0.1
+	done
+}
+
+former_release_start() { # I PROGRAM: as its manual says
+	local flags=
+	[ "$1" = 1 ] || flags=$(server 1 triton token | grep -o -- '--join .*')
+	server "$1" sh -c 'cat >/usr/local/bin/triton && chmod +x /usr/local/bin/triton' <"$2"
+	git -C "$ROOT" show $FORMER_RELEASE:packaging/triton.service | sed s,@PREFIX@,/usr/local, |
+		server "$1" install -D -m 644 /dev/stdin /usr/local/lib/systemd/system/triton.service
+	server "$1" sh -c "echo 'TRITON_SERVE=\"$flags\"' >/etc/default/triton; systemctl enable --now triton"
+	until_ok 30 server "$1" triton status
+}
+
+# Runs `triton install` on a terminal, and answers each question with the next word.
+install_typing() { # "ANSWER..." ARGUMENT...
+	laptop python3 -c 'import os, pty, sys
+answers = sys.argv[1].split()
+def show(fd):
+    text = os.read(fd, 4096)
+    if text.endswith((b": ", b"] ")):
+        os.write(fd, answers.pop(0).encode() + b"\n")
+    return text
+sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[2:], show)))' "$1" "$C/release/triton" install "${@:2}"
+}
+
+test_the_last_release_is_upgraded_grows_and_reboots_under_requests() {
+	local former=$ROOT/build/cache/release-$FORMER_RELEASE/triton i requests
+	[ -x "$former" ] || "$ROOT/test/compat/build-release" $FORMER_RELEASE
+	world_create 1 2 3 4
+	for i in 1 2 3; do former_release_start $i "$former"; done
+	(cd "$ROOT" && git archive $FORMER_RELEASE packaging) | tar -x -C "$LAPTOP"
+	"$LAPTOP/packaging/door" "$former" | server 1 sh -ec 'cat >/tmp/door.tar; triton system add /tmp/door.tar'
+	server 1 sh -ec 'cat >/tmp/ca.crt; triton door enable --acme-ca /tmp/ca.crt
+		triton account add ann --key /etc/ssh/authorized_keys
+		triton account domain add ann example.test' <"$C/outside/ca.crt"
+	laptop "$former" setup -y https://198.51.100.1
+	deploy() { laptop sh -c 'eval "$("$0" env sh)"; exec docker "$@"' "$former" "$@"; }
+	site_deploy
+	for i in 2 3; do until_is 20 hello site $i; done
+	deploy run --rm -v data:/d busybox sh -c 'echo precious >/d/file'
+	requests_run &
+	requests=$!
+
+	has "$(triton_install --yes $N1 $N2 $N3)" "upgrade $("$former" version) to"
+	is "$(door_releases)" "$("$TRITON" version)"
+	has "$(install_typing 'secret y' $N1 $N2 $N3 $N4)" "join as a worker"
+	is "$(ls "$LAPTOP/.triton/docker")" ann
+	for i in 4 3 2 1; do
+		touch "$C/rebooting.$i"
+		server_reboot $i
+		until_ok 60 server $i triton status
+		[ $i = 4 ] || until_is 60 hello site $i
+		rm "$C/rebooting.$i"
+	done
+	touch "$C/requests.end" && wait $requests
+	is "$(sort -u "$C/requests.log")" hello
+	is "$(deploy run --rm -v data:/d busybox cat /d/file)" precious
+}
