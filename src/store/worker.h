@@ -32,4 +32,8 @@ struct worker_request {
 int worker_request_check(struct view_txn *t, const struct worker_request *q,
                          struct err *e); /* EPERM */
 
+/* worker_images.c: 1 if the image names no layer or file that only other accounts have. */
+struct image;
+int worker_image_is_own(struct command_env *c, const struct image *image, struct err *e);
+
 #endif

@@ -137,10 +137,16 @@ static int permitted_commit(struct command_env *c, void *in, struct err *e)
 	    txn_has(c->t, key_make(c->a, KEY_IMAGE, c->account, q->image.id)))
 		return 0;
 	q->image.step = STR_NONE; /* builds would take it from their cache */
+	/* A commit has neither, and a node would lend out the files that they name. */
+	q->image.manifest = STR_NONE;
+	q->image.packed.n = 0;
 	while (SCAN_NEXT(&s, &p))
 		if ((!q->container.n || str_eq(p.container, q->container)) && str_eq(p.ref, ref) &&
-		    p.expires.ns >= c->now_ns)
-			return txn_del(c->t, s.key, e) ? -1 : 1;
+		    p.expires.ns >= c->now_ns) {
+			int own = worker_image_is_own(c, &q->image, e);
+
+			return own == 1 && txn_del(c->t, s.key, e) ? -1 : own;
+		}
 	return s.rc;
 }
 

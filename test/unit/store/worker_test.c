@@ -247,6 +247,38 @@ TEST(it_records_only_the_image_that_a_client_has_committed)
 	fixture_close(&f);
 }
 
+static int put_image(const char *action, const char *id, const char *layer, const char *blob)
+{
+	struct str layers[] = { STR("sha256:base"), str_of(layer) };
+	struct str blobs[] = { STR("sha256:base.gz"), str_of(blob) };
+
+	return RUN(&f, CMD_IMAGE_PUT, image_put,
+	           { .image = { .id = str_of(id), .layers = { layers, 2 }, .blobs = { blobs, 2 } },
+	             .action = str_of(action) });
+}
+
+TEST(its_commit_cannot_name_the_layers_of_another_account)
+{
+	begin();
+	f.node = STR("node1");
+	REQUIRE_OK(put_image("pull", "sha256:ours", "sha256:shared", "sha256:shared.gz"), f.e);
+	for (int i = 0; i < 2; i++)
+		REQUIRE_OK(RUN(&f, CMD_COMMIT_PERMIT, commit_permit, { .container = own.id }), f.e);
+	f.account = STR(OPERATOR_ACCOUNT);
+	REQUIRE_OK(put_image("pull", "sha256:theirs", "sha256:private", "sha256:private.gz"), f.e);
+	REQUIRE_OK(put_image("pull", "sha256:also", "sha256:shared", "sha256:shared.zst"), f.e);
+	f.account = STR("alice");
+	f.node = WORKER;
+	REJECTED(put_image("commit", "sha256:new", "sha256:private", "sha256:top.gz"));
+	REJECTED(put_image("commit", "sha256:new", "sha256:top", "sha256:private.gz"));
+	REJECTED(put_image("commit", "sha256:new", "sha256:top", "sha256:theirs"));
+	REJECTED(put_image("commit", "sha256:theirs", "sha256:top", "sha256:top.gz"));
+	REJECTED(put_image("commit", "sha256:private.gz", "sha256:top", "sha256:top.gz"));
+	CHECK_OK(put_image("commit", "sha256:new", "sha256:top", "sha256:top.gz"), f.e);
+	CHECK_OK(put_image("commit", "sha256:newer", "sha256:shared", "sha256:shared.zst"), f.e);
+	fixture_close(&f);
+}
+
 static int copy_change(enum blob_verb verb, struct str holder)
 {
 	struct str id = BLOB;
