@@ -148,6 +148,7 @@ int node_name_new(struct command_env *c, struct node *n, bool named, struct err 
 int node_name_again(struct command_env *c, struct node *n, struct str old, struct err *e);
 /* EBUSY: `n` took its name from a backup's node that is still listed. Whoever removes it by that name probably means the other, and would delete the
  * restored data. */
+struct str node_successor(struct command_env *c, struct str id); /* of a node that is only known from a backup: the machine that has taken its name, or "" */
 int node_check_no_namesake(struct command_env *c, const struct node *n, struct err *e);
 
 /* --- encryption between nodes (cmd/encryption.c) --- */

@@ -133,6 +133,19 @@ int node_volumes_keep(struct command_env *c, struct mount_points *mounts, struct
 	return 0;
 }
 
+/* The one that a restore from a backup will bring to `node`, unless `v` has the same claim. */
+static const struct volume *on_its_way_to(struct command_env *c, const struct node_volumes *all,
+                                          const struct volume *v, struct str node)
+{
+	if (str_eq(node_successor(c, v->node), node))
+		return NULL;
+	for (const struct volume *other = all->v; other < all->v + all->n; other++)
+		if (pairs_get(&other->labels, STR(LABEL_CONTENT)) &&
+		    str_eq(node_successor(c, other->node), node))
+			return other;
+	return NULL;
+}
+
 int node_volume_check_arrival(struct command_env *c, struct str name, struct str node,
                               struct err *e)
 {
@@ -149,7 +162,7 @@ int node_volume_check_arrival(struct command_env *c, struct str name, struct str
 		return 0;
 	if (list(c, *of, &all, e))
 		return -1;
-	there = FIND_BY(&all, node, node);
+	there = FIND_BY(&all, node, node) ?: on_its_way_to(c, &all, &v, node);
 	if (!there)
 		return 0;
 	return err_set(e, ENOSPC,

@@ -25,7 +25,8 @@ int node_volume_ensure(struct command_env *c, const struct container *ct, struct
 int node_volumes_keep(struct command_env *c, struct mount_points *mounts, struct str node,
                       struct err *e);
 
-/* ENOSPC: the volume `name` is a node volume, and `node` has its own. */
+/* ENOSPC: the volume `name` is a node volume, and `node` has its own, or awaits it from a backup.
+ */
 int node_volume_check_arrival(struct command_env *c, struct str name, struct str node,
                               struct err *e);
 

@@ -309,7 +309,8 @@ static bool can_take(struct command_env *c, struct migration *m, struct str node
 }
 
 /* It must have room also for those that wait for another volume. A standby whose last update has
- * failed is no better than any other node. */
+ * failed is no better than any other node. After the loss of all nodes, a volume returns to the
+ * machine with its home's name, which is what constraints and the names of node volumes mean. */
 int restore_choose_target(struct command_env *c, struct volume_restore *r, struct err *e)
 {
 	struct volume_standby standby;
@@ -323,6 +324,7 @@ int restore_choose_target(struct command_env *c, struct volume_restore *r, struc
 		return -1;
 	m = group_from(&all, r->source);
 	if (!can_take(c, &m, node_of_siblings(&all)) &&
+	    !can_take(c, &m, node_successor(c, r->source)) &&
 	    !can_take(c, &m, drbd_volume_restore_target(c, r->volume)) &&
 	    (standby.error.n || !can_take(c, &m, standby.node)) && group_choose_target(c, &m, e))
 		return -1;

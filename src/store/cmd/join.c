@@ -151,6 +151,28 @@ static int name_vacate(struct command_env *c, struct nodes *all, struct str id, 
 	return 0;
 }
 
+/* A second restore may have numbered the former name. */
+static bool is_former_name(struct command_env *c, struct str old, struct str name)
+{
+	struct str former = former_name(c->a, name), rest = str_drop(old, former.n);
+
+	return str_starts(old, former) && (!rest.n || (rest.p[0] == '-' && str_to_u64(str_drop(rest, 1), &(uint64_t){ 0 })));
+}
+
+struct str node_successor(struct command_env *c, struct str id)
+{
+	struct nodes all = { 0 };
+	struct node old = { 0 };
+	struct err ignored;
+
+	if (!id.n || node_get(c, id, &old, &ignored) != 1 || !is_from_backup(&old) || nodes_list(c, &all, &ignored))
+		return STR_NONE;
+	for (const struct node *n = all.v; n < all.v + all.n; n++)
+		if (!is_from_backup(n) && is_former_name(c, old.name, n->name))
+			return n->id;
+	return STR_NONE;
+}
+
 int node_check_no_namesake(struct command_env *c, const struct node *n, struct err *e)
 {
 	struct str former = former_name(c->a, n->name);
