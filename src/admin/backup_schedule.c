@@ -90,18 +90,25 @@ static int job_find(struct req *r, struct service *out, struct err *e)
 	return 0;
 }
 
+/* Ends the pause of a restored data center. */
+static int note_decision(struct req *r, struct err *e)
+{
+	const struct backup_step scheduled = { STR("scheduled"), STR(BACKUP_JOB), STR_NONE };
+
+	return api_command(r, CMD_BACKUP_STEP, backup_step_fields, &scheduled, NULL, NULL, e);
+}
+
 static int job_put(struct req *r, const struct setup *s, const struct service *old, struct err *e)
 {
 	struct str nodes =
 		arena_printf(&r->arena, "/^(%.*s)$/", STR_ARG(strs_join(&r->arena, &s->ids, '|')));
-	const struct backup_step scheduled = { STR("scheduled"), STR(BACKUP_JOB), STR_NONE };
 	struct service_request q;
 	struct by_id job;
 
 	if (job_describe(r, s, "save", s->is_directory ? nodes : STR("*"), &q, e) ||
 	    api_service_put(r, old->id.n ? old : NULL, old->version, &q, &(struct pull_call){ 0 },
 	                    &job.id, e) ||
-	    api_command(r, CMD_BACKUP_STEP, backup_step_fields, &scheduled, NULL, NULL, e))
+	    note_decision(r, e))
 		return -1;
 	return api_command(r, CMD_SERVICE_TRIGGER, by_id_fields, &job, NULL, NULL, e);
 }
@@ -345,6 +352,9 @@ static int describe(struct req *r, struct backup_schedule *out, struct err *e)
 	out->nodes = pairs_value(&job.spec.labels, LABEL_NODES);
 	out->last_good = status.last_good;
 	out->error = status.error.n ? status.error : out->job.message;
+	out->paused = out->enabled && status.inherited;
+	if (out->paused)
+		out->error = STR(BACKUP_PAUSED);
 	return 0;
 }
 
@@ -360,7 +370,8 @@ int admin_backup_schedule(struct req *r, struct err *e)
 	r->principal = &own;
 	failed = job_find(r, &job, e) || (str_is(r->head.method, "PUT") && set(r, &job, e)) ||
 	         (str_is(r->head.method, "POST") && job.id.n && refresh(r, &job, e)) ||
-	         (str_is(r->head.method, "DELETE") && job.id.n && api_service_remove(r, &job, e)) ||
+	         (str_is(r->head.method, "DELETE") && job.id.n &&
+	          (api_service_remove(r, &job, e) || note_decision(r, e))) ||
 	         describe(r, &out, e);
 	if (str_is(r->head.method, "PUT") || str_is(r->head.method, "DELETE"))
 		secrets_sweep(r);

@@ -9,6 +9,7 @@ const struct field backup_access_fields[] = {
 
 const struct field backup_schedule_fields[] = {
 	FIELD(0, backup_schedule, enabled, "enabled", 0),
+	FIELD(0, backup_schedule, paused, "paused", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, dest, "dest", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, every, "every", FIELD_OMIT_EMPTY),
 	FIELD(0, backup_schedule, keep, "keep", FIELD_OMIT_EMPTY),

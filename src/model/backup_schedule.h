@@ -27,8 +27,13 @@ struct backup_access {
 extern const struct field backup_access_fields[];
 
 /* The body of PUT /triton/v1/backup/schedule, and the answer to GET. */
+#define BACKUP_PAUSED                                                                           \
+	"the schedule is paused since this data center was restored; if the original is gone, " \
+	"repeat `triton backup schedule DEST`, or else add --off"
+
 struct backup_schedule {
 	bool enabled;
+	bool paused; /* since a restore; `error` then says BACKUP_PAUSED */
 	struct str dest, every;
 	int64_t keep;                /* 0: all */
 	struct backup_access access; /* never in an answer */

@@ -83,12 +83,19 @@ test_a_restored_data_center_takes_no_backups_until_it_is_told_to() {
 	restored=$(shown .last_good)
 	admin restore --data dest --key key
 	is "$(docker_at 4 run --rm -v data:/v bb:1 cat /v/table)" rows
+	until_ok 30 eval 'docker_at 4 service ps triton-backup | grep Pending'
+	is "$(shown .paused)" true
+	has "$(schedule)" "none, it is paused"
+	has "$(admin status)" "the schedule is paused"
+	! admin status | grep "triton-backup" || fail "the status blames the job"
 	docker_at 4 service update -d --no-resolve-image --force --constraint-rm "$(docker_at 4 service inspect \
 		-f '{{index .Spec.TaskTemplate.Placement.Constraints 1}}' triton-backup)" triton-backup
-	until_ok 90 eval 'shown .error | grep "is paused"'
+	until_ok 90 eval 'docker_at 4 service logs triton-backup 2>&1 | grep "is paused"'
+	has "$(shown .error)" "is paused"
 	is "$(shown .last_good)" "$restored"
 	schedule dest --key key
 	until_ok 120 good_after "$restored"
+	is "$(shown .paused)" null
 	schedule --off
 }
 

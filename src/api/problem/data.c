@@ -76,18 +76,36 @@ int check_snapshots(struct problem_search *s, const void *record, struct err *e)
 	return 0;
 }
 
-/* A schedule may have a longer interval than a day. */
-static bool next_backup_is_awaited(struct problem_search *s)
+/* NULL if there is no schedule. */
+static const struct service *backup_job(struct problem_search *s)
 {
 	struct services all = { 0 };
 
 	view_list(s->t, s->a, STR(KEY_SERVICE "/" OPERATOR_ACCOUNT "/"), service_fields,
 	          sizeof *all.v, &all, NULL);
 	for (const struct service *job = all.v; job < all.v + all.n; job++)
-		if (str_is(job->spec.name, BACKUP_JOB) && !job->run.error.n)
-			return !job_run_is_open(&job->run) ||
-			       s->now_ns - job->run.began.ns < BACKUP_OLD_NS;
-	return false;
+		if (str_is(job->spec.name, BACKUP_JOB) && !job->removed)
+			return job;
+	return NULL;
+}
+
+/* A schedule may have a longer interval than a day. */
+static bool next_backup_is_awaited(struct problem_search *s)
+{
+	const struct service *job = backup_job(s);
+
+	return job && !job->run.error.n &&
+	       (!job_run_is_open(&job->run) || s->now_ns - job->run.began.ns < BACKUP_OLD_NS);
+}
+
+bool problem_is_of_paused_backups(struct problem_search *s, const struct problem *p)
+{
+	struct backup_status status = { 0 };
+
+	return str_is(p->kind, "service") && str_is(p->account, OPERATOR_ACCOUNT) &&
+	       str_is(p->name, BACKUP_JOB) &&
+	       view_get(s->t, s->a, STR(KEY_BACKUP), backup_status_fields, &status, NULL) == 1 &&
+	       status.inherited;
 }
 
 int find_backup_problems(struct problem_search *s, struct err *e)
@@ -99,6 +117,9 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 	if (b->restoring.n) {
 		p.wait = WAIT_LONG;
 		problem_reportf(s, p, "its data is not restored yet: run `triton restore --data`");
+	} else if (b->inherited && backup_job(s)) {
+		p.wait = WAIT_LONG;
+		problem_reportf(s, p, BACKUP_PAUSED);
 	} else if (b->error.n) {
 		p.wait = WAIT_NONE;
 		problem_reportf(s, p,

@@ -74,7 +74,7 @@ static bool has_room(const struct problem_search *s, struct str account)
 
 void problem_report(struct problem_search *s, struct problem p)
 {
-	if (s->account.n && !str_eq(s->account, p.account))
+	if ((s->account.n && !str_eq(s->account, p.account)) || problem_is_of_paused_backups(s, &p))
 		return;
 	if (has_room(s, p.account)) {
 		append(s, p);

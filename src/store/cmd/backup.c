@@ -48,6 +48,8 @@ static int step(struct command_env *c, struct backup_status *s, const struct bac
 		return 0;
 	}
 	if (str_is(q->action, "scheduled")) {
+		if (s->inherited) /* a paused schedule's runs report that as their error */
+			s->error = STR_NONE;
 		s->inherited = false;
 		return 0;
 	}

@@ -91,9 +91,7 @@ static int save(struct backup_command *c)
 	if (status.restoring.n)
 		err_set(&e, EBUSY, "no backup is taken until `triton restore --data` has finished");
 	else if (status.inherited)
-		err_set(&e, EBUSY,
-		        "the schedule is paused since this data center was restored; if the "
-		        "original is gone, repeat `triton backup schedule DEST`");
+		err_set(&e, EBUSY, BACKUP_PAUSED);
 	else if (repository_open(&c->admin, c->dest, &repo, &e) == 0)
 		return backup_data_command(c, 0, NULL);
 	else if (e.code == ENOENT)

@@ -30,7 +30,8 @@ static void print(struct arena *a, const struct backup_schedule *s)
 		               : "");
 		printf("Last run     %s (%.*s)\n", table_time(a, s->job.last_run.ns).p,
 		       STR_ARG(s->job.state));
-		printf("Next run     %s\n", table_time(a, s->job.next_run.ns).p);
+		printf("Next run     %s\n",
+		       s->paused ? "none, it is paused" : table_time(a, s->job.next_run.ns).p);
 	}
 	printf("Last good    %s\n", s->last_good.ns ? table_time(a, s->last_good.ns).p : "none");
 	if (s->error.n)
