@@ -16,6 +16,7 @@ const struct field piece_fields[] = {
 	FIELD(0, piece, archive, "archive", FIELD_OMIT_EMPTY),
 	FIELD(0, piece, position, "position", FIELD_OMIT_EMPTY),
 	FIELD(0, piece, size, "size", 0),
+	FIELD(0, piece, hashed, "hashed", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -70,6 +71,24 @@ int piece_order(const void *a, const void *b)
 
 	return str_cmp(x->archive, y->archive)
 	               ?: (x->position > y->position) - (x->position < y->position);
+}
+
+/* They are layers/sha256:HEX, or in the first format images/ACCOUNT/ID/blobs/sha256/HEX. */
+struct str piece_hash(struct str name)
+{
+	struct str hex = str_drop(name, name.n > SHA256_HEX ? name.n - SHA256_HEX : 0);
+	bool of_image = str_starts(name, STR("layers/")) ||
+	                (str_starts(name, STR("images/")) && str_contains(name, "/blobs/sha256/"));
+
+	return of_image && str_is_hex(hex, SHA256_HEX) ? hex : STR_NONE;
+}
+
+bool piece_has_hash(struct str name, const struct sha256 *sum)
+{
+	char digest[DIGEST_TEXT + 1];
+
+	sha256_digest(sum, digest);
+	return str_eq(digest_hex(str_of(digest)), piece_hash(name));
 }
 
 struct pieces inventory_pieces(const struct inventory *c, struct arena *a, struct str prefix)
@@ -233,7 +252,7 @@ static int read_entry(struct inventory *c, struct err *e)
 		return 0;
 	}
 	piece = arena_new(&c->a, struct piece);
-	*piece = (struct piece){ name, c->backup.name, c->position, c->entry.size };
+	*piece = (struct piece){ name, c->backup.name, c->position, c->entry.size, false };
 	map_put(&c->pieces, name, piece);
 	return 0;
 }
@@ -275,6 +294,36 @@ static int seek(struct inventory *c, const struct piece *piece, struct err *e)
 	return damaged(c, e);
 }
 
+struct hashing_writer {
+	struct sha256 sum;
+	tar_write_fn *write; /* may be NULL */
+	void *ctx;
+};
+
+static int hash_and_write(void *ctx, const void *p, size_t n, struct err *e)
+{
+	struct hashing_writer *w = ctx;
+
+	sha256_add(&w->sum, p, n);
+	return w->write ? w->write(w->ctx, p, n, e) : 0;
+}
+
+static int copy_hashed_entry(struct inventory *c, struct str name, tar_write_fn *write, void *ctx,
+                             struct err *e)
+{
+	struct hashing_writer w = { .write = write, .ctx = ctx };
+
+	sha256_init(&w.sum);
+	if (copy_entry(c, hash_and_write, &w, e))
+		return -1;
+	if (piece_has_hash(name, &w.sum))
+		return 0;
+	return err_set(e, EBADMSG,
+	               "backup %.*s is damaged: the layer sha256:%.*s was stored with other bytes; "
+	               "pull or load its image again, and take a new backup",
+	               STR_ARG(c->backup.name), STR_ARG(piece_hash(name)));
+}
+
 int inventory_read(struct inventory *c, struct str name, tar_write_fn *write, void *ctx,
                    struct err *e)
 {
@@ -282,5 +331,8 @@ int inventory_read(struct inventory *c, struct str name, tar_write_fn *write, vo
 
 	if (!piece)
 		return err_set(e, ENOENT, "backup %.*s lacks its content", STR_ARG(c->backup.name));
-	return seek(c, piece, e) ? -1 : copy_entry(c, write, ctx, e);
+	if (seek(c, piece, e))
+		return -1;
+	return piece_hash(name).n ? copy_hashed_entry(c, name, write, ctx, e)
+	                          : copy_entry(c, write, ctx, e);
 }

@@ -6,6 +6,7 @@
 
 #include "base/fd.h"
 #include "base/map_values.h"
+#include "codec/crypto/sha256.h"
 #include "codec/tar.h"
 #include "tool/backup/backup.h"
 
@@ -13,6 +14,7 @@ struct piece {
 	struct str name, archive;
 	int64_t position; /* in its archive, from 1 */
 	int64_t size;
+	bool hashed; /* it was compared with its digest; releases up to 0.4.0 did not do that */
 };
 
 DEFINE_LIST(pieces, struct piece);
@@ -61,6 +63,10 @@ const struct saved_tree *inventory_tree(const struct inventory *c, struct str tr
 /* The pieces whose names begin with `prefix`, in the order in which they are quickest to read. */
 struct pieces inventory_pieces(const struct inventory *c, struct arena *a, struct str prefix);
 int piece_order(const void *a, const void *b);
+/* The hex digits of the SHA-256 that names a piece of an image. Other pieces have none. */
+struct str piece_hash(struct str name);
+/* Whether `sum` is of the bytes that such a piece should have. */
+bool piece_has_hash(struct str name, const struct sha256 *sum);
 
 /* --- reading (inventory.c), in this order --- */
 
@@ -73,7 +79,7 @@ int inventory_open(struct inventory *c, bool state, struct err *e);
  * file of the state, which holds secrets. */
 int inventory_read_index(struct inventory *c, struct err *e);
 /* Passes a piece's bytes to `write`, which may be NULL. ENOENT: the backup lacks it. EBADMSG: the
- * destination is damaged. */
+ * destination is damaged, or what was passed does not have the piece's hash. */
 int inventory_read(struct inventory *c, struct str name, tar_write_fn *write, void *ctx,
                    struct err *e);
 
@@ -83,7 +89,7 @@ int inventory_read(struct inventory *c, struct str name, tar_write_fn *write, vo
 void inventory_retire(struct inventory *previous);
 /* Takes over a piece of `previous`. Returns whether `c` now has one of that name. */
 bool inventory_reuse(struct inventory *c, const struct inventory *previous, struct str name);
-/* EIO: `from` has failed, and the backup can go on without this piece. */
+/* EIO: `from` has failed or lacks the piece's hash, and the backup can go on without this piece. */
 int inventory_add(struct inventory *c, struct str name, int64_t size, struct source from,
                   struct err *e);
 /* Ends the last archive and writes the head, which makes it a backup. */

@@ -66,7 +66,7 @@ bool inventory_reuse(struct inventory *c, const struct inventory *previous, stru
 
 	if (map_get(&c->pieces, name))
 		return true;
-	if (!piece)
+	if (!piece || (piece_hash(name).n && !piece->hashed))
 		return false;
 	if (!archive_named(c, piece->archive))
 		ARENA_APPEND(&c->a, &c->lists.archives, *archive_named(previous, piece->archive));
@@ -155,13 +155,23 @@ int inventory_add(struct inventory *c, struct str name, int64_t size, struct sou
                   struct err *e)
 {
 	struct piece *piece = arena_new(&c->a, struct piece);
+	bool hashed = piece_hash(name).n > 0;
+	struct hashing hashing;
 
+	hashing_init(&hashing, from);
 	if (archive_ensure(c, e))
 		return -1;
-	*piece = (struct piece){ arena_str(&c->a, name), c->archive, c->position + 1, size };
+	*piece =
+		(struct piece){ arena_str(&c->a, name), c->archive, c->position + 1, size, hashed };
 	archive_named(c, c->archive)->size += size;
-	if (write_entry(c, piece->name, size, from, e))
+	if (write_entry(c, piece->name, size, hashed ? source_of_hashing(&hashing) : from, e))
 		return -1;
+	if (hashed && !piece_has_hash(name, &hashing.sum))
+		return err_set(
+			e, EIO,
+			"its layer sha256:%.12s is damaged on its node; remove the image, and "
+			"pull or load it again",
+			piece_hash(name).p);
 	map_put(&c->pieces, name, piece);
 	return 0;
 }

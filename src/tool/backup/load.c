@@ -251,7 +251,8 @@ static int verify_pieces(struct loader *l, struct err *e)
 
 	for (size_t i = 0; i < all.n; i++) {
 		t->objects += str_starts(all.v[i].name, STR("blobs/"));
-		if (from->first_format) /* its index comes from reading it all */
+		/* The index of the first format comes from reading it all. */
+		if (from->first_format && !piece_hash(all.v[i].name).n)
 			t->bytes += all.v[i].size;
 		else if (inventory_read(from, all.v[i].name, NULL, NULL, e))
 			return -1;

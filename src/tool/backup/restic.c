@@ -27,6 +27,7 @@
 #define POLL_MS      20
 #define RETRIES_MAX  2 /* of a listing; restic 0.18 would go on for 15 minutes */
 #define RETRYING     "retrying after"
+#define RETRIED      "operation successful after"
 
 static const char *s3_location(struct arena *a, struct str path)
 {
@@ -262,6 +263,19 @@ static struct stored_backup describe(struct arena *a, const struct listed *l)
 	return b;
 }
 
+/* restic leaves out what it cannot load, or even the whole list, and still exits with 0. It only
+ * warns, in words that differ between releases. So any line counts, but those about retries. */
+static struct str listing_warning(struct restic *r)
+{
+	struct str rest = tail_of(r, r->errors, OUTPUT_MAX), line;
+
+	while (str_next(&rest, '\n', &line))
+		if (str_trim(line).n && !str_contains(line, RETRYING) &&
+		    !str_contains(line, RETRIED))
+			return table_clean(r->a, str_head(str_trim(line), ERR_MSG_MAX / 2));
+	return STR_NONE;
+}
+
 int restic_list(struct restic *r, struct stored *out, struct err *e)
 {
 	LIST_OF(struct listed) all = { 0 };
@@ -276,6 +290,14 @@ int restic_list(struct restic *r, struct stored *out, struct err *e)
 	if (finish(r, e) || json_decode_list(r->a, tail_of(r, r->output, OUTPUT_MAX), listed_fields,
 	                                     sizeof *all.v, &all, e))
 		return -1;
+	out->warning = listing_warning(r);
+	if (out->warning.n && !r->warned)
+		fprintf(stderr,
+		        "triton: warning: part of %s cannot be read, so a backup, even the latest, "
+		        "may "
+		        "be left out or seem damaged: restic: %.*s\n",
+		        r->dest, STR_ARG(out->warning));
+	r->warned |= out->warning.n > 0;
 	out->backups.v = arena_new_n(r->a, struct stored_backup, all.n);
 	out->archives.v = arena_new_n(r->a, struct stored_backup, all.n);
 	for (size_t i = 0; i < all.n; i++) {
@@ -336,6 +358,12 @@ int restic_prune(struct restic *r, const struct stored *all, struct str cluster,
 	struct strs old = { 0 }, unused = { 0 };
 	auto_map used = { 0 };
 
+	/* The archives of a backup that is not listed would seem unused. */
+	if (all->warning.n)
+		return err_set(e, ECOMM,
+		               "part of %s cannot be read; check it with `triton backup verify`: "
+		               "restic: %.*s",
+		               r->dest, STR_ARG(all->warning));
 	for (size_t i = all->backups.n; i-- > 0;) {
 		struct stored_backup *b = &all->backups.v[i];
 		bool ours = str_eq(b->cluster, cluster);

@@ -13,6 +13,7 @@ struct restic {
 	const char *dest, *location, *key; /* location: dest as restic writes it */
 	pid_t pid;                         /* of the running child, which has the next three */
 	int stream, output, errors;
+	bool warned; /* of a list that is not whole */
 };
 
 struct stored_backup {
@@ -30,13 +31,14 @@ DEFINE_LIST(stored_backups, struct stored_backup); /* oldest first */
 
 struct stored {
 	struct stored_backups backups, archives;
+	struct str warning; /* restic's, if the lists may lack something that it could not read */
 };
 
 /* Checks the arguments, and runs nothing. */
 int restic_init(struct restic *r, struct arena *a, const char *dest, const char *key,
                 struct err *e);
 
-/* ENOENT: there is no repository. */
+/* ENOENT: there is no repository. It tells the user once if the lists may not be whole. */
 int restic_list(struct restic *r, struct stored *out, struct err *e);
 /* NULL if there is none of that name. */
 const struct stored_backup *stored_find(const struct stored_backups *all, struct str name);
@@ -56,7 +58,7 @@ int restic_read_begin(struct restic *r, const struct stored_backup *b, struct er
 void restic_abort(struct restic *r, struct err *e);
 
 /* Deletes the backups of `cluster` that are older than its last `keep` complete ones, and with
- * `archives` also its archives that no remaining backup uses. */
+ * `archives` also its archives that no remaining backup uses. It fails if `all` has a warning. */
 int restic_prune(struct restic *r, const struct stored *all, struct str cluster, int64_t keep,
                  bool archives, struct err *e);
 

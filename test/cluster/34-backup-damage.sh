@@ -1,0 +1,61 @@
+# shellcheck shell=bash
+# nodes 1
+# Backups do not build on damage, and do not delete by a list that may lack something.
+
+backup() { "$TRITON" backup --key key "$@" --run-dir "$RUN/1"; }
+refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
+heads() { restic --no-cache --repo dest --password-file key snapshots --json --path /triton.tar | jq -r '.[].id'; }
+flip() { printf '\377\0\377' | dd of="$1" bs=1 seek=100 conv=notrunc status=none; } # FILE
+begin() {
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	cd "$(mktemp -d "$C/backup.XXXXXX")" || return
+	echo secret >key
+}
+
+# Damages the layer of bb:1 until the test ends.
+decay() {
+	layer=$(find "$C/1/data/blobs/sha256" -type f -size +100k | head -n 1)
+	cp "$layer" good
+	trap mend EXIT
+	flip "$layer"
+}
+mend() { cat good >"$layer"; }
+
+test_a_decayed_layer_is_in_no_backup() {
+	begin
+	decay
+	has "$(refusal backup --data dest)" "is damaged on its node"
+	has "$(refusal backup --data dest)" "is damaged on its node"
+	mend
+	backup --data dest
+	backup verify dest
+}
+
+test_a_decayed_layer_that_release_0_4_0_has_stored_is_found_and_replaced() {
+	local released=$ROOT/build/cache/release-dc2e7c4/triton
+	[ -x "$released" ] || skip "run test/compat/build-release dc2e7c4"
+	begin
+	decay
+	TRITON=$released refusal backup --data dest
+	mend
+	TRITON=$released backup --data dest
+	has "$(refusal backup verify dest)" "was stored with other bytes"
+	backup --data dest
+	backup verify dest
+}
+
+# --full gives each backup archives of its own, which look unused without its head.
+test_nothing_is_deleted_while_a_backup_cannot_be_listed() {
+	local first head
+	begin
+	first=$(backup --data dest --json | jq -r .name)
+	head=dest/snapshots/$(heads)
+	cp "$head" good
+	flip "$head"
+	has "$(refusal backup --data dest --full --keep 5)" "old ones were not deleted: part of dest cannot be read"
+	has "$(backup list dest 2>&1)" "warning: part of dest cannot be read"
+	has "$("$TRITON" restore dest --key key --data-dir restored 2>&1)" "even the latest, may be left out"
+	cat good >"$head"
+	backup verify dest --backup "$first"
+	is "$(backup list dest --json 2>&1 | jq -c '[.[].complete]')" "[true,true]"
+}
