@@ -14,6 +14,7 @@ int admin_lockout_check(struct req *r, struct str login, struct str key, struct 
 
 endpoint_fn admin_access, admin_account_promote, admin_account_demote, admin_backup, admin_log, admin_machine, admin_roles, admin_waiting, admin_accept;
 endpoint_fn admin_alerts, admin_alert_add, admin_alert_remove, admin_alert_test, admin_alert_silence;
+endpoint_fn admin_port_check;
 endpoint_fn admin_problems, admin_node_promote, admin_node_demote;
 int admin_accounts(struct req *r, struct err *e), admin_account_add(struct req *r, struct err *e), admin_account_show(struct req *r, struct err *e),
 	admin_account_rm(struct req *r, struct err *e), admin_account_disable(struct req *r, struct err *e),

@@ -5,6 +5,7 @@
 #include "os/ns.h"
 #include "store/drbd_volume.h"
 #include "store/pool.h"
+#include "store/ports.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -148,6 +149,21 @@ static bool port_taken(struct command_env *c, const struct published_port *p, st
 
 	return door_port_check(c, p->proto, p->host_port, NULL) || drbd_port_check(c, p->proto, p->host_port, NULL) ||
 	       txn_scan(c->t, prefix, STR_NONE, clash_one, &k, NULL) != 0;
+}
+
+int port_check_free(struct command_env *c, const struct published_port *p, struct err *e)
+{
+	struct pools pools = { 0 };
+
+	if (pools_load(c, &pools, e))
+		return -1;
+	if (!p->host_ip.n && pool_default(&pools, c->account)) /* it gets an address of its own */
+		return 0;
+	if (door_port_check(c, p->proto, p->host_port, e) || drbd_port_check(c, p->proto, p->host_port, e))
+		return -1;
+	if (port_taken(c, p, STR_NONE))
+		return err_set(e, EBUSY, "the port %lld/%.*s is taken here; publish another", (long long)p->host_port, STR_ARG(p->proto));
+	return 0;
 }
 
 /* Of the range that the client gave: the lowest that is free, as Docker. */

@@ -5,6 +5,7 @@
 . test/cluster/lib/tenant.sh
 . test/cluster/lib/dockerd.sh
 . test/cluster/lib/manual.sh
+. test/cluster/lib/registry.sh
 
 SOURCE=$RUN/old5.sock
 FOREVER=(--init --stop-timeout 5 busybox:1 sleep 1000)
@@ -266,6 +267,65 @@ test_the_plan_says_what_would_not_work() {
 	boss import "$SOURCE" --yes --only root --privileged
 	is "$(as boss inspect -f '{{.HostConfig.Privileged}}' root)" true
 	as boss rm root
+}
+
+test_the_plan_finds_what_the_account_cannot_see() {
+	local before
+	import_begin
+	"$ROOT/packaging/door" "$TRITON" >"$C/door.tar"
+	operator system add "$C/door.tar"
+	operator door enable --acme none
+	trap 'operator door disable; docker_at 1 rm -f neighbour; import_end' EXIT
+	docker_at 1 run -d --name neighbour -p 8081:80 bb:1 sleep 1000
+	old run -d --name web -p 80:80 "${FOREVER[@]}"
+	old run -d --name other -p 8081:80 "${FOREVER[@]}"
+	old run -d --name fine -p 8082:80 -v fine:/data "${FOREVER[@]}"
+	old run --name device -v device:/data busybox:1 busybox sh -c 'mkdir /data/dev; mknod /data/dev/null c 1 3'
+	old run --name owner -v "$C/owned:/data" busybox:1 busybox sh -c ': >/data/file; chown 70000 /data/file'
+	before=$(inventory)
+	! laptop import "$SOURCE" --dry-run --json >"$C/plan" || fail "it says that all would work"
+	has "$(problems_of web)" "the door has it"
+	has "$(problems_of other)" "the port 8081/tcp is taken here"
+	has "$(problems_of device)" "./dev/null is a device file"
+	has "$(problems_of owner)" "./file belongs to 70000:0"
+	is "$(jq -r 'select(.result != "blocked") | .name' "$C/plan")" fine
+	is "$(inventory)" "$before"
+}
+
+test_docker_29_gives_its_mac_address_and_an_image_that_it_cannot_save() {
+	local name=127.0.0.1:5000/licensed
+	command -v docker-registry >/dev/null || skip "there is no docker-registry"
+	tenant_begin >/dev/null
+	registry_on_node_1
+	tar -C "$C/busybox" -c bin | docker_at 1 import - $name
+	docker_at 1 push -q $name
+	python3 test/cluster/lib/docker-29.py "$RUN/29.sock" "$(docker_at 1 image inspect -f '{{index .RepoDigests 0}}' $name)" &
+	mock=$!
+	trap 'kill $mock $registry; ann rm -f licensed; ann rmi licensed:1' EXIT
+	until_ok 10 test -S "$RUN/29.sock"
+	laptop import "$RUN/29.sock" --yes
+	ann start licensed
+	has "$(ann exec licensed ip link show eth0)" 02:00:00:aa:bb:cc
+}
+
+# ssh starts an sshd for each login, which talks through a pipe.
+test_it_logs_in_once() {
+	local dir=$C/ssh
+	[ -x /usr/sbin/sshd ] || skip "there is no sshd (packaging/deps test installs it)"
+	import_begin
+	mkdir -p "$dir" /run/sshd
+	ssh-keygen -q -t ed25519 -N '' -f "$dir/key"
+	printf '%s\n' "HostKey $dir/key" "AuthorizedKeysFile $dir/key.pub" "StrictModes no" "UsePAM no" \
+		"ForceCommand $(command -v docker) -H unix://$SOURCE system dial-stdio" >"$dir/server"
+	printf '%s\n' "IdentityFile $dir/key" "UserKnownHostsFile $dir/known" "StrictHostKeyChecking no" "BatchMode yes" \
+		"ProxyCommand sh -c 'echo >>$dir/logins; exec /usr/sbin/sshd -i -f $dir/server'" >"$dir/client"
+	printf '#!/bin/sh\nexec %s -F %s "$@"\n' "$(command -v ssh)" "$dir/client" >"$dir/ssh"
+	chmod +x "$dir/ssh"
+	old run -d --name busy -v busy:/data "${FOREVER[@]}"
+	old exec busy sh -c 'for i in 1 2 3 4 5 6 7 8 9; do echo $i >/etc/$i; done'
+	PATH=$dir:$PATH laptop import ssh://root@old-host --yes
+	is "$(ann exec busy cat /etc/9) $(wc -l <"$dir/logins")" "9 1"
+	until_ok 10 eval "! pgrep -f -- '-F $dir/client'"
 }
 
 # --- interruptions ---

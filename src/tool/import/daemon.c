@@ -13,9 +13,10 @@
 #include <sys/un.h>
 #include <sys/wait.h>
 
-#define ANSWER_MAX   (16 << 20)
-#define STALL_MS     1800000 /* dockerd answers `save` only when it has written the archive */
-#define PARALLEL_MAX 8       /* sshd drops connections once 10 are logging in */
+#define ANSWER_MAX    (16 << 20)
+#define STALL_MS      1800000 /* dockerd answers `save` only when it has written the archive */
+#define LOGIN_POLL_MS 20
+#define PARALLEL_MAX  8 /* sshd drops connections once 10 are logging in */
 
 const char *url_escaped(const char *text)
 {
@@ -38,11 +39,33 @@ static int open_pipe(int *in, int *out, struct err *e)
 
 /* --- connecting --- */
 
-/* Runs `command` on each connection, until `lifeline` ends. */
-static _Noreturn void serve_command(int listener, int lifeline, const char *const *command,
+/* Logs in once for all connections (ControlMaster in ssh_config(5)): a firewall may limit logins,
+ * and each may ask for a password. Returns the process, or 0 if it has ended. Without it, each
+ * connection logs in by itself. */
+static pid_t share_login(const char *address, const char *control, int lifeline)
+{
+	const struct subprocess master = { ARGV("ssh", "-N", "-M", "-S", control, "-o",
+		                                "ControlPersist=no", address),
+		                           .in = DEV_NULL, .out = DEV_NULL };
+	pid_t pid = subprocess_start(&master, &(struct err){ 0 });
+
+	while (pid > 0 && access(control, F_OK) && !fd_readable(lifeline, LOGIN_POLL_MS))
+		if (waitpid(pid, NULL, WNOHANG))
+			return 0;
+	return pid > 0 ? pid : 0;
+}
+
+/* Runs `docker system dial-stdio` for `address` on each connection, until `lifeline` ends. */
+static _Noreturn void serve_command(int listener, int lifeline, const char *address,
                                     const char *dir)
 {
 	struct pollfd p[] = { { listener, POLLIN, 0 }, { lifeline, POLLIN, 0 } };
+	const char *control = TEXT("%s/ssh", dir);
+	bool is_ssh = begins(address, "ssh://");
+	const char *const *command =
+		is_ssh ? ARGV("ssh", TEXT("-TS%s", control), address, "docker system dial-stdio")
+		       : ARGV("docker", "--context", address, "system", "dial-stdio");
+	pid_t master, ended;
 	struct err e;
 
 	signal(SIGINT, SIG_IGN); /* an interrupted import still has to clean up */
@@ -51,22 +74,26 @@ static _Noreturn void serve_command(int listener, int lifeline, const char *cons
 	unsetenv("DOCKER_HOST"); /* these lead to the data center */
 	unsetenv("DOCKER_TLS_VERIFY");
 	unsetenv("DOCKER_CERT_PATH");
+	master = is_ssh ? share_login(address, control, lifeline) : 0;
 	while (poll(p, 2, -1) > 0 && !p[1].revents) {
 		auto_fd fd = accept(listener, NULL, NULL);
 
 		if (fd >= 0 && fcntl(fd, F_SETFD, FD_CLOEXEC) == 0 &&
 		    subprocess_start(&(struct subprocess){ command, .in = fd, .out = fd }, &e) < 0)
 			fprintf(stderr, "triton import: %s\n", e.msg);
-		while (waitpid(-1, NULL, WNOHANG) > 0)
-			;
+		while ((ended = waitpid(-1, NULL, WNOHANG)) > 0)
+			master = ended == master ? 0 : master;
 	}
+	if (master)
+		kill(master, SIGTERM);
+	unlink(control);
 	unlink(TEXT("%s/socket", dir));
 	rmdir(dir);
 	_exit(0);
 }
 
-/* Makes a private socket that leads to the standard streams of `command`. */
-static int open_command(struct daemon *g, const char *const *command, struct err *e)
+/* Makes a private socket that leads to an ssh:// URL or a Docker context. */
+static int open_command(struct daemon *g, const char *address, struct err *e)
 {
 	char dir[] = "/tmp/triton-import.XXXXXX";
 	struct sockaddr_un at = { .sun_family = AF_UNIX };
@@ -85,24 +112,22 @@ static int open_command(struct daemon *g, const char *const *command, struct err
 	if (pid)
 		return 0;
 	close(held);
-	serve_command(listener, lifeline, command, dir);
+	serve_command(listener, lifeline, address, dir);
 }
 
 int daemon_open(struct daemon *g, const char *address, struct err *e)
 {
 	const char *path = begins(address, "unix://") ? address + strlen("unix://") : address;
+	bool is_ssh = begins(address, "ssh://");
 	int rc = 0;
 
 	*g = (struct daemon){ .name = address, .headers = "" };
-	if (begins(address, "ssh://"))
-		rc = open_command(g, ARGV("ssh", "-T", address, "docker system dial-stdio"), e);
-	else if (strstr(path, "://"))
+	if (!is_ssh && strstr(path, "://"))
 		return err_set(e, EINVAL, "name %s with `docker context create` first", address);
-	else if (strchr(path, '/') || path != address)
+	if (!is_ssh && (strchr(path, '/') || path != address))
 		g->http.unix_path = str_of(path);
 	else
-		rc = open_command(g, ARGV("docker", "--context", address, "system", "dial-stdio"),
-		                  e);
+		rc = open_command(g, address, e);
 	return rc || !(g->info = daemon_get(g, e, "/info")) ? -1 : 0;
 }
 

@@ -1,6 +1,7 @@
 #include "tool/import/helper.h"
 
 #include "codec/base64.h"
+#include "model/container.h"
 #include "os/path.h"
 #include "tool/import/document.h"
 #include "volume/copy/parts.h"
@@ -125,6 +126,53 @@ static int retract(const struct place *p, struct err *e)
 	return p->name ? move(p->dir, p->name, copy, HELPER_ENTRY, e) : move_all(p->dir, copy, e);
 }
 
+/* The receiver runs in an ordinary container. Anybody may make the device 0:0, overlayfs' whiteout.
+ */
+static const char *obstacle_of(const struct stat *st, size_t path_length)
+{
+	if (S_ISBLK(st->st_mode) || (S_ISCHR(st->st_mode) && st->st_rdev))
+		return "is a device file, which cannot be copied; remove it";
+	if (st->st_uid >= UID_RANGE || st->st_gid >= UID_RANGE)
+		return TEXT("belongs to %u:%u, and ids here end at %d; change its owner",
+		            st->st_uid, st->st_gid, UID_RANGE - 1);
+	return path_length > COPY_PATH_MAX ? "begins a path that is too long; shorten it" : NULL;
+}
+
+/* Describes the first obstacle at or below `name`, whose path is in `path`. What cannot be read is
+ * left for the copy to complain about, since it may just have been removed. */
+static const char *obstacle_find(int dir, const char *name, struct buf *path)
+{
+	const size_t length = path->n;
+	auto_arena a = ARENA_INIT;
+	const char *obstacle;
+	auto_fd below = -1;
+	struct strs names;
+	struct stat st;
+
+	if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW))
+		return NULL;
+	if ((obstacle = obstacle_of(&st, length)))
+		return TEXT("%s %s", path_printable(&a, buf_as_str(path)).p, obstacle);
+	if (S_ISDIR(st.st_mode))
+		below = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (below < 0 || path_list(&a, below, ".", &names, NULL))
+		return NULL;
+	for (size_t i = 0; !obstacle && i < names.n; i++) {
+		path->n = length;
+		buf_printf(path, "/%s", names.v[i].p);
+		obstacle = obstacle_find(below, names.v[i].p, path);
+	}
+	return obstacle;
+}
+
+static const char *inspect(const struct place *p)
+{
+	auto_buf path = BUF_INIT(2 * COPY_PATH_MAX);
+
+	buf_char(&path, '.');
+	return obstacle_find(p->dir, p->name, &path) ?: "";
+}
+
 static void report(const struct copy *c, bool idle)
 {
 	auto_arena a = ARENA_INIT;
@@ -229,6 +277,8 @@ static const char *run(const char *verb, const char *path, const char *name, str
 		               ? NULL
 		               : TEXT("%d", exists(p.dir, p.copy) * FOUND_COPY +
 		                                    has_data(&p) * FOUND_DATA);
+	if (name && same(verb, "inspect"))
+		return inspect(&p);
 	if (same(verb, "send"))
 		return send_tree(&p, e) ? NULL : "";
 	if (same(verb, "receive"))

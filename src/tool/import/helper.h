@@ -7,6 +7,7 @@
  *   wait      is the container's first process, and ends when no other has run for an hour
  *   print     answers with the file DIRECTORY in base64
  *   kind      answers with "file" or "directory"; those verbs make such a placeholder NAME
+ *   inspect   answers with what keeps NAME, which may be ".", from being received, or with nothing
  *   look      answers with a digit, the sum of `enum helper_found`
  *   send      makes a pass for each HELPER_PASS or HELPER_LAST on its input. It reports on stderr,
  *             in lines of JSON: {"done":0,"total":0,"sent":0,"idle":false}

@@ -72,6 +72,33 @@ static const char *load_image(struct import *im, const struct item *it, struct e
 	return id ? TEXT("%.*s", DIGEST_TEXT, id) : NULL;
 }
 
+/* Returns the id that it has here. */
+static const char *pull_image(struct import *im, const char *name, struct err *e)
+{
+	const char *id = image_id(im, name, e);
+
+	if (id || !daemon_load(&im->here, TEXT("/images/create?fromImage=%s", url_escaped(name)),
+	                       STR_NONE, e))
+		return id;
+	return image_id(im, name, e);
+}
+
+/* With containerd's image store, `docker save` can leave out layers of an image that was pulled. */
+static const char *load_or_pull(struct import *im, const struct item *it, struct err *e)
+{
+	const char *id = load_image(im, it, e);
+
+	EACH_IN (known, doc_items(it->doc, "RepoDigests")) {
+		const char *name = doc_text(known, "");
+
+		if (id || !strstr(name, "@sha256:"))
+			continue;
+		say("Pulling %s, since the copy has failed: %s", name, e->msg);
+		id = pull_image(im, name, &(struct err){ 0 });
+	}
+	return id;
+}
+
 static int bring_image(struct import *im, struct item *it, struct err *e)
 {
 	const char *name = it->new_name = it->name, *digest = strchr(name, '@'), *holder;
@@ -79,16 +106,13 @@ static int bring_image(struct import *im, struct item *it, struct err *e)
 
 	/* An archive has no digests, so only a pull keeps such a name. */
 	if (digest || !copied) {
-		if ((it->new_id = image_id(im, name, e)) ||
-		    (daemon_load(&im->here, TEXT("/images/create?fromImage=%s", url_escaped(name)),
-		                 STR_NONE, e) &&
-		     (it->new_id = image_id(im, name, e))))
+		if ((it->new_id = pull_image(im, name, e)))
 			return 0;
 		if (!copied)
 			return -1;
 		name = TEXT("%.*s", (int)(digest - name), name);
 	}
-	if (!(it->new_name = load_image(im, it, e)))
+	if (!(it->new_name = load_or_pull(im, it, e)))
 		return -1;
 	it->new_id = it->new_name;
 	if (begins(it->id, name) || begins(it->id, TEXT("sha256:%s", name)))

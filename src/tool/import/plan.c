@@ -1,4 +1,5 @@
-/* Finds out what would not work here, and prints the plan. It changes nothing on either side. */
+/* Finds out what would not work here, and prints the plan. It leaves nothing behind on either side.
+ */
 #include "tool/import/transfer.h"
 
 #include "model/binds.h"
@@ -269,9 +270,20 @@ static void fold_bind(struct import *im, struct item *inner)
 	}
 }
 
-static void check_port(struct import *im, struct item *it, const char *port, const char *protocol)
+/* A data center of release 0.4.0 cannot be asked, and then only the account's own ports show. */
+static void check_port(struct import *im, struct item *it, const char *address, const char *port,
+                       const char *protocol)
 {
-	if (it->runs && *port && texts_have(im->ports, TEXT("%s/%s", port, protocol)))
+	struct err e;
+	int64_t number;
+
+	if (!it->runs || !str_to_i64(str_of(port), &number) || !number ||
+	    daemon_get(&im->here, &e, "/triton/v1/ports/%s/%s?address=%s", url_escaped(protocol),
+	               port, url_escaped(address)))
+		return;
+	if (e.code != ENOENT)
+		PROBLEM(it, "%s", e.msg);
+	else if (texts_have(im->ports, TEXT("%s/%s", port, protocol)))
 		PROBLEM(it, "the port %s/%s is taken here", port, protocol);
 }
 
@@ -308,7 +320,7 @@ static void check_container(struct import *im, struct item *it, const char *here
 		EACH_IN (b, doc_items(port.value, "")) {
 			const char *address = doc_text(b, "HostIp");
 
-			check_port(im, it, doc_text(b, "HostPort"),
+			check_port(im, it, address, doc_text(b, "HostPort"),
 			           (strchr(port.name, '/') ?: "/tcp") + 1);
 			if (*address && !is_word_of(address, "0.0.0.0 :: 127.0.0.1 ::1"))
 				NOTE(it,
@@ -383,7 +395,8 @@ static void check_service(struct import *im, struct item *it, const char *here)
 	           doc_text(spec, "TaskTemplate/LogDriver/Name"),
 	           doc_object(spec, "TaskTemplate/LogDriver/Options")));
 	EACH_IN (p, doc_items(spec, "EndpointSpec/Ports"))
-		check_port(im, it, doc_get(p, "PublishedPort"), doc_text(p, "Protocol"));
+		check_port(im, it, "", doc_get(p, "PublishedPort"),
+		           *doc_text(p, "Protocol") ? doc_text(p, "Protocol") : "tcp");
 	EACH_IN (rule, doc_items(spec, CONSTRAINTS))
 		check_constraint(im, it, constraint_parse(rule));
 	if (!doc_number(spec, "TaskTemplate/Resources/Limits/MemoryBytes"))
@@ -500,6 +513,10 @@ int plan_make(struct import *im, struct err *e)
 	EACH_IN (it, im->items)
 		if ((!it->app || it->app->chosen) && !it->problems.n && check(im, it, e))
 			return -1;
+	EACH_IN (it, im->items)
+		if (app_leads(it) && !app_is_blocked(it->app) && !has_begun_to_move(it->app))
+			trees_inspect(im, it->app);
+	inspection_end(im);
 	EACH_IN (it, im->items)
 		if (it->kind == NETWORK)
 			tie_neighbours(im, it);

@@ -369,8 +369,21 @@ static const char *list_volumes(struct import *im, struct daemon *g, struct err 
 	return all;
 }
 
+/* From API 1.52 on, a MAC address that the user chose looks like one that Docker did. */
+static const char *inspect_version(struct daemon *g)
+{
+	const char *doc = daemon_get(g, &(struct err){ 0 }, "/version") ?: "{}";
+	const char *newest = doc_text(doc, "ApiVersion"), *oldest = doc_text(doc, "MinAPIVersion");
+	int64_t minor = 0, least = 0;
+
+	str_to_i64(str_drop(str_of(newest), strlen("1.")), &minor);
+	str_to_i64(str_drop(str_of(oldest), strlen("1.")), &least);
+	return minor > 51 && least <= 51 ? "/v1.51" : "";
+}
+
 static const char *list_containers(struct import *im, struct err *e)
 {
+	const char *version = inspect_version(im->sources.v[0]);
 	const char *all = daemon_get(im->sources.v[0], e, "/containers/json?all=1");
 
 	EACH_IN (c, doc_items(all, "")) {
@@ -379,7 +392,8 @@ static const char *list_containers(struct import *im, struct err *e)
 		if (*doc_get(c, "Labels/com.docker.swarm.task.id") ||
 		    *doc_get(c, "Labels/" LABEL_HELPER))
 			continue;
-		doc = daemon_get(im->sources.v[0], e, "/containers/%s/json", url_escaped(id));
+		doc = daemon_get(im->sources.v[0], e, "%s/containers/%s/json", version,
+		                 url_escaped(id));
 		if (!doc && e->code != ENOENT)
 			return NULL;
 		name = doc_text(doc, "Name");

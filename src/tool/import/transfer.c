@@ -410,20 +410,76 @@ const char *tree_run(struct import *im, const struct tree *t, const char *verb, 
 	return answer;
 }
 
-int trees_open(struct import *im, const struct app *app, struct trees *trees, struct err *e)
+static struct trees trees_of(const struct app *app)
 {
-	const char *found;
+	struct trees trees = { 0 };
 
 	EACH_IN (it, app->items) {
 		EACH_IN (host, it->hosts) {
 			struct tree *t = arena_new(&doc_arena, struct tree);
 
-			*t = (struct tree){ it, host, .dir = TEXT("/trees/%zu", trees->n) };
+			*t = (struct tree){ it, host, .dir = TEXT("/trees/%zu", trees.n) };
 			t->placement = placement_of(app, t);
 			if (it->kind == VOLUME || it->kind == BIND)
-				APPEND(trees, t);
+				APPEND(&trees, t);
 		}
 	}
+	return trees;
+}
+
+static const char *inspect_words(const struct tree *t)
+{
+	return JSON("'inspect','%s','%s'", t->dir, t->item->kind == BIND ? HELPER_ENTRY : ".");
+}
+
+static void inspect_on(struct import *im, const struct app *app, struct daemon *g,
+                       struct trees *trees)
+{
+	const char *helper = NULL, *obstacle;
+	struct err e;
+	bool started = start_sender(im, app, g, trees, &e) == 0;
+
+	EACH_IN (t, *trees) {
+		if (t->host != g)
+			continue;
+		helper = t->sender;
+		obstacle = started ? helper_run(g, helper, inspect_words(t), &e) : NULL;
+		if (!obstacle || *obstacle)
+			PROBLEM(t->item, "%s", obstacle ?: e.msg);
+	}
+	if (helper)
+		daemon_delete(g, &e, "/containers/%s?force=1", helper);
+}
+
+void trees_inspect(struct import *im, const struct app *app)
+{
+	struct trees trees = trees_of(app);
+
+	EACH_IN (g, im->sources)
+		if (trees.n)
+			inspect_on(im, app, g, &trees);
+}
+
+/* Only its own images go: another import may be running. dockerd may still be removing a helper. */
+void inspection_end(struct import *im)
+{
+	struct err e;
+
+	EACH_IN (g, im->sources) {
+		for (int tries = 100;
+		     g->helper_image &&
+		     !daemon_delete(g, &e, "/images/%s", url_escaped(g->helper_image)) &&
+		     e.code == EEXIST && --tries;)
+			clock_sleep_ms(100);
+		g->helper_image = NULL;
+	}
+}
+
+int trees_open(struct import *im, const struct app *app, struct trees *trees, struct err *e)
+{
+	const char *found;
+
+	*trees = trees_of(app);
 	EACH_IN (g, im->sources)
 		if (start_sender(im, app, g, trees, e))
 			return -1;

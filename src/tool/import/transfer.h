@@ -19,7 +19,7 @@ int stream_feed(struct stream *s, struct str bytes, struct err *e);
 
 /* A volume or bind of one daemon. */
 struct tree {
-	const struct item *item;
+	struct item *item;
 	struct daemon *host;
 	const char *placement;         /* the environment of its helper here */
 	const char *sender, *receiver; /* ids of helpers */
@@ -30,6 +30,11 @@ struct tree {
 };
 
 DEFINE_LIST(trees, struct tree *);
+
+/* For the plan: reads the names and owners in the trees of `app` at the source, and gives each tree
+ * that could not be copied a problem. inspection_end() then removes the helpers' images. */
+void trees_inspect(struct import *im, const struct app *app);
+void inspection_end(struct import *im);
 
 /* Lists the trees of `app`, starts their helpers, and looks at what is here. */
 int trees_open(struct import *im, const struct app *app, struct trees *trees, struct err *e);
