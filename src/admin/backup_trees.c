@@ -95,7 +95,7 @@ int admin_backup_tree_read(struct req *r, struct err *e)
 	    reply_begin(r, 200, "application/x-tar", e))
 		return -1;
 	if (packing_run(&s.packing, e) &&
-	    (s.tar.left || tar_write_file(&s.tar, "error", 0, str_of(e->msg), NULL)))
+	    (s.tar.left || tar_write_file(&s.tar, "error", 0, str_of(e->msg), &(struct err){ 0 })))
 		return -1;
 	return tar_write_end(&s.tar, e) ? -1 : reply_end(r, e);
 }

@@ -165,7 +165,7 @@ static _Noreturn void answer(struct arena *a, int client)
 		reply = (struct system_reply){ .error = e.code, .message = str_of(e.msg) };
 	describe(a, &reply);
 	source_drain(source_of_fd(&client), SYSTEM_SLOT_BYTES,
-	             NULL); /* it reads once it has sent all */
+	             &(struct err){ 0 }); /* it reads once it has sent all */
 	system_send(client, system_reply_fields, &reply, NULL);
 	close(client);
 	if (sig > 0) {

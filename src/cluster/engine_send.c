@@ -30,7 +30,7 @@ static int64_t transmit(struct engine *g, const struct raft_message *m)
 {
 	auto_buf b = BUF_INIT(WIRE_MAX);
 
-	if (wire_encode(&b, m, g->log, NULL))
+	if (wire_encode(&b, m, g->log, &(struct err){ 0 }))
 		return 0;
 	g->hooks->send(g->hooks->ctx, m->server_id, buf_as_str(&b));
 	return (int64_t)b.n;

@@ -30,7 +30,7 @@ int sites_command(struct sites *s, const char *expected, struct err *e, const ch
 	va_start(args, format);
 	text = arena_vprintf(&a, format, args);
 	va_end(args);
-	if (s->run(&a, text, &reply, e))
+	if (s->run(&a, text, &reply, e ?: &(struct err){ 0 }))
 		return -1;
 	while (str_ends(reply, STR("\n")))
 		reply.n--;

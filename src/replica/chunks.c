@@ -61,7 +61,7 @@ void net_send_snapshot(void *ctx, uint64_t to, uint64_t term, uint64_t index)
 		return;
 	out_end(r, o);
 	*o = (struct chunks_out){ .to = to, .term = term, .index = index };
-	o->h = snap_open(r->cfg.disk, index, NULL);
+	o->h = snap_open(r->cfg.disk, index, &(struct err){ 0 });
 	if (o->h < 0)
 		*o = (struct chunks_out){ .h = -1 };
 	else

@@ -183,7 +183,7 @@ static void notice_writes(struct replica *r, const struct log_entry *en)
 {
 	struct applying now = { r, en->index, false };
 
-	if (en->type == LOG_COMMAND && txn_set_walk(en->data, notice_write, &now, NULL))
+	if (en->type == LOG_COMMAND && txn_set_walk(en->data, notice_write, &now, &(struct err){ 0 }))
 		return;
 	if (!now.nodes && r->net.nodes_at == en->index - 1)
 		r->net.nodes_at = en->index;

@@ -96,7 +96,7 @@ static _Noreturn void zygote_main(struct runtime *rt, int sock)
 	place.group = group;
 	if (rt->cgroups.version == 2)
 		wait_and_obey(rt, sock, NULL);
-	else if (cgroup_create(&rt->cgroups, group, &none, NULL) == 0 && agent_start(&place.agent, rt, group, NULL, NULL, NULL) == 0)
+	else if (cgroup_create(&rt->cgroups, group, &none, &(struct err){ 0 }) == 0 && agent_start(&place.agent, rt, group, NULL, NULL, NULL) == 0)
 		wait_and_obey(rt, sock, &place);
 	/* Not wanted, or of no use: whoever sent an order sees the end of its socket. */
 	fd_close(&place.agent.sock);

@@ -51,7 +51,7 @@ void books_change(struct db *db, struct str key, struct str was, struct str is)
 
 	if (route_book_covers(db, key))
 		route_book_change(db, was, is);
-	if (b && ((was.p && holdings_remove(&b->h, key.p[0], was, NULL)) || (is.p && holdings_add(&b->h, key.p[0], is, NULL))))
+	if (b && ((was.p && holdings_remove(&b->h, key.p[0], was, &(struct err){ 0 })) || (is.p && holdings_add(&b->h, key.p[0], is, &(struct err){ 0 }))))
 		book_free(map_del(&db->books, account_of(key))); /* who counts anew says what is wrong with it */
 }
 

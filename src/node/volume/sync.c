@@ -55,7 +55,8 @@ static _Noreturn void worker(struct runtime *rt, struct str account, int files, 
 		log_failed("a sync could not start", &e, L("account", account));
 	else if (sync_serve(tree, &stream, &e) == 0)
 		_exit(0);
-	sync_send(&stream, &(struct sync_message){ .kind = SYNC_END, .data = str_of(e.msg) }, NULL);
+	sync_send(&stream, &(struct sync_message){ .kind = SYNC_END, .data = str_of(e.msg) },
+	          &(struct err){ 0 });
 	_exit(1);
 }
 

@@ -33,7 +33,7 @@ static void *upload_run(void *arg)
 
 	u->rc = admin_upload(u->c, u->method, u->target, &u->body, &u->err) ||
 	        load_answer_read(u->c, &u->answer, &u->err);
-	source_drain(source_of_fd(&u->body.fd), SIZE_MAX / 2, NULL);
+	source_drain(source_of_fd(&u->body.fd), SIZE_MAX / 2, &(struct err){ 0 });
 	fd_close(&u->body.fd);
 	return NULL;
 }

@@ -113,7 +113,8 @@ static int tree_request(struct saver *s, struct str name, struct str target, str
 	auto_arena a = ARENA_INIT;
 	auto_fd fd = body.fd;
 
-	if (old && tree_packs(&s->previous, old, &a, &packs, NULL) == 0)
+	/* If it is damaged, the node reads and sends everything. */
+	if (old && tree_packs(&s->previous, old, &a, &packs, &(struct err){ 0 }) == 0)
 		manifest = tree_manifest(&s->previous, old);
 	if (fd < 0 || scratch_write(&fd, &(uint64_t){ packs.present.n }, sizeof(uint64_t), e) ||
 	    scratch_write(&fd, packs.present.v, packs.present.n * sizeof(struct pack), e) ||
