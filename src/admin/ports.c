@@ -22,9 +22,9 @@ int admin_port_check(struct req *r, struct err *e)
 	if (!str_is_name(port.proto, 3, 4) || !str_to_i64(req_var(r, "port"), &port.host_port) ||
 	    port.host_port < 1 || port.host_port > UINT16_MAX)
 		return err_set(e, EINVAL, "name a protocol and a port from 1 to 65535, as tcp/80");
-	if (api_view(r, &t, e) || !(trial = trial_new(&t, who(r)->login, agreed_now_ns(), e)))
+	if (api_view(r, &t, e) || !(trial = trial_new(&t, agreed_now_ns(), e)))
 		return -1;
-	c = trial_env(trial, &r->arena);
+	c = trial_env(trial, &r->arena, who(r)->login);
 	rc = port_check_free(&c, &port, e);
 	trial_free(trial);
 	view_end(&t);
