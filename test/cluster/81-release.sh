@@ -116,6 +116,8 @@ test_the_backup_with_data_of_bca0cb5_opens_whole() { backup_with_data_opens bca0
 
 test_the_data_and_interface_of_dc2e7c4_are_whole() {
 	data_directory_opens dc2e7c4
+	until_is 20 "shop_more_report" client ann docker ps -a -f volume=shop_more_reports --format '{{.Label "com.docker.swarm.service.name"}}'
+	has "$(client ann docker volume rm shop_more_naps 2>&1)" "volume is in use"
 	diff "$FIXTURES/objects" <(object_contents)
 	standby_is_current
 	ledger_snapshot third

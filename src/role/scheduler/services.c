@@ -1,6 +1,6 @@
 /* The scheduler's part in services: on the leader it sends CMD_SERVICE_STEP for each service that
- * is due, and for all of them when a node has changed or the time was set back. An account has one
- * step under way at a time.
+ * is due, and for all of them when a node or the record format has changed, or the time was set
+ * back. An account has one step under way at a time.
  */
 #include "role/scheduler/decisions.h"
 
@@ -141,11 +141,14 @@ static void nodes_look(struct service_driver *d)
 	unsigned char now[sizeof d->nodes_seen];
 	auto_view t = { 0 };
 	auto_records nodes = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct cluster dc = { 0 };
 	struct sha256 hash;
 
-	if (view_begin(d->view, &t, NULL))
+	if (view_begin(d->view, &t, NULL) || view_cluster(&t, &a, &dc, NULL) < 0)
 		return;
 	sha256_init(&hash);
+	sha256_add(&hash, &dc.records, sizeof dc.records);
 	for (nodes = view_keys(&t, STR(KEY_NODE "/"), NULL); view_keys_next(&nodes);)
 		sha256_add(&hash, nodes.val.p, nodes.val.n);
 	sha256_end(&hash, now);
