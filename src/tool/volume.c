@@ -391,18 +391,33 @@ static int await_replacements(struct admin *c, const char *node, const struct st
 
 /* Moves that stop the same container cannot run at once, so it takes rounds. A move that has failed
  * or was aborted ends them. */
+static int evacuate_in_rounds(struct admin *c, const char *node, struct evacuation *all,
+                              struct evacuation *stayed, struct err *e)
+{
+	size_t before;
+
+	do {
+		before = all->moves.n;
+		if (evacuate_once(c, node, all, stayed, e))
+			return -1;
+	} while (stayed->refused.n && !stayed->moves.n && all->moves.n > before);
+	return 0;
+}
+
 int node_evacuate(struct admin *c, const char *node, struct err *e)
 {
 	struct evacuation all = { 0 }, stayed;
 	struct arena *a = &c->arena;
-	size_t before;
+	struct strs ignored = { 0 };
 
 	c->http.answer_ms = 600000;
-	do {
-		before = all.moves.n;
-		if (evacuate_once(c, node, &all, &stayed, e))
-			return -1;
-	} while (stayed.refused.n && !stayed.moves.n && all.moves.n > before);
+	if (evacuate_in_rounds(c, node, &all, &stayed, e))
+		return -1;
+	/* Until it has ended, a global task ties its other volumes to one that stays. */
+	if (all.kept.n && stayed.refused.n && !stayed.moves.n &&
+	    (await_replacements(c, node, &all.kept, &ignored, e) ||
+	     evacuate_in_rounds(c, node, &all, &stayed, e)))
+		return -1;
 	for (size_t i = 0; i < stayed.moves.n; i++)
 		ARENA_APPEND(a, &all.moves, stayed.moves.v[i]);
 	for (size_t i = 0; i < stayed.refused.n; i++)

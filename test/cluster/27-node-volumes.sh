@@ -37,7 +37,9 @@ test_each_node_has_its_own_files() {
 	laptop volume restore state.n2
 	until_is 10 "n2 n2 n2" marks agent n2
 
-	ann service create -d --no-resolve-image --name sweep --mode global-job --mount src=state,dst=/d bb:1 true
+	volume_on n3 common
+	ann service create -d --no-resolve-image --name sweep --mode global-job --mount src=state,dst=/d \
+		--mount src=common,dst=/common,ro bb:1 true
 	laptop service wait sweep
 	said=$(operator node drain n3 --move-data)
 	has "$said" "global services have on each node: ann/state.n3"
