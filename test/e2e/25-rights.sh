@@ -53,7 +53,7 @@ test_drawn_roles_allow_exactly_their_effects() {
 	on_node account domain add firm firm.test
 	! can_nest || nests=$(on_node account allow firm nesting)
 	busybox_tar | docker --tlscert "$TMP/owner.pem" --tlskey "$TMP/owner" import -c 'CMD ["true"]' - box
-	TMP=$TMP NESTS=$nests python3 test/e2e/lib/rights.py draw "${RIGHTS_SEED:-1}" "$(size_for_run 8 40)"
+	TMP=$TMP NESTS=$nests python3 test/e2e/lib/rights.py draw "${RIGHTS_SEED:-1}" "$(size_for_run 10 60)"
 }
 
 socket_may_remove() { # SERVICE: prints the statuses that its tasks get for a volume that is absent
@@ -108,6 +108,15 @@ test_a_rollback_cannot_turn_snapshots_off() {
 	docker service rollback -d web
 	is "$(schedule)" 1h "after a rollback by the account"
 	refused "may not deletevolume" ci "${update[@]}" --mount-add $plain,volume-opt=snapshot=2h web
+}
+
+test_scaling_up_needs_the_volumes_as_they_are_now() {
+	rights_begin '"CAN list*, getservice, createservice, updateservice, createmachine and createvolume everything"'
+	ci service create -d --no-resolve-image --replicas 0 --name web --mount 'src=data-{{.Task.Slot}},dst=/d' busybox true
+	docker volume create data-1
+	refused "may not getvolume on /me/volumes/data-1" ci service scale -d web=1
+	refused "may not getvolume" ci service update -d --no-resolve-image --force web
+	ci service update -d --no-resolve-image --label-add note=1 web
 }
 
 test_a_container_that_joins_a_route_cannot_widen_its_allow_list() {

@@ -101,33 +101,71 @@ static int container_check(struct gate *g, const struct change *change, struct e
 	return after.task.id.n ? 0 : written_check(g, &after, e);
 }
 
+/* A template names its volumes, and a name may have come to mean somebody else's volume since its
+ * author was judged. So whoever asks for new tasks needs the right to the volumes as they are. */
+static int volumes_check_again(struct gate *g, const struct container *ct, struct err *e)
+{
+	struct effects all = effects_of(&g->all->a, ct), volumes = { 0 };
+	const struct judge *j;
+
+	for (size_t i = 0; i < all.n; i++)
+		if (all.v[i].kind == EFFECT_VOLUME)
+			ARENA_APPEND(&g->all->a, &volumes, all.v[i]);
+	if (!volumes.n)
+		return 0;
+	return (j = judge_of(g, e)) ? judge_added(j, &volumes, e) : -1;
+}
+
+/* More replicas, another run of a job, or --force. New bytes of a secret do not count. */
+static bool asks_for_tasks(const struct service *before, const struct service *after)
+{
+	const struct service_spec *was = &before->spec, *is = &after->spec;
+	struct str had, has, revisions;
+
+	str_cut(was->template, '+', &had, &revisions);
+	str_cut(is->template, '+', &has, &revisions);
+	return is->replicas > was->replicas || is->scale.max > was->scale.max ||
+	       mode_is_job(is->mode) ||
+	       (!str_eq(had, has) && str_eq(template_digest(had), template_digest(has)));
+}
+
+static int template_read(struct object_tree state, const struct service *s, struct container *out,
+                         struct err *e)
+{
+	struct str key = task_template_key(state.a, s, s->spec.template);
+	struct task_template t = { 0 };
+	int found = state.get(state.txn, state.a, key, task_template_fields, &t, e);
+
+	*out = t.container;
+	return found < 0 ? -1 : 0;
+}
+
 static int service_check(struct gate *g, const struct change *change, struct err *e)
 {
-	struct object_tree former = g->judge.state;
+	struct object_tree present = command_state(g->c);
 	struct service before = { 0 }, after = { 0 };
-	struct task_template had = { 0 }, has = { 0 };
-	int is = change_after(g->all, change, service_fields, &after, e);
-	struct str code = template_digest(after.spec.template);
+	struct container had, has;
+	struct str code;
 
-	if (is <= 0 || change_before(g->all, change, service_fields, &before, e) < 0)
-		return is ? -1 : 0;
-	if (str_eq(before.spec.template, after.spec.template))
+	present.a = &g->all->a;
+	if (change_before(g->all, change, service_fields, &before, e) < 0 ||
+	    change_after(g->all, change, service_fields, &after, e) < 0)
+		return -1;
+	if (!after.id.n || after.version == before.version)
 		return 0;
-	if (txn_get(g->c->t, former.a, task_template_key(former.a, &after, after.spec.template),
-	            task_template_fields, &has, e) < 0)
+	if (template_read(present, &after, &has, e))
 		return -1;
 	if (!before.id.n)
-		return written_check(g, &has.container, e);
-	if (former.get(former.txn, former.a,
-	               task_template_key(former.a, &before, before.spec.template),
-	               task_template_fields, &had, e) < 0)
-		return -1;
+		return written_check(g, &has, e);
 	/* A template that the service has had was judged when its author wrote it. */
+	code = template_digest(after.spec.template);
 	if (!str_eq(code, template_digest(before.spec.template)) &&
-	    !str_eq(code, template_digest(before.previous.template)) &&
-	    written_check(g, &has.container, e))
+	    !str_eq(code, template_digest(before.previous.template)) && written_check(g, &has, e))
 		return -1;
-	return difference_check(g, &had.container, &has.container, e);
+	if (asks_for_tasks(&before, &after) && volumes_check_again(g, &has, e))
+		return -1;
+	return template_read(g->judge.state, &before, &had, e)
+	               ?: difference_check(g, &had, &has, e);
 }
 
 /* --- volumes --- */

@@ -40,7 +40,7 @@ FRONT_ENDS = {
 # The files that send a command which makes a container or a spec: the requests below, or why none.
 MAKERS = {
     "src/api/container_create.c": ["create", "imported", "cloud_create"],
-    "src/api/service/services.c": ["service_create", "update", "scale", "rollback", "schedule"],
+    "src/api/service/services.c": ["service_create", "update", "relabel", "rollback", "schedule"],
     "src/admin/services.c": ["run"],
     "src/docker/builder/run.c": ["build"],
     "src/admin/backup_schedule.c": "operators only",
@@ -401,8 +401,8 @@ def update(w, front):
         w.shows(f"/services/{name}", new)
 
 
-def scale(w, front):
-    """No effect changes, so none needs a right. A label stands for the replicas, which would run."""
+def relabel(w, front):
+    """No effect changes, so none needs a right."""
     name = w.name()
     spec = spec_of(name, draw_effects(w, "spec"))
     path = w.service_add(spec)
@@ -475,13 +475,13 @@ def snapshot_object(w, front):
     def stored():
         return w.owner_store.do("GET", f"/firm/stor{SNAPSHOTS}/old"), w.owner_store.send("HEAD", f"/firm/stor{new}")[0]
     new = f"{SNAPSHOTS}/{w.name()}"
-    needs, *request = w.rng.choice([
+    for needs, *request in [
         ("readvolumesnapshot /my/volumes/va", "GET", f"{SNAPSHOTS}/old"),
         ("createvolumesnapshot /my/volumes/va", "PUT", new, b"stream"),
         (NOBODY, "PUT", f"{SNAPSHOTS}/old", b"other"),
         (NOBODY, "DELETE", f"{SNAPSHOTS}/old"),
-    ])
-    w.expect(front, {needs}, *request, listing=stored)
+    ]:
+        w.expect(front, {needs}, *request, listing=stored)
 
 
 def kept_log(w, front):
@@ -494,7 +494,7 @@ def kept_log(w, front):
 
 DOCKER_FRONTS = ["docker", "portal", "socket"]
 REQUESTS = {
-    **{request: DOCKER_FRONTS for request in (create, imported, service_create, update, scale, rollback, schedule)},
+    **{request: DOCKER_FRONTS for request in (create, imported, service_create, update, relabel, rollback, schedule)},
     run: ["docker", "portal"],
     cloud_create: ["cloud", "portal-cloud"],
     snapshot_object: ["manta", "portal-manta", "s3"],
@@ -508,7 +508,7 @@ def draw(seed, roles):
     w = World(seed)
     w.fixed = w.listing()[0]
     for n in range(roles):
-        w.role_draw([0, 1][n] if n < 2 else w.rng.uniform(0.4, 0.9))
+        w.role_draw(n % 2 if n < 4 else w.rng.uniform(0.4, 0.9))
         for request, fronts in REQUESTS.items():
             w.request = request.__name__
             for front in [fronts[n // 2 % len(fronts)]] if request in SLOW else fronts:
@@ -517,8 +517,8 @@ def draw(seed, roles):
     used = {name for name, allowed in w.outcomes}
     for names in [*FRONT_ENDS.values(), *MAKERS.values()]:
         assert isinstance(names, str) or used >= set(names), f"not all of {names} were used"
-    print(f"{w.serial} objects drawn; allowed: {sorted(n for n, ok in w.outcomes if ok)}; "
-          f"refused: {sorted(n for n, ok in w.outcomes if not ok)}")
+    for front in w.clients:
+        assert {(front, True), (front, False)} <= w.outcomes, f"{front} needs more roles to see both answers"
 
 
 if __name__ == "__main__":
