@@ -55,6 +55,7 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/moves/{move}",               admin_move_show,       0, "account wait" },
 	{ POST,   "/triton/v1/moves/{move}",               admin_move_act,        0, "account action" },
 	{ POST,   "/triton/v1/nodes/{node}/evacuate",      admin_evacuate,        ADMIN, "" },
+	{ GET,    "/triton/v1/managers",                   admin_managers,        0, "", ANY_USER },
 	{ POST,   "/triton/v1/portal",                     admin_portal_link,     0, "seconds", ANY_USER },
 	{ DELETE, "/triton/v1/portal",                     admin_portal_sign_out, 0, "", ANY_USER },
 	{ GET,    "/triton/v1/containers",                 admin_containers,      ADMIN | STALE_OK, "" },

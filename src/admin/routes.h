@@ -12,6 +12,7 @@ endpoint_fn admin_door_enable, admin_door_disable, admin_door_certificate, admin
 endpoint_fn admin_door_renew, admin_door_status, admin_door_log;
 int acme_account_make(struct req *r, struct str *sealed_key, struct str *thumbprint, struct err *e);
 endpoint_fn admin_evacuate;
+endpoint_fn admin_managers; /* for every caller */
 endpoint_fn admin_fwrules, admin_fwrule_add, admin_fwrule_remove, admin_firewall_log, admin_guarded;
 endpoint_fn admin_fwrule_enabled, admin_guard; /* PUT: on, DELETE: off */
 endpoint_fn admin_images, admin_image_publish, admin_image_unpublish;

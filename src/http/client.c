@@ -246,6 +246,19 @@ static int fail(struct http_client *c, struct err *e)
 	return -1;
 }
 
+bool http_client_is_connected(struct http_client *c)
+{
+	return reusable(c);
+}
+
+int http_client_connect(struct http_client *c, struct err *e)
+{
+	if (prepare(c, e))
+		return fail(c, e);
+	c->keep = true;
+	return 0;
+}
+
 int http_request(struct http_client *c, const char *method, struct str target, struct str headers, struct str body,
 		 struct http_head *out, struct err *e)
 {

@@ -42,6 +42,10 @@ struct http_client {
 };
 void http_client_release(struct http_client *c);      /* closes; the struct can be used again */
 
+/* A request connects by itself. These are for a caller who must know that a failure came before anything was sent. */
+bool http_client_is_connected(struct http_client *c); /* and ready for the next request */
+int  http_client_connect(struct http_client *c, struct err *e);
+
 /* Send a request (body may be STR_NONE) and read the answer's head; slices in `out` live in c until the request
  * after the next has begun (so that a Location may be followed).
  * `headers` are complete lines "Name: value\r\n". */

@@ -4,6 +4,7 @@
 #include "os/fd.h"
 #include "portable/client.h"
 #include "tool/applet.h"
+#include "tool/managers.h"
 #include "tool/profile.h"
 
 #include <errno.h>
@@ -72,6 +73,13 @@ int admin_choose(struct admin *c, struct err *e)
 	return 0;
 }
 
+struct str admin_endpoint(struct admin *c)
+{
+	if (!c->as)
+		return arena_printf(&c->arena, "unix://%.*s", STR_ARG(c->http.unix_path));
+	return arena_printf(&c->arena, "tcp://%.*s", STR_ARG(url_authority(&c->arena, c->http.host, c->http.port, 0)));
+}
+
 int admin_finish(struct admin *c, const char *command, int rc, const struct err *e)
 {
 	bool unwritten = fflush(stdout) != 0;
@@ -135,7 +143,8 @@ int admin_open(struct admin *c, const char *method, struct str target, struct st
 
 	if (admin_choose(c, e))
 		return -1;
-	if (http_request(&c->http, method, target, headers_of(c, body.n ? "Content-Type: application/json\r\n" : ""), body, &head, &why))
+	if (managers_connect(c, &why) ||
+	    http_request(&c->http, method, target, headers_of(c, body.n ? "Content-Type: application/json\r\n" : ""), body, &head, &why))
 		return unreachable(c, &why, e);
 	tell_old(c, &head);
 	return head.status >= 400 ? refused(c, head.status, e) : 0;
@@ -148,7 +157,8 @@ int admin_upload(struct admin *c, const char *method, struct str target, const s
 
 	if (admin_choose(c, e))
 		return -1;
-	if (http_request_fd(&c->http, method, target, headers_of(c, "Content-Type: application/octet-stream\r\n"), body, &head, &why))
+	if (managers_connect(c, &why) ||
+	    http_request_fd(&c->http, method, target, headers_of(c, "Content-Type: application/octet-stream\r\n"), body, &head, &why))
 		return unreachable(c, &why, e);
 	tell_old(c, &head);
 	return head.status >= 400 ? refused(c, head.status, e) : 0;

@@ -76,6 +76,9 @@ int admin_verbs(const char *command, const struct option *options, const struct 
 /* Decides between the local socket and a profile of `triton setup`; connects to nothing. Every request calls it. */
 int admin_choose(struct admin *c, struct err *e);
 
+/* After a request: the node that has answered, as DOCKER_HOST would name it. */
+struct str admin_endpoint(struct admin *c);
+
 /* Prints the error if `rc` is not 0, releases `c`, and returns the exit status. */
 int admin_finish(struct admin *c, const char *command, int rc, const struct err *e);
 

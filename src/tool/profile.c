@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 static const struct field profile_fields[] = {
@@ -21,6 +22,7 @@ static const struct field profile_fields[] = {
 	FIELD(0, profile, docker_host, "docker_host", FIELD_REQUIRED),
 	FIELD(0, profile, key,         "key",         0),
 	FIELD(0, profile, manta,       "manta",       FIELD_OMIT_EMPTY),
+	FIELD(0, profile, managers,    "managers",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 
@@ -161,6 +163,30 @@ int profile_load(struct arena *a, const char *account, struct profile *p, struct
 		return err_wrap(e, "%s", path);
 	p->dir = dir_of(a, h, login);
 	return 0;
+}
+
+int profile_update(struct arena *a, const struct profile *p, struct err *e)
+{
+	const char *path = arena_printf(a, "%s/setup.json", p->dir.p).p;
+	const char *fresh = arena_printf(a, "%s/../../.setup.%d", p->dir.p, (int)getpid()).p;
+	auto_buf json = BUF_INIT(64 << 10);
+	int rc;
+
+	json_encode(&json, profile_fields, p);
+	buf_char(&json, '\n');
+	unlink(fresh);
+	rc = write_new(AT_FDCWD, fresh, buf_as_str(&json), e);
+	if (rc == 0 && rename(fresh, path))
+		rc = err_sys(e, "cannot write %s", path);
+	unlink(fresh);
+	return rc;
+}
+
+int64_t profile_age_s(struct arena *a, const struct profile *p)
+{
+	struct stat st;
+
+	return stat(arena_printf(a, "%s/setup.json", p->dir.p).p, &st) ? 0 : time(NULL) - st.st_mtime;
 }
 
 struct strs profile_list(struct arena *a)

@@ -11,6 +11,7 @@ struct profile {
 	struct str account, cloudapi, docker_host, key;    /* key: fingerprint of the SSH key that signed */
 	struct str dir;                               /* not stored: where the files are */
 	struct str manta;                             /* URL; empty: the data center named none */
+	struct strs managers;                         /* their Docker endpoints, for when `docker_host` is down (tool/managers.h) */
 };
 
 /* Whole or not at all: a new directory takes the place of the old one. `key_pem` is secret: mode 0600, like the others. Fills p->dir. */
@@ -18,6 +19,10 @@ int profile_save(struct arena *a, struct profile *p, struct str key_pem, struct 
 
 /* `account` NULL: the current one. Errors: ENOENT with a sentence that says what to do. */
 int profile_load(struct arena *a, const char *account, struct profile *p, struct err *e);
+
+/* Of one that was loaded: writes setup.json again, whole or not at all; and says how long ago that was last done. */
+int profile_update(struct arena *a, const struct profile *p, struct err *e);
+int64_t profile_age_s(struct arena *a, const struct profile *p);
 
 struct strs profile_list(struct arena *a);            /* the logins that are set up, sorted, NUL-terminated */
 

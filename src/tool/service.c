@@ -160,11 +160,9 @@ static int docker_start(struct admin *c, struct str id, bool interactive, struct
 
 	if (c->as && profile_load(a, c->as, &p, e))
 		return -1;
-	if (!c->as)
-		p.docker_host = arena_printf(a, "unix://%.*s", STR_ARG(c->http.unix_path));
 	unsetenv("DOCKER_CONTEXT");
 	unsetenv("DOCKER_TLS");
-	setenv("DOCKER_HOST", arena_cstr(a, p.docker_host), 1);
+	setenv("DOCKER_HOST", admin_endpoint(c).p, 1);
 	setenv("DOCKER_CERT_PATH", arena_cstr(a, p.dir), 1);
 	setenv("DOCKER_TLS_VERIFY", c->as ? "1" : "", 1);
 	docker = subprocess_start(&(struct subprocess){ .argv = argv }, e);

@@ -1,6 +1,7 @@
 /* `triton setup`: from an SSH key to a working Docker client. Steps in order; nothing is written before all of them
  * succeeded, and then everything at once (profile.h). The SSH key only signs: it is never copied. */
 #include "tool/commands.h"
+#include "tool/managers.h"
 #include "tool/tty.h"
 
 #include "base/clock.h"
@@ -232,6 +233,8 @@ static void try_docker(struct setup *s)
 		fprintf(stderr, "triton setup: warning: the Docker endpoint does not answer: %s\n", e.msg);
 	else if (head.status != 200 && head.status != 403) /* 403: a user who may not list containers */
 		fprintf(stderr, "triton setup: warning: the Docker endpoint answered with status %d\n", head.status);
+	else
+		managers_fetch(&c, &s->arena, &s->profile.managers);
 	http_client_release(&c);
 	tls_identity_free(id);
 }
