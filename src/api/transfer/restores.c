@@ -1,6 +1,7 @@
 #include "api/transfer/restores.h"
 
 #include "api/handler.h"
+#include "api/sizes.h"
 #include "api/transfer/volume_archive.h"
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
@@ -12,8 +13,14 @@ int api_restore_begin(struct req *r, struct str volume, struct str snapshot,
 {
 	struct volume_restore q = { .volume = volume };
 	struct volume_snapshot s;
+	struct volume v = { 0 };
 	struct object archive;
 
+	/* Who restores after the loss of a node wants the files that the volume had last, and not
+	 * those that an earlier restore has discarded. */
+	if (!snapshot.n && api_volume_find(r, volume, &v, e) == 0 && api_node_is_lost(r, v.node) &&
+	    api_restore_newest(r, volume, &s, e) == 0)
+		snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(s.volume), STR_ARG(s.name));
 	if (str_find(snapshot, '@') < 0)
 		snapshot = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(volume),
 		                        STR_ARG(snapshot.n ? snapshot : STR("latest")));

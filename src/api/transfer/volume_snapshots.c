@@ -1,5 +1,6 @@
 #include "api/transfer/volume_snapshots.h"
 
+#include "api/handler.h"
 #include "api/transfer/restores.h"
 #include "base/agreed_time.h"
 #include "base/clock.h"
@@ -128,8 +129,59 @@ int api_volume_snapshot_find(struct req *r, struct str ref, struct volume_snapsh
 	                                       : "give each option its own -o");
 }
 
+/* Gives the snapshot a second name, as the newest one of the volume's schedule. */
+static int hand_on(struct req *r, const struct volume_snapshot *s, const struct volume_restore *to,
+                   struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct str name = arena_printf(a, "restored-%s",
+	                               volume_snapshot_timestamp(a, to->origin_installed.ns).p);
+	struct object_change link = { .path = volume_snapshot_path(r, to->volume, name),
+		                      .source = s->path,
+		                      .parents = true,
+		                      .set_meta = true };
+	struct pairs *headers = &link.object.meta.headers;
+	struct snapshot_schedule schedule;
+	struct volume_snapshots others;
+	struct volume_snapshot newest;
+	struct volume v = { 0 };
+	struct object source;
+
+	if (api_volume_find(r, to->volume, &v, e) || api_restore_newest(r, v.name, &newest, e) ||
+	    snapshot_schedule_parse(&v.options, &schedule, e))
+		return -1;
+	if (!schedule.interval_ns || !str_eq(newest.path, s->path))
+		return 0;
+	if (api_volume_snapshots(r, v.name, &others, e))
+		return -1;
+	if (!schedule.failover && others.n == (str_eq(s->volume, v.name) ? 1 : 0))
+		return 0; /* there is none that could be mistaken for it */
+	if (object_stat(OBJECTS_OF(r), s->path, &source, e))
+		return -1;
+	for (size_t i = 0; i < source.meta.headers.n; i++)
+		pairs_add(a, headers, source.meta.headers.v[i].key, source.meta.headers.v[i].val);
+	pairs_set(a, headers, STR(SNAPSHOT_AFTER_HEADER),
+	          arena_printf(a, "%lld", (long long)to->origin_installed.ns));
+	pairs_set(a, headers, STR(SNAPSHOT_SCHEDULE_HEADER),
+	          arena_printf(a, "%lld", (long long)v.created.ns));
+	return object_command(OBJECTS_OF(r), CMD_OBJECT_LINK, &link, NULL, e);
+}
+
+/* Until its schedule takes the next one, a restored volume has its files in no other snapshot than
+ * the one that it was restored from. A failover would find none, and `restore` an older one. An
+ * account that is over its storage limit must still be able to remove a snapshot. */
 int api_volume_snapshot_remove(struct req *r, const struct volume_snapshot *s, struct err *e)
 {
+	struct str ref = arena_printf(&r->arena, "%.*s@%.*s", STR_ARG(s->volume), STR_ARG(s->name));
+	struct volume_restores all = { 0 };
+
+	if (api_list(r, key_prefix(&r->arena, KEY_RESTORE, who(r)->login), volume_restore_fields,
+	             sizeof *all.v, &all, e))
+		return -1;
+	for (const struct volume_restore *it = all.v; it < all.v + all.n; it++)
+		if (str_eq(it->origin, ref) && hand_on(r, s, it, e) && e->code != EDQUOT &&
+		    e->code != ENOENT)
+			return err_wrap(e, "volume %.*s still needs it", STR_ARG(it->volume));
 	return object_command(OBJECTS_OF(r), CMD_OBJECT_REMOVE,
 	                      &(struct object_change){ .path = s->path, .parents = true }, NULL, e);
 }

@@ -4,6 +4,7 @@
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
 #include "model/account.h"
+#include "model/failover.h"
 #include "model/migration.h"
 #include "store/backup.h"
 #include "tool/backup/expand.h"
@@ -189,8 +190,9 @@ static int load_volume(struct loader *l, const struct volume *v, const struct sa
 	volume_await(l->c, from, &answers, v, &last, &none);
 	is_ours = str_eq(last.snapshot, snapshot);
 	if (is_ours ? !last.installed : home && home->no_content) {
-		if ((!from->first_format && tree_stage(l->c, from, tree, NULL, v->account, snapshot,
-		                                       volume_quota(v), e)) ||
+		if ((!from->first_format &&
+		     tree_stage(l->c, from, tree, NULL, v->account, snapshot, volume_quota(v),
+		                volume_fails_over(&v->options), e)) ||
 		    volume_fill(l->c, from, v, snapshot, e))
 			return -1;
 	}
@@ -212,7 +214,7 @@ static int load_disk(struct loader *l, const struct state_tree *instance,
 	if (backup_call(l->c, &a, "PUT", target, load_answer_fields, &answer, e))
 		return -1;
 	if (!answer.kept &&
-	    (tree_stage(l->c, &l->from, tree, NULL, owner, snapshot, 0, e) ||
+	    (tree_stage(l->c, &l->from, tree, NULL, owner, snapshot, 0, false, e) ||
 	     admin_open(l->c, "PUT",
 	                arena_printf(&a, "%s&from=%s&start=%d", target.p,
 	                             staged_path(&a, owner, snapshot).p, instance->running),

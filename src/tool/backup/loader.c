@@ -160,12 +160,12 @@ struct str staged_path(struct arena *a, struct str account, struct str name)
 
 int tree_stage(struct admin *c, struct inventory *from, const struct saved_tree *tree,
                const struct saved_object *source, struct str account, struct str name,
-               int64_t quota, struct err *e)
+               int64_t quota, bool may_stay, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct pair header = { STR(SNAPSHOT_QUOTA_HEADER),
 		               arena_printf(&a, "%lld", (long long)quota) };
-	struct object_change q = { .object = { .size = -1, .copies = 1 } };
+	struct object_change q = { .object = { .size = -1, .copies = may_stay ? 0 : 1 } };
 	struct upload u;
 
 	q.path = staged_path(&a, account, name);

@@ -44,10 +44,11 @@ struct str staged_name(struct arena *a, const struct inventory *from, struct str
                        struct str to);
 struct str staged_path(struct arena *a, struct str account, struct str name);
 /* Stores a tree as the snapshot `name`, which counts against no limit. `source` is the snapshot
- * that a backup of the first format has of it, else NULL. */
+ * that a backup of the first format has of it, else NULL. One that `may_stay` as the snapshot of a
+ * restored volume gets the usual number of copies, and any other a single one. */
 int tree_stage(struct admin *c, struct inventory *from, const struct saved_tree *tree,
                const struct saved_object *source, struct str account, struct str name,
-               int64_t quota, struct err *e);
+               int64_t quota, bool may_stay, struct err *e);
 void snapshot_discard(struct admin *c, struct str account, struct str snapshot);
 
 /* Waits until the volume has no restore under way, and reads the last one. EIO: it has had none. */

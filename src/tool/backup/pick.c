@@ -107,7 +107,8 @@ int backup_pick_volume(struct backup_command *q, struct restic *repo, struct bac
 	if (open_backup(&from, q->name, e) || volume_find(&from, &saved, &tree, &snapshot, e))
 		return -1;
 	staged = staged_name(&from.a, &from, tree->name, to.name);
-	if (tree_stage(c, &from, tree, snapshot.v, to.account, staged, volume_quota(&saved), e))
+	if (tree_stage(c, &from, tree, snapshot.v, to.account, staged, volume_quota(&saved), true,
+	               e))
 		return -1;
 	rc = exists ? 0 : volume_create(c, &saved, &to, e);
 	if (!rc && (rc = volume_fill(c, &from, &to, staged, e)) && !exists)
