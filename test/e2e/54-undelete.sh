@@ -83,6 +83,27 @@ test_only_the_anonymous_volumes_of_a_removed_container_go_at_once() {
 	docker volume rm named
 }
 
+test_an_orphan_of_an_earlier_release_is_found_and_does_not_expire() {
+	local orphans=$DATA/fs/orphans/1700000000/volumes
+	begin
+	fill data orphaned
+	mkdir -p "$orphans"/{me,nobody}
+	cp -a "$DATA/fs/volumes/me/data" "$orphans/me/"
+	cp -a "$DATA/fs/volumes/me/data" "$orphans/nobody/"
+	mkdir -p "$orphans/me/unmarked/_data"
+	fill data present
+	setting 1s
+	sweep_now
+	wait_for 20 lists '.name, .state, .expires' "data kept null"
+	is "$(cat "$orphans/me/data/_data/file")" orphaned "where the manual said that it is"
+	volume undelete data --to found
+	is "$(file_of found) $(file_of data)" "orphaned present"
+	wait_for 20 eval 'sweep_now; [ ! -L "$orphans/me/data" ]'
+	[ -d "$orphans/me/unmarked" ] && [ -d "$orphans/nobody/data" ]
+	rm -r "$DATA/fs/orphans"
+	begin
+}
+
 test_the_setting_says_how_long_they_are_kept() {
 	begin
 	refused "keep-removed is off, or a time" setting 0

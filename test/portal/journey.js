@@ -92,7 +92,14 @@ async function seeWhatIsWrong(tab) {
   await tab.sees('dialog .notice', 'pgdata is used by crash. Delete that instance first.');
   await tab.dismiss();
   ann('rm', '-f', 'hog', 'crash', 'loop', 'sick');
-  ann('volume', 'rm', 'pgdata');
+  await tab.act(['pgdata', 'Delete']);
+  await tab.sees('tr', 'pgdata', 'kept');
+  await tab.act(['pgdata', 'Undelete'], { 'New name': 'rescued' });
+  await tab.sees('tr', 'rescued', 'ready');
+  await tab.act(['rescued', 'Delete']);
+  await tab.sees('tr', 'rescued', 'kept');
+  await tab.act(['rescued', 'Purge']);
+  await tab.misses('tr', 'rescued');
 }
 
 async function leaveFailures(tab) {

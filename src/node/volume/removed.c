@@ -37,6 +37,7 @@ static struct {
 	struct arena arena;        /* of the next two */
 	struct str account, id;    /* what is being measured or reported; empty: nothing */
 	size_t count;              /* of this node's records at the last look */
+	int64_t bytes;             /* of those that can be given up */
 	bool has_unmeasured;
 	int64_t wanted; /* by removed_make_room() */
 	bool asking, refused;
@@ -411,8 +412,11 @@ static void look(struct loop_timer *timer)
 	self.has_unmeasured = false;
 	self.count = all.n;
 	removed_adopt(n, &t, &all);
-	for (size_t i = 0; i < all.n; i++)
-		tend(n, &t, &all.v[i]);
+	self.bytes = 0;
+	for (const struct removed_volume *it = all.v; it < all.v + all.n; it++) {
+		tend(n, &t, it);
+		self.bytes += removed_volume_is_pinned(it) ? 0 : it->bytes;
+	}
 	delete_unknown(n, &all);
 	if (all.n || has_entries(n, STAGING_DIR))
 		ask_to_tidy(n, has_expired(&t, &a, &all));
@@ -432,6 +436,11 @@ void removed_look_soon(struct node_role *n)
 bool removed_may_give_room(void)
 {
 	return self.count && (!self.refused || self.has_unmeasured);
+}
+
+int64_t removed_reclaimable(void)
+{
+	return self.bytes;
 }
 
 void removed_make_room(struct node_role *n, int64_t bytes)

@@ -320,6 +320,7 @@ int op_transfer_receive(struct ipc_req *r, void *in, struct err *e)
 			return -1;
 	w = worker_of(&t, true, stream);
 	w.copy.disk_fd = lock;
+	w.copy.reclaimable = removed_reclaimable();
 	w.copy.has_note = t.call->reuse && w.copy.archive;
 	if (w.copy.has_note && (note = path_open(t.n->rt.data, note_path(&t, t.members),
 	                                         O_RDWR | O_CREAT, 0600, e)) < 0)

@@ -29,8 +29,9 @@ struct copy {
 	struct copy_tree *trees;
 	size_t count;
 	struct copy_stream stream;
-	int disk_fd;  /* the receiver's: any file on the trees' disk that is outside their quotas */
-	bool archive; /* the sender hears no answers; the receiver gives only the digest */
+	int disk_fd; /* the receiver's: any file on the trees' disk that is outside their quotas */
+	int64_t reclaimable; /* bytes that the node frees on that disk as it fills up */
+	bool archive;        /* the sender hears no answers; the receiver gives only the digest */
 	/* A receiver of an archive that has a note starts by sending it as a COPY_VERIFIED. The
 	 * note names the archive that the tree holds, and is empty if that is not known. The
 	 * COPY_BEGIN has the next note as `path`. If it has the current one as `data`, the archive

@@ -250,7 +250,8 @@ static int on_begin(struct receiver *r, const struct copy_frame *f, struct err *
 	if (r->patching)
 		return 0;
 	if (copy_measure(c, &have, e) ||
-	    copy_check_room(r->copy, f->size - have.size, f->count - have.count, e))
+	    copy_check_room(r->copy, f->size - have.size - c->reclaimable, f->count - have.count,
+	                    e))
 		return -1;
 	if (c->archive)
 		return 0;

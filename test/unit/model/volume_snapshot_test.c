@@ -1,6 +1,9 @@
 #include "unit/test.h"
 
+#include "base/clock.h"
 #include "model/volume_snapshot.h"
+
+#include <sys/param.h>
 
 TEST(schedules_parse_or_are_refused)
 {
@@ -27,5 +30,87 @@ TEST(schedules_parse_or_are_refused)
 			s = (struct snapshot_schedule){ 0 };
 		CHECK_INT(s.interval_ns / 1000000000, cases[i].seconds);
 		CHECK_INT(s.keep, cases[i].kept);
+	}
+}
+
+TEST(hourly_and_daily_may_follow_the_interval_or_stand_alone)
+{
+	static const struct {
+		const char *snapshot, *daily, *text; /* no text: refused */
+	} cases[] = {
+		{ "5m,keep-daily=7,keep=3", NULL, "snapshot=5m keep=3 keep-daily=7 failover=off" },
+		{ "5m,keep-hourly=2", "7",
+		  "snapshot=5m keep=24 keep-hourly=2 keep-daily=7 failover=off" },
+		{ "5m", "off", "snapshot=5m keep=24 failover=off" },
+		{ "5m,keep-daily=7", "7", NULL },
+		{ "5m,keep-daily=1,keep-daily=2", NULL, NULL },
+		{ "5m,keep-weekly=1", NULL, NULL },
+		{ "5m", "0", NULL },
+		{ "5m", "1001", NULL },
+	};
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		struct pair given[] = { { STR("snapshot"), str_of(cases[i].snapshot) },
+			                { STR("keep-daily"), str_of(cases[i].daily) } };
+		struct pairs options = { given, cases[i].daily ? 2 : 1 };
+		struct snapshot_schedule s;
+		auto_arena a = ARENA_INIT;
+		struct err e;
+
+		CHECK_INT(snapshot_schedule_parse(&options, &s, &e), cases[i].text ? 0 : -1);
+		if (cases[i].text)
+			CHECK_STR(snapshot_schedule_text(&a, &options), cases[i].text);
+	}
+}
+
+/* Takes a snapshot, and deletes those that have expired. */
+static void take(struct arena *a, const struct snapshot_schedule *s, struct volume_snapshots *all,
+                 int64_t now_ns)
+{
+	struct volume_snapshots expired;
+	size_t kept = 0;
+
+	all->v[all->n++] = (struct volume_snapshot){ .order = now_ns };
+	expired = snapshots_expired(a, s, all);
+	for (size_t i = 0; i < all->n; i++) {
+		if (expired.n && expired.v[expired.n - 1].order == all->v[i].order)
+			expired.n--;
+		else
+			all->v[kept++] = all->v[i];
+	}
+	all->n = kept;
+}
+
+static bool has_one_between(const struct volume_snapshots *all, int64_t from_ns, int64_t to_ns)
+{
+	for (size_t i = 0; i < all->n; i++)
+		if (all->v[i].order >= from_ns && all->v[i].order < to_ns)
+			return true;
+	return false;
+}
+
+TEST(a_schedule_reaches_back_as_far_as_it_says_with_few_snapshots)
+{
+	for (int64_t seed = 1; seed <= 12; seed++) {
+		const struct snapshot_schedule s = { .interval_ns = (seed * 4 + 3) * NS_PER_MINUTE,
+			                             .keep = seed % 5 + 1,
+			                             .hourly = seed * 2,
+			                             .daily = seed % 7 + 1 };
+		int64_t now_ns = 20000 * NS_PER_DAY + seed * 7919 * NS_PER_SECOND;
+		auto_arena a = ARENA_INIT;
+		struct volume_snapshots all = { arena_new_n(&a, struct volume_snapshot, 64), 0 };
+
+		for (int64_t end_ns = now_ns + 10 * NS_PER_DAY; now_ns < end_ns;) {
+			take(&a, &s, &all, now_ns += s.interval_ns);
+			REQUIRE((int64_t)all.n <= s.keep + s.hourly + s.daily + 2);
+		}
+		for (int64_t i = 0; i < s.keep; i++)
+			CHECK(all.v[all.n - 1 - (size_t)i].order == now_ns - i * s.interval_ns);
+		for (int64_t i = 0, hour = now_ns / NS_PER_HOUR; i <= s.hourly; i++, hour--)
+			CHECK(has_one_between(&all, hour * NS_PER_HOUR, (hour + 1) * NS_PER_HOUR));
+		for (int64_t i = 0, day = now_ns / NS_PER_DAY; i <= s.daily; i++, day--)
+			CHECK(has_one_between(&all, day * NS_PER_DAY, (day + 1) * NS_PER_DAY));
+		take(&a, &s, &all, now_ns + 100 * NS_PER_DAY);
+		CHECK((int64_t)all.n > MAX(s.daily, s.hourly)); /* an outage costs none */
 	}
 }

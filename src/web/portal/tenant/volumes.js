@@ -7,6 +7,7 @@ import { useGet } from '../load.js';
 import { table } from '../table.js';
 import { bytes, flags, lines, pairs, sh } from '../text.js';
 import { badge, card, empty, heading, loaded, meter, notice, time } from '../ui.js';
+import { RemovedVolumes } from './removed-volumes.js';
 import { VolumeSnapshots, snapshotAction } from './volume-snapshots.js';
 
 /**
@@ -94,12 +95,13 @@ export default function Volumes() {
       actions: ({ Name }) => [
         actionButton('Snapshot', snapshotAction(Name)),
         actionButton('Move', moveAction(Name)),
-        deleteButton(`volume ${Name}`, 'Its files are lost.', sh`docker volume rm ${Name}`,
-          () => removeVolume(Name)),
+        deleteButton(`volume ${Name}`, 'Its files are kept only as long as the data center keeps ' +
+          'removed volumes.', sh`docker volume rm ${Name}`, () => removeVolume(Name)),
       ],
       empty: empty('disk', 'No volumes yet', 'Create one for data that must stay.'),
     }))),
     movesCard(moves.data ?? []),
+    h(RemovedVolumes, {}),
     h(VolumeSnapshots, {}),
   ];
 }
