@@ -135,6 +135,22 @@ static void node_dnat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_dnat_map(n, RULES_PORTS_ANY, false);
 }
 
+/* Towards a door, containers get only the ports that no program of the node chooses, by which the door tells them from it (door/haproxy.cfg).
+ * A confined account gets half of those. */
+static void door_snat(struct nft *n, const struct rules_node *r)
+{
+	for (int confined = 1; confined >= 0; confined--) {
+		nft_rule(n, "postrouting");
+		nft_saddr(n, NFT_IS, r->pool);
+		if (confined)
+			nft_saddr_in(n, NFT_IS, RULES_CONFINED);
+		nft_service_in(n, RULES_STORES);
+		nft_l4proto(n, IPPROTO_TCP);
+		nft_dport(n, HTTPS_PORT);
+		nft_masquerade_ports(n, 1024, confined ? RULES_NAT_LAST / 2 : RULES_NAT_LAST);
+	}
+}
+
 /* Out to the world: the node's address instead of the uplink's. Into a network: clients keep their address, but for those that a
  * network could not answer (127.0.0.1) or would take for itself (its own uplink, when a container asks for a port that its own
  * network publishes). Of the node's ports towards a name server containers get the lower half only: one could take all in a second, and then
@@ -146,6 +162,7 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 	nft_oif(n, NFT_IS, r->uplinks);
 	nft_saddr(n, NFT_IS, loopback);
 	nft_masquerade(n);
+	door_snat(n, r);
 	for (size_t i = 0; i < sizeof dns_protos; i++) {
 		nft_rule(n, "postrouting");
 		nft_saddr(n, NFT_IS, r->pool);
@@ -157,12 +174,6 @@ static void node_snat(struct nft *n, const struct rules_node *r, struct cidr loo
 		nft_l4proto(n, dns_protos[i]);
 		nft_masquerade_ports(n, 1024, RULES_NAT_LAST);
 	}
-	nft_rule(n, "postrouting");                       /* by the lower half, too, a door tells a container from its node (door/haproxy.cfg) */
-	nft_saddr(n, NFT_IS, r->pool);
-	nft_service_in(n, RULES_STORES);
-	nft_l4proto(n, IPPROTO_TCP);
-	nft_dport(n, HTTPS_PORT);
-	nft_masquerade_ports(n, 1024, RULES_NAT_LAST);
 	nft_rule(n, "postrouting");
 	nft_saddr(n, NFT_IS, r->pool);
 	nft_masquerade(n);

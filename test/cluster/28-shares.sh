@@ -105,6 +105,10 @@ test_a_busy_account_erases_no_line_of_another() {
 	operator door log --json --tail 5 | jq -e '.status == 308'
 }
 
+asks() { # ADDRESS NAME COMMAND...: prints the status
+	"${@:3}" curl -s -m 10 --cacert "$ROOTS" --connect-to "::10.77.0.$1:" -o /dev/null -w '%{http_code}' "https://$2.example.test/"
+}
+
 test_a_container_does_not_pass_for_its_node() {
 	local inside name
 	shares_begin
@@ -113,7 +117,6 @@ test_a_container_does_not_pass_for_its_node() {
 	site ann containers allow=198.19.0.0/16
 	site bob visitor
 	inside=(nsenter -n -t "$(as bob inspect -f '{{.State.Pid}}' visitor)")
-	asks() { "${@:3}" curl -s -m 10 --cacert "$ROOTS" --connect-to "::10.77.0.$1:" -o /dev/null -w '%{http_code}' "https://$2.example.test/"; } # DOOR NAME COMMAND...
 	for name in subnet single; do
 		until_is 10 200 asks 2 $name on 1
 		until_is 10 200 asks 1 $name on 1
@@ -122,6 +125,17 @@ test_a_container_does_not_pass_for_its_node() {
 	until_is 10 200 asks 1 containers "${inside[@]}"
 	until_is 10 200 asks 2 containers "${inside[@]}"
 	is "$(asks 2 containers on 1) $(asks 2 subnet on 9)" "403 200"
+
+	operator network add lan --subnet 10.77.0.0/24 --gateway 10.77.0.254 --range 10.77.0.100-10.77.0.109
+	operator door disable
+	until_ok 30 operator door enable --address 10.77.0.100
+	until_is 20 200 asks 100 subnet on 9
+	as bob run -d --init --name far --network net -e constraint:node==n2 bb:1 sleep 600
+	for name in visitor far; do
+		inside=(nsenter -n -t "$(as bob inspect -f '{{.State.Pid}}' $name)")
+		until_is 10 200 asks 100 containers "${inside[@]}"
+		is "$name $(asks 100 subnet "${inside[@]}")" "$name 403"
+	done
 }
 
 test_a_door_of_the_last_release_serves_beside_this_one() {

@@ -10,7 +10,7 @@ shares_begin() { # FLAG... for `triton door enable`
 	door_prepare
 	: >>"$C/laptop.pids"
 	trap 'operator door status | tail -n 30; shares_end' EXIT
-	operator door enable --acme none --connections none "$@"
+	operator door enable --acme none --connections none --address none "$@"
 	[ ! -e "$ROOTS" ] || return 0
 	operator account domain add bob bob.test
 	self_signed "$C/own" test 'DNS:*.example.test,DNS:*.bob.test'
