@@ -332,12 +332,22 @@ static int secret_parse(struct str value, struct str *out, struct err *e)
 	return str_is_name(value, 1, 64) ? 0 : err_set(e, EINVAL, "give the name of a secret");
 }
 
+/* A stack file may fold a list over several lines. */
+static struct str unfolded(struct arena *a, struct str list)
+{
+	char *line = (char *)arena_str(a, list).p;
+
+	for (size_t i = 0; i < list.n; i++)
+		line[i] = line[i] == '\n' || line[i] == '\r' ? ' ' : line[i];
+	return str_make(line, list.n);
+}
+
 static int label_parse(struct arena *a, struct pair label, struct route_request *out, struct err *e)
 {
 	if (str_is(label.key, LABEL_HTTP_HOST))
-		return names_parse(a, label.val, &out->names, e);
+		return names_parse(a, unfolded(a, label.val), &out->names, e);
 	if (str_is(label.key, LABEL_HTTP_REDIRECT))
-		return names_parse(a, label.val, &out->redirects, e);
+		return names_parse(a, unfolded(a, label.val), &out->redirects, e);
 	if (str_is(label.key, LABEL_HTTP_PORT)) {
 		if (str_to_i64(label.val, &out->port) && out->port >= 1 && out->port <= UINT16_MAX)
 			return 0;
@@ -360,8 +370,8 @@ static int label_parse(struct arena *a, struct pair label, struct route_request 
 		return err_set(e, EINVAL,
 		               "the door knows only host, port, protocol, certificate, path, "
 		               "strip, redirect, allow, users and sticky");
-	out->options.allow = label.val;
-	return subnets_check(label.val, e);
+	out->options.allow = unfolded(a, label.val);
+	return subnets_check(out->options.allow, e);
 }
 
 /* The only TCP port that it exposes, or else 80. */

@@ -291,7 +291,7 @@ TEST(labels_are_normalized_or_refused_by_name)
 {
 	static const char *const bad[] = {
 		"",         "test",          "b.test,",       "*.b.test",   "b..test",
-		"-b.test",  "b_c.test",      "10.0.0.1",      "b.test:443", "b.test\n",
+		"-b.test",  "b_c.test",      "10.0.0.1",      "b.test:443", "b\n.test",
 		"b c.test", "\xc3\xa4.test", "https://b.test"
 	};
 	static const char *const bad_paths[] = { "",     "api",  "//",   "/a//b", "/..", "/a/./b",
@@ -302,6 +302,10 @@ TEST(labels_are_normalized_or_refused_by_name)
 	REQUIRE_OK(parse(LABEL_HTTP_HOST, "B.Test., a.test ,xn--4ca.test", &r, &e), e);
 	CHECK_STR(strs_join(&arena, &r.names, ' '), "a.test b.test xn--4ca.test");
 	CHECK_INT(r.port, 3000);
+	REQUIRE_OK(parse(LABEL_HTTP_REDIRECT, "b.test,\r\nc.test\n", &r, &e), e);
+	CHECK_STR(strs_join(&arena, &r.redirects, ' '), "b.test c.test");
+	REQUIRE_OK(parse(LABEL_HTTP "allow", "192.0.2.0/24,\n192.0.2.7\n", &r, &e), e);
+	CHECK_STR(r.options.allow, "192.0.2.0/24, 192.0.2.7 ");
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		CHECK_ERR(parse(LABEL_HTTP_HOST, bad[i], &r, &e), e, "is not a host name");
 	CHECK_ERR(parse(LABEL_HTTP_PORT, "65536", &r, &e), e, "label triton.http.port");
