@@ -4,6 +4,7 @@
 
 #include "base/size.h"
 #include "codec/crypto/sha256.h"
+#include "model/door.h"
 #include "model/oom.h"
 #include "model/package.h"
 #include "model/share.h"
@@ -421,6 +422,8 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 		strs_add(a, &s->args, c->args.v[i]);
 	s->health_args = health_args(a, &c->config);
 	s->health = c->config.healthcheck;
+	if (c->task.id.n && pairs_get(&c->config.labels, STR(LABEL_HTTP_HOST))) /* requests may be waiting for it */
+		s->health_eager_ms = DOOR_HOLD_S * 1000;
 	mounts(a, c, s);
 	secret_mounts_add(a, c, s);
 	spec_limits(a, c, s);

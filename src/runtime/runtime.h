@@ -148,6 +148,7 @@ struct runtime_spec {
 	bool        cpu_view;                         /* it sees its share of memory, CPUs and time (procview.h), not the machine */
 	struct strs health_args;                      /* of a probe; none: no health check */
 	struct healthcheck health;
+	int64_t     health_eager_ms;                  /* for so long it is probed often until it is healthy; those failures do not count */
 };
 extern const struct field runtime_spec_fields[];
 

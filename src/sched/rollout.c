@@ -1,6 +1,8 @@
 /* The order of a plan, and which tasks come and go in each slot. */
 #include "sched/rollout_private.h"
 
+#include "model/door.h"
+
 #include "sched/job_run.h"
 
 /* --- readiness --- */
@@ -12,13 +14,25 @@ static void condemn(struct plan *p, struct task *t, struct str why)
 	dismiss(p, t, GOAL_SHUTDOWN);
 }
 
+/* A port may never open. But the door's requests should wait for one that is expected to: that of a
+ * service which they wake, or one that an earlier task had open. */
+static int64_t port_patience_ns(const struct plan *p)
+{
+	const struct service_spec *spec = &p->s->spec;
+	bool is_routed = pairs_get(&spec->labels, STR(LABEL_HTTP_HOST));
+
+	return (spec->scale.max && !spec->scale.min) || (is_routed && p->any_has_listened)
+	               ? DOOR_HOLD_S * NS_PER_SECOND
+	               : PROBE_PATIENCE_NS;
+}
+
 static bool is_ready(struct plan *p, struct task *t)
 {
 	if (t->health != HEALTH_UNCHECKED)
 		return t->health == HEALTH_GOOD;
 	if (!t->probed || t->listens)
 		return true;
-	return !p->any_listens && has_come(p, t->started.ns + PROBE_PATIENCE_NS);
+	return !p->any_listens && has_come(p, t->started.ns + port_patience_ns(p));
 }
 
 /* The clock of an earlier leader may have been far ahead. */
@@ -263,8 +277,10 @@ void rollout_plan(struct arena *a, struct rollout *r)
 	struct plan p = { .a = a, .r = r, .s = r->service, .now = r->now_ns };
 	int64_t version = p.s->version;
 
-	for (size_t i = 0; i < r->tasks.n; i++)
+	for (size_t i = 0; i < r->tasks.n; i++) {
 		p.any_listens |= r->tasks.v[i].serving && r->tasks.v[i].listens;
+		p.any_has_listened |= r->tasks.v[i].listens;
+	}
 	for (size_t i = 0; i < r->tasks.n; i++)
 		observe(&p, &r->tasks.v[i]);
 	slots_list(&p);

@@ -28,7 +28,7 @@ struct plan {
 	int64_t now;
 	struct slot *slots;
 	size_t slot_count, needed_count;
-	bool any_listens;
+	bool any_listens, any_has_listened;
 };
 
 static inline int node_order(const void *x, const void *y)

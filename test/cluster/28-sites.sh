@@ -41,3 +41,23 @@ test_a_websocket_server_gets_its_headers_as_browsers_spell_them() {
 	until_is 10 200 code ws.example.test
 	has "$(get 1 ws.example.test / --http1.1 -H 'Sec-WebSocket-Key: AAECAwQFBgcICQoLDA0ODw==')" " Sec-WebSocket-Key:"
 }
+
+sleeper() { # NAME DELAY FLAG...: its port opens after so many seconds
+	as ann service create -d --no-resolve-image --init --name "$1" --replicas 0 -l triton.scale.min=0 \
+		-l "triton.http.host=$1.example.test" -l triton.http.port=8080 -l triton.http.certificate=tls \
+		"${@:3}" bb:1 sh -c "sleep $2; $APP" "$1"
+}
+
+test_a_request_waits_for_a_slow_start_but_not_for_a_rare_health_check() {
+	local name asking=()
+	shares_begin
+	sleeper slow 10
+	sleeper checked 2 --health-cmd 'wget -qO- 127.0.0.1:8080' --health-interval 10m --health-retries 1
+	for name in slow checked; do
+		until_ok 10 on 9 openssl s_client -connect 10.77.0.1:443 -servername $name.example.test
+		get 1 $name.example.test / -m 60 >"$C/$name" &
+		asking+=($!)
+	done
+	wait "${asking[@]}"
+	is "$(cat "$C/slow" "$C/checked" | xargs)" "slow checked"
+}

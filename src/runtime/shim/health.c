@@ -24,6 +24,7 @@ static struct {
 	struct str told;                              /* the status that was told last, and when */
 	int64_t    told_ms, probe_told_ms;
 	int64_t    began_ms, next_ms;                 /* monotonic; of the container, of the next probe */
+	int64_t    due_ms;                            /* of the next that counts: one before it is an eager one */
 	struct task *probe;                           /* running: started, or its start is watched */
 	struct source starting;
 	int64_t    probe_ms, probe_ns, deadline_ms;   /* its start, its limit */
@@ -74,6 +75,15 @@ static int64_t pause_ms(int64_t age_ms)
 	return ms < PAUSE_MIN_MS ? PAUSE_MIN_MS : ms;
 }
 
+/* The older the container, the rarer the eager probes. */
+static void probe_plan(const struct shim *s, int64_t now_ms)
+{
+	int64_t age_ms = now_ms - health.began_ms, eager_ms = now_ms + PAUSE_MIN_MS + age_ms / 8;
+	bool eager = str_is(health.now.status, "starting") && age_ms < s->spec->health_eager_ms;
+
+	health.next_ms = eager && eager_ms < health.due_ms ? eager_ms : health.due_ms;
+}
+
 /* A change of status, at most once a second. Milliseconds until it may be told, -1: nothing is to be told. */
 static int64_t tell(struct shim *s)
 {
@@ -111,9 +121,14 @@ static void take(struct shim *s, int64_t exit_code, struct str output)
 	health.probe = NULL;
 	if (s->main.exited)
 		return;                               /* it was killed with its container */
+	if (exit_code && health.probe_ms < health.due_ms) {
+		probe_plan(s, now_ms);
+		return;
+	}
 	keep(&r);
 	health_judge(&health.now, &health.config, age_ns, exit_code);
-	health.next_ms = now_ms + pause_ms(now_ms - health.began_ms);
+	health.due_ms = now_ms + pause_ms(now_ms - health.began_ms);
+	probe_plan(s, now_ms);
 	tell_probe(s, health.late ? 128 + SIGKILL : exit_code);
 	tell(s);
 }
@@ -127,7 +142,8 @@ void shim_health_start(struct shim *s)
 	health.began_ms = clock_mono_ms();
 	health.told = health.now.status;
 	health.told_ms = health.began_ms - TELL_MS;
-	health.next_ms = health.began_ms + pause_ms(0);
+	health.due_ms = health.began_ms + pause_ms(0);
+	probe_plan(s, health.began_ms);
 	health.starting = (struct source){ .fd = -1 };
 	for (int i = 0; i < HEALTH_LOG_MAX; i++)
 		health.slots[i] = i;
