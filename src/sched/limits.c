@@ -1,6 +1,7 @@
 #include "sched/limits.h"
 
 #include "codec/rec.h"
+#include "model/failover.h"
 #include "model/image.h"
 #include "model/drbd_volume.h"
 #include "model/service_endpoint.h"
@@ -67,6 +68,10 @@ static int volume_count(struct holdings *h, int sign, struct arena *a, struct st
 	add(&h->disk, sign, volume_quota(&v));
 	if (volume_has_two_copies(&v.options))
 		add(&h->disk, sign, volume_quota(&v));
+	if (volume_fails_over(&v.options)) {
+		add(&h->disk, sign, volume_quota(&v));
+		add(&h->standbys, sign, volume_quota(&v));
+	}
 	return 0;
 }
 
@@ -133,6 +138,12 @@ struct limits holdings_sum(const struct holdings *h)
 	return (struct limits){ h->containers, capped(h->memory), capped(h->disk), h->addresses, 0, 0 };
 }
 
+void limits_spare_standbys(struct limits *l, const struct holdings *h)
+{
+	if (l->disk)
+		l->disk = capped(l->disk + h->standbys);
+}
+
 bool limits_any(const struct limits *l)
 {
 	return l->containers || l->memory || l->disk || l->addresses;
@@ -162,7 +173,7 @@ int limits_check(const struct account *a, const struct limits *before, const str
 		return err_set(e, EPERM, "account %.*s would have %lld MiB of memory, stopped containers included, and its limit is %lld MiB: "
 		               "use a smaller -m, remove containers, or ask the operator for more", STR_ARG(a->login), mib(after->memory), mib(l->memory));
 	if (exceeds(l->disk, before->disk, after->disk))
-		return err_set(e, EPERM, "account %.*s would have %lld MiB of disk in images and quotas of containers and volumes, and its limit is %lld MiB: "
+		return err_set(e, EPERM, "account %.*s would have %lld MiB of disk in images and quotas of containers, volumes and their standbys, and its limit is %lld MiB: "
 		               "use a smaller -m or size=, remove some, or ask the operator for more", STR_ARG(a->login), mib(after->disk), mib(l->disk));
 	return 0;
 }

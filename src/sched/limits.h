@@ -15,6 +15,7 @@
 struct holdings {                                     /* all 0 at first */
 	int64_t    containers, addresses;
 	__int128   memory, disk;                      /* bytes; a volume's size is the client's to say */
+	__int128   standbys;                          /* the part of `disk` that those of volumes take */
 	struct map own;                               /* how many containers have each address */
 	struct map layers;                            /* how often images have each */
 };
@@ -25,6 +26,9 @@ void holdings_release(struct holdings *h);
 int holdings_add(struct holdings *h, char kind, struct str record, struct err *e);
 int holdings_remove(struct holdings *h, char kind, struct str record, struct err *e);
 struct limits holdings_sum(const struct holdings *h); /* stops at INT64_MAX */
+
+/* Raises the limit by what the standbys take. Earlier releases did not count those, and what fitted then must be able to run on. */
+void limits_spare_standbys(struct limits *l, const struct holdings *h);
 
 bool limits_any(const struct limits *l);
 

@@ -119,3 +119,11 @@ int books_read(struct txn *t, struct str account, struct limits *out, struct err
 	*out = holdings_sum(&b->h);
 	return 0;
 }
+
+void books_spare_standbys(struct txn *t, struct str account, struct limits *l)
+{
+	const struct book *b = map_get(&t->db->books, account);
+
+	if (b)
+		limits_spare_standbys(l, &b->h);
+}

@@ -10,6 +10,7 @@
 
 /* Errors: EINPROGRESS (not all is counted yet: ask again, in this transaction or a later one), EBADMSG, EIO. */
 int books_read(struct txn *t, struct str account, struct limits *out, struct err *e);
+void books_spare_standbys(struct txn *t, struct str account, struct limits *l); /* after books_read(); see limits_spare_standbys() */
 
 /* For txn.c and who else changes the database. `was`, `is`: STR_NONE when absent. */
 bool books_cover(const struct db *db, struct str key);

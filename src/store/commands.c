@@ -12,6 +12,7 @@
 #include "store/migration.h"
 #include "store/pool.h"
 #include "store/sealed.h"
+#include "store/service/task.h"
 #include "store/worker.h"
 
 #include <errno.h>
@@ -52,12 +53,16 @@ int attributes_check(const char *what, const struct pairs *l, struct err *e)
 
 static int run_within_limits(struct command_env *c, const struct account *a, const struct command_def *d, void *in, struct str *result, struct err *e)
 {
+	struct account allowed = *a;
 	struct limits before, after;
 
 	if (!(d->flags & TAKES) || !limits_any(&a->limits))
 		return d->fn(c, in, result, e);
-	return books_read(c->t, c->account, &before, e) || d->fn(c, in, result, e) || books_read(c->t, c->account, &after, e) ||
-	       limits_check(a, &before, &after, e) ? -1 : 0;
+	if (books_read(c->t, c->account, &before, e))
+		return -1;
+	if (c->placement && c->placement->succeeds)
+		books_spare_standbys(c->t, c->account, &allowed.limits);
+	return d->fn(c, in, result, e) || books_read(c->t, c->account, &after, e) || limits_check(&allowed, &before, &after, e) ? -1 : 0;
 }
 
 /* The gate judges a command together with those that it has run in its turn, and follows it up. The limits of the door hold for each by itself, so that

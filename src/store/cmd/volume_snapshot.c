@@ -5,6 +5,8 @@
 #include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/instance.h"
+#include "sched/limits.h"
+#include "store/books.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
 #include "store/restore.h"
@@ -215,6 +217,22 @@ static int node_volumes_follow(struct command_env *c, const struct volume *v, st
 	return 0;
 }
 
+/* A standby counts towards the disk limit, whichever command asks for it. */
+static int save_within_limits(struct command_env *c, struct volume *v, struct err *e)
+{
+	struct account account = { 0 };
+	struct limits before, after;
+
+	if (account_get(c, v->account, &account, e) < 0)
+		return -1;
+	if (!account.limits.disk)
+		return volume_save(c, v, e);
+	if (books_read(c->t, v->account, &before, e) || volume_save(c, v, e) ||
+	    books_read(c->t, v->account, &after, e))
+		return -1;
+	return limits_check(&account, &before, &after, e);
+}
+
 int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs options,
                           struct err *e)
 {
@@ -234,7 +252,7 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 		return -1;
 	v->options = options;
 	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
-	if (volume_save(c, v, e) || plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
+	if (save_within_limits(c, v, e) || plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
 		return -1;
 	if (has.failover != wants.failover &&
 	    (mounts_update(c, v, e) || standby_refresh(c, v->name, e)))

@@ -107,6 +107,15 @@ static struct strs failed_nodes(struct arena *a, const struct rollout *r, struct
 	return nodes;
 }
 
+static bool has_predecessor(const struct rollout *r, const struct task *t)
+{
+	for (const struct task *other = r->tasks.v; other < r->tasks.v + r->tasks.n; other++)
+		if (other->slot == t->slot && (!t->node.n || str_eq(other->node, t->node)) &&
+		    (other->container.n || other->started.ns))
+			return true;
+	return false;
+}
+
 void task_placement_of(struct arena *a, const struct rollout *r, const struct task *t,
                        struct str gone, struct task_placement *out)
 {
@@ -114,7 +123,8 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 	const struct task *previous = NULL; /* the slot's last task that had a node */
 
 	*out = (struct task_placement){ .node = t->node,
-		                        .failed = failed_nodes(a, r, t->template) };
+		                        .failed = failed_nodes(a, r, t->template),
+		                        .succeeds = has_predecessor(r, t) };
 	for (size_t i = 0; i < r->tasks.n && !t->node.n; i++) {
 		const struct task *other = &r->tasks.v[i];
 		size_t there;
