@@ -65,7 +65,7 @@
 #define DOOR_ALLOW_MAX            512       /* bytes of the label */
 #define DOOR_LOG_MAX              (1 << 20) /* bytes that one door answers with */
 #define DOOR_CONNECTIONS          20000
-#define DOOR_HOLD_S 30 /* that a request waits for a task; also in door/door.lua */
+#define DOOR_HOLD_S               30 /* that a request waits for a task; also in door/door.lua */
 #define DOOR_SPARE_FILES          200
 #define DOOR_BACKENDS_PER_ACCOUNT 6000
 #define DOOR_PEM_MAX              12000 /* a command must fit into one of HAProxy's buffers */

@@ -1,6 +1,7 @@
 /* A container's files: cp, diff, export and sizes. */
 #include "node/ops.h"
 
+#include "node/ended_tasks.h"
 #include "node/image/parts.h"
 #include "node/volume/drbd_volumes.h"
 #include "node/handlers.h"
@@ -15,14 +16,15 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-int node_files_of(struct ipc_req *r, struct str account, struct str id, struct runtime_spec *s, pid_t *init, struct err *e)
+/* `looks`: no file is read or written, so an ended task will do. The docker command shows no error of a stat, but of the copy after it. */
+static int files_find(struct ipc_req *r, struct str account, struct str id, bool looks, struct runtime_spec *s, pid_t *init, struct err *e)
 {
 	struct node_role *n = node_of(r);
 	struct local *l = map_get(&n->locals, id);
 	auto_view t = { 0 };
 	struct container c = { 0 };
 
-	if (view_begin(n->view, &t, e) || node_record_of(r, &t, account, id, &c, e))
+	if (view_begin(n->view, &t, e) || node_record_of(r, &t, account, id, &c, e) || (!looks && ended_task_check_files(&t, &c, e)))
 		return -1;
 	life_events(n, &t);
 	if (str_starts(c.host.network_mode, STR("container:")))
@@ -40,6 +42,11 @@ int node_files_of(struct ipc_req *r, struct str account, struct str id, struct r
 	}
 	*init = l ? life_init(l) : 0;
 	return 0;
+}
+
+int node_files_of(struct ipc_req *r, struct str account, struct str id, struct runtime_spec *s, pid_t *init, struct err *e)
+{
+	return files_find(r, account, id, false, s, init, e);
 }
 
 static struct archive_stat stat_of(const struct archive_info *i)
@@ -94,7 +101,7 @@ int op_archive_stat(struct ipc_req *r, void *in, struct err *e)
 	pid_t init, child;
 	int report;
 
-	if (node_files_of(r, q->account, q->id, &s, &init, e) || archive_stat(&node_of(r)->rt, &s, init, q->path, &report, &child, e))
+	if (files_find(r, q->account, q->id, true, &s, &init, e) || archive_stat(&node_of(r)->rt, &s, init, q->path, &report, &child, e))
 		return -1;
 	return archive_later(r, report, archive_stat_fields, -1, e);
 }
@@ -156,7 +163,7 @@ static int own_part(struct ipc_req *r, struct str id,
 	if (view_begin(node_of(r)->view, &t, e) || node_account_of(r, &t, id, &account, e))
 		return -1;
 	view_end(&t);
-	if (node_files_of(r, account, id, &s, &init, e))
+	if (files_find(r, account, id, begin == archive_size, &s, &init, e))
 		return -1;
 	if (fd_pipe_wide(fds, e))
 		return -1;

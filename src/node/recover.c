@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "codec/rec.h"
+#include "node/ended_tasks.h"
 #include "node/net/sync.h"
 #include "node/life.h"
 #include "node/net/net.h"
@@ -118,7 +119,11 @@ void recover_sweep(struct node_role *n, struct view_txn *t)
 		return;
 	}
 	for (size_t i = 0; i < ids.n; i++) {
-		if (map_get(&n->locals, ids.v[i]) || strs_has(&gone, ids.v[i]) || known(&a, t, ids.v[i], &account, &e) != 0)
+		int found = map_get(&n->locals, ids.v[i]) || strs_has(&gone, ids.v[i]) ? -1 : known(&a, t, ids.v[i], &account, &e);
+
+		if (found == 1)
+			ended_task_sweep(n, t, account, ids.v[i]);
+		if (found != 0)
 			continue;
 		strs_add(&a, &gone, ids.v[i]);
 		log_warn("files of a container that the state does not know are removed", L("id", ids.v[i]));

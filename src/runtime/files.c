@@ -179,6 +179,16 @@ static void dismiss(struct runtime *rt, struct str id)
 		shim_send(conn, &(struct shim_call){ .op = SHIM_DISMISS }, -1, NULL);
 }
 
+int runtime_layer_remove(struct runtime *rt, struct str id, struct err *e)
+{
+	char path[128];
+
+	if (check_id(id, e))
+		return -1;
+	snprintf(path, sizeof path, "fs/containers/%.*s", STR_ARG(id));
+	return path_put_aside(rt->data, path, e);
+}
+
 int runtime_remove(struct runtime *rt, struct str id, struct err *e)
 {
 	char name[65], path[128];
@@ -191,8 +201,7 @@ int runtime_remove(struct runtime *rt, struct str id, struct err *e)
 		return -1;
 	snprintf(path, sizeof path, "shim/%s.sock", name);
 	unlinkat(rt->run, path, 0);
-	snprintf(path, sizeof path, "fs/containers/%s", name);
-	if (path_put_aside(rt->data, path, e))
+	if (runtime_layer_remove(rt, id, e))
 		return -1;
 	snprintf(path, sizeof path, "containers/%s", name);
 	return path_put_aside(rt->data, path, e);

@@ -252,7 +252,8 @@ int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs 
 		return -1;
 	v->options = options;
 	v->labels = pairs_except(c->a, &v->labels, &(struct pairs){ &hash, 1 });
-	if (save_within_limits(c, v, e) || plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
+	if (save_within_limits(c, v, e) ||
+	    plan_reschedule(c, v, has.interval_ns, wants.interval_ns, e))
 		return -1;
 	if (has.failover != wants.failover &&
 	    (mounts_update(c, v, e) || standby_refresh(c, v->name, e)))

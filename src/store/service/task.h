@@ -13,7 +13,7 @@ struct task_placement {
 	struct strs full;    /* nodes that have as many as the service allows */
 	struct strs failed;  /* nodes that have lately failed to start this version */
 	struct str previous; /* where the slot ran last, unless another slot runs there now */
-	bool succeeds; /* its slot has had a task before, so the service does not grow */
+	bool succeeds;       /* its slot has had a task before, so the service does not grow */
 };
 
 /* The container `gone` does not count. */

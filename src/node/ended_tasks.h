@@ -1,0 +1,15 @@
+/* The writable layers of ended tasks. Such a container stays for its log, and no limit counts it.
+ * So if its account has a disk limit, its layer goes. Other accounts keep theirs for `docker cp`.
+ */
+#ifndef NODE_ENDED_TASKS_H
+#define NODE_ENDED_TASKS_H
+
+#include "node/node.h"
+
+/* For each container that has files here and does not run. */
+void ended_task_sweep(struct node_role *n, struct view_txn *t, struct str account, struct str id);
+
+/* EBUSY if the container is one whose layer goes. */
+int ended_task_check_files(struct view_txn *t, const struct container *c, struct err *e);
+
+#endif
