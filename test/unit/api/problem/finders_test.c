@@ -2,6 +2,7 @@
 #include "unit/api/problem/reader.h"
 
 #include "base/clock.h"
+#include "model/drbd_volume.h"
 #include "model/room.h"
 #include "sched/rules.h"
 #include "unit/store/fixture.h"
@@ -28,6 +29,7 @@ static void open_datacenter(int nodes)
 		                 .cpus = 8,
 		                 .memory = 8LL << 30,
 		                 .disk = 800LL << 30,
+		                 .drbd = STR(DRBD_READY),
 		                 .records = triton_records }),
 		           f.e);
 	}
@@ -216,6 +218,41 @@ TEST(a_failover_without_a_snapshot_is_listed_after_a_minute)
 	CHECK_LISTED("container db: volume data is on node");
 }
 
+static void home_says(struct str volume, enum drbd_volume_verb verb)
+{
+	struct drbd_volume m = { 0 };
+	struct drbd_volume_step q;
+
+	REQUIRE(fixture_get(&f, drbd_volume_key(&f.a, f.account, volume), drbd_volume_fields, &m));
+	q = drbd_volume_step_of(&m, verb);
+	f.node = m.home;
+	REQUIRE_OK(fixture_run(&f, CMD_DRBD_VOLUME_STEP, drbd_volume_step_fields, &q, NULL, NULL),
+	           f.e);
+}
+
+TEST(a_volume_with_two_copies_is_listed_if_its_standby_has_no_room_for_its_container)
+{
+	struct mount_point m = { .type = STR("volume"),
+		                 .name = STR("data"),
+		                 .destination = STR("/data") };
+	struct volume v = { .name = m.name, .size = 1 << 30 };
+	struct container big = { .host.memory = 8LL << 30 };
+
+	open_datacenter(3);
+	pairs_set(&f.a, &v.options, STR("copies"), STR("2"));
+	REQUIRE_OK(fixture_run(&f, CMD_VOLUME_CREATE, volume_fields, &v, NULL, NULL), f.e);
+	big.mounts = (struct mount_points){ &m, 1 };
+	run_for(container_run("db", big).id, 0, -1);
+	home_says(v.name, DRBD_VOLUME_FORMATTED);
+	home_says(v.name, DRBD_VOLUME_IN_SYNC);
+	CHECK_STR(listed(), "");
+	big.mounts.n = 0;
+	container_run("filler", big);
+	container_run("another", big);
+	CHECK_LISTED("failover data: it could not fail over");
+	CHECK_LISTED("make room on its standby");
+}
+
 /* --- services --- */
 
 static void deploy(void)
@@ -291,6 +328,28 @@ TEST(a_job_whose_next_run_no_node_would_take_is_listed)
 	availability_set(STR("node1"), "drain");
 	CHECK_LISTED("restart web: its next run could not start");
 	CHECK_LISTED("`triton node activate n1`");
+}
+
+TEST(a_sleeping_service_is_listed_if_it_could_not_fail_over_or_wake)
+{
+	struct task first;
+
+	open_datacenter(2);
+	put.spec.scale = (struct scale_policy){ .max = 1, .requests = 1, .idle_ns = NS_PER_SECOND };
+	put.template.container.mounts = failover_mount("data");
+	deploy();
+	first = started(1);
+	for (int i = 0; i < 10; i++)
+		step();
+	fixture_exited(&f, first.container, 0);
+	step();
+	REQUIRE(service_now().spec.replicas == 0);
+	CHECK_STR(listed(), "");
+	availability_set(other_than(first.node), "drain");
+	CHECK_LISTED("failover data: ");
+	node_set(first.node, "lost");
+	step();
+	CHECK_LISTED("volume data is on node");
 }
 
 TEST(a_job_that_misses_its_turn_is_listed_with_a_timeout_that_ends_the_run)
