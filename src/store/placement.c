@@ -16,6 +16,7 @@
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
 #include "store/pool.h"
+#include "store/restore.h"
 #include "store/service/service.h"
 #include "store/service/endpoint.h"
 #include "store/service/task.h"
@@ -188,6 +189,8 @@ COMMAND(cmd_node_disk)
 
 	if (record_load(c, room_key(c, c->node), node_room_fields, &n, e, "No such node: %.*s", STR_ARG(c->node)))
 		return -1;
+	if (n.disk_free && (q->free <= 0 || q->free > n.disk_free) && standbys_node_has_room(c, c->node, e))
+		return -1;
 	n.disk_free = q->free > 0 ? q->free : 0;
 	return txn_put(c->t, room_key(c, c->node), node_room_fields, &n, e);
 }
@@ -244,6 +247,7 @@ struct search {
 	struct strs         put_off;                  /* nodes that would take it, but where it is likely to fail */
 	bool                last_resort;              /* no other has: they are offered now */
 	struct str          closed;                   /* after a refusal: a drained or lost node that would take it otherwise */
+	struct str          better_home;              /* after a refusal: one that would take it if its node volume were there */
 	const struct container *replaced;             /* it comes from a lost node; else NULL */
 	struct pool         pool;                     /* of its own address, if it has one */
 	struct image_choice images;
@@ -532,6 +536,21 @@ static int offer_key(void *ctx, struct str key, struct str val)
 	return offer(ctx, str_drop(key, 23));         /* F/<20 digits>/ */
 }
 
+static bool is_tied_by_node_volume(const struct search *s)
+{
+	return s->tie.site && volume_is_node_volume(&s->tie.site->volume.options);
+}
+
+static bool would_take_with_volume(const struct search *s, const struct node_room *n)
+{
+	struct search moved = *s;
+	int64_t liking = 0;
+
+	moved.pin = n->node;
+	moved.tie = (struct reach){ 0 };
+	return why(&moved, n, &liking) == PLACE_OK && node_volume_check_arrival(s->c, s->tie.site->volume.name, n->node, &(struct err){ 0 }) == 0;
+}
+
 static int tally_one(void *ctx, struct str key, struct str val)
 {
 	struct search *s = ctx;
@@ -543,6 +562,8 @@ static int tally_one(void *ctx, struct str key, struct str val)
 		s->failed = true;
 	else
 		s->tally.n[why(s, &n, &liking)]++;
+	if (!s->failed && !s->better_home.n && is_tied_by_node_volume(s) && would_take_with_volume(s, &n))
+		s->better_home = n.node;
 	n.drained = n.lost = false;
 	if (!s->failed && s->c->placement && (!s->closed.n || place_lost(s->c, s->closed)) && why(s, &n, &liking) == PLACE_OK)
 		s->closed = n.node;
@@ -662,9 +683,9 @@ static int add_remedy(struct search *s, struct err *e)
 	if (s->closed.n && txn_get(s->c->t, a, key_make(a, KEY_NODE, s->closed, STR_NONE, STR_NONE), node_fields, &n, NULL) == 1)
 		remedy = n.shutdown || str_is(n.state, "lost") ? arena_printf(a, "bring node %.*s back", STR_ARG(n.name)) :
 			 arena_printf(a, "an operator can end a drain with `triton node activate %.*s`", STR_ARG(n.name));
-	else if (s->tie.site && volume_is_node_volume(&s->tie.site->volume.options))
-		remedy = reach_explain(a, &s->tie);
-	else if (s->tie.site)
+	else if (s->better_home.n && node_get(s->c, s->better_home, &n, NULL) == 1)
+		remedy = arena_printf(a, "move its volume with `triton volume move %.*s %.*s`", STR_ARG(s->tie.site->volume.name), STR_ARG(n.name));
+	else if (s->tie.site && !is_tied_by_node_volume(s))
 		remedy = arena_printf(a, "%s%.*s, which only node %.*s can reach; use a read-only bind or a " DRIVER_SHARED " volume", s->tie.cause,
 		                      STR_ARG(str_head(s->tie.object, 100)), STR_ARG(s->tie.site->home.name));
 	return err_set(e, e->code, "%s; %s", arena_cstr(a, str_of(e->msg)), remedy.p);

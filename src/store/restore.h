@@ -42,6 +42,8 @@ int standby_load(struct command_env *c, struct str volume, struct volume_standby
                  struct err *e); /* 1: found */
 /* The volume's newest snapshot or its options may have changed. */
 int standby_refresh(struct command_env *c, struct str volume, struct err *e);
+/* The node has more free disk space than before, so it may be tried again where it was full. */
+int standbys_node_has_room(struct command_env *c, struct str node, struct err *e);
 
 /* cmd/volume.c: saves a volume that was removed, under a name that is free. */
 int volume_recreate(struct command_env *c, struct volume *v, struct err *e);

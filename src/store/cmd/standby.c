@@ -11,6 +11,7 @@
 
 #define CANDIDATES_MAX 16 /* nodes that are tried with the volume's containers */
 #define RETRY_FIRST_NS NS_PER_SECOND
+#define CLEANUP_NS     NS_PER_MINUTE /* by then a node has deleted what it failed to unpack */
 
 static struct str key_of(struct command_env *c, struct str volume)
 {
@@ -132,6 +133,28 @@ static int review(struct command_env *c, struct str volume, bool update, struct 
 int standby_refresh(struct command_env *c, struct str volume, struct err *e)
 {
 	return review(c, volume, true, e);
+}
+
+/* The room that a failed attempt itself gives back is no reason for another. */
+int standbys_node_has_room(struct command_env *c, struct str node, struct err *e)
+{
+	auto_scan all = scan_copies(c, STR(KEY_STANDBY "/"), volume_standby_fields, e);
+	struct volume_standby s;
+
+	while (SCAN_NEXT(&all, &s)) {
+		struct strs still_full = { 0 };
+
+		if (!strs_has(&s.full, node) || c->now_ns - s.full_since.ns < CLEANUP_NS)
+			continue;
+		for (size_t i = 0; i < s.full.n; i++)
+			if (!str_eq(s.full.v[i], node))
+				strs_add(c->a, &still_full, s.full.v[i]);
+		s.full = still_full;
+		if (txn_put(c->t, key_make(c->a, KEY_STANDBY, s.account, s.volume),
+		            volume_standby_fields, &s, e))
+			return -1;
+	}
+	return all.rc;
 }
 
 COMMAND(cmd_standby_review)
