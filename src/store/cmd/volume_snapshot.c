@@ -356,6 +356,9 @@ COMMAND(cmd_volume_snapshot_report)
 		plan.bytes_total = q->bytes_total;
 		plan.bytes_done = q->bytes_done;
 		plan.frozen_ms = q->frozen_ms;
+		/* Whatever made the schedule fail may be mended, so its retry need not wait. */
+		if (!q->pending && !q->error.n && plan.schedule_error.n && plan.due.ns)
+			plan.due.ns = MIN(plan.due.ns, c->now_ns);
 	}
 	if (!q->pending && standby_refresh(c, v.name, e))
 		return -1;
