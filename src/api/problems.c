@@ -211,8 +211,15 @@ static struct failures failures_read(struct problem_search *q, const struct serv
 	return f;
 }
 
-static int obstacle_find(struct problem_search *q, struct tasks *all, struct str *obstacle,
-                         struct err *e)
+static struct str failure_cause(struct arena *a, const struct service *s, const char *prefix,
+                                const struct task *failed)
+{
+	return arena_printf(a, "%s%.*s; see `docker service logs %.*s`", prefix,
+	                    STR_ARG(failed->error), STR_ARG(s->spec.name));
+}
+
+static int obstacle_find(struct problem_search *q, const struct service *s, struct tasks *all,
+                         struct str *obstacle, struct err *e)
 {
 	for (size_t i = 0; i < all->n && !obstacle->n; i++) {
 		struct task shown = all->v[i];
@@ -222,15 +229,11 @@ static int obstacle_find(struct problem_search *q, struct tasks *all, struct str
 		if (task_diagnose(q->t, q->a, &shown, e))
 			return -1;
 		*obstacle = shown.error;
+		/* It is being stopped for a fault of its own, and that error names no remedy. */
+		if (shown.faulty && shown.error.n && str_eq(shown.error, all->v[i].error))
+			*obstacle = failure_cause(q->a, s, "", &shown);
 	}
 	return 0;
-}
-
-static struct str failure_cause(struct arena *a, const struct service *s, const char *prefix,
-                                const struct task *failed)
-{
-	return arena_printf(a, "%s%.*s; see `docker service logs %.*s`", prefix,
-	                    STR_ARG(failed->error), STR_ARG(s->spec.name));
 }
 
 int check_service_tasks(struct problem_search *q, const void *record, struct err *e)
@@ -247,7 +250,7 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 
 	if (s->removed)
 		return 0;
-	if (service_tasks(a, q->t, s, &all, e) || obstacle_find(q, &all, &cause, e))
+	if (service_tasks(a, q->t, s, &all, e) || obstacle_find(q, s, &all, &cause, e))
 		return -1;
 	f = failures_read(q, s, &all);
 	n = service_count(s, &all);
