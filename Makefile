@@ -220,9 +220,12 @@ $B/unit: $(UNITS) $B/libtriton.a | $(VENDOR)
 # A data center in one process (test/sim/world.h). Its replicas are the program's, with small pieces of everything.
 SIM_SMALL := -DLOG_SEGMENT_BYTES=16384 -DINFLIGHT_MAX=6 -DFEED_STEP_BYTES=1024 -DREPEAT_BYTES_PER_MS=5 -DCHUNK_BYTES=2048 -DSNAPSHOT_PIECE=4096 -DRESERVE_STEP=65536 -DRESERVE_LEAST=65536
 
+# API handlers run there without other roles or a client (test/sim/year_api.c).
+SIM_WRAP := -Wl,--wrap=ipc_call,--wrap=api_wait,--wrap=reply,--wrap=reply_text
+
 build/sim: $(SIM:%.c=build/simobj/%.o) build/libtriton.a | $(VENDOR)
 	$(call say,link,$@)
-	$Q$(call LINK,$(filter %.o,$^) build/obj/src/base/relro.o build/libtriton.a)
+	$Q$(call LINK,$(SIM_WRAP) $(filter %.o,$^) build/obj/src/base/relro.o build/libtriton.a)
 
 build/simobj/%.o: %.c Makefile | $(VENDOR)
 	@mkdir -p $(@D)

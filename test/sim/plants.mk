@@ -9,7 +9,7 @@ $(PLANTED): build/plant/%.o: build/plant/%.c FORCE
 
 build/plant/sim: PLANT_SMALL := $(SIM_SMALL)
 build/plant/sim: $(SIM:%.c=build/simobj/%.o) build/libtriton.a $(PLANTED) FORCE
-	$Q$(call LINK,$(PLANTED) $(filter-out $(PLANT:%.c=build/simobj/%.o) $(PLANTED),$(filter %.o,$^)) build/obj/src/base/relro.o build/libtriton.a)
+	$Q$(call LINK,$(SIM_WRAP) $(PLANTED) $(filter-out $(PLANT:%.c=build/simobj/%.o) $(PLANTED),$(filter %.o,$^)) build/obj/src/base/relro.o build/libtriton.a)
 
 build/plant/unit: $(UNITS) build/libtriton.a $(PLANTED) FORCE
 	$Q$(call LINK,$(PLANTED) $(UNITS) build/obj/src/base/relro.o build/libtriton.a)

@@ -6,7 +6,7 @@
 #include "cluster/engine_parts.h"
 #include "replica/parts.h"
 #include "sim/drbd_volume.h"
-#include "sim/year.h"
+#include "sim/year_seeds.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -292,6 +292,7 @@ int main(int argc, char **argv)
 		return 2;
 	setenv("SIM_DIR", dir, 1);
 	total = mmap(NULL, sizeof *total, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	coverage_begin();
 	for (next = first; next <= last || running;) {
 		if (next <= last && running < jobs) {
 			int slot = 0;
@@ -308,5 +309,7 @@ int main(int argc, char **argv)
 	}
 	remove_all(dir);
 	say_total(last - first + 1, bad);
+	if (first >= YEAR_SEEDS && !coverage_is_complete(last - first + 1))
+		return 1;
 	return bad != 0;
 }

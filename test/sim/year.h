@@ -1,41 +1,64 @@
 /* Seeds from YEAR_SEEDS on: services with data go through the events of ordinary life. The state,
- * its commands and the scheduler's choices are the program's. The nodes are models, and there is no
- * log: the leader is always there, and the lower seeds cover its loss.
+ * its commands, the scheduler's choices and the list of problems are the program's. The nodes are
+ * models, and there is no log: the leader is always there, and the lower seeds cover its loss.
  *
- *   year.c         the state, time, and one run
- *   year_leader.c  the scheduler role
- *   year_node.c    the node role, and the drivers of moves, snapshots and restores
- *   year_events.c  what users and operators do, and what goes wrong
- *   year_scale.c   a service follows its load, and does not oscillate
- *   year_check.c   in the end each service is whole, or says why not, and its remedy works */
+ *   year.c            the state and its copies, time, and one run
+ *   year_api.c        the program's API handlers, connected to that state
+ *   year_leader.c     the scheduler role
+ *   year_node.c       the node role and the doors
+ *   year_transfers.c  the drivers of moves, snapshots and restores
+ *   year_apps.c       the services of a seed, and whether one is whole
+ *   year_events.c     what users and operators do to services, and what goes wrong
+ *   year_chores.c     what else they do meanwhile
+ *
+ * The checks:
+ *
+ *   year_check.c      limits always hold, services spread, and removed ones leave nothing
+ *   year_data.c       no write is lost unless somebody gave it up, with or without sleep
+ *   year_promises.c   while the status has no problem, everything survives what it promises to
+ *   year_remedies.c   the remedy that a problem names is accepted, and ends that problem
+ *   year_scale.c      a service follows its load, and does not oscillate
+ *   year_coverage.c   the seeds together send every command, and each trait meets each event */
 #ifndef SIM_YEAR_H
 #define SIM_YEAR_H
 
+#include "api/api.h"
 #include "model/command.h"
 #include "model/keys.h"
+#include "model/problem.h"
 #include "model/service.h"
+#include "model/volume_restore.h"
+#include "sim/year_seeds.h"
 #include "store/view.h"
-
-#define YEAR_SEEDS 3000000
 
 #define OWNER     "alice"
 #define HOSTS_MAX 12
 #define APPS_MAX  3
+#define STEPS_MAX 20 /* with the beginning, each service has a bit of 64 for each step */
 #define TICK_MS   1000
+
+#define SETTLE_TICKS 150 /* after this, time alone mends nothing more */
+
+/* The command of a container that ends by itself. */
+#define COMMAND_ONCE "once"
 
 struct host {
 	struct str id, name;
 	bool removed, off, cut, disk_full;
 	bool booted;        /* and it has not registered since */
 	bool stopped_clean; /* its containers were stopped by a shutdown */
+	bool reported_full; /* by its last CMD_NODE_DISK */
 	int address;
 	int64_t stage, stage_ms;   /* of its shutdown; stage 0: none is under way */
-	int64_t heard_ms, mend_ms; /* mend_ms: when its present fault ends */
+	int64_t heard_ms, mend_ms; /* mend_ms: when its present fault ends; 0: not by itself */
 	int64_t released;          /* the revision of its last CMD_TASK_RELEASE */
+	unsigned loads;            /* a bit for each service that its door has reported as active */
 };
 
 enum storage_kind {
 	NO_VOLUME,
+	ANONYMOUS,
+	NODE_SCOPE,
 	LOCAL,
 	SHARED,
 	FAILOVER,
@@ -44,70 +67,136 @@ enum storage_kind {
 	BIND_WRITE,
 	STORAGES
 };
-enum flaw { SOUND, CRASHES, DOES_NOT_START, FITS_NOWHERE, FLAWS };
+enum flaw { SOUND, CRASHES, DOES_NOT_START, FITS_NOWHERE, HANGS, FLAWS };
 
-/* A service as its owner's stack file has it. */
-struct app {
-	struct str name, volume;
+/* The first traits are the kinds of storage. */
+enum trait { TRAIT_ASLEEP = STORAGES, TRAIT_SCHEDULED, TRAIT_PINNED, TRAIT_GLOBAL, TRAITS };
+
+/* What differs between the versions of a service. */
+struct release {
 	enum storage_kind storage;
+	struct str volume;
 	enum flaw flaw;
-	int version;
 	const struct host *pinned; /* by a constraint */
+};
+
+struct app {
+	struct str name;
 	struct service_spec spec;
+	struct release file;              /* as its owner's stack file has it now */
+	LIST_OF(struct release) releases; /* all that were deployed; a rollback returns to one */
+	bool sleeps;                      /* it does unless year.without_sleep is set */
+	bool attached;                    /* it has the network and the config */
+
+	bool in_demand;         /* requests keep coming */
+	uint64_t request;       /* the bit of a write that waits for a task */
+	int64_t request_end_ms; /* when its client gives up */
+	int64_t asked_ms;       /* a job is whole once a run has ended since then */
+	int64_t finished_ms;
 };
 
 extern struct year {
 	bool failed;
+	bool without_sleep;
 	int64_t now_ms, elected_ms;
 	int64_t clock_error_ms; /* of the leader */
 	struct host hosts[HOSTS_MAX];
 	struct app apps[APPS_MAX];
 	int host_count, app_count;
+	struct str network, config; /* ids */
 	struct view *view;
 	struct arena lasting, tick; /* what is read lives until the next tick */
 	struct err e;               /* of the last command */
 	struct str result;
 } year;
 
-struct container_list {
-	struct container *v;
-	size_t n;
+/* An event may concern the service and the machine that were drawn with it. */
+struct target {
+	struct app *app;
+	struct host *host;
 };
 
-struct volume_list {
-	struct volume *v;
-	size_t n;
+enum scope { ON_APP, ON_HOST, ON_ALL };
+
+struct year_event {
+	const char *name;
+	void (*happen)(struct target at);
+	enum scope scope;
 };
+#define YEAR_EVENT(function, scope)        \
+	{                                  \
+#function, function, scope \
+	}
+
+/* Both end with an entry without a name. */
+extern const struct year_event year_events[], year_chores[];
 
 /* NOLINTBEGIN(bugprone-macro-parentheses): the argument is declared */
 #define EACH_IN(item, list) \
 	for (typeof((list).v) item = (list).v; item && item < (list).v + (list).n; item++)
-#define EACH_HOST(h)  for (struct host *h = year.hosts; h < year.hosts + year.host_count; h++)
-#define EACH_APP(app) for (struct app *app = year.apps; app < year.apps + year.app_count; app++)
+#define EACH_HOST(h) for (struct host *h = year.hosts; h < year.hosts + year.host_count; h++)
+#define EACH_APP(a)  for (struct app *a = year.apps; a < year.apps + year.app_count; a++)
 /* NOLINTEND(bugprone-macro-parentheses) */
 
 /* --- year.c --- */
 
-bool year_run_seed(uint64_t seed);
+/* Each step of a history has its own sequence of year_roll(), so that it is the same step with and
+ * without sleep. What the machines leave to chance comes from year_chance(). */
 int year_roll(int n);
+int year_chance(int n);
+
 void year_trace(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void year_fail(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 void year_tick(void);
+void year_wait(int ticks);
+void year_tick_within_request(void); /* it keeps year.tick */
 
-/* Returns whether the command succeeded. `from` is NULL for a client or the scheduler. */
+/* Runs `check` in a child process, on a copy of the state and of the machines. A failure there is
+ * one here too, and its message begins with `what`. */
+typedef void copy_check(const void *argument);
+void year_check_copy(struct str what, copy_check *check, const void *argument);
+/* The same, but a failure is only returned. */
+bool year_try_copy(copy_check *check, const void *argument);
+
+/* These return whether the command succeeded. `from` is NULL for a client or the scheduler. */
 bool year_send(const struct host *from, const char *account, int cmd, const struct field *f,
                const void *in);
+bool year_send_payload(const struct host *from, struct str account, int cmd, struct str payload);
 #define AS_OWNER(from, cmd, type, ...) \
 	year_send(from, OWNER, cmd, type##_fields, &(struct type)__VA_ARGS__)
 #define AS_OPERATOR(from, cmd, type, ...) \
 	year_send(from, OPERATOR_ACCOUNT, cmd, type##_fields, &(struct type)__VA_ARGS__)
+bool told(bool accepted); /* traces a refusal */
+int64_t year_revision(void);
+
+/* Decodes the result of the last command. */
+void year_result(const struct field *f, void *out);
+#define RESULT(type, out) year_result(type##_fields, &(out))
 
 void year_list(const char *prefix, const struct field *f, size_t size, void *list);
 #define READ_ALL(key, type, out) year_list(key "/", type##_fields, sizeof(struct type), &(out))
 struct pairs year_scan(struct str prefix); /* the keys come without the prefix */
-struct service service_of(const struct app *app);
+
+/* These return a zeroed record, or NULL, for what does not exist. */
+struct container container_with(struct str id);
+struct volume volume_named(struct str name);
+struct node node_of(const struct host *h);
 struct host *host_named(struct str id_or_name);
 struct host *home_of(struct str volume);
+
+/* --- year_api.c --- */
+
+/* A request of that account, as the operations of src/api take it. It lasts until its scope ends.
+ */
+struct req *request_begin(const char *login);
+void request_end(struct req **r);
+#define auto_request __attribute__((cleanup(request_end))) struct req *
+
+/* Calls a handler, and returns whether it succeeded. `name` is the variable of its path, and
+ * `option` that of its query; both may be empty. */
+bool api_handle(const char *login, endpoint_fn *handler, struct str name, struct pair option);
+
+struct problems status_problems(void); /* what `triton status` shows to an operator */
 
 /* --- year_leader.c --- */
 
@@ -115,29 +204,108 @@ void leader_work(void);
 
 /* --- year_node.c --- */
 
+#define DISK_FULL "no space left on device"
+
 bool host_is_reachable(const struct host *h);
+bool host_is_working(const struct host *h); /* and it has registered since its boot */
+bool host_is_open(const struct host *h);    /* it is reachable, and takes new work */
 void host_join(void);
+void host_shut_down(struct host *h);
 void host_mend(struct host *h);
+void container_crash(const struct container *c);
+void hosts_copy_images(void);
 void hosts_work(void);
 
-/* --- year_events.c; each returns whether the command was accepted --- */
+/* --- year_transfers.c --- */
 
-void events_begin(void);
-void event_happen(void);
-bool app_release(struct app *app, enum flaw flaw); /* deploys a new version */
+void transfers_work(void);
+
+/* --- year_apps.c --- */
+
+void apps_create(void);
+void app_choose_storage(struct app *app);
+struct mount_point app_mount(const struct app *app);
+bool app_deploy(struct app *app);                  /* the last version again */
+bool app_release(struct app *app, enum flaw flaw); /* a new version */
+
+struct app *app_named(struct str name);
+struct service service_of(const struct app *app);
+struct tasks tasks_of(const struct service *s);
+struct task_template template_of(const struct service *s);
+struct release release_of(const struct app *app); /* the one that the service has now */
+bool app_is_job(const struct app *app);
+bool app_is_on(const struct app *app, const struct host *h); /* with a task or a volume */
+unsigned app_traits(const struct app *app);                  /* a bit for each */
+const char *trait_name(int trait);
+
+/* From now on each service is in demand, and each job has to run again. */
+void apps_demand(void);
+bool app_is_whole(const struct app *app);
+void app_describe(const struct app *app);
+
+/* --- year_events.c; each returns whether it was accepted --- */
+
+void history_step(void);
 bool owner_restores(struct str volume);
-bool owner_moves(struct str volume);
+bool owner_moves(struct str volume, const struct host *to); /* NULL: to any other */
+bool owner_snapshots(struct str volume);
 bool operator_activates(struct str node);
+bool operator_removes(struct host *h, bool force);
+
+/* --- year_chores.c --- */
+
+void chores_begin(void);
 
 /* --- year_check.c --- */
 
 void check_tasks(void);
-void check_recovery(void);
+struct app *settle(void); /* returns a service that time has not mended */
 void check_rebalancing(void);
 void check_removal(void);
+
+/* --- year_data.c; a write is one bit --- */
+
+struct outcome {
+	uint64_t acknowledged, given_up;
+	uint64_t visible; /* to the tasks of the services that sleep, at the end */
+};
+
+void data_request(struct app *app, int step);
+void data_write(struct app *app, const struct container *c);
+uint64_t data_snapshot(struct str volume);
+void data_moved(struct str volume, const struct host *to);
+void data_restored(const struct volume_restore *r, uint64_t snapshot);
+
+uint64_t data_of_removed(const struct volume *v);
+void data_expect_back(struct str volume); /* it is gone, but an undelete has begun */
+
+/* What loses data by the manual, or because a person insists. */
+void data_give_up_volume(struct str volume);
+void data_give_up_host(const struct host *h);
+void data_give_up_anonymous(const struct app *app); /* its tasks are replaced */
+void data_disturb(const struct host *h);            /* the tasks there may be */
+
+void check_volumes(void); /* none with wanted data has gone since the last call */
+void check_data_of_sleepers(void);
+struct outcome data_outcome(void);
+void check_same_data(struct outcome with_sleep, struct outcome without);
+
+/* --- year_promises.c --- */
+
+void check_promises(void);
+
+/* --- year_remedies.c --- */
+
+void check_remedies(void); /* in a copy, in which one fault lasts */
+void check_recovery(void);
 
 /* --- year_scale.c --- */
 
 void check_scaling(void);
+
+/* --- year_coverage.c --- */
+
+void coverage_count_command(int cmd);
+void coverage_count_event(const struct year_event *event, unsigned traits);
 
 #endif

@@ -72,6 +72,7 @@ static struct map *services_to_sweep(void)
 			abort();
 		service_driver_init(&driver, &loop, year.view, NULL);
 	}
+	driver.view = year.view; /* a copy of the state has its own */
 	service_driver_lead(&driver, elected_ms == year.elected_ms);
 	elected_ms = year.elected_ms;
 	return &driver.unswept;
@@ -96,13 +97,32 @@ static void step_services(void)
 	}
 }
 
+static void review_standbys(void)
+{
+	struct volume_standbys all;
+	auto_view t = { 0 };
+
+	if (view_begin(year.view, &t, NULL))
+		abort();
+	all = standbys_to_review(&t, &year.tick);
+	EACH_IN (s, all) {
+		AS_OWNER(NULL, CMD_STANDBY_REVIEW, by_name, { s->volume });
+	}
+}
+
 void leader_work(void)
 {
+	struct pairs removed = year_scan(STR(KEY_LEAVING_NODE "/"));
 	struct nodes all;
 
 	READ_ALL(KEY_NODE, node, all);
 	EACH_IN (n, all) {
 		judge(n);
 	}
+	EACH_IN (n, removed) {
+		AS_OPERATOR(NULL, CMD_NODE_FORGET, by_id, { n->key });
+	}
+	if (year.now_ms % PASS_MS == 0)
+		review_standbys();
 	step_services();
 }

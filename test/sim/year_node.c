@@ -4,38 +4,40 @@
 
 #include "base/clock.h"
 #include "base/version.h"
+#include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
-#include "model/migration.h"
-#include "model/object.h"
+#include "model/failover.h"
+#include "model/room.h"
 #include "model/shutdown.h"
-#include "model/volume_restore.h"
-#include "model/volume_snapshot.h"
 
-#include <errno.h>
+#define JOB_MS 3000
+#define RUN_MS 20000 /* of `triton service run` */
 
-#define MOVE_ATTEMPTS 8
-#define DISK_FULL     STR("no space left on device")
+/* Of a container that will end by itself. */
+struct ending {
+	struct str id;
+	int64_t gen, at_ms;
+};
+static LIST_OF(struct ending) endings;
 
 bool host_is_reachable(const struct host *h)
 {
 	return h && !h->removed && !h->off && !h->cut;
 }
 
-static bool is_working(const struct host *h)
+bool host_is_working(const struct host *h)
 {
 	return host_is_reachable(h) && !h->booted;
 }
 
-/* --- containers --- */
-
-static bool container_named(struct str id, struct container *c)
+bool host_is_open(const struct host *h)
 {
-	struct pairs found =
-		year_scan(key_make(&year.tick, KEY_CONTAINER, STR(OWNER), id, STR_NONE));
+	struct node n = node_of(h);
 
-	*c = (struct container){ 0 };
-	return found.n && rec_decode(&year.tick, found.v[0].val, container_fields, c, NULL) == 0;
+	return host_is_reachable(h) && !node_is_leaving(&n);
 }
+
+/* --- containers --- */
 
 static void report(const struct host *h, struct str id, struct node_report r)
 {
@@ -52,7 +54,13 @@ static struct str start_error(const struct host *h, const struct container *c)
 		return STR("executable file not found");
 	if (c->mounts.n && !host_is_reachable(home_of(c->mounts.v[0].name)))
 		return STR("the home of a volume does not answer");
-	return h->disk_full ? DISK_FULL : STR_NONE;
+	return h->disk_full ? STR(DISK_FULL) : STR_NONE;
+}
+
+void container_crash(const struct container *c)
+{
+	report(host_named(c->node), c->id,
+	       (struct node_report){ .exited = true, .gen = c->start_gen, .exit_code = 1 });
 }
 
 static void start(const struct host *h, const struct container *c)
@@ -63,35 +71,90 @@ static void start(const struct host *h, const struct container *c)
 	r.start_failed = !r.running;
 	r.exit_code = r.running ? 0 : 128;
 	report(h, c->id, r);
-	if (r.running && str_starts(c->config.image, STR("crashing")))
-		report(h, c->id,
-		       (struct node_report){ .exited = true, .gen = r.gen, .exit_code = 1 });
+	if (!r.running)
+		return;
+	if (c->host.auto_remove && c->exits)
+		year_fail("the command of %.*s begins a second time", STR_ARG(c->name));
+	if (str_starts(c->config.image, STR("crashing")))
+		container_crash(c);
+	else if (strs_has(&c->config.cmd, STR(COMMAND_ONCE)) &&
+	         !str_starts(c->config.image, STR("hanging")))
+		ARENA_APPEND(&year.lasting, &endings,
+		             (struct ending){ arena_str(&year.lasting, c->id), r.gen,
+		                              year.now_ms + (c->task.id.n ? JOB_MS : RUN_MS) });
+}
+
+/* Returns false if that has to wait for its node. */
+static bool finish(const struct ending *ending)
+{
+	struct container c = container_with(ending->id);
+	struct app *app = app_named(pairs_value(&c.config.labels, LABEL_SERVICE_NAME));
+
+	if (!container_is_running(&c) || c.gen != ending->gen)
+		return true;
+	if (!host_is_working(host_named(c.node)) || c.status == STATUS_PAUSED)
+		return false;
+	if (app && c.task.id.n) {
+		data_write(app, &c);
+		app->finished_ms = year.now_ms;
+	}
+	report(host_named(c.node), c.id, (struct node_report){ .exited = true, .gen = c.gen });
+	return true;
+}
+
+static void finish_due(void)
+{
+	size_t kept = 0;
+
+	EACH_IN (ending, endings) {
+		if (ending->at_ms > year.now_ms || !finish(ending))
+			endings.v[kept++] = *ending;
+	}
+	endings.n = kept;
+}
+
+/* Every signal ends the container. */
+static void tend_running(const struct host *h, const struct container *c)
+{
+	struct node_report r = { .gen = c->gen, .kill_gen = c->kill_gen, .net_gen = c->net_gen };
+
+	if (c->kill_gen != c->kill_done) {
+		r.killed = r.exited = true;
+		r.exit_code = 128 + c->kill_signal;
+	} else if (c->net_gen != c->net_done) {
+		r.networked = true;
+	} else if (c->want_paused != (c->status == STATUS_PAUSED)) {
+		r.paused = c->want_paused;
+		r.unpaused = !c->want_paused;
+	} else {
+		return;
+	}
+	report(h, c->id, r);
 }
 
 /* The decisions of node/life.c. */
 static void tend(const struct host *h, struct str id)
 {
-	struct container c;
-	bool runs, restarts;
+	struct container c = container_with(id);
+	bool runs = container_is_running(&c);
+	bool restarts = c.gen < c.start_gen || c.status == STATUS_RESTARTING;
 
-	if (!container_named(id, &c) || !str_eq(c.node, h->id)) {
+	if (!str_eq(c.node, h->id))
 		report(h, id, (struct node_report){ .removed = true });
-		return;
-	}
-	runs = container_is_running(&c);
-	restarts = c.gen < c.start_gen || c.status == STATUS_RESTARTING;
-	if (c.want == WANT_REMOVED)
+	else if (c.want == WANT_REMOVED)
 		report(h, id,
 		       (struct node_report){ .exited = runs, .removed = true, .gen = c.gen });
 	else if (runs && (c.want == WANT_STOPPED || c.move || restarts))
 		report(h, id, (struct node_report){ .exited = true, .gen = c.gen });
+	else if (runs)
+		tend_running(h, &c);
 	else if (c.want == WANT_RUNNING && restarts && !c.held && h->stage < SHUTDOWN_SNAPSHOT)
 		start(h, &c);
 }
 
 static void report_all_ended(const struct host *h)
 {
-	struct container_list all;
+	struct containers all;
 
 	READ_ALL(KEY_CONTAINER, container, all);
 	EACH_IN (c, all) {
@@ -106,117 +169,91 @@ static void report_all_ended(const struct host *h)
 	}
 }
 
-static bool have_stopped(struct pairs containers)
+/* The api role does this for a task that has ended, and its service waits for it. */
+static void keep_log(const struct task *t)
 {
-	struct container c;
+	if (task_has_ended(t) && task_log_is_open(t) && host_is_working(host_named(t->node)))
+		AS_OWNER(NULL, CMD_TASK_LOG_KEEP, task_log_keep,
+		         { .service = t->service, .task = t->id, .from = t->kept, .to = t->kept });
+}
 
-	EACH_IN (p, containers) {
-		if (container_named(p->key, &c) && container_is_running(&c) &&
-		    host_is_reachable(host_named(c.node)))
-			return false;
+/* --- images --- */
+
+/* The model has no layers, so each node with room can get any image. Only the status asks. */
+void hosts_copy_images(void)
+{
+	LIST_OF(struct image) all;
+
+	READ_ALL(KEY_IMAGE, image, all);
+	EACH_HOST (h) {
+		struct pairs held = year_scan(key_prefix(&year.tick, KEY_IMAGE_COPY, h->id));
+		struct image_holdings news = { 0 };
+
+		EACH_IN (image, all) {
+			struct str name = arena_printf(&year.tick, "%.*s/%.*s",
+			                               STR_ARG(image->account), STR_ARG(image->id));
+
+			if (!pairs_get(&held, name))
+				strs_add(&year.tick, &news.added, name);
+		}
+		if (news.added.n && host_is_working(h) && !h->disk_full)
+			year_send(h, OPERATOR_ACCOUNT, CMD_IMAGE_HOLDINGS, image_holdings_fields,
+			          &news);
 	}
-	return true;
 }
 
-/* --- moves, snapshots and restores (api/transfer) --- */
+/* --- requests --- */
 
-static const char *next_action(const struct migration *m)
+static bool app_is_active(const struct app *app)
 {
-	if (!m->attempt)
-		return "attempt";
-	if (m->switched || !str_is(m->phase, "switch"))
-		return "next";
-	if (!m->held)
-		return "hold";
-	return have_stopped(migration_stops(&year.tick, m)) ? "commit" : "progress";
+	return app->in_demand || (app->request && year.now_ms < app->request_end_ms);
 }
 
-static bool move_step(const struct host *h, const struct migration *m, const char *action)
+static void door_report(struct host *h)
 {
-	year_trace("  move of %.*s to %.*s: %s", STR_ARG(m->name), STR_ARG(m->target_name), action);
-	return AS_OWNER(h, CMD_MIGRATION_STEP, migration_step,
-	                { .id = m->id, .action = str_of(action), .attempt = m->attempt });
-}
+	struct service_loads loads = { 0 };
+	unsigned active = 0;
 
-static void drive_move(const struct migration *m)
-{
-	const struct host *h = host_named(m->source), *target = host_named(m->target);
-	bool copies = m->switched || (host_is_reachable(target) && !target->disk_full);
-
-	if (!is_working(h) || !str_is(m->state, "running"))
-		return;
-	if (copies && move_step(h, m, next_action(m)))
-		return;
-	if (m->attempt >= MOVE_ATTEMPTS || !move_step(h, m, "attempt"))
-		move_step(h, m, "fail");
-}
-
-/* One empty archive stands for all snapshots of a volume. */
-static void take_snapshot(const struct snapshot_plan *plan)
-{
-	struct snapshot_plan done = { .volume = plan->volume, .name = plan->name };
-	struct object_change archive = {
-		.parents = true, .object = { .md5 = STR("0123456789abcdef"), .copies = 1 }
-	};
-	bool due = plan->due.ns && plan->due.ns <= clock_wall_ns();
-	const struct host *h = plan->pending || due ? home_of(plan->volume) : NULL;
-
-	if (!is_working(h))
-		return;
-	archive.path = arena_printf(&year.tick, "/" OWNER "/stor/volume-snapshots/%.*s/latest",
-	                            STR_ARG(plan->volume));
-	if (h->disk_full)
-		done.error = DISK_FULL;
-	else if (!year_send(h, OWNER, CMD_OBJECT_PUT, object_change_fields, &archive))
-		year_fail("a snapshot cannot be stored: %s", year.e.msg);
-	done.due.ns = plan->pending ? 0 : plan->due.ns;
-	year_send(h, OWNER, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &done);
-}
-
-static bool restore_step(const struct volume_restore *r, const char *action, struct str error)
-{
-	year_trace("  restore of %.*s on %.*s: %s %.*s", STR_ARG(r->volume),
-	           STR_ARG(r->target_name), action, STR_ARG(error));
-	return AS_OWNER(
-		host_named(r->target), CMD_RESTORE_STEP, restore_step,
-		{ .volume = r->volume, .id = r->id, .action = str_of(action), .error = error });
-}
-
-static void drive_restore(const struct volume_restore *r)
-{
-	const struct host *h = host_named(r->target);
-
-	if (!restore_is_running(r) || !is_working(h))
-		return;
-	if (r->installed || h->disk_full)
-		restore_step(r, "end", r->installed ? STR("") : DISK_FULL);
-	else if (r->switched && !have_stopped(r->containers))
-		return;
-	else if (!restore_step(r, r->switched ? "release" : "switch", STR("")) &&
-	         year.e.code != EINPROGRESS)
-		restore_step(r, "end", arena_str(&year.tick, str_of(year.e.msg)));
-}
-
-static void drive_transfers(void)
-{
-	struct volume_restores restores;
-	struct migrations moves;
-	struct {
-		struct snapshot_plan *v;
-		size_t n;
-	} plans;
-
-	READ_ALL(KEY_MIGRATION, migration, moves);
-	EACH_IN (m, moves) {
-		drive_move(m);
+	EACH_APP (app) {
+		active |= (unsigned)(app->sleeps && app_is_active(app)) << (app - year.apps);
 	}
-	READ_ALL(KEY_SNAPSHOT_PLAN, snapshot_plan, plans);
-	EACH_IN (plan, plans) {
-		take_snapshot(plan);
+	if (active == h->loads)
+		return;
+	EACH_APP (app) {
+		struct str id = service_of(app).id;
+
+		if (active >> (app - year.apps) & 1)
+			ARENA_APPEND(&year.tick, &loads.of,
+			             (struct service_load){
+					     arena_printf(&year.tick, OWNER "/%.*s", STR_ARG(id)),
+					     10, true });
 	}
-	READ_ALL(KEY_RESTORE, volume_restore, restores);
-	EACH_IN (r, restores) {
-		drive_restore(r);
+	if (year_send(h, OPERATOR_ACCOUNT, CMD_SERVICE_LOADS, service_loads_fields, &loads))
+		h->loads = active;
+}
+
+static void serve(const struct task *t)
+{
+	EACH_APP (app) {
+		struct container c;
+
+		if (!app->request || !app_is_active(app) || !str_eq(t->service, service_of(app).id))
+			continue;
+		c = container_with(t->container);
+		if (!app_is_job(app) && host_is_working(host_named(c.node)))
+			data_write(app, &c);
+	}
+}
+
+static void tasks_work(void)
+{
+	struct tasks all;
+
+	READ_ALL(KEY_TASK, task, all);
+	EACH_IN (t, all) {
+		if (t->serving)
+			serve(t);
+		keep_log(t);
 	}
 }
 
@@ -242,6 +279,22 @@ static void register_node(struct host *h)
 	h->booted = h->stopped_clean = false;
 }
 
+static void join_with_token(const struct host *h)
+{
+	struct str token = arena_printf(&year.tick, "token of %s", h->name.p);
+	struct node n = { .id = h->id,
+		          .name = h->name,
+		          .key = hash_sha256_hex(&year.tick, h->id),
+		          .records = triton_records };
+
+	if (!AS_OPERATOR(NULL, CMD_TOKEN_CREATE, join_token,
+	                 { .hash = hash_sha256_hex(&year.tick, token),
+	                   .expires.ns = clock_wall_ns() + NS_PER_HOUR }) ||
+	    !AS_OPERATOR(NULL, CMD_NODE_JOIN, node_join,
+	                 { .token = token, .node = n, .named = true }))
+		year_fail("a node cannot join: %s", year.e.msg);
+}
+
 void host_join(void)
 {
 	struct host *h = &year.hosts[year.host_count];
@@ -256,6 +309,8 @@ void host_join(void)
 		AS_OPERATOR(h, CMD_CLUSTER_INIT, cluster_init,
 		            { .cluster.name = STR("dc1"),
 		              .node = { .name = h->name, .records = triton_records } });
+	else
+		join_with_token(h);
 	register_node(h);
 }
 
@@ -268,6 +323,14 @@ void host_mend(struct host *h)
 	h->mend_ms = 0;
 }
 
+void host_shut_down(struct host *h)
+{
+	if (h->off || h->stage)
+		return;
+	h->stage = SHUTDOWN_REPLACE;
+	h->stage_ms = year.now_ms;
+}
+
 /* The stages and time limits of node/shutdown.c. */
 static void shut_down(struct host *h)
 {
@@ -277,10 +340,10 @@ static void shut_down(struct host *h)
 	};
 	struct shutdown_progress progress = { 0 };
 
-	if (is_working(h) &&
+	if (host_is_working(h) &&
 	    !AS_OPERATOR(h, CMD_NODE_SHUTDOWN, node_shutdown, { .stage = h->stage }))
 		year_fail("a stage of a shutdown is refused: %s", year.e.msg);
-	else if (is_working(h))
+	else if (host_is_working(h))
 		rec_decode(&year.tick, year.result, shutdown_progress_fields, &progress, NULL);
 	if (progress.waiting && year.now_ms < h->stage_ms + limit_s[h->stage] * 1000)
 		return;
@@ -290,26 +353,26 @@ static void shut_down(struct host *h)
 	h->off = h->stage == SHUTDOWN_LEAVE;
 	h->stage = h->off ? 0 : h->stage + 1;
 	h->stopped_clean |= h->stage == SHUTDOWN_SNAPSHOT;
-	if (h->stage == SHUTDOWN_SNAPSHOT && is_working(h))
+	if (h->stage == SHUTDOWN_SNAPSHOT && host_is_working(h))
 		report_all_ended(h);
 }
 
 static void host_work(struct host *h)
 {
 	struct pairs work = year_scan(key_prefix(&year.tick, KEY_WORK, h->id, STR_NONE));
-	struct pairs orphans = year_scan(key_prefix(&year.tick, KEY_ORPHAN, h->id, STR(OWNER)));
 	struct pairs draining = year_scan(STR(KEY_TASK_DRAINING "/"));
 	int64_t newest = 0, since;
 
 	h->heard_ms = year.now_ms;
 	if (h->booted)
 		register_node(h);
+	if (h->reported_full != h->disk_full &&
+	    AS_OPERATOR(h, CMD_NODE_DISK, disk_report, { .free = h->disk_full }))
+		h->reported_full = h->disk_full;
+	door_report(h);
 	EACH_IN (w, work) {
-		if (year_roll(4))
+		if (year_chance(4))
 			tend(h, w->key);
-	}
-	EACH_IN (volume, orphans) {
-		AS_OWNER(h, CMD_VOLUME_SET_ASIDE, by_name, { volume->key });
 	}
 	EACH_IN (task, draining) {
 		if (str_to_i64(task->val, &since) && since > newest)
@@ -330,5 +393,6 @@ void hosts_work(void)
 		if (h->stage)
 			shut_down(h);
 	}
-	drive_transfers();
+	finish_due();
+	tasks_work();
 }

@@ -73,9 +73,14 @@ void check_scaling(void)
 	struct app *app = &year.apps[0];
 	int64_t least = year_roll(3);
 
-	if (year.failed || app->storage != NO_VOLUME || app->spec.mode != MODE_REPLICATED)
+	if (year.failed || app->file.storage != NO_VOLUME || app->spec.mode != MODE_REPLICATED)
 		return;
-	app->pinned = NULL;
+	EACH_APP (other) { /* the doors report only the loads below */
+		other->in_demand = false;
+		other->request = 0;
+	}
+	year_tick();
+	app->file.pinned = NULL;
 	app->spec.scale = (struct scale_policy){ least, least + 1 + year_roll(8), 10,
 		                                 IDLE_TICKS * TICK_MS * NS_PER_MS };
 	if (!app_release(app, SOUND))

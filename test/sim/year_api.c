@@ -1,0 +1,136 @@
+/* The program's API handlers run in the simulation's process. The linker's --wrap (SIM_WRAP in the
+ * Makefile) gives them the functions below in place of other roles, time and a client. */
+#include "sim/year.h"
+
+#include "api/problem/list.h"
+#include "codec/rec.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#define PATIENCE_MS 30000 /* of a client */
+
+static struct api api = { .node_id = { "leader", 6 } };
+static struct listener listener = { .ctx = &api };
+
+struct req *request_begin(const char *login)
+{
+	struct req *r = calloc(1, sizeof *r);
+	struct principal *caller;
+
+	if (!r)
+		abort();
+	api.view = year.view;
+	caller = arena_new(&r->arena, struct principal);
+	caller->login = str_of(login);
+	caller->operator_ = str_is(caller->login, OPERATOR_ACCOUNT);
+	r->listener = &listener;
+	r->principal = caller;
+	r->start_ns = year.now_ms * NS_PER_MS;
+	return r;
+}
+
+void request_end(struct req **r)
+{
+	if (!*r)
+		return;
+	arena_release(&(*r)->arena);
+	buf_release(&(*r)->out);
+	free(*r);
+}
+
+bool api_handle(const char *login, endpoint_fn *handler, struct str name, struct pair option)
+{
+	auto_request r = request_begin(login);
+	struct err e;
+
+	pairs_add(&r->arena, &r->vars, STR("node"), name);
+	pairs_add(&r->arena, &r->vars, STR("name"), name);
+	pairs_add(&r->arena, &r->query, option.key, option.val);
+	if (handler(r, &e) == 0)
+		return true;
+	year.e = e;
+	return false;
+}
+
+struct problems status_problems(void)
+{
+	auto_request r = request_begin(OPERATOR_ACCOUNT);
+	struct problems found = { 0 }, kept = { 0 };
+
+	hosts_copy_images();
+	if (problems_read(r, NULL, &found, &year.e))
+		year_fail("the status cannot be read: %s", year.e.msg);
+	EACH_IN (p, found) {
+		struct problem copy;
+
+		rec_copy(&year.lasting, problem_fields, &copy, p);
+		ARENA_APPEND(&year.lasting, &kept, copy);
+	}
+	return kept;
+}
+
+/* --- what the handlers call --- */
+
+static int run_command(struct arena *a, const struct command_call *q, struct command_done *done,
+                       struct err *e)
+{
+	if (!year_send_payload(NULL, q->account, (int)q->cmd, q->payload))
+		return err_set(e, year.e.code, "%s", arena_cstr(a, str_of(year.e.msg)));
+	*done = (struct command_done){ year_revision(), arena_str(a, year.result) };
+	return 0;
+}
+
+/* The status asks from several threads, so this changes nothing. */
+static int ask_node(const struct remote_call *q, void *out, struct err *e)
+{
+	const struct host *h = host_named(q->node);
+	int64_t disk = INT64_C(4) << 40;
+
+	if (!host_is_reachable(h))
+		return err_set(e, ETIMEDOUT, "the node does not answer");
+	if (q->op != OP_NODE_INFO)
+		return err_set(e, ENOTSUP, "a simulated node has no files");
+	*(struct node_info *)out =
+		(struct node_info){ .disk = disk, .disk_free = h->disk_full ? 0 : disk };
+	return 0;
+}
+
+/* NOLINTBEGIN(bugprone-reserved-identifier): the linker prescribes these names */
+
+int __wrap_ipc_call(struct ipc_client *to, struct arena *a, struct ipc_call *call, struct err *e)
+{
+	(void)to;
+	if (call->op == OP_COMMAND)
+		return run_command(a, call->in, call->out, e);
+	if (call->op == OP_REMOTE)
+		return ask_node(call->in, call->out, e);
+	return call->op == OP_FRESH ? 0 : err_set(e, ENOTSUP, "that role is not simulated");
+}
+
+int __wrap_api_wait(struct req *r, int64_t seen, struct err *e)
+{
+	(void)seen;
+	year_tick_within_request();
+	if (year.now_ms - r->start_ns / NS_PER_MS > PATIENCE_MS)
+		return err_set(e, EPIPE, "the client has gone");
+	return 0;
+}
+
+int __wrap_reply(struct req *r, int status, const struct field *f, const void *body, struct err *e)
+{
+	(void)f;
+	(void)body;
+	(void)e;
+	r->status = status;
+	return 0;
+}
+
+int __wrap_reply_text(struct req *r, int status, const char *type, struct str body, struct err *e)
+{
+	(void)type;
+	(void)body;
+	return __wrap_reply(r, status, NULL, NULL, e);
+}
+
+/* NOLINTEND(bugprone-reserved-identifier) */

@@ -1,0 +1,273 @@
+/* The drivers of api/transfer. Each advances by one command in a tick, and chooses its snapshot
+ * with the program's own functions. */
+#include "sim/year.h"
+
+#include "api/transfer/restores.h"
+#include "api/transfer/volume_snapshots.h"
+#include "base/clock.h"
+#include "model/migration.h"
+#include "model/removed_volume.h"
+#include "model/volume_standby.h"
+
+#include <errno.h>
+#include <sys/param.h>
+
+#define MOVE_ATTEMPTS 8
+#define SET_ASIDE_MS  5000
+#define WRITES_HEADER "m-writes" /* stands for the files of a snapshot */
+
+static bool have_stopped(struct pairs containers)
+{
+	EACH_IN (p, containers) {
+		struct container c = container_with(p->key);
+
+		if (container_is_running(&c) && host_is_reachable(host_named(c.node)))
+			return false;
+	}
+	return true;
+}
+
+/* --- moves --- */
+
+static const char *next_action(const struct migration *m)
+{
+	if (!m->attempt)
+		return "attempt";
+	if (m->switched || !str_is(m->phase, "switch"))
+		return "next";
+	if (!m->held)
+		return "hold";
+	return have_stopped(migration_stops(&year.tick, m)) ? "commit" : "progress";
+}
+
+static bool move_step(const struct host *h, const struct migration *m, const char *action)
+{
+	struct migration after = { 0 };
+
+	year_trace("  move of %.*s to %.*s: %s", STR_ARG(m->name), STR_ARG(m->target_name), action);
+	if (!AS_OWNER(h, CMD_MIGRATION_STEP, migration_step,
+	              { .id = m->id, .action = str_of(action), .attempt = m->attempt }))
+		return false;
+	RESULT(migration, after);
+	EACH_IN (volume, after.volumes) {
+		if (after.switched && !m->switched)
+			data_moved(volume->key, host_named(after.target));
+	}
+	return true;
+}
+
+static void drive_move(const struct migration *m)
+{
+	const struct host *h = host_named(m->source), *target = host_named(m->target);
+	bool copies = m->switched || (host_is_reachable(target) && !target->disk_full);
+
+	if (!host_is_working(h) || !str_is(m->state, "running"))
+		return;
+	if (copies && move_step(h, m, next_action(m)))
+		return;
+	if (m->attempt >= MOVE_ATTEMPTS || !move_step(h, m, "attempt"))
+		move_step(h, m, "fail");
+}
+
+/* --- snapshots --- */
+
+static void header_add(struct object *o, const char *name, int64_t value)
+{
+	pairs_add(&year.tick, &o->meta.headers, str_of(name),
+	          arena_printf(&year.tick, "%lld", (long long)value));
+}
+
+static void snapshot_store(const struct host *h, struct str volume, struct str name)
+{
+	struct object_change archive = {
+		.parents = true, .object = { .md5 = STR("0123456789abcdef"), .copies = 1 }
+	};
+	auto_request r = request_begin(OWNER);
+	struct volume_snapshot latest;
+	struct volume_restore last;
+	int64_t files_ns;
+
+	api_restore_find(r, volume, &last, &year.e);
+	api_volume_snapshot_find(r, arena_printf(&year.tick, "%.*s@latest", STR_ARG(volume)),
+	                         &latest, &year.e);
+	files_ns = MAX(volume_named(volume).created.ns, last.origin_installed.ns);
+	archive.path = volume_snapshot_path(r, volume, name);
+	header_add(&archive.object, SNAPSHOT_AFTER_HEADER, MAX(latest.order, files_ns));
+	header_add(&archive.object, WRITES_HEADER, (int64_t)data_snapshot(volume));
+	if (!year_send(h, OWNER, CMD_OBJECT_PUT, object_change_fields, &archive))
+		year_fail("a snapshot cannot be stored: %s", year.e.msg);
+}
+
+/* A turn that is far away was planned before the time was set back. */
+static bool is_due(const struct snapshot_plan *plan)
+{
+	int64_t wait_ns = plan->due.ns - clock_wall_ns();
+	struct snapshot_schedule schedule = { 0 };
+	struct volume v;
+
+	if (plan->pending || !plan->due.ns || wait_ns <= NS_PER_MINUTE)
+		return plan->pending || (plan->due.ns && wait_ns <= 0);
+	v = volume_named(plan->volume);
+	snapshot_schedule_parse(&v.options, &schedule, &year.e);
+	return wait_ns > schedule.interval_ns + NS_PER_MINUTE;
+}
+
+static void take_snapshot(const struct snapshot_plan *plan)
+{
+	struct snapshot_plan done = { .volume = plan->volume, .name = plan->name };
+	const struct host *h = is_due(plan) ? home_of(plan->volume) : NULL;
+
+	if (!host_is_working(h) || str_is(volume_named(plan->volume).hold, HOLD_REPLACE))
+		return;
+	if (!plan->pending) {
+		done.due = plan->due;
+		done.name = arena_printf(&year.tick, "auto-%lld", (long long)year.now_ms);
+	}
+	if (h->disk_full)
+		done.error = STR(DISK_FULL);
+	else
+		snapshot_store(h, plan->volume, done.name);
+	year_send(h, OWNER, CMD_VOLUME_SNAPSHOT_REPORT, snapshot_plan_fields, &done);
+}
+
+static struct str name_of(const struct volume_snapshot *s)
+{
+	return arena_printf(&year.tick, "%.*s@%.*s", STR_ARG(s->volume), STR_ARG(s->name));
+}
+
+static void update_standby(struct volume_standby *s)
+{
+	const struct host *h = host_named(s->node);
+	int64_t wait_ns = s->retry.ns - clock_wall_ns();
+	auto_request r = NULL;
+	struct volume_snapshot newest;
+
+	if (s->done == s->wanted || !host_is_working(h) ||
+	    (wait_ns > 0 && wait_ns <= 2 * STANDBY_PATIENCE_NS))
+		return;
+	r = request_begin(OWNER);
+	s->snapshot = s->error = STR_NONE;
+	if (api_restore_newest(r, s->volume, &newest, &year.e) == 0)
+		s->snapshot = name_of(&newest);
+	if (s->snapshot.n && h->disk_full) {
+		s->error = STR(DISK_FULL);
+		strs_add(&year.tick, &s->full, s->node);
+	}
+	year_send(h, OWNER, CMD_STANDBY_REPORT, volume_standby_fields, s);
+}
+
+/* --- restores --- */
+
+static bool restore_step(const struct volume_restore *r, const char *action, struct str error)
+{
+	year_trace("  restore of %.*s from %.*s on %.*s: %s %.*s", STR_ARG(r->volume),
+	           STR_ARG(r->snapshot), STR_ARG(r->target_name), action, STR_ARG(error));
+	return AS_OWNER(host_named(r->target), CMD_RESTORE_STEP, restore_step,
+	                { .volume = r->volume,
+	                  .id = r->id,
+	                  .action = str_of(action),
+	                  .error = error,
+	                  .snapshot = r->snapshot });
+}
+
+static void restore_give_up(const struct volume_restore *r)
+{
+	restore_step(r, "end", arena_str(&year.tick, str_of(year.e.msg)));
+}
+
+static bool find_removed(const struct volume_restore *r, uint64_t *writes)
+{
+	struct removed_volumes all;
+
+	READ_ALL(KEY_REMOVED, removed_volume, all);
+	EACH_IN (it, all) {
+		if (str_eq(it->id, r->removed)) {
+			*writes = data_of_removed(&it->volume);
+			return true;
+		}
+	}
+	year_fail("the files of %.*s went during its undelete", STR_ARG(r->volume));
+	return false;
+}
+
+/* A failover chooses its snapshot here. */
+static bool unpack(struct volume_restore *it, uint64_t *writes)
+{
+	auto_request r = request_begin(OWNER);
+	struct volume_snapshot s;
+	struct object archive;
+
+	if (it->removed.n)
+		return find_removed(it, writes);
+
+	if (it->snapshot.n ? api_volume_snapshot_find(r, it->snapshot, &s, &year.e)
+	                   : api_restore_newest(r, it->volume, &s, &year.e))
+		return false;
+	it->snapshot = name_of(&s);
+	return object_stat(OBJECTS_OF(r), s.path, &archive, &year.e) == 0 &&
+	       str_to_u64(pairs_value(&archive.meta.headers, WRITES_HEADER), writes);
+}
+
+static void drive_restore(struct volume_restore *r)
+{
+	const struct host *h = host_named(r->target);
+	uint64_t writes;
+
+	if (!restore_is_running(r) || !host_is_working(h))
+		return;
+	if (r->installed || h->disk_full) {
+		restore_step(r, "end", r->installed ? STR("") : STR(DISK_FULL));
+	} else if (!unpack(r, &writes)) {
+		restore_give_up(r);
+	} else if (!r->switched) {
+		if (!restore_step(r, "switch", STR("")) && year.e.code != EINPROGRESS)
+			restore_give_up(r);
+	} else if (have_stopped(r->containers)) {
+		if (restore_step(r, "release", STR("")))
+			data_restored(r, writes);
+		else
+			restore_give_up(r);
+	}
+}
+
+/* --- removed volumes --- */
+
+static void set_aside(const struct removed_volume *it)
+{
+	const struct host *h = host_named(it->node);
+
+	if (!it->set_aside.ns && host_is_working(h))
+		year_send(h, OWNER, CMD_REMOVED_REPORT, removed_report_fields,
+		          &(struct removed_report){ .id = it->id, .bytes = 1 << 20 });
+}
+
+void transfers_work(void)
+{
+	struct removed_volumes removed = { 0 };
+	LIST_OF(struct snapshot_plan) plans;
+	struct volume_standbys standbys;
+	struct volume_restores restores;
+	struct migrations moves;
+
+	if (year.now_ms % SET_ASIDE_MS == 0)
+		READ_ALL(KEY_REMOVED "/" OWNER, removed_volume, removed);
+	EACH_IN (it, removed) {
+		set_aside(it);
+	}
+	READ_ALL(KEY_MIGRATION, migration, moves);
+	EACH_IN (m, moves) {
+		drive_move(m);
+	}
+	READ_ALL(KEY_SNAPSHOT_PLAN, snapshot_plan, plans);
+	EACH_IN (plan, plans) {
+		take_snapshot(plan);
+	}
+	READ_ALL(KEY_STANDBY, volume_standby, standbys);
+	EACH_IN (s, standbys) {
+		update_standby(s);
+	}
+	READ_ALL(KEY_RESTORE, volume_restore, restores);
+	EACH_IN (r, restores) {
+		drive_restore(r);
+	}
+}
