@@ -38,27 +38,6 @@ test_checklist() {
 	follow_page "$ROOT/docs/install.md"
 }
 
-# The nodes reach no registry, so this machine's PostgreSQL stands in for the public image.
-postgres_import() { # NAME
-	local applet
-	mkdir -p postgres/{bin,etc,var/run/postgresql}
-	cp "$(command -v busybox)" postgres/bin
-	for applet in sh chown; do ln -s busybox "postgres/bin/$applet"; done
-	printf '%s::/:/bin/sh\n' root:x:0:0 postgres:x:999:999 >postgres/etc/passwd
-	cat >postgres/start <<-'END'
-		chown postgres "$PGDATA" /var/run/postgresql
-		exec /usr/bin/setpriv --reuid 999 --regid 999 --clear-groups sh -ec '
-			[ -e "$PGDATA/PG_VERSION" ] || initdb --no-sync --pwfile "$POSTGRES_PASSWORD_FILE"
-			exec postgres -h "*"'
-	END
-	layer postgres /usr/bin/setpriv "$PG"/bin/{postgres,initdb,psql,pg_isready,pg_dump} \
-		"$PG"/lib/{plpgsql,dict_snowball}.so /usr/share/zoneinfo/UTC \
-		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop,extension/plpgsql*}
-	docker import -c 'CMD ["sh", "-e", "/start"]' -c 'STOPSIGNAL SIGINT' \
-		-c "ENV PATH=/bin:$PG/bin PGDATA=/var/lib/postgresql/data TZ=UTC" \
-		-c 'VOLUME /var/lib/postgresql/data' postgres.tar "$1"
-}
-
 images_short() { status_at 1 | jq '.images_short_of_copies // 0'; }
 
 home_of_the_database() { triton volume list | awk '$1 == "shop_pgdata" { print substr($2, 2) }'; }

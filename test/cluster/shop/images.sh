@@ -63,3 +63,27 @@ images_publish() {
 	publish app '{"Cmd": ["httpd", "-f", "-p", "8000", "-h", "/www"], "StopSignal": "SIGKILL",
 		"Env": ["PATH=/bin:/usr/bin:'"$PG"'/bin"]}'
 }
+
+# The nodes reach no registry, so this machine's PostgreSQL stands in for the public image.
+postgres_import() { # NAME
+	local applet
+	mkdir -p postgres/{bin,etc,var/run/postgresql}
+	cp "$(command -v busybox)" postgres/bin
+	for applet in sh chown; do ln -s busybox "postgres/bin/$applet"; done
+	printf '%s::/:/bin/sh\n' root:x:0:0 postgres:x:999:999 >postgres/etc/passwd
+	cat >postgres/start <<-'END'
+		chown postgres "$PGDATA" /var/run/postgresql
+		exec /usr/bin/setpriv --reuid 999 --regid 999 --clear-groups sh -ec '
+			if [ ! -e "$PGDATA/PG_VERSION" ]; then
+				initdb --no-sync --pwfile "$POSTGRES_PASSWORD_FILE"
+				echo "host all all all scram-sha-256" >>"$PGDATA/pg_hba.conf"
+			fi
+			exec postgres -h "*"'
+	END
+	layer postgres /usr/bin/setpriv "$PG"/bin/{postgres,initdb,psql,pg_isready,pg_dump} \
+		"$PG"/lib/{plpgsql,dict_snowball}.so /usr/share/zoneinfo/UTC \
+		"${PG/lib/share}"/{*.*,timezonesets,tsearch_data/english.stop,extension/plpgsql*}
+	docker import -c 'CMD ["sh", "-e", "/start"]' -c 'STOPSIGNAL SIGINT' \
+		-c "ENV PATH=/bin:$PG/bin PGDATA=/var/lib/postgresql/data TZ=UTC" \
+		-c 'VOLUME /var/lib/postgresql/data' postgres.tar "$1"
+}
