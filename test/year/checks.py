@@ -7,6 +7,7 @@ from pathlib import Path
 
 import alerts
 import history
+import residents
 from shell import (PATIENCE, TASKS, TRUTH, Finding, ask, ask_docker, ask_triton, attempt,
                    eventually, execute, report, require, run)
 
@@ -142,17 +143,20 @@ def nodes_agree(world):
 def tasks_agree(world):
     real = {service: world.containers(service) for service in world.services}
     agree("docker service ls",
-          {s["Name"]: s["Replicas"].split()[0] for s in ask_docker("docker service ls")},
+          {s["Name"]: s["Replicas"].split()[0] for s in ask_docker("docker service ls")
+           if not residents.is_ours(s["Name"])},
           {s.name: f"{len(real[s])}/{world.wanted(s)}" for s in real})
     agree("docker service ps",
           sorted((task["Name"].split(".")[0], task["Node"])
                  for task in ask_docker(f"docker service ps {names(real)}")
                  if task["CurrentState"].startswith("Running")),
           sorted((s.name, str(c.node)) for s in real for c in real[s]))
-    agree("docker ps", sorted(ask("docker ps -q").split()),
+    agree("docker ps",
+          sorted(c["ID"] for c in ask_docker("docker ps") if not residents.is_ours(c["Names"])),
           sorted(c.id[:12] for s in real for c in real[s]))
     agree("triton door status",
-          {route["name"]: route["ready"] for route in ask_triton("triton door status")["routes"]},
+          {route["name"]: route["ready"] for route in ask_triton("triton door status")["routes"]
+           if route["name"] != residents.Sleeper.host},
           {s.host: len(real[s]) for s in real if s.door})
 
 
@@ -212,14 +216,16 @@ def leftovers(world, node):
 def nothing_is_left(world):
     # Records have random bytes, and splitlines() would break at a U+0085 among them.
     keys = [json.loads(line)["key"] for line in ask("operator state dump --json").split("\n")[:-1]]
-    left = [key for key in keys if re.match("(c|v|O|service|template|task|snapplan|standby)/", key)]
+    left = [key for key in keys if re.match("(c|v|O|service|template|task|snapplan|standby|removed)/", key)]
     left += [str(thing) for node in world.nodes for thing in leftovers(world, node)]
     require(not left, TRUTH, "these are left:\n  " + "\n  ".join(left))
 
 
 def nothing_leaks(world):
-    run(f"docker stack rm {' '.join(service.kind for service in world.services)}")
+    run(f"docker stack rm {residents.STACK} {' '.join(service.kind for service in world.services)}")
     run("operator door disable")
     eventually(lambda: agree("docker ps -a", ask("docker ps -aq").split(), []))
     run("for volume in $(docker volume ls -q); do docker volume rm $volume; done")
+    for name in {volume["name"] for volume in ask_triton("triton volume list --removed")}:
+        run(f"triton volume purge {name}")
     eventually(lambda: nothing_is_left(world))

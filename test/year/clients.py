@@ -65,6 +65,13 @@ class Client(threading.Thread):
         self.judged = 0     # how many of them check_requests() has seen
         self.lost = set()   # rows that check_writes() has missed before
 
+    def successor(self):
+        """A thread starts only once. This returns one that goes on where this one stopped."""
+        client = Client(self.service, self.entrances)
+        client.numbers, client.requests = self.numbers, self.requests
+        client.judged, client.lost = self.judged, self.lost
+        return client
+
     def request(self, node, action, argument):
         return Request(self.service, node, action, argument).exchange(self.tls)
 

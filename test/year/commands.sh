@@ -86,6 +86,7 @@ new_machine() { # NODE old|new
 }
 discard_machine() { umount -l "$C/$1/data"; }
 
+restore_machine() { "$TRITON" restore backups --key backup.key --data-dir "$C/$1/data"; }
 boot_first() { echo "$1" >"$C/via" && switch_on "$1"; }
 boot_and_join() { # NODE [--worker]
 	switch_on "$1" --join "$(address_of "$(<"$C/via")"):2377" --token "$(token "$(<"$C/via")" "${@:2}")"

@@ -9,10 +9,12 @@ from random import Random
 
 import alerts
 import checks
+import disaster
 import evidence
 import history
 from clients import Client
 from events import EVENTS, WEIGHTS, NotNow, upgrade
+from residents import Residents
 from services import KINDS, Service
 from shell import REQUESTS, TASKS, TRUTH, WRITES, Finding, findings, report, run, say
 from world import World
@@ -63,16 +65,15 @@ def begin(world, kinds):
     for _ in range(4):
         world.add_node(release)
     run(f"open_account; open_door {release}")
-    if UPGRADE:
-        # The last release keeps the users of a volume on one node.
-        create(world, [s for s in services if not (s.volume and (s.is_global or s.one_per_node))])
-        say("== upgrade")
-        upgrade(world, Random(f"{SEED} upgrade"))
-    alerts.begin()
-    services = [service for service in services if service not in world.services]
     create(world, services)
     for service in services:
         checks.is_spread(world, service)
+    world.residents = Residents(world)
+    if UPGRADE:
+        say("== upgrade")
+        upgrade(world, Random(f"{SEED} upgrade"))
+        world.residents.check()
+    alerts.begin()
 
 
 def placement(world):
@@ -90,6 +91,7 @@ def play(world, name):
         say("it does not fit now")
         return
     checks.settle(world)
+    world.residents.check()
     for service in world.services:
         # Of two active nodes, only one may have been up when the tasks were placed.
         if set(world.containers(service)) - before[service] and len(world.active()) > 2:
@@ -103,7 +105,10 @@ def end(world):
     for client in world.clients.values():
         client.stop()
     checks.settle(world)
+    world.residents.job_runs_again()
+    disaster.back_up()
     checks.nothing_leaks(world)
+    disaster.restore(world)
 
 
 def verdict(world, again, finished):

@@ -72,6 +72,7 @@ class World:
         self.nodes = []
         self.via = None      # the node that commands talk to
         self.services = []
+        self.residents = None
         self.clients = {}    # by service
         self.schedules = {}  # by service
         self.outages = []
