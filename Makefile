@@ -262,7 +262,7 @@ build/bench/%: build/obj/test/bench/%.o build/libtriton.a | $(VENDOR)
 	$Q$(call LINK,$< build/obj/src/base/relro.o build/libtriton.a)
 
 # The harness of test/cluster: the wire, the clients, the checker of what they saw.
-HARNESS := build/harness/link build/harness/clients build/harness/check build/harness/writer
+HARNESS := build/harness/link build/harness/clients build/harness/check build/harness/writer build/harness/barrier
 
 .SECONDARY: $(HARNESS:build/harness/%=build/obj/test/cluster/lib/%.o)
 
