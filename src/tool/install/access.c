@@ -143,7 +143,7 @@ static int profile_make(struct install *i, const struct step *step, struct err *
 	m = i->manager;
 	if (profile_at(i, step->login, m->remote.host, e) == 0 ||
 	    (m->peer_ip.n && !str_eq(m->peer_ip, m->remote.host) &&
-	     profile_at(i, step->login, m->peer_ip, NULL) == 0))
+	     profile_at(i, step->login, m->peer_ip, &(struct err){ 0 }) == 0))
 		return 0;
 	return err_wrap(e,
 	                "this machine must reach TCP ports 8443 and 2376 of %s; admit them in your "
