@@ -140,7 +140,8 @@ int removed_set_aside(struct node_role *n, struct view_txn *t, struct str accoun
 	if (!owner)
 		return 0;
 	removed_look_soon(n);
-	return relocate(n, home, path_of(&a, owner->id), e);
+	/* A disk that has no room for one more name needs these files gone. */
+	return relocate(n, home, path_of(&a, owner->id), e) && e->code != ENOSPC ? -1 : 0;
 }
 
 /* An image that was brought back has the id of its record. */
