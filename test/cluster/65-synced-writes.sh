@@ -78,7 +78,7 @@ writer_start() { # DOCKER IMAGE FLAG...: in the volume $name, whose files are at
 synced() { echo $((10#$(cat "$source/synced"))); }
 has_changed() { [ "$(stat -c %z "$source/table")" != "$1" ]; }
 
-# Runs the command while the writer is in its second round, and waits for both.
+# Runs the command while the writer is in its second round, and waits for it.
 during_a_write() { # COMMAND...
 	local before copy watcher
 	before=$(stat -c %z "$source/table")
@@ -97,7 +97,6 @@ during_a_write() { # COMMAND...
 	sleep "1.$((seed * 7 % 10))"
 	throttle off
 	wait $copy
-	until_is 20 2 synced
 }
 
 volume_start() { # FLAG...
@@ -117,6 +116,7 @@ try_snapshot() {
 	timeout 300 "$WRITER" await-close "$source" >/dev/null &
 	closed=$!
 	during_a_write laptop volume snapshot "$name" during
+	until_is 20 2 synced
 	sleep 1.1
 	laptop volume snapshot "$name" after
 	until_is 30 "$name@after" standby_has
@@ -143,6 +143,7 @@ try_backup() {
 	volume_start
 	[ -d "$C/dest" ] || backup
 	during_a_write eval 'backup >"$C/during"'
+	until_is 20 2 synced
 	is "$(restored "$(backup | jq -r .name)" "$name-after")" 2 "$what"
 	restored "$(jq -r .name "$C/during")" "$name-during" || fail "$what"
 }
