@@ -8,9 +8,10 @@
 #include "door/protocol.h"
 #include "ipc/msg.h"
 
-#define PLAN_ORDER_BYTES (128 << 10) /* left free for an order, and for the plan's small members \
-	                              */
-#define PLAN_SITE_SECRETS 5          /* a certificate, and the password files of a route */
+/* Left free for an order, and for the plan's small members. */
+#define PLAN_ORDER_BYTES (128 << 10)
+
+#define PLAN_SITE_SECRETS 5 /* a certificate, and the password files of a route */
 
 DEFINE_LIST(door_sites, struct door_site);
 
