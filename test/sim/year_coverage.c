@@ -18,14 +18,16 @@ static const struct {
 	{ "volume.set-aside ",
 	  "it ends an orphan's key, which is written only while a node runs an earlier release" },
 	{ "vm.disk ", "it changes only the disk list of a stopped VM, and these nodes run none" },
-	{ "disk.restore backup.step blob.adopt ",
-	  "they record the steps of a backup and its restore, which test/year takes with real "
-	  "files" },
+	{ "backup.step blob.adopt ",
+	  "they belong to a backup and its restore, which test/year takes with real files" },
+	{ "disk.restore ",
+	  "it needs an instance without its disk, which only a restored data center has" },
 	{ "blob.change blob.disk storage.set storage.expire ",
 	  "they place and collect blobs, and the snapshots here are empty objects without one" },
-	{ "object.link object.update object.lock upload.begin upload.end bucket.set "
+	{ "object.update object.lock upload.begin upload.end bucket.set "
 	  "bucket.versioning lifecycle.expire s3.setting ",
-	  "they change only objects and buckets; of those, the model has only the put and the "
+	  "they change only objects and buckets; of those, the model has only the put, the link "
+	  "and the "
 	  "removal of a snapshot" },
 	{ "job.create job.change ",
 	  "they write only a compute job's record; its containers come from container.create" },

@@ -208,7 +208,8 @@ def leftovers(world, node):
     networks = ask(f"docker_at {world.via.number} network ls -q --no-trunc")  # the operator's
     processes = execute(f'ps -o comm= $(ip netns pids "$NS-{node.number}")').stdout.split()
     return [*node.cgroups(), *node.data.glob("containers/*"), *node.data.glob("fs/containers/*"),
-            *node.data.glob("fs/volumes/ann/*"), *run_dir.glob("shim/*"),
+            *node.data.glob("fs/volumes/ann/*"), *node.data.glob("fs/removed/*"),
+            *run_dir.glob("shim/*"),
             *(path for path in run_dir.glob("netns/" + "?" * 64) if path.name not in networks),
             *(f"{name} on {node}" for name in processes if re.search("shim|share|mount|openers", name))]
 
