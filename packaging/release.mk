@@ -11,7 +11,10 @@ $B/obj/src/tool/version.o: /usr/share/zoneinfo/tzdata.zi
 $B/obj/src/tool/version.o: private FLAGS += -DTRITON_TZDATA='"$(shell sed -n '1s/.* //p' /usr/share/zoneinfo/tzdata.zi)"'
 
 install: $B/triton ## copy the program, its systemd unit and the files of `make images` to DESTDIR/PREFIX
-	$(if $(wildcard $(DEB_IMAGES)),install -D -m 0644 -t $(DESTDIR)$(PREFIX)/lib/triton $(wildcard $(DEB_IMAGES)))
+	rm -f $(DEB_IMAGES:build/%=$(DESTDIR)$(PREFIX)/lib/triton/%)
+	for image in $(DEB_IMAGES); do \
+		[ ! $$image -nt $B/triton ] || install -D -m 0644 -t $(DESTDIR)$(PREFIX)/lib/triton $$image || exit; \
+	done
 	install -D -m 0755 $B/triton $(DESTDIR)$(PREFIX)/bin/triton
 	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system
 	sed 's,@PREFIX@,$(PREFIX),' packaging/triton.service >$(DESTDIR)$(PREFIX)/lib/systemd/system/triton.service

@@ -30,7 +30,7 @@ void serve_images_follow(struct serve *s)
 	struct spawned child;
 	struct err e;
 
-	if (s->data.worker || access(release_library(&a), F_OK))
+	if (s->data.worker || !release_image(&a, release_library(&a), "door", release_arch()))
 		return;
 	if (spawn(&follower, &child, &e)) {
 		log_failed("the images of this release are not installed", &e);

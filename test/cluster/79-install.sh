@@ -8,6 +8,7 @@
 N1=root@198.51.100.1 N2=ann@198.51.100.2 N3=root@198.51.100.3 N4=bob@198.51.100.4
 FORMER_RELEASE=dc2e7c4
 
+former_program() { echo "$("$ROOT/test/compat/build-release" $FORMER_RELEASE)/triton"; }
 triton_install() { laptop setsid -w "${RELEASE:-$C/release}/triton" install "$@"; }
 deploy() { laptop docker --context triton-deploy "$@"; }
 refusal() { "$@" 2>&1 && echo "it succeeded"; :; }
@@ -22,7 +23,7 @@ site() { # I [PATH] [FLAG OF CURL...]
 		"https://shop.example.test${2:-/}" "${@:3}"
 }
 
-site_deploy() {
+site_deploy() { # [SECONDS]
 	echo 198.51.100.1 >"$C/outside/site"
 	cat >"$LAPTOP/compose.yaml" <<-'END'
 		version: "3.8"
@@ -36,7 +37,13 @@ site_deploy() {
 		      labels: {triton.http.host: shop.example.test, triton.http.port: 8080}
 	END
 	deploy stack deploy -c compose.yaml shop
-	until_is 60 hello site 1
+	until_is "${1:-60}" hello site 1
+}
+
+former_door_add() {
+	git -C "$ROOT" archive $FORMER_RELEASE packaging | tar -x -C "$LAPTOP"
+	"$LAPTOP/packaging/door" "$(former_program)" |
+		server 1 sh -ec 'cat >/tmp/door.tar; triton system add /tmp/door.tar'
 }
 
 ufw_enable() { server "$1" sh -c 'ufw allow 22/tcp && ufw --force enable' >/dev/null; } # I
@@ -149,11 +156,16 @@ test_the_package_behind_a_proxy_and_ufw() {
 	has "$(triton_install --domain example.test --yes $N1)" "open ufw"
 	server 1 test ! -e /usr/local/bin/triton
 	is "$(triton_install --domain example.test --json $N1 | jq -c .done)" '[]'
-	site_deploy
+	echo 2 >"$C/outside/tokenless"
+	site_deploy 30
+	is "$(cat "$C/outside/tokenless")" 0
 	grep -q '^proxy acme-v02.api.letsencrypt.org:443 200' "$C/outside/log"
 	server 1 sh -c 'echo secret >/root/key; AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=key \
 		AWS_DEFAULT_REGION=us-east-1 triton backup schedule s3://bucket/triton --key /root/key'
 	until_ok 60 sh -c "nsenter -t $(server_pid 1) -a triton backup schedule --json | jq -e .last_good"
+	server 1 sh -c 'triton alert add https://hooks.slack.com/services/T/B/X --name chat && triton alert test chat'
+	echo 1.3 >"$C/outside/tls"
+	has "$(refusal server 1 triton alert test chat)" "allow TLS 1.2 there"
 
 	server 1 systemctl stop triton
 	server 1 dpkg --purge triton
@@ -183,8 +195,46 @@ test_the_images_follow_an_upgrade_of_the_package_unless_they_are_ones_own() {
 	is "$(backup_job .Spec)" "$job"
 
 	"$ROOT/packaging/backup" | server 1 sh -c 'cat >/tmp/own.tar && triton system add /tmp/own.tar'
-	is "$(server 1 triton system update)" ''
+	has "$(triton_install --yes $N1)" "with the package"
+	is "$(server 1 dpkg-query -W -f '${Version}' triton)" "$("$TRITON" version --json | jq -r .version)"
+	is "$(door_releases)" "$("$TRITON" version)"
 	is "$(release_of triton-backup)" local
+}
+
+# The door of the last release does not trust the CA. The new one must get the retry, and wait for
+# a CA that takes longer than the pause between two orders.
+test_a_new_door_orders_at_once_and_waits_for_a_slow_ca() {
+	world_create 1
+	triton_install --yes $N1
+	former_door_add
+	triton_install --domain example.test --yes $N1
+	(PATIENCE=1 site_deploy 1) || :
+	until_ok 30 sh -c "nsenter -t $(server_pid 1) -a triton door status | grep SSL"
+	echo 130 >"$C/outside/slow"
+	server 1 sh -ec 'triton system add /usr/local/lib/triton/triton-door-*; triton door enable'
+	until_ok 10 grep -q '^POST acme.* /order-plz' "$C/outside/log"
+	until_is 200 hello site 1
+	is "$(grep -c '^POST acme.* /order-plz' "$C/outside/log")" 1
+}
+
+test_it_goes_on_after_an_interruption_at_each_step() {
+	local runs=0 pid
+	world_create 1 2
+	ufw_enable 2
+	until grep -qs '^Data center' "$LAPTOP/out"; do
+		[ $((runs += 1)) -lt 20 ] || fail "it does not get anywhere: $(cat "$LAPTOP/out")"
+		: >"$LAPTOP/out"
+		laptop sh -c 'echo $$ >pid; exec setsid "$@" >out 2>&1' - "$C/release/triton" install \
+			--domain example.test --yes $N1 $N2 &
+		until_ok 60 grep -qE '^(\[2/|Data center|triton install:)' "$LAPTOP/out"
+		! grep '^triton install:' "$LAPTOP/out" || fail "$(cat "$LAPTOP/out")"
+		pid=$(cat "$LAPTOP/pid")
+		grep -q '^Data center' "$LAPTOP/out" || kill -TERM -- "-$pid" || :
+		wait $! || :
+	done
+	[ $runs -gt 4 ]
+	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377"
+	site_deploy
 }
 
 # Clients of a server that is off try the name's next address.
@@ -222,12 +272,11 @@ sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[2:], show)))' "$1" "$C/rel
 }
 
 test_the_last_release_is_upgraded_grows_and_reboots_under_requests() {
-	local former=$ROOT/build/cache/release-$FORMER_RELEASE/triton i requests
-	[ -x "$former" ] || "$ROOT/test/compat/build-release" $FORMER_RELEASE
+	local former i requests
+	former=$(former_program)
 	world_create 1 2 3 4
 	for i in 1 2 3; do former_release_start $i "$former"; done
-	(cd "$ROOT" && git archive $FORMER_RELEASE packaging) | tar -x -C "$LAPTOP"
-	"$LAPTOP/packaging/door" "$former" | server 1 sh -ec 'cat >/tmp/door.tar; triton system add /tmp/door.tar'
+	former_door_add
 	server 1 sh -ec 'cat >/tmp/ca.crt; triton door enable --acme-ca /tmp/ca.crt
 		triton account add ann --key /etc/ssh/authorized_keys
 		triton account domain add ann example.test' <"$C/outside/ca.crt"

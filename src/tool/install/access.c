@@ -255,7 +255,7 @@ static bool door_image_is_at_hand(struct install *i, const struct host *h)
 
 	if (host_has_package(h))
 		return changes || host_fact(h, "door").n;
-	return host_fact(h, "door").n ||
+	return (!changes && host_fact(h, "door").n) ||
 	       release_image(i->a, i->flags.from, "door", host_fact(h, "arch"));
 }
 
@@ -280,8 +280,14 @@ static int plan_images(struct install *i, struct err *e)
 	bool sent = !str_eq(host_fact(first, "running"), i->release);
 	struct str due = STR("");
 
-	if (!door_image_is_at_hand(i, first))
+	if (!door_image_is_at_hand(i, first)) {
+		if (sent && i->dc.door.enabled)
+			install_warn(i, NULL,
+			             "the door keeps its old image, since this program has no "
+			             "triton-door-%.*s.tar.gz beside it; give --from",
+			             STR_ARG(host_fact(first, "arch")));
 		return 0;
+	}
 	EACH_HOST (h, i)
 		if (str_eq(host_fact(h, "running"), i->release) && !host_has_package(h) &&
 		    !host_fact(h, "door").n && door_image_is_at_hand(i, h)) {

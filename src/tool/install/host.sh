@@ -123,6 +123,12 @@ put_images() {
 	done
 }
 
+# Those of the old release must go even if no others came: the node would take them for its own.
+replace_images() {
+	[ $PREFIX = /usr ] || rm -rf "$PREFIX/lib/triton"
+	put_images
+}
+
 # The package restarts a node that runs.
 put_program() {
 	if [ -e $STAGE/triton.deb ]; then
@@ -182,7 +188,7 @@ start() {
 
 await_start() {
 	began=$(($(date +%s) - 60))
-	await_health 1 || fail "the node is not healthy: $(last_words)"
+	await_health || fail "the node is not healthy: $(last_words)"
 }
 
 restart() { systemctl daemon-reload && systemctl restart --no-block triton.service; }
@@ -210,13 +216,13 @@ upgrade() {
 	fi
 	[ "$(unit MainPID)" != "$pid" ] || restart
 	if await_program "$($STAGE/triton version)"; then
-		put_images
+		replace_images
 		return
 	fi
 	why=$(last_words)
 	[ -e $STAGE/triton.service ] || cp "$UNIT" $STAGE
 	switch_to $old && fail "the new program did not become healthy, so the old one runs again: $why"
-	switch_to $STAGE && put_images && return # the last node may have raised the record format
+	switch_to $STAGE && replace_images && return # the last node may have raised the record format
 	fail "neither the new program nor the old one becomes healthy: $why"
 }
 

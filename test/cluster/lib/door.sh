@@ -11,7 +11,13 @@ door_needs() {
 	done
 }
 
+# With DOOR_BUNDLED=1 it is the image of a release, whose HAProxy may be newer than this machine's.
 door_image() { # prints its path
+	if [ ! -e "$C/door.tar" ] && [ "${DOOR_BUNDLED:-}" ]; then
+		mkdir "$C/bundled"
+		IMAGE_GZIP_LEVEL=1 "$ROOT/test/online" "$ROOT/packaging/images" "$(uname -m)" "$TRITON" "$C/bundled"
+		mv "$C"/bundled/triton-door-*.tar.gz "$C/door.tar"
+	fi
 	[ -e "$C/door.tar" ] || "$ROOT/packaging/door" "$TRITON" >"$C/door.tar"
 	echo "$C/door.tar"
 }

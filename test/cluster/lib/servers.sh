@@ -155,7 +155,7 @@ world_destroy() {
 	done
 	kill "$(cat "$C/outside/pid")"
 	place_remove 8 && place_remove 9
-	rm -rf "$LAPTOP" "$C/outside/log" "$C/outside/closed"
+	rm -rf "$LAPTOP" "$C"/outside/{log,closed,tls,slow,tokenless}
 }
 
 # Each test has a world of its own.
