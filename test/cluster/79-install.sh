@@ -178,20 +178,22 @@ door_releases() { api /containers/json | jq -r '.[].Labels | select(has("com.tri
 backup_job() { api /services/triton-backup | jq -c "$1"; } # FILTER
 
 test_the_images_follow_an_upgrade_of_the_package_unless_they_are_ones_own() {
-	local new job
+	local new job version
 	world_create 1
 	release_make "$C/next-release" "$ROOT/build/next/triton"
 	new=$("$C/next-release/triton" version)
 	package_install 1 "$(package_make "$C/release")"
 	triton_install --domain example.test --yes $N1
 	server 1 sh -c 'echo secret >/root/key; triton backup schedule /var/backups/dc --key /root/key --keep 3'
-	job=$(backup_job .Spec)
+	job=$(backup_job .Spec) version=$(backup_job .Version.Index)
+	server 1 triton system update
+	is "$(backup_job .Version.Index)" "$version"
 
 	package_make "$C/next-release" >/dev/null
 	package_install 1 "$C"/next-release/*.deb
 	until_is 60 "$new" door_releases
 	until_is 20 "$new" release_of triton-backup
-	until_is 20 2 backup_job .Version.Index
+	until_is 20 $((version + 1)) backup_job .Version.Index
 	is "$(backup_job .Spec)" "$job"
 
 	"$ROOT/packaging/backup" | server 1 sh -c 'cat >/tmp/own.tar && triton system add /tmp/own.tar'

@@ -139,7 +139,8 @@ server_cgroups_remove() { # I
 
 world_describe() {
 	local dir
-	tail -n 4 "$C/outside/log"
+	grep acme "$C/outside/log" | tail -n 8
+	server 1 pgrep -a uacme || :
 	server 1 triton door status || :
 	for dir in "$C"/server[0-9]; do
 		server "${dir: -1}" journalctl -q -u triton -p warning -n 3 -o cat || :
@@ -147,8 +148,8 @@ world_describe() {
 }
 
 world_destroy() {
-	local dir
-	[ $? = 0 ] || world_describe 2>&1 | cut -c 1-300
+	local status=$? dir
+	[ $status = 0 ] || world_describe 2>&1 | cut -c 1-300
 	[ -z "${CLUSTER_KEEP:-}" ] || return 0
 	for dir in "$C"/server[0-9]; do
 		[ ! -d "$dir" ] || { server_off "${dir: -1}" && rm -rf "$dir"; }
