@@ -430,7 +430,8 @@ static void addresses_follow(struct node_role *n, struct view_txn *t)
 	n->nodes_dirty |= on_managers != self.on_managers || !ip_eq(floating, self.floating);
 	self.on_managers = on_managers;
 	self.floating = floating;
-	self.dirty |= self.count && n->nodes_dirty;
+	/* On a node that is alone, nothing clears nodes_dirty. */
+	self.dirty |= self.count && n->nodes_dirty && !n->alone;
 }
 
 /* Why this node's doors do not get all changes; empty if they do. */
