@@ -309,6 +309,7 @@ static int refresh(struct req *r, const struct service *job, struct err *e)
 		           .schedule = arena_str(&r->arena, job->spec.schedule) };
 	struct task_template stored = { 0 };
 	struct job_template was = { 0 };
+	struct image_tag newest = { 0 };
 	struct service_request q;
 	struct str nodes = STR_NONE, id;
 	auto_view t = { 0 };
@@ -316,9 +317,13 @@ static int refresh(struct req *r, const struct service *job, struct err *e)
 	if (api_view(r, &t, e) ||
 	    view_get(&t, &r->arena, task_template_key(&r->arena, job, job->spec.template),
 	             task_template_fields, &stored, e) < 0 ||
-	    json_decode(&r->arena, stored.json.json, job_template_fields, &was, e))
+	    json_decode(&r->arena, stored.json.json, job_template_fields, &was, e) ||
+	    view_get(&t, &r->arena, STR(KEY_IMAGE_TAG "/" OPERATOR_ACCOUNT "/" BACKUP_IMAGE),
+	             image_tag_fields, &newest, e) < 0)
 		return -1;
 	view_end(&t);
+	if (str_eq(newest.image_id, stored.container.image_id))
+		return 0;
 	for (size_t i = 0; i < was.placement.constraints.n; i++)
 		if (str_starts(was.placement.constraints.v[i], STR(ON_NODES)))
 			nodes = str_drop(was.placement.constraints.v[i], strlen(ON_NODES));

@@ -203,20 +203,23 @@ test_the_images_follow_an_upgrade_of_the_package_unless_they_are_ones_own() {
 	is "$(release_of triton-backup)" local
 }
 
-# The door of the last release does not trust the CA. The new one must get the retry, and wait for
-# a CA that takes longer than the pause between two orders.
+# The door of the last release gives up at a challenge without a token. The new one must get the
+# retry, and wait for a CA that takes longer than the pause between two orders.
 test_a_new_door_orders_at_once_and_waits_for_a_slow_ca() {
 	world_create 1
 	triton_install --yes $N1
 	former_door_add
 	triton_install --domain example.test --yes $N1
+	echo 1 >"$C/outside/tokenless"
 	(PATIENCE=1 site_deploy 1) || :
-	until_ok 30 sh -c "nsenter -t $(server_pid 1) -a triton door status | grep SSL"
+	until_ok 30 sh -c "nsenter -t $(server_pid 1) -a triton door status | grep 'parse challenge'"
+	echo 1 >"$C/outside/tokenless"
+	: >"$C/outside/log"
 	echo 130 >"$C/outside/slow"
 	server 1 sh -ec 'triton system add /usr/local/lib/triton/triton-door-*; triton door enable'
-	until_ok 10 grep -q '^POST acme.* /order-plz' "$C/outside/log"
+	until_ok 10 grep -q '^POST acme.* /finalize-order' "$C/outside/log"
 	until_is 200 hello site 1
-	is "$(grep -c '^POST acme.* /order-plz' "$C/outside/log")" 1
+	is "$(grep -c '^POST acme.* /finalize-order' "$C/outside/log")" 1
 }
 
 test_it_goes_on_after_an_interruption_at_each_step() {
