@@ -27,8 +27,7 @@ static const struct {
 	{ "object.update object.lock upload.begin upload.end bucket.set "
 	  "bucket.versioning lifecycle.expire s3.setting ",
 	  "they change only objects and buckets; of those, the model has only the put, the link "
-	  "and the "
-	  "removal of a snapshot" },
+	  "and the removal of a snapshot" },
 	{ "job.create job.change ",
 	  "they write only a compute job's record; its containers come from container.create" },
 	{ "accesskey.add accesskey.remove session.link session.begin session.end ",
