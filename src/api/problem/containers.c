@@ -111,7 +111,7 @@ int find_container_problems(struct problem_search *s, struct err *e)
 {
 	auto_records all = view_records(s->t, problem_prefix(s, KEY_CONTAINER), state_fields, e);
 	struct container c;
-	struct nodes lost;
+	struct nodes lost = { 0 };
 	int rc = lost_nodes_read(s, &lost, e);
 
 	s->a = &all.a;
