@@ -127,6 +127,15 @@ test_the_data_and_interface_of_dc2e7c4_are_whole() {
 	is "$(tail -c 7 "$(find "$C/1/data/fs/volumes" -name entries)")" second
 }
 
+# That release kept no task of a service that sleeps.
+test_a_prune_spares_the_idle_services_of_dc2e7c4() {
+	unpack dc2e7c4 && fixture_serve
+	client ann docker system prune -f
+	client ann docker volume prune -f --filter all=1
+	client ann docker volume inspect shop_more_naps
+	worker_and_stack_return
+}
+
 # Logs are kept for a week, so the node lives on the day after they were written.
 test_the_kept_logs_of_dc2e7c4_are_read() {
 	unpack dc2e7c4
