@@ -253,7 +253,7 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 	if (service_tasks(a, q->t, s, &all, e) || obstacle_find(q, s, &all, &cause, e))
 		return -1;
 	f = failures_read(q, s, &all);
-	n = service_count(s, &all);
+	n = service_count(q->t, s, &all);
 	n.desired += f.given_up;
 	is_short = !is_job && n.running < n.desired;
 	if (!cause.n && paused)

@@ -158,7 +158,7 @@ static int render_listed(struct req *r, struct view_txn *t, const struct service
 	if (req_query_bool(r, "status")) {
 		if (service_tasks(&a, t, s, &tasks, e))
 			return -1;
-		n = service_count(s, &tasks);
+		n = service_count(t, s, &tasks);
 		j.counts.json = json_format(
 			&a, "{'RunningTasks':%lld,'DesiredTasks':%lld,'CompletedTasks':%lld}",
 			(long long)n.running, (long long)n.desired, (long long)n.completed);

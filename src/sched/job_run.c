@@ -36,7 +36,10 @@ static void failure_note(struct arena *a, const struct rollout *r)
 	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++)
 		if (has_failed(r->service, t) && (!last || t->serial > last->serial))
 			last = t;
-	if (last)
+	/* A task that this plan has added has no id yet. */
+	if (last && !last->id.n)
+		r->service->run.error = last->error;
+	else if (last)
 		r->service->run.error = arena_printf(a, "task %.*s failed: %.*s", STR_ARG(last->id),
 		                                     STR_ARG(last->error));
 }

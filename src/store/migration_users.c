@@ -16,7 +16,8 @@
 
 #define REPLACEMENT_NS NS_PER_MINUTE
 
-/* How long a move waits for a container that runs once. A shutdown has 80 s for all its moves. */
+/* How long a move waits for a container that runs once, or a job's run. A shutdown has 80 s for all
+ * its moves. */
 #define ONE_OFF_NS          (5 * NS_PER_MINUTE)
 #define ONE_OFF_SHUTDOWN_NS (45 * NS_PER_SECOND)
 
@@ -194,8 +195,19 @@ static int replacements_await(struct command_env *c, struct migration *m, struct
 	return 0;
 }
 
-/* A container that runs once would not start again after the move. This sets m->waiting while it
- * has time to finish. */
+static bool is_running_job(struct command_env *c, const struct container *ct)
+{
+	struct service s = { 0 };
+
+	return ct->task.id.n && ct->want == WANT_RUNNING && container_is_running(ct) &&
+	       !place_lost(c, ct->node) &&
+	       txn_get(c->t, c->a, service_key(c->a, ct->account, ct->task.service), service_fields,
+	               &s, &(struct err){ 0 }) == 1 &&
+	       mode_is_job(s.spec.mode);
+}
+
+/* A container that runs once would not start again after the move, and the task of a job would
+ * begin anew. This sets m->waiting while they have time to finish. */
 static int one_offs_await(struct command_env *c, struct migration *m, struct err *e)
 {
 	struct pairs all = migration_stops(c->a, m);
@@ -211,8 +223,9 @@ static int one_offs_await(struct command_env *c, struct migration *m, struct err
 
 		if (container_load(c, all.v[i].key, &ct, e) && e->code != ENOENT)
 			return -1;
-		if (container_runs_once(&ct) &&
-		    (ct.want == WANT_RUNNING || ct.want == WANT_REMOVED))
+		if (is_running_job(c, &ct) ||
+		    (container_runs_once(&ct) &&
+		     (ct.want == WANT_RUNNING || ct.want == WANT_REMOVED)))
 			m->waiting =
 				arena_printf(c->a, "container %.*s to finish", STR_ARG(ct.name));
 	}

@@ -20,7 +20,7 @@ static int row_count(struct view_txn *t, struct row *row, struct err *e)
 
 	if (service_tasks(&a, t, row->service, &tasks, e))
 		return -1;
-	row->counts = service_count(row->service, &tasks);
+	row->counts = service_count(t, row->service, &tasks);
 	for (size_t i = 0; i < tasks.n; i++)
 		row->pending += tasks.v[i].state == TASK_PENDING && tasks.v[i].goal == GOAL_RUN;
 	return 0;

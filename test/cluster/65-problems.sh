@@ -46,7 +46,7 @@ test_a_failover_and_a_restart_that_could_not_succeed_are_listed_beforehand() {
 
 	operator account limit ann --containers 1
 	is "$(listed)" "restart:db restart:web"
-	has "$(laptop status)" "a task could not restart after a crash: account ann has"
+	has "$(laptop status)" "a task would not be able to restart after a crash: account ann has"
 	operator account limit ann --containers none
 	is "$(listed)" ""
 }
@@ -69,6 +69,21 @@ test_a_timeout_ends_a_run_that_hangs() {
 # It ends when the file /data/go exists.
 migrate() { laptop service run db -- sh -c 'echo began >>/data/log; until [ -e /data/go ]; do sleep 0.1; done; exit 7'; }
 in_db() { ann exec "$(ann ps -qf name=db.1)" "$@"; }
+
+test_a_move_waits_for_the_run_of_a_job() {
+	local move
+	tenant_begin
+	volume_on n2 data
+	ann service create -d --no-resolve-image --name job --init --mode replicated-job --mount src=data,dst=/data \
+		bb:1 sh -c 'echo began >>/data/log; until [ -e /data/go ]; do sleep 0.1; done'
+	until_ok 20 eval 'ann exec "$(ann ps -qf name=job)" busybox ls /data/log'
+	operator volume move data n3 --account ann &
+	move=$!
+	until_ok 20 says "container job.* to finish" operator state dump --json
+	ann exec -d "$(ann ps -qf name=job)" sh -c ': >/data/go'
+	wait $move
+	is "$(home_of data) $(ann run --rm -v data:/data bb:1 cat /data/log)" "n3 began"
+}
 
 test_a_command_of_service_run_begins_once_whatever_happens_to_its_volume() {
 	local client status=0

@@ -70,10 +70,10 @@ static bool is_reported(const struct problem_search *s, const struct service *se
 static const char *what_would_fail(const struct service *service)
 {
 	if (mode_is_job(service->spec.mode))
-		return "its next run could not start";
+		return "its next run would not be able to start";
 	if (service->spec.scale.max && !service->spec.replicas)
-		return "it sleeps, and could not wake";
-	return "a task could not restart after a crash";
+		return "it sleeps, and would not be able to wake";
+	return "a task would not be able to restart after a crash";
 }
 
 /* A forecast that fails must not take the whole list with it. */

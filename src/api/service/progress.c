@@ -39,7 +39,7 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 		return -1;
 	if (s->spec.mode == MODE_GLOBAL)
 		tasks_drop_absent(t, &scratch, &all);
-	*out = (struct survey){ .counts = service_count(s, &all) };
+	*out = (struct survey){ .counts = service_count(t, s, &all) };
 	for (struct task *task = all.v; task < all.v + all.n; task++) {
 		if (task_has_ended(task) && task->error.n && task->serial > failed) {
 			failed = task->serial;
@@ -66,6 +66,8 @@ static void describe_job(const struct service *s, const struct survey *seen,
 	int64_t state = s->run.state || s->spec.schedule.n ? s->run.state : RUN_ACTIVE;
 
 	p->state = str_of(run_state_name(state));
+	if (state == RUN_ACTIVE && !seen->counts.running && seen->obstacle.n)
+		p->state = STR("starting");
 	p->settled = state != RUN_ACTIVE;
 	p->failed = state == RUN_FAILING || state == RUN_FAILED;
 	p->message = p->failed ? s->run.error : seen->obstacle;

@@ -121,7 +121,22 @@ int task_find(struct req *r, struct view_txn *t, struct str ref, struct service 
 	return matches ? 0 : err_set(e, ENOENT, "task %.*s not found", SHOWN(ref));
 }
 
-struct service_counts service_count(const struct service *s, const struct tasks *tasks)
+/* The planner takes the task of a lost node out of the rotation, but a job has none. */
+static bool task_runs(struct view_txn *view, const struct service *s, const struct task *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct node n = { 0 };
+
+	if (!mode_is_job(s->spec.mode))
+		return t->serving;
+	if (t->state != TASK_RUNNING)
+		return false;
+	view_get(view, &a, key_make(&a, KEY_NODE, t->node), node_fields, &n, NULL);
+	return !node_is_lost(&n);
+}
+
+struct service_counts service_count(struct view_txn *view, const struct service *s,
+                                    const struct tasks *tasks)
 {
 	struct service_counts n = { .desired = s->spec.replicas };
 	struct map nodes = { 0 };
@@ -131,7 +146,7 @@ struct service_counts service_count(const struct service *s, const struct tasks 
 
 		if (t->iteration != s->iteration || t->goal != GOAL_RUN)
 			continue;
-		n.running += mode_is_job(s->spec.mode) ? t->state == TASK_RUNNING : t->serving;
+		n.running += task_runs(view, s, t);
 		n.completed += mode_is_job(s->spec.mode) && t->state == TASK_COMPLETE;
 		if (mode_is_global(s->spec.mode) && !task_has_ended(t))
 			map_put(&nodes, t->node, &nodes);

@@ -21,7 +21,9 @@ int task_find(struct req *r, struct view_txn *t, struct str ref, struct service 
 struct service_counts {
 	int64_t running, desired, completed;
 };
-struct service_counts service_count(const struct service *s, const struct tasks *tasks);
+/* A task on a lost node does not run, whatever it has last reported. */
+struct service_counts service_count(struct view_txn *view, const struct service *s,
+                                    const struct tasks *tasks);
 
 /* What a prune must leave, because a present or previous spec names it (named.c). The first gives
  * each such one among `volumes` a user. */

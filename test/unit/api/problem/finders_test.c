@@ -310,7 +310,8 @@ TEST(a_task_that_the_accounts_limit_would_not_let_restart_is_listed)
 	CHECK_STR(listed(), "");
 	REQUIRE_OK(fixture_run(&f, CMD_ACCOUNT_LIMIT, account_limit_fields, &limit, NULL, NULL),
 	           f.e);
-	CHECK_LISTED("restart web: a task could not restart after a crash: account alice has");
+	CHECK_LISTED("restart web: a task would not be able to restart after a crash: account "
+	             "alice has");
 	limit.limits.containers = 2;
 	REQUIRE_OK(fixture_run(&f, CMD_ACCOUNT_LIMIT, account_limit_fields, &limit, NULL, NULL),
 	           f.e);
@@ -326,7 +327,7 @@ TEST(a_job_whose_next_run_no_node_would_take_is_listed)
 	deploy();
 	CHECK_STR(listed(), "");
 	availability_set(STR("node1"), "drain");
-	CHECK_LISTED("restart web: its next run could not start");
+	CHECK_LISTED("restart web: its next run would not be able to start");
 	CHECK_LISTED("`triton node activate n1`");
 }
 
@@ -377,6 +378,37 @@ TEST(a_job_that_misses_its_turn_is_listed_with_a_timeout_that_ends_the_run)
 	step();
 	CHECK_INT(service_now().iteration, 2);
 	CHECK_LISTED("failed: the run took longer than its triton.schedule.timeout");
+}
+
+TEST(a_jobs_task_on_a_lost_node_does_not_count_as_running)
+{
+	struct task first;
+
+	open_datacenter(2);
+	put.spec.mode = MODE_REPLICATED_JOB;
+	put.spec.max_concurrent = 1;
+	put.template.container.mounts = failover_mount("data");
+	deploy();
+	first = started(1);
+	CHECK_STR(reader_progress(view, &f.a, service_now()).state, "running");
+	node_set(first.node, "lost");
+	step();
+	CHECK_LISTED("service web: 0 of 1 tasks run: ");
+	CHECK_STR(reader_progress(view, &f.a, service_now()).state, "starting");
+}
+
+TEST(a_run_that_times_out_before_its_task_has_an_id_names_no_task)
+{
+	open_datacenter(1);
+	put.spec.mode = MODE_REPLICATED_JOB;
+	put.spec.max_concurrent = 1;
+	put.spec.schedule = STR("@every 24h");
+	put.spec.timeout_ns = 5 * NS_PER_SECOND;
+	deploy();
+	REQUIRE_OK(RUN(&f, CMD_SERVICE_TRIGGER, by_id, { put.id }), f.e);
+	f.now_ns += 10 * NS_PER_SECOND;
+	step();
+	CHECK_LISTED("the job has failed: the run took longer than");
 }
 
 TEST(an_old_failure_is_not_given_as_the_cause_of_a_later_shortage)
