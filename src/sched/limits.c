@@ -138,10 +138,9 @@ struct limits holdings_sum(const struct holdings *h)
 	return (struct limits){ h->containers, capped(h->memory), capped(h->disk), h->addresses, 0, 0 };
 }
 
-void limits_spare_standbys(struct limits *l, const struct holdings *h)
+int64_t holdings_disk_without_standbys(const struct holdings *h)
 {
-	if (l->disk)
-		l->disk = capped(l->disk + h->standbys);
+	return capped(h->disk - h->standbys);
 }
 
 bool limits_any(const struct limits *l)

@@ -26,9 +26,7 @@ void holdings_release(struct holdings *h);
 int holdings_add(struct holdings *h, char kind, struct str record, struct err *e);
 int holdings_remove(struct holdings *h, char kind, struct str record, struct err *e);
 struct limits holdings_sum(const struct holdings *h); /* stops at INT64_MAX */
-
-/* Raises the limit by what the standbys take. Earlier releases did not count those, and what fitted then must be able to run on. */
-void limits_spare_standbys(struct limits *l, const struct holdings *h);
+int64_t holdings_disk_without_standbys(const struct holdings *h);
 
 bool limits_any(const struct limits *l);
 

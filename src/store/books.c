@@ -120,10 +120,9 @@ int books_read(struct txn *t, struct str account, struct limits *out, struct err
 	return 0;
 }
 
-void books_spare_standbys(struct txn *t, struct str account, struct limits *l)
+int64_t books_disk_without_standbys(struct txn *t, struct str account)
 {
 	const struct book *b = map_get(&t->db->books, account);
 
-	if (b)
-		limits_spare_standbys(l, &b->h);
+	return holdings_disk_without_standbys(&b->h);
 }

@@ -2,6 +2,7 @@
 
 #include "codec/rec.h"
 #include "sched/limits.h"
+#include "store/account_limits.h"
 #include "store/books.h"
 #include "model/volume_restore.h"
 #include "store/cmd.h"
@@ -12,7 +13,6 @@
 #include "store/migration.h"
 #include "store/pool.h"
 #include "store/sealed.h"
-#include "store/service/task.h"
 #include "store/worker.h"
 
 #include <errno.h>
@@ -53,16 +53,13 @@ int attributes_check(const char *what, const struct pairs *l, struct err *e)
 
 static int run_within_limits(struct command_env *c, const struct account *a, const struct command_def *d, void *in, struct str *result, struct err *e)
 {
-	struct account allowed = *a;
-	struct limits before, after;
+	struct limits before;
 
 	if (!(d->flags & TAKES) || !limits_any(&a->limits))
 		return d->fn(c, in, result, e);
 	if (books_read(c->t, c->account, &before, e))
 		return -1;
-	if (c->placement && c->placement->succeeds)
-		books_spare_standbys(c->t, c->account, &allowed.limits);
-	return d->fn(c, in, result, e) || books_read(c->t, c->account, &after, e) || limits_check(&allowed, &before, &after, e) ? -1 : 0;
+	return d->fn(c, in, result, e) ? -1 : account_limits_check(c, c->account, &before, e);
 }
 
 /* The gate judges a command together with those that it has run in its turn, and follows it up. The limits of the door hold for each by itself, so that

@@ -7,6 +7,7 @@
 #include "codec/json.h"
 #include "model/admin.h"
 #include "model/grant.h"
+#include "model/problem.h"
 
 #include <errno.h>
 #include <time.h>
@@ -157,6 +158,38 @@ static int account_show(struct admin *c, char **word, struct err *e)
 	return 0;
 }
 
+static void excess_warn(const char *login, const char *option, int64_t held, int64_t limit)
+{
+	if (limit && held > limit)
+		fprintf(stderr, "Warning: account %s already has more than its limit of %s. It keeps what it has, but can add no more.\n", login, option);
+}
+
+/* A service's next task may not fit although all that the account has now does, so the list of problems is asked as well. */
+static int limits_warn(struct admin *c, const char *login, struct err *e)
+{
+	struct account_detail d = { 0 };
+	const struct limits *limit = &d.account.limits;
+	struct problem_list all = { 0 };
+	struct str answer;
+
+	if (admin_call(c, "GET", admin_path(c, "/triton/v1/accounts/", login, ""), STR_NONE, &answer, e) ||
+	    json_decode(&c->arena, answer, account_detail_fields, &d, e))
+		return -1;
+	excess_warn(login, "--containers", d.held.containers, limit->containers);
+	excess_warn(login, "--memory", d.held.memory, limit->memory);
+	excess_warn(login, "--disk", d.held.disk, limit->disk);
+	excess_warn(login, "--addresses", d.held.addresses, limit->addresses);
+	excess_warn(login, "--storage", d.held.storage, limit->storage);
+	excess_warn(login, "--objects", d.held.objects, limit->objects);
+	if (admin_call(c, "GET", STR("/triton/v1/problems"), STR_NONE, &answer, e) || json_decode(&c->arena, answer, problem_list_fields, &all, e))
+		return -1;
+	for (const struct problem *p = all.problems.v; p < all.problems.v + all.problems.n; p++)
+		if (str_eq(p->account, d.account.login) && str_contains(p->text, "its limit"))
+			fprintf(stderr, "Warning: %.*s: %.*s\n", STR_ARG(table_clean(&c->arena, problem_subject(&c->arena, p))),
+			        STR_ARG(table_clean(&c->arena, p->text)));
+	return 0;
+}
+
 static int account_limit(struct admin *c, char **word, struct err *e)
 {
 	auto_buf body = BUF_INIT(256 << 10);
@@ -168,7 +201,12 @@ static int account_limit(struct admin *c, char **word, struct err *e)
 	json_encode(&body, limits_request_fields, &q);
 	if (admin_call(c, "POST", admin_path(c, "/triton/v1/accounts/", word[0], "/limits"), buf_as_str(&body), &answer, e))
 		return -1;
-	return account_show(c, word, e);
+	if (account_show(c, word, e))
+		return -1;
+	fflush(stdout);
+	if (limits_warn(c, word[0], e))
+		fprintf(stderr, "Warning: the limit is set, but see `triton status` for what no longer fits: %s\n", e->msg);
+	return 0;
 }
 
 static int account_change(struct admin *c, const char *method, const char *login, const char *suffix, const char *done, struct err *e)

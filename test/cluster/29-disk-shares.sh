@@ -12,8 +12,8 @@ held_mib() { operator account show ann --json | jq '.held.disk / 1048576 | ceil'
 running() { as ann ps -q --filter "label=com.docker.swarm.service.name=$1"; }
 runs_anew() { [ "$(running "$1")" ] && [ "$(running "$1")" != "$2" ]; } # SERVICE CONTAINER
 
-test_a_standby_counts_but_stops_nothing_that_ran() {
-	local before first
+test_a_standby_counts_and_a_lower_limit_says_what_would_not_start() {
+	local before first limit all warnings
 	ann_begin
 	as ann volume create -o snapshot=1h data
 	as ann service create -d --no-resolve-image --init --name db --limit-memory 128m --restart-delay 100ms \
@@ -23,17 +23,19 @@ test_a_standby_counts_but_stops_nothing_that_ran() {
 	operator volume set data failover=snapshot --account ann
 	(($(held_mib) > before)) || fail "the standby does not count"
 
-	# As after an upgrade: the limit has room for all but the standby.
-	operator account limit ann --disk $((before + 10))m >/dev/null
+	# The limit has room for all but the standby.
+	limit=$((before + 10)) all=$(held_mib)
+	warnings=$(operator account limit ann --disk "${limit}m" 2>&1 >/dev/null)
+	has "$warnings" "account ann already has more than its limit of --disk"
+	has "$warnings" "Service db of account ann: a task would not be able to restart"
+	has "$warnings" "its limit is $limit MiB"
 	operator volume snapshot data --account ann
 	until_is 20 "up to date" eval "operator volume list --all --json | jq -r '.. | .copies? // empty'"
 	first=$(running db)
 	as ann kill "$first"
+	until_ok 20 eval "as ann service ps --no-trunc db | grep 'its limit is $limit MiB'"
+	is "$(operator account limit ann --disk "${all}m" 2>&1 | grep -c 'already has')" 0
 	until_ok 20 runs_anew db "$first"
-	first=$(running db)
-	as ann service update -d --no-resolve-image --env-add A=b db
-	until_ok 20 runs_anew db "$first"
-	is "$(operator volume list --all --json | jq -r '.. | .copies? // empty')" "up to date"
 	refused "standbys, and its limit" as ann volume create -o size=5m small
 
 	as ann service rm db

@@ -52,6 +52,7 @@ COMMAND(cmd_account_put)
 	if (txn_has(c->t, key_make(c->a, "a", a->login, STR_NONE, STR_NONE)))
 		return err_set(e, EEXIST, "account %.*s exists", STR_ARG(a->login));
 	a->created.ns = c->now_ns;
+	a->counts_standbys = true;
 	if (!a->id.n)
 		a->id = alloc_uuid(c);
 	if (account_save(c, a, e) || network_make_bridge(c, a->login, e))
@@ -216,8 +217,10 @@ COMMAND(cmd_account_limit)
 		a.limits.containers = q->limits.containers;
 	if (q->limits.memory >= 0)
 		a.limits.memory = q->limits.memory;
-	if (q->limits.disk >= 0)
+	if (q->limits.disk >= 0) {
 		a.limits.disk = q->limits.disk;
+		a.counts_standbys = true;
+	}
 	if (q->limits.addresses >= 0)
 		a.limits.addresses = q->limits.addresses;
 	if (q->limits.storage >= 0)

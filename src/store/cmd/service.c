@@ -3,6 +3,7 @@
 #include "codec/rec.h"
 #include "sched/job_run.h"
 #include "sched/limits.h"
+#include "store/account_limits.h"
 #include "store/books.h"
 #include "store/gate/gate.h"
 #include "store/secret_use.h"
@@ -228,6 +229,15 @@ static int endpoint_claim(struct command_env *c, const struct service *s, struct
 	return limits_check(&account, &before, &after, e);
 }
 
+static int template_save(struct command_env *c, const struct service *s,
+                         struct task_template template, struct err *e)
+{
+	if (template_growth_note(c, s, &template, e))
+		return -1;
+	return txn_put(c->t, task_template_key(c->a, s, s->spec.template), task_template_fields,
+	               &template, e);
+}
+
 COMMAND(cmd_service_put)
 {
 	const struct service_put *q = in;
@@ -249,8 +259,7 @@ COMMAND(cmd_service_put)
 		s.updated.ns = c->now_ns;
 	if (!same && mode_is_job(s.spec.mode))
 		job_deployed(&s, c->now_ns);
-	if (!q->rollback && txn_put(c->t, task_template_key(c->a, &s, s.spec.template),
-	                            task_template_fields, &q->template, e))
+	if (!q->rollback && template_save(c, &s, q->template, e))
 		return -1;
 	change.undone_author = s.previous.schedules_author;
 	if (volumes_follow(c, &change, e))

@@ -5,7 +5,7 @@
 #include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/instance.h"
-#include "sched/limits.h"
+#include "store/account_limits.h"
 #include "store/books.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
@@ -221,16 +221,15 @@ static int node_volumes_follow(struct command_env *c, const struct volume *v, st
 static int save_within_limits(struct command_env *c, struct volume *v, struct err *e)
 {
 	struct account account = { 0 };
-	struct limits before, after;
+	struct limits before;
 
 	if (account_get(c, v->account, &account, e) < 0)
 		return -1;
 	if (!account.limits.disk)
 		return volume_save(c, v, e);
-	if (books_read(c->t, v->account, &before, e) || volume_save(c, v, e) ||
-	    books_read(c->t, v->account, &after, e))
+	if (books_read(c->t, v->account, &before, e) || volume_save(c, v, e))
 		return -1;
-	return limits_check(&account, &before, &after, e);
+	return account_limits_check(c, v->account, &before, e);
 }
 
 int snapshot_schedule_set(struct command_env *c, struct volume *v, struct pairs options,

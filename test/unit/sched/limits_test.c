@@ -40,14 +40,11 @@ TEST(volumes_count_with_their_quota_and_do_not_overflow)
 TEST(a_standby_counts_like_its_volume_but_can_be_spared)
 {
 	struct pair failover = { STR("failover"), STR("snapshot") };
-	struct limits limited = { .disk = 25 }, unlimited = { 0 };
 
 	ADD('v', volume, .size = 10, .options = { &failover, 1 });
 	ADD('v', volume, .size = 1);
 	CHECK_INT(holdings_sum(&h).disk, 21);
-	limits_spare_standbys(&limited, &h);
-	limits_spare_standbys(&unlimited, &h);
-	CHECK(limited.disk == 35 && !unlimited.disk);
+	CHECK_INT(holdings_disk_without_standbys(&h), 11);
 	REMOVE('v', volume, .size = 10, .options = { &failover, 1 });
 	CHECK(holdings_sum(&h).disk == 1 && !h.standbys);
 }
