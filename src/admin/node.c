@@ -1,9 +1,9 @@
-/* Nodes as containers' answers show them, and the administrator's doors for nodes: GET /triton/v1/nodes, GET, POST and DELETE of /triton/v1/nodes/{node}, which is an id,
+/* Nodes as containers' answers show them, and the administrator's doors for nodes: GET /triton/v1/nodes, GET and POST of /triton/v1/nodes/{node}, which is an id,
  * a prefix of one, or a name. `triton node` speaks to these. */
 #include "admin/admin.h"
 
 #include "api/problems.h"
-#include "base/clock.h"
+#include "api/removed_volumes.h"
 #include "base/version.h"
 #include "codec/json.h"
 #include "model/admin.h"
@@ -11,8 +11,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-
-#define LEAVE_MS 10000
 
 static int details(struct req *r, struct view_txn *t, struct node *n, struct node_detail *d, struct err *e)
 {
@@ -84,6 +82,8 @@ int admin_node_show(struct req *r, struct err *e)
 		return -1;
 	if (node_is_leaving(&n) && node_leftovers(&t, &r->arena, &d, e))
 		return -1;
+	if (node_is_leaving(&n))
+		d.removed_volumes = removed_count_on(&t, n.id);
 	return reply(r, 200, node_detail_fields, &d, e);
 }
 
@@ -130,50 +130,6 @@ int admin_node_promote(struct req *r, struct err *e)
 int admin_node_demote(struct req *r, struct err *e)
 {
 	return role_set(r, true, e);
-}
-
-/* The next machine may be taken away when this has answered, so it does not before the leader has taken this one out of the log (its
- * record in D/ is gone then) and given its vote to another. At most LEAVE_MS: the others may lack a majority without it. */
-static int leave_wait(struct req *r, struct str id, bool *votes, struct err *e)
-{
-	int64_t until = clock_mono_ms() + LEAVE_MS;
-
-	for (;;) {
-		auto_view t = { 0 };
-		struct node n = { 0 };
-		int64_t seen;
-		int found;
-
-		if (api_view(r, &t, e))
-			return -1;
-		seen = view_revision(&t);
-		found = view_get(&t, &r->arena, key_make(&r->arena, "D", id, STR_NONE, STR_NONE), node_fields, &n, e);
-		if (found < 0)
-			return -1;
-		*votes = found;
-		if (!found || clock_mono_ms() >= until)
-			return 0;
-		view_end(&t);
-		if (api_wait(r, seen, e))
-			return -1;
-	}
-}
-
-int admin_node_remove(struct req *r, struct err *e)
-{
-	auto_view t = { 0 };
-	struct node n = { 0 };
-	struct node_removed out = { 0 };
-
-	if (api_view(r, &t, e) || node_of(r, &t, &n, e))
-		return -1;
-	if (!req_query_bool(r, "force") && node_removal_check(&t, &r->arena, &n, e))
-		return -1;
-	view_end(&t);
-	if (api_command_steps(r, CMD_NODE_REMOVE, node_update_fields, &(struct node_update){ .id = n.id, .force = req_query_bool(r, "force") }, e) ||
-	    leave_wait(r, n.id, &out.votes, e))
-		return -1;
-	return reply(r, 200, node_removed_fields, &out, e);
 }
 
 int admin_node_named(struct req *r, struct str ref, struct node *out, struct err *e)

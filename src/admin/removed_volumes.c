@@ -2,6 +2,7 @@
 #include "admin/routes.h"
 
 #include "api/handler.h"
+#include "api/removed_volumes.h"
 #include "base/version.h"
 #include "model/removed_volume.h"
 #include "model/volume_restore.h"
@@ -43,17 +44,45 @@ static int describe(struct req *r, const struct removed_volumes *all, struct rem
 			.removed = it->removed,
 			.expires.ns = removed_volume_expiry(it, keep_ns),
 			.size = it->set_aside.ns ? it->bytes : -1,
+			.node_closed = n && node_is_leaving(n),
 		};
 	}
 	return 0;
+}
+
+/* A node that is short of room gives them up long before they expire. */
+static void mark_at_risk(struct req *r, const struct removed_volumes *all,
+                         struct removed_listings *shown)
+{
+	struct strs asked = { 0 }, short_of_room = { 0 };
+
+	for (size_t i = 0; i < all->n; i++) {
+		struct removed_listing *it = &shown->v[i];
+		struct str node = all->v[i].node;
+
+		if ((!str_is(it->state, "kept") && !str_is(it->state, "pending")) ||
+		    removed_volume_is_pinned(&all->v[i]))
+			continue;
+		if (!strs_has(&asked, node)) {
+			strs_add(&r->arena, &asked, node);
+			if (api_node_is_short(r, node))
+				strs_add(&r->arena, &short_of_room, node);
+		}
+		if (strs_has(&short_of_room, node)) {
+			it->state = STR(REMOVED_AT_RISK);
+			it->expires.ns = 0;
+		}
+	}
 }
 
 static int reply_listings(struct req *r, const struct removed_volumes *all, struct err *e)
 {
 	struct removed_listings out;
 
-	return describe(r, all, &out, e)
-	               ?: reply_array(r, removed_listing_fields, sizeof *out.v, &out, e);
+	if (describe(r, all, &out, e))
+		return -1;
+	mark_at_risk(r, all, &out);
+	return reply_array(r, removed_listing_fields, sizeof *out.v, &out, e);
 }
 
 int admin_removed_volumes(struct req *r, struct err *e)
@@ -71,13 +100,23 @@ int admin_removed_volumes(struct req *r, struct err *e)
 static int find(struct req *r, struct removed_volumes *named, struct err *e)
 {
 	struct removed_volumes all = { 0 };
+	struct str ref = req_var(r, "name"), why;
 
 	if (admin_choose_account(r, e) ||
 	    records_need(r, RECORDS_REMOVED, "keeping removed volumes", e) ||
 	    api_list(r, key_prefix(&r->arena, KEY_REMOVED, who(r)->login), removed_volume_fields,
 	             sizeof *all.v, &all, e))
 		return -1;
-	return removed_volumes_named(&r->arena, &all, req_var(r, "name"), named, e);
+	if (removed_volumes_named(&r->arena, &all, ref, named, e) == 0)
+		return 0;
+	/* A user's roles may not have reached that volume. */
+	why = e->code == ENOENT && !who(r)->user.n ? api_removed_why_gone(r, ref, 0) : STR("");
+	if (!why.n)
+		return -1;
+	return err_set(e, ENOENT,
+	               "no files of a volume %.*s are kept any more, because %.*s; `triton volume "
+	               "snapshots` shows the snapshots",
+	               STR_ARG(str_head(ref, 80)), STR_ARG(why));
 }
 
 static void request_fill(struct req *r, const struct removed_volumes *named,
@@ -120,6 +159,8 @@ int admin_volume_undelete(struct req *r, struct err *e)
 			e->code = EBUSY;
 		return -1;
 	}
+	for (size_t i = 0; i < out.restores.n; i++)
+		api_restore_check_kept(r, &out.restores.v[i]);
 	return reply_array(r, volume_restore_fields, sizeof *out.restores.v, &out.restores, e);
 }
 

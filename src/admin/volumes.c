@@ -5,6 +5,7 @@
 #include "api/drbd_volumes.h"
 #include "api/handler.h"
 #include "api/object/blobs.h"
+#include "api/removed_volumes.h"
 #include "api/sizes.h"
 #include "api/transfer/migrations.h"
 #include "api/transfer/restores.h"
@@ -288,6 +289,7 @@ int admin_volume_restore(struct req *r, struct err *e)
 			e->code = EBUSY;
 		return -1;
 	}
+	api_restore_check_kept(r, &restore);
 	return reply(r, 202, volume_restore_fields, &restore, e);
 }
 
@@ -303,5 +305,7 @@ int admin_volume_restore_status(struct req *r, struct err *e)
 		               "node %.*s is lost; the restore continues when it is back, or on "
 		               "another node if you repeat the command",
 		               STR_ARG(restore.target_name));
+	if (!restore_is_running(&restore))
+		api_restore_check_kept(r, &restore);
 	return reply(r, 200, volume_restore_fields, &restore, e);
 }

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
+#include "model/failover.h"
 #include "model/share.h"
 #include "model/volume_restore.h"
 #include "sched/rollout.h"
@@ -390,7 +391,7 @@ static int check_site(const struct survey *s, struct arena *a, struct str task,
 	const struct volume *v = &at->volume;
 
 	if (!str_eq(v->node, s->d->node.id) || v->anonymous || volume_type_of(&v->options).n ||
-	    volume_has_two_copies(&v->options))
+	    volume_has_two_copies(&v->options) || volume_fails_over(&v->options))
 		return 0;
 	return err_set(
 		e, EBUSY,

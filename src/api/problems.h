@@ -23,7 +23,8 @@ int task_shared_writes(struct view_txn *t, struct arena *a, const struct task *t
 int node_leftovers(struct view_txn *t, struct arena *a, struct node_detail *d, struct err *e);
 
 /* Fails with EBUSY if removing the node would make a service start again on an empty volume, or if
- * a drain has left something that another drain would not move. */
+ * a drain has left something that another drain would not move. Volumes that fail over are the
+ * caller's concern. */
 int node_removal_check(struct view_txn *t, struct arena *a, const struct node *n, struct err *e);
 
 #endif

@@ -52,6 +52,7 @@ const struct field node_detail_fields[] = {
 	FIELD(3, node_detail, role, "role", 0),
 	FIELD_LIST(4, node_detail, staying, "staying", FIELD_OMIT_EMPTY, problem_fields, struct problem),
 	FIELD_LIST(5, node_detail, leaving, "leaving", FIELD_OMIT_EMPTY, problem_fields, struct problem),
+	FIELD(6, node_detail, removed_volumes, "removed_volumes", FIELD_OMIT_EMPTY),
 	FIELD_END
 };
 const struct field node_request_fields[] = {
@@ -60,7 +61,6 @@ const struct field node_request_fields[] = {
 	FIELD(3, node_request, labels_rm,    "labels_rm",    FIELD_OMIT_EMPTY),
 	FIELD_END
 };
-const struct field node_removed_fields[] = { FIELD(1, node_removed, votes, "votes", 0), FIELD_END };
 
 const struct field role_answer_fields[] = {
 	FIELD(1, role_answer, id,       "id",       0),

@@ -35,13 +35,12 @@ struct node_detail {
 	struct node_room room;
 	struct str role;
 	struct problems staying, leaving;             /* what is still on it, if it is drained and was asked for alone */
+	int64_t removed_volumes;                      /* likewise, without the old copies of moves */
 };
 struct node_details { struct node_detail *v; size_t n; };
 extern const struct field node_detail_fields[];
 struct node_request { struct str availability; struct pairs labels; struct strs labels_rm; };
 extern const struct field node_request_fields[];
-struct node_removed { bool votes; };                  /* still: the others need it for the change that takes it out */
-extern const struct field node_removed_fields[];
 
 struct role_answer { struct str id, name, role; int64_t managers; bool asked; }; /* managers: afterwards; asked: it is the node that answers */
 extern const struct field role_answer_fields[];

@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#define ID_PREFIX_MIN 6
-
 const struct field removed_volume_fields[] = {
 	FIELD(1, removed_volume, node, "node", 0),
 	FIELD(2, removed_volume, id, "id", 0),
@@ -58,6 +56,7 @@ const struct field removed_listing_fields[] = {
 	FIELD(7, removed_listing, removed, "removed", 0),
 	FIELD(8, removed_listing, expires, "expires", FIELD_OMIT_EMPTY),
 	FIELD(9, removed_listing, size, "size", 0),
+	FIELD(10, removed_listing, node_closed, "node_closed", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -155,7 +154,7 @@ int removed_volumes_named(struct arena *a, const struct removed_volumes *all, st
 	if (out->n)
 		return 0;
 	for (const struct removed_volume *it = all->v; it < all->v + all->n; it++)
-		if (ref.n >= ID_PREFIX_MIN && str_starts(it->id, ref))
+		if (ref.n >= REMOVED_ID_MIN && str_starts(it->id, ref))
 			ARENA_APPEND(a, out, *it);
 	if (out->n > 1)
 		return err_set(e, EINVAL, "%zu removed volumes have an id that begins with %.*s",

@@ -13,6 +13,7 @@
 
 #define KEEP_REMOVED_DEFAULT "24h"
 #define REMOVED_ID_SHOWN     12 /* digits */
+#define REMOVED_ID_MIN       6  /* that name one */
 
 /* Of one account. Its records are deleted in one transaction, and every node holds them. */
 #define REMOVED_MAX       4096
@@ -90,10 +91,13 @@ struct removed_report {
 };
 extern const struct field removed_report_fields[];
 
+#define REMOVED_AT_RISK "at risk" /* a state: its node is short of room, so it has no expiry */
+
 /* As the API shows one. */
 struct removed_listing {
 	struct str id, account, name, node, reason;
-	struct str state; /* kept, pending, unreachable, undeleting */
+	struct str state; /* kept, pending, at risk, unreachable, undeleting */
+	bool node_closed; /* it is drained or shutting down, so no volume can move there */
 	struct field_time removed, expires;
 	int64_t size; /* -1: not known yet */
 };

@@ -5,6 +5,12 @@
 
 #include "codec/field.h"
 
+/* Whether a node gives things up: less than a sixth is free. Both numbers have the same unit. */
+static inline bool disk_is_short(int64_t size, int64_t free)
+{
+	return free < size / 6;
+}
+
 enum tidy_stage {
 	TIDY_COPIES, /* of images that two other nodes have */
 	TIDY_CACHE,  /* of builds */

@@ -30,6 +30,7 @@ const struct field volume_restore_fields[] = {
 	FIELD(27, volume_restore, staging, "staging", FIELD_NO_JSON),
 	FIELD(108, volume_restore, removed, "removed", FIELD_OMIT_EMPTY),
 	FIELD(109, volume_restore, recorded, "recorded", FIELD_OMIT_EMPTY),
+	FIELD(0, volume_restore, unkept, "old_files_not_kept", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(volume_restore, unknown),
 	FIELD_END,
 };

@@ -35,6 +35,7 @@ struct volume_restore {
 	struct strs notes;
 	struct str removed; /* of an undelete: the id of the removed volume; it has no snapshot */
 	bool recorded;      /* the old files became a removed volume, unless that is switched off */
+	struct str unkept;  /* why they are not kept after all; only in answers of the API */
 	struct str kept;    /* otherwise their staging directory, if source is target */
 	struct str staging; /* that of the volume's standby, if that is the target */
 	struct str origin; /* the snapshot that was last put in place, by this restore or another */

@@ -103,6 +103,19 @@ int forecast_restart(struct trial *t, struct arena *a, const struct service *s,
 	return successors_try(&c, &r, obstacle, e);
 }
 
+/* --- removing a node --- */
+
+int forecast_node_removal(struct trial *t, struct arena *a, const struct node_update *q,
+                          struct str asked, struct err *e)
+{
+	struct command_env c = trial_env(t, a, STR(OPERATOR_ACCOUNT));
+
+	c.node = asked;
+	c.operator_ = true;
+	return trial_rewind(t, e)
+	               ?: command_nest(&c, CMD_NODE_REMOVE, node_update_fields, q, NULL, e);
+}
+
 /* --- failovers --- */
 
 /* These two return 0 if the volume has failed over, and otherwise -1 with the refusal. */

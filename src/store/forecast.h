@@ -13,6 +13,10 @@
 int forecast_restart(struct trial *t, struct arena *a, const struct service *s,
                      struct str *obstacle, struct err *e);
 
+/* Fails as the removal of a node would, if it were asked of the node `asked`. */
+int forecast_node_removal(struct trial *t, struct arena *a, const struct node_update *q,
+                          struct str asked, struct err *e);
+
 struct failover_forecast {
 	struct volume volume; /* with failover=snapshot, or with two copies */
 	bool unwanted;        /* no container would wait for it, so it would stay where it is */

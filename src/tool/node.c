@@ -10,6 +10,7 @@
 #include "model/shutdown.h"
 #include "model/waiting.h"
 #include "tool/verbs.h"
+#include "tool/volume.h"
 
 #include <errno.h>
 
@@ -27,7 +28,7 @@ const char node_usage[] =
 	"       triton node activate NODE\n"
 	"       triton node label NODE KEY=VALUE    for constraints: docker run -e constraint:KEY==VALUE\n"
 	"       triton node label NODE KEY          takes the label away\n"
-	"       triton node remove NODE [--force]   it is gone for good, with containers and volumes that are only there\n"
+	"       triton node remove NODE [--force]   it is gone for good, with what is only there and does not fail over\n"
 	"       triton node reboot NODE             from here on: nodes that run triton's system image\n"
 	"       triton node poweroff NODE\n"
 	"       triton node upgrade NODE|--all FILE boots FILE (triton-system.img); falls back if that fails\n"
@@ -129,7 +130,7 @@ static int node_show(struct admin *c, char **word, struct err *e)
 		       table_size(a, d.node.memory - r->has.memory).p, table_size(a, r->has.memory).p);
 	printf("Disk          %.*s, %.*s reserved\n", STR_ARG(table_size(a, d.node.disk)), STR_ARG(table_size(a, r->kept.disk + r->elastic.disk)));
 	printf("Labels        %.*s\n", STR_ARG(d.node.labels.n ? labels_of(c, &d.node) : STR("none")));
-	return d.staying.n ? node_print_staying(c, word[0], e) : 0;
+	return d.staying.n || d.removed_volumes ? node_print_staying(c, word[0], e) : 0;
 }
 
 static int list_waiting(struct admin *c, struct err *e)
@@ -270,22 +271,6 @@ static int node_label(struct admin *c, char **word, struct err *e)
 		return -1;
 	if (!c->json)
 		printf("Node %s %s label %.*s.\n", word[0], q.labels.n ? "has" : "is without", STR_ARG(key));
-	return 0;
-}
-
-static int node_remove(struct admin *c, char **word, struct err *e)
-{
-	struct node_removed out = { 0 };
-	struct str answer;
-
-	if (admin_call(c, "DELETE", admin_path(c, "/triton/v1/nodes/", word[0], c->force ? "?force=1" : ""), STR_NONE, &answer, e))
-		return -1;
-	if (c->json)
-		return admin_puts(answer), 0;
-	if (json_decode(&c->arena, answer, node_removed_fields, &out, e))
-		return -1;
-	printf(out.votes ? "Node %s is gone, but the others need its vote to take it away: leave it on, or bring back those that are down, until `triton status` counts a voter less.\n"
-	                 : "Node %s is gone.\n", word[0]);
 	return 0;
 }
 

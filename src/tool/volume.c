@@ -77,8 +77,7 @@ int volume_request(struct admin *c, const char *method, struct str path, const s
 	return f ? admin_decode(c, f, out, e) : 0;
 }
 
-/* One line that is rewritten on a terminal, else a line for each change. Empty: the end. */
-static void progress(const struct admin *c, struct str line)
+void volume_progress(const struct admin *c, struct str line)
 {
 	static struct str shown;
 
@@ -108,7 +107,8 @@ static int poll_work(struct admin *c, struct str path, bool patient, const struc
 			failing_ms = now_ms;
 		if (now_ms - failing_ms > (patient && e->code != EIO ? REBOOT_MS : OUTAGE_MS))
 			break;
-		progress(c, table_clean(&c->arena, arena_printf(&c->arena, "waiting: %s", e->msg)));
+		volume_progress(
+			c, table_clean(&c->arena, arena_printf(&c->arena, "waiting: %s", e->msg)));
 		clock_sleep_ms(500);
 	}
 	c->http.answer_ms = answer_ms;
@@ -188,13 +188,13 @@ static int follow(struct admin *c, struct migration *m, struct err *e)
 	while (!rc && str_is(m->state, "running")) {
 		struct migration now = { 0 };
 
-		progress(c, arena_printf(a, "%.*s: %.*s", STR_ARG(m->name),
-		                         STR_ARG(activity_of(a, m))));
+		volume_progress(c, arena_printf(a, "%.*s: %.*s", STR_ARG(m->name),
+		                                STR_ARG(activity_of(a, m))));
 		rc = poll_work(c, path, true, migration_fields, &now, e);
 		if (!rc)
 			*m = now;
 	}
-	progress(c, STR(""));
+	volume_progress(c, STR(""));
 	if (rc)
 		return err_wrap(e, "cannot follow the move of %.*s (see `triton volume moves`)",
 		                STR_ARG(m->name));
@@ -330,6 +330,15 @@ static int leftovers_get(struct admin *c, const char *node, struct node_detail *
 	                 d, e);
 }
 
+static void print_removed_count(const char *node, const struct node_detail *d)
+{
+	if (d->removed_volumes)
+		printf("Node %s still keeps the files of %lld removed volume%s, which would go "
+		       "with "
+		       "it; see `triton volume list --removed --all`.\n",
+		       node, (long long)d->removed_volumes, d->removed_volumes == 1 ? "" : "s");
+}
+
 int node_print_staying(struct admin *c, const char *node, struct err *e)
 {
 	struct node_detail d;
@@ -338,6 +347,7 @@ int node_print_staying(struct admin *c, const char *node, struct err *e)
 		return -1;
 	for (size_t i = 0; i < d.staying.n; i++)
 		printf("account %.*s\n", STR_ARG(problem_line(&c->arena, &d.staying.v[i])));
+	print_removed_count(node, &d);
 	return 0;
 }
 
@@ -372,9 +382,10 @@ static int await_replacements(struct admin *c, const char *node, const struct st
 		tasks = count_tasks(&d.leaving);
 		if (!tasks || clock_mono_ms() > until_ms)
 			break;
-		progress(c, arena_printf(a, "replacing %zu task%s", tasks, tasks == 1 ? "" : "s"));
+		volume_progress(
+			c, arena_printf(a, "replacing %zu task%s", tasks, tasks == 1 ? "" : "s"));
 	}
-	progress(c, STR(""));
+	volume_progress(c, STR(""));
 	for (size_t i = 0; i < d.staying.n + d.leaving.n; i++) {
 		const struct problem *p =
 			i < d.staying.n ? &d.staying.v[i] : &d.leaving.v[i - d.staying.n];
@@ -409,6 +420,7 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 	struct evacuation all = { 0 }, stayed;
 	struct arena *a = &c->arena;
 	struct strs ignored = { 0 };
+	struct node_detail left;
 
 	c->http.answer_ms = 600000;
 	if (evacuate_in_rounds(c, node, &all, &stayed, e))
@@ -422,7 +434,8 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 		ARENA_APPEND(a, &all.moves, stayed.moves.v[i]);
 	for (size_t i = 0; i < stayed.refused.n; i++)
 		strs_add(a, &all.refused, stayed.refused.v[i]);
-	if (await_replacements(c, node, &all.kept, &all.refused, e))
+	if (await_replacements(c, node, &all.kept, &all.refused, e) ||
+	    leftovers_get(c, node, &left, e))
 		return -1;
 	fflush(stdout);
 	if (c->json)
@@ -433,6 +446,8 @@ int node_evacuate(struct admin *c, const char *node, struct err *e)
 		       node, STR_ARG(table_clean(a, strs_join(a, &all.kept, ' '))));
 	else if (!all.refused.n)
 		printf("Node %s is drained, and has no containers or volumes left.\n", node);
+	if (!c->json)
+		print_removed_count(node, &left);
 	for (size_t i = 0; !c->json && i < all.refused.n; i++)
 		fprintf(stderr, "account %.*s\n", STR_ARG(table_clean(a, all.refused.v[i])));
 	return all.refused.n ? err_set(e, EBUSY,
@@ -452,10 +467,11 @@ static int await_snapshot(struct admin *c, struct str path, struct snapshot_plan
 
 	for (int wait_ms = 10; plan->pending; wait_ms += wait_ms < 1000 ? wait_ms / 10 : 0) {
 		if (plan->bytes_total)
-			progress(c, arena_printf(a, "%.*s: %s, %.*s of %.*s", STR_ARG(plan->volume),
-			                         plan->storing ? "storing" : "cloning",
-			                         STR_ARG(table_size(a, plan->bytes_done)),
-			                         STR_ARG(table_size(a, plan->bytes_total))));
+			volume_progress(c, arena_printf(a, "%.*s: %s, %.*s of %.*s",
+			                                STR_ARG(plan->volume),
+			                                plan->storing ? "storing" : "cloning",
+			                                STR_ARG(table_size(a, plan->bytes_done)),
+			                                STR_ARG(table_size(a, plan->bytes_total))));
 		clock_sleep_ms(wait_ms);
 		*plan = (struct snapshot_plan){ 0 };
 		if (poll_work(c, path, false, snapshot_plan_fields, plan, e))
@@ -481,7 +497,7 @@ static int snapshot(struct admin *c, char **word, struct err *e)
 	                   &plan, e))
 		return -1;
 	rc = await_snapshot(c, path, &plan, e);
-	progress(c, STR(""));
+	volume_progress(c, STR(""));
 	if (!rc && c->json)
 		admin_print_json(snapshot_plan_fields, &plan);
 	else if (!rc)
@@ -595,6 +611,13 @@ static struct str restore_activity(struct arena *a, const struct volume_restore 
 	                    STR_ARG(table_size(a, r->bytes_total)));
 }
 
+void volume_warn_unkept(struct admin *c, const struct volume_restore *r)
+{
+	if (r->unkept.n)
+		fprintf(stderr, "warning: the files that %.*s has now will not be kept: %.*s\n",
+		        STR_ARG(r->volume), STR_ARG(table_clean(&c->arena, r->unkept)));
+}
+
 int volume_await_restore(struct admin *c, struct volume_restore *r, struct err *e)
 {
 	struct arena *a = &c->arena;
@@ -602,8 +625,8 @@ int volume_await_restore(struct admin *c, struct volume_restore *r, struct err *
 	struct str id = r->id;
 
 	for (int wait_ms = 50; restore_is_running(r); wait_ms += wait_ms < 1000 ? 25 : 0) {
-		progress(c,
-		         arena_printf(a, "%.*s: %s", STR_ARG(r->volume), restore_activity(a, r).p));
+		volume_progress(c, arena_printf(a, "%.*s: %s", STR_ARG(r->volume),
+		                                restore_activity(a, r).p));
 		clock_sleep_ms(wait_ms);
 		*r = (struct volume_restore){ 0 };
 		if (poll_work(c, path, true, volume_restore_fields, r, e))
@@ -612,7 +635,7 @@ int volume_await_restore(struct admin *c, struct volume_restore *r, struct err *
 			return err_set(e, EIO,
 			               "another restore has begun; see `triton volume list`");
 	}
-	progress(c, STR(""));
+	volume_progress(c, STR(""));
 	return 0;
 }
 
@@ -627,7 +650,10 @@ static void print_restore(struct arena *a, const struct volume_restore *r)
 	if (r->restarted && !r->error.n)
 		printf("Restarted %lld container%s.\n", (long long)r->restarted,
 		       r->restarted == 1 ? "" : "s");
-	if (r->recorded && r->source_lost)
+	if (r->unkept.n)
+		printf("The files that it had are not kept: %.*s.\n",
+		       STR_ARG(table_clean(a, r->unkept)));
+	else if (r->recorded && r->source_lost)
 		printf("If node %.*s comes back, `triton volume undelete` has the files that it "
 		       "had.\n",
 		       STR_ARG(r->source_name));
@@ -656,8 +682,9 @@ static int restore(struct admin *c, char **word, struct err *e)
 	if (volume_request(c, "POST", admin_query(c, path, "snapshot", word[1]),
 	                   volume_restore_fields, &r, e))
 		return -1;
+	volume_warn_unkept(c, &r);
 	rc = volume_await_restore(c, &r, e);
-	progress(c, STR(""));
+	volume_progress(c, STR(""));
 	if (rc)
 		return -1;
 	if (c->json)

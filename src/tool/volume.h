@@ -1,4 +1,4 @@
-/* What the files of `triton volume` share. */
+/* What the files of `triton volume` share, also with `triton node remove`. */
 #ifndef TOOL_VOLUME_H
 #define TOOL_VOLUME_H
 
@@ -13,6 +13,10 @@ int volume_request(struct admin *c, const char *method, struct str path, const s
                    void *out, struct err *e);
 /* With --all, the table begins with a column for the account. */
 struct table volume_table(struct admin *c, const char *columns);
+/* One line that is rewritten on a terminal, else a line for each change. Empty: the end. */
+void volume_progress(const struct admin *c, struct str line);
+/* Warns if the files that a restore is about to replace will not be kept. */
+void volume_warn_unkept(struct admin *c, const struct volume_restore *r);
 /* Shows its progress until it has ended, and leaves the outcome in `r`. */
 int volume_await_restore(struct admin *c, struct volume_restore *r, struct err *e);
 /* Begins a move and follows it. With `node` NULL, triton chooses one. */
@@ -24,5 +28,9 @@ int volume_move(struct admin *c, const char *name, const char *node, struct migr
 int volume_list_removed(struct admin *c, char **word, struct err *e);
 int volume_undelete(struct admin *c, char **word, struct err *e);
 int volume_purge(struct admin *c, char **word, struct err *e);
+
+/* --- node_remove.c --- */
+
+int node_remove(struct admin *c, char **word, struct err *e);
 
 #endif

@@ -67,7 +67,7 @@ static int move_to_files(struct admin *c, const char **ref, struct err *e)
 	    volume_request(c, "GET", STR(VOLUMES), NULL, NULL, e) ||
 	    admin_decode_list(c, volume_home_fields, &homes, e))
 		return -1;
-	if (chosen.n != 1 || str_is(chosen.v->state, "unreachable"))
+	if (chosen.n != 1 || str_is(chosen.v->state, "unreachable") || chosen.v->node_closed)
 		return 0;
 	home = FIND_BY(&homes, name, c->removed.to ? str_of(c->removed.to) : chosen.v->name);
 	if (!home || !home->node.n || str_eq(home->node, chosen.v->node) ||
@@ -87,13 +87,17 @@ static void print_undelete(struct arena *a, const struct volume_restore *r)
 	if (r->restarted && !r->error.n)
 		printf("Restarted %lld container%s.\n", (long long)r->restarted,
 		       r->restarted == 1 ? "" : "s");
+	if (r->unkept.n)
+		printf("The files that it had are not kept: %.*s.\n",
+		       STR_ARG(table_clean(a, r->unkept)));
 	fflush(stdout);
 	for (size_t i = 0; i < r->notes.n; i++)
 		fprintf(stderr, "warning: %.*s\n", STR_ARG(table_clean(a, r->notes.v[i])));
 }
 
-/* The newest of a name may be the empty volume of a second deploy. */
-static void mention_others(struct admin *c, struct str name)
+/* The newest of a name may be the empty volume of a second deploy. The files that were replaced
+ * have the name of their volume, whatever was typed. */
+static void mention_others(struct admin *c, struct str typed, const struct volume_restores *done)
 {
 	struct removed_listings all;
 	struct err ignored;
@@ -101,7 +105,8 @@ static void mention_others(struct admin *c, struct str name)
 	if (fetch(c, "GET", STR(REMOVED), &all, &ignored))
 		return;
 	for (const struct removed_listing *it = all.v; it < all.v + all.n; it++)
-		if (str_eq(it->name, name) && !str_is(it->reason, REASON_MOVED))
+		if ((str_eq(it->name, typed) || FIND_BY(done, volume, it->name)) &&
+		    !str_is(it->reason, REASON_MOVED) && !str_is(it->state, REMOVED_AT_RISK))
 			printf("Also kept: %.*s as of %.*s (%.*s), with the id %.*s.\n",
 			       STR_ARG(it->name), STR_ARG(table_time(&c->arena, it->removed.ns)),
 			       STR_ARG(it->reason), STR_ARG(str_head(it->id, REMOVED_ID_SHOWN)));
@@ -135,6 +140,7 @@ int volume_undelete(struct admin *c, char **word, struct err *e)
 	    admin_decode_list(c, volume_restore_fields, &all, e))
 		return -1;
 	for (struct volume_restore *r = all.v; r < all.v + all.n; r++) {
+		volume_warn_unkept(c, r);
 		if (volume_await_restore(c, r, e))
 			return -1;
 		if (!c->json && r->installed)
@@ -147,6 +153,6 @@ int volume_undelete(struct admin *c, char **word, struct err *e)
 	if (c->json)
 		admin_puts(buf_as_str(&json));
 	else if (!rc)
-		mention_others(c, str_of(word[0]));
+		mention_others(c, str_of(word[0]), &all);
 	return rc;
 }

@@ -92,6 +92,28 @@ test_removed_volumes_and_old_copies_go_first_when_the_disk_is_short() {
 	rm "$C/3/data/ballast" "$C/3/data/fs/volumes/ann/newer/_data/ballast"
 }
 
+test_a_node_that_is_short_of_space_promises_to_keep_nothing() {
+	local said
+	tidy_begin
+	volume_on n3 diary
+	laptop volume snapshot diary s1
+	# Less than a sixth is free, and more than the 15 % at which a warning begins.
+	fallocate -l $(($(stat -f -c '(%a - %b * 16 / 100) * %S' "$C/3/data"))) "$C/3/data/ballast"
+	until_ok 20 says "n3.*keeps no removed volumes" operator status
+	said=$(laptop volume restore diary s1 2>&1)
+	has "$said" "will not be kept: node n3 has less than a sixth of its disk free"
+	has "$said" "The files that it had are not kept"
+	is "$(laptop volume list --removed --json | jq '[.[] | select(.node == "n3").expires | values] | length')" 0
+	until_is 30 0 eval 'laptop volume list --removed | grep -c ^diary || true'
+	has "$(refusal laptop volume undelete diary --replace)" "because their node had less than a sixth"
+	rm "$C/3/data/ballast"
+
+	operator datacenter set keep-removed off
+	has "$(laptop volume restore diary s1)" "not kept: keep-removed is off"
+	operator datacenter set keep-removed 24h
+	has "$(laptop volume restore diary s1)" "list --removed"
+}
+
 test_unused_pulled_images_and_build_cache_go_after_a_minute() {
 	tidy_begin
 	registry_on_node_1

@@ -49,6 +49,20 @@ test_a_stack_that_was_deployed_again_gets_its_old_volume_back() {
 	until_is 30 "" ann ps -aq
 }
 
+test_files_on_a_drained_node_are_counted_and_come_back_by_their_id() {
+	local id
+	tenant_begin
+	volume_on n2 ledger
+	ann volume rm ledger
+	id=$(removed ledger .id)
+	says "n2 still keeps the files of [0-9]+ removed volume" operator node drain n2 --move-data
+	ann run --rm -e constraint:node==n1 -v ledger:/d bb:1 sh -c 'echo new >/d/file'
+	has "$(refusal laptop volume undelete ledger --replace)" 'run `triton node activate n2` first'
+	operator node activate n2
+	has "$(laptop volume undelete "$id" --replace)" "Also kept: ledger"
+	is "$(file_of ledger)" ledger
+}
+
 test_node_volumes_and_shared_volumes_come_back() {
 	local node
 	tenant_begin

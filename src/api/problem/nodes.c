@@ -3,6 +3,7 @@
 
 #include "model/check.h"
 #include "model/system.h"
+#include "model/tidy.h"
 
 #include <stdlib.h>
 
@@ -38,13 +39,16 @@ void check_node_disk(struct arena *a, const struct node_status *n, struct proble
 {
 	int64_t percent = n->stale || n->disk < 100 ? 100 : n->disk_free / (n->disk / 100);
 
-	if (percent >= DISK_WARNING_PERCENT)
+	if (n->stale || !disk_is_short(n->disk, n->disk_free))
 		return;
 	p->level = percent < DISK_CRITICAL_PERCENT ? PROBLEM_CRITICAL : PROBLEM_WARNING;
-	p->text = arena_printf(a,
-	                       "its disk has %lld %% left (%lld MiB); remove images or volumes, or "
-	                       "move some with `triton volume move`",
-	                       (long long)percent, (long long)(n->disk_free >> 20));
+	if (percent >= DISK_WARNING_PERCENT)
+		p->level = PROBLEM_NOTICE;
+	p->text = arena_printf(
+		a,
+		"its disk has %lld %% left (%lld MiB), so it keeps no removed "
+		"volumes; remove images or volumes, or move some with `triton volume move`",
+		(long long)percent, (long long)(n->disk_free >> 20));
 }
 
 static bool is_bare(const struct node_status *n)

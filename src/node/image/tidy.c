@@ -18,9 +18,8 @@
 
 #include <sys/statvfs.h>
 
-#define BEGIN_PART 6 /* of the disk is free: just before `triton status` warns */
-#define GOAL_PART  5
-#define REST_MS    5000 /* after a round, for its files to go */
+#define GOAL_PART 5    /* of the disk is free */
+#define REST_MS   5000 /* after a round, for its files to go */
 
 static struct {
 	struct arena arena;
@@ -34,7 +33,7 @@ int64_t tidy_bytes_lacking(const struct node_role *n)
 {
 	struct statvfs fs;
 
-	if (fstatvfs(n->rt.data, &fs) || fs.f_bavail >= fs.f_blocks / BEGIN_PART)
+	if (fstatvfs(n->rt.data, &fs) || !disk_is_short((int64_t)fs.f_blocks, (int64_t)fs.f_bavail))
 		return 0;
 	return (int64_t)((fs.f_blocks / GOAL_PART - fs.f_bavail) * fs.f_frsize);
 }

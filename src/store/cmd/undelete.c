@@ -131,11 +131,28 @@ static int join_whole(struct undelete *u, struct err *e)
 	return 0;
 }
 
+static const char *activate_remedy(struct arena *a, const struct node *n)
+{
+	return arena_printf(a, "have an operator run `triton node activate %.*s` first",
+	                    STR_ARG(n->name))
+	        .p;
+}
+
 static int check_replace(const struct undelete *u, const struct volume *v, struct err *e)
 {
 	const struct removed_volume *it = u->it;
+	bool must_move = v->node.n && !str_eq(v->node, it->node) && !place_lost(u->c, v->node);
 
-	if (v->node.n && !str_eq(v->node, it->node) && !place_lost(u->c, v->node))
+	if (must_move && node_is_leaving(&u->node))
+		return err_set(
+			e, EBUSY,
+			"the removed files are on node %.*s, which is %s, so %.*s cannot move "
+			"there; %s, or bring them back under a new name with --to NEW",
+			STR_ARG(u->node.name), u->node.shutdown ? "shutting down" : "drained",
+			STR_ARG(v->name),
+			u->node.shutdown ? "wait until it is back"
+					 : activate_remedy(u->c->a, &u->node));
+	if (must_move)
 		return err_set(e, EBUSY,
 		               "the removed files are on node %.*s; first run `triton volume move "
 		               "%.*s %.*s`",

@@ -1,0 +1,24 @@
+#include "model/node_removal.h"
+
+static const struct field volume_fate_fields[] = {
+	FIELD(1, volume_fate, account, "account", 0),
+	FIELD(2, volume_fate, name, "name", 0),
+	FIELD(3, volume_fate, node, "node", FIELD_OMIT_EMPTY),
+	FIELD(4, volume_fate, snapshot, "snapshot", FIELD_OMIT_EMPTY),
+	FIELD(5, volume_fate, error, "error", FIELD_OMIT_EMPTY),
+	FIELD(6, volume_fate, restore, "restore_command", FIELD_OMIT_EMPTY),
+	FIELD(7, volume_fate, create, "create_command", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};
+
+const struct field node_removed_fields[] = {
+	FIELD(1, node_removed, votes, "votes", 0),
+	FIELD_LIST(2, node_removed, saved, "saved_volumes", FIELD_OMIT_EMPTY, volume_fate_fields,
+	           struct volume_fate),
+	FIELD_LIST(3, node_removed, deleted, "deleted_volumes", FIELD_OMIT_EMPTY,
+	           volume_fate_fields, struct volume_fate),
+	FIELD(4, node_removed, removed_volumes, "removed_volumes", FIELD_OMIT_EMPTY),
+	FIELD(5, node_removed, progress, "progress", FIELD_OMIT_EMPTY),
+	FIELD(6, node_removed, error, "error", FIELD_OMIT_EMPTY),
+	FIELD_END,
+};

@@ -1,0 +1,30 @@
+/* The answer to the removal of a node. Plain data. */
+#ifndef MODEL_NODE_REMOVAL_H
+#define MODEL_NODE_REMOVAL_H
+
+#include "codec/field.h"
+
+/* A volume that was on the node. */
+struct volume_fate {
+	struct str account, name;
+	struct str node; /* the name of its new home */
+	/* VOLUME@NAME: what it has failed over with, or what is left of it if it was deleted. */
+	struct str snapshot;
+	struct str error; /* why it could not fail over */
+	/* The commands that bring that snapshot back: into the empty volume that a service has made
+	 * in its place, or into a new one. */
+	struct str restore, create;
+};
+DEFINE_LIST(volume_fates, struct volume_fate);
+
+struct node_removed {
+	bool votes; /* still: the others need it for the change that takes it out */
+	struct volume_fates saved, deleted;
+	int64_t removed_volumes; /* that can no longer be undeleted */
+	/* With ?progress=1, lines with only `progress` may come first. After one of those, a
+	 * failure is a line with only `error`. */
+	struct str progress, error;
+};
+extern const struct field node_removed_fields[];
+
+#endif
