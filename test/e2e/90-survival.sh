@@ -184,6 +184,7 @@ walk() { # OPERATION
 			step "$1" "$role" "$call" $((1 + RANDOM % most))
 		fi
 	done 3< <(steps "$1")
+	removed_purge
 	left=$(counts_compare "$TMP/counts")
 	[ -z "$left" ] || fail "left behind: $left"
 }
@@ -238,6 +239,7 @@ test_d04_a_disk_that_fails() {
 		END
 	done
 	[ $came -ge 10 ] || fail "only $came of 16 faults came"
+	removed_purge
 	left=$(counts_compare "$TMP/counts")
 	[ -z "$left" ] || fail "left behind: $left"
 }
