@@ -33,7 +33,7 @@ const char account_usage[] =
 
 const struct option account_options[] = {
 	OPTION_VALUE(admin, key, "key", 0, "FILE", "add: its SSH public keys (a .pub or authorized_keys file; - reads it from stdin)"),
-	OPTION_SWITCH(admin, operator_, "operator", 0, "add: may administer the data center and use host-level powers (--privileged, host mounts)"),
+	OPTION_SWITCH(admin, operator_, "operator", 0, "add: may administer the data center and use host-level powers (devices, host mounts)"),
 	OPTION_VALUE(admin, limits.containers, "containers", 0, "N", "add, limit: containers, stopped ones included"),
 	OPTION_VALUE(admin, limits.memory, "memory", 0, "SIZE", "add, limit: the memory of their packages"),
 	OPTION_VALUE(admin, limits.disk, "disk", 0, "SIZE", "add, limit: its images, and what its containers and volumes may hold"),

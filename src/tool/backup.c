@@ -40,7 +40,7 @@ const char backup_usage[] =
 	"Make a key with `openssl rand -hex 32 >FILE`, and keep a copy elsewhere: nothing can be restored without it.\n"
 	"\n"
 	"With `schedule` the data center takes such backups by itself: now, and then every 24h unless you give --every. A directory\n"
-	"is then one of the managers'. It needs the image of `make backup`. Without DEST it shows the schedule.\n"
+	"is then one of the managers'. Without DEST it shows the schedule.\n"
 	"\n"
 	"With FILE it writes only the state, as it is at this moment, and the authority to a new file. Images, volumes and what\n"
 	"containers wrote are not in it. The file holds every secret of the data center: keep it safe.\n"
