@@ -306,7 +306,8 @@ test_uts_cgroup_and_user_modes() {
 
 test_devices() {
 	local mode
-	refused "reaches into the machine" docker create --device /dev/fuse busybox
+	refused "reaches into the machine" docker create --device /dev/kmsg busybox
+	refused "triton account allow me nesting" docker create --device /dev/fuse busybox
 	refused "reaches into the machine" docker create --device-cgroup-rule "c 10:229 rwm" busybox
 	refused "not a device node" as boss docker run --rm --device /etc/passwd busybox true
 	refused "/dev/nosuch\": No such file" as boss docker run --rm --device /dev/nosuch busybox true
