@@ -6,7 +6,7 @@
 
 ann_begin() {
 	[ -e "$A/ann" ] || { accounts_begin && account ann; }
-	trap 'as ann service ls -q | while read -r id; do as ann service ps --no-trunc "$id"; as ann service rm "$id"; done; operator account limit ann --disk none >/dev/null' EXIT
+	trap 'as ann service ls -q | while read -r id; do as ann service ps --no-trunc "$id"; as ann service rm "$id"; done; operator account limit ann --disk none --containers none >/dev/null' EXIT
 }
 held_mib() { operator account show ann --json | jq '.held.disk / 1048576 | ceil'; }
 running() { as ann ps -q --filter "label=com.docker.swarm.service.name=$1"; }
@@ -68,5 +68,20 @@ test_ended_tasks_keep_their_files_only_without_a_disk_limit() {
 	is "$(as ann logs "$ended") $(as ann inspect --size -f '{{.State.ExitCode}}' "$ended")" "said 1"
 	as ann system df
 	as ann service rm writer
+	until_is 20 "" as ann ps -aq
+}
+
+test_a_task_that_waits_for_room_does_not_take_that_of_one_that_restarts() {
+	local first
+	ann_begin
+	operator account limit ann --containers 2 >/dev/null
+	as ann service create -d --no-resolve-image --name db --init --limit-memory 128m --restart-delay 5s bb:1 sleep 600
+	as ann service create -d --no-resolve-image --name web --init --limit-memory 128m --replicas 4 bb:1 sleep 600
+	until_is 20 2 eval 'as ann ps -q | wc -l'
+	first=$(running db)
+	as ann kill "$first"
+	until_ok 20 runs_anew db "$first"
+	is "$(running web | wc -l)" 1
+	as ann service rm db web
 	until_is 20 "" as ann ps -aq
 }

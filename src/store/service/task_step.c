@@ -3,6 +3,7 @@
 
 #include "base/version.h"
 #include "model/keys.h"
+#include "sched/limits.h"
 #include "sched/rules.h"
 #include "store/image_choice.h"
 #include "store/ledger.h"
@@ -264,6 +265,25 @@ int task_retire(struct command_env *c, struct task *t, struct container *ct, str
 	return container_save(c, ct, e);
 }
 
+/* In an account with limits, a task that has failed keeps its room through the restart delay. Any
+ * task that waits for room would take it otherwise. The planner asks again when the delay is over,
+ * in the round that starts the replacement. */
+static bool keeps_room(struct command_env *c, const struct rollout *r, const struct task *t)
+{
+	struct account account = { 0 };
+
+	if (t->goal == GOAL_REMOVE ||
+	    account_get(c, t->account, &account, &(struct err){ 0 }) < 0 ||
+	    !limits_any(&account.limits))
+		return false;
+	for (const struct task *next = r->tasks.v; next < r->tasks.v + r->tasks.n; next++)
+		if (next->slot == t->slot && (!next->node.n || str_eq(next->node, t->node)) &&
+		    next->state == TASK_PENDING && next->goal == GOAL_RUN && next->attempt &&
+		    !next->refusals && next->not_before.ns > c->now_ns)
+			return true;
+	return false;
+}
+
 static int step_take(struct command_env *c, const struct rollout *r,
                      const struct rollout_step *step, struct err *e)
 {
@@ -279,7 +299,7 @@ static int step_take(struct command_env *c, const struct rollout *r,
 	if (container_load(c, t->container, &ct, e))
 		return -1;
 	if (step->kind == STEP_RETIRE)
-		return task_retire(c, t, &ct, e);
+		return keeps_room(c, r, t) ? 0 : task_retire(c, t, &ct, e);
 	return ct.want == WANT_REMOVED && !place_lost(c, ct.node) ? 0 : task_abandon(c, &ct, e);
 }
 
