@@ -298,7 +298,7 @@ static struct shim_io container_make(bool tty)
 
 static void run(uint8_t kind, int null)
 {
-	struct runtime rt = { .cgroups = { .version = 2, .parent = { -1 } }, .held = { .containers = -1, .shims = -1, .proc = -1 } };
+	struct runtime rt = { .cgroups = { .version = 2, .parent = { [0 ... CGROUP_KINDS - 1] = -1 } }, .held = { .containers = -1, .shims = -1, .proc = -1 } };
 	struct runtime_spec spec = { .id = STR("c"), .tty = kind & 1, .stdin_once = kind & 2, .log_driver = STR("none"),
 		.health_args = { &(struct str){ "probe", 5 }, kind >> 2 & 1 }, .health = { .interval = 500000000, .timeout = 500000000 } };
 	struct procview view = { .fuse.fd = -1, .lock = PTHREAD_MUTEX_INITIALIZER };
