@@ -39,7 +39,7 @@ struct resident {
 struct departure_plan {
 	struct req *r;
 	struct node node;
-	bool force;
+	bool force, shows_progress;
 	LIST_OF(struct resident) residents;
 	int64_t removed_volumes;
 	struct str shown; /* the last line of progress; empty until the answer has begun */
@@ -240,7 +240,7 @@ static int line_send(struct departure_plan *p, const struct node_removed *line, 
 
 static int progress_send(struct departure_plan *p, struct str text, struct err *e)
 {
-	if (!req_query_bool(p->r, "progress") ||
+	if (!p->shows_progress ||
 	    (str_eq(text, p->shown) && clock_mono_ms() - p->shown_ms < REMIND_MS))
 		return 0;
 	if (!p->shown.n && reply_begin(p->r, 200, "application/json", e))
@@ -531,7 +531,9 @@ static int remove_node(struct departure_plan *p, struct node_removed *out, struc
 
 int admin_node_remove(struct req *r, struct err *e)
 {
-	struct departure_plan p = { .r = r, .force = req_query_bool(r, "force") };
+	struct departure_plan p = { .r = r,
+		                    .force = req_query_bool(r, "force"),
+		                    .shows_progress = req_query_bool(r, "progress") };
 	struct node_removed out = { 0 };
 	int rc = plan_read(&p, e) ?: remove_node(&p, &out, e);
 
