@@ -43,7 +43,7 @@ stack_file() {
 		      - -ec
 		      - |
 		        PGPASSWORD=$$(busybox cat /run/secrets/password) pg_dump -h db -U postgres -f /dumps/new
-		        busybox mv /dumps/new /dumps/$$(busybox date +%s).sql
+		        busybox mv /dumps/new /dumps/$$(busybox date +%s)-$$(busybox hostname).sql
 		    deploy:
 		      mode: replicated-job
 		      restart_policy: {condition: on-failure, delay: 1s}
