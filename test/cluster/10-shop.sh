@@ -149,7 +149,7 @@ test_acknowledged_rows_and_uploads_survive_a_drain_and_a_restart() {
 
 operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
 replicas() { laptop docker stack services store --format '{{.Replicas}}' | cut -d' ' -f1 | xargs; }
-tasks_of() { laptop docker ps -f status=running -f "name=store_$1" --format "$2" | sort; } # SERVICE FORMAT
+tasks_of() { laptop docker ps -f status=running -f "name=^store_$1" --format "$2" | sort; } # SERVICE FORMAT
 in_task() { laptop docker exec "$(tasks_of "$1" '{{.ID}}' | head -n 1)" "${@:2}"; }
 more_rows() { until_ok 20 acknowledged_over postgres $(($(acknowledged postgres | wc -l) + 4)); }
 

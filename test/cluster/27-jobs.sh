@@ -49,12 +49,12 @@ test_run_has_what_the_service_has_but_none_of_its_traffic() {
 
 	nsenter --net="/run/netns/$NS-1" env HOME="$C/laptop" "$TRITON" service run --as ann app -- sleep 1000 &
 	pid=$!
-	until_ok 20 eval '[ "$(ann ps -qf name=app.run)" ]'
-	is "$(ann exec "$(ann ps -qf name=app.run)" nslookup -type=a www. | grep -c '^Address: ')" 1
+	until_ok 20 eval '[ "$(ann ps -qf name=^app.run)" ]'
+	is "$(ann exec "$(ann ps -qf name=^app.run)" nslookup -type=a www. | grep -c '^Address: ')" 1
 	is "$(ann ps -qf label=triton.cns.services | wc -l) $(ann service ps -q app | wc -l)" "1 1"
 	kill -TERM $pid
 	wait $pid && fail "it succeeded" || is $? 143
-	until_is 20 "" ann ps -aqf name=app.run
+	until_is 20 "" ann ps -aqf name=^app.run
 
 	docker_at 1 service create -d --no-resolve-image --name own --replicas 0 bb:1 true
 	trap 'docker_at 1 service rm own; ann service rm app' EXIT
@@ -112,7 +112,7 @@ test_the_page_deploys_with_a_key_that_cannot_delete() {
 	refused "may not" triton volume restore shop_data kept
 	refused "may not deletevolume" docker volume rm shop_data
 	refused "may not deleteservice" docker service rm shop_web
-	refused "may not getmachine" docker exec "$(docker ps -qf name=shop_web)" true
+	refused "may not getmachine" docker exec "$(docker ps -qf name=^shop_web)" true
 	unset -f docker
 }
 

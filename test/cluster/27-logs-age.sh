@@ -18,6 +18,6 @@ test_lines_are_deleted_after_a_week() {
 	until_is 20 2 kept
 	on_day 8
 	until_is 20 1 kept
-	docker_at 1 rm "$(docker_at 1 ps -aqf name=old)" "$(docker_at 1 ps -aqf name=new)"
+	docker_at 1 rm "$(docker_at 1 ps -aqf name=^old)" "$(docker_at 1 ps -aqf name=^new)"
 	is "$(docker_at 1 service logs --raw old)/$(docker_at 1 service logs --raw new)" /new
 }

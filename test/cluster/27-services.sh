@@ -69,7 +69,7 @@ test_a_stack_is_updated_rolled_back_drained_and_healed() {
 	until_is 30 run ann service logs --raw db
 	operator node drain n2 --move-data
 	until_is 30 "db=1/1" eval 'replicas | cut -d" " -f1'
-	is "$(ann exec "$(ann ps -qf name=db.1)" cat /data/log | xargs) $(ann volume ls -q)" "run run data-1"
+	is "$(ann exec "$(ann ps -qf name=^db.1)" cat /data/log | xargs) $(ann volume ls -q)" "run run data-1"
 	ann service rm db
 	ann volume rm data-1
 	until_is 30 "n1 n3" nodes_of shop_agent
@@ -117,7 +117,7 @@ test_jobs_run_to_completion_and_limits_hold_tasks_back() {
 
 	ann service create -d --no-resolve-image --name late -p 8480:80 --init bb:1 \
 		sh -c 'until [ -e /tmp/go ]; do sleep 0.1; done; exec httpd -f'
-	until_ok 20 eval 'ann exec "$(ann ps -qf name=late.1)" sh -c ": >/tmp/go"'
+	until_ok 20 eval 'ann exec "$(ann ps -qf name=^late.1)" sh -c ": >/tmp/go"'
 	until_ok 20 eval 'operator state dump --json task/ | grep -q "\"listens\":true"'
 
 	refused "already exists" ann service create -d --no-resolve-image --name idle bb:1 true

@@ -108,7 +108,7 @@ test_a_tag_never_means_an_older_image_and_needed_images_stay() {
 	update --force --replicas 0
 	make_version 5
 	update --force
-	until_is 30 "" d ps -aqf name=web
+	until_is 30 "" d ps -aqf name=^web
 	d image prune -af --filter label=app
 	is "$(d images -qf label=app | wc -l)" 2
 	is "$(d system df --format '{{.Active}}' | head -n 1)" 3

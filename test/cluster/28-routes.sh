@@ -130,7 +130,7 @@ test_a_session_stays_with_its_task_and_a_restart_is_a_pause() {
 	more_are_answered
 	load_end $wrk
 	as ann service update -d --no-resolve-image --restart-delay 1s only
-	as ann kill "$(as ann ps -q --filter name=only)"
+	as ann kill "$(as ann ps -q --filter name=^only)"
 	is "$(get 1 $SITE / -d posted -o /dev/null -w '%{http_code}')" 501 # httpd's answer to a POST
 	as ann service scale -d only=0
 	until_is 10 503 code /
@@ -147,7 +147,7 @@ test_a_service_sleeps_wakes_grows_and_shrinks() {
 		-l triton.scale.max=3 -l triton.scale.requests=4 -l triton.scale.idle=3s
 	until_is 20 web get 2 $SITE
 	until_is 20 0/0 replicas lazy
-	until_is 20 "" as ann ps -q --filter name=lazy
+	until_is 20 "" as ann ps -q --filter name=^lazy
 	has "$("${TRITON_ANN[@]}" door status)" asleep
 	has "$("${TRITON_ANN[@]}" service list lazy)" sleeping
 	is "$("${TRITON_ANN[@]}" status --json | jq -c '[.problems[]? | select(.kind != "certificate")]')" "[]"
@@ -197,7 +197,7 @@ test_a_service_without_a_door_follows_its_cpu_within_the_limits() {
 	until_ok 10 eval 'as ann service ps --no-trunc busy | grep limit'
 	operator account limit ann --containers none
 	until_is 30 2/2 replicas busy
-	as ann ps -q --filter name=busy | while read -r id; do as ann exec "$id" sh -c ': >/tmp/rest'; done
+	as ann ps -q --filter name=^busy | while read -r id; do as ann exec "$id" sh -c ': >/tmp/rest'; done
 	until_is 30 1/1 replicas busy
 	as ann service rm busy
 }

@@ -39,5 +39,5 @@ test_machines_get_their_names_and_containers_their_images() {
 	wait $pid
 	t 3 volume list >>said
 	! grep -E 'warning|did not start|failover' said || fail "the restore complains"
-	is "$(docker_at 3 ps -qf name=db | wc -l)" 4
+	is "$(docker_at 3 ps -qf name=^db | wc -l)" 4
 }

@@ -38,8 +38,8 @@ test_each_volume_returns_to_the_node_of_its_name() {
 	t 4 restore --data dest --key key
 	is "$(homes 4)" "data.n1@other data.n2@n2 data.n3@n3 plain3@n3"
 	until_is 60 "n2 Running" running 4
-	task=$(docker_at 4 ps -q -f name=pinned -f status=running)
+	task=$(docker_at 4 ps -q -f name=^pinned -f status=running)
 	docker_at 4 kill "$task"
-	until_ok 60 eval "docker_at 4 ps -q -f name=pinned -f status=running | grep -v $task"
-	is "$(docker_at 4 exec "$(docker_at 4 ps -q -f name=pinned -f status=running)" cat /d/home)" n2
+	until_ok 60 eval "docker_at 4 ps -q -f name=^pinned -f status=running | grep -v $task"
+	is "$(docker_at 4 exec "$(docker_at 4 ps -q -f name=^pinned -f status=running)" cat /d/home)" n2
 }

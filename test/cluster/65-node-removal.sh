@@ -11,7 +11,7 @@ removal_begin() { # each test removes a node of its own
 	tenant_begin
 }
 file_of() { ann run --rm -v "$1:/d" bb:1 cat /d/file; }
-in_task() { ann exec "$(ann ps -qf "name=$1")" "${@:2}"; } # SERVICE COMMAND...
+in_task() { ann exec "$(ann ps -qf "name=^$1")" "${@:2}"; } # SERVICE COMMAND...
 
 # limit test_a_forced_removal_lets_volumes_fail_over_and_names_those_that_it_deletes 240
 test_a_forced_removal_lets_volumes_fail_over_and_names_those_that_it_deletes() {

@@ -68,7 +68,7 @@ test_a_timeout_ends_a_run_that_hangs() {
 
 # It ends when the file /data/go exists.
 migrate() { laptop service run db -- sh -c 'echo began >>/data/log; until [ -e /data/go ]; do sleep 0.1; done; exit 7'; }
-in_db() { ann exec "$(ann ps -qf name=db.1)" "$@"; }
+in_db() { ann exec "$(ann ps -qf name=^db.1)" "$@"; }
 
 test_a_move_waits_for_the_run_of_a_job() {
 	local move
@@ -76,11 +76,11 @@ test_a_move_waits_for_the_run_of_a_job() {
 	volume_on n2 data
 	ann service create -d --no-resolve-image --name job --init --mode replicated-job --mount src=data,dst=/data \
 		bb:1 sh -c 'echo began >>/data/log; until [ -e /data/go ]; do sleep 0.1; done'
-	until_ok 20 eval 'ann exec "$(ann ps -qf name=job)" busybox ls /data/log'
+	until_ok 20 eval 'ann exec "$(ann ps -qf name=^job)" busybox ls /data/log'
 	operator volume move data n3 --account ann &
 	move=$!
 	until_ok 20 says "container job.* to finish" operator state dump --json
-	ann exec -d "$(ann ps -qf name=job)" sh -c ': >/data/go'
+	ann exec -d "$(ann ps -qf name=^job)" sh -c ': >/data/go'
 	wait $move
 	is "$(home_of data) $(ann run --rm -v data:/data bb:1 cat /data/log)" "n3 began"
 }
@@ -101,7 +101,7 @@ test_a_command_of_service_run_begins_once_whatever_happens_to_its_volume() {
 	shutdown_await 2
 	boot 2
 	until_is 30 began in_db cat /data/log
-	is "$status $(ann ps -aqf name=db.run)" "7 "
+	is "$status $(ann ps -aqf name=^db.run)" "7 "
 	[ "$(home_of data)" != n2 ] || fail "the volume has not moved"
 
 	in_db busybox rm /data/go /data/log
@@ -111,7 +111,7 @@ test_a_command_of_service_run_begins_once_whatever_happens_to_its_volume() {
 	until_is 20 began in_db cat /data/log
 	laptop volume restore data empty
 	wait $client || status=$?
-	until_is 20 "" ann ps -aqf name=db.run
+	until_is 20 "" ann ps -aqf name=^db.run
 	until_is 20 file in_db busybox ls /data
 	is "$status" 143
 }

@@ -23,7 +23,7 @@ test_a_stack_that_was_deployed_again_gets_its_old_volume_back() {
 		  data:
 	END
 	deploy() { ann stack deploy --resolve-image never -c "$C/stack.yml" shop; }
-	in_db() { ann exec "$(ann ps -qf name=shop_db)" "$@"; }
+	in_db() { ann exec "$(ann ps -qf name=^shop_db)" "$@"; }
 	volume_on n2 shop_data --label com.docker.stack.namespace=shop
 	deploy
 	until_ok 30 in_db sh -c 'echo rows >/d/file'

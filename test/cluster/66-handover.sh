@@ -111,7 +111,7 @@ test_writers_lose_nothing_in_a_move() {
 
 ann() { as ann "$@"; }
 serving() { ann service ps --format '{{.Node}} {{.CurrentState}}' web | awk '$2 == "Running" { print $1 }' | sort | xargs; }
-task_on() { ann ps --filter name=web --format '{{.ID}} {{.Label "com.triton.node"}}' | awk -v n="$1" '$2 == n { print $1 }'; }
+task_on() { ann ps --filter name=^web --format '{{.ID}} {{.Label "com.triton.node"}}' | awk -v n="$1" '$2 == n { print $1 }'; }
 started() { ann inspect -f '{{.State.StartedAt}}' "$@"; }
 
 test_no_request_to_a_service_fails() {

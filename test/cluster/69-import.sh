@@ -118,7 +118,7 @@ test_the_page_moves_a_database_and_a_stack() {
 	is "$(sql ann "select count(*) from late where id <= $acknowledged")" "$acknowledged"
 	is "$(sql ann 'select count(*) from orders where item = md5(id::text)')" 50000
 	on 2 bash -c ': </dev/tcp/10.77.0.1/5432'
-	ann exec "$(ann ps -q -f name=site_web.1)" cat /run/secrets/password /page | cmp - <(cat site/password site/page)
+	ann exec "$(ann ps -q -f name=^site_web.1)" cat /run/secrets/password /page | cmp - <(cat site/password site/page)
 	is "$(ann ps -a --format '{{.ID}} {{.Names}}' | sort)" "$(cat containers)"
 	is "$(state_of old shop-db-1) $(replicas old site_web)" "exited 0/0"
 	is "$(old inspect -f '{{.HostConfig.RestartPolicy.Name}}' shop-db-1)" unless-stopped

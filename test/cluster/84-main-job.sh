@@ -113,7 +113,7 @@ replicas() { docker service ls --filter "name=$1" --format '{{.Replicas}}'; }
 
 # --- the data ---
 
-sql() { docker exec "$(docker ps -q --filter name=shop_db)" psql -U postgres -qAtc "$1"; }
+sql() { docker exec "$(docker ps -q --filter name=^shop_db)" psql -U postgres -qAtc "$1"; }
 rows() { sql 'select step from steps order by 1' | xargs; }
 notes() { ROOTS=site.crt get "$VIA" "$SITE" "/cgi-bin/note${1:+?$1}" -f -m 60 | xargs; }
 in_dumps() { docker run --rm --network none -v shop_dumps:/dumps:ro notes:1 sh -c "$1"; }

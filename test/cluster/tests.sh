@@ -365,7 +365,7 @@ test_a_stop_whose_node_is_lost_meanwhile_says_so() {
 	has "$(cat "$C/goes")" "the change was made"
 	serve_start "$v"
 	until_is 20 false docker_at "$o" inspect -f '{{.State.Running}}' stays
-	until_is 20 "" docker_at "$o" ps -aqf name=goes
+	until_is 20 "" docker_at "$o" ps -aqf name=^goes
 	until_is 20 up sh -c "'$TRITON' node list --json --run-dir '$RUN/$o' | jq -r '.[].node | select(.name == \"n$v\") | .state'"
 	docker_at "$o" rm stays
 }
@@ -477,7 +477,7 @@ test_C20_a_lost_nodes_containers_run_elsewhere_and_never_twice() {
 	link_up "$n"
 	until_ok 20 write_at "$n" back
 	until_is 15 1 copies
-	is "$(docker_at "$n" ps -a --filter name=moves -q | wc -l)" 1
+	is "$(docker_at "$n" ps -a --filter name=^moves -q | wc -l)" 1
 }
 
 # The scheduler asked for the first 128 that are to move, in the order of their accounts, and for the same again when they could not.
@@ -525,7 +525,7 @@ test_a_backup_becomes_a_data_center_of_its_own() {
 	volumes_at 7 | grep -qx acknowledged || fail "what was acknowledged before the backup is not in it"
 	! volumes_at 7 | grep -qx later || fail "what came later is in it"
 	is "$(docker_at 7 network inspect -f '{{(index .IPAM.Config 0).Subnet}}' kept)" 10.99.0.0/24
-	is "$(docker_at 7 ps -a --filter name=kept --format '{{.Names}}')" kept
+	is "$(docker_at 7 ps -a --filter name=^kept --format '{{.Names}}')" kept
 	is "$("$TRITON" node list --run-dir "$RUN/7" | grep -c lost)" 3
 	until_ok 10 write_at 7 mine
 	docker_at 7 pull bb:1 2>/dev/null && fail "an image came from nowhere"

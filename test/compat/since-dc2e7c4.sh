@@ -67,7 +67,7 @@ populate_kept_log() {
 		--constraint node.hostname==n1 --mount type=bind,src=/bin/busybox,dst=/busybox,ro \
 		--entrypoint /busybox base echo "in the kept log"
 	until_ok 20 kept_log_count
-	docker_at 1 rm "$(docker_at 1 ps -aqf name=greeter)"
+	docker_at 1 rm "$(docker_at 1 ps -aqf name=^greeter)"
 	date +%s >"$FIXTURES/written"
 }
 

@@ -213,6 +213,12 @@ cluster_heal() {
 	docker_at 1 network prune -f >/dev/null
 }
 
+# A test that fails may leave a node drained, which would fail the next one too.
+nodes_activate() {
+	local i
+	for i in $(seq $NODES); do "$TRITON" node activate "$(cat "$C/$i/data/node")" --run-dir "$RUN/1"; done >/dev/null 2>&1
+}
+
 groups_remove() { find /sys/fs/cgroup -ignore_readdir_race -depth -type d -path "*/triton-cl$$-*" -exec rmdir {} + 2>/dev/null; }
 
 # What is there all the same, after a node that did not stop.

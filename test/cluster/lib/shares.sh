@@ -48,5 +48,5 @@ never_answer() { # LOGIN CONTAINER: at /cgi-bin/never
 	until_ok 10 as "$1" exec "$2" sh -c 'printf "#!/bin/sh\nexec sleep 600" >/tmp/cgi-bin/never && busybox chmod +x /tmp/cgi-bin/never'
 }
 padded() { { cat; yes '# padding'; } | head -c 32000 || :; } # to nearly the largest secret that the door takes
-door_pid() { docker_at 1 inspect -f '{{.State.Pid}}' "$(docker_at 1 ps -q --filter "name=triton-door.$(head -c 12 "$C/$1/data/node")")"; } # NODE
+door_pid() { docker_at 1 inspect -f '{{.State.Pid}}' "$(docker_at 1 ps -q --filter "name=^triton-door.$(head -c 12 "$C/$1/data/node")")"; } # NODE
 problems() { operator status --json | jq -r '.problems[]? | select(.type == "'"$1"'") | "\(.name): \(.text)"'; } # TYPE

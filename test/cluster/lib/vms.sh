@@ -27,7 +27,7 @@ vms_begin() {
 vm_await() { # NAME TEXT: on the console
 	local until=$((SECONDS + ${VM_SECONDS:-400}))
 	until as ann logs "$1" 2>&1 | grep -aqF -- "$2"; do
-		[ $SECONDS -lt $until ] && [ "$(as ann ps -qf "name=$1")" ] ||
+		[ $SECONDS -lt $until ] && [ "$(as ann ps -qf "name=^$1")" ] ||
 			fail "no \"$2\" in: $(as ann logs -n 30 "$1" 2>&1)"
 		sleep 2
 	done
