@@ -2,6 +2,7 @@
  * a prefix of one, or a name. `triton node` speaks to these. */
 #include "admin/admin.h"
 
+#include "api/labels.h"
 #include "api/problems.h"
 #include "api/removed_volumes.h"
 #include "base/version.h"
@@ -98,7 +99,8 @@ int admin_node_update(struct req *r, struct err *e)
 		return -1;
 	view_end(&t);
 	in = (struct node_update){ .id = n.id, .availability = q.availability, .labels = q.labels, .labels_rm = q.labels_rm };
-	if (api_command(r, CMD_NODE_UPDATE, node_update_fields, &in, NULL, NULL, e))
+	if (labels_admit(&r->arena, &q.labels, ON_NODE, &n.labels, e) ||
+	    api_command(r, CMD_NODE_UPDATE, node_update_fields, &in, NULL, NULL, e))
 		return -1;
 	return reply_empty(r, 204, e);
 }

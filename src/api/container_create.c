@@ -3,11 +3,13 @@
 
 #include "api/create_steps.h"
 #include "api/create.h"
+#include "api/labels.h"
 #include "api/ports.h"
 #include "api/auth/older_leader.h"
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
+#include "model/door.h"
 #include "model/firewall.h"
 #include "model/grant.h"
 #include "model/instance.h"
@@ -150,6 +152,22 @@ static int mounts_allowed(struct req *r, const struct mount_points *mounts, stru
 	return 0;
 }
 
+static enum label_place place_of(const struct create_request *q)
+{
+	return str_is(q->host.runtime, VM_RUNTIME) ? ON_VM : ON_CONTAINER;
+}
+
+/* Whoever runs an image may be unable to change it, so its labels are no reason to refuse. */
+static void image_labels_warn(struct arena *a, const struct image *image, struct create_request *q)
+{
+	struct pairs inherited = pairs_except(a, &image->config.labels, &q->config.labels);
+	struct strs found = { 0 };
+
+	labels_warn(a, &inherited, place_of(q), &found);
+	for (size_t i = 0; i < found.n; i++)
+		strs_add(a, &q->warnings, arena_printf(a, "%.*s (it comes from the image)", STR_ARG(found.v[i])));
+}
+
 int api_container_plan(struct req *r, struct str name, struct str platform, struct create_request *q, struct container_create *out, struct err *e)
 {
 	auto_view t = { 0 };
@@ -184,6 +202,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	in.c.keeps_image = platform.n || str_is(q->host.runtime, VM_RUNTIME);
 	if (image.restored_on.n && restored_image_check(&t, image.account, image.id, q->config.image, e))
 		return -1;
+	image_labels_warn(&r->arena, &image, q);
 	q->node_paths = who(r)->operator_;
 	if (str_is(q->host.runtime, VM_RUNTIME) && vm_plan(r, &t, q, &image, &in.c, e))
 		return -1;
@@ -200,7 +219,7 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 	in.c.net_admin = !who(r)->operator_ && !in.c.nesting && uses_net_admin(&in.c.host);
 	if (mounts_allowed(r, &in.c.mounts, e) || storage_size(r, &q->host, &in.c.resources.disk, e))
 		return -1;
-	if (door_route_check(r, &in.c, &q->warnings, e))
+	if (labels_require_known(&in.c.config.labels, LABEL_HTTP, e) || door_route_check(r, &in.c, &q->warnings, e))
 		return -1;
 	if (binds_prepare(r, &in.c, &q->warnings, e))
 		return not_the_image(e);
@@ -224,6 +243,8 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 {
 	struct container_create in;
 
+	/* No record shows whether this container replaces one with the same labels, so they are not refused. */
+	labels_warn(&r->arena, &q->config.labels, place_of(q), &q->warnings);
 	if (api_container_plan(r, name, platform, q, &in, e) || older_leader_check(r, &in.c, e))
 		return -1;
 	if (q->instance) {

@@ -4,6 +4,7 @@
 #include "api/create.h"
 #include "base/rand.h"
 #include "base/size.h"
+#include "codec/text.h"
 #include "image/change.h"
 
 #include <errno.h>
@@ -119,10 +120,10 @@ static int read_labels(struct arena *a, const struct pairs *labels, struct conta
 	c->vm.uefi = firmware && str_is(*firmware, "uefi");
 	if (firmware && !c->vm.uefi && !str_is(*firmware, "bios"))
 		return err_set(e, EINVAL, "label " LABEL_VM_FIRMWARE " must be bios or uefi");
-	while (rest.n && str_next(&rest, ',', &size)) {
+	while (text_list_next(&rest, &size)) {
 		struct vm_disk disk = { .id = vm_disk_id_new(a) };
 
-		if (size_parse(str_trim(size), &disk.size, e) || vm_disk_apply(a, c, disk, e))
+		if (size_parse(size, &disk.size, e) || vm_disk_apply(a, c, disk, e))
 			return err_wrap(e, "label " LABEL_VM_DISKS);
 	}
 	return 0;

@@ -1,5 +1,7 @@
 #include "codec/text.h"
 
+#include "base/scan.h"
+
 #include <errno.h>
 
 #define BOM              "\xef\xbb\xbf"
@@ -185,4 +187,17 @@ struct str text_unwrap(struct arena *a, struct str pasted)
 		out.n += line.n;
 	}
 	return out;
+}
+
+bool text_list_next(struct str *list, struct str *item)
+{
+	while (list->n) {
+		size_t length = str_cspan(*list, ",\r\n");
+
+		*item = trim(str_head(*list, length));
+		*list = str_drop(*list, length + 1);
+		if (item->n)
+			return true;
+	}
+	return false;
 }

@@ -24,4 +24,8 @@ struct str text_value(struct str typed);
 /* text_value for a token or URL, which has no white space: a line break inside goes too. */
 struct str text_unwrap(struct arena *a, struct str pasted);
 
+/* Takes the next item, without white space, from a list that may be folded over lines: commas and
+ * line breaks separate items, and empty ones are passed over. False at the end. */
+bool text_list_next(struct str *list, struct str *item);
+
 #endif

@@ -2,6 +2,7 @@
 #include "docker/swarm.h"
 
 #include "api/handler.h"
+#include "api/labels.h"
 #include "base/clock.h"
 #include "base/ip.h"
 #include "base/version.h"
@@ -308,7 +309,8 @@ int swarm_node_update(struct req *r, struct err *e)
 	for (size_t i = 0; i < n->labels.n; i++)
 		if (!pairs_get(&spec.labels, n->labels.v[i].key))
 			strs_add(&r->arena, &update.labels_rm, n->labels.v[i].key);
-	if (api_command(r, CMD_NODE_UPDATE, node_update_fields, &update, NULL, NULL, e))
+	if (labels_admit(&r->arena, &spec.labels, ON_NODE, &n->labels, e) ||
+	    api_command(r, CMD_NODE_UPDATE, node_update_fields, &update, NULL, NULL, e))
 		return -1;
 	return reply_text(r, 200, "text/plain", STR(""), e);
 }

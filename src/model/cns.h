@@ -7,6 +7,13 @@
 
 #define CNS_TTL 30 /* seconds */
 
+#define LABEL_CNS          "triton.cns."
+#define LABEL_CNS_SERVICES LABEL_CNS "services"
+#define LABEL_CNS_STATUS   LABEL_CNS "status"
+#define LABEL_CNS_DISABLE  LABEL_CNS "disable"
+#define LABEL_CNS_PTR      LABEL_CNS "reverse_ptr"
+#define LABEL_CNS_ADDRESS  LABEL_CNS "address" /* of a node */
+
 struct cns_service {
 	struct str name;                 /* as cns_label() returns it */
 	uint16_t port, priority, weight; /* port 0: no SRV record */
@@ -30,6 +37,9 @@ enum cns_rank cns_rank(const struct container *c); /* provided that its node is 
 
 /* From the Compose service and triton.cns.services; the first 64 of each. */
 struct cns_services cns_services(struct arena *a, const struct container *c);
+
+/* EINVAL for a value of which DNS would ignore a part, or which it would have to guess at. */
+int cns_label_check(struct arena *a, struct pair label, struct err *e);
 
 /* The labels without those that bring requests to a container: its routes, its names in DNS and
  * its own address. For one that only runs a command beside those which serve. */

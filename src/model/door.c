@@ -374,6 +374,11 @@ static int label_parse(struct arena *a, struct pair label, struct route_request 
 	return subnets_check(out->options.allow, e);
 }
 
+int route_label_check(struct arena *a, struct pair label, struct err *e)
+{
+	return label_parse(a, label, &(struct route_request){ 0 }, e);
+}
+
 /* The only TCP port that it exposes, or else 80. */
 static int64_t default_port(const struct pairs *exposed)
 {

@@ -155,6 +155,9 @@ bool door_path_is_valid(struct str path);
 int route_request_parse(struct arena *a, const struct container_config *config,
                         struct route_request *out, struct err *e);
 
+/* The same for one label by itself. */
+int route_label_check(struct arena *a, struct pair label, struct err *e);
+
 /* Copies a service's own route labels to its containers. */
 void route_labels_inherit(struct arena *a, const struct pairs *service, struct pairs *container);
 

@@ -2,6 +2,8 @@
 
 #include "model/container.h"
 
+#include <errno.h>
+
 static const struct field target_fields[] = {
 	FIELD(1, fw_target, kind, "kind", 0),
 	FIELD(2, fw_target, name, "name", 0),
@@ -110,3 +112,12 @@ const struct field container_firewall_fields[] = {
 	FIELD_OBJ(224, container, task, "task", 0, container_task_fields),
 	FIELD_END,
 };
+
+/* YAML 1.1 turns an unquoted `on` into true. */
+int firewall_label_parse(struct str value, bool *guarded, struct err *e)
+{
+	*guarded = str_is(value, "on") || str_eq_nocase(value, STR("true"));
+	if (*guarded || str_is(value, "off") || str_eq_nocase(value, STR("false")))
+		return 0;
+	return err_set(e, EINVAL, "it is \"%.*s\"; use on or off", STR_ARG(str_head(value, 40)));
+}

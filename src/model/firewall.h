@@ -92,4 +92,7 @@ extern const struct field fw_log_call_fields[];
 
 extern const struct field container_firewall_fields[]; /* what rules need of struct container */
 
+/* Reads the value of LABEL_FIREWALL. EINVAL. */
+int firewall_label_parse(struct str value, bool *guarded, struct err *e);
+
 #endif

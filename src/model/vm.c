@@ -1,5 +1,9 @@
 #include "model/vm.h"
 
+#include "base/find.h"
+#include "base/size.h"
+#include "codec/text.h"
+
 #include <errno.h>
 
 #define MIB        (INT64_C(1) << 20)
@@ -77,6 +81,22 @@ struct str node_accelerator(const struct node *n)
 	const struct str *label = pairs_get(&n->labels, STR(LABEL_VM));
 
 	return label ? *label : n->accelerator;
+}
+
+int vm_label_check(struct arena *a, struct pair label, struct err *e)
+{
+	struct str item;
+	int64_t size;
+
+	(void)a;
+	if (str_is(label.key, LABEL_VM) && !str_lists(STR("kvm emulated off"), ' ', label.val))
+		return err_set(e, EINVAL, "use kvm, emulated or off");
+	if (str_is(label.key, LABEL_VM_FIRMWARE) && !str_lists(STR("bios uefi"), ' ', label.val))
+		return err_set(e, EINVAL, "use bios or uefi");
+	while (str_is(label.key, LABEL_VM_DISKS) && text_list_next(&label.val, &item))
+		if (size_parse(item, &size, e))
+			return -1;
+	return 0;
 }
 
 int64_t vm_cpus(const struct resources *r)

@@ -54,6 +54,8 @@ bool container_is_vm(const struct container *c);
 bool image_is_disk(const struct image *i);
 struct str node_accelerator(const struct node *n); /* "kvm", "emulated"; else it runs no VMs */
 
+int vm_label_check(struct arena *a, struct pair label, struct err *e); /* of the three; EINVAL */
+
 int64_t vm_cpus(const struct resources *r);
 int64_t vm_overhead(const struct container *c, const struct resources *r); /* bytes; 0 if no VM */
 int64_t vm_root_size(const struct container *c);

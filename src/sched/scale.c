@@ -33,6 +33,14 @@ static int label_parse(struct str name, struct str value, struct scale_policy *o
 	return err_set(e, EINVAL, "give a time from 1s to 30d, such as 15m");
 }
 
+int scale_label_check(struct arena *a, struct pair label, struct err *e)
+{
+	struct scale_policy policy;
+
+	(void)a;
+	return label_parse(str_drop(label.key, STR(LABEL_SCALE).n), label.val, &policy, e);
+}
+
 int scale_policy_parse(const struct pairs *labels, struct scale_policy *out, struct err *e)
 {
 	struct scale_policy p = { .min = 1, .idle_ns = 15 * NS_PER_MINUTE };

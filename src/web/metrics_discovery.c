@@ -4,6 +4,7 @@
 #include "api/handler.h"
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
+#include "codec/text.h"
 #include "codec/uuid.h"
 #include "model/cns.h"
 #include "model/vm.h"
@@ -15,9 +16,8 @@ static struct strs split_groups(struct arena *a, struct str list)
 	struct strs groups = { 0 };
 	struct str name;
 
-	while (groups.n < GROUPS_MAX && str_next(&list, ',', &name))
-		if (str_trim(name).n)
-			strs_add(a, &groups, str_trim(name));
+	while (groups.n < GROUPS_MAX && text_list_next(&list, &name))
+		strs_add(a, &groups, name);
 	return groups;
 }
 

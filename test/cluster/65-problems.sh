@@ -56,8 +56,11 @@ test_a_timeout_ends_a_run_that_hangs() {
 	tenant_begin
 	has "$(refusal "${job[@]}" -l triton.schedule.timeout=1m bb:1 true)" "needs triton.schedule"
 	has "$(refusal "${job[@]}" -l triton.schedule=@daily -l triton.schedule.timeout=soon bb:1 true)" "such as 30m"
-	has "$("${job[@]}" -l 'triton.schedule=CRON_TZ=Asia/Tokyo 0 */24 ? * *' -l triton.schedule.timezone=x bb:1 true 2>&1)" \
-		"triton.schedule.timezone is unknown"
+	has "$(refusal "${job[@]}" -l triton.schedule=@daily -l triton.schedule.timezone=Asia/Tokyo bb:1 true)" \
+		"triton.schedule.timezone is unknown; did you mean triton.schedule.zone?"
+	has "$("${job[@]}" -l 'triton.schedule=CRON_TZ=Asia/Tokyo 0 */24 ? * *' -l triton.team=x bb:1 true 2>&1)" \
+		"triton.team is unknown and has no effect"
+	has "$(laptop status)" "label triton.team is unknown"
 	is "$(laptop service list job --json | jq -r '.[0] | "\(.zone) \(.next_run[11:16])"')" "Asia/Tokyo 15:00"
 	ann service rm job
 

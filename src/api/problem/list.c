@@ -41,6 +41,7 @@ static const struct problem_type {
 	{ "restart", .find = find_restart_problems, .for_accounts = true },
 	{ "logs", .check_record = check_kept_logs, RECORDS_OF(KEY_SERVICE, service) },
 	{ "shared-writes", .check_record = check_shared_writes, RECORDS_OF(KEY_SERVICE, service) },
+	{ "label", .find = find_label_problems, .for_accounts = true },
 	{ "certificate", .find = find_certificate_problems, .for_accounts = true },
 	{ "copies", .check_record = check_copies,
 	  .records = { KEY_DRBD_VOLUME, drbd_volume_public_fields, sizeof(struct drbd_volume) } },

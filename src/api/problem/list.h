@@ -73,6 +73,8 @@ bool problem_is_of_paused_backups(struct problem_search *s, const struct problem
 record_check check_receiver;
 /* api/service/shared_writes.c */
 record_check check_shared_writes;
+/* labels.c */
+problem_finder find_label_problems;
 /* door.c */
 problem_finder find_certificate_problems, find_closed_doors, find_expiring_ca;
 

@@ -17,19 +17,6 @@ static const struct str *label_of(const struct service_request *q, const char *k
 	               ?: pairs_get(&q->create.config.labels, str_of(key));
 }
 
-/* It is no error, because earlier releases have accepted any such label. */
-static void unknown_labels_warn(struct arena *a, const struct pairs *labels, struct strs *warnings)
-{
-	for (const struct pair *l = labels->v; l < labels->v + labels->n; l++)
-		if (str_starts(l->key, STR(LABEL_SCHEDULE ".")) &&
-		    !str_is(l->key, LABEL_SCHEDULE_ZONE) && !str_is(l->key, LABEL_RUN_TIMEOUT))
-			strs_add(a, warnings,
-			         arena_printf(a,
-			                      "The label %.*s is unknown and has no effect; there "
-			                      "are " LABEL_SCHEDULE_ZONE " and " LABEL_RUN_TIMEOUT,
-			                      SHOWN(l->key)));
-}
-
 /* Kubernetes and swarm-cronjob let the zone precede the schedule. */
 static int zone_prefix_take(struct service_spec *spec, struct err *e)
 {
@@ -46,15 +33,35 @@ static int zone_prefix_take(struct service_spec *spec, struct err *e)
 	return 0;
 }
 
-static int timeout_read(struct req *r, struct str text, int64_t *ns, struct err *e)
+static int timeout_parse(struct str text, int64_t *ns, struct err *e)
 {
-	if (!clock_parse_span(text, ns) || *ns < NS_PER_SECOND ||
-	    *ns > TIMEOUT_MAX_DAYS * NS_PER_DAY)
-		return err_set(e, EINVAL,
-		               "label " LABEL_RUN_TIMEOUT
-		               "=\"%.*s\": give a time from 1s to %dd, such as 30m",
-		               SHOWN(text), TIMEOUT_MAX_DAYS);
-	return records_need(r, RECORDS_RUN_TIMEOUT, "label " LABEL_RUN_TIMEOUT, e);
+	if (clock_parse_span(text, ns) && *ns >= NS_PER_SECOND &&
+	    *ns <= TIMEOUT_MAX_DAYS * NS_PER_DAY)
+		return 0;
+	return err_set(e, EINVAL, "it is \"%.*s\"; give a time from 1s to %dd, such as 30m",
+	               SHOWN(text), TIMEOUT_MAX_DAYS);
+}
+
+static int schedule_parse(struct service_spec *spec, struct cron *out, struct err *e)
+{
+	struct str given = spec->schedule;
+
+	if (zone_prefix_take(spec, e) || cron_parse(spec->schedule, spec->zone, out, e))
+		return err_wrap(e, "\"%.*s\"", STR_ARG(str_head(given, 40)));
+	return 0;
+}
+
+int schedule_label_check(struct arena *a, struct pair label, struct err *e)
+{
+	struct service_spec spec = { .schedule = label.val };
+	struct cron cron;
+
+	(void)a;
+	if (str_is(label.key, LABEL_RUN_TIMEOUT))
+		return timeout_parse(label.val, &spec.timeout_ns, e);
+	if (str_is(label.key, LABEL_SCHEDULE_ZONE))
+		return cron_parse(STR("@daily"), label.val, &cron, e);
+	return schedule_parse(&spec, &cron, e);
 }
 
 int service_schedule_read(struct req *r, struct service_request *q, struct err *e)
@@ -64,8 +71,6 @@ int service_schedule_read(struct req *r, struct service_request *q, struct err *
 	const struct str *timeout = label_of(q, LABEL_RUN_TIMEOUT);
 	struct cron cron;
 
-	unknown_labels_warn(&r->arena, &q->spec.labels, &q->create.warnings);
-	unknown_labels_warn(&r->arena, &q->create.config.labels, &q->create.warnings);
 	if (!text && (zone || timeout))
 		return err_set(e, EINVAL, "label %s needs " LABEL_SCHEDULE,
 		               zone ? LABEL_SCHEDULE_ZONE : LABEL_RUN_TIMEOUT);
@@ -77,10 +82,11 @@ int service_schedule_read(struct req *r, struct service_request *q, struct err *
 		               " needs the mode replicated-job or global-job");
 	q->spec.schedule = *text;
 	q->spec.zone = zone ? *zone : STR_NONE;
-	if (zone_prefix_take(&q->spec, e) || cron_parse(q->spec.schedule, q->spec.zone, &cron, e))
-		return err_wrap(e, "label " LABEL_SCHEDULE "=\"%.*s\"",
-		                STR_ARG(str_head(*text, 40)));
-	if (timeout && timeout_read(r, *timeout, &q->spec.timeout_ns, e))
+	if (schedule_parse(&q->spec, &cron, e))
+		return err_wrap(e, "label " LABEL_SCHEDULE);
+	if (timeout && timeout_parse(*timeout, &q->spec.timeout_ns, e))
+		return err_wrap(e, "label " LABEL_RUN_TIMEOUT);
+	if (timeout && records_need(r, RECORDS_RUN_TIMEOUT, "label " LABEL_RUN_TIMEOUT, e))
 		return -1;
 	return records_need(r, cron.is_lenient ? RECORDS_RUN_TIMEOUT : RECORDS_JOB_SCHEDULES,
 	                    "label " LABEL_SCHEDULE, e);

@@ -423,7 +423,8 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 	if (!q->spec.name.n)
 		q->spec.name =
 			old ? old->spec.name : arena_printf(a, "service_%s", rand_hex(a, 8).p);
-	if (records_need(r, RECORDS_SERVICES, "a service", e) || service_schedule_read(r, q, e) ||
+	if (records_need(r, RECORDS_SERVICES, "a service", e) ||
+	    service_labels_review(r, old, q, e) || service_schedule_read(r, q, e) ||
 	    (q->novelty && records_need(r, RECORDS_STACKS, q->novelty, e)) ||
 	    resource_authorize(r, "createmachine", STR("machines"), STR(""), e) ||
 	    networks_resolve(r, old, q, &by_name, e) || role_constraint_relax(r, q, e))

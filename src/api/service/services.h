@@ -87,7 +87,17 @@ int api_secret_put(struct req *r, struct secret_put *put, struct str plain, stru
 int secret_files_plan(struct req *r, const struct service_request *q, struct container *c,
                       struct err *e);
 
-/* Fills in q->spec what the labels triton.schedule* say (schedule.c). */
+/* --- schedule.c --- */
+
+/* Fills in q->spec what the labels triton.schedule* say. */
 int service_schedule_read(struct req *r, struct service_request *q, struct err *e);
+int schedule_label_check(struct arena *a, struct pair label, struct err *e);
+
+/* --- labels.c --- */
+
+/* Refuses a misspelt, misplaced or malformed label, unless `old` has it or the service is being
+ * imported; then it adds a warning. */
+int service_labels_review(struct req *r, const struct service *old, struct service_request *q,
+                          struct err *e);
 
 #endif

@@ -98,14 +98,11 @@ int firewall_guard(struct command_env *c, const struct container *ct, bool on, s
 int firewall_from_label(struct command_env *c, const struct container *ct, struct err *e)
 {
 	const struct str *label = pairs_get(&ct->config.labels, STR(LABEL_FIREWALL));
+	bool guarded = false;
 
-	/* YAML 1.1 turns an unquoted `on` into true. */
-	if (!label || str_is(*label, "off") || str_eq_nocase(*label, STR("false")))
-		return 0;
-	if (str_is(*label, "on") || str_eq_nocase(*label, STR("true")))
-		return firewall_guard(c, ct, true, e);
-	return err_set(e, EINVAL, "label " LABEL_FIREWALL " is \"%.*s\"; use on or off",
-	               STR_ARG(str_head(*label, 40)));
+	if (label && firewall_label_parse(*label, &guarded, e))
+		return err_wrap(e, "label " LABEL_FIREWALL);
+	return guarded ? firewall_guard(c, ct, true, e) : 0;
 }
 
 COMMAND(cmd_firewall_set)

@@ -82,8 +82,11 @@ static int connect_all(struct command *c, struct import *im, char **addresses, i
 	}
 	if ((!c->admin.as && sync_choose_account(&c->admin, e)) || admin_choose(&c->admin, e))
 		return -1;
-	im->here = (struct daemon){ c->admin.http, "the data center",
-		                    .headers = im->privileged ? "" : "Triton-Unprivileged: 1\r\n" };
+	im->here = (struct daemon){
+		c->admin.http, "the data center",
+		.headers = im->privileged ? "Triton-Import: 1\r\n"
+		                          : "Triton-Import: 1\r\nTriton-Unprivileged: 1\r\n"
+	};
 	im->key = TEXT("%.16s",
 	               sha256_hex(&doc_arena, str_of(doc_text(im->sources.v[0]->info, "ID"))).p);
 	return (im->here.info = daemon_get(&im->here, e, "/info")) ? 0 : -1;
