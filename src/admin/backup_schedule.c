@@ -11,6 +11,7 @@
 #include "model/backup.h"
 #include "model/backup_schedule.h"
 #include "model/binds.h"
+#include "model/messages.h"
 #include "model/system.h"
 #include "os/fd.h"
 #include "sched/cron.h"
@@ -176,8 +177,7 @@ static int check_on(struct req *r, struct setup *s, const struct node *n, const 
 		return err_wrap(e, "node %.*s", STR_ARG(n->name));
 	rc = output_of(r, &c, &said, e);
 	remove_and_wait(r, &c, true, true, &(struct err){ 0 });
-	if (rc ? strstr(e->msg, "bind source path does not exist") != NULL
-	       : str_is(said, BACKUP_CHECK_ABSENT))
+	if (rc ? strstr(e->msg, MSG_NO_BIND_SOURCE) != NULL : str_is(said, BACKUP_CHECK_ABSENT))
 		return 0;
 	if (!rc && !str_starts(said, STR(BACKUP_CHECK_FOUND)))
 		rc = err_set(e, EINVAL, "%.*s", STR_ARG(said));
@@ -202,7 +202,8 @@ static int candidates_read(struct req *r, const struct setup *s, struct nodes *o
 		return -1;
 	if (!view_count(&t, STR(KEY_IMAGE_TAG "/" OPERATOR_ACCOUNT "/" BACKUP_IMAGE)))
 		return err_set(e, ENOTSUP,
-		               "the image with restic is not installed; run this on a manager that "
+		               "the image with restic " MSG_NO_SYSTEM_IMAGE
+		               "; run this on a manager that "
 		               "has the package, or give `triton system add` the file "
 		               "triton-backup-ARCH.tar.gz of a release, or that of `make backup`");
 	for (int own = 1; own >= 0; own--)

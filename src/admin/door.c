@@ -11,6 +11,7 @@
 #include "codec/crypto/x509.h"
 #include "codec/json_format.h"
 #include "codec/text.h"
+#include "model/messages.h"
 #include "model/secrets_key.h"
 #include "store/service/routes.h"
 
@@ -250,7 +251,8 @@ int admin_door_enable(struct req *r, struct err *e)
 		return -1;
 	if (!has.image)
 		return err_set(e, ENOTSUP,
-		               "the door's image is not installed; run this on a manager that has "
+		               "the door's image " MSG_NO_SYSTEM_IMAGE
+		               "; run this on a manager that has "
 		               "the package, or give `triton system add` the file "
 		               "triton-door-ARCH.tar.gz of a release, or that of `make door`");
 	if (has.service.id.n && !str_eq(was.address, door.address))

@@ -5,6 +5,7 @@
 #include "codec/json.h"
 #include "codec/rec.h"
 #include "image/reference.h"
+#include "model/messages.h"
 #include "store/restored.h"
 
 #include <errno.h>
@@ -18,7 +19,7 @@ static int no_image(struct str ref, struct err *e)
 {
 	bool tagged = str_find(str_drop(ref, (size_t)(str_rfind(ref, '/') + 1)), ':') >= 0;
 
-	return err_set(e, ENOENT, "No such image: %.*s%s", STR_ARG(str_head(ref, 256)), tagged ? "" : ":latest");
+	return err_set(e, ENOENT, MSG_NO_SUCH_IMAGE ": %.*s%s", STR_ARG(str_head(ref, 256)), tagged ? "" : ":latest");
 }
 
 static int image_get(struct req *r, struct view_txn *t, struct str id, struct image *i, struct err *e)

@@ -6,6 +6,7 @@
 #include "api/transfer/volume_snapshots.h"
 #include "base/version.h"
 #include "model/drbd_volume.h"
+#include "model/messages.h"
 
 #include <errno.h>
 
@@ -26,7 +27,7 @@ int users_read(struct req *r, struct view_txn *t, struct users *users, struct er
 
 static int no_volume(struct str name, struct err *e)
 {
-	return err_set(e, ENOENT, "get %.*s: no such volume", STR_ARG(str_head(name, 128)));
+	return err_set(e, ENOENT, "get %.*s" MSG_NO_SUCH_VOLUME, STR_ARG(str_head(name, 128)));
 }
 
 /* -1: not known, as Docker says of volumes whose files are elsewhere: memory, a host path, a node that is lost. */

@@ -9,6 +9,7 @@
 #include "cloud/rbac.h"
 #include "codec/base64.h"
 #include "codec/json.h"
+#include "model/messages.h"
 
 #include <bearssl.h>
 #include <errno.h>
@@ -170,7 +171,7 @@ static const char *code_of(int status, const struct err *e)
 
 	if (e->code == EBUSY && str_starts(str_of(e->msg), STR(INSTANCE_PROTECTED)))
 		return "CannotDestroyMachineError";
-	if (e->code == ENOENT && str_ends(str_of(e->msg), STR(": no such volume")))
+	if (e->code == ENOENT && str_ends(str_of(e->msg), STR(MSG_NO_SUCH_VOLUME)))
 		return "VolumeNotFound";
 	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++)
 		if (errors[i].error == e->code && errors[i].status == status)

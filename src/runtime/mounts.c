@@ -3,6 +3,7 @@
 #include "runtime/parts.h"
 #include "runtime/build.h"
 #include "model/binds.h"
+#include "model/messages.h"
 #include "os/mount.h"
 #include "os/path.h"
 
@@ -28,7 +29,7 @@ static int subpath_open(int data, struct arena *a, const struct runtime_mount *m
 		return fd;
 	if (m->create_source)
 		return path_root_mkdirs(data, path, 0755, e);
-	return err_set(e, ENOENT, "bind source path does not exist: %.200s; " BIND_REMEDY, path);
+	return err_set(e, ENOENT, MSG_NO_BIND_SOURCE ": %.200s; " BIND_REMEDY, path);
 }
 
 static int volume_open(struct runtime *rt, struct arena *a, const struct runtime_mount *m, int userns, struct err *e)
@@ -84,7 +85,7 @@ static int bind_open(struct arena *a, const struct runtime_mount *m, int userns,
 		at = open(path, O_PATH | O_CLOEXEC);
 	}
 	if (at < 0 && errno == ENOENT)
-		return err_set(e, ENOENT, "bind source path does not exist: %.200s", path);
+		return err_set(e, ENOENT, MSG_NO_BIND_SOURCE ": %.200s", path);
 	if (at < 0)
 		return err_sys(e, "open %.200s", path);
 	if (m->propagation > PROPAGATE_SHARED || is_peer(at, path, m->propagation, e))

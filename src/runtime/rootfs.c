@@ -5,6 +5,7 @@
 #include "model/share.h"
 #include "runtime/build.h"
 #include "model/binds.h"
+#include "model/messages.h"
 #include "os/mount.h"
 #include "os/path.h"
 #include "os/pty.h"
@@ -300,7 +301,7 @@ static int served_subpath_open(const struct runtime_mount *m, int volume, int ow
 		return -1;
 	sub = path_root_open(volume, arena_cstr(&a, m->subpath), O_PATH, 0, e);
 	if (sub < 0 && e->code == ENOENT && str_ends(m->source, STR("/" BIND_TREE)))
-		return err_set(e, ENOENT, "bind source path does not exist: %.*s; " BIND_REMEDY, STR_ARG(str_head(m->subpath, 200)));
+		return err_set(e, ENOENT, MSG_NO_BIND_SOURCE ": %.*s; " BIND_REMEDY, STR_ARG(str_head(m->subpath, 200)));
 	return sub < 0 ? -1 : mount_clone(sub, "", false, e);
 }
 

@@ -1,6 +1,8 @@
 /* The planner's judgement of an update or a rollback as a whole. */
 #include "sched/rollout_private.h"
 
+#include "model/messages.h"
+
 void rollout_begin(struct service *s, enum update_state state, struct str message, int64_t now_ns)
 {
 	s->status = (struct update_status){
@@ -43,7 +45,7 @@ static void update_fail(struct plan *p, const struct task *t)
 	struct service *s = p->s;
 	bool back = s->status.state == ROLLBACK_RUNNING;
 	struct str why =
-		arena_printf(p->a, "due to failure or early termination of task %.*s%s%.*s",
+		arena_printf(p->a, "due to failure or early " MSG_TASK_TERMINATED "%.*s%s%.*s",
 	                     STR_ARG(t->id), t->error.n ? ": " : "", STR_ARG(t->error));
 
 	if (!back && policy(p)->failure_action == ON_FAILURE_ROLLBACK && s->previous.name.n) {

@@ -6,6 +6,7 @@
 #include "base/version.h"
 #include "codec/json_format.h"
 #include "model/door.h"
+#include "model/messages.h"
 #include "tool/install/release.h"
 #include "tool/request.h"
 #include "tool/verbs.h"
@@ -59,7 +60,7 @@ int system_image_send(struct admin *c, const char *image, const char *target, co
 	if (admin_send(c, "PUT", str_of(target), f, in, e) == 0)
 		return 0;
 	/* A laptop's image might be for another architecture than the nodes have. */
-	if (!file || c->as || !strstr(e->msg, "is not installed"))
+	if (!file || c->as || !strstr(e->msg, MSG_NO_SYSTEM_IMAGE))
 		return -1;
 	return system_image_load(c, file, e) ?: admin_send(c, "PUT", str_of(target), f, in, e);
 }

@@ -8,6 +8,7 @@
 #include "base/find.h"
 #include "base/scan.h"
 #include "codec/inflate.h"
+#include "model/messages.h"
 #include "os/fd.h"
 
 #include <errno.h>
@@ -234,7 +235,7 @@ static int quote_add(struct log_reader *reader, const struct task *t, struct log
 
 struct str update_message_quote(struct req *r, const struct service *s, struct str message)
 {
-	const struct str lead = STR("termination of task ");
+	const struct str lead = STR(MSG_TASK_TERMINATED);
 	auto_buf text = BUF_INIT(QUOTE_LINES * JSONLOG_LINE_MAX);
 	struct logs_call call = {
 		.stdout_ = true, .stderr_ = true, .tty = true, .tail = QUOTE_LINES

@@ -10,6 +10,7 @@
 #include "image/reference.h"
 #include "image/save.h"
 #include "model/architecture.h"
+#include "model/messages.h"
 #include "node/handlers.h"
 #include "node/image/parts.h"
 #include "node/report.h"
@@ -473,14 +474,14 @@ static int saves_of(struct node_role *n, struct arena *a, const struct save_call
 
 		if (!digest_is(ref)) {
 			if (view_get(&t, a, key_make(a, "t", call->account, ref, STR_NONE), image_tag_fields, &tag, e) != 1)
-				return err_set(e, ENOENT, "No such image: %.*s", STR_ARG(str_head(ref, 100)));
+				return err_set(e, ENOENT, MSG_NO_SUCH_IMAGE ": %.*s", STR_ARG(str_head(ref, 100)));
 			id = tag.image_id;
 		}
 		while (k < *count && !str_eq(out[k].image->id, id))
 			k++;
 		if (k == *count) {
 			if (view_get(&t, a, key_make(a, "i", call->account, id, STR_NONE), image_files_fields, img, e) != 1)
-				return err_set(e, ENOENT, "No such image: %.*s", STR_ARG(str_head(ref, 100)));
+				return err_set(e, ENOENT, MSG_NO_SUCH_IMAGE ": %.*s", STR_ARG(str_head(ref, 100)));
 			out[(*count)++] = (struct save_image){ .image = img, .omit = call->omit };
 		}
 		if (!digest_is(ref))

@@ -1,5 +1,6 @@
 /* Named and anonymous volumes. What is in them belongs to the node. */
 #include "codec/rec.h"
+#include "model/messages.h"
 #include "model/share.h"
 #include "store/cmd.h"
 #include "store/migration.h"
@@ -58,7 +59,7 @@ int volume_load(struct command_env *c, struct str name, struct volume *v, struct
 {
 	int found = txn_get(c->t, c->a, key_make(c->a, "v", c->account, name, STR_NONE), volume_fields, v, e);
 
-	return found == 0 ? err_set(e, ENOENT, "get %.*s: no such volume", STR_ARG(str_head(name, 255))) : found < 0 ? -1 : 0;
+	return found == 0 ? err_set(e, ENOENT, "get %.*s" MSG_NO_SUCH_VOLUME, STR_ARG(str_head(name, 255))) : found < 0 ? -1 : 0;
 }
 
 int volume_save(struct command_env *c, const struct volume *v, struct err *e)

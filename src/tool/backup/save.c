@@ -5,6 +5,7 @@
 #include "api/transfer/volume_snapshots.h"
 #include "base/clock.h"
 #include "codec/rec.h"
+#include "model/messages.h"
 #include "store/backup.h"
 #include "tool/backup/expand.h"
 
@@ -357,7 +358,7 @@ static int add_image(struct saver *s, const struct saved_image *image, struct er
 		if (!map_get(&s->next.pieces, layer_piece(&a, missing.v[i])))
 			rc = err_set(e, EIO, "its node did not send %s", missing.v[i].p);
 	s->next.totals->images += !rc;
-	if (!rc || str_starts(str_of(e->msg), STR("No such image"))) /* removed meanwhile */
+	if (!rc || str_starts(str_of(e->msg), STR(MSG_NO_SUCH_IMAGE))) /* removed meanwhile */
 		return 0;
 	return leave_out(s, "image",
 	                 arena_printf(&a, "%.*s/%s", STR_ARG(image->account), image->id.p), e);

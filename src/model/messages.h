@@ -1,0 +1,12 @@
+/* Parts of error messages that other code recognizes, where no code or field can carry the fact.
+ * The reader may be of another release than the writer, so none of them may be reworded. */
+#ifndef MODEL_MESSAGES_H
+#define MODEL_MESSAGES_H
+
+#define MSG_NO_SUCH_IMAGE   "No such image"
+#define MSG_NO_SUCH_VOLUME  ": no such volume"
+#define MSG_NO_BIND_SOURCE  "bind source path does not exist"
+#define MSG_NO_SYSTEM_IMAGE "is not installed"
+#define MSG_TASK_TERMINATED "termination of task " /* and the task's id */
+
+#endif
