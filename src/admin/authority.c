@@ -9,6 +9,7 @@
 #include "codec/crypto/pem.h"
 #include "codec/crypto/seal.h"
 #include "codec/crypto/x509.h"
+#include "model/messages.h"
 #include "model/node_kind.h"
 #include "store/sealed.h"
 
@@ -99,7 +100,7 @@ static int rotation_prepare(struct req *r, struct authority_rotation *q, struct 
 	    view_cluster(&t, a, &dc, e) < 0 || x509_from_pem(a, api_of(r)->ca_pem, &der, e))
 		return -1;
 	if (dc.records < RECORDS_ROTATION)
-		return err_set(e, EPERM, "a node runs an older release; finish the upgrade");
+		return err_set(e, EPERM, "a rotation " MSG_UPGRADE_UNFINISHED);
 	if (strs_has(&now.former, q->replaces))
 		return 1;
 	if (!str_eq(q->replaces, now.fingerprint.n ? now.fingerprint : x509_fingerprint(a, der)))

@@ -6,6 +6,7 @@
 #include "model/encryption.h"
 #include "model/failover.h"
 #include "model/listeners.h"
+#include "model/messages.h"
 #include "model/removed_volume.h"
 
 #include <errno.h>
@@ -53,8 +54,7 @@ int admin_datacenter_set(struct req *r, struct err *e)
 	    (in.encryption.n && dc.records < RECORDS_ENCRYPTION) ||
 	    (in.keep_removed.n && dc.records < RECORDS_REMOVED) ||
 	    (in.rebalance.n && dc.records < RECORDS_REBALANCE))
-		return err_set(e, EPERM,
-		               "a node runs an older release of triton; finish the upgrade");
+		return err_set(e, EPERM, "this setting " MSG_UPGRADE_UNFINISHED);
 	if (api_command(r, CMD_DATACENTER_SET, datacenter_settings_fields, &in, NULL, NULL, e))
 		return -1;
 	return admin_datacenter_show(r, e);

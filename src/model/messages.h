@@ -9,4 +9,7 @@
 #define MSG_NO_SYSTEM_IMAGE "is not installed"
 #define MSG_TASK_TERMINATED "termination of task " /* and the task's id */
 
+/* The manual cites this one. */
+#define MSG_UPGRADE_UNFINISHED "needs this release of triton on every node; finish the upgrade"
+
 #endif

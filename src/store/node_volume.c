@@ -5,6 +5,7 @@
 #include "model/instance.h"
 #include "model/share.h"
 #include "store/cmd.h"
+#include "store/record.h"
 #include "store/restored.h"
 
 #include <errno.h>
@@ -36,9 +37,8 @@ int volume_scope_admit(struct command_env *c, const struct volume *v, struct err
 {
 	if (!volume_has_node_scope(&v->options))
 		return 0;
-	if (!records_known(c, RECORDS_NODE_VOLUMES))
-		return err_set(e, ENOTSUP,
-		               "scope=node needs this release on every node; finish the upgrade");
+	if (records_support(c, RECORDS_NODE_VOLUMES, "scope=node", e))
+		return -1;
 	if (str_is(v->driver, DRIVER_SHARED))
 		return err_set(e, EINVAL,
 		               "a " DRIVER_SHARED " volume has the same files on every node; for "

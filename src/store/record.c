@@ -1,6 +1,7 @@
 #include "store/cmd.h"
 
 #include "codec/rec.h"
+#include "model/messages.h"
 #include "model/service.h"
 #include "store/db.h"
 #include "store/lmdb.h"
@@ -64,12 +65,22 @@ int records_delete_some(struct command_env *c, struct str prefix, size_t max, st
 	return keys.n == max;
 }
 
-int records_require(struct command_env *c, int64_t records, const char *what, struct err *e)
+static int require_with(struct command_env *c, int64_t records, int code, const char *what,
+                        struct err *e)
 {
 	if (records_known(c, records))
 		return 0;
-	return err_set(e, EPERM,
-	               "%s needs this release of triton on every node; finish the upgrade", what);
+	return err_set(e, code, "%s " MSG_UPGRADE_UNFINISHED, what);
+}
+
+int records_require(struct command_env *c, int64_t records, const char *what, struct err *e)
+{
+	return require_with(c, records, EPERM, what, e);
+}
+
+int records_support(struct command_env *c, int64_t records, const char *what, struct err *e)
+{
+	return require_with(c, records, ENOTSUP, what, e);
 }
 
 int64_t number_get(struct command_env *c, struct str key, int64_t otherwise)

@@ -26,6 +26,8 @@ int records_delete_some(struct command_env *c, struct str prefix, size_t max, st
 
 /* EPERM unless every node knows that record format. The message begins with `what`. */
 int records_require(struct command_env *c, int64_t records, const char *what, struct err *e);
+/* The same with ENOTSUP, for requests whose clients expect that status. */
+int records_support(struct command_env *c, int64_t records, const char *what, struct err *e);
 
 /* Keys whose value is a decimal number. */
 int64_t number_get(struct command_env *c, struct str key, int64_t otherwise);

@@ -3,6 +3,7 @@
 
 #include "base/version.h"
 #include "sched/rules.h"
+#include "store/record.h"
 
 #include <errno.h>
 
@@ -10,10 +11,9 @@ int volume_terms_apply(struct command_env *c, struct volume *v, struct err *e)
 {
 	struct container like = { .account = v->account, .resources.disk = v->size };
 
-	if ((v->networks.n || v->affinities.n) && !records_known(c, RECORDS_VOLUME_TERMS))
-		return err_set(e, ENOTSUP,
-		               "a volume's networks and affinity need every node upgraded; see "
-		               "triton node list");
+	if ((v->networks.n || v->affinities.n) &&
+	    records_support(c, RECORDS_VOLUME_TERMS, "a volume's network or affinity", e))
+		return -1;
 	if (!v->affinities.n || v->node.n)
 		return 0;
 	pairs_set(c->a, &like.config.labels, STR(LABEL_AFFINITIES), v->affinities);

@@ -1,6 +1,7 @@
 /* The steps of a rotation (model/authority.h). Each can be sent again. */
 #include "base/version.h"
 #include "store/cmd.h"
+#include "store/record.h"
 #include "store/sealed.h"
 
 #include <errno.h>
@@ -43,8 +44,8 @@ COMMAND(cmd_authority_rotate)
 
 	if (authority_load(c, &was, e))
 		return -1;
-	if (!records_known(c, RECORDS_ROTATION))
-		return err_set(e, EPERM, "a node runs an older release; finish the upgrade");
+	if (records_require(c, RECORDS_ROTATION, "a rotation", e))
+		return -1;
 	if (strs_has(&was.former, q->replaces)) /* another operator was first */
 		return 0;
 	if (was.unfinished)

@@ -4,6 +4,7 @@
 #include "billing/calendar.h"
 #include "billing/money.h"
 #include "codec/rec.h"
+#include "store/record.h"
 
 #include <errno.h>
 
@@ -13,10 +14,7 @@ static int settings_load(struct command_env *c, struct billing *b, struct err *e
 {
 	if (billing_load(c, b, e))
 		return -1;
-	if (!records_known(c, RECORDS_BILLING))
-		return err_set(e, EPERM,
-		               "a node runs an older release of triton; finish the upgrade");
-	return 0;
+	return records_require(c, RECORDS_BILLING, "billing", e);
 }
 
 static int64_t first_changeable_day(struct command_env *c, const struct billing *b)

@@ -5,6 +5,7 @@
 #include "billing/tally.h"
 #include "object/lock.h"
 #include "store/ledger.h"
+#include "store/record.h"
 
 #include <errno.h>
 
@@ -53,18 +54,12 @@ int edit_locate(struct edit *x, struct command_env *c, const struct object_chang
 	x->login = w->path.login;
 	if (!c->operator_ && !str_eq(x->login, c->account))
 		return err_set(e, ENOENT, "/%.*s does not exist", STR_ARG(x->login));
-	if (!records_known(c, RECORDS_OBJECTS))
-		return err_set(e, EPERM, "objects need every node upgraded; see triton node list");
-	return 0;
+	return records_require(c, RECORDS_OBJECTS, "the object store", e);
 }
 
 int keys_check_upgraded(struct command_env *c, struct err *e)
 {
-	if (records_known(c, RECORDS_VERSIONS))
-		return 0;
-	return err_set(e, ENOTSUP,
-	               "versions and keys that are no paths need every node upgraded; see triton "
-	               "node list");
+	return records_support(c, RECORDS_VERSIONS, "a version, or a key that is no path,", e);
 }
 
 /* Charges the time up to now at the old size. `last`: the account is being removed. */

@@ -2,6 +2,7 @@
 #include "store/cmd.h"
 
 #include "model/encryption.h"
+#include "store/record.h"
 
 #include <errno.h>
 
@@ -97,8 +98,8 @@ COMMAND(cmd_tunnel_report)
 	if (record_load(c, key, node_fields, &n, e, "No such node: %.*s", STR_ARG(c->node)))
 		return -1;
 	rekeyed = !str_eq(n.tunnel.key, r->key);
-	if (!records_known(c, RECORDS_ENCRYPTION))
-		return err_set(e, EPERM, "a node runs an older release of triton");
+	if (records_require(c, RECORDS_ENCRYPTION, "encryption", e))
+		return -1;
 	if (r->stage < ENCRYPTION_OFF || r->stage > ENCRYPTION_ENFORCED)
 		return err_set(e, EINVAL, "encryption has no stage %lld", (long long)r->stage);
 	if (rekeyed && check_key(c, r->key, e))

@@ -4,6 +4,7 @@
 #include "codec/rec.h"
 #include "model/grant.h"
 #include "store/gate/gate.h"
+#include "store/record.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -99,9 +100,8 @@ COMMAND(cmd_account_grant)
 	if (!nesting && !str_is(q->grant, GRANT_NET_ADMIN))
 		return err_set(e, EINVAL, "there is no grant \"%.*s\"; use net-admin or nesting",
 		               STR_ARG(str_head(q->grant, 40)));
-	if (!records_known(c, nesting ? RECORDS_NESTING : RECORDS_NET_ADMIN))
-		return err_set(e, EPERM,
-		               "grants wait until every node runs a newer build of triton");
+	if (records_require(c, nesting ? RECORDS_NESTING : RECORDS_NET_ADMIN, "this grant", e))
+		return -1;
 	if (record_load(c, key, account_fields, &a, e, "No such account: %.*s",
 	                STR_ARG(str_head(q->login, 64))))
 		return -1;

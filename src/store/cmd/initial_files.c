@@ -4,6 +4,7 @@
 #include "base/version.h"
 #include "model/secrets_key.h"
 #include "store/cmd.h"
+#include "store/record.h"
 
 #include <errno.h>
 
@@ -13,8 +14,9 @@
 static int load_container(struct command_env *c, const struct initial_chunk *q,
                           struct container *ct, struct err *e)
 {
-	if (!records_known(c, RECORDS_INITIAL_FILES))
-		return err_set(e, ENOTSUP, "a node runs an older release; finish the upgrade");
+	if (records_support(c, RECORDS_INITIAL_FILES,
+	                    "copying into a container that has not started", e))
+		return -1;
 	if (container_load(c, q->id, ct, e))
 		return -1;
 	if (!str_eq(ct->node, q->node))

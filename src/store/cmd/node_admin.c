@@ -12,6 +12,7 @@
 #include "store/removed.h"
 #include "store/restore.h"
 #include "store/pool.h"
+#include "store/record.h"
 #include "store/shutdown.h"
 #include "store/service/volumes.h"
 
@@ -119,8 +120,8 @@ COMMAND(cmd_node_kind)
 	if (operators_only(c, e) || node_load(c, q->id, &n, e))
 		return -1;
 	if (n.worker != q->worker) {
-		if (!records_known(c, RECORDS_WORKERS))
-			return err_set(e, ENOTSUP, "workers need every node upgraded; see triton node list");
+		if (records_support(c, RECORDS_WORKERS, "a worker", e))
+			return -1;
 		n.worker = q->worker;
 		if ((n.worker && other_manager_check(c, &n, e)) || node_save(c, &n, "update", e))
 			return -1;

@@ -2,6 +2,7 @@
 #include "store/pool.h"
 
 #include "codec/rec.h"
+#include "store/record.h"
 
 #include <errno.h>
 
@@ -95,8 +96,8 @@ COMMAND(cmd_pool_add)
 
 	if (operators_only(c, e) || pool_parse(p, r, e) || pools_load(c, &all, e))
 		return -1;
-	if (!records_known(c, RECORDS_POOLS))
-		return err_set(e, EPERM, "address pools need this release of triton on every node");
+	if (records_require(c, RECORDS_POOLS, "an address pool", e))
+		return -1;
 	if (txn_has(c->t, pool_key(c, p->name)))
 		return err_set(e, EEXIST, "pool %.*s already exists", STR_ARG(p->name));
 	if (all.n == POOLS_MAX)

@@ -1,5 +1,6 @@
 /* Commands on secrets and configs. What follows for services is in store/secret_use.c. */
 #include "codec/rec.h"
+#include "store/record.h"
 #include "store/secret_use.h"
 #include "store/service/backend.h"
 
@@ -98,8 +99,8 @@ COMMAND(cmd_secret_put)
 	size_t before, after;
 	bool new_bytes;
 
-	if (!records_known(c, RECORDS_SECRETS))
-		return err_set(e, EPERM, "a node runs an older release; finish the upgrade");
+	if (records_require(c, RECORDS_SECRETS, "a secret or config", e))
+		return -1;
 	if (account_there(c, e) || attributes_check("labels", &q->labels, e) ||
 	    held_bytes(c, &before, e) || (q->id.n ? update : create)(c, q, &s, e))
 		return -1;

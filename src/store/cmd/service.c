@@ -6,6 +6,7 @@
 #include "store/account_limits.h"
 #include "store/books.h"
 #include "store/gate/gate.h"
+#include "store/record.h"
 #include "store/secret_use.h"
 #include "store/service/endpoint.h"
 #include "store/service/task.h"
@@ -245,10 +246,8 @@ COMMAND(cmd_service_put)
 	struct spec_change change = { .service = &s, .request = q->rollback ? NULL : q };
 	int same;
 
-	if (!records_known(c, RECORDS_SERVICES))
-		return err_set(
-			e, EPERM,
-			"services need this release of triton on every node; finish the upgrade");
+	if (records_require(c, RECORDS_SERVICES, "a service", e))
+		return -1;
 	if (secrets_pin(c, in, e))
 		return -1;
 	same = q->id.n ? update(c, q, &s, &change.before, e) : create(c, q, &s, e);

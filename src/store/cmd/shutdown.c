@@ -4,6 +4,7 @@
 #include "base/map.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
+#include "store/record.h"
 #include "store/service/task.h"
 
 #include <errno.h>
@@ -230,8 +231,8 @@ COMMAND(cmd_node_shutdown)
 
 	if (record_load(c, key, node_fields, &s.node, e, "No such node: %.*s", STR_ARG(c->node)))
 		return -1;
-	if (!records_known(c, RECORDS_SHUTDOWN))
-		return err_set(e, EPERM, "a handover needs this release of triton on every node");
+	if (records_require(c, RECORDS_SHUTDOWN, "a handover", e))
+		return -1;
 	if (!s.node.shutdown && announce(&s, key, e))
 		return -1;
 	if (!str_is(s.node.state, "lost") && advance(&s, q->stage, e))

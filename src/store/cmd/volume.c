@@ -6,6 +6,7 @@
 #include "store/migration.h"
 #include "store/drbd_volume.h"
 #include "store/node_volume.h"
+#include "store/record.h"
 #include "store/removed.h"
 #include "store/restore.h"
 
@@ -50,8 +51,8 @@ static int type_allowed(struct command_env *c, const struct volume *v, struct er
 
 	if (str_is(v->driver, DRIVER_SHARED) && type)
 		return err_set(e, EINVAL, "the option type is for the driver local");
-	if ((str_is(v->driver, DRIVER_SHARED) || volume_is_nfs(&v->options)) && !records_known(c, RECORDS_SHARES))
-		return err_set(e, ENOTSUP, "shared volumes need this release on every node; finish the upgrade first");
+	if ((str_is(v->driver, DRIVER_SHARED) || volume_is_nfs(&v->options)) && records_support(c, RECORDS_SHARES, "a shared volume", e))
+		return -1;
 	return type && type->n && !str_is(*type, "tmpfs") ? operators_only(c, e) : 0;
 }
 

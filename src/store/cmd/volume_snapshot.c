@@ -9,6 +9,7 @@
 #include "store/books.h"
 #include "store/migration.h"
 #include "store/node_volume.h"
+#include "store/record.h"
 #include "store/restore.h"
 #include "store/worker.h"
 
@@ -69,10 +70,9 @@ int snapshot_plan_create(struct command_env *c, const struct volume *v, struct e
 			return -1;
 	if (!schedule.interval_ns)
 		return 0;
-	if (!records_known(c, schedule.failover ? RECORDS_RESTORE : RECORDS_MIGRATIONS))
-		return err_set(
-			e, EPERM,
-			"snapshots need this release of triton on every node; finish the upgrade");
+	if (records_require(c, schedule.failover ? RECORDS_RESTORE : RECORDS_MIGRATIONS,
+	                    "a schedule of snapshots", e))
+		return -1;
 	if (!records_known(c, RECORDS_DURATIONS) &&
 	    !is_old_spelling(*pairs_get(&v->options, STR("snapshot"))))
 		return err_set(e, EPERM,

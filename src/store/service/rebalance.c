@@ -6,6 +6,7 @@
 #include "model/keys.h"
 #include "model/reach.h"
 #include "sched/rollout.h"
+#include "store/record.h"
 
 #include <errno.h>
 
@@ -64,9 +65,8 @@ int rebalance_set(struct command_env *c, struct str value, struct err *e)
 	if (!str_is(value, "on") && !str_is(value, "off"))
 		return err_set(e, EINVAL, "rebalance is on or off, not \"%.*s\"",
 		               STR_ARG(str_head(value, 40)));
-	if (!records_known(c, RECORDS_REBALANCE))
-		return err_set(e, EPERM,
-		               "a node runs an older release of triton; finish the upgrade");
+	if (records_require(c, RECORDS_REBALANCE, "rebalancing", e))
+		return -1;
 	if (str_is(value, "off"))
 		return txn_put_raw(c->t, STR(KEY_REBALANCE), value, e);
 	if (txn_del(c->t, STR(KEY_REBALANCE), e) || rebalance_node_opened(c, e) ||

@@ -272,10 +272,10 @@ TEST(older_nodes_get_no_twin_flat_key_or_version)
 {
 	begin(RECORDS_OBJECTS);
 	put("a");
-	CHECK_ERR(put_with(at("a/b", STR_NONE)), f.e, "upgraded");
-	CHECK_ERR(put_with(at("a//b", STR_NONE)), f.e, "upgraded");
+	CHECK_ERR(put_with(at("a/b", STR_NONE)), f.e, "finish the upgrade");
+	CHECK_ERR(put_with(at("a//b", STR_NONE)), f.e, "finish the upgrade");
 	CHECK_ERR(configure((struct bucket_versioning){ .status = VERSIONING_ENABLED }), f.e,
-	          "upgraded");
+	          "finish the upgrade");
 	fixture_close(&f);
 }
 

@@ -252,7 +252,7 @@ TEST(a_container_of_an_older_release_is_billed_from_its_last_start)
 {
 	struct str id = begin(RECORDS_BILLING - 1);
 
-	CHECK_ERR(set_price("today", "1"), f.e, "older release");
+	CHECK_ERR(set_price("today", "1"), f.e, "finish the upgrade");
 	CHECK_INT(fixture_count(&f, "bill/"), 0);
 	at(150);
 	register_node(RECORDS_BILLING);

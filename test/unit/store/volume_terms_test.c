@@ -13,9 +13,9 @@ TEST(older_nodes_get_no_volume_with_networks_or_affinities)
 	           f.e);
 	f.operator_ = f.from_node = false;
 	CHECK_ERR(RUN(&f, CMD_VOLUME_CREATE, volume, { .networks = { &network, 1 } }), f.e,
-	          "upgraded");
+	          "finish the upgrade");
 	CHECK_ERR(RUN(&f, CMD_VOLUME_CREATE, volume, { .affinities = STR("[\"a==b\"]") }), f.e,
-	          "upgraded");
+	          "finish the upgrade");
 	CHECK_OK(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("plain") }), f.e);
 	fixture_close(&f);
 }
