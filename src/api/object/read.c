@@ -9,7 +9,7 @@
 
 struct object_reader {
 	struct api *api;
-	struct transfer transfer;
+	struct object_transfer transfer;
 	struct blob_parts parts; /* that are left; the first is being read */
 	int64_t at;              /* in that part */
 	int64_t left;            /* bytes still to fetch */
@@ -158,8 +158,9 @@ static int fetch(struct object_reader *r, struct err *e)
 	return r->session.busy && read_block(r, &retried) == 0 ? 0 : read_from_any(r, e);
 }
 
-static struct object_reader *open_blob(struct objects o, struct transfer transfer, struct str id,
-                                       struct blob b, int64_t offset, int64_t length, struct err *e)
+static struct object_reader *open_blob(struct objects o, struct object_transfer transfer,
+                                       struct str id, struct blob b, int64_t offset, int64_t length,
+                                       struct err *e)
 {
 	struct object_reader *r = arena_new(o.a, struct object_reader);
 
@@ -186,10 +187,10 @@ static struct object_reader *open_blob(struct objects o, struct transfer transfe
 struct object_reader *blob_open(struct objects o, struct str id, const struct blob *b,
                                 struct err *e)
 {
-	return open_blob(o, (struct transfer){ 0 }, id, *b, 0, b->size, e);
+	return open_blob(o, (struct object_transfer){ 0 }, id, *b, 0, b->size, e);
 }
 
-static struct object_reader *reader_open(struct objects o, struct transfer transfer,
+static struct object_reader *reader_open(struct objects o, struct object_transfer transfer,
                                          const struct object *obj, int64_t offset, int64_t length,
                                          struct err *e)
 {
@@ -210,14 +211,14 @@ static struct object_reader *reader_open(struct objects o, struct transfer trans
 struct object_reader *object_open(struct objects o, struct str owner, const struct object *obj,
                                   int64_t offset, int64_t length, struct err *e)
 {
-	return reader_open(o, (struct transfer){ .account = owner }, obj, offset, length, e);
+	return reader_open(o, (struct object_transfer){ .account = owner }, obj, offset, length, e);
 }
 
 struct object_reader *object_open_keyless(struct objects o, struct str owner, struct str address,
                                           const struct object *obj, int64_t offset, int64_t length,
                                           struct err *e)
 {
-	struct transfer t = { .account = owner, .keyless = true, .address = address };
+	struct object_transfer t = { .account = owner, .keyless = true, .address = address };
 
 	return reader_open(o, t, obj, offset, length, e);
 }

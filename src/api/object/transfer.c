@@ -19,13 +19,13 @@ static struct map replacing; /* path -> 1 */
 static size_t memory_free = MEMORY_LEAST;
 
 /* Strangers do not use up the share of the account whose objects they read. */
-static struct str party_of(struct arena *a, const struct transfer *t)
+static struct str party_of(struct arena *a, const struct object_transfer *t)
 {
 	return arena_printf(a, t->keyless ? "the links of account %.*s" : "account %.*s",
 	                    STR_ARG(t->account));
 }
 
-static struct str reader_of(struct arena *a, const struct transfer *t)
+static struct str reader_of(struct arena *a, const struct object_transfer *t)
 {
 	return arena_printf(a, "%.*s/%.*s", STR_ARG(t->account), STR_ARG(t->address));
 }
@@ -40,7 +40,7 @@ static void subtract(struct map *m, struct str key, size_t n)
 	map_count_set(m, key, map_count(m, key) - n);
 }
 
-int transfer_begin(struct transfer *t, struct err *e)
+int transfer_begin(struct object_transfer *t, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct str party = party_of(&a, t), reader = reader_of(&a, t);
@@ -61,7 +61,7 @@ int transfer_begin(struct transfer *t, struct err *e)
 	return 0;
 }
 
-void transfer_end(struct transfer *t)
+void transfer_end(struct object_transfer *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct str party = party_of(&a, t), reader = reader_of(&a, t);
@@ -76,7 +76,7 @@ void transfer_end(struct transfer *t)
 	subtract(&reserved, t->account, t->reserved);
 	if (t->replaces.n)
 		subtract(&replacing, t->replaces, 1);
-	*t = (struct transfer){ 0 };
+	*t = (struct object_transfer){ 0 };
 }
 
 void transfer_memory_init(uint64_t machine_bytes)
@@ -84,7 +84,7 @@ void transfer_memory_init(uint64_t machine_bytes)
 	memory_free = MIN(MAX(machine_bytes / MEMORY_PART, MEMORY_LEAST), MEMORY_MOST);
 }
 
-int transfer_take_memory(struct transfer *t, size_t bytes, struct err *e)
+int transfer_take_memory(struct object_transfer *t, size_t bytes, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	struct str party = party_of(&a, t);
@@ -104,7 +104,7 @@ int transfer_take_memory(struct transfer *t, size_t bytes, struct err *e)
 	               party.p);
 }
 
-int transfer_reserve(struct transfer *t, struct str path, int64_t bytes, int64_t freed,
+int transfer_reserve(struct object_transfer *t, struct str path, int64_t bytes, int64_t freed,
                      int64_t room, struct err *e)
 {
 	int64_t others;

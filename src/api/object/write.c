@@ -20,7 +20,7 @@ struct put {
 	struct source from;
 	struct storage_view storage;
 	struct account owner;
-	struct transfer *transfer;
+	struct object_transfer *transfer;
 	struct str path; /* normalized */
 	bool part;       /* of an upload: never kept in the entry */
 	int64_t copies;  /* that can be made */
@@ -204,7 +204,7 @@ static int write_blob(struct put *p, struct str ahead, struct err *e)
 int object_stage(struct objects o, const struct object_write *w, struct source from,
                  struct object_change *out, struct err *e)
 {
-	__attribute__((cleanup(transfer_end))) struct transfer transfer = { 0 };
+	__attribute__((cleanup(transfer_end))) struct object_transfer transfer = { 0 };
 	struct put p = { .o = o, .w = w, .change = out, .from = from, .transfer = &transfer };
 	char head[OBJECT_INLINE_MAX + 1];
 	bool small = w->size >= 0 && w->size <= BLOB_BLOCK;

@@ -26,7 +26,7 @@ struct member {
 	int64_t quota, created_ns;
 };
 
-struct transfer {
+struct local_transfer {
 	struct node_role *n;
 	struct arena *a;
 	const struct transfer_call *call;
@@ -38,19 +38,19 @@ struct transfer {
 	size_t count;
 };
 
-static void transfer_end(struct transfer *t)
+static void transfer_end(struct local_transfer *t)
 {
 	view_end(&t->txn);
 }
-#define auto_transfer __attribute__((cleanup(transfer_end))) struct transfer
+#define auto_transfer __attribute__((cleanup(transfer_end))) struct local_transfer
 
 static int outdated(struct err *e)
 {
 	return err_set(e, EAGAIN, "the containers or volumes changed during the copy");
 }
 
-static int load(struct transfer *t, const char *prefix, struct str name, const struct field *f,
-                void *out, struct err *e)
+static int load(struct local_transfer *t, const char *prefix, struct str name,
+                const struct field *f, void *out, struct err *e)
 {
 	int found =
 		view_get(&t->txn, t->a, key_make(t->a, prefix, t->call->account, name), f, out, e);
@@ -58,7 +58,7 @@ static int load(struct transfer *t, const char *prefix, struct str name, const s
 	return found == 1 ? 0 : found == 0 ? outdated(e) : -1;
 }
 
-static void add(struct transfer *t, enum tree_kind kind, struct str name, int64_t quota,
+static void add(struct local_transfer *t, enum tree_kind kind, struct str name, int64_t quota,
                 int64_t created_ns)
 {
 	struct tree_paths paths = tree_paths_of(t->a, kind, t->call->account, t->call->id, name);
@@ -67,8 +67,8 @@ static void add(struct transfer *t, enum tree_kind kind, struct str name, int64_
 	t->members[t->count++] = (struct member){ kind, name, paths, quota, created_ns };
 }
 
-static int add_volume(struct transfer *t, struct str name, struct str home, int64_t created_ns,
-                      struct err *e)
+static int add_volume(struct local_transfer *t, struct str name, struct str home,
+                      int64_t created_ns, struct err *e)
 {
 	struct volume v = { 0 };
 
@@ -86,7 +86,7 @@ static int add_volume(struct transfer *t, struct str name, struct str home, int6
 	return 0;
 }
 
-static int add_container(struct transfer *t, struct str id, struct str node, struct err *e)
+static int add_container(struct local_transfer *t, struct str id, struct str node, struct err *e)
 {
 	struct container c = { 0 };
 
@@ -99,7 +99,7 @@ static int add_container(struct transfer *t, struct str id, struct str node, str
 }
 
 /* Its restore is described as a migration to the node that it is on, for op_transfer_install(). */
-static int add_disk(struct transfer *t, struct str id, struct err *e)
+static int add_disk(struct local_transfer *t, struct str id, struct err *e)
 {
 	struct container c = { 0 };
 
@@ -110,7 +110,7 @@ static int add_disk(struct transfer *t, struct str id, struct err *e)
 	return 0;
 }
 
-static int add_migration(struct transfer *t, struct err *e)
+static int add_migration(struct local_transfer *t, struct err *e)
 {
 	struct migration *m = &t->migration;
 
@@ -138,7 +138,7 @@ static int add_migration(struct transfer *t, struct err *e)
 }
 
 /* What a restore holds is described as a migration to this node, for op_transfer_stopped(). */
-static int add_restore(struct transfer *t, struct err *e)
+static int add_restore(struct local_transfer *t, struct err *e)
 {
 	struct volume_restore *r = &t->restore;
 	struct migration *m = &t->migration;
@@ -158,7 +158,7 @@ static int add_restore(struct transfer *t, struct err *e)
 }
 
 /* Once a restore runs, the directory is its own: an update could change what it has verified. */
-static int add_standby(struct transfer *t, struct err *e)
+static int add_standby(struct local_transfer *t, struct err *e)
 {
 	struct str name = t->call->volume;
 	struct volume_standby s = { 0 };
@@ -176,10 +176,10 @@ static int add_standby(struct transfer *t, struct err *e)
 	return 0;
 }
 
-static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct transfer_call *call,
-                          struct err *e)
+static int transfer_begin(struct local_transfer *t, struct ipc_req *r,
+                          const struct transfer_call *call, struct err *e)
 {
-	*t = (struct transfer){ .n = r->ctx, .a = r->arena, .call = call };
+	*t = (struct local_transfer){ .n = r->ctx, .a = r->arena, .call = call };
 	if (!str_is_hex(call->id, 32))
 		return err_set(e, EINVAL, "invalid id of a transfer");
 	if (!t->n->settled)
@@ -203,7 +203,7 @@ static int transfer_begin(struct transfer *t, struct ipc_req *r, const struct tr
 
 /* --- workers --- */
 
-static struct copy_worker worker_of(struct transfer *t, bool staged, int stream)
+static struct copy_worker worker_of(struct local_transfer *t, bool staged, int stream)
 {
 	/* What belongs to one run on one node. */
 	static struct str mounts[] = { { "work", 4 }, { "merged", 6 }, { "lock", 4 } },
@@ -238,7 +238,7 @@ static struct copy_worker worker_of(struct transfer *t, bool staged, int stream)
 }
 
 /* What never ran has no directories yet, and a volume's directory needs its mark. */
-static int home_ensure(struct transfer *t, const struct member *m, struct err *e)
+static int home_ensure(struct local_transfer *t, const struct member *m, struct err *e)
 {
 	if (m->kind == TREE_VOLUME)
 		return runtime_volume_create(&t->n->rt, t->call->account, m->name, m->created_ns,
@@ -268,7 +268,7 @@ int op_transfer_send(struct ipc_req *r, void *in, struct err *e)
 }
 
 /* The quota comes before the first file, which inherits it. */
-static int staging_ensure(struct transfer *t, const struct member *m, struct err *e)
+static int staging_ensure(struct local_transfer *t, const struct member *m, struct err *e)
 {
 	const char *path = arena_printf(t->a, "%s/%s", m->paths.staging, m->paths.name).p;
 	auto_fd dir = path_mkdirs(t->n->rt.data, path, 0700, e);
@@ -281,7 +281,7 @@ static int staging_ensure(struct transfer *t, const struct member *m, struct err
 	return 0;
 }
 
-static int packer_start(struct transfer *t, int stream, struct err *e)
+static int packer_start(struct local_transfer *t, int stream, struct err *e)
 {
 	struct copy_worker w = worker_of(t, false, stream);
 	char boot_id[64];
@@ -294,7 +294,7 @@ static int packer_start(struct transfer *t, int stream, struct err *e)
 }
 
 /* It lies beside the files, so that it goes wherever they go. */
-static const char *note_path(struct transfer *t, const struct member *m)
+static const char *note_path(struct local_transfer *t, const struct member *m)
 {
 	return arena_printf(t->a, "%s/%s/snapshot", m->paths.staging, m->paths.name).p;
 }
@@ -392,7 +392,7 @@ int op_transfer_stopped(struct ipc_req *r, void *in, struct err *e)
 }
 
 /* On a new home, files of this name are from a time when this node was lost. */
-static int keep_replaced(struct transfer *t, const struct member *m, struct err *e)
+static int keep_replaced(struct local_transfer *t, const struct member *m, struct err *e)
 {
 	struct tree_paths kept;
 
@@ -402,7 +402,7 @@ static int keep_replaced(struct transfer *t, const struct member *m, struct err 
 	return staging_retire(t->n, &kept, e);
 }
 
-static int install(struct transfer *t, const struct member *m, struct err *e)
+static int install(struct local_transfer *t, const struct member *m, struct err *e)
 {
 	struct str eviction;
 
@@ -430,7 +430,7 @@ static int install(struct transfer *t, const struct member *m, struct err *e)
 	return m->kind == TREE_VOLUME ? home_ensure(t, m, e) : 0;
 }
 
-static _Noreturn void sync_homes(const struct transfer *t, int done)
+static _Noreturn void sync_homes(const struct local_transfer *t, int done)
 {
 	int data = t->n->rt.data;
 

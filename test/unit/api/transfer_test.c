@@ -4,11 +4,11 @@
 
 #define MIB (1 << 20)
 
-static struct transfer all[2000];
+static struct object_transfer all[2000];
 static size_t used;
 
 /* Begins such transfers until one is refused. */
-static size_t fill(struct transfer like, size_t memory)
+static size_t fill(struct object_transfer like, size_t memory)
 {
 	size_t before = used;
 	struct err e;
@@ -29,16 +29,16 @@ static void end_all(void)
 		transfer_end(&all[--used]);
 }
 
-static struct transfer own(const char *account)
+static struct object_transfer own(const char *account)
 {
-	return (struct transfer){ .account = str_of(account) };
+	return (struct object_transfer){ .account = str_of(account) };
 }
 
-static struct transfer link_of(const char *account, const char *address)
+static struct object_transfer link_of(const char *account, const char *address)
 {
-	return (struct transfer){ .account = str_of(account),
-		                  .keyless = true,
-		                  .address = str_of(address) };
+	return (struct object_transfer){ .account = str_of(account),
+		                         .keyless = true,
+		                         .address = str_of(address) };
 }
 
 TEST(readers_of_links_count_by_owner_and_address)
@@ -66,7 +66,7 @@ TEST(an_account_leaves_as_much_memory_as_it_takes)
 
 TEST(open_uploads_reserve_their_bytes)
 {
-	struct transfer a = own("ann"), b = own("ann"), c = own("ann"), other = own("bob");
+	struct object_transfer a = own("ann"), b = own("ann"), c = own("ann"), other = own("bob");
 	struct err e;
 
 	REQUIRE_OK(transfer_reserve(&a, STR("/a"), 4, 0, 10, &e), e);
