@@ -1,6 +1,6 @@
 # Targets for the time between two edits. They are apart from the Makefile, on which every object
 # depends.
-.PHONY: quick coverage compile_commands.json
+.PHONY: quick coverage compile_commands.json build/tags
 
 quick: ## build, then layers, the linter on changed files and the unit tests; needs no root
 	@+$(MAKE) --no-print-directory $(JOBS) all build/unit
@@ -11,6 +11,10 @@ compile_commands.json: | $(VENDOR) ## write the compilation database, for clangd
 	@find triton.c src test -name '*.c' | sort | jq -Rn --arg directory '$(CURDIR)' \
 		--arg command 'clang $(filter-out -M%,$(FLAGS)) -Itest -Ibuild/tables -isystem $B/vendor/include -Wall -Wextra -c ' \
 		'[inputs | { $$directory, file: ., command: ($$command + .) }]' >$@
+
+build/tags: ## write the tags for an editor, with Universal Ctags
+	@mkdir -p build
+	@ctags -R --languages=C,C++ -f $@ --tag-relative=yes -D 'DEFINE_LIST(name,type)=struct name { type *v; size_t n; }' triton.c src
 
 # The counters are mapped from a file, so that children count too, however they end.
 COUNTERS := -fprofile-instr-generate -fcoverage-mapping -mllvm -runtime-counter-relocation -Qunused-arguments
