@@ -67,19 +67,33 @@ static bool number_cut(struct str *rest, char end, int64_t *out)
 	return str_cut(*rest, end, &digits, rest) && str_to_i64(digits, out) && *out >= 0;
 }
 
+/* The name begins with CREATED.SLOT.TASK. */
+static bool name_parse(struct str name, struct log_object *out)
+{
+	struct str created;
+
+	return str_cut(name, '.', &created, &name) && number_cut(&name, '.', &out->task.slot) &&
+	       str_cut(name, '.', &out->task.id, &name) &&
+	       str_is_name(out->task.id, SERVICE_ID_LENGTH, SERVICE_ID_LENGTH);
+}
+
+/* The header is LINES FILE OFFSET NODE. FILE and OFFSET say where the node's log goes on. */
+static bool header_parse(struct str header, struct log_object *out)
+{
+	if (!number_cut(&header, ' ', &out->lines) || out->lines > INT32_MAX)
+		return false;
+	if (!number_cut(&header, ' ', &out->next.file) ||
+	    !number_cut(&header, ' ', &out->next.offset))
+		return false;
+	out->task.node = header;
+	return str_is_name(header, 1, 64);
+}
+
 bool log_object_parse(const struct object *obj, struct log_object *out)
 {
-	struct str header = pairs_value(&obj->meta.headers, "m-log"), name, created;
-
 	*out = (struct log_object){ obj, .path = out->path };
-	return !obj->directory && str_cut(obj->name, '.', &created, &name) &&
-	       number_cut(&name, '.', &out->task.slot) &&
-	       str_cut(name, '.', &out->task.id, &name) &&
-	       str_is_name(out->task.id, SERVICE_ID_LENGTH, SERVICE_ID_LENGTH) &&
-	       number_cut(&header, ' ', &out->lines) && out->lines <= INT32_MAX &&
-	       number_cut(&header, ' ', &out->next.file) &&
-	       number_cut(&header, ' ', &out->next.offset) &&
-	       str_is_name(out->task.node = header, 1, 64);
+	return !obj->directory && name_parse(obj->name, out) &&
+	       header_parse(pairs_value(&obj->meta.headers, "m-log"), out);
 }
 
 /* Each entry is looked up just before its use, because the newest is replaced as it grows. */
@@ -97,11 +111,17 @@ int log_objects_walk(struct api *api, struct str prefix, log_object_fn *fn, void
 
 		if (object_list((struct objects){ .api = api, .a = &a }, directory, &q, &page, e))
 			return e->code == ENOENT || e->code == ENOTDIR ? 0 : -1;
-		if (!page.n || !str_starts(l.path = key_join(&a, directory, page.v->name), prefix))
+		if (!page.n)
 			return 0;
-		if (is_root ? log_objects_walk(api, key_join(&a, l.path, STR("/")), fn, ctx, e)
-		            : log_object_parse(page.v, &l) && fn(ctx, &l, e))
+		l.path = key_join(&a, directory, page.v->name);
+		if (!str_starts(l.path, prefix))
+			return 0;
+		if (is_root) { /* The entry is a service's directory. */
+			if (log_objects_walk(api, key_join(&a, l.path, STR("/")), fn, ctx, e))
+				return -1;
+		} else if (log_object_parse(page.v, &l) && fn(ctx, &l, e)) {
 			return -1;
+		}
 		snprintf(after, sizeof after, "%.*s\x01", STR_ARG(page.v->name));
 	}
 }
@@ -125,6 +145,11 @@ static int failure_emit(struct log_reader *reader, const struct task *t, const s
 	return reader->emit(reader, t, (struct logs_line){ text, .is_stderr = true }, e);
 }
 
+static bool is_asked_for(const struct logs_call *call, const struct logs_line *l)
+{
+	return l->time_ns >= call->since_ns && (l->is_stderr ? call->stderr_ : call->stdout_);
+}
+
 /* Takes the whole lines out of `text`. */
 static int lines_emit(struct pass *p, const struct task *t, struct buf *text, struct err *e)
 {
@@ -132,12 +157,19 @@ static int lines_emit(struct pass *p, const struct task *t, struct buf *text, st
 	struct str rest = buf_as_str(text), json, after;
 	struct logs_line l;
 
-	for (; str_cut(rest, '\n', &json, &after); rest = after)
-		if (p->skip-- <= 0 && logs_parse((char *)json.p, json.n, &l) &&
-		    l.time_ns >= call->since_ns && (l.is_stderr ? call->stderr_ : call->stdout_) &&
-		    p->reader->emit(p->reader, t, l, e))
+	for (; str_cut(rest, '\n', &json, &after); rest = after) {
+		if (p->skip > 0) {
+			p->skip--;
+			continue;
+		}
+		if (!logs_parse((char *)json.p, json.n, &l) || !is_asked_for(call, &l))
+			continue;
+		if (p->reader->emit(p->reader, t, l, e))
 			return -1;
-	buf_consume(text, rest.n < LOGS_LINE_BYTES ? text->n - rest.n : text->n);
+	}
+	if (rest.n >= LOGS_LINE_BYTES) /* No line is that long, so it is dropped. */
+		rest.n = 0;
+	buf_consume(text, text->n - rest.n);
 	return 0;
 }
 
@@ -151,6 +183,7 @@ static int object_emit(struct pass *p, const struct task *t, const struct object
 	auto_reader *from = object_open(o, p->reader->service->account, obj, 0, obj->size, &why);
 	struct inflate *z;
 	ssize_t n;
+	int rc = 0;
 
 	if (!from)
 		return failure_emit(p->reader, t, &why, e);
@@ -159,10 +192,15 @@ static int object_emit(struct pass *p, const struct task *t, const struct object
 	do {
 		budget_turn();
 		n = inflate_read(z, buf_reserve(&text, LOGS_LINE_BYTES), LOGS_LINE_BYTES, &why);
-		text.n += (size_t)MAX(n, 0);
-	} while (n > 0 && lines_emit(p, t, &text, e) == 0);
+		if (n > 0) {
+			text.n += (size_t)n;
+			rc = lines_emit(p, t, &text, e);
+		}
+	} while (n > 0 && rc == 0);
 	inflate_free(z);
-	return n < 0 ? failure_emit(p->reader, t, &why, e) : -(n > 0);
+	if (n < 0)
+		return failure_emit(p->reader, t, &why, e);
+	return rc;
 }
 
 static int object_pass(void *ctx, const struct log_object *l, struct err *e)
@@ -174,8 +212,12 @@ static int object_pass(void *ctx, const struct log_object *l, struct err *e)
 	    (p->except && FIND_BY(p->except, id, l->task.id)) ||
 	    l->object->mtime.ns + NS_PER_MINUTE < p->reader->call.since_ns)
 		return 0;
-	if (p->counting || p->skip >= l->lines) {
-		p->skip += p->counting ? l->lines : -l->lines;
+	if (p->counting) {
+		p->skip += l->lines;
+		return 0;
+	}
+	if (p->skip >= l->lines) {
+		p->skip -= l->lines;
 		return 0;
 	}
 	if (reply_client_gone(p->reader->r))
@@ -188,10 +230,13 @@ static int kept_emit(struct pass *p, struct err *e)
 	auto_arena a = ARENA_INIT;
 	struct str prefix = log_path_prefix(&a, p->reader->service, p->task);
 
-	p->counting = p->reader->call.tail >= 0;
-	p->skip = p->counting ? -p->reader->call.tail : 0;
-	if (p->counting && log_objects_walk(api_of(p->reader->r), prefix, object_pass, p, e))
-		return -1;
+	p->skip = 0;
+	if (p->reader->call.tail >= 0) { /* A first pass counts, to skip all but the last lines. */
+		p->counting = true;
+		if (log_objects_walk(api_of(p->reader->r), prefix, object_pass, p, e))
+			return -1;
+		p->skip -= p->reader->call.tail;
+	}
 	p->counting = false;
 	return log_objects_walk(api_of(p->reader->r), prefix, object_pass, p, e);
 }
@@ -214,9 +259,11 @@ int task_log_read(struct log_reader *reader, const struct task *t, int *fd, stru
 	if (kept_emit(&p, e))
 		return -1;
 	call.from = p.next;
-	if (why.code || task_log_open(reader->r, t, call, fd, &span, &why))
-		return why.code == ENOENT || t->log_complete ? 0 : failure_emit(reader, t, &why, e);
-	return span.gap ? reader->emit(reader, t, gap, e) : 0;
+	if (!why.code && !task_log_open(reader->r, t, call, fd, &span, &why))
+		return span.gap ? reader->emit(reader, t, gap, e) : 0;
+	if (why.code == ENOENT || t->log_complete) /* The node has nothing that the store lacks. */
+		return 0;
+	return failure_emit(reader, t, &why, e);
 }
 
 int former_logs_read(struct log_reader *reader, const struct tasks *listed, struct str only,

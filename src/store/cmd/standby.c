@@ -83,12 +83,27 @@ static bool is_expected_back(struct command_env *c, struct volume_standby *s, co
 	return s->absent.ns && c->now_ns - s->absent.ns < STANDBY_PATIENCE_NS;
 }
 
+/* Leaves the best node for the standby in m->target: that of a volume which fails over together
+ * with this one, else the present one, else any. */
+static int find_node(struct command_env *c, const struct volume_standby *s, struct migration *m,
+                     struct err *e)
+{
+	struct str partner;
+
+	if (restore_foresee(c, s, m, &partner, e))
+		return -1;
+	if (partner.n && check_node(c, s, m, partner, e) == 0)
+		return 0;
+	if (s->node.n && check_node(c, s, m, s->node, e) == 0)
+		return 0;
+	return choose_node(c, s, m, e);
+}
+
 /* A node that cannot take the containers just now stays the standby until a better one is found. */
 static int place(struct command_env *c, struct volume_standby *s, struct err *e)
 {
 	struct node n = { 0 };
 	struct migration m;
-	struct str partner;
 	struct err why;
 
 	if (node_get(c, s->node, &n, e) < 0)
@@ -100,9 +115,7 @@ static int place(struct command_env *c, struct volume_standby *s, struct err *e)
 		return 0;
 	if (c->now_ns - s->full_since.ns >= STANDBY_PATIENCE_NS)
 		s->full.n = 0;
-	if (restore_foresee(c, s, &m, &partner, &why) ||
-	    ((!partner.n || check_node(c, s, &m, partner, &why)) &&
-	     (!s->node.n || check_node(c, s, &m, s->node, &why)) && choose_node(c, s, &m, &why)))
+	if (find_node(c, s, &m, &why))
 		s->problem = arena_str(c->a, str_of(why.msg));
 	else if (!str_eq(m.target, s->node))
 		assign(c, s, m.target);
@@ -121,7 +134,8 @@ static int review(struct command_env *c, struct str volume, bool update, struct 
 		return -1;
 	if (!volume_fails_over(&v.options) || !v.node.n || !records_known(c, RECORDS_STANDBY))
 		return txn_del(c->t, key_of(c, volume), e);
-	s.wanted += update;
+	if (update)
+		s.wanted++;
 	if (!place_lost(c, v.node) && !restore_is_running(&restore)) {
 		s.home = v.node;
 		if (place(c, &s, e))
@@ -177,7 +191,9 @@ COMMAND(cmd_standby_report)
 		strs_add(c->a, &s.full, s.node);
 		s.full_since.ns = c->now_ns;
 		assign(c, &s, STR_NONE);
-		return save(c, &s, e) ? -1 : review(c, q->volume, false, e);
+		if (save(c, &s, e))
+			return -1;
+		return review(c, q->volume, false, e);
 	}
 	if (q->error.n) {
 		s.snapshot = STR_NONE;
