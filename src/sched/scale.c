@@ -1,6 +1,7 @@
 #include "sched/scale.h"
 
 #include "base/clock.h"
+#include "codec/text.h"
 
 #include <errno.h>
 #include <sys/param.h>
@@ -19,6 +20,7 @@ static int number_parse(struct str text, int64_t least, int64_t most, int64_t *o
 
 static int label_parse(struct str name, struct str value, struct scale_policy *out, struct err *e)
 {
+	value = text_value(value);
 	if (str_is(name, "min"))
 		return number_parse(value, 0, SERVICE_REPLICAS_MAX, &out->min, e);
 	if (str_is(name, "max"))

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/version.h"
+#include "codec/text.h"
 #include "sched/cron.h"
 
 #include <errno.h>
@@ -35,7 +36,7 @@ static int zone_prefix_take(struct service_spec *spec, struct err *e)
 
 static int timeout_parse(struct str text, int64_t *ns, struct err *e)
 {
-	if (clock_parse_span(text, ns) && *ns >= NS_PER_SECOND &&
+	if (clock_parse_span(text_value(text), ns) && *ns >= NS_PER_SECOND &&
 	    *ns <= TIMEOUT_MAX_DAYS * NS_PER_DAY)
 		return 0;
 	return err_set(e, EINVAL, "it is \"%.*s\"; give a time from 1s to %dd, such as 30m",
@@ -44,8 +45,10 @@ static int timeout_parse(struct str text, int64_t *ns, struct err *e)
 
 static int schedule_parse(struct service_spec *spec, struct cron *out, struct err *e)
 {
-	struct str given = spec->schedule;
+	struct str given = text_value(spec->schedule);
 
+	spec->schedule = given;
+	spec->zone = text_value(spec->zone);
 	if (zone_prefix_take(spec, e) || cron_parse(spec->schedule, spec->zone, out, e))
 		return err_wrap(e, "\"%.*s\"", STR_ARG(str_head(given, 40)));
 	return 0;
@@ -60,7 +63,7 @@ int schedule_label_check(struct arena *a, struct pair label, struct err *e)
 	if (str_is(label.key, LABEL_RUN_TIMEOUT))
 		return timeout_parse(label.val, &spec.timeout_ns, e);
 	if (str_is(label.key, LABEL_SCHEDULE_ZONE))
-		return cron_parse(STR("@daily"), label.val, &cron, e);
+		return cron_parse(STR("@daily"), text_value(label.val), &cron, e);
 	return schedule_parse(&spec, &cron, e);
 }
 

@@ -120,6 +120,16 @@ TEST(values_are_checked)
 	CHECK_STR(fault("triton.vm.disks", "10g,\r\n20g\r\n", ON_VM), "");
 }
 
+/* YAML's `>` ends a value with a line break, and a list of KEY=VALUE keeps the quotes. */
+TEST(a_value_may_have_white_space_or_quotes_around_it)
+{
+	CHECK_STR(fault("triton.schedule", "CRON_TZ=Asia/Tokyo 0 3 * * mon-fri\n", ON_SERVICE), "");
+	CHECK_STR(fault("triton.schedule", "\"0 3 * * *\"", ON_SERVICE), "");
+	CHECK_STR(fault("triton.schedule.zone", "Europe/Berlin \r\n", ON_SERVICE), "");
+	CHECK_STR(fault("triton.schedule.timeout", "'30m'", ON_SERVICE), "");
+	CHECK_STR(fault("triton.scale.max", "3\n", ON_SERVICE), "");
+}
+
 TEST(what_was_accepted_before_is_only_warned_of)
 {
 	struct pairs misspelt = one("triton.schedule.timezone", "Asia/Tokyo"), none = { 0 };
