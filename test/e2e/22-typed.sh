@@ -68,3 +68,33 @@ test_durations_dates_and_ports_as_people_type_them() {
 	has "$("$TRITON" fwrule list --as me)" "(PORT 80 AND PORT 443)"
 	"$TRITON" fwrule remove --as me "$span"
 }
+
+label_problems() { api GET /triton/v1/problems | jq -r '.problems[] | select(.type == "label") | "\(.kind) \(.name)"' | xargs; }
+
+test_a_wrong_label_is_refused_unless_it_was_accepted_before() {
+	local update=(docker service update -d --no-resolve-image) node
+	local misplaced="com.triton.firewall has no effect on a service; give it to its containers"
+	refused "$misplaced" docker service create -d --no-resolve-image -l com.triton.firewall=on busybox
+	node=$(admin node list --json | jq -r '.[0].node.name')
+	refused "did you mean triton.cns.address?" admin node label "$node" triton.cns.adress=192.0.2.1
+
+	has "$(api POST /services/create -H 'Triton-Import: 1' -d '{"Name": "old", "Labels": {"com.triton.firewall": "on"},
+		"Mode": {"Replicated": {"Replicas": 0}},
+		"TaskTemplate": {"ContainerSpec": {"Image": "busybox", "Labels": {"triton.cns.service": "a"}}}}')" "$misplaced"
+	exits 0 "${update[@]}" --container-label-add triton.cns.service=b old
+	has "$out" "$misplaced*did you mean triton.cns.services?"
+	refused "did you mean triton.scale.max?" "${update[@]}" --label-add triton.scale.maximum=2 old
+
+	docker import -c 'LABEL triton.schedule=@daily' -c 'CMD ["true"]' "$E2E/busybox.tar" labelled
+	exits 0 docker create --name plain -l triton.cns.disable=no labelled
+	has "$out" '"no" counts as true*it belongs on a service (it comes from the image)'
+	refused "did you mean triton.http.host?" docker create -l triton.http.hots=a.test labelled
+	docker volume create --label triton.schedule=@daily timed
+	is "$(label_problems)" "service old container plain volume timed"
+
+	"${update[@]}" --label-rm com.triton.firewall --container-label-rm triton.cns.service old
+	is "$(label_problems)" "container plain volume timed"
+	docker service rollback -d old
+	is "$(label_problems)" "service old container plain volume timed"
+	docker service rm old && docker rm plain && docker volume rm timed && docker rmi labelled
+}
