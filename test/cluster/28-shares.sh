@@ -73,6 +73,12 @@ test_wrong_passwords_wait_for_other_logins() {
 	(($(answered guarded.example.test 401) - before <= 20)) || fail "the login waited for the guesses"
 }
 
+secret_change() { # NAME TEXT
+	as ann secret inspect "$1" | jq --arg text "$2" '.[0].Spec + {Data: ($text | @base64)}' |
+		on 1 curl -sSf --cacert "$A/ca.pem" --cert "$A/ann/cert.pem" --key "$A/ann/key.pem" --json @- \
+			"https://127.0.0.1:2376/secrets/$1/update?version=$(as ann secret inspect -f '{{.Version.Index}}' "$1")"
+}
+
 test_a_password_file_works_or_says_why_not() {
 	shares_begin
 	printf '%s \r\n' "$(htpasswd -nbm ann word | head -n 1):of the night shift" | iconv -t UTF-16 | as ann secret create saved -
@@ -86,6 +92,11 @@ test_a_password_file_works_or_says_why_not() {
 	until_ok 10 eval 'problems certificate | grep "^costly: .*line 2 has a hash that takes too long"'
 	has "$(operator door status)" "password file costly: line 2"
 	is "$(problems certificate | grep -c '^saved:')" 0
+	secret_change saved ann:word
+	until_ok 10 eval 'problems certificate | grep "^saved: .*line 1 has no hash"'
+	secret_change saved "$(htpasswd -nbm ann new)"
+	until_is 10 saved get 1 saved.example.test / -u ann:new
+	until_ok 10 eval '! problems certificate | grep ^saved:'
 	as ann rm -f costly && as ann secret rm costly
 	is "$(operator state dump --json htpasswd/ | grep -c costly)" 0
 }

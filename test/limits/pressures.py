@@ -155,7 +155,7 @@ def secret_changes():
     ann = Client()
     for number in itertools.count():
         secret = ann.call("GET", "/secrets/large-users")
-        data = base64.b64encode(padded(b"ann:{SHA}%d\n" % number)).decode()
+        data = base64.b64encode(padded(b"ann:{SHA}%027d=\n" % number)).decode()
         ann.call("POST", f"/secrets/{secret['ID']}/update?version={secret['Version']['Index']}",
                  {**secret["Spec"], "Data": data})
         yield
