@@ -2,10 +2,13 @@
 #include "door/sites_private.h"
 
 #include "base/clock.h"
+#include "base/find.h"
 #include "codec/crypto/pem.h"
 #include "codec/crypto/x509.h"
+#include "codec/text.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 static bool covers(const struct x509 *certificate, struct str name)
 {
@@ -22,31 +25,118 @@ static bool covers(const struct x509 *certificate, struct str name)
 	return false;
 }
 
-int site_pem_clean(struct arena *a, struct str name, struct str text, struct buf *out,
+struct pem_file {
+	struct strs certificates; /* DER */
+	struct pem key;
+	size_t key_line;
+};
+
+static bool key_is_plain(const struct pem *key)
+{
+	return !key->headers.n &&
+	       str_lists(STR("PRIVATE KEY,EC PRIVATE KEY,RSA PRIVATE KEY"), ',', key->label);
+}
+
+static size_t line_of(struct str text, const char *at)
+{
+	size_t line = 1;
+
+	for (const char *p = text.p; p < at; p++)
+		line += *p == '\n';
+	return line;
+}
+
+/* No message quotes the text, which is a secret. */
+static int blocks_read(struct arena *a, struct str text, struct pem_file *out, struct err *e)
+{
+	struct str rest = text;
+
+	for (;;) {
+		ptrdiff_t begin = str_find_str(rest, STR("-----BEGIN"));
+		const char *at = str_drop(rest, (size_t)MAX(begin, 0)).p;
+		struct pem block;
+		int found = pem_next(a, &rest, &block, NULL);
+
+		if (found < 0 || (!found && begin >= 0 && !(out->certificates.n && out->key_line)))
+			return err_set(
+				e, EINVAL,
+				"the PEM block at line %zu is cut short, damaged or lacks its "
+				"line breaks",
+				line_of(text, at));
+		if (!found)
+			return 0;
+		if (str_is(block.label, "CERTIFICATE"))
+			strs_add(a, &out->certificates, block.bytes);
+		if (str_ends(block.label, STR("PRIVATE KEY")) && block.bytes.n &&
+		    (key_is_plain(&block) || !out->key_line)) {
+			out->key = block;
+			out->key_line = line_of(text, at);
+		}
+	}
+}
+
+/* HAProxy takes the first certificate for the site's, but some CAs send the chain from the root.
+ * One that we cannot parse is left to OpenSSL. */
+static int leaf_move_first(struct arena *a, struct strs *chain, struct str name, struct err *e)
+{
+	for (size_t i = 0; i < chain->n; i++) {
+		struct str der = chain->v[i];
+		struct x509 certificate;
+
+		if (x509_parse(a, der, &certificate, NULL) ? i > 0 : !covers(&certificate, name))
+			continue;
+		memmove(chain->v + 1, chain->v, i * sizeof der);
+		chain->v[0] = der;
+		return 0;
+	}
+	return err_set(e, EINVAL, "it has no certificate for %.*s", STR_ARG(name));
+}
+
+/* What we cannot parse is left to OpenSSL. */
+static bool is_another_key(struct arena *a, struct str key_pem, struct str certificate_der)
+{
+	auto_privkey key = { 0 };
+	struct x509 certificate;
+	struct err ignored;
+
+	return privkey_parse(a, key_pem, STR_NONE, &key, &ignored) == 0 &&
+	       x509_parse(a, certificate_der, &certificate, &ignored) == 0 &&
+	       !pubkey_eq(&key.pub, &certificate.key);
+}
+
+int site_pem_clean(struct arena *a, struct str name, struct str file, struct buf *out,
                    struct err *e)
 {
-	static const char *const keys[] = { "PRIVATE KEY", "EC PRIVATE KEY", "RSA PRIVATE KEY" };
-	struct str key = STR_NONE, first = STR_NONE;
-	struct x509 leaf;
-	struct pem block;
-	int more;
+	struct pem_file has = { 0 };
+	struct str text, key;
 
-	while ((more = pem_next(a, &text, &block, e)) > 0) {
-		if (str_is(block.label, "CERTIFICATE")) {
-			first = first.n ? first : block.bytes;
-			buf_str(out, pem_encode(a, "CERTIFICATE", block.bytes));
-		}
-		for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-			if (str_is(block.label, keys[i]) && !block.headers.n && block.bytes.n)
-				key = pem_encode(a, keys[i], block.bytes);
-	}
-	if (more < 0)
+	if (str_is(file, DOOR_UNREADABLE))
+		return err_set(e, EINVAL, "it is unreadable or larger than %d KiB",
+		               DOOR_SECRET_MAX >> 10);
+	if (text_decode(a, file, &text, NULL))
+		text = file;
+	if (blocks_read(a, text, &has, e))
 		return -1;
-	if (!first.n || !key.n)
+	if (!has.certificates.n && !has.key_line)
 		return err_set(e, EINVAL,
 		               "it must hold a certificate chain and an unencrypted key, in PEM");
-	if (x509_parse(a, first, &leaf, NULL) == 0 && !covers(&leaf, name))
-		return err_set(e, EINVAL, "its first certificate is not for %.*s", STR_ARG(name));
+	if (!has.certificates.n || !has.key_line)
+		return err_set(e, EINVAL, "it has no %s; put the chain and the key into one secret",
+		               has.key_line ? "certificate" : "key");
+	if (!key_is_plain(&has.key))
+		return err_set(
+			e, EINVAL,
+			"the key at line %zu is encrypted, or not one for TLS; `openssl pkey "
+			"-in FILE` prints a key without its passphrase",
+			has.key_line);
+	if (leaf_move_first(a, &has.certificates, name, e))
+		return -1;
+	key = pem_encode(a, arena_cstr(a, has.key.label), has.key.bytes);
+	if (is_another_key(a, key, has.certificates.v[0]))
+		return err_set(e, EINVAL, "the key at line %zu is not that of its certificate",
+		               has.key_line);
+	for (size_t i = 0; i < has.certificates.n; i++)
+		buf_str(out, pem_encode(a, "CERTIFICATE", has.certificates.v[i]));
 	buf_str(out, key);
 	if (!buf_ok(out) || out->n > DOOR_PEM_MAX)
 		return err_set(e, EINVAL, "its chain and key take more than %d bytes",

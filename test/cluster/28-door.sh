@@ -40,7 +40,7 @@ own_certificates_and_protocols() {
 	as ann service rm asleep
 	is "$(h2_upload_window)" 8388608
 	until_is 10 "you said hello" websocket_echo
-	until_is 10 "it must hold a certificate chain and an unencrypted key, in PEM" problem junk.example.test
+	until_is 10 "it has no key; put the chain and the key into one secret" problem junk.example.test
 	refused "in use as the certificate" as ann secret rm tls
 	as ann rm -f h2 ws junk && as ann secret rm tls junk
 }

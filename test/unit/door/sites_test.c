@@ -255,7 +255,7 @@ TEST(a_bad_secret_is_reported_and_leaves_the_old_certificate)
 	CHECK_STR(apply(site, &news), "");
 	REQUIRE(news.reports.n == 3);
 	CHECK_STR(news.reports.v[0].error, "");
-	CHECK_STR(news.reports.v[1].error, "its first certificate is not for a.b.test");
+	CHECK_STR(news.reports.v[1].error, "it has no certificate for a.b.test");
 	CHECK(str_starts(news.reports.v[2].error, STR("it must hold")));
 	CHECK(sites.slots[0].listed);
 	finish();
