@@ -24,6 +24,29 @@ static const struct {
 	{ "/etc/timezone", "timezone" },
 };
 
+#define NODE_PATH_REMEDY                                                                          \
+	"an ordinary account's binds never show the node's files; use an operator's account, or " \
+	"triton's own metrics and logs (docs/metrics.md, docs/logs.md)"
+
+/* What monitors and collectors of logs bind to see the machine. Nobody means to sync these. */
+static bool is_node_path(struct str path)
+{
+	static const char *const trees[] = {
+		"/proc",           "/sys",
+		"/var/lib/docker", "/var/lib/containerd",
+		"/run/docker",     "/run/containerd",
+		"/var/run/docker", "/var/run/containerd",
+	};
+
+	for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) {
+		struct str tree = str_of(trees[i]), below = str_drop(path, tree.n);
+
+		if (str_starts(path, tree) && (!below.n || below.p[0] == '/'))
+			return true;
+	}
+	return str_is(path, "/") || str_is(path, "/run") || str_is(path, "/var/run");
+}
+
 static int confine_one(struct arena *a, struct mount_point *m, struct err *e)
 {
 	bool above;
@@ -155,9 +178,9 @@ static int report_missing(struct arena *a, const struct container *c, const stru
 	if (!m->create_source)
 		return err_set(e, EINVAL,
 		               "invalid mount config for type \"bind\": bind source path does not "
-		               "exist: %.*s; " BIND_REMEDY,
-		               STR_ARG(path));
-	if (!is_for_results(c, m))
+		               "exist: %.*s; %s",
+		               STR_ARG(path), is_node_path(path) ? NODE_PATH_REMEDY : BIND_REMEDY);
+	if (!is_for_results(c, m) && !is_node_path(path))
 		strs_add(a, warnings,
 		         arena_printf(
 				 a,
@@ -186,6 +209,12 @@ static int check_sources(struct req *r, const struct container *c, struct strs *
 		if ((fd >= 0 && sync_ask(&stream, &found, NULL, NULL, e)) ||
 		    (!found.mode && report_missing(&r->arena, c, m, warnings, e)))
 			return -1;
+		if (is_node_path(m->source))
+			strs_add(&r->arena, warnings,
+			         arena_printf(
+					 &r->arena,
+					 "%.*s is a directory of the account: " NODE_PATH_REMEDY,
+					 STR_ARG(str_head(m->source, 300))));
 	}
 	return 0;
 }

@@ -41,6 +41,14 @@ test_a_bind_is_a_directory_of_the_account() {
 	is "$(ls "$TMP/data")" private
 }
 
+test_a_bind_for_a_monitor_says_what_works() {
+	local remedy="an operator's account, or triton's own metrics"
+	refused "$remedy" docker create --mount type=bind,source=/var/lib/docker/containers,target=/d busybox
+	has "$(docker create -v /sys:/host/sys:ro busybox 2>&1)" "$remedy"
+	has "$(docker create --mount type=bind,source=/,target=/host,ro busybox 2>&1)" "$remedy"
+	refused "triton sync" docker create --mount type=bind,source=/system,target=/d busybox
+}
+
 test_links_in_binds_stay_in_the_tree() {
 	mkdir "$TMP/node" "$TMP/links"
 	echo node >"$TMP/node/private"
