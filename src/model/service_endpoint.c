@@ -67,3 +67,11 @@ struct service_ports service_endpoint_ports(struct arena *a, const struct servic
 	}
 	return all;
 }
+
+bool ports_have_ingress(const struct service_ports *ports)
+{
+	for (size_t i = 0; i < ports->n; i++)
+		if (port_is_ingress(&ports->v[i]))
+			return true;
+	return false;
+}

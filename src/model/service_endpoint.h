@@ -59,4 +59,6 @@ static inline bool port_is_on_nodes(const struct service_endpoint *s, const stru
 	return !s->own.ip.n || !port_is_ingress(&p->asked);
 }
 
+bool ports_have_ingress(const struct service_ports *ports);
+
 #endif

@@ -91,11 +91,11 @@ static const struct labelled {
 	{ KEY_SECRET, secret_fields, sizeof(struct secret), secret_check },
 };
 
-/* Most records have no label of triton's, and need not be decoded. */
+/* Most records have no label of triton's, and need not be decoded. The first letter may be a
+ * capital. */
 static bool may_have_labels(struct str record)
 {
-	return str_contains(record, "triton.") || str_contains(record, "Triton.") ||
-	       str_contains(record, "TRITON.");
+	return str_contains(record, "riton.") || str_contains(record, "RITON.");
 }
 
 static int kind_search(struct problem_search *s, const struct labelled *kind, struct err *e)

@@ -3,6 +3,7 @@
 
 #include "api/labels.h"
 #include "image/change.h"
+#include "model/service_endpoint.h"
 
 struct spec_labels {
 	struct pairs own, tasks;
@@ -16,6 +17,32 @@ static void accepted_add(struct arena *a, const struct service_spec *spec, struc
 	to->own = pairs_merge(a, &to->own, &spec->labels);
 	if (spec->json.json.n && service_decode(a, spec->json.json, &was, &ignored) == 0)
 		to->tasks = pairs_merge(a, &to->tasks, &was.create.config.labels);
+}
+
+static const struct pair *first_of_scale(const struct pairs *labels, const struct pairs *except)
+{
+	for (const struct pair *l = labels->v; l < labels->v + labels->n; l++)
+		if (str_starts(l->key, STR(LABEL_SCALE)) && !pairs_get(except, l->key))
+			return l;
+	return NULL;
+}
+
+/* These are in the right place, but the rest of the spec leaves them without effect. */
+static void idle_labels_warn(struct arena *a, const struct spec_labels *given,
+                             struct service_request *q)
+{
+	const struct pair *passed_over = first_of_scale(&given->tasks, &given->own);
+
+	if (passed_over && first_of_scale(&given->own, &(struct pairs){ 0 }))
+		strs_add(a, &q->create.warnings,
+		         arena_printf(a,
+		                      "The label %.*s has no effect on the containers, since the "
+		                      "service has such labels too; put it beside those",
+		                      STR_ARG(str_head(passed_over->key, 80))));
+	if (pairs_get(&given->own, STR(LABEL_ADDRESS)) && !ports_have_ingress(&q->spec.ports))
+		strs_add(a, &q->create.warnings,
+		         STR("The label " LABEL_ADDRESS " has no effect until the service "
+		                                        "publishes a port in the mode ingress"));
 }
 
 int service_labels_review(struct req *r, const struct service *old, struct service_request *q,
@@ -36,5 +63,6 @@ int service_labels_review(struct req *r, const struct service *old, struct servi
 		return -1;
 	labels_warn(a, &given.own, ON_SERVICE, &q->create.warnings);
 	labels_warn(a, &given.tasks, ON_TASK, &q->create.warnings);
+	idle_labels_warn(a, &given, q);
 	return 0;
 }

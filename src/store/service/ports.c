@@ -16,14 +16,6 @@
 
 /* --- the pool address --- */
 
-static bool has_ingress(const struct service_ports *ports)
-{
-	for (size_t i = 0; i < ports->n; i++)
-		if (port_is_ingress(&ports->v[i]))
-			return true;
-	return false;
-}
-
 static bool had_ingress(const struct service_endpoint *was)
 {
 	for (size_t i = 0; i < was->ports.n; i++)
@@ -54,7 +46,7 @@ static int own_wanted(struct command_env *c, const struct service *s,
 	const struct pool *usual;
 	struct pools all;
 
-	if (!has_ingress(&s->spec.ports))
+	if (!ports_have_ingress(&s->spec.ports))
 		return 0;
 	if (pools_load(c, &all, e))
 		return -1;
