@@ -3,8 +3,8 @@
 #include "node/node.h"
 
 #include "codec/rec.h"
-#include "http/dial.h"
 #include "image/change.h"
+#include "node/forward.h"
 #include "node/handlers.h"
 #include "node/life.h"
 #include "node/recover.h"
@@ -13,7 +13,6 @@
 #include "node/start.h"
 #include "os/caps.h"
 #include "os/fd.h"
-#include "os/net/netns.h"
 #include "os/ns.h"
 #include "runtime/logs.h"
 
@@ -184,32 +183,18 @@ int op_attach(struct ipc_req *r, void *in, struct err *e)
 
 /* --- forward ------------------------------------------------------------------------------------------ */
 
-#define CONNECT_MS 20                                 /* a handshake within one namespace is over at once, unless the backlog is full */
-
-/* From inside its network namespace, so it reaches what an exec would: also a server that listens only on loopback. */
 int op_forward(struct ipc_req *r, void *in, struct err *e)
 {
 	const struct forward_call *q = in;
 	struct local *l = running(r, q->account, q->id, e);
-	auto_fd netns = l ? ns_open((pid_t)l->pid, "net", e) : -1, fd = -1;
-	struct str hosts[] = { STR("127.0.0.1"), STR("::1"), STR_NONE };
-	int back;
+	auto_fd netns = l ? ns_open((pid_t)l->pid, "net", e) : -1;
 
 	if (netns < 0)
 		return -1;
 	if (!life_init(l))                            /* after the open: the pid may have been reused */
 		return not_running(q->id, e);
-	if (l->rec.endpoints.n)
-		hosts[2] = l->rec.endpoints.v[0].ip;
-	back = netns_enter(netns, e);
-	if (back < 0)
-		return -1;
-	for (size_t i = 0; fd < 0 && i < 3 && hosts[i].n; i++)
-		fd = dial((struct strs){ &hosts[i], 1 }, (int)q->port, CONNECT_MS, e);
-	netns_leave(back);
-	if (fd < 0)
-		return err_set(e, EBUSY, "container %.*s accepts no connection on port %d: %s", STR_ARG(l->rec.name), (int)q->port, strerror(e->code));
-	return ipc_reply(r, NULL, NULL, &fd, 1);
+	forward_begin(r, l, fd_take(&netns), (uint16_t)q->port);
+	return 0;
 }
 
 /* --- terminals, health -------------------------------------------------------------------------------- */

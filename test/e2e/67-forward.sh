@@ -48,6 +48,18 @@ test_a_port_that_is_not_published_is_reached() {
 	has "$("$TRITON" audit --json --run-dir "$RUN" | grep '"port":"5432"')" "attach*$(inspect db '{{.Id}}')"
 }
 
+# An exec passes through the node role's only thread, so it shows that this does not wait.
+test_a_server_that_accepts_nothing_holds_up_nobody() {
+	local fd
+	knock() { exec {fd}<>"/dev/tcp/127.0.0.1/$PORT" && docker exec db netstat -tn | grep SYN_SENT; }
+	docker run -d --name db busybox sh -c 'nc -ll -p 7 -e cat & echo $! >/pid; sleep 300'
+	wait_for 10 listens 7
+	docker exec db sh -c 'until [ -s /pid ]; do sleep 0.1; done; kill -STOP $(cat /pid)'
+	forward 0:db:7
+	wait_for 20 knock
+	wait_for 10 grep -q "db accepts no connection on port 7: Operation timed out" "$TMP/forward"
+}
+
 test_what_cannot_be_forwarded_is_named() {
 	local word
 	for word in db 5432 db: :5432 db:0 db:65536 db:http x:db:1 -1:db:1 1:2:db:3; do
