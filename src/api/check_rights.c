@@ -339,14 +339,8 @@ void privileges_confine(struct arena *a, struct create_request *q, struct contai
 static int grants_check(const struct create_request *q, struct err *e)
 {
 	auto_arena a = ARENA_INIT;
-	const struct str modes[] = { q->host.network_mode, q->host.pid_mode, q->host.ipc_mode };
 	struct str option = nesting_option(&a, q);
 
-	/* It would share the other's user namespace, and so administer mounts that are not locked. */
-	for (size_t i = 0; q->nesting && i < sizeof modes / sizeof *modes; i++)
-		if (str_starts(modes[i], STR("container:")))
-			return err_set(e, EINVAL, "a container that uses the grant " GRANT_NESTING " cannot join %.*s; let that container join this one",
-				       STR_ARG(str_head(modes[i], 80)));
 	if (q->nesting)
 		return 0;
 	if (option.n)

@@ -63,14 +63,27 @@ static int image_mounts(struct req *r, struct view_txn *t, struct mount_points *
 	return 0;
 }
 
+/* Containers that share a namespace share their user namespace. One that administers it could enter
+ * the other's mount namespace, where nothing is locked, and which starts as a copy of the node's. */
+static int nesting_refuse(const struct container *c, const struct container *other, struct err *e)
+{
+	if (!c->nesting && !other->nesting)
+		return 0;
+	return err_set(e, EINVAL,
+	               "cannot join container %.*s, because %s uses the grant " GRANT_NESTING
+	               "; connect the two by a network or a volume instead",
+	               STR_ARG(other->name), c->nesting ? "this container" : "it");
+}
+
 /* "container:X" in a mode becomes "container:<id>", so that renaming X later does no harm. */
-static int mode_resolve(struct req *r, struct view_txn *t, struct str *mode, struct err *e)
+static int mode_resolve(struct req *r, struct view_txn *t, const struct container *c, struct str *mode, struct err *e)
 {
 	struct container other = { 0 };
 
 	if (!str_starts(*mode, STR("container:")))
 		return 0;
-	if (container_find(r, t, str_drop(*mode, 10), &other, e) || vm_refuse(&other, "another container", e))
+	if (container_find(r, t, str_drop(*mode, 10), &other, e) || vm_refuse(&other, "another container", e) ||
+	    nesting_refuse(c, &other, e))
 		return -1;
 	*mode = arena_printf(&r->arena, "container:%.*s", STR_ARG(other.id));
 	return 0;
@@ -81,7 +94,7 @@ static int network_resolve(struct req *r, struct view_txn *t, struct container *
 {
 	struct container other = { 0 };
 
-	if (mode_resolve(r, t, &c->host.network_mode, e))
+	if (mode_resolve(r, t, c, &c->host.network_mode, e))
 		return -1;
 	if (!str_starts(c->host.network_mode, STR("container:")))
 		return links_bind(r, t, c, e);
@@ -208,8 +221,8 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 		return -1;
 	if (security_profile(&r->arena, &q->host, who(r)->operator_, &in.c.seccomp, e) || create_plan(&r->arena, q, &image, &in, e) ||
 	    volumes_from(r, &t, &q->host, &in.c.mounts, e) || image_mounts(r, &t, &in.c.mounts, e) ||
-	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c.host.pid_mode, e) ||
-	    mode_resolve(r, &t, &in.c.host.ipc_mode, e))
+	    network_resolve(r, &t, &in.c, e) || mode_resolve(r, &t, &in.c, &in.c.host.pid_mode, e) ||
+	    mode_resolve(r, &t, &in.c, &in.c.host.ipc_mode, e))
 		return not_the_image(e);
 	view_end(&t);
 	withheld = grant_withheld(&r->arena, &in.c, who(r)->login);

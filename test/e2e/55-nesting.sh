@@ -74,13 +74,16 @@ test_the_grant_opens_mounts_and_namespaces_until_it_is_denied() {
 	exits 0 docker exec --privileged box true
 	docker cp box:/bin/busybox "$TMP/busybox"
 	docker cp "$TMP/busybox" box:/copied
-	refused "cannot join container:box" docker create --privileged --network container:box busybox
-	exits 0 docker run --rm --network container:box busybox ip link show bridge0
+	docker create --name plain busybox
+	for flags in --network --pid --ipc; do
+		refused "this container uses the grant" docker create --privileged $flags container:plain busybox
+		refused "join container box, because it uses the grant" docker create $flags container:box busybox
+	done
 
 	has "$(account deny me nesting)" "killed*: box"
 	wait_for 20 eval '[ "$(inspect box {{.State.Status}})" = exited ]' # despite its restart policy
 	refused "$REMEDY" docker restart -t 0 box
-	docker rm -fv box
+	docker rm -fv box plain
 }
 
 # The rows of 85-breakout.sh that are not what the grant is for.
