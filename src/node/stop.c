@@ -6,23 +6,26 @@
 #include "base/log.h"
 #include "model/failover.h"
 #include "model/vm.h"
+#include "node/child.h"
 #include "node/net/door.h"
 #include "node/life.h"
 #include "node/recover.h"
 #include "node/report.h"
 #include "node/running.h"
-#include "os/fuse.h"
+#include "os/fuse_abort.h"
 #include "runtime/guest.h"
 #include "sched/watch.h"
 
 #include <errno.h>
 #include <signal.h>
+#include <unistd.h>
 
 #define STOP_ALL_S     50                             /* the longest grace period when the node shuts down */
 #define KILL_AGAIN_MS  5000
 #define FREEZING_MS    4000                           /* then all go on for a moment: one may be waiting for another that is frozen */
 #define THAWED_MS      200
 #define THAW_AGAIN_MS  1000
+#define FUSE_ABORT_S   60
 
 static void signalled(struct local *l, void *ctx, const struct shim_reply *r, const struct err *e)
 {
@@ -36,6 +39,20 @@ static void deliver(struct local *l, int sig)
 	shim_ask(l, &(struct shim_call){ .op = SHIM_SIGNAL, .signal = sig }, -1, signalled, (void *)(intptr_t)sig);
 }
 
+static void abort_fuse_mounts(const struct local *l)
+{
+	uid_t first = (uid_t)(UID_BASE + l->rec.uid_slot * UID_RANGE);
+	struct err e;
+	pid_t pid = node_fork((struct node_child){ "triton-fuse", .dies_with_node = true }, NULL, &e);
+
+	if (pid == 0)
+		alarm(FUSE_ABORT_S);
+	if (pid < 0 || (pid == 0 && fuse_abort((pid_t)l->pid, first, UID_RANGE, &e) && e.code != ENOENT))
+		log_failed("a container's FUSE mounts could not be aborted", &e, L("id", l->id));
+	if (pid == 0)
+		_exit(0);
+}
+
 static void kill_group(struct local *l)
 {
 	auto_arena a = ARENA_INIT;
@@ -43,8 +60,8 @@ static void kill_group(struct local *l)
 
 	if (cgroup_kill(&l->n->rt.cgroups, arena_cstr(&a, l->id), &e))
 		log_failed("a container could not be killed", &e, L("id", l->id));
-	if (l->rec.nesting && fuse_abort((uid_t)(UID_BASE + l->rec.uid_slot * UID_RANGE), UID_RANGE, &e))
-		log_failed("a container's FUSE mounts could not be aborted", &e, L("id", l->id));
+	if (l->rec.nesting)
+		abort_fuse_mounts(l);
 }
 
 static void killed(struct local *l, void *ctx, const struct shim_reply *r, const struct err *e)

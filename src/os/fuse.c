@@ -2,7 +2,6 @@
 #include "base/clock.h"
 #include "os/fd.h"
 #include "os/mount.h"
-#include "os/path.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -182,23 +181,4 @@ int fuse_serve(struct fuse *f)
 		return 0;
 	handle(f, h, request + sizeof *h, (size_t)n - sizeof *h);
 	return 1;
-}
-
-int fuse_abort(uid_t first, uid_t count, struct err *e)
-{
-	auto_arena a = ARENA_INIT;
-	auto_fd control = mount_new("fusectl", NULL, 0, 0, e);
-	struct strs names = { 0 };
-
-	if (control < 0 || path_list(&a, control, ".", &names, e))
-		return -1;
-	for (size_t i = 0; i < names.n; i++) {
-		/* By descriptor, because the next connection gets the number of one that ends. */
-		auto_fd dir = path_open(control, arena_cstr(&a, names.v[i]), O_PATH | O_DIRECTORY, 0, NULL);
-		struct stat st;
-
-		if (dir >= 0 && fstat(dir, &st) == 0 && st.st_uid - first < count && st.st_gid != first + FUSE_SPARED_GID)
-			path_put(dir, "abort", "1", NULL);
-	}
-	return 0;
 }

@@ -37,11 +37,6 @@ struct fuse {
  * file up there waits for fuse_serve(): it must be another process. */
 int fuse_open(struct fuse *f, struct err *e);
 
-/* A process that waits for the answer to a request survives SIGKILL. If it holds the other end of the connection itself, it does so for ever.
- * This aborts the connections that these users have mounted, except those whose group is FUSE_SPARED_GID above `first`. */
-#define FUSE_SPARED_GID 65535
-int fuse_abort(uid_t first, uid_t count, struct err *e);
-
 /* Answer one request, if there is one. Does not block. 1 answered, 0 nothing there, -1 the end (nothing is mounted any more). */
 int fuse_serve(struct fuse *f);
 

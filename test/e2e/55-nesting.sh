@@ -189,15 +189,79 @@ test_execs_go_on_without_the_agent() {
 	docker rm -f box
 }
 
-# A FUSE server that waits for its own answer outlives SIGKILL.
+# A FUSE server that waits for its own answer outlives SIGKILL. Ids above 65535 are shared by all
+# containers, so they do not say whose a mount is.
+# limit test_a_hung_fuse_mount_does_not_keep_it_from_being_removed 60
 test_a_hung_fuse_mount_does_not_keep_it_from_being_removed() {
+	hang() { docker run -d --name "$1" --privileged probe probe hang /tmp "user_id=$2,group_id=$3"; }
 	nesting_begin
 	[ -c /dev/fuse ] || skip "there is no /dev/fuse"
 	. test/e2e/85-breakout.sh
 	probe_image
-	docker run -d --name box --privileged probe probe hang /tmp
-	ready box
+	hang low 0 65535
+	hang high 100000 100000
+	hang neighbour 100000 100000
+	ready low && ready high && ready neighbour
 	SECONDS=0
-	timeout 30 docker rm -f box
-	[ $SECONDS -ge 4 ] || fail "it did not hang"
+	timeout 60 docker rm -f low high
+	[ $SECONDS -ge 4 ] || fail "they did not hang"
+	exits 0 docker exec neighbour true # its server would end with its connection
+	timeout 60 docker rm -f neighbour
+}
+
+test_what_runs_in_inner_groups_is_counted_and_billed() {
+	local id billed='any(.lines[]; .package == "nests" and .kind == "running" and .minutes > 0)'
+	nesting_begin
+	. test/e2e/93-usage.sh
+	"$TRITON" package add nests 100m --run-dir "$RUN"
+	box --privileged -l com.joyent.package=nests busybox
+	id=$(inspect box '{{.Id}}')
+	within 'mkdir /sys/fs/cgroup/job; echo $$ >/sys/fs/cgroup/job/cgroup.procs
+		dd if=/dev/zero of=/dev/shm/held bs=1M count=40
+		until [ "$(cut -d " " -f 14 /proc/$$/stat)" -ge 20 ]; do
+			i=0; while [ $((i += 1)) -lt 20000 ]; do :; done
+		done'
+	records
+	is "$(usage_lines "$id" | tail -n 1 | jq '.memory.used >= 40 * 1048576')" true memory
+	is "$(usage_sum "$id" .cpu_ns | awk '{ print ($1 >= 200000000) }')" 1 "processor time"
+	docker rm -f box
+	is "$("$TRITON" bill --as me --from "$(date -u -d yesterday +%F)" --json | jq "$billed")" true
+	"$TRITON" package remove nests --run-dir "$RUN"
+}
+
+# Runs tests of another file, with --privileged for each container that they run.
+nested_too() { # FILE TEST...
+	local name
+	nesting_begin
+	docker() {
+		[ "$1" != run ] || set -- run --privileged "${@:2}"
+		command docker "$@"
+	}
+	exits 0 run mount -t tmpfs none /tmp
+	# shellcheck source=/dev/null
+	. "test/e2e/$1"
+	for name in "${@:2}"; do
+		"test_$name"
+		containers_purge
+	done
+}
+
+# limit test_the_tests_of_breakouts_hold 300
+test_the_tests_of_breakouts_hold() {
+	nested_too 85-breakout.sh b05_root_is_nobody_outside b06_nothing_of_the_machine_is_seen \
+		b13_a_block_device_is_not_readable b28_a_memory_bomb_is_contained \
+		b29_a_fork_bomb_is_contained b31_no_process_is_left
+}
+
+# limit test_the_tests_of_attacks_on_neighbours_hold 300
+test_the_tests_of_attacks_on_neighbours_hold() {
+	nested_too 56-attacks.sh n01_arp_replies_with_a_neighbours_address \
+		n02_packets_with_a_neighbours_source_address n03_stealing_a_neighbours_mac_in_the_bridge \
+		n04_promiscuous_sniffing n06_the_nodes_own_services
+}
+
+# limit test_the_tests_of_quotas_hold 300
+test_the_tests_of_quotas_hold() {
+	nested_too 54-quotas.sh a_container_fills_its_own_disk_only files_are_counted_as_well \
+		a_volume_holds_what_its_container_may a_container_does_not_leave_its_quota
 }

@@ -394,14 +394,14 @@ static void *fuse_ask(void *path)
 	return NULL;
 }
 
-static int fuse_hang(const char *path)
+static int fuse_hang(const char *path, const char *owner)
 {
 	static char request[1 << 20], text[256];
 	struct { uint32_t size, error; uint64_t unique; uint32_t major, minor; } init = { 24, 0, 0, 7, 12 };
 	int fd = open("/dev/fuse", O_RDWR);
 	pthread_t asker;
 
-	snprintf(text, sizeof text, "fd=%d,rootmode=40000,user_id=0,group_id=0", fd);
+	snprintf(text, sizeof text, "fd=%d,rootmode=40000,allow_other,%s", fd, owner);
 	if (mount("hang", path, "fuse", 0, text) || read(fd, request, sizeof request) < 16)
 		return perror("mount"), 99;
 	memcpy(&init.unique, request + 8, 8);
@@ -426,8 +426,8 @@ int main(int argc, char **argv)
 	}
 	if (argc == 3 && strcmp(argv[1], "lease") == 0)
 		return lease_hold(argv[2]);
-	if (argc == 3 && strcmp(argv[1], "hang") == 0)
-		return fuse_hang(argv[2]);
+	if (argc == 4 && strcmp(argv[1], "hang") == 0)
+		return fuse_hang(argv[2], argv[3]);
 	if (!mkdtemp(dir))
 		return perror("probe: /tmp"), 99;
 	for (int i = 1; i < argc; i++) {
