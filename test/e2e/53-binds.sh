@@ -130,7 +130,9 @@ test_testcontainers_and_its_reaper() {
 	local modules=$ROOT/build/cache/testcontainers/node_modules
 	[ -d "$modules" ] || skip "npm's testcontainers is missing; run packaging/deps"
 	need_curl_image
-	NODE_PATH=$modules TMPDIR=$TMP RYUK_CONTAINER_IMAGE=curl:latest node test/e2e/sdk/testcontainers.js
+	# The libraries for Java and .NET ask for a privileged reaper by default.
+	NODE_PATH=$modules TMPDIR=$TMP RYUK_CONTAINER_IMAGE=curl:latest TESTCONTAINERS_RYUK_PRIVILEGED=true \
+		node test/e2e/sdk/testcontainers.js
 	wait_for 40 prints "" docker ps -aq --filter name=abandoned
 }
 

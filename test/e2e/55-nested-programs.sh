@@ -5,10 +5,14 @@
 # shellcheck source=/dev/null
 . test/e2e/55-nesting.sh
 
-ci_begin() { # OPTION...
+ci_image() {
 	[ -s build/cache/ci.tar ] || skip "test/vm/ci-image has not made the image"
-	nesting_begin
 	docker image inspect ci >/dev/null 2>&1 || docker import build/cache/ci.tar ci
+}
+
+ci_begin() { # OPTION...
+	nesting_begin
+	ci_image
 	box -m 2g "$@" ci
 	within 'mkdir /app; cd /app; cp /bin/busybox .
 		printf "%s\n" "FROM scratch" "COPY busybox /bin/sh" "COPY busybox /bin/httpd" \
@@ -75,4 +79,60 @@ test_buildx_gets_its_builder_container() {
 	docker rm -f box $builder
 	docker volume rm ${builder}_state
 	docker rmi localhost/builder
+}
+
+# --- a job of GitHub Actions, run by act as docs/ci-jobs.md shows it ---------------------------------
+
+ACT=build/cache/act/bin/act
+
+act_begin() {
+	[ -x $ACT ] || skip "act is not installed (packaging/deps test needs micromamba)"
+	command -v redis-server >/dev/null || skip "there is no redis-server"
+	ci_image
+}
+
+with_libraries() { { printf '%s\n' "$@" && ldd "$@" 2>/dev/null | grep -o '/[^ ]*lib[^ :]*'; } | sort -u; }
+
+# The runner's Docker host gets the images `redis` and `tools`, since no registry has them here.
+act_runs_the_job() { # OPTION OF run...
+	local files
+	docker run -d --name runner "$@" -w /job ci sleep 600
+	docker cp $ACT runner:/usr/local/bin/act
+	docker cp test/e2e/sdk/job/. runner:/job
+	until_ok 60 docker exec runner docker version || fail "$(docker logs --tail 20 docker 2>&1)"
+
+	cp "$E2E/busybox.tar" "$TMP/redis.tar"
+	with_libraries /usr/bin/redis-{server,cli} | cut -c 2- | tar -C / -rhf "$TMP/redis.tar" -T -
+	docker exec -i runner docker import -c 'CMD ["redis-server", "--protected-mode", "no"]' - redis \
+		<"$TMP/redis.tar"
+	docker exec -i runner sh -c 'cat >/tools.tar' <"$E2E/busybox.tar"
+	files=$(docker exec runner bash -c "$(declare -f with_libraries)"'
+		with_libraries /usr/bin/docker /usr/libexec/docker/cli-plugins/docker-buildx')
+	docker exec -i runner sh -c 'tar -C / -rhf /tools.tar -T - && docker import /tools.tar tools' <<<"$files"
+
+	exits 0 docker exec runner act -P linux=tools --network bridge --pull=false
+	has "$out" "db says 42*Job succeeded"
+	is "$(docker exec runner docker ps -aq --filter name=act-)" "" "containers that act has left"
+}
+
+# limit test_act_runs_a_job_with_the_api_socket 600
+test_act_runs_a_job_with_the_api_socket() {
+	act_begin
+	act_runs_the_job -v /var/run/docker.sock:/var/run/docker.sock
+	docker rm -f runner
+	docker rmi app redis tools
+	docker volume rm act-toolcache
+}
+
+# limit test_act_runs_a_job_with_docker_inside 600
+test_act_runs_a_job_with_docker_inside() {
+	act_begin
+	nesting_begin
+	docker network create ci
+	docker run -d --name docker --network ci --privileged -m 2g -v /var/lib/docker ci \
+		dockerd -H unix:///var/run/docker.sock -H tcp://0.0.0.0:2375 --tls=false --mtu 1390
+	act_runs_the_job --network ci -e DOCKER_HOST=tcp://docker:2375
+	is "$(docker images -q app)" "" "the job's image outside"
+	docker rm -fv runner docker
+	docker network rm ci
 }
