@@ -67,16 +67,6 @@ static int act_as_operator(struct req *r, struct door *door, struct err *e)
 
 /* --- settings --- */
 
-static struct str base64url(struct arena *a, const void *bytes, size_t n)
-{
-	struct str text = base64_encode_bare(a, str_make(bytes, n));
-	char *url = arena_cstr(a, text);
-
-	for (char *c = url; *c; c++)
-		*c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
-	return str_make(url, text.n);
-}
-
 int acme_account_make(struct req *r, struct str *sealed_key, struct str *thumbprint, struct err *e)
 {
 	struct arena *a = &r->arena;
@@ -89,12 +79,12 @@ int acme_account_make(struct req *r, struct str *sealed_key, struct str *thumbpr
 
 	privkey_generate_p256(a, &key);
 	jwk = json_format(a, "{'crv':'P-256','kty':'EC','x':'%s','y':'%s'}",
-	                  base64url(a, key.pub.q.p + 1, 32).p,
-	                  base64url(a, key.pub.q.p + 33, 32).p);
+	                  base64_encode_url(a, str_make(key.pub.q.p + 1, 32)).p,
+	                  base64_encode_url(a, str_make(key.pub.q.p + 33, 32)).p);
 	sha256_init(&sum);
 	sha256_add(&sum, jwk.p, jwk.n);
 	sha256_end(&sum, digest);
-	*thumbprint = base64url(a, digest, sizeof digest);
+	*thumbprint = base64_encode_url(a, str_make(digest, sizeof digest));
 	rc = privkey_ec_pem(&key, &pem, e)
 	             ?: secret_seal(a, api_of(r)->sealer, buf_as_str(&pem), sealed_key, e);
 	buf_wipe(&pem);

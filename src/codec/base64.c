@@ -96,3 +96,12 @@ bool base64_decode_lines(struct arena *a, struct str text, struct str *bytes)
 {
 	return decode(a, text, true, bytes);
 }
+
+struct str base64_encode_url(struct arena *a, struct str bytes)
+{
+	char *text = arena_cstr(a, base64_encode_bare(a, bytes));
+
+	for (char *c = text; *c; c++)
+		*c = *c == '+' ? '-' : *c == '/' ? '_' : *c;
+	return str_of(text);
+}

@@ -6,6 +6,7 @@
 
 struct str base64_encode(struct arena *a, struct str bytes);            /* one line, with padding */
 struct str base64_encode_bare(struct arena *a, struct str bytes);       /* without padding, as ssh prints fingerprints */
+struct str base64_encode_url(struct arena *a, struct str bytes);        /* the same with the alphabet of section 5 */
 
 /* No blanks inside, padding as in the RFC, no stray bits after the last byte. False when malformed. */
 bool base64_decode(struct arena *a, struct str text, struct str *bytes);

@@ -1,7 +1,9 @@
 #include "door/acme.h"
 
 #include "base/clock.h"
+#include "base/log.h"
 #include "codec/json.h"
+#include "door/renewal_info.h"
 #include "os/path.h"
 #include "os/subprocess.h"
 #include "os/trust_store.h"
@@ -25,7 +27,8 @@
 #define REPORT_MS  60000 /* the leader lets another order begin after two silent minutes */
 #define PUBLISH_S  5     /* for a TXT record to reach all DNS servers and their secondaries */
 
-#define SHUFFLE_TRIES 8
+#define INQUIRY_S     20 /* orders wait meanwhile */
+#define SHUFFLE_TRIES 20 /* each has an even chance */
 
 int acme_hook_main(int argc, char **argv)
 {
@@ -70,17 +73,29 @@ static bool log_says(struct arena *a, const char *words)
 	return file_read(a, WORK "/log", &log, NULL) == 0 && str_contains(log, words);
 }
 
+static int trusted_cas(struct arena *a, struct str given, struct str *out, struct err *e)
+{
+	struct str nodes;
+
+	*out = given;
+	if (given.n)
+		return 0;
+	if (file_read(a, PUBLIC_CAS, out, e))
+		return -1;
+	if (file_read(a, TRUST_STORE_OF_NODE, &nodes, NULL) == 0)
+		*out = arena_printf(a, "%.*s\n%.*s", STR_ARG(*out), STR_ARG(nodes));
+	return 0;
+}
+
 /* The image's bundle of trusted CAs is a link to WORK/ca.crt. */
 static int prepare(struct arena *a, const struct acme_order *order, struct err *e)
 {
 	auto_fd dir = open(WORK, O_PATH | O_CLOEXEC);
 	auto_fd private = path_mkdirs(dir, "private", 0700, e);
-	struct str ca = order->ca, nodes;
+	struct str ca;
 
-	if (private < 0 || (!ca.n && file_read(a, PUBLIC_CAS, &ca, e)))
+	if (private < 0 || trusted_cas(a, order->ca, &ca, e))
 		return -1;
-	if (!order->ca.n && file_read(a, TRUST_STORE_OF_NODE, &nodes, NULL) == 0)
-		ca = arena_printf(a, "%.*s\n%.*s", STR_ARG(ca), STR_ARG(nodes));
 	return path_write(dir, "ca.crt", ca, 0600, false, e);
 }
 
@@ -104,13 +119,17 @@ static void issue(struct arena *a, const struct acme_order *order)
 			return;
 }
 
-static _Noreturn void order_main(const struct acme_order *order)
+/* Forks a child that has no privileges and writes to WORK/log. Returns as fork() does. */
+static pid_t worker_fork(void)
 {
-	struct arena a = ARENA_INIT;
-	struct err e;
 	sigset_t none;
+	pid_t pid;
 	int log;
 
+	if (mkdir(WORK, 0700) || chown(WORK, UACME_ID, UACME_ID))
+		return -1;
+	if ((pid = fork()) != 0)
+		return pid;
 	sigemptyset(&none);
 	sigprocmask(SIG_SETMASK, &none, NULL);
 	fd_close_others(NULL, 0);
@@ -119,10 +138,22 @@ static _Noreturn void order_main(const struct acme_order *order)
 	log = open(WORK "/log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 	if (log < 0 || dup2(log, 1) < 0 || dup2(log, 2) < 0)
 		_exit(1);
-	if (prepare(&a, order, &e)) {
-		fd_write_all(log, e.msg, strlen(e.msg));
-		_exit(1);
-	}
+	return 0;
+}
+
+static _Noreturn void worker_fail(const struct err *e)
+{
+	fd_write_all(2, e->msg, strlen(e->msg));
+	_exit(1);
+}
+
+static _Noreturn void order_main(const struct acme_order *order)
+{
+	struct arena a = ARENA_INIT;
+	struct err e;
+
+	if (prepare(&a, order, &e))
+		worker_fail(&e);
 	setenv("CHALLENGE", order->name.p[0] == '*' ? "dns-01" : "http-01", 1);
 	if (deactivate(&a, order))
 		mkdir(WORK "/deactivated", 0700);
@@ -142,10 +173,44 @@ int acme_begin(struct acme *o, const struct acme_order *order, struct err *e)
 		return err_set(e, EINVAL, "a malformed order");
 	memcpy(o->name, order->name.p, order->name.n);
 	memcpy(o->seal_for.point, order->seal_for.p, SEAL_POINT);
-	if (mkdir(WORK, 0700) || chown(WORK, UACME_ID, UACME_ID) || (pid = fork()) < 0)
+	if ((pid = worker_fork()) < 0)
 		return err_sys(e, "begin an order");
 	if (pid == 0)
 		order_main(order);
+	o->pid = pid;
+	return 0;
+}
+
+/* Leaves the time in WORK/renew-at if it is earlier than planned. */
+static _Noreturn void inquiry_main(const struct acme_inquiry *inquiry)
+{
+	auto_fd dir = open(WORK, O_PATH | O_CLOEXEC);
+	struct arena a = ARENA_INIT;
+	struct str ca;
+	struct err e;
+	int64_t ns;
+	int found;
+
+	alarm(INQUIRY_S);
+	if (trusted_cas(&a, inquiry->ca, &ca, &e) ||
+	    (found = renewal_info_ask(&a, inquiry->directory, ca, inquiry->chain, &ns, &e)) < 0)
+		worker_fail(&e);
+	if (found && ns < inquiry->next_order.ns &&
+	    path_write(dir, "renew-at", arena_printf(&a, "%lld", (long long)ns), 0600, false, &e))
+		worker_fail(&e);
+	_exit(0);
+}
+
+int acme_inquire(struct acme *o, const struct acme_inquiry *inquiry, struct err *e)
+{
+	pid_t pid;
+
+	*o = (struct acme){ .is_inquiry = true, .expires = inquiry->expires };
+	snprintf(o->name, sizeof o->name, "%.*s", STR_ARG(inquiry->name));
+	if ((pid = worker_fork()) < 0)
+		return err_sys(e, "begin an inquiry");
+	if (pid == 0)
+		inquiry_main(inquiry);
 	o->pid = pid;
 	return 0;
 }
@@ -155,7 +220,7 @@ void acme_poll(struct acme *o, struct arena *a, struct door_reports *reports)
 	struct door_report news = { .subject = ABOUT_CHALLENGE };
 	struct str record;
 
-	if (!o->pid)
+	if (!o->pid || o->is_inquiry)
 		return;
 	if (file_read(a, WORK "/challenge", &record, NULL) == 0 && unlink(WORK "/challenge") == 0)
 		snprintf(o->challenge, sizeof o->challenge, "%.*s", STR_ARG(record));
@@ -192,7 +257,7 @@ static struct str reason_in(struct arena *a, struct str log)
 	return first.n ? first : STR("the CA did not finish in time");
 }
 
-struct door_report acme_end(struct acme *o, struct arena *a)
+static void order_end(struct acme *o, struct arena *a, struct door_reports *reports)
 {
 	struct door_report out = { .subject = ABOUT_ORDER, .name = arena_str(a, str_of(o->name)) };
 	auto_fd run = open("/run", O_PATH | O_CLOEXEC);
@@ -209,7 +274,34 @@ struct door_report acme_end(struct acme *o, struct arena *a)
 	}
 	out.deactivated = access(WORK "/deactivated", F_OK) == 0;
 	secret_wipe((char *)key.p, key.n);
+	log_info("order ended", L("name", out.name), L("error", out.error));
+	ARENA_APPEND(a, reports, out);
+}
+
+static void inquiry_end(struct acme *o, struct arena *a, struct door_reports *reports)
+{
+	struct door_report out = { .subject = ABOUT_RENEWAL, .expires = o->expires };
+	auto_arena scratch = ARENA_INIT;
+	struct str text;
+
+	if (file_read(&scratch, WORK "/renew-at", &text, NULL) == 0 &&
+	    str_to_i64(text, &out.renew_at.ns)) {
+		out.name = arena_str(a, str_of(o->name));
+		ARENA_APPEND(a, reports, out);
+	} else if (file_read(&scratch, WORK "/log", &text, NULL) == 0 && text.n) {
+		log_info("the CA gave no renewal information", L("name", str_of(o->name)),
+		         L("error", str_head(text, DOOR_ERROR_MAX)));
+	}
+}
+
+void acme_end(struct acme *o, struct arena *a, struct door_reports *reports)
+{
+	auto_fd run = open("/run", O_PATH | O_CLOEXEC);
+
+	if (o->is_inquiry)
+		inquiry_end(o, a, reports);
+	else
+		order_end(o, a, reports);
 	path_remove_tree(run, "acme", NULL);
 	o->pid = 0;
-	return out;
 }

@@ -46,6 +46,7 @@ static void tell(struct agent *g, struct arena *a, bool planned, bool first)
 		.planned = planned,
 		.serving = g->haproxy > 0 && !g->stopping,
 		.ordering = g->acme.pid != 0,
+		.inquires = true,
 		.draining = g->draining,
 		.reports = g->news.reports,
 		.measures = true,
@@ -70,15 +71,6 @@ static void tell(struct agent *g, struct arena *a, bool planned, bool first)
 	}
 	g->news = (struct sites_news){ 0 };
 	arena_release(&g->unsent);
-}
-
-static void order_end(struct agent *g)
-{
-	struct door_report done = acme_end(&g->acme, &g->unsent);
-	struct door_reports *to = &g->news.reports;
-
-	log_info("order ended", L("name", done.name), L("error", done.error));
-	ARENA_APPEND(&g->unsent, to, done);
 }
 
 static int start(struct agent *g, struct ipc_msg *m, struct str thumbprint, struct err *e)
@@ -106,7 +98,11 @@ static int apply(struct agent *g, struct arena *a, struct ipc_msg *m, struct err
 		return -1;
 	if (plan.order.name.n && !g->acme.pid && acme_begin(&g->acme, &plan.order, e)) {
 		log_failed("no certificate can be ordered", e);
-		order_end(g);
+		acme_end(&g->acme, &g->unsent, &g->news.reports);
+	}
+	if (plan.inquiry.name.n && !g->acme.pid && acme_inquire(&g->acme, &plan.inquiry, e)) {
+		log_failed("the CA cannot be asked about a renewal", e);
+		acme_end(&g->acme, &g->unsent, &g->news.reports);
 	}
 	return 0;
 }
@@ -175,7 +171,7 @@ static void take_signal(struct agent *g)
 		if (pid == g->access_log)
 			g->access_log = 0;
 		if (pid == g->acme.pid)
-			order_end(g);
+			acme_end(&g->acme, &g->unsent, &g->news.reports);
 	}
 }
 

@@ -36,11 +36,22 @@ static const struct field acme_order_fields[] = {
 	FIELD_END,
 };
 
+static const struct field acme_inquiry_fields[] = {
+	FIELD(1, acme_inquiry, name, "name", 0),
+	FIELD(2, acme_inquiry, directory, "directory", 0),
+	FIELD(3, acme_inquiry, ca, "ca", 0),
+	FIELD(4, acme_inquiry, chain, "chain", 0),
+	FIELD(5, acme_inquiry, expires, "expires", 0),
+	FIELD(6, acme_inquiry, next_order, "next_order", 0),
+	FIELD_END,
+};
+
 const struct field door_plan_fields[] = {
 	FIELD_LIST(1, door_plan, sites, "sites", 0, door_site_fields, struct door_site),
 	FIELD(2, door_plan, partial, "partial", 0),
 	FIELD(3, door_plan, thumbprint, "thumbprint", 0),
 	FIELD_OBJ(4, door_plan, order, "order", 0, acme_order_fields),
+	FIELD_OBJ(5, door_plan, inquiry, "inquiry", 0, acme_inquiry_fields),
 	FIELD(124, door_plan, changes, "changes", 0),
 	FIELD(125, door_plan, gone, "gone", 0),
 	FIELD(126, door_plan, nodes, "nodes", 0),
@@ -53,6 +64,7 @@ const struct field door_state_fields[] = {
 	FIELD(3, door_state, ordering, "ordering", 0),
 	FIELD(4, door_state, draining, "draining", 0),
 	FIELD_LIST(5, door_state, reports, "reports", 0, door_report_fields, struct door_report),
+	FIELD(6, door_state, inquires, "inquires", 0),
 	FIELD(20, door_state, measures, "measures", 0),
 	FIELD(21, door_state, open, "open", 0),
 	FIELD(124, door_state, takes_changes, "takes_changes", 0),

@@ -58,6 +58,13 @@ struct acme_order {
 	struct strs former_keys; /* of the accounts to deactivate */
 };
 
+/* Asks the CA whether it wants a certificate renewed before `next_order`. */
+struct acme_inquiry {
+	struct str name; /* empty: none */
+	struct str directory, ca, chain;
+	struct field_time expires, next_order;
+};
+
 struct door_plan {
 	LIST_OF(struct door_site) sites;
 	bool changes;     /* hosts that it does not name stay as they are */
@@ -67,6 +74,7 @@ struct door_plan {
 	struct pairs nodes;
 	struct str thumbprint;
 	struct acme_order order;
+	struct acme_inquiry inquiry;
 };
 extern const struct field door_plan_fields[];
 
@@ -75,6 +83,7 @@ DEFINE_LIST(door_reports, struct door_report);
 struct door_state {
 	bool planned; /* this answers a plan */
 	bool serving, ordering;
+	bool inquires;        /* older agents do not */
 	struct strs draining; /* ports (decimal) that left the plan, but still have requests */
 	struct door_reports reports;
 	bool measures;     /* older agents do not */

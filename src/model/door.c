@@ -101,6 +101,7 @@ const struct field door_report_fields[] = {
 	FIELD(5, door_report, key, "key", FIELD_SECRET),
 	FIELD(6, door_report, deactivated, "deactivated", 0),
 	FIELD(7, door_report, challenge, "challenge", 0),
+	FIELD(8, door_report, renew_at, "renew_at", 0),
 	FIELD(124, door_report, account, "account", 0),
 	FIELD(175, door_report, expires, "expires", 0),
 	FIELD_END,

@@ -187,6 +187,7 @@ enum door_subject {
 	ABOUT_CHALLENGE,
 	ABOUT_PLAN,     /* RECORDS_DOOR_NOTES */
 	ABOUT_HTPASSWD, /* the same; `name` is that of a secret of `account` */
+	ABOUT_RENEWAL,  /* the same; the CA wants the certificate that `expires` renewed early */
 };
 struct door_report {
 	int64_t subject;
@@ -195,6 +196,7 @@ struct door_report {
 	struct field_time expires; /* of a secret's certificate */
 	struct str challenge;
 	bool deactivated; /* all former ACME accounts */
+	struct field_time renew_at;
 	struct str account;
 };
 extern const struct field door_report_fields[];

@@ -1,9 +1,10 @@
 /* Any bytes as a label's names, path or subnets, and as a certificate's secret: what is accepted
  * cannot end a command of HAProxy's, or add one. As a password file, they leave no NUL, which
  * separates files. As a line of the log, they are kept
- * whole or not at all. */
+ * whole or not at all. As a CA's renewal information, they give no time before 1970. */
 #include "door/htpasswd.h"
 #include "door/log_store.h"
+#include "door/renewal_info.h"
 #include "door/sites.h"
 
 #include <stdlib.h>
@@ -58,6 +59,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	auto_buf pem = BUF_INIT(DOOR_PEM_MAX);
 	auto_arena a = ARENA_INIT;
 	struct route_request route;
+	int64_t renew_ns;
 	struct err e;
 
 	if (route_request_parse(&a, &(struct container_config){ .labels = { &label, 1 } }, &route,
@@ -66,6 +68,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 			if (strspn(route.names.v[i].p, "abcdefghijklmnopqrstuvwxyz0123456789.-") <
 			    route.names.v[i].n)
 				abort();
+	if (renewal_info_time(&a, label.val, STR("id"), &renew_ns, &e) == 0 && renew_ns < 0)
+		abort();
 	passwords_and_log(&a, label.val);
 	maps_are_plain(&a, STR(LABEL_HTTP "path"), label.val);
 	maps_are_plain(&a, STR(LABEL_HTTP "allow"), label.val);

@@ -180,6 +180,16 @@ static bool read_name_constraints(struct arena *a, struct der v, struct x509 *ou
 	return der_get_whole(&v, DER_SEQ, &out->name_constraints) && der_done(&v);
 }
 
+/* It only names the certificate to its CA, so a malformed one is no reason to refuse. */
+static bool read_authority_key_id(struct arena *a, struct der v, struct x509 *out)
+{
+	struct der seq = der_enter(&v, DER_SEQ);
+
+	(void)a;
+	der_get(&seq, DER_CONTEXT(0), &out->authority_key_id);
+	return true;
+}
+
 static bool read_nothing(struct arena *a, struct der v, struct x509 *out)
 {
 	(void)a;
@@ -194,6 +204,7 @@ static const struct { struct str oid; bool (*read)(struct arena *a, struct der v
 	{ STR("\x55\x1d\x11"), read_san },
 	{ STR("\x55\x1d\x0f"), read_key_usage },
 	{ STR("\x55\x1d\x1e"), read_name_constraints },
+	{ STR("\x55\x1d\x23"), read_authority_key_id },
 	{ STR("\x55\x1d\x20"), read_nothing },        /* certificate policies: any will do */
 };
 #define KNOWN (sizeof(known) / sizeof(known[0]))

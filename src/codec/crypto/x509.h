@@ -36,6 +36,7 @@ struct x509 {
 	bool       has_path_max;
 	int64_t    path_max;                          /* intermediates that may follow it */
 	struct str name_constraints;                  /* the extension's value, unparsed; "" none */
+	struct str authority_key_id;                  /* "" none */
 	unsigned   eku;                               /* enum x509_eku */
 	struct strs dns, ip;                          /* subjectAltName; ip as 4 or 16 raw bytes */
 };

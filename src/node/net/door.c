@@ -10,6 +10,7 @@
 #include "codec/rec.h"
 #include "door/listen.h"
 #include "node/life.h"
+#include "node/net/door_inquiry.h"
 #include "node/net/door_plan.h"
 #include "node/net/remotes.h"
 #include "node/report.h"
@@ -45,7 +46,7 @@ struct door_link {
 	int64_t next_plan_ms; /* when the rest of its routes is due; 0: nothing is left */
 	int64_t owed_ms;      /* since when it owes a greeting or an answer; 0: it does not */
 	char problem[DOOR_ERROR_MAX]; /* with its last plan */
-	bool serving, ordering;
+	bool serving, ordering, inquires;
 	bool stopping;      /* it finishes its requests, and follows no more plans */
 	signal_fn *deliver; /* set while its stop signal waits for the ports to close */
 	bool measures;
@@ -80,6 +81,7 @@ static struct {
 	bool claiming;
 	int64_t claim_ms;  /* not before */
 	char claimed[254]; /* the name that this node asks for, or may order */
+	struct inquiry_round round;
 } self;
 
 /* The link in use after `k`, or with NULL the first. */
@@ -167,6 +169,7 @@ static void state_take(struct door_link *k, struct ipc_msg *m, const struct door
 		answer_take(k, state);
 	k->serving = state->serving;
 	k->ordering = state->ordering;
+	k->inquires = state->inquires;
 	map_release(&k->draining);
 	for (size_t i = 0; i < state->draining.n; i++)
 		map_put(&k->draining, state->draining.v[i], k);
@@ -535,13 +538,14 @@ static void left_out_note(struct door_link *k, struct str account)
 		                                   : "update the door's image");
 }
 
-static void plan_send(struct door_link *k, struct view_txn *t, bool with_order)
+static void plan_send(struct door_link *k, struct view_txn *t, bool with_order,
+                      struct acme_inquiry inquiry)
 {
 	struct ipc_msg m = { .kind = IPC_EVENT, .nfds = k->floating ? 0 : DOOR_LISTENERS };
 	struct buf body = BUF_INIT(SIZE_MAX);
 	int64_t now = clock_mono_ms();
 	struct delivery_outcome outcome;
-	struct door_plan plan = { 0 };
+	struct door_plan plan = { .inquiry = inquiry };
 	auto_arena a = ARENA_INIT;
 	struct err e;
 
@@ -559,7 +563,8 @@ static void plan_send(struct door_link *k, struct view_txn *t, bool with_order)
 	/* An account that keeps changing its secrets must not keep a new door shut. */
 	plan.partial &= now < k->greeted_ms + OPENING_MS;
 	/* Growing would leave copies of keys behind. */
-	buf_reserve(&body, outcome.bytes + (with_order ? PLAN_ORDER_BYTES : 1024));
+	buf_reserve(&body,
+	            outcome.bytes + (with_order || inquiry.name.n ? PLAN_ORDER_BYTES : 1024));
 	rec_encode(&body, door_plan_fields, &plan);
 	m.body = buf_as_str(&body);
 	memcpy(m.fds, self.listeners, sizeof self.listeners);
@@ -603,6 +608,21 @@ static void claim(struct node_role *n)
 	             claim_answered, n);
 }
 
+/* Orders come before inquiries. */
+static void idle_use(struct door_link *k, struct view_txn *t)
+{
+	int64_t now = clock_mono_ms();
+	struct acme_inquiry inquiry;
+
+	claim(k->n);
+	if (self.claimed[0] || !k->inquires || !self.notes_known)
+		return;
+	if (inquiry_next(&self.round, &self.routes, now, &inquiry))
+		plan_send(k, t, false, inquiry);
+	else
+		scan_within(k->n, self.round.due_ms - now);
+}
+
 void door_sync(struct node_role *n)
 {
 	auto_view t = { 0 };
@@ -619,9 +639,9 @@ void door_sync(struct node_role *n)
 		if (k->next_plan_ms > clock_mono_ms())
 			scan_within(n, k->next_plan_ms - clock_mono_ms());
 		if (k->stale || order || (k->next_plan_ms && k->next_plan_ms <= clock_mono_ms()))
-			plan_send(k, &t, order);
+			plan_send(k, &t, order, (struct acme_inquiry){ 0 });
 		else if (idle)
-			claim(n);
+			idle_use(k, &t);
 		if (order)
 			self.claimed[0] = 0;
 	}

@@ -381,6 +381,20 @@ static void certificate_take(struct command_env *c, const struct door_report *re
 	cert->attempts = 0;
 }
 
+/* The CA can only advance a renewal. The report may be about a certificate that has been replaced
+ * since, and an order that is under way or has failed keeps its own times. */
+static int renewal_advance(struct command_env *c, const struct door_report *report,
+                           struct certificate *cert, struct err *e)
+{
+	int64_t due_ns = MAX(report->renew_at.ns, c->now_ns);
+
+	if (!cert->chain.n || cert->expires.ns != report->expires.ns || cert->attempts ||
+	    due_ns >= cert->next_order.ns)
+		return 0;
+	cert->next_order.ns = due_ns;
+	return certificate_save(c, cert, e);
+}
+
 /* An empty text deletes the note. */
 static int note_set(struct command_env *c, struct str key, struct str text, struct err *e)
 {
@@ -411,6 +425,8 @@ COMMAND(cmd_door_report)
 		return htpasswd_note(c, report, error, e);
 	if (certificate_load(c, report->name, &cert, e))
 		return -1;
+	if (report->subject == ABOUT_RENEWAL)
+		return renewal_advance(c, report, &cert, e);
 	if (report->subject == ABOUT_SECRET) {
 		if (str_eq(cert.secret_error, error) &&
 		    cert.secret_expires.ns == report->expires.ns)

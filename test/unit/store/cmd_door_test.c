@@ -186,6 +186,47 @@ TEST(a_renewal_that_fails_is_tried_every_four_hours)
 	fixture_close(&f);
 }
 
+static void advise(struct str name, struct field_time expires, int64_t in_ns)
+{
+	struct door_report report = { .subject = ABOUT_RENEWAL,
+		                      .name = name,
+		                      .expires = expires,
+		                      .renew_at.ns = f.now_ns + in_ns };
+
+	REQUIRE_OK(fixture_run(&f, CMD_DOOR_REPORT, door_report_fields, &report, NULL, NULL), f.e);
+}
+
+TEST(the_ca_can_advance_a_renewal_and_nothing_else)
+{
+	struct str name = STR("www.firm.test"), unknown = STR("new.firm.test");
+	struct field_time expires;
+
+	begin(ACME_DEFAULT);
+	CHECK(issue("ann", name));
+	expires = record(name).expires;
+	advise(name, expires, 70 * NS_PER_DAY);
+	CHECK_INT(minutes_until_order(name), 60 * 24 * 60);
+	advise(name, expires, NS_PER_HOUR);
+	CHECK_INT(minutes_until_order(name), 60);
+	CHECK(!order("ann", name));
+	advise(name, expires, -NS_PER_DAY); /* revoked: due, but not overdue */
+	CHECK_INT(minutes_until_order(name), 0);
+
+	CHECK(order("ann", name));
+	fails(name, "timeout");
+	advise(name, expires, -NS_PER_DAY);
+	CHECK_INT(minutes_until_order(name), 2);
+
+	f.now_ns += NS_PER_HOUR;
+	CHECK(issue("ann", name));
+	advise(name, expires, -NS_PER_DAY); /* from a door that had not seen the new one */
+	CHECK_INT(minutes_until_order(name), 60 * 24 * 60);
+
+	advise(unknown, (struct field_time){ 0 }, -NS_PER_DAY);
+	CHECK(!record(unknown).name.n);
+	fixture_close(&f);
+}
+
 TEST(renewals_on_request_are_limited_like_orders)
 {
 	struct str name = STR("www.firm.test");
