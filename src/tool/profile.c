@@ -293,6 +293,14 @@ static void quote(struct buf *b, enum shell shell, struct str s)
 	buf_char(b, '\'');
 }
 
+struct str shell_quote(struct arena *a, struct str word)
+{
+	auto_buf b = BUF_INIT(SIZE_MAX);
+
+	quote(&b, SHELL_SH, word);
+	return arena_str(a, buf_as_str(&b));
+}
+
 static void put_line(struct buf *b, enum shell shell, const char *name, struct str value, bool unset)
 {
 	static const char *const set[] = { "export %s=", "set -gx %s ", "setenv %s ", "$env:%s = " };

@@ -37,6 +37,7 @@ int profile_set_ca(struct arena *a, struct str account, struct str ca_pem, struc
 
 enum shell { SHELL_SH, SHELL_FISH, SHELL_CSH, SHELL_POWERSHELL };
 bool shell_by_name(struct str name, enum shell *out); /* "sh", "bash", "zsh", ..., "fish", "csh", "tcsh"; a path's last part */
+struct str shell_quote(struct arena *a, struct str word); /* as one word of sh */
 
 /* The lines that set (or, with `unset`, remove) the environment. DOCKER_CERT_PATH is not set while p->dir is empty. */
 void profile_env(const struct profile *p, enum shell shell, bool unset, struct buf *b);

@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "portable/embed.h"
 #include "tool/install/release.h"
+#include "tool/profile.h"
 #include "tool/table.h"
 
 #include <errno.h>

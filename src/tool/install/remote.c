@@ -19,20 +19,6 @@
 #define SUDO_SILENT    "sudo -n "
 #define SUDO_FROM_PIPE "sudo -k -S -p '' "
 
-struct str shell_quote(struct arena *a, struct str word)
-{
-	auto_buf out = BUF_INIT(4 * word.n + 3);
-
-	buf_char(&out, '\'');
-	for (size_t i = 0; i < word.n; i++)
-		if (word.p[i] == '\'')
-			buf_puts(&out, "'\\''");
-		else
-			buf_char(&out, word.p[i]);
-	buf_char(&out, '\'');
-	return arena_str(a, buf_as_str(&out));
-}
-
 /* macOS has no pipe2(). */
 static int pipe_open(int *from, int *to, struct err *e)
 {

@@ -41,7 +41,4 @@ int remote_hold(struct arena *a, struct remote *r, const char *command, struct h
                 struct err *e);
 void remote_release(struct held_command *c);
 
-/* The word, quoted for sh. Pure. */
-struct str shell_quote(struct arena *a, struct str word);
-
 #endif
