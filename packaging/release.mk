@@ -11,9 +11,14 @@ $B/obj/src/tool/version.o: /usr/share/zoneinfo/tzdata.zi
 $B/obj/src/tool/version.o: private FLAGS += -DTRITON_TZDATA='"$(shell sed -n '1s/.* //p' /usr/share/zoneinfo/tzdata.zi)"'
 
 install: $B/triton ## copy the program, its systemd unit and the files of `make images` to DESTDIR/PREFIX
-	rm -f $(DEB_IMAGES:build/%=$(DESTDIR)$(PREFIX)/lib/triton/%)
-	for image in $(DEB_IMAGES); do \
-		[ ! $$image -nt $B/triton ] || install -D -m 0644 -t $(DESTDIR)$(PREFIX)/lib/triton $$image || exit; \
+	rm -f $(addprefix $(DESTDIR)$(PREFIX)/lib/triton/,$(notdir $(DEB_IMAGES)))
+	@for image in $(DEB_IMAGES); do \
+		if [ $$image -nt $B/triton ]; then \
+			install -D -m 0644 -t $(DESTDIR)$(PREFIX)/lib/triton $$image || exit; \
+		else \
+			echo "make install: $$image is left out, since it is missing or older than $B/triton;" \
+				"run \`make images install\`" >&2; \
+		fi; \
 	done
 	install -D -m 0755 $B/triton $(DESTDIR)$(PREFIX)/bin/triton
 	install -d $(DESTDIR)$(PREFIX)/lib/systemd/system

@@ -302,7 +302,10 @@ test_the_program_is_one_static_file() {
 test_install_and_its_unit() {
 	local unit=$TMP/opt/lib/systemd/system/triton.service
 	command -v make >/dev/null && [ -e "$ROOT/Makefile" ] || skip "there is no make here"
-	make -s -C "$ROOT" install PREFIX="$TMP/opt" -o build/triton >/dev/null
+	touch "$TMP/new.tar.gz" && touch -d 2020-01-01 "$TMP/old.tar.gz"
+	has "$(make -s -C "$ROOT" install PREFIX="$TMP/opt" DEB_IMAGES="$TMP/new.tar.gz $TMP/old.tar.gz" -o build/triton 2>&1)" \
+		"old.tar.gz is left out"
+	is "$(ls "$TMP/opt/lib/triton")" new.tar.gz
 	cmp "$BINARY" "$TMP/opt/bin/triton"
 	has "$(cat "$unit")" "ExecStart=$TMP/opt/bin/triton serve"
 	command -v systemd-analyze >/dev/null || skip "there is no systemd-analyze"
