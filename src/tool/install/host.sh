@@ -55,10 +55,11 @@ status() { triton status --json | grep .; } # also without a quorum
 
 # --- looking ---
 
+# Their own commands are slow to start, so they are not asked while they are switched off.
 firewall_kind() {
-	if have ufw && ufw status | grep -q '^Status: active'; then
+	if grep -qs '^ENABLED=yes' /etc/ufw/ufw.conf && have ufw && ufw status | grep -q '^Status: active'; then
 		echo ufw
-	elif have firewall-cmd && firewall-cmd --state >/dev/null 2>&1; then
+	elif systemctl is-active --quiet firewalld.service; then
 		echo firewalld
 	fi
 }
@@ -194,10 +195,8 @@ await_start() {
 restart() { systemctl daemon-reload && systemctl restart --no-block triton.service; }
 
 await_program() { # VERSION
-	for _ in $(seq $HEALTH_SECONDS); do
-		[ "$(unit Job)" ] || break
-		sleep 1
-	done
+	deadline=$(($(date +%s) + HEALTH_SECONDS))
+	while [ "$(unit Job)" ] && [ "$(date +%s)" -lt $deadline ]; do sleep 0.2; done
 	await_health && [ "$("/proc/$(unit MainPID)/exe" version)" = "$1" ]
 }
 
