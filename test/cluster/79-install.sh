@@ -3,50 +3,7 @@
 # `triton install` on empty servers, and what only shows under systemd. No command here has a flag
 # or a variable that a user would not give.
 # shellcheck disable=SC1091
-. test/cluster/lib/servers.sh
-
-N1=root@198.51.100.1 N2=ann@198.51.100.2 N3=root@198.51.100.3 N4=bob@198.51.100.4
-FORMER_RELEASE=dc2e7c4
-
-former_program() { echo "$("$ROOT/test/compat/build-release" $FORMER_RELEASE)/triton"; }
-triton_install() { laptop setsid -w "${RELEASE:-$C/release}/triton" install "$@"; }
-deploy() { laptop docker --context triton-deploy "$@"; }
-refusal() { "$@" 2>&1 && echo "it succeeded"; :; }
-running() { server "$1" sh -c '/proc/$(cat /run/triton/serve.pid)/exe version'; } # I
-traces() { server "$1" find /usr/local /etc /var/lib/triton -path '*triton*' ! -path /var/lib/triton; }
-logins() { server "$1" journalctl -q -u ssh -g '^Accepted ' | wc -l; } # I
-nodes() { server 1 triton node list --json | jq -r '[.[].node | "\(.name) \(.address)"] | sort | join(", ")'; }
-
-site() { # I [PATH] [FLAG OF CURL...]
-	[ -s "$LAPTOP/issuer.crt" ] || on 8 curl -skf -o "$LAPTOP/issuer.crt" https://127.0.0.1:15000/roots/0
-	on 9 curl -sSf -m 40 --cacert "$LAPTOP/issuer.crt" --connect-to "::198.51.100.$1:" \
-		"https://shop.example.test${2:-/}" "${@:3}"
-}
-
-site_deploy() { # [SECONDS]
-	echo 198.51.100.1 >"$C/outside/site"
-	cat >"$LAPTOP/compose.yaml" <<-'END'
-		version: "3.8"
-		services:
-		  web:
-		    image: busybox
-		    init: true
-		    command: sh -c 'echo hello >/tmp/index.html; exec httpd -f -p 8080 -h /tmp'
-		    deploy:
-		      replicas: 2
-		      labels: {triton.http.host: shop.example.test, triton.http.port: 8080}
-	END
-	deploy stack deploy -c compose.yaml shop
-	until_is "${1:-60}" hello site 1
-}
-
-former_door_add() {
-	git -C "$ROOT" archive $FORMER_RELEASE packaging | tar -x -C "$LAPTOP"
-	"$LAPTOP/packaging/door" "$(former_program)" |
-		server 1 sh -ec 'cat >/tmp/door.tar; triton system add /tmp/door.tar'
-}
-
-ufw_enable() { server "$1" sh -c 'ufw allow 22/tcp && ufw --force enable' >/dev/null; } # I
+. test/cluster/lib/install.sh
 
 test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	local out pid
@@ -71,6 +28,31 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	is "$(triton_install --domain example.test --json $N3 $N1 $N2 | jq -c .done)" '[]'
 	is "$(server 1 cat /run/triton/serve.pid)" "$pid"
 	server 1 test ! -e /usr/local/lib/triton-install
+}
+
+test_firewalld_is_opened_and_stays_so_after_a_reload() {
+	local i
+	servers_want_more
+	world_create 1 2
+	for i in 1 2; do server $i sh -c 'systemctl unmask firewalld && systemctl enable --now firewalld'; done
+	has "$(triton_install --domain example.test --yes $N1 $N2)" "$N2: open firewalld"
+	site_deploy
+	for i in 1 2; do server $i firewall-cmd --reload; done
+	until_is 20 hello site 2
+	deploy network create both
+	deploy run -d --name far --network both -e constraint:node==n2 busybox sleep 1000
+	deploy run --rm --network both -e constraint:node==n1 busybox ping -c 1 -w 20 far
+	on 9 timeout 5 bash -c '</dev/tcp/198.51.100.1/2377' && fail "the port for nodes is open to all"
+	is "$(server 1 triton check --json | jq -r '.checks[] | select(.name == "host-firewall").result')" ok
+}
+
+test_a_release_needs_current_time_zones_and_names_them() {
+	is "$("$TRITON" version --json | jq -r .tzdata)" "$(sed -n '1s/.* //p' /usr/share/zoneinfo/tzdata.zi)"
+	mkdir "$C/apt"
+	printf '#!/bin/sh\necho "$ANSWER"\n' | install /dev/stdin "$C/apt/apt-get"
+	ANSWER='tzdata is already the newest version (2026f-0+deb12u1).' PATH=$C/apt:$PATH "$ROOT/packaging/zones" --current
+	has "$(ANSWER='Inst tzdata [2025b-0+deb12u1] (2026f-0+deb12u1 Debian:12 [all])' PATH=$C/apt:$PATH \
+		refusal "$ROOT/packaging/zones" --current)" "run apt-get install tzdata"
 }
 
 test_a_failed_check_changes_nothing() {
@@ -106,9 +88,10 @@ test_another_data_center_is_left_alone() {
 }
 
 test_an_upgrade_stops_at_a_node_that_fails_and_goes_on_when_repeated() {
-	local old new next=$C/next out
+	local old new RELEASE=$C/bare next=$C/next out
 	world_create 1 2
-	mkdir -p "$next" && cp "$ROOT/build/next/triton" "$next"
+	mkdir -p "$RELEASE" "$next" # without images, which are slow to send and to load
+	cp "$TRITON" "$RELEASE" && cp "$ROOT/build/next/triton" "$next"
 	old=$("$TRITON" version) new=$("$next/triton" version)
 	triton_install --yes $N1
 	has "$(triton_install --yes $N1 $N2)" "$N2: install $old, and join as a manager"
@@ -136,9 +119,27 @@ package_make() { # RELEASE: adds the package to that directory
 }
 package_install() { server "$1" sh -c 'cat >/tmp/triton.deb && dpkg -i /tmp/triton.deb' <"$2"; } # I FILE
 
+# A node asks the CA about its certificates (ARI) when it starts, and then every six hours.
+renewal_urge() { # CERTIFICATE
+	jq -n --arg pem "$1" '{certificate: $pem, ariResponse: ({suggestedWindow:
+		{start: "2020-01-01T00:00:00Z", end: "2020-01-02T00:00:00Z"}} | tojson)}' |
+		on 8 curl -sSkf -d @- https://127.0.0.1:15000/set-renewal-info/
+	server 1 systemctl restart triton
+}
+
+# All other tests give flags in place of these; docs/contributing.md has the list.
+the_defaults_of_serve_hold() {
+	local port
+	server 1 test -d /var/lib/triton/state -a -S /run/triton/docker.sock
+	for port in 2376 2377 8443 8444 9163; do has "$(server 1 ss -Hltn "sport = $port")" "0.0.0.0:$port"; done
+	is "$(server 1 triton node list --json | jq -r '.[].node.name')" n1
+	has "$(server 1 find /sys/fs/cgroup -maxdepth 2 -name '*triton*')" main
+	server 1 pgrep -u 64000 triton
+}
+
 # A company's network: the only way out is a proxy, and its CA is in the servers' trust store.
 test_the_package_behind_a_proxy_and_ufw() {
-	local out
+	local out first
 	world_create 1
 	touch "$C/outside/closed"
 	package_install 1 "$(package_make "$C/release")"
@@ -160,10 +161,14 @@ test_the_package_behind_a_proxy_and_ufw() {
 	site_deploy 30
 	is "$(cat "$C/outside/tokenless")" 0
 	grep -q '^proxy acme-v02.api.letsencrypt.org:443 200' "$C/outside/log"
+	the_defaults_of_serve_hold
+	first=$(certificate 2>/dev/null)
+	[ ! -d "$CURRENT_PEBBLE" ] || renewal_urge "$first"
 	server 1 sh -c 'echo secret >/root/key; AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY=key \
 		AWS_DEFAULT_REGION=us-east-1 triton backup schedule s3://bucket/triton --key /root/key'
 	until_ok 60 sh -c "nsenter -t $(server_pid 1) -a triton backup schedule --json | jq -e .last_good"
 	server 1 sh -c 'triton alert add https://hooks.slack.com/services/T/B/X --name chat && triton alert test chat'
+	[ ! -d "$CURRENT_PEBBLE" ] || until_ok 30 is_renewed "$first"
 	echo 1.3 >"$C/outside/tls"
 	has "$(refusal server 1 triton alert test chat)" "allow TLS 1.2 there"
 
@@ -172,9 +177,6 @@ test_the_package_behind_a_proxy_and_ufw() {
 	until_is 10 '' server 1 sh -c 'pgrep -l "triton|httpd|haproxy"; ip -o link | grep ": tr"'
 }
 
-api() { curl -sf --unix-socket "/proc/$(server_pid 1)/root/run/triton/docker.sock" "http://d$1"; } # PATH
-release_of() { api "/images/$1/json" | jq -r '.Config.Labels["org.opencontainers.image.version"]'; } # IMAGE
-door_releases() { api /containers/json | jq -r '.[].Labels | select(has("com.triton.door"))["org.opencontainers.image.version"]' | sort -u; }
 backup_job() { api /services/triton-backup | jq -c "$1"; } # FILTER
 
 test_the_images_follow_an_upgrade_of_the_package_unless_they_are_ones_own() {
@@ -240,71 +242,4 @@ test_it_goes_on_after_an_interruption_at_each_step() {
 	[ $runs -gt 4 ]
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377"
 	site_deploy
-}
-
-# Clients of a server that is off try the name's next address.
-requests_run() {
-	local i answer
-	until [ -e "$C/requests.end" ] || [ ! -d "$LAPTOP" ]; do
-		for i in 1 2 3; do
-			answer=$(site $i / --connect-timeout 5 2>&1) || [ ! -e "$C/rebooting.$i" ] || continue
-			echo "$answer" >>"$C/requests.log"
-		done
-		sleep 0.1
-	done
-}
-
-former_release_start() { # I PROGRAM: as its manual says
-	local flags=
-	[ "$1" = 1 ] || flags=$(server 1 triton token | grep -o -- '--join .*')
-	server "$1" sh -c 'cat >/usr/local/bin/triton && chmod +x /usr/local/bin/triton' <"$2"
-	git -C "$ROOT" show $FORMER_RELEASE:packaging/triton.service | sed s,@PREFIX@,/usr/local, |
-		server "$1" install -D -m 644 /dev/stdin /usr/local/lib/systemd/system/triton.service
-	server "$1" sh -c "echo 'TRITON_SERVE=\"$flags\"' >/etc/default/triton; systemctl enable --now triton"
-	until_ok 30 server "$1" triton status
-}
-
-# Runs `triton install` on a terminal, and answers each question with the next word.
-install_typing() { # "ANSWER..." ARGUMENT...
-	laptop python3 -c 'import os, pty, sys
-answers = sys.argv[1].split()
-def show(fd):
-    text = os.read(fd, 4096)
-    if text.endswith((b": ", b"] ")):
-        os.write(fd, answers.pop(0).encode() + b"\n")
-    return text
-sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[2:], show)))' "$1" "$C/release/triton" install "${@:2}"
-}
-
-test_the_last_release_is_upgraded_grows_and_reboots_under_requests() {
-	local former i requests
-	former=$(former_program)
-	world_create 1 2 3 4
-	for i in 1 2 3; do former_release_start $i "$former"; done
-	former_door_add
-	server 1 sh -ec 'cat >/tmp/ca.crt; triton door enable --acme-ca /tmp/ca.crt
-		triton account add ann --key /etc/ssh/authorized_keys
-		triton account domain add ann example.test' <"$C/outside/ca.crt"
-	laptop "$former" setup -y https://198.51.100.1
-	deploy() { laptop sh -c 'eval "$("$0" env sh)"; exec docker "$@"' "$former" "$@"; }
-	site_deploy
-	for i in 2 3; do until_is 20 hello site $i; done
-	deploy run --rm -v data:/d busybox sh -c 'echo precious >/d/file'
-	requests_run &
-	requests=$!
-
-	has "$(triton_install --yes $N1 $N2 $N3)" "upgrade $("$former" version) to"
-	is "$(door_releases)" "$("$TRITON" version)"
-	has "$(install_typing 'secret y' $N1 $N2 $N3 $N4)" "join as a worker"
-	is "$(ls "$LAPTOP/.triton/docker")" ann
-	for i in 4 3 2 1; do
-		touch "$C/rebooting.$i"
-		server_reboot $i
-		until_ok 60 server $i triton status
-		[ $i = 4 ] || until_is 60 hello site $i
-		rm "$C/rebooting.$i"
-	done
-	touch "$C/requests.end" && wait $requests
-	is "$(sort -u "$C/requests.log")" hello
-	is "$(deploy run --rm -v data:/d busybox cat /d/file)" precious
 }

@@ -9,8 +9,15 @@
 SERVER_SUITE=${SERVER_SUITE:-bookworm}
 SERVER_PACKAGES=systemd-sysv,dbus,openssh-server,sudo,ufw,iproute2,ca-certificates,procps
 SERVER_TREE=$(realpath "$ROOT/build/cache")/debian-server-$SERVER_SUITE
+CURRENT_PEBBLE=$ROOT/build/cache/pebble/usr/bin # with ARI and dns-persist-01, unlike Debian 12's
 OUTSIDE=203.0.113.10
 LAPTOP=$C/laptop
+
+# Before world_create: the servers also have firewalld and WireGuard, both off.
+servers_want_more() {
+	SERVER_PACKAGES+=,firewalld,wireguard-tools,wireguard-go
+	SERVER_TREE+=-more
+}
 
 server_tree() {
 	local mirror
@@ -41,8 +48,8 @@ outside_start() {
 	on 8 ip addr add 198.51.100.254/24 dev e0
 	on 8 ip addr add $OUTSIDE/32 dev e0
 	python3 "$ROOT/test/cluster/lib/outside.py" "$C/outside"
-	nsenter --net="/run/netns/$NS-8" timeout 3600 python3 "$ROOT/test/cluster/lib/outside.py" \
-		"$C/outside" $OUTSIDE >"$C/outside/errors" 2>&1 </dev/null &
+	PATH=$CURRENT_PEBBLE:$PATH nsenter --net="/run/netns/$NS-8" timeout 3600 \
+		python3 "$ROOT/test/cluster/lib/outside.py" "$C/outside" $OUTSIDE >"$C/outside/errors" 2>&1 </dev/null &
 	echo $! >"$C/outside/pid"
 	until_ok 20 grep -q ready "$C/outside/log"
 }
@@ -80,6 +87,7 @@ server() { # I COMMAND...: as root there
 
 server_boot() { # I
 	public_place_create "$1"
+	[ ! -e "$C/server$1/vpn" ] || on "$1" ip addr del "10.77.0.$1/24" dev e0
 	nsenter --net="/run/netns/$NS-$1" "$ROOT/test/cluster/lib/server-boot" "$C/server$1" \
 		"$SERVER_TREE" "triton-cl$$-server$1" >"$C/server$1/console" 2>&1 </dev/null &
 	echo $! >"$C/server$1/pid"
@@ -104,7 +112,7 @@ server_prepare() { # I
 		cat "$SERVER_TREE/etc/shadow" - >"$upper/etc/shadow"
 	printf '%s\n' 'ann ALL=NOPASSWD: ALL' 'bob ALL=ALL' >"$upper/etc/sudoers.d/test"
 	for unit in systemd-{sysctl,binfmt,modules-load,remount-fs}.service {console-getty,getty-static}.service \
-		timers.target {dev-hugepages,sys-kernel-{config,debug,tracing},sys-fs-fuse-connections}.mount; do
+		firewalld.service timers.target {dev-hugepages,sys-kernel-{config,debug,tracing},sys-fs-fuse-connections}.mount; do
 		ln -s /dev/null "$upper/etc/systemd/system/$unit"
 	done
 }
@@ -113,6 +121,25 @@ servers_create() { # I...
 	local i
 	for i; do server_prepare "$i" && server_boot "$i"; done
 	for i; do server_await "$i" || fail "$(tail "$C/server$i/console")"; done
+}
+
+# The servers lose their private network, and get PREFIX.I on wg0 instead. If the kernel has no
+# WireGuard, wg-quick runs wireguard-go.
+vpn_create() { # PREFIX I...
+	local i other
+	for i in "${@:2}"; do server "$i" wg genkey >"$C/server$i/vpn"; done
+	for i in "${@:2}"; do
+		{
+			printf '[Interface]\nAddress = %s/24\nListenPort = 51820\nPrivateKey = %s\n' \
+				"$1.$i" "$(<"$C/server$i/vpn")"
+			for other in "${@:2}"; do
+				[ "$other" = "$i" ] || printf '[Peer]\nAllowedIPs = %s\nEndpoint = %s\nPublicKey = %s\n' \
+					"$1.$other" "198.51.100.$other:51820" "$(server "$i" wg pubkey <"$C/server$other/vpn")"
+			done
+		} | server "$i" install -m 600 /dev/stdin /etc/wireguard/wg0.conf
+		on "$i" ip addr del "10.77.0.$i/24" dev e0
+		server "$i" systemctl enable --now wg-quick@wg0
+	done
 }
 
 server_is_off() { ! alive "$(cat "$C/server$1/pid")"; }
@@ -156,7 +183,7 @@ world_destroy() {
 	done
 	kill "$(cat "$C/outside/pid")"
 	place_remove 8 && place_remove 9
-	rm -rf "$LAPTOP" "$C"/outside/{log,closed,tls,slow,tokenless}
+	rm -rf "$LAPTOP" "$C"/outside/{log,closed,tls,slow,tokenless,sorted}
 }
 
 # Each test has a world of its own.
