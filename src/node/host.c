@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "check/host_firewall.h"
 #include "node/child.h"
+#include "node/net/connectivity.h"
 #include "node/net/door.h"
 #include "node/net/sync.h"
 #include "os/fd.h"
@@ -146,6 +147,7 @@ int host_open(struct node_role *n, struct err *e)
 	self.verdict.ready = on_verdict;
 	self.events = (struct loop_watch){ .fd = net_events_nftables(e), .ready = on_events };
 	look_within(SETTLE_MS);
+	connectivity_open(n);
 	return self.events.fd < 0 ? -1 : loop_add(&n->loop, &self.events, EPOLLIN, e);
 }
 
@@ -169,10 +171,13 @@ static bool data_refuses_writes(bool damaged)
 
 struct strs host_warnings(struct arena *a, bool damaged)
 {
+	struct str unreachable = connectivity_warning(a);
 	struct strs all = { 0 };
 
 	if (*self.warning)
 		strs_add(a, &all, str_of(self.warning));
+	if (unreachable.n)
+		strs_add(a, &all, unreachable);
 	if (data_refuses_writes(damaged))
 		strs_add(a, &all,
 		         STR("the data directory has become read-only or unreadable; `triton log` "

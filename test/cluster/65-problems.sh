@@ -118,3 +118,17 @@ test_a_command_of_service_run_begins_once_whatever_happens_to_its_volume() {
 	until_is 20 file in_db busybox ls /data
 	is "$status" 143
 }
+
+test_two_nodes_that_cannot_reach_each_other_are_listed() {
+	local first one other
+	status() { "$TRITON" status --run-dir "$RUN/$first" "$@"; }
+	hosts() { status --json | jq -r '[.problems[] | select(.type == "host") | .name] | sort | join(" ")'; }
+	trap 'link clear' EXIT
+	first=$(leader)
+	read -r one other <<<"$(seq 3 | grep -vx "$first" | xargs)"
+	link set "$one" "$other" cut=1
+	until_is 40 "n$one n$other" hosts
+	has "$(status)" "it cannot connect to node n$other"
+	link clear
+	until_is 10 "" hosts
+}
