@@ -466,6 +466,7 @@ static int submit(struct replica *r, bool *dead, struct err *e)
 	if (txn_begin(&r->txn, &r->db, e))
 		return -1;
 	takes = fill(r);
+	txn_compact(&r->txn);
 	set = txn_set(&r->txn);
 	if (r->txn.broken)
 		return err_set(e, EIO, "the state could not be written");

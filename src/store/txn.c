@@ -1,5 +1,6 @@
 #include "store/txn.h"
 
+#include "base/map_values.h"
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/keys.h"
@@ -176,6 +177,31 @@ int txn_commit(struct txn *t, uint64_t index, uint64_t term, struct err *e)
 struct str txn_set(const struct txn *t)
 {
 	return buf_as_str(&t->set);
+}
+
+void txn_compact(struct txn *t)
+{
+	auto_map last = { 0 };                        /* key -> where its last operation ends */
+	struct str rest, key, val;
+	size_t kept = 0;
+	char op;
+
+	for (rest = txn_set(t); rest.n;) {
+		if (!get_op(&rest, &op, &key, &val))
+			return;
+		if (op != OP_DONE)
+			map_count_set(&last, key, t->set.n - rest.n);
+	}
+	for (rest = txn_set(t); rest.n;) {
+		const char *begin = rest.p;
+
+		get_op(&rest, &op, &key, &val);
+		if (op != OP_DONE && map_count(&last, key) != t->set.n - rest.n)
+			continue;
+		memmove(t->set.p + kept, begin, (size_t)(rest.p - begin));
+		kept += (size_t)(rest.p - begin);
+	}
+	t->set.n = kept;
 }
 
 /* --- reading --- */

@@ -37,6 +37,9 @@ int  txn_commit(struct txn *t, uint64_t index, uint64_t term, struct err *e);
 void txn_abort(struct txn *t);                        /* safe to call twice */
 struct str txn_set(const struct txn *t);              /* borrowed until the next write */
 
+/* Drops the operations whose keys are written again later, which leaves the set's effect as it is. Call it last: it voids all marks. */
+void txn_compact(struct txn *t);
+
 /* 1: found, 0: absent, -1: error. `txn_get` copies into the arena and decodes; `txn_get_raw` borrows. */
 int txn_get(struct txn *t, struct arena *a, struct str key, const struct field *f, void *out, struct err *e);
 int txn_get_raw(struct txn *t, struct str key, struct str *val, struct err *e);

@@ -26,6 +26,8 @@ int fixture_run(struct fixture *f, int cmd, const struct field *in_fields, const
 	rc = command_run(&env, cmd, payload, &result, &f->e);
 	if (rc)
 		CHECK_INT(txn_set(&t).n, 0);          /* a failure leaves nothing */
+	txn_compact(&t);
+	f->entry_bytes = txn_set(&t).n;
 	if (rc == 0 && of)
 		rc = rec_decode(&f->a, result, of, out, &f->e);
 	if (rc)

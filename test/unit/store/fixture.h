@@ -17,6 +17,7 @@ struct fixture {
 	bool         operator_, from_node;
 	int64_t      revision, now_ns;
 	struct str   image_id;
+	size_t       entry_bytes;                     /* that the last command would have in the log */
 };
 
 void fixture_open(struct fixture *f);                 /* with account "alice" and an image of hers */

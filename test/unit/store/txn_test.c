@@ -89,6 +89,57 @@ TEST(the_write_set_makes_the_same_state)
 	free(copy);
 }
 
+static int count_op(void *ctx, struct str key, struct str val, struct err *err)
+{
+	(void)key, (void)val, (void)err;
+	++*(size_t *)ctx;
+	return 0;
+}
+
+static void count_done(void *ctx, const struct txn_done *d)
+{
+	(void)d;
+	++*(size_t *)ctx;
+}
+
+TEST(a_compacted_write_set_has_each_key_once_and_the_same_effect)
+{
+	const char *keys[] = { "p", "q", "r", "s", "t" }, *vals[] = { NULL, "", "1", "a longer one" };
+	auto_arena a = ARENA_INIT;
+
+	for (int round = 0; round < 200; round++) {
+		const char *want[5] = { 0 };
+		size_t ops = 0, done = 0, touched = 0;
+		bool changed[5] = { 0 };
+		struct str set;
+		struct txn t;
+
+		begin(&t);
+		for (int i = 0; i < round % 20; i++) {
+			size_t k = test_rand() % 5;
+			const char *val = vals[test_rand() % 4];
+
+			touched += !changed[k] && val != want[k];
+			changed[k] |= val != want[k];
+			want[k] = val;
+			REQUIRE_OK(val ? txn_put_raw(&t, str_of(keys[k]), str_of(val), &e) : txn_del(&t, str_of(keys[k]), &e), e);
+			REQUIRE_OK(txn_done(&t, &(struct txn_done){ .result = STR("done") }, &e), e);
+		}
+		txn_compact(&t);
+		set = arena_str(&a, txn_set(&t));
+		txn_abort(&t);
+		REQUIRE_OK(txn_set_walk(set, count_op, &ops, &e), e);
+		txn_set_done(set, count_done, &done);
+		CHECK_INT(ops, touched);
+		CHECK_INT(done, round % 20);
+		begin(&t);
+		REQUIRE_OK(txn_apply(&t, set, &e), e);
+		for (size_t k = 0; k < 5; k++)
+			check(&t, keys[k], want[k]);
+		txn_abort(&t);
+	}
+}
+
 TEST(a_write_that_changes_nothing_is_not_recorded)
 {
 	struct txn t;
