@@ -85,6 +85,7 @@ enum {
 	RECORDS_FAULT_REPORTS = 11,                   /* CMD_NODE_DISK and CMD_TASK_LOG_ERROR, which older leaders do not know */
 	RECORDS_DOOR_NOTES = 11,                      /* a door's reports of plans and password files: older leaders would take them for an order's */
 	RECORDS_GATE = 11,                            /* the leader judges what users change (store/gate/gate.h): older leaders rely on the API */
+	RECORDS_SERVING = 11,                         /* keys serving/ (model/service_endpoint.h): older nodes would find no tasks behind a service */
 	RECORDS_NESTING = 11,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
 };
 extern const int triton_records;

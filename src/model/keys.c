@@ -75,6 +75,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_TASK_TEMPLATE "/", "task-template", task_template_fields, sizeof(struct task_template), 0 },
 	{ KEY_TASK "/", "task", task_fields, sizeof(struct task), 0 },
 	{ KEY_ENDPOINT "/", "service-endpoint", service_endpoint_fields, sizeof(struct service_endpoint), 0 },
+	{ KEY_TASK_SERVING "/", "task-serving", backend_fields, sizeof(struct backend), 0 },
 	{ KEY_SERVICE_DUE "/", "service-due", NULL, 0, 0 },
 	{ KEY_TASK_DRAINING "/", "task-draining", NULL, 0, 0 },
 	{ KEY_SERVICE_LOAD "/", "service-loads", service_loads_fields, sizeof(struct service_loads), KIND_NOT_RESTORED },

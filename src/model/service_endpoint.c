@@ -9,13 +9,15 @@ static const struct field endpoint_port_fields[] = {
 	FIELD_END,
 };
 
-static const struct field backend_fields[] = {
+const struct field backend_fields[] = {
 	FIELD(1, backend, container, "container", 0),
 	FIELD(2, backend, node, "node", 0),
 	FIELD_LIST(3, backend, endpoints, "endpoints", 0, endpoint_settings_fields,
 	           struct endpoint_settings),
 	FIELD(4, backend, enters, "enters", 0),
 	FIELD(5, backend, former, "former", 0),
+	FIELD(6, backend, template, "template", 0),
+	FIELD(7, backend, gateway, "gateway", 0),
 	FIELD_END,
 };
 
@@ -37,6 +39,8 @@ const struct field service_endpoint_fields[] = {
 	FIELD_OBJ(6, service_endpoint, own, "own", 0, own_fields),
 	FIELD(7, service_endpoint, announcer, "announcer", 0),
 	FIELD_LIST(8, service_endpoint, backends, "backends", 0, backend_fields, struct backend),
+	FIELD(9, service_endpoint, service, "service", 0),
+	FIELD(10, service_endpoint, template, "template", 0),
 	FIELD_END,
 };
 
@@ -53,6 +57,12 @@ const struct field service_endpoint_brief_fields[] = {
 struct str service_endpoint_key(struct arena *a, struct str account, struct str service)
 {
 	return key_make(a, KEY_ENDPOINT, account, service);
+}
+
+void backend_relate(struct backend *b, const struct service_endpoint *s, struct str template)
+{
+	b->enters = b->gateway.n && str_eq(b->gateway, s->entry.network_id);
+	b->former = !str_eq(b->template, template);
 }
 
 struct service_ports service_endpoint_ports(struct arena *a, const struct service_endpoint *s,

@@ -97,14 +97,40 @@ static bool is_standing_in(const struct plan *p, const struct task *t)
 	return str_eq(t->stands_in, p->s->spec.template) && !t->refusals;
 }
 
+/* For the tasks of a slot that is not needed. A job that has run on a node need not do so again
+ * after a drain. */
+static enum task_goal closing_goal(const struct plan *p, const struct slot *slot)
+{
+	return is_job(p) && !p->s->removed && node_of(p, slot->node) ? GOAL_SHUTDOWN : GOAL_REMOVE;
+}
+
+static bool is_to_close(const struct plan *p, const struct slot *slot)
+{
+	for (size_t i = 0; !slot->needed && i < slot->count; i++)
+		if (slot->tasks[i]->goal < closing_goal(p, slot))
+			return true;
+	return false;
+}
+
+/* Leaves the slots beyond CLOSINGS_MAX out of this plan, and asks for the next one at once. */
+static void closings_limit(struct plan *p)
+{
+	size_t closings = 0, kept = 0;
+
+	for (size_t i = 0; i < p->slot_count; i++)
+		if (is_to_close(p, &p->slots[i]) && ++closings > CLOSINGS_MAX)
+			p->r->due_ns = p->now;
+		else
+			p->slots[kept++] = p->slots[i];
+	p->slot_count = kept;
+}
+
 static void slot_settle(struct plan *p, struct slot *slot)
 {
-	/* A job that has run on a node need not do so again after a drain. */
-	bool remember = is_job(p) && !p->s->removed && node_of(p, slot->node);
 	struct task *t;
 
 	for (size_t i = 0; !slot->needed && i < slot->count; i++) {
-		dismiss(p, slot->tasks[i], remember ? GOAL_SHUTDOWN : GOAL_REMOVE);
+		dismiss(p, slot->tasks[i], closing_goal(p, slot));
 		slot->tasks[i]->dormant = false;
 	}
 	if (service_sleeps(p->s))
@@ -292,6 +318,7 @@ void rollout_plan(struct arena *a, struct rollout *r)
 		return;
 	}
 	slots_fill(&p);
+	closings_limit(&p);
 	update_begin(&p);
 	for (size_t i = 0; i < p.slot_count; i++)
 		update_adopt(&p, &p.slots[i]);

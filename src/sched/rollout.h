@@ -18,6 +18,9 @@
 #define RELEASE_MIN_NS  (2 * NS_PER_SECOND)  /* that the nodes get, whatever the grace period */
 #define LOG_PATIENCE_NS (15 * NS_PER_SECOND) /* for an ended task's log to reach the store */
 
+/* Slots that one plan gives up. Their records are all rewritten, in one entry of the log. */
+#define CLOSINGS_MAX 64
+
 struct rollout_node {
 	struct str id;
 	bool lost, drained;

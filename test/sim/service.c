@@ -6,7 +6,7 @@
 #include "base/version.h"
 #include "codec/rec.h"
 #include "model/command.h"
-#include "model/service.h"
+#include "model/service_endpoint.h"
 #include "replica/parts.h"
 #include "sched/watch.h"
 #include "store/lmdb.h"
@@ -213,7 +213,7 @@ void service_check(struct machine *n)
 	static int64_t checked;
 	auto_arena a = ARENA_INIT;
 	struct tasks tasks;
-	int with_container = 0;
+	int with_container = 0, serving = 0;
 
 	if (n->w->seed < SERVICE_SEEDS || !n->r || n->told <= checked)
 		return;
@@ -224,6 +224,7 @@ void service_check(struct machine *n)
 		int live = 0;
 
 		with_container += t->container.n != 0;
+		serving += t->serving;
 		for (const struct task *o = tasks.v; is_live(t) && o < tasks.v + tasks.n; o++)
 			live += is_live(o) && str_eq(o->service, t->service) &&
 			        o->slot == t->slot && (t->slot || str_eq(o->node, t->node));
@@ -234,6 +235,9 @@ void service_check(struct machine *n)
 	if (with_container != node_count(n, "c/", false))
 		fail(n->w, "%d tasks have a container, but there are %d", with_container,
 		     node_count(n, "c/", false));
+	if (serving != node_count(n, KEY_TASK_SERVING "/", false))
+		fail(n->w, "%d tasks serve, but the nodes are told of %d", serving,
+		     node_count(n, KEY_TASK_SERVING "/", false));
 }
 
 bool service_converged(struct world *w)

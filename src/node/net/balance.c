@@ -46,8 +46,29 @@ struct planning {
 	struct plan *plan;
 	struct arena *a; /* the plan's */
 	const struct service_endpoint *s;
-	bool *usable; /* by backend of `s`; NULL: not asked yet */
+	struct backends backends; /* of `s`; see backends_of() */
+	bool backends_read;
+	bool *usable;     /* by backend; NULL: not asked yet */
+	struct err error; /* code 0: none */
 };
+
+/* Read on first use, since most nodes lead to few of the services. */
+static const struct backends *backends_of(struct planning *p)
+{
+	const struct service_endpoint *s = p->s;
+
+	if (!s->service.n)
+		return &s->backends;
+	if (p->backends_read)
+		return &p->backends;
+	p->backends_read = true;
+	if (view_list(p->t, p->a, key_prefix(p->a, KEY_TASK_SERVING, s->account, s->service),
+	              backend_fields, sizeof(struct backend), &p->backends, &p->error))
+		p->backends.n = 0;
+	for (size_t i = 0; i < p->backends.n; i++)
+		backend_relate(&p->backends.v[i], s, s->template);
+	return &p->backends;
+}
 
 /* --- networks --- */
 
@@ -89,9 +110,11 @@ static bool network_ready(struct planning *p, struct str id)
  * that runs. */
 static void usable_find(struct planning *p)
 {
-	p->usable = arena_new_n(p->a, bool, p->s->backends.n);
-	for (size_t i = 0; i < p->s->backends.n; i++) {
-		const struct backend *b = &p->s->backends.v[i];
+	const struct backends *all = backends_of(p);
+
+	p->usable = arena_new_n(p->a, bool, all->n);
+	for (size_t i = 0; i < all->n; i++) {
+		const struct backend *b = &all->v[i];
 		const struct container task = { .id = b->container,
 			                        .account = p->s->account,
 			                        .endpoints = b->endpoints };
@@ -104,11 +127,13 @@ static void usable_find(struct planning *p)
 static void targets_list(struct planning *p, struct str network, const struct endpoint_port *port,
                          struct balanced *out)
 {
+	const struct backends *all = backends_of(p);
+
 	if (!p->usable)
 		usable_find(p);
-	out->targets = arena_new_n(p->a, struct balance_target, p->s->backends.n);
-	for (size_t i = 0; i < p->s->backends.n; i++) {
-		const struct backend *b = &p->s->backends.v[i];
+	out->targets = arena_new_n(p->a, struct balance_target, all->n);
+	for (size_t i = 0; i < all->n; i++) {
+		const struct backend *b = &all->v[i];
 		const struct endpoint_settings *ep = container_endpoint(
 			&(struct container){ .endpoints = b->endpoints }, network);
 		struct balance_target *to = &out->targets[out->n];
@@ -210,11 +235,11 @@ static bool forwards_pool_address(const struct planning *p, struct floating *out
 	return out->moved_ms && now < out->moved_ms + HANDOVER_MS;
 }
 
-static bool opens_here(const struct planning *p, const struct endpoint_port *port, bool forwards)
+static bool opens_here(struct planning *p, const struct endpoint_port *port, bool forwards)
 {
 	if (port_is_ingress(&port->asked))
 		return !p->s->own.ip.n || forwards;
-	return FIND_BY(&p->s->backends, node, p->n->id);
+	return FIND_BY(backends_of(p), node, p->n->id);
 }
 
 static void plan_ports_of_service(struct planning *p)
@@ -247,6 +272,8 @@ static void plan_ports_of_service(struct planning *p)
 
 static void plan_service(struct planning *p)
 {
+	p->backends = (struct backends){ 0 };
+	p->backends_read = false;
 	p->usable = NULL;
 	plan_ports_of_service(p); /* first: it makes networks */
 	for (size_t i = 0; i < p->s->vips.n; i++) {
@@ -278,7 +305,7 @@ static int plan_make(struct node_role *n, struct view_txn *t, struct plan *plan,
 		return -1;
 	for (p.s = all.v; p.s < all.v + all.n; p.s++)
 		plan_service(&p);
-	return 0;
+	return p.error.code ? err_set(e, p.error.code, "%s", p.error.msg) : 0;
 }
 
 /* One network that fails holds up no other. */

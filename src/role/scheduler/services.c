@@ -23,10 +23,10 @@
 #define RETRY_MS    1000
 #define REST_MAX_MS 200
 
-/* A step may send the list of all tasks to all nodes, so large services take fewer, larger steps.
- */
+/* A step may wake all nodes, and each then looks through the service's tasks. So large services
+ * take fewer, larger steps. */
 #define COPIES_PER_MS   50
-#define INTERVAL_MAX_MS 1000
+#define INTERVAL_MAX_MS 400
 
 struct turn {
 	struct service_driver *d;

@@ -1,6 +1,7 @@
 /* A service's address in each of its networks, and what is behind it. See service_endpoint.h. */
 #include "store/service/endpoint.h"
 
+#include "base/version.h"
 #include "store/pool.h"
 
 #include <errno.h>
@@ -18,18 +19,24 @@ static int load(struct command_env *c, const struct service *s, struct service_e
 	               service_endpoint_fields, out, e);
 }
 
-/* `now` NULL: the record goes. */
-static int save(struct command_env *c, const struct service *s, const struct service_endpoint *now,
-                struct err *e)
+/* Writes a record that the nodes balance by, and tells them if it has changed. NULL deletes it. */
+static int publish(struct command_env *c, struct str key, const struct field *f, const void *record,
+                   struct err *e)
 {
-	struct str key = service_endpoint_key(c->a, s->account, s->id);
 	size_t written = txn_set(c->t).n;
 
-	if (now ? txn_put(c->t, key, service_endpoint_fields, now, e) : txn_del(c->t, key, e))
+	if (record ? txn_put(c->t, key, f, record, e) : txn_del(c->t, key, e))
 		return -1;
 	if (txn_set(c->t).n == written)
 		return 0;
 	return number_put(c, STR(KEY_ENDPOINTS_CHANGED), c->revision, e);
+}
+
+static int save(struct command_env *c, const struct service *s, const struct service_endpoint *now,
+                struct err *e)
+{
+	return publish(c, service_endpoint_key(c->a, s->account, s->id), service_endpoint_fields,
+	               now, e);
 }
 
 static const struct endpoint_settings *on_network(struct endpoints_settings all, struct str id)
@@ -75,24 +82,24 @@ static int vips_claim(struct command_env *c, const struct service *s, struct con
 	return 0;
 }
 
-static bool leads_into(const struct service_endpoint *now, struct str network)
+static bool any_serves_in(const struct tasks *tasks, struct str network)
 {
-	for (size_t i = 0; i < now->backends.n; i++)
-		if (on_network(now->backends.v[i].endpoints, network))
+	for (size_t i = 0; i < tasks->n; i++)
+		if (tasks->v[i].serving && on_network(tasks->v[i].endpoints, network))
 			return true;
 	return false;
 }
 
 /* An address that the spec has no use for stays as long as a task serves behind it. */
 static int vips_release(struct command_env *c, struct endpoints_settings wanted,
-                        struct service_endpoint *now, struct err *e)
+                        const struct tasks *tasks, struct service_endpoint *now, struct err *e)
 {
 	struct endpoints_settings all = now->vips;
 
 	now->vips = (struct endpoints_settings){ 0 };
 	for (size_t i = 0; i < all.n; i++)
 		if (on_network(wanted, all.v[i].network_id) ||
-		    (wanted.n && leads_into(now, all.v[i].network_id)))
+		    (wanted.n && any_serves_in(tasks, all.v[i].network_id)))
 			ARENA_APPEND(c->a, &now->vips, all.v[i]);
 		else if (free_address(c, &all.v[i], service_holder(c->a, now), e))
 			return -1;
@@ -117,29 +124,71 @@ static bool any_enters_by(const struct tasks *tasks, struct str network)
 	return false;
 }
 
+static struct backend backend_of(struct arena *a, const struct task *t)
+{
+	const struct endpoint_settings *gateway =
+		container_gateway(&(struct container){ .endpoints = t->endpoints });
+	struct backend b = {
+		.container = t->container,
+		.node = t->node,
+		.template = t->template,
+		.gateway = gateway ? gateway->network_id : STR_NONE,
+	};
+
+	for (size_t i = 0; i < t->endpoints.n; i++)
+		ARENA_APPEND(a, &b.endpoints,
+		             (struct endpoint_settings){
+				     .network_id = t->endpoints.v[i].network_id,
+				     .ip = t->endpoints.v[i].ip,
+				     .ip6 = t->endpoints.v[i].ip6,
+			     });
+	return b;
+}
+
+int service_backend_save(struct command_env *c, const struct task *t, struct err *e)
+{
+	struct str key = key_make(c->a, KEY_TASK_SERVING, t->account, t->service, t->id);
+	struct backend b;
+
+	if (!t->serving || !records_known(c, RECORDS_SERVING))
+		return publish(c, key, backend_fields, NULL, e);
+	b = backend_of(c->a, t);
+	return publish(c, key, backend_fields, &b, e);
+}
+
+/* Older nodes read the whole list from the endpoint. */
 static void backends_list(struct arena *a, const struct rollout *r, struct service_endpoint *now)
 {
 	now->backends.v = arena_new_n(a, struct backend, r->tasks.n);
-	now->backends.n = 0;
 	for (const struct task *t = r->tasks.v; t < r->tasks.v + r->tasks.n; t++) {
-		struct backend b = {
-			.container = t->container,
-			.node = t->node,
-			.enters = enters_by(t, now->entry.network_id),
-			.former = !str_eq(t->template, r->service->spec.template),
-		};
+		struct backend b;
 
 		if (!t->serving)
 			continue;
-		for (size_t k = 0; k < t->endpoints.n; k++)
-			ARENA_APPEND(a, &b.endpoints,
-			             (struct endpoint_settings){
-					     .network_id = t->endpoints.v[k].network_id,
-					     .ip = t->endpoints.v[k].ip,
-					     .ip6 = t->endpoints.v[k].ip6,
-				     });
+		b = backend_of(a, t);
+		backend_relate(&b, now, r->service->spec.template);
+		b.template = b.gateway = STR_NONE;
 		now->backends.v[now->backends.n++] = b;
 	}
+}
+
+/* The first step after an upgrade gives each task in rotation its record. From then on, they are
+ * saved with the tasks. */
+static int backends_follow(struct command_env *c, const struct rollout *r,
+                           struct service_endpoint *now, struct err *e)
+{
+	now->backends = (struct backends){ 0 };
+	if (!records_known(c, RECORDS_SERVING)) {
+		now->service = now->template = STR_NONE;
+		backends_list(c->a, r, now);
+		return 0;
+	}
+	for (size_t i = 0; !now->service.n && i < r->tasks.n; i++)
+		if (service_backend_save(c, &r->tasks.v[i], e))
+			return -1;
+	now->service = r->service->id;
+	now->template = r->service->spec.template;
+	return 0;
 }
 
 /* --- the pool address --- */
@@ -230,7 +279,7 @@ int service_endpoint_follow(struct command_env *c, const struct rollout *r, stru
 	if (found <= 0)
 		return found;
 	if (s->removed) {
-		if (service_ports_release(c, &was, e) || vips_release(c, wanted, &was, e))
+		if (service_ports_release(c, &was, e) || vips_release(c, wanted, &r->tasks, &was, e))
 			return -1;
 		return save(c, s, NULL, e);
 	}
@@ -243,8 +292,8 @@ int service_endpoint_follow(struct command_env *c, const struct rollout *r, stru
 	if (now.ports.n && !any_enters_by(&r->tasks, now.entry.network_id) &&
 	    any_enters_by(&r->tasks, was.entry.network_id))
 		now.entry = was.entry;
-	backends_list(c->a, r, &now);
-	if (vips_release(c, wanted, &now, e) || announcer_choose(c, r, &now, e))
+	if (backends_follow(c, r, &now, e) || vips_release(c, wanted, &r->tasks, &now, e) ||
+	    announcer_choose(c, r, &now, e))
 		return -1;
 	return save(c, s, &now, e);
 }

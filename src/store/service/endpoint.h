@@ -15,6 +15,9 @@ int service_endpoint_claim(struct command_env *c, const struct service *s, struc
  * planner has rolled back to ports that were taken meanwhile, the service keeps those it has. */
 int service_endpoint_follow(struct command_env *c, const struct rollout *r, struct err *e);
 
+/* Whenever a task is saved: it has a backend exactly while it is in rotation. */
+int service_backend_save(struct command_env *c, const struct task *t, struct err *e);
+
 /* store/service/ports.c. `was` is what the service holds; `now` gets what it holds afterwards. */
 int service_ports_claim(struct command_env *c, const struct service *s,
                         const struct pairs *container_labels, const struct service_endpoint *was,

@@ -2,6 +2,7 @@
 #include "store/service/task.h"
 
 #include "codec/rec.h"
+#include "store/service/endpoint.h"
 
 #include <errno.h>
 
@@ -30,7 +31,8 @@ int task_save(struct command_env *c, const struct task *t, struct err *e)
 	bool drains =
 		t->draining.ns && t->ready.ns && !t->serving && !t->signalled && !task_has_ended(t);
 
-	if (txn_put(c->t, task_key(c->a, t->account, t->service, t->id), task_fields, t, e))
+	if (txn_put(c->t, task_key(c->a, t->account, t->service, t->id), task_fields, t, e) ||
+	    service_backend_save(c, t, e))
 		return -1;
 	if (!drains)
 		return txn_del(c->t, draining, e);

@@ -17,7 +17,7 @@
 
 /* Others wait for the leader meanwhile, so the rest is left to the next round. */
 #define LAUNCHES_MAX 32
-#define ROUND_BYTES  (1 << 20)
+#define ROUND_BYTES  (512 << 10)
 
 static int tasks_read(struct command_env *c, struct rollout *r, struct err *e)
 {
@@ -216,6 +216,12 @@ static int container_follow(struct command_env *c, const struct task *t, const s
 	               : event_container(c, &ct, t->serving ? "serving" : "draining", NULL, e);
 }
 
+/* Saves the encoding of the many tasks that a plan leaves alone. It may say no for equal ones. */
+static bool is_untouched(const struct task *t, const struct task *was)
+{
+	return str_eq(str_make(t, sizeof *t), str_make(was, sizeof *was));
+}
+
 static int tasks_save(struct command_env *c, const struct rollout *r, const struct task *before,
                       struct err *e)
 {
@@ -225,6 +231,8 @@ static int tasks_save(struct command_env *c, const struct rollout *r, const stru
 
 		if (!t->id.n)
 			t->id = alloc_service_id(c);
+		else if (is_untouched(t, was))
+			continue;
 		if (task_save(c, t, e) || container_follow(c, t, was, e))
 			return -1;
 		/* The number of tasks was decided before this one came or went. */
@@ -347,11 +355,11 @@ int service_advance(struct command_env *c, struct service *s, struct err *e)
 
 	if (tasks_read(c, &r, e) || nodes_read(c, &r, e) || releases_read(c, &r, e))
 		return -1;
-	if (anchors_read(c, &r, e) || service_scale(c, &r, e))
-		return -1;
 	before = arena_new_n(c->a, struct task, r.tasks.n);
 	for (size_t i = 0; i < r.tasks.n; i++)
 		before[i] = r.tasks.v[i];
+	if (anchors_read(c, &r, e) || service_scale(c, &r, e))
+		return -1;
 	r.keeps_dormant = records_known(c, RECORDS_DORMANT);
 	r.keeps_logs = records_known(c, RECORDS_KEPT_LOGS);
 	rollout_plan(c->a, &r);
