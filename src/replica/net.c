@@ -71,7 +71,7 @@ static void forward_all(struct replica *r, uint64_t leader)
 			replica_answer(r, p, &again);
 			continue;
 		}
-		if (!p->call.from_node)
+		if (!p->call.from_node && p->call.cmd != CMD_TASK_LOG_KEEP) /* in an update all nodes send that, and wait for nothing more */
 			feed_client_waits(r);
 		p->number = ++r->net.number;
 		p->until = net_now(r) + AWAY_MS;

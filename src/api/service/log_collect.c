@@ -8,6 +8,7 @@
 #include "api/service/services.h"
 #include "base/agreed_time.h"
 #include "base/log.h"
+#include "base/map_values.h"
 #include "base/version.h"
 #include "codec/deflate.h"
 #include "codec/rec.h"
@@ -222,21 +223,42 @@ static void error_record(struct req *r, const struct task *t, struct str error)
 
 /* --- the tasks of an account --- */
 
+/* Every node asks this of every task after each step of a service, so it decodes only one field.
+ * `asked` remembers the answer for each node. */
+static bool task_is_ours(struct api *api, struct view_txn *t, struct view_records *task,
+                         struct map *asked)
+{
+	static const struct field node_only[] = { FIELD(6, task, node, "node", 0), FIELD_END };
+	enum { OURS = 1, THEIRS };
+	struct task brief = { 0 };
+
+	if (rec_decode_one(&task->a, task->val, node_only, &brief, NULL) || !brief.node.n)
+		return false;
+	if (!map_count(asked, brief.node))
+		map_count_set(asked, brief.node,
+		              background_node_is_ours(api, t, brief.node) ? OURS : THEIRS);
+	return map_count(asked, brief.node) == OURS;
+}
+
 /* `below` is "LOGIN", or "LOGIN/SERVICE" for the tasks whose logs the planner awaits. */
 static struct tasks tasks_of_ours(struct api *api, struct view_txn *t, struct arena *a,
                                   struct str below)
 {
-	auto_records all = view_records(t, key_prefix(a, KEY_TASK, below), task_fields, NULL);
+	auto_records all = view_keys(t, key_prefix(a, KEY_TASK, below), NULL);
 	int64_t awaited_ns = agreed_now_ns() - LOG_PATIENCE_NS;
 	bool only_awaited = str_find(below, '/') >= 0;
 	struct tasks out = { 0 };
-	struct task task;
+	auto_map asked = { 0 };
 
-	while (RECORDS_NEXT(&all, &task)) {
-		bool awaited = task_has_ended(&task) && task.changed.ns > awaited_ns;
+	while (view_keys_next(&all)) {
+		struct task task = { 0 };
+		bool awaited;
 
-		if (!task_log_is_open(&task) || (only_awaited && !awaited) ||
-		    !background_node_is_ours(api, t, task.node))
+		if (!task_is_ours(api, t, &all, &asked) ||
+		    rec_decode(&all.a, all.val, task_fields, &task, NULL))
+			continue;
+		awaited = task_has_ended(&task) && task.changed.ns > awaited_ns;
+		if (!task_log_is_open(&task) || (only_awaited && !awaited))
 			continue;
 		ARENA_APPEND(a, &out, task);
 		rec_copy(a, task_fields, &out.v[out.n - 1], &task);
