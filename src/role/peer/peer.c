@@ -682,6 +682,7 @@ int role_peer(int argc, char **argv)
 
 	log_open("peer", 2, LOG_INFO);
 	signal(SIGPIPE, SIG_IGN);
+	arena_keep_blocks(true);
 	if (argc < 9) {
 		err_set(&e, EINVAL, "the peer role is started by triton serve");
 		log_failed("peer role cannot start", &e);

@@ -425,6 +425,7 @@ static int start(struct scheduler *s, char **argv, struct err *e)
 	int serve = spawn_fd("serve", 0);
 
 	signal(SIGPIPE, SIG_IGN);
+	arena_keep_blocks(true);
 	s->look.fire = look;
 	if (serve < 0)
 		return err_set(e, EINVAL, "the scheduler role is started by serve");
