@@ -4,8 +4,10 @@
 #include "store/cmd.h"
 
 #include <errno.h>
+#include <stdlib.h>
 
 #define EXECS_KEPT  1000                              /* of an account, that have ended or were never started */
+#define EXECS_SLACK 100                               /* so many more may wait for their deletion */
 #define ENDED_BYTES (1 << 20)                         /* of those that end with their container: they are written again, in one change */
 
 static struct str exec_key(struct command_env *c, struct str account, struct str id)
@@ -47,13 +49,6 @@ static int exec_event(struct command_env *c, const struct container *ct, const s
 	return event_container(c, ct, act, &at, e);
 }
 
-struct old {
-	struct command_env *c;
-	struct str          key;                      /* of the oldest that does not run */
-	int64_t             created;
-	size_t              idle;
-};
-
 static const struct field look_fields[] = {
 	FIELD(5,  exec, started, "started", 0),
 	FIELD(7,  exec, exited,  "exited",  0),
@@ -61,35 +56,51 @@ static const struct field look_fields[] = {
 	FIELD_END
 };
 
-static int look(void *ctx, struct str key, struct str val)
-{
-	struct old *o = ctx;
-	struct exec x = { 0 };
-	auto_arena a = ARENA_INIT;
+struct idle { struct str key; int64_t created; };
+DEFINE_LIST(idles, struct idle);
 
-	if (rec_decode(&a, val, look_fields, &x, NULL) || (x.started && !x.exited))
-		return 0;
-	o->idle++;
-	if (!o->key.n || x.created.ns < o->created) {
-		o->key = arena_str(o->c->a, key);
-		o->created = x.created.ns;
-	}
-	return 0;
+static int newest_first(const void *x, const void *y)
+{
+	const struct idle *a = x, *b = y;
+
+	return (a->created < b->created) - (a->created > b->created);
 }
 
+static int count_one(void *ctx, struct str key, struct str val)
+{
+	(void)key;
+	(void)val;
+	return ++*(size_t *)ctx >= EXECS_KEPT + EXECS_SLACK;
+}
+
+static int idle_list(struct command_env *c, struct str prefix, struct idles *out, struct err *e)
+{
+	auto_scan all = scan_readable(c, prefix, look_fields, e);
+	struct exec x;
+
+	while (SCAN_NEXT(&all, &x))
+		if (!x.started || x.exited)
+			ARENA_APPEND(c->a, out, (struct idle){ arena_str(c->a, all.key), x.created.ns });
+	return all.rc;
+}
+
+/* To find the oldest, all have to be read. So that is done only when there are many to delete. */
 static int trim(struct command_env *c, struct str account, struct err *e)
 {
 	struct str prefix = key_prefix(c->a, "x", account, STR_NONE);
-	struct old o = { .c = c };
-	struct strs keys;
+	struct idles idle = { 0 };
+	size_t count = 0;
+	int many = txn_scan(c->t, prefix, STR_NONE, count_one, &count, e);
 
-	if (txn_keys(c->t, c->a, prefix, EXECS_KEPT + 1, &keys, e))
+	if (many < 0 || (many && idle_list(c, prefix, &idle, e)))
 		return -1;
-	if (keys.n <= EXECS_KEPT)
+	if (idle.n <= EXECS_KEPT)
 		return 0;
-	if (txn_scan(c->t, prefix, STR_NONE, look, &o, e) < 0)
-		return -1;
-	return o.idle > EXECS_KEPT ? txn_del(c->t, o.key, e) : 0;
+	qsort(idle.v, idle.n, sizeof *idle.v, newest_first);
+	for (size_t i = EXECS_KEPT; i < idle.n; i++)
+		if (txn_del(c->t, idle.v[i].key, e))
+			return -1;
+	return 0;
 }
 
 COMMAND(cmd_exec_create)

@@ -681,16 +681,17 @@ TEST(execs)
 	REQUIRE(fixture_get(&f, key3("x", STR("alice"), x.id), exec_fields, &got));
 	CHECK_INT(got.exit_code, 4);
 	CHECK(got.exited && !got.running);
-	for (int i = 0; i < 1010; i++) {
+	for (int i = 0; i < 1099; i++) {
 		x = (struct exec){ 0 };
 		REQUIRE_OK(fixture_run(&f, CMD_EXEC_CREATE, exec_fields, &(struct exec){ .container = c.id, .config.cmd = { cmd, 1 } },
 		           exec_fields, &x), f.e);
 		REQUIRE_OK(RUN(&f, CMD_EXEC_REPORT, exec, { .id = x.id, .account = STR("alice"), .exited = true }), f.e);
 	}
-	CHECK(fixture_count(&f, "x/") <= 1001);
-	for (int i = 0; i < 10; i++)                  /* never started: nor do these pile up */
+	CHECK_INT(fixture_count(&f, "x/"), 1100);
+	for (int i = 0; i < 101; i++)                 /* never started: nor do these pile up */
 		REQUIRE_OK(RUN(&f, CMD_EXEC_CREATE, exec, { .container = c.id, .config.cmd = { cmd, 1 } }), f.e);
-	CHECK(fixture_count(&f, "x/") <= 1001);
+	CHECK_INT(fixture_count(&f, "x/"), 1001);     /* the oldest hundred have gone, twice */
+	CHECK(fixture_has(&f, key3("x", STR("alice"), x.id)) && !fixture_has(&f, key3("x", STR("alice"), got.id)));
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_REMOVE, container_remove, { .id = c.id, .force = true }), f.e);
 	REQUIRE_OK(RUN(&f, CMD_NODE_REPORT, node_report, { .id = c.id, .removed = true }), f.e);
 	CHECK_INT(fixture_count(&f, "x/"), 0);
