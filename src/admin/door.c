@@ -13,6 +13,7 @@
 #include "codec/text.h"
 #include "model/messages.h"
 #include "model/secrets_key.h"
+#include "overlay/plan.h"
 #include "store/service/routes.h"
 
 #include <errno.h>
@@ -121,6 +122,45 @@ static int binding_seal(struct req *r, struct str given, struct str *out, struct
 	               ?: secret_seal(&r->arena, api_of(r)->sealer, text, out, e);
 }
 
+static bool is_of_containers(struct cidr subnet)
+{
+	struct cidr uplinks;
+
+	return cidr_parse(STR(OVERLAY_UPLINKS), &uplinks) && subnet.bits >= uplinks.bits &&
+	       cidr_has(uplinks, subnet.ip);
+}
+
+static int proxies_merge(struct req *r, struct str given, struct str *out, struct err *e)
+{
+	struct strs subnets = { 0 };
+	struct cidr subnet;
+	struct str one;
+
+	if (!given.n || str_is(given, "none")) {
+		merge(out, given);
+		return 0;
+	}
+	while (text_list_next(&given, &one)) {
+		if (!cidr_or_ip_parse(one, &subnet))
+			return err_set(e, EINVAL,
+			               "--trusted-proxy: \"%.*s\" is not an address, or a subnet "
+			               "such as 192.0.2.0/24",
+			               STR_ARG(str_head(one, 80)));
+		if (is_of_containers(subnet))
+			return err_set(e, EINVAL,
+			               "--trusted-proxy: containers of any account come from %.*s; "
+			               "give the proxy an address of a pool",
+			               STR_ARG(one));
+		strs_add(&r->arena, &subnets, one);
+	}
+	*out = strs_join(&r->arena, &subnets, ',');
+	if (!subnets.n || out->n > DOOR_PROXIES_MAX)
+		return err_set(e, EINVAL,
+		               "--trusted-proxy takes up to %d characters of subnets, or none",
+		               DOOR_PROXIES_MAX);
+	return records_need(r, RECORDS_SITES, "--trusted-proxy", e);
+}
+
 static int settings_merge(struct req *r, const struct door_request *in, struct door *door,
                           struct err *e)
 {
@@ -160,6 +200,8 @@ static int settings_merge(struct req *r, const struct door_request *in, struct d
 	    (door->acme_ca.n > ACME_CA_MAX || x509_from_pem(&r->arena, door->acme_ca, &der, e)))
 		return err_set(e, EINVAL, "--acme-ca takes up to %d KiB of certificates in PEM",
 		               ACME_CA_MAX >> 10);
+	if (proxies_merge(r, in->proxies, &door->proxies, e))
+		return -1;
 	if (!door->account_key.n && acme_account_make(r, &door->account_key, &door->thumbprint, e))
 		return -1;
 	return binding_seal(r, in->acme_eab, &door->binding, e);

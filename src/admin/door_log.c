@@ -38,7 +38,7 @@ int admin_door_log(struct req *r, struct err *e)
 	int64_t ns, since_ns = p->operator_ ? 0 : p->account->created.ns; /* logins are reused */
 
 	if (req_query(r, "name").n &&
-	    door_name_parse(&r->arena, req_query(r, "name"), &call.host, e))
+	    door_host_parse(&r->arena, req_query(r, "name"), &call.host, e))
 		return -1;
 	if (records_need(r, RECORDS_ROUTES, "the door's log", e) || api_nodes(r, &nodes, e))
 		return -1;

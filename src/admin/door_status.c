@@ -11,7 +11,8 @@
 
 static bool is_ordering(const struct certificate *cert)
 {
-	return !cert->error.n && (cert->attempts || cert->next_order.ns <= agreed_now_ns());
+	return cert->name.n && !cert->error.n &&
+	       (cert->attempts || cert->next_order.ns <= agreed_now_ns());
 }
 
 static bool may_see(struct req *r, const struct route *route)
@@ -21,6 +22,8 @@ static bool may_see(struct req *r, const struct route *route)
 
 static struct str certificate_problem(const struct door *door, const struct certificate *cert)
 {
+	if (!cert->name.n)
+		return STR(ROUTE_NO_WILDCARD);
 	if (cert->error.n || cert->chain.n)
 		return cert->error;
 	return door->acme.n ? STR(DOOR_NOT_YET)
@@ -159,6 +162,9 @@ int admin_door_status(struct req *r, struct err *e)
 		                    .api_name = all.door.api_name };
 	if (who(r)->operator_)
 		out.former_accounts = (int64_t)view_count(&t, STR(KEY_ACME_FORMER "/"));
+	for (struct str rest = all.door.proxies, one;
+	     who(r)->operator_ && str_next(&rest, ',', &one);)
+		strs_add(&r->arena, &out.proxies, one);
 	if (all.door.domain.n)
 		strs_add(&r->arena, &out.domains,
 		         arena_printf(&r->arena, "%.*s.%.*s", STR_ARG(who(r)->login),
@@ -179,7 +185,7 @@ int admin_door_renew(struct req *r, struct err *e)
 	struct routes all;
 	struct str name;
 
-	if (door_name_parse(&r->arena, req_var(r, "name"), &name, e) ||
+	if (door_host_parse(&r->arena, req_var(r, "name"), &name, e) ||
 	    records_need(r, RECORDS_ACME, "a renewal", e) || api_view(r, &t, e) ||
 	    routes_read(&t, &r->arena, &all, e))
 		return -1;

@@ -2,10 +2,10 @@
 
 #include "api/service/services.h"
 #include "model/cns.h"
-#include "model/door.h"
 #include "model/failover.h"
 #include "model/firewall.h"
 #include "model/pool.h"
+#include "model/route_labels.h"
 #include "model/service_endpoint.h"
 #include "model/vm.h"
 #include "sched/scale.h"
@@ -49,6 +49,8 @@ const struct label label_table[] = {
 	{ LABEL_HTTP "allow", ROUTED, route_label_check, "addresses that may connect" },
 	{ LABEL_HTTP_USERS, ROUTED, route_label_check, "a secret with a password file" },
 	{ LABEL_HTTP "sticky", ROUTED, route_label_check, "keeps a browser with one task" },
+	{ LABEL_HTTP_TIMEOUT, ROUTED, route_label_check, "the longest wait or silence" },
+	{ LABEL_HTTP "*.*", ROUTED, route_label_check, "the same for a further route" },
 	{ LABEL_POOL, ROUTED, NULL, "an address pool" },
 
 	{ LABEL_SCALE "min", SERVICES, scale_label_check, "the fewest tasks" },

@@ -86,6 +86,7 @@ enum {
 	RECORDS_DOOR_NOTES = 11,                      /* a door's reports of plans and password files: older leaders would take them for an order's */
 	RECORDS_GATE = 11,                            /* the leader judges what users change (store/gate/gate.h): older leaders rely on the API */
 	RECORDS_SERVING = 11,                         /* keys serving/ (model/service_endpoint.h): older nodes would find no tasks behind a service */
+	RECORDS_SITES = 11,                           /* wildcard hosts, named routes, their timeouts, HTTPS to containers, trusted proxies: older nodes know none */
 	RECORDS_NESTING = 11,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
 };
 extern const int triton_records;

@@ -73,13 +73,13 @@ static void tell(struct agent *g, struct arena *a, bool planned, bool first)
 	arena_release(&g->unsent);
 }
 
-static int start(struct agent *g, struct ipc_msg *m, struct str thumbprint, struct err *e)
+static int start(struct agent *g, struct ipc_msg *m, const struct door_plan *plan, struct err *e)
 {
 	g->shared = m->nfds == DOOR_LISTENERS;
 	for (size_t i = 0; g->shared && i < DOOR_LISTENERS; i++)
 		g->listeners[i] = ipc_msg_take(m, i);
 	if ((!g->shared && door_listen(g->listeners, e)) ||
-	    (g->haproxy = haproxy_start(&g->sites, thumbprint, g->listeners, e)) < 0)
+	    (g->haproxy = haproxy_start(&g->sites, plan, g->listeners, e)) < 0)
 		return -1;
 	sites_load_certificates(&g->sites, &g->unsent, &g->news.reports);
 	return mkdir(READY_FILE, 0700) ? err_sys(e, "create " READY_FILE) : 0;
@@ -93,8 +93,8 @@ static int apply(struct agent *g, struct arena *a, struct ipc_msg *m, struct err
 		return 0;
 	if (rec_decode(a, m->body, door_plan_fields, &plan, e) ||
 	    sites_apply(&g->sites, &g->unsent, &plan, clock_mono_ms(), &g->news, e) ||
-	    (g->haproxy && haproxy_thumbprint_set(a, plan.thumbprint, e)) ||
-	    (!g->haproxy && !plan.partial && start(g, m, plan.thumbprint, e)))
+	    (g->haproxy && haproxy_variables_set(a, &plan, e)) ||
+	    (!g->haproxy && !plan.partial && start(g, m, &plan, e)))
 		return -1;
 	if (plan.order.name.n && !g->acme.pid && acme_begin(&g->acme, &plan.order, e)) {
 		log_failed("no certificate can be ordered", e);

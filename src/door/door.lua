@@ -1,5 +1,5 @@
 -- What the door's HAProxy cannot do by its configuration: wait, and ask the agent (door/requests.c).
-local HOLD_MS = 30000
+local HOLD_MS = 30000 -- unless the route has a timeout
 local WAKE_S = 2 -- for the agent to answer
 local CHECK_S = 21 -- the same, for a password
 local REQUEST_MAX = 1000 -- bytes that the agent reads
@@ -8,6 +8,7 @@ local QUEUE_MS = 20000 -- for a turn
 local LOOK_MAX_MS = 250
 local GUESSES_MS = 60000 -- for which wrong passwords count
 local LOGINS_MAX = 1000 -- right passwords that are remembered of an account
+local ROUTE_FIELDS = "^b(%d+)|([^|]*)" .. ("|[^|]*"):rep(4) .. "|(%d+)" -- SLOT, ACCOUNT and USERS
 
 local held = Map.new("/run/door/held.map", Map._str)
 
@@ -31,10 +32,17 @@ local function pause(waited_ms)
   return waited_ms + pause_ms
 end
 
+---@param address string
+---@return boolean
+local function has_no_task(address)
+  return (held:lookup(address) or ""):match("^[^|]*|([^|]*)") == ""
+end
+
 core.register_action("hold", { "http-req" }, function(txn)
   local address, waited_ms = txn.f:dst(), 0
+  local most_ms = tonumber(txn:get_var("txn.timeout") or HOLD_MS)
   ask("wake " .. address, WAKE_S)
-  while waited_ms < HOLD_MS and (held:lookup(address) or ""):sub(-1) == "|" do
+  while waited_ms < most_ms and has_no_task(address) do
     waited_ms = pause(waited_ms)
   end
 end)
@@ -96,7 +104,7 @@ end
 
 -- Sets txn.login to "ok" or "wrong", or to "unknown" if there was no turn or the check did not end.
 core.register_action("login", { "http-req" }, function(txn)
-  local backend, login, files = txn:get_var("txn.route"):match("^b(%d+)|([^|]*)|.*|(%d+)|%d+$")
+  local backend, login, files = txn:get_var("txn.route"):match(ROUTE_FIELDS)
   local credentials = txn.sf:http_auth_user() .. ":" .. txn.sf:http_auth_pass()
   local account, client, key = account_of(login), txn:get_var("txn.subnet"), files .. " " .. credentials
   local answer, waited_ms = #credentials > REQUEST_MAX and "wrong", 0

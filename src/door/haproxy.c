@@ -20,7 +20,12 @@
 #define FILE_MAX (64 << 20)
 #define REPLY_S  30
 #define HELD_MAX 1000 /* requests of an account that wait for a task */
-#define STICKY   "  use-server %%[var(txn.server)] if { var(txn.server) -m found }\n"
+
+/* What each backend has. HAProxy takes these rules nowhere else. */
+static const char backend_rules[] =
+	"  use-server %[var(txn.server)] if { var(txn.server) -m found }\n"
+	"  http-request set-timeout server var(txn.timeout)\n"
+	"  http-request set-timeout tunnel var(txn.timeout)\n";
 
 EMBED_TEXT(haproxy_cfg, "src/door/haproxy.cfg");
 EMBED_TEXT(door_lua, "src/door/door.lua");
@@ -84,7 +89,9 @@ static int maps_write(const struct sites *s, int dir, struct err *e)
 			return -1;
 	}
 	return path_write(dir, &DOOR_NODES_MAP[sizeof DOOR_DIR], buf_as_str(&s->nodes_map), 0600,
-	                  false, e);
+	                  false, e)
+	               ?: path_write(dir, &DOOR_PROXIES_MAP[sizeof DOOR_DIR],
+	                             buf_as_str(&s->proxies_map), 0600, false, e);
 }
 
 static int files_write(const struct sites *s, bool certificates, struct err *e)
@@ -99,7 +106,7 @@ static int files_write(const struct sites *s, bool certificates, struct err *e)
 	for (int n = 0; n < DOOR_NAMES_MAX; n++) {
 		const struct site *site = &s->slots[n];
 
-		buf_printf(&config, "backend b%d\n" STICKY, n);
+		buf_printf(&config, "backend b%d\n%s", n, backend_rules);
 		for (size_t i = 0; i < site->count; i++)
 			buf_printf(&config, "  server %s%s\n",
 			           site_server(&a, site, &site->servers[i]),
@@ -118,19 +125,27 @@ static int files_write(const struct sites *s, bool certificates, struct err *e)
 	return path_write(dir, "certificates", buf_as_str(&list), 0600, false, e);
 }
 
+static struct str api_name_of(const struct door_plan *plan)
+{
+	return door_name_is_valid(plan->api_name) ? plan->api_name : STR("invalid");
+}
+
 /* The container's limit of descriptors is the door's size: half are for the clients' connections,
  * and half for their requests. */
-static pid_t launch(struct str thumbprint, const int listeners[DOOR_LISTENERS], struct err *e)
+static pid_t launch(const struct door_plan *plan, const int listeners[DOOR_LISTENERS],
+                    struct err *e)
 {
 	auto_arena a = ARENA_INIT;
 	int most = (getdtablesize() - DOOR_SPARE_FILES) / 2;
-	const char *const *env = ARGV(arena_printf(&a, "HTTP=%d", listeners[0]).p,
-	                              arena_printf(&a, "HTTPS=%d", listeners[1]).p,
-	                              arena_printf(&a, "THUMBPRINT=%.*s", STR_ARG(thumbprint)).p,
-	                              arena_printf(&a, "CONNECTIONS=%d", most).p,
-	                              arena_printf(&a, "CROWDED=%d", most * 3 / 4).p,
-	                              arena_printf(&a, "SHARE=%d", most / 16).p,
-	                              arena_printf(&a, "HELD=%d", MIN(most / 16, HELD_MAX)).p);
+	const char *const *env =
+		ARGV(arena_printf(&a, "HTTP=%d", listeners[0]).p,
+	             arena_printf(&a, "HTTPS=%d", listeners[1]).p,
+	             arena_printf(&a, "THUMBPRINT=%.*s", STR_ARG(plan->thumbprint)).p,
+	             arena_printf(&a, "API_NAME=%.*s", STR_ARG(api_name_of(plan))).p,
+	             arena_printf(&a, "CONNECTIONS=%d", most).p,
+	             arena_printf(&a, "CROWDED=%d", most * 3 / 4).p,
+	             arena_printf(&a, "SHARE=%d", most / 16).p,
+	             arena_printf(&a, "HELD=%d", MIN(most / 16, HELD_MAX)).p);
 	struct subprocess haproxy = { ARGV(PROGRAM, "-db", "-f", (DOOR_DIR "/haproxy.cfg")), env,
 		                      .keep = listeners, .keep_count = DOOR_LISTENERS };
 	pid_t pid = subprocess_start(&haproxy, e);
@@ -146,19 +161,22 @@ static pid_t launch(struct str thumbprint, const int listeners[DOOR_LISTENERS], 
 	return pid;
 }
 
-int haproxy_thumbprint_set(struct arena *a, struct str thumbprint, struct err *e)
+int haproxy_variables_set(struct arena *a, const struct door_plan *plan, struct err *e)
 {
-	struct str reply,
-		command = arena_printf(a, "experimental-mode on; set var proc.thumbprint str(%.*s)",
-	                               STR_ARG(thumbprint));
+	struct str reply;
+	struct str command =
+		arena_printf(a,
+	                     "experimental-mode on; set var proc.thumbprint str(%.*s); "
+	                     "set var proc.api_name str(%.*s)",
+	                     STR_ARG(plan->thumbprint), STR_ARG(api_name_of(plan)));
 
 	return api_command(a, command, &reply, e);
 }
 
-pid_t haproxy_start(struct sites *s, struct str thumbprint, const int listeners[DOOR_LISTENERS],
-                    struct err *e)
+pid_t haproxy_start(struct sites *s, const struct door_plan *plan,
+                    const int listeners[DOOR_LISTENERS], struct err *e)
 {
-	pid_t pid = files_write(s, true, e) ? -1 : launch(thumbprint, listeners, e);
+	pid_t pid = files_write(s, true, e) ? -1 : launch(plan, listeners, e);
 
 	for (int n = 0; pid > 0 && n < DOOR_NAMES_MAX; n++) {
 		s->slots[n].listed = s->slots[n].pem.n != 0;
@@ -167,7 +185,7 @@ pid_t haproxy_start(struct sites *s, struct str thumbprint, const int listeners[
 	/* One certificate that OpenSSL refuses must not keep the door shut: load them one by one.
 	 */
 	if (pid < 0 && files_write(s, false, e) == 0)
-		pid = launch(thumbprint, listeners, e);
+		pid = launch(plan, listeners, e);
 	if (pid > 0)
 		s->run = api_command;
 	return pid;

@@ -8,11 +8,12 @@
 
 /* Starts it with all that `s` holds, so that its first connection is served, and connects `s` to
  * it. Blocks until it runs. Returns its pid, or -1. */
-pid_t haproxy_start(struct sites *s, struct str thumbprint, const int listeners[DOOR_LISTENERS],
-                    struct err *e);
+pid_t haproxy_start(struct sites *s, const struct door_plan *plan,
+                    const int listeners[DOOR_LISTENERS], struct err *e);
 
-/* From now on, it answers the HTTP-01 challenges of this ACME account. */
-int haproxy_thumbprint_set(struct arena *a, struct str thumbprint, struct err *e);
+/* From now on, it answers the HTTP-01 challenges of the plan's ACME account, and knows the APIs'
+ * name. */
+int haproxy_variables_set(struct arena *a, const struct door_plan *plan, struct err *e);
 
 /* Sends a command to one of its sockets, "api" or "log". Returns a descriptor for the reply, or -1.
  */

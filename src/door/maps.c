@@ -3,6 +3,8 @@
 #include "base/map_values.h"
 #include "codec/hex.h"
 
+#define HOLD_SPARE_S 5 /* for a wake, and for the attempts to connect */
+
 const char *const door_map_paths[DOOR_MAPS] = { DOOR_DIR "/routes.map", DOOR_DIR "/allow.map",
 	                                        DOOR_DIR "/held.map" };
 
@@ -10,7 +12,8 @@ bool door_site_is_valid(const struct door_site *site)
 {
 	const struct route_options *o = &site->options;
 
-	return door_name_is_valid(site->host) && door_path_is_valid(o->path) &&
+	return door_host_is_valid(site->host) && door_path_is_valid(o->path) && o->timeout_s >= 0 &&
+	       o->timeout_s <= DOOR_TIMEOUT_MAX_S &&
 	       (!o->redirect.n || door_name_is_valid(o->redirect)) &&
 	       (!site->account.n || str_is_name(site->account, 1, 64));
 }
@@ -32,6 +35,15 @@ static void subnet_write(struct buf *map, uint32_t list, struct cidr subnet)
 	}
 }
 
+/* A request that is held passes two backends. The first must outlast both the wait and the second.
+ */
+static long long route_timeout_ms(const struct door_site *s)
+{
+	int64_t seconds = s->options.timeout_s;
+
+	return 1000 * (door_site_holds(s) ? 2 * seconds + HOLD_SPARE_S : seconds);
+}
+
 static void route_write(struct buf *map, const struct mapped_site *m, bool has_paths)
 {
 	const struct door_site *s = m->site;
@@ -45,9 +57,26 @@ static void route_write(struct buf *map, const struct mapped_site *m, bool has_p
 	buf_puts(map, o->redirect.n ? "+redirect" : "");
 	buf_puts(map, o->strip ? "+strip" : "");
 	buf_puts(map, o->sticky ? "+sticky" : "");
+	buf_puts(map, o->timeout_s ? "+timeout" : "");
 	buf_puts(map, s->from_secret ? "+secret" : "");
-	buf_printf(map, "|%.*s|%.*s|%u|%u\n", STR_ARG(o->path.n ? o->path : STR("/")),
+	buf_printf(map, "|%.*s|%.*s|%u|%u", STR_ARG(o->path.n ? o->path : STR("/")),
 	           STR_ARG(o->redirect), m->users, m->allow);
+	if (o->timeout_s)
+		buf_printf(map, "|%lld", route_timeout_ms(s));
+	buf_char(map, '\n');
+}
+
+static void held_write(struct buf *map, const struct mapped_site *m)
+{
+	const struct door_site *s = m->site;
+	char hold[IP_TEXT_MAX];
+
+	buf_printf(map, "%s %.*s|", ip_format(m->hold, hold).p, STR_ARG(s->account));
+	if (!door_site_holds(s))
+		buf_printf(map, "b%d", m->slot);
+	if (s->options.timeout_s)
+		buf_printf(map, "|%lld", 1000 * (long long)s->options.timeout_s);
+	buf_char(map, '\n');
 }
 
 void door_maps_write(const struct mapped_site *v, size_t n)
@@ -60,7 +89,6 @@ void door_maps_write(const struct mapped_site *v, size_t n)
 		const struct door_site *s = m->site;
 		struct buf *maps = m->lines;
 		struct str allow = s->options.allow, one;
-		char hold[IP_TEXT_MAX];
 		struct cidr subnet;
 
 		route_write(&maps[MAP_ROUTES], m, map_count(&with_paths, s->host));
@@ -72,11 +100,7 @@ void door_maps_write(const struct mapped_site *v, size_t n)
 		while (str_next(&allow, ',', &one))
 			if (cidr_or_ip_parse(str_trim(one), &subnet))
 				subnet_write(&maps[MAP_ALLOW], m->allow, subnet);
-		buf_printf(&maps[MAP_HELD], "%s %.*s|", ip_format(m->hold, hold).p,
-		           STR_ARG(s->account));
-		if (!door_site_holds(s))
-			buf_printf(&maps[MAP_HELD], "b%d", m->slot);
-		buf_char(&maps[MAP_HELD], '\n');
+		held_write(&maps[MAP_HELD], m);
 	}
 }
 
@@ -90,4 +114,15 @@ void door_nodes_map_write(const struct pairs *nodes, struct buf *map)
 			buf_printf(map, "%s %s\n", ip_format(node, node_text).p,
 			           ip_format(container, container_text).p);
 	}
+}
+
+void door_proxies_map_write(struct str proxies, struct buf *map)
+{
+	char text[IP_TEXT_MAX + 4];
+	struct cidr subnet;
+	struct str one;
+
+	while (str_next(&proxies, ',', &one))
+		if (cidr_or_ip_parse(one, &subnet))
+			buf_printf(map, "%s 1\n", cidr_format(cidr_network(subnet), text).p);
 }

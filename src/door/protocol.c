@@ -3,6 +3,7 @@
 static const struct field door_server_fields[] = {
 	FIELD(1, door_server, port, "port", 0),
 	FIELD(2, door_server, h2c, "h2c", 0),
+	FIELD(77, door_server, tls, "tls", 0),
 	FIELD_END,
 };
 
@@ -52,6 +53,8 @@ const struct field door_plan_fields[] = {
 	FIELD(3, door_plan, thumbprint, "thumbprint", 0),
 	FIELD_OBJ(4, door_plan, order, "order", 0, acme_order_fields),
 	FIELD_OBJ(5, door_plan, inquiry, "inquiry", 0, acme_inquiry_fields),
+	FIELD(77, door_plan, proxies, "proxies", 0),
+	FIELD(78, door_plan, api_name, "api_name", 0),
 	FIELD(124, door_plan, changes, "changes", 0),
 	FIELD(125, door_plan, gone, "gone", 0),
 	FIELD(126, door_plan, nodes, "nodes", 0),

@@ -25,7 +25,7 @@
 
 struct door_server {
 	int64_t port; /* of DOOR_BACKENDS_IP */
-	bool h2c;
+	bool h2c, tls;
 };
 
 /* One route. */
@@ -73,6 +73,7 @@ struct door_plan {
 	/* A node's address -> the one that stands for its containers. Empty: as before. */
 	struct pairs nodes;
 	struct str thumbprint;
+	struct str proxies, api_name; /* as in the door's settings */
 	struct acme_order order;
 	struct acme_inquiry inquiry;
 };

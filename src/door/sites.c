@@ -47,14 +47,18 @@ int sites_command(struct sites *s, const char *expected, struct err *e, const ch
  * each request would open one. */
 #define POOL " pool-max-conn -1 pool-purge-delay 5s"
 
+/* A container's certificate is one that it has made itself, so there is nothing to verify it by. */
+#define TLS " ssl verify none alpn h2,http/1.1 sni req.hdr(host),field(1,:),rtrim(.)"
+
 const char *site_server(struct arena *a, const struct site *site, const struct server_slot *server)
 {
 	int port = (int)server->port;
 	char hold[IP_TEXT_MAX];
 
-	return arena_printf(a, "s%d %s:%d%s", port,
+	return arena_printf(a, "s%d %s:%d%s%s", port,
 	                    port > 0 ? DOOR_BACKENDS_IP : ip_format(site->hold, hold).p,
-	                    port > 0 ? port : HOLD_PORT, server->h2c ? " proto h2" : "")
+	                    port > 0 ? port : HOLD_PORT, server->h2c ? " proto h2" : "",
+	                    server->tls ? TLS : "")
 	        .p;
 }
 
@@ -65,7 +69,7 @@ static struct str port_key(const int64_t *port)
 
 static int server_add(struct sites *s, struct site *site, struct door_server want, struct err *e)
 {
-	struct server_slot added = { .port = want.port, .h2c = want.h2c };
+	struct server_slot added = { .port = want.port, .h2c = want.h2c, .tls = want.tls };
 	auto_arena a = ARENA_INIT;
 
 	if (sites_command(s, "registered", e, "add server b%d/%s" POOL, SLOT(s, site),
@@ -293,7 +297,7 @@ static void allow_take(struct sites *s, struct site *site, struct str list)
 static int site_apply(struct sites *s, struct site *site, struct door_site want, int64_t now_ms,
                       struct err *e)
 {
-	struct door_server hold = { -(int64_t)(ip_v4(site->hold) - HOLD_FIRST), want.h2c };
+	struct door_server hold = { -(int64_t)(ip_v4(site->hold) - HOLD_FIRST), .h2c = want.h2c };
 
 	site->measured = want.measured;
 	site->awake = want.servers.n != 0;
@@ -358,6 +362,7 @@ int sites_apply(struct sites *s, struct arena *a, struct door_plan *plan, int64_
 			                                .lines = site->lines };
 	}
 	if (sites_nodes_map_apply(s, &plan->nodes, e) ||
+	    sites_proxies_map_apply(s, plan->proxies, e) ||
 	    sites_maps_apply(s, mapped, count, &unwanted, e))
 		return -1;
 	sites_load_certificates(s, a, &news->reports);

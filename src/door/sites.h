@@ -9,7 +9,7 @@
 
 struct server_slot {
 	int64_t port; /* negative: it is the one that holds requests, and has this number */
-	bool h2c, enabled;
+	bool h2c, tls, enabled;
 	bool busy;           /* it is disabled, and may have requests */
 	int64_t disabled_ms; /* or when its deletion failed */
 };
@@ -37,7 +37,7 @@ typedef int haproxy_fn(struct arena *a, struct str command, struct str *reply, s
 
 struct sites {
 	haproxy_fn *run; /* NULL before HAProxy starts: only this struct changes then */
-	struct buf nodes_map;
+	struct buf nodes_map, proxies_map;
 	size_t allow_unused;               /* bytes of entries that HAProxy has, and no site */
 	uint32_t opened, serials;          /* so far */
 	struct site slots[DOOR_NAMES_MAX]; /* slot N has the backend bN and the certificate N.pem */

@@ -58,18 +58,20 @@ static void lines_collect(struct arena *a, const struct buf *text, struct strs *
 		strs_add(a, out, line);
 }
 
-static int shortest_key_first(const void *a, const void *b)
+static int widest_first(const void *a, const void *b)
 {
-	return (int)key_of(*(const struct str *)a).n - (int)key_of(*(const struct str *)b).n;
+	struct str x = key_of(*(const struct str *)a), y = key_of(*(const struct str *)b);
+
+	return (door_host_is_wildcard(y) - door_host_is_wildcard(x)) ?: (int)x.n - (int)y.n;
 }
 
-static int longest_key_first(const void *a, const void *b)
+static int narrowest_first(const void *a, const void *b)
 {
-	return shortest_key_first(b, a);
+	return widest_first(b, a);
 }
 
-/* Routes are added and changed from the longest, and deleted from the shortest, so that the
- * requests for a guarded path never fall to a shorter route meanwhile. */
+/* Routes are added and changed from the narrowest, and deleted from the widest, so that the
+ * requests for a guarded one never fall to a shorter path or to a wildcard meanwhile. */
 static struct map_change change_between(struct arena *a, const struct strs *before,
                                         struct strs *after)
 {
@@ -79,7 +81,7 @@ static struct map_change change_between(struct arena *a, const struct strs *befo
 	for (size_t i = 0; i < before->n; i++)
 		map_put(&left, key_of(before->v[i]), &before->v[i]);
 	if (after->n)
-		qsort(after->v, after->n, sizeof *after->v, longest_key_first);
+		qsort(after->v, after->n, sizeof *after->v, narrowest_first);
 	for (size_t i = 0; i < after->n; i++) {
 		const struct str *was = map_del(&left, key_of(after->v[i]));
 
@@ -92,7 +94,7 @@ static struct map_change change_between(struct arena *a, const struct strs *befo
 		if (map_del(&left, key_of(before->v[i])))
 			strs_add(a, &c.deleted, before->v[i]);
 	if (c.deleted.n)
-		qsort(c.deleted.v, c.deleted.n, sizeof *c.deleted.v, shortest_key_first);
+		qsort(c.deleted.v, c.deleted.n, sizeof *c.deleted.v, widest_first);
 	return c;
 }
 
@@ -180,4 +182,17 @@ int sites_nodes_map_apply(struct sites *s, const struct pairs *nodes, struct err
 	s->nodes_map = BUF_INIT(SIZE_MAX);
 	door_nodes_map_write(nodes, &s->nodes_map);
 	return map_replace(s, DOOR_NODES_MAP, buf_as_str(&s->nodes_map), e);
+}
+
+int sites_proxies_map_apply(struct sites *s, struct str proxies, struct err *e)
+{
+	auto_buf text = BUF_INIT(SIZE_MAX);
+
+	door_proxies_map_write(proxies, &text);
+	if (str_eq(buf_as_str(&text), buf_as_str(&s->proxies_map)))
+		return 0;
+	buf_release(&s->proxies_map);
+	s->proxies_map = BUF_INIT(SIZE_MAX);
+	buf_str(&s->proxies_map, buf_as_str(&text));
+	return map_replace(s, DOOR_PROXIES_MAP, buf_as_str(&text), e);
 }

@@ -21,5 +21,6 @@ int site_certificate_drop(struct sites *s, struct site *site, struct err *e);
 int sites_maps_apply(struct sites *s, const struct mapped_site *v, size_t n,
                      const struct map *unwanted, struct err *e);
 int sites_nodes_map_apply(struct sites *s, const struct pairs *nodes, struct err *e);
+int sites_proxies_map_apply(struct sites *s, struct str proxies, struct err *e);
 
 #endif

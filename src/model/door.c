@@ -1,7 +1,6 @@
 #include "model/door.h"
 
 #include "base/find.h"
-#include "base/ip.h"
 #include "base/scan.h"
 #include "model/command.h"
 #include "model/keys.h"
@@ -23,6 +22,7 @@ const struct field door_fields[] = {
 	FIELD(9, door, thumbprint, "thumbprint", 0),
 	FIELD(10, door, binding, "binding", FIELD_SECRET),
 	FIELD(30, door, connections, "connections", 0),
+	FIELD(77, door, proxies, "proxies", 0),
 	FIELD_KEEP_UNKNOWN(door, unknown),
 	FIELD_END,
 };
@@ -34,6 +34,7 @@ const struct field route_options_fields[] = {
 	FIELD(4, route_options, redirect, "redirect", FIELD_OMIT_EMPTY),
 	FIELD(5, route_options, strip, "strip", FIELD_OMIT_EMPTY),
 	FIELD(6, route_options, sticky, "sticky", FIELD_OMIT_EMPTY),
+	FIELD(77, route_options, timeout_s, "timeout_seconds", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -44,6 +45,8 @@ static const struct field route_request_fields[] = {
 	FIELD(4, route_request, secret, "secret", 0),
 	FIELD(5, route_request, redirects, "redirects", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(6, route_request, options, "options", FIELD_OMIT_EMPTY, route_options_fields),
+	FIELD(77, route_request, id, "id", FIELD_OMIT_EMPTY),
+	FIELD(78, route_request, tls, "tls", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -115,6 +118,7 @@ const struct field door_request_fields[] = {
 	FIELD(0, door_request, email, "email", 0),
 	FIELD(0, door_request, acme_eab, "acme_eab", FIELD_OMIT_EMPTY),
 	FIELD(0, door_request, connections, "connections", FIELD_OMIT_EMPTY),
+	FIELD(0, door_request, proxies, "trusted_proxy", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 
@@ -151,6 +155,7 @@ const struct field door_status_fields[] = {
 	FIELD(0, door_status, wildcard_problem, "wildcard_problem", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, former_accounts, "former_accounts", FIELD_OMIT_EMPTY),
 	FIELD(0, door_status, domains, "domains", 0),
+	FIELD(0, door_status, proxies, "trusted_proxies", FIELD_OMIT_EMPTY),
 	FIELD_LIST(0, door_status, nodes, "nodes", 0, door_node_status_fields,
 	           struct door_node_status),
 	FIELD_LIST(0, door_status, routes, "routes", 0, route_status_fields, struct route_status),
@@ -168,9 +173,9 @@ const struct field domain_list_fields[] = {
 	FIELD_END,
 };
 
-struct str door_backend_key(struct arena *a, struct str container)
+struct str door_backend_key(struct arena *a, struct str owner, struct str route_id)
 {
-	return key_make(a, KEY_DOOR_BACKEND, container);
+	return key_make(a, KEY_DOOR_BACKEND, owner, route_id.n ? route_id : STR_NONE);
 }
 
 struct str door_plan_problem_key(struct arena *a, struct str node)
@@ -190,7 +195,7 @@ struct str certificate_key(struct arena *a, struct str name)
 
 struct str certificate_host(struct str name)
 {
-	return str_starts(name, STR("*.")) ? str_drop(name, 2) : name;
+	return door_host_is_wildcard(name) ? str_drop(name, 2) : name;
 }
 
 bool door_log_line_is_request(struct str line)
@@ -241,36 +246,39 @@ bool door_name_is_valid(struct str name)
 	return is_dns_label(label) && label.p[0] >= 'a'; /* or it could be an address */
 }
 
-int door_name_parse(struct arena *a, struct str text, struct str *name, struct err *e)
+bool door_host_is_valid(struct str host)
+{
+	return host.n <= 253 && door_name_is_valid(certificate_host(host));
+}
+
+static struct str name_normalize(struct arena *a, struct str text)
 {
 	struct str given = str_head(str_trim(text), 256);
 
-	*name = arena_lower(a, str_head(given, given.n - str_ends(given, STR("."))));
+	return arena_lower(a, str_head(given, given.n - str_ends(given, STR("."))));
+}
+
+int door_name_parse(struct arena *a, struct str text, struct str *name, struct err *e)
+{
+	*name = name_normalize(a, text);
 	if (door_name_is_valid(*name))
 		return 0;
 	return err_set(
 		e, EINVAL,
 		"\"%.*s\" is not a host name such as www.example.com: use letters, digits and "
 		"'-', no wildcard, and punycode for other characters",
-		SHOWN(given));
+		SHOWN(str_trim(text)));
 }
 
-static int names_parse(struct arena *a, struct str list, struct strs *out, struct err *e)
+int door_host_parse(struct arena *a, struct str text, struct str *host, struct err *e)
 {
-	for (bool more = true; more;) {
-		struct str text, name;
-
-		more = str_cut(list, ',', &text, &list);
-		if (door_name_parse(a, text, &name, e))
-			return -1;
-		if (strs_has(out, name))
-			continue;
-		if (out->n == DOOR_NAMES_PER_LABEL)
-			return err_set(e, EINVAL, "it takes at most %d names",
-			               DOOR_NAMES_PER_LABEL);
-		strs_add(a, out, name);
-	}
-	return 0;
+	*host = name_normalize(a, text);
+	if (door_host_is_valid(*host))
+		return 0;
+	return err_set(e, EINVAL,
+	               "\"%.*s\" is not a host name such as www.example.com or *.example.com: use "
+	               "letters, digits and '-', and punycode for other characters",
+	               SHOWN(str_trim(text)));
 }
 
 bool door_path_is_valid(struct str path)
@@ -287,143 +295,4 @@ bool door_path_is_valid(struct str path)
 		named = c != '/' && (named || c != '.');
 	}
 	return named && path.n <= DOOR_PATH_MAX;
-}
-
-static int path_parse(struct arena *a, struct str text, struct str *out, struct err *e)
-{
-	*out = arena_lower(a, str_head(text, text.n - str_ends(text, STR("/"))));
-	if (text.n && door_path_is_valid(*out))
-		return 0;
-	return err_set(e, EINVAL,
-	               "\"%.*s\" is not a path such as /api: use up to %d letters, digits and "
-	               "\"/-._~\", and no wildcard",
-	               SHOWN(text), DOOR_PATH_MAX);
-}
-
-static int subnets_check(struct str list, struct err *e)
-{
-	struct cidr subnet;
-	struct str one;
-
-	if (list.n > DOOR_ALLOW_MAX)
-		return err_set(e, EINVAL, "it takes at most %d characters", DOOR_ALLOW_MAX);
-	for (bool more = true; more;) {
-		more = str_cut(list, ',', &one, &list);
-		if (!cidr_or_ip_parse(str_trim(one), &subnet))
-			return err_set(
-				e, EINVAL,
-				"\"%.*s\" is not an address, or a subnet such as 192.0.2.0/24",
-				SHOWN(one));
-	}
-	return 0;
-}
-
-/* Sets `out` if the value is `yes`. */
-static int choice_parse(struct str value, const char *no, const char *yes, bool *out, struct err *e)
-{
-	*out = str_eq_nocase(value, str_of(yes));
-	return *out || str_eq_nocase(value, str_of(no))
-	               ? 0
-	               : err_set(e, EINVAL, "use %s or %s", no, yes);
-}
-
-static int secret_parse(struct str value, struct str *out, struct err *e)
-{
-	*out = value;
-	return str_is_name(value, 1, 64) ? 0 : err_set(e, EINVAL, "give the name of a secret");
-}
-
-/* A stack file may fold a list over several lines. */
-static struct str unfolded(struct arena *a, struct str list)
-{
-	char *line = (char *)arena_str(a, list).p;
-
-	for (size_t i = 0; i < list.n; i++)
-		line[i] = line[i] == '\n' || line[i] == '\r' ? ' ' : line[i];
-	return str_make(line, list.n);
-}
-
-static int label_parse(struct arena *a, struct pair label, struct route_request *out, struct err *e)
-{
-	if (str_is(label.key, LABEL_HTTP_HOST))
-		return names_parse(a, unfolded(a, label.val), &out->names, e);
-	if (str_is(label.key, LABEL_HTTP_REDIRECT))
-		return names_parse(a, unfolded(a, label.val), &out->redirects, e);
-	if (str_is(label.key, LABEL_HTTP_PORT)) {
-		if (str_to_i64(label.val, &out->port) && out->port >= 1 && out->port <= UINT16_MAX)
-			return 0;
-		return err_set(e, EINVAL, "\"%.*s\" is not a number from 1 to 65535",
-		               SHOWN(label.val));
-	}
-	if (str_is(label.key, LABEL_HTTP_PROTOCOL))
-		return choice_parse(label.val, "http", "h2c", &out->h2c, e);
-	if (str_is(label.key, LABEL_HTTP_CERTIFICATE))
-		return secret_parse(label.val, &out->secret, e);
-	if (str_is(label.key, LABEL_HTTP_USERS))
-		return secret_parse(label.val, &out->options.users, e);
-	if (str_is(label.key, LABEL_HTTP "path"))
-		return path_parse(a, label.val, &out->options.path, e);
-	if (str_is(label.key, LABEL_HTTP "strip"))
-		return choice_parse(label.val, "false", "true", &out->options.strip, e);
-	if (str_is(label.key, LABEL_HTTP "sticky"))
-		return choice_parse(label.val, "false", "true", &out->options.sticky, e);
-	if (!str_is(label.key, LABEL_HTTP "allow"))
-		return err_set(e, EINVAL,
-		               "the door knows only host, port, protocol, certificate, path, "
-		               "strip, redirect, allow, users and sticky");
-	out->options.allow = unfolded(a, label.val);
-	return subnets_check(out->options.allow, e);
-}
-
-int route_label_check(struct arena *a, struct pair label, struct err *e)
-{
-	return label_parse(a, label, &(struct route_request){ 0 }, e);
-}
-
-/* The only TCP port that it exposes, or else 80. */
-static int64_t default_port(const struct pairs *exposed)
-{
-	int64_t port = 0, count = 0;
-
-	for (size_t i = 0; i < exposed->n; i++) {
-		struct str number, protocol;
-
-		if (!str_cut(exposed->v[i].key, '/', &number, &protocol) || str_is(protocol, "tcp"))
-			count += str_to_i64(number, &port);
-	}
-	return count == 1 && port >= 1 && port <= UINT16_MAX ? port : 80;
-}
-
-int route_request_parse(struct arena *a, const struct container_config *config,
-                        struct route_request *out, struct err *e)
-{
-	bool any = false;
-
-	*out = (struct route_request){ .port = default_port(&config->exposed_ports) };
-	for (size_t i = 0; i < config->labels.n; i++) {
-		struct pair label = config->labels.v[i];
-
-		if (!str_starts(label.key, STR(LABEL_HTTP)))
-			continue;
-		any = true;
-		if (label_parse(a, label, out, e))
-			return err_wrap(e, "label %.*s", SHOWN(label.key));
-	}
-	if (any && !out->names.n)
-		return err_set(e, EINVAL,
-		               "the labels " LABEL_HTTP "* need " LABEL_HTTP_HOST "=NAME");
-	if (out->options.strip && !out->options.path.n)
-		return err_set(e, EINVAL, "label " LABEL_HTTP "strip needs " LABEL_HTTP "path");
-	for (size_t i = 0; i < out->redirects.n; i++)
-		if (strs_has(&out->names, out->redirects.v[i]))
-			return err_set(e, EINVAL, "%.*s cannot be both a host and a redirect",
-			               SHOWN(out->redirects.v[i]));
-	return 0;
-}
-
-void route_labels_inherit(struct arena *a, const struct pairs *service, struct pairs *container)
-{
-	for (size_t i = 0; i < service->n; i++)
-		if (str_starts(service->v[i].key, STR(LABEL_HTTP)))
-			pairs_set(a, container, service->v[i].key, service->v[i].val);
 }

@@ -9,7 +9,7 @@
  *     door/port/<port>              the id of the backend that has it
  *     door/sealed/binding           struct sealed_credential: KEYID:KEY (RFC 8555, 7.3.4)
  *     door/sealed/former/<id>       the same: the key of an ACME account that is to be deactivated
- *     backend/<container>           struct door_backend
+ *     backend/<container>[/<route>] struct door_backend, one for each of its routes
  *     certificate/<name>            struct certificate
  *     htpasswd/<account>/<secret>   what a door has found wrong in that password file (text)
  *     domain/<account>/<domain>     (empty) the account may claim that name and all below it
@@ -40,6 +40,7 @@
 
 #define LABEL_HTTP             "triton.http."
 #define LABEL_HTTP_HOST        LABEL_HTTP "host"
+#define LABEL_HTTP_TIMEOUT     LABEL_HTTP "timeout"
 #define LABEL_HTTP_PORT        LABEL_HTTP "port"
 #define LABEL_HTTP_PROTOCOL    LABEL_HTTP "protocol"
 #define LABEL_HTTP_CERTIFICATE LABEL_HTTP "certificate"
@@ -61,11 +62,14 @@
 #define DOOR_NAMES_MAX            2048
 #define DOOR_NAMES_PER_ACCOUNT    256
 #define DOOR_NAMES_PER_LABEL      16
+#define DOOR_ROUTES_PER_CONTAINER 8
 #define DOOR_PATH_MAX             200
-#define DOOR_ALLOW_MAX            512       /* bytes of the label */
+#define DOOR_ALLOW_MAX            512  /* bytes of the label */
+#define DOOR_PROXIES_MAX          4096 /* bytes of --trusted-proxy */
+#define DOOR_TIMEOUT_MAX_S        (24 * 3600)
 #define DOOR_LOG_MAX              (1 << 20) /* bytes that one door answers with */
 #define DOOR_CONNECTIONS          20000
-#define DOOR_HOLD_S               30 /* that a request waits for a task; also in door/door.lua */
+#define DOOR_HOLD_S               30 /* that a request waits by default; also in door/door.lua */
 #define DOOR_SPARE_FILES          200
 #define DOOR_BACKENDS_PER_ACCOUNT 6000
 #define DOOR_PEM_MAX              12000 /* a command must fit into one of HAProxy's buffers */
@@ -80,6 +84,7 @@ struct door {
 	struct str acme, acme_ca,
 		email;       /* the directory's URL, empty for none; PEM that it chains to */
 	int64_t connections; /* of each door; 0: DOOR_CONNECTIONS */
+	struct str proxies;  /* subnets whose X-Forwarded-For is believed, separated by commas */
 	struct str account_key, thumbprint; /* sealed PEM; RFC 7638 */
 	struct str binding; /* only in CMD_DOOR_SET: sealed, or "none", or empty to keep it */
 	struct str unknown;
@@ -93,23 +98,29 @@ struct route_options {
 	struct str
 		redirect; /* the name that it leads to, if it is a route of LABEL_HTTP_REDIRECT */
 	bool strip, sticky;
+	int64_t timeout_s; /* of silence, and of waiting for a task; 0: the defaults */
 };
 extern const struct field route_options_fields[];
 
 static inline bool route_has_options(const struct route_options *o)
 {
-	return o->path.n || o->allow.n || o->users.n || o->redirect.n || o->strip || o->sticky;
+	return o->path.n || o->allow.n || o->users.n || o->redirect.n || o->strip || o->sticky ||
+	       o->timeout_s;
 }
 
-/* What the labels ask for. */
+/* What the labels triton.http.* ask for, or those that begin with triton.http.<id>. */
 struct route_request {
-	struct strs names; /* checked, in lower case; empty: no route */
+	struct str id;
+	struct strs names; /* door_host_is_valid() */
 	int64_t port;
-	bool h2c;
+	bool h2c, tls;
 	struct str secret;     /* its name; empty: ACME */
 	struct strs redirects; /* further names, which lead to the first */
 	struct route_options options;
+	bool folded; /* a list has line breaks or empty items; not stored */
 };
+
+DEFINE_LIST(route_requests, struct route_request);
 
 /* Follows its container (store/service/backend.h). */
 struct door_backend {
@@ -148,20 +159,21 @@ bool door_contact_is_example(struct str email);
 bool door_name_is_valid(struct str name);
 /* The same in any case, with or without a final dot. EINVAL. */
 int door_name_parse(struct arena *a, struct str text, struct str *name, struct err *e);
+/* These two also take a wildcard: "*." and a name. It stands for one label. */
+bool door_host_is_valid(struct str host);
+int door_host_parse(struct arena *a, struct str text, struct str *host, struct err *e);
+
+static inline bool door_host_is_wildcard(struct str host)
+{
+	return str_starts(host, STR("*."));
+}
+
 /* Empty, or segments of a-z, 0-9 and "-._~" that each follow a slash and are not all dots. */
 bool door_path_is_valid(struct str path);
 
-/* EINVAL for any label below triton.http. that is unknown or malformed. */
-int route_request_parse(struct arena *a, const struct container_config *config,
-                        struct route_request *out, struct err *e);
-
-/* The same for one label by itself. */
-int route_label_check(struct arena *a, struct pair label, struct err *e);
-
-/* Copies a service's own route labels to its containers. */
-void route_labels_inherit(struct arena *a, const struct pairs *service, struct pairs *container);
-
-struct str door_backend_key(struct arena *a, struct str container);
+/* `owner` is a container's id, or SERVICE/TEMPLATE. The key of its route without an id is the
+ * parent of the others. */
+struct str door_backend_key(struct arena *a, struct str owner, struct str route_id);
 struct str door_plan_problem_key(struct arena *a, struct str node);
 struct str htpasswd_problem_key(struct arena *a, struct str account, struct str secret);
 struct str certificate_key(struct arena *a, struct str name);
@@ -204,7 +216,7 @@ extern const struct field door_report_fields[];
 /* --- `triton door` --- */
 
 struct door_request { /* an empty member keeps its value, and "none" clears it */
-	struct str address, domain, acme, acme_ca, email, acme_eab, connections;
+	struct str address, domain, acme, acme_ca, email, acme_eab, connections, proxies;
 };
 extern const struct field door_request_fields[];
 
@@ -231,6 +243,7 @@ struct door_status {
 	struct str wildcard_problem;
 	int64_t former_accounts; /* at the CA, which are still to be deactivated */
 	struct strs domains;     /* the caller's */
+	struct strs proxies;     /* for operators */
 	LIST_OF(struct door_node_status) nodes;
 	LIST_OF(struct route_status) routes;
 };

@@ -65,6 +65,7 @@ const struct field service_spec_fields[] = {
 	FIELD(112, service_spec, timeout_ns, "timeout_ns", FIELD_OMIT_EMPTY),
 	FIELD_OBJ(223, service_spec, scale, "scale", FIELD_OMIT_EMPTY, scale_policy_fields),
 	FIELD(120, service_spec, schedules_author, "schedules_author", FIELD_OMIT_EMPTY),
+	FIELD(77, service_spec, route_timeout_s, "route_timeout_s", FIELD_OMIT_EMPTY),
 	FIELD_KEEP_UNKNOWN(service_spec, unknown),
 	FIELD_END,
 };

@@ -126,6 +126,7 @@ struct service_spec {
 		networks;          /* empty: the default bridge, the host's network or none */
 	struct str schedule, zone; /* of a job; without a schedule, each update runs it */
 	int64_t timeout_ns;        /* of each scheduled run; 0: none */
+	int64_t route_timeout_s;   /* route_labels_timeout_s() of its tasks */
 	struct scale_policy scale;
 	struct str schedules_author; /* id of the user who wrote what it says about the snapshots of
 	                                its volumes; empty: the account, or it is not known */

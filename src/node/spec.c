@@ -4,9 +4,9 @@
 
 #include "base/size.h"
 #include "codec/crypto/sha256.h"
-#include "model/door.h"
 #include "model/oom.h"
 #include "model/package.h"
+#include "model/route_labels.h"
 #include "model/share.h"
 #include "model/vm.h"
 #include "node/net/etc.h"
@@ -19,6 +19,7 @@
 
 #include <errno.h>
 #include <unistd.h>
+#include <sys/param.h>
 
 static const char default_path[] = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
@@ -422,8 +423,8 @@ void spec_make(struct arena *a, const struct container *c, struct runtime_spec *
 		strs_add(a, &s->args, c->args.v[i]);
 	s->health_args = health_args(a, &c->config);
 	s->health = c->config.healthcheck;
-	if (c->task.id.n && pairs_get(&c->config.labels, STR(LABEL_HTTP_HOST))) /* requests may be waiting for it */
-		s->health_eager_ms = DOOR_HOLD_S * 1000;
+	if (c->task.id.n && route_labels_present(&c->config.labels)) /* requests may be waiting for it */
+		s->health_eager_ms = MAX(route_labels_timeout_s(&c->config), DOOR_HOLD_S) * 1000;
 	mounts(a, c, s);
 	secret_mounts_add(a, c, s);
 	spec_limits(a, c, s);

@@ -1,7 +1,7 @@
 /* The order of a plan, and which tasks come and go in each slot. */
 #include "sched/rollout_private.h"
 
-#include "model/door.h"
+#include "model/route_labels.h"
 
 #include "sched/job_run.h"
 
@@ -19,10 +19,10 @@ static void condemn(struct plan *p, struct task *t, struct str why)
 static int64_t port_patience_ns(const struct plan *p)
 {
 	const struct service_spec *spec = &p->s->spec;
-	bool is_routed = pairs_get(&spec->labels, STR(LABEL_HTTP_HOST));
+	bool is_routed = spec->route_timeout_s || route_labels_present(&spec->labels);
 
 	return (spec->scale.max && !spec->scale.min) || (is_routed && p->any_has_listened)
-	               ? DOOR_HOLD_S * NS_PER_SECOND
+	               ? (spec->route_timeout_s ?: DOOR_HOLD_S) * NS_PER_SECOND
 	               : PROBE_PATIENCE_NS;
 }
 

@@ -22,7 +22,7 @@ const char door_usage[] =
 	"       triton door log [-f] [--tail N] [NAME]\n"
 	"       triton door enable [--domain DOMAIN] [--address IP] [--email ADDRESS]\n"
 	"                          [--acme URL] [--acme-ca FILE] [--acme-eab FILE]\n"
-	"                          [--connections N]\n"
+	"                          [--connections N] [--trusted-proxy CIDR,...]\n"
 	"       triton door renew NAME\n"
 	"       triton door disable\n"
 	"\n"
@@ -48,6 +48,9 @@ const struct option door_options[] = {
 	             "enable: the CA's external account binding, as KEYID:KEY"),
 	OPTION_VALUE(admin, door.connections, "connections", 0, "N",
 	             "enable: the most that each door takes (default 20000)"),
+	OPTION_VALUE(
+		admin, door.proxies, "trusted-proxy", 0, "CIDR,...",
+		"enable: believe the X-Forwarded-For of a CDN or load balancer at these addresses"),
 	OPTION_SWITCH(admin, follow, "follow", 'f', "log: wait for new requests"),
 	OPTION_VALUE(admin, tail, "tail", 'n', "N", "log: the last N requests (default 100)"),
 	ADMIN_OPTIONS,
@@ -115,6 +118,8 @@ static void print(struct admin *c, const struct door_status *s)
 		puts("The door is off.");
 	if (s->domains.n)
 		printf("Your domains: %.*s\n", STR_ARG(strs_join(&c->arena, &s->domains, ' ')));
+	if (s->proxies.n)
+		printf("Trusted proxies: %.*s\n", STR_ARG(strs_join(&c->arena, &s->proxies, ' ')));
 	if (s->problem.n)
 		printf("Its last update failed: %.*s\n",
 		       STR_ARG(table_clean(&c->arena, s->problem)));
@@ -187,9 +192,12 @@ static int file_setting(struct admin *c, const char *path, struct str *out, stru
 
 static int door_enable(struct admin *c, char **word, struct err *e)
 {
-	struct door_request in = { str_of(c->door.address), str_of(c->door.domain),
-		                   str_of(c->door.acme), .email = str_of(c->door.email),
-		                   .connections = str_of(c->door.connections) };
+	struct door_request in = { str_of(c->door.address),
+		                   str_of(c->door.domain),
+		                   str_of(c->door.acme),
+		                   .email = str_of(c->door.email),
+		                   .connections = str_of(c->door.connections),
+		                   .proxies = str_of(c->door.proxies) };
 	struct door_status now;
 
 	(void)word;
@@ -228,7 +236,7 @@ static int door_renew(struct admin *c, char **word, struct err *e)
 	struct door_status now;
 	struct str name;
 
-	if (door_name_parse(&c->arena, str_of(word[0]), &name, e) ||
+	if (door_host_parse(&c->arena, str_of(word[0]), &name, e) ||
 	    admin_do(c, "POST", admin_path(c, PATH "/renew/", word[0], ""), e) ||
 	    await(c, certified, name, &now, e))
 		return -1;

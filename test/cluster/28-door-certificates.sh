@@ -101,6 +101,10 @@ test_preview_sites_share_a_wildcard_once_the_domain_is_delegated() {
 	is "$(ca_requests /order-plz)" "$orders"
 	is "$(status_of 2 pr2.ann.apps.test --http1.1 -H 'Host: pr1.ann.apps.test')" 200 # as browsers ask
 	refused "unrecognized name" get 2 pr4.ann.apps.test
+	app ann any 1 -l 'triton.http.host=*.ann.apps.test'
+	until_is 10 any get 2 pr4.ann.apps.test
+	is "$(ca_requests /order-plz)" "$orders"
+	as ann rm -f any
 
 	app bob home 1 -l triton.http.host=bob.apps.test # by HTTP-01, at the address that triton gives
 	until_is 30 home get 1 bob.apps.test

@@ -162,8 +162,12 @@ test_a_door_of_the_last_release_serves_beside_this_one() {
 	! get 1 unknown.example.test
 	operator door log --json | jq -e '.status > 0'
 	is "$(problems door)" ""
+	site bob any 'host=*.bob.test'
+	until_ok 10 eval 'problems door | grep "too old for wildcards"'
+	is "$(get 1 first.bob.test)" first
 
 	operator system add "$(door_image)"
 	operator door enable
+	until_is 10 any get 1 unknown.bob.test
 	is "$(get 1 first.bob.test) $(get 2 n9.example.test / -u ann:word)" "first large"
 }

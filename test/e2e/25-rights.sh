@@ -131,6 +131,10 @@ test_a_container_that_joins_a_route_cannot_widen_its_allow_list() {
 	refused "may not usehostname on /me/hostnames/example.test" ci create "${site[@]}" busybox true
 	refused "may not usehostname" ci create -l triton.http.host=a.staging.example.test \
 		-l triton.http.redirect=example.test busybox true
+	ci create -l 'triton.http.host=*.staging.example.test' busybox true
+	refused "may not usehostname" ci create -l 'triton.http.host=*.example.test' busybox true
+	refused "may not usehostname" ci create -l triton.http.host=a.staging.example.test \
+		-l triton.http.other.host=example.test busybox true
 }
 
 names() { seq -s, -f "$1%g.example.test" "$2"; } # PREFIX COUNT

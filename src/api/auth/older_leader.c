@@ -5,6 +5,7 @@
 #include "base/version.h"
 #include "model/binds.h"
 #include "model/placeholder.h"
+#include "model/route_labels.h"
 #include "store/gate/judge.h"
 #include "store/gate/route_book.h"
 #include "store/service/routes.h"
@@ -21,11 +22,13 @@ static int route_limits_check(struct view_txn *t, struct str login, const struct
 {
 	size_t added, own = 0, served = 0, backends = 0;
 	auto_arena a = ARENA_INIT;
+	struct route_requests wanted;
 	struct route_request want;
 	struct routes all;
 
-	if (route_request_parse(&a, &c->config, &want, NULL) || !want.names.n)
+	if (route_labels_parse(&a, &c->config, &wanted, NULL) || !wanted.n)
 		return 0;
+	want = wanted.v[0]; /* further ones need a leader that has the gate */
 	if (routes_read(t, &a, &all, e))
 		return -1;
 	added = want.names.n + want.redirects.n;
@@ -50,8 +53,7 @@ int older_leader_check(struct req *r, const struct container *c, struct err *e)
 	auto_view t = { 0 };
 	struct judge j;
 
-	if ((!p->user.n && !pairs_get(&c->config.labels, STR(LABEL_HTTP_HOST))) ||
-	    leader_has_gate(r))
+	if ((!p->user.n && !route_labels_present(&c->config.labels)) || leader_has_gate(r))
 		return 0;
 	if (api_view(r, &t, e) || route_limits_check(&t, p->login, c, e))
 		return -1;

@@ -92,6 +92,8 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 		p.name = route->name;
 		if (route->secret.n)
 			check_secret(s, p, route);
+		else if (!route->certificate.name.n)
+			problem_reportf(s, p, ROUTE_NO_WILDCARD);
 		else
 			check_acme(s, &all.door, p, &route->certificate);
 	}

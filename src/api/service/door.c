@@ -2,7 +2,9 @@
 #include "api/create_steps.h"
 
 #include "api/object/blobs.h"
+#include "base/domain.h"
 #include "base/version.h"
+#include "model/route_labels.h"
 #include "store/secret.h"
 #include "store/service/routes.h"
 
@@ -49,36 +51,62 @@ static int secret_check(struct req *r, struct view_txn *t, const char *label, st
 	               label, STR_ARG(name));
 }
 
+static int records_check(struct req *r, const struct route_request *want, struct err *e)
+{
+	int records = route_request_records(want);
+
+	return records_need(
+		r, records,
+		records == RECORDS_DOOR ? "label " LABEL_HTTP_HOST : "a route with options", e);
+}
+
+static int route_check(struct req *r, struct view_txn *t, const struct door *door,
+                       const struct route_request *want, struct strs *warnings, struct err *e)
+{
+	struct arena *a = &r->arena;
+	struct strs hosts = route_request_hosts(a, want);
+	struct str certificate = route_label(a, want, "certificate");
+
+	for (const struct str *host = hosts.v; host < hosts.v + hosts.n; host++) {
+		if (ownership_check(t, door, who(r)->login, *host, e))
+			return -1;
+		if (door_host_is_wildcard(*host) && !want->secret.n &&
+		    !(door->domain.n && host_in_domain(*host, door->domain)))
+			strs_add(a, warnings,
+			         arena_printf(a,
+			                      "The door cannot order a certificate for %.*s; name "
+			                      "a secret in %s",
+			                      STR_ARG(*host), certificate.p));
+	}
+	return secret_check(r, t, certificate.p, want->secret, e)
+	               ?: secret_check(r, t, route_label(a, want, "users").p, want->options.users,
+	                               e);
+}
+
 int door_route_check(struct req *r, const struct container *c, struct strs *warnings, struct err *e)
 {
 	auto_arena scratch = ARENA_INIT;
-	struct route_request want;
+	struct route_requests wanted;
 	auto_view t = { 0 };
 	struct door door;
 
-	if (route_request_parse(&scratch, &c->config, &want, e))
+	if (route_labels_parse(&scratch, &c->config, &wanted, e))
 		return -1;
-	if (!want.names.n)
+	if (!wanted.n)
 		return 0;
 	if (!has_own_network(c))
 		return err_set(e, EINVAL,
 		               "label " LABEL_HTTP_HOST
 		               " needs a network; it cannot be used with --network %.*s",
 		               STR_ARG(str_head(c->host.network_mode, 22)));
-	if ((want.redirects.n || route_has_options(&want.options)) &&
-	    records_need(r, RECORDS_ROUTES, "a route with options", e))
-		return -1;
-	for (size_t i = 0; i < want.redirects.n; i++)
-		strs_add(&scratch, &want.names, want.redirects.v[i]);
-	if (records_need(r, RECORDS_DOOR, "label " LABEL_HTTP_HOST, e) || api_view(r, &t, e) ||
-	    door_read(&t, &scratch, &door, e))
-		return -1;
-	for (size_t i = 0; i < want.names.n; i++)
-		if (ownership_check(&t, &door, who(r)->login, want.names.v[i], e))
+	for (size_t i = 0; i < wanted.n; i++)
+		if (records_check(r, &wanted.v[i], e))
 			return -1;
-	if (secret_check(r, &t, LABEL_HTTP_CERTIFICATE, want.secret, e) ||
-	    secret_check(r, &t, LABEL_HTTP_USERS, want.options.users, e))
+	if (api_view(r, &t, e) || door_read(&t, &scratch, &door, e))
 		return -1;
+	for (size_t i = 0; i < wanted.n; i++)
+		if (route_check(r, &t, &door, &wanted.v[i], warnings, e))
+			return -1;
 	if (!door.enabled)
 		strs_add(&r->arena, warnings,
 		         STR("The door is off, so " LABEL_HTTP_HOST " has no effect "

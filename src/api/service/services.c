@@ -6,13 +6,13 @@
 #include "base/rand.h"
 #include "base/version.h"
 #include "model/binds.h"
-#include "model/door.h"
 #include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/network_ids.h"
 #include "model/node_volume.h"
 #include "model/placeholder.h"
 #include "model/reach.h"
+#include "model/route_labels.h"
 #include "sched/job_run.h"
 #include "sched/rules.h"
 #include "sched/scale.h"
@@ -275,11 +275,11 @@ static int container_plan(struct req *r, struct service_request *q, struct conta
 static int64_t probe_port(struct arena *a, const struct service_spec *spec,
                           const struct container *c)
 {
-	struct route_request route;
+	struct route_requests routes;
 
-	if (!mode_is_job(spec->mode) && route_request_parse(a, &c->config, &route, NULL) == 0 &&
-	    route.names.n)
-		return route.port;
+	route_labels_parse(a, &c->config, &routes, NULL);
+	if (!mode_is_job(spec->mode) && routes.n)
+		return routes.v[0].port;
 	for (size_t i = 0; i < spec->ports.n && !mode_is_job(spec->mode); i++)
 		if (str_is(spec->ports.v[i].protocol, "tcp"))
 			return spec->ports.v[i].target;
@@ -395,7 +395,7 @@ static int scale_read(struct req *r, const struct service *old, bool from_stack,
 		return 0;
 	if (q->spec.mode != MODE_REPLICATED)
 		return err_set(e, EINVAL, "the labels " LABEL_SCALE "* need the mode replicated");
-	if ((!p->min || p->requests) && !pairs_get(tasks, STR(LABEL_HTTP_HOST)))
+	if ((!p->min || p->requests) && !route_labels_present(tasks))
 		return err_set(e, EINVAL,
 		               "label " LABEL_SCALE "%s needs " LABEL_HTTP_HOST
 		               ", since only the door sees requests",
@@ -454,6 +454,7 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 	if (api_service_plan(r, old, q, pull, &put, e))
 		return -1;
 	c->task.probe_port = probe_port(a, &q->spec, c);
+	q->spec.route_timeout_s = route_labels_timeout_s(&c->config);
 	if (service_author_keep(r, old, c, &q->create.warnings, e))
 		return -1;
 	shared_volumes_warn(r, q, c);

@@ -16,6 +16,7 @@
 #include "node/report.h"
 #include "os/net/netns.h"
 #include "os/ns.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -452,6 +453,10 @@ static struct str plans_problem(struct node_role *n)
 			           "replace it with `docker service update --force " DOOR_NAME "`");
 		if (k->owed_ms)
 			scan_within(n, left_ms);
+		if (k->greeted && !k->delivery.takes_changes && routes_need_new_door(&self.routes))
+			problem = STR(
+				"its door is too old for wildcards, timeouts, HTTPS to containers "
+				"and trusted proxies; update the door's image");
 		if (k->problem[0])
 			problem = str_of(k->problem);
 	}
@@ -647,18 +652,29 @@ void door_sync(struct node_role *n)
 	}
 }
 
-bool door_leads_to(struct view_txn *t, struct str container)
+static bool is_in_use(const struct door_backend *b)
 {
 	auto_arena a = ARENA_INIT;
-	struct door_backend b = { 0 };
 
-	if (!self.count ||
-	    view_get(t, &a, door_backend_key(&a, container), door_backend_fields, &b, NULL) != 1)
-		return false;
 	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
 		if (!k->greeted || k->stopping || (k->serving && k->stale) ||
-		    map_count(&k->delivery.behind, b.account) ||
-		    map_get(&k->draining, arena_printf(&a, "%d", (int)b.door_port)))
+		    map_count(&k->delivery.behind, b->account) ||
+		    map_get(&k->draining, arena_printf(&a, "%d", (int)b->door_port)))
+			return true;
+	return false;
+}
+
+bool door_leads_to(struct view_txn *t, struct str container)
+{
+	auto_records all = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct door_backend b;
+
+	if (!self.count || !container.n)
+		return false;
+	all = view_records(t, door_backend_key(&a, container, STR_NONE), door_backend_fields, NULL);
+	while (RECORDS_NEXT(&all, &b))
+		if (is_in_use(&b))
 			return true;
 	return false;
 }

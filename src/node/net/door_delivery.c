@@ -220,7 +220,10 @@ static bool may_open(struct planner *p, struct str account)
 
 static bool may_add(struct planner *p, const struct host *h)
 {
-	if (map_count(&p->bytes_of, h->account) < ACCOUNT_BYTES) {
+	bool is_early =
+		door_host_is_wildcard(h->name) && map_count(&p->d->behind, h->account) == UNSENT;
+
+	if (!is_early && map_count(&p->bytes_of, h->account) < ACCOUNT_BYTES) {
 		if (p->bytes + host_bytes(h) <= PLAN_BYTES)
 			return true;
 		p->full = true;
@@ -285,13 +288,28 @@ static void host_consider(struct planner *p, const struct host *h)
 		host_add(p, h);
 }
 
+static void hosts_consider(struct planner *p, const struct hosts *all, bool wildcards)
+{
+	size_t first = p->d->turn;
+
+	for (size_t i = 0; i < all->n; i++) {
+		const struct host *h = &all->v[(first + i) % all->n];
+		bool was_full = p->full;
+
+		if (!h->left_out && door_host_is_wildcard(h->name) == wildcards)
+			host_consider(p, h);
+		if (p->full && !was_full)
+			p->d->turn = (size_t)(h - all->v);
+	}
+}
+
 struct delivery_outcome delivery_plan(struct delivery *d, struct arena *a,
                                       const struct delivery_wants *wants, struct door_plan *plan)
 {
-	struct planner p = { d, a, wants, plan, .bytes = pairs_bytes(&plan->nodes) };
+	struct planner p = { d, a, wants, plan,
+		             .bytes = pairs_bytes(&plan->nodes) + plan->proxies.n };
 	struct hosts all = hosts_of(a, &wants->sites);
 	struct delivery_outcome out = { 0 };
-	size_t first = d->turn;
 
 	plan->changes = d->takes_changes;
 	plan->sites.v = arena_new_n(a, struct door_site, wants->sites.n);
@@ -299,17 +317,12 @@ struct delivery_outcome delivery_plan(struct delivery *d, struct arena *a,
 	if (!d->takes_changes)
 		p.bytes += largest_accounts_leave_out(&all);
 	gone_add(&p, &all);
-	for (size_t i = 0; i < all.n; i++) {
-		const struct host *h = &all.v[(first + i) % all.n];
-		bool was_full = p.full;
-
+	for (size_t i = 0; i < all.n; i++)
 		if (all.v[i].left_out)
 			out.left_out = all.v[i].account;
-		if (!h->left_out)
-			host_consider(&p, h);
-		if (p.full && !was_full)
-			d->turn = (size_t)(h - all.v);
-	}
+	/* A wildcard that came before the names below it would get their requests, unguarded. */
+	hosts_consider(&p, &all, false);
+	hosts_consider(&p, &all, true);
 	map_release(&p.bytes_of);
 	map_release(&p.secret_bytes_of);
 	out.bytes = p.bytes;

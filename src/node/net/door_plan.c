@@ -134,16 +134,18 @@ static struct door_site site_of(struct arena *a, const struct route *route)
 	return site;
 }
 
+/* An older door would send plain HTTP to a port that expects TLS. */
 static void servers_of(struct arena *a, const struct route *route, const struct map *open,
-                       struct door_site *site)
+                       bool door_has_tls, struct door_site *site)
 {
 	site->servers.v = arena_new_n(a, struct door_server, route->backends.n);
 	for (size_t i = 0; i < route->backends.n; i++) {
 		const struct door_backend *b = route->backends.v[i];
 
-		if (b->ready && !route->options.redirect.n && map_get(open, b->container))
+		if (b->ready && !route->options.redirect.n && map_get(open, b->container) &&
+		    (door_has_tls || !b->route.tls))
 			site->servers.v[site->servers.n++] =
-				(struct door_server){ b->door_port, b->route.h2c };
+				(struct door_server){ b->door_port, b->route.h2c, b->route.tls };
 	}
 }
 
@@ -164,9 +166,11 @@ struct delivery_outcome door_plan_make(struct node_role *n, struct view_txn *t, 
 			continue;
 		o.routes[wants.sites.n] = route;
 		wants.sites.v[wants.sites.n] = site_of(a, route);
-		servers_of(a, route, open, &wants.sites.v[wants.sites.n++]);
+		servers_of(a, route, open, d->takes_changes, &wants.sites.v[wants.sites.n++]);
 	}
 	plan->thumbprint = routes->door.thumbprint;
+	plan->proxies = routes->door.proxies;
+	plan->api_name = routes->door.api_name;
 	outcome = delivery_plan(d, a, &wants, plan);
 	map_release(&o.texts);
 	return outcome;

@@ -179,6 +179,7 @@ COMMAND(cmd_door_set)
 
 	if (operators_only(c, e) || records_require(c, RECORDS_DOOR, "the door", e) ||
 	    txn_get(c->t, c->a, STR(KEY_DOOR), door_fields, &was, e) < 0 ||
+	    (door->proxies.n && records_require(c, RECORDS_SITES, "trusted proxies", e)) ||
 	    domain_is_free(c, STR_NONE, door->domain, e) ||
 	    (door->enabled && !door->address.n && ports_are_free(c, e)))
 		return -1;

@@ -4,8 +4,8 @@
 #include "codec/rec.h"
 #include "model/binds.h"
 #include "model/build.h"
-#include "model/door.h"
 #include "model/node_volume.h"
+#include "model/route_labels.h"
 
 static enum effect_kind volume_kind(const struct container *ct, const struct mount_point *m)
 {
@@ -48,21 +48,26 @@ static void effect_add(struct arena *a, enum effect_kind kind, struct str object
 		             (struct effect){ .kind = kind, .object = object, .manner = manner });
 }
 
+static void route_add(struct arena *a, const struct route_request *route, struct effects *out)
+{
+	struct str manner =
+		rec_encode_arena(a, door_backend_fields, &(struct door_backend){ .route = *route });
+	struct strs hosts = route_request_hosts(a, route);
+
+	for (size_t i = 0; i < hosts.n; i++)
+		effect_add(a, EFFECT_ROUTE, hosts.v[i], manner, out);
+	effect_add(a, EFFECT_ROUTE_SECRET, route->secret, STR("certificate"), out);
+	effect_add(a, EFFECT_ROUTE_SECRET, route->options.users, STR("users"), out);
+}
+
 /* Labels that do not parse give no route (store/service/backend.c). */
 static void routes_add(struct arena *a, const struct container *ct, struct effects *out)
 {
-	struct route_request route;
-	struct str manner;
+	struct route_requests routes;
 
-	if (route_request_parse(a, &ct->config, &route, NULL) || !route.names.n)
-		return;
-	manner = rec_encode_arena(a, door_backend_fields, &(struct door_backend){ .route = route });
-	for (size_t i = 0; i < route.names.n; i++)
-		effect_add(a, EFFECT_ROUTE, route.names.v[i], manner, out);
-	for (size_t i = 0; i < route.redirects.n; i++)
-		effect_add(a, EFFECT_ROUTE, route.redirects.v[i], manner, out);
-	effect_add(a, EFFECT_ROUTE_SECRET, route.secret, STR("certificate"), out);
-	effect_add(a, EFFECT_ROUTE_SECRET, route.options.users, STR("users"), out);
+	route_labels_parse(a, &ct->config, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++)
+		route_add(a, &routes.v[i], out);
 }
 
 static void namespace_add(struct arena *a, const char *which, struct str mode, struct effects *out)

@@ -2,8 +2,8 @@
 
 #include "base/map_values.h"
 #include "codec/rec.h"
-#include "model/door.h"
 #include "model/keys.h"
+#include "model/route_labels.h"
 #include "store/db.h"
 #include "store/gate/changes.h"
 
@@ -139,7 +139,7 @@ static int turnover_add(struct turnover *x, struct changes *all, const struct ch
                         struct err *e)
 {
 	struct container ct = { 0 };
-	struct door_backend b = { 0 };
+	struct route_requests routes;
 	struct str now = STR_NONE;
 
 	if (txn_get_raw(all->t, change->key, &now, e) < 0)
@@ -149,14 +149,17 @@ static int turnover_add(struct turnover *x, struct changes *all, const struct ch
 		record_count(&x->is, now, 1);
 		return 0;
 	}
-	if (change->was.p || !now.p || str_find_str(now, STR(LABEL_HTTP_HOST)) < 0)
+	if (change->was.p || !now.p || str_find_str(now, STR(LABEL_HTTP)) < 0)
 		return 0;
 	if (change_after(all, change, container_fields, &ct, e) < 0)
 		return -1;
-	b.account = ct.account;
-	if (!txn_has(all->t, door_backend_key(&all->a, ct.id)) &&
-	    route_request_parse(&all->a, &ct.config, &b.route, NULL) == 0 && b.route.names.n)
-		backend_count(&x->wanted, &b, 1);
+	route_labels_parse(&all->a, &ct.config, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++) {
+		struct door_backend b = { .account = ct.account, .route = routes.v[i] };
+
+		if (!txn_has(all->t, door_backend_key(&all->a, ct.id, b.route.id)))
+			backend_count(&x->wanted, &b, 1);
+	}
 	return 0;
 }
 

@@ -1,6 +1,7 @@
 #include "store/service/backend.h"
 
 #include "codec/rec.h"
+#include "model/route_labels.h"
 #include "sched/rollout.h"
 #include "store/cmd.h"
 #include "store/service/routes.h"
@@ -55,20 +56,38 @@ static bool is_ready(const struct container *ct)
 	       (!ct->health.n || str_is(ct->health, "healthy"));
 }
 
-int door_backend_save(struct command_env *c, const struct container *ct, struct err *e)
+/* The keys of all its backends. */
+static int backend_keys(struct command_env *c, struct str owner, struct strs *out, struct err *e)
 {
-	struct door_backend was = { 0 },
-			    b = { .container = ct->id, .account = ct->account, .node = ct->node };
-	const struct endpoint_settings *gateway = container_gateway(ct);
-	struct str key;
+	struct str first = door_backend_key(c->a, owner, STR_NONE);
 
-	if (!pairs_get(&ct->config.labels, STR(LABEL_HTTP_HOST)) || !records_known(c, RECORDS_DOOR))
-		return 0;
-	/* Older releases let any label in. */
-	if (ct->task.retired || route_request_parse(c->a, &ct->config, &b.route, NULL) ||
-	    (route_has_options(&b.route.options) && !records_known(c, RECORDS_ROUTES)))
-		return door_backend_forget(c, ct, e);
-	key = door_backend_key(c->a, ct->id);
+	if (txn_keys(c->t, c->a, key_prefix(c->a, KEY_DOOR_BACKEND, owner), SIZE_MAX, out, e))
+		return -1;
+	if (txn_has(c->t, first))
+		strs_add(c->a, out, first);
+	return 0;
+}
+
+/* Older releases let any label in, so a container may have some that give it no route. */
+static struct route_requests routes_of(struct command_env *c, const struct container *ct)
+{
+	struct route_requests routes;
+
+	route_labels_parse(c->a, &ct->config, &routes, NULL);
+	for (size_t i = 0; i < routes.n; i++)
+		if (!records_known(c, route_request_records(&routes.v[i])))
+			return (struct route_requests){ 0 };
+	return routes;
+}
+
+static int backend_save(struct command_env *c, const struct container *ct,
+                        const struct route_request *route, struct err *e)
+{
+	struct door_backend was = { 0 };
+	struct door_backend b = { ct->id, ct->account, ct->node, .route = *route };
+	const struct endpoint_settings *gateway = container_gateway(ct);
+	struct str key = door_backend_key(c->a, ct->id, route->id);
+
 	if (txn_get(c->t, c->a, key, door_backend_fields, &was, e) < 0)
 		return -1;
 	b.door_port = was.door_port;
@@ -88,15 +107,35 @@ int door_backend_save(struct command_env *c, const struct container *ct, struct 
 	return door_touch(c, e);
 }
 
+int door_backend_save(struct command_env *c, const struct container *ct, struct err *e)
+{
+	struct route_requests routes;
+
+	if (!route_labels_present(&ct->config.labels) || !records_known(c, RECORDS_DOOR))
+		return 0;
+	routes = routes_of(c, ct);
+	if (ct->task.retired || !routes.n)
+		return door_backend_forget(c, ct, e);
+	for (size_t i = 0; i < routes.n; i++)
+		if (backend_save(c, ct, &routes.v[i], e))
+			return -1;
+	return 0;
+}
+
 int door_backend_forget(struct command_env *c, const struct container *ct, struct err *e)
 {
-	struct str key = door_backend_key(c->a, ct->id);
-	struct door_backend b = { 0 };
-	int found = txn_get(c->t, c->a, key, door_backend_fields, &b, e);
+	struct strs keys;
 
-	if (found <= 0)
-		return found;
-	return txn_del(c->t, key, e) ?: txn_del(c->t, port_key(c, b.door_port), e) ?: door_touch(c, e);
+	if (backend_keys(c, ct->id, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++) {
+		struct door_backend b = { 0 };
+
+		if (txn_get(c->t, c->a, keys.v[i], door_backend_fields, &b, e) < 0 ||
+		    txn_del(c->t, keys.v[i], e) || txn_del(c->t, port_key(c, b.door_port), e))
+			return -1;
+	}
+	return keys.n ? door_touch(c, e) : 0;
 }
 
 static struct strs templates_wanted(struct arena *a, const struct rollout *r)
@@ -112,26 +151,51 @@ static struct strs templates_wanted(struct arena *a, const struct rollout *r)
 	return hashes;
 }
 
-static int template_backend_save(struct command_env *c, const struct service *s, struct str hash,
-                                 struct err *e)
+/* Writes `b` if it is new, or if the service has changed what it says. */
+static int template_backend_save(struct command_env *c, const struct service *s, struct str key,
+                                 struct door_backend b, struct err *e)
 {
-	struct str key = key_make(c->a, KEY_DOOR_BACKEND, s->id, hash);
 	struct str scaled = s->spec.scale.max ? s->id : STR_NONE;
 	bool holds = s->spec.mode == MODE_GLOBAL ||
 	             (s->spec.mode == MODE_REPLICATED && (s->spec.replicas || scaled.n));
-	struct door_backend b = { .account = s->account };
-	struct task_template t = { 0 };
-	int found = txn_get(c->t, c->a, key, door_backend_fields, &b, e);
 
-	if (found < 0 || (!found && template_get(c, s, hash, &t, e) < 0))
-		return -1;
-	if (found ? b.holds == holds && str_eq(b.scaled, scaled)
-	          : route_request_parse(c->a, &t.container.config, &b.route, NULL) ||
-	                    !b.route.names.n)
+	if (b.holds == holds && str_eq(b.scaled, scaled) && txn_has(c->t, key))
 		return 0;
 	b.holds = holds;
 	b.scaled = scaled;
 	return txn_put(c->t, key, door_backend_fields, &b, e) ?: door_touch(c, e);
+}
+
+/* The template is read only while it has no backends. */
+static int template_follow(struct command_env *c, const struct service *s, struct str hash,
+                           struct err *e)
+{
+	struct str owner = arena_printf(c->a, "%.*s/%.*s", STR_ARG(s->id), STR_ARG(hash));
+	struct route_requests routes;
+	struct task_template t = { 0 };
+	struct strs keys;
+
+	if (backend_keys(c, owner, &keys, e))
+		return -1;
+	for (size_t i = 0; i < keys.n; i++) {
+		struct door_backend b = { 0 };
+
+		if (txn_get(c->t, c->a, keys.v[i], door_backend_fields, &b, e) < 0 ||
+		    template_backend_save(c, s, keys.v[i], b, e))
+			return -1;
+	}
+	if (keys.n)
+		return 0;
+	if (template_get(c, s, hash, &t, e) < 0)
+		return -1;
+	routes = routes_of(c, &t.container);
+	for (size_t i = 0; i < routes.n; i++) {
+		struct door_backend b = { .account = s->account, .route = routes.v[i] };
+
+		if (template_backend_save(c, s, door_backend_key(c->a, owner, b.route.id), b, e))
+			return -1;
+	}
+	return 0;
 }
 
 int door_service_follow(struct command_env *c, const struct rollout *r, struct err *e)
@@ -144,13 +208,16 @@ int door_service_follow(struct command_env *c, const struct rollout *r, struct e
 	if (txn_keys(c->t, c->a, prefix, SIZE_MAX, &keys, e))
 		return -1;
 	for (size_t i = 0; i < keys.n; i++) {
-		if (strs_has(&wanted, str_drop(keys.v[i], prefix.n)))
+		struct str hash, route_id;
+
+		str_cut(str_drop(keys.v[i], prefix.n), '/', &hash, &route_id);
+		if (strs_has(&wanted, hash))
 			continue;
 		if (txn_del(c->t, keys.v[i], e) || door_touch(c, e))
 			return -1;
 	}
 	for (size_t i = 0; i < wanted.n; i++)
-		if (template_backend_save(c, r->service, wanted.v[i], e))
+		if (template_follow(c, r->service, wanted.v[i], e))
 			return -1;
 	return 0;
 }

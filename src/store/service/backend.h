@@ -1,4 +1,4 @@
-/* Keeps the door's record of a container (struct door_backend, model/door.h) in step with it. */
+/* Keeps the door's records of a container (struct door_backend, model/door.h) in step with it. */
 #ifndef STORE_SERVICE_BACKEND_H
 #define STORE_SERVICE_BACKEND_H
 
@@ -8,8 +8,8 @@
 int door_backend_save(struct command_env *c, const struct container *ct, struct err *e);
 int door_backend_forget(struct command_env *c, const struct container *ct, struct err *e);
 
-/* Gives each version of a service that is meant to run a backend without a container, under
- * backend/<service>/<template>. It is never ready, and keeps the names while no task has them. */
+/* Gives each version of a service that is meant to run backends without a container, under
+ * backend/<service>/<template>. They are never ready, and keep the names while no task has them. */
 struct rollout;
 int door_service_follow(struct command_env *c, const struct rollout *r, struct err *e);
 

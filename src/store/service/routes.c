@@ -8,11 +8,13 @@
 #include "model/command.h"
 #include "model/keys.h"
 #include "model/pool.h"
+#include "model/route_labels.h"
 #include "store/secret.h"
 #include "store/service/route_guard.h"
 #include "store/view_records.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 int door_read(struct view_txn *t, struct arena *a, struct door *out, struct err *e)
 {
@@ -252,6 +254,7 @@ static void options_gather(struct arena *a, struct route *route)
 		guards_add(a, route, &b->route.options);
 		o->strip |= b->route.options.strip;
 		o->sticky |= b->route.options.sticky;
+		o->timeout_s = MAX(o->timeout_s, b->route.options.timeout_s);
 		route->h2c |= b->route.h2c;
 	}
 	o->redirect = is_host ? STR_NONE : o->redirect;
@@ -320,19 +323,34 @@ void route_use_wildcard(struct route *route, struct certificate wildcard)
 	}
 }
 
-/* Each name below LOGIN.DOMAIN is covered by the wildcard of its parent. */
+static bool is_below_login(const struct door *door, struct str name)
+{
+	struct str label, parent;
+
+	str_cut(name, '.', &label, &parent);
+	return door->domain.n && parent.n != door->domain.n && host_in_domain(parent, door->domain);
+}
+
+/* Each name below LOGIN.DOMAIN is covered by the wildcard of its parent. No other wildcard can be
+ * ordered, since that takes a record in the DNS. */
 static int wildcards_read(struct view_txn *t, struct arena *a, struct routes *all, struct err *e)
 {
-	bool can_order = all->door.acme.n && has_dns_server(t, a);
+	bool can_order = all->door.domain.n && all->door.acme.n && has_dns_server(t, a);
 
 	for (struct route *route = all->v; route < all->v + all->n; route++) {
 		struct certificate wildcard;
 		struct str label, parent;
 
-		str_cut(route->name, '.', &label, &parent);
-		if (!route->served || route->secret.n || parent.n == all->door.domain.n ||
-		    !host_in_domain(parent, all->door.domain))
+		if (!route->served || route->secret.n)
 			continue;
+		if (door_host_is_wildcard(route->name)) {
+			if (!can_order || !is_below_login(&all->door, route->name))
+				route->certificate.name = STR_NONE;
+			continue;
+		}
+		if (!is_below_login(&all->door, route->name))
+			continue;
+		str_cut(route->name, '.', &label, &parent);
 		if (certificate_read(t, a, arena_printf(a, "*.%.*s", STR_ARG(parent)), &wildcard,
 		                     e))
 			return -1;
@@ -369,5 +387,17 @@ int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct 
 	routes_admit(out);
 	if (secrets_resolve(t, a, out, e))
 		return -1;
-	return out->door.domain.n ? wildcards_read(t, a, out, e) : 0;
+	return wildcards_read(t, a, out, e);
+}
+
+bool routes_need_new_door(const struct routes *all)
+{
+	for (size_t i = 0; i < all->backends.n; i++) {
+		struct route_request route = all->backends.v[i].route;
+
+		route.id = STR_NONE; /* a door does not see it */
+		if (route_request_records(&route) >= RECORDS_SITES)
+			return true;
+	}
+	return all->door.proxies.n;
 }

@@ -31,10 +31,11 @@ struct route {
 	bool holds, h2c;
 	bool repeats; /* the route before it has the same name */
 	LIST_OF(const struct door_backend *) backends;
-	bool owned;                     /* false: its account has lost the domain */
-	bool served;                    /* owned, and within its account's limit */
-	struct certificate certificate; /* its own, or the wildcard */
-	struct certificate wildcard;    /* without a name: there is none for it */
+	bool owned;  /* false: its account has lost the domain */
+	bool served; /* owned, and within its account's limit */
+	struct certificate
+		certificate; /* its own, or the wildcard; without a name: none can be ordered */
+	struct certificate wildcard; /* without a name: there is none for it */
 };
 
 static inline bool route_needs_certificate(const struct route *route)
@@ -44,6 +45,9 @@ static inline bool route_needs_certificate(const struct route *route)
 			return true;
 	return false;
 }
+
+#define ROUTE_NO_WILDCARD \
+	"the door cannot order this wildcard; name a secret in " LABEL_HTTP_CERTIFICATE
 
 struct routes {
 	struct door door;
@@ -56,6 +60,9 @@ struct routes {
 int door_read(struct view_txn *t, struct arena *a, struct door *out, struct err *e);
 bool door_is_on_managers(struct view_txn *t); /* at their ports 80 and 443 */
 int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct err *e);
+
+/* Returns whether they have something that the door of an earlier release cannot do. */
+bool routes_need_new_door(const struct routes *all);
 
 /* Sets `served`. The gate holds the same limit, but earlier releases have let more routes in. */
 void routes_admit(struct routes *all);

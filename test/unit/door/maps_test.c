@@ -35,6 +35,19 @@ TEST(a_name_with_paths_has_a_root_and_a_held_site_no_backend)
 	CHECK_STR(map_of(&a, all, 2, MAP_HELD), "127.1.0.1 ann|\n127.1.0.2 bob|b4\n");
 }
 
+TEST(the_timeout_of_a_held_route_covers_the_wait_and_the_answer)
+{
+	struct door_site site = { .host = STR("*.a.test"), .options.timeout_s = 60 };
+	struct mapped_site one = { &site, 3, .hold = ip_of_v4(0x7f010001) };
+	auto_arena a = ARENA_INIT;
+
+	CHECK_STR(map_of(&a, &one, 1, MAP_ROUTES),
+	          "*.a.test/ b3||*.a.test|+timeout|/||0|0|60000\n");
+	site.holds = true;
+	CHECK(str_ends(map_of(&a, &one, 1, MAP_ROUTES), STR("|125000\n")));
+	CHECK_STR(map_of(&a, &one, 1, MAP_HELD), "127.1.0.1 ||60000\n");
+}
+
 static bool admits(struct arena *a, struct str map, struct ip client)
 {
 	struct str hex = hex_encode(a, str_make(client.b, client.family == 4 ? 4 : 16));

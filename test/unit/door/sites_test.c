@@ -1,4 +1,4 @@
-/* From plans to HAProxy's commands, and the labels that plans are made of. */
+/* From plans to HAProxy's commands. */
 #include "door/sites.h"
 
 #include "codec/crypto/pem.h"
@@ -103,6 +103,7 @@ static void sites_release(struct sites *s)
 			buf_release(&site->lines[i]);
 		free(site->servers);
 	}
+	buf_release(&s->proxies_map);
 	memset(s, 0, sizeof *s);
 }
 
@@ -114,7 +115,7 @@ static void finish(void)
 
 TEST(a_new_server_comes_before_the_old_one_goes_and_that_drains)
 {
-	struct door_server old = { 2000, false }, new = { 2001, true };
+	struct door_server old = { .port = 2000 }, new = { 2001, .h2c = true };
 	struct door_site site = { STR("a.test"), .servers = { &old, 1 } };
 
 	CHECK_STR(apply(site, NULL),
@@ -139,7 +140,7 @@ TEST(a_new_server_comes_before_the_old_one_goes_and_that_drains)
 
 TEST(a_site_without_tasks_holds_requests_and_a_burst_is_no_load)
 {
-	struct door_server task = { 2000, false };
+	struct door_server task = { .port = 2000 };
 	struct door_site site = { STR("a.test"), .holds = true, .measured = true };
 	struct err e;
 
@@ -195,7 +196,7 @@ TEST(a_change_costs_its_own_commands_and_an_allow_list_outlasts_its_route)
 {
 	struct door_site a = { .host = STR("a.test"), .options.allow = STR("10.0.0.0/8") };
 
-	fill(100, &(struct door_server){ 2000, false });
+	fill(100, &(struct door_server){ .port = 2000 });
 	change(&a, 1, STR_NONE);
 	CHECK(str_ends(map_edits(), STR("allow.map <<1/8/0a 1;add map" ROUTES
 	                                "<<a.test/ b100||a.test|+allow|/||0|1")));
@@ -229,10 +230,10 @@ TEST(former_allow_lists_go_once_they_are_most_of_the_map)
 
 TEST(a_slot_gets_its_next_site_only_when_no_request_is_left_in_it)
 {
-	struct door_server next = { 2001, false };
+	struct door_server next = { .port = 2001 };
 	struct door_site site = { .host = STR("next.test"), .servers = { &next, 1 } };
 
-	fill(DOOR_NAMES_MAX, &(struct door_server){ 2000, false });
+	fill(DOOR_NAMES_MAX, &(struct door_server){ .port = 2000 });
 	stats = "# pxname\nb7,BACKEND,0,0,1,1,0,1\n";
 	CHECK_INT(change(&site, 1, STR("h7.test")).n, 1);
 	CHECK_STR(commands(), "disable server b7/s2000;shutdown sessions server b7/s2000");
@@ -275,49 +276,35 @@ TEST(no_text_of_a_secret_or_a_name_becomes_a_command)
 	finish();
 }
 
-static int parse(const char *key, const char *value, struct route_request *out, struct err *e)
+TEST(a_wildcard_comes_after_the_names_below_it_and_goes_before_them)
 {
-	struct pair labels[] = { { STR(LABEL_HTTP_HOST), STR("a.test") },
-		                 { str_of(key), str_of(value) } };
-	struct pair exposed[] = { { STR("3000/tcp"), STR("") }, { STR("53/udp"), STR("") } };
+	struct door_site both[] = { { .host = STR("*.a.test"),
+		                      .options.path = STR("/a/long/path") },
+		                    { .host = STR("b.a.test") } };
 
-	return route_request_parse(&arena,
-	                           &(struct container_config){ .labels = { labels, 2 },
-	                                                       .exposed_ports = { exposed, 2 } },
-	                           out, e);
+	map_edits();
+	change(both, 2, STR_NONE);
+	CHECK(str_ends(map_edits(), STR("add map" ROUTES "<<b.a.test/ b1||b.a.test||/||0|0")));
+	apply((struct door_site){ 0 }, NULL);
+	CHECK(str_ends(map_edits(), STR("del map" ROUTES "b.a.test/")));
+	finish();
 }
 
-TEST(labels_are_normalized_or_refused_by_name)
+TEST(only_a_change_of_the_trusted_proxies_reaches_haproxy)
 {
-	static const char *const bad[] = {
-		"",         "test",          "b.test,",       "*.b.test",   "b..test",
-		"-b.test",  "b_c.test",      "10.0.0.1",      "b.test:443", "b\n.test",
-		"b c.test", "\xc3\xa4.test", "https://b.test"
-	};
-	static const char *const bad_paths[] = { "",     "api",  "//",   "/a//b", "/..", "/a/./b",
-		                                 "/a/*", "/a|b", "/a b", "/%2e",  "/a\n" };
-	struct route_request r;
+	struct door_plan plan = { .proxies = STR("192.0.2.9/24,;show map,2001:db8::1") };
+	struct sites_news news = { 0 };
 	struct err e;
 
-	REQUIRE_OK(parse(LABEL_HTTP_HOST, "B.Test., a.test ,xn--4ca.test", &r, &e), e);
-	CHECK_STR(strs_join(&arena, &r.names, ' '), "a.test b.test xn--4ca.test");
-	CHECK_INT(r.port, 3000);
-	REQUIRE_OK(parse(LABEL_HTTP_REDIRECT, "b.test,\r\nc.test\n", &r, &e), e);
-	CHECK_STR(strs_join(&arena, &r.redirects, ' '), "b.test c.test");
-	REQUIRE_OK(parse(LABEL_HTTP "allow", "192.0.2.0/24,\n192.0.2.7\n", &r, &e), e);
-	CHECK_STR(r.options.allow, "192.0.2.0/24, 192.0.2.7 ");
-	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
-		CHECK_ERR(parse(LABEL_HTTP_HOST, bad[i], &r, &e), e, "is not a host name");
-	CHECK_ERR(parse(LABEL_HTTP_PORT, "65536", &r, &e), e, "label triton.http.port");
-	CHECK_ERR(parse(LABEL_HTTP_PROTOCOL, "https", &r, &e), e, "use http or h2c");
-	CHECK_ERR(parse(LABEL_HTTP "prefix", "/api", &r, &e), e,
-	          "label triton.http.prefix: the door knows only");
-	REQUIRE_OK(parse(LABEL_HTTP "path", "/.Well-known/a~/", &r, &e), e);
-	CHECK_STR(r.options.path, "/.well-known/a~");
-	for (size_t i = 0; i < sizeof bad_paths / sizeof *bad_paths; i++)
-		CHECK_ERR(parse(LABEL_HTTP "path", bad_paths[i], &r, &e), e, "is not a path");
-	CHECK_ERR(parse(LABEL_HTTP "allow", "", &r, &e), e, "is not an address");
-	CHECK_ERR(parse(LABEL_HTTP "strip", "true", &r, &e), e, "needs triton.http.path");
-	CHECK_ERR(parse(LABEL_HTTP_REDIRECT, "A.test", &r, &e), e, "both a host and a redirect");
+	sites.run = haproxy;
+	map_edits();
+	CHECK_OK(sites_apply(&sites, &arena, &plan, 0, &news, &e), e);
+	CHECK_STR(buf_as_str(&sites.proxies_map), "192.0.2.0/24 1\n2001:db8::1/128 1\n");
+	CHECK(str_contains(map_edits(), "commit map"));
+	CHECK_OK(sites_apply(&sites, &arena, &plan, 0, &news, &e), e);
+	CHECK_STR(map_edits(), "");
+	plan.proxies = STR_NONE;
+	CHECK_OK(sites_apply(&sites, &arena, &plan, 0, &news, &e), e);
+	CHECK(str_contains(map_edits(), "commit map") && !sites.proxies_map.n);
 	finish();
 }

@@ -96,6 +96,24 @@ TEST(an_older_door_gets_all_routes_but_those_of_an_account_that_is_too_large)
 	delivery_release(&d);
 }
 
+TEST(a_wildcard_waits_for_the_other_names_of_its_account)
+{
+	struct delivery d = { .takes_changes = true };
+	struct door_sites sites = { 0 };
+	auto_arena a = ARENA_INIT;
+	struct door_plan plan;
+
+	ARENA_APPEND(&a, &sites,
+	             (struct door_site){ .host = STR("*.ann.test"), .account = STR("ann") });
+	account_add(&a, &sites, "ann", DOOR_NAMES_PER_ACCOUNT - 1, DOOR_ALLOW_MAX);
+	do {
+		plan = plan_next(&d, &a, sites, NULL);
+		REQUIRE(!map_get(&d.hosts, sites.v[0].host) || d.hosts.n == sites.n);
+	} while (plan.partial);
+	CHECK_INT(d.hosts.n, sites.n);
+	delivery_release(&d);
+}
+
 /* A door as two maps: host -> 1 + `holds`, and host -> the version of its secrets. */
 static void door_follow(struct map *hosts, struct map *secrets, const struct door_plan *plan)
 {

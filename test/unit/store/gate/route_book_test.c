@@ -39,7 +39,7 @@ static void backend_write(struct txn *t, int i)
 {
 	auto_arena a = ARENA_INIT;
 	struct door_backend b = { .account = arena_printf(&a, "a%d", i % ACCOUNTS) };
-	struct str key = door_backend_key(&a, arena_printf(&a, "%d", i));
+	struct str key = door_backend_key(&a, arena_printf(&a, "%d", i), STR_NONE);
 
 	for (int k = 0; k < held[i].count; k++)
 		strs_add(&a, k % 3 == 2 ? &b.route.redirects : &b.route.names,

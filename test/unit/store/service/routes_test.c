@@ -99,7 +99,7 @@ static void many_secrets_write(struct arena *a, struct txn *t)
 		strs_add(a, &b.route.names, arena_printf(a, "n%03d.test", i / 2));
 		b.route.secret = arena_printf(a, "name%d", i / 2 % 40);
 		b.route.options.users = i % 2 ? STR("absent") : STR("name7");
-		REQUIRE_OK(txn_put(t, door_backend_key(a, arena_printf(a, "%03d", i)),
+		REQUIRE_OK(txn_put(t, door_backend_key(a, arena_printf(a, "%03d", i), STR_NONE),
 		                   door_backend_fields, &b, &e),
 		           e);
 	}
