@@ -1,5 +1,5 @@
 /* Lists that are given whole each time: published ports, the other nodes; and the broom. */
-#include "base/map.h"
+#include "base/map_values.h"
 #include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/state.h"
@@ -21,7 +21,6 @@ uint64_t overlay_digest(uint64_t h, const void *p, size_t n)   /* FNV-1a: tells 
 
 static uint64_t digest_port(uint64_t h, const struct plan_port *p)
 {
-	h = overlay_digest(h, p->p.network.p, p->p.network.n);
 	h = overlay_digest(h, &p->p.proto, sizeof p->p.proto);
 	h = overlay_digest(h, &p->p.host_ip, sizeof p->p.host_ip);
 	h = overlay_digest(h, &p->p.host_port, sizeof p->p.host_port);
@@ -130,13 +129,13 @@ static int node_ports(struct overlay *o, const struct plan_ports *all, struct er
 		const struct net *n = &o->net[i];
 		struct plan_ports l = ports_into(n, all);
 
-		for (const struct plan_port *p = l.v; p < l.v + l.n; p++) {
-			if (p->p.ip.family == 6 && !n->v6)
-				continue;
-			h = overlay_digest(digest_port(h, p), &n->slot, sizeof n->slot);
-			if (p->p.proto == IPPROTO_UDP)
-				udp = overlay_digest(digest_port(udp, p), &n->slot, sizeof n->slot);
+		if (l.n) {                            /* net_ports() has just made its digest */
+			h = overlay_digest(overlay_digest(h, n->want.id.p, n->want.id.n), &n->published.seen, sizeof n->published.seen);
+			h = overlay_digest(overlay_digest(h, &n->slot, sizeof n->slot), &n->v6, sizeof n->v6);
 		}
+		for (const struct plan_port *p = l.v; p < l.v + l.n; p++)
+			if (p->p.proto == IPPROTO_UDP && (p->p.ip.family != 6 || n->v6))
+				udp = overlay_digest(overlay_digest(digest_port(udp, p), n->want.id.p, n->want.id.n), &n->slot, sizeof n->slot);
 	}
 	o->published.seen = 0;
 	if (h != before && node_table_ports(o, all, before, e))
@@ -149,34 +148,62 @@ static int node_ports(struct overlay *o, const struct plan_ports *all, struct er
 /* First the networks, then the node: what the node sends on finds its way. */
 int ports_apply(struct overlay *o, struct err *e)
 {
-	auto_arena a = ARENA_INIT;
-	struct plan_ports l;
-	size_t i;
-
 	if (!o->ports_given)
 		return 0;
-	if (plan_ports(&a, o->ports, o->nports, &l, e))
-		return -1;
-	o->left_out = l.left_out;
-	for (i = 0; i < o->nnet; i++)
-		if (o->net[i].present && net_ports(o, &o->net[i], &l, e))
+	for (size_t i = 0; i < o->nnet; i++)
+		if (o->net[i].present && net_ports(o, &o->net[i], &o->planned, e))
 			return -1;
-	return node_ports(o, &l, e);
+	return node_ports(o, &o->planned, e);
+}
+
+static bool same_port(const struct overlay_port *x, const struct overlay_port *y)
+{
+	return x->proto == y->proto && x->host_port == y->host_port && x->port == y->port && ip_eq(x->ip, y->ip) && ip_eq(x->host_ip, y->host_ip) &&
+	       str_eq(x->network, y->network);
+}
+
+static bool are_given(const struct overlay *o, const struct overlay_port *v, size_t n)
+{
+	if (!o->ports_given || n != o->nports)
+		return false;
+	for (size_t i = 0; i < n; i++)
+		if (!same_port(&v[i], &o->ports[i]))
+			return false;
+	return true;
+}
+
+/* Sorting thousands of ports takes milliseconds, so the plan is kept until the list changes. */
+static int ports_plan(struct overlay *o, const struct overlay_port *v, size_t n, struct err *e)
+{
+	struct arena a = ARENA_INIT;
+	struct overlay_port *copy = arena_new_n(&a, struct overlay_port, n + 1);
+	auto_map ids = { 0 };                         /* of networks: the first port that has it */
+
+	for (size_t i = 0; i < n; i++) {
+		const struct overlay_port *first = i && str_eq(v[i].network, v[i - 1].network) ? &copy[i - 1] : map_get(&ids, v[i].network);
+
+		copy[i] = v[i];
+		copy[i].network = first ? first->network : arena_str(&a, v[i].network);
+		if (!first)
+			map_put(&ids, v[i].network, &copy[i]);
+	}
+	if (plan_ports(&a, copy, n, &o->planned, e)) {
+		arena_release(&a);
+		return -1;
+	}
+	arena_release(&o->ports_arena);
+	o->ports_arena = a;
+	o->ports = copy;
+	o->nports = n;
+	o->ports_given = true;
+	return 0;
 }
 
 int overlay_ports_set(struct overlay *o, const struct overlay_port *v, size_t n, struct err *e)
 {
-	size_t i;
-
-	arena_release(&o->ports_arena);
-	o->ports = arena_new_n(&o->ports_arena, struct overlay_port, n + 1);
-	o->nports = n;
-	o->ports_given = true;
-	for (i = 0; i < n; i++) {
-		o->ports[i] = v[i];
-		o->ports[i].network = arena_str(&o->ports_arena, v[i].network);
-	}
-	return ports_apply(o, e) ? -1 : (int)o->left_out;
+	if (!are_given(o, v, n) && ports_plan(o, v, n, e))
+		return -1;
+	return ports_apply(o, e) ? -1 : (int)o->planned.left_out;
 }
 
 /* --- the other nodes ---------------------------------------------------------------------------------- */

@@ -1,5 +1,7 @@
 #include "overlay/plan.h"
 
+#include "base/map_values.h"
+
 #include <errno.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -91,10 +93,16 @@ struct cidr plan_uplinks6(struct cidr pool)
 
 /* --- published ports --- */
 
+/* Ids are long, and the thousands of ports of one network often point to the same. */
+static int network_order(struct str x, struct str y)
+{
+	return x.p == y.p && x.n == y.n ? 0 : str_cmp(x, y);
+}
+
 /* What is for the same port of a container stands together. */
 static int order(const struct overlay_port *x, const struct overlay_port *y)
 {
-	int c = str_cmp(x->network, y->network);
+	int c = network_order(x->network, y->network);
 
 	if (c == 0)
 		c = (int)x->proto - (int)y->proto;
@@ -112,18 +120,6 @@ static int order(const struct overlay_port *x, const struct overlay_port *y)
 static int by_network(const void *a, const void *b)
 {
 	return order(&((const struct plan_port *)a)->p, &((const struct plan_port *)b)->p);
-}
-
-static int by_claim(const void *a, const void *b)
-{
-	const struct overlay_port *x = *(const struct overlay_port *const *)a, *y = *(const struct overlay_port *const *)b;
-	int c = (int)x->proto - (int)y->proto;
-
-	if (c == 0)
-		c = (int)x->ip.family - (int)y->ip.family;
-	if (c == 0)
-		c = (int)x->host_port - (int)y->host_port;
-	return c ? c : memcmp(&x->host_ip, &y->host_ip, sizeof x->host_ip);
 }
 
 static bool same_target(const struct overlay_port *x, const struct overlay_port *y)
@@ -145,36 +141,29 @@ static int check(const struct overlay_port *p, struct err *e)
 	return 0;
 }
 
-static int by_claim_and_place(const void *a, const void *b)
-{
-	const struct overlay_port *x = *(const struct overlay_port *const *)a, *y = *(const struct overlay_port *const *)b;
-	int c = by_claim(a, b);
-
-	return c ? c : (x > y) - (x < y);
-}
-
 /* Each (protocol, address, port) once: who claims it first has it. Returns how many are left. */
-static size_t first_claims(struct arena *a, struct plan_port *v, size_t n)
+static size_t first_claims(struct plan_port *v, size_t n)
 {
-	struct overlay_port **by = arena_new_n(a, struct overlay_port *, n + 1);
-	size_t i, left = 0;
+	auto_map claimed = { 0 };
+	size_t left = 0;
 
-	for (i = 0; i < n; i++)
-		by[i] = &v[i].p;
-	qsort(by, n, sizeof *by, by_claim_and_place);
-	for (i = n; i > 1; i--)
-		if (by_claim(&by[i - 2], &by[i - 1]) == 0)
-			by[i - 1]->host_port = 0;     /* which no port has */
-	for (i = 0; i < n; i++)
-		if (v[i].p.host_port)
+	for (size_t i = 0; i < n; i++) {
+		const struct overlay_port *p = &v[i].p;
+		struct { /* only bytes, so there is no padding */
+			uint8_t proto, family, port[2];
+			struct ip host_ip;
+		} claim = { p->proto, p->ip.family, { p->host_port >> 8, p->host_port & 0xff }, p->host_ip };
+
+		if (!map_put(&claimed, str_make(&claim, sizeof claim), v))
 			v[left++] = v[i];
+	}
 	return left;
 }
 
 /* The ports of one network, protocol and family share a map. */
 static bool same_map(const struct overlay_port *x, const struct overlay_port *y)
 {
-	return str_eq(x->network, y->network) && x->proto == y->proto && x->ip.family == y->ip.family;
+	return !network_order(x->network, y->network) && x->proto == y->proto && x->ip.family == y->ip.family;
 }
 
 /* Those of one map, sorted: the first meaning of a number keeps it, others get a spare one that nobody in the map has. Without one
@@ -211,7 +200,7 @@ int plan_ports(struct arena *a, const struct overlay_port *v, size_t n, struct p
 			return -1;
 		l.v[l.n++].p = v[i];
 	}
-	l.n = first_claims(a, l.v, l.n);
+	l.n = first_claims(l.v, l.n);
 	qsort(l.v, l.n, sizeof *l.v, by_network);
 	for (from = i = 0; i < l.n; i++)
 		if (i + 1 == l.n || !same_map(&l.v[i + 1].p, &l.v[from].p)) {
@@ -239,7 +228,8 @@ struct plan_ports plan_ports_of(const struct plan_ports *all, struct str network
 		else
 			to = half;
 	}
-	while (from + n < all->n && str_eq(all->v[from + n].p.network, network))
-		n++;
+	if (from < all->n && str_eq(all->v[from].p.network, network))
+		while (from + n < all->n && !network_order(all->v[from + n].p.network, all->v[from].p.network))
+			n++;
 	return (struct plan_ports){ all->v + from, n, 0 };
 }

@@ -73,7 +73,8 @@ struct overlay {
 	struct net *net;
 	size_t      nnet, next;                       /* next: that overlay_sync_some() looks at */
 	struct overlay_port *ports;                   /* last list given, to repair with; ids point to port_ids */
-	size_t      nports, left_out;                 /* of these: plan_ports */
+	size_t      nports;
+	struct plan_ports planned;                    /* of these */
 	bool        ports_given;                      /* in this process; until then those of before stay */
 	struct arena ports_arena;
 	struct published published;
