@@ -152,7 +152,8 @@ int admin_door_status(struct req *r, struct err *e)
 	auto_view t = { 0 };
 	struct routes all;
 
-	if (api_view(r, &t, e) || routes_read(&t, &r->arena, &all, e) ||
+	if (api_view(r, &t, e) ||
+	    routes_read_of(&t, &r->arena, who(r)->operator_ ? STR_NONE : who(r)->login, &all, e) ||
 	    domains_read(&t, &r->arena, who(r)->login, &domains, e))
 		return -1;
 	out = (struct door_status){ .enabled = all.door.enabled,

@@ -3,6 +3,8 @@
  *
  *     door/settings                 struct door
  *     door/changed                  the revision (decimal) of the last change to any of these
+ *     door/changed-all              the same, without the changes of backends
+ *     door/account/<account>/changed    the same, for the account's backends
  *     door/next-port                (decimal) where the search for a backend's port begins
  *     door/problem/<node>           why the door does not start there (text)
  *     door/problem/<node>/plan      why some changes do not reach the door there (text)
@@ -25,6 +27,8 @@
 
 #define KEY_DOOR           "door/settings"
 #define KEY_DOOR_CHANGED   "door/changed"
+#define KEY_DOOR_CHANGED_ALL "door/changed-all"
+#define KEY_DOOR_ACCOUNT   "door/account"
 #define KEY_DOOR_NEXT_PORT "door/next-port"
 #define KEY_DOOR_PROBLEM   "door/problem"
 #define KEY_DOOR_PORT      "door/port"

@@ -132,6 +132,7 @@ const struct key_kind key_kinds[] = {
 	{ "T/", "join-token",      join_token_fields,  sizeof(struct join_token), KIND_NOT_RESTORED },
 	{ KEY_DOOR, "door", door_fields, sizeof(struct door), 0 },
 	{ KEY_DOOR_SEALED, "door-sealed", sealed_credential_fields, sizeof(struct sealed_credential), 0 },
+	{ KEY_DOOR_ACCOUNT "/", "door-account-note", NULL, 0, KIND_OF_ACCOUNT },
 	{ "door/", "door-note", NULL, 0, 0 },
 	{ KEY_DOOR_BACKEND "/", "backend", door_backend_fields, sizeof(struct door_backend), 0 },
 	{ KEY_CERTIFICATE "/", "certificate", certificate_fields, sizeof(struct certificate), 0 },

@@ -529,6 +529,7 @@ void life_events(struct node_role *n, struct view_txn *t)
 		return;
 	if (!view_has_events_since(t, n->seen)) {     /* what they told of networks that are gone, the next sweep finds */
 		n->remotes_dirty = n->images_dirty = n->volumes_dirty = true;
+		door_events_missed();
 		volumes_sweep(n, t);
 		firewall_sweep(n, t);
 		refresh_all(n, t);

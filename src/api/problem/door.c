@@ -80,7 +80,7 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 		return -1;
 	if (!all.door.enabled)
 		return 0;
-	if (routes_read(s->t, s->a, &all, e))
+	if (routes_read_of(s->t, s->a, s->account, &all, e))
 		return -1;
 	for (const struct route *route = all.v; route < all.v + all.n; route++) {
 		for (size_t i = 0; route->served && i < route->users_files.n; i++)

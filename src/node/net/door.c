@@ -66,18 +66,12 @@ static struct {
 	bool notes_known; /* RECORDS_DOOR_NOTES */
 	int64_t noted_ms; /* when the plans' problem was last reported */
 
-	bool dirty, on_managers;
+	bool on_managers;
 	struct ip floating;
-	int64_t changed;    /* KEY_DOOR_CHANGED, as of `routes` */
-	struct arena arena; /* of all below */
-	struct routes routes;
+	struct door_routes routes;
+	struct arena arena; /* of `nodes` */
 	struct pairs nodes; /* as in a plan */
 	struct ip source;   /* of the door's connections, as this node sees them */
-	struct overlay_port *ports;
-	size_t port_count;
-	struct map open; /* ids of the backends that have a port */
-	struct door_order next;
-	int64_t next_ns;
 
 	bool claiming;
 	int64_t claim_ms;  /* not before */
@@ -347,72 +341,63 @@ static struct ip links_follow(struct node_role *n)
 	return source;
 }
 
-static bool reach(struct node_role *n, struct view_txn *t, const struct door_backend *b)
+static bool is_reached(void *ctx, struct view_txn *t, const struct door_backend *b)
 {
 	struct endpoint_settings on = { .network_id = b->network, .ip = b->ip };
 	struct container c = { .id = b->container, .account = b->account, .endpoints = { &on, 1 } };
+	struct node_role *n = ctx;
 
-	return net_reach(n, t, &c, &(struct err){ 0 }) > 0;
+	if (net_reach(n, t, &c, &(struct err){ 0 }) > 0)
+		return true;
+	scan_within(n, REACH_MS);
+	return false;
 }
 
-static void port_open(struct node_role *n, struct view_txn *t, const struct door_backend *b,
-                      struct map *reached)
+/* Returns whether they have changed. */
+static bool nodes_refresh(struct view_txn *t)
 {
-	struct overlay_port port = { b->network, IPPROTO_TCP, self.source, (uint16_t)b->door_port,
-		                     .port = (uint16_t)b->route.port };
+	struct arena a = ARENA_INIT;
+	struct pairs nodes = door_node_addresses(t, &a);
+	bool changed = !pairs_eq(&nodes, &self.nodes);
 
-	if (!ip_parse(b->ip, &port.ip))
-		return;
-	if (!str_eq(b->node, n->id) && !map_count(reached, b->network))
-		map_count_set(reached, b->network, 1 + reach(n, t, b));
-	if (!str_eq(b->node, n->id) && map_count(reached, b->network) == 1) {
-		self.dirty = true;
-		scan_within(n, REACH_MS);
-		return;
-	}
-	self.ports[self.port_count++] = port;
-	map_put(&self.open, b->container, n);
+	arena_release(&self.arena);
+	self.arena = a;
+	self.nodes = nodes;
+	return changed;
 }
 
 static void routes_refresh(struct node_role *n, struct view_txn *t)
 {
-	struct map reached = { 0 };
-	struct arena a = ARENA_INIT;
-	struct routes routes = { 0 };
-	struct pairs nodes;
-	bool same_nodes;
+	struct routes_reader reader = { n->id, is_reached, n };
+	auto_arena a = ARENA_INIT;
+	struct routes_news news;
+	bool other_nodes;
 	struct err e;
 
-	self.dirty = self.source.family && routes_read(t, &a, &routes, &e);
-	if (self.dirty) {
+	if (door_routes_follow(&self.routes, t, &a, &reader, &news, &e))
 		log_failed("the door's routes cannot be read", &e);
-		arena_release(&a);
-		return;
-	}
-	nodes = door_node_addresses(t, &a);
-	same_nodes = pairs_eq(&nodes, &self.nodes);
-	arena_release(&self.arena);
-	map_release(&self.open);
-	self.arena = a;
-	self.routes = routes;
-	self.nodes = nodes;
-	self.ports = arena_new_n(&self.arena, struct overlay_port, routes.backends.n);
-	self.port_count = 0;
-	for (size_t i = 0; i < routes.backends.n; i++)
-		port_open(n, t, &routes.backends.v[i], &reached);
-	map_release(&reached);
-	self.next_ns = door_next_order(&routes, &self.next);
-	self.complained = false; /* `door enable` clears the complaint */
-	n->ports_dirty = true;
+	other_nodes = news.common && nodes_refresh(t);
+	self.complained &= !news.common; /* `door enable` clears the complaint */
+	n->ports_dirty |= news.ports;
 	for (struct door_link *k = link_next(NULL); k; k = link_next(k)) {
-		k->stale = true;
-		k->has_nodes &= same_nodes;
+		k->stale |= news.common || news.accounts.n;
+		k->has_nodes &= !other_nodes;
+		for (size_t i = 0; i < news.accounts.n; i++)
+			delivery_unsettle(&k->delivery, news.accounts.v[i]);
 	}
 }
 
 void door_event(const struct event *ev)
 {
-	self.dirty |= self.count && (str_is(ev->type, "node") || str_is(ev->type, "secret"));
+	if (str_is(ev->type, "node"))
+		door_routes_doubt_all(&self.routes);
+	if (str_is(ev->type, "secret"))
+		door_routes_doubt(&self.routes, ev->account);
+}
+
+void door_events_missed(void)
+{
+	door_routes_doubt_all(&self.routes);
 }
 
 bool door_floating_address(struct view_txn *t, struct ip *out)
@@ -435,7 +420,8 @@ static void addresses_follow(struct node_role *n, struct view_txn *t)
 	self.on_managers = on_managers;
 	self.floating = floating;
 	/* On a node that is alone, nothing clears nodes_dirty. */
-	self.dirty |= self.count && n->nodes_dirty && !n->alone;
+	if (n->nodes_dirty && !n->alone)
+		door_routes_doubt_all(&self.routes);
 }
 
 /* Why this node's doors do not get all changes; empty if they do. */
@@ -453,7 +439,7 @@ static struct str plans_problem(struct node_role *n)
 			           "replace it with `docker service update --force " DOOR_NAME "`");
 		if (k->owed_ms)
 			scan_within(n, left_ms);
-		if (k->greeted && !k->delivery.takes_changes && routes_need_new_door(&self.routes))
+		if (k->greeted && !k->delivery.takes_changes && door_routes_need_new_door(&self.routes))
 			problem = STR(
 				"its door is too old for wildcards, timeouts, HTTPS to containers "
 				"and trusted proxies; update the door's image");
@@ -486,27 +472,27 @@ static void problem_note(struct node_role *n, struct view_txn *t)
 
 void door_prepare(struct node_role *n, struct view_txn *t)
 {
-	int64_t changed = view_get_number(t, STR(KEY_DOOR_CHANGED));
 	struct ip source;
 
-	if (!changed || !n->overlay)
+	if (!view_get_number(t, STR(KEY_DOOR_CHANGED)) || !n->overlay)
 		return;
 	addresses_follow(n, t);
 	source = links_follow(n);
 	problem_note(n, t);
-	if (source.family == self.source.family &&
-	    (!source.family ||
-	     (ip_eq(source, self.source) && changed == self.changed && !self.dirty)))
-		return;
+	n->ports_dirty |= !ip_eq(source, self.source);
 	self.source = source;
-	self.changed = changed;
-	routes_refresh(n, t);
+	if (source.family)
+		routes_refresh(n, t);
+	else
+		door_routes_release(&self.routes);
 }
 
-size_t door_ports(const struct overlay_port **out)
+size_t door_ports(struct arena *a, const struct overlay_port **out)
 {
-	*out = self.ports;
-	return self.port_count;
+	struct door_ports all = door_routes_ports(&self.routes, a, self.source);
+
+	*out = all.v;
+	return all.n;
 }
 
 /* --- plans and orders --- */
@@ -556,9 +542,9 @@ static void plan_send(struct door_link *k, struct view_txn *t, bool with_order,
 
 	if (k->delivery.takes_changes && !k->has_nodes)
 		plan.nodes = self.nodes;
-	outcome = door_plan_make(k->n, t, &a, &self.routes, &self.open, &k->delivery, &plan);
+	outcome = door_plan_make(k->n, t, &a, &self.routes, &k->delivery, &plan);
 	if (with_order &&
-	    door_plan_order(k->n, t, &a, &self.routes.door, str_of(self.claimed), &plan, &e))
+	    door_plan_order(k->n, t, &a, &self.routes.common.door, str_of(self.claimed), &plan, &e))
 		log_failed("no certificate can be ordered", &e);
 	left_out_note(k, outcome.left_out);
 	k->stale = false;
@@ -597,19 +583,20 @@ static void claim_answered(void *ctx, const struct err *e, struct str payload)
 /* Every node with an idle door asks for the order that is due, and the leader gives it to one. */
 static void claim(struct node_role *n)
 {
+	const struct next_order *next = &self.routes.next;
 	int64_t wait_ms =
-		MAX((self.next_ns - agreed_now_ns()) / 1000000, self.claim_ms - clock_mono_ms());
+		MAX((next->due_ns - agreed_now_ns()) / 1000000, self.claim_ms - clock_mono_ms());
 
-	if (self.claimed[0] || self.next_ns == INT64_MAX || !self.routes.door.enabled)
+	if (self.claimed[0] || next->due_ns == INT64_MAX || !self.routes.common.door.enabled)
 		return;
 	if (wait_ms > 0) {
 		scan_within(n, MIN(wait_ms, ORDER_LOOK_MS));
 		return;
 	}
 	self.claiming = true;
-	memcpy(self.claimed, self.next.name.p, self.next.name.n);
-	self.claimed[self.next.name.n] = 0;
-	node_command(n, STR(OPERATOR_ACCOUNT), CMD_DOOR_ORDER, door_order_fields, &self.next,
+	memcpy(self.claimed, next->order.name.p, next->order.name.n);
+	self.claimed[next->order.name.n] = 0;
+	node_command(n, STR(OPERATOR_ACCOUNT), CMD_DOOR_ORDER, door_order_fields, &next->order,
 	             claim_answered, n);
 }
 
@@ -657,7 +644,8 @@ static bool is_in_use(const struct door_backend *b)
 	auto_arena a = ARENA_INIT;
 
 	for (struct door_link *k = link_next(NULL); k; k = link_next(k))
-		if (!k->greeted || k->stopping || (k->serving && k->stale) ||
+		if (!k->greeted || k->stopping ||
+		    (k->serving && k->stale && !delivery_is_settled(&k->delivery, b->account)) ||
 		    map_count(&k->delivery.behind, b->account) ||
 		    map_get(&k->draining, arena_printf(&a, "%d", (int)b->door_port)))
 			return true;
@@ -688,21 +676,28 @@ bool door_has_news(void)
 }
 
 /* An agent that cannot measure could not wake a service either, so it keeps them all awake. */
+static void open_requests_add(struct arena *a, const struct route *r, struct map *sums)
+{
+	struct str route = arena_printf(a, "%.*s%.*s", STR_ARG(r->name), STR_ARG(r->options.path));
+	struct str service = str_drop(key_make(a, "", r->account, r->scaled), 1);
+
+	for (struct door_link *k = link_next(NULL); k; k = link_next(k)) {
+		size_t open = k->measures ? map_count(&k->open, route) : k->greeted;
+
+		if (open)
+			map_count_set(sums, service, MAX(map_count(sums, service), 1) + open - 1);
+	}
+}
+
 struct map door_open_requests(struct arena *a)
 {
+	const struct account_routes *of;
 	struct map sums = { 0 };
 
-	for (const struct route *r = self.routes.v; r < self.routes.v + self.routes.n; r++)
-		for (struct door_link *k = link_next(NULL); k && r->scaled.n; k = link_next(k)) {
-			struct str route = arena_printf(a, "%.*s%.*s", STR_ARG(r->name),
-			                                STR_ARG(r->options.path));
-			struct str service = str_drop(key_make(a, "", r->account, r->scaled), 1);
-			size_t open = k->measures ? map_count(&k->open, route) : k->greeted;
-
-			if (open)
-				map_count_set(&sums, service,
-				              MAX(map_count(&sums, service), 1) + open - 1);
-		}
+	for (size_t at = 0; (of = map_next_value(&self.routes.accounts, &at));)
+		for (size_t i = 0; i < of->routes.n; i++)
+			if (of->routes.v[i].scaled.n)
+				open_requests_add(a, &of->routes.v[i], &sums);
 	return sums;
 }
 

@@ -11,6 +11,7 @@
 void door_prepare(struct node_role *n, struct view_txn *t);
 void door_sync(struct node_role *n);
 void door_event(const struct event *ev);
+void door_events_missed(void);
 bool door_has_node_ports(void);
 bool door_floating_address(struct view_txn *t, struct ip *out); /* false: none is in use */
 
@@ -20,7 +21,7 @@ typedef void signal_fn(struct local *l, int signal);
 bool door_defers_stop(struct local *l, signal_fn *deliver);
 
 /* The hidden ports that lead from the door's uplink to the backends. */
-size_t door_ports(const struct overlay_port **out);
+size_t door_ports(struct arena *a, const struct overlay_port **out);
 
 /* May a door here still have or send requests for this container? */
 bool door_leads_to(struct view_txn *t, struct str container);

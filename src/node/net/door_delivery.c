@@ -70,6 +70,7 @@ void delivery_release(struct delivery *d)
 		delivered_drop(d, it.key);
 	map_release(&d->hosts);
 	map_release(&d->behind);
+	map_release(&d->settled);
 	*d = (struct delivery){ 0 };
 }
 
@@ -79,6 +80,12 @@ void delivery_doubt(struct delivery *d, struct str host)
 
 	buf_release(&had->routes);
 	map_release(&had->secrets);
+	delivery_unsettle(d, buf_as_str(&had->account));
+}
+
+void delivery_unsettle(struct delivery *d, struct str account)
+{
+	map_del(&d->settled, account);
 }
 
 void delivery_confirm(struct delivery *d)
@@ -170,7 +177,7 @@ static void gone_add(struct planner *p, const struct hosts *all)
 		bool fits = !p->d->takes_changes || p->bytes + it.key.n + FRAMING <= PLAN_BYTES;
 
 		had = it.val;
-		if (had->wanted) {
+		if (had->wanted || delivery_is_settled(p->d, buf_as_str(&had->account))) {
 			had->wanted = false;
 			continue;
 		}
@@ -303,6 +310,19 @@ static void hosts_consider(struct planner *p, const struct hosts *all, bool wild
 	}
 }
 
+/* An older door gets all routes each time, so no account is ever settled there. */
+static void accounts_settle(struct delivery *d, const struct hosts *all)
+{
+	for (size_t i = 0; d->takes_changes && i < all->n; i++)
+		map_count_set(&d->settled, all->v[i].account, 1);
+	for (const struct host *h = all->v; h < all->v + all->n; h++) {
+		const struct delivered *had = map_get(&d->hosts, h->name);
+
+		if (h->left_out || !had || had->lacks_secrets || map_count(&d->behind, h->account) == UNSENT)
+			delivery_unsettle(d, h->account);
+	}
+}
+
 struct delivery_outcome delivery_plan(struct delivery *d, struct arena *a,
                                       const struct delivery_wants *wants, struct door_plan *plan)
 {
@@ -323,6 +343,7 @@ struct delivery_outcome delivery_plan(struct delivery *d, struct arena *a,
 	/* A wildcard that came before the names below it would get their requests, unguarded. */
 	hosts_consider(&p, &all, false);
 	hosts_consider(&p, &all, true);
+	accounts_settle(d, &all);
 	map_release(&p.bytes_of);
 	map_release(&p.secret_bytes_of);
 	out.bytes = p.bytes;

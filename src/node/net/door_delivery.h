@@ -19,6 +19,7 @@ struct delivery {           /* all 0 at first */
 	bool takes_changes; /* else each plan has all routes */
 	struct map hosts;   /* name -> what the door has of it */
 	struct map behind;  /* accounts with a change that the door has not confirmed */
+	struct map settled; /* accounts of which it has been sent everything, and that have not changed since */
 	size_t turn;        /* the host with which the next plan begins */
 };
 void delivery_release(struct delivery *d);
@@ -26,11 +27,19 @@ void delivery_release(struct delivery *d);
 /* The door has some routes of this host, but not the ones that it should. */
 void delivery_doubt(struct delivery *d, struct str host);
 
+/* The account's routes may have changed. */
+void delivery_unsettle(struct delivery *d, struct str account);
+
+static inline bool delivery_is_settled(const struct delivery *d, struct str account)
+{
+	return map_count(&d->settled, account);
+}
+
 /* Adds the secrets of the wanted site with this index to `site`. */
 typedef void secrets_fn(void *ctx, size_t index, struct door_site *site);
 
 struct delivery_wants {
-	struct door_sites sites; /* all of them, by host, without secrets */
+	struct door_sites sites; /* of all accounts that are not settled, by host, without secrets */
 	secrets_fn *open;        /* NULL: none can be opened now */
 	void *ctx;
 };

@@ -1,5 +1,7 @@
 #include "node/net/door_inquiry.h"
 
+#include "base/map_values.h"
+
 #include <stdio.h>
 
 /* One that is being ordered anew needs no advice. */
@@ -11,23 +13,31 @@ static void consider(const struct certificate *cert, struct str last,
 		*first = cert;
 }
 
-static const struct certificate *first_after(const struct routes *routes, struct str last)
+static void consider_all(const struct routes *routes, struct str last,
+                         const struct certificate **first)
 {
-	const struct certificate *first = NULL;
-
-	consider(&routes->of_api, last, &first);
 	for (const struct route *route = routes->v; route < routes->v + routes->n; route++)
 		if (route->served && !route->secret.n && route_needs_certificate(route)) {
-			consider(&route->wildcard, last, &first);
-			consider(&route->certificate, last, &first);
+			consider(&route->wildcard, last, first);
+			consider(&route->certificate, last, first);
 		}
+}
+
+static const struct certificate *first_after(const struct door_routes *routes, struct str last)
+{
+	const struct certificate *first = NULL;
+	const struct account_routes *of;
+
+	consider(&routes->common.of_api, last, &first);
+	for (size_t at = 0; (of = map_next_value(&routes->accounts, &at));)
+		consider_all(&of->routes, last, &first);
 	return first;
 }
 
-bool inquiry_next(struct inquiry_round *round, const struct routes *routes, int64_t now_ms,
+bool inquiry_next(struct inquiry_round *round, const struct door_routes *routes, int64_t now_ms,
                   struct acme_inquiry *out)
 {
-	const struct door *door = &routes->door;
+	const struct door *door = &routes->common.door;
 	const struct certificate *cert;
 
 	if (now_ms < round->due_ms)

@@ -4,7 +4,7 @@
 #define NODE_NET_DOOR_INQUIRY_H
 
 #include "door/protocol.h"
-#include "store/service/routes.h"
+#include "node/net/door_routes.h"
 
 #define INQUIRY_PAUSE_MS (6 * 3600 * 1000) /* between rounds, as Let's Encrypt asks */
 
@@ -15,7 +15,7 @@ struct inquiry_round {
 };
 
 /* Returns false if none is due before round->due_ms. `out` borrows from `routes`. */
-bool inquiry_next(struct inquiry_round *round, const struct routes *routes, int64_t now_ms,
+bool inquiry_next(struct inquiry_round *round, const struct door_routes *routes, int64_t now_ms,
                   struct acme_inquiry *out);
 
 #endif

@@ -53,7 +53,7 @@ struct opener {
 	struct view_txn *t;
 	struct arena *a;
 	bool takes_changes;
-	const struct route **routes; /* of each site */
+	LIST_OF(const struct route *) routes; /* of each site */
 	struct map texts; /* a secret's key -> its text, since many routes may have the same */
 };
 
@@ -103,7 +103,7 @@ static void users_open(struct opener *o, const struct route *route, struct door_
 static void secrets_open(void *ctx, size_t index, struct door_site *site)
 {
 	struct opener *o = ctx;
-	const struct route *route = o->routes[index];
+	const struct route *route = o->routes.v[index];
 
 	if (site->version.n && site->from_secret)
 		site->pem = secret_text(o, route, site->version);
@@ -149,28 +149,36 @@ static void servers_of(struct arena *a, const struct route *route, const struct 
 	}
 }
 
-struct delivery_outcome door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
-                                       const struct routes *routes, const struct map *open,
-                                       struct delivery *d, struct door_plan *plan)
+static void sites_add(struct opener *o, const struct account_routes *of, struct door_sites *out)
 {
-	struct opener o = { n, t, a, d->takes_changes,
-		            .routes = arena_array(a, routes->n, sizeof *o.routes) };
+	for (const struct route *route = of->routes.v; route < of->routes.v + of->routes.n; route++) {
+		struct door_site site;
+
+		if (!route->served)
+			continue;
+		site = site_of(o->a, route);
+		servers_of(o->a, route, &of->open, o->takes_changes, &site);
+		ARENA_APPEND(o->a, out, site);
+		ARENA_APPEND(o->a, &o->routes, route);
+	}
+}
+
+struct delivery_outcome door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
+                                       const struct door_routes *routes, struct delivery *d,
+                                       struct door_plan *plan)
+{
+	struct opener o = { n, t, a, .takes_changes = d->takes_changes };
 	/* While its authority is behind, this role is about to restart. */
 	struct delivery_wants wants = { .open = authority_is_behind(t) ? NULL : secrets_open,
 		                        .ctx = &o };
 	struct delivery_outcome outcome;
 
-	wants.sites.v = arena_new_n(a, struct door_site, routes->n);
-	for (const struct route *route = routes->v; route < routes->v + routes->n; route++) {
-		if (!route->served)
-			continue;
-		o.routes[wants.sites.n] = route;
-		wants.sites.v[wants.sites.n] = site_of(a, route);
-		servers_of(a, route, open, d->takes_changes, &wants.sites.v[wants.sites.n++]);
-	}
-	plan->thumbprint = routes->door.thumbprint;
-	plan->proxies = routes->door.proxies;
-	plan->api_name = routes->door.api_name;
+	for (struct map_entry it = { 0 }; map_next_entry(&routes->accounts, &it);)
+		if (!delivery_is_settled(d, it.key))
+			sites_add(&o, it.val, &wants.sites);
+	plan->thumbprint = routes->common.door.thumbprint;
+	plan->proxies = routes->common.door.proxies;
+	plan->api_name = routes->common.door.api_name;
 	outcome = delivery_plan(d, a, &wants, plan);
 	map_release(&o.texts);
 	return outcome;
@@ -247,28 +255,6 @@ void door_plan_wipe(struct door_plan *plan)
 	secret_wipe((char *)plan->order.binding.p, plan->order.binding.n);
 	for (size_t i = 0; i < plan->order.former_keys.n; i++)
 		secret_wipe((char *)plan->order.former_keys.v[i].p, plan->order.former_keys.v[i].n);
-}
-
-static void order_consider(const struct certificate *cert, struct str account, int64_t *first,
-                           struct door_order *out)
-{
-	if (cert->name.n && cert->next_order.ns < *first) {
-		*first = cert->next_order.ns;
-		*out = (struct door_order){ cert->name, account };
-	}
-}
-
-int64_t door_next_order(const struct routes *routes, struct door_order *out)
-{
-	int64_t first = INT64_MAX;
-
-	order_consider(&routes->of_api, STR(OPERATOR_ACCOUNT), &first, out);
-	for (const struct route *route = routes->v; route < routes->v + routes->n; route++)
-		if (route->served && !route->secret.n && route_needs_certificate(route)) {
-			order_consider(&route->wildcard, route->account, &first, out);
-			order_consider(&route->certificate, route->account, &first, out);
-		}
-	return routes->door.acme.n ? first : INT64_MAX;
 }
 
 /* The api role gets this one key and no other. */

@@ -3,22 +3,18 @@
 #define NODE_NET_DOOR_PLAN_H
 
 #include "node/net/door_delivery.h"
+#include "node/net/door_routes.h"
 #include "node/node.h"
-#include "store/service/routes.h"
 
-/* Adds the routes to `plan`. `open` has the ids of the backends that this node can reach. Call
- * door_plan_wipe() afterwards. */
+/* Adds to `plan` what the door lacks. Call door_plan_wipe() afterwards. */
 struct delivery_outcome door_plan_make(struct node_role *n, struct view_txn *t, struct arena *a,
-                                       const struct routes *routes, const struct map *open,
-                                       struct delivery *d, struct door_plan *plan);
+                                       const struct door_routes *routes, struct delivery *d,
+                                       struct door_plan *plan);
 /* For a plan's `nodes`. */
 struct pairs door_node_addresses(struct view_txn *t, struct arena *a);
 int door_plan_order(struct node_role *n, struct view_txn *t, struct arena *a,
                     const struct door *door, struct str name, struct door_plan *plan,
                     struct err *e);
 void door_plan_wipe(struct door_plan *plan);
-
-/* The certificate whose order is due first, and when: wall clock ns, INT64_MAX if none is. */
-int64_t door_next_order(const struct routes *routes, struct door_order *out);
 
 #endif

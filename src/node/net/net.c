@@ -461,7 +461,7 @@ void life_ports(struct node_role *n)
 	auto_view t = { 0 };
 	const struct overlay_port *of_services, *of_door;
 	struct overlay_port *ports;
-	size_t max = 0, count, hidden = door_ports(&of_door), at = 0;
+	size_t max = 0, count, hidden, at = 0;
 	struct str key;
 	void *val;
 	struct err e;
@@ -479,6 +479,7 @@ void life_ports(struct node_role *n)
 	}
 	while (map_next(&n->locals, &at, &key, &val))
 		max += on_air(val) ? ((struct local *)val)->rec.ports.n : 0;
+	hidden = door_ports(&a, &of_door);
 	count = balance_ports(&of_services);
 	ports = arena_new_n(&a, struct overlay_port, hidden + count + 2 * max + n->far_n + 1);
 	if (hidden)                                   /* first, so that no account can claim one */

@@ -13,9 +13,22 @@ static struct str port_key(struct command_env *c, int64_t port)
 	return key_make(c->a, KEY_DOOR_PORT, arena_printf(c->a, "%lld", (long long)port));
 }
 
+static int change_note(struct command_env *c, struct str key, struct err *e)
+{
+	if (records_known(c, RECORDS_DOOR_NOTES) && number_put(c, key, c->revision, e))
+		return -1;
+	return number_put(c, STR(KEY_DOOR_CHANGED), c->revision, e);
+}
+
 int door_touch(struct command_env *c, struct err *e)
 {
-	return number_put(c, STR(KEY_DOOR_CHANGED), c->revision, e);
+	return change_note(c, STR(KEY_DOOR_CHANGED_ALL), e);
+}
+
+/* After this, the nodes read only that account's routes again. */
+static int backends_touch(struct command_env *c, struct str account, struct err *e)
+{
+	return change_note(c, key_make(c->a, KEY_DOOR_ACCOUNT, account, STR("changed")), e);
 }
 
 int door_port_check(struct command_env *c, struct str proto, int64_t port, struct err *e)
@@ -104,7 +117,7 @@ static int backend_save(struct command_env *c, const struct container *ct,
 		return 0;
 	if ((!b.door_port && port_take(c, &b, e)) || txn_put(c->t, key, door_backend_fields, &b, e))
 		return -1;
-	return door_touch(c, e);
+	return backends_touch(c, ct->account, e);
 }
 
 int door_backend_save(struct command_env *c, const struct container *ct, struct err *e)
@@ -135,7 +148,7 @@ int door_backend_forget(struct command_env *c, const struct container *ct, struc
 		    txn_del(c->t, keys.v[i], e) || txn_del(c->t, port_key(c, b.door_port), e))
 			return -1;
 	}
-	return keys.n ? door_touch(c, e) : 0;
+	return keys.n ? backends_touch(c, ct->account, e) : 0;
 }
 
 static struct strs templates_wanted(struct arena *a, const struct rollout *r)
@@ -163,7 +176,7 @@ static int template_backend_save(struct command_env *c, const struct service *s,
 		return 0;
 	b.holds = holds;
 	b.scaled = scaled;
-	return txn_put(c->t, key, door_backend_fields, &b, e) ?: door_touch(c, e);
+	return txn_put(c->t, key, door_backend_fields, &b, e) ?: backends_touch(c, s->account, e);
 }
 
 /* The template is read only while it has no backends. */
@@ -213,7 +226,7 @@ int door_service_follow(struct command_env *c, const struct rollout *r, struct e
 		str_cut(str_drop(keys.v[i], prefix.n), '/', &hash, &route_id);
 		if (strs_has(&wanted, hash))
 			continue;
-		if (txn_del(c->t, keys.v[i], e) || door_touch(c, e))
+		if (txn_del(c->t, keys.v[i], e) || backends_touch(c, r->service->account, e))
 			return -1;
 	}
 	for (size_t i = 0; i < wanted.n; i++)

@@ -17,7 +17,7 @@ int door_service_follow(struct command_env *c, const struct rollout *r, struct e
  * secret. */
 int door_secret_check_unused(struct command_env *c, struct str name, struct err *e);
 
-/* Tells the nodes that the routes may have changed. */
+/* Tells the nodes that the routes of any account may have changed. */
 int door_touch(struct command_env *c, struct err *e);
 
 /* EBUSY if the door listens on this port of every node. */

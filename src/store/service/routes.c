@@ -158,18 +158,24 @@ static int secrets_resolve(struct view_txn *t, struct arena *a, struct routes *a
 
 /* --- routes --- */
 
-static int backends_read(struct view_txn *t, struct arena *a, struct door_backends *out,
-                         struct err *e)
+struct str backend_record_account(struct str record)
 {
-	struct nodes nodes = { 0 };
+	static const struct field account_field[] = { FIELD(2, door_backend, account, "account", 0), FIELD_END };
+	auto_arena unused = ARENA_INIT;
+	struct door_backend b = { 0 };
 
-	if (view_list(t, a, STR(KEY_DOOR_BACKEND "/"), door_backend_fields, sizeof *out->v, out,
-	              e) ||
-	    view_nodes(t, a, &nodes, e))
+	rec_decode_one(&unused, record, account_field, &b, NULL);
+	return b.account;
+}
+
+int routes_add_backend(struct arena *a, struct routes *all, struct str record, struct err *e)
+{
+	struct door_backend b = { 0 };
+
+	if (rec_decode(a, arena_str(a, record), door_backend_fields, &b, e))
 		return -1;
-	for (size_t k = 0; k < nodes.n; k++)
-		for (size_t i = 0; str_is(nodes.v[k].state, "lost") && i < out->n; i++)
-			out->v[i].ready &= !str_eq(out->v[i].node, nodes.v[k].id);
+	b.ready &= !strs_has(&all->lost_nodes, b.node);
+	ARENA_APPEND(a, &all->backends, b);
 	return 0;
 }
 
@@ -291,19 +297,6 @@ static int certificate_read(struct view_txn *t, struct arena *a, struct str name
 	return view_get(t, a, certificate_key(a, name), certificate_fields, out, e) < 0 ? -1 : 0;
 }
 
-static bool has_dns_server(struct view_txn *t, struct arena *a)
-{
-	struct nodes nodes = { 0 };
-	struct cluster dc = { 0 };
-
-	if (view_cluster(t, a, &dc, NULL) == 1 && dc.records >= RECORDS_ACME)
-		view_nodes(t, a, &nodes, NULL);
-	for (size_t i = 0; i < nodes.n; i++)
-		if (pairs_get(&nodes.v[i].listeners, STR("dns")))
-			return true;
-	return false;
-}
-
 /* A name falls back to its own certificate when the wildcard's orders fail, unless that lasts for
  * another week. Until the one to be ordered is there, the other's chain serves. */
 void route_use_wildcard(struct route *route, struct certificate wildcard)
@@ -335,7 +328,7 @@ static bool is_below_login(const struct door *door, struct str name)
  * ordered, since that takes a record in the DNS. */
 static int wildcards_read(struct view_txn *t, struct arena *a, struct routes *all, struct err *e)
 {
-	bool can_order = all->door.domain.n && all->door.acme.n && has_dns_server(t, a);
+	bool can_order = all->door.domain.n && all->door.acme.n && all->has_dns_server;
 
 	for (struct route *route = all->v; route < all->v + all->n; route++) {
 		struct certificate wildcard;
@@ -360,14 +353,47 @@ static int wildcards_read(struct view_txn *t, struct arena *a, struct routes *al
 	return 0;
 }
 
+int routes_begin(struct view_txn *t, struct arena *a, struct routes *out, struct err *e)
+{
+	struct nodes nodes = { 0 };
+	struct cluster dc = { 0 };
+
+	*out = (struct routes){ 0 };
+	if (door_read(t, a, &out->door, e) || view_nodes(t, a, &nodes, e) ||
+	    view_cluster(t, a, &dc, e) < 0)
+		return -1;
+	for (const struct node *node = nodes.v; node < nodes.v + nodes.n; node++) {
+		if (str_is(node->state, "lost"))
+			strs_add(a, &out->lost_nodes, node->id);
+		if (dc.records >= RECORDS_ACME && pairs_get(&node->listeners, STR("dns")))
+			out->has_dns_server = true;
+	}
+	return certificate_read(t, a, out->door.api_name, &out->of_api, e);
+}
+
+int routes_read_of(struct view_txn *t, struct arena *a, struct str account, struct routes *out,
+                   struct err *e)
+{
+	auto_records all = view_keys(t, STR(KEY_DOOR_BACKEND "/"), e);
+
+	if (routes_begin(t, a, out, e))
+		return -1;
+	while (view_keys_next(&all))
+		if ((!account.n || str_eq(backend_record_account(all.val), account)) &&
+		    routes_add_backend(a, out, all.val, e))
+			return -1;
+	return all.failed ? -1 : routes_derive(t, a, out, e);
+}
+
 int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct err *e)
+{
+	return routes_read_of(t, a, STR_NONE, out, e);
+}
+
+int routes_derive(struct view_txn *t, struct arena *a, struct routes *out, struct err *e)
 {
 	auto_map index = { 0 };
 
-	*out = (struct routes){ 0 };
-	if (door_read(t, a, &out->door, e) || backends_read(t, a, &out->backends, e) ||
-	    certificate_read(t, a, out->door.api_name, &out->of_api, e))
-		return -1;
 	for (const struct door_backend *b = out->backends.v; b < out->backends.v + out->backends.n;
 	     b++) {
 		for (size_t i = 0; i < b->route.names.n; i++)

@@ -52,6 +52,8 @@ static inline bool route_needs_certificate(const struct route *route)
 struct routes {
 	struct door door;
 	struct certificate of_api;     /* without a name: the APIs have none */
+	struct strs lost_nodes;
+	bool has_dns_server; /* so that wildcards can be ordered */
 	struct door_backends backends; /* those of lost nodes are not ready */
 	struct route *v;               /* by name and path */
 	size_t n;
@@ -60,6 +62,16 @@ struct routes {
 int door_read(struct view_txn *t, struct arena *a, struct door *out, struct err *e);
 bool door_is_on_managers(struct view_txn *t); /* at their ports 80 and 443 */
 int routes_read(struct view_txn *t, struct arena *a, struct routes *out, struct err *e);
+/* Those of one account, which do not depend on any other's. An empty `account` means all. */
+int routes_read_of(struct view_txn *t, struct arena *a, struct str account, struct routes *out,
+                   struct err *e);
+
+/* The same in steps, to read several accounts apart in one pass over the backends' records. What
+ * routes_begin() gives may be copied for each. */
+int routes_begin(struct view_txn *t, struct arena *a, struct routes *out, struct err *e);
+struct str backend_record_account(struct str record);
+int routes_add_backend(struct arena *a, struct routes *all, struct str record, struct err *e);
+int routes_derive(struct view_txn *t, struct arena *a, struct routes *out, struct err *e);
 
 /* Returns whether they have something that the door of an earlier release cannot do. */
 bool routes_need_new_door(const struct routes *all);

@@ -30,11 +30,15 @@ static void account_add(struct arena *a, struct door_sites *all, const char *log
 static struct door_plan plan_next(struct delivery *d, struct arena *a, struct door_sites sites,
                                   struct str *left_out)
 {
-	struct delivery_wants wants = { sites, largest_secrets, a };
-	struct door_plan plan = { 0 };
-	struct delivery_outcome outcome = delivery_plan(d, a, &wants, &plan);
+	struct delivery_wants wants = { .open = largest_secrets, a };
 	auto_buf body = BUF_INIT(SIZE_MAX);
+	struct delivery_outcome outcome;
+	struct door_plan plan = { 0 };
 
+	for (size_t i = 0; i < sites.n; i++)
+		if (!delivery_is_settled(d, sites.v[i].account))
+			ARENA_APPEND(a, &wants.sites, sites.v[i]);
+	outcome = delivery_plan(d, a, &wants, &plan);
 	rec_encode(&body, door_plan_fields, &plan);
 	REQUIRE(body.n <= outcome.bytes + 16 && outcome.bytes <= IPC_BODY_MAX - PLAN_ORDER_BYTES);
 	if (left_out)
@@ -69,9 +73,12 @@ TEST(an_account_at_its_limits_does_not_hold_up_the_change_of_another)
 	CHECK_INT(plan_next(&d, &a, sites, NULL).sites.n, 0);
 
 	sites.v[DOOR_NAMES_PER_ACCOUNT].holds = true;
+	CHECK(delivery_is_settled(&d, STR("ann")) && delivery_is_settled(&d, STR("bob")));
+	delivery_unsettle(&d, STR("bob"));
 	plan = plan_next(&d, &a, sites, NULL);
 	CHECK(plan.sites.n == 1 && !plan.sites.v[0].pem.n && !plan.partial);
 	sites.n--;
+	delivery_unsettle(&d, STR("bob"));
 	plan = plan_next(&d, &a, sites, NULL);
 	CHECK(plan.sites.n == 0 && plan.gone.n == 1);
 	delivery_release(&d);
@@ -139,18 +146,25 @@ TEST(a_door_ends_with_what_is_wanted_after_any_changes_and_reconnections)
 		auto_map hosts = { 0 }, secrets = { 0 };
 		struct door_plan plan = { 0 };
 		auto_arena a = ARENA_INIT;
+		bool absent[30] = { 0 };
 
 		account_add(&a, &all, "ann", 20, 9000);
 		account_add(&a, &all, "bob", 10, 0);
 		wanted.v = arena_new_n(&a, struct door_site, all.n);
 		for (int round = 0; round < 10 || plan.partial; round++) {
+			struct str changing = test_rand() % 2 ? STR("ann") : STR("bob");
+
 			REQUIRE(round < 100);
 			wanted.n = round < 10 ? 0 : wanted.n;
 			for (size_t i = 0; round < 10 && i < all.n; i++) {
-				all.v[i].holds ^= test_rand() % 5 == 0;
-				if (test_rand() % 5 == 0)
-					all.v[i].version = test_rand() % 2 ? STR("1") : STR("2");
-				if (test_rand() % 8)
+				if (str_eq(all.v[i].account, changing)) {
+					all.v[i].holds ^= test_rand() % 5 == 0;
+					if (test_rand() % 5 == 0)
+						all.v[i].version = test_rand() % 2 ? STR("1") : STR("2");
+					absent[i] = test_rand() % 8 == 0;
+					delivery_unsettle(&d, changing);
+				}
+				if (!absent[i])
 					wanted.v[wanted.n++] = all.v[i];
 			}
 			if (round < 10 && test_rand() % 6 == 0) {

@@ -11,10 +11,14 @@ static struct str round_names(struct arena *a, struct inquiry_round *round,
                               const struct routes *routes, int64_t now_ms)
 {
 	struct acme_inquiry inquiry;
+	struct account_routes ann = { .routes = *routes };
+	struct door_routes kept = { .common = *routes };
 	struct strs names = { 0 };
 
-	while (names.n < 99 && inquiry_next(round, routes, now_ms, &inquiry))
+	map_put(&kept.accounts, STR("ann"), &ann);
+	while (names.n < 99 && inquiry_next(round, &kept, now_ms, &inquiry))
 		strs_add(a, &names, inquiry.name);
+	map_release(&kept.accounts);
 	return strs_join(a, &names, ' ');
 }
 
