@@ -321,7 +321,7 @@ DECLARE(CMD_VOLUME_SNAPSHOT_REPORT, 195, "volume.snapshot-report", snapshot_plan
 /* volume: ends its hold. With `hold` still set the restore has failed, and the volume goes */
 DECLARE(CMD_VOLUME_RESTORED, 196, "volume.restored", volume, cmd_volume_restored, 0)
 /* volume_restore with volume, snapshot, taken and disk, or with volume, source and failover -> volume_restore (model/volume_restore.h) */
-DECLARE(CMD_RESTORE_BEGIN, 208, "restore.begin", volume_restore, cmd_restore_begin, TAKES)
+DECLARE(CMD_RESTORE_BEGIN, 208, "restore.begin", volume_restore, cmd_restore_begin, 0)
 /* restore_step -> volume_restore, from its target. ESTALE: given up. EINPROGRESS: too early for the switch */
 DECLARE(CMD_RESTORE_STEP, 209, "restore.step", restore_step, cmd_restore_step, 0)
 /* by_name, of a volume: keeps or replaces its standby (model/volume_standby.h) */
@@ -397,7 +397,7 @@ DECLARE(CMD_BLOB_DISK, 168, "blob.disk", blob_disk, cmd_blob_disk, WORKER_MAY)
 /* backup_step -> backup_status as it was before */
 DECLARE(CMD_BACKUP_STEP, 252, "backup.step", backup_step, cmd_backup_step, 0)
 /* disk_restore -> disk_restore. ESTALE: the instance has its disk */
-DECLARE(CMD_DISK_RESTORE, 141, "disk.restore", disk_restore, cmd_disk_restore, TAKES)
+DECLARE(CMD_DISK_RESTORE, 141, "disk.restore", disk_restore, cmd_disk_restore, 0)
 /* storage -> storage. What is 0 stays */
 DECLARE(CMD_STORAGE_SET, 169, "storage.set", storage, cmd_storage_set, 0)
 /* removal -> removal: ends the oldest thing that is due */

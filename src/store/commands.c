@@ -20,6 +20,11 @@
 #include "model/command_list.h"                       /* for the payloads */
 #undef DECLARE
 
+/* The account, and so its limits, are read only for a command that MAKES. */
+#define DECLARE(constant, number, name, type, function, flags) _Static_assert(!((flags) & TAKES) || ((flags) & MAKES), name " has TAKES without MAKES");
+#include "model/command_list.h"
+#undef DECLARE
+
 static const struct command_def commands[] = {
 #define DECLARE(constant, number, name, type, function, flags) { constant, type##_fields, sizeof(struct type), function, flags },
 #include "model/command_list.h"

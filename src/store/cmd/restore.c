@@ -3,6 +3,8 @@
 
 #include "base/version.h"
 #include "codec/rec.h"
+#include "store/account_limits.h"
+#include "store/books.h"
 #include "store/cmd.h"
 #include "store/drbd_volume.h"
 #include "store/migration.h"
@@ -71,6 +73,22 @@ static int inherit(struct command_env *c, const struct volume *v, struct volume_
 	return 0;
 }
 
+/* A volume that no container has used gets the quota of its snapshot. A restore takes nothing else,
+ * so a failover never waits for the account's limits. */
+static int quota_take(struct command_env *c, struct volume *v, int64_t disk, struct err *e)
+{
+	struct account owner = { 0 };
+	struct limits before;
+
+	if (account_get(c, c->account, &owner, e) < 0 ||
+	    (owner.limits.disk && books_read(c->t, c->account, &before, e)))
+		return -1;
+	v->disk = disk;
+	if (volume_save(c, v, e))
+		return -1;
+	return owner.limits.disk ? account_limits_check(c, c->account, &before, e) : 0;
+}
+
 int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e)
 {
 	struct volume_restore r = {
@@ -102,11 +120,8 @@ int restore_begin(struct command_env *c, struct volume_restore *q, struct err *e
 	}
 	if (r.failover && (!r.source_lost || !str_eq(q->source, v.node)))
 		return err_set(e, EALREADY, "the node of volume %.*s is not lost", STR_ARG(v.name));
-	if (!v.disk && r.disk) {
-		v.disk = r.disk;
-		if (volume_save(c, &v, e))
-			return -1;
-	}
+	if (!v.disk && r.disk && quota_take(c, &v, r.disk, e))
+		return -1;
 	if (check_volume(c, &v, e) || inherit(c, &v, &r, e))
 		return -1;
 	if (shutdown_check_failover(c, &r, e) ||
