@@ -3,6 +3,7 @@
 
 #include "api/api.h"
 #include "base/size.h"
+#include "model/drbd_volume.h"
 #include "model/failover.h"
 #include "model/share.h"
 #include "model/volume_snapshot.h"
@@ -90,13 +91,30 @@ static struct str tmpfs_volume_of(const struct container *c)
 	return STR_NONE;
 }
 
-static void volume_warnings(struct req *r, const struct container *c, const struct mount_point *m,
-                            struct strs *warnings)
+void volume_size_warn(struct req *r, const struct mount_point *m, struct str node,
+                      struct strs *warnings)
 {
 	struct node_info home = { 0 };
 	struct volume v = { 0 };
 	struct err ignored;
 
+	if (!str_is(m->type, "volume"))
+		return;
+	if (api_volume_find(r, m->name, &v, &ignored))
+		v = (struct volume){ .options = m->options, .size = m->tmpfs_size };
+	if (!v.size || volume_type_of(&v.options).n || volume_has_two_copies(&v.options) ||
+	    api_on(r, v.node.n ? v.node : node, OP_NODE_INFO, NULL, NULL, node_info_fields, &home,
+	           NULL, 0, NULL, NULL, 2000, &ignored) ||
+	    home.quotas)
+		return;
+	WARN(&r->arena, warnings,
+	     "the size of volume %.*s is not enforced: its node has no disk quotas",
+	     STR_ARG(m->name));
+}
+
+static void volume_warnings(struct req *r, const struct container *c, const struct mount_point *m,
+                            struct strs *warnings)
+{
 	if (volume_is_nfs(&m->options) && !c->host.privileged &&
 	    !str_is(c->host.userns_mode, "host"))
 		WARN(&r->arena, warnings,
@@ -106,14 +124,7 @@ static void volume_warnings(struct req *r, const struct container *c, const stru
 	if (volume_fails_over(&m->options))
 		WARN(&r->arena, warnings, "volume %.*s has failover=snapshot: %s", STR_ARG(m->name),
 		     snapshot_failover_risk(&r->arena, &m->options).p);
-	if (str_is(m->driver, DRIVER_SHARED) && m->tmpfs_size &&
-	    !api_volume_find(r, m->name, &v, &ignored) &&
-	    !api_on(r, v.node, OP_NODE_INFO, NULL, NULL, node_info_fields, &home, NULL, 0, NULL,
-	            NULL, 2000, &ignored) &&
-	    !home.quotas)
-		WARN(&r->arena, warnings,
-		     "the size of volume %.*s is not enforced: its node has no disk quotas",
-		     STR_ARG(m->name));
+	volume_size_warn(r, m, c->node, warnings);
 }
 
 void clamp_warnings(struct req *r, const struct host_config *asked, const struct container *c,

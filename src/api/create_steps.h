@@ -44,6 +44,11 @@ void log_clamp(struct arena *a, struct log_config *log);
 void clamp_warnings(struct req *r, const struct host_config *asked, const struct container *c,
                     struct strs *warnings);
 
+/* One of those: a volume's size holds only with disk quotas. `node` is asked if the volume has no
+ * home yet. */
+void volume_size_warn(struct req *r, const struct mount_point *m, struct str node,
+                      struct strs *warnings);
+
 /* --- container_files.c; both calls block --- */
 
 int container_fetch_images(struct req *r, const struct container *c, struct err *e);

@@ -238,9 +238,6 @@ static int add_mount(struct birth *b, const struct runtime_mount *m, int userns,
 			return err_wrap(e, "volume %.*s", STR_ARG(name));
 		return 0;
 	}
-	if (m->kind == MOUNT_VOLUME && m->tmpfs_size && !b->rt->quotas)
-		return err_set(e, ENOTSUP, "volume %.*s: a size is supported only where the data directory lies on ext4 or XFS mounted with prjquota",
-			       STR_ARG(str_head(m->source, 300)));
 	if (m->kind == MOUNT_VOLUME && (!str_cut(m->source, '/', &account, &name) ||
 	    runtime_volume_create(b->rt, account, name, m->created_ns, m->tmpfs_size ? m->tmpfs_size : b->s->disk, e) ||
 	    lock_volume(b, account, name, e)))

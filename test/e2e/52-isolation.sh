@@ -545,7 +545,10 @@ test_options_of_volumes() {
 	if [[ $(docker info 2>/dev/null) == *'Disk quotas: project'* ]]; then
 		exits 1 docker run --rm -v sized:/s busybox dd if=/dev/zero of=/s/x bs=1M count=8
 	else
-		refused "a size is supported only where" docker run --rm -v sized:/s busybox true
+		has "$(docker run --rm -v sized:/s busybox echo runs 2>&1)" "volume sized is not enforced*runs"
+		has "$(docker service create -d --no-resolve-image --replicas 0 --name sized --mount src=sized,dst=/s busybox 2>&1)" \
+			"volume sized is not enforced"
+		docker service rm sized >/dev/null
 	fi
 	docker volume rm memory memory2 sized >/dev/null
 	as boss docker volume rm host hostro hostno >/dev/null

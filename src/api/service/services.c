@@ -2,6 +2,7 @@
 
 #include "api/auth/older_leader.h"
 #include "api/auth/resource.h"
+#include "api/create_steps.h"
 #include "base/map.h"
 #include "base/rand.h"
 #include "base/version.h"
@@ -458,6 +459,8 @@ int api_service_put(struct req *r, const struct service *old, int64_t version,
 	if (service_author_keep(r, old, c, &q->create.warnings, e))
 		return -1;
 	shared_volumes_warn(r, q, c);
+	for (size_t i = 0; i < c->mounts.n; i++)
+		volume_size_warn(r, &c->mounts.v[i], api_of(r)->node_id, &q->create.warnings);
 	pinned_failover_warn(r, q, c);
 	put.template.json = service_encode(a, q);
 	put.template.hash = q->spec.template = template_hash(a, c, q->force);

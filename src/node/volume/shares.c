@@ -75,8 +75,6 @@ int shares_spec(struct node_role *n, struct view_txn *t, struct arena *a, const 
 			return -1;
 		if (m->created_ns) /* it may have been restored since the container was created */
 			m->created_ns = v.created.ns;
-		if (str_is(v.driver, DRIVER_SHARED) && !n->rt.quotas) /* like a package's disk */
-			m->tmpfs_size = 0;
 		if (volume_has_two_copies(&v.options)) /* its file system has that size */
 			m->tmpfs_size = 0;
 		if (str_eq(v.node, n->id))
