@@ -48,7 +48,7 @@ const struct endpoint admin_endpoints[] = {
 	{ GET,    "/triton/v1/removed-volumes/{name}",     admin_removed_volume_show, 0, "account" },
 	{ POST,   "/triton/v1/removed-volumes/{name}/undelete", admin_volume_undelete, 0, "account to replace", EACH("createvolume") },
 	{ DELETE, "/triton/v1/removed-volumes/{name}",     admin_volume_purge,    0, "account", EACH("purgevolume") },
-	{ GET,    "/triton/v1/snapshots",                  admin_volume_snapshots, 0, "account volume" },
+	{ GET,    "/triton/v1/snapshots",                  admin_volume_snapshots, 0, "account volume", "listvolumes" },
 	{ GET,    "/triton/v1/snapshots/{snapshot}/archive", admin_volume_snapshot_get, 0, "account path" },
 	{ DELETE, "/triton/v1/snapshots/{snapshot}",       admin_volume_snapshot_remove, 0, "account" },
 	{ GET,    "/triton/v1/moves",                      admin_moves,           0, "account all" },
