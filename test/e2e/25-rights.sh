@@ -8,6 +8,7 @@ DEPLOY='"CAN list* and get* everything", "CAN createservice, updateservice and c
 
 on_node() { "$TRITON" "$@" --run-dir "$RUN"; }
 ci() { docker --tlscert "$TMP/cert.pem" --tlskey "$TMP/ci" "$@"; }
+ci_get() { curl -sS --cacert "$DATA/ca/cert.pem" --cert "$TMP/cert.pem" --key "$TMP/ci" "https://$DOCKER_ADDR$1"; }
 rules_set() { signed_request POST /policies/ci '{"rules":['"$1"']}' >/dev/null; }
 task_of() { docker ps -q --filter "label=com.docker.swarm.service.name=$1"; } # SERVICE
 tasks_run() { [ "$(task_of "$1" | wc -l)" = "$2" ]; }                         # SERVICE COUNT
@@ -107,16 +108,20 @@ test_a_rollback_cannot_turn_snapshots_off() {
 	ci "${update[@]}" --mount-add $plain,volume-opt=snapshot=1h web
 	docker service rollback -d web
 	is "$(schedule)" 1h "after a rollback by the account"
-	refused "may not deletevolume" ci "${update[@]}" --mount-add $plain,volume-opt=snapshot=2h web
+	refused "has snapshot=1h*would set snapshot=2h*driver_opts*may not deletevolume" \
+		ci "${update[@]}" --mount-add $plain,volume-opt=snapshot=2h web
 }
 
 test_scaling_up_needs_the_volumes_as_they_are_now() {
 	rights_begin '"CAN list*, getservice, createservice, updateservice, createmachine and createvolume everything"'
 	ci service create -d --no-resolve-image --replicas 0 --name web --mount 'src=data-{{.Task.Slot}},dst=/d' busybox true
 	docker volume create data-1
+	is "$(ci_get /triton/v1/snapshots)" "[]"
 	refused "may not getvolume on /me/volumes/data-1" ci service scale -d web=1
 	refused "may not getvolume" ci service update -d --no-resolve-image --force web
 	ci service update -d --no-resolve-image --label-add note=1 web
+	rules_set '"CAN getvolume everything"'
+	has "$(ci_get /triton/v1/snapshots)" "may not listvolumes"
 }
 
 test_a_container_that_joins_a_route_cannot_widen_its_allow_list() {
@@ -135,6 +140,28 @@ test_a_container_that_joins_a_route_cannot_widen_its_allow_list() {
 	refused "may not usehostname" ci create -l 'triton.http.host=*.example.test' busybox true
 	refused "may not usehostname" ci create -l triton.http.host=a.staging.example.test \
 		-l triton.http.other.host=example.test busybox true
+}
+
+test_only_who_may_update_a_service_takes_its_names_on_a_network() {
+	local how taken="service web answers to" create=(service create -d --no-resolve-image --replicas 0)
+	rights_begin '"CAN list*, get*, *machine, addnic and createservice everything", "CAN updateservice /my/services/own"'
+	docker network create shop && docker network create other
+	trap 'rights_end; wait_for 20 docker network rm -f shop other' EXIT
+	docker "${create[@]}" --name web --network name=shop,alias=front busybox
+	for how in --name=web --name=WEB.shop --hostname=front --network-alias=front --network-alias=tasks.web; do
+		refused "$taken*may not updateservice" ci create --network shop $how busybox
+	done
+	ci create --network other --name web busybox
+	refused "$taken" ci network connect shop web
+	ci create --network shop --name free busybox
+	refused "$taken" ci rename free front
+	refused "$taken" ci "${create[@]}" --name front --network shop busybox
+	refused "$taken" ci "${create[@]}" --name own --network shop --hostname '{{print "web"}}' busybox
+	ci "${create[@]}" --name own --network name=shop,alias=back --hostname '{{.Node.Hostname}}' busybox
+	ci create --network shop --network-alias back busybox
+
+	docker service update -d --network-rm shop --network-add name=shop,alias=back web
+	ci service update -d --no-resolve-image --env-add A=1 own # it had the alias first
 }
 
 names() { seq -s, -f "$1%g.example.test" "$2"; } # PREFIX COUNT

@@ -10,6 +10,8 @@
 #include "store/cmd.h"
 #include "store/gate/changes.h"
 #include "store/gate/judge.h"
+#include "store/gate/names.h"
+#include "model/volume_snapshot.h"
 #include "store/sites.h"
 
 #include <errno.h>
@@ -86,6 +88,18 @@ static int difference_check(struct gate *g, const struct container *before,
 	                            : -1;
 }
 
+/* Only new names are judged, so one that another service comes to share holds up no update. */
+static int names_check(struct gate *g, struct pairs had, struct pairs has, struct str service,
+                       struct err *e)
+{
+	struct pairs added = names_added(&g->all->a, &had, &has);
+	const struct judge *j;
+
+	if (!added.n)
+		return 0;
+	return (j = judge_of(g, e)) ? judge_names(j, &added, service, e) : -1;
+}
+
 /* The right to remove a container or a service is that to end all its effects. */
 static int container_check(struct gate *g, const struct change *change, struct err *e)
 {
@@ -95,8 +109,12 @@ static int container_check(struct gate *g, const struct change *change, struct e
 	if (is <= 0)
 		return is;
 	was = change_before(g->all, change, container_fields, &before, e);
+	if (was < 0 ||
+	    (!after.task.id.n && names_check(g, names_of_container(&g->all->a, &before),
+	                                     names_of_container(&g->all->a, &after), STR_NONE, e)))
+		return -1;
 	if (was)
-		return was < 0 ? -1 : difference_check(g, &before, &after, e);
+		return difference_check(g, &before, &after, e);
 	g->made_container = true;
 	return after.task.id.n ? 0 : written_check(g, &after, e);
 }
@@ -144,7 +162,7 @@ static int service_check(struct gate *g, const struct change *change, struct err
 {
 	struct object_tree present = command_state(g->c);
 	struct service before = { 0 }, after = { 0 };
-	struct container had, has;
+	struct container had = { 0 }, has;
 	struct str code;
 
 	present.a = &g->all->a;
@@ -153,7 +171,10 @@ static int service_check(struct gate *g, const struct change *change, struct err
 		return -1;
 	if (!after.id.n || after.version == before.version)
 		return 0;
-	if (template_read(present, &after, &has, e))
+	if (template_read(present, &after, &has, e) ||
+	    (before.id.n && template_read(g->judge.state, &before, &had, e)) ||
+	    names_check(g, names_of_service(present.a, &before, &had),
+	                names_of_service(present.a, &after, &has), after.id, e))
 		return -1;
 	if (!before.id.n)
 		return written_check(g, &has, e);
@@ -164,8 +185,7 @@ static int service_check(struct gate *g, const struct change *change, struct err
 		return -1;
 	if (asks_for_tasks(&before, &after) && volumes_check_again(g, &has, e))
 		return -1;
-	return template_read(g->judge.state, &before, &had, e)
-	               ?: difference_check(g, &had, &has, e);
+	return difference_check(g, &had, &has, e);
 }
 
 /* --- volumes --- */
@@ -199,8 +219,13 @@ static int volume_check(struct gate *g, const struct change *change, struct err 
 		return judge_collection(j, "createvolume", "volumes", e);
 	if (judge_volume_loss(j, &before, e) == 0)
 		return 0;
-	return is ? err_wrap(e, "the schedule of volume %.*s would change", STR_ARG(before.name))
-	          : -1;
+	if (!is)
+		return -1;
+	return err_wrap(e,
+	                "volume %.*s has %s, and this would set %s; write what it has into the "
+	                "stack file's driver_opts or the mount's volume-opt",
+	                STR_ARG(before.name), snapshot_schedule_text(&g->all->a, &before.options).p,
+	                snapshot_schedule_text(&g->all->a, &after.options).p);
 }
 
 static int undelete_check(struct gate *g, const struct change *change, struct err *e)

@@ -5,12 +5,14 @@
  *     gate.c          finds the containers, services and volumes that have changed
  *     effects.c       says what a container or a service's template reaches: its effects
  *     judge.c         says whether a user's roles allow an effect
+ *     names.c         does both for the names that they take on a network
  *     route_book.c    counts routes against the limits of the door
  *
  * The API asks only for the action of a request's route, and for the rights to read.
  *
  * Authors. Whoever writes a container or a template needs the rights to all its effects, since
- * their code gets them. The tasks that follow from a template are not judged again. What goes on
+ * their code gets them. The tasks that follow from a template have the rights that its author had
+ * then, so removing a user stops no service. What goes on
  * to act with somebody's rights names its author, and is judged by the roles which that user has
  * at the time: the API socket, nesting, and the schedules that a rollback sets. A record without
  * an author has the account's rights. */

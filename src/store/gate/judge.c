@@ -6,6 +6,7 @@
 #include "model/placeholder.h"
 #include "model/rbac.h"
 #include "model/secret.h"
+#include "model/service.h"
 #include "store/secret.h"
 
 #include <errno.h>
@@ -100,7 +101,7 @@ static struct policy_resource untaggable(const struct judge *j, const char *coll
 		                         .role_tags = policy_role_ids(j->state.a, &j->roles) };
 }
 
-/* --- other containers --- */
+/* --- other containers and services --- */
 
 /* In the API's order: by id, by name, or by the beginning of an id. The API has refused a
  * reference that is ambiguous, and whichever container is found here is the one that is judged. */
@@ -144,6 +145,15 @@ static int need_container(const struct judge *j, const char *action, struct str 
 		.ip = container_resolver(&ct) ? container_resolver(&ct)->ip : STR_NONE,
 	};
 	return tags_read(j, "machines", ct.id, &o, e) ?: need(j, action, o, e);
+}
+
+int judge_service(const struct judge *j, const char *action, const struct service *s, struct err *e)
+{
+	struct policy_resource o = { .path = path_of(j, "services", s->id),
+		                     .alias = path_of(j, "services", s->spec.name),
+		                     .tags = s->spec.labels };
+
+	return tags_read(j, "services", s->id, &o, e) ?: need(j, action, o, e);
 }
 
 /* --- volumes --- */

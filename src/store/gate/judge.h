@@ -37,6 +37,9 @@ int judge_volume_loss(const struct judge *j, const struct volume *v, struct err 
 int judge_removed_volume(const struct judge *j, const char *action, const struct removed_volume *it,
                          struct err *e);
 
+struct service;
+int judge_service(const struct judge *j, const char *action, const struct service *s, struct err *e);
+
 /* An action on one of the account's collections, such as "volumes". */
 int judge_collection(const struct judge *j, const char *action, const char *collection,
                      struct err *e);
