@@ -7,27 +7,22 @@
 # MiB of its own that a role may have at its peak. The files of the state, which all map, do not count.
 declare -A BOUND=([serve]=16 [api]=1280 [state]=512 [node]=128 [peer]=256 [scheduler]=64 [dns]=32 [blob]=32 [door]=256)
 
-own_mib() { # PID...
-	local pid
-	for pid; do cat "/proc/$pid/status"; done 2>/dev/null | awk '$1 == "RssAnon:" { sum += $2 } END { print int(sum / 1024) }'
-}
-
-memory_sample() { # adds lines ROLE MIB to $C/memory
-	local node role pid
+processes() { # prints lines ROLE PID
+	local node
 	for node in $(seq "$NODES"); do
-		echo "serve $(own_mib "$(serve_pid "$node")")"
-		while read -r role pid _; do echo "$role $(own_mib "$pid")"; done <"$RUN/$node/roles"
+		echo "serve $(serve_pid "$node")"
+		cut -d' ' -f1,2 "$RUN/$node/roles"
 	done
-	# shellcheck disable=SC2046
-	echo "door $(own_mib "$door" $(cat "/proc/$door/task/$door/children"))"
-} >>"$C/memory"
+	echo "door $(door_pid 1)"
+}
 
 memory_check() {
 	local role mib
 	while read -r role mib; do
 		echo "$role: $mib MiB of ${BOUND[$role]:-no bound}"
 		((mib <= ${BOUND[$role]:-0})) || fail "the $role role took too much memory"
-	done < <(sort -k1,1 -k2nr "$C/memory" | sort -usk1,1)
+	done <"$C/memory"
+	is "$(wc -l <"$C/memory")" ${#BOUND[@]} "roles that were measured"
 }
 
 neighbour_is_unharmed() { # quick|all
@@ -40,7 +35,7 @@ neighbour_is_unharmed() { # quick|all
 	roles=$(cat "$RUN"/[12]/roles) door=$(door_pid 1)
 	on 9 timeout 3000 python3 test/cluster/lib/door-client.py shop.bob.test "$C/stop" 10.77.0.1 >"$C/outcomes" &
 	client=$!
-	until [ -e "$C/stop" ]; do memory_sample && sleep 0.5; done &
+	processes | timeout 3000 python3 test/cluster/lib/peak-memory.py "$C/stop" >"$C/memory" &
 	sampler=$!
 
 	limits_take_begin "$1"
