@@ -223,13 +223,18 @@ static int kept_manifest(struct push *s, const struct image *img, struct str *ty
 	auto_fd fd = img->manifest.n ? pull_open_blob(p, img->manifest, e) : -1;
 	char *text, digest[DIGEST_TEXT + 1];
 	struct manifest m = { 0 };
+	int64_t size;
 	ssize_t n;
 	size_t i;
 
 	if (fd < 0)
 		return 0;
-	text = arena_alloc(p->arena, MANIFEST_MAX + 1);
-	n = fd_read_full(fd, text, MANIFEST_MAX + 1);
+	if (size_of(fd, &size, e))
+		return -1;
+	if (size > MANIFEST_MAX)
+		return 0;
+	text = arena_alloc(p->arena, (size_t)size + 1);
+	n = fd_read_full(fd, text, (size_t)size);
 	if (n < 0)
 		return err_sys(e, "read the image's manifest");
 	*body = str_make(text, (size_t)n);

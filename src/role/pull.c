@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define CA_MAX (4 << 20)
@@ -39,8 +40,10 @@ static int enter(const char *uid_text, struct err *e)
 static int read_bundle(struct pull *p, struct err *e)
 {
 	int fd = spawn_fd("ca", 0);
-	char *text = arena_alloc(p->arena, CA_MAX);
-	ssize_t n = fd_read_full(fd, text, CA_MAX);
+	struct stat st;
+	size_t room = fstat(fd, &st) == 0 && S_ISREG(st.st_mode) && st.st_size < CA_MAX ? (size_t)st.st_size : CA_MAX;
+	char *text = arena_alloc(p->arena, room);     /* it is cleared, which for CA_MAX takes milliseconds */
+	ssize_t n = fd_read_full(fd, text, room);
 
 	if (n < 0)
 		return err_sys(e, "read the trusted authorities");
