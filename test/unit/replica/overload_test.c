@@ -3,6 +3,7 @@
 #include "base/version.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
+#include "model/task_log.h"
 #include "replica/parts.h"
 #include "sched/watch.h"
 #include "unit/cluster/simdisk.h"
@@ -29,11 +30,11 @@ static struct machine {
 	int64_t paused_until;
 	int64_t bytes_per_ms, busy_until; /* of its link; 0: no limit */
 	int reads;
-	size_t bytes; /* sent to it */
+	size_t bytes, messages; /* sent to it */
 } rack[NODES_MAX];
 static int count;
 static int64_t now = 100000, latency_ms;
-static bool answered;
+static bool answered, may_fail;
 static struct str result;
 static struct arena a;
 static struct err e;
@@ -57,7 +58,7 @@ static uint64_t number(void *ctx)
 static void reply(void *ctx, uint64_t ticket, const struct err *why, struct str bytes, int64_t rev)
 {
 	(void)ctx, (void)ticket, (void)rev;
-	CHECK_STR(why ? why->msg : "", "");
+	CHECK_STR(why && !may_fail ? why->msg : "", "");
 	answered = true;
 	result = arena_str(&a, bytes);
 }
@@ -78,6 +79,7 @@ static void post(void *ctx, uint64_t to, struct str bytes)
 		if (m->server != to || (m->hears_only && m->hears_only != from))
 			continue;
 		m->bytes += bytes.n;
+		m->messages++;
 		while (*end)
 			end = &(*end)->next;
 		*end = arena_new(&a, struct packet);
@@ -253,6 +255,42 @@ TEST(a_follower_waits_for_an_entry_that_takes_seconds_to_arrive)
 	pass(3000);
 	CHECK_INT(replica_status(slow->r).revision, replica_status(rack->r).revision);
 	CHECK_INT(slow->bytes / BYTES, 1);
+}
+
+/* The messages that a follower gets for 100 entries within a second, after its own command. */
+static size_t messages_after(struct machine *m, int cmd, const struct field *f, const void *in)
+{
+	struct replica_call call = { .cmd = cmd,
+		                     .account = STR("operator"),
+		                     .operator_ = true,
+		                     .payload = rec_encode_arena(&a, f, in) };
+
+	may_fail = true;
+	replica_command(m->r, &call);
+	pass(100);
+	may_fail = false;
+	m->messages = 0;
+	call.cmd = CMD_VOLUME_CREATE;
+	for (int i = 0; i < 100; i++) {
+		struct volume v = { .name = arena_printf(&a, "volume-%d-%d", cmd, i) };
+
+		call.payload = rec_encode_arena(&a, volume_fields, &v);
+		replica_command(rack->r, &call);
+		pass(STEP_MS);
+	}
+	return m->messages;
+}
+
+TEST(a_follower_gets_entries_at_once_for_a_client_but_not_for_keeping_a_log)
+{
+	struct machine *m = &rack[MEMBERS_MAX];
+	struct task_log_keep keep = { .service = STR("gone"), .task = STR("gone") };
+
+	found(MEMBERS_MAX + 1);
+	pass(6000);
+	CHECK(messages_after(m, CMD_TASK_LOG_KEEP, task_log_keep_fields, &keep) < 30);
+	CHECK(messages_after(m, CMD_VOLUME_CREATE, volume_fields,
+	                     &(struct volume){ .name = STR("mine") }) > 40);
 }
 
 TEST(nodes_that_join_spread_over_the_members)
