@@ -3,10 +3,14 @@
 CPU time is that of a node's roles, without shims and containers. The last node has containers on
 the network, but gets no new ones: it is the one that is not involved. Rows for single operations
 have the idle cost of their duration taken off.
+
+The image and the service belong to an ordinary account, which uses the docker command. So does the
+client whose responses are timed during a storm. Starts are timed on the API, without that command.
 """
 import http.client
 import itertools
 import json
+import os
 import socket
 import statistics
 import subprocess
@@ -17,7 +21,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 DIRECTORY, RUN, NAMESPACE, NODES = sys.argv[1], sys.argv[2], sys.argv[3], int(sys.argv[4])
 CLIENTS = 8
-SAMPLE = 150  # starts and stops in a measurement
+SAMPLE = int(os.environ.get("SAMPLE", 150))  # starts and stops in a measurement
 IDLE_S = 20  # the period of a node's housekeeping
 MEMORY = 128 << 20
 own = threading.local()
@@ -46,6 +50,15 @@ def call(method, path, body=None):
     if response.status >= 400:
         raise OSError(f"{method} {path}: {data.decode()}")
     return json.loads(data) if data[:1] in (b"[", b"{") else data
+
+
+def docker(*arguments: str) -> str:
+    client = {"DOCKER_HOST": "tcp://127.0.0.1:2376", "DOCKER_TLS_VERIFY": "1", "DOCKER_CERT_PATH": f"{DIRECTORY}/clients/ann"}
+    done = subprocess.run(["nsenter", f"--net=/run/netns/{NAMESPACE}-1", "docker", *arguments],
+                          env=os.environ | client, capture_output=True, text=True)
+    if done.returncode:
+        raise OSError(f"docker {' '.join(arguments)}: {done.stderr}")
+    return done.stdout.strip()
 
 
 def read(path):
@@ -111,9 +124,9 @@ def containers():
     return call("GET", "/containers/json?all=1")
 
 
-def start(image="bb:1", where=f"!=n{NODES}", memory=MEMORY):
+def start(where=f"!=n{NODES}", memory=MEMORY):
     made = call("POST", "/containers/create", {
-        "Image": image, "Cmd": ["sleep", "1000000"], "StopSignal": "SIGKILL", "Env": [f"constraint:node{where}"],
+        "Image": "bb:1", "Cmd": ["sleep", "1000000"], "StopSignal": "SIGKILL", "Env": [f"constraint:node{where}"],
         "HostConfig": {"NetworkMode": "scale", "Memory": memory, "RestartPolicy": {"Name": "always"}}})["Id"]
     call("POST", f"/containers/{made}/start")
     return made
@@ -165,14 +178,26 @@ def costs():
     cost("a scrape of node 1's metrics", 10, lambda: [scrape() for _ in range(10)])
 
 
+def log_position() -> dict[str, int]:
+    """Empty while the first node is down."""
+    try:
+        state = call("GET", "/triton/v1/status?local=1")["state"]
+    except OSError:
+        return {}
+    return {"term": state["term"], "revision": state["revision"]}
+
+
 def mark():
     with open(f"{DIRECTORY}/mark", "w") as f:
-        json.dump(sample() | {"time": time.strftime("%FT%T", time.gmtime())}, f)
+        json.dump(sample() | log_position() | {"time": time.strftime("%FT%T", time.gmtime())}, f)
 
 
 def since(name, note=""):
-    seconds, spent = used(json.loads(read(f"{DIRECTORY}/mark")))
-    row(name, spent, 1, f"{seconds:.1f} s {note}")
+    then, now = json.loads(read(f"{DIRECTORY}/mark")), log_position()
+    seconds, spent = used(then)
+    if "term" in then and now:
+        note = f"{now['revision'] - then['revision']} entries, {now['term'] - then['term']} elections, {note}".rstrip(", ")
+    row(name, spent, 1, f"{seconds:.1f} s, {note}")
 
 
 def lost():
@@ -197,7 +222,7 @@ def watch(name, done, may_be_lost=frozenset()):
     while time.monotonic() < until:
         began = time.monotonic()
         try:
-            lost()
+            docker("service", "ls")
             slowest = max(slowest, time.monotonic() - began)
             if done():
                 since(name, f"slowest response {slowest:.2f} s, {refused} refused")
@@ -258,36 +283,28 @@ def crowd(count):
 
 def image(name):
     mark()
-    own.connection = Connection(1)
-    own.connection.request("POST", f"/images/create?fromImage={name}&tag=latest")
-    own.connection.getresponse().read()
+    docker("pull", "-q", name)
     with ThreadPoolExecutor(NODES) as pool:
-        starts = [pool.submit(start, name, f"==n{i}") for i in range(1, NODES + 1)]
+        starts = [pool.submit(docker, "run", "-d", "-m", str(MEMORY), "-e", f"constraint:node==n{i}", name, "sleep", "1000000")
+                  for i in range(1, NODES + 1)]
         watch("all nodes fetch one image", lambda: all(it.done() for it in starts))
     moved = [cost[1] for cost in used(json.loads(read(f"{DIRECTORY}/mark")))[1]]
     print(f"  the busiest node's link carried {max(moved) / 1e6:.0f} MB, of {sum(moved) / 2e6:.0f} in all")
-    together(lambda it: call("DELETE", f"/containers/{it.result()}?force=1"), starts)
+    docker("rm", "-f", *(it.result() for it in starts))
 
 
 def service(tasks):
-    spec = {"Name": "many", "Mode": {"Replicated": {"Replicas": int(tasks)}}, "UpdateConfig": {"Parallelism": 50, "Monitor": 10**9},
-            "TaskTemplate": {"ContainerSpec": {"Image": "bb:1", "Command": ["sleep", "1000000"], "StopSignal": "SIGKILL"},
-                             "Resources": {"Limits": {"MemoryBytes": MEMORY}}}}
-
-    def state():
-        return call("GET", "/services?status=true")[0]
-
-    others = call("GET", "/info")["Containers"]
     mark()
-    call("POST", "/services/create", spec)
-    watch(f"a service of {tasks} tasks", lambda: state()["ServiceStatus"]["RunningTasks"] == int(tasks))
+    docker("service", "create", "-d", "--no-resolve-image", "--name", "many", "--replicas", tasks, "--network", "net",
+           "--limit-memory", str(MEMORY), "--stop-signal", "KILL", "--update-parallelism", "50", "--update-monitor", "1s",
+           "bb:1", "sleep", "1000000")
+    watch(f"a service of {tasks} tasks", lambda: docker("service", "ls", "--format", "{{.Replicas}}") == f"{tasks}/{tasks}")
     mark()
-    spec["TaskTemplate"]["ForceUpdate"] = 1
-    call("POST", f"/services/many/update?version={state()['Version']['Index']}", spec)
-    watch("its update", lambda: state().get("UpdateStatus", {}).get("State") == "completed")
+    docker("service", "update", "-d", "--force", "many")
+    watch("its update", lambda: docker("service", "inspect", "-f", "{{with .UpdateStatus}}{{.State}}{{end}}", "many") == "completed")
     mark()
-    call("DELETE", "/services/many")
-    watch("its removal", lambda: call("GET", "/info")["Containers"] == others)
+    docker("service", "rm", "many")
+    watch("its removal", lambda: docker("info", "-f", "{{.Containers}}") == "0")
 
 
 {step.__name__: step for step in (head, fill, costs, mark, since, replaced, settled, image, service, upgraded, crowd)}[sys.argv[5]](*sys.argv[6:])
