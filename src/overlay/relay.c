@@ -79,6 +79,10 @@ void relay_bridge_rules(struct nft *n, const struct overlay_network *net)
 	if (!net->vni)
 		return;
 	nft_chain(n, "relay", NFT_FILTER, NFT_PREROUTING, BRIDGE_RELAY, NFT_ACCEPT);
+	nft_rule(n, "relay"); /* most frames need none of the other rules */
+	nft_ether_type(n, ETHER_IPV4);
+	nft_frame_saddr(n, NFT_IS, net->subnet);
+	nft_verdict(n, NFT_ACCEPT);
 	nft_rule(n, "relay");
 	nft_iif(n, NFT_IS, LEAF_TRUNKS);
 	nft_verdict(n, NFT_ACCEPT);

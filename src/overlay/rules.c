@@ -509,11 +509,24 @@ static void bridge_ipv6(struct nft *n)
 	nft_verdict(n, NFT_ACCEPT);
 }
 
+/* The rules that follow these would come to the same verdicts, but later. */
+static void bridge_tcp(struct nft *n)
+{
+	nft_rule(n, "prerouting");
+	nft_iif(n, NFT_IS, OVERLAY_VXLAN);
+	nft_l4proto(n, IPPROTO_TCP);
+	nft_verdict(n, NFT_ACCEPT);
+	frame(n, ETHER_IPV4);
+	nft_l4proto(n, IPPROTO_TCP);
+	nft_in_set_ip(n, RULES_SENDERS);
+	nft_verdict(n, NFT_ACCEPT);
+}
+
 static void flooded(struct nft *n, const char *chain)
 {
 	nft_rule(n, chain);
 	nft_oif(n, NFT_IS, OVERLAY_VXLAN);
-	nft_ether_multicast(n);
+	nft_ether_multicast(n, NFT_IS);
 }
 
 /* The gateway has the same address on every node, so neither its frames nor questions about neighbours may cross. */
@@ -523,6 +536,9 @@ static void bridge_flood(struct nft *n)
 	flooded(n, "output");
 	nft_verdict(n, NFT_DROP);
 	nft_chain(n, "forward", NFT_FILTER, NFT_FORWARD, FILTER, NFT_ACCEPT);
+	nft_rule(n, "forward");                           /* most frames need none of the other rules */
+	nft_ether_multicast(n, NFT_NOT);
+	nft_verdict(n, NFT_ACCEPT);
 	flooded(n, "forward");
 	nft_ether_type(n, ETHER_ARP);
 	nft_verdict(n, NFT_DROP);
@@ -549,6 +565,7 @@ void rules_network_bridge(struct nft *n, bool v6)
 	if (v6)
 		nft_set(n, RULES_SENDERS6, sender6, NULL);
 	nft_chain(n, "prerouting", NFT_FILTER, NFT_PREROUTING, BRIDGE_EARLY, NFT_DROP);
+	bridge_tcp(n);
 	nft_rule(n, "prerouting");                        /* checked where it entered the other bridge */
 	nft_iif(n, NFT_IS, LEAF_TRUNKS);
 	nft_verdict(n, NFT_ACCEPT);

@@ -99,7 +99,7 @@ void nft_ct_established(struct nft *n);                          /* established 
 void nft_ct_new(struct nft *n);
 void nft_ct_dnat(struct nft *n);                                 /* the connection was redirected by a published port */
 void nft_ether_type(struct nft *n, uint16_t type);
-void nft_ether_multicast(struct nft *n);                         /* the destination; broadcast too */
+void nft_ether_multicast(struct nft *n, enum nft_cmp c);         /* the destination; broadcast too */
 void nft_over_rate(struct nft *n, uint64_t per_second, bool bytes); /* packets or bytes; a second's worth may come at once */
 void nft_arp_ethernet_ipv4(struct nft *n);                       /* well-formed: hardware 1/6 bytes, protocol 0x0800/4 bytes */
 void nft_arp_request_for(struct nft *n, struct cidr net);        /* these two in a table of NFT_ARP */

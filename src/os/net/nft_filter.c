@@ -89,13 +89,13 @@ void nft_ct_mark_set(struct nft *n, uint32_t mark)
 	ct(n, NFTA_CT_SREG, NFT_CT_MARK);
 }
 
-void nft_ether_multicast(struct nft *n)
+void nft_ether_multicast(struct nft *n, enum nft_cmp c)
 {
 	static const uint8_t group = 1;
 
 	payload(n, NFT_PAYLOAD_LL_HEADER, 0, 1, SLOT(0));
 	mask(n, &group, 1);
-	cmp(n, NFT_IS, &group, 1);
+	cmp(n, c, &group, 1);
 }
 
 /* The kernel's bucket holds `burst` packets, but a second's bytes plus `burst`. */
