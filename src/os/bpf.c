@@ -112,3 +112,15 @@ int bpf_map_new(enum bpf_map_type type, const char *name, size_t key_bytes, size
 	fd = (int)syscall(SYS_bpf, BPF_MAP_CREATE, &attr, sizeof attr);
 	return fd < 0 ? err_sys(e, "create the BPF map %s", name) : fd;
 }
+
+int bpf_map_set(int map, const void *key, const void *value, struct err *e)
+{
+	union bpf_attr attr = { 0 };
+
+	attr.map_fd = (uint32_t)map;
+	attr.key = (uintptr_t)key;
+	attr.value = (uintptr_t)value;
+	if (syscall(SYS_bpf, BPF_MAP_UPDATE_ELEM, &attr, sizeof attr))
+		return err_sys(e, "write to a BPF map");
+	return 0;
+}

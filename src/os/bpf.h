@@ -41,4 +41,6 @@ int bpf_classifier_load(const struct bpf_program *p, const char *name, struct er
 int bpf_map_new(enum bpf_map_type type, const char *name, size_t key_bytes, size_t value_bytes,
                 uint32_t entries, struct err *e);
 
+int bpf_map_set(int map, const void *key, const void *value, struct err *e);
+
 #endif

@@ -134,12 +134,15 @@ static void unload(struct tc_programs *p)
 
 static int install_node(struct overlay *o, struct err *e)
 {
+	struct flow_egress to_uplink = { .zone = FROM_LAN,
+		                         .other_zone = FROM_UPLINK,
+		                         .direct = FLOW_ALL_LINKS };
+
 	if (relax_node_conntrack(o, e) ||
 	    load(&o->cache, (struct flow_ingress){ .zone = FROM_LAN, .mtu = o->mtu },
 	         (struct flow_egress){ .zone = FROM_UPLINK }, &o->on_lan, e) ||
 	    load(&o->cache, (struct flow_ingress){ .zone = FROM_UPLINK, .mtu = o->mtu },
-	         (struct flow_egress){ .zone = FROM_LAN, .direct = FLOW_ALL_LINKS }, &o->on_uplink,
-	         e)) {
+	         to_uplink, &o->on_uplink, e)) {
 		unload(&o->on_lan);
 		return -1;
 	}
@@ -199,8 +202,21 @@ uint16_t fast_path_sender(struct str network, struct mac source)
 	return flow_sender(zone_of(network), source);
 }
 
-static int install_network(struct flow_cache *cache, const struct net *n, struct err *e)
+/* VXLAN is no veth, so it has an egress program that never skips its queue. */
+static int install_vxlan(const struct flow_cache *cache, struct netlink *nl, uint32_t zone,
+                         int ingress, struct err *e)
 {
+	struct flow_egress out = { .zone = zone, .bridged = true };
+	auto_fd egress = flow_cache_egress(cache, out, e);
+
+	if (egress < 0)
+		return -1;
+	return tc_programs_set(nl, OVERLAY_VXLAN_INDEX, (struct tc_programs){ ingress, egress }, e);
+}
+
+static int install_network(struct overlay *o, const struct net *n, struct err *e)
+{
+	struct flow_cache *cache = &o->cache;
 	struct flow_ingress in = { .zone = zone_of(n->want.id), .label = true };
 	struct flow_egress out = { .zone = in.zone, .bridged = true, .direct = FLOW_ALL_LINKS };
 	__attribute__((cleanup(unload))) struct tc_programs p = { 0 };
@@ -214,7 +230,9 @@ static int install_network(struct flow_cache *cache, const struct net *n, struct
 	tc_hooks_add(&nl, OVERLAY_UPLINK_INDEX);
 	tc_hook_set(&nl, TC_INGRESS, p.ingress);
 	tc_hook_set(&nl, TC_EGRESS, p.egress);
-	return netlink_commit(&nl, e);
+	if (netlink_commit(&nl, e))
+		return -1;
+	return n->want.vni && o->vtep.family ? install_vxlan(cache, &nl, in.zone, p.ingress, e) : 0;
 }
 
 void fast_path_ensure(struct overlay *o, struct net *n)
@@ -225,7 +243,7 @@ void fast_path_ensure(struct overlay *o, struct net *n)
 		relax_conntrack(n->netns, &e);
 		return;
 	}
-	n->fast = install_network(&o->cache, n, &e) == 0;
+	n->fast = install_network(o, n, &e) == 0;
 	if ((n->fast && (!o->cache_node || install_uplink(o, n, &e) == 0)) || o->cache_failed)
 		return;
 	o->cache_failed = true;

@@ -1,5 +1,6 @@
-/* The flow cache (os/net/flow_cache.h) in two places: in a network, on its uplink and container
- * ports; and with overlay_config.cache_node in the node's namespace, between uplinks and LAN links.
+/* The flow cache (os/net/flow_cache.h) in two places: in a network, on its uplink, VXLAN and
+ * container ports; and with overlay_config.cache_node in the node's namespace, from an uplink to a
+ * LAN link or another uplink, and back.
  * It is optional: a kernel or a link without it takes every packet the ordinary way. */
 #ifndef OVERLAY_FAST_PATH_H
 #define OVERLAY_FAST_PATH_H

@@ -101,6 +101,7 @@ static int vxlan(struct overlay *o, struct net *n, struct netlink *inside, bool 
 
 	if (!there) {
 		n->remotes_seen = 0;                      /* they went with the one before */
+		n->fast = false;
 		if (netlink_open(&outside, o->netns, e))
 			return -1;
 		link_add_vxlan(&outside, &(struct vxlan){ .name = OVERLAY_VXLAN, .index = OVERLAY_VXLAN_INDEX,

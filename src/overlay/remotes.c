@@ -30,6 +30,13 @@ static void mac_forget(struct netlink *nl, struct mac mac, struct ip node)
 	netlink_tolerate(nl, ENOENT);
 }
 
+/* After an entry has gone. VXLAN sends what is for an unknown MAC to every node, and cached
+ * connections do not pass the bridge, which would drop it. */
+static int flows_forget(struct overlay *o, struct err *e)
+{
+	return flow_cache_flush(&o->cache, e);
+}
+
 static void ip_forget(struct netlink *nl, struct ip ip)
 {
 	neigh_del(nl, OVERLAY_BRIDGE_INDEX, ip);
@@ -208,7 +215,8 @@ int overlay_remotes_set(struct overlay *o, struct str network, const struct over
 		return 0;
 	known = net->remotes_seen;
 	net->remotes_seen = 0;
-	if (remote_addresses(net, v, n, known, e) || remote_entries(net, v, n, known, e))
+	if (remote_addresses(net, v, n, known, e) || remote_entries(net, v, n, known, e) ||
+	    flows_forget(o, e))
 		return err_wrap(e, "other nodes of network %.12s", net->id);
 	net->remotes_seen = h;
 	return net->published.udp_seen == DIGEST_START
@@ -280,7 +288,8 @@ int overlay_remotes_change(struct overlay *o, struct str network, const struct o
 	if (!d.gone.n && !d.came.n)
 		return 0;
 	net->remotes_seen = 0;
-	if (change_addresses(net, &d, e) || change_entries(net, &d, e))
+	if (change_addresses(net, &d, e) || change_entries(net, &d, e) ||
+	    (d.gone.n && flows_forget(o, e)))
 		return err_wrap(e, "other nodes of network %.12s", net->id);
 	net->remotes_seen = SEEN_PARTS;
 	if (net->remotes.unchecked && net->remotes.changes + CHECK_FREE >= net->remotes.entries.n)

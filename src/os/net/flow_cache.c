@@ -1,6 +1,7 @@
 #include "os/net/flow_cache.h"
 
 #include "base/clock.h"
+#include "base/fd.h"
 #include "os/bpf.h"
 
 #include <arpa/inet.h>
@@ -12,6 +13,7 @@
 
 #define FLOWS       65536 /* a connection takes two in each namespace */
 #define WARM_UP     64    /* packets; conntrack sees all of a short connection */
+#define COUNT_ODDS  8     /* one in so many packets starts that count; a power of two */
 #define LIFETIME_NS NS_PER_SECOND
 #define PAUSE_NS    100000 /* after which a link's queue has passed a packet on */
 #define SENDERS     65003  /* a prime */
@@ -59,13 +61,15 @@ struct flow {
 	uint32_t link;
 	uint32_t ip_change, address_change, port_change; /* of checksums */
 	struct headers out;
-	uint32_t packets; /* that took the ordinary way, up to WARM_UP */
+	uint16_t packets;    /* that took the ordinary way, up to WARM_UP */
+	uint16_t generation; /* flow_cache.flushes when it was learned */
 };
 
 /* The last packet that missed on this CPU, and what recognizes it after any translation. */
 struct pending {
 	struct flow_key key;
 	uint32_t sequence, acknowledged, id;
+	uint16_t generation;
 };
 
 #define AT(type, member) ((int)offsetof(struct type, member))
@@ -74,7 +78,8 @@ struct pending {
 enum {
 	KEY = -(int)sizeof(struct flow_key),
 	INDEX = KEY - 4,
-	FLOW = INDEX - (int)sizeof(struct flow)
+	GENERATION = INDEX - 8,
+	FLOW = GENERATION - (int)sizeof(struct flow)
 };
 _Static_assert(FLOW % 8 == 0, "expires_ns is aligned");
 #define SKB     R6
@@ -84,7 +89,7 @@ _Static_assert(FLOW % 8 == 0, "expires_ns is aligned");
 
 /* Labels. */
 enum { PASS = 1, MISS, FORGET, DROP, SEGMENTS, SIZED, TRANSLATE, REWRITTEN, DIRECT, PAUSED, QUEUE };
-enum { WARM = QUEUE + 1, STORE, TAUGHT };
+enum { WARM = QUEUE + 1, STORE, TAUGHT, UNKNOWN, IN_ZONE };
 
 static const struct {
 	int size, in_frame, in_pending;
@@ -194,6 +199,24 @@ static void label_sender(struct bpf_program *p, uint32_t network)
 	bpf_op32(p, BPF_MOD, R0, SENDERS);
 	bpf_op32(p, BPF_ADD, R0, FLOW_SENDER_FIRST);
 	bpf_store(p, BPF_W, SKB, AT(__sk_buff, tc_index), R0);
+}
+
+static void read_generation(struct bpf_program *p, const struct flow_cache *c)
+{
+	store_word(p, FP, INDEX, 0);
+	map_call(p, BPF_FUNC_map_lookup_elem, c->generation, FP, INDEX);
+	bpf_jump(p, BPF_JEQ, R0, 0, PASS);
+	copy(p, BPF_H, FP, GENERATION, R0, 0);
+}
+
+static void need_fresh(struct bpf_program *p)
+{
+	bpf_load(p, BPF_H, R0, FP, GENERATION);
+	bpf_load(p, BPF_H, R1, ENTRY, AT(flow, generation));
+	bpf_jump_reg(p, BPF_JNE, R0, R1, MISS);
+	bpf_call(p, BPF_FUNC_ktime_get_coarse_ns);
+	bpf_load(p, BPF_DW, R1, ENTRY, AT(flow, expires_ns));
+	bpf_jump_reg(p, BPF_JGT, R0, R1, MISS);
 }
 
 /* RFC 1624, equation 3. */
@@ -308,17 +331,20 @@ int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struc
 	need_established(p, FORGET);
 	if (in.mtu)
 		need_size(p, in.mtu);
+	read_generation(p, c);
 	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, FP, KEY);
-	bpf_jump(p, BPF_JEQ, R0, 0, MISS);
+	bpf_jump(p, BPF_JEQ, R0, 0, UNKNOWN);
 	bpf_op_reg(p, BPF_MOV, ENTRY, R0);
-	bpf_call(p, BPF_FUNC_ktime_get_coarse_ns);
-	bpf_load(p, BPF_DW, R1, ENTRY, AT(flow, expires_ns));
-	bpf_jump_reg(p, BPF_JGT, R0, R1, MISS);
+	need_fresh(p);
 	rewrite(p);
 	send_on(p);
 
+	bpf_label(p, UNKNOWN); /* most short connections end before they cost an entry */
+	bpf_call(p, BPF_FUNC_get_prandom_u32);
+	bpf_jump(p, BPF_JSET, R0, COUNT_ODDS - 1, PASS);
 	bpf_label(p, MISS);
 	find_pending(p, c);
+	copy(p, BPF_H, PENDING, AT(pending, generation), FP, GENERATION);
 	copy_words(p, sizeof(struct flow_key), PENDING, AT(pending, key), FP, KEY);
 	for (size_t i = 0; i < sizeof identity / sizeof *identity; i++)
 		copy(p, identity[i].size, PENDING, identity[i].in_pending, FRAME,
@@ -326,6 +352,8 @@ int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struc
 	bpf_jump(p, BPF_JA, R0, 0, PASS);
 
 	bpf_label(p, FORGET); /* the next connection with these ports may go elsewhere */
+	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, FP, KEY); /* unlike deleting, takes no lock */
+	bpf_jump(p, BPF_JEQ, R0, 0, PASS);
 	map_call(p, BPF_FUNC_map_delete_elem, c->flows, FP, KEY);
 	finish(p, PASS, TC_ACT_UNSPEC); /* TC_ACT_OK would clear tc_index */
 	finish(p, DROP, TC_ACT_SHOT);
@@ -342,8 +370,13 @@ static void need_pending(struct bpf_program *p, struct flow_egress out)
 		bpf_jump_reg(p, BPF_JNE, R0, R1, PASS);
 	}
 	bpf_load(p, BPF_W, R0, PENDING, AT(pending, key.zone));
+	if (out.other_zone) {
+		bpf_op32(p, BPF_MOV, R1, out.other_zone);
+		bpf_jump_reg(p, BPF_JEQ, R0, R1, IN_ZONE);
+	}
 	bpf_op32(p, BPF_MOV, R1, out.zone);
 	bpf_jump_reg(p, BPF_JNE, R0, R1, PASS);
+	bpf_label(p, IN_ZONE);
 	if (out.bridged) /* a bridge puts itself in place of the port */
 		return;
 	bpf_load(p, BPF_W, R0, PENDING, AT(pending, key.link));
@@ -362,22 +395,28 @@ static void note_change(struct bpf_program *p, int change, int first, int end)
 	bpf_store(p, BPF_W, FP, FLOW + change, R0);
 }
 
-/* A connection's first packet makes an entry that has expired, and the next ones only count. */
+static void note_packets(struct bpf_program *p, int count)
+{
+	bpf_op(p, BPF_MOV, R0, count);
+	bpf_store(p, BPF_H, FP, FLOW + AT(flow, packets), R0);
+}
+
+/* A connection's entry has expired when it is made, and the next packets only count. */
 static void warm_up(struct bpf_program *p, const struct flow_cache *c)
 {
-	store_word(p, FP, FLOW + AT(flow, packets), 1);
+	note_packets(p, 1);
 	bpf_op(p, BPF_MOV, R0, 0);
 	bpf_store(p, BPF_DW, FP, FLOW + AT(flow, expires_ns), R0);
 	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, PENDING, AT(pending, key));
 	bpf_jump(p, BPF_JEQ, R0, 0, STORE);
-	bpf_load(p, BPF_W, R1, R0, AT(flow, packets));
+	bpf_load(p, BPF_H, R1, R0, AT(flow, packets));
 	bpf_jump(p, BPF_JGE, R1, WARM_UP, WARM);
 	bpf_op(p, BPF_ADD, R1, 1);
-	bpf_store(p, BPF_W, R0, AT(flow, packets), R1);
+	bpf_store(p, BPF_H, R0, AT(flow, packets), R1);
 	bpf_jump(p, BPF_JA, R0, 0, TAUGHT);
 
 	bpf_label(p, WARM);
-	store_word(p, FP, FLOW + AT(flow, packets), WARM_UP);
+	note_packets(p, WARM_UP);
 	bpf_call(p, BPF_FUNC_ktime_get_coarse_ns);
 	bpf_op(p, BPF_ADD, R0, LIFETIME_NS);
 	bpf_store(p, BPF_DW, FP, FLOW + AT(flow, expires_ns), R0);
@@ -412,6 +451,7 @@ int flow_cache_egress(const struct flow_cache *c, struct flow_egress out, struct
 	note_change(p, AT(flow, address_change), AT(headers, addresses), AT(headers, ports));
 	note_change(p, AT(flow, port_change), AT(headers, ports), sizeof(struct headers));
 	note_link(p, out.direct);
+	copy(p, BPF_H, FP, FLOW + AT(flow, generation), PENDING, AT(pending, generation));
 	bpf_address(p, R3, FP, FLOW);
 	bpf_op(p, BPF_MOV, R4, BPF_ANY);
 	map_call(p, BPF_FUNC_map_update_elem, c->flows, PENDING, AT(pending, key));
@@ -426,19 +466,26 @@ int flow_cache_egress(const struct flow_cache *c, struct flow_egress out, struct
 
 int flow_cache_open(struct flow_cache *c, struct err *e)
 {
+	auto_fd flows = -1, pending = -1, generation = -1;
+
 	if (c->open)
 		return 0;
-	c->flows = bpf_map_new(BPF_MAP_TYPE_LRU_HASH, "triton_flows", sizeof(struct flow_key),
-	                       sizeof(struct flow), FLOWS, e);
-	if (c->flows < 0)
+	flows = bpf_map_new(BPF_MAP_TYPE_LRU_HASH, "triton_flows", sizeof(struct flow_key),
+	                    sizeof(struct flow), FLOWS, e);
+	if (flows < 0)
 		return -1;
-	c->pending = bpf_map_new(BPF_MAP_TYPE_PERCPU_ARRAY, "triton_pending", sizeof(uint32_t),
-	                         sizeof(struct pending), 1, e);
-	if (c->pending < 0) {
-		close(c->flows);
+	pending = bpf_map_new(BPF_MAP_TYPE_PERCPU_ARRAY, "triton_pending", sizeof(uint32_t),
+	                      sizeof(struct pending), 1, e);
+	if (pending < 0)
 		return -1;
-	}
-	c->open = true;
+	generation = bpf_map_new(BPF_MAP_TYPE_ARRAY, "triton_flushes", sizeof(uint32_t),
+	                         sizeof c->flushes, 1, e);
+	if (generation < 0)
+		return -1;
+	*c = (struct flow_cache){ .open = true,
+		                  .flows = fd_take(&flows),
+		                  .pending = fd_take(&pending),
+		                  .generation = fd_take(&generation) };
 	return 0;
 }
 
@@ -448,5 +495,14 @@ void flow_cache_close(struct flow_cache *c)
 		return;
 	close(c->flows);
 	close(c->pending);
+	close(c->generation);
 	c->open = false;
+}
+
+int flow_cache_flush(struct flow_cache *c, struct err *e)
+{
+	if (!c->open)
+		return 0;
+	c->flushes++;
+	return bpf_map_set(c->generation, &(uint32_t){ 0 }, &c->flushes, e);
 }

@@ -18,11 +18,15 @@
 /* The maps, which all namespaces share. All zeros: none yet. */
 struct flow_cache {
 	bool open;
-	int flows, pending;
+	int flows, pending, generation;
+	uint16_t flushes;
 };
 
 int flow_cache_open(struct flow_cache *c, struct err *e); /* idempotent */
 void flow_cache_close(struct flow_cache *c);              /* attached programs go on working */
+
+/* The next packet of every connection takes the ordinary way. */
+int flow_cache_flush(struct flow_cache *c, struct err *e);
 
 /* An egress program learns only from the ingress programs of its zone, in the same namespace. */
 struct flow_ingress {
@@ -34,6 +38,7 @@ struct flow_ingress {
 #define FLOW_ALL_LINKS (-1)
 struct flow_egress {
 	uint32_t zone;
+	uint32_t other_zone; /* that it learns from as well; 0: none */
 	bool bridged; /* the links of the ingress program may be ports of a bridge */
 	int direct;   /* the index of a veth whose queue packets may skip; 0: none */
 };

@@ -7,6 +7,7 @@
 #include "os/tunable.h"
 #include "overlay/own.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <linux/ethtool.h>
@@ -167,9 +168,9 @@ TEST(an_own_address_is_cached_too)
 	check_cached(connect_to(outside, OWN, 80, serve(a, "0.0.0.0", 80)), a);
 }
 
-static void check_last_word(int container, int ns)
+static void check_last_word(int client, int container, int ns)
 {
-	struct connection c = connect_to(outside, NODE, 8080, serve(container, "0.0.0.0", 80));
+	struct connection c = connect_to(client, NODE, 8080, serve(container, "0.0.0.0", 80));
 	auto_nft t = NFT_INIT;
 
 	talk(c);
@@ -188,13 +189,36 @@ TEST(the_ordinary_way_has_the_last_word_within_a_second)
 
 	setup();
 	a = published_container();
-	check_last_word(a, namespace_of("one"));
+	check_last_word(outside, a, namespace_of("one"));
 }
 
 TEST(so_has_the_firewall_of_the_host)
 {
 	setup();
-	check_last_word(published_container(), node);
+	check_last_word(outside, published_container(), node);
+}
+
+/* As the door reaches a task. */
+TEST_LIMIT(established_connections_between_networks_skip_the_node, 60)
+{
+	int a, client;
+
+	setup();
+	a = published_container();
+	ensure("two", "172.17.0.0/16");
+	client = container("two", "172.17.0.2/16");
+	use_real_checksums(client, "eth0");
+	check_cached(connect_to(client, NODE, 8080, serve(a, "0.0.0.0", 80)), a);
+}
+
+TEST(the_host_has_the_last_word_between_networks)
+{
+	int a;
+
+	setup();
+	a = published_container();
+	ensure("two", "172.18.0.0/16");
+	check_last_word(container("two", "172.18.0.2/16"), a, node);
 }
 
 TEST(neighbours_are_cached_and_counted)
@@ -237,6 +261,102 @@ TEST(a_new_link_is_cached_but_not_what_the_host_routes)
 	REQUIRE_OK(overlay_sync(o, &e), e);
 	check_cached(connect_to(far, "203.0.113.1", 8080, serve(a, "0.0.0.0", 80)), a);
 	CHECK(!skips(connect_to(far, OUTSIDE, 80, serve(outside, "0.0.0.0", 80)), node));
+}
+
+/* A node of the network "one", with one container. */
+struct member {
+	struct overlay *overlay;
+	int network, container;
+};
+
+static struct overlay_remote remote(const char *address, const char *at, bool relay)
+{
+	struct overlay_remote r = { ip(address), mac_of_ip(ip(address)), ip(at), relay, "" };
+
+	snprintf(r.owner, sizeof r.owner, "%s", address);
+	return r;
+}
+
+/* The first is NODE, with 172.17.0.2, and the second OUTSIDE, with 172.17.0.3. */
+static struct member join(int which)
+{
+	static const struct {
+		const char *dir, *node, *self, *container, *with_prefix;
+	} members[] = { { "/1", NODE, "172.17.0.251", "172.17.0.2", "172.17.0.2/16" },
+		        { "/2", OUTSIDE, "172.17.0.252", "172.17.0.3", "172.17.0.3/16" } };
+	const char *other = members[!which].node;
+	struct overlay_remote remotes[] = { remote(members[!which].self, other, true),
+		                            remote(members[!which].container, other, false) };
+	struct overlay_node_ip peer = { .ip = ip(other), .peer = true };
+	struct overlay_network n = network("one", "172.17.0.0/16");
+	int back = netns_enter(which ? outside : node, &e);
+	auto_arena a = ARENA_INIT;
+	struct member m;
+
+	REQUIRE((o = m.overlay = open_at(members[which].dir, ip(members[which].node))));
+	n.vni = 77;
+	n.self = ip(members[which].self);
+	if (overlay_network_ensure(o, &n, &e) && e.code == EOPNOTSUPP)
+		SKIP("the kernel has no VXLAN");
+	REQUIRE_OK(overlay_remotes_set(o, n.id, remotes, 2, &e), e);
+	REQUIRE_OK(overlay_nodes_set(o, &peer, 1, &e), e);
+	m.container = container("one", members[which].with_prefix);
+	m.network = open(arena_printf(&a, "%s%s/netns/one", test_dir(), members[which].dir).p,
+	                 O_RDONLY | O_CLOEXEC);
+	netns_leave(back);
+	return m;
+}
+
+/* Both nodes route what is relayed, and count that. */
+TEST_LIMIT(established_connections_between_nodes_are_cached_and_counted, 60)
+{
+	struct overlay_port p = port("one", "", 8080, "172.17.0.3", 80);
+	const char *dev = "/proc/thread-self/net/dev";
+	struct member first, second;
+	struct connection c;
+	long received;
+	int far;
+
+	setup();
+	overlay_close(o);
+	far = netns_new(&e);
+	wire_as("second", 901, node, far, "203.0.113.1/24", "203.0.113.2/24");
+	first = join(0);
+	second = join(1);
+	REQUIRE_OK(overlay_ports_set(first.overlay, &p, 1, &e), e);
+	use_real_checksums(far, "wire");
+	use_real_checksums(outside, "wire");
+	use_real_checksums(second.container, "eth0");
+	c = connect_to(far, "203.0.113.1", 8080, serve(second.container, "0.0.0.0", 80));
+	CHECK(skips(c, first.network));
+	received = figure(second.container, dev, "eth0", 1);
+	CHECK(skips(c, second.network));
+	CHECK(figure(second.container, dev, "eth0", 1) - received >= 2 * ROUNDS);
+}
+
+/* VXLAN would send them to every node, without the limit that broadcasts have. */
+TEST(cached_packets_stop_when_a_remote_container_is_withdrawn)
+{
+	struct overlay_remote both[] = { remote("172.17.0.252", OUTSIDE, true),
+		                         remote("172.17.0.3", OUTSIDE, false) };
+	struct overlay_remote gone = { .owner = "172.17.0.3" };
+	struct member first, second;
+	struct connection one, two;
+	int listener;
+
+	setup();
+	overlay_close(o);
+	first = join(0);
+	second = join(1);
+	listener = serve(second.container, "0.0.0.0", 80);
+	talk(one = connect_to(first.container, "172.17.0.3", 80, listener));
+	REQUIRE_OK(overlay_remotes_set(first.overlay, STR("one"), both, 1, &e), e);
+	CHECK(!arrives(one.client, one.server, 100));
+
+	REQUIRE_OK(overlay_remotes_set(first.overlay, STR("one"), both, 2, &e), e);
+	talk(two = connect_to(first.container, "172.17.0.3", 80, listener));
+	REQUIRE(overlay_remotes_change(first.overlay, STR("one"), &gone, 1, &e) == 0);
+	CHECK(!arrives(two.client, two.server, 100));
 }
 
 static void set_mtu(int ns, int mtu)
