@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # Part of test/bench/nodes: HTTPS requests through the door to nginx in a container on the same node,
 # beside a bare HAProxy on that node with a bare nginx on its loopback. Rounds alternate.
+# DOOR_ONLY_RATE=1 stops after that figure.
 # shellcheck disable=SC1091
 . test/cluster/lib/door.sh
 
@@ -10,12 +11,48 @@ door_rate() { # PORT
 }
 
 door_beside_bare() {
-	local ours=() bare=() round
+	local round port rates=()
 	for round in $(seq "${DOOR_ROUNDS:-7}"); do
-		ours[round]=$(door_rate 443) bare[round]=$(door_rate 7443)
+		for port in 443 7444 7443; do rates[port]+=" $(door_rate $port)"; done
 	done
-	paste <(printf '%s\n' "${ours[@]}" | sort -n) <(printf '%s\n' "${bare[@]}" | sort -n) |
-		awk -v middle=$(((round + 1) / 2)) 'NR == middle { printf "%d and %d a second: %.2f\n", $1, $2, $1 / $2 }'
+	for port in 443 7444 7443; do
+		xargs -n 1 <<<"${rates[port]}" | sort -n | sed -n "$(((round + 1) / 2))p"
+	done | xargs | awk '{ printf "%d, %d and %d a second: %.2f and %.2f\n", $1, $2, $3, $1 / $2, $1 / $3 }'
+}
+
+# The HAProxy of the door's image. Port 7444 writes an access log, and port 7443 none.
+door_bare_prepare() {
+	local root=$C/bare
+	mkdir "$root"
+	tar -xOf "$(door_image)" layer.tar | tar -x -C "$root"
+	self_signed "$root/bare" bench.test && cat "$root"/bare.{crt,key} >"$root/bare.pem"
+	cat >"$root/bare.cfg" <<-END
+		defaults
+		  mode http
+		  option forwardfor
+		  timeout connect 1s
+		  timeout client 1m
+		  timeout server 1m
+		listen quiet
+		  bind :7443 ssl crt /bare.pem alpn h2,http/1.1
+		  server nginx 127.0.0.1:7000
+		listen logging
+		  bind :7444 ssl crt /bare.pem alpn h2,http/1.1
+		  log stdout format raw local0
+		  option httplog
+		  server nginx 127.0.0.1:7000
+	END
+	mkdir -p "$root/dev" && mknod "$root/dev/null" c 1 3
+}
+
+door_other_figures() {
+	local quiet
+	figure "an upload over 50 ms, by HTTP/2 and HTTP/1.1 (goal 0.8)" "$(door_uploads)"
+	figure "the first byte from a sleeping service (goal: 100 ms on one node, 200 on three)" "$(door_wakes)"
+	quiet=$(door_idle_cpu)
+	door_sleepers "${DOOR_SLEEPERS:-1000}" >/dev/null
+	figure "CPU of an idle node, and with ${DOOR_SLEEPERS:-1000} sleeping services (goal: 1% more)" "$quiet% and $(door_idle_cpu)%"
+	figure "the door with as many routes, and the bare HAProxy (goal 0.9)" "$(door_beside_bare)"
 }
 
 # httpd's CGI program reads the body.
@@ -82,18 +119,7 @@ part_door() {
 	door_needs
 	[ -e "/run/netns/$NS-9" ] || place_create 9
 	pebble_start 10.77.0.1
-	self_signed "$C/bare" bench.test && cat "$C"/bare.{crt,key} >"$C/bare.pem"
-	cat >"$C/bare.cfg" <<-END
-		defaults
-		  mode http
-		  timeout connect 1s
-		  timeout client 1m
-		  timeout server 1m
-		listen bare
-		  bind :7443 ssl crt $C/bare.pem alpn h2,http/1.1
-		  option forwardfor
-		  server nginx 127.0.0.1:7000
-	END
+	door_bare_prepare
 	{
 		nginx_tar | docker_at 1 import - nginx:1
 		"$TRITON" system add "$(door_image)" --run-dir "$RUN/1"
@@ -109,17 +135,11 @@ part_door() {
 	} >/dev/null 2>"$C/door.err" || cat "$C/door.err"
 	nsenter --net="/run/netns/$NS-1" chroot "$C/nginx" "${NGINX[@]}" &
 	pids+=($!)
-	nsenter --net="/run/netns/$NS-1" /usr/sbin/haproxy -db -q -f "$C/bare.cfg" &
+	nsenter --net="/run/netns/$NS-1" chroot "$C/bare" /usr/sbin/haproxy -db -f /bare.cfg >"$C/bare/log" &
 	pids+=($!)
 	until_ok 20 on 9 curl -kf --connect-to ::10.77.0.1: https://bench.test/
-	figure "HTTPS through the door and through a bare HAProxy (goal 0.9)" "$(door_beside_bare)"
-	figure "an upload over 50 ms, by HTTP/2 and HTTP/1.1 (goal 0.8)" "$(door_uploads)"
-	figure "the first byte from a sleeping service (goal: 100 ms on one node, 200 on three)" "$(door_wakes)"
-	local quiet
-	quiet=$(door_idle_cpu)
-	door_sleepers "${DOOR_SLEEPERS:-1000}" >/dev/null
-	figure "CPU of an idle node, and with ${DOOR_SLEEPERS:-1000} sleeping services (goal: 1% more)" "$quiet% and $(door_idle_cpu)%"
-	figure "the door and a bare HAProxy with as many routes (goal 0.9)" "$(door_beside_bare)"
+	figure "HTTPS: the door; a bare HAProxy with a log, and without (goal 0.9)" "$(door_beside_bare)"
+	[ "${DOOR_ONLY_RATE:-}" ] || door_other_figures
 	kill "${pids[@]}"
 	laptop_jobs_end
 	docker_at 1 rm -f nginx sink >/dev/null
