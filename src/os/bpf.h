@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define BPF_PROGRAM_MAX 256
+#define BPF_PROGRAM_MAX 384
 
 enum bpf_reg { R0, R1, R2, R3, R4, R5, R6, R7, R8, R9, FP };
 

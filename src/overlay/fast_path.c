@@ -26,7 +26,7 @@ enum { FROM_LAN = 1, FROM_UPLINK };
 
 /* From a sample, conntrack cannot follow a connection's window. It may also take an idle
  * connection for a stalled one and forget it early. A longer timeout prevents that, but also keeps
- * connections that did stall or were reset, so it holds only while the table has room. */
+ * connections that did stall, so it holds only while the table has room. */
 static const struct relaxed {
 	const char *path, *value, *when_crowded;
 } relaxed[] = {

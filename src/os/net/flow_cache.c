@@ -70,6 +70,7 @@ struct pending {
 	struct flow_key key;
 	uint32_t sequence, acknowledged, id;
 	uint16_t generation;
+	uint16_t decoy; /* see precede_with_fin() */
 };
 
 #define AT(type, member) ((int)offsetof(struct type, member))
@@ -318,6 +319,62 @@ static void need_size(struct bpf_program *p, int mtu)
 	bpf_jump(p, BPF_JGT, R0, ETH_HLEN + mtu, PASS);
 }
 
+static void note_pending(struct bpf_program *p, const struct flow_cache *c, bool decoy)
+{
+	find_pending(p, c);
+	copy_words(p, sizeof(struct flow_key), PENDING, AT(pending, key), FP, KEY);
+	for (size_t i = 0; i < sizeof identity / sizeof *identity; i++)
+		copy(p, identity[i].size, PENDING, identity[i].in_pending, FRAME,
+		     identity[i].in_frame);
+	bpf_op(p, BPF_MOV, R0, decoy);
+	bpf_store(p, BPF_H, PENDING, AT(pending, decoy), R0);
+}
+
+/* Two bytes of the TCP header become (bytes & keep) ^ flip. */
+static void change_tcp(struct bpf_program *p, int offset, uint16_t keep, uint16_t flip)
+{
+	need_bytes(p, AT_END);
+	bpf_load(p, BPF_H, R3, FRAME, offset);
+	bpf_op_reg(p, BPF_MOV, R4, R3);
+	bpf_op(p, BPF_AND, R4, htons(keep));
+	bpf_op(p, BPF_XOR, R4, htons(flip));
+	bpf_store(p, BPF_H, FRAME, offset, R4);
+	bpf_op_reg(p, BPF_MOV, R1, SKB);
+	bpf_op(p, BPF_MOV, R2, AT_TCP_CHECKSUM);
+	bpf_op(p, BPF_MOV, R5, sizeof flip);
+	bpf_call(p, BPF_FUNC_l4_csum_replace);
+	bpf_jump(p, BPF_JNE, R0, 0, DROP);
+}
+
+/* Conntrack believes an RST only at the sequence number that it expects, which it does not know
+ * from a sample. It would keep the connection for hours, and send the next one with these ports to
+ * the same container. After a FIN it believes any RST. So a copy of the RST queues up again, and
+ * this packet goes ahead as a FIN. The egress program drops that decoy, and a receiver would too,
+ * for it is far outside the window. */
+static void precede_with_fin(struct bpf_program *p, const struct flow_cache *c)
+{
+	bpf_op_reg(p, BPF_MOV, R1, SKB);
+	bpf_load(p, BPF_W, R2, SKB, AT(__sk_buff, ifindex));
+	bpf_op(p, BPF_MOV, R3, BPF_F_INGRESS);
+	bpf_call(p, BPF_FUNC_clone_redirect);
+	bpf_jump(p, BPF_JNE, R0, 0, PASS);
+	change_tcp(p, AT_SEQUENCE, 0xffff, 0x8000);
+	change_tcp(p, AT_DATA_OFFSET, 0xff00, FIN | ACK);
+	need_bytes(p, AT_END);
+	note_pending(p, c, true);
+}
+
+/* The next connection with these ports may go elsewhere. */
+static void forget(struct bpf_program *p, const struct flow_cache *c)
+{
+	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, FP, KEY); /* deleting takes a lock */
+	bpf_jump(p, BPF_JEQ, R0, 0, PASS);
+	map_call(p, BPF_FUNC_map_delete_elem, c->flows, FP, KEY);
+	bpf_jump(p, BPF_JNE, R0, 0, PASS);
+	need_field(p, BPF_B, AT_FLAGS, RST, RST, PASS);
+	precede_with_fin(p, c);
+}
+
 int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struct err *e)
 {
 	struct bpf_program program = { 0 }, *p = &program;
@@ -343,18 +400,12 @@ int flow_cache_ingress(const struct flow_cache *c, struct flow_ingress in, struc
 	bpf_call(p, BPF_FUNC_get_prandom_u32);
 	bpf_jump(p, BPF_JSET, R0, COUNT_ODDS - 1, PASS);
 	bpf_label(p, MISS);
-	find_pending(p, c);
+	note_pending(p, c, false);
 	copy(p, BPF_H, PENDING, AT(pending, generation), FP, GENERATION);
-	copy_words(p, sizeof(struct flow_key), PENDING, AT(pending, key), FP, KEY);
-	for (size_t i = 0; i < sizeof identity / sizeof *identity; i++)
-		copy(p, identity[i].size, PENDING, identity[i].in_pending, FRAME,
-		     identity[i].in_frame);
 	bpf_jump(p, BPF_JA, R0, 0, PASS);
 
-	bpf_label(p, FORGET); /* the next connection with these ports may go elsewhere */
-	map_call(p, BPF_FUNC_map_lookup_elem, c->flows, FP, KEY); /* unlike deleting, takes no lock */
-	bpf_jump(p, BPF_JEQ, R0, 0, PASS);
-	map_call(p, BPF_FUNC_map_delete_elem, c->flows, FP, KEY);
+	bpf_label(p, FORGET);
+	forget(p, c);
 	finish(p, PASS, TC_ACT_UNSPEC); /* TC_ACT_OK would clear tc_index */
 	finish(p, DROP, TC_ACT_SHOT);
 	return bpf_classifier_load(p, "triton_ingress", e);
@@ -444,6 +495,8 @@ int flow_cache_egress(const struct flow_cache *c, struct flow_egress out, struct
 	need_bytes(p, AT_END);
 	find_pending(p, c);
 	need_pending(p, out);
+	bpf_load(p, BPF_H, R0, PENDING, AT(pending, decoy));
+	bpf_jump(p, BPF_JNE, R0, 0, DROP);
 	read_headers(p, FLOW + AT(flow, out));
 	need_established(p, PASS);
 	warm_up(p, c);
@@ -459,6 +512,7 @@ int flow_cache_egress(const struct flow_cache *c, struct flow_egress out, struct
 	bpf_label(p, TAUGHT);
 	store_word(p, PENDING, AT(pending, key.zone), ~out.zone); /* matches no more */
 	finish(p, PASS, TC_ACT_UNSPEC);
+	finish(p, DROP, TC_ACT_SHOT);
 	return bpf_classifier_load(p, "triton_egress", e);
 }
 

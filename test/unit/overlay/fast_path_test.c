@@ -509,6 +509,51 @@ TEST(conntrack_keeps_a_connection_after_a_stream)
 	CHECK(recv(c.client, block, 1, 0) == 0 && seconds_left_between(0, 120));
 }
 
+static void reset(int from, int to)
+{
+	char byte;
+
+	setsockopt(from, SOL_SOCKET, SO_LINGER, &(struct linger){ 1, 0 }, sizeof(struct linger));
+	close(from);
+	REQUIRE(poll(&(struct pollfd){ to, POLLIN, 0 }, 1, 2000) == 1);
+	CHECK(read(to, &byte, 1) < 0 && errno == ECONNRESET);
+}
+
+/* An entry that stayed would lead the client's port to a container that is long gone. */
+TEST_LIMIT(established_connections_leave_conntrack_when_they_are_reset, 60)
+{
+	struct overlay_port p = port("one", "", 8080, "172.17.0.3", 80);
+	struct sockaddr_in from[2], to = sa(NODE, 8080);
+	int a, listener;
+
+	setup();
+	a = published_container();
+	use_real_checksums(outside, "wire");
+	listener = serve(a, "0.0.0.0", 80);
+	for (int by_server = 0; by_server < 2; by_server++) {
+		struct connection c = connect_to(outside, NODE, 8080, listener);
+
+		getsockname(c.client, (struct sockaddr *)&from[by_server],
+		            &(socklen_t){ sizeof *from });
+		REQUIRE(skips(c, node));
+		if (by_server)
+			reset(c.server, c.client);
+		else
+			reset(c.client, c.server);
+		close(by_server ? c.client : c.server);
+	}
+	listener = serve(container("one", "172.17.0.3/16"), "0.0.0.0", 80);
+	REQUIRE_OK(overlay_ports_set(o, &p, 1, &e), e);
+	for (int i = 0; i < 2; i++) {
+		int again = netns_socket(outside, AF_INET, SOCK_STREAM, 0, &e);
+
+		REQUIRE(bind(again, (struct sockaddr *)&from[i], sizeof *from) == 0);
+		REQUIRE(connect(again, (struct sockaddr *)&to, sizeof to) == 0);
+		REQUIRE(poll(&(struct pollfd){ listener, POLLIN, 0 }, 1, 2000) == 1);
+		accept(listener, NULL, NULL);
+	}
+}
+
 TEST(conntrack_sees_all_of_a_short_connection)
 {
 	struct connection c;
