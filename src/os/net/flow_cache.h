@@ -4,7 +4,7 @@
  * it take the ordinary way through bridge, filters, NAT and routing. If it comes out of a link, the
  * egress program stores the old and the new headers. For one second, packets that enter by the same
  * link with the same MACs, addresses and ports get the new headers and go straight to that link.
- * A connection's first 64 packets each way, SYN, FIN and RST always take the ordinary way, as do
+ * At least a connection's first 64 packets each way take the ordinary way, as do SYN, FIN, RST,
  * IPv6, fragments and IP options. Where the link is a veth, packets may also skip its queue.
  *
  * Conntrack so sees only a sample of each connection, and the namespace must be set up for that.
