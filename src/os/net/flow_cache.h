@@ -39,8 +39,8 @@ struct flow_ingress {
 struct flow_egress {
 	uint32_t zone;
 	uint32_t other_zone; /* that it learns from as well; 0: none */
-	bool bridged; /* the links of the ingress program may be ports of a bridge */
-	int direct;   /* the index of a veth whose queue packets may skip; 0: none */
+	bool bridged;        /* the links of the ingress program may be ports of a bridge */
+	int direct;          /* the index of a veth whose queue packets may skip; 0: none */
 };
 
 /* Both return the descriptor of a program. */
