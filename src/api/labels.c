@@ -49,6 +49,7 @@ const struct label label_table[] = {
 	{ LABEL_HTTP "allow", ROUTED, route_label_check, "addresses that may connect" },
 	{ LABEL_HTTP_USERS, ROUTED, route_label_check, "a secret with a password file" },
 	{ LABEL_HTTP "sticky", ROUTED, route_label_check, "keeps a browser with one task" },
+	{ LABEL_HTTP "http2", ROUTED, route_label_check, "`false` keeps clients to HTTP/1.1" },
 	{ LABEL_HTTP_TIMEOUT, ROUTED, route_label_check, "the longest wait or silence" },
 	{ LABEL_HTTP "*.*", ROUTED, route_label_check, "the same for a further route" },
 	{ LABEL_POOL, ROUTED, NULL, "an address pool" },

@@ -113,7 +113,7 @@ static int files_write(const struct sites *s, bool certificates, struct err *e)
 			           site->servers[i].enabled ? "" : " disabled");
 		if (!certificates || !site->pem.n)
 			continue;
-		buf_printf(&list, DOOR_DIR "/%d.pem %s\n", n, site->name);
+		buf_puts(&list, site_list_entry(&a, s, site));
 		if (path_write(dir, arena_printf(&a, "%d.pem", n).p, buf_as_str(&site->pem), 0600,
 		               false, e))
 			return -1;

@@ -57,6 +57,7 @@ static void route_write(struct buf *map, const struct mapped_site *m, bool has_p
 	buf_puts(map, o->redirect.n ? "+redirect" : "");
 	buf_puts(map, o->strip ? "+strip" : "");
 	buf_puts(map, o->sticky ? "+sticky" : "");
+	buf_puts(map, o->http1_only ? "+http1" : "");
 	buf_puts(map, o->timeout_s ? "+timeout" : "");
 	buf_puts(map, s->from_secret ? "+secret" : "");
 	buf_printf(map, "|%.*s|%.*s|%u|%u", STR_ARG(o->path.n ? o->path : STR("/")),

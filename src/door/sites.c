@@ -304,7 +304,8 @@ static int site_apply(struct sites *s, struct site *site, struct door_site want,
 	allow_take(s, site, want.options.allow);
 	if (door_site_holds(&want))
 		want.servers = (typeof(want.servers)){ &hold, 1 };
-	if (servers_apply(s, site, &want, now_ms, e))
+	if (servers_apply(s, site, &want, now_ms, e) ||
+	    site_protocols_set(s, site, want.options.http1_only, e))
 		return -1;
 	return want.version.n ? 0 : site_certificate_drop(s, site, e);
 }

@@ -19,7 +19,8 @@ struct site {
 	char route[254 + DOOR_PATH_MAX]; /* the name and the path */
 	struct ip hold; /* never reused, so that no waiting request goes to the slot's next site */
 	bool listed;    /* handshakes for the name get its certificate */
-	struct buf pem; /* until HAProxy has it */
+	bool http1_only;
+	struct buf pem;   /* until HAProxy has it */
 	struct buf users; /* its htpasswd files, with a NUL between two */
 	struct buf allow;
 	uint32_t users_serial, allow_serial;
@@ -71,6 +72,9 @@ struct pairs sites_open_requests(const struct sites *s, struct arena *a, int64_t
 
 /* Its name, address and options, as in a configuration. */
 const char *site_server(struct arena *a, const struct site *site, const struct server_slot *server);
+
+/* Its line of the crt-list. */
+const char *site_list_entry(struct arena *a, const struct sites *s, const struct site *site);
 
 /* A chain and one key, encoded anew, so that no other byte of `text` survives. EINVAL. */
 int site_pem_clean(struct arena *a, struct str name, struct str text, struct buf *out,

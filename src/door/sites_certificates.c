@@ -167,8 +167,39 @@ static int64_t expiry_ns(struct arena *a, struct str pem)
 	return leaf.not_after * NS_PER_SECOND;
 }
 
-/* The list names the one host that the certificate serves, whatever other names it has. A failure
- * leaves the old certificate in place. */
+/* It names the one host that the certificate serves, whatever other names that has. */
+const char *site_list_entry(struct arena *a, const struct sites *s, const struct site *site)
+{
+	return arena_printf(a, DOOR_DIR "/%d.pem %s%s\n", SLOT(s, site),
+	                    site->http1_only ? "[alpn http/1.1] " : "", site->name)
+	        .p;
+}
+
+static int entry_add(struct sites *s, const struct site *site, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+
+	return sites_command(s, "Success", e, "add ssl crt-list " DOOR_CRT_LIST " <<\n%s",
+	                     site_list_entry(&a, s, site));
+}
+
+static int entry_delete(struct sites *s, const struct site *site, struct err *e)
+{
+	return sites_command(s, "deleted", e,
+	                     "del ssl crt-list " DOOR_CRT_LIST " " DOOR_DIR "/%d.pem",
+	                     SLOT(s, site));
+}
+
+/* An entry cannot be changed, so for a moment the name has no certificate. */
+int site_protocols_set(struct sites *s, struct site *site, bool http1_only, struct err *e)
+{
+	if (site->http1_only == http1_only)
+		return 0;
+	site->http1_only = http1_only;
+	return site->listed && (entry_delete(s, site, e) || entry_add(s, site, e)) ? -1 : 0;
+}
+
+/* A failure leaves the old certificate in place. */
 static int certificate_load(struct sites *s, struct site *site, struct err *e)
 {
 	int n = SLOT(s, site);
@@ -180,10 +211,7 @@ static int certificate_load(struct sites *s, struct site *site, struct err *e)
 		sites_command(s, "", NULL, "abort ssl cert " DOOR_DIR "/%d.pem", n);
 		return -1;
 	}
-	if (!site->listed &&
-	    sites_command(s, "Success", e,
-	                  "add ssl crt-list " DOOR_CRT_LIST " <<\n" DOOR_DIR "/%d.pem %s\n", n,
-	                  site->name))
+	if (!site->listed && entry_add(s, site, e))
 		return -1;
 	site->listed = true;
 	return 0;
@@ -196,8 +224,7 @@ int site_certificate_drop(struct sites *s, struct site *site, struct err *e)
 	buf_wipe(&site->pem);
 	if (!site->listed)
 		return 0;
-	if (sites_command(s, "deleted", e, "del ssl crt-list " DOOR_CRT_LIST " " DOOR_DIR "/%d.pem",
-	                  n))
+	if (entry_delete(s, site, e))
 		return -1;
 	sites_command(s, "", NULL, "del ssl cert " DOOR_DIR "/%d.pem", n);
 	site->listed = false;

@@ -15,6 +15,7 @@ __attribute__((format(printf, 4, 5))) int sites_command(struct sites *s, const c
 /* Keeps it in the site until sites_load_certificates(), or reports why it cannot be used. */
 void site_certificate_take(struct arena *a, struct site *site, const struct door_site *want,
                            struct door_reports *reports);
+int site_protocols_set(struct sites *s, struct site *site, bool http1_only, struct err *e);
 int site_certificate_drop(struct sites *s, struct site *site, struct err *e);
 
 /* Gives the sites of `v` their present entries, and takes away those of the sites in `unwanted`. */

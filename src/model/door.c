@@ -35,6 +35,7 @@ const struct field route_options_fields[] = {
 	FIELD(5, route_options, strip, "strip", FIELD_OMIT_EMPTY),
 	FIELD(6, route_options, sticky, "sticky", FIELD_OMIT_EMPTY),
 	FIELD(77, route_options, timeout_s, "timeout_seconds", FIELD_OMIT_EMPTY),
+	FIELD(78, route_options, http1_only, "http1_only", FIELD_OMIT_EMPTY),
 	FIELD_END,
 };
 

@@ -102,6 +102,7 @@ struct route_options {
 	struct str
 		redirect; /* the name that it leads to, if it is a route of LABEL_HTTP_REDIRECT */
 	bool strip, sticky;
+	bool http1_only;   /* clients are not offered HTTP/2 for the whole name */
 	int64_t timeout_s; /* of silence, and of waiting for a task; 0: the defaults */
 };
 extern const struct field route_options_fields[];
@@ -109,7 +110,7 @@ extern const struct field route_options_fields[];
 static inline bool route_has_options(const struct route_options *o)
 {
 	return o->path.n || o->allow.n || o->users.n || o->redirect.n || o->strip || o->sticky ||
-	       o->timeout_s;
+	       o->timeout_s || o->http1_only;
 }
 
 /* What the labels triton.http.* ask for, or those that begin with triton.http.<id>. */
@@ -121,7 +122,7 @@ struct route_request {
 	struct str secret;     /* its name; empty: ACME */
 	struct strs redirects; /* further names, which lead to the first */
 	struct route_options options;
-	bool folded; /* a list has line breaks or empty items; not stored */
+	bool new_syntax; /* an earlier release would refuse how it is written; not stored */
 };
 
 DEFINE_LIST(route_requests, struct route_request);

@@ -26,13 +26,13 @@ static struct strs list_items(struct arena *a, struct str list, struct route_req
 
 	for (size_t i = 0; i < list.n; i++) {
 		commas += list.p[i] == ',';
-		route->folded |= list.p[i] == '\n' || list.p[i] == '\r';
+		route->new_syntax |= list.p[i] == '\n' || list.p[i] == '\r';
 	}
 	while (text_list_next(&list, &item))
 		strs_add(a, &items, item);
 	if (!items.n)
 		strs_add(a, &items, STR(""));
-	route->folded |= items.n != commas + 1;
+	route->new_syntax |= items.n != commas + 1;
 	return items;
 }
 
@@ -107,7 +107,7 @@ static int timeout_parse(struct str value, int64_t *seconds, struct err *e)
 {
 	int64_t ns;
 
-	if (!clock_parse_span(str_trim(value), &ns) || ns < NS_PER_SECOND ||
+	if (!clock_parse_span(value, &ns) || ns < NS_PER_SECOND ||
 	    ns > DOOR_TIMEOUT_MAX_S * NS_PER_SECOND)
 		return err_set(e, EINVAL, "\"%.*s\" is not a duration from 1s to 24h, such as 10m",
 		               SHOWN(value));
@@ -121,9 +121,24 @@ static int secret_parse(struct str value, struct str *out, struct err *e)
 	return str_is_name(value, 1, 64) ? 0 : err_set(e, EINVAL, "give the name of a secret");
 }
 
-static int option_parse(struct arena *a, struct str option, struct str value,
+static int http2_parse(struct str value, struct route_request *out, struct err *e)
+{
+	bool offered;
+
+	if (switch_parse(value, &offered, e))
+		return -1;
+	out->options.http1_only = !offered;
+	out->new_syntax = true;
+	return 0;
+}
+
+static int option_parse(struct arena *a, struct str option, struct str typed,
                         struct route_request *out, struct err *e)
 {
+	bool is_list = str_lists(STR("host redirect allow"), ' ', option);
+	struct str value = text_value(typed);
+
+	out->new_syntax |= value.n != (is_list ? str_trim(typed) : typed).n;
 	if (str_is(option, "host"))
 		return names_parse(a, list_items(a, value, out), &out->names, e);
 	if (str_is(option, "redirect"))
@@ -142,13 +157,15 @@ static int option_parse(struct arena *a, struct str option, struct str value,
 		return switch_parse(value, &out->options.strip, e);
 	if (str_is(option, "sticky"))
 		return switch_parse(value, &out->options.sticky, e);
+	if (str_is(option, "http2"))
+		return http2_parse(value, out, e);
 	if (str_is(option, "timeout"))
 		return timeout_parse(value, &out->options.timeout_s, e);
 	if (str_is(option, "allow"))
 		return subnets_parse(a, list_items(a, value, out), &out->options.allow, e);
 	return err_set(e, EINVAL,
 	               "the door knows only host, port, protocol, certificate, path, strip, "
-	               "redirect, allow, users, sticky and timeout");
+	               "redirect, allow, users, sticky, http2 and timeout");
 }
 
 static bool is_id(struct str id)
@@ -340,8 +357,9 @@ static bool has_wildcard(const struct strs *hosts)
 
 int route_request_records(const struct route_request *route)
 {
-	if (route->id.n || route->folded || route->tls || route->options.timeout_s ||
-	    has_wildcard(&route->names) || has_wildcard(&route->redirects))
+	if (route->id.n || route->new_syntax || route->tls || route->options.timeout_s ||
+	    route->options.http1_only || has_wildcard(&route->names) ||
+	    has_wildcard(&route->redirects))
 		return RECORDS_SITES;
 	return route->redirects.n || route_has_options(&route->options) ? RECORDS_ROUTES
 	                                                                : RECORDS_DOOR;

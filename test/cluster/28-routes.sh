@@ -29,6 +29,7 @@ service() { # NAME FLAG...
 		-l triton.http.port=8080 -l triton.http.certificate=tls --update-monitor 100ms "${@:2}" bb:1 sh -c "$APP" "$1"
 }
 code() { get 2 $SITE "$1" --path-as-is -o /dev/null -w '%{http_code}' "${@:2}"; }
+version() { get 2 "$1" / -f -o /dev/null -w '%{http_version}'; } # NAME
 replicas() { as ann service ls --filter "name=$1" --format '{{.Replicas}}'; }
 answered() { operator door log --tail 100000 | grep -c cgi-bin/slow || :; }
 more_are_answered() { # than wrk can have open now
@@ -119,6 +120,15 @@ test_a_session_stays_with_its_task_and_a_restart_is_a_pause() {
 	as ann rm -f "$first"
 	until_ok 10 eval "get 2 $SITE / -b '$C/jar' -f | grep -v $first"
 	as ann rm -f one two
+
+	site root 1 host=$SITE,other.example.test
+	until_is 10 2 version $SITE
+	site upload 3 path=/upload http2=false
+	until_is 10 1.1 version $SITE
+	is "$(version other.example.test) $(get 2 other.example.test / -H "Host: $SITE" -o /dev/null -w '%{http_code}')" "2 421"
+	as ann rm -f upload
+	until_is 10 2 version $SITE
+	as ann rm -f root
 
 	service only --update-order stop-first
 	until_is 20 only get 2 $SITE

@@ -260,6 +260,7 @@ static void options_gather(struct arena *a, struct route *route)
 		guards_add(a, route, &b->route.options);
 		o->strip |= b->route.options.strip;
 		o->sticky |= b->route.options.sticky;
+		o->http1_only |= b->route.options.http1_only;
 		o->timeout_s = MAX(o->timeout_s, b->route.options.timeout_s);
 		route->h2c |= b->route.h2c;
 	}
@@ -275,6 +276,16 @@ static void secret_share(struct route *route, const struct route *first)
 		route->secret = route[-1].secret;
 	for (; route->repeats && route->secret.n && !route[-1].secret.n; route--)
 		route[-1].secret = route->secret;
+}
+
+/* The protocol is chosen in the handshake, before any path is known. */
+static void http1_share(struct route *route)
+{
+	if (route->repeats)
+		route->options.http1_only |= route[-1].options.http1_only;
+	for (; route->repeats && route->options.http1_only && !route[-1].options.http1_only;
+	     route--)
+		route[-1].options.http1_only = true;
 }
 
 void routes_admit(struct routes *all)
@@ -406,6 +417,7 @@ int routes_derive(struct view_txn *t, struct arena *a, struct routes *out, struc
 	for (struct route *route = out->v; route < out->v + out->n; route++) {
 		options_gather(a, route);
 		secret_share(route, out->v);
+		http1_share(route);
 		route->owned = name_is_owned(t, &out->door, route->account, route->name);
 		if (route->owned && certificate_read(t, a, route->name, &route->certificate, e))
 			return -1;

@@ -58,7 +58,7 @@ TEST(labels_are_normalized_or_refused_by_name)
 		                           "\xc3\xa4.test",
 		                           "https://b.test" };
 	static const char *const bad_paths[] = { "",     "api",  "//",   "/a//b", "/..", "/a/./b",
-		                                 "/a/*", "/a|b", "/a b", "/%2e",  "/a\n" };
+		                                 "/a/*", "/a|b", "/a b", "/%2e",  "/a\nb" };
 	struct route_request r;
 	struct err e;
 
@@ -154,4 +154,20 @@ TEST(what_older_nodes_would_misread_needs_newer_records)
 	CHECK_INT(records_of("host=a.test\nb.test"), RECORDS_SITES);
 	CHECK_INT(records_of("ui.host=a.test"), RECORDS_SITES);
 	arena_release(&arena);
+}
+
+TEST(quotes_and_white_space_around_a_value_need_the_new_release)
+{
+	struct route_request r;
+	struct err e;
+
+	REQUIRE_OK(parse(LABEL_HTTP "port", "8080 \n", &r, &e), e);
+	CHECK(r.port == 8080 && route_request_records(&r) == RECORDS_SITES);
+	REQUIRE_OK(parse(LABEL_HTTP "allow", "\"192.0.2.1, 192.0.2.2\"", &r, &e), e);
+	CHECK_STR(r.options.allow, "192.0.2.1,192.0.2.2");
+	CHECK_INT(route_request_records(&r), RECORDS_SITES);
+	REQUIRE_OK(parse(LABEL_HTTP "allow", " 192.0.2.1 ", &r, &e), e);
+	CHECK_INT(route_request_records(&r), RECORDS_ROUTES);
+	REQUIRE_OK(parse(LABEL_HTTP "http2", "false", &r, &e), e);
+	CHECK(r.options.http1_only && route_request_records(&r) == RECORDS_SITES);
 }
