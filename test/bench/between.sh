@@ -6,7 +6,7 @@
 # shellcheck disable=SC1091
 . test/bench/rounds.sh
 
-declare -A between_from between_to between_server
+declare -A between_from=() between_to=() between_server=()
 
 between_netns() { docker_at 1 inspect -f '/proc/{{.State.Pid}}/ns/net' "$1"; }
 between_address() {
