@@ -86,7 +86,7 @@ test_a_wrong_label_is_refused_unless_it_was_accepted_before() {
 	refused "did you mean triton.scale.max?" "${update[@]}" --label-add triton.scale.maximum=2 old
 	exits 0 "${update[@]}" --label-add triton.network.address=192.0.2.9 --label-add triton.scale.max=2 \
 		--container-label-add triton.scale.idle=1h old
-	has "$out" "triton.scale.idle has no effect*triton.network.address has no effect"
+	has "$out" "triton.scale.idle has no effect*triton.network.address needs a port"
 
 	docker import -c 'LABEL triton.schedule=@daily' -c 'CMD ["true"]' "$E2E/busybox.tar" labelled
 	exits 0 docker create --name plain -l triton.cns.disable=no labelled

@@ -41,8 +41,7 @@ static void idle_labels_warn(struct arena *a, const struct spec_labels *given,
 		                      STR_ARG(str_head(passed_over->key, 80))));
 	if (pairs_get(&given->own, STR(LABEL_ADDRESS)) && !ports_have_ingress(&q->spec.ports))
 		strs_add(a, &q->create.warnings,
-		         STR("The label " LABEL_ADDRESS " has no effect until the service "
-		                                        "publishes a port in the mode ingress"));
+		         STR("The label " LABEL_ADDRESS " needs a port in the mode ingress"));
 }
 
 int service_labels_review(struct req *r, const struct service *old, struct service_request *q,

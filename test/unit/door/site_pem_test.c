@@ -64,7 +64,8 @@ static struct str utf16(struct str text)
 {
 	char *wide = arena_new_n(&a, char, 2 * text.n + 2);
 
-	memcpy(wide, "\xff\xfe", 2);
+	wide[0] = '\xff';
+	wide[1] = '\xfe';
 	for (size_t i = 0; i < text.n; i++)
 		wide[2 + 2 * i] = text.p[i];
 	return str_make(wide, 2 * text.n + 2);

@@ -57,7 +57,7 @@ TEST(labels_are_normalized_or_refused_by_name)
 		                           "b c.test",
 		                           "\xc3\xa4.test",
 		                           "https://b.test" };
-	static const char *const bad_paths[] = { "",     "api",  "//",   "/a//b", "/..", "/a/./b",
+	static const char *const bad_paths[] = { "",     "api",  "//",   "/a//b", "/..",  "/a/./b",
 		                                 "/a/*", "/a|b", "/a b", "/%2e",  "/a\nb" };
 	struct route_request r;
 	struct err e;
