@@ -160,7 +160,8 @@ static int secrets_resolve(struct view_txn *t, struct arena *a, struct routes *a
 
 struct str backend_record_account(struct str record)
 {
-	static const struct field account_field[] = { FIELD(2, door_backend, account, "account", 0), FIELD_END };
+	static const struct field account_field[] = { FIELD(2, door_backend, account, "account", 0),
+		                                      FIELD_END };
 	auto_arena unused = ARENA_INIT;
 	struct door_backend b = { 0 };
 
