@@ -4,6 +4,7 @@
 #include "os/fd.h"
 #include "portable/client.h"
 #include "tool/applet.h"
+#include "tool/docker_context.h"
 #include "tool/managers.h"
 #include "tool/profile.h"
 
@@ -24,11 +25,11 @@ static int choose_default(struct admin *c, struct err *e)
 
 	if (CLIENT_BUILD || (access(ADMIN_RUN_DIR, W_OK) && access("/var/lib/triton/node", W_OK)))
 		logins = profile_list(&c->arena);
-	for (size_t i = 0; i < logins.n; i++) /* the one that the docker command uses, after `triton env` */
-		if (str_ends(str_of(getenv("DOCKER_CERT_PATH")), arena_printf(&c->arena, "/.triton/docker/%s", logins.v[i].p)))
+	for (size_t i = 0; i < logins.n; i++)
+		if (docker_uses_login(&c->arena, logins.v[i]))
 			logins = (struct strs){ &logins.v[i], 1 };
 	if (logins.n > 1)
-		return err_set(e, EINVAL, "several accounts are set up (%s, %s%s); choose an operator with --as LOGIN",
+		return err_set(e, EINVAL, "several accounts are set up (%s, %s%s); choose one with --as LOGIN",
 			       logins.v[0].p, logins.v[1].p, logins.n > 2 ? ", ..." : "");
 	if (logins.n)
 		c->as = logins.v[0].p;

@@ -37,6 +37,8 @@ test_every_operator_route_rejects_tenants() {
 
 test_the_only_profile_is_the_default() {
 	DOCKER_CERT_PATH='' refused "several accounts are set up*--as LOGIN" laptop status
+	echo '{"auths": {}, "currentContext": "triton-boss"}' >"$TMP/config.json"
+	has "$(DOCKER_HOST='' DOCKER_CERT_PATH='' DOCKER_CONFIG=$TMP laptop account list)" "boss*operator"
 	has "$(DOCKER_CERT_PATH=$HOME/.triton/docker/boss laptop account list)" "boss*operator"
 	refused "account nobody is not set up" laptop status --as nobody
 	refused "either --as" remote status --run-dir "$RUN"
