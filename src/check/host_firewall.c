@@ -19,6 +19,11 @@
 #define WAIT_MS    100
 #define TRIES      12 /* longer than ARP takes to ask again */
 
+/* Only TCP can be tried. */
+#define NODES_NEED_MORE                                                                       \
+	". Other nodes also need UDP 2377, 2378 and 4789, and TCP 7800 to 7999; a repeat of " \
+	"`triton install` opens ufw and firewalld to them alone"
+
 /* A namespace that is linked to the host. The host has `host`, the namespace the next address. */
 struct end {
 	char link[16];
@@ -299,8 +304,8 @@ static void check_input(struct checker *c, const struct rig *r, const struct hos
 	if (closed.n)
 		check_add(c, NAME, CHECK_WARNING, remedy.p,
 		          "the host's firewall closes TCP %s to unknown machines, which is fine if "
-		          "it admits yours by their addresses",
-		          closed.p);
+		          "it admits yours by their addresses%s",
+		          closed.p, str_contains(closed, "(peer)") ? NODES_NEED_MORE : "");
 }
 
 void check_host_firewall(struct checker *c, const struct pairs *listeners)

@@ -26,8 +26,10 @@ static void check_acme(struct problem_search *s, const struct door *door, struct
 	/* An order counts as an attempt while it runs. A second one means that the first failed. */
 	bool failing = cert->error.n || cert->attempts > 1;
 	struct str cause = cert->error.n ? cert->error : STR("no door has completed an order");
-	struct str remedy = arena_printf(s->a, "%.*s; check the name's DNS records and port 80",
-	                                 STR_ARG(cause));
+	struct str remedy = arena_printf(
+		s->a,
+		"%.*s; check the name's DNS records and port 80, then run `triton door renew %.*s`",
+		STR_ARG(cause), STR_ARG(p.name));
 
 	if (!door->acme.n)
 		remedy = STR("ACME is off; name a secret in " LABEL_HTTP_CERTIFICATE);
