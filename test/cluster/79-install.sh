@@ -13,7 +13,8 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	has "$out" "$N3: open ufw"
 	has "$out" "*.example.test. A 198.51.100.3"
 	has "$out" "docker context use triton-deploy"
-	has "$out" "alerts: triton alert add URL"
+	has "$out" "alerts: triton alert add URL --as admin"
+	has "$out" "triton setup 'https://198.51.100.1:8443#sha256:"
 	is "$(logins 1) $(logins 2)" "1 1"
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
 	is "$(laptop "$TRITON" status --as admin --json | jq .state.voters)" 3
@@ -24,10 +25,32 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	until_is 20 hello site 3
 	grep -q '^POST acme-v02.api.letsencrypt.org ' "$C/outside/log"
 
+	laptop docker context use triton-deploy
+	has "$(laptop "$TRITON" door status)" shop.example.test
+	laptop "$TRITON" alert add https://hooks.slack.com/services/T/B/X --as admin
+
 	pid=$(server 1 cat /run/triton/serve.pid)
-	is "$(triton_install --domain example.test --json $N3 $N1 $N2 | jq -c .done)" '[]'
+	out=$(triton_install --domain example.test --json $N3 $N1 $N2)
+	is "$(jq -c '.done + (.missing | map(select(test("alert"))))' <<<"$out")" '[]'
 	is "$(server 1 cat /run/triton/serve.pid)" "$pid"
 	server 1 test ! -e /usr/local/lib/triton-install
+
+	has "$(triton_install --domain example.test $N1)" "and the same for node n3"
+	has "$(server 1 triton key list deploy)" "@$(hostname | cut -c 1-24)-"
+
+	server_off 1
+	has "$(laptop "$TRITON" account list --as admin 2>&1)" "using tcp://198.51.100."
+}
+
+test_a_repeat_opens_the_firewalls_between_nodes_and_no_others() {
+	world_create 1 2 3
+	triton_install --yes $N1 $N2
+	ufw_enable 2
+	has "$(refusal triton_install --yes $N1 $N3)" "name node n2 too"
+	is "$(triton_install --yes --json $N1 $N2 | jq -r '.done[]')" "$N2: open ufw to the other nodes"
+	triton_install --yes $N1 $N2 $N3
+	is "$(server 2 ufw status | awk '/^4789/ { print $3 }' | xargs)" "10.77.0.1 10.77.0.3"
+	is "$(server 2 ufw status | grep -c '2376\|tr+')" 0
 }
 
 test_firewalld_is_opened_and_stays_so_after_a_reload() {
@@ -62,6 +85,8 @@ test_a_failed_check_changes_nothing() {
 	has "$(refusal triton_install --yes $N1 bob@198.51.100.2)" "a user who may use sudo"
 	has "$(refusal triton_install --yes $N1 root@10.77.0.1)" "the same machine as $N1"
 	has "$(refusal triton_install $N1)" "needs --yes"
+	mkdir -p "$C/other" && cp "$ROOT/build/next/triton" "$C/other/triton-linux-$(uname -m)"
+	has "$(refusal triton_install --yes --from "$C/other" $N1)" "holds another release"
 
 	has "$(refusal install_typing 'secret n' $N1 bob@198.51.100.2)" "you have declined"
 
@@ -139,10 +164,14 @@ the_defaults_of_serve_hold() {
 
 # A company's network: the only way out is a proxy, and its CA is in the servers' trust store.
 test_the_package_behind_a_proxy_and_ufw() {
-	local out first
+	local out first package
 	world_create 1
 	touch "$C/outside/closed"
-	package_install 1 "$(package_make "$C/release")"
+	package=$(package_make "$C/release")
+	server 1 install -D /dev/null /usr/local/lib/systemd/system/triton.service
+	has "$(refusal package_install 1 "$package")" "installed below /usr/local"
+	server 1 rm /usr/local/lib/systemd/system/triton.service
+	package_install 1 "$package"
 	is "$(server 1 stat -c %a /etc/default/triton)" 600
 	server 1 sh -c 'echo HTTPS_PROXY=http://me:secret@proxy.test:3128 >>/etc/default/triton'
 	server 1 sh -c 'systemctl enable --now triton && triton account list && triton door enable'
@@ -150,6 +179,7 @@ test_the_package_behind_a_proxy_and_ufw() {
 	ufw_enable 1
 	out=$(server 1 triton check)
 	for port in 80 443 2376 2377 8443 8444 9163; do has "$out" "ufw allow $port/tcp"; done
+	has "$out" "UDP 2377, 2378 and 4789"
 	until_ok 30 sh -c "[ \"\$(nsenter -t $(server_pid 1) -a journalctl -q -u triton -p warning -g '\"level\":40')\" ]"
 	is "$(server 1 journalctl -q -u triton -p warning -g '"level":30')" ''
 

@@ -5,6 +5,8 @@
 # shellcheck disable=SC1091
 . test/cluster/lib/install.sh
 
+PRIVATE=10.77.0 # the network of the nodes
+
 # Appends each query to a file on a volume that follows a reboot, and prints the file for "all".
 ledger_deploy() {
 	cat >"$LAPTOP/ledger.sh" <<-'END'
@@ -96,7 +98,7 @@ none_is_lost() { # FILE of what was acknowledged, <what is there
 }
 
 former_release_start() { # I PROGRAM: as its manual says
-	local flags=${VPN:+--peer $VPN.$1:2377}
+	local flags="--peer $PRIVATE.$1:2377"
 	[ "$1" = 1 ] || flags+=" $(server 1 triton token | grep -o -- '--join .*')"
 	server "$1" sh -c 'cat >/usr/local/bin/triton && chmod +x /usr/local/bin/triton' <"$2"
 	git -C "$ROOT" show $FORMER_RELEASE:packaging/triton.service | sed s,@PREFIX@,/usr/local, |
@@ -127,7 +129,7 @@ it_is_upgraded_grows_and_reboots() {
 
 	has "$(triton_install --yes $N1 $N2 $N3)" "upgrade $("$(former_program)" version) to"
 	is "$(door_releases)" "$("$TRITON" version)"
-	has "$(install_typing 'secret y' $N1 $N2 $N3 $N4)" "join as a worker at ${VPN:-10.77.0}.4"
+	has "$(install_typing 'secret y' $N1 $N2 $N3 $N4)" "join as a worker at $PRIVATE.4"
 	is "$(ls "$LAPTOP/.triton/docker")" ann
 	for i in 4 3 2 1; do
 		echo "$(date +%T) n$i reboots"
@@ -167,11 +169,11 @@ test_behind_a_proxy_and_ufw() {
 
 # Without the unit's order, a reboot ends the VPN first, and the ledger goes back to its snapshot.
 test_over_a_wireguard_vpn() {
-	local VPN=10.66.0
+	local PRIVATE=10.66.0
 	servers_want_more
 	world_create 1 2 3 4
-	vpn_create $VPN 1 2 3 4
+	vpn_create $PRIVATE 1 2 3 4
 	former_release_serves
 	it_is_upgraded_grows_and_reboots
-	is "$(nodes)" "n1 $VPN.1:2377, n2 $VPN.2:2377, n3 $VPN.3:2377, n4 $VPN.4:2377"
+	is "$(nodes)" "n1 $PRIVATE.1:2377, n2 $PRIVATE.2:2377, n3 $PRIVATE.3:2377, n4 $PRIVATE.4:2377"
 }

@@ -4,6 +4,7 @@
 #include "base/find.h"
 #include "codec/crypto/ca_bundle.h"
 #include "codec/crypto/x509.h"
+#include "tool/docker_context.h"
 #include "tool/install/release.h"
 
 #include <errno.h>
@@ -65,6 +66,18 @@ static int key_is_on(struct install *i, struct str account, struct login *l, str
 
 /* --- accounts --- */
 
+/* The comment becomes the key's name, which says whose it is, and must be unique in its account. */
+static const char *key_line(struct install *i, const struct login *l)
+{
+	struct str line = pubkey_line(i->a, l->setup.key.by.pub);
+	char host[256] = "";
+
+	gethostname(host, sizeof host - 1);
+	return arena_printf(i->a, "%.*s %.24s@%.24s-%.6s", STR_ARG(line), getenv("USER") ?: "user",
+	                    host, hash_sha256_hex(i->a, line).p)
+	        .p;
+}
+
 static int account_add(struct install *i, const struct step *step, struct err *e)
 {
 	struct login *l = step->login;
@@ -73,7 +86,7 @@ static int account_add(struct install *i, const struct step *step, struct err *e
 
 	if (key_open(i, l, e))
 		return -1;
-	key = arena_cstr(i->a, pubkey_line(i->a, l->setup.key.by.pub));
+	key = key_line(i, l);
 	if (exists)
 		return host_call(i, i->manager, ARGV("with_input", key, "key", "add", l->name, "-"),
 		                 NULL, e);
@@ -173,7 +186,7 @@ static int plan_login(struct install *i, struct login *l, struct err *e)
 
 static const char *context_of(struct install *i)
 {
-	return arena_printf(i->a, "triton-%s", i->ordinary.name).p;
+	return arena_printf(i->a, DOCKER_CONTEXT_PREFIX "%s", i->ordinary.name).p;
 }
 
 const char *context_name(struct install *i)

@@ -20,7 +20,8 @@ const char install_usage[] =
 	"further ones workers.\n"
 	"\n"
 	"Repeat it to go on after an interruption, with more hosts to add them, or with a\n"
-	"newer triton to upgrade one node at a time. Always name at least one manager.\n";
+	"newer triton to upgrade one node at a time. Always name at least one manager,\n"
+	"and every node that runs ufw or firewalld.\n";
 
 const struct option install_options[] = {
 	OPTION_VALUE(install_flags, key, "key", 'k', "KEY",
@@ -55,6 +56,7 @@ static int flags_check(struct install *i, struct err *e)
 {
 	struct install_flags *f = &i->flags;
 	struct str domain;
+	const char *other;
 
 	if (f->domain && door_name_parse(i->a, str_of(f->domain), &domain, e))
 		return err_wrap(e, "--domain");
@@ -66,6 +68,11 @@ static int flags_check(struct install *i, struct err *e)
 		return err_wrap(e, "--operator");
 	if (f->from && access(f->from, R_OK | X_OK))
 		return err_sys(e, "--from %s", f->from);
+	if (f->from && (other = release_other_program(i->a, f->from)))
+		return err_set(e, EINVAL,
+		               "--from %s holds another release than this %s; to install that one, "
+		               "run %s",
+		               f->from, i->release.p, other);
 	return 0;
 }
 

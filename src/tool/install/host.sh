@@ -227,14 +227,16 @@ upgrade() {
 
 # --- ufw and firewalld ---
 
-ufw_missing() { # PUBLIC_PORTS PEER_PORT PEER...
-	added=$(ufw show added) public=$1 port=$2
-	shift 2
+ufw_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
+	added=$(ufw show added) to=$1 public=$2 port=$3
+	shift 3
 	{
-		echo "ufw route allow in on tr+"
-		echo "ufw route allow out on tr+"
-		echo "ufw allow in on triton-wg"
-		for one in $public; do echo "ufw allow $one/tcp"; done
+		if [ "$to" = all ]; then
+			echo "ufw route allow in on tr+"
+			echo "ufw route allow out on tr+"
+			for one in $public; do echo "ufw allow $one/tcp"; done
+		fi
+		[ $# = 0 ] || echo "ufw allow in on triton-wg"
 		for peer; do
 			for tcp in "$port" 7800:7999; do
 				echo "ufw allow from $peer to any port $tcp proto tcp"
@@ -254,11 +256,13 @@ firewalld_want() { # OPTION VALUE [ZONE]
 	done
 }
 
-firewalld_missing() { # PUBLIC_PORTS PEER_PORT PEER...
-	public=$1 port=$2
-	shift 2
-	firewalld_want interface tr+ trusted
-	for one in $public; do firewalld_want port "$one/tcp"; done
+firewalld_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
+	to=$1 public=$2 port=$3
+	shift 3
+	if [ "$to" = all ]; then
+		firewalld_want interface tr+ trusted
+		for one in $public; do firewalld_want port "$one/tcp"; done
+	fi
 	for peer; do
 		for one in "$port/tcp" 7800-7999/tcp "$port-$((port + 1))/udp" 4789/udp; do
 			firewalld_want rich-rule \

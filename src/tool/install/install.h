@@ -108,6 +108,7 @@ struct pairs facts_parse(struct arena *a, struct str text);
 int survey_all(struct install *i, struct err *e);
 int survey_datacenter(struct install *i, struct err *e);
 const struct node *survey_node(const struct install *i, const struct host *h); /* or NULL */
+bool survey_is_named(const struct install *i, const struct node *n);
 size_t survey_count(const struct install *i, enum host_state state);
 
 /* --- checks.c, network.c: what they find goes to `failures` and `warnings` --- */

@@ -70,6 +70,24 @@ static int try_from(struct install *i, struct host *h, struct strs targets, stru
 	return 0;
 }
 
+/* The firewalls of nodes that were not named cannot be opened, so they must be open already. */
+static void try_unnamed(struct install *i, struct host *from)
+{
+	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++) {
+		struct str address = d->node.address, host, port;
+		struct err e;
+		struct ip ip;
+
+		if (survey_is_named(i, &d->node) || str_is(d->node.state, "lost") ||
+		    !host_port_cut(address, &host, &port) || !ip_parse(host, &ip) || !ip_v4(ip))
+			continue;
+		if (try_from(i, from, (struct strs){ &address, 1 }, &e))
+			install_fail(i, NULL,
+			             "from %s; name node %.*s too, so that its firewall is opened",
+			             e.msg, STR_ARG(d->node.name));
+	}
+}
+
 /* Every fresh host must reach `first`, and then all the others. */
 static int try_all(struct install *i, struct host *first, struct err *e)
 {
@@ -189,6 +207,9 @@ void network_choose(struct install *i)
 		             "its node has no IPv4 address for others; give it one with --peer");
 	else if (i->hosts.n > 1)
 		try_while_listening(i, first);
+	EACH_HOST (h, i)
+		if (h->state == HOST_FRESH && !i->failures.n)
+			try_unnamed(i, h);
 	if (i->failures.n)
 		return;
 	check_encryption(i, first);

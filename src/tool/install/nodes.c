@@ -54,6 +54,12 @@ static void add_address(struct install *i, struct strs *words, struct str ip)
 		strs_add(i->a, words, ip);
 }
 
+/* Otherwise it is opened only to the nodes, since its operator may have made it stricter. */
+static bool opens_to_clients(const struct install *i, const struct host *h)
+{
+	return h->state == HOST_FRESH || (i->flags.domain && !i->dc.door.enabled && !h->worker);
+}
+
 static int firewall_call(struct install *i, struct host *h, const char *function,
                          struct str *output, struct err *e)
 {
@@ -62,6 +68,7 @@ static int firewall_call(struct install *i, struct host *h, const char *function
 	struct str ip, port;
 
 	strs_add(i->a, &words, str_of(function));
+	strs_add(i->a, &words, str_of(opens_to_clients(i, h) ? "all" : "nodes"));
 	strs_add(i->a, &words, str_of(h->worker ? "" : door ? API_PORTS " 80 443" : API_PORTS));
 	strs_add(i->a, &words, arena_printf(i->a, "%lld", (long long)h->peer_port));
 	for (size_t k = 0; k < i->dc.nodes.n; k++)
@@ -79,29 +86,23 @@ static int firewall_open(struct install *i, const struct step *step, struct err 
 	return firewall_call(i, step->host, "firewall_open", NULL, e);
 }
 
-/* An upgrade alone leaves a firewall as it is, since its operator may have made it stricter. */
 static int plan_firewalls(struct install *i, struct err *e)
 {
-	size_t fresh = survey_count(i, HOST_FRESH);
-	bool new_door = i->flags.domain && !i->dc.door.enabled;
 	struct str missing;
 
 	EACH_HOST (h, i) {
 		struct str kind = host_fact(h, "firewall");
 
-		if (!kind.n || !(fresh || new_door))
+		if (!kind.n)
 			continue;
 		if (firewall_call(i, h, "firewall_missing", &missing, e))
 			return -1;
 		if (missing.n)
 			plan_add(i, (struct step){ .run = firewall_open, .host = h },
 			         "open %.*s to the other nodes%s", STR_ARG(kind),
-			         h->worker ? "" : ", and the ports for clients to all");
-		if (i->dc.nodes.n > i->hosts.n - fresh)
-			install_warn(
-				i, NULL,
-				"the firewalls of nodes that you have not named stay as they are; "
-				"name all nodes to have them opened");
+			         opens_to_clients(i, h) && !h->worker
+			                 ? ", and the ports for clients to all"
+			                 : "");
 	}
 	return 0;
 }

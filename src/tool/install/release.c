@@ -1,9 +1,12 @@
 #include "tool/install/release.h"
 
+#include "base/fd.h"
 #include "base/version.h"
+#include "os/fd.h"
 #include "portable/client.h"
 
 #include <ctype.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -73,6 +76,28 @@ const char *release_program(struct arena *a, const char *dir, struct str arch)
 	return find(a, dir, arena_printf(a, "triton-linux-%.*s", STR_ARG(arch)))
 	               ?: find(a, dir,
 	                       arena_printf(a, "%.*s/triton", STR_ARG(arch))); /* in build/ */
+}
+
+static bool have_same_bytes(const char *one, const char *other)
+{
+	auto_fd x = open(one, O_RDONLY | O_CLOEXEC), y = open(other, O_RDONLY | O_CLOEXEC);
+	char of_x[1 << 14], of_y[sizeof of_x];
+	ssize_t n;
+
+	do {
+		n = fd_read_full(x, of_x, sizeof of_x);
+		if (n < 0 || fd_read_full(y, of_y, sizeof of_y) != n ||
+		    memcmp(of_x, of_y, (size_t)n) != 0)
+			return false;
+	} while (n);
+	return true;
+}
+
+const char *release_other_program(struct arena *a, const char *dir)
+{
+	const char *path = file_in(a, dir, arena_printf(a, "triton-linux-%s", release_arch().p));
+
+	return !CLIENT_BUILD && path && !have_same_bytes(path, own_path(a).p) ? path : NULL;
 }
 
 const char *release_package(struct arena *a, const char *dir, struct str arch)

@@ -21,4 +21,7 @@ struct str release_name(struct arena *a); /* as `triton version` prints it: "tri
 /* Compares the version numbers in two such names, as strcmp() would. Pure. */
 int release_compare(struct str one, struct str other);
 
+/* The program for this machine in `dir` if it is another one than this, or NULL. */
+const char *release_other_program(struct arena *a, const char *dir);
+
 #endif

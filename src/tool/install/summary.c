@@ -4,13 +4,14 @@
 #include "base/find.h"
 #include "model/alert.h"
 #include "tool/admin.h"
+#include "tool/profile.h"
 #include "tool/table.h"
 
 #include <arpa/inet.h>
 #include <netdb.h>
 
 struct summary {
-	struct str datacenter, operator_, account, context;
+	struct str datacenter, operator_, account, context, url;
 	struct strs done, warnings, records, missing;
 };
 static const struct field summary_fields[] = {
@@ -18,6 +19,7 @@ static const struct field summary_fields[] = {
 	FIELD(0, summary, operator_, "operator", FIELD_OMIT_EMPTY),
 	FIELD(0, summary, account, "account", FIELD_OMIT_EMPTY),
 	FIELD(0, summary, context, "context", FIELD_OMIT_EMPTY),
+	FIELD(0, summary, url, "setup_url", FIELD_OMIT_EMPTY),
 	FIELD(0, summary, done, "done", 0),
 	FIELD(0, summary, warnings, "warnings", 0),
 	FIELD(0, summary, records, "dns_records", 0),
@@ -59,13 +61,28 @@ static struct strs records_of(struct install *i)
 	return records;
 }
 
+/* `triton alert list` would show only those of root. */
 static bool has_alerts(struct install *i)
 {
-	struct alert_list list = { 0 };
-	struct str text;
+	const struct accounts *all = &i->dc.accounts;
 
-	return manager_call(i, &text, NULL, "alert", "list", "--json") == 0 &&
-	       json_decode(i->a, text, alert_list_fields, &list, NULL) == 0 && list.receivers.n;
+	for (const struct account *a = all->v; a < all->v + all->n; a++) {
+		struct str prefix =
+			arena_printf(i->a, KEY_ALERT_RECEIVER "/%.*s/", STR_ARG(a->login));
+		struct str text;
+
+		if (a->operator_ && manager_call(i, &text, NULL, "state", "dump", prefix.p) == 0 &&
+		    text.n)
+			return true;
+	}
+	return false;
+}
+
+static void need(struct install *i, struct strs *all, const char *what, const char *command)
+{
+	strs_add(i->a, all,
+	         arena_printf(i->a, "%s: triton %s%s%s", what, command,
+	                      i->operator_.name ? " --as " : "", i->operator_.name ?: ""));
 }
 
 static struct strs missing_of(struct install *i)
@@ -77,17 +94,16 @@ static struct strs missing_of(struct install *i)
 	if (s->state.voters < INSTALL_MANAGERS)
 		strs_add(i->a, &all, STR("three managers, so that one may fail: name more hosts"));
 	if (s->nodes.n > 1 && !str_is(s->encryption, "on"))
-		strs_add(i->a, &all,
-		         STR("encryption between nodes: triton datacenter set encryption on"));
+		need(i, &all, "encryption between nodes, whose kernels must have WireGuard",
+		     "datacenter set encryption on");
 	if (!s->backup.last_good.ns)
-		strs_add(i->a, &all, STR("backups: triton backup schedule s3://BUCKET --key FILE"));
+		need(i, &all, "backups, with AWS_* set and a FILE from `openssl rand -hex 32`",
+		     "backup schedule s3://BUCKET --key FILE");
 	if (!has_alerts(i))
-		strs_add(i->a, &all, STR("alerts: triton alert add URL"));
+		need(i, &all, "alerts", "alert add URL");
 	if (own && !own->limits.memory)
-		strs_add(i->a, &all,
-		         arena_printf(i->a,
-		                      "limits: triton account limit %s --memory SIZE --disk SIZE",
-		                      i->ordinary.name));
+		need(i, &all, "limits",
+		     arena_printf(i->a, "account limit %s --memory SIZE", i->ordinary.name).p);
 	for (size_t k = 0; k < s->nodes.n; k++)
 		if (!s->nodes.v[k].quotas)
 			strs_add(i->a, &without_quotas, s->nodes.v[k].name);
@@ -97,6 +113,24 @@ static struct strs missing_of(struct install *i)
 		                      "disk quotas on %s: mount /var/lib/triton with prjquota",
 		                      arena_cstr(i->a, strs_join(i->a, &without_quotas, ','))));
 	return all;
+}
+
+static struct str setup_url(struct install *i)
+{
+	struct profile p;
+
+	if (profile_load(i->a, i->ordinary.name ?: i->operator_.name, &p, NULL))
+		return STR_NONE;
+	return arena_printf(i->a, "%.*s#%.*s", STR_ARG(p.cloudapi), STR_ARG(i->manager->ca));
+}
+
+/* Their public addresses are not known here. */
+static void print_unnamed_doors(struct install *i)
+{
+	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++)
+		if (!d->node.worker && !survey_is_named(i, &d->node))
+			printf("  and the same for node %s\n",
+			       arena_cstr(i->a, table_clean(i->a, d->node.name)));
 }
 
 static void print_list(struct install *i, const char *heading, struct strs lines)
@@ -120,7 +154,13 @@ static void print_text(struct install *i, const struct summary *s)
 		printf("or, for all shells:\n  docker context use %s\n", s->context.p);
 	if (s->operator_.n)
 		printf("\nAdminister it with --as:\n  triton status --as %s\n", s->operator_.p);
-	print_list(i, "Make these DNS records:", s->records);
+	if (s->url.n)
+		printf("\nSet other machines up, such as that of CI, with a key of their own:\n"
+		       "  triton setup '%s'\n",
+		       arena_cstr(i->a, table_clean(i->a, s->url)));
+	print_list(i, "Make these DNS records before you deploy a site:", s->records);
+	if (s->records.n && !i->dc.door.address.n)
+		print_unnamed_doors(i);
 	print_list(i, "Before you rely on it, it needs:", s->missing);
 }
 
@@ -131,6 +171,7 @@ void summary_print(struct install *i)
 		.operator_ = str_of(i->operator_.name),
 		.account = str_of(i->ordinary.name),
 		.context = str_of(i->ordinary.name ? context_name(i) : NULL),
+		.url = setup_url(i),
 		.done = i->done,
 		.warnings = i->warnings,
 		.missing = missing_of(i),

@@ -65,6 +65,14 @@ const struct node *survey_node(const struct install *i, const struct host *h)
 	return NULL;
 }
 
+bool survey_is_named(const struct install *i, const struct node *n)
+{
+	EACH_HOST (h, i)
+		if (survey_node(i, h) == n)
+			return true;
+	return false;
+}
+
 size_t survey_count(const struct install *i, enum host_state state)
 {
 	size_t n = 0;
