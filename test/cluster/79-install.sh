@@ -51,6 +51,12 @@ test_a_repeat_opens_the_firewalls_between_nodes_and_no_others() {
 	triton_install --yes $N1 $N2 $N3
 	is "$(server 2 ufw status | awk '/^4789/ { print $3 }' | xargs)" "10.77.0.1 10.77.0.3"
 	is "$(server 2 ufw status | grep -c '2376\|tr+')" 0
+
+	server_off 3 && rm -r "$C/server3" && servers_create 3 # its provider installs it anew
+	has "$(refusal triton_install --yes $N1 $N2 $N3)" "run \`triton node remove n3\` first"
+	until_ok 60 server 1 triton node remove n3
+	has "$(triton_install --yes $N1 $N2 $N3)" "join as a manager"
+	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
 }
 
 test_firewalld_is_opened_and_stays_so_after_a_reload() {
@@ -128,6 +134,7 @@ test_an_upgrade_stops_at_a_node_that_fails_and_goes_on_when_repeated() {
 			ExecStartPre=/bin/sh -c '! triton version | grep next'
 		END
 	out=$(RELEASE=$next refusal triton_install --yes $N1 $N2)
+	has "$out" "$N2: it has $old, which may be newer"
 	has "$out" "$N2: the new program did not become healthy, so the old one runs again"
 	is "$(running 1), $(running 2)" "$old, $old"
 

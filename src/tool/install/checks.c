@@ -60,6 +60,9 @@ static void check_member(struct install *i, const struct host *h, const struct h
 	if (release_compare(installed, i->release) > 0)
 		install_fail(i, h, "it has %.*s, which is newer than this %s; use that release",
 		             STR_ARG(installed), i->release.p);
+	else if (release_compare(installed, i->release) == 0 && !str_eq(installed, i->release))
+		install_warn(i, h, "it has %.*s, which may be newer than this %s",
+		             STR_ARG(installed), i->release.p);
 }
 
 void checks_membership(struct install *i)

@@ -41,6 +41,25 @@ static int addresses_read(struct install *i, struct host *h, struct err *e)
 	               : err_set(e, ENOENT, "%s has no IPv4 address, which nodes need", h->name);
 }
 
+/* A machine that was wiped would join beside its own former node, which still counts as a manager.
+ */
+static void check_address_is_free(struct install *i, const struct host *h)
+{
+	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++) {
+		struct str host, port;
+		int64_t number;
+
+		if (host_port_cut(d->node.address, &host, &port) && strs_has(&h->addresses, host) &&
+		    str_to_i64(port, &number) && number == h->peer_port &&
+		    survey_node(i, h) != &d->node)
+			install_fail(
+				i, h,
+				"it has the address of node %.*s, but not its data; mount that, "
+				"or run `triton node remove %.*s` first",
+				STR_ARG(d->node.name), STR_ARG(d->node.name));
+	}
+}
+
 static struct str target_of(struct install *i, const struct host *h, struct str ip)
 {
 	if (host_fact(h, "firewall").n)
@@ -200,6 +219,8 @@ void network_choose(struct install *i)
 	EACH_HOST (h, i)
 		if (h->state == HOST_FRESH && addresses_read(i, h, &e))
 			install_fail(i, NULL, "%s", e.msg);
+		else if (h->state == HOST_FRESH)
+			check_address_is_free(i, h);
 	if (i->failures.n || !survey_count(i, HOST_FRESH))
 		return;
 	if (i->manager && !first->peer_ip.n)
