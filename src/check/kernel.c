@@ -117,7 +117,8 @@ void check_clock(struct checker *c)
 
 	if (adjtimex(&t) < 0 || t.status & STA_UNSYNC)
 		check_add(c, "clock", CHECK_WARNING, "timedatectl set-ntp true",
-		          "the clock is not synchronized; nodes must agree within %d s", CLOCK_APART_S);
+		          "the clock is not synchronized; nodes must agree within %d s",
+		          CLOCK_APART_S);
 	else
 		check_add(c, "clock", CHECK_PASSED, NULL, "synchronized");
 }
