@@ -23,9 +23,9 @@
 
 /* What each backend has. HAProxy takes these rules nowhere else. */
 static const char backend_rules[] =
-	"  use-server %[var(txn.server)] if { var(txn.server) -m found }\n"
 	"  http-request set-timeout server var(txn.timeout)\n"
-	"  http-request set-timeout tunnel var(txn.timeout)\n";
+	"  http-request set-timeout tunnel var(txn.timeout)\n"
+	"  use-server %[var(txn.server)] if { var(txn.server) -m found }\n";
 
 EMBED_TEXT(haproxy_cfg, "src/door/haproxy.cfg");
 EMBED_TEXT(door_lua, "src/door/door.lua");
