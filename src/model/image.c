@@ -194,6 +194,7 @@ const struct field node_fields[] = {
 	FIELD(19, node, records, "records", 0),
 	FIELD(20, node, hostname, "hostname", 0),
 	FIELD(21, node, other_ips, "other_ips", 0),
+	FIELD(269, node, unreachable, "unreachable", FIELD_NO_JSON),
 	FIELD(25, node, mtu,     "mtu",     0),
 	FIELD(47, node, memory_reserve, "memory_reserve", 0),
 	FIELD(95, node, worker,  "worker",  FIELD_OMIT_EMPTY),

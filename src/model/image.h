@@ -110,6 +110,8 @@ struct tunnel_report {                                /* how far a node is with 
 };
 extern const struct field tunnel_report_fields[];
 
+#define NODE_UNREACHABLE_MAX 16
+
 struct node {
 	struct str id, name, address;                 /* address: where peers reach it, "" on one node */
 	struct str kernel, os, arch, boot_id, version;
@@ -124,6 +126,7 @@ struct node {
 	int64_t    records;                           /* what its build knows (base/version.h); 0: 1 */
 	struct str hostname;                          /* as the machine calls itself; builds before the field say it in `name` */
 	struct strs other_ips;                        /* that the machine has besides `address`: containers are kept from them, too */
+	struct strs unreachable;                      /* ids of nodes that are up, and that it cannot connect to */
 	int64_t    memory_reserve;                    /* of `memory`: for the kernel and triton, never for containers */
 	int64_t    mtu;                               /* the largest that its containers can have; 0: an older build, which has 1450 */
 	struct str accelerator;                       /* for VMs: "kvm", "emulated" or "" */

@@ -171,13 +171,10 @@ static bool data_refuses_writes(bool damaged)
 
 struct strs host_warnings(struct arena *a, bool damaged)
 {
-	struct str unreachable = connectivity_warning(a);
 	struct strs all = { 0 };
 
 	if (*self.warning)
 		strs_add(a, &all, str_of(self.warning));
-	if (unreachable.n)
-		strs_add(a, &all, unreachable);
 	if (data_refuses_writes(damaged))
 		strs_add(a, &all,
 		         STR("the data directory has become read-only or unreadable; `triton log` "

@@ -3,6 +3,7 @@
 #include "node/telemetry/telemetry.h"
 #include "node/machine.h"
 #include "node/eviction.h"
+#include "node/net/connectivity.h"
 #include "node/net/sync.h"
 #include "node/running.h"
 
@@ -195,6 +196,7 @@ static void describe(struct node_role *n, struct strs ips, command_done_fn *done
 		.accelerator = vm_accelerator(), .drbd = drbd_volumes_capability(), .key = n->key, .mtu = overlay_mtu(n->overlay), .records = system_records(n->run_path), .cpus = cpu_count(),
 		.memory = (int64_t)mem.totalram * mem.mem_unit, .disk = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize };
 	in.runs_as_worker = n->worker;
+	in.unreachable = connectivity_unreachable(&a);
 	in.nests = cgroups_can_delegate(&n->rt.cgroups);
 	in.encrypted_disk = data_is_encrypted(n, &a);
 	in.shutdown = n->registered && shutdown_has_begun(); /* the first registration ends the shutdown before the boot */
@@ -224,15 +226,15 @@ static void ips_told(void *ctx, const struct err *e, struct str payload)
 		log_failed("the other nodes do not know this one's addresses", e);
 }
 
-static void ips_look(struct node_role *n, struct view_txn *t)
+void node_record_refresh(struct node_role *n, struct view_txn *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct node told = { 0 };
-	struct strs ips = { 0 };
+	struct strs ips = { 0 }, unreachable = connectivity_unreachable(&a);
 	struct err e;
 
 	if (n->alone || n->ips_telling || view_get(t, &a, key_make(&a, "d", n->id, STR_NONE, STR_NONE), node_fields, &told, &e) != 1 ||
-	    other_ips(n, &a, &ips, &e) || strs_eq(&ips, &told.other_ips))
+	    other_ips(n, &a, &ips, &e) || (strs_eq(&ips, &told.other_ips) && strs_eq(&unreachable, &told.unreachable)))
 		return;
 	n->ips_telling = true;
 	describe(n, ips, ips_told);
@@ -380,7 +382,7 @@ static void sweep(struct loop_timer *t)
 		balance_sweep(n);
 		copies_sweep(n, &now);
 		tidy_sweep(n, &now);
-		ips_look(n, &now);
+		node_record_refresh(n, &now);
 		net_sweep(n, &now);                   /* those of an account that was removed */
 		if (n->dns_dirty || n->far_again || overlay_remotes_lost(n->overlay)) {
 			n->remotes_dirty = true;

@@ -31,6 +31,7 @@ static const struct problem_type {
 	{ "raid", .check_node = check_node_raid },
 	{ "filesystem", .check_node = check_node_filesystem },
 	{ "host", .check_node = check_node_host },
+	{ "connectivity", .find = find_unreachable_nodes, .for_accounts = true },
 	{ "clock", .check_node = check_node_clock },
 	{ "encryption", .find = find_encryption_problems },
 	{ "door", .find = find_closed_doors },

@@ -64,6 +64,8 @@ record_check check_kept_logs;
 node_check check_node_down, check_node_disk, check_node_raid, check_node_filesystem,
 	check_node_host, check_node_clock;
 problem_finder find_encryption_problems;
+/* connectivity.c */
+problem_finder find_unreachable_nodes;
 /* data.c */
 record_check check_copies, check_snapshots;
 problem_finder find_backup_problems, find_object_problems, find_image_problems;

@@ -153,6 +153,7 @@ int status_survey(struct req *r, enum survey_extent extent, struct status *s, st
 		return -1;
 	s->images_short_of_copies = image_census_short(&census);
 	view_end(&t);
-	probe_nodes(r, extent, &s->nodes);
+	probe_nodes(r, api_of(r)->worker ? ASK_THIS_NODE : extent,
+	            &s->nodes); /* it may ask no other */
 	return 0;
 }

@@ -13,14 +13,14 @@
 #include <netinet/in.h>
 #include <stdio.h>
 
-#define PROBES_MAX  16 /* of one round */
+#define PROBES_MAX  NODE_UNREACHABLE_MAX /* of one round */
 #define ROUND_MS    10000
 #define RETRY_MS    2000  /* the next round, while a node has not answered */
 #define PATIENCE_MS 20000 /* longer than the leader takes to give up a node that is down */
 
 struct probe {
 	struct loop_watch watch;
-	char id[65], name[65];
+	char id[65];
 	int64_t began_ms; /* of the first attempt that is still unanswered; 0: this one is free */
 };
 
@@ -28,7 +28,8 @@ static struct {
 	struct node_role *n;
 	struct loop_timer timer;
 	struct probe probes[PROBES_MAX];
-	size_t next; /* in the list of nodes */
+	size_t next;         /* in the list of nodes */
+	bool was_unanswered; /* a probe, in the round before */
 } self;
 
 static void probe_close(struct probe *p)
@@ -65,7 +66,6 @@ static void probe_start(struct probe *p, const struct node *peer)
 		return;
 	}
 	snprintf(p->id, sizeof p->id, "%.*s", STR_ARG(peer->id));
-	snprintf(p->name, sizeof p->name, "%.*s", STR_ARG(peer->name));
 	if (!p->began_ms)
 		p->began_ms = clock_mono_ms();
 	to.sin_addr.s_addr = htonl(ip_v4(ip));
@@ -130,31 +130,27 @@ static void probe_next_nodes(const struct nodes *all)
 	}
 }
 
-/* The list stays empty if there is nothing to probe. A node without a lease is the one that is cut
- * off, and what it knows of the others is old. */
-static void nodes_read(struct arena *a, struct nodes *out)
+/* A node without a lease is the one that is cut off, and what it knows of the others is old. */
+static bool has_contact(const struct node_role *n)
 {
-	struct cluster dc = { 0 };
-	auto_view t = { 0 };
-	struct err e;
-
-	if (self.n->alone || clock_boot_ms() >= self.n->lease.until_ms)
-		return;
-	if (view_begin(self.n->view, &t, &e) || view_cluster(&t, a, &dc, &e) < 0 ||
-	    dc.encryption_stage != ENCRYPTION_OFF)
-		return;
-	if (view_nodes(&t, a, out, &e))
-		out->n = 0;
+	return n->registered && !n->stopping && !n->alone && clock_boot_ms() < n->lease.until_ms;
 }
 
 static void run_round(struct loop_timer *timer)
 {
 	auto_arena a = ARENA_INIT;
 	struct nodes all = { 0 };
+	auto_view t = { 0 };
 	bool unanswered;
+	struct err e;
 
-	nodes_read(&a, &all);
+	if (!has_contact(self.n) || view_begin(self.n->view, &t, &e) ||
+	    view_nodes(&t, &a, &all, &e))
+		all.n = 0;
 	unanswered = retry_unanswered(&all);
+	if (all.n && (unanswered || self.was_unanswered))
+		node_record_refresh(self.n, &t);
+	self.was_unanswered = unanswered;
 	probe_next_nodes(&all);
 	loop_after(&self.n->loop, timer, unanswered ? RETRY_MS : ROUND_MS);
 }
@@ -166,19 +162,12 @@ void connectivity_open(struct node_role *n)
 	loop_after(&n->loop, &self.timer, ROUND_MS);
 }
 
-struct str connectivity_warning(struct arena *a)
+struct strs connectivity_unreachable(struct arena *a)
 {
-	struct str names = STR_NONE;
+	struct strs ids = { 0 };
 
 	for (const struct probe *p = self.probes; p < self.probes + PROBES_MAX; p++)
 		if (p->began_ms && clock_mono_ms() - p->began_ms >= PATIENCE_MS)
-			names = arena_printf(a, "%.*s%s%s", STR_ARG(names), names.n ? ", " : "",
-			                     p->name);
-	if (!names.n)
-		return STR_NONE;
-	return arena_printf(a,
-	                    "it cannot connect to node %.*s, so their containers cannot reach each "
-	                    "other; admit each node's address in the other's firewall, as `triton "
-	                    "install` does",
-	                    STR_ARG(names));
+			strs_add(a, &ids, arena_str(a, str_of(p->id)));
+	return ids;
 }

@@ -1,6 +1,6 @@
 /* Finds the nodes that this one cannot reach although both reach the leader, as when a firewall
- * admits only some of them. Their containers could not talk to each other, and nothing else would
- * show it. With encryption, the tunnel's handshakes do (encryption.c), and this rests. */
+ * admits only some of them. Their containers may be cut off from each other, and no heartbeat
+ * would show it. The node's record lists them. */
 #ifndef NODE_NET_CONNECTIVITY_H
 #define NODE_NET_CONNECTIVITY_H
 
@@ -8,7 +8,9 @@
 
 void connectivity_open(struct node_role *n);
 
-/* The problem with its remedy, or nothing. */
-struct str connectivity_warning(struct arena *a);
+struct strs connectivity_unreachable(struct arena *a); /* their ids */
+
+/* node.c: registers the node again if this list or its addresses have changed. */
+void node_record_refresh(struct node_role *n, struct view_txn *t);
 
 #endif
