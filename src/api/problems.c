@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
+#include "model/door.h"
 #include "model/failover.h"
 #include "model/share.h"
 #include "model/volume_restore.h"
@@ -19,6 +20,7 @@
 
 #define REFUSALS_PASSING 2 /* so many may be due to a volume that is just switching nodes */
 #define LOOP_FAILURES    3 /* of one slot, within LOOP_NS */
+#define CLOSED_PORT_NS   (30 * NS_PER_SECOND)
 #define LOOP_NS          (5 * NS_PER_MINUTE)
 
 static void problem_add(struct arena *a, struct problems *all, struct problem p)
@@ -237,6 +239,25 @@ static int obstacle_find(struct problem_search *q, const struct service *s, stru
 	return 0;
 }
 
+/* A task counts as ready after a while even if its port stays closed. The door then has nobody to
+ * send a request to. */
+static bool route_port_is_closed(const struct problem_search *q, const struct service *s,
+                                 const struct tasks *all)
+{
+	bool waited = false;
+
+	if (!pairs_get(&s->spec.labels, STR(LABEL_HTTP_HOST)))
+		return false;
+	for (const struct task *t = all->v; t < all->v + all->n; t++) {
+		if (!t->serving || !t->probed)
+			continue;
+		if (t->listens)
+			return false;
+		waited |= q->now_ns - t->started.ns > CLOSED_PORT_NS;
+	}
+	return waited;
+}
+
 int check_service_tasks(struct problem_search *q, const void *record, struct err *e)
 {
 	const struct service *s = record;
@@ -267,6 +288,10 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 		cause = failure_cause(a, s, "", f.unmended);
 	if (!cause.n && is_short)
 		cause = stuck_cause(q, s, &all);
+	if (!cause.n && route_port_is_closed(q, s, &all))
+		cause = STR(
+			"none accepts connections at the port of its route; name the right one in "
+			"the label " LABEL_HTTP_PORT ", and listen on 0.0.0.0");
 	if (!cause.n)
 		return 0;
 	p.level = is_short && !n.running ? PROBLEM_CRITICAL : PROBLEM_WARNING;

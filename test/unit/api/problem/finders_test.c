@@ -2,6 +2,7 @@
 #include "unit/api/problem/reader.h"
 
 #include "base/clock.h"
+#include "model/door.h"
 #include "model/drbd_volume.h"
 #include "model/room.h"
 #include "sched/rules.h"
@@ -409,6 +410,23 @@ TEST(a_run_that_times_out_before_its_task_has_an_id_names_no_task)
 	f.now_ns += 10 * NS_PER_SECOND;
 	step();
 	CHECK_LISTED("the job has failed: the run took longer than");
+}
+
+TEST(a_route_whose_port_no_task_opens_is_listed)
+{
+	struct task only;
+
+	open_datacenter(1);
+	time_set(100 * NS_PER_SECOND);
+	pairs_add(&f.a, &put.spec.labels, STR(LABEL_HTTP_HOST), STR("web.test"));
+	put.template.container.task.probe_port = 80;
+	deploy();
+	only = started(1);
+	time_set(50 * NS_PER_SECOND);
+	step();
+	CHECK_LISTED("1 of 1 tasks run: none accepts connections at the port of its route");
+	REQUIRE_OK(RUN(&f, CMD_TASK_LISTENS, by_id, { only.container }), f.e);
+	CHECK_STR(listed(), "");
 }
 
 TEST(an_old_failure_is_not_given_as_the_cause_of_a_later_shortage)
