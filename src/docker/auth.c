@@ -38,8 +38,8 @@ static int authorize_operator(struct req *r, struct principal *p, struct err *e)
 	if (p->user.n)
 		return err_set(e, EPERM, "user %.*s may not do this: a user is never an operator", STR_ARG(p->user));
 	if (!p->operator_)
-		return err_set(e, EPERM, "account %.*s is not an operator; an operator, or root on a node, can run `triton account operator %.*s on`",
-			       STR_ARG(p->login), STR_ARG(p->login));
+		return err_set(e, EPERM, "account %.*s is not an operator; ask one to do this, choose an operator's profile with --as, or run it as root on a node",
+			       STR_ARG(p->login));
 	p->stale = stale;
 	if (stale)
 		reply_header(r, "Triton-Stale", str_head(str_of(why.msg), 200));

@@ -32,7 +32,7 @@ test_every_operator_route_rejects_tenants() {
 		sed 's/{[^}]*}/me/g; /firewall/d')
 	is $n "$(cat src/{admin,docker}/endpoints.c | grep -cP '"/triton/v1/(?!firewall)')" "routes walked"
 	[ $n -gt 90 ] || fail "only $n routes were found: has their table moved?"
-	refused "account me is not an operator" "$TRITON" node list --as me
+	refused "account me is not an operator; ask one*--as" "$TRITON" node list --as me
 }
 
 test_the_only_profile_is_the_default() {
