@@ -14,10 +14,11 @@
 #include <errno.h>
 #include <sys/param.h>
 
-#define KEY_COMPARED 80 /* bytes of a key that are shown, and compared with the known ones */
-#define SHOWN(s)     STR_ARG(str_head(s, KEY_COMPARED))
-#define NEAR_PERCENT 60 /* from this likeness on, a key counts as misspelt */
-#define WARNINGS_MAX 10
+#define KEY_COMPARED   80 /* bytes of a key that are shown, and compared with the known ones */
+#define SHOWN(s)       STR_ARG(str_head(s, KEY_COMPARED))
+#define PREFIX_PERCENT 80 /* one letter of six may be wrong */
+#define NEAR_PERCENT   60 /* from this likeness on, a key counts as misspelt */
+#define WARNINGS_MAX   10
 
 #define CONTAINERS (ON_CONTAINER | ON_VM | ON_TASK)
 #define SERVICES   (ON_SERVICE | ON_TASK)
@@ -98,20 +99,6 @@ const struct label label_table[] = {
 
 /* --- finding a row --- */
 
-/* Returns whether the key is in triton's name space, in any case, and cuts that prefix off. */
-static bool name_of(struct str key, struct str *name)
-{
-	static const struct str prefixes[] = { STR("triton."), STR("com.triton.") };
-
-	key = str_trim(key);
-	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
-		*name = str_drop(key, prefixes[i].n);
-		if (str_eq_nocase(str_head(key, prefixes[i].n), prefixes[i]))
-			return true;
-	}
-	return false;
-}
-
 static const struct label *row_of(struct str key)
 {
 	for (const struct label *row = label_table; row->key; row++)
@@ -139,6 +126,31 @@ static size_t likeness(struct str typed, struct str known)
 		}
 	}
 	return 200 * common[typed.n] / (typed.n + known.n);
+}
+
+/* As in "trition.http.allow": the first part is nearly "triton", and the rest is one of ours. */
+static bool prefix_is_misspelt(struct str key, struct str *name)
+{
+	auto_arena a = ARENA_INIT;
+	struct str first;
+
+	if (!str_cut(key, '.', &first, name) || likeness(first, STR("triton")) < PREFIX_PERCENT)
+		return false;
+	return row_of(arena_printf(&a, "triton.%.*s", STR_ARG(*name))) != NULL;
+}
+
+/* Returns whether the key is meant for triton's name space, and cuts that prefix off. */
+static bool name_of(struct str key, struct str *name)
+{
+	static const struct str prefixes[] = { STR("triton."), STR("com.triton.") };
+
+	key = str_trim(key);
+	for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++) {
+		*name = str_drop(key, prefixes[i].n);
+		if (str_eq_nocase(str_head(key, prefixes[i].n), prefixes[i]))
+			return true;
+	}
+	return prefix_is_misspelt(key, name);
 }
 
 /* NULL if no label that users set is like it. */

@@ -67,12 +67,15 @@ TEST(an_unknown_label_gets_the_nearest_right_one)
 		{ "com.triton.http.allow", "triton.http.allow?" },
 		{ "Triton.HTTP.Host", "triton.http.host?" },
 		{ " triton.http.host ", "triton.http.host?" },
+		{ "trition.http.allow", "triton.http.allow?" },
+		{ "tritno.schedule", "triton.schedule?" },
 		{ "triton.team", "your own need another prefix" },
 		{ "triton.", "your own need another prefix" },
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
 		CHECK_FAULT(cases[i][0], "x", ON_SERVICE, cases[i][1]);
+	CHECK_STR(fault("trion.version", "x", ON_SERVICE), "");
 	CHECK_STR(fault("tritonserver.version", "x", ON_SERVICE), "");
 	CHECK_STR(fault("com.nvidia.triton.version", "x", ON_SERVICE), "");
 }
