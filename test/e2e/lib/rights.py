@@ -42,7 +42,7 @@ MAKERS = {
     "src/api/container_create.c": ["create", "imported", "cloud_create"],
     "src/api/service/services.c": ["service_create", "update", "relabel", "rollback", "schedule"],
     "src/admin/services.c": ["run"],
-    "src/docker/builder/run.c": ["build"],
+    "src/docker/builder/run.c": ["build", "buildkit"],
     "src/admin/backup_schedule.c": "operators only",
 }
 MAKING = ("CMD_CONTAINER_CREATE", "CMD_INSTANCE_CREATE", "CMD_SERVICE_PUT", "CMD_SERVICE_RUN")
@@ -464,6 +464,22 @@ def build(w, front):
         assert "triton.http.host" not in w.owner.do("GET", f"/containers/{step}/json")["Config"]["Labels"]
 
 
+def buildkit(w, front):
+    """The same for BuildKit. A cache mount needs no right to a volume, but another's network does."""
+    context, since = pathlib.Path(TMP, "context"), time.time()
+    context.mkdir(exist_ok=True)
+    (context / "Dockerfile").write_text(f"FROM box\nLABEL triton.http.host={w.rng.choice(HOSTS)}\n"
+                                        f"RUN --mount=type=cache,target=/cache true {w.name()}\n")
+    network, needs = w.rng.choice([("default", set()), ("container:na", {"execmachine /my/machines/na"})])
+    answer = w.expect(front, needs, "POST", f"/build?version=2&session=none&networkmode={network}",
+                      subprocess.check_output(["tar", "-cC", context, "."]))
+    if answer:
+        assert b"moby.image.id" in answer, answer
+        events = w.owner.send("GET", f"/events?since={since}&until={time.time()}")[1].splitlines()
+        steps = [it for it in map(json.loads, events) if (it["Type"], it["Action"]) == ("container", "create")]
+        assert steps and not any("triton.http.host" in it["Actor"]["Attributes"] for it in steps), steps
+
+
 def cloud_create(w, front):
     name, volume = w.name(), w.rng.choice(["va", "vb"])
     body = {"name": name, "image": w.image, "volumes": [{"name": volume, "mountpoint": "/on-volume"}]}
@@ -500,8 +516,9 @@ REQUESTS = {
     snapshot_object: ["manta", "portal-manta", "s3"],
     kept_log: ["manta", "portal-manta"],
     build: DOCKER_FRONTS,
+    buildkit: DOCKER_FRONTS,
 }
-SLOW = (build, cloud_create)  # they run containers, so each role uses only one front end for them
+SLOW = (build, buildkit, cloud_create)  # they run containers, so each role uses only one front end for them
 
 
 def draw(seed, roles):
