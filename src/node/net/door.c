@@ -439,7 +439,8 @@ static struct str plans_problem(struct node_role *n)
 			           "replace it with `docker service update --force " DOOR_NAME "`");
 		if (k->owed_ms)
 			scan_within(n, left_ms);
-		if (k->greeted && !k->delivery.takes_changes && door_routes_need_new_door(&self.routes))
+		if (k->greeted && !k->delivery.takes_changes &&
+		    door_routes_need_new_door(&self.routes))
 			problem = STR(
 				"its door is too old for wildcards, timeouts, HTTPS to containers "
 				"and trusted proxies; update the door's image");

@@ -318,7 +318,8 @@ static void accounts_settle(struct delivery *d, const struct hosts *all)
 	for (const struct host *h = all->v; h < all->v + all->n; h++) {
 		const struct delivered *had = map_get(&d->hosts, h->name);
 
-		if (h->left_out || !had || had->lacks_secrets || map_count(&d->behind, h->account) == UNSENT)
+		if (h->left_out || !had || had->lacks_secrets ||
+		    map_count(&d->behind, h->account) == UNSENT)
 			delivery_unsettle(d, h->account);
 	}
 }

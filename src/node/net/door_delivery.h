@@ -19,7 +19,8 @@ struct delivery {           /* all 0 at first */
 	bool takes_changes; /* else each plan has all routes */
 	struct map hosts;   /* name -> what the door has of it */
 	struct map behind;  /* accounts with a change that the door has not confirmed */
-	struct map settled; /* accounts of which it has been sent everything, and that have not changed since */
+	struct map settled; /* accounts of which it has been sent everything, and that have not
+	                       changed since */
 	size_t turn;        /* the host with which the next plan begins */
 };
 void delivery_release(struct delivery *d);
@@ -39,8 +40,9 @@ static inline bool delivery_is_settled(const struct delivery *d, struct str acco
 typedef void secrets_fn(void *ctx, size_t index, struct door_site *site);
 
 struct delivery_wants {
-	struct door_sites sites; /* of all accounts that are not settled, by host, without secrets */
-	secrets_fn *open;        /* NULL: none can be opened now */
+	struct door_sites
+		sites;    /* of all accounts that are not settled, by host, without secrets */
+	secrets_fn *open; /* NULL: none can be opened now */
 	void *ctx;
 };
 

@@ -151,7 +151,8 @@ static void servers_of(struct arena *a, const struct route *route, const struct 
 
 static void sites_add(struct opener *o, const struct account_routes *of, struct door_sites *out)
 {
-	for (const struct route *route = of->routes.v; route < of->routes.v + of->routes.n; route++) {
+	for (const struct route *route = of->routes.v; route < of->routes.v + of->routes.n;
+	     route++) {
 		struct door_site site;
 
 		if (!route->served)

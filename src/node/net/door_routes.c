@@ -71,7 +71,8 @@ static void ports_open(struct reading *r, struct account_routes *of)
 	auto_map networks = { 0 };
 
 	for (const struct door_backend *b = backends->v; b < backends->v + backends->n; b++) {
-		struct overlay_port port = { b->network, IPPROTO_TCP, .host_port = (uint16_t)b->door_port,
+		struct overlay_port port = { b->network, IPPROTO_TCP,
+			                     .host_port = (uint16_t)b->door_port,
 			                     .port = (uint16_t)b->route.port };
 		bool is_remote = !str_eq(b->node, r->reader->node);
 
@@ -79,7 +80,8 @@ static void ports_open(struct reading *r, struct account_routes *of)
 			continue;
 		if (is_remote && !map_count(&networks, b->network))
 			map_count_set(&networks, b->network,
-			              r->reader->is_reached(r->reader->ctx, r->t, b) ? REACHED : UNREACHED);
+			              r->reader->is_reached(r->reader->ctx, r->t, b) ? REACHED
+			                                                             : UNREACHED);
 		if (is_remote && map_count(&networks, b->network) == UNREACHED) {
 			map_count_set(&r->unreached, b->account, 1);
 			continue;
@@ -202,7 +204,8 @@ static void reading_take(struct door_routes *all, struct reading *r, struct aren
                          struct routes_news *news)
 {
 	for (struct map_entry it = { 0 }; map_next_entry(&all->accounts, &it);)
-		if ((r->everything || map_count(&all->doubted, it.key)) && !map_get(&r->accounts, it.key))
+		if ((r->everything || map_count(&all->doubted, it.key)) &&
+		    !map_get(&r->accounts, it.key))
 			account_replace(all, a, it.key, NULL, news);
 	for (struct map_entry it = { 0 }; map_next_entry(&r->accounts, &it);)
 		account_replace(all, a, it.key, it.val, news);
@@ -243,7 +246,8 @@ static bool leader_makes_notes(struct view_txn *t)
 int door_routes_follow(struct door_routes *all, struct view_txn *t, struct arena *a,
                        const struct routes_reader *reader, struct routes_news *news, struct err *e)
 {
-	__attribute__((cleanup(reading_release))) struct reading r = { t, reader, .common = all->common };
+	__attribute__((cleanup(reading_release))) struct reading r = { t, reader,
+		                                                       .common = all->common };
 	int64_t changed = view_get_number(t, STR(KEY_DOOR_CHANGED)), changed_all;
 
 	*news = (struct routes_news){ 0 };

@@ -7,11 +7,11 @@
 #include "model/secret.h"
 #include "model/service.h"
 #include "model/volume_restore.h"
+#include "model/volume_snapshot.h"
 #include "store/cmd.h"
 #include "store/gate/changes.h"
 #include "store/gate/judge.h"
 #include "store/gate/names.h"
-#include "model/volume_snapshot.h"
 #include "store/sites.h"
 
 #include <errno.h>

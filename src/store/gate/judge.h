@@ -38,7 +38,8 @@ int judge_removed_volume(const struct judge *j, const char *action, const struct
                          struct err *e);
 
 struct service;
-int judge_service(const struct judge *j, const char *action, const struct service *s, struct err *e);
+int judge_service(const struct judge *j, const char *action, const struct service *s,
+                  struct err *e);
 
 /* An action on one of the account's collections, such as "volumes". */
 int judge_collection(const struct judge *j, const char *action, const char *collection,

@@ -42,7 +42,8 @@ struct pairs names_of_service(struct arena *a, const struct service *s,
 	struct str hostname = template->config.hostname;
 	struct pairs all = { 0 };
 
-	/* The author does not choose what the plain placeholders give, but others can give anything. */
+	/* The author does not choose what the plain placeholders give, but others can give
+	 * anything. */
 	if (!placeholders_are_plain(hostname))
 		hostname = STR(ANY_NAME);
 	for (size_t i = 0; i < s->spec.networks.n; i++) {
@@ -85,8 +86,8 @@ static int taken_add(const struct judge *j, struct str network, struct str name,
 	map_count_set(taken, key_of(a, network, name), 1);
 	if (str_find(name, '.') < 0)
 		return 0;
-	if (j->state.get(j->state.txn, a, key_make(a, KEY_NETWORK, j->account, network),
-	                 name_field, &net, e) < 0)
+	if (j->state.get(j->state.txn, a, key_make(a, KEY_NETWORK, j->account, network), name_field,
+	                 &net, e) < 0)
 		return -1;
 	tail = arena_lower(a, arena_printf(a, ".%.*s", STR_ARG(net.name)));
 	if (str_ends(name, tail))
@@ -112,10 +113,11 @@ static int service_check(const struct judge *j, struct str record, const struct 
 		    !map_count(taken, key_of(&a, it->key, STR(ANY_NAME))))
 			continue;
 		if (judge_service(j, "updateservice", &s, e))
-			return err_wrap(e,
-			                "service %.*s answers to %.*s on that network; choose another "
-			                "name, host name or alias",
-			                STR_ARG(s.spec.name), STR_ARG(str_head(it->val, 100)));
+			return err_wrap(
+				e,
+				"service %.*s answers to %.*s on that network; choose another "
+				"name, host name or alias",
+				STR_ARG(s.spec.name), STR_ARG(str_head(it->val, 100)));
 		break;
 	}
 	return 0;

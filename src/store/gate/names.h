@@ -16,6 +16,7 @@ struct pairs names_added(struct arena *a, const struct pairs *had, const struct 
 
 /* `service` is the id of the one that takes the names, or empty for a container. Passes over the
  * account's services once. */
-int judge_names(const struct judge *j, const struct pairs *added, struct str service, struct err *e);
+int judge_names(const struct judge *j, const struct pairs *added, struct str service,
+                struct err *e);
 
 #endif

@@ -51,9 +51,9 @@ static inline bool route_needs_certificate(const struct route *route)
 
 struct routes {
 	struct door door;
-	struct certificate of_api;     /* without a name: the APIs have none */
+	struct certificate of_api; /* without a name: the APIs have none */
 	struct strs lost_nodes;
-	bool has_dns_server; /* so that wildcards can be ordered */
+	bool has_dns_server;           /* so that wildcards can be ordered */
 	struct door_backends backends; /* those of lost nodes are not ready */
 	struct route *v;               /* by name and path */
 	size_t n;

@@ -215,10 +215,13 @@ TEST(the_quota_that_a_snapshot_brings_counts_against_the_limit)
 	struct volume_restore q = { .volume = STR("aa"), .snapshot = STR("aa@x") };
 
 	open_datacenter(9);
-	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit, { .login = STR("alice"), .limits.disk = 2LL << 30 }), f.e);
+	REQUIRE_OK(RUN(&f, CMD_ACCOUNT_LIMIT, account_limit,
+	               { .login = STR("alice"), .limits.disk = 2LL << 30 }),
+	           f.e);
 	REQUIRE_OK(RUN(&f, CMD_VOLUME_CREATE, volume, { .name = STR("aa") }), f.e);
 	q.disk = 3LL << 30;
-	CHECK_ERR(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q, NULL, NULL), f.e, "its limit is 2048 MiB");
+	CHECK_ERR(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q, NULL, NULL), f.e,
+	          "its limit is 2048 MiB");
 	q.disk = 1LL << 30;
 	CHECK_OK(fixture_run(&f, CMD_RESTORE_BEGIN, volume_restore_fields, &q, NULL, NULL), f.e);
 	fixture_close(&f);

@@ -160,7 +160,8 @@ TEST(a_door_ends_with_what_is_wanted_after_any_changes_and_reconnections)
 				if (str_eq(all.v[i].account, changing)) {
 					all.v[i].holds ^= test_rand() % 5 == 0;
 					if (test_rand() % 5 == 0)
-						all.v[i].version = test_rand() % 2 ? STR("1") : STR("2");
+						all.v[i].version =
+							test_rand() % 2 ? STR("1") : STR("2");
 					absent[i] = test_rand() % 8 == 0;
 					delivery_unsettle(&d, changing);
 				}

@@ -26,9 +26,11 @@ static void records_set(int64_t records)
 
 static void domain_change(const char *login, bool remove)
 {
-	struct domain_change change = { str_of(login), arena_printf(&f.a, "%s.test", login), remove };
+	struct domain_change change = { str_of(login), arena_printf(&f.a, "%s.test", login),
+		                        remove };
 
-	REQUIRE_OK(fixture_run(&f, CMD_DOMAIN_CHANGE, domain_change_fields, &change, NULL, NULL), f.e);
+	REQUIRE_OK(fixture_run(&f, CMD_DOMAIN_CHANGE, domain_change_fields, &change, NULL, NULL),
+	           f.e);
 }
 
 static void begin(int64_t records)
@@ -55,8 +57,11 @@ static struct str site_start(const char *login, int name)
 	struct container made = { 0 };
 
 	f.account = str_of(login);
-	pairs_add(&f.a, &q.c.config.labels, STR(LABEL_HTTP_HOST), arena_printf(&f.a, "n%d.%s.test", name, login));
-	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q, container_fields, &made), f.e);
+	pairs_add(&f.a, &q.c.config.labels, STR(LABEL_HTTP_HOST),
+	          arena_printf(&f.a, "n%d.%s.test", name, login));
+	REQUIRE_OK(fixture_run(&f, CMD_CONTAINER_CREATE, container_create_fields, &q,
+	                       container_fields, &made),
+	           f.e);
 	REQUIRE_OK(RUN(&f, CMD_CONTAINER_START, by_id, { .id = made.id }), f.e);
 	fixture_started(&f, made.id);
 	return made.id;
@@ -83,7 +88,9 @@ static struct routes_news follow(void)
 	struct routes_news news;
 	auto_view t = { 0 };
 
-	REQUIRE_OK(view_begin(view, &t, &f.e) ?: door_routes_follow(&kept, &t, &f.a, &reader, &news, &f.e), f.e);
+	REQUIRE_OK(view_begin(view, &t, &f.e)
+	                   ?: door_routes_follow(&kept, &t, &f.a, &reader, &news, &f.e),
+	           f.e);
 	return news;
 }
 
