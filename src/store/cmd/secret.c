@@ -18,8 +18,13 @@ static int secret_event(struct command_env *c, const struct secret *s, const cha
 static int create(struct command_env *c, const struct secret_put *q, struct secret *s,
                   struct err *e)
 {
-	auto_scan all =
-		scan_readable(c, key_prefix(c->a, KEY_SECRET, c->account), secret_fields, e);
+	/* Each of the others may have a thousand labels. */
+	static const struct field name_fields[] = {
+		FIELD(3, secret, name, "name", 0),
+		FIELD(4, secret, is_config, "is_config", 0),
+		FIELD_END,
+	};
+	auto_scan all = scan_readable(c, key_prefix(c->a, KEY_SECRET, c->account), name_fields, e);
 	struct secret other;
 	size_t count = 0;
 
