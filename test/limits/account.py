@@ -6,9 +6,11 @@ import json
 import os
 import ssl
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 LOGIN, DOOR = "ann", "10.77.0.1"
 DOCKER_PORT, STORE_PORT = 2376, 8444
+CLIENTS = 8
 
 
 def key_file(name):
@@ -62,6 +64,24 @@ class Client:
     def service(self, name):
         self.call("POST", "/services/create", {"Name": name, "Mode": {"Replicated": {"Replicas": 0}},
                                                "TaskTemplate": {"ContainerSpec": {"Image": "bb:1", "Args": ["true"]}}})
+
+
+def at_once(count, take):
+    """Calls take(client, 0), take(client, 1) and so on from several clients, whose changes then share commits."""
+    def each(first):
+        client = Client()
+        for number in range(first, count, CLIENTS):
+            take(client, number)
+
+    with ThreadPoolExecutor(CLIENTS) as pool:
+        list(pool.map(each, range(CLIENTS)))
+
+
+def fill(words, limit, take):
+    """The same up to `limit`. The account may have a few things already, so the last are taken one by one."""
+    client, surely = Client(), limit - 20
+    at_once(surely, take)
+    until_refused(words, limit - surely, lambda n: take(client, surely + n))
 
 
 def until_refused(words, most, take):

@@ -4,7 +4,7 @@ import os
 import subprocess
 from pathlib import Path
 
-from account import LOGIN, STORE_PORT, Client, Refused, operator, until_refused
+from account import LOGIN, STORE_PORT, Client, Refused, at_once, fill, operator, until_refused
 from known import holds, left_out
 
 SECRET_BYTES = 32000  # nearly the most that the door takes
@@ -39,16 +39,15 @@ def prepare(ann):
 
 
 @holds("networks")
-def networks(ann):
-    until_refused("1000", 1000, lambda n: ann.call("POST", "/networks/create", {
+def networks(_):
+    fill("1000", 1000, lambda ann, n: ann.call("POST", "/networks/create", {
         "Name": f"net{n}", "IPAM": {"Config": [{"Subnet": f"10.{100 + n // 256}.{n % 256}.0/24"}]}}))
 
 
 @holds("secrets and configs", "SECRETS_PER_ACCOUNT", "SECRETS_BYTES_PER_ACCOUNT")
 def secrets(ann):
     labels = {f"label{n}": "value" for n in range(500)}
-    for number in range(900):
-        ann.secret(f"small{number}", b"x", labels if number < 40 else None)
+    at_once(900, lambda client, n: client.secret(f"small{n}", b"x", labels if n < 40 else None))
     for number in range(60):
         config = {"Name": f"config{number}", "Data": "A" * (1000 * 1024 // 3 * 4)}
         ann.call("POST", "/configs/create", config)
@@ -71,12 +70,12 @@ def routes(ann):
 
 @holds("domains", "DOMAINS_PER_ACCOUNT")
 def domains(_):
-    def add(number):
+    def add(_, number):
         done = operator("account", "domain", "add", LOGIN, f"d{number}.test")
         if done.returncode:
             raise Refused(done.stderr)
 
-    until_refused("256 domains", 256, add)
+    fill("256 domains", 256, add)
 
 
 @holds("published ports")
@@ -101,8 +100,8 @@ def service_ports(ann):
 
 
 @holds("SERVICES_PER_ACCOUNT")
-def services(ann):
-    until_refused("256 services", 256, lambda n: ann.service(f"service{n}"))
+def services(_):
+    fill("256 services", 256, lambda ann, n: ann.service(f"service{n}"))
 
 
 @holds("JOBS_PER_ACCOUNT")
