@@ -2,6 +2,7 @@
 #include "base/map_values.h"
 #include "os/net/netns.h"
 #include "overlay/fast_path.h"
+#include "overlay/port_list.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -156,22 +157,6 @@ int ports_apply(struct overlay *o, struct err *e)
 	return node_ports(o, &o->planned, e);
 }
 
-static bool same_port(const struct overlay_port *x, const struct overlay_port *y)
-{
-	return x->proto == y->proto && x->host_port == y->host_port && x->port == y->port && ip_eq(x->ip, y->ip) && ip_eq(x->host_ip, y->host_ip) &&
-	       str_eq(x->network, y->network);
-}
-
-static bool are_given(const struct overlay *o, const struct overlay_port *v, size_t n)
-{
-	if (!o->ports_given || n != o->nports)
-		return false;
-	for (size_t i = 0; i < n; i++)
-		if (!same_port(&v[i], &o->ports[i]))
-			return false;
-	return true;
-}
-
 /* Sorting thousands of ports takes milliseconds, so the plan is kept until the list changes. */
 static int ports_plan(struct overlay *o, const struct overlay_port *v, size_t n, struct err *e)
 {
@@ -201,7 +186,7 @@ static int ports_plan(struct overlay *o, const struct overlay_port *v, size_t n,
 
 int overlay_ports_set(struct overlay *o, const struct overlay_port *v, size_t n, struct err *e)
 {
-	if (!are_given(o, v, n) && ports_plan(o, v, n, e))
+	if (!(o->ports_given && port_lists_eq(v, n, o->ports, o->nports)) && ports_plan(o, v, n, e))
 		return -1;
 	return ports_apply(o, e) ? -1 : (int)o->planned.left_out;
 }

@@ -12,6 +12,7 @@
 #include "node/report.h"
 #include "node/watchdog.h"
 #include "overlay/balance.h"
+#include "overlay/port_list.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -358,7 +359,8 @@ void balance_sync(struct node_role *n, struct view_txn *t)
 	networks_set(n, &plan);
 	addresses_float(n, plan.floating, plan.nfloating);
 	watchdog_sync(n, t);
-	n->ports_dirty |= plan.nports || self.plan.nports;
+	n->ports_dirty |=
+		!port_lists_eq(plan.ports, plan.nports, self.plan.ports, self.plan.nports);
 	plan_release(&self.plan);
 	self.plan = plan;
 	self.changed = changed;

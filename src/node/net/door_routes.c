@@ -3,6 +3,7 @@
 #include "base/map_values.h"
 #include "base/version.h"
 #include "model/command.h"
+#include "overlay/port_list.h"
 #include "store/view_records.h"
 
 #include <netinet/in.h>
@@ -91,21 +92,10 @@ static void ports_open(struct reading *r, struct account_routes *of)
 	}
 }
 
-/* Either may be NULL. */
-static bool have_same_ports(const struct account_routes *was, const struct account_routes *is)
+/* `of` is NULL for an account without backends. */
+static struct door_ports ports_of(const struct account_routes *of)
 {
-	size_t n = was ? was->ports.n : 0;
-
-	if (n != (is ? is->ports.n : 0))
-		return false;
-	for (size_t i = 0; i < n; i++) {
-		const struct overlay_port *x = &was->ports.v[i], *y = &is->ports.v[i];
-
-		if (x->host_port != y->host_port || x->port != y->port || !ip_eq(x->ip, y->ip) ||
-		    !str_eq(x->network, y->network))
-			return false;
-	}
-	return true;
+	return of ? of->ports : (struct door_ports){ 0 };
 }
 
 /* Of the orders that are due at once, the first name comes first, on every node. */
@@ -191,12 +181,14 @@ static int accounts_read(struct reading *r, const struct map *doubted, struct er
 static void account_replace(struct door_routes *all, struct arena *a, struct str account,
                             struct account_routes *is, struct routes_news *news)
 {
+	struct door_ports had, has = ports_of(is);
 	struct account_routes *was;
 
 	account = arena_str(a, account);
 	was = is ? map_put(&all->accounts, account, is) : map_del(&all->accounts, account);
 	strs_add(a, &news->accounts, account);
-	news->ports |= !have_same_ports(was, is);
+	had = ports_of(was);
+	news->ports |= !port_lists_eq(had.v, had.n, has.v, has.n);
 	account_free(was);
 }
 

@@ -371,7 +371,7 @@ static bool ports_concerned(struct node_role *n, struct view_txn *t)
 	unsigned char now[32];
 	auto_arena a = ARENA_INIT;
 	struct view_scan s;
-	struct str key, id, account;
+	struct str key, id, account, last = STR_NONE;
 	struct map seen = { 0 };
 	struct sha256 all;
 	struct err e;
@@ -382,6 +382,9 @@ static bool ports_concerned(struct node_role *n, struct view_txn *t)
 	sha256_init(&all);
 	for (concerned = false; view_next(&s, &key, &id);) {
 		sha256_add(&all, key.p, key.n);
+		if (str_eq(id, last))                 /* a range of ports has one holder */
+			continue;
+		last = id;
 		sha256_add(&all, id.p, id.n);
 		if (!concerned && !map_put(&seen, id, n))
 			concerned = map_get(&n->far_changed, id) ||
