@@ -142,8 +142,8 @@ def requests_and_connections():
         refusals_wait(statuses, 600 - DOOR_CONNECTIONS * 3 // 4)
         kept = []
         while True:  # the door closes idle ones after a minute
-            kept = [tls for tls in kept if is_open(tls)]
             connections_take(kept)
+            kept = [tls for tls in kept if is_open(tls)]
             assert len(kept) <= DOOR_CONNECTIONS * 3 // 4, len(kept)
             yield
             time.sleep(1)
