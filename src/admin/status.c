@@ -17,9 +17,7 @@ static void count_containers(struct node_status *node, const struct containers *
 		if (!str_eq(c->node, node->id))
 			continue;
 		node->containers++;
-		if (!container_is_running(c))
-			continue;
-		node->running++;
+		node->running += container_is_running(c);
 		node->memory_given += c->resources.memory;
 		if (c->resources.cpu_period_us)
 			node->cpu_given_nano += c->resources.cpu_shares * 1000000000 / 1024;

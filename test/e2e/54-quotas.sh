@@ -19,6 +19,15 @@ test_status_and_info_say_whether_quotas_are_on() {
 	fi
 }
 
+test_status_shows_what_a_stopped_container_reserves() {
+	reserved() { "$TRITON" status --json --run-dir "$RUN" | jq '.nodes[0].memory_given'; }
+	local before
+	before=$(reserved)
+	docker create --name stopped -m 512m busybox
+	is "$(($(reserved) - before))" $((512 << 20))
+	docker rm stopped
+}
+
 test_packages_are_what_an_operator_makes_them() {
 	package() { "$TRITON" package "$@" --run-dir "$RUN" 2>&1; }
 	has "$(package list)" "t4-standard-64G"
