@@ -310,9 +310,10 @@ static struct str nesting_option(struct arena *a, const struct create_request *q
 bool uses_nesting(const struct create_request *q, const struct container *c)
 {
 	auto_arena a = ARENA_INIT;
+	bool privileged = (c->asked_privileged || c->asked_unconfined) && !q->privileges_withheld;
 
 	return q->account && q->account->nesting && !str_is(q->host.runtime, VM_RUNTIME) &&
-	       (c->asked_privileged || c->asked_unconfined || nesting_option(&a, q).n);
+	       (privileged || nesting_option(&a, q).n);
 }
 
 void privileges_confine(struct arena *a, struct create_request *q, struct container *c)

@@ -6,6 +6,7 @@
 #include "api/labels.h"
 #include "api/ports.h"
 #include "api/auth/older_leader.h"
+#include "api/auth/resource.h"
 #include "base/size.h"
 #include "base/version.h"
 #include "image/manifest.h"
@@ -14,6 +15,7 @@
 #include "model/grant.h"
 #include "model/instance.h"
 #include "os/caps.h"
+#include "store/gate/judge.h"
 #include "store/restored.h"
 
 #include <errno.h>
@@ -258,6 +260,9 @@ int api_container_create(struct req *r, struct str name, struct str platform, st
 
 	/* No record shows whether this container replaces one with the same labels, so they are not refused. */
 	labels_warn(&r->arena, &q->config.labels, place_of(q), &q->warnings);
+	/* Not for a service, where a user's update would take away what another has given it. */
+	q->privileges_withheld = (q->host.privileged || q->host.security_opt.n) &&
+	                         !resource_allows(r, ACTION_NESTING, "machines", STR_NONE);
 	if (api_container_plan(r, name, platform, q, &in, e) || older_leader_check(r, &in.c, e))
 		return -1;
 	if (q->instance) {

@@ -28,6 +28,7 @@ struct create_request {
 	bool        node_paths;                       /* binds are paths of the node, not of the account's tree: for operators */
 	const struct account *account;                /* for its grants; NULL has none */
 	bool        nesting;                          /* see uses_nesting() */
+	bool        privileges_withheld;              /* its user may not nest, so --privileged gives nothing */
 	struct strs warnings;                         /* added by api_container_create() */
 };
 

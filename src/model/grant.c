@@ -35,6 +35,7 @@ struct str grant_withheld(struct arena *a, const struct container *c, struct str
 		a,
 		"%s gives this container nothing, since it was created without a "
 		"grant. If it needs mounts, namespaces or Docker inside, have an operator "
-		"run `triton account allow %.*s " GRANT_NESTING "`, and create it again",
-		c->asked_privileged ? "--privileged" : "seccomp=unconfined", STR_ARG(login));
+		"run `triton account allow %.*s " GRANT_NESTING "`, %sand create it again",
+		c->asked_privileged ? "--privileged" : "seccomp=unconfined", STR_ARG(login),
+		c->author.n ? "give the user the action usenesting, " : "");
 }

@@ -193,7 +193,9 @@ test_nesting_needs_an_action_and_ends_with_it() {
 	rights_begin "$DEPLOY"
 	ci run --rm --privileged busybox true # without the grant it gives nothing
 	on_node account allow me nesting
-	refused "may not usenesting" ci "${nest[@]}" users busybox sleep 999
+	refused "may not usenesting" ci create --cap-add SYS_ADMIN busybox
+	exits 1 ci run --rm --privileged busybox mount -t tmpfs none /tmp
+	has "$out" "gives this container nothing*usenesting"
 	rules_set "$DEPLOY"', "CAN usenesting everything"'
 	ci "${nest[@]}" users busybox sleep 999
 	docker "${nest[@]}" owners busybox sleep 999
