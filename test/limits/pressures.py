@@ -12,8 +12,9 @@ import ssl
 import subprocess
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
-from account import DOOR, LOGIN, Client, Refused
+from account import CLIENTS, DOOR, LOGIN, Client, Refused
 from holdings import padded
 from known import ROOT, left_out, presses
 
@@ -59,19 +60,24 @@ def refusals_wait(statuses, count):
     assert list(itertools.islice(statuses, count)) == ["503\n"] * count
 
 
-def unfinished(path, length):
-    client = Client()
-    client.http.putrequest("POST", path)
-    client.http.putheader("Content-Type", "application/json")
-    client.http.putheader("Content-Length", length)
-    client.http.endheaders(b"{")
-    return client
+def unfinished(count, path, length):
+    """Returns that many clients, each in the middle of a request."""
+    def begin(_):
+        client = Client()
+        client.http.putrequest("POST", path)
+        client.http.putheader("Content-Type", "application/json")
+        client.http.putheader("Content-Length", length)
+        client.http.endheaders(b"{")
+        return client
+
+    with ThreadPoolExecutor(CLIENTS) as pool:
+        return list(pool.map(begin, range(count)))
 
 
 @presses("memory for large request bodies")
 def large_bodies():
     while True:
-        clients = [unfinished("/containers/create", 1 << 20) for _ in range(100)]
+        clients = unfinished(100, "/containers/create", 1 << 20)
         for _ in range(20):
             yield
             time.sleep(1)
@@ -81,7 +87,7 @@ def large_bodies():
 
 @presses("pulls, pushes and loads")
 def loads():
-    clients = [unfinished("/images/load", 1 << 30) for _ in range(128)]
+    clients = unfinished(128, "/images/load", 1 << 30)
     for _ in range(100):
         try:
             said = json.dumps(Client().call("POST", "/images/load", b"x"))
