@@ -129,10 +129,12 @@ test_act_runs_a_job_with_docker_inside() {
 	act_begin
 	nesting_begin
 	docker network create ci
-	docker run -d --name docker --network ci --privileged -m 2g -v /var/lib/docker ci \
+	docker run -d --name docker --network ci --privileged -m 2g --tmpfs /run -v /var/lib/docker ci \
 		dockerd -H unix:///var/run/docker.sock -H tcp://0.0.0.0:2375 --tls=false --mtu 1390
 	act_runs_the_job --network ci -e DOCKER_HOST=tcp://docker:2375
 	is "$(docker images -q app)" "" "the job's image outside"
+	docker restart -t 0 docker
+	wait_for 60 docker exec runner docker image inspect app
 	docker rm -fv runner docker
 	docker network rm ci
 }
