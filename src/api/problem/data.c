@@ -159,7 +159,8 @@ int find_image_problems(struct problem_search *s, struct err *e)
 	(void)e;
 	if (s->dc->images_short_of_copies)
 		problem_reportf(s, p,
-		                "%lld short of copies; copying needs two active nodes with room",
+		                "%lld short of copies; they are copied automatically, which "
+		                "needs two active nodes with room",
 		                (long long)s->dc->images_short_of_copies);
 	return 0;
 }
