@@ -13,7 +13,10 @@ alive() { [ "$1" ] && [ -e "/proc/$1" ] && ! grep -q '^State:.Z' "/proc/$1/statu
 fail() { echo "$*"; exit 1; }
 skip() { echo "SKIP: $*"; exit 77; } # REASON
 is() { [ "$1" = "$2" ] || fail "it is \"$1\", not \"$2\"${3:+ ($3)}"; }
-has() { case $1 in *"$2"*) ;; *) fail "no \"$2\" in: $1" ;; esac; }
+has() { # TEXT PART...
+	local part
+	for part in "${@:2}"; do [[ $1 == *"$part"* ]] || fail "no \"$part\" in: $1"; done
+}
 # Limits of waiting are no figures: on a machine that stands still now and then they are PATIENCE times as long as they say.
 PATIENCE=${PATIENCE:-3}
 poll_pause() { if [ "$1" -lt 10 ]; then sleep 0.05; else sleep 0.25; fi; } # POLLS: so far
