@@ -141,6 +141,8 @@ test_only_a_trusted_proxy_names_the_client() {
 	until_is 10 www get 1 www.example.test
 	until_is 10 403 office 192.0.2.7
 	is "$(client_of -H "$for: 192.0.2.7") $(port_80 -H "$https")" "10.77.0.9 308"
+	is "$(get 1 www.example.test /cgi-bin/env -H 'X_Forwarded_Host: forged' -H 'X.Real_IP: forged' \
+		-H 'x-forwarded_for: forged' -H 'X-Forwarded-Port: forged' -H 'X-Real-Name: kept' | grep -oE 'forged|kept')" kept
 
 	operator door enable --trusted-proxy $'10.77.0.0/24,\n198.18.0.0/15\n'
 	is "$(operator door status --json | jq -c .trusted_proxies)" '["10.77.0.0/24","198.18.0.0/15"]'
