@@ -151,6 +151,12 @@ static int proxies_merge(struct req *r, struct str given, struct str *out, struc
 			               "--trusted-proxy: containers of any account come from %.*s; "
 			               "give the proxy an address of a pool",
 			               STR_ARG(one));
+		if (!subnet.bits)
+			return err_set(
+				e, EINVAL,
+				"--trusted-proxy: with %.*s any client could pass every allow "
+				"list; name the proxy's addresses",
+				STR_ARG(one));
 		strs_add(&r->arena, &subnets, one);
 	}
 	*out = strs_join(&r->arena, &subnets, ',');

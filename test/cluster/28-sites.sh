@@ -136,6 +136,7 @@ test_only_a_trusted_proxy_names_the_client() {
 	shares_begin --trusted-proxy 10.77.0.10
 	refused '"cdn" is not an address' operator door enable --trusted-proxy 10.0.0.1,cdn
 	refused "containers of any account" operator door enable --trusted-proxy 198.19.0.0/24
+	refused "any client" operator door enable --trusted-proxy 0.0.0.0/0
 	site ann www
 	site ann office allow=192.0.2.0/24,10.77.0.0/29
 	until_is 10 www get 1 www.example.test
