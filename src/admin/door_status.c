@@ -48,22 +48,15 @@ static struct route_status route_describe(struct view_txn *t, struct arena *a,
 {
 	struct route_status out = { route->name, route->account, route->secret,
 		                    .ready = route_ready(route), .options = route->options };
-	bool cut_off = false;
 
-	for (size_t i = 0; i < route->backends.n; i++) {
+	for (size_t i = 0; i < route->backends.n; i++)
 		out.backends += route->backends.v[i]->container.n != 0;
-		cut_off |= route->backends.v[i]->cut_off;
-	}
 	out.asleep = route->scaled.n && !out.backends;
 	if (!route->secret.n)
 		out.expires = route->certificate.expires;
 	out.ordering = door->acme.n && !route->secret.n && is_ordering(&route->certificate);
-	if (!route->owned)
-		out.problem = STR("the account no longer has this domain");
-	else if (!route->served)
-		out.problem = STR("the account has more routes than its limit; remove some");
-	else if (cut_off)
-		out.problem = STR("a container is on no network, or only on internal ones");
+	if (route_obstacle(route).n)
+		out.problem = route_obstacle(route);
 	else if (!route->secret.n)
 		out.problem = certificate_problem(door, &route->certificate);
 	else if (!route->secret_key.n)

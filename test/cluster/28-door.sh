@@ -148,6 +148,7 @@ test_containers_are_served_under_names_that_their_accounts_own() {
 	operator account domain remove ann example.test
 	until_is 10 000 status_of 3 www.example.test
 	is "$(problem www.example.test)" "the account no longer has this domain"
+	has "$(operator status)" "Route www.example.test of account ann: it is not served"
 	operator account domain add ann example.test
 	until_is 10 red get 3 www.example.test
 	as ann rm -f red && as bob rm -f blue

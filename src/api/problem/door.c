@@ -72,11 +72,21 @@ static void check_htpasswd(struct problem_search *s, const struct route *route, 
 	                STR_ARG(route->options.path), STR_ARG(text));
 }
 
+static void check_served(struct problem_search *s, const struct route *route, struct map *seen)
+{
+	struct problem p = { route->account, STR("route"), .name = route->name };
+	struct str why = route_obstacle(route);
+
+	if (why.n && !map_put(seen, route->name, s))
+		problem_reportf(s, p, "it is not served: %.*s", STR_ARG(why));
+}
+
 int find_certificate_problems(struct problem_search *s, struct err *e)
 {
 	struct problem p = { .kind = STR("certificate") };
 	struct routes all = { 0 };
 	auto_map files = { 0 };
+	auto_map unserved = { 0 };
 
 	if (door_read(s->t, s->a, &all.door, e) < 0)
 		return -1;
@@ -85,6 +95,7 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 	if (routes_read_of(s->t, s->a, s->account, &all, e))
 		return -1;
 	for (const struct route *route = all.v; route < all.v + all.n; route++) {
+		check_served(s, route, &unserved);
 		for (size_t i = 0; route->served && i < route->users_files.n; i++)
 			check_htpasswd(s, route, route->users_files.v[i].key, &files);
 		if (!route->served || !route_needs_certificate(route) ||

@@ -46,6 +46,19 @@ static inline bool route_needs_certificate(const struct route *route)
 	return false;
 }
 
+/* Why the door cannot send requests to all of the route's containers, or nothing. */
+static inline struct str route_obstacle(const struct route *route)
+{
+	if (!route->owned)
+		return STR("the account no longer has this domain");
+	if (!route->served)
+		return STR("the account has more routes than its limit; remove some");
+	for (size_t i = 0; i < route->backends.n; i++)
+		if (route->backends.v[i]->cut_off)
+			return STR("a container is on no network, or only on internal ones");
+	return STR_NONE;
+}
+
 #define ROUTE_NO_WILDCARD \
 	"the door cannot order this wildcard; name a secret in " LABEL_HTTP_CERTIFICATE
 
