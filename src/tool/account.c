@@ -253,7 +253,7 @@ static int grant_change(struct admin *c, const char *method, char **word, struct
 		return -1;
 	printf("Account %s %s the grant %s.\n", word[0], done.allow ? "has" : "does not have", word[1]);
 	if (done.running.n && str_is(done.grant, GRANT_NESTING))
-		printf("These containers are killed, and cannot start again: %.*s\n", STR_ARG(strs_join(&c->arena, &done.running, ' ')));
+		printf("These containers are killed, and need the grant and `docker start` to run again: %.*s\n", STR_ARG(strs_join(&c->arena, &done.running, ' ')));
 	else if (done.running.n)
 		printf("These containers keep it until they stop, and then cannot start: %.*s\n", STR_ARG(strs_join(&c->arena, &done.running, ' ')));
 	return 0;

@@ -44,7 +44,10 @@ static int withdraw(struct command_env *c, struct str id, struct strs *names, st
 	ct.want_paused = false;
 	ct.stop_signal = STR("SIGKILL");
 	ct.stop_timeout_s = 0;
-	ct.error = arena_str(c->a, str_of(why.msg));
+	ct.error = arena_printf(c->a,
+	                        "killed when it lost the right to nest, and down until docker "
+	                        "start, whatever its restart policy. At that time: %s",
+	                        why.msg);
 	return kill_event(c, &ct, SIGKILL, e) ?: container_save(c, &ct, e);
 }
 
