@@ -199,7 +199,8 @@ int api_container_plan(struct req *r, struct str name, struct str platform, stru
 		((struct principal *)r->principal)->operator_ = false;
 	if (!who(r)->operator_ && !imported && !str_is(q->host.runtime, VM_RUNTIME))
 		privileges_confine(&r->arena, q, &in.c);
-	q->account = who(r)->account;
+	if (!q->account)
+		q->account = who(r)->account;
 	q->nesting = in.c.nesting = !who(r)->operator_ && uses_nesting(q, &in.c);
 	in.c.author = container_asks_nesting(&in.c) ? who(r)->user_id : STR_NONE;
 	if (api_view(r, &t, e) || default_network_apply(r, &t, q, e) || create_check(q, who(r)->operator_, node_cpus(r, &t), e))

@@ -87,6 +87,17 @@ test_the_grant_opens_mounts_and_namespaces_until_it_is_denied() {
 	docker rm -fv box plain
 }
 
+test_a_service_can_be_scaled_to_0_after_a_deny() {
+	nesting_begin
+	docker service create -d --no-resolve-image --name job --init --cap-add ALL busybox sleep 300
+	account deny me nesting
+	refused "$REMEDY" docker service scale -d job=2
+	docker service scale -d job=0
+	refused "$REMEDY" docker service scale -d job=1
+	docker service rm job
+	wait_for 20 eval '[ ! "$(docker ps -aq)" ]'
+}
+
 # The rows of 85-breakout.sh that are not what the grant is for.
 test_the_node_stays_closed() {
 	local user

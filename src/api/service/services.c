@@ -3,6 +3,7 @@
 #include "api/auth/older_leader.h"
 #include "api/auth/resource.h"
 #include "api/create_steps.h"
+#include "api/handler.h"
 #include "base/map.h"
 #include "base/rand.h"
 #include "base/version.h"
@@ -413,6 +414,27 @@ static int scale_read(struct req *r, const struct service *old, bool from_stack,
 	return records_need(r, RECORDS_SCALE, "label " LABEL_SCALE "max", e);
 }
 
+/* A service can be scaled to 0 after its account has lost a grant. It keeps the options that need
+ * the grant, which is checked again whenever a task starts. */
+static int grants_keep(struct req *r, const struct service *old, struct service_request *q,
+                       struct err *e)
+{
+	struct task_template was = { 0 };
+	struct account *account;
+
+	if (!old || !old->spec.replicas || q->spec.replicas || q->spec.scale.max ||
+	    !who(r)->account)
+		return 0;
+	if (api_get(r, task_template_key(&r->arena, old, old->spec.template), task_template_fields,
+	            &was, e) < 0)
+		return -1;
+	q->create.account = account = arena_new(&r->arena, struct account);
+	*account = *who(r)->account;
+	account->nesting |= was.container.nesting;
+	account->net_admin |= was.container.net_admin;
+	return 0;
+}
+
 int api_service_plan(struct req *r, const struct service *old, struct service_request *q,
                      struct pull_call *pull, struct service_put *put, struct err *e)
 {
@@ -434,8 +456,9 @@ int api_service_plan(struct req *r, const struct service *old, struct service_re
 		return -1;
 	q->create.config.image = image_id;
 	route_labels_inherit(a, &q->spec.labels, &q->create.config.labels);
-	if (scale_read(r, old, by_name, q, e) || container_plan(r, q, c, e) ||
-	    secret_files_plan(r, q, c, e) || older_leader_check(r, c, e))
+	if (scale_read(r, old, by_name, q, e) || grants_keep(r, old, q, e) ||
+	    container_plan(r, q, c, e) || secret_files_plan(r, q, c, e) ||
+	    older_leader_check(r, c, e))
 		return -1;
 	c->config.image = image;
 	put->id = old ? old->id : STR_NONE;
