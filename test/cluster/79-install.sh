@@ -68,11 +68,13 @@ test_firewalld_is_opened_and_stays_so_after_a_reload() {
 	site_deploy
 	for i in 1 2; do server $i firewall-cmd --reload; done
 	until_is 20 hello site 2
+	is "$(triton_install --domain example.test --json $N1 $N2 | jq -c .done)" '[]'
 	deploy network create both
 	deploy run -d --name far --network both -e constraint:node==n2 busybox sleep 1000
 	deploy run --rm --network both -e constraint:node==n1 busybox ping -c 1 -w 20 far
 	on 9 timeout 5 bash -c '</dev/tcp/198.51.100.1/2377' && fail "the port for nodes is open to all"
-	is "$(server 1 triton check --json | jq -r '.checks[] | select(.name == "host-firewall").result')" ok
+	is "$(server 1 triton check --json | jq -r '.checks[] | select(.name == "host-firewall").detail | sub(" to .*"; "")')" \
+		"the host's firewall closes TCP 2377 (peer)"
 }
 
 test_a_release_needs_current_time_zones_and_names_them() {

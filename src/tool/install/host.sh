@@ -248,11 +248,16 @@ ufw_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
 	} | grep -Fxv -e "$added" || :
 }
 
-# A reload would drop the operator's runtime rules, so each rule is added to both sets.
-firewalld_want() { # OPTION VALUE [ZONE]
+# A reload would drop the operator's runtime rules, so each rule is added to both sets. firewall-cmd
+# is slow to start, so one call takes all rules of a kind.
+firewalld_want() { # KIND [ZONE] <VALUES
+	wanted=$(cat)
+	[ "$wanted" ] || return 0
 	for set in --permanent ''; do
-		firewall-cmd --quiet $set ${3:+"--zone=$3"} "--query-$1=$2" ||
-			echo "firewall-cmd $set ${3:+--zone=$3} '--add-$1=$2'"
+		present=$(firewall-cmd $set ${2:+"--zone=$2"} "--list-$1s" 2>/dev/null)
+		[ "$1" = rich-rule ] || present=$(echo "$present" | tr ' ' '\n')
+		options=$(echo "$wanted" | grep -Fxv -e "$present" | sed "s/.*/'--add-$1=&'/" | tr '\n' ' ')
+		[ -z "$options" ] || echo "firewall-cmd $set ${2:+--zone=$2} $options"
 	done
 }
 
@@ -260,15 +265,14 @@ firewalld_missing() { # all|nodes PUBLIC_PORTS PEER_PORT PEER...
 	to=$1 public=$2 port=$3
 	shift 3
 	if [ "$to" = all ]; then
-		firewalld_want interface tr+ trusted
-		for one in $public; do firewalld_want port "$one/tcp"; done
+		echo tr+ | firewalld_want interface trusted
+		for one in $public; do echo "$one/tcp"; done | firewalld_want port
 	fi
 	for peer; do
-		for one in "$port/tcp" 7800-7999/tcp "$port-$((port + 1))/udp" 4789/udp; do
-			firewalld_want rich-rule \
-				"rule family=ipv4 source address=$peer port port=${one%/*} protocol=${one#*/} accept"
-		done
-	done
+		printf 'rule family="ipv4" source address="%s" port port="%s" protocol="%s" accept\n' \
+			"$peer" "$port" tcp "$peer" 7800-7999 tcp \
+			"$peer" "$port-$((port + 1))" udp "$peer" 4789 udp
+	done | firewalld_want rich-rule
 }
 
 firewall_missing() { "$(firewall_kind)_missing" "$@"; } # prints commands
