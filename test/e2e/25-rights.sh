@@ -140,6 +140,13 @@ test_a_container_that_joins_a_route_cannot_widen_its_allow_list() {
 	refused "may not usehostname" ci create -l 'triton.http.host=*.example.test' busybox true
 	refused "may not usehostname" ci create -l triton.http.host=a.staging.example.test \
 		-l triton.http.other.host=example.test busybox true
+
+	docker service create -d --no-resolve-image --name live --replicas 0 -l triton.http.host=www.example.test busybox
+	refused "may not usehostname" ci service scale -d live=1
+	refused "may not usehostname" ci service update -d --no-resolve-image --publish-add 9998:80 live
+	rules_set "$DEPLOY"
+	ci service update -d --no-resolve-image --label-add note=changed live
+	docker service rm live
 }
 
 test_only_who_may_update_a_service_takes_its_names_on_a_network() {

@@ -147,6 +147,27 @@ static bool asks_for_tasks(const struct service *before, const struct service *a
 	       (!str_eq(had, has) && str_eq(template_digest(had), template_digest(has)));
 }
 
+static bool only_secrets_differ(const struct service *before, const struct service *after)
+{
+	struct str had, has, revisions;
+
+	str_cut(before->spec.template, '+', &had, &revisions);
+	str_cut(after->spec.template, '+', &has, &revisions);
+	return str_eq(had, has) && !str_eq(before->spec.template, after->spec.template);
+}
+
+/* Scaling, a rollback or a published port changes a site as much as a new image does. */
+static int site_check(struct gate *g, const struct service *before, const struct container *had,
+                      struct err *e)
+{
+	struct effects all = effects_of(&g->all->a, had);
+	const struct judge *j;
+
+	if (!all.n)
+		return 0;
+	return (j = judge_of(g, e)) ? judge_site_change(j, before, &all, e) : -1;
+}
+
 static int template_read(struct object_tree state, const struct service *s, struct container *out,
                          struct err *e)
 {
@@ -178,6 +199,9 @@ static int service_check(struct gate *g, const struct change *change, struct err
 		return -1;
 	if (!before.id.n)
 		return written_check(g, &has, e);
+	if (!after.removed && !only_secrets_differ(&before, &after) &&
+	    site_check(g, &before, &had, e))
+		return -1;
 	/* A template that the service has had was judged when its author wrote it. */
 	code = template_digest(after.spec.template);
 	if (!str_eq(code, template_digest(before.spec.template)) &&

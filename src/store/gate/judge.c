@@ -278,6 +278,34 @@ static int need_host_name(const struct judge *j, struct str name, struct err *e)
 	return need(j, ACTION_HOST_NAME, untaggable(j, "hostnames", name), e);
 }
 
+static bool updates_any_site(const struct judge *j, const struct service *s)
+{
+	bool is_limited = false;
+	struct err refusal;
+
+	for (size_t i = 0; i < j->roles.n; i++) {
+		struct judge one = *j;
+
+		one.roles = (struct policy_roles){ &j->roles.v[i], 1 };
+		if (policy_role_names(&j->roles.v[i], STR(ACTION_HOST_NAME)))
+			is_limited = true;
+		else if (judge_service(&one, "updateservice", s, &refusal) == 0)
+			return true;
+	}
+	return !is_limited;
+}
+
+int judge_site_change(const struct judge *j, const struct service *s, const struct effects *has,
+                      struct err *e)
+{
+	if (updates_any_site(j, s))
+		return 0;
+	for (const struct effect *it = has->v; it < has->v + has->n; it++)
+		if (it->kind == EFFECT_ROUTE && need_host_name(j, it->object, e))
+			return -1;
+	return 0;
+}
+
 /* --- effects --- */
 
 static int need_own_socket(const struct judge *j, const struct effect *it, struct err *e)

@@ -41,6 +41,11 @@ struct service;
 int judge_service(const struct judge *j, const char *action, const struct service *s,
                   struct err *e);
 
+/* The service, which has these effects, changes in any way. A role that is limited to host names
+ * may do that only to its own sites. */
+int judge_site_change(const struct judge *j, const struct service *s, const struct effects *has,
+                      struct err *e);
+
 /* An action on one of the account's collections, such as "volumes". */
 int judge_collection(const struct judge *j, const char *action, const char *collection,
                      struct err *e);

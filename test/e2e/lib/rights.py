@@ -245,6 +245,11 @@ def without(effects, others):
     return [it for it in effects if it.name == "on-new" or it.name not in [other.name for other in others]]
 
 
+def hosts_of(effects):
+    """Any change of a service needs these."""
+    return {need for need in needs_of(effects) if need.startswith("usehostname")}
+
+
 def to_remove(effects):
     return set().union(*(it.to_go for it in effects))
 
@@ -402,19 +407,19 @@ def update(w, front):
 
 
 def relabel(w, front):
-    """No effect changes, so none needs a right."""
-    name = w.name()
-    spec = spec_of(name, draw_effects(w, "spec"))
+    """No effect changes, so only the host names need a right."""
+    name, effects = w.name(), draw_effects(w, "spec")
+    spec = spec_of(name, effects)
     path = w.service_add(spec)
     spec["Labels"]["note"] = "changed"
-    w.expect(front, set(), "POST", path, spec)
+    w.expect(front, hosts_of(effects), "POST", path, spec)
 
 
 def rollback(w, front):
     first, second, name = draw_effects(w, "spec"), draw_effects(w, "spec"), w.name()
     path = w.service_add(spec_of(name, first), spec_of(name, second, "two"))
     returning = without(first, second)
-    needs = needs_of(returning) | to_remove(without(second, first))
+    needs = needs_of(returning) | to_remove(without(second, first)) | hosts_of(second)
     if any(it.name == "on-socket" for it in returning):  # it would have the account's rights
         needs.add(NOBODY)
     if w.expect(front, needs, "POST", f"{path}&rollback=previous", spec_of(name, second, "two")):
