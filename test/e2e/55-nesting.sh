@@ -83,6 +83,7 @@ test_the_grant_opens_mounts_and_namespaces_until_it_is_denied() {
 	has "$(account deny me nesting)" "killed*: box"
 	wait_for 20 eval '[ "$(inspect box {{.State.Status}})" = exited ]' # despite its restart policy
 	has "$(inspect box '{{.State.Error}}')" "down until docker start*$REMEDY"
+	has "$("$TRITON" status --run-dir "$RUN")" "Container box of account me: *lost the right to nest"
 	refused "$REMEDY" docker restart -t 0 box
 	docker rm -fv box plain
 }

@@ -49,12 +49,14 @@ static int lost_report(struct problem_search *s, struct problem p, const struct 
 	return 0;
 }
 
-/* A start that fails ends the restarts, whatever the policy says. */
+/* A start that fails ends the restarts, whatever the policy says. So does the loss of the right to
+ * nest, which is recorded as a stop with an error. */
 static bool restart_has_failed(const struct container *c)
 {
 	struct str policy = c->host.restart_policy.name;
 
-	return c->want == WANT_STOPPED && c->error.n && c->started.ns && !c->stopped_by_user &&
+	return c->want == WANT_STOPPED && c->error.n && c->started.ns &&
+	       (!c->stopped_by_user || c->nesting) &&
 	       (str_is(policy, "always") || str_is(policy, "unless-stopped"));
 }
 
