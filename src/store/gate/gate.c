@@ -355,7 +355,8 @@ int author_check_nesting(struct command_env *c, const struct container *ct, stru
 		if (policy_authorize(&j.roles, &j.request, e) == 0)
 			return 0;
 	}
-	return err_wrap(e, "this container nests with the rights of the user who wrote it");
+	return err_wrap(e, "this container nests with the rights of the user who wrote it (to "
+	                   "take over a service, change its image or command)");
 }
 
 int author_check_schedule(struct command_env *c, struct str author, const struct volume *v,
