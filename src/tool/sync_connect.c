@@ -35,7 +35,9 @@ int sync_choose_account(struct admin *c, struct err *e)
 			return 0;
 		}
 	}
-	return err_set(e, EINVAL, "%s was not made by `triton setup`; choose an account with --as",
+	return err_set(e, EINVAL,
+	               "%s was not made by `triton setup` with this HOME; set HOME as you did "
+	               "then, or choose an account with --as",
 	               certs);
 }
 
