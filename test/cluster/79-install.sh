@@ -77,6 +77,16 @@ test_firewalld_is_opened_and_stays_so_after_a_reload() {
 		"the host's firewall closes TCP 2377 (peer)"
 }
 
+test_a_vpn_outlasts_the_handover_at_a_reboot() {
+	servers_want_more
+	world_create 1
+	vpn_create 10.66.0 1
+	triton_install --yes $N1
+	server_reboot 1
+	is "$(server 1 journalctl -q -o cat _PID=1 | grep -oE '^(Stopped triton|Stopping wg-quick@)' | xargs)" \
+		"Stopped triton Stopping wg-quick@"
+}
+
 test_a_release_needs_current_time_zones_and_names_them() {
 	is "$("$TRITON" version --json | jq -r .tzdata)" "$(sed -n '1s/.* //p' /usr/share/zoneinfo/tzdata.zi)"
 	mkdir "$C/apt"

@@ -12,8 +12,8 @@ ledger_deploy() {
 	cat >"$LAPTOP/ledger.sh" <<-'END'
 		#!/bin/sh
 		[ "$QUERY_STRING" = all ] || { echo "$QUERY_STRING" >>/data/ledger && sync /data/ledger; } || exit
-		printf 'Content-Type: text/plain\r\n\r\n'
-		[ "$QUERY_STRING" = all ] && cat /data/ledger || echo written
+		answer=$([ "$QUERY_STRING" = all ] && cat /data/ledger || echo written)
+		printf 'Content-Type: text/plain\r\nContent-Length: %d\r\n\r\n%s' ${#answer} "$answer"
 	END
 	cat >"$LAPTOP/ledger.yaml" <<-'END'
 		version: "3.8"
@@ -167,7 +167,6 @@ test_behind_a_proxy_and_ufw() {
 	until_ok 10 is_renewed "$former"
 }
 
-# Without the unit's order, a reboot ends the VPN first, and the ledger goes back to its snapshot.
 test_over_a_wireguard_vpn() {
 	local PRIVATE=10.66.0
 	servers_want_more
