@@ -1,7 +1,7 @@
 /* The node role's part in a rotation (model/authority.h). It reports which CA this node has, passes
  * serve the keys that the state holds for it, and seals records again for the api role. serve
  * restarts this role whenever it has changed the files. */
-#include "node/machine.h"
+#include "node/authority.h"
 
 #include "base/clock.h"
 #include "base/log.h"

@@ -2,7 +2,7 @@
  * that the kernel itself reports the limit to nproc and to thread pools. CPUs are dealt at start
  * and rebalanced by load (sched/cpus.h). The cgroups hold the only record.
  * Privileged containers and those with --cpuset-cpus are left alone. */
-#include "node/running.h"
+#include "node/cpusets.h"
 
 #include "base/clock.h"
 #include "base/map_values.h"

@@ -1,5 +1,5 @@
 /* Links the shims that hold guest sockets (runtime/guest_socket.h) to the api role. */
-#include "node/running.h"
+#include "node/guest_sockets.h"
 
 #include "base/fd.h"
 #include "base/log.h"

@@ -1,7 +1,7 @@
 /* The containers that the node's shutdown stops. Their exits are no failures, and they start again
  * after the boot. The list is also a file in the data directory, because without a leader the exits
  * are reported only then. */
-#include "node/machine.h"
+#include "node/interrupted.h"
 
 #include "base/log.h"
 #include "base/map_values.h"

@@ -9,7 +9,7 @@
 #include "model/initial_files.h"
 #include "model/node_kind.h"
 #include "model/secret.h"
-#include "node/machine.h"
+#include "node/authority.h"
 
 #include <errno.h>
 #include <stdlib.h>

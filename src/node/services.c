@@ -1,6 +1,6 @@
 /* A node's part in services (model/service.h): it probes the ports of its new tasks, and releases
  * draining tasks of all nodes. */
-#include "node/running.h"
+#include "node/services.h"
 
 #include "base/clock.h"
 #include "base/fd.h"

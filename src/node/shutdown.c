@@ -1,5 +1,5 @@
 /* The node's part of its orderly shutdown (model/shutdown.h). */
-#include "node/machine.h"
+#include "node/shutdown.h"
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -9,6 +9,7 @@
 #include "model/door.h"
 #include "model/node_kind.h"
 #include "model/shutdown.h"
+#include "node/interrupted.h"
 #include "node/life.h"
 #include "node/net/sync.h"
 #include "node/recover.h"

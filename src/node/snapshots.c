@@ -1,9 +1,10 @@
 /* OP_SNAPSHOT: the workers that create, restore and delete snapshots of instances. */
-#include "node/running.h"
+#include "node/snapshots.h"
 
 #include "node/child.h"
 #include "node/handlers.h"
 #include "node/report.h"
+#include "node/thaw.h"
 #include "node/volume/transfer.h"
 #include "os/fd.h"
 #include "runtime/snapshot.h"

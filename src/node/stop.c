@@ -11,7 +11,7 @@
 #include "node/life.h"
 #include "node/recover.h"
 #include "node/report.h"
-#include "node/running.h"
+#include "node/thaw.h"
 #include "os/fuse_abort.h"
 #include "runtime/guest.h"
 #include "sched/watch.h"

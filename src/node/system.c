@@ -1,5 +1,5 @@
 /* The node role on a machine where `triton init` is process 1 (model/system.h). */
-#include "node/machine.h"
+#include "node/system.h"
 
 #include "base/version.h"
 #include "model/system.h"

@@ -1,7 +1,7 @@
 /* A container that triton freezes for a copy of its files must run again whatever becomes of that
  * copy. While there is any, a guard process waits for the node role's death, and thaws them then.
  * A pause that the owner asked for is not watched. */
-#include "node/running.h"
+#include "node/thaw.h"
 
 #include "base/log.h"
 #include "node/child.h"

@@ -15,7 +15,7 @@
 #include "node/image/parts.h"
 #include "node/report.h"
 #include "node/start_steps.h"
-#include "node/running.h"
+#include "node/thaw.h"
 #include "os/errand.h"
 #include "os/fd.h"
 #include "os/proc.h"

@@ -4,7 +4,7 @@
 #include "base/map_values.h"
 #include "model/sealed_credential.h"
 #include "model/secret.h"
-#include "node/machine.h"
+#include "node/authority.h"
 #include "node/net/door.h"
 #include "overlay/plan.h"
 #include "store/view_records.h"

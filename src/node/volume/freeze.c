@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/map_values.h"
-#include "node/running.h"
+#include "node/thaw.h"
 #include "os/fd.h"
 
 #include <errno.h>

@@ -6,7 +6,7 @@
 #include "model/volume_standby.h"
 #include "node/child.h"
 #include "node/life.h"
-#include "node/running.h"
+#include "node/snapshots.h"
 #include "node/volume/drbd_volumes.h"
 #include "node/volume/orphans.h"
 #include "node/volume/removed.h"

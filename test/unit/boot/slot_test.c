@@ -2,7 +2,7 @@
 
 #include "base/version.h"
 #include "model/system.h"
-#include "node/machine.h"
+#include "node/system.h"
 #include "os/path.h"
 #include "unit/test.h"
 
