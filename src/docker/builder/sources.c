@@ -97,35 +97,45 @@ static int fetch(struct build *b, struct str dir, struct graph_context_cache *m,
 	return m->context_cache ? 0 : -1;
 }
 
-/* The Dockerfile knows it by `name`, and the client by `dir`. */
-static int source_local(struct build *b, struct str name, struct str dir, const struct strs *paths,
-                        struct build_source *out, struct err *e)
+/* Fetches the files, unless an earlier fetch has covered them. The caller holds the lock. */
+static struct context_cache *context_cache_for(struct build *b, struct str name, struct str dir,
+                                               const struct strs *paths, struct err *e)
 {
 	struct vertex v = { 0 };
 	struct graph_context_cache *m;
 	size_t n = 0;
 
+	for (m = b->graph->context_caches; m; m = m->next, n++)
+		if (covers(m, name, paths))
+			return m->context_cache;
+	if (n == CONTEXT_CACHES_MAX)
+		return err_set_null(e, EINVAL, "the build uses too many contexts");
+	m = arena_new(b->a, struct graph_context_cache);
+	*m = (struct graph_context_cache){ .next = b->graph->context_caches, .name = name };
+	if (n < CONTEXT_CACHES_MAX / 8)
+		m->paths = selection_of(b, name, paths);
+	vertex_begin(&v, b->status, b->a,
+	             name.n ? arena_printf(b->a, "[context %.*s] load from client", STR_ARG(name))
+	                    : STR("[internal] load build context"));
+	if (vertex_end(&v, fetch(b, dir, m, &v, e), e))
+		return NULL;
+	b->graph->context_caches = m;
+	return m->context_cache;
+}
+
+/* The Dockerfile knows it by `name`, and the client by `dir`. */
+static int source_local(struct build *b, struct str name, struct str dir, const struct strs *paths,
+                        struct build_source *out, struct err *e)
+{
+	const struct context_cache *cache;
+
 	budget_rest();
 	LOCK_GUARD(&b->graph->context_caches_lock);
-	for (m = b->graph->context_caches; m && !covers(m, name, paths); m = m->next)
-		n++;
-	if (!m && n == CONTEXT_CACHES_MAX)
-		return err_set(e, EINVAL, "the build uses too many contexts");
-	if (!m) {
-		m = arena_new(b->a, struct graph_context_cache);
-		*m = (struct graph_context_cache){ .next = b->graph->context_caches, .name = name };
-		if (n < CONTEXT_CACHES_MAX / 8)
-			m->paths = selection_of(b, name, paths);
-		vertex_begin(&v, b->status, b->a,
-		             name.n ? arena_printf(b->a, "[context %.*s] load from client",
-		                                   STR_ARG(name))
-		                    : STR("[internal] load build context"));
-		if (vertex_end(&v, fetch(b, dir, m, &v, e), e))
-			return -1;
-		b->graph->context_caches = m;
-	}
-	out->root = m->context_cache->root;
-	out->version = m->context_cache->version;
+	cache = context_cache_for(b, name, dir, paths, e);
+	if (!cache)
+		return -1;
+	out->root = cache->root;
+	out->version = cache->version;
 	return 0;
 }
 
@@ -154,8 +164,8 @@ int build_remote_load(struct build *b, const struct remote *from, struct str nam
 	return rc ? -1 : fd_take(&guard);
 }
 
-int build_source_remote(struct build *b, const struct remote *from, struct build_source *out,
-                        struct err *e)
+/* Loads the source, unless this build has done so. The caller holds the lock. */
+static struct graph_remote *remote_for(struct build *b, const struct remote *from, struct err *e)
 {
 	struct str key =
 		arena_printf(b->a, "%.*s\n%.*s\n%.*s\n%.*s\n%d%d", STR_ARG(from->url),
@@ -165,22 +175,32 @@ int build_source_remote(struct build *b, const struct remote *from, struct build
 	struct graph_remote *r;
 	size_t n = 0;
 
+	for (r = b->graph->remotes; r; r = r->next, n++)
+		if (str_eq(r->key, key))
+			return r;
+	if (n == CONTEXT_CACHES_MAX)
+		return err_set_null(e, EINVAL, "the build uses too many contexts");
+	if (!from->is_git && build_url_name(b, from->url, &name, e))
+		return NULL;
+	r = arena_new(b->a, struct graph_remote);
+	*r = (struct graph_remote){ .next = b->graph->remotes, .key = key };
+	r->guard = build_remote_load(b, from, name.n ? name : STR("download"), &r->root, e);
+	if (r->guard < 0)
+		return NULL;
+	b->graph->remotes = r;
+	return r;
+}
+
+int build_source_remote(struct build *b, const struct remote *from, struct build_source *out,
+                        struct err *e)
+{
+	const struct graph_remote *r;
+
 	budget_rest();
 	LOCK_GUARD(&b->graph->context_caches_lock);
-	for (r = b->graph->remotes; r && !str_eq(r->key, key); r = r->next)
-		n++;
-	if (!r && n == CONTEXT_CACHES_MAX)
-		return err_set(e, EINVAL, "the build uses too many contexts");
-	if (!r) {
-		if (!from->is_git && build_url_name(b, from->url, &name, e))
-			return -1;
-		r = arena_new(b->a, struct graph_remote);
-		*r = (struct graph_remote){ .next = b->graph->remotes, .key = key };
-		r->guard = build_remote_load(b, from, name.n ? name : STR("download"), &r->root, e);
-		if (r->guard < 0)
-			return -1;
-		b->graph->remotes = r;
-	}
+	r = remote_for(b, from, e);
+	if (!r)
+		return -1;
 	out->root = out->version = r->root;
 	return 0;
 }
