@@ -385,7 +385,9 @@ struct strs sites_hosts(const struct sites *s, struct arena *a)
 
 /* --- load --- */
 
-/* A burst shows in only one sample, and a request that waits for the first task in none. */
+/* A sample is the number of the route's requests that are open at this moment. The smaller of the
+ * last two counts as its load, so that a burst, which shows in only one, adds no task. A sample
+ * from before the first task was ready counts as 0: those requests only waited for it. */
 static void site_measure(struct site *site, struct stat_line now, int64_t now_ms)
 {
 	if (now.open || now.total != site->requests)

@@ -55,7 +55,8 @@ int scale_policy_parse(const struct pairs *labels, struct scale_policy *out, str
 		if (label_parse(str_drop(l->key, STR(LABEL_SCALE).n), l->val, &p, e))
 			return err_wrap(e, "label %.*s", STR_ARG(str_head(l->key, 80)));
 	}
-	p.max = p.max ?: !p.min; /* It only sleeps and wakes. */
+	if (!p.max && !p.min) /* It only sleeps and wakes. */
+		p.max = 1;
 	if (any && p.max < MAX(p.min, 1))
 		return err_set(e, EINVAL,
 		               "label " LABEL_SCALE "max is missing, or less than " LABEL_SCALE
@@ -68,8 +69,13 @@ int scale_policy_parse(const struct pairs *labels, struct scale_policy *out, str
  * The clock of an earlier leader may have been ahead. */
 static int64_t lasted_at(struct field_time *since, bool holds, int64_t span_ns, int64_t now_ns)
 {
-	since->ns = holds ? MIN(since->ns ?: now_ns, now_ns) : 0;
-	return holds ? since->ns + span_ns : INT64_MAX;
+	if (!holds) {
+		since->ns = 0;
+		return INT64_MAX;
+	}
+	if (!since->ns || since->ns > now_ns)
+		since->ns = now_ns;
+	return since->ns + span_ns;
 }
 
 /* A service whose tasks fail does not sleep, so that it remains a problem. One that lacks tasks
