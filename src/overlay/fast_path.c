@@ -141,8 +141,8 @@ static int install_node(struct overlay *o, struct err *e)
 	if (relax_node_conntrack(o, e) ||
 	    load(&o->cache, (struct flow_ingress){ .zone = FROM_LAN, .mtu = o->mtu },
 	         (struct flow_egress){ .zone = FROM_UPLINK }, &o->on_lan, e) ||
-	    load(&o->cache, (struct flow_ingress){ .zone = FROM_UPLINK, .mtu = o->mtu },
-	         to_uplink, &o->on_uplink, e)) {
+	    load(&o->cache, (struct flow_ingress){ .zone = FROM_UPLINK, .mtu = o->mtu }, to_uplink,
+	         &o->on_uplink, e)) {
 		unload(&o->on_lan);
 		return -1;
 	}

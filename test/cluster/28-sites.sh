@@ -122,7 +122,7 @@ test_a_timeout_ends_silence_and_waiting() {
 	site ann brief timeout=1s
 	never_answer ann brief
 	until_is 10 504 code brief.example.test /cgi-bin/never
-	is "$(docker_at 1 logs "$(docker_at 1 ps -q --filter name=triton-door)" 2>&1 | grep -m1 "WARNING.*config")" ""
+	is "$(docker_at 1 logs "$(docker_at 1 ps -q --filter name=^triton-door)" 2>&1 | grep -m1 "WARNING.*config")" ""
 	sleeper never 600 -l triton.http.timeout=1s --health-cmd false --health-start-period 10m
 	until_is 10 503 code never.example.test # curl gives up long before the default
 }

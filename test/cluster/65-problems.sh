@@ -121,17 +121,17 @@ test_a_command_of_service_run_begins_once_whatever_happens_to_its_volume() {
 
 test_two_nodes_that_cannot_reach_each_other_are_listed() {
 	local first one other
-	status() { "$TRITON" status --run-dir "$RUN/$first" "$@"; }
+	leading() { "$TRITON" "$@" --run-dir "$RUN/$first"; }
 	cut_off() { "$@" --json | jq -r '[.problems[] | select(.type == "connectivity") | .name] | sort | join(" ")'; }
 	tenant_begin
 	first=$(leader)
 	read -r one other <<<"$(seq 3 | grep -vx "$first" | xargs)"
 	ann run -d --name far --init -e "constraint:node==n$other" bb:1 sleep 1000
 	link set "$one" "$other" cut=1
-	until_is 40 "n$one n$other" cut_off status
-	has "$(status)" "Node n$other: node n$one cannot connect to it"
+	until_is 40 "n$one n$other" cut_off leading status
+	has "$(leading status)" "Node n$other: node n$one cannot connect to it"
 	until_is 10 "n$other" cut_off laptop status
 	link clear
-	until_is 10 "" cut_off status
+	until_is 10 "" cut_off leading status
 	ann rm -f far
 }
