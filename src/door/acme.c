@@ -109,6 +109,20 @@ static bool deactivate(struct arena *a, const struct acme_order *order)
 	return order->former_keys.n != 0;
 }
 
+/* Two doors may register the same key at once. uacme fails at the door that comes second, and finds
+ * the account when it is asked again. */
+static bool account_ensure(struct arena *a, const struct acme_order *order)
+{
+	for (int i = 0; i < 2; i++) {
+		if (uacme(a, order, order->account_key, "new", order->email) ||
+		    log_says(a, "already exists"))
+			return true;
+		if (!log_says(a, "failed to create account"))
+			break;
+	}
+	return false;
+}
+
 /* uacme gives up at a challenge without a token, such as dns-persist-01, if the CA lists that
  * before the one that we want. CAs shuffle the list each time, and reuse a pending order. */
 static void issue(struct arena *a, const struct acme_order *order)
@@ -157,8 +171,7 @@ static _Noreturn void order_main(const struct acme_order *order)
 	setenv("CHALLENGE", order->name.p[0] == '*' ? "dns-01" : "http-01", 1);
 	if (deactivate(&a, order))
 		mkdir(WORK "/deactivated", 0700);
-	if (uacme(&a, order, order->account_key, "new", order->email) ||
-	    log_says(&a, "already exists"))
+	if (account_ensure(&a, order))
 		issue(&a, order);
 	_exit(0);
 }
@@ -251,7 +264,7 @@ static struct str reason_in(struct arena *a, struct str log)
 			return unquoted(a, str_drop(line, 10));
 		if (str_contains(line, "requires external credentials"))
 			return STR("the CA needs an external account binding; give --acme-eab");
-		if (!first.n)
+		if (!first.n && !str_contains(line, "autoaccepted"))
 			first = line;
 	}
 	return first.n ? first : STR("the CA did not finish in time");
