@@ -8,6 +8,7 @@
 #include "image/change.h"
 #include "model/binds.h"
 #include "model/grant.h"
+#include "model/messages.h"
 #include "os/path.h"
 #include "volume/sync/protocol.h"
 
@@ -177,8 +178,8 @@ static int report_missing(struct arena *a, const struct container *c, const stru
 
 	if (!m->create_source)
 		return err_set(e, EINVAL,
-		               "invalid mount config for type \"bind\": bind source path does not "
-		               "exist: %.*s; %s",
+		               "invalid mount config for type \"bind\": " MSG_NO_BIND_SOURCE
+		               ": %.*s; %s",
 		               STR_ARG(path), is_node_path(path) ? NODE_PATH_REMEDY : BIND_REMEDY);
 	if (!is_for_results(c, m) && !is_node_path(path))
 		strs_add(a, warnings,

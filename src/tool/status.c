@@ -127,7 +127,7 @@ static void status_print(struct admin *c, const struct status *s)
 		printf("no voter is known");
 	printf(", log %.*s\n", STR_ARG(table_size(&c->arena, s->state.log_bytes)));
 	if (s->quorum && s->state.voters == 1 && s->nodes.n > 1)
-		printf("             nothing can change while that one is down; with three managers, one may fail\n");
+		printf("             nothing can change while the only voter is down; with three managers, one may fail\n");
 	if (s->on_partition.n)
 		printf("Failover     on-partition %.*s: a node without a leader %s\n", STR_ARG(s->on_partition),
 		       str_is(s->on_partition, "keep") ? "keeps its containers running" : "stops its reschedulable containers (`triton help datacenter`)");

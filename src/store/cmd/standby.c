@@ -83,8 +83,8 @@ static bool is_expected_back(struct command_env *c, struct volume_standby *s, co
 	return s->absent.ns && c->now_ns - s->absent.ns < STANDBY_PATIENCE_NS;
 }
 
-/* Leaves the best node for the standby in m->target: that of a volume which fails over together
- * with this one, else the present one, else any. */
+/* Leaves the best node for the standby in m->target: the one that another volume of its containers
+ * would draw them to, else the present one, else any. */
 static int find_node(struct command_env *c, const struct volume_standby *s, struct migration *m,
                      struct err *e)
 {
