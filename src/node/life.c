@@ -2,6 +2,7 @@
  * about it. Nothing is remembered that could not be found again. */
 #include "node/volume/drbd_volumes.h"
 #include "node/life.h"
+#include "node/linger.h"
 #include "node/net/sync.h"
 #include "node/net/door.h"
 
@@ -438,7 +439,9 @@ static void step(struct local *l, struct view_txn *t)
 	if (l->phase == STARTING)
 		return;
 	if (l->phase == RUNNING) {
-		if (c->want == WANT_STOPPED || c->move || (c->want == WANT_RUNNING && l->gen < c->start_gen && !l->unheard))
+		bool stops = c->want == WANT_STOPPED || c->move || (c->want == WANT_RUNNING && l->gen < c->start_gen && !l->unheard);
+
+		if (stops && !linger_defers_stop(l))
 			stop_begin(l, l->n->stopping ? stop_all_grace(l) : c->stop_timeout_s); /* everything else goes on meanwhile */
 		if (c->status == STATUS_PAUSED && !c->want_paused)
 			pause_wanted(l);                    /* first: its shim may be waiting for something that is frozen */

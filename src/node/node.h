@@ -119,6 +119,8 @@ struct unpack_progress {                              /* node/initial_files.c */
 
 struct eviction_cause { int64_t limit, locks, sockets, shared; }; /* bytes; node/eviction.c */
 
+struct lingering { int64_t since_ms, next_ms; };         /* monotonic; node/linger.c */
+
 /* A container as this process knows it. Everything of it can be found again by looking: at the state, at the shims. */
 struct local {
 	struct node_role *n;
@@ -153,6 +155,7 @@ struct local {
 	struct connecting *connecting;                /* a child changes its networks (node/net/connect.c); or NULL */
 	struct unpack_progress unpack;
 	struct eviction_cause evicted;                /* all 0 unless this run was killed for that */
+	struct lingering linger;                       /* all 0 until this run is to stop */
 	int            execs_in_flight;
 	int64_t        again_ns, again_ms;            /* next_start of the record, and when that is by the monotonic clock */
 };

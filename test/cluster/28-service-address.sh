@@ -75,6 +75,22 @@ test_no_connection_fails_during_an_update_and_a_drain() {
 	is "$(operator state dump --json | grep -E '"key":"(E|P)/|service:ann')" ""
 }
 
+# The site ends at the signal, and would cut off a request that has reached it.
+test_the_stop_signal_waits_for_an_open_request() {
+	local began
+	addresses_begin
+	site slow --network net -p 8082:80
+	until_is 10 "1 10.77.0.6" survey "$LAPTOP" 10.77.0.1:8082
+	# shellcheck disable=SC2016
+	on 6 bash -c 'exec 3<>/dev/tcp/10.77.0.1/8082; : >"$1"; read -r -t 60 <&3 || :' - "$C/load.open" &
+	until_ok 10 test -e "$C/load.open"
+	began=$(date +%s%3N)
+	ann service scale -d slow=0
+	wait $!
+	[ $(($(date +%s%3N) - began)) -ge 2000 ] || fail "the task was stopped at once"
+	until_is 30 "" tasks_of slow
+}
+
 test_a_source_port_that_led_to_a_lost_task_works_again() {
 	local from_one_port=(on 6 curl -sSf -m 4 --local-port 20000 10.77.0.1:8080)
 	addresses_begin

@@ -1,0 +1,68 @@
+#include "node/linger.h"
+
+#include "base/clock.h"
+#include "base/fd.h"
+#include "node/life.h"
+#include "os/ns.h"
+
+#include <sys/param.h>
+
+#define POLL_MIN_MS 10
+
+bool linger_is_awaited(const struct tcp_inbound *c, int64_t waited_ms)
+{
+	if (!c->has_sent)
+		return true;
+	/* A busy connection of a pool always has a next request, so waiting cannot spare it. */
+	if (c->received_ms < waited_ms)
+		return false;
+	return c->received_ms <= c->sent_ms || c->sent_ms < LINGER_SILENT_MS;
+}
+
+static bool is_awaited(void *waited_ms, const struct tcp_inbound *c)
+{
+	return linger_is_awaited(c, *(const int64_t *)waited_ms);
+}
+
+/* If the kernel cannot tell, the task is stopped at once. */
+static bool has_open_request(struct local *l, int64_t waited_ms)
+{
+	auto_fd netns = ns_open((pid_t)l->pid, "net", NULL);
+
+	if (netns < 0 || !life_init(l)) /* after the open: the pid may have been reused */
+		return false;
+	return tcp_inbound_any(netns, is_awaited, &waited_ms, &(struct err){ 0 }) > 0;
+}
+
+static bool may_linger(const struct local *l)
+{
+	const struct container *c = &l->rec;
+
+	return c->task.id.n && !c->task.serving && container_resolver(c) && c->stop_timeout_s &&
+	       c->status != STATUS_PAUSED && !l->stop_sent && !l->n->stopping;
+}
+
+bool linger_defers_stop(struct local *l)
+{
+	struct lingering *g = &l->linger;
+	int64_t now = clock_mono_ms(), waited;
+
+	if (!may_linger(l))
+		return false;
+	if (!g->since_ms)
+		g->since_ms = now;
+	waited = now - g->since_ms;
+	if (waited >= LINGER_MAX_MS)
+		return false;
+	if (now >= g->next_ms) {
+		int64_t began = clock_cpu_ms(), cost;
+
+		if (!has_open_request(l, waited))
+			return false;
+		/* A task with very many connections must not keep the node busy. */
+		cost = clock_cpu_ms() - began;
+		g->next_ms = now + MAX(MAX(POLL_MIN_MS, waited / 4), 10 * cost);
+	}
+	scan_within(l->n, MIN(g->next_ms, g->since_ms + LINGER_MAX_MS) - now);
+	return true;
+}

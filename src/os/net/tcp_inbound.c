@@ -1,0 +1,86 @@
+#include "os/net/tcp_inbound.h"
+
+#include "os/net/nlmsg.h"
+
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+
+#define STATES_OPEN (1 << TCP_SYN_RECV | 1 << TCP_ESTABLISHED | 1 << TCP_CLOSE_WAIT)
+
+/* glibc's struct tcp_info ends before tcpi_data_segs_out, and linux/tcp.h clashes with libnl. */
+#define DATA_SEGS_OUT_OFFSET 156
+
+union tcp_report {
+	struct tcp_info info;
+	uint32_t words[DATA_SEGS_OUT_OFFSET / 4 + 1];
+};
+
+struct search {
+	tcp_inbound_fn *match;
+	void *ctx;
+	bool found;
+	uint8_t listening[(UINT16_MAX + 1) / 8]; /* a bit for each port */
+};
+
+static struct tcp_inbound activity_of(struct nlmsghdr *h)
+{
+	struct nlattr *a = nlmsg_find_attr(h, sizeof(struct inet_diag_msg), INET_DIAG_INFO);
+	union tcp_report r = { .words = { 0 } };
+
+	if (a) /* there is none during the handshake */
+		nla_memcpy(&r, a, sizeof r);
+	return (struct tcp_inbound){
+		.has_sent = r.words[DATA_SEGS_OUT_OFFSET / 4] > 0,
+		.sent_ms = r.info.tcpi_last_data_sent,
+		.received_ms = r.info.tcpi_last_data_recv,
+	};
+}
+
+/* The kernel lists the listeners first. */
+static void socket_seen(void *ctx, struct nlmsghdr *h)
+{
+	const struct inet_diag_msg *m = nlmsg_data(h);
+	struct search *s = ctx;
+	struct tcp_inbound c;
+	uint16_t port;
+
+	if (s->found || !nlmsg_valid_hdr(h, sizeof *m))
+		return;
+	port = ntohs(m->id.idiag_sport);
+	if (m->idiag_state == TCP_LISTEN) {
+		s->listening[port / 8] |= (uint8_t)(1 << port % 8);
+		return;
+	}
+	if (!(s->listening[port / 8] & 1 << port % 8))
+		return;
+	if (memcmp(m->id.idiag_src, m->id.idiag_dst, sizeof m->id.idiag_src) == 0)
+		return;
+	c = activity_of(h);
+	s->found = s->match(s->ctx, &c);
+}
+
+int tcp_inbound_any(int netns, tcp_inbound_fn *match, void *ctx, struct err *e)
+{
+	static const uint8_t families[] = { AF_INET, AF_INET6 };
+	struct search s = { .match = match, .ctx = ctx };
+	auto_netlink nl = NETLINK_INIT;
+
+	if (netlink_open_protocol(&nl, netns, NETLINK_SOCK_DIAG, e))
+		return -1;
+	for (size_t i = 0; i < sizeof families && !s.found; i++) {
+		struct inet_diag_req_v2 q = {
+			.sdiag_family = families[i],
+			.sdiag_protocol = IPPROTO_TCP,
+			.idiag_ext = 1 << (INET_DIAG_INFO - 1),
+			.idiag_states = 1 << TCP_LISTEN | STATES_OPEN,
+		};
+
+		netlink_request(&nl, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &q, sizeof q,
+		                "list TCP connections");
+		if (netlink_ask(&nl, socket_seen, &s, e))
+			return -1;
+	}
+	return s.found;
+}
