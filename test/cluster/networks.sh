@@ -187,7 +187,7 @@ test_N08_forged_overlay_packets_are_dropped_and_counted() {
 	on_node 2 victim --network n8 bb:1 sleep 1000
 	on_node 3 mallory bb:1 sleep 1000
 	vni=$("$TRITON" state dump N/ --json --run-dir "$RUN/1" | jq -r 'select(.value.Name == "n8") | .value.vni')
-	in_net victim python3 -c 'import socket
+	nsenter --net="$(docker_at 1 inspect -f '/proc/{{.State.Pid}}/ns/net' victim)" timeout 600 python3 -c 'import socket
 s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
 s.bind(("", 9999))
 print("ready", flush=True)
