@@ -43,6 +43,18 @@ static struct str htpasswd_problem(struct view_txn *t, struct arena *a, const st
 	return STR_NONE;
 }
 
+/* A service that is to run also has no container between two attempts. */
+static bool is_asleep(struct view_txn *t, const struct route *route)
+{
+	auto_arena a = ARENA_INIT;
+	struct service s = { 0 };
+
+	if (!route->scaled.n)
+		return false;
+	view_get(t, &a, service_key(&a, route->account, route->scaled), service_fields, &s, NULL);
+	return service_sleeps(&s);
+}
+
 static struct route_status route_describe(struct view_txn *t, struct arena *a,
                                           const struct door *door, const struct route *route)
 {
@@ -51,7 +63,7 @@ static struct route_status route_describe(struct view_txn *t, struct arena *a,
 
 	for (size_t i = 0; i < route->backends.n; i++)
 		out.backends += route->backends.v[i]->container.n != 0;
-	out.asleep = route->scaled.n && !out.backends;
+	out.asleep = !out.backends && is_asleep(t, route);
 	if (!route->secret.n)
 		out.expires = route->certificate.expires;
 	out.ordering = door->acme.n && !route->secret.n && is_ordering(&route->certificate);
