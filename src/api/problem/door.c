@@ -72,11 +72,14 @@ static void check_htpasswd(struct problem_search *s, const struct route *route, 
 	                STR_ARG(route->options.path), STR_ARG(text));
 }
 
-static void check_served(struct problem_search *s, const struct route *route, struct map *seen)
+static void check_served(struct problem_search *s, const struct door *door,
+                         const struct route *route, struct map *seen)
 {
 	struct problem p = { route->account, STR("route"), .name = route->name };
 	struct str why = route_obstacle(route);
 
+	if (!door->enabled)
+		why = STR("the door is off; an operator turns it on with `triton door enable`");
 	if (why.n && !map_put(seen, route->name, s))
 		problem_reportf(s, p, "it is not served: %.*s", STR_ARG(why));
 }
@@ -90,12 +93,12 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 
 	if (door_read(s->t, s->a, &all.door, e) < 0)
 		return -1;
-	if (!all.door.enabled)
-		return 0;
 	if (routes_read_of(s->t, s->a, s->account, &all, e))
 		return -1;
 	for (const struct route *route = all.v; route < all.v + all.n; route++) {
-		check_served(s, route, &unserved);
+		check_served(s, &all.door, route, &unserved);
+		if (!all.door.enabled)
+			continue;
 		for (size_t i = 0; route->served && i < route->users_files.n; i++)
 			check_htpasswd(s, route, route->users_files.v[i].key, &files);
 		if (!route->served || !route_needs_certificate(route) ||
@@ -110,7 +113,7 @@ int find_certificate_problems(struct problem_search *s, struct err *e)
 		else
 			check_acme(s, &all.door, p, &route->certificate);
 	}
-	if (all.of_api.name.n)
+	if (all.door.enabled && all.of_api.name.n)
 		check_acme(s, &all.door,
 		           (struct problem){ .kind = p.kind, .name = all.of_api.name },
 		           &all.of_api);

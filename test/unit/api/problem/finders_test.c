@@ -429,6 +429,16 @@ TEST(a_route_whose_port_no_task_opens_is_listed)
 	CHECK_STR(listed(), "");
 }
 
+TEST(a_route_is_listed_while_the_door_is_off)
+{
+	open_datacenter(1);
+	pairs_add(&f.a, &put.template.container.config.labels, STR(LABEL_HTTP_HOST),
+	          STR("web.test"));
+	deploy();
+	started(1);
+	CHECK_LISTED("web.test: it is not served: the door is off");
+}
+
 TEST(an_old_failure_is_not_given_as_the_cause_of_a_later_shortage)
 {
 	struct task first;
