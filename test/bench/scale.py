@@ -7,6 +7,7 @@ have the idle cost of their duration taken off.
 The image and the service belong to an ordinary account, which uses the docker command. So does the
 client whose responses are timed during a storm. Starts are timed on the API, without that command.
 """
+import contextlib
 import http.client
 import itertools
 import json
@@ -24,6 +25,7 @@ CLIENTS = 8
 SAMPLE = int(os.environ.get("SAMPLE", 150))  # starts and stops in a measurement
 IDLE_S = 20  # the period of a node's housekeeping
 MEMORY = 128 << 20
+CROWD_ON_NODE = 2000
 own = threading.local()
 
 
@@ -263,19 +265,76 @@ def run_in(container, *command):
         sys.exit(f"bench: {' '.join(command)} fails in {container[:12]}")
 
 
-def crowd(count):
-    """One client fills node 2. Memory is that of its roles and of the containers' shims."""
-    made, shims, step = [], [], int(count) // 8
-    while len(made) < int(count):
-        times = []
-        for _ in range(step):
+def machine_cpu_ms() -> float:
+    user, nice, system, _, _, irq, softirq = map(int, read("/proc/stat").split()[1:8])
+    return (user + nice + system + irq + softirq) * 1000 / os.sysconf("SC_CLK_TCK")
+
+
+def await_rest():
+    """The kernel destroys namespaces and cgroups after the API has responded."""
+    for _ in range(300):
+        before = machine_cpu_ms()
+        time.sleep(0.2)
+        if machine_cpu_ms() - before < 60:
+            return
+
+
+@contextlib.contextmanager
+def profiled(name: str):
+    if "PROFILES" not in os.environ:
+        yield
+        return
+    record = ["perf", "record", "-qagNB", "-F", "999", "-o", f"{os.environ['PROFILES']}/{name}", "--", "sh", "-c", "echo; cat"]
+    with subprocess.Popen(record, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as perf:
+        perf.stdout.readline()
+        yield
+
+
+def crowd_start(where: str = "==n2") -> str:
+    return start(where, memory=8 << 20)
+
+
+def crowd_starts(size: int) -> list[str]:
+    made, times = [], []
+    with profiled(f"starts-{size}"):
+        before = machine_cpu_ms()
+        for _ in range(SAMPLE):
             began = time.monotonic()
-            made.append(start(where="==n2", memory=8 << 20))
+            made.append(crowd_start())
             times.append(time.monotonic() - began)
-        for it in made[-step:]:
-            shims.append(read(f"/proc/{call('GET', f'/containers/{it}/json')['State']['Pid']}/stat").split()[3])
-        print(f"{len(made)} on one node: create and start {statistics.median(times) * 1000:.1f} ms; for each "
-              f"{sum(map(pss_kb, shims)) / len(made):.0f} kB of shim, {sum(map(pss_kb, roles_ms(2))) / len(made):.0f} kB of roles", flush=True)
+        cpu = machine_cpu_ms() - before
+    print(f"  create and start: {statistics.median(times) * 1000:.1f} ms, and {cpu / SAMPLE:.1f} ms of CPU", flush=True)
+    return made
+
+
+def crowd_memory(made: list[str], size: int):
+    """That of the containers' shims, and of the node's roles."""
+    shims = [read(f"/proc/{call('GET', f'/containers/{it}/json')['State']['Pid']}/stat").split()[3] for it in made]
+    print(f"  for each: {sum(map(pss_kb, shims)) / len(shims):.0f} kB of shim, {sum(map(pss_kb, roles_ms(2))) / size:.0f} kB of roles")
+
+
+def crowd_removals(made: list[str], size: int):
+    with profiled(f"removals-{size}"):
+        before, began = machine_cpu_ms(), time.monotonic()
+        together(lambda it: call("DELETE", f"/containers/{it}?force=1"), made)
+        answered = time.monotonic() - began
+        await_rest()
+        rested, cpu = time.monotonic() - began, machine_cpu_ms() - before
+    print(f"  removals a second: {len(made) / answered:.1f}; until the kernel rests {len(made) / rested:.1f}, "
+          f"and {cpu / len(made):.1f} ms of CPU each", flush=True)
+
+
+def crowd(*sizes):
+    """Fills node 2, and beyond CROWD_ON_NODE the others. The last starts up to each size are timed, and undone."""
+    made = []
+    for size in map(int, sizes):
+        began = time.monotonic()
+        made += together(lambda i: crowd_start("==n2" if i < CROWD_ON_NODE else "!=n2"), range(len(made), size - SAMPLE))
+        print(f"{size} containers, after {time.monotonic() - began:.0f} s", flush=True)
+        await_rest()
+        last = crowd_starts(size)
+        crowd_memory(last, min(size, CROWD_ON_NODE))
+        crowd_removals(last, size)
     ends = [start(where="==n1"), made[0], *made[-33::16]]
     for one, other in itertools.permutations(ends, 2):
         run_in(one, "ping", "-c", "1", "-W", "5", other[:12])
