@@ -363,6 +363,15 @@ static void lock_take(struct birth *b)
 /* The frame of start_at() stays for as long as the container runs, so what is done only once has frames of its own. */
 #define ONCE __attribute__((noinline))
 
+/* Making the namespaces and mounts takes more than a small package may use in one period, the more so on a crowded machine, and
+ * init would stand still until the next. So the quota holds from here on: init cannot have run any of the tenant's code yet. */
+static int limit_cpu(struct birth *b, struct err *e)
+{
+	struct cgroup_limits l = { .cpu_quota_us = b->s->cpu_quota_us, .cpu_period_us = b->s->cpu_period_us, .swappiness = -1 };
+
+	return l.cpu_quota_us ? cgroup_update(&b->rt->cgroups, b->id, &l, e) : 0;
+}
+
 ONCE static int bring_up(struct birth *b, struct err *e)
 {
 	struct birth_msg m;
@@ -385,6 +394,8 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 	if (send_mounts(b, e))
 		return -1;
 	unwired = attach_network(b, &network);
+	if (limit_cpu(b, e))
+		return -1;
 	n = next(b, b->s->pid_pid, &m, &master, &nfds, e);
 	if (n == 0)
 		return err_set(e, EPIPE, "the container's first process died while it was set up");
@@ -428,6 +439,7 @@ static int make_group(struct birth *b, struct err *e)
 
 	if (runtime_limits(b->s, b->arena, &l, e))
 		return -1;
+	l.cpu_quota_us = 0;                           /* see limit_cpu() */
 	/* It may be left over from a shim that died, with a workload that nobody hears: there is one at a time. And what it counted is not ours. */
 	if (cgroup_kill(g, b->id, e) || cgroup_remove(g, b->id, 2000, e) ||
 	    (b->place && cgroup_rename(g, b->place->group, b->id, e)) || cgroup_create(g, b->id, &l, e))
