@@ -70,6 +70,7 @@ struct local *local_get(struct node_role *n, struct str id, struct str account)
 	list_init(&l->attaches);
 	list_init(&l->syncs);
 	list_init(&l->asks);
+	list_add_tail(&n->not_running, &l->not_running);
 	map_put(&n->locals, l->id, l);
 	return l;
 }
@@ -100,6 +101,15 @@ static void unwatch(struct local *l)
 	l->unheard = false;
 }
 
+static void count_as_member(struct local *l, int by)
+{
+	for (size_t i = 0; i < l->rec.endpoints.n; i++) {
+		struct str network = l->rec.endpoints.v[i].network_id;
+
+		map_count_set(&l->n->members, network, map_count(&l->n->members, network) + (size_t)by);
+	}
+}
+
 static void local_free(struct local *l)
 {
 	unwatch(l);
@@ -109,6 +119,8 @@ static void local_free(struct local *l)
 	loop_cancel(&l->n->loop, &l->pause_timer);
 	loop_cancel(&l->n->loop, &l->connect_timer);
 	start_attaches_close(l);
+	count_as_member(l, -1);
+	list_remove(&l->not_running);
 	map_del(&l->n->locals, l->id);
 	arena_release(&l->rec_arena);
 	arena_release(&l->arena);
@@ -127,8 +139,11 @@ int record_read(struct local *l, struct view_txn *t)
 		log_failed("a container's record cannot be read", &e, L("id", l->id));
 	if (found == 1) {
 		l->n->watchdog.dirty |= l->phase != IDLE && container_is_replaceable(&l->rec) != container_is_replaceable(&c);
+		l->n->may_probe |= c.task.probe_port != 0;
+		count_as_member(l, -1);
 		arena_release(&l->rec_arena);
 		rec_copy(&l->rec_arena, container_fields, &l->rec, &c);
+		count_as_member(l, 1);
 	}
 	return found;
 }
@@ -189,6 +204,8 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 		.oom_killed = ev->oom_killed || l->evicted.limit, .error = eviction_reason(&a, l), .overdue = l->overdue, .unseen = !seen, .finished = ev->time };
 
 	l->phase = ENDING;
+	list_remove(&l->not_running);
+	list_add_tail(&l->n->not_running, &l->not_running);
 	loop_cancel(&l->n->loop, &l->stop_timer);
 	l->n->ports_dirty = l->n->ports_dirty || l->rec.ports.n;
 	log_debug("container ended", L("id", l->id), L("exit_code", ev->exit_code));
@@ -610,7 +627,7 @@ void life_scan(struct node_role *n)
 	struct str key, val;
 	struct err e;
 	struct pairs work = { 0 };                    /* container, and what its key says */
-	void *each;
+	struct list *pos, *tmp;
 
 	if (!n->registered || view_begin(n->view, &t, &e))
 		return;
@@ -632,9 +649,11 @@ void life_scan(struct node_role *n)
 	door_prepare(n, &t);
 	net_remotes(n, &t);
 	/* Containers at rest, and those whose exit is recorded and needs nothing more. */
-	for (size_t at = 0; map_next(&n->locals, &at, &key, &each);) {
-		struct local *l = each;
+	list_each(pos, tmp, &n->not_running) {
+		struct local *l = LOCAL_OF(pos, not_running);
 
+		if (l->phase == RUNNING)
+			list_remove(pos);
 		if (l->phase == RUNNING || l->in_flight || l->unpack.busy || !at_rest(l))
 			continue;
 		if ((l->unpack.done || l->unpack.failure.code) && str_eq(node_of(&a, l, &t), n->id))

@@ -472,6 +472,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 	n->joined = strcmp(argv[11], "1") == 0;
 	n->usage.days = (int)strtol(argv[12], NULL, 10);
 	n->name = str_of(argv[13]);
+	list_init(&n->not_running);
 	list_init(&n->reports);
 	list_init(&n->limits);
 	list_init(&n->fetches);

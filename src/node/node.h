@@ -35,6 +35,9 @@ struct node_role {
 	struct image_host *images;
 	struct map      locals;                       /* container id -> struct local */
 	size_t          attaches;                     /* of all of them */
+	struct list     not_running;                  /* those of them that a scan may have to free; also some that have begun to run */
+	struct map      members;                      /* network id -> how many of them are in it */
+	bool            may_probe;                    /* one of them may be a task whose port is awaited */
 	struct arena    far_arena;
 	struct overlay_port *far_ports;               /* published by containers of other nodes; in far_arena */
 	size_t          far_n;
@@ -124,6 +127,7 @@ struct lingering { int64_t since_ms, next_ms; };         /* monotonic; node/ling
 /* A container as this process knows it. Everything of it can be found again by looking: at the state, at the shims. */
 struct local {
 	struct node_role *n;
+	struct list    not_running;                   /* in the node's list */
 	struct arena   arena;                         /* id, account; for as long as it lives */
 	struct arena   rec_arena;                     /* rec */
 	struct container rec;                         /* as last read */

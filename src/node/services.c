@@ -122,7 +122,11 @@ static void probe(struct node_role *n, struct view_txn *t)
 	int64_t now = clock_mono_ms(), pause_ms = INT64_MAX;
 	struct local *l;
 
+	if (!n->may_probe)
+		return;
+	n->may_probe = false;
 	for (size_t at = 0; (l = map_next_value(&n->locals, &at));) {
+		n->may_probe |= l->rec.task.probe_port != 0;
 		if (l->phase != RUNNING || !l->rec.task.probe_port || !is_awaited(t, l))
 			continue;
 		pause_ms = MIN(pause_ms, (clock_wall_ns() - l->started_ns) / 1000000 / 8);

@@ -228,18 +228,6 @@ int net_ensure(struct node_role *n, struct view_txn *t, struct str account, stru
 	return rc;
 }
 
-/* Only as far as it tells whether they are many. */
-static size_t containers_in(const struct node_role *n, struct str network)
-{
-	size_t count = 0;
-	struct str id;
-	void *each;
-
-	for (size_t at = 0; n->locals.n > LEAF_AFTER && count <= LEAF_AFTER && map_next(&n->locals, &at, &id, &each);)
-		count += container_endpoint(&((struct local *)each)->rec, network) != NULL;
-	return count;
-}
-
 int net_prepare(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e)
 {
 	bool found, self;
@@ -249,7 +237,7 @@ int net_prepare(struct node_role *n, struct view_txn *t, const struct container 
 			return -1;
 		if (!found)
 			return err_set(e, ENOENT, "network %.*s not found", STR_ARG(c->endpoints.v[i].network));
-		if (overlay_bridge_choose(n->overlay, c->endpoints.v[i].network_id, containers_in(n, c->endpoints.v[i].network_id), e))
+		if (overlay_bridge_choose(n->overlay, c->endpoints.v[i].network_id, map_count(&n->members, c->endpoints.v[i].network_id), e))
 			return -1;
 	}
 	return 0;
