@@ -20,6 +20,7 @@
 #include "node/interrupted.h"
 #include "node/lease.h"
 #include "node/net/net.h"
+#include "node/pool.h"
 #include "node/recover.h"
 #include "node/net/remotes.h"
 #include "node/report.h"
@@ -292,6 +293,7 @@ static void take_event(struct local *l, const struct runtime_event *ev)
 		start_attaches_late(l);
 		guest_sockets_link(l);
 		report_send(l->n, l, &r);
+		pool_started(l->n);
 		if (l->n->stopping)                   /* it was on its way when all were stopped */
 			stop_begin(l, stop_all_grace(l));
 		break;

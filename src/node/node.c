@@ -482,6 +482,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 		log_warn("there is no /dev/fuse: in /proc containers see the memory and CPUs of the machine", L("error", strerror(errno)));
 	if (runtime_open(&n->rt, n->data_path, n->run_path, argv[4], e))
 		return -1;
+	n->rt.net_attach = net_attach;
 	n->rt.share_client = share_client_main;
 	n->worker = data_dir_is_workers(n->rt.data);
 	if (apparmor_load(e))

@@ -34,7 +34,6 @@ struct node_role {
 	struct overlay *overlay;
 	struct image_host *images;
 	struct map      locals;                       /* container id -> struct local */
-	size_t          attaches;                     /* of all of them */
 	struct list     not_running;                  /* those of them that a scan may have to free; also some that have begun to run */
 	struct map      members;                      /* network id -> how many of them are in it */
 	bool            may_probe;                    /* one of them may be a task whose port is awaited */

@@ -46,6 +46,12 @@ static int at_hand(const struct node_role *n)
 	return count;
 }
 
+void pool_started(struct node_role *n)
+{
+	if (!at_hand(n))
+		loop_after(&n->loop, &n->pool_timer, 0);
+}
+
 int pool_take(struct node_role *n)
 {
 	struct err e;

@@ -11,12 +11,12 @@
 #include "model/grant.h"
 #include "node/cpusets.h"
 #include "node/image/fetch.h"
+#include "node/handover.h"
 #include "node/interrupted.h"
 #include "node/net/sync.h"
 #include "node/start_steps.h"
 #include "node/life.h"
 #include "node/net/net.h"
-#include "node/pool.h"
 #include "node/net/remotes.h"
 #include "node/report.h"
 #include "node/snapshots.h"
@@ -29,7 +29,6 @@
 
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #define IMAGE_AGAIN_MS 30000                          /* who has the image may be away for long */
@@ -38,7 +37,6 @@ void start_attach_close(struct pending_attach *p)
 {
 	loop_remove(&p->l->n->loop, &p->watch);
 	list_remove(&p->link);
-	p->l->n->attaches--;
 	close(p->attach.fd);
 	arena_release(&p->arena);
 	free(p);
@@ -75,39 +73,6 @@ void start_failed(struct local *l, int code, int exit_code, struct str sentence)
 	l->n->ports_dirty = l->n->ports_dirty || l->rec.ports.n;
 	log_info("container did not start", L("id", l->id), L("why", sentence));
 	report_send(l->n, l, &r);
-}
-
-static size_t attaches_of(struct local *l, struct runtime_attach attaches[ATTACHES_MAX])
-{
-	struct list *pos, *tmp;
-	size_t k = 0;
-
-	list_each(pos, tmp, &l->attaches)
-		if (k < ATTACHES_MAX)
-			attaches[k++] = list_entry(pos, struct pending_attach, link)->attach;
-	return k;
-}
-
-/* In the forked child: nothing of the parent's loop may be touched. */
-static _Noreturn void start_child(struct local *l, const struct runtime_spec *s, int report, int order)
-{
-	struct node_role *n = l->n;
-	struct runtime_attach attaches[ATTACHES_MAX];
-	struct net_call call = { n->overlay, &l->rec };
-	struct list *pos, *tmp;
-	size_t at = 0, own = attaches_of(l, attaches);
-	struct str key;
-	void *val;
-
-	while (n->attaches > own && map_next(&n->locals, &at, &key, &val)) /* clients of others would wait for the end of this start, too */
-		if (val != l)
-			list_each(pos, tmp, &((struct local *)val)->attaches)
-				close(list_entry(pos, struct pending_attach, link)->attach.fd);
-	n->rt.net_attach = net_attach;
-	n->rt.net_ctx = &call;
-	if (zygote_serve(order, &n->rt, s))
-		_exit(0);
-	runtime_start(&n->rt, s, attaches, own, report);
 }
 
 /* The soft limit is the hard one, as with Docker 28, up to a million: some programs loop over all possible descriptors. */
@@ -159,6 +124,7 @@ static int start_prepare(struct local *l, struct view_txn *t, struct arena *a, s
 	cpusets_assign(n, a, c, s);
 	if (spec_join(n, t, a, c, s, e) || net_prepare(n, t, c, e) || firewall_prepare(n, t, c, e))   /* its directories are made by the child: the disk may take long */
 		return -1;
+	s->net_plan = net_plan(n, a, c);
 	for (size_t i = 0; i < c->ports.n; i++) {
 		const struct published_port *p = &c->ports.v[i];
 		struct str on[2];
@@ -189,10 +155,7 @@ void start_begin(struct local *l, struct view_txn *t)
 	auto_arena a = ARENA_INIT;
 	struct runtime_spec s;
 	struct err e;
-	int fds[2];
-	struct runtime_attach attaches[ATTACHES_MAX];
-	auto_fd order = -1;
-	pid_t pid;
+	int report;
 
 	interrupted_forget(l->id);
 	if (snapshots_busy(l->id) || start_order_waits(l, t) || shares_start_waits(l, t))
@@ -239,20 +202,11 @@ void start_begin(struct local *l, struct view_txn *t)
 		l->n->ports_dirty = true;
 		life_ports(l->n);
 	}
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, fds)) {
-		start_failed(l, errno, 128, STR("the node has no descriptors left; try again later"));
+	report = handover(l, &s, &e);
+	if (report < 0) {
+		start_failed(l, e.code, 128, str_of(e.msg));
 		return;
 	}
-	order = zygote_order(pool_take(l->n), &s, attaches, attaches_of(l, attaches), fds[1]);
-	pid = fork();
-	if (pid == 0)
-		start_child(l, &s, fds[1], order);
-	close(fds[1]);
-	if (pid < 0 && order < 0) {                   /* a zygote reports by itself how far it comes alone */
-		close(fds[0]);
-		start_failed(l, EAGAIN, 128, STR("the node cannot start another process; try again later"));
-		return;
-	}
-	start_attaches_close(l);                            /* the child has them */
-	life_watch(l, fds[0]);
+	start_attaches_close(l);                      /* the child has them */
+	life_watch(l, report);
 }

@@ -95,7 +95,6 @@ static int attach_later(struct local *l, const struct attach_opts *o, int fd, st
 	p->watch = (struct loop_watch){ .fd = fd, .ready = waiting_gone };
 	p->attach.opts = (struct attach_opts){ o->stdin_, o->stdout_, o->stderr_, arena_str(&p->arena, o->detach_keys) };
 	list_add_tail(&l->attaches, &p->link);
-	l->n->attaches++;
 	if (loop_add(&l->n->loop, &p->watch, 0, e) == 0) /* EPOLLHUP comes unasked */
 		return 0;
 	start_attach_close(p);

@@ -1,5 +1,6 @@
 /* The path of a container's start: one send makes the veth pair in both namespaces, its port flags and its forwarding
  * entry, one adds the sender's element, one sets up the container's side. */
+#include "overlay/attach.h"
 #include "base/fd.h"
 #include "base/rand.h"
 #include "os/net/netns.h"
@@ -13,29 +14,39 @@
 
 #define CARRIER_MS 100
 
+static int namespace_open(int at, const char *netns_dir, struct str id, struct err *e)
+{
+	auto_fd dir = openat(at, netns_dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	char name[128];
+
+	if (dir < 0)
+		return err_sys(e, "open %s", netns_dir);
+	snprintf(name, sizeof name, "%.*s", STR_ARG(id));
+	return netns_open(dir, name, e);
+}
+
 int net_open(const struct overlay *o, struct str id, struct err *e)
 {
 	char path[512];
-	int dir, fd;
 
 	snprintf(path, sizeof path, "%s/netns", o->run_dir);
-	dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (dir < 0)
-		return err_sys(e, "open %s", path);
-	snprintf(path, sizeof path, "%.*s", STR_ARG(id));
-	fd = netns_open(dir, path, e);
-	fd_close(&dir);
-	return fd;
+	return namespace_open(AT_FDCWD, path, id, e);
 }
 
-static int network_side(struct overlay *o, const struct overlay_endpoint *ep, int network, int netns, struct netlink *nl,
+struct overlay_link overlay_link_plan(struct overlay *o, struct str network)
+{
+	const struct net *known = net_get(o, network);
+
+	return (struct overlay_link){ .leaf = known ? known->leaf : 0, .mtu = net_container_mtu(o, known, o->tunnel.reserved),
+		.isolated = known && known->want.isolated, .fast = known && known->fast };
+}
+
+static int network_side(const struct overlay_link *link, const struct overlay_endpoint *ep, int network, int netns, struct netlink *nl,
                         int *port_index, struct err *e)
 {
-	const struct net *known = net_get(o, ep->network);
-	int leaf = known ? known->leaf : 0;
-	const struct bridge_port port = { .mcast_flood = true, .bcast_flood = true, .isolated = leaf || (known && known->want.isolated),
+	int leaf = link->leaf, mtu = link->mtu;
+	const struct bridge_port port = { .mcast_flood = true, .bcast_flood = true, .isolated = leaf || link->isolated,
 		.hairpin = ep->hairpin };
-	int mtu = net_container_mtu(o, known, o->tunnel.reserved);
 	/* Chosen here, so that the messages after the first can name it: above what the kernel gives out by itself. */
 	int index = (int)(OVERLAY_PORT_INDEX + rand_u64() % 0x7fe00000);
 	auto_nft n = NFT_INIT;
@@ -57,7 +68,8 @@ static int network_side(struct overlay *o, const struct overlay_endpoint *ep, in
 	}
 	if (netlink_commit(nl, e) || nft_open(&n, network, e))
 		return e->code != EXFULL ? -1 : err_set(e, ENOSPC, "a bridge has no more ports on this node; try again, or use another network or node");
-	fast_path_add_port(known, nl, index);
+	if (link->fast)
+		fast_path_add_port(nl, index);
 	nft_table_use(&n, NFT_BRIDGE, OVERLAY_NET_TABLE); /* after the link: overlay_sync removes elements without one */
 	rules_sender(&key, name, ep->mac, ep->ip.ip);
 	nft_elem(&n, RULES_SENDERS, &key, NULL);
@@ -134,17 +146,25 @@ static int container_side(const struct overlay_endpoint *ep, int netns, struct e
 	return ep->ip6.ip.family && addr_wait(&nl, index, ep->ip6.ip, CARRIER_MS, e) < 0 ? -1 : 0;
 }
 
-int overlay_attach(struct overlay *o, const struct overlay_endpoint *ep, int netns, struct err *e)
+int overlay_link_make(int run_dir, const struct overlay_link *link, const struct overlay_endpoint *ep, int netns, struct err *e)
 {
-	auto_fd network = net_open(o, ep->network, e);
+	auto_fd network = namespace_open(run_dir, "netns", ep->network, e);
 	auto_netlink nl = NETLINK_INIT;
 	int port;
 
-	if (network < 0 || network_side(o, ep, network, netns, &nl, &port, e) || container_side(ep, netns, e) ||
+	if (network < 0 || network_side(link, ep, network, netns, &nl, &port, e) || container_side(ep, netns, e) ||
 	    link_wait(&nl, port, CARRIER_MS, e) < 0 ||
 	    link_wait(&nl, OVERLAY_BRIDGE_INDEX, CARRIER_MS, e) < 0)  /* without ports a bridge has no carrier, either */
 		return err_wrap(e, "connect to network %.12s", ep->network.n ? ep->network.p : "");
 	return 0;
+}
+
+int overlay_attach(struct overlay *o, const struct overlay_endpoint *ep, int netns, struct err *e)
+{
+	struct overlay_link link = overlay_link_plan(o, ep->network);
+	auto_fd run_dir = open(o->run_dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+	return run_dir < 0 ? err_sys(e, "open %s", o->run_dir) : overlay_link_make(run_dir, &link, ep, netns, e);
 }
 
 int overlay_loopback(int netns, struct err *e)

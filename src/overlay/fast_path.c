@@ -253,10 +253,8 @@ void fast_path_ensure(struct overlay *o, struct net *n)
 		log_failed("networks run without the flow cache and without shares", &e);
 }
 
-void fast_path_add_port(const struct net *n, struct netlink *nl, int index)
+void fast_path_add_port(struct netlink *nl, int index)
 {
-	if (!n || !n->fast)
-		return;
 	tc_hooks_add(nl, index);
 	netlink_commit(nl, NULL);
 }

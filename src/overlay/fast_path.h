@@ -13,8 +13,8 @@ struct net;
 /* Once the network has its uplink. Again with each repair. The first failure is logged. */
 void fast_path_ensure(struct overlay *o, struct net *n);
 
-/* A new port. `nl` is in the network's namespace and has nothing queued. */
-void fast_path_add_port(const struct net *n, struct netlink *nl, int index);
+/* A new port of a network that has it. `nl` is in that namespace and has nothing queued. */
+void fast_path_add_port(struct netlink *nl, int index);
 
 /* Now and then: the node's links come, go and change. */
 void fast_path_repair(struct overlay *o);

@@ -19,7 +19,6 @@ enum birth_kind {
 	BIRTH_LISTENER,                               /* from init or exec: descriptor of the calls that procview.h answers */
 	BIRTH_FAILED,                                 /* `code` errno, `exit_code`, sentence */
 	BIRTH_TAKEN,                                  /* from a zygote: the order is its own now */
-	BIRTH_NETWORK,                                /* from a zygote: wire this namespace of process `code`; answer GO or FAILED */
 };
 
 struct birth_msg {

@@ -1,7 +1,7 @@
 /* Running containers: what node/node.c calls. The order of a start:
  *
- *     node: fork -> operation child: runtime_start(rt, spec, attaches, report)      (does not return)
- *           the child prepares cgroup, namespaces and root file system, clones init, reports and becomes the shim;
+ *     node: zygote_order(zygote, spec, attaches, report), or else fork -> runtime_start()
+ *           that process, the operation child, prepares cgroup, namespaces and root file system, clones init, reports and becomes the shim;
  *     node: reads struct runtime_event from the other end of `report` (SOCK_SEQPACKET): EVENT_STARTED or EVENT_FAILED,
  *           later EVENT_EXEC_EXIT and EVENT_EXIT. After EVENT_EXIT was recorded: SHIM_ACK; then the shim ends.
  *     a node that was restarted: shim_list() names the live shims, shim_connect() and SHIM_WATCH give the same events;
@@ -34,10 +34,9 @@ struct runtime {
 	pid_t owner;                                  /* who opened this: a birth dies with it until the shim can be found by its socket */
 	int nursery;                                  /* what forks zygotes; -1: none yet */
 	bool quotas;                                  /* the data directory lies where project quotas are on */
-	/* Wire the new network namespace of a container (mode own). Called in the operation child as root, with the namespace
-	 * and init's pid, while init waits. NULL: only loopback. */
-	int (*net_attach)(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e);
-	void *net_ctx;
+	/* Wire the new network namespace of a container (mode own). Called in the operation child as root, while init waits; that has
+	 * nothing of the node but `rt` and the spec. NULL: only loopback. */
+	int (*net_attach)(const struct runtime *rt, const struct runtime_spec *s, int netns, struct err *e);
 	void (*share_client)(struct runtime *rt, struct str call, int fuse); /* serves a MOUNT_SERVED, in a process of its own */
 };
 
@@ -132,6 +131,7 @@ struct runtime_spec {
 	struct str  etc_hosts, etc_resolv, etc_hostname; /* file contents; "" mounts none */
 	struct str  vm_config;                        /* of a VM: the content of VM_CONFIG_PATH */
 	uint32_t    net;                              /* enum runtime_net */
+	struct str  net_plan;                         /* NET_OWN: for runtime.net_attach */
 	int64_t     net_pid;                          /* NET_JOIN: init of the other container */
 	bool        pid_host, ipc_host, uts_host, cgroup_host;
 	bool        no_shm;                           /* --ipc none: no /dev/shm */
@@ -175,12 +175,11 @@ int  nursery_open(struct runtime *rt, struct err *e);  /* single-threaded, early
 /* Returns what an order goes to; its end ends an idle zygote, and that of one that could not be made ends by itself. A zygote knows nothing of
  * any container. Does not wait for the fork. */
 int  zygote_new(struct runtime *rt, struct err *e);
-/* Sends a start without waiting, so that the zygote works while the caller forks. Takes `zygote` (-1 is fine). Returns the socket for
- * zygote_serve(), or -1 when nothing was sent. */
+/* Sends a start without waiting. Takes `zygote` (-1 is fine). Returns the socket for zygote_took(), or -1 when nothing was sent. */
 int  zygote_order(int zygote, const struct runtime_spec *s, const struct runtime_attach *attaches, size_t n, int report);
-/* In a freshly forked child, instead of runtime_start(): true when the zygote took the order and the network (rt->net_attach, called here) is
- * wired; false when nothing happened. Takes `order` (-1 is fine). */
-bool zygote_serve(int order, struct runtime *rt, const struct runtime_spec *s);
+#define ZYGOTE_TAKE_MS 5000                           /* a zygote may be making its control group still */
+/* Once `order` is readable, or after ZYGOTE_TAKE_MS. False: nothing has happened, and nothing will. Does not wait. Takes `order` (-1 is fine). */
+bool zygote_took(int order);
 void zygote_clean(struct runtime *rt);                /* the control groups of those that were killed */
 
 enum event_kind { EVENT_STARTED = 1, EVENT_FAILED, EVENT_EXIT, EVENT_EXEC_EXIT,

@@ -288,7 +288,7 @@ static int attach_network(struct birth *b, struct err *e)
 	if (b->s->net != NET_OWN || !b->rt->net_attach)
 		return 0;
 	net = ns_open(b->pid, "net", e);
-	if (net < 0 || b->rt->net_attach(b->rt->net_ctx, b->s, net, b->pid, e))
+	if (net < 0 || b->rt->net_attach(b->rt, b->s, net, e))
 		return err_wrap(e, "network");
 	return 0;
 }
@@ -554,9 +554,7 @@ void start_at(struct arena *a, struct runtime *rt, const struct runtime_spec *s,
 	keep[k++] = rt->run;
 	for (int i = 0; i < CGROUP_KINDS; i++)
 		keep[k++] = rt->cgroups.parent[i];
-	/* The network callback may need descriptors of the node: they are closed after it. */
-	if (!rt->net_attach)
-		fd_close_others(keep, k);
+	fd_close_others(keep, k);
 	proc_set_name("triton-shim");
 	umask(022);
 	setsid();

@@ -1,7 +1,7 @@
 /* Zygotes: see runtime/runtime.h. With control groups of version 1 one waits with its agent in a group "spare-<pid>", which an order (a spec,
  * and descriptors) makes the container's; the zygote becomes its operation child. It knows the node as it was when the nursery was
- * opened, so what depends on today's networks is asked of the process that sent the order. Where a zygote cannot help, that process starts
- * the container itself, as if there were none. */
+ * opened, so the spec has all that depends on today's networks. Where a zygote cannot help, the node forks a child that starts the
+ * container, as if there were none. */
 #include "runtime/held.h"
 #include "base/buf.h"
 #include "codec/rec.h"
@@ -9,7 +9,6 @@
 #include "os/proc.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +17,6 @@
 #include <sys/stat.h>
 
 #define ORDER_MAX (128 << 10)                         /* longer ones are started without a zygote */
-#define TAKE_MS   5000                                /* a zygote may be making its control group still */
 #define SPARE     "spare-"
 
 struct order {
@@ -32,21 +30,6 @@ static const struct field order_fields[] = {
 };
 
 /* --- the zygote ------------------------------------------------------------------------------------- */
-
-/* net_attach of a zygote: whoever sent the order does it. */
-static int network_asked(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e)
-{
-	int *sock = ctx, got;
-	struct birth_msg m = { .kind = BIRTH_NETWORK, .code = pid };
-
-	(void)s;
-	if (birth_send(*sock, &m, &netns, 1, e) || (got = birth_recv(*sock, &m, NULL, NULL, e)) < 0)
-		return -1;
-	fd_close(sock);
-	if (got == 0)
-		return err_set(e, EPIPE, "the starting process ended");
-	return m.kind == BIRTH_GO ? 0 : err_set(e, m.code, "%s", m.text);
-}
 
 /* The descriptors of an order: to its sender, the report, one for each attach. */
 static void obey(struct runtime *rt, struct str rec, int *fds, size_t nfds, const struct birthplace *place)
@@ -63,8 +46,6 @@ static void obey(struct runtime *rt, struct str rec, int *fds, size_t nfds, cons
 		attaches[i] = (struct runtime_attach){ o.attaches.v[i], fds[i + 2] };
 	if (birth_send(fds[0], &(struct birth_msg){ .kind = BIRTH_TAKEN }, NULL, 0, NULL))
 		return;
-	rt->net_attach = network_asked;
-	rt->net_ctx = &fds[0];
 	start_at(&a, rt, &o.spec, attaches, o.attaches.n, fds[1], place);
 }
 
@@ -142,7 +123,7 @@ static _Noreturn void nursery_main(struct runtime *rt, int sock)
 
 int nursery_open(struct runtime *rt, struct err *e)
 {
-	struct timeval limit = { .tv_sec = TAKE_MS / 1000 };
+	struct timeval limit = { .tv_sec = ZYGOTE_TAKE_MS / 1000 };
 	int pair[2];
 	pid_t pid;
 
@@ -192,37 +173,16 @@ void zygote_clean(struct runtime *rt)
 
 /* --- who sends the order ---------------------------------------------------------------------------- */
 
-/* Until the zygote closes its end: it needs nothing more, or it is dead, which the report's reader sees as well. One that says nothing for
- * TAKE_MS is not waited for, and can take nothing any more. */
-bool zygote_serve(int order, struct runtime *rt, const struct runtime_spec *s)
+/* After the shutdown a zygote cannot say that it takes the order, so it does not. */
+bool zygote_took(int order)
 {
 	auto_fd sock = order;
-	bool taken = false;
+	struct birth_msg m;
 
 	if (sock < 0)
 		return false;
-	if (poll(&(struct pollfd){ .fd = sock, .events = POLLIN }, 1, TAKE_MS) == 0)
-		shutdown(sock, SHUT_RD);
-	for (;;) {
-		struct birth_msg m, answer = { .kind = BIRTH_GO };
-		struct err e = { 0 };
-		size_t nfds = 1;
-		int netns = -1;
-
-		if (birth_recv(sock, &m, &netns, &nfds, NULL) <= 0)
-			return taken;
-		if (m.kind == BIRTH_TAKEN)
-			taken = true;
-		if (m.kind != BIRTH_NETWORK || nfds != 1)
-			continue;
-		if (rt->net_attach && rt->net_attach(rt->net_ctx, s, netns, m.code, &e)) {
-			answer = (struct birth_msg){ .kind = BIRTH_FAILED, .code = e.code };
-			snprintf(answer.text, sizeof answer.text, "%s", e.msg);
-		}
-		close(netns);
-		if (birth_send(sock, &answer, NULL, 0, NULL))
-			return taken;
-	}
+	shutdown(sock, SHUT_RD);
+	return birth_recv(sock, &m, NULL, NULL, NULL) == 1 && m.kind == BIRTH_TAKEN;
 }
 
 int zygote_order(int zygote, const struct runtime_spec *s, const struct runtime_attach *attaches, size_t n, int report)

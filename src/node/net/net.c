@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/version.h"
+#include "codec/rec.h"
 #include "ipc/rundir.h"
 #include "node/net/sync.h"
 #include "node/net/door.h"
@@ -13,6 +14,7 @@
 #include "model/ifname.h"
 #include "os/fd.h"
 #include "os/machine.h"
+#include "overlay/attach.h"
 #include "overlay/leaf.h"
 #include "overlay/nat_ports.h"
 
@@ -269,13 +271,44 @@ static int redirect_resolver(const struct container *c, int netns, struct err *e
 	return 0;
 }
 
-/* In the operation child, while init waits. */
-int net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e)
-{
-	const struct net_call *call = ctx;
-	const struct container *c = call->c;
+/* What runtime_spec.net_plan holds. */
+struct net_plan {
+	struct container container;                   /* only what its links depend on */
+	LIST_OF(struct overlay_link) links;           /* one for each endpoint */
+};
 
-	(void)pid;
+static const struct field overlay_link_fields[] = {
+	FIELD(1, overlay_link, leaf, "leaf", 0),
+	FIELD(2, overlay_link, mtu, "mtu", 0),
+	FIELD(3, overlay_link, isolated, "isolated", 0),
+	FIELD(4, overlay_link, fast, "fast", 0),
+	FIELD_END
+};
+
+static const struct field net_plan_fields[] = {
+	FIELD_OBJ(1, net_plan, container, "container", 0, container_fields),
+	FIELD_LIST(2, net_plan, links, "links", 0, overlay_link_fields, struct overlay_link),
+	FIELD_END
+};
+
+struct str net_plan(struct node_role *n, struct arena *a, const struct container *c)
+{
+	struct net_plan plan = { .container = { .endpoints = c->endpoints, .own = c->own, .task.id = c->task.id, .vm.machine = c->vm.machine } };
+
+	for (size_t i = 0; i < c->endpoints.n; i++)
+		ARENA_APPEND(a, &plan.links, overlay_link_plan(n->overlay, c->endpoints.v[i].network_id));
+	return rec_encode_arena(a, net_plan_fields, &plan);
+}
+
+/* In the operation child, while init waits. */
+int net_attach(const struct runtime *rt, const struct runtime_spec *s, int netns, struct err *e)
+{
+	auto_arena a = ARENA_INIT;
+	struct net_plan plan = { 0 };
+	const struct container *c = &plan.container;
+
+	if (rec_decode(&a, s->net_plan, net_plan_fields, &plan, e))
+		return -1;
 	if (c->endpoints.n == 0)
 		return overlay_loopback(netns, e);
 	for (size_t i = 0; i < c->endpoints.n; i++) {
@@ -284,7 +317,7 @@ int net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, st
 
 		if (plan_endpoint(c, &c->endpoints.v[i], ifname, &ep, e))
 			return -1;
-		if (overlay_attach(call->overlay, &ep, netns, e))
+		if (overlay_link_make(rt->run, &plan.links.v[i], &ep, netns, e))
 			return err_wrap(e, "network %.*s", STR_ARG(c->endpoints.v[i].network));
 	}
 	if (container_is_vm(c))

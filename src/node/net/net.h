@@ -10,12 +10,12 @@ void net_gone(struct node_role *n, struct str id);                /* it was remo
 size_t net_ports_of(const struct container *c, struct overlay_port *o, size_t i); /* of its port `i`: two at most */
 bool net_ports_later(struct local *l);                /* before a start: a random port is in use here, and the leader is asked for another */
 int  net_prepare(struct node_role *n, struct view_txn *t, const struct container *c, struct err *e);
-int  net_attach(void *ctx, const struct runtime_spec *s, int netns, pid_t pid, struct err *e); /* ctx: struct net_call */
+struct str net_plan(struct node_role *n, struct arena *a, const struct container *c); /* after net_prepare(): all that net_attach() needs */
+int  net_attach(const struct runtime *rt, const struct runtime_spec *s, int netns, struct err *e);
 /* In a child, after net_prepare(): the links of a running container become what its record says. `failed`: the number of the endpoint that could not be
  * joined; of none of them, if it was something else. */
 int  net_change(struct node_role *n, const struct container *c, int netns, size_t *failed, struct err *e);
 void net_sweep(struct node_role *n, struct view_txn *t);          /* networks that the state does not have any more */
-struct net_call { struct overlay *overlay; const struct container *c; };
 void life_ports(struct node_role *n);                 /* published ports of all running containers, if they changed */
 void life_networks_to_dns(struct node_role *n);
 void net_flows(struct loop_timer *t);                 /* n->flows_timer */

@@ -71,22 +71,18 @@ static pid_t new_zygote(struct box *b, int *sock)
 	return another_zygote(b, sock);
 }
 
-/* In a child, as the node does it: 1 when the zygote took the order. */
+/* As the node does it: true when the zygote took the order. */
 static bool order(struct box *b, int zygote, const struct runtime_attach *at, size_t n)
 {
-	int pair[2], status = 0;
-	pid_t child;
+	int pair[2], sock;
 
 	REQUIRE(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) == 0);
-	child = fork();
-	REQUIRE(child >= 0);
-	if (child == 0)
-		_exit(zygote_serve(zygote_order(zygote, &b->spec, at, n, pair[1]), &b->rt, &b->spec));
+	sock = zygote_order(zygote, &b->spec, at, n, pair[1]);
 	close(pair[1]);
-	close(zygote);
 	b->report = pair[0];
-	REQUIRE(waitpid(child, &status, 0) == child);
-	return WIFEXITED(status) && WEXITSTATUS(status) == 1;
+	if (sock >= 0)
+		fd_readable(sock, ZYGOTE_TAKE_MS);
+	return zygote_took(sock);
 }
 
 TEST(zygote_becomes_a_container)
