@@ -1,7 +1,11 @@
 #include "os/bpf.h"
 
+#include "base/fd.h"
+
 #include <assert.h>
+#include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -51,6 +55,11 @@ void bpf_load(struct bpf_program *p, int size, enum bpf_reg to, enum bpf_reg bas
 void bpf_store(struct bpf_program *p, int size, enum bpf_reg base, int offset, enum bpf_reg from)
 {
 	emit(p, BPF_STX | BPF_MEM | size, base, from, offset, 0);
+}
+
+void bpf_atomic(struct bpf_program *p, int op, enum bpf_reg base, int offset, enum bpf_reg from)
+{
+	emit(p, BPF_STX | BPF_ATOMIC | BPF_DW, base, from, offset, op);
 }
 
 void bpf_call(struct bpf_program *p, enum bpf_func_id helper)
@@ -123,4 +132,55 @@ int bpf_map_set(int map, const void *key, const void *value, struct err *e)
 	if (syscall(SYS_bpf, BPF_MAP_UPDATE_ELEM, &attr, sizeof attr))
 		return err_sys(e, "write to a BPF map");
 	return 0;
+}
+
+int bpf_map_delete(int map, const void *key, struct err *e)
+{
+	union bpf_attr attr = { 0 };
+
+	attr.map_fd = (uint32_t)map;
+	attr.key = (uintptr_t)key;
+	if (syscall(SYS_bpf, BPF_MAP_DELETE_ELEM, &attr, sizeof attr) && errno != ENOENT)
+		return err_sys(e, "delete from a BPF map");
+	return 0;
+}
+
+int bpf_map_clear(int map, struct err *e)
+{
+	union bpf_attr attr = { 0 };
+	char first[64];
+
+	attr.map_fd = (uint32_t)map;
+	attr.next_key = (uintptr_t)first;
+	while (syscall(SYS_bpf, BPF_MAP_GET_NEXT_KEY, &attr, sizeof attr) == 0)
+		if (bpf_map_delete(map, first, e))
+			return -1;
+	return errno == ENOENT ? 0 : err_sys(e, "read a BPF map");
+}
+
+static struct bpf_map_info map_info(int map)
+{
+	struct bpf_map_info info = { 0 };
+	union bpf_attr attr = { 0 };
+
+	attr.info.bpf_fd = (uint32_t)map;
+	attr.info.info_len = sizeof info;
+	attr.info.info = (uintptr_t)&info;
+	syscall(SYS_bpf, BPF_OBJ_GET_INFO_BY_FD, &attr, sizeof attr);
+	return info;
+}
+
+uint32_t bpf_map_id(int map)
+{
+	return map_info(map).id;
+}
+
+int bpf_map_reopen(uint32_t id, const char *name)
+{
+	union bpf_attr attr = { 0 };
+	auto_fd map = -1;
+
+	attr.map_id = id;
+	map = (int)syscall(SYS_bpf, BPF_MAP_GET_FD_BY_ID, &attr, sizeof attr);
+	return map >= 0 && strcmp(map_info(map).name, name) == 0 ? fd_take(&map) : -1;
 }

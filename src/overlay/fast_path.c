@@ -5,7 +5,9 @@
 #include "os/machine.h"
 #include "os/net/netns.h"
 #include "os/tunable.h"
+#include "overlay/firewall.h"
 #include "overlay/lan.h"
+#include "overlay/short_ways.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -20,9 +22,6 @@
 /* Before this release a veth does not count packets that skip its queue, and the bill would miss
  * them. An uplink's counters are on no bill. */
 #define COUNTS_DIRECT_PACKETS (6 << 16 | 7)
-
-/* The node has a zone for each direction, so that nothing is cached between two LAN links. */
-enum { FROM_LAN = 1, FROM_UPLINK };
 
 /* From a sample, conntrack cannot follow a connection's window. It may also take an idle
  * connection for a stalled one and forget it early. A longer timeout prevents that, but also keeps
@@ -134,18 +133,24 @@ static void unload(struct tc_programs *p)
 
 static int install_node(struct overlay *o, struct err *e)
 {
+	struct short_way_zone lan = short_ways_of_node(o, SHORT_WAY_CLIENTS);
+	struct short_way_zone uplinks = short_ways_of_node(o, SHORT_WAY_SERVERS);
+	struct flow_ingress from_lan = { .zone = FROM_LAN, .mtu = o->mtu, .short_way = &lan };
+	struct flow_egress to_lan = { .zone = FROM_UPLINK, .short_way = &lan };
+	struct flow_ingress from_uplink = { .zone = FROM_UPLINK,
+		                            .mtu = o->mtu,
+		                            .short_way = &uplinks };
 	struct flow_egress to_uplink = { .zone = FROM_LAN,
 		                         .other_zone = FROM_UPLINK,
-		                         .direct = FLOW_ALL_LINKS };
+		                         .direct = FLOW_ALL_LINKS,
+		                         .short_way = &uplinks };
 
-	if (relax_node_conntrack(o, e) ||
-	    load(&o->cache, (struct flow_ingress){ .zone = FROM_LAN, .mtu = o->mtu },
-	         (struct flow_egress){ .zone = FROM_UPLINK }, &o->on_lan, e) ||
-	    load(&o->cache, (struct flow_ingress){ .zone = FROM_UPLINK, .mtu = o->mtu }, to_uplink,
-	         &o->on_uplink, e)) {
+	if (relax_node_conntrack(o, e) || load(&o->cache, from_lan, to_lan, &o->on_lan, e) ||
+	    load(&o->cache, from_uplink, to_uplink, &o->on_uplink, e)) {
 		unload(&o->on_lan);
 		return -1;
 	}
+	short_ways_update_node(o);
 	return set_lan_links(o, true, e);
 }
 
@@ -170,6 +175,7 @@ void fast_path_repair(struct overlay *o)
 		set_lan_links(o, false, NULL);
 	else if (o->on_lan.ingress)
 		set_lan_links(o, relax_conntrack(o->netns, NULL) == 0, NULL);
+	short_ways_update_node(o);
 }
 
 int fast_path_remove(struct overlay *o, struct err *e)
@@ -178,6 +184,7 @@ int fast_path_remove(struct overlay *o, struct err *e)
 
 	unload(&o->on_lan);
 	unload(&o->on_uplink);
+	short_ways_remove(o);
 	if (sysctls < 0 || set_lan_links(o, false, e))
 		return -1;
 	return tunables_restore(&(struct tunables){ sysctls, o->dir }, e);
@@ -188,25 +195,26 @@ void fast_path_close(struct overlay *o)
 	unload(&o->on_lan);
 	unload(&o->on_uplink);
 	flow_cache_close(&o->cache);
+	short_ways_close(o);
 }
 
 /* --- a network --- */
 
-static uint32_t zone_of(struct str network)
+uint32_t fast_path_zone(struct str network)
 {
 	return (uint32_t)overlay_digest(DIGEST_START, network.p, network.n);
 }
 
 uint16_t fast_path_sender(struct str network, struct mac source)
 {
-	return flow_sender(zone_of(network), source);
+	return flow_sender(fast_path_zone(network), source);
 }
 
 /* VXLAN is no veth, so it has an egress program that never skips its queue. */
-static int install_vxlan(const struct flow_cache *cache, struct netlink *nl, uint32_t zone,
-                         int ingress, struct err *e)
+static int install_vxlan(const struct flow_cache *cache, struct netlink *nl,
+                         struct short_way_zone z, int ingress, struct err *e)
 {
-	struct flow_egress out = { .zone = zone, .bridged = true };
+	struct flow_egress out = { .zone = z.zone, .bridged = true, .short_way = &z };
 	auto_fd egress = flow_cache_egress(cache, out, e);
 
 	if (egress < 0)
@@ -217,14 +225,16 @@ static int install_vxlan(const struct flow_cache *cache, struct netlink *nl, uin
 static int install_network(struct overlay *o, const struct net *n, struct err *e)
 {
 	struct flow_cache *cache = &o->cache;
-	struct flow_ingress in = { .zone = zone_of(n->want.id), .label = true };
-	struct flow_egress out = { .zone = in.zone, .bridged = true, .direct = FLOW_ALL_LINKS };
+	struct short_way_zone all = short_ways_of_network(o, n, SHORT_WAY_BOTH);
+	struct short_way_zone vxlan = short_ways_of_network(o, n, SHORT_WAY_CLIENTS);
+	struct flow_ingress in = { .zone = all.zone, .label = true, .short_way = &all };
+	struct flow_egress out = { .zone = all.zone, .bridged = true, .short_way = &all };
 	__attribute__((cleanup(unload))) struct tc_programs p = { 0 };
 	auto_netlink nl = NETLINK_INIT;
 
-	if (machine_kernel() < COUNTS_DIRECT_PACKETS)
-		out.direct = OVERLAY_UPLINK_INDEX;
-	if (flow_cache_open(cache, e) || load(cache, in, out, &p, e) ||
+	all.direct = machine_kernel() >= COUNTS_DIRECT_PACKETS;
+	out.direct = all.direct ? FLOW_ALL_LINKS : OVERLAY_UPLINK_INDEX;
+	if (flow_cache_open(cache, e) || short_ways_open(o, e) || load(cache, in, out, &p, e) ||
 	    relax_conntrack(n->netns, e) || netlink_open(&nl, n->netns, e))
 		return -1;
 	tc_hooks_add(&nl, OVERLAY_UPLINK_INDEX);
@@ -232,7 +242,7 @@ static int install_network(struct overlay *o, const struct net *n, struct err *e
 	tc_hook_set(&nl, TC_EGRESS, p.egress);
 	if (netlink_commit(&nl, e))
 		return -1;
-	return n->want.vni && o->vtep.family ? install_vxlan(cache, &nl, in.zone, p.ingress, e) : 0;
+	return n->want.vni && o->vtep.family ? install_vxlan(cache, &nl, vxlan, p.ingress, e) : 0;
 }
 
 void fast_path_ensure(struct overlay *o, struct net *n)
@@ -244,6 +254,8 @@ void fast_path_ensure(struct overlay *o, struct net *n)
 		return;
 	}
 	n->fast = install_network(o, n, &e) == 0;
+	if (n->fast)
+		short_ways_guard(o, n, net_has_firewall(n, &e) != 0, NULL);
 	if ((n->fast && (!o->cache_node || install_uplink(o, n, &e) == 0)) || o->cache_failed)
 		return;
 	o->cache_failed = true;

@@ -3,6 +3,7 @@
 #include "os/net/netns.h"
 #include "overlay/fast_path.h"
 #include "overlay/port_list.h"
+#include "overlay/short_ways.h"
 #include "overlay/state.h"
 
 #include <errno.h>
@@ -83,7 +84,7 @@ static int net_ports(struct overlay *o, struct net *n, const struct plan_ports *
 			udp = overlay_digest(digest_port(udp, p), &(bool){ net_is_remote(n, p->p.ip) }, sizeof(bool));
 	}
 	n->published.seen = 0;
-	if (h != before && net_table_ports(n, &l, before, e))
+	if (h != before && (net_table_ports(n, &l, before, e) || flow_cache_flush(&o->cache, e)))
 		return err_wrap(e, "published ports of network %.12s", n->id);
 	n->published.seen = h;
 	udp_now(o, &n->published, udp);
@@ -242,6 +243,7 @@ int nodes_apply(struct overlay *o, struct err *e)
 	if (nft_commit(&o->nft, e))
 		return err_wrap(e, "the addresses of the other nodes");
 	o->nodes_known = true;
+	short_ways_update_node(o);
 	return 0;
 }
 

@@ -2,7 +2,8 @@
 # The part `between` of test/bench/nodes: requests from a container on node 2 to one on node 1,
 # beside VXLAN built by hand. `container` is in a network without a service, which needs no
 # conntrack. `task` and `service` are a task's own address and its service's. As in network.sh,
-# client and server are the machine's own programs, so only the path differs.
+# client and server are the machine's own programs, so only the path differs. BETWEEN_KINDS picks
+# some of lasting, short and stream.
 # shellcheck disable=SC1091
 . test/bench/rounds.sh
 
@@ -87,7 +88,7 @@ between_round() { # CASE; asks for $kind on $connections
 part_between() {
 	local kind connections cases=(hand container task service)
 	between_start >/dev/null
-	for kind in lasting short stream; do
+	for kind in ${BETWEEN_KINDS:-lasting short stream}; do
 		connections=16
 		[ $kind != stream ] || connections=1
 		rounds_compare "$kind (goal 0.9)" between_round "${cases[@]}"
