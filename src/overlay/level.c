@@ -261,27 +261,41 @@ int overlay_nodes_set(struct overlay *o, const struct overlay_node_ip *v, size_t
 
 /* --- the broom ---------------------------------------------------------------------------------------- */
 
+/* 1, 0 or -1. Its name has its index (attach.c), and asking by that takes no lock. */
+static int port_exists(struct netlink *nl, const char *name, struct err *e)
+{
+	struct link_info found;
+	char at_index[16];
+
+	if (link_name(nl, (int)strtoul(name + 1, NULL, 16), at_index) && strcmp(at_index, name) == 0)
+		return 1;
+	return link_find(nl, name, &found, e);
+}
+
 static int sweep_senders(struct net *n, const char *set, struct err *e)
 {
 	auto_netlink nl = NETLINK_INIT;
 	auto_arena a = ARENA_INIT;
-	struct map names = { 0 };
 	struct nft_pairs have;
-	struct link_infos l;
-	size_t i;
 
 	if (nft_again(&n->nft, n->netns, e) || netlink_open(&nl, n->netns, e))
 		return -1;
 	nft_table_use(&n->nft, NFT_BRIDGE, OVERLAY_NET_TABLE);
-	/* In this order: a container that is being attached has its link before its element. */
-	if (nft_list(&n->nft, &a, set, &have, e) || link_list(&nl, &a, &l, e))
+	/* In this order: a container that is being attached has its link before its element. A list of all links would take the kernel
+	 * a time that grows with the square of their number. */
+	if (nft_list(&n->nft, &a, set, &have, e))
 		return -1;
-	for (i = 0; i < l.n; i++)
-		map_put(&names, str_of(l.v[i].name), n);
-	for (i = 0; i < have.n; i++)
-		if (!map_get(&names, str_make(have.v[i].key.b, strnlen((const char *)have.v[i].key.b, sizeof l.v->name))))
+	for (size_t i = 0; i < have.n; i++) {
+		char name[16] = "";
+		int there;
+
+		memcpy(name, have.v[i].key.b, sizeof name - 1);
+		there = port_exists(&nl, name, e);
+		if (there < 0)
+			return -1;
+		if (!there)
 			nft_elem_del(&n->nft, set, &have.v[i].key);
-	map_release(&names);
+	}
 	return nft_commit(&n->nft, e);
 }
 

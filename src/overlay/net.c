@@ -8,16 +8,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static const struct link_info *link_of(const struct link_infos *l, int index)
-{
-	size_t i;
-
-	for (i = 0; i < l->n; i++)
-		if (l->v[i].index == index)
-			return &l->v[i];
-	return NULL;
-}
-
 /* The lowest slot that neither a network nor a link in the node's namespace has. A link whose network was just removed
  * is still there for a moment. */
 static int free_slot(struct overlay *o, const struct link_infos *links, struct net *n, struct err *e)
@@ -122,29 +112,28 @@ static int links(struct overlay *o, struct net *n, struct err *e)
 {
 	struct mac mac = mac_of_ip(n->want.self.family ? n->want.self : n->want.gateway);
 	auto_netlink inside = NETLINK_INIT;
-	auto_arena a = ARENA_INIT;
-	struct link_infos have;
-	const struct link_info *bridge;
+	struct link_info have;
+	char name[16];
+	int bridge;
 
-	if (netlink_open(&inside, n->netns, e) || link_list(&inside, &a, &have, e))
+	if (netlink_open(&inside, n->netns, e) || (bridge = link_find(&inside, OVERLAY_BRIDGE, &have, e)) < 0)
 		return -1;
-	bridge = link_of(&have, OVERLAY_BRIDGE_INDEX);
 	n->remotes_seen = bridge ? n->remotes_seen : 0;
 	if (!bridge)
 		link_add_bridge(&inside, OVERLAY_BRIDGE, OVERLAY_BRIDGE_INDEX, &mac);
-	else if (!mac_eq(bridge->mac, mac))
+	else if (!mac_eq(have.mac, mac))
 		link_set_mac(&inside, OVERLAY_BRIDGE_INDEX, &mac); /* it got an address of its own; arp_notify tells the containers */
 	link_set_up(&inside, OVERLAY_BRIDGE_INDEX);
 	link_set_up(&inside, 1);
 	addr_add(&inside, OVERLAY_BRIDGE_INDEX, (struct cidr){ n->want.gateway, n->want.subnet.bits });
 	if (n->want.self.family)
 		addr_add(&inside, OVERLAY_BRIDGE_INDEX, (struct cidr){ n->want.self, 32 });
-	if (netlink_commit(&inside, e) || uplink(o, n, &inside, link_of(&have, OVERLAY_UPLINK_INDEX), e))
+	if (netlink_commit(&inside, e) || uplink(o, n, &inside, link_name(&inside, OVERLAY_UPLINK_INDEX, name), e))
 		return -1;
 	if (n->v6 && net_build6(o, n, e))
 		return -1;
 	if (n->want.vni && o->vtep.family)
-		return vxlan(o, n, &inside, link_of(&have, OVERLAY_VXLAN_INDEX), e);
+		return vxlan(o, n, &inside, link_name(&inside, OVERLAY_VXLAN_INDEX, name), e);
 	return 0;
 }
 
