@@ -23,6 +23,7 @@
 #include "node/pool.h"
 #include "node/recover.h"
 #include "node/net/remotes.h"
+#include "node/net/retired.h"
 #include "node/report.h"
 #include "node/services.h"
 #include "node/telemetry/meter.h"
@@ -63,7 +64,7 @@ struct local *local_get(struct node_role *n, struct str id, struct str account)
 	l->n = n;
 	l->id = arena_str(&l->arena, id);
 	l->account = arena_str(&l->arena, account);
-	l->watch_fd = -1;
+	l->watch_fd = l->netns = -1;
 	l->stop_timer.fire = stop_over;
 	l->start_timer.fire = start_now;
 	l->pause_timer.fire = pause_again;
@@ -208,6 +209,7 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 	list_remove(&l->not_running);
 	list_add_tail(&l->n->not_running, &l->not_running);
 	loop_cancel(&l->n->loop, &l->stop_timer);
+	retired_add(l);
 	l->n->ports_dirty = l->n->ports_dirty || l->rec.ports.n;
 	log_debug("container ended", L("id", l->id), L("exit_code", ev->exit_code));
 	if (!l->forwarded)                            /* the sender has gone with the node role before this one */

@@ -133,6 +133,7 @@ struct local {
 	int64_t        rec_revision;                  /* of the change that made it so, as its key w/ says; 0: not known */
 	struct str     id, account;
 	enum phase     phase;
+	int            netns;                         /* while it is being stopped (node/net/retired.h); or -1 */
 	int            watch_fd;                      /* events of its shim; -1: none */
 	struct loop_watch watch;
 	struct list    attaches;                      /* clients that came before the start */

@@ -12,6 +12,7 @@ import http.client
 import itertools
 import json
 import os
+import random
 import socket
 import statistics
 import subprocess
@@ -270,12 +271,18 @@ def machine_cpu_ms() -> float:
     return (user + nice + system + irq + softirq) * 1000 / os.sysconf("SC_CLK_TCK")
 
 
-def await_rest():
-    """The kernel destroys namespaces and cgroups after the API has responded."""
+def namespaces_held() -> int:
+    listing = subprocess.run(["find", *(f"/proc/{pid}/fd" for i in range(1, NODES + 1) for pid in roles_ms(i)), "-lname", "net:*"],
+                             capture_output=True)
+    return listing.stdout.count(b"\n")
+
+
+def await_rest(held: int):
+    """Namespaces and cgroups are destroyed after the API has responded."""
     for _ in range(300):
         before = machine_cpu_ms()
-        time.sleep(0.2)
-        if machine_cpu_ms() - before < 60:
+        time.sleep(0.3)
+        if machine_cpu_ms() - before < 90 and namespaces_held() <= held:
             return
 
 
@@ -313,28 +320,33 @@ def crowd_memory(made: list[str], size: int):
     print(f"  for each: {sum(map(pss_kb, shims)) / len(shims):.0f} kB of shim, {sum(map(pss_kb, roles_ms(2))) / size:.0f} kB of roles")
 
 
-def crowd_removals(made: list[str], size: int):
+def crowd_removals(gone: list[str], size: int) -> str:
+    """Returns a container that was started right after them."""
+    held = namespaces_held()
     with profiled(f"removals-{size}"):
         before, began = machine_cpu_ms(), time.monotonic()
-        together(lambda it: call("DELETE", f"/containers/{it}?force=1"), made)
-        answered = time.monotonic() - began
-        await_rest()
-        rested, cpu = time.monotonic() - began, machine_cpu_ms() - before
-    print(f"  removals a second: {len(made) / answered:.1f}; until the kernel rests {len(made) / rested:.1f}, "
-          f"and {cpu / len(made):.1f} ms of CPU each", flush=True)
+        together(lambda it: call("DELETE", f"/containers/{it}?force=1"), gone)
+        answered = time.monotonic()
+        following = crowd_start()
+        started = time.monotonic()
+    await_rest(held)
+    rested, cpu = time.monotonic(), machine_cpu_ms() - before
+    print(f"  removals a second: {len(gone) / (answered - began):.1f}, and the next start takes {started - answered:.2f} s; "
+          f"the kernel rests after {rested - began:.1f} s, and {cpu / len(gone):.0f} ms of CPU for each", flush=True)
+    return following
 
 
 def crowd(*sizes):
-    """Fills node 2, and beyond CROWD_ON_NODE the others. The last starts up to each size are timed, and undone."""
-    made = []
+    """Fills node 2, and beyond CROWD_ON_NODE the others. At each size it times the last starts, and removals on all nodes."""
+    made, draw = [], random.Random(1)
     for size in map(int, sizes):
         began = time.monotonic()
         made += together(lambda i: crowd_start("==n2" if i < CROWD_ON_NODE else "!=n2"), range(len(made), size - SAMPLE))
         print(f"{size} containers, after {time.monotonic() - began:.0f} s", flush=True)
-        await_rest()
-        last = crowd_starts(size)
-        crowd_memory(last, min(size, CROWD_ON_NODE))
-        crowd_removals(last, size)
+        await_rest(namespaces_held())
+        made += crowd_starts(size)
+        crowd_memory(made[-SAMPLE:], min(size, CROWD_ON_NODE))
+        made.append(crowd_removals([made.pop(draw.randrange(len(made))) for _ in range(SAMPLE)], size))
     ends = [start(where="==n1"), made[0], *made[-33::16]]
     for one, other in itertools.permutations(ends, 2):
         run_in(one, "ping", "-c", "1", "-W", "5", other[:12])

@@ -74,6 +74,7 @@ void link_add_vlan(struct netlink *nl, const char *name, int parent, uint16_t id
 void link_add_wireguard(struct netlink *nl, const char *name); /* down; the rest is in os/net/wireguard.h */
 
 void link_set_up(struct netlink *nl, int index);
+void link_set_down(struct netlink *nl, int index);
 void link_no_ipv6(struct netlink *nl, int index);     /* before it comes up: no link-local address, so nothing is sent from it */
 void link_set_mtu(struct netlink *nl, int index, int mtu);
 void link_set_mac(struct netlink *nl, int index, const struct mac *mac);

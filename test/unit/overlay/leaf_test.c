@@ -1,8 +1,10 @@
 #include "overlay/leaf.h"
 
+#include "overlay/unplug.h"
 #include "unit/overlay/nets.h"
 
 #include <stdio.h>
+#include <unistd.h>
 
 enum { ON_BRIDGE, ON_LEAF, ON_SAME_LEAF, ON_OTHER_LEAF, PLACES };
 
@@ -84,6 +86,30 @@ TEST(an_address_moves_between_bridges)
 		attach(ON_LEAF);
 		check_all_meet();
 	}
+}
+
+/* The namespaces stay, as those of a crowded node's stopped containers do. */
+TEST(an_unplugged_namespace_leaves_its_address_to_another)
+{
+	populate(false);
+	for (size_t containers = LEAF_AFTER + 1; containers >= LEAF_AFTER; containers--) {
+		int old = container("one", "10.9.0.9/24"), listener = serve(old, "0.0.0.0", 80);
+		int tries = 0;
+
+		CHECK(!overlay_unplug(old)); /* it has a socket */
+		CHECK_INT(overlay_attached("eth0", mac_of_ip(ip("10.9.0.9")), old, &e),
+		          ATTACHED_UP);
+		close(listener);
+		while (!overlay_unplug(old) &&
+		       ++tries < 1000) /* netlink's go after a grace period */
+			usleep(10000);
+		CHECK_INT(overlay_attached("eth0", mac_of_ip(ip("10.9.0.9")), old, &e),
+		          ATTACHED_DOWN);
+		choose(containers);
+	}
+	listeners[0] = serve(container("one", "10.9.0.9/24"), "0.0.0.0", 80);
+	for (int from = 0; from < PLACES; from++)
+		CHECK_INT(reach(ns[from], "10.9.0.9", 80, listeners[0], NULL), 0);
 }
 
 TEST(a_leaf_checks_senders)
