@@ -364,7 +364,7 @@ static void lock_take(struct birth *b)
 #define ONCE __attribute__((noinline))
 
 /* Making the namespaces and mounts takes more than a small package may use in one period, the more so on a crowded machine, and
- * init would stand still until the next. So the quota holds from here on: init cannot have run any of the tenant's code yet. */
+ * init would stand still until the next. So the quota comes late: before the tenant's program, or while volumes may be filled. */
 static int limit_cpu(struct birth *b, struct err *e)
 {
 	struct cgroup_limits l = { .cpu_quota_us = b->s->cpu_quota_us, .cpu_period_us = b->s->cpu_period_us, .swappiness = -1 };
@@ -394,7 +394,7 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 	if (send_mounts(b, e))
 		return -1;
 	unwired = attach_network(b, &network);
-	if (limit_cpu(b, e))
+	if (b->s->mounts.n && limit_cpu(b, e))
 		return -1;
 	n = next(b, b->s->pid_pid, &m, &master, &nfds, e);
 	if (n == 0)
@@ -404,6 +404,8 @@ ONCE static int bring_up(struct birth *b, struct err *e)
 		return -1;
 	}
 	if (n < 0 || joined_check(b, e) || (b->mounts = ns_open(b->pid, "mnt", e)) < 0)
+		return -1;
+	if (!b->s->mounts.n && limit_cpu(b, e))
 		return -1;
 	/* Only now: the root of its cgroup namespace is the group that init was in. */
 	if (b->s->nesting && cgroup_delegate_controllers(&b->rt->cgroups, b->id, b->pid, b->agent.pid, e))
