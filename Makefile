@@ -218,7 +218,7 @@ $B/unit: $(UNITS) $B/libtriton.a | $(VENDOR)
 	$Q$(call LINK,$(UNITS) $B/obj/src/base/relro.o $B/libtriton.a)
 
 # A data center in one process (test/sim/world.h). Its replicas are the program's, with small pieces of everything.
-SIM_SMALL := -DLOG_SEGMENT_BYTES=16384 -DINFLIGHT_MAX=6 -DFEED_STEP_BYTES=1024 -DREPEAT_BYTES_PER_MS=5 -DCHUNK_BYTES=2048 -DSNAPSHOT_PIECE=4096 -DRESERVE_STEP=65536 -DRESERVE_LEAST=65536
+SIM_SMALL := -DLOG_SEGMENT_BYTES=16384 -DINFLIGHT_MAX=6 -DPACE_BURST=1 -DUNPACED_NODES=3 -DFEED_STEP_BYTES=1024 -DREPEAT_BYTES_PER_MS=5 -DCHUNK_BYTES=2048 -DSNAPSHOT_PIECE=4096 -DRESERVE_STEP=65536 -DRESERVE_LEAST=65536
 
 # API handlers run there without other roles or a client (test/sim/year_api.c).
 SIM_WRAP := -Wl,--wrap=ipc_call,--wrap=api_wait,--wrap=reply,--wrap=reply_text

@@ -429,6 +429,8 @@ int64_t engine_deadline(struct engine *g)
 	 * with each message, would put the tick off for ever. */
 	int64_t at = (int64_t)raft_timeout(&g->raft), least = g->ticked + TIMER_LEAST_MS;
 
+	if (g->late_ms && g->late_ms < at)
+		at = g->late_ms;
 	return at < least ? least : at;
 }
 

@@ -125,6 +125,11 @@ int engine_begin_term(struct engine *g, struct err *e);
  * wait for it. Nothing is sent when there is nothing new, or entries are on their way. */
 void engine_tell_commit(struct engine *g);
 
+/* With pacing, members may learn of commits some 100 ms late while entries keep coming. engine_hurry() exempts `server` (0: all) from
+ * that, for the entries up to `index`, and for all until `until_ms`. Call engine_tell_commit() after it, and after engine_tick(). */
+void engine_pace(struct engine *g, bool on);
+void engine_hurry(struct engine *g, uint64_t server, uint64_t index, int64_t until_ms);
+
 /* Leader: hand the office to voter `to` (0: to whoever has most). Submissions are refused until that has happened or an
  * election timeout has passed. EAGAIN. */
 int engine_transfer(struct engine *g, uint64_t to, struct err *e);

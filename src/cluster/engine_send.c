@@ -42,6 +42,8 @@ static void send_entries(struct engine *g, struct raft_message m)
 	struct raft_append_entries *append = &m.append_entries;
 	int64_t hold_ms;
 
+	if (!engine_pace_append(g, m.server_id, append))
+		return;
 	if (last->id == m.server_id && last->term == append->term &&
 	    last->after == append->prev_log_index && g->now < last->repeat_ms)
 		append->n_entries = 0;

@@ -18,7 +18,6 @@
 #define SILENT_MS 1500                                /* then another source is asked */
 #define STALL_MS  200                                 /* without progress: entries may be lost */
 #define STALL_BYTES_PER_MS 100                        /* a slow receiver has so much longer, up to KEEP_MS */
-#define EAGER_MS  2000                                /* after a client's command: it may wait for what other nodes report */
 #define BEAT_MS   500                                 /* a source is never silent longer, while it knows the leader */
 #define BURST     16                                  /* messages that need not wait for a beat; each beat's time earns one */
 #define AHEAD_MAX 256                                 /* entries on their way */
@@ -56,7 +55,10 @@ static void on_follow(struct replica *r, uint64_t from, const struct message *m)
 {
 	const struct members_node *n = members_node(r, from);
 	struct follower *f = follower_of(r, from);
+	struct heard *sender = net_heard(r, from);
 
+	if (sender)
+		sender->source = m->again ? (uint64_t)m->server : logfile_server(r->log);
 	if (m->again || !n || n->leaving || engine_takes_part(r->engine, from) ||
 	    !engine_takes_part(r->engine, logfile_server(r->log)))
 		return;
@@ -216,7 +218,7 @@ static int64_t awaited(const struct replica *r)
 	int64_t index = 0;
 
 	for (const struct pending *p = r->landed.head; p; p = p->next)
-		index = p->revision > index ? p->revision : index;
+		index = p->revision > index && net_is_awaited(&p->call) ? p->revision : index;
 	for (const struct fresh_wait *w = r->net.fresh; w; w = w->next)
 		index = w->index > index ? w->index : index;
 	return index;
@@ -245,7 +247,7 @@ static void follow(struct replica *r)
 	r->net.awaited = m.revision;
 	r->net.followed = r->db.applied;
 	if (late && leader && leader != r->net.source)
-		net_send(r, leader, &(struct message){ .type = MSG_FOLLOW, .again = true });
+		net_send(r, leader, &(struct message){ .type = MSG_FOLLOW, .again = true, .server = (int64_t)r->net.source });
 }
 
 /* Never a leader, whoever said so: that was before it was taken in, and a member that has not heard of this yet would feed it in its own name. */

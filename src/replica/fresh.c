@@ -12,6 +12,7 @@
 #define ASK_MS   500                                  /* until a question without an answer is asked again */
 #define ROUND_MS 200                                  /* until a round without a majority is sent again: messages may be lost */
 #define HOLD_MS  20
+#define LATE_MS  10                                   /* until a round that went to a bare majority goes to all */
 
 static void wait_add(struct replica *r, struct fresh_wait w)
 {
@@ -29,6 +30,8 @@ static void tell(struct replica *r, struct fresh_wait *w, const struct err *e)
 {
 	struct message m = { .type = MSG_FRESH_ANSWER, .epoch = w->from_epoch, .number = w->from_number, .index = w->index, .again = e != NULL };
 
+	if (w->from && !e)
+		net_hurry(r, w->from, (uint64_t)w->index, 0);
 	if (w->from)
 		net_send(r, w->from, &m);
 	else
@@ -69,9 +72,26 @@ static void round_send(struct replica *r)
 	echo(r, self);
 }
 
+/* Only to those that confirmed the last round first. False: they are not known, or too few. */
+static bool round_send_to_few(struct replica *r, size_t echoes)
+{
+	auto_arena a = ARENA_INIT;
+	uint64_t *voters;
+	size_t needed = members_voters(r, &a, &voters) / 2;
+
+	if (!net_is_paced(r) || !needed || echoes < needed)
+		return false;
+	r->net.round_ms = net_now(r) - ROUND_MS + LATE_MS;
+	for (size_t i = 0; i < needed; i++)
+		net_send(r, r->net.echoed[i], &(struct message){ .type = MSG_PROBE, .number = r->net.round });
+	return true;
+}
+
 /* The next round, for all that are not covered by one yet. */
 static void round_begin(struct replica *r)
 {
+	size_t echoes = r->net.nechoed;
+
 	r->net.round++;
 	r->net.nechoed = 0;
 	for (struct fresh_wait *w = r->net.fresh; w; w = w->next)
@@ -79,7 +99,8 @@ static void round_begin(struct replica *r)
 			w->round = r->net.round;
 			w->index = (int64_t)(r->fence > engine_commit(r->engine) ? r->fence : engine_commit(r->engine));
 		}
-	round_send(r);
+	if (!round_send_to_few(r, echoes))
+		round_send(r);
 }
 
 /* It serves all that were waiting when its question was sent. */

@@ -12,6 +12,9 @@
 #include <stdlib.h>
 
 #define AWAY_MS       10000                           /* for the leader's answer */
+#ifndef UNPACED_NODES                                 /* the simulation has few */
+#define UNPACED_NODES MEMBERS_MAX                     /* up to so many, each learns of every commit at once */
+#endif
 #define HOLD_MS       20
 #define LANDED_MS     10000                           /* until its revision is applied here */
 
@@ -50,6 +53,57 @@ void net_send(struct replica *r, uint64_t to, const struct message *m)
 	buf_release(&b);
 }
 
+/* --- who is to learn of a commit at once ---------------------------------------------------------------- */
+
+bool net_is_paced(const struct replica *r)
+{
+	return r->net.nnodes > UNPACED_NODES;
+}
+
+struct heard *net_heard(struct replica *r, uint64_t server)
+{
+	for (struct heard *h = r->net.heard; h < r->net.heard + HEARD_MAX; h++)
+		if (h->server == server)
+			return h;
+	return NULL;
+}
+
+void net_hurry(struct replica *r, uint64_t server, uint64_t index, int64_t until_ms)
+{
+	const struct heard *h;
+
+	if (!r->engine || !engine_is_leader(r->engine)) /* entries are applied while it opens, too */
+		return;
+	if (server && !engine_takes_part(r->engine, server)) {
+		h = net_heard(r, server);
+		server = h ? h->source : 0;
+	}
+	engine_hurry(r->engine, server, index, until_ms);
+}
+
+void net_hurry_node(struct replica *r, struct str node, uint64_t index)
+{
+	uint64_t server = 0;
+
+	feed_hurry(r, node, index);
+	for (size_t i = 0; i < r->net.nnodes && !server; i++)
+		if (str_eq(r->net.nodes[i].id, node))
+			server = r->net.nodes[i].server;
+	net_hurry(r, server, index, 0);
+}
+
+/* All nodes send CMD_TASK_RELEASE for each step of an update, and only the leader waits for it. */
+bool net_is_awaited(const struct replica_call *call)
+{
+	return call->cmd != CMD_TASK_RELEASE;
+}
+
+/* In an update all nodes send CMD_TASK_LOG_KEEP, and wait for nothing more. */
+static bool is_of_a_client(const struct replica_call *call)
+{
+	return !call->from_node && call->cmd != CMD_TASK_LOG_KEEP;
+}
+
 /* --- forwarding ---------------------------------------------------------------------------------------- */
 
 static void unknown(struct err *e)
@@ -71,7 +125,7 @@ static void forward_all(struct replica *r, uint64_t leader)
 			replica_answer(r, p, &again);
 			continue;
 		}
-		if (!p->call.from_node && p->call.cmd != CMD_TASK_LOG_KEEP) /* in an update all nodes send that, and wait for nothing more */
+		if (is_of_a_client(&p->call))
 			feed_client_waits(r);
 		p->number = ++r->net.number;
 		p->until = net_now(r) + AWAY_MS;
@@ -110,6 +164,8 @@ static void on_forward(struct replica *r, uint64_t from, const struct message *m
 		replica_answer(r, p, &e);
 		return;
 	}
+	if (is_of_a_client(&call))
+		net_hurry(r, from, 0, net_now(r) + EAGER_MS);
 	queue_add(&r->queue, p);
 }
 
@@ -124,6 +180,8 @@ void net_answer(struct replica *r, struct pending *p, const struct err *e)
 	} else {
 		m.payload = p->result;
 	}
+	if (net_is_awaited(&p->call))
+		net_hurry(r, p->from, r->db.applied, 0);
 	net_send(r, p->from, &m);
 }
 
@@ -181,8 +239,7 @@ static void heard(struct replica *r, uint64_t from)
 		if (r->net.heard[i].at < r->net.heard[oldest].at)
 			oldest = i;
 	}
-	r->net.heard[oldest].server = from;
-	r->net.heard[oldest].at = net_now(r);
+	r->net.heard[oldest] = (struct heard){ .server = from, .at = net_now(r) };
 }
 
 int64_t replica_heard(const struct replica *r, uint64_t server)
@@ -285,8 +342,9 @@ int net_run(struct replica *r, struct err *e)
 	settle(r, &r->limbo, &late);
 	err_set(&late, EAGAIN, "the change was made, but this node has not applied it yet; look again in a moment");
 	settle(r, &r->landed, &late);
-	engine_tell_commit(r->engine);
 	fresh_run(r);
+	engine_pace(r->engine, net_is_paced(r));
+	engine_tell_commit(r->engine);
 	feed_run(r);
 	chunks_run(r);
 	return members_run(r, e);

@@ -10,6 +10,7 @@
 #define LEADERLESS_MS 3000                            /* a command waits so long for a leader */
 #define SENDERS_MAX   MEMBERS_MAX
 #define HEARD_MAX     2048
+#define EAGER_MS      2000                            /* after a client's command: it may wait for what other nodes report */
 
 struct pending {                                      /* one command, queued or on its way */
 	struct pending     *next;
@@ -67,6 +68,12 @@ struct follower {                                     /* a node outside of the l
 	int64_t  spent_ms;                            /* until when its messages have used up the beats' time */
 };
 
+struct heard {
+	uint64_t server;
+	int64_t  at;                                  /* mono_ms of its last message */
+	uint64_t source;                              /* the member that it follows, as it told the leader; 0: not known */
+};
+
 struct replica_net {
 	int64_t            epoch, number;
 	int64_t            hold_ms;                   /* the office changes hands: nothing is forwarded until then */
@@ -80,7 +87,7 @@ struct replica_net {
 	struct snap_copy   copy;                      /* coming in */
 	uint64_t           copy_from;
 	int64_t            copy_term, copy_ms;        /* ms: when it sent something last */
-	struct { uint64_t server; int64_t at; } heard[HEARD_MAX];
+	struct heard       heard[HEARD_MAX];
 	struct members_node *nodes;                   /* the nodes' records as read last; in nodes_arena */
 	size_t             nnodes;
 	struct arena       nodes_arena;
@@ -161,6 +168,11 @@ void    net_answer(struct replica *r, struct pending *p, const struct err *e); /
 int     net_run(struct replica *r, struct err *e);    /* after each round of input */
 int64_t net_deadline(struct replica *r);              /* mono_ms; when net_run is due */
 int64_t net_now(struct replica *r);
+bool    net_is_paced(const struct replica *r);        /* see engine_pace() */
+bool    net_is_awaited(const struct replica_call *call); /* false: its sender may learn of the result with a beat */
+struct heard *net_heard(struct replica *r, uint64_t server); /* NULL: never */
+void    net_hurry(struct replica *r, uint64_t server, uint64_t index, int64_t until_ms); /* engine_hurry(), also for one that follows a member */
+void    net_hurry_node(struct replica *r, struct str node, uint64_t index); /* that entry gives the node work; "": all */
 
 /* --- replica/share.c --- */
 
@@ -207,7 +219,7 @@ bool feed_outside(struct replica *r);                  /* we are none */
 bool feed_receiving(struct replica *r, uint64_t from);               /* see replica_receiving(); false: that is not our source */
 void feed_heard(struct replica *r, uint64_t from, int64_t silent_ms); /* a snapshot comes from there: follow it, until it is silent so long */
 bool feed_serves(struct replica *r, uint64_t server);
-void feed_hurry(struct replica *r, struct str node, uint64_t index); /* that entry gives the node work; "": all */
+void feed_hurry(struct replica *r, struct str node, uint64_t index); /* for net_hurry_node() */
 void feed_client_waits(struct replica *r);
 int64_t feed_deadline(struct replica *r);
 

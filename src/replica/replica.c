@@ -172,9 +172,9 @@ static int notice_write(void *ctx, struct str key, struct str val, struct err *e
 	(void)e;
 	now->nodes |= str_starts(key, STR("d/")) || str_starts(key, STR("D/"));
 	if (val.p && str_starts(key, STR("w/")) && str_cut(str_drop(key, 2), '/', &node, &container))
-		feed_hurry(now->r, node, now->index);
+		net_hurry_node(now->r, node, now->index);
 	if (val.p && str_starts(key, STR(KEY_TASK_DRAINING "/")))
-		feed_hurry(now->r, STR(""), now->index);
+		net_hurry_node(now->r, STR(""), now->index);
 	return 0;
 }
 
@@ -189,11 +189,16 @@ static void notice_writes(struct replica *r, const struct log_entry *en)
 		r->net.nodes_at = en->index;
 }
 
+static bool is_paced_member(struct replica *r)
+{
+	return !engine_is_leader(r->engine) && net_is_paced(r);
+}
+
 /* A commit writes some ten pages, however little has changed. No caller may wait for this entry in particular. */
 static bool joins_next(struct replica *r, const struct log_entry *en)
 {
 	return en->type == LOG_COMMAND && !r->away.n && !r->limbo.n && r->merged_bytes < REPLICA_BATCH_BYTES &&
-	       r->engine && engine_applies_after(r->engine, en->index) && feed_outside(r);
+	       r->engine && engine_applies_after(r->engine, en->index) && (feed_outside(r) || is_paced_member(r));
 }
 
 /* 1: its transaction stays open for the next entry. */

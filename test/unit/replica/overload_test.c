@@ -293,6 +293,119 @@ TEST(a_follower_gets_entries_at_once_for_a_client_but_not_for_keeping_a_log)
 	                     &(struct volume){ .name = STR("mine") }) > 40);
 }
 
+/* --- members in a large data center, while entries keep coming --- */
+
+static void volume_create(struct machine *m, bool from_node)
+{
+	static int serial;
+	struct volume v = { .name = arena_printf(&a, "paced-%d", serial++) };
+	struct replica_call call = { .cmd = CMD_VOLUME_CREATE,
+		                     .account = STR("operator"),
+		                     .operator_ = true,
+		                     .from_node = from_node,
+		                     .payload = rec_encode_arena(&a, volume_fields, &v) };
+
+	answered = false;
+	replica_command(m->r, &call);
+}
+
+/* Lets messages arrive while the time stands still, so that no beat helps. */
+static void exchange(void)
+{
+	for (int round = 0; round < 8; round++)
+		for (struct machine *m = rack; m < rack + count; m++)
+			if (m->paused_until <= now)
+				step(m);
+}
+
+static void burst(int entries)
+{
+	for (int i = 0; i < entries; i++) {
+		volume_create(rack, true);
+		exchange();
+		CHECK(answered);
+		now += 2;
+	}
+}
+
+static void found_busy(void)
+{
+	found(NODES_MAX);
+	pass(6000);
+	burst(40);
+}
+
+static int64_t lag(const struct machine *m)
+{
+	return replica_status(rack->r).revision - replica_status(m->r).revision;
+}
+
+TEST(only_a_majority_gets_each_entry_at_once_and_the_others_catch_up)
+{
+	int prompt = 0;
+
+	found_busy();
+	for (int i = 0; i < count; i++)
+		rack[i].messages = 0;
+	burst(100);
+	for (int i = 1; i < MEMBERS_MAX; i++) {
+		prompt += rack[i].messages >= 100;
+		CHECK(rack[i].messages < 40 || (rack[i].messages >= 100 && rack[i].messages < 140));
+	}
+	CHECK_INT(prompt, 2);
+	pass(200);
+	for (int i = 1; i < MEMBERS_MAX; i++)
+		CHECK_INT(lag(&rack[i]), 0);
+}
+
+/* The newest member is left out: the library sends to it only with heartbeats, until it has
+ * confirmed an entry. */
+TEST(in_a_small_data_center_each_node_learns_of_each_commit_at_once)
+{
+	found(MEMBERS_MAX);
+	pass(6000);
+	for (int n = 0; n < 40; n++) {
+		burst(1);
+		for (int i = 1; i < count - 1; i++)
+			CHECK_INT(lag(&rack[i]), 0);
+	}
+}
+
+TEST(no_command_and_no_read_waits_for_a_beat)
+{
+	found_busy();
+	for (struct machine *m = rack + 1; m < rack + count; m++) {
+		burst(3);
+		volume_create(m, true);
+		exchange();
+		CHECK(answered);
+		burst(3);
+		replica_fresh(m->r, 0);
+		exchange();
+		CHECK_INT(m->reads, 1);
+		CHECK_INT(lag(m), 0);
+	}
+}
+
+TEST(a_voter_that_stops_delays_one_entry_and_one_read_by_10_ms)
+{
+	found_busy();
+	for (struct machine *m = rack + 1; m < rack + MEMBERS_MAX; m++) {
+		m->paused_until = INT64_MAX;
+		rack->reads = 0;
+		volume_create(rack, true);
+		replica_fresh(rack->r, 0);
+		exchange();
+		CHECK((answered && rack->reads) || replica_deadline(rack->r) <= now + 10);
+		now += 10;
+		exchange();
+		CHECK(answered && rack->reads);
+		burst(10);
+		m->paused_until = 0;
+		burst(50);
+	}
+}
+
 TEST(nodes_that_join_spread_over_the_members)
 {
 	int fed = 0;
