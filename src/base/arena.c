@@ -4,6 +4,7 @@
 #include "base/budget.h"
 #include "base/fmt.h"
 #include "base/poison.h"
+#include "base/spares.h"
 
 #include <ctype.h>
 #include <stdatomic.h>
@@ -25,6 +26,8 @@ static int keeping;                                   /* how many of them are us
 void arena_keep_blocks(bool on)
 {
 	keeping = on ? KEPT_MAX : 0;
+	if (!on)
+		spares_keep(false);
 }
 
 _Noreturn void die_of_memory(void)
@@ -43,7 +46,7 @@ static struct arena_block *block_new(size_t size)
 	for (int i = 0; size == BLOCK_MIN && i < keeping; i++)
 		if (atomic_load_explicit(&kept[i], memory_order_relaxed) && (b = atomic_exchange(&kept[i], NULL)))
 			return b;
-	b = malloc(sizeof *b + size);
+	b = spares_take(&size) ?: malloc(sizeof *b + size);
 	if (!b)
 		die_of_memory();
 	b->size = size;
@@ -58,7 +61,10 @@ static void block_free(struct arena_block *b)
 	for (int i = 0; b->size == BLOCK_MIN && i < keeping; i++)
 		if (!atomic_load_explicit(&kept[i], memory_order_relaxed) && !(b = atomic_exchange(&kept[i], b)))
 			return;
-	free(b);
+	if (b->size == BLOCK_MIN)
+		free(b);
+	else
+		spares_give(b, b->size);
 }
 
 void arena_release(struct arena *a)
@@ -97,6 +103,7 @@ static void grow(struct arena *a, size_t n)
 	if (size < n)
 		size = n;
 	b = block_new(size);
+	size = b->size;
 	poison(b->data, size);
 	b->next = a->head;
 	a->head = b;

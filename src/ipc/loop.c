@@ -3,13 +3,15 @@
 
 #include "base/arena.h"
 #include "base/clock.h"
+#include "base/spares.h"
 
 #include <errno.h>
 #include <signal.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#define BATCH 64
+#define BATCH   64
+#define TRIM_MS 5000                                  /* so long spare memory is kept, if the loop runs */
 
 int loop_init(struct loop *l, struct err *e)
 {
@@ -182,9 +184,16 @@ int loop_step(struct loop *l, int timeout_ms, struct err *e)
 
 int loop_run(struct loop *l, struct err *e)
 {
-	while (!l->stop)
+	int64_t trim_ms = 0;
+
+	while (!l->stop) {
 		if (loop_step(l, -1, e))
 			return -1;
+		if (clock_mono_ms() >= trim_ms) {
+			spares_trim();
+			trim_ms = clock_mono_ms() + TRIM_MS;
+		}
+	}
 	l->stop = false;
 	return 0;
 }

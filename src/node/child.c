@@ -1,5 +1,6 @@
 #include "node/child.h"
 
+#include "base/spares.h"
 #include "os/fd.h"
 #include "os/proc.h"
 
@@ -14,6 +15,7 @@ static void child_begin(const struct node_child *c, int end)
 	else
 		fd_close_others(keep, sizeof keep / sizeof *keep);
 	proc_reset_signals();
+	spares_keep(false);
 	if (c->dies_with_node)
 		prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (c->name)

@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/spares.h"
 #include "base/version.h"
 #include "codec/rec.h"
 #include "image/egress.h"
@@ -492,6 +493,7 @@ static int node_open(struct node_role *n, char **argv, struct err *e)
 	if (authority_open(n, e))
 		return -1;
 	arena_keep_blocks(true);                      /* shims need the little that they have for themselves */
+	spares_keep(true);
 	if (!n->rt.quotas)
 		log_warn("no disk quotas: the disk of a package is not held; put the data directory on ext4 or XFS mounted with prjquota",
 			 L("data_dir", n->data_path));

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/map.h"
 #include "base/rand.h"
+#include "base/spares.h"
 #include "codec/rec.h"
 #include "ipc/op.h"
 #include "ipc/spawn.h"
@@ -579,6 +580,7 @@ static int open_state(struct state *s, const char *dir, unsigned uid, uint64_t s
 	if (db_boot_id(boot_id, e) || make_dirs(dir, uid, e) || (uid && confine(&confine_state, uid, dir, e)))
 		return -1;
 	arena_keep_blocks(true);
+	spares_keep(true);
 	if (uid)
 		dir = "";                             /* it is our root now */
 	snprintf(log_dir, sizeof log_dir, "%s/log", dir);
