@@ -30,6 +30,7 @@
 #include "model/sealed_credential.h"
 #include "model/secret.h"
 #include "model/service.h"
+#include "model/task_ended.h"
 #include "model/service_endpoint.h"
 #include "model/session.h"
 #include "model/shutdown.h"
@@ -78,6 +79,7 @@ const struct key_kind key_kinds[] = {
 	{ KEY_TASK_SERVING "/", "task-serving", backend_fields, sizeof(struct backend), 0 },
 	{ KEY_SERVICE_DUE "/", "service-due", NULL, 0, 0 },
 	{ KEY_TASK_DRAINING "/", "task-draining", NULL, 0, 0 },
+	{ KEY_TASK_ENDED "/", "task-ended", NULL, 0, 0 },
 	{ KEY_SERVICE_LOAD "/", "service-loads", service_loads_fields, sizeof(struct service_loads), KIND_NOT_RESTORED },
 	{ KEY_SCALES_BY_CPU "/", "service-by-cpu", NULL, 0, 0 },
 	{ KEY_TASK_RELEASE "/", "task-release", task_release_fields, sizeof(struct task_release), KIND_NOT_RESTORED },

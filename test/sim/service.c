@@ -7,6 +7,7 @@
 #include "codec/rec.h"
 #include "model/command.h"
 #include "model/service_endpoint.h"
+#include "model/task_ended.h"
 #include "replica/parts.h"
 #include "sched/watch.h"
 #include "store/lmdb.h"
@@ -213,7 +214,7 @@ void service_check(struct machine *n)
 	static int64_t checked;
 	auto_arena a = ARENA_INIT;
 	struct tasks tasks;
-	int with_container = 0, serving = 0;
+	int with_container = 0, serving = 0, awaited = 0;
 
 	if (n->w->seed < SERVICE_SEEDS || !n->r || n->told <= checked)
 		return;
@@ -225,6 +226,7 @@ void service_check(struct machine *n)
 
 		with_container += t->container.n != 0;
 		serving += t->serving;
+		awaited += task_has_ended(t) && task_log_is_open(t);
 		for (const struct task *o = tasks.v; is_live(t) && o < tasks.v + tasks.n; o++)
 			live += is_live(o) && str_eq(o->service, t->service) &&
 			        o->slot == t->slot && (t->slot || str_eq(o->node, t->node));
@@ -238,6 +240,9 @@ void service_check(struct machine *n)
 	if (serving != node_count(n, KEY_TASK_SERVING "/", false))
 		fail(n->w, "%d tasks serve, but the nodes are told of %d", serving,
 		     node_count(n, KEY_TASK_SERVING "/", false));
+	if (awaited != node_count(n, KEY_TASK_ENDED "/", false))
+		fail(n->w, "%d tasks have ended with an open log, but the index has %d", awaited,
+		     node_count(n, KEY_TASK_ENDED "/", false));
 }
 
 bool service_converged(struct world *w)

@@ -12,6 +12,7 @@
 #include "base/version.h"
 #include "codec/deflate.h"
 #include "codec/rec.h"
+#include "model/task_ended.h"
 #include "os/fd.h"
 #include "sched/rollout.h"
 #include "store/view_records.h"
@@ -223,30 +224,44 @@ static void error_record(struct req *r, const struct task *t, struct str error)
 
 /* --- the tasks of an account --- */
 
-/* Every node asks this of every task after each step of a service, so it decodes only one field.
- * `asked` remembers the answer for each node. */
-static bool task_is_ours(struct api *api, struct view_txn *t, struct view_records *task,
-                         struct map *asked)
+/* `asked` remembers the answer for each node. */
+static bool node_is_ours(struct api *api, struct view_txn *t, struct str node, struct map *asked)
 {
-	static const struct field node_only[] = { FIELD(6, task, node, "node", 0), FIELD_END };
 	enum { OURS = 1, THEIRS };
-	struct task brief = { 0 };
 
-	if (rec_decode_one(&task->a, task->val, node_only, &brief, NULL) || !brief.node.n)
+	if (!node.n)
 		return false;
-	if (!map_count(asked, brief.node))
-		map_count_set(asked, brief.node,
-		              background_node_is_ours(api, t, brief.node) ? OURS : THEIRS);
-	return map_count(asked, brief.node) == OURS;
+	if (!map_count(asked, node))
+		map_count_set(asked, node, background_node_is_ours(api, t, node) ? OURS : THEIRS);
+	return map_count(asked, node) == OURS;
 }
 
-/* `below` is "LOGIN", or "LOGIN/SERVICE" for the tasks whose logs the planner awaits. */
+static struct str node_of_task(struct view_records *task)
+{
+	static const struct field node_only[] = { FIELD(6, task, node, "node", 0), FIELD_END };
+	struct task brief = { 0 };
+
+	return rec_decode_one(&task->a, task->val, node_only, &brief, NULL) ? STR_NONE : brief.node;
+}
+
+static bool ended_are_indexed(struct view_txn *t)
+{
+	auto_arena a = ARENA_INIT;
+	struct cluster dc = { 0 };
+
+	return view_cluster(t, &a, &dc, NULL) == 1 && dc.records >= RECORDS_SERVING;
+}
+
+/* `below` is "LOGIN", or "LOGIN/SERVICE" for the tasks whose logs the planner awaits. Every node
+ * asks for those after each step of a service. */
 static struct tasks tasks_of_ours(struct api *api, struct view_txn *t, struct arena *a,
                                   struct str below)
 {
-	auto_records all = view_keys(t, key_prefix(a, KEY_TASK, below), NULL);
-	int64_t awaited_ns = agreed_now_ns() - LOG_PATIENCE_NS;
 	bool only_awaited = str_find(below, '/') >= 0;
+	bool by_index = only_awaited && ended_are_indexed(t);
+	auto_records all =
+		view_keys(t, key_prefix(a, by_index ? KEY_TASK_ENDED : KEY_TASK, below), NULL);
+	int64_t awaited_ns = agreed_now_ns() - LOG_PATIENCE_NS;
 	struct tasks out = { 0 };
 	auto_map asked = { 0 };
 
@@ -254,8 +269,9 @@ static struct tasks tasks_of_ours(struct api *api, struct view_txn *t, struct ar
 		struct task task = { 0 };
 		bool awaited;
 
-		if (!task_is_ours(api, t, &all, &asked) ||
-		    rec_decode(&all.a, all.val, task_fields, &task, NULL))
+		if (!node_is_ours(api, t, by_index ? all.val : node_of_task(&all), &asked) ||
+		    view_get(t, &all.a, key_make(&all.a, KEY_TASK, below, all.name), task_fields,
+		             &task, NULL) != 1)
 			continue;
 		awaited = task_has_ended(&task) && task.changed.ns > awaited_ns;
 		if (!task_log_is_open(&task) || (only_awaited && !awaited))

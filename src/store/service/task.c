@@ -1,7 +1,9 @@
 /* A task's record follows its container and what the nodes report. See task.h. */
 #include "store/service/task.h"
 
+#include "base/version.h"
 #include "codec/rec.h"
+#include "model/task_ended.h"
 #include "store/service/endpoint.h"
 
 #include <errno.h>
@@ -25,6 +27,15 @@ int service_due(struct command_env *c, struct str account, struct str id, int64_
 	return number_put(c, key, due_ns <= c->now_ns ? 0 : due_ns, e);
 }
 
+static int ended_save(struct command_env *c, const struct task *t, struct err *e)
+{
+	struct str key = key_make(c->a, KEY_TASK_ENDED, t->account, t->service, t->id);
+
+	if (task_has_ended(t) && task_log_is_open(t) && records_known(c, RECORDS_SERVING))
+		return txn_put_raw(c->t, key, t->node, e);
+	return txn_del(c->t, key, e);
+}
+
 int task_save(struct command_env *c, const struct task *t, struct err *e)
 {
 	struct str draining = key_make(c->a, KEY_TASK_DRAINING, t->account, t->service, t->id);
@@ -32,7 +43,7 @@ int task_save(struct command_env *c, const struct task *t, struct err *e)
 		t->draining.ns && t->ready.ns && !t->serving && !t->signalled && !task_has_ended(t);
 
 	if (txn_put(c->t, task_key(c->a, t->account, t->service, t->id), task_fields, t, e) ||
-	    service_backend_save(c, t, e))
+	    service_backend_save(c, t, e) || ended_save(c, t, e))
 		return -1;
 	if (!drains)
 		return txn_del(c->t, draining, e);

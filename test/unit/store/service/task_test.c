@@ -1,3 +1,4 @@
+#include "model/task_ended.h"
 #include "store/service/task.h"
 
 #include "codec/rec.h"
@@ -312,8 +313,10 @@ TEST(a_removal_waits_for_the_log_but_not_for_a_store_that_fails)
 	REQUIRE_OK(deploy(), f.e);
 	CHECK(fixture_container(&f, kept.container).want != WANT_REMOVED);
 	CHECK_INT(booked(kept.node) + booked(stuck.node), 0);
+	CHECK_INT(fixture_count(&f, KEY_TASK_ENDED "/"), 2);
 
 	REQUIRE_OK(keep(&kept, 0, 0, NULL), f.e);
+	CHECK_INT(fixture_count(&f, KEY_TASK_ENDED "/"), 1);
 	step();
 	CHECK(fixture_container(&f, kept.container).want == WANT_REMOVED);
 	CHECK(fixture_container(&f, stuck.container).want != WANT_REMOVED);
