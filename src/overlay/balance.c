@@ -4,7 +4,7 @@
 #include "base/rand.h"
 #include "os/net/bridge_filter.h"
 #include "os/net/conntrack.h"
-#include "overlay/draw.h"
+#include "overlay/draw_table.h"
 #include "overlay/state.h"
 
 #include <netinet/in.h>
@@ -15,9 +15,16 @@ enum { ICMP_PING = 8, DSTNAT = -101, FILTER = -1, SRCNAT = 99 }; /* ahead of the
 enum { ADDRESSES, TASKS, PORTS, SELF, SETS };
 static const char *const set_names[SETS] = { "addresses", "tasks", "ports", "self" };
 
+/* An address or a port that is balanced. */
+struct lead {
+	struct balanced of; /* its `ip` is set; without targets */
+	struct draw_table table;
+};
+
 struct net_balance {
-	struct nft_elems sets[2][SETS]; /* by families[] */
-	struct nft_elems leads; /* lead_key() of what is balanced, alone and with each target */
+	struct nft_elems addresses[2]; /* by families[] */
+	struct map leads;              /* lead_key() -> struct lead */
+	struct map uses;               /* a target's struct ip -> how many targets have it */
 	uint64_t digest;
 	struct ip self; /* that the rules were made for */
 	bool known;     /* the kernel has these and no others */
@@ -114,98 +121,112 @@ static bool is_inside(const struct net *n, struct ip ip)
 	return cidr_has(ip.family == 6 ? n->want.subnet6 : n->want.subnet, ip);
 }
 
-/* `to` may be NULL. */
-static struct nft_tuple lead_key(uint8_t proto, struct ip ip, uint16_t port,
-                                 const struct balance_target *to)
+static struct nft_tuple lead_key(const struct net *n, const struct balanced *b)
 {
-	struct nft_tuple key = rules_port(proto, ip, port);
-
-	if (to) {
-		nft_add_ip(&key, to->ip);
-		nft_add_port(&key, to->port);
-	}
-	return key;
+	return rules_port(b->proto, address_of(n, b), b->port);
 }
 
-struct ranked {
-	uint64_t rank;
-	struct nft_tuple data;
-};
-
-static int by_rank(const void *x, const void *y)
+static uint64_t node_seed(void)
 {
-	const struct ranked *a = x, *b = y;
-
-	return (a->rank > b->rank) - (a->rank < b->rank);
-}
-
-/* In an order that differs between nodes, so that other tasks get the remainder on each. */
-static struct ranked *targets_ranked(struct arena *a, const struct balanced *b)
-{
-	struct ranked *all = arena_new_n(a, struct ranked, b->n);
 	static uint64_t seed;
 
-	seed = seed ?: rand_u64();
-	for (size_t i = 0; i < b->n; i++) {
-		const struct balance_target *to = &b->targets[i];
-
-		all[i].data = b->proto ? rules_target(to->ip, to->port) : rules_address(to->ip);
-		all[i].rank = overlay_digest(overlay_digest(seed, all[i].data.b, all[i].data.n),
-		                             &seed, sizeof seed);
-	}
-	qsort(all, b->n, sizeof *all, by_rank);
-	return all;
+	return seed = seed ?: rand_u64();
 }
 
-static void add_range(const struct net *n, struct net_balance *want, const struct balanced *b,
-                      const struct draw_range *r)
+static const struct draw_table *table_in(const struct map *leads, struct str key)
 {
-	auto_arena a = ARENA_INIT;
-	size_t f = b->family == 6, set = b->proto ? PORTS : TASKS;
-	struct nft_tuple *keys = arena_new_n(&a, struct nft_tuple, r->count);
-	size_t *task_of = arena_new_n(&a, size_t, r->count);
-	struct ranked *tasks = targets_ranked(&a, b);
-	struct ip ip = address_of(n, b);
-	auto_map by_data = { 0 };
+	static const struct draw_table none;
+	const struct lead *lead = map_get(leads, key);
 
-	for (struct ranked *t = tasks; t < tasks + b->n; t++)
-		map_put(&by_data, str_make(t->data.b, t->data.n), t);
-	for (uint32_t i = 0; i < r->count; i++) {
-		const struct nft_tuple *data;
-		const struct ranked *former;
-
-		keys[i] = b->proto ? rules_port(b->proto, ip, b->port) : rules_address(ip);
-		nft_add_number(&keys[i], r->first + i);
-		data = nft_elems_get(&n->balance->sets[f][set], &keys[i]);
-		former = data ? map_get(&by_data, str_make(data->b, data->n)) : NULL;
-		task_of[i] = former ? (size_t)(former - tasks) : DRAW_NONE;
-	}
-	draw_assign(task_of, r->count, b->n);
-	for (uint32_t i = 0; i < r->count; i++)
-		nft_elems_add(&want->sets[f][set], &keys[i], &tasks[task_of[i]].data);
+	return lead ? &lead->table : &none;
 }
 
-static void add_elements(const struct net *n, struct net_balance *want, const struct balanced *b)
+static void lead_free(struct lead *lead)
 {
-	struct nft_elems *sets = want->sets[b->family == 6];
-	struct ip ip = address_of(n, b);
+	if (lead)
+		draw_table_release(&lead->table);
+	free(lead);
+}
+
+static void lead_add(const struct net *n, struct net_balance *want, const struct balanced *b)
+{
+	struct nft_tuple key = lead_key(n, b), address = rules_address(address_of(n, b));
+	const struct draw_table *was = table_in(&n->balance->leads, str_make(key.b, key.n));
+	struct lead *lead = or_die(calloc(1, sizeof *lead));
+
+	lead->of = (struct balanced){
+		.ip = address_of(n, b), .family = b->family, .proto = b->proto, .port = b->port
+	};
+	lead->table = draw_table_make(b, was, node_seed());
+	lead_free(map_put(&want->leads, str_make(key.b, key.n), lead));
+	if (is_inside(n, lead->of.ip))
+		nft_elems_add(&want->addresses[b->family == 6], &address, NULL);
+}
+
+/* Adds or deletes the elements of `lead` that are not so in `other`. */
+static void numbers_change(struct net *n, const struct lead *lead, const struct draw_table *other,
+                           bool add)
+{
+	const struct balanced *b = &lead->of;
+	const char *set = set_names[b->proto ? PORTS : TASKS];
+
+	for (size_t r = 0; r < DRAW_RANGES; r++) {
+		for (uint32_t i = 0; lead->table.target_of[r] && i < draw_ranges[r].count; i++) {
+			const struct balance_target *to =
+				draw_table_differs(&lead->table, other, r, i);
+			struct nft_tuple key, data;
+
+			if (!to)
+				continue;
+			key = b->proto ? lead_key(n, b) : rules_address(b->ip);
+			nft_add_number(&key, draw_ranges[r].first + i);
+			data = b->proto ? rules_target(to->ip, to->port) : rules_address(to->ip);
+			if (add)
+				nft_elem(&n->nft, set, &key, &data);
+			else
+				nft_elem_del(&n->nft, set, &key);
+		}
+	}
+}
+
+/* The set "self" has an address as long as any target has it. */
+static void address_use(struct net *n, struct ip ip, bool add)
+{
+	struct str name = str_make(&ip, sizeof ip);
+	size_t before = map_count(&n->balance->uses, name);
 	struct nft_tuple key = rules_address(ip);
 
-	if (is_inside(n, ip))
-		nft_elems_add(&sets[ADDRESSES], &key, NULL);
-	key = lead_key(b->proto, ip, b->port, NULL);
-	nft_elems_add(&want->leads, &key, NULL);
-	for (size_t i = 0; i < b->n; i++) {
-		key = lead_key(b->proto, ip, b->port, &b->targets[i]);
-		nft_elems_add(&want->leads, &key, NULL);
-		key = rules_address(b->targets[i].ip);
-		nft_add_ip(&key, b->targets[i].ip);
-		nft_elems_add(&sets[SELF], &key, NULL);
+	nft_add_ip(&key, ip);
+	map_count_set(&n->balance->uses, name, add ? before + 1 : before - 1);
+	if (add && before == 0)
+		nft_elem(&n->nft, set_names[SELF], &key, NULL);
+	if (!add && before == 1)
+		nft_elem_del(&n->nft, set_names[SELF], &key);
+}
+
+/* Queues the addition or deletion of what `leads` have and `others` do not, in one family. Returns
+ * whether that includes a lead or a target. */
+static bool leads_change(struct net *n, size_t f, const struct map *leads, const struct map *others,
+                         bool add)
+{
+	bool any = false;
+
+	for (struct map_entry it = { 0 }; map_next_entry(leads, &it);) {
+		const struct draw_table *other = table_in(others, it.key);
+		const struct lead *lead = it.val;
+
+		if (lead->of.family != families[f].ip)
+			continue;
+		any |= !map_get(others, it.key);
+		numbers_change(n, lead, other, add);
+		for (size_t i = 0; i < lead->table.n; i++) {
+			if (draw_table_has(other, &lead->table.targets[i]))
+				continue;
+			address_use(n, lead->table.targets[i].to.ip, add);
+			any = true;
+		}
 	}
-	if (!b->n)
-		return;
-	add_range(n, want, b, draw_range_for(b->n, b->copies));
-	add_range(n, want, b, DRAW_LAST);
+	return any;
 }
 
 static uint64_t digest_of(const struct net *n, const struct balanced_list *all)
@@ -213,7 +234,7 @@ static uint64_t digest_of(const struct net *n, const struct balanced_list *all)
 	uint64_t h = overlay_digest(DIGEST_START, &n->uplink_net, sizeof n->uplink_net);
 
 	for (const struct balanced *b = all->v; b < all->v + all->n; b++) {
-		struct nft_tuple key = lead_key(b->proto, address_of(n, b), b->port, NULL);
+		struct nft_tuple key = lead_key(n, b);
 
 		h = overlay_digest(overlay_digest(h, key.b, key.n), &b->n, sizeof b->n);
 		for (size_t i = 0; i < b->n; i++) {
@@ -226,12 +247,19 @@ static uint64_t digest_of(const struct net *n, const struct balanced_list *all)
 
 /* --- the kernel --- */
 
+static void leads_release(struct map *leads)
+{
+	for (struct map_entry it = { 0 }; map_next_entry(leads, &it);)
+		lead_free(it.val);
+	map_release(leads);
+}
+
 static void balance_release(struct net_balance *b)
 {
 	for (size_t f = 0; f < 2; f++)
-		for (size_t s = 0; s < SETS; s++)
-			nft_elems_release(&b->sets[f][s]);
-	nft_elems_release(&b->leads);
+		nft_elems_release(&b->addresses[f]);
+	leads_release(&b->leads);
+	map_release(&b->uses);
 }
 
 void net_balance_free(struct net *n)
@@ -253,7 +281,7 @@ static int addresses_recall(struct net *n, struct err *e)
 		if (nft_list(&n->nft, &a, set_names[ADDRESSES], &found, e))
 			return -1;
 		for (size_t i = 0; i < found.n; i++)
-			nft_elems_add(&n->balance->sets[f][ADDRESSES], &found.v[i].key, NULL);
+			nft_elems_add(&n->balance->addresses[f], &found.v[i].key, NULL);
 	}
 	return 0;
 }
@@ -276,26 +304,18 @@ static void addresses_become(struct netlink *nl, const struct net_balance *has,
                              const struct net_balance *want, bool known)
 {
 	for (size_t f = 0; f < 2; f++) {
-		const struct nft_elems *before = &has->sets[f][ADDRESSES];
-		const struct nft_elems *after = &want->sets[f][ADDRESSES];
+		const struct nft_elems *before = &has->addresses[f];
+		const struct nft_elems *after = &want->addresses[f];
 
 		addresses_each(nl, before, after, addr_del);
 		addresses_each(nl, after, known ? before : &(struct nft_elems){ 0 }, addr_add);
 	}
 }
 
-static bool any_missing(const struct nft_elems *of, const struct nft_elems *in)
-{
-	for (struct map_entry it = { 0 }; map_next_entry(&of->by_key, &it);)
-		if (!map_get(&in->by_key, it.key))
-			return true;
-	return false;
-}
-
 static int update(struct overlay *o, struct net *n, struct net_balance *want, bool known,
                   struct err *e)
 {
-	bool wanted = want->leads.by_key.n, filters = false;
+	bool wanted = want->leads.n, filters = false, any_gone = !known || !wanted;
 	auto_netlink nl = NETLINK_INIT;
 	struct net_balance *has = n->balance;
 
@@ -304,24 +324,24 @@ static int update(struct overlay *o, struct net *n, struct net_balance *want, bo
 	if (wanted && !known)
 		filters = overlay_bridge_filter_load(o, NULL) == 0;
 	addresses_become(&nl, has, want, known);
+	if (!known || !wanted)
+		balance_release(has);
 	for (size_t f = 0; f < (n->v6 ? 2 : 1); f++) {
 		if (!wanted)
 			nft_table_delete(&n->nft, families[f].nft, BALANCE_TABLE);
 		else if (!known)
 			table_put(n, f, filters);
 		nft_table_use(&n->nft, families[f].nft, BALANCE_TABLE);
-		for (size_t s = 0; s < SETS; s++) {
-			if (!known || !wanted)
-				nft_elems_release(&has->sets[f][s]);
-			nft_set_become(&n->nft, set_names[s], &has->sets[f][s], true,
-			               &want->sets[f][s]);
-		}
+		nft_set_become(&n->nft, set_names[ADDRESSES], &has->addresses[f], true,
+		               &want->addresses[f]);
+		any_gone |= leads_change(n, f, &has->leads, &want->leads, false);
+		leads_change(n, f, &want->leads, &has->leads, true);
 	}
-	if (!known || any_missing(&has->leads, &want->leads))
+	if (any_gone)
 		n->published.udp_change = ++o->udp_changes;
-	nft_elems_release(&has->leads);
+	leads_release(&has->leads);
 	has->leads = want->leads;
-	want->leads = (struct nft_elems){ 0 };
+	want->leads = (struct map){ 0 };
 	if (nft_commit(&n->nft, e) ||
 	    (filters && bridge_filter_set(n->netns, OVERLAY_BRIDGE_INDEX, true, e)))
 		return -1;
@@ -347,13 +367,13 @@ int overlay_balance_set(struct overlay *o, struct str network, const struct bala
 		return 0;
 	if (nft_again(&n->nft, n->netns, e))
 		return -1;
-	if (repair || !known || !n->balance->leads.by_key.n)
+	if (repair || !known || !n->balance->leads.n)
 		exists = nft_table_exists(&n->nft, NFT_IPV4, BALANCE_TABLE, e);
 	if (exists < 0)
 		return -1;
 	for (size_t i = 0; i < all->n; i++)
 		if (all->v[i].family == 4 || n->v6)
-			add_elements(n, &want, &all->v[i]);
+			lead_add(n, &want, &all->v[i]);
 	known = known && exists && ip_eq(n->balance->self, n->want.self);
 	rc = exists || all->n ? update(o, n, &want, known, e) : 0;
 	balance_release(&want);
@@ -369,10 +389,12 @@ int net_balance_is_stale(const struct net *n, const struct conntrack_flow *f)
 	uint8_t proto = whole ? 0 : IPPROTO_UDP;
 	uint16_t port = whole ? 0 : f->dport;
 	struct balance_target to = { f->answerer, whole ? 0 : f->answerer_port };
-	struct nft_tuple any = lead_key(proto, f->dst, port, NULL);
-	struct nft_tuple its = lead_key(proto, f->dst, port, &to);
+	struct ranked_target its = draw_table_rank(to, node_seed());
+	struct nft_tuple key = rules_port(proto, f->dst, port);
+	const struct lead *lead;
 
-	if (!n->balance || !f->udp || !nft_elems_get(&n->balance->leads, &any))
+	if (!n->balance || !f->udp)
 		return -1;
-	return !nft_elems_get(&n->balance->leads, &its);
+	lead = map_get(&n->balance->leads, str_make(key.b, key.n));
+	return lead ? !draw_table_has(&lead->table, &its) : -1;
 }

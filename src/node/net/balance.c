@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "base/find.h"
 #include "base/log.h"
+#include "codec/rec.h"
 #include "model/service_endpoint.h"
 #include "node/net/net.h"
 #include "node/net/remotes.h"
@@ -13,6 +14,7 @@
 #include "node/watchdog.h"
 #include "overlay/balance.h"
 #include "overlay/port_list.h"
+#include "store/view_records.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -47,27 +49,39 @@ struct planning {
 	struct plan *plan;
 	struct arena *a; /* the plan's */
 	const struct service_endpoint *s;
+	struct arena scratch;     /* while `s` is planned */
 	struct backends backends; /* of `s`; see backends_of() */
 	bool backends_read;
 	bool *usable;     /* by backend; NULL: not asked yet */
 	struct err error; /* code 0: none */
 };
 
+/* They point into the transaction. */
+static int backends_read(struct planning *p)
+{
+	const struct service_endpoint *s = p->s;
+	struct str prefix = key_prefix(&p->scratch, KEY_TASK_SERVING, s->account, s->service);
+	auto_records all = view_keys(p->t, prefix, &p->error);
+
+	while (view_keys_next(&all)) {
+		struct backend b = { 0 };
+
+		if (rec_decode(&p->scratch, all.val, backend_fields, &b, &p->error))
+			return -1;
+		backend_relate(&b, s, s->template);
+		ARENA_APPEND(&p->scratch, &p->backends, b);
+	}
+	return all.failed ? -1 : 0;
+}
+
 /* Read on first use, since most nodes lead to few of the services. */
 static const struct backends *backends_of(struct planning *p)
 {
-	const struct service_endpoint *s = p->s;
-
-	if (!s->service.n)
-		return &s->backends;
-	if (p->backends_read)
-		return &p->backends;
-	p->backends_read = true;
-	if (view_list(p->t, p->a, key_prefix(p->a, KEY_TASK_SERVING, s->account, s->service),
-	              backend_fields, sizeof(struct backend), &p->backends, &p->error))
+	if (!p->s->service.n)
+		return &p->s->backends;
+	if (!p->backends_read && backends_read(p))
 		p->backends.n = 0;
-	for (size_t i = 0; i < p->backends.n; i++)
-		backend_relate(&p->backends.v[i], s, s->template);
+	p->backends_read = true;
 	return &p->backends;
 }
 
@@ -112,15 +126,16 @@ static bool network_ready(struct planning *p, struct str id)
 static void usable_find(struct planning *p)
 {
 	const struct backends *all = backends_of(p);
+	bool filtered = firewall_is_in_use(p->t, p->s->account);
 
-	p->usable = arena_new_n(p->a, bool, all->n);
+	p->usable = arena_new_n(&p->scratch, bool, all->n);
 	for (size_t i = 0; i < all->n; i++) {
 		const struct backend *b = &all->v[i];
 		const struct container task = { .id = b->container,
 			                        .account = p->s->account,
 			                        .endpoints = b->endpoints };
 
-		p->usable[i] = firewall_prepare(p->n, p->t, &task, NULL) == 0;
+		p->usable[i] = !filtered || firewall_prepare(p->n, p->t, &task, NULL) == 0;
 	}
 }
 
@@ -286,6 +301,7 @@ static void plan_service(struct planning *p)
 		plan_address(p, vip->network_id, vip->ip);
 		plan_address(p, vip->network_id, vip->ip6);
 	}
+	arena_release(&p->scratch);
 }
 
 static void plan_release(struct plan *plan)

@@ -270,6 +270,11 @@ static bool is_current(struct node_role *n, struct view_txn *t, const struct ten
 	return tenant->revision == view_revision(t) || (!tenant->dirty && !str_eq(c->node, n->id));
 }
 
+bool firewall_is_in_use(struct view_txn *t, struct str account)
+{
+	return tenant_of(t, account, false) != NULL;
+}
+
 int firewall_prepare(struct node_role *n, struct view_txn *t, const struct container *c,
                      struct err *e)
 {

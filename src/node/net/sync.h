@@ -54,6 +54,9 @@ void firewall_sync(struct node_role *n, struct view_txn *t);
 /* True: the account has used its share, and the scan comes again. */
 bool firewall_later(struct node_role *n, struct view_txn *t, struct str account);
 
+/* False: firewall_prepare() has nothing to do for any container of the account. */
+bool firewall_is_in_use(struct view_txn *t, struct str account);
+
 /* Before a container is connected to its networks, or its ports are relayed. Fails if it is
  * guarded and the rules are not in force. */
 int firewall_prepare(struct node_role *n, struct view_txn *t, const struct container *c,
