@@ -257,7 +257,7 @@ struct search {
 	struct map          named;                    /* while they are gathered: node -> a bit for each of them that has it */
 	struct sibling     *siblings;                 /* sorted by node */
 	size_t              nsiblings;
-	struct strs         copies;                   /* the node of each other copy of its Compose service */
+	struct map          copies;                   /* node -> how many other copies of its Compose service it has */
 	struct spread       spread;                   /* those copies by the labels of their nodes */
 	struct place_choice choice;
 	struct place_tally  tally;
@@ -484,10 +484,8 @@ static int64_t score(struct search *s, const struct node_room *n, int64_t liking
 {
 	auto_arena a = ARENA_INIT;
 	struct pairs labels = spread_labels(s, &a, n->node);
-	size_t copies = 0;
+	size_t copies = map_count(&s->copies, n->node);
 
-	for (size_t i = 0; i < s->copies.n; i++)
-		copies += str_eq(s->copies.v[i], n->node);
 	return 2 * (liking * SPREAD_CROWDING_LIMIT - spread_crowding(&s->spread, &labels, copies)) + starts_sooner(s, n);
 }
 
@@ -655,7 +653,8 @@ static int apply_preferences(struct search *s, const struct container *ct, struc
 	if ((!copies.n || s->drawn) && offer_project_nodes(s, ct, e))
 		return -1;
 	if (copies.n && !s->choice.found) {
-		s->copies = copies;
+		for (size_t i = 0; i < copies.n; i++)
+			map_count_set(&s->copies, copies.v[i], map_count(&s->copies, copies.v[i]) + 1);
 		s->spread.labels = pairs_value(&ct->config.labels, LABEL_SPREAD);
 		s->choice.liking_counts = true;
 	}
@@ -671,6 +670,7 @@ static int apply_preferences(struct search *s, const struct container *ct, struc
 static void search_release(struct search *s)
 {
 	map_release(&s->spread.copies);
+	map_release(&s->copies);
 }
 
 /* Adds to the refusal of a task what would let it run. */

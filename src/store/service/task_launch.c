@@ -155,6 +155,8 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 			continue;
 		if (other->slot != t->slot && other->goal == GOAL_RUN)
 			strs_add(a, &out->copies, other->node);
+		if (!r->service->spec.max_per_node)
+			continue;
 		there = map_count(&counts, other->node) + 1;
 		map_count_set(&counts, other->node, there);
 		if ((int64_t)there == r->service->spec.max_per_node)
