@@ -16,10 +16,19 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#ifdef __x86_64__
+#include <cpuid.h>
+#endif
+
 #define PROGRAM  "/usr/sbin/haproxy"
 #define FILE_MAX (64 << 20)
 #define REPLY_S  30
 #define HELD_MAX 1000 /* requests of an account that wait for a task */
+
+/* Otherwise malloc returns the buffers of each burst of requests to the kernel. */
+#define KEEP_HEAP "glibc.malloc.trim_threshold=33554432"
+/* AMD's processors run it slowly between buffers that begin at nearly the same offset in a page. */
+#define NO_REP_MOVSB "glibc.cpu.x86_rep_movsb_threshold=1048576"
 
 /* What each backend has. HAProxy takes these rules nowhere else. */
 static const char backend_rules[] =
@@ -130,6 +139,25 @@ static struct str api_name_of(const struct door_plan *plan)
 	return door_name_is_valid(plan->api_name) ? plan->api_name : STR("invalid");
 }
 
+static bool cpu_is_amd(void)
+{
+#ifdef __x86_64__
+	unsigned vendor = 0;
+
+	__get_cpuid_max(0, &vendor);
+	return vendor == signature_AMD_ebx;
+#else
+	return false;
+#endif
+}
+
+/* For Debian 12's HAProxy; that of Debian 13 has jemalloc and a newer memcpy. */
+static const char *glibc_tunables(void)
+{
+	return cpu_is_amd() ? "GLIBC_TUNABLES=" KEEP_HEAP ":" NO_REP_MOVSB
+	                    : "GLIBC_TUNABLES=" KEEP_HEAP;
+}
+
 /* The container's limit of descriptors is the door's size: half are for the clients' connections,
  * and half for their requests. */
 static pid_t launch(const struct door_plan *plan, const int listeners[DOOR_LISTENERS],
@@ -145,7 +173,7 @@ static pid_t launch(const struct door_plan *plan, const int listeners[DOOR_LISTE
 	             arena_printf(&a, "CONNECTIONS=%d", most).p,
 	             arena_printf(&a, "CROWDED=%d", most * 3 / 4).p,
 	             arena_printf(&a, "SHARE=%d", most / 16).p,
-	             arena_printf(&a, "HELD=%d", MIN(most / 16, HELD_MAX)).p);
+	             arena_printf(&a, "HELD=%d", MIN(most / 16, HELD_MAX)).p, glibc_tunables());
 	struct subprocess haproxy = { ARGV(PROGRAM, "-db", "-f", (DOOR_DIR "/haproxy.cfg")), env,
 		                      .keep = listeners, .keep_count = DOOR_LISTENERS };
 	pid_t pid = subprocess_start(&haproxy, e);
