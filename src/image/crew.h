@@ -9,7 +9,7 @@
 #define CREW_MAX 8
 
 struct crew {
-	struct registry *registry;                    /* cloned by each thread; not used meanwhile */
+	struct registry *registry;                    /* the caller works with it, and each other thread with a clone */
 	size_t n;                                     /* pieces */
 	int  (*piece)(void *ctx, struct registry *r, size_t i, struct err *e);
 	void  *ctx;
@@ -19,7 +19,7 @@ struct crew {
 	struct err failed;
 };
 
-/* With at most `threads` of them. Blocks. -1: what failed first; nothing new was begun after it. */
+/* With at most `threads` of them, the caller's included. Blocks. -1: what failed first; nothing new was begun after it. */
 int crew_run(struct crew *c, size_t threads, struct err *e);
 
 #endif

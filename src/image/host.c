@@ -36,7 +36,8 @@ static void op_free(struct image_op *op)
 	fd_close(&op->dir);
 	fd_close(&op->blobs);
 	fd_close(&op->layers);
-	child_clean(h, op->name, NULL);
+	if (faccessat(h->staging, op->name, F_OK, 0) == 0 || errno != ENOENT) /* usually it went before the last word */
+		child_clean(h, op->name, NULL);
 	list_remove(&op->link);
 	map_release(&op->owned);
 	map_release(&op->proved);

@@ -31,6 +31,8 @@ struct push {
 	struct registry *registry;
 	struct layer *layers;
 	size_t n;
+	struct str config;                            /* its digest */
+	int64_t config_size;
 };
 
 static int size_of(int fd, int64_t *size, struct err *e)
@@ -166,10 +168,26 @@ static int push_layer(struct push *s, struct registry *r, struct layer *l, struc
 	return 0;
 }
 
+static int push_config(struct push *s, struct registry *r, struct err *e)
+{
+	auto_fd fd = pull_open_blob(s->p, s->config, e);
+	int rc;
+
+	if (fd < 0)
+		return -1;
+	rc = registry_has(r, s->config, &s->config_size, e);
+	if (rc)
+		return rc < 0 ? -1 : 0;
+	return size_of(fd, &s->config_size, e) || registry_upload(r, s->config, fd, s->config_size, NULL, NULL, e) ? -1 : 0;
+}
+
+/* The pieces are the layers, and then the configuration. */
 static int push_one(void *ctx, struct registry *r, size_t i, struct err *e)
 {
 	struct push *s = ctx;
 
+	if (i == s->n)
+		return push_config(s, r, e);
 	return s->layers[i].same ? 0 : push_layer(s, r, &s->layers[i], e);
 }
 
@@ -197,24 +215,12 @@ static int push_layers(struct push *s, const struct push_item *item, struct err 
 		if (!l->same)
 			progress_status(&p->progress, l->id, "Preparing");
 	}
-	crew.n = s->n;
+	s->config = img->id;
+	crew.n = s->n + 1;
 	return crew_run(&crew, WORKERS, e);
 }
 
-/* ---- configuration and manifest ---- */
-
-static int push_config(struct push *s, struct str digest, int64_t *size, struct err *e)
-{
-	auto_fd fd = pull_open_blob(s->p, digest, e);
-	int rc;
-
-	if (fd < 0)
-		return -1;
-	rc = registry_has(s->registry, digest, size, e);
-	if (rc)
-		return rc < 0 ? -1 : 0;
-	return size_of(fd, size, e) || registry_upload(s->registry, digest, fd, *size, NULL, NULL, e) ? -1 : 0;
-}
+/* ---- the manifest ---- */
 
 /* The manifest that the image was pulled by, if it is kept and tells of what was pushed. 1, 0, -1. */
 static int kept_manifest(struct push *s, const struct image *img, struct str *type, struct str *body, struct err *e)
@@ -296,13 +302,12 @@ static int push_manifest(struct push *s, const struct push_item *item, const str
 	struct pull *p = s->p;
 	char digest[DIGEST_TEXT + 1];
 	struct str type, body;
-	int64_t config_size = 0;
-	int kept;
+	int kept = kept_manifest(s, &item->image, &type, &body, e);
 
-	if (push_config(s, item->image.id, &config_size, e) || (kept = kept_manifest(s, &item->image, &type, &body, e)) < 0)
+	if (kept < 0)
 		return -1;
 	if (!kept)
-		body = made_manifest(s, &item->image, config_size, &type);
+		body = made_manifest(s, &item->image, s->config_size, &type);
 	if (registry_put_manifest(s->registry, ref->tag, type, body, e))
 		return -1;
 	sha256_digest_of(body, digest);

@@ -172,6 +172,10 @@ int registry_login(struct registry *r, struct err *e)
 	struct http_client *from;
 	struct http_head h;
 
+	if (registry_prepare(r, e))
+		return -1;
+	if (r->is_open)
+		return 0;
 	if (registry_ask(r, "GET", STR("/v2/"), STR_NONE, STR_NONE, &from, &h, e))
 		return -1;
 	return h.status == 200 ? 0 : registry_bad(r, from, &h, "registry", e);

@@ -21,6 +21,7 @@ struct registry {
 	struct arena arena;
 	struct egress_route route;                    /* to the API; url.path is what comes before "/v2/" */
 	bool       is_located;                        /* `route` is final */
+	bool       is_open;                           /* locating it took a ping, which succeeded without credentials */
 	struct tls_identity *identity;
 	struct registry_auth_state auth;
 	struct http_client api, other;                /* the registry itself; redirect targets and token servers */
@@ -39,6 +40,8 @@ struct registry_request {
 	int        answer_ms;
 };
 
+/* Makes `route` final and `api` ready. A request does so by itself. */
+int registry_prepare(struct registry *r, struct err *e);
 /* The connection for a URL that the registry named, within the rules; valid until the next call. NULL with `e`. */
 struct http_client *registry_client(struct registry *r, const struct url *url, struct err *e);
 /* Exactly one request. */

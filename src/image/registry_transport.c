@@ -111,8 +111,10 @@ static int route_to_registry(struct registry *r, const char *scheme, struct err 
 
 static int ping(struct registry *r, struct http_head *h, struct err *e)
 {
-	return http_request(&r->api, "GET", STR("/v2/"), egress_user_agent(&r->arena), STR_NONE, h,
-	                    e);
+	if (http_request(&r->api, "GET", STR("/v2/"), egress_user_agent(&r->arena), STR_NONE, h, e))
+		return -1;
+	r->is_open = h->status == 200;
+	return 0;
 }
 
 /* Finds the registry's address and, for an insecure one, whether it speaks TLS. */
@@ -147,6 +149,11 @@ static int prepare(struct registry *r, struct err *e)
 	if (!r->api.host.n)
 		set_up(r, &r->api, &r->route);
 	return 0;
+}
+
+int registry_prepare(struct registry *r, struct err *e)
+{
+	return prepare(r, e) ? err_wrap(e, "registry %.*s", STR_ARG(r->c.ref.host)) : 0;
 }
 
 struct http_client *registry_client(struct registry *r, const struct url *url, struct err *e)
@@ -240,8 +247,8 @@ int registry_ask(struct registry *r, const char *method, struct str path, struct
 	struct registry_request q = { .method = method, .headers = headers, .body = body };
 	bool is_read = strcmp(method, "GET") == 0 || strcmp(method, "HEAD") == 0;
 
-	if (prepare(r, e))
-		return err_wrap(e, "registry %.*s", STR_ARG(r->c.ref.host));
+	if (registry_prepare(r, e))
+		return -1;
 	arena_release(&r->request_arena);
 	q.answer_ms = r->c.ref.path.n ? ANSWER_STALLS * r->c.stall_ms : 0;
 	q.url = r->route.url;
