@@ -1,26 +1,28 @@
 # shellcheck shell=bash
 # Part of test/bench/nodes: HTTPS requests through the door to nginx in a container on the same node,
-# beside a bare HAProxy on that node with a bare nginx on its loopback. Rounds alternate.
-# DOOR_ONLY_RATE=1 stops after that figure.
+# beside a bare HAProxy of the same version on that node, with a bare nginx.
+# DOOR_ONLY_RATE=1 leaves out the other figures. DOOR_BUNDLED=1 takes the HAProxy of the releases
+# instead of this machine's.
 # shellcheck disable=SC1091
 . test/cluster/lib/door.sh
 
-door_rate() { # PORT
-	(resolving bench.test 10.77.0.1 wrk -t1 -c32 -d2 "https://bench.test:$1/") |
-		awk '/^Requests.sec/ { rate = $2 } /Non-2xx|Socket errors/ { bad = 1 } END { print bad ? 0 : int(rate) }'
-}
+DOOR_SLEEPERS=${DOOR_SLEEPERS:-1000}
 
 door_beside_bare() {
-	local round port rates=()
-	for round in $(seq "${DOOR_ROUNDS:-7}"); do
-		for port in 443 7444 7443; do rates[port]+=" $(door_rate $port)"; done
-	done
-	for port in 443 7444 7443; do
-		xargs -n 1 <<<"${rates[port]}" | sort -n | sed -n "$(((round + 1) / 2))p"
-	done | xargs | awk '{ printf "%d, %d and %d a second: %.2f and %.2f\n", $1, $2, $3, $1 / $2, $1 / $3 }'
+	(resolving bench.test 10.77.0.1 python3 test/bench/slices.py "${DOOR_ROUNDS:-100}" door=https://bench.test/ \
+		bare=https://bench.test:7444/ "bare without a log=https://bench.test:7443/" \
+		"bare over a veth pair=https://bench.test:7445/")
 }
 
-# The HAProxy of the door's image. Port 7444 writes an access log, and port 7443 none.
+# A second nginx is in a namespace of its own, as any container's is.
+door_veth_prepare() {
+	ip netns add "$NS-nginx"
+	ip link add nginx netns "$NS-1" type veth peer name eth0 netns "$NS-nginx"
+	on 1 ip addr add 192.168.97.1/24 dev nginx && on 1 ip link set nginx up
+	ip -n "$NS-nginx" addr add 192.168.97.2/24 dev eth0 && ip -n "$NS-nginx" link set eth0 up
+}
+
+# The HAProxy of the door's image.
 door_bare_prepare() {
 	local root=$C/bare
 	mkdir "$root"
@@ -41,6 +43,11 @@ door_bare_prepare() {
 		  log stdout format raw local0
 		  option httplog
 		  server nginx 127.0.0.1:7000
+		listen veth
+		  bind :7445 ssl crt /bare.pem alpn h2,http/1.1
+		  log stdout format raw local0
+		  option httplog
+		  server nginx 192.168.97.2:7000
 	END
 	mkdir -p "$root/dev" && mknod "$root/dev/null" c 1 3
 }
@@ -50,9 +57,8 @@ door_other_figures() {
 	figure "an upload over 50 ms, by HTTP/2 and HTTP/1.1 (goal 0.8)" "$(door_uploads)"
 	figure "the first byte from a sleeping service (goal: 100 ms on one node, 200 on three)" "$(door_wakes)"
 	quiet=$(door_idle_cpu)
-	door_sleepers "${DOOR_SLEEPERS:-1000}" >/dev/null
-	figure "CPU of an idle node, and with ${DOOR_SLEEPERS:-1000} sleeping services (goal: 1% more)" "$quiet% and $(door_idle_cpu)%"
-	figure "the door with as many routes, and the bare HAProxy (goal 0.9)" "$(door_beside_bare)"
+	door_sleepers "$DOOR_SLEEPERS"
+	figure "CPU of an idle node, and with $DOOR_SLEEPERS sleeping services (goal: 1% more)" "$quiet% and $(door_idle_cpu)%"
 }
 
 # httpd's CGI program reads the body.
@@ -89,17 +95,20 @@ door_wakes() {
 }
 
 door_sleepers() { # COUNT, 250 in each account
-	local i login
+	local i login spec requests=()
 	accounts_begin
-	for i in $(seq 0 $(($1 - 1))); do
+	spec=$(sleeper NAME HOST)
+	for ((i = 0; i < $1; i++)); do
 		login=sleepy$((i / 250))
 		if [ $((i % 250)) = 0 ]; then
 			account "$login"
 			operator account domain add "$login" "$login.test"
 		fi
-		sleeper "s$i" "$login.test" | on 1 curl -sSfk --cert "$A/$login/cert.pem" --key "$A/$login/key.pem" \
-			--json @- https://10.77.0.1:2376/services/create
-	done
+		: "${spec//NAME/s$i}"
+		requests+=(--next -sSfk --cert "$A/$login/cert.pem" --key "$A/$login/key.pem"
+			--json "${_/HOST/$login.test}" https://10.77.0.1:2376/services/create)
+	done >/dev/null
+	on 1 curl "${requests[@]:1}" >/dev/null
 }
 
 door_idle_cpu() { # of all processes of node 1, also the door's, in percent of a core
@@ -120,6 +129,7 @@ part_door() {
 	[ -e "/run/netns/$NS-9" ] || place_create 9
 	pebble_start 10.77.0.1
 	door_bare_prepare
+	door_veth_prepare
 	{
 		nginx_tar | docker_at 1 import - nginx:1
 		"$TRITON" system add "$(door_image)" --run-dir "$RUN/1"
@@ -133,14 +143,23 @@ part_door() {
 				printf "#!/bin/sh\nbusybox head -c \$CONTENT_LENGTH >/dev/null\necho\n" >cgi-bin/sink
 				busybox chmod +x cgi-bin/sink; exec httpd -f'
 	} >/dev/null 2>"$C/door.err" || cat "$C/door.err"
-	nsenter --net="/run/netns/$NS-1" chroot "$C/nginx" "${NGINX[@]}" &
+	nsenter --net="/run/netns/$NS-1" chroot "$C/nginx" "${NGINX[@]}" 2>/dev/null & # both remove one pid file
+	pids+=($!)
+	nsenter --net="/run/netns/$NS-nginx" chroot "$C/nginx" "${NGINX[@]}" 2>/dev/null &
 	pids+=($!)
 	nsenter --net="/run/netns/$NS-1" chroot "$C/bare" /usr/sbin/haproxy -db -f /bare.cfg >"$C/bare/log" &
 	pids+=($!)
 	until_ok 20 on 9 curl -kf --connect-to ::10.77.0.1: https://bench.test/
-	figure "HTTPS: the door; a bare HAProxy with a log, and without (goal 0.9)" "$(door_beside_bare)"
-	[ "${DOOR_ONLY_RATE:-}" ] || door_other_figures
+	figure "HTTPS requests through the door (goal: 0.9 of bare)" "$(door_beside_bare)"
+	if [ "${DOOR_ONLY_RATE:-}" ]; then
+		door_sleepers "$DOOR_SLEEPERS"
+		sleep 10 # for the nodes to take them in
+	else
+		door_other_figures
+	fi
+	figure ". with $DOOR_SLEEPERS more routes" "$(door_beside_bare)"
 	kill "${pids[@]}"
+	ip netns del "$NS-nginx"
 	laptop_jobs_end
 	docker_at 1 rm -f nginx sink >/dev/null
 	"$TRITON" door disable --run-dir "$RUN/1" >/dev/null
