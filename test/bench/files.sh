@@ -58,8 +58,36 @@ files_bare() { # chroot|overlay COMMAND...: replaces the shell
 		chroot --userspec "$0:$0" "$root" "$@"; exit' "${files_user:-1000}" "$FILES" "$@"
 }
 
+# A second dockerd, whose containers have a user namespace as triton's do. The machine's own
+# /etc/subuid stays as it is.
+remapped() { peer -H "unix://$RUN/remapped.sock" "$@"; }
+
+remapped_start() {
+	printf '%s:900000000:65536\n' nobody nogroup >"$E2E/subuid"
+	# shellcheck disable=SC2016
+	in_peer setsid unshare -m --propagation private sh -c '
+		mount --bind "$0" /etc/subuid && mount --bind "$0" /etc/subgid && exec "$@"' "$E2E/subuid" \
+		dockerd --config-file "$E2E/dockerd.json" --data-root "$E2E/remapped" --exec-root "$RUN/remapped" \
+		--pidfile "$RUN/remapped.pid" -H "unix://$RUN/remapped.sock" --cgroup-parent "/$PEER" \
+		--storage-driver overlay2 --log-level error --userns-remap nobody:nogroup --bridge none \
+		--iptables=false >"$E2E/remapped.log" 2>&1 </dev/null &
+	until_ok 20 remapped version && remapped load -qi "$E2E/files.tar" >/dev/null && return 0
+	tail -5 "$E2E/remapped.log"
+	return 1
+}
+
+remapped_stop() { # which also stops its containers
+	local pid
+	pid=$(cat "$RUN/remapped.pid" 2>/dev/null) || return 0
+	kill "$pid" && until_ok 20 not_alive "$pid"
+}
+
 files_docker() { # CASE ARGUMENT...
-	if [ "$1" = dockerd ]; then peer "${@:2}"; else ours "${@:2}"; fi
+	case $1 in
+	dockerd) peer "${@:2}" ;;
+	dockerd-userns) remapped "${@:2}" ;;
+	*) ours "${@:2}" ;;
+	esac
 }
 
 # --- stat and open: each round in a new container, for the first lookups ---
@@ -122,8 +150,8 @@ page_start() { # CASE
 }
 
 part_page() {
-	local name cases=(chroot overlay dockerd triton triton-volume) failed=
-	files_prepare || return 1
+	local name cases=(chroot overlay dockerd dockerd-userns triton triton-volume) failed=
+	files_prepare && remapped_start || return 1
 	for name in "${cases[@]}"; do page_start "$name" || failed=$name; done
 	if [ "$failed" ]; then
 		echo "bench: nginx did not start in $failed"
@@ -135,6 +163,8 @@ part_page() {
 		wait "${page_pid[chroot]}" "${page_pid[overlay]}"
 		ours rm -fv page-triton page-triton-volume
 		peer rm -f page-dockerd
+		remapped rm -f page-dockerd-userns
+		remapped_stop
 	} &>/dev/null
 }
 
