@@ -205,7 +205,7 @@ static int replace_tables(struct net *n, struct err *e)
 		rules_network(t, families[i].nft, &n->want);
 		kept_put(t, ip[i], SETS);
 	}
-	rules_network_bridge(t, n->v6);
+	rules_network_bridge(t, n->want.gateway, n->v6);
 	relay_bridge_rules(t, &n->want);
 	kept_put(t, bridge, 1 + count);
 	return nft_commit(t, e);

@@ -578,10 +578,21 @@ static void bridge_flood(struct nft *n)
 	}
 }
 
+/* A gateway's ARP can cross all the same, as an answer to a dead container whose link lingers while its MAC is in use on another node.
+ * The container there would then send through the wrong gateway. */
+static void no_foreign_gateway(struct nft *n, struct ip gateway)
+{
+	nft_rule(n, "prerouting");
+	nft_iif(n, NFT_IS, OVERLAY_VXLAN);
+	nft_ether_type(n, ETHER_ARP);
+	nft_arp_sender(n, gateway);
+	nft_verdict(n, NFT_DROP);
+}
+
 /* Every frame of a container's port must name its own MAC and address, ARP in frame and body alike. Nothing else passes:
  * no IPv6 where the network has none, no VLAN tags, no other protocols, no DHCP. What comes from other nodes was checked there; neighbours
  * are not looked for across nodes. */
-void rules_network_bridge(struct nft *n, bool v6)
+void rules_network_bridge(struct nft *n, struct ip gateway, bool v6)
 {
 	nft_table_replace(n, NFT_BRIDGE, OVERLAY_NET_TABLE);
 	nft_set(n, RULES_SENDERS, sender, NULL);
@@ -599,6 +610,7 @@ void rules_network_bridge(struct nft *n, bool v6)
 	nft_ether_type(n, ETHER_IPV4);
 	nft_in_set_ip(n, RULES_SENDERS);
 	nft_verdict(n, NFT_ACCEPT);
+	no_foreign_gateway(n, gateway);
 	nft_rule(n, "prerouting");
 	nft_iif(n, NFT_IS, OVERLAY_VXLAN);
 	nft_verdict(n, NFT_ACCEPT);

@@ -42,7 +42,7 @@ void rules_node(struct nft *n, const struct rules_node *r);
 
 /* The tables of the network's own namespace. */
 void rules_network(struct nft *n, enum nft_family f, const struct overlay_network *net);
-void rules_network_bridge(struct nft *n, bool v6);
+void rules_network_bridge(struct nft *n, struct ip gateway, bool v6);
 
 /* Elements. */
 struct nft_tuple rules_port(uint8_t proto, struct ip on, uint16_t port); /* key of the maps of ports; `on` has a family in RULES_PORTS_IP only */

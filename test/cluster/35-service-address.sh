@@ -91,6 +91,31 @@ test_the_stop_signal_waits_for_an_open_request() {
 	until_is 30 "" tasks_of slow
 }
 
+gateways_of() { nsenter --net="$1" ip neigh | awk '$1 == "10.96.0.1" || $1 == "fd96::1" { print $1, $5 }' | sort; } # NETNS
+gateways_ask() { # NETNS
+	nsenter --net="$1" sh -c 'ip neigh flush all; busybox ping -c1 -W1 10.96.0.1 & busybox ping -c1 -W1 fd96::1; wait'
+}
+
+# Sockets with unsent data keep a dead container's namespace and link for minutes. If it asks for
+# its gateway, the answer goes to its MAC, which by then is on another node.
+test_a_moved_container_keeps_the_gateway_of_its_new_node() {
+	local old new before
+	addresses_begin
+	ann network create --ipv6 --subnet 10.96.0.0/24 --subnet fd96::/64 moves
+	ann run -d --name mover --network moves -p 8083:80 --restart always -e 'constraint:node==~n2' --init bb:1 sleep 1000
+	exec {old}<"$(netns_of mover)"
+	operator node drain n2
+	until_ok 30 eval '[[ $(ann ps -f name=^mover -f status=running --format "{{.Label \"com.triton.node\"}}") == n[13] ]]'
+	operator node activate n2
+	new=$(netns_of mover)
+	until_ok 10 eval 'gateways_ask "$new"; [ "$(gateways_of "$new" | wc -w)" = 4 ]'
+	before=$(gateways_of "$new")
+	sleep 1.1 # the kernel keeps a younger entry anyway
+	gateways_ask "/proc/self/fd/$old" || :
+	is "$(gateways_of "$new")" "$before"
+	ann rm -f mover
+}
+
 test_a_source_port_that_led_to_a_lost_task_works_again() {
 	local from_one_port=(on 6 curl -sSf -m 4 --local-port 20000 10.77.0.1:8080)
 	addresses_begin

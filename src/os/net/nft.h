@@ -102,6 +102,7 @@ void nft_ether_type(struct nft *n, uint16_t type);
 void nft_ether_multicast(struct nft *n, enum nft_cmp c);         /* the destination; broadcast too */
 void nft_over_rate(struct nft *n, uint64_t per_second, bool bytes); /* packets or bytes; a second's worth may come at once */
 void nft_arp_ethernet_ipv4(struct nft *n);                       /* well-formed: hardware 1/6 bytes, protocol 0x0800/4 bytes */
+void nft_arp_sender(struct nft *n, struct ip ip);                /* in a bridge's table, after nft_ether_type */
 void nft_arp_request_for(struct nft *n, struct cidr net);        /* these two in a table of NFT_ARP */
 void nft_arp_clear_sender(struct nft *n);                        /* its IP address */
 void nft_service_in(struct nft *n, const char *set);             /* protocol, destination address and port */

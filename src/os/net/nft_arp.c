@@ -1,5 +1,11 @@
-/* Rules in tables of the ARP family; see nft.h. The offsets are those of RFC 826. */
+/* Rules about ARP packets; see nft.h. The offsets are those of RFC 826. */
 #include "os/net/nft_encode.h"
+
+void nft_arp_sender(struct nft *n, struct ip ip)
+{
+	payload(n, NFT_PAYLOAD_NETWORK_HEADER, 14, 4, SLOT(0));
+	cmp(n, NFT_IS, ip.b, 4);
+}
 
 void nft_arp_request_for(struct nft *n, struct cidr net)
 {
