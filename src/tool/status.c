@@ -170,15 +170,14 @@ static void json_print(struct str answer, const struct role_lines *roles)
 	admin_puts(buf_as_str(&b));
 }
 
-/* Returns false for an operator, and after an error, which the request for the whole status meets again. */
-static bool account_show(struct admin *c)
+/* Returns false for an operator, and after an error. */
+static bool account_show(struct admin *c, struct err *e)
 {
 	struct problem_list own = { 0 };
 	struct str answer;
-	struct err e;
 
-	if (admin_call(c, "GET", STR("/triton/v1/problems?own=1"), STR_NONE, &answer, &e) ||
-	    json_decode(&c->arena, answer, problem_list_fields, &own, &e) || own.operator_)
+	if (admin_call(c, "GET", STR("/triton/v1/problems?own=1"), STR_NONE, &answer, e) ||
+	    json_decode(&c->arena, answer, problem_list_fields, &own, e) || own.operator_)
 		return false;
 	if (c->json) {
 		admin_puts(answer);
@@ -223,6 +222,20 @@ static int status_show(struct admin *c, const char *node, struct err *e)
 	return rc == 0 && s.problem.n ? err_set(e, EIO, "%.*s", STR_ARG(s.problem)) : rc;
 }
 
+/* Without a quorum only an operator gets an answer. All others are told that cause, and not that they are no operators. */
+static int show(struct admin *c, const char *node, struct err *e)
+{
+	struct err own = { 0 };
+
+	if (c->as && !node && account_show(c, &own))
+		return 0;
+	if (status_show(c, node, e) == 0)
+		return 0;
+	if (own.code == EAGAIN && e->code != EAGAIN)
+		*e = own;
+	return -1;
+}
+
 int tool_status(int argc, char **argv)
 {
 	struct status_command c = { .admin = ADMIN_INIT };
@@ -236,7 +249,7 @@ int tool_status(int argc, char **argv)
 		return 2;
 	}
 	rc = admin_choose(&c.admin, &e);
-	if (rc == 0 && !(c.admin.as && !c.node && account_show(&c.admin)))
-		rc = status_show(&c.admin, c.node, &e);
+	if (rc == 0)
+		rc = show(&c.admin, c.node, &e);
 	return admin_finish(&c.admin, "status", rc, &e);
 }

@@ -119,6 +119,14 @@ test_a_command_of_service_run_begins_once_whatever_happens_to_its_volume() {
 	is "$status" 143
 }
 
+test_without_a_quorum_an_account_is_told_so() {
+	tenant_begin
+	link_down 1
+	until_ok 30 says "no contact with a majority" laptop status
+	link clear
+	until_ok 30 laptop status
+}
+
 test_two_nodes_that_cannot_reach_each_other_are_listed() {
 	local first one other
 	leading() { "$TRITON" "$@" --run-dir "$RUN/$first"; }
