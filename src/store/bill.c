@@ -42,7 +42,8 @@ static int visit_charge(struct reader *r, struct str key, struct str val, struct
 	return 0;
 }
 
-/* A container has no tally if it has not changed since an older release. */
+/* A container has no tally if it has not changed since an older release, or if it is a retired task,
+ * which is not billed. Returns 1, 0 for such a task, or -1. */
 static int tally_read(struct reader *r, struct str key, struct str val, struct tally *out,
                       struct err *e)
 {
@@ -52,12 +53,12 @@ static int tally_read(struct reader *r, struct str key, struct str val, struct t
 	int found = lookup(r, KEY_TALLY, id, tally_fields, out, e);
 
 	if (found)
-		return found < 0 ? -1 : 0;
+		return found;
 	if (rec_decode(&r->scratch, val, container_fields, &c, e) ||
 	    lookup(r, KEY_ACCOUNT, c.account, account_fields, &owner, e) < 0)
 		return -1;
 	*out = tally_of(&c, owner.id);
-	return 0;
+	return !c.task.retired;
 }
 
 static int visit_container(struct reader *r, struct str key, struct str val, struct err *e)
@@ -69,9 +70,11 @@ static int visit_container(struct reader *r, struct str key, struct str val, str
 	};
 	struct node_room room = { 0 };
 	struct tally t = { 0 };
+	int billed = tally_read(r, key, val, &t, e);
 
-	if (tally_read(r, key, val, &t, e) ||
-	    lookup(r, KEY_ROOM, t.node, node_room_fields, &room, e) < 0)
+	if (billed <= 0)
+		return billed;
+	if (lookup(r, KEY_ROOM, t.node, node_room_fields, &room, e) < 0)
 		return -1;
 	if (room.lost)
 		x.lost = (struct outage){ t.node, room.lost_since, { INT64_MAX } };

@@ -275,3 +275,23 @@ TEST(a_new_account_does_not_inherit_the_bill_of_its_login)
 	f.operator_ = false;
 	CHECK_INT(minutes(NOVEMBER, "running"), 0);
 }
+
+/* Like a container from before billing, it has no tally. */
+TEST(an_ended_task_adds_nothing_to_an_open_bill)
+{
+	struct str id = begin(RECORDS_BILLING);
+	struct container c;
+	struct txn t;
+
+	fixture_exited(&f, id, 0);
+	c = fixture_container(&f, id);
+	c.task.retired = true;
+	REQUIRE_OK(txn_begin(&t, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_put(&t, key_make(&f.a, KEY_CONTAINER, c.account, id), container_fields, &c,
+	                   &f.e),
+	           f.e);
+	REQUIRE_OK(txn_del(&t, key_make(&f.a, KEY_TALLY, id), &f.e), f.e);
+	REQUIRE_OK(txn_commit(&t, (uint64_t)++f.revision, 1, &f.e), f.e);
+	at(600);
+	CHECK_INT(minutes(NOVEMBER, "stopped"), 0);
+}
