@@ -42,8 +42,8 @@ static int visit_charge(struct reader *r, struct str key, struct str val, struct
 	return 0;
 }
 
-/* A container has no tally if it has not changed since an older release, or if it is a retired task,
- * which is not billed. Returns 1, 0 for such a task, or -1. */
+/* A container has no tally if it has not changed since an older release, or if it is a retired
+ * task, which is not billed. Returns 1, 0 for such a task, or -1. */
 static int tally_read(struct reader *r, struct str key, struct str val, struct tally *out,
                       struct err *e)
 {

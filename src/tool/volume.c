@@ -198,6 +198,9 @@ static int follow(struct admin *c, struct migration *m, struct err *e)
 	if (rc)
 		return err_wrap(e, "cannot follow the move of %.*s (see `triton volume moves`)",
 		                STR_ARG(m->name));
+	if (str_is(m->state, "aborted") && m->error.n)
+		return err_set(e, EIO, "the move of %.*s was aborted: %.*s", STR_ARG(m->name),
+		               STR_ARG(table_clean(a, m->error)));
 	if (!m->switched)
 		return err_set(e, EIO, "%.*s stays on node %.*s; the move to %.*s %s%.*s",
 		               STR_ARG(m->name), STR_ARG(m->source_name), STR_ARG(m->target_name),

@@ -196,7 +196,7 @@ COMMAND(cmd_migration_action)
 	} else if (str_is(q->action, "abort") && !m.switched) {
 		phase_end(c, &m, "aborted", "aborted");
 		m.phase = q->action;
-		m.error = STR_NONE;
+		m.error = q->error;
 	} else {
 		return err_set(e, EINVAL, "cannot %.*s the move of %.*s: it %s %.*s",
 		               STR_ARG(str_head(q->action, 32)), STR_ARG(m.name),
@@ -331,6 +331,11 @@ int migrations_make_way(struct command_env *c, struct str volume, struct err *e)
 			               "volume %.*s is moving to node %.*s; wait for that move or "
 			               "abort it",
 			               STR_ARG(volume), STR_ARG(m.target_name));
+		give_up.error = arena_printf(
+			c->a,
+			"node %.*s was lost, and a failover or restore of volume %.*s took over; "
+			"see `triton volume list`",
+			STR_ARG(m.source_name), STR_ARG(volume));
 		return cmd_migration_action(c, &give_up, &(struct str){ 0 }, e);
 	}
 	return s.rc;

@@ -245,6 +245,33 @@ TEST(a_drain_begins_a_move_to_the_standby)
 	fixture_close(&f);
 }
 
+TEST(a_move_that_gives_way_to_a_restore_says_so)
+{
+	struct migration_begin q = { .volume = STR("aa") };
+	struct mount_point mount = { .type = STR("volume"),
+		                     .name = q.volume,
+		                     .destination = STR("/a") };
+	struct migration m = { 0 };
+
+	open_datacenter(3, 0);
+	REQUIRE_OK(create("aa", false), f.e);
+	REQUIRE_OK(RUN(&f, CMD_CONTAINER_CREATE, container_create,
+	               { .c = { .image_id = f.image_id, .mounts = { &mount, 1 } } }),
+	           f.e);
+	REQUIRE_OK(fixture_run(&f, CMD_MIGRATION_BEGIN, migration_begin_fields, &q,
+	                       migration_fields, &m),
+	           f.e);
+	REQUIRE_OK(RUN(&f, CMD_NODE_STATE, node_update, { .id = m.source, .state = STR("lost") }),
+	           f.e);
+	REQUIRE_OK(RUN(&f, CMD_RESTORE_BEGIN, volume_restore,
+	               { .volume = q.volume, .snapshot = STR("s") }),
+	           f.e);
+	fixture_get(&f, key_make(&f.a, KEY_MIGRATION, f.account, m.id), migration_fields, &m);
+	CHECK(str_is(m.state, "aborted"));
+	CHECK(str_contains(m.error, "a failover or restore of volume aa took over"));
+	fixture_close(&f);
+}
+
 TEST(removing_the_home_keeps_the_volume)
 {
 	struct drbd_volume m;
