@@ -48,7 +48,9 @@ static int at_hand(const struct node_role *n)
 
 void pool_started(struct node_role *n)
 {
-	if (!at_hand(n))
+	bool is_open = n->pool_timer.fire;            /* not before the node has registered; shims of before report earlier */
+
+	if (is_open && !at_hand(n))
 		loop_after(&n->loop, &n->pool_timer, 0);
 }
 
