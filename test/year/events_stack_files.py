@@ -13,7 +13,8 @@ def deploy_unchanged(world, rng):
 
     def seen():
         found, = ask_docker(f"docker service inspect {service.name}")
-        return (found["Version"], found.get("PreviousSpec"),
+        # Version.Index rises with every update, as in Swarm.
+        return (found["Spec"], found.get("PreviousSpec"),
                 sorted(container.id for container in world.containers(service)))
 
     before = seen()
