@@ -23,7 +23,7 @@
 #include "node/pool.h"
 #include "node/recover.h"
 #include "node/net/remotes.h"
-#include "node/net/retired.h"
+#include "node/net/deferred_netns.h"
 #include "node/report.h"
 #include "node/services.h"
 #include "node/telemetry/meter.h"
@@ -37,6 +37,7 @@
 #include "node/thaw.h"
 #include "node/watchdog.h"
 #include "os/fd.h"
+#include "os/ns.h"
 #include "os/proc.h"
 
 #include <errno.h>
@@ -209,7 +210,7 @@ static void ended(struct local *l, const struct runtime_event *ev, bool seen)
 	list_remove(&l->not_running);
 	list_add_tail(&l->n->not_running, &l->not_running);
 	loop_cancel(&l->n->loop, &l->stop_timer);
-	retired_add(l);
+	deferred_netns_add(l);
 	l->n->ports_dirty = l->n->ports_dirty || l->rec.ports.n;
 	log_debug("container ended", L("id", l->id), L("exit_code", ev->exit_code));
 	if (!l->forwarded)                            /* the sender has gone with the node role before this one */
@@ -244,6 +245,17 @@ static void exec_ended(struct local *l, const struct runtime_event *ev)
 pid_t life_init(struct local *l)
 {
 	return l->phase == RUNNING && runtime_has(&l->n->rt, l->id, (pid_t)l->pid) ? (pid_t)l->pid : 0;
+}
+
+int life_netns(struct local *l, struct err *e)
+{
+	auto_fd netns = ns_open((pid_t)l->pid, "net", e);
+
+	if (netns < 0)
+		return -1;
+	if (!life_init(l)) /* after the open: the pid may have been reused */
+		return err_set(e, EBUSY, "container %.*s is not running", STR_ARG(l->id));
+	return fd_take(&netns);
 }
 
 int life_help(struct local *l, ask_done_fn *done, void *ctx, struct err *e)

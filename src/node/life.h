@@ -19,6 +19,7 @@ int  life_limits(struct node_role *n, struct view_txn *t, struct str id, struct 
 void life_exec_recorded(struct local *l);             /* the oldest of execs_in_flight */
 int  record_read(struct local *l, struct view_txn *t); /* 1 found: l->rec is fresh */
 pid_t life_init(struct local *l);                     /* its first process; 0: it does not run, or has just ended */
+int  life_netns(struct local *l, struct err *e);      /* a descriptor of the network namespace of that process, or -1 */
 /* Its shim has lost the helper that makes execs: give it another. -1: it could not be begun, `done` is not called. */
 int  life_help(struct local *l, ask_done_fn *done, void *ctx, struct err *e);
 

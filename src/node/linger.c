@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "node/life.h"
-#include "os/ns.h"
 
 #include <sys/param.h>
 
@@ -27,9 +26,9 @@ static bool is_awaited(void *waited_ms, const struct tcp_inbound *c)
 /* If the kernel cannot tell, the task is stopped at once. */
 static bool has_open_request(struct local *l, int64_t waited_ms)
 {
-	auto_fd netns = ns_open((pid_t)l->pid, "net", NULL);
+	auto_fd netns = life_netns(l, NULL);
 
-	if (netns < 0 || !life_init(l)) /* after the open: the pid may have been reused */
+	if (netns < 0)
 		return false;
 	return tcp_inbound_any(netns, is_awaited, &waited_ms, &(struct err){ 0 }) > 0;
 }

@@ -530,6 +530,7 @@ static int node_run(struct node_role *n, struct err *e)
 	n->report_timer.fire = report_later;
 	n->room_timer.fire = images_room;
 	n->copies_timer.fire = copies_later;
+	n->pool_timer.fire = pool_refill;
 	n->signals = (struct loop_watch){ .fd = loop_signals(signals, e), .ready = on_signal };
 	n->images_watch = (struct loop_watch){ .fd = image_host_fd(n->images), .ready = images_ready };
 	if (n->signals.fd < 0 || loop_add(&n->loop, &n->signals, EPOLLIN, e) || loop_add(&n->loop, &n->images_watch, EPOLLIN, e))

@@ -51,6 +51,7 @@ struct node_role {
 	struct str      id, name, datacenter, suffix, address, key; /* name: --name or ""; address, key: where and as whom other nodes know this one */
 	const char     *data_path, *run_path;
 	int pool[NODE_POOL];                          /* orders to the zygotes at hand; 0: none */
+	bool pool_is_open;
 	struct loop_timer pool_timer, copies_timer;
 	char             copied_for[80];              /* the account whose image was the last to be copied here */
 	int64_t          copies_cpu_ms;               /* that the last look for one took */
@@ -133,7 +134,7 @@ struct local {
 	int64_t        rec_revision;                  /* of the change that made it so, as its key w/ says; 0: not known */
 	struct str     id, account;
 	enum phase     phase;
-	int            netns;                         /* while it is being stopped (node/net/retired.h); or -1 */
+	int            netns;                         /* while it is being stopped (node/net/deferred_netns.h); or -1 */
 	int            watch_fd;                      /* events of its shim; -1: none */
 	struct loop_watch watch;
 	struct list    attaches;                      /* clients that came before the start */

@@ -11,7 +11,7 @@
 #define REFILL_MS 20
 #define LULL_MS   200                                 /* without a start; longer than a short container lives */
 
-static void refill(struct loop_timer *t)
+void pool_refill(struct loop_timer *t)
 {
 	struct node_role *n = NODE_OF(t, pool_timer);
 	struct err e;
@@ -19,7 +19,7 @@ static void refill(struct loop_timer *t)
 
 	while (i < NODE_POOL && n->pool[i])
 		i++;
-	if (i == NODE_POOL || n->stopping)
+	if (i == NODE_POOL || !n->pool_is_open || n->stopping)
 		return;
 	n->pool[i] = zygote_new(&n->rt, &e);
 	if (n->pool[i] < 0) {
@@ -33,7 +33,7 @@ static void refill(struct loop_timer *t)
 void pool_open(struct node_role *n)
 {
 	zygote_clean(&n->rt);
-	n->pool_timer.fire = refill;
+	n->pool_is_open = true;
 	loop_after(&n->loop, &n->pool_timer, 0);
 }
 
@@ -48,9 +48,7 @@ static int at_hand(const struct node_role *n)
 
 void pool_started(struct node_role *n)
 {
-	bool is_open = n->pool_timer.fire;            /* not before the node has registered; shims of before report earlier */
-
-	if (is_open && !at_hand(n))
+	if (!at_hand(n))
 		loop_after(&n->loop, &n->pool_timer, 0);
 }
 

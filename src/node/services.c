@@ -13,7 +13,6 @@
 #include "node/report.h"
 #include "node/telemetry/telemetry.h"
 #include "os/net/netns.h"
-#include "os/ns.h"
 #include "store/view_records.h"
 
 #include <netinet/in.h>
@@ -86,14 +85,14 @@ static bool accepts(struct local *l)
 	struct sockaddr_in to = { .sin_family = AF_INET,
 		                  .sin_port = htons((uint16_t)l->rec.task.probe_port),
 		                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-	auto_fd netns = ns_open((pid_t)l->pid, "net", NULL);
+	auto_fd netns = life_netns(l, NULL);
 	auto_fd fd = -1;
 	struct pollfd done;
 	struct ip ip;
 
 	if (ep && ip_parse(ep->ip, &ip))
 		memcpy(&to.sin_addr, ip.b, sizeof to.sin_addr);
-	if (netns < 0 || !life_init(l)) /* after the open: the pid may have been reused */
+	if (netns < 0)
 		return false;
 	fd = netns_socket(netns, AF_INET, SOCK_STREAM | SOCK_NONBLOCK, 0, NULL);
 	if (fd < 0)

@@ -8,7 +8,7 @@
 #include "model/vm.h"
 #include "node/child.h"
 #include "node/net/door.h"
-#include "node/net/retired.h"
+#include "node/net/deferred_netns.h"
 #include "node/life.h"
 #include "node/recover.h"
 #include "node/report.h"
@@ -86,7 +86,7 @@ static void thaw(struct local *l)
 /* Again until it has ended, and from the second time on without its shim, which may not listen. */
 void stop_kill(struct local *l)
 {
-	retired_expect(l);
+	deferred_netns_expect(l);
 	thaw(l);
 	if (l->kill_sent)
 		kill_group(l);
@@ -119,7 +119,7 @@ void stop_begin(struct local *l, int64_t grace_s)
 	l->stop_sent = true;                          /* again, for somebody who is more or less patient, or has another signal */
 	l->stop_grace_s = grace_s;
 	l->stop_signal = sig;
-	retired_expect(l);
+	deferred_netns_expect(l);
 	thaw(l);
 	if (!door_defers_stop(l, deliver))
 		deliver(l, sig);

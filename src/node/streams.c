@@ -13,7 +13,6 @@
 #include "node/start.h"
 #include "os/caps.h"
 #include "os/fd.h"
-#include "os/ns.h"
 #include "runtime/logs.h"
 
 #include <errno.h>
@@ -186,12 +185,10 @@ int op_forward(struct ipc_req *r, void *in, struct err *e)
 {
 	const struct forward_call *q = in;
 	struct local *l = running(r, q->account, q->id, e);
-	auto_fd netns = l ? ns_open((pid_t)l->pid, "net", e) : -1;
+	auto_fd netns = l ? life_netns(l, e) : -1;
 
 	if (netns < 0)
 		return -1;
-	if (!life_init(l))                            /* after the open: the pid may have been reused */
-		return not_running(q->id, e);
 	forward_begin(r, l, fd_take(&netns), (uint16_t)q->port);
 	return 0;
 }

@@ -6,7 +6,6 @@
 #include "node/life.h"
 #include "os/fd.h"
 #include "os/net/netns.h"
-#include "os/ns.h"
 
 #include <errno.h>
 #include <sys/socket.h>
@@ -29,11 +28,9 @@ static int op_upstream(struct ipc_req *r, void *in, struct err *e)
 		return err_set(e, EAGAIN, "the container is not known to run yet");
 	if (!l->rec.host.dns.n || !l->rec.endpoints.n)
 		return err_set(e, EPERM, "the container has no name servers to forward to");
-	netns = ns_open((pid_t)l->pid, "net", e);
+	netns = life_netns(l, e);
 	if (netns < 0)
 		return -1;
-	if (!life_init(l)) /* after the open: the pid may have been reused */
-		return err_set(e, ESRCH, "the container has ended");
 	fd = netns_socket(netns, call->ipv6 ? AF_INET6 : AF_INET,
 	                  (call->tcp ? SOCK_STREAM : SOCK_DGRAM) | SOCK_NONBLOCK, 0, e);
 	return fd < 0 ? -1 : ipc_reply(r, NULL, NULL, &fd, 1);

@@ -15,7 +15,6 @@
 #include "node/net/remotes.h"
 #include "node/report.h"
 #include "os/net/netns.h"
-#include "os/ns.h"
 #include "store/view_records.h"
 
 #include <errno.h>
@@ -199,10 +198,10 @@ static void link_readable(struct loop_watch *w, uint32_t events)
 
 static int agent_connect(struct local *l, const char *name, int type)
 {
-	auto_fd netns = ns_open((pid_t)l->pid, "net", NULL);
+	auto_fd netns = life_netns(l, NULL);
 	auto_fd fd = -1;
 
-	if (netns >= 0 && life_init(l)) /* after the open: the pid may have been reused */
+	if (netns >= 0)
 		fd = netns_socket(netns, AF_UNIX, type | SOCK_NONBLOCK, 0, NULL);
 	return fd < 0 || door_socket_connect(fd, name) ? -1 : fd_take(&fd);
 }

@@ -9,7 +9,7 @@
 #include "node/net/sync.h"
 #include "node/net/door.h"
 #include "node/net/remotes.h"
-#include "node/net/retired.h"
+#include "node/net/deferred_netns.h"
 #include "node/report.h"
 #include "node/start_steps.h"
 #include "model/ifname.h"
@@ -240,7 +240,7 @@ int net_prepare(struct node_role *n, struct view_txn *t, const struct container 
 			return -1;
 		if (!found)
 			return err_set(e, ENOENT, "network %.*s not found", STR_ARG(c->endpoints.v[i].network));
-		if (overlay_bridge_choose(n->overlay, c->endpoints.v[i].network_id, map_count(&n->members, c->endpoints.v[i].network_id) + retired_count(), e))
+		if (overlay_bridge_choose(n->overlay, c->endpoints.v[i].network_id, map_count(&n->members, c->endpoints.v[i].network_id) + deferred_netns_count(), e))
 			return -1;
 	}
 	return 0;

@@ -1,15 +1,14 @@
-#include "node/net/retired.h"
+#include "node/net/deferred_netns.h"
 
 #include "base/map_values.h"
 #include "node/life.h"
 #include "os/fd.h"
-#include "os/ns.h"
 #include "overlay/unplug.h"
 
 #include <unistd.h>
 
 #define CROWD       1000 /* containers on the node */
-#define RETIRED_MAX 512  /* beyond these, namespaces die with their containers */
+#define DEFERRED_MAX 512  /* beyond these, namespaces die with their containers */
 #define LULL_MS     1000
 /* Between two, for each container on the node. The kernel needs about a third of this. */
 #define PAUSE_US 200
@@ -17,9 +16,9 @@
 static struct {
 	struct node_role *node;
 	struct loop_timer timer;
-	int netns[RETIRED_MAX];
+	int netns[DEFERRED_MAX];
 	size_t count;
-} retired;
+} deferred;
 
 static bool is_crowded(const struct node_role *n)
 {
@@ -28,20 +27,17 @@ static bool is_crowded(const struct node_role *n)
 
 static void release_one(struct loop_timer *t)
 {
-	struct node_role *n = retired.node;
+	struct node_role *n = deferred.node;
 
-	close(retired.netns[--retired.count]);
-	if (retired.count)
+	close(deferred.netns[--deferred.count]);
+	if (deferred.count)
 		loop_after(&n->loop, t, (int64_t)n->locals.n * PAUSE_US / 1000);
 }
 
-void retired_expect(struct local *l)
+void deferred_netns_expect(struct local *l)
 {
-	if (l->netns >= 0 || !l->rec.endpoints.n || !is_crowded(l->n))
-		return;
-	l->netns = ns_open((pid_t)l->pid, "net", NULL);
-	if (!life_init(l)) /* after the open: the pid may have been reused */
-		fd_close(&l->netns);
+	if (l->netns < 0 && l->rec.endpoints.n && is_crowded(l->n))
+		l->netns = life_netns(l, NULL);
 }
 
 /* By --network container:NAME, which goes on working when NAME has ended. */
@@ -57,20 +53,20 @@ static bool may_be_shared(const struct local *l)
 	return false;
 }
 
-void retired_add(struct local *l)
+void deferred_netns_add(struct local *l)
 {
 	auto_fd netns = fd_take(&l->netns);
 
-	if (netns < 0 || retired.count == RETIRED_MAX || l->connecting || may_be_shared(l) ||
+	if (netns < 0 || deferred.count == DEFERRED_MAX || l->connecting || may_be_shared(l) ||
 	    !overlay_unplug(netns))
 		return;
-	retired.node = l->n;
-	retired.netns[retired.count++] = fd_take(&netns);
-	retired.timer.fire = release_one;
-	loop_after(&l->n->loop, &retired.timer, LULL_MS);
+	deferred.node = l->n;
+	deferred.netns[deferred.count++] = fd_take(&netns);
+	deferred.timer.fire = release_one;
+	loop_after(&l->n->loop, &deferred.timer, LULL_MS);
 }
 
-size_t retired_count(void)
+size_t deferred_netns_count(void)
 {
-	return retired.count;
+	return deferred.count;
 }
