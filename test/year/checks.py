@@ -1,4 +1,5 @@
 """The checks of the present state: what runs, what the commands say of it, and what is left."""
+import collections
 import json
 import os
 import re
@@ -206,6 +207,7 @@ def leftovers(world, node):
     ask(f"kill -USR1 $(role_pid {node.number} node)")  # collects garbage now
     run_dir = Path(os.environ["RUN"]) / str(node.number)
     networks = ask(f"docker_at {world.via.number} network ls -q --no-trunc")  # the operator's
+    networks += ask("docker network ls -q --no-trunc -f name=^bridge$")
     processes = execute(f'ps -o comm= $(ip netns pids "$NS-{node.number}")').stdout.split()
     return [*node.cgroups(), *node.data.glob("containers/*"), *node.data.glob("fs/containers/*"),
             *node.data.glob("fs/volumes/ann/*"), *node.data.glob("fs/removed/*"),
@@ -222,7 +224,24 @@ def nothing_is_left(world):
     require(not left, TRUTH, "these are left:\n  " + "\n  ".join(left))
 
 
+def billed_minutes():
+    """By the bill's first day and the kind, since a month may end meanwhile."""
+    bill, minutes = ask_triton("triton bill"), collections.Counter()
+    for line in bill["lines"]:
+        minutes[bill["from"], line["kind"]] += line["minutes"]
+    return minutes
+
+
+def bill_has_not_shrunk(before):
+    """The open bill may show only what is charged in the end."""
+    now = billed_minutes()
+    months = {month for month, _ in now}
+    lower = {key: (before[key], now[key]) for key in before - now if key[0] in months}
+    require(not lower, TRUTH, f"the removals have taken minutes off the bill: {lower}")
+
+
 def nothing_leaks(world):
+    billed = billed_minutes()
     run(f"docker stack rm {residents.STACK} {' '.join(service.kind for service in world.services)}")
     run("operator door disable")
     eventually(lambda: agree("docker ps -a", ask("docker ps -aq").split(), []))
@@ -230,3 +249,4 @@ def nothing_leaks(world):
     for name in {volume["name"] for volume in ask_triton("triton volume list --removed")}:
         run(f"triton volume purge {name}")
     eventually(lambda: nothing_is_left(world))
+    bill_has_not_shrunk(billed)
