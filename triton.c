@@ -178,6 +178,10 @@ int main(int argc, char **argv)
 	if (strcmp(argv[1], "--version") == 0)
 		argv[1] = "version";
 	a = applet_find(applets, argv[1]);
+	if (!a && argv[1][0] == '-') {
+		fprintf(stderr, "triton: flags such as %s go after the command: triton COMMAND [FLAG...]\n", argv[1]);
+		return 2;
+	}
 	if (!a) {
 		fprintf(stderr, "triton: there is no command %s; `triton help` lists all\n", argv[1]);
 		return 2;

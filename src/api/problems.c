@@ -21,6 +21,7 @@
 #define REFUSALS_PASSING 2 /* so many may be due to a volume that is just switching nodes */
 #define LOOP_FAILURES    3 /* of one slot, within LOOP_NS */
 #define CLOSED_PORT_NS   (30 * NS_PER_SECOND)
+#define OUTAGE_NS        (10 * NS_PER_SECOND)
 #define LOOP_NS          (5 * NS_PER_MINUTE)
 
 static void problem_add(struct arena *a, struct problems *all, struct problem p)
@@ -157,6 +158,30 @@ static struct str stuck_cause(struct problem_search *q, const struct service *s,
 	                    minutes, minutes == 1 ? "" : "s", STR_ARG(s->spec.name));
 }
 
+/* When the oldest task was created that is younger than all that were ever ready. */
+static int64_t outage_began_ns(const struct tasks *all)
+{
+	int64_t last_ready = 0, began_ns = INT64_MAX;
+
+	for (const struct task *t = all->v; t < all->v + all->n; t++)
+		if (t->ready.ns)
+			last_ready = MAX(last_ready, t->serial);
+	for (const struct task *t = all->v; t < all->v + all->n; t++)
+		if (t->serial > last_ready && !t->reservation && !t->dormant)
+			began_ns = MIN(began_ns, t->created.ns);
+	return began_ns;
+}
+
+/* The cause for a service that has no ready task, however busy its tasks are otherwise. */
+static struct str outage_cause(struct problem_search *q, const struct service *s,
+                               const struct tasks *all)
+{
+	if (q->now_ns - OUTAGE_NS < outage_began_ns(all))
+		return STR_NONE;
+	return arena_printf(q->a, "its new tasks are not ready yet; see `docker service ps %.*s`",
+	                    STR_ARG(s->spec.name));
+}
+
 /* What the tasks that have ended say about the present. */
 struct failures {
 	const struct task *newest;
@@ -288,6 +313,8 @@ int check_service_tasks(struct problem_search *q, const void *record, struct err
 		cause = failure_cause(a, s, "", f.unmended);
 	if (!cause.n && is_short)
 		cause = stuck_cause(q, s, &all);
+	if (!cause.n && is_short && !n.running)
+		cause = outage_cause(q, s, &all);
 	if (!cause.n && route_port_is_closed(q, s, &all))
 		cause = STR(
 			"none accepts connections at the port of its route; name the right one in "

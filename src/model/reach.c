@@ -140,6 +140,13 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 	if (!s->has_snapshot)
 		return arena_printf(a, "%s; bring that node back%s", cause.p,
 		                    lost ? ", since the volume has no snapshot to restore" : "");
+	if (lost && !s->home.shutdown && volume_fails_over(&s->volume.options))
+		return arena_printf(
+			a,
+			"%s; it fails over by itself if it can, without the writes since the last "
+			"snapshot. If it does not, bring that node back, or run `triton volume "
+			"restore %.*s`",
+			cause.p, STR_ARG(s->volume.name));
 	return arena_printf(
 		a,
 		"%s; bring that node back, or give up the writes since the last snapshot "

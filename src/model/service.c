@@ -154,6 +154,7 @@ const struct field task_fields[] = {
 	FIELD(35, task, anchored, "anchored", 0),
 	FIELD(36, task, awaits, "awaits", FIELD_OMIT_EMPTY),
 	FIELD(37, task, unfit, "unfit", FIELD_OMIT_EMPTY),
+	FIELD(39, task, paid_until, "paid_until", FIELD_OMIT_EMPTY),
 	FIELD(186, task, spreads, "spreads", FIELD_OMIT_EMPTY),
 	FIELD(104, task, dormant, "dormant", FIELD_OMIT_EMPTY),
 	FIELD(105, task, reservation, "reservation", FIELD_OMIT_EMPTY),

@@ -3,6 +3,8 @@
 #include "billing/calendar.h"
 #include "billing/tally.h"
 
+#include <sys/param.h>
+
 /* One container's tally while a command changes it. */
 struct entry {
 	struct str key;
@@ -146,6 +148,28 @@ int ledger_container_removed(struct command_env *c, const struct container *ct, 
 	tally_settle(&en.tally, &en.accrual);
 	return ledger_add(c, en.accrual.charges.v, en.accrual.charges.n, e)
 	               ?: txn_del(c->t, en.key, e);
+}
+
+int64_t ledger_paid_until(struct command_env *c, struct str container)
+{
+	struct tally t = { 0 };
+
+	txn_get(c->t, c->a, key_make(c->a, KEY_TALLY, container), tally_fields, &t, NULL);
+	return t.paid_until.ns;
+}
+
+/* Never more than a minute, whatever another leader's clock has said. */
+int ledger_container_inherits(struct command_env *c, const struct container *ct,
+                              int64_t paid_until_ns, struct err *e)
+{
+	struct entry en;
+	int rc = entry_load(c, ct, &en, e);
+
+	paid_until_ns = MIN(paid_until_ns, c->now_ns + NS_PER_MINUTE);
+	if (rc <= 0 || paid_until_ns <= en.tally.paid_until.ns)
+		return MIN(rc, 0);
+	en.tally.paid_until.ns = paid_until_ns;
+	return entry_save(c, &en, e);
 }
 
 /* When a node is back, what ran on it meanwhile is charged after all, except in closed months. */

@@ -15,6 +15,12 @@ int ledger_container_removed(struct command_env *c, const struct container *ct, 
 int ledger_container_interrupted(struct command_env *c, const struct container *ct,
                                  int64_t last_seen_ns, struct err *e);
 
+/* The end of the last minute that the container is charged for, or 0 if it has no tally. */
+int64_t ledger_paid_until(struct command_env *c, struct str container);
+/* A new container takes over the rest of a minute that its predecessor is charged for. */
+int ledger_container_inherits(struct command_env *c, const struct container *ct,
+                              int64_t paid_until_ns, struct err *e);
+
 /* `n->lost` has changed. Updates `n->lost_since`; the caller saves `n`. */
 int ledger_node_changed(struct command_env *c, struct node_room *n, struct err *e);
 

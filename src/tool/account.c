@@ -291,7 +291,7 @@ int tool_account(int argc, char **argv)
 		{ 0 }
 	};
 
-	if (argc > 1 && strcmp(argv[1], "domain") == 0)
+	if (options_first_word_is(account_options, "domain", argc, argv))
 		return account_domain_main(argc - 1, argv + 1);
 	return admin_verbs("account", account_options, verbs, argc, argv);
 }

@@ -31,6 +31,40 @@ static int set(const struct option *o, const char *command, const char *value, v
 	return 0;
 }
 
+/* `arg` begins with a dash. `*value` is what is joined to it, as in --key=FILE or -kFILE. */
+static const struct option *by_argument(const struct option *table, const char *arg, const char **value)
+{
+	size_t n = strcspn(arg + 2, "=");
+
+	if (arg[1] != '-') {
+		*value = arg[2] ? arg + 2 : NULL;
+		return by_letter(table, arg[1]);
+	}
+	*value = arg[2 + n] ? arg + 2 + n + 1 : NULL;
+	return by_name(table, arg + 2, n);
+}
+
+bool options_first_word_is(const struct option *table, const char *word, int argc, char **argv)
+{
+	char *first;
+	int i = 1;
+
+	while (i < argc && argv[i][0] == '-' && argv[i][1]) {
+		const char *value;
+		const struct option *o = by_argument(table, argv[i], &value);
+
+		if (!o)
+			return false;
+		i += o->value && !value ? 2 : 1;
+	}
+	if (i >= argc || strcmp(argv[i], word) != 0)
+		return false;
+	first = argv[i];
+	memmove(argv + 2, argv + 1, (size_t)(i - 1) * sizeof *argv);
+	argv[1] = first;
+	return true;
+}
+
 int options_parse(const struct option *table, const char *command, int argc, char **argv, void *out, struct err *e)
 {
 	int words = 0;
@@ -48,15 +82,7 @@ int options_parse(const struct option *table, const char *command, int argc, cha
 				argv[++words] = argv[i];
 			break;
 		}
-		if (arg[1] == '-') {
-			size_t n = strcspn(arg + 2, "=");
-
-			o = by_name(table, arg + 2, n);
-			value = arg[2 + n] ? arg + 2 + n + 1 : NULL;
-		} else {
-			o = by_letter(table, arg[1]);
-			value = arg[2] ? arg + 2 : NULL;          /* -kFILE */
-		}
+		o = by_argument(table, arg, &value);
 		if (!o)
 			return err_set(e, EINVAL, "unknown flag %s; `triton help %s` lists all flags", arg, command);
 		if (o->value && !value) {

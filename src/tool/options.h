@@ -30,6 +30,9 @@ struct option {
  * is the name for `triton help`. */
 int options_parse(const struct option *table, const char *command, int argc, char **argv, void *out, struct err *e);
 
+/* Whether the first word is `word`. If so, it is moved to argv[1], ahead of any flags. */
+bool options_first_word_is(const struct option *table, const char *word, int argc, char **argv);
+
 /* Takes every use of a flag out of argv, since options_parse() keeps one value only. */
 struct strs options_take_repeated(struct arena *a, const char *flag, int *argc, char **argv);
 

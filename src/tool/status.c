@@ -113,6 +113,7 @@ static void status_print(struct admin *c, const struct status *s)
 		printf("REMOVED: this node is no longer a member of the data center, and what follows is old.\n\n");
 	else if (!s->quorum)
 		printf("NO QUORUM: this node has no contact with a majority of the voters, so it accepts no changes.\n"
+		       "No snapshots are taken either, so do not reboot a node that has volumes which fail over.\n"
 		       "Bring the other nodes back. If they are gone for good, see `triton help recover`.\n\n");
 	printf("Data center  %.*s, up %.*s\n", STR_ARG(s->datacenter), STR_ARG(table_span(&c->arena, s->uptime_s)));
 	if (s->docker.n)

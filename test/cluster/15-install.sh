@@ -13,6 +13,7 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	has "$out" "$N3: open ufw"
 	has "$out" "*.example.test. A 198.51.100.3"
 	has "$out" "docker context use triton-deploy"
+	[[ $out != *"and the same for node"* ]] || fail "$out"
 	has "$out" "alerts: triton alert add URL --as admin"
 	has "$out" "triton setup 'https://198.51.100.1:8443#sha256:"
 	is "$(logins 1) $(logins 2)" "1 1"
@@ -57,6 +58,10 @@ test_a_repeat_opens_the_firewalls_between_nodes_and_no_others() {
 	until_ok 60 server 1 triton node remove n3
 	has "$(triton_install --yes $N1 $N2 $N3)" "join as a manager"
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
+
+	server_off 1 # the one that the profiles lead to
+	has "$(until_ok 20 triton_install --yes $N3 $N2 && triton_install $N3 $N2)" "triton setup 'https://198.51.100.3:"
+	deploy ps
 }
 
 test_firewalld_is_opened_and_stays_so_after_a_reload() {

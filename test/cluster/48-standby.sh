@@ -11,6 +11,7 @@ copy() { compgen -G "$C/$1/data/fs/moves/*/volumes/$2/_data"; }     # NODE VOLUM
 has_no_copy() { sweep_now && ! copy "$@"; }
 listed() { laptop volume list --json | jq -r ".[] | select(.name == \"$1\") | $2"; } # VOLUME FILTER
 standby() { listed "$1" '"\(.standby) \(.copies) \(.standby_snapshot)"'; }
+lost_writes() { laptop status --json | jq -r ".problems[] | select(.type == \"lost-writes\" and .name == \"$1\").text"; }
 
 tenant() {
 	[ ! -d "$C/laptop" ] || return 0
@@ -108,17 +109,22 @@ test_a_failover_takes_its_files_and_never_a_half_finished_update() {
 
 	power_off 2
 	until_is 20 unreachable listed torn .state
+	has "$(listed torn .problem)" "it fails over by itself if it can"
 	chattr -i "$(copy 3 torn)/m"
 	has "$(laptop volume restore torn)" "on node n3 from torn@two"
 	until_is 40 "n3 running" as ann inspect -f '{{.Node.Name}} {{.State.Status}}' whole
 	is "$(cat "$(files 3 torn)"/* "$(files 3 whole)"/* | md5sum)" "$wanted"
 	is "$(stat -c %i "$(files 3 whole)/m")" "$inode" "the standby's own file"
 	has "$(listed whole '.copies + .copies_error')" "no standby"
+	has "$(lost_writes whole)" "when node n2 was lost. If that node returns, it has them"
 
 	laptop volume snapshot whole three
 	is "$(laptop volume snapshots whole --json | jq '.[-1].added < 1048576')" true "of 12 MiB"
 	power_on 2
 	until_is 30 "n2 up to date whole@three" standby whole
+	has "$(lost_writes whole)" "That node has them"
+	laptop volume purge "$(lost_writes whole | sed 's/.* \(.*\)`$/\1/')"
+	is "$(lost_writes whole)" ""
 	as ann rm -f whole torn
 	as ann volume rm whole torn
 }

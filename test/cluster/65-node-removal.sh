@@ -45,6 +45,24 @@ test_a_forced_removal_lets_volumes_fail_over_and_names_those_that_it_deletes() {
 	until_is 30 notes in_task notes cat /d/file
 }
 
+test_backups_and_builds_go_on_without_the_node_that_built_an_image() {
+	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
+	removal_begin
+	place_create 5 && join 5
+	mkdir "$C/context"
+	printf 'FROM bb:1\nRUN echo one >/one\nCMD ["cat", "/one"]\n' >"$C/context/Dockerfile"
+	DOCKER_BUILDKIT=0 docker_at 5 build -q -t built "$C/context"
+	until_is 30 0 eval 'operator status --json | jq .images_short_of_copies'
+	power_off 5
+	until_ok 30 operator node remove n5 --force
+
+	echo secret >"$C/key"
+	operator backup --data "$C/dest" --key "$C/key"
+	echo 'RUN cat /one' >>"$C/context/Dockerfile"
+	DOCKER_BUILDKIT=0 docker_at 1 build -q -t built "$C/context"
+	is "$(docker_at 1 run --rm built)" one
+}
+
 test_a_node_that_is_up_hands_such_a_volume_over_with_its_last_write() {
 	local said
 	removal_begin

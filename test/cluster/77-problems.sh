@@ -51,6 +51,15 @@ test_a_failover_and_a_restart_that_could_not_succeed_are_listed_beforehand() {
 	is "$(listed)" ""
 }
 
+test_a_service_without_a_ready_task_is_listed_while_its_tasks_still_start() {
+	tenant_begin
+	ann service create -d --no-resolve-image --name slow --init --health-cmd false \
+		--health-start-period 10m bb:1 sleep 1000
+	until_is 15 service:slow listed
+	has "$(laptop status)" "0 of 1 tasks run: its new tasks are not ready yet"
+	ann service rm slow
+}
+
 test_a_timeout_ends_a_run_that_hangs() {
 	local job=(ann service create -d --no-resolve-image --name job --init --mode replicated-job)
 	tenant_begin

@@ -286,6 +286,8 @@ test_help_and_version() {
 	has "$("$TRITON" help)" $'For every account:\n  triton setup'
 	has "$("$TRITON" help)" $'On a node only:\n  triton serve'
 	refused "there is no command" "$TRITON" ""
+	refused "flags such as --as go after the command" "$TRITON" --as admin status
+	refused "add needs more arguments" "$TRITON" account --json --run-dir /none domain add
 	has "$("$TRITON" help serve)" "--data-dir DIR"
 	has "$("$TRITON" account --help)" "account add LOGIN"
 	has "$("$TRITON" version --licenses)" "BearSSL"

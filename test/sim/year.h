@@ -247,6 +247,7 @@ void app_describe(const struct app *app);
 
 void history_step(void);
 bool owner_restores(struct str volume);
+bool owner_purges(struct str ref);
 bool owner_moves(struct str volume, const struct host *to); /* NULL: to any other */
 bool owner_snapshots(struct str volume);
 bool operator_activates(struct str node);

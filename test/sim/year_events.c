@@ -270,10 +270,15 @@ static void remove_by_mistake(struct target at)
 	service_create_again(at.app);
 }
 
+bool owner_purges(struct str ref)
+{
+	year_trace("triton volume purge %.*s", STR_ARG(ref));
+	return told(api_handle(OWNER, admin_volume_purge, ref, no_option));
+}
+
 static void purge(struct target at)
 {
-	year_trace("triton volume purge %.*s", STR_ARG(at.app->file.volume));
-	told(api_handle(OWNER, admin_volume_purge, at.app->file.volume, no_option));
+	owner_purges(at.app->file.volume);
 }
 
 bool owner_snapshots(struct str volume)

@@ -16,7 +16,7 @@ static bool status_is_clear(void)
 	struct problems all = status_problems();
 
 	EACH_IN (p, all) {
-		if (p->level != PROBLEM_NOTICE)
+		if (p->level != PROBLEM_NOTICE && !str_is(p->type, "lost-writes")) /* it is past */
 			return false;
 	}
 	return true;

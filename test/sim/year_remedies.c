@@ -200,6 +200,7 @@ static bool follow(const struct problem *p)
 	} commands[] = {
 		{ "`triton volume restore ", owner_restores },
 		{ "`triton volume snapshot ", try_snapshot },
+		{ "`triton volume purge ", owner_purges },
 		{ "`triton volume set ", do_without_failover },
 		{ "`triton node activate ", operator_activates },
 		{ "bring node ", bring_back },

@@ -6,6 +6,7 @@ import os
 import subprocess
 import sys
 
+import residents
 from shell import PLACE, TRUTH, Finding, ask_triton, eventually, report, require, run
 
 AFTER_SECONDS = 10
@@ -48,7 +49,10 @@ def wait_for(kind, name):
 
 
 def may_last(world, problem):
-    """A service may have no room for a task, and a crash loop is remembered for minutes."""
+    """A service may have no room for a task. Crash loops and lost writes are remembered."""
+    if problem["type"] == "lost-writes":
+        return any(loss.service.volume == problem["name"] for loss in world.losses) or \
+            residents.is_ours(problem["name"])
     no_room = [s.name for s in world.services if world.possible(s) < world.wanted(s)]
     return problem["severity"] == "notice" or problem["name"] in no_room or "crash loop" in problem["text"]
 

@@ -2,11 +2,14 @@
 #include "api/problem/list.h"
 
 #include "api/drbd_volumes.h"
+#include "base/map_values.h"
 #include "model/account.h"
 #include "model/backup_schedule.h"
+#include "model/removed_volume.h"
 #include "model/service.h"
 #include "model/volume_snapshot.h"
 #include "model/volume_standby.h"
+#include "store/view_records.h"
 
 #include <sys/param.h>
 
@@ -74,6 +77,45 @@ int check_snapshots(struct problem_search *s, const void *record, struct err *e)
 		                "failover may fail too: %.*s",
 		                STR_ARG(standby.error));
 	return 0;
+}
+
+/* The volume has gone on from a snapshot. Its owner has a day to fetch what was written later. */
+static void report_lost_writes(struct problem_search *s, struct arena *a,
+                               const struct removed_volume *it)
+{
+	struct problem p = { .account = it->volume.account,
+		             .kind = STR("volume"),
+		             .name = it->volume.name,
+		             .wait = WAIT_NONE };
+	struct str id = str_head(it->id, REMOVED_ID_SHOWN);
+	struct node n = { 0 };
+
+	view_get(s->t, a, key_make(a, KEY_NODE, it->node), node_fields, &n, NULL);
+	problem_reportf(s, p,
+	                "it went on without the writes since its last snapshot when node %.*s was "
+	                "lost. %s has them for a limited time: get them with `triton volume undelete "
+	                "%.*s --to NAME`, or give them up with `triton volume purge %.*s`",
+	                STR_ARG(n.name), node_is_lost(&n) ? "If that node returns, it" : "That node",
+	                STR_ARG(id), STR_ARG(id));
+}
+
+int find_lost_writes(struct problem_search *s, struct err *e)
+{
+	auto_records all =
+		view_records(s->t, problem_prefix(s, KEY_REMOVED), removed_volume_fields, e);
+	auto_map seen = { 0 };
+	struct removed_volume it;
+
+	while (RECORDS_NEXT(&all, &it)) {
+		struct str key = key_make(&all.a, KEY_VOLUME, it.volume.account, it.volume.name);
+		struct volume now = { 0 };
+
+		s->work++;
+		if (it.unsaved && view_get(s->t, &all.a, key, volume_fields, &now, NULL) == 1 &&
+		    now.created.ns == it.volume.created.ns && !map_put(&seen, key, s))
+			report_lost_writes(s, &all.a, &it);
+	}
+	return all.failed ? -1 : 0;
 }
 
 /* NULL if there is no schedule. */

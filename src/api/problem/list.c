@@ -49,6 +49,7 @@ static const struct problem_type {
 	{ "snapshot", .check_record = check_snapshots,
 	  RECORDS_OF(KEY_SNAPSHOT_PLAN, snapshot_plan) },
 	{ "failover", .find = find_failover_problems, .for_accounts = true },
+	{ "lost-writes", .find = find_lost_writes, .for_accounts = true },
 	{ "backup", .find = find_backup_problems },
 	{ "objects", .find = find_object_problems },
 	{ "images", .find = find_image_problems },

@@ -3,6 +3,7 @@
 
 #include "base/find.h"
 #include "codec/rec.h"
+#include "model/drbd_volume.h"
 #include "model/build.h"
 #include "model/node_volume.h"
 #include "model/rbac.h"
@@ -358,7 +359,11 @@ int removed_keep_lost(struct command_env *c, const struct volume *v, struct str 
 	struct removed_volume it = { .volume = *v,
 		                     .reason = STR(REASON_LOST),
 		                     .successor = successor };
+	struct node home = { 0 };
 
+	if (txn_get(c->t, c->a, key_make(c->a, KEY_NODE, v->node), node_fields, &home, e) < 0)
+		return -1;
+	it.unsaved = home.server && !home.shutdown && !volume_has_two_copies(&v->options);
 	return keep(c, it, e);
 }
 

@@ -5,6 +5,7 @@
 #include "codec/rec.h"
 #include "model/rbac.h"
 #include "model/template.h"
+#include "store/ledger.h"
 #include "store/node_volume.h"
 #include "store/sites.h"
 
@@ -169,6 +170,21 @@ void task_placement_of(struct arena *a, const struct rollout *r, const struct ta
 		out->previous = STR_NONE;
 }
 
+/* A restart within a billed minute costs nothing more, as with a plain container. */
+static int64_t restart_paid_until(struct command_env *c, const struct rollout *r,
+                                  const struct task *t)
+{
+	const struct task *last = NULL;
+
+	for (const struct task *old = r->tasks.v; t->attempt && old < r->tasks.v + r->tasks.n; old++)
+		if (old->serial < t->serial && old->slot == t->slot &&
+		    (t->slot || str_eq(old->node, t->node)) && (!last || old->serial > last->serial))
+			last = old;
+	if (!last || !task_has_ended(last) || !str_eq(last->template, t->template))
+		return 0;
+	return last->retired ? last->paid_until.ns : ledger_paid_until(c, last->container);
+}
+
 /* On failure the caller undoes what was written. `t` is the task as it is afterwards. `woken` is
  * the dormant task that it continues, or NULL. */
 static int start(struct command_env *c, const struct rollout *r, struct task *t, struct str gone,
@@ -203,7 +219,7 @@ static int start(struct command_env *c, const struct rollout *r, struct task *t,
 	t->anchored = !container_moves(&ct);
 	if (t->reservation)
 		return reservation_finish(c, t, &ct, e);
-	if (task_save(c, t, e))
+	if (task_save(c, t, e) || ledger_container_inherits(c, &ct, restart_paid_until(c, r, t), e))
 		return -1;
 	return command_nest(c, CMD_CONTAINER_START, by_id_fields, &(struct by_id){ ct.id }, NULL,
 	                    e);

@@ -260,6 +260,7 @@ static int stop(struct command_env *c, struct task *t, struct err *e)
 int task_retire(struct command_env *c, struct task *t, struct container *ct, struct err *e)
 {
 	t->retired = true;
+	t->paid_until.ns = ledger_paid_until(c, ct->id);
 	t->endpoints.n = 0;
 	for (size_t i = 0; i < ct->endpoints.n; i++)
 		if (free_address(c, &ct->endpoints.v[i], ct->id, e))

@@ -2,8 +2,10 @@
 #include "tool/install/install.h"
 
 #include "base/find.h"
+#include "base/ip.h"
 #include "codec/crypto/ca_bundle.h"
 #include "codec/crypto/x509.h"
+#include "http/client.h"
 #include "tool/docker_context.h"
 #include "tool/install/release.h"
 
@@ -13,6 +15,8 @@
 
 #define OPERATOR_LOGIN "admin"
 #define ORDINARY_LOGIN "deploy"
+
+#define PROFILE_CONNECT_MS 3000
 
 static bool runs_quietly(const char *const *argv)
 {
@@ -164,13 +168,38 @@ static int profile_make(struct install *i, const struct step *step, struct err *
 	                m->remote.host.p);
 }
 
+static bool answers(struct str host, int64_t port)
+{
+	struct http_client c = { .host = host, .port = (int)port, .connect_ms = PROFILE_CONNECT_MS };
+	bool connected = http_client_connect(&c, &(struct err){ 0 }) == 0;
+
+	http_client_release(&c);
+	return connected;
+}
+
+/* docker knows only the profile's one node, which may have been lost or replaced since. */
+static bool profile_must_move(struct install *i, const struct profile *p)
+{
+	struct str host, digits;
+	int64_t port;
+
+	if (!host_port_cut(str_drop(p->docker_host, strlen("tcp://")), &host, &digits) ||
+	    !str_to_i64(digits, &port) || answers(host, port))
+		return false;
+	install_warn(i, NULL, "the profile %.*s leads to %.*s, which does not answer",
+	             STR_ARG(p->account), STR_ARG(p->docker_host));
+	return answers(i->manager->remote.host, CLOUDAPI_PORT);
+}
+
 static int plan_login(struct install *i, struct login *l, struct err *e)
 {
 	struct profile other;
+	bool exists = profile_load(i->a, l->name, &other, NULL) == 0;
+	bool is_ours = profile_is_ours(i, str_of(l->name));
 
-	if (profile_is_ours(i, str_of(l->name)))
+	if (exists && is_ours && !profile_must_move(i, &other))
 		return 0;
-	if (profile_load(i->a, l->name, &other, NULL) == 0)
+	if (exists && !is_ours)
 		install_fail(i, NULL,
 		             "this machine has the profile %s of another data center, %.*s. To add "
 		             "hosts to that one, name one of its managers too. Otherwise choose "

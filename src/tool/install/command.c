@@ -182,7 +182,7 @@ static int install(struct install *i, const char **outcome, struct err *e)
 		if (plan_run(i, e))
 			return -1;
 	} while (starts);
-	if (i->plan.n && survey_datacenter(i, e))
+	if (i->plan.n && survey_all(i, e))
 		return -1;
 	summary_print(i);
 	return 0;

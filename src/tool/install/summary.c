@@ -152,6 +152,8 @@ static void print_text(struct install *i, const struct summary *s)
 		       s->account.p);
 	if (s->context.n)
 		printf("or, for all shells:\n  docker context use %s\n", s->context.p);
+	if (s->account.n && nodes > 1)
+		printf("docker talks to one node. If that is lost, repeat this command without it.\n");
 	if (s->operator_.n)
 		printf("\nAdminister it with --as:\n  triton status --as %s\n", s->operator_.p);
 	if (s->url.n)

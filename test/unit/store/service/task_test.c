@@ -122,6 +122,42 @@ TEST(an_ended_task_keeps_its_container_but_no_room_address_or_tally)
 	          0);
 }
 
+static int64_t minutes_charged(void)
+{
+	int64_t sum = 0;
+	struct strs keys;
+	struct txn txn;
+
+	REQUIRE_OK(txn_begin(&txn, &f.db, &f.e), f.e);
+	REQUIRE_OK(txn_keys(&txn, &f.a, STR(KEY_CHARGE "/"), SIZE_MAX, &keys, &f.e), f.e);
+	txn_abort(&txn);
+	for (size_t i = 0; i < keys.n; i++) {
+		struct charge charge = { 0 };
+
+		fixture_get(&f, keys.v[i], charge_fields, &charge);
+		sum += charge.minutes;
+	}
+	return sum;
+}
+
+TEST(a_crash_loop_costs_no_more_minutes_than_it_lasts)
+{
+	open_datacenter(RECORDS_SERVICES);
+	put.spec.restart =
+		(struct task_restart){ .condition = RESTART_ANY, .delay_ns = 5 * NS_PER_SECOND };
+	REQUIRE_OK(deploy(), f.e);
+	for (int64_t serial = 1; serial <= 15; serial++) {
+		struct task t = started(serial);
+
+		f.now_ns += NS_PER_SECOND;
+		fixture_exited(&f, t.container, 1);
+		step();
+		f.now_ns += 6 * NS_PER_SECOND;
+		step();
+	}
+	CHECK_INT(minutes_charged(), 2); /* for 105 s */
+}
+
 TEST(the_labels_and_the_device_of_a_volume_get_the_slot)
 {
 	struct mount_point m = { .type = STR("volume"),
