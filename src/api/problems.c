@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/map_values.h"
 #include "codec/rec.h"
+#include "model/backup.h"
 #include "model/door.h"
 #include "model/failover.h"
 #include "model/share.h"
@@ -486,12 +487,28 @@ static int check_pending_tasks(struct survey *s, struct err *e)
 	return all.failed ? -1 : 0;
 }
 
+/* A node that is known only from a backup has no files. But its volumes and instances go with it,
+ * and the backup's data then has no place to go to. */
+static int check_restored(struct view_txn *t, struct arena *a, const struct node *n, struct err *e)
+{
+	struct backup_status status = { 0 };
+
+	if (view_get(t, a, STR(KEY_BACKUP), backup_status_fields, &status, e) < 0)
+		return -1;
+	if (!status.restoring.n)
+		return 0;
+	return err_set(e, EBUSY,
+	               "the data of node %.*s is not restored yet; run `triton restore --data` "
+	               "first, or give it up with --force",
+	               STR_ARG(n->name));
+}
+
 int node_removal_check(struct view_txn *t, struct arena *a, const struct node *n, struct err *e)
 {
 	struct survey s = { .t = t, .a = a, .d = &(struct node_detail){ .node = *n } };
 
-	if (!n->server) /* it is known only from a backup, and has no files */
-		return 0;
+	if (!n->server)
+		return check_restored(t, a, n, e);
 	if (containers_each(&s, node_is_lost(n) ? check_task_data : survey_container, e) ||
 	    (node_is_lost(n) && check_pending_tasks(&s, e)))
 		return -1;

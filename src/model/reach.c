@@ -144,13 +144,13 @@ struct str site_explain_down(struct arena *a, const struct site *s)
 		return arena_printf(
 			a,
 			"%s; it fails over by itself if it can, without the writes since the last "
-			"snapshot. If it does not, bring that node back, or run `triton volume "
-			"restore %.*s`",
+			"snapshot. If it does not, bring that node back or start triton there, "
+			"or run `triton volume restore %.*s`",
 			cause.p, STR_ARG(s->volume.name));
 	return arena_printf(
 		a,
-		"%s; bring that node back, or give up the writes since the last snapshot "
-		"with `triton volume restore %.*s`",
+		"%s; bring that node back or start triton there, or give up the writes since the "
+		"last snapshot with `triton volume restore %.*s`",
 		cause.p, STR_ARG(s->volume.name));
 }
 

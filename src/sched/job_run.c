@@ -78,7 +78,7 @@ static bool run_follow(struct arena *a, const struct rollout *r, struct task *co
 	return busy;
 }
 
-static void schedule_follow(struct rollout *r, const struct cron *cron, bool busy)
+static void schedule_follow(struct arena *a, struct rollout *r, const struct cron *cron, bool busy)
 {
 	struct job_run *run = &r->service->run;
 	int64_t now = r->now_ns, ahead = run->began.ns - now;
@@ -93,6 +93,8 @@ static void schedule_follow(struct rollout *r, const struct cron *cron, bool bus
 		int64_t in_step = cron_next(cron, run->next.ns);
 
 		run->next.ns = in_step > now ? in_step : latest;
+		if (job_run_is_open(run)) /* its retries are cut short */
+			failure_note(a, r);
 		run_begin(r->service, now);
 		r->step_count = 0; /* they were planned for the previous run */
 		r->due_ns = now;
@@ -106,5 +108,5 @@ void job_plan(struct arena *a, struct rollout *r, struct task *const *newest, si
 	struct cron cron;
 
 	if (s->spec.schedule.n && cron_parse(s->spec.schedule, s->spec.zone, &cron, NULL) == 0)
-		schedule_follow(r, &cron, busy);
+		schedule_follow(a, r, &cron, busy);
 }

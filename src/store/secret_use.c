@@ -1,6 +1,7 @@
 #include "store/secret_use.h"
 
 #include "base/find.h"
+#include "base/find.h"
 #include "base/map_values.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"
@@ -54,6 +55,17 @@ static int template_pin(struct command_env *c, struct task_template *t, struct e
 	return 0;
 }
 
+/* They are older than the secrets' own only after a rollback, which an update must not undo. */
+static void revisions_keep(struct secret_files *files, const struct secret_files *old)
+{
+	for (struct secret_file *f = files->v; f < files->v + files->n; f++) {
+		const struct secret_file *before = FIND_BY(old, id, f->id);
+
+		if (before)
+			f->revision = before->revision;
+	}
+}
+
 int secrets_pin(struct command_env *c, struct service_put *q, struct err *e)
 {
 	struct secret_files *files = &q->template.container.secrets;
@@ -69,6 +81,8 @@ int secrets_pin(struct command_env *c, struct service_put *q, struct err *e)
 		return -1;
 	if (str_starts(old.hash, arena_printf(c->a, "%.*s+", STR_ARG(q->template.hash))))
 		*files = old.container.secrets;
+	else if (!mode_is_job(q->spec.mode))
+		revisions_keep(files, &old.container.secrets);
 	if (template_pin(c, &q->template, e))
 		return -1;
 	q->spec.template = q->template.hash;

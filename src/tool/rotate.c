@@ -160,6 +160,16 @@ static int steps(struct rotation *r, struct err *e)
 	return 0;
 }
 
+/* A node knows only its own address, which may be a private one. */
+static struct str setup_url(const struct rotation *r)
+{
+	struct profile p;
+
+	if (r->c->as && profile_load(&r->c->arena, r->c->as, &p, NULL) == 0)
+		return p.cloudapi;
+	return r->is.cloudapi.n ? r->is.cloudapi : STR("https://HOST:8443");
+}
+
 static void report(const struct rotation *r)
 {
 	const struct authority_status *is = &r->is;
@@ -180,8 +190,7 @@ static void report(const struct rotation *r)
 		       "When the clients have them, run this again without --keep-old.\n");
 	else
 		say(r, "Each client needs the new CA:\n    triton setup '%.*s#%.*s'\n",
-		    STR_ARG(is->cloudapi.n ? is->cloudapi : STR("https://HOST:8443")),
-		    STR_ARG(is->fingerprint));
+		    STR_ARG(setup_url(r)), STR_ARG(is->fingerprint));
 }
 
 int datacenter_rotate(struct admin *c, char **word, struct err *e)

@@ -147,9 +147,10 @@ static void status_print(struct admin *c, const struct status *s)
 	if (s->problem.n)
 		printf("Problem      %.*s\n", STR_ARG(s->problem));
 	if (s->no_content.images || s->no_content.volumes || s->no_content.containers)
-		printf("No content   images: %lld, volumes: %lld, containers: %lld; their files were not in the backup\n"
+		printf("No content   images: %lld, volumes: %lld, containers: %lld; %s\n"
 		       "             (`docker images` and `docker volume ls` list them with -f label=" LABEL_CONTENT "=missing)\n",
-		       (long long)s->no_content.images, (long long)s->no_content.volumes, (long long)s->no_content.containers);
+		       (long long)s->no_content.images, (long long)s->no_content.volumes, (long long)s->no_content.containers,
+		       s->backup.restoring.n ? "`triton restore --data` brings back what the backup has" : "their files were not in the backup");
 	if (s->problems.n)
 		putchar('\n');
 	problems_print(&c->arena, &s->problems);

@@ -64,6 +64,21 @@ test_a_repeat_opens_the_firewalls_between_nodes_and_no_others() {
 	deploy ps
 }
 
+test_a_restored_data_center_gets_its_managers_at_the_old_addresses() {
+	local i
+	world_create 1 2 3
+	triton_install --yes $N1 $N2 $N3
+	server 1 triton backup /root/state
+	server 1 cat /root/state >"$C/state"
+	for i in 1 2 3; do server_off $i && rm -r "$C/server$i"; done
+	servers_create 1 2 3
+	server 1 install /dev/stdin /usr/local/bin/triton <"$TRITON"
+	server 1 sh -c 'cat >/root/state && triton restore /root/state' <"$C/state"
+	triton_install --yes $N1 $N2 $N3
+	is "$(laptop "$TRITON" status --as admin --json | jq .state.voters)" 3
+	has "$(laptop "$TRITON" status --as admin)" "Node n2-old: it is known only from the backup"
+}
+
 test_firewalld_is_opened_and_stays_so_after_a_reload() {
 	local i
 	servers_want_more

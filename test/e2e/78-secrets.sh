@@ -123,6 +123,9 @@ test_a_changed_secret_rolls_its_services_and_a_bad_one_rolls_back() {
 	docker service scale -d shop_web=0
 	docker service scale -d shop_web=1
 	web_reads "two 2"
+	docker service update -d --force --env-add A=1 shop_web
+	wait_for 30 update_is shop_web completed
+	web_reads "two 2"
 	is "$(docker service ps -q shop_other)" "$other"
 
 	docker service rm shop_web

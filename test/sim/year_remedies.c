@@ -219,6 +219,8 @@ static bool follow(const struct problem *p)
 	for (size_t i = 0; i < sizeof commands / sizeof *commands; i++)
 		if (says(text, commands[i].words))
 			return commands[i].run(word_after(text, commands[i].words));
+	if (says(text, "the job has failed") && says(text, "the home of a volume does not answer"))
+		return bring_back(volume_named(app_named(p->name)->file.volume).node);
 	if (says(text, "see whether its node is up"))
 		return bring_back(volume_named(p->name).node);
 	if (says(text, "free some, or add a node"))

@@ -1,7 +1,7 @@
 """The end of each run: all machines are lost, and new ones take over from the last backup."""
 import checks
 import history
-from shell import eventually, run, say
+from shell import TRUTH, ask_triton, attempt, eventually, require, run, say
 from world import Node
 
 
@@ -18,6 +18,10 @@ def restore(world):
     world.nodes = [world.via]
     for _ in range(2):
         world.add_node()
+    old = next(n["name"] for n in ask_triton("operator status")["nodes"] if not n.get("server"))
+    early = attempt(f"operator node remove {old}")
+    require(early.returncode and "not restored yet" in early.stderr, TRUTH,
+            f"an old node can be removed before its data is back: {early.stdout}{early.stderr}")
     run("operator restore --data backups --key backup.key")
     run("connect 1")
     eventually(lambda: checks.all_work(world, world.services), 60)

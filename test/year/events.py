@@ -101,6 +101,19 @@ def rollback(world, rng):
 
 
 @event
+def rollback_secret(world, rng):
+    """A restart afterwards must not bring the newer secret back."""
+    service = pick(rng, complete(world, world.services))
+    before, service.secret = service.secret, f"word{next(serial)}"
+    update(world, service)
+    service.secret = before
+    for command in "rollback", "update --force":
+        run(f"docker service {command} --detach {service.name}")
+        time.sleep(1)
+        eventually(lambda: checks.all_work(world, [service]))
+
+
+@event
 def edit(world, rng):
     service = pick(rng, complete(world, world.services))
     if rng.random() < 0.5:

@@ -1,4 +1,5 @@
 """The standby of a volume with failover=snapshot."""
+import alerts
 import checks
 from events import NotNow, drain_node, event, live_without, pick
 from shell import TRUTH, ask_triton, eventually, require, run
@@ -51,6 +52,7 @@ def fail_over_to_standby(world, rng):
     eventually(lambda: checks.is_lost(home))
     live_without(world, rng, home, residents)
     checks.agree("triton volume list", str(world.homes()[service]), str(standby))
+    alerts.wait_for("lost-writes", service.volume)
     run(f"switch_on {home.number}")
     home.down = False
     eventually(lambda: current_standby(world, service))

@@ -36,7 +36,8 @@ int blob_writer_add(struct blob_writer *w, const struct holders *all, const stru
 	if (w->refusal.code)
 		return err_set(e, w->refusal.code, "%s", w->refusal.msg);
 	return err_set(e, EAGAIN,
-	               "too few nodes are up and active; try later, or with fewer copies");
+	               "too few nodes are up and active; try later, or with fewer copies, or "
+	               "remove the nodes that are gone for good");
 }
 
 int blob_writer_add_bucket(struct blob_writer *w, struct str holder, struct err *e)

@@ -172,6 +172,17 @@ static const struct volume_home *home_of(const struct loader *l, const struct vo
 	return NULL;
 }
 
+static void warn_skipped(const struct loader *l, const struct volume *v)
+{
+	backup_progress_end();
+	fprintf(stderr,
+	        "triton: warning: volume %.*s/%.*s is not restored, because it has been removed or "
+	        "has other content by now; for the backup's files, add --backup %.*s --volume "
+	        "%.*s/%.*s --to NAME\n",
+	        STR_ARG(v->account), STR_ARG(v->name), STR_ARG(l->from.totals->name),
+	        STR_ARG(v->account), STR_ARG(v->name));
+}
+
 /* In the first format, the snapshot has come back with the other objects. */
 static int load_volume(struct loader *l, const struct volume *v, const struct saved_tree *tree,
                        struct err *e)
@@ -189,7 +200,10 @@ static int load_volume(struct loader *l, const struct volume *v, const struct sa
 	/* An earlier run may have done it, and the volume may be in use since. */
 	volume_await(l->c, from, &answers, v, &last, &none);
 	is_ours = str_eq(last.snapshot, snapshot);
-	if (is_ours ? !last.installed : home && home->no_content) {
+	if (!is_ours && !(home && home->no_content)) {
+		warn_skipped(l, v);
+		from->totals->volumes--;
+	} else if (!is_ours || !last.installed) {
 		if ((!from->first_format &&
 		     tree_stage(l->c, from, tree, NULL, v->account, snapshot, volume_quota(v),
 		                volume_fails_over(&v->options), e)) ||

@@ -589,6 +589,17 @@ TEST(a_failure_is_remembered_until_a_run_succeeds)
 	CHECK(w.s.run.state == RUN_SUCCEEDED && !w.s.run.error.n);
 }
 
+TEST(a_run_has_failed_if_the_next_begins_before_its_retry)
+{
+	begin_scheduled(MODE_REPLICATED_JOB, 1, "* * * * *");
+	w.s.spec.restart.delay_ns = 100 * S;
+	w.s.spec.restart.max_attempts = 3;
+	deploy("bad");
+	run(90);
+	CHECK_INT(w.s.iteration, 2);
+	CHECK(w.s.run.error.n);
+}
+
 TEST(a_run_that_times_out_fails_and_begins_no_more_tasks)
 {
 	begin_scheduled(MODE_REPLICATED_JOB, 50, "* * * * *");
