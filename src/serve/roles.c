@@ -24,7 +24,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define STATE_NICE (-10)                              /* one thread, on which commits, leases and elections wait */
+#define RAFT_NICE (-10)                               /* commits, leases and elections wait for the state role, and for the peer role that carries its messages */
 
 static const struct { unsigned role; const char *name; int uid_offset; } roles[R_COUNT] = {
 	[R_STATE] = { ROLE_STATE, "state", STATE_UID_OFFSET },
@@ -351,8 +351,8 @@ static int launch_role(struct child *c, int control, struct err *e)
 	if (spawn(&(struct spawn){ .role = roles[c->which].name, .args = l.args, .fds = l.fds, .nfds = l.nfds, .log_fd = s->log.write_fd,
 				   .death_signal = c->which == R_DNS ? 0 : SIGTERM }, &out, e))
 		return -1;
-	if (c->which == R_STATE)
-		proc_set_nice(out.pid, STATE_NICE);
+	if (c->which == R_STATE || c->which == R_PEER)
+		proc_set_nice(out.pid, RAFT_NICE);
 	c->pid = out.pid;
 	c->ended.fd = out.pidfd;
 	return loop_add(&s->loop, &c->ended, EPOLLIN, e);

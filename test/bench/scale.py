@@ -183,6 +183,7 @@ def costs():
 
 def log_position() -> dict[str, int]:
     """Empty while the first node is down."""
+    own.connection = None  # the node closes an idle one
     try:
         state = call("GET", "/triton/v1/status?local=1")["state"]
     except OSError:
