@@ -62,10 +62,11 @@ files_bare() { # chroot|overlay COMMAND...: replaces the shell
 # /etc/subuid stays as it is.
 remapped() { peer -H "unix://$RUN/remapped.sock" "$@"; }
 
+# It has a network namespace of its own, since --bridge none deletes docker0.
 remapped_start() {
 	printf '%s:900000000:65536\n' nobody nogroup >"$E2E/subuid"
 	# shellcheck disable=SC2016
-	in_peer setsid unshare -m --propagation private sh -c '
+	in_peer setsid unshare -m -n --propagation private sh -c '
 		mount --bind "$0" /etc/subuid && mount --bind "$0" /etc/subgid && exec "$@"' "$E2E/subuid" \
 		dockerd --config-file "$E2E/dockerd.json" --data-root "$E2E/remapped" --exec-root "$RUN/remapped" \
 		--pidfile "$RUN/remapped.pid" -H "unix://$RUN/remapped.sock" --cgroup-parent "/$PEER" \
