@@ -11,6 +11,15 @@
 #include "store/restored.h"
 #include "store/sealed.h"
 
+/* A subset of container_fields. */
+static const struct field counted_fields[] = {
+	FIELD(4, container, node, "node", 0),
+	FIELD_OBJ(12, container, resources, "resources", 0, resources_fields),
+	FIELD(40, container, status, "status", 0),
+	FIELD_OBJ(224, container, task, "task", 0, container_task_fields),
+	FIELD_END,
+};
+
 static void count_containers(struct node_status *node, const struct containers *all)
 {
 	for (const struct container *c = all->v; c < all->v + all->n; c++) {
@@ -18,6 +27,8 @@ static void count_containers(struct node_status *node, const struct containers *
 			continue;
 		node->containers++;
 		node->running += container_is_running(c);
+		if (c->task.retired)
+			continue;
 		node->memory_given += c->resources.memory;
 		if (c->resources.cpu_period_us)
 			node->cpu_given_nano += c->resources.cpu_shares * 1000000000 / 1024;
@@ -65,7 +76,7 @@ int admin_status(struct req *r, struct err *e)
 
 	if (status_survey(r, req_query_bool(r, "local") ? ASK_THIS_NODE : ASK_ALL_NODES, &s, e) ||
 	    problems_read(r, &s, &s.problems, e) || api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR(KEY_CONTAINER "/"), container_brief_fields, sizeof *all.v,
+	    view_list(&t, &r->arena, STR(KEY_CONTAINER "/"), counted_fields, sizeof *all.v,
 	              &all, e))
 		return -1;
 	for (size_t i = 0; i < s.nodes.n; i++)

@@ -181,6 +181,8 @@ static int limits_warn(struct admin *c, const char *login, struct err *e)
 	excess_warn(login, "--addresses", d.held.addresses, limit->addresses);
 	excess_warn(login, "--storage", d.held.storage, limit->storage);
 	excess_warn(login, "--objects", d.held.objects, limit->objects);
+	if (limit->storage && d.held.storage > limit->storage)
+		fprintf(stderr, "Warning: snapshots of its volumes will fail, so a failover would lose more.\n");
 	if (admin_call(c, "GET", STR("/triton/v1/problems"), STR_NONE, &answer, e) || json_decode(&c->arena, answer, problem_list_fields, &all, e))
 		return -1;
 	for (const struct problem *p = all.problems.v; p < all.problems.v + all.problems.n; p++)

@@ -26,6 +26,11 @@ test_status_shows_what_a_stopped_container_reserves() {
 	docker create --name stopped -m 512m busybox
 	is "$(($(reserved) - before))" $((512 << 20))
 	docker rm stopped
+
+	docker service create -d --no-resolve-image --name ended --restart-condition none busybox true
+	wait_for 20 sh -c 'docker service ps ended | grep -q Complete'
+	wait_for 20 eval '[ "$(reserved)" = "$before" ]'
+	docker service rm ended
 }
 
 test_packages_are_what_an_operator_makes_them() {
