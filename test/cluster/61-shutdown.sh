@@ -95,6 +95,20 @@ test_a_rack_goes_down_node_by_node_and_boots_in_another_order() {
 	until_is 10 "" operator state dump --json absence/ # volumes can fail over again
 }
 
+test_the_node_that_ends_the_quorum_waits_until_a_moved_task_is_ready() {
+	shutdown_begin
+	ann volume create -o snapshot=1h -o failover=snapshot slow
+	ann run --rm -e constraint:node==n2 -v slow:/data bb:1 true
+	ann service create -d --no-resolve-image --name slow --init -p 8080:80 --mount src=slow,dst=/data \
+		--health-cmd 'wget -qO- http://127.0.0.1/' --health-interval 300ms --health-retries 100 \
+		bb:1 sh -c 'sleep 3; echo ok >/tmp/index.html; exec httpd -f -h /tmp'
+	until_is 20 slow=1/1 replicas
+	shut_down 3
+	shut_down 2
+	until_is 3 ok on 1 curl -sf -m 1 --noproxy '*' 10.77.0.1:8080
+	boot 2 3
+}
+
 # A manager takes the snapshots of a worker.
 test_a_worker_leaves_a_last_snapshot_and_survives_a_power_cut_while_it_shuts_down() {
 	shutdown_begin

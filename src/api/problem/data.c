@@ -165,8 +165,9 @@ int find_backup_problems(struct problem_search *s, struct err *e)
 	} else if (b->error.n) {
 		p.wait = WAIT_NONE;
 		problem_reportf(s, p,
-		                "the last one failed: %.*s; take another with `triton backup`",
-		                STR_ARG(b->error));
+		                "the last one failed: %.*s; to take another, repeat `triton backup "
+		                "%s`",
+		                STR_ARG(b->error), backup_job(s) ? "schedule DEST" : "--data DEST");
 	} else if (b->last_good.ns && s->now_ns - b->last_good.ns > BACKUP_OLD_NS &&
 	           !next_backup_is_awaited(s)) {
 		problem_reportf(s, p,

@@ -1,6 +1,7 @@
 /* The stages of a node's shutdown, and what they do about its tasks and containers. */
 #include "store/shutdown.h"
 
+#include "base/find.h"
 #include "base/map.h"
 #include "codec/rec.h"
 #include "model/node_kind.h"
@@ -175,6 +176,28 @@ static int each_task(struct shutdown *s, task_stage_fn *fn, size_t max_bytes, st
 	return rc < 0 ? -1 : 0;
 }
 
+/* Only a quorum puts a task into the rotation. So the manager that takes it away waits until the
+ * tasks that have moved with their volumes are ready. */
+static int await_moved_tasks(struct shutdown *s, struct err *e)
+{
+	auto_scan all = scan_all(s->c, STR(KEY_TASK "/"), task_fields, e);
+	struct nodes nodes = { 0 };
+	struct task t;
+
+	if (nodes_list(s->c, &nodes, e))
+		return -1;
+	if (!node_is_manager(&s->node) || !quorum_may_end(&nodes))
+		return 0;
+	while (SCAN_NEXT(&all, &t)) {
+		const struct node *on = FIND_BY(&nodes, id, t.node);
+
+		if (t.anchored && t.goal == GOAL_RUN && t.state < TASK_RUNNING && !t.attempt && on &&
+		    !node_is_away(on))
+			shutdown_await(s, "task", t.account, t.id);
+	}
+	return all.rc;
+}
+
 /* --- other containers --- */
 
 static int move_containers(struct shutdown *s, struct err *e)
@@ -211,7 +234,7 @@ static int advance(struct shutdown *s, int64_t stage, struct err *e)
 	case SHUTDOWN_DRAIN:
 		return each_task(s, drain, ROUND_BYTES, e);
 	case SHUTDOWN_MOVE:
-		return move_containers(s, e) ?: shutdown_move_volumes(s, e);
+		return move_containers(s, e) ?: shutdown_move_volumes(s, e) ?: await_moved_tasks(s, e);
 	case SHUTDOWN_WITHDRAW:
 		return each_task(s, withdraw, ROUND_BYTES, e);
 	case SHUTDOWN_SNAPSHOT:
