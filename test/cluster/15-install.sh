@@ -74,7 +74,7 @@ test_a_restored_data_center_gets_its_managers_at_the_old_addresses() {
 	servers_create 1 2 3
 	server 1 install /dev/stdin /usr/local/bin/triton <"$TRITON"
 	server 1 sh -c 'cat >/root/state && triton restore /root/state' <"$C/state"
-	triton_install --yes $N1 $N2 $N3
+	has "$(triton_install --yes $N1 $N2 $N3)" "has 3 nodes"
 	is "$(laptop "$TRITON" status --as admin --json | jq .state.voters)" 3
 	has "$(laptop "$TRITON" status --as admin)" "Node n2-old: it is known only from the backup"
 }

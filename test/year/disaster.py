@@ -1,12 +1,24 @@
 """The end of each run: all machines are lost, and new ones take over from the last backup."""
+import json
+
 import checks
 import history
-from shell import TRUTH, ask_triton, attempt, eventually, require, run, say
+from residents import IMAGE
+from shell import TRUTH, ask, ask_triton, attempt, eventually, require, run, say
 from world import Node
 
 
 def back_up():
+    run(f"docker volume create -o snapshot=1h kept; docker run --rm -v kept:/d {IMAGE} sh -c :")
+    run("triton volume snapshot kept one")
     run("operator backup --data backups --key backup.key")
+
+
+def restored_snapshots_have_two_copies():
+    lines = ask("operator state dump --json obj/entry/ann/").split("\n")[:-1]
+    copies = {record["value"].get("copies") for record in map(json.loads, lines)
+              if "/restored-" in record["key"]}
+    checks.agree("triton state dump", copies, {2})
 
 
 def restore(world):
@@ -23,6 +35,7 @@ def restore(world):
     require(early.returncode and "not restored yet" in early.stderr, TRUTH,
             f"an old node can be removed before its data is back: {early.stdout}{early.stderr}")
     run("operator restore --data backups --key backup.key")
+    restored_snapshots_have_two_copies()
     run("connect 1")
     eventually(lambda: checks.all_work(world, world.services), 60)
     for client in world.clients.values():

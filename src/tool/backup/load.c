@@ -4,8 +4,8 @@
 #include "codec/crypto/sha256.h"
 #include "codec/json_format.h"
 #include "model/account.h"
-#include "model/failover.h"
 #include "model/migration.h"
+#include "model/volume_snapshot.h"
 #include "store/backup.h"
 #include "tool/backup/expand.h"
 #include "tool/request.h"
@@ -172,6 +172,15 @@ static const struct volume_home *home_of(const struct loader *l, const struct vo
 	return NULL;
 }
 
+/* Its schedule may keep the snapshot that it is restored from. */
+static bool has_schedule(const struct volume *v)
+{
+	struct snapshot_schedule schedule;
+
+	return snapshot_schedule_parse(&v->options, &schedule, &(struct err){ 0 }) == 0 &&
+	       schedule.interval_ns;
+}
+
 static void warn_skipped(const struct loader *l, const struct volume *v)
 {
 	backup_progress_end();
@@ -206,7 +215,7 @@ static int load_volume(struct loader *l, const struct volume *v, const struct sa
 	} else if (!is_ours || !last.installed) {
 		if ((!from->first_format &&
 		     tree_stage(l->c, from, tree, NULL, v->account, snapshot, volume_quota(v),
-		                volume_fails_over(&v->options), e)) ||
+		                has_schedule(v), e)) ||
 		    volume_fill(l->c, from, v, snapshot, e))
 			return -1;
 	}

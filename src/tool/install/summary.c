@@ -91,6 +91,9 @@ static struct strs missing_of(struct install *i)
 	const struct status *s = &i->dc.status;
 	struct strs all = { 0 }, without_quotas = { 0 };
 
+	if (s->backup.restoring.n)
+		need(i, &all, "its data, before you remove the old nodes",
+		     "restore --data DEST --key FILE");
 	if (s->state.voters < INSTALL_MANAGERS)
 		strs_add(i->a, &all, STR("three managers, so that one may fail: name more hosts"));
 	if (s->nodes.n > 1 && !str_is(s->encryption, "on"))
@@ -105,7 +108,7 @@ static struct strs missing_of(struct install *i)
 		need(i, &all, "limits",
 		     arena_printf(i->a, "account limit %s --memory SIZE", i->ordinary.name).p);
 	for (size_t k = 0; k < s->nodes.n; k++)
-		if (!s->nodes.v[k].quotas)
+		if (s->nodes.v[k].server && !s->nodes.v[k].quotas)
 			strs_add(i->a, &without_quotas, s->nodes.v[k].name);
 	if (without_quotas.n)
 		strs_add(i->a, &all,
@@ -128,7 +131,7 @@ static struct str setup_url(struct install *i)
 static void print_unnamed_doors(struct install *i)
 {
 	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++)
-		if (!d->node.worker && !survey_is_named(i, &d->node))
+		if (d->node.server && !d->node.worker && !survey_is_named(i, &d->node))
 			printf("  and the same for node %s\n",
 			       arena_cstr(i->a, table_clean(i->a, d->node.name)));
 }
@@ -143,8 +146,10 @@ static void print_list(struct install *i, const char *heading, struct strs lines
 
 static void print_text(struct install *i, const struct summary *s)
 {
-	size_t nodes = i->dc.nodes.n;
+	size_t nodes = 0;
 
+	for (size_t k = 0; k < i->dc.nodes.n; k++)
+		nodes += i->dc.nodes.v[k].node.server != 0; /* the others are only from a backup */
 	printf("\nData center %s has %zu node%s.\n",
 	       arena_cstr(i->a, table_clean(i->a, s->datacenter)), nodes, nodes == 1 ? "" : "s");
 	if (s->account.n)
