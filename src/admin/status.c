@@ -76,8 +76,8 @@ int admin_status(struct req *r, struct err *e)
 
 	if (status_survey(r, req_query_bool(r, "local") ? ASK_THIS_NODE : ASK_ALL_NODES, &s, e) ||
 	    problems_read(r, &s, &s.problems, e) || api_view(r, &t, e) ||
-	    view_list(&t, &r->arena, STR(KEY_CONTAINER "/"), counted_fields, sizeof *all.v,
-	              &all, e))
+	    view_list(&t, &r->arena, STR(KEY_CONTAINER "/"), counted_fields, sizeof *all.v, &all,
+	              e))
 		return -1;
 	for (size_t i = 0; i < s.nodes.n; i++)
 		count_containers(&s.nodes.v[i], &all);

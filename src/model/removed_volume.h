@@ -27,14 +27,14 @@
 
 struct removed_volume {
 	struct str node, id, reason;
-	struct volume volume;    /* as it was */
-	struct volume whole;     /* of a node volume: the one with scope=node that it belonged to */
-	struct strs roles;       /* the role tags of `whole` if there is one, or else of `volume` */
-	struct str successor;    /* the node on which the volume went on */
-	struct str move;         /* the id of the migration that left it behind */
-	struct str copy;         /* with two copies: the id of the DRBD volume whose image it is */
-	bool found;              /* an earlier release or a recovery had set it aside elsewhere */
-	bool unsaved;            /* its node was lost without warning, so no snapshot may be as new */
+	struct volume volume; /* as it was */
+	struct volume whole;  /* of a node volume: the one with scope=node that it belonged to */
+	struct strs roles;    /* the role tags of `whole` if there is one, or else of `volume` */
+	struct str successor; /* the node on which the volume went on */
+	struct str move;      /* the id of the migration that left it behind */
+	struct str copy;      /* with two copies: the id of the DRBD volume whose image it is */
+	bool found;           /* an earlier release or a recovery had set it aside elsewhere */
+	bool unsaved;         /* its node was lost without warning, so no snapshot may be as new */
 	struct str undeleted_as; /* the volume whose restore was the last to ask for it */
 	struct field_time removed;
 	struct field_time set_aside; /* when the node reported it; 0: not yet */

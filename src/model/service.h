@@ -251,8 +251,8 @@ struct task {
 	struct field_time started;
 	int64_t health, exit_code;
 	bool paused;
-	bool anchored;        /* its data keeps it on its node: a drain leaves it to a migration */
-	struct str awaits;    /* while it is pending: a volume whose home is down */
+	bool anchored;     /* its data keeps it on its node: a drain leaves it to a migration */
+	struct str awaits; /* while it is pending: a volume whose home is down */
 	struct field_time paid_until; /* once it is retired: the end of its last billed minute */
 	bool unfit;           /* it was refused, but its slot's former version would not be */
 	bool probed, listens; /* it has a port to probe; that accepted a connection */

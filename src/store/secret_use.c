@@ -1,7 +1,6 @@
 #include "store/secret_use.h"
 
 #include "base/find.h"
-#include "base/find.h"
 #include "base/map_values.h"
 #include "codec/crypto/pubkey.h"
 #include "codec/rec.h"

@@ -83,8 +83,7 @@ static int move_to_files(struct admin *c, const char **ref, struct err *e)
 static void print_undelete(struct arena *a, const struct volume_restore *r)
 {
 	printf("Volume %.*s is back on node %.*s, with the files that were set aside at %.*s.\n",
-	       STR_ARG(r->volume), STR_ARG(r->target_name),
-	       STR_ARG(table_time(a, r->taken.ns)));
+	       STR_ARG(r->volume), STR_ARG(r->target_name), STR_ARG(table_time(a, r->taken.ns)));
 	if (r->restarted && !r->error.n)
 		printf("Restarted %lld container%s.\n", (long long)r->restarted,
 		       r->restarted == 1 ? "" : "s");

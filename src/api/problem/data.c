@@ -91,12 +91,13 @@ static void report_lost_writes(struct problem_search *s, struct arena *a,
 	struct node n = { 0 };
 
 	view_get(s->t, a, key_make(a, KEY_NODE, it->node), node_fields, &n, NULL);
-	problem_reportf(s, p,
-	                "it went on without the writes since its last snapshot when node %.*s was "
-	                "lost. %s has them for a limited time: get them with `triton volume undelete "
-	                "%.*s --to NAME`, or give them up with `triton volume purge %.*s`",
-	                STR_ARG(n.name), node_is_lost(&n) ? "If that node returns, it" : "That node",
-	                STR_ARG(id), STR_ARG(id));
+	problem_reportf(
+		s, p,
+		"it went on without the writes since its last snapshot when node %.*s was "
+		"lost. %s has them for a limited time: get them with `triton volume undelete "
+		"%.*s --to NAME`, or give them up with `triton volume purge %.*s`",
+		STR_ARG(n.name), node_is_lost(&n) ? "If that node returns, it" : "That node",
+		STR_ARG(id), STR_ARG(id));
 }
 
 int find_lost_writes(struct problem_search *s, struct err *e)

@@ -23,10 +23,11 @@ void check_node_down(struct arena *a, const struct node_status *n, struct proble
 		p->text = arena_printf(a, "it is %.*s; start it, or run `triton node remove %.*s`",
 		                       STR_ARG(n->planned), STR_ARG(n->name));
 	} else if (str_is(n->state, "lost") && !n->server) {
-		p->text = arena_printf(a,
-		                       "it is known only from the backup; when all data is restored, "
-		                       "run `triton node remove --force %.*s`",
-		                       STR_ARG(n->name));
+		p->text =
+			arena_printf(a,
+		                     "it is known only from the backup; when all data is restored, "
+		                     "run `triton node remove --force %.*s`",
+		                     STR_ARG(n->name));
 	} else if (str_is(n->state, "lost")) {
 		p->level = PROBLEM_CRITICAL;
 		p->text =

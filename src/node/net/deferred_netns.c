@@ -7,9 +7,9 @@
 
 #include <unistd.h>
 
-#define CROWD       1000 /* containers on the node */
+#define CROWD        1000 /* containers on the node */
 #define DEFERRED_MAX 512  /* beyond these, namespaces die with their containers */
-#define LULL_MS     1000
+#define LULL_MS      1000
 /* Between two, for each container on the node. The kernel needs about a third of this. */
 #define PAUSE_US 200
 

@@ -11,7 +11,7 @@
 #include "node/node.h"
 
 void deferred_netns_expect(struct local *l); /* it runs, and is about to be stopped */
-void deferred_netns_add(struct local *l);    /* it has ended; before the state frees its addresses */
-size_t deferred_netns_count(void);           /* each still has its ports on bridges */
+void deferred_netns_add(struct local *l); /* it has ended; before the state frees its addresses */
+size_t deferred_netns_count(void);        /* each still has its ports on bridges */
 
 #endif

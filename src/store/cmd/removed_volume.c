@@ -3,8 +3,8 @@
 
 #include "base/find.h"
 #include "codec/rec.h"
-#include "model/drbd_volume.h"
 #include "model/build.h"
+#include "model/drbd_volume.h"
 #include "model/node_volume.h"
 #include "model/rbac.h"
 #include "model/tidy.h"

@@ -191,8 +191,8 @@ static int await_moved_tasks(struct shutdown *s, struct err *e)
 	while (SCAN_NEXT(&all, &t)) {
 		const struct node *on = FIND_BY(&nodes, id, t.node);
 
-		if (t.anchored && t.goal == GOAL_RUN && t.state < TASK_RUNNING && !t.attempt && on &&
-		    !node_is_away(on))
+		if (t.anchored && t.goal == GOAL_RUN && t.state < TASK_RUNNING && !t.attempt &&
+		    on && !node_is_away(on))
 			shutdown_await(s, "task", t.account, t.id);
 	}
 	return all.rc;

@@ -176,9 +176,11 @@ static int64_t restart_paid_until(struct command_env *c, const struct rollout *r
 {
 	const struct task *last = NULL;
 
-	for (const struct task *old = r->tasks.v; t->attempt && old < r->tasks.v + r->tasks.n; old++)
+	for (const struct task *old = r->tasks.v; t->attempt && old < r->tasks.v + r->tasks.n;
+	     old++)
 		if (old->serial < t->serial && old->slot == t->slot &&
-		    (t->slot || str_eq(old->node, t->node)) && (!last || old->serial > last->serial))
+		    (t->slot || str_eq(old->node, t->node)) &&
+		    (!last || old->serial > last->serial))
 			last = old;
 	if (!last || !task_has_ended(last) || !str_eq(last->template, t->template))
 		return 0;

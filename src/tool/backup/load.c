@@ -213,9 +213,8 @@ static int load_volume(struct loader *l, const struct volume *v, const struct sa
 		warn_skipped(l, v);
 		from->totals->volumes--;
 	} else if (!is_ours || !last.installed) {
-		if ((!from->first_format &&
-		     tree_stage(l->c, from, tree, NULL, v->account, snapshot, volume_quota(v),
-		                has_schedule(v), e)) ||
+		if ((!from->first_format && tree_stage(l->c, from, tree, NULL, v->account, snapshot,
+		                                       volume_quota(v), has_schedule(v), e)) ||
 		    volume_fill(l->c, from, v, snapshot, e))
 			return -1;
 	}

@@ -170,7 +170,9 @@ static int profile_make(struct install *i, const struct step *step, struct err *
 
 static bool answers(struct str host, int64_t port)
 {
-	struct http_client c = { .host = host, .port = (int)port, .connect_ms = PROFILE_CONNECT_MS };
+	struct http_client c = { .host = host,
+		                 .port = (int)port,
+		                 .connect_ms = PROFILE_CONNECT_MS };
 	bool connected = http_client_connect(&c, &(struct err){ 0 }) == 0;
 
 	http_client_release(&c);

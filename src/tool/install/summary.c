@@ -158,7 +158,7 @@ static void print_text(struct install *i, const struct summary *s)
 	if (s->context.n)
 		printf("or, for all shells:\n  docker context use %s\n", s->context.p);
 	if (s->account.n && nodes > 1)
-		printf("docker talks to one node. If that is lost, repeat this command without it.\n");
+		puts("docker talks to one node. If that is lost, repeat this command without it.");
 	if (s->operator_.n)
 		printf("\nAdminister it with --as:\n  triton status --as %s\n", s->operator_.p);
 	if (s->url.n)
