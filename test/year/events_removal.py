@@ -29,13 +29,14 @@ def mistaken_removal(world, rng):
     run("docker system prune --force; docker volume prune --all --force")
     removed = [volume["name"] for volume in ask_triton("triton volume list --removed")]
     require(service.volume in removed, TRUTH, f"{service.volume} is not among {removed}")
+    former = world.snapshot_times(service)
     run(f"triton volume undelete {service.volume}")
     service.deploy()
     world.clients[service] = before.successor()
     eventually(lambda: checks.all_work(world, [service]))
     world.clients[service].start()
     if service in world.schedules:
-        world.schedules[service] = history.Schedule(service)
+        world.schedules[service] = history.Schedule(service, former)
 
 
 @event

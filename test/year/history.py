@@ -57,8 +57,9 @@ def check_requests(world, client):
 class Schedule:
     """Follows a volume's scheduled snapshots by their names, since a node's clock may be wrong."""
 
-    def __init__(self, service):
+    def __init__(self, service, former=()):
         self.service = service
+        self.former = set(former)  # from before a removal; the new schedule leaves them alone
         self.names = set()
         self.interval = service.interval
         self.looked = self.grew = time.time()
@@ -66,6 +67,7 @@ class Schedule:
     def check(self, world):
         service, began = self.service, time.time()
         names = {name for name in world.snapshot_times(service) if name.startswith("auto-")}
+        names -= self.former
         new, passed = names - self.names, time.time() - self.looked
         subject = f"{service.volume} (snapshot={service.interval}s,keep={service.keep})"
         # A shutdown and a late snapshot may each add one.

@@ -187,6 +187,8 @@ int build_cached(struct build *b, struct str created_by, struct str what, struct
 	if (build_cache_sources(b, e))
 		return -1;
 	found = find_made(b, *step, &id, e);
+	if (found == 1 && image_here(b->r, id, &(struct err){ 0 })) /* a step has one copy, which may be lost with its node */
+		found = 0;
 	if (found == 0 && (source = find_source(b, created_by))) {
 		if (take_source(b, source, *step, &id, e))
 			return -1;
