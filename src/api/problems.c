@@ -159,7 +159,7 @@ static struct str stuck_cause(struct problem_search *q, const struct service *s,
 	                    minutes, minutes == 1 ? "" : "s", STR_ARG(s->spec.name));
 }
 
-/* When the oldest task was created that is younger than all that were ever ready. */
+/* When the first task after the last ready one was created; INT64_MAX if there is none. */
 static int64_t outage_began_ns(const struct tasks *all)
 {
 	int64_t last_ready = 0, began_ns = INT64_MAX;

@@ -337,7 +337,7 @@ struct service_put {
 	bool rollback;   /* to the previous spec; the members below are not used */
 	struct service_spec spec;
 	struct task_template template;
-	bool keep_revisions; /* of secrets, if the template is otherwise the same */
+	bool keep_revisions; /* of secrets; a job keeps them only if nothing else changes */
 	bool keep_schedules; /* before RECORDS_GATE: a user who may not change those of volumes */
 };
 extern const struct field service_put_fields[];

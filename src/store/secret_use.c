@@ -54,7 +54,7 @@ static int template_pin(struct command_env *c, struct task_template *t, struct e
 	return 0;
 }
 
-/* They are older than the secrets' own only after a rollback, which an update must not undo. */
+/* A service has older revisions only after a rollback, which an update must not undo. */
 static void revisions_keep(struct secret_files *files, const struct secret_files *old)
 {
 	for (struct secret_file *f = files->v; f < files->v + files->n; f++) {

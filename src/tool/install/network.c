@@ -42,16 +42,16 @@ static int addresses_read(struct install *i, struct host *h, struct err *e)
 }
 
 /* A machine that was wiped would join beside its own former node, which still counts as a manager.
- * One that is known only from a backup has no server id, and does not count. */
+ */
 static void check_address_is_free(struct install *i, const struct host *h)
 {
 	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++) {
 		struct str host, port;
 		int64_t number;
 
-		if (d->node.server && host_port_cut(d->node.address, &host, &port) &&
-		    strs_has(&h->addresses, host) && str_to_i64(port, &number) &&
-		    number == h->peer_port && survey_node(i, h) != &d->node)
+		if (host_port_cut(d->node.address, &host, &port) && strs_has(&h->addresses, host) &&
+		    str_to_i64(port, &number) && number == h->peer_port &&
+		    survey_node(i, h) != &d->node)
 			install_fail(
 				i, h,
 				"it has the address of node %.*s, but not its data; mount that, "

@@ -181,13 +181,12 @@ static int first_start(struct install *i, const struct step *step, struct err *e
 	return 0;
 }
 
-/* Without those that are known only from a backup. */
 static size_t managers_count(const struct install *i)
 {
 	size_t n = 0;
 
 	for (size_t k = 0; k < i->dc.nodes.n; k++)
-		n += i->dc.nodes.v[k].node.server && !i->dc.nodes.v[k].node.worker;
+		n += !i->dc.nodes.v[k].node.worker;
 	return n;
 }
 

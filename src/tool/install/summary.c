@@ -131,7 +131,7 @@ static struct str setup_url(struct install *i)
 static void print_unnamed_doors(struct install *i)
 {
 	for (const struct node_detail *d = i->dc.nodes.v; d < i->dc.nodes.v + i->dc.nodes.n; d++)
-		if (d->node.server && !d->node.worker && !survey_is_named(i, &d->node))
+		if (!d->node.worker && !survey_is_named(i, &d->node))
 			printf("  and the same for node %s\n",
 			       arena_cstr(i->a, table_clean(i->a, d->node.name)));
 }
@@ -146,10 +146,8 @@ static void print_list(struct install *i, const char *heading, struct strs lines
 
 static void print_text(struct install *i, const struct summary *s)
 {
-	size_t nodes = 0;
+	size_t nodes = i->dc.nodes.n;
 
-	for (size_t k = 0; k < i->dc.nodes.n; k++)
-		nodes += i->dc.nodes.v[k].node.server != 0; /* the others are only from a backup */
 	printf("\nData center %s has %zu node%s.\n",
 	       arena_cstr(i->a, table_clean(i->a, s->datacenter)), nodes, nodes == 1 ? "" : "s");
 	if (s->account.n)

@@ -82,6 +82,17 @@ size_t survey_count(const struct install *i, enum host_state state)
 	return n;
 }
 
+/* A node that is known only from a backup has no server id. It takes no address and no vote. */
+static void restored_nodes_drop(struct datacenter *dc)
+{
+	size_t kept = 0;
+
+	for (size_t k = 0; k < dc->nodes.n; k++)
+		if (dc->nodes.v[k].node.server)
+			dc->nodes.v[kept++] = dc->nodes.v[k];
+	dc->nodes.n = kept;
+}
+
 int survey_datacenter(struct install *i, struct err *e)
 {
 	struct datacenter *dc = &i->dc;
@@ -101,6 +112,7 @@ int survey_datacenter(struct install *i, struct err *e)
 	    manager_call(i, &text, e, "account", "list", "--json") ||
 	    json_decode_list(i->a, text, account_fields, sizeof *dc->accounts.v, &dc->accounts, e))
 		return -1;
+	restored_nodes_drop(dc);
 	if (manager_call(i, &text, NULL, "door", "status", "--json"))
 		return 0; /* The first releases have no door. */
 	return json_decode(i->a, text, door_status_fields, &dc->door, e) ||
