@@ -10,10 +10,10 @@ MAKEFLAGS += --no-builtin-rules
 
 HOST     := $(shell uname -m)
 ARCH     := $(HOST)
-VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.5.0)
+VERSION  := $(shell cat VERSION 2>/dev/null || echo 0.6.0)
 REVISION := $(shell test -e .git && git rev-parse --short=12 HEAD 2>/dev/null)
 # Kinds of records that this build knows (src/base/version.h): raised with each new kind.
-RECORDS  ?= 11
+RECORDS  ?= 12
 PREFIX   ?= /usr/local
 SIZE_MAX := 8000000
 

@@ -88,6 +88,11 @@ enum {
 	RECORDS_SERVING = 11,                         /* keys serving/ (model/service_endpoint.h): older nodes would find no tasks behind a service */
 	RECORDS_SITES = 11,                           /* wildcard hosts, named routes, their timeouts, HTTPS to containers, trusted proxies: older nodes know none */
 	RECORDS_NESTING = 11,                         /* the grant nesting, and OP_FORWARD: older nodes know neither */
+	RECORDS_OVERCOMMIT = 12,                      /* the grant overcommit: older nodes would reserve and enforce each limit */
+	RECORDS_DOOR_SOURCE = 12,                     /* the door connects from a private address: older nodes would not admit it */
+	RECORDS_DEFAULT_SNAPSHOTS = 12,               /* the setting default-snapshot: older nodes would take none, and bill them */
+	RECORDS_NODE_RESCUE = 12,                     /* a lost node's removal restores its volumes: older leaders would delete them */
+	RECORDS_AUTHORS = 12,                         /* every container and template names its author: older nodes send none */
 };
 extern const int triton_records;
 
