@@ -19,7 +19,7 @@ test_three_commands_give_a_site_and_a_repeat_changes_nothing() {
 	is "$(logins 1) $(logins 2)" "1 1"
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
 	is "$(laptop "$TRITON" status --as admin --json | jq .state.voters)" 3
-	has "$(refusal laptop "$TRITON" node list --as deploy)" "not an operator"
+	refused "not an operator" laptop "$TRITON" node list --as deploy
 	is "$(server 2 stat -c %a /etc/default/triton)" 600
 	is "$(server 2 cat /etc/default/triton)" 'TRITON_SERVE="--peer 10.77.0.2:2377"'
 	site_deploy
@@ -47,14 +47,14 @@ test_a_repeat_opens_the_firewalls_between_nodes_and_no_others() {
 	world_create 1 2 3
 	triton_install --yes $N1 $N2
 	ufw_enable 2
-	has "$(refusal triton_install --yes $N1 $N3)" "name node n2 too"
+	refused "name node n2 too" triton_install --yes $N1 $N3
 	is "$(triton_install --yes --json $N1 $N2 | jq -r '.done[]')" "$N2: open ufw to the other nodes"
 	triton_install --yes $N1 $N2 $N3
 	is "$(server 2 ufw status | awk '/^4789/ { print $3 }' | xargs)" "10.77.0.1 10.77.0.3"
 	is "$(server 2 ufw status | grep -c '2376\|tr+')" 0
 
 	server_off 3 && rm -r "$C/server3" && servers_create 3 # its provider installs it anew
-	has "$(refusal triton_install --yes $N1 $N2 $N3)" "run \`triton node remove n3\` first"
+	refused "run \`triton node remove n3\` first" triton_install --yes $N1 $N2 $N3
 	until_ok 60 server 1 triton node remove n3
 	has "$(triton_install --yes $N1 $N2 $N3)" "join as a manager"
 	is "$(nodes)" "n1 10.77.0.1:2377, n2 10.77.0.2:2377, n3 10.77.0.3:2377"
@@ -112,31 +112,30 @@ test_a_release_needs_current_time_zones_and_names_them() {
 	mkdir "$C/apt"
 	printf '#!/bin/sh\necho "$ANSWER"\n' | install /dev/stdin "$C/apt/apt-get"
 	ANSWER='tzdata is already the newest version (2026f-0+deb12u1).' PATH=$C/apt:$PATH "$ROOT/packaging/zones" --current
-	has "$(ANSWER='Inst tzdata [2025b-0+deb12u1] (2026f-0+deb12u1 Debian:12 [all])' PATH=$C/apt:$PATH \
-		refusal "$ROOT/packaging/zones" --current)" "run apt-get install tzdata"
+	ANSWER='Inst tzdata [2025b-0+deb12u1] (2026f-0+deb12u1 Debian:12 [all])' PATH=$C/apt:$PATH \
+		refused "run apt-get install tzdata" "$ROOT/packaging/zones" --current
 }
 
 test_a_failed_check_changes_nothing() {
 	local out
 	world_create 1 2
-	has "$(refusal triton_install --yes $N1 nobody@198.51.100.2)" "\`ssh nobody@198.51.100.2\` must work"
-	has "$(refusal triton_install --yes $N1 bob@198.51.100.2)" "a user who may use sudo"
-	has "$(refusal triton_install --yes $N1 root@10.77.0.1)" "the same machine as $N1"
-	has "$(refusal triton_install $N1)" "needs --yes"
+	refused "\`ssh nobody@198.51.100.2\` must work" triton_install --yes $N1 nobody@198.51.100.2
+	refused "a user who may use sudo" triton_install --yes $N1 bob@198.51.100.2
+	refused "the same machine as $N1" triton_install --yes $N1 root@10.77.0.1
+	refused "needs --yes" triton_install $N1
 	mkdir -p "$C/other" && cp "$ROOT/build/next/triton" "$C/other/triton-linux-$(uname -m)"
-	has "$(refusal triton_install --yes --from "$C/other" $N1)" "holds another release"
+	refused "holds another release" triton_install --yes --from "$C/other" $N1
 
-	has "$(refusal install_typing 'secret n' $N1 bob@198.51.100.2)" "you have declined"
+	refused "you have declined" install_typing 'secret n' $N1 bob@198.51.100.2
 
 	server 2 sh -c 'mount -t ramfs none /var/lib/triton'
-	out=$(refusal triton_install --yes $N1 $N2)
-	has "$out" "failure: $N2: "
+	refused "failure: $N2: " triton_install --yes $N1 $N2
 	has "$out" "remedy: "
 	has "$out" "Nothing was changed."
 	server 2 umount /var/lib/triton
 
 	server 2 iptables -A INPUT -p udp --dport 4789 -j DROP
-	has "$(refusal triton_install --yes $N1 $N2)" "from $N1: UDP port 4789 of 10.77.0.2: no answer"
+	refused "from $N1: UDP port 4789 of 10.77.0.2: no answer" triton_install --yes $N1 $N2
 	is "$(traces 1)$(traces 2)" ''
 	[ ! -e "$LAPTOP/.triton" ]
 }
@@ -144,9 +143,9 @@ test_a_failed_check_changes_nothing() {
 test_another_data_center_is_left_alone() {
 	world_create 1 2
 	triton_install --yes $N1
-	has "$(refusal triton_install --yes $N2)" "name one of its managers too"
+	refused "name one of its managers too" triton_install --yes $N2
 	triton_install --yes --operator root2 --account ann $N2
-	has "$(refusal triton_install --yes $N1 $N2)" "$N2: it is a node of another data center than $N1"
+	refused "$N2: it is a node of another data center than $N1" triton_install --yes $N1 $N2
 	is "$(nodes)" "n1 198.51.100.1:2377"
 }
 
@@ -165,8 +164,7 @@ test_an_upgrade_stops_at_a_node_that_fails_and_goes_on_when_repeated() {
 			[Service]
 			ExecStartPre=/bin/sh -c '! triton version | grep next'
 		END
-	out=$(RELEASE=$next refusal triton_install --yes $N1 $N2)
-	has "$out" "$N2: it has $old, which may be newer"
+	RELEASE=$next refused "$N2: it has $old, which may be newer" triton_install --yes $N1 $N2
 	has "$out" "$N2: the new program did not become healthy, so the old one runs again"
 	is "$(running 1), $(running 2)" "$old, $old"
 
@@ -208,7 +206,7 @@ test_the_package_behind_a_proxy_and_ufw() {
 	touch "$C/outside/closed"
 	package=$(package_make "$C/release")
 	server 1 install -D /dev/null /usr/local/lib/systemd/system/triton.service
-	has "$(refusal package_install 1 "$package")" "installed below /usr/local"
+	refused "installed below /usr/local" package_install 1 "$package"
 	server 1 rm /usr/local/lib/systemd/system/triton.service
 	package_install 1 "$package"
 	is "$(server 1 stat -c %a /etc/default/triton)" 600
@@ -239,11 +237,11 @@ test_the_package_behind_a_proxy_and_ufw() {
 	server 1 sh -c 'triton alert add https://hooks.slack.com/services/T/B/X --name chat && triton alert test chat'
 	[ ! -d "$CURRENT_PEBBLE" ] || until_ok 30 is_renewed "$first"
 	echo 1.3 >"$C/outside/tls"
-	has "$(refusal server 1 triton alert test chat)" "allow TLS 1.2 there"
+	refused "allow TLS 1.2 there" server 1 triton alert test chat
 
 	server 1 systemctl stop triton
 	server 1 dpkg --purge triton
-	until_is 10 '' server 1 sh -c 'pgrep -l "triton|httpd|haproxy"; ip -o link | grep ": tr"'
+	until_is 10 '' server 1 sh -c 'pgrep -l "triton|httpd|haproxy"; ip -o link | sed -n "/: tr/p"'
 }
 
 backup_job() { api /services/triton-backup | jq -c "$1"; } # FILTER

@@ -158,7 +158,7 @@ test_the_portable_client_brings_all_files_of_a_container() {
 	before=$(old exec web sh -c "$LISTING")
 	HOME=$C/laptop docker context create old --docker "host=unix://$SOURCE"
 
-	has "$(TRITON=$ROOT/build/client/triton-linux refusal laptop import old --dry-run)" "name that file of the release with --helper"
+	TRITON=$ROOT/build/client/triton-linux refused "name that file of the release with --helper" laptop import old --dry-run
 	TRITON=$ROOT/build/client/triton-linux laptop import old --yes --helper "$C/triton"
 	is "$(ann exec web sh -c "$LISTING")" "$before"
 	python3 -c 'import os, sys; assert os.getxattr(sys.argv[1], "user.kept") == b"yes"' "$C"/[12]/data/fs/volumes/ann/data/_data/b
@@ -173,21 +173,19 @@ test_the_portable_client_brings_all_files_of_a_container() {
 
 # Only Docker gives a container an MTU of 1500.
 test_what_does_not_start_here_runs_at_the_source_again() {
-	local said
 	import_begin
 	old run -d --name picky -v data:/data --init busybox:1 sh -c '
 		ip link show eth0 | busybox grep -q "mtu 1500" || [ -e /data/fine ] || { echo no such luck; exit 3; }
 		echo run >>/data/runs; exec sleep 1000'
-	said=$(refusal laptop import "$SOURCE" --yes)
-	has "$said" "picky | no such luck"
-	has "$said" "picky runs at the source again."
-	has "$said" "container picky exited with status 3"
+	refused "picky | no such luck" laptop import "$SOURCE" --yes
+	has "$out" "picky runs at the source again."
+	has "$out" "container picky exited with status 3"
 	is "$(state_of old picky) $(ann ps -aq)" "running "
 	no_helpers
 
 	old exec picky sh -c ': >/data/fine'
 	ann run --rm -v data:/data bb:1 sh -c 'echo mine >/data/runs'
-	has "$(refusal laptop import "$SOURCE" --yes)" "the volume data has been used here, and is not overwritten"
+	refused "the volume data has been used here, and is not overwritten" laptop import "$SOURCE" --yes
 	is "$(state_of old picky) $(ann run --rm -v data:/data bb:1 cat /data/runs)" "running mine"
 	ann run --rm -v data:/data bb:1 busybox rm /data/runs
 	is "$(laptop import "$SOURCE" --yes --json --only picky | jq -r '.name + " " + .result')" "picky imported"
@@ -209,7 +207,7 @@ test_neighbours_can_move_one_after_the_other() {
 }
 
 test_a_lying_source_replaces_no_image_and_moves_no_cursor() {
-	local before said
+	local before
 	[ "$(uname -m)" = x86_64 ] || skip "the source must have another CPU"
 	tenant_begin >/dev/null
 	before=$(ann image inspect -f '{{.Id}}' bb:1)
@@ -217,11 +215,10 @@ test_a_lying_source_replaces_no_image_and_moves_no_cursor() {
 	liar=$!
 	trap 'kill $liar' EXIT
 	until_ok 10 test -S "$RUN/liar.sock"
-	said=$(refusal laptop import "$RUN/liar.sock" --yes)
-	has "$said" "its name or id is invalid"
-	has "$said" "it is for arm64, and no node has that CPU"
-	has "$said" "copying needs triton for Linux on arm64"
-	[[ $said != *$'\e'* ]] || fail "it printed an escape"
+	refused "its name or id is invalid" laptop import "$RUN/liar.sock" --yes
+	has "$out" "it is for arm64, and no node has that CPU"
+	has "$out" "copying needs triton for Linux on arm64"
+	[[ $out != *$'\e'* ]] || fail "it printed an escape"
 	ann rmi gift:1
 	is "$(ann image inspect -f '{{.Id}}' bb:1)" "$before"
 }
@@ -244,8 +241,8 @@ test_the_plan_says_what_would_not_work() {
 	old service create -d --no-resolve-image --name pinned --constraint node.hostname==old-host --init busybox:1 sleep 1000
 	old service create -d --no-resolve-image --name strong --cap-add SYS_ADMIN --replicas 0 busybox:1 true
 	until_is 30 1/1 replicas old pinned
-	has "$(refusal laptop import "$SOURCE" --only nothing)" "the source has no project"
-	has "$(refusal setsid -w nsenter --net="/run/netns/$NS-1" env HOME="$C/laptop" "$TRITON" import "$SOURCE")" "add --yes"
+	refused "the source has no project" laptop import "$SOURCE" --only nothing
+	refused "add --yes" setsid -w nsenter --net="/run/netns/$NS-1" env HOME="$C/laptop" "$TRITON" import "$SOURCE"
 	! laptop import "$SOURCE" --yes --json >"$C/plan" || fail "it says that all is here"
 	has "$(problems_of root)" "--privileged"
 	has "$(problems_of spy)" "a part of the host itself"
@@ -262,8 +259,8 @@ test_the_plan_says_what_would_not_work() {
 	boss() { on 1 env HOME="$C/boss" "$TRITON" "$@"; }
 	mkdir "$C/boss"
 	boss setup -q -y -k "$A/boss/key.pem" https://10.77.0.1:8443
-	has "$(refusal boss import "$SOURCE" --yes --only root)" "an operator can add --privileged"
-	has "$(refusal boss import "$SOURCE" --yes --only spy)" "an operator's binds are paths of a node"
+	refused "an operator can add --privileged" boss import "$SOURCE" --yes --only root
+	refused "an operator's binds are paths of a node" boss import "$SOURCE" --yes --only spy
 	boss import "$SOURCE" --yes --only root --privileged
 	is "$(as boss inspect -f '{{.HostConfig.Privileged}}' root)" true
 	as boss rm root
@@ -366,7 +363,7 @@ test_an_import_that_is_killed_in_the_pause_goes_on() {
 	nsenter --net="/run/netns/$NS-1" env HOME="$C/laptop" "$TRITON" import "$SOURCE" --yes &
 	pid=$!
 	until_ok 30 is_stopping
-	has "$(refusal laptop import "$SOURCE" --yes)" "another import is using"
+	refused "another import is using" laptop import "$SOURCE" --yes
 	kill -KILL $pid
 	old exec slow sh -c ': >/tmp/go' || true
 	until_is 10 exited state_of old slow
@@ -387,8 +384,8 @@ test_volumes_of_several_nodes_become_scope_node() {
 		--mount source=state,target=/state --mount target=/anonymous busybox:1 sh -c 'echo $NODE >>/state/nodes; exec sleep 1000'
 	until_is 60 2/2 replicas old agent
 	volumes=$(old volume ls -q)
-	has "$(refusal laptop import "$SOURCE" --yes)" "it has files on the node n2; name that node as a further source"
-	has "$(refusal laptop import "${both[@]}" --yes)" "choose one with --node old-host=NODE"
+	refused "it has files on the node n2; name that node as a further source" laptop import "$SOURCE" --yes
+	refused "choose one with --node old-host=NODE" laptop import "${both[@]}" --yes
 	laptop import "${both[@]}" --yes --node old-host=n1
 	until_is 20 "n1 n2" nodes_of agent
 	is "$(ann exec "$(task_on agent n1)" cat /state/nodes | xargs)" "old-host n1"

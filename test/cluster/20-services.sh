@@ -3,7 +3,6 @@
 
 ann() { as ann "$@"; }
 operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
-refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
 replicas() { ann service ls --format '{{.Name}}={{.Replicas}}' | sort | xargs; }
 update_state() { ann service inspect -f '{{with .UpdateStatus}}{{.State}}{{end}}' "$1"; }
 nodes_of() { ann ps --filter "label=com.docker.swarm.service.name=$1" --format '{{.Label "com.triton.node"}}' | sort | xargs; }

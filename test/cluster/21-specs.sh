@@ -7,7 +7,6 @@
 ann() { as ann "$@"; }
 d() { docker_at 1 "$@"; }
 volume() { "$TRITON" volume "$@" --account ann --run-dir "$RUN/1"; }
-refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
 options() { ann volume inspect -f '{{range $k, $v := .Options}}{{$k}}={{$v}} {{end}}' "$@" | xargs; }
 snapshots() { volume snapshots "$1" --json | jq length; }
 update_state() { ann service inspect -f '{{with .UpdateStatus}}{{.State}}{{end}}' app_db; }

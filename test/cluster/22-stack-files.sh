@@ -3,7 +3,6 @@
 # shellcheck disable=SC2016
 
 ann() { as ann "$@"; }
-refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
 api() { # PATH [CURL FLAG...]
 	on 1 curl -sS -m 20 --cacert "$A/ca.pem" --cert "$A/ann/cert.pem" --key "$A/ann/key.pem" \
 		"https://127.0.0.1:2376$1" "${@:2}"

@@ -19,8 +19,8 @@ test_binds_work_on_every_node() {
 	for node in n1 n2 n3; do
 		task=$(task_on agent $node)
 		until_is 5 "debug debug" ann exec "$task" sh -c 'echo $(cat /conf/level /level)'
-		has "$(refusal ann exec "$task" sh -c ': >/conf/new')" "Read-only"
-		has "$(refusal ann exec "$task" cat /conf/../other)" "No such file"
+		refused "Read-only" ann exec "$task" sh -c ': >/conf/new'
+		refused "No such file" ann exec "$task" cat /conf/../other
 	done
 
 	service writer --mode global --mount "type=bind,src=$C/project/conf,dst=/conf"
@@ -43,9 +43,11 @@ test_users_of_a_shared_volume_are_spread_and_drained() {
 	ann service update -q --force --no-resolve-image web
 	is "$(nodes_of web)" "n1 n2 n3"
 
-	says "task apart.* stays: .*most replicas" refusal operator node drain n2 --move-data
+	refused "most replicas" operator node drain n2 --move-data
+	says "task apart.* stays: .*most replicas" echo "$out"
 	until_ok 10 says '^n1 n[13] n3$' nodes_of web
-	says "task apart.* cannot leave" refusal operator node remove n2
+	refused "cannot leave" operator node remove n2
+	says "task apart.* cannot leave" echo "$out"
 	ann service update -d --no-resolve-image --replicas-max-per-node 2 apart
 	until_ok 20 says '^n1 n[13] n3$' nodes_of apart
 	has "$(operator node drain n2 --move-data)" "no containers or volumes left"
@@ -90,7 +92,7 @@ test_a_lost_node_strands_only_what_has_its_data_there_and_that_says_so() {
 	says "^n3 Pending.*$remedy" tasks db
 	says "db of account ann: 0 of 1 tasks run: $remedy" operator status
 	says "$remedy" laptop volume list
-	says "empty volume" refusal operator node remove n3
+	refused "empty volume" operator node remove n3
 	service late --mount src=queue,dst=/d # it has no container, and yet its volume fails over
 	laptop volume restore pgdata
 	until_ok 20 says '^n[12]$' nodes_of db

@@ -6,7 +6,6 @@
 ann() { as ann "$@"; }
 at_home() { on 1 env -u SSH_AUTH_SOCK HOME="$C/$1" timeout -k 5 120 "${@:2}"; } # NAME COMMAND...
 service() { at_home laptop "$TRITON" service --as ann "$@"; }
-refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
 status_of() { "$@" >"$C/out" 2>"$C/err" && echo 0 || echo $?; }
 create() { ann service create -d --no-resolve-image --init "$@" >/dev/null; }
 fingerprint() { openssl x509 -in "$A/ca.pem" -outform der | sha256sum | cut -d' ' -f1; }

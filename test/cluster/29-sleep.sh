@@ -59,10 +59,10 @@ test_no_prune_and_no_removal_takes_what_they_need() {
 	is "$(ann volume prune -af | grep -v : | xargs)" "old-x unused"
 	is "$(ann ps -aq)" "$before"
 	ann network inspect net >/dev/null
-	has "$(refusal ann volume rm pages)" "its service sleeps"
-	has "$(refusal ann volume rm dumps)" "waits for its next run"
-	has "$(refusal ann rm "$(containers wiki '{{.ID}}')")" "docker service rm wiki"
-	has "$(refusal ann start "$(containers dump '{{.ID}}')")" "task of a service"
+	refused "its service sleeps" ann volume rm pages
+	refused "waits for its next run" ann volume rm dumps
+	refused "docker service rm wiki" ann rm "$(containers wiki '{{.ID}}')"
+	refused "task of a service" ann start "$(containers dump '{{.ID}}')"
 	ann volume rm new old-2
 
 	# The first request wakes it; a later one may do so again.
@@ -118,7 +118,7 @@ test_a_drain_and_the_loss_of_a_node_treat_them_as_tasks() {
 	laptop volume snapshot pages
 	link_down 3
 	until_ok 60 says '^n[12]$' listed pages .node
-	has "$(refusal operator node remove n3)" "volume notes is on node n3"
+	refused "volume notes is on node n3" operator node remove n3
 	until_is 20 n2 place_of plain
 	is "$(starts wiki pages)" 2
 }

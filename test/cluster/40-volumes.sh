@@ -4,7 +4,6 @@
 d() { docker_at 3 "$@"; }
 t() { timeout 200 "$TRITON" "$@" --run-dir "$RUN/3"; }
 laptop() { on 1 env HOME="$C/laptop" timeout 200 "$TRITON" "$@" --as ann; }
-refusal() { ! "$@" 2>&1 || echo "it succeeded"; }
 files() { echo "$C/$1/data/fs/volumes/${3:-operator}/$2/_data"; } # NODE VOLUME [ACCOUNT]
 trees() { python3 -S "$ROOT/test/cluster/lib/trees.py" "$@"; }
 place() { d inspect -f '{{.Node.Name}} {{.State.Status}}' "$@" | sort -u; }
@@ -50,10 +49,10 @@ test_a_tenant_moves_a_volume_with_all_that_is_tied_to_it() {
 	has "$(t volume moves --all | tr -s ' ')" "ann data n1 n2"
 	laptop volume finalize data
 	until_ok 20 swept "$C/1/data/fs/removed/*/_data/t"
-	has "$(refusal laptop volume moves --account operator)" "only an operator"
-	has "$(refusal t volume move data n1)" "no such volume in account operator"
+	refused "only an operator" laptop volume moves --account operator
+	refused "no such volume in account operator" t volume move data n1
 	has "$(t volume list --all | tr -s ' ')" "ann data n2 ready"
-	has "$(refusal laptop volume list --all)" "only an operator"
+	refused "only an operator" laptop volume list --all
 	as ann rm -f side web never
 	as ann volume rm data other triton-binds
 }
@@ -77,10 +76,10 @@ test_the_npm_client_migrates_an_instance_and_shares_a_volume() {
 }
 
 test_two_copies_are_refused_without_drbd() { # test/long/mirror has the rest
-	has "$(refusal d volume create -o copies=2 two)" "needs a size"
-	has "$(refusal d volume create -o copies=2,size=1g two)" "cannot hold a copy: "
-	has "$(refusal d create --mount dst=/v,volume-opt=copies=2,volume-opt=size=1g bb:1 true)" \
-		"copies=2 needs the module drbd"
+	refused "needs a size" d volume create -o copies=2 two
+	refused "cannot hold a copy: " d volume create -o copies=2,size=1g two
+	refused "copies=2 needs the module drbd" \
+		d create --mount dst=/v,volume-opt=copies=2,volume-opt=size=1g bb:1 true
 	is "$(d volume ls -q -f name=two)" ""
 }
 
@@ -88,11 +87,11 @@ test_a_move_is_refused_before_anything_stops() {
 	local small=$C/2/data/fs/moves node said
 	d run -d --name app -e constraint:node==n1 -e 'constraint:node!=n3' -v big:/d bb:1 sh -c "$IDLE"
 	d create --name host -v big:/d -v "$C/busybox:/h" bb:1 true
-	has "$(refusal t volume move big n2)" "host cannot move: it mounts the host path"
+	refused "host cannot move: it mounts the host path" t volume move big n2
 	d rm host
-	has "$(refusal t volume move big n1)" "already on node n1"
-	has "$(refusal t volume move big n9)" "no node n9"
-	has "$(refusal t volume move big n3)" "node n3 cannot take container app"
+	refused "already on node n1" t volume move big n1
+	refused "no node n9" t volume move big n9
+	refused "node n3 cannot take container app" t volume move big n3
 
 	head -c 3M /dev/zero >"$(files 1 big)/file"
 	node=$(role_pid 2 node)
@@ -103,7 +102,7 @@ test_a_move_is_refused_before_anything_stops() {
 	else
 		nsenter -m -t "$node" mount -t tmpfs -o size=2m small "$small"
 	fi
-	said=$(refusal t volume move big n2)
+	! said=$(t volume move big n2 2>&1) || said="it succeeded"
 	nsenter -m -t "$node" umount -l "$small"
 	has "$said" "no room for the copy"
 	is "$(d logs app) $(place app)" "up n1 running"
@@ -120,7 +119,7 @@ test_a_drain_moves_data_and_names_what_stays() {
 		sh -c 'echo alone >/d/x'
 	d create -e constraint:node==n2 -v alone:/d -v second:/2 -v third:/3 bb:1 true # in three moves
 	d create --name host -e constraint:node==n1 -v "$C/busybox:/h" bb:1 true
-	has "$(refusal t node drain n1 --move-data)" "container host cannot move"
+	refused "container host cannot move" t node drain n1 --move-data
 	d rm host
 	has "$(t node drain n1 --move-data)" "no containers or volumes left"
 	is "$(d exec stateless cat /tmp/x) $(d run --rm -v alone:/d bb:1 cat /d/x)" "kept alone"
@@ -196,14 +195,13 @@ test_a_move_survives_a_crash_at_each_step() {
 
 	touch "$(files 1 counted)/gate"
 	until_ok 20 test "$(files 1 counted)/numbers" -nt "$(files 1 counted)/gate"
-	refusal t volume move counted n2 >"$C/said" &
+	refused "stays on node n1" t volume move counted n2 &
 	until_ok 60 moves_say stopping
-	has "$(refusal d create -v counted:/d bb:1 true)" "is switching to another node"
-	has "$(refusal d cp "$C/said" counter:/d)" "copy the files again"
+	refused "is switching to another node" d create -v counted:/d bb:1 true
+	refused "copy the files again" d cp "$ROOT/README.md" counter:/d
 	t volume abort counted
 	rm "$(files 1 counted)/gate"
 	wait $!
-	has "$(cat "$C/said")" "stays on node n1"
 	until_is 20 "n1 running" place counter
 	until_ok 20 swept "$C/2/data/fs/moves/*/volumes/counted"
 }
@@ -221,10 +219,10 @@ test_a_snapshot_is_exact_and_of_one_instant() {
 	is "$(laptop volume snapshot live first)" live@first
 	as ann exec writer true
 	as ann rm -f writer
-	has "$(refusal laptop volume snapshot live first)" "live@first exists"
-	has "$(refusal as ann volume create -o from=live@first live)" "remove it first"
-	has "$(refusal as ann create --mount dst=/d,volume-opt=from=live@first bb:1 true)" "cannot restore"
-	has "$(refusal d volume create -o from=live@first theirs)" "no such snapshot"
+	refused "live@first exists" laptop volume snapshot live first
+	refused "remove it first" as ann volume create -o from=live@first live
+	refused "cannot restore" as ann create --mount dst=/d,volume-opt=from=live@first bb:1 true
+	refused "no such snapshot" d volume create -o from=live@first theirs
 
 	as ann volume create -o from=live@first -o node=n3 copy
 	diff <(echo "$listing") <(trees list "$(files 3 copy ann)/t")
@@ -233,7 +231,7 @@ test_a_snapshot_is_exact_and_of_one_instant() {
 
 	mknod "$(files 1 live ann)/null" c 1 3
 	laptop volume snapshot live
-	has "$(refusal as ann volume create -o from=live@latest device)" "not permitted"
+	refused "not permitted" as ann volume create -o from=live@latest device
 	is "$(as ann volume ls -q -f name=device)" ""
 	laptop volume remove-snapshot live@first
 	is "$(laptop volume snapshots live | grep -c live@)" 1
@@ -272,9 +270,9 @@ test_a_schedule_deletes_only_its_own_old_snapshots() {
 	names() { t volume snapshots | grep -o '^timed@[^ ]*'; }
 	scheduled() { names | grep auto-; }
 	rotated() { [ "$(scheduled | wc -l)" = 2 ] && [[ $(names) != *"$oldest"* ]]; }
-	has "$(refusal d volume create -o snapshot=hourly timed)" "as in snapshot=1h,keep=24"
+	refused "as in snapshot=1h,keep=24" d volume create -o snapshot=hourly timed
 	d volume create -o snapshot=1s,keep=2 timed
-	has "$(refusal d volume create -o snapshot=2h timed)" "without this schedule"
+	refused "without this schedule" d volume create -o snapshot=2h timed
 	d run --rm -v timed:/d bb:1 true
 	t volume snapshot timed mine
 	until_ok 30 scheduled
@@ -310,7 +308,7 @@ test_postgresql_comes_back_after_its_node_is_lost() {
 	d run --rm -e constraint:node==n2 --volume-driver tritonnfs -v served:/d bb:1 true
 	d create -e constraint:node==n1 -v served:/d bb:1 true
 	touch "$(files 2 counted)/gate"
-	refusal t volume move counted n1 >"$C/said" & # a move towards the node is half way through
+	refused "" t volume move counted n1 & # a move towards the node is half way through
 	until_ok 60 moves_say stopping
 	link_down 1
 	rm "$(files 2 counted)/gate"
@@ -319,7 +317,7 @@ test_postgresql_comes_back_after_its_node_is_lost() {
 	until_is 60 "n2 running" place counter
 	until_ok 60 unreachable
 	t volume snapshot served # although one of its users cannot be frozen
-	has "$(refusal d create -v pgdata:/d bb:1 true)" "volume pgdata is on node n1, which is lost"
+	refused "volume pgdata is on node n1, which is lost" d create -v pgdata:/d bb:1 true
 
 	until_ok 20 d rm -f db
 	d volume rm pgdata

@@ -28,10 +28,10 @@ test_each_node_has_its_own_files() {
 
 	laptop volume set state snapshot=2h
 	is "$(ann volume inspect -f '{{.Options.snapshot}}' state.n2)" 2h
-	has "$(refusal laptop volume set state failover=snapshot)" "leave out failover"
-	has "$(refusal laptop volume snapshot state)" "state.NODE"
-	has "$(refusal laptop volume move state n2)" "state.NODE"
-	has "$(refusal laptop volume move state.n1 n2)" "this one has state.n2"
+	refused "leave out failover" laptop volume set state failover=snapshot
+	refused "state.NODE" laptop volume snapshot state
+	refused "state.NODE" laptop volume move state n2
+	refused "this one has state.n2" laptop volume move state.n1 n2
 	laptop volume snapshot state.n2
 	ann exec "$(task_on agent n2)" sh -c ': >/d/marks'
 	laptop volume restore state.n2
@@ -43,11 +43,11 @@ test_each_node_has_its_own_files() {
 	laptop service wait sweep
 	said=$(operator node drain n3 --move-data)
 	has "$said" "global services have on each node: ann/state.n3"
-	has "$(refusal operator node remove n3)" "0 containers and 1 volumes"
+	refused "0 containers and 1 volumes" operator node remove n3
 	operator node activate n3
 	until_is 20 "n3 n3 n3" marks agent n3
 
-	has "$(refusal ann volume rm state)" "in use"
+	refused "in use" ann volume rm state
 	ann service rm agent sweep
 	until_ok 20 ann volume rm state
 	is "$(homes state)" ""
@@ -98,13 +98,13 @@ test_a_replica_waits_for_the_files_on_its_lost_node() {
 test_what_cannot_be_on_each_node_is_refused() {
 	tenant_begin
 	ann volume create plain
-	has "$(refusal ann volume create -o scope=node plain)" "exists without scope=node"
-	has "$(refusal ann volume create -o scope=rack new)" "write scope=node"
-	has "$(refusal ann volume create -o scope=node)" "needs a name"
-	has "$(refusal ann volume create -o scope=node -d tritonnfs new)" "use the driver local"
-	has "$(refusal ann volume create -o scope=node -o copies=2 -o size=1g new)" "leave out copies=2"
-	has "$(refusal ann volume create -o of=plain plain.n1)" 'invalid option: "of"'
-	has "$(refusal service late --mount src=plain,dst=/d,volume-opt=scope=node)" '"scope" cannot change'
+	refused "exists without scope=node" ann volume create -o scope=node plain
+	refused "write scope=node" ann volume create -o scope=rack new
+	refused "needs a name" ann volume create -o scope=node
+	refused "use the driver local" ann volume create -o scope=node -d tritonnfs new
+	refused "leave out copies=2" ann volume create -o scope=node -o copies=2 -o size=1g new
+	refused 'invalid option: "of"' ann volume create -o of=plain plain.n1
+	refused '"scope" cannot change' service late --mount src=plain,dst=/d,volume-opt=scope=node
 }
 
 test_tasks_that_share_a_local_volume_are_pointed_out() {

@@ -43,7 +43,7 @@ test_a_container_has_volumes_of_several_nodes() {
 	has "$word" "triton volume move two n3"
 	is "$(d inspect both one | jq -Sc 'map(.ServedVolumes)')" '[{"one":"n1","two":"n2"},null]'
 	is "$(sh_in both 'cat /1/link')" own
-	has "$(refusal sh_in both 'echo >/1/f')" "Read-only"
+	refused "Read-only" sh_in both 'echo >/1/f'
 	for word in old new; do # the same size and time, in a directory that is replaced
 		sh_in two "busybox rm -rf /v/d; busybox mkdir /v/d; echo $word >/v/d/f; echo $word >/v/f
 			busybox touch -d 2020-01-01 /v/f"
@@ -170,12 +170,13 @@ test_a_lock_survives_restarts_and_a_lost_one_stops_the_mount() {
 	serve_start 2
 	until_ok 60 sh_in home true
 	until_ok 60 sh_in holder 'cat /v/d/f'
-	is "$(refusal flock -n "$(files 1 guarded)/d/lock" true)" ""
+	refused "" flock -n "$(files 1 guarded)/d/lock" true
+	is "$out" ""
 
 	servers 1 | xargs kill -9
 	flock -w 60 "$(files 1 guarded)/d/lock" true
-	has "$(refusal sh_in holder 'cat /v/d/f')" "Input/output error"
-	has "$(refusal sh_in holder 'echo x >/v/d/f')" "Input/output error"
+	refused "Input/output error" sh_in holder 'cat /v/d/f'
+	refused "Input/output error" sh_in holder 'echo x >/v/d/f'
 	sh_in holder ': >/tmp/close'
 	until_is 60 "again refused" xargs -a "$(files 1 guarded)/d/f"
 	d rm -f home holder

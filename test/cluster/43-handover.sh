@@ -52,13 +52,12 @@ test_open_files_and_locks_survive_an_abort_and_a_move() {
 	stopped=$(servers 1)
 	state_build kept
 	kill -STOP "$stopped" # which keeps the move from its last pass
-	refusal t volume move kept n3 >"$C/said" &
+	refused "stays on node n1" t volume move kept n3 &
 	move=$!
 	until_ok 30 compgen -G "$C/1/data/fs/checkpoints/operator/kept/*"
 	t volume abort kept
 	kill -CONT "$stopped"
 	wait $move
-	has "$(cat "$C/said")" "stays on node n1"
 	says kept-a 'put("/v/aborted")' ok
 	[ -e "$(files 1 kept)/aborted" ]
 	d rm -f slow

@@ -109,10 +109,10 @@ test_get_writes_a_file_or_a_directory() {
 	is "$(laptop volume get data@first t/acl/ | tar t | sort | xargs)" \
 		"acl acl/empty acl/fifo acl/hard acl/inherited acl/plain"
 	is "$(laptop volume get data@first t/program | tar xO program)" x # its first name is t/acl/hard
-	has "$(refusal laptop volume get data@first t/ac)" 'data@first has no file "t/ac"'
-	has "$(refusal laptop volume get data@first ../x)" "invalid path"
-	has "$(refusal laptop volume get data@nosuch file)" "no such snapshot"
-	has "$(refusal operator volume get data@first file)" "no such snapshot"
+	refused 'data@first has no file "t/ac"' laptop volume get data@first t/ac
+	refused "invalid path" laptop volume get data@first ../x
+	refused "no such snapshot" laptop volume get data@nosuch file
+	refused "no such snapshot" operator volume get data@first file
 	is "$(operator volume get data@first file --account ann | tar xO)" data
 }
 
@@ -134,9 +134,9 @@ test_damage_is_repaired_or_reported_and_no_later_snapshot_inherits_it() {
 	until_ok 30 operator storage check
 
 	for copy in $(blobs -size +1M); do scribble "$copy" 200; done
-	has "$(refusal ann volume create -o from=data@second restored)" "no intact copy"
-	has "$(refusal laptop volume get data@second big 2>&1 | tail -c 300)" "the archive is incomplete"
-	has "$(refusal operator storage check)" "volume-snapshots/data/second"
+	refused "no intact copy" ann volume create -o from=data@second restored
+	refused "the archive is incomplete" laptop volume get data@second big 2>&1 | tail -c 300
+	refused "volume-snapshots/data/second" operator storage check
 	laptop volume snapshot data third
 	restores_as data@third "$listing"
 }
@@ -149,7 +149,7 @@ test_an_interrupted_snapshot_or_a_full_account_spoils_nothing() {
 	before=$(charged)
 	head -c 40M /dev/urandom >"$dir/more"
 	operator account limit ann --storage 70m
-	has "$(refusal laptop volume snapshot data second)" "limit"
+	refused "limit" laptop volume snapshot data second
 	is "$(charged)" "$before"
 	operator account limit ann --storage 90m # no room for what an interruption leaves
 

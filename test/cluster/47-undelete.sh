@@ -36,7 +36,7 @@ test_a_stack_that_was_deployed_again_gets_its_old_volume_back() {
 	until_ok 30 deploy
 	until_is 30 empty in_db cat /d/file
 	operator node activate n2
-	has "$(refusal laptop volume undelete shop_data)" "--to NEW for another name, or --replace"
+	refused "--to NEW for another name, or --replace" laptop volume undelete shop_data
 	has "$(laptop volume undelete shop_data --replace)" "shop_data is back on node n2"
 	until_is 30 rows in_db cat /d/file
 	until_is 20 "replaced moved" removed shop_data .reason
@@ -57,7 +57,7 @@ test_files_on_a_drained_node_are_counted_and_come_back_by_their_id() {
 	id=$(removed ledger .id)
 	says "n2 still keeps the files of [0-9]+ removed volume" operator node drain n2 --move-data
 	ann run --rm -e constraint:node==n1 -v ledger:/d bb:1 sh -c 'echo new >/d/file'
-	has "$(refusal laptop volume undelete ledger --replace)" 'run `triton node activate n2` first'
+	refused 'run `triton node activate n2` first' laptop volume undelete ledger --replace
 	operator node activate n2
 	has "$(laptop volume undelete "$id" --replace)" "Also kept: ledger"
 	is "$(file_of ledger)" ledger
@@ -80,7 +80,7 @@ test_node_volumes_and_shared_volumes_come_back() {
 	ann volume rm state
 	ann volume create -o scope=node state
 	ann run --rm -e constraint:node==n1 -v state:/d bb:1 sh -c "echo new >/d/file"
-	has "$(refusal laptop volume undelete state)" "state.n1 exists"
+	refused "state.n1 exists" laptop volume undelete state
 	is "$(home_of state.n3)" "" "all or none"
 	laptop volume undelete state --replace
 	is "$(file_of state -e constraint:node==n1) $(file_of state -e constraint:node==n3)" "n1 n3"
@@ -128,7 +128,7 @@ test_a_node_that_is_down_keeps_what_was_removed_meanwhile() {
 	until_is 60 unreachable removed early .state
 	ann volume rm late purged
 	laptop volume purge purged
-	has "$(refusal laptop volume undelete late)" "n3, which is lost"
+	refused "n3, which is lost" laptop volume undelete late
 	laptop volume restore given-up
 	volume_on n1 late
 

@@ -11,7 +11,7 @@ test_a_schedule_keeps_the_first_snapshot_of_the_day_beside_the_latest() {
 	local first
 	second_is_after() { [[ $(names tiers | sed -n 2p) > $1 ]]; }
 	tenant_begin
-	has "$(refusal ann volume create -o snapshot=1s,keep-daily=0 tiers)" "give a number from 1 to 1000"
+	refused "give a number from 1 to 1000" ann volume create -o snapshot=1s,keep-daily=0 tiers
 	volume_on n2 tiers -o snapshot=1s,keep=1,keep-daily=7
 	until_ok 30 second_is_after ""
 	first=$(names tiers | head -1)

@@ -3,7 +3,6 @@
 # What runs after `triton restore`, and how the rest is shown.
 
 no_content() { status_at 1 | jq -c '[.no_content[]]'; } # images, volumes, containers
-refusal() { ! docker_at 1 "$@" 2>&1 || fail "it succeeded: $*"; }
 serial() { on 1 dig -r +short -p 5353 @127.0.0.1 dc1.triton.local SOA | cut -d' ' -f3; }
 
 test_pulled_images_return_and_the_rest_is_shown_without_content() {
@@ -39,11 +38,11 @@ test_pulled_images_return_and_the_rest_is_shown_without_content() {
 	"$TRITON" restore --data-dir "$C/1/data" "$C/backup"
 	NAME=restored serve_start 1 --dns 127.0.0.1:5353
 	! command -v dig >/dev/null || [ "$(serial)" -gt $((1 << 24)) ] || fail "the serial is $(serial)"
-	has "$(refusal start db)" "which is lost"
+	refused "which is lost" docker_at 1 start db
 	has "$(docker_at 1 inspect -f '{{.State.Status}}: {{.State.Error}}' db)" \
 		"exited: its files were not in the backup"
-	has "$(refusal run --pull never bb:1 true)" "its content was not in the backup"
-	has "$(refusal save -o "$C/none.tar" bb:1)" "its content was not in the backup"
+	refused "its content was not in the backup" docker_at 1 run --pull never bb:1 true
+	refused "its content was not in the backup" docker_at 1 save -o "$C/none.tar" bb:1
 	is "$(docker_at 1 volume ls -q -f $missing)" data
 	until_is 40 first on 1 curl -sf -m 1 http://10.77.0.1:8080/
 	is "$(docker_at 1 images --format '{{.Repository}}' -f $missing)" bb

@@ -5,7 +5,6 @@
 . "$ROOT/test/cluster/lib/s3.sh"
 
 backup() { admin backup --key key "$@"; }
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
 lose_node() { # NODE
 	local pid
 	pid=$(serve_pid "$1")
@@ -85,7 +84,7 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 
 	place_create 3
 	mkdir "$C/3"
-	has "$(refusal "$TRITON" restore dest --data-dir "$C/3/data")" "--key FILE is missing"
+	refused "--key FILE is missing" "$TRITON" restore dest --data-dir "$C/3/data"
 	"$TRITON" restore dest --key key --data-dir "$C/3/data"
 	NAME=n1 serve_start 3
 	AT=3
@@ -108,13 +107,13 @@ test_objects_images_and_volumes_come_back_on_other_addresses() {
 	admin volume remove-snapshot data@first --account bob
 	bob 3 volume create -o from=data@second copy
 	is "$(bob 3 run --rm -v copy:/v bb:1 cat /v/table)" rows
-	has "$(refusal admin node remove --force n1)" "is now called n1-old"
+	refused "is now called n1-old" admin node remove --force n1
 	for node in $(status_at 3 | jq -r '.nodes[] | select(.state == "lost").name'); do
 		admin node remove --force "$node"
 	done
 	is "$(status_at 3 | jq -c '[.no_content[], .storage.lost]')" "[0,0,0,0]"
 	is "$(bob 3 exec db cat /v/table)" rows
-	has "$(refusal admin restore --data dest --key key)" "not waiting for data"
+	refused "not waiting for data" admin restore --data dest --key key
 	admin account operator bob on
 	on 3 curl -sSk --noproxy '*' --cert "$A/bob/cert.pem" --key "$A/bob/key.pem" \
 		https://127.0.0.1:9163/metrics | grep -E '^triton_backup_last_good_timestamp_seconds.* [0-9]{10}$'

@@ -6,7 +6,6 @@
 
 backup() { admin backup --key key "$@"; }
 restore() { admin restore --key key --data dest "$@"; }
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
 in_volume() { as bob run --rm -v "$1:/v" -w /v "${@:3}" bb:1 sh -c "$2"; } # NAME SCRIPT FLAG...
 contents() { # VOLUME
 	in_volume "$1" 'find . | sort | xargs stat -c "%N %F %a %u %h %Y"
@@ -40,9 +39,9 @@ test_a_volume_comes_back_from_either_of_two_backups() {
 	is "$(backup list dest --volumes --json | jq -c '[.[] | [.account, .name, .size > 20e6]]')" \
 		'[["bob","data",true],["bob","data",true]]'
 
-	has "$(refusal restore --volume bob/data)" "volume bob/data exists"
-	has "$(refusal restore --volume data)" "write ACCOUNT/NAME"
-	has "$(refusal restore --volume bob/other)" "has no volume bob/other"
+	refused "volume bob/data exists" restore --volume bob/data
+	refused "write ACCOUNT/NAME" restore --volume data
+	refused "has no volume bob/other" restore --volume bob/other
 	restore --volume bob/data --to copy
 	is "$(contents copy)" "$after"
 	is "$(as bob volume inspect -f '{{.Labels.team}} {{.Options.snapshot}}' copy)" "shop 24h"
@@ -72,14 +71,14 @@ test_objects_come_back_and_those_that_exist_stay() {
 	intact parts files/deep/parts
 	intact big files/tiny
 	s3_intact /files/a//b tiny
-	has "$(refusal restore --objects /ann/stor/files/tiny)" "exists; choose another path"
+	refused "exists; choose another path" restore --objects /ann/stor/files/tiny
 	restore --objects /ann/stor/files/tiny --force
 	intact tiny files/tiny
 	restore --objects /ann/stor/files/big --to /ann/stor/new/name
 	intact big new/name
 	has "$(manta /ann/stor/new/name -I)" "m-color: red"
-	has "$(refusal restore --objects /ann/stor/file)" "has nothing at /ann/stor/file"
-	has "$(refusal restore --objects stor)" "is no path like"
+	refused "has nothing at /ann/stor/file" restore --objects /ann/stor/file
+	refused "is no path like" restore --objects stor
 }
 
 test_snapshots_and_layers_are_read_once() {

@@ -5,7 +5,6 @@
 
 schedule() { admin backup schedule "$@"; }
 shown() { schedule --json | jq -r "$1"; }
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
 good_after() { [[ $(shown '.last_good // ""') > $1 ]]; } # TIME
 secrets() { docker_at "${AT:-1}" secret ls -q | wc -l; }
 
@@ -14,7 +13,7 @@ schedule_begin() {
 	s3_begin
 	head -c 32 /dev/urandom | od -An -tx1 >key
 	[ -e "$C/backup.tar" ] && return
-	has "$(refusal schedule dest --key key)" "that of \`make backup\`"
+	refused "that of \`make backup\`" schedule dest --key key
 	"$ROOT/packaging/backup" >"$C/backup.tar"
 	admin system add "$C/backup.tar"
 }
@@ -27,10 +26,10 @@ test_backups_go_on_without_the_leader() {
 	has "$(schedule dest --key key --every 5s --keep 1)" "every 5s, keeping the last 1"
 	is "$(shown '.nodes | split(",") | sort | join(" ")') $(shown .dest)" "n1 n2 n3 $PWD/dest"
 	echo other >other
-	has "$(refusal schedule dest --key other)" "the key does not open the backups in $PWD/dest"
-	has "$(refusal schedule dest --key key --every 0s)" "from 1s to 366d"
-	has "$(refusal schedule sftp:host:/x --key key)" "the destination is s3://"
-	has "$(refusal schedule --off --keep 2)" "give either"
+	refused "the key does not open the backups in $PWD/dest" schedule dest --key other
+	refused "from 1s to 366d" schedule dest --key key --every 0s
+	refused "the destination is s3://" schedule sftp:host:/x --key key
+	refused "give either" schedule --off --keep 2
 	is "$(shown .every) $(secrets)" "5s 1"
 	is "$(admin state dump --json | grep -cF -e "$(head -n 1 key)" -e "$(head -c 16 key | od -An -tx1 | tr -d ' ')")" 0
 	until_ok 90 good_after 0
@@ -57,13 +56,13 @@ test_a_bucket_is_checked_and_a_directory_that_is_gone_is_an_error() {
 	until_ok 90 eval 'shown .error | grep "are gone"'
 	[ ! -e mounted/config ] || fail "it has begun another repository"
 
-	has "$(AWS_SECRET_ACCESS_KEY=wrong refusal "${set[@]}" schedule s3://offsite/dc1)" "signature"
+	AWS_SECRET_ACCESS_KEY=wrong refused "signature" "${set[@]}" schedule s3://offsite/dc1
 	has "$("${set[@]}" schedule s3://offsite/dc1)" "any manager"
 	is "$(admin state dump --json | grep -cF "$AWS_SECRET_ACCESS_KEY")" 0
 	until_ok 120 eval '"${set[@]}" list s3://offsite/dc1 | grep " complete"'
 	until_is 30 "succeeded null" eval 'shown "[.state, .error][]" | xargs'
 	set[2]=AWS_ENDPOINT_URL=http://127.0.0.1:9
-	has "$(refusal "${set[@]}" schedule s3://offsite/dc1)" "connection refused"
+	refused "connection refused" "${set[@]}" schedule s3://offsite/dc1
 }
 
 test_a_restored_data_center_takes_no_backups_until_it_is_told_to() {
@@ -102,6 +101,6 @@ test_a_restored_data_center_takes_no_backups_until_it_is_told_to() {
 test_only_the_operator_account_gets_the_operators_socket() {
 	accounts_begin
 	account bob
-	has "$(refusal as bob run --rm --mount type=bind,src=/proc/triton/operator.sock,dst=/s bb:1 true)" \
-		"bind source path does not exist"
+	refused "bind source path does not exist" \
+		as bob run --rm --mount type=bind,src=/proc/triton/operator.sock,dst=/s bb:1 true
 }

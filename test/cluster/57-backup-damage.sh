@@ -3,7 +3,6 @@
 # Backups do not build on damage, and do not delete by a list that may lack something.
 
 backup() { "$TRITON" backup --key key "$@" --run-dir "$RUN/1"; }
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
 heads() { restic --no-cache --repo dest --password-file key snapshots --json --path /triton.tar | jq -r '.[].id'; }
 flip() { printf '\377\0\377' | dd of="$1" bs=1 seek=100 conv=notrunc status=none; } # FILE
 begin() {
@@ -24,8 +23,8 @@ mend() { cat good >"$layer"; }
 test_a_decayed_layer_is_in_no_backup() {
 	begin
 	decay
-	has "$(refusal backup --data dest)" "is damaged on its node"
-	has "$(refusal backup --data dest)" "is damaged on its node"
+	refused "is damaged on its node" backup --data dest
+	refused "is damaged on its node" backup --data dest
 	mend
 	backup --data dest
 	backup verify dest
@@ -36,10 +35,10 @@ test_a_decayed_layer_that_release_0_4_0_has_stored_is_found_and_replaced() {
 	[ -x "$released" ] || skip "run test/compat/build-release dc2e7c4"
 	begin
 	decay
-	TRITON=$released refusal backup --data dest
+	TRITON=$released refused "" backup --data dest
 	mend
 	TRITON=$released backup --data dest
-	has "$(refusal backup verify dest)" "was stored with other bytes"
+	refused "was stored with other bytes" backup verify dest
 	backup --data dest
 	backup verify dest
 }
@@ -52,7 +51,7 @@ test_nothing_is_deleted_while_a_backup_cannot_be_listed() {
 	head=dest/snapshots/$(heads)
 	cp "$head" good
 	flip "$head"
-	has "$(refusal backup --data dest --full --keep 5)" "old ones were not deleted: part of dest cannot be read"
+	refused "old ones were not deleted: part of dest cannot be read" backup --data dest --full --keep 5
 	has "$(backup list dest 2>&1)" "warning: part of dest cannot be read"
 	has "$("$TRITON" restore dest --key key --data-dir restored 2>&1)" "even the latest, may be left out"
 	cat good >"$head"

@@ -5,7 +5,6 @@
 . "$ROOT/test/cluster/lib/s3.sh"
 
 backup() { admin backup --key key "$@"; }
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
 stored() { backup list "$1" --json | jq -c '[.[].complete]'; }
 begin() {
 	command -v restic >/dev/null || skip "restic is missing; run packaging/deps"
@@ -39,8 +38,8 @@ test_archives_stay_while_a_backup_needs_them_and_no_longer() {
 
 	in_dest forget "$(archives | tail -1)"
 	has "$(backup list dest)" damaged
-	has "$(refusal backup verify dest --backup "$(backup list dest --json | jq -r '.[0].name')")" \
-		"was deleted from dest"
+	refused "was deleted from dest" \
+		backup verify dest --backup "$(backup list dest --json | jq -r '.[0].name')"
 	docker_at 1 volume rm first
 	backup --data dest --keep 1
 	backup verify dest
@@ -49,7 +48,7 @@ test_archives_stay_while_a_backup_needs_them_and_no_longer() {
 	backup --data dest --full --json | jq -e '.read >= .bytes'
 
 	find dest/data -type f -size +1000k -exec dd if=/dev/zero of={} bs=1k seek=100 count=900 conv=notrunc \;
-	has "$(refusal admin restore --key key --data dest --volume operator/log --force)" "cannot be read"
+	refused "cannot be read" admin restore --key key --data dest --volume operator/log --force
 	is "$(in_volume log 'md5sum *')" "$sums"
 	is "$(admin volume snapshots --json)" '[]'
 	docker_at 1 volume rm log second
@@ -63,16 +62,16 @@ test_a_full_or_damaged_destination_and_a_wrong_key_are_named() {
 	backup --data dest
 	random_file big 40000000
 	put big
-	has "$(refusal backup --data dest)" "dest is full"
+	refused "dest is full" backup --data dest
 	has "$(admin status)" "the last one failed: dest is full"
 	is "$(stored dest)" "[true]"
 	backup verify dest
 	echo other >other
-	has "$(refusal admin backup --data dest --key other)" "other is not the key of dest"
-	has "$(refusal backup verify nowhere)" "there are no backups in nowhere"
-	has "$(PATH=/none refusal backup verify dest)" "restic is missing"
+	refused "other is not the key of dest" admin backup --data dest --key other
+	refused "there are no backups in nowhere" backup verify nowhere
+	PATH=/none refused "restic is missing" backup verify dest
 	find dest/data -type f -size +100k -exec dd if=/dev/zero of={} bs=1 seek=5000 count=9 conv=notrunc \;
-	has "$(refusal backup verify dest)" "dest: restic:"
+	refused "dest: restic:" backup verify dest
 }
 
 test_a_killed_backup_is_none_and_the_next_resumes() {
@@ -104,7 +103,7 @@ test_a_schedule_keeps_good_backups_in_place_of_incomplete_ones() {
 	random_file lost 5000
 	put lost
 	blob_files | xargs rm
-	has "$(refusal backup --data dest --keep 1)" "/lost is not in the backup"
+	refused "/lost is not in the backup" backup --data dest --keep 1
 	is "$(stored dest)" "[true,true,false]"
 }
 
@@ -114,7 +113,7 @@ test_a_bucket_is_a_destination() {
 	"${remote[@]}" --run-dir "$RUN/1" --data s3://offsite/dc1
 	has "$("${remote[@]}" verify s3://offsite/dc1)" "is intact"
 	remote[2]=AWS_ENDPOINT_URL=http://127.0.0.1:9
-	has "$(refusal "${remote[@]}" --run-dir "$RUN/1" --data s3://offsite/dc1)" "connection refused"
+	refused "connection refused" "${remote[@]}" --run-dir "$RUN/1" --data s3://offsite/dc1
 }
 
 test_a_backup_that_is_killed_before_its_head_is_none() {
@@ -123,6 +122,6 @@ test_a_backup_that_is_killed_before_its_head_is_none() {
 	printf '#!/bin/sh\ncase "$*" in *" triton.tar "*) kill -9 $PPID; exit 1 ;; esac\nexec %s "$@"\n' \
 		"$(command -v restic)" >bin/restic
 	chmod +x bin/restic
-	PATH=$PWD/bin:$PATH refusal backup --data dest
+	PATH=$PWD/bin:$PATH refused "" backup --data dest
 	is "$(stored dest)" "[]"
 }

@@ -4,7 +4,6 @@
 # shellcheck source=/dev/null
 . "$ROOT/test/cluster/lib/s3.sh"
 
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
 in_dest() { restic --no-cache --repo dest --password-file key "$@"; }
 
 scenario() {
@@ -32,8 +31,8 @@ scenario() {
 	docker_at 1 volume rm data
 
 	remote=(AWS_ENDPOINT_URL="$S3_URL" timeout 60 "$TRITON" backup --key key)
-	has "$(refusal s3_client env AWS_SECRET_ACCESS_KEY=wrong "${remote[@]}" list s3://offsite/dc1)" signature
-	has "$(refusal s3_client env "${remote[@]}" list s3://offsite/dc1)" "there are no backups"
+	refused signature s3_client env AWS_SECRET_ACCESS_KEY=wrong "${remote[@]}" list s3://offsite/dc1
+	refused "there are no backups" s3_client env "${remote[@]}" list s3://offsite/dc1
 }
 
 test_a_foreign_lock_and_a_wrong_bucket_with_0_18() {

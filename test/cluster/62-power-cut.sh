@@ -5,7 +5,6 @@
 # shellcheck disable=SC1091
 . test/cluster/lib/power.sh
 
-refusal() { ! "$@" 2>&1 || echo "it succeeded"; }
 laptop() { on 1 env HOME="$C/laptop" timeout 300 "$TRITON" "$@" --as ann; }
 files() { echo "$C/$1/data/fs/volumes/ann/$2/_data"; } # NODE VOLUME
 
@@ -40,7 +39,7 @@ test_volumes_outlive_a_power_cut_of_their_node() {
 	tenant
 	as ann volume create -o snapshot=1h --label tier=1 shop_pgdata
 	as ann volume create -o snapshot=1h -o failover=snapshot auto
-	has "$(refusal as ann volume create -o failover=snapshot bad)" "with a schedule"
+	refused "with a schedule" as ann volume create -o failover=snapshot bad
 	keeper db shop_pgdata -v /scratch
 	has "$(keeper follower auto 2>&1)" "the writes since then are lost: 1h"
 	as ann run -d --name web -e constraint:node==n1 bb:1 sleep 1000
@@ -48,7 +47,7 @@ test_volumes_outlive_a_power_cut_of_their_node() {
 	for volume in shop_pgdata auto; do laptop volume snapshot $volume first; done
 
 	echo mistake >>"$(files 2 shop_pgdata)/starts"
-	has "$(refusal laptop volume restore shop_pgdata nosuch)" "no such snapshot"
+	refused "no such snapshot" laptop volume restore shop_pgdata nosuch
 	has "$(laptop volume restore shop_pgdata first)" "on node n2 from shop_pgdata@first"
 	until_is 10 "start start" starts db
 	sweep_now

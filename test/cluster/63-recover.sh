@@ -7,11 +7,6 @@ status() { "$TRITON" status --run-dir "$RUN/$1" "${@:2}" 2>/dev/null; }         
 states() { status "$1" --json | jq -r '[.nodes[].state] | join(" ")'; }
 page() { on "$1" curl -sf -m 2 "http://10.77.0.$1:$2/"; } # NODE PORT
 lineage() { cat "$C/$1/data/state/log/lineage"; }
-fails() { # TEXT COMMAND...
-	local out
-	! out=$("${@:2}") || fail "it succeeded: ${*:2}"
-	has "$out" "$1"
-}
 
 # Serves a token that it writes into its volume once.
 stateful() { # NODE PORT
@@ -49,7 +44,7 @@ test_a_survivor_keeps_its_data_and_the_old_voters_rejoin() {
 		'[false,"unreachable",true,"unreachable",true,"up",false]'
 	is "$(page 3 8003)" "$three"
 
-	fails "stop it first" recover 3 --yes
+	refused "stop it first" recover 3 --yes
 	node_stop 3
 	has "$(recover 3 --yes)" "n3 is now the only voter"
 	serve_start 3
@@ -78,7 +73,7 @@ test_two_recoveries_stay_apart_until_one_yields() {
 	local peer said
 	all_rejoined 1
 	node_stop 1
-	fails "the majority is not gone" recover 1 --yes
+	refused "the majority is not gone" recover 1 --yes
 	node_stop 2
 	peer=$(awk '$1 == "peer" { print $2 }' "$RUN/3/roles")
 	kill -STOP "$peer" # its port still accepts connections
@@ -86,7 +81,7 @@ test_two_recoveries_stay_apart_until_one_yields() {
 	kill -CONT "$peer"
 	is "$(awk '$1 == "n3" { print $NF }' <<<"$said")" no "a hung node responds"
 	node_stop 3
-	fails "add --yes" recover 1
+	refused "add --yes" recover 1
 	has "$(recover 1 --dry-run)" "at revision"
 	rm -r "$C/1/data/state/db" # as after a power loss
 	for i in 1 2; do has "$(recover $i --yes)" "is now the only voter"; done

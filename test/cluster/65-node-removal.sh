@@ -25,11 +25,10 @@ test_a_forced_removal_lets_volumes_fail_over_and_names_those_that_it_deletes() {
 	until_is 30 "n4 n4 n4" eval 'echo $(nodes_of rows) $(nodes_of notes) $(nodes_of scratch)'
 
 	power_off 4
-	has "$(refusal operator node remove n4)" "deletes 2 volumes: ann/notes, ann/scratch"
+	refused "deletes 2 volumes: ann/notes, ann/scratch" operator node remove n4
 	until_ok 30 says "n4 .* lost" operator node list
-	said=$(refusal operator node remove n4)
-	has "$said" "empty volume"
-	has "$said" "deletes 2 volumes: ann/notes, ann/scratch; 1 removed volume would go too"
+	refused "empty volume" operator node remove n4
+	has "$out" "deletes 2 volumes: ann/notes, ann/scratch; 1 removed volume would go too"
 
 	said=$(operator node remove n4 --force 2>&1)
 	until_is 60 rows in_task rows cat /d/file
@@ -38,7 +37,7 @@ test_a_forced_removal_lets_volumes_fail_over_and_names_those_that_it_deletes() {
 	has "$said" "with the files of rows@"
 	has "$said" "Volume ann/scratch is deleted, and has no snapshot"
 	has "$said" "1 removed volume went with it"
-	has "$(refusal laptop volume undelete old)" "because their node was removed"
+	refused "because their node was removed" laptop volume undelete old
 	until_ok 60 in_task notes true
 	# shellcheck disable=SC2046
 	operator $(grep -o 'volume restore notes .*' <<<"$said")
@@ -70,7 +69,7 @@ test_a_node_that_is_up_hands_such_a_volume_over_with_its_last_write() {
 	volume_on n3 drafts
 	for volume in books drafts; do laptop volume snapshot $volume s1; done
 	ann run --rm -v books:/d bb:1 sh -c 'echo later >/d/file'
-	has "$(refusal "$TRITON" node remove n3 --force --run-dir "$RUN/3")" "cannot remove itself"
+	refused "cannot remove itself" "$TRITON" node remove n3 --force --run-dir "$RUN/3"
 	is "$(laptop volume moves --json | jq length)" 0
 
 	said=$(operator node remove n3 --force --json)

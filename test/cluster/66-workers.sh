@@ -8,7 +8,6 @@
 
 ann() { as ann "$@"; }
 t() { "$TRITON" "$@" --run-dir "$RUN/${AT:-1}"; }
-refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
 roles() { t node list --json | jq -r '[.[].role] | join(" ")'; }
 keys_of() { (cd "$C/$1/data" && find ca tls -name 'key*' | sort | xargs); }
 listens() { on "$1" ss -Hltn "sport = :$2" | grep -c .; } # NODE PORT

@@ -10,7 +10,6 @@
 t() { "$TRITON" "$@" --run-dir "$RUN/${AT:-1}"; }
 ann() { as ann "$@"; }
 laptop() { on 1 env HOME="$C/${HOUSE:-laptop}" timeout 300 "$TRITON" "$@"; }
-refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
 authority() { curl -sf --unix-socket "$RUN/1/docker.sock" http://d/triton/v1/authority | jq -c "$1"; }
 step() { curl -sS --unix-socket "$RUN/1/docker.sock" -H 'Content-Type: application/json' -d "$(authority '{fingerprint}')" "http://d/triton/v1/authority/$1"; }
 new_url() { authority '.cloudapi + "#" + .fingerprint' | jq -r .; }

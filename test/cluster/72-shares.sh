@@ -109,7 +109,7 @@ test_a_busy_account_erases_no_line_of_another() {
 	until_is 10 308 code old.example.test
 	streams old.example.test "/$(printf %0900d 0)" 120
 	until_is 60 12000 answered old.example.test 308
-	! get 1 unknown.example.test
+	! get 1 unknown.example.test || fail "the door serves a name that nobody has"
 	code old.example.test /last
 	until_ok 10 eval 'operator door log old.example.test | grep "GET /last"'
 	has "$(operator door log quiet.bob.test)" "GET /?early"
@@ -159,7 +159,7 @@ test_a_door_of_the_last_release_serves_beside_this_one() {
 	site bob first allow=10.77.0.9
 	until_is 10 first get 1 first.bob.test
 	until_is 10 large get 1 n9.example.test / -u ann:word
-	! get 1 unknown.example.test
+	! get 1 unknown.example.test || fail "the door serves a name that nobody has"
 	operator door log --json | jq -e '.status > 0'
 	is "$(problems door)" ""
 	site bob any 'host=*.bob.test'

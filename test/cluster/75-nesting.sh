@@ -51,8 +51,8 @@ test_placement_avoids_a_node_without_cgroup_v2() {
 	node_stop 3
 	TRITON=$C/without-v2 serve_start 3
 	until_ok 20 ann run --rm -e constraint:node==n3 bb:1 true
-	has "$(refusal ann create --privileged -e constraint:node==n3 bb:1 true)" \
-		"1 cannot nest containers without cgroup v2"
+	refused "1 cannot nest containers without cgroup v2" \
+		ann create --privileged -e constraint:node==n3 bb:1 true
 	for i in 1 2 3 4; do
 		ann create --name "job$i" --privileged bb:1 true
 		[ "$(node_of "job$i")" != "n3 created" ] || fail "job$i is on n3"
@@ -77,5 +77,5 @@ test_forward_follows_a_service_to_other_nodes() {
 	kill $pid
 	ann service scale -d db=0
 	until_ok 20 eval '[ ! "$(nodes_of db)" ]'
-	has "$(refusal laptop forward 0:db:80)" "service db has no task that is ready"
+	refused "service db has no task that is ready" laptop forward 0:db:80
 }

@@ -74,7 +74,7 @@ test_a_crashed_task_keeps_its_log_through_a_drain_and_beyond_its_history() {
 	until_is 20 hello logs polite
 	until_is 10 n3 nodes_of polite
 	operator node drain n3
-	until_is 10 "" eval 'ann ps -a --format "{{.Names}} {{.Label \"com.triton.node\"}}" | grep n3$'
+	until_is 10 "" eval 'ann ps -a --format "{{.Names}} {{.Label \"com.triton.node\"}}" | sed -n "/n3$/p"'
 	operator node activate n3
 	is "$(logs polite | sed -n 1,2p | xargs)" "hello bye"
 }
@@ -180,9 +180,8 @@ test_a_failed_update_shows_its_last_lines_also_when_the_task_is_gone() {
 	logs_begin
 	create api --update-monitor 2s bb:1 sleep 1000
 	until_ok 20 says Running tasks api
-	said=$(refusal ann service update -q --no-resolve-image --args "sh -c 'seq 6; printf \"no \\033database\\n\"; exit 3'" api)
-	has "$said" "$lines"
-	said=$(grep -o 'task [a-z0-9]\{25\}' <<<"$said" | cut -c6-)
+	refused "$lines" ann service update -q --no-resolve-image --args "sh -c 'seq 6; printf \"no \\033database\\n\"; exit 3'" api
+	said=$(grep -o 'task [a-z0-9]\{25\}' <<<"$out" | cut -c6-)
 	until_ok 30 eval "! ann inspect --type task $said"
-	has "$(refusal laptop service wait api)" "$lines"
+	refused "$lines" laptop service wait api
 }

@@ -105,7 +105,7 @@ test_a_node_that_is_short_of_space_promises_to_keep_nothing() {
 	has "$said" "The files that it had are not kept"
 	is "$(laptop volume list --removed --json | jq '[.[] | select(.node == "n3").expires | values] | length')" 0
 	until_is 30 0 eval 'laptop volume list --removed | grep -c ^diary || true'
-	has "$(refusal laptop volume undelete diary --replace)" "because their node had less than a sixth"
+	refused "because their node had less than a sixth" laptop volume undelete diary --replace
 	rm "$C/3/data/ballast"
 
 	operator datacenter set keep-removed off
@@ -137,7 +137,7 @@ test_unused_pulled_images_and_build_cache_go_after_a_minute() {
 test_a_crowded_service_spreads_unless_that_is_turned_off() {
 	local before
 	tidy_begin
-	has "$(refusal operator datacenter set rebalance maybe)" "on or off"
+	refused "on or off" operator datacenter set rebalance maybe
 	has "$(operator datacenter set rebalance off)" "rebalance     off"
 	operator node drain n2
 	operator node drain n3

@@ -35,21 +35,21 @@ test_unsuitable_options_and_hostile_disks_are_refused() {
 	local option
 	vms_begin
 	for option in --privileged --user=1 --volume=/v --env=A=b --init --health-cmd=true; do
-		vm_refused "${option%%=*}" as ann create --runtime=vm "$option" guest
+		refused "${option%%=*}" as ann create --runtime=vm "$option" guest
 	done
-	vm_refused "256 MiB" as ann create --runtime=vm -m 128m guest
-	vm_refused "do not fit" as ann create --runtime=vm -l triton.vm.disks=1000g guest
-	vm_refused "--runtime=vm" as ann create guest
-	vm_refused "exactly one file" as ann run --rm --runtime=vm bb:1
+	refused "256 MiB" as ann create --runtime=vm -m 128m guest
+	refused "do not fit" as ann create --runtime=vm -l triton.vm.disks=1000g guest
+	refused "--runtime=vm" as ann create guest
+	refused "exactly one file" as ann run --rm --runtime=vm bb:1
 
 	mkdir -p "$C/hostile/disk"
 	qemu-img create -q -f qcow2 -u -b /triton -F raw "$C/hostile/disk/d" 1M
-	vm_refused "backing file" as ann import "$C/hostile/disk/d"
+	refused "backing file" as ann import "$C/hostile/disk/d"
 	tar -C "$C/hostile" -c disk | as ann import - hostile
-	vm_refused "backing file" as ann run --rm --runtime=vm hostile
+	refused "backing file" as ann run --rm --runtime=vm hostile
 	qemu-img create -q -f qcow2 "$C/hostile/disk/d" 1T
 	gzip -c "$C/hostile/disk/d" | as ann import - hostile
-	vm_refused "larger package" as ann run --rm --runtime=vm hostile
+	refused "larger package" as ann run --rm --runtime=vm hostile
 }
 
 test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
@@ -71,7 +71,7 @@ test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
 	for operation in "exec vm true" "top vm" "diff vm" "export vm" "commit vm" "cp vm:/vm -" \
 		"create --pid container:vm bb:1 true" "network connect bridge vm"; do
 		# shellcheck disable=SC2086
-		vm_refused "VM" as ann $operation
+		refused "VM" as ann $operation
 	done
 
 	layer=$(docker_at 2 inspect -f '{{index .RootFS.Layers 0}}' triton-vmm)
@@ -94,7 +94,7 @@ test_a_guest_boots_serves_moves_and_returns_to_its_snapshot() {
 	vm_cloud instance snapshot create -n one vm
 	vm_type vm 'echo later | dd of=/dev/vda1 conv=fsync'
 	as ann update -m 512m vm
-	vm_refused "only grows" as ann update -m 256m vm
+	refused "only grows" as ann update -m 256m vm
 	as ann stop vm
 	is "$(as ann wait vm)" 0
 	has "$(as ann logs vm)" "guest: power button"

@@ -3,7 +3,6 @@
 # A data center that is built and inspected from a laptop.
 
 laptop() { on 1 env HOME="$C/laptop" "$TRITON" "$@" --as boss; }
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
 serve_fourth() {
 	on 4 timeout 20 "$TRITON" serve --data-dir "$C/4/data" --run-dir "$RUN/4" \
 		--instance "cl$$-4" --uid-base $((UID_BASE + 64)) --join 10.77.0.2 "$@"
@@ -11,22 +10,22 @@ serve_fourth() {
 
 join_with_one_token() {
 	local token
-	has "$(refusal laptop token --uses 0)" "1 to 10000 machines"
+	refused "1 to 10000 machines" laptop token --uses 0
 	token=$(laptop token --uses 2 --json | jq -r .token)
 	serve_start 2 --join 10.77.0.1 --token "$token"
 	serve_start 3 --join 10.77.0.1 --token "$token"
-	has "$(refusal serve_fourth --token "$token")" "used already"
+	refused "used already" serve_fourth --token "$token"
 }
 
 join_with_a_code() { # at another node than the laptop's
 	local code
-	has "$(refusal serve_fourth --authority "sha256:$(printf %064d 0)")" "another authority"
+	refused "another authority" serve_fourth --authority "sha256:$(printf %064d 0)"
 	has "$(laptop node accept)" "No machine is waiting"
 	serve_start 4 --join 10.77.0.2 &
 	until_ok 20 grep -q "waiting to be accepted" "$C/4/serve.out"
 	code=$(sed -n 's/.*triton node accept //p' "$C/4/serve.out")
 	has "$(laptop node accept | tr -s ' ')" "$code n4 10.77.0.4"
-	has "$(refusal laptop node accept "${code%?}")" "no waiting machine has the code"
+	refused "no waiting machine has the code" laptop node accept "${code%?}"
 	[ ! -e "$C/4/data/ca/key.pem" ]
 	is "$(laptop node accept "${code,,}")" "Node n4 (10.77.0.4) has joined as a worker."
 	wait $!
@@ -41,10 +40,10 @@ inspect_without_a_quorum() {
 	link_down 1
 	until_is 20 false sh -c "'$TRITON' status --json --run-dir '$RUN/1' | jq .quorum"
 	# Side by side, because each waits for a leader first.
-	has "$(refusal laptop status)" "NO QUORUM" & jobs+=($!)
+	refused "NO QUORUM" laptop status & jobs+=($!)
 	has "$(laptop log)" '"msg":"ready"' & jobs+=($!)
 	has "$(laptop backup "$C/backup" 2>&1)" "may be old" & jobs+=($!)
-	refusal laptop account add late & jobs+=($!)
+	refused "" laptop account add late & jobs+=($!)
 	for job in "${jobs[@]}"; do wait "$job"; done
 	"$TRITON" restore --data-dir "$C/restored" "$C/backup"
 }

@@ -99,7 +99,7 @@ test_an_orphan_of_an_earlier_release_is_found_and_does_not_expire() {
 	volume undelete data --to found
 	is "$(file_of found) $(file_of data)" "orphaned present"
 	wait_for 20 eval 'sweep_now; [ ! -L "$orphans/me/data" ]'
-	[ -d "$orphans/me/unmarked" ] && [ -d "$orphans/nobody/data" ]
+	[ -d "$orphans/me/unmarked" ] && [ -d "$orphans/nobody/data" ] || fail "an orphan was deleted"
 	rm -r "$DATA/fs/orphans"
 	begin
 }

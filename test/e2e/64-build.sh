@@ -558,7 +558,7 @@ test_i01_a_context_does_not_leave_its_root() {
 	is "$(evil_build)" 400
 	evil <<<$'add("hard", type=tarfile.LNKTYPE, linkname="../../../../etc/passwd")'
 	is "$(evil_build)" 400
-	[ ! -e /etc/evil ] && [ ! -e "$DATA/evil" ] && [ ! -e "$DATA/fs/evil" ]
+	[ ! -e /etc/evil ] && [ ! -e "$DATA/evil" ] && [ ! -e "$DATA/fs/evil" ] || fail "the build wrote outside its tree"
 	wait_for 10 sh -c "[ \$(ls $DATA/fs/build | wc -l) = 0 ]"
 }
 

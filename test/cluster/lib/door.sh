@@ -74,7 +74,6 @@ nginx_tar() { # also leaves it in $C/nginx
 }
 
 operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
-refused() { has "$("${@:2}" 2>&1 && echo "it succeeded")" "$1"; } # WORDS COMMAND...
 get() { # NODE NAME [PATH] [FLAG...]
 	on 9 curl -sS -m 10 --cacert "${ROOTS:-$C/issuer.crt}" --connect-to "::10.77.0.$1:" "https://$2${3:-/}" "${@:4}"
 }

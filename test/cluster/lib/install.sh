@@ -9,7 +9,6 @@ FORMER_RELEASE=dc2e7c4
 former_program() { echo "$("$ROOT/test/compat/build-release" $FORMER_RELEASE)/triton"; }
 triton_install() { laptop setsid -w "${RELEASE:-$C/release}/triton" install "$@"; }
 deploy() { laptop docker --context triton-deploy "$@"; }
-refusal() { "$@" 2>&1 && echo "it succeeded"; :; }
 running() { server "$1" sh -c '/proc/$(cat /run/triton/serve.pid)/exe version'; } # I
 traces() { server "$1" find /usr/local /etc /var/lib/triton -path '*triton*' ! -path /var/lib/triton; }
 logins() { server "$1" journalctl -q -u ssh -g '^Accepted ' | wc -l; } # I

@@ -17,6 +17,11 @@ has() { # TEXT PART...
 	local part
 	for part in "${@:2}"; do [[ $1 == *"$part"* ]] || fail "no \"$part\" in: $1"; done
 }
+# The command must fail, and say this. Its output is left in $out.
+refused() { # TEXT COMMAND...
+	! out=$("${@:2}" 2>&1) || fail "it succeeded: ${*:2}"$'\n'"$out"
+	has "$out" "$1"
+}
 # Limits of waiting are no figures: on a machine that stands still now and then they are PATIENCE times as long as they say.
 PATIENCE=${PATIENCE:-3}
 poll_pause() { if [ "$1" -lt 10 ]; then sleep 0.05; else sleep 0.25; fi; } # POLLS: so far
@@ -28,9 +33,16 @@ until_ok() { # SECONDS COMMAND...
 		poll_pause $((polls++))
 	done
 }
+# A command that fails prints nothing either, so it must succeed if nothing is wanted.
 until_is() { # SECONDS WANTED COMMAND...
 	local until=$((EPOCHSECONDS + $1 * PATIENCE)) polls=0 got
-	while got=$("${@:3}" 2>/dev/null); [ "$got" != "$2" ]; do
+	while :; do
+		if [ "$2" ]; then
+			got=$("${@:3}" 2>/dev/null) || true
+		else
+			got=$(set -o pipefail; "${@:3}" 2>/dev/null) || got+="(status $?)"
+		fi
+		[ "$got" != "$2" ] || return 0
 		[ $EPOCHSECONDS -lt $until ] || fail "after $(($1 * PATIENCE)) s it is still \"$got\", not \"$2\": ${*:3}"
 		poll_pause $((polls++))
 	done

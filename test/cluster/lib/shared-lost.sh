@@ -51,5 +51,5 @@ test_a_session_ends_with_a_move_its_container_or_its_volume() {
 	is "$(sh_in user 'cat /v/f')" old
 	t node remove n1 --force
 	until_is 30 "" servers 1
-	has "$(refusal sh_in user 'cat /v/f')" "Input/output error"
+	refused "Input/output error" sh_in user 'cat /v/f'
 }

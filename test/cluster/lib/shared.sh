@@ -3,7 +3,6 @@
 
 d() { docker_at 3 "$@"; }
 t() { timeout 200 "$TRITON" "$@" --run-dir "$RUN/3"; }
-refusal() { ! "$@" 2>&1 || echo "it succeeded"; }
 files() { echo "$C/$1/data/fs/volumes/operator/$2/_data"; } # NODE VOLUME
 sh_in() { d exec "$1" sh -ec "$2"; }                        # CONTAINER SCRIPT
 steps() { if [ "${TEST_LONG:-}" ]; then echo 5000; else echo 500; fi; }

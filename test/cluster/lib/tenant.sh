@@ -4,7 +4,6 @@
 ann() { as ann "$@"; }
 operator() { "$TRITON" "$@" --run-dir "$RUN/1"; }
 laptop() { on 1 env HOME="$C/laptop" timeout 120 "$TRITON" "$@" --as ann; }
-refusal() { ! "$@" 2>&1 || fail "it succeeded: $*"; }
 tasks() { ann service ps --no-trunc -f desired-state=running --format '{{.Node}} {{.CurrentState}} {{.Error}}' "$1"; }
 nodes_of() { tasks "$1" | awk '$2 == "Running" { print $1 }' | sort | xargs; }
 task_on() { ann ps --filter "label=com.docker.swarm.service.name=$1" --format '{{.ID}} {{.Label "com.triton.node"}}' | awk -v n="$2" '$2 == n { print $1; exit }'; }

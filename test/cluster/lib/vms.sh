@@ -1,12 +1,6 @@
 # shellcheck shell=bash
 # For tests with a small guest, which the account ann has as the image `guest`.
 
-vm_refused() { # TEXT COMMAND...
-	local out
-	! out=$("${@:2}" 2>&1) || fail "${*:2}: succeeded"
-	has "$out" "$1"
-}
-
 vms_begin() {
 	[ ! -e "$C/vmm.tar" ] || return 0
 	command -v qemu-img >/dev/null && [ "$(uname -m)" = x86_64 ] || skip "needs qemu on x86-64"
@@ -18,8 +12,8 @@ vms_begin() {
 	done
 	qemu-img convert -f raw -O qcow2 "$C/guest.raw" "$C/guest.qcow2"
 	as ann import "$C/guest.qcow2" guest
-	vm_refused "triton system add" as ann create --runtime=vm guest
-	vm_refused busybox.tar "$TRITON" system add "$C/busybox.tar" --run-dir "$RUN/1"
+	refused "triton system add" as ann create --runtime=vm guest
+	refused busybox.tar "$TRITON" system add "$C/busybox.tar" --run-dir "$RUN/1"
 	packaging/vmm "$TRITON" >"$C/vmm.tar"
 	"$TRITON" system add "$C/vmm.tar" --run-dir "$RUN/1"
 }
