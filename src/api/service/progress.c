@@ -2,7 +2,12 @@
 #include "api/problems.h"
 #include "api/service/services.h"
 #include "base/agreed_time.h"
+#include "base/clock.h"
+#include "base/map.h"
 #include "sched/job_run.h"
+
+/* A task that fails later than this after it was ready is not taken for part of a crash loop. */
+#define SHORT_LIFE_NS NS_PER_MINUTE
 
 /* What the tasks of a service show. */
 struct survey {
@@ -27,11 +32,54 @@ static void tasks_drop_absent(struct view_txn *t, struct arena *a, struct tasks 
 	all->n = kept;
 }
 
+/* Returns on how many nodes a global service should run. That includes those where its task has
+ * ended and has no successor, yet or for good. */
+static int64_t global_slots(const struct tasks *all)
+{
+	struct map nodes = { 0 };
+	int64_t count;
+
+	for (const struct task *t = all->v; t < all->v + all->n; t++)
+		if (t->state != TASK_ORPHANED &&
+		    (t->goal == GOAL_RUN || (t->goal == GOAL_SHUTDOWN && t->faulty)))
+			map_put(&nodes, t->node, &nodes);
+	count = (int64_t)nodes.n;
+	map_release(&nodes);
+	return count;
+}
+
+/* Returns for how long the task before this one in its slot was ready, or 0. */
+static int64_t predecessor_life_ns(const struct tasks *all, const struct task *task)
+{
+	const struct task *last = NULL;
+
+	for (const struct task *t = all->v; t < all->v + all->n; t++)
+		if (t->serial < task->serial && t->slot == task->slot &&
+		    (t->slot || str_eq(t->node, task->node)) && (!last || t->serial > last->serial))
+			last = t;
+	return last && last->ready.ns ? last->changed.ns - last->ready.ns : 0;
+}
+
+/* The tasks of a crash loop may each outlive the monitor period. So from a slot's second restart
+ * on, that period begins at the age at which the last task failed. */
+static bool is_proven(const struct service *s, const struct tasks *all, const struct task *task)
+{
+	int64_t beyond_ns = agreed_now_ns() - task->ready.ns - s->spec.update.monitor_ns, life_ns;
+
+	if (!task->serving || task->state != TASK_RUNNING || task->health == HEALTH_BAD ||
+	    beyond_ns < 0)
+		return false;
+	if (task->attempt < 2 || beyond_ns >= SHORT_LIFE_NS)
+		return true;
+	life_ns = predecessor_life_ns(all, task);
+	return life_ns > SHORT_LIFE_NS || beyond_ns >= life_ns;
+}
+
 static int survey(struct view_txn *t, struct arena *a, const struct service *s, struct survey *out,
                   struct err *e)
 {
 	auto_arena scratch = ARENA_INIT;
-	int64_t proven_ns = agreed_now_ns() - s->spec.update.monitor_ns, failed = 0;
+	int64_t failed = 0;
 	struct str failure = STR_NONE, obstacle = STR_NONE;
 	struct tasks all;
 
@@ -40,6 +88,8 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 	if (s->spec.mode == MODE_GLOBAL)
 		tasks_drop_absent(t, &scratch, &all);
 	*out = (struct survey){ .counts = service_count(t, s, &all) };
+	if (s->spec.mode == MODE_GLOBAL)
+		out->counts.desired = global_slots(&all);
 	for (struct task *task = all.v; task < all.v + all.n; task++) {
 		if (task_has_ended(task) && task->error.n && task->serial > failed) {
 			failed = task->serial;
@@ -47,7 +97,7 @@ static int survey(struct view_txn *t, struct arena *a, const struct service *s, 
 		}
 		if (task_has_ended(task) || task->goal != GOAL_RUN)
 			continue;
-		out->moving |= !task->serving || task->ready.ns > proven_ns;
+		out->moving |= !is_proven(s, &all, task);
 		out->crashing |= task->state == TASK_PENDING && task->attempt >= FAILING_ATTEMPTS &&
 		                 !s->spec.restart.max_attempts;
 		if (task_diagnose(t, &scratch, task, e))

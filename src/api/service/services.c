@@ -123,16 +123,17 @@ int task_find(struct req *r, struct view_txn *t, struct str ref, struct service 
 	return matches ? 0 : err_set(e, ENOENT, "task %.*s not found", SHOWN(ref));
 }
 
-/* The planner takes the task of a lost node out of the rotation, but a job has none. */
+/* A node's report changes `state` at once, and `serving` follows only with the planner's next step.
+ * The planner takes the task of a lost node out of the rotation, but a job has none. */
 static bool task_runs(struct view_txn *view, const struct service *s, const struct task *t)
 {
 	auto_arena a = ARENA_INIT;
 	struct node n = { 0 };
 
-	if (!mode_is_job(s->spec.mode))
-		return t->serving;
 	if (t->state != TASK_RUNNING)
 		return false;
+	if (!mode_is_job(s->spec.mode))
+		return t->serving;
 	view_get(view, &a, key_make(&a, KEY_NODE, t->node), node_fields, &n, NULL);
 	return !node_is_lost(&n);
 }

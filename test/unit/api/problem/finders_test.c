@@ -469,6 +469,7 @@ TEST(a_global_service_that_has_given_up_on_a_node_is_short_of_tasks)
 	fixture_exited(&f, started(2).container, 3);
 	step();
 	CHECK_LISTED("service web: 1 of 2 tasks run: task: non-zero exit (3)");
+	CHECK_INT(strncmp(reader_progress(view, &f.a, service_now()).message.p, "1 of 2", 6), 0);
 }
 
 TEST(a_deploy_does_not_wait_for_the_global_task_of_a_lost_node)
@@ -485,6 +486,72 @@ TEST(a_deploy_does_not_wait_for_the_global_task_of_a_lost_node)
 	p = reader_progress(view, &f.a, service_now());
 	CHECK(p.settled && !p.failed);
 	CHECK_STR(p.message, "1 of 1 tasks run");
+}
+
+/* --- the end of a deploy --- */
+
+static struct str progress(void)
+{
+	struct service_progress p = reader_progress(view, &f.a, service_now());
+
+	return arena_printf(&f.a, "%.*s: %.*s", STR_ARG(p.state), STR_ARG(p.message));
+}
+
+/* Reads the progress after every command, also between a node's report and the planner's step. */
+static void crash_loop_never_succeeds(int64_t mode)
+{
+	open_datacenter(1);
+	put.spec.mode = mode;
+	put.spec.update.monitor_ns = 10 * NS_PER_MINUTE;
+	deploy();
+	for (int serial = 1; serial <= 3; serial++) {
+		step();
+		CHECK_STR(progress(), "starting: 0 of 1 tasks run");
+		started(serial);
+		CHECK_STR(progress(), "starting: 1 of 1 tasks run");
+		fixture_exited(&f, task_with(serial).container, 6);
+		CHECK_STR(progress(), "starting: 0 of 1 tasks run");
+		step();
+	}
+	CHECK_STR(progress(), "failed: 0 of 1 tasks run: task: non-zero exit (6)");
+}
+
+TEST(a_deploy_never_succeeds_in_a_crash_loop)
+{
+	crash_loop_never_succeeds(MODE_REPLICATED);
+}
+
+TEST(a_deploy_never_succeeds_in_the_crash_loop_of_a_global_service)
+{
+	crash_loop_never_succeeds(MODE_GLOBAL);
+}
+
+/* Two tasks fail after 50 s each, and the third has been ready for so long. */
+static struct str progress_after_slow_crashes(int64_t seconds)
+{
+	open_datacenter(1);
+	time_set((107 + seconds) * NS_PER_SECOND);
+	put.spec.update.monitor_ns = 5 * NS_PER_SECOND;
+	deploy();
+	for (int serial = 1; serial <= 2; serial++) {
+		started(serial);
+		f.now_ns += 50 * NS_PER_SECOND;
+		fixture_exited(&f, task_with(serial).container, 6);
+		step();
+		step();
+	}
+	started(3);
+	return progress();
+}
+
+TEST(a_deploy_waits_in_a_crash_loop_that_is_slower_than_the_monitor_period)
+{
+	CHECK_STR(progress_after_slow_crashes(10), "starting: 1 of 1 tasks run");
+}
+
+TEST(a_deploy_succeeds_once_a_task_has_outlived_the_last_one)
+{
+	CHECK_STR(progress_after_slow_crashes(56), "running: 1 of 1 tasks run");
 }
 
 /* --- placement away from nodes that fail --- */
